@@ -39,6 +39,9 @@ func (s *Service) Provide(ctx context.Context, account string, spec ec2api.Inter
 		if err != nil {
 			return nil, err
 		}
+		if err := c.assign(i, subnet, nil, spec.Secondary); err != nil {
+			return nil, err
+		}
 		i.ID, i.Description, i.Requester = id, spec.Description, spec.Requester
 		if spec.Type != "" {
 			i.Type = spec.Type

@@ -44,6 +44,8 @@ func checkTask(s machinesapi.Spec) error {
 	case s.Driver != "" || !sameImage(s.Image, machinesapi.Image{}) || s.Probe != nil || s.Placement.Relocate || s.Helper ||
 		len(s.Command)+len(s.Env)+len(s.Files)+len(s.Volumes) > 0 || s.Restart == machinesapi.RestartAlways:
 		return errors.New("a task has no driver, image, command, env, files, volumes, probe, helper, restart or relocation")
+	case hasExtras(s):
+		return errors.New("a task has no programs, nested containers or relays")
 	case len(s.Name) > maxTaskName:
 		return fmt.Errorf("want a name of at most %d characters", maxTaskName)
 	case !known || len(s.Ports) < ports[0] || len(s.Ports) > ports[1]:

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/netip"
 	"regexp"
 	"slices"
 	"time"
@@ -57,7 +58,28 @@ func checkSpec(s machinesapi.Spec) error {
 	case s.Placement.Relocate && (len(s.Volumes) > 0 || s.Placement.Node != ""):
 		return errors.New("a machine with volumes or a fixed node cannot relocate")
 	}
-	return cmp.Or(checkImage(s.Image), checkBoot(s), checkDevices(s), checkProbe(s.Probe))
+	return cmp.Or(checkImage(s.Image), checkBoot(s), checkDevices(s), checkProbe(s.Probe), checkExtras(s))
+}
+
+func hasExtras(s machinesapi.Spec) bool { return s.Nested || len(s.Programs)+len(s.Relays) > 0 }
+
+func checkExtras(s machinesapi.Spec) error {
+	if hasExtras(s) && s.Driver != "container" {
+		return errors.New("programs, nested containers and relays need the driver container")
+	}
+	for _, name := range s.Programs {
+		if !packageName.MatchString(name) {
+			return fmt.Errorf("programs %.80q: want a name such as kubernetes-1.34", name)
+		}
+	}
+	for _, r := range s.Relays {
+		at, _ := netip.ParseAddrPort(r.Address)
+		local := at.Addr().Is4() && (at.Addr().IsLoopback() || at.Addr().IsLinkLocalUnicast())
+		if r.Service == "" || !local || at.Port() == 0 {
+			return fmt.Errorf("relay at %.80q: want a service, and a loopback or link-local IPv4 address with a port", r.Address)
+		}
+	}
+	return nil
 }
 
 func checkImage(image machinesapi.Image) error {

@@ -14,6 +14,8 @@ type Origin struct {
 	// Account has the VPC endpoint that the request came through.
 	Account  string `json:"account"`
 	Endpoint string `json:"endpoint"`
+	// Machine is set instead of Endpoint for a request through a machine's relay, which leads to all services.
+	Machine string `json:"machine,omitzero"`
 	// Source is the client's address in its VPC.
 	Source netip.AddrPort `json:"source"`
 }
@@ -38,7 +40,7 @@ func (x *exchange) client() netip.Addr {
 	if x.from == nil {
 		return x.source
 	}
-	sum := sha256.Sum256([]byte(x.from.Endpoint + " " + x.source.String()))
+	sum := sha256.Sum256([]byte(x.from.Endpoint + x.from.Machine + " " + x.source.String()))
 	var a [16]byte
 	a[0] = 0xfd
 	copy(a[1:], sum[:7])
@@ -47,7 +49,7 @@ func (x *exchange) client() netip.Addr {
 
 // enter looks up the VPC endpoint that a request came through. It leads to one service.
 func (p *Pipeline) enter(ctx context.Context, x *exchange) error {
-	if x.from == nil {
+	if x.from == nil || x.from.Machine != "" {
 		return nil
 	}
 	endpoint, err := p.opts.Endpoint(ctx, *x.from)

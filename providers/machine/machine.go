@@ -97,6 +97,13 @@ type Dialer interface {
 	Dial(ctx context.Context, id, network, address string) (net.Conn, error)
 }
 
+// Listener is a Driver that can accept connections in its machines.
+type Listener interface {
+	// Listen listens at a TCP address in a running machine, which need not have the address yet. Close the listener and
+	// its connections when the boot ends: they keep its network namespace alive.
+	Listen(ctx context.Context, id, address string) (net.Listener, error)
+}
+
 // Spec is what stays the same for the life of a machine.
 type Spec struct {
 	// ID names the machine on the host: up to 63 letters, digits, dots and hyphens.
@@ -137,6 +144,11 @@ type Boot struct {
 	Env []string `json:"-"`
 	// Helper, if set, is the path at which a system container finds the calling program, read-only.
 	Helper string `json:"helper,omitzero"`
+	// Programs maps paths in a system container to world-readable directories of the host, which it gets read-only.
+	Programs map[string]string `json:"programs,omitzero"`
+	// Nested, if set, lets a system container run containers. It gets cgroup controllers also on a host with version 1,
+	// and at this path a directory of its root disk that can hold the layers of overlays. Export leaves that out.
+	Nested string `json:"nested,omitzero"`
 	// Files are there before the first process starts, for this boot only.
 	Files      []File      `json:"-"`
 	Interfaces []Interface `json:"interfaces,omitzero"`

@@ -50,7 +50,7 @@ func (p *process) wireAgent(context.Context) (domainapi.Domains, error) {
 	host.ConnectTasks(p.taskServices(plug))
 	images := agent.NewImageCache(p.data.Path(agent.Dir), p.cfg.Machines.DebianMirror, p.blobs())
 	a, err := agent.New(agent.Options{
-		Node: name, Bucket: bucket, Records: view, Locks: p.sync,
+		Node: name, Bucket: bucket, Records: view, Locks: p.sync, Relays: p.relays(),
 		Sealer:  func() (*seal.Sealer, error) { return seal.Load(p.cfg.Node.SealingKey) },
 		Drivers: host.Drivers, Images: images, Volumes: disks, Plug: plug, FreeMemory: agent.FreeMemory,
 		Offer: func() machinesapi.Offer {

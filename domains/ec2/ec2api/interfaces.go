@@ -38,6 +38,8 @@ type InterfaceSpec struct {
 	Tags   []resource.Tag
 	// Address is its private IPv4 address, "" for any that is free.
 	Address string
+	// Secondary is how many further private addresses it gets, at most 49.
+	Secondary int32
 	// ElasticIP is the allocation id of an elastic IP to associate with it, if any.
 	ElasticIP string
 }

@@ -3,8 +3,8 @@ package machinesapi
 import "time"
 
 // Spec describes a machine. Owner, Driver, Image and Placement.Relocate never change. Resources change only while the
-// machine is not running. Ports, Volumes and Probe take effect at once; Hostname, Command, Env, Files and Helper at
-// the next start.
+// machine is not running. Ports, Volumes and Probe take effect at once; Hostname, Command, Env, Files, Helper,
+// Programs, Nested and Relays at the next start.
 type Spec struct {
 	// Name is unique in the cloud, so owners use their resource's id: 1 to 63 lower-case letters, digits and hyphens.
 	Name string `json:"name"`
@@ -38,6 +38,13 @@ type Spec struct {
 	Files []File   `json:"files,omitzero"`
 	// Helper mounts the node's own spinifex program read-only at HelperPath. It needs the driver "container".
 	Helper bool `json:"helper,omitzero"`
+	// Programs names sets of programs, such as "kubernetes-1.34". Each is mounted read-only at ProgramsDir/NAME.
+	// Like Nested and Relays, it needs the driver "container".
+	Programs []string `json:"programs,omitzero"`
+	// Nested lets the guest run containers: it gets cgroup controllers, and NestedDir for their layers.
+	Nested bool `json:"nested,omitzero"`
+	// Relays let the guest reach services of its node, whatever its network allows.
+	Relays []Relay `json:"relays,omitzero"`
 	// Gateway lets gateways, and not only daemons, open Streams into the machine.
 	Gateway bool `json:"gateway,omitzero"`
 
@@ -78,6 +85,27 @@ type Resources struct {
 
 // HelperPath is where a machine with Spec.Helper finds the program.
 const HelperPath = "/run/spinifex-helper/spinifex"
+
+// ProgramsDir has a directory for each name in Spec.Programs.
+const ProgramsDir = "/run/spinifex-programs"
+
+// NestedDir is a directory of the root disk that is outside the root's overlay, so it can hold the layers of others.
+const NestedDir = "/var/lib/nested"
+
+// Relay is a TCP address in a machine at which the node's agent listens, from shortly after the boot. Connections
+// break, and new ones are refused, while the agent restarts.
+type Relay struct {
+	// Service says where connections lead, such as RelayHTTP.
+	Service string `json:"service"`
+	// Address is a loopback or link-local IPv4 address with a port. The guest adds a link-local one to a device itself.
+	Address string `json:"address"`
+}
+
+// The relays to the AWS gateway of the machine's node.
+const (
+	RelayHTTP  = "gateway-http"
+	RelayHTTPS = "gateway-https"
+)
 
 // File is written into a machine before it starts.
 type File struct {

@@ -12,6 +12,11 @@ import (
 // SignS3 signs an outgoing S3 request, with all its headers and its body. It rewrites the path and the query in their
 // canonical spelling, so that every server computes the same signature.
 func SignS3(r *http.Request, body []byte, region string, now time.Time, keys Credentials) {
+	Sign(r, body, "s3", region, now, keys)
+}
+
+// Sign is SignS3 for any service. For the others, which escape a path twice, the path must need no escaping.
+func Sign(r *http.Request, body []byte, service, region string, now time.Time, keys Credentials) {
 	stamp, payload := now.UTC().Format("20060102T150405Z"), hexSum(body)
 	r.URL.RawPath = escape(r.URL.Path, true)
 	r.URL.RawQuery = strings.ReplaceAll(r.URL.Query().Encode(), "+", "%20")
@@ -29,7 +34,7 @@ func SignS3(r *http.Request, body []byte, region string, now time.Time, keys Cre
 	for _, name := range names {
 		lines = append(lines, name+":"+headers[name])
 	}
-	signed, scope := strings.Join(names, ";"), stamp[:8]+"/"+region+"/s3/aws4_request"
+	signed, scope := strings.Join(names, ";"), stamp[:8]+"/"+region+"/"+service+"/aws4_request"
 	request := strings.Join(append(lines, "", signed, payload), "\n")
 	key := []byte("AWS4" + keys.Secret)
 	for part := range strings.SplitSeq(scope, "/") {

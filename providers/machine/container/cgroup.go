@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,6 +27,24 @@ type cgroup struct {
 	// dir is in the hierarchy of version 2 or, if v1 because the host has none, in systemd's named one.
 	dir string
 	v1  bool
+	// controllers are further hierarchies of version 1, such as "cpu,cpuacct", for a guest that runs containers.
+	controllers []string
+}
+
+// controllerHierarchies returns those of version 1 that container runtimes need; a host with only version 2 has none.
+// The freezer is left out, because a process that the guest has frozen there could not be killed.
+func controllerHierarchies() (names []string) {
+	for _, controller := range []string{"blkio", "cpu", "cpuacct", "cpuset", "devices", "memory", "pids"} {
+		dir, err := filepath.EvalSymlinks(filepath.Join(cgroupRoot, controller))
+		if err == nil && exists(dir+"/tasks") && !slices.Contains(names, filepath.Base(dir)) {
+			names = append(names, filepath.Base(dir))
+		}
+	}
+	return names
+}
+
+func (c cgroup) in(hierarchy string) cgroup {
+	return cgroup{name: c.name, dir: filepath.Join(cgroupRoot, hierarchy, c.name), v1: true}
 }
 
 func (d *Driver) cgroup(id string) cgroup {
@@ -51,16 +70,24 @@ func (c cgroup) delegate(owner int) error {
 	for _, name := range files {
 		err = errors.Join(err, os.Chown(filepath.Join(c.dir, name), owner, owner))
 	}
+	for _, hierarchy := range c.controllers {
+		err = errors.Join(err, c.in(hierarchy).delegate(owner))
+	}
 	return err
 }
 
 func (c cgroup) mounts() []specs.Mount {
-	if c.v1 {
-		return []specs.Mount{
-			virtual("tmpfs", cgroupRoot, "nosuid,nodev,noexec,mode=755,size=1m"), bind(c.dir, cgroupRoot+"/systemd"),
-		}
+	if !c.v1 && len(c.controllers) == 0 {
+		return []specs.Mount{bind(c.dir, cgroupRoot)}
 	}
-	return []specs.Mount{bind(c.dir, cgroupRoot)}
+	out := []specs.Mount{virtual("tmpfs", cgroupRoot, "nosuid,nodev,noexec,mode=755,size=1m")}
+	if c.v1 {
+		out = append(out, bind(c.dir, cgroupRoot+"/systemd"))
+	}
+	for _, hierarchy := range c.controllers {
+		out = append(out, bind(c.in(hierarchy).dir, filepath.Join(cgroupRoot, hierarchy)))
+	}
+	return out
 }
 
 // removeCgroups also finds those of a runc that was killed before it had saved its state.

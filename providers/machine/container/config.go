@@ -30,7 +30,7 @@ func (g *guest) config(spaces *holder, group cgroup, terminal string) *specs.Spe
 		command = []string{"/sbin/init"}
 	}
 	ids := []specs.LinuxIDMapping{{HostID: uint32(g.HostID), Size: machine.IDs}}
-	caps := capabilities()
+	caps := capabilities(g.boot.Nested != "")
 	return &specs.Spec{
 		Version:  "1.0.2",
 		Hostname: cmp.Or(g.boot.Hostname, g.ID),
@@ -66,10 +66,14 @@ func (g *guest) resources() *specs.LinuxResources {
 }
 
 // capabilities count within the guest's user namespace only. Those left out tell its init what not to try.
-func capabilities() []string {
+func capabilities(nested bool) []string {
 	names := strings.Fields(`AUDIT_WRITE CHOWN DAC_OVERRIDE DAC_READ_SEARCH FOWNER FSETID IPC_LOCK IPC_OWNER KILL LEASE
 		LINUX_IMMUTABLE MKNOD NET_ADMIN NET_BIND_SERVICE NET_BROADCAST NET_RAW SETFCAP SETGID SETPCAP SETUID SYS_ADMIN
 		SYS_BOOT SYS_CHROOT SYS_NICE SYS_PTRACE SYS_TTY_CONFIG`)
+	if nested { // a container that asks for one that the guest lacks would not start
+		names = append(names, strings.Fields(`AUDIT_CONTROL AUDIT_READ BLOCK_SUSPEND BPF PERFMON SYSLOG SYS_MODULE SYS_PACCT
+			SYS_RAWIO SYS_RESOURCE SYS_TIME WAKE_ALARM`)...)
+	}
 	for i, name := range names {
 		names[i] = "CAP_" + name
 	}
@@ -121,6 +125,12 @@ func (g *guest) userMounts() []specs.Mount {
 	}
 	if g.boot.Helper != "" {
 		out = append(out, bind(stagedHelper+"/"+helperName, g.boot.Helper))
+	}
+	for target := range g.boot.Programs {
+		out = append(out, bind(stagedPrograms(target), target))
+	}
+	if g.boot.Nested != "" {
+		out = append(out, bind(nestedDir, g.boot.Nested))
 	}
 	// A directory comes before what is in it.
 	slices.SortStableFunc(out, func(a, b specs.Mount) int { return cmp.Compare(a.Destination, b.Destination) })

@@ -2,10 +2,12 @@ package container
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
 	"path"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 
@@ -32,16 +34,39 @@ func (d *Driver) Dial(ctx context.Context, id, network, address string) (net.Con
 		network, address, machine.ErrUnsupported)
 }
 
-func (g *guest) dialTCP(ctx context.Context, to netip.AddrPort) (conn net.Conn, err error) {
+// Listen implements machine.Listener.
+func (d *Driver) Listen(ctx context.Context, id, address string) (listener net.Listener, err error) {
+	config := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) (err error) {
+		reached := c.Control(func(fd uintptr) { err = unix.SetsockoptInt(int(fd), unix.SOL_IP, unix.IP_FREEBIND, 1) })
+		return errors.Join(reached, err)
+	}}
+	err = d.running(id, "listen in", func(g *guest) error {
+		return g.inNetwork(func() (err error) {
+			listener, err = config.Listen(ctx, "tcp4", address)
+			return err
+		})
+	})
+	return listener, err
+}
+
+// inNetwork runs do on a thread in the guest's network namespace.
+func (g *guest) inNetwork(do func() error) error {
 	namespace, err := g.openProc("ns/net")
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer func() { _ = namespace.Close() }()
-	err = onThread(func() (err error) {
-		if err = unix.Setns(int(namespace.Fd()), unix.CLONE_NEWNET); err == nil {
-			conn, err = new(net.Dialer).DialContext(ctx, "tcp", to.String()) // one literal address: on this thread
+	return onThread(func() error {
+		if err := unix.Setns(int(namespace.Fd()), unix.CLONE_NEWNET); err != nil {
+			return err
 		}
+		return do()
+	})
+}
+
+func (g *guest) dialTCP(ctx context.Context, to netip.AddrPort) (conn net.Conn, err error) {
+	err = g.inNetwork(func() (err error) {
+		conn, err = new(net.Dialer).DialContext(ctx, "tcp", to.String()) // one literal address: on this thread
 		return err
 	})
 	return conn, err

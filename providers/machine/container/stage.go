@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"os"
 	"path/filepath"
 
@@ -23,6 +24,7 @@ const (
 	stagedDisk   = staging + "/disk"
 	stagedHelper = staging + "/helper"
 	upperDir     = stagedDisk + "/upper"
+	nestedDir    = stagedDisk + "/nested"
 	workDir      = stagedDisk + "/work"
 )
 
@@ -30,6 +32,8 @@ const (
 const overlayOptions = "index=off,metacopy=off,xino=off"
 
 func stagedVolume(v machine.Volume) string { return staging + "/volume-" + v.ID }
+
+func stagedPrograms(target string) string { return staging + "/programs-" + url.PathEscape(target) }
 
 func stagedFile(i int) string { return fmt.Sprintf("%s/file-%d", staging, i) }
 
@@ -88,6 +92,11 @@ func (g *guest) stage(ctx context.Context, helpers string) (spaces *holder, err 
 		}
 		if err != nil {
 			return nil, fmt.Errorf("provide the helper: %w", err)
+		}
+	}
+	for target, dir := range g.boot.Programs {
+		if ms[stagedPrograms(target)], err = loopfs.Bind(dir); err != nil {
+			return nil, fmt.Errorf("provide programs: %w", err)
 		}
 	}
 	err = ms.staged(func() (err error) {
@@ -166,7 +175,11 @@ func wantLayer(dir string) error {
 }
 
 func (g *guest) mountRoot() error {
-	for _, dir := range []string{upperDir, workDir} {
+	dirs := []string{upperDir, workDir}
+	if g.boot.Nested != "" {
+		dirs = append(dirs, nestedDir)
+	}
+	for _, dir := range dirs {
 		if err := os.Mkdir(dir, 0o755); err != nil && !os.IsExist(err) {
 			return err
 		}

@@ -73,6 +73,9 @@ func (d *Driver) start(ctx context.Context, g *guest) error {
 	}
 	defer func() { _ = console.Close() }()
 	group := d.cgroup(g.ID)
+	if g.boot.Nested != "" {
+		group.controllers = controllerHierarchies()
+	}
 	if err := group.delegate(g.HostID); err != nil {
 		return err
 	}

@@ -60,6 +60,8 @@ type Options struct {
 	Volumes Volumes
 	// Plug puts a VPC's network interface into the network namespace at a path.
 	Plug func(ctx context.Context, id, namespace, device string) error
+	// Relays serve the connections of machinesapi.Relay, by service.
+	Relays map[string]RelayFunc
 
 	// Offer is what the node has; call Announce when it changes.
 	Offer func() machinesapi.Offer

@@ -139,6 +139,9 @@ func (w *worker) describe(r *machinesapi.Record) (machine.Boot, error) {
 		Command: spec.Command, RootSize: cmp.Or(spec.ScratchSize, defaultScratchSize),
 		Interfaces: interfaces(spec.Ports), Plug: w.plug,
 	}
+	if spec.Nested {
+		boot.Nested = machinesapi.NestedDir
+	}
 	if spec.Helper {
 		boot.Helper = machinesapi.HelperPath
 	}

@@ -188,9 +188,11 @@ func (w *worker) look(ctx context.Context, r *machinesapi.Record) (machine.Statu
 	}
 	if !w.waiting.Swap(true) {
 		w.waiters.Go(func() {
+			stopRelays := w.startRelays(ctx, driver, r)
 			if _, err := driver.Wait(ctx, w.name); err != nil {
 				pause(ctx, time.Second, nil)
 			}
+			stopRelays()
 			w.waiting.Store(false)
 			w.wake()
 		})

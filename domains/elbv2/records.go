@@ -37,6 +37,10 @@ type entity struct {
 	ARN string `json:"arn"`
 	// Attributes are those that were set; the others have their defaults.
 	Attributes map[string]string `json:"attributes,omitzero"`
+	// Stack is the key of the elbv2api.Stack that has made it, and Part the name that a target group has there. Unlike
+	// tags, users cannot set them.
+	Stack string `json:"stack,omitzero"`
+	Part  string `json:"part,omitzero"`
 }
 
 func (e *entity) base() *entity { return e }

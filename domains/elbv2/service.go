@@ -14,6 +14,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/elbv2"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/aws/wire"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 	"github.com/mulgadc/spinifex/providers/netdriver"
 )
@@ -32,6 +33,8 @@ type Deps struct {
 	Machines     machinesapi.Machines
 	Certificates acmapi.Certificates
 	Buckets      s3api.Buckets
+	// Admit carries out an operation for a stack, within the account's quotas.
+	Admit func(ctx context.Context, call *aws.Call, op aws.Operation, in any) (any, error)
 	// RepairInterval is the least time between two repairs, and the unit of the other times of a repair.
 	RepairInterval time.Duration
 	// CPUs are those of a new appliance.
@@ -42,6 +45,7 @@ type Deps struct {
 type Service struct {
 	deps     Deps
 	records  *records.Records
+	model    func() (*wire.Service, error)
 	watchers sync.Map // the keys are *func()
 	counters sync.Map // of the appliances that this node has a link to: map[string]int64 by *link
 }
@@ -49,6 +53,7 @@ type Service struct {
 // New makes a Service.
 func New(deps Deps) *Service {
 	s := &Service{deps: deps}
+	s.model = sync.OnceValues(func() (*wire.Service, error) { return wire.Load("elbv2", wire.Limits{}) })
 	s.records = records.New(records.Options{Bucket: deps.Bucket(Bucket), Kinds: kinds(), Log: deps.Log,
 		Changed: func(string) {
 			for changed := range s.watchers.Range {

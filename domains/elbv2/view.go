@@ -101,7 +101,11 @@ func newEntity(call *aws.Call, kind, parent string, given []api.Tag) (entity, er
 	tags, err := tagRules().Add(nil, resource.TagsFrom(given))
 	head := resource.NewHead(call, "", tags)
 	head.ID = newID()
-	return entity{Head: head, ARN: arnOf(call, kind, parent+"/"+head.ID)}, err
+	e := entity{Head: head, ARN: arnOf(call, kind, parent+"/"+head.ID)}
+	if part, ok := strings.CutPrefix(call.Principal, stackPrincipal); ok {
+		e.Stack, e.Part = call.UserID, part
+	}
+	return e, err
 }
 
 func idOf(arn string) string { return arn[strings.LastIndexByte(arn, '/')+1:] }

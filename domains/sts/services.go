@@ -33,18 +33,30 @@ func (s *Service) AssumeForService(ctx context.Context, r stsapi.ServiceRequest)
 	now := time.Now().UTC()
 	request := &policy.Request{
 		Principal: policy.Principal{Type: policy.Service, Name: r.Service},
-		Action:    "sts:AssumeRole", Resource: role.ARN, ResourceAccount: role.Account,
+		Resource:  role.ARN, ResourceAccount: role.Account,
 		Context: policy.NewContext(map[string][]string{
 			"aws:SourceAccount": {source.Account}, "aws:SourceArn": {r.Source}, "sts:RoleSessionName": {r.Name},
 			"aws:PrincipalIsAWSService": {"true"}, "aws:PrincipalServiceName": {r.Service},
 			"aws:CurrentTime": {now.Format(time.RFC3339)}, "aws:EpochTime": {strconv.FormatInt(now.Unix(), 10)},
 		}),
 	}
-	if !policy.Evaluate(request, &policy.Set{Resource: &policy.Source{ID: role.ARN, Policy: trust}}).Allowed {
-		return nil, "", stsapi.ErrNotTrusted
+	actions := []string{"sts:AssumeRole"}
+	if len(r.Tags) > 0 {
+		actions = append(actions, "sts:TagSession")
+		var keys []string
+		for _, t := range r.Tags {
+			request.Context.Set("aws:RequestTag/"+t.Key, t.Value)
+			keys = append(keys, t.Key)
+		}
+		request.Context.Set("aws:TagKeys", keys...)
+	}
+	for _, request.Action = range actions {
+		if !policy.Evaluate(request, &policy.Set{Resource: &policy.Source{ID: role.ARN, Policy: trust}}).Allowed {
+			return nil, "", stsapi.ErrNotTrusted
+		}
 	}
 	session := newRoleSession(role, r.Name)
-	session.Claims = r.Claims
+	session.Claims, session.Tags = r.Claims, r.Tags
 	credentials, err := s.begin(session, r.Lifetime)
 	if err != nil {
 		return nil, "", err

@@ -6,25 +6,47 @@ import (
 	"log/slog"
 
 	"github.com/mulgadc/spinifex/domains/acm"
+	"github.com/mulgadc/spinifex/domains/admission/quota"
 	"github.com/mulgadc/spinifex/domains/all/domainapi"
 	"github.com/mulgadc/spinifex/domains/ec2"
+	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/elbv2"
 	"github.com/mulgadc/spinifex/domains/elbv2/dataplane"
 	"github.com/mulgadc/spinifex/domains/elbv2/supervisor"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/aws"
 )
 
 // newELB makes the load balancers together with Certificate Manager, because each asks the other.
 func (p *process) newELB(host domainapi.Host, fleet machinesapi.Machines,
-	networks *ec2.Service) (balancers *elbv2.Service, certificates *acm.Service, err error) {
+	networks *ec2.Service, quotas *quota.Service) (balancers *elbv2.Service, certificates *acm.Service, err error) {
 	certificates = p.newACM(host, func(ctx context.Context, account, arn string) ([]string, error) {
 		return balancers.CertificateUsers(ctx, account, arn)
 	})
 	balancers = elbv2.New(elbv2.Deps{
 		Host: host, Node: p.cfg.Node.Name, Networks: networks, NetworksCan: networks.NetworksCan, Machines: fleet,
 		Certificates: certificates, Buckets: p.newS3(host), RepairInterval: p.cfg.ELBv2.RepairInterval, CPUs: p.cfg.ELBv2.CPUs,
+		Admit: withinQuotas(quotas),
 	})
 	return balancers, certificates, balancers.Measure(p.tel.Meter("domains/elbv2"))
+}
+
+// inProcess calls an operation's handler.
+type inProcess struct{}
+
+// Call implements quota.Caller.
+func (inProcess) Call(ctx context.Context, call *aws.Call, op aws.Operation, in any) (any, error) {
+	return op.Handler(ctx, call, in)
+}
+
+// withinQuotas carries out what a service does for an account. The cloud's own account has no quotas.
+func withinQuotas(quotas *quota.Service) func(context.Context, *aws.Call, aws.Operation, any) (any, error) {
+	return func(ctx context.Context, call *aws.Call, op aws.Operation, in any) (any, error) {
+		if call.Account == ec2api.SystemAccount {
+			return op.Handler(ctx, call, in)
+		}
+		return quotas.Gate(inProcess{}).Call(ctx, call, op, in)
+	}
 }
 
 // BalancerCommand is the argument with which an appliance's first process is to call SuperviseBalancer.

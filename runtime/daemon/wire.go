@@ -125,6 +125,7 @@ func (p *process) wireServices(ctx context.Context) (domainapi.Domains, error) {
 	}
 	quotas, err := quota.New(quota.Deps{
 		Node: p.cfg.Node.Name, Kinds: all.Quotas(), Open: p.bucket, Limits: p.cfg.Quota.Limits, Sealer: sealer, Log: p.log,
+		Enforce: p.cfg.Quota.Mode == config.QuotaEnforce,
 	})
 	if err != nil {
 		return nil, err
@@ -140,7 +141,7 @@ func (p *process) wireServices(ctx context.Context) (domainapi.Domains, error) {
 	sessions := sts.New(sts.Deps{Identities: identities, Sealer: sealer, Tokens: oidc.New(oidc.Options{})})
 	secrets, parameters := secretsmanager.New(host), ssm.New(host)
 	ec2Service := p.newEC2(host, fleet, identities, sessions)
-	balancers, certificates, err := p.newELB(host, fleet, ec2Service)
+	balancers, certificates, err := p.newELB(host, fleet, ec2Service, quotas)
 	if err != nil {
 		return nil, err
 	}

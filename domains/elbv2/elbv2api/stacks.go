@@ -12,6 +12,9 @@ type Stacks interface {
 	// EnsureStack creates or changes a stack, and writes nothing if it is as wanted. It goes on where a failed call has
 	// ended, and undoes what users have changed. A new name, type or scheme replaces the balancer.
 	EnsureStack(ctx context.Context, account string, stack Stack) (Endpoint, error)
+	// SetStackTargets changes only the targets of the groups that a stack has, by their names in it. It keeps a stack
+	// serving whose other changes are refused.
+	SetStackTargets(ctx context.Context, account, key string, targets func(group string) []Target) error
 	// RemoveStack deletes a stack with its interfaces, despite deletion protection if force is set. One that is gone is
 	// no error.
 	RemoveStack(ctx context.Context, account, key string, force bool) error
@@ -36,7 +39,7 @@ type Stack struct {
 // StackGroup is a target group in the VPC of its stack's balancer.
 type StackGroup struct {
 	// Settings has a Name that is unique in the stack, and which actions have in the place of a target group's ARN. The
-	// group's real name begins like it.
+	// group's real name begins like it, up to a slash.
 	Settings   api.CreateTargetGroupInput
 	Attributes map[string]string
 	Targets    []Target

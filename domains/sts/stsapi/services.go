@@ -25,4 +25,6 @@ type ServiceRequest struct {
 	Lifetime time.Duration
 	// Claims are condition keys of every call that the session makes.
 	Claims map[string][]string
+	// Tags are session tags, for which the role must also allow sts:TagSession.
+	Tags []Tag
 }

@@ -267,6 +267,7 @@ func Catalogue() []Entry {
 		{"ecr", "ecr"},
 		{"ecs", "ecs"},
 		{"eks", "eks"},
+		{"eks-auth", "eks-auth"},
 		{"elbv2", "elasticloadbalancing"},
 		{"iam", "iam"},
 		{"logs", "logs"},

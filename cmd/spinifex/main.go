@@ -56,6 +56,7 @@ func main() {
 		fmt.Fprintln(os.Stderr, "spinifex: ended by a second signal:", second)
 		os.Exit(exitSignal)
 	}()
+	superviseKubernetesNode(ctx)
 	superviseBalancer(ctx)
 	os.Exit(run(ctx, os.Args[1:], os.Environ(), os.Stdout, os.Stderr))
 }

@@ -4,10 +4,13 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/aws/sigv4"
 )
 
 // The supervisor answers a POST of an Update to its socket with its Status.
@@ -57,6 +60,18 @@ const (
 	AddonPodIdentity = "eks-pod-identity-agent"
 )
 
+// Has reports whether the node runs an add-on.
+func (c *Config) Has(addon string) bool { return !slices.Contains(c.Without, addon) }
+
+// DNS is the address of the cluster's name server: the tenth of ServiceCIDR.
+func (c *Config) DNS() netip.Addr {
+	addr := c.ServiceCIDR.Masked().Addr()
+	for range 10 {
+		addr = addr.Next()
+	}
+	return addr
+}
+
 // Digest identifies a Config.
 func (c *Config) Digest() string {
 	encoded, _ := json.Marshal(c) // no field can fail
@@ -72,9 +87,11 @@ type Taint struct {
 
 // Identity has a node's secrets.
 type Identity struct {
-	// Kubelet is a PEM certificate of the cluster's CA followed by its key: system:node:NAME in system:nodes, valid for
-	// clients and for a server at the node's address. Proxy is the same for the client system:kube-proxy.
+	// Each is a PEM certificate of the cluster's CA followed by its key. Kubelet is for the client system:node:NAME in
+	// system:nodes, Serving for a server at the node's address, Proxy for the client system:kube-proxy. A node keeps
+	// those that it has for half of their lifetime.
 	Kubelet []byte `json:"kubelet"`
+	Serving []byte `json:"serving"`
 	Proxy   []byte `json:"proxy"`
 	// Role is a session of the node's role. With a zero one the node runs, pulls nothing from ECR and asks again.
 	Role Session `json:"role,omitzero"`
@@ -86,6 +103,12 @@ type Session struct {
 	Secret      string    `json:"secret"`
 	Token       string    `json:"token"`
 	Expires     time.Time `json:"expires"`
+}
+
+// Sign signs a request with the session.
+func (s Session) Sign(r *http.Request, body []byte, service, region string) {
+	keys := sigv4.Credentials{AccessKeyID: s.AccessKeyID, Secret: s.Secret, SessionToken: s.Token}
+	sigv4.Sign(r, body, service, region, time.Now(), keys)
 }
 
 // Update replaces what is not nil.

@@ -1,0 +1,139 @@
+package supervisor
+
+import (
+	"crypto/tls"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/eks/kube"
+	"github.com/mulgadc/spinifex/domains/eks/pki"
+	"github.com/mulgadc/spinifex/domains/eks/worker"
+)
+
+const (
+	// configDir is in memory, so that programs start when the disk is full.
+	configDir        = "/run/kubernetes/"
+	containerdSocket = "/run/containerd/containerd.sock"
+	runcWrapperFile  = configDir + "runc"
+	staticPods       = "/etc/kubernetes/manifests"
+
+	// What the node's own programs may use, and pods therefore may not.
+	reservedMilliCPU = 60
+	reservedMemory   = 192 << 20
+)
+
+// containerdConfig leaves out what a user namespace forbids: AppArmor, huge pages, lower OOM scores and keyrings.
+const containerdConfig = `version = 2
+disabled_plugins = ["io.containerd.snapshotter.v1.aufs", "io.containerd.snapshotter.v1.btrfs",
+  "io.containerd.snapshotter.v1.devmapper", "io.containerd.snapshotter.v1.zfs", "io.containerd.internal.v1.opt"]
+[debug]
+level = "warn"
+[plugins."io.containerd.grpc.v1.cri"]
+sandbox_image = "` + worker.PauseImage + `"
+disable_apparmor = true
+disable_hugetlb_controller = true
+restrict_oom_score_adj = true
+enable_unprivileged_ports = true
+[plugins."io.containerd.grpc.v1.cri".cni]
+bin_dir = "/usr/lib/cni"
+[plugins."io.containerd.grpc.v1.cri".containerd]
+discard_unpacked_layers = true
+[plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc]
+runtime_type = "io.containerd.runc.v2"
+[plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc.options]
+NoNewKeyring = true
+BinaryName = "` + runcWrapperFile + `"
+[plugins."io.containerd.grpc.v1.cri".registry.mirrors."*"]
+endpoint = ["http://` + mirrorAddress + `"]
+`
+
+// runcWrapper makes containers keep two mount flags that the kernel has locked for the machine: nodev, which runc drops
+// when it makes a bind mount read-only, and ro on /sys, which privileged containers drop. Quotes within JSON strings
+// are escaped, so the patterns cannot match what a pod says.
+const runcWrapper = `#!/bin/sh
+for arg; do
+	[ "$last" = --bundle ] && sed -Ei 's/"options":\["rbind"(,"[a-z]+")*,"ro"/&,"nodev"/g
+		s/("source":"sysfs","options":\[[a-z",]*)"rw"/\1"ro"/' "$arg/config.json"
+	last=$arg
+done
+exec runc "$@"
+`
+
+func containerd() program {
+	const file = configDir + "containerd.toml"
+	return program{args: []string{"containerd", "--config", file}, files: map[string]string{file: containerdConfig}}
+}
+
+// kubelet sees all processors of the host, so those beyond the machine's share count as reserved.
+func kubelet(dir string, c *worker.Config, id *worker.Identity, processors int64) program {
+	const config, login, serving, ca = configDir + "kubelet.json", configDir + "kubelet.conf", configDir + "serving.pem",
+		configDir + "ca.pem"
+	var labels []string
+	for _, key := range slices.Sorted(maps.Keys(c.Labels)) {
+		labels = append(labels, key+"="+c.Labels[key])
+	}
+	settings := kube.Map{
+		"apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration",
+		"featureGates": kube.Map{"KubeletInUserNamespace": true},
+		"cgroupDriver": "cgroupfs", "failCgroupV1": false, "failSwapOn": false, "oomScoreAdj": 0,
+		"containerRuntimeEndpoint": "unix://" + containerdSocket, "serializeImagePulls": false,
+		"authentication": kube.Map{"x509": kube.Map{"clientCAFile": ca}},
+		"tlsCertFile":    serving, "tlsPrivateKeyFile": serving,
+		"providerID": c.ProviderID, "registerWithTaints": c.Taints, "staticPodPath": staticPods,
+		"clusterDomain": "cluster.local", "clusterDNS": []string{c.DNS().String()},
+		"maxPods": len(c.Addresses) - 1, "makeIPTablesUtilChains": false,
+		"systemReserved": kube.Map{"cpu": fmt.Sprint(max(0, processors*1000-c.Resources.MilliCPU), "m")},
+		"kubeReserved":   kube.Map{"cpu": fmt.Sprint(reservedMilliCPU, "m"), "memory": fmt.Sprint(reservedMemory)},
+		"evictionHard":   kube.Map{"memory.available": "64Mi", "nodefs.available": "10%", "nodefs.inodesFree": "5%"},
+	}
+	return program{
+		args: []string{
+			dir + "/kubelet", "--config=" + config, "--kubeconfig=" + login, "--hostname-override=" + c.Name,
+			"--node-ip=" + c.Addresses[0].String(), "--node-labels=" + strings.Join(labels, ","),
+		},
+		files: map[string]string{
+			config: encode(settings), login: kubeconfig(c, id.Kubelet), serving: string(id.Serving), ca: string(c.ClusterCA),
+		},
+		needs: containerdSocket,
+	}
+}
+
+func kubeProxy(dir string, c *worker.Config, id *worker.Identity) program {
+	const config, login = configDir + "kube-proxy.json", configDir + "kube-proxy.conf"
+	settings := kube.Map{
+		"apiVersion": "kubeproxy.config.k8s.io/v1alpha1", "kind": "KubeProxyConfiguration", "mode": "nftables",
+		"clientConnection": kube.Map{"kubeconfig": login}, "hostnameOverride": c.Name, "oomScoreAdj": 0,
+		"detectLocalMode": "InterfaceNamePrefix", "detectLocal": kube.Map{"interfaceNamePrefix": podDevices},
+		// The size of the connection table is the host's to set.
+		"conntrack": kube.Map{"maxPerCore": 0, "min": 0, "tcpEstablishedTimeout": "0s", "tcpCloseWaitTimeout": "0s"},
+	}
+	return program{
+		args:  []string{dir + "/kube-proxy", "--config=" + config},
+		files: map[string]string{config: encode(settings), login: kubeconfig(c, id.Proxy)},
+	}
+}
+
+func kubeconfig(c *worker.Config, pair []byte) string {
+	client := pki.Pair{Certificate: string(pair), Key: string(pair)}
+	return string(pki.Kubeconfig("https://"+c.Endpoint, string(c.ClusterCA), client))
+}
+
+func apiClient(c *worker.Config, pair []byte) (*kube.Client, error) {
+	certificate, err := tls.X509KeyPair(pair, pair)
+	trusted := pki.Pool(pki.Pair{Certificate: string(c.ClusterCA)})
+	dialer := &net.Dialer{Timeout: 6 * time.Second} // shared among the servers, so that a lost one is passed over
+	return kube.New(kube.Config{
+		Server: "https://" + c.Endpoint, Dial: dialer.DialContext,
+		TLS: &tls.Config{Certificates: []tls.Certificate{certificate}, RootCAs: trusted},
+	}), err
+}
+
+func encode(settings kube.Map) string {
+	text, _ := json.MarshalIndent(settings, "", "  ") // plain data always encodes
+	return string(text)
+}

@@ -1,0 +1,158 @@
+package supervisor
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/mulgadc/spinifex/domains/eks/worker"
+	"github.com/mulgadc/spinifex/domains/eks/worker/clusterdns"
+	"github.com/mulgadc/spinifex/domains/eks/worker/mirror"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/reconciler"
+)
+
+const (
+	stateFile          = "/var/lib/eks-node.json"
+	mirrorAddress      = "127.0.0.1:61682"
+	dnsAddress         = worker.CloudAddress + ":61653"
+	podIdentityAddress = worker.PodIdentityAddress + ":61680"
+	vpcResolver        = "169.254.169.253:53"
+	retryPause         = 2 * time.Second
+)
+
+type supervisor struct {
+	programs string // the directory with kubelet and kube-proxy
+	console  io.Writer
+	control  *control
+	services *services
+	dns      *clusterdns.Server
+}
+
+// Run supervises the node until ctx ends. programs is the directory with kubelet and kube-proxy. Outside of a machine
+// it fails and changes nothing.
+func Run(ctx context.Context, programs string, console io.Writer) error {
+	if err := prepareSystem(); err != nil {
+		return err
+	}
+	if err := replaceFile(runcWrapperFile, runcWrapper, 0o755); err != nil {
+		return err
+	}
+	pause, err := os.ReadFile(worker.Init)
+	if err != nil {
+		return err
+	}
+	log := slog.New(slog.NewTextHandler(console, nil))
+	wake, woken := reconciler.NewWake()
+	s := &supervisor{programs: programs, console: console, services: newServices(log), dns: clusterdns.New(vpcResolver)}
+	s.control = &control{file: stateFile, changed: wake, fault: s.services.faults}
+	if err := s.control.restore(); err != nil {
+		log.Warn("the last configuration cannot be restored", "error", err)
+	}
+	images, err := mirror.New(worker.RelayHTTP, pause, s.control.role)
+	if err != nil {
+		return err
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return serveHTTP(ctx, "unix", worker.Socket, s.control) })
+	group.Go(func() error { return serveHTTP(ctx, "tcp", mirrorAddress, images) })
+	identities := podIdentity{gateway: worker.RelayHTTP, state: s.control.current}
+	group.Go(func() error { return serveHTTP(ctx, "tcp", podIdentityAddress, identities) })
+	group.Go(func() error { return s.dns.Serve(ctx, dnsAddress) })
+	group.Go(func() error { return prepareVolumes(ctx) })
+	group.Go(func() error { s.keep(ctx, woken); return nil })
+	return group.Wait()
+}
+
+func serveHTTP(ctx context.Context, network, address string, handler http.Handler) error {
+	listener, err := net.Listen(network, address)
+	if err != nil {
+		return err
+	}
+	server := &http.Server{Handler: handler, ReadHeaderTimeout: time.Minute}
+	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
+	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return nil
+}
+
+// keep applies each update until that succeeds.
+func (s *supervisor) keep(ctx context.Context, woken <-chan struct{}) {
+	defer s.services.set(ctx)
+	for ctx.Err() == nil {
+		var retry <-chan time.Time
+		err := s.apply(ctx, s.control.current())
+		if s.services.report("configuration", err); err != nil {
+			retry = time.After(retryPause)
+		}
+		select {
+		case <-ctx.Done():
+		case <-woken:
+		case <-retry:
+		}
+	}
+}
+
+func (s *supervisor) apply(ctx context.Context, state worker.Update) error {
+	c, id := state.Config, state.Identity
+	if c == nil || id == nil {
+		return nil
+	}
+	mtu, err := configureSystem(ctx, c)
+	if err != nil {
+		return err
+	}
+	if err := writeFiles(nodeFiles(c, mtu), 0o644); err != nil {
+		return err
+	}
+	wanted := []service{
+		containerd().service(s.console), kubelet(s.programs, c, id, hostProcessors()).service(s.console),
+	}
+	if c.Has(worker.AddonProxy) {
+		wanted = append(wanted, kubeProxy(s.programs, c, id).service(s.console))
+	}
+	if c.Has(worker.AddonDNS) {
+		wanted = append(wanted, service{name: "dns", version: kubeconfig(c, id.Proxy), run: func(ctx context.Context) error {
+			client, err := apiClient(c, id.Proxy) // kube-proxy may read what DNS needs, and little more
+			if err != nil {
+				return err
+			}
+			defer client.Close()
+			return s.dns.Follow(ctx, client, c.Region)
+		}})
+	}
+	s.services.set(ctx, wanted...)
+	return nil
+}
+
+// writeFiles replaces those that differ, each at once, and removes those without content.
+func writeFiles(files map[string]string, mode os.FileMode) (err error) {
+	for path, content := range files {
+		switch old, _ := os.ReadFile(path); content {
+		case string(old):
+		case "":
+			err = errors.Join(err, os.Remove(path))
+		default:
+			err = errors.Join(err, replaceFile(path, content, mode))
+		}
+	}
+	return err
+}
+
+func replaceFile(path, content string, mode os.FileMode) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	if err := os.WriteFile(path+".new", []byte(content), mode); err != nil {
+		return err
+	}
+	return os.Rename(path+".new", path)
+}

@@ -1,0 +1,185 @@
+package addons
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	"github.com/mulgadc/spinifex/foundation/aws/api/ec2"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+)
+
+// Networks is the part of EC2 that the controller uses.
+type Networks interface {
+	Resources(ctx context.Context, account string) (*records.Snapshot, error)
+	CreateSecurityGroup(context.Context, *aws.Call, *ec2.CreateSecurityGroupRequest) (*ec2.CreateSecurityGroupResult, error)
+	DeleteSecurityGroup(context.Context, *aws.Call, *ec2.DeleteSecurityGroupRequest) (*ec2.DeleteSecurityGroupResult, error)
+	AuthorizeSecurityGroupIngress(context.Context, *aws.Call,
+		*ec2.AuthorizeSecurityGroupIngressRequest) (*ec2.AuthorizeSecurityGroupIngressResult, error)
+	RevokeSecurityGroupIngress(context.Context, *aws.Call,
+		*ec2.RevokeSecurityGroupIngressRequest) (*ec2.RevokeSecurityGroupIngressResult, error)
+}
+
+const (
+	// backendGroup is shared by a cluster's balancers, so that its nodes need one rule however many there are.
+	backendGroup = "traffic"
+	maxOpenings  = 60
+)
+
+// firewall keeps the security groups of a cluster's balancers.
+type firewall struct {
+	networks Networks
+	cluster  Cluster
+}
+
+// opening lets clients reach a listener.
+type opening struct {
+	Protocol string
+	Port     int32
+	From     netip.Prefix
+}
+
+func (o opening) permission() ec2.IpPermission {
+	p := ec2.IpPermission{IpProtocol: &o.Protocol, FromPort: &o.Port, ToPort: &o.Port}
+	if o.From.Addr().Is4() {
+		p.IpRanges = []ec2.IpRange{{CidrIp: new(o.From.String())}}
+	} else {
+		p.Ipv6Ranges = []ec2.Ipv6Range{{CidrIpv6: new(o.From.String())}}
+	}
+	return p
+}
+
+func (f firewall) call() *aws.Call {
+	return &aws.Call{Account: f.cluster.Account, Region: f.cluster.Region}
+}
+
+func (f firewall) prefix() string { return "k8s-" + f.cluster.ID + "-" }
+
+func (f firewall) find(vpcs *records.Snapshot, name string) *ec2api.SecurityGroup {
+	name = f.prefix() + name
+	return records.First(vpcs, func(g *ec2api.SecurityGroup) bool { return g.VPC == f.cluster.VPC && g.Name == name })
+}
+
+// ensure returns the id of a group that admits exactly the openings.
+func (f firewall) ensure(ctx context.Context, name string, openings []opening) (string, error) {
+	vpcs, err := f.networks.Resources(ctx, f.cluster.Account)
+	if err != nil {
+		return "", err
+	}
+	g := resource.Value(f.find(vpcs, name))
+	if g.ID == "" {
+		made, err := f.networks.CreateSecurityGroup(ctx, f.call(), &ec2.CreateSecurityGroupRequest{
+			GroupName: new(f.prefix() + name), VpcId: &f.cluster.VPC, Description: new("[k8s] Managed SecurityGroup for LoadBalancer"),
+			TagSpecifications: []ec2.TagSpecification{{ResourceType: new(ec2.ResourceTypeSecurityGroup),
+				Tags: []ec2.Tag{{Key: new(clusterTag), Value: &f.cluster.Name}}}},
+		})
+		if err != nil {
+			return "", err
+		}
+		g.ID = *made.GroupId
+	}
+	missing := map[opening]bool{}
+	for _, o := range openings {
+		missing[o] = true
+	}
+	err = f.revoke(ctx, &g, func(r ec2api.Rule) bool {
+		o := opening{r.Protocol, resource.Value(r.FromPort), r.CIDR}
+		if !missing[o] || resource.Value(r.ToPort) != o.Port {
+			return true
+		}
+		delete(missing, o)
+		return false
+	})
+	if err != nil || len(missing) == 0 {
+		return g.ID, err
+	}
+	request := &ec2.AuthorizeSecurityGroupIngressRequest{GroupId: &g.ID}
+	for o := range missing {
+		request.IpPermissions = append(request.IpPermissions, o.permission())
+	}
+	_, err = f.networks.AuthorizeSecurityGroupIngress(ctx, f.call(), request)
+	return g.ID, err
+}
+
+func (f firewall) revoke(ctx context.Context, g *ec2api.SecurityGroup, unwanted func(ec2api.Rule) bool) (err error) {
+	request := &ec2.RevokeSecurityGroupIngressRequest{GroupId: &g.ID}
+	for _, r := range g.Rules {
+		if !r.Egress && unwanted(r) {
+			request.SecurityGroupRuleIds = append(request.SecurityGroupRuleIds, r.ID)
+		}
+	}
+	if len(request.SecurityGroupRuleIds) > 0 {
+		_, err = f.networks.RevokeSecurityGroupIngress(ctx, f.call(), request)
+	}
+	return err
+}
+
+// openNodes lets the backend group, if there is one, reach the nodes' interfaces. Of several security groups it changes
+// the one that is tagged as the cluster's.
+func (f firewall) openNodes(ctx context.Context, interfaces []string) error {
+	vpcs, err := f.networks.Resources(ctx, f.cluster.Account)
+	if err != nil {
+		return err
+	}
+	backend := f.find(vpcs, backendGroup)
+	if backend == nil {
+		return nil
+	}
+	opened := map[string]bool{}
+	for _, id := range interfaces {
+		var chosen *ec2api.SecurityGroup
+		for _, id := range resource.Value(records.Find[ec2api.Interface](vpcs, id)).Groups {
+			g := records.Find[ec2api.SecurityGroup](vpcs, id)
+			if chosen == nil || resource.TagMap(resource.Value(g).Tags)[f.cluster.ownerTag()] != "" {
+				chosen = g
+			}
+		}
+		if chosen == nil || opened[chosen.ID] ||
+			slices.ContainsFunc(chosen.Rules, func(r ec2api.Rule) bool { return !r.Egress && r.Group == backend.ID }) {
+			continue
+		}
+		opened[chosen.ID] = true
+		_, err := f.networks.AuthorizeSecurityGroupIngress(ctx, f.call(), &ec2.AuthorizeSecurityGroupIngressRequest{
+			GroupId: &chosen.ID, IpPermissions: []ec2.IpPermission{{IpProtocol: new("-1"), UserIdGroupPairs: []ec2.UserIdGroupPair{
+				{GroupId: &backend.ID, Description: new("elbv2.k8s.aws/targetGroupBinding=shared")},
+			}}},
+		})
+		if err != nil {
+			return fmt.Errorf("open %s to the load balancers: %w", chosen.ID, err)
+		}
+	}
+	return nil
+}
+
+// sweep deletes the groups whose names are not to be kept, with the rules that refer to them. One that an interface
+// still has stays, which is an error if all must go.
+func (f firewall) sweep(ctx context.Context, keep map[string]bool, all bool) error {
+	vpcs, err := f.networks.Resources(ctx, f.cluster.Account)
+	if err != nil {
+		return err
+	}
+	var doomed []string
+	for g := range records.Each[ec2api.SecurityGroup](vpcs) {
+		name, ours := strings.CutPrefix(g.Name, f.prefix())
+		if ours && g.VPC == f.cluster.VPC && !keep[name] &&
+			(all || records.First(vpcs, func(i *ec2api.Interface) bool { return slices.Contains(i.Groups, g.ID) }) == nil) {
+			doomed = append(doomed, g.ID)
+		}
+	}
+	for g := range records.Each[ec2api.SecurityGroup](vpcs) {
+		if err := f.revoke(ctx, g, func(r ec2api.Rule) bool { return slices.Contains(doomed, r.Group) }); err != nil {
+			return err
+		}
+	}
+	for _, id := range doomed {
+		if _, err := f.networks.DeleteSecurityGroup(ctx, f.call(), &ec2.DeleteSecurityGroupRequest{GroupId: &id}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

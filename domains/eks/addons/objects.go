@@ -1,0 +1,87 @@
+package addons
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/mulgadc/spinifex/domains/eks/addons/sidecar"
+	"github.com/mulgadc/spinifex/domains/eks/kube"
+)
+
+// addonLabel marks the objects of add-ons. Those without it are the user's, such as a metrics-server from a chart.
+const addonLabel = "eks.amazonaws.com/addon"
+
+// object is one that an add-on has, or every cluster if addon is "".
+type object struct {
+	addon                      string
+	apiVersion, kind, resource string
+	meta                       kube.Meta
+	fields                     kube.Map
+}
+
+func (c *Controller) objects(identities []string) []object {
+	return []object{{
+		"", "v1", "ConfigMap", "configmaps", kube.Meta{Namespace: "kube-system", Name: sidecar.SettingsName},
+		kube.Map{"data": sidecar.Settings{Region: c.cluster.Region, Associations: strings.Join(identities, "\n")}},
+	}, {
+		"", "admissionregistration.k8s.io/v1", "MutatingWebhookConfiguration", "mutatingwebhookconfigurations",
+		kube.Meta{Name: "pod-identity-webhook"}, kube.Map{"webhooks": []kube.Map{{
+			"name": "iam-for-pods.amazonaws.com", "admissionReviewVersions": []string{"v1"}, "sideEffects": "None",
+			// A creation that fails is tried again, but a pod without its identity would stay so.
+			"failurePolicy": "Fail", "reinvocationPolicy": "IfNeeded",
+			"clientConfig": kube.Map{"url": "https://" + sidecar.Address + sidecar.AdmitPath, "caBundle": []byte(c.cluster.CA)},
+			"objectSelector": kube.Map{"matchExpressions": []kube.Map{
+				{"key": "eks.amazonaws.com/skip-pod-identity-webhook", "operator": "DoesNotExist"},
+			}},
+			"rules": []map[string][]string{{"apiGroups": {""}, "apiVersions": {"v1"}, "operations": {"CREATE"}, "resources": {"pods"}}},
+		}}},
+	}, {
+		Metrics, "v1", "Service", "services", kube.Meta{Namespace: "kube-system", Name: Metrics},
+		kube.Map{"spec": kube.Map{"type": "ExternalName", "externalName": "localhost"}},
+	}, {
+		Metrics, "apiregistration.k8s.io/v1", "APIService", "apiservices", kube.Meta{Name: "v1beta1.metrics.k8s.io"},
+		kube.Map{"spec": kube.Map{
+			"group": "metrics.k8s.io", "version": "v1beta1", "groupPriorityMinimum": 100, "versionPriority": 100,
+			"service":  kube.Map{"namespace": "kube-system", "name": Metrics, "port": sidecar.Port},
+			"caBundle": []byte(c.cluster.CA),
+		}},
+	}, {
+		Metrics, "rbac.authorization.k8s.io/v1", "ClusterRole", "clusterroles",
+		kube.Meta{Name: "system:aggregated-metrics-reader", Labels: map[string]string{"rbac.authorization.k8s.io/aggregate-to-view": "true"}},
+		kube.Map{"rules": []map[string][]string{{"apiGroups": {"metrics.k8s.io"}, "resources": {"pods", "nodes"}, "verbs": {"get", "list"}}}},
+	}, {
+		Balancers, networking, "IngressClass", "ingressclasses", kube.Meta{Name: "alb"},
+		kube.Map{"spec": kube.Map{"controller": ingressController}},
+	}}
+}
+
+// install applies the wanted objects and deletes those of the other add-ons.
+func (c *Controller) install(ctx context.Context, w Wanted) error {
+	for _, o := range c.objects(w.Identities) {
+		path := kube.Path(o.apiVersion, o.meta.Namespace, o.resource, o.meta.Name)
+		var existing kube.Any
+		if o.addon != "" {
+			if err := kube.IgnoreNotFound(c.client.Get(ctx, path, &existing)); err != nil {
+				return err
+			}
+			o.meta.Labels = merged(o.meta.Labels, map[string]string{addonLabel: o.addon})
+		}
+		var err error
+		switch wanted, ours := o.addon == "" || slices.Contains(w.Addons, o.addon), existing.Labels[addonLabel] != ""; {
+		case wanted && existing.UID != "" && !ours:
+			err = &kube.Status{Code: http.StatusConflict,
+				Message: "the add-on " + o.addon + " conflicts with the " + o.kind + " " + o.meta.Name + "; delete one of them"}
+		case wanted:
+			o.fields["apiVersion"], o.fields["kind"], o.fields["metadata"] = o.apiVersion, o.kind, o.meta
+			err = c.client.Apply(ctx, path, o.fields, nil)
+		case ours:
+			err = c.client.Delete(ctx, path)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

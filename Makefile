@@ -4,7 +4,7 @@ SHELL       := bash
 .SHELLFLAGS := -e -u -o pipefail -c
 .DEFAULT_GOAL := help
 .DELETE_ON_ERROR:
-.PHONY: help run build console engines package test check lint e2e fuzz soak mutants bench generate fmt go-present
+.PHONY: help run build console engines kine package test check lint e2e fuzz soak mutants bench generate fmt go-present
 
 GO         ?= go
 ARGS       ?=
@@ -52,10 +52,13 @@ console: ## Format, check and build the web console into console/dist, which is 
 engines: go-present ## Put llama.cpp and the converter of models beside bin/spinifex
 	GO=$(GO) scripts/engine-install bin
 
+kine: go-present ## Put the store of Kubernetes control planes beside bin/spinifex
+	$(RELEASED) -C tools/spinifex-kine build -ldflags='-s -w' -o $(CURDIR)/bin/spinifex-kine .
+
 test: go-present ## Everything CI runs: lint, then all tests with the race detector
 	@scripts/apt-install test
 	@# Now, so that no download counts against a test's time limit.
-	@scripts/tool-install rclone terraform aws2 oci-conformance session-manager-plugin
+	@scripts/tool-install rclone terraform aws2 oci-conformance session-manager-plugin helm kubernetes-1.34 spinifex-kine
 	@scripts/boto3-python >/dev/null
 	@$(MAKE) --no-print-directory lint LINTFLAGS=-race
 	$(RELEASED) vet -trimpath -tags fault,testfast ./foundation/... ./cmd/...

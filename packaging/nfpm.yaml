@@ -13,6 +13,7 @@ description: |
   The AWS CLI, SDKs and Terraform work against it unchanged, on one machine or a cluster.
 contents:
   - {src: bin/spinifex, dst: /usr/bin/spinifex}
+  - {src: bin/spinifex-kine, dst: /usr/bin/spinifex-kine}
   - {src: lib/systemd/system/spinifex.service, dst: /usr/lib/systemd/system/spinifex.service}
   - {src: share/doc/spinifex/spinifex.toml, dst: /etc/spinifex/spinifex.toml, type: config|noreplace, file_info: {mode: 0600}}
   - {src: share/doc/spinifex/*, dst: /usr/share/doc/spinifex/}

@@ -19,6 +19,8 @@ type Machines struct {
 	QEMUAccel, QEMUKernel string
 	// DebianMirror is where the packages of appliances come from; "" is the source of the host's apt.
 	DebianMirror string
+	// ProgramsDir, if set, has sets of programs for machines. Versions of Kubernetes that it lacks come from KubernetesMirror.
+	ProgramsDir, KubernetesMirror string
 	// CPUs and MemoryMiB are what the node gives to machines, before overcommit; 0 is all that the host has.
 	CPUs, MemoryMiB                 int64
 	CPUOvercommit, MemoryOvercommit float64
@@ -49,12 +51,24 @@ func machineSettings() []setting {
 			return setPath(&c.Machines.QEMUKernel, v)
 		}},
 		{key: "machines.debian_mirror", set: func(c *Config, v string) error {
-			u, err := url.Parse(v)
-			if v != "" && (err != nil || u.Host == "" || u.User != nil || u.Scheme != "http" && u.Scheme != "https") {
+			if v != "" && !isMirror(v) {
 				return errors.New("want a URL without a password, such as http://mirror.example/debian")
 			}
 			c.Machines.DebianMirror = v
 			return nil
+		}},
+		{key: "machines.kubernetes_mirror", def: "https://dl.k8s.io/release", set: func(c *Config, v string) error {
+			if !isMirror(v) {
+				return errors.New("want a URL without a password, such as https://mirror.example/kubernetes/release")
+			}
+			c.Machines.KubernetesMirror = v
+			return nil
+		}},
+		{key: "machines.programs_dir", set: func(c *Config, v string) error {
+			if c.Machines.ProgramsDir = ""; v == "" {
+				return nil
+			}
+			return setPath(&c.Machines.ProgramsDir, v)
 		}},
 		{key: "machines.cpus", def: "0", number: true, set: func(c *Config, v string) error {
 			return setHostShare(&c.Machines.CPUs, v, "processors", 1<<16)
@@ -120,4 +134,9 @@ func setDurationWithin(field *time.Duration, v string, least, most time.Duration
 	}
 	*field = d
 	return nil
+}
+
+func isMirror(v string) bool {
+	u, err := url.Parse(v)
+	return err == nil && u.Host != "" && u.User == nil && (u.Scheme == "http" || u.Scheme == "https")
 }

@@ -3,7 +3,9 @@ package oidc
 import (
 	"context"
 	"crypto/x509"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"strings"
 	"sync"
 	"time"
@@ -36,6 +38,8 @@ type Issuer struct {
 type Options struct {
 	// Roots are the certificate authorities that vouch for issuers' servers; nil are the system's.
 	Roots *x509.CertPool
+	// Own returns the JSON Web Key Set of an issuer that this cloud runs, and nil for any other. Its keys are never cached.
+	Own func(ctx context.Context, issuer string) ([]byte, error)
 }
 
 // Verifier verifies tokens. It is safe for concurrent use.
@@ -63,6 +67,19 @@ type keySet struct {
 // Verify checks that an issuer has signed a token. Its errors are ErrUnreachable, ErrNoKeys, ErrSignature and
 // those of ctx. Times and audience are for the caller to look at.
 func (v *Verifier) Verify(ctx context.Context, issuer Issuer, token *Token) error {
+	if v.opts.Own != nil {
+		text, err := v.opts.Own(ctx, issuer.URL)
+		if err != nil {
+			return fmt.Errorf("%w: %w", ErrUnreachable, err)
+		}
+		if text != nil {
+			var keys jose.JSONWebKeySet
+			if err := json.Unmarshal(text, &keys); err != nil {
+				return fmt.Errorf("%w: %w", ErrNoKeys, err)
+			}
+			return token.verifyWith(&keys)
+		}
+	}
 	set := v.set(issuer)
 	select {
 	case set.turn <- struct{}{}:

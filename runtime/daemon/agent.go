@@ -53,6 +53,7 @@ func (p *process) wireAgent(context.Context) (domainapi.Domains, error) {
 		Node: name, Bucket: bucket, Records: view, Locks: p.sync, Relays: p.relays(),
 		Sealer:  func() (*seal.Sealer, error) { return seal.Load(p.cfg.Node.SealingKey) },
 		Drivers: host.Drivers, Images: images, Volumes: disks, Plug: plug, FreeMemory: agent.FreeMemory,
+		Programs: p.programs().Dir,
 		Offer: func() machinesapi.Offer {
 			offer := host.Offer
 			offer.Draining = p.drain.isDrained()

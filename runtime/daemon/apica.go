@@ -35,14 +35,14 @@ func apiCA(sealer *seal.Sealer) (*pki.CA, error) {
 
 // apiNames are the names under which clients reach this node's gateway.
 func apiNames(cfg *config.Config) []string {
-	names := []string{"localhost", cfg.Node.Name, "*." + cfg.AWS.Region + "." + cfg.DNS.BaseDomain}
+	names := []string{"localhost", cfg.Node.Name, "*." + cfg.AWS.Region + "." + cfg.DNS.BaseDomain, issuerHost(cfg)}
 	return withBuckets(append(names, cfg.AWSGW.Names...), s3Domains(cfg))
 }
 
 // endpointNames are what guests call VPC endpoints.
 func endpointNames(cfg *config.Config) []string {
 	region, base := cfg.AWS.Region, cfg.DNS.BaseDomain
-	names := []string{"*." + region + "." + base}
+	names := []string{"*." + region + "." + base, issuerHost(cfg)}
 	for _, service := range serviceNames() {
 		names = append(names, ec2api.NewEndpointService(region, service).Host, "*."+service+"."+region+".vpce."+base)
 	}

@@ -17,6 +17,7 @@ import (
 func (p *process) hostedServices(host domainapi.Host) []hosted.Service {
 	return []hosted.Service{
 		p.consoleInGateway(host),
+		p.issuersInGateway(),
 		logsInGateway(),
 		p.newECR(host).Hosted(),
 		p.execInGateway(),

@@ -46,6 +46,7 @@ func rights(host string, role node.Role) node.Rights {
 		t.writes(s3.Bucket, ">")
 		t.writes(index.Bucket, ">")
 		t.servesRegistry()
+		t.asks(node.Link{Own: issuerSubject})
 		t.opensStreams(host)
 		t.asks(node.Link{Own: redeemPrefix + "*"})
 		t.servesModels(host)

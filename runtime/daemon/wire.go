@@ -19,6 +19,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/ecr"
 	"github.com/mulgadc/spinifex/domains/ecs"
 	"github.com/mulgadc/spinifex/domains/ecs/session"
+	"github.com/mulgadc/spinifex/domains/eks/issuer"
 	"github.com/mulgadc/spinifex/domains/iam"
 	"github.com/mulgadc/spinifex/domains/logs"
 	"github.com/mulgadc/spinifex/domains/machines"
@@ -229,7 +230,7 @@ func (p *process) newDNS(host domainapi.Host, names []dnsapi.Source) (*dns.Servi
 		Host: host, Zones: p.domains.zones, NameServers: servers, Fleet: p.domains.fleet,
 		Sources: append([]dnsapi.Source{dns.Endpoints{
 			Fleet: p.domains.fleet, Base: host.BaseDomain, Region: host.Region, Addrs: listenAddrs(p.cfg.AWSGW.Listen),
-			Services: append(serviceNames(), "*.s3"), // buckets, in virtual-host style
+			Services: append(serviceNames(), issuer.Label, "*.s3"), // buckets, in virtual-host style
 		}}, names...),
 	})
 }

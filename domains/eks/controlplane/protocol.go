@@ -9,6 +9,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/eks/pki"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/providers/machine/programs"
 )
 
 const (
@@ -18,14 +19,14 @@ const (
 	Owner = "eks"
 	// Port is where the API server listens, on all addresses.
 	Port = 443
-	// HookPort is a port of the machine's loopback with TLS of the cluster's authority. Requests that the API server
-	// sends there, as to an admission webhook or an aggregated API, reach Uplink.Hooks.
-	HookPort = 8443
 
-	keysFile      = "/etc/eks-keys.json"
-	controlSocket = "/run/eks/control.sock"
-	hookSocket    = "/run/eks/hook.sock"
-	storeSocket   = "/run/eks/private/store.sock"
+	keysFile = "/etc/eks-keys.json"
+	// runDir is in memory.
+	runDir        = "/run/eks/"
+	controlSocket = runDir + "control.sock"
+	// The daemons dial these two: the supervisor's and kine's.
+	cloudSocket = runDir + "cloud.sock"
+	storeSocket = runDir + "store.sock"
 )
 
 // Packages are those of the machine's image. The programs bring all else.
@@ -34,10 +35,15 @@ func Packages() []string { return []string{"ca-certificates"} }
 // Spec describes a control plane of a version such as "1.34". The caller adds Name, Ports and Placement.
 func Spec(version string, keys *pki.Keys) machinesapi.Spec {
 	secrets, _ := json.Marshal(keys) // strings and bytes always encode
+	kubernetes := programs.Kubernetes(version)
 	return machinesapi.Spec{
 		Owner: Owner, Driver: "container", Image: machinesapi.Image{Packages: Packages()},
 		Helper: true, Command: []string{machinesapi.HelperPath, Command},
-		Files:     []machinesapi.File{{Path: keysFile, Content: secrets, Mode: 0o400}},
+		Programs: []string{kubernetes, programs.Kine},
+		Env:      []string{fmt.Sprintf("PATH=%[1]s/%[2]s:%[1]s/%[3]s:/usr/bin:/bin", machinesapi.ProgramsDir, kubernetes, programs.Kine)},
+		Files: []machinesapi.File{
+			{Path: keysFile, Content: secrets, Mode: 0o400}, {Path: "/etc/hosts", Content: []byte("127.0.0.1 localhost\n")},
+		},
 		Resources: machinesapi.Resources{MilliCPU: 2000, Memory: 2 << 30}, ScratchSize: 512 << 20,
 		Restart: machinesapi.RestartAlways, StopTimeout: 15 * time.Second,
 	}

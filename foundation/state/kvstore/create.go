@@ -301,3 +301,26 @@ func BoundEventStream(ctx context.Context, js jetstream.JetStream, name string, 
 		}
 	}
 }
+
+// Create makes a log with the replicas of the declared size; one that exists is no error.
+func (l *Logs) Create(ctx context.Context, id string) error {
+	name := l.prefix + id
+	replicas, err := Open(l.js, name, WithSize(l.size)).replicas()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, createTimeout)
+	defer cancel()
+	cfg := jetstream.StreamConfig{
+		Name: name, Subjects: []string{logSubject(name, "records")}, MaxBytes: l.bytes, Discard: jetstream.DiscardNew,
+		Storage: jetstream.FileStorage, Replicas: replicas, DenyDelete: true,
+	}
+	if _, err = l.js.CreateStream(ctx, cfg); hasCode(err, noPeers) && replicas > 1 { // as for a bucket
+		cfg.Replicas = replicas/2 + 1
+		_, err = l.js.CreateStream(ctx, cfg)
+	}
+	if err != nil && !errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
+		return fmt.Errorf("create %s: %w", name, err)
+	}
+	return nil
+}

@@ -48,6 +48,10 @@ func SnapshotStream(ctx context.Context, js jetstream.JetStream, stream string) 
 	if err != nil {
 		return nil, nil, fmt.Errorf("snapshot of stream %s: %w", stream, err)
 	}
+	release, err := holdLog(conn, stream)
+	if err != nil {
+		return nil, nil, fmt.Errorf("snapshot of stream %s: %w", stream, errors.Join(err, chunks.Unsubscribe()))
+	}
 	snapshot := &StreamSnapshot{Stream: stream}
 	answer, err := call(ctx, conn, apiPrefix+"STREAM.SNAPSHOT."+stream, map[string]any{
 		"deliver_subject": inbox, "no_consumers": true, "jsck": true, "chunk_size": snapshotChunk,
@@ -56,9 +60,11 @@ func SnapshotStream(ctx context.Context, js jetstream.JetStream, stream string) 
 		err = json.Unmarshal(answer, snapshot)
 	}
 	if err != nil {
+		release()
 		return nil, nil, fmt.Errorf("snapshot of stream %s: %w", stream, errors.Join(err, chunks.Unsubscribe()))
 	}
 	return snapshot, func(yield func([]byte, error) bool) {
+		defer release()
 		defer func() { _ = chunks.Unsubscribe() }() // fails only when the connection is gone
 		for {
 			data, err := nextChunk(ctx, chunks)

@@ -58,6 +58,8 @@ type Options struct {
 	Drivers map[string]machine.Driver
 	Images  Images
 	Volumes Volumes
+	// Programs returns the directory of one of Spec.Programs. Like Images.Get it may take long.
+	Programs func(ctx context.Context, set string, progress func(string)) (string, error)
 	// Plug puts a VPC's network interface into the network namespace at a path.
 	Plug func(ctx context.Context, id, namespace, device string) error
 	// Relays serve the connections of machinesapi.Relay, by service.

@@ -79,6 +79,9 @@ func (w *worker) start(ctx, intent context.Context, r *machinesapi.Record,
 	if err != nil {
 		return machinesapi.ReasonStartFailed, err
 	}
+	if boot.Programs, err = w.fetchPrograms(intent, r.Spec.Programs); err != nil {
+		return machinesapi.ReasonImage, err
+	}
 	if seen.State == "" {
 		image, err := w.fetchImage(intent, r.Spec.Image)
 		if err != nil {
@@ -166,20 +169,40 @@ func (w *worker) describe(r *machinesapi.Record) (machine.Boot, error) {
 	return boot, err
 }
 
-// fetchImage gets an image and meanwhile reports how far that is.
 func (w *worker) fetchImage(ctx context.Context, source machinesapi.Image) (image machine.Image, err error) {
+	w.prepare(ctx, func(ctx context.Context, tell func(string)) { image, err = w.agent.opts.Images.Get(ctx, source, tell) })
+	return image, err
+}
+
+func (w *worker) fetchPrograms(ctx context.Context, sets []string) (dirs map[string]string, err error) {
+	if len(sets) == 0 {
+		return nil, nil
+	}
+	dirs = map[string]string{}
+	w.prepare(ctx, func(ctx context.Context, tell func(string)) {
+		for _, set := range sets {
+			if dirs[machinesapi.ProgramsDir+"/"+set], err = w.agent.opts.Programs(ctx, set, tell); err != nil {
+				return
+			}
+		}
+	})
+	return dirs, err
+}
+
+// prepare runs fetch and meanwhile reports how far it is.
+func (w *worker) prepare(ctx context.Context, fetch func(ctx context.Context, tell func(string))) {
 	ctx, cancel := context.WithTimeout(ctx, imageTimeout)
 	defer cancel()
 	var progress atomic.Pointer[string]
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		image, err = w.agent.opts.Images.Get(ctx, source, func(text string) { progress.Store(&text) })
+		fetch(ctx, func(text string) { progress.Store(&text) })
 	}()
 	for {
 		select {
 		case <-done:
-			return image, err
+			return
 		case <-time.After(progressEvery):
 			w.report.Status.Message = "preparing the image"
 			if text := progress.Load(); text != nil {

@@ -1,0 +1,214 @@
+package controlplane
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/mulgadc/spinifex/domains/eks/addons/sidecar"
+	"github.com/mulgadc/spinifex/domains/eks/kube"
+	"github.com/mulgadc/spinifex/domains/eks/link"
+	"github.com/mulgadc/spinifex/domains/eks/pki"
+	"github.com/mulgadc/spinifex/foundation/privatefile"
+	"github.com/mulgadc/spinifex/providers/machine/programs"
+)
+
+// orderFile has the last order, and no secret.
+const orderFile = "/var/lib/eks-control-plane.json"
+
+type supervisor struct {
+	keys     pki.Keys
+	jwks     []byte
+	admin    *tls.Config
+	kube     *kube.Client
+	daemons  *link.Daemons
+	backlogs map[string]*backlog
+	// logins is the authenticator's log.
+	log, logins *slog.Logger
+
+	kine, apiServer, controllers, scheduler *program
+
+	mu      sync.Mutex
+	order   order
+	pending chan Config
+	applied atomic.Pointer[Config]
+}
+
+// Run supervises the control plane of the machine that it runs in, until ctx ends.
+func Run(ctx context.Context, log *slog.Logger) error {
+	s := newSupervisor(log)
+	if err := s.load(); err != nil {
+		return err
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return s.converge(ctx) })
+	group.Go(func() error { return s.serveControl(ctx) })
+	group.Go(func() error { return s.serveHooks(ctx) })
+	group.Go(func() error {
+		listener, err := link.Listen(cloudSocket)
+		if err != nil {
+			return err
+		}
+		return s.daemons.Run(ctx, listener)
+	})
+	for logType, lines := range s.backlogs {
+		group.Go(func() error { lines.ship(ctx, logType, s.daemons); return nil })
+	}
+	if err := group.Wait(); !errors.Is(err, net.ErrClosed) {
+		return err
+	}
+	return nil
+}
+
+func newSupervisor(log *slog.Logger) *supervisor {
+	s := &supervisor{log: log, daemons: link.NewDaemons(), backlogs: map[string]*backlog{}, pending: make(chan Config, 1)}
+	to := func(logType string) func(string) {
+		s.backlogs[logType] = new(backlog)
+		return s.backlogs[logType].add
+	}
+	s.logins = slog.New(slog.NewTextHandler(&lineWriter{take: to(logAuthenticator)}, nil))
+	s.kine = &program{name: programs.Kine, log: log}
+	s.apiServer = &program{name: "kube-apiserver", needs: storeReady, stdout: to(logAudit), stderr: to(logAPI), log: log}
+	s.controllers = &program{name: "kube-controller-manager", needs: s.apiReady, stderr: to(logControllers), log: log}
+	s.scheduler = &program{name: "kube-scheduler", needs: s.apiReady, stderr: to(logScheduler), log: log}
+	return s
+}
+
+func readJSON(path string, into any) error {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(text, into)
+}
+
+func (s *supervisor) load() (err error) {
+	if err := readJSON(keysFile, &s.keys); err != nil {
+		return fmt.Errorf("%s is for the machines of EKS: %w", Command, err)
+	}
+	if s.jwks, err = s.keys.JWKS(); err != nil {
+		return err
+	}
+	if s.admin, err = s.keys.Admin("eks:control-plane"); err != nil {
+		return err
+	}
+	s.kube = kube.New(kube.Config{Server: apiURL, TLS: s.admin.Clone()})
+	if err := readJSON(orderFile, &s.order); err == nil {
+		s.pending <- s.order.Config
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := os.MkdirAll(runDir, 0o700); err != nil {
+		return err
+	}
+	return writeCredentials(&s.keys)
+}
+
+// converge applies each Config. At the end it stops the programs in order: the API server hangs without its store.
+func (s *supervisor) converge(ctx context.Context) error {
+	for _, p := range []*program{s.kine, s.apiServer, s.controllers, s.scheduler} {
+		defer p.stop()
+	}
+	s.kine.ensure(ctx, []string{etcdSocket, storeSocket, storeKeyFile})
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case config := <-s.pending:
+			for logType, lines := range s.backlogs {
+				lines.enable(slices.Contains(config.Logs, logType))
+			}
+			if err := writeServing(&s.keys, &config); err != nil {
+				return err
+			}
+			s.apiServer.ensure(ctx, config.apiServerFlags())
+			s.controllers.ensure(ctx, controllerFlags())
+			s.scheduler.ensure(ctx, schedulerFlags())
+			s.applied.Store(&config)
+		}
+	}
+}
+
+func (s *supervisor) accept(o order) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	same := o.Config.Digest() == s.order.Config.Digest()
+	switch c := o.Config; {
+	case !c.Address.IsValid() || !c.Services.IsValid() || !strings.HasPrefix(c.Issuer, "https://"):
+		return errors.New("a configuration needs an address, a range for services and an issuer with https")
+	case o.Generation < s.order.Generation:
+		return errors.New("a later reconciler has configured this control plane")
+	case o.Generation == s.order.Generation && same:
+		return nil
+	}
+	text, err := json.Marshal(o)
+	if err == nil {
+		err = privatefile.Write(orderFile, text)
+	}
+	if err != nil {
+		return err
+	}
+	if s.order = o; !same {
+		select {
+		case <-s.pending:
+		default:
+		}
+		s.pending <- o.Config
+	}
+	return nil
+}
+
+func (s *supervisor) serveControl(ctx context.Context) error {
+	listener, err := link.Listen(controlSocket)
+	if err != nil {
+		return err
+	}
+	mux := http.NewServeMux()
+	handle(mux, "/status", s.status)
+	handle(mux, "/config", func(ctx context.Context, o order) (Status, error) {
+		if err := s.accept(o); err != nil {
+			return Status{}, err
+		}
+		return s.status(ctx, struct{}{})
+	})
+	return serve(ctx, listener, mux)
+}
+
+func (s *supervisor) serveHooks(ctx context.Context) error {
+	pair, err := s.keys.CA.Issue(pki.Subject{User: "webhooks", Hosts: []string{"127.0.0.1", "localhost", "metrics-server.kube-system.svc"}})
+	if err != nil {
+		return err
+	}
+	certificate, err := pair.TLS()
+	if err != nil {
+		return err
+	}
+	listener, err := tls.Listen("tcp", hookAddress, &tls.Config{Certificates: []tls.Certificate{certificate}})
+	if err != nil {
+		return err
+	}
+	mux := http.NewServeMux()
+	handle(mux, "/authenticate", s.authenticate)
+	handle(mux, "/authorize", authorize)
+	mux.Handle("/", sidecar.New(s.kube, s.log))
+	return serve(ctx, listener, mux)
+}
+
+// serve stops accepting when ctx ends. Open connections go on, for the API server's last requests.
+func serve(ctx context.Context, listener net.Listener, handler http.Handler) error {
+	defer context.AfterFunc(ctx, func() { _ = listener.Close() })()
+	return (&http.Server{Handler: handler, ReadHeaderTimeout: callTimeout}).Serve(listener)
+}

@@ -1,0 +1,273 @@
+package store
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+)
+
+const (
+	// A record takes no more calls once it has this many, or this many bytes.
+	batchCalls, batchBytes = 512, 256 << 10
+
+	retryPause  = 100 * time.Millisecond
+	expiryEvery = 2 * time.Second
+)
+
+// ErrDiverged means that the log does not continue what the Store has seen: it was restored from a backup, or trimmed
+// while the Store was cut off. A new Store reads it afresh.
+var ErrDiverged = errors.New("the log does not continue this copy")
+
+// Run reads the log and then serves calls until ctx ends or the log cannot be followed. It waits out a log that is away.
+func (s *Store) Run(ctx context.Context) error {
+	var loops sync.WaitGroup
+	defer loops.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if err := s.load(ctx); err != nil {
+		return err
+	}
+	close(s.ready)
+	loops.Go(func() { s.follow(ctx) })
+	loops.Go(func() { s.trim(ctx) })
+	expiry := time.NewTicker(expiryEvery)
+	defer expiry.Stop()
+	for {
+		var batch []call
+		select {
+		case c := <-s.calls:
+			batch = s.gather(c)
+		case <-expiry.C:
+			batch = s.expired()
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+		if len(batch) > 0 {
+			if err := s.commit(ctx, batch); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+func (s *Store) load(ctx context.Context) error {
+	last, err := persist(ctx, s, func() (Entry, error) { return s.log.Last(ctx) })
+	if err != nil {
+		return err
+	}
+	first := int64(1)
+	if last.Number > 0 {
+		r, err := unseal(s.key, last)
+		if err != nil {
+			return err
+		}
+		s.state.last = uint64(r.Floor) - 1
+		_ = s.log.Trim(ctx, uint64(r.Floor)) // in case it is full; the loop trims again
+		// The log may be from a backup, and clients must not meet a revision twice. Nothing writes once a microsecond.
+		first = time.Now().UnixMicro()
+	}
+	for won := false; !won; {
+		if _, err := s.catchUp(ctx, nil); err != nil {
+			return err
+		}
+		r, _ := s.decide(nil)
+		r.Revision = max(r.Revision, first)
+		if won, err = s.append(ctx, r); err != nil {
+			return err
+		}
+	}
+	s.Compact(s.Revision() + 1) // events near the floor lack what was before them
+	return nil
+}
+
+func (s *Store) gather(first call) []call {
+	batch := []call{first}
+	for size := len(first.Key) + len(first.Value); size < batchBytes && len(batch) < batchCalls; {
+		select {
+		case c := <-s.calls:
+			batch, size = append(batch, c), size+len(c.Key)+len(c.Value)
+		default:
+			return batch
+		}
+	}
+	return batch
+}
+
+func (s *Store) expired() (batch []call) {
+	now := time.Now().Unix()
+	for key, item := range s.state.expiring {
+		if item.Expires < now && len(batch) < 4*batchCalls {
+			batch = append(batch, call{Write{Key: key, Revision: item.Modified, Delete: true}, make(chan outcome, 1)})
+		}
+	}
+	return batch
+}
+
+func (s *Store) decide(batch []call) (*record, []outcome) {
+	writes := make([]Write, len(batch))
+	for i, c := range batch {
+		writes[i] = c.Write
+		writes[i].Delete = c.Delete || c.Key == "" // of a key that never exists
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.state.decide(writes, time.Now().Unix())
+}
+
+// commit answers a batch. An append that succeeds proves that the state was current; without one the log is asked.
+func (s *Store) commit(ctx context.Context, batch []call) (err error) {
+	for current := false; ; current = true {
+		r, outcomes := s.decide(batch)
+		settled := current
+		if len(r.Changes) > 0 {
+			settled, err = s.append(ctx, r)
+		} else if !current {
+			_, err = s.catchUp(ctx, nil)
+		}
+		if refused(err) {
+			return s.refuse(ctx, batch, err)
+		}
+		if err != nil {
+			return err
+		}
+		if settled {
+			for i, c := range batch {
+				c.answer <- outcomes[i]
+			}
+			return nil
+		}
+	}
+}
+
+func refused(err error) bool { return errors.Is(err, ErrNoSpace) || errors.Is(err, ErrTooLarge) }
+
+// refuse fails the writes of a batch and answers its reads.
+func (s *Store) refuse(ctx context.Context, batch []call, reason error) error {
+	var reads []call
+	for _, c := range batch {
+		if c.Key == "" {
+			reads = append(reads, c)
+		} else {
+			c.answer <- outcome{err: reason}
+		}
+	}
+	return s.commit(ctx, reads)
+}
+
+// append reports whether the record, and not another Store's, has become the next. It repeats the same bytes until it
+// knows, so a lost answer neither loses nor doubles a write.
+func (s *Store) append(ctx context.Context, r *record) (won bool, err error) {
+	after := s.state.last
+	sealed, err := r.seal(s.key, after+1)
+	if err != nil {
+		return false, err
+	}
+	for wait := time.Millisecond; ; wait = min(2*wait, retryPause) {
+		if won, err = persist(ctx, s, func() (bool, error) { return s.log.Append(ctx, after, sealed) }); err != nil {
+			return false, err
+		}
+		if won {
+			s.apply(r, sealed)
+			return true, nil
+		}
+		pause(ctx, wait) // the winner may still be on its way to the disks
+		if won, err = s.catchUp(ctx, sealed); err != nil || s.state.last > after {
+			return won, err
+		}
+		if wait == retryPause {
+			if last, err := s.log.Last(ctx); err == nil && last.Number < after {
+				return false, fmt.Errorf("%w: it ends at record %d, not %d", ErrDiverged, last.Number, after)
+			}
+		}
+	}
+}
+
+// catchUp applies the records that this Store has not seen, and reports whether own was among them.
+func (s *Store) catchUp(ctx context.Context, own []byte) (found bool, err error) {
+	for {
+		page, err := persist(ctx, s, func() (Page, error) { return s.log.Read(ctx, s.state.last) })
+		if err != nil {
+			return false, err
+		}
+		for _, e := range page.Entries {
+			r, err := unseal(s.key, e)
+			if err != nil {
+				return false, err
+			}
+			if e.Number != s.state.last+1 || s.state.fingerprint != "" && s.state.fingerprint != string(r.Previous) {
+				return false, fmt.Errorf("%w: record %d does not follow %d", ErrDiverged, e.Number, s.state.last)
+			}
+			s.apply(r, e.Data)
+			found = found || bytes.Equal(e.Data, own)
+		}
+		if !page.More {
+			return found, nil
+		}
+	}
+}
+
+func (s *Store) apply(r *record, sealed []byte) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.state.apply(r, sealed)
+	close(s.changed)
+	s.changed = make(chan struct{})
+	if s.state.dropped > s.state.limits.Slack/2 {
+		s.state.dropped = 0
+		select {
+		case s.trims <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// follow brings the writes of other Stores to this one's watches.
+func (s *Store) follow(ctx context.Context) {
+	for ctx.Err() == nil {
+		if s.log.Await(ctx) != nil {
+			pause(ctx, retryPause)
+		}
+		_, _ = s.submit(ctx, Write{}) // the commit loop reports what fails
+	}
+}
+
+func (s *Store) trim(ctx context.Context) {
+	for retry := (<-chan time.Time)(nil); ; {
+		select {
+		case <-s.trims:
+		case <-retry:
+		case <-ctx.Done():
+			return
+		}
+		s.mu.Lock()
+		floor := s.state.floor()
+		s.mu.Unlock()
+		if retry = nil; s.log.Trim(ctx, floor) != nil { // as during a backup
+			retry = time.After(time.Second)
+		}
+	}
+}
+
+// persist repeats a call of the log until it is answered.
+func persist[T any](ctx context.Context, s *Store, try func() (T, error)) (T, error) {
+	for reported := ""; ; pause(ctx, retryPause) {
+		v, err := try()
+		if err == nil || refused(err) || ctx.Err() != nil {
+			return v, errors.Join(err, ctx.Err())
+		}
+		if err.Error() != reported {
+			reported = err.Error()
+			s.logger.Error("the store's log is unavailable", "error", err)
+		}
+	}
+}
+
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}

@@ -1,0 +1,186 @@
+package kvstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/mulgadc/spinifex/foundation/state/clustersize"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync/natskv"
+)
+
+// ErrFull is an append to a log that has reached its size.
+var ErrFull = errors.New("kvstore: the log is full")
+
+const (
+	logPrefix = eventPrefix + "log-"
+	// yieldTime is how long a writer waits at most for one that has lost against it.
+	yieldTime = 100 * time.Millisecond
+
+	appended, outrun = "+", "!"
+)
+
+func logSubject(stream, topic string) string { return "spinifex.log." + stream + "." + topic }
+
+// Logs are streams of numbered records that several writers append to by compare-and-swap. Backups and the management
+// of replicas treat them as they do buckets.
+type Logs struct {
+	js     jetstream.JetStream
+	size   clustersize.Size
+	prefix string
+	bytes  int64
+}
+
+// NewLogs returns the logs of an owner such as "eks", each of at most so many bytes. It does no I/O.
+func NewLogs(js jetstream.JetStream, size clustersize.Size, owner string, bytes int64) *Logs {
+	return &Logs{js, size, logPrefix + owner + "-", bytes}
+}
+
+// Delete deletes a log; one that does not exist is no error.
+func (l *Logs) Delete(ctx context.Context, id string) error {
+	return DropStream(ctx, l.js, l.prefix+id)
+}
+
+// List returns the ids of the logs.
+func (l *Logs) List(ctx context.Context) (ids []string, err error) {
+	streams, err := StreamNames(ctx, l.js)
+	for _, stream := range streams {
+		if id, ok := strings.CutPrefix(stream, l.prefix); ok {
+			ids = append(ids, id)
+		}
+	}
+	return ids, err
+}
+
+// Log is one writer's handle of a log. It is safe for concurrent use.
+type Log struct {
+	js           jetstream.JetStream
+	stream       jetstream.Stream
+	name, writer string
+	notices      *nats.Subscription
+	news, passed chan struct{}
+	won, wanted  atomic.Bool
+}
+
+// Open opens a log for a named writer. It never creates one: an empty log must not pass for a lost one.
+func (l *Logs) Open(ctx context.Context, id, writer string) (log *Log, err error) {
+	log = &Log{js: l.js, name: l.prefix + id, writer: writer, news: make(chan struct{}, 1), passed: make(chan struct{}, 1)}
+	log.stream, err = natskv.Ask(ctx, func(ctx context.Context) (jetstream.Stream, error) { return l.js.Stream(ctx, log.name) })
+	if err == nil {
+		log.notices, err = l.js.Conn().Subscribe(logSubject(log.name, "notices"), log.hear)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("open %s: %w", log.name, err)
+	}
+	return log, nil
+}
+
+// Close ends News.
+func (l *Log) Close() { _ = l.notices.Unsubscribe() } // fails only when the connection is gone
+
+// News is signalled when another writer has appended. A signal may be lost.
+func (l *Log) News() <-chan struct{} { return l.news }
+
+func (l *Log) hear(m *nats.Msg) {
+	what, writer, _ := strings.Cut(string(m.Data), " ")
+	if writer == l.writer {
+		return
+	}
+	l.wanted.Store(what == outrun)
+	if what == appended {
+		l.won.Store(false)
+		for _, signal := range []chan struct{}{l.news, l.passed} {
+			select {
+			case signal <- struct{}{}:
+			default:
+			}
+		}
+	}
+}
+
+func (l *Log) tell(what string) {
+	_ = l.js.Conn().Publish(logSubject(l.name, "notices"), []byte(what+" "+l.writer)) // only a hint
+}
+
+// yield lets a writer that has lost go first. It has to read before it can try again, so it would never beat a busy one.
+func (l *Log) yield(ctx context.Context) {
+	for limit := time.After(yieldTime); l.won.Load() && l.wanted.Load(); {
+		select {
+		case <-l.passed:
+		case <-limit:
+			l.wanted.Store(false)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// Append writes record number after+1; the first is 1. It is ErrConflict if after is not the last, or another append is
+// under way. After errors other than that, ErrFull and ErrTooLarge, the record may still be written.
+func (l *Log) Append(ctx context.Context, after uint64, record []byte) error {
+	const wrongSequence, inFlight, storeFailed = 10071, 10164, 10077
+	l.yield(ctx)
+	_, err := l.js.Publish(ctx, logSubject(l.name, "records"), record,
+		jetstream.WithExpectLastSequencePerSubject(after), jetstream.WithRetryAttempts(0))
+	l.won.Store(err == nil)
+	switch {
+	case err == nil:
+		l.tell(appended)
+	case hasCode(err, wrongSequence), hasCode(err, inFlight):
+		l.tell(outrun)
+		return ErrConflict
+	case hasCode(err, storeFailed) && strings.Contains(err.Error(), "maximum bytes"):
+		return ErrFull
+	}
+	return translate(err)
+}
+
+// Next returns the first record that is kept after a number, or number 0. The stream's leader answers.
+func (l *Log) Next(ctx context.Context, after uint64) (uint64, []byte, error) {
+	return logRecord(l.stream.GetMsg(ctx, after+1, jetstream.WithGetMsgSubject(logSubject(l.name, "records"))))
+}
+
+// Last returns the last record, or number 0.
+func (l *Log) Last(ctx context.Context) (uint64, []byte, error) {
+	return logRecord(l.stream.GetLastMsgForSubject(ctx, logSubject(l.name, "records")))
+}
+
+func logRecord(m *jetstream.RawStreamMsg, err error) (uint64, []byte, error) {
+	switch {
+	case errors.Is(err, jetstream.ErrMsgNotFound):
+		return 0, nil, nil
+	case err != nil:
+		return 0, nil, err
+	}
+	return m.Sequence, m.Data, nil
+}
+
+// Trim drops the records before a number, which must not be above the last. It is ErrConflict during a snapshot, which
+// would miss both those records and the later ones that replace them.
+func (l *Log) Trim(ctx context.Context, before uint64) error {
+	if before <= 1 { // to JetStream, 0 means all
+		return nil
+	}
+	switch _, err := l.js.Conn().RequestWithContext(ctx, logSubject(l.name, "hold"), nil); {
+	case err == nil:
+		return ErrConflict
+	case !errors.Is(err, nats.ErrNoResponders):
+		return err
+	}
+	return l.stream.Purge(ctx, jetstream.WithPurgeSequence(before))
+}
+
+// holdLog keeps a stream that is a log from being trimmed until release is called or the connection ends.
+func holdLog(conn *nats.Conn, stream string) (release func(), err error) {
+	if !strings.HasPrefix(stream, logPrefix) {
+		return func() {}, nil
+	}
+	hold, err := conn.Subscribe(logSubject(stream, "hold"), func(m *nats.Msg) { _ = m.Respond(nil) }) // silence holds too
+	return func() { _ = hold.Unsubscribe() }, err
+}

@@ -9,7 +9,6 @@ import (
 	"github.com/mulgadc/spinifex/domains/admission/quota"
 	"github.com/mulgadc/spinifex/domains/all/domainapi"
 	"github.com/mulgadc/spinifex/domains/ec2"
-	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/elbv2"
 	"github.com/mulgadc/spinifex/domains/elbv2/dataplane"
 	"github.com/mulgadc/spinifex/domains/elbv2/supervisor"
@@ -39,10 +38,10 @@ func (inProcess) Call(ctx context.Context, call *aws.Call, op aws.Operation, in 
 	return op.Handler(ctx, call, in)
 }
 
-// withinQuotas carries out what a service does for an account. The cloud's own account has no quotas.
+// withinQuotas carries out what a service does for an account. A service's hidden accounts have no quotas.
 func withinQuotas(quotas *quota.Service) func(context.Context, *aws.Call, aws.Operation, any) (any, error) {
 	return func(ctx context.Context, call *aws.Call, op aws.Operation, in any) (any, error) {
-		if call.Account == ec2api.SystemAccount {
+		if !aws.IsAccount(call.Account) {
 			return op.Handler(ctx, call, in)
 		}
 		return quotas.Gate(inProcess{}).Call(ctx, call, op, in)

@@ -54,6 +54,10 @@ func (c *Controller) objects(identities []string) []object {
 	}, {
 		Balancers, networking, "IngressClass", "ingressclasses", kube.Meta{Name: "alb"},
 		kube.Map{"spec": kube.Map{"controller": ingressController}},
+	}, {
+		Storage, "storage.k8s.io/v1", "StorageClass", "storageclasses", kube.Meta{Name: "gp2"},
+		kube.Map{"provisioner": "ebs.csi.aws.com", "parameters": kube.Map{"type": "gp2", "fsType": "ext4"},
+			"volumeBindingMode": "WaitForFirstConsumer", "allowVolumeExpansion": true},
 	}}
 }
 

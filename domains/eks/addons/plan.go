@@ -45,12 +45,15 @@ func (w *world) newPlan(key string, a *annotations, scheme string, tags map[stri
 	scheme = cmp.Or(a.choice("scheme", internal, public), scheme)
 	tags = merged(tags, map[string]string{clusterTag: w.cluster.Name, w.cluster.ownerTag(): "owned"})
 	p := &plan{Stack: elbv2api.Stack{Key: key, Balancer: api.CreateLoadBalancerInput{
-		Scheme: &scheme, Tags: resource.TagsAs[api.Tag](resource.TagList(tags)),
+		Scheme:        &scheme,
 		IpAddressType: new(cmp.Or(a.text("ip-address-type"), api.IpAddressTypeIpv4)),
 		Subnets:       named(w, a, "subnets", func(s *ec2api.Subnet) (resource.Head, string) { return s.Head, s.VPC }),
 		SecurityGroups: named(w, a, "security-groups",
 			func(g *ec2api.SecurityGroup) (resource.Head, string) { return g.Head, g.VPC }),
 	}}}
+	for _, key := range slices.Sorted(maps.Keys(tags)) { // in order, since plans are compared
+		p.Balancer.Tags = append(p.Balancer.Tags, api.Tag{Key: &key, Value: new(tags[key])})
+	}
 	p.Backend = a.choice("manage-backend-security-group-rules", "true", "false") == "true" || p.Balancer.SecurityGroups == nil
 	if p.Balancer.Subnets == nil {
 		p.Balancer.Subnets = w.discoverSubnets(scheme == public)

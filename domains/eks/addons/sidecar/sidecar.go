@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net/http"
 
-	"github.com/mulgadc/spinifex/domains/eks/fargate"
 	"github.com/mulgadc/spinifex/domains/eks/kube"
 )
 
@@ -24,7 +23,6 @@ func New(client *kube.Client, log *slog.Logger) http.Handler {
 	const base = "GET /apis/" + metricsVersion
 	for pattern, serve := range map[string]handler{
 		"POST " + AdmitPath:                   admission{client}.review,
-		fargate.Route:                         fargate.Review,
 		base:                                  discovery,
 		base + "/nodes":                       m.nodes,
 		base + "/nodes/{name}":                m.nodes,

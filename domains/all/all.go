@@ -12,6 +12,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/ec2"
 	"github.com/mulgadc/spinifex/domains/ecr"
 	"github.com/mulgadc/spinifex/domains/ecs"
+	"github.com/mulgadc/spinifex/domains/eks"
 	"github.com/mulgadc/spinifex/domains/elbv2"
 	"github.com/mulgadc/spinifex/domains/iam"
 	"github.com/mulgadc/spinifex/domains/logs"
@@ -39,6 +40,7 @@ func domains() domainapi.Domains {
 		(*ec2.Service)(nil).Domain(),
 		(*ecs.Service)(nil).Domain(),
 		(*ecr.Service)(nil).Domain(),
+		(*eks.Service)(nil).Domain(),
 		(*elbv2.Service)(nil).Domain(),
 		(*iam.Service)(nil).Domain(nil),
 		(*logs.Service)(nil).Domain(),

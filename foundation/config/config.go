@@ -93,6 +93,7 @@ type Config struct {
 	}
 	Machines Machines
 	ELBv2    ELBv2
+	EKS      EKS
 	// AutoScaling.Period is the time between two measurements of an ECS service.
 	AutoScaling struct{ Period time.Duration }
 	Ochre       Ochre

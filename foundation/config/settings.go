@@ -42,7 +42,7 @@ type setting struct {
 // The default region is us-east-1 because clients sign the calls of global services (Route 53, IAM)
 // for us-east-1 whatever their region is: with this default, one region serves everything.
 func settings() []setting {
-	return slices.Concat(nodeSettings(), rdsSettings(), taskSettings(), machineSettings(), elbv2Settings(), ochreSettings())
+	return slices.Concat(nodeSettings(), rdsSettings(), taskSettings(), machineSettings(), eksSettings(), elbv2Settings(), ochreSettings())
 }
 
 func nodeSettings() []setting {

@@ -112,6 +112,10 @@ var importRules = []importRule{
 		Why: "it uses the product from outside",
 	},
 	{
+		From: "internal/ekslab", Allow: []string{"internal/...", "domains/machines/machinesapi", "domains/eks/..."},
+		Why: "it runs Kubernetes clusters for tests and benchmarks",
+	},
+	{
 		From: "internal/rdslab", Allow: []string{"internal/...", "domains/machines/machinesapi", "domains/rds/catalog"},
 		Why: "it uses the product from outside",
 	},
@@ -199,7 +203,7 @@ var externalRules = []externalRule{
 	{
 		Path: "github.com/stretchr/testify", Tests: true,
 		Only: []string{"providers/objectstore/storetest", "internal/testkit/...", "internal/testnet", "internal/cloud", "internal/machinelab",
-			"internal/rdslab", "internal/elblab",
+			"internal/rdslab", "internal/elblab", "internal/ekslab",
 			"foundation/state/kvsync/kvsynctest", "providers/container/containertest", "providers/machine/machinetest", "tests/..."},
 		Why: "assertions are for tests",
 	},
@@ -207,7 +211,7 @@ var externalRules = []externalRule{
 	{Path: "pgregory.net/rapid", Tests: true, Only: []string{"foundation/state/kvsync/kvsynctest"}, Why: "generated cases are for tests"},
 	{Path: "github.com/anishathalye/porcupine", Tests: true, Only: []string{"foundation/state/kvsync/kvsynctest"}, Why: "histories are for tests"},
 	{
-		Path: "github.com/aws/aws-sdk-go", Tests: true, Only: []string{"providers/objectstore/...", "internal/cloud", "internal/elblab", "internal/rdslab", "bench/...", "tests/..."},
+		Path: "github.com/aws/aws-sdk-go", Tests: true, Only: []string{"providers/objectstore/...", "internal/cloud", "internal/elblab", "internal/ekslab", "internal/rdslab", "bench/...", "tests/..."},
 		Why: "we answer AWS's clients; only the S3 driver is one",
 	},
 	{Path: "github.com/spf13/cobra", Only: []string{"cmd/..."}, Why: "commands are built in cmd"},

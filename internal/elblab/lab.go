@@ -54,7 +54,7 @@ func (r Result[T]) Must(t testing.TB) T {
 
 // Start starts the cloud.
 func Start(t testing.TB, o machinelab.Options) *Lab {
-	o.Appliances = [][]string{elbv2api.Packages()}
+	o.Appliances = append(o.Appliances, elbv2api.Packages())
 	l := &Lab{Lab: machinelab.Start(t, o), T: t}
 	l.Use(l.Nodes[0])
 	l.VPC = Try(l.EC2.CreateVpc(&ec2.CreateVpcInput{CidrBlock: new("10.0.0.0/16")})).Must(t).Vpc.VpcId

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"flag"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -36,12 +37,24 @@ const (
 
 // Main builds spinifex with those build tags, stores its path, and runs the tests in namespaces of their own. It
 // does neither if the flags select no test and no benchmark.
-func Main(m *testing.M, binary *string, tags ...string) {
+func Main(m *testing.M, binary *string, tags ...string) { MainWithTools(m, binary, nil, tags...) }
+
+// MainWithTools is Main after scripts/tool-install, for which the namespaces have no network.
+func MainWithTools(m *testing.M, binary *string, tools []string, tags ...string) {
 	if flag.Parse(); !selected() {
 		os.Exit(m.Run())
 	}
 	testnet.Main(m, func(ctx context.Context, dir string) error {
-		_, err := process.Build(ctx, dir, "./cmd/spinifex", tags...)
+		root, err := process.Root()
+		if err != nil {
+			return err
+		}
+		for _, tool := range tools {
+			if out, err := exec.CommandContext(ctx, filepath.Join(root, "scripts", "tool-install"), tool).CombinedOutput(); err != nil {
+				return fmt.Errorf("install %s: %w: %s", tool, err, out)
+			}
+		}
+		_, err = process.Build(ctx, dir, "./cmd/spinifex", tags...)
 		return err
 	}, func(dir string) { *binary = filepath.Join(dir, "spinifex") })
 }

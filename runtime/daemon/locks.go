@@ -9,6 +9,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/admission/quota"
 	"github.com/mulgadc/spinifex/domains/all"
+	"github.com/mulgadc/spinifex/domains/eks"
 	"github.com/mulgadc/spinifex/domains/network"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/election"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
@@ -19,7 +20,11 @@ import (
 
 // daemonLocks are all leases of a process, those of the roles that it runs. A key that two of them had would panic
 // when they are made.
-type daemonLocks struct{ leases []*kvsync.Lease }
+type daemonLocks struct {
+	leases []*kvsync.Lease
+	// clusters has those of Kubernetes clusters. Only a daemon has it.
+	clusters *kvsync.LeaseGroup
+}
 
 // newDaemonLocks builds the leases of the roles that a process runs, once. holders are "<node>/<role>".
 func newDaemonLocks(store kvsync.KVStore, nodeName string, roles []node.Role, ttl time.Duration) *daemonLocks {
@@ -36,6 +41,9 @@ func newDaemonLocks(store kvsync.KVStore, nodeName string, roles []node.Role, tt
 			}
 		}
 	}
+	if slices.Contains(roles, node.RoleDaemon) {
+		locks.clusters = kvsync.NewLeaseGroup(store, eks.LeasePrefix, holderName(nodeName, node.RoleDaemon), ttl)
+	}
 	return locks
 }
 
@@ -45,7 +53,8 @@ func (l *daemonLocks) index(key string) int {
 	return slices.IndexFunc(l.leases, func(lease *kvsync.Lease) bool { return lease.Key() == key })
 }
 
-func (l *daemonLocks) has(key string) bool { return l.index(key) >= 0 }
+// has reports whether the loop of that name works under leases.
+func (l *daemonLocks) has(loop string) bool { return l.index(loop) >= 0 || loop == eks.ClustersLoop }
 
 // lease returns the lease of a key. It panics for one that the domain has not named in domainapi.Domain.Leases.
 func (l *daemonLocks) lease(key string) *kvsync.Lease {

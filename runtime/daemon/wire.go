@@ -19,6 +19,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/ecr"
 	"github.com/mulgadc/spinifex/domains/ecs"
 	"github.com/mulgadc/spinifex/domains/ecs/session"
+	"github.com/mulgadc/spinifex/domains/eks"
 	"github.com/mulgadc/spinifex/domains/eks/issuer"
 	"github.com/mulgadc/spinifex/domains/iam"
 	"github.com/mulgadc/spinifex/domains/logs"
@@ -35,7 +36,6 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/throttle"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
-	"github.com/mulgadc/spinifex/foundation/oidc"
 	"github.com/mulgadc/spinifex/foundation/pki"
 	"github.com/mulgadc/spinifex/foundation/seal"
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
@@ -65,6 +65,7 @@ type domains struct {
 	ochre      *ochre.Service
 	logs       *logs.Service
 	ecr        *ecr.Service
+	issuerKeys func(context.Context, string) ([]byte, error)
 
 	operations []aws.Operation // that the daemon carries out
 	loops      []domainapi.Loop
@@ -139,7 +140,7 @@ func (p *process) wireServices(ctx context.Context) (domainapi.Domains, error) {
 	if err != nil {
 		return nil, err
 	}
-	sessions := sts.New(sts.Deps{Identities: identities, Sealer: sealer, Tokens: oidc.New(oidc.Options{})})
+	sessions := sts.New(sts.Deps{Identities: identities, Sealer: sealer, Tokens: p.webTokens()})
 	secrets, parameters := secretsmanager.New(host), ssm.New(host)
 	ec2Service := p.newEC2(host, fleet, identities, sessions)
 	balancers, certificates, err := p.newELB(host, fleet, ec2Service, quotas)
@@ -171,10 +172,13 @@ func (p *process) wireServices(ctx context.Context) (domainapi.Domains, error) {
 	}, identities, services)
 	services = append(services, containers.Domain(), p.taskCredentials(containers.TaskCredentials), p.execTickets(tickets))
 	databases, err := p.newRDS(rds.Deps{Host: host, Machines: fleet, Storage: fleet, Networks: ec2Service, Secrets: secrets})
-	if err != nil {
+	clusters, eksErr := p.newEKS(eks.Deps{
+		Host: host, Machines: fleet, Networks: ec2Service, Stacks: balancers, Sessions: sessions, Principals: identities,
+	})
+	if err := errors.Join(err, eksErr); err != nil {
 		return nil, err
 	}
-	services = append(services, databases.Domain())
+	services = append(services, databases.Domain(), clusters.Domain(), p.eksUplink(clusters))
 	services = append(services, p.ochreInDaemon(host, identities, sessions, services))
 	platform, err := p.newDNS(host, services.Names())
 	if err != nil {

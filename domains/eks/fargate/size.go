@@ -3,8 +3,6 @@ package fargate
 import (
 	"errors"
 	"math"
-	"strconv"
-	"strings"
 
 	"github.com/mulgadc/spinifex/domains/eks/kube"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
@@ -21,16 +19,10 @@ var sizes = []struct{ cpu, least, most, step float64 }{
 	{0.25, 0.5, 0.5, 0.5}, {0.25, 1, 2, 1}, {0.5, 1, 4, 1}, {1, 2, 8, 1}, {2, 4, 16, 1}, {4, 8, 30, 1}, {8, 16, 60, 4}, {16, 32, 120, 8},
 }
 
-var suffixes = map[string]float64{
-	"": 1, "n": 1e-9, "u": 1e-6, "m": 1e-3, "k": 1e3, "M": 1e6, "G": 1e9, "T": 1e12, "P": 1e15, "E": 1e18,
-	"Ki": 1 << 10, "Mi": 1 << 20, "Gi": 1 << 30, "Ti": 1 << 40, "Pi": 1 << 50, "Ei": 1 << 60,
-}
-
 // quantity reads one that the API server has checked; "" is 0.
 func quantity(text string) float64 {
-	digits := strings.TrimRight(text, "numkKMGTPEi")
-	n, _ := strconv.ParseFloat(digits, 64)
-	return n * suffixes[text[len(digits):]]
+	n, _ := kube.ParseQuantity(text)
+	return n
 }
 
 // requested is the most that a pod's containers ask for at one time.

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 
+	"github.com/mulgadc/spinifex/domains/eks/fargate"
 	"github.com/mulgadc/spinifex/domains/eks/kube"
 )
 
@@ -22,6 +23,7 @@ func New(client *kube.Client, log *slog.Logger) http.Handler {
 	mux := http.NewServeMux()
 	const base = "GET /apis/" + metricsVersion
 	for pattern, serve := range map[string]handler{
+		fargate.Route:                         fargate.Review,
 		"POST " + AdmitPath:                   admission{client}.review,
 		base:                                  discovery,
 		base + "/nodes":                       m.nodes,

@@ -1,0 +1,72 @@
+package eks
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/eks"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+)
+
+const (
+	platformVersion = "eks.1"
+	// maxSkew is by how many minor versions a kubelet may be older than the API server.
+	maxSkew = 3
+)
+
+// minorOf returns "1.34" for "1.34.3-20251209".
+func minorOf(release string) string {
+	parts := strings.SplitN(release, ".", 3)
+	return strings.Join(parts[:min(2, len(parts))], ".")
+}
+
+// minorNumber returns 34 for a version "1.34" that has been checked.
+func minorNumber(version string) int {
+	n, _ := strconv.Atoi(strings.TrimPrefix(version, "1."))
+	return n
+}
+
+func nextMinor(version string) string { return "1." + strconv.Itoa(minorNumber(version)+1) }
+
+func (s *Service) versions() []string { return mapped(s.Releases, minorOf) }
+
+func (s *Service) newest() string { return s.versions()[0] }
+
+// release returns the patch release of a version, "" for an unknown one.
+func (s *Service) release(version string) string {
+	if i := slices.Index(s.versions(), version); i >= 0 {
+		return s.Releases[i]
+	}
+	return ""
+}
+
+func (s *Service) checkVersion(version string) error {
+	if s.release(version) == "" {
+		return invalid("unsupported Kubernetes version '%s'. This cloud has %v.", resource.Clip(version), s.versions())
+	}
+	return nil
+}
+
+// DescribeClusterVersions lists the versions that a cluster can have. The newest is the default.
+func (s *Service) DescribeClusterVersions(_ context.Context, call *aws.Call,
+	in *api.DescribeClusterVersionsRequest) (*api.DescribeClusterVersionsResponse, error) {
+	const status, versionStatus = api.ClusterVersionStatusStandardSupport, api.VersionStatusStandardSupport
+	all := filtered(s.versions(), func(version string) bool {
+		return passes(in.ClusterVersions, version) && (!value(in.DefaultOnly) || version == s.newest()) &&
+			valueOr(in.ClusterType, api.Service) == api.Service && valueOr(in.Status, status) == status &&
+			valueOr(in.VersionStatus, versionStatus) == versionStatus
+	})
+	newestFirst := func(version string) string { return strconv.Itoa(999 - minorNumber(version)) }
+	items, next, err := page(s, call, paging{api.OpDescribeClusterVersions, in.MaxResults, in.NextToken, all}, all, newestFirst)
+	describe := func(version string) api.ClusterVersionInformation {
+		return api.ClusterVersionInformation{
+			ClusterVersion: &version, KubernetesPatchVersion: new(s.release(version)), ClusterType: new(api.Service),
+			DefaultPlatformVersion: new(platformVersion), DefaultVersion: new(version == s.newest()),
+			Status: new(status), VersionStatus: new(versionStatus),
+		}
+	}
+	return &api.DescribeClusterVersionsResponse{ClusterVersions: mapped(items, describe), NextToken: next}, err
+}

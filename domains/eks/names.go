@@ -1,0 +1,77 @@
+package eks
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/mulgadc/spinifex/domains/dns/dnsapi"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+)
+
+// endpointTTL is in seconds.
+const endpointTTL = 5
+
+// endpoints are the names of the clusters in the platform's zone.
+type endpoints struct{ *Service }
+
+// Class implements dnsapi.Source.
+func (endpoints) Class() string { return owner }
+
+// RRSets implements dnsapi.Source.
+func (e endpoints) RRSets(ctx context.Context) ([]dnsapi.RRSet, bool, error) {
+	all, err := e.readAll(ctx)
+	return endpointSets(all), err == nil, err
+}
+
+// Watch implements dnsapi.WatchedSource. Most writes change no name.
+func (e endpoints) Watch(ctx context.Context, changed func()) error {
+	for last := []dnsapi.RRSet(nil); ; {
+		if sets := endpointSets(e.records.Snapshots()); !reflect.DeepEqual(sets, last) {
+			last = sets
+			changed()
+		}
+		select {
+		case <-e.renamed:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// readAll returns the records of all accounts, with an error if any is missing.
+func (s *Service) readAll(ctx context.Context) ([]*records.Snapshot, error) {
+	all, err := s.records.ReadAll(ctx)
+	for _, account := range all {
+		err = errors.Join(err, account.Fault())
+	}
+	return all, err
+}
+
+func addressesOf(planes []plane) []netip.Addr {
+	return mapped(planes, func(p plane) netip.Addr { return p.Address })
+}
+
+func endpointSets(all []*records.Snapshot) (sets []dnsapi.RRSet) {
+	add := func(name string, addresses []netip.Addr) {
+		if len(addresses) > 0 {
+			sets = append(sets, dnsapi.RRSet{Name: name, Type: "A", TTL: new(uint32(endpointTTL)), Values: mapped(addresses, netip.Addr.String)})
+		}
+	}
+	for _, account := range all {
+		for c := range records.Each[cluster](account) {
+			switch {
+			case c.doomed():
+			case c.Public:
+				add(c.Host, c.Published)
+			default:
+				add(c.Host, addressesOf(c.reachable()))
+			}
+		}
+	}
+	slices.SortFunc(sets, func(a, b dnsapi.RRSet) int { return strings.Compare(a.Name, b.Name) })
+	return sets
+}

@@ -1,0 +1,95 @@
+package eks
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/mulgadc/spinifex/domains/eks/kube"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/eks"
+)
+
+func podsWith(field string) string {
+	return kube.Query(kube.Path("v1", "", "pods"), "fieldSelector", field)
+}
+
+func podPath(pod kube.Pod, subresource ...string) string {
+	return kube.Path("v1", pod.Namespace, "pods", append([]string{pod.Name}, subresource...)...)
+}
+
+func nodePath(name string) string { return kube.Path("v1", "", "nodes", name) }
+
+// forgetNode deletes the object of a node whose machine is gone, and its pods, which Kubernetes would take a minute over.
+func (r *keeper) forgetNode(ctx context.Context, name string) error {
+	pods, err := kube.List[kube.Pod](ctx, r.kube, podsWith("spec.nodeName="+name))
+	for _, pod := range pods {
+		err = cmp.Or(err, r.kube.Delete(ctx, kube.Query(podPath(pod), "gracePeriodSeconds", "0")))
+	}
+	return cmp.Or(r.kube.Delete(ctx, nodePath(name)), err)
+}
+
+func (r *keeper) cordon(ctx context.Context, n *nodeState, on bool) error {
+	if n.object == nil || n.object.Spec.Unschedulable == on {
+		return nil
+	}
+	var excluded any
+	if on {
+		excluded = "true"
+	}
+	return r.kube.Patch(ctx, nodePath(n.object.Name), kube.Map{
+		"spec":     kube.Map{"unschedulable": on},
+		"metadata": kube.Map{"labels": kube.Map{"node.kubernetes.io/exclude-from-external-load-balancers": excluded}},
+	}, nil)
+}
+
+// evict cordons a node and asks its pods to leave. It returns nil once they have. With force it deletes those that a
+// disruption budget protects.
+func (r *keeper) evict(ctx context.Context, n *nodeState, force bool) error {
+	if err := r.cordon(ctx, n, true); err != nil || n.object == nil {
+		return err
+	}
+	pods, left := kube.List[kube.Pod](ctx, r.kube, podsWith("spec.nodeName="+n.object.Name))
+	for _, pod := range pods {
+		// A kubelet that is down never confirms a deletion.
+		if pod.Ended() || pod.OwnedBy("DaemonSet") || pod.OwnedBy("Node") || pod.Deleting() && n.obstacle != nil {
+			continue
+		}
+		var err error
+		if !pod.Deleting() {
+			err = r.kube.Evict(ctx, pod.Meta)
+		}
+		if force && kube.Code(err) >= http.StatusTooManyRequests { // 500 is a pod with several budgets
+			err = r.kube.Delete(ctx, podPath(pod))
+		}
+		left = cmp.Or(err, left, fmt.Errorf("pod %s has not ended", pod.Key()))
+	}
+	return left
+}
+
+// relabel gives a node the labels and taints of its group, and leaves those that others have set.
+func (r *keeper) relabel(ctx context.Context, g *nodegroup, n *nodeState) error {
+	labels := kube.Map{}
+	for key := range n.Labels {
+		labels[key] = nil
+	}
+	for key, val := range g.Labels {
+		labels[key] = val
+	}
+	taints := filtered(n.object.Spec.Taints, func(t kube.Taint) bool {
+		return !slices.ContainsFunc(slices.Concat(n.Taints, g.Taints), func(ours api.Taint) bool {
+			return *ours.Key == t.Key && taintEffects[*ours.Effect] == t.Effect
+		})
+	})
+	for _, t := range g.Taints {
+		taints = append(taints, kube.Taint{Key: *t.Key, Value: value(t.Value), Effect: taintEffects[*t.Effect]})
+	}
+	err := r.kube.Patch(ctx, nodePath(n.object.Name), kube.Map{
+		"metadata": kube.Map{"resourceVersion": n.object.ResourceVersion, "labels": labels}, "spec": kube.Map{"taints": taints},
+	}, nil)
+	if err != nil {
+		return err
+	}
+	return r.amendNode(ctx, n, func(n *node) { n.Labels, n.Taints = g.Labels, g.Taints })
+}

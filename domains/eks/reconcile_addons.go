@@ -1,0 +1,63 @@
+package eks
+
+import (
+	"context"
+	"slices"
+
+	"github.com/mulgadc/spinifex/domains/eks/addons"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/eks"
+)
+
+func (s *Service) addonDeps() addons.Deps {
+	return addons.Deps{Stacks: s.Stacks, Networks: s.Networks, Log: s.Log}
+}
+
+func (s *Service) addonCluster(c *cluster) addons.Cluster {
+	return addons.Cluster{Account: c.Account, Region: s.Region, ID: c.ID, Name: c.Name, VPC: c.VPC, CA: c.CA}
+}
+
+// runningAddons are the names of those that are turned on.
+func (v view) runningAddons() []string {
+	managed := filtered(within[addon](v.Snapshot, v.cluster.ID), func(a *addon) bool { return !a.doomed() })
+	return sortedSet(append(mapped(managed, nameOf), v.cluster.SelfManaged...))
+}
+
+func (r *keeper) setAddons(ctx context.Context) error {
+	if !r.cluster.answers() {
+		return errNoServer
+	}
+	wanted := addons.Wanted{Addons: r.runningAddons(), Subnets: r.cluster.Subnets}
+	for _, p := range within[podIdentity](r.Snapshot, r.cluster.ID) {
+		wanted.Identities = append(wanted.Identities, p.Namespace+"/"+p.ServiceAccount)
+	}
+	for _, n := range within[node](r.Snapshot, r.cluster.ID) {
+		if n.Interface != "" {
+			wanted.Interfaces = append(wanted.Interfaces, n.Interface)
+		}
+	}
+	return r.addons.Set(ctx, wanted)
+}
+
+// reportAddons writes the status of the add-ons as they were seen before they were applied.
+func (r *keeper) reportAddons(ctx context.Context, seen view, obstacle error) (err error) {
+	status, outcome, issues := active, api.UpdateStatusSuccessful, issuesOf(api.AddonIssueCodeClusterUnreachable, obstacle)
+	if obstacle != nil {
+		if r.await("addons") < settling {
+			return nil
+		}
+		status, outcome = degraded, api.UpdateStatusFailed
+	}
+	for _, a := range within[addon](seen.Snapshot, seen.cluster.ID) {
+		switch {
+		case err != nil:
+		case a.doomed():
+			err = r.write(ctx, func(c *change) { c.discard(a) })
+		case a.Status != status || !slices.Equal(a.Issues, issues):
+			err = conclude(ctx, r.leader, a, func(c *change, a *addon) {
+				a.Status, a.Issues = status, issues
+				c.finishUpdates(&a.entity, outcome, issues...)
+			})
+		}
+	}
+	return err
+}

@@ -1,0 +1,234 @@
+package eks
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
+	"github.com/mulgadc/spinifex/domains/eks/kube"
+	"github.com/mulgadc/spinifex/domains/eks/worker"
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+)
+
+const (
+	// launchBatch bounds the nodes that one pass adds to a group, or to Fargate.
+	launchBatch   = 10
+	parallelSyncs = 16
+	// syncBudget bounds the time that a pass spends on supervisors, which a cluster's users can make slow.
+	syncBudget = 10 * time.Second
+	resync     = 5 * time.Minute
+	// hostGrace lets a host restart its agent without losing its nodes.
+	hostGrace = 20 * time.Second
+)
+
+var errNotReady = errors.New("it is not Ready")
+
+// nodeState is a node with what a pass knows of it.
+type nodeState struct {
+	*node
+	machine *machinesapi.Machine
+	// object is nil until the kubelet has registered.
+	object *kube.Node
+	// obstacle is nil for a node that is Ready.
+	obstacle error
+}
+
+type syncResult struct {
+	config string
+	at     time.Time
+	err    error
+}
+
+func (sh shape) spec() machinesapi.Spec {
+	spec := worker.Spec(sh.Kubernetes)
+	spec.Resources, spec.ScratchSize = sh.Resources, int64(sh.DiskGiB)<<30
+	return spec
+}
+
+// keepNodes runs the nodes that have a record. It decides on more or fewer only while it sees Kubernetes.
+func (r *keeper) keepNodes(ctx context.Context) error {
+	all := mapped(within[node](r.Snapshot, r.cluster.ID), func(n *node) *nodeState {
+		state := &nodeState{node: n, machine: r.machines[n.ID]}
+		if n.doomed() {
+			r.await("end " + n.ID)
+			state.obstacle = r.retire(ctx, state.machine, false)
+		} else {
+			state.obstacle = r.runNode(ctx, state)
+		}
+		return state
+	})
+	objects, blind := r.nodes.All()
+	strays := matchObjects(all, objects)
+	living := filtered(all, func(n *nodeState) bool { return !n.doomed() })
+	r.syncNodes(ctx, living)
+	if blind != nil || !r.cluster.answers() {
+		r.await("nodes")
+		return nil
+	}
+	for _, stray := range strays {
+		if err := r.forgetNode(ctx, stray.Name); err != nil {
+			r.term.Log.Debug("a Node without a machine stays for now", "node", stray.Name, "error", err)
+		}
+	}
+	byGroup := map[string][]*nodeState{}
+	for _, n := range all {
+		if err := r.judgeNode(ctx, n); err != nil {
+			return err
+		}
+		byGroup[n.Group] = append(byGroup[n.Group], n)
+	}
+	for _, g := range within[nodegroup](r.Snapshot, r.cluster.ID) {
+		if err := r.keepGroup(ctx, g, byGroup[g.ID]); err != nil {
+			return err
+		}
+	}
+	return r.keepFargate(ctx, filtered(all, func(n *nodeState) bool { return n.Pod != "" }))
+}
+
+// matchObjects gives nodes their objects, and returns the objects of managed nodes whose machine is gone.
+func matchObjects(all []*nodeState, objects []kube.Node) (strays []kube.Node) {
+	byID := map[string]*nodeState{}
+	for _, n := range all {
+		byID[n.ID] = n
+	}
+	for _, o := range objects {
+		n := byID[path.Base(o.Spec.ProviderID)]
+		if n != nil {
+			n.object = &o
+		}
+		if n != nil && n.doomed() && gone(n.machine) || n == nil && o.Labels[groupLabel]+o.Labels[computeLabel] != "" {
+			strays = append(strays, o)
+		}
+	}
+	return strays
+}
+
+// amendNode is amend that keeps the state up to date.
+func (r *keeper) amendNode(ctx context.Context, n *nodeState, modify func(*node)) error {
+	err := amend(ctx, r.leader, n.node, modify)
+	n.node, r.busy = cmp.Or(records.Find[node](r.Snapshot, n.ID), n.node), true
+	return err
+}
+
+func (r *keeper) endNode(ctx context.Context, n *nodeState) error {
+	return r.amendNode(ctx, n, func(n *node) { n.Status = deleting })
+}
+
+// addNodes records nodes like draft, spread over subnets. The next pass starts them.
+func (r *keeper) addNodes(ctx context.Context, pool record, draft node, count int, subnets []string) error {
+	room, err := r.Machines.Fits(ctx, draft.Shape.spec(), min(count, launchBatch))
+	if err != nil {
+		return err
+	}
+	r.term.Wake()
+	return r.write(ctx, func(c *change) {
+		if now, ok := c.now().Get(pool.Kind(), pool.base().ID).(record); !ok || now.base().Serial != pool.base().Serial {
+			return
+		}
+		siblings := filtered(within[node](c.now(), c.cluster.ID), func(n *node) bool { return n.Group == pool.base().ID && !n.doomed() })
+		used := mapped(siblings, func(n *node) string { return n.Subnet })
+		for range room {
+			n := draft
+			n.Head, n.Cluster, n.Group, n.Status = resource.NewHead(c.call, "i-", nil), c.cluster.ID, pool.base().ID, creating
+			n.Subnet = leastUsed(subnets, used)
+			used = append(used, n.Subnet)
+			c.save(&n)
+		}
+	})
+}
+
+// runNode gives a node its interface and its machine.
+func (r *keeper) runNode(ctx context.Context, n *nodeState) (err error) {
+	nic := records.Find[ec2api.Interface](r.vpc, n.Interface)
+	if nic == nil {
+		if nic, err = r.Networks.Provide(ctx, n.Account, r.nodeInterface(n.node)); err != nil {
+			return err
+		}
+		err = r.amendNode(ctx, n, func(n *node) {
+			n.Interface, n.Address, n.Name = nic.ID, nic.Addresses[0].Private, nic.Hostname()+"."+ec2api.PrivateDomain(r.Region)
+			if n.Pod != "" {
+				n.Name = "fargate-" + n.Name
+			}
+		})
+		if err != nil {
+			return err
+		}
+	}
+	spec := n.Shape.spec()
+	spec.Name, spec.Hostname, spec.Volumes, spec.Revision = n.ID, nic.Hostname(), n.Volumes, r.term.Token.Generation
+	spec.Placement = machinesapi.Placement{Strategy: machinesapi.Spread, Group: "eks-" + n.Group}
+	n.machine, err = r.runMachine(ctx, n.Account, n.machine, spec, nic)
+	return cmp.Or(err, checkRunning(n.machine))
+}
+
+// syncNodes talks to the supervisors that are due, first to those that have waited longest.
+func (r *keeper) syncNodes(ctx context.Context, nodes []*nodeState) {
+	ctx, cancel := context.WithTimeout(ctx, syncBudget)
+	defer cancel()
+	slices.SortStableFunc(nodes, func(a, b *nodeState) int { return r.synced[a.ID].at.Compare(r.synced[b.ID].at) })
+	results := mapped(nodes, func(n *nodeState) syncResult { return r.synced[n.ID] })
+	var syncs errgroup.Group
+	syncs.SetLimit(parallelSyncs)
+	for i, n := range nodes {
+		nic := records.Find[ec2api.Interface](r.vpc, n.Interface)
+		if checkRunning(n.machine) != nil || nic == nil || ctx.Err() != nil {
+			continue
+		}
+		config, due := r.nodeConfig(n.node, nic), resync
+		if !value(n.object).Ready() {
+			due = idleTick
+		}
+		if results[i].config == config.Digest() && time.Since(results[i].at) < due {
+			continue
+		}
+		syncs.Go(func() error {
+			client := worker.Client{Streams: r.Machines, Account: n.Account, Machine: n.ID}
+			status, err := client.Sync(ctx, config, func(ctx context.Context) (worker.Identity, error) { return r.nodeIdentity(ctx, n.node) })
+			if err == nil && status.Fault != "" {
+				err = errors.New(status.Fault)
+			}
+			results[i] = syncResult{status.Config, time.Now(), err}
+			return nil
+		})
+	}
+	_ = syncs.Wait() // the errors are in the results
+	r.synced = map[string]syncResult{}
+	for i, n := range nodes {
+		if r.synced[n.ID] = results[i]; !value(n.object).Ready() {
+			why := cmp.Or(value(n.object).Status.Conditions.Find("Ready").Message, "the kubelet has not registered")
+			n.obstacle = cmp.Or(n.obstacle, results[i].err, fmt.Errorf("%w: %s", errNotReady, why))
+		}
+	}
+}
+
+// judgeNode moves a node on in its life: it has joined, it is beyond help, or nothing is left of it.
+func (r *keeper) judgeNode(ctx context.Context, n *nodeState) error {
+	switch {
+	case n.doomed() && gone(n.machine) && n.object == nil: // only now may another node get its address, and so its name
+		if err := r.unplug(ctx, n.Account, n.ID); err != nil {
+			return err
+		}
+		return r.write(ctx, func(c *change) { c.Delete(n.node) })
+	case n.doomed(), n.obstacle == nil && n.Status == active:
+		return nil
+	case n.obstacle == nil:
+		return r.amendNode(ctx, n, func(n *node) { n.Status = active })
+	}
+	waited := r.await("node " + n.ID)
+	repairs := value(value(value(records.Find[nodegroup](r.Snapshot, n.Group)).Repair).Enabled)
+	if n.machine != nil && r.lost(ctx, n.machine, hostGrace) || waited > patience && (repairs || n.Status == creating) ||
+		waited > settling && n.Status == active && n.object == nil {
+		r.term.Log.Warn("a node is replaced", "machine", n.ID, "reason", n.obstacle)
+		return r.endNode(ctx, n)
+	}
+	return nil
+}

@@ -1,0 +1,210 @@
+package eks
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
+	"github.com/mulgadc/spinifex/domains/eks/controlplane"
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+)
+
+const (
+	// replaceAfter is how long the restarts within a machine may fail to make a control plane ready.
+	replaceAfter = 5 * time.Minute
+	// relaunchPause is the least age at which a machine that has failed is replaced.
+	relaunchPause = 30 * time.Second
+	// handOver is the time that the load balancer, DNS and the nodes get to learn of a control plane's coming or going.
+	handOver = 6 * time.Second
+)
+
+var (
+	errNoServer = errors.New("no API server is ready")
+	errRotating = errors.New("control planes are being replaced")
+)
+
+func newPlaneMachine() string { return resource.NewID("eks-") }
+
+func (c *cluster) answers() bool {
+	return slices.ContainsFunc(c.staying(), func(p plane) bool { return p.Ready })
+}
+
+func (c *cluster) outdated(p plane) bool {
+	return p.Kubernetes != cmp.Or(c.Upgrade, c.Kubernetes) || !slices.Contains(c.Subnets, p.Subnet)
+}
+
+// leastUsed returns the first of the subnets that occurs least often in used.
+func leastUsed(subnets, used []string) string {
+	count := map[string]int{}
+	for _, subnet := range used {
+		count[subnet]++
+	}
+	return slices.MinFunc(subnets, func(a, b string) int { return count[a] - count[b] })
+}
+
+// rotate returns the control planes after the next step towards those that are wanted. An outdated one that serves
+// leaves only when one more has come and all current ones are steady, so the API stays available.
+func (c *cluster) rotate(steady bool) []plane {
+	planes := slices.Clone(c.Planes)
+	staying := filtered(planes, func(p plane) bool { return p.Leaving.IsZero() })
+	outdated := func(p plane) bool { return p.Leaving.IsZero() && c.outdated(p) }
+	old := slices.IndexFunc(planes, outdated)
+	if broken := slices.IndexFunc(planes, func(p plane) bool { return outdated(p) && !p.Ready }); broken >= 0 {
+		old = broken
+	}
+	switch {
+	case len(staying) < c.Replicas, old >= 0 && len(planes) == c.Replicas:
+		return append(planes, plane{
+			Name: resource.NewID("plane-"), Machine: newPlaneMachine(), Kubernetes: cmp.Or(c.Upgrade, c.Kubernetes),
+			Subnet: leastUsed(c.Subnets, mapped(staying, func(p plane) string { return p.Subnet })),
+		})
+	case len(staying) > c.Replicas && steady:
+		planes[max(old, 0)].Leaving = timestamp()
+	}
+	return planes
+}
+
+func (r *keeper) setPlanes(ctx context.Context, planes []plane) error {
+	if sameJSON(planes, r.cluster.Planes) {
+		return nil
+	}
+	r.busy = true
+	return amend(ctx, r.leader, r.cluster, func(c *cluster) { c.Planes = planes })
+}
+
+// keepPlanes returns nil when the cluster has the control planes that it should, and all are ready.
+func (r *keeper) keepPlanes(ctx context.Context) (obstacle error) {
+	var planes []plane
+	steady := true
+	for _, p := range r.cluster.Planes {
+		var err error
+		if p.Leaving.IsZero() {
+			// A new configuration restarts an API server, so they get it one at a time.
+			err = r.keepPlane(ctx, &p, obstacle == nil || !p.Ready || r.lasted("turn "+p.Machine) > settling)
+			steady = (r.cluster.outdated(p) || err == nil && r.lasted("ready "+p.Machine) > handOver) && steady
+		} else if err = r.removePlane(ctx, p); err == nil {
+			continue
+		}
+		if planes = append(planes, p); err != nil {
+			obstacle = cmp.Or(obstacle, fmt.Errorf("control plane %s: %w", p.Machine, err))
+		}
+	}
+	if err := r.setPlanes(ctx, planes); err != nil {
+		return err
+	}
+	next := r.cluster.rotate(steady)
+	if len(planes) != r.cluster.Replicas || len(next) != len(planes) {
+		obstacle = cmp.Or(obstacle, errRotating)
+	}
+	return cmp.Or(r.setPlanes(ctx, next), obstacle)
+}
+
+func (r *keeper) removePlane(ctx context.Context, p plane) error {
+	if time.Since(p.Leaving) < handOver {
+		return errRotating
+	}
+	if m, retired := r.machines[p.Machine], r.machines[p.Retired]; !gone(m) || !gone(retired) {
+		return cmp.Or(r.retire(ctx, m, false), r.retire(ctx, retired, true), errRotating)
+	}
+	return cmp.Or(r.unplug(ctx, r.cluster.Account, p.Name), r.unplug(ctx, r.cluster.edgeAccount(), p.Name))
+}
+
+// keepPlane runs a control plane and notes in p what has become of it. Its supervisor restarts programs and its host
+// restarts the machine; when neither helps it gets a new machine, which restores its state from the store.
+func (r *keeper) keepPlane(ctx context.Context, p *plane, reconfigure bool) error {
+	p.Ready = false
+	if old := r.machines[p.Retired]; !gone(old) {
+		return cmp.Or(r.retire(ctx, old, true), errRotating)
+	}
+	nics, err := r.plugPlane(ctx, *p)
+	if err != nil {
+		return err
+	}
+	p.Retired, p.Address = "", nics[0].Addresses[0].Private
+	spec := controlplane.Spec(p.Kubernetes, r.keys)
+	spec.Name, spec.Revision = p.Machine, r.term.Token.Generation
+	spec.Placement = machinesapi.Placement{Strategy: machinesapi.Spread, Group: "eks-" + r.cluster.ID}
+	m, err := r.runMachine(ctx, r.cluster.Account, r.machines[p.Machine], spec, nics...)
+	if err != nil {
+		return err
+	}
+	if err = checkRunning(m); err == nil {
+		err = r.configurePlane(ctx, p, reconfigure)
+	}
+	if !p.Ready && (r.lost(ctx, m, 0) || m.State == machinesapi.Running && !m.Unreachable && r.lasted("sick "+p.Machine) > replaceAfter) {
+		r.term.Log.Warn("a control plane is replaced", "machine", p.Machine, "reason", err)
+		p.Retired, p.Machine = p.Machine, newPlaneMachine()
+	}
+	return err
+}
+
+// lost reports whether a machine has ended for good, or has been out of reach for so long and another host has room.
+func (r *keeper) lost(ctx context.Context, m *machinesapi.Machine, grace time.Duration) bool {
+	if !m.Unreachable || m.State.AtRest() {
+		return m.State.AtRest() && time.Since(m.Created) > relaunchPause
+	}
+	spec := m.Spec
+	spec.Name, spec.Ports, spec.Volumes = "", nil, nil
+	_, err := r.Machines.Fits(ctx, spec, 1)
+	return r.await("unreachable "+m.Spec.Name) >= grace && err == nil
+}
+
+// plugPlane returns a control plane's interface in the cluster's VPC, and that in the edge if there is one.
+func (r *keeper) plugPlane(ctx context.Context, p plane) (nics []*ec2api.Interface, err error) {
+	c := r.cluster
+	spec := ec2api.InterfaceSpec{
+		Subnet: p.Subnet, Groups: sortedSet(append([]string{c.SecurityGroup}, c.SecurityGroups...)),
+		Description: "Amazon EKS " + c.Name, Requester: owner, Instance: p.Name, Public: new(false),
+	}
+	nic := ec2api.PrimaryInterface(r.vpc, p.Name)
+	if nic == nil {
+		nic, err = r.Networks.Provide(ctx, c.Account, spec)
+	} else if !slices.Equal(sortedSet(nic.Groups), spec.Groups) {
+		nic, err = r.Networks.Reconfigure(ctx, c.Account, nic.ID, ec2api.InterfaceChange{Groups: spec.Groups})
+	}
+	subnets := edgeSubnets(r.edge)
+	if err != nil || !c.Public || len(subnets) == 0 {
+		return []*ec2api.Interface{nic}, err
+	}
+	outer := ec2api.PrimaryInterface(r.edge, p.Name)
+	if outer == nil {
+		spec.Subnet, spec.Groups = subnets[0], nil
+		outer, err = r.Networks.Provide(ctx, c.edgeAccount(), spec)
+	}
+	return []*ec2api.Interface{nic, outer}, err
+}
+
+func (v view) planeConfig(p plane) controlplane.Config {
+	c := v.cluster
+	config := controlplane.Config{Address: p.Address, Hosts: []string{c.Host}, Services: c.Services, Issuer: c.Issuer, Logs: c.Logs}
+	for _, address := range c.Published {
+		config.Hosts = append(config.Hosts, address.String())
+	}
+	for _, provider := range within[identityProvider](v.Snapshot, c.ID) {
+		if o := provider.OIDC; !provider.doomed() {
+			config.OIDC = &controlplane.OIDC{
+				IssuerURL: *o.IssuerUrl, ClientID: *o.ClientId, RequiredClaims: o.RequiredClaims,
+				UsernameClaim: value(o.UsernameClaim), UsernamePrefix: value(o.UsernamePrefix),
+				GroupsClaim: value(o.GroupsClaim), GroupsPrefix: value(o.GroupsPrefix),
+			}
+		}
+	}
+	return config
+}
+
+func (r *keeper) configurePlane(ctx context.Context, p *plane, reconfigure bool) error {
+	client, config := controlplane.Client{Streams: r.Machines, Account: r.cluster.Account}, r.planeConfig(*p)
+	status, err := client.Status(ctx, p.Machine)
+	if err == nil && reconfigure && status.Applied != config.Digest() {
+		status, err = client.Configure(ctx, p.Machine, r.term.Token.Generation, config)
+	}
+	if p.Ready = status.Ready; err == nil && (!status.Ready || status.Applied != config.Digest()) {
+		return errors.New(cmp.Or(status.Fault, "its configuration is not in effect"))
+	}
+	return err
+}

@@ -1,0 +1,223 @@
+package eks
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/eks/addons"
+	"github.com/mulgadc/spinifex/domains/iam/accountapi"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	ec2types "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/eks"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+)
+
+const (
+	parallelTeardowns = 4
+	teardownAttempts  = 6
+	// teardownBackoff is the pause after the first failure. It doubles.
+	teardownBackoff = 10 * time.Second
+	// partingDrain is how long the reconciler has to drain the nodes of a group that is being deleted.
+	partingDrain = 5 * time.Minute
+)
+
+// errUnfinished asks for another pass of a teardown.
+var errUnfinished = errors.New("machines have not ended")
+
+// teardown takes down a cluster, a node group or a Fargate profile for one term. Each pass starts from the top and
+// does what is left, and none needs Kubernetes.
+type teardown struct {
+	*leader
+	// began is the start of the current attempt.
+	began time.Time
+	swept bool
+}
+
+func (t *teardown) pass(ctx context.Context) (time.Duration, error) {
+	select {
+	case t.teardowns <- none{}:
+		defer func() { <-t.teardowns }()
+	default:
+		return busyTick, nil
+	}
+	if err := t.refresh(ctx); errors.Is(err, errRelieved) {
+		return 0, nil
+	} else if err != nil {
+		return 0, err
+	}
+	target, ok := t.Get(t.duty.kind, t.duty.id).(record)
+	if !ok || target.base().Status != deleting {
+		return 0, nil
+	}
+	if wait := time.Until(target.base().Retry); wait > 0 {
+		t.began = target.base().Retry
+		return wait, nil
+	}
+	switch err := t.remove(ctx, target); {
+	case err == nil, errors.Is(err, errRelieved):
+		return 0, nil
+	case errors.Is(err, errUnfinished) && time.Since(t.began) < patience:
+		return busyTick, nil
+	case errors.Is(err, kvsync.ErrUnavailable), errors.Is(err, kvsync.ErrLost):
+		return 0, err
+	default:
+		return busyTick, t.fail(ctx, err)
+	}
+}
+
+// fail counts an attempt. After the last one the resource stays, with the reason, until it is deleted again.
+func (t *teardown) fail(ctx context.Context, cause error) error {
+	t.term.Log.Warn("an attempt at a teardown failed", "error", cause)
+	return t.write(ctx, func(c *change) {
+		r, ok := c.Edit(t.duty.account, t.duty.kind, t.duty.id).(record)
+		if !ok {
+			return
+		}
+		e, next := r.base(), "it is tried again"
+		e.Retry = timestamp().Add(teardownBackoff << e.Attempts)
+		if e.Attempts++; e.Attempts >= teardownAttempts {
+			e.Status, next = deleteFailed, "the attempts are exhausted, delete it again"
+		}
+		e.Issues = issuesOf(api.ClusterIssueCodeInternalFailure,
+			fmt.Errorf("deletion failed (attempt %d of %d; %s): %w", e.Attempts, teardownAttempts, next, cause))
+		c.Put(r)
+	})
+}
+
+func (t *teardown) remove(ctx context.Context, target record) error {
+	if target.Kind() == kindCluster {
+		return t.removeCluster(ctx)
+	}
+	nodes := filtered(within[node](t.Snapshot, t.cluster.ID), func(n *node) bool { return n.Group == t.duty.id })
+	if len(nodes) > 0 && time.Since(target.base().Modified) < partingDrain && t.cluster.answers() {
+		return errUnfinished
+	}
+	if err := t.removeNodes(ctx, nodes); err != nil {
+		return err
+	}
+	return t.write(ctx, func(c *change) {
+		c.discard(target)
+		c.dismissNodeRoles()
+	})
+}
+
+// kill returns nil once those machines are gone.
+func (t *teardown) kill(ctx context.Context, names []string) error {
+	machines, err := t.listMachines(ctx)
+	for _, name := range names {
+		if m := machines[name]; !gone(m) {
+			err = cmp.Or(t.retire(ctx, m, true), err, errUnfinished)
+		}
+	}
+	return err
+}
+
+func (t *teardown) removeNodes(ctx context.Context, nodes []*node) error {
+	for _, n := range filtered(nodes, func(n *node) bool { return !n.doomed() }) { // or the reconciler would keep it
+		if err := amend(ctx, t.leader, n, func(n *node) { n.Status = deleting }); err != nil {
+			return err
+		}
+	}
+	if err := t.kill(ctx, mapped(nodes, func(n *node) string { return n.ID })); err != nil {
+		return err
+	}
+	for _, n := range nodes {
+		if err := t.unplug(ctx, n.Account, n.ID); err != nil {
+			return err
+		}
+		if err := t.write(ctx, func(c *change) { c.Delete(n) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *teardown) removePlanes(ctx context.Context) error {
+	var machines []string
+	for _, p := range t.cluster.Planes {
+		machines = append(machines, p.Machine, p.Retired)
+	}
+	err := t.kill(ctx, machines)
+	for _, p := range t.cluster.Planes {
+		if err == nil {
+			err = t.unplug(ctx, t.duty.account, p.Name)
+		}
+	}
+	return err
+}
+
+func (t *teardown) removeSecurityGroup(ctx context.Context) error {
+	_, err := t.converge(ctx, t.duty.account, func(networks *records.Snapshot) (string, any) {
+		if group := t.cluster.findSecurityGroup(networks); group != nil && !t.cluster.Abandoned {
+			return ec2types.OpDeleteSecurityGroup, &ec2types.DeleteSecurityGroupRequest{GroupId: &group.ID}
+		}
+		return "", nil
+	})
+	return err
+}
+
+func (t *teardown) removeCluster(ctx context.Context) error {
+	c := t.cluster
+	for _, step := range []func(context.Context) error{
+		func(ctx context.Context) error { return t.removeNodes(ctx, within[node](t.Snapshot, c.ID)) },
+		t.removePlanes,
+		func(ctx context.Context) error { return t.removeEdge(ctx, c.edgeAccount()) },
+		func(ctx context.Context) error { return t.Stores.Delete(ctx, c.ID) },
+		func(ctx context.Context) error { return addons.Teardown(ctx, t.addonDeps(), t.addonCluster(c)) },
+		t.removeSecurityGroup,
+	} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	if !t.swept { // once more, for what the reconciler was making when it was stopped
+		t.swept = true
+		return errUnfinished
+	}
+	for { // until errRelieved
+		if err := t.write(ctx, (*change).deleteCluster); err != nil {
+			return err
+		}
+	}
+}
+
+// deleteCluster deletes as many records as one change can. The cluster's own goes last: it keeps the name taken.
+func (c *change) deleteCluster() {
+	var parts []record
+	for kind := range kinds() {
+		for _, r := range c.now().All(kind) {
+			if r := r.(record); r.base().Cluster == c.cluster.ID {
+				parts = append(parts, r)
+			}
+		}
+	}
+	parts = append(parts, c.cluster)
+	for _, r := range parts[:min(len(parts), c.Room())] {
+		c.Delete(r)
+	}
+}
+
+// removeAccount has the account's clusters torn down with their nodes, protected or not.
+func (s *Service) removeAccount(ctx context.Context, account string) (int, error) {
+	now, err := s.read(ctx, account)
+	if err != nil {
+		return 0, err
+	}
+	if now.Len(kindCluster) == 0 {
+		return accountapi.Records(s.Bucket(Bucket))(ctx, account)
+	}
+	for old := range records.Each[cluster](now) {
+		if err == nil && (old.Status != deleting || !old.Abandoned) {
+			_, err = actOn(ctx, s, &aws.Call{Account: account}, &old.Name, func(c *change) (none, error) {
+				c.cluster.Abandoned = true
+				c.doom(c.cluster)
+				return none{}, nil
+			})
+		}
+	}
+	return now.Len(kindCluster), err
+}

@@ -20,6 +20,12 @@ import (
 // maxAnswer bounds what is kept of one answer of an engine, in bytes.
 const maxAnswer = 32 << 20
 
+// The routes that answer with a stream.
+const (
+	chatRoute       = "/v1/chat/completions"
+	completionRoute = "/v1/completions"
+)
+
 // Client talks to the engine of a model.
 type Client struct {
 	Model     *catalog.Model
@@ -65,6 +71,8 @@ func (c Client) send(ctx context.Context, method, route string, body io.Reader) 
 		return nil, err
 	}
 	req.Header.Set("Content-Type", "application/json")
+	// llama.cpp closes the connection after a stream without announcing it, which would lose the next request.
+	req.Close = route == chatRoute || route == completionRoute
 	return c.Transport.RoundTrip(req)
 }
 

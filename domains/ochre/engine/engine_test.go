@@ -1,9 +1,12 @@
 package engine
 
 import (
+	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -30,6 +33,24 @@ func (s *script) generate(t *testing.T, r Request) (Result, error) {
 
 func event(text, finish string) string {
 	return fmt.Sprintf(`data: {"choices":[{"delta":{"content":%q},"finish_reason":%q}]}`+"\r\n\r\n", text, finish)
+}
+
+func TestAConnectionCarriesOneStream(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.WriteString(w, event(r.RemoteAddr, "stop"))
+	}))
+	defer server.Close()
+	c := Client{&catalog.Model{}, &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) {
+		return net.Dial("tcp", server.Listener.Addr().String())
+	}}}
+	connection := func() string {
+		stream, err := c.Generate(t.Context(), Request{Prompt: "hi"})
+		require.NoError(t, err)
+		got, err := stream.Read(Discard)
+		require.NoError(t, err)
+		return got.Text
+	}
+	assert.NotEqual(t, connection(), connection())
 }
 
 func TestPromptedTools(t *testing.T) {

@@ -66,9 +66,9 @@ type Stream struct {
 
 // Generate begins a generation. The caller must call Read.
 func (c Client) Generate(ctx context.Context, r Request) (*Stream, error) {
-	s, route := &Stream{prompted: c.adapt(&r)}, "/v1/chat/completions"
+	s, route := &Stream{prompted: c.adapt(&r)}, chatRoute
 	if r.Prompt != "" {
-		route = "/v1/completions"
+		route = completionRoute
 	}
 	body, err := json.Marshal(struct {
 		Request
@@ -109,7 +109,7 @@ func (s *Stream) Read(emit func(Delta) error) (Result, error) {
 	return r, err
 }
 
-// scan reads server-sent events to their end, so that the connection can be used again.
+// scan reads server-sent events to their end.
 func (s *Stream) scan(emit func(Delta) error) error {
 	lines := bufio.NewScanner(s.body)
 	lines.Buffer(nil, maxAnswer)

@@ -1,17 +1,16 @@
 package ochre
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"flag"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -28,14 +27,14 @@ import (
 var (
 	out    = flag.String("out", "", "directory to keep the result in; empty keeps nothing")
 	source = flag.String("model", "HuggingFaceTB/SmolLM2-135M-Instruct", "a name at Hugging Face, or a path")
-	period = flag.Duration("period", 20*time.Second, "how long each of the two figures is measured")
+	period = flag.Duration("period", 30*time.Second, "how long each of the two figures is measured")
 )
 
 const (
 	model  = "bench.model"
 	prompt = "Tell me a long story."
 	// length is that of the answers whose rate is measured. Short ones let the ways take turns often.
-	length = 16
+	length = 6
 )
 
 // way is one way to the engine.
@@ -49,7 +48,7 @@ type way struct {
 }
 
 // ask returns when the first and the last token arrived. Signing is the client's work and is not timed.
-func (w way) ask(b *testing.B, tokens int) (first, last time.Duration) {
+func (w way) ask(b *testing.B, tokens int) timing {
 	body := strings.NewReader(fmt.Sprintf(w.body, tokens))
 	req, err := http.NewRequestWithContext(b.Context(), http.MethodPost, w.url, body)
 	require.NoError(b, err)
@@ -61,22 +60,13 @@ func (w way) ask(b *testing.B, tokens int) (first, last time.Duration) {
 	resp, err := w.client.Do(req)
 	require.NoError(b, err)
 	defer resp.Body.Close()
-	var rest []byte
-	seen := 0
-	for buffer := make([]byte, 4096); err == nil; {
-		var n int
-		n, err = resp.Body.Read(buffer)
-		now := time.Since(began)
-		for rest = append(rest, buffer[:n]...); w.token.Match(rest); seen++ {
-			first, last, rest = cmp.Or(first, now), now, rest[w.token.FindIndex(rest)[1]:]
-		}
-	}
-	require.Equal(b, tokens, seen, "%s: %s", w.name, rest)
-	return first, last
+	t := timeTokens(io.Discard, resp.Body, w.token, began)
+	require.Equal(b, tokens, t.tokens, "%s: %s", w.name, resp.Status)
+	return t
 }
 
-// serve starts the model and returns the ways to it, the direct one first.
-func serve(b *testing.B) []way {
+// serve starts the model and returns the ways to it, the direct one first, and its tap.
+func serve(b *testing.B) ([]way, <-chan timing) {
 	program, err := process.Build(b.Context(), b.TempDir(), "./cmd/spinifex")
 	require.NoError(b, err)
 	run := func(name string, args ...string) {
@@ -97,64 +87,61 @@ func serve(b *testing.B) []way {
 	openAI := way{
 		name: "OpenAI endpoint", url: n.Endpoint() + "/openai/v1/chat/completions", client: &http.Client{}, signer: signer,
 		body:  `{"model":"` + model + `","stream":true,"temperature":0,"max_tokens":%d,"messages":[{"role":"user","content":"` + prompt + `"}]}`,
-		token: regexp.MustCompile(`"content":"[^"]`),
+		token: openAIToken,
 	}
 	converse.ask(b, 1)
 	var listed []struct{ Endpoints []struct{ PID int } }
 	require.NoError(b, json.Unmarshal([]byte(n.Spinifex("models", "list", "--output", "json").Stdout), &listed))
-	socket := &http.Transport{IdleConnTimeout: 3 * time.Second, DialContext: func(context.Context, string, string) (net.Conn, error) {
-		return net.Dial("unix", fmt.Sprintf("/proc/%d/cwd/%s", listed[0].Endpoints[0].PID, engine.Socket))
+	path := fmt.Sprintf("/proc/%d/cwd/%s", listed[0].Endpoints[0].PID, engine.Socket)
+	// llama.cpp closes a connection after each stream.
+	socket := &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
+		return net.Dial("unix", path)
 	}}
 	direct := way{name: "llama-server directly", url: "http://localhost/v1/chat/completions", body: openAI.body,
 		token: openAI.token, client: &http.Client{Transport: socket}}
-	return []way{direct, converse, openAI}
+	return []way{direct, converse, openAI}, tap(b, path)
 }
 
+// samples are the times that a client saw, and how much longer each was than the engine's own.
+type samples struct{ seen, added []time.Duration }
+
 // rounds measures the ways in turns, each round beginning with another.
-func rounds(ways []way, measure func(way) time.Duration) [][]time.Duration {
-	times := make([][]time.Duration, len(ways))
+func rounds(b *testing.B, ways []way, engine <-chan timing, tokens int, figure func(timing) time.Duration) []samples {
+	all := make([]samples, len(ways))
 	for round, began := 0, time.Now(); time.Since(began) < *period; round++ {
 		for turn := range ways {
 			i := (round + turn) % len(ways)
-			times[i] = append(times[i], measure(ways[i]))
+			seen := figure(ways[i].ask(b, tokens))
+			all[i] = samples{append(all[i].seen, seen), append(all[i].added, seen-figure(<-engine))}
 		}
 	}
-	return times
-}
-
-// excess is the median of the differences within rounds.
-func excess(times, base []time.Duration) time.Duration {
-	differences := slices.Clone(times)
-	for i := range differences {
-		differences[i] -= base[i]
-	}
-	return report.Median(differences)
+	return all
 }
 
 func BenchmarkTokens(b *testing.B) {
 	load := report.Load()
-	ways := serve(b)
-	firsts := rounds(ways, func(w way) time.Duration {
-		first, _ := w.ask(b, 1)
-		return first
-	})
-	paces := rounds(ways, func(w way) time.Duration {
-		first, last := w.ask(b, length)
-		return (last - first) / (length - 1)
-	})
-	r := report.Report{Name: "ochre", Columns: []string{"asked by", "first token p50", "p99", "tokens/s"}, Setup: []string{
+	ways, engine := serve(b)
+	firsts := rounds(b, ways, engine, 1, func(t timing) time.Duration { return t.first })
+	paces := rounds(b, ways, engine, length, func(t timing) time.Duration { return (t.last - t.first) / (length - 1) })
+	r := report.Report{Name: "ochre", Columns: []string{"asked by", "first token p50", "outside the engine", "tokens/s"}, Setup: []string{
 		fmt.Sprintf("%s on llama.cpp with one thread, on the gateway's node; one client, cached prompt; %d rounds of 1 token, %d of %d",
-			filepath.Base(*source), len(firsts[0]), len(paces[0]), length), load,
+			filepath.Base(*source), len(firsts[0].seen), len(paces[0].seen), length),
+		"The engine's own time varies by more than the goals allow, so each answer is also timed at the engine's socket. " +
+			"The goals compare the time outside the engine; they do not show an engine slowed by sharing its CPU.", load,
 	}}
-	pace := report.Median(paces[0])
+	more := func(all []samples, i int) time.Duration {
+		return report.Median(all[i].added) - report.Median(all[0].added)
+	}
+	median := func(times []time.Duration) string { return report.Median(times).Round(10 * time.Microsecond).String() }
+	pace := report.Median(paces[0].seen)
 	for i, w := range ways {
-		r.Rows = append(r.Rows, []string{w.name, report.Median(firsts[i]).Round(10 * time.Microsecond).String(),
-			report.Quantile(firsts[i], 0.99).Round(10 * time.Microsecond).String(), fmt.Sprintf("%.1f", 1/report.Median(paces[i]).Seconds())})
+		r.Rows = append(r.Rows, []string{w.name, median(firsts[i].seen), median(firsts[i].added),
+			fmt.Sprintf("%.1f", 1/report.Median(paces[i].seen).Seconds())})
 		if i > 0 {
 			r.Goals = append(r.Goals,
-				report.Goal{What: w.name + ": ms more to the first token", Value: 1000 * excess(firsts[i], firsts[0]).Seconds(), Limit: 2},
+				report.Goal{What: w.name + ": ms more to the first token", Value: 1000 * more(firsts, i).Seconds(), Limit: 2},
 				report.Goal{What: w.name + ": tokens a second over the engine's", Limit: 0.98, AtLeast: true,
-					Value: report.Ratio(pace, pace+excess(paces[i], paces[0]))})
+					Value: report.Ratio(pace, pace+more(paces, i))})
 		}
 	}
 	require.NoError(b, r.Publish(*out))

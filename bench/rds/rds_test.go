@@ -31,7 +31,7 @@ func TestMain(m *testing.M) { machinelab.Main(m, &binary) }
 
 func BenchmarkRDS(b *testing.B) {
 	r := &report.Report{Name: "rds", Columns: []string{"pgbench", "RDS, tps", "bare, tps", "ratio"}, Setup: []string{
-		fmt.Sprintf("Scale %d, %d clients with TLS, %d alternating rounds. RDS: a db.t3.micro with backups, by its public "+
+		fmt.Sprintf("Scale %d, %d clients with TLS, %d alternating rounds of 3 s. RDS: a db.t3.micro with backups, by its public "+
 			"address. Bare: the same programs and settings on the same host, without machine, volume, VPC or backups.",
 			*scale, clients, *rounds), report.Load(),
 	}}
@@ -75,9 +75,7 @@ func BenchmarkRDS(b *testing.B) {
 }
 
 func pgbench(b *testing.B, db rdslab.Endpoint, workload string) (tps float64) {
-	each := map[string]int{"tpcb-like": 200, "select-only": 2000}[workload] // about a second
-	text := db.Run("pgbench", "--no-vacuum", fmt.Sprint("--transactions=", each),
-		"--builtin="+workload, fmt.Sprint("--client=", clients))
+	text := db.Run("pgbench", "--no-vacuum", "--time=3", "--builtin="+workload, fmt.Sprint("--client=", clients))
 	_, figure, _ := strings.Cut(text, "tps = ")
 	_, err := fmt.Sscan(figure, &tps)
 	require.NoError(b, err, text)

@@ -33,13 +33,16 @@ const (
 
 var withVersity = flag.Bool("versitygw", true, "compare with versitygw, which takes minutes to build")
 
-const accessKey = "bench"
+const (
+	accessKey = "bench"
+	usualLog  = "SPINIFEX_LOG_LEVEL=info"
+)
 
 func startPeers(b *testing.B) map[string]*client {
 	binary, secret := build(b), rand.Text()
 	keys := credentials.NewStaticCredentials(accessKey, secret, "")
 	peers := map[string]*client{
-		onFiles:   nodeClient(b, cloud.Start(b, cloud.Options{Binary: binary})),
+		onFiles:   nodeClient(b, cloud.Start(b, cloud.Options{Binary: binary, Env: []string{usualLog}})),
 		bareFiles: newClient(b, serveFiles(b), keys),
 		seaweed:   newClient(b, startSeaweedFS(b, secret), keys),
 	}
@@ -47,7 +50,7 @@ func startPeers(b *testing.B) map[string]*client {
 		peers[versity] = newClient(b, startVersity(b, secret), keys)
 	}
 	peers[onSeaweed] = nodeClient(b, cloud.Start(b, cloud.Options{Binary: binary, Env: []string{
-		"SPINIFEX_OBJECTS_URL=" + peers[seaweed].url, "SPINIFEX_OBJECTS_ACCESS_KEY_ID=" + accessKey,
+		usualLog, "SPINIFEX_OBJECTS_URL=" + peers[seaweed].url, "SPINIFEX_OBJECTS_ACCESS_KEY_ID=" + accessKey,
 		"SPINIFEX_OBJECTS_SECRET_ACCESS_KEY=" + secret,
 	}}))
 	return peers

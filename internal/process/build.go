@@ -2,14 +2,17 @@ package process
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
+	"syscall"
 )
 
 // Root returns the directory of the module that the working directory lies in.
@@ -50,11 +53,30 @@ func build(ctx context.Context, dir, pkg, setting string, flags ...string) (stri
 	if err != nil {
 		return "", err
 	}
+	// "go build" does not link again if its output is up to date, so all test packages share one file for each variant.
+	variant := sha256.Sum256(fmt.Appendln(nil, root, pkg, setting, flags))
+	shared := filepath.Join(root, ".tools", "built", fmt.Sprintf("%s-%x", filepath.Base(pkg), variant[:6]))
+	if err := errors.Join(os.MkdirAll(filepath.Dir(shared), 0o755), os.MkdirAll(dir, 0o755)); err != nil {
+		return "", err
+	}
+	lock, err := os.Create(shared + ".lock")
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = lock.Close() }()
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+		return "", fmt.Errorf("process: lock %s: %w", shared, err)
+	}
 	binary := filepath.Join(dir, filepath.Base(pkg))
-	cmd := exec.CommandContext(ctx, "go", append(append([]string{"build", "-o", binary}, flags...), pkg)...)
-	cmd.Dir, cmd.Env = root, append(os.Environ(), setting)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("process: build %s: %w\n%s", pkg, err, out)
+	// A copy written by this process could be open in a child that it forks meanwhile, and would not start.
+	for _, line := range [][]string{
+		slices.Concat([]string{"go", "build", "-o", shared}, flags, []string{pkg}), {"cp", "-f", shared, binary},
+	} {
+		cmd := exec.CommandContext(ctx, line[0], line[1:]...)
+		cmd.Dir, cmd.Env = root, append(os.Environ(), setting)
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return "", fmt.Errorf("process: build %s: %w\n%s", pkg, err, out)
+		}
 	}
 	return binary, nil
 }

@@ -71,9 +71,13 @@ func Start(t testing.TB, o machinelab.Options) *Lab {
 	l.ClusterRole = l.Role(t, "cluster", "eks.amazonaws.com", "AmazonEKSClusterPolicy")
 	l.NodeRole = l.Role(t, "node", "ec2.amazonaws.com", "AmazonEKSWorkerNodePolicy", "AmazonEC2ContainerRegistryReadOnly")
 	l.FargateRole = l.Role(t, "fargate", "eks-fargate-pods.amazonaws.com", "AmazonEC2ContainerRegistryReadOnly")
-	l.exports = fmt.Sprintf(`export PATH="$PATH:%s/.tools/bin" HTTPS_PROXY=%s NO_PROXY=10.77.0.0/16 KUBECONFIG=%[3]s/config
+	direct := "127.0.0.1"
+	for _, h := range l.Hosts {
+		direct += "," + h.Addr
+	}
+	l.exports = fmt.Sprintf(`export PATH="$PATH:%s/.tools/bin" HTTPS_PROXY=%s NO_PROXY=%[6]s no_proxy=%[6]s KUBECONFIG=%[3]s/config
 export KUBECACHEDIR=%[3]s XDG_CACHE_HOME=%[3]s XDG_CONFIG_HOME=%[3]s; PATH=%[4]s/kubernetes-%[5]s:$PATH
-`, root, l.startProxy(t), t.TempDir(), l.Programs, Version)
+`, root, l.startProxy(t), t.TempDir(), l.Programs, Version, direct)
 	t.Cleanup(func() { l.explain(t) })
 	return l
 }

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -25,6 +26,8 @@ var complaint = regexp.MustCompile(`^([EF]\d{4} |Error|panic|fatal)|^.{0,40}( ER
 // program is a process that is kept running. One goroutine at a time may call ensure and stop.
 type program struct {
 	name string
+	// memory is its share of the machine's, at which it collects garbage harder.
+	memory string
 	// needs, unless nil, is awaited before each start, which is quicker than the program's own retries.
 	needs func(context.Context) error
 	// stdout and stderr take the lines of the output; either may be nil.
@@ -73,6 +76,7 @@ func (p *program) stop() {
 func (p *program) run(ctx context.Context, args []string) error {
 	cmd := exec.CommandContext(ctx, p.name, args...)
 	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(syscall.SIGTERM) }, killAfter
+	cmd.Env = append(os.Environ(), "GOMEMLIMIT="+p.memory)
 	cmd.Stderr = &lineWriter{take: p.hear}
 	if p.stdout != nil {
 		cmd.Stdout = &lineWriter{take: p.stdout}
@@ -97,7 +101,7 @@ func (p *program) hear(line string) {
 	if p.stderr != nil {
 		p.stderr(line)
 	}
-	if complaint.MatchString(line) {
+	if complaint.MatchString(line) && !strings.Contains(line, "context canceled") { // as dozens are at each stop
 		line = fmt.Sprintf("%.500s", line)
 		_, _ = io.WriteString(os.Stderr, p.name+": "+line+"\n")
 		p.mu.Lock()

@@ -80,10 +80,10 @@ func newSupervisor(log *slog.Logger) *supervisor {
 		return s.backlogs[logType].add
 	}
 	s.logins = slog.New(slog.NewTextHandler(&lineWriter{take: to(logAuthenticator)}, nil))
-	s.kine = &program{name: programs.Kine, log: log}
-	s.apiServer = &program{name: "kube-apiserver", needs: storeReady, stdout: to(logAudit), stderr: to(logAPI), log: log}
-	s.controllers = &program{name: "kube-controller-manager", needs: s.apiReady, stderr: to(logControllers), log: log}
-	s.scheduler = &program{name: "kube-scheduler", needs: s.apiReady, stderr: to(logScheduler), log: log}
+	s.kine = &program{name: programs.Kine, memory: "320MiB", log: log}
+	s.apiServer = &program{name: "kube-apiserver", memory: "1100MiB", needs: storeReady, stdout: to(logAudit), stderr: to(logAPI), log: log}
+	s.controllers = &program{name: "kube-controller-manager", memory: "400MiB", needs: s.apiReady, stderr: to(logControllers), log: log}
+	s.scheduler = &program{name: "kube-scheduler", memory: "200MiB", needs: s.apiReady, stderr: to(logScheduler), log: log}
 	return s
 }
 

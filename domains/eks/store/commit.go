@@ -74,12 +74,13 @@ func (s *Store) load(ctx context.Context) error {
 			return err
 		}
 		r, _ := s.decide(nil)
-		r.Revision = max(r.Revision, first)
+		first = max(r.Revision+1, first)
+		r.Revision = first
 		if won, err = s.append(ctx, r); err != nil {
 			return err
 		}
 	}
-	s.Compact(s.Revision() + 1) // events near the floor lack what was before them
+	s.Compact(first) // events near the floor lack what was before them
 	return nil
 }
 

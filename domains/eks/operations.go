@@ -52,6 +52,7 @@ func (s *Service) operations() []aws.Operation {
 		reads(api.OpListPodIdentityAssociations, s.ListPodIdentityAssociations),
 		writes(api.OpUpdatePodIdentityAssociation, s.UpdatePodIdentityAssociation),
 		writes(api.OpDeletePodIdentityAssociation, s.DeletePodIdentityAssociation),
+		s.podCredentials(),
 		creates(api.OpAssociateIdentityProviderConfig, s.AssociateIdentityProviderConfig),
 		reads(api.OpDescribeIdentityProviderConfig, s.DescribeIdentityProviderConfig),
 		reads(api.OpListIdentityProviderConfigs, s.ListIdentityProviderConfigs),

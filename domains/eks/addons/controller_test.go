@@ -171,18 +171,19 @@ func TestLimitsAndTeardown(t *testing.T) {
 		r.wait(2 * retryRefused)
 		assert.NotEmpty(t, r.hostname(web))
 
+		r.full.Store(true)
 		for i := range 2 * maxBalancers {
 			require.NoError(t, r.client.Apply(t.Context(), fmt.Sprint(inShop, web, i), []byte(loadBalancer), nil))
 		}
 		r.wait(5 * time.Second)
-		assert.Len(t, r.balancers(), maxBalancers)
+		assert.Len(t, r.admitted(), maxBalancers+1)
 		assert.Contains(t, r.lastEvent(), "at most 50 load balancers")
 
 		r.stop()
 		other := r.cluster
 		other.ID = "c2"
 		require.NoError(t, Teardown(t.Context(), r.deps, other))
-		assert.Len(t, r.balancers(), maxBalancers, "an earlier cluster of the same name takes nothing along")
+		assert.Len(t, r.balancers(), 1, "an earlier cluster of the same name takes nothing along")
 		require.NoError(t, Teardown(t.Context(), r.deps, r.cluster))
 		r.requireNothingLeft()
 	})

@@ -40,6 +40,8 @@ func together() []part {
 		// Nodes.
 
 		// Workloads.
+		{"LoadBalancer", testLoadBalancer}, {"Helm", testHelm}, {"IRSA", testIRSA}, {"PodIdentity", testPodIdentity},
+		{"Metrics", testMetrics}, {"Conformance", testConformance},
 
 		// The life of a cluster.
 	}

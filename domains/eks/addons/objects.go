@@ -22,6 +22,7 @@ type object struct {
 }
 
 func (c *Controller) objects(identities []string) []object {
+	metricsPorts := []kube.Map{{"name": "https", "protocol": "TCP", "port": sidecar.Port}}
 	return []object{{
 		"", "v1", "ConfigMap", "configmaps", kube.Meta{Namespace: "kube-system", Name: sidecar.SettingsName},
 		kube.Map{"data": sidecar.Settings{Region: c.cluster.Region, Associations: strings.Join(identities, "\n")}},
@@ -39,7 +40,10 @@ func (c *Controller) objects(identities []string) []object {
 		}}},
 	}, {
 		Metrics, "v1", "Service", "services", kube.Meta{Namespace: "kube-system", Name: Metrics},
-		kube.Map{"spec": kube.Map{"type": "ExternalName", "externalName": "localhost"}},
+		kube.Map{"spec": kube.Map{"clusterIP": "None", "ports": metricsPorts}},
+	}, { // Kubernetes 1.33 reads this, and later versions the EndpointSlice that mirrors it
+		Metrics, "v1", "Endpoints", "endpoints", kube.Meta{Namespace: "kube-system", Name: Metrics},
+		kube.Map{"subsets": []kube.Map{{"addresses": []kube.Map{{"ip": sidecar.MetricsIP}}, "ports": metricsPorts}}},
 	}, {
 		Metrics, "apiregistration.k8s.io/v1", "APIService", "apiservices", kube.Meta{Name: "v1beta1.metrics.k8s.io"},
 		kube.Map{"spec": kube.Map{

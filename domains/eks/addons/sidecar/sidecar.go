@@ -15,6 +15,9 @@ const (
 	Port      = 8443
 	Address   = "127.0.0.1:8443"
 	AdmitPath = "/admit-pod"
+	// MetricsIP is the dummy address of RFC 7600, which every control plane has on its loopback interface. An aggregated
+	// API needs an endpoint, and Kubernetes refuses 127.0.0.1 as one.
+	MetricsIP = "192.0.0.8"
 )
 
 // New returns the handler. client must be allowed to read service accounts, config maps, pods, nodes and their proxies.

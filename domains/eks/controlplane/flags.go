@@ -79,7 +79,7 @@ func (c *Config) apiServerFlags() []string {
 	if o := c.OIDC; o != nil {
 		flags = append(flags, "--oidc-issuer-url="+o.IssuerURL, "--oidc-client-id="+o.ClientID,
 			"--oidc-username-claim="+cmp.Or(o.UsernameClaim, "sub"), "--oidc-username-prefix="+o.UsernamePrefix,
-			"--oidc-groups-claim="+o.GroupsClaim, "--oidc-groups-prefix="+o.GroupsPrefix)
+			"--oidc-groups-claim="+o.GroupsClaim, "--oidc-groups-prefix="+o.GroupsPrefix, "--oidc-signing-algs=RS256,ES256")
 		for _, claim := range slices.Sorted(maps.Keys(o.RequiredClaims)) {
 			flags = append(flags, "--oidc-required-claim="+claim+"="+o.RequiredClaims[claim])
 		}

@@ -57,6 +57,7 @@ func Run(ctx context.Context, log *slog.Logger) error {
 	group.Go(func() error { return s.converge(ctx) })
 	group.Go(func() error { return s.serveControl(ctx) })
 	group.Go(func() error { return s.serveHooks(ctx) })
+	group.Go(func() error { return s.serveMetrics(ctx) })
 	group.Go(func() error {
 		listener, err := link.Listen(cloudSocket)
 		if err != nil {
@@ -188,7 +189,7 @@ func (s *supervisor) serveControl(ctx context.Context) error {
 }
 
 func (s *supervisor) serveHooks(ctx context.Context) error {
-	pair, err := s.keys.CA.Issue(pki.Subject{User: "webhooks", Hosts: []string{"127.0.0.1", "localhost", "metrics-server.kube-system.svc"}})
+	pair, err := s.keys.CA.Issue(pki.Subject{User: "webhooks", Hosts: []string{"127.0.0.1"}})
 	if err != nil {
 		return err
 	}

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -31,16 +30,29 @@ type cgroup struct {
 	controllers []string
 }
 
-// controllerHierarchies returns those of version 1 that container runtimes need; a host with only version 2 has none.
-// The freezer is left out, because a process that the guest has frozen there could not be killed.
-func controllerHierarchies() (names []string) {
-	for _, controller := range []string{"blkio", "cpu", "cpuacct", "cpuset", "devices", "memory", "pids"} {
-		dir, err := filepath.EvalSymlinks(filepath.Join(cgroupRoot, controller))
-		if err == nil && exists(dir+"/tasks") && !slices.Contains(names, filepath.Base(dir)) {
-			names = append(names, filepath.Base(dir))
+// otherHierarchies returns the host's further ones of version 1. A guest's containerd measures nothing unless it has
+// them all.
+func (c cgroup) otherHierarchies() (names []string) {
+	entries, _ := os.ReadDir(cgroupRoot) // delegate reports a host without cgroups
+	for _, e := range entries {
+		if e.IsDir() && exists(filepath.Join(cgroupRoot, e.Name(), "tasks")) && c.in(e.Name()).dir != c.dir {
+			names = append(names, e.Name())
 		}
 	}
 	return names
+}
+
+// thawNested thaws what a guest has frozen below its cgroup of version 1, where frozen processes survive SIGKILL. It
+// goes on until ctx ends, because the guest runs for a moment after the signal.
+func (c cgroup) thawNested(ctx context.Context) {
+	for root := c.in("freezer").dir; ctx.Err() == nil && exists(root); time.Sleep(askPause) {
+		_ = filepath.WalkDir(root, func(dir string, e fs.DirEntry, err error) error {
+			if err == nil && e.IsDir() && dir != root {
+				_ = os.WriteFile(dir+"/freezer.state", []byte("THAWED"), 0) // it may be gone
+			}
+			return ctx.Err()
+		})
+	}
 }
 
 func (c cgroup) in(hierarchy string) cgroup {

@@ -35,6 +35,8 @@ func TestNestedGuestGetsWhatContainersNeed(t *testing.T) {
 	}()
 	assert.Equal(t, "from the host", g.Sh("nc 127.0.0.1 7000"))
 
+	g.Sh(`cd /sys/fs/cgroup; cd freezer || true; mkdir paused; exec >/dev/null 2>&1; sleep 999 &
+		echo $! >paused/cgroup.procs; echo FROZEN >paused/freezer.state || echo 1 >paused/cgroup.freeze`)
 	g.Down(0)
 	assert.Empty(t, cgroups(t, g))
 	g.Up()

@@ -74,7 +74,7 @@ func (d *Driver) start(ctx context.Context, g *guest) error {
 	defer func() { _ = console.Close() }()
 	group := d.cgroup(g.ID)
 	if g.boot.Nested != "" {
-		group.controllers = controllerHierarchies()
+		group.controllers = group.otherHierarchies()
 	}
 	if err := group.delegate(g.HostID); err != nil {
 		return err

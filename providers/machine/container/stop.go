@@ -118,6 +118,11 @@ func (d *Driver) Stop(ctx context.Context, id string, grace time.Duration) (mach
 		if err != nil && !errors.Is(err, machine.ErrNotRunning) {
 			return machine.Exit{}, fmt.Errorf("kill machine %s: %w", id, err)
 		}
+		if g, err := d.load(status); err == nil && g.boot.Nested != "" {
+			dying, cancel := context.WithCancel(ctx)
+			defer cancel()
+			go d.cgroup(id).thawNested(dying)
+		}
 	}
 	return d.Wait(ctx, id)
 }

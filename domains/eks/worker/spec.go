@@ -38,7 +38,8 @@ const Init = "/usr/bin/catatonit"
 // Packages are the Debian packages of a node.
 func Packages() []string {
 	return []string{
-		"ca-certificates", "catatonit", "containerd", "containernetworking-plugins", "iptables", "mount", "nftables", "runc",
+		"ca-certificates", "catatonit", "containerd", "containernetworking-plugins", "iptables",
+		"mawk", "mount", "nftables", "runc",
 	}
 }
 

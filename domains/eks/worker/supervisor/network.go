@@ -61,7 +61,8 @@ func cniConfig(c *worker.Config, mtu int) string {
 }
 
 // ruleSet replaces the node's own nftables rules. They come after kube-proxy's, so a Service with endpoints at the
-// address of cluster DNS takes over.
+// address of cluster DNS takes over. The chain forward clears the mark by which the plugin portmap would hide the
+// address of every client in the VPC from a host port.
 func ruleSet(c *worker.Config) string {
 	local := []string{
 		"ip daddr " + worker.CloudAddress + " tcp dport 80 dnat to " + worker.RelayHTTP,
@@ -84,6 +85,7 @@ table ip eks {
 	chain prerouting { type nat hook prerouting priority -90; jump on-node; }
 	chain output { type nat hook output priority -90; jump on-node; }
 	chain input { type filter hook input priority 0; iifname %[2]q ip daddr 169.254.0.0/16 drop; }
+	chain forward { type filter hook forward priority 0; iifname %[2]q meta mark set mark and 0xffffdfff; }
 	chain postrouting { type nat hook postrouting priority 110; oifname %[2]q %[3]ssnat to %[4]s; }
 }
 `, strings.Join(local, "; "), uplink, outside, c.Addresses[0])

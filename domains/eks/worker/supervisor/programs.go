@@ -19,7 +19,6 @@ const (
 	// configDir is in memory, so that programs start when the disk is full.
 	configDir        = "/run/kubernetes/"
 	containerdSocket = "/run/containerd/containerd.sock"
-	runcWrapperFile  = configDir + "runc"
 	staticPods       = "/etc/kubernetes/manifests"
 
 	// What the node's own programs may use, and pods therefore may not.
@@ -47,21 +46,9 @@ discard_unpacked_layers = true
 runtime_type = "io.containerd.runc.v2"
 [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc.options]
 NoNewKeyring = true
-BinaryName = "` + runcWrapperFile + `"
+BinaryName = "` + wrapperDir + `/runc"
 [plugins."io.containerd.grpc.v1.cri".registry.mirrors."*"]
 endpoint = ["http://` + mirrorAddress + `"]
-`
-
-// runcWrapper makes containers keep two mount flags that the kernel has locked for the machine: nodev, which runc drops
-// when it makes a bind mount read-only, and ro on /sys, which privileged containers drop. Quotes within JSON strings
-// are escaped, so the patterns cannot match what a pod says.
-const runcWrapper = `#!/bin/sh
-for arg; do
-	[ "$last" = --bundle ] && sed -Ei 's/"options":\["rbind"(,"[a-z]+")*,"ro"/&,"nodev"/g
-		s/("source":"sysfs","options":\[[a-z",]*)"rw"/\1"ro"/' "$arg/config.json"
-	last=$arg
-done
-exec runc "$@"
 `
 
 func containerd() program {
@@ -114,6 +101,7 @@ func kubeProxy(dir string, c *worker.Config, id *worker.Identity) program {
 	}
 	return program{
 		args:  []string{dir + "/kube-proxy", "--config=" + config},
+		env:   []string{"PATH=" + wrapperDir + ":/usr/sbin:/usr/bin"},
 		files: map[string]string{config: encode(settings), login: kubeconfig(c, id.Proxy)},
 	}
 }

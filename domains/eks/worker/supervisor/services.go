@@ -107,8 +107,8 @@ func (s *services) faults() string {
 
 // program is a command with the files that it reads at its start.
 type program struct {
-	args  []string
-	files map[string]string
+	args, env []string
+	files     map[string]string
 	// needs is a unix socket that must accept connections first, if any.
 	needs string
 }
@@ -129,6 +129,7 @@ func (p program) service(console io.Writer) service {
 		cmd := exec.CommandContext(ctx, p.args[0], p.args[1:]...)
 		// By default a client takes 45 s to notice a lost API server, by which time the node counts as lost too.
 		cmd.Env = append(os.Environ(), "HTTP2_READ_IDLE_TIMEOUT_SECONDS=5", "HTTP2_PING_TIMEOUT_SECONDS=10")
+		cmd.Env = append(cmd.Env, p.env...)
 		cmd.Stdout, cmd.Stderr, cmd.WaitDelay = output, output, stopTimeout
 		cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 		err := cmp.Or(cmd.Run(), errors.New("exit status 0"))

@@ -42,7 +42,7 @@ func Run(ctx context.Context, programs string, console io.Writer) error {
 	if err := prepareSystem(); err != nil {
 		return err
 	}
-	if err := replaceFile(runcWrapperFile, runcWrapper, 0o755); err != nil {
+	if err := installWrappers(wrapperDir); err != nil {
 		return err
 	}
 	pause, err := os.ReadFile(worker.Init)

@@ -42,6 +42,8 @@ type keeper struct {
 	fargatePods *kube.Mirror[kube.Pod]
 	// follow starts the watches. It is called once an API server is ready.
 	follow func()
+	// switchStorage starts or stops the storage controller.
+	switchStorage func()
 	// clocks say since when something has been so in every pass; ticked has those that this pass has read.
 	clocks, ticked map[string]time.Time
 	// synced is what each node's supervisor last answered, webhook the Fargate webhook as it was last applied.
@@ -78,6 +80,7 @@ func (l *leader) beginReconciling(ctx context.Context) (controller.Pass, error) 
 		l.term.Go(ctx, func(ctx context.Context) { _ = r.nodes.Run(ctx, func() {}) })
 		l.term.Go(ctx, func(ctx context.Context) { _ = r.fargatePods.Run(ctx, l.term.Wake) })
 	}
+	r.switchStorage = r.storageSwitch(ctx)
 	return r.pass, nil
 }
 
@@ -130,6 +133,7 @@ func (r *keeper) reconcile(ctx context.Context) error {
 		return r.report(ctx, seen, cmp.Or(obstacle, errNoServer))
 	}
 	r.follow()
+	r.switchStorage()
 	wanted := r.view
 	nodesErr := r.keepNodes(ctx)
 	addonsObstacle := r.setAddons(ctx)

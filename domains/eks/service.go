@@ -9,6 +9,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/eks/addons"
 	"github.com/mulgadc/spinifex/domains/eks/controlplane"
+	"github.com/mulgadc/spinifex/domains/eks/storage"
 	"github.com/mulgadc/spinifex/domains/elbv2/elbv2api"
 	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
@@ -50,6 +51,7 @@ type Deps struct {
 	// Leases is the process's group of LeasePrefix.
 	Leases     *kvsync.LeaseGroup
 	Machines   machinesapi.Machines
+	Storage    storage.Volumes
 	Networks   Networks
 	Stacks     elbv2api.Stacks
 	Sessions   stsapi.Sessions
@@ -101,7 +103,7 @@ func (s *Service) Domain() domainapi.Domain {
 	if s != nil {
 		d.Account = accountapi.Part{Name: api.Service, Remove: s.removeAccount}
 		d.Names = endpoints{s}
-		d.Garbage = []machinesapi.Collector{{Name: "eks.strays", Find: s.strays}}
+		d.Garbage = []machinesapi.Collector{{Name: "eks.strays", Find: s.strays}, {Name: "eks.volumes", Find: s.strayVolumes}}
 		d.Loops = []domainapi.Loop{{Name: "eks.records", Run: s.records.Run}, {Name: ClustersLoop, Run: s.dispatch}}
 	}
 	return d

@@ -173,7 +173,7 @@ func (p *process) wireServices(ctx context.Context) (domainapi.Domains, error) {
 	services = append(services, containers.Domain(), p.taskCredentials(containers.TaskCredentials), p.execTickets(tickets))
 	databases, err := p.newRDS(rds.Deps{Host: host, Machines: fleet, Storage: fleet, Networks: ec2Service, Secrets: secrets})
 	clusters, eksErr := p.newEKS(eks.Deps{
-		Host: host, Machines: fleet, Networks: ec2Service, Stacks: balancers, Sessions: sessions, Principals: identities,
+		Host: host, Machines: fleet, Storage: fleet, Networks: ec2Service, Stacks: balancers, Sessions: sessions, Principals: identities,
 	})
 	if err := errors.Join(err, eksErr); err != nil {
 		return nil, err

@@ -38,6 +38,7 @@ func together() []part {
 		// Logins.
 
 		// Nodes.
+		{"PodNetwork", testPodNetwork}, {"Containers", testContainers}, {"Volumes", testVolumes},
 
 		// Workloads.
 		{"LoadBalancer", testLoadBalancer}, {"Helm", testHelm}, {"IRSA", testIRSA}, {"PodIdentity", testPodIdentity},
@@ -59,7 +60,7 @@ func TestEKS(t *testing.T) {
 		parts.Go(func() { t.Run(p.name, func(t *testing.T) { p.run(t, c) }) })
 	}
 	parts.Wait()
-	for _, p := range inTurn() {
+	for _, p := range append(inTurn(), nodeFaults()...) {
 		t.Run(p.name, func(t *testing.T) { p.run(t, c) })
 	}
 	if !t.Failed() {

@@ -1,0 +1,79 @@
+package eks
+
+import (
+	"context"
+	"slices"
+
+	"github.com/mulgadc/spinifex/domains/eks/addons"
+	"github.com/mulgadc/spinifex/domains/eks/storage"
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+)
+
+// storageSwitch returns the function by which passes run the storage controller while its add-on is there, at most
+// until ctx ends. Without the add-on, volumes stay where they are.
+func (r *keeper) storageSwitch(ctx context.Context) func() {
+	stop := context.CancelFunc(nil)
+	return func() {
+		switch wanted := slices.Contains(r.runningAddons(), addons.Storage); {
+		case wanted && stop == nil:
+			own := *r.leader // with a view that the passes do not change
+			volumes := storage.Controller{
+				Account: r.cluster.Account, Cluster: r.cluster.ID, Client: r.kube, Volumes: r.Storage,
+				Attach: own.attachVolumes, Log: r.term.Log,
+			}
+			running, cancel := context.WithCancel(ctx)
+			stop = cancel
+			r.term.Go(running, func(ctx context.Context) { _ = volumes.Run(ctx) }) // it ends only with ctx
+		case !wanted && stop != nil:
+			stop()
+			stop = nil
+		}
+	}
+}
+
+// attachVolumes records which volumes the nodes are to have. The next pass gives them to the machines.
+func (l *leader) attachVolumes(ctx context.Context, decide func(storage.Mounts) storage.Mounts) error {
+	if err := l.refresh(ctx); err != nil {
+		return err
+	}
+	nodes := filtered(within[node](l.Snapshot, l.cluster.ID), func(n *node) bool { return n.Pod == "" && !n.doomed() })
+	now := storage.Mounts{}
+	for _, n := range nodes {
+		now[n.Name] = n.Volumes
+	}
+	next := decide(now)
+	for _, n := range nodes {
+		if slices.Equal(n.Volumes, next[n.Name]) {
+			continue
+		}
+		if err := amend(ctx, l, n, func(n *node) { n.Volumes = next[n.Name] }); err != nil {
+			return err
+		}
+		l.term.Wake()
+	}
+	return nil
+}
+
+// strayVolumes finds those whose cluster is gone.
+func (s *Service) strayVolumes(ctx context.Context) (garbage []machinesapi.Garbage, err error) {
+	disks, err := s.Storage.Disks(ctx)
+	if err != nil {
+		return nil, err
+	}
+	all, err := s.readAll(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for name, v := range disks.Volumes {
+		id := storage.ClusterOf(v)
+		has := func(account *records.Snapshot) bool { return records.Find[cluster](account, id) != nil }
+		if id != "" && !slices.ContainsFunc(all, has) {
+			garbage = append(garbage, machinesapi.Garbage{
+				Kind: "volume", ID: name, Reason: "no EKS cluster has it", Manual: true,
+				Remove: func(ctx context.Context) error { return s.Storage.DeleteVolume(ctx, name) },
+			})
+		}
+	}
+	return garbage, nil
+}

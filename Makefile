@@ -158,6 +158,7 @@ bench: go-present ## Measure locks against a raw CAS and etcd, DNS against nsd, 
 	$(GO) test -run '^$$' -bench . -benchtime 1x ./bench/s3 -args -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(GO) test -run '^$$' -bench . -benchtime 1x ./bench/ochre -args -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(GO) test -run '^$$' -bench . -benchtime 1x ./bench/rds -args -out "$(if $(OUT),$(abspath $(OUT)))"
+	$(GO) test -run '^$$' -bench . -benchtime 1x ./bench/eks -args -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(GO) test -run '^$$' -bench Stages -benchmem ./ingress/aws
 	$(GO) test -run '^$$' -bench . -benchtime 1x ./bench/network -args -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(RELEASED) test -trimpath -run '^$$' -bench . -benchtime 1x ./bench/machines -args -out "$(if $(OUT),$(abspath $(OUT)))"

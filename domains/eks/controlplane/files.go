@@ -27,8 +27,8 @@ func writeCredentials(keys *pki.Keys) (err error) {
 		proxyFile:        bundle(issue(keys.FrontProxy, proxyUser)),
 		controllersFile:  pki.Kubeconfig(apiURL, ca, issue(keys.CA, "system:kube-controller-manager")),
 		schedulerFile:    pki.Kubeconfig(apiURL, ca, issue(keys.CA, "system:kube-scheduler")),
-		authenticateFile: pki.Kubeconfig("https://"+hookAddress+"/authenticate", ca, pki.Pair{}),
-		authorizeFile:    pki.Kubeconfig("https://"+hookAddress+"/authorize", ca, pki.Pair{}),
+		authenticateFile: pki.Kubeconfig("https://"+hookAddress()+"/authenticate", ca, pki.Pair{}),
+		authorizeFile:    pki.Kubeconfig("https://"+hookAddress()+"/authorize", ca, pki.Pair{}),
 	} {
 		err = errors.Join(err, os.WriteFile(path, content, 0o600))
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // hookAddress is where the supervisor answers the API server's webhooks.
-var hookAddress = fmt.Sprint("127.0.0.1:", sidecar.Port)
+func hookAddress() string { return fmt.Sprint("127.0.0.1:", sidecar.Port) }
 
 // Files of the programs. Those that end in .pem have a certificate and its key.
 const (

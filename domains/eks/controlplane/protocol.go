@@ -45,7 +45,7 @@ func Spec(version string, keys *pki.Keys) machinesapi.Spec {
 			{Path: keysFile, Content: secrets, Mode: 0o400}, {Path: "/etc/hosts", Content: []byte("127.0.0.1 localhost\n")},
 			{Path: "/etc/resolv.conf", Content: []byte("nameserver 169.254.169.253\n")}, // the resolver of every VPC
 		},
-		Resources: machinesapi.Resources{MilliCPU: 2000, Memory: 2 << 30}, ScratchSize: 512 << 20,
+		Resources: machinesapi.Resources{MilliCPU: 2000, Memory: 3 << 30}, ScratchSize: 512 << 20,
 		Restart: machinesapi.RestartAlways, StopTimeout: 15 * time.Second,
 	}
 }

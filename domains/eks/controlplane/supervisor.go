@@ -81,9 +81,9 @@ func newSupervisor(log *slog.Logger) *supervisor {
 		return s.backlogs[logType].add
 	}
 	s.logins = slog.New(slog.NewTextHandler(&lineWriter{take: to(logAuthenticator)}, nil))
-	s.kine = &program{name: programs.Kine, memory: "320MiB", log: log}
-	s.apiServer = &program{name: "kube-apiserver", memory: "1100MiB", needs: storeReady, stdout: to(logAudit), stderr: to(logAPI), log: log}
-	s.controllers = &program{name: "kube-controller-manager", memory: "400MiB", needs: s.apiReady, stderr: to(logControllers), log: log}
+	s.kine = &program{name: programs.Kine, memory: "400MiB", log: log}
+	s.apiServer = &program{name: "kube-apiserver", memory: "1500MiB", needs: storeReady, stdout: to(logAudit), stderr: to(logAPI), log: log}
+	s.controllers = &program{name: "kube-controller-manager", memory: "600MiB", needs: s.apiReady, stderr: to(logControllers), log: log}
 	s.scheduler = &program{name: "kube-scheduler", memory: "200MiB", needs: s.apiReady, stderr: to(logScheduler), log: log}
 	return s
 }
@@ -197,7 +197,7 @@ func (s *supervisor) serveHooks(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	listener, err := tls.Listen("tcp", hookAddress, &tls.Config{Certificates: []tls.Certificate{certificate}})
+	listener, err := tls.Listen("tcp", hookAddress(), &tls.Config{Certificates: []tls.Certificate{certificate}})
 	if err != nil {
 		return err
 	}

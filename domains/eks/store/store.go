@@ -40,7 +40,7 @@ type Limits struct {
 	Slack int
 }
 
-// DefaultLimits fit a control plane with 2 GiB of memory.
+// DefaultLimits fit a control plane with 3 GiB of memory.
 func DefaultLimits() Limits { return Limits{Objects: 128 << 20, History: 64 << 20, Slack: 8 << 20} }
 
 // room has a reserve for the writes that keep a full cluster running: Kubernetes updates objects to delete them.

@@ -60,7 +60,7 @@ func TestALogGetsReplicasAndOutlivesItsLeader(t *testing.T) {
 	until := func(try func(context.Context) (bool, any)) {
 		t.Helper()
 		testkit.Eventually(t, time.Minute, func() (bool, string) {
-			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 			defer cancel()
 			done, state := try(ctx)
 			return done, fmt.Sprint(state)

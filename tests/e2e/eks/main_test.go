@@ -36,6 +36,7 @@ type part struct {
 func together() []part {
 	return []part{
 		// Logins.
+		{"AccessEntries", accessEntries}, {"AWSAuth", awsAuth}, {"Issuer", issuerDocuments},
 
 		// Nodes.
 		{"PodNetwork", testPodNetwork}, {"Containers", testContainers}, {"Volumes", testVolumes},

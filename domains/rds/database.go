@@ -302,7 +302,12 @@ func (d *database) enterAll(s status, now time.Time) {
 	}
 }
 
-// closed reports whether clients are locked out, so that a snapshot has every commit.
+// lockedOut is closed, but for the time in which an upgrade waits for its new server.
+func (d *database) lockedOut() bool {
+	return d.closed() && (d.Upgrade == nil || d.Upgrade.Snapshot != "")
+}
+
+// closed reports whether an operation is under way that locks clients out, so that a snapshot has every commit.
 func (d *database) closed() bool {
 	return d.Deletion != nil || d.Upgrade != nil || d.Status.among(stopping, stopped)
 }

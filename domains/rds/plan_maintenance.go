@@ -101,38 +101,38 @@ func (d *database) applyParameters(now *records.Snapshot, i *instance, reboot bo
 	}
 }
 
-// upgrade locks the clients out, takes a snapshot, builds a server of the new release, and makes that the primary.
+// upgrade starts a server of the new release, locks the clients out, takes a snapshot, fills the new server and makes
+// it the primary. The server comes first, so that its image's download is no downtime.
 func (p *plan) upgrade() {
 	u := p.Upgrade
 	if u == nil {
 		return
 	}
-	if u.Snapshot == "" {
-		name := "preupgrade-" + p.name() + "-" + p.exactVersion() + "-to-" + u.To.Version + p.now.Format("-2006-01-02-150405")
-		s := p.newSnapshot(strings.ReplaceAll(name, ".", "-"), p.now)
-		p.tx.Put(s)
-		u.Snapshot = s.ID
-	}
 	before, seen := records.Find[snapshot](p.account(), u.Snapshot), p.seen[u.Server]
 	switch {
-	case before == nil || before.Status == failed:
+	case u.Snapshot != "" && (before == nil || before.Status == failed):
 		p.abandonUpgrade("the snapshot before it could not be taken")
 	case p.seen[p.Primary].behind > changeTimeout:
 		p.abandonUpgrade(p.seen[p.Primary].trouble())
-	case before.Status != available:
 	case u.Server == "":
 		s := p.addServer("", []subnet{p.server(p.Primary).Subnet})
-		s.Instance, s.Release, u.Server, p.Seed = p.server(p.Primary).Instance, u.To, s.Name, &seed{}
-		if p.Engine == catalog.MariaDB { // PostgreSQL's backups lack unlogged tables, so it always takes a dump
-			p.Seed.Blob = before.Blob
-		}
-	case p.Seed.Failures >= attempts:
+		s.Instance, s.Release, u.Server = p.server(p.Primary).Instance, u.To, s.Name
+	case p.Seed != nil && p.Seed.Failures >= attempts:
 		p.abandonUpgrade(p.Seed.Fault)
-	case seen.Serving && seen.Applied != 0:
+	case p.Seed != nil && seen.Serving && seen.Applied != 0:
 		p.finishUpgrade(seen.Version)
 	case seen.absent > createTimeout, seen.Fault != "" && (seen.Epoch == 0 || seen.down > createTimeout),
 		seen.machine != nil && seen.machine.State.AtRest(), seen.obstacle != nil && seen.absent > time.Minute:
 		p.abandonUpgrade(seen.trouble())
+	case u.Snapshot == "" && seen.Empty:
+		name := "preupgrade-" + p.name() + "-" + p.exactVersion() + "-to-" + u.To.Version + p.now.Format("-2006-01-02-150405")
+		s := p.newSnapshot(strings.ReplaceAll(name, ".", "-"), p.now)
+		p.tx.Put(s)
+		u.Snapshot = s.ID
+	case p.Seed == nil && value(before).Status == available:
+		if p.Seed = (&seed{}); p.Engine == catalog.MariaDB { // PostgreSQL's backups lack unlogged tables: it takes a dump
+			p.Seed.Blob = before.Blob
+		}
 	}
 }
 

@@ -83,6 +83,20 @@ func TestStateMachine(t *testing.T) {
 	})
 }
 
+func TestAnUpgradeServesUntilItsNewServerRuns(t *testing.T) {
+	w := newWorld(t, newService(t), 1)
+	require.Empty(t, w.try(createInstance+onA))
+	w.checkRest()
+	require.Empty(t, w.try(`ModifyDBInstance "EngineVersion":"16.3",`+atOnce+onA))
+	w.reconcile(1)
+	require.NotEmpty(t, w.databases()[0].Upgrade.Server)
+	assert.False(t, w.databases()[0].lockedOut())
+	w.reconcile(1)
+	assert.True(t, w.databases()[0].lockedOut())
+	w.checkRest()
+	assert.Equal(t, "16.3", w.databases()[0].Release.Version)
+}
+
 func (w *world) checkInvariants() {
 	for _, d := range w.databases() {
 		if end := value(d.Deletion); end.Committed {

@@ -20,7 +20,7 @@ func (w *worker) config(now *records.Snapshot, d *database, s *server, cert *cer
 	class := catalog.FindClass(i.Class)
 	c := &supervisor.Config{
 		Serial: d.Serial, Epoch: d.Epoch, Engine: catalog.SoftwareOf(d.Engine), Name: s.Name, Port: d.Port, Reboots: i.Reboots,
-		Closed: d.closed() || s.Instance == "", Hidden: !d.clustered() && d.Source == "",
+		Closed: d.lockedOut() || s.Instance == "", Hidden: !d.clustered() && d.Source == "",
 		Archive: d.Retention > 0, Archived: value(openArchive(now, d.ID)).Cursor,
 		Memory: class.Memory, Storage: d.storageBytes(), Parameters: map[string]string{},
 		MasterUser: d.MasterUser, PasswordID: fmt.Sprint(d.ID, "/", d.Passwords), DBName: d.DBName, IAM: d.IAM,

@@ -131,7 +131,7 @@ func (w *world) sightings(d *database) sightings {
 			seen.machine.Spec.Stopped, seen.machine.State = true, machinesapi.Stopped
 		case w.down[s.Name]:
 			seen.down, seen.absent, seen.behind = time.Hour, time.Hour, time.Hour
-		case seeding && w.backupsFail:
+		case seeding && w.backupsFail, d.Seed == nil && s.Name == value(d.Upgrade).Server:
 			seen.Empty = true
 		default:
 			seen.Status = supervisor.Status{Epoch: d.Epoch, Applied: d.Serial, Serving: true, Version: s.Release.Version,

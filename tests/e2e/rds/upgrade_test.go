@@ -57,7 +57,7 @@ func upgrades(t *testing.T) {
 	assert.NotEmpty(t, u.Available("shop").Machine().Spec.Image.Reference)
 	t.Log("minor upgrade: no commits for", l.progress())
 	assert.Equal(t, "1", db.SQL(countOrders))
-	assert.Regexp(t, `^\[preupgrade-\S+ preupgrade-\S+]$`, u.Do("DescribeDBSnapshots SnapshotType=manual").Get("*[].DBSnapshotIdentifier"))
+	assert.Regexp(t, `^\[preupgrade-\S+]$`, u.Do("DescribeDBSnapshots SnapshotType=manual").Get("*[].DBSnapshotIdentifier"))
 	if major != "" {
 		db.SQL("CREATE USER early IN ROLE rds_iam")
 		u.Refused("AllowMajorVersionUpgrade", upgrade, major)

@@ -4,6 +4,7 @@
 PATH=${PATH#*:}
 [ "$*" = "-f -" ] || exec nft "$@"
 exec mawk -v limit=32768 -v nft="nft -f -" '
+{ gsub(/ iif /, " iifname ") } # before 1.34 kube-proxy gives iif a wildcard, which only iifname takes
 { line[NR] = $0 "\n" }
 /^(flush chain|add rule) / { # they move to the last rule of their chain, where all that they refer to exists
 	chain = $3 " " $4 " " $5

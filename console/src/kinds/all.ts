@@ -2,6 +2,7 @@ import { balancers } from './balancers'
 import { choices, compute } from './compute'
 import { containers } from './containers'
 import { dns } from './dns'
+import { addonCatalogue, kubernetes } from './kubernetes'
 import { management } from './management'
 import { models } from './models'
 import { network } from './network'
@@ -11,7 +12,7 @@ import { storage } from './storage'
 /** The sections of the navigation. */
 export const sections = {
   Compute: compute,
-  Containers: containers,
+  Containers: [...containers, kubernetes],
   'Storage and databases': storage,
   Networks: network,
   'DNS and load balancing': [...dns, ...balancers],
@@ -22,7 +23,8 @@ export const sections = {
 
 export const kinds = Object.values(sections).flat()
 
-export const suggestedFor = (member: string) => [...kinds, ...choices].find(kind => kind.suggest?.[0].test(member))
+export const suggestedFor = (member: string) =>
+  [...kinds, ...choices, addonCatalogue].find(kind => kind.suggest?.[0].test(member))
 
 const keysByPrefix = new Map(
   Object.entries({

@@ -117,7 +117,7 @@ export const security: Kind[] = [
   {
     ...identity('Role'),
     tags: iamTags('Role'),
-    suggest: [/RoleArn$/i, 'Arn'],
+    suggest: [/(RoleArn|^nodeRole)$/i, 'Arn'],
     create: {
       op: 'CreateRole',
       fields: ['RoleName', 'Trust policy=AssumeRolePolicyDocument'],

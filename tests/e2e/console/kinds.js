@@ -19,6 +19,7 @@ const samples = [
   ['interfaces', 'Create network interface', { Name: name, 'Subnet ID': /front/ }],
   ['addresses', 'Allocate address', {}, /^198\./],
   ['task-definitions', 'Register task definition', { Family: name, Image: name }, 'sample:1'],
+  ['kubernetes', 'Create cluster', { Name: name, 'Role ARN': /kubernetes/, 'Subnet IDs': [/front/, /back/] }],
   ['repositories', 'Create repository', { 'Repository name': name }],
   ['buckets', 'Create bucket', { Name: name }],
   ['db-subnet-groups', 'Create DB subnet group', { Name: name, Description: name, 'Subnet IDs': [/front/, /back/] }],

@@ -51,7 +51,8 @@ func TestConsole(t *testing.T) {
 		chromium, err = exec.LookPath("chromium")
 	}
 	require.NoError(t, err, "run scripts/apt-install test")
-	lab := machinelab.Start(t, machinelab.Options{Binary: filepath.Join(programs, "spinifex"), Apart: true})
+	lab := machinelab.Start(t, machinelab.Options{Binary: filepath.Join(programs, "spinifex"), Apart: true,
+		Env: []string{"SPINIFEX_MACHINES_KUBERNETES_MIRROR=http://127.0.0.1:1"}}) // the sample cluster downloads nothing
 	lab.StartRole("dns")
 	node := lab.Nodes[0]
 	run := func(args ...string) string {

@@ -55,6 +55,9 @@ func seed(t *testing.T, node *cloud.Node, image string) {
 		Bucket: site, Key: new("index.html"), ContentType: new("text/html"), Body: strings.NewReader("<h1>A stored page</h1>"),
 	}))
 	if *full {
+		ok(identities.CreateRole(&iam.CreateRoleInput{
+			RoleName: new("kubernetes"), AssumeRolePolicyDocument: allow(`"Principal":{"Service":"eks.amazonaws.com"},"Action":"sts:AssumeRole"`),
+		}))
 		seedFullZone(t, route53.New(node.Session()))
 	}
 }

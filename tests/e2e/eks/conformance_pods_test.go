@@ -110,7 +110,7 @@ func conformVolumes(s scenario) {
 		{"DownwardAPI volume, CPU limit, default node allocatable", "cat key", `[1-9]\d+`, downward(resourceField("limits.cpu")) + "}"},
 		{"DownwardAPI volume, memory limit, default node allocatable", "cat key", `[1-9]\d+`, downward(resourceField("limits.memory")) + "}"},
 		{"Security Context, test RunAsGroup at pod level", "id -u; id -g", "1000 2002", ""},
-		{"Security Context, readOnlyRootFilesystem=false.", "touch /tmp/f; ls /tmp", "f", ""},
+		{"Security Context, readOnlyRootFilesystem=false.", "cd /tmp; touch f; ls", "f", ""},
 	})
 }
 
@@ -144,7 +144,7 @@ func conformEnvironment(s scenario) {
 			{"Service Account Tokens Must AutoMount", "ls /var/run/secrets/kubernetes.io/serviceaccount", "ca.crt namespace token", ""},
 			{"Kubelet, hostAliases", "grep -w alias /etc/hosts", "192.0.2.1 alias", ""},
 			{"Kubelet, managed etc hosts", "head -1 /etc/hosts", "# Kubernetes-managed hosts file.", ""},
-			{"Kubelet, pod with read only root file system", "touch /tmp/f", ".*Read-only file system", ""},
+			{"Kubelet, pod with read only root file system", "cd /tmp; touch f", ".*Read-only file system", ""},
 			{"DNS, custom dnsConfig", "grep search /etc/resolv.conf", "search $NS.svc.cluster.local .*extra.test", ""},
 			{"Security Context, runAsUser=65534", "id -u", "65534", ""},
 			{"Security Context, test RunAsGroup at container level", "id -g", "7", ""},

@@ -1,6 +1,7 @@
 package elbv2
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -148,6 +149,9 @@ func (r *stackRun) ensureBalancer(ctx context.Context) (*balancer, error) {
 	ours := func(b *balancer) bool { return b.of(r.Key) }
 	for b := range records.Each[balancer](r.v.Snapshot) {
 		if ours(b) && (b.Name != want.Name || b.Type != want.Type || b.Scheme != want.Scheme) {
+			if err := r.checkParts(ctx, want); err != nil {
+				return nil, err
+			}
 			if err := r.do(ctx, api.OpDeleteLoadBalancer, &api.DeleteLoadBalancerInput{LoadBalancerArn: &b.ARN}); err != nil {
 				return nil, err
 			}
@@ -165,6 +169,32 @@ func (r *stackRun) ensureBalancer(ctx context.Context) (*balancer, error) {
 	return b, r.updateBalancer(ctx, b, want)
 }
 
+// checkParts finds what it can of faults in groups and listeners, before a balancer that serves is deleted for b.
+func (r *stackRun) checkParts(ctx context.Context, b *balancer) error {
+	for _, want := range r.Groups {
+		_, settings, err := r.groupInput(b, want)
+		if err != nil {
+			return err
+		}
+		g := &group{groupSettings: settings}
+		if err := setAttributes(g, attributeChanges[api.TargetGroupAttribute](g, want.Attributes)); err != nil {
+			return err
+		}
+	}
+	for _, want := range r.Listeners {
+		err := cmp.Or(new(listener).set(b, asModification(want.Settings)), r.s.checkCertificates(ctx, r.call, want.Settings.Certificates))
+		for _, rule := range want.Rules {
+			if err == nil {
+				_, err = parseConditions(rule.Conditions)
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (r *stackRun) updateBalancer(ctx context.Context, b, want *balancer) (err error) {
 	if !slices.Equal(b.SecurityGroups, want.SecurityGroups) {
 		err = r.do(ctx, api.OpSetSecurityGroups,
@@ -173,9 +203,11 @@ func (r *stackRun) updateBalancer(ctx context.Context, b, want *balancer) (err e
 	sameZones := slices.EqualFunc(b.Zones, want.Zones, func(x, y zone) bool {
 		return x.mapping == y.mapping || y.mapping == mapping{Subnet: x.Subnet}
 	})
-	if err == nil && (!sameZones || b.AddressType != want.AddressType) {
+	if err == nil && !sameZones && !r.KeepSubnets {
 		err = r.do(ctx, api.OpSetSubnets, &api.SetSubnetsInput{LoadBalancerArn: &b.ARN, IpAddressType: &want.AddressType,
 			Subnets: r.Balancer.Subnets, SubnetMappings: r.Balancer.SubnetMappings})
+	} else if err == nil && b.AddressType != want.AddressType {
+		err = r.do(ctx, api.OpSetIpAddressType, &api.SetIpAddressTypeInput{LoadBalancerArn: &b.ARN, IpAddressType: &want.AddressType})
 	}
 	if changes := attributeChanges[api.LoadBalancerAttribute](b, r.Attributes); err == nil && len(changes) > 0 {
 		err = r.do(ctx, api.OpModifyLoadBalancerAttributes,

@@ -24,19 +24,24 @@ func (r *stackRun) groupName(g elbv2api.StackGroup) string {
 	return fmt.Sprintf("%.21s-%.5x", label, sha256.Sum256(fmt.Appendf(nil, "%q%d", fixed, resource.Value(in.Port))))
 }
 
-func (r *stackRun) ensureGroup(ctx context.Context, b *balancer, want elbv2api.StackGroup) error {
+func (r *stackRun) groupInput(b *balancer, want elbv2api.StackGroup) (*api.CreateTargetGroupInput, groupSettings, error) {
 	in := want.Settings
 	in.Name, in.VpcId, in.Tags = new(r.groupName(want)), &b.VPC, r.Balancer.Tags
 	if err := r.validate(api.OpCreateTargetGroup, &in); err != nil {
-		return err
+		return nil, groupSettings{}, err
 	}
 	settings, err := groupSettingsOf(&in)
+	return &in, settings, err
+}
+
+func (r *stackRun) ensureGroup(ctx context.Context, b *balancer, want elbv2api.StackGroup) error {
+	in, settings, err := r.groupInput(b, want)
 	if err != nil {
 		return err
 	}
 	ours := func(g *group) bool { return g.Name == settings.Name && g.of(r.Key) }
 	if records.First(r.v.Snapshot, ours) == nil {
-		if err := r.doFor(ctx, resource.Value(want.Settings.Name), api.OpCreateTargetGroup, &in); err != nil {
+		if err := r.doFor(ctx, resource.Value(want.Settings.Name), api.OpCreateTargetGroup, in); err != nil {
 			return err
 		}
 	}

@@ -40,8 +40,7 @@ func (r *stackRun) ensureListener(ctx context.Context, b *balancer, want elbv2ap
 	if err := r.validate(api.OpCreateListener, &in); err != nil {
 		return err
 	}
-	wanted, modify := &listener{Balancer: b.ID}, &api.ModifyListenerInput{Port: in.Port, Protocol: in.Protocol,
-		Certificates: in.Certificates, SslPolicy: in.SslPolicy, AlpnPolicy: in.AlpnPolicy, DefaultActions: in.DefaultActions}
+	wanted, modify := &listener{Balancer: b.ID}, asModification(in)
 	if err := wanted.set(b, modify); err != nil {
 		return err
 	}
@@ -70,6 +69,11 @@ func (r *stackRun) ensureListener(ctx context.Context, b *balancer, want elbv2ap
 		return err
 	}
 	return r.ensureRules(ctx, l, want.Rules)
+}
+
+func asModification(in api.CreateListenerInput) *api.ModifyListenerInput {
+	return &api.ModifyListenerInput{Port: in.Port, Protocol: in.Protocol, SslPolicy: in.SslPolicy, AlpnPolicy: in.AlpnPolicy,
+		Certificates: in.Certificates[:min(1, len(in.Certificates))], DefaultActions: in.DefaultActions}
 }
 
 func storedAlike(a, b any) bool {

@@ -218,7 +218,8 @@ var externalRules = []externalRule{
 	{Path: "github.com/pelletier/go-toml", Only: []string{"foundation/config"}, Tests: true, Why: "configuration is read in one place"},
 	{Path: "go.opentelemetry.io/otel/sdk", Only: []string{"foundation/telemetry"}, Tests: true, Why: "the SDK is set up in one place, the API used everywhere"},
 	{
-		Path: "github.com/vishvananda", Tests: true, Only: []string{"providers/netdriver/...", "providers/machine/...", "domains/elbv2/supervisor", "internal/testkit/netlab"},
+		Path: "github.com/vishvananda", Tests: true, Only: []string{"providers/netdriver/...", "providers/machine/...", "domains/elbv2/supervisor",
+			"domains/eks/controlplane", "domains/eks/worker/supervisor", "internal/testkit/netlab"},
 		Why: "the kernel's network is the network driver's",
 	},
 	{

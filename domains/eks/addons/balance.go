@@ -60,7 +60,8 @@ func (c *Controller) balance(ctx context.Context) (result reconciler.Result, err
 			groups[backendGroup], groups[digest(claim.key)] = true, true
 		}
 		refused, failed := c.serve(ctx, claim, p, fault)
-		if refused && slices.Contains(existing, claim.key) {
+		if (refused || failed != nil) && slices.Contains(existing, claim.key) {
+			stuck[claim.key] = aws.Errorf("ResourceInUse", "Its rules stay until the other Ingresses of the group are valid")
 			failed = cmp.Or(failed, c.deps.Stacks.SetStackTargets(ctx, c.cluster.Account, claim.key, w.targets))
 		}
 		if err = cmp.Or(err, failed); refused {
@@ -155,7 +156,7 @@ func (c *Controller) apply(ctx context.Context, p *plan) (outcome, error) {
 func (c *Controller) ensure(ctx context.Context, p *plan) (hostname string, err error) {
 	f, stack := firewall{c.deps.Networks, c.cluster}, p.Stack
 	add := func(name string, openings []opening) error {
-		id, err := f.ensure(ctx, name, openings)
+		id, err := f.ensure(ctx, name, openings, true)
 		stack.Balancer.SecurityGroups = append(slices.Clone(stack.Balancer.SecurityGroups), id)
 		return err
 	}
@@ -169,6 +170,9 @@ func (c *Controller) ensure(ctx context.Context, p *plan) (hostname string, err 
 		return "", err
 	}
 	endpoint, err := c.deps.Stacks.EnsureStack(ctx, c.cluster.Account, stack)
+	if err == nil && p.Balancer.SecurityGroups == nil { // only now are the listeners of the other ports gone
+		_, err = f.ensure(ctx, digest(p.Key), p.Openings, false)
+	}
 	return endpoint.DNSName, err
 }
 

@@ -31,6 +31,9 @@ func TestABalancerFollowsItsService(t *testing.T) {
 		name := r.hostname(web)
 		assert.Equal(t, *r.balancers()[0].DNSName, name)
 
+		zones := r.balancers()[0].AvailabilityZones
+		must(r.ec2.CreateTags(t.Context(), r.call, &ec2types.CreateTagsRequest{Resources: []string{*zones[0].SubnetId},
+			Tags: []ec2types.Tag{{Key: new("kubernetes.io/role/elb"), Value: new("1")}}}))
 		r.pods("172.31.0.5", "172.31.0.99", "10.9.9.9")
 		r.annotate(web, "nlb-target-type=ip", "ssl-cert=a,b", "alpn-policy=HTTP2Only", "healthcheck-interval=5")
 		assert.Equal(t, []string{"TLS:80 172.31.0.5:8080"}, r.routes(), "only ready pods of this cluster are targets")
@@ -39,6 +42,7 @@ func TestABalancerFollowsItsService(t *testing.T) {
 		assert.Equal(t, []string{"TCP_UDP:53 172.31.0.5:8080"}, r.routes())
 		assert.ElementsMatch(t, []string{"nodes", "tcp:53 192.0.2.0/24", "udp:53 192.0.2.0/24"}, r.admitted())
 		assert.Len(t, r.targetGroups(), 1)
+		assert.Equal(t, zones, r.balancers()[0].AvailabilityZones, "discovery does not move a balancer")
 		assert.Equal(t, name, r.hostname(web))
 
 		r.annotate(web, "scheme=internal", "attributes=deletion_protection.enabled=true")
@@ -86,7 +90,10 @@ func TestAFaultyServiceIsToldWhyAndKeepsServing(t *testing.T) {
 			assert.Equal(t, []string{"TCP:80 " + pod + ":8080"}, r.routes(), annotation)
 			r.annotate(web, annotation)
 		}
-		assert.Equal(t, name, r.hostname(web))
+		r.annotate(web, "ssl-cert=a", "ssl-negotiation-policy=none", "scheme=internal")
+		r.put(web, `{"spec":{"ports":[{"protocol":"TCP","port":443}]}}`)
+		assert.Contains(t, r.admitted(), "tcp:80 0.0.0.0/0")
+		assert.Equal(t, name, *r.balancers()[0].DNSName)
 		r.put(web, `{"spec":{"type":"ClusterIP"}}`)
 		assert.Empty(t, r.hostname(web))
 		assert.Len(t, r.balancers(), 1, "the user's own")
@@ -116,7 +123,11 @@ func TestIngressesShareABalancer(t *testing.T) {
 		r.put(admin, ingressOf("admin.test", "Prefix / split use-annotation"))
 		assert.Equal(t, "HTTP:80 admin.test /* 172.31.0.5:8080", r.routes()[0], r.lastEvent())
 		assert.Equal(t, r.hostname(site), r.hostname(admin))
+		r.annotate(admin, "scheme=wrong")
 		r.delete(site)
+		assert.True(t, r.exists(site), "its rules are still there")
+		r.annotate(admin, "scheme")
+		assert.False(t, r.exists(site))
 		r.annotate(admin, "certificate-arn=a,b", `listen-ports=[{"HTTP":80},{"HTTPS":443}]`, "ssl-redirect=443")
 		want := []string{"HTTP:80 HTTP_301", "HTTPS:443 admin.test /* 172.31.0.5:8080", "HTTPS:443 404"}
 		assert.Equal(t, want, r.routes())
@@ -199,7 +210,10 @@ func TestAddonsLeaveTheUsersObjectsAlone(t *testing.T) {
 		assert.False(t, r.exists(service))
 
 		r.put(service, `{}`)
-		assert.ErrorContains(t, r.Set(t.Context(), with), "conflicts with the Service metrics-server")
+		err := r.Set(t.Context(), Wanted{Addons: []string{Metrics, Storage}})
+		assert.ErrorContains(t, FaultOf(err, Metrics), "conflicts with the Service metrics-server")
+		assert.NoError(t, FaultOf(err, Storage))
+		assert.True(t, r.exists("storageclasses/gp2"))
 		require.NoError(t, r.Set(t.Context(), Wanted{}))
 		assert.True(t, r.exists(service))
 	})

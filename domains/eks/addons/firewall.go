@@ -65,8 +65,9 @@ func (f firewall) find(vpcs *records.Snapshot, name string) *ec2api.SecurityGrou
 	return records.First(vpcs, func(g *ec2api.SecurityGroup) bool { return g.VPC == f.cluster.VPC && g.Name == name })
 }
 
-// ensure returns the id of a group that admits exactly the openings.
-func (f firewall) ensure(ctx context.Context, name string, openings []opening) (string, error) {
+// ensure returns the id of a group that admits exactly the openings. With otherPorts, ports that are not among them
+// stay open too, if the group has room.
+func (f firewall) ensure(ctx context.Context, name string, openings []opening, otherPorts bool) (string, error) {
 	vpcs, err := f.networks.Resources(ctx, f.cluster.Account)
 	if err != nil {
 		return "", err
@@ -87,8 +88,14 @@ func (f firewall) ensure(ctx context.Context, name string, openings []opening) (
 	for _, o := range openings {
 		missing[o] = true
 	}
+	room := maxOpenings - len(missing)
 	err = f.revoke(ctx, &g, func(r ec2api.Rule) bool {
 		o := opening{r.Protocol, resource.Value(r.FromPort), r.CIDR}
+		samePort := func(w opening) bool { return w.Protocol == o.Protocol && w.Port == o.Port }
+		if otherPorts && room > 0 && !slices.ContainsFunc(openings, samePort) {
+			room--
+			return false
+		}
 		if !missing[o] || resource.Value(r.ToPort) != o.Port {
 			return true
 		}

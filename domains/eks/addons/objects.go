@@ -2,6 +2,8 @@ package addons
 
 import (
 	"context"
+	"errors"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -65,31 +67,64 @@ func (c *Controller) objects(identities []string) []object {
 	}}
 }
 
-// install applies the wanted objects and deletes those of the other add-ons.
+// faults are those of single add-ons, by name.
+type faults map[string]error
+
+func (f faults) Error() string { return errors.Join(f.Unwrap()...).Error() }
+
+func (f faults) Unwrap() (all []error) {
+	for _, addon := range slices.Sorted(maps.Keys(f)) {
+		all = append(all, f[addon])
+	}
+	return all
+}
+
+// FaultOf returns the part of an error of Set that concerns an add-on, nil for none. Its kube.Code is 409 if an object
+// of the user's is in the way.
+func FaultOf(err error, addon string) error {
+	if f, ok := errors.AsType[faults](err); ok {
+		return f[addon]
+	}
+	return err
+}
+
+// install applies the wanted objects and deletes those of the other add-ons. One that is refused holds up no other.
 func (c *Controller) install(ctx context.Context, w Wanted) error {
+	refused := faults{}
 	for _, o := range c.objects(w.Identities) {
-		path := kube.Path(o.apiVersion, o.meta.Namespace, o.resource, o.meta.Name)
-		var existing kube.Any
-		if o.addon != "" {
-			if err := kube.IgnoreNotFound(c.client.Get(ctx, path, &existing)); err != nil {
-				return err
-			}
-			o.meta.Labels = merged(o.meta.Labels, map[string]string{addonLabel: o.addon})
+		if refused[o.addon] != nil {
+			continue
 		}
-		var err error
-		switch wanted, ours := o.addon == "" || slices.Contains(w.Addons, o.addon), existing.Labels[addonLabel] != ""; {
-		case wanted && existing.UID != "" && !ours:
-			err = &kube.Status{Code: http.StatusConflict,
-				Message: "the add-on " + o.addon + " conflicts with the " + o.kind + " " + o.meta.Name + "; delete one of them"}
-		case wanted:
-			o.fields["apiVersion"], o.fields["kind"], o.fields["metadata"] = o.apiVersion, o.kind, o.meta
-			err = c.client.Apply(ctx, path, o.fields, nil)
-		case ours:
-			err = c.client.Delete(ctx, path)
-		}
-		if err != nil {
+		if err := c.place(ctx, o, o.addon == "" || slices.Contains(w.Addons, o.addon)); kube.Code(err)/100 == 4 {
+			refused[o.addon] = err
+		} else if err != nil {
 			return err
 		}
+	}
+	if len(refused) > 0 {
+		return refused
+	}
+	return nil
+}
+
+func (c *Controller) place(ctx context.Context, o object, wanted bool) error {
+	path := kube.Path(o.apiVersion, o.meta.Namespace, o.resource, o.meta.Name)
+	var existing kube.Any
+	if o.addon != "" {
+		if err := kube.IgnoreNotFound(c.client.Get(ctx, path, &existing)); err != nil {
+			return err
+		}
+		o.meta.Labels = merged(o.meta.Labels, map[string]string{addonLabel: o.addon})
+	}
+	switch ours := existing.Labels[addonLabel] != ""; {
+	case wanted && existing.UID != "" && !ours:
+		return &kube.Status{Code: http.StatusConflict,
+			Message: "the add-on " + o.addon + " conflicts with the " + o.kind + " " + o.meta.Name + "; delete one of them"}
+	case wanted:
+		o.fields["apiVersion"], o.fields["kind"], o.fields["metadata"] = o.apiVersion, o.kind, o.meta
+		return c.client.Apply(ctx, path, o.fields, nil)
+	case ours:
+		return c.client.Delete(ctx, path)
 	}
 	return nil
 }

@@ -56,7 +56,7 @@ func (w *world) newPlan(key string, a *annotations, scheme string, tags map[stri
 	}
 	p.Backend = a.choice("manage-backend-security-group-rules", "true", "false") == "true" || p.Balancer.SecurityGroups == nil
 	if p.Balancer.Subnets == nil {
-		p.Balancer.Subnets = w.discoverSubnets(scheme == public)
+		p.Balancer.Subnets, p.KeepSubnets = w.discoverSubnets(scheme == public), true
 	}
 	if p.Balancer.Subnets == nil {
 		a.fail("subnets", "is needed: no subnet of %s has the tag kubernetes.io/role/elb or a route to an internet gateway",

@@ -79,6 +79,7 @@ func (p *plan) mapAddresses(a *annotations) {
 	nth := func(name string, i int) *string {
 		all := a.list(name)
 		if len(all) == len(p.Balancer.Subnets) {
+			p.KeepSubnets = false
 			return &all[i]
 		} else if all != nil {
 			a.fail(name, "must have one entry for each of the %d subnets", len(p.Balancer.Subnets))

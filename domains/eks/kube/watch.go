@@ -17,8 +17,9 @@ import (
 
 const (
 	pageSize = 250
-	// maxCollection bounds the JSON of a list or a mirror.
+	// maxCollection bounds the JSON of a list, and maxMirror that of the fields that a mirror keeps.
 	maxCollection = 64 << 20
+	maxMirror     = 16 << 20
 	maxEvent      = 4 << 20
 	watchSeconds  = 600
 	// The pauses before a mirror lists again.
@@ -203,16 +204,21 @@ func (m *Mirror[T]) apply(e Event) (version string, err error) {
 		return "", err
 	}
 	meta := object.Metadata()
+	delete(meta.Annotations, "kubectl.kubernetes.io/last-applied-configuration") // a copy of the whole object
+	kept, err := json.Marshal(object)
+	if err != nil {
+		return "", err
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.bytes -= m.items[meta.Key()].bytes
 	delete(m.items, meta.Key())
 	if e.Type != "DELETED" && e.Type != "BOOKMARK" {
-		if m.bytes += len(e.Object); m.bytes > maxCollection {
+		if m.bytes += len(kept); m.bytes > maxMirror {
 			m.err = ErrTooLarge
 			return "", m.err
 		}
-		m.items[meta.Key()] = sized[T]{object, len(e.Object)}
+		m.items[meta.Key()] = sized[T]{object, len(kept)}
 	}
 	return meta.ResourceVersion, nil
 }

@@ -30,6 +30,8 @@ type Stack struct {
 	Key string
 	// Balancer's tags are also those of the groups.
 	Balancer api.CreateLoadBalancerInput
+	// KeepSubnets uses Balancer's subnets only for a new one, so that its addresses never change.
+	KeepSubnets bool
 	// Attributes that are absent have their defaults, here and in groups.
 	Attributes map[string]string
 	Groups     []StackGroup

@@ -3,6 +3,7 @@ package eks
 import (
 	"context"
 	"slices"
+	"sync"
 
 	"github.com/mulgadc/spinifex/domains/eks/addons"
 	"github.com/mulgadc/spinifex/domains/eks/storage"
@@ -13,7 +14,8 @@ import (
 // storageSwitch returns the function by which passes run the storage controller while its add-on is there, at most
 // until ctx ends. Without the add-on, volumes stay where they are.
 func (r *keeper) storageSwitch(ctx context.Context) func() {
-	stop := context.CancelFunc(nil)
+	var stop context.CancelFunc
+	var turn sync.Mutex // a new controller waits for the end of the last
 	return func() {
 		switch wanted := slices.Contains(r.runningAddons(), addons.Storage); {
 		case wanted && stop == nil:
@@ -24,7 +26,11 @@ func (r *keeper) storageSwitch(ctx context.Context) func() {
 			}
 			running, cancel := context.WithCancel(ctx)
 			stop = cancel
-			r.term.Go(running, func(ctx context.Context) { _ = volumes.Run(ctx) }) // it ends only with ctx
+			r.term.Go(running, func(ctx context.Context) {
+				turn.Lock()
+				defer turn.Unlock()
+				_ = volumes.Run(ctx) // it ends only with ctx
+			})
 		case !wanted && stop != nil:
 			stop()
 			stop = nil

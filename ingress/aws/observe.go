@@ -87,7 +87,9 @@ func (p *Pipeline) observe(x *exchange) {
 		slog.String("source_ip", x.source.String()), slog.Int64("bytes_in", x.bytesIn()), slog.Int64("bytes_out", x.w.bytes),
 		slog.String("user_agent", bounded(x.r.UserAgent())),
 	}
-	if x.from != nil {
+	if x.from != nil && x.from.Machine != "" {
+		attrs = append(attrs, slog.String("machine", x.from.Machine))
+	} else if x.from != nil {
 		attrs = append(attrs, slog.String("vpc_endpoint", x.from.Endpoint))
 	}
 	if x.scope.AccessKeyID != "" {

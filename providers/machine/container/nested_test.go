@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/providers/machine"
+	"github.com/mulgadc/spinifex/providers/machine/machinetest"
 )
 
 func TestNestedGuestGetsWhatContainersNeed(t *testing.T) {
@@ -41,4 +42,15 @@ func TestNestedGuestGetsWhatContainersNeed(t *testing.T) {
 	assert.Empty(t, cgroups(t, g))
 	g.Up()
 	assert.Equal(t, "kept", g.Sh("cat /nested/u/file"))
+}
+
+func TestNestedGuestKeepsAVolumeThatItHasBound(t *testing.T) {
+	g, v := newGuest(t), machine.Volume{ID: "vol-1", Path: machinetest.BlankDisk(t), MountPoint: "/run/volume"}
+	g.Boot.Nested = "/nested"
+	g.Up()
+	require.NoError(t, g.AttachVolume(t.Context(), g.ID, v))
+	g.Sh("mkdir /pod; mount -o bind /run/volume /pod")
+	require.ErrorIs(t, g.DetachVolume(t.Context(), g.ID, v.ID, false), machine.ErrBusy)
+	assert.Equal(t, "kept", g.Sh("echo kept >/pod/file; cat /run/volume/file; umount /pod"))
+	require.NoError(t, g.DetachVolume(t.Context(), g.ID, v.ID, false))
 }

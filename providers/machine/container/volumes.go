@@ -123,6 +123,10 @@ func (d *Driver) DetachVolume(ctx context.Context, id, volumeID string, force bo
 		if err != nil {
 			return err
 		}
+		// A container that is about to start on such a bind mount would write to the directory below it.
+		if g.boot.Nested != "" && !force && slices.ContainsFunc(points, func(p string) bool { return p != v.Target() }) {
+			return fmt.Errorf("a bind mount of it %w", machine.ErrBusy)
+		}
 		if err := g.inMounts(func() error { return unmount(points, v.Target(), force) }); err != nil {
 			return err
 		}

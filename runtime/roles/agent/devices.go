@@ -77,6 +77,7 @@ func (w *worker) syncVolumes(ctx, intent context.Context, r *machinesapi.Record,
 			attached = append(attached, v.ID)
 		} else if err := w.driver.DetachVolume(ctx, w.name, v.ID, slices.Contains(r.Spec.ForceDetach, v.ID)); err != nil {
 			attached, errs = append(attached, v.ID), append(errs, err)
+			delete(w.sizes, v.ID) // it may be half detached, so attach it anew if it is wanted again
 		}
 	}
 	for _, mount := range r.Spec.Volumes {

@@ -90,6 +90,8 @@ func (c *control) take(update worker.Update) error {
 		}
 		next.Identity, c.issued = id, time.Now()
 	}
+	c.state = next // also if pods have filled the disk
+	c.changed()
 	text, err := json.Marshal(next)
 	if err == nil {
 		err = privatefile.Write(c.file, text)
@@ -97,8 +99,6 @@ func (c *control) take(update worker.Update) error {
 	if err != nil {
 		return fmt.Errorf("save the configuration: %w", err)
 	}
-	c.state = next
-	c.changed()
 	return nil
 }
 

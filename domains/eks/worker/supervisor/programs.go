@@ -24,6 +24,8 @@ const (
 	// What the node's own programs may use, and pods therefore may not.
 	reservedMilliCPU = 60
 	reservedMemory   = 192 << 20
+	// One pod gets at most half of the tasks that its machine may have.
+	minPodTasks, memoryPerPodTask = 2048, 2 << 20
 )
 
 // containerdConfig leaves out what a user namespace forbids: AppArmor, huge pages, lower OOM scores and keyrings.
@@ -74,6 +76,7 @@ func kubelet(dir string, c *worker.Config, id *worker.Identity, processors int64
 		"providerID": c.ProviderID, "registerWithTaints": c.Taints, "staticPodPath": staticPods,
 		"clusterDomain": "cluster.local", "clusterDNS": []string{c.DNS().String()},
 		"maxPods": len(c.Addresses) - 1, "makeIPTablesUtilChains": false,
+		"podPidsLimit":   max(minPodTasks, c.Resources.Memory/memoryPerPodTask),
 		"systemReserved": kube.Map{"cpu": fmt.Sprint(max(0, processors*1000-c.Resources.MilliCPU), "m")},
 		"kubeReserved":   kube.Map{"cpu": fmt.Sprint(reservedMilliCPU, "m"), "memory": fmt.Sprint(reservedMemory)},
 		"evictionHard":   kube.Map{"memory.available": "64Mi", "nodefs.available": "10%", "nodefs.inodesFree": "5%"},

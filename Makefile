@@ -35,6 +35,8 @@ help: ## List these commands
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 run: build ## Build and start a one-node cloud (ARGS="--config my.toml" are passed on)
+	@# Only Kubernetes clusters need it, so the start does not wait.
+	@(nice $(MAKE) -s --no-print-directory kine &)
 	@exec bin/spinifex up $(ARGS)
 
 build: go-present ## Build bin/spinifex, one static binary

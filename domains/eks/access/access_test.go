@@ -96,6 +96,13 @@ func TestPoliciesInTheirScopes(t *testing.T) {
 	}
 }
 
+func TestAReaderOfEverythingGetsNoShell(t *testing.T) {
+	reader := access.Grant{Policy: "AmazonEKSAdminViewPolicy"}
+	assert.True(t, reader.Allows(access.Request{Verb: "get", Resource: "secrets"}))
+	assert.False(t, reader.Allows(access.Request{Verb: "get", Resource: "pods", Subresource: "exec"}))
+	assert.False(t, reader.Allows(access.Request{Verb: "get", Resource: "nodes", Subresource: "proxy"}))
+}
+
 func TestConfigMap(t *testing.T) {
 	roles := "- rolearn: " + ann.Canonical + "\r\n  username: dev:{{SessionName}}\r\n  groups: ['team-{{AccountID}}']\r\n"
 	mapping, err := access.FromConfigMap(map[string]string{"mapRoles": roles, "mapUsers": "{"}, ann)

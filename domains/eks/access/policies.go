@@ -12,6 +12,8 @@ const PolicyPrefix = "arn:aws:eks::aws:cluster-access-policy/"
 // ClusterAdmin is the policy that allows everything.
 const ClusterAdmin = "AmazonEKSClusterAdminPolicy"
 
+const adminView = "AmazonEKSAdminViewPolicy"
+
 // Grant is an access policy in its scope.
 type Grant struct {
 	// Policy is one of Policies.
@@ -66,7 +68,7 @@ var policies = map[string][]rule{
 		{"create", "authorization.k8s.io", "localsubjectaccessreviews"},
 		{read + " " + write, "rbac.authorization.k8s.io", "rolebindings roles"},
 	}),
-	"AmazonEKSAdminViewPolicy":    {{read, "*", "*"}},
+	adminView:                     {{read, "*", "*"}},
 	"AmazonEKSEditPolicy":         edit,
 	"AmazonEKSSecretReaderPolicy": {{read, "core", "secrets"}},
 	"AmazonEKSViewPolicy":         view,
@@ -89,6 +91,10 @@ func (g Grant) Allows(r Request) bool {
 	}
 	if r.Subresource != "" {
 		r.Resource += "/" + r.Subresource
+	}
+	// A WebSocket begins with a get, so the wildcard would give a reader a shell.
+	if g.Policy == adminView && has(connections+" nodes/proxy", r.Resource) {
+		return false
 	}
 	return inScope && slices.ContainsFunc(policies[g.Policy], func(allowed rule) bool {
 		return has(allowed.verbs, r.Verb) && has(allowed.groups, r.Group) && has(allowed.resources, r.Resource)

@@ -243,13 +243,23 @@ func (s *Store) trim(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		s.mu.Lock()
-		floor := s.state.floor()
-		s.mu.Unlock()
-		if retry = nil; s.log.Trim(ctx, floor) != nil { // as during a backup
+		if retry = nil; s.trimToFloor(ctx) != nil { // as during a backup
 			retry = time.After(time.Second)
 		}
 	}
+}
+
+// trimToFloor takes the floor from the log. The state's would destroy a log that has been restored meanwhile.
+func (s *Store) trimToFloor(ctx context.Context) error {
+	last, err := s.log.Last(ctx)
+	if err != nil {
+		return err
+	}
+	r, err := unseal(s.key, last)
+	if err != nil {
+		return err
+	}
+	return s.log.Trim(ctx, uint64(r.Floor))
 }
 
 // persist repeats a call of the log until it is answered.

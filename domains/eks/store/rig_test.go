@@ -26,6 +26,7 @@ type memory struct {
 	flaky   bool
 	mu      sync.Mutex
 	entries []store.Entry
+	held    bool
 }
 
 func (m *memory) last() (e store.Entry) {
@@ -71,6 +72,9 @@ func (m *memory) Last(context.Context) (store.Entry, error) {
 func (m *memory) Trim(_ context.Context, before uint64) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.held {
+		return errors.New("a backup runs")
+	}
 	m.entries = slices.DeleteFunc(m.entries, func(e store.Entry) bool { return e.Number < before })
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -158,6 +159,24 @@ func TestAStoreEndsWhenItsLogIsNotTheOneItKnew(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestALateTrimSparesARestoredLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := &memory{held: true}
+		s := start(t, log, small)
+		revision := s.put("/k", "x", 0)
+		backup := log.kept()
+		for range 100 {
+			revision = s.put("/k", "y", revision)
+		}
+		synctest.Wait()
+		log.mu.Lock()
+		log.entries, log.held = slices.Clone(backup), false
+		log.mu.Unlock()
+		time.Sleep(time.Minute)
+		assert.Equal(t, backup, log.kept())
+	})
 }
 
 func TestAnotherKeyReadsNothing(t *testing.T) {

@@ -126,6 +126,9 @@ func (l *Log) yield(ctx context.Context) {
 func (l *Log) Append(ctx context.Context, after uint64, record []byte) error {
 	const wrongSequence, inFlight, storeFailed = 10071, 10164, 10077
 	l.yield(ctx)
+	if after == 0 && l.stream.CachedInfo().State.LastSeq > 0 { // also of a stream that somebody has purged
+		return ErrConflict
+	}
 	_, err := l.js.Publish(ctx, logSubject(l.name, "records"), record,
 		jetstream.WithExpectLastSequencePerSubject(after), jetstream.WithRetryAttempts(0))
 	l.won.Store(err == nil)
@@ -161,11 +164,15 @@ func logRecord(m *jetstream.RawStreamMsg, err error) (uint64, []byte, error) {
 	return m.Sequence, m.Data, nil
 }
 
-// Trim drops the records before a number, which must not be above the last. It is ErrConflict during a snapshot, which
+// Trim drops the records before a number, and never the last one. It is ErrConflict during a snapshot, which
 // would miss both those records and the later ones that replace them.
 func (l *Log) Trim(ctx context.Context, before uint64) error {
-	if before <= 1 { // to JetStream, 0 means all
-		return nil
+	last, _, err := l.Last(ctx)
+	if err != nil || before <= 1 { // to JetStream, 0 means all
+		return err
+	}
+	if before > last {
+		return fmt.Errorf("trim %s before record %d: it ends at %d", l.name, before, last)
 	}
 	switch _, err := l.js.Conn().RequestWithContext(ctx, logSubject(l.name, "hold"), nil); {
 	case err == nil:

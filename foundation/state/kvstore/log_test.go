@@ -34,6 +34,7 @@ func TestALogIsNotTrimmedDuringASnapshot(t *testing.T) {
 	require.NoError(t, b.Append(ctx, 1, []byte("two")))
 	require.NoError(t, logs.Create(ctx, "x"))
 	require.NoError(t, a.Trim(ctx, 0))
+	assert.ErrorContains(t, a.Trim(ctx, 3), "ends at 2")
 
 	_, content, err := kvstore.SnapshotStream(ctx, js, logStream)
 	require.NoError(t, err)
@@ -45,6 +46,11 @@ func TestALogIsNotTrimmedDuringASnapshot(t *testing.T) {
 	_, first, err := a.Next(ctx, 0)
 	require.NoError(t, err)
 	assert.Equal(t, "two", string(first))
+
+	stream, err := js.Stream(ctx, logStream)
+	require.NoError(t, err)
+	require.NoError(t, stream.Purge(ctx))
+	assert.ErrorIs(t, openLog(t, logs, "c").Append(ctx, 0, []byte("afresh")), kvstore.ErrConflict)
 
 	ids, err := logs.List(ctx)
 	require.NoError(t, err)

@@ -21,7 +21,7 @@ const kubernetesPrefix = "kubernetes-"
 var kubernetesPrograms = []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy"}
 
 // Releases of Kubernetes are one for each supported minor version, the newest first.
-func Releases() []string { return []string{"1.34.3", "1.33.4", "1.32.9", "1.31.13"} }
+func Releases() []string { return []string{"1.34.3", "1.33.4"} }
 
 // Kubernetes is the set of a minor version, such as "1.34".
 func Kubernetes(version string) string { return kubernetesPrefix + version }

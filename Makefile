@@ -120,6 +120,7 @@ e2e: go-present ## Only the tests that start real processes and real clients
 	test -e .tools/debian.tar.zst || $(GO) run ./internal/debianimage .tools/debian.tar.zst
 	$(GO) test -count=1 -timeout 20m -tags debian -run Debian ./tests/e2e/instances -args -debian $(CURDIR)/.tools/debian.tar.zst
 	$(GO) test -count=1 -timeout 20m ./tests/e2e/s3 -args -full
+	$(GO) test -count=1 -timeout 40m ./tests/e2e/eks -args -full
 	$(GO) test -count=1 -timeout 25m ./tests/e2e/rds -args -full
 	$(GO) test -count=1 -timeout 9m ./domains/rds -args -rapid.seed=0 -rapid.checks=500
 	@scripts/apt-install packages

@@ -86,8 +86,7 @@ func (s *Service) draftCluster(networks *records.Snapshot, in *api.CreateCluster
 	c.Host, c.Issuer = fmt.Sprintf("%s.%s.eks.%s", c.ID, s.Region, s.BaseDomain), s.IssuerBase+c.ID
 	c.setLogging(in.Logging)
 	for _, a := range addons.Catalogue() {
-		// On AWS every cluster makes load balancers for its Services.
-		if a.Default && (valueOr(in.BootstrapSelfManagedAddons, true) || a.Name == addons.Balancers) {
+		if a.Default && valueOr(in.BootstrapSelfManagedAddons, true) {
 			c.SelfManaged = append(c.SelfManaged, a.Name)
 		}
 	}

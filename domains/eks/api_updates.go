@@ -3,6 +3,7 @@ package eks
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/eks"
@@ -26,7 +27,7 @@ func (u *update) note(param string, v any) {
 	text := string(encoded)
 	if text != "null" {
 		_ = json.Unmarshal(encoded, &text)
-		u.Params = append(u.Params, api.UpdateParam{Type: &param, Value: &text})
+		u.Params = append(u.Params, api.UpdateParam{Type: &param, Value: new(fmt.Sprintf("%.*s", maxConfiguration, text))})
 	}
 }
 

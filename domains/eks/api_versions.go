@@ -70,3 +70,18 @@ func (s *Service) DescribeClusterVersions(_ context.Context, call *aws.Call,
 	}
 	return &api.DescribeClusterVersionsResponse{ClusterVersions: mapped(items, describe), NextToken: next}, err
 }
+
+// PublicParameters are those of Systems Manager in which tools look up the releaseVersion of a node group.
+func PublicParameters(releases []string) map[string]string {
+	values := map[string]string{}
+	for _, release := range releases {
+		version := minorOf(release)
+		for _, image := range []string{"2", "2-arm64", "2023/x86_64/standard", "2023/arm64/standard"} {
+			values["/aws/service/eks/optimized-ami/"+version+"/amazon-linux-"+image+"/recommended/release_version"] = release
+		}
+		for _, architecture := range []string{"x86_64", "arm64"} {
+			values["/aws/service/bottlerocket/aws-k8s-"+version+"/"+architecture+"/latest/image_version"] = release
+		}
+	}
+	return values
+}

@@ -66,7 +66,9 @@ func endpointSets(all []*records.Snapshot) (sets []dnsapi.RRSet) {
 			switch {
 			case c.doomed():
 			case c.Public:
-				add(c.Host, c.Published)
+				if add(c.Host, c.Published); c.Private { // the resolver of the VPC asks for this name first
+					add(c.VPC+"."+c.Host, addressesOf(c.reachable()))
+				}
 			default:
 				add(c.Host, addressesOf(c.reachable()))
 			}

@@ -121,6 +121,8 @@ func (sh *shape) setTemplate(networks *records.Snapshot, spec *api.LaunchTemplat
 		return invalid("The launch template of a node group must not have an instance profile, a subnet or names of security groups.")
 	case value(data.ImageId)+value(data.UserData)+value(data.KeyName) != "":
 		return unsupported("an image, user data or a key pair in the launch template of a node group")
+	case strings.Contains(member(data, "BlockDeviceMappings.Ebs.Encrypted"), "true"):
+		return unsupported("encrypted disks of nodes")
 	case len(data.NetworkInterfaces) > 1:
 		return unsupported("nodes with several network interfaces")
 	}

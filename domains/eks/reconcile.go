@@ -21,9 +21,8 @@ import (
 )
 
 const (
-	// Passes follow each other by busyTick while something is under way, for eagerFor at most, else by idleTick.
+	// Passes follow each other by busyTick when something has just begun, and slow down to idleTick.
 	busyTick, idleTick = 500 * time.Millisecond, 5 * time.Second
-	eagerFor           = 5 * time.Minute
 	passTimeout        = 2 * time.Minute
 	reportEvery        = staleAfter / 3
 	// patience bounds a creation, an update of a cluster, a node's start, a drain and an attempt at a teardown.
@@ -53,7 +52,8 @@ type keeper struct {
 	// These are read anew for each pass.
 	vpc, edge *records.Snapshot
 	machines  fleet
-	busy      bool
+	// revisit is the time until the next pass.
+	revisit time.Duration
 }
 
 func (l *leader) beginReconciling(ctx context.Context) (controller.Pass, error) {
@@ -90,16 +90,18 @@ func (r *keeper) lasted(what string) time.Duration {
 	return time.Since(r.ticked[what])
 }
 
+func tickAfter(waited time.Duration) time.Duration { return min(max(busyTick, waited/20), idleTick) }
+
 // await asks for the next pass soon, and returns for how long something has been awaited.
 func (r *keeper) await(what string) time.Duration {
 	waited := r.lasted(what)
-	r.busy = r.busy || waited < eagerFor
+	r.revisit = min(r.revisit, tickAfter(waited))
 	return waited
 }
 
 // pass returns only errors of the store. What stands in the cluster's way becomes an issue of its resources.
 func (r *keeper) pass(ctx context.Context) (time.Duration, error) {
-	r.clocks, r.ticked, r.busy = r.ticked, map[string]time.Time{}, false
+	r.clocks, r.ticked, r.revisit = r.ticked, map[string]time.Time{}, idleTick
 	err := r.refresh(ctx)
 	if err == nil {
 		r.machines, err = r.listMachines(ctx)
@@ -107,13 +109,10 @@ func (r *keeper) pass(ctx context.Context) (time.Duration, error) {
 	if err == nil {
 		err = r.reconcile(ctx)
 	}
-	switch {
-	case errors.Is(err, errRelieved):
+	if errors.Is(err, errRelieved) {
 		return 0, nil
-	case r.busy:
-		return busyTick, err
 	}
-	return idleTick, err
+	return r.revisit, err
 }
 
 func (r *keeper) reconcile(ctx context.Context) error {

@@ -2,9 +2,11 @@ package eks
 
 import (
 	"context"
+	"net/http"
 	"slices"
 
 	"github.com/mulgadc/spinifex/domains/eks/addons"
+	"github.com/mulgadc/spinifex/domains/eks/kube"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/eks"
 )
 
@@ -42,7 +44,9 @@ func (r *keeper) setAddons(ctx context.Context) error {
 func (r *keeper) reportAddons(ctx context.Context, seen view, obstacle error) (err error) {
 	status, outcome, issues := active, api.UpdateStatusSuccessful, issuesOf(api.AddonIssueCodeClusterUnreachable, obstacle)
 	if obstacle != nil {
-		if r.await("addons") < settling {
+		if kube.Code(obstacle) == http.StatusConflict {
+			issues[0].Code = api.AddonIssueCodeConfigurationConflict
+		} else if r.await("addons") < settling {
 			return nil
 		}
 		status, outcome = degraded, api.UpdateStatusFailed

@@ -73,7 +73,7 @@ func (r *keeper) keepProfiles(ctx context.Context) (profiles fargate.Profiles, e
 			obstacle = r.kube.Apply(ctx, at, fargate.Webhook(url, r.cluster.CA), nil)
 		}
 		if obstacle == nil { // the API servers have until the next pass to see it
-			r.webhook, r.busy = url, true
+			r.webhook, r.revisit = url, busyTick
 			return profiles, nil
 		}
 	}

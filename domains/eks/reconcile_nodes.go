@@ -115,7 +115,7 @@ func matchObjects(all []*nodeState, objects []kube.Node) (strays []kube.Node) {
 // amendNode is amend that keeps the state up to date.
 func (r *keeper) amendNode(ctx context.Context, n *nodeState, modify func(*node)) error {
 	err := amend(ctx, r.leader, n.node, modify)
-	n.node, r.busy = cmp.Or(records.Find[node](r.Snapshot, n.ID), n.node), true
+	n.node, r.revisit = cmp.Or(records.Find[node](r.Snapshot, n.ID), n.node), busyTick
 	return err
 }
 
@@ -125,25 +125,25 @@ func (r *keeper) endNode(ctx context.Context, n *nodeState) error {
 
 // addNodes records nodes like draft, spread over subnets. The next pass starts them.
 func (r *keeper) addNodes(ctx context.Context, pool record, draft node, count int, subnets []string) error {
-	room, err := r.Machines.Fits(ctx, draft.Shape.spec(), min(count, launchBatch))
-	if err != nil {
-		return err
-	}
-	r.term.Wake()
-	return r.write(ctx, func(c *change) {
-		if now, ok := c.now().Get(pool.Kind(), pool.base().ID).(record); !ok || now.base().Serial != pool.base().Serial {
+	group := pool.base().ID
+	add := func(c *change) {
+		if now, ok := c.now().Get(pool.Kind(), group).(record); !ok || now.base().Serial != pool.base().Serial {
 			return
 		}
-		siblings := filtered(within[node](c.now(), c.cluster.ID), func(n *node) bool { return n.Group == pool.base().ID && !n.doomed() })
-		used := mapped(siblings, func(n *node) string { return n.Subnet })
-		for range room {
-			n := draft
-			n.Head, n.Cluster, n.Group, n.Status = resource.NewHead(c.call, "i-", nil), c.cluster.ID, pool.base().ID, creating
-			n.Subnet = leastUsed(subnets, used)
-			used = append(used, n.Subnet)
-			c.save(&n)
-		}
-	})
+		siblings := filtered(within[node](c.now(), c.cluster.ID), func(n *node) bool {
+			return n.Group == group && !n.doomed() && n.Shape.Roll == draft.Shape.Roll
+		})
+		n := draft
+		n.Head, n.Cluster, n.Group, n.Status = resource.NewHead(c.call, "i-", nil), c.cluster.ID, group, creating
+		n.Subnet = leastUsed(subnets, mapped(siblings, func(n *node) string { return n.Subnet }))
+		c.save(&n)
+		r.term.Wake()
+	}
+	room, err := r.Machines.Fits(ctx, draft.Shape.spec(), min(count, launchBatch))
+	for ; room > 0 && err == nil; room-- {
+		err = r.writeWithinQuota(ctx, draft.Shape, add)
+	}
+	return err
 }
 
 // runNode gives a node its interface and its machine.

@@ -73,7 +73,7 @@ func (r *keeper) setPlanes(ctx context.Context, planes []plane) error {
 	if sameJSON(planes, r.cluster.Planes) {
 		return nil
 	}
-	r.busy = true
+	r.revisit = busyTick
 	return amend(ctx, r.leader, r.cluster, func(c *cluster) { c.Planes = planes })
 }
 

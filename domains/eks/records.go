@@ -13,7 +13,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// Bucket has all records of the domain. The objects of Kubernetes are in a bucket for each cluster.
+// Bucket has all records of the domain. The objects of Kubernetes are in a stream for each cluster.
 const Bucket = "spinifex-eks"
 
 const recordVersion = 1

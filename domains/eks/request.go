@@ -293,6 +293,10 @@ func create[T any, P pointer[T]](c *change, draft T, o origin, then func(P) erro
 // doom marks a resource for its teardown, or gives one that has failed new attempts.
 func (c *change) doom(r record) {
 	e := r.base()
+	if e.Status == deleting && e.Attempts == 0 { // a repeated call does not prolong a drain
+		c.Put(r)
+		return
+	}
 	e.Status, e.Issues, e.Attempts, e.Retry = deleting, nil, 0, time.Time{}
 	c.finishUpdates(e, api.UpdateStatusCancelled)
 	c.save(r)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/mulgadc/spinifex/domains/admission/quotaapi"
 	"github.com/mulgadc/spinifex/domains/all/domainapi"
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/eks/addons"
@@ -28,8 +27,7 @@ const (
 	ClustersLoop = "eks.clusters"
 
 	// owner marks the service's machines and interfaces.
-	owner        = controlplane.Owner
-	clusterQuota = "eks.clusters"
+	owner = controlplane.Owner
 )
 
 // Principals finds users and roles.
@@ -57,6 +55,8 @@ type Deps struct {
 	Sessions   stsapi.Sessions
 	Principals Principals
 	Stores     controlplane.Stores
+	// Admit carries out an operation within the account's quotas.
+	Admit func(ctx context.Context, call *aws.Call, op aws.Operation, in any) (any, error)
 	// Releases are those of Kubernetes, such as "1.34.3", one of each minor version and the newest first.
 	Releases []string
 	// IssuerBase and a cluster's ID make the URL of its issuer.
@@ -93,13 +93,7 @@ func New(deps Deps) *Service {
 
 // Domain is what the service is to the cloud.
 func (s *Service) Domain() domainapi.Domain {
-	d := domainapi.Domain{Operations: s.operations(), Taggable: s.taggable(), Quotas: []quotaapi.Kind{{
-		Dimension: clusterQuota, Service: api.Service, Code: "L-1194D53C", Title: "Clusters", Default: 100,
-		Bucket: Bucket, Token: kindCluster,
-		Denied: func(limit int64) *aws.Error {
-			return aws.Errorf(api.CodeResourceLimitExceededException, "The account may have %d clusters.", limit)
-		},
-	}}}
+	d := domainapi.Domain{Operations: s.operations(), Taggable: s.taggable(), Quotas: quotas()}
 	if s != nil {
 		d.Account = accountapi.Part{Name: api.Service, Remove: s.removeAccount}
 		d.Names = endpoints{s}

@@ -62,7 +62,7 @@ func (t *teardown) pass(ctx context.Context) (time.Duration, error) {
 	case err == nil, errors.Is(err, errRelieved):
 		return 0, nil
 	case errors.Is(err, errUnfinished) && time.Since(t.began) < patience:
-		return busyTick, nil
+		return tickAfter(time.Since(t.began)), nil
 	case errors.Is(err, kvsync.ErrUnavailable), errors.Is(err, kvsync.ErrLost):
 		return 0, err
 	default:

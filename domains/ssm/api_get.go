@@ -29,7 +29,7 @@ func (s *Service) get(now *records.Snapshot, call *aws.Call, name string, decryp
 	ref := parse(call, name)
 	p := records.Find[parameter](now, resource.NameID(ref.path))
 	if p == nil {
-		return nil, notFound(name)
+		return s.getPublic(name)
 	}
 	v, err := p.selected(ref.selector)
 	if err != nil {

@@ -19,6 +19,7 @@ const signingName = "ssm"
 type Service struct {
 	host    domainapi.Host
 	records *records.Records
+	public  map[string]string
 }
 
 // New makes a Service.

@@ -35,6 +35,10 @@ func (l *Lab) Resolve(host string) (addresses []string) {
 func (l *Lab) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	host, port, _ := net.SplitHostPort(address)
 	addresses := l.Resolve(host)
+	if last, known := l.resolved.Load(host); known && len(addresses) == 0 { // as a resolver does while servers are down
+		addresses = last.([]string)
+	}
+	l.resolved.Store(host, addresses)
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	conns, faults := make(chan net.Conn), make(chan error, len(addresses)*len(l.Hosts))

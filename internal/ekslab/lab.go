@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -44,6 +45,8 @@ type Lab struct {
 	// exports set up a shell for kubectl and helm.
 	exports string
 	binary  string
+	// resolved has the last addresses of each name.
+	resolved sync.Map
 }
 
 // Main is machinelab.Main after the installation of tools, which the tests' namespaces have no network for.

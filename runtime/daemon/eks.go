@@ -24,3 +24,5 @@ func (p *process) newEKS(deps eks.Deps) (*eks.Service, error) {
 	deps.Leases, deps.Stores, deps.IssuerBase, deps.CloudCA = p.locks.clusters, p.eksStores(), p.eksIssuer(), ca.Certificate()
 	return eks.New(deps), nil
 }
+
+func eksParameters() map[string]string { return eks.PublicParameters(programs.Releases()) }

@@ -141,7 +141,7 @@ func (p *process) wireServices(ctx context.Context) (domainapi.Domains, error) {
 		return nil, err
 	}
 	sessions := sts.New(sts.Deps{Identities: identities, Sealer: sealer, Tokens: p.webTokens()})
-	secrets, parameters := secretsmanager.New(host), ssm.New(host)
+	secrets, parameters := secretsmanager.New(host), ssm.New(host).WithPublic(eksParameters())
 	ec2Service := p.newEC2(host, fleet, identities, sessions)
 	balancers, certificates, err := p.newELB(host, fleet, ec2Service, quotas)
 	if err != nil {
@@ -174,6 +174,7 @@ func (p *process) wireServices(ctx context.Context) (domainapi.Domains, error) {
 	databases, err := p.newRDS(rds.Deps{Host: host, Machines: fleet, Storage: fleet, Networks: ec2Service, Secrets: secrets})
 	clusters, eksErr := p.newEKS(eks.Deps{
 		Host: host, Machines: fleet, Storage: fleet, Networks: ec2Service, Stacks: balancers, Sessions: sessions, Principals: identities,
+		Admit: withinQuotas(quotas),
 	})
 	if err := errors.Join(err, eksErr); err != nil {
 		return nil, err

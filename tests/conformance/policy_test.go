@@ -73,6 +73,7 @@ func policies(t *testing.T, node *cloud.Node) {
 	s.run(`
 vpc=vpcId CreateVpc CidrBlock=10.0.0.0/16 TagSpecification.1.ResourceType=vpc TagSpecification.1.Tag.1.Key=team TagSpecification.1.Tag.1.Value=web
 subnet=subnetId CreateSubnet VpcId=$vpc CidrBlock=10.0.1.0/24 AvailabilityZone=us-east-1b
+other=subnetId CreateSubnet VpcId=$vpc CidrBlock=10.0.200.0/24 AvailabilityZone=us-east-1a
 group=groupId CreateSecurityGroup GroupName=web GroupDescription=web VpcId=$vpc
 table=routeTableId CreateRouteTable VpcId=$vpc
 acl=networkAclId CreateNetworkAcl VpcId=$vpc

@@ -3,6 +3,7 @@ package conformance
 import (
 	"encoding/json"
 	"regexp"
+	"strconv"
 	"strings"
 
 	"github.com/stretchr/testify/assert"
@@ -16,6 +17,8 @@ import (
 func (p policyRig) makeTagged() (cases [][]string) {
 	tags := strings.NewReplacer("TAGS", `"Tags":[{"Key":"team","Value":"web"}]`, "LOWER", `"tags":[{"key":"team","value":"web"}]`)
 	arn := regexp.MustCompile(`arn:aws:[^"<]+`)
+	p.send(p.node, `iam CreateRole {"RoleName":"eks","AssumeRolePolicyDocument":`+strconv.Quote(
+		`{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":{"Service":"eks.amazonaws.com"},"Action":"sts:AssumeRole"}}`)+"}")
 	// The model, the calls that make the resource, and a call about it. ARN is the first one in the last answer.
 	for _, c := range [][]string{
 		{"acm", `RequestCertificate {"DomainName":"a.test","ValidationMethod":"DNS",TAGS}`, `DescribeCertificate {"CertificateArn":"ARN"}`},
@@ -30,6 +33,10 @@ func (p policyRig) makeTagged() (cases [][]string) {
 		{
 			"rds", `CreateDBParameterGroup {"DBParameterGroupName":"web","DBParameterGroupFamily":"postgres15","Description":"web",TAGS}`,
 			`DescribeDBParameterGroups {"DBParameterGroupName":"web"}`,
+		},
+		{
+			"eks", `CreateCluster {"name":"web","roleArn":"arn:aws:iam::$account:role/eks","tags":{"team":"web"},
+			"resourcesVpcConfig":{"subnetIds":["$subnet","$other"]}}`, `DescribeCluster {"name":"web"}`,
 		},
 		{
 			"ecs", `CreateCluster {"clusterName":"web"}`,

@@ -86,7 +86,7 @@ func (r *resolver) follow(ctx context.Context, guest string, asked query, reply 
 			}
 			return
 		}
-		found := r.forward.ask(ctx, guest, asked)
+		found := r.askFromInside(ctx, guest, asked)
 		if found == nil {
 			break
 		}

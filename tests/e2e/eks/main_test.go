@@ -3,6 +3,7 @@ package eks
 import (
 	"flag"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -22,7 +23,13 @@ var (
 	full   = flag.Bool("full", false, "also run the long tests and those on three nodes")
 )
 
-func TestMain(m *testing.M) { ekslab.Main(m, &binary, "helm") }
+func TestMain(m *testing.M) {
+	tools := []string{"helm"}
+	if flag.Parse(); *full {
+		tools = append(tools, "kubernetes-"+ekslab.Previous, "terraform")
+	}
+	ekslab.Main(m, &binary, tools...)
+}
 
 type cluster = ekslab.Cluster
 
@@ -44,8 +51,6 @@ func together() []part {
 		// Workloads.
 		{"LoadBalancer", testLoadBalancer}, {"Helm", testHelm}, {"IRSA", testIRSA}, {"PodIdentity", testPodIdentity},
 		{"Metrics", testMetrics}, {"Conformance", testConformance},
-
-		// The life of a cluster.
 	}
 }
 
@@ -61,7 +66,7 @@ func TestEKS(t *testing.T) {
 		parts.Go(func() { t.Run(p.name, func(t *testing.T) { p.run(t, c) }) })
 	}
 	parts.Wait()
-	for _, p := range append(inTurn(), nodeFaults()...) {
+	for _, p := range slices.Concat(inTurn(), nodeFaults(), lifeChanges()) {
 		t.Run(p.name, func(t *testing.T) { p.run(t, c) })
 	}
 	if !t.Failed() {

@@ -1,0 +1,206 @@
+package eks
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/eks"
+)
+
+func TestAPI(t *testing.T) {
+	script, err := os.ReadFile("testdata/api.txt")
+	require.NoError(t, err)
+	withRig(t, func(t *testing.T, r *rig) {
+		r.daemon("n1")
+		r.daemon("n2")
+		r.run(string(script))
+		r.assertNothingLeft()
+	})
+}
+
+func TestAClusterThatCannotStartFails(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.world.broken, r.world.room = "1.34", 1
+		r.daemon("n1")
+		began := time.Now()
+		r.run(`CreateCluster name: k, deletionProtection: true, $cluster
+			DescribeCluster name: k ~> it does not start.*status:CREATING`)
+		first := r.world.names("eks-")
+		r.run(`CreateCluster name: late, $cluster
+			DescribeCluster name: late ~> insufficient capacity.*status:FAILED
+			DescribeCluster name: k ~> status:FAILED`)
+		assert.InDelta(t, 15.5, time.Since(began).Minutes(), 0.5)
+		assert.NotEqual(t, first, r.world.names("eks-"), "another machine was tried")
+		r.run(`UpdateClusterConfig name: k, deletionProtection: false => Successful
+			DeleteCluster name: k
+			DeleteCluster name: late
+			ListClusters ~> clusters:\[\]`)
+		r.assertNothingLeft()
+	})
+}
+
+func TestFailedUpdatesLeaveWhatServes(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.world.broken, r.world.protected = "1.34", true
+		r.start()
+		planes, nodes := r.world.names("eks-"), r.world.names("i-")
+		r.run(`UpdateClusterVersion name: k, version: '1.34' => up=id
+			UpdateNodegroupVersion $g => roll=id
+			DescribeUpdate name: k, updateId: $up ~> status:Failed
+			DescribeUpdate name: k, nodegroupName: g, updateId: $roll ~> PodEvictionFailure.*precious.*status:Failed
+			DescribeCluster name: k ~> issues:\[\].*status:ACTIVE.*version:1.33`)
+		assert.Equal(t, planes, r.world.names("eks-"))
+		r.world.with(func() {
+			cordoned := 0
+			for _, n := range r.world.nodes {
+				if id := n.Spec.ProviderID[len("aws:///r-1a/"):]; slices.Contains(nodes, id) && n.Spec.Unschedulable {
+					cordoned++
+				}
+			}
+			assert.Zero(t, cordoned)
+		})
+		assert.Subset(t, r.world.names("i-"), nodes)
+		r.run(`DeleteNodegroup $g
+			DescribeNodegroup $g ~> !ResourceNotFound`)
+		assert.Empty(t, r.world.names("i-"), "a budget delays a deletion, but does not prevent it")
+	})
+}
+
+func TestAnotherDaemonGoesOnAtAnyMoment(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.ControlPlanes = 3
+		r.start()()
+		before := r.world.names("")
+		r.run(`DescribeCluster name: k ~> state is stale`)
+		inShifts := func(call, look, want string) {
+			r.run(call)
+			for shift := 0; !regexp.MustCompile(want).MatchString(r.do(look)); shift++ {
+				require.Less(t, shift, 100, r.do(look))
+				stop := r.daemon(fmt.Sprint("n", shift))
+				<-time.After(time.Second << (shift % 2 * 4))
+				stop()
+				require.LessOrEqual(t, len(r.world.names("")), len(before)+1)
+				require.GreaterOrEqual(t, len(r.world.names("")), len(before))
+			}
+		}
+		inShifts("UpdateClusterVersion name: k, version: '1.34'", "DescribeCluster name: k", `issues:\[\].*ACTIVE.*version:1.34`)
+		inShifts("UpdateNodegroupVersion $g", "DescribeNodegroup $g", "ACTIVE.*version:1.34")
+		assert.Len(t, sortedSet(append(r.world.names(""), before...)), 10, "each machine was replaced")
+		garbage, err := r.strays(t.Context())
+		assert.NoError(t, err)
+		assert.Empty(t, garbage)
+	})
+}
+
+func TestScalingBeyondTheCloudDegradesAGroup(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.world.room = 14
+		r.start()
+		r.run(`UpdateNodegroupConfig $g, scalingConfig: {maxSize: 450, desiredSize: 450}
+			DescribeNodegroup $g ~> insufficient capacity.*status:DEGRADED`)
+		assert.Len(t, r.world.names("i-"), 13)
+		r.run(`UpdateNodegroupConfig $g, scalingConfig: {desiredSize: 1}
+			DescribeNodegroup $g ~> issues:\[\].*status:ACTIVE
+			CreateNodegroup clusterName: k, nodegroupName: large, instanceTypes: [t3.xlarge], $nodes
+			DescribeNodegroup clusterName: k, nodegroupName: large ~> may have 2 vCPUs`)
+		assert.Len(t, r.world.names("i-"), 1)
+	})
+}
+
+func TestATeardownThatKeepsFailingSaysSo(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.start()
+		r.run(`DescribeCluster name: k => sg=clusterSecurityGroupId
+			CreateNetworkInterface SubnetId: $a, Groups: [$sg] => eni=NetworkInterfaceId
+			DeleteNodegroup $g
+			DeleteCluster name: k ~> status:DELETING
+			DescribeCluster name: k ~> attempt 1 of 6.*$eni.*status:DELETING
+			DescribeCluster name: k ~> attempt 6 of 6.*exhausted.*status:FAILED
+			CreateCluster name: k, $cluster => !ResourceInUse
+			DeleteNetworkInterface NetworkInterfaceId: $eni
+			DeleteCluster name: k => status:DELETING
+			DescribeCluster name: k ~> !ResourceNotFound
+			CreateCluster name: k, $cluster
+			DescribeCluster name: k ~> status:ACTIVE
+			DescribeSecurityGroups GroupIds: [$sg] => !InvalidGroup.NotFound`)
+	})
+}
+
+func TestTheEndOfAnAccountAndTheSweepLeaveNothing(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.start()
+		for i := range 100 { // more than one change can delete
+			r.run(fmt.Sprint("CreatePodIdentityAssociation clusterName: k, roleArn: $iam:role/pods, namespace: n, serviceAccount: s", i))
+		}
+		_, _ = r.world.Ensure(t.Context(), testAccount, machinesapi.Spec{Name: "i-stray"})
+		require.NoError(t, r.Stores.Create(t.Context(), "stray"))
+		garbage, err := r.strays(t.Context())
+		require.NoError(t, err)
+		require.Len(t, garbage, 2)
+		for _, g := range garbage {
+			require.NoError(t, g.Remove(t.Context()))
+		}
+		left, err := r.removeAccount(t.Context(), testAccount)
+		require.NoError(t, err)
+		assert.Equal(t, 1, left)
+		r.run("DescribeCluster name: k ~> !ResourceNotFound")
+		r.assertNothingLeft()
+	})
+}
+
+func TestPlanOfAGroup(t *testing.T) {
+	// A node is o(ld) or n(ew), in capitals if it is Ready, or d(raining).
+	for _, c := range []struct {
+		strategy, nodes string
+		launch          int
+		drain           string
+	}{
+		{"", "Nd", 3, ""}, {"", "NNNOnN", 0, "nO"},
+		{"DEFAULT", "OOOO", 2, ""}, {"DEFAULT", "OOOOnn", 0, ""}, {"DEFAULT", "OOOONn", 0, "O"}, {"DEFAULT", "OOOONN", 0, "OO"},
+		{"DEFAULT", "ddOONN", 0, ""}, {"DEFAULT", "ONNN", 1, ""}, {"DEFAULT", "Oooo", 2, "oo"},
+		{"MINIMAL", "OOOO", 0, "OO"}, {"MINIMAL", "OO", 2, ""}, {"MINIMAL", "OOnN", 0, "O"},
+	} {
+		g := &nodegroup{Desired: 4, UpdateConfig: api.NodegroupUpdateConfig{MaxUnavailablePercentage: new(int32(50)), UpdateStrategy: &c.strategy}}
+		if c.strategy != "" {
+			g.Next = &shape{}
+		}
+		launch, drain := g.plan(mapped([]rune(c.nodes), func(letter rune) *nodeState {
+			return &nodeState{obstacle: map[rune]error{'o': errNotReady, 'n': errNotReady}[letter], node: &node{
+				entity: entity{Name: string(letter)}, Shape: shape{Roll: map[rune]uint64{'o': 1, 'O': 1}[letter]},
+				Draining: map[rune]time.Time{'d': time.Now()}[letter],
+			}}
+		}))
+		assert.Equal(t, fmt.Sprint(c.launch, c.drain), fmt.Sprint(launch, strings.Join(mapped(drain, nameOf), "")), c)
+	}
+}
+
+func TestWhatPoliciesAreAsked(t *testing.T) {
+	call := &aws.Call{Account: testAccount, Region: "r-1"}
+	ask := func(name string, in any) string {
+		all := (*Service)(nil).operations()
+		o := all[slices.IndexFunc(all, func(o aws.Operation) bool { return o.Name == name })]
+		return fmt.Sprint(o.Resources(call, in), o.Passes(call, in), o.Conditions(call, in))
+	}
+	assert.Regexp(t, `cluster/k\] \[\{role eks.amazonaws.com .*eks:endpointPublicAccess:\[true\]`,
+		ask(api.OpCreateCluster, &api.CreateClusterRequest{Name: new("k"), RoleArn: new("role")}))
+	assert.Regexp(t, `cluster/k\] \[\{role eks.amazonaws.com \S+:nodegroup/k/g/`,
+		ask(api.OpCreateNodegroup, &api.CreateNodegroupRequest{ClusterName: new("k"), NodegroupName: new("g"), NodeRole: new("role")}))
+	assert.Regexp(t, `:addon/k/a/[-\w]{36}\] \[\{role pods.eks.amazonaws.com`, ask(api.OpUpdateAddon, &api.UpdateAddonRequest{
+		ClusterName: new("k"), AddonName: new("a"), PodIdentityAssociations: []api.AddonPodIdentityAssociations{{RoleArn: new("role")}},
+	}))
+	assert.Regexp(t, `:access-entry/k/role/000000000002/dev/.*eks:namespaces:\[a b\]`,
+		ask(api.OpAssociateAccessPolicy, &api.AssociateAccessPolicyRequest{
+			ClusterName: new("k"), PrincipalArn: new("arn:aws:iam::000000000002:role/path/dev"),
+			AccessScope: &api.AccessScope{Namespaces: []string{"a", "b"}},
+		}))
+}

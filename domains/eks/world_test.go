@@ -1,0 +1,239 @@
+package eks
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"maps"
+	"net"
+	"net/http"
+	"net/netip"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/eks/controlplane"
+	"github.com/mulgadc/spinifex/domains/eks/kube"
+	"github.com/mulgadc/spinifex/domains/eks/pki"
+	"github.com/mulgadc/spinifex/domains/eks/storage"
+	"github.com/mulgadc/spinifex/domains/eks/worker"
+	"github.com/mulgadc/spinifex/domains/elbv2/elbv2api"
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+)
+
+// world simulates hosts, the supervisors in their machines, and as much of Kubernetes as a reconciler looks at.
+type world struct {
+	machinesapi.Machines
+	pipes pipes
+
+	sync.Mutex
+	machines map[string]machinesapi.Machine
+	applied  map[string]string
+	nodes    map[string]kube.Node
+	// changed has a value if nodes has changed since it was listed.
+	changed chan none
+	stores  map[string]bool
+	// room is how many machines fit. Control planes of the version broken never get ready. With protected each node has
+	// a pod that cannot be evicted.
+	room      int
+	broken    string
+	protected bool
+}
+
+func (w *world) with(do func()) {
+	w.Lock()
+	defer w.Unlock()
+	do()
+}
+
+func (w *world) names(prefix string) (names []string) {
+	w.with(func() { names = slices.Sorted(maps.Keys(w.machines)) })
+	return filtered(names, func(name string) bool { return strings.HasPrefix(name, prefix) })
+}
+
+func (w *world) Nodes(context.Context) ([]machinesapi.Node, error) {
+	size := machinesapi.Resources{MilliCPU: 8000, Memory: 16 << 30}
+	return []machinesapi.Node{{Offer: machinesapi.Offer{Drivers: []string{"container"}, Arch: "amd64", Largest: size}}}, nil
+}
+
+func (w *world) Fits(_ context.Context, _ machinesapi.Spec, limit int) (n int, err error) {
+	if w.with(func() { n = min(limit, w.room-len(w.machines)) }); n <= 0 {
+		return 0, machinesapi.ErrNoCapacity
+	}
+	return n, nil
+}
+
+func (w *world) Ensure(_ context.Context, account string, spec machinesapi.Spec) (*machinesapi.Machine, error) {
+	m := machinesapi.Machine{Account: account, Spec: spec, Node: "n1", Created: time.Now()}
+	if m.State = machinesapi.Running; !spec.Force {
+		w.with(func() { w.machines[spec.Name] = m })
+	}
+	return &m, nil
+}
+
+func (w *world) Retire(_ context.Context, _, name string) error {
+	w.with(func() { delete(w.machines, name) })
+	return nil
+}
+
+func (w *world) List(context.Context, string) (all []*machinesapi.Machine, _ error) {
+	w.Lock()
+	defer w.Unlock()
+	for _, m := range w.machines {
+		all = append(all, &m)
+	}
+	return all, nil
+}
+
+// pipes is a listener whose connections have the name of a machine as their remote address.
+type pipes struct {
+	conns  chan net.Conn
+	closed chan none
+}
+
+type pipe struct {
+	net.Conn
+	machine string
+}
+
+func (p pipe) RemoteAddr() net.Addr { return &net.UnixAddr{Name: p.machine} }
+
+func (p pipes) Addr() net.Addr { return &net.UnixAddr{} }
+
+func (p pipes) Close() error {
+	close(p.closed)
+	return nil
+}
+
+func (p pipes) Accept() (net.Conn, error) {
+	select {
+	case conn := <-p.conns:
+		return conn, nil
+	case <-p.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+func (w *world) Dial(_ context.Context, _, name, network, _ string) (net.Conn, error) {
+	var m machinesapi.Machine
+	if w.with(func() { m = w.machines[name] }); m.State != machinesapi.Running {
+		return nil, machinesapi.ErrNotRunning
+	}
+	near, far := net.Pipe()
+	if far = (pipe{far, name}); network == "tcp" {
+		var keys pki.Keys
+		_ = json.Unmarshal(m.Spec.Files[0].Content, &keys) // the handshake shows any fault
+		pair, _ := keys.CA.Issue(pki.Subject{Hosts: []string{"kubernetes", "kubernetes.default.svc", "localhost"}})
+		certificate, _ := pair.TLS()
+		far = tls.Server(far, &tls.Config{Certificates: []tls.Certificate{certificate}, SessionTicketsDisabled: true})
+	}
+	select {
+	case w.pipes.conns <- far:
+		return near, nil
+	case <-w.pipes.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
+	var answer any
+	if r.URL.Query().Has("watch") { // which ends, so that the client lists again
+		var changed chan none
+		if r.URL.Path == "/api/v1/nodes" {
+			w.with(func() { changed = w.changed })
+		}
+		select {
+		case <-changed:
+		case <-r.Context().Done():
+		}
+		out.WriteHeader(http.StatusGone)
+		return
+	}
+	if path.Base(r.URL.Path) == "eviction" {
+		out.WriteHeader(http.StatusTooManyRequests)
+	}
+	w.with(func() { answer = w.answer(r) })
+	_ = json.NewEncoder(out).Encode(answer)
+}
+
+func (w *world) answer(r *http.Request) any {
+	machine, name := r.RemoteAddr, path.Base(r.URL.Path)
+	switch {
+	case strings.HasPrefix(machine, "i-"):
+		var in worker.Update
+		if _ = json.NewDecoder(r.Body).Decode(&in); in.Config != nil {
+			n := w.nodes[in.Config.Name]
+			n.Name, n.Labels, n.Spec.ProviderID = in.Config.Name, in.Config.Labels, in.Config.ProviderID
+			n.Status.Conditions = kube.Conditions{{Type: "Ready", Status: "True"}}
+			w.nodes[n.Name], w.applied[machine] = n, in.Config.Digest()
+			w.announce()
+		}
+		return worker.Status{Config: w.applied[machine], NeedsIdentity: w.applied[machine] == ""}
+	case r.TLS == nil:
+		var in struct{ Config *controlplane.Config }
+		if _ = json.NewDecoder(r.Body).Decode(&in); in.Config != nil {
+			w.applied[machine] = in.Config.Digest()
+		}
+		ready := !slices.Contains(w.machines[machine].Spec.Programs, "kubernetes-"+w.broken)
+		return controlplane.Status{Applied: w.applied[machine], Ready: ready, Fault: "it does not start"}
+	case name == "nodes":
+		w.changed = make(chan none, 1)
+		return kube.Map{"items": slices.Collect(maps.Values(w.nodes))}
+	case path.Dir(r.URL.Path) == "/api/v1/nodes":
+		n, exists := w.nodes[name]
+		_ = json.NewDecoder(r.Body).Decode(&struct{ Spec any }{&n.Spec})
+		if w.nodes[name] = n; r.Method == http.MethodDelete || !exists {
+			delete(w.nodes, name)
+		}
+		w.announce()
+	case w.protected && strings.Contains(r.URL.RawQuery, "nodeName"):
+		return kube.Map{"items": []kube.Any{{Meta: kube.Meta{Namespace: "default", Name: "precious"}}}}
+	}
+	return kube.Map{}
+}
+
+func (w *world) announce() {
+	select {
+	case w.changed <- none{}:
+	default:
+	}
+}
+
+type fakeStores struct{ w *world }
+
+func (s fakeStores) Create(_ context.Context, id string) error {
+	s.w.with(func() { s.w.stores[id] = true })
+	return nil
+}
+
+func (s fakeStores) Delete(_ context.Context, id string) error {
+	s.w.with(func() { delete(s.w.stores, id) })
+	return nil
+}
+
+func (s fakeStores) List(context.Context) (ids []string, _ error) {
+	s.w.with(func() { ids = slices.Collect(maps.Keys(s.w.stores)) })
+	return ids, nil
+}
+
+// healthyStacks are load balancers that serve at once.
+type healthyStacks struct{ elbv2api.Stacks }
+
+func (healthyStacks) EnsureStack(context.Context, string, elbv2api.Stack) (elbv2api.Endpoint, error) {
+	return elbv2api.Endpoint{Healthy: true, Addresses: []netip.Addr{netip.MustParseAddr("203.0.113.1")}}, nil
+}
+
+func (healthyStacks) RemoveStack(context.Context, string, string, bool) error { return nil }
+
+func (healthyStacks) StackKeys(context.Context, string, string) ([]string, error) { return nil, nil }
+
+func (healthyStacks) Watch(ctx context.Context, _ func()) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+type noVolumes struct{ storage.Volumes }
+
+func (noVolumes) Disks(context.Context) (disks machinesapi.Disks, _ error) { return disks, nil }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/mulgadc/spinifex/domains/elbv2/elbv2api"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
@@ -30,9 +31,10 @@ func namesInUse(all []*records.Snapshot) map[string]bool {
 func (s *Service) strays(ctx context.Context) (garbage []machinesapi.Garbage, err error) {
 	machines, machinesErr := s.listMachines(ctx)
 	interfaces, interfacesErr := s.Networks.Provided(ctx, owner)
+	balancers, balancersErr := s.Networks.Provided(ctx, elbv2api.Requester)
 	stores, storesErr := s.Stores.List(ctx)
 	all, err := s.readAll(ctx) // records are written before what they name, so they are read after it
-	if err = errors.Join(err, machinesErr, interfacesErr, storesErr); err != nil {
+	if err = errors.Join(err, machinesErr, interfacesErr, balancersErr, storesErr); err != nil {
 		return nil, err
 	}
 	used := namesInUse(all)
@@ -44,10 +46,10 @@ func (s *Service) strays(ctx context.Context) (garbage []machinesapi.Garbage, er
 			found("machine", name, false, func(ctx context.Context) error { return s.retire(ctx, m, true) })
 		}
 	}
-	for _, nic := range interfaces {
+	for _, nic := range append(interfaces, balancers...) {
 		if strings.HasPrefix(nic.Account, edgePrefix) && !used[nic.Account] {
 			found("Kubernetes endpoint", nic.Account, false, func(ctx context.Context) error { return s.removeEdge(ctx, nic.Account) })
-		} else if !used[value(nic.Attachment).Instance] {
+		} else if nic.Requester == owner && !used[value(nic.Attachment).Instance] {
 			found("network interface", nic.ID, false, func(ctx context.Context) error { return s.Networks.Withdraw(ctx, nic.Account, nic.ID) })
 		}
 	}

@@ -6,10 +6,19 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/mulgadc/spinifex/domains/eks/kube"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/eks"
 )
+
+// A user's webhook can make each call about a node or a pod slow. These bound one step and all steps of a pass, which
+// must still get to replace nodes.
+const kubeStep, kubeBudget = 15 * time.Second, 45 * time.Second
+
+func (r *keeper) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, min(kubeStep, time.Until(r.kubeDeadline)))
+}
 
 func podsWith(field string) string {
 	return kube.Query(kube.Path("v1", "", "pods"), "fieldSelector", field)
@@ -23,17 +32,24 @@ func nodePath(name string) string { return kube.Path("v1", "", "nodes", name) }
 
 // forgetNode deletes the object of a node whose machine is gone, and its pods, which Kubernetes would take a minute over.
 func (r *keeper) forgetNode(ctx context.Context, name string) error {
+	ctx, cancel := r.bounded(ctx)
+	defer cancel()
+	if err := r.kube.Delete(ctx, nodePath(name)); err != nil {
+		return err
+	}
 	pods, err := kube.List[kube.Pod](ctx, r.kube, podsWith("spec.nodeName="+name))
 	for _, pod := range pods {
 		err = cmp.Or(err, r.kube.Delete(ctx, kube.Query(podPath(pod), "gracePeriodSeconds", "0")))
 	}
-	return cmp.Or(r.kube.Delete(ctx, nodePath(name)), err)
+	return err
 }
 
 func (r *keeper) cordon(ctx context.Context, n *nodeState, on bool) error {
 	if n.object == nil || n.object.Spec.Unschedulable == on {
 		return nil
 	}
+	ctx, cancel := r.bounded(ctx)
+	defer cancel()
 	var excluded any
 	if on {
 		excluded = "true"
@@ -50,6 +66,8 @@ func (r *keeper) evict(ctx context.Context, n *nodeState, force bool) error {
 	if err := r.cordon(ctx, n, true); err != nil || n.object == nil {
 		return err
 	}
+	ctx, cancel := r.bounded(ctx)
+	defer cancel()
 	pods, left := kube.List[kube.Pod](ctx, r.kube, podsWith("spec.nodeName="+n.object.Name))
 	for _, pod := range pods {
 		// A kubelet that is down never confirms a deletion.
@@ -85,7 +103,9 @@ func (r *keeper) relabel(ctx context.Context, g *nodegroup, n *nodeState) error 
 	for _, t := range g.Taints {
 		taints = append(taints, kube.Taint{Key: *t.Key, Value: value(t.Value), Effect: taintEffects[*t.Effect]})
 	}
-	err := r.kube.Patch(ctx, nodePath(n.object.Name), kube.Map{
+	patching, cancel := r.bounded(ctx)
+	defer cancel()
+	err := r.kube.Patch(patching, nodePath(n.object.Name), kube.Map{
 		"metadata": kube.Map{"resourceVersion": n.object.ResourceVersion, "labels": labels}, "spec": kube.Map{"taints": taints},
 	}, nil)
 	if err != nil {

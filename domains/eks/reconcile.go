@@ -23,7 +23,7 @@ import (
 const (
 	// Passes follow each other by busyTick when something has just begun, and slow down to idleTick.
 	busyTick, idleTick = 500 * time.Millisecond, 5 * time.Second
-	passTimeout        = 2 * time.Minute
+	passTimeout        = 5 * time.Minute
 	reportEvery        = staleAfter / 3
 	// patience bounds a creation, an update of a cluster, a node's start, a drain and an attempt at a teardown.
 	patience = 15 * time.Minute
@@ -52,6 +52,8 @@ type keeper struct {
 	// These are read anew for each pass.
 	vpc, edge *records.Snapshot
 	machines  fleet
+	// kubeDeadline ends the calls about nodes and pods.
+	kubeDeadline time.Time
 	// revisit is the time until the next pass.
 	revisit time.Duration
 }
@@ -213,7 +215,7 @@ func (r *keeper) report(ctx context.Context, seen *cluster, obstacle error) erro
 	return conclude(ctx, r.leader, seen, func(tx *change, c *cluster) {
 		switch c.Issues, c.Reported = issues, timestamp(); {
 		case !ends:
-		case obstacle == nil:
+		case obstacle == nil, c.Upgrade != "" && c.answers() && !slices.ContainsFunc(c.staying(), c.outdated):
 			c.Status, c.Kubernetes, c.Upgrade = active, cmp.Or(c.Upgrade, c.Kubernetes), ""
 			tx.finishUpdates(&c.entity, api.UpdateStatusSuccessful)
 			tx.settleProvider(true)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/eks/addons/sidecar"
 	"github.com/mulgadc/spinifex/domains/eks/fargate"
 	"github.com/mulgadc/spinifex/domains/eks/kube"
@@ -32,7 +33,9 @@ func (r *keeper) keepFargate(ctx context.Context, nodes []*nodeState) error {
 			err = cmp.Or(err, r.endNode(ctx, n))
 		case profile == nil || profile.doomed():
 			if r.await("drain " + n.ID); !pods[i].Deleting() {
-				r.explain(ctx, pods[i], r.kube.Delete(ctx, podPath(pods[i])))
+				ctx, cancel := r.bounded(ctx)
+				_ = r.kube.Delete(ctx, podPath(pods[i])) // the next pass tries again, and the teardown does not wait for long
+				cancel()
 			}
 		case pods[i].Spec.NodeName == "":
 			r.explain(ctx, pods[i], r.bind(ctx, pods[i], n))
@@ -106,15 +109,26 @@ func (r *keeper) addFargateNode(ctx context.Context, pod kube.Pod, f *fargatePro
 }
 
 // bind does not wait for the kubelet to register, or a DaemonSet that tolerates everything could take the one place.
+// It registers the node itself, since Kubernetes deletes the pods of one that stays missing.
 func (r *keeper) bind(ctx context.Context, pod kube.Pod, n *nodeState) error {
-	if r.synced[n.ID].config == "" {
+	nic := records.Find[ec2api.Interface](r.vpc, n.Interface)
+	if nic == nil || r.synced[n.ID].config == "" {
 		return n.obstacle
 	}
+	ctx, cancel := r.bounded(ctx)
+	defer cancel()
+	config := r.nodeConfig(n.node, nic)
 	size := fmt.Sprintf("%gvCPU %gGB", float64(n.Shape.Resources.MilliCPU)/1000, float64(n.Shape.Resources.Memory)/(1<<30))
-	return r.kube.Create(ctx, podPath(pod, "binding"), kube.Map{
+	err := r.kube.Create(ctx, podPath(pod, "binding"), kube.Map{
 		"apiVersion": "v1", "kind": "Binding", "target": kube.Reference{Kind: "Node", Name: n.Name},
 		"metadata": kube.Meta{Name: pod.Name, UID: pod.UID, Annotations: map[string]string{"CapacityProvisioned": size}},
 	}, nil)
+	if err == nil {
+		_ = r.kube.Create(ctx, kube.Path("v1", "", "nodes"), kube.Map{ // the kubelet does so too
+			"metadata": kube.Meta{Name: n.Name, Labels: config.Labels}, "spec": kube.Map{"providerID": config.ProviderID, "taints": config.Taints},
+		}, nil)
+	}
+	return err
 }
 
 // explain tells in the status of a pod that has no node what it waits for.
@@ -123,6 +137,8 @@ func (r *keeper) explain(ctx context.Context, pod kube.Pod, obstacle error) {
 	if obstacle == nil || pod.Spec.NodeName != "" || pod.Status.Conditions.Find(condition).Message == obstacle.Error() {
 		return
 	}
+	ctx, cancel := r.bounded(ctx)
+	defer cancel()
 	_ = r.kube.Patch(ctx, podPath(pod, "status"), kube.Map{ // the next pass tries again
 		"metadata": kube.Meta{ResourceVersion: pod.ResourceVersion},
 		"status": kube.Map{"conditions": []kube.Map{

@@ -107,6 +107,9 @@ func (r *keeper) keepGroup(ctx context.Context, g *nodegroup, nodes []*nodeState
 // drain ends a node when its pods have left, or else says which has not. Only a version update waits for them for good.
 func (r *keeper) drain(ctx context.Context, g *nodegroup, n *nodeState) error {
 	err := r.evict(ctx, n, g.Force)
+	if n.obstacle == nil && time.Since(n.Draining) < handOver { // load balancers still send to its node ports
+		return err
+	}
 	if err == nil || (g.Next == nil || g.Force) && time.Since(n.Draining) > patience-settling {
 		return r.endNode(ctx, n)
 	}

@@ -74,6 +74,7 @@ func (r *keeper) keepNodes(ctx context.Context) error {
 		r.await("nodes")
 		return nil
 	}
+	r.kubeDeadline = time.Now().Add(kubeBudget)
 	for _, stray := range strays {
 		if err := r.forgetNode(ctx, stray.Name); err != nil {
 			r.term.Log.Debug("a Node without a machine stays for now", "node", stray.Name, "error", err)
@@ -146,15 +147,28 @@ func (r *keeper) addNodes(ctx context.Context, pool record, draft node, count in
 	return err
 }
 
+// plugNode falls back on the group's other subnets, as when the node's own is full.
+func (r *keeper) plugNode(ctx context.Context, n *node) (nic *ec2api.Interface, err error) {
+	spec := r.nodeInterface(n)
+	for _, spec.Subnet = range slices.Concat([]string{n.Subnet}, value(records.Find[nodegroup](r.Snapshot, n.Group)).Subnets,
+		value(records.Find[fargateProfile](r.Snapshot, n.Group)).Subnets) {
+		if nic, err = r.Networks.Provide(ctx, n.Account, spec); refusal(err) == nil {
+			break
+		}
+	}
+	return nic, err
+}
+
 // runNode gives a node its interface and its machine.
 func (r *keeper) runNode(ctx context.Context, n *nodeState) (err error) {
 	nic := records.Find[ec2api.Interface](r.vpc, n.Interface)
 	if nic == nil {
-		if nic, err = r.Networks.Provide(ctx, n.Account, r.nodeInterface(n.node)); err != nil {
+		if nic, err = r.plugNode(ctx, n.node); err != nil {
 			return err
 		}
 		err = r.amendNode(ctx, n, func(n *node) {
-			n.Interface, n.Address, n.Name = nic.ID, nic.Addresses[0].Private, nic.Hostname()+"."+ec2api.PrivateDomain(r.Region)
+			n.Interface, n.Subnet, n.Address = nic.ID, nic.Subnet, nic.Addresses[0].Private
+			n.Name = nic.Hostname() + "." + ec2api.PrivateDomain(r.Region)
 			if n.Pod != "" {
 				n.Name = "fargate-" + n.Name
 			}

@@ -35,7 +35,9 @@ type teardown struct {
 	*leader
 	// began is the start of the current attempt.
 	began time.Time
-	swept bool
+	// answered is when an API server was last known to be ready.
+	answered time.Time
+	swept    bool
 }
 
 func (t *teardown) pass(ctx context.Context) (time.Duration, error) {
@@ -58,12 +60,14 @@ func (t *teardown) pass(ctx context.Context) (time.Duration, error) {
 		t.began = target.base().Retry
 		return wait, nil
 	}
-	switch err := t.remove(ctx, target); {
+	removing, cancel := context.WithTimeout(ctx, passTimeout-settling) // so that a step that hangs can be reported
+	defer cancel()
+	switch err := t.remove(removing, target); {
 	case err == nil, errors.Is(err, errRelieved):
 		return 0, nil
 	case errors.Is(err, errUnfinished) && time.Since(t.began) < patience:
 		return tickAfter(time.Since(t.began)), nil
-	case errors.Is(err, kvsync.ErrUnavailable), errors.Is(err, kvsync.ErrLost):
+	case errors.Is(err, kvsync.ErrUnavailable) && time.Since(t.began) < patience, errors.Is(err, kvsync.ErrLost):
 		return 0, err
 	default:
 		return busyTick, t.fail(ctx, err)
@@ -94,7 +98,10 @@ func (t *teardown) remove(ctx context.Context, target record) error {
 		return t.removeCluster(ctx)
 	}
 	nodes := filtered(within[node](t.Snapshot, t.cluster.ID), func(n *node) bool { return n.Group == t.duty.id })
-	if len(nodes) > 0 && time.Since(target.base().Modified) < partingDrain && t.cluster.answers() {
+	if t.cluster.answers() || t.answered.IsZero() {
+		t.answered = time.Now()
+	}
+	if len(nodes) > 0 && time.Since(target.base().Modified) < partingDrain && time.Since(t.answered) < 2*settling {
 		return errUnfinished
 	}
 	if err := t.removeNodes(ctx, nodes); err != nil {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
+	"github.com/mulgadc/spinifex/domains/elbv2/elbv2api"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/elbv2"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
@@ -15,7 +16,7 @@ import (
 )
 
 // requester keeps the balancers' network interfaces.
-const requester = "amazon-elb"
+const requester = elbv2api.Requester
 
 // public reports whether a zone has a public address from the cloud's pool.
 func (b *balancer) public(z zone) bool {

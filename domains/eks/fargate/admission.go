@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/mulgadc/spinifex/domains/eks/kube"
+	"github.com/mulgadc/spinifex/domains/eks/worker"
 )
 
 const (
@@ -83,13 +84,41 @@ func Webhook(url, ca string) kube.Map {
 	}
 }
 
+type newPod struct {
+	kube.Meta `json:"metadata"`
+	Spec      struct {
+		NodeName                      string
+		HostNetwork, HostPID, HostIPC bool
+		Volumes                       []struct{ HostPath struct{ Path string } }
+		InitContainers, Containers    []struct {
+			SecurityContext struct{ Privileged bool }
+			Ports           []struct{ HostPort int }
+		}
+	}
+}
+
+// reachesNode reports whether a pod asks for a part of its node, which has the pod execution role.
+func (p newPod) reachesNode() bool {
+	reaches := p.Spec.HostNetwork || p.Spec.HostPID || p.Spec.HostIPC
+	for _, v := range p.Spec.Volumes {
+		reaches = reaches || v.HostPath.Path != "" && v.HostPath.Path != worker.CloudCAFile
+	}
+	for _, c := range slices.Concat(p.Spec.InitContainers, p.Spec.Containers) {
+		reaches = reaches || c.SecurityContext.Privileged
+		for _, port := range c.Ports {
+			reaches = reaches || port.HostPort != 0
+		}
+	}
+	return reaches
+}
+
 // Review answers the AdmissionReview of a pod.
 func Review(r *http.Request) (kube.Map, error) {
 	var profiles Profiles
 	var review struct {
 		Request struct {
 			UID, Namespace string
-			Object         kube.Pod
+			Object         newPod
 		}
 	}
 	encoded, err := base64.RawURLEncoding.DecodeString(r.PathValue("profiles"))
@@ -100,7 +129,14 @@ func Review(r *http.Request) (kube.Map, error) {
 	pod, response := review.Request.Object, kube.Map{"uid": review.Request.UID, "allowed": true}
 	pod.Namespace = review.Request.Namespace
 	if profile := profiles.Match(pod.Meta); profile != "" && pod.Spec.NodeName == "" && !pod.OwnedBy("DaemonSet") {
-		labels := map[string]string{ProfileLabel: profile}
+		labels := map[string]string{}
+		if len(profile) <= 63 && strings.TrimRight(profile, "-_") == profile { // other names are no label values
+			labels[ProfileLabel] = profile
+		}
+		if pod.reachesNode() {
+			response["allowed"], response["status"] = false, kube.Map{"message": "Pod not supported on Fargate: it must not be " +
+				"privileged or have hostNetwork, hostPID, hostIPC, a hostPort, or a hostPath other than " + worker.CloudCAFile}
+		}
 		maps.Copy(labels, pod.Labels)
 		response["patchType"] = "JSONPatch"
 		response["patch"], err = json.Marshal([]kube.Map{

@@ -30,7 +30,7 @@ func TestSize(t *testing.T) {
 		`"containers":[{<"cpu":"1","memory":"8Gi">}]`:                                            "2000 9216",
 		`"containers":[{<"cpu":"1">}],"initContainers":[{<"cpu":"2">}]`:                          "2000 4096",
 		`"containers":[{<"cpu":"1">}],"initContainers":[{<"cpu":"2">,"restartPolicy":"Always"}]`: "4000 8192",
-		`"containers":[{<"memory":"120Gi">}]`:                                                    "more than", `"hostNetwork":true`: "HostNetwork",
+		`"containers":[{<"memory":"120Gi">}]`:                                                    "more than",
 	} {
 		var pod kube.Pod
 		require.NoError(t, json.Unmarshal([]byte("{"+requests.Replace(spec)+"}"), &pod.Spec))

@@ -42,9 +42,6 @@ func requested(pod kube.Pod, resource string) float64 {
 
 // Size returns the smallest node that holds a pod, or why the pod cannot run.
 func Size(pod kube.Pod) (machinesapi.Resources, error) {
-	if pod.Spec.HostNetwork {
-		return machinesapi.Resources{}, errors.New("fields not supported: HostNetwork")
-	}
 	milliCPU, memory := math.Round(1000*requested(pod, "cpu")), (requested(pod, "memory")+overhead)/gib
 	for _, s := range sizes {
 		if milliCPU <= 1000*s.cpu && memory <= s.most {

@@ -12,6 +12,9 @@ const (
 	NetworkZoneID     = "Z26RNL4JYFTOTI"
 )
 
+// Requester keeps the network interfaces of load balancers.
+const Requester = "amazon-elb"
+
 // Domain is the parent of all load balancers' DNS names.
 func Domain(region, base string) string { return region + ".elb." + base }
 

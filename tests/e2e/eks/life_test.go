@@ -28,6 +28,7 @@ func TestLife(t *testing.T) {
 		return
 	}
 	t.Run("Replay", testTerraformReplay)
+	t.Run("ControlPlane", controlPlaneAlone)
 	t.Run("Upgrade", testUpgrade)
 	t.Run("LostHostsOnePlane", func(t *testing.T) { testLostHosts(t, 1) })
 	t.Run("LostHostsThreePlanes", func(t *testing.T) { testLostHosts(t, 3) })

@@ -109,16 +109,15 @@ func (s *Service) startCampaign(ctx context.Context, d duty, ended chan<- *campa
 		Lease: s.Leases.Get(d.lease), Log: s.Log, Woken: woken, Debounce: dispatchPause, PassTimeout: passTimeout,
 		Observe: func(_ string, err error, took time.Duration) { s.Observe(ClustersLoop, err, took) },
 	}
-	begin := func(ctx context.Context, t *controller.Term) (controller.Pass, error) {
-		fence, err := t.Fence(ctx, s.Bucket(Bucket))
-		l := &leader{Service: s, duty: d, term: t, fence: fence}
-		if d.teardown || err != nil {
-			return (&teardown{leader: l, began: time.Now()}).pass, err
-		}
-		return l.beginReconciling(ctx)
-	}
 	go func() {
-		_ = controller.Run(ctx, o, begin) // until ctx ends
+		_ = controller.Run(ctx, o, func(ctx context.Context, t *controller.Term) (controller.Pass, error) {
+			fence, err := t.Fence(ctx, s.Bucket(Bucket))
+			l := &leader{Service: s, duty: d, term: t, fence: fence}
+			if d.teardown || err != nil {
+				return (&teardown{leader: l, began: time.Now()}).pass, err
+			}
+			return l.beginReconciling(ctx)
+		}) // until ctx ends
 		s.Leases.Forget(d.lease)
 		ended <- c
 	}()

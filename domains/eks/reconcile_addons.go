@@ -42,17 +42,18 @@ func (r *keeper) setAddons(ctx context.Context) error {
 
 // reportAddons writes the status of the add-ons as they were seen before they were applied.
 func (r *keeper) reportAddons(ctx context.Context, seen view, obstacle error) (err error) {
-	status, outcome, issues := active, api.UpdateStatusSuccessful, issuesOf(api.AddonIssueCodeClusterUnreachable, obstacle)
-	if obstacle != nil {
-		if kube.Code(obstacle) == http.StatusConflict {
-			issues[0].Code = api.AddonIssueCodeConfigurationConflict
-		} else if r.await("addons") < settling {
-			return nil
-		}
-		status, outcome = degraded, api.UpdateStatusFailed
-	}
 	for _, a := range within[addon](seen.Snapshot, seen.cluster.ID) {
+		fault := addons.FaultOf(obstacle, a.Name)
+		status, outcome, code := degraded, api.UpdateStatusFailed, api.AddonIssueCodeClusterUnreachable
 		switch {
+		case fault == nil:
+			status, outcome = active, api.UpdateStatusSuccessful
+		case kube.Code(fault) == http.StatusConflict:
+			code = api.AddonIssueCodeConfigurationConflict
+		case r.await("add-on "+a.ID) < settling:
+			continue
+		}
+		switch issues := issuesOf(code, fault); {
 		case err != nil:
 		case a.doomed():
 			err = r.write(ctx, func(c *change) { c.discard(a) })

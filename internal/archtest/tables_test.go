@@ -61,19 +61,22 @@ var operationName = regexp.MustCompile(`\b[A-Z][A-Za-z0-9]+\b`)
 // TestDomainReadmesNameWhatIsServed compares the Operations table of each domain with the code: a row
 // whose second cell begins with "served" is served, and no other.
 func TestDomainReadmesNameWhatIsServed(t *testing.T) {
+	byFolder := map[string][]string{}
 	for _, service := range slices.Sorted(maps.Keys(served())) {
 		folder := cmp.Or(map[string]string{
 			"servicequotas": "admission/quota", "application-autoscaling": "appscaling", "servicediscovery": "cloudmap",
-			"elasticloadbalancing": "elbv2", "bedrock": "ochre",
+			"elasticloadbalancing": "elbv2", "bedrock": "ochre", "eks-auth": "eks",
 		}[service], service)
+		byFolder[folder] = append(byFolder[folder], served()[service]...)
+	}
+	for folder, operations := range byFolder {
 		var claimed []string
 		for _, row := range rows(t, readPage(t, "domains", folder, "README.md"), "Operations") {
 			if len(row) > 1 && strings.HasPrefix(row[1], "served") {
 				claimed = append(claimed, operationName.FindAllString(row[0], -1)...)
 			}
 		}
-		slices.Sort(claimed)
-		assert.Equal(t, served()[service], claimed, "domains/%s/README.md", folder)
+		assert.ElementsMatch(t, operations, claimed, "domains/%s/README.md", folder)
 	}
 }
 

@@ -27,10 +27,7 @@ import (
 // Version is that of the clusters, unless a test asks for Previous.
 const Version, Previous = "1.34", "1.33"
 
-var (
-	programs = flag.String("programs", "", "the `directory` with the programs of Kubernetes; by default they are installed")
-	hold     = flag.Bool("hold", false, "keep the cloud of a failed test for a look")
-)
+func flagValue(name string) string { return flag.Lookup(name).Value.String() }
 
 // Lab is a cloud with a VPC of two public subnets, and the roles that clusters need.
 type Lab struct {
@@ -50,8 +47,14 @@ type Lab struct {
 }
 
 // Main is machinelab.Main after the installation of tools, which the tests' namespaces have no network for.
+// With a flag -full it adds those of the long tests.
 func Main(m *testing.M, binary *string, tools ...string) {
-	if flag.Parse(); *programs == "" {
+	flag.String("programs", "", "the `directory` with the programs of Kubernetes; by default they are installed")
+	flag.Bool("hold", false, "keep the cloud of a failed test for a look")
+	if flag.Parse(); flag.Lookup("full") != nil && flagValue("full") == "true" {
+		tools = append(tools, "kubernetes-"+Previous, "terraform")
+	}
+	if flagValue("programs") == "" {
 		tools = append(tools, "kubernetes-"+Version, "spinifex-kine")
 	}
 	machinelab.MainWithTools(m, binary, tools)
@@ -61,8 +64,8 @@ func Main(m *testing.M, binary *string, tools ...string) {
 func Start(t testing.TB, o machinelab.Options) *Lab {
 	root := elblab.Try(process.Root()).Must(t)
 	l := &Lab{binary: o.Binary, Programs: filepath.Join(root, ".tools", "programs")}
-	if *programs != "" {
-		l.Programs = *programs
+	if flagValue("programs") != "" {
+		l.Programs = flagValue("programs")
 	}
 	o.Appliances = append(o.Appliances, controlplane.Packages(), worker.Packages())
 	o.Env = append([]string{
@@ -130,7 +133,7 @@ func (l *Lab) explain(t testing.TB) {
 		console := l.Node.Spinifex("machines", "logs", m.Spec.Name).Stdout
 		t.Logf("%s on %s is %s %s\n%s", m.Spec.Name, m.Node, m.State, m.Message, console[max(0, len(console)-2500):])
 	}
-	if !*hold {
+	if flagValue("hold") != "true" {
 		return
 	}
 	file := filepath.Join(l.Node.Dir, "hold.sh")

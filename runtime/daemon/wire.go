@@ -172,10 +172,8 @@ func (p *process) wireServices(ctx context.Context) (domainapi.Domains, error) {
 	}, identities, services)
 	services = append(services, containers.Domain(), p.taskCredentials(containers.TaskCredentials), p.execTickets(tickets))
 	databases, err := p.newRDS(rds.Deps{Host: host, Machines: fleet, Storage: fleet, Networks: ec2Service, Secrets: secrets})
-	clusters, eksErr := p.newEKS(eks.Deps{
-		Host: host, Machines: fleet, Storage: fleet, Networks: ec2Service, Stacks: balancers, Sessions: sessions, Principals: identities,
-		Admit: withinQuotas(quotas),
-	})
+	clusters, eksErr := p.newEKS(eks.Deps{Host: host, Machines: fleet, Storage: fleet, Networks: ec2Service, Stacks: balancers,
+		Sessions: sessions, Principals: identities, Admit: withinQuotas(quotas)})
 	if err := errors.Join(err, eksErr); err != nil {
 		return nil, err
 	}

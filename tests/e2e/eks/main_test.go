@@ -23,13 +23,7 @@ var (
 	full   = flag.Bool("full", false, "also run the long tests and those on three nodes")
 )
 
-func TestMain(m *testing.M) {
-	tools := []string{"helm"}
-	if flag.Parse(); *full {
-		tools = append(tools, "kubernetes-"+ekslab.Previous, "terraform")
-	}
-	ekslab.Main(m, &binary, tools...)
-}
+func TestMain(m *testing.M) { ekslab.Main(m, &binary, "helm") }
 
 type cluster = ekslab.Cluster
 

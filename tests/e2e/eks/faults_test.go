@@ -31,7 +31,8 @@ func openShop(t *testing.T, c *cluster) shop {
 	s := shop{space: space{t, c, "default", appImage(t, c)}}
 	apart := "affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: " +
 		"[{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: shop}}}]}}"
-	s.deployment = s.create("apps/Deployment", "shop", "spec: {replicas: 2, "+selecting("shop", apart, "")+"}")
+	graceful := "readinessProbe: {tcpSocket: {port: 8080}, periodSeconds: 2}, lifecycle: {preStop: {sleep: {seconds: 2}}}"
+	s.deployment = s.create("apps/Deployment", "shop", "spec: {replicas: 2, "+selecting("shop", apart, graceful)+"}")
 	s.create("policy/PodDisruptionBudget", "shop", "spec: {minAvailable: 1, selector: {matchLabels: {app: shop}}}")
 	service := s.create("Service", "shop, annotations: {service.beta.kubernetes.io/aws-load-balancer-cross-zone-load-balancing-enabled: 'true'}",
 		"spec: {type: LoadBalancer, selector: {app: shop}, ports: [{port: 80, targetPort: 8080}]}")
@@ -61,10 +62,11 @@ func (s shop) healed() {
 type traffic struct {
 	sent, failed int
 	gap          time.Duration
+	last         error
 }
 
 func (t traffic) String() string {
-	return fmt.Sprintf("%d of %d requests failed, longest gap %s", t.failed, t.sent, t.gap.Round(100*time.Millisecond))
+	return fmt.Sprintf("%d of %d requests failed, longest gap %s, last error %v", t.failed, t.sent, t.gap.Round(100*time.Millisecond), t.last)
 }
 
 // sendTraffic starts requests, which do not wait for each other, until stop is called.
@@ -81,7 +83,7 @@ func sendTraffic(ctx context.Context, request func() error) (stop func() traffic
 				go func() { results <- request() }()
 			case err := <-results:
 				if open--; err != nil {
-					t.failed++
+					t.failed, t.last = t.failed+1, err
 				} else {
 					last = time.Now()
 				}

@@ -38,7 +38,7 @@ func TestLife(t *testing.T) {
 }
 
 func testNoRoom(t *testing.T) {
-	lab := ekslab.Start(t, machinelab.Options{Binary: binary, Env: []string{"SPINIFEX_MACHINES_CPUS=1"}})
+	lab := ekslab.Start(t, machinelab.Options{Binary: binary, Env: []string{"SPINIFEX_MACHINES_MEMORY_MIB=1024", "SPINIFEX_MACHINES_MEMORY_OVERCOMMIT=1"}})
 	elblab.Try(lab.EKS.CreateCluster(lab.Creation("k"))).Must(t)
 	assert.Contains(t, lab.AwaitCluster(t, "k", "FAILED").Health.String(), "insufficient capacity")
 	for _, bad := range [][2]string{

@@ -99,7 +99,7 @@ export function everyKind(step, admin) {
     await page.getByPlaceholder('Filter').fill('host-99')
     await admin.sees('111 found')
     t.diagnostic(`filtered in ${Math.round(performance.now() - began)} ms`)
-    await admin.press('Page 5')
+    await admin.press('Page 5 of all pages')
     await admin.sees('host-9999.wide.test.')
   })
 }

@@ -97,7 +97,10 @@ func (r reaper) repair(ctx context.Context) (revisit time.Duration, err error) {
 		case h == nil && time.Since(e.Since) < newcomer:
 			revisit = min(revisit, newcomer)
 		case h == nil:
-			tx.Delete(e)
+			// A gateway whose watch was on that node hears of the loss late, and would choose the node again.
+			if tx.Delete(e); e.State == Starting && tx.Room() > 3*kvstore.MaxWrites/4 {
+				_ = r.place(tx, e.Account, e.Model) // the gateway's next attempt tells its caller why not
+			}
 			return "node lost"
 		case e.State == Draining:
 		case catalog.Find(tx.Snapshot(catalog.Scope), e.Model) == nil:

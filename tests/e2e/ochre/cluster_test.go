@@ -99,5 +99,6 @@ func threeNodes(t *testing.T) {
 		assert.False(t, seen[line[1]], "reclaimed twice: %s", line[1])
 		seen[line[1]] = true
 	}
-	assert.Len(t, seen, logged("engine started")-1, "all but the one that was killed")
+	assert.Contains(t, []int{-1, 0}, len(seen)-logged("engine started"),
+		"all but the one that was killed, and perhaps one placed on the lost node")
 }

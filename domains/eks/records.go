@@ -153,6 +153,8 @@ type cluster struct {
 	Planes        []plane `json:"planes"`
 	// Published are the public addresses of the endpoint.
 	Published []netip.Addr `json:"published,omitzero"`
+	// Disposable are the volumes that go with the cluster.
+	Disposable []string `json:"disposable,omitzero"`
 	// Reported is when the reconciler last wrote Issues.
 	Reported time.Time `json:"reported,omitzero"`
 }

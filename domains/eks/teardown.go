@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/eks/addons"
-	"github.com/mulgadc/spinifex/domains/eks/storage"
 	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	ec2types "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
@@ -173,7 +172,7 @@ func (t *teardown) removeCluster(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
 		func(ctx context.Context) error { return t.removeNodes(ctx, within[node](t.Snapshot, c.ID)) },
 		t.removePlanes,
-		func(ctx context.Context) error { return storage.Teardown(ctx, t.Storage, c.ID) },
+		t.removeVolumes,
 		func(ctx context.Context) error { return t.removeEdge(ctx, c.edgeAccount()) },
 		func(ctx context.Context) error { return t.Stores.Delete(ctx, c.ID) },
 		func(ctx context.Context) error { return addons.Teardown(ctx, t.addonDeps(), t.addonCluster(c)) },
@@ -217,6 +216,9 @@ func (s *Service) removeAccount(ctx context.Context, account string) (int, error
 		return 0, err
 	}
 	if now.Len(kindCluster) == 0 {
+		if err := s.removeRetained(ctx, account); err != nil {
+			return 0, err
+		}
 		return accountapi.Records(s.Bucket(Bucket))(ctx, account)
 	}
 	for old := range records.Each[cluster](now) {

@@ -2,6 +2,7 @@ package eks
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 
@@ -22,7 +23,7 @@ func (r *keeper) storageSwitch(ctx context.Context) func() {
 			own := *r.leader // with a view that the passes do not change
 			volumes := storage.Controller{
 				Account: r.cluster.Account, Cluster: r.cluster.ID, Client: r.kube, Volumes: r.Storage,
-				Attach: own.attachVolumes, Log: r.term.Log,
+				Attach: own.attachVolumes, Record: own.recordDisposable, Log: r.term.Log,
 			}
 			running, cancel := context.WithCancel(ctx)
 			stop = cancel
@@ -59,6 +60,32 @@ func (l *leader) attachVolumes(ctx context.Context, decide func(storage.Mounts) 
 		l.term.Wake()
 	}
 	return nil
+}
+
+func (l *leader) recordDisposable(ctx context.Context, volumes []string) error {
+	if slices.Equal(volumes, l.cluster.Disposable) {
+		return nil
+	}
+	return amend(ctx, l, l.cluster, func(c *cluster) { c.Disposable = volumes })
+}
+
+// removeVolumes leaves all of them if the add-on is gone: a policy may have become Retain since.
+func (t *teardown) removeVolumes(ctx context.Context) error {
+	if !slices.Contains(t.runningAddons(), addons.Storage) {
+		return nil
+	}
+	return storage.Teardown(ctx, t.Storage, t.cluster.ID, t.cluster.Disposable)
+}
+
+// removeRetained deletes what the clusters of a deleted account have left.
+func (s *Service) removeRetained(ctx context.Context, account string) error {
+	disks, err := s.Storage.Disks(ctx)
+	for name, v := range disks.Volumes {
+		if v.Account == account && storage.ClusterOf(v) != "" {
+			err = errors.Join(err, s.Storage.DeleteVolume(ctx, name))
+		}
+	}
+	return err
 }
 
 // strayVolumes finds those whose cluster is gone.

@@ -36,6 +36,8 @@ type Controller struct {
 	Volumes          Volumes
 	// Attach gives the nodes what decide returns. decide gets an entry for every node that can take volumes.
 	Attach func(ctx context.Context, decide func(now Mounts) Mounts) error
+	// Record keeps the names of the volumes that may be deleted with the cluster, for Teardown.
+	Record func(ctx context.Context, disposable []string) error
 	Log    *slog.Logger
 }
 
@@ -88,7 +90,7 @@ func (c Controller) pass(ctx context.Context, v view) (err error) {
 			err = errors.Join(err, c.grow(ctx, v, one))
 		}
 	}
-	return errors.Join(err, c.Attach(ctx, v.mounts))
+	return errors.Join(err, c.Attach(ctx, v.mounts), c.Record(ctx, v.disposable()))
 }
 
 func sizes(ctx context.Context, volumes Volumes, cluster string) (map[string]int64, error) {
@@ -102,11 +104,13 @@ func sizes(ctx context.Context, volumes Volumes, cluster string) (map[string]int
 	return own, err
 }
 
-// Teardown deletes all volumes of a cluster, whatever their reclaim policy.
-func Teardown(ctx context.Context, volumes Volumes, cluster string) error {
+// Teardown deletes those volumes of a cluster that were last recorded as disposable.
+func Teardown(ctx context.Context, volumes Volumes, cluster string, disposable []string) error {
 	own, err := sizes(ctx, volumes, cluster)
 	for name := range own {
-		err = errors.Join(err, volumes.DeleteVolume(ctx, name))
+		if slices.Contains(disposable, name) {
+			err = errors.Join(err, volumes.DeleteVolume(ctx, name))
+		}
 	}
 	return err
 }

@@ -41,6 +41,15 @@ func (v view) bound(c claim) string {
 	return ""
 }
 
+// disposable returns the volumes that have a PersistentVolume, and none with another policy than Delete.
+func (v view) disposable() []string {
+	kept := map[string]bool{}
+	for _, p := range v.persistent {
+		kept[p.volume()] = kept[p.volume()] || p.Spec.PersistentVolumeReclaimPolicy != "Delete"
+	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(kept)), func(name string) bool { return kept[name] || v.sizes[name] == 0 })
+}
+
 // mounts gives each volume to one of the nodes in now that has a pod for it. It stays where it is while it is needed
 // there.
 func (v view) mounts(now Mounts) Mounts {

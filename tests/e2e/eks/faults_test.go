@@ -3,6 +3,7 @@ package eks
 import (
 	"context"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -56,6 +57,15 @@ func (s shop) healed() {
 		return len(answered) >= 2 && len(issues) == 0, fmt.Sprint(answered, err, issues)
 	})
 	s.c.AwaitNodegroup(s, "main", "ACTIVE")
+}
+
+// volume claims one with a reclaim policy, and returns its name in the cloud.
+func (s shop) volume(policy string) string {
+	name := strings.ToLower(policy)
+	s.create("storage.k8s.io/StorageClass", name, "provisioner: ebs.csi.aws.com, reclaimPolicy: "+policy)
+	claim := s.create("PersistentVolumeClaim", name,
+		"spec: {storageClassName: "+name+", accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}")
+	return path.Base(path.Dir(s.text("/api/v1/persistentvolumes/"+s.text(claim, "spec.volumeName"), "spec.local.path")))
 }
 
 // traffic is the outcome of five requests a second. gap is the longest time without an answer.
@@ -204,6 +214,8 @@ func testUpgrade(t *testing.T) {
 	c := lab.Create(t, lab.Creation("shop").SetVersion(ekslab.Previous))
 	c.AddNodes(t, c.Nodegroup("main", 2))
 	s := openShop(t, c)
+	c.AddAddon(t, "aws-ebs-csi-driver")
+	retained, disposable := s.volume("Retain"), s.volume("Delete")
 	s.await("/version", "starts_with(gitVersion, 'v"+ekslab.Previous+"')")
 	workload, api := s.survives("the control plane is upgraded", func() {
 		in := &eks.UpdateClusterVersionInput{Name: &c.Name, Version: new(ekslab.Version)}
@@ -237,5 +249,9 @@ func testUpgrade(t *testing.T) {
 	assert.NotEqual(t, c.Info.CertificateAuthority, again.Info.CertificateAuthority)
 	assert.Equal(t, 404, kube.Code(again.Kube.Get(t.Context(), s.deployment, nil)))
 	again.Delete(t)
+	garbage := lab.Node.Spinifex("gc", "--dry-run").Stdout
+	assert.Contains(t, garbage, retained)
+	assert.NotContains(t, garbage, disposable)
+	assert.Zero(t, lab.Node.Spinifex("gc").Status)
 	nothingLeft(t, lab)
 }

@@ -22,8 +22,9 @@ import (
 // know: no user sees or changes it.
 const (
 	edgePrefix = "eks-"
-	// edgeBlock is reserved by the IETF, so it hides nothing that a control plane has to reach.
-	edgeBlock = "192.0.0.0/24"
+	// edgeBlock is reserved by the IETF, so it hides nothing that a control plane has to reach. It must not have
+	// sidecar.MetricsIP: a control plane could not answer a balancer at that address.
+	edgeBlock = "192.0.0.128/25"
 	edgeStack = "eks/endpoint"
 )
 
@@ -48,7 +49,7 @@ func nextEdgeCall(edge *records.Snapshot, zones, cidrs []string) (operation stri
 		return ec2types.OpCreateVpc, &ec2types.CreateVpcRequest{CidrBlock: new(edgeBlock)}
 	case subnets < len(zones):
 		return ec2types.OpCreateSubnet, &ec2types.CreateSubnetRequest{
-			VpcId: &vpc.ID, AvailabilityZone: &zones[subnets], CidrBlock: new(fmt.Sprintf("192.0.0.%d/26", 64*subnets)),
+			VpcId: &vpc.ID, AvailabilityZone: &zones[subnets], CidrBlock: new(fmt.Sprintf("192.0.0.%d/27", 128+32*subnets)),
 		}
 	case gateway == nil:
 		return ec2types.OpCreateInternetGateway, &ec2types.CreateInternetGatewayRequest{}

@@ -2,6 +2,7 @@ package eks
 
 import (
 	"fmt"
+	"net/netip"
 	"os"
 	"regexp"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/mulgadc/spinifex/domains/eks/addons/sidecar"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/eks"
@@ -156,6 +158,10 @@ func TestTheEndOfAnAccountAndTheSweepLeaveNothing(t *testing.T) {
 		r.run("DescribeCluster name: k ~> !ResourceNotFound")
 		r.assertNothingLeft()
 	})
+}
+
+func TestTheEdgeAvoidsAControlPlanesOwnAddress(t *testing.T) {
+	assert.False(t, netip.MustParsePrefix(edgeBlock).Contains(netip.MustParseAddr(sidecar.MetricsIP)))
 }
 
 func TestPlanOfAGroup(t *testing.T) {

@@ -37,7 +37,7 @@ func testEndpointAccess(t *testing.T, c *cluster) {
 			return (err == nil) == want, fmt.Sprint(err)
 		})
 	}
-	assert.NotContains(t, elblab.Try(c.EC2.DescribeVpcs(nil)).Must(t).String(), "192.0.0.0", "the endpoint's VPC is not the user's")
+	assert.NotContains(t, elblab.Try(c.EC2.DescribeVpcs(nil)).Must(t).String(), "192.0.0.", "the endpoint's VPC is not the user's")
 	resolves("198.18.", "198.18.")
 	set(true, true, "203.0.113.0/24")
 	answers(false)

@@ -216,6 +216,7 @@ func TestManagedPoliciesGrantWhatTheirNamesSay(t *testing.T) {
 		"/AWSXrayWriteOnlyAccess xray:PutTraceSegments !xray:DeleteGroup !ec2:DescribeVpcs",
 		"/AmazonDynamoDBFullAccess dynamodb:DeleteTable !iam:PassRole !s3:GetObject",
 		"/AmazonSQSFullAccess sqs:SendMessage !sns:Publish",
+		"/AmazonEKSFargatePodExecutionRolePolicy ecr:BatchGetImage !ecr:PutImage",
 		"/job-function/Billing billing:GetBillingData !iam:ListUsers !ec2:RunInstances",
 		"/AWSSupportAccess support:CreateCase !ec2:CreateVpc",
 		"/IAMUserSSHKeys iam:UploadSSHPublicKey !iam:CreateAccessKey",

@@ -190,6 +190,15 @@ func TestPlanOfAGroup(t *testing.T) {
 	}
 }
 
+func TestAnUpdateDrainsWhereTheNewNodeIs(t *testing.T) {
+	in := func(subnet string, roll uint64) *nodeState {
+		return &nodeState{node: &node{Subnet: subnet, Shape: shape{Roll: roll}}}
+	}
+	nodes := []*nodeState{in("a", 0), in("b", 0), in("b", 1)}
+	_, drain := (&nodegroup{Desired: 2, Next: &shape{Roll: 1}}).plan(nodes)
+	assert.Equal(t, nodes[1:2], drain)
+}
+
 func TestWhatPoliciesAreAsked(t *testing.T) {
 	call := &aws.Call{Account: testAccount, Region: "r-1"}
 	ask := func(name string, in any) string {

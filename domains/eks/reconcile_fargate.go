@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/eks/addons/sidecar"
 	"github.com/mulgadc/spinifex/domains/eks/fargate"
 	"github.com/mulgadc/spinifex/domains/eks/kube"
@@ -109,26 +108,18 @@ func (r *keeper) addFargateNode(ctx context.Context, pod kube.Pod, f *fargatePro
 }
 
 // bind does not wait for the kubelet to register, or a DaemonSet that tolerates everything could take the one place.
-// It registers the node itself, since Kubernetes deletes the pods of one that stays missing.
+// Nor does it create the Node: the kubelet would refuse the pod for lack of capacity in that object.
 func (r *keeper) bind(ctx context.Context, pod kube.Pod, n *nodeState) error {
-	nic := records.Find[ec2api.Interface](r.vpc, n.Interface)
-	if nic == nil || r.synced[n.ID].config == "" {
+	if r.synced[n.ID].config == "" {
 		return n.obstacle
 	}
 	ctx, cancel := r.bounded(ctx)
 	defer cancel()
-	config := r.nodeConfig(n.node, nic)
 	size := fmt.Sprintf("%gvCPU %gGB", float64(n.Shape.Resources.MilliCPU)/1000, float64(n.Shape.Resources.Memory)/(1<<30))
-	err := r.kube.Create(ctx, podPath(pod, "binding"), kube.Map{
+	return r.kube.Create(ctx, podPath(pod, "binding"), kube.Map{
 		"apiVersion": "v1", "kind": "Binding", "target": kube.Reference{Kind: "Node", Name: n.Name},
 		"metadata": kube.Meta{Name: pod.Name, UID: pod.UID, Annotations: map[string]string{"CapacityProvisioned": size}},
 	}, nil)
-	if err == nil {
-		_ = r.kube.Create(ctx, kube.Path("v1", "", "nodes"), kube.Map{ // the kubelet does so too
-			"metadata": kube.Meta{Name: n.Name, Labels: config.Labels}, "spec": kube.Map{"providerID": config.ProviderID, "taints": config.Taints},
-		}, nil)
-	}
-	return err
 }
 
 // explain tells in the status of a pod that has no node what it waits for.

@@ -23,7 +23,11 @@ func (g *nodegroup) stale(n *nodeState) bool { return n.Shape.Roll != g.target()
 func (g *nodegroup) plan(nodes []*nodeState) (launch int, drain []*nodeState) {
 	staying := filtered(nodes, func(n *nodeState) bool { return !n.doomed() && n.Draining.IsZero() })
 	worth := func(n *nodeState) int { return slices.Index([]bool{n.obstacle != nil, g.stale(n), true}, true) }
-	slices.SortStableFunc(staying, func(a, b *nodeState) int { return worth(a) - worth(b) })
+	crowd := map[string]int{} // a load balancer needs a node in each of its zones
+	for _, n := range staying {
+		crowd[n.Subnet] += min(1, worth(n))
+	}
+	slices.SortStableFunc(staying, func(a, b *nodeState) int { return cmp.Or(worth(a)-worth(b), crowd[b.Subnet]-crowd[a.Subnet]) })
 	desired, stale := int(g.Desired), filtered(staying, g.stale)
 	switch {
 	case g.doomed():

@@ -10,6 +10,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/eks/controlplane"
+	"github.com/mulgadc/spinifex/domains/eks/kube"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
@@ -111,7 +112,20 @@ func (r *keeper) removePlane(ctx context.Context, p plane) error {
 	if m, retired := r.machines[p.Machine], r.machines[p.Retired]; !gone(m) || !gone(retired) {
 		return cmp.Or(r.retire(ctx, m, false), r.retire(ctx, retired, true), errRotating)
 	}
+	if ended := time.Now().Add(-r.await("election " + p.Name)); time.Since(p.Leaving) < 2*settling && r.leaderless(ctx, ended) {
+		return errRotating
+	}
 	return cmp.Or(r.unplug(ctx, r.cluster.Account, p.Name), r.unplug(ctx, r.cluster.edgeAccount(), p.Name))
+}
+
+// leaderless reports whether no controller manager has renewed its lease since a time. Until one does, Services keep
+// the pods that end, so an update is not over.
+func (r *keeper) leaderless(ctx context.Context, since time.Time) bool {
+	var lease struct {
+		Spec struct{ RenewTime *time.Time }
+	}
+	err := r.kube.Get(ctx, kube.Path("coordination.k8s.io/v1", "kube-system", "leases", "kube-controller-manager"), &lease)
+	return err != nil || valueOr(lease.Spec.RenewTime, since).Before(since)
 }
 
 // keepPlane runs a control plane and notes in p what has become of it. Its supervisor restarts programs and its host

@@ -76,7 +76,7 @@ func Start(t testing.TB, o machinelab.Options) *Lab {
 	l.Use(l.Node)
 	l.ClusterRole = l.Role(t, "cluster", "eks.amazonaws.com", "AmazonEKSClusterPolicy")
 	l.NodeRole = l.Role(t, "node", "ec2.amazonaws.com", "AmazonEKSWorkerNodePolicy", "AmazonEC2ContainerRegistryReadOnly")
-	l.FargateRole = l.Role(t, "fargate", "eks-fargate-pods.amazonaws.com", "AmazonEC2ContainerRegistryReadOnly")
+	l.FargateRole = l.Role(t, "fargate", "eks-fargate-pods.amazonaws.com", "AmazonEKSFargatePodExecutionRolePolicy")
 	direct := "127.0.0.1"
 	for _, h := range l.Hosts {
 		direct += "," + h.Addr

@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -32,8 +33,8 @@ type world struct {
 	machines map[string]machinesapi.Machine
 	applied  map[string]string
 	nodes    map[string]kube.Node
-	// changed has a value if nodes has changed since it was listed.
-	changed chan none
+	// changed has a channel for each list of nodes, by its resource version, which gets a value at the next change.
+	changed []chan none
 	stores  map[string]bool
 	// room is how many machines fit. Control planes of the version broken never get ready. With protected each node has
 	// a pod that cannot be evicted.
@@ -142,7 +143,8 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	if r.URL.Query().Has("watch") { // which ends, so that the client lists again
 		var changed chan none
 		if r.URL.Path == "/api/v1/nodes" {
-			w.with(func() { changed = w.changed })
+			version, _ := strconv.Atoi(r.URL.Query().Get("resourceVersion"))
+			w.with(func() { changed = w.changed[version] })
 		}
 		select {
 		case <-changed:
@@ -179,8 +181,9 @@ func (w *world) answer(r *http.Request) any {
 		ready := !slices.Contains(w.machines[machine].Spec.Programs, "kubernetes-"+w.broken)
 		return controlplane.Status{Applied: w.applied[machine], Ready: ready, Fault: "it does not start"}
 	case name == "nodes":
-		w.changed = make(chan none, 1)
-		return kube.Map{"items": slices.Collect(maps.Values(w.nodes))}
+		version := kube.Meta{ResourceVersion: strconv.Itoa(len(w.changed))}
+		w.changed = append(w.changed, make(chan none, 1))
+		return kube.Map{"metadata": version, "items": slices.Collect(maps.Values(w.nodes))}
 	case path.Dir(r.URL.Path) == "/api/v1/nodes":
 		n, exists := w.nodes[name]
 		_ = json.NewDecoder(r.Body).Decode(&struct{ Spec any }{&n.Spec})
@@ -195,9 +198,11 @@ func (w *world) answer(r *http.Request) any {
 }
 
 func (w *world) announce() {
-	select {
-	case w.changed <- none{}:
-	default:
+	for _, changed := range w.changed {
+		select {
+		case changed <- none{}:
+		default:
+		}
 	}
 }
 

@@ -15,13 +15,10 @@ import (
 const (
 	live      = 5
 	deleted   = 100_000
-	listTimes = 200
-	// markerLife is that of the benchmark's delete markers: it does not wait for as long as the product's live.
-	markerLife = 5 * time.Second
+	listTimes = 10
 )
 
-// lists compares a list of the same few keys where many others were deleted, while their markers are there and when they
-// have gone, with one where none were.
+// lists compares a list of the same few keys where many others were deleted with one where none were.
 func lists(ctx context.Context, js jetstream.JetStream, r *report.Report) error {
 	none, among := kvstore.Open(js, "none"), kvstore.Open(js, "among")
 	for _, b := range []*kvstore.Bucket{none, among} {
@@ -34,27 +31,9 @@ func lists(ctx context.Context, js jetstream.JetStream, r *report.Report) error 
 	if err := fill(ctx, js, among.Name(), deleted, []byte("x"), nil); err != nil {
 		return err
 	}
-	marker := nats.Header{"KV-Operation": {"DEL"}, jetstream.MsgTTLHeader: {markerLife.String()}}
+	marker := nats.Header{"KV-Operation": {"DEL"}}
 	if err := fill(ctx, js, among.Name(), deleted, nil, marker); err != nil {
 		return err
-	}
-	marked, err := timeLists(ctx, 1, among)
-	if err != nil {
-		return err
-	}
-	stream, err := js.Stream(ctx, kvstore.BucketStream(among.Name()))
-	if err != nil {
-		return err
-	}
-	for info := stream.CachedInfo(); info.State.Msgs > live; {
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-		if info, err = stream.Info(ctx); err != nil {
-			return err
-		}
 	}
 	times, err := timeLists(ctx, listTimes, none, among)
 	if err != nil {
@@ -66,7 +45,6 @@ func lists(ctx context.Context, js jetstream.JetStream, r *report.Report) error 
 		Rows: [][]string{
 			report.TimesRow("alone", times[0], "alone", times[0]),
 			report.TimesRow(fmt.Sprintf("%d others deleted", deleted), times[1], "alone", times[0]),
-			report.TimesRow("just deleted, at least some markers there", marked[0], "alone", times[0]),
 		},
 	})
 	r.Goals = append(r.Goals, report.Goal{

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
-	"sync"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -74,10 +73,7 @@ func (b *Broker) Run(ctx context.Context) error {
 	calls.SetLimit(brokerCalls)
 	defer func() { _ = calls.Wait() }() // after the subscription has ended, so that another process is asked meanwhile
 	ctx, cancel := context.WithCancel(ctx)
-	var markers sync.WaitGroup
-	defer markers.Wait()
 	defer cancel()
-	markers.Go(func() { b.tendMarkers(ctx) })
 	asked := make(chan *nats.Msg, brokerCalls)
 	sub, err := b.js.Conn().ChanQueueSubscribe(brokerPrefix+">", "broker", asked)
 	if err != nil {

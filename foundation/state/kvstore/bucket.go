@@ -19,11 +19,6 @@ import (
 // SyncBucket holds every claim, lease and election of the platform.
 const SyncBucket = "spinifex-sync"
 
-// markersLast says whether the delete markers of a bucket stay. Elsewhere they go after natskv.MarkerLife, so that what
-// once lived costs nothing. A marker keeps a create that was long on its way from taking a lock; and the hosts write
-// anew what the bucket of the networks' places has lost, which they tell from what was deleted by its marker.
-func markersLast(bucket string) bool { return bucket == SyncBucket || bucket == "spinifex-network" }
-
 // openTimeout bounds one attempt to open a bucket, its creation included.
 const openTimeout = 10 * time.Second
 

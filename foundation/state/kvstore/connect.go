@@ -112,9 +112,6 @@ func (b *Bucket) fit(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if repaired, err = b.letExpire(ctx, repaired); err != nil {
-		b.set.log.Warn("delete markers of a bucket stay until it is opened again", "bucket", b.name, "error", err)
-	}
 	if _, err := raise(ctx, b.js, repaired, b.set.size); err != nil {
 		// A cluster that is still forming cannot place them yet; what is there works.
 		b.set.log.Warn("replicas not raised", "bucket", b.name,

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -25,7 +24,6 @@ func (b *Bucket) create(ctx context.Context) error {
 		return err
 	}
 	cfg := natskv.StreamConfig(b.name, replicas)
-	cfg.AllowMsgTTL = !markersLast(b.name)
 	// Revisions must not repeat in the life of a key, not even in a bucket made anew, and no
 	// earlier one has counted as fast as microseconds pass.
 	cfg.FirstSeq = uint64(time.Now().UnixMicro())
@@ -143,26 +141,6 @@ func (b *Bucket) repair(ctx context.Context, stored jetstream.StreamConfig) (jet
 	if api, ok := errors.AsType[*jetstream.APIError](err); ok && api.Code < 503 {
 		return stored, fmt.Errorf("%w: %s: %v: %w", ErrUnfit, b.name, diff, err)
 	}
-	if err != nil {
-		return stored, err
-	}
-	return stream.CachedInfo().Config, nil
-}
-
-// letExpire lets the delete markers go of a bucket that an earlier release has made, and returns what is stored then.
-func (b *Bucket) letExpire(ctx context.Context, stored jetstream.StreamConfig) (jetstream.StreamConfig, error) {
-	if stored.AllowMsgTTL || markersLast(b.name) {
-		return stored, nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, createTimeout)
-	defer cancel()
-	next := stored
-	next.AllowMsgTTL, next.Metadata = true, maps.Clone(stored.Metadata)
-	if next.Metadata == nil {
-		next.Metadata = map[string]string{}
-	}
-	next.Metadata[natskv.OldMarkers] = time.Now().UTC().Format(time.RFC3339)
-	stream, err := b.js.UpdateStream(ctx, next)
 	if err != nil {
 		return stored, err
 	}

@@ -20,10 +20,8 @@
 //
 // # Deleted keys
 //
-// A delete leaves a marker, which followers are told, and which goes after natskv.MarkerLife. Who follows a bucket again
-// after a break may hear nothing of a key that was deleted meanwhile: it is not among those before Change.Ready. The
-// markers of locks stay, and those of the networks' places. In a bucket of an earlier release all stay until a day after
-// the upgrade: the nodes that still run that release take a key without a marker for lost.
+// A delete leaves a marker, which followers are told, and which stays (ADR 0022). Those of earlier versions expired, so
+// who follows a bucket again after a break may hear nothing of a deleted key: it is not among those before Change.Ready.
 //
 // # Guarded writes
 //

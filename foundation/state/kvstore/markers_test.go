@@ -3,9 +3,12 @@ package kvstore_test
 import (
 	"fmt"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/stretchr/testify/require"
 
@@ -32,19 +35,24 @@ func listed(t *testing.T, b *kvstore.Bucket, prefix string) (keys []string) {
 	return keys
 }
 
-// What is deleted leaves nothing behind, and nobody takes it for lost or for there: not who had seen it, or listed it,
-// nor who writes it again.
-func TestDeleteMarkersGo(t *testing.T) {
+// expiring opens a bucket that a version made whose delete markers expired.
+func expiring(t *testing.T, js jetstream.JetStream) *kvstore.Bucket {
+	cfg := natskv.StreamConfig("things", 1)
+	cfg.AllowMsgTTL = true
+	_, err := js.CreateStream(t.Context(), cfg)
+	require.NoError(t, err)
+	return kvstore.Open(js, "things")
+}
+
+// Nobody takes such a key for lost or for there: not who had seen it, or listed it, nor who writes it again.
+func TestKeysWhoseMarkersHaveExpired(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		srv, _, js := testkit.StartTestJetStream(t)
-		// The bucket is one that an earlier release has made.
-		_, err := js.CreateStream(t.Context(), natskv.StreamConfig("things", 1))
-		require.NoError(t, err)
-		b := kvstore.Open(js, "things")
+		b := expiring(t, js)
 		other := kvstore.Open(testkit.NewJetStream(t, testkit.Connect(t, srv)), "things")
 		const ways = 5
 		require.Empty(t, listed(t, b, ""))
-		time.Sleep(natskv.UpgradeTime) // nobody runs that release any more
+		var err error
 		revs := make([]uint64, ways)
 		for i := range ways {
 			revs[i], err = b.Create(t.Context(), fmt.Sprint("a.", i), []byte("1"))
@@ -61,7 +69,10 @@ func TestDeleteMarkersGo(t *testing.T) {
 		_, err = b.Batch(t.Context(), []kvstore.Write{{Key: "a.2", Delete: true}, {Key: "a.other"}})
 		require.NoError(t, err)
 		require.NoError(t, fence.DeleteAt(t.Context(), "a.3", revs[3]))
-		require.NoError(t, fence.Delete(t.Context(), "a.4")) // the last write of all
+		require.NoError(t, fence.Delete(t.Context(), "a.4"))
+		for i := range ways {
+			testkit.DeleteWithTTL(t, js, "things", fmt.Sprint("a.", i), natskv.MarkerLife)
+		}
 		before := messages(t, js, "things")
 		time.Sleep(natskv.MarkerLife + time.Minute)
 		require.Equal(t, before-ways, messages(t, js, "things"))
@@ -87,39 +98,25 @@ func TestDeleteMarkersGo(t *testing.T) {
 	})
 }
 
-// A bucket of an earlier release has delete markers that nothing ends.
-func TestMarkersOfAnEarlierReleaseGo(t *testing.T) {
+func TestADeletedKeyStaysDeletedAfterACrash(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		_, _, js := testkit.StartTestJetStream(t)
-		_, err := js.CreateStream(t.Context(), natskv.StreamConfig("things", 1))
-		require.NoError(t, err)
-		earlier, err := natskv.Open(t.Context(), js, "things")
-		require.NoError(t, err)
-		for _, key := range []string{"a.dead", "a.again", "a.lives", "_fence.dead"} {
-			_, err = earlier.Put(t.Context(), key, nil)
+		srv, _, js := testkit.StartTestJetStream(t)
+		b := expiring(t, js)
+		put := func(key string) {
+			_, err := b.Put(t.Context(), key, []byte("1"))
 			require.NoError(t, err)
-			if key != "a.lives" {
-				_, err = earlier.Delete(t.Context(), key)
-				require.NoError(t, err)
-			}
 		}
-		b := kvstore.Open(js, "things")
-		require.Equal(t, []string{"a.lives"}, listed(t, b, ""))
-		_, err = b.Create(t.Context(), "a.late", nil)
-		require.NoError(t, err)
-		require.NoError(t, b.Delete(t.Context(), "a.late"))
-		broker := kvstore.NewBroker(js, nil, slog.New(slog.DiscardHandler))
-		go func() { _ = broker.Run(t.Context()) }()
-		time.Sleep(time.Hour)
-		require.Equal(t, 5, messages(t, js, "things"), "other nodes may still make some, and take a key without one for lost")
-		time.Sleep(25 * time.Hour)
-		require.Equal(t, 2, messages(t, js, "things"), "what lives, and the reserved one")
-		_, err = earlier.CompareAndSwap(t.Context(), "a.again", nil, 0) // remembers the marker that it has written
-		require.NoError(t, err)
-		require.Equal(t, []string{"a.again", "a.lives"}, listed(t, b, ""))
-		stream, err := js.Stream(t.Context(), kvstore.BucketStream("things"))
-		require.NoError(t, err)
-		require.NotContains(t, stream.CachedInfo().Config.Metadata, "spinifex.old-markers", "it is done once")
+		put("first")
+		put("deleted")
+		require.NoError(t, b.Delete(t.Context(), "deleted"))
+		time.Sleep(2 * natskv.MarkerLife)
+		put("last") // the server's index is now outdated, so it recovers from the messages
+		crashed := t.TempDir()
+		require.NoError(t, os.CopyFS(filepath.Join(crashed, server.JetStreamStoreDir), os.DirFS(srv.StoreDir())))
+
+		srv = testkit.StartTestServer(t, &server.Options{DontListen: true, JetStream: true, StoreDir: crashed})
+		b = kvstore.Open(testkit.NewJetStream(t, testkit.Connect(t, srv)), "things")
+		require.Equal(t, []string{"first", "last"}, listed(t, b, ""))
 	})
 }
 

@@ -64,8 +64,7 @@ func TestAFirstCopyMayTakeLongerThanMarkersLast(t *testing.T) {
 			}
 			if len(have) == 10 { // the others have not been sent yet
 				for _, key := range []string{"k.0", "k.99"} {
-					_, err = s.Delete(t.Context(), key)
-					require.NoError(t, err)
+					testkit.DeleteWithTTL(t, js, "b", key, MarkerLife)
 				}
 			}
 			time.Sleep(time.Minute)

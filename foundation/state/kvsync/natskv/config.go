@@ -17,27 +17,9 @@ const (
 // duplicateWindow is the server's default; no write here carries a message id.
 const duplicateWindow = 2 * time.Minute
 
-// MarkerLife is how long a delete marker stays in a stream that allows messages to expire (AllowMsgTTL). Whoever was
-// away for longer reads everything anew: a watch that may have missed a marker breaks.
+// MarkerLife is how long the delete markers of earlier versions stay in a stream that allows messages to expire
+// (AllowMsgTTL). Whoever was away for longer reads everything anew: a watch that may have missed a marker breaks.
 const MarkerLife = 15 * time.Minute
-
-const (
-	// OldMarkers is the part of a stream's metadata that says since when its messages may expire, for as long as there may
-	// be delete markers of an earlier release, which have no end.
-	OldMarkers = "spinifex.old-markers"
-	// UpgradeTime is how long other nodes may still run that release. They take a key that has no marker for one that was
-	// lost: until then new markers stay, too.
-	UpgradeTime = 24 * time.Hour
-)
-
-// markersGoFrom returns from when on the delete markers that are written to a stream go after MarkerLife.
-func markersGoFrom(cfg jetstream.StreamConfig) time.Time {
-	since, err := time.Parse(time.RFC3339, cfg.Metadata[OldMarkers])
-	if err != nil { // there is none, as a rule
-		return time.Time{}
-	}
-	return since.Add(UpgradeTime)
-}
 
 // StreamName returns the name of the stream that holds a bucket.
 func StreamName(bucket string) string { return streamPrefix + bucket }
@@ -47,8 +29,7 @@ func BucketName(stream string) (string, bool) { return strings.CutPrefix(stream,
 
 // StreamConfig returns the stream of a bucket: the layout of JetStream KV with one revision per
 // key, reads by the leader only, atomic batches, and nothing that makes a revision disappear. The
-// caller sets what is chosen when the stream is made (FirstSeq), and AllowMsgTTL where delete markers
-// may go after MarkerLife. For locks they may not: a marker refuses a create that was long on its way.
+// caller sets what is chosen when the stream is made (FirstSeq).
 func StreamConfig(bucket string, replicas int) jetstream.StreamConfig {
 	return jetstream.StreamConfig{
 		Name:               StreamName(bucket),

@@ -13,7 +13,7 @@ import (
 // Another node may be the one that lets the delete markers of a bucket go, when this one has opened it already.
 func TestAKeptListIsReadAnewWhenMarkersMayHaveGone(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		srv, _, js := testkit.StartTestJetStream(t)
+		_, _, js := testkit.StartTestJetStream(t)
 		s := newStore(t, js, "b", 1)
 		for _, key := range []string{"a.gone", "a.stays"} {
 			_, err := s.Put(t.Context(), key, nil)
@@ -34,10 +34,7 @@ func TestAKeptListIsReadAnewWhenMarkersMayHaveGone(t *testing.T) {
 		cfg.AllowMsgTTL = true
 		_, err = js.UpdateStream(t.Context(), cfg)
 		require.NoError(t, err)
-		other, err := natskv.Open(t.Context(), testkit.NewJetStream(t, testkit.Connect(t, srv)), "b")
-		require.NoError(t, err)
-		_, err = other.Delete(t.Context(), "a.gone")
-		require.NoError(t, err)
+		testkit.DeleteWithTTL(t, js, "b", "a.gone", natskv.MarkerLife)
 		time.Sleep(natskv.MarkerLife + time.Minute)
 		require.Equal(t, []string{"a.stays"}, listed())
 	})

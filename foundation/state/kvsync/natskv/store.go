@@ -66,9 +66,8 @@ type Store struct {
 	seen      progress
 	// newKeys says that the last key that was created without being known had never been written.
 	newKeys atomic.Bool
-	// fleeting says that delete markers go after MarkerLife, those that are written from goFrom on.
+	// fleeting says that delete markers of earlier versions go after MarkerLife.
 	fleeting bool
-	goFrom   time.Time
 	// unheard says that the server does not get this client's answers to flow control.
 	unheard atomic.Bool
 }
@@ -108,7 +107,7 @@ func Open(ctx context.Context, js jetstream.JetStream, bucket string) (*Store, e
 	if diff := Differences(info.Config, bucket); len(diff) > 0 {
 		return nil, fmt.Errorf("open %s: unfit configuration: %v", bucket, diff)
 	}
-	s.stream, s.fleeting, s.goFrom = stream, info.Config.AllowMsgTTL, markersGoFrom(info.Config)
+	s.stream, s.fleeting = stream, info.Config.AllowMsgTTL
 	s.seen = progress{created: Made(info), high: info.State.LastSeq, base: info.State.LastSeq, reconnects: reconnects}
 	return s, nil
 }

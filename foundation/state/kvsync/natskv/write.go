@@ -284,10 +284,8 @@ func (s *Store) message(m Message) (*nats.Msg, error) {
 	}
 	msg := nats.NewMsg(s.subjects + m.Key)
 	if m.Delete {
+		// No TTL: a server that recovers from a crash finds replaced values again, and only the marker hides them.
 		msg.Header.Set(operationHeader, operationDelete)
-		if s.fleeting && !time.Now().Before(s.goFrom) {
-			msg.Header.Set(jetstream.MsgTTLHeader, MarkerLife.String())
-		}
 	} else {
 		msg.Data = m.Value
 	}

@@ -76,7 +76,8 @@ func (p *postgres) accessRules(c *Config, iamUsers []string) string {
 		"host " + Admin + " all all reject",
 	}
 	if c.Closed || c.Hidden && p.following() {
-		return strings.Join(rules, "\n") + "\n"
+		// The other rules still follow, so that an upgrade to a build without LDAP fails before it is final.
+		rules = append(rules, "host all all all reject")
 	}
 	byToken := "+rds_iam"
 	if p.major >= 16 {

@@ -61,14 +61,22 @@ func upgrades(t *testing.T) {
 	if major != "" {
 		db.SQL("CREATE USER early IN ROLE rds_iam")
 		u.Refused("AllowMajorVersionUpgrade", upgrade, major)
-		u.Do(upgrade+" AllowMajorVersionUpgrade=true", major)
+		options, err := exec.Command(*newer+"/bin/pg_config", "--configure").Output()
+		require.NoError(t, err)
+		ldap := strings.Contains(string(options), "--with-ldap")
+		if u.Do(upgrade+" AllowMajorVersionUpgrade=true", major); !ldap {
+			require.NotContains(t, u.Available("shop").SQL("SHOW server_version"), major, "IAM logins need LDAP")
+			u.Do(upgrade+" AllowMajorVersionUpgrade=true EnableIAMDatabaseAuthentication=false", major)
+		}
 		require.Contains(t, u.Available("shop").SQL("SHOW server_version"), major)
 		t.Log("major upgrade: no commits for", l.progress())
 		assert.Equal(t, "default.postgres"+major[:2], u.Instance("shop", "DBParameterGroups[0].DBParameterGroupName"))
 		db.SQL("CREATE USER reader; GRANT rds_iam TO reader; DROP USER early")
 		token, err := rdsutils.BuildAuthToken(db.Host+":"+db.Port, "us-east-1", "reader", u.RDS.Config.Credentials)
 		require.NoError(t, err)
-		db.As("reader", token).Until("1", "SELECT 1")
+		if ldap {
+			db.As("reader", token).Until("1", "SELECT 1")
+		}
 		assert.Contains(t, u.Create("newest", "").SQL("SHOW server_version"), major)
 	}
 	l.check(db)

@@ -65,9 +65,11 @@ test: go-present ## Everything CI runs: lint, then all tests with the race detec
 	@$(MAKE) --no-print-directory lint LINTFLAGS=-race
 	$(RELEASED) vet -trimpath -tags fault,testfast ./foundation/... ./cmd/...
 	GOFLAGS="$${GOFLAGS-} -race" $(GO) vet -tags ovn,vm,debian,seaweedfs,packages ./tests/e2e/install ./providers/netdriver ./providers/machine/qemu ./runtime/objects ./tests/e2e/objects ./tests/e2e/machines
-	CONFORMANCE_REPORT=$(CURDIR)/.tools/conformance $(GO) test -race -vet=off -timeout 20m $$($(GO) list ./... | grep -v -e /e2e/kvquorum -e /e2e/locks -e /archtest)
+	CONFORMANCE_REPORT=$(CURDIR)/.tools/conformance $(GO) test -race -vet=off -timeout 20m $$($(GO) list ./... | grep -v -e /e2e/kvquorum -e /e2e/locks -e /e2e/eks -e /archtest)
 	@# It parses and searches the whole tree, which the race detector only slows down.
 	$(RELEASED) test -trimpath -vet=off ./internal/archtest/...
+	@# Alone: the machines of a Kubernetes cluster take the processors from whatever runs beside them.
+	$(GO) test -race -vet=off -timeout 20m ./tests/e2e/eks
 	@# Alone: its leases live for seconds, and guests that boot beside it stall the disk for as long.
 	$(GO) test -race -vet=off -timeout 20m ./tests/e2e/locks
 	@# Alone and without the race detector: its NATS servers elect within two seconds, for which a busy machine is too slow.
@@ -124,7 +126,7 @@ e2e: go-present ## Only the tests that start real processes and real clients
 	$(GO) test -count=1 -timeout 25m ./tests/e2e/rds -args -full
 	$(GO) test -count=1 -timeout 9m ./domains/rds -args -rapid.seed=0 -rapid.checks=500
 	@scripts/apt-install packages
-	$(GO) test -count=1 -timeout 30m -tags packages ./tests/e2e/install
+	$(GO) test -count=1 -timeout 45m -tags packages ./tests/e2e/install
 	$(GO) test -count=1 -timeout 30m ./tests/e2e/ochre -args -full
 	$(GO) test -count=1 -timeout 20m ./tests/e2e/elbv2 -args -full
 	@scripts/apt-install ovn

@@ -48,11 +48,6 @@ func together() []part {
 	}
 }
 
-// inTurn follow one by one, since they disturb the cluster.
-func inTurn() []part {
-	return []part{}
-}
-
 func TestEKS(t *testing.T) {
 	c := firstSession(t, ekslab.Start(t, machinelab.Options{Binary: binary}))
 	var parts sync.WaitGroup // they mostly wait, whatever -parallel says
@@ -60,7 +55,7 @@ func TestEKS(t *testing.T) {
 		parts.Go(func() { t.Run(p.name, func(t *testing.T) { p.run(t, c) }) })
 	}
 	parts.Wait()
-	for _, p := range slices.Concat(inTurn(), nodeFaults(), lifeChanges()) {
+	for _, p := range slices.Concat(nodeFaults(), lifeChanges()) { // one by one, since they disturb the cluster
 		t.Run(p.name, func(t *testing.T) { p.run(t, c) })
 	}
 	if !t.Failed() {

@@ -35,7 +35,7 @@ func TestTheStateIsBroughtOnce(t *testing.T) {
 	defer data.Close()
 
 	srv, _, _ := testkit.StartTestJetStream(t) // stands for the cluster
-	conn := inProcess(t, srv)
+	conn := embeddedServer(t, srv)
 	one, err := clustersize.Declare(1)
 	require.NoError(t, err)
 	p := &process{cfg: cfg, log: log, name: "n1/daemon", data: data, conn: conn, operator: conn, size: one}

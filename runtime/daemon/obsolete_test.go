@@ -53,13 +53,13 @@ func newOldCloud(t *testing.T) *oldCloud {
 	srv, _, js := testkit.StartTestJetStream(t)
 	c := &oldCloud{t: t, js: js}
 	c.remover = &obsoleteRemover{
-		store: natsBuckets{inProcess(t, srv)}, log: c.log.logger(),
+		store: natsBuckets{embeddedServer(t, srv)}, log: c.log.logger(),
 		reappeared: func(bucket string) { c.reappeared = append(c.reappeared, bucket) },
 	}
 	return c
 }
 
-func inProcess(t *testing.T, srv *server.Server) *messaging.Conn {
+func embeddedServer(t *testing.T, srv *server.Server) *messaging.Conn {
 	t.Helper()
 	conn, err := messaging.Connect(t.Context(), messaging.Options{Name: "n1/daemon", InProcess: srv})
 	require.NoError(t, err)

@@ -47,6 +47,8 @@ func testPodNetwork(t *testing.T, c *cluster) {
 	s.reads(server+"/log", "^/host-port from "+address+":")
 	s.reads(server+"/log", "^/itself from ")
 	s.reads(client+"/log", "Missing")
+	beside := s.create("Pod", "beside", podSpec(onNode(a)+" restartPolicy: Never", running("probe get http://"+worker.CloudAddress)))
+	s.reads(beside+"/log", "Missing") // from the gateway, not from the pod with the host port
 	s.inNode(a, "openssl s_client -verify_return_error -verify_hostname sts.us-east-1.amazonaws.com -CAfile "+
 		worker.CloudCAFile+" -servername sts.us-east-1.amazonaws.com -connect "+worker.CloudAddress+":443")
 

@@ -60,8 +60,9 @@ func cniConfig(c *worker.Config, mtu int) string {
 	}})
 }
 
-// ruleSet replaces the node's own nftables rules. They come after kube-proxy's, so a Service with endpoints at the
-// address of cluster DNS takes over. The chain forward clears the mark by which the plugin portmap would hide the
+// ruleSet replaces the node's own nftables rules. Those of the cloud's addresses come first, or a pod with the host
+// port 80 would get the calls and tokens of other pods. That of cluster DNS comes after kube-proxy's, so a Service with
+// endpoints at its address takes over. The chain forward clears the mark by which the plugin portmap would hide the
 // address of every client in the VPC from a host port.
 func ruleSet(c *worker.Config) string {
 	local := []string{
@@ -71,10 +72,10 @@ func ruleSet(c *worker.Config) string {
 	if c.Has(worker.AddonPodIdentity) {
 		local = append(local, "ip daddr "+worker.PodIdentityAddress+" tcp dport 80 dnat to "+podIdentityAddress)
 	}
+	var dns, outside string
 	if c.Has(worker.AddonDNS) {
-		local = append(local, fmt.Sprintf("ip daddr %s meta l4proto { tcp, udp } th dport 53 dnat to %s", c.DNS(), dnsAddress))
+		dns = fmt.Sprintf("ip daddr %s meta l4proto { tcp, udp } th dport 53 dnat to %s;", c.DNS(), dnsAddress)
 	}
-	var outside string
 	for _, block := range c.VPC {
 		outside += fmt.Sprintf("ip daddr != %s ", block)
 	}
@@ -82,11 +83,13 @@ func ruleSet(c *worker.Config) string {
 delete table ip eks
 table ip eks {
 	chain on-node { %[1]s; }
-	chain prerouting { type nat hook prerouting priority -90; jump on-node; }
-	chain output { type nat hook output priority -90; jump on-node; }
+	chain prerouting { type nat hook prerouting priority -110; jump on-node; }
+	chain output { type nat hook output priority -110; jump on-node; }
+	chain dns-prerouting { type nat hook prerouting priority -90; %[5]s }
+	chain dns-output { type nat hook output priority -90; %[5]s }
 	chain input { type filter hook input priority 0; iifname %[2]q ip daddr 169.254.0.0/16 drop; }
 	chain forward { type filter hook forward priority 0; iifname %[2]q meta mark set mark and 0xffffdfff; }
 	chain postrouting { type nat hook postrouting priority 110; oifname %[2]q %[3]ssnat to %[4]s; }
 }
-`, strings.Join(local, "; "), uplink, outside, c.Addresses[0])
+`, strings.Join(local, "; "), uplink, outside, c.Addresses[0], dns)
 }

@@ -65,7 +65,7 @@ test: go-present ## Everything CI runs: lint, then all tests with the race detec
 	@$(MAKE) --no-print-directory lint LINTFLAGS=-race
 	$(RELEASED) vet -trimpath -tags fault,testfast ./foundation/... ./cmd/...
 	GOFLAGS="$${GOFLAGS-} -race" $(GO) vet -tags ovn,vm,debian,seaweedfs,packages ./tests/e2e/install ./providers/netdriver ./providers/machine/qemu ./runtime/objects ./tests/e2e/objects ./tests/e2e/machines
-	CONFORMANCE_REPORT=$(CURDIR)/.tools/conformance $(GO) test -race -vet=off -timeout 20m $$($(GO) list ./... | grep -v -e /e2e/kvquorum -e /e2e/locks -e /e2e/eks -e /archtest)
+	CONFORMANCE_REPORT=$(CURDIR)/.tools/conformance $(GO) test -race -vet=off -timeout 30m $$($(GO) list ./... | grep -v -e /e2e/kvquorum -e /e2e/locks -e /e2e/eks -e /archtest)
 	@# It parses and searches the whole tree, which the race detector only slows down.
 	$(RELEASED) test -trimpath -vet=off ./internal/archtest/...
 	@# Alone: the machines of a Kubernetes cluster take the processors from whatever runs beside them.

@@ -15,7 +15,6 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -46,7 +45,7 @@ func StartIssuer(t testing.TB) *Issuer {
 		if r.URL.Path == "/keys" {
 			answer = jose.JSONWebKeySet{Keys: []jose.JSONWebKey{{Key: i.key.Public(), KeyID: i.kid, Use: "sig"}}}
 		}
-		assert.NoError(t, json.NewEncoder(w).Encode(answer))
+		_ = json.NewEncoder(w).Encode(answer) // a client hangs up on an answer that is too long
 	}))
 	t.Cleanup(i.Close)
 	return i

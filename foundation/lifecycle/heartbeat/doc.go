@@ -7,8 +7,8 @@
 //
 // Time is what the store has heard of: the clock of a Watch goes on only while somebody's beats arrive, and
 // not by more than the time between two of them for each. While the store is away, or elects a leader,
-// nobody becomes silent, and afterwards everybody has the whole time again. So a Watch with a single process
-// in it never loses that one: who must know of it asks the process itself.
+// the clock stands, and nobody becomes silent. So a Watch with a single process in it never loses that one:
+// who must know of it asks the process itself.
 //
 // # What survives a crash
 //

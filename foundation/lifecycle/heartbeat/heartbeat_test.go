@@ -225,6 +225,22 @@ func TestNobodyIsSilentWhileTheWatchWasBroken(t *testing.T) {
 	})
 }
 
+// The store leaves between two beats that were due together, and the one that it missed is the last to come back.
+func TestAnOutageCountsAgainstNobody(t *testing.T) {
+	p, start := newPulse(every, silent), time.Now()
+	p.hear(kvstore.Change{Ready: true})
+	const back = time.Minute
+	for _, b := range []struct {
+		key string
+		at  time.Duration
+	}{{"c", 0}, {"a", every / 4}, {"b", every}, {"a", back + every/4}, {"b", back + every}} {
+		p.hear(kvstore.Change{Entry: kvstore.Entry{Key: b.key, Created: start.Add(b.at)}})
+	}
+	assert.Contains(t, p.alive(), "c")
+	p.hear(kvstore.Change{Entry: kvstore.Entry{Key: "b", Created: start.Add(back + 2*every)}})
+	assert.NotContains(t, p.alive(), "c", "it has missed a beat since")
+}
+
 func watchOnce(t *testing.T, store *memStore) string {
 	h := watch(t, store)
 	synctest.Wait()

@@ -108,12 +108,22 @@ func (p *pulse) hear(c kvstore.Change) {
 	if !p.last.IsZero() {
 		passed := max(c.Created.Sub(p.last), 0)
 		if p.ready || p.before != nil {
-			passed = min(passed, p.every)
+			passed = p.counted(passed)
 		}
 		p.now += passed
 	}
 	p.last = c.Created
 	p.beats[c.Key] = beat{value: c.Value, written: c.Created, at: p.now}
+}
+
+// counted is how much of a time without any beat counts against those who are silent. Once everybody has missed a
+// beat the store was away, and none of it does: who was due as it left and is the last to return has already been
+// silent for two beats.
+func (p *pulse) counted(passed time.Duration) time.Duration {
+	if passed >= 2*p.every {
+		return 0
+	}
+	return min(passed, p.every)
 }
 
 func (p *pulse) alive() map[string][]byte {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
 	"github.com/mulgadc/spinifex/foundation/config"
@@ -221,34 +222,48 @@ func (a *app) joinToken(ctx context.Context, stdin io.Reader, token, file string
 }
 
 // readSecret reads a line, from a terminal without showing it. A terminal shows what is typed again also when ctx ends.
-func readSecret(ctx context.Context, stdin io.Reader, prompt io.Writer) (string, error) {
+func readSecret(ctx context.Context, stdin io.Reader, prompt io.Writer) (line string, err error) {
 	file, ok := stdin.(*os.File)
 	if !ok || !term.IsTerminal(int(file.Fd())) {
-		line, err := bufio.NewReader(io.LimitReader(stdin, maxJoinToken)).ReadString('\n')
-		if errors.Is(err, io.EOF) {
-			err = nil
-		}
-		return line, err
+		return readLine(stdin)
 	}
+	// Not term.ReadPassword: the read may outlive this call, and would then change the terminal behind the caller's back.
 	fd := int(file.Fd())
-	before, err := term.GetState(fd)
+	before, err := unix.IoctlGetTermios(fd, unix.TCGETS)
 	if err != nil {
 		return "", err
 	}
-	var line []byte
+	hidden := *before
+	hidden.Lflag = hidden.Lflag&^unix.ECHO | unix.ICANON | unix.ISIG
+	hidden.Iflag |= unix.ICRNL
+	if err := unix.IoctlSetTermios(fd, unix.TCSETS, &hidden); err != nil {
+		return "", err
+	}
+	defer func() {
+		fmt.Fprintln(prompt) // nor is the end of the line shown
+		err = errors.Join(err, unix.IoctlSetTermios(fd, unix.TCSETS, before))
+	}()
+	var typed string
 	read := make(chan error, 1)
 	go func() {
 		var err error
-		line, err = term.ReadPassword(fd)
+		typed, err = readLine(file)
 		read <- err
 	}()
-	defer fmt.Fprintln(prompt) // nor is the end of the line shown
 	select {
 	case err := <-read:
-		return string(line), err
+		return typed, err
 	case <-ctx.Done():
-		return "", errors.Join(context.Cause(ctx), term.Restore(fd, before))
+		return "", context.Cause(ctx)
 	}
+}
+
+func readLine(r io.Reader) (string, error) {
+	line, err := bufio.NewReader(io.LimitReader(r, maxJoinToken)).ReadString('\n')
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return line, err
 }
 
 func newClusterToken(a *app) *cobra.Command {

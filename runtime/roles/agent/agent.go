@@ -38,8 +38,9 @@ type Images interface {
 
 // Volumes gives machines exclusive use of volumes. Acquire and Release may be repeated.
 type Volumes interface {
-	// Acquire returns the volume's file on this node. It may take long.
-	Acquire(ctx context.Context, account, volume, machine string) (path string, err error)
+	// Acquire returns the volume's file on this node. It may take long. patience, unless 0, bounds how long it waits for
+	// another machine or node to give the volume up.
+	Acquire(ctx context.Context, account, volume, machine string, patience time.Duration) (path string, err error)
 	Release(ctx context.Context, account, volume, machine string) error
 	// Held are the volumes that a machine has acquired, also before a restart of the agent.
 	Held(machine string) []string

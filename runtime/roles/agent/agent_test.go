@@ -250,6 +250,17 @@ func TestAFailedStartSaysWhyAndLeavesNothing(t *testing.T) {
 	})
 }
 
+func TestALostVolumeKeepsOneContainerOfANestedMachineDown(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		s := spec("a")
+		s.Driver, s.Nested, s.Volumes = "container", true, []api.VolumeMount{{Name: "lost"}, {Name: "v"}}
+		c.apply(s)
+		m := c.after(nestedPatience, "a")
+		require.Equal(t, "running [v]", fmt.Sprint(m.State, " ", m.Volumes))
+		c.retireAll()
+	})
+}
+
 func TestDevicesAndHealthFollowTheSpec(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
 		s := spec("a")

@@ -92,7 +92,10 @@ func (w *worker) start(ctx, intent context.Context, r *machinesapi.Record,
 		}
 	}
 	for _, mount := range r.Spec.Volumes {
-		volume, err := w.acquireVolume(intent, mount)
+		if r.Spec.Nested && !mount.Root { // attached once it runs, so that none keeps all its containers down
+			continue
+		}
+		volume, err := w.acquireVolume(intent, mount, 0)
 		if err != nil {
 			return machinesapi.ReasonVolume, err
 		}

@@ -11,7 +11,12 @@ import (
 	"github.com/mulgadc/spinifex/providers/machine"
 )
 
-const plugTimeout = 30 * time.Second
+const (
+	plugTimeout = 30 * time.Second
+	// nestedPatience is how long a machine that runs containers waits for one volume before it turns to the next. Each is
+	// one container's, and may be on a lost node.
+	nestedPatience = 5 * time.Second
+)
 
 var errPlug = errors.New("network interface unavailable")
 
@@ -91,7 +96,7 @@ func (w *worker) syncVolumes(ctx, intent context.Context, r *machinesapi.Record,
 		if slices.Contains(attached, mount.Name) && w.sizes[mount.Name] == mount.Size {
 			continue
 		}
-		err := w.attachVolume(ctx, intent, mount)
+		err := w.attachVolume(ctx, intent, r, mount)
 		growsAtNextBoot := errors.Is(err, machine.ErrUnsupported) && slices.Contains(attached, mount.Name)
 		if err != nil && !growsAtNextBoot {
 			errs = append(errs, err)
@@ -105,7 +110,7 @@ func (w *worker) syncVolumes(ctx, intent context.Context, r *machinesapi.Record,
 }
 
 // attachVolume adds a volume to the running machine, or gives the guest its new size.
-func (w *worker) attachVolume(ctx, intent context.Context, mount machinesapi.VolumeMount) error {
+func (w *worker) attachVolume(ctx, intent context.Context, r *machinesapi.Record, mount machinesapi.VolumeMount) error {
 	// The volume may be on a lost node. Waiting for it must not keep a crashed machine from restarting.
 	running, cancel := context.WithCancel(intent)
 	defer cancel()
@@ -115,15 +120,20 @@ func (w *worker) attachVolume(ctx, intent context.Context, mount machinesapi.Vol
 			cancel()
 		}
 	})
-	volume, err := w.acquireVolume(running, mount)
+	var patience time.Duration
+	if r.Spec.Nested {
+		patience = nestedPatience
+	}
+	volume, err := w.acquireVolume(running, mount, patience)
 	if err != nil {
 		return err
 	}
 	return driver.AttachVolume(ctx, w.name, volume)
 }
 
-func (w *worker) acquireVolume(ctx context.Context, mount machinesapi.VolumeMount) (machine.Volume, error) {
-	path, err := w.agent.opts.Volumes.Acquire(ctx, w.report.Account, mount.Name, w.name)
+func (w *worker) acquireVolume(ctx context.Context, mount machinesapi.VolumeMount,
+	patience time.Duration) (machine.Volume, error) {
+	path, err := w.agent.opts.Volumes.Acquire(ctx, w.report.Account, mount.Name, w.name, patience)
 	return machine.Volume{ID: mount.Name, Path: path, Device: mount.Device, MountPoint: mount.MountPoint}, err
 }
 

@@ -153,8 +153,13 @@ func (h *fakeHost) Get(ctx context.Context, image api.Image, progress func(strin
 	}[image.Blob]
 }
 
-func (h *fakeHost) Acquire(ctx context.Context, _, volume, machine string) (string, error) {
+func (h *fakeHost) Acquire(ctx context.Context, _, volume, machine string, patience time.Duration) (string, error) {
 	if volume == "lost" {
+		if patience > 0 {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(ctx, patience)
+			defer cancel()
+		}
 		<-ctx.Done()
 		return "", ctx.Err()
 	}

@@ -37,8 +37,8 @@ type acquisition struct {
 }
 
 // Acquire gives a machine a volume of its account, and returns the path of the file. It waits while another machine
-// holds the volume or another node has it. For a volume that the machine holds it only grows the file.
-func (m *Manager) Acquire(ctx context.Context, account, name, machine string) (string, error) {
+// holds the volume or another node has it, for at most patience unless that is 0. For a volume that the machine holds it only grows the file.
+func (m *Manager) Acquire(ctx context.Context, account, name, machine string, patience time.Duration) (string, error) {
 	m.clean()
 	a := &acquisition{Manager: m, account: account, name: name, machine: machine, began: time.Now()}
 	for {
@@ -47,7 +47,7 @@ func (m *Manager) Acquire(ctx context.Context, account, name, machine string) (s
 		if err == nil {
 			return path, nil
 		}
-		if !errors.Is(err, errWait) && !errors.Is(err, kvstore.ErrConflict) {
+		if !errors.Is(err, errWait) && !errors.Is(err, kvstore.ErrConflict) || patience > 0 && time.Since(a.began) >= patience {
 			return "", fmt.Errorf("volume %s: %w", name, err)
 		}
 		select {

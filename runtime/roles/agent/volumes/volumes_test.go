@@ -117,13 +117,13 @@ func (c *cloud) create(name, source string) {
 func (c *cloud) try(n *node, name, machine string) (string, error) {
 	ctx, cancel := context.WithTimeout(c.t.Context(), 12*time.Second)
 	defer cancel()
-	return n.Acquire(ctx, account, name, machine)
+	return n.Acquire(ctx, account, name, machine, 0)
 }
 
 // swap acquires a volume, and replaces its first byte.
 func (c *cloud) swap(n *node, name, machine string, next byte) (previous byte) {
 	c.t.Helper()
-	path, err := n.Acquire(c.t.Context(), account, name, machine)
+	path, err := n.Acquire(c.t.Context(), account, name, machine, 0)
 	require.NoError(c.t, err)
 	data, err := os.ReadFile(path)
 	require.NoError(c.t, err)
@@ -175,7 +175,9 @@ func TestOneMachineHoldsAVolume(t *testing.T) {
 			_, err := c.try(n, "vol", "m2")
 			assert.ErrorContains(t, err, "m1 holds it")
 		}
-		_, err := c.a.Acquire(t.Context(), "000000000002", "vol", "m1")
+		_, err := c.b.Acquire(t.Context(), account, "vol", "m2", time.Second)
+		assert.ErrorContains(t, err, "m1 holds it", "it runs out of patience")
+		_, err = c.a.Acquire(t.Context(), "000000000002", "vol", "m1", 0)
 		assert.ErrorContains(t, err, "does not exist")
 		assert.EqualValues(t, 1, c.swap(c.a, "vol", "m1", 2))
 		token, _, err := c.claim("volumes.vol", "test").Holder(t.Context())

@@ -91,10 +91,12 @@ func (p *Pipeline) resolve(ctx context.Context, x *exchange) ([]string, error) {
 
 // conditions are the condition keys that every request has.
 func (x *exchange) conditions() map[string][]string {
+	// What comes through a machine's relay has never left the host.
+	secure := x.r.TLS != nil || x.from != nil && x.from.Machine != ""
 	keys := map[string][]string{
 		"aws:CurrentTime":     {x.received.UTC().Format(time.RFC3339)},
 		"aws:EpochTime":       {strconv.FormatInt(x.received.Unix(), 10)},
-		"aws:SecureTransport": {strconv.FormatBool(x.r.TLS != nil)},
+		"aws:SecureTransport": {strconv.FormatBool(secure)},
 		"aws:SourceIp":        {x.source.String()},
 		"aws:RequestedRegion": {x.call.Region},
 	}

@@ -87,7 +87,8 @@ func (s space) writesToS3(prefix string) {
 	objects := s3.New(s.c.Node.Session(), &aws.Config{S3ForcePathStyle: new(true)})
 	elblab.Try(objects.CreateBucket(&s3.CreateBucketInput{Bucket: &s.ns})).Must(s)
 	elblab.Try(s.c.IAM.PutRolePolicy(&iam.PutRolePolicyInput{RoleName: &s.ns, PolicyName: &s.ns, PolicyDocument: new(s.expand(
-		`{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"s3:PutObject","Resource":"arn:aws:s3:::$NS/` + prefix + `/*"}}`))})).Must(s)
+		`{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"s3:PutObject","Resource":"arn:aws:s3:::$NS/` + prefix + `/*",
+		"Condition":{"Bool":{"aws:SecureTransport":"true"}}}}`))})).Must(s)
 	pod := s.create("Pod", "writer", podSpec("serviceAccountName: app, restartPolicy: Never",
 		running("until probe whoami; do sleep 1; done; probe put $NS/app/note; probe put $NS/other/note")))
 	s.reads(pod+"/log", `^arn:aws:sts::\d+:assumed-role/$NS/.*\n200 OK\n403 Forbidden`)

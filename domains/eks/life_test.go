@@ -2,6 +2,7 @@ package eks
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
 	"os"
 	"regexp"
@@ -14,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/domains/eks/addons/sidecar"
+	"github.com/mulgadc/spinifex/domains/eks/kube"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/eks"
@@ -135,6 +137,69 @@ func TestATeardownThatKeepsFailingSaysSo(t *testing.T) {
 			CreateCluster name: k, $cluster
 			DescribeCluster name: k ~> status:ACTIVE
 			DescribeSecurityGroups GroupIds: [$sg] => !InvalidGroup.NotFound`)
+	})
+}
+
+func TestVolumesGoByTheirPolicyAtTheMomentOfTheDeletion(t *testing.T) {
+	for want, answers := range map[string]bool{"[Retain]": true, "[Delete Retain]": false} {
+		withRig(t, func(t *testing.T, r *rig) {
+			stop := r.daemon("n1")
+			r.run(`CreateCluster name: k, $cluster
+				DescribeCluster name: k ~> status:ACTIVE
+				CreateAddon clusterName: k, addonName: aws-ebs-csi-driver`)
+			prefix := "eks-" + strings.ToLower(named[cluster](r.records.Snapshot(testAccount), "", "k").ID)
+			r.world.with(func() { r.world.policies = map[string]string{prefix + "-a": "Delete", prefix + "-b": "Delete"} })
+			<-time.After(2 * time.Minute)
+			stop()
+			r.world.with(func() {
+				if r.world.policies[prefix+"-b"] = "Retain"; !answers {
+					clear(r.world.machines)
+				}
+			})
+			r.run("DeleteCluster name: k")
+			r.daemon("n2")
+			r.run("DescribeCluster name: k ~> !ResourceNotFound")
+			r.world.with(func() { assert.Equal(t, want, fmt.Sprint(slices.Sorted(maps.Values(r.world.policies)))) })
+		})
+	}
+}
+
+func TestANodeObjectThatWillNotGo(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.start()
+		r.world.with(func() {
+			for name, n := range r.world.nodes {
+				n.Finalizers, n.Spec.Unschedulable = []string{"example.test/forever"}, true
+				r.world.nodes[name] = n
+			}
+			r.world.guarded = true
+			r.world.announce()
+		})
+		r.run(`UpdateNodegroupConfig $g, scalingConfig: {minSize: 1, desiredSize: 1}
+			DescribeNodegroup $g ~> NodeTerminationFailure.*a webhook denied it.*status:DEGRADED`)
+		r.world.with(func() {
+			excluded := filtered(slices.Collect(maps.Values(r.world.nodes)), func(n kube.Node) bool { return n.Labels[excludedLabel] != "" })
+			assert.Len(t, excluded, 1, "also a node that a user has cordoned leaves its load balancers first")
+			r.world.guarded = false
+		})
+		r.run(`DescribeNodegroup $g ~> issues:\[\].*status:ACTIVE`)
+		r.world.with(func() { assert.Len(t, r.world.nodes, 1) })
+	})
+}
+
+func TestFargateGivesNoNodeToAPodThatPassedByTheWebhook(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		for _, host := range []bool{true, false} {
+			r.world.fargatePods = append(r.world.fargatePods, fmt.Appendf(nil,
+				`{"metadata":{"namespace":"default","name":"%v","uid":"%[1]v"},"spec":{"hostPID":%[1]v,"containers":[{}]}}`, host))
+		}
+		r.daemon("n1")
+		r.run(`CreateCluster name: k, $cluster
+			DescribeCluster name: k ~> status:ACTIVE
+			CreateFargateProfile clusterName: k, fargateProfileName: f, podExecutionRoleArn: $iam:role/pods, subnets: [$a], selectors: [{namespace: default}]
+			DescribeFargateProfile clusterName: k, fargateProfileName: f ~> status:ACTIVE`)
+		<-time.After(time.Minute)
+		assert.Len(t, r.world.names("i-"), 1)
 	})
 }
 

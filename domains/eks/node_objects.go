@@ -16,6 +16,8 @@ import (
 // must still get to replace nodes.
 const kubeStep, kubeBudget = 15 * time.Second, 45 * time.Second
 
+const excludedLabel = "node.kubernetes.io/exclude-from-external-load-balancers"
+
 func (r *keeper) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, min(kubeStep, time.Until(r.kubeDeadline)))
 }
@@ -31,13 +33,18 @@ func podPath(pod kube.Pod, subresource ...string) string {
 func nodePath(name string) string { return kube.Path("v1", "", "nodes", name) }
 
 // forgetNode deletes the object of a node whose machine is gone, and its pods, which Kubernetes would take a minute over.
-func (r *keeper) forgetNode(ctx context.Context, name string) error {
+// No finalizer holds it: the machine is gone already, and the object would keep its address and its place in the group.
+func (r *keeper) forgetNode(ctx context.Context, object kube.Node) error {
 	ctx, cancel := r.bounded(ctx)
 	defer cancel()
-	if err := r.kube.Delete(ctx, nodePath(name)); err != nil {
+	err := r.kube.Delete(ctx, nodePath(object.Name))
+	if err == nil && len(object.Finalizers) > 0 {
+		err = kube.IgnoreNotFound(r.kube.Patch(ctx, nodePath(object.Name), kube.Map{"metadata": kube.Map{"finalizers": nil}}, nil))
+	}
+	if err != nil {
 		return err
 	}
-	pods, err := kube.List[kube.Pod](ctx, r.kube, podsWith("spec.nodeName="+name))
+	pods, err := kube.List[kube.Pod](ctx, r.kube, podsWith("spec.nodeName="+object.Name))
 	for _, pod := range pods {
 		err = cmp.Or(err, r.kube.Delete(ctx, kube.Query(podPath(pod), "gracePeriodSeconds", "0")))
 	}
@@ -45,7 +52,8 @@ func (r *keeper) forgetNode(ctx context.Context, name string) error {
 }
 
 func (r *keeper) cordon(ctx context.Context, n *nodeState, on bool) error {
-	if n.object == nil || n.object.Spec.Unschedulable == on {
+	// A user may have cordoned it, which takes it out of no load balancer.
+	if n.object == nil || n.object.Spec.Unschedulable == on && (n.object.Labels[excludedLabel] != "") == on {
 		return nil
 	}
 	ctx, cancel := r.bounded(ctx)
@@ -56,7 +64,7 @@ func (r *keeper) cordon(ctx context.Context, n *nodeState, on bool) error {
 	}
 	return r.kube.Patch(ctx, nodePath(n.object.Name), kube.Map{
 		"spec":     kube.Map{"unschedulable": on},
-		"metadata": kube.Map{"labels": kube.Map{"node.kubernetes.io/exclude-from-external-load-balancers": excluded}},
+		"metadata": kube.Map{"labels": kube.Map{excludedLabel: excluded}},
 	}, nil)
 }
 

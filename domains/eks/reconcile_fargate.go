@@ -97,7 +97,8 @@ func (r *keeper) addFargateNode(ctx context.Context, pod kube.Pod, f *fargatePro
 		return errors.New("the pod matches no Fargate profile")
 	}
 	size, err := fargate.Size(pod)
-	if err != nil {
+	// The webhook passes a pod that names the scheduler itself and matches a profile only later.
+	if err = cmp.Or(fargate.Check(pod), err); err != nil {
 		return fmt.Errorf("pod not supported on Fargate: %w", err)
 	}
 	return r.addNodes(ctx, f, node{

@@ -82,7 +82,7 @@ func (r *keeper) keepGroup(ctx context.Context, g *nodegroup, nodes []*nodeState
 	for _, n := range nodes {
 		switch {
 		case n.doomed():
-			p.pending = true
+			p.wait(api.NodegroupIssueCodeNodeTerminationFailure, n.obstacle, r.await("end "+n.ID))
 		case !n.Draining.IsZero():
 			p.wait(api.NodegroupIssueCodePodEvictionFailure, r.drain(ctx, g, n), r.await("drain "+n.ID))
 		case n.obstacle != nil:

@@ -76,8 +76,13 @@ func (r *keeper) keepNodes(ctx context.Context) error {
 	}
 	r.kubeDeadline = time.Now().Add(kubeBudget)
 	for _, stray := range strays {
-		if err := r.forgetNode(ctx, stray.Name); err != nil {
-			r.term.Log.Debug("a Node without a machine stays for now", "node", stray.Name, "error", err)
+		err := r.forgetNode(ctx, stray)
+		if err == nil {
+			continue
+		}
+		r.term.Log.Debug("a Node without a machine stays for now", "node", stray.Name, "error", err)
+		if i := slices.IndexFunc(all, func(n *nodeState) bool { return value(n.object).Name == stray.Name }); i >= 0 {
+			all[i].obstacle = fmt.Errorf("the Node %s cannot be deleted: %w", stray.Name, err)
 		}
 	}
 	byGroup := map[string][]*nodeState{}

@@ -153,8 +153,9 @@ type cluster struct {
 	Planes        []plane `json:"planes"`
 	// Published are the public addresses of the endpoint.
 	Published []netip.Addr `json:"published,omitzero"`
-	// Disposable are the volumes that go with the cluster.
+	// Disposable are the volumes that go with the cluster, once its teardown has Sorted them.
 	Disposable []string `json:"disposable,omitzero"`
+	Sorted     bool     `json:"sorted,omitzero"`
 	// Reported is when the reconciler last wrote Issues.
 	Reported time.Time `json:"reported,omitzero"`
 }

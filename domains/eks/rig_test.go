@@ -70,6 +70,7 @@ func withRig(t *testing.T, test func(*testing.T, *rig)) {
 		w := &world{
 			room: 100, pipes: pipes{make(chan net.Conn), make(chan none)}, machines: map[string]machinesapi.Machine{},
 			applied: map[string]string{}, nodes: map[string]kube.Node{}, stores: map[string]bool{},
+			deleted: map[string]bool{},
 		}
 		server := &http.Server{Handler: w, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, 0)}
 		go func() { _ = server.Serve(w.pipes) }()
@@ -82,7 +83,7 @@ func withRig(t *testing.T, test func(*testing.T, *rig)) {
 				Bucket: func(string) *kvstore.Bucket { return bucket }, Sealer: sealer, Region: "r-1", BaseDomain: "test",
 				Log: slog.New(slog.DiscardHandler), Observe: func(string, error, time.Duration) {},
 			},
-			Machines: w, Networks: networks, Stacks: healthyStacks{}, Stores: fakeStores{w}, Storage: noVolumes{}, Principals: identities,
+			Machines: w, Networks: networks, Stacks: healthyStacks{}, Stores: fakeStores{w}, Storage: fakeVolumes{w: w}, Principals: identities,
 			Sessions: sts.New(sts.Deps{Identities: identities, Sealer: sealer}), Zones: []string{"r-1a", "r-1b"}, ControlPlanes: 1,
 			Releases: []string{"1.34.3", "1.33.4", "1.32.9", "1.30.1"}, IssuerBase: "https://oidc.test/id/",
 		})}

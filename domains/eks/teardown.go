@@ -29,7 +29,7 @@ const (
 var errUnfinished = errors.New("machines have not ended")
 
 // teardown takes down a cluster, a node group or a Fargate profile for one term. Each pass starts from the top and
-// does what is left, and none needs Kubernetes.
+// does what is left, also if Kubernetes does not answer.
 type teardown struct {
 	*leader
 	// began is the start of the current attempt.
@@ -171,6 +171,7 @@ func (t *teardown) removeCluster(ctx context.Context) error {
 	c := t.cluster
 	for _, step := range []func(context.Context) error{
 		func(ctx context.Context) error { return t.removeNodes(ctx, within[node](t.Snapshot, c.ID)) },
+		t.sortVolumes,
 		t.removePlanes,
 		t.removeVolumes,
 		func(ctx context.Context) error { return t.removeEdge(ctx, c.edgeAccount()) },

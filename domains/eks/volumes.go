@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/mulgadc/spinifex/domains/eks/addons"
 	"github.com/mulgadc/spinifex/domains/eks/storage"
@@ -23,7 +24,7 @@ func (r *keeper) storageSwitch(ctx context.Context) func() {
 			own := *r.leader // with a view that the passes do not change
 			volumes := storage.Controller{
 				Account: r.cluster.Account, Cluster: r.cluster.ID, Client: r.kube, Volumes: r.Storage,
-				Attach: own.attachVolumes, Record: own.recordDisposable, Log: r.term.Log,
+				Attach: own.attachVolumes, Log: r.term.Log,
 			}
 			running, cancel := context.WithCancel(ctx)
 			stop = cancel
@@ -62,18 +63,29 @@ func (l *leader) attachVolumes(ctx context.Context, decide func(storage.Mounts) 
 	return nil
 }
 
-func (l *leader) recordDisposable(ctx context.Context, volumes []string) error {
-	if slices.Equal(volumes, l.cluster.Disposable) {
+// sortVolumes asks the cluster, while it still has control planes, which volumes go with it. Nothing that was seen
+// earlier will do: a policy may have become Retain since. Without an answer all of them stay.
+func (t *teardown) sortVolumes(ctx context.Context) error {
+	if t.cluster.Sorted || !slices.Contains(t.runningAddons(), addons.Storage) {
 		return nil
 	}
-	return amend(ctx, l, l.cluster, func(c *cluster) { c.Disposable = volumes })
+	client, err := t.adminClient(t.cluster)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	asking, cancel := context.WithTimeout(ctx, kubeStep)
+	defer cancel()
+	disposable, err := storage.Disposable(asking, client, t.Storage, t.cluster.ID)
+	if err != nil && time.Since(t.began) < settling {
+		return errUnfinished
+	} else if err != nil {
+		t.term.Log.Warn("a cluster's volumes stay, because their policies cannot be read", "error", err)
+	}
+	return amend(ctx, t.leader, t.cluster, func(c *cluster) { c.Disposable, c.Sorted = disposable, true })
 }
 
-// removeVolumes leaves all of them if the add-on is gone: a policy may have become Retain since.
 func (t *teardown) removeVolumes(ctx context.Context) error {
-	if !slices.Contains(t.runningAddons(), addons.Storage) {
-		return nil
-	}
 	return storage.Teardown(ctx, t.Storage, t.cluster.ID, t.cluster.Disposable)
 }
 

@@ -36,6 +36,12 @@ type world struct {
 	// changed has a channel for each list of nodes, by its resource version, which gets a value at the next change.
 	changed []chan none
 	stores  map[string]bool
+	// deleted has the provider ids of the nodes that go once they have no finalizer. With guarded none can be deleted.
+	deleted map[string]bool
+	guarded bool
+	// policies are those of the volumes, by name.
+	policies    map[string]string
+	fargatePods []json.RawMessage
 	// room is how many machines fit. Control planes of the version broken never get ready. With protected each node has
 	// a pod that cannot be evicted.
 	room      int
@@ -156,7 +162,14 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	if path.Base(r.URL.Path) == "eviction" {
 		out.WriteHeader(http.StatusTooManyRequests)
 	}
-	w.with(func() { answer = w.answer(r) })
+	w.with(func() {
+		if w.guarded && r.Method == http.MethodDelete && path.Dir(r.URL.Path) == "/api/v1/nodes" {
+			out.WriteHeader(http.StatusForbidden)
+			answer = kube.Status{Message: "a webhook denied it"}
+			return
+		}
+		answer = w.answer(r)
+	})
 	_ = json.NewEncoder(out).Encode(answer)
 }
 
@@ -186,11 +199,25 @@ func (w *world) answer(r *http.Request) any {
 		return kube.Map{"metadata": version, "items": slices.Collect(maps.Values(w.nodes))}
 	case path.Dir(r.URL.Path) == "/api/v1/nodes":
 		n, exists := w.nodes[name]
-		_ = json.NewDecoder(r.Body).Decode(&struct{ Spec any }{&n.Spec})
-		if w.nodes[name] = n; r.Method == http.MethodDelete || !exists {
+		n.Labels = maps.Clone(n.Labels)
+		_ = json.NewDecoder(r.Body).Decode(&n) // null empties a label and the finalizers
+		if r.Method == http.MethodDelete {
+			w.deleted[n.Spec.ProviderID] = true
+		}
+		if w.nodes[name] = n; w.deleted[n.Spec.ProviderID] && len(n.Finalizers) == 0 || !exists {
 			delete(w.nodes, name)
 		}
 		w.announce()
+	case name == "persistentvolumes":
+		var items []kube.Map
+		for volume, policy := range w.policies {
+			items = append(items, kube.Map{"metadata": kube.Meta{Name: volume}, "spec": kube.Map{
+				"persistentVolumeReclaimPolicy": policy, "local": kube.Map{"path": path.Join(worker.VolumesDir, volume, worker.VolumeData)},
+			}})
+		}
+		return kube.Map{"items": items}
+	case r.URL.Path == "/api/v1/pods" && strings.Contains(r.URL.RawQuery, "schedulerName"):
+		return kube.Map{"items": w.fargatePods}
 	case w.protected && strings.Contains(r.URL.RawQuery, "nodeName"):
 		return kube.Map{"items": []kube.Any{{Meta: kube.Meta{Namespace: "default", Name: "precious"}}}}
 	}
@@ -239,6 +266,22 @@ func (healthyStacks) Watch(ctx context.Context, _ func()) error {
 	return ctx.Err()
 }
 
-type noVolumes struct{ storage.Volumes }
+type fakeVolumes struct {
+	storage.Volumes
+	w *world
+}
 
-func (noVolumes) Disks(context.Context) (disks machinesapi.Disks, _ error) { return disks, nil }
+func (v fakeVolumes) Disks(context.Context) (machinesapi.Disks, error) {
+	disks := machinesapi.Disks{Volumes: map[string]*machinesapi.Volume{}}
+	v.w.with(func() {
+		for name := range v.w.policies {
+			disks.Volumes[name] = &machinesapi.Volume{VolumeSpec: machinesapi.VolumeSpec{Name: name, Service: "eks", Size: 1 << 30}}
+		}
+	})
+	return disks, nil
+}
+
+func (v fakeVolumes) DeleteVolume(_ context.Context, name string) error {
+	v.w.with(func() { delete(v.w.policies, name) })
+	return nil
+}

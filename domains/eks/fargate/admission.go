@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"net/http"
@@ -84,21 +86,12 @@ func Webhook(url, ca string) kube.Map {
 	}
 }
 
-type newPod struct {
-	kube.Meta `json:"metadata"`
-	Spec      struct {
-		NodeName                      string
-		HostNetwork, HostPID, HostIPC bool
-		Volumes                       []struct{ HostPath struct{ Path string } }
-		InitContainers, Containers    []struct {
-			SecurityContext struct{ Privileged bool }
-			Ports           []struct{ HostPort int }
-		}
-	}
-}
+// harmless are the capabilities that a container has by default, and the one that Fargate lets it add.
+const harmless = "AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID KILL MKNOD NET_BIND_SERVICE NET_RAW SETFCAP SETGID SETPCAP " +
+	"SETUID SYS_CHROOT SYS_PTRACE"
 
-// reachesNode reports whether a pod asks for a part of its node, which has the pod execution role.
-func (p newPod) reachesNode() bool {
+// Check refuses a pod that asks for a part of its node, which has the pod execution role.
+func Check(p kube.Pod) error {
 	reaches := p.Spec.HostNetwork || p.Spec.HostPID || p.Spec.HostIPC
 	for _, v := range p.Spec.Volumes {
 		reaches = reaches || v.HostPath.Path != "" && v.HostPath.Path != worker.CloudCAFile
@@ -108,8 +101,17 @@ func (p newPod) reachesNode() bool {
 		for _, port := range c.Ports {
 			reaches = reaches || port.HostPort != 0
 		}
+		for _, added := range c.SecurityContext.Capabilities.Add {
+			if !slices.Contains(strings.Fields(harmless), strings.TrimPrefix(strings.ToUpper(added), "CAP_")) {
+				return fmt.Errorf("it must not add the capability %.32s", added)
+			}
+		}
 	}
-	return reaches
+	if reaches {
+		return errors.New("it must not be privileged or have hostNetwork, hostPID, hostIPC, a hostPort, or a hostPath " +
+			"other than " + worker.CloudCAFile)
+	}
+	return nil
 }
 
 // Review answers the AdmissionReview of a pod.
@@ -118,7 +120,7 @@ func Review(r *http.Request) (kube.Map, error) {
 	var review struct {
 		Request struct {
 			UID, Namespace string
-			Object         newPod
+			Object         kube.Pod
 		}
 	}
 	encoded, err := base64.RawURLEncoding.DecodeString(r.PathValue("profiles"))
@@ -133,9 +135,8 @@ func Review(r *http.Request) (kube.Map, error) {
 		if len(profile) <= 63 && strings.TrimRight(profile, "-_") == profile { // other names are no label values
 			labels[ProfileLabel] = profile
 		}
-		if pod.reachesNode() {
-			response["allowed"], response["status"] = false, kube.Map{"message": "Pod not supported on Fargate: it must not be " +
-				"privileged or have hostNetwork, hostPID, hostIPC, a hostPort, or a hostPath other than " + worker.CloudCAFile}
+		if err := Check(pod); err != nil {
+			response["allowed"], response["status"] = false, kube.Map{"message": "Pod not supported on Fargate: " + err.Error()}
 		}
 		maps.Copy(labels, pod.Labels)
 		response["patchType"] = "JSONPatch"

@@ -23,6 +23,21 @@ func TestMatch(t *testing.T) {
 	assert.Empty(t, match("test", map[string]string{ProfileLabel: "b"}), "the label alone gains no profile's role")
 }
 
+func TestCheck(t *testing.T) {
+	for spec, want := range map[string]string{
+		`"containers":[{"ports":[{"containerPort":80}],"securityContext":{"capabilities":{"add":["NET_BIND_SERVICE"]}}}]`: "<nil>",
+		`"volumes":[{"hostPath":{"path":"/etc/spinifex/ca.pem"}},{"emptyDir":{}}]`:                                        "<nil>",
+
+		`"hostPID":true`: "hostPID", `"volumes":[{"hostPath":{"path":"/"}}]`: "hostPath",
+		`"initContainers":[{"securityContext":{"privileged":true}}]`:                "privileged",
+		`"containers":[{"securityContext":{"capabilities":{"add":["SYS_ADMIN"]}}}]`: "capability SYS_ADMIN",
+	} {
+		var pod kube.Pod
+		require.NoError(t, json.Unmarshal([]byte("{"+spec+"}"), &pod.Spec))
+		assert.Contains(t, fmt.Sprint(Check(pod)), want, spec)
+	}
+}
+
 func TestSize(t *testing.T) {
 	requests := strings.NewReplacer("<", `"resources":{"requests":{`, ">", "}}")
 	for spec, want := range map[string]string{

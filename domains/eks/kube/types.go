@@ -116,14 +116,20 @@ type Pod struct {
 	Meta `json:"metadata"`
 	Spec struct {
 		NodeName, SchedulerName, ServiceAccountName string
-		HostNetwork                                 bool
+		HostNetwork, HostPID, HostIPC               bool
 		InitContainers, Containers                  []Container
-		Volumes                                     []struct{ Name string }
+		Volumes                                     []Volume
 	}
 	Status struct {
 		Phase, Reason, Message, PodIP string
 		Conditions                    Conditions
 	}
+}
+
+// Volume is part of a Pod.
+type Volume struct {
+	Name     string
+	HostPath struct{ Path string }
 }
 
 // Container is part of a Pod.
@@ -132,6 +138,11 @@ type Container struct {
 	Env                        []struct{ Name, Value string }
 	VolumeMounts               []struct{ Name, MountPath string }
 	Resources                  struct{ Requests, Limits map[string]string }
+	Ports                      []struct{ HostPort int }
+	SecurityContext            struct {
+		Privileged   bool
+		Capabilities struct{ Add []string }
+	}
 }
 
 // Ready reports whether the pod passes its readiness checks.

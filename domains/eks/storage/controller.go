@@ -36,8 +36,6 @@ type Controller struct {
 	Volumes          Volumes
 	// Attach gives the nodes what decide returns. decide gets an entry for every node that can take volumes.
 	Attach func(ctx context.Context, decide func(now Mounts) Mounts) error
-	// Record keeps the names of the volumes that may be deleted with the cluster, for Teardown.
-	Record func(ctx context.Context, disposable []string) error
 	Log    *slog.Logger
 }
 
@@ -60,11 +58,7 @@ func (c Controller) Run(ctx context.Context) error {
 		} else if err != nil { // the cluster's health tells of that, and the mirrors wake the loop
 			return none, nil
 		}
-		v := view{claims: allClaims, pods: allPods, persistent: map[string]persistentVolume{}}
-		for _, p := range allPersistent {
-			v.persistent[p.Name] = p
-		}
-		return none, c.pass(ctx, v)
+		return none, c.pass(ctx, view{claims: allClaims, pods: allPods, persistent: byName(allPersistent)})
 	}
 	group.Go(func() error {
 		return reconciler.New(reconciler.Options{
@@ -90,7 +84,7 @@ func (c Controller) pass(ctx context.Context, v view) (err error) {
 			err = errors.Join(err, c.grow(ctx, v, one))
 		}
 	}
-	return errors.Join(err, c.Attach(ctx, v.mounts), c.Record(ctx, v.disposable()))
+	return errors.Join(err, c.Attach(ctx, v.mounts))
 }
 
 func sizes(ctx context.Context, volumes Volumes, cluster string) (map[string]int64, error) {
@@ -104,7 +98,25 @@ func sizes(ctx context.Context, volumes Volumes, cluster string) (map[string]int
 	return own, err
 }
 
-// Teardown deletes those volumes of a cluster that were last recorded as disposable.
+// Disposable returns the volumes that may be deleted with their cluster. It does not ask a cluster that has none.
+func Disposable(ctx context.Context, client *kube.Client, volumes Volumes, cluster string) ([]string, error) {
+	own, err := sizes(ctx, volumes, cluster)
+	if err != nil || len(own) == 0 {
+		return nil, err
+	}
+	all, err := kube.List[persistentVolume](ctx, client, persistentPath())
+	return view{persistent: byName(all), sizes: own}.disposable(), err
+}
+
+func byName(all []persistentVolume) map[string]persistentVolume {
+	named := map[string]persistentVolume{}
+	for _, p := range all {
+		named[p.Name] = p
+	}
+	return named
+}
+
+// Teardown deletes those of the named volumes that are the cluster's.
 func Teardown(ctx context.Context, volumes Volumes, cluster string, disposable []string) error {
 	own, err := sizes(ctx, volumes, cluster)
 	for name := range own {
@@ -167,14 +179,14 @@ func (c Controller) grow(ctx context.Context, v view, one claim) error {
 
 // reclaim deletes a PersistentVolume that no claim has any more, as its policy says, and then its volume.
 func (c Controller) reclaim(ctx context.Context, v view, p persistentVolume) error {
-	unwanted := p.Spec.PersistentVolumeReclaimPolicy == "Delete" && p.Status.Phase == "Released"
+	unwanted := p.unwanted()
 	switch {
 	case !slices.Contains(p.Finalizers, finalizer), p.Status.Phase == "Bound", !p.Deleting() && !unwanted:
 		return nil
 	case !p.Deleting():
 		unchanged := kube.Map{"preconditions": kube.Map{"resourceVersion": p.ResourceVersion}}
 		return ignoreStale(c.Client.Do(ctx, http.MethodDelete, persistentPath(p.Name), "application/json", unchanged, nil))
-	case unwanted && v.sizes[p.volume()] > 0:
+	case unwanted && v.sizes[p.volume()] > 0 && !v.keptByAnother(p):
 		if err := c.Volumes.DeleteVolume(ctx, p.volume()); err != nil {
 			return fmt.Errorf("delete volume %s: %w", p.volume(), err)
 		}

@@ -59,6 +59,10 @@ func (p persistentVolume) volume() string {
 	return strings.TrimSuffix(strings.TrimPrefix(p.Spec.Local.Path, worker.VolumesDir+"/"), "/"+worker.VolumeData)
 }
 
+func (p persistentVolume) unwanted() bool {
+	return p.Spec.PersistentVolumeReclaimPolicy == "Delete" && p.Status.Phase == "Released"
+}
+
 type class struct {
 	ReclaimPolicy string
 	Parameters    map[string]string

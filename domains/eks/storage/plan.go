@@ -50,6 +50,16 @@ func (v view) disposable() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(kept)), func(name string) bool { return kept[name] || v.sizes[name] == 0 })
 }
 
+// keptByAnother reports whether a second PersistentVolume still wants p's volume, as when data moves between namespaces.
+func (v view) keptByAnother(p persistentVolume) bool {
+	for _, other := range v.persistent {
+		if other.Name != p.Name && other.volume() == p.volume() && !other.unwanted() {
+			return true
+		}
+	}
+	return false
+}
+
 // mounts gives each volume to one of the nodes in now that has a pod for it. It stays where it is while it is needed
 // there.
 func (v view) mounts(now Mounts) Mounts {

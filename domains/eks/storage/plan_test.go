@@ -49,6 +49,21 @@ func TestMounts(t *testing.T) {
 	assert.Equal(t, full, v.mounts(full))
 }
 
+func TestAVolumeStaysWhileAnyPersistentVolumeWantsIt(t *testing.T) {
+	of := func(name, volume, policy, phase string) persistentVolume {
+		return parse[persistentVolume](t, `{"metadata": {"name": %q}, "status": {"phase": %q},
+			"spec": {"persistentVolumeReclaimPolicy": %q, "local": {"path": "/run/volumes/%s/data"}}}`, name, phase, policy, volume)
+	}
+	old, alone := of("old", "moved", "Delete", "Released"), of("alone", "single", "Delete", "Released")
+	v := view{
+		persistent: byName([]persistentVolume{old, alone, of("new", "moved", "Retain", "Bound")}),
+		sizes:      map[string]int64{"moved": gib, "single": gib, "unnamed": gib},
+	}
+	assert.True(t, v.keptByAnother(old))
+	assert.False(t, v.keptByAnother(alone))
+	assert.Equal(t, []string{"single"}, v.disposable())
+}
+
 func TestSizes(t *testing.T) {
 	v := view{sizes: map[string]int64{"large": (maxClusterGiB - 10) * gib, "small": 3 * gib}}
 	size := func(request, volume string) string {

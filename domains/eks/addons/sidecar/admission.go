@@ -126,7 +126,7 @@ func (p *jsonPatch) extend(path string, has int, values ...kube.Map) {
 // patch adds only what the pod lacks, since the webhook is called again after others have added containers.
 func (id *identity) patch(pod kube.Pod) jsonPatch {
 	patch := jsonPatch{}
-	if !slices.Contains(pod.Spec.Volumes, struct{ Name string }{id.volume}) {
+	if !slices.ContainsFunc(pod.Spec.Volumes, func(v kube.Volume) bool { return v.Name == id.volume }) {
 		token := kube.Map{"audience": id.audience, "expirationSeconds": id.seconds, "path": id.file}
 		patch.extend("/spec/volumes", len(pod.Spec.Volumes),
 			kube.Map{"name": id.volume, "projected": kube.Map{"sources": []kube.Map{{"serviceAccountToken": token}}}})

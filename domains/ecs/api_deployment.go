@@ -56,7 +56,7 @@ func (s *Service) ListServiceDeployments(ctx context.Context, call *aws.Call,
 	}
 	var all []api.ServiceDeploymentBrief
 	for _, d := range svc.Deployments {
-		if window := value(in.CreatedAt); len(in.Status) > 0 && !slices.Contains(in.Status, d.Outcome) ||
+		if window := value(in.CreatedAt); svc.External || len(in.Status) > 0 && !slices.Contains(in.Status, d.Outcome) ||
 			d.Created.Before(value(window.After)) || window.Before != nil && d.Created.After(*window.Before) {
 			continue
 		}

@@ -27,6 +27,15 @@ func serviceNotFound() error {
 	return aws.Errorf(api.CodeServiceNotFoundException, "Service not found.")
 }
 
+func serviceNotActive() error {
+	return aws.Errorf(api.CodeServiceNotActiveException, "Service was not ACTIVE.")
+}
+
+func notOfExternal() error {
+	return invalid("A service with the deployment controller EXTERNAL takes no task definition, network configuration, " +
+		"load balancers or service registries, and forces no deployment: these belong to its task sets.")
+}
+
 func findService(now *records.Snapshot, call *aws.Call, cluster, ref *string) (*service, error) {
 	c, err := findCluster(now, call, cluster)
 	if err != nil {
@@ -69,7 +78,7 @@ func (s *service) setDesired(n *int32) error {
 
 // configure applies the members of a request that need no deployment.
 func (s *service) configure(in *api.UpdateServiceRequest) error {
-	config := value(in.DeploymentConfiguration)
+	config, controller := value(in.DeploymentConfiguration), value(value(in.DeploymentController).Type)
 	assign(&s.MinPercent, config.MinimumHealthyPercent)
 	assign(&s.MaxPercent, config.MaximumPercent)
 	assign(&s.Breaker, value(config.DeploymentCircuitBreaker).Enable)
@@ -92,12 +101,15 @@ func (s *service) configure(in *api.UpdateServiceRequest) error {
 		return invalid("Both maximumPercent and minimumHealthyPercent cannot be 100 as this will block deployments.")
 	case s.Daemon && (s.MaxPercent != 100 || len(s.Strategies) > 0):
 		return invalid("The daemon scheduling strategy does not support placement strategies or a maximumPercent above 100.")
+	case s.Daemon && s.External:
+		return invalid("The daemon scheduling strategy does not support the deployment controller EXTERNAL.")
 	case s.GraceSeconds < 0:
 		return invalid("healthCheckGracePeriodSeconds cannot be negative.")
+	case controller != "CODE_DEPLOY" && !matches(&controller, s.controller()):
+		return invalid("The deployment controller of a service cannot be changed. Create another service.")
 	}
-	controller := value(in.DeploymentController).Type
 	return cmp.Or(s.setDesired(in.DesiredCount), unsupported(map[string]bool{
-		"the deployment controller " + value(controller) + " (use ECS)":        !matches(controller, "ECS"),
+		"the deployment controller CODE_DEPLOY (use ECS or EXTERNAL)":          controller == "CODE_DEPLOY",
 		"the deployment strategy " + value(config.Strategy) + " (use ROLLING)": !matches(config.Strategy, "ROLLING"),
 
 		"deployment alarms":    value(value(config.Alarms).Enable),
@@ -118,7 +130,7 @@ func newService(call *aws.Call, in *api.CreateServiceRequest) (*service, error) 
 	s := &service{
 		head: newHead(call, serviceID(cluster, *in.ServiceName), tags), Cluster: cluster, Name: *in.ServiceName,
 		Status: active, CreatedBy: callerIdentity(call), MinPercent: 100, MaxPercent: 200, Rebalancing: "DISABLED",
-		Daemon: value(in.SchedulingStrategy) == "DAEMON",
+		Daemon: value(in.SchedulingStrategy) == "DAEMON", External: value(value(in.DeploymentController).Type) == "EXTERNAL",
 	}
 	switch {
 	case !validName.MatchString(s.Name):
@@ -127,7 +139,7 @@ func newService(call *aws.Call, in *api.CreateServiceRequest) (*service, error) 
 		return nil, invalid("You cannot specify an IAM role for services that require a service linked role.")
 	case s.Daemon:
 		s.MinPercent, s.MaxPercent = 0, 100
-	case in.DesiredCount == nil:
+	case in.DesiredCount == nil && !s.External:
 		return nil, invalid("DesiredCount is missing.")
 	}
 	if value(in.ClientToken) != "" {
@@ -161,14 +173,40 @@ func (s *Service) resolveFor(ctx context.Context, now *records.Snapshot, svc *se
 	return s.resolve(ctx, t, c, &d.TaskDefinition, svc.options)
 }
 
+func (s *Service) firstDeployment(ctx context.Context, now *records.Snapshot, call *aws.Call, svc *service,
+	in *api.CreateServiceRequest) error {
+	t := template{
+		LaunchType: value(in.LaunchType), Strategy: in.CapacityProviderStrategy, Platform: value(in.PlatformVersion),
+		Network: in.NetworkConfiguration, Balancers: in.LoadBalancers, Registries: in.ServiceRegistries,
+	}
+	if svc.External {
+		if value(in.TaskDefinition) != "" || t.Network != nil || len(t.Balancers)+len(t.Registries) > 0 {
+			return notOfExternal()
+		}
+		if len(t.Strategy) == 0 {
+			t.LaunchType = cmp.Or(t.LaunchType, "EC2")
+		}
+		svc.Deployments = []deployment{{template: t, Retired: true}}
+		return nil
+	}
+	d, err := activeDefinition(now, call, in.TaskDefinition)
+	if err != nil {
+		return err
+	}
+	t.Definition = d.ID
+	if err := s.resolveFor(ctx, now, svc, &t); err != nil {
+		return err
+	}
+	return svc.deploy(svc.Created, t)
+}
+
 // CreateService records a service with its first deployment.
 func (s *Service) CreateService(ctx context.Context, call *aws.Call,
 	in *api.CreateServiceRequest) (*api.CreateServiceResponse, error) {
 	return change(ctx, s, call, func(tx *records.Tx, now *records.Snapshot) (*api.CreateServiceResponse, error) {
 		_, noCluster := activeCluster(now, call, in.Cluster)
-		d, noDefinition := activeDefinition(now, call, in.TaskDefinition)
 		svc, err := newService(call, in)
-		if err := cmp.Or(noCluster, err, noDefinition, checkRoom(now)); err != nil {
+		if err := cmp.Or(noCluster, err, checkRoom(now)); err != nil {
 			return nil, err
 		}
 		switch old := records.Find[service](now, svc.ID); {
@@ -183,15 +221,7 @@ func (s *Service) CreateService(ctx context.Context, call *aws.Call,
 		if len(activeServices(now, svc.Cluster)) >= maxServices {
 			return nil, clientError("A cluster can have %d services.", maxServices)
 		}
-		t := template{
-			Definition: d.ID, LaunchType: value(in.LaunchType), Strategy: in.CapacityProviderStrategy,
-			Platform: value(in.PlatformVersion), Network: in.NetworkConfiguration, Balancers: in.LoadBalancers,
-			Registries: in.ServiceRegistries,
-		}
-		if err := s.resolveFor(ctx, now, svc, &t); err != nil {
-			return nil, err
-		}
-		if err := svc.deploy(svc.Created, t); err != nil {
+		if err := s.firstDeployment(ctx, now, call, svc, in); err != nil {
 			return nil, err
 		}
 		if svc.Daemon { // else the waiter would find it stable at zero before the scheduler has counted the nodes
@@ -233,12 +263,21 @@ func (s *Service) UpdateService(ctx context.Context, call *aws.Call,
 	in *api.UpdateServiceRequest) (*api.UpdateServiceResponse, error) {
 	view, err := s.editService(ctx, call, in.Cluster, in.Service, func(now *records.Snapshot, svc *service) error {
 		if svc.Status != active {
-			return aws.Errorf(api.CodeServiceNotActiveException, "Service was not ACTIVE.")
+			return serviceNotActive()
 		}
 		old, before := svc.primary(), *svc
 		t, err := old.updated(now, call, in)
 		if err := cmp.Or(err, svc.configure(in)); err != nil {
 			return err
+		}
+		if svc.External {
+			if value(in.ForceNewDeployment) || !t.sameTasks(old.template) {
+				return notOfExternal()
+			}
+			if reflect.DeepEqual(svc.options, before.options) {
+				return nil
+			}
+			return svc.checkOptions(now)
 		}
 		// Scaling checks nothing else: it must work after a subnet or a listener has been deleted.
 		if value(in.ForceNewDeployment) || !t.sameTasks(old.template) || !reflect.DeepEqual(svc.options, before.options) {

@@ -45,7 +45,7 @@ func findTagged(now *records.Snapshot, call *aws.Call, arn string) (tagged, erro
 	r, ok := now.Get(kind, strings.NewReplacer("/", ".", ":", ".").Replace(name)).(tagged)
 	if !ok || r.arn() != arn {
 		return nil, invalid("The specified resource could not be found. Specify the full ARN of a cluster, service, " +
-			"task or task definition.")
+			"task, task set or task definition.")
 	}
 	return r, nil
 }
@@ -60,6 +60,8 @@ func checkTaggable(r tagged) error {
 		if r.Status == inactive {
 			return invalid("The specified service is inactive. Specify an active service and try again.")
 		}
+	case *taskSet:
+		return r.checkActive()
 	case *task:
 		if r.Phase == stopped {
 			return invalid("The specified task is stopped. Specify a running task and try again.")
@@ -115,7 +117,7 @@ func (s *Service) ListTagsForResource(ctx context.Context, call *aws.Call,
 }
 
 func (s *Service) taggable() (all []taggingapi.Kind) {
-	for _, kind := range []string{kindCluster, kindDefinition, kindService, kindTask} {
+	for _, kind := range []string{kindCluster, kindDefinition, kindService, kindTask, kindTaskSet} {
 		all = append(all, taggingapi.Kind{
 			Type: "ecs:" + kind, Tag: "ecs:TagResource", Untag: "ecs:UntagResource",
 			List: func(ctx context.Context, account string) ([]taggingapi.Resource, error) {

@@ -43,7 +43,7 @@ func TestRefusalsSayWhyAndWriteNothing(t *testing.T) {
 			{run + `,"placementStrategy":[{}]`, "A placement strategy is"},
 			{run + `,"enableExecuteCommand":true`, "taskRoleArn"},
 			{create + `,"serviceName":"web"`, "not idempotent"},
-			{create + `,"serviceName":"s","deploymentController":{"type":"CODE_DEPLOY"}`, "CODE_DEPLOY (use ECS)"},
+			{create + `,"serviceName":"s","deploymentController":{"type":"CODE_DEPLOY"}`, "CODE_DEPLOY (use ECS or EXTERNAL)"},
 			{create + `,"serviceName":"s","loadBalancers":[{"containerName":"app","containerPort":81}]`, "container port 81"},
 			{create + `,"serviceName":"s","loadBalancers":[{"containerName":"app","containerPort":80}]`, "does not exist"},
 			{`UpdateService "service":"web","desiredCount":5001`, "between 0 and 5000"},

@@ -118,6 +118,20 @@ func onDeployments(call *aws.Call, kind string, arns ...string) scope {
 	return s
 }
 
+// onTaskSets is about all of the service's when it names none.
+func onTaskSets(call *aws.Call, cluster, service *string, refs ...string) scope {
+	s, clusterID := inCluster(call, cluster, kindService, *service), clusterName(call, cluster)
+	name := memberName(call, kindService, clusterID, *service)
+	s.keys["ecs:service"], s.arns = s.arns, nil
+	if len(refs) == 0 {
+		refs = []string{"*"}
+	}
+	for _, ref := range bounded(refs) {
+		s.arns = append(s.arns, arnOf(call, kindTaskSet, clusterID, name, taskSetName(call, clusterID, name, ref)))
+	}
+	return s
+}
+
 func (s scope) tagging(tags []api.Tag) scope {
 	if len(tags) > 0 {
 		s.tagged = s.arns[0]

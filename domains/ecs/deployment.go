@@ -108,9 +108,11 @@ func (s *service) message(format string, args ...any) string {
 	return fmt.Sprintf("(service %s) %.*s", s.Name, maxReason, fmt.Sprintf(format, args...))
 }
 
+func newDeploymentID() string { return fmt.Sprintf("%s%019d", deploymentPrefix, rand.Int64()) }
+
 // deploy begins a new primary deployment.
 func (s *service) deploy(now time.Time, t template) error {
-	id := fmt.Sprintf("%s%019d", deploymentPrefix, rand.Int64())
+	id := newDeploymentID()
 	d := deployment{
 		template: t, ID: id, Created: now, Updated: now, State: inProgress, Outcome: inProgress,
 		Reason: "ECS deployment " + id + " in progress.",
@@ -166,6 +168,14 @@ func (s *service) fail(now time.Time, by, why string, rollBack bool) {
 		back.Updated, back.Failed, back.RetryAt = now, 0, time.Time{}
 		s.note(now, "rolling back to deployment %s.", back.ID)
 		*d, *back = *back, *d
+	}
+}
+
+// end makes a deleted service INACTIVE.
+func (s *service) end(now time.Time) {
+	s.Status, s.Deleted, s.Events, s.Tags = inactive, now, nil, nil
+	for d := range s.current {
+		d.Retired = true
 	}
 }
 

@@ -45,14 +45,14 @@ func (s *Service) ActiveServices(ctx context.Context, account string) ([]ecsapi.
 		tasks := tasksByService(now)
 		for svc := range records.Each[service](now) {
 			if svc.Status == active {
-				all = append(all, svc.export(tasks[svc.ID]))
+				all = append(all, svc.export(now, tasks[svc.ID]))
 			}
 		}
 	}
 	return all, nil
 }
 
-func (s *service) export(tasks []*task) ecsapi.Service {
+func (s *service) export(now *records.Snapshot, tasks []*task) ecsapi.Service {
 	out := ecsapi.Service{
 		Account: s.Account, Cluster: s.Cluster, Name: s.Name, ARN: s.arn(), Desired: s.Desired, Daemon: s.Daemon,
 		Deploying: s.primary().State == inProgress,
@@ -67,7 +67,11 @@ func (s *service) export(tasks []*task) ecsapi.Service {
 			Address: t.Interface.Address, IPv6: t.Interface.IPv6,
 			Healthy: t.Report.Health == "" || t.Report.Health == machinesapi.Healthy,
 		}
-		if d := s.deployment(t.StartedBy); d != nil && len(d.Registries) > 0 {
+		d := s.deployment(t.StartedBy)
+		if s.External {
+			d = new(value(records.Find[taskSet](now, s.taskSetID(t.StartedBy))).Deployment)
+		}
+		if d != nil && len(d.Registries) > 0 {
 			one.Registry, one.Port = *d.Registries[0].RegistryArn, registryPort(d.Registries[0])
 		}
 		out.Tasks = append(out.Tasks, one)

@@ -29,7 +29,8 @@ func op[In, Out any](name string, mutating bool, handle func(context.Context, *a
 }
 
 func (s *Service) operations() []aws.Operation {
-	return slices.Concat(s.clusterOperations(), s.taskOperations(), s.serviceOperations(), s.accountOperations())
+	return slices.Concat(s.clusterOperations(), s.taskOperations(), s.serviceOperations(), s.taskSetOperations(),
+		s.accountOperations())
 }
 
 func (s *Service) clusterOperations() []aws.Operation {
@@ -149,6 +150,28 @@ func (s *Service) serviceOperations() []aws.Operation {
 		op(api.OpStopServiceDeployment, writes, s.StopServiceDeployment,
 			func(c *aws.Call, in *api.StopServiceDeploymentRequest) scope {
 				return onDeployments(c, kindDeployment, *in.ServiceDeploymentArn)
+			}),
+	}
+}
+
+func (s *Service) taskSetOperations() []aws.Operation {
+	return []aws.Operation{
+		op(api.OpCreateTaskSet, writes, s.CreateTaskSet, func(c *aws.Call, in *api.CreateTaskSetRequest) scope {
+			return onTaskSets(c, in.Cluster, in.Service).tagging(in.Tags).
+				launching(c, in.TaskDefinition, nil, in.NetworkConfiguration, in.CapacityProviderStrategy)
+		}),
+		op(api.OpUpdateTaskSet, writes, s.UpdateTaskSet, func(c *aws.Call, in *api.UpdateTaskSetRequest) scope {
+			return onTaskSets(c, in.Cluster, in.Service, *in.TaskSet)
+		}),
+		op(api.OpDeleteTaskSet, writes, s.DeleteTaskSet, func(c *aws.Call, in *api.DeleteTaskSetRequest) scope {
+			return onTaskSets(c, in.Cluster, in.Service, *in.TaskSet)
+		}),
+		op(api.OpDescribeTaskSets, reads, s.DescribeTaskSets, func(c *aws.Call, in *api.DescribeTaskSetsRequest) scope {
+			return onTaskSets(c, in.Cluster, in.Service, in.TaskSets...)
+		}),
+		op(api.OpUpdateServicePrimaryTaskSet, writes, s.UpdateServicePrimaryTaskSet,
+			func(c *aws.Call, in *api.UpdateServicePrimaryTaskSetRequest) scope {
+				return inCluster(c, in.Cluster, kindService, *in.Service)
 			}),
 	}
 }

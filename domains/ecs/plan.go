@@ -92,6 +92,11 @@ func (p *planner) prune() {
 		}
 		remove(s, s.Deleted, retention)
 	}
+	for set := range records.Each[taskSet](p.records) {
+		if definitions[set.Deployment.Definition] = true; set.Status == inactive {
+			p.updates = append(p.updates, update{remove: set})
+		}
+	}
 	for c := range records.Each[cluster](p.records) {
 		if !clusters[c.ID] {
 			remove(c, c.Deleted, retention)

@@ -22,6 +22,7 @@ const (
 	kindDefinition = "task-definition"
 	kindService    = "service"
 	kindTask       = "task"
+	kindTaskSet    = "task-set"
 )
 
 // The statuses of clusters, task definitions, services and container instances.
@@ -34,7 +35,7 @@ const (
 
 func kinds() records.Kinds {
 	return records.NewKinds(records.Of[cluster](version), records.Of[definition](version), records.Of[family](version),
-		records.Of[service](version), records.Of[task](version), records.Of[setting](version))
+		records.Of[service](version), records.Of[task](version), records.Of[setting](version), records.Of[taskSet](version))
 }
 
 // head begins every record.
@@ -153,7 +154,11 @@ type service struct {
 	Rollback     bool   `json:"rollback,omitzero"`
 	GraceSeconds int32  `json:"grace_seconds,omitzero"`
 	Rebalancing  string `json:"rebalancing"`
-	// Deployments begin with the primary one.
+	// External means that the user deploys with task sets. TaskSets are the ids of those that have not ended.
+	External       bool     `json:"external,omitzero"`
+	TaskSets       []string `json:"task_sets,omitzero"`
+	PrimaryTaskSet string   `json:"primary_task_set,omitzero"`
+	// Deployments begin with the primary one. An external service has one, retired, with the template that it shows.
 	Deployments []deployment `json:"deployments"`
 	Steady      bool         `json:"steady,omitzero"`
 	Events      []event      `json:"events,omitzero"` // newest first

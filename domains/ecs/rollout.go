@@ -51,10 +51,21 @@ func (m *member) sound() bool { return m.wanted() && m.fault == "" && !m.displac
 
 // planService returns the records to write.
 func (p *planner) planService(stored *service, tasks []*task) (put []resource.Record) {
+	if stored.External {
+		return p.planTaskSets(stored, tasks)
+	}
 	r := &rollout{planner: p, svc: new(*stored)}
 	r.svc.Deployments = slices.Clone(stored.Deployments)
+	if put = r.step(tasks); len(put) > 0 || !reflect.DeepEqual(r.svc, stored) {
+		put = append(put, r.svc) // also unchanged: the tasks were decided on this revision of it
+	}
+	return put
+}
+
+// step moves r.svc on, and returns the tasks that have changed.
+func (r *rollout) step(tasks []*task) (put []resource.Record) {
 	steps := []func(){r.judge, r.countFailures, r.start, r.stopSurplus, r.stopOutgoing, r.settle}
-	if stored.Status == draining {
+	if r.svc.Status == draining {
 		steps = []func(){r.drain}
 	}
 	r.follow(tasks)
@@ -67,9 +78,6 @@ func (p *planner) planService(stored *service, tasks []*task) (put []resource.Re
 		if m.changed {
 			put = append(put, m.task)
 		}
-	}
-	if len(put) > 0 || !reflect.DeepEqual(r.svc, stored) {
-		put = append(put, r.svc) // also unchanged: the tasks were decided on this revision of it
 	}
 	return put
 }
@@ -454,11 +462,7 @@ func (r *rollout) settle() {
 // drain takes down a deleted service.
 func (r *rollout) drain() {
 	r.stop(r.where((*member).wanted))
-	if r.count(func(m *member) bool { return m.Phase < stopped }) > 0 {
-		return
-	}
-	r.svc.Status, r.svc.Deleted, r.svc.Events, r.svc.Tags = inactive, r.now, nil, nil
-	for d := range r.svc.current {
-		d.Retired = true
+	if r.count(func(m *member) bool { return m.Phase < stopped }) == 0 {
+		r.svc.end(r.now)
 	}
 }

@@ -10,6 +10,13 @@ import (
 
 const serviceRole = "aws-service-role/ecs.amazonaws.com/AWSServiceRoleForECS"
 
+func (s *service) controller() string {
+	if s.External {
+		return "EXTERNAL"
+	}
+	return "ECS"
+}
+
 func (s *service) schedulingStrategy() string {
 	if s.Daemon {
 		return "DAEMON"
@@ -63,17 +70,26 @@ func (s *service) view(now *records.Snapshot, include ...string) *api.Service {
 		CreatedAt: &s.Created, CreatedBy: &s.CreatedBy, Tags: includedTags(s.Tags, include),
 		DesiredCount: &s.Desired, RunningCount: &all.running, PendingCount: &all.pending,
 
-		TaskDefinition: new(s.definitionARN(d.Definition)), LaunchType: optional(d.LaunchType),
-		CapacityProviderStrategy: d.Strategy, PlatformVersion: optional(d.Platform), NetworkConfiguration: d.Network,
+		LaunchType: optional(d.LaunchType), CapacityProviderStrategy: d.Strategy,
+		PlatformVersion: optional(d.Platform), NetworkConfiguration: d.Network,
 		LoadBalancers: present(d.Balancers), ServiceRegistries: present(d.Registries),
 
-		SchedulingStrategy: new(s.schedulingStrategy()), DeploymentController: &api.DeploymentController{Type: new("ECS")},
+		SchedulingStrategy: new(s.schedulingStrategy()), DeploymentController: &api.DeploymentController{Type: new(s.controller())},
 		DeploymentConfiguration: s.configuration(), HealthCheckGracePeriodSeconds: &s.GraceSeconds,
 		PlacementConstraints: present(s.Constraints), PlacementStrategy: present(s.Strategies),
 		EnableECSManagedTags: &s.ManagedTags, EnableExecuteCommand: &s.Exec, PropagateTags: new(cmp.Or(s.Propagate, "NONE")),
 		AvailabilityZoneRebalancing: &s.Rebalancing, Deployments: []api.Deployment{}, Events: []api.ServiceEvent{},
 	}
 	_, out.PlatformFamily = d.platform()
+	if d.Definition != "" {
+		out.TaskDefinition = new(s.definitionARN(d.Definition))
+	}
+	if s.External {
+		out.TaskSets = []api.TaskSet{}
+	}
+	for _, set := range s.taskSets(now) {
+		out.TaskSets = append(out.TaskSets, set.view(s, by[set.Deployment.ID]))
+	}
 	if d.Network != nil {
 		out.RoleArn = new(roleARN(&aws.Call{Account: s.Account}, serviceRole))
 	}

@@ -53,6 +53,14 @@ func apiTour(u *user) {
 	shows(definition, "serviceRevisions[0].taskDefinition", "DescribeServiceRevisions", `"serviceRevisionArns":[%q]`,
 		list.get("serviceDeployments[0].targetServiceRevisionArn"))
 
+	const shop = `"cluster":"default","service":"shop"`
+	u.do("ecs CreateService", `"serviceName":"shop","deploymentController":{"type":"EXTERNAL"}`)
+	set := u.do("ecs CreateTaskSet", shop+`,"taskDefinition":"web"`).get("taskSet.taskSetArn")
+	shows("50", "taskSet.scale.value", "UpdateTaskSet", shop+`,"taskSet":%q,"scale":{"unit":"PERCENT","value":50}`, set)
+	shows("PRIMARY", "taskSet.status", "UpdateServicePrimaryTaskSet", shop+`,"primaryTaskSet":%q`, set)
+	shows(definition, "taskSets[0].taskDefinition", "DescribeTaskSets", shop)
+	shows("DRAINING", "taskSet.status", "DeleteTaskSet", shop+`,"taskSet":%q`, set)
+
 	u.do("ecs DeregisterTaskDefinition", `"taskDefinition":"web:1"`)
 	shows("[web]", "families", "ListTaskDefinitionFamilies", `"status":"INACTIVE"`)
 	shows("[DELETE_IN_PROGRESS]", "taskDefinitions[].status", "DeleteTaskDefinitions", `"taskDefinitions":["web:1"]`)

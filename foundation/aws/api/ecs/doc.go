@@ -46,6 +46,11 @@
 //   - UpdateService
 //   - UpdateTaskProtection
 //   - ExecuteCommand
+//   - CreateTaskSet
+//   - UpdateTaskSet
+//   - DeleteTaskSet
+//   - DescribeTaskSets
+//   - UpdateServicePrimaryTaskSet
 package ecs
 
 // SigningName is the service's name in a SigV4 credential scope.
@@ -103,6 +108,11 @@ const (
 	OpUpdateService                 = "UpdateService"
 	OpUpdateTaskProtection          = "UpdateTaskProtection"
 	OpExecuteCommand                = "ExecuteCommand"
+	OpCreateTaskSet                 = "CreateTaskSet"
+	OpUpdateTaskSet                 = "UpdateTaskSet"
+	OpDeleteTaskSet                 = "DeleteTaskSet"
+	OpDescribeTaskSets              = "DescribeTaskSets"
+	OpUpdateServicePrimaryTaskSet   = "UpdateServicePrimaryTaskSet"
 )
 
 // Operations returns the names of the operations that have types here.
@@ -152,5 +162,10 @@ func Operations() []string {
 		OpUpdateService,
 		OpUpdateTaskProtection,
 		OpExecuteCommand,
+		OpCreateTaskSet,
+		OpUpdateTaskSet,
+		OpDeleteTaskSet,
+		OpDescribeTaskSets,
+		OpUpdateServicePrimaryTaskSet,
 	}
 }

@@ -1436,6 +1436,18 @@ func TaskFilesystemTypeValues() []string {
 	}
 }
 
+// Values of TaskSetField.
+const (
+	TaskSetFieldTAGS = "TAGS"
+)
+
+// TaskSetFieldValues returns the values of TaskSetField.
+func TaskSetFieldValues() []string {
+	return []string{
+		TaskSetFieldTAGS,
+	}
+}
+
 // Values of TaskStopCode.
 const (
 	TaskStopCodeTaskFailedToStart         = "TaskFailedToStart"

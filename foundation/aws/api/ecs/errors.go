@@ -27,6 +27,7 @@ const (
 	CodeServiceNotFoundException                       = "ServiceNotFoundException"
 	CodeTargetNotConnectedException                    = "TargetNotConnectedException"
 	CodeTargetNotFoundException                        = "TargetNotFoundException"
+	CodeTaskSetNotFoundException                       = "TaskSetNotFoundException"
 	CodeUnsupportedFeatureException                    = "UnsupportedFeatureException"
 	CodeUpdateInProgressException                      = "UpdateInProgressException"
 )
@@ -144,6 +145,11 @@ type TargetNotConnectedException struct {
 
 // TargetNotFoundException is an error, code TargetNotFoundException, HTTP status 400.
 type TargetNotFoundException struct {
+	Message *string `json:"message,omitzero"`
+}
+
+// TaskSetNotFoundException is an error, code TaskSetNotFoundException, HTTP status 400.
+type TaskSetNotFoundException struct {
 	Message *string `json:"message,omitzero"`
 }
 

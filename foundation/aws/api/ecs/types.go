@@ -98,7 +98,7 @@ type CapacityProvider struct {
 	UpdateStatusReason *string `json:"updateStatusReason,omitzero"`
 }
 
-// CapacityProviderStrategyItem is part of Cluster, CreateClusterRequest, CreateServiceRequest, Deployment, PutClusterCapacityProvidersRequest, RunTaskRequest, Service, ServiceRevision, TaskSet, UpdateServiceRequest.
+// CapacityProviderStrategyItem is part of Cluster, CreateClusterRequest, CreateServiceRequest, CreateTaskSetRequest, Deployment, PutClusterCapacityProvidersRequest, RunTaskRequest, Service, ServiceRevision, TaskSet, UpdateServiceRequest.
 type CapacityProviderStrategyItem struct {
 	// value 0 to 100000
 	Base *int32 `json:"base,omitzero"`
@@ -356,6 +356,33 @@ type CreateServiceResponse struct {
 	Service *Service `json:"service,omitzero"`
 }
 
+// CreateTaskSetRequest belongs to CreateTaskSet.
+type CreateTaskSetRequest struct {
+	CapacityProviderStrategy []CapacityProviderStrategyItem `json:"capacityProviderStrategy,omitzero"`
+	ClientToken              *string                        `json:"clientToken,omitzero"`
+	// required
+	Cluster    *string `json:"cluster,omitzero"`
+	ExternalId *string `json:"externalId,omitzero"`
+	// one of the values of LaunchType
+	LaunchType           *string               `json:"launchType,omitzero"`
+	LoadBalancers        []LoadBalancer        `json:"loadBalancers,omitzero"`
+	NetworkConfiguration *NetworkConfiguration `json:"networkConfiguration,omitzero"`
+	PlatformVersion      *string               `json:"platformVersion,omitzero"`
+	Scale                *Scale                `json:"scale,omitzero"`
+	// required
+	Service           *string           `json:"service,omitzero"`
+	ServiceRegistries []ServiceRegistry `json:"serviceRegistries,omitzero"`
+	// number 0 to 50
+	Tags []Tag `json:"tags,omitzero"`
+	// required
+	TaskDefinition *string `json:"taskDefinition,omitzero"`
+}
+
+// CreateTaskSetResponse belongs to CreateTaskSet.
+type CreateTaskSetResponse struct {
+	TaskSet *TaskSet `json:"taskSet,omitzero"`
+}
+
 // CreatedAt is part of ListServiceDeploymentsRequest.
 type CreatedAt struct {
 	After  *time.Time `json:"after,omitzero"`
@@ -420,6 +447,22 @@ type DeleteTaskDefinitionsRequest struct {
 type DeleteTaskDefinitionsResponse struct {
 	Failures        []Failure        `json:"failures,omitzero"`
 	TaskDefinitions []TaskDefinition `json:"taskDefinitions,omitzero"`
+}
+
+// DeleteTaskSetRequest belongs to DeleteTaskSet.
+type DeleteTaskSetRequest struct {
+	// required
+	Cluster *string `json:"cluster,omitzero"`
+	Force   *bool   `json:"force,omitzero"`
+	// required
+	Service *string `json:"service,omitzero"`
+	// required
+	TaskSet *string `json:"taskSet,omitzero"`
+}
+
+// DeleteTaskSetResponse belongs to DeleteTaskSet.
+type DeleteTaskSetResponse struct {
+	TaskSet *TaskSet `json:"taskSet,omitzero"`
 }
 
 // Deployment is part of Service.
@@ -629,6 +672,22 @@ type DescribeTaskDefinitionResponse struct {
 	TaskDefinition *TaskDefinition `json:"taskDefinition,omitzero"`
 }
 
+// DescribeTaskSetsRequest belongs to DescribeTaskSets.
+type DescribeTaskSetsRequest struct {
+	// required
+	Cluster *string  `json:"cluster,omitzero"`
+	Include []string `json:"include,omitzero"`
+	// required
+	Service  *string  `json:"service,omitzero"`
+	TaskSets []string `json:"taskSets,omitzero"`
+}
+
+// DescribeTaskSetsResponse belongs to DescribeTaskSets.
+type DescribeTaskSetsResponse struct {
+	Failures []Failure `json:"failures,omitzero"`
+	TaskSets []TaskSet `json:"taskSets,omitzero"`
+}
+
 // DescribeTasksRequest belongs to DescribeTasks.
 type DescribeTasksRequest struct {
 	Cluster *string  `json:"cluster,omitzero"`
@@ -769,7 +828,7 @@ type FSxWindowsFileServerVolumeConfiguration struct {
 	RootDirectory *string `json:"rootDirectory,omitzero"`
 }
 
-// Failure is part of DeleteTaskDefinitionsResponse, DescribeCapacityProvidersResponse, DescribeClustersResponse, DescribeContainerInstancesResponse, DescribeServiceDeploymentsResponse, DescribeServiceRevisionsResponse, DescribeServicesResponse, DescribeTasksResponse, GetTaskProtectionResponse, RunTaskResponse, StartTaskResponse, UpdateContainerInstancesStateResponse, UpdateTaskProtectionResponse.
+// Failure is part of DeleteTaskDefinitionsResponse, DescribeCapacityProvidersResponse, DescribeClustersResponse, DescribeContainerInstancesResponse, DescribeServiceDeploymentsResponse, DescribeServiceRevisionsResponse, DescribeServicesResponse, DescribeTaskSetsResponse, DescribeTasksResponse, GetTaskProtectionResponse, RunTaskResponse, StartTaskResponse, UpdateContainerInstancesStateResponse, UpdateTaskProtectionResponse.
 type Failure struct {
 	Arn    *string `json:"arn,omitzero"`
 	Detail *string `json:"detail,omitzero"`
@@ -1095,7 +1154,7 @@ type ListTasksResponse struct {
 	TaskArns  []string `json:"taskArns,omitzero"`
 }
 
-// LoadBalancer is part of CreateServiceRequest, Service, ServiceRevision, TaskSet, UpdateServiceRequest.
+// LoadBalancer is part of CreateServiceRequest, CreateTaskSetRequest, Service, ServiceRevision, TaskSet, UpdateServiceRequest.
 type LoadBalancer struct {
 	AdvancedConfiguration *AdvancedConfiguration `json:"advancedConfiguration,omitzero"`
 	ContainerName         *string                `json:"containerName,omitzero"`
@@ -1349,7 +1408,7 @@ type NetworkBinding struct {
 	Protocol *string `json:"protocol,omitzero"`
 }
 
-// NetworkConfiguration is part of CreateServiceRequest, Deployment, RunTaskRequest, Service, ServiceRevision, StartTaskRequest, TaskSet, UpdateServiceRequest.
+// NetworkConfiguration is part of CreateServiceRequest, CreateTaskSetRequest, Deployment, RunTaskRequest, Service, ServiceRevision, StartTaskRequest, TaskSet, UpdateServiceRequest.
 type NetworkConfiguration struct {
 	AwsvpcConfiguration *AwsVpcConfiguration `json:"awsvpcConfiguration,omitzero"`
 }
@@ -1584,7 +1643,7 @@ type S3FilesVolumeConfiguration struct {
 	TransitEncryptionPort *int32  `json:"transitEncryptionPort,omitzero"`
 }
 
-// Scale is part of TaskSet.
+// Scale is part of CreateTaskSetRequest, TaskSet, UpdateTaskSetRequest.
 type Scale struct {
 	// one of the values of ScaleUnit
 	Unit  *string  `json:"unit,omitzero"`
@@ -1806,7 +1865,7 @@ type ServiceManagedEBSVolumeConfiguration struct {
 	VolumeType               *string               `json:"volumeType,omitzero"`
 }
 
-// ServiceRegistry is part of CreateServiceRequest, Service, ServiceRevision, TaskSet, UpdateServiceRequest.
+// ServiceRegistry is part of CreateServiceRequest, CreateTaskSetRequest, Service, ServiceRevision, TaskSet, UpdateServiceRequest.
 type ServiceRegistry struct {
 	ContainerName *string `json:"containerName,omitzero"`
 	ContainerPort *int32  `json:"containerPort,omitzero"`
@@ -1939,7 +1998,7 @@ type SystemControl struct {
 	Value     *string `json:"value,omitzero"`
 }
 
-// Tag is part of CapacityProvider, Cluster, ContainerInstance, CreateClusterRequest, CreateServiceRequest, DescribeTaskDefinitionResponse, EBSTagSpecification, ListTagsForResourceResponse, RegisterTaskDefinitionRequest, RegisterTaskDefinitionResponse, RunTaskRequest, Service, StartTaskRequest, TagResourceRequest, Task, TaskSet.
+// Tag is part of CapacityProvider, Cluster, ContainerInstance, CreateClusterRequest, CreateServiceRequest, CreateTaskSetRequest, DescribeTaskDefinitionResponse, EBSTagSpecification, ListTagsForResourceResponse, RegisterTaskDefinitionRequest, RegisterTaskDefinitionResponse, RunTaskRequest, Service, StartTaskRequest, TagResourceRequest, Task, TaskSet.
 type Tag struct {
 	// length 1 to 128
 	Key *string `json:"key,omitzero"`
@@ -2087,7 +2146,7 @@ type TaskOverride struct {
 	TaskRoleArn                   *string                        `json:"taskRoleArn,omitzero"`
 }
 
-// TaskSet is part of Service.
+// TaskSet is part of CreateTaskSetResponse, DeleteTaskSetResponse, DescribeTaskSetsResponse, Service, UpdateServicePrimaryTaskSetResponse, UpdateTaskSetResponse.
 type TaskSet struct {
 	CapacityProviderStrategy []CapacityProviderStrategyItem `json:"capacityProviderStrategy,omitzero"`
 	ClusterArn               *string                        `json:"clusterArn,omitzero"`
@@ -2213,6 +2272,21 @@ type UpdateContainerInstancesStateResponse struct {
 	Failures           []Failure           `json:"failures,omitzero"`
 }
 
+// UpdateServicePrimaryTaskSetRequest belongs to UpdateServicePrimaryTaskSet.
+type UpdateServicePrimaryTaskSetRequest struct {
+	// required
+	Cluster *string `json:"cluster,omitzero"`
+	// required
+	PrimaryTaskSet *string `json:"primaryTaskSet,omitzero"`
+	// required
+	Service *string `json:"service,omitzero"`
+}
+
+// UpdateServicePrimaryTaskSetResponse belongs to UpdateServicePrimaryTaskSet.
+type UpdateServicePrimaryTaskSetResponse struct {
+	TaskSet *TaskSet `json:"taskSet,omitzero"`
+}
+
 // UpdateServiceRequest belongs to UpdateService.
 type UpdateServiceRequest struct {
 	// one of the values of AvailabilityZoneRebalancing
@@ -2262,6 +2336,23 @@ type UpdateTaskProtectionRequest struct {
 type UpdateTaskProtectionResponse struct {
 	Failures       []Failure       `json:"failures,omitzero"`
 	ProtectedTasks []ProtectedTask `json:"protectedTasks,omitzero"`
+}
+
+// UpdateTaskSetRequest belongs to UpdateTaskSet.
+type UpdateTaskSetRequest struct {
+	// required
+	Cluster *string `json:"cluster,omitzero"`
+	// required
+	Scale *Scale `json:"scale,omitzero"`
+	// required
+	Service *string `json:"service,omitzero"`
+	// required
+	TaskSet *string `json:"taskSet,omitzero"`
+}
+
+// UpdateTaskSetResponse belongs to UpdateTaskSet.
+type UpdateTaskSetResponse struct {
+	TaskSet *TaskSet `json:"taskSet,omitzero"`
 }
 
 // VCpuCountRangeRequest is part of InstanceRequirementsRequest.

@@ -1,6 +1,7 @@
 package ecs
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
@@ -18,10 +19,17 @@ import (
 	"github.com/mulgadc/spinifex/internal/machinelab"
 )
 
+// recoverWithin bounds the time from the return of a process, or the death of a container, to a whole service. It allows
+// for the scheduler's lease.
+const recoverWithin = 45 * time.Second
+
+func roomy() machinelab.Options {
+	return machinelab.Options{Env: []string{"SPINIFEX_MACHINES_MEMORY_OVERCOMMIT=100"}}
+}
+
 func TestFaults(t *testing.T) {
-	roomy := []string{"SPINIFEX_MACHINES_MEMORY_OVERCOMMIT=100"}
 	t.Run("one node", func(t *testing.T) {
-		r := startRig(t, machinelab.Options{Env: roomy})
+		r := startRig(t, roomy())
 		t.Run("full disk", r.fullDisk) // first, while the image is not cached
 		t.Run("missing image", func(t *testing.T) {
 			r.failsToStart(t, r.image+"x", "^CannotPullContainerError: .*not found")
@@ -38,10 +46,11 @@ func TestFaults(t *testing.T) {
 	})
 	if *full {
 		t.Run("agent killed", func(t *testing.T) {
-			r := startRig(t, machinelab.Options{Apart: true, Env: roomy})
+			r := startRig(t, machinelab.Options{Apart: true, Env: roomy().Env})
 			r.survives(t, func() { require.NoError(t, r.Roles["agent"].Kill()) }, func() { r.StartRole("agent") })
 			r.killedWhileStarting(t)
 		})
+		t.Run("scheduler killed", killedInADeployment)
 		t.Run("three nodes", threeNodes)
 	}
 }
@@ -95,7 +104,8 @@ func (r *rig) ignoredSignal(t *testing.T) {
 	id := r.run(t, r.define(t, r.image, "trap '' TERM; sleep 600", 2))
 	r.task(t, id, "RUNNING")
 	asked := time.Now()
-	require.EqualValues(t, 137, *r.stop(t, id).Containers[0].ExitCode)
+	task := r.stop(t, id)
+	require.Equal(t, []any{"UserInitiated", int64(137)}, []any{*task.StopCode, *task.Containers[0].ExitCode})
 	require.GreaterOrEqual(t, time.Since(asked), 2*time.Second)
 }
 
@@ -113,10 +123,14 @@ func (r *rig) survives(t *testing.T, kill, restart func()) {
 	calls := r.oracle.edit(quitter, func(s *sighting) { s.command = "exit 42" }).calls
 	machinelab.Await(t, func() (bool, string) { return r.oracle.of(quitter).calls > calls, "it has not asked" })
 	restart()
+	restarted := time.Now()
 
 	ended := r.task(t, quitter, "STOPPED")
 	require.Equal(t, []any{"EssentialContainerExited", int64(42)}, []any{*ended.StopCode, *ended.Containers[0].ExitCode})
 	service, after := r.stable(t, quitter)
+	if *full { // not beside the other tests of CI
+		require.Less(t, time.Since(restarted), recoverWithin)
+	}
 	require.Subset(t, after, others)
 	require.Equal(t, started, r.task(t, others[0], "RUNNING").StartedAt)
 	require.Equal(t, count, r.oracle.peak(time.Time{}))
@@ -124,6 +138,46 @@ func (r *rig) survives(t *testing.T, kill, restart func()) {
 	require.Contains(t, machinelab.Shell(t, r.node, others[0],
 		"wget -qO- ${ECS_CONTAINER_METADATA_URI_V4%/v4/*}$AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"), `"AccessKeyId":"ASIA`)
 	r.finish(t, append(after, quitter))
+}
+
+// killedInADeployment kills the node that holds the scheduler's lease and all tasks, and then a container.
+func killedInADeployment(t *testing.T) {
+	const count = 20
+	r := startRig(t, roomy())
+	old := r.serve(t, count)
+	definition := r.beginDeployment(t)
+	var fresh []string
+	machinelab.Await(t, func() (bool, string) {
+		fresh = slices.DeleteFunc(r.oracle.known(), func(id string) bool { return slices.Contains(old, id) })
+		return len(fresh) > 0, "no new task has called"
+	})
+	r.node.Kill()
+	r.oracle.hears(t, fresh...)
+	r.node.Start()
+	r.node.WaitReady()
+	r.use(r.node)
+	service, ids := r.stable(t, old...)
+	require.Equal(t, definition, service.Deployments[0].TaskDefinition)
+	require.Subset(t, ids, fresh, "they are adopted")
+	require.Equal(t, 2*count, startsInEvents(service))
+	require.LessOrEqual(t, r.oracle.peak(time.Time{}), count*120/100, "maximumPercent")
+
+	var state struct {
+		PID int `json:"init_process_pid"`
+	}
+	text, err := os.ReadFile(filepath.Join(r.node.Dir, "machines", "task", "runc", ids[0]+"-0", "state.json"))
+	require.NoError(t, err)
+	require.NoError(t, json.Unmarshal(text, &state))
+	require.Positive(t, state.PID)
+	require.NoError(t, syscall.Kill(state.PID, syscall.SIGKILL))
+	killed := time.Now()
+	ended := r.task(t, ids[0], "STOPPED")
+	require.Equal(t, []any{"EssentialContainerExited", int64(137)}, []any{*ended.StopCode, *ended.Containers[0].ExitCode})
+	_, after := r.stable(t, ids[0])
+	t.Log("a killed container was replaced after", time.Since(killed).Round(time.Second/10))
+	require.Less(t, time.Since(killed), recoverWithin)
+	require.Subset(t, after, ids[1:])
+	r.finish(t, slices.Concat(old, after))
 }
 
 func startsInEvents(s *ecs.Service) (sum int) {

@@ -106,7 +106,22 @@ func (r *rig) killScheduler(t *testing.T) []string {
 	name, _, _ := strings.Cut(lease.Holder, "/")
 	holder := r.nodeIndex(name)
 	r.use(r.Nodes[(holder+1)%3])
-	definition, began := r.caller(t), time.Now()
+	began, definition := time.Now(), r.beginDeployment(t)
+	r.Nodes[holder].Kill()
+	service, _ := r.stable(t, old...)
+	t.Logf("the scheduler's node %s killed: deployed after %v", name, time.Since(began).Round(time.Second))
+	require.Equal(t, definition, service.Deployments[0].TaskDefinition)
+	r.Nodes[holder].Start()
+	r.whole(t)
+	service, ids := r.stable(t, old...)
+	require.LessOrEqual(t, r.oracle.peak(began), replicas+1, "maximumPercent")
+	require.Len(t, machinelab.Machines(t, r.node), startsInEvents(service))
+	return ids
+}
+
+// beginDeployment updates the service, a fifth of it at a time, and waits until a new task runs.
+func (r *rig) beginDeployment(t *testing.T) *string {
+	definition := r.caller(t)
 	_, err := r.ecs.UpdateService(&ecs.UpdateServiceInput{
 		Service: new("web"), TaskDefinition: definition,
 		DeploymentConfiguration: &ecs.DeploymentConfiguration{
@@ -120,14 +135,5 @@ func (r *rig) killScheduler(t *testing.T) []string {
 		require.Len(t, out.Services[0].Deployments, 2)
 		return *out.Services[0].Deployments[0].RunningCount > 0, out.String()
 	})
-	r.Nodes[holder].Kill()
-	service, _ := r.stable(t, old...)
-	t.Logf("the scheduler's node %s killed: deployed after %v", name, time.Since(began).Round(time.Second))
-	require.Equal(t, definition, service.Deployments[0].TaskDefinition)
-	r.Nodes[holder].Start()
-	r.whole(t)
-	service, ids := r.stable(t, old...)
-	require.LessOrEqual(t, r.oracle.peak(began), replicas+1, "maximumPercent")
-	require.Len(t, machinelab.Machines(t, r.node), startsInEvents(service))
-	return ids
+	return definition
 }

@@ -2,9 +2,11 @@ package ecs
 
 import (
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -81,6 +83,13 @@ func (o *oracle) edit(id string, change func(*sighting)) sighting {
 }
 
 func (o *oracle) of(id string) sighting { return o.edit(id, func(*sighting) {}) }
+
+// known lists the tasks that have ever called.
+func (o *oracle) known() []string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return slices.Collect(maps.Keys(o.tasks))
+}
 
 // hears waits until each task has called twice more, and checks that none has ever started twice.
 func (o *oracle) hears(t *testing.T, ids ...string) {

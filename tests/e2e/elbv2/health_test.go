@@ -40,7 +40,11 @@ func health(s *site) {
 	began := time.Now()
 	s.AwaitHealth(group, "Target.FailedHealthChecks", dead.TargetDescription)
 	s.AwaitHealth(group, "Target.ResponseCodeMismatch", sick.TargetDescription)
-	assert.Less(t, time.Since(began), 30*time.Second, "two checks 5 s apart, and a busy machine")
+	slack := 20 * time.Second // beside the other tests of CI
+	if *full {
+		slack = 5 * time.Second // a heartbeat, which reports it
+	}
+	assert.Less(t, time.Since(began), 2*5*time.Second+slack, "two checks 5 s apart")
 	t.Log("out of service after", time.Since(began))
 	for _, address := range s.web.Addresses {
 		assert.Equal(t, map[string]int{"200 good": 30}, s.client(address).count(30, url))

@@ -7,9 +7,10 @@ useradd -m bob
 # as SHELL COMMANDS
 as() { runuser -u ann -- "$1" -c 'eval "$(spinifex env)"; '"$2"; }
 kept() { as "$1" 'aws s3 cp s3://first-bucket/hello.txt -' | grep 'hello, cloud'; }
+session() { as bash 'set -e; . ./session.doc' | grep 'A.192\.0\.2\.1'; }
 
 (cd old && . ../debian.doc)
-as bash 'set -e; . ./session.doc' | grep 'A.192\.0\.2\.1'
+session
 { runuser -u bob -- spinifex env 2>&1 || true; } | grep 'usermod'
 ls /usr/share/man/man1/spinifex-up.1.gz
 fish -c 'complete -C "spinifex clu"' | grep cluster
@@ -32,4 +33,7 @@ rm -r /usr/local/bin/spinifex /usr/local/lib/systemd /etc/spinifex
 apt-get install -y ./new/dist/*.deb
 echo yes | DEBIAN_FRONTEND=teletype script -qec 'dpkg --purge spinifex' /dev/null | grep 'Delete all data'
 test ! -e /var/lib/spinifex
+
+(cd new && . ../debian.doc) # as on a machine that never had it
+session
 touch passed

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/internal/testkit"
@@ -23,10 +22,6 @@ func TestIncomplete(t *testing.T) {
 	nodes := make([]*NATSServer, len(c.Servers))
 	for i, srv := range c.Servers {
 		nodes[i] = &NATSServer{srv: srv}
-		testkit.Eventually(t, time.Minute, func() (bool, string) {
-			left := nodes[i].Incomplete([]string{"s"})
-			return len(left) == 0, fmt.Sprint(srv.Name(), left)
-		})
 	}
 
 	ctx, stop := context.WithCancel(t.Context())
@@ -38,11 +33,19 @@ func TestIncomplete(t *testing.T) {
 			}
 		})
 	}
-	for range 500 {
-		for i, n := range nodes {
-			assert.Emptyf(t, n.Incomplete([]string{"s"}), "n%d", i+1)
+	// A server calls a new stream healthy before it has begun its copy and unhealthy afterwards, so the first good look
+	// is no beginning to count from.
+	testkit.Eventually(t, time.Minute, func() (bool, string) {
+		for look := range 500 {
+			for _, n := range nodes {
+				usage, err := n.srv.Jsz(nil)
+				if left := n.Incomplete([]string{"s"}); err != nil || usage.Messages == 0 || len(left) > 0 {
+					return false, fmt.Sprint("look ", look, " at ", n.srv.Name(), left, err)
+				}
+			}
 		}
-	}
+		return true, ""
+	})
 	stop()
 	writing.Wait()
 

@@ -127,7 +127,9 @@ func life(t *testing.T, s *suite) {
 		assert.WithinDuration(t, time.Now(), exit.At, time.Minute)
 		assert.Empty(t, exit.Lost)
 	}
-	assert.Equal(t, "hello world\n/tmp\n[oops]\nhello world\n/tmp\n[oops]\n", ordered(s.text(t, "c1")))
+	text := s.text(t, "c1") // two pipes have no common order
+	assert.Equal(t, "hello world\n/tmp\nhello world\n/tmp\n", strings.ReplaceAll(text, "[oops]\n", ""))
+	assert.Equal(t, 2, strings.Count(text, "[oops]\n"))
 	all, err := s.List(t.Context())
 	require.NoError(t, err)
 	require.Len(t, all, 1)
@@ -137,19 +139,6 @@ func life(t *testing.T, s *suite) {
 	left, err := filepath.Glob(filepath.Join(s.dir, "containers", "*"))
 	require.NoError(t, err)
 	assert.Empty(t, left)
-}
-
-// ordered puts the error stream's line of a run behind the others: two pipes have no common order.
-func ordered(text string) string {
-	runs := strings.SplitAfter(text, "hello world\n")
-	for i, run := range runs {
-		if rest, ok := strings.CutPrefix(run, "[oops]\n"); ok {
-			if pwd, next, found := strings.Cut(rest, "\n"); found {
-				runs[i] = pwd + "\n[oops]\n" + next
-			}
-		}
-	}
-	return strings.Join(runs, "")
 }
 
 func refusals(t *testing.T, s *suite) {

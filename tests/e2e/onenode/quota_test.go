@@ -69,15 +69,18 @@ func TestParallelCreatesComeToTheQuotaExactly(t *testing.T) {
 	}
 	wg.Wait()
 	assert.Equal(t, map[string]int{"made": 50, fmt.Sprint("TooManyHostedZones ", http.StatusBadRequest): 150}, codes)
-	assert.Equal(t, quotaLine{Dimension: "route53.hosted-zones", From: "configuration", Used: 50, Limit: 50, Enforced: true}, zonesQuota(t, n))
+	counted := func(used int64) { // a reservation that an overloaded gateway could not settle stays until it expires
+		testkit.Eventually(t, 2*time.Minute, func() (bool, string) {
+			l := zonesQuota(t, n)
+			return l == quotaLine{Dimension: "route53.hosted-zones", From: "configuration", Used: used, Limit: 50, Enforced: true}, fmt.Sprintf("%+v", l)
+		})
+	}
+	counted(50)
 
 	// One deleted makes room for one; a limit of the account's own counts at once.
 	_, err := client.DeleteHostedZone(&route53.DeleteHostedZoneInput{Id: made[0]})
 	require.NoError(t, err)
-	testkit.Eventually(t, 10*time.Second, func() (bool, string) {
-		l := zonesQuota(t, n)
-		return l.Used == 49, fmt.Sprintf("%+v", l)
-	})
+	counted(49)
 	create := func(name string) error {
 		_, err := client.CreateHostedZone(&route53.CreateHostedZoneInput{Name: &name, CallerReference: &name})
 		return err

@@ -183,11 +183,12 @@ func (s *Service) firstDeployment(ctx context.Context, now *records.Snapshot, ca
 		if value(in.TaskDefinition) != "" || t.Network != nil || len(t.Balancers)+len(t.Registries) > 0 {
 			return notOfExternal()
 		}
+		trial := t // the service shows what it was given, not the cluster's defaults
 		if len(t.Strategy) == 0 {
 			t.LaunchType = cmp.Or(t.LaunchType, "EC2")
 		}
 		svc.Deployments = []deployment{{template: t, Retired: true}}
-		return nil
+		return cmp.Or(trial.resolveLaunch(records.Find[cluster](now, svc.Cluster)), svc.checkOptions(now))
 	}
 	d, err := activeDefinition(now, call, in.TaskDefinition)
 	if err != nil {

@@ -41,8 +41,11 @@ func findExternal(now *records.Snapshot, call *aws.Call, cluster, ref *string) (
 	return svc, nil
 }
 
-// checkOptions finds out whether the task sets can still make tasks with the service's options.
+// checkOptions finds out whether the service's options are valid, and its task sets can still make tasks with them.
 func (s *service) checkOptions(now *records.Snapshot) error {
+	if _, err := newRequest(&api.TaskDefinition{}, s.options); err != nil {
+		return err
+	}
 	for _, set := range s.taskSets(now) {
 		t := set.Deployment.template
 		d := records.Find[definition](now, t.Definition)

@@ -43,7 +43,16 @@ func (t *taskSet) desired(s *service) int32 {
 	if t.Status != active {
 		return 0
 	}
-	return int32(math.Ceil(float64(s.Desired) * t.Percent / 100))
+	const slack = 1e-12 // in floating point, 64.4% of 250 is a little more than 161
+	return int32(math.Ceil(float64(s.Desired) * t.Percent / 100 * (1 - slack)))
+}
+
+// dropPrimary makes the service stop describing itself by a task set. The launch type stays: Terraform would replace a
+// service whose launch type changes.
+func (s *service) dropPrimary() {
+	d := *s.primary()
+	d.template = template{LaunchType: d.LaunchType, Strategy: d.Strategy, Platform: d.Platform}
+	s.PrimaryTaskSet, s.Deployments = "", []deployment{d}
 }
 
 // taskSets are those of the service that have not ended, oldest first.
@@ -74,6 +83,9 @@ func (p *planner) planTaskSets(stored *service, tasks []*task) (put []resource.R
 		next := new(*set)
 		if alone.Status == inactive {
 			next.Status, next.Tags = inactive, nil
+			if svc.PrimaryTaskSet == set.Deployment.ID {
+				svc.dropPrimary()
+			}
 		} else {
 			next.Deployment, next.Steady = alone.Deployments[0], alone.Steady
 			svc.Events, svc.TaskSets = alone.Events, append(svc.TaskSets, set.Deployment.ID)

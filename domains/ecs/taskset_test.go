@@ -111,3 +111,44 @@ func TestTaskSetRefusalsAndTags(t *testing.T) {
 		assert.Equal(t, "0", r.do("ListServiceDeployments", `"service":"web"`).get("length(serviceDeployments || `[]`)"))
 	})
 }
+
+func TestAServiceWithoutTaskSetsIsCheckedToo(t *testing.T) {
+	onRig(t, 1, func(t *testing.T, r *rig) {
+		const create = `"serviceName":"s","deploymentController":{"type":"EXTERNAL"},`
+		const constraint = `"placementConstraints":[{"type":"memberOf","expression":"(("}]`
+		r.external(1)
+		for _, c := range [][3]string{
+			{"CreateService", create + constraint, "memberOf expression"},
+			{"CreateService", create + `"placementStrategy":[{"type":"binpack","field":"x"}]`, "A placement strategy is"},
+			{"CreateService", create + `"capacityProviderStrategy":[{"capacityProvider":"x"}]`, "not associated"},
+			{"CreateService", create + `"launchType":"FARGATE","platformVersion":"9"`, "PlatformUnknownException"},
+			{"CreateService", create + `"launchType":"MANAGED_INSTANCES"`, "managed instances"},
+			{"UpdateService", `"service":"web",` + constraint, "memberOf expression"},
+		} {
+			_, err := r.try(c[0], c[1])
+			assert.ErrorContains(t, err, c[2], c[1])
+		}
+		r.do("CreateService", create+`"launchType":"FARGATE","platformVersion":"LATEST","enableExecuteCommand":true`)
+	})
+}
+
+func TestAServiceForgetsItsDeletedPrimaryTaskSet(t *testing.T) {
+	onRig(t, 1, func(t *testing.T, r *rig) {
+		r.external(1)
+		id := r.addTaskSet("good", 0, ","+withBalancer)
+		r.do("UpdateServicePrimaryTaskSet", ofWeb+`,"primaryTaskSet":%q`, id)
+		r.do("DeleteTaskSet", ofWeb+`,"taskSet":%q`, id)
+		r.await("[]", r.service, "taskSets")
+		assert.Equal(t, "[<nil> <nil> []]", r.service("[taskDefinition, networkConfiguration, loadBalancers]"))
+	})
+}
+
+func TestAScaleIsRoundedUpOnlyForAFractionOfATask(t *testing.T) {
+	for _, c := range []struct {
+		of, want int32
+		percent  float64
+	}{{11, 1, 100.0 / 11}, {250, 161, 64.4}, {3, 2, 33.4}, {1, 1, 1e-20}, {5, 0, 0}, {maxDesired, maxDesired, 100}} {
+		set := taskSet{Status: active, Percent: c.percent}
+		assert.Equal(t, c.want, set.desired(&service{Desired: c.of}), "%v%% of %d", c.percent, c.of)
+	}
+}

@@ -21,8 +21,8 @@ const (
 	maxBalancers   = 5
 )
 
-// resolveCapacity applies the cluster's default strategy and checks that the definition suits the launch type.
-func (t *template) resolveCapacity(c *cluster, d *api.TaskDefinition, o options) (err error) {
+// resolveLaunch applies the cluster's default strategy, and checks what does not depend on the definition.
+func (t *template) resolveLaunch(c *cluster) (err error) {
 	if t.Strategy, err = c.checkStrategy(t.Strategy); err != nil {
 		return err
 	}
@@ -34,25 +34,35 @@ func (t *template) resolveCapacity(c *cluster, d *api.TaskDefinition, o options)
 	if t.fargate() {
 		t.Platform = cmp.Or(t.Platform, "LATEST")
 	}
-	switch err := checkFargate(d); {
+	switch {
 	case t.LaunchType != "" && len(t.Strategy) > 0:
 		return invalid("Specifying both a launch type and capacity provider strategy is not supported. Remove one " +
 			"and try again.")
+	case !t.fargate() && t.Platform != "":
+		return invalid("The platform version must be null when specifying an EC2 launch type.")
+	case t.fargate() && !slices.Contains([]string{"LATEST", latestPlatform, "1.3.0"}, t.Platform):
+		return aws.Errorf(api.CodePlatformUnknownException, "The specified platform does not exist. Use LATEST.")
+	}
+	return unsupported(map[string]bool{"managed instances": t.LaunchType == "MANAGED_INSTANCES"})
+}
+
+// resolveCapacity is resolveLaunch, and checks that the definition and the options suit the launch type.
+func (t *template) resolveCapacity(c *cluster, d *api.TaskDefinition, o options) error {
+	if err := t.resolveLaunch(c); err != nil {
+		return err
+	}
+	switch err := checkFargate(d); {
 	case o.Exec && d.TaskRoleArn == nil:
 		return invalid("ExecuteCommand cannot be enabled because a valid taskRoleArn is not being used. Specify a " +
 			"valid task role in your task definition and try again.")
-	case !t.fargate() && t.Platform != "":
-		return invalid("The platform version must be null when specifying an EC2 launch type.")
 	case !t.fargate():
 	case err != nil:
 		return invalid("Task definition does not support launch_type FARGATE. %s", refusal(err).Message)
 	case len(o.Constraints)+len(o.Strategies) > 0:
 		return invalid("Placement constraints and strategies are not supported with FARGATE launch type.")
-	case !slices.Contains([]string{"LATEST", latestPlatform, "1.3.0"}, t.Platform):
-		return aws.Errorf(api.CodePlatformUnknownException, "The specified platform does not exist. Use LATEST.")
 	}
-	_, err = newRequest(d, o)
-	return cmp.Or(err, unsupported(map[string]bool{"managed instances": t.LaunchType == "MANAGED_INSTANCES"}))
+	_, err := newRequest(d, o)
+	return err
 }
 
 // resolveNetwork checks the network configuration against the account's EC2 records, and returns its VPC.

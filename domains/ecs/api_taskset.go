@@ -83,7 +83,8 @@ func (t *taskSet) view(s *service, tasks tally, include ...string) api.TaskSet {
 		CapacityProviderStrategy: d.Strategy, NetworkConfiguration: d.Network,
 		LoadBalancers: present(d.Balancers), ServiceRegistries: present(d.Registries),
 	}
-	out.PlatformVersion, out.PlatformFamily = d.platform()
+	_, out.PlatformFamily = d.platform()
+	out.PlatformVersion = optional(d.Platform) // as given: Terraform replaces a set that shows another
 	return out
 }
 
@@ -200,12 +201,14 @@ func (s *Service) UpdateServicePrimaryTaskSet(ctx context.Context, call *aws.Cal
 	return &api.UpdateServicePrimaryTaskSetResponse{TaskSet: view}, err
 }
 
-// DeleteTaskSet makes a task set DRAINING; it is gone once its tasks have stopped.
+// DeleteTaskSet makes a task set DRAINING; it is gone once its tasks have stopped. As at AWS, only the primary one needs
+// force: Terraform deletes the others at whatever scale they have.
 func (s *Service) DeleteTaskSet(ctx context.Context, call *aws.Call,
 	in *api.DeleteTaskSetRequest) (*api.DeleteTaskSetResponse, error) {
 	view, err := s.editTaskSet(ctx, call, in.Cluster, in.Service, in.TaskSet, func(svc *service, set *taskSet) error {
-		if set.desired(svc) > 0 && !value(in.Force) {
-			return invalid("The task set cannot be deleted while it is scaled above 0. Scale it down, or use force.")
+		if svc.PrimaryTaskSet == set.Deployment.ID && set.desired(svc) > 0 && !value(in.Force) {
+			return invalid("The primary task set cannot be deleted while it is scaled above 0. Make another one primary, " +
+				"scale it down, or use force.")
 		}
 		set.Status, set.Steady = draining, false
 		return nil

@@ -39,7 +39,7 @@ func TestBlueGreenWithTaskSets(t *testing.T) {
 		assert.Contains(t, r.service("taskDefinition"), "/better:1")
 		assert.Empty(t, r.tasks("STOPPED"))
 
-		r.do("DeleteTaskSet", ofWeb+`,"taskSet":%q,"force":true`, blue)
+		r.do("DeleteTaskSet", ofWeb+`,"taskSet":%q`, blue)
 		r.await("DEACTIVATING", r.task(old[0]), "lastStatus")
 		assert.Equal(t, "DRAINING", r.service("taskSets[0].status"))
 		r.await("[[PRIMARY STEADY_STATE 3 3]]", r.service, sets)
@@ -90,6 +90,7 @@ func TestTaskSetRefusalsAndTags(t *testing.T) {
 		r.external(1)
 		r.do("CreateService", `"serviceName":"rolling","taskDefinition":"good","desiredCount":0,NETWORK`)
 		id := r.addTaskSet("good", 100, `,"tags":[{"key":"a","value":"1"}]`)
+		r.do("UpdateServicePrimaryTaskSet", ofWeb+`,"primaryTaskSet":%q`, id)
 		set, external := ofWeb+`,"taskSet":"`+id+`"`, `"serviceName":"s","deploymentController":{"type":"EXTERNAL"}`
 		for _, c := range [][3]string{
 			{"CreateTaskSet", `"cluster":"default","service":"rolling","taskDefinition":"good"`, "controller EXTERNAL"},
@@ -109,6 +110,7 @@ func TestTaskSetRefusalsAndTags(t *testing.T) {
 		r.do("TagResource", `"resourceArn":%q,"tags":[{"key":"b","value":"2"}]`, r.service("taskSets[0].taskSetArn"))
 		assert.Equal(t, "[a b]", r.do("DescribeTaskSets", ofWeb+`,"include":["TAGS"]`).get("taskSets[0].tags[].key"))
 		assert.Equal(t, "0", r.do("ListServiceDeployments", `"service":"web"`).get("length(serviceDeployments || `[]`)"))
+		assert.Equal(t, "DRAINING", r.do("DeleteTaskSet", set+`,"force":true`).get("taskSet.status"))
 	})
 }
 
@@ -151,4 +153,14 @@ func TestAScaleIsRoundedUpOnlyForAFractionOfATask(t *testing.T) {
 		set := taskSet{Status: active, Percent: c.percent}
 		assert.Equal(t, c.want, set.desired(&service{Desired: c.of}), "%v%% of %d", c.percent, c.of)
 	}
+}
+
+func TestATaskSetShowsThePlatformThatItWasGiven(t *testing.T) {
+	onRig(t, 1, func(t *testing.T, r *rig) {
+		r.external(0)
+		for _, platform := range []string{"1.3.0", "1.4.0", "LATEST"} {
+			r.addTaskSet("good", 0, `,"launchType":"FARGATE","platformVersion":"`+platform+`"`)
+		}
+		assert.Equal(t, "[1.3.0 1.4.0 LATEST]", r.service("taskSets[].platformVersion"))
+	})
 }

@@ -11,7 +11,10 @@ provider "aws" {
   default_tags { tags = { round = var.round } }
 }
 
-variable "round" { default = 1 }
+variable "round" {
+  type    = number # without it, -var gives a string, which equals no number
+  default = 1
+}
 
 data "aws_caller_identity" "me" {}
 data "aws_iam_session_context" "me" { arn = data.aws_caller_identity.me.arn }

@@ -187,7 +187,7 @@ func (s *Service) firstDeployment(ctx context.Context, now *records.Snapshot, ca
 		if len(t.Strategy) == 0 {
 			t.LaunchType = cmp.Or(t.LaunchType, "EC2")
 		}
-		svc.Deployments = []deployment{{template: t, Retired: true}}
+		svc.Own, svc.Deployments = t, []deployment{{template: t, Retired: true}}
 		return cmp.Or(trial.resolveLaunch(records.Find[cluster](now, svc.Cluster)), svc.checkOptions(now))
 	}
 	d, err := activeDefinition(now, call, in.TaskDefinition)

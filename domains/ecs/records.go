@@ -158,6 +158,8 @@ type service struct {
 	External       bool     `json:"external,omitzero"`
 	TaskSets       []string `json:"task_sets,omitzero"`
 	PrimaryTaskSet string   `json:"primary_task_set,omitzero"`
+	// Own is the template that an external service shows while it has no primary task set.
+	Own template `json:"own,omitzero"`
 	// Deployments begin with the primary one. An external service has one, retired, with the template that it shows.
 	Deployments []deployment `json:"deployments"`
 	Steady      bool         `json:"steady,omitzero"`

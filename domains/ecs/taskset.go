@@ -47,14 +47,6 @@ func (t *taskSet) desired(s *service) int32 {
 	return int32(math.Ceil(float64(s.Desired) * t.Percent / 100 * (1 - slack)))
 }
 
-// dropPrimary makes the service stop describing itself by a task set. The launch type stays: Terraform would replace a
-// service whose launch type changes.
-func (s *service) dropPrimary() {
-	d := *s.primary()
-	d.template = template{LaunchType: d.LaunchType, Strategy: d.Strategy, Platform: d.Platform}
-	s.PrimaryTaskSet, s.Deployments = "", []deployment{d}
-}
-
 // taskSets are those of the service that have not ended, oldest first.
 func (s *service) taskSets(now *records.Snapshot) (all []*taskSet) {
 	for _, id := range s.TaskSets {
@@ -84,7 +76,7 @@ func (p *planner) planTaskSets(stored *service, tasks []*task) (put []resource.R
 		if alone.Status == inactive {
 			next.Status, next.Tags = inactive, nil
 			if svc.PrimaryTaskSet == set.Deployment.ID {
-				svc.dropPrimary()
+				svc.PrimaryTaskSet, svc.Deployments = "", []deployment{{template: svc.Own, Retired: true}}
 			}
 		} else {
 			next.Deployment, next.Steady = alone.Deployments[0], alone.Steady

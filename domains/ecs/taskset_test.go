@@ -137,11 +137,11 @@ func TestAServiceWithoutTaskSetsIsCheckedToo(t *testing.T) {
 func TestAServiceForgetsItsDeletedPrimaryTaskSet(t *testing.T) {
 	onRig(t, 1, func(t *testing.T, r *rig) {
 		r.external(1)
-		id := r.addTaskSet("good", 0, ","+withBalancer)
+		id := r.addTaskSet("good", 0, `,"launchType":"FARGATE",`+withBalancer)
 		r.do("UpdateServicePrimaryTaskSet", ofWeb+`,"primaryTaskSet":%q`, id)
 		r.do("DeleteTaskSet", ofWeb+`,"taskSet":%q`, id)
 		r.await("[]", r.service, "taskSets")
-		assert.Equal(t, "[<nil> <nil> []]", r.service("[taskDefinition, networkConfiguration, loadBalancers]"))
+		assert.Equal(t, "[EC2 <nil> <nil> []]", r.service("[launchType, taskDefinition, networkConfiguration, loadBalancers]"))
 	})
 }
 

@@ -1,6 +1,7 @@
 package ec2
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -155,5 +156,24 @@ func TestSnapshotsGoToTheNodesAndBack(t *testing.T) {
 			assert.Equal(t, "snapshots/m", planStorage(r.records(), disks).take[next][0].Parent)
 		}
 		r.refuses("ConcurrentSnapshotLimitExceeded", "CreateSnapshot", `'VolumeId':'%s'`, vol)
+	})
+}
+
+type fixedDisks struct {
+	machinesapi.Storage
+	disks machinesapi.Disks
+}
+
+func (f fixedDisks) Disks(context.Context) (machinesapi.Disks, error) { return f.disks, nil }
+
+func TestAnOrphanedVolumeIsListedWithItsSize(t *testing.T) {
+	withInstances(t, func(t *testing.T, r *instanceRig) {
+		lost := &machinesapi.Volume{VolumeSpec: machinesapi.VolumeSpec{Service: api.Service, Size: 1 << 30}}
+		sweeper := &Service{records: r.s.records}
+		sweeper.deps.Storage = fixedDisks{disks: machinesapi.Disks{Volumes: map[string]*machinesapi.Volume{"vol-lost": lost}}}
+		found, err := sweeper.orphanedVolumes(t.Context())
+		require.NoError(t, err)
+		require.Len(t, found, 1)
+		assert.Equal(t, lost.Size, found[0].Bytes)
 	})
 }

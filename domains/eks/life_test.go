@@ -160,6 +160,10 @@ func TestVolumesGoByTheirPolicyAtTheMomentOfTheDeletion(t *testing.T) {
 			r.daemon("n2")
 			r.run("DescribeCluster name: k ~> !ResourceNotFound")
 			r.world.with(func() { assert.Equal(t, want, fmt.Sprint(slices.Sorted(maps.Values(r.world.policies)))) })
+			left, err := r.strayVolumes(t.Context())
+			require.NoError(t, err)
+			require.NotEmpty(t, left)
+			assert.EqualValues(t, 1<<30, left[0].Bytes, "an operator must not take it for empty")
 		})
 	}
 }

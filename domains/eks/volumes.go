@@ -115,7 +115,7 @@ func (s *Service) strayVolumes(ctx context.Context) (garbage []machinesapi.Garba
 		has := func(account *records.Snapshot) bool { return records.Find[cluster](account, id) != nil }
 		if id != "" && !slices.ContainsFunc(all, has) {
 			garbage = append(garbage, machinesapi.Garbage{
-				Kind: "volume", ID: name, Reason: "no EKS cluster has it", Manual: true,
+				Kind: "volume", ID: name, Reason: "no EKS cluster has it", Bytes: v.Size, Manual: true,
 				Remove: func(ctx context.Context) error { return s.Storage.DeleteVolume(ctx, name) },
 			})
 		}

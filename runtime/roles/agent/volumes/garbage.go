@@ -30,8 +30,10 @@ func (m *Manager) findGarbage(ctx context.Context) (found []machinesapi.Garbage,
 		return nil, err
 	}
 	add := func(store *volume.Store, kind, name, reason string) {
+		size, _ := store.Size(name) // it only informs; Remove reports what is wrong with the file
 		found = append(found, machinesapi.Garbage{
-			Kind: kind, ID: name, Reason: reason, Remove: func(context.Context) error { return store.Remove(name) },
+			Kind: kind, ID: name, Reason: reason, Bytes: size,
+			Remove: func(context.Context) error { return store.Remove(name) },
 		})
 	}
 	for _, file := range files {

@@ -235,6 +235,7 @@ func TestAMoveSurvivesAFullStoreAndAStoppedNode(t *testing.T) {
 		manual := map[string]bool{}
 		for _, g := range garbage {
 			manual[g.ID] = g.Manual
+			assert.EqualValues(t, size, g.Bytes, g.ID)
 		}
 		assert.Equal(t, map[string]bool{"vol.0": false, "without-record.0": true}, manual)
 	})

@@ -4,14 +4,12 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
-	"github.com/mulgadc/spinifex/domains/ecs/session"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/domains/ssm/sessionapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ecs"
 	"github.com/mulgadc/spinifex/foundation/aws/hosted"
-	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
 func (s *Service) execOperation() aws.Operation {
@@ -45,14 +43,11 @@ func nameOnlyContainer(_ *aws.Call, input any, lookup aws.Lookup) (aws.Implied, 
 }
 
 // ExecInGateway is the gateway's part of ExecuteCommand.
-func ExecInGateway(sessions session.Gateway) hosted.Service {
+func ExecInGateway() hosted.Service {
 	absolute := func(caller hosted.Caller, out *api.ExecuteCommandResponse) {
-		out.Session.StreamUrl = new("ws" + strings.TrimPrefix(caller.URL, "http") + *out.Session.StreamUrl)
+		out.Session.StreamUrl = new(sessionapi.URL(caller, *out.Session.StreamUrl))
 	}
-	return hosted.Service{
-		Operations: []aws.Operation{hosted.Completing((*Service)(nil).execOperation(), absolute)},
-		Mounts:     []hosted.Mount{sessions.Mount()},
-	}
+	return hosted.Service{Operations: []aws.Operation{hosted.Completing((*Service)(nil).execOperation(), absolute)}}
 }
 
 // ExecuteCommand authorizes a session. The command starts when the client opens it.
@@ -61,7 +56,7 @@ func (s *Service) ExecuteCommand(ctx context.Context, call *aws.Call,
 	if !*in.Interactive {
 		return nil, invalid("Interactive is the only mode supported currently.")
 	}
-	args, err := session.Split(*in.Command)
+	args, err := sessionapi.Split(*in.Command)
 	if err != nil {
 		return nil, invalid("The command is not valid: %v.", err)
 	}
@@ -76,14 +71,14 @@ func (s *Service) ExecuteCommand(ctx context.Context, call *aws.Call,
 	if err != nil {
 		return nil, err
 	}
-	id := resource.NewID("ecs-execute-command-")
-	token, err := s.deps.Tickets.Issue(session.Ticket{
+	id := s.deps.Tickets.NewID("ecs-execute-command")
+	token, err := s.deps.Tickets.Issue(sessionapi.Ticket{
 		Session: id, Account: call.Account, Machine: t.ID, Container: *in.Container, Args: args,
 	})
 	return &api.ExecuteCommandResponse{
 		ClusterArn: new(arnOf(call, kindCluster, t.Cluster)), TaskArn: new(t.arn()), Interactive: in.Interactive,
 		ContainerName: in.Container, ContainerArn: new(t.containerARN(*in.Container)),
-		Session: &api.Session{SessionId: &id, StreamUrl: new(session.Path(id)), TokenValue: &token},
+		Session: &api.Session{SessionId: &id, StreamUrl: new(sessionapi.Path(id)), TokenValue: &token},
 	}, err
 }
 

@@ -81,7 +81,7 @@ func (v view) status(r *machinesapi.Record) machinesapi.Status {
 func (v view) machine(r *machinesapi.Record) *machinesapi.Machine {
 	return &machinesapi.Machine{
 		Account: r.Account, Spec: r.Spec, Node: r.Node, Status: v.status(r), Unreachable: v.outage(r.Node) != nil,
-		Created: r.Created,
+		Driver: r.Driver, Created: r.Created,
 	}
 }
 

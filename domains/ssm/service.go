@@ -17,9 +17,10 @@ const signingName = "ssm"
 
 // Service carries out the operations. It is safe for concurrent use while its loops run.
 type Service struct {
-	host    domainapi.Host
-	records *records.Records
-	public  map[string]string
+	host     domainapi.Host
+	records  *records.Records
+	public   map[string]string
+	sessions Sessions
 }
 
 // New makes a Service.
@@ -77,7 +78,7 @@ func (s *Service) operations() []aws.Operation {
 	for i := range ops {
 		ops[i].Resources = namedParameters
 	}
-	return ops
+	return append(ops, s.startOperation(), s.terminateOperation())
 }
 
 // namedParameters returns the ARNs of the parameters, or the path, in any input.

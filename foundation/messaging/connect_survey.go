@@ -43,6 +43,9 @@ func (r *Reply) by(owner string) bool {
 	return r.From == "" || r.From == owner || strings.HasPrefix(r.From, owner+"/")
 }
 
+// ErrNoResponders is the error of a question on a subject at which no process listens.
+var ErrNoResponders = nats.ErrNoResponders
+
 // Answer answers the questions on subject, one after the other, next to all other processes that do, until ctx ends; it
 // returns the cause. answer returns nil for a question that is for another process. It must not take long.
 func (c *Conn) Answer(ctx context.Context, subject string, answer func(question []byte) ([]byte, error)) error {

@@ -8,6 +8,8 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/all"
 	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/ecs"
+	"github.com/mulgadc/spinifex/domains/ssm"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/hosted"
 )
@@ -20,7 +22,9 @@ func (p *process) hostedServices(host domainapi.Host) []hosted.Service {
 		p.issuersInGateway(),
 		logsInGateway(),
 		p.newECR(host).Hosted(),
-		p.execInGateway(),
+		p.sessionsInGateway(),
+		ecs.ExecInGateway(),
+		ssm.InGateway(),
 		p.newOchre(host, nil).Hosted(),
 		{Operations: p.newS3(host).Domain().Operations},
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/all/domainapi"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/domains/machines/streams"
+	"github.com/mulgadc/spinifex/domains/ssm/sessionapi"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/runtime/node"
 )
@@ -23,15 +24,16 @@ func (p *process) serveStreams(ctx context.Context) error {
 	return streams.Serve(ctx, p.conn, streams.AgentAddress(p.cfg.Node.Name), p.domains.agent.Streams())
 }
 
-// gatewayStreams reach all machines that have Spec.Gateway, through the daemon of a node.
+// gatewayStreams reach the sessions of a node's daemon and, through it, all machines that have Spec.Gateway.
 func (p *process) gatewayStreams(daemon string) machinesapi.Streams {
 	return streams.Client{Conn: p.conn, Address: streams.RelayAddress(daemon, p.cfg.Node.Name)}
 }
 
 // relayStreams is a daemon's side of gatewayStreams.
-func (p *process) relayStreams(fleet machinesapi.Machines) domainapi.Domain {
+func (p *process) relayStreams(fleet machinesapi.Machines, tickets *sessionapi.Tickets) domainapi.Domain {
+	relay := sessionapi.Relay{Streams: streams.Relay{Fleet: fleet}, Tickets: tickets, Fleet: fleet}
 	return domainapi.Domain{Loops: []domainapi.Loop{{Name: "machines.relay", Run: func(ctx context.Context) error {
-		return streams.Serve(ctx, p.conn, streams.RelayAddress(p.cfg.Node.Name, "*"), streams.Relay{Fleet: fleet})
+		return streams.Serve(ctx, p.conn, streams.RelayAddress(p.cfg.Node.Name, "*"), relay)
 	}}}}
 }
 

@@ -18,7 +18,6 @@ import (
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/ecr"
 	"github.com/mulgadc/spinifex/domains/ecs"
-	"github.com/mulgadc/spinifex/domains/ecs/session"
 	"github.com/mulgadc/spinifex/domains/eks"
 	"github.com/mulgadc/spinifex/domains/eks/issuer"
 	"github.com/mulgadc/spinifex/domains/iam"
@@ -30,6 +29,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/s3"
 	"github.com/mulgadc/spinifex/domains/secretsmanager"
 	"github.com/mulgadc/spinifex/domains/ssm"
+	"github.com/mulgadc/spinifex/domains/ssm/sessionapi"
 	"github.com/mulgadc/spinifex/domains/sts"
 	"github.com/mulgadc/spinifex/domains/tagging"
 	"github.com/mulgadc/spinifex/foundation/aws"
@@ -141,8 +141,8 @@ func (p *process) wireServices(ctx context.Context) (domainapi.Domains, error) {
 		return nil, err
 	}
 	sessions := sts.New(sts.Deps{Identities: identities, Sealer: sealer, Tokens: p.webTokens()})
-	secrets, parameters := secretsmanager.New(host), ssm.New(host).WithPublic(eksParameters())
-	ec2Service := p.newEC2(host, fleet, identities, sessions)
+	ec2Service, tickets := p.newEC2(host, fleet, identities, sessions), sessionapi.NewTickets(p.cfg.Node.Name)
+	secrets, parameters := secretsmanager.New(host), p.newSSM(host, fleet, ec2Service, tickets)
 	balancers, certificates, err := p.newELB(host, fleet, ec2Service, quotas)
 	if err != nil {
 		return nil, err
@@ -153,7 +153,7 @@ func (p *process) wireServices(ctx context.Context) (domainapi.Domains, error) {
 		secrets.Domain(),
 		parameters.Domain(),
 		certificates.Domain(),
-		p.relayStreams(fleet),
+		p.relayStreams(fleet, tickets),
 		p.newS3(host).Domain(),
 		p.logsDomain(host),
 		p.newECR(host).Domain(),
@@ -163,14 +163,14 @@ func (p *process) wireServices(ctx context.Context) (domainapi.Domains, error) {
 		balancers.Domain(),
 		fleet.StorageSweep(ec2Service),
 	}
-	registries, tickets := &lateRegistries{}, session.NewTickets(p.cfg.Node.Name)
+	registries := &lateRegistries{}
 	containers := p.newECS(ecs.Deps{
 		Images: p.newECR(host), Logs: p.newLogs(host),
 		Registries: registries, Tickets: tickets,
 		Host: host, Machines: fleet, Networks: ec2Service, Sessions: sessions, Secrets: secrets, Parameters: parameters,
 		TargetGroups: balancers,
 	}, identities, services)
-	services = append(services, containers.Domain(), p.taskCredentials(containers.TaskCredentials), p.execTickets(tickets))
+	services = append(services, containers.Domain(), p.taskCredentials(containers.TaskCredentials), p.sessionTickets(tickets))
 	databases, err := p.newRDS(rds.Deps{Host: host, Machines: fleet, Storage: fleet, Networks: ec2Service, Secrets: secrets})
 	clusters, eksErr := p.newEKS(eks.Deps{Host: host, Machines: fleet, Storage: fleet, Networks: ec2Service, Stacks: balancers,
 		Sessions: sessions, Principals: identities, Admit: withinQuotas(quotas)})
@@ -248,6 +248,13 @@ func (p *process) newEC2(host domainapi.Host, fleet *machines.Service, identitie
 		Machines: fleet, Storage: fleet, Lease: host.Lease(ec2.InstanceLeaseKey), Observe: host.Observe,
 		Profiles: identities, Sessions: sessions,
 		Logs: p.newLogs(host), Permit: flowLogPermit(host, identities),
+	})
+}
+
+// newSSM makes Parameter Store and Session Manager.
+func (p *process) newSSM(host domainapi.Host, fleet *machines.Service, instances *ec2.Service, tickets *sessionapi.Tickets) *ssm.Service {
+	return ssm.New(host).WithPublic(eksParameters()).WithSessions(ssm.Sessions{
+		Instances: instances.Resources, Machine: fleet.Get, Tickets: tickets, End: p.endSession,
 	})
 }
 

@@ -101,6 +101,8 @@ type Machine struct {
 	// Spec is without Env and Files, which are sealed.
 	Spec Spec   `json:"spec"`
 	Node string `json:"node"`
+	// Driver is the one that runs it, also where Spec leaves the choice to the node.
+	Driver string `json:"driver"`
 	// Status follows Spec at once: after an Ensure that stops the machine it is Stopping, never a stale Running.
 	Status
 	// Unreachable is set while the node's agent is silent. Status is then the last that is known.

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/aws/aws-sdk-go/service/ecs"
+	"github.com/aws/aws-sdk-go/service/ssm"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -97,6 +98,14 @@ func (s *site) testExec(t *testing.T) {
 			processes := s.shell(t, task, "busybox ps")
 			return !strings.Contains(processes, "sleep 4321"), processes
 		})
+	})
+	t.Run("TerminateSession ends it", func(t *testing.T) {
+		out := must(s.ecs.ExecuteCommand(request(`sh -c 'echo begun; sleep 1234'`)))(t)
+		c := s.plugin(t, out)
+		c.shows(t, "begun")
+		must(ssm.New(s.node.Session()).TerminateSession(&ssm.TerminateSessionInput{SessionId: out.Session.SessionId}))(t)
+		require.NoError(t, c.Wait())
+		assert.Contains(t, c.screen.String(), "the session was terminated")
 	})
 	t.Run("refusals", func(t *testing.T) {
 		for want, in := range map[string]*ecs.ExecuteCommandInput{

@@ -23,7 +23,7 @@ var (
 	plugins = flag.String("terraform", "", "run Terraform with the AWS provider in this `directory`, and record its calls")
 )
 
-func TestMain(m *testing.M) { machinelab.Main(m, &binary) }
+func TestMain(m *testing.M) { machinelab.MainWithTools(m, &binary, []string{"session-manager-plugin"}) }
 
 // TestInstances shares one cloud among its subtests, each with an account of its own.
 func TestInstances(t *testing.T) {
@@ -39,7 +39,7 @@ func TestInstances(t *testing.T) {
 	})
 	for name, test := range map[string]func(*user){
 		"FirstSession": firstSession, "Waiters": waiters, "Roles": roles, "Policies": policies, "Quota": quota,
-		"Terraform": terraform,
+		"Terraform": terraform, "Shell": shell,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

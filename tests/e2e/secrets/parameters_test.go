@@ -31,6 +31,13 @@ func parameters(t *testing.T, node *cloud.Node) {
 		call(c.PutParameter(put.SetName(bad).SetType("String"))).fails(t, "ValidationException")
 	}
 
+	// Sessions that open are tested where instances run.
+	for _, target := range []string{"i-0123456789abcdef0", "*", "ecs:default_task_container"} {
+		call(c.StartSession(&ssm.StartSessionInput{Target: &target})).fails(t, "TargetNotConnected")
+	}
+	call(c.TerminateSession(&ssm.TerminateSessionInput{SessionId: new("ada")})).fails(t, "ValidationException")
+	call(c.TerminateSession(&ssm.TerminateSessionInput{SessionId: new("ada-0123456789ab0123456789abcdef0")})).ok(t) // its daemon is gone
+
 	one := new(int64(1))
 	labelled := call(c.LabelParameterVersion(&ssm.LabelParameterVersionInput{Name: name, ParameterVersion: one, Labels: list("old", "2")})).ok(t)
 	assert.Equal(t, list("2"), labelled.InvalidLabels)

@@ -15,6 +15,8 @@
 //   - AddTagsToResource
 //   - RemoveTagsFromResource
 //   - ListTagsForResource
+//   - StartSession
+//   - TerminateSession
 package ssm
 
 // Service is the service's name in a SigV4 credential scope.
@@ -41,6 +43,8 @@ const (
 	OpAddTagsToResource       = "AddTagsToResource"
 	OpRemoveTagsFromResource  = "RemoveTagsFromResource"
 	OpListTagsForResource     = "ListTagsForResource"
+	OpStartSession            = "StartSession"
+	OpTerminateSession        = "TerminateSession"
 )
 
 // Operations returns the names of the operations that have types here.
@@ -59,5 +63,7 @@ func Operations() []string {
 		OpAddTagsToResource,
 		OpRemoveTagsFromResource,
 		OpListTagsForResource,
+		OpStartSession,
+		OpTerminateSession,
 	}
 }

@@ -9,6 +9,7 @@ const (
 	CodeIncompatiblePolicyException          = "IncompatiblePolicyException"
 	CodeInternalServerError                  = "InternalServerError"
 	CodeInvalidAllowedPatternException       = "InvalidAllowedPatternException"
+	CodeInvalidDocument                      = "InvalidDocument"
 	CodeInvalidFilterKey                     = "InvalidFilterKey"
 	CodeInvalidFilterOption                  = "InvalidFilterOption"
 	CodeInvalidFilterValue                   = "InvalidFilterValue"
@@ -26,6 +27,7 @@ const (
 	CodeParameterVersionLabelLimitExceeded   = "ParameterVersionLabelLimitExceeded"
 	CodeParameterVersionNotFound             = "ParameterVersionNotFound"
 	CodePoliciesLimitExceededException       = "PoliciesLimitExceededException"
+	CodeTargetNotConnected                   = "TargetNotConnected"
 	CodeTooManyTagsError                     = "TooManyTagsError"
 	CodeTooManyUpdates                       = "TooManyUpdates"
 	CodeUnsupportedParameterType             = "UnsupportedParameterType"
@@ -54,6 +56,11 @@ type InternalServerError struct {
 // InvalidAllowedPatternException is an error, code InvalidAllowedPatternException, HTTP status 400.
 type InvalidAllowedPatternException struct {
 	Message *string `json:"message,omitzero"`
+}
+
+// InvalidDocument is an error, code InvalidDocument, HTTP status 400.
+type InvalidDocument struct {
+	Message *string `json:"Message,omitzero"`
 }
 
 // InvalidFilterKey is an error, code InvalidFilterKey, HTTP status 400.
@@ -136,6 +143,11 @@ type ParameterVersionNotFound struct {
 // PoliciesLimitExceededException is an error, code PoliciesLimitExceededException, HTTP status 400.
 type PoliciesLimitExceededException struct {
 	Message *string `json:"message,omitzero"`
+}
+
+// TargetNotConnected is an error, code TargetNotConnected, HTTP status 400.
+type TargetNotConnected struct {
+	Message *string `json:"Message,omitzero"`
 }
 
 // TooManyTagsError is an error, code TooManyTagsError, HTTP status 400.

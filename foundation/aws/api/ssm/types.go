@@ -286,12 +286,43 @@ type RemoveTagsFromResourceRequest struct {
 type RemoveTagsFromResourceResult struct {
 }
 
+// StartSessionRequest belongs to StartSession.
+type StartSessionRequest struct {
+	DocumentName *string             `json:"DocumentName,omitzero"`
+	Parameters   map[string][]string `json:"Parameters,omitzero"`
+	// length 1 to 256
+	Reason *string `json:"Reason,omitzero"`
+	// required; length 1 to 400
+	Target *string `json:"Target,omitzero"`
+}
+
+// StartSessionResponse belongs to StartSession.
+type StartSessionResponse struct {
+	// length 1 to 96
+	SessionId *string `json:"SessionId,omitzero"`
+	StreamUrl *string `json:"StreamUrl,omitzero"`
+	// length 0 to 300
+	TokenValue *string `json:"TokenValue,omitzero"`
+}
+
 // Tag is part of AddTagsToResourceRequest, ListTagsForResourceResult, PutParameterRequest.
 type Tag struct {
 	// required; length 1 to 128
 	Key *string `json:"Key,omitzero"`
 	// required; length 0 to 256
 	Value *string `json:"Value,omitzero"`
+}
+
+// TerminateSessionRequest belongs to TerminateSession.
+type TerminateSessionRequest struct {
+	// required; length 1 to 96
+	SessionId *string `json:"SessionId,omitzero"`
+}
+
+// TerminateSessionResponse belongs to TerminateSession.
+type TerminateSessionResponse struct {
+	// length 1 to 96
+	SessionId *string `json:"SessionId,omitzero"`
 }
 
 // UnlabelParameterVersionRequest belongs to UnlabelParameterVersion.

@@ -1,4 +1,4 @@
-package session
+package datachannel
 
 import (
 	"cmp"
@@ -13,11 +13,11 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/domains/ssm/sessionapi"
 	"github.com/mulgadc/spinifex/foundation/aws/hosted"
 )
 
 const (
-	pathPrefix = "/v1/data-channel/"
 	// openTimeout bounds the wait for the token, the handshake and the last message.
 	openTimeout = 15 * time.Second
 	// maxMessage bounds a message of the client. The plugin sends 1 KiB of input at a time.
@@ -26,13 +26,10 @@ const (
 
 var errToken = errors.New("the session's token is unknown, used or expired")
 
-// Path is where a gateway serves a session.
-func Path(id string) string { return pathPrefix + id + "?role=publish_subscribe" }
-
 // Gateway serves the WebSockets of sessions.
 type Gateway struct {
 	// Redeem calls Tickets.Redeem in the daemon of a node.
-	Redeem func(ctx context.Context, node, token string) (*Ticket, error)
+	Redeem func(ctx context.Context, node, token string) (*sessionapi.Ticket, error)
 	// Streams reach machines through the daemon of a node.
 	Streams func(node string) machinesapi.Streams
 	Log     *slog.Logger
@@ -40,7 +37,7 @@ type Gateway struct {
 
 // Mount is the handler. Newer plugins sign their request for ssmmessages, but the token alone authorizes it.
 func (g Gateway) Mount() hosted.Mount {
-	return hosted.Mount{Prefix: pathPrefix, Service: "ssmmessages", Serve: g.serve}
+	return hosted.Mount{Prefix: sessionapi.PathPrefix, Service: "ssmmessages", Serve: g.serve}
 }
 
 func (g Gateway) serve(w http.ResponseWriter, r *http.Request, gate hosted.Gate) {
@@ -52,7 +49,7 @@ func (g Gateway) serve(w http.ResponseWriter, r *http.Request, gate hosted.Gate)
 	}
 	defer func() { _ = ws.Close(websocket.StatusNormalClosure, "") }()
 	ws.SetReadLimit(maxMessage)
-	id := strings.TrimPrefix(r.URL.Path, pathPrefix)
+	id := strings.TrimPrefix(r.URL.Path, sessionapi.PathPrefix)
 	ticket, err := g.admit(r.Context(), ws, id)
 	if err == nil {
 		err = gate.Hold(ticket.Account)
@@ -69,18 +66,18 @@ func (g Gateway) serve(w http.ResponseWriter, r *http.Request, gate hosted.Gate)
 	_ = sendJSON(ctx, ws, typeClosed, closed) // the client may be gone
 }
 
-func (g Gateway) admit(ctx context.Context, ws *websocket.Conn, id string) (*Ticket, error) {
+func (g Gateway) admit(ctx context.Context, ws *websocket.Conn, id string) (*sessionapi.Ticket, error) {
 	ctx, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
 	var open struct{ TokenValue string }
 	if _, raw, err := ws.Read(ctx); err != nil || json.Unmarshal(raw, &open) != nil {
 		return nil, errToken
 	}
-	token := tokenForm.FindStringSubmatch(open.TokenValue)
-	if token == nil {
+	node, ok := sessionapi.TokenNode(open.TokenValue)
+	if !ok {
 		return nil, errToken
 	}
-	ticket, err := g.Redeem(ctx, token[1], token[0])
+	ticket, err := g.Redeem(ctx, node, open.TokenValue)
 	if err != nil {
 		return nil, errors.New("the daemon that started the session does not answer")
 	}
@@ -90,7 +87,7 @@ func (g Gateway) admit(ctx context.Context, ws *websocket.Conn, id string) (*Tic
 	return ticket, nil
 }
 
-func (g Gateway) run(ctx context.Context, ws *websocket.Conn, t *Ticket) error {
+func (g Gateway) run(ctx context.Context, ws *websocket.Conn, t *sessionapi.Ticket) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	idle := time.AfterFunc(idleTimeout, func() { cancel(errors.New("the session timed out due to inactivity")) })
@@ -102,12 +99,13 @@ func (g Gateway) run(ctx context.Context, ws *websocket.Conn, t *Ticket) error {
 	if err != nil {
 		return err
 	}
-	code, err := g.Streams(t.Daemon).Run(ctx, t.Account, t.Machine, machinesapi.Process{
+	name := cmp.Or(t.Stream, t.Machine) // during an upgrade, a daemon may name no stream
+	code, err := g.Streams(t.Daemon).Run(ctx, t.Account, name, machinesapi.Process{
 		Container: t.Container, Args: t.Args, User: "0:0", Env: []string{"TERM=xterm-256color"},
 		Terminal: size, Resize: c.sizes, Stdin: c.stdin(ctx), Stdout: c.stdout(ctx),
 	})
 	err = cmp.Or(context.Cause(ctx), err)
-	g.Log.Info("exec session ended", "session", t.Session, "account", t.Account, "task", t.Machine,
+	g.Log.Info("session ended", "session", t.Session, "account", t.Account, "machine", t.Machine,
 		"exit_code", code, "error", err)
 	return err
 }

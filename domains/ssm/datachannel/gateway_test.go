@@ -1,4 +1,4 @@
-package session
+package datachannel
 
 import (
 	"context"
@@ -8,45 +8,15 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/coder/websocket"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/domains/ssm/sessionapi"
 	"github.com/mulgadc/spinifex/foundation/aws/hosted"
 )
-
-func TestSplit(t *testing.T) {
-	for command, want := range map[string][]string{
-		" ls  -l\r\n": {"ls", "-l"}, `sh -c 'echo "$A" \n'`: {"sh", "-c", `echo "$A" \n`},
-		`a\ b "" "c\"\n"d`: {"a b", "", `c"\nd`}, "": nil, `a "b`: nil, `a\`: nil, "a\x00": nil,
-	} {
-		got, err := Split(command)
-		assert.Equal(t, want, got, command)
-		assert.Equal(t, want == nil, err != nil, command)
-	}
-}
-
-func TestTicketsAreBoundedAndExpire(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		tickets := NewTickets("n1")
-		var token string
-		for range maxTickets {
-			token, _ = tickets.Issue(Ticket{Account: "a"})
-		}
-		_, err := tickets.Issue(Ticket{Account: "a"})
-		assert.ErrorContains(t, err, "Throttling")
-		_, err = tickets.Issue(Ticket{Account: "b"})
-		assert.NoError(t, err)
-		<-time.After(ticketLife + time.Second)
-		assert.Nil(t, tickets.Redeem(token))
-		_, err = tickets.Issue(Ticket{Account: "a"})
-		assert.NoError(t, err)
-	})
-}
 
 type openGate struct{ hosted.Gate }
 
@@ -63,18 +33,20 @@ func (threeKeys) Run(_ context.Context, _, _ string, p machinesapi.Process) (int
 }
 
 func TestSessionTakesInputAndItsTokenOnce(t *testing.T) {
-	tickets := NewTickets("n1")
-	token, err := tickets.Issue(Ticket{Session: "s1"})
+	tickets := sessionapi.NewTickets("n1")
+	token, err := tickets.Issue(sessionapi.Ticket{Session: "s1"})
 	require.NoError(t, err)
 	g := Gateway{
-		Redeem:  func(_ context.Context, _, token string) (*Ticket, error) { return tickets.Redeem(token), nil },
+		Redeem: func(_ context.Context, _, token string) (*sessionapi.Ticket, error) {
+			return tickets.Redeem(token), nil
+		},
 		Streams: func(string) machinesapi.Streams { return threeKeys{} }, Log: slog.New(slog.DiscardHandler),
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { g.serve(w, r, openGate{}) }))
 	defer server.Close()
 	var ws *websocket.Conn
 	open := func(token string) {
-		conn, _, err := websocket.Dial(t.Context(), server.URL+Path("s1"), nil)
+		conn, _, err := websocket.Dial(t.Context(), server.URL+sessionapi.Path("s1"), nil)
 		require.NoError(t, err)
 		t.Cleanup(func() { _ = conn.CloseNow() })
 		ws = conn

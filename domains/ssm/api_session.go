@@ -1,0 +1,163 @@
+package ssm
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/domains/ssm/sessionapi"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	ec2types "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/ssm"
+	"github.com/mulgadc/spinifex/foundation/aws/hosted"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+)
+
+const (
+	// shellDocument is what AWS runs for a session that names no document.
+	shellDocument = "SSM-SessionManagerRunShell"
+	loginShell    = `cd; test -x /bin/bash && exec /bin/bash -l; exec /bin/sh -l`
+)
+
+// Sessions is what Session Manager needs of its process.
+type Sessions struct {
+	// Instances returns an account's EC2 records, and Machine one of its machines.
+	Instances func(ctx context.Context, account string) (*records.Snapshot, error)
+	Machine   func(ctx context.Context, account, name string) (*machinesapi.Machine, error)
+	Tickets   *sessionapi.Tickets
+	// End calls Tickets.End in the daemon with a sessionapi.Mark. That there is no such daemon is no error.
+	End func(ctx context.Context, mark, account, id string) error
+}
+
+// WithSessions must be called before the service is used.
+func (s *Service) WithSessions(sessions Sessions) *Service {
+	s.sessions = sessions
+	return s
+}
+
+// InGateway is the gateway's part of StartSession.
+func InGateway() hosted.Service {
+	absolute := func(caller hosted.Caller, out *api.StartSessionResponse) {
+		out.StreamUrl = new(sessionapi.URL(caller, *out.StreamUrl))
+	}
+	return hosted.Service{Operations: []aws.Operation{hosted.Completing((*Service)(nil).startOperation(), absolute)}}
+}
+
+func (s *Service) startOperation() aws.Operation {
+	op := aws.NewOperation(signingName, api.OpStartSession, true, func(call *aws.Call, in *api.StartSessionRequest) []string {
+		arns := []string{instanceARN(call, *in.Target)}
+		if namesShell(call, in.DocumentName) {
+			arns = append(arns, ownARN(call, "document/"+shellDocument))
+		}
+		return arns
+	}, s.StartSession)
+	op.Prepare = targetTags
+	return op
+}
+
+func (s *Service) terminateOperation() aws.Operation {
+	return aws.NewOperation(signingName, api.OpTerminateSession, true, func(call *aws.Call, in *api.TerminateSessionRequest) []string {
+		return []string{ownARN(call, "session/"+*in.SessionId)}
+	}, s.TerminateSession)
+}
+
+func ownARN(call *aws.Call, name string) string {
+	return aws.ARN{Service: signingName, Region: call.Region, Account: call.Account, Resource: name}.String()
+}
+
+func instanceARN(call *aws.Call, id string) string {
+	return aws.ARN{Service: ec2types.Service, Region: call.Region, Account: call.Account, Resource: "instance/" + id}.String()
+}
+
+func namesShell(call *aws.Call, document *string) bool {
+	name := resource.Value(document)
+	return name == shellDocument || name == ownARN(call, "document/"+shellDocument)
+}
+
+// targetTags gives the instance its tags as ssm:resourceTag, by which AWS's policies for sessions go. IAM itself knows
+// them only under aws: and under the service of the ARN.
+func targetTags(call *aws.Call, input any, lookup aws.Lookup) (aws.Implied, error) {
+	id := *input.(*api.StartSessionRequest).Target
+	if !resource.IsID("i-", id) { // a filter would take it for a pattern
+		return aws.Implied{}, notConnected(id, "only EC2 instances are targets")
+	}
+	out, err := lookup(ec2types.Service, ec2types.OpDescribeTags,
+		&ec2types.DescribeTagsRequest{Filters: []ec2types.Filter{{Name: new("resource-id"), Values: []string{id}}}})
+	if err != nil {
+		return aws.Implied{}, err
+	}
+	keys := map[string][]string{}
+	for _, t := range out.(*ec2types.DescribeTagsResult).Tags {
+		key := "ssm:resourceTag/" + strings.ToLower(*t.Key)
+		keys[key] = append(keys[key], resource.Value(t.Value))
+	}
+	return aws.Implied{Conditions: map[string]map[string][]string{instanceARN(call, id): keys}}, nil
+}
+
+func notConnected(target, why string) error {
+	return aws.Errorf(api.CodeTargetNotConnected, "%s is not connected: %s.", target, why)
+}
+
+// StartSession authorizes a shell in an instance. It starts when the client opens the session.
+func (s *Service) StartSession(ctx context.Context, call *aws.Call, in *api.StartSessionRequest) (*api.StartSessionResponse, error) {
+	switch {
+	case in.DocumentName != nil && !namesShell(call, in.DocumentName):
+		return nil, aws.Errorf(api.CodeInvalidDocument, "Document %s does not exist. This cloud has only %s, a shell: "+
+			"no port forwarding, SSH or commands.", *in.DocumentName, shellDocument)
+	case len(in.Parameters) > 0:
+		return nil, aws.Errorf("ValidationException", "The document %s takes no parameters.", shellDocument)
+	}
+	if err := s.checkTarget(ctx, call.Account, *in.Target); err != nil {
+		return nil, err
+	}
+	// As at AWS, the ID begins with the caller's name, so that a policy can allow users to end only their own.
+	id := s.sessions.Tickets.NewID(call.Principal[strings.LastIndexAny(call.Principal, ":/")+1:])
+	token, err := s.sessions.Tickets.Issue(sessionapi.Ticket{
+		Session: id, Account: call.Account, Machine: *in.Target, Args: []string{"/bin/sh", "-c", loginShell},
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &api.StartSessionResponse{SessionId: &id, StreamUrl: new(sessionapi.Path(id)), TokenValue: &token}, nil
+}
+
+// checkTarget goes by EC2's record first, because an account also has the machines that services run for it.
+func (s *Service) checkTarget(ctx context.Context, account, id string) error {
+	now, err := s.sessions.Instances(ctx, account)
+	if err != nil {
+		return resource.StoreError(signingName, err)
+	}
+	switch i := records.Find[ec2api.Instance](now, id); {
+	case i == nil:
+		return notConnected(id, "the account has no such EC2 instance")
+	case i.State != ec2api.InstanceRunning:
+		return notConnected(id, "the instance is "+i.State)
+	}
+	switch m, err := s.sessions.Machine(ctx, account, id); {
+	case errors.Is(err, machinesapi.ErrNotFound), err == nil && m.State != machinesapi.Running:
+		return notConnected(id, "the instance is not running")
+	case err != nil:
+		return resource.StoreError(signingName, err)
+	case m.Driver != "container":
+		return notConnected(id, "the instance is a virtual machine, and only system containers have sessions; use SSH")
+	case m.Unreachable:
+		return notConnected(id, "the instance's node is unreachable")
+	}
+	return nil
+}
+
+// TerminateSession ends a session of an instance or of ECS Exec. One that has ended is no error.
+func (s *Service) TerminateSession(ctx context.Context, call *aws.Call,
+	in *api.TerminateSessionRequest) (*api.TerminateSessionResponse, error) {
+	mark, ok := sessionapi.MarkOf(*in.SessionId)
+	if !ok {
+		return nil, aws.Errorf("ValidationException", "%s is not the ID of a session.", *in.SessionId)
+	}
+	if err := s.sessions.End(ctx, mark, call.Account, *in.SessionId); err != nil {
+		return nil, aws.Unavailable("The daemon that has the session does not answer; try again.").WithCause(err)
+	}
+	return &api.TerminateSessionResponse{SessionId: in.SessionId}, nil
+}

@@ -1,0 +1,60 @@
+package daemon
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"strings"
+
+	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/ssm/datachannel"
+	"github.com/mulgadc/spinifex/domains/ssm/sessionapi"
+	"github.com/mulgadc/spinifex/foundation/aws/hosted"
+	"github.com/mulgadc/spinifex/foundation/messaging"
+)
+
+const (
+	// redeemPrefix and a node are where that node's daemon answers the token of a session with its ticket, or with null.
+	redeemPrefix = "spinifex.ecs.redeem."
+	// endSessionPrefix and the sessionapi.Mark of a node are where its daemon takes "<account> <session>" from others.
+	endSessionPrefix = "spinifex.session.end."
+)
+
+// sessionTickets are the loops by which a daemon hands its tickets to gateways, and ends its sessions.
+func (p *process) sessionTickets(tickets *sessionapi.Tickets) domainapi.Domain {
+	redeem := func(_ context.Context, token []byte) ([]byte, error) {
+		return json.Marshal(tickets.Redeem(string(token)))
+	}
+	end := func(question []byte) ([]byte, error) {
+		account, id, _ := strings.Cut(string(question), " ")
+		tickets.End(account, id)
+		return []byte("ended"), nil
+	}
+	return domainapi.Domain{Loops: []domainapi.Loop{
+		{Name: "sessions.tickets", Run: func(ctx context.Context) error {
+			return p.conn.AnswerParallel(ctx, redeemPrefix+p.cfg.Node.Name, parallelRequests, redeem)
+		}},
+		{Name: "sessions.end", Run: func(ctx context.Context) error {
+			return p.conn.Answer(ctx, endSessionPrefix+sessionapi.Mark(p.cfg.Node.Name), end)
+		}},
+	}}
+}
+
+func (p *process) endSession(ctx context.Context, mark, account, id string) error {
+	_, err := p.conn.Raw().RequestWithContext(ctx, endSessionPrefix+mark, []byte(account+" "+id))
+	if errors.Is(err, messaging.ErrNoResponders) { // its sessions have ended with it
+		return nil
+	}
+	return err
+}
+
+func (p *process) sessionsInGateway() hosted.Service {
+	redeem := func(ctx context.Context, node, token string) (ticket *sessionapi.Ticket, err error) {
+		answer, err := p.conn.Raw().RequestWithContext(ctx, redeemPrefix+node, []byte(token))
+		if err == nil {
+			err = json.Unmarshal(answer.Data, &ticket)
+		}
+		return ticket, err
+	}
+	return hosted.Service{Mounts: []hosted.Mount{datachannel.Gateway{Redeem: redeem, Streams: p.gatewayStreams, Log: p.log}.Mount()}}
+}

@@ -18,11 +18,11 @@ const agentTimeout = 10 * time.Second
 func (s *Service) Console(ctx context.Context, account, name string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
 	defer cancel()
-	out, err := s.askAgent(ctx, account, name, nil)
+	out, err := s.askAgent(ctx, account, machinesapi.Request{Machine: name})
 	if err != nil {
 		return nil, err
 	}
-	return out.Stdout, nil
+	return out.Output.Stdout, nil
 }
 
 // Exec implements machinesapi.Machines.
@@ -34,7 +34,22 @@ func (s *Service) Exec(ctx context.Context, account, name string, c machinesapi.
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout+agentTimeout)
 	defer cancel()
-	return s.askAgent(ctx, account, name, &c)
+	reply, err := s.askAgent(ctx, account, machinesapi.Request{Machine: name, Command: &c})
+	if err != nil {
+		return nil, err
+	}
+	return &reply.Output, nil
+}
+
+// Usage asks a running machine's agent what it uses. It is nil if the agent is of a release that does not tell.
+func (s *Service) Usage(ctx context.Context, account, name string) (*machinesapi.Usage, error) {
+	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
+	defer cancel()
+	out, err := s.askAgent(ctx, account, machinesapi.Request{Machine: name, Usage: true})
+	if err != nil {
+		return nil, err
+	}
+	return out.Usage, nil
 }
 
 // Run implements machinesapi.Streams.
@@ -64,13 +79,14 @@ func (s *Service) reach(ctx context.Context, account, name string) (*machinesapi
 	return r, err
 }
 
-func (s *Service) askAgent(ctx context.Context, account, name string,
-	command *machinesapi.Command) (*machinesapi.Output, error) {
+func (s *Service) askAgent(ctx context.Context, account string, request machinesapi.Request) (*machinesapi.Reply, error) {
+	name := request.Machine
 	r, err := s.reach(ctx, account, name)
 	if err != nil {
 		return nil, err
 	}
-	body, err := json.Marshal(machinesapi.Request{Machine: name, UID: r.UID, Command: command})
+	request.UID = r.UID
+	body, err := json.Marshal(request)
 	if err != nil {
 		return nil, err
 	}
@@ -86,5 +102,5 @@ func (s *Service) askAgent(ctx context.Context, account, name string,
 	case reply.Error != "":
 		return nil, fmt.Errorf("%s on %s: %s", name, r.Node, reply.Error)
 	}
-	return &reply.Output, nil
+	return &reply, nil
 }

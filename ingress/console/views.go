@@ -2,6 +2,7 @@ package consoleingress
 
 import (
 	"regexp"
+	"slices"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 )
@@ -10,7 +11,7 @@ import (
 const (
 	DescribeCluster = "DescribeCluster"
 	GetLastChange   = "GetLastChange"
-	GetTaskUsage    = "GetTaskUsage"
+	GetUsage        = "GetUsage"
 	TraceNetwork    = "TraceNetwork"
 )
 
@@ -28,23 +29,32 @@ type Question struct {
 
 // view is an action on one resource, and the permission that it needs there.
 type view struct {
-	action, permission, service string
-	resource                    *regexp.Regexp
+	action, permission string
+	resources          []form
+}
+
+// form is that of the last part of a service's ARNs.
+type form struct {
+	service string
+	*regexp.Regexp
 }
 
 var (
 	interfaceForm = regexp.MustCompile(`^network-interface/eni-[0-9a-f]{8,17}$`)
+	instanceForm  = regexp.MustCompile(`^instance/i-[0-9a-f]{8,17}$`)
 	taskForm      = regexp.MustCompile(`^task/[0-9a-f]{32}$`)
+	balancerForm  = regexp.MustCompile(`^loadbalancer/(app|net)/[A-Za-z0-9-]{1,32}/[0-9a-f]{16}$`)
+	databaseForm  = regexp.MustCompile(`^db:[a-z][a-z0-9-]{0,62}$`)
 )
 
 func (s *Server) traceNetwork(r request) (any, error) {
-	return s.relay(r, view{
-		action: TraceNetwork, permission: "ec2:StartNetworkInsightsAnalysis", service: "ec2", resource: interfaceForm,
-	})
+	return s.relay(r, view{TraceNetwork, "ec2:StartNetworkInsightsAnalysis", []form{{"ec2", interfaceForm}}})
 }
 
-func (s *Server) getTaskUsage(r request) (any, error) {
-	return s.relay(r, view{action: GetTaskUsage, permission: "cloudwatch:GetMetricData", service: "ecs", resource: taskForm})
+func (s *Server) getUsage(r request) (any, error) {
+	return s.relay(r, view{GetUsage, "cloudwatch:GetMetricData", []form{
+		{"ec2", instanceForm}, {"ecs", taskForm}, {"elasticloadbalancing", balancerForm}, {"rds", databaseForm},
+	}})
 }
 
 func (s *Server) relay(r request, v view) (any, error) {
@@ -56,11 +66,12 @@ func (s *Server) relay(r request, v view) (any, error) {
 	if err := r.decode(&q); err != nil {
 		return nil, err
 	}
-	if !v.resource.MatchString(q.Resource) {
-		return nil, aws.Errorf("ValidationError", "The resource must match %s.", v.resource)
+	at := slices.IndexFunc(v.resources, func(f form) bool { return f.MatchString(q.Resource) })
+	if at < 0 {
+		return nil, aws.Errorf("ValidationError", "The resource must match one of %v.", v.resources)
 	}
 	q.Action, q.Account = v.action, call.Account
-	arn := aws.ARN{Service: v.service, Region: s.opts.Region, Account: call.Account, Resource: q.Resource}.String()
+	arn := aws.ARN{Service: v.resources[at].service, Region: s.opts.Region, Account: call.Account, Resource: q.Resource}.String()
 	if err = r.gate.Permit(r.Context(), aws.Permission{Action: v.permission, Resource: arn}, aws.ResourcePolicy{}); err != nil {
 		return nil, err
 	}

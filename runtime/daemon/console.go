@@ -14,9 +14,10 @@ import (
 	"github.com/mulgadc/spinifex/domains/all"
 	"github.com/mulgadc/spinifex/domains/all/domainapi"
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
+	"github.com/mulgadc/spinifex/domains/elbv2"
 	"github.com/mulgadc/spinifex/domains/iam"
 	"github.com/mulgadc/spinifex/domains/machines"
-	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/domains/rds"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/hosted"
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
@@ -78,12 +79,14 @@ func invalidQuestion(why string) error { return aws.Errorf("ValidationError", "%
 // consoleViews answer the console's questions in a daemon.
 type consoleViews struct {
 	*process
-	fleet *machines.Service
-	trail *auditlog.Log
+	fleet     *machines.Service
+	balancers *elbv2.Service
+	databases *rds.Service
+	trail     *auditlog.Log
 }
 
-func (p *process) consoleInDaemon(fleet *machines.Service) (d domainapi.Domain) {
-	views := consoleViews{p, fleet, auditlog.New(p.conn.JetStream(), p.size)}
+func (p *process) consoleInDaemon(fleet *machines.Service, balancers *elbv2.Service, databases *rds.Service) (d domainapi.Domain) {
+	views := consoleViews{p, fleet, balancers, databases, auditlog.New(p.conn.JetStream(), p.size)}
 	listen := func(name, subject string) domainapi.Loop {
 		return domainapi.Loop{Name: name, Run: func(ctx context.Context) error {
 			return p.conn.AnswerParallel(ctx, subject, parallelRequests, views.answer)
@@ -102,15 +105,15 @@ func (v consoleViews) answer(ctx context.Context, question []byte) ([]byte, erro
 	if err != nil {
 		return nil, err
 	}
-	switch id := path.Base(q.Resource); q.Action {
+	switch q.Action {
 	case consoleingress.DescribeCluster:
 		answer.Value, err = v.describeCluster(ctx)
 	case consoleingress.GetLastChange:
 		answer.Value, err = v.lastChange(ctx, q.Account)
-	case consoleingress.GetTaskUsage:
-		answer.Value, err = v.taskUsage(ctx, q.Account, id)
+	case consoleingress.GetUsage:
+		answer.Value, err = v.usage(ctx, q.Account, q.Resource)
 	case consoleingress.TraceNetwork:
-		answer.Value, err = v.trace(ctx, id, q)
+		answer.Value, err = v.trace(ctx, path.Base(q.Resource), q)
 	default:
 		err = fmt.Errorf("unknown action %q", q.Action)
 	}
@@ -145,25 +148,6 @@ func (v consoleViews) lastChange(ctx context.Context, account string) (string, e
 		return "", err
 	}
 	return last.ID, err
-}
-
-func (v consoleViews) checkRunning(ctx context.Context, account, id string) error {
-	m, err := v.fleet.Get(ctx, account, id)
-	if errors.Is(err, machinesapi.ErrNotFound) || err == nil && m.State != machinesapi.Running {
-		return invalidQuestion(id + " is not running.")
-	}
-	return err
-}
-
-func (v consoleViews) taskUsage(ctx context.Context, account, id string) (any, error) {
-	if err := v.checkRunning(ctx, account, id); err != nil {
-		return nil, err
-	}
-	usage, err := v.fleet.TaskUsage(ctx)
-	if used, measured := usage[id]; measured {
-		return used, nil
-	}
-	return nil, err
 }
 
 // trace follows a packet as far as the account's own resources: the rules of others are not its to see.

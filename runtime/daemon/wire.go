@@ -192,7 +192,7 @@ func (p *process) wireServices(ctx context.Context) (domainapi.Domains, error) {
 	services = append(services, identities.Domain(iam.NewAccountKeeper(host, services.Accounts())),
 		sessions.Domain(),
 		cloudtrail.New(cloudtrail.Deps{Look: auditlog.New(p.conn.JetStream(), p.size).Look, Sealer: sealer}).Domain())
-	services = append(services, p.consoleInDaemon(fleet), p.blobSweep(services))
+	services = append(services, p.consoleInDaemon(fleet, balancers, databases), p.blobSweep(services))
 	return append(services, tagging.New(tagging.Deps{Kinds: services.Taggable(), Sealer: sealer}).Domain()), nil
 }
 

@@ -1,4 +1,4 @@
-// The client's side of a Session Manager data channel, which carries the terminals of tasks.
+// The client's side of a Session Manager data channel, which carries the terminals of tasks and instances.
 import { fromUtf8, utf8 } from '../data'
 
 /** The offsets of the fields of a message. */

@@ -83,6 +83,7 @@ export const balancers: Kind[] = [
       { op: 'SetSecurityGroups' },
       { op: 'SetSubnets', fields: ['Subnets'] },
     ],
+    measured: balancer => balancer.LoadBalancerArn.split(':').at(-1),
     children: [listeners],
     views: { Attributes: 'DescribeLoadBalancerAttributes' },
     terraform: { type: 'aws_lb', args: 'Name load_balancer_type=Type internal=Scheme Subnets SecurityGroups' },

@@ -35,7 +35,11 @@ export const compute: Kind[] = [
       { op: 'CreateImage' },
     ],
     remove: { op: 'TerminateInstances', label: 'Terminate' },
-    panels: { 'System log': lazy(() => import('../panels/SystemLog')) },
+    panels: {
+      'System log': lazy(() => import('../panels/SystemLog')),
+      Terminal: lazy(() => import('../panels/InstanceShell')),
+    },
+    measured: instance => `instance/${instance.InstanceId}`,
     terraform: {
       type: 'aws_instance',
       args: 'count=MinCount count=MaxCount ami=ImageId InstanceType KeyName SubnetId vpc_security_group_ids=SecurityGroupIds UserData',

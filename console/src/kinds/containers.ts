@@ -46,11 +46,8 @@ const tasks: Kind = {
   create: { op: 'RunTask', fields: ['taskDefinition', ...placement], initial: { launchType: 'FARGATE' } },
   remove: { op: 'StopTask' },
   tags: lowerCaseTags,
-  panels: {
-    Terminal: lazy(() => import('../panels/Shell')),
-    Logs: lazy(() => import('../panels/TaskLogs')),
-    Metrics: lazy(() => import('../panels/TaskMetrics')),
-  },
+  panels: { Terminal: lazy(() => import('../panels/TaskShell')), Logs: lazy(() => import('../panels/TaskLogs')) },
+  measured: task => `task/${lastPart(task.taskArn)}`,
 }
 
 const services: Kind = {

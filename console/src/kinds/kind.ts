@@ -53,6 +53,8 @@ export interface Kind {
   panels?: Record<string, ComponentType<Resource>>
   children?: Kind[]
   views?: Record<string, string>
+  /** The last part of the ARN of a resource that has charts. */
+  measured?: (item: Data) => string
   tags?: Tagging
   terraform?: Terraform
 }

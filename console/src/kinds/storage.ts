@@ -78,6 +78,7 @@ export const storage: Kind[] = [
       { op: 'CreateDBSnapshot' },
     ],
     remove: { op: 'DeleteDBInstance', fields: finalSnapshot },
+    measured: database => `db:${database.DBInstanceIdentifier}`,
     terraform: {
       type: 'aws_db_instance',
       args: `identifier=DBInstanceIdentifier Engine EngineVersion instance_class=DBInstanceClass AllocatedStorage

@@ -3,7 +3,7 @@ import Container from '@cloudscape-design/components/container'
 import Header from '@cloudscape-design/components/header'
 import SpaceBetween from '@cloudscape-design/components/space-between'
 import Tabs from '@cloudscape-design/components/tabs'
-import { type ReactNode } from 'react'
+import { lazy, type ReactNode } from 'react'
 import { call } from '../aws/client'
 import { loadModel } from '../aws/model'
 import { cliCommand } from '../code/cli'
@@ -17,6 +17,8 @@ import { kinds } from '../kinds/all'
 import { columnsOf, idOf, type Kind, listInput, listItems, nameOf, type Resource, resourceOf } from '../kinds/kind'
 import { TagsPanel } from '../panels/TagsPanel'
 import { useRoute, withQuery } from '../route'
+
+const Metrics = lazy(() => import('../panels/Metrics'))
 
 export function crumbsOf([key, id, ...rest]: string[], among = kinds, base = '#'): { text: string; href: string }[] {
   if (!key) return []
@@ -63,6 +65,7 @@ function Detail(resource: Resource) {
         <Properties data={item} />
       </Container>,
     ),
+    ...(kind.measured ? [tab('Metrics', <Metrics {...resource} />)] : []),
     ...(kind.tags ? [tab('Tags', <TagsPanel {...resource} />)] : []),
     tab('Code', <AsCode {...resource} />),
   ]

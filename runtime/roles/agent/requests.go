@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/mulgadc/spinifex/domains/machines/lifecycle"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
@@ -18,30 +19,41 @@ func (a *Agent) Answer(ctx context.Context, body []byte) ([]byte, error) {
 	if err := json.Unmarshal(body, &request); err != nil {
 		return nil, fmt.Errorf("decode a request: %w", err)
 	}
-	output, err := a.serve(ctx, request)
-	reply := machinesapi.Reply{Output: output, NotRunning: errors.Is(err, machine.ErrNotRunning)}
+	reply, err := a.serve(ctx, request)
 	if err != nil {
-		reply.Error = err.Error()
+		reply.Error, reply.NotRunning = err.Error(), errors.Is(err, machine.ErrNotRunning)
 	}
 	return json.Marshal(reply)
 }
 
-func (a *Agent) serve(ctx context.Context, request machinesapi.Request) (machinesapi.Output, error) {
+func (a *Agent) serve(ctx context.Context, request machinesapi.Request) (reply machinesapi.Reply, _ error) {
 	for _, d := range a.opts.Drivers {
-		switch seen, err := status(ctx, d, request.Machine); {
+		seen, err := status(ctx, d, request.Machine)
+		switch {
 		case err != nil:
-			return machinesapi.Output{}, err
 		case !lifecycle.BootedBy(seen.Token, request.UID): // one of the same name may be another account's
+			continue
+		case request.Usage:
+			reply.Usage, err = measure(ctx, d, request.Machine)
 		case request.Command == nil:
-			return consoleTail(ctx, d, request.Machine)
+			reply.Output, err = consoleTail(ctx, d, request.Machine)
 		default:
-			return execute(ctx, d, request.Machine, request.Command)
+			reply.Output, err = execute(ctx, d, request.Machine, request.Command)
 		}
+		return reply, err
 	}
-	if request.Command != nil {
-		return machinesapi.Output{}, machine.ErrNotRunning
+	if request.Command != nil || request.Usage {
+		return reply, machine.ErrNotRunning
 	}
-	return machinesapi.Output{}, nil
+	return reply, nil
+}
+
+func measure(ctx context.Context, d machine.Driver, name string) (*machinesapi.Usage, error) {
+	stats, err := d.Stats(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return &machinesapi.Usage{At: time.Now().UTC(), CPU: stats.CPU, Memory: stats.Memory}, nil
 }
 
 func consoleTail(ctx context.Context, d machine.Driver, name string) (machinesapi.Output, error) {

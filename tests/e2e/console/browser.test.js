@@ -45,10 +45,7 @@ async function answered(name, address) {
 }
 
 async function useShell() {
-  await admin.press('Connect')
-  await admin.finds(page.locator('.xterm-rows', { hasText: '#' }))
-  await page.keyboard.insertText('echo answer $((6*7))')
-  await page.keyboard.press('Enter')
+  await admin.enters('echo answer $((6*7))')
   await admin.sees('answer 42')
 }
 
@@ -62,7 +59,7 @@ const ask = (visitor, action, input) =>
     [action, input],
   )
 
-let task, networkInterface
+let task, instance, networkInterface
 
 step('the link signs in; the session survives a reload, and no key is stored', async t => {
   await admin.sees('Who leads what')
@@ -127,16 +124,21 @@ step('a task has a shell, logs that follow, and metrics', async () => {
   await admin.sees('tick 1')
   await admin.sees(`tick ${+(await page.getByRole('log').innerText()).match(/(\d+)\s*$/)[1] + 1}`)
   await admin.shot('task-logs')
-  await admin.tab('Metrics')
-  await admin.sees(/iB of 512 MiB/)
+  await admin.seesCharts(1, '512 MiB')
   await admin.shot('task-metrics')
 })
 
-step('an instance starts', async () => {
+step('an instance starts, and has a shell and metrics', async () => {
   await admin.open('instances')
   await admin.create('Launch instance', { Name: 'web', 'Image ID': /tiny/, 'Subnet ID': /front/ })
   await admin.follow('web')
+  instance = page.url().split('/').at(-1)
   await admin.sees(/^running$/)
+  await admin.tab('Terminal')
+  await useShell()
+  await admin.shot('instance-terminal')
+  await admin.seesCharts(1, '1 GiB')
+  await admin.shot('instance-metrics')
 })
 
 step('the map draws a path, and says what blocks one', async () => {
@@ -223,7 +225,7 @@ step('a user without rights sees what is denied and why, until the password is g
   await ada.isRefused(/You lack the permission ec2:DescribeVpcs.*because no identity-based policy allows/s)
   await ada.shot('denied')
   assert.match(
-    (await ask(ada, 'GetTaskUsage', { resource: `task/${task}` })).message,
+    (await ask(ada, 'GetUsage', { resource: `task/${task}` })).message,
     /not authorized to perform: cloudwatch:GetMetricData/,
   )
 
@@ -238,13 +240,27 @@ step("another account signs in with a key, reaches nothing of the first's, and s
   const tenant = await Visitor.arrive(browser)
   await tenant.signIn({ 'Access key ID': ` ${TENANT_KEY} `, 'Secret access key': TENANT_SECRET })
   await tenant.sees('ConsoleLogin')
-  assert.match((await ask(tenant, 'GetTaskUsage', { resource: `task/${task}` })).message, /is not running/)
+  for (const resource of [`task/${task}`, `instance/${instance}`]) {
+    assert.equal((await ask(admin, 'GetUsage', { resource })).length, 1)
+    assert.deepEqual(await ask(tenant, 'GetUsage', { resource }), [])
+  }
+  for (const resource of ['db:shop', 'loadbalancer/app/shop/0123456789abcdef'])
+    assert.match((await ask(tenant, 'GetUsage', { resource })).message, /There is no/)
   const packet = { resource: `network-interface/${networkInterface}`, to: '10.0.2.4', protocol: 'icmp' }
   assert.match((await ask(tenant, 'TraceNetwork', packet)).message, /no network interface/)
   await tenant.choose('Sign out', 'Account')
   await tenant.sees('IAM user')
   assert.deepEqual(await tenant.page.context().cookies(), [])
   await tenant.leave()
+})
+
+step('a missing file of the console counts as an error, and a refused call does not', async () => {
+  for (const path of ['api/GetUsage', 'assets/missing.js']) {
+    const logged = page.waitForEvent('console', message => message.location().url.endsWith(path))
+    await page.evaluate(path => fetch(path).then(response => response.text()), path)
+    await logged
+  }
+  assert.match(Visitor.errors.splice(0).join('\n'), /^.*404.*missing\.js$/)
 })
 
 step('every page loads', async () => {

@@ -1,5 +1,6 @@
 // The long form: resources of every service are created, looked at, tagged and deleted through the page.
 import assert from 'node:assert/strict'
+import { Visitor } from './visitor.js'
 
 const name = 'sample'
 const inVPC = { Name: name, 'VPC ID': /shop/ }
@@ -64,10 +65,37 @@ export function everyKind(step, admin) {
     for (const [i, tab] of (await page.getByRole('tab').allInnerTexts()).entries()) {
       await admin.tab(tab)
       await admin.finds(admin.main)
-      if (i === 0) await admin.shot(`detail-${key}`, false)
+      if (i === 0 || tab === 'Details') await admin.shot(`detail-${key}${i ? '-details' : ''}`)
       if (tab === 'Tags') await changeTags()
     }
   }
+
+  /** What a resource shows once its machines run. */
+  const running = {
+    async balancers() {
+      await admin.seesCharts(2, '[\\d.]+ [MG]iB')
+      const address = (await admin.main.innerText()).match(/internal-sample-\S+/)[0]
+      await admin.tab('Listeners')
+      await admin.create('Create listener', { 'Target group ARN': /idle/ })
+      const client = new Visitor(await page.context().newPage())
+      await client.open('instances', 'web')
+      await client.tab('Terminal')
+      await client.enters(`while sleep 0.1; do wget -qO- http://${address}; done`)
+      await admin.tab('Metrics')
+      await admin.sees(/^[1-9]\d*\.\d\/s, peak/)
+      await client.page.close()
+      await admin.shot('balancer-metrics')
+    },
+    async databases() {
+      await admin.seesCharts(1, '1 GiB')
+      await admin.shot('database-metrics')
+    },
+  }
+
+  step('a target group waits for the sample balancer', async () => {
+    await admin.open('target-groups')
+    await admin.create('Create target group', { ...inVPC, Name: 'idle' })
+  })
 
   for (const [key, button, fields, link = name] of samples) {
     step(`${key}: create, look, tag, delete`, async () => {
@@ -75,6 +103,7 @@ export function everyKind(step, admin) {
       await admin.create(button, fields)
       if (link === name) await page.getByPlaceholder('Filter').fill(name)
       await admin.follow(link)
+      await running[key]?.()
       await visitTabs(key)
       await admin.press('Actions')
       const removal = await page.getByRole('menuitem').last().innerText()
@@ -82,6 +111,15 @@ export function everyKind(step, admin) {
       await admin.submit(removal, key === 'databases' ? { 'Skip final snapshot': /Yes/ } : {})
     })
   }
+
+  step('an instance and a task show their tabs', async () => {
+    await admin.open('instances', 'web')
+    await visitTabs('instances')
+    await admin.open('clusters', 'shop')
+    await admin.tab('Tasks')
+    await admin.follow(/^[0-9a-f]{32}$/)
+    await visitTabs('tasks')
+  })
 
   step('a service shows its deployment', async () => {
     await admin.open('clusters', 'shop')

@@ -17,8 +17,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/mulgadc/spinifex/domains/elbv2/elbv2api"
+	"github.com/mulgadc/spinifex/domains/rds/catalog"
 	"github.com/mulgadc/spinifex/internal/machinelab"
 	"github.com/mulgadc/spinifex/internal/process"
+	"github.com/mulgadc/spinifex/internal/rdslab"
 	"github.com/mulgadc/spinifex/internal/testkit/tinyimage"
 	"github.com/mulgadc/spinifex/internal/testnet"
 	"github.com/mulgadc/spinifex/providers/container/containertest"
@@ -51,8 +54,13 @@ func TestConsole(t *testing.T) {
 		chromium, err = exec.LookPath("chromium")
 	}
 	require.NoError(t, err, "run scripts/apt-install test")
-	lab := machinelab.Start(t, machinelab.Options{Binary: filepath.Join(programs, "spinifex"), Apart: true,
-		Env: []string{"SPINIFEX_MACHINES_KUBERNETES_MIRROR=http://127.0.0.1:1"}}) // the sample cluster downloads nothing
+	o := machinelab.Options{Binary: filepath.Join(programs, "spinifex"), Apart: true,
+		Env: []string{"SPINIFEX_MACHINES_KUBERNETES_MIRROR=http://127.0.0.1:1"}} // the sample cluster downloads nothing
+	if *full { // the sample balancer and database run, for their charts
+		o.Appliances = [][]string{elbv2api.Packages(), rdslab.Release(catalog.Postgres).Packages()}
+		o.Env = append(o.Env, "SPINIFEX_MACHINES_MEMORY_OVERCOMMIT=10")
+	}
+	lab := machinelab.Start(t, o)
 	lab.StartRole("dns")
 	node := lab.Nodes[0]
 	run := func(args ...string) string {

@@ -8,6 +8,11 @@ const exact = { exact: true }
 const wide = { width: 1440, height: 900 }
 const narrow = { width: 390, height: 844 }
 
+/** Below /console/ only api/ takes calls. The rest are the page's own files, none of which may be missing. */
+const isRefusedCall = message =>
+  /responded with a status of (4\d\d|503)/.test(message.text()) &&
+  !/^\/console\/(?!api\/)/.test(new URL(message.location().url).pathname)
+
 /** A person at one tab of a browser. */
 export class Visitor {
   /** What all browsers have logged as errors, but for refused calls. */
@@ -23,8 +28,8 @@ export class Visitor {
     context.setDefaultTimeout(patience)
     context.on('weberror', event => Visitor.errors.push(event.error().stack))
     context.on('console', message => {
-      if (message.type() === 'error' && !/responded with a status of (4\d\d|503)/.test(message.text()))
-        Visitor.errors.push(message.text())
+      if (message.type() === 'error' && !isRefusedCall(message))
+        Visitor.errors.push(`${message.text()} ${message.location().url}`)
     })
     const visitor = new Visitor(await context.newPage())
     await visitor.page.goto(url)
@@ -124,16 +129,32 @@ export class Visitor {
     await this.page.locator('input[type=password]').last().press('Enter')
   }
 
+  /** Connects the page's terminal, and types a line at its prompt. */
+  async enters(line) {
+    await this.press('Connect')
+    await this.finds(this.page.locator('.xterm-rows', { hasText: '#' }))
+    await this.page.keyboard.insertText(line)
+    await this.page.keyboard.press('Enter')
+  }
+
+  /** Waits for the charts of so many machines. */
+  async seesCharts(machines, memory) {
+    await this.tab('Metrics')
+    for (const text of [/^\d\.\d\d vCPUs of /, new RegExp(`^[1-9][\\d.]* [KM]iB of ${memory}$`)])
+      await this.finds(this.page.getByText(text).nth(machines - 1))
+  }
+
   /** Takes screenshots, and checks that the page is no wider than the screen. */
-  async shot(name, allLooks = full) {
-    for (const size of allLooks ? [narrow, wide] : [wide]) {
+  async shot(name) {
+    for (const size of full ? [narrow, wide] : [wide]) {
       await this.page.setViewportSize(size)
-      for (const colorScheme of allLooks ? ['dark', 'light'] : ['light']) {
+      for (const colorScheme of full ? ['dark', 'light'] : ['light']) {
         await this.page.emulateMedia({ colorScheme })
         await this.settles()
         await this.page.screenshot({
           path: `${process.env.ARTIFACTS}/${name}-${colorScheme}-${size.width}.png`,
           caret: 'initial',
+          fullPage: size === narrow, // a phone has most of a page below its edge
         })
       }
       assert.ok(

@@ -1,0 +1,1 @@
+import{v as e}from"./container.js";import{t}from"./Terminal.js";import{n}from"./index.js";var r=n();function i({item:n}){return r.jsx(t,{running:n.State.Name===`running`,start:async function(){let{StreamUrl:t,TokenValue:r}=await e(`ssm`,`StartSession`,{Target:n.InstanceId});return{streamUrl:t,tokenValue:r}}})}export{i as default};

@@ -30,7 +30,8 @@ export const words = (name: string) =>
     .replace(/([A-Z])([A-Z](?!s$)[a-z])/g, '$1 $2')
     .split(' ')
 
-const acronym = /^(acl|arn|az|cidr|cpu|db|dhcp|dns|ebs|iam|id|ip|kms|mac|nat|ssl|ttl|uri|url|vpc)(?=s?$)/
+const acronym =
+  /^(acl|ami|arn|az|cidr|cpu|db|dhcp|dns|ebs|ena|http|iam|id|iops|ip|kms|mac|nat|ssl|ttl|uri|url|vpc)(?=s?$|v[46]$)/
 
 /** Turns a member's or an operation's name into a label: "VpcId" is "VPC ID". */
 export function label(name: string) {
@@ -41,6 +42,15 @@ export function label(name: string) {
 }
 
 export const lastPart = (arn: string) => arn.slice(arn.lastIndexOf('/') + 1)
+
+/** What a person calls a resource whose id may be an ARN. Those of balancers and target groups end in a random part. */
+export function shortName(id: string) {
+  if (!id.startsWith('arn:')) return id
+  return (
+    id.match(/:(?:loadbalancer\/\w+|targetgroup)\/([^/]+)/)?.[1] ??
+    lastPart(id.split(':').slice(5).join(':').replace(/^\w+:/, ''))
+  )
+}
 
 export function bytes(count: number) {
   const power = Math.min(4, Math.floor(Math.log2(count || 1) / 10))

@@ -8,16 +8,29 @@ import StatusIndicator from '@cloudscape-design/components/status-indicator'
 import { type ReactNode, useState } from 'react'
 import { type Data, isEmpty, isNested, label } from '../data'
 import { hrefOfID } from '../kinds/all'
+import { SmallTable } from './SmallTable'
 
 const states = [
-  ['success', /^(active|available|completed|healthy|in-use|issued|ready|running|attached|associated)$/i],
+  ['success', /^(active|available|completed?|healthy|in-use|issued|ready|running|attached|associated)$/i],
   ['error', /fail|error|unhealthy|blackhole|expired|rejected|^down$/i],
   ['stopped', /^(stopped|terminated|deleted|inactive|unused|drained)$/i],
   ['in-progress', /ing|progress|initial/i],
 ] as const
 
+const maxColumns = 6
+
+/** The members of several small, flat records, which read better as a table. */
+function columnsIn(records: Data[]) {
+  const flat = (record: Data) => isNested(record) && Object.values(record).every(v => !isNested(v) && !isDocument(v))
+  const names = records.length > 1 && records.every(flat) ? [...new Set(records.flatMap(Object.keys))] : []
+  return names.length <= maxColumns ? names : []
+}
+
 export function Value({ name = '', value }: { name?: string; value: Data }): ReactNode {
   if (isEmpty(value)) return '–'
+  const names = Array.isArray(value) ? columnsIn(value) : []
+  if (names.length)
+    return <SmallTable title={label(name)} items={value} columns={names.map(key => [label(key), item => item[key]])} />
   if (Array.isArray(value))
     return (
       <SpaceBetween size={isNested(value[0]) ? 's' : 'xxxs'}>
@@ -41,6 +54,8 @@ export function Value({ name = '', value }: { name?: string; value: Data }): Rea
       </StatusIndicator>
     )
   if (/^\d{4}-\d\d-\d\dT[\d:.]+Z$/.test(text)) return <time title={text}>{new Date(text).toLocaleString()}</time>
+  // CloudWatch Logs counts milliseconds.
+  if (/(time|timestamp)$/i.test(name) && /^\d{13}$/.test(text)) return <Value value={new Date(+text).toISOString()} />
   const href = hrefOfID(text)
   return href ? <Link href={href}>{text}</Link> : text
 }
@@ -72,7 +87,7 @@ export function Properties({ data }: { data: Data }) {
       )}
       {long.map(([name, value]) => (
         <Section key={name} title={label(name)} open={long.length <= 2}>
-          {isDocument(value) ? <Code text={value} /> : <Value value={value} />}
+          {isDocument(value) ? <Code text={value} /> : <Value name={name} value={value} />}
         </Section>
       ))}
     </SpaceBetween>

@@ -25,7 +25,8 @@ export function ec2Kind(noun: string, { id = `${noun}Id`, ...kind }: Particulars
       removed: keyed,
     }),
     ...kind,
-    columns: [`ID=${id}`, ...kind.columns],
+    // A phone has room for one column beside the name, which may be the ID already.
+    columns: kind.columns.toSpliced(1, 0, `ID=${id}`),
     scope: item => ({ [id]: item[id], [`${id}s`]: [item[id]], Resources: [item[id]], ...kind.scope?.(item) }),
   }
 }

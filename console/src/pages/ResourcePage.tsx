@@ -11,7 +11,7 @@ import { Actions, importOf } from '../components/Actions'
 import { Await, Guard, Problem } from '../components/Problem'
 import { ResourceTable } from '../components/ResourceTable'
 import { Code, Properties, Value } from '../components/Value'
-import { get, label, lastPart } from '../data'
+import { get, label, shortName } from '../data'
 import { useLoad } from '../hooks'
 import { kinds } from '../kinds/all'
 import { columnsOf, idOf, type Kind, listInput, listItems, nameOf, type Resource, resourceOf } from '../kinds/kind'
@@ -26,9 +26,7 @@ export function crumbsOf([key, id, ...rest]: string[], among = kinds, base = '#'
   const text = kind?.title ?? label(key)
   const list = { text, href: base === '#' ? `#/${key}` : withQuery(base, { tab: text }) }
   const href = `${base}/${key}/${encodeURIComponent(id)}`
-  return id
-    ? [list, { text: id.startsWith('arn:') ? lastPart(id) : id, href }, ...crumbsOf(rest, kind?.children, href)]
-    : [list]
+  return id ? [list, { text: shortName(id), href }, ...crumbsOf(rest, kind?.children, href)] : [list]
 }
 
 /** Shows the list or the resource that a path leads to. */
@@ -59,12 +57,17 @@ function Detail(resource: Resource) {
     ...Object.entries(kind.panels ?? {}).map(([title, Panel]) => tab(title, <Panel {...resource} />)),
     ...(kind.children ?? []).map(child => tab(child.title, <ResourceTable kind={child} parent={resource} />)),
     ...Object.entries(kind.views ?? {}).map(([title, op]) => tab(title, <View {...resource} op={op} />)),
-    tab(
-      'Details',
-      <Container>
-        <Properties data={item} />
-      </Container>,
-    ),
+    // One member is no more than the summary has.
+    ...(Object.keys(item).length > 1
+      ? [
+          tab(
+            'Details',
+            <Container>
+              <Properties data={item} />
+            </Container>,
+          ),
+        ]
+      : []),
     ...(kind.measured ? [tab('Metrics', <Metrics {...resource} />)] : []),
     ...(kind.tags ? [tab('Tags', <TagsPanel {...resource} />)] : []),
     tab('Code', <AsCode {...resource} />),

@@ -40,10 +40,11 @@ export default function Deployments({ item, scope }: Resource) {
       <Container header={<Header>Events</Header>}>
         <SmallTable
           title="Events"
+          prose
           items={item.events ?? []}
           columns={[
             ['Time', 'createdAt'],
-            ['Message', 'message'],
+            ['Message', '', event => <span className="text">{event.message}</span>],
           ]}
         />
       </Container>

@@ -95,8 +95,8 @@ export function Tracer({ guests, trace, onTrace }: Props) {
             items={trace.hops}
             columns={[
               ['Direction', hop => (hop.answer ? 'reply' : 'request')],
-              ['At', 'at'],
               ['Verdict', '', (hop: Data) => verdict(hop.allows, hop.allows ? 'allowed' : 'denied')],
+              ['At', 'at'],
               ['Why', 'why'],
             ]}
           />

@@ -2,6 +2,7 @@ package volumes
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -188,6 +189,18 @@ func TestOneMachineHoldsAVolume(t *testing.T) {
 		_, err = c.claim("volumes.vol", "b/gone").TryLock(t.Context()) // as an interrupted Acquire leaves it
 		require.NoError(t, err)
 		assert.EqualValues(t, 2, c.swap(c.a, "vol", "m2", 3))
+	})
+}
+
+// With so many volumes, locks that are shared by a hash of the name would all but surely make a capture wait for itself.
+func TestAMachineWithManyVolumesGetsItsSnapshot(t *testing.T) {
+	inCloud(t, func(t *testing.T, c *cloud) {
+		for i := range 32 {
+			c.create(fmt.Sprint("vol-", i), "")
+			c.swap(c.a, fmt.Sprint("vol-", i), "m1", 7)
+		}
+		require.NoError(t, c.TakeSnapshots(t.Context(), machinesapi.SnapshotSpec{Name: "snap", Service: "test", Volume: "vol-0"}))
+		assert.EqualValues(t, 7, c.contentOf("snap"))
 	})
 }
 

@@ -17,7 +17,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/logs/logsapi"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/domains/secretsmanager/secretsapi"
-	session "github.com/mulgadc/spinifex/domains/ssm/sessionapi"
+	"github.com/mulgadc/spinifex/domains/ssm/sessionapi"
 	"github.com/mulgadc/spinifex/domains/ssm/ssmapi"
 	"github.com/mulgadc/spinifex/domains/sts/stsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
@@ -45,7 +45,7 @@ type Deps struct {
 	Networks     ec2api.Networks
 	TargetGroups elbv2api.TargetGroups
 	Registries   ecsapi.Registries
-	Tickets      *session.Tickets
+	Tickets      *sessionapi.Tickets
 
 	Sessions stsapi.Sessions
 	// Permit evaluates the policies of a role's session.

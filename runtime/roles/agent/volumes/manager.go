@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 	"github.com/mulgadc/spinifex/providers/objectstore"
@@ -45,7 +46,7 @@ type Manager struct {
 	// captures are the copies of volumes that wait for their upload, by the name of the snapshot.
 	files, captures *volume.Store
 	// turns serializes the work on each volume.
-	turns             turns
+	turns             *kvstore.Turns
 	uploads, restores *semaphore.Weighted
 	// clean removes the drafts of an earlier process, before this one makes any.
 	clean func()
@@ -58,7 +59,7 @@ type Manager struct {
 func New(opts Options) *Manager {
 	m := &Manager{
 		opts: opts, files: volume.NewStore(opts.Dir), captures: volume.NewStore(filepath.Join(opts.Dir, "snapshots")),
-		changed: make(chan struct{}),
+		turns: kvstore.NewTurns(), changed: make(chan struct{}),
 		uploads: semaphore.NewWeighted(maxTransfers), restores: semaphore.NewWeighted(maxTransfers),
 	}
 	m.clean = sync.OnceFunc(func() {

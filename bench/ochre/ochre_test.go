@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -118,12 +119,22 @@ func rounds(b *testing.B, ways []way, engine <-chan timing, tokens int, figure f
 	return all
 }
 
+// roundByRound is the median of a's time over b's in each round, which the engine's drift disturbs least.
+func roundByRound(a, b samples) float64 {
+	var ratios []float64
+	for i := range a.seen {
+		ratios = append(ratios, report.Ratio(a.seen[i], b.seen[i]))
+	}
+	slices.Sort(ratios)
+	return ratios[len(ratios)/2]
+}
+
 func BenchmarkTokens(b *testing.B) {
 	load := report.Load()
 	ways, engine := serve(b)
 	firsts := rounds(b, ways, engine, 1, func(t timing) time.Duration { return t.first })
 	paces := rounds(b, ways, engine, length, func(t timing) time.Duration { return (t.last - t.first) / (length - 1) })
-	r := report.Report{Name: "ochre", Columns: []string{"asked by", "first token p50", "outside the engine", "tokens/s"}, Setup: []string{
+	r := report.Report{Name: "ochre", Columns: []string{"asked by", "first token p50", "outside the engine", "tokens/s", "over the direct rate of the same round"}, Setup: []string{
 		fmt.Sprintf("%s on llama.cpp with one thread, on the gateway's node; one client, cached prompt; %d rounds of 1 token, %d of %d",
 			filepath.Base(*source), len(firsts[0].seen), len(paces[0].seen), length),
 		"The engine's own time varies by more than the goals allow, so each answer is also timed at the engine's socket. " +
@@ -136,7 +147,7 @@ func BenchmarkTokens(b *testing.B) {
 	pace := report.Median(paces[0].seen)
 	for i, w := range ways {
 		r.Rows = append(r.Rows, []string{w.name, median(firsts[i].seen), median(firsts[i].added),
-			fmt.Sprintf("%.1f", 1/report.Median(paces[i].seen).Seconds())})
+			fmt.Sprintf("%.1f", 1/report.Median(paces[i].seen).Seconds()), fmt.Sprintf("%.2f", roundByRound(paces[0], paces[i]))})
 		if i > 0 {
 			r.Goals = append(r.Goals,
 				report.Goal{What: w.name + ": ms more to the first token", Value: 1000 * more(firsts, i).Seconds(), Limit: 2},

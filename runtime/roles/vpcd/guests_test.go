@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -254,7 +255,15 @@ func findIPv6(t *testing.T, guest *netlab.Space) {
 	testkit.Eventually(t, 30*time.Second, func() (bool, string) {
 		var client *nclient6.Client
 		guest.Do(func() error {
-			client, err = nclient6.New("eth0", nclient6.WithTimeout(time.Second), nclient6.WithRetry(5))
+			// By its index: Go remembers that of a name for a minute, in whatever namespace it has seen it.
+			own := &net.UDPAddr{Port: dhcpv6.DefaultClientPort, Zone: strconv.Itoa(eth0.Attrs().Index)}
+			var conn *net.UDPConn
+			if own.IP, err = dhcpv6.GetLinkLocalAddr("eth0"); err == nil {
+				conn, err = net.ListenUDP("udp6", own)
+			}
+			if err == nil {
+				client, err = nclient6.NewWithConn(conn, eth0.Attrs().HardwareAddr, nclient6.WithTimeout(time.Second), nclient6.WithRetry(5))
+			}
 			return nil
 		})
 		if err != nil {

@@ -110,7 +110,7 @@ func TestTaskSetRefusalsAndTags(t *testing.T) {
 		r.do("TagResource", `"resourceArn":%q,"tags":[{"key":"b","value":"2"}]`, r.service("taskSets[0].taskSetArn"))
 		assert.Equal(t, "[a b]", r.do("DescribeTaskSets", ofWeb+`,"include":["TAGS"]`).get("taskSets[0].tags[].key"))
 		assert.Equal(t, "0", r.do("ListServiceDeployments", `"service":"web"`).get("length(serviceDeployments || `[]`)"))
-		assert.Equal(t, "DRAINING", r.do("DeleteTaskSet", set+`,"force":true`).get("taskSet.status"))
+		assert.Equal(t, "DRAINING", r.do("DeleteTaskSet", `%s,"force":true`, set).get("taskSet.status"))
 	})
 }
 

@@ -36,7 +36,10 @@ import (
 
 func TestMain(m *testing.M) { testkit.Main(m) }
 
-const testAccount = iam.AdministratorAccount
+const (
+	testAccount = iam.AdministratorAccount
+	leaseTTL    = 10 * time.Minute
+)
 
 // rig is the service in virtual time, with a real store, EC2, IAM and STS, and a simulated world.
 type rig struct {
@@ -64,6 +67,10 @@ func background(t *testing.T, loops ...func(context.Context) error) (stop func()
 
 func withRig(t *testing.T, test func(*testing.T, *rig)) {
 	testkit.Bubble(t, func(t *testing.T) {
+		t.Cleanup(func() { // last: a lease group may keep its session until its next tick, and time ends with the bubble
+			<-time.After(leaseTTL)
+			testkit.DropPooledTimers()
+		})
 		_, _, js := testkit.StartTestJetStream(t)
 		sealer, err := seal.New(bytes.Repeat([]byte{1}, seal.KeySize), "key")
 		require.NoError(t, err)
@@ -97,7 +104,7 @@ func withRig(t *testing.T, test func(*testing.T, *rig)) {
 			aws.NewOperation("iam", "CreateRole", true, nil, identities.CreateRole))
 		r.daemon = func(name string) func() {
 			s := New(r.Deps)
-			s.Leases = kvsync.NewLeaseGroup(kvstore.OpenSyncBucket(js), LeasePrefix, name, 10*time.Minute)
+			s.Leases = kvsync.NewLeaseGroup(kvstore.OpenSyncBucket(js), LeasePrefix, name, leaseTTL)
 			return background(t, s.records.Run, s.dispatch)
 		}
 		background(t, networks.Run, r.records.Run)

@@ -46,6 +46,12 @@ func StartTestJetStream(t testing.TB) (*server.Server, *nats.Conn, jetstream.Jet
 // stops it at the end of the test. Use it to restart a server on a store directory.
 func StartTestServer(t testing.TB, opts *server.Options) *server.Server {
 	t.Helper()
+	if raceDetector && inBubble() {
+		// All timers of a bubble share one context of the race detector, which crashes when two threads run them at once
+		// (go.dev/issue/78156 looks like it). A server has timers enough for that to happen.
+		before := runtime.GOMAXPROCS(1)
+		t.Cleanup(func() { runtime.GOMAXPROCS(before) })
+	}
 	opts.NoSigs = true
 	opts.NoLog = true
 	srv, err := server.NewServer(opts)
@@ -53,8 +59,7 @@ func StartTestServer(t testing.TB, opts *server.Options) *server.Server {
 	srv.Start()
 	t.Cleanup(func() {
 		StopServer(srv)
-		// The clock of a bubble starts in the year 2000; nothing else tells that this is one.
-		if time.Now().Year() < 2020 {
+		if inBubble() {
 			DropPooledTimers()
 			time.Sleep(time.Second) // for goroutines of the server that sleep before they see that it has stopped
 		}
@@ -62,6 +67,9 @@ func StartTestServer(t testing.TB, opts *server.Options) *server.Server {
 	require.True(t, srv.ReadyForConnections(startTimeout), "server %s not ready", opts.ServerName)
 	return srv
 }
+
+// inBubble goes by the clock, which starts in the year 2000 in one; nothing else tells.
+func inBubble() bool { return time.Now().Year() < 2020 }
 
 // Bubble runs a test in virtual time, without timers of earlier tests.
 func Bubble(t *testing.T, test func(t *testing.T)) {

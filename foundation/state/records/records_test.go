@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"runtime"
 	"sync"
 	"testing"
 	"time"
@@ -307,6 +308,11 @@ func TestNothingIsMissingWhileTheCopyIsMadeAnew(t *testing.T) {
 		for i := range 400 {
 			if i%40 == 0 {
 				require.NoError(t, conn.ForceReconnect())
+			}
+			if i%40 < 30 { // looks while the copy is made, and then lets it be finished
+				runtime.Gosched()
+			} else {
+				time.Sleep(time.Second)
 			}
 			assert.Len(t, reader.Snapshots(), 20, "what was seen stays until the new copy is complete")
 			if all, err := reader.ReadAll(t.Context()); err == nil {

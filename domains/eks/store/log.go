@@ -45,6 +45,8 @@ const (
 	serveTimeout, remoteTimeout = 3 * time.Second, 5 * time.Second
 
 	entryHeader = 8 + 4
+	// Success is not 200, which net/http also sends for a handler that has written nothing.
+	statusDone, statusMore = http.StatusCreated, http.StatusPartialContent
 )
 
 var (
@@ -64,7 +66,8 @@ func Handler(log Log) http.Handler {
 			select {
 			case turn <- struct{}{}:
 				defer func() { <-turn }()
-			case <-r.Context().Done():
+			case <-r.Context().Done(): // also when the daemon stops, and then the caller still listens
+				respond(w, Page{}, r.Context().Err())
 				return
 			}
 			ctx, cancel := context.WithTimeout(r.Context(), serveTimeout)
@@ -113,7 +116,9 @@ func respond(w http.ResponseWriter, page Page, err error) {
 		return
 	}
 	if page.More {
-		w.WriteHeader(http.StatusPartialContent)
+		w.WriteHeader(statusMore)
+	} else {
+		w.WriteHeader(statusDone)
 	}
 	var body []byte
 	for _, e := range page.Entries {
@@ -139,13 +144,13 @@ func (r Remote) call(ctx context.Context, name string, number uint64, data []byt
 	}
 	defer func() { _ = response.Body.Close() }()
 	body, err := io.ReadAll(response.Body)
-	switch page.More = response.StatusCode == http.StatusPartialContent; {
+	switch page.More = response.StatusCode == statusMore; {
 	case err != nil:
 		return page, err
 	case statuses[response.StatusCode] != nil:
 		return page, statuses[response.StatusCode]
-	case response.StatusCode != http.StatusOK && !page.More:
-		return page, fmt.Errorf("%s: %.300s", name, bytes.TrimSpace(body))
+	case response.StatusCode != statusDone && !page.More:
+		return page, fmt.Errorf("%s: status %d: %.300s", name, response.StatusCode, bytes.TrimSpace(body))
 	}
 	for len(body) > 0 {
 		if len(body) < entryHeader || len(body)-entryHeader < int(binary.BigEndian.Uint32(body[8:])) {

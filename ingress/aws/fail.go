@@ -42,9 +42,11 @@ func (p *Pipeline) finish(x *exchange) {
 		}
 		p.opts.Log.Error("a request made the gateway panic", "request_id", x.id, "panic", value, "stack", string(debug.Stack()))
 		p.audit(x.r.Context(), x, aws.InternalFailure())
-		if x.w.status == 0 {
-			p.fail(x, aws.InternalFailure())
+		if x.w.status != 0 { // or a stream would end as if it were whole
+			p.observe(x)
+			panic(http.ErrAbortHandler)
 		}
+		p.fail(x, aws.InternalFailure())
 	}
 	p.observe(x)
 }

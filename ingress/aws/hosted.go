@@ -53,9 +53,12 @@ func (x *exchange) encodeEvents(ctx context.Context, events *hosted.Events) erro
 		_ = events.Run(ended, func(string, any) error { return err }) // only to let it clean up
 		return err
 	}
-	if err := events.Run(ctx, stream.Send); err != nil && ctx.Err() == nil {
+	if err := events.Run(ctx, stream.Send); err != nil {
 		told := clientError(err)
-		x.code, x.cause = told.Code, cmp.Or(told.Unwrap(), stream.Fail(told))
+		unsent := stream.Fail(told) // a client that has only closed its own half still reads
+		if ctx.Err() == nil {
+			x.code, x.cause = told.Code, cmp.Or(told.Unwrap(), unsent)
+		}
 	}
 	return nil
 }

@@ -27,6 +27,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/api/route53"
 	"github.com/mulgadc/spinifex/foundation/aws/api/sts"
+	"github.com/mulgadc/spinifex/foundation/aws/hosted"
 	"github.com/mulgadc/spinifex/foundation/aws/sigv4"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
@@ -339,6 +340,21 @@ func TestPanicIsAnInternalFailure(t *testing.T) {
 	assert.EqualValues(t, 500, r.log.lines(t)[0]["status"])
 	assert.Equal(t, 200, func() int { r.handle = newRig(t, nil).handle; return r.send(t, identityRequest()).status }(), "it goes on")
 	assert.Empty(t, r.room, "the room is given back")
+}
+
+func TestAPanicBreaksAnAnswerThatHasBegun(t *testing.T) {
+	r := newRig(t, func(o *Options) {
+		o.Mounts = []hosted.Mount{{Prefix: "/v2/", Service: "ecr", Serve: func(w http.ResponseWriter, _ *http.Request, _ hosted.Gate) {
+			_, _ = io.WriteString(w, "a part")
+			_ = http.NewResponseController(w).Flush()
+			panic("boom")
+		}}}
+	})
+	response, err := http.Get(r.server.URL + "/v2/")
+	require.NoError(t, err)
+	defer response.Body.Close()
+	_, err = io.ReadAll(response.Body)
+	assert.ErrorIs(t, err, io.ErrUnexpectedEOF)
 }
 
 func TestAuthorisation(t *testing.T) {

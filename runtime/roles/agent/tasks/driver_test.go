@@ -1,6 +1,7 @@
 package tasks
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -131,6 +133,26 @@ func TestHostAccess(t *testing.T) {
 	uri := r.shell("a", "", "echo $AWS_CONTAINER_CREDENTIALS_FULL_URI")
 	require.Regexp(t, `^http://127\.0\.0\.1:`, uri)
 	require.Contains(t, r.shell("a", "", "wget -qO- "+uri), "ASIAa")
+}
+
+func TestAnAgentThatStopsResetsTheConnectionsOfAPublishedPort(t *testing.T) {
+	r := newRig(t)
+	c := r.script("c", "mkdir cgi-bin; printf '#!/bin/sh\\necho Content-Type: text/plain; echo; echo part; sleep 600' >cgi-bin/a; "+
+		"chmod +x cgi-bin/a; httpd; echo up; "+idle)
+	c.Ports = []api.PortMapping{{Port: 80}}
+	r.run("a", api.Task{}, c)
+	r.said("a", "up")
+	conn, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", r.running("a").Containers[0].Bindings[0].HostPort))
+	require.NoError(t, err)
+	defer conn.Close()
+	fmt.Fprint(conn, "GET /cgi-bin/a HTTP/1.0\r\n\r\n")
+	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	require.NoError(t, err)
+	require.Equal(t, http.StatusOK, response.StatusCode)
+	r.detach()
+	_, err = io.ReadAll(response.Body)
+	assert.ErrorIs(t, err, syscall.ECONNRESET)
+	r.reopen()
 }
 
 func TestAPublishedUDPPort(t *testing.T) {

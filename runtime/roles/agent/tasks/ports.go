@@ -111,15 +111,19 @@ func (p *proxy) relayTCP(ctx context.Context, client net.Conn) {
 		return
 	}
 	defer closeWith(ctx, server)()
-	relay := func(to, from net.Conn) {
-		if _, err := io.Copy(to, from); err != nil || to.(*net.TCPConn).CloseWrite() != nil {
-			_ = to.Close()
-		}
-	}
 	var upstream sync.WaitGroup
-	upstream.Go(func() { relay(server, client) })
-	relay(client, server)
+	upstream.Go(func() { relay(server.(*net.TCPConn), client) })
+	relay(client.(*net.TCPConn), server)
 	upstream.Wait()
+}
+
+// relay copies one direction. Until its end a close is a reset, also by the agent's death, so that the receiver does
+// not take a part for the whole.
+func relay(to *net.TCPConn, from net.Conn) {
+	_ = to.SetLinger(0) // fails only on a connection that is closed
+	if _, err := io.Copy(to, from); err != nil || to.SetLinger(-1) != nil || to.CloseWrite() != nil {
+		_ = to.Close()
+	}
 }
 
 func (p *proxy) serveUDP(ctx context.Context, public net.PacketConn) {

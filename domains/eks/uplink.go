@@ -69,11 +69,15 @@ func (u uplink) Login(ctx context.Context, p controlplane.Plane, token string) (
 
 // Deliver drops what is not wanted, and what CloudWatch Logs refuses for good.
 func (u uplink) Deliver(ctx context.Context, p controlplane.Plane, batch controlplane.LogBatch) error {
-	c := records.Find[cluster](u.records.Snapshot(p.Account), p.Cluster)
+	now, err := u.records.Read(ctx, p.Account) // the control plane may know of a log type before this daemon's copy does
+	if err != nil {
+		return err
+	}
+	c := records.Find[cluster](now, p.Cluster)
 	if c == nil || c.doomed() || !slices.Contains(c.Logs, batch.Type) {
 		return nil
 	}
-	err := u.logs.Write(ctx, logsapi.Batch{ID: fmt.Sprintf("%.40s", batch.ID), Events: batch.Events, Target: logsapi.Target{
+	err = u.logs.Write(ctx, logsapi.Batch{ID: fmt.Sprintf("%.40s", batch.ID), Events: batch.Events, Target: logsapi.Target{
 		Account: c.Account, Group: "/aws/eks/" + c.Name + "/cluster", Stream: batch.Stream(p.Machine), CreateGroup: true,
 	}})
 	if logsapi.Refused(err) {

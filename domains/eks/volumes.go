@@ -86,9 +86,6 @@ func (t *teardown) sortVolumes(ctx context.Context) error {
 }
 
 func (t *teardown) removeVolumes(ctx context.Context) error {
-	if !t.cluster.Sorted {
-		return nil
-	}
 	return storage.Teardown(ctx, t.Storage, t.cluster.ID, t.cluster.Disposable)
 }
 

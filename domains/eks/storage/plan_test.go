@@ -1,12 +1,18 @@
 package storage
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/mulgadc/spinifex/domains/eks/kube"
 )
 
 func parse[T any](t *testing.T, format string, args ...any) (object T) {
@@ -51,17 +57,35 @@ func TestMounts(t *testing.T) {
 
 func TestAVolumeStaysWhileAnyPersistentVolumeWantsIt(t *testing.T) {
 	of := func(name, volume, policy, phase string) persistentVolume {
-		return parse[persistentVolume](t, `{"metadata": {"name": %q}, "status": {"phase": %q},
-			"spec": {"persistentVolumeReclaimPolicy": %q, "local": {"path": "/run/volumes/%s/data"}}}`, name, phase, policy, volume)
+		return parse[persistentVolume](t, `{"metadata": {"name": %q, "finalizers": [%q]}, "status": {"phase": %q},
+			"spec": {"persistentVolumeReclaimPolicy": %q, "local": {"path": "/run/volumes/%s/data"}}}`, name, finalizer, phase, policy, volume)
 	}
 	old, alone := of("old", "moved", "Delete", "Released"), of("alone", "single", "Delete", "Released")
 	v := view{
 		persistent: byName([]persistentVolume{old, alone, of("new", "moved", "Retain", "Bound")}),
 		sizes:      map[string]int64{"moved": gib, "single": gib, "unnamed": gib},
 	}
-	assert.True(t, v.keptByAnother(old))
-	assert.False(t, v.keptByAnother(alone))
 	assert.Equal(t, []string{"single"}, v.disposable())
+
+	server := httptest.NewServer(http.NotFoundHandler()) // the objects have gone meanwhile
+	defer server.Close()
+	var volumes deletions
+	c := Controller{Client: kube.New(kube.Config{Server: server.URL}), Volumes: &volumes}
+	for _, p := range []persistentVolume{old, alone} {
+		p.DeletionTimestamp = time.Now()
+		require.NoError(t, c.reclaim(t.Context(), v, p))
+	}
+	assert.Equal(t, []string{"single"}, volumes.names)
+}
+
+type deletions struct {
+	Volumes
+	names []string
+}
+
+func (d *deletions) DeleteVolume(_ context.Context, name string) error {
+	d.names = append(d.names, name)
+	return nil
 }
 
 func TestSizes(t *testing.T) {

@@ -10,6 +10,12 @@ import (
 func (r *renderer) backend(g *Group, health Health) {
 	r.section("backend " + g.ID)
 	r.line("timeout server %ds", g.IdleTimeout)
+	// AWS's 10 seconds, spent on several targets: one that has lost its host is healthy until its checks say otherwise.
+	// With TLS the timeout includes the handshake, for which a busy target may need longer.
+	if !Encrypted(g.Protocol) {
+		r.line("timeout connect 2s")
+		r.line("retries 4")
+	}
 	switch {
 	case g.Stickiness == "source_ip":
 		r.line("balance source")

@@ -52,7 +52,9 @@ type site struct {
 }
 
 func TestLoadBalancers(t *testing.T) {
-	o := machinelab.Options{Binary: binary, Env: []string{"SPINIFEX_ELBV2_REPAIR_INTERVAL=" + repairInterval.String()}}
+	o := machinelab.Options{Binary: binary, Env: []string{
+		"SPINIFEX_ELBV2_REPAIR_INTERVAL=" + repairInterval.String(), "SPINIFEX_QUOTA_MODE=enforce",
+	}}
 	if *full {
 		o.Nodes = 3
 	}
@@ -75,18 +77,22 @@ func TestLoadBalancers(t *testing.T) {
 	waiting.Go(func() { run("Health", health) })
 	waiting.Go(func() { run("Network", network) })
 	waiting.Go(func() { run("Instances", instances) })
+	waiting.Go(func() { run("SilentTargets", silentTargets) })
 	run("Names", names)
 	run("Rules", rules)
 	run("Stickiness", stickiness)
 	run("Protocols", protocols)
 	run("SlowPeers", slowPeers)
 	waiting.Wait()
+	run("LeastOutstanding", leastOutstanding)
+	run("SlowStart", slowStart)
 	run("Attributes", attributes)
 	run("ChangesUnderLoad", changesUnderLoad)
 	if _, err := os.Stat("/proc/net/if_inet6"); err == nil || *full {
 		run("DualStack", dualStack)
 	}
 	run("Repair", repairs)
+	run("Quotas", quotas)
 	run("Delete", deleteAll)
 }
 

@@ -46,8 +46,9 @@ type keeper struct {
 	// clocks say since when something has been so in every pass; ticked has those that this pass has read.
 	clocks, ticked map[string]time.Time
 	// synced is what each node's supervisor last answered, webhook the Fargate webhook as it was last applied.
-	synced  map[string]syncResult
-	webhook string
+	synced         map[string]syncResult
+	webhook        string
+	webhookApplied time.Time
 
 	// These are read anew for each pass.
 	vpc, edge *records.Snapshot

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/mulgadc/spinifex/domains/eks/addons/sidecar"
 	"github.com/mulgadc/spinifex/domains/eks/fargate"
@@ -57,6 +58,9 @@ func (r *keeper) keepFargate(ctx context.Context, nodes []*nodeState) error {
 	return err
 }
 
+// webhookDelay is the time that API servers have to see a webhook. Until then they admit pods without it.
+const webhookDelay = 2 * time.Second
+
 // keepProfiles tells the admission webhook of the profiles, which makes them active.
 func (r *keeper) keepProfiles(ctx context.Context) (profiles fargate.Profiles, err error) {
 	profiles = fargate.Profiles{}
@@ -74,10 +78,13 @@ func (r *keeper) keepProfiles(ctx context.Context) (profiles fargate.Profiles, e
 		} else {
 			obstacle = r.kube.Apply(ctx, at, fargate.Webhook(url, r.cluster.CA), nil)
 		}
-		if obstacle == nil { // the API servers have until the next pass to see it
-			r.webhook, r.revisit = url, busyTick
-			return profiles, nil
+		if obstacle == nil {
+			r.webhook, r.webhookApplied = url, time.Now()
 		}
+	}
+	if wait := webhookDelay - time.Since(r.webhookApplied); wait > 0 && obstacle == nil {
+		r.revisit = min(r.revisit, wait)
+		return profiles, nil
 	}
 	issues := issuesOf(api.FargateProfileIssueCodeClusterUnreachable, obstacle)
 	for _, f := range all {

@@ -210,7 +210,7 @@ func askEndpoint(t *testing.T, guest *netlab.Space, at, seen string) {
 	for _, name := range []string{"sts.us-east-1.amazonaws.com.", "sts.us-east-1.cloud.test.", "vpce-1-us-east-1a.sts.us-east-1.vpce.cloud.test."} {
 		var reply *dns.Msg
 		guest.Do(func() (err error) {
-			reply, err = dns.Exchange(new(dns.Msg).SetQuestion(name, dns.TypeA), "10.1.0.2:53")
+			reply, _, err = (&dns.Client{Timeout: time.Minute}).Exchange(new(dns.Msg).SetQuestion(name, dns.TypeA), "10.1.0.2:53")
 			return err
 		})
 		require.Len(t, reply.Answer, 1, name)

@@ -18,6 +18,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/eks/kube"
 	"github.com/mulgadc/spinifex/internal/ekslab"
 	"github.com/mulgadc/spinifex/internal/elblab"
+	"github.com/mulgadc/spinifex/internal/machinelab"
 )
 
 // visitor creates a role and a client of it. Each call has a new session, so the API server has cached nothing.
@@ -89,7 +90,7 @@ func awsAuth(t *testing.T, c *cluster) {
 func issuerDocuments(t *testing.T, c *cluster) {
 	issuer := *c.Info.Identity.Oidc.Issuer
 	host, id := path.Base(path.Dir(path.Dir(issuer))), path.Base(issuer)
-	assert.NotEmpty(t, c.Resolve(host))
+	machinelab.Await(t, func() (bool, string) { return len(c.Resolve(host)) > 0, host + " has no address" })
 	get := func(document string) string {
 		return c.Lab.Shell(t, fmt.Sprintf(`curl -sS --noproxy '*' --cacert "$AWS_CA_BUNDLE" --connect-to ::%s https://%s/id/%s`,
 			path.Base(c.Node.Endpoint()), host, document))

@@ -41,13 +41,13 @@ func testPodNetwork(t *testing.T, c *cluster) {
 	server := s.create("Pod", "server, labels: {app: server}", podSpec(onNode(a),
 		"ports: [{containerPort: 8080, hostPort: 80}], "+running(fetch+"fetch http://server.$NS/itself & exec probe serve")))
 	client := s.create("Pod", "client", podSpec(onNode(b), running(fetch+`fetch http://server/service
-		fetch http://`+a.InternalIP()+`/host-port; probe get http://sts.us-east-1.amazonaws.com 2>&1; exec probe serve`)))
+		fetch http://`+a.InternalIP()+`/host-port; fetch http://sts.us-east-1.amazonaws.com; exec probe serve`)))
 	address := s.text(client, "status.podIP")
 	s.reads(server+"/log", "^/service from "+address+":")
 	s.reads(server+"/log", "^/host-port from "+address+":")
 	s.reads(server+"/log", "^/itself from ")
 	s.reads(client+"/log", "Missing")
-	beside := s.create("Pod", "beside", podSpec(onNode(a)+" restartPolicy: Never", running("probe get http://"+worker.CloudAddress)))
+	beside := s.create("Pod", "beside", podSpec(onNode(a)+" restartPolicy: Never", running(fetch+"fetch http://"+worker.CloudAddress)))
 	s.reads(beside+"/log", "Missing") // from the gateway, not from the pod with the host port
 	s.inNode(a, "openssl s_client -verify_return_error -verify_hostname sts.us-east-1.amazonaws.com -CAfile "+
 		worker.CloudCAFile+" -servername sts.us-east-1.amazonaws.com -connect "+worker.CloudAddress+":443")

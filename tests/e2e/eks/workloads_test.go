@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -146,9 +147,12 @@ func testMetrics(t *testing.T, c *cluster) {
 	busy := s.create("apps/Deployment", "busy", "spec: {"+selecting("busy", "",
 		"resources: {requests: {cpu: 1m}}, "+running("while sleep 0.1; do :; done"))+"}")
 	s.await(kube.Path("metrics.k8s.io/v1beta1", s.ns, "pods"), "items[?containers[0].usage.cpu != '0n']")
-	assert.Regexp(t, `busy-\S+ +[1-9]\d*m +\d+Mi`, s.kubectl("top pods"))
-	s.await(kube.Path("metrics.k8s.io/v1beta1", "", "nodes"), "items")
-	assert.Regexp(t, `ip-10-\S+ +\d+m +\d+% +[1-9]\d*Mi`, s.kubectl("top nodes"))
+	for what, want := range map[string]string{"pods": `busy-\S+ +[1-9]\d*m +\d+Mi`, "nodes": `ip-10-\S+ +\d+m +\d+% +[1-9]\d*Mi`} {
+		machinelab.Await(t, func() (bool, string) { // a scrape of a busy node may time out
+			got := s.kubectl("top " + what + " 2>&1 || true")
+			return regexp.MustCompile(want).MatchString(got), got
+		})
+	}
 	if *full {
 		s.create("autoscaling/HorizontalPodAutoscaler", "busy", `spec: {maxReplicas: 2, targetCPUUtilizationPercentage: 10,
 			scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: busy}}`)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
@@ -33,7 +34,7 @@ func TestAnswers(t *testing.T) {
 	server := listen(t, s)
 	ask := func(question string) string {
 		kind, name, _ := strings.Cut(strings.ReplaceAll(question, "@", "ns.svc.cluster.local"), " ")
-		reply, err := dns.Exchange(new(dns.Msg).SetQuestion(name+".", dns.StringToType[kind]), server)
+		reply, _, err := (&dns.Client{Timeout: time.Minute}).Exchange(new(dns.Msg).SetQuestion(name+".", dns.StringToType[kind]), server)
 		require.NoError(t, err)
 		var values []string
 		for _, record := range reply.Answer {

@@ -190,7 +190,7 @@ func testLostHosts(t *testing.T, planes int) {
 		}
 		written := s.create("ConfigMap", fmt.Sprint("before-", len(lost)), "data: {kept: always}")
 		c.Use(lab.Nodes[(host+1)%3])
-		s.survives("the host of "+strings.Join(had, ", ")+" is lost", func() {
+		workload, _ := s.survives("the host of "+strings.Join(had, ", ")+" is lost", func() {
 			lab.Nodes[host].Kill()
 			require.Zero(t, lab.Nodes[host].Spinifex("machines", "halt", "--force").Status)
 			machinelab.Await(t, func() (bool, string) {
@@ -199,6 +199,7 @@ func testLostHosts(t *testing.T, planes int) {
 				return len(hosts) == planes+2 && !slices.Contains(hosts, host) && leader != host, fmt.Sprint(hosts, leader)
 			})
 		})
+		assert.Less(t, workload.failed, workload.sent/3, "the balancer tries again where half of the pods are gone")
 		s.await(written, "data.kept")
 		lab.Nodes[host].Start()
 		lab.Nodes[host].WaitReady()

@@ -191,6 +191,17 @@ func TestANodeObjectThatWillNotGo(t *testing.T) {
 	})
 }
 
+func TestAFargateProfileIsActiveOnlyWhenAPIServersHaveSeenItsWebhook(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.start()
+		r.run(`CreateFargateProfile clusterName: k, fargateProfileName: f, podExecutionRoleArn: $iam:role/pods, selectors: [{namespace: jobs}]
+			DescribeFargateProfile clusterName: k, fargateProfileName: f ~> status:ACTIVE`)
+		r.world.with(func() {
+			assert.WithinRange(t, r.world.hooked, time.Now().Add(-time.Minute), time.Now().Add(-webhookDelay))
+		})
+	})
+}
+
 func TestFargateGivesNoNodeToAPodThatPassedByTheWebhook(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
 		for _, host := range []bool{true, false} {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/eks/controlplane"
+	"github.com/mulgadc/spinifex/domains/eks/fargate"
 	"github.com/mulgadc/spinifex/domains/eks/kube"
 	"github.com/mulgadc/spinifex/domains/eks/pki"
 	"github.com/mulgadc/spinifex/domains/eks/storage"
@@ -42,6 +43,8 @@ type world struct {
 	// policies are those of the volumes, by name.
 	policies    map[string]string
 	fargatePods []json.RawMessage
+	// hooked is when the Fargate webhook was last applied.
+	hooked time.Time
 	// room is how many machines fit. Control planes of the version broken never get ready. With protected each node has
 	// a pod that cannot be evicted.
 	room      int
@@ -208,6 +211,8 @@ func (w *world) answer(r *http.Request) any {
 			delete(w.nodes, name)
 		}
 		w.announce()
+	case name == fargate.WebhookName && r.Method == http.MethodPatch:
+		w.hooked = time.Now()
 	case name == "persistentvolumes":
 		var items []kube.Map
 		for volume, policy := range w.policies {

@@ -29,8 +29,8 @@ func silentTargets(s *site) {
 	}
 	s.listen("HTTP", 8010, elblab.Forward(group))
 	s.AwaitHealth(group, "healthy")
-	s.await(s.web.Addresses[:1], "http://web.test:8010/", "200 open") // so that the silent ones are next
-	assert.Equal(s.T, map[string]int{"200 open": 1}, s.client(s.web.Addresses[0]).count(1, "http://web.test:8010/"))
+	s.await(s.web.Addresses[:1], "http://web.test:8010/", "200 open")
+	assert.Equal(s.T, map[string]int{"200 open": 2}, s.client(s.web.Addresses[0]).count(2, "http://web.test:8010/"))
 }
 
 // leastOutstanding and slowStart run alone, since a reload forgets requests and ramps.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -45,6 +46,9 @@ func metadata(guest *netlab.Space, path string) (text string) {
 // A host that starts while the store is away, as without a majority of its servers, serves its guests, and makes their VPCs
 // after a reboot.
 func TestAHostStartsWithoutTheStore(t *testing.T) {
+	const pattern = "/run/netns/spinifex*-vpc-a"
+	earlier, err := filepath.Glob(pattern) // the hosts of other tests leave theirs
+	require.NoError(t, err)
 	h := start(t, 1)
 	h.change(small("a", 1)...)
 	guest := h.plugOn(0, "eni-a0")
@@ -69,8 +73,9 @@ func TestAHostStartsWithoutTheStore(t *testing.T) {
 	require.Equal(t, before, h.network(), "what is there stays as it is")
 	require.NoError(t, p.Kill())
 
-	spaces, err := filepath.Glob("/run/netns/spinifex*-vpc-a")
+	spaces, err := filepath.Glob(pattern)
 	require.NoError(t, err)
+	spaces = slices.DeleteFunc(spaces, func(space string) bool { return slices.Contains(earlier, space) })
 	require.Len(t, spaces, 1)
 	space := filepath.Base(spaces[0])
 	out, err := exec.Command("ip", "netns", "delete", space).CombinedOutput()

@@ -59,6 +59,21 @@ func TestABalancerFollowsItsService(t *testing.T) {
 	})
 }
 
+func TestANodesHealthDoesNotDependOnPodsElsewhere(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		check := func() string {
+			g := r.targetGroups()[0]
+			return *g.HealthCheckProtocol + ":" + *g.HealthCheckPort
+		}
+		r.put(web, loadBalancer)
+		assert.Equal(t, "HTTP:10256", check())
+		r.annotate(web, "healthcheck-protocol=TCP")
+		assert.Equal(t, "TCP:traffic-port", check(), r.lastEvent())
+		r.annotate(web, "healthcheck-protocol")
+		assert.Equal(t, "HTTP:10256", check(), r.lastEvent())
+	})
+}
+
 func TestAFaultyServiceIsToldWhyAndKeepsServing(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
 		vpc := must(r.ec2.CreateVpc(t.Context(), r.call, &ec2types.CreateVpcRequest{CidrBlock: new("10.0.0.0/16")})).Vpc

@@ -104,6 +104,8 @@ func serviceGroup(a *annotations, s kube.Service, port kube.Port) elbv2api.Stack
 		attributes["proxy_protocol_v2.enabled"] = "true"
 	}
 	var checkProtocol, checkPort, checkPath string
+	customCheck := slices.ContainsFunc([]string{"protocol", "port", "path", "success-codes"},
+		func(name string) bool { return a.text("healthcheck-"+name) != "" })
 	switch {
 	case targetType == toPods:
 	case port.NodePort == 0:
@@ -111,7 +113,8 @@ func serviceGroup(a *annotations, s kube.Service, port kube.Port) elbv2api.Stack
 	case s.Spec.HealthCheckNodePort != 0: // externalTrafficPolicy: Local
 		checkProtocol, checkPort, checkPath = "HTTP", fmt.Sprint(s.Spec.HealthCheckNodePort), "/healthz"
 		attributes["preserve_client_ip.enabled"] = "true"
-	case port.Protocol == "UDP":
+	// A check of the node port would go on to any pod, so a pod on a lost host would take healthy nodes out of service.
+	case port.Protocol == "UDP", !customCheck:
 		checkProtocol, checkPort, checkPath = "HTTP", proxyHealthPort, "/healthz"
 	}
 	if s.Spec.SessionAffinity == "ClientIP" {

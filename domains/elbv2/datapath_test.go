@@ -130,6 +130,16 @@ func TestAnApplianceThatIsStartingOrUnseenIsLeftAlone(t *testing.T) {
 	assert.Equal(t, failed, a.State)
 }
 
+func TestAYoungApplianceIsRepairedOnlyIfItsNodeIsLost(t *testing.T) {
+	for _, lost := range []bool{false, true} {
+		now, silent := time.Now(), finding{failure: "silent", node: "n1", lost: lost}
+		a := appliance{State: active, Created: now}
+		a.observe(silent, now, interval)
+		assert.False(t, a.repairDue(silent, now.Add(failedFor*interval-1), interval))
+		assert.Equal(t, lost, a.repairDue(silent, now.Add(failedFor*interval), interval))
+	}
+}
+
 func TestNothingIsLeftOfAnAccountOrOfACallThatDied(t *testing.T) {
 	withRig(t, func(r *rig) {
 		_, err := r.deps.Networks.Provide(r.t.Context(), account, ec2api.InterfaceSpec{Subnet: r.vars["c"], Requester: requester})

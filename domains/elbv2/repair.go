@@ -19,7 +19,7 @@ const (
 const (
 	// failedFor is how long an appliance has to come back by itself.
 	failedFor = 2
-	// minAge is that of the youngest appliance that is repaired.
+	// minAge is that of the youngest appliance that is repaired, unless its node is lost: then it is not just slow to start.
 	minAge = 10
 	// stableAfter is how long an appliance has to serve until its repairs are forgotten.
 	stableAfter = 20
@@ -70,7 +70,7 @@ func (a *appliance) observe(f finding, now time.Time, interval time.Duration) {
 func (a *appliance) repairDue(f finding, now time.Time, interval time.Duration) bool {
 	backoff := min(time.Duration(1)<<min(a.Attempts, 30), maxBackoff) * interval
 	return a.State == failed && f.failure != "" && f.node != "" && !f.refused &&
-		now.Sub(a.Since) >= failedFor*interval && now.Sub(a.Created) >= minAge*interval && now.Sub(a.Repaired) >= backoff
+		now.Sub(a.Since) >= failedFor*interval && (f.lost || now.Sub(a.Created) >= minAge*interval) && now.Sub(a.Repaired) >= backoff
 }
 
 // turn is how long after the cloud's latest repair this appliance may have one. A first attempt goes before others, so

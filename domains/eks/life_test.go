@@ -197,7 +197,7 @@ func TestAFargateProfileIsActiveOnlyWhenAPIServersHaveSeenItsWebhook(t *testing.
 		r.run(`CreateFargateProfile clusterName: k, fargateProfileName: f, podExecutionRoleArn: $iam:role/pods, selectors: [{namespace: jobs}]
 			DescribeFargateProfile clusterName: k, fargateProfileName: f ~> status:ACTIVE`)
 		r.world.with(func() {
-			assert.WithinRange(t, r.world.hooked, time.Now().Add(-time.Minute), time.Now().Add(-webhookDelay))
+			assert.WithinRange(t, r.world.hooked, time.Now().Add(-time.Minute), time.Now().Add(-2*time.Second))
 		})
 	})
 }

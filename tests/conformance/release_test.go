@@ -11,18 +11,18 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/internal/cloud"
-	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/internal/testkit"
+	"github.com/mulgadc/spinifex/tests/fixture"
 )
 
 // record is the name under which this tree is kept as a release, for scripts/record-release.
@@ -53,14 +53,20 @@ func TestDataOfReleases(t *testing.T) {
 			t.Parallel()
 			dir := filepath.Join(t.TempDir(), "data")
 			unpack(t, archive, dir)
-			node := cloud.Start(t, cloud.Options{Binary: binary, Dir: dir})
-			var reads []read
+			node := cloud.Start(t, cloud.Options{Binary: binary, Dir: dir, Env: fixture.Env()})
+			var reads []fixture.Read
 			readPacked(t, filepath.Join(from, "reads.json.gz"), &reads)
-			sameReads(t, node, reads)
+			require.Greater(t, len(reads), 200)
+			// An older botocore recorded e1e116e, and dropped the members that it did not know.
+			comparison := fixture.Comparison{
+				Exemptions: releaseExemptions(), NewMembers: filepath.Base(from) == "e1e116e",
+				Expired: expiredPeerings(t, reads),
+			}
+			comparison.Check(t, node, slices.DeleteFunc(slices.Clone(reads), leftOut))
 			var commands []printed
 			readPacked(t, filepath.Join(from, "commands.json.gz"), &commands)
 			sameCommands(t, node, reads, commands)
-			fill(t, node, "change", nil)
+			fixture.Change(t, node)
 		})
 	}
 }
@@ -68,18 +74,16 @@ func TestDataOfReleases(t *testing.T) {
 // recordRelease fills a cloud, packs its data directory and writes down what it says of it after a restart.
 func recordRelease(t *testing.T, to string) {
 	require.NoError(t, os.MkdirAll(to, 0o755))
-	node := cloud.Start(t, cloud.Options{Binary: binary})
-	fill(t, node, "fill", nil)
+	node := cloud.Start(t, cloud.Options{Binary: binary, Env: fixture.Env()})
+	fixture.Fill(t, node)
 	node.Stop()
 	pack(t, node.Dir, filepath.Join(to, "data.tar.gz"))
 	node.Start()
 	node.WaitReady()
-	served, err := json.Marshal(readingOperations(t))
+	reads := fixture.Discover(t, node)
+	text, err := json.Marshal(reads)
 	require.NoError(t, err)
-	text := fill(t, node, "read", served)
 	writePacked(t, filepath.Join(to, "reads.json.gz"), text)
-	var reads []read
-	require.NoError(t, json.Unmarshal(text, &reads))
 	var commands []printed
 	known := namesIn(reads)
 	for _, command := range commandLines() {
@@ -91,82 +95,31 @@ func recordRelease(t *testing.T, to string) {
 	node.Stop()
 }
 
-// fill runs a task of fill.py.
-func fill(t *testing.T, node *cloud.Node, task string, input []byte) []byte {
-	cmd := exec.CommandContext(t.Context(), "/usr/bin/python3", filepath.Join(releases, "fill.py"), node.Endpoint(), task)
-	cmd.Env = append(process.CleanEnv(), node.Settings()...)
-	var stderr bytes.Buffer
-	cmd.Stdin, cmd.Stderr = bytes.NewReader(input), &stderr
-	text, err := cmd.Output()
-	require.NoError(t, err, stderr.String())
-	return text
-}
-
-// sameReads makes the reading calls that were made of a release and compares the answers.
-func sameReads(t *testing.T, node *cloud.Node, reads []read) {
-	clients := sdkClients(node.Session())
-	same := 0
-	for _, r := range reads {
-		what := fmt.Sprintf("%s %s %s", r.Service, r.Operation, r.Input)
-		if leftOut(r.Operation) {
-			continue
-		}
-		output, err := callByName(t, clients[r.Service], r.Operation, r.Input)
-		if !assert.NoError(t, err, what) {
-			continue
-		}
-		dropS3Catalog(r.Operation, r.Output, output)
-		dropNewEntries(r.Output, output)
-		n, differ := compare(what, r.Output, output)
-		assert.Empty(t, differ)
-		same += n
-	}
-	assert.Greater(t, same, 3000)
-}
-
-// dropS3Catalog removes S3's endpoint services and prefix list from answers: a release without S3 had none.
-func dropS3Catalog(operation string, answers ...any) {
-	if operation != "DescribeVpcEndpointServices" && !strings.HasSuffix(operation, "PrefixLists") {
-		return
-	}
-	ofS3 := func(entry any) bool { return strings.Contains(fmt.Sprint(entry), "com.amazonaws.us-east-1.s3") }
-	for _, answer := range answers {
-		members, _ := answer.(map[string]any)
-		for name, value := range members {
-			if list, ok := value.([]any); ok {
-				members[name] = slices.DeleteFunc(list, ofS3)
-			}
+// expiredPeerings returns the recorded requests for a peering connection whose week is over, or nearly so.
+func expiredPeerings(t *testing.T, reads []fixture.Read) (expired []string) {
+	var answer struct {
+		VpcPeeringConnections []struct {
+			ID             string `json:"VpcPeeringConnectionId"`
+			ExpirationTime time.Time
 		}
 	}
-}
-
-// dropNewEntries removes from the catalogues of quotas and endpoint services what a release did not have.
-func dropNewEntries(was, is any) {
-	before, _ := was.(map[string]any)
-	now, _ := is.(map[string]any)
-	for member, code := range map[string]string{
-		"Quotas": "QuotaCode", "Services": "ServiceCode", "ServiceDetails": "ServiceName", "ServiceNames": "",
-	} {
-		name := func(entry any) any {
-			if code == "" {
-				return entry
-			}
-			return entry.(map[string]any)[code]
-		}
-		old, _ := before[member].([]any)
-		if list, ok := now[member].([]any); ok {
-			now[member] = slices.DeleteFunc(list, func(entry any) bool {
-				return !slices.ContainsFunc(old, func(o any) bool { return name(o) == name(entry) })
-			})
+	at := slices.IndexFunc(reads, func(r fixture.Read) bool { return r.Operation == "DescribeVpcPeeringConnections" })
+	text, err := json.Marshal(reads[at].Output)
+	require.NoError(t, err)
+	require.NoError(t, json.Unmarshal(text, &answer))
+	for _, peering := range answer.VpcPeeringConnections {
+		if !peering.ExpirationTime.IsZero() && time.Until(peering.ExpirationTime) < time.Hour {
+			expired = append(expired, peering.ID)
 		}
 	}
+	return expired
 }
 
 // leftOut are operations whose answers may differ: TestDNSAnswer picks one of the weighted records by chance, and has said the
 // name server with a dot at its end until e1e116e, which Route 53 does not. ListPolicies has AWS's own policies, which become
 // more; the account's are compared by GetAccountAuthorizationDetails.
-func leftOut(operation string) bool {
-	return operation == "TestDNSAnswer" || operation == "ListPolicies"
+func leftOut(r fixture.Read) bool {
+	return r.Operation == "TestDNSAnswer" || r.Operation == "ListPolicies"
 }
 
 // commandLines are run in this order, with what earlier calls and commands have called something in place of $Name.
@@ -194,11 +147,14 @@ doctor
 locks ls
 locks show vpcd.reconcile
 locks doctor
-node drain n1 --force
-node uncordon n1
 network hosts
 network trace $NetworkInterfaceId 192.0.2.1 443
 network flows $FlowLogId
+images ls
+machines ls --all
+machines nodes
+models list
+objects status
 `), "\n")
 }
 
@@ -222,7 +178,7 @@ func runCommand(t *testing.T, node *cloud.Node, command string, known map[string
 	return out
 }
 
-func namesIn(reads []read) map[string]string {
+func namesIn(reads []fixture.Read) map[string]string {
 	known := map[string]string{}
 	for _, r := range reads {
 		learnNames(r.Output, known)
@@ -247,21 +203,35 @@ func learnNames(v any, known map[string]string) {
 }
 
 // sameCommands runs the commands that were run on a release, and wants all that was printed then; there may be more.
-func sameCommands(t *testing.T, node *cloud.Node, reads []read, commands []printed) {
+func sameCommands(t *testing.T, node *cloud.Node, reads []fixture.Read, commands []printed) {
 	known := namesIn(reads)
 	for _, c := range commands {
 		out := runCommand(t, node, c.Command, known)
-		assert.Empty(t, missing(c.Command, c.Output, out.Output))
+		assert.Empty(t, slices.DeleteFunc(missing(c.Command, c.Output, out.Output), exemptInCommand))
 		if !strings.HasPrefix(c.Command, "network trace ") { // UPGRADING.md: until e1e116e it was 0 for a packet that is denied, too
 			assert.Equal(t, c.Status, out.Status, c.Command)
 		}
 	}
 }
 
+// exemptInCommand reports whether a finding of missing is about a member that releaseExemptions lists.
+func exemptInCommand(finding string) bool {
+	finding = strings.NewReplacer("[]", "", " has no ", ".").Replace(finding) + " "
+	return slices.ContainsFunc(releaseExemptions(), func(e fixture.Exemption) bool {
+		rest, found := strings.CutPrefix(finding, e.Operation+"."+e.Member)
+		return e.Service == "spinifex" && found && (rest[0] == ' ' || rest[0] == '.')
+	})
+}
+
 // newEachTime reports whether a value is another one whenever a command runs: a time, a size, what a new account has, and all of
 // the audit log, which has the commands themselves.
 func newEachTime(path string) bool {
 	member := path[strings.LastIndex(path, ".")+1:]
+	for _, live := range []string{"machines ", "models list[].endpoints", "objects status.nodes"} {
+		if strings.HasPrefix(path, live) { // depends on the host, or on a loop that is running
+			return true
+		}
+	}
 	return strings.HasPrefix(path, "audit ") || strings.HasPrefix(path, "version.") || strings.HasSuffix(member, "_ms") ||
 		slices.Contains(strings.Fields("id created account arn access_key_id secret_access_key keys bytes leads generation version"), member)
 }
@@ -324,6 +294,9 @@ func pack(t *testing.T, dir, archive string) {
 			return err
 		}
 		name, _ := filepath.Rel(dir, path)
+		if name == "nats/reserve" { // 256 MiB of zeros, which a node creates again
+			return nil
+		}
 		h := &tar.Header{Name: name, Mode: int64(info.Mode().Perm()), Typeflag: tar.TypeDir}
 		if d.IsDir() {
 			return w.WriteHeader(h)

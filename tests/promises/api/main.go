@@ -90,10 +90,12 @@ type generator struct {
 
 // text is a type as another package writes it.
 func (g *generator) text(t types.Type) string {
-	return types.TypeString(t, func(p *types.Package) string {
+	text := types.TypeString(t, func(p *types.Package) string {
 		g.imports[p.Path()] = true
 		return p.Name()
 	})
+	// The compiler names the results of a function that ranges over an iterator #rv1, #rv2 and so on.
+	return strings.ReplaceAll(text, "#rv", "result")
 }
 
 func (g *generator) object(o types.Object) {
@@ -105,8 +107,23 @@ func (g *generator) object(o types.Object) {
 	case *types.TypeName:
 		g.typeName(name, o)
 	default: // a function or a variable
-		fmt.Fprintf(&g.body, "var _ %s = %s\n", g.text(o.Type()), name)
+		fmt.Fprintf(&g.body, "var _ %s = %s\n", g.text(instantiated(o.Type())), name)
 	}
+}
+
+// instantiated replaces the type parameters of a generic function with their constraints, so that a variable can have
+// its type.
+func instantiated(t types.Type) types.Type {
+	signature, ok := t.(*types.Signature)
+	if !ok || signature.TypeParams().Len() == 0 {
+		return t
+	}
+	var arguments []types.Type
+	for parameter := range signature.TypeParams().TypeParams() {
+		arguments = append(arguments, parameter.Constraint())
+	}
+	instance, _ := types.Instantiate(nil, signature, arguments, false) // fails only when it validates
+	return instance
 }
 
 func (g *generator) typeName(name string, o *types.TypeName) {

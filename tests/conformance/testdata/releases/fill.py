@@ -1,23 +1,20 @@
-"""Makes something of everything in an empty cloud: "fill.py ENDPOINT fill". "fill.py ENDPOINT read" makes every reading call about
-all that is there, for which its input has the operations by botocore's name of the service, and prints what it has read.
-"fill.py ENDPOINT change" changes something of each kind of what fill has made, and takes some of it down."""
-import base64
-import datetime
-import itertools
+"""Usage: fill.py TASK, with the variables that a node prints for AWS clients.
+
+fill      creates something of everything in an empty cloud
+change    changes or deletes something of each kind
+discover  takes reading operations by service on standard input, and prints the calls about all that exists
+repeat    takes such calls on standard input, and prints them with today's answers
+
+This file has VPCs, IAM and public zones; services.py has the rest.
+"""
 import json
 import subprocess
 import sys
 import tempfile
 
-import boto3
-import botocore.exceptions
-
-endpoint, task = sys.argv[1:]
-session = boto3.Session()
-
-
-def client(name):
-    return session.client(name, endpoint_url=endpoint)
+import reads
+import services
+from clients import client
 
 
 def wait(c, name, **parameters):
@@ -154,71 +151,6 @@ def zones():
     c.change_tags_for_resource(ResourceType="hostedzone", ResourceId=zone, AddTags=[{"Key": "Team", "Value": "web"}])
 
 
-def plain(value):
-    """A value as JSON has it."""
-    if isinstance(value, dict):
-        return {k: plain(v) for k, v in value.items() if k != "ResponseMetadata"}
-    if isinstance(value, list):
-        return [plain(v) for v in value]
-    if isinstance(value, datetime.datetime):
-        return value.astimezone(datetime.timezone.utc).isoformat().replace("+00:00", "Z")
-    return base64.b64encode(value).decode() if isinstance(value, bytes) else value
-
-
-# What the members of inputs are called elsewhere.
-known = {"ResourceType": ["hostedzone"], "Key": ["Team", "Name"], "ServiceCode": ["route53", "vpc", "ec2"], "RecordType": ["A", "TXT"], "RecordName": ["a.full.test", "w.full.test"]}
-same = {"HostedZoneId": "ResourceId", "RequestedQuotaId": "RequestId", "UserArn": "PolicySourceArn"}
-
-
-def learn(value, inside=""):
-    """Keeps all texts of an answer by the names of their members: the Id of a HostedZone is a HostedZoneId elsewhere."""
-    if isinstance(value, list):
-        for v in value:
-            learn(v, inside)
-    for name, v in value.items() if isinstance(value, dict) else ():
-        learn(v, name)
-        thing = inside.removesuffix("List").removesuffix("s").removesuffix("ie") + ("y" if inside.endswith("ies") else "")
-        if not isinstance(v, str) or len(v) > 200 or v.startswith("arn:aws:iam::aws:"):
-            continue
-        for alias in {name, thing + name, same.get(thing + name, name)}:
-            if v.removeprefix("/hostedzone/") not in known.setdefault(alias, []):
-                known[alias].append(v.removeprefix("/hostedzone/"))
-
-
-def choices(name, shape):
-    """The values that a required member can have."""
-    found = list(getattr(shape, "enum", None) or []) or known.get(name) or known.get(name.removesuffix("s")) or []
-    return [[v] for v in found] if shape.type_name == "list" else found
-
-
-def read(served):
-    """Asks for everything there is, and with each answer for what it names, until there is nothing new."""
-    reads = {}
-    for _ in range(3):
-        for service, operations in served.items():
-            c = client(service)
-            for method, name in c.meta.method_to_api_mapping.items():
-                if name not in operations:
-                    continue
-                shape = c.meta.service_model.operation_model(name).input_shape
-                required = {m: choices(m, shape.members[m]) for m in shape.required_members} if shape else {}
-                if shape and "UserName" in shape.members: # without one it is who asks
-                    required["UserName"] = known.get("UserName") or []
-                for values in itertools.islice(itertools.product(*required.values()), 300):
-                    asked = dict(zip(required, values))
-                    key = json.dumps([service, name, asked])
-                    if key in reads:
-                        continue
-                    reads[key] = None
-                    try:
-                        out = plain(getattr(c, method)(**asked))
-                    except (botocore.exceptions.ClientError, botocore.exceptions.ParamValidationError):
-                        continue
-                    learn(out)
-                    reads[key] = {"service": service, "operation": name, "input": asked, "output": out}
-    return [r for r in reads.values() if r]
-
-
 def change_vpcs():
     c = client("ec2")
     vpc = c.describe_vpcs(Filters=[{"Name": "tag:Name", "Values": ["full"]}])["Vpcs"][0]["VpcId"]
@@ -292,14 +224,22 @@ def change_zones():
     c.delete_hosted_zone(Id=zone)
 
 
-if task == "fill":
-    vpcs()
-    people()
-    zones()
-    client("service-quotas").request_service_quota_increase(ServiceCode="route53", QuotaCode="L-4EA4796A", DesiredValue=600)
-elif task == "change":
-    change_vpcs()
-    change_people()
-    change_zones()
-else:
-    json.dump(read(json.load(sys.stdin)), sys.stdout)
+def main(task):
+    if task == "fill":
+        vpcs()
+        people()
+        zones()
+        client("service-quotas").request_service_quota_increase(
+            ServiceCode="route53", QuotaCode="L-4EA4796A", DesiredValue=600)
+        services.create()
+    elif task == "change":
+        change_vpcs()
+        change_people()
+        change_zones()
+        if client("s3").list_buckets()["Buckets"]:  # release e1e116e had none of these services
+            services.change()
+    else:
+        json.dump({"discover": reads.discover, "repeat": reads.repeat}[task](json.load(sys.stdin)), sys.stdout)
+
+
+main(sys.argv[1])

@@ -1,0 +1,25 @@
+package conformance
+
+import "github.com/mulgadc/spinifex/tests/fixture"
+
+// releaseExemptions lists the members of answers that differ from those of a release on purpose, because they were
+// wrong or missing. The recorded files are never edited: add a row with the service, operation and member path that
+// TestDataOfReleases reports. A path that ends in "+" names a list that may gain entries. For the output of a command,
+// the service is "spinifex" and the operation is the command line, such as "cluster status".
+func releaseExemptions() []fixture.Exemption {
+	rows := [][4]string{
+		{"ec2", "DescribeManagedPrefixLists", "PrefixLists+", "e1e116e had no prefix list for S3"},
+		{"ec2", "DescribePrefixLists", "PrefixLists+", "e1e116e had no prefix list for S3"},
+		{"ec2", "DescribeVpcEndpointServices", "ServiceDetails+", "new services have endpoints"},
+		{"ec2", "DescribeVpcEndpointServices", "ServiceNames+", "new services have endpoints"},
+
+		{"service-quotas", "*", "Quotas+", "services gain quotas"},
+		{"service-quotas", "ListServices", "Services+", "new services have quotas"},
+	}
+	var exemptions []fixture.Exemption
+	for _, row := range rows {
+		exemptions = append(exemptions,
+			fixture.Exemption{Service: row[0], Operation: row[1], Member: row[2], Reason: row[3]})
+	}
+	return exemptions
+}

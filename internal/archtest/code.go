@@ -213,10 +213,13 @@ func duration(e ast.Expr, name string) (d time.Duration, ok bool) {
 	return 0, false
 }
 
+// longFormFile has the one permitted skip, for tests that run only with -full.
+const longFormFile = "internal/testkit/full.go"
+
 func checkSkips(t *Tree) []Finding {
 	var out []Finding
 	for _, f := range t.Files {
-		if !f.testCode() {
+		if !f.testCode() || f.Path == longFormFile {
 			continue
 		}
 		ast.Inspect(f.AST, func(n ast.Node) bool {

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/messaging"
@@ -16,9 +17,6 @@ import (
 	"github.com/mulgadc/spinifex/foundation/seal"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 )
-
-// SecretsBucket holds tokens and the wrapped secrets of the cluster.
-const SecretsBucket = "spinifex-secrets"
 
 const recordVersion = 1
 
@@ -34,18 +32,17 @@ var errAddressTaken = errors.New("the address is that of the node")
 // Book are the records of a cluster.
 type Book struct {
 	members *kvstore.Store[Member]
-	tokens  *kvstore.Store[tokenRecord]
-	wrapped *kvstore.Store[wrappedSecrets]
-	revoked *kvstore.Store[revocation]
+	// Use current and legacy through withPrivate, which picks the one that holds the records.
+	current, legacy *privateRecords
+	migrated        atomic.Bool
 }
 
-// NewBook makes a Book on the buckets messaging.NodesBucket and SecretsBucket. It does no I/O.
-func NewBook(nodes, secrets *kvstore.Bucket) *Book {
+// NewBook creates a Book on the buckets that open returns. It does no I/O.
+func NewBook(open func(bucket string) *kvstore.Bucket) *Book {
 	return &Book{
-		members: kvstore.NewStore[Member](nodes, recordVersion),
-		tokens:  kvstore.NewStore[tokenRecord](secrets, recordVersion),
-		wrapped: kvstore.NewStore[wrappedSecrets](secrets, recordVersion),
-		revoked: kvstore.NewStore[revocation](secrets, recordVersion),
+		members: kvstore.NewStore[Member](open(messaging.NodesBucket), recordVersion),
+		current: newPrivateRecords(open(Bucket)),
+		legacy:  newPrivateRecords(open(LegacyBucket)),
 	}
 }
 
@@ -81,11 +78,14 @@ func (b *Book) Revoke(ctx context.Context, host string) error {
 	if now := time.Now().Add(clocksApart); until.Before(now) {
 		until = now
 	}
-	value, err := b.revoked.Encode(&revocation{Host: host, Until: until.UTC()})
-	if err != nil {
+	err = b.withPrivate(ctx, func(private *privateRecords) error {
+		value, err := private.revoked.Encode(&revocation{Host: host, Until: until.UTC()})
+		if err == nil {
+			_, err = private.bucket.Put(ctx, "revoked."+kvstore.EscapeToken(host), value)
+		}
 		return err
-	}
-	if _, err := b.revoked.Bucket().Put(ctx, "revoked."+kvstore.EscapeToken(host), value); err != nil {
+	})
+	if err != nil {
 		return fmt.Errorf("cluster: revoke the certificates of %s: %w", host, err)
 	}
 	return nil
@@ -93,14 +93,21 @@ func (b *Book) Revoke(ctx context.Context, host string) error {
 
 func (b *Book) revocations(ctx context.Context) (map[string]time.Time, error) {
 	var before map[string]time.Time
-	for r, err := range b.revoked.List(ctx, "revoked.") {
-		if err != nil {
-			return nil, fmt.Errorf("cluster: list the revoked certificates: %w", err)
+	err := b.withPrivate(ctx, func(private *privateRecords) error {
+		before = nil
+		for r, err := range private.revoked.List(ctx, "revoked.") {
+			if err != nil {
+				return err
+			}
+			if before == nil {
+				before = map[string]time.Time{}
+			}
+			before[r.Value.Host] = r.Value.Until
 		}
-		if before == nil {
-			before = map[string]time.Time{}
-		}
-		before[r.Value.Host] = r.Value.Until
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("cluster: list the revoked certificates: %w", err)
 	}
 	return before, nil
 }
@@ -234,7 +241,8 @@ func (b *Book) Forget(ctx context.Context, node string) error {
 			return fmt.Errorf("cluster: forget %s: %w", node, err)
 		}
 	}
-	if err := b.wrapped.Bucket().Delete(ctx, secretsKey(node)); err != nil {
+	err = b.withPrivate(ctx, func(private *privateRecords) error { return private.wrapped.Delete(ctx, secretsKey(node)) })
+	if err != nil {
 		return fmt.Errorf("cluster: forget the secrets of %s: %w", node, err)
 	}
 	if err := nodes.Delete(ctx, memberKey(node)); err != nil {
@@ -252,11 +260,14 @@ func (b *Book) wrap(ctx context.Context, m Member, s *secrets) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	value, err := b.wrapped.Encode(&wrappedSecrets{Wrapped: wrapped})
+	err = b.withPrivate(ctx, func(private *privateRecords) error {
+		value, err := private.wrapped.Encode(&wrappedSecrets{Wrapped: wrapped})
+		if err == nil {
+			_, err = private.bucket.Put(ctx, secretsKey(m.Name), value)
+		}
+		return err
+	})
 	if err != nil {
-		return nil, err
-	}
-	if _, err := b.wrapped.Bucket().Put(ctx, secretsKey(m.Name), value); err != nil {
 		return nil, fmt.Errorf("cluster: store the secrets of %s: %w", m.Name, err)
 	}
 	return wrapped, nil
@@ -283,7 +294,11 @@ func unwrap(dataDir, node string, wrapped []byte) (*secrets, error) {
 
 // secrets reads and unwraps this node's copy.
 func (b *Book) secrets(ctx context.Context, dataDir, node string) (*secrets, error) {
-	record, _, err := b.wrapped.Get(ctx, secretsKey(node))
+	var record *wrappedSecrets
+	err := b.withPrivate(ctx, func(private *privateRecords) (err error) {
+		record, _, err = private.wrapped.Get(ctx, secretsKey(node))
+		return err
+	})
 	if err != nil {
 		return nil, fmt.Errorf("cluster: the secrets of %s: %w", node, err)
 	}
@@ -420,7 +435,7 @@ func Init(ctx context.Context, book *Book, opts NodeOptions, nodes int) ([]strin
 	}
 	var tokens []string
 	for range nodes - len(state.Members) {
-		t, err := newToken(ctx, book.tokens, s, TokenLife, "")
+		t, err := book.newToken(ctx, s, TokenLife, "")
 		if err != nil {
 			return nil, err
 		}
@@ -433,17 +448,18 @@ func Init(ctx context.Context, book *Book, opts NodeOptions, nodes int) ([]strin
 
 // begin makes the secrets of a new cluster, in place of what an interrupted init has left.
 func (b *Book) begin(ctx context.Context, state *State, sealingKey string) (*secrets, error) {
-	for bucket, prefix := range map[*kvstore.Bucket]string{b.members.Bucket(): "member.", b.tokens.Bucket(): ""} {
-		for e, err := range bucket.List(ctx, prefix) {
-			if err == nil {
-				err = bucket.Delete(ctx, e.Key)
-			}
-			if err != nil {
-				return nil, fmt.Errorf("cluster: begin anew: %w", err)
-			}
+	for e, err := range b.members.Bucket().List(ctx, "member.") {
+		if err == nil {
+			err = b.members.Delete(ctx, e.Key)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("cluster: delete the members of an interrupted init: %w", err)
 		}
 	}
-	var err error
+	err := b.withPrivate(ctx, func(private *privateRecords) error { return DeletePrivateRecords(ctx, private.bucket) })
+	if err != nil {
+		return nil, fmt.Errorf("cluster: delete the keys of an interrupted init: %w", err)
+	}
 	if state.ID, err = randomID(); err != nil {
 		return nil, err
 	}
@@ -505,5 +521,5 @@ func (b *Book) Token(ctx context.Context, dataDir string, life time.Duration, re
 	if err != nil {
 		return "", err
 	}
-	return newToken(ctx, b.tokens, mine, life, replaces)
+	return b.newToken(ctx, mine, life, replaces)
 }

@@ -23,9 +23,11 @@
 //
 //	spinifex-nodes    member.<node>   who is in the cluster, see Member
 //	spinifex-nodes    host.<node>     which machine has the name of a node that joins nobody: it uses NATS servers elsewhere
-//	spinifex-secrets  token.<id>      a join token: the hash of its secret, its end, who has used it
-//	spinifex-secrets  secrets.<node>  the authority's key and the sealing key, wrapped for the node
-//	spinifex-secrets  revoked.<host>  since when its certificates are refused
+//	spinifex-cluster  token.<id>      a join token: the hash of its secret, its end, who has used it
+//	spinifex-cluster  secrets.<node>  the authority's key and the sealing key, wrapped for the node
+//	spinifex-cluster  revoked.<host>  since when its certificates are refused
+//
+// Until all nodes support spinifex-cluster, its records are in spinifex-secrets, beside those of Secrets Manager.
 //
 // cluster/state.json in the data directory has what a node needs before it can read these, and secrets.wrapped its copy
 // of the secrets, with which it renews its certificate.

@@ -21,6 +21,24 @@ type host struct {
 // HostKey is the key of the record that says which machine has a node's name.
 func HostKey(node string) string { return "host." + kvstore.EscapeToken(node) }
 
+// NodeNames returns the names of all registered nodes: the members, and the hosts that use NATS servers elsewhere.
+func NodeNames(ctx context.Context, nodes *kvstore.Bucket) ([]string, error) {
+	var names []string
+	for r, err := range kvstore.NewStore[Member](nodes, recordVersion).List(ctx, "member.") {
+		if err != nil {
+			return nil, fmt.Errorf("cluster: list the members: %w", err)
+		}
+		names = append(names, r.Value.Name)
+	}
+	for r, err := range kvstore.NewStore[host](nodes, recordVersion).List(ctx, "host.") {
+		if err != nil {
+			return nil, fmt.Errorf("cluster: list the hosts: %w", err)
+		}
+		names = append(names, r.Value.Node)
+	}
+	return names, nil
+}
+
 // CheckName is ErrNameTaken when another machine than that with an id has a node's name. mine says that this one has it.
 func CheckName(ctx context.Context, nodes *kvstore.Bucket, node, id string) (mine bool, err error) {
 	m, _, err := kvstore.NewStore[Member](nodes, recordVersion).Get(ctx, memberKey(node))

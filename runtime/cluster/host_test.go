@@ -15,7 +15,7 @@ import (
 func TestNodesThatJoinNobodyHaveNamesOfTheirOwn(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
 	nodes := kvstore.Open(js, "spinifex-nodes")
-	book := NewBook(nodes, kvstore.Open(js, SecretsBucket))
+	book := NewBook(opener(js))
 	member := Member{Name: "n1", NodeID: strings.Repeat("01", 16), Route: "192.0.2.1:6222", Join: "192.0.2.1:6223"}
 	require.NoError(t, book.admit(t.Context(), &member))
 

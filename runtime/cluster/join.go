@@ -12,6 +12,7 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/pki"
 	"github.com/mulgadc/spinifex/foundation/privatefile"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 )
 
 // JoinPort is where a node lets others join unless another port is given.
@@ -40,7 +41,8 @@ func Join(ctx context.Context, addr, text string, opts NodeOptions, admitted fun
 		return nil, err
 	}
 	var answer joinAnswer
-	if err := call(ctx, addr, pki.Pinned(t.ca), pathJoin, &joinRequest{TokenID: t.id, Secret: t.secret, Member: me, Request: request}, &answer); err != nil {
+	join := &joinRequest{TokenID: t.id, Secret: t.secret, Member: me, Request: request, Formats: formats.Supported()}
+	if err := call(ctx, addr, pki.Pinned(t.ca), pathJoin, join, &answer); err != nil {
 		return nil, fmt.Errorf("join the cluster at %w", err)
 	}
 	s, err := unwrap(opts.DataDir, opts.Name, answer.Secrets)

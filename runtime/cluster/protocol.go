@@ -15,6 +15,8 @@ import (
 	"net/url"
 	"slices"
 	"time"
+
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 )
 
 // The requests of the join port: JSON by POST over TLS.
@@ -36,6 +38,8 @@ type joinRequest struct {
 	Secret  []byte `json:"secret"`
 	Member  Member `json:"member"`
 	Request []byte `json:"certificate_request"` // PEM
+	// Formats are the storage formats that the node's release supports.
+	Formats []formats.Feature `json:"formats,omitempty"`
 }
 
 // joinAnswer is what it gets.

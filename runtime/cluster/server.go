@@ -17,6 +17,7 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/fault"
 	"github.com/mulgadc/spinifex/foundation/pki"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 )
 
@@ -172,6 +173,7 @@ func reasons() []reason {
 		{errTokenUnknown, http.StatusForbidden, "TokenUnknown"}, {errTokenExpired, http.StatusForbidden, "TokenExpired"},
 		{errTokenUsed, http.StatusForbidden, "TokenUsed"}, {ErrNameTaken, http.StatusConflict, "NameTaken"}, {errOtherName, http.StatusConflict, "NameTaken"},
 		{errAddressTaken, http.StatusConflict, "AddressTaken"}, {errCertificate, http.StatusForbidden, CertificateRefused},
+		{formats.ErrUnsupported, http.StatusConflict, "ReleaseTooOld"},
 		{errBadMember, http.StatusBadRequest, "BadRequest"}, {errNotYet, http.StatusServiceUnavailable, "ServiceUnavailable"},
 	}
 }
@@ -220,15 +222,22 @@ func (s *Server) join(ctx context.Context, req *joinRequest) (*joinAnswer, error
 		return nil, err
 	}
 	// Nothing is changed before the token is the node's, and what is done then the node can have done again.
-	token, err := useToken(ctx, book.tokens, mine, req.TokenID, req.Secret, by, true)
+	token, err := book.useToken(ctx, mine, req.TokenID, req.Secret, by, true)
 	if err != nil {
+		return nil, err
+	}
+	enabled, err := formats.Read(ctx, book.members.Bucket())
+	if err != nil {
+		return nil, err
+	}
+	if err := formats.Check(enabled, req.Formats); err != nil {
 		return nil, err
 	}
 	old, err := book.place(ctx, req.Member, token)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := useToken(ctx, book.tokens, mine, req.TokenID, req.Secret, by, false); err != nil {
+	if _, err := book.useToken(ctx, mine, req.TokenID, req.Secret, by, false); err != nil {
 		return nil, err
 	}
 	if old != nil {

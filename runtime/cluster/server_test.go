@@ -34,7 +34,7 @@ func optionsOf(dir, name, id string) NodeOptions {
 // afterwards and says to be that node gets nothing.
 func TestAUsedTokenIsForTheSameKeys(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
-	book := NewBook(kvstore.Open(js, "spinifex-nodes"), kvstore.Open(js, SecretsBucket))
+	book := NewBook(opener(js))
 	first := optionsOf(t.TempDir(), "n1", "1")
 	tokens, err := Init(t.Context(), book, first, 3)
 	require.NoError(t, err)
@@ -63,7 +63,7 @@ func TestAUsedTokenIsForTheSameKeys(t *testing.T) {
 	// One that is written by who does not have the cluster's secrets.
 	token, err = parseToken(tokens[1])
 	require.NoError(t, err)
-	_, _, err = book.tokens.Update(t.Context(), tokenKey(token.id), func(r *tokenRecord) error {
+	_, _, err = book.legacy.tokens.Update(t.Context(), tokenKey(token.id), func(r *tokenRecord) error {
 		r.MAC = r.mac(token.id, &secrets{CAKey: []byte("a guess")})
 		return nil
 	})
@@ -74,7 +74,7 @@ func TestAUsedTokenIsForTheSameKeys(t *testing.T) {
 // TestAnAddressIsForOneNode: the others would ask the wrong one, and a copied command line makes that easy.
 func TestAnAddressIsForOneNode(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
-	book := NewBook(kvstore.Open(js, "spinifex-nodes"), kvstore.Open(js, SecretsBucket))
+	book := NewBook(opener(js))
 	first := optionsOf(t.TempDir(), "n1", "1")
 	_, err := Init(t.Context(), book, first, 3)
 	require.NoError(t, err)
@@ -94,7 +94,7 @@ func TestAnAddressIsForOneNode(t *testing.T) {
 // TestANodeMoves: it is told its new address, shows a certificate for it, and tells the others.
 func TestANodeMoves(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
-	book := NewBook(kvstore.Open(js, "spinifex-nodes"), kvstore.Open(js, SecretsBucket))
+	book := NewBook(opener(js))
 	first := optionsOf(t.TempDir(), "n1", "1")
 	_, err := Init(t.Context(), book, first, 3)
 	require.NoError(t, err)
@@ -157,7 +157,8 @@ func TestACertificateOfAnotherClusterIsToldOf(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
 	begin := func(n string) (string, *State) {
 		opts := optionsOf(t.TempDir(), "n1", "01")
-		_, err := Init(t.Context(), NewBook(kvstore.Open(js, "nodes"+n), kvstore.Open(js, "secrets"+n)), opts, 3)
+		book := NewBook(func(bucket string) *kvstore.Bucket { return kvstore.Open(js, bucket+n) })
+		_, err := Init(t.Context(), book, opts, 3)
 		require.NoError(t, err)
 		state, err := ReadState(opts.DataDir)
 		require.NoError(t, err)

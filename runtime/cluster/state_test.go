@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/foundation/pki"
-	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
@@ -44,7 +43,7 @@ func TestTheDeclaredSizeFollowsTheMembers(t *testing.T) {
 // TestANodeRenewsItsCertificateBeforeAnythingElse: all nodes may have been off for longer than certificates are good.
 func TestANodeRenewsItsCertificateBeforeAnythingElse(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
-	book := NewBook(kvstore.Open(js, "spinifex-nodes"), kvstore.Open(js, SecretsBucket))
+	book := NewBook(opener(js))
 	opts := optionsOf(t.TempDir(), "n1", "1")
 	_, err := Init(t.Context(), book, opts, 3)
 	require.NoError(t, err)
@@ -66,7 +65,7 @@ func TestANodeRenewsItsCertificateBeforeAnythingElse(t *testing.T) {
 // TestRevokedIsWhatWasMadeBefore, by whatever clock, and as often as one is made and revoked.
 func TestRevokedIsWhatWasMadeBefore(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
-	book := NewBook(kvstore.Open(js, "spinifex-nodes"), kvstore.Open(js, SecretsBucket))
+	book := NewBook(opener(js))
 	made := time.Now().Add(time.Minute) // on a node whose clock is ahead
 	for range 3 {
 		require.NoError(t, book.Revoke(t.Context(), "edge"))
@@ -82,7 +81,7 @@ func TestRevokedIsWhatWasMadeBefore(t *testing.T) {
 // TestAReplacedNodeHasAnotherServer: the others must not count a new disk as one that has what the old one had.
 func TestAReplacedNodeHasAnotherServer(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
-	book := NewBook(kvstore.Open(js, "spinifex-nodes"), kvstore.Open(js, SecretsBucket))
+	book := NewBook(opener(js))
 	admitted := func() string {
 		m := Member{Name: "n1", NodeID: "01", Server: "what it says itself"}
 		require.NoError(t, book.admit(t.Context(), &m))

@@ -52,7 +52,7 @@ func parseToken(text string) (token, error) {
 	return token{}, fmt.Errorf("no join token: want %s and three more parts with dots between them, as spinifex cluster init and spinifex cluster token print it", tokenPrefix)
 }
 
-// tokenRecord is token.<id> in the secrets' bucket.
+// tokenRecord is token.<id> among the private records.
 type tokenRecord struct {
 	SecretSHA256 []byte    `json:"secret_sha256"`
 	Expires      time.Time `json:"expires"`
@@ -74,7 +74,7 @@ var (
 	errTokenUsed    = errors.New("the join token has been used by another node: make another with spinifex cluster token")
 )
 
-func newToken(ctx context.Context, tokens *kvstore.Store[tokenRecord], s *secrets, life time.Duration, replaces string) (string, error) {
+func (b *Book) newToken(ctx context.Context, s *secrets, life time.Duration, replaces string) (string, error) {
 	ca, err := pki.Fingerprint(s.CA)
 	if err != nil {
 		return "", err
@@ -87,7 +87,14 @@ func newToken(ctx context.Context, tokens *kvstore.Store[tokenRecord], s *secret
 	sum := sha256.Sum256(t.secret)
 	record := &tokenRecord{SecretSHA256: sum[:], Expires: time.Now().Add(life).UTC(), Replaces: replaces}
 	record.MAC = record.mac(t.id, s)
-	if _, err := tokens.Create(ctx, tokenKey(t.id), record); err != nil {
+	err = b.withPrivate(ctx, func(private *privateRecords) error {
+		_, err := private.tokens.Create(ctx, tokenKey(t.id), record)
+		if errors.Is(err, kvstore.ErrConflict) {
+			return nil // the id is random, so this is the same token, copied by the migration
+		}
+		return err
+	})
+	if err != nil {
 		return "", fmt.Errorf("cluster: make a token: %w", err)
 	}
 	return t.String(), nil
@@ -133,24 +140,28 @@ func (r *tokenRecord) check(secret []byte, by tokenUser, now time.Time) error {
 
 // dropTokens deletes the tokens of which old is true.
 func (b *Book) dropTokens(ctx context.Context, old func(*tokenRecord) bool) error {
-	for r, err := range b.tokens.List(ctx, "token.") {
-		if err == nil && old(r.Value) {
-			err = b.tokens.Delete(ctx, r.Key)
+	return b.withPrivate(ctx, func(private *privateRecords) error {
+		for r, err := range private.tokens.List(ctx, "token.") {
+			if err == nil && old(r.Value) {
+				err = private.tokens.Delete(ctx, r.Key)
+			}
+			if err != nil {
+				return fmt.Errorf("cluster: delete tokens: %w", err)
+			}
 		}
-		if err != nil {
-			return fmt.Errorf("cluster: take tokens back: %w", err)
-		}
-	}
-	return nil
+		return nil
+	})
 }
 
 // useToken uses a token up, for one node. dry only looks whether that could be.
-func useToken(ctx context.Context, tokens *kvstore.Store[tokenRecord], s *secrets, id string, secret []byte, by tokenUser, dry bool) (*tokenRecord, error) {
-	if b, err := hex.DecodeString(id); err != nil || len(b) != 8 {
+func (b *Book) useToken(
+	ctx context.Context, s *secrets, id string, secret []byte, by tokenUser, dry bool,
+) (*tokenRecord, error) {
+	if raw, err := hex.DecodeString(id); err != nil || len(raw) != 8 {
 		return nil, errTokenUnknown
 	}
 	now := time.Now()
-	used, _, err := tokens.Update(ctx, tokenKey(id), func(r *tokenRecord) error {
+	use := func(r *tokenRecord) error {
 		if !hmac.Equal(r.mac(id, s), r.MAC) {
 			return errTokenUnknown
 		}
@@ -161,6 +172,11 @@ func useToken(ctx context.Context, tokens *kvstore.Store[tokenRecord], s *secret
 			r.UsedBy, r.UsedKeys, r.UsedAt = by.nodeID, by.keys, now.UTC()
 		}
 		return nil
+	}
+	var used *tokenRecord
+	err := b.withPrivate(ctx, func(private *privateRecords) (err error) {
+		used, _, err = private.tokens.Update(ctx, tokenKey(id), use)
+		return err
 	})
 	if errors.Is(err, kvstore.ErrNotFound) {
 		err = errTokenUnknown

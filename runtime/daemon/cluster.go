@@ -14,6 +14,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/lifecycle/reconciler"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/node"
@@ -195,13 +196,11 @@ func (p *process) formCluster(ctx context.Context) error {
 	if p.member.port == nil {
 		return nil
 	}
-	secrets := p.bucket(cluster.SecretsBucket)
-	book := cluster.NewBook(p.bucket(messaging.NodesBucket), secrets)
 	if p.member.state.Stage == cluster.Forming {
 		begin := time.Now()
-		form := func(ctx context.Context) error { return p.awaitState(ctx, book) }
+		form := p.awaitState
 		if p.member.state.First {
-			form = func(ctx context.Context) error { return p.bringState(ctx, book) }
+			form = p.bringState
 		}
 		if err := p.persist(ctx, "the cluster is not formed yet", form); err != nil {
 			return err
@@ -211,7 +210,7 @@ func (p *process) formCluster(ctx context.Context) error {
 		}
 		p.log.Info("cluster formed", "nodes", p.member.state.Nodes, "duration_ms", time.Since(begin).Milliseconds())
 	}
-	p.member.port.SetBook(book)
+	p.member.port.SetBook(cluster.NewBook(p.bucket))
 	if p.member.state.Clustered() {
 		return node.RemoveAlone(p.data) // what it held is in the cluster
 	}
@@ -243,7 +242,7 @@ func (p *process) persist(ctx context.Context, msg string, try func(context.Cont
 
 // bringState copies every stream that this node has had alone to the cluster. The others wait for the secrets, so
 // they come last; once they are there the others serve, and nothing is copied again over what they have written.
-func (p *process) bringState(ctx context.Context, book *cluster.Book) error {
+func (p *process) bringState(ctx context.Context) error {
 	alone, err := node.OpenAlone(ctx, p.data, p.log)
 	if err != nil {
 		return err
@@ -254,14 +253,22 @@ func (p *process) bringState(ctx context.Context, book *cluster.Book) error {
 		return err
 	}
 	defer from.Close()
+	// Finish an interrupted migration, so that the nodes' keys are in one bucket only.
+	book := cluster.NewBook(func(bucket string) *kvstore.Bucket { return kvstore.Open(from.JetStream(), bucket) })
+	if err := book.Migrate(ctx); err != nil {
+		return err
+	}
 	streams, err := kvstore.StreamNames(ctx, from.JetStream())
 	if err != nil {
 		return err
 	}
-	if brought, err := p.stateBrought(ctx, book); err != nil || brought {
+	if brought, err := p.stateBrought(ctx); err != nil || brought {
 		return err
 	}
-	last := kvstore.BucketStream(cluster.SecretsBucket)
+	last := kvstore.BucketStream(cluster.Bucket)
+	if !slices.Contains(streams, last) {
+		last = kvstore.BucketStream(cluster.LegacyBucket)
+	}
 	if !slices.Contains(streams, last) {
 		return errors.New("the store of the time before the cluster has no secrets")
 	}
@@ -276,8 +283,8 @@ func (p *process) bringState(ctx context.Context, book *cluster.Book) error {
 }
 
 // awaitState returns once the first node has brought the state.
-func (p *process) awaitState(ctx context.Context, book *cluster.Book) error {
-	brought, err := p.stateBrought(ctx, book)
+func (p *process) awaitState(ctx context.Context) error {
+	brought, err := p.stateBrought(ctx)
 	if err == nil && !brought {
 		err = errors.New("the first node has not brought the state yet")
 	}
@@ -285,16 +292,22 @@ func (p *process) awaitState(ctx context.Context, book *cluster.Book) error {
 }
 
 // stateBrought reports whether the cluster has this node's secrets, and with them all of the state.
-func (p *process) stateBrought(ctx context.Context, book *cluster.Book) (bool, error) {
-	exists, err := kvstore.Exists(ctx, p.conn.JetStream(), cluster.SecretsBucket) // opening the bucket would make it
-	if err != nil || !exists {
-		return false, err
+func (p *process) stateBrought(ctx context.Context) (bool, error) {
+	for _, name := range []string{cluster.Bucket, cluster.LegacyBucket} {
+		exists, err := kvstore.Exists(ctx, p.conn.JetStream(), name) // opening the bucket would create it
+		if err != nil {
+			return false, err
+		}
+		if !exists {
+			continue
+		}
+		// Not the process's shared handle: the first node replaces the stream if it has to start over.
+		brought, err := cluster.HasNodeSecrets(ctx, p.openBucket(name), p.cfg.Node.DataDir, p.cfg.Node.Name)
+		if brought || err != nil {
+			return brought, err
+		}
 	}
-	err = book.Check(ctx, p.cfg.Node.DataDir, p.cfg.Node.Name)
-	if errors.Is(err, kvstore.ErrNotFound) {
-		return false, nil
-	}
-	return err == nil, err
+	return false, nil
 }
 
 // tendCluster keeps the node's part of the cluster in order: every stream has the replicas of the declared size once
@@ -306,7 +319,15 @@ func (p *process) tendCluster(ctx context.Context) error {
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	defer cancel(nil)
-	watching.Go(func() { p.watchCluster(ctx, cluster.SecretsBucket, "revoked.", wake) })
+	watching.Go(func() { p.watchCluster(ctx, cluster.LegacyBucket, "revoked.", wake) })
+	watching.Go(func() {
+		select {
+		case <-ctx.Done():
+		case <-p.formats.Opened(formats.ClusterBucket):
+			wake() // the pass migrates the records
+			p.watchCluster(ctx, cluster.Bucket, "revoked.", wake)
+		}
+	})
 	watching.Go(func() { p.watchCluster(ctx, messaging.NodesBucket, "member.", wake) })
 	return reconciler.New(reconciler.Options{Name: "cluster", Log: p.log, Wake: woken, Resync: time.Minute, Observe: func(_ reconciler.Result, err error, took time.Duration) {
 		p.loopRec.Pass("cluster", err, took)
@@ -346,14 +367,21 @@ func (p *process) watchCluster(ctx context.Context, bucket, prefix string, wake 
 	}
 }
 
-// tellCluster answers questions about this process until ctx ends.
-func (p *process) tellCluster(ctx context.Context) error {
+// processInfo describes this process.
+func (p *process) processInfo() operator.ProcessInfo {
 	info := operator.ProcessInfo{
 		Process: p.name, Node: p.cfg.Node.Name, Version: p.opts.Version, Started: time.Now().UTC(),
+		Formats: formats.Supported(),
 	}
 	for _, role := range p.opts.Roles {
 		info.Roles = append(info.Roles, string(role))
 	}
+	return info
+}
+
+// tellCluster answers questions about this process until ctx ends.
+func (p *process) tellCluster(ctx context.Context) error {
+	info := p.processInfo()
 	return p.conn.Answer(ctx, operator.ClusterSubject, func(question []byte) ([]byte, error) {
 		info := info
 		if p.embedded != nil && len(question) > 0 {

@@ -40,14 +40,13 @@ func TestTheStateIsBroughtOnce(t *testing.T) {
 	require.NoError(t, err)
 	p := &process{cfg: cfg, log: log, name: "n1/daemon", data: data, conn: conn, operator: conn, size: one}
 	nodes := kvstore.Open(conn.JetStream(), messaging.NodesBucket)
-	book := cluster.NewBook(nodes, kvstore.Open(conn.JetStream(), cluster.SecretsBucket))
-	require.ErrorContains(t, p.awaitState(t.Context(), book), "not brought the state yet")
-	require.NoError(t, p.bringState(t.Context(), book))
-	require.NoError(t, p.awaitState(t.Context(), book), "from now on the others serve")
+	require.ErrorContains(t, p.awaitState(t.Context()), "not brought the state yet")
+	require.NoError(t, p.bringState(t.Context()))
+	require.NoError(t, p.awaitState(t.Context()), "from now on the others serve")
 
 	_, err = nodes.Put(t.Context(), "test", []byte("acknowledged"))
 	require.NoError(t, err)
-	require.NoError(t, p.bringState(t.Context(), book))
+	require.NoError(t, p.bringState(t.Context()))
 	entry, err := nodes.Get(t.Context(), "test")
 	require.NoError(t, err)
 	assert.Equal(t, "acknowledged", string(entry.Value))
@@ -56,7 +55,7 @@ func TestTheStateIsBroughtOnce(t *testing.T) {
 // TestANodeThatWasTakenOutLearnsOfIt, however far it had come when it was, and also when nobody could tell at its start.
 func TestANodeThatWasTakenOutLearnsOfIt(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
-	book := cluster.NewBook(kvstore.Open(js, messaging.NodesBucket), kvstore.Open(js, cluster.SecretsBucket))
+	book := cluster.NewBook(func(bucket string) *kvstore.Bucket { return kvstore.Open(js, bucket) })
 	log := slog.New(slog.DiscardHandler)
 	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	require.NoError(t, err)

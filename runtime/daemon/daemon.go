@@ -18,6 +18,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/clustersize"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/telemetry"
@@ -86,6 +87,7 @@ type process struct {
 	buckets   map[string]*kvstore.Bucket
 	bucketsMu sync.Mutex
 	locks     *daemonLocks
+	formats   *formats.Gate
 	network   *hostNetwork // of a process with vpcd
 	leaders   *operator.LeaderWatch
 	drain     *drainWatch
@@ -172,6 +174,7 @@ func (p *process) start(ctx context.Context) error {
 		{"remove obsolete buckets", 0, p.removeObsolete},
 		{"build the leases", 5 * time.Minute, p.buildLocks},
 		{"claim the node's name", 0, p.claimName},
+		{"load the storage formats", 0, p.loadFormats},
 		{"construct the domains", time.Minute, p.constructDomains},
 		{"start the object store", time.Minute, p.startBlobs},
 		{"start loops and endpoints", time.Minute, p.startServing},

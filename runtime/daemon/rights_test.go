@@ -60,7 +60,7 @@ func thefts(to, name string) []theft {
 			"durable_name": name, "name": name, "deliver_subject": to, "deliver_policy": "all", "ack_policy": "none",
 		}}
 	}
-	nodes, sync, secrets := kvstore.BucketStream(messaging.NodesBucket), kvstore.BucketStream(kvstore.SyncBucket), kvstore.BucketStream(cluster.SecretsBucket)
+	nodes, sync, secrets := kvstore.BucketStream(messaging.NodesBucket), kvstore.BucketStream(kvstore.SyncBucket), kvstore.BucketStream(cluster.Bucket)
 	own := "$KV." + kvstore.SyncBucket + "."
 	var all []theft
 	for _, subject := range []string{
@@ -72,7 +72,7 @@ func thefts(to, name string) []theft {
 		all = append(all, theft{subject: subject, reply: to}, theft{subject: subject, header: nats.Header{"Nats-Trace-Dest": {to}}},
 			theft{subject: subject, header: nats.Header{"Nats-Rollup": {"all"}}}) // in place of all that the stream has
 	}
-	read := map[string]any{"last_by_subj": "$KV." + cluster.SecretsBucket + ".kept"}
+	read := map[string]any{"last_by_subj": "$KV." + cluster.Bucket + ".kept"}
 	all = append(all, theft{subject: "$JS.API.STREAM.MSG.GET." + secrets, body: read, reply: "_INBOX.theft"},
 		theft{subject: "$JS.API.DIRECT.GET." + secrets, body: read, reply: "_INBOX.theft"})
 	for _, stream := range []string{nodes, sync, secrets, kvstore.BucketStream(iam.Bucket)} {
@@ -110,9 +110,9 @@ const stolenSecret = "what nobody else may know"
 func newVictims(t *testing.T, js jetstream.JetStream) *victims {
 	t.Helper()
 	v := &victims{js: js, kept: map[string]uint64{}}
-	for _, bucket := range []string{kvstore.SyncBucket, cluster.SecretsBucket, iam.Bucket, messaging.NodesBucket} {
+	for _, bucket := range []string{kvstore.SyncBucket, cluster.Bucket, iam.Bucket, messaging.NodesBucket} {
 		value := "x"
-		if bucket == cluster.SecretsBucket {
+		if bucket == cluster.Bucket {
 			value = stolenSecret
 		}
 		rev, err := kvstore.Open(js, bucket).Put(t.Context(), "kept", []byte(value))

@@ -68,7 +68,9 @@ func (p *process) startLoops(ctx context.Context) {
 		g.run("operators' events", p.sendKeptEvents)
 		g.run("other roles", p.serveRoles)
 		g.run("disks", p.watchDisks)
+		g.run("format upgrade", p.runFormatUpgrade)
 	}
+	g.run("formats", p.formats.Run)
 	if p.member.state.Clustered() && p.member.port != nil {
 		g.run("cluster", p.tendCluster)
 		g.run("cluster leave", p.answerLeaving)

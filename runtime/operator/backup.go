@@ -27,7 +27,7 @@ import (
 // running servers say of themselves. Restored elsewhere they would speak of what is not there.
 func notKept() []string {
 	var streams []string
-	for _, bucket := range []string{kvstore.SyncBucket, messaging.NodesBucket, cluster.SecretsBucket, dnsapi.ServersBucket} {
+	for _, bucket := range []string{kvstore.SyncBucket, messaging.NodesBucket, cluster.Bucket, dnsapi.ServersBucket} {
 		streams = append(streams, kvstore.BucketStream(bucket))
 	}
 	return streams
@@ -240,6 +240,9 @@ func Restore(ctx context.Context, cfg *config.Config, path string, log *slog.Log
 			}
 			return errors.Join(err, lerr)
 		}
+		if err := dropClusterRecords(ctx, conn, size, h, log); err != nil {
+			return err
+		}
 		// Late writes of the old cloud's leaders, and what its buckets are fenced with, stay below the new ones.
 		fence, err := kvstore.HighestFence(ctx, js)
 		if err == nil {
@@ -250,6 +253,19 @@ func Restore(ctx context.Context, cfg *config.Config, path string, log *slog.Log
 		}
 		return err
 	})
+}
+
+// dropClusterRecords deletes the old cluster's tokens and keys, which a backup contains if it was taken before they
+// moved out of the bucket of Secrets Manager.
+func dropClusterRecords(
+	ctx context.Context, conn *messaging.Conn, size clustersize.Size, h backup.Header, log *slog.Logger,
+) error {
+	if !slices.Contains(h.Streams, kvstore.BucketStream(cluster.LegacyBucket)) {
+		log.Warn("this backup contains no Secrets Manager secrets, because an earlier release wrote it; " +
+			"create the secrets again, including the managed passwords of databases")
+		return nil
+	}
+	return cluster.DeletePrivateRecords(ctx, kvstore.Open(conn.JetStream(), cluster.LegacyBucket, kvstore.WithSize(size)))
 }
 
 // checkSealingKey wants the key that opens the secrets of the backup.

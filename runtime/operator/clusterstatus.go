@@ -13,6 +13,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/clustersize"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/node"
@@ -50,6 +51,8 @@ type ProcessInfo struct {
 	Stuck string `json:"stuck,omitempty"`
 	// Disk is the one of the node's NATS server.
 	Disk *node.Disk `json:"disk,omitempty"`
+	// Formats are the storage formats that the process supports.
+	Formats []formats.Feature `json:"formats,omitempty"`
 }
 
 // from reports whether the process that the NATS server vouches for says nothing of others, nor what only the daemon of a

@@ -70,6 +70,11 @@ func (s *ClusterStatus) Diagnose(ctx context.Context, cfg *config.Config, conn *
 	if err != nil {
 		return nil, err
 	}
+	pending, err := formatFindings(ctx, conn, kvstore.Open(conn.JetStream(), messaging.NodesBucket, kvstore.WithSize(size)))
+	if err != nil {
+		pending = []Finding{{Fault: true, What: "cannot check the storage formats: " + err.Error(), Mend: mendAudit}}
+	}
+	found = append(found, s.besides(pending)...)
 	locks, err := NewLockBook(conn).Doctor(ctx, size)
 	return append(found, s.besides(locks)...), err
 }

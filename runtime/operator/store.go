@@ -55,7 +55,7 @@ func ClusterBook(cfg *config.Config, conn *messaging.Conn) (*cluster.Book, error
 		return nil, err
 	}
 	open := func(name string) *kvstore.Bucket { return kvstore.Open(conn.JetStream(), name, kvstore.WithSize(size)) }
-	return cluster.NewBook(open(messaging.NodesBucket), open(cluster.SecretsBucket)), nil
+	return cluster.NewBook(open), nil
 }
 
 // Within makes options those of a connection to a server of this process, as the operator.

@@ -88,7 +88,7 @@ func TestVersions(t *testing.T) {
 
 	sync, err := kvstore.OpenSyncBucket(js).KV(t.Context())
 	require.NoError(t, err)
-	require.NoError(t, kvstore.WriteVersion(t.Context(), sync, kvstore.SyncVersion+1))
+	require.NoError(t, kvstore.WriteVersion(t.Context(), sync, kvstore.MaxSyncVersion+1))
 	_, _, err = kvstore.OpenSyncBucket(js).Load(t.Context(), "k")
 	require.ErrorIs(t, err, kvstore.ErrNewerVersion)
 	require.NotErrorIs(t, err, kvsync.ErrUnavailable, "it does not get better")

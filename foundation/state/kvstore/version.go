@@ -15,8 +15,11 @@ import (
 const (
 	// VersionKey holds the schema version of a bucket, a decimal number.
 	VersionKey = "_version"
-	// SyncVersion is the schema version of the sync bucket that this release writes and reads.
+	// SyncVersion is the schema version of a new sync bucket.
 	SyncVersion = 1
+	// MaxSyncVersion is the highest version that this release reads. Its records are the same as in version 1; it
+	// only keeps releases that predate package formats from starting in a cloud that uses newer formats.
+	MaxSyncVersion = 2
 )
 
 // ReadVersion returns the schema version of a bucket, 0 when it has none.
@@ -40,6 +43,24 @@ func WriteVersion(ctx context.Context, kv jetstream.KeyValue, n int) error {
 		return fmt.Errorf("write version of %s: %w", kv.Bucket(), err)
 	}
 	return nil
+}
+
+// RaiseSyncVersion stamps the sync bucket with MaxSyncVersion, unless it has that version or a higher one.
+func RaiseSyncVersion(ctx context.Context, sync *Bucket) error {
+	for {
+		entry, err := sync.Get(ctx, VersionKey)
+		if err != nil {
+			return fmt.Errorf("read version of %s: %w", sync.name, err)
+		}
+		version, err := parseVersion(sync.name, entry.Value)
+		if err != nil || version >= MaxSyncVersion {
+			return err
+		}
+		_, err = sync.CompareAndSwap(ctx, VersionKey, []byte(strconv.Itoa(MaxSyncVersion)), entry.Rev)
+		if !errors.Is(err, kvsync.ErrRevisionMismatch) {
+			return err
+		}
+	}
 }
 
 func parseVersion(bucket string, value []byte) (int, error) {
@@ -68,8 +89,9 @@ func ensureVersion(ctx context.Context, s *natskv.Store) error {
 	if err != nil {
 		return err
 	}
-	if n > SyncVersion {
-		return fmt.Errorf("%w: %s has schema version %d, this release knows %d", ErrNewerVersion, s.Bucket(), n, SyncVersion)
+	if n > MaxSyncVersion {
+		return fmt.Errorf("%w: %s has schema version %d, this release knows %d",
+			ErrNewerVersion, s.Bucket(), n, MaxSyncVersion)
 	}
 	return nil
 }

@@ -1,0 +1,11 @@
+// Package formats is the gate that keeps a cloud from writing a stored format before all of its nodes can read it.
+//
+// A cluster is upgraded node by node. Code that writes a new format checks Gate.Enabled first and keeps writing the
+// old format until then. Readers understand both formats at all times, because nodes learn at slightly different
+// moments that a feature is enabled.
+//
+// The daemons enable a feature once every node reports support for it. A feature is never disabled again, and a
+// release that lacks an enabled feature cannot start or join.
+//
+// To add a format, declare a Feature, append it to Supported, and list it in UPGRADING.md.
+package formats

@@ -1,0 +1,166 @@
+package formats
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+)
+
+// Feature names a stored format, or a way of writing, that earlier releases cannot handle.
+type Feature string
+
+const (
+	// ClusterBucket keeps the cluster's tokens, keys and revocations in their own bucket.
+	ClusterBucket Feature = "cluster-bucket"
+	// FramedBlobs stores blobs in chunks with checksums.
+	FramedBlobs Feature = "framed-blobs"
+	// RetireMarkers lets delete markers expire.
+	RetireMarkers Feature = "retire-markers"
+)
+
+// Supported returns the features of this release.
+func Supported() []Feature {
+	return []Feature{
+		ClusterBucket,
+		FramedBlobs,
+		RetireMarkers,
+	}
+}
+
+// ErrUnsupported means that the cloud uses a feature that a release does not have.
+var ErrUnsupported = errors.New("the cloud uses storage formats that this release does not support")
+
+const (
+	// key is the record of the enabled features, in the bucket of the nodes.
+	key           = "formats"
+	recordVersion = 1
+	// pollInterval is how often the record is read while a feature is pending.
+	pollInterval = time.Second
+)
+
+type record struct {
+	Enabled []Feature `json:"enabled"`
+}
+
+// Read returns the enabled features as the store has them now.
+func Read(ctx context.Context, nodes *kvstore.Bucket) ([]Feature, error) {
+	stored, _, err := kvstore.NewStore[record](nodes, recordVersion).Get(ctx, key)
+	if errors.Is(err, kvstore.ErrNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the enabled storage formats: %w", err)
+	}
+	return stored.Enabled, nil
+}
+
+// Enable adds features to the enabled ones. It is idempotent, and safe to call from several nodes at once.
+func Enable(ctx context.Context, nodes *kvstore.Bucket, features []Feature) error {
+	store := kvstore.NewStore[record](nodes, recordVersion)
+	_, err := store.Create(ctx, key, &record{Enabled: features})
+	if errors.Is(err, kvstore.ErrConflict) {
+		_, _, err = store.Update(ctx, key, func(r *record) error {
+			r.Enabled = append(r.Enabled, Missing(features, r.Enabled)...)
+			return nil
+		})
+	}
+	if err != nil {
+		return fmt.Errorf("enable the storage formats %q: %w", features, err)
+	}
+	return nil
+}
+
+// Missing returns the features of want that are not in have.
+func Missing(want, have []Feature) []Feature {
+	return slices.DeleteFunc(slices.Clone(want), func(f Feature) bool { return slices.Contains(have, f) })
+}
+
+// Check returns ErrUnsupported if a release with the supported features cannot run in a cloud with the enabled ones.
+func Check(enabled, supported []Feature) error {
+	if missing := Missing(enabled, supported); len(missing) > 0 {
+		return fmt.Errorf("%w: %q; install the release that the other nodes run", ErrUnsupported, missing)
+	}
+	return nil
+}
+
+// Gate is a process's view of the enabled features. It is safe for concurrent use.
+type Gate struct {
+	nodes *kvstore.Bucket
+	// opened has a channel for each supported feature, which is closed when the feature is enabled.
+	opened map[Feature]chan struct{}
+	mu     sync.Mutex // serializes closing the channels
+}
+
+// NewGate creates a gate with no feature enabled. It does no I/O.
+func NewGate(nodes *kvstore.Bucket) *Gate {
+	g := &Gate{nodes: nodes, opened: map[Feature]chan struct{}{}}
+	for _, feature := range Supported() {
+		g.opened[feature] = make(chan struct{})
+	}
+	return g
+}
+
+// Enabled reports whether the feature may be written. It does no I/O. A nil gate enables nothing.
+func (g *Gate) Enabled(feature Feature) bool {
+	select {
+	case <-g.Opened(feature):
+		return true
+	default:
+		return false
+	}
+}
+
+// Opened returns a channel that is closed once the feature is enabled.
+func (g *Gate) Opened(feature Feature) <-chan struct{} {
+	if g == nil {
+		return nil
+	}
+	return g.opened[feature]
+}
+
+// Pending returns the supported features that are not enabled yet.
+func (g *Gate) Pending() []Feature {
+	return slices.DeleteFunc(Supported(), g.Enabled)
+}
+
+// Load reads the enabled features. It returns ErrUnsupported if this release lacks one of them.
+func (g *Gate) Load(ctx context.Context) error {
+	enabled, err := Read(ctx, g.nodes)
+	if err != nil {
+		return err
+	}
+	if err := Check(enabled, Supported()); err != nil {
+		return err
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, feature := range enabled {
+		if !g.Enabled(feature) {
+			close(g.opened[feature])
+		}
+	}
+	return nil
+}
+
+// Run keeps the gate current until ctx ends. It stops reading once no feature is pending.
+func (g *Gate) Run(ctx context.Context) error {
+	ticker := time.NewTicker(pollInterval)
+	defer ticker.Stop()
+	for len(g.Pending()) > 0 {
+		if err := g.Load(ctx); err != nil && !kvstore.Away(err) && ctx.Err() == nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-ticker.C:
+		}
+	}
+	<-ctx.Done()
+	return context.Cause(ctx)
+}

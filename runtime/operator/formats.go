@@ -1,0 +1,110 @@
+package operator
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/runtime/cluster"
+	"github.com/mulgadc/spinifex/runtime/node"
+)
+
+// FormatSupport says which pending storage formats every node supports.
+type FormatSupport struct {
+	// Ready are the pending features that can be enabled.
+	Ready []formats.Feature
+	// Outdated are the processes that lack a pending feature, and Silent the registered nodes that did not respond.
+	Outdated, Silent []string
+	// Complete is true if every role of every node responded. If not, a process of an earlier release may exist
+	// that is only reconnecting.
+	Complete bool
+}
+
+// SurveyFormats asks all processes which of the pending features they support.
+func SurveyFormats(
+	ctx context.Context, conn *messaging.Conn, nodes *kvstore.Bucket, pending []formats.Feature,
+) (FormatSupport, error) {
+	answers, err := askProcesses(ctx, conn, nil)
+	if err != nil {
+		return FormatSupport{}, err
+	}
+	// Listed after the survey, so that a node that joined meanwhile counts as silent.
+	registered, err := cluster.NodeNames(ctx, nodes)
+	if err != nil {
+		return FormatSupport{}, err
+	}
+	var processes []ProcessInfo
+	for _, answer := range answers {
+		processes = append(processes, answer.info)
+	}
+	return JudgeFormats(registered, processes, pending), nil
+}
+
+// JudgeFormats compares the registered nodes and the responses of processes with the pending features.
+func JudgeFormats(registered []string, processes []ProcessInfo, pending []formats.Feature) FormatSupport {
+	support := FormatSupport{Ready: pending, Complete: true}
+	roles := map[string][]string{}
+	for _, process := range processes {
+		roles[process.Node] = append(roles[process.Node], process.Roles...)
+		if missing := formats.Missing(pending, process.Formats); len(missing) > 0 {
+			support.Outdated = append(support.Outdated, process.Process)
+			support.Ready = formats.Missing(support.Ready, missing)
+		}
+	}
+	slices.Sort(support.Outdated)
+	for _, name := range registered {
+		if _, responded := roles[name]; !responded {
+			support.Silent = append(support.Silent, name)
+		}
+	}
+	if len(support.Silent) > 0 || len(processes) == 0 {
+		support.Ready = nil
+		support.Complete = false
+	}
+	for _, running := range roles {
+		for _, role := range []node.Role{node.RoleDaemon, node.RoleVPCD, node.RoleAgent, node.RoleDNS, node.RoleAWSGW} {
+			support.Complete = support.Complete && slices.Contains(running, string(role))
+		}
+	}
+	return support
+}
+
+// formatFindings names the nodes that keep the cloud on the storage formats of an earlier release.
+func formatFindings(ctx context.Context, conn *messaging.Conn, nodes *kvstore.Bucket) ([]Finding, error) {
+	exists, err := kvstore.Exists(ctx, conn.JetStream(), nodes.Name())
+	if err != nil || !exists {
+		return nil, err
+	}
+	enabled, err := formats.Read(ctx, nodes)
+	if err != nil {
+		return nil, err
+	}
+	pending := formats.Missing(formats.Supported(), enabled)
+	if len(pending) == 0 {
+		return nil, nil
+	}
+	support, err := SurveyFormats(ctx, conn, nodes, pending)
+	if err != nil {
+		return nil, err
+	}
+	var found []Finding
+	if len(support.Outdated) > 0 {
+		found = append(found, Finding{
+			What: fmt.Sprintf("the storage formats %q are not enabled until these processes are upgraded: %s",
+				pending, strings.Join(support.Outdated, ", ")),
+			Mend: "spinifex cluster status",
+		})
+	}
+	for _, name := range support.Silent {
+		found = append(found, Finding{
+			What:  fmt.Sprintf("the storage formats %q are not enabled until %s runs or is removed", pending, name),
+			Mend:  "spinifex cluster status",
+			nodes: []string{name},
+		})
+	}
+	return found, nil
+}

@@ -82,7 +82,10 @@ type violation struct {
 
 func TestEachRuleCatchesItsViolation(t *testing.T) {
 	covered := map[string]bool{}
-	for _, group := range [][]violation{importCases(), packageCases(), codeCases(), globalCases(), lengthCases(), wordCases(), domainCases(), leaderCases()} {
+	for _, group := range [][]violation{
+		importCases(), packageCases(), codeCases(), globalCases(), lengthCases(), wordCases(), domainCases(),
+		leaderCases(), bucketCases(),
+	} {
 		for _, c := range group {
 			t.Run(c.rule+"/"+c.name, func(t *testing.T) {
 				var got []string

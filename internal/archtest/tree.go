@@ -244,6 +244,7 @@ func Rules() []Rule {
 		{"no-mutable-globals", "two of anything must be able to live in one process", checkGlobals},
 		{"no-context-in-struct", "a context belongs to a call", checkContexts},
 		{"bucket-creation", "what a bucket must look like is decided in one place", checkBucketCreation},
+		{"bucket-owners", "two owners of one bucket delete each other's records", checkBucketOwners},
 		{"no-sleeping-tests", "a test waits for a condition or runs in virtual time", checkSleeps},
 		{"patient-tests", "no test's result depends on how busy the machine is", checkPatience},
 		{"no-skipped-tests", "a skip hides a missing install step", checkSkips},

@@ -12,9 +12,9 @@ func RequireFull(t testing.TB, full bool) {
 
 // IncludeFull returns full. It guards a part of a test that belongs to the long form: if that part is left out, it is
 // reported as a skipped subtest with the given name.
-func IncludeFull(t *testing.T, full bool, name string) bool {
-	t.Helper()
-	if !full {
+func IncludeFull(tb testing.TB, full bool, name string) bool {
+	tb.Helper()
+	if t, isTest := tb.(*testing.T); isTest && !full {
 		t.Run(name, func(t *testing.T) { RequireFull(t, false) })
 	}
 	return full

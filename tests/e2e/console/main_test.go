@@ -22,6 +22,7 @@ import (
 	"github.com/mulgadc/spinifex/internal/machinelab"
 	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/internal/rdslab"
+	"github.com/mulgadc/spinifex/internal/testkit"
 	"github.com/mulgadc/spinifex/internal/testkit/tinyimage"
 	"github.com/mulgadc/spinifex/internal/testnet"
 	"github.com/mulgadc/spinifex/providers/container/containertest"
@@ -53,10 +54,10 @@ func TestConsole(t *testing.T) {
 	if err != nil {
 		chromium, err = exec.LookPath("chromium")
 	}
-	require.NoError(t, err, "run scripts/apt-install test")
+	require.NoError(t, err, "run scripts/apt-install integration")
 	o := machinelab.Options{Binary: filepath.Join(programs, "spinifex"), Apart: true,
 		Env: []string{"SPINIFEX_MACHINES_KUBERNETES_MIRROR=http://127.0.0.1:1"}} // the sample cluster downloads nothing
-	if *full { // the sample balancer and database run, for their charts
+	if testkit.IncludeFull(t, *full, "EveryKindOfResource") { // the sample balancer and database run, for their charts
 		o.Appliances = [][]string{elbv2api.Packages(), rdslab.Release(catalog.Postgres).Packages()}
 		o.Env = append(o.Env, "SPINIFEX_MACHINES_MEMORY_OVERCOMMIT=10")
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/internal/cloud"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 var (
@@ -28,7 +29,7 @@ var (
 func TestMain(m *testing.M) { cloud.Main(m, cloud.BuildReleased(&binary)) }
 
 func TestRegistry(t *testing.T) {
-	if *full {
+	if testkit.IncludeFull(t, *full, "ThreeNodes") {
 		t.Run("three-nodes", anImageSurvivesTheNodeThatTookIt)
 	}
 	n := cloud.Start(t, cloud.Options{Binary: binary})

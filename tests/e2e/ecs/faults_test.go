@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/internal/machinelab"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 // recoverWithin bounds the time from the return of a process, or the death of a container, to a whole service. It allows
@@ -44,7 +45,7 @@ func TestFaults(t *testing.T) {
 			})
 		})
 	})
-	if *full {
+	if testkit.IncludeFull(t, *full, "KilledProcessesAndThreeNodes") {
 		t.Run("agent killed", func(t *testing.T) {
 			r := startRig(t, machinelab.Options{Apart: true, Env: roomy().Env})
 			r.survives(t, func() { require.NoError(t, r.Roles["agent"].Kill()) }, func() { r.StartRole("agent") })
@@ -94,7 +95,7 @@ func (r *rig) hangingRegistry(t *testing.T) {
 	id := r.run(t, r.define(t, image, "true", 2))
 	machinelab.Await(t, func() (bool, string) { return waiting.Load() == 1, "no pull" })
 	require.Equal(t, "UserInitiated", *r.stop(t, id).StopCode)
-	if *full { // it takes 30 s
+	if testkit.IncludeFull(t, *full, "SilentRegistry") { // it takes 30 s
 		r.failsToStart(t, image, "^CannotPullContainerError: .*the registry has sent nothing")
 	}
 	machinelab.Await(t, func() (bool, string) { return waiting.Load() == 0, "the pull goes on" })

@@ -15,6 +15,7 @@ import (
 
 	api "github.com/mulgadc/spinifex/foundation/aws/api/servicediscovery"
 	"github.com/mulgadc/spinifex/internal/machinelab"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 var answer = regexp.MustCompile(`(?m)^Address: ([\d.]+)$|service = (.*?)\.?$`)
@@ -77,7 +78,7 @@ func (s *site) testDiscovery(t *testing.T) {
 
 	d.followsTasks()
 	d.followsRegistrations()
-	if *full {
+	if testkit.IncludeFull(t, *full, "FullService") {
 		d.fillsAService()
 	}
 

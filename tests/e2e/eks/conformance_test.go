@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 // upstreamTests is the length of test/conformance/testdata/conformance.yaml in Kubernetes 1.34.
@@ -33,7 +35,7 @@ func (s scenario) finds(name, path, query string) {
 
 func testConformance(t *testing.T, c *cluster) {
 	scenarios := map[string]func(scenario){"volumes": conformVolumes, "environment": conformEnvironment, "store": conformStore}
-	if *full {
+	if testkit.IncludeFull(t, *full, "RemainingScenarios") {
 		for name, run := range map[string]func(scenario){
 			"resources": conformResources, "custom": conformCustomResources, "policies": conformPolicies, "webhooks": conformWebhooks,
 			"containers": conformContainers, "probes": conformProbes, "scheduler": conformScheduler, "kubectl": conformKubectl,

@@ -9,11 +9,12 @@ import (
 	"github.com/mulgadc/spinifex/internal/ekslab"
 	"github.com/mulgadc/spinifex/internal/elblab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 // lifeChanges come last on the shared cluster, since they add and remove nodes.
-func lifeChanges() []part {
-	if !*full {
+func lifeChanges(t *testing.T) []part {
+	if !testkit.IncludeFull(t, *full, "UpdatesAndCrashes") {
 		return []part{{"Fargate", testFargate}}
 	}
 	return []part{
@@ -24,7 +25,7 @@ func lifeChanges() []part {
 // TestLife has what needs a cloud of its own.
 func TestLife(t *testing.T) {
 	t.Run("NoRoom", testNoRoom)
-	if !*full {
+	if !testkit.IncludeFull(t, *full, "UpgradesAndLostHosts") {
 		return
 	}
 	t.Run("Replay", testTerraformReplay)

@@ -55,7 +55,7 @@ func TestEKS(t *testing.T) {
 		parts.Go(func() { t.Run(p.name, func(t *testing.T) { p.run(t, c) }) })
 	}
 	parts.Wait()
-	for _, p := range slices.Concat(nodeFaults(), lifeChanges()) { // one by one, since they disturb the cluster
+	for _, p := range slices.Concat(nodeFaults(t), lifeChanges(t)) { // one by one, since they disturb the cluster
 		t.Run(p.name, func(t *testing.T) { p.run(t, c) })
 	}
 	if !t.Failed() {

@@ -10,6 +10,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/eks/kube"
 	"github.com/mulgadc/spinifex/internal/ekslab"
 	"github.com/mulgadc/spinifex/internal/elblab"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 func nodesOfGroup(name string) string {
@@ -88,7 +89,7 @@ func testFargate(t *testing.T, c *cluster) {
 	assert.Regexp(t, "^fargate-ip-10-0-", node)
 	assert.Equal(t, "1vCPU 2GB", s.text(alone, "metadata.annotations.CapacityProvisioned"))
 	s.reads(alone+":8080/proxy/", "^alone")
-	if *full {
+	if testkit.IncludeFull(t, *full, "SmallestPod") {
 		s.holds(s.create("Pod", "smallest, labels: {runs: alone}", podSpec("", "")), "Ready")
 	}
 	assert.Regexp(t, "^ip-10-0-", s.text(s.create("Pod", "other", podSpec("", "")), "spec.nodeName"))

@@ -16,6 +16,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/eks/worker"
 	"github.com/mulgadc/spinifex/internal/elblab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 func mainNodes(s space) (a, b kube.Node) {
@@ -107,8 +108,8 @@ func testVolumes(t *testing.T, c *cluster) {
 }
 
 // nodeFaults are long, and disturb the cluster.
-func nodeFaults() []part {
-	if !*full {
+func nodeFaults(t *testing.T) []part {
+	if !testkit.IncludeFull(t, *full, "NodeFaults") {
 		return nil
 	}
 	return []part{

@@ -18,6 +18,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/eks/kube"
 	"github.com/mulgadc/spinifex/internal/elblab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 const balancerName = "status.loadBalancer.ingress[0].hostname"
@@ -43,7 +44,7 @@ func testLoadBalancer(t *testing.T, c *cluster) {
 	service := s.path("services/web")
 	host := s.text(service, balancerName)
 	s.answersFrom(2, "http://"+host, "web-")
-	if !*full {
+	if !testkit.IncludeFull(t, *full, "LocalTrafficAndUDP") {
 		return
 	}
 	s.patch(service, `spec: {externalTrafficPolicy: Local,
@@ -153,7 +154,7 @@ func testMetrics(t *testing.T, c *cluster) {
 			return regexp.MustCompile(want).MatchString(got), got
 		})
 	}
-	if *full {
+	if testkit.IncludeFull(t, *full, "PodAutoscaler") {
 		s.create("autoscaling/HorizontalPodAutoscaler", "busy", `spec: {maxReplicas: 2, targetCPUUtilizationPercentage: 10,
 			scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: busy}}`)
 		s.await(busy, "status.readyReplicas == `2`")

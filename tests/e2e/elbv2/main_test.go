@@ -32,6 +32,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/internal/elblab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 var (
@@ -88,7 +89,8 @@ func TestLoadBalancers(t *testing.T) {
 	run("SlowStart", slowStart)
 	run("Attributes", attributes)
 	run("ChangesUnderLoad", changesUnderLoad)
-	if _, err := os.Stat("/proc/net/if_inet6"); err == nil || *full {
+	_, noIPv6 := os.Stat("/proc/net/if_inet6")
+	if noIPv6 == nil || testkit.IncludeFull(t, *full, "DualStack") {
 		run("DualStack", dualStack)
 	}
 	run("Repair", repairs)

@@ -165,12 +165,12 @@ func repairs(s *site) {
 		leader.WaitReady()
 		recovered()
 	}
-	if *full {
+	if testkit.IncludeFull(s.T, *full, "FrozenAppliance") {
 		kill(0, syscall.SIGSTOP)
 		recovered()
 	}
 	checkRepairs(t, o.await(t, len(killed)), killed)
-	if *full {
+	if testkit.IncludeFull(s.T, *full, "NodeLost") {
 		nodeLost(s, o, len(killed), url)
 	}
 	crashed := s.web.Machines[1]

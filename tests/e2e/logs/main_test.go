@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/internal/cloud"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 const patience = 2 * time.Minute
@@ -24,7 +25,7 @@ var (
 func TestMain(m *testing.M) { cloud.Main(m, cloud.BuildReleased(&binary)) }
 
 func TestLogs(t *testing.T) {
-	if *full {
+	if testkit.IncludeFull(t, *full, "ThreeNodesAndFlowLogs") {
 		t.Run("three-nodes", eventsSurviveTheNodeThatTookThem)
 		t.Run("flow-logs", flowsReachAGroup)
 	}

@@ -14,6 +14,7 @@ import (
 
 	api "github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/internal/machinelab"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 func instances() int64 {
@@ -68,7 +69,7 @@ func (s *site) outage(ids []string, task string, begin, end func()) {
 func TestNothingRunsTwice(t *testing.T) {
 	t.Run("killed node and shims", killedNodeAndShims)
 	t.Run("killed agent", killedAgent)
-	if *full { // package agent has lost nodes in virtual time
+	if testkit.IncludeFull(t, *full, "ThreeNodes") { // package agent has lost nodes in virtual time
 		t.Run("three nodes", threeNodes)
 	}
 }
@@ -126,7 +127,7 @@ func killedAgent(t *testing.T) {
 	ids = slices.Concat(ids, s.launch(1))
 	s.oracle.hears(ids...)
 	s.outage(ids, "task", kill("agent"), func() { s.StartRole("agent") })
-	if *full {
+	if testkit.IncludeFull(t, *full, "KilledDaemon") {
 		s.outage(ids, "other", kill("daemon"), func() { s.StartRole("daemon") })
 	}
 	s.finish()

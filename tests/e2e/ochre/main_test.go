@@ -68,7 +68,7 @@ func TestModels(t *testing.T) {
 		all.Wait()
 		n.Stop()
 	})
-	if *full {
+	if testkit.IncludeFull(t, *full, "ApartThreeNodesAndRealModels") {
 		t.Run("apart", apart)
 		t.Run("three nodes", threeNodes)
 		t.Run("real", realModels)

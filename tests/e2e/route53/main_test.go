@@ -25,6 +25,7 @@ import (
 
 	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/machinelab"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 var (
@@ -61,7 +62,7 @@ func TestRoute53(t *testing.T) {
 			})
 		}
 	})
-	if *full {
+	if testkit.IncludeFull(t, *full, "NodesDie") {
 		t.Run("NodesDie", func(t *testing.T) { nodesDie(t, lab) })
 	}
 }

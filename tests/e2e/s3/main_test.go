@@ -21,6 +21,7 @@ import (
 
 	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/process"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 const patience = 2 * time.Minute
@@ -46,7 +47,7 @@ func sized[T any](short, long T) T {
 }
 
 func TestClients(t *testing.T) {
-	if *full {
+	if testkit.IncludeFull(t, *full, "ThreeNodes") {
 		t.Run("three-nodes", threeNodes)
 	}
 	n := cloud.Start(t, cloud.Options{Binary: binary})

@@ -4,14 +4,11 @@ SHELL       := bash
 .SHELLFLAGS := -e -u -o pipefail -c
 .DEFAULT_GOAL := help
 .DELETE_ON_ERROR:
-.PHONY: help run build console engines kine package test check lint e2e fuzz soak mutants bench generate fmt go-present
+.PHONY: help run build console engines kine package test integration check lint lint-console e2e fuzz soak mutants bench generate fmt go-present
 
 GO         ?= go
 ARGS       ?=
 OUT        ?=
-# With -race the linters read the packages as the tests of "make test" compile them, so that a machine
-# with an empty cache compiles everything once.
-LINTFLAGS  ?=
 # How long each fuzz target runs.
 FUZZTIME   ?= 30s
 # As the binary is built: what that has compiled is not compiled anew.
@@ -23,13 +20,29 @@ LOCKS      := $(GO) test -count=1 -timeout 3h -v ./tests/e2e/locks -args
 QUORUM     := $(GO) test -count=1 -timeout 30m -v ./tests/e2e/kvquorum -artifacts -outputdir $(CURDIR)/.tools/artifacts
 # The .tools directory holds what this Makefile builds or installs for itself; it is not committed.
 STATICCHECK := .tools/staticcheck
+GOTESTSUM   := .tools/gotestsum
+# $(call run-tests,NAME[,ENVIRONMENT]) is "go test" with a closing list of the tests that were skipped, and why.
+# It leaves the events, with the time of each test, in .tools/NAME.json.
+run-tests = CGO_ENABLED=0 $(2) $(GOTESTSUM) --format standard-quiet --jsonfile .tools/$(1).json -- -vet=off -timeout 25m
+# Every package is in exactly one of UNIT, DRIVERS, ONE_NODE and SERVICES, or is named by a recipe.
+DRIVER_PATTERN := /providers/(container|machine|netdriver)|/runtime/roles/(agent/tasks|vpcd)$$
+UNIT      = $$($(GO) list ./... | grep -Ev '/tests/(e2e/|conformance$$)|$(DRIVER_PATTERN)')
+DRIVERS   = $$($(GO) list ./... | grep -E '$(DRIVER_PATTERN)')
+ONE_NODE  = ./tests/conformance ./tests/e2e/onenode
+SERVICES  = $$($(GO) list ./tests/e2e/... | grep -Ev '/e2e/(onenode|kvquorum|eks|locks)$$')
+# archtest parses and searches the whole tree, which the race detector only slows down.
+UNIT_RACE = $$(echo $(UNIT) | tr ' ' '\n' | grep -Ev '/archtest|/bench/')
+# The tests of "make e2e" that are behind build tags.
+LONG_TAGS := ovn,vm,debian,seaweedfs,packages
+TAGGED    := ./tests/e2e/install ./tests/e2e/objects ./tests/e2e/machines ./tests/e2e/instances \
+	./providers/netdriver ./providers/machine/qemu ./runtime/objects
 # All checkouts and the binary share what is compiled.
 export GOFLAGS := $(filter-out -trimpath,$(GOFLAGS)) -trimpath
 # By default a program with the race detector sleeps a second as it ends, and the tests run hundreds of commands.
 export GORACE ?= atexit_sleep_ms=0
 # Compilers and linters spend less time collecting garbage. Not for tests, which bound the product's memory.
 build lint: export GOGC ?= 300
-export PATH := $(CURDIR)/.tools/aws/bin:$(PATH):/usr/sbin:/sbin
+export PATH := $(CURDIR)/.tools/aws/bin:$(CURDIR)/.tools/node/node_modules/node-bin/bin:$(PATH):/usr/sbin:/sbin
 
 help: ## List these commands
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -48,8 +61,8 @@ package: build ## Build a Debian package, an rpm, a tarball and a container imag
 	@rm -f dist/spinifex_*
 	@GO=$(GO) scripts/package bin/spinifex dist
 
-console: ## Format, check and build the web console into console/dist, which is committed (needs Node.js 20.19)
-	cd console && { test node_modules -nt package-lock.json || npm ci; } && npm run format && npm run check && npm run build
+console: console/node_modules ## Format, check and build the web console into console/dist, which is committed
+	cd console && npm run format && npm run check && npm run build
 
 engines: go-present ## Put llama.cpp and the converter of models beside bin/spinifex
 	GO=$(GO) scripts/engine-install bin
@@ -57,46 +70,55 @@ engines: go-present ## Put llama.cpp and the converter of models beside bin/spin
 kine: go-present ## Put the store of Kubernetes control planes beside bin/spinifex
 	$(RELEASED) -C tools/spinifex-kine build -ldflags='-s -w' -o $(CURDIR)/bin/spinifex-kine .
 
-test: go-present ## Everything CI runs: lint, then all tests with the race detector
+test: go-present $(GOTESTSUM) ## Lint, unit tests, conformance, one node, and the quorum of three (needs no root)
 	@scripts/apt-install test
+	@scripts/boto3-python >/dev/null
+	@$(MAKE) --no-print-directory -j2 lint lint-console
+	CONFORMANCE_REPORT=$(CURDIR)/.tools/conformance $(call run-tests,unit) $(UNIT) $(ONE_NODE)
+	@# Alone: its NATS servers elect within two seconds, for which a busy machine is too slow.
+	$(call run-tests,quorum) -run OneLeader ./tests/e2e/kvquorum
+	@cat .tools/conformance/*.txt
+
+integration: go-present $(GOTESTSUM) ## Real data planes, the browser, and the race detector (as root)
+	@[ "$$(id -u)" = 0 ] || { echo "make integration needs root: it runs containers and loop devices" >&2; exit 1; }
+	@scripts/apt-install integration
 	@# Now, so that no download counts against a test's time limit.
 	@scripts/tool-install rclone terraform aws2 oci-conformance session-manager-plugin helm kubernetes-1.34 spinifex-kine
 	@scripts/boto3-python >/dev/null
-	@$(MAKE) --no-print-directory lint LINTFLAGS=-race
-	$(RELEASED) vet -trimpath -tags fault,testfast ./foundation/... ./cmd/...
-	GOFLAGS="$${GOFLAGS-} -race" $(GO) vet -tags ovn,vm,debian,seaweedfs,packages ./tests/e2e/install ./providers/netdriver ./providers/machine/qemu ./runtime/objects ./tests/e2e/objects ./tests/e2e/machines
-	CONFORMANCE_REPORT=$(CURDIR)/.tools/conformance $(GO) test -race -vet=off -timeout 30m $$($(GO) list ./... | grep -v -e /e2e/kvquorum -e /e2e/locks -e /e2e/eks -e /archtest)
-	@# It parses and searches the whole tree, which the race detector only slows down.
-	$(RELEASED) test -trimpath -vet=off ./internal/archtest/...
+	$(RELEASED) vet -tags fault,testfast ./foundation/... ./cmd/...
+	$(RELEASED) vet -tags $(LONG_TAGS) $(TAGGED)
+	$(call run-tests,race,CGO_ENABLED=1) -race $(UNIT_RACE) $(DRIVERS) $(ONE_NODE)
+	$(call run-tests,services) $(SERVICES)
 	@# Alone: the machines of a Kubernetes cluster take the processors from whatever runs beside them.
-	$(GO) test -race -vet=off -timeout 20m ./tests/e2e/eks
+	$(call run-tests,eks) ./tests/e2e/eks
 	@# Alone: its leases live for seconds, and guests that boot beside it stall the disk for as long.
-	$(GO) test -race -vet=off -timeout 20m ./tests/e2e/locks
-	@# Alone and without the race detector: its NATS servers elect within two seconds, for which a busy machine is too slow.
-	$(RELEASED) test -trimpath -vet=off -timeout 20m -run OneLeader ./tests/e2e/kvquorum
-	@cat .tools/conformance/*.txt
+	$(call run-tests,locks) ./tests/e2e/locks
 	$(SIMULATE) -sim.schedules=20000
 
 check: go-present ## Format, vet, staticcheck, repository rules, unit tests (under 3 minutes when warm)
 	@scripts/apt-install check
-	@CGO_ENABLED=0 $(MAKE) --no-print-directory lint
-	$(RELEASED) test -vet=off -timeout 3m $$($(GO) list ./... | grep -v -e '/tests/' -e '/bench/')
+	@$(MAKE) --no-print-directory lint
+	$(RELEASED) test -vet=off -timeout 3m $$(echo $(UNIT) | tr ' ' '\n' | grep -Ev '/tests/|/bench/')
 
 lint: go-present $(STATICCHECK) ## Format check, go vet, staticcheck
 	@unformatted=$$(find . -name '*.go' -not -path './.tools/*' -not -path '*/node_modules/*' -print0 | xargs -0 gofmt -l); \
 	if [ -n "$$unformatted" ]; then echo "not formatted, run make fmt:"; echo "$$unformatted"; exit 1; fi
-	GOFLAGS="$${GOFLAGS-} $(LINTFLAGS)" $(GO) vet ./...
+	$(RELEASED) vet ./...
 	@# The other modules of the repository, and the programs that their go.mod names as tools.
 	@for module in $$(find . -mindepth 2 -name go.mod -not -path './.tools/*' -not -path '*/node_modules/*' -printf '%h\n'); do \
 		echo "$(GO) -C $$module vet"; \
 		$(RELEASED) -C $$module vet ./... tool || { echo "$$module: after a change of dependencies: $(GO) -C $$module mod tidy"; exit 1; }; \
 	done
 	@# The one finding that is dropped: AWS has ended the support of the SDK that the tests use as a client.
-	@findings=$$(GOFLAGS="$${GOFLAGS-} $(LINTFLAGS)" $(STATICCHECK) ./... | grep -v 'aws-sdk-go is deprecated' || true); \
+	@findings=$$(CGO_ENABLED=0 $(STATICCHECK) ./... | grep -v 'aws-sdk-go is deprecated' || true); \
 	if [ -n "$$findings" ]; then echo "staticcheck:"; echo "$$findings"; exit 1; fi
 
-e2e: go-present ## Only the tests that start real processes and real clients
-	@scripts/apt-install test
+lint-console: console/node_modules console/lint/node_modules ## The console's type check, unit tests and ESLint
+	cd console && npm run --silent check
+	console/lint/node_modules/.bin/eslint -c console/lint/eslint.config.js console tests/e2e/console
+
+e2e: go-present ## The long forms of the tests that start real processes (hours, as root)
+	@scripts/apt-install integration
 	@scripts/tool-install aws2 session-manager-plugin
 	$(GO) test -count=1 -timeout 9m $$($(GO) list ./tests/... | grep -v -e /e2e/locks -e /e2e/kvquorum)
 	@mkdir -p .tools/artifacts
@@ -151,7 +173,7 @@ mutants: go-present ## Plant each known bug in the locks and see the named test 
 	$(GO) run ./foundation/state/kvsync/mutants
 
 bench: go-present ## Measure locks against a raw CAS and etcd, DNS against nsd, the gateway, VPCs (OUT=bench/results writes the page of figures anew)
-	@scripts/apt-install test
+	@scripts/apt-install integration
 	@scripts/apt-install bench
 	@# In a module of its own, so that etcd is no dependency of the product.
 	$(GO) run -C bench/etcd . -out "$(if $(OUT),$(abspath $(OUT)))"
@@ -183,3 +205,12 @@ go-present:
 $(STATICCHECK): tools/go.mod tools/go.sum
 	@mkdir -p .tools
 	$(RELEASED) -C tools build -o ../$(STATICCHECK) honnef.co/go/tools/cmd/staticcheck
+
+$(GOTESTSUM): tools/go.mod tools/go.sum
+	@mkdir -p .tools
+	$(RELEASED) -C tools build -o ../$(GOTESTSUM) gotest.tools/gotestsum
+
+%/node_modules: %/package-lock.json
+	@scripts/require-node
+	cd $* && npm ci --no-audit --no-fund --loglevel error
+	@touch $@

@@ -51,7 +51,7 @@ func closure(ctx context.Context, packages []string) (map[string]string, error) 
 		choices := relation.FindAllStringSubmatch(wanted[i], -1)
 		at := slices.IndexFunc(choices, func(name []string) bool { return providers[name[1]] != nil })
 		if at < 0 && len(choices) > 0 {
-			return nil, fmt.Errorf("the package %s is not installed: run scripts/apt-install test", wanted[i])
+			return nil, fmt.Errorf("the package %s is not installed: run scripts/apt-install integration", wanted[i])
 		}
 		if at < 0 {
 			continue

@@ -123,6 +123,7 @@ e2e: go-present ## The long forms of the tests that start real processes (hours,
 	$(GO) test -count=1 -timeout 9m $$($(GO) list ./tests/... | grep -v -e /e2e/locks -e /e2e/kvquorum)
 	@mkdir -p .tools/artifacts
 	$(GO) test -count=1 -timeout 20m ./tests/e2e/console -artifacts -outputdir $(CURDIR)/.tools/artifacts -args -full
+	$(GO) test -count=1 -timeout 30m ./tests/e2e/upgrade -args -full
 	$(QUORUM) -args -full
 	$(QUORUM) -args -full -slow
 	$(QUORUM) -args -full -external

@@ -227,7 +227,9 @@ func exemptInCommand(finding string) bool {
 // the audit log, which has the commands themselves.
 func newEachTime(path string) bool {
 	member := path[strings.LastIndex(path, ".")+1:]
-	for _, live := range []string{"machines ", "models list[].endpoints", "objects status.nodes"} {
+	for _, live := range []string{
+		"cluster status.nodes[].disk", "machines ", "models list[].endpoints", "objects status.nodes",
+	} {
 		if strings.HasPrefix(path, live) { // depends on the host, or on a loop that is running
 			return true
 		}
@@ -271,6 +273,9 @@ func missing(path string, was, is any) (out []string) {
 		}
 		return out
 	default:
+		if text, _ := was.(string); strings.Contains(text, ".=session.") { // the key of a process's session is random
+			return nil
+		}
 		if was == is || fmt.Sprintf("%T", was) == fmt.Sprintf("%T", is) && newEachTime(path) {
 			return nil
 		}

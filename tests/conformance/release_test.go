@@ -228,7 +228,7 @@ func exemptInCommand(finding string) bool {
 func newEachTime(path string) bool {
 	member := path[strings.LastIndex(path, ".")+1:]
 	for _, live := range []string{
-		"cluster status.nodes[].disk", "machines ", "models list[].endpoints", "objects status.nodes",
+		"cluster status.nodes[].disk", "machines ", "models list[].endpoints", "objects status",
 	} {
 		if strings.HasPrefix(path, live) { // depends on the host, or on a loop that is running
 			return true

@@ -28,7 +28,7 @@ func (s *Service) PermitFor(session *stsapi.Session, region string,
 			Call: call, Session: session, Action: p.Action, Resources: []string{p.Resource}, Protocol: "json", Tags: tags,
 			Conditions: map[string][]string{
 				"aws:CurrentTime": {now.UTC().Format(time.RFC3339)}, "aws:EpochTime": {strconv.FormatInt(now.Unix(), 10)},
-				"aws:RequestedRegion": {region}, "aws:SecureTransport": {"true"},
+				"aws:RequestedRegion": {region}, "aws:SecureTransport": {"true"}, "s3:TlsVersion": {"1.3"},
 			},
 		}
 		maps.Copy(a.Conditions, p.Conditions)

@@ -52,7 +52,7 @@ func (s *Service) destination(ctx context.Context, d s3api.Delivery) (*bucket, e
 		Context: policy.NewContext(map[string][]string{
 			"aws:SourceAccount": {d.Account}, "aws:SourceArn": {d.SourceARN}, "aws:SecureTransport": {"true"},
 			"aws:PrincipalIsAWSService": {"true"}, "aws:PrincipalServiceName": {d.Service},
-			"s3:x-amz-acl": {"bucket-owner-full-control"},
+			"s3:x-amz-acl": {"bucket-owner-full-control"}, "s3:TlsVersion": {"1.3"},
 		}),
 	}, &set)
 	if decision.Explicit || !decision.Allowed && b.Account != d.Account {

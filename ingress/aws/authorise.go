@@ -59,7 +59,7 @@ func (p *Pipeline) authorise(ctx context.Context, x *exchange) error {
 	if len(a.Resources) == 0 {
 		a.Resources = []string{"*"}
 	}
-	if err := p.bucketPolicies(ctx, a); err != nil {
+	if err := p.bucketPolicies(ctx, x, a); err != nil {
 		return err
 	}
 	if err := p.opts.Authorize(ctx, a); err != nil {
@@ -91,12 +91,10 @@ func (p *Pipeline) resolve(ctx context.Context, x *exchange) ([]string, error) {
 
 // conditions are the condition keys that every request has.
 func (x *exchange) conditions() map[string][]string {
-	// What comes through a machine's relay has never left the host.
-	secure := x.r.TLS != nil || x.from != nil && x.from.Machine != ""
 	keys := map[string][]string{
 		"aws:CurrentTime":     {x.received.UTC().Format(time.RFC3339)},
 		"aws:EpochTime":       {strconv.FormatInt(x.received.Unix(), 10)},
-		"aws:SecureTransport": {strconv.FormatBool(secure)},
+		"aws:SecureTransport": {strconv.FormatBool(x.secureTransport())},
 		"aws:SourceIp":        {x.source.String()},
 		"aws:RequestedRegion": {x.call.Region},
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/md5"
-	"crypto/tls"
 	"errors"
 	"net"
 	"net/http"
@@ -173,13 +172,7 @@ func plainRequest(r *http.Request, hostBucket string) *http.Request {
 		plain.URL.Path, plain.URL.RawPath = "/"+hostBucket+r.URL.Path, "/"+hostBucket+r.URL.EscapedPath()
 	}
 	h := plain.Header
-	for name, values := range r.URL.Query() {
-		// The SDK for JavaScript presigns with the checksum of no body, whatever is going to be sent.
-		placeholder := name == checksum.HeaderPrefix+"crc32" && values[0] == "AAAAAA=="
-		if name = http.CanonicalHeaderKey(name); strings.HasPrefix(name, "X-Amz-") && h[name] == nil && !placeholder {
-			h[name] = values
-		}
-	}
+	restoreHoistedHeaders(h, r)
 	if algorithm, ok := strings.CutPrefix(strings.ToLower(h.Get("X-Amz-Trailer")), checksum.HeaderPrefix); ok {
 		h.Set("X-Amz-Sdk-Checksum-Algorithm", strings.ToUpper(algorithm))
 	}
@@ -257,9 +250,7 @@ func (p *Pipeline) guard(ctx context.Context, x *exchange) (err error) {
 	if stated := x.r.Header.Values("X-Amz-Content-Sha256"); stated != nil {
 		common["s3:x-amz-content-sha256"] = stated
 	}
-	if x.r.TLS != nil {
-		common["s3:TlsVersion"] = []string{strings.TrimPrefix(tls.VersionName(x.r.TLS.Version), "TLS ")}
-	}
+	x.addTLSVersion(common)
 	permit := func(ctx context.Context, need aws.Permission, on aws.ResourcePolicy) error {
 		return p.opts.Authorize(ctx, &aws.Authorization{
 			Call: x.call, Operation: *x.op, AccessKeyID: x.scope.AccessKeyID, Session: x.session, Endpoint: x.endpoint,
@@ -272,13 +263,14 @@ func (p *Pipeline) guard(ctx context.Context, x *exchange) (err error) {
 }
 
 // bucketPolicies adds the policies of the buckets that a call of another service needs permissions on.
-func (p *Pipeline) bucketPolicies(ctx context.Context, a *aws.Authorization) (err error) {
+func (p *Pipeline) bucketPolicies(ctx context.Context, x *exchange, a *aws.Authorization) (err error) {
 	for _, need := range a.Needs {
 		if p.opts.S3 == nil || !strings.HasPrefix(need.Resource, "arn:aws:s3:::") {
 			continue
 		}
 		if a.Policies == nil {
 			a.Policies = map[string]aws.ResourcePolicy{}
+			x.addTLSVersion(a.Conditions)
 		}
 		if a.Policies[need.Resource], err = p.opts.S3.Policy(ctx, need.Resource); err != nil {
 			return err

@@ -67,7 +67,8 @@ func (s *Service) open(ctx context.Context, account, name string, may aws.Permit
 	}
 	for _, action := range actions {
 		need := aws.Permission{Action: "ecr:" + action, Resource: s.arn(r), Conditions: tags}
-		if err := may(ctx, need, aws.ResourcePolicy{Account: account, Document: r.Effective}); err != nil {
+		on := aws.ResourcePolicy{Account: account, Document: r.Effective, PrincipalIDs: r.PrincipalIDs}
+		if err := may(ctx, need, on); err != nil {
 			return nil, err
 		}
 	}

@@ -56,17 +56,25 @@ func (s *Service) SetRepositoryPolicy(ctx context.Context, r *repository,
 	if !resource.Value(in.Force) && s.locksOut(r, parsed) {
 		return nil, invalid("The policy could prevent you from setting another one in the future. Use force to set it.")
 	}
-	err = s.set(ctx, r, func(r *repository) { r.Policy, r.Effective = text, effective })
+	ids, err := s.host.Principals.BindPolicy(ctx, effective)
+	if err != nil {
+		return nil, err
+	}
+	err = s.set(ctx, r, func(r *repository) {
+		r.Policy, r.Effective = text, effective
+		r.PrincipalIDs = ids
+	})
 	return &api.SetRepositoryPolicyResponse{RegistryId: &r.Account, RepositoryName: &r.Name, PolicyText: &text}, err
 }
 
 // GetRepositoryPolicy returns the repository's policy.
-func (s *Service) GetRepositoryPolicy(_ context.Context, r *repository,
+func (s *Service) GetRepositoryPolicy(ctx context.Context, r *repository,
 	_ *api.GetRepositoryPolicyRequest) (*api.GetRepositoryPolicyResponse, error) {
 	if r.Policy == "" {
 		return nil, aws.Errorf("RepositoryPolicyNotFoundException", "Repository policy does not exist for %s", r)
 	}
-	return &api.GetRepositoryPolicyResponse{RegistryId: &r.Account, RepositoryName: &r.Name, PolicyText: &r.Policy}, nil
+	text, err := s.host.Principals.ShowPolicy(ctx, r.Policy, r.PrincipalIDs)
+	return &api.GetRepositoryPolicyResponse{RegistryId: &r.Account, RepositoryName: &r.Name, PolicyText: &text}, err
 }
 
 // DeleteRepositoryPolicy removes the repository's policy.
@@ -76,5 +84,9 @@ func (s *Service) DeleteRepositoryPolicy(ctx context.Context, r *repository,
 	if err != nil {
 		return nil, err
 	}
-	return (*api.DeleteRepositoryPolicyResponse)(old), s.set(ctx, r, func(r *repository) { r.Policy, r.Effective = "", "" })
+	err = s.set(ctx, r, func(r *repository) {
+		r.Policy, r.Effective = "", ""
+		r.PrincipalIDs = nil
+	})
+	return (*api.DeleteRepositoryPolicyResponse)(old), err
 }

@@ -47,6 +47,8 @@ type repository struct {
 	// Policy is as it was given; Effective also has the Resource that ECR's policies leave out.
 	Policy    string `json:"policy,omitzero"`
 	Effective string `json:"effective,omitzero"`
+	// PrincipalIDs are the aws.ResourcePolicy.PrincipalIDs of Policy.
+	PrincipalIDs map[string]string `json:"principal_ids,omitempty"`
 	// Lifecycle is the lifecycle policy, Preview that of the last preview.
 	Lifecycle string    `json:"lifecycle,omitzero"`
 	Preview   string    `json:"preview,omitzero"`

@@ -446,7 +446,11 @@ func (d *Directory) decide(a *aws.Authorization, c *caller, action, resource str
 		account = c.principal.Account
 	}
 	r.Context.Set("aws:ResourceAccount", account)
-	decision := policy.Evaluate(r, &set)
+	bound := *r // a copy, because the policy of a VPC endpoint matches the caller by name
+	if len(on.PrincipalIDs) > 0 {
+		bound.Principal = c.boundPrincipal(on.PrincipalIDs)
+	}
+	decision := policy.Evaluate(&bound, &set)
 	if decision.Allowed {
 		return d.pass(a, c, r)
 	}
@@ -482,16 +486,6 @@ func (d *Directory) trust(r *policy.Request, set *policy.Set, role *roleRecord, 
 		return unseen(err)
 	}
 	set.Resource.Policy = p
-	if id, named := role.TrustIDs[c.issuer]; named && id != c.id { // somebody else of that name
-		r.Principal.ARN, r.Principal.Issuer = "", ""
-	}
-	for arn, id := range role.TrustIDs {
-		if id == c.id && arn != c.issuer { // a user who had that name
-			r.Principal.Issuer = arn
-			if r.Principal.Type == policy.User {
-				r.Principal.ARN = arn
-			}
-		}
-	}
+	r.Principal = c.boundPrincipal(role.TrustIDs)
 	return nil
 }

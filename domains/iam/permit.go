@@ -32,7 +32,7 @@ func (s *Service) PermitFor(session *stsapi.Session, region string,
 			},
 		}
 		maps.Copy(a.Conditions, p.Conditions)
-		if on != (aws.ResourcePolicy{}) {
+		if !on.IsZero() {
 			a.Policies = map[string]aws.ResourcePolicy{p.Resource: on}
 		}
 		d := &Directory{view: v, seen: now, cache: s.compiled}

@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"path"
 	"strings"
 
+	"github.com/mulgadc/spinifex/domains/s3/index"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/s3"
 	"github.com/mulgadc/spinifex/foundation/aws/policy"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
@@ -62,6 +64,10 @@ func (s *Service) putBucketPolicy(ctx context.Context, r *request, in *api.PutBu
 	if resource.Value(in.ConfirmRemoveSelfBucketAccess) {
 		return nil, notImplemented("ConfirmRemoveSelfBucketAccess: the account's root can always change the policy")
 	}
+	ids, err := s.host.Principals.BindPolicy(ctx, document)
+	if err != nil {
+		return nil, err
+	}
 	return &none{}, s.update(ctx, r.bucket, func(b *bucket) error {
 		if resource.Value(resource.Value(b.PublicAccess).BlockPublicPolicy) && p.Public() {
 			return fail(http.StatusForbidden, "AccessDenied", "User: %s is not authorized to perform: s3:PutBucketPolicy "+
@@ -69,6 +75,39 @@ func (s *Service) putBucketPolicy(ctx context.Context, r *request, in *api.PutBu
 				r.call.Principal, arnOf(b.Name, ""))
 		}
 		b.Policy = document
+		b.PrincipalIDs = ids
+		return nil
+	})
+}
+
+// bindPolicies binds the policies that earlier releases stored to the users and roles that have their ARNs now. It
+// needs no fence: each write checks that the policy is still the same and still unbound.
+func (s *Service) bindPolicies(ctx context.Context) error {
+	buckets, err := s.allBuckets(ctx)
+	if err != nil {
+		return err
+	}
+	var failed error
+	for _, b := range buckets {
+		if b.Policy == "" || b.PrincipalIDs != nil {
+			continue
+		}
+		if err := s.bindPolicy(ctx, b); err != nil && !errors.Is(err, index.ErrNoBucket) {
+			failed = fmt.Errorf("bind the policy of bucket %s: %w", b.Name, err)
+		}
+	}
+	return failed
+}
+
+func (s *Service) bindPolicy(ctx context.Context, b *bucket) error {
+	ids, err := s.host.Principals.BindPolicy(ctx, b.Policy)
+	if err != nil {
+		return err
+	}
+	return s.update(ctx, b, func(current *bucket) error {
+		if current.Policy == b.Policy && current.PrincipalIDs == nil {
+			current.PrincipalIDs = ids
+		}
 		return nil
 	})
 }
@@ -77,16 +116,20 @@ func noPolicy(b *bucket) error {
 	return notConfigured(b, "NoSuchBucketPolicy", "The bucket policy does not exist")
 }
 
-func (s *Service) getBucketPolicy(_ context.Context, r *request,
+func (s *Service) getBucketPolicy(ctx context.Context, r *request,
 	_ *api.GetBucketPolicyRequest) (*api.GetBucketPolicyOutput, error) {
 	if r.bucket.Policy == "" {
 		return nil, noPolicy(r.bucket)
 	}
-	return &api.GetBucketPolicyOutput{Policy: &r.bucket.Policy}, nil
+	document, err := s.host.Principals.ShowPolicy(ctx, r.bucket.Policy, r.bucket.PrincipalIDs)
+	return &api.GetBucketPolicyOutput{Policy: &document}, err
 }
 
 func (s *Service) deleteBucketPolicy(ctx context.Context, r *request, _ *api.DeleteBucketPolicyRequest) (*none, error) {
-	return s.configure(ctx, r, func(b *bucket) { b.Policy = "" })
+	return s.configure(ctx, r, func(b *bucket) {
+		b.Policy = ""
+		b.PrincipalIDs = nil
+	})
 }
 
 func (s *Service) getBucketPolicyStatus(_ context.Context, r *request,

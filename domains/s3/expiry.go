@@ -28,7 +28,7 @@ const (
 
 var errVersionChanged = errors.New("s3: the version has changed since it was listed")
 
-// runExpiry applies the lifecycle rules of all buckets, on one node.
+// runExpiry applies the lifecycle rules of all buckets, and binds the policies of earlier releases, on one node.
 func (s *Service) runExpiry(ctx context.Context) error {
 	o := controller.Options{Lease: s.host.Lease(expiryLease), Log: s.host.Log, Observe: s.host.Observe,
 		Debounce: 100 * time.Millisecond}
@@ -37,7 +37,11 @@ func (s *Service) runExpiry(ctx context.Context) error {
 		e := &expirer{Service: s, pageSize: expiryPage, fence: func(ctx context.Context) (*kvstore.Fence, error) {
 			return t.Fence(ctx, s.host.Bucket(index.Bucket))
 		}}
-		return func(ctx context.Context) (time.Duration, error) { return e.pass(ctx, time.Now()) }, nil
+		return func(ctx context.Context) (time.Duration, error) {
+			bindErr := s.bindPolicies(ctx)
+			revisit, err := e.pass(ctx, time.Now())
+			return revisit, errors.Join(bindErr, err)
+		}, nil
 	})
 }
 

@@ -41,6 +41,13 @@ type bucket struct {
 	Lifecycle    []api.LifecycleRule                    `json:"lifecycle,omitempty"`
 	// TransitionMinimum is the lifecycle configuration's TransitionDefaultMinimumObjectSize.
 	TransitionMinimum string `json:"transition_minimum,omitzero"`
+	// PrincipalIDs are the aws.ResourcePolicy.PrincipalIDs of Policy; nil until bindPolicies has seen a policy that an
+	// earlier release stored.
+	PrincipalIDs map[string]string `json:"principal_ids,omitzero"`
+	// MFADelete is "Disabled" once a client has said so.
+	MFADelete string `json:"mfa_delete,omitzero"`
+	// LogDeliveryACL is true if the bucket has the canned ACL log-delivery-write.
+	LogDeliveryACL bool `json:"log_delivery_acl,omitzero"`
 
 	// read is when the record was read.
 	read time.Time

@@ -19,7 +19,13 @@ type ResourcePolicy struct {
 	Document string
 	// Restricted keeps a public policy from allowing anything outside Account (RestrictPublicBuckets).
 	Restricted bool
+	// PrincipalIDs binds the ARNs of users and roles in Document to the unique ids that they had when it was written.
+	// An ARN without an entry matches by name.
+	PrincipalIDs map[string]string
 }
+
+// IsZero reports whether the resource contributes nothing to a decision.
+func (p ResourcePolicy) IsZero() bool { return p.Account == "" && p.Document == "" }
 
 // S3Detail is the Detail of an Error of S3, whose model does not describe what errors carry.
 type S3Detail struct {

@@ -21,7 +21,7 @@ func (p *Pipeline) permit(x *exchange) aws.Permit {
 			Action: need.Action, Resources: []string{need.Resource}, Conditions: common, Protocol: x.service.protocol(),
 			About: func(string) map[string][]string { return need.Conditions }, Tags: p.tagsOf(x.call),
 		}
-		if on != (aws.ResourcePolicy{}) {
+		if !on.IsZero() {
 			a.Policies = map[string]aws.ResourcePolicy{need.Resource: on}
 		}
 		return p.opts.Authorize(ctx, a)

@@ -124,6 +124,7 @@ func (p *process) wireServices(ctx context.Context) (domainapi.Domains, error) {
 	host := domainapi.Host{
 		Bucket: p.bucket, Lease: p.locks.lease, Sealer: sealer, Region: p.cfg.AWS.Region, BaseDomain: p.cfg.DNS.BaseDomain,
 		Log: p.log, Observe: p.loopRec.Pass, Blobs: p.blobs(),
+		Principals: iam.New(iam.Deps{Records: p.bucket(iam.Bucket), Sealer: sealer}),
 	}
 	quotas, err := quota.New(quota.Deps{
 		Node: p.cfg.Node.Name, Kinds: all.Quotas(), Open: p.bucket, Limits: p.cfg.Quota.Limits, Sealer: sealer, Log: p.log,
@@ -318,7 +319,7 @@ func (p *process) wireGateway(ctx context.Context) (domainapi.Domains, error) {
 	directory := p.directory(sealer)
 	host := domainapi.Host{
 		Bucket: p.bucket, Sealer: sealer, Region: p.cfg.AWS.Region, BaseDomain: p.cfg.DNS.BaseDomain, Log: p.log,
-		Observe: p.loopRec.Pass, Blobs: p.blobs(),
+		Observe: p.loopRec.Pass, Blobs: p.blobs(), Principals: service,
 	}
 	served, err := p.inGateway(host)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/admission/quotaapi"
 	"github.com/mulgadc/spinifex/domains/dns/dnsapi"
 	"github.com/mulgadc/spinifex/domains/iam/accountapi"
+	"github.com/mulgadc/spinifex/domains/iam/iamapi"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/domains/tagging/taggingapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
@@ -25,6 +26,8 @@ type Host struct {
 	Lease func(key string) *kvsync.Lease
 	// Blobs is the cloud's object store, the same on every node.
 	Blobs objectstore.Store
+	// Principals binds the policies of resources to the users and roles that they name.
+	Principals iamapi.Principals
 	// Sealer has the key that all nodes of the cloud share.
 	Sealer *seal.Sealer
 	// Region is the cloud's, such as "us-east-1", BaseDomain its own domain, such as "spinifex.internal".

@@ -15,7 +15,7 @@ func Rename(document string, to map[string]string) string {
 	}
 	var named []*node
 	for _, statement := range within(root, "Statement") {
-		for _, principal := range within(statement, "Principal") {
+		for _, principal := range slices.Concat(within(statement, "Principal"), within(statement, "NotPrincipal")) {
 			named = append(named, within(principal, "AWS")...)
 		}
 	}

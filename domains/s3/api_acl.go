@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -12,71 +13,121 @@ import (
 )
 
 // Every bucket and object has one ACL: full control for the bucket's owner. Requests that ask for just that succeed.
+// A bucket may also have the grants of log-delivery-write. They give nobody access: the group that they name writes
+// S3's own access logs, which this cloud does not produce.
+
+const (
+	logDeliveryACL   = "log-delivery-write"
+	logDeliveryGroup = "http://acs.amazonaws.com/groups/s3/LogDelivery"
+)
 
 // ownerOf names an account by a canonical user ID.
 func ownerOf(account string) *api.Owner {
 	sum := sha256.Sum256([]byte("s3 canonical user " + account))
-	return &api.Owner{ID: new(hex.EncodeToString(sum[:])), DisplayName: &account}
+	return &api.Owner{ID: new(hex.EncodeToString(sum[:]))}
 }
 
-func ownerGrants(b *bucket) []api.Grant {
-	owner := ownerOf(b.Account)
-	return []api.Grant{{
-		Grantee:    &api.Grantee{Type: new(api.TypeCanonicalUser), ID: owner.ID, DisplayName: owner.DisplayName},
-		Permission: new(api.PermissionFullControl),
-	}}
+// grantsOf returns the owner's grant, and optionally those of log-delivery-write.
+func grantsOf(b *bucket, logDelivery bool) []api.Grant {
+	owner := &api.Grantee{Type: new(api.TypeCanonicalUser), ID: ownerOf(b.Account).ID}
+	grants := []api.Grant{{Grantee: owner, Permission: new(api.PermissionFullControl)}}
+	if !logDelivery {
+		return grants
+	}
+	group := &api.Grantee{Type: new(api.TypeGroup), URI: new(logDeliveryGroup)}
+	return append(grants,
+		api.Grant{Grantee: group, Permission: new(api.PermissionWRITE)},
+		api.Grant{Grantee: group, Permission: new(api.PermissionReadAcp)})
+}
+
+// sameGrants compares grantees and permissions, in any order.
+func sameGrants(a, b []api.Grant) bool {
+	describe := func(grants []api.Grant) (texts []string) {
+		for _, g := range grants {
+			who := resource.Value(g.Grantee)
+			texts = append(texts, resource.Value(g.Permission)+" "+resource.Value(cmp.Or(who.ID, who.URI)))
+		}
+		slices.Sort(texts)
+		return texts
+	}
+	return slices.Equal(describe(a), describe(b))
+}
+
+func aclsDisabled(b *bucket) bool { return b.Ownership == api.ObjectOwnershipBucketOwnerEnforced }
+
+func aclConflictsWithOwnership() error {
+	return fail(http.StatusBadRequest, "InvalidBucketAclWithObjectOwnership",
+		"Bucket cannot have ACLs set with ObjectOwnership's BucketOwnerEnforced setting")
 }
 
 func refuseACL(b *bucket) error {
-	if b.Ownership != api.ObjectOwnershipBucketOwnerEnforced {
+	if !aclsDisabled(b) {
 		return notImplemented("ACLs that grant access to others; use a bucket policy")
 	}
 	if b.ID == "" {
-		return fail(http.StatusBadRequest, "InvalidBucketAclWithObjectOwnership",
-			"Bucket cannot have ACLs set with ObjectOwnership's BucketOwnerEnforced setting")
+		return aclConflictsWithOwnership()
 	}
 	return fail(http.StatusBadRequest, "AccessControlListNotSupported", "The bucket does not allow ACLs")
 }
 
 func checkACLHeaders(p params, b *bucket) error {
-	if !slices.Contains([]string{"", "private", "bucket-owner-full-control", "bucket-owner-read"}, p["ACL"]) ||
-		p.has("GrantFullControl", "GrantRead", "GrantReadACP", "GrantWrite", "GrantWriteACP") {
+	ownerOnly := slices.Contains([]string{"", "private", "bucket-owner-full-control", "bucket-owner-read"}, p["ACL"])
+	accepted := ownerOnly || p["ACL"] == logDeliveryACL && !aclsDisabled(b)
+	if !accepted || p.has("GrantFullControl", "GrantRead", "GrantReadACP", "GrantWrite", "GrantWriteACP") {
 		return refuseACL(b)
 	}
 	return nil
 }
 
-func checkACL(r *request, acl *api.AccessControlPolicy) error {
-	if acl == nil {
-		if r.params.has("ACL") {
-			return nil
-		}
-		return fail(http.StatusBadRequest, "MissingSecurityHeader", "Your request was missing a required header: x-amz-acl")
+// requestedGrants returns the grants of a request with either a canned ACL, which checkACLHeaders has accepted, or a
+// body.
+func (r *request) requestedGrants(body *api.AccessControlPolicy) ([]api.Grant, error) {
+	switch canned := r.params.has("ACL"); {
+	case canned && body != nil:
+		return nil, fail(http.StatusBadRequest, "UnexpectedContent",
+			"This request does not support content: send either a canned ACL or a body")
+	case canned:
+		return grantsOf(r.bucket, r.params["ACL"] == logDeliveryACL), nil
+	case body == nil:
+		e := fail(http.StatusBadRequest, "MissingSecurityHeader",
+			"Your request was missing a required header: x-amz-acl")
+		return nil, withElement(e, "MissingHeaderName", "x-amz-acl")
 	}
-	if len(acl.Grants) != 1 || resource.Value(acl.Grants[0].Permission) != api.PermissionFullControl ||
-		resource.Value(resource.Value(acl.Grants[0].Grantee).ID) != *ownerOf(r.bucket.Account).ID {
-		return refuseACL(r.bucket)
-	}
-	return nil
+	return body.Grants, nil
 }
 
 func (s *Service) getBucketACL(_ context.Context, r *request,
 	_ *api.GetBucketAclRequest) (*api.GetBucketAclOutput, error) {
-	return &api.GetBucketAclOutput{Owner: ownerOf(r.bucket.Account), Grants: ownerGrants(r.bucket)}, nil
+	b := r.bucket
+	return &api.GetBucketAclOutput{Owner: ownerOf(b.Account), Grants: grantsOf(b, b.LogDeliveryACL)}, nil
 }
 
-func (s *Service) putBucketACL(_ context.Context, r *request, in *api.PutBucketAclRequest) (*none, error) {
-	return &none{}, checkACL(r, in.AccessControlPolicy)
+func (s *Service) putBucketACL(ctx context.Context, r *request, in *api.PutBucketAclRequest) (*none, error) {
+	grants, err := r.requestedGrants(in.AccessControlPolicy)
+	if err != nil {
+		return nil, err
+	}
+	return &none{}, s.update(ctx, r.bucket, func(b *bucket) error {
+		b.LogDeliveryACL = !aclsDisabled(b) && sameGrants(grants, grantsOf(b, true))
+		if !b.LogDeliveryACL && !sameGrants(grants, grantsOf(b, false)) {
+			return refuseACL(b)
+		}
+		return nil
+	})
 }
 
 func (s *Service) getObjectACL(_ context.Context, r *request,
 	_ *api.GetObjectAclRequest) (*api.GetObjectAclOutput, error) {
-	return &api.GetObjectAclOutput{Owner: ownerOf(r.bucket.Account), Grants: ownerGrants(r.bucket)}, nil
+	return &api.GetObjectAclOutput{Owner: ownerOf(r.bucket.Account), Grants: grantsOf(r.bucket, false)}, nil
 }
 
 func (s *Service) putObjectACL(_ context.Context, r *request,
 	in *api.PutObjectAclRequest) (*api.PutObjectAclOutput, error) {
-	return &api.PutObjectAclOutput{}, checkACL(r, in.AccessControlPolicy)
+	grants, err := r.requestedGrants(in.AccessControlPolicy)
+	if err == nil && !sameGrants(grants, grantsOf(r.bucket, false)) {
+		err = refuseACL(r.bucket)
+	}
+	return &api.PutObjectAclOutput{}, err
 }
 
 func (s *Service) getOwnershipControls(_ context.Context, r *request,
@@ -95,7 +146,13 @@ func (s *Service) putOwnershipControls(ctx context.Context, r *request,
 	if len(rules) != 1 {
 		return nil, malformedXML("there must be one Rule.")
 	}
-	return s.configure(ctx, r, func(b *bucket) { b.Ownership = *rules[0].ObjectOwnership })
+	return &none{}, s.update(ctx, r.bucket, func(b *bucket) error {
+		b.Ownership = *rules[0].ObjectOwnership
+		if b.LogDeliveryACL && aclsDisabled(b) {
+			return aclConflictsWithOwnership()
+		}
+		return nil
+	})
 }
 
 func (s *Service) deleteOwnershipControls(ctx context.Context, r *request,

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -33,7 +34,8 @@ func newBucket(r *request) *bucket {
 	on := new(true)
 	return &bucket{
 		Name: r.params["Bucket"], Account: r.call.Account, Created: time.Now().UTC().Truncate(time.Second),
-		Ownership: cmp.Or(r.params["ObjectOwnership"], api.ObjectOwnershipBucketOwnerEnforced),
+		Ownership:      cmp.Or(r.params["ObjectOwnership"], api.ObjectOwnershipBucketOwnerEnforced),
+		LogDeliveryACL: r.params["ACL"] == logDeliveryACL,
 		PublicAccess: &api.PublicAccessBlockConfiguration{
 			BlockPublicAcls: on, BlockPublicPolicy: on, IgnorePublicAcls: on, RestrictPublicBuckets: on,
 		},
@@ -48,6 +50,10 @@ func (s *Service) createBucket(ctx context.Context, r *request,
 		return nil, withElement(fail(http.StatusBadRequest, "InvalidBucketName", "The specified bucket is not valid. "+
 			"A name has 3 to 63 lower-case letters, digits, hyphens and dots, is a valid host name and no IP address, "+
 			"and has none of S3's reserved prefixes and suffixes."), "BucketName", b.Name)
+	case region == legacyRegion, region != "" && !s.knownRegion(region):
+		return nil, withElement(fail(http.StatusBadRequest, "InvalidLocationConstraint", "The specified "+
+			"location-constraint is not valid. This cloud's region is %s; a bucket in %s has no constraint.",
+			s.host.Region, legacyRegion), "LocationConstraint", region)
 	case region != "" && region != s.host.Region:
 		return nil, fail(http.StatusBadRequest, "IllegalLocationConstraintException", "The %s location constraint is "+
 			"incompatible with the region of this cloud, %s.", resource.Clip(region), s.host.Region)
@@ -79,6 +85,11 @@ func (s *Service) createBucket(ctx context.Context, r *request,
 			"Your previous request to create the named bucket succeeded and you already own it."), "BucketName", b.Name)
 	}
 	return &api.CreateBucketOutput{Location: new("/" + b.Name), BucketArn: new(arnOf(b.Name, ""))}, nil
+}
+
+// knownRegion reports whether a name is that of this cloud's region or one of AWS's.
+func (s *Service) knownRegion(name string) bool {
+	return name == s.host.Region || name == legacyRegion || slices.Contains(api.BucketLocationConstraintValues(), name)
 }
 
 // claim stores a new bucket if its name is free, and returns the bucket that has the name.
@@ -139,6 +150,10 @@ func (s *Service) deleteBucket(ctx context.Context, r *request, _ *api.DeleteBuc
 
 func (s *Service) listBuckets(ctx context.Context, r *request,
 	in *api.ListBucketsRequest) (*api.ListBucketsOutput, error) {
+	if in.BucketRegion != nil && !s.knownRegion(*in.BucketRegion) {
+		return nil, badArgument("bucket-region", *in.BucketRegion, "Argument value %s is not a valid AWS Region",
+			resource.Clip(*in.BucketRegion))
+	}
 	all := []api.Bucket{}
 	here := in.BucketRegion == nil || *in.BucketRegion == s.host.Region
 	for record, err := range s.entries.List(ctx, r.call.Account+"."+kindBucket+".") {
@@ -170,7 +185,9 @@ func (s *Service) getBucketLocation(context.Context, *request,
 
 func (s *Service) getBucketVersioning(_ context.Context, r *request,
 	_ *api.GetBucketVersioningRequest) (*api.GetBucketVersioningOutput, error) {
-	return &api.GetBucketVersioningOutput{Status: optional(string(r.bucket.Versioning))}, nil
+	return &api.GetBucketVersioningOutput{
+		Status: optional(string(r.bucket.Versioning)), MFADelete: optional(r.bucket.MFADelete),
+	}, nil
 }
 
 func (s *Service) putBucketVersioning(ctx context.Context, r *request,
@@ -183,5 +200,8 @@ func (s *Service) putBucketVersioning(ctx context.Context, r *request,
 		return nil, fail(http.StatusBadRequest, "IllegalVersioningConfigurationException",
 			"The Versioning element must be specified")
 	}
-	return s.configure(ctx, r, func(b *bucket) { b.Versioning = index.Versioning(*c.Status) })
+	return s.configure(ctx, r, func(b *bucket) {
+		b.Versioning = index.Versioning(*c.Status)
+		b.MFADelete = cmp.Or(resource.Value(c.MFADelete), b.MFADelete)
+	})
 }

@@ -96,5 +96,9 @@ func (s *Service) deleteOne(ctx context.Context, r *request, target api.ObjectId
 	if target.Size != nil || target.LastModifiedTime != nil {
 		return index.Object{}, notImplemented("the conditions Size and LastModifiedTime of directory buckets")
 	}
-	return s.remove(ctx, r.bucket, key, versionID, target.ETag)
+	removed, err := s.remove(ctx, r.bucket, key, versionID, target.ETag)
+	if errors.Is(err, index.ErrBadVersion) {
+		err = noSuchVersion(key)
+	}
+	return removed, err
 }

@@ -32,7 +32,9 @@ func (s *Service) putBucketEncryption(ctx context.Context, r *request,
 	if d := rule.ApplyServerSideEncryptionByDefault; d != nil && *d.SSEAlgorithm != sseS3 {
 		return nil, notImplemented("server-side encryption with KMS keys (SSE-KMS)")
 	} else if d != nil && resource.Value(d.KMSMasterKeyID) != "" {
-		return nil, invalidArgument("a KMSMasterKeyID is not applicable if the default sse algorithm is not aws:kms")
+		return nil, withElement(
+			invalidArgument("a KMSMasterKeyID is not applicable if the default sse algorithm is not aws:kms"),
+			"ArgumentName", "ApplyServerSideEncryptionByDefault")
 	}
 	rule.BucketKeyEnabled = new(resource.Value(rule.BucketKeyEnabled))
 	return s.configure(ctx, r, func(b *bucket) { b.Encryption = c })

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/mulgadc/spinifex/domains/s3/index"
 	"github.com/mulgadc/spinifex/foundation/aws"
@@ -51,7 +52,11 @@ func rangeSpan(o index.Object, header string) (span, error) {
 		detailOf(e).Headers["Content-Range"] = "bytes */" + size
 		return span{}, withElement(withElement(e, "RangeRequested", header), "ActualObjectSize", size)
 	}
-	return span{offset: first, length: min(last, o.Size-1) - first + 1, partial: true}, nil
+	part := span{offset: first, length: min(last, o.Size-1) - first + 1, partial: true}
+	if part.length == o.Size {
+		part.checksum = o.Checksum
+	}
+	return part, nil
 }
 
 // inParts reports whether an object comes from a multipart upload.
@@ -64,16 +69,22 @@ func spanOf(o index.Object, in *api.GetObjectRequest) (span, error) {
 		return rangeSpan(o, resource.Value(in.Range))
 	case in.Range != nil:
 		return span{}, invalidRequest("Cannot specify both Range header and partNumber query parameter")
-	case n < 1 || n > 10_000:
-		return span{}, invalidArgument("Part number must be an integer between 1 and 10000, inclusive")
+	case n < 1 || n > index.MaxParts:
+		return span{}, badPartNumber(n)
 	case n > len(o.Parts):
-		return span{}, fail(http.StatusRequestedRangeNotSatisfiable, "InvalidPartNumber",
+		e := fail(http.StatusRequestedRangeNotSatisfiable, "InvalidPartNumber",
 			"The requested partnumber is not satisfiable")
+		withElement(e, "PartNumberRequested", strconv.Itoa(n))
+		return span{}, withElement(e, "ActualPartCount", strconv.Itoa(len(o.Parts)))
 	}
 	part := o.Parts[n-1]
-	s := span{length: part.Size, partial: part.Size > 0, checksum: o.Checksum}
-	if inParts(o) {
+	s := span{length: part.Size, partial: part.Size > 0}
+	switch {
+	case !inParts(o):
+		s.checksum = o.Checksum
+	case o.Checksum.Composite: // S3 reports the checksums of parts for no other object
 		s.checksum = part.Checksum
+		s.checksum.Composite = true
 	}
 	for _, before := range o.Parts[:n-1] {
 		s.offset += before.Size
@@ -81,12 +92,31 @@ func spanOf(o index.Object, in *api.GetObjectRequest) (span, error) {
 	return s, nil
 }
 
+// responseOverrides maps the members that override headers of the response to their query parameters.
+var responseOverrides = map[string]string{
+	"ResponseCacheControl": "response-cache-control", "ResponseContentDisposition": "response-content-disposition",
+	"ResponseContentEncoding": "response-content-encoding", "ResponseContentLanguage": "response-content-language",
+	"ResponseContentType": "response-content-type", "ResponseExpires": "response-expires",
+}
+
+func (r *request) checkResponseOverrides() error {
+	for member, parameter := range responseOverrides {
+		value, ok := r.params[member]
+		if ok && r.call.Principal == aws.Anonymous {
+			return invalidRequest("Request specific response headers cannot be used for anonymous GET requests.")
+		}
+		if strings.ContainsFunc(value, func(c rune) bool { return c > unicode.MaxLatin1 }) {
+			return badArgument(parameter, value, "Header value cannot be represented using ISO-8859-1.")
+		}
+	}
+	return nil
+}
+
 // describe is the answer to a GET without its body.
 func (r *request) describe(in *api.GetObjectRequest) (*api.GetObjectOutput, span, error) {
 	o := r.object
-	if r.call.Principal == aws.Anonymous && r.params.has("ResponseCacheControl", "ResponseContentDisposition",
-		"ResponseContentEncoding", "ResponseContentLanguage", "ResponseContentType", "ResponseExpires") {
-		return nil, span{}, invalidRequest("Request specific response headers cannot be used for anonymous GET requests.")
+	if err := r.checkResponseOverrides(); err != nil {
+		return nil, span{}, err
 	}
 	if err := (readConditions{in.IfMatch, in.IfNoneMatch, in.IfModifiedSince, in.IfUnmodifiedSince}).check(o); err != nil {
 		return nil, span{}, err
@@ -98,7 +128,8 @@ func (r *request) describe(in *api.GetObjectRequest) (*api.GetObjectOutput, span
 	stored := func(header string) *string { return optional(o.Headers[header]) }
 	out := &api.GetObjectOutput{
 		AcceptRanges: new("bytes"), ContentLength: &part.length, ETag: quoted(o.ETag), LastModified: &o.Modified,
-		Metadata: o.Metadata, VersionId: versionOf(r.bucket, o), StorageClass: optional(o.StorageClass),
+		Metadata:  encodeMetadata(o.Metadata),
+		VersionId: versionOf(r.bucket, o), StorageClass: optional(o.StorageClass),
 		TagCount: optional(int32(len(o.Tags))), ServerSideEncryption: encryptionOf(o.Attributes),
 		Expires: stored("Expires"), WebsiteRedirectLocation: stored(redirectHeader),
 		Expiration:         expirationOf(r.bucket, r.object),
@@ -179,6 +210,9 @@ func (s *Service) getObjectAttributes(_ context.Context, r *request,
 }
 
 func attributeParts(o index.Object, in *api.GetObjectAttributesRequest) *api.GetObjectAttributesParts {
+	if !o.Checksum.Composite {
+		return &api.GetObjectAttributesParts{TotalPartsCount: new(int32(len(o.Parts)))}
+	}
 	most, after := int32(1000), resource.Value(in.PartNumberMarker)
 	if in.MaxParts != nil {
 		most = min(most, *in.MaxParts)

@@ -5,6 +5,8 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"fmt"
+	"time"
 	"unicode/utf8"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
@@ -68,9 +70,9 @@ func checkLifecycle(rules []api.LifecycleRule) error {
 	for _, rule := range rules {
 		switch id := *rule.ID; {
 		case utf8.RuneCountInString(id) > longestRuleID:
-			return invalidArgument("ID length should not exceed allowed limit of %d", longestRuleID)
+			return badArgument("ID", id, "ID length should not exceed allowed limit of %d", longestRuleID)
 		case seen[id]:
-			return invalidArgument("Rule ID must be unique. Found same ID for more than one rule: %s", id)
+			return badArgument("ID", id, "Rule ID must be unique. Found same ID for more than one rule: %s", id)
 		}
 		seen[*rule.ID] = true
 		if err := cmp.Or(checkFilter(rule), checkActions(rule), checkExpiration(rule)); err != nil {
@@ -103,8 +105,20 @@ func checkFilter(rule api.LifecycleRule) error {
 		return invalidRequest("'ObjectSizeLessThan' has to be a value greater than 'ObjectSizeGreaterThan', " +
 			"which cannot be negative.")
 	}
+	keys := map[string]bool{}
+	for _, tag := range all.Tags {
+		if keys[*tag.Key] {
+			return invalidRequest("Duplicate Tag Keys are not allowed.")
+		}
+		keys[*tag.Key] = true
+	}
 	_, err := tagMap(all.Tags, mostFilterTags)
 	return err
+}
+
+func notPositive(name, action string, days *int32) error {
+	value := fmt.Sprint(resource.Value(days))
+	return badArgument(name, value, "'%s' for %s action must be a positive integer", name, action)
 }
 
 func checkActions(rule api.LifecycleRule) error {
@@ -114,13 +128,15 @@ func checkActions(rule api.LifecycleRule) error {
 		return notImplemented("lifecycle transitions between storage classes")
 	case rule.Expiration == nil && old == nil && abort == nil:
 		return invalidRequest("At least one action needs to be specified in a rule")
+	case old != nil && *old == api.NoncurrentVersionExpiration{}:
+		return malformedXML("a NoncurrentVersionExpiration needs NoncurrentDays")
 	case old != nil && resource.Value(old.NoncurrentDays) < 1:
-		return invalidArgument("'NoncurrentDays' for NoncurrentVersionExpiration action must be a positive integer")
+		return notPositive("NoncurrentDays", "NoncurrentVersionExpiration", old.NoncurrentDays)
 	case kept != nil && (*kept < 1 || *kept > mostKeptVersions):
-		return invalidArgument("'NewerNoncurrentVersions' must be between 1 and %d", mostKeptVersions)
+		return badArgument("NewerNoncurrentVersions", fmt.Sprint(*kept),
+			"'NewerNoncurrentVersions' must be between 1 and %d", mostKeptVersions)
 	case abort != nil && resource.Value(abort.DaysAfterInitiation) < 1:
-		return invalidArgument("'DaysAfterInitiation' for AbortIncompleteMultipartUpload action must be a positive " +
-			"integer")
+		return notPositive("DaysAfterInitiation", "AbortIncompleteMultipartUpload", abort.DaysAfterInitiation)
 	case abort != nil && !filterOf(rule).onlyPrefix():
 		return invalidRequest("AbortIncompleteMultipartUpload cannot be specified with Tags or Object Size.")
 	}
@@ -134,9 +150,9 @@ func checkExpiration(rule api.LifecycleRule) error {
 		countTrue(e.Date != nil, e.Days != nil, resource.Value(e.ExpiredObjectDeleteMarker)) > 1:
 		return malformedXML("an Expiration has one of Date, Days and ExpiredObjectDeleteMarker")
 	case e.Days != nil && *e.Days < 1:
-		return invalidArgument("'Days' for Expiration action must be a positive integer")
+		return notPositive("Days", "Expiration", e.Days)
 	case e.Date != nil && !e.Date.Equal(e.Date.Truncate(day)):
-		return invalidArgument("'Date' must be at midnight GMT")
+		return badArgument("Date", e.Date.Format(time.RFC3339), "'Date' must be at midnight GMT")
 	case resource.Value(e.ExpiredObjectDeleteMarker) && !filterOf(rule).onlyPrefix():
 		return invalidRequest("ExpiredObjectDeleteMarker cannot be specified with Tags or Object Size.")
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"net/url"
+	"strconv"
 	"strings"
 
 	"github.com/mulgadc/spinifex/domains/s3/index"
@@ -36,7 +37,8 @@ func pageLimit(name string, asked *int32) (int, error) {
 		return largestPage, nil
 	}
 	if *asked < 0 {
-		return 0, invalidArgument("Argument %s must be an integer between 0 and 2147483647", name)
+		return 0, badArgument(name, strconv.Itoa(int(*asked)),
+			"Argument %s must be an integer between 0 and 2147483647", name)
 	}
 	return min(int(*asked), largestPage), nil
 }
@@ -124,11 +126,13 @@ func (s *Service) listObjectsV2(ctx context.Context, r *request,
 	if err != nil {
 		return nil, err
 	}
-	if token := r.params["ContinuationToken"]; token != "" {
+	startAfter := optional(r.listed(q.After))
+	if token, ok := r.params["ContinuationToken"]; ok {
+		startAfter = nil
 		text, err := base64.RawURLEncoding.DecodeString(token)
 		var ours bool
 		if q.After, ours = strings.CutPrefix(string(text), tokenPrefix); err != nil || !ours {
-			return nil, invalidArgument("The continuation token provided is incorrect")
+			return nil, badArgument("continuation-token", token, "The continuation token provided is incorrect")
 		}
 	}
 	page, err := s.index.List(ctx, r.bucket.ID, q)
@@ -141,7 +145,7 @@ func (s *Service) listObjectsV2(ctx context.Context, r *request,
 	}
 	out := &api.ListObjectsV2Output{
 		Name: in.Bucket, Prefix: new(r.listed(q.Prefix)), Delimiter: optional(r.listed(q.Delimiter)),
-		StartAfter: optional(r.listed(r.params["StartAfter"])), ContinuationToken: in.ContinuationToken,
+		StartAfter: startAfter, ContinuationToken: in.ContinuationToken,
 		MaxKeys: new(int32(q.Limit)), EncodingType: in.EncodingType,
 		Contents: r.contents(page.Items, owner), CommonPrefixes: r.commonPrefixes(page.Prefixes),
 		KeyCount: new(int32(len(page.Items) + len(page.Prefixes))), IsTruncated: &page.Truncated,
@@ -159,7 +163,8 @@ func (s *Service) listObjectVersions(ctx context.Context, r *request,
 		return nil, err
 	}
 	if q.AfterID = r.params["VersionIdMarker"]; q.AfterID != "" && q.After == "" {
-		return nil, invalidArgument("A version-id marker cannot be specified without a key marker.")
+		return nil, badArgument("version-id-marker", q.AfterID,
+			"A version-id marker cannot be specified without a key marker.")
 	}
 	page, err := s.index.ListVersions(ctx, r.bucket.ID, q)
 	if err != nil {
@@ -198,10 +203,14 @@ func (s *Service) listMultipartUploads(ctx context.Context, r *request,
 	}
 	page, err := s.index.ListUploads(ctx, r.bucket.ID, q)
 	if errors.Is(err, index.ErrNoUpload) {
-		return nil, invalidArgument("Invalid uploadId marker")
+		return nil, badArgument("upload-id-marker", q.AfterID, "Invalid uploadId marker")
 	}
 	if err != nil {
 		return nil, err
+	}
+	if !page.Truncated && len(page.Items) > 0 { // unlike other listings, this one has markers on its last page too
+		last := page.Items[len(page.Items)-1]
+		page.Next, page.NextID = last.Key, last.ID
 	}
 	out := &api.ListMultipartUploadsOutput{
 		Bucket: in.Bucket, Prefix: optional(r.listed(q.Prefix)), Delimiter: optional(r.listed(q.Delimiter)),

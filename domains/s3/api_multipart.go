@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"hash"
+	"io"
 	"net/url"
 	"path"
 	"strconv"
@@ -13,6 +15,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/s3/index"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/s3"
+	"github.com/mulgadc/spinifex/foundation/aws/checksum"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
@@ -44,6 +47,7 @@ func (s *Service) createMultipartUpload(ctx context.Context, r *request,
 	}
 	u, err := s.index.StartUpload(ctx, r.bucket.ID, index.Upload{
 		Key: *in.Key, Initiator: r.call.Principal, ConditionKeys: r.keys, Checksum: kind, Attributes: a,
+		DefaultChecksum: kind.Algorithm == "",
 	})
 	if err != nil {
 		return nil, err
@@ -56,11 +60,15 @@ func (s *Service) createMultipartUpload(ctx context.Context, r *request,
 	}, nil
 }
 
+func badPartNumber(number int) error {
+	return badArgument("partNumber", strconv.Itoa(number), "Part number must be an integer between 1 and %d, inclusive",
+		index.MaxParts)
+}
+
 // uploadFor finds the upload of a part before any of its bytes are moved.
 func (s *Service) uploadFor(ctx context.Context, r *request, number int32) (index.Upload, error) {
 	if number < 1 || number > index.MaxParts {
-		return index.Upload{}, invalidArgument("Part number must be an integer between 1 and %d, inclusive",
-			index.MaxParts)
+		return index.Upload{}, badPartNumber(int(number))
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTime)
 	defer cancel()
@@ -95,16 +103,28 @@ func (s *Service) uploadPart(ctx context.Context, r *request,
 		return nil, checksumMismatch(asked, want.algorithm)
 	}
 	want.algorithm = cmp.Or(asked, defaultChecksum)
-	part, err := s.receive(ctx, in.Body, *in.ContentLength, want)
+	var body io.Reader = in.Body
+	var stored hash.Hash // the checksum to store, where it is not the one that the client sends
+	if u.DefaultChecksum && want.algorithm != defaultChecksum {
+		if stored, err = checksum.New(defaultChecksum); err != nil {
+			return nil, err
+		}
+		body = io.TeeReader(body, stored)
+	}
+	part, err := s.receive(ctx, body, *in.ContentLength, want)
 	if err != nil {
 		return nil, err
+	}
+	sent := part.Checksum
+	if stored != nil {
+		part.Checksum = index.Checksum{Algorithm: defaultChecksum, Value: checksum.Value(stored)}
 	}
 	if err := s.commitPart(ctx, r.bucket, u, *in.PartNumber, &part); err != nil {
 		return nil, err
 	}
 	out := &api.UploadPartOutput{ETag: quoted(part.ETag), ServerSideEncryption: encryptionOf(u.Attributes)}
 	if asked != "" {
-		setChecksum(out, part.Checksum)
+		setChecksum(out, sent)
 	}
 	return out, nil
 }
@@ -114,16 +134,20 @@ func sourceRange(header *string, size int64) (offset, length int64, err error) {
 	if header == nil {
 		return 0, size, nil
 	}
+	const name = "x-amz-copy-source-range"
 	ends, ok := strings.CutPrefix(*header, "bytes=")
 	from, to, _ := strings.Cut(ends, "-")
 	first, firstErr := strconv.ParseUint(from, 10, 63)
 	last, lastErr := strconv.ParseUint(to, 10, 63)
 	if !ok || firstErr != nil || lastErr != nil || first > last {
-		return 0, 0, invalidArgument("The x-amz-copy-source-range value must be of the form bytes=first-last where " +
-			"first and last are the zero-based offsets of the first and last bytes to copy")
+		return 0, 0, badArgument(name, *header, "The %s value must be of the form bytes=first-last where "+
+			"first and last are the zero-based offsets of the first and last bytes to copy", name)
+	}
+	if int64(first) >= size {
+		return 0, 0, invalidRequest("The specified copy range is invalid for the source object size: %d", size)
 	}
 	if int64(last) >= size {
-		return 0, 0, invalidArgument("Range specified is not valid for source object of size: %d", size)
+		return 0, 0, badArgument(name, *header, "Range specified is not valid for source object of size: %d", size)
 	}
 	return int64(first), int64(last - first + 1), nil
 }
@@ -168,7 +192,8 @@ func (s *Service) listParts(ctx context.Context, r *request, in *api.ListPartsRe
 	}
 	after := resource.Value(in.PartNumberMarker)
 	if after < 0 {
-		return nil, invalidArgument("Argument part-number-marker must be an integer between 0 and 2147483647")
+		return nil, badArgument("part-number-marker", r.params["PartNumberMarker"],
+			"Argument part-number-marker must be an integer between 0 and 2147483647")
 	}
 	u, parts, err := s.index.Parts(ctx, r.bucket.ID, *in.Key, *in.UploadId, int(after), limit+1)
 	if err != nil {
@@ -197,6 +222,9 @@ func (s *Service) completeMultipartUpload(ctx context.Context, r *request,
 	condition, err := writeCondition(in.IfMatch, in.IfNoneMatch)
 	if err != nil {
 		return nil, err
+	}
+	if in.MultipartUpload == nil {
+		return nil, invalidRequest("You must specify at least one part")
 	}
 	result, err := s.index.Complete(ctx, r.bucket.ID, index.Completion{
 		Key: *in.Key, UploadID: *in.UploadId, Versioning: r.bucket.Versioning, Condition: condition,

@@ -60,8 +60,8 @@ func (s *Service) copySource(ctx context.Context, r *request, c readConditions) 
 	whole, err := url.QueryUnescape(escaped) // S3 reads "+" as a space here, and clients rely on it
 	name, key, _ := strings.Cut(strings.TrimPrefix(whole, "/"), "/")
 	if err != nil || name == "" || checkKey(key) != nil || named && versionID == "" {
-		return from, invalidArgument("Copy Source must mention the source bucket and key, URL-encoded: " +
-			"sourcebucket/sourcekey[?versionId=ID]")
+		return from, badArgument("x-amz-copy-source", r.params["CopySource"],
+			"Copy Source must mention the source bucket and key, URL-encoded: sourcebucket/sourcekey[?versionId=ID]")
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTime)
 	defer cancel()
@@ -142,8 +142,10 @@ func (r *request) copyAttributes(ctx context.Context, in *api.CopyObjectRequest,
 		return a, err
 	}
 	if r.params["MetadataDirective"] != api.MetadataDirectiveReplace {
-		if from.bucket.ID == r.bucket.ID && from.object.Key == *in.Key && from.versionID == "" &&
-			!r.params.has("StorageClass", "WebsiteRedirectLocation", "ServerSideEncryption", "ChecksumAlgorithm") {
+		ontoItself := from.bucket.ID == r.bucket.ID && from.object.Key == *in.Key && from.versionID == ""
+		changes := r.bucket.Encryption != nil ||
+			r.params.has("StorageClass", "WebsiteRedirectLocation", "ServerSideEncryption", "ChecksumAlgorithm")
+		if ontoItself && !changes {
 			return a, invalidRequest("This copy request is illegal because it is trying to copy an object to itself " +
 				"without changing the object's metadata, storage class, website redirect location or encryption attributes.")
 		}

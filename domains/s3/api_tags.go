@@ -52,8 +52,8 @@ func headerTags(header string) (map[string]string, error) {
 		}
 	}
 	if err != nil || len(set) != len(query) {
-		return nil, invalidArgument("The header 'x-amz-tagging' shall be encoded as UTF-8 then URLEncoded URL query " +
-			"parameters without tag name duplicates.")
+		return nil, badArgument("x-amz-tagging", header, "The header 'x-amz-tagging' shall be encoded as UTF-8 then "+
+			"URLEncoded URL query parameters without tag name duplicates.")
 	}
 	return tagMap(set, mostObjectTags)
 }

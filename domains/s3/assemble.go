@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/mulgadc/spinifex/domains/s3/index"
+	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/s3"
 	"github.com/mulgadc/spinifex/foundation/aws/checksum"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
@@ -51,14 +52,13 @@ func checksumMismatch(want, got string) error {
 func assemble(in *api.CompleteMultipartUploadRequest, u index.Upload, uploaded []index.Part) (index.Object, error) {
 	o := index.Object{Attributes: u.Attributes}
 	var err error
-	if o.Parts, err = chooseParts(resource.Value(in.MultipartUpload).Parts, u.Checksum, uploaded); err != nil {
+	if o.Parts, err = chooseParts(resource.Value(in.MultipartUpload).Parts, u, uploaded); err != nil {
 		return o, err
 	}
 	etag := md5.New() //nolint:gosec // ETags are MD5
 	for i, p := range o.Parts {
 		if p.Size < smallestPart && i < len(o.Parts)-1 {
-			return o, partError(p.Number, "EntityTooSmall", "Your proposed upload is smaller than the minimum allowed "+
-				"size: part %d has %d bytes, and all parts but the last need %d.", p.Number, p.Size, smallestPart)
+			return o, partTooSmall(p)
 		}
 		sum, err := hex.DecodeString(p.ETag)
 		if err != nil {
@@ -80,12 +80,26 @@ func assemble(in *api.CompleteMultipartUploadRequest, u index.Upload, uploaded [
 	return o, cmp.Or(err, verifyAssembled(paramsOf(in), o))
 }
 
-func partError(number int, code, format string, args ...any) error {
+func partError(number int, code, format string, args ...any) *aws.Error {
 	return withElement(fail(http.StatusBadRequest, code, format, args...), "PartNumber", strconv.Itoa(number))
 }
 
+func partTooSmall(p index.Part) error {
+	e := partError(p.Number, "EntityTooSmall", "Your proposed upload is smaller than the minimum allowed size: "+
+		"part %d has %d bytes, and all parts but the last need %d.", p.Number, p.Size, smallestPart)
+	withElement(e, "ProposedSize", strconv.FormatInt(p.Size, 10))
+	withElement(e, "MinSizeAllowed", strconv.Itoa(smallestPart))
+	return withElement(e, "ETag", p.ETag)
+}
+
+func invalidPart(number int, given params, reason string) error {
+	e := partError(number, "InvalidPart", "Part %d could not be found. %s", number, reason)
+	return withElement(e, "ETag", strings.Trim(given["ETag"], `"`))
+}
+
 // chooseParts returns the uploaded parts that the client lists.
-func chooseParts(listed []api.CompletedPart, kind index.Checksum, uploaded []index.Part) ([]index.Part, error) {
+func chooseParts(listed []api.CompletedPart, u index.Upload, uploaded []index.Part) ([]index.Part, error) {
+	kind := u.Checksum
 	if len(listed) == 0 {
 		return nil, malformedXML("you must specify at least one part")
 	}
@@ -103,9 +117,12 @@ func chooseParts(listed []api.CompletedPart, kind index.Checksum, uploaded []ind
 		case kind.Composite && number != i+1:
 			return nil, partError(number, "InvalidPartOrder",
 				"With a composite checksum, part numbers must start at 1 and be consecutive.")
+		case u.DefaultChecksum && hasChecksum(given):
+			return nil, invalidPart(number, given, "The upload was created without a checksum algorithm, so its parts "+
+				"must be listed without checksums.")
 		case !found || !describesPart(given, uploaded[at]):
-			return nil, partError(number, "InvalidPart", "Part %d could not be found. It may not have been uploaded, "+
-				"or the specified entity tag or checksum may not match the part's.", number)
+			return nil, invalidPart(number, given, "It may not have been uploaded, or the specified entity tag or "+
+				"checksum may not match the part's.")
 		case kind.Composite && !given.has("Checksum"+kind.Algorithm):
 			return nil, invalidRequest("The upload was created using a %s checksum. The complete request must include "+
 				"the checksum for each part. It was missing for part %d in the request.",
@@ -114,6 +131,10 @@ func chooseParts(listed []api.CompletedPart, kind index.Checksum, uploaded []ind
 		parts = append(parts, uploaded[at])
 	}
 	return parts, nil
+}
+
+func hasChecksum(given params) bool {
+	return slices.ContainsFunc(checksum.Algorithms(), func(name string) bool { return given["Checksum"+name] != "" })
 }
 
 func describesPart(given params, p index.Part) bool {
@@ -144,8 +165,8 @@ func compositeChecksum(parts []index.Part) (index.Checksum, error) {
 	return c, nil
 }
 
-// fullChecksum is the CRC of all bytes. There is none if the parts do not all have a CRC of one kind, which an upload
-// that names no algorithm allows.
+// fullChecksum is the CRC of all bytes. There is none if the parts do not all have a CRC of one kind, which earlier
+// releases allowed in an upload that names no algorithm.
 func fullChecksum(parts []index.Part) (index.Checksum, error) {
 	algorithm := parts[0].Checksum.Algorithm
 	whole := checksum.NewCombiner(algorithm)

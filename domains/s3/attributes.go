@@ -32,6 +32,7 @@ var storageClasses = []string{
 
 // attributes reads what a request says about the object that it starts to write.
 func (r *request) attributes(metadata map[string]string) (index.Attributes, error) {
+	metadata = decodeMetadata(metadata)
 	a := index.Attributes{Owner: r.bucket.Account, Headers: map[string]string{}, Metadata: metadata}
 	if r.bucket.Encryption != nil {
 		a.Headers[encryptionHeader] = sseS3
@@ -43,14 +44,16 @@ func (r *request) attributes(metadata map[string]string) (index.Attributes, erro
 	}
 	switch class := cmp.Or(r.params["StorageClass"], api.StorageClassStandard); {
 	case textSize(metadata) > largestMetadata:
-		return a, fail(http.StatusBadRequest, "MetadataTooLarge",
+		e := fail(http.StatusBadRequest, "MetadataTooLarge",
 			"Your metadata headers exceed the maximum allowed metadata size of %d bytes", largestMetadata)
+		return a, withSizes(e, textSize(metadata), largestMetadata)
 	case textSize(a.Headers) > largestHeaders:
 		return a, fail(http.StatusBadRequest, "RequestHeaderSectionTooLarge",
 			"Your request header section exceeds the maximum allowed size of %d bytes.", largestHeaders)
 	case !slices.Contains(storageClasses, class):
-		return a, fail(http.StatusBadRequest, "InvalidStorageClass",
+		e := fail(http.StatusBadRequest, "InvalidStorageClass",
 			"The storage class you specified is not valid; this cloud has %s.", strings.Join(storageClasses, ", "))
+		return a, withElement(e, "StorageClassRequested", class)
 	case class != api.StorageClassStandard:
 		a.StorageClass = class
 	}

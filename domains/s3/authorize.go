@@ -52,7 +52,7 @@ func (s *Service) guard(action string, t traits) aws.Guard {
 		if err == nil {
 			err = r.params.check(r.bucket)
 		}
-		return context.WithValue(ctx, requestKey{}, r), clientError(err, r.params["Bucket"], r.params["Key"])
+		return context.WithValue(ctx, requestKey{}, r), r.explain(err)
 	}
 }
 
@@ -122,6 +122,11 @@ func (r *request) mayCompare(ctx context.Context, key, ifMatch string) error {
 
 // ownedBucket reads a bucket and checks its owner, where the client expects one.
 func (s *Service) ownedBucket(ctx context.Context, name, expectedOwner string) (*bucket, error) {
+	if expectedOwner != "" && !aws.IsAccount(expectedOwner) {
+		return nil, fail(http.StatusBadRequest, "InvalidBucketOwnerAWSAccountID",
+			"The value of the expected bucket owner parameter must be an AWS Account ID... [%s]",
+			resource.Clip(expectedOwner))
+	}
 	b, err := s.bucket(ctx, name)
 	if err == nil && expectedOwner != "" && expectedOwner != b.Account {
 		return nil, accessDenied()
@@ -209,12 +214,22 @@ func (s *Service) lookup(ctx context.Context, r *request, action string, b *buck
 	if absent {
 		return o, err
 	}
-	e := noSuchKey(key)
-	if versionID != "" {
-		e = methodNotAllowed()
+	return o, deleteMarkerError(action, o, versionID != "")
+}
+
+// deleteMarkerError refuses an action on a delete marker. named is true if the request has the marker's version id.
+func deleteMarkerError(action string, marker index.Object, named bool) error {
+	e := noSuchKey(marker.Key)
+	if named || action != "GetObject" && action != "GetObjectAcl" {
+		verb, _, _ := strings.Cut(action, "Object")
+		e = withElement(methodNotAllowed(), "Method", strings.ToUpper(verb))
+		withElement(e, "ResourceType", "DeleteMarker")
+		detailOf(e).Headers["Allow"] = http.MethodDelete
 	}
-	detailOf(e).Headers = map[string]string{"X-Amz-Delete-Marker": "true", "X-Amz-Version-Id": o.VersionID}
-	return o, e
+	headers := detailOf(e).Headers
+	headers["X-Amz-Delete-Marker"] = "true"
+	headers["X-Amz-Version-Id"] = marker.VersionID
+	return e
 }
 
 func versionKey(versionID string) map[string][]string {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strconv"
 
 	"github.com/mulgadc/spinifex/domains/s3/index"
 	"github.com/mulgadc/spinifex/foundation/aws"
@@ -22,6 +23,12 @@ func fail(status int, code, format string, args ...any) *aws.Error {
 
 func invalidArgument(format string, args ...any) *aws.Error {
 	return fail(http.StatusBadRequest, "InvalidArgument", format, args...)
+}
+
+// badArgument is an InvalidArgument that names the header, parameter or element, and its value.
+func badArgument(name, value, format string, args ...any) *aws.Error {
+	e := withElement(invalidArgument(format, args...), "ArgumentName", name)
+	return withElement(e, "ArgumentValue", value)
 }
 
 func invalidRequest(format string, args ...any) *aws.Error {
@@ -49,6 +56,11 @@ func noSuchKey(key string) *aws.Error {
 	return withElement(fail(http.StatusNotFound, api.CodeNoSuchKey, "The specified key does not exist."), "Key", key)
 }
 
+func noSuchVersion(key string) *aws.Error {
+	e := fail(http.StatusNotFound, "NoSuchVersion", "The specified version does not exist.")
+	return withElement(e, "Key", key)
+}
+
 // notConfigured answers the request for a configuration that the bucket does not have.
 func notConfigured(b *bucket, code, message string) *aws.Error {
 	return withElement(fail(http.StatusNotFound, code, "%s", message), "BucketName", b.Name)
@@ -67,6 +79,43 @@ func withElement(e *aws.Error, name, value string) *aws.Error {
 	return e
 }
 
+// withSizes adds the actual and the largest allowed size to a new error.
+func withSizes(e *aws.Error, size, most int) *aws.Error {
+	withElement(e, "Size", strconv.Itoa(size))
+	return withElement(e, "MaxSizeAllowed", strconv.Itoa(most))
+}
+
+// explain is clientError with the elements that repeat the request's parameters.
+func (r *request) explain(err error) error {
+	if err == nil {
+		return nil
+	}
+	for member, name := range map[string]string{"VersionId": "versionId", "VersionIdMarker": "version-id-marker"} {
+		if r.params.has(member) && errors.Is(err, index.ErrBadVersion) {
+			return badArgument(name, r.params[member], "Invalid version id specified")
+		}
+	}
+	err = clientError(err, r.params["Bucket"], r.params["Key"])
+	e, ok := errors.AsType[*aws.Error](err)
+	if !ok {
+		return err
+	}
+	switch e.Code {
+	case api.CodeNoSuchUpload, "InvalidPart", "InvalidPartOrder":
+		return withElement(e, "UploadId", r.params["UploadId"])
+	case "NoSuchVersion":
+		if r.params.has("VersionId") {
+			return withElement(e, "VersionId", r.params["VersionId"])
+		}
+	case "ConditionalRequestConflict":
+		if r.params.has("IfMatch") {
+			return withElement(e, "Condition", "If-Match")
+		}
+		return withElement(e, "Condition", "If-None-Match")
+	}
+	return e
+}
+
 // clientError turns the errors of the index, the object store and the records into S3's.
 func clientError(err error, bucket, key string) error {
 	if told, ok := errors.AsType[*aws.Error](err); ok {
@@ -82,12 +131,15 @@ func clientError(err error, bucket, key string) error {
 	case errors.Is(err, index.ErrNoKey):
 		return noSuchKey(key)
 	case errors.Is(err, index.ErrNoVersion):
-		return withElement(fail(http.StatusNotFound, "NoSuchVersion", "The specified version does not exist."), "Key", key)
+		return noSuchVersion(key)
 	case errors.Is(err, index.ErrBadVersion):
 		return invalidArgument("Invalid version id specified")
 	case errors.Is(err, index.ErrNoUpload):
 		return fail(http.StatusNotFound, api.CodeNoSuchUpload, "The specified upload does not exist. "+
 			"The upload ID may be invalid, or the upload may have been aborted or completed.")
+	case errors.Is(err, index.ErrConflict):
+		return withElement(fail(http.StatusConflict, "ConditionalRequestConflict", "The conditional request cannot "+
+			"succeed because the key was written since the upload began. Start the upload again."), "Key", key)
 	case errors.Is(err, objectstore.ErrFull):
 		// The code of the other services. Clients do not retry it, and tell their user at once.
 		return fail(http.StatusBadRequest, "InsufficientCapacity", "The object store of the cloud is full. "+

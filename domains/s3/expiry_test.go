@@ -183,11 +183,12 @@ func TestBadLifecycleRulesAreRefused(t *testing.T) {
 		"MalformedXML": {
 			expire, all + `"Prefix":"",` + expire, `"Filter":{"Prefix":"p","ObjectSizeLessThan":5},` + expire,
 			all + `"Expiration":{}`, all + `"Expiration":{"Days":1,"ExpiredObjectDeleteMarker":true}`,
+			all + `"NoncurrentVersionExpiration":{}`,
 		},
 		"InvalidArgument": {
 			all + `"ID":"a",` + expire, all + `"ID":"` + strings.Repeat("x", 256) + `",` + expire,
 			all + `"Expiration":{"Days":0}`, all + `"Expiration":{"Date":"2030-01-01T00:00:00+01:00"}`,
-			all + `"NoncurrentVersionExpiration":{}`, all + `"AbortIncompleteMultipartUpload":{}`,
+			all + `"NoncurrentVersionExpiration":{"NoncurrentDays":0}`, all + `"AbortIncompleteMultipartUpload":{}`,
 			all + `"NoncurrentVersionExpiration":{"NoncurrentDays":1,"NewerNoncurrentVersions":101}`,
 		},
 		"InvalidRequest": {

@@ -104,7 +104,7 @@ func op[In, Out any](s *Service, name, action string, t traits,
 				return out, errors.New("s3: the call has not passed its guard")
 			}
 			out, err = handle(ctx, r, in)
-			return out, clientError(err, r.params["Bucket"], r.params["Key"])
+			return out, r.explain(err)
 		})
 	o.InGateway, o.Transfers, o.DataEvent = true, t&transfers != 0, t&(onData|onObject) != 0
 	o.Resources, o.Guard = resourcesOf, s.guard(cmp.Or(action, name), t)

@@ -40,7 +40,7 @@ func (p params) has(names ...string) bool {
 func (p params) check(b *bucket) error {
 	switch {
 	case p.has("VersionId") && p["VersionId"] == "":
-		return invalidArgument("Version id cannot be the empty string")
+		return badArgument("versionId", "", "Version id cannot be the empty string")
 	case p.has("SSECustomerAlgorithm", "SSECustomerKey", "SSECustomerKeyMD5", "CopySourceSSECustomerAlgorithm",
 		"CopySourceSSECustomerKey", "CopySourceSSECustomerKeyMD5"):
 		return notImplemented("server-side encryption with customer-provided keys (SSE-C)")
@@ -49,6 +49,10 @@ func (p params) check(b *bucket) error {
 		return notImplemented("server-side encryption with KMS keys (SSE-KMS)")
 	case p.has("ObjectLockMode", "ObjectLockLegalHoldStatus", "ObjectLockRetainUntilDate"):
 		return invalidRequest("Bucket is missing Object Lock Configuration")
+	case p.has("BypassGovernanceRetention"):
+		const header = "x-amz-bypass-governance-retention"
+		return withElement(invalidArgument("%s is only applicable to Object Lock enabled buckets.", header),
+			"ArgumentName", header)
 	case p.has("MFA"):
 		return notImplemented("MFA delete")
 	case p.has("WriteOffsetBytes", "IfMatchLastModifiedTime", "IfMatchSize"):
@@ -60,8 +64,7 @@ func (p params) check(b *bucket) error {
 func checkKey(key string) error {
 	switch {
 	case len(key) > longestKey:
-		return withElement(fail(http.StatusBadRequest, "KeyTooLongError", "Your key is too long"),
-			"MaxSizeAllowed", strconv.Itoa(longestKey))
+		return withSizes(fail(http.StatusBadRequest, "KeyTooLongError", "Your key is too long"), len(key), longestKey)
 	case key == "" || !utf8.ValidString(key):
 		return invalidArgument("A key must have 1 to %d bytes of UTF-8.", longestKey)
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
+	"github.com/mulgadc/spinifex/foundation/aws/api/s3"
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
 )
 
@@ -36,7 +37,15 @@ func (p *Pipeline) audit(ctx context.Context, x *exchange, failed error) {
 	if failed == nil {
 		e.Resources = x.withMade(e.Resources)
 	}
-	p.keep(ctx, e)
+	events := []auditlog.Event{e}
+	if in, ok := x.in.(*s3.DeleteObjectsRequest); ok && x.inputFault == nil {
+		events = deletionEvents(e, in, x.out)
+	}
+	for _, e := range events {
+		if e.Code == "" || x.call.Principal != aws.Anonymous {
+			p.keep(ctx, e)
+		}
+	}
 }
 
 // event is that of the call, without its resources.

@@ -81,7 +81,7 @@ func FuzzServeHTTP(f *testing.F) {
 			if w.Code < 400 || w.Code >= 500 && w.Code != http.StatusNotImplemented { // S3 has that for what is not served
 				t.Errorf("status %d: %s", w.Code, w.Body)
 			}
-			if w.Header().Get("X-Amzn-Requestid") == "" || w.Body.Len() == 0 {
+			if w.Header().Get("X-Amzn-Requestid")+w.Header().Get("X-Amz-Request-Id") == "" || w.Body.Len() == 0 {
 				t.Errorf("no request id or no body: %v %q", w.Header(), w.Body)
 			}
 		}

@@ -88,6 +88,7 @@ func signedV2(r *http.Request) bool {
 // identifyS3 finds the bucket.
 func (p *Pipeline) identifyS3(x *exchange) (err error) {
 	x.s3, x.streamed = &s3Exchange{}, newRequestBody(x)
+	wire.SetS3Headers(x.w.Header(), x.id)
 	x.s3.hostBucket, _ = p.s3Host(x.r.Host)
 	first, _, _ := strings.Cut(strings.TrimPrefix(x.r.URL.Path, "/"), "/")
 	x.s3.bucket = cmp.Or(x.s3.hostBucket, first)
@@ -136,9 +137,17 @@ func (p *Pipeline) authenticateS3(ctx context.Context, x *exchange) (err error) 
 	return nil
 }
 
-// s3AuthFault names a malformed signature by its place.
+// newS3Error returns an error with the elements that S3 writes beside its code and message.
+func newS3Error(status int, code, message string, elements map[string]string) *aws.Error {
+	return &aws.Error{Code: code, Message: message, Status: status, Detail: &aws.S3Detail{Elements: elements}}
+}
+
+// s3AuthFault names an unknown access key, and a malformed signature by its place.
 func (x *exchange) s3AuthFault(err error) error {
 	e, ok := errors.AsType[*aws.Error](err)
+	if ok && e.Code == "InvalidClientTokenId" {
+		err = newS3Error(e.Status, e.Code, e.Message, map[string]string{"AWSAccessKeyId": bounded(x.scope.AccessKeyID)})
+	}
 	if !ok || e.Code != "IncompleteSignature" {
 		return x.service.admissionFault(err)
 	}

@@ -55,7 +55,6 @@ func (p *Pipeline) decodeControl(_ context.Context, x *exchange) error {
 
 func (p *Pipeline) encodeControl(_ context.Context, x *exchange) error {
 	x.leave()
-	x.w.Header().Set("X-Amz-Request-Id", x.id)
 	out, ok := x.out.(*api.Tagging)
 	if !ok {
 		x.w.WriteHeader(http.StatusNoContent)

@@ -1,12 +1,15 @@
 package awsingress
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"net/http"
 	"strings"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/s3"
 )
 
 const corsVary = "Origin, Access-Control-Request-Headers, Access-Control-Request-Method"
@@ -29,24 +32,31 @@ func (p *Pipeline) crossOrigin(ctx context.Context, x *exchange) error {
 // preflight answers OPTIONS, which is never signed.
 func (p *Pipeline) preflight(ctx context.Context, x *exchange) error {
 	origin, method := x.r.Header.Get("Origin"), x.r.Header.Get("Access-Control-Request-Method")
-	if origin == "" || method == "" {
-		return aws.Errorf("BadRequest",
-			"Insufficient information. Origin and Access-Control-Request-Method request headers needed.")
+	if origin == "" {
+		return aws.Errorf("BadRequest", "Insufficient information. Origin request header needed.")
 	}
+	method = cmp.Or(method, http.MethodOptions)
 	ctx, cancel := context.WithTimeout(ctx, p.opts.CallTimeout)
 	defer cancel()
 	asked := strings.ToLower(strings.Join(x.r.Header.Values("Access-Control-Request-Headers"), ","))
 	allowed, err := p.opts.S3.CORS(ctx, x.s3.bucket, origin, method, strings.Fields(strings.ReplaceAll(asked, ",", " ")))
+	if e, ok := errors.AsType[*aws.Error](err); ok && e.Code == api.CodeNoSuchBucket {
+		return corsForbidden("Bucket not found", method)
+	}
 	if err != nil {
 		return err
 	}
 	if allowed == nil {
-		return &aws.Error{Code: "AccessForbidden", Status: http.StatusForbidden, Message: "CORSResponse: This CORS " +
-			"request is not allowed: no rule of the bucket has its origin, method and headers."}
+		return corsForbidden("This CORS request is not allowed: no rule of the bucket has its origin, method and "+
+			"headers.", method)
 	}
 	maps.Copy(x.w.Header(), allowed)
 	x.w.Header().Set("Vary", corsVary)
-	x.w.Header().Set("X-Amz-Request-Id", x.id)
 	x.w.WriteHeader(http.StatusOK)
 	return nil
+}
+
+func corsForbidden(reason, method string) error {
+	return newS3Error(http.StatusForbidden, "AccessForbidden", "CORSResponse: "+reason,
+		map[string]string{"Method": method, "ResourceType": "BUCKET"})
 }

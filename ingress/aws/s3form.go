@@ -11,11 +11,13 @@ import (
 	"mime/multipart"
 	"net/http"
 	"net/url"
+	"reflect"
 	"strings"
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/s3"
+	"github.com/mulgadc/spinifex/foundation/aws/checksum"
 	"github.com/mulgadc/spinifex/foundation/aws/sigv4"
 )
 
@@ -44,7 +46,9 @@ func (p *Pipeline) readForm(_ context.Context, x *exchange) error {
 	}
 	media, parameters, err := mime.ParseMediaType(x.r.Header.Get("Content-Type"))
 	if err != nil || media != "multipart/form-data" {
-		return aws.Errorf("RequestIsNotMultiPartContent", "Bucket POST must be of the enclosure-type multipart/form-data.")
+		return newS3Error(http.StatusPreconditionFailed, "PreconditionFailed",
+			"At least one of the pre-conditions you specified did not hold",
+			map[string]string{"Condition": "Bucket POST must be of the enclosure-type multipart/form-data"})
 	}
 	limited := &io.LimitedReader{R: x.streamed, N: largestFields}
 	s.form, err = parseForm(multipart.NewReader(limited, parameters["boundary"]))
@@ -70,16 +74,8 @@ func parseForm(parts *multipart.Reader) (*postForm, error) {
 		}
 		name := strings.ToLower(part.FormName())
 		if name == "file" {
-			file := part.FileName()
-			file = file[strings.LastIndexByte(file, '\\')+1:]
-			for name, value := range f.fields {
-				if strings.Count(value, "${filename}")*len(file) > largestFields/len(f.fields) {
-					return nil, aws.Errorf("InvalidArgument", "The name of the file is too long.")
-				}
-				f.fields[name] = strings.ReplaceAll(value, "${filename}", file)
-			}
 			f.file = part
-			return f, nil
+			return f, f.substituteFileName(part)
 		}
 		value, err := io.ReadAll(part)
 		if _, twice := f.fields[name]; err != nil || twice {
@@ -87,6 +83,23 @@ func parseForm(parts *multipart.Reader) (*postForm, error) {
 		}
 		f.fields[name] = string(value)
 	}
+}
+
+// substituteFileName replaces ${filename} in all fields, unless the file has no such parameter.
+func (f *postForm) substituteFileName(part *multipart.Part) error {
+	_, parameters, _ := mime.ParseMediaType(part.Header.Get("Content-Disposition")) // FormName has parsed it
+	if _, named := parameters["filename"]; !named {
+		return nil
+	}
+	file := part.FileName()
+	file = file[strings.LastIndexByte(file, '\\')+1:]
+	for name, value := range f.fields {
+		if strings.Count(value, "${filename}")*len(file) > largestFields/len(f.fields) {
+			return aws.Errorf("InvalidArgument", "The name of the file is too long.")
+		}
+		f.fields[name] = strings.ReplaceAll(value, "${filename}", file)
+	}
+	return nil
 }
 
 // Read yields the file, within the policy's range of sizes.
@@ -107,8 +120,9 @@ func (f *postForm) Read(p []byte) (int, error) {
 // asPut checks the form against its policy and returns the PutObject request that it stands for.
 func (f *postForm) asPut(stream *sigv4.Stream, now time.Time) (*http.Request, error) {
 	if f.fields["key"] == "" {
-		return nil, aws.Errorf("InvalidArgument",
-			"Bucket POST must contain a field named 'key'. If it is specified, please check the order of the fields.")
+		return nil, newS3Error(http.StatusBadRequest, "InvalidArgument",
+			"Bucket POST must contain a field named 'key'. If it is specified, please check the order of the fields.",
+			map[string]string{"ArgumentName": "key", "ArgumentValue": ""})
 	}
 	if f.fields["policy"] != "" {
 		if err := f.checkPolicy(now); err != nil {
@@ -159,11 +173,19 @@ func formTags(document string) (string, error) {
 func (f *postForm) answer(x *exchange, out *api.PutObjectOutput) {
 	bucket, key, h := f.fields["bucket"], f.fields["key"], x.w.Header()
 	location := x.urlOf(strings.TrimSuffix(x.r.URL.Path, "/") + "/" + key)
-	h.Set("X-Amz-Request-Id", x.id)
-	h.Set("ETag", *out.ETag)
 	h.Set("Location", location)
-	if out.VersionId != nil {
-		h.Set("X-Amz-Version-Id", *out.VersionId)
+	for name, value := range map[string]*string{
+		"ETag": out.ETag, "X-Amz-Version-Id": out.VersionId, "X-Amz-Expiration": out.Expiration,
+		"X-Amz-Server-Side-Encryption": out.ServerSideEncryption, "X-Amz-Checksum-Type": out.ChecksumType,
+	} {
+		if value != nil {
+			h.Set(name, *value)
+		}
+	}
+	for _, algorithm := range checksum.Algorithms() {
+		if value := text(reflect.ValueOf(*out).FieldByName("Checksum" + algorithm)); value != "" {
+			h.Set(checksum.HeaderPrefix+algorithm, value)
+		}
 	}
 	next, err := url.Parse(cmp.Or(f.fields["success_action_redirect"], f.fields["redirect"]))
 	switch status := f.fields["success_action_status"]; {

@@ -54,10 +54,9 @@ func (f *postForm) checkPolicy(now time.Time) error {
 	}
 	covered := []string{"policy", "x-amz-signature", "signature", "awsaccesskeyid"}
 	for _, element := range document.Conditions {
-		conditions, ok := f.parseCondition(element)
-		if !ok {
-			return invalidPolicy(`a condition is {"field": "value"}, ["eq" or "starts-with", "$field", "value"] ` +
-				`or ["content-length-range", min, max].`)
+		conditions, err := f.parseCondition(element)
+		if err != nil {
+			return err
 		}
 		for _, c := range conditions {
 			if !c.holds(f.fields[c.field]) {
@@ -74,25 +73,36 @@ func (f *postForm) checkPolicy(now time.Time) error {
 	return nil
 }
 
-// parseCondition reads one element of "conditions". A range of sizes goes into the form.
-func (f *postForm) parseCondition(element any) (conditions []fieldCondition, ok bool) {
-	if exact, ok := element.(map[string]any); ok {
+// parseCondition reads one element of "conditions". A range of sizes goes into the form. As on S3, a condition of the
+// right shape with an unusable operand is not malformed: it fails.
+func (f *postForm) parseCondition(element any) (conditions []fieldCondition, err error) {
+	const forms = `a condition is {"field": "value"}, ["eq" or "starts-with", "$field", "value"] ` +
+		`or ["content-length-range", min, max].`
+	if exact, _ := element.(map[string]any); len(exact) > 0 {
 		for name, value := range exact {
 			conditions = append(conditions, fieldCondition{"eq", strings.ToLower(name), fmt.Sprint(value)})
 		}
-		return conditions, len(conditions) > 0
+		return conditions, nil
 	}
 	list, _ := element.([]any)
 	if len(list) != 3 {
-		return nil, false
+		return nil, invalidPolicy(forms)
 	}
 	operator, first, second := strings.ToLower(fmt.Sprint(list[0])), fmt.Sprint(list[1]), fmt.Sprint(list[2])
-	if operator == "content-length-range" {
+	switch operator {
+	case "content-length-range":
 		least, err1 := strconv.ParseInt(first, 10, 64)
 		most, err2 := strconv.ParseInt(second, 10, 64)
-		f.least, f.most = max(f.least, least), min(f.most, most)
-		return nil, err1 == nil && err2 == nil
+		if err1 == nil && err2 == nil {
+			f.least, f.most = max(f.least, least), min(f.most, most)
+			return nil, nil
+		}
+	case "eq", "starts-with":
+		if field, ok := strings.CutPrefix(strings.ToLower(first), "$"); ok {
+			return []fieldCondition{{operator, field, second}}, nil
+		}
+	default:
+		return nil, invalidPolicy(forms)
 	}
-	field, ok := strings.CutPrefix(strings.ToLower(first), "$")
-	return []fieldCondition{{operator, field, second}}, ok && (operator == "eq" || operator == "starts-with")
+	return nil, againstPolicy("Policy Condition failed: [%q, %q, %q]", operator, first, second)
 }

@@ -20,7 +20,7 @@ func TestConformance(t *testing.T) {
 		"Boto3": boto3, "ClientsAgree": clientsAgree, "CLIIdentity": cliIdentity, "ExampleOfEC2": exampleOfEC2, "ExamplesOfPages": examplesOfPages, "OtherRegions": otherRegions,
 		"EveryOperationThroughTheSDK": everyOperationThroughTheSDK, "InputsThatTheModelForbids": forbiddenInputs, "TheWholeAPIByItsModels": wholeAPI,
 		"Policies": policies, "TerraformEC2": replayEC2, "TerraformELB": replayELB, "TerraformIAM": replayIAM, "TerraformRoute53": replayRoute53, "TerraformUnserved": unservedCalls,
-		"S3Tour": tourS3, "S3Boto3": s3Boto3, "S3Names": s3Names,
+		"S3Tour": tourS3, "S3Boto3": s3Boto3, "S3Names": s3Names, "RecreatedPrincipals": recreatedPrincipals,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -2,6 +2,7 @@ package index
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"github.com/mulgadc/spinifex/foundation/state/btree"
@@ -63,11 +64,14 @@ func afterVersion(tx *btree.Tx, key, id string) (string, error) {
 }
 
 // ListUploads returns a page of the uploads in progress, those of a key from the oldest to the newest. An AfterID that
-// no upload can have is ErrNoUpload.
+// no upload can have, or that of another key's upload, is ErrNoUpload.
 func (x *Index) ListUploads(ctx context.Context, bucket string, q Query) (Page[Upload], error) {
 	var from string
 	if q.AfterID != "" {
 		row, err := uploadKey(q.After, q.AfterID)
+		if err == nil {
+			err = x.checkUploadMarker(ctx, bucket, row)
+		}
 		if err != nil {
 			return Page[Upload]{}, err
 		}
@@ -83,6 +87,29 @@ func (x *Index) ListUploads(ctx context.Context, bucket string, q Query) (Page[U
 		u, err := decodeUpload(row)
 		return &u.Upload, u.ID, err
 	})
+}
+
+// checkUploadMarker refuses a marker whose ID belongs to an upload of another key. A marker whose upload has ended
+// stays valid, because clients abort uploads while they page. The search for the ID costs at most one page of a listing.
+func (x *Index) checkUploadMarker(ctx context.Context, bucket, marker string) error {
+	const mostSearched = 1000
+	if _, err := x.viewUpload(ctx, bucket, marker); !errors.Is(err, ErrNoUpload) {
+		return err
+	}
+	_, stamp := splitRow(marker)
+	c := x.scan(bucket, uploadRows)
+	for range mostSearched {
+		row, ok := c.next(ctx)
+		if !ok {
+			break
+		}
+		other := uploadOf(row.Key)
+		if other != marker && strings.HasSuffix(other, stamp) {
+			return ErrNoUpload
+		}
+		c.seek(past(other))
+	}
+	return c.err
 }
 
 // commonPrefix returns the common prefix that a key is rolled up into; "" if it is listed itself.

@@ -23,6 +23,8 @@ var (
 	// ErrBadVersion is a version ID that this package cannot have issued.
 	ErrBadVersion = errors.New("index: malformed version ID")
 	ErrNoUpload   = errors.New("index: no such upload")
+	// ErrConflict refuses the conditional completion of an upload whose key was written or deleted since it started.
+	ErrConflict = errors.New("index: the object has changed since the upload started")
 )
 
 // Versioning is a bucket's versioning state, spelled as in the S3 API.
@@ -101,6 +103,9 @@ type Upload struct {
 	ConditionKeys map[string][]string `json:"keys,omitempty"`
 	// Checksum is the kind of checksum that was asked for; it has no value.
 	Checksum Checksum `json:"c,omitzero"`
+	// DefaultChecksum is true if none was asked for, and the parts are stored with the default algorithm whatever they
+	// were sent with. Uploads that an earlier release started keep the checksums that were sent.
+	DefaultChecksum bool `json:"dc,omitzero"`
 	Attributes
 }
 

@@ -20,6 +20,17 @@ type upload struct {
 	Upload
 	// Replaced counts the parts that were uploaded again. It lets Complete read the parts outside of its transaction.
 	Replaced int `json:"r,omitzero"`
+	// Base is the currentObject of the key when the upload started; nil if an earlier release started it.
+	Base *string `json:"base,omitzero"`
+}
+
+// currentObject identifies the object that a key has now; "" if it has none, or a delete marker.
+func currentObject(tx *btree.Tx, key string) (string, error) {
+	latest, err := latestVersion(tx, key)
+	if err != nil || latest == nil || latest.DeleteMarker {
+		return "", err
+	}
+	return stampID(latest.stamp), nil
 }
 
 func uploadKey(key, id string) (string, error) {
@@ -69,7 +80,13 @@ func (x *Index) StartUpload(ctx context.Context, bucket string, u Upload) (Uploa
 	stamp := newStamp(uint64(now.UnixNano()))
 	u.ID, u.Initiated = stampID(stamp), now.UTC().Truncate(time.Millisecond)
 	row := rowsOf(uploadRows, u.Key) + stamp
-	return u, x.trees.Update(ctx, bucket, row, func(tx *btree.Tx) error { return putRow(tx, row, upload{Upload: u}) })
+	return u, x.trees.Update(ctx, bucket, row, func(tx *btree.Tx) error {
+		base, err := currentObject(tx, u.Key)
+		if err != nil {
+			return err
+		}
+		return putRow(tx, row, upload{Upload: u, Base: &base})
+	})
 }
 
 // GetUpload returns an upload in progress.
@@ -147,7 +164,9 @@ type Completion struct {
 	Versioning    Versioning
 	// Assemble makes the object from some of the upload's parts, which it gets in order. Its error is returned
 	// unchanged, and the upload stays. It may be called several times.
-	Assemble  func(Upload, []Part) (Object, error)
+	Assemble func(Upload, []Part) (Object, error)
+	// Condition, if there is one and it holds, also requires that the key has the same object as when the upload
+	// started. Otherwise the error is ErrConflict.
 	Condition Condition
 }
 
@@ -199,9 +218,30 @@ func (x *Index) complete(ctx context.Context, bucket, row string, c Completion) 
 		case refusal != nil:
 			return Result{}, refusal
 		}
+		condition, err := c.conditionSince(tx, before.Base)
+		if err != nil {
+			return Result{}, err
+		}
 		tx.Delete(row)
-		return x.addVersion(tx, c.Versioning, version{Object: o, upload: before.ID}, c.Condition)
+		return x.addVersion(tx, c.Versioning, version{Object: o, upload: before.ID}, condition)
 	})
+}
+
+// conditionSince returns the Condition, extended to fail if the key's object is no longer base.
+func (c Completion) conditionSince(tx *btree.Tx, base *string) (Condition, error) {
+	if c.Condition == nil || base == nil {
+		return c.Condition, nil
+	}
+	current, err := currentObject(tx, c.Key)
+	if err != nil || current == *base {
+		return c.Condition, err
+	}
+	return func(latest *Object) error {
+		if err := c.Condition(latest); err != nil {
+			return err
+		}
+		return ErrConflict
+	}, nil
 }
 
 // completed answers a repeated Complete.

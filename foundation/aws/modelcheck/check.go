@@ -70,7 +70,7 @@ func (c *Checker) Check(operation string, status int, header http.Header, body [
 	if ck.op == nil {
 		return []Finding{{operation, Unknown, "operation: the model does not have it"}}
 	}
-	if header.Get("x-amzn-RequestId") == "" {
+	if c.model.Metadata.ServiceID != "S3" && header.Get("x-amzn-RequestId") == "" {
 		ck.add(Required, "header x-amzn-RequestId")
 	}
 	protocol := c.model.Metadata.Protocol

@@ -10,8 +10,10 @@ import (
 
 // s3Answer judges an answer in S3's dialect of REST-XML. Its model has few of its errors, so only their form counts.
 func (c *check) s3Answer(status int, body []byte) {
-	if c.header.Get("X-Amz-Request-Id") == "" {
-		c.add(Required, "header x-amz-request-id")
+	for _, name := range []string{"x-amz-request-id", "x-amz-id-2"} {
+		if c.header.Get(name) == "" {
+			c.add(Required, "header %s", name)
+		}
 	}
 	if status >= 300 {
 		if c.op.HTTP.Method != http.MethodHead && status != http.StatusNotModified {
@@ -19,7 +21,10 @@ func (c *check) s3Answer(status int, body []byte) {
 		}
 		return
 	}
-	if status != http.StatusPartialContent || c.header.Get("Content-Range") == "" {
+	switch corrected := models.S3Status(c.op.Name); {
+	case corrected != 0 && status != corrected:
+		c.add(Status, "%d, S3 has %d", status, corrected)
+	case corrected == 0 && (status != http.StatusPartialContent || c.header.Get("Content-Range") == ""):
 		c.status(status)
 	}
 	out := c.op.Output
@@ -56,7 +61,7 @@ func (c *check) s3Failure(body []byte) {
 		c.add(Body, "no <Error>")
 		return
 	}
-	for _, name := range []string{"Code", "Message", "RequestId"} {
+	for _, name := range []string{"Code", "Message", "RequestId", "HostId"} {
 		if e := root.child(name); e == nil || e.text == "" {
 			c.add(Required, "<Error><%s>", name)
 		}

@@ -1,5 +1,7 @@
 package models
 
+import "net/http"
+
 // S3Root returns the root element of the XML answer to an S3 operation, "" where that is the name of a shape. The
 // model lacks these names because the SDKs do not look at them; other clients do.
 func S3Root(operation string) string {
@@ -26,4 +28,12 @@ func S3Root(operation string) string {
 		"ListObjectsV2":                    "ListBucketResult",
 		"ListParts":                        "ListPartsResult",
 	}[operation]
+}
+
+// S3Status returns the HTTP status of a successful S3 operation where the model has it wrong, and 0 otherwise.
+func S3Status(operation string) int {
+	if operation == "PutBucketPolicy" || operation == "PutBucketTagging" {
+		return http.StatusNoContent
+	}
+	return 0
 }

@@ -18,16 +18,30 @@ func checkSignedHeaders(r *http.Request, sig *signature) error {
 	if !slices.Contains(sig.headers, "host") {
 		return denied("SignatureDoesNotMatch", "'Host' or ':authority' must be a 'SignedHeader' in the AWS Authorization.")
 	}
+	unsigned := unsignedHeaders(r, sig)
+	switch {
+	case len(unsigned) == 0:
+		return nil
+	case sig.scope.Service == "s3":
+		return unsignedHeadersError(unsigned)
+	}
+	return denied("SignatureDoesNotMatch", "'%s' must be a 'SignedHeader' in the AWS Authorization.",
+		clip(http.CanonicalHeaderKey(unsigned[0])))
+}
+
+// unsignedHeaders returns the X-Amz headers that the signature does not cover, in lower case and sorted.
+func unsignedHeaders(r *http.Request, sig *signature) (names []string) {
 	for name := range r.Header {
 		lower := strings.ToLower(name)
 		if lower == "x-amz-content-sha256" && sig.scope.Service == "s3" {
 			continue // the last line of the canonical request has it
 		}
 		if strings.HasPrefix(lower, "x-amz-") && !slices.Contains(sig.headers, lower) {
-			return denied("SignatureDoesNotMatch", "'%s' must be a 'SignedHeader' in the AWS Authorization.", clip(name))
+			names = append(names, lower)
 		}
 	}
-	return nil
+	slices.Sort(names)
+	return names
 }
 
 // payloadHash returns what stands for the body in the canonical request: its hash, or the words for a

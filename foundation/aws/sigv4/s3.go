@@ -76,7 +76,7 @@ func (v *Verifier) VerifyStream(ctx context.Context, r *http.Request, body io.Re
 	}
 	id, key := v.keys.derive(creds.Secret, sig.scope)
 	if err := compare(r, sig, key, stated); err != nil {
-		return nil, err
+		return nil, explainMismatch(err)
 	}
 	v.keys.keep(id, key)
 	s.Identity, s.Scope, s.Version, s.Signed = creds.Identity, sig.scope, algorithm, sig.at
@@ -119,8 +119,12 @@ func (h *hashed) Read(p []byte) (int, error) {
 	n, err := h.body.Read(p)
 	h.sum.Write(p[:n])
 	if errors.Is(err, io.EOF) && !hmac.Equal(h.sum.Sum(nil), h.want) {
-		err = aws.Errorf("XAmzContentSHA256Mismatch",
+		mismatch := aws.Errorf("XAmzContentSHA256Mismatch",
 			"The provided 'x-amz-content-sha256' header does not match what was computed.")
+		err = withElements(mismatch, map[string]string{
+			"ClientComputedContentSHA256": hex.EncodeToString(h.want),
+			"S3ComputedContentSHA256":     hex.EncodeToString(h.sum.Sum(nil)),
+		})
 	}
 	return n, err
 }
@@ -142,10 +146,11 @@ func (v *Verifier) checkS3Scope(sig *signature) error {
 }
 
 func (v *Verifier) checkS3Time(sig *signature) error {
-	age := v.opts.Now().Sub(sig.at)
+	now := v.opts.Now()
+	age := now.Sub(sig.at)
 	switch {
 	case !sig.presigned && age.Abs() > s3Skew:
-		return denied("RequestTimeTooSkewed", "The difference between the request time and the current time is too large.")
+		return skewError(sig.at, now)
 	case !sig.presigned:
 		return nil
 	case sig.expires == 0:
@@ -153,7 +158,7 @@ func (v *Verifier) checkS3Time(sig *signature) error {
 	case age < -s3Skew:
 		return denied("AccessDenied", "Request is not valid yet")
 	case age > sig.expires:
-		return denied("AccessDenied", "Request has expired")
+		return expiredError(sig.at.Add(sig.expires), now, sig.expires)
 	}
 	return nil
 }
@@ -201,7 +206,8 @@ func (v *Verifier) VerifyForm(ctx context.Context, fields map[string]string) (*S
 	_, key := v.keys.derive(creds.Secret, sig.scope)
 	given, err := hex.DecodeString(fields["x-amz-signature"])
 	if err != nil || !hmac.Equal(given, hmacSHA256(key, fields["policy"])) {
-		return nil, wrongSignature()
+		return nil, withElements(wrongSignature(),
+			signatureElements(sig.scope.AccessKeyID, fields["x-amz-signature"], fields["policy"]))
 	}
 	s.Identity, s.Scope, s.Version, s.Signed = creds.Identity, sig.scope, algorithm, sig.at
 	return s, nil

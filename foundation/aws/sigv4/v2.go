@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // PresignedV2 reports whether a URL claims S3's Signature Version 2, with which boto3 and version 1 of the AWS CLI
@@ -27,8 +28,8 @@ func (v *Verifier) verifyV2(ctx context.Context, r *http.Request, hostBucket str
 		return denied("AccessDenied",
 			"Query-string authentication requires the Signature, Expires and AWSAccessKeyId parameters")
 	}
-	if v.opts.Now().Unix() > expires {
-		return denied("AccessDenied", "Request has expired")
+	if now := v.opts.Now(); now.Unix() > expires {
+		return expiredError(time.Unix(expires, 0), now, 0)
 	}
 	amz := map[string]string{}
 	for _, from := range []map[string][]string{query, r.Header} {
@@ -108,5 +109,5 @@ func (v *Verifier) compareV2(ctx context.Context, sig *signature, s *Stream, tex
 			return nil
 		}
 	}
-	return wrongSignature()
+	return withElements(wrongSignature(), signatureElements(sig.scope.AccessKeyID, sig.signature, texts[0]))
 }

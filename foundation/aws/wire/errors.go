@@ -175,8 +175,9 @@ func customaryStatus(code string) int {
 }
 
 // clip bounds a message that quotes the client.
-func clip(s string) string {
-	const most = 2048
+func clip(s string) string { return clipTo(s, 2048) }
+
+func clipTo(s string, most int) string {
 	if len(s) <= most {
 		return s
 	}

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"bytes"
+	"encoding/base64"
 	"fmt"
 	"io"
 	"maps"
@@ -16,7 +17,12 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/models"
 )
 
-const s3Namespace = "http://s3.amazonaws.com/doc/2006-03-01/"
+const (
+	s3Namespace       = "http://s3.amazonaws.com/doc/2006-03-01/"
+	s3RequestIDHeader = "X-Amz-Request-Id"
+	// longestS3Element bounds an element of an error. It leaves room for a canonical request in hexadecimal.
+	longestS3Element = 16 << 10
+)
 
 // s3Codec is S3's dialect of REST-XML. It takes requests in path style.
 type s3Codec struct {
@@ -25,18 +31,14 @@ type s3Codec struct {
 	selectors map[string]bool
 }
 
-// newS3Codec also adds to the model what only a server needs to know.
+// newS3Codec also corrects the model.
 func newS3Codec(m *models.Service) s3Codec {
-	m.Metadata.XMLNamespace = s3Namespace
-	m.Shapes["BucketLocationConstraint"].Enum = nil // the operator names the region
+	correctS3Model(m)
 	c := s3Codec{selectors: map[string]bool{"uploadId": true, "partNumber": true, "versionId": true}}
-	for name, op := range m.Operations {
+	for _, op := range m.Operations {
 		if _, query, ok := strings.Cut(op.HTTP.RequestURI, "?"); ok {
 			selector, _, _ := strings.Cut(query, "=")
 			c.selectors[selector] = true
-		}
-		if root := models.S3Root(name); root != "" {
-			op.Output.LocationName = root
 		}
 	}
 	return c
@@ -74,9 +76,24 @@ func (c s3Codec) match(s *Service, r *http.Request, body []byte) (*Request, erro
 	}
 	if found == nil {
 		return nil, &aws.Error{Code: "MethodNotAllowed", Status: http.StatusMethodNotAllowed,
-			Message: "The specified method is not allowed against this resource."}
+			Message: "The specified method is not allowed against this resource.",
+			Detail: &aws.S3Detail{Elements: map[string]string{
+				"Method": r.Method, "ResourceType": s3ResourceType(r.URL.Path),
+			}},
+		}
 	}
 	return found, nil
+}
+
+func s3ResourceType(path string) string {
+	bucket, key, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
+	switch {
+	case key != "":
+		return "OBJECT"
+	case bucket != "":
+		return "BUCKET"
+	}
+	return "SERVICE"
 }
 
 // fit counts the parameters and headers that an operation demands and the request has; -1 is a request that is not for
@@ -103,20 +120,22 @@ func (c s3Codec) fit(route *route, r *http.Request, query url.Values) int {
 	return fit
 }
 
-// decode answers every fault of an XML document with MalformedXML, and those of headers and parameters with
+// decode answers every fault of an XML document with MalformedXML, and most of headers and parameters with
 // InvalidArgument.
 func (c s3Codec) decode(s *Service, req *Request) (map[string]any, error) {
 	in, out := req.Operation.Input, map[string]any{}
 	if err := decodeREST(s, req, in.Shape, out); err != nil {
 		return nil, invalidf("%s", err)
 	}
-	for _, name := range []string{"IfModifiedSince", "IfUnmodifiedSince"} { // RFC 9110: an invalid date is ignored
-		if _, bad := out[name].(unreadable); bad {
-			delete(out, name)
-		}
+	normalizeS3Parameters(out)
+	if err := checkS3Parameters(s, req, out); err != nil {
+		return nil, err
 	}
 	if in.Payload == "" || req.Streams() {
 		return out, nil
+	}
+	if len(req.body) == 0 && in.Payload == "Policy" {
+		return nil, aws.Errorf("MalformedPolicy", "Policies must be valid JSON and the first byte must be '{'")
 	}
 	if len(req.body) == 0 && isRequired(in.Shape, in.Payload) {
 		return nil, aws.Errorf("MissingRequestBodyError", "Request Body is empty")
@@ -183,10 +202,14 @@ func (c s3Codec) answer(s *Service, op *models.Operation, out reflect.Value, bod
 	b.open(root, s3Namespace)
 	if sh.Members[root] == nil {
 		err = b.members(sh, out)
+		b.close(root)
 	} else if v, _ := s.memberOf(sh, root, out); v.IsValid() { // GetBucketLocation: the one member is the root
 		b.escaped(v.String())
+		b.close(root)
+	} else {
+		b.Truncate(b.Len() - len(">"))
+		b.WriteString("/>")
 	}
-	b.close(root)
 	a.contentType("application/xml")
 	a.body = b.Bytes()
 	return a, err
@@ -194,7 +217,7 @@ func (c s3Codec) answer(s *Service, op *models.Operation, out reflect.Value, bod
 
 // s3Header spells names as S3 does: boto3 hands the keys of user metadata on in the case that it receives.
 func s3Header(h http.Header, requestID string) http.Header {
-	out := make(http.Header, len(h)+1)
+	out := make(http.Header, len(h)+3)
 	for name, values := range h {
 		if strings.HasPrefix(name, "X-Amz-Meta-") {
 			name = strings.ToLower(name)
@@ -203,9 +226,19 @@ func s3Header(h http.Header, requestID string) http.Header {
 		}
 		out[name] = values
 	}
-	out.Set("X-Amz-Request-Id", requestID)
+	SetS3Headers(out, requestID)
 	return out
 }
+
+// SetS3Headers sets the headers that every response of S3 has.
+func SetS3Headers(h http.Header, requestID string) {
+	h.Set("Server", "AmazonS3")
+	h.Set(s3RequestIDHeader, requestID)
+	h.Set("X-Amz-Id-2", s3HostID(requestID))
+}
+
+// s3HostID returns S3's second, opaque identifier of a request.
+func s3HostID(requestID string) string { return base64.StdEncoding.EncodeToString([]byte(requestID)) }
 
 func (s3Codec) encodeError(s *Service, f *failure, requestID string) *answer {
 	a := &answer{status: f.status, header: http.Header{}}
@@ -216,13 +249,14 @@ func (s3Codec) encodeError(s *Service, f *failure, requestID string) *answer {
 	b.text("Message", f.message)
 	if f.s3 != nil {
 		for _, name := range slices.Sorted(maps.Keys(f.s3.Elements)) {
-			b.text(name, clip(f.s3.Elements[name]))
+			b.text(name, clipTo(f.s3.Elements[name], longestS3Element))
 		}
 		for name, value := range f.s3.Headers {
 			a.header.Set(name, value)
 		}
 	}
 	b.text("RequestId", requestID)
+	b.text("HostId", s3HostID(requestID))
 	b.close("Error")
 	if f.status != http.StatusNotModified {
 		a.contentType("application/xml")

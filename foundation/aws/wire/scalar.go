@@ -170,6 +170,8 @@ func formatTime(format string, t time.Time) string {
 		return strconv.FormatFloat(float64(t.UnixMilli())/1e3, 'f', 3, 64)
 	case "rfc822":
 		return t.Format(http.TimeFormat)
+	case s3Timestamp:
+		return t.Truncate(time.Second).Format("2006-01-02T15:04:05.000Z")
 	}
 	if ms == 0 {
 		return t.Format("2006-01-02T15:04:05Z")

@@ -232,7 +232,9 @@ func (a *answer) send(w http.ResponseWriter, requestID string) error {
 	for k, v := range a.header {
 		h[k] = v
 	}
-	h.Set("X-Amzn-Requestid", requestID)
+	if a.header.Get(s3RequestIDHeader) == "" {
+		h.Set("X-Amzn-Requestid", requestID)
+	}
 	stated := len(a.body) == 0 && a.header.Get("Content-Length") != "" // of a stream, or of the answer to HEAD
 	if a.status != http.StatusNoContent && !stated {
 		h.Set("Content-Length", strconv.Itoa(len(a.body)))

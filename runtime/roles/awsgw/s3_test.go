@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/iam"
 	"github.com/mulgadc/spinifex/domains/s3"
 	"github.com/mulgadc/spinifex/domains/s3/index"
 	"github.com/mulgadc/spinifex/foundation/aws"
@@ -42,11 +43,10 @@ func newS3Rig(t *testing.T) *s3Rig {
 	_, _, js := testkit.StartTestJetStream(t)
 	r := &s3Rig{t: t, dir: t.TempDir()}
 	host := domainapi.Host{Bucket: func(name string) *kvstore.Bucket { return kvstore.Open(js, name) },
-		Log: slog.New(slog.DiscardHandler), Blobs: files.New(r.dir, nil)}
+		Log: slog.New(slog.DiscardHandler), Blobs: files.New(r.dir, nil), Region: "us-east-1"}
+	host.Principals = iam.New(iam.Deps{Records: host.Bucket(iam.Bucket)})
 	service := s3.New(host, index.New(host.Bucket(index.Bucket), index.Options{}))
-	verifier, err := sigv4.New(sigv4.Options{
-		Lookup: func(context.Context, string, string) (*sigv4.Credentials, error) { return nil, sigv4.ErrUnknownKey },
-	})
+	verifier, err := sigv4.New(sigv4.Options{Lookup: lookupS3Key})
 	require.NoError(t, err)
 	r.options = awsingress.Options{
 		Operations: service.Domain().Operations, Verifier: verifier, Dispatcher: localFirst{}, Region: "us-east-1",

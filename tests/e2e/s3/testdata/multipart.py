@@ -33,11 +33,13 @@ class Multipart(unittest.TestCase):
         self.object = {"Bucket": BUCKET, "Key": self.id()}
 
     def start(self, via=s3, **params):
+        self.has_algorithm = "ChecksumAlgorithm" in params
         self.upload = {**self.object, "UploadId": via.create_multipart_upload(**self.object, **params)["UploadId"]}
 
     def part(self, number, body, **params):
         answer = s3.upload_part(**self.upload, PartNumber=number, Body=body, **params)
-        return {"PartNumber": number, **{k: v for k, v in answer.items() if k.startswith(("ETag", "Checksum"))}}
+        listed = ("ETag", "Checksum") if self.has_algorithm else "ETag"
+        return {"PartNumber": number, **{k: v for k, v in answer.items() if k.startswith(listed)}}
 
     def complete(self, *parts, via=s3, **params):
         return via.complete_multipart_upload(**self.upload, MultipartUpload={"Parts": parts}, **params)

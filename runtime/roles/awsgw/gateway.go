@@ -321,7 +321,7 @@ func (g *Gateway) serve(ctx context.Context, listener net.Listener) error {
 		}
 	}
 	for _, l := range listeners {
-		go func() { served <- server.Serve(l) }()
+		go func() { served <- server.Serve(expectListener{l}) }()
 	}
 	g.opts.Log.Info("the gateway serves", "listen", addr.String(), "tls", secure(addr), "operations", len(g.opts.Operations))
 	select {

@@ -1,6 +1,7 @@
 package machines
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -60,6 +61,9 @@ func (s *Service) Ensure(ctx context.Context, account string, spec machinesapi.S
 }
 
 func (s *Service) create(v view, r *machinesapi.Record, spec machinesapi.Spec) error {
+	if len(spec.Image.Packages) > 0 {
+		spec.Image.Suite = cmp.Or(spec.Image.Suite, machinesapi.DefaultSuite)
+	}
 	if r.Spec = spec; spec.Task != nil {
 		r.Driver = machinesapi.TaskDriver
 	}
@@ -77,6 +81,7 @@ func (s *Service) update(v view, r *machinesapi.Record, spec machinesapi.Spec) e
 	case spec.Resources != old.Resources && !atRest && !starts:
 		return invalid(spec.Name, "stop it before changing its CPU or memory")
 	}
+	spec.Image.Suite = cmp.Or(spec.Image.Suite, old.Image.Suite)
 	r.Spec = spec
 	if starts {
 		return v.place(r, s.deps.Strategy)
@@ -85,7 +90,8 @@ func (s *Service) update(v view, r *machinesapi.Record, spec machinesapi.Spec) e
 }
 
 func sameImage(a, b machinesapi.Image) bool {
-	return a.Blob == b.Blob && a.Reference == b.Reference && slices.Equal(a.Packages, b.Packages)
+	sameSuite := a.Suite == b.Suite || a.Suite == "" || b.Suite == ""
+	return sameSuite && a.Blob == b.Blob && a.Reference == b.Reference && slices.Equal(a.Packages, b.Packages)
 }
 
 func invalid(name, why string) error {

@@ -327,3 +327,32 @@ func BenchmarkEnsure(b *testing.B) {
 		})
 	}
 }
+
+func TestEnsure_Suite(t *testing.T) {
+	onPlane(t, 1, func(t *testing.T, p *plane) {
+		appliance := func(name, suite string) api.Spec {
+			spec := small(name)
+			spec.Image = api.Image{Packages: []string{"haproxy"}, Suite: suite}
+			return spec
+		}
+		assert.Equal(t, "trixie", p.ensure(appliance("new", "")).Spec.Image.Suite)
+		assert.Equal(t, "bookworm", p.ensure(appliance("pinned", "bookworm")).Spec.Image.Suite)
+		assert.Equal(t, "bookworm", p.ensure(appliance("pinned", "")).Spec.Image.Suite)
+		_, err := p.Ensure(t.Context(), tenant, appliance("pinned", "trixie"))
+		assert.ErrorContains(t, err, "the image cannot change")
+		_, err = p.Ensure(t.Context(), tenant, appliance("bad", "../x"))
+		assert.ErrorContains(t, err, "want a Debian release")
+
+		// The record of a release that had no suites.
+		p.ensure(appliance("old", ""))
+		_, err = records.Change(t.Context(), p.records, func(tx *records.Tx) (struct{}, error) {
+			r := records.Edit[api.Record](tx, api.Cloud, "old")
+			r.Spec.Image.Suite = ""
+			tx.Put(r)
+			return struct{}{}, nil
+		}, api.Cloud)
+		require.NoError(t, err)
+		assert.Empty(t, p.ensure(appliance("old", "")).Spec.Image.Suite)
+		assert.Equal(t, "bookworm", p.ensure(appliance("old", "bookworm")).Spec.Image.Suite)
+	})
+}

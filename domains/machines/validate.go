@@ -28,6 +28,7 @@ const (
 var (
 	machineName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,62}$`)
 	probePath   = regexp.MustCompile(`^(/[!-~]*)?$`)
+	suiteName   = regexp.MustCompile(`^[a-z]{2,32}$`)
 	packageName = regexp.MustCompile(`^[a-z0-9][a-z0-9+.-]+$`)
 )
 
@@ -85,6 +86,9 @@ func checkExtras(s machinesapi.Spec) error {
 func checkImage(image machinesapi.Image) error {
 	if min(len(image.Blob), 1)+min(len(image.Reference), 1)+min(len(image.Packages), 1) != 1 {
 		return errors.New("want an image with exactly one of blob, reference and packages")
+	}
+	if image.Suite != "" && (len(image.Packages) == 0 || !suiteName.MatchString(image.Suite)) {
+		return fmt.Errorf("suite %.80q: want a Debian release such as trixie, in an image with packages", image.Suite)
 	}
 	for _, name := range image.Packages {
 		if !packageName.MatchString(name) {

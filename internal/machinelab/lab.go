@@ -140,7 +140,7 @@ func Start(t testing.TB, o Options) *Lab {
 	return l
 }
 
-// provide puts the image of a list of packages into the cache of each node, as if apt had made it.
+// provide puts the image of a list of packages into the cache of each node, as if apt had built it for every suite.
 func (l *Lab) provide(packages []string) {
 	l.t.Helper()
 	dir, err := hostimage.Build(l.t.Context(), packages)
@@ -148,7 +148,10 @@ func (l *Lab) provide(packages []string) {
 	for _, n := range l.Nodes {
 		cache := filepath.Join(n.Dir, "machines", "images")
 		require.NoError(l.t, os.MkdirAll(cache, 0o700))
-		require.NoError(l.t, os.Symlink(dir, filepath.Join(cache, appliance.Key(packages)+".image")))
+		for _, suite := range []string{"", "bookworm", "trixie"} {
+			key := appliance.SuiteKey(suite, packages)
+			require.NoError(l.t, os.Symlink(dir, filepath.Join(cache, key+".image")))
+		}
 	}
 }
 

@@ -71,9 +71,18 @@ type Image struct {
 	Digest string `json:"digest,omitzero"`
 	// Reference names an image in an OCI registry.
 	Reference string `json:"reference,omitzero"`
-	// Packages are Debian packages, which the node installs from its own package source on first use.
+	// Packages are Debian packages, which the node installs on first use.
 	Packages []string `json:"packages,omitzero"`
+	// Suite is the Debian release of Packages, such as "bookworm". If it is empty, Ensure gives a new machine
+	// DefaultSuite and leaves an existing machine's suite unchanged.
+	//
+	// Nodes that predate this field ignore it and drop it from records that they write. A stored record without it
+	// means what it meant to them: the host's own release on Debian, and DefaultSuite elsewhere.
+	Suite string `json:"suite,omitzero"`
 }
+
+// DefaultSuite is the Debian release of new appliances.
+const DefaultSuite = "trixie"
 
 // Resources are what a machine reserves and is limited to, or what a node has.
 type Resources struct {

@@ -1,8 +1,8 @@
-// Package appliance gets the software of appliances from the host's apt source, when a machine first needs it.
+// Package appliance gets the software of appliances from Debian's archive, when a machine first needs it.
 //
 // A list of packages becomes a minimal Debian root file system without an init, which all machines with the same list
-// share. Nothing of it is installed on the host. It stays in the image cache, with the versions of its day, until it is
-// removed from there.
+// and suite share. Nothing of it is installed on the host. It stays in the image cache, with the versions of its day,
+// until it is removed from there.
 package appliance
 
 import (
@@ -27,6 +27,9 @@ const (
 	MaxPackages = 100
 	// buildTimeout keeps a source that hangs from holding up all other builds.
 	buildTimeout = time.Hour
+
+	keyPrefix      = "packages-"
+	suiteSeparator = "."
 )
 
 // packageName has no "-" at its end, which would tell apt to remove the package.
@@ -45,10 +48,26 @@ func Check(packages []string) error {
 	return nil
 }
 
-// Key is that of a list's root file system in the cache, whatever the order.
+// Key returns the cache key of a list of packages, in any order, for machines that name no suite.
 func Key(packages []string) string {
 	sum := sha256.Sum256([]byte(strings.Join(slices.Compact(slices.Sorted(slices.Values(packages))), " ")))
-	return fmt.Sprintf("packages-%x", sum[:16])
+	return fmt.Sprintf("%s%x", keyPrefix, sum[:16])
+}
+
+// SuiteKey returns the cache key of a list of packages from a Debian release.
+func SuiteKey(suite string, packages []string) string {
+	if suite == "" {
+		return Key(packages)
+	}
+	return Key(packages) + suiteSeparator + suite
+}
+
+// WithoutSuite turns a result of SuiteKey into that of Key, and returns other cache keys unchanged.
+func WithoutSuite(key string) string {
+	if strings.HasPrefix(key, keyPrefix) {
+		key, _, _ = strings.Cut(key, suiteSeparator)
+	}
+	return key
 }
 
 // Software makes and finds root file systems. It is safe for concurrent use.
@@ -65,7 +84,7 @@ type Software struct {
 }
 
 // New returns the Software of a cache. scratch is a directory that is its alone, and is emptied by every build. mirror
-// is the URL of a Debian mirror, or "" for that of the host's apt.
+// is the URL of a Debian mirror, or "" for the default of image.Debian.
 func New(cache *image.Cache, scratch, mirror string) *Software {
 	return &Software{
 		cache: cache, scratch: scratch, mirror: mirror, build: image.BuildDebian,
@@ -73,13 +92,23 @@ func New(cache *image.Cache, scratch, mirror string) *Software {
 	}
 }
 
-// Get returns the root file system of a list of packages. If it is missing, one caller builds it, and all that wait for
-// it are told the progress. A build that fails or is cancelled leaves nothing, and the next caller begins anew.
+// Get is GetSuite for the default suite of image.Debian.
 func (s *Software) Get(ctx context.Context, packages []string, progress func(image.Progress)) (machine.Image, error) {
+	return s.GetSuite(ctx, "", packages, progress)
+}
+
+// GetSuite returns the root file system of a list of packages from a Debian release. If it is missing, one caller
+// builds it, and all waiting callers receive the progress. A build that fails or is cancelled leaves nothing behind.
+func (s *Software) GetSuite(ctx context.Context, suite string, packages []string,
+	progress func(image.Progress)) (machine.Image, error) {
 	if err := Check(packages); err != nil {
 		return machine.Image{}, err
 	}
-	key := Key(packages)
+	// An image that was built without a suite needs no rebuild if it is of the right one.
+	if root, ok := s.cache.Find(Key(packages)); ok && suite != "" && image.SuiteOf(root.Root) == suite {
+		return root, nil
+	}
+	key := SuiteKey(suite, packages)
 	s.mu.Lock()
 	s.waiting[&progress] = key
 	s.mu.Unlock()
@@ -90,7 +119,8 @@ func (s *Software) Get(ctx context.Context, packages []string, progress func(ima
 	}()
 	var failure error
 	root, err := s.cache.Get(ctx, key, func(ctx context.Context) (archive io.ReadCloser, _ error) {
-		archive, failure = s.archive(ctx, packages, func(p image.Progress) { s.report(key, p) })
+		debian := image.Debian{Suite: suite, Packages: packages, Mirror: s.mirror, Bare: true}
+		archive, failure = s.archive(ctx, debian, func(p image.Progress) { s.report(key, p) })
 		return archive, failure
 	})
 	if failure != nil {
@@ -110,7 +140,7 @@ func (s *Software) report(key string, p image.Progress) {
 }
 
 // archive builds an image into a file that is gone once it is closed.
-func (s *Software) archive(ctx context.Context, packages []string, report func(image.Progress)) (io.ReadCloser, error) {
+func (s *Software) archive(ctx context.Context, d image.Debian, report func(image.Progress)) (io.ReadCloser, error) {
 	if len(s.turn) > 0 {
 		report(image.Progress{Step: "waiting for the installation of other packages"})
 	}
@@ -130,9 +160,8 @@ func (s *Software) archive(ctx context.Context, packages []string, report func(i
 	if err != nil {
 		return nil, err
 	}
-	report(image.Progress{Step: "installing " + strings.Join(packages, ", ")})
-	debian := image.Debian{Packages: packages, Mirror: s.mirror, Bare: true}
-	if _, err = s.build(ctx, file, debian, image.Options{TempDir: s.scratch, Progress: report}); err == nil {
+	report(image.Progress{Step: "installing " + strings.Join(d.Packages, ", ")})
+	if _, err = s.build(ctx, file, d, image.Options{TempDir: s.scratch, Progress: report}); err == nil {
 		_, err = file.Seek(0, io.SeekStart)
 	}
 	if err != nil {

@@ -1,6 +1,7 @@
 package appliance
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -27,6 +28,9 @@ func software(t *testing.T, dir string, before func(image.Options) error) *Softw
 		for _, name := range d.Packages {
 			assert.NoError(t, os.WriteFile(filepath.Join(root, name), nil, 0o600))
 		}
+		release := "ID=debian\nVERSION_CODENAME=" + cmp.Or(d.Suite, "bookworm") + "\n"
+		assert.NoError(t, os.Mkdir(filepath.Join(root, "etc"), 0o700))
+		assert.NoError(t, os.WriteFile(filepath.Join(root, "etc/os-release"), []byte(release), 0o600))
 		return image.Info{}, errors.Join(before(o), image.PackTree(ctx, w, root))
 	}
 	return s
@@ -85,4 +89,19 @@ func TestBadLists(t *testing.T) {
 		_, err := s.Get(t.Context(), list, nil)
 		assert.ErrorContains(t, err, "want", "%q", list)
 	}
+}
+
+func TestGetSuite_ReusesOnlyAnImageOfThatSuite(t *testing.T) {
+	s := software(t, t.TempDir(), func(image.Options) error { return nil })
+	packages := []string{"mariadb-server"}
+	old, err := s.Get(t.Context(), packages, nil)
+	require.NoError(t, err)
+
+	bookworm, err := s.GetSuite(t.Context(), "bookworm", packages, nil)
+	require.NoError(t, err)
+	assert.Equal(t, old, bookworm)
+	trixie, err := s.GetSuite(t.Context(), "trixie", packages, nil)
+	require.NoError(t, err)
+	assert.Equal(t, "trixie", image.SuiteOf(trixie.Root))
+	assert.Equal(t, "bookworm", image.SuiteOf(old.Root))
 }

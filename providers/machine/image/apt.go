@@ -87,3 +87,24 @@ func aptProxies(ctx context.Context) []string {
 	}
 	return env
 }
+
+// SuiteOf returns the Debian release, such as "trixie", of the root file system in a directory, or "" if it is not
+// Debian.
+func SuiteOf(dir string) string {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return ""
+	}
+	defer func() { _ = root.Close() }()
+	release, err := root.ReadFile("etc/os-release")
+	if err != nil {
+		release, _ = root.ReadFile("usr/lib/os-release") // without it the system is not Debian
+	}
+	fields := strings.Fields(strings.ReplaceAll(string(release), `"`, ""))
+	for _, field := range fields {
+		if name, ok := strings.CutPrefix(field, "VERSION_CODENAME="); ok && slices.Contains(fields, "ID=debian") {
+			return name
+		}
+	}
+	return ""
+}

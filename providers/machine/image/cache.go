@@ -48,10 +48,22 @@ func (c *Cache) Get(
 	if err != nil {
 		return machine.Image{}, fmt.Errorf("unpack image %s: %w", key, err)
 	}
-	if _, err := os.Stat(filepath.Join(dir, FormatDisk)); err == nil {
-		return machine.Image{Disk: filepath.Join(dir, FormatDisk)}, nil
+	return imageIn(dir), nil
+}
+
+// Find returns the image of a key if it is in the cache.
+func (c *Cache) Find(key string) (machine.Image, bool) {
+	if _, err := os.Stat(c.path(key)); err != nil {
+		return machine.Image{}, false
 	}
-	return machine.Image{Root: filepath.Join(dir, FormatRootFS)}, nil
+	return imageIn(c.path(key)), true
+}
+
+func imageIn(dir string) machine.Image {
+	if _, err := os.Stat(filepath.Join(dir, FormatDisk)); err == nil {
+		return machine.Image{Disk: filepath.Join(dir, FormatDisk)}
+	}
+	return machine.Image{Root: filepath.Join(dir, FormatRootFS)}
 }
 
 func unpack(ctx context.Context, content *bufio.Reader, dir string) error {

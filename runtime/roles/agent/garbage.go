@@ -7,6 +7,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 	"github.com/mulgadc/spinifex/providers/machine"
+	"github.com/mulgadc/spinifex/providers/machine/appliance"
 )
 
 // FindOrphans finds machines in the node's data directory that have neither a record nor a report, as after the restore
@@ -84,5 +85,5 @@ func (a *Agent) imagesInUse(ctx context.Context) (func(key string) bool, error) 
 			unknown = unknown || a.assigned(cloud, m.ID) == nil
 		}
 	}
-	return func(key string) bool { return unknown || keys[key] }, nil
+	return func(key string) bool { return unknown || keys[appliance.WithoutSuite(key)] }, nil
 }

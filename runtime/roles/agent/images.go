@@ -51,6 +51,8 @@ func NewImageCache(dir, debianMirror string, blobs objectstore.Store) *ImageCach
 	}
 }
 
+// imageKey returns an image's cache key. For packages it leaves out the suite: a machine that was created during an
+// upgrade may run on another suite than its record names, so a list of packages keeps the images of all suites in use.
 func imageKey(source machinesapi.Image) string {
 	switch {
 	case source.Blob != "":
@@ -66,6 +68,9 @@ func (c *ImageCache) Get(ctx context.Context, source machinesapi.Image, tell fun
 	key := imageKey(source)
 	c.mu.Lock()
 	c.used[key] = time.Now()
+	if source.Suite != "" {
+		c.used[appliance.SuiteKey(source.Suite, source.Packages)] = time.Now()
+	}
 	c.mu.Unlock()
 	progress := func(p image.Progress) {
 		if p.Total > 0 {
@@ -74,7 +79,7 @@ func (c *ImageCache) Get(ctx context.Context, source machinesapi.Image, tell fun
 		tell(p.Step)
 	}
 	if len(source.Packages) > 0 {
-		return c.software.Get(ctx, source.Packages, progress)
+		return c.software.GetSuite(ctx, source.Suite, source.Packages, progress)
 	}
 	return c.cache.Get(ctx, key, func(ctx context.Context) (io.ReadCloser, error) {
 		if source.Blob == "" {

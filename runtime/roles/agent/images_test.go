@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	api "github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/providers/machine/appliance"
 	"github.com/mulgadc/spinifex/providers/objectstore/files"
 )
 
@@ -48,5 +49,18 @@ func TestACachedImageIsVerifiedAndKeptWhileInUse(t *testing.T) {
 		c.retireAll()
 		require.NoError(t, find()[0].Remove(t.Context()))
 		require.NoDirExists(t, image.Root)
+	})
+}
+
+func TestImagesInUse_AllSuitesOfAPackageList(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		s := spec("a")
+		s.Image = api.Image{Packages: []string{"haproxy"}, Suite: "trixie"}
+		c.apply(s)
+		inUse, err := c.nodes[0].agent.imagesInUse(t.Context())
+		require.NoError(t, err)
+		require.True(t, inUse(appliance.SuiteKey("trixie", s.Image.Packages)))
+		require.True(t, inUse(appliance.Key(s.Image.Packages)), "an older agent may have created the machine")
+		require.False(t, inUse(appliance.SuiteKey("trixie", []string{"nginx"})))
 	})
 }

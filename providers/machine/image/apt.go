@@ -3,11 +3,23 @@ package image
 import (
 	"cmp"
 	"context"
-	"errors"
+	"log/slog"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
+)
+
+const (
+	// defaultSuite is the release that a host builds if it is not Debian.
+	defaultSuite    = "trixie"
+	defaultMirror   = "http://deb.debian.org/debian"
+	defaultSecurity = "http://deb.debian.org/debian-security"
+	// debianKeyring is installed by the package debian-archive-keyring. Ubuntu's apt does not trust it by default.
+	debianKeyring = "/usr/share/keyrings/debian-archive-keyring.gpg"
+	probeTimeout  = time.Minute
 )
 
 var credentials = regexp.MustCompile(`://[^/@\s]*@`)
@@ -15,51 +27,132 @@ var credentials = regexp.MustCompile(`://[^/@\s]*@`)
 // withoutCredentials keeps the password of a mirror out of images and messages.
 func withoutCredentials(text string) string { return credentials.ReplaceAllString(text, "://") }
 
-// sources returns the suite and the lines of sources.list that an image is made from.
-func (d Debian) sources(ctx context.Context) (suite string, lines []string, err error) {
-	release, _ := os.ReadFile("/etc/os-release") // without it the host is not Debian
+// source is the component "main" of one suite, such as trixie-security, in an archive.
+type source struct {
+	url   string
+	suite string
+}
+
+// line formats the source for sources.list. With keyrings, only their keys are trusted.
+func (s source) line(keyrings []string) string {
+	options := ""
+	if len(keyrings) > 0 {
+		options = "[signed-by=" + strings.Join(keyrings, ",") + "] "
+	}
+	return "deb " + options + s.url + " " + s.suite + " main"
+}
+
+// aptHost is what the host's apt knows of Debian. It is empty on other distributions.
+type aptHost struct {
+	suite    string
+	mirror   string
+	security string
+}
+
+func readAptHost(ctx context.Context) aptHost {
+	suite := SuiteOf("/")
 	list := func(args ...string) string {
 		args = append([]string{"indextargets", "--format", "$(REPO_URI) $(RELEASE) $(COMPONENT) $(ORIGIN)"}, args...)
 		out, _ := output(ctx, "apt-get", "apt", args...) // without apt the host has no source
 		return string(out)
 	}
-	if suite, lines, err = d.chooseSources(string(release), list()); err != nil {
-		return d.chooseSources(string(release), list("--no-release-info")) // before the first apt-get update
+	if host := parseAptHost(suite, list()); host.mirror != "" {
+		return host
 	}
-	return suite, lines, nil
+	return parseAptHost(suite, list("--no-release-info")) // before the first apt-get update
 }
 
-// chooseSources picks Debian's own from the host's package sources: the release, its updates and its security updates.
-func (d Debian) chooseSources(osRelease, targets string) (suite string, lines []string, err error) {
-	host := ""
-	if fields := strings.Fields(strings.ReplaceAll(osRelease, `"`, "")); slices.Contains(fields, "ID=debian") {
-		for _, field := range fields {
-			if name, ok := strings.CutPrefix(field, "VERSION_CODENAME="); ok {
-				host = name
+// parseAptHost picks Debian's own archives from the package sources of a host that runs the given suite.
+func parseAptHost(suite, targets string) aptHost {
+	host := aptHost{suite: suite}
+	for line := range strings.Lines(targets) {
+		f := strings.Fields(line)
+		if suite == "" || len(f) != 4 || f[2] != "main" || (f[3] != "Debian" && f[3] != "$(ORIGIN)") {
+			continue
+		}
+		switch f[1] {
+		case suite, "stable":
+			host.mirror = cmp.Or(host.mirror, firstMirror(f[0]))
+		case suite + "-security", "stable-security":
+			host.security = cmp.Or(host.security, firstMirror(f[0]))
+		}
+	}
+	return host
+}
+
+// chooseSources returns the sources of an image: its release, then the release's updates and security updates.
+// available reports whether a source exists, because a private mirror may carry only some suites.
+func (d Debian) chooseSources(host aptHost, available func(source) bool) []source {
+	find := func(suite string, urls ...string) (source, bool) {
+		for _, url := range urls {
+			if s := (source{url, suite}); url != "" && available(s) {
+				return s, true
 			}
 		}
+		return source{}, false
 	}
-	suite = cmp.Or(d.Suite, host, "stable")
-	if d.Mirror != "" {
-		return suite, []string{"deb " + d.Mirror + " " + suite + " main"}, nil
-	}
-	for _, pocket := range []string{"", "-updates", "-security"} {
-		for line := range strings.Lines(targets) {
-			f := strings.Fields(line)
-			if host != "" && len(f) == 4 && (f[1] == host+pocket || f[1] == "stable"+pocket) && f[2] == "main" &&
-				(f[3] == "Debian" || f[3] == "$(ORIGIN)") {
-				lines = append(lines, "deb "+firstMirror(f[0])+" "+suite+pocket+" main")
-				break
-			}
-		}
-		if len(lines) == 0 {
-			return "", nil, errors.New("this host's apt has no source of Debian: give the URL of a Debian mirror")
-		}
-		if suite == "sid" || suite == "unstable" {
-			break
+	suite := cmp.Or(d.Suite, host.suite, defaultSuite)
+	main := source{cmp.Or(d.Mirror, host.mirror, defaultMirror), suite}
+	if d.Mirror == "" && host.mirror != "" {
+		if s, ok := find(suite, host.mirror, defaultMirror); ok {
+			main = s
 		}
 	}
-	return suite, lines, nil
+	sources := []source{main}
+	if suite == "sid" || suite == "unstable" {
+		return sources
+	}
+	if s, ok := find(suite+"-updates", main.url); ok {
+		sources = append(sources, s)
+	}
+
+	mirror := strings.TrimSuffix(main.url, "/")
+	candidates := []string{host.security, mirror + "-security", mirror, defaultSecurity}
+	if d.Mirror != "" { // the operator's choice comes first, and no public server is contacted on our own initiative
+		candidates = []string{mirror + "-security", mirror, host.security}
+	}
+	if s, ok := find(suite+"-security", candidates...); ok {
+		return append(sources, s)
+	}
+	if d.Suite == defaultSuite && mirror == defaultMirror { // it exists, so an outage must fail the build
+		return append(sources, source{defaultSecurity, suite + "-security"})
+	}
+	slog.Warn("no source of Debian's security updates was found; the image is built without them",
+		"suite", suite+"-security", "mirror", withoutCredentials(main.url))
+	return sources
+}
+
+// sourceAvailable fetches a source's index into dir with apt, which knows the host's proxies and all URL schemes.
+func sourceAvailable(ctx context.Context, s source, dir string) bool {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	url := strings.TrimSuffix(s.url, "/") + "/dists/" + s.suite + "/InRelease"
+	if path, ok := strings.CutPrefix(url, "file:"); ok {
+		return exists(path)
+	}
+	file := filepath.Join(dir, "InRelease")
+	defer func() { _ = os.Remove(file) }()
+	_, err := output(ctx, "/usr/lib/apt/apt-helper", "apt", "download-file", url, file)
+	return err == nil
+}
+
+// trustedKeyrings returns Debian's keyring and those of the host's apt, which may have the key of a private mirror.
+func trustedKeyrings() []string {
+	var files []string
+	for _, pattern := range []string{
+		debianKeyring, "/etc/apt/trusted.gpg", "/etc/apt/trusted.gpg.d/*.gpg", "/etc/apt/trusted.gpg.d/*.asc",
+	} {
+		found, _ := filepath.Glob(pattern) // the patterns are valid
+		files = append(files, found...)
+	}
+	return slices.DeleteFunc(files, func(file string) bool {
+		return strings.ContainsAny(file, ", \t\n]#") || !exists(file)
+	})
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
 }
 
 // firstMirror resolves a list of mirrors in a file, as Debian's cloud images have it. The guest will not have the file.

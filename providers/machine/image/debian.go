@@ -19,7 +19,8 @@ import (
 
 // Debian describes an image of Debian for the host's architecture.
 type Debian struct {
-	// Suite, such as bookworm, and Mirror, a URL, default to those of the host's apt.
+	// Suite, such as bookworm, and Mirror, a URL, default to those of the host's apt. On other distributions
+	// than Debian they default to Debian 13 from deb.debian.org.
 	Suite, Mirror string
 	// Packages are installed besides.
 	Packages []string
@@ -52,7 +53,7 @@ func (d Debian) check() error {
 	return nil
 }
 
-func (d Debian) arguments(suite string, sources []string) []string {
+func (d Debian) arguments(sources []source, keyrings []string) []string {
 	packages := slices.Clone(d.Packages)
 	args := []string{"--variant=minbase", "--format=tar", "--verbose", "--dpkgopt=force-unsafe-io"}
 	if !d.Bare {
@@ -65,13 +66,21 @@ func (d Debian) arguments(suite string, sources []string) []string {
 	if len(packages) > 0 {
 		args = append(args, "--include="+strings.Join(packages, ","))
 	}
-	return append(append(args, "--customize-hook="+guestFile("clean.sh"), suite, "-"), sources...)
+	args = append(args, "--customize-hook="+guestFile("clean.sh"), sources[0].suite, "-")
+	for _, s := range sources {
+		args = append(args, s.line(keyrings))
+	}
+	return args
 }
 
-func (d Debian) files(sources []string) map[string]string {
+func (d Debian) files(sources []source) map[string]string {
+	var list strings.Builder
+	for _, s := range sources {
+		list.WriteString(s.line(nil) + "\n")
+	}
 	files := map[string]string{
 		"etc/hosts":            "127.0.0.1 localhost\n::1 localhost ip6-localhost ip6-loopback\n",
-		"etc/apt/sources.list": withoutCredentials(strings.Join(sources, "\n") + "\n"),
+		"etc/apt/sources.list": withoutCredentials(list.String()),
 	}
 	if d.Bare {
 		files["etc/resolv.conf"] = "nameserver 169.254.169.253\n" // the resolver of every VPC
@@ -87,8 +96,8 @@ func (d Debian) files(sources []string) map[string]string {
 	return files
 }
 
-// BuildDebian writes an image of Debian, made by mmdebstrap from the host's package source. As root it installs
-// mmdebstrap if it is missing.
+// BuildDebian writes an image of Debian, built by mmdebstrap. As root it installs mmdebstrap and Debian's keyring if
+// they are missing.
 func BuildDebian(ctx context.Context, w io.Writer, d Debian, o Options) (Info, error) {
 	if err := d.check(); err != nil {
 		return Info{}, err
@@ -96,42 +105,44 @@ func BuildDebian(ctx context.Context, w io.Writer, d Debian, o Options) (Info, e
 	if err := installBootstrap(ctx, o); err != nil {
 		return Info{}, err
 	}
-	suite, sources, err := d.sources(ctx)
-	if err != nil {
-		return Info{}, err
-	}
-	info, err := d.bootstrap(ctx, w, suite, sources, o)
-	if err != nil {
-		return Info{}, fmt.Errorf("build Debian %s: %w", suite, cmp.Or(context.Cause(ctx), err))
-	}
-	return info, nil
-}
-
-func installBootstrap(ctx context.Context, o Options) error {
-	if _, err := exec.LookPath("mmdebstrap"); err == nil || os.Geteuid() != 0 {
-		return nil
-	}
-	o.report(Progress{Step: "installing mmdebstrap"})
-	_, _ = output(ctx, "apt-get", "apt", "update", "-qq") // one broken source need not matter
-	// An interrupted dpkg would leave the host's packages half configured.
-	_, err := output(context.WithoutCancel(ctx), "apt-get", "apt", "install", "-y", "-qq", "--no-install-recommends",
-		"-o", "DPkg::Lock::Timeout=120", "mmdebstrap", "debian-archive-keyring")
-	if err != nil {
-		return fmt.Errorf("install mmdebstrap: %w", err)
-	}
-	return nil
-}
-
-func (d Debian) bootstrap(ctx context.Context, w io.Writer, suite string, sources []string, o Options) (Info, error) {
-	cmd, err := command(ctx, "mmdebstrap", "mmdebstrap", d.arguments(suite, sources)...)
-	if err != nil {
-		return Info{}, err
-	}
 	scratch, err := os.MkdirTemp(o.TempDir, "spinifex-debian-")
 	if err != nil {
 		return Info{}, err
 	}
 	defer func() { _ = os.RemoveAll(scratch) }()
+	sources := d.chooseSources(readAptHost(ctx), func(s source) bool { return sourceAvailable(ctx, s, scratch) })
+	info, err := d.bootstrap(ctx, w, sources, scratch, o)
+	if err == nil {
+		return info, nil
+	}
+	err = fmt.Errorf("build Debian %s: %w", sources[0].suite, cmp.Or(context.Cause(ctx), err))
+	if !exists(debianKeyring) {
+		err = fmt.Errorf("%w\nDebian's keys are missing: apt-get install debian-archive-keyring", err)
+	}
+	return Info{}, err
+}
+
+func installBootstrap(ctx context.Context, o Options) error {
+	_, missing := exec.LookPath("mmdebstrap")
+	if (missing == nil && exists(debianKeyring)) || os.Geteuid() != 0 {
+		return nil
+	}
+	o.report(Progress{Step: "installing mmdebstrap and Debian's keyring"})
+	_, _ = output(ctx, "apt-get", "apt", "update", "-qq") // one broken source need not matter
+	// An interrupted dpkg would leave the host's packages half configured.
+	_, err := output(context.WithoutCancel(ctx), "apt-get", "apt", "install", "-y", "-qq", "--no-install-recommends",
+		"--no-upgrade", "-o", "DPkg::Lock::Timeout=120", "mmdebstrap", "debian-archive-keyring")
+	if err != nil && missing != nil { // without the keyring, the host's apt may still trust the mirror
+		return fmt.Errorf("install mmdebstrap: %w", err)
+	}
+	return nil
+}
+
+func (d Debian) bootstrap(ctx context.Context, w io.Writer, sources []source, scratch string, o Options) (Info, error) {
+	cmd, err := command(ctx, "mmdebstrap", "mmdebstrap", d.arguments(sources, trustedKeyrings())...)
+	if err != nil {
+		return Info{}, err
+	}
 	log := &buildLog{o: o}
 	cmd.Stderr, cmd.WaitDelay = log, 10*time.Second
 	cmd.Env = slices.Concat(os.Environ(), aptProxies(ctx), []string{"LC_ALL=C.UTF-8"})

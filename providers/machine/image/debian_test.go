@@ -4,31 +4,56 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-func TestSourcesAreTheHostsOwnOfDebian(t *testing.T) {
+func TestParseAptHost(t *testing.T) {
 	list := filepath.Join(t.TempDir(), "mirrors")
 	require.NoError(t, os.WriteFile(list, []byte("# ours\nhttp://b.example/security\tpriority:1\n"), 0o600))
 	targets := "http://vendor.example/ bookworm main Vendor\nhttp://a.example/ bookworm contrib Debian\n" +
 		"http://a.example/ bookworm main Debian\nmirror+file:" + list + "/ bookworm-security main Debian\n"
-	const debian, ubuntu = "ID=debian\nVERSION_CODENAME=bookworm\n", "ID=ubuntu\nVERSION_CODENAME=noble\n"
-	for given, want := range map[string]string{"": "bookworm", "trixie": "trixie"} {
-		suite, lines, err := Debian{Suite: given}.chooseSources(debian, targets)
-		require.NoError(t, err)
-		assert.Equal(t, want, suite)
-		assert.Equal(t, []string{
-			"deb http://a.example/ " + want + " main", "deb http://b.example/security " + want + "-security main",
-		}, lines)
+	want := aptHost{suite: "bookworm", mirror: "http://a.example/", security: "http://b.example/security"}
+	assert.Equal(t, want, parseAptHost("bookworm", targets))
+	assert.Zero(t, parseAptHost("", "http://a.example/ noble main Ubuntu\n"))
+}
+
+func TestChooseSources(t *testing.T) {
+	public := []source{
+		{defaultMirror, "trixie"}, {defaultMirror, "trixie-updates"}, {defaultSecurity, "trixie-security"},
 	}
-	_, _, err := Debian{}.chooseSources(ubuntu, "http://a.example/ noble main Ubuntu\n")
-	require.ErrorContains(t, err, "give the URL of a Debian mirror")
-	_, lines, err := Debian{Mirror: "http://me:secret@c.example"}.chooseSources(ubuntu, "")
-	require.NoError(t, err)
-	assert.Equal(t, "deb http://c.example stable main\n", Debian{}.files(lines)["etc/apt/sources.list"])
+	private := []source{{"http://a/debian", "trixie"}, {"http://a/debian-security", "trixie-security"}}
+	bookworm := []source{{"http://a/debian", "bookworm"}, {"http://b", "bookworm-security"}}
+	debian12 := aptHost{suite: "bookworm", mirror: "http://a/debian", security: "http://b"}
+	all := slices.Concat(public, private, bookworm)
+	for name, c := range map[string]struct {
+		debian    Debian
+		host      aptHost
+		available []source
+		want      []source
+	}{
+		"Ubuntu":                   {Debian{}, aptHost{}, public, public},
+		"Ubuntu with a mirror":     {Debian{Mirror: "http://a/debian"}, aptHost{}, all, private},
+		"the host's suite":         {Debian{}, debian12, all, bookworm},
+		"another suite":            {Debian{Suite: "trixie"}, debian12, all, private},
+		"host's mirror lacks it":   {Debian{Suite: "trixie"}, debian12, slices.Concat(public, bookworm), public},
+		"mirror without security":  {Debian{Mirror: "http://a/debian"}, aptHost{}, public, private[:1]},
+		"security archive is down": {Debian{Suite: "trixie"}, aptHost{}, public[:2], public},
+		"unstable":                 {Debian{Suite: "sid"}, aptHost{}, all, []source{{defaultMirror, "sid"}}},
+	} {
+		got := c.debian.chooseSources(c.host, func(s source) bool { return slices.Contains(c.available, s) })
+		assert.Equal(t, c.want, got, name)
+	}
+}
+
+func TestSources_KeyringsAndPasswordsStayOutOfTheImage(t *testing.T) {
+	sources := []source{{"http://me:secret@c.example", "trixie"}}
+	assert.Contains(t, Debian{}.arguments(sources, []string{"/a.gpg", "/b.asc"}),
+		"deb [signed-by=/a.gpg,/b.asc] http://me:secret@c.example trixie main")
+	assert.Equal(t, "deb http://c.example trixie main\n", Debian{}.files(sources)["etc/apt/sources.list"])
 }
 
 func TestAFailedBuildSaysWhy(t *testing.T) {

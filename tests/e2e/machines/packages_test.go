@@ -6,8 +6,10 @@ import (
 	"flag"
 	"net"
 	"net/http"
+	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -21,7 +23,9 @@ import (
 var mirror = flag.String("mirror", "", "what scripts/debian-mirror has made, with the package hello")
 
 func TestAppliancesComeFromApt(t *testing.T) {
-	require.FileExists(t, filepath.Join(*mirror, "InRelease"), "-mirror")
+	release, err := os.ReadFile(filepath.Join(*mirror, "InRelease"))
+	require.NoError(t, err, "-mirror")
+	suite := regexp.MustCompile(`Codename: (\w+)`).FindStringSubmatch(string(release))[1]
 	const address = machinelab.Router + ":3142"
 	s := start(t, machinelab.Options{Env: []string{
 		"SPINIFEX_MACHINES_DEBIAN_MIRROR=http://" + address, "no_proxy=" + machinelab.Router,
@@ -29,7 +33,7 @@ func TestAppliancesComeFromApt(t *testing.T) {
 	listener, err := net.Listen("tcp", address)
 	require.NoError(t, err)
 	source := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.Contains(r.URL.Path, "binary-all") {
+		if strings.Contains(r.URL.Path, "binary-all") || strings.Contains(r.URL.Path, "/dists/"+suite+"-") {
 			http.NotFound(w, r)
 			return
 		}
@@ -40,7 +44,7 @@ func TestAppliancesComeFromApt(t *testing.T) {
 
 	// run follows a machine until it has booted or failed, and returns what it has reported on the way.
 	run := func(name string, packages ...string) (messages string) {
-		s.image = api.Image{Packages: packages}
+		s.image = api.Image{Packages: packages, Suite: suite}
 		s.apply(s.task(name, "trap exit TERM; sleep 1000 & wait"))
 		for m := (api.Machine{}); m.State != api.Running && m.State != api.Failed; messages += m.Message + "\n" {
 			m = s.machineThat(name, func(now api.Machine) bool { return now.State != m.State || now.Message != m.Message })

@@ -17,10 +17,21 @@ const (
 	s3BackupHelp  = `
 
 s3://BUCKET/KEY stands for a file and s3://BUCKET/FOLDER/ for a directory. The keys are AWS_ACCESS_KEY_ID and
-AWS_SECRET_ACCESS_KEY, or those of AWS_PROFILE. The backup passes through a temporary file in TMPDIR.`
+AWS_SECRET_ACCESS_KEY, or those of AWS_PROFILE. The backup passes through a temporary file in TMPDIR, or else /var/tmp.`
 )
 
 var errEndpointWithoutS3 = errors.New("--endpoint-url is for a backup at s3://BUCKET/")
+
+// workDir returns the directory for large temporary files. It avoids /tmp, which Debian 13 keeps in memory.
+func (a *app) workDir() string {
+	if dir := config.Lookup(a.environ, "TMPDIR"); dir != "" {
+		return dir
+	}
+	if _, err := os.Stat("/var/tmp"); err != nil { // as in a minimal container
+		return os.TempDir()
+	}
+	return "/var/tmp"
+}
 
 func inS3(location string) bool { return strings.HasPrefix(location, operator.S3Scheme) }
 
@@ -49,7 +60,7 @@ func (a *app) withS3Backup(location, endpoint string, do func(b *operator.S3Back
 	if endpoint == own.Endpoint {
 		a.say("this bucket is in the cloud itself and is lost with it: copy the backup away, or use --endpoint-url")
 	}
-	dir, err := os.MkdirTemp("", "spinifex-backup-")
+	dir, err := os.MkdirTemp(a.workDir(), "spinifex-backup-")
 	if err != nil {
 		return failed(err)
 	}

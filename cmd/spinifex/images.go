@@ -68,8 +68,10 @@ its id. Log in to its instances as admin.`,
 		},
 	}
 	f.addTo(cmd)
-	cmd.Flags().StringVar(&f.Debian.Suite, "suite", "", "the release, such as bookworm (default: the host's)")
-	cmd.Flags().StringVar(&f.Debian.Mirror, "mirror", "", "the URL of the package source (default: the host's)")
+	cmd.Flags().StringVar(&f.Debian.Suite, "suite", "",
+		"the release, such as bookworm (default: the host's on Debian, otherwise trixie)")
+	cmd.Flags().StringVar(&f.Debian.Mirror, "mirror", "",
+		"the URL of the package source (default: the host's on Debian, otherwise deb.debian.org)")
 	cmd.Flags().StringSliceVar(&f.Debian.Packages, "packages", nil, "more packages to install")
 	cmd.Flags().BoolVar(&f.Debian.Kernel, "kernel", false, "add a kernel, which virtual machines need")
 	return cmd
@@ -110,7 +112,7 @@ func (a *app) addImage(ctx context.Context, f *imageFlags) error {
 		return fmt.Errorf("--timeout %s: want a positive duration, such as 30m", f.timeout)
 	}
 	// /tmp is often in memory, and too small for an image.
-	f.TempDir, f.Progress = cmp.Or(config.Lookup(a.environ, "TMPDIR"), "/var/tmp"), a.imageProgress()
+	f.TempDir, f.Progress = a.workDir(), a.imageProgress()
 	return a.withCloud(ctx, func(cfg *config.Config, conn *messaging.Conn) error {
 		if f.Account != "" {
 			accounts, err := daemon.NewAccountBook(cfg, conn)

@@ -102,7 +102,7 @@ OpenAI-compatible server, in which {socket} or {port}, {model} and {id} are repl
 
 func (a *app) addModel(cmd *cobra.Command, i *operator.ModelImport, timeout time.Duration) error {
 	i.Hub.URL = cmp.Or(config.Lookup(a.environ, "HF_ENDPOINT"), "https://huggingface.co")
-	i.Hub.Token, i.TempDir = config.Lookup(a.environ, "HF_TOKEN"), cmp.Or(config.Lookup(a.environ, "TMPDIR"), "/var/tmp")
+	i.Hub.Token, i.TempDir = config.Lookup(a.environ, "HF_TOKEN"), a.workDir()
 	show := a.imageProgress()
 	i.Progress = func(step string, done, total int64) {
 		show(operator.ImageProgress{Step: step, Done: done, Total: total})

@@ -35,3 +35,10 @@ func TestBothVersionsOfCgroupsAreRead(t *testing.T) {
 		assert.Equal(t, version == 2, countsSwap(dir))
 	}
 }
+
+func TestGroupSettings_NoSwap(t *testing.T) {
+	limits := container.Limits{Memory: 1 << 20}
+	assert.Contains(t, groupSettings("/g", limits, 0, true), cgroupSetting{"/g/memory.swap.max", 0})
+	assert.Contains(t, groupSettings("/g", limits, 0, false),
+		cgroupSetting{"memory/g/memory.memsw.limit_in_bytes", limits.Memory})
+}

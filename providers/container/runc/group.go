@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/mulgadc/spinifex/providers/container"
 )
@@ -29,12 +30,18 @@ func (d *Driver) CreateGroup(name string, limits container.Limits, cpuShares int
 		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 			return err
 		}
+		if _, err := os.Stat(file); err != nil && slices.Contains(swapFiles, filepath.Base(file)) {
+			continue
+		}
 		if err := os.WriteFile(file, fmt.Append(nil, s.value), 0); err != nil {
 			return err
 		}
 	}
 	return nil
 }
+
+// swapFiles are missing on a kernel that does not account for swap.
+var swapFiles = []string{"memory.memsw.limit_in_bytes", "memory.swap.max"}
 
 type cgroupSetting struct {
 	file  string
@@ -55,6 +62,8 @@ func groupSettings(group string, limits container.Limits, cpuShares int64, versi
 	if r.Memory != nil {
 		v1 = append(v1, cgroupSetting{"memory" + group + "/memory.limit_in_bytes", limits.Memory})
 		v2 = append(v2, cgroupSetting{group + "/memory.max", limits.Memory})
+		v1 = append(v1, cgroupSetting{"memory" + group + "/memory.memsw.limit_in_bytes", limits.Memory})
+		v2 = append(v2, cgroupSetting{group + "/memory.swap.max", 0})
 	}
 	if r.Pids != nil {
 		v1 = append(v1, cgroupSetting{"pids" + group + "/pids.max", limits.PIDs})

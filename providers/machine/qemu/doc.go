@@ -17,6 +17,6 @@
 //	run/boot.json    the current or last boot, with what is attached
 //	run/ended-*      that the driver has ended it, and why
 //	run/qmp          the monitor
-//	run/events.out   QEMU's events, which say why it has ended when nobody was listening
+//	run/events.out   QEMU's events, which say why it has ended when nobody was listening; old ones become a hole
 //	run/port.N       the sockets to the guest's helper
 package qemu

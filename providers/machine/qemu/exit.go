@@ -1,9 +1,7 @@
 package qemu
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -38,6 +36,7 @@ func (d *Driver) Wait(ctx context.Context, id string) (machine.Exit, error) {
 	defer alongside(ctx, func(ctx context.Context) {
 		_ = d.control(ctx, id, func(*vm, *monitor) error { return nil })
 	})()
+	defer alongside(ctx, d.vm(id).limitEvents)()
 	ended, err := d.set.Wait(ctx, id)
 	if err != nil {
 		return machine.Exit{}, err
@@ -158,38 +157,6 @@ func (m *vm) guestExit(cause string) machine.Exit {
 		exit.Reason = machine.ReasonStopped
 	}
 	return exit
-}
-
-// recordEvents opens the session of the second monitor, which reads from a FIFO and writes to a file.
-func (m *vm) recordEvents() error {
-	in, err := os.OpenFile(m.file("events.in"), os.O_WRONLY|unix.O_NONBLOCK, 0)
-	if err != nil {
-		return err
-	}
-	_, err = in.WriteString(`{"execute": "qmp_capabilities"}`)
-	return errors.Join(err, in.Close())
-}
-
-// shutdownCause is the reason of QEMU's SHUTDOWN event, "" without one.
-func (m *vm) shutdownCause() string {
-	events, err := os.Open(m.file("events.out"))
-	if err != nil {
-		return ""
-	}
-	defer func() { _ = events.Close() }()
-	size, _ := sizeOf(events)
-	tail := make([]byte, tailBytes)
-	n, _ := events.ReadAt(tail, max(size-tailBytes, 0))
-	for line := range bytes.Lines(tail[:n]) {
-		var e struct {
-			Event string
-			Data  struct{ Reason string }
-		}
-		if json.Unmarshal(line, &e) == nil && e.Event == "SHUTDOWN" {
-			return e.Data.Reason
-		}
-	}
-	return ""
 }
 
 // lastOutput is the end of this boot's console, or of QEMU's messages.

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/network/networkapi"
@@ -25,6 +26,8 @@ const (
 	hostDebounce = 20 * time.Millisecond
 	// lookEvery is how often the host is looked at anew, whatever was applied: somebody may have changed it.
 	lookEvery = 5 * time.Minute
+	// keepEvery is how often the driver adapts to a firewall that was reloaded or a container engine that started.
+	keepEvery = 3 * time.Second
 	// unbindTime bounds the taking back of what a plug that failed has noted.
 	unbindTime = 5 * time.Second
 	// beatEvery is how often a host says that it is there, deadAfter how long it may be silent.
@@ -103,12 +106,35 @@ func (s *Service) RunView(ctx context.Context) error { return s.view.Run(ctx) }
 
 // RunHost keeps this host's network as the records say, until ctx ends. It needs no leader.
 func (s *Service) RunHost(ctx context.Context) error {
+	if keeper, ok := s.deps.Driver.(netdriver.HostKeeper); ok {
+		ctx, cancel := context.WithCancel(ctx)
+		var keeping sync.WaitGroup
+		keeping.Go(func() { s.keepHost(ctx, keeper) })
+		defer keeping.Wait()
+		defer cancel()
+	}
 	return reconciler.New(reconciler.Options{
 		Name: HostLoop, Log: s.deps.Log, Wake: s.hostWoken, Debounce: hostDebounce, Resync: lookEvery,
 		Observe: func(_ reconciler.Result, err error, took time.Duration) { s.deps.Observe(HostLoop, err, took) },
 	}, func(ctx context.Context) (reconciler.Result, error) {
 		return s.pass(ctx)
 	}).Run(ctx)
+}
+
+// keepHost calls the driver's KeepHost until ctx ends. It is no part of a pass, because it must work without the store.
+func (s *Service) keepHost(ctx context.Context, keeper netdriver.HostKeeper) {
+	for s.take(ctx) == nil {
+		if keeper.KeepHost(ctx) && !s.looked.IsZero() {
+			s.looked = time.Time{}
+			s.hostWake()
+		}
+		s.give()
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(keepEvery):
+		}
+	}
 }
 
 // pass is one of the loop's. When something may be missing there is another one once that is decided.

@@ -144,6 +144,14 @@ type FlowCounter interface {
 	Flows(vpc *VPC) ([]Flow, error)
 }
 
+// HostKeeper is implemented by a driver that shares the host's firewall and settings with other software.
+type HostKeeper interface {
+	// KeepHost adapts to what that software has changed since the last call. It is cheap enough to call every few
+	// seconds, but not concurrently with the methods of Driver. damaged means that something applied is gone, and
+	// needs a Plan with Observe.
+	KeepHost(ctx context.Context) (damaged bool)
+}
+
 // Space is a network namespace without a name: it ends with its Close, or with the process.
 type Space interface {
 	// Path is where the process can open it, as for Plug.

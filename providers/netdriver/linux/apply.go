@@ -47,6 +47,9 @@ func (d *Driver) Apply(ctx context.Context, actions []netdriver.Action) error {
 	if err := d.endForbidden(ctx); err != nil {
 		errs = append(errs, err)
 	}
+	if !d.firewall.current {
+		d.syncFirewall(ctx)
+	}
 	if len(errs) > 0 {
 		d.have = nil // the next plan looks at what there is
 		return errors.Join(errs...)
@@ -246,14 +249,9 @@ func ignoreNoLink(err error) error {
 func (d *Driver) applySpace(c change) error {
 	if c.vpc == "" {
 		if c.op == netdriver.OpRemove {
-			return nil // others may rely on it by now
+			return d.releaseForwarding(familyNamed(c.name))
 		}
-		return d.host.do(func() error {
-			if familyNamed(c.name) == ipv6 {
-				return forward6(d.opts.Uplink)
-			}
-			return writeSettings(hostSettings)
-		})
+		return d.enableForwarding(familyNamed(c.name))
 	}
 	path := d.spacePath(c.vpc)
 	if c.op != netdriver.OpChange {

@@ -1,5 +1,5 @@
-// Package linux is the network driver "linux": VPCs out of what the kernel has, with no daemon beside ours
-// and no program run.
+// Package linux is the network driver "linux": VPCs out of what the kernel has, with no daemon beside ours.
+// The only program it runs is iptables, on hosts that use it.
 //
 // An AWS VPC is layer 3 and has no broadcast, so it is built as such. Each VPC has a network namespace on
 // each host that has a port of it, whence equal addresses in two VPCs never meet:
@@ -28,5 +28,6 @@
 // whoever changed it. Objects of the model that are the same pointer as last time keep their items.
 //
 // In a VPC's namespace everything is ours. In the host's own, ours are the devices whose alias begins with
-// "spinifex ", routes of protocol 83 and the nftables table spinifex; all else is left alone.
+// "spinifex ", routes of protocol 83, the nftables tables spinifex and spinifex_forwarding, and the iptables chains
+// SPINIFEX-FORWARD and SPINIFEX-INPUT; all else is left alone.
 package linux

@@ -96,6 +96,8 @@ type Driver struct {
 	vpcs map[string]*netdriver.VPC
 	// judged are those without a flow that their rules forbid. A new process knows of none.
 	judged map[string]bool
+	// firewall is what the last plan needs of the host's own firewall.
+	firewall hostFirewall
 }
 
 var (
@@ -103,6 +105,7 @@ var (
 	_ netdriver.Inside = (*Driver)(nil)
 
 	_ netdriver.FlowCounter = (*Driver)(nil)
+	_ netdriver.HostKeeper  = (*Driver)(nil)
 )
 
 // New opens the host's network.
@@ -213,6 +216,7 @@ func (d *Driver) Plan(_ context.Context, want *netdriver.Host, opts netdriver.Pl
 		d.vpcs[v.ID] = v
 	}
 	d.planned = next
+	d.planFirewall(want, opts)
 	look, all := opts.Observe || d.have == nil, d.unpruned
 	d.unpruned = !opts.Prune
 	if look {

@@ -152,36 +152,6 @@ const vpcWithout6 = `net/ipv6/conf/all/forwarding 0`
 // portSettings are those of a port's device: it answers ARP for other ports at once.
 func portSettings(device string) string { return "net/ipv4/neigh/" + device + "/proxy_delay 0" }
 
-// hostSettings are those that the host's own namespace needs for elastic IPs.
-const hostSettings = `net/ipv4/ip_forward 1`
-
-// forward6 has the host forward IPv6, and answer for others' addresses on its uplink. A host that forwards does not listen
-// to routers any more, unless it is told to: those that it has listened to gave it its own way out.
-func forward6(uplink string) error {
-	listening, err := filepath.Glob("/proc/sys/net/ipv6/conf/*/accept_ra")
-	if err != nil {
-		return err
-	}
-	for _, path := range listening {
-		if now, err := os.ReadFile(path); err != nil || strings.TrimSpace(string(now)) != "1" {
-			continue
-		}
-		if err := os.WriteFile(path, []byte("2"), 0); err != nil && !errors.Is(err, os.ErrNotExist) {
-			return err
-		}
-	}
-	return writeSettings(hostSettings6(uplink))
-}
-
-// hostSettings6 are what the host's own namespace needs for gateways of VPCs with IPv6.
-func hostSettings6(uplink string) string {
-	settings := "net/ipv6/conf/all/forwarding 1"
-	if uplink != "" {
-		settings += "\nnet/ipv6/conf/" + uplink + "/proxy_ndp 1\nnet/ipv6/neigh/" + uplink + "/proxy_delay 0"
-	}
-	return settings
-}
-
 // readSettings tells whether the calling thread's namespace has the settings.
 func readSettings(settings string) bool {
 	for line := range strings.Lines(settings) {

@@ -264,12 +264,13 @@ func observeSets(conn *nftables.Conn, table *nftables.Table, id string, have sta
 func (d *Driver) observeHost(have state) error {
 	s := d.host
 	spec := map[family]string{ipv4: "settings differ", ipv6: "settings differ"}
+	owned := map[family]bool{}
 	if err := s.do(func() error {
-		if readSettings(hostSettings) {
-			spec[ipv4] = spaceWith4
-		}
-		if readSettings(hostSettings6(d.opts.Uplink)) {
-			spec[ipv6] = spaceWith4
+		for f := range spec {
+			owned[f] = readForwarding(f) == forwardingOurs
+			if d.forwards(f) {
+				spec[f] = spaceWith4
+			}
 		}
 		return nil
 	}); err != nil {
@@ -301,7 +302,7 @@ func (d *Driver) observeHost(have state) error {
 		return err
 	}
 	for f, spec := range spec {
-		if _, ok := have[key{"", kindTable, f.name(tableName)}]; ok {
+		if _, ok := have[key{"", kindTable, f.name(tableName)}]; ok || owned[f] {
 			have.add(found("", kindSpace, f.name(""), spec)) // the setting is ours only where we needed it
 		}
 	}

@@ -22,6 +22,7 @@ contents:
   - {src: share/fish/vendor_completions.d/spinifex.fish, dst: /usr/share/fish/vendor_completions.d/spinifex.fish}
   - {src: share/zsh/site-functions/_spinifex, dst: /usr/share/zsh/vendor-completions/_spinifex, packager: deb}
   - {src: share/zsh/site-functions/_spinifex, dst: /usr/share/zsh/site-functions/_spinifex, packager: rpm}
+  - {src: packaging/ufw-profile, dst: /etc/ufw/applications.d/spinifex, type: config|noreplace, packager: deb}
 scripts:
   postinstall: packaging/postinstall
   preremove: packaging/preremove
@@ -32,7 +33,7 @@ deb:
 overrides:
   deb:
     depends: [debconf | debconf-2.0, passwd]
-    recommends: [ca-certificates, e2fsprogs, mmdebstrap, runc]
+    recommends: [ca-certificates, debian-archive-keyring, e2fsprogs, mmdebstrap, runc]
     suggests: [awscli, qemu-system-x86, qemu-utils]
   rpm:
     depends: [/usr/sbin/groupadd]

@@ -133,8 +133,11 @@ var importRules = []importRule{
 	},
 	{
 		From: "tests/...", Allow: []string{"foundation/...", "domains/all", "domains/*/*api", "runtime/node", "internal/...", "tests/..."},
-		AllowTests: []string{"providers/objectstore/...", "domains/...", "providers/container/containertest", "providers/netdriver"},
-		Why:        "end-to-end tests use the product from outside; nothing imports them",
+		AllowTests: []string{
+			"providers/objectstore/...", "domains/...", "providers/container/containertest", "providers/netdriver",
+			"providers/machine/appliance", "providers/machine/image",
+		},
+		Why: "end-to-end tests use the product from outside; nothing imports them",
 	},
 }
 

@@ -55,13 +55,13 @@ push_image() {
 }
 
 test "$(stat -fc %T $cgroups)" = cgroup2fs
-cat $cgroups/cgroup.subtree_control
+test "$(grep -cw cpu $cgroups/cgroup.subtree_control)" = 0
 neighbour outside 192.0.2
 neighbour storage 198.51.100
 ip route add default via 192.0.2.2
 
 dpkg -i spinifex.deb
-systemctl enable --no-reload --now spinifex
+systemctl enable --now spinifex
 await spinifex env
 eval "$(spinifex env --shell sh)"
 keys=$(awk '/^aws_(access_key_id|secret_access_key)/ { print $3 }' "$AWS_SHARED_CREDENTIALS_FILE" | head -2 | paste -sd:)

@@ -19,19 +19,41 @@ import (
 // caName is the identifier of the cloud's certificate authority.
 const caName = "spinifex-ca"
 
-func (s *Service) releasesLike(engine, version *string) catalog.Releases {
-	return slices.DeleteFunc(slices.Clone(s.Releases), func(r catalog.Release) bool {
-		return !matches(engine, r.Engine) || !matches(version, r.Version) && !matches(version, r.Major())
-	})
+// releasesLike returns the releases that match a request, with the exact version that one of the caller's databases
+// reports if the request names it. With allReported, a request without a version gets all such versions.
+func (s *Service) releasesLike(ctx context.Context, call *aws.Call, engine, version *string,
+	allReported bool) (catalog.Releases, error) {
+	account, err := s.read(ctx, call)
+	if err != nil {
+		return nil, err
+	}
+	var found catalog.Releases
+	for _, r := range s.releases() {
+		if matches(engine, r.Engine) && (matches(version, r.Version) || matches(version, r.Major())) {
+			found = append(found, r)
+		}
+	}
+	for r := range s.reportedReleases(account) {
+		if matches(engine, r.Engine) && (value(version) == r.Version || value(version) == "" && allReported) {
+			found = append(found, r)
+		}
+	}
+	return found, nil
 }
 
 // DescribeDBEngineVersions lists the releases and what they upgrade to.
-func (s *Service) DescribeDBEngineVersions(_ context.Context, call *aws.Call,
+func (s *Service) DescribeDBEngineVersions(ctx context.Context, call *aws.Call,
 	in *api.DescribeDBEngineVersionsMessage) (*api.DBEngineVersionMessage, error) {
+	// Terraform's data source needs a family or a major version to match one release, whatever databases exist.
+	releases, err := s.releasesLike(ctx, call, in.Engine, in.EngineVersion, value(in.DBParameterGroupFamily) == "")
+	if err != nil {
+		return nil, err
+	}
+	offered := s.releases()
 	var all []api.DBEngineVersion
-	for _, r := range s.releasesLike(in.Engine, in.EngineVersion) {
-		usual, _ := s.Releases.Find(r.Engine, value(in.EngineVersion))
-		if !matches(in.DBParameterGroupFamily, r.Family()) || value(in.DefaultOnly) && r != usual {
+	for _, r := range releases {
+		usual, hasDefault := s.findRelease(r.Engine, value(in.EngineVersion))
+		if !matches(in.DBParameterGroupFamily, r.Family()) || value(in.DefaultOnly) && hasDefault && r != usual {
 			continue
 		}
 		out := api.DBEngineVersion{
@@ -42,7 +64,7 @@ func (s *Service) DescribeDBEngineVersions(_ context.Context, call *aws.Call,
 			SupportsReadReplica: new(r.Engine != catalog.Aurora), SupportedCACertificateIdentifiers: []string{caName},
 			SupportsCertificateRotationWithoutRestart: new(true), ValidUpgradeTarget: []api.UpgradeTarget{},
 		}
-		for _, to := range s.Releases {
+		for _, to := range offered {
 			if major := to.Major() != r.Major(); r.UpgradesTo(to) {
 				out.ValidUpgradeTarget = append(out.ValidUpgradeTarget, api.UpgradeTarget{
 					Engine: &to.Engine, EngineVersion: &to.Version, IsMajorVersionUpgrade: &major, AutoUpgrade: new(!major),
@@ -64,12 +86,16 @@ func (s *Service) DescribeOrderableDBInstanceOptions(ctx context.Context, call *
 	if err != nil {
 		return nil, resource.StoreError(signingName, err)
 	}
+	releases, err := s.releasesLike(ctx, call, in.Engine, in.EngineVersion, false)
+	if err != nil {
+		return nil, err
+	}
 	var all []api.OrderableDBInstanceOption
 	for _, class := range catalog.Classes() {
 		fits := slices.ContainsFunc(nodes, func(n machinesapi.Node) bool {
 			return n.Largest.Memory >= class.Memory && n.Largest.MilliCPU >= 1000*class.VCPUs
 		})
-		for _, r := range s.releasesLike(in.Engine, in.EngineVersion) {
+		for _, r := range releases {
 			if fits && matches(in.DBInstanceClass, class.Name) && matches(in.LicenseModel, *licenseOf(r)) {
 				all = append(all, s.orderable(r, class.Name)...)
 			}

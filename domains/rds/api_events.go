@@ -69,7 +69,7 @@ func (s *Service) DescribePendingMaintenanceActions(ctx context.Context, call *a
 		if d.clustered() {
 			one, arn = due{Cluster: &d.Cluster}, clusters.arn(call, d.Cluster)
 		}
-		if to, ok := d.autoUpgrade(now, s.Releases); ok && matches(in.ResourceIdentifier, arn) {
+		if to, ok := d.autoUpgrade(now, s.releases()); ok && matches(in.ResourceIdentifier, arn) {
 			last, _ := mustWindow(d.MaintenanceWindow).opened(time.Now())
 			one.actions.ResourceIdentifier = &arn
 			one.actions.PendingMaintenanceActionDetails = []api.PendingMaintenanceAction{{Action: new("db-upgrade"),

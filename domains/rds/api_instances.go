@@ -3,6 +3,7 @@ package rds
 import (
 	"cmp"
 	"context"
+	"regexp"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/rds"
@@ -36,6 +37,9 @@ func (s *Service) DescribeDBInstances(ctx context.Context, call *aws.Call,
 		return nil, err
 	}
 	q := query{instances.name(call, in.DBInstanceIdentifier), in.Filters, in.MaxRecords, in.Marker}
+	if id := resourceIDIn(in); id != "" {
+		q.id = cmp.Or(nameOfResource(now, id), q.id)
+	}
 	var all []api.DBInstance
 	for d := range records.Each[database](now) {
 		for _, i := range d.Instances {
@@ -48,6 +52,27 @@ func (s *Service) DescribeDBInstances(ctx context.Context, call *aws.Call,
 		"db-instance-id=DBInstanceIdentifier db-cluster-id=DBClusterIdentifier dbi-resource-id=DbiResourceId engine=Engine",
 		func(i *api.DBInstance) string { return *i.DBInstanceIdentifier }, all)
 	return &api.DBInstanceMessage{DBInstances: page, Marker: next}, err
+}
+
+var dbiResourceID = regexp.MustCompile(`^db-[A-Z2-7]{26}$`)
+
+// resourceIDIn returns the DbiResourceId that a DescribeDBInstances request has in place of a name, "" for any other.
+func resourceIDIn(request any) string {
+	in, ok := request.(*api.DescribeDBInstancesMessage)
+	if !ok || !dbiResourceID.MatchString(value(in.DBInstanceIdentifier)) {
+		return ""
+	}
+	return *in.DBInstanceIdentifier
+}
+
+// nameOfResource returns the name of the instance with a DbiResourceId, "" if there is none.
+func nameOfResource(account *records.Snapshot, id string) string {
+	for d := range records.Each[database](account) {
+		if i := d.instance(id); i != nil {
+			return i.Name
+		}
+	}
+	return ""
 }
 
 // ModifyDBInstance changes an instance. Class, storage, Multi-AZ, version and the end of backups wait for the

@@ -113,9 +113,9 @@ func (s *Service) DeleteDBClusterParameterGroup(ctx context.Context, call *aws.C
 // DescribeEngineDefaultParameters lists the parameters of a family.
 func (s *Service) DescribeEngineDefaultParameters(ctx context.Context, call *aws.Call,
 	in *api.DescribeEngineDefaultParametersMessage) (*api.DescribeEngineDefaultParametersResult, error) {
-	r, ok := s.Releases.OfFamily(value(in.DBParameterGroupFamily))
+	r, ok := s.releases().OfFamily(value(in.DBParameterGroupFamily))
 	if !ok {
-		return nil, invalid("A family is an engine with its major version; this cloud has %s.", s.Releases)
+		return nil, invalid("A family is an engine with its major version; this cloud has %s.", s.releases())
 	}
 	q := query{defaultGroup(parameterGroups, r).Name, in.Filters, in.MaxRecords, in.Marker}
 	page, next, err := s.listParameters(ctx, call, parameterGroups, nil, q)

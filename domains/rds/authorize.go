@@ -44,6 +44,9 @@ func member(message any, name string) string {
 // resourcesOf returns the ARNs of all that a call names, spelled as they are stored.
 func resourcesOf(operation string) func(*aws.Call, any) []string {
 	return func(call *aws.Call, in any) (arns []string) {
+		if resourceIDIn(in) != "" {
+			return nil // instanceByID supplies the ARN
+		}
 		for _, n := range named {
 			if name := member(in, n.member); name != "" {
 				arns = append(arns, n.noun.arn(call, n.noun.name(call, &name)))
@@ -61,6 +64,24 @@ func resourcesOf(operation string) func(*aws.Call, any) []string {
 		}
 		return arns
 	}
+}
+
+// instanceByID resolves an instance that is described by its resource id, so that policies on its name hold.
+func instanceByID(call *aws.Call, in any, lookup aws.Lookup) (aws.Implied, error) {
+	id := resourceIDIn(in)
+	if id == "" {
+		return aws.Implied{}, nil
+	}
+	out, err := lookup(signingName, api.OpDescribeDBInstances, &api.DescribeDBInstancesMessage{
+		Filters: []api.Filter{{Name: new("dbi-resource-id"), Values: []string{id}}},
+	})
+	arn := instances.arn(call, instances.name(call, &id))
+	if err == nil {
+		if found := out.(*api.DBInstanceMessage).DBInstances; len(found) > 0 {
+			arn = *found[0].DBInstanceArn
+		}
+	}
+	return aws.Implied{Resources: []string{arn}}, err
 }
 
 // sourceByID adds the source of a restore that is named by its resource id, so that policies on its name hold.

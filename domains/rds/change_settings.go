@@ -231,17 +231,18 @@ func (c *change) chooseGroup(field *string, n noun, asked *string, r catalog.Rel
 
 // release finds what is asked for. Debian's packages also go by the exact version that a database has reported.
 func (c *change) release(engine, version string) (catalog.Release, error) {
-	if r, ok := c.Releases.Find(engine, version); ok {
+	if r, ok := c.findRelease(engine, version); ok {
 		return r, nil
 	}
-	if _, ok := c.Releases.Find(engine, ""); !ok {
-		return catalog.Release{}, invalid("Invalid DB engine %s. This cloud has %s.", resource.Clip(engine), c.Releases)
+	if _, ok := c.findRelease(engine, ""); !ok {
+		return catalog.Release{}, invalid("Invalid DB engine %s. This cloud has %s.",
+			resource.Clip(engine), c.releases())
 	}
-	if d := records.First(c.account(), func(d *database) bool { return d.Engine == engine && d.Running == version }); d != nil {
-		return d.Release, nil
+	if r, ok := c.reportedReleases(c.account())[catalog.Release{Engine: engine, Version: version}]; ok {
+		return r, nil
 	}
 	return catalog.Release{}, conflicting("Cannot find version %s for %s. This cloud has %s.",
-		resource.Clip(version), engine, c.Releases)
+		resource.Clip(version), engine, c.releases())
 }
 
 // sameVersion reports whether the request names no other version than the database has.

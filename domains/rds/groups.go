@@ -39,7 +39,7 @@ func defaultGroup(n noun, r catalog.Release) *group {
 // groups returns an account's groups of a type by name, with the default ones.
 func (s *Service) groups(now *records.Snapshot, n noun) map[string]*group {
 	all := map[string]*group{}
-	for _, r := range s.Releases {
+	for _, r := range s.releases() {
 		if g := defaultGroup(n, r); n != subnetGroups && (n != clusterGroups || r.Engine == catalog.Aurora) {
 			all[g.Name] = g
 		}
@@ -77,9 +77,10 @@ func (s *Service) createGroup(ctx context.Context, call *aws.Call, n noun, g *gr
 	if err := cmp.Or(nameErr, tagsErr, g.describe(description)); err != nil {
 		return err
 	}
-	if r, ok := s.Releases.OfFamily(g.Family); n != subnetGroups && (!ok || n == clusterGroups && r.Engine != catalog.Aurora) {
+	r, ok := s.releases().OfFamily(g.Family)
+	if n != subnetGroups && (!ok || n == clusterGroups && r.Engine != catalog.Aurora) {
 		return invalid("%s is not a valid family of a %s. A family is an engine with its major version; this cloud has %s.",
-			resource.Clip(g.Family), n.title, s.Releases)
+			resource.Clip(g.Family), n.title, s.releases())
 	}
 	_, err := mutate(ctx, s, call, func(c *change) (none, error) {
 		if findGroup(c.account(), n, g.Name) != nil {

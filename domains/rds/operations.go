@@ -78,6 +78,9 @@ func (s *Service) operations() []aws.Operation {
 func reads[In, Out any](name string, h func(context.Context, *aws.Call, In) (Out, error)) aws.Operation {
 	o := aws.NewOperation(signingName, name, false, nil, h)
 	o.Resources, o.Conditions = resourcesOf(name), conditionsOf
+	if name == api.OpDescribeDBInstances {
+		o.Prepare = instanceByID
+	}
 	return o
 }
 

@@ -3,6 +3,7 @@ package rds
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -29,14 +30,17 @@ func (g *group) changeParameters(asked []api.Parameter, reset bool) error {
 		g.Values = map[string]setting{}
 	}
 	for _, a := range asked {
-		p, known := catalog.Parameters(g.Family)[strings.ToLower(value(a.ParameterName))]
+		name := strings.ToLower(value(a.ParameterName))
+		p, known := catalog.Parameters(g.Family)[name]
+		_, isSet := g.Values[name]
 		switch method := value(a.ApplyMethod); {
+		case reset && isSet: // also one that the family does not have
+			delete(g.Values, name)
 		case !known:
 			return invalid("Could not find parameter with name: %s", resource.Clip(value(a.ParameterName)))
 		case !p.Modifiable:
 			return invalid("The parameter %s cannot be modified.", p.Name)
-		case reset:
-			delete(g.Values, p.Name)
+		case reset: // it has its default already
 		case method != immediate && method != pendingReboot:
 			return invalid("The ApplyMethod of %s must be %s or %s.", p.Name, immediate, pendingReboot)
 		case p.Static && method == immediate:
@@ -62,6 +66,19 @@ func (g *group) resetParameters(asked []api.Parameter, all *bool) error {
 	return g.changeParameters(asked, true)
 }
 
+// parameters returns the parameters of the group's family, and any others that have a value in the group: earlier
+// releases accepted one list for all versions, and users must see such a value to reset it.
+func (g *group) parameters() map[string]catalog.Parameter {
+	all := maps.Clone(catalog.Parameters(g.Family))
+	for name := range g.Values {
+		if _, known := all[name]; !known {
+			all[name] = catalog.Parameter{Name: name, Type: "string",
+				Description: "This engine version does not have the parameter. Reset it."}
+		}
+	}
+	return all
+}
+
 // listParameters returns a page of the parameters of the group that q names.
 func (s *Service) listParameters(ctx context.Context, call *aws.Call, n noun, source *string,
 	q query) ([]api.Parameter, *string, error) {
@@ -78,7 +95,7 @@ func (s *Service) listParameters(ctx context.Context, call *aws.Call, n noun, so
 	}
 	var all []api.Parameter
 	managed := supervisor.ManagedParameters(catalog.SoftwareOf(g.Family))
-	for _, p := range catalog.Parameters(g.Family) {
+	for _, p := range g.parameters() {
 		out := api.Parameter{ParameterName: &p.Name, ParameterValue: resource.Optional(p.Default), DataType: &p.Type,
 			Description: resource.Optional(p.Description), AllowedValues: resource.Optional(p.Allowed()),
 			IsModifiable: &p.Modifiable, Source: new("engine-default"), ApplyType: new("dynamic"), ApplyMethod: new(pendingReboot)}

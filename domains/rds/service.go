@@ -39,8 +39,13 @@ type Deps struct {
 	Logs       logsapi.Writer
 	Identities Identities
 	// CA signs the servers' certificates.
-	CA       *pki.CA
+	CA *pki.CA
+	// Releases are offered from the start, and the newest of each engine is its default.
 	Releases catalog.Releases
+	// SuitesEnabled reports whether every node can install the packages of any Debian release.
+	SuitesEnabled func() bool
+	// DefaultVersions overrides the default version of catalog.Postgres or catalog.MariaDB. It may be nil.
+	DefaultVersions map[string]string
 	// Zones are the names of the availability zones.
 	Zones []string
 }

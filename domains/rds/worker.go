@@ -149,7 +149,7 @@ func (h *helm) steer(ctx context.Context, now *records.Snapshot, d *database) er
 	seen, after := h.sightings(), d
 	err := h.edit(ctx, func(tx *records.Tx, d *database) error {
 		after = d
-		return (&plan{database: d, tx: tx, seen: seen, now: time.Now().UTC(), releases: h.Releases}).decide()
+		return (&plan{database: d, tx: tx, seen: seen, now: time.Now().UTC(), releases: h.releases()}).decide()
 	})
 	if err == nil && after.Serial != d.Serial {
 		h.term.Log.Debug("database changed", "database", d.name(), "status", after.Status, "primary", after.Primary,

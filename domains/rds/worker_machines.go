@@ -1,6 +1,7 @@
 package rds
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/netip"
@@ -76,7 +77,7 @@ func machineSpec(release catalog.Release, className string) machinesapi.Spec {
 	class := catalog.FindClass(className)
 	return machinesapi.Spec{
 		Owner: signingName, Driver: "container", Helper: true, Command: []string{machinesapi.HelperPath, supervisor.Command},
-		Image:     machinesapi.Image{Reference: release.Image, Packages: release.Packages()},
+		Image:     machinesapi.Image{Reference: release.Image, Packages: release.Packages(), Suite: release.Suite()},
 		Resources: machinesapi.Resources{MilliCPU: 1000 * class.VCPUs, Memory: class.Memory},
 		Restart:   machinesapi.RestartAlways, StopTimeout: 2 * time.Minute,
 	}
@@ -107,7 +108,11 @@ func (p *provider) keep(ctx context.Context, now *records.Snapshot, d *database,
 	if err != nil {
 		return err
 	}
-	spec := machineSpec(s.Release, d.instanceOf(s).Class)
+	spec := machineSpec(d.releaseOf(s), d.instanceOf(s).Class)
+	if m != nil { // a machine's image cannot change, but an older node may have dropped its suite
+		spec.Image.Packages = m.Spec.Image.Packages
+		spec.Image.Suite = cmp.Or(m.Spec.Image.Suite, spec.Image.Suite)
+	}
 	spec.Name, spec.Revision, spec.Stopped, spec.Starts = s.Name, d.Serial, !want.runs, value(m).Spec.Starts
 	spec.Placement = machinesapi.Placement{Strategy: machinesapi.Spread, Group: "rds-" + d.Lineage}
 	spec.Ports = []machinesapi.Port{{Interface: nic.ID, Device: "eth0"}}

@@ -59,7 +59,7 @@ func newService(t *testing.T) *Service {
 	bucket := kvstore.Open(js, Bucket)
 	s := New(Deps{
 		Host:     domainapi.Host{Bucket: func(string) *kvstore.Bucket { return bucket }, Sealer: sealer},
-		Machines: roomy{}, Networks: roomy{}, Zones: []string{"a"},
+		Machines: roomy{}, Networks: roomy{}, Zones: []string{"a"}, SuitesEnabled: func() bool { return true },
 		Releases: catalog.NewReleases("bookworm", []catalog.Release{{Engine: catalog.Postgres, Version: "16.3", Image: "16"}}),
 	})
 	var running sync.WaitGroup
@@ -181,7 +181,7 @@ func (w *world) reconcile(rounds int) bool {
 				d, at := records.Edit[database](tx, old.Account, old.ID), time.Now().UTC().Add(w.ahead)
 				w.backUp(tx, d, at)
 				expireBackups(tx, d.Account, at)
-				return none{}, (&plan{d, tx, w.sightings(d), at, w.Releases}).decide()
+				return none{}, (&plan{d, tx, w.sightings(d), at, w.releases()}).decide()
 			}, old.Account)
 			w.known = nil
 			require.NoError(w.t, err)

@@ -101,7 +101,7 @@ type Config struct {
 	GC        struct{ Interval time.Duration }
 	Objects   Objects
 	Logs      Logs
-	RDS       struct{ Images []EngineImage }
+	RDS       RDS
 	Telemetry struct {
 		Listen string
 		// OTLP is the URL of the collector that traces are sent to, empty for none.

@@ -7,12 +7,38 @@ import (
 	"strings"
 )
 
+// RDS is the section of databases.
+type RDS struct {
+	Images []EngineImage
+	// DefaultVersions maps "postgres" or "mariadb" to the version of a database that is created without one.
+	DefaultVersions map[string]string
+}
+
 // EngineImage is a version of a database engine that runs from an OCI image.
 type EngineImage struct{ Engine, Version, Reference string }
 
 var engineImage = regexp.MustCompile(`^(postgres:(?:1[5-9]|[2-9]\d)\.\d+|mariadb:\d\d\.\d+\.\d+)=([\w.:/@-]+)$`)
 
-func rdsSettings() []setting { return []setting{{key: "rds.images", set: setEngineImages}} }
+var engineVersion = regexp.MustCompile(`^(postgres|mariadb):(\d+(?:\.\d+){0,2})$`)
+
+func rdsSettings() []setting {
+	return []setting{{key: "rds.images", set: setEngineImages}, {key: "rds.default_versions", set: setDefaultVersions}}
+}
+
+func setDefaultVersions(c *Config, v string) error {
+	c.RDS.DefaultVersions = nil
+	for _, entry := range strings.Fields(strings.ReplaceAll(v, ",", " ")) {
+		m := engineVersion.FindStringSubmatch(entry)
+		if m == nil || c.RDS.DefaultVersions[m[1]] != "" {
+			return errors.New("want ENGINE:VERSION at most once for each engine, such as postgres:17, mariadb:11.8")
+		}
+		if c.RDS.DefaultVersions == nil {
+			c.RDS.DefaultVersions = map[string]string{}
+		}
+		c.RDS.DefaultVersions[m[1]] = m[2]
+	}
+	return nil
+}
 
 func setEngineImages(c *Config, v string) error {
 	c.RDS.Images = nil

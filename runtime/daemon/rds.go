@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"os"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/rds/catalog"
 	"github.com/mulgadc/spinifex/domains/rds/supervisor"
 	"github.com/mulgadc/spinifex/foundation/seal"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 )
 
 // SupervisorCommand is the argument with which a database's machine starts this program.
@@ -28,8 +30,16 @@ func (p *process) newRDS(deps rds.Deps) (_ *rds.Service, err error) {
 	for _, letter := range p.cfg.AWS.Zones {
 		deps.Zones = append(deps.Zones, deps.Region+letter)
 	}
-	osRelease, _ := os.ReadFile("/etc/os-release") // without it appliances are built from Debian stable
+	osRelease, _ := os.ReadFile("/etc/os-release") // without it the host counts as not Debian 12
 	deps.Releases = catalog.NewReleases(string(osRelease), images)
+	deps.SuitesEnabled = func() bool { return p.formats.Enabled(formats.ApplianceSuites) }
+	deps.DefaultVersions = p.cfg.RDS.DefaultVersions
+	offered := deps.Releases.WithAllSuites()
+	for engine, version := range deps.DefaultVersions {
+		if _, ok := offered.Find(engine, version); !ok {
+			return nil, fmt.Errorf("rds.default_versions: no version %s of %s; want one of %s", version, engine, offered)
+		}
+	}
 	deps.Logs, deps.Identities = p.newLogs(deps.Host), p.directory(deps.Sealer)
 	deps.CA, err = apiCA(deps.Sealer)
 	return rds.New(deps), err

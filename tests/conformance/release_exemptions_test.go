@@ -33,6 +33,10 @@ func releaseExemptions() []fixture.Exemption {
 		{"s3", "GetObjectAttributes", "ObjectParts.PartNumberMarker", "only for composite checksums"},
 		{"s3", "GetObjectAttributes", "ObjectParts.Parts", "only for composite checksums"},
 
+		{"rds", "DescribeDBClusterParameterGroups", "DBClusterParameterGroups+", "new versions have default groups"},
+		{"rds", "DescribeDBParameterGroups", "DBParameterGroups+", "new versions have default groups"},
+		{"rds", "DescribeOptionGroups", "OptionGroupsList+", "new versions have default groups"},
+
 		{"service-quotas", "*", "Quotas+", "services gain quotas"},
 		{"service-quotas", "ListServices", "Services+", "new services have quotas"},
 	}

@@ -33,3 +33,40 @@ func TestFindRelease(t *testing.T) {
 		assert.Equal(t, want, found.Version, asked)
 	}
 }
+
+func TestParameters_PerVersion(t *testing.T) {
+	for _, c := range []struct {
+		family, name string
+		modifiable   bool
+	}{
+		{"postgres15", "old_snapshot_threshold", true}, {"postgres15", "transaction_timeout", false},
+		{"postgres16", "old_snapshot_threshold", true}, {"postgres17", "old_snapshot_threshold", false},
+		{"postgres17", "transaction_timeout", true}, {"aurora-postgresql17", "transaction_timeout", true},
+		{"postgres18", "transaction_timeout", true}, {"postgres17", "transaction_read_only", false},
+		{"postgres17", "synchronized_standby_slots", false}, {"postgres17", "rds.force_ssl", true},
+		{"mariadb10.6", "innodb_defragment", true}, {"mariadb10.11", "innodb_defragment", true},
+		{"mariadb11.8", "innodb_defragment", false}, {"mariadb11.8", "transaction_isolation", true},
+		{"mariadb11.8", "max_binlog_total_size", false}, // it would delete logs that are not archived yet
+	} {
+		assert.Equal(t, c.modifiable, Parameters(c.family)[c.name].Modifiable, "%s of %s", c.name, c.family)
+	}
+}
+
+func TestWithAllSuites(t *testing.T) {
+	for _, host := range []string{"VERSION_CODENAME=bookworm", "VERSION_CODENAME=trixie", "ID=ubuntu"} {
+		suites := map[string]string{}
+		for _, r := range NewReleases(host, nil).WithAllSuites() {
+			suites[r.Family()] = r.Suite()
+			assert.Greater(t, len(Parameters(r.Family())), 300, r.Family())
+		}
+		assert.Equal(t, map[string]string{
+			"postgres15": "bookworm", "aurora-postgresql15": "bookworm", "mariadb10.11": "bookworm",
+			"postgres17": "trixie", "aurora-postgresql17": "trixie", "mariadb11.8": "trixie",
+		}, suites, host)
+	}
+
+	image := Release{Postgres, "17.6", "postgres:17.6"}
+	found, _ := NewReleases("bookworm", []Release{image}).WithAllSuites().Find(Postgres, "17")
+	assert.Equal(t, image, found, "a major version keeps its image")
+	assert.Empty(t, found.Suite())
+}

@@ -1,7 +1,7 @@
 package catalog
 
 import (
-	_ "embed"
+	"embed"
 	"fmt"
 	"regexp"
 	"slices"
@@ -11,26 +11,24 @@ import (
 	"unicode"
 )
 
-var (
-	//go:embed postgres.tsv
-	postgresList string
-	//go:embed mariadb.tsv
-	mariaDBList string
-)
+// lists has a file for each packaged major version, named like its family.
+//
+//go:embed *.tsv
+var lists embed.FS
 
 // What users may not set: whatever durability, replication, TLS and the supervisor depend on. Of the parameters that
 // take free text, which may name files and commands, only those that are listed may be set.
 var (
 	postgresFixed = regexp.MustCompile(`^(fsync|full_page_writes|port|ssl|hot_standby|wal_level|wal_sync_method|` +
 		`data_sync_retry|max_wal_senders|max_replication_slots|superuser_reserved_connections|unix_socket_.*|bonjour|` +
-		`db_user_namespace|recovery_.*|wal_(sender|receiver|retrieve)_.*|transaction_.*|exit_on_error|` +
-		`ssl_passphrase.*|.*shared_memory_type)$`)
+		`db_user_namespace|recovery_.*|wal_(sender|receiver|retrieve)_.*|exit_on_error|` +
+		`transaction_(deferrable|isolation|read_only)|sync_replication_slots|ssl_passphrase.*|.*shared_memory_type)$`)
 	postgresText = regexp.MustCompile(`^(application_name|client_encoding|datestyle|default_text_search_config|` +
 		`lc_(monetary|numeric|time)|search_path|shared_preload_libraries|ssl_ciphers|timezone)$`)
 	mariaDBFixed = regexp.MustCompile(`^(port|extra_.*|server_id|skip_.*|read_only|sync_binlog|log_bin|log_output|` +
 		`max_binlog_size|.*expire_logs.*|(wsrep|rpl|gtid|slave|relay|replicate|report|debug)_.*|.*encrypt.*|` +
 		`log_slave_updates|innodb_(force_recovery|read_only|page_size|doublewrite|flush_method|use_native_aio|undo_.*)|` +
-		`old_passwords|secure_.*|sql_select_limit)$`)
+		`old_passwords|secure_.*|sql_select_limit|binlog_space_limit|max_binlog_total_size)$`)
 	mariaDBText = regexp.MustCompile(`^(character_set_server|collation_server|init_connect|time_zone)$`)
 )
 
@@ -50,10 +48,16 @@ type Parameter struct {
 }
 
 var parameters = sync.OnceValue(func() map[string]map[string]Parameter {
-	return map[string]map[string]Parameter{
-		Postgres: parse(postgresList+forceSSL, postgresFixed, postgresText),
-		MariaDB:  parse(mariaDBList, mariaDBFixed, mariaDBText),
+	byFamily := map[string]map[string]Parameter{}
+	for _, r := range append(packaged(bookworm), packaged(trixie)...) {
+		list, _ := lists.ReadFile(r.Family() + ".tsv") // a test checks that each exists
+		if r.Engine == MariaDB {
+			byFamily[r.Family()] = parse(string(list), mariaDBFixed, mariaDBText)
+		} else {
+			byFamily[r.Family()] = parse(string(list)+forceSSL, postgresFixed, postgresText)
+		}
 	}
+	return byFamily
 })
 
 func parse(list string, fixed, text *regexp.Regexp) map[string]Parameter {
@@ -69,8 +73,16 @@ func parse(list string, fixed, text *regexp.Regexp) map[string]Parameter {
 	return all
 }
 
-// Parameters are those of a family, by name. The map must not be changed.
-func Parameters(family string) map[string]Parameter { return parameters()[SoftwareOf(family)] }
+// Parameters returns the parameters of a family by name. A major version that comes only from an image gets the list of
+// the closest earlier packaged version, or else the oldest list. The map must not be changed.
+func Parameters(family string) map[string]Parameter {
+	major := strings.TrimLeftFunc(family, func(r rune) bool { return !unicode.IsDigit(r) })
+	listed, _ := packaged(trixie).Find(SoftwareOf(family), "")
+	if CompareVersions(major, listed.Version) < 0 {
+		listed, _ = packaged(bookworm).Find(SoftwareOf(family), "")
+	}
+	return parameters()[listed.Family()]
+}
 
 // Allowed describes the values that the parameter takes; "" is any text.
 func (p Parameter) Allowed() string {

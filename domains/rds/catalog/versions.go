@@ -72,21 +72,62 @@ func CompareVersions(a, b string) int {
 // Releases are those that a cloud offers, oldest first.
 type Releases []Release
 
-// NewReleases returns images together with the packages of the Debian release that appliances are built from, which
-// follows from the text of the host's os-release file.
-func NewReleases(osRelease string, images []Release) Releases {
-	all := Releases{{Engine: Postgres, Version: "17"}, {Engine: MariaDB, Version: "11.8"}}
-	if strings.Contains(osRelease, "bookworm") {
-		all = Releases{{Engine: Postgres, Version: "15"}, {Engine: MariaDB, Version: "10.11"}}
+// The Debian releases that engines are installed from.
+const (
+	bookworm = "bookworm"
+	trixie   = "trixie"
+)
+
+// packaged returns the engine versions that a Debian release ships.
+func packaged(suite string) Releases {
+	if suite == bookworm {
+		return Releases{{Engine: Postgres, Version: "15"}, {Engine: MariaDB, Version: "10.11"}}
 	}
-	all = append(all, images...)
-	for _, r := range all {
+	return Releases{{Engine: Postgres, Version: "17"}, {Engine: MariaDB, Version: "11.8"}}
+}
+
+// Suite is the Debian release that has the Packages. It follows from the version alone, so a database and its
+// snapshots get the same engine on every host.
+func (r Release) Suite() string {
+	if r.Image != "" {
+		return ""
+	}
+	if slices.Contains(packaged(bookworm), Release{Engine: SoftwareOf(r.Engine), Version: r.Major()}) {
+		return bookworm
+	}
+	return trixie
+}
+
+// NewReleases returns the images together with the packages that a host runs even if its Spinifex cannot choose a
+// suite: those of bookworm on Debian 12, and those of trixie elsewhere. osRelease is the text of /etc/os-release.
+func NewReleases(osRelease string, images []Release) Releases {
+	suite := trixie
+	if strings.Contains(osRelease, bookworm) {
+		suite = bookworm
+	}
+	return Releases{}.with(append(packaged(suite), images...))
+}
+
+// WithAllSuites adds the packages of the other Debian releases. A major version that an image already provides is
+// left out, so that a request for that major version keeps its meaning.
+func (all Releases) WithAllSuites() Releases {
+	missing := slices.DeleteFunc(append(packaged(bookworm), packaged(trixie)...), func(r Release) bool {
+		_, offered := all.OfFamily(r.Family())
+		return offered
+	})
+	return all.with(missing)
+}
+
+// with returns a sorted copy with more releases, and with Aurora's counterpart of each new PostgreSQL release.
+func (all Releases) with(more []Release) Releases {
+	out := slices.Concat(all, more)
+	for _, r := range more {
 		if r.Engine == Postgres {
-			all = append(all, Release{Aurora, r.Version, r.Image})
+			out = append(out, Release{Aurora, r.Version, r.Image})
 		}
 	}
-	slices.SortStableFunc(all, func(a, b Release) int { return CompareVersions(a.Version, b.Version) })
-	return all
+	slices.SortStableFunc(out, func(a, b Release) int { return CompareVersions(a.Version, b.Version) })
+	return out
 }
 
 // Find returns the release of that version, or else the newest of that major version, or the newest for "".

@@ -97,7 +97,12 @@ func (m *mariadb) render(c *Config) map[string]string {
 	return map[string]string{"my.cnf": conf.String(), "server.crt": c.Certificate, "server.key": c.Key, "ca.crt": c.CA}
 }
 
-func (m *mariadb) start(ctx context.Context, c *Config) (*server, error) { return m.launch(ctx, c) }
+func (m *mariadb) start(ctx context.Context, c *Config) (*server, error) {
+	if !exists(timeZonesLoaded) {
+		m.reportTimeZones(m.addTimeZones(ctx, c))
+	}
+	return m.launch(ctx, c)
+}
 
 func (m *mariadb) launch(ctx context.Context, c *Config, args ...string) (*server, error) {
 	m.settings, m.certificate, m.passwordID, m.upstream = mariaSettings(c), c.Certificate, "", Peer{}

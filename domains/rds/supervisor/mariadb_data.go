@@ -34,6 +34,7 @@ func (m *mariadb) create(ctx context.Context, c *Config, dump io.Reader) error {
 		script += "; CREATE DATABASE " + quoteName(c.DBName)
 	}
 	return m.privately(ctx, c, func() error {
+		m.reportTimeZones(m.loadTimeZones(ctx))
 		return m.exec(ctx, script, Admin, c.adminPassword(), c.MasterUser, c.Password)
 	})
 }

@@ -19,8 +19,9 @@ import (
 	"github.com/lib/pq"
 )
 
-// adminOptions keep the user's parameters out of management sessions, and passwords out of the log.
-const adminOptions = "-c search_path=pg_catalog -c synchronous_commit=local -c statement_timeout=0 -c lock_timeout=0 " +
+// commonAdminOptions keep the user's parameters out of management sessions, and passwords out of the log.
+const commonAdminOptions = "-c search_path=pg_catalog -c synchronous_commit=local " +
+	"-c statement_timeout=0 -c lock_timeout=0 " +
 	"-c default_transaction_read_only=off -c default_transaction_isolation=read\\\\ committed -c idle_session_timeout=0 " +
 	"-c log_statement=none -c log_min_duration_statement=-1 -c log_min_duration_sample=-1 -c log_duration=off " +
 	"-c log_transaction_sample_rate=0 -c log_min_error_statement=panic -c pg_stat_statements.track=none " +
@@ -67,6 +68,13 @@ func newPostgres(log io.Writer) (engine, *account, error) {
 	return p, a, nil
 }
 
+func (p *postgres) adminOptions() string {
+	if p.major >= 17 {
+		return commonAdminOptions + " -c transaction_timeout=0"
+	}
+	return commonAdminOptions
+}
+
 // Dial implements pq.Dialer. The socket's name changes with the port.
 func (p *postgres) Dial(_, _ string) (net.Conn, error) { return p.DialTimeout("", "", staleAfter) }
 
@@ -77,7 +85,7 @@ func (p *postgres) DialTimeout(_, _ string, timeout time.Duration) (net.Conn, er
 
 func (p *postgres) local(database string) string {
 	return fmt.Sprintf("host=%s port=%d user=%s dbname=%s sslmode=disable options='%s'",
-		runDir, p.port.Load(), Admin, database, adminOptions)
+		runDir, p.port.Load(), Admin, database, p.adminOptions())
 }
 
 func (p *postgres) tool(name string) string {

@@ -165,7 +165,7 @@ func (p *postgres) rewind(ctx context.Context, c *Config) error {
 		return err
 	}
 	// Until its first checkpoint a promoted server shows the old timeline, and pg_rewind would find nothing to do.
-	source := upstreamOf(c) + " options='" + adminOptions + "'"
+	source := upstreamOf(c) + " options='" + p.adminOptions() + "'"
 	if err := p.run(ctx, nil, nil, p.tool("psql"), "--no-psqlrc", "--command=CHECKPOINT", source); err != nil {
 		return err
 	}

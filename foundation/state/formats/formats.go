@@ -15,6 +15,8 @@ import (
 type Feature string
 
 const (
+	// ApplianceSuites lets a database run the packages of another Debian release than its host's.
+	ApplianceSuites Feature = "appliance-suites"
 	// ClusterBucket keeps the cluster's tokens, keys and revocations in their own bucket.
 	ClusterBucket Feature = "cluster-bucket"
 	// FramedBlobs stores blobs in chunks with checksums.
@@ -26,6 +28,7 @@ const (
 // Supported returns the features of this release.
 func Supported() []Feature {
 	return []Feature{
+		ApplianceSuites,
 		ClusterBucket,
 		FramedBlobs,
 		RetireMarkers,

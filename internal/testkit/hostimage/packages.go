@@ -42,7 +42,7 @@ func closure(ctx context.Context, packages []string) (map[string]string, error) 
 				providers[name[1]] = &installed{f[1], f[2], f[3]}
 			}
 		}
-		if f[5] == "yes\n" {
+		if f[5] == "yes\n" || f[1] == "tzdata" { // which every minimal Debian has, although it is not essential
 			wanted = append(wanted, f[1])
 		}
 	}

@@ -81,13 +81,19 @@ func windowFrom(start time.Time) string {
 
 func mariaDB(u *user) {
 	createGroup(u, catalog.MariaDB)
+	u.Do(tune, parameter("time_zone", "Europe/Berlin", "immediate"))
 	t, db := u.T, u.Create("shop", "Engine=mariadb DBParameterGroupName=tuned")
+	assert.Equal(t, "Europe/Berlin", db.SQL("SELECT @@time_zone"))
 	db.SQL("CREATE TABLE orders (id int PRIMARY KEY) SELECT seq AS id FROM seq_1_to_1000")
 	db.Refused("SUPER", "SET GLOBAL sync_binlog = 0")
 	u.Do(tune, parameter("max_connections", "77", "immediate"))
 	db.Until("77", "SELECT @@max_connections")
+	// Like a database of a release that loaded no time zones, it gets them at its next start, here after a crash.
+	db.Shell(`mariadb --defaults-file=/run/rds/my.cnf -u root -e "SET sql_log_bin = 0; TRUNCATE mysql.time_zone_name"`)
+	db.Shell("rm /rdsdbdata/db/rds-time-zones")
 	db.Shell(rdslab.SignalEngine("KILL"))
 	db.Until("1000", countOrders)
+	assert.Equal(t, "12", db.SQL("SELECT hour(convert_tz('2030-01-01 03:00', 'UTC', 'Asia/Tokyo'))"))
 	u.Await("shop", "available")
 
 	u.Do("CreateDBInstanceReadReplica SourceDBInstanceIdentifier=shop DBInstanceIdentifier=replica")

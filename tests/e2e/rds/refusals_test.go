@@ -67,9 +67,11 @@ func refusals(u *user) {
 
 	release := rdslab.Release(catalog.MariaDB)
 	u.Call(limited, "CreateOptionGroup OptionGroupName=own OptionGroupDescription=test EngineName=mariadb MajorEngineVersion=%s", release.Major())
-	assert.Regexp(t, `^\[default:mariadb-\S+ own]$`, u.Do("DescribeOptionGroups EngineName=mariadb").Get("*[].OptionGroupName"))
+	assert.Regexp(t, `^\[(default:mariadb-\S+ )+own]$`,
+		u.Do("DescribeOptionGroups EngineName=mariadb").Get("*[].OptionGroupName"))
 	u.Do("DeleteOptionGroup OptionGroupName=own")
-	assert.Equal(t, "["+release.Family()+"]", u.Do("DescribeDBEngineVersions Engine=mariadb").Get("*[].DBParameterGroupFamily"))
+	assert.Equal(t, "["+release.Family()+"]", 
+		u.Do("DescribeDBEngineVersions Engine=mariadb DefaultOnly=true").Get("*[].DBParameterGroupFamily"))
 	assert.Equal(t, "100", u.Do("DescribeEngineDefaultParameters DBParameterGroupFamily=%s", release.Family()).Get("length(EngineDefaults.Parameters)"))
 	assert.Contains(t, u.Do("DescribeOrderableDBInstanceOptions Engine=postgres").Get("*[].DBInstanceClass"), "db.")
 	assert.Equal(t, "[spinifex-ca]", u.Do("DescribeCertificates").Get("Certificates[].CertificateIdentifier"))

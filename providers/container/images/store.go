@@ -40,7 +40,7 @@ type Image struct {
 
 // Open opens the Store of a directory, which it makes if there is none.
 func Open(dir string) (*Store, error) {
-	for _, sub := range []string{"layers", "refs"} {
+	for _, sub := range []string{"layers", "refs", pullsDir} {
 		if err := os.MkdirAll(filepath.Join(dir, sub), 0o700); err != nil { // layers have set-user-id programs
 			return nil, err
 		}
@@ -86,7 +86,7 @@ func (s *Store) imageFile(digest v1.Hash) string { return filepath.Join(s.dir, d
 // Pull gets an image from its registry, unless it is here as the registry has it now. Without the registry's answer an image
 // that is here is taken as it is.
 func (s *Store) Pull(ctx context.Context, reference string, progress func(container.Progress)) (string, error) {
-	remoteImage, err := fetch(ctx, reference, s.transport)
+	remoteImage, _, err := fetch(ctx, reference, s.transport)
 	if err != nil {
 		if here, gerr := s.Get(reference); gerr == nil && ctx.Err() == nil {
 			return here.Digest, nil

@@ -30,31 +30,59 @@ type Request struct {
 	Authorized string
 }
 
-// PullFor returns the key by which Get finds the image. Unlike Pull it never takes a cached image that the registry
-// has not confirmed, and its errors repeat nothing from a server that is no registry.
+func (r Request) auth() remote.Option {
+	if r.User == "" {
+		return remote.WithAuth(authn.Anonymous)
+	}
+	return remote.WithAuth(&authn.Basic{Username: r.User, Password: r.Password})
+}
+
+// PullFor returns the key by which Get finds the image. It takes the tenant's cached copy if the registry confirms it,
+// limits the rate or fails with a server error, but never if the registry denies access. Its errors repeat nothing
+// from a server that is no registry.
 func (s *Store) PullFor(ctx context.Context, r Request) (key string, err error) {
 	s.pulling.RLock()
 	defer s.pulling.RUnlock()
 	own := &Store{dir: s.dir, tenant: r.Tenant}
-	if key, err := own.touch(r.Authorized); err == nil {
-		return key, nil
+	if authorized, err := own.keyOf(r.Authorized); err == nil && s.touch(authorized) == nil {
+		return authorized, nil
 	}
-	auth := authn.Anonymous
-	if r.User != "" {
-		auth = &authn.Basic{Username: r.User, Password: r.Password}
+	last, cached := s.readPull(s.pullFile(r))
+	cached = cached && r.Authorized == "" // the caller wants that digest and no earlier one
+	if cached {
+		// After other errors the download decides: not every registry supports HEAD.
+		switch current, err := currentManifest(ctx, r); {
+		case err == nil && current == last.Manifest, overloaded(err):
+			return last.Key, s.touch(last.Key)
+		case errors.Is(err, ErrStalled):
+			return "", err
+		}
 	}
-	image, err := fetch(ctx, r.Reference, r.Transport, remote.WithAuth(auth))
-	if err == nil {
-		err = checkManifest(image)
+	pulled, err := own.download(ctx, r)
+	switch {
+	case err == nil:
+		return pulled.Key, errors.Join(s.touch(pulled.Key), s.writePull(r, pulled))
+	case cached && overloaded(err):
+		return last.Key, s.touch(last.Key)
 	}
+	return "", withoutBody(err)
+}
+
+// download adds what the store's tenant lacks of an image.
+func (s *Store) download(ctx context.Context, r Request) (lastPull, error) {
+	image, manifest, err := fetch(ctx, r.Reference, r.Transport, r.auth())
 	if err != nil {
-		return "", withoutBody(err)
+		return lastPull{}, err
 	}
-	digest, err := own.add(ctx, image, nil)
+	if err := checkManifest(image); err != nil {
+		return lastPull{}, err
+	}
+	digest, err := s.add(ctx, image, nil)
 	if err != nil {
-		return "", withoutBody(err)
+		return lastPull{}, err
 	}
-	return own.touch(digest)
+	key, err := s.keyOf(digest)
+	return lastPull{Manifest: manifest, Key: key}, err
 }
 
 // checkManifest comes before the configuration is read into memory.
@@ -88,13 +116,22 @@ func (s *Store) key(digest v1.Hash) v1.Hash {
 	return v1.Hash{Algorithm: "sha256", Hex: fmt.Sprintf("%x", sha256.Sum256([]byte(s.tenant+" "+digest.String())))}
 }
 
-// touch records the use of an image and returns its key.
-func (s *Store) touch(digest string) (string, error) {
+// keyOf is key for a digest in text form.
+func (s *Store) keyOf(digest string) (string, error) {
 	hash, err := v1.NewHash(digest)
 	if err != nil {
 		return "", err
 	}
-	return s.key(hash).String(), os.Chtimes(s.imageFile(s.key(hash)), time.Time{}, time.Now())
+	return s.key(hash).String(), nil
+}
+
+// touch records the use of an image, and fails if it is missing.
+func (s *Store) touch(key string) error {
+	hash, err := v1.NewHash(key)
+	if err != nil {
+		return err
+	}
+	return os.Chtimes(s.imageFile(hash), time.Time{}, time.Now())
 }
 
 // Unused returns the paths of the images that PullFor last returned before a time and that are not in use, and then
@@ -124,7 +161,7 @@ func (s *Store) Prune(ctx context.Context, before time.Time, inUse map[string]bo
 			break
 		}
 	}
-	return err
+	return errors.Join(err, s.prunePulls())
 }
 
 func (s *Store) unused(before time.Time, inUse map[string]bool) (paths []string, err error) {

@@ -30,7 +30,11 @@ func ParseConverse(in *rt.ConverseRequest) (r engine.Request, err error) {
 				"Add a ContentBlock object to the content field and try again.", i-1)
 		}
 		t := turn{Message: engine.Message{Role: *m.Role}}
-		for _, b := range m.Content {
+		for j, b := range m.Content {
+			if i > 0 && b.Text != nil && isBlank(*m.Role, *b.Text) {
+				return r, engine.Invalid("The text field in the ContentBlock object at messages.%d.content.%d "+
+					"is blank. Add text to the text field, and try again.", i-1, j)
+			}
 			if err := t.addConverse(b); err != nil {
 				return r, err
 			}
@@ -47,6 +51,11 @@ func ParseConverse(in *rt.ConverseRequest) (r engine.Request, err error) {
 		r.ResponseFormat = engine.Schema(*f.Structure.JsonSchema.Schema)
 	}
 	return r, cmp.Or(err, addTools(&r, resource.Value(in.ToolConfig)))
+}
+
+// isBlank lets white space of the assistant pass: models emit it before a tool call, and clients send answers back.
+func isBlank(role, text string) bool {
+	return text == "" || role != "assistant" && strings.TrimSpace(text) == ""
 }
 
 func addTools(r *engine.Request, c rt.ToolConfiguration) error {

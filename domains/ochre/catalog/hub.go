@@ -16,13 +16,17 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
+	"time"
 )
 
 var hubName = regexp.MustCompile(`^\w[\w.-]*/\w[\w.-]*$`)
 
 // Hub is a model hub with the API of Hugging Face.
-type Hub struct{ URL, Token string }
+type Hub struct {
+	URL, Token string
+
+	transport http.RoundTripper // nil is the default one
+}
 
 // repository is one commit of a model.
 type repository struct {
@@ -37,37 +41,28 @@ type hubFile struct {
 	} `json:"lfs"`
 }
 
-func (h Hub) get(ctx context.Context, location string) (*http.Response, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(h.URL, "/")+location, nil)
-	if err != nil {
-		return nil, err
-	}
-	if h.Token != "" { // net/http drops it at a redirect to another domain
-		req.Header.Set("Authorization", "Bearer "+h.Token)
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil || resp.StatusCode == http.StatusOK {
-		return resp, err
-	}
-	_ = resp.Body.Close()
-	return nil, fmt.Errorf("%s answers %s: check the name; a gated model needs HF_TOKEN", req.URL.Redacted(), resp.Status)
+func (i *Import) newTransfer(location string) *transfer {
+	return &transfer{hub: i.Hub, location: location, waiting: func(pause time.Duration, cause error) {
+		i.Progress(fmt.Sprintf("retrying in %s: %v", pause.Round(time.Second), cause), 0, 0)
+	}}
 }
 
-func (h Hub) repository(ctx context.Context, name, revision string) (repo repository, err error) {
-	resp, err := h.get(ctx, "/api/models/"+name+"/revision/"+url.PathEscape(revision)+"?blobs=true")
+func (i *Import) repository(ctx context.Context, revision string) (repo repository, err error) {
+	t := i.newTransfer("/api/models/" + i.Source + "/revision/" + url.PathEscape(revision) + "?blobs=true")
+	defer t.close()
+	content, err := t.open(ctx)
 	if err != nil {
 		return repo, err
 	}
-	defer resp.Body.Close()
-	if err := json.NewDecoder(io.LimitReader(resp.Body, 16<<20)).Decode(&repo); err != nil {
-		return repo, fmt.Errorf("read the hub's description of %s: %w", name, err)
+	if err := json.NewDecoder(io.LimitReader(content, 16<<20)).Decode(&repo); err != nil {
+		return repo, fmt.Errorf("read the hub's description of %s: %w", i.Source, err)
 	}
 	return repo, nil
 }
 
 // download fetches what the engine needs of a repository into dir, and returns the names.
 func (i *Import) download(ctx context.Context, dir string) ([]string, error) {
-	repo, err := i.Hub.repository(ctx, i.Source, cmp.Or(i.Model.Revision, "main"))
+	repo, err := i.repository(ctx, cmp.Or(i.Model.Revision, "main"))
 	if err != nil {
 		return nil, err
 	}
@@ -93,15 +88,17 @@ func (i *Import) download(ctx context.Context, dir string) ([]string, error) {
 
 func (i *Import) downloadFile(ctx context.Context, name, digest, target string) error {
 	location := url.URL{Path: "/" + i.Source + "/resolve/" + i.Model.Revision + "/" + name}
-	resp, err := i.Hub.get(ctx, location.EscapedPath())
+	t := i.newTransfer(location.EscapedPath())
+	t.contacted = true // for the repository's description
+	defer t.close()
+	content, err := t.open(ctx)
 	if err != nil {
 		return err
 	}
-	defer resp.Body.Close()
 	if err := os.MkdirAll(filepath.Dir(target), 0o700); err != nil {
 		return err
 	}
-	return Save(target, io.TeeReader(resp.Body, i.progress("downloading "+name, resp.ContentLength)), digest)
+	return Save(target, io.TeeReader(content, i.progress("downloading "+name, t.size)), digest)
 }
 
 // Save writes a new read-only file durably, and fails unless it has the SHA-256 digest. "" accepts any.

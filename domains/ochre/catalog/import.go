@@ -101,6 +101,7 @@ func (i *Import) Run(ctx context.Context, blobs objectstore.Store) error {
 	switch m.Engine {
 	case VLLM:
 		m.GPUs = max(m.GPUs, 1)
+		i.chooseToolParser(dir)
 	case Command:
 		m.Tools = cmp.Or(m.Tools, NativeTools)
 	}

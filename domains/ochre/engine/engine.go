@@ -102,7 +102,7 @@ func (vllm) Command(m *catalog.Model, s Settings) []string {
 	if m.Context > 0 {
 		args = append(args, "--max-model-len", fmt.Sprint(m.Context))
 	}
-	return append(args, m.Args...)
+	return slices.Concat(args, m.VLLMToolArgs(), m.Args)
 }
 
 func (vllm) healthPath() string { return "/health" }

@@ -103,3 +103,16 @@ vllm:request_success_created 17`))
 	require.NoError(t, err)
 	assert.Equal(t, Load{Requests: 3, Work: 100_000_001}, load)
 }
+
+func TestVLLM_NativeTools(t *testing.T) {
+	m := &catalog.Model{Engine: catalog.VLLM, Tools: catalog.NativeTools}
+	withTool := func() *Request {
+		return &Request{Messages: []Message{{Role: "user"}}, Tools: []Tool{{Function: Function{Name: "f"}}}}
+	}
+	assert.NotContains(t, Of(m).Command(m, Settings{}), "--enable-auto-tool-choice", "vLLM would not start")
+	assert.True(t, Client{Model: m}.adapt(withTool()), "without a parser vLLM refuses tools, so they are prompted")
+
+	m.Args = []string{"--tool-call-parser", "hermes"}
+	assert.Contains(t, Of(m).Command(m, Settings{}), "--enable-auto-tool-choice")
+	assert.False(t, Client{Model: m}.adapt(withTool()))
+}

@@ -7,8 +7,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/mulgadc/spinifex/domains/ochre/catalog"
 )
 
 // adapt fits a request to the model, and reports whether the answer will be the JSON of prompted tools.
@@ -17,13 +15,13 @@ import (
 // makes it answer with a well-formed call or a reply.
 func (c Client) adapt(r *Request) (prompted bool) {
 	r.Model = c.Model.ID
-	if c.Model.Tools == catalog.PromptedTools && r.ToolChoice != "required" {
+	if c.Model.PromptsTools() && r.ToolChoice != "required" {
 		r.Tools = slices.DeleteFunc(slices.Clone(r.Tools), r.justAnswered)
 	}
 	if r.ToolChoice == "none" || len(r.Tools) == 0 {
 		r.Tools, r.ToolChoice, r.ParallelTools = nil, "", nil
 	}
-	if c.Model.Tools != catalog.PromptedTools {
+	if !c.Model.PromptsTools() {
 		return false
 	}
 	r.Messages = spellOutCalls(r.Messages)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/eks"
@@ -50,24 +51,52 @@ func (s *Service) checkVersion(version string) error {
 	return nil
 }
 
-// DescribeClusterVersions lists the versions that a cluster can have. The newest is the default.
+// standardSupportEnd returns when a version leaves standard support in Amazon EKS, the zero time if that is unknown.
+func (s *Service) standardSupportEnd(version string) time.Time {
+	calendar := map[string]time.Time{
+		"1.33": time.Date(2026, time.July, 29, 0, 0, 0, 0, time.UTC),
+		"1.34": time.Date(2026, time.December, 2, 0, 0, 0, 0, time.UTC),
+		"1.35": time.Date(2027, time.March, 27, 0, 0, 0, 0, time.UTC),
+	}
+	if given := s.SupportEnds[s.release(version)]; !given.IsZero() {
+		return given
+	}
+	return calendar[version]
+}
+
+// describeVersion gives a version the support status that it has at a time. Extended support lasts a year.
+func (s *Service) describeVersion(version string, now time.Time) api.ClusterVersionInformation {
+	out := api.ClusterVersionInformation{
+		ClusterVersion: &version, KubernetesPatchVersion: new(s.release(version)), ClusterType: new(api.Service),
+		DefaultPlatformVersion: new(platformVersion), DefaultVersion: new(version == s.newest()),
+	}
+	status, versionStatus := api.ClusterVersionStatusStandardSupport, api.VersionStatusStandardSupport
+	if standardEnd := s.standardSupportEnd(version); !standardEnd.IsZero() {
+		extendedEnd := standardEnd.AddDate(1, 0, 0)
+		out.EndOfStandardSupportDate, out.EndOfExtendedSupportDate = &standardEnd, &extendedEnd
+		if !now.Before(extendedEnd) {
+			status, versionStatus = api.ClusterVersionStatusUnsupported, api.VersionStatusUnsupported
+		} else if !now.Before(standardEnd) {
+			status, versionStatus = api.ClusterVersionStatusExtendedSupport, api.VersionStatusExtendedSupport
+		}
+	}
+	out.Status, out.VersionStatus = &status, &versionStatus
+	return out
+}
+
+// DescribeClusterVersions lists the versions that a cluster can have, supported or not. The newest is the default.
 func (s *Service) DescribeClusterVersions(_ context.Context, call *aws.Call,
 	in *api.DescribeClusterVersionsRequest) (*api.DescribeClusterVersionsResponse, error) {
-	const status, versionStatus = api.ClusterVersionStatusStandardSupport, api.VersionStatusStandardSupport
+	now := time.Now()
+	describe := func(version string) api.ClusterVersionInformation { return s.describeVersion(version, now) }
 	all := filtered(s.versions(), func(version string) bool {
+		v := describe(version)
 		return passes(in.ClusterVersions, version) && (!value(in.DefaultOnly) || version == s.newest()) &&
-			valueOr(in.ClusterType, api.Service) == api.Service && valueOr(in.Status, status) == status &&
-			valueOr(in.VersionStatus, versionStatus) == versionStatus
+			valueOr(in.ClusterType, api.Service) == api.Service && valueOr(in.Status, *v.Status) == *v.Status &&
+			valueOr(in.VersionStatus, *v.VersionStatus) == *v.VersionStatus
 	})
 	newestFirst := func(version string) string { return strconv.Itoa(999 - minorNumber(version)) }
 	items, next, err := page(s, call, paging{api.OpDescribeClusterVersions, in.MaxResults, in.NextToken, all}, all, newestFirst)
-	describe := func(version string) api.ClusterVersionInformation {
-		return api.ClusterVersionInformation{
-			ClusterVersion: &version, KubernetesPatchVersion: new(s.release(version)), ClusterType: new(api.Service),
-			DefaultPlatformVersion: new(platformVersion), DefaultVersion: new(version == s.newest()),
-			Status: new(status), VersionStatus: new(versionStatus),
-		}
-	}
 	return &api.DescribeClusterVersionsResponse{ClusterVersions: mapped(items, describe), NextToken: next}, err
 }
 

@@ -3,6 +3,7 @@ package eks
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/mulgadc/spinifex/domains/all/domainapi"
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
@@ -41,6 +42,8 @@ type Networks interface {
 	ec2api.Networks
 	addons.Networks
 	Domain() domainapi.Domain
+	// AllResources returns the records of every account. They are complete or an error.
+	AllResources(ctx context.Context) ([]*records.Snapshot, error)
 }
 
 // Deps are what the service needs; all are required.
@@ -59,6 +62,8 @@ type Deps struct {
 	Admit func(ctx context.Context, call *aws.Call, op aws.Operation, in any) (any, error)
 	// Releases are those of Kubernetes, such as "1.34.3", one of each minor version and the newest first.
 	Releases []string
+	// SupportEnds are ends of standard support by release, which go before the built-in calendar. It may be nil.
+	SupportEnds map[string]time.Time
 	// IssuerBase and a cluster's ID make the URL of its issuer.
 	IssuerBase string
 	// CloudCA is the PEM certificate that the clients of the gateway trust.
@@ -97,7 +102,10 @@ func (s *Service) Domain() domainapi.Domain {
 	if s != nil {
 		d.Account = accountapi.Part{Name: api.Service, Remove: s.removeAccount}
 		d.Names = endpoints{s}
-		d.Garbage = []machinesapi.Collector{{Name: "eks.strays", Find: s.strays}, {Name: "eks.volumes", Find: s.strayVolumes}}
+		d.Garbage = []machinesapi.Collector{
+			{Name: "eks.strays", Find: s.strays}, {Name: "eks.networks", Find: s.strayNetworks},
+			{Name: "eks.volumes", Find: s.strayVolumes},
+		}
 		d.Loops = []domainapi.Loop{{Name: "eks.records", Run: s.records.Run}, {Name: ClustersLoop, Run: s.dispatch}}
 	}
 	return d

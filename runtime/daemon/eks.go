@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/mulgadc/spinifex/domains/eks"
 	"github.com/mulgadc/spinifex/providers/machine/programs"
@@ -20,9 +21,31 @@ func (p *process) newEKS(deps eks.Deps) (*eks.Service, error) {
 	if p.size.Nodes() >= 3 {
 		bySize = 3
 	}
-	deps.ControlPlanes, deps.Releases = cmp.Or(p.cfg.EKS.ControlPlanes, bySize), programs.Releases()
+	deps.ControlPlanes = cmp.Or(p.cfg.EKS.ControlPlanes, bySize)
+	deps.Releases = p.kubernetesVersions()
+	deps.SupportEnds = map[string]time.Time{}
+	for _, r := range p.cfg.EKS.Releases {
+		deps.SupportEnds[r.Version] = r.SupportEnd
+	}
 	deps.Leases, deps.Stores, deps.IssuerBase, deps.CloudCA = p.locks.clusters, p.eksStores(), p.eksIssuer(), ca.Certificate()
 	return eks.New(deps), nil
 }
 
-func eksParameters() map[string]string { return eks.PublicParameters(programs.Releases()) }
+// addedKubernetes returns the releases of the setting eks.releases.
+func (p *process) addedKubernetes() (added []programs.Release) {
+	for _, r := range p.cfg.EKS.Releases {
+		added = append(added, programs.Release{Version: r.Version, Digests: r.Digests})
+	}
+	return added
+}
+
+func (p *process) kubernetesVersions() (versions []string) {
+	for _, r := range programs.Releases(p.addedKubernetes()) {
+		versions = append(versions, r.Version)
+	}
+	return versions
+}
+
+func (p *process) eksParameters() map[string]string {
+	return eks.PublicParameters(p.kubernetesVersions())
+}

@@ -35,7 +35,7 @@ func (p *process) programs() programs.Store {
 	}
 	return programs.Store{
 		Cache: p.data.Path(agent.Dir, "programs"), Installed: filepath.Dir(self),
-		Supplied: p.cfg.Machines.ProgramsDir, Mirror: p.cfg.Machines.KubernetesMirror,
+		Supplied: p.cfg.Machines.ProgramsDir, Mirror: p.cfg.Machines.KubernetesMirror, Added: p.addedKubernetes(),
 	}
 }
 

@@ -254,7 +254,7 @@ func (p *process) newEC2(host domainapi.Host, fleet *machines.Service, identitie
 
 // newSSM makes Parameter Store and Session Manager.
 func (p *process) newSSM(host domainapi.Host, fleet *machines.Service, instances *ec2.Service, tickets *sessionapi.Tickets) *ssm.Service {
-	return ssm.New(host).WithPublic(eksParameters()).WithSessions(ssm.Sessions{
+	return ssm.New(host).WithPublic(p.eksParameters()).WithSessions(ssm.Sessions{
 		Instances: instances.Resources, Machine: fleet.Get, Tickets: tickets, End: p.endSession,
 	})
 }

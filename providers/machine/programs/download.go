@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -11,18 +12,24 @@ import (
 	"runtime"
 	"strings"
 	"time"
+
+	"github.com/mulgadc/spinifex/foundation/stall"
 )
 
 const (
 	maxProgram  = 1 << 30
 	wordTimeout = 30 * time.Second
+	// stallTimeout is how long the mirror may send nothing.
+	stallTimeout = time.Minute
 )
 
-func (s Store) download(ctx context.Context, release, dir string, progress func(string)) error {
+var errStalled = errors.New("the mirror has sent nothing")
+
+func (s Store) download(ctx context.Context, release Release, dir string, progress func(string)) error {
 	for _, name := range kubernetesPrograms {
-		progress("downloading " + name + " " + release)
-		path := release + "/bin/linux/" + runtime.GOARCH + "/" + name
-		want, err := s.firstWord(ctx, path+".sha256")
+		progress("downloading " + name + " v" + release.Version)
+		path := "v" + release.Version + "/bin/linux/" + runtime.GOARCH + "/" + name
+		want, err := s.digest(ctx, release, name, path)
 		if err != nil {
 			return err
 		}
@@ -37,6 +44,18 @@ func (s Store) download(ctx context.Context, release, dir string, progress func(
 		}
 	}
 	return nil
+}
+
+// digest returns the one that a program must have. The mirror is not trusted for a release that has pinned digests.
+func (s Store) digest(ctx context.Context, release Release, program, path string) (string, error) {
+	if len(release.Digests) == 0 {
+		return s.firstWord(ctx, path+".sha256")
+	}
+	pinned := release.Digests[runtime.GOARCH+"/"+program]
+	if pinned == "" {
+		return "", fmt.Errorf("eks.releases has digests of %s, but none for %s", release.Version, runtime.GOARCH)
+	}
+	return pinned, nil
 }
 
 func (s Store) firstWord(ctx context.Context, path string) (word string, err error) {
@@ -54,7 +73,9 @@ func (s Store) get(ctx context.Context, path string, read func(io.Reader) error)
 	if err != nil {
 		return err
 	}
-	response, err := http.DefaultClient.Do(request)
+	transport := stall.Transport{Next: http.DefaultTransport, Timeout: stallTimeout, Err: errStalled}
+	client := http.Client{Transport: transport}
+	response, err := client.Do(request)
 	if err != nil {
 		return err
 	}

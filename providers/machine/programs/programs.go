@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/mulgadc/spinifex/providers/container/images"
 )
@@ -20,9 +19,6 @@ const kubernetesPrefix = "kubernetes-"
 
 var kubernetesPrograms = []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy"}
 
-// Releases of Kubernetes are one for each supported minor version, the newest first.
-func Releases() []string { return []string{"1.34.3", "1.33.4"} }
-
 // Kubernetes is the set of a minor version, such as "1.34".
 func Kubernetes(version string) string { return kubernetesPrefix + version }
 
@@ -32,18 +28,24 @@ type Store struct {
 	Cache, Supplied, Installed string
 	// Mirror is a URL with the layout of https://dl.k8s.io/release.
 	Mirror string
+	// Added are the operator's releases.
+	Added []Release
 }
 
 // Dir returns the directory of a set. A download may take long and tells its progress.
 func (s Store) Dir(ctx context.Context, set string, progress func(string)) (string, error) {
-	names, release := []string{Kine}, ""
-	for _, r := range Releases() {
-		if set == Kubernetes(r[:strings.LastIndex(r, ".")]) {
+	names := []string{Kine}
+	var release Release
+	var versions []string
+	for _, r := range Releases(s.Added) {
+		versions = append(versions, r.Version)
+		if set == Kubernetes(r.Minor()) {
 			names, release = kubernetesPrograms, r
 		}
 	}
-	if release == "" && set != Kine {
-		return "", fmt.Errorf("programs %.80q: want %s, or %s of one of %v", set, Kine, Kubernetes("MAJOR.MINOR"), Releases())
+	if release.Version == "" && set != Kine {
+		return "", fmt.Errorf("programs %.80q: want %s, or %s of one of %v (see eks.releases on this node)",
+			set, Kine, Kubernetes("MAJOR.MINOR"), versions)
 	}
 	if s.Supplied != "" {
 		if dir, err := filepath.EvalSymlinks(filepath.Join(s.Supplied, set)); err == nil {
@@ -58,9 +60,11 @@ func (s Store) Dir(ctx context.Context, set string, progress func(string)) (stri
 	if set == Kine {
 		return s.copyKine(ctx)
 	}
-	dir := filepath.Join(s.Cache, Kubernetes(release))
-	if err := images.Install(ctx, dir, func(scratch string) error { return s.download(ctx, "v"+release, scratch, progress) }); err != nil {
-		return "", fmt.Errorf("download Kubernetes %s (see machines.kubernetes_mirror and machines.programs_dir): %w", release, err)
+	dir := filepath.Join(s.Cache, release.cacheName())
+	err := images.Install(ctx, dir, func(scratch string) error { return s.download(ctx, release, scratch, progress) })
+	if err != nil {
+		return "", fmt.Errorf("download Kubernetes %s (see machines.kubernetes_mirror and machines.programs_dir): %w",
+			release.Version, err)
 	}
 	return dir, nil
 }

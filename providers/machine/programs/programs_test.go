@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"testing"
 	"testing/fstest"
 
@@ -76,4 +77,36 @@ func TestKineFollowsTheInstallation(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(s.Installed, Kine), []byte(build), 0o700))
 		assert.Equal(t, build, read(t, s, Kine, Kine))
 	}
+}
+
+func TestDir_AddedRelease(t *testing.T) {
+	mirror := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		version := strings.Split(r.URL.Path, "/")[1]
+		if strings.HasSuffix(r.URL.Path, ".sha256") {
+			fmt.Fprintf(w, "%x", sha256.Sum256([]byte(version)))
+		} else {
+			fmt.Fprint(w, version)
+		}
+	}))
+	t.Cleanup(mirror.Close)
+	s := Store{Cache: t.TempDir(), Mirror: mirror.URL}
+	assert.Contains(t, read(t, s, "kubernetes-1.35", "kubelet"), "eks.releases")
+
+	s.Added = []Release{{Version: "1.34.13"}, {Version: "1.35.2"}}
+	assert.Equal(t, []Release{{Version: "1.35.2"}, {Version: "1.34.13"}, {Version: "1.33.4"}}, Releases(s.Added))
+	assert.Equal(t, "v1.34.13", read(t, s, "kubernetes-1.34", "kubelet"))
+	assert.Equal(t, "v1.35.2", read(t, s, "kubernetes-1.35", "kubelet"))
+
+	pin := func(arch, content string) {
+		s.Added[1].Digests = map[string]string{}
+		for _, name := range kubernetesPrograms {
+			s.Added[1].Digests[arch+"/"+name] = fmt.Sprintf("%x", sha256.Sum256([]byte(content)))
+		}
+	}
+	pin(runtime.GOARCH, "other content")
+	assert.Contains(t, read(t, s, "kubernetes-1.35", "kubelet"), "SHA-256", "neither mirror nor cache is trusted")
+	pin("other", "v1.35.2")
+	assert.Contains(t, read(t, s, "kubernetes-1.35", "kubelet"), "none for "+runtime.GOARCH)
+	pin(runtime.GOARCH, "v1.35.2")
+	assert.Equal(t, "v1.35.2", read(t, s, "kubernetes-1.35", "kubelet"))
 }

@@ -169,6 +169,20 @@ func (s *Service) Provided(ctx context.Context, requester string) ([]*ec2api.Int
 	return out, nil
 }
 
+// AllResources returns the records of every account. They are complete or an error.
+func (s *Service) AllResources(ctx context.Context) ([]*records.Snapshot, error) {
+	all, err := s.records.ReadAll(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, account := range all {
+		if err := account.Fault(); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
 // Resources implements ec2api.Networks.
 func (s *Service) Resources(ctx context.Context, account string) (*records.Snapshot, error) {
 	return s.records.Read(ctx, account)

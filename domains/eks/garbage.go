@@ -5,17 +5,17 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/mulgadc/spinifex/domains/elbv2/elbv2api"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// namesInUse are those of the stores, edges, machines and owners of interfaces that records have.
+// namesInUse are those of the stores, edges, security groups, machines and owners of interfaces that records have.
 func namesInUse(all []*records.Snapshot) map[string]bool {
 	used := map[string]bool{}
 	for _, account := range all {
 		for c := range records.Each[cluster](account) {
 			used[c.ID], used[c.edgeAccount()] = true, true
+			used[c.securityGroupName()] = true
 			for _, p := range c.Planes {
 				used[p.Name], used[p.Machine], used[p.Retired] = true, true, true
 			}
@@ -31,10 +31,9 @@ func namesInUse(all []*records.Snapshot) map[string]bool {
 func (s *Service) strays(ctx context.Context) (garbage []machinesapi.Garbage, err error) {
 	machines, machinesErr := s.listMachines(ctx)
 	interfaces, interfacesErr := s.Networks.Provided(ctx, owner)
-	balancers, balancersErr := s.Networks.Provided(ctx, elbv2api.Requester)
 	stores, storesErr := s.Stores.List(ctx)
 	all, err := s.readAll(ctx) // records are written before what they name, so they are read after it
-	if err = errors.Join(err, machinesErr, interfacesErr, balancersErr, storesErr); err != nil {
+	if err = errors.Join(err, machinesErr, interfacesErr, storesErr); err != nil {
 		return nil, err
 	}
 	used := namesInUse(all)
@@ -46,10 +45,9 @@ func (s *Service) strays(ctx context.Context) (garbage []machinesapi.Garbage, er
 			found("machine", name, false, func(ctx context.Context) error { return s.retire(ctx, m, true) })
 		}
 	}
-	for _, nic := range append(interfaces, balancers...) {
-		if strings.HasPrefix(nic.Account, edgePrefix) && !used[nic.Account] {
-			found("Kubernetes endpoint", nic.Account, false, func(ctx context.Context) error { return s.removeEdge(ctx, nic.Account) })
-		} else if nic.Requester == owner && !used[value(nic.Attachment).Instance] {
+	for _, nic := range interfaces {
+		inStrayEdge := strings.HasPrefix(nic.Account, edgePrefix) && !used[nic.Account] // it goes with the edge
+		if !inStrayEdge && !used[value(nic.Attachment).Instance] {
 			found("network interface", nic.ID, false, func(ctx context.Context) error { return s.Networks.Withdraw(ctx, nic.Account, nic.ID) })
 		}
 	}

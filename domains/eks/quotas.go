@@ -3,9 +3,12 @@ package eks
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/admission/quotaapi"
+	"github.com/mulgadc/spinifex/domains/eks/storage"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/eks"
 )
@@ -14,7 +17,10 @@ const (
 	clusterQuota = "eks.clusters"
 	// vcpuQuota stands in for EC2's and Fargate's, which do not count nodes.
 	vcpuQuota = "eks.node-vcpus"
-	// admitTimeout is also how long a node's share of that quota is reserved.
+	// diskQuota and volumeQuota stand in for EC2's on volumes, which counts neither nodes' disks nor claims.
+	diskQuota   = "eks.node-disk-gib"
+	volumeQuota = "eks.volume-gib"
+	// admitTimeout is also how long a share of a quota is reserved.
 	admitTimeout = 30 * time.Second
 )
 
@@ -37,15 +43,60 @@ func quotas() []quotaapi.Kind {
 			err := json.Unmarshal(stored, &n)
 			return n.Shape.vcpus(), err
 		},
+	}, {
+		Dimension: diskQuota, Service: api.Service, Title: "Disks of nodes, in GiB", Default: 50 << 10,
+		Bucket: Bucket, Token: kindNode, Denied: denied("GiB in the disks of nodes and Fargate pods"),
+		Amount: func(stored []byte) (int64, error) {
+			var n node
+			err := json.Unmarshal(stored, &n)
+			return int64(n.Shape.DiskGiB), err
+		},
+	}, {
+		Dimension: volumeQuota, Service: api.Service, Title: "Volumes of claims, in GiB", Default: 50 << 10,
+		Bucket: Bucket, Token: kindCluster, Denied: denied("GiB in the volumes of its clusters"),
+		Amount: func(stored []byte) (int64, error) {
+			var c cluster
+			err := json.Unmarshal(stored, &c)
+			return c.VolumeGiB, err
+		},
 	}}
 }
 
 // writeWithinQuota is write for a change that adds a node of a shape.
 func (l *leader) writeWithinQuota(ctx context.Context, sh shape, decide func(*change)) error {
+	return l.admit(ctx, func(ctx context.Context) error { return l.write(ctx, decide) },
+		aws.Use{Dimension: vcpuQuota, Amount: sh.vcpus()}, aws.Use{Dimension: diskQuota, Amount: int64(sh.DiskGiB)})
+}
+
+// admit calls write if the account's quotas have room for the uses.
+func (l *leader) admit(ctx context.Context, write func(context.Context) error, uses ...aws.Use) error {
 	call := &aws.Call{Account: l.duty.account, Region: l.Region, Deadline: time.Now().Add(admitTimeout)}
 	ctx, cancel := context.WithDeadline(ctx, call.Deadline)
 	defer cancel()
-	op := aws.Operation{Handler: func(ctx context.Context, _ *aws.Call, _ any) (any, error) { return nil, l.write(ctx, decide) }}
-	_, err := l.Admit(ctx, call, op.Taking(aws.Use{Dimension: vcpuQuota, Amount: sh.vcpus()}), nil)
+	op := aws.Operation{Handler: func(ctx context.Context, _ *aws.Call, _ any) (any, error) { return nil, write(ctx) }}
+	_, err := l.Admit(ctx, call, op.Taking(uses...), nil)
+	return err
+}
+
+// volumeUsage implements storage.Usage in the cluster's record, where the quota counts it.
+type volumeUsage struct{ *leader }
+
+// Record implements storage.Usage.
+func (u volumeUsage) Record(ctx context.Context, gib int64) error {
+	if err := u.refresh(ctx); err != nil || u.cluster.VolumeGiB == gib {
+		return err
+	}
+	return amend(ctx, u.leader, u.cluster, func(c *cluster) { c.VolumeGiB = gib })
+}
+
+// Reserve implements storage.Usage.
+func (u volumeUsage) Reserve(ctx context.Context, gib int64) error {
+	grow := func(ctx context.Context) error {
+		return amend(ctx, u.leader, u.cluster, func(c *cluster) { c.VolumeGiB += gib })
+	}
+	err := u.admit(ctx, grow, aws.Use{Dimension: volumeQuota, Amount: gib})
+	if denied, ok := errors.AsType[*aws.Error](err); ok && denied.Code == api.CodeResourceLimitExceededException {
+		return fmt.Errorf("%w: %s", storage.ErrQuota, denied.Message)
+	}
 	return err
 }

@@ -150,6 +150,8 @@ func (r *keeper) checkControllers(ctx context.Context) error {
 	return r.kube.Get(ctx, kube.Path("v1", "default", "serviceaccounts", "default"), nil)
 }
 
+const clusterGroupDescription = "EKS created security group of the control plane and managed workloads."
+
 func (c *cluster) securityGroupName() string { return "eks-cluster-sg-" + c.Name + "-" + c.ID[:10] }
 
 func (c *cluster) findSecurityGroup(networks *records.Snapshot) *ec2api.SecurityGroup {
@@ -161,7 +163,7 @@ func (c *cluster) nextGroupCall(networks *records.Snapshot) (operation string, i
 	switch group, name := c.findSecurityGroup(networks), c.securityGroupName(); {
 	case group == nil:
 		return ec2types.OpCreateSecurityGroup, &ec2types.CreateSecurityGroupRequest{
-			VpcId: &c.VPC, GroupName: &name, Description: new("EKS created security group of the control plane and managed workloads."),
+			VpcId: &c.VPC, GroupName: &name, Description: new(clusterGroupDescription),
 			TagSpecifications: []ec2types.TagSpecification{{ResourceType: new(ec2types.ResourceTypeSecurityGroup), Tags: []ec2types.Tag{
 				{Key: new("Name"), Value: &name}, {Key: new("kubernetes.io/cluster/" + c.Name), Value: new("owned")},
 			}}},

@@ -153,6 +153,8 @@ type cluster struct {
 	Planes        []plane `json:"planes"`
 	// Published are the public addresses of the endpoint.
 	Published []netip.Addr `json:"published,omitzero"`
+	// VolumeGiB is the size of the volumes of the cluster's claims, for the account's quota.
+	VolumeGiB int64 `json:"volume_gib,omitzero"`
 	// Disposable are the volumes that go with the cluster, once its teardown has Sorted them.
 	Disposable []string `json:"disposable,omitzero"`
 	Sorted     bool     `json:"sorted,omitzero"`

@@ -24,7 +24,7 @@ func (r *keeper) storageSwitch(ctx context.Context) func() {
 			own := *r.leader // with a view that the passes do not change
 			volumes := storage.Controller{
 				Account: r.cluster.Account, Cluster: r.cluster.ID, Client: r.kube, Volumes: r.Storage,
-				Attach: own.attachVolumes, Log: r.term.Log,
+				Attach: own.attachVolumes, Usage: volumeUsage{&own}, Log: r.term.Log,
 			}
 			running, cancel := context.WithCancel(ctx)
 			stop = cancel

@@ -74,6 +74,25 @@ func TestANodesHealthDoesNotDependOnPodsElsewhere(t *testing.T) {
 	})
 }
 
+func TestIngress_InstanceTargetsAreCheckedAtKubeProxy(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		const site = "ingresses/site"
+		check := func() string {
+			g := r.targetGroups()[0]
+			return *g.HealthCheckPort + *g.HealthCheckPath
+		}
+		r.put(web, `{"spec":{"type":"NodePort","ports":[{"protocol":"TCP","port":80,"nodePort":30080}]}}`)
+		r.put(site, ingressOf("", "Prefix / web 80"))
+		assert.Equal(t, "10256/healthz", check(), r.lastEvent())
+		r.annotate(site, "healthcheck-path=/ready")
+		assert.Equal(t, "traffic-port/ready", check())
+		r.annotate(site, "healthcheck-path")
+		assert.Equal(t, "10256/healthz", check())
+		r.put(web, `{"spec":{"externalTrafficPolicy":"Local"}}`)
+		assert.Equal(t, "traffic-port/", check(), "a node without a pod must not pass")
+	})
+}
+
 func TestAFaultyServiceIsToldWhyAndKeepsServing(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
 		vpc := must(r.ec2.CreateVpc(t.Context(), r.call, &ec2types.CreateVpcRequest{CidrBlock: new("10.0.0.0/16")})).Vpc

@@ -29,6 +29,8 @@ const (
 	// backendGroup is shared by a cluster's balancers, so that its nodes need one rule however many there are.
 	backendGroup = "traffic"
 	maxOpenings  = 60
+
+	groupDescription = "[k8s] Managed SecurityGroup for LoadBalancer"
 )
 
 // firewall keeps the security groups of a cluster's balancers.
@@ -75,7 +77,7 @@ func (f firewall) ensure(ctx context.Context, name string, openings []opening, o
 	g := resource.Value(f.find(vpcs, name))
 	if g.ID == "" {
 		made, err := f.networks.CreateSecurityGroup(ctx, f.call(), &ec2.CreateSecurityGroupRequest{
-			GroupName: new(f.prefix() + name), VpcId: &f.cluster.VPC, Description: new("[k8s] Managed SecurityGroup for LoadBalancer"),
+			GroupName: new(f.prefix() + name), VpcId: &f.cluster.VPC, Description: new(groupDescription),
 			TagSpecifications: []ec2.TagSpecification{{ResourceType: new(ec2.ResourceTypeSecurityGroup),
 				Tags: []ec2.Tag{{Key: new(clusterTag), Value: &f.cluster.Name}}}},
 		})
@@ -173,8 +175,7 @@ func (f firewall) sweep(ctx context.Context, keep map[string]bool, all bool) err
 	var doomed []string
 	for g := range records.Each[ec2api.SecurityGroup](vpcs) {
 		name, ours := strings.CutPrefix(g.Name, f.prefix())
-		if ours && g.VPC == f.cluster.VPC && !keep[name] &&
-			(all || records.First(vpcs, func(i *ec2api.Interface) bool { return slices.Contains(i.Groups, g.ID) }) == nil) {
+		if ours && g.VPC == f.cluster.VPC && !keep[name] && (all || !attached(vpcs, g.ID)) {
 			doomed = append(doomed, g.ID)
 		}
 	}

@@ -24,7 +24,10 @@ const (
 	maxNamed = 16
 )
 
-func (c Cluster) keyPrefix() string { return "eks/workload/" + c.ID + "/" }
+// stackPrefix begins the keys of the stacks of all clusters.
+const stackPrefix = "eks/workload/"
+
+func (c Cluster) keyPrefix() string { return stackPrefix + c.ID + "/" }
 
 func (c Cluster) ownerTag() string { return "kubernetes.io/cluster/" + c.Name }
 

@@ -157,12 +157,16 @@ func (r *router) group(service, port string) (string, error) {
 	if err := own.finish(); err != nil {
 		return "", fmt.Errorf("the Service %s: %w", service, err)
 	}
-	g, targetType := groupSettings(newAnnotations(ingressPrefix, merged(r.ingress.Annotations, s.Annotations)))
+	both := newAnnotations(ingressPrefix, merged(r.ingress.Annotations, s.Annotations))
+	g, targetType := groupSettings(both)
 	if s.Spec.Ports[i].NodePort == 0 {
 		if targetType == toNodes {
 			r.a.fail("target-type", "must be ip for the Service %s, which has no node ports", service)
 		}
 		targetType = toPods
+	}
+	if targetType != toPods && r.plan.Backend { // otherwise the user's own rules may admit only the node port
+		checkNodes(&g.Settings, s, both)
 	}
 	name := groupName(s.Meta, s.Spec.Ports[i], cmp.Or(targetType, toNodes), r.ingress.Name)
 	if !slices.ContainsFunc(r.plan.Groups, func(o elbv2api.StackGroup) bool { return *o.Settings.Name == name }) {
@@ -170,6 +174,21 @@ func (r *router) group(service, port string) (string, error) {
 		r.plan.Groups = append(r.plan.Groups, g)
 	}
 	return name, nil
+}
+
+// checkNodes points the health check of instance targets at kube-proxy. A check of the node port goes on to any pod,
+// so a pod on a lost host would take healthy nodes out of service.
+func checkNodes(in *api.CreateTargetGroupInput, s kube.Service, a *annotations) {
+	options := []string{"healthcheck-protocol", "healthcheck-port", "healthcheck-path", "success-codes"}
+	custom := slices.ContainsFunc(options, func(name string) bool { return a.text(name) != "" })
+	// kube-proxy answers only HTTP/1.1. With the policy Local the node port leads to the node's own pods, and tells
+	// which nodes have any.
+	if custom || *in.ProtocolVersion != "HTTP1" || s.Spec.ExternalTrafficPolicy == "Local" {
+		return
+	}
+	in.HealthCheckProtocol = new("HTTP")
+	in.HealthCheckPort = new(proxyHealthPort)
+	in.HealthCheckPath = new("/healthz")
 }
 
 func groupSettings(a *annotations) (g elbv2api.StackGroup, targetType string) {

@@ -28,12 +28,24 @@ type Volumes interface {
 	Disks(ctx context.Context) (machinesapi.Disks, error)
 }
 
+// ErrQuota means that the account has no room for more volumes.
+var ErrQuota = errors.New("quota exceeded")
+
+// Usage counts a cluster's volumes against the quota of its account.
+type Usage interface {
+	// Record sets the size of all volumes that exist, whatever the quota says.
+	Record(ctx context.Context, gib int64) error
+	// Reserve adds to that size before a volume is created or grown, or returns ErrQuota.
+	Reserve(ctx context.Context, gib int64) error
+}
+
 // Controller serves one cluster. Only one may run for it.
 type Controller struct {
 	// Cluster is an id of up to 32 letters and digits.
 	Account, Cluster string
 	Client           *kube.Client
 	Volumes          Volumes
+	Usage            Usage
 	// Attach gives the nodes what decide returns. decide gets an entry for every node that can take volumes.
 	Attach func(ctx context.Context, decide func(now Mounts) Mounts) error
 	Log    *slog.Logger
@@ -77,6 +89,11 @@ func (c Controller) pass(ctx context.Context, v view) (err error) {
 	for _, p := range v.persistent {
 		err = errors.Join(err, c.reclaim(ctx, v, p))
 	}
+	var total int64
+	for _, size := range v.sizes {
+		total += size
+	}
+	err = errors.Join(err, c.Usage.Record(ctx, total/gib))
 	for _, one := range v.claims {
 		if _, made := v.persistent["pvc-"+one.UID]; one.waiting() && !made {
 			err = errors.Join(err, c.provision(ctx, v, one))
@@ -129,6 +146,11 @@ func Teardown(ctx context.Context, volumes Volumes, cluster string, disposable [
 
 func (c Controller) ensure(ctx context.Context, v view, name string, size int64) (machinesapi.VolumeSpec, error) {
 	spec := machinesapi.VolumeSpec{Name: name, Account: c.Account, Service: service, Size: size}
+	if more := (size - v.sizes[name]) / gib; more > 0 {
+		if err := c.Usage.Reserve(ctx, more); err != nil {
+			return spec, err
+		}
+	}
 	if err := c.Volumes.EnsureVolumes(ctx, spec); err != nil {
 		return spec, fmt.Errorf("volume %s: %w", name, err)
 	}
@@ -150,7 +172,9 @@ func (c Controller) provision(ctx context.Context, v view, one claim) error {
 		return c.warn(ctx, one, "ProvisioningFailed", err)
 	}
 	spec, err := c.ensure(ctx, v, name, size)
-	if err != nil {
+	if errors.Is(err, ErrQuota) {
+		return c.warn(ctx, one, "ProvisioningFailed", err)
+	} else if err != nil {
 		return err
 	}
 	return ignoreStale(c.Client.Create(ctx, persistentPath(), newPersistentVolume(one, of, spec), nil))
@@ -166,7 +190,9 @@ func (c Controller) grow(ctx context.Context, v view, one claim) error {
 	if err != nil {
 		return c.warn(ctx, one, "VolumeResizeFailed", err)
 	}
-	if _, err := c.ensure(ctx, v, v.bound(one), size); err != nil {
+	if _, err := c.ensure(ctx, v, v.bound(one), size); errors.Is(err, ErrQuota) {
+		return c.warn(ctx, one, "VolumeResizeFailed", err)
+	} else if err != nil {
 		return err
 	}
 	capacity := kube.Map{"capacity": gibibytes(size)}

@@ -26,8 +26,72 @@ func awaitStandby(u *user) {
 	u.Await("shop", "available")
 	machinelab.Await(u.T, func() (bool, string) {
 		all := events(u)
-		return strings.LastIndex(all, "is in sync") > max(strings.LastIndex(all, "failover"), strings.LastIndex(all, "no longer wait")), all
+		return !standbyDropped(all) && strings.LastIndex(all, "is in sync") > strings.LastIndex(all, "failover"), all
 	})
+}
+
+// standbyDropped reports whether the primary has stopped waiting for its standby since that was last in sync.
+func standbyDropped(events string) bool {
+	return strings.LastIndex(events, "no longer wait") > strings.LastIndex(events, "is in sync")
+}
+
+// roles returns the nodes of a Multi-AZ instance's servers in a cloud of three, and sends further calls to the third.
+func roles(u *user, db rdslab.Endpoint) (primary, standby int) {
+	primary, standby = u.NodeOf(db.Machine().Node), -1
+	for _, m := range u.Servers() {
+		if u.NodeOf(m.Node) != primary {
+			standby = u.NodeOf(m.Node)
+		}
+	}
+	require.GreaterOrEqual(u.T, standby, 0, "the standby is on another node")
+	u.Use(3 - primary - standby)
+	return primary, standby
+}
+
+// powerOff ends a node's process and its machines without a shutdown.
+func powerOff(t testing.TB, node *cloud.Node) {
+	node.Kill()
+	require.Zero(t, node.Spinifex("machines", "halt", "--force").Status)
+}
+
+// TestFailover powers off the node of a primary that is being written to. The standby on another node takes over with
+// every acknowledged commit.
+func TestFailover(t *testing.T) {
+	lab := rdslab.Start(t, machinelab.Options{Binary: binary, Nodes: 3})
+	u := rdslab.NewUser(t, lab, "shop")
+	db := u.Create("shop", "MultiAZ=true BackupRetentionPeriod=0")
+	l := startLedger(u, db)
+	const attempts = 3
+	for attempt := 1; ; attempt++ {
+		primary, _ := roles(u, db)
+		old := db.Resolve()
+		awaitStandby(u)
+		l.progress()
+		powerOff(t, lab.Nodes[primary])
+		if awaitTakeover(u, db, old) {
+			break
+		}
+		// A busy machine can drop the standby just before, and then it must not take over.
+		require.Less(t, attempt, attempts, "the standby does not stay in sync")
+		lab.Nodes[primary].Start()
+		lab.Nodes[primary].WaitReady()
+		awaitStandby(u)
+	}
+	t.Log("no commits for", l.progress())
+	assert.Greater(t, db.SQL("SELECT "+currentTimeline), "00000001", "the standby was promoted")
+	l.check(db)
+}
+
+// awaitTakeover waits until the endpoint leaves an address. It returns false if there is no standby to take over.
+func awaitTakeover(u *user, db rdslab.Endpoint, old string) (moved bool) {
+	machinelab.Await(u.T, func() (bool, string) {
+		addr := db.Resolve()
+		moved = addr != "" && addr != old
+		answer, err := u.Try(u.RDS, "DescribeEvents") // it fails while the store elects a leader
+		all := answer.Get("Events[].Message")
+		return moved || err == nil && standbyDropped(all), fmt.Sprint(addr, " ", all, err)
+	})
+	return moved
 }
 
 func multiAZ(u *user) {
@@ -84,14 +148,7 @@ func threeNodes(t *testing.T) {
 	db := u.Create("shop", "MultiAZ=true")
 	l := startLedger(u, db)
 	roles := func() (primary, standby int) {
-		primary, standby = u.NodeOf(db.Machine().Node), -1
-		for _, m := range u.Servers() {
-			if u.NodeOf(m.Node) != primary {
-				standby = u.NodeOf(m.Node)
-			}
-		}
-		require.GreaterOrEqual(t, standby, 0, "the standby is on another node")
-		u.Use(3 - primary - standby)
+		primary, standby = roles(u, db)
 		l.progress()
 		return primary, standby
 	}
@@ -101,8 +158,7 @@ func threeNodes(t *testing.T) {
 		assert.Less(t, outage, 30*time.Second, what)
 	}
 	powerCycle := func(what string, n int) {
-		lab.Nodes[n].Kill()
-		require.Zero(t, lab.Nodes[n].Spinifex("machines", "halt", "--force").Status)
+		powerOff(t, lab.Nodes[n])
 		survives(what)
 		u.Await("shop", "available")
 		lab.Nodes[n].Start()

@@ -18,7 +18,7 @@ import (
 
 var (
 	binary string
-	full   = flag.Bool("full", false, "also run the long tests and those on three nodes")
+	full   = flag.Bool("full", false, "also run the long tests")
 	newer  = flag.String("postgres", "", "with -full, upgrade to the PostgreSQL that is installed under this `prefix`")
 )
 

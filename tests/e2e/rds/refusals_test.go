@@ -70,7 +70,7 @@ func refusals(u *user) {
 	assert.Regexp(t, `^\[(default:mariadb-\S+ )+own]$`,
 		u.Do("DescribeOptionGroups EngineName=mariadb").Get("*[].OptionGroupName"))
 	u.Do("DeleteOptionGroup OptionGroupName=own")
-	assert.Equal(t, "["+release.Family()+"]", 
+	assert.Equal(t, "["+release.Family()+"]",
 		u.Do("DescribeDBEngineVersions Engine=mariadb DefaultOnly=true").Get("*[].DBParameterGroupFamily"))
 	assert.Equal(t, "100", u.Do("DescribeEngineDefaultParameters DBParameterGroupFamily=%s", release.Family()).Get("length(EngineDefaults.Parameters)"))
 	assert.Contains(t, u.Do("DescribeOrderableDBInstanceOptions Engine=postgres").Get("*[].DBInstanceClass"), "db.")

@@ -66,3 +66,12 @@ func (b *Body) Next(limit int64) (piece []byte, last bool, err error) {
 	n, last, err := b.Fill(piece)
 	return piece[:n], last, err
 }
+
+// PieceMemory returns how much memory an engine holds that reads a body of that size with Next: one piece, or two
+// while it passes from one to the next.
+func PieceMemory(size, limit int64) int64 {
+	if size < 0 {
+		return 2 * limit
+	}
+	return min(size+1, 2*limit)
+}

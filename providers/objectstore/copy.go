@@ -25,17 +25,20 @@ func copyThrough(ctx context.Context, to, from Store, key string, size int64, te
 }
 
 // CopyVerified is Copy for a caller that will delete the original: it reads the copy back and compares the two. It
-// deletes a bad copy of its own, and never overwrites one that it finds, which may be the good one of the two.
+// deletes a bad copy of its own, and overwrites one that it finds only if that is known to be corrupt.
 func CopyVerified(ctx context.Context, to, from Store, key string, size int64) error {
 	original, copied := sha256.New(), sha256.New()
 	err := readInto(ctx, copied, to, key)
 	existed := err == nil
 	if existed {
 		err = readInto(ctx, original, from, key)
-	} else if errors.Is(err, ErrNotFound) {
+	} else if errors.Is(err, ErrNotFound) || errors.Is(err, ErrCorrupt) {
 		copied.Reset()
-		if err = copyThrough(ctx, to, from, key, size, original); err == nil {
-			err = readInto(ctx, copied, to, key)
+		if err := copyThrough(ctx, to, from, key, size, original); err != nil {
+			return err
+		}
+		if err = readInto(ctx, copied, to, key); errors.Is(err, ErrCorrupt) {
+			return errors.Join(fmt.Errorf("the copy of %s differs from the original", key), to.Delete(ctx, key))
 		}
 	}
 	switch same := bytes.Equal(original.Sum(nil), copied.Sum(nil)); {

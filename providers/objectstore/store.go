@@ -22,6 +22,8 @@ var (
 	ErrLength = errors.New("the body does not have the declared length")
 	// ErrRange means that a range does not lie within the blob.
 	ErrRange = errors.New("the range is outside the blob")
+	// ErrCorrupt means that the blob exists, but no copy has the bytes that were stored.
+	ErrCorrupt = errors.New("the blob is corrupt")
 	// ErrKey means that CheckKey refuses the key.
 	ErrKey = errors.New("invalid blob key")
 )
@@ -70,6 +72,8 @@ type Usage struct {
 	Copies int `json:"copies"`
 	// MissingCopy is the number of blobs with fewer copies on the nodes that answer.
 	MissingCopy int64 `json:"missing_copy"`
+	// Unverified is the number of plain blobs, which have no checksums.
+	Unverified int64 `json:"unverified"`
 }
 
 // Owner is a service that keeps blobs, as the sweep sees it.
@@ -79,6 +83,8 @@ type Owner struct {
 	// Named calls keep, from one goroutine at a time, with every key that the owner's records name. It must return
 	// an error unless it has seen all records that existed when it was called: other old blobs are deleted.
 	Named func(ctx context.Context, keep func(key string)) error
+	// References, if set, is Named with details for the scrubber and for reports. It may miss records that change.
+	References func(ctx context.Context, visit func(Reference)) error
 }
 
 // NewKey returns an unused key that begins with an owner's prefix, such as "s3/".

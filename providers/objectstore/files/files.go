@@ -47,7 +47,7 @@ func New(dir string, reserve func(diskSize int64) int64) *Store {
 func (s *Store) path(key string) (string, error) {
 	owner, name, _ := strings.Cut(key, "/")
 	shard := fmt.Sprintf("%02x", byte(crc32.ChecksumIEEE([]byte(key))))
-	return filepath.Join(s.dir, owner, shard, strings.ReplaceAll(name, "/", "+")), objectstore.CheckKey(key)
+	return filepath.Join(s.dir, owner, shard, strings.ReplaceAll(name, "/", "+")), objectstore.CheckName(key)
 }
 
 // Put implements objectstore.Store.
@@ -69,6 +69,9 @@ func (s *Store) Put(ctx context.Context, key string, body io.Reader, size int64)
 
 func (s *Store) put(path string, body *objectstore.Body, size int64) error {
 	tmp := filepath.Join(s.dir, tmpDir)
+	for _, dir := range []string{tmp, filepath.Dir(path)} {
+		s.forgetIfRemoved(dir)
+	}
 	if err := errors.Join(s.makeDir(tmp), s.makeDir(filepath.Dir(path))); err != nil {
 		return err
 	}
@@ -111,6 +114,19 @@ func (s *Store) write(file *os.File, body *objectstore.Body) error {
 	}
 }
 
+// forgetIfRemoved lets makeDir create directories again that were removed or moved while the store was open.
+func (s *Store) forgetIfRemoved(dir string) {
+	if _, known := s.durable.Load(dir); !known {
+		dir = filepath.Dir(dir)
+		if _, known = s.durable.Load(dir); !known {
+			return
+		}
+	}
+	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+		s.durable.Clear()
+	}
+}
+
 // makeDir creates a directory of the store so that it survives a power cut.
 func (s *Store) makeDir(dir string) error {
 	if _, ok := s.durable.Load(dir); ok {
@@ -143,6 +159,7 @@ func Sync(path string) error {
 
 // Space returns the size of the disk and how many more bytes blobs may take of it.
 func (s *Store) Space() (size, free int64, err error) {
+	s.forgetIfRemoved(s.dir)
 	if err := s.makeDir(s.dir); err != nil {
 		return 0, 0, err
 	}
@@ -163,6 +180,9 @@ func (s *Store) CheckSpace(need int64) error {
 	}
 	return err
 }
+
+// ReadsSurviveDelete reports that a reader keeps working when its blob is deleted, as an open file does.
+func (s *Store) ReadsSurviveDelete() bool { return true }
 
 // Get implements objectstore.Store.
 func (s *Store) Get(_ context.Context, key string, offset, length int64) (io.ReadCloser, error) {
@@ -228,6 +248,11 @@ func (s *Store) Stat(_ context.Context, key string) (objectstore.Info, error) {
 		return objectstore.Info{}, readError(key, err)
 	}
 	return objectstore.Info{Key: key, Size: info.Size(), Written: info.ModTime()}, nil
+}
+
+// Locate implements objectstore.Engine.
+func (s *Store) Locate(ctx context.Context, name string, skip []string) (objectstore.Replica, error) {
+	return objectstore.LocateOnly(ctx, s, s.dir, name, skip)
 }
 
 // Delete implements objectstore.Store. It does not sync: the sweep removes a blob that a power cut brings back.

@@ -62,3 +62,15 @@ func TestTidyRemovesOnlyInterruptedPuts(t *testing.T) {
 	assert.Empty(t, temporaries(t, s))
 	assert.ElementsMatch(t, append(keys, storetest.Put(t, s, nil)), storetest.Keys(t, s, ""))
 }
+
+func TestPut_DirectoryMovedAway(t *testing.T) {
+	s := New(filepath.Join(t.TempDir(), "files"), nil)
+	for _, moved := range []string{filepath.Join(s.dir, "test"), s.dir} {
+		key := storetest.Put(t, s, []byte("x"))
+		require.NoError(t, os.RemoveAll(moved))
+		for _, key := range []string{objectstore.NewKey("test/"), key} {
+			_, err := s.Put(t.Context(), key, strings.NewReader("x"), 1)
+			require.NoError(t, err)
+		}
+	}
+}

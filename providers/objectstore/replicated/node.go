@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -121,16 +122,30 @@ func (r remote) Put(ctx context.Context, key string, body io.Reader, size int64)
 
 func (r remote) Get(ctx context.Context, key string, offset, length int64) (io.ReadCloser, error) {
 	target := fmt.Sprintf("blob?key=%s&offset=%d&length=%d", url.QueryEscape(key), offset, length)
-	return r.open(ctx, http.MethodGet, target, nil)
+	body, err := r.open(ctx, http.MethodGet, target, nil)
+	return body, absentOnOldNode(key, err)
+}
+
+// absentOnOldNode interprets the response of a release without framing, which rejects the name of a framed blob. Such
+// a node has none, because none is written before all nodes support them.
+func absentOnOldNode(name string, err error) error {
+	if errors.Is(err, objectstore.ErrKey) && objectstore.CheckName(name) == nil {
+		return fmt.Errorf("read %s: %w", name, objectstore.ErrNotFound)
+	}
+	return err
 }
 
 func (r remote) Stat(ctx context.Context, key string) (info objectstore.Info, err error) {
 	err = r.call(ctx, http.MethodGet, "stat?key="+url.QueryEscape(key), nil, &info)
-	return info, err
+	return info, absentOnOldNode(key, err)
 }
 
 func (r remote) Delete(ctx context.Context, key string) error {
-	return r.call(ctx, http.MethodDelete, "blob?key="+url.QueryEscape(key), nil, nil)
+	err := r.call(ctx, http.MethodDelete, "blob?key="+url.QueryEscape(key), nil, nil)
+	if errors.Is(absentOnOldNode(key, err), objectstore.ErrNotFound) {
+		return nil
+	}
+	return err
 }
 
 func (r remote) List(ctx context.Context, prefix string, visit func(objectstore.Info) error) error {

@@ -40,7 +40,7 @@ func (s Store) Put(ctx context.Context, key string, body io.Reader, size int64) 
 	if len(s) == 1 && s[0].local {
 		return s[0].store.Put(ctx, key, body, size)
 	}
-	if err := objectstore.CheckKey(key); err != nil {
+	if err := objectstore.CheckName(key); err != nil {
 		return 0, err
 	}
 	order := s.placement(key)
@@ -161,6 +161,55 @@ func (s Store) locate(ctx context.Context, key string) (*Node, objectstore.Info,
 		}
 	}
 	return nil, objectstore.Info{}, err
+}
+
+// Locate implements objectstore.Engine. Places are the names of nodes.
+func (s Store) Locate(ctx context.Context, name string, skip []string) (objectstore.Replica, error) {
+	untried := s.without(skip)
+	if local := untried.localNode(); local != nil {
+		if info, err := local.store.Stat(ctx, name); err == nil {
+			return objectstore.ReplicaIn(local.store, local.name, info), nil
+		}
+	}
+	n, info, err := untried.locate(ctx, name)
+	if err != nil {
+		return objectstore.Replica{}, err
+	}
+	return objectstore.ReplicaIn(n.store, n.name, info), nil
+}
+
+// Vacancies implements framed.Spreader.
+func (s Store) Vacancies(name string, taken []string) []objectstore.Replica {
+	if len(taken) >= copies {
+		return nil
+	}
+	var vacancies []objectstore.Replica
+	for _, n := range s.without(taken).placement(name) {
+		vacancies = append(vacancies, objectstore.ReplicaIn(n.store, n.name, objectstore.Info{Key: name}))
+	}
+	return vacancies
+}
+
+func (s Store) without(names []string) Store {
+	return slices.DeleteFunc(slices.Clone(s), func(n *Node) bool { return slices.Contains(names, n.name) })
+}
+
+// Responding returns the store of the nodes that answer now, which may be none, and the names of the others.
+func (s Store) Responding(ctx context.Context) (up Store, down []string) {
+	errs := make([]error, len(s))
+	var wg sync.WaitGroup
+	for i, n := range s {
+		if !n.local {
+			wg.Go(func() { _, errs[i] = n.Space(ctx) })
+		}
+	}
+	wg.Wait()
+	for i, n := range s {
+		if errs[i] != nil {
+			down = append(down, n.name)
+		}
+	}
+	return s.without(down), down
 }
 
 // Get implements objectstore.Store.

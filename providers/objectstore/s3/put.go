@@ -17,10 +17,16 @@ import (
 // 1.2 TiB while blobs of up to 11 GiB need a buffer of only 8 MiB.
 func partSize(index int) int64 { return 8 << 20 << (index / 1500) }
 
+// firstPart has room for one of the 8 MiB parts that AWS's clients send, with its framing, so it takes one request.
+const firstPart = 8<<20 + 4<<10
+
+// PutMemory returns how much memory a Put of that size holds, up to 11 GiB.
+func PutMemory(size int64) int64 { return objectstore.PieceMemory(size, firstPart) }
+
 // Put implements objectstore.Store.
 func (b *Bucket) Put(ctx context.Context, key string, body io.Reader, size int64) (int64, error) {
 	checked := objectstore.NewBody(ctx, body, size)
-	first, last, err := checked.Next(partSize(0) + 1) // the parts that AWS's clients send fit one request
+	first, last, err := checked.Next(firstPart)
 	switch {
 	case err != nil:
 	case last:
@@ -60,7 +66,7 @@ func (b *Bucket) putParts(ctx context.Context, key string, part []byte, rest *ob
 			return err
 		}
 		parts = append(parts, completedPart{number, header.Get("ETag")})
-		if part, _, err = rest.Next(partSize(number) + 1); err != nil {
+		if part, _, err = rest.Next(max(partSize(number), firstPart)); err != nil {
 			return err
 		}
 	}

@@ -58,6 +58,11 @@ func (b *Bucket) Stat(ctx context.Context, key string) (objectstore.Info, error)
 	return objectstore.Info{Key: key, Size: resp.ContentLength, Written: written}, err
 }
 
+// Locate implements objectstore.Engine. The endpoint's own copies are not visible.
+func (b *Bucket) Locate(ctx context.Context, name string, skip []string) (objectstore.Replica, error) {
+	return objectstore.LocateOnly(ctx, b, b.url.Host, name, skip)
+}
+
 // Delete implements objectstore.Store.
 func (b *Bucket) Delete(ctx context.Context, key string) error {
 	if key == "" { // it would delete the bucket
@@ -109,8 +114,7 @@ func (b *Bucket) List(ctx context.Context, prefix string, visit func(objectstore
 // Usage counts the blobs.
 func (b *Bucket) Usage(ctx context.Context) (usage objectstore.Usage, err error) {
 	err = b.List(ctx, "", func(info objectstore.Info) error {
-		usage.Blobs++
-		usage.Bytes += info.Size
+		usage.Add(info)
 		return nil
 	})
 	return usage, err

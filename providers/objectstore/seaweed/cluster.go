@@ -90,7 +90,11 @@ func retry(ctx context.Context, try func(attempt int) error) error {
 	}
 }
 
-var errNoChunk = errors.New("not found")
+var (
+	errNoChunk = errors.New("not found")
+	// errServer is how a volume server reports a chunk that it cannot read or whose CRC is wrong.
+	errServer = errors.New("internal server error")
+)
 
 func (c *Cluster) send(ctx context.Context, method, target, byteRange string, body []byte) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, method, "https://"+target, bytes.NewReader(body))
@@ -105,8 +109,13 @@ func (c *Cluster) send(ctx context.Context, method, target, byteRange string, bo
 	if err == nil && resp.StatusCode/100 != 2 {
 		defer resp.Body.Close()
 		text, _ := io.ReadAll(io.LimitReader(resp.Body, 512)) // only for the message
-		if err = fmt.Errorf("%s %s", resp.Status, text); resp.StatusCode == http.StatusNotFound {
+		switch resp.StatusCode {
+		case http.StatusNotFound:
 			err = errNoChunk
+		case http.StatusInternalServerError:
+			err = fmt.Errorf("%w %s", errServer, text)
+		default:
+			err = fmt.Errorf("%s %s", resp.Status, text)
 		}
 	}
 	if err != nil {

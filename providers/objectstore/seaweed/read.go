@@ -11,9 +11,17 @@ import (
 // Get implements objectstore.Store.
 func (s *Store) Get(ctx context.Context, key string, offset, length int64) (io.ReadCloser, error) {
 	blob, err := s.load(ctx, key)
-	if err == nil {
-		length, err = objectstore.Span(blob.Value.Size, offset, length)
+	if err != nil {
+		return nil, err
 	}
+	return blob.Value.open(ctx, s.cluster.read, offset, length)
+}
+
+// chunkReader opens a range of a chunk.
+type chunkReader func(ctx context.Context, id string, offset, length int64) (io.ReadCloser, error)
+
+func (m *manifest) open(ctx context.Context, read chunkReader, offset, length int64) (io.ReadCloser, error) {
+	length, err := objectstore.Span(m.Size, offset, length)
 	if err != nil {
 		return nil, err
 	}
@@ -23,7 +31,7 @@ func (s *Store) Get(ctx context.Context, key string, offset, length int64) (io.R
 		}
 		within := offset % chunkSize
 		n := min(length, chunkSize-within)
-		chunk, err := s.cluster.read(ctx, blob.Value.Chunks[offset/chunkSize], within, n)
+		chunk, err := read(ctx, m.Chunks[offset/chunkSize], within, n)
 		if err == nil {
 			offset, length = offset+n, length-n
 		}

@@ -83,6 +83,9 @@ func (s *Store) rename(ctx context.Context, from record, key string) (record, er
 	return record{Key: key, Value: from.Value, Rev: rev}, unavailable(err)
 }
 
+// PutMemory returns how much memory a Put of that size holds.
+func PutMemory(size int64) int64 { return objectstore.PieceMemory(size, chunkSize) }
+
 // Put implements objectstore.Store.
 func (s *Store) Put(ctx context.Context, key string, body io.Reader, size int64) (int64, error) {
 	if size > maxChunks*chunkSize {
@@ -243,8 +246,7 @@ func (s *Store) Usage(ctx context.Context) (objectstore.Usage, error) {
 	usage := objectstore.Usage{Copies: copies}
 	volumes, down := s.cluster.volumes(ctx)
 	err := s.manifests(ctx, func(m *manifest) error {
-		usage.Blobs++
-		usage.Bytes += m.Size
+		usage.Add(m.Info)
 		for _, id := range m.Chunks {
 			if len(volumes[volumeOf(id)]) < copies {
 				usage.MissingCopy++

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"testing"
 	"testing/iotest"
 	"time"
@@ -65,6 +66,31 @@ func checkRange(t *testing.T, s objectstore.Store, key string, offset, length in
 	require.NoError(t, err)
 	require.True(t, bytes.Equal(want, got.Bytes()), "%s at %d: got %d bytes that differ from the %d wanted",
 		key, offset, got.Len(), len(want))
+}
+
+// Read reads a whole blob and returns the error, whether it comes at the start or midway.
+func Read(t *testing.T, s objectstore.Store, key string) error {
+	body, err := s.Get(t.Context(), key, 0, objectstore.ToEnd)
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	_, err = io.Copy(io.Discard, body)
+	return err
+}
+
+// Flip inverts one bit of a file in place, as a failing disk does.
+func Flip(t *testing.T, path string, offset int64) {
+	t.Helper()
+	file, err := os.OpenFile(path, os.O_RDWR, 0)
+	require.NoError(t, err)
+	defer file.Close()
+	b := make([]byte, 1)
+	_, err = file.ReadAt(b, offset)
+	require.NoError(t, err)
+	b[0] ^= 1
+	_, err = file.WriteAt(b, offset)
+	require.NoError(t, err)
 }
 
 // Keys lists the keys with a prefix.

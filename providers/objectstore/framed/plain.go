@@ -1,0 +1,138 @@
+package framed
+
+import (
+	"cmp"
+	"context"
+	"crypto/md5"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/mulgadc/spinifex/providers/objectstore"
+)
+
+// surveyPlain judges the copies of a plain blob by the owner's digest, if there is one.
+func (r Repairer) surveyPlain(ctx context.Context, replicas []objectstore.Replica, digest string) (survey, error) {
+	if digest == "" {
+		return r.comparePlain(ctx, replicas)
+	}
+	var s survey
+	var unreadable error
+	for _, replica := range replicas {
+		sum, err := r.digest(ctx, replica, objectstore.ToEnd)
+		switch {
+		case errors.Is(err, objectstore.ErrNotFound):
+			return s, err
+		case sum == digest:
+			s.size = replica.Size
+			s.open = func() (io.ReadCloser, error) { return r.openPlain(ctx, replica, sum) }
+		default:
+			unreadable = errors.Join(unreadable, err)
+			s.bad = append(s.bad, replica)
+		}
+	}
+	switch {
+	case s.open != nil:
+		return s, nil
+	case unreadable != nil:
+		return s, unreadable
+	}
+	return s, corrupt("no copy matches the MD5 in its record")
+}
+
+// comparePlain judges copies that can only be compared. One that is the beginning of another counts as truncated, and
+// replacing it loses nothing. With any other difference nothing says which is right.
+func (r Repairer) comparePlain(ctx context.Context, replicas []objectstore.Replica) (survey, error) {
+	longest := slices.MaxFunc(replicas, func(a, b objectstore.Replica) int { return cmp.Compare(a.Size, b.Size) })
+	whole, err := r.digest(ctx, longest, objectstore.ToEnd)
+	if err != nil {
+		return survey{}, err
+	}
+	s := survey{size: longest.Size, open: func() (io.ReadCloser, error) { return r.openPlain(ctx, longest, whole) }}
+	for _, replica := range replicas {
+		if replica.Place == longest.Place {
+			continue
+		}
+		want := whole
+		if replica.Size < longest.Size {
+			s.bad = append(s.bad, replica)
+			if want, err = r.digest(ctx, longest, replica.Size); err != nil {
+				return s, err
+			}
+		}
+		got, err := r.digest(ctx, replica, objectstore.ToEnd)
+		if err != nil {
+			return s, err
+		}
+		if got != want {
+			return s, corrupt("it has no checksum, and its copies on %s and %s differ", longest.Place, replica.Place)
+		}
+	}
+	return s, nil
+}
+
+func (r Repairer) digest(ctx context.Context, replica objectstore.Replica, length int64) (string, error) {
+	body, err := replica.Open(ctx, 0, length)
+	if err != nil {
+		return "", readFailure(err)
+	}
+	defer body.Close()
+	sum := md5.New() //nolint:gosec // the digest that S3's records have
+	if _, err := io.Copy(sum, r.throttled(ctx, body)); err != nil {
+		return "", readFailure(err)
+	}
+	return hex.EncodeToString(sum.Sum(nil)), nil
+}
+
+// openPlain reads a copy again, and fails at its end unless the bytes are those that were judged.
+func (r Repairer) openPlain(ctx context.Context, replica objectstore.Replica, digest string) (io.ReadCloser, error) {
+	body, err := replica.Open(ctx, 0, objectstore.ToEnd)
+	if err != nil {
+		return nil, err
+	}
+	sum := md5.New() //nolint:gosec // the digest that S3's records have
+	end := readerFunc(func([]byte) (int, error) {
+		if hex.EncodeToString(sum.Sum(nil)) != digest {
+			return 0, corrupt("the copy on %s changed between two reads", replica.Place)
+		}
+		return 0, io.EOF
+	})
+	return readCloser{io.MultiReader(io.TeeReader(r.throttled(ctx, body), sum), end), body}, nil
+}
+
+// Convert stores a plain blob in framed form too, if its copies pass as in Repair, and verifies the result. The caller
+// deletes the plain blob afterwards. It can be repeated after a crash.
+func (r Repairer) Convert(ctx context.Context, key, digest string) (Outcome, error) {
+	replicas, _, err := r.replicas(ctx, key)
+	if err != nil {
+		return Outcome{}, err
+	}
+	s, err := r.surveyPlain(ctx, replicas, digest)
+	if err != nil {
+		return Outcome{}, err
+	}
+	body, err := s.open()
+	if err != nil {
+		return Outcome{}, err
+	}
+	defer body.Close()
+	// An intact earlier conversion is kept: the plain copies may have been in a better state then.
+	store := Store{Engine: r.Engine}
+	_, err = store.Stat(ctx, key)
+	if errors.Is(err, objectstore.ErrNotFound) {
+		_, err = store.Put(ctx, key, body, s.size)
+	}
+	if err != nil {
+		return Outcome{}, fmt.Errorf("convert %s: %w", key, err)
+	}
+	outcome, err := r.Repair(ctx, Name(key), "")
+	if errors.Is(err, objectstore.ErrCorrupt) { // it would hide the plain blob from reads
+		return outcome, errors.Join(fmt.Errorf("convert %s: %s", key, err.Error()), store.Delete(ctx, key))
+	}
+	for _, replica := range s.bad {
+		outcome.Rewritten = append(outcome.Rewritten, replica.Place)
+	}
+	return outcome, err
+}

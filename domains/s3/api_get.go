@@ -160,7 +160,8 @@ func (s *Service) getObject(ctx context.Context, r *request, in *api.GetObjectRe
 		if err != nil {
 			return nil, err
 		}
-		if out.Body, err = s.open(ctx, r.object, part.offset, part.length); !errors.Is(err, objectstore.ErrNotFound) {
+		out.Body, err = s.open(ctx, r.bucket, r.object, part.offset, part.length)
+		if !errors.Is(err, objectstore.ErrNotFound) {
 			return out, err
 		}
 		// Either the object was replaced after it was looked up, or the store has lost it.

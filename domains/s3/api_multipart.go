@@ -168,7 +168,7 @@ func (s *Service) uploadPartCopy(ctx context.Context, r *request,
 	if err != nil {
 		return nil, err
 	}
-	part, err := s.copyRange(ctx, from.object, offset, length, cmp.Or(u.Checksum.Algorithm, defaultChecksum))
+	part, err := s.copyRange(ctx, from, offset, length, cmp.Or(u.Checksum.Algorithm, defaultChecksum))
 	if err != nil {
 		return nil, err
 	}

@@ -82,13 +82,13 @@ func (s *Service) copySource(ctx context.Context, r *request, c readConditions) 
 }
 
 // copyRange stores a range of an object as a new blob. algorithm is that of its checksum, "" for none.
-func (s *Service) copyRange(ctx context.Context, o index.Object, offset, length int64,
+func (s *Service) copyRange(ctx context.Context, from source, offset, length int64,
 	algorithm string) (part index.Part, err error) {
 	if length > largestPut {
 		return part, invalidRequest("The specified copy source is larger than the maximum allowable size for a copy "+
 			"source: %d", int64(largestPut))
 	}
-	body, err := s.open(ctx, o, offset, length)
+	body, err := s.open(ctx, from.bucket, from.object, offset, length)
 	if err == nil {
 		defer body.Close()
 		part, err = s.receive(ctx, body, length, expected{algorithm: algorithm})
@@ -116,7 +116,7 @@ func (s *Service) copyObject(ctx context.Context, r *request,
 		return nil, err
 	}
 	algorithm := cmp.Or(r.params["ChecksumAlgorithm"], from.object.Checksum.Algorithm, defaultChecksum)
-	part, err := s.copyRange(ctx, from.object, 0, from.object.Size, algorithm)
+	part, err := s.copyRange(ctx, from, 0, from.object.Size, algorithm)
 	if err != nil {
 		return nil, err
 	}

@@ -17,13 +17,26 @@ const (
 	freeWorkers = 8
 )
 
-// free deletes blobs that the index no longer names. Those that this process is sending go when that ends.
+// free deletes blobs that the index no longer names. Those that this process is sending go when that ends, and those
+// that another one is sending are left to the sweep.
 func (s *Service) free(ctx context.Context, blobs ...string) {
-	if blobs = s.reads.unread(blobs); len(blobs) == 0 {
+	mayBePinned := len(blobs) > 1 || !s.openBlobsSurvive()
+	s.deleteBlobs(ctx, s.reads.unread(blobs), mayBePinned)
+}
+
+func (s *Service) deleteBlobs(ctx context.Context, blobs []string, mayBePinned bool) {
+	if len(blobs) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), freeTime)
 	defer cancel()
+	if mayBePinned {
+		var err error
+		if blobs, err = s.unpinned(ctx, blobs); err != nil {
+			s.host.Log.Info("blobs of deleted objects are left to the sweep", "error", err)
+			return
+		}
+	}
 	var workers errgroup.Group
 	workers.SetLimit(freeWorkers)
 	for _, blob := range blobs {
@@ -90,7 +103,7 @@ type extent struct {
 }
 
 // open reads a range of an object. It is objectstore.ErrNotFound when the object was replaced since it was looked up.
-func (s *Service) open(ctx context.Context, o index.Object, offset, length int64) (io.ReadCloser, error) {
+func (s *Service) open(ctx context.Context, b *bucket, o index.Object, offset, length int64) (io.ReadCloser, error) {
 	var extents []extent
 	for _, part := range o.Parts {
 		if n := min(part.Size-offset, length); n > 0 {
@@ -98,11 +111,19 @@ func (s *Service) open(ctx context.Context, o index.Object, offset, length int64
 		}
 		offset = max(offset-part.Size, 0)
 	}
+	unpin, err := s.pin(ctx, b, o, extents)
+	if err != nil {
+		return nil, err
+	}
 	s.reads.begin(extents)
+	release := func() {
+		unpin()
+		s.deleteBlobs(ctx, s.reads.end(extents), true)
+	}
 	r := &objectReader{
 		rest:    extents,
 		get:     func(e extent) (io.ReadCloser, error) { return s.host.Blobs.Get(ctx, e.blob, e.offset, e.length) },
-		release: sync.OnceFunc(func() { s.free(ctx, s.reads.end(extents)...) }),
+		release: sync.OnceFunc(release),
 	}
 	if err := r.next(); err != nil {
 		r.release()

@@ -23,6 +23,7 @@ type Service struct {
 	index   *index.Index
 	buckets *kvstore.Store[bucket]
 	entries *kvstore.Store[bucketEntry]
+	pins    *kvstore.Store[pin]
 	reads   openReads
 }
 
@@ -32,6 +33,7 @@ func New(host domainapi.Host, objects *index.Index) *Service {
 		host: host, index: objects,
 		buckets: kvstore.NewStore[bucket](host.Bucket(Bucket), recordVersion),
 		entries: kvstore.NewStore[bucketEntry](host.Bucket(Bucket), recordVersion),
+		pins:    kvstore.NewStore[pin](host.Bucket(Bucket), recordVersion),
 	}
 }
 
@@ -55,7 +57,7 @@ func (s *Service) Domain() domainapi.Domain {
 	if s != nil {
 		d.Account = accountapi.Part{Name: api.Service, Remove: s.removeAccount}
 		d.Loops = []domainapi.Loop{{Name: expiryLease, Run: s.runExpiry}}
-		d.BlobOwners = []objectstore.Owner{{Prefix: blobPrefix, Named: s.index.Blobs}}
+		d.BlobOwners = []objectstore.Owner{s.blobOwner()}
 	}
 	return d
 }

@@ -19,29 +19,28 @@ import (
 
 func newObjects(a *app) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "objects", Short: "Inspect and move the bytes of S3 objects, images and snapshots", Args: cobra.NoArgs,
+		Use: "objects", Short: "Inspect, verify and move the bytes of S3 objects, images and snapshots",
+		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(newObjectsStatus(a), newObjectsMove(a))
+	cmd.AddCommand(newObjectsStatus(a), newObjectsScrub(a), newObjectsMove(a))
 	return cmd
 }
 
 func newObjectsStatus(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use: "status", Args: cobra.NoArgs,
-		Short: "Show the engine, its space and the blobs that lack a copy; status 1 when something is wrong",
+		Short: "Show the engine, its space and missing or corrupt blobs; status 1 when something is wrong",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
-				store, err := operator.OpenBlobs(cfg, conn)
+				status, err := operator.BlobStatus(cmd.Context(), cfg, conn)
 				if err != nil {
 					return failed(err)
 				}
-				defer store.Close()
-				status, err := store.Status(cmd.Context())
-				if err != nil {
-					return failed(err)
-				}
-				err = a.print(status, func(w io.Writer) { objectsTables(w, status) })
+				err = a.print(status, func(w io.Writer) {
+					objectsTables(w, status)
+					integrityReport(w, status)
+				})
 				if err == nil && len(status.Problems) > 0 {
 					err = failed(errors.New(strings.Join(status.Problems, "\n")))
 				}

@@ -70,6 +70,46 @@ groups:
         annotations:
           summary: "nothing new is taken for lack of space: reads, deletions and leases go on"
           action: "spinifex doctor names the disks"
+  - name: spinifex-blobs
+    rules:
+      - alert: SpinifexBlobsMissing
+        expr: max(spinifex_blobs_missing) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} blobs that records name are missing: objects, images or backups cannot be read"
+          action: "spinifex objects status lists them"
+      - alert: SpinifexBlobsCorrupt
+        expr: max(spinifex_blobs_corrupt) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} blobs have a corrupt copy that is not repaired"
+          action: "spinifex objects status lists them"
+      - alert: SpinifexBlobsLackCopies
+        expr: max(spinifex_blobs_missing_copy) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} blobs have only one copy"
+          action: "spinifex objects status shows the nodes and their free space"
+      - alert: SpinifexBlobsRepaired
+        expr: sum(increase(spinifex_blobs_repaired_total[1h])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "corrupt copies of blobs were repaired: a disk may be failing"
+          action: "search the logs for 'repaired a corrupt copy', which names the node"
+      - alert: SpinifexBlobsUnchecked
+        expr: max(spinifex_blobs_inventory_errors) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "records cannot be compared with blobs: missing ones go unreported"
+          action: "spinifex objects status says why"
   - name: spinifex-dns
     rules:
       - alert: SpinifexBadZones

@@ -82,8 +82,12 @@ func (s storageSweep) nameSnapshots(ctx context.Context, keep func(string)) erro
 	if err != nil {
 		return err
 	}
+	var lost error
 	for key := range refs.Manifests {
-		if err := volume.Blobs(ctx, s.host.Blobs, key, keep); err != nil {
+		err := volume.Blobs(ctx, s.host.Blobs, key, keep)
+		if objectstore.IsLoss(err) {
+			lost = err // the inventory needs the blobs of the other snapshots too
+		} else if err != nil {
 			return err
 		}
 	}
@@ -96,7 +100,7 @@ func (s storageSweep) nameSnapshots(ctx context.Context, keep func(string)) erro
 			return err
 		}
 	}
-	return nil
+	return lost
 }
 
 // findClaims finds the claims that interrupted attachments have left for volumes that no longer exist. Claims are read

@@ -2,6 +2,7 @@ package config
 
 import (
 	"errors"
+	"fmt"
 	"net/url"
 	"strconv"
 	"strings"
@@ -19,6 +20,14 @@ type Objects struct {
 	SeaweedFSPort uint16
 	// SweepAfter is the age at which a blob that no record names is deleted.
 	SweepAfter time.Duration
+	// ScrubMiB is how many MiB a second a node reads to scrub blobs and restore copies.
+	ScrubMiB int64
+	// ScrubInterval is the time between the starts of two scrubs.
+	ScrubInterval time.Duration
+	// RebuildAfter is how long a node must be down before its copies are re-created elsewhere.
+	RebuildAfter time.Duration
+	// UploadMemoryMiB bounds the buffers of all uploads of a process.
+	UploadMemoryMiB int64
 }
 
 func setObjectsListen(c *Config, v string) error {
@@ -83,6 +92,41 @@ func setSweepAfter(c *Config, v string) error {
 		return errors.New("want a duration of at least 1s, such as 24h")
 	}
 	c.Objects.SweepAfter = d
+	return nil
+}
+
+func setScrubRate(c *Config, v string) error { return setObjectsMiB(&c.Objects.ScrubMiB, v, 1) }
+
+// setUploadMemory requires room for the largest buffers that one upload needs.
+func setUploadMemory(c *Config, v string) error {
+	return setObjectsMiB(&c.Objects.UploadMemoryMiB, v, 32)
+}
+
+func setObjectsMiB(field *int64, v string, least int64) error {
+	const most = 1 << 20
+	mib, err := strconv.ParseInt(v, 10, 64)
+	if err != nil || mib < least || mib > most {
+		return fmt.Errorf("want a number of MiB from %d to %d", least, most)
+	}
+	*field = mib
+	return nil
+}
+
+func setScrubInterval(c *Config, v string) error {
+	d, err := time.ParseDuration(v)
+	if err != nil || d < time.Minute {
+		return errors.New("want a duration of at least 1m, such as 168h")
+	}
+	c.Objects.ScrubInterval = d
+	return nil
+}
+
+func setRebuildAfter(c *Config, v string) error {
+	d, err := time.ParseDuration(v)
+	if err != nil || d < time.Second {
+		return errors.New("want a duration of at least 1s, such as 10m")
+	}
+	c.Objects.RebuildAfter = d
 	return nil
 }
 

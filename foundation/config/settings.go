@@ -89,6 +89,10 @@ func nodeSettings() []setting {
 		{key: "objects.weed", def: "weed", set: setWeed},
 		{key: "objects.seaweedfs_port", def: "6225", number: true, set: setSeaweedFSPort},
 		{key: "objects.sweep_after", def: "24h", set: setSweepAfter},
+		{key: "objects.scrub_mib_per_second", def: "32", number: true, set: setScrubRate},
+		{key: "objects.scrub_interval", def: "168h", set: setScrubInterval},
+		{key: "objects.rebuild_after", def: "10m", set: setRebuildAfter},
+		{key: "objects.upload_memory_mib", def: "512", number: true, set: setUploadMemory},
 		{key: "logs.max_mib", def: "10240", number: true, set: setLogsMax},
 		{key: "network.driver", def: string(NetworkAuto), set: func(c *Config, v string) error {
 			return setChoice(&c.Network.Driver, v, NetworkAuto, NetworkLinux, NetworkOVN, NetworkNone)

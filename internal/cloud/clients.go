@@ -264,7 +264,7 @@ func LeaseKeys() map[string]string {
 		"rds.reconciler": "daemon",
 		"ochre.reaper":   "daemon",
 
-		"logs.maintain": "daemon", "ecr.maintain": "daemon",
+		"logs.maintain": "daemon", "ecr.maintain": "daemon", "objects.scrub": "daemon",
 	}
 }
 

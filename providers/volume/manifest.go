@@ -78,13 +78,17 @@ func readBlob(ctx context.Context, blobs objectstore.Store, key string) ([]byte,
 	return io.ReadAll(r)
 }
 
-// Blobs calls keep with the key of every blob that the snapshot with a manifest needs.
+// Blobs calls keep with the key of every blob that the snapshot with a manifest needs. It names the manifest
+// even if it cannot read it, so that a lost one is reported.
 func Blobs(ctx context.Context, blobs objectstore.Store, key string, keep func(key string)) error {
-	m, err := readManifest(ctx, blobs, key)
-	if err != nil || key == "" {
-		return err
+	if key == "" {
+		return nil
 	}
 	keep(key)
+	m, err := readManifest(ctx, blobs, key)
+	if err != nil {
+		return err
+	}
 	for _, c := range m.Chunks {
 		keep(c.Blob)
 	}

@@ -93,7 +93,7 @@ func allocatedChunks(f *os.File) (chunks []chunk, err error) {
 // chunksOf returns the blobs of a snapshot by checksum. A damaged snapshot has none: it must not prevent a good one.
 func chunksOf(ctx context.Context, blobs objectstore.Store, key string) (map[string]string, error) {
 	m, err := readManifest(ctx, blobs, key)
-	if errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, ErrCorrupt) {
+	if objectstore.IsLoss(err) || errors.Is(err, ErrCorrupt) {
 		return nil, nil
 	}
 	if err != nil {

@@ -8,9 +8,11 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/all/domainapi"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/providers/objectstore/seaweed"
 	"github.com/mulgadc/spinifex/runtime/node"
 	"github.com/mulgadc/spinifex/runtime/objects"
+	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
 // blobStore is the process's access to the object store; node is set in a daemon.
@@ -23,18 +25,33 @@ type blobStore struct {
 func (p *process) blobs() *objects.Store {
 	switch {
 	case p.objects.store != nil:
+		return p.objects.store
 	case p.runs(node.RoleDaemon):
 		p.objects.node = objects.NewNode(p.cfg, p.data.NodeID(), p.bucket, p.log)
 		p.objects.store = p.objects.node.Store
 	default:
 		p.objects.store = objects.New(p.cfg, p.bucket)
 	}
+	p.objects.store.FrameWhen(func() bool { return p.formats.Enabled(formats.FramedBlobs) })
 	return p.objects.store
 }
 
-// blobSweep collects the blobs that the services no longer name.
+// blobSweep collects the blobs that the services no longer name, and scrubs the others.
 func (p *process) blobSweep(services domainapi.Domains) domainapi.Domain {
-	return domainapi.Domain{Garbage: p.blobs().Collectors(services.BlobOwners())}
+	owners := services.BlobOwners()
+	garbage := p.blobs().Collectors(owners)
+	scrubber := objects.NewScrubber(p.objects.node, owners)
+	if err := scrubber.Measure(p.tel.Meter("runtime/objects")); err != nil {
+		p.log.Warn("cannot register the metrics of the object store", "error", err)
+	}
+	scrub := func(ctx context.Context) error {
+		return scrubber.Run(ctx, p.locks.lease(objects.ScrubLease), p.loopRec.Pass)
+	}
+	answer := func(ctx context.Context) error { return operator.AnswerInventories(ctx, p.conn, p.name, scrubber) }
+	return domainapi.Domain{
+		Garbage: garbage,
+		Loops:   []domainapi.Loop{{Name: objects.ScrubLease, Run: scrub}, {Name: "objects.inventory", Run: answer}},
+	}
 }
 
 // startBlobs serves the node's blobs. It comes after the domains, which refuse another cloud's sealing key: a node
@@ -79,8 +96,9 @@ func (p *process) reachableAt() netip.Addr {
 	return netip.AddrFrom4([4]byte{127, 0, 0, 1})
 }
 
-// usesBlobs lets a role find, write and delete blobs, but not change where they go.
+// usesBlobs lets a role find, write and delete blobs and report bad copies, but not change where they go.
 func (t *table) usesBlobs() {
 	t.reads(messaging.NodesBucket, objects.Bucket)
 	t.writes(objects.Bucket, seaweed.RecordKeys()...)
+	t.writes(messaging.NodesBucket, objects.DamageKeys)
 }

@@ -4,8 +4,12 @@
 //
 //	spinifex-objects   layout           the engine that is written to, and those that may still have blobs
 //	spinifex-nodes     objects.<node>   where a node serves its disk
+//	spinifex-nodes     scrub.progress   the scrub that is running, or the last one
+//	spinifex-nodes     scrub.request    an operator's request for a scrub
+//	spinifex-nodes     scrub.inventory  the last comparison of records with blobs
+//	spinifex-nodes     scrub.damaged.*  a blob with a bad copy, until it is repaired or deleted
 //
-// A process trusts what it has read of these for one second. A put checks the layout again when its blob is stored,
+// A process trusts the layout and the nodes for one second. A put checks the layout again when its blob is stored,
 // and a move waits longer than that second before it lists the old engine. So every acknowledged blob is either in
 // that listing or copied by its own put.
 package objects

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -28,12 +29,17 @@ type lab struct {
 	t      *testing.T
 	key    string
 	bucket func(string) *kvstore.Bucket
+	locks  *kvstore.Bucket
 	nodes  []*labNode
 	// client is a process without a disk, such as a gateway on another host.
 	client *Store
 	blobs  map[string][]byte
 	// idle nodes only serve their disks.
 	idle bool
+	// plain is set while the cloud writes blobs as releases without framing do.
+	plain atomic.Bool
+	// configure, unless nil, changes the settings of new nodes.
+	configure func(*config.Objects)
 }
 
 type labNode struct {
@@ -45,15 +51,24 @@ func newLab(t *testing.T, nodes int) *lab {
 	_, _, js := testkit.StartTestJetStream(t)
 	l := &lab{t: t, key: filepath.Join(t.TempDir(), "key"), blobs: map[string][]byte{}}
 	l.bucket = func(name string) *kvstore.Bucket { return kvstore.Open(js, name) }
+	l.locks = kvstore.OpenSyncBucket(js)
 	_, err := seal.LoadOrCreate(l.key)
 	require.NoError(t, err)
 	l.client = New(l.config("edge"), l.bucket)
+	l.client.FrameWhen(l.framing)
 	l.grow(nodes)
 	return l
 }
 
+func (l *lab) framing() bool { return !l.plain.Load() }
+
 func (l *lab) config(name string) *config.Config {
-	cfg := &config.Config{Objects: config.Objects{Weed: "no-such-weed", SweepAfter: time.Hour}}
+	cfg := &config.Config{Objects: config.Objects{
+		Weed: "no-such-weed", SweepAfter: time.Hour, RebuildAfter: time.Hour, ScrubInterval: time.Hour,
+	}}
+	if l.configure != nil {
+		l.configure(&cfg.Objects)
+	}
 	cfg.Node.Name, cfg.Node.DataDir, cfg.Node.SealingKey = name, l.t.TempDir(), l.key
 	return cfg
 }
@@ -81,6 +96,7 @@ func (l *lab) start(cfg *config.Config) *labNode {
 	n := &labNode{stop: func() { cancel(); wg.Wait() }}
 	l.t.Cleanup(n.stop)
 	n.Node = NewNode(cfg, cfg.Node.DataDir, l.bucket, slog.New(slog.NewTextHandler(l.t.Output(), nil)))
+	n.FrameWhen(l.framing)
 	require.NoError(l.t, n.Listen(ctx, netip.MustParseAddr("127.0.0.1")))
 	require.NoError(l.t, n.Register(ctx))
 	wg.Go(func() { _ = n.Serve(ctx) })

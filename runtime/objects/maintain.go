@@ -6,15 +6,11 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/lifecycle/supervise"
-	"github.com/mulgadc/spinifex/providers/objectstore"
 	"github.com/mulgadc/spinifex/runtime/cluster"
 )
 
-const (
-	// resync covers a change that a broken watch has missed.
-	resync      = time.Minute
-	refillEvery = time.Hour
-)
+// resync covers a change that a broken watch has missed.
+const resync = time.Minute
 
 // task is a goroutine that is replaced when its input changes.
 type task[T comparable] struct {
@@ -108,39 +104,4 @@ func (n *Node) runSeaweedFS(ctx context.Context, masters string) {
 	n.log.Info("starting SeaweedFS", "addr", n.weed.Addr, "masters", masters)
 	_ = supervise.Run(ctx, supervise.Options{Name: "seaweedfs", Log: n.log}, // returns the cause of ctx
 		func(ctx context.Context) error { return n.weed.Run(ctx, masters) })
-}
-
-// keepCopies refills soon after a change of the nodes, and then now and again.
-func (n *Node) keepCopies(ctx context.Context, v *view) {
-	const first = 2 * viewTTL // by then no new put goes by the view before
-	for wait, backoff := first, first; len(v.nodes) > 1 && pause(ctx, wait) == nil; {
-		copied, err := n.refill(ctx, v)
-		if copied > 0 {
-			n.log.Info("restored missing copies", "engine", v.engines[0].spec.Kind, "copied", copied)
-		}
-		if err == nil {
-			wait, backoff = refillEvery, first
-			continue
-		}
-		wait, backoff = backoff, min(backoff*3/2, refillEvery/6)
-		if ctx.Err() == nil && (!errors.Is(err, objectstore.ErrUnavailable) || wait > resync) {
-			n.log.Warn("missing copies of blobs cannot be restored", "error", err)
-		}
-	}
-}
-
-// refill leaves alone the engines that a move is emptying.
-func (n *Node) refill(ctx context.Context, v *view) (int64, error) {
-	switch v.engines[0].spec.Kind {
-	case SeaweedFS:
-		return n.weed.Refill(ctx, v.seaweed)
-	case Files:
-		for _, node := range v.nodes { // cheaper than a listing that fails at the last node
-			if _, err := node.Space(ctx); err != nil {
-				return 0, err
-			}
-		}
-		return v.nodes.Refill(ctx)
-	}
-	return 0, nil
 }

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/mulgadc/spinifex/providers/objectstore"
+	"github.com/mulgadc/spinifex/providers/objectstore/framed"
 	"github.com/mulgadc/spinifex/providers/objectstore/s3"
 )
 
@@ -74,7 +75,7 @@ func (m *move) run(ctx context.Context, kind string) error {
 	if err != nil {
 		return err
 	}
-	if bucket, ok := target.measured.(*s3.Bucket); ok {
+	if bucket, ok := target.raw.(*s3.Bucket); ok {
 		defer bucket.Close()
 	}
 	sources, err := m.checkTarget(ctx, v, target)
@@ -122,8 +123,9 @@ func (m *move) empty(ctx context.Context, begun *view, index int) error {
 		}
 		from := v.engines[index]
 		var blobs, bytes int64
-		err = from.List(ctx, "", func(info objectstore.Info) error {
-			blobs, bytes = blobs+1, bytes+info.Size
+		err = from.raw.List(ctx, "", func(info objectstore.Info) error {
+			blobs++
+			bytes += info.Content().Size
 			return nil
 		})
 		if err != nil {
@@ -138,7 +140,7 @@ func (m *move) empty(ctx context.Context, begun *view, index int) error {
 		})
 		workers, working := errgroup.WithContext(ctx)
 		workers.SetLimit(moveWorkers)
-		err = from.List(working, "", func(info objectstore.Info) error {
+		err = from.raw.List(working, "", func(info objectstore.Info) error {
 			// Not with the group's context: after a failure, the copies under way are still verified.
 			workers.Go(func() error { return m.moveBlob(ctx, v, from, info) })
 			return context.Cause(working)
@@ -150,10 +152,33 @@ func (m *move) empty(ctx context.Context, begun *view, index int) error {
 	return fmt.Errorf("%s still has blobs after %d rounds", begun.engines[index].spec.name(), rounds)
 }
 
+// copyBlob copies a blob in the form that it has. Only the scrubber converts: it knows the digests in the records.
+func copyBlob(ctx context.Context, to, from engine, stored objectstore.Info) error {
+	key, isFramed := objectstore.SplitName(stored.Key)
+	if !isFramed {
+		// All copies are deleted afterwards, so the one that is read must not be the damaged one of two.
+		if from.spec.Kind != S3 {
+			if _, err := (framed.Repairer{Engine: from.raw}).Repair(ctx, key, ""); err != nil {
+				return err
+			}
+		}
+		return objectstore.CopyVerified(ctx, to.raw, from.raw, key, stored.Size)
+	}
+	source, target := framed.Store{Engine: from.raw}, framed.Store{Engine: to.raw}
+	err := objectstore.CopyVerified(ctx, target, source, key, stored.Content().Size)
+	if errors.Is(err, objectstore.ErrLength) { // the listing has shown a truncated copy
+		err = objectstore.CopyVerified(ctx, target, source, key, objectstore.UnknownSize)
+	}
+	return err
+}
+
 func (m *move) moveBlob(ctx context.Context, v *view, from engine, blob objectstore.Info) error {
-	if err := objectstore.CopyVerified(ctx, v.engines[0], from, blob.Key, blob.Size); err != nil {
-		if _, gone := from.Stat(ctx, blob.Key); errors.Is(gone, objectstore.ErrNotFound) {
+	if err := copyBlob(ctx, v.engines[0], from, blob); err != nil {
+		if _, gone := from.raw.Stat(ctx, blob.Key); errors.Is(gone, objectstore.ErrNotFound) {
 			return nil // its owner has deleted it
+		}
+		if errors.Is(err, objectstore.ErrCorrupt) {
+			return fmt.Errorf("move %s: %w; run spinifex objects scrub and deal with what it reports", blob.Key, err)
 		}
 		return fmt.Errorf("move %s: %w", blob.Key, err)
 	}
@@ -161,16 +186,16 @@ func (m *move) moveBlob(ctx context.Context, v *view, from engine, blob objectst
 	if err := m.checkLayout(ctx, v, viewTTL); err != nil {
 		return err
 	}
-	if err := from.Delete(ctx, blob.Key); err != nil {
+	if err := from.raw.Delete(ctx, blob.Key); err != nil {
 		return err
 	}
-	m.advance(func(p *Progress) { p.Blobs, p.Bytes = p.Blobs+1, p.Bytes+blob.Size })
+	m.advance(func(p *Progress) { p.Blobs, p.Bytes = p.Blobs+1, p.Bytes+blob.Content().Size })
 	return nil
 }
 
 // reclaim frees what an empty engine still occupies. A failure costs only space.
 func (m *move) reclaim(ctx context.Context, v *view, from engine) {
-	lister, ok := from.measured.(leftoverLister)
+	lister, ok := from.raw.(leftoverLister)
 	if !ok {
 		return
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/mulgadc/spinifex/providers/objectstore/framed"
 	"github.com/mulgadc/spinifex/providers/objectstore/storetest"
 )
 
@@ -130,7 +131,7 @@ func TestMoveKeepsWhatTheTargetCorrupts(t *testing.T) {
 	require.ErrorContains(t, l.move(S3), "differs from the original")
 	l.check(l.client)
 	require.NoError(t, l.move(Files))
-	l.check(l.nodes[0].local)
+	l.check(framed.Store{Engine: l.nodes[0].local})
 }
 
 func TestMoveToAnotherURLOfTheSameBucket(t *testing.T) {

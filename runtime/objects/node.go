@@ -12,7 +12,10 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/time/rate"
 
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
@@ -36,11 +39,19 @@ type Node struct {
 	weed       *seaweed.Server
 	self       holder
 	registered bool
+
+	limiter *rate.Limiter
+	// rewritten counts the corrupt copies that this process has repaired.
+	rewritten atomic.Int64
+	// downSince has the nodes that did not answer the last refill. Only keepCopies uses it.
+	downSince map[string]time.Time
 }
 
 // NewNode returns the store of a process that runs the daemon. It does no I/O.
 func NewNode(cfg *config.Config, nodeID string, bucket func(name string) *kvstore.Bucket, log *slog.Logger) *Node {
 	n := &Node{Store: New(cfg, bucket), log: log, self: holder{Node: cfg.Node.Name, NodeID: nodeID}}
+	n.limiter = newLimiter(cfg.Objects.ScrubMiB)
+	n.downSince = map[string]time.Time{}
 	n.local = files.New(filepath.Join(cfg.Node.DataDir, "objects", "files"), node.BlobReserve)
 	return n
 }

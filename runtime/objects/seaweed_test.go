@@ -3,6 +3,7 @@
 package objects
 
 import (
+	"bytes"
 	"fmt"
 	"io/fs"
 	"os"
@@ -15,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/internal/testkit"
+	"github.com/mulgadc/spinifex/providers/objectstore"
 	"github.com/mulgadc/spinifex/providers/objectstore/s3"
 	"github.com/mulgadc/spinifex/providers/objectstore/storetest"
 	"github.com/mulgadc/spinifex/runtime/cluster"
@@ -45,6 +47,40 @@ func (l *lab) volumeBytes() (total int64) {
 	return total
 }
 
+// flipInVolumes changes a byte of the last occurrence of some content on each node that has it, up to a limit.
+func (l *lab) flipInVolumes(content []byte, limit int) (flipped int) {
+	for _, n := range l.nodes {
+		files, err := filepath.Glob(n.weed.Dir + "/volumes/*.dat")
+		require.NoError(l.t, err)
+		for _, file := range files {
+			data, err := os.ReadFile(file)
+			require.NoError(l.t, err)
+			if at := bytes.LastIndex(data, content); at >= 0 && flipped < limit {
+				storetest.Flip(l.t, file, int64(at))
+				flipped++
+			}
+		}
+	}
+	return flipped
+}
+
+func (l *lab) checkSeaweedRepair() {
+	stop := l.runScrubber(l.nodes[0], l.owner())
+	defer stop()
+	for _, size := range []int{1000, 9 << 20} { // SeaweedFS checks its own CRC only for some reads
+		data := storetest.Random(size)
+		key := storetest.Put(l.t, l.client, data)
+		marker := data[size/2:][:32]
+		require.Equal(l.t, 1, l.flipInVolumes(marker, 1))
+		storetest.Check(l.t, l.client, key, data)
+		scrub := l.scrub()
+		assert.Zero(l.t, scrub.Corrupt+scrub.Skipped)
+		require.Equal(l.t, 2, l.flipInVolumes(marker, 2), "both servers had the right bytes again")
+		assert.ErrorIs(l.t, storetest.Read(l.t, l.client, key), objectstore.ErrCorrupt)
+		require.NoError(l.t, l.client.Delete(l.t.Context(), key))
+	}
+}
+
 func TestSeaweedFS(t *testing.T) {
 	l := newLab(t, 0)
 	l.nodes = []*labNode{l.startWithWeed("n1"), l.startWithWeed("n2"), l.startWithWeed("n3")}
@@ -54,6 +90,9 @@ func TestSeaweedFS(t *testing.T) {
 	for port := range uint16(4) {
 		l.checkNeedsCertificate(fmt.Sprint("127.0.0.1:", l.nodes[0].self.SeaweedFS.Port()+port, "/status"), "")
 	}
+
+	t.Log("a chunk rots on one server")
+	l.checkSeaweedRepair()
 
 	t.Log("each node in turn loses its disk")
 	for i, n := range l.nodes {

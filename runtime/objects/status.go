@@ -18,6 +18,10 @@ type Status struct {
 	// Nodes are left out while no engine uses their disks.
 	Nodes    []NodeStatus `json:"nodes"`
 	Problems []string     `json:"problems"`
+	// Scrub is the one that is running, or the last.
+	Scrub *Scrub `json:"scrub"`
+	// Inventory is set by AddInventory.
+	Inventory *Inventory `json:"inventory,omitempty"`
 }
 
 // EngineStatus is what one engine holds.
@@ -50,13 +54,12 @@ func (s *Store) Status(ctx context.Context) (*Status, error) {
 		status.addNodes(ctx, v)
 	}
 	for _, e := range v.engines {
-		usage, err := e.Usage(ctx)
+		usage, err := e.raw.Usage(ctx)
 		if err != nil {
 			status.problem("%s: %v", e.spec.name(), err)
 		}
 		if usage.MissingCopy > 0 {
-			status.problem("%d blobs in %s lack a copy; it is restored when all nodes are up", usage.MissingCopy,
-				e.spec.name())
+			status.problem("%d blobs in %s lack a copy; it is restored automatically", usage.MissingCopy, e.spec.name())
 		}
 		status.Engines = append(status.Engines, EngineStatus{e.spec.Kind, e.spec.URL, usage})
 	}
@@ -64,7 +67,19 @@ func (s *Store) Status(ctx context.Context) (*Status, error) {
 		status.problem("a move has not finished: unless it is running, run spinifex objects move %s",
 			v.engines[0].spec.Kind)
 	}
+	if status.Scrub, err = s.LastScrub(ctx); err != nil {
+		return nil, err
+	}
 	return status, context.Cause(ctx)
+}
+
+// AddInventory adds an inventory and its problems.
+func (s *Status) AddInventory(inventory *Inventory) {
+	s.Inventory = inventory
+	s.Problems = append(s.Problems, inventory.Losses()...)
+	for _, failure := range inventory.Errors {
+		s.problem("cannot compare records with blobs: %s", failure)
+	}
 }
 
 func (s *Status) addNodes(ctx context.Context, v *view) {
@@ -96,13 +111,13 @@ func (s *Store) CheckRemovable(ctx context.Context, name string) error {
 		return nil
 	}
 	if _, err := v.nodes[i].Space(ctx); err != nil {
-		return nil // refilling waits for the removal of a dead node
+		return nil // a dead node can always be removed
 	}
 	for _, e := range v.engines {
 		if e.spec.Kind == S3 {
 			continue
 		}
-		usage, err := e.Usage(ctx)
+		usage, err := e.raw.Usage(ctx)
 		if err != nil {
 			return err
 		}

@@ -24,7 +24,11 @@ type Store struct {
 	cfg     *config.Config
 	layouts *kvstore.Store[layout]
 	holders *kvstore.Store[holder]
+	damage  *kvstore.Store[damage]
 	local   *files.Store // only in the process that serves them
+	// framing reports whether new blobs are framed.
+	framing      func() bool
+	uploadMemory *semaphore.Weighted // nil for no limit
 
 	keys    atomic.Pointer[keys]
 	last    atomic.Pointer[reading]
@@ -35,11 +39,26 @@ type Store struct {
 
 // New returns the store for a process that runs no daemon. It does no I/O.
 func New(cfg *config.Config, bucket func(name string) *kvstore.Bucket) *Store {
-	return &Store{
+	s := &Store{
 		cfg: cfg, reading: semaphore.NewWeighted(1),
 		layouts: kvstore.NewStore[layout](bucket(Bucket), recordVersion),
 		holders: kvstore.NewStore[holder](bucket(messaging.NodesBucket), recordVersion),
+		damage:  kvstore.NewStore[damage](bucket(messaging.NodesBucket), recordVersion),
+		framing: func() bool { return false },
 	}
+	if cfg.Objects.UploadMemoryMiB > 0 {
+		s.uploadMemory = semaphore.NewWeighted(cfg.Objects.UploadMemoryMiB << 20)
+	}
+	return s
+}
+
+// FrameWhen makes the store frame new blobs while enabled returns true. Call it before the store is used.
+func (s *Store) FrameWhen(enabled func() bool) { s.framing = enabled }
+
+// ReadsSurviveDelete reports whether a reader keeps working when its blob is deleted, as it does on an open file.
+func (s *Store) ReadsSurviveDelete() bool {
+	last := s.last.Load()
+	return last != nil && len(last.view.engines) == 1 && last.view.layout.has(Files)
 }
 
 // Put implements objectstore.Store.
@@ -52,6 +71,11 @@ func (s *Store) Put(ctx context.Context, key string, body io.Reader, size int64)
 		return 0, err
 	}
 	in := v.engines[0]
+	release, err := s.reserveMemory(ctx, in, size)
+	if err != nil {
+		return 0, err
+	}
+	defer release()
 	size, err = in.Put(ctx, key, body, size)
 	for err == nil {
 		if v, err = s.view(ctx, viewTTL); err != nil {
@@ -142,7 +166,7 @@ type resumingReader struct {
 func (r *resumingReader) Read(p []byte) (int, error) {
 	n, err := r.body.Read(p)
 	r.read += int64(n)
-	if err == nil || err == io.EOF || r.read == r.failedAt {
+	if err == nil || err == io.EOF || errors.Is(err, objectstore.ErrCorrupt) || r.read == r.failedAt {
 		return n, err
 	}
 	r.failedAt = r.read
@@ -186,10 +210,8 @@ func (s *Store) List(ctx context.Context, prefix string, visit func(objectstore.
 	if len(v.engines) > 1 {
 		visit = objectstore.Unique(visit)
 	}
-	for _, e := range slices.Backward(v.engines) { // in the direction that blobs move
-		if err := e.List(ctx, prefix, visit); err != nil {
-			return err
-		}
+	if err := engineList(v.engines).List(ctx, prefix, visit); err != nil {
+		return err
 	}
 	return s.checkLayout(ctx, v, 0)
 }

@@ -56,7 +56,7 @@ func (s *Store) findLeftovers(ctx context.Context) ([]machinesapi.Garbage, error
 	if err != nil {
 		return nil, err
 	}
-	lister, ok := v.engines[0].measured.(leftoverLister)
+	lister, ok := v.engines[0].raw.(leftoverLister)
 	if !ok {
 		return nil, nil
 	}

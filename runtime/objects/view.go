@@ -35,16 +35,6 @@ type view struct {
 	closers   []func()
 }
 
-type engine struct {
-	spec engineSpec
-	measured
-}
-
-type measured interface {
-	objectstore.Store
-	Usage(context.Context) (objectstore.Usage, error)
-}
-
 // reading is a view with the time before it was last read.
 type reading struct {
 	view *view
@@ -151,7 +141,7 @@ func (s *Store) connect(v *view) error {
 		if err != nil {
 			return err
 		}
-		if bucket, ok := e.measured.(*s3.Bucket); ok {
+		if bucket, ok := e.raw.(*s3.Bucket); ok {
 			v.closers = append(v.closers, bucket.Close)
 		}
 		v.engines = append(v.engines, e)
@@ -162,12 +152,12 @@ func (s *Store) connect(v *view) error {
 func (s *Store) openEngine(v *view, spec engineSpec) (engine, error) {
 	switch spec.Kind {
 	case Files:
-		return engine{spec, v.nodes}, nil
+		return s.newEngine(spec, v.nodes), nil
 	case SeaweedFS:
-		return engine{spec, seaweed.New(v.seaweed, s.layouts.Bucket())}, nil
+		return s.newEngine(spec, seaweed.New(v.seaweed, s.layouts.Bucket())), nil
 	case S3:
 		bucket, err := s.openFolder(spec, blobsFolder)
-		return engine{spec, bucket}, err
+		return s.newEngine(spec, bucket), err
 	}
 	return engine{}, fmt.Errorf("this release does not have the object store engine %q", spec.Kind)
 }

@@ -3,9 +3,11 @@ package operator
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/runtime/objects"
@@ -15,21 +17,26 @@ import (
 const moveLeaseKey = "objects.move"
 
 // OpenBlobs returns the cloud's object store for a command.
-func OpenBlobs(cfg *config.Config, conn *messaging.Conn) (*objects.Store, error) {
+func OpenBlobs(ctx context.Context, cfg *config.Config, conn *messaging.Conn) (*objects.Store, error) {
 	size, err := DeclaredSize(cfg)
 	if err != nil {
 		return nil, err
 	}
-	return objects.New(cfg, func(name string) *kvstore.Bucket {
-		return kvstore.Open(conn.JetStream(), name, kvstore.WithSize(size))
-	}), nil
+	open := func(name string) *kvstore.Bucket { return kvstore.Open(conn.JetStream(), name, kvstore.WithSize(size)) }
+	enabled, err := formats.Read(ctx, open(messaging.NodesBucket))
+	if err != nil {
+		return nil, err
+	}
+	store := objects.New(cfg, open)
+	store.FrameWhen(func() bool { return slices.Contains(enabled, formats.FramedBlobs) })
+	return store, nil
 }
 
 // MoveBlobs moves all blobs to an engine; see objects.Store.Move.
 func MoveBlobs(
 	ctx context.Context, cfg *config.Config, conn *messaging.Conn, engine string, report func(objects.Progress),
 ) (moved objects.Progress, err error) {
-	store, err := OpenBlobs(cfg, conn)
+	store, err := OpenBlobs(ctx, cfg, conn)
 	if err != nil {
 		return moved, err
 	}
@@ -67,7 +74,7 @@ func exclusively(
 
 // checkBlobsSurvive refuses the removal of a node that may have the only copy of a blob.
 func checkBlobsSurvive(ctx context.Context, cfg *config.Config, conn *messaging.Conn, name string) error {
-	store, err := OpenBlobs(cfg, conn)
+	store, err := OpenBlobs(ctx, cfg, conn)
 	if err != nil {
 		return err
 	}

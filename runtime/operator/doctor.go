@@ -75,6 +75,7 @@ func (s *ClusterStatus) Diagnose(ctx context.Context, cfg *config.Config, conn *
 		pending = []Finding{{Fault: true, What: "cannot check the storage formats: " + err.Error(), Mend: mendAudit}}
 	}
 	found = append(found, s.besides(pending)...)
+	found = append(found, s.blobFindings(ctx, cfg, conn)...)
 	locks, err := NewLockBook(conn).Doctor(ctx, size)
 	return append(found, s.besides(locks)...), err
 }

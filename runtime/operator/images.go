@@ -89,7 +89,7 @@ func AddImage(ctx context.Context, cfg *config.Config, conn *messaging.Conn, r I
 	if err != nil {
 		return nil, err
 	}
-	blobs, err := OpenBlobs(cfg, conn)
+	blobs, err := OpenBlobs(ctx, cfg, conn)
 	if err != nil {
 		return nil, err
 	}

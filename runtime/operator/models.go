@@ -34,7 +34,7 @@ func WithModels(ctx context.Context, cfg *config.Config, conn *messaging.Conn, w
 	}
 	m := Models{Admin: ochre.NewAdmin(kvstore.Open(conn.JetStream(), ochre.Bucket, kvstore.WithSize(size)))}
 	if weights {
-		blobs, err := OpenBlobs(cfg, conn)
+		blobs, err := OpenBlobs(ctx, cfg, conn)
 		if err != nil {
 			return err
 		}

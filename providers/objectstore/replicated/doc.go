@@ -1,7 +1,7 @@
 // Package replicated joins the files engines of a cloud's nodes into one store with two copies of each blob.
 //
 // There is no directory of what lies where. A put goes to the local node and one other; a read that misses locally
-// asks all nodes at once. Blobs are immutable, so any copy is right, and a blob is reported missing only when every
+// asks all nodes at once. Blobs are immutable, so any copy is current, and a blob is reported missing only when every
 // node has said so. Each node restores the second copy of its own blobs, which needs no election.
 //
 // Nodes talk HTTP/2 with mutual TLS. Its pings detect a hung node without putting a deadline on a long transfer.

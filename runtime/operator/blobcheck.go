@@ -1,0 +1,194 @@
+package operator
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/runtime/objects"
+)
+
+// inventorySubject is where daemons are asked to compare records with blobs. Only they know the services' records.
+const inventorySubject = "spinifex.objects.inventory"
+
+const (
+	parallelInventories = 4
+	// inventoryTimeout bounds a daemon's work. It continues after the command has stopped waiting, for the next one.
+	inventoryTimeout = 30 * time.Minute
+	// offerWait is how long a command waits for any daemon to offer; doctorWait and statusWait for the result.
+	offerWait  = 3 * time.Second
+	doctorWait = 20 * time.Second
+	statusWait = 2 * time.Minute
+	// scrubStartWait covers the election of a new leader.
+	scrubStartWait = 2 * time.Minute
+	scrubPoll      = 250 * time.Millisecond
+)
+
+type inventoryRequest struct {
+	// Process is the one that is to take the inventory. Without it, every daemon answers with its name.
+	Process string `json:"process,omitempty"`
+}
+
+type inventoryResponse struct {
+	Process   string             `json:"process"`
+	Inventory *objects.Inventory `json:"inventory,omitempty"`
+	Error     string             `json:"error,omitempty"`
+}
+
+// AnswerInventories takes inventories for commands until ctx ends.
+func AnswerInventories(ctx context.Context, conn *messaging.Conn, process string, scrubber *objects.Scrubber) error {
+	answer := func(ctx context.Context, body []byte) ([]byte, error) {
+		var request inventoryRequest
+		if err := json.Unmarshal(body, &request); err != nil {
+			return nil, err
+		}
+		response := inventoryResponse{Process: process}
+		if request.Process == "" {
+			return json.Marshal(response)
+		}
+		if request.Process != process {
+			return nil, nil
+		}
+		ctx, cancel := context.WithTimeout(ctx, inventoryTimeout)
+		defer cancel()
+		var err error
+		if response.Inventory, err = scrubber.TakeInventory(ctx); err != nil {
+			response.Error = err.Error()
+		}
+		return json.Marshal(response)
+	}
+	return conn.AnswerParallel(ctx, inventorySubject, parallelInventories, answer)
+}
+
+func askInventory(ctx context.Context, conn *messaging.Conn, process string,
+	wait time.Duration) (response inventoryResponse, err error) {
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	question, err := json.Marshal(inventoryRequest{Process: process})
+	if err != nil {
+		return response, err
+	}
+	answer, err := conn.AskOwner(ctx, inventorySubject, process, question)
+	if err != nil {
+		return response, err
+	}
+	return response, json.Unmarshal(answer, &response)
+}
+
+// currentInventory has a daemon take an inventory. If none does in time, it returns the last one and fresh is false.
+func currentInventory(ctx context.Context, conn *messaging.Conn, store *objects.Store,
+	wait time.Duration) (inventory *objects.Inventory, fresh bool, err error) {
+	response, err := askInventory(ctx, conn, "", offerWait)
+	if err == nil {
+		response, err = askInventory(ctx, conn, response.Process, wait)
+	}
+	switch {
+	case err != nil:
+		inventory, err = store.LastInventory(ctx)
+		return inventory, false, err
+	case response.Inventory == nil:
+		return &objects.Inventory{Errors: []string{response.Error}}, true, nil
+	}
+	return response.Inventory, true, nil
+}
+
+// BlobStatus returns the state of the object store, with a current inventory.
+func BlobStatus(ctx context.Context, cfg *config.Config, conn *messaging.Conn) (*objects.Status, error) {
+	store, err := OpenBlobs(ctx, cfg, conn)
+	if err != nil {
+		return nil, err
+	}
+	defer store.Close()
+	status, err := store.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	inventory, _, err := currentInventory(ctx, conn, store, statusWait)
+	if err != nil {
+		return nil, err
+	}
+	status.AddInventory(inventory)
+	return status, nil
+}
+
+// blobFindings reports missing and corrupt blobs and missing copies to the doctor.
+func (s *ClusterStatus) blobFindings(ctx context.Context, cfg *config.Config, conn *messaging.Conn) []Finding {
+	const inspect = "spinifex objects status"
+	failure := func(cause any) []Finding {
+		if len(s.Down) > 0 {
+			return nil // the nodes that are down are the cause
+		}
+		return []Finding{{Fault: true, What: fmt.Sprint("cannot compare records with blobs: ", cause), Mend: inspect}}
+	}
+	store, err := OpenBlobs(ctx, cfg, conn)
+	if err != nil {
+		return failure(err)
+	}
+	defer store.Close()
+	inventory, fresh, err := currentInventory(ctx, conn, store, doctorWait)
+	if err != nil {
+		return failure(err)
+	}
+	var found []Finding
+	for _, loss := range inventory.Losses() {
+		found = append(found, Finding{Fault: true, What: loss, Mend: inspect})
+	}
+	if len(s.Down) == 0 {
+		for _, name := range inventory.Down {
+			found = append(found, Finding{Fault: true, What: "node " + name + " does not serve its blobs", Mend: inspect})
+		}
+		if inventory.MissingCopy > 0 {
+			what := fmt.Sprintf("%d blobs lack a copy, which is being restored", inventory.MissingCopy)
+			found = append(found, Finding{Fault: true, What: what, Mend: inspect})
+		}
+	}
+	if len(inventory.Errors) > 0 {
+		found = append(found, failure(inventory.Errors[0])...)
+	}
+	if !fresh && !inventory.Taken.IsZero() {
+		what := "the findings about blobs are from " + inventory.Taken.Format(time.RFC3339)
+		found = append(found, Finding{What: what, Mend: inspect})
+	}
+	return found
+}
+
+// ScrubBlobs requests a scrub. If progress is not nil, it calls that repeatedly until the scrub has finished, and
+// returns the result.
+func ScrubBlobs(ctx context.Context, cfg *config.Config, conn *messaging.Conn,
+	progress func(*objects.Scrub)) (*objects.Scrub, error) {
+	store, err := OpenBlobs(ctx, cfg, conn)
+	if err != nil {
+		return nil, err
+	}
+	defer store.Close()
+	requested := time.Now()
+	request, err := store.RequestScrub(ctx)
+	if err != nil || progress == nil {
+		return &objects.Scrub{Request: request}, err
+	}
+	ticker := time.NewTicker(scrubPoll)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		case <-ticker.C:
+		}
+		scrub, err := store.LastScrub(ctx)
+		switch {
+		case err != nil:
+			return nil, fmt.Errorf("%w; the scrub continues, see spinifex objects status", err)
+		case scrub.Request >= request && !scrub.Finished.IsZero():
+			return scrub, nil
+		case scrub.Request >= request:
+			progress(scrub)
+		case time.Since(requested) > scrubStartWait:
+			return nil, errors.New("the scrub is requested but has not started yet: see spinifex locks show " +
+				objects.ScrubLease)
+		}
+	}
+}

@@ -154,6 +154,7 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 	}
 	awaitOutput(t, nodes[0], "spinifex-cluster", "bucket", "audit")
+	awaitOutput(t, nodes[0], "0 blobs missing, 0 corrupt, 0 without checksums", "objects", "status")
 	written.writeAndCheck(t, nodes)
 	checkBackup(t, nodes[1], current, written)
 

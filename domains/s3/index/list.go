@@ -90,7 +90,7 @@ func (x *Index) ListUploads(ctx context.Context, bucket string, q Query) (Page[U
 }
 
 // checkUploadMarker refuses a marker whose ID belongs to an upload of another key. A marker whose upload has ended
-// stays valid, because clients abort uploads while they page. The search for the ID costs at most one page of a listing.
+// stays valid, because clients abort uploads while they page. The search costs at most one page of a listing.
 func (x *Index) checkUploadMarker(ctx context.Context, bucket, marker string) error {
 	const mostSearched = 1000
 	if _, err := x.viewUpload(ctx, bucket, marker); !errors.Is(err, ErrNoUpload) {

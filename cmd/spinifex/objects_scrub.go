@@ -12,7 +12,6 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
-	"github.com/mulgadc/spinifex/providers/objectstore"
 	"github.com/mulgadc/spinifex/runtime/objects"
 	"github.com/mulgadc/spinifex/runtime/operator"
 )
@@ -91,18 +90,18 @@ func integrityReport(w io.Writer, status *objects.Status) {
 	fmt.Fprintf(w, "records: compared %s: %d blobs missing, %d corrupt, %d without checksums\n",
 		inventory.Taken.Format(time.RFC3339), inventory.Missing, inventory.Corrupt, inventory.Unverified)
 	rows := [][]string{{"BLOB", "NEEDED BY", "PROBLEM"}}
-	add := func(ref objectstore.Reference, problem string) {
-		resource := "-"
-		if ref.Resource != "" {
-			resource = strconv.Quote(ref.Resource) // users choose the keys of objects
+	add := func(key, resource, problem string) {
+		neededBy := "-"
+		if resource != "" {
+			neededBy = strconv.Quote(resource) // users choose the keys of objects
 		}
-		rows = append(rows, []string{ref.Key, resource, problem})
+		rows = append(rows, []string{key, neededBy, problem})
 	}
 	for _, blob := range inventory.MissingBlobs {
-		add(blob, "missing")
+		add(blob.Key, blob.Resource, "missing")
 	}
 	for _, blob := range inventory.CorruptBlobs {
-		add(blob.Reference, cmp.Or(blob.Reason, "a copy is corrupt; its repair is pending"))
+		add(blob.Key, blob.Resource, cmp.Or(blob.Reason, "a copy is corrupt; its repair is pending"))
 	}
 	if len(rows) > 1 {
 		fmt.Fprintln(w)

@@ -30,6 +30,24 @@ type Objects struct {
 	UploadMemoryMiB int64
 }
 
+func objectsSettings() []setting {
+	return []setting{
+		{key: "objects.listen", set: setObjectsListen},
+		{key: "objects.url", secret: RedactURL, set: setObjectsURL},
+		{key: "objects.region", def: "us-east-1", set: setObjectsRegion},
+		{key: "objects.access_key_id", set: setObjectsKeyID},
+		{key: "objects.secret_access_key", secret: hidden, set: setObjectsSecret},
+		{key: "objects.ca", set: setObjectsCA},
+		{key: "objects.weed", def: "weed", set: setWeed},
+		{key: "objects.seaweedfs_port", def: "6225", number: true, set: setSeaweedFSPort},
+		{key: "objects.sweep_after", def: "24h", set: setSweepAfter},
+		{key: "objects.scrub_mib_per_second", def: "32", number: true, set: setScrubRate},
+		{key: "objects.scrub_interval", def: "168h", set: setScrubInterval},
+		{key: "objects.rebuild_after", def: "10m", set: setRebuildAfter},
+		{key: "objects.upload_memory_mib", def: "512", number: true, set: setUploadMemory},
+	}
+}
+
 func setObjectsListen(c *Config, v string) error {
 	if c.Objects.Listen = ""; v == "" {
 		return nil

@@ -42,7 +42,8 @@ type setting struct {
 // The default region is us-east-1 because clients sign the calls of global services (Route 53, IAM)
 // for us-east-1 whatever their region is: with this default, one region serves everything.
 func settings() []setting {
-	return slices.Concat(nodeSettings(), rdsSettings(), taskSettings(), machineSettings(), eksSettings(), elbv2Settings(), ochreSettings())
+	return slices.Concat(nodeSettings(), objectsSettings(), rdsSettings(), taskSettings(), machineSettings(),
+		eksSettings(), elbv2Settings(), ochreSettings())
 }
 
 func nodeSettings() []setting {
@@ -80,19 +81,6 @@ func nodeSettings() []setting {
 		{key: "nats.servers", def: "0", number: true, set: setServers},
 		{key: "nats.round_trip", set: setRoundTrip},
 		{key: "cluster.listen", def: ":6223", set: func(c *Config, v string) error { return setFixedListen(&c.Cluster.Listen, v) }},
-		{key: "objects.listen", set: setObjectsListen},
-		{key: "objects.url", secret: RedactURL, set: setObjectsURL},
-		{key: "objects.region", def: "us-east-1", set: setObjectsRegion},
-		{key: "objects.access_key_id", set: setObjectsKeyID},
-		{key: "objects.secret_access_key", secret: hidden, set: setObjectsSecret},
-		{key: "objects.ca", set: setObjectsCA},
-		{key: "objects.weed", def: "weed", set: setWeed},
-		{key: "objects.seaweedfs_port", def: "6225", number: true, set: setSeaweedFSPort},
-		{key: "objects.sweep_after", def: "24h", set: setSweepAfter},
-		{key: "objects.scrub_mib_per_second", def: "32", number: true, set: setScrubRate},
-		{key: "objects.scrub_interval", def: "168h", set: setScrubInterval},
-		{key: "objects.rebuild_after", def: "10m", set: setRebuildAfter},
-		{key: "objects.upload_memory_mib", def: "512", number: true, set: setUploadMemory},
 		{key: "logs.max_mib", def: "10240", number: true, set: setLogsMax},
 		{key: "network.driver", def: string(NetworkAuto), set: func(c *Config, v string) error {
 			return setChoice(&c.Network.Driver, v, NetworkAuto, NetworkLinux, NetworkOVN, NetworkNone)

@@ -34,6 +34,7 @@ func TestMissing_IgnoresConcurrentChanges(t *testing.T) {
 		return ErrNotFound // t/lost is a manifest
 	}}
 	var missing []string
-	require.NoError(t, Missing(t.Context(), &listings, owner, func(ref Reference) { missing = append(missing, ref.Key) }))
+	collect := func(ref Reference) { missing = append(missing, ref.Key) }
+	require.NoError(t, Missing(t.Context(), &listings, owner, collect))
 	assert.Equal(t, []string{"t/lost"}, missing)
 }

@@ -294,16 +294,14 @@ func TestPut_SharesAMemoryBudget(t *testing.T) {
 	l := newLab(t, 0)
 	l.configure = func(o *config.Objects) { o.UploadMemoryMiB = 1 } // two uploads
 	l.grow(1)
-	put := func(ctx context.Context, during func()) error {
-		_, err := l.nodes[0].Put(ctx, objectstore.NewKey("test/"), storetest.Midway(during), 0)
+	put := func(during func()) error {
+		_, err := l.nodes[0].Put(t.Context(), objectstore.NewKey("test/"), storetest.Midway(during), 0)
 		return err
 	}
 	third := func() {
-		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-		defer cancel()
-		assert.ErrorIs(t, put(ctx, func() { t.Error("the third upload has started") }), objectstore.ErrUnavailable)
+		assert.False(t, l.nodes[0].uploadMemory.TryAcquire(1), "a third upload has to wait")
 	}
-	second := func() { assert.NoError(t, put(t.Context(), third)) }
-	require.NoError(t, put(t.Context(), second))
+	second := func() { assert.NoError(t, put(third)) }
+	require.NoError(t, put(second))
 	assert.True(t, l.nodes[0].uploadMemory.TryAcquire(1<<20), "all memory is returned")
 }

@@ -139,7 +139,8 @@ func (s *ClusterStatus) blobFindings(ctx context.Context, cfg *config.Config, co
 	}
 	if len(s.Down) == 0 {
 		for _, name := range inventory.Down {
-			found = append(found, Finding{Fault: true, What: "node " + name + " does not serve its blobs", Mend: inspect})
+			what := "node " + name + " does not serve its blobs"
+			found = append(found, Finding{Fault: true, What: what, Mend: inspect})
 		}
 		if inventory.MissingCopy > 0 {
 			what := fmt.Sprintf("%d blobs lack a copy, which is being restored", inventory.MissingCopy)

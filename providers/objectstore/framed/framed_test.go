@@ -88,7 +88,8 @@ func TestMixed_Conformance(t *testing.T) {
 // Stored blobs outlive releases, so these bytes must never change.
 func TestEncode_StoredFormat(t *testing.T) {
 	stored := frame(t, key, bytes.Repeat([]byte("0123456789"), 10_000))
-	assert.Equal(t, "861b534d59d98a5069046fd63b3b54f92bb4e3d44ecf6ae9f15904a8035310a8", fmt.Sprintf("%x", sha256.Sum256(stored)))
+	const want = "861b534d59d98a5069046fd63b3b54f92bb4e3d44ecf6ae9f15904a8035310a8"
+	assert.Equal(t, want, fmt.Sprintf("%x", sha256.Sum256(stored)))
 }
 
 func TestGet_ChunkBoundaries(t *testing.T) {

@@ -27,6 +27,10 @@ func (r *renderer) backend(g *Group, health Health) {
 	default:
 		r.line("balance roundrobin")
 	}
+	if g.sidelines() {
+		r.line("timeout check 2s")
+		r.line("option allbackups")
+	}
 	if g.KeepClient {
 		r.line("source 0.0.0.0 usesrc clientip")
 	}
@@ -45,17 +49,59 @@ func (r *renderer) backend(g *Group, health Health) {
 			number++
 		}
 		taken[number] = true
-		s := server{
-			options: fmt.Sprintf("%s:%d id %d %s", t.Address.Addr(), t.Address.Port(), number, r.serverOptions(g)),
-			enabled: serving[t.ID], closed: g.closes(t, serving, health), closeRemoved: g.CloseRemoved,
+		s := server{enabled: serving[t.ID], closed: g.closes(t, serving, health), closeRemoved: g.CloseRemoved}
+		options := func(id uint32) string {
+			return fmt.Sprintf("%s:%d id %d %s", t.Address.Addr(), t.Address.Port(), id, r.serverOptions(g))
 		}
-		r.servers[g.ID+"/"+t.ID] = s
-		fmt.Fprintf(&r.text, "  server %s %s", t.ID, s.options)
-		if !s.enabled {
-			r.text.WriteString(" disabled")
+		s.options = options(number)
+		if g.sidelines() {
+			spare := s
+			spare.options = options(number+spareIDs) + " backup"
+			r.server(g, t.ID+spareSuffix, spare)
+			s.options += fmt.Sprintf(" check port %d %s", g.probePort(t), sidelineOptions)
+			s.checked = true
 		}
-		r.text.WriteString("\n")
+		r.server(g, t.ID, s)
 	}
+}
+
+const (
+	// sidelineOptions take a server out of the rotation when a connection to it fails, and put it back as soon as it
+	// accepts a TCP connection. HAProxy needs a periodic check for that, which is rare while the server works.
+	// The first check after a failure is immediate, so that one client's failure does not move other, sticky clients.
+	sidelineOptions = "observe layer4 error-limit 1 on-error mark-down rise 1 fall 1 " +
+		"inter 10m fastinter 10ms downinter 500ms"
+	// Each such server has a spare with the same address, which HAProxy uses only while all servers are sidelined.
+	// So sidelining never fails a request that a retry could have served.
+	spareSuffix = "-spare"
+	// spareIDs is added to a server's number, which has 30 bits, to number its spare.
+	spareIDs = 1 << 30
+)
+
+// sidelines reports whether the group's algorithm needs sidelineOptions. A retry avoids only the server that has just
+// failed. Round robin moves on anyway, but the other algorithms can alternate between two dead targets: these have the
+// fewest connections, or are neighbours on the hash ring.
+func (g *Group) sidelines() bool {
+	return g.Stickiness == "source_ip" || g.Algorithm == "least_outstanding_requests" ||
+		g.Algorithm == "weighted_random"
+}
+
+// probePort is where HAProxy checks a sidelined target. If targets see the clients' addresses, their security groups
+// need to admit the balancer only on the port of the health check.
+func (g *Group) probePort(t Target) uint16 {
+	if g.KeepClient && g.Check.Port != 0 {
+		return g.Check.Port
+	}
+	return t.Address.Port()
+}
+
+func (r *renderer) server(g *Group, name string, s server) {
+	r.servers[g.ID+"/"+name] = s
+	fmt.Fprintf(&r.text, "  server %s %s", name, s.options)
+	if !s.enabled {
+		r.text.WriteString(" disabled")
+	}
+	r.text.WriteString("\n")
 }
 
 // closes reports whether a target loses the connections that it has.

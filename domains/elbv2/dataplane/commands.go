@@ -36,6 +36,9 @@ func Commands(has, want *Rendering) (commands []RuntimeCommand, then *Rendering)
 		old, known := has.servers[name]
 		if !known {
 			commands = append(commands, RuntimeCommand{"add server " + name + " " + s.options, "New server registered"})
+			if s.checked { // the check of a server that is added at run time starts disabled
+				commands = append(commands, RuntimeCommand{Text: "enable health " + name})
+			}
 		} else if old.options != s.options {
 			return nil, nil
 		}

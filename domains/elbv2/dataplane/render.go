@@ -36,6 +36,7 @@ type server struct {
 	enabled      bool
 	closed       bool // it is to have no connections
 	closeRemoved bool
+	checked      bool // its options include a check
 }
 
 // Environment is what a rendering depends on besides its Config.

@@ -1,10 +1,8 @@
 package dnsserver
 
 import (
-	"encoding/csv"
 	"errors"
 	"fmt"
-	"io"
 	"net/netip"
 	"slices"
 	"strings"
@@ -31,57 +29,36 @@ func (l *Locations) find(addr netip.Addr) place {
 	return l.home
 }
 
-// ParseLocations reads a CSV table with a header. The column network is required; continent, country, subdivision,
-// latitude, longitude and region are optional. Other clients are in no country, and as near as the home region.
+// ParseLocations reads a CSV table with a header, in the forms that spreadsheets save (see readLocationTable). The
+// column network is required; continent, country, subdivision, latitude, longitude and region are optional. Other
+// clients are in no country, and as near as the home region.
 func ParseLocations(text, homeRegion string) (*Locations, error) {
 	l := &Locations{}
 	l.home.point, _ = dnsapi.RegionPoint(homeRegion)
-	table := csv.NewReader(strings.NewReader(strings.TrimPrefix(text, "\uFEFF")))
-	table.Comment, table.FieldsPerRecord = '#', -1
 	networks := map[netip.Prefix]place{}
-	var header []string
-	for {
-		row, err := table.Read()
-		switch {
-		case errors.Is(err, io.EOF):
-			l.networks = newPrefixTable(networks)
-			return l, nil
-		case err != nil:
-			return nil, err
-		case strings.TrimSpace(strings.Join(row, "")) == "":
-		case header == nil:
-			header, err = locationColumns(row)
-		default:
-			err = l.addRow(networks, header, row)
-		}
-		if err != nil {
-			line, _ := table.FieldPos(0)
-			return nil, fmt.Errorf("line %d: %w", line, err)
-		}
+	err := readLocationTable(text, func(header, row []string) error { return l.addRow(networks, header, row) })
+	if err != nil {
+		return nil, err
 	}
-}
-
-func locationColumns(row []string) ([]string, error) {
-	known := []string{"network", "continent", "country", "subdivision", "latitude", "longitude", "region"}
-	for i, name := range row {
-		if row[i] = strings.ToLower(strings.TrimSpace(name)); !slices.Contains(known, row[i]) {
-			return nil, fmt.Errorf("column %q: want a header with some of %s", name, strings.Join(known, ","))
-		}
-	}
-	return row, nil
+	l.networks = newPrefixTable(networks)
+	return l, nil
 }
 
 func (l *Locations) addRow(networks map[netip.Prefix]place, header, row []string) error {
 	cell := func(column string) string {
 		if i := slices.Index(header, column); i >= 0 && i < len(row) {
-			return strings.ToUpper(strings.TrimSpace(row[i]))
+			return strings.ToUpper(row[i])
 		}
 		return ""
 	}
+	// Degrees have no thousands, so a comma is a decimal comma.
+	degrees := strings.NewReplacer(",", ".", "\u2212", "-")
 	p := l.home
 	p.geo = dnsapi.Geo{Continent: cell("continent"), Country: cell("country"), Subdivision: cell("subdivision")}
 	at := dnsapi.Proximity{
-		Region: strings.ToLower(cell("region")), Latitude: cell("latitude"), Longitude: cell("longitude"),
+		Region:    strings.ToLower(cell("region")),
+		Latitude:  degrees.Replace(cell("latitude")),
+		Longitude: degrees.Replace(cell("longitude")),
 	}
 	onEarth := true
 	if at != (dnsapi.Proximity{}) {

@@ -28,7 +28,7 @@ type Sessions struct {
 	Instances func(ctx context.Context, account string) (*records.Snapshot, error)
 	Machine   func(ctx context.Context, account, name string) (*machinesapi.Machine, error)
 	Tickets   *sessionapi.Tickets
-	// End calls Tickets.End in the daemon with a sessionapi.Mark. That there is no such daemon is no error.
+	// End calls Tickets.End in the daemon with a sessionapi.Mark. It fails if that daemon may still run the session.
 	End func(ctx context.Context, mark, account, id string) error
 }
 
@@ -157,7 +157,8 @@ func (s *Service) TerminateSession(ctx context.Context, call *aws.Call,
 		return nil, aws.Errorf("ValidationException", "%s is not the ID of a session.", *in.SessionId)
 	}
 	if err := s.sessions.End(ctx, mark, call.Account, *in.SessionId); err != nil {
-		return nil, aws.Unavailable("The daemon that has the session does not answer; try again.").WithCause(err)
+		return nil, aws.Unavailable("The node that has the session is unreachable, so the session may still be " +
+			"running. Try again.").WithCause(err)
 	}
 	return &api.TerminateSessionResponse{SessionId: in.SessionId}, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/mulgadc/spinifex/domains/all/domainapi"
@@ -11,6 +12,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/ssm/sessionapi"
 	"github.com/mulgadc/spinifex/foundation/aws/hosted"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/runtime/cluster"
 )
 
 const (
@@ -40,12 +42,23 @@ func (p *process) sessionTickets(tickets *sessionapi.Tickets) domainapi.Domain {
 	}}
 }
 
+// endSession succeeds only if the session's daemon confirms, or its node is no longer part of the cloud. A daemon that
+// does not respond may be cut off rather than dead, and still run the shell.
 func (p *process) endSession(ctx context.Context, mark, account, id string) error {
 	_, err := p.conn.Raw().RequestWithContext(ctx, endSessionPrefix+mark, []byte(account+" "+id))
-	if errors.Is(err, messaging.ErrNoResponders) { // its sessions have ended with it
-		return nil
+	if !errors.Is(err, messaging.ErrNoResponders) {
+		return err
 	}
-	return err
+	names, listErr := cluster.NodeNames(ctx, p.domains.nodes)
+	if listErr != nil {
+		return listErr
+	}
+	for _, name := range append(names, p.cfg.Node.Name) {
+		if sessionapi.Mark(name) == mark {
+			return fmt.Errorf("end a session on node %s: %w", name, err)
+		}
+	}
+	return nil
 }
 
 func (p *process) sessionsInGateway() hosted.Service {

@@ -30,11 +30,7 @@ const (
 
 // services are those that endpoints may lead to.
 func (s *Service) services() []ec2api.EndpointService {
-	out := make([]ec2api.EndpointService, len(s.deps.Services))
-	for i, signing := range s.deps.Services {
-		out[i] = ec2api.NewEndpointService(s.deps.Region, signing)
-	}
-	return out
+	return ec2api.EndpointServices(s.deps.Region, s.deps.Services)
 }
 
 func (s *Service) endpointService(name string) (ec2api.EndpointService, error) {
@@ -71,7 +67,7 @@ func (v *view) endpoint(r *ec2api.Endpoint) api.VpcEndpoint {
 			resource.Value(records.Find[ec2api.Subnet](v.Snapshot, id)).Zone))
 	}
 	if r.PrivateDNS {
-		names = append(names, ec2api.NewEndpointService(v.s.deps.Region, r.Signing()).Host)
+		names = append(names, ec2api.NewEndpointService(v.s.deps.Region, r.Label()).Host)
 	}
 	if len(r.Subnets) > 0 {
 		for _, name := range names {
@@ -120,17 +116,18 @@ func (s *Service) DescribeVpcEndpointServices(_ context.Context, call *aws.Call,
 			all = append(all, service{
 				AcceptanceRequired: new(false), AvailabilityZones: s.zones(), AvailabilityZoneIds: zoneIDs,
 				ManagesVpcEndpoints: new(false), Owner: new("amazon"),
-				BaseEndpointDnsNames: []string{e.Signing + "." + s.deps.Region + ".vpce." +
+				BaseEndpointDnsNames: []string{e.Label + "." + s.deps.Region + ".vpce." +
 					s.deps.BaseDomain},
 				PrivateDnsName:                  new(e.Host),
 				PrivateDnsNames:                 []api.PrivateDnsDetails{{PrivateDnsName: new(e.Host)}},
 				PrivateDnsNameVerificationState: new(api.DnsNameStateVerified),
-				ServiceId:                       new("vpce-svc-" + e.Signing), ServiceName: new(e.Name),
-				ServiceRegion:              new(s.deps.Region),
-				Tags:                       []api.Tag{},
-				ServiceType:                []api.ServiceTypeDetail{{ServiceType: new(api.ServiceTypeInterface)}},
-				SupportedIpAddressTypes:    []string{api.ServiceConnectivityTypeIpv4},
-				VpcEndpointPolicySupported: new(true),
+				ServiceId:                       new("vpce-svc-" + strings.ReplaceAll(e.Label, ".", "-")),
+				ServiceName:                     new(e.Name),
+				ServiceRegion:                   new(s.deps.Region),
+				Tags:                            []api.Tag{},
+				ServiceType:                     []api.ServiceTypeDetail{{ServiceType: new(api.ServiceTypeInterface)}},
+				SupportedIpAddressTypes:         []string{api.ServiceConnectivityTypeIpv4},
+				VpcEndpointPolicySupported:      new(true),
 			})
 			if e.Signing == ec2api.GatewayService {
 				all = append(all, asGatewayService(all[len(all)-1], e))
@@ -296,13 +293,16 @@ func (c *change) checkPrivateDNS(e *ec2api.Endpoint) error {
 			"Enabling private DNS requires both enableDnsSupport and enableDnsHostnames VPC attributes set to true "+
 				"for %s", vpc.ID)
 	}
-	other := records.First(c.records, func(o *ec2api.Endpoint) bool {
-		return o.ID != e.ID && o.VPC == e.VPC && o.Service == e.Service && o.PrivateDNS
-	})
-	if other != nil {
-		return aws.Errorf("InvalidParameter",
-			"private-dns-enabled cannot be set because there is already a conflicting DNS domain for %s in the VPC %s",
-			ec2api.NewEndpointService(c.s.deps.Region, e.Signing()).Host, e.VPC)
+	region, base := c.s.deps.Region, c.s.deps.BaseDomain
+	for _, name := range ec2api.NewEndpointService(region, e.Label()).PrivateNames(region, base) {
+		other := records.First(c.records, func(o *ec2api.Endpoint) bool {
+			return o.ID != e.ID && o.VPC == e.VPC && o.PrivateDNS &&
+				slices.Contains(ec2api.NewEndpointService(region, o.Label()).PrivateNames(region, base), name)
+		})
+		if other != nil {
+			return aws.Errorf("InvalidParameter", "private-dns-enabled cannot be set because there is already a "+
+				"conflicting DNS domain for %s in the VPC %s", name, e.VPC)
+		}
 	}
 	return nil
 }

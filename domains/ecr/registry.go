@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net/http"
 	"regexp"
+	"strings"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ecr"
@@ -116,8 +117,11 @@ func (x *exchange) authenticate(ctx context.Context) error {
 	return err
 }
 
-// locate takes a path without an account for one of the caller's.
+// locate finds a repository's account in a host of AWS's form, else in the path; the default is the caller's.
 func (x *exchange) locate(path string) (account, name string) {
+	if inHost, _, ok := strings.Cut(x.r.Host, ".dkr.ecr."); ok && aws.IsAccount(inHost) {
+		return inHost, path
+	}
 	account, name = splitPath(path)
 	return cmp.Or(account, x.caller), name
 }

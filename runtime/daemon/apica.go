@@ -43,8 +43,8 @@ func apiNames(cfg *config.Config) []string {
 func endpointNames(cfg *config.Config) []string {
 	region, base := cfg.AWS.Region, cfg.DNS.BaseDomain
 	names := []string{"*." + region + "." + base, issuerHost(cfg)}
-	for _, service := range serviceNames() {
-		names = append(names, ec2api.NewEndpointService(region, service).Host, "*."+service+"."+region+".vpce."+base)
+	for _, service := range ec2api.EndpointServices(region, serviceNames()) {
+		names = append(names, service.Host, "*."+service.Label+"."+region+".vpce."+base)
 	}
 	return withBuckets(names, s3GuestDomains(cfg))
 }

@@ -1,30 +1,93 @@
 package ec2api
 
 import (
+	"slices"
 	"strings"
 )
 
+const endpointServicePrefix = "com.amazonaws."
+
 // EndpointService is one of this cloud's own services, as VPC endpoints lead to it.
 type EndpointService struct {
-	// Signing is its SigV4 signing name, such as "sts".
+	// Label is the last part of Name, such as "sts" or "ecr.api".
+	Label string
+	// Signing is the SigV4 signing name of the requests that its endpoints accept, such as "sts".
 	Signing string
 	// Name is that of the endpoint service, such as "com.amazonaws.us-east-1.sts".
 	Name string
-	// Host is the name by which AWS's clients call it, such as "sts.us-east-1.amazonaws.com".
+	// Host is the name by which AWS's clients call it, such as "sts.us-east-1.amazonaws.com". It may be a wildcard.
 	Host string
 }
 
-// NewEndpointService names a service of a region as AWS does. IAM and Route 53 are one for all regions.
-func NewEndpointService(region, signing string) EndpointService {
-	if signing != "iam" && signing != "route53" {
-		return EndpointService{signing, "com.amazonaws." + region + "." + signing,
-			signing + "." + region + ".amazonaws.com"}
+// extraEndpointService is an endpoint service of AWS that is not named after a signing name.
+type extraEndpointService struct{ label, signing, host string }
+
+func extraEndpointServices() []extraEndpointService {
+	return []extraEndpointService{
+		{"bedrock-runtime", "bedrock", "bedrock-runtime"},
+		{"data-servicediscovery", "servicediscovery", "data-servicediscovery"},
+		{"ec2messages", "ssm", "ec2messages"},
+		{"ecr.api", "ecr", "api.ecr"},
+		{"ecr.dkr", "ecr", "*.dkr.ecr"},
+		{"ecs-agent", "ecs", "ecs-a"},
+		{"ecs-telemetry", "ecs", "ecs-t"},
+		{"ssmmessages", "ssm", "ssmmessages"},
 	}
-	return EndpointService{signing, "com.amazonaws." + signing, signing + ".amazonaws.com"}
+}
+
+// NewEndpointService names the service with a Label as AWS does. IAM and Route 53 are one for all regions.
+func NewEndpointService(region, label string) EndpointService {
+	if label == "iam" || label == "route53" {
+		return EndpointService{
+			Label: label, Signing: label, Name: endpointServicePrefix + label, Host: label + ".amazonaws.com",
+		}
+	}
+	signing, host := label, label
+	for _, extra := range extraEndpointServices() {
+		if extra.label == label {
+			signing, host = extra.signing, extra.host
+		}
+	}
+	return EndpointService{
+		Label: label, Signing: signing, Name: endpointServicePrefix + region + "." + label,
+		Host: host + "." + region + ".amazonaws.com",
+	}
+}
+
+// EndpointServices returns the endpoint services of a cloud that serves the given signing names.
+func EndpointServices(region string, served []string) []EndpointService {
+	var services []EndpointService
+	for _, signing := range served {
+		services = append(services, NewEndpointService(region, signing))
+	}
+	for _, extra := range extraEndpointServices() {
+		if slices.Contains(served, extra.signing) {
+			services = append(services, NewEndpointService(region, extra.label))
+		}
+	}
+	return services
+}
+
+// PrivateNames returns the names that resolve to an endpoint with private DNS: AWS's, and the cloud's own under its
+// base domain. ECR has no endpoint service "ecr" at AWS, so "ecr.api" takes the cloud's name for ECR too.
+func (s EndpointService) PrivateNames(region, base string) []string {
+	if s.Label == s.Signing || s.Label == "ecr.api" {
+		return []string{s.Host, s.Signing + "." + region + "." + base}
+	}
+	return []string{s.Host}
+}
+
+// Label is the EndpointService.Label of the endpoint's service.
+func (e *Endpoint) Label() string {
+	name := strings.TrimPrefix(e.Service, endpointServicePrefix)
+	if _, label, regional := strings.Cut(name, "."); regional {
+		return label
+	}
+	return name
 }
 
 // Signing is the signing name of the endpoint's service.
-func (e *Endpoint) Signing() string { return e.Service[strings.LastIndexByte(e.Service, '.')+1:] }
+func (e *Endpoint) Signing() string { return NewEndpointService("", e.Label()).Signing }
 
 // Name is the endpoint's own name in a region, below the cloud's base domain; with a zone that of its interface there.
 func (e *Endpoint) Name(region, base, zone string) string {
@@ -32,7 +95,7 @@ func (e *Endpoint) Name(region, base, zone string) string {
 	if zone != "" {
 		first += "-" + zone
 	}
-	return first + "." + e.Signing() + "." + region + ".vpce." + base
+	return first + "." + e.Label() + "." + region + ".vpce." + base
 }
 
 const (

@@ -31,11 +31,11 @@ type EndpointOptions struct {
 func endpointNames(region, base string, endpoints []network.Endpoint) map[string][]netip.Addr {
 	names := map[string][]netip.Addr{}
 	for _, e := range endpoints {
-		service := ec2api.NewEndpointService(region, e.Record.Signing())
+		service := ec2api.NewEndpointService(region, e.Record.Label())
 		for _, i := range e.Interfaces {
 			called := []string{e.Record.Name(region, base, ""), e.Record.Name(region, base, i.Zone)}
 			if e.Record.PrivateDNS {
-				called = append(called, service.Host, service.Signing+"."+region+"."+base)
+				called = append(called, service.PrivateNames(region, base)...)
 			}
 			for _, name := range called {
 				names[name+"."] = append(names[name+"."], i.Addr)

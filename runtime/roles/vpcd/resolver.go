@@ -180,6 +180,9 @@ func (r *resolver) find(name string) (addrs []netip.Addr, ok bool) {
 		return addrs, true
 	}
 	label, domain, _ := strings.Cut(strings.TrimSuffix(name, "."), ".")
+	if addrs, ok := (*r.network.endpoints.Load())["*."+domain+"."]; ok {
+		return addrs, true
+	}
 	if a, ok := ec2api.ParseLabel(ec2api.PublicAddress, label); ok && domain == ec2api.PublicDomain(r.region, r.base) {
 		private, near := (*r.network.names.Load())().Public[a]
 		return []netip.Addr{private}, near

@@ -58,7 +58,12 @@ function forget() {
   location.reload()
 }
 
-export const signOut = () => post('SignOut').finally(forget)
+export const signOut = (): Promise<void> =>
+  post('SignOut').then(forget, (error: Error) => {
+    // post has already forgotten a session that the gateway no longer knows.
+    if (localStorage.getItem(bindingKey)) alert(`You are still signed in. ${error.message}`)
+    else forget()
+  })
 
 /** Signs in by the link of "spinifex console", or continues the browser's session. */
 export async function restore() {

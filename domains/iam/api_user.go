@@ -133,6 +133,9 @@ func (s *Service) DeleteUser(ctx context.Context, call *aws.Call, in *api.Delete
 		case len(u.SSH) > 0:
 			return conflict("Cannot delete entity, must delete ssh public keys first.")
 		}
+		if err := s.dropSignOuts(ctx, b, u); err != nil {
+			return err
+		}
 		return s.refer(ctx, b, u.Account, u.policies(), key(u.Account, kindUser, u.Name), "")
 	})
 }

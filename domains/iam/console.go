@@ -97,10 +97,13 @@ func (s *Service) signingIn(ctx context.Context, account, name string) (*userRec
 	return r.value, nil
 }
 
-// signedOut reports whether a session is the console's, and its access key or password no longer works.
+// signedOut reports whether a session is the console's, and was revoked or its access key or password no longer works.
 func (v *view) signedOut(s *stsapi.Session) bool {
 	if s.Kind != KindConsole && s.Kind != KindPasswordChange {
 		return false
+	}
+	if r := v.signOuts[signOutKey(s.Account, s.UserID)]; r != nil && r.revokes(SignOutOf(s)) {
+		return true
 	}
 	credential := cmp.Or(s.Claims[signInClaim]...)
 	if _, keys, found := v.owner(credential); found {

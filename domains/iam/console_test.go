@@ -1,7 +1,9 @@
 package iam
 
 import (
+	"strconv"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -10,6 +12,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/iam"
 	"github.com/mulgadc/spinifex/foundation/aws/sigv4"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
@@ -62,4 +65,64 @@ func TestConsoleSessions(t *testing.T) {
 	ok(s.UpdateAccountPasswordPolicy(ctx, admin(), rules))
 	_, err = s.SignIn(ctx, "", name, text)
 	assert.ErrorIs(t, err, ErrPasswordExpired)
+}
+
+func TestRevokeConsoleSession(t *testing.T) {
+	_, _, js := testkit.StartTestJetStream(t)
+	s, ctx := newService(t, js), t.Context()
+	_, err := s.EnsureAdministrator(ctx)
+	require.NoError(t, err)
+	directory := startDirectory(t, js)
+	name, password := "ada", "long enough"
+	_, err = s.CreateUser(ctx, admin(), &api.CreateUserRequest{UserName: &name})
+	require.NoError(t, err)
+	_, err = s.CreateLoginProfile(ctx, admin(), &api.CreateLoginProfileRequest{UserName: &name, Password: &password})
+	require.NoError(t, err)
+
+	withoutID, err := s.SignIn(ctx, "", name, password) // as an earlier release issued it
+	require.NoError(t, err)
+	withoutID.Issued = now()
+	withoutID.Expires = now().Add(time.Hour)
+	first, second := withoutID, withoutID
+	IdentifySession(&first)
+	IdentifySession(&second)
+	use := func(session stsapi.Session) error {
+		require.NoError(t, directory.catchUp(ctx))
+		_, err := directory.sessionKey(&session, "")
+		return err
+	}
+	for _, session := range []stsapi.Session{first, withoutID} {
+		require.NoError(t, use(session))
+		require.NoError(t, s.RevokeConsoleSession(ctx, session.Account, session.UserID, SignOutOf(&session)))
+		assert.ErrorIs(t, use(session), sigv4.ErrUnknownKey)
+		assert.NoError(t, use(second), "the user's other session")
+	}
+
+	_, err = s.DeleteLoginProfile(ctx, admin(), &api.DeleteLoginProfileRequest{UserName: &name})
+	require.NoError(t, err)
+	_, err = s.DeleteUser(ctx, admin(), &api.DeleteUserRequest{UserName: &name})
+	require.NoError(t, err)
+	_, err = s.bucket.Get(ctx, signOutKey(first.Account, first.UserID))
+	assert.ErrorIs(t, err, kvstore.ErrNotFound)
+}
+
+func TestSignOutRecord_Bounded(t *testing.T) {
+	start := now()
+	session := func(i int) SignOut {
+		issued := start.Add(time.Duration(i) * time.Second)
+		return SignOut{Session: strconv.Itoa(i), Issued: issued, Expires: issued.Add(12 * time.Hour)}
+	}
+	const count = 10 * maxSignOuts
+	var r signOutRecord
+	for i := range count {
+		r.add(session(i), start)
+	}
+	assert.Len(t, r.Sessions, maxSignOuts)
+	for i := range count {
+		require.True(t, r.revokes(session(i)), i)
+	}
+	assert.False(t, r.revokes(session(count)))
+
+	r.add(session(count), start.Add(24*time.Hour))
+	assert.Len(t, r.Sessions, 1, "expired sessions are dropped")
 }

@@ -54,6 +54,7 @@ type view struct {
 	policies map[string]*policyRecord
 	others   map[string]*head          // instance profiles, certificates and providers
 	accounts map[string]*accountRecord // by key
+	signOuts map[string]*signOutRecord // by key
 	keys     map[string]string         // the key of the user, or of the account for its root user, by access key id
 }
 
@@ -61,6 +62,7 @@ func newView() *view {
 	return &view{
 		users: map[string]*userRecord{}, groups: map[string]*groupRecord{}, groupIDs: map[string]string{}, roles: map[string]*roleRecord{},
 		policies: map[string]*policyRecord{}, others: map[string]*head{}, accounts: map[string]*accountRecord{}, keys: map[string]string{},
+		signOuts: map[string]*signOutRecord{},
 	}
 }
 
@@ -154,6 +156,10 @@ func (d *Directory) apply(v *view, e kvstore.Entry) {
 		_, err = put(v.policies, e)
 	case kindProfile, kindCert, kindOIDC, kindSAML:
 		_, err = put(v.others, e)
+	case kindSignOut:
+		if _, err = put(v.signOuts, e); err != nil { // fail closed: without the record, revoked sessions would work
+			v.signOuts[e.Key] = &signOutRecord{Through: e.Created}
+		}
 	case kindAccount:
 		if old := v.accounts[e.Key]; old != nil {
 			v.dropKeys(e.Key, old.Root)

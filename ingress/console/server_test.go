@@ -170,3 +170,14 @@ func TestAShutdownEndsTheStream(t *testing.T) {
 		assert.Equal(t, time.Second, time.Since(began))
 	})
 }
+
+func TestSignOut_RevocationFails(t *testing.T) {
+	signedIn(t, func(t *testing.T, r *rig) {
+		r.server.opts.Ask = func(context.Context, Question) (json.RawMessage, error) {
+			return nil, context.DeadlineExceeded
+		}
+		response := r.post("SignOut", "{}")
+		assert.Equal(t, http.StatusServiceUnavailable, response.Code)
+		assert.Empty(t, response.Result().Cookies(), "the cookie stays for another attempt")
+	})
+}

@@ -2,6 +2,7 @@ package consoleingress
 
 import (
 	"encoding/json"
+	"errors"
 	"net/http"
 	"time"
 
@@ -76,16 +77,24 @@ func (s *Server) remember(r request, session stsapi.Session) error {
 	return err
 }
 
-// resume authenticates a request by its cookie.
-func (s *Server) resume(r request) (*aws.Call, keys, error) {
+// cookieSession returns the unexpired session in a request's cookie.
+func (s *Server) cookieSession(r request) (session stsapi.Session, _ error) {
 	cookie, err := r.Cookie(s.cookie(r).Name)
 	if err != nil {
-		return nil, keys{}, unauthorized("Sign in first.")
+		return session, unauthorized("Sign in first.")
 	}
-	var session stsapi.Session
 	text, err := s.opts.Sealer.Open(cookie.Value, r.sealContext())
 	if err != nil || json.Unmarshal(text, &session) != nil || !time.Now().Before(session.Expires) {
-		return nil, keys{}, unauthorized("Your session has ended.")
+		return session, unauthorized("Your session has ended.")
+	}
+	return session, nil
+}
+
+// resume authenticates a request by its cookie.
+func (s *Server) resume(r request) (*aws.Call, keys, error) {
+	session, err := s.cookieSession(r)
+	if err != nil {
+		return nil, keys{}, err
 	}
 	issued, err := s.issue(session)
 	if err != nil {
@@ -100,12 +109,36 @@ func (s *Server) getSession(r request) (any, error) {
 	return issued, err
 }
 
+// signOut revokes the session. If that fails it keeps the cookie, so that the user can try again.
 func (s *Server) signOut(r request) (any, error) {
 	if r.Header.Get(bindingHeader) == "" { // a form of another site cannot send it
 		return nil, unauthorized("Sign in first.")
+	}
+	if err := s.revoke(r); err != nil {
+		return nil, err
 	}
 	cookie := s.cookie(r)
 	cookie.MaxAge = -1
 	http.SetCookie(r.w, cookie)
 	return nil, nil
+}
+
+// revoke ends the request's session on all gateways. A session that has ended already is no error.
+func (s *Server) revoke(r request) error {
+	_, _, err := s.resume(r)
+	if refused, ok := errors.AsType[*aws.Error](err); ok && refused.Status == http.StatusUnauthorized {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	session, err := s.cookieSession(r)
+	if err != nil {
+		return err
+	}
+	_, err = s.opts.Ask(r.Context(), Question{
+		Action: RevokeSession, Account: session.Account, UserID: session.UserID, Session: iam.SignOutOf(&session),
+	})
+	r.gate.Audit(r.Context(), hosted.Event{Action: "ConsoleLogout"}, err)
+	return err
 }

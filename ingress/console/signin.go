@@ -52,6 +52,7 @@ func (s *Server) signIn(r request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	iam.IdentifySession(&session)
 	session.Issued = time.Now().UTC().Truncate(time.Second)
 	session.Expires = session.Issued.Add(sessionLife)
 	keys, err := s.issue(session)

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/mulgadc/spinifex/domains/iam"
 	"github.com/mulgadc/spinifex/foundation/aws"
 )
 
@@ -12,6 +13,7 @@ const (
 	DescribeCluster = "DescribeCluster"
 	GetLastChange   = "GetLastChange"
 	GetUsage        = "GetUsage"
+	RevokeSession   = "RevokeSession"
 	TraceNetwork    = "TraceNetwork"
 )
 
@@ -25,6 +27,9 @@ type Question struct {
 	To       string `json:"to"`
 	Protocol string `json:"protocol"`
 	Port     int    `json:"port"`
+	// UserID and Session describe the session of RevokeSession.
+	UserID  string      `json:"user_id,omitzero"`
+	Session iam.SignOut `json:"session,omitzero"`
 }
 
 // view is an action on one resource, and the permission that it needs there.

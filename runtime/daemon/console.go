@@ -112,6 +112,9 @@ func (v consoleViews) answer(ctx context.Context, question []byte) ([]byte, erro
 		answer.Value, err = v.lastChange(ctx, q.Account)
 	case consoleingress.GetUsage:
 		answer.Value, err = v.usage(ctx, q.Account, q.Resource)
+	case consoleingress.RevokeSession:
+		identities := iam.New(iam.Deps{Records: v.bucket(iam.Bucket)})
+		err = identities.RevokeConsoleSession(ctx, q.Account, q.UserID, q.Session)
 	case consoleingress.TraceNetwork:
 		answer.Value, err = v.trace(ctx, path.Base(q.Resource), q)
 	default:

@@ -129,8 +129,9 @@ func (p *process) waitAgent(ctx context.Context) error {
 func (t *table) agent(host string) {
 	t.usesBlobs()
 	t.reads(kvstore.SyncBucket, messaging.NodesBucket, machinesapi.Bucket)
-	t.writes(kvstore.SyncBucket, machines.ClaimPrefix+"*", "volumes.>")
-	t.writes(machinesapi.Bucket, machinesapi.NodeScope(host)+".>", "storage.>")
+	t.writes(machinesapi.Bucket, machinesapi.NodeScope(host)+".>")
+	t.writesChecked(host, kvstore.SyncBucket, machines.ClaimPrefix, machinesapi.VolumeClaims)
+	t.writesChecked(host, machinesapi.Bucket, machinesapi.StorageScope+".")
 	t.hears(machinesapi.AgentSubject(host), machinesapi.UsageSubject(host))
 	t.asks(node.Link{Own: taskCredentialsPrefix + host})
 	t.writesLogs()

@@ -155,6 +155,7 @@ func (p *process) wireServices(ctx context.Context) (domainapi.Domains, error) {
 		parameters.Domain(),
 		certificates.Domain(),
 		p.relayStreams(fleet, tickets),
+		p.guardAgentWrites(fleet),
 		p.newS3(host).Domain(),
 		p.logsDomain(host),
 		p.newECR(host).Domain(),

@@ -44,14 +44,8 @@ func (c *certificate) summary() (api.CertificateSummary, *x509.Certificate, erro
 			out.KeyUsages = append(out.KeyUsages, name)
 		}
 	}
-	for _, use := range leaf.ExtKeyUsage {
-		out.ExtendedKeyUsages = append(out.ExtendedKeyUsages, cmp.Or(map[x509.ExtKeyUsage]string{
-			x509.ExtKeyUsageAny:             api.ExtendedKeyUsageNameANY,
-			x509.ExtKeyUsageServerAuth:      api.ExtendedKeyUsageNameTlsWebServerAuthentication,
-			x509.ExtKeyUsageClientAuth:      api.ExtendedKeyUsageNameTlsWebClientAuthentication,
-			x509.ExtKeyUsageCodeSigning:     api.ExtendedKeyUsageNameCodeSigning,
-			x509.ExtKeyUsageEmailProtection: api.ExtendedKeyUsageNameEmailProtection,
-		}[use], api.ExtendedKeyUsageNameCustom))
+	for _, usage := range extendedUsages(leaf) {
+		out.ExtendedKeyUsages = append(out.ExtendedKeyUsages, *usage.Name)
 	}
 	return out, leaf, nil
 }
@@ -73,20 +67,25 @@ func (s *Service) DescribeCertificate(ctx context.Context, call *aws.Call, in *a
 	d := &api.CertificateDetail{
 		CertificateArn: &c.ARN, DomainName: sum.DomainName, SubjectAlternativeNames: c.Names, Status: sum.Status, Type: sum.Type,
 		CreatedAt: &c.Created, ImportedAt: sum.ImportedAt, IssuedAt: sum.IssuedAt, NotBefore: sum.NotBefore, NotAfter: sum.NotAfter,
-		KeyAlgorithm: &c.Algorithm, RenewalEligibility: sum.RenewalEligibility, InUseBy: append([]string{}, users...),
+		KeyAlgorithm: shownAlgorithm(c.Algorithm), RenewalEligibility: sum.RenewalEligibility,
+		InUseBy: append([]string{}, users...),
 		Options: &api.CertificateOptions{CertificateTransparencyLoggingPreference: new(cmp.Or(c.Logging, "DISABLED")), Export: sum.ExportOption},
 	}
 	if leaf != nil {
-		d.Subject, d.Issuer, d.SignatureAlgorithm = new(leaf.Subject.String()), &leaf.Issuer.CommonName, new(leaf.SignatureAlgorithm.String())
+		d.Subject = new(subjectOf(leaf))
+		d.Issuer = new(issuerOf(leaf))
+		d.SignatureAlgorithm = new(signatureAlgorithmOf(leaf))
+		d.ExtendedKeyUsages = extendedUsages(leaf)
 		d.Serial = new(strings.ReplaceAll(fmt.Sprintf("% x", leaf.SerialNumber.Bytes()), " ", ":"))
 	}
 	for _, name := range sum.KeyUsages {
 		d.KeyUsages = append(d.KeyUsages, api.KeyUsage{Name: &name})
 	}
-	for _, name := range sum.ExtendedKeyUsages {
-		d.ExtendedKeyUsages = append(d.ExtendedKeyUsages, api.ExtendedKeyUsage{Name: &name})
-	}
-	if !c.Imported {
+	if c.Imported {
+		for _, name := range c.Names {
+			d.DomainValidationOptions = append(d.DomainValidationOptions, api.DomainValidation{DomainName: &name})
+		}
+	} else {
 		d.DomainValidationOptions, err = s.validations(c, *d.Status)
 	}
 	return &api.DescribeCertificateResponse{Certificate: d}, err
@@ -169,6 +168,7 @@ func (s *Service) ListCertificates(ctx context.Context, call *aws.Call, in *api.
 			return nil, resource.StoreError(signingName, err)
 		}
 		page[i].InUse = new(len(users) > 0)
+		page[i].KeyAlgorithm = shownAlgorithm(*c.KeyAlgorithm)
 	}
 	return &api.ListCertificatesResponse{CertificateSummaryList: page, NextToken: next}, err
 }

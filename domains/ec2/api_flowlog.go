@@ -114,8 +114,10 @@ func (s *Service) CreateFlowLogs(ctx context.Context, call *aws.Call,
 		return nil, err
 	}
 	return act(ctx, s, call, func(c *change) (*api.CreateFlowLogsResult, error) {
-		out := &api.CreateFlowLogsResult{ClientToken: in.ClientToken, FlowLogIds: []string{},
-			Unsuccessful: []api.UnsuccessfulItem{}}
+		out := &api.CreateFlowLogsResult{
+			ClientToken: cmp.Or(in.ClientToken, new(resource.NewUUID())),
+			FlowLogIds:  []string{}, Unsuccessful: []api.UnsuccessfulItem{},
+		}
 		for _, id := range in.ResourceIds {
 			one := log
 			one.Head, one.Resource = c.head(ec2api.KindFlowLog, tags), id

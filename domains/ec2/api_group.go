@@ -162,7 +162,7 @@ func (s *Service) CreateSecurityGroup(ctx context.Context, call *aws.Call,
 		c.Put(group)
 		return &api.CreateSecurityGroupResult{
 			GroupId: new(group.ID), SecurityGroupArn: new(s.arn(group.Account, api.ResourceTypeSecurityGroup,
-				group.ID)), Tags: apiTags(tags),
+				group.ID)), Tags: tagsIfAny(tags),
 		}, nil
 	})
 }

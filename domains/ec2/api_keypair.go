@@ -35,7 +35,7 @@ func (s *Service) CreateKeyPair(ctx context.Context, call *aws.Call,
 		return nil, err
 	}
 	return &api.KeyPair{KeyFingerprint: &k.Fingerprint, KeyMaterial: new(string(private)), KeyName: &k.Name,
-		KeyPairId: &k.ID, Tags: apiTags(k.Tags)}, nil
+		KeyPairId: &k.ID, Tags: tagsIfAny(k.Tags)}, nil
 }
 
 // ImportKeyPair stores a public key.
@@ -50,7 +50,7 @@ func (s *Service) ImportKeyPair(ctx context.Context, call *aws.Call,
 		return nil, err
 	}
 	return &api.ImportKeyPairResult{KeyFingerprint: &k.Fingerprint, KeyName: &k.Name, KeyPairId: &k.ID,
-		Tags: apiTags(k.Tags)}, nil
+		Tags: tagsIfAny(k.Tags)}, nil
 }
 
 func (s *Service) addKey(ctx context.Context, call *aws.Call, name string, key ec2api.KeyPair,

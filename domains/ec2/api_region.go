@@ -1,6 +1,7 @@
 package ec2
 
 import (
+	"cmp"
 	"context"
 	"reflect"
 	"slices"
@@ -24,7 +25,7 @@ func (s *Service) DescribeAvailabilityZones(_ context.Context, call *aws.Call,
 		all = append(all, zone{
 			GroupName: new(s.deps.Region + "-zg-1"), Messages: messages, NetworkBorderGroup: new(s.deps.Region),
 			OptInStatus: new(api.AvailabilityZoneOptInStatusOptInNotRequired), RegionName: new(s.deps.Region),
-			State:  new(api.AvailabilityZoneStateAvailable),
+			State: new(api.AvailabilityZoneStateAvailable), GroupLongName: new(regionLongName(s.deps.Region) + " 1"),
 			ZoneId: new(s.zoneID(z)), ZoneName: &z, ZoneType: new("availability-zone"),
 		})
 	}
@@ -47,6 +48,47 @@ func (s *Service) DescribeAvailabilityZones(_ context.Context, call *aws.Call,
 	}
 	page, _, err := list(s, call, l, request{in.ZoneNames, in.Filters, nil, nil}, all)
 	return &api.DescribeAvailabilityZonesResult{AvailabilityZones: page}, err
+}
+
+// regionLongName returns AWS's display name of a region, or the region itself if AWS has none of that name.
+func regionLongName(region string) string {
+	names := map[string]string{
+		"af-south-1":     "Africa (Cape Town)",
+		"ap-east-1":      "Asia Pacific (Hong Kong)",
+		"ap-east-2":      "Asia Pacific (Taipei)",
+		"ap-northeast-1": "Asia Pacific (Tokyo)",
+		"ap-northeast-2": "Asia Pacific (Seoul)",
+		"ap-northeast-3": "Asia Pacific (Osaka)",
+		"ap-south-1":     "Asia Pacific (Mumbai)",
+		"ap-south-2":     "Asia Pacific (Hyderabad)",
+		"ap-southeast-1": "Asia Pacific (Singapore)",
+		"ap-southeast-2": "Asia Pacific (Sydney)",
+		"ap-southeast-3": "Asia Pacific (Jakarta)",
+		"ap-southeast-4": "Asia Pacific (Melbourne)",
+		"ap-southeast-5": "Asia Pacific (Malaysia)",
+		"ap-southeast-6": "Asia Pacific (New Zealand)",
+		"ap-southeast-7": "Asia Pacific (Thailand)",
+		"ca-central-1":   "Canada (Central)",
+		"ca-west-1":      "Canada West (Calgary)",
+		"eu-central-1":   "Europe (Frankfurt)",
+		"eu-central-2":   "Europe (Zurich)",
+		"eu-north-1":     "Europe (Stockholm)",
+		"eu-south-1":     "Europe (Milan)",
+		"eu-south-2":     "Europe (Spain)",
+		"eu-west-1":      "Europe (Ireland)",
+		"eu-west-2":      "Europe (London)",
+		"eu-west-3":      "Europe (Paris)",
+		"il-central-1":   "Israel (Tel Aviv)",
+		"me-central-1":   "Middle East (UAE)",
+		"me-south-1":     "Middle East (Bahrain)",
+		"mx-central-1":   "Mexico (Central)",
+		"sa-east-1":      "South America (Sao Paulo)",
+		"us-east-1":      "US East (N. Virginia)",
+		"us-east-2":      "US East (Ohio)",
+		"us-west-1":      "US West (N. California)",
+		"us-west-2":      "US West (Oregon)",
+	}
+	return cmp.Or(names[region], region)
 }
 
 // DescribeRegions answers the cloud's one region.

@@ -156,7 +156,7 @@ func (s *Service) CopySnapshot(ctx context.Context, call *aws.Call,
 	}
 	return act(ctx, s, call, func(c *change) (*api.CopySnapshotResult, error) {
 		id, err := c.copySnapshot(resource.Value(in.SourceSnapshotId), resource.Value(in.Description), tags)
-		return &api.CopySnapshotResult{SnapshotId: &id, Tags: apiTags(tags)}, err
+		return &api.CopySnapshotResult{SnapshotId: &id, Tags: tagsIfAny(tags)}, err
 	})
 }
 

@@ -116,3 +116,11 @@ func tagsOf(tags []api.Tag) []resource.Tag {
 	}
 	return out
 }
+
+// tagsIfAny is apiTags for the results of create operations, which omit an empty tag set.
+func tagsIfAny(tags []resource.Tag) []api.Tag {
+	if len(tags) == 0 {
+		return nil
+	}
+	return apiTags(tags)
+}

@@ -344,7 +344,8 @@ func (s *Service) roleDetails(ctx context.Context, account string) ([]detail, er
 		}
 		out = append(out, detail{order: "role/" + r.Name, role: &api.RoleDetail{
 			Arn: new(r.arn("role")), CreateDate: new(r.Created), RoleId: new(r.ID), RoleName: new(r.Name), Path: new(r.Path),
-			AssumeRolePolicyDocument: encoded(r.Trust), AttachedManagedPolicies: attachedPolicies(r.Attached), RolePolicyList: policyDetails(r.Inline),
+			AssumeRolePolicyDocument: encoded(r.shownTrust()), AttachedManagedPolicies: attachedPolicies(r.Attached),
+			RolePolicyList:      policyDetails(r.Inline),
 			InstanceProfileList: in, PermissionsBoundary: apiBoundary(r.Boundary), Tags: tagsOf(r.Tags), RoleLastUsed: &api.RoleLastUsed{},
 		}})
 	}

@@ -2,8 +2,10 @@ package iam
 
 import (
 	"context"
+	_ "embed"
 	"fmt"
 	"strings"
+	"sync"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/iam"
@@ -29,19 +31,30 @@ type linkedService struct {
 	suffix bool   // there may be several, told apart by a suffix
 }
 
-// linkedServices are the services of this cloud that have linked roles, by their names.
-func linkedServices() map[string]linkedService {
-	return map[string]linkedService{
-		"ecs.amazonaws.com":                         {role: "AWSServiceRoleForECS", policy: "AmazonECSServiceRolePolicy"},
-		"eks.amazonaws.com":                         {role: "AWSServiceRoleForAmazonEKS", policy: "AmazonEKSServiceRolePolicy"},
-		"eks-nodegroup.amazonaws.com":               {role: "AWSServiceRoleForAmazonEKSNodegroup", policy: "AWSServiceRoleForAmazonEKSNodegroup"},
-		"rds.amazonaws.com":                         {role: "AWSServiceRoleForRDS", policy: "AmazonRDSServiceRolePolicy"},
-		"elasticloadbalancing.amazonaws.com":        {role: "AWSServiceRoleForElasticLoadBalancing", policy: "AWSElasticLoadBalancingServiceRolePolicy"},
-		"autoscaling.amazonaws.com":                 {role: "AWSServiceRoleForAutoScaling", policy: "AutoScalingServiceRolePolicy", suffix: true},
-		"spot.amazonaws.com":                        {role: "AWSServiceRoleForEC2Spot", policy: "AWSEC2SpotServiceRolePolicy"},
-		"ecs.application-autoscaling.amazonaws.com": {role: "AWSServiceRoleForApplicationAutoScaling_ECSService", policy: "AWSApplicationAutoscalingECSServicePolicy"},
-		"rds.application-autoscaling.amazonaws.com": {role: "AWSServiceRoleForApplicationAutoScaling_RDSCluster", policy: "AWSApplicationAutoscalingRDSClusterPolicy"},
+//go:embed linked_roles.txt
+var linkedRolesText string
+
+// linkedServices indexes linked_roles.txt by service principal.
+var linkedServices = sync.OnceValue(func() map[string]linkedService {
+	services := map[string]linkedService{}
+	for line := range strings.Lines(linkedRolesText) {
+		if strings.HasPrefix(line, "#") {
+			continue
+		}
+		fields := strings.Fields(line)
+		services[fields[0]] = linkedService{role: fields[1], policy: fields[2], suffix: len(fields) > 3}
 	}
+	return services
+})
+
+// shownTrust returns the trust policy as reads show it. For a service-linked role AWS uses lists only in the response
+// of CreateServiceLinkedRole, which is the stored form, and plain strings everywhere else.
+func (r *roleRecord) shownTrust() string {
+	if r.Service == "" {
+		return r.Trust
+	}
+	return `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"Service":"` + r.Service +
+		`"},"Action":"sts:AssumeRole"}]}`
 }
 
 // CreateServiceLinkedRole makes the role by which a service acts in the account.
@@ -73,7 +86,7 @@ func (s *Service) CreateServiceLinkedRole(ctx context.Context, call *aws.Call, i
 		}
 		return nil, err
 	}
-	return &api.CreateServiceLinkedRoleResponse{Role: apiRole(r)}, nil
+	return &api.CreateServiceLinkedRoleResponse{Role: createdRole(r)}, nil
 }
 
 // DeleteServiceLinkedRole deletes a service-linked role. Here it is done at once; the task only says so.

@@ -24,9 +24,17 @@ const defaultSession = 3600
 func apiRole(r *roleRecord) *api.Role {
 	return &api.Role{
 		Arn: new(r.arn("role")), RoleId: new(r.ID), RoleName: new(r.Name), Path: new(r.Path), CreateDate: new(r.Created),
-		AssumeRolePolicyDocument: encoded(r.Trust), Description: optional(r.Description), MaxSessionDuration: new(r.MaxSession),
-		PermissionsBoundary: apiBoundary(r.Boundary), Tags: tagsOf(r.Tags),
+		AssumeRolePolicyDocument: encoded(r.shownTrust()), Description: optional(r.Description),
+		MaxSessionDuration: new(r.MaxSession), PermissionsBoundary: apiBoundary(r.Boundary), Tags: tagsOf(r.Tags),
 	}
+}
+
+// createdRole is a role as the operations that create one return it.
+func createdRole(r *roleRecord) *api.Role {
+	out := apiRole(r)
+	out.AssumeRolePolicyDocument = encoded(r.Trust)
+	out.MaxSessionDuration = nil
+	return out
 }
 
 // listedRole is what lists show of a role: neither tags nor boundary. It is made once of a record, which all lists share
@@ -78,7 +86,7 @@ func (s *Service) CreateRole(ctx context.Context, call *aws.Call, in *api.Create
 	if err := createBounded(ctx, s, s.roles, r, in.PermissionsBoundary); err != nil {
 		return nil, err
 	}
-	return &api.CreateRoleResponse{Role: apiRole(r)}, nil
+	return &api.CreateRoleResponse{Role: createdRole(r)}, nil
 }
 
 // GetRole answers one role.

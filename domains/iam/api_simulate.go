@@ -12,6 +12,12 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/policy"
 )
 
+// Values of SourcePolicyType. AWS returns these, not the ones that its API model lists.
+const (
+	identityPolicyType = "IAM Policy"
+	resourcePolicyType = "Resource Policy"
+)
+
 // simulation is what SimulateCustomPolicy and SimulatePrincipalPolicy have in common.
 type simulation struct {
 	identity []source
@@ -29,7 +35,7 @@ func parseInput(id, document string, kind policy.Kind) (*source, error) {
 	if err != nil {
 		return nil, aws.Errorf(api.CodeInvalidInputException, "%s: %s", id, err)
 	}
-	return &source{policy.Source{ID: id, Policy: p}, api.PolicySourceTypeNone, document}, nil
+	return &source{policy.Source{ID: id, Policy: p}, document}, nil
 }
 
 func parseInputs(name string, documents []string) ([]source, error) {
@@ -111,7 +117,6 @@ func (m *simulation) prepare(account string, in *api.SimulateCustomPolicyRequest
 		if m.resource, err = parseInput("ResourcePolicy", *in.ResourcePolicy, policy.Resource); err != nil {
 			return err
 		}
-		m.resource.kind = api.PolicySourceTypeResource
 	}
 	bounds, err := parseInputs("PermissionsBoundaryPolicyInputList", in.PermissionsBoundaryPolicyInputList)
 	if err != nil {
@@ -146,7 +151,7 @@ func (m *simulation) run() []api.EvaluationResult {
 	if m.resource != nil {
 		set.Resource = &m.resource.Source
 	}
-	var missing []string
+	missing := []string{}
 	for _, s := range m.sources() {
 		for _, k := range s.Policy.ContextKeys() {
 			if !m.given[strings.ToLower(k)] && !slices.Contains(missing, k) {
@@ -176,10 +181,25 @@ func (m *simulation) run() []api.EvaluationResult {
 			if d.Allowed || d.Explicit {
 				result.MatchedStatements = m.matched(d.Matches)
 			}
+			if arn != "*" {
+				addResourceResult(&result)
+			}
 			out = append(out, result)
 		}
 	}
 	return out
+}
+
+// addResourceResult adds the members that a result has only when the request names a resource.
+func addResourceResult(r *api.EvaluationResult) {
+	r.EvalDecisionDetails = map[string]string{}
+	r.ResourceSpecificResults = []api.ResourceSpecificResult{{
+		EvalResourceName:                  r.EvalResourceName,
+		EvalResourceDecision:              r.EvalDecision,
+		MatchedStatements:                 r.MatchedStatements,
+		MissingContextValues:              r.MissingContextValues,
+		PermissionsBoundaryDecisionDetail: r.PermissionsBoundaryDecisionDetail,
+	}}
 }
 
 // matched says where the statements stand that decided.
@@ -191,8 +211,12 @@ func (m *simulation) matched(matches []policy.Match) []api.Statement {
 			if s.ID != match.Source || !slices.Contains(s.Policy.Statements, match.Statement) {
 				continue
 			}
+			kind := identityPolicyType
+			if m.resource != nil && s.Policy == m.resource.Policy {
+				kind = resourcePolicyType
+			}
 			out = append(out, api.Statement{
-				SourcePolicyId: new(s.ID), SourcePolicyType: new(s.kind),
+				SourcePolicyId: new(s.ID), SourcePolicyType: &kind,
 				StartPosition: position(s.document, match.Statement.Begin), EndPosition: position(s.document, match.Statement.End),
 			})
 			break

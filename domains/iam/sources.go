@@ -4,14 +4,12 @@ import (
 	"maps"
 	"slices"
 
-	api "github.com/mulgadc/spinifex/foundation/aws/api/iam"
 	"github.com/mulgadc/spinifex/foundation/aws/policy"
 )
 
 // source is a policy that applies to somebody, with what SimulatePrincipalPolicy says of it.
 type source struct {
 	policy.Source
-	kind     string // a value of PolicySourceType
 	document string
 }
 
@@ -30,7 +28,7 @@ func gather(kind, name string, g *grants, compile compile, find lookup) ([]sourc
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, source{policy.Source{ID: kind + "_" + name + "_" + policyName, Policy: p}, kind, g.Inline[policyName]})
+		out = append(out, source{policy.Source{ID: kind + "_" + name + "_" + policyName, Policy: p}, g.Inline[policyName]})
 	}
 	for _, arn := range g.Attached {
 		one, err := managedSource(arn, compile, find)
@@ -47,7 +45,7 @@ func managedSource(arn string, compile compile, find lookup) (*source, error) {
 	_, name := policyPath(arn)
 	if m := managedByARN(arn); m != nil {
 		d := m.text()
-		return &source{policy.Source{ID: name, Policy: d.compiled}, api.PolicySourceTypeAwsManaged, d.text}, nil
+		return &source{policy.Source{ID: name, Policy: d.compiled}, d.text}, nil
 	}
 	document, err := find(arn)
 	if err != nil {
@@ -57,7 +55,7 @@ func managedSource(arn string, compile compile, find lookup) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &source{policy.Source{ID: name, Policy: p}, api.PolicySourceTypeUserManaged, document}, nil
+	return &source{policy.Source{ID: name, Policy: p}, document}, nil
 }
 
 // plain are sources as the decision wants them.

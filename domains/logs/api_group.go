@@ -70,6 +70,11 @@ func (s *Service) DescribeLogGroups(ctx context.Context, call *aws.Call,
 		if g.Retention > 0 {
 			view.RetentionInDays = &g.Retention
 		}
+		if in.LogGroupNamePattern != nil { // AWS returns a short form for a search
+			view.StoredBytes = nil
+			view.DeletionProtectionEnabled = nil
+			view.RetentionInDays = nil
+		}
 		out.LogGroups = append(out.LogGroups, view)
 	}
 	return out, err
@@ -106,7 +111,8 @@ func (s *Service) PutLogGroupDeletionProtection(ctx context.Context, call *aws.C
 // group reads the group that an input names in either of two ways.
 func (s *Service) group(ctx context.Context, call *aws.Call, in any) (*store.Group, error) {
 	if (member(in, "LogGroupName") == "") == (member(in, "LogGroupIdentifier") == "") {
-		return nil, invalid("Exactly one of logGroupName and logGroupIdentifier must be specified.")
+		return nil, aws.Errorf("ValidationException",
+			"Exactly one of logGroupName and logGroupIdentifier must be specified.")
 	}
 	return s.store.Group(ctx, call.Account, groupOf(call, in))
 }

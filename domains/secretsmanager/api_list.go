@@ -22,11 +22,17 @@ func pageRequest(call *aws.Call, operation string, size *int32, token *string, f
 }
 
 func (c *secret) entry() api.SecretListEntry {
-	return api.SecretListEntry{
+	e := api.SecretListEntry{
 		ARN: &c.ARN, Name: &c.Name, Description: resource.Optional(c.Description), CreatedDate: &c.Created,
 		LastChangedDate: &c.Changed, DeletedDate: resource.Optional(c.Deleted), OwningService: resource.Optional(c.manager()),
-		Tags: resource.TagsAs[api.Tag](c.Tags), SecretVersionsToStages: c.stagesByVersion(),
 	}
+	if c.Tags != nil { // absent until the secret is first tagged
+		e.Tags = resource.TagsAs[api.Tag](c.Tags)
+	}
+	if len(c.Stages) > 0 {
+		e.SecretVersionsToStages = c.stagesByVersion()
+	}
+	return e
 }
 
 // ListSecrets lists secrets, by default oldest first.

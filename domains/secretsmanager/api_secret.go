@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"regexp"
+	"strings"
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
@@ -13,6 +14,11 @@ import (
 )
 
 var namePattern = regexp.MustCompile(`^[A-Za-z0-9/_+=.@-]+$`)
+
+func invalidName() error {
+	return aws.Errorf("ValidationException",
+		"Invalid name. Must be a valid name containing alphanumeric characters, or any of the following: -/_+=.@")
+}
 
 func (c *secret) checkLive() error {
 	if !c.Deleted.IsZero() {
@@ -45,8 +51,7 @@ func checkOptions(key, partnerType *string) error {
 // CreateSecret makes a secret, with or without a first version.
 func (s *Service) CreateSecret(ctx context.Context, call *aws.Call, in *api.CreateSecretRequest) (*api.CreateSecretResponse, error) {
 	if !namePattern.MatchString(*in.Name) {
-		return nil, aws.Errorf("ValidationException",
-			"Invalid name. Must be a valid name containing alphanumeric characters, or any of the following: -/_+=.@")
+		return nil, invalidName()
 	}
 	if len(in.AddReplicaRegions) > 0 {
 		return nil, invalid("This cloud has one region: omit AddReplicaRegions.")
@@ -129,7 +134,9 @@ func (s *Service) DeleteSecret(ctx context.Context, call *aws.Call, in *api.Dele
 		return c.checkUnmanaged()
 	})
 	if force && isNotFound(err) {
-		return &api.DeleteSecretResponse{DeletionDate: &now}, nil
+		// The gateway has replaced the name by an ARN with a placeholder suffix (resolveSecret).
+		name := strings.TrimSuffix(strings.TrimPrefix(*in.SecretId, s.arnPrefix(call.Account)), anySuffix)
+		return &api.DeleteSecretResponse{ARN: new(s.newARN(call.Account, name)), Name: &name, DeletionDate: &now}, nil
 	}
 	if err != nil {
 		return nil, err

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
@@ -20,12 +21,15 @@ type value struct {
 
 // valueOf is the value in a request, nil for none.
 func valueOf(token, text *string, binary []byte) (*value, error) {
-	v := &value{id: cmp.Or(resource.Value(token), resource.NewUUID()), plain: binary, binary: text == nil}
+	v := &value{id: resource.Value(token), plain: binary, binary: text == nil}
 	switch {
 	case text == nil && binary == nil:
 		return nil, nil
 	case text != nil && binary != nil:
 		return nil, invalid("You can't specify both a binary secret value and a string secret value in the same secret.")
+	case v.id == "":
+		return nil, aws.Errorf(api.CodeInvalidRequestException,
+			"You must provide a ClientRequestToken value. We recommend a UUID-type value.")
 	case text != nil:
 		v.plain = []byte(*text)
 	}
@@ -63,6 +67,9 @@ func (s *Service) addVersion(c *secret, v *value, stages []string) error {
 	}
 	if len(stages) == 0 || len(c.Versions) == 0 {
 		stages = append([]string{stageCurrent}, stages...)
+	}
+	if slices.Contains(stages, stageCurrent) && c.Stages[stagePending] == c.Stages[stageCurrent] {
+		delete(c.Stages, stagePending) // left over from a finished rotation
 	}
 	c.Versions = append(c.Versions, version{ID: v.id, Created: time.Now().UTC(), Binary: v.binary, Sealed: sealed})
 	for _, stage := range stages {
@@ -178,7 +185,10 @@ func (s *Service) ListSecretVersionIds(ctx context.Context, call *aws.Call,
 	all, stages := []api.SecretVersionsListEntry{}, c.stagesByVersion()
 	for _, v := range c.Versions {
 		if stages[v.ID] != nil || resource.Value(in.IncludeDeprecated) {
-			all = append(all, api.SecretVersionsListEntry{VersionId: &v.ID, CreatedDate: &v.Created, VersionStages: stages[v.ID]})
+			all = append(all, api.SecretVersionsListEntry{
+				VersionId: &v.ID, CreatedDate: &v.Created, VersionStages: stages[v.ID],
+				KmsKeyIds: []string{"DefaultEncryptionKey"},
+			})
 		}
 	}
 	out := &api.ListSecretVersionIdsResponse{ARN: &c.ARN, Name: &c.Name}

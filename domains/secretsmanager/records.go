@@ -20,6 +20,7 @@ const (
 	kindSecret = "secret"
 
 	stageCurrent  = "AWSCURRENT"
+	stagePending  = "AWSPENDING"
 	stagePrevious = "AWSPREVIOUS"
 
 	maxStages     = 20
@@ -132,6 +133,9 @@ func (s *Service) find(account *records.Snapshot, id string) (*secret, error) {
 	if c := named(name); c != nil {
 		return c, nil
 	}
+	if !strings.HasPrefix(id, "arn:") && !namePattern.MatchString(strings.ReplaceAll(id, "!", "-")) {
+		return nil, invalidName()
+	}
 	return nil, aws.Errorf(api.CodeResourceNotFoundException, "Secrets Manager can't find the specified secret.")
 }
 
@@ -192,7 +196,11 @@ func (s *Service) room(account string) error {
 func (s *Service) newSecret(account, name, description string) *secret {
 	return &secret{
 		Head: resource.Head{Account: account, ID: resource.NameID(name), Created: time.Now().UTC()},
-		Name: name, ARN: s.arnPrefix(account) + name + "-" + rand.Text()[:suffixLength-1], Description: description,
+		Name: name, ARN: s.newARN(account, name), Description: description,
 		Stages: map[string]string{},
 	}
+}
+
+func (s *Service) newARN(account, name string) string {
+	return s.arnPrefix(account) + name + "-" + rand.Text()[:suffixLength-1]
 }

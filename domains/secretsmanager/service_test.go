@@ -27,7 +27,9 @@ func TestASecretIsErasedWhenItsRecoveryWindowEnds(t *testing.T) {
 	running.Go(func() { _ = s.records.Run(ctx) })
 	t.Cleanup(running.Wait)
 	for name, days := range map[string]int64{"week": 7, "month": 30, "restored": 7} {
-		_, err := s.CreateSecret(ctx, call, &api.CreateSecretRequest{Name: &name, SecretString: &name})
+		_, err := s.CreateSecret(ctx, call, &api.CreateSecretRequest{
+			Name: &name, SecretString: &name, ClientRequestToken: &name,
+		})
 		require.NoError(t, err)
 		_, err = s.DeleteSecret(ctx, call, &api.DeleteSecretRequest{SecretId: &name, RecoveryWindowInDays: &days})
 		require.NoError(t, err)

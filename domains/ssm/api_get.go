@@ -42,24 +42,41 @@ func (s *Service) get(now *records.Snapshot, call *aws.Call, name string, decryp
 	return out, err
 }
 
+// getAsNamed is get for API callers: it rejects a malformed name, and returns the name as the caller spelled it.
+func (s *Service) getAsNamed(snap *records.Snapshot, call *aws.Call, name string,
+	decrypt *bool) (*api.Parameter, error) {
+	if err := checkName(name); err != nil {
+		return nil, err
+	}
+	found, err := s.get(snap, call, name, decrypt)
+	if spelled, isARN := bareName(name); err == nil && !isARN {
+		found.Name = &spelled
+	}
+	return found, err
+}
+
 // GetParameter answers one version of a parameter.
 func (s *Service) GetParameter(ctx context.Context, call *aws.Call, in *api.GetParameterRequest) (*api.GetParameterResult, error) {
-	now, err := s.snapshot(ctx, call.Account)
+	snap, err := s.snapshot(ctx, call.Account)
 	if err != nil {
 		return nil, err
 	}
-	found, err := s.get(now, call, *in.Name, in.WithDecryption)
+	found, err := s.getAsNamed(snap, call, *in.Name, in.WithDecryption)
 	return &api.GetParameterResult{Parameter: found}, err
 }
 
-// Read implements ssmapi.Parameters.
+// Read implements ssmapi.Parameters. It accepts a path without its leading slash, which stored task definitions may
+// contain.
 func (s *Service) Read(ctx context.Context, account, name string) (arn, value string, err error) {
-	out, err := s.GetParameter(ctx, &aws.Call{Account: account, Region: s.host.Region},
-		&api.GetParameterRequest{Name: &name, WithDecryption: new(true)})
+	snap, err := s.snapshot(ctx, account)
 	if err != nil {
 		return "", "", err
 	}
-	return *out.Parameter.ARN, *out.Parameter.Value, nil
+	found, err := s.get(snap, &aws.Call{Account: account, Region: s.host.Region}, name, new(true))
+	if err != nil {
+		return "", "", err
+	}
+	return *found.ARN, *found.Value, nil
 }
 
 // GetParameters answers those of the parameters that exist, as they were at one moment.
@@ -70,7 +87,7 @@ func (s *Service) GetParameters(ctx context.Context, call *aws.Call, in *api.Get
 	}
 	out := &api.GetParametersResult{Parameters: []api.Parameter{}, InvalidParameters: []string{}}
 	for _, name := range distinct(in.Names) {
-		found, err := s.get(now, call, name, in.WithDecryption)
+		found, err := s.getAsNamed(now, call, name, in.WithDecryption)
 		if _, absent := errors.AsType[*aws.Error](err); absent {
 			out.InvalidParameters = append(out.InvalidParameters, name)
 			continue
@@ -86,6 +103,9 @@ func (s *Service) GetParameters(ctx context.Context, call *aws.Call, in *api.Get
 // GetParameterHistory lists the versions of a parameter, oldest first.
 func (s *Service) GetParameterHistory(ctx context.Context, call *aws.Call,
 	in *api.GetParameterHistoryRequest) (*api.GetParameterHistoryResult, error) {
+	if err := checkName(*in.Name); err != nil {
+		return nil, err
+	}
 	p, err := s.read(ctx, call, *in.Name)
 	if err != nil {
 		return nil, err

@@ -123,6 +123,9 @@ func (s *Service) PutParameter(ctx context.Context, call *aws.Call, in *api.PutP
 
 // DeleteParameter deletes a parameter with its history.
 func (s *Service) DeleteParameter(ctx context.Context, call *aws.Call, in *api.DeleteParameterRequest) (*api.DeleteParameterResult, error) {
+	if err := checkName(*in.Name); err != nil {
+		return nil, err
+	}
 	out, err := s.DeleteParameters(ctx, call, &api.DeleteParametersRequest{Names: []string{*in.Name}})
 	if err == nil && len(out.InvalidParameters) > 0 {
 		err = notFound(*in.Name)
@@ -138,7 +141,8 @@ func (s *Service) DeleteParameters(ctx context.Context, call *aws.Call, in *api.
 	out, err := records.Change(ctx, s.records, func(tx *records.Tx) (*api.DeleteParametersResult, error) {
 		out := &api.DeleteParametersResult{DeletedParameters: []string{}, InvalidParameters: []string{}}
 		for _, name := range distinct(in.Names) {
-			if p := records.Find[parameter](tx.Snapshot(call.Account), parse(call, name).id()); p != nil {
+			p := records.Find[parameter](tx.Snapshot(call.Account), parse(call, name).id())
+			if p != nil && checkName(name) == nil {
 				tx.Delete(p)
 				out.DeletedParameters = append(out.DeletedParameters, name)
 			} else {

@@ -117,6 +117,22 @@ func parse(call *aws.Call, text string) reference {
 	return r
 }
 
+// bareName strips the version or label from a name. isARN reports that the text is an ARN instead.
+func bareName(text string) (name string, isARN bool) {
+	text = strings.TrimSpace(text)
+	name, _, _ = strings.Cut(text, ":")
+	return name, strings.HasPrefix(text, "arn:")
+}
+
+// checkName rejects a name that no parameter can have, such as "a/b" or "/a//b".
+func checkName(text string) error {
+	if name, isARN := bareName(text); isARN || namePattern.MatchString(name) {
+		return nil
+	}
+	return invalid("Parameter name: if formed as a path, it must start with a slash; " +
+		"each sub-path can be formed as a mix of letters, numbers and the following 3 symbols .-_")
+}
+
 func pathOf(name string) string { return "/" + strings.TrimPrefix(name, "/") }
 
 func (r reference) arn() string {

@@ -76,7 +76,7 @@ func (s *Service) GetFederationToken(ctx context.Context, call *aws.Call, in *st
 	}
 	credentials, err := s.begin(session, userSession(call, in.DurationSeconds))
 	return &sts.GetFederationTokenResponse{
-		Credentials: credentials, PackedPolicySize: size,
+		Credentials: credentials, PackedPolicySize: new(value(size)), // 0, not absent, without a policy
 		FederatedUser: &sts.FederatedUser{Arn: new(session.Principal), FederatedUserId: new(session.UserID)},
 	}, err
 }

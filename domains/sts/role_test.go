@@ -79,9 +79,9 @@ func TestWhatAssumeRoleRefuses(t *testing.T) {
 				in.Tags = append(in.Tags, api.Tag{Key: new(fmt.Sprint(i)), Value: new(strings.Repeat("x", 256))})
 			}
 		}, "PackedPolicyTooLarge", "% of allotted space"},
-		"a tag twice":       {func(in *api.AssumeRoleRequest) { in.Tags = tags("a", "1", "A", "2") }, "ValidationError", "Duplicate tag keys"},
+		"a tag twice":       {func(in *api.AssumeRoleRequest) { in.Tags = tags("a", "1", "A", "2") }, "InvalidParameterValue", "Duplicate tag keys"},
 		"a reserved tag":    {func(in *api.AssumeRoleRequest) { in.Tags = tags("aws:a", "1") }, "ValidationError", "reserved"},
-		"a tag not given":   {func(in *api.AssumeRoleRequest) { in.TransitiveTagKeys = []string{"a"} }, "ValidationError", "must be included"},
+		"a tag not given":   {func(in *api.AssumeRoleRequest) { in.TransitiveTagKeys = []string{"a"} }, "InvalidParameterValue", "must be included"},
 		"a device":          {func(in *api.AssumeRoleRequest) { in.SerialNumber, in.TokenCode = new("arn:x"), new("123456") }, "AccessDenied", "unable to validate MFA code"},
 		"half a device":     {func(in *api.AssumeRoleRequest) { in.TokenCode = new("123456") }, "AccessDenied", "must provide both"},
 		"provided contexts": {func(in *api.AssumeRoleRequest) { in.ProvidedContexts = make([]api.ProvidedContext, 1) }, "ValidationError", "not served"},
@@ -126,7 +126,7 @@ func TestChainsOfRoles(t *testing.T) {
 	_, err = r.assume(callerOf(one.Credentials), &api.AssumeRoleRequest{RoleArn: second, SourceIdentity: new("bob")})
 	requireCode(t, "AccessDenied", err, "alice")
 	_, err = r.assume(callerOf(one.Credentials), &api.AssumeRoleRequest{RoleArn: second, Tags: []api.Tag{{Key: new("TEAM"), Value: new("blue")}}})
-	requireCode(t, "ValidationError", err, "transitive tag")
+	requireCode(t, "InvalidParameterValue", err, "transitive tag")
 	two, err := r.assume(callerOf(one.Credentials), &api.AssumeRoleRequest{RoleArn: second, Tags: []api.Tag{{Key: new("own"), Value: new("")}}})
 	require.NoError(t, err)
 	assert.Equal(t, "alice", *two.SourceIdentity)

@@ -34,6 +34,13 @@ func invalid(format string, args ...any) *aws.Error {
 	return &aws.Error{Code: "ValidationError", Status: http.StatusBadRequest, Message: fmt.Sprintf(format, args...)}
 }
 
+// invalidValue reports parameters that are well formed but contradict each other.
+func invalidValue(format string, args ...any) *aws.Error {
+	err := aws.Errorf("InvalidParameterValue", format, args...)
+	err.Status = http.StatusBadRequest
+	return err
+}
+
 func denied(format string, args ...any) *aws.Error {
 	return &aws.Error{Code: "AccessDenied", Status: http.StatusForbidden, Message: fmt.Sprintf(format, args...)}
 }
@@ -97,9 +104,9 @@ func tag(session *stsapi.Session, inherited map[string]string, tags []sts.Tag, t
 		k := strings.ToLower(value(t.Key))
 		switch {
 		case given[k]:
-			return invalid("Duplicate tag keys found. Please note that Tag keys are case insensitive.")
+			return invalidValue("Duplicate tag keys found. Please note that Tag keys are case insensitive.")
 		case seen[k]:
-			return invalid("The tag key %s is that of a transitive tag of the calling session, which cannot be replaced.", *t.Key)
+			return invalidValue("The tag key %s conflicts with a transitive tag of the calling session.", *t.Key)
 		case strings.HasPrefix(k, "aws:"):
 			return invalid("Tag keys that begin with aws: are reserved.")
 		}
@@ -111,7 +118,7 @@ func tag(session *stsapi.Session, inherited map[string]string, tags []sts.Tag, t
 	}
 	for _, name := range transitive {
 		if !given[strings.ToLower(name)] {
-			return invalid("The specified transitive tag key %s must be included in the requested tags.", name)
+			return invalidValue("The specified transitive tag key %s must be included in the requested tags.", name)
 		}
 	}
 	if len(session.Tags) > maxTags {

@@ -7,7 +7,23 @@ import "github.com/mulgadc/spinifex/tests/fixture"
 // TestDataOfReleases reports. A path that ends in "+" names a list that may gain entries. For the output of a command,
 // the service is "spinifex" and the operation is the command line, such as "cluster status".
 func releaseExemptions() []fixture.Exemption {
+	const trust, linked = ".AssumeRolePolicyDocument.Statement.", "a string, not a list, in service-linked roles"
 	rows := [][4]string{
+		{"acm", "DescribeCertificate", "Certificate.DomainValidationOptions", "imported certificates have them too"},
+		{"acm", "DescribeCertificate", "Certificate.KeyAlgorithm", "AWS spells it with a hyphen"},
+		{"acm", "DescribeCertificate", "Certificate.SignatureAlgorithm", "AWS spells it as SHA256WITHECDSA"},
+		{"acm", "ListCertificates", "CertificateSummaryList.KeyAlgorithm", "AWS spells it with a hyphen"},
+
+		{"iam", "GetAccountAuthorizationDetails", "RoleDetailList" + trust + "Action", linked},
+		{"iam", "GetAccountAuthorizationDetails", "RoleDetailList" + trust + "Principal.Service", linked},
+		{"iam", "GetRole", "Role" + trust + "Action", linked},
+		{"iam", "GetRole", "Role" + trust + "Principal.Service", linked},
+		{"iam", "ListRoles", "Roles" + trust + "Action", linked},
+		{"iam", "ListRoles", "Roles" + trust + "Principal.Service", linked},
+
+		{"secretsmanager", "ListSecretVersionIds", "Versions.KmsKeyIds", "it was missing"},
+
+		{"ec2", "DescribeAvailabilityZones", "AvailabilityZones.GroupLongName", "it was missing"},
 		{"ec2", "DescribeManagedPrefixLists", "PrefixLists+", "e1e116e had no prefix list for S3"},
 		{"ec2", "DescribePrefixLists", "PrefixLists+", "e1e116e had no prefix list for S3"},
 		{"ec2", "DescribeVpcEndpointServices", "ServiceDetails+", "new services have endpoints"},

@@ -11,7 +11,12 @@ var ec2Code = regexp.MustCompile(`^[A-Z][A-Za-z0-9]+(\.[A-Z][A-Za-z0-9]+)*$`)
 
 // answered are values that AWS answers although its model does not list them, with the name of their shape.
 func answered() []string {
-	return []string{"AttachmentStatus available", "NetworkInterfaceType nat_gateway", "State available"}
+	return []string{
+		"AttachmentStatus available", "NetworkInterfaceType nat_gateway", "State available",
+		"PolicySourceType IAM Policy", "PolicySourceType Resource Policy",
+		"KeyAlgorithm RSA-1024", "KeyAlgorithm RSA-2048", "KeyAlgorithm RSA-3072", "KeyAlgorithm RSA-4096",
+		"KeyAlgorithm EC-prime256v1", "KeyAlgorithm EC-secp384r1", "KeyAlgorithm EC-secp521r1",
+	}
 }
 
 // ec2Success judges an answer of EC2: the members stand beside the request id, without a wrapper.

@@ -24,6 +24,9 @@ func (jsonCodec) faults(m *models.Service) faults {
 
 // validationCode returns the code that a JSON service has for input that does not fit its model.
 func validationCode(m *models.Service) string {
+	if m.Metadata.Signing() == "logs" { // its model has both codes, and ValidationException is not for constraints
+		return "InvalidParameterException"
+	}
 	for _, code := range []string{"ValidationException", "InvalidParameterException", "IllegalArgumentException", "InvalidInputException"} {
 		if sh := m.Shapes[code]; sh != nil && sh.Exception {
 			return code

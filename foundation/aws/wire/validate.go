@@ -25,12 +25,15 @@ type validator struct {
 	count    int
 	// missing is the first member that is required and absent.
 	missing string
+	// openEnums leaves unknown enum values to the handler.
+	openEnums bool
 }
 
 // validate checks an input against its shape: presence, types, values, bounds and patterns. It
 // names every fault, as AWS does, in one error.
 func (s *Service) validate(sh *models.Shape, in map[string]any) error {
-	v := &validator{s: s}
+	// DescribeInstanceTypes has its own error code for an unknown instance type.
+	v := &validator{s: s, openEnums: sh.Name == "DescribeInstanceTypesRequest"}
 	v.structure(sh, in, "")
 	if v.count == 0 {
 		return nil
@@ -165,7 +168,7 @@ func (v *validator) size(sh *models.Shape, n int, shown, path string) {
 }
 
 func (v *validator) text(sh *models.Shape, text, path string) {
-	if len(sh.Enum) > 0 && !slices.Contains(sh.Enum, text) {
+	if len(sh.Enum) > 0 && !slices.Contains(sh.Enum, text) && !v.openEnums {
 		v.fail(path, quote(sh, text), "satisfy enum value set: ["+strings.Join(sh.Enum, ", ")+"]")
 	}
 	v.size(sh, utf8.RuneCountInString(text), quote(sh, text), path)

@@ -270,6 +270,9 @@ func sameTimes(r *models.Ref, v any) any {
 		if t, err := http.ParseTime(v); err == nil {
 			return scalarText(t.UTC())
 		}
+		if t, err := time.Parse(time.RFC3339, v); err == nil { // S3 writes ".000"
+			return scalarText(t.UTC())
+		}
 	}
 	return v
 }

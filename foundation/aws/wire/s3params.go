@@ -44,7 +44,7 @@ func checkS3Parameters(s *Service, req *Request, in map[string]any) error {
 		v := validator{s: s}
 		v.value(member.Shape, value, wireName(name, member))
 		if v.count > 0 {
-			return s3ParameterError(name, member, value, v.findings[0])
+			return s3ParameterError(name, member, value, "1 validation error detected: "+v.findings[0])
 		}
 	}
 	return nil
@@ -59,8 +59,7 @@ func s3ParameterError(name string, member *models.Ref, value any, message string
 	case "ChecksumAlgorithm", "ChecksumType":
 		return s3Error("InvalidRequest", message, nil)
 	case "StorageClass":
-		return s3Error("InvalidStorageClass", "The storage class you specified is not valid",
-			map[string]string{"StorageClassRequested": text})
+		return s3Error("InvalidStorageClass", message, map[string]string{"StorageClassRequested": text})
 	}
 	return s3InvalidArgument(wireName(name, member), text, message)
 }

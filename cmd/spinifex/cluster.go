@@ -394,8 +394,9 @@ func diskUse(d *node.Disk) string {
 func newDoctor(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use: "doctor", Short: "Say what is wrong with the cloud and what mends it; status 1 when something is", Args: cobra.NoArgs,
-		Long: `Say what is wrong with the nodes, the streams and the locks: a line each, with the command that mends it.
-Nothing is changed.
+		Long: `Say what is wrong with the nodes, the streams, the locks and the resources of all accounts, such as failed
+databases and ECS services that lack tasks: a line each, with the command that fixes it or shows the cause. Anything
+that cannot be checked is a fault. Nothing is changed.
 
 Lines that begin with "note" are not wrong, and leave the status at 0.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {

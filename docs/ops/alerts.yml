@@ -120,3 +120,47 @@ groups:
         annotations:
           summary: "{{ $value }} zones cannot be read by {{ $labels.instance }}, which serves the last good ones"
           action: "the log of the DNS server names them"
+  - name: spinifex-nodes
+    rules:
+      - alert: SpinifexNodeDown
+        expr: max(spinifex_cluster_nodes_down) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} members of the cluster do not answer"
+          action: "spinifex cluster status names them; start or replace them"
+      - alert: SpinifexNodeLost
+        expr: max(spinifex_health_problems{check="machines.nodes",severity="critical"}) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} nodes are lost, with machines that should be running"
+          action: "spinifex doctor names the nodes and their machines"
+  # Every daemon checks the whole cloud, and counts a problem only after its grace period.
+  - name: spinifex-resources
+    rules:
+      - alert: SpinifexResourcesDown
+        expr: max by (check) (spinifex_health_problems{check!="machines.nodes",severity="critical"}) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.check }}: {{ $value }} resources do not serve"
+          action: "spinifex doctor names them"
+      - alert: SpinifexResourcesDegraded
+        expr: max by (check) (spinifex_health_problems{severity="warning"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.check }}: {{ $value }} resources lack capacity or redundancy, such as tasks or a standby"
+          action: "spinifex doctor names them"
+      - alert: SpinifexHealthUnknown
+        expr: min by (check) (spinifex_health_check_failed) > 0 or absent(spinifex_health_check_failed)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "no daemon can run the health check {{ $labels.check }}: failed resources go unreported"
+          action: "spinifex doctor says why"

@@ -9,6 +9,7 @@ func (s *Service) Domain() domainapi.Domain {
 	return domainapi.Domain{
 		Operations: Operations(s), Quotas: Quotas(), Taggable: Taggable(s), Account: s.AccountPart(), Names: s.Names(),
 		Garbage: s.storageGarbage(),
+		Health:  s.healthChecks(),
 		Loops:   []domainapi.Loop{{Name: "ec2.records", Run: s.Run}, {Name: InstanceLeaseKey, Run: s.runInstanceLoop}},
 		Leases:  []string{InstanceLeaseKey},
 	}

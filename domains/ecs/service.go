@@ -90,6 +90,7 @@ func (s *Service) Domain() domainapi.Domain {
 	if s != nil {
 		d.Account = accountapi.Part{Name: signingName, Remove: s.removeAccount}
 		d.Garbage = []machinesapi.Collector{{Name: "ecs.tasks", Find: s.findGarbage}}
+		d.Health = s.healthChecks()
 		d.Loops = []domainapi.Loop{{Name: "ecs.records", Run: s.records.Run}, {Name: SchedulerLeaseKey, Run: s.schedule}}
 	}
 	return d

@@ -106,6 +106,7 @@ func (s *Service) Domain() domainapi.Domain {
 			{Name: "eks.strays", Find: s.strays}, {Name: "eks.networks", Find: s.strayNetworks},
 			{Name: "eks.volumes", Find: s.strayVolumes},
 		}
+		d.Health = s.healthChecks()
 		d.Loops = []domainapi.Loop{{Name: "eks.records", Run: s.records.Run}, {Name: ClustersLoop, Run: s.dispatch}}
 	}
 	return d

@@ -69,6 +69,7 @@ func (s *Service) Domain() domainapi.Domain {
 	if s != nil {
 		d.Account = accountapi.Part{Name: owner, Remove: s.removeAccount}
 		d.Names = names{s}
+		d.Health = s.healthChecks()
 		d.Loops = []domainapi.Loop{{Name: "elbv2.records", Run: s.records.Run}, {Name: LeaseKey, Run: s.runDataPath}}
 	}
 	return d

@@ -70,6 +70,7 @@ func (s *Service) Domain() domainapi.Domain {
 	if s != nil {
 		d.Account = accountapi.Part{Name: "machines", Remove: s.removeAccount}
 		d.Garbage = []machinesapi.Collector{{Name: "machines.claims", Find: s.findStaleClaims}}
+		d.Health = s.healthChecks()
 		d.Loops = []domainapi.Loop{
 			{Name: "machines.records", Run: s.RunRecords},
 			{Name: MonitorLeaseKey, Run: s.RunMonitor},

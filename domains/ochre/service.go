@@ -83,6 +83,7 @@ func (s *Service) Domain() domainapi.Domain {
 	if s != nil {
 		d.Account = accountapi.Part{Name: "ochre", Remove: s.removeAccount}
 		d.BlobOwners = []objectstore.Owner{{Prefix: catalog.BlobPrefix, Named: s.namedBlobs}}
+		d.Health = s.healthChecks()
 		d.Loops = []domainapi.Loop{
 			{Name: "ochre.records", Run: s.fleet.Run}, {Name: "ochre.engines", Run: s.runner.Run},
 			{Name: fleet.ReaperLease, Run: s.reap},

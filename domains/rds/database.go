@@ -102,6 +102,8 @@ type database struct {
 	Source string `json:"source,omitzero"`
 	// ReplicaFault says why it does not at present.
 	ReplicaFault string `json:"replica_fault,omitzero"`
+	// StandbyRecovering is set between the events that tell of a missing standby and of its return.
+	StandbyRecovering bool `json:"standby_recovering,omitzero"`
 
 	SubnetGroup    string   `json:"subnet_group"`
 	SecurityGroups []string `json:"security_groups"`

@@ -65,6 +65,7 @@ func (p *plan) decide() error {
 		if !changed() { // else the servers have yet to hear of it
 			p.settle()
 		}
+		p.trackStandby()
 	}
 	if p.saveEvents(p.tx); changed() {
 		p.save(p.tx)

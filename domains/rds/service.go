@@ -75,6 +75,7 @@ func (s *Service) Domain() domainapi.Domain {
 		d.Names = endpoints{s}
 		d.BlobOwners = []objectstore.Owner{{Prefix: blobPrefix, Named: s.namedBlobs}}
 		d.Garbage = []machinesapi.Collector{{Name: "rds.servers", Find: s.strayServers}}
+		d.Health = s.healthChecks()
 		d.Loops = []domainapi.Loop{{Name: "rds.records", Run: s.records.Run}, {Name: LeaseKey, Run: s.reconcile}}
 	}
 	return d

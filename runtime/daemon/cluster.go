@@ -371,7 +371,8 @@ func (p *process) watchCluster(ctx context.Context, bucket, prefix string, wake 
 func (p *process) processInfo() operator.ProcessInfo {
 	info := operator.ProcessInfo{
 		Process: p.name, Node: p.cfg.Node.Name, Version: p.opts.Version, Started: time.Now().UTC(),
-		Formats: formats.Supported(),
+		Formats:      formats.Supported(),
+		ChecksHealth: p.runs(node.RoleDaemon),
 	}
 	for _, role := range p.opts.Roles {
 		info.Roles = append(info.Roles, string(role))

@@ -34,6 +34,8 @@ type disks struct {
 	own   func() node.Disk // nil without an embedded server
 	alone bool             // no other node has the store
 	full  atomic.Bool
+	// nodesDown counts the members of the cluster that did not answer the last request for their disks.
+	nodesDown atomic.Int64
 	// audit sets how much the audit log may keep.
 	audit func(ctx context.Context, bytes int64) error
 }
@@ -85,6 +87,7 @@ func (p *process) watchDisks(ctx context.Context) error {
 		status, err := p.askDisks(ctx)
 		if err == nil {
 			p.disks.full.Store(status.RefusesNew())
+			p.disks.nodesDown.Store(int64(len(status.Down)))
 		}
 		if err == nil && time.Since(fitted) > time.Minute && p.disks.audit(ctx, auditBytes(status.Nodes)) == nil {
 			fitted = time.Now()

@@ -92,6 +92,7 @@ func (p *process) constructDomains(ctx context.Context) error {
 		return err
 	}
 	var garbage []machinesapi.Collector
+	var checks []domainapi.HealthCheck
 	for _, r := range []struct {
 		role node.Role
 		wire func(context.Context) (domainapi.Domains, error)
@@ -109,9 +110,10 @@ func (p *process) constructDomains(ctx context.Context) error {
 		d.operations = append(d.operations, p.disks.guard(inDaemon(wired.Operations()))...)
 		d.loops = append(d.loops, wired.Loops()...)
 		garbage = append(garbage, wired.Garbage()...)
+		checks = append(checks, wired.HealthChecks()...)
 	}
 	d.loops = append(d.loops, p.answerSweeps(garbage))
-	return nil
+	return p.wireHealth(checks)
 }
 
 // wireServices wires the services that the daemon carries out. What an account has of each is made in their order, and

@@ -53,6 +53,8 @@ type ProcessInfo struct {
 	Disk *node.Disk `json:"disk,omitempty"`
 	// Formats are the storage formats that the process supports.
 	Formats []formats.Feature `json:"formats,omitempty"`
+	// ChecksHealth is true of a daemon that runs the services' health checks. Those of earlier releases do not.
+	ChecksHealth bool `json:"checks_health,omitempty"`
 }
 
 // from reports whether the process that the NATS server vouches for says nothing of others, nor what only the daemon of a
@@ -60,7 +62,8 @@ type ProcessInfo struct {
 func (p *ProcessInfo) from(process string) bool {
 	node, role, _ := strings.Cut(process, "/")
 	own := p.Process == process && p.Node == node && slices.Equal(p.Roles, []string{role})
-	return process == "" || own && len(p.Copying) == 0 && p.Stuck == "" && p.Disk == nil && p.CertificateExpires.IsZero()
+	daemonOnly := len(p.Copying) > 0 || p.Stuck != "" || p.Disk != nil || !p.CertificateExpires.IsZero() || p.ChecksHealth
+	return process == "" || own && !daemonOnly
 }
 
 // NodeStatus is a node as the others see it.
@@ -112,6 +115,8 @@ type ClusterStatus struct {
 	Summary string `json:"summary"`
 	// Down are the nodes that do not answer.
 	Down []string `json:"down,omitempty"`
+
+	healthCheckers []ProcessInfo
 }
 
 // LookAtCluster looks at the streams and then asks all processes for half a second. Nodes that do not answer are
@@ -153,6 +158,7 @@ func LookAtDisks(ctx context.Context, conn *messaging.Conn, state *cluster.State
 	for _, a := range answers {
 		s.add(a.info, a.offset)
 	}
+	s.Down = s.silent()
 	return s, err
 }
 
@@ -310,6 +316,9 @@ func (s *ClusterStatus) add(info ProcessInfo, offset time.Duration) {
 	}
 	n.copying = append(n.copying, info.Copying...)
 	n.Stuck += info.Stuck
+	if info.ChecksHealth {
+		s.healthCheckers = append(s.healthCheckers, info)
+	}
 	if info.Disk != nil {
 		n.Disk = info.Disk
 	}

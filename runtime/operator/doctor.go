@@ -16,7 +16,7 @@ import (
 	"github.com/mulgadc/spinifex/runtime/cluster"
 )
 
-// Finding is one thing that the doctor has to say about the locks.
+// Finding is one thing that the doctor has to say.
 type Finding struct {
 	// Fault is false for what weakens the locks without being wrong.
 	Fault bool `json:"fault"`
@@ -24,6 +24,10 @@ type Finding struct {
 	What string `json:"what"`
 	// Mend is the command that mends it.
 	Mend string `json:"mend"`
+	// Check, Account and Resource are set when a service's health check has found it.
+	Check    string `json:"check,omitzero"`
+	Account  string `json:"account,omitzero"`
+	Resource string `json:"resource,omitzero"`
 
 	rebuild bool     // only a rebuild mends it
 	nodes   []string // that it is of: when they are down, that is all that is wrong
@@ -51,7 +55,7 @@ type checkup struct {
 	now     time.Time
 }
 
-// Diagnose says what is wrong with a cloud: with its nodes, its streams and its locks, each cause once.
+// Diagnose says what is wrong with a cloud: with its nodes, its streams, its locks and its resources.
 func Diagnose(ctx context.Context, cfg *config.Config, conn *messaging.Conn) ([]Finding, error) {
 	status, err := LookAtCluster(ctx, cfg, conn)
 	if err != nil {
@@ -60,7 +64,7 @@ func Diagnose(ctx context.Context, cfg *config.Config, conn *messaging.Conn) ([]
 	return status.Diagnose(ctx, cfg, conn)
 }
 
-// Diagnose adds what is wrong with the locks to the Findings.
+// Diagnose adds what is wrong with the locks and with the services' resources to the Findings.
 func (s *ClusterStatus) Diagnose(ctx context.Context, cfg *config.Config, conn *messaging.Conn) ([]Finding, error) {
 	found := s.Findings()
 	if s.Fault != "" || s.unseen() && len(s.Down) > 0 {
@@ -77,7 +81,10 @@ func (s *ClusterStatus) Diagnose(ctx context.Context, cfg *config.Config, conn *
 	found = append(found, s.besides(pending)...)
 	found = append(found, s.blobFindings(ctx, cfg, conn)...)
 	locks, err := NewLockBook(conn).Doctor(ctx, size)
-	return append(found, s.besides(locks)...), err
+	if err != nil {
+		return found, err
+	}
+	return slices.Concat(found, s.besides(locks), s.resourceFindings(ctx, conn)), nil
 }
 
 // Doctor looks for what is wrong with the bucket of the locks and with who holds them. It changes nothing.

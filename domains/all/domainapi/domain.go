@@ -55,6 +55,8 @@ type Domain struct {
 	BlobOwners []objectstore.Owner
 	// Garbage finds what the service has left behind, for the sweep.
 	Garbage []machinesapi.Collector
+	// Health finds the resources that do not work, for the doctor and the metrics.
+	Health []HealthCheck
 	// Loops run as long as the process.
 	Loops []Loop
 }

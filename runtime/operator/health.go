@@ -1,0 +1,99 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/runtime/health"
+)
+
+const (
+	// healthSubject is where a daemon runs the health checks of the services on request.
+	healthSubject = "spinifex.health.check"
+	// healthWait allows for a periodic run that is in progress when the request arrives.
+	healthWait = 2*health.CheckTimeout + time.Second
+	// healthAttempts is how many daemons are asked before the doctor gives up.
+	healthAttempts = 2
+)
+
+type healthRequest struct {
+	Process string `json:"process"`
+}
+
+type healthResponse struct {
+	Results []health.Result `json:"results"`
+}
+
+// AnswerHealth runs the health checks whenever a doctor asks this process, until ctx ends.
+func AnswerHealth(ctx context.Context, conn *messaging.Conn, process string, monitor *health.Monitor) error {
+	own := func(request healthRequest) bool { return request.Process == process }
+	return AnswerOwn(ctx, conn, healthSubject, own, func(ctx context.Context, _ healthRequest) (healthResponse, error) {
+		results, err := monitor.Check(ctx)
+		return healthResponse{Results: results}, err
+	})
+}
+
+// resourceFindings reports the problems of the services' resources, or why they could not be checked.
+func (s *ClusterStatus) resourceFindings(ctx context.Context, conn *messaging.Conn) []Finding {
+	// The daemon that has run longest knows best how long each problem has lasted.
+	daemons := slices.SortedFunc(slices.Values(s.healthCheckers), func(a, b ProcessInfo) int {
+		return a.Started.Compare(b.Started)
+	})
+	err := errors.New("no daemon that has health checks is running; start or upgrade one")
+	for _, daemon := range daemons[:min(len(daemons), healthAttempts)] {
+		var response healthResponse
+		request := healthRequest{Process: daemon.Process}
+		response, err = AskOwner[healthResponse](ctx, conn, healthSubject, daemon.Process, request, healthWait)
+		if err == nil {
+			return healthFindings(response.Results)
+		}
+	}
+	return []Finding{{
+		Fault: true,
+		What:  fmt.Sprintf("databases, services, instances and other resources could not be checked: %v", err),
+		Mend:  "spinifex cluster status",
+	}}
+}
+
+func healthFindings(results []health.Result) []Finding {
+	var found []Finding
+	for _, result := range results {
+		unlisted := 0
+		for _, count := range result.Counts {
+			unlisted += count
+		}
+		unlistedFaults := unlisted - result.Counts[domainapi.Notice]
+		for _, p := range result.Problems {
+			f := Finding{
+				Fault: p.Severity != domainapi.Notice, What: p.Resource + " " + p.Detail, Mend: p.Remedy,
+				Check: result.Check, Account: p.Account, Resource: p.Resource,
+			}
+			if p.Account != "" {
+				f.What = "account " + p.Account + ": " + f.What
+			}
+			found = append(found, f)
+			unlisted--
+			if f.Fault {
+				unlistedFaults--
+			}
+		}
+		if unlisted > 0 {
+			found = append(found, Finding{
+				Fault: unlistedFaults > 0, Check: result.Check, Mend: "spinifex doctor, once the listed ones are fixed",
+				What: fmt.Sprintf("%s has %d more findings, of which %d are faults", result.Check, unlisted, unlistedFaults),
+			})
+		}
+		if result.Error != "" {
+			found = append(found, Finding{
+				Fault: true, Check: result.Check, Mend: mendAudit,
+				What: fmt.Sprintf("%s could not be checked: %s", result.Check, result.Error),
+			})
+		}
+	}
+	return found
+}

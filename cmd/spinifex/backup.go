@@ -79,6 +79,9 @@ func (a *app) backup(ctx context.Context, file, destination string, stopped bool
 		return done(cfg, size, asOf)
 	}
 	return a.withCloud(ctx, func(cfg *config.Config, conn *messaging.Conn) error {
+		if err := operator.CheckBackupSource(ctx, cfg, conn); err != nil {
+			return failed(err)
+		}
 		now := time.Now().UTC()
 		size, err := operator.Backup(ctx, cfg, conn, thisBuild().Version, file, a.streamDone)
 		if err != nil {

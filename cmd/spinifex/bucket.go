@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -20,7 +21,7 @@ func newBucket(a *app) *cobra.Command {
 		Use: "bucket", Short: "Look at the buckets that hold the cloud's state", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	bucket.AddCommand(newBucketAudit(a))
+	bucket.AddCommand(newBucketAudit(a), newBucketSalvage(a))
 	return bucket
 }
 
@@ -59,6 +60,9 @@ func auditTable(w io.Writer, reports []kvstore.BucketReport) {
 				notes = append(notes, fmt.Sprintf("%s: %s", state, strings.Join(servers, ", ")))
 			}
 		}
+		if len(r.Damaged) > 0 {
+			notes = append(notes, "damaged: "+strings.Join(r.Damaged, ", "))
+		}
 		faults := strings.Join(notes, "; ")
 		if r.Error != "" {
 			faults = r.Error
@@ -75,7 +79,8 @@ func auditTable(w io.Writer, reports []kvstore.BucketReport) {
 func auditFaults(reports []kvstore.BucketReport) error {
 	var bad []string
 	for _, r := range reports {
-		if r.Error != "" || len(r.Drift) > 0 || r.ReplicasActual < r.ReplicasWanted || r.ReplicasOnline < max(len(r.Copies), r.ReplicasWanted) {
+		short := r.ReplicasActual < r.ReplicasWanted || r.ReplicasOnline < max(len(r.Copies), r.ReplicasWanted)
+		if r.Error != "" || len(r.Drift) > 0 || len(r.Damaged) > 0 || short {
 			bad = append(bad, r.Bucket)
 		}
 	}
@@ -83,4 +88,49 @@ func auditFaults(reports []kvstore.BucketReport) error {
 		return nil
 	}
 	return fmt.Errorf("not as they have to be: %s", strings.Join(bad, ", "))
+}
+
+func newBucketSalvage(a *app) *cobra.Command {
+	var yes bool
+	cmd := &cobra.Command{
+		Use: "salvage", Short: "Drop the damaged records from the store of this stopped node", Args: cobra.NoArgs,
+		Long: `Drop the damaged records from the store of this stopped node, and keep all others. Use it when no node has an
+intact copy and a backup would lose more. Without --yes it only lists the records, with status 1 if there are any.
+
+The key of a dropped record is missing afterwards or has an earlier value, so a resource that was deleted can return.
+The original files are kept. In a cluster, a salvaged copy is used only if no other node has an intact one.`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			cfg, err := a.load()
+			if err != nil {
+				return err
+			}
+			losses, err := operator.Salvage(cmd.Context(), cfg, yes)
+			if err != nil {
+				return failed(err)
+			}
+			if err := a.print(losses, func(w io.Writer) { writeLosses(w, losses) }); err != nil {
+				return err
+			}
+			if len(losses) > 0 && !yes {
+				return failed(errors.New("nothing was changed: --yes drops these records"))
+			}
+			return nil
+		},
+	}
+	cmd.Flags().BoolVar(&yes, "yes", false, "drop the records")
+	return cmd
+}
+
+func writeLosses(w io.Writer, losses []operator.Loss) {
+	if len(losses) == 0 {
+		fmt.Fprintln(w, "no stream has damaged records")
+	}
+	for _, loss := range losses {
+		for _, dropped := range loss.Dropped {
+			fmt.Fprintf(w, "%s: %s\n", loss.Stream, dropped)
+		}
+		if loss.Originals != "" {
+			fmt.Fprintf(w, "%s: salvaged; the original files are in %s\n", loss.Stream, loss.Originals)
+		}
+	}
 }

@@ -39,6 +39,7 @@ func TestEveryCommandThatChangesSomethingIsAudited(t *testing.T) {
 		"gc", "machines apply", "machines exec", "machines halt", "machines logs", "machines rm",
 		"images build", "images import", "images rm", "objects move", "objects scrub", "models add", "models rm", "models set",
 		"account create", "account delete", "account resume", "account root-key", "account suspend", "backup",
+		"bucket salvage",
 		"cluster address", "cluster certificate", "cluster init", "cluster join", "cluster leave", "cluster revoke", "cluster token",
 		"locks break", "locks rebuild", "locks transfer", "network clean", "network plug", "network unplug", "node drain", "node forget", "node uncordon",
 		"quota approve", "quota deny", "quota set", "quota unset", "restore", "dns import",

@@ -164,3 +164,20 @@ groups:
         annotations:
           summary: "no daemon can run the health check {{ $labels.check }}: failed resources go unreported"
           action: "spinifex doctor says why"
+  - name: spinifex-store
+    rules:
+      - alert: SpinifexStoreDamaged
+        expr: sum by (instance, state) (spinifex_store_damaged_copies{state!="repaired"}) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} copies of streams on {{ $labels.instance }} are {{ $labels.state }}"
+          action: "spinifex doctor names the streams and the remedy"
+      - alert: SpinifexStoreRepaired
+        expr: sum by (instance) (spinifex_store_damaged_copies{state="repaired"}) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has rebuilt damaged copies of streams: its disk may be failing"
+          action: "check the disk, then delete the directories that spinifex doctor names"

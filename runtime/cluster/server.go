@@ -19,6 +19,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/pki"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/runtime/storecheck"
 )
 
 // upFor is how long a node counts as running after it has last asked.
@@ -48,6 +49,8 @@ type Hooks struct {
 	Replaced func(ctx context.Context, old Member) error
 	// Revoked is told of each node or host whose certificates are refused from now on.
 	Revoked func(host string)
+	// Inspect verifies this node's copy of a stream. It may block.
+	Inspect func(ctx context.Context, stream string) (storecheck.Copy, error)
 }
 
 // NewServer makes the join port of a node.
@@ -81,6 +84,7 @@ func (s *Server) Run(ctx context.Context, listener net.Listener) error {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST "+pathJoin, s.serveJoin)
 	mux.HandleFunc("POST "+pathForm, s.serveForm)
+	mux.HandleFunc("POST "+pathCopy, s.serveCopy)
 	settings := s.id.Server(true)
 	settings.VerifyConnection = nil // a node that was taken out is to learn it here
 	server := &http.Server{

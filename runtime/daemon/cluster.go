@@ -141,6 +141,7 @@ func (p *process) clusterHooks() cluster.Hooks {
 		Form:     func() { p.member.forms <- struct{}{} },
 		Revoked:  func(host string) { p.embedded.Disconnect(host) },
 		Replaced: p.removeServer,
+		Inspect:  node.Store(p.data, true).Inspect,
 		Asked: func(m cluster.Member, from string, refused error) {
 			host, _, _ := net.SplitHostPort(from)
 			p.refusals.record(auditlog.Event{
@@ -184,7 +185,7 @@ func (p *process) clusterOptions() *node.ClusterOptions {
 	return &node.ClusterOptions{
 		Name: state.ID, Server: me.ServerName(), Listen: p.cfg.NATS.Cluster, Advertise: me.Route, Routes: state.Routes(),
 		RoundTrip: p.cfg.NATS.RoundTrip, New: state.Stage == cluster.Forming && !state.Late,
-		TLS: id.Server(false), ClientTLS: id.Server(true),
+		TLS: id.Server(false), ClientTLS: id.Server(true), Copies: p.member.port.Copies,
 		// In a cluster that has formed there is no first election, and a server that stops while it gets its first
 		// copies may fail for good.
 		Yield: state.Stage == cluster.Forming && !state.First && !state.Late,
@@ -394,6 +395,7 @@ func (p *process) tellCluster(ctx context.Context) error {
 		}
 		if p.embedded != nil {
 			info.Stuck, info.Disk = p.embedded.Stuck(), new(p.embedded.Disk())
+			info.Damage = p.embedded.Damage()
 		}
 		info.Clock, info.Drained = p.clock().UTC(), p.drain.isDrained()
 		if p.member.port != nil {

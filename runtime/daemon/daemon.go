@@ -167,6 +167,7 @@ func (p *process) start(ctx context.Context) error {
 		{"start telemetry", 10 * time.Second, p.startTelemetry},
 		{"serve this host's guests", time.Minute, p.startNetwork},
 		{"find the cluster", 0, p.findCluster},
+		{"verify the store", 0, p.verifyStore},
 		{"start NATS", time.Minute, p.startNATS},
 		{"connect to NATS", 0, p.connect},
 		{"look for an interrupted restore", 0, p.checkRestored},
@@ -323,7 +324,7 @@ func (p *process) startNATS(ctx context.Context) error {
 	}
 	p.onStop("stop NATS", 30*time.Second, func(context.Context) error { p.embedded.Stop(); return nil })
 	p.log.Info("embedded NATS server runs", "url", p.embedded.Client().URL)
-	return nil
+	return p.measureDamage()
 }
 
 // connect makes the connections. That of the sync bucket has no buffer for the time it is away.

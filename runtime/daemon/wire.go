@@ -48,6 +48,7 @@ import (
 	"github.com/mulgadc/spinifex/runtime/roles/awsgw"
 	dnsserver "github.com/mulgadc/spinifex/runtime/roles/dns"
 	"github.com/mulgadc/spinifex/runtime/roles/vpcd"
+	"github.com/mulgadc/spinifex/runtime/storecheck"
 )
 
 // gatewayDrain is how long the requests under way have when the gateway stops.
@@ -224,7 +225,8 @@ func (p *process) refused() map[string]string {
 }
 
 func (p *process) openBucket(name string) *kvstore.Bucket {
-	return kvstore.Open(p.conn.JetStream(), name, kvstore.WithSize(p.size), kvstore.WithLogger(p.log), kvstore.WithLocks(p.sync))
+	js := storecheck.GuardReads(p.conn.JetStream())
+	return kvstore.Open(js, name, kvstore.WithSize(p.size), kvstore.WithLogger(p.log), kvstore.WithLocks(p.sync))
 }
 
 // newDNS makes the writer of the platform's zones, which have the names of services.

@@ -16,12 +16,17 @@ import (
 
 	"github.com/minio/highwayhash"
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/mulgadc/spinifex/runtime/storecheck"
 )
 
 // OpenCopy opens a copy of the streams that this node has as one of a cluster, for this process only, as OpenAlone does.
 // It needs none of the other servers, and of the node's own store it only reads. The copy is made in dir, and is the
-// caller's to delete.
+// caller's to delete. A damaged stream is an error.
 func OpenCopy(ctx context.Context, data *DataDir, dir string, log *slog.Logger) (*NATSServer, error) {
+	if err := Store(data, true).CheckComplete(ctx); err != nil {
+		return nil, err
+	}
 	streams := filepath.Join("jetstream", server.DEFAULT_GLOBAL_ACCOUNT, "streams")
 	from, to := data.Path("nats", "cluster", streams), filepath.Join(dir, streams)
 	found, err := os.ReadDir(from)
@@ -36,7 +41,7 @@ func OpenCopy(ctx context.Context, data *DataDir, dir string, log *slog.Logger) 
 			return nil, fmt.Errorf("copy the stream %s: %w", stream.Name(), err)
 		}
 	}
-	return openQuiet(ctx, data, dir, log)
+	return openQuiet(ctx, data, storecheck.Store{Dir: dir}, log)
 }
 
 // copyStream copies a stream's messages, without its consumers, and makes it one of a single replica: a server that is

@@ -10,6 +10,7 @@
 //	nats/access.key           the secret that their passwords are made from
 //	nats/reserve              space that is given back when the disk is full
 //	nats/jetstream/           the embedded server's store; nats/cluster/ while it is one of a cluster
+//	nats/damaged/             damaged copies of streams; see package storecheck, which also owns nats/closed.json
 //	keys/, aws/               secrets of other packages
 //
 // A role of a node runs in one process at a time. Since the kernel drops a lock only when its process

@@ -34,7 +34,9 @@ func (n *NATSServer) beginWatch() {
 	ctx, cancel := context.WithCancel(context.Background())
 	var watch sync.WaitGroup
 	watch.Go(func() { every(ctx, diskLook, n.reserve.keep) })
+	watch.Go(func() { _ = n.scrubber.Run(ctx) }) // returns only the cause of ctx
 	told := ""
+	var damage damageWatch
 	watch.Go(func() {
 		every(ctx, storeLook, func() {
 			n.reserve.reachAhead()
@@ -42,6 +44,7 @@ func (n *NATSServer) beginWatch() {
 			n.mu.Lock()
 			n.stuck = told
 			n.mu.Unlock()
+			n.lookAtDamage(ctx, &damage)
 		})
 	})
 	n.endWatch = func() { cancel(); watch.Wait() }
@@ -97,13 +100,16 @@ func (n *NATSServer) look(ctx context.Context, told string) string {
 	return ""
 }
 
-// restart replaces the server by a new one on the same port and store.
+// restart replaces the server by a new one on the same port and store, without the damaged replicas.
 func (n *NATSServer) restart(ctx context.Context) error {
+	n.down = true
+	n.shutdown()
+	if err := PrepareStore(ctx, n.opts); err != nil {
+		return err
+	}
+	n.scrubber.Reset()
 	ctx, cancel := context.WithTimeoutCause(ctx, restartTime, fmt.Errorf("not done within %v", restartTime))
 	defer cancel()
-	n.down = true
-	n.srv.Shutdown()
-	n.srv.WaitForShutdown()
 	if err := n.start(ctx); err != nil {
 		return err
 	}
@@ -155,7 +161,7 @@ func (n *NATSServer) lostStreams() error {
 	}
 	var errs []error
 	for _, e := range n.streamFaults() {
-		dir := filepath.Join(n.storeDir(), "jetstream", e.Account, "streams", e.Stream)
+		dir := filepath.Join(n.store.Dir, "jetstream", e.Account, "streams", e.Stream)
 		if strings.HasPrefix(e.Stream, ".") || !hasMessages(dir) {
 			continue
 		}

@@ -60,6 +60,8 @@ type trouble struct {
 type serverLog struct {
 	log     *slog.Logger
 	refused func(string)
+	// warned gets the text of every warning; nil is fine.
+	warned func(string)
 
 	mu      sync.Mutex
 	started bool
@@ -120,7 +122,11 @@ func (l *serverLog) debug(format string, v []any) {
 }
 
 func (l *serverLog) Warnf(format string, v ...any) {
-	if text := fmt.Sprintf(format, v...); !l.passes(text) {
+	text := fmt.Sprintf(format, v...)
+	if l.warned != nil {
+		l.warned(text)
+	}
+	if !l.passes(text) {
 		l.log.Warn("NATS server warning", "text", text)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/runtime/storecheck"
 )
 
 // MaxPayload is the largest message that the embedded server carries, in bytes.
@@ -79,6 +80,8 @@ type ClusterOptions struct {
 	// yield, and that one starts last, it wins in less than a second; when several stand, each with a vote for
 	// itself, the next try is a second later or more.
 	Yield bool
+	// Copies asks the other nodes about their copies of a stream that is damaged on this one.
+	Copies func(ctx context.Context, stream string) storecheck.Copies
 }
 
 // NATSServer is a running embedded server. Every acknowledged write to it is on disk.
@@ -87,7 +90,9 @@ type NATSServer struct {
 	host  string
 	guard *guard
 	url   string // for other processes
-	store string // where JetStream has its directory; "" is the place for it in the data directory
+	store storecheck.Store
+	// scrubber is nil for a server that only its own process uses.
+	scrubber *storecheck.Scrubber
 
 	mu   sync.Mutex
 	srv  *server.Server // the running one, or the last
@@ -95,6 +100,10 @@ type NATSServer struct {
 	down bool           // srv is stopped and is to be replaced
 	// stuck is what Stuck says. Protected by mu.
 	stuck string
+	// damage is what Damage returns. Protected by mu.
+	damage []storecheck.Report
+	// opened is true from a successful start until the server has stopped.
+	opened bool
 
 	// fault and room are what look asks; see mendstore.go.
 	fault   func() error
@@ -121,6 +130,8 @@ func StartNATS(ctx context.Context, opts NATSOptions) (*NATSServer, error) {
 		return nil, fmt.Errorf("embedded NATS server: %w", context.Cause(ctx))
 	}
 	n := &NATSServer{opts: opts, host: host, port: port, endWatch: func() {}}
+	n.store = Store(opts.Data, opts.Cluster != nil)
+	n.scrubber = storecheck.NewScrubber(n.store, n.recovering, opts.Log)
 	if n.guard, err = newGuard(opts, n.running); err != nil {
 		return nil, err
 	}
@@ -157,11 +168,15 @@ func (n *NATSServer) startInTurn(ctx context.Context) error {
 // OpenAlone opens the store that the node's server had before it was one of a cluster, for this process only:
 // the server listens nowhere. Its Client has no URL. A node that had none gets an empty one.
 func OpenAlone(ctx context.Context, data *DataDir, log *slog.Logger) (*NATSServer, error) {
-	return openQuiet(ctx, data, "", log)
+	store := Store(data, false)
+	if err := store.CheckComplete(ctx); err != nil {
+		return nil, err
+	}
+	return openQuiet(ctx, data, store, log)
 }
 
-// openQuiet opens a store for this process only; "" is that of a server that runs alone.
-func openQuiet(ctx context.Context, data *DataDir, store string, log *slog.Logger) (*NATSServer, error) {
+// openQuiet opens a store for this process only.
+func openQuiet(ctx context.Context, data *DataDir, store storecheck.Store, log *slog.Logger) (*NATSServer, error) {
 	n := &NATSServer{opts: NATSOptions{Node: "alone", Data: data, Log: log}, store: store, port: noPort, endWatch: func() {}}
 	var err error
 	if n.guard, err = newGuard(n.opts, n.running); err != nil {
@@ -169,7 +184,7 @@ func openQuiet(ctx context.Context, data *DataDir, store string, log *slog.Logge
 	}
 	if err := n.start(ctx); err != nil {
 		n.Stop()
-		return nil, fmt.Errorf("open the store %s: %w", n.storeDir(), err)
+		return nil, fmt.Errorf("open the store %s: %w", n.store.Dir, err)
 	}
 	return n, nil
 }
@@ -179,6 +194,9 @@ func RemoveAlone(data *DataDir) error { return os.RemoveAll(data.Path("nats", "j
 
 // start makes a server and returns when it serves. It keeps the server also when that fails, for Stop.
 func (n *NATSServer) start(ctx context.Context) error {
+	if err := n.store.MarkOpen(); err != nil {
+		return err
+	}
 	opts := &server.Options{
 		ServerName:                 n.opts.Node,
 		Host:                       n.host,
@@ -186,7 +204,7 @@ func (n *NATSServer) start(ctx context.Context) error {
 		CustomClientAuthentication: n.guard,
 		MaxPayload:                 MaxPayload,
 		JetStream:                  true,
-		StoreDir:                   n.storeDir(),
+		StoreDir:                   n.store.Dir,
 		JetStreamMaxStore:          storeLimit,
 		SyncAlways:                 true,
 		PingInterval:               pingInterval,
@@ -207,7 +225,7 @@ func (n *NATSServer) start(ctx context.Context) error {
 	n.mu.Lock()
 	n.srv = srv
 	n.mu.Unlock()
-	log := &serverLog{log: n.opts.Log.With("component", "nats"), refused: n.opts.Refused}
+	log := &serverLog{log: n.opts.Log.With("component", "nats"), refused: n.opts.Refused, warned: n.noteWarning}
 	srv.SetLoggerV2(log, false, false, false)
 	srv.Start() // returns once all is started, or with a message to log.Fatalf
 	for {
@@ -227,19 +245,8 @@ func (n *NATSServer) start(ctx context.Context) error {
 	if addr, ok := srv.Addr().(*net.TCPAddr); ok {
 		n.port = addr.Port
 	}
+	n.opened = true
 	return n.lostStreams()
-}
-
-// storeDir is where JetStream has its directory. A cluster's is not the one of the time before, which a
-// clustered server would clear of every stream that the cluster does not know.
-func (n *NATSServer) storeDir() string {
-	if n.store != "" {
-		return n.store
-	}
-	if n.opts.Cluster != nil {
-		return n.opts.Data.Path("nats", "cluster")
-	}
-	return n.opts.Data.Path("nats")
 }
 
 // apply adds the settings of a clustered server.
@@ -291,10 +298,18 @@ func (n *NATSServer) running() *server.Server {
 // store is closed. Stopping twice is fine.
 func (n *NATSServer) Stop() {
 	n.endWatch()
+	n.shutdown()
+}
+
+// shutdown stops the server, and records the state of its files for the next verification.
+func (n *NATSServer) shutdown() {
 	srv := n.running()
 	if srv == nil {
 		return
 	}
+	// After a failed write, the files may end in a part of a record.
+	clean := n.opened && n.writeFault() == nil
+	n.opened = false
 	if n.opts.Cluster != nil && srv.JetStreamIsCurrent() {
 		// Other servers lead within milliseconds; after a shutdown they would notice after a second or more. It ends with
 		// a shutdown, once the clients that are left have been told to go elsewhere.
@@ -302,6 +317,12 @@ func (n *NATSServer) Stop() {
 	}
 	srv.Shutdown()
 	srv.WaitForShutdown()
+	if !clean {
+		return
+	}
+	if err := n.store.MarkClosed(); err != nil {
+		n.opts.Log.Warn("cannot record the clean stop of the store; the next start treats it as a crash", "error", err)
+	}
 }
 
 // probeListen checks that the address can be listened on; the server itself would only log it.

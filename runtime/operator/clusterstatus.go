@@ -17,6 +17,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/node"
+	"github.com/mulgadc/spinifex/runtime/storecheck"
 )
 
 const (
@@ -53,6 +54,8 @@ type ProcessInfo struct {
 	Disk *node.Disk `json:"disk,omitempty"`
 	// Formats are the storage formats that the process supports.
 	Formats []formats.Feature `json:"formats,omitempty"`
+	// Damage lists the node's copies of streams that are or were damaged.
+	Damage []storecheck.Report `json:"damage,omitempty"`
 	// ChecksHealth is true of a daemon that runs the services' health checks. Those of earlier releases do not.
 	ChecksHealth bool `json:"checks_health,omitempty"`
 }
@@ -62,7 +65,8 @@ type ProcessInfo struct {
 func (p *ProcessInfo) from(process string) bool {
 	node, role, _ := strings.Cut(process, "/")
 	own := p.Process == process && p.Node == node && slices.Equal(p.Roles, []string{role})
-	daemonOnly := len(p.Copying) > 0 || p.Stuck != "" || p.Disk != nil || !p.CertificateExpires.IsZero() || p.ChecksHealth
+	daemonOnly := len(p.Copying) > 0 || p.Stuck != "" || p.Disk != nil || !p.CertificateExpires.IsZero() ||
+		p.ChecksHealth || len(p.Damage) > 0
 	return process == "" || own && !daemonOnly
 }
 
@@ -84,6 +88,8 @@ type NodeStatus struct {
 	Stuck string `json:"stuck,omitempty"`
 	// Disk is the one of its NATS server.
 	Disk *node.Disk `json:"disk,omitempty"`
+	// Damage lists its copies of streams that are or were damaged.
+	Damage []storecheck.Report `json:"damage,omitempty"`
 
 	copying []string // streams
 }
@@ -271,6 +277,7 @@ func (s *ClusterStatus) compare() {
 			case slices.Contains(n.copying, b.Stream()):
 				b.Mark(n.Node, kvstore.Copying)
 			}
+			markDamage(b, n)
 		}
 	}
 }
@@ -316,6 +323,7 @@ func (s *ClusterStatus) add(info ProcessInfo, offset time.Duration) {
 	}
 	n.copying = append(n.copying, info.Copying...)
 	n.Stuck += info.Stuck
+	n.Damage = append(n.Damage, info.Damage...)
 	if info.ChecksHealth {
 		s.healthCheckers = append(s.healthCheckers, info)
 	}
@@ -434,7 +442,7 @@ func (s *ClusterStatus) Findings() []Finding {
 	if s.Fault != "" && len(down) == 0 {
 		add(true, "spinifex cluster status", "the streams cannot be looked at, %d of %d nodes are up: %s", up, max(len(s.Nodes), s.Declared), s.Fault)
 	}
-	return append(found, s.replicas()...)
+	return slices.Concat(found, s.damageFindings(), s.replicas())
 }
 
 // endures says how many more nodes the cloud survives.

@@ -7,6 +7,7 @@
 //	clusterstatus.go  the nodes and the streams; statushealth.go: what the cloud can do, in a sentence
 //	doctor.go         what is wrong, and the command that mends it
 //	health.go         the doctor's findings about databases, services and other resources
+//	damage.go         damaged copies of streams: their findings, and the salvage of the last one
 //	drain.go          nodes that lead nothing; leave.go: nodes that are taken out for good
 //	backup.go         the state in a file, and back
 //	store.go          how a command reaches the cloud's store, or that of a node which does not run

@@ -31,6 +31,9 @@ func (s *ClusterStatus) judge() {
 	case len(gone) > 0:
 		degraded("everything works without %s, %s; %s", strings.Join(gone, ", "), s.enduresWith(works), s.remedy(stuck))
 	}
+	if damaged := s.damagedNodes(); len(damaged) > 0 {
+		degraded("the store is damaged on %s: see spinifex doctor", strings.Join(damaged, ", "))
+	}
 	if len(full) > 0 && stores-len(full) < majority(stores) {
 		degraded("nothing new is taken, the disk is full on %s; reads, deletions and leases go on: free some space there",
 			strings.Join(full, ", "))

@@ -32,6 +32,8 @@ type BucketReport struct {
 	Leader string `json:"leader,omitzero"`
 	// Copies are the servers that have a replica, the leader first; none without a cluster.
 	Copies []Copy `json:"copies,omitzero"`
+	// Damaged are the nodes whose copy has damaged files.
+	Damaged []string `json:"damaged,omitzero"`
 	// Lag is how many writes the replica that is furthest behind misses.
 	Lag uint64 `json:"lag"`
 	// Keys counts the keys, with those deleted lately, whose markers are still there, and reserved ones; or the events.
@@ -59,11 +61,12 @@ type Copy struct {
 // CopyState is how a replica is.
 type CopyState string
 
-// A replica is whole, or its server does not have all of it yet, or does not answer.
+// A replica is whole, or its server does not have all of it yet, or does not answer, or has damaged files.
 const (
 	Whole   CopyState = "whole"
 	Copying CopyState = "copying"
 	Offline CopyState = "offline"
+	Damaged CopyState = "damaged"
 )
 
 // Stream is the name of the stream.
@@ -82,6 +85,12 @@ func (r *BucketReport) Mark(server string, state CopyState) {
 		}
 	}
 	r.count()
+}
+
+// MarkDamaged records that a server has found damage in its copy, which may be the only one.
+func (r *BucketReport) MarkDamaged(server string) {
+	r.Damaged = append(r.Damaged, server)
+	r.Mark(server, Damaged)
 }
 
 // In are the servers whose replica is in a state.

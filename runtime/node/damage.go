@@ -1,0 +1,188 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/mulgadc/spinifex/runtime/storecheck"
+)
+
+const (
+	// askAgainAtStart and askAgainRunning are the pauses between requests for the other nodes' copies of a damaged
+	// stream. Each request makes them read the whole stream.
+	askAgainAtStart = 2 * time.Second
+	askAgainRunning = 15 * time.Second
+)
+
+// corruptBlock matches the server's last words before it truncates a stream's block at a damaged record.
+var corruptBlock = regexp.MustCompile(`indexCacheBuf corrupt record state in .*/streams/([^/]+)/msgs/(\d+\.blk)`)
+
+// Store returns the store of the node's NATS server, as a member of a cluster or alone. They are separate because a
+// clustered server deletes every stream that the cluster does not know.
+func Store(data *DataDir, clustered bool) storecheck.Store {
+	if clustered {
+		return storecheck.Store{Dir: data.Path("nats", "cluster"), Clustered: true}
+	}
+	return storecheck.Store{Dir: data.Path("nats")}
+}
+
+// PrepareStore verifies the store, and must be called before StartNATS. Damage is an error on a single node. A member
+// of a cluster moves each damaged replica aside, for the server to rebuild; it waits until ctx ends for another node
+// to confirm that it has an intact one.
+func PrepareStore(ctx context.Context, opts NATSOptions) error {
+	store := Store(opts.Data, opts.Cluster != nil)
+	if opts.Cluster == nil {
+		return store.CheckComplete(ctx)
+	}
+	damaged, err := store.Verify(ctx)
+	if err != nil {
+		return err
+	}
+	logged := map[string]string{}
+	for {
+		var waiting []storecheck.Report
+		for _, r := range damaged {
+			others := opts.Cluster.Copies(ctx, r.Stream)
+			log := opts.Log.With("stream", r.Stream, "damage", r.Detail, "other_nodes", others.String())
+			switch {
+			case store.Replaceable(r, others):
+				log.Warn("this node's copy of a stream is damaged; rebuilding it from the other nodes")
+				err = store.MoveAside(r)
+			case r.State == storecheck.Salvaged && others.Count(storecheck.CopyDamaged, storecheck.CopyAbsent) == len(others):
+				log.Warn("no node has an intact copy of a stream; using this node's salvaged one")
+				err = store.Accept(r)
+			default:
+				waiting = append(waiting, r)
+				if logged[r.Stream] != others.String() {
+					logged[r.Stream] = others.String()
+					log.Error("this node's copy of a stream is damaged; waiting for a node with an intact, current copy",
+						"remedy", "start the other nodes; if none has one, stop this node and run spinifex bucket salvage")
+				}
+			}
+			if err != nil {
+				return fmt.Errorf("replace the damaged stream %s: %w", r.Stream, err)
+			}
+		}
+		if damaged = waiting; len(damaged) == 0 {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("no intact copy of the damaged stream %s: %w", damaged[0].Stream, context.Cause(ctx))
+		case <-time.After(askAgainAtStart):
+		}
+	}
+}
+
+// damageWatch is the state of lookAtDamage.
+type damageWatch struct {
+	asked time.Time
+	// yield has the damaged streams that another node can lead.
+	yield []string
+}
+
+// Damage returns the damaged copies of streams on this node, including those that have been replaced.
+func (n *NATSServer) Damage() []storecheck.Report {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.damage
+}
+
+// lookAtDamage updates what Damage returns, and in a cluster takes the next step of each repair.
+func (n *NATSServer) lookAtDamage(ctx context.Context, w *damageWatch) {
+	reports, err := n.store.Reports()
+	if err != nil {
+		reports = append(reports, storecheck.Report{State: storecheck.Unverified, Detail: err.Error(), Path: n.store.Dir})
+	}
+	reports = append(reports, n.scrubber.Unverified()...)
+	n.mu.Lock()
+	n.damage = reports
+	n.mu.Unlock()
+	if n.opts.Cluster == nil || n.down {
+		return
+	}
+	var damaged []storecheck.Report
+	for _, r := range reports {
+		switch r.State {
+		case storecheck.Damaged:
+			damaged = append(damaged, r)
+		case storecheck.Rebuilding:
+			n.finishRebuild(r)
+		}
+	}
+	if len(damaged) == 0 {
+		*w = damageWatch{}
+		return
+	}
+	if time.Since(w.asked) > askAgainRunning && n.canRebuild(ctx, damaged, w) {
+		n.opts.Log.Warn("restarting the embedded NATS server to rebuild damaged streams")
+		if err := n.restart(ctx); err != nil && ctx.Err() == nil {
+			n.opts.Log.Error("embedded NATS server does not start again", "error", err) // look tries again
+		}
+		return
+	}
+	// Reads go to the leader, so a damaged replica that has to wait does least harm as a follower.
+	for _, stream := range w.yield {
+		if n.srv.JetStreamIsStreamLeader(server.DEFAULT_GLOBAL_ACCOUNT, stream) {
+			_ = n.srv.JetStreamStepdownStream(server.DEFAULT_GLOBAL_ACCOUNT, stream) // tried again in a second
+		}
+	}
+}
+
+// canRebuild reports whether the other nodes can replace all damaged streams, and keep serving during the restart.
+func (n *NATSServer) canRebuild(ctx context.Context, damaged []storecheck.Report, w *damageWatch) bool {
+	*w = damageWatch{asked: time.Now()}
+	can := true
+	for _, r := range damaged {
+		others := n.opts.Cluster.Copies(ctx, r.Stream)
+		if others.Count(storecheck.CopyIntact, storecheck.CopyUnchecked) > 0 {
+			w.yield = append(w.yield, r.Stream)
+		}
+		running := len(others) - others.Count(storecheck.CopyUnreachable)
+		majority := (len(others)+1)/2 + 1
+		can = can && running >= min(majority, len(others)) && n.store.Replaceable(r, others)
+	}
+	return can
+}
+
+// finishRebuild ends the rebuild of a stream once this server has caught up, or the stream has been deleted.
+func (n *NATSServer) finishRebuild(r storecheck.Report) {
+	if len(n.recovering([]string{r.Stream})) > 0 {
+		return
+	}
+	info, err := n.srv.Jsz(&server.JSzOptions{Account: server.DEFAULT_GLOBAL_ACCOUNT, Accounts: true, Streams: true})
+	if err != nil {
+		return
+	}
+	for _, account := range info.AccountDetails {
+		behind := func(s server.StreamDetail) bool { return s.Name == r.Stream && s.State.LastSeq < r.LastSeq }
+		if slices.ContainsFunc(account.Streams, behind) {
+			return
+		}
+	}
+	if err := n.store.FinishRebuild(r); err != nil {
+		n.opts.Log.Error("cannot record that a stream was rebuilt", "stream", r.Stream, "error", err)
+		return
+	}
+	n.opts.Log.Info("damaged stream rebuilt", "stream", r.Stream, "damaged_files", r.Path)
+}
+
+// recovering is Incomplete, but a server that is alone has recovered every stream when it starts to serve.
+func (n *NATSServer) recovering(streams []string) []string {
+	if n.opts.Cluster == nil {
+		return nil
+	}
+	return n.Incomplete(streams)
+}
+
+// noteWarning records damage that the server has found before the scrubber.
+func (n *NATSServer) noteWarning(text string) {
+	if m := corruptBlock.FindStringSubmatch(text); m != nil && n.scrubber != nil {
+		n.scrubber.Record(m[1], m[2]+" had a damaged record, at which the NATS server has truncated it")
+	}
+}

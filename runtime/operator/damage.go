@@ -1,0 +1,108 @@
+package operator
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/runtime/node"
+	"github.com/mulgadc/spinifex/runtime/storecheck"
+)
+
+// markDamage adds what a node reports about the files of its copy to the audit of a bucket.
+func markDamage(b *kvstore.BucketReport, n *NodeStatus) {
+	for _, r := range n.Damage {
+		switch {
+		case r.Stream != b.Stream():
+		case r.State == storecheck.Rebuilding:
+			b.Mark(n.Node, kvstore.Copying)
+		case r.State == storecheck.Damaged:
+			b.MarkDamaged(n.Node)
+		}
+	}
+}
+
+// damagedNodes returns the nodes that have a damaged copy in place.
+func (s *ClusterStatus) damagedNodes() []string {
+	var names []string
+	for _, n := range s.Nodes {
+		for _, r := range n.Damage {
+			if r.State == storecheck.Damaged {
+				names = append(names, n.Node)
+				break
+			}
+		}
+	}
+	return names
+}
+
+// damageFindings reports the damaged copies of streams, and those that were replaced and point to a failing disk.
+func (s *ClusterStatus) damageFindings() []Finding {
+	var found []Finding
+	for _, n := range s.Nodes {
+		for _, r := range n.Damage {
+			f := Finding{Fault: true, Mend: mendAudit}
+			subject := fmt.Sprintf("the copy of %s on %s", r.Stream, n.Node)
+			switch r.State {
+			case storecheck.Repaired:
+				f.Fault = false
+				f.What = fmt.Sprintf("%s was found damaged at %s and has been rebuilt: check that node's disk",
+					subject, r.Found.Format(time.RFC3339))
+				f.Mend = fmt.Sprintf("delete %s on %s", r.Path, n.Node)
+			case storecheck.Rebuilding:
+				f.What = fmt.Sprintf("%s was damaged and is being rebuilt: %s", subject, r.Detail)
+			case storecheck.Unverified:
+				f.What = fmt.Sprintf("%s could not be verified: %s", subject, r.Detail)
+				f.Mend = fmt.Sprintf("check %s on %s", r.Path, n.Node)
+			default:
+				f.What = fmt.Sprintf("%s is damaged: %s", subject, r.Detail)
+				f.Mend = "stop the node, then restore a backup or run spinifex bucket salvage"
+				if s.Declared > 1 && len(s.Nodes) > 1 {
+					f.Mend = "start all nodes: it is rebuilt once a majority runs besides this one and has an intact copy"
+				}
+			}
+			found = append(found, f)
+		}
+	}
+	return found
+}
+
+// CheckBackupSource returns an error if a backup of the running cloud would read a copy that is known to be damaged.
+func CheckBackupSource(ctx context.Context, cfg *config.Config, conn *messaging.Conn) error {
+	status, err := LookAtCluster(ctx, cfg, conn)
+	if err != nil {
+		return err
+	}
+	for _, b := range status.Buckets {
+		for _, name := range b.Damaged {
+			if len(b.Copies) == 0 || name == b.Leader {
+				return fmt.Errorf("the copy of %s on %s is damaged, and a backup would lack records: see spinifex doctor",
+					b.Bucket, name)
+			}
+		}
+	}
+	return nil
+}
+
+// Loss is what Salvage drops from one stream.
+type Loss = storecheck.Loss
+
+// Salvage drops the damaged records from the store of this node, which must be stopped. Without apply it only lists
+// them.
+func Salvage(ctx context.Context, cfg *config.Config, apply bool) ([]Loss, error) {
+	if _, err := os.Stat(cfg.Node.DataDir); err != nil {
+		return nil, fmt.Errorf("no cloud has run in %s: %w", cfg.Node.DataDir, err)
+	}
+	data, state, err := OpenIdle(cfg, "bucket salvage")
+	if err != nil {
+		return nil, err
+	}
+	defer data.Close()
+	// The first node keeps the store that it had alone until its cluster has formed.
+	clustered := HasCopies(data) && (state == nil || !state.First)
+	return node.Store(data, clustered).Salvage(ctx, apply)
+}

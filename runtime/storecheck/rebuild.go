@@ -1,0 +1,162 @@
+package storecheck
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+)
+
+// Condition is what a node says about its copy of a stream.
+type Condition string
+
+const (
+	// CopyIntact has just been verified.
+	CopyIntact Condition = "intact"
+	// CopyDamaged is damaged, or is being rebuilt.
+	CopyDamaged Condition = "damaged"
+	// CopyAbsent is the answer of a node that does not have the stream.
+	CopyAbsent Condition = "absent"
+	// CopyUnchecked stands for a node of an earlier release, which cannot verify its copy and never discards it.
+	CopyUnchecked Condition = "unchecked"
+	// CopyUnreachable stands for a node that did not answer.
+	CopyUnreachable Condition = "unreachable"
+)
+
+// Copy is one node's copy of a stream.
+type Copy struct {
+	Node      string    `json:"node,omitzero"`
+	Condition Condition `json:"condition"`
+	LastSeq   uint64    `json:"last_seq,omitzero"`
+}
+
+// Inspect verifies this node's copy of a stream for another node. The server may be running.
+func (s Store) Inspect(ctx context.Context, stream string) (Copy, error) {
+	streams, err := s.streams()
+	if err != nil {
+		return Copy{}, err
+	}
+	aside, err := s.asideReports()
+	if err != nil {
+		return Copy{}, err
+	}
+	if slices.ContainsFunc(aside, func(r Report) bool { return r.Stream == stream && r.State == Rebuilding }) {
+		return Copy{Condition: CopyDamaged}, nil
+	}
+	if !slices.Contains(streams, stream) {
+		return Copy{Condition: CopyAbsent}, nil
+	}
+	found, err := s.scanStream(ctx, stream)
+	if err != nil {
+		return Copy{}, err
+	}
+	if s.reportOf(stream, found) != nil {
+		return Copy{Condition: CopyDamaged}, nil
+	}
+	return Copy{Condition: CopyIntact, LastSeq: found.lastSeq}, nil
+}
+
+// Copies are the copies of one stream on all other nodes of the cluster.
+type Copies []Copy
+
+// Count returns how many are in one of the conditions.
+func (c Copies) Count(conditions ...Condition) int {
+	n := 0
+	for _, other := range c {
+		if slices.Contains(conditions, other.Condition) {
+			n++
+		}
+	}
+	return n
+}
+
+// String lists them for an operator.
+func (c Copies) String() string {
+	var parts []string
+	for _, other := range c {
+		parts = append(parts, other.Node+": "+string(other.Condition))
+	}
+	return strings.Join(parts, ", ")
+}
+
+// Replaceable reports whether the other nodes have everything that the damaged copy had.
+//
+// A server that comes back without a stream's Raft log does not count towards a majority until it has caught up, so an
+// empty copy cannot win over an intact one. It could if every node discarded its copy, which this prevents.
+func (s Store) Replaceable(r Report, others Copies) bool {
+	upToDate := func(c Copy) bool { return c.Condition == CopyIntact && c.LastSeq >= r.LastSeq }
+	replicas := readConfig(r.Path).Replicas
+	switch {
+	case slices.ContainsFunc(others, upToDate):
+		return true
+	case replicas < 2 || len(others) == 0:
+		return false
+	}
+	deleted := others.Count(CopyAbsent) == len(others)
+	return deleted || others.Count(CopyIntact, CopyUnchecked) > replicas/2
+}
+
+// MoveAside takes a damaged replica and its Raft log out of the store, so that the server fetches the stream from the
+// other nodes. The server must not be running. After a crash it can be called again.
+func (s Store) MoveAside(r Report) error {
+	if err := writeReport(r); err != nil {
+		return err
+	}
+	groupsDir := filepath.Join(s.Dir, "jetstream", server.DEFAULT_SYSTEM_ACCOUNT, "_js_")
+	groups, err := subdirectories(groupsDir)
+	if err != nil {
+		return err
+	}
+	for _, group := range groups {
+		dir := filepath.Join(groupsDir, group)
+		if labels := readConfig(dir).Metadata; labels["type"] != "stream" || labels["stream"] != r.Stream {
+			continue
+		}
+		// The term and the vote stay, or the server could vote twice in one term.
+		for _, part := range []string{"snapshots", "msgs"} {
+			err := os.Rename(filepath.Join(dir, part), filepath.Join(r.Path, group+"-"+part))
+			if err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return err
+			}
+		}
+		if err := syncPath(dir); err != nil {
+			return err
+		}
+	}
+	if err := os.MkdirAll(s.asideDir(), 0o700); err != nil {
+		return err
+	}
+	if err := os.Rename(r.Path, s.newAsidePath(r.Stream)); err != nil {
+		return err
+	}
+	return errors.Join(syncPath(s.Dir), syncPath(s.asideDir()), syncPath(s.streamsDir()))
+}
+
+func (s Store) newAsidePath(stream string) string {
+	return filepath.Join(s.asideDir(), fmt.Sprintf("%s-%s", stream, time.Now().UTC().Format("20060102-150405.000")))
+}
+
+// FinishRebuild records that a copy which was moved aside has been replaced. It deletes the stream's earlier ones, so
+// that a failing disk does not fill up with them.
+func (s Store) FinishRebuild(r Report) error {
+	aside, err := s.asideReports()
+	if err != nil {
+		return err
+	}
+	for _, earlier := range aside {
+		if earlier.Stream == r.Stream && earlier.State == Repaired {
+			if err := os.RemoveAll(earlier.Path); err != nil {
+				return err
+			}
+		}
+	}
+	r.State = Repaired
+	return writeReport(r)
+}

@@ -1,0 +1,136 @@
+package storecheck
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/mulgadc/spinifex/foundation/privatefile"
+)
+
+// Loss is what Salvage drops from one stream.
+type Loss struct {
+	Stream string `json:"stream"`
+	// Dropped describes each damaged part.
+	Dropped []string `json:"dropped"`
+	// Originals is the directory that keeps the changed files as they were.
+	Originals string `json:"originals,omitzero"`
+}
+
+// Salvage drops the damaged records of every damaged stream, and keeps all others. Without apply it only says what it
+// would drop. The server must not be running.
+func (s Store) Salvage(ctx context.Context, apply bool) ([]Loss, error) {
+	reports, err := s.Verify(ctx)
+	if err != nil {
+		return nil, err
+	}
+	losses := []Loss{}
+	for _, r := range reports {
+		if r.State == Salvaged {
+			continue
+		}
+		found, err := s.scanStream(ctx, r.Stream)
+		if err != nil {
+			return losses, err
+		}
+		loss := Loss{Stream: r.Stream, Dropped: found.faults}
+		if len(loss.Dropped) == 0 {
+			loss.Dropped = []string{r.Detail}
+		}
+		if apply {
+			loss.Originals = s.newAsidePath(r.Stream)
+			if err := s.salvageStream(r, loss.Originals); err != nil {
+				return losses, fmt.Errorf("salvage the stream %s: %w", r.Stream, err)
+			}
+		}
+		losses = append(losses, loss)
+	}
+	return losses, nil
+}
+
+func (s Store) salvageStream(r Report, originals string) error {
+	// The stream stays marked until the end, so an interrupted salvage is not taken for an intact copy.
+	if err := writeReport(r); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(originals, 0o700); err != nil {
+		return err
+	}
+	indexes, err := s.blocks(r.Stream)
+	if err != nil {
+		return err
+	}
+	// The server's index lists the dropped records. Without it, the server builds a new one from the blocks.
+	indexFile := s.indexFile(r.Stream)
+	err = os.Rename(indexFile, filepath.Join(originals, filepath.Base(indexFile)))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	for _, index := range indexes {
+		b, faults, err := s.scanBlock(r.Stream, index, func(*block, span) bool { return false })
+		if err != nil {
+			return err
+		}
+		if len(faults) == 0 {
+			continue
+		}
+		file := s.blockFile(r.Stream, index)
+		if err := os.Link(file, filepath.Join(originals, filepath.Base(file))); err != nil {
+			return err
+		}
+		if err := privatefile.Write(file, b.withoutBadSpans()); err != nil {
+			return err
+		}
+	}
+	if err := errors.Join(syncPath(originals), syncPath(s.blocksDir(r.Stream))); err != nil {
+		return err
+	}
+	r.State = Salvaged
+	if s.Clustered {
+		return writeReport(r)
+	}
+	return s.Accept(r)
+}
+
+// Accept lets a salvaged copy serve.
+func (s Store) Accept(r Report) error {
+	if err := os.Remove(filepath.Join(r.Path, reportFile)); err != nil {
+		return err
+	}
+	return syncPath(r.Path)
+}
+
+// CheckComplete returns an error if a copy of the store would lack records without the operator's consent: a stream
+// is damaged, or is still being rebuilt. The server must not be running.
+func (s Store) CheckComplete(ctx context.Context) error {
+	reports, err := s.Verify(ctx)
+	if err != nil {
+		return err
+	}
+	aside, err := s.asideReports()
+	if err != nil {
+		return err
+	}
+	var errs []error
+	for _, r := range slices.Concat(reports, aside) {
+		switch r.State {
+		case Damaged:
+			errs = append(errs, fmt.Errorf("the stream %s is damaged: in %s, %s", r.Stream, r.Path, r.Detail))
+		case Rebuilding:
+			errs = append(errs, fmt.Errorf("the stream %s was damaged and is not rebuilt yet; see %s", r.Stream, r.Path))
+		}
+	}
+	if len(errs) == 0 {
+		return nil
+	}
+	remedy := "restore a backup into an empty data directory"
+	if s.Clustered {
+		remedy = "use another node's copy"
+	}
+	return fmt.Errorf("%w; nothing was changed: %s, or give up the damaged records with spinifex bucket salvage",
+		errors.Join(errs...), remedy)
+}

@@ -1,0 +1,147 @@
+package storecheck
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+)
+
+// unsyncedFor is how long before a crash the blocks of a replicated stream may not have been synced. The server syncs
+// them every two minutes, and replays the rest from the Raft log.
+const unsyncedFor = 5 * time.Minute
+
+// scan is the result of reading all blocks of a stream.
+type scan struct {
+	faults  []string
+	lastSeq uint64
+}
+
+// Verify reads every stream of a server that is not running, and returns the copies that are Damaged or Salvaged. It
+// changes nothing.
+func (s Store) Verify(ctx context.Context) ([]Report, error) {
+	streams, err := s.streams()
+	if err != nil {
+		return nil, fmt.Errorf("verify the store: %w", err)
+	}
+	var reports []Report
+	for _, stream := range streams {
+		found, err := s.scanStream(ctx, stream)
+		if err != nil {
+			return nil, fmt.Errorf("verify the stream %s: %w", stream, err)
+		}
+		if r := s.reportOf(stream, found); r != nil {
+			reports = append(reports, *r)
+		}
+	}
+	return reports, nil
+}
+
+// reportOf combines a scan with the damage that was recorded earlier. It returns nil for an intact copy.
+func (s Store) reportOf(stream string, found scan) *Report {
+	recorded := readReport(s.streamDir(stream), stream)
+	if len(found.faults) == 0 {
+		if recorded != nil {
+			recorded.LastSeq = max(recorded.LastSeq, found.lastSeq)
+		}
+		return recorded
+	}
+	r := &Report{
+		Stream: stream, State: Damaged, Detail: found.faults[0], Found: time.Now().UTC(), LastSeq: found.lastSeq,
+		Path: s.streamDir(stream),
+	}
+	if more := len(found.faults) - 1; more > 0 {
+		r.Detail += fmt.Sprintf(", and there are %d more faults", more)
+	}
+	return r
+}
+
+// scanStream verifies a stream as the server would find it if it started now.
+func (s Store) scanStream(ctx context.Context, stream string) (scan, error) {
+	indexes, err := s.blocks(stream)
+	if err != nil {
+		return scan{}, err
+	}
+	closed := s.closedSizes(stream)
+	found := scan{faults: s.shrunkBlocks(stream, closed)}
+	for _, index := range indexes {
+		if ctx.Err() != nil {
+			return scan{}, context.Cause(ctx)
+		}
+		last := indexes[len(indexes)-1]
+		tolerated := func(b *block, bad span) bool {
+			switch {
+			case closed != nil || !bad.torn:
+				return false
+			case s.Clustered:
+				return s.modified(stream, last).Sub(s.modified(stream, index)) < unsyncedFor
+			}
+			return index == last && bad.to == len(b.data)
+		}
+		b, faults, err := s.scanBlock(stream, index, tolerated)
+		if err != nil {
+			return scan{}, err
+		}
+		found.faults = append(found.faults, faults...)
+		found.lastSeq = max(found.lastSeq, b.lastSeq)
+	}
+	return found, nil
+}
+
+// shrunkBlocks describes the blocks that have lost data since a clean stop.
+func (s Store) shrunkBlocks(stream string, sizes map[int]int64) []string {
+	var faults []string
+	for _, index := range slices.Sorted(maps.Keys(sizes)) {
+		info, err := os.Stat(s.blockFile(stream, index))
+		switch {
+		case errors.Is(err, fs.ErrNotExist) && sizes[index] > 0:
+			faults = append(faults, fmt.Sprintf("%d.blk is missing", index))
+		case err == nil && info.Size() < sizes[index]:
+			faults = append(faults, fmt.Sprintf("%d.blk has %d of its %d bytes", index, info.Size(), sizes[index]))
+		}
+	}
+	return faults
+}
+
+func (s Store) modified(stream string, index int) time.Time {
+	info, err := os.Stat(s.blockFile(stream, index))
+	if err != nil {
+		return time.Time{}
+	}
+	return info.ModTime()
+}
+
+// scanBlock reads a block and describes its damage. A block that the server has just deleted is empty.
+func (s Store) scanBlock(stream string, index int, tolerated func(*block, span) bool) (*block, []string, error) {
+	file := s.blockFile(stream, index)
+	var b *block
+	var faults []string
+	// A running server may truncate the file and append to it during a read, so damage has to be seen twice.
+	for range 2 {
+		data, err := os.ReadFile(file)
+		faults = nil
+		switch {
+		case errors.Is(err, syscall.EIO), errors.Is(err, syscall.EBADMSG), errors.Is(err, syscall.EUCLEAN):
+			data = nil
+			faults = []string{err.Error()}
+		case err != nil && !errors.Is(err, fs.ErrNotExist):
+			return nil, nil, err
+		}
+		b = parseBlock(stream, index, data)
+		for _, bad := range b.bad {
+			if !tolerated(b, bad) {
+				faults = append(faults, b.describe(filepath.Base(file), bad))
+			}
+		}
+		if len(faults) == 0 {
+			break
+		}
+	}
+	return b, faults, nil
+}

@@ -1,0 +1,216 @@
+package cluster
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go/aws"
+	"github.com/aws/aws-sdk-go/service/ssm"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/mulgadc/spinifex/internal/cloud"
+	"github.com/mulgadc/spinifex/internal/testkit"
+)
+
+const (
+	parameters = 20
+	// victim is the parameter whose record is damaged.
+	victim = 7
+)
+
+func parameterValue(i int) string { return fmt.Sprintf("value-of-parameter-%03d", i) }
+
+func putParameters(t *testing.T, n *cloud.Node) {
+	t.Helper()
+	client := ssm.New(n.Session())
+	for i := range parameters {
+		_, err := client.PutParameter(&ssm.PutParameterInput{
+			Name: aws.String(fmt.Sprint("p", i)), Value: aws.String(parameterValue(i)), Type: aws.String("String"),
+			Description: aws.String(parameterValue(i)), // the value is sealed, so this is what findValue finds
+		})
+		require.NoError(t, err)
+	}
+}
+
+// hasParameters reads all parameters but the dropped one. The store may be unavailable for a while, but no answer may
+// say that a parameter does not exist.
+func hasParameters(t *testing.T, n *cloud.Node, dropped int) {
+	t.Helper()
+	client := ssm.New(n.Session())
+	for i := range parameters {
+		if i == dropped {
+			continue
+		}
+		testkit.Eventually(t, time.Minute, func() (bool, string) {
+			out, err := client.GetParameter(&ssm.GetParameterInput{Name: aws.String(fmt.Sprint("p", i))})
+			if err != nil {
+				require.NotContains(t, err.Error(), ssm.ErrCodeParameterNotFound, "p%d on %s", i, n.Name())
+				return false, err.Error()
+			}
+			require.Equal(t, parameterValue(i), *out.Parameter.Value)
+			return true, ""
+		})
+	}
+}
+
+// findValue returns the block of a node's store that has a parameter's value, and the offset; "" if there is none.
+func findValue(t *testing.T, n *cloud.Node, i int) (file string, offset int) {
+	t.Helper()
+	for _, store := range []string{"nats", "nats/cluster"} {
+		files, err := filepath.Glob(filepath.Join(n.Dir, store, "jetstream/$G/streams/KV_spinifex-ssm/msgs/*.blk"))
+		require.NoError(t, err)
+		for _, file := range files {
+			data, _ := os.ReadFile(file) // the server may have removed it
+			if offset := bytes.LastIndex(data, []byte(parameterValue(i))); offset >= 0 {
+				return file, offset
+			}
+		}
+	}
+	return "", 0
+}
+
+// awaitCopy waits until a node's own files have a parameter.
+func awaitCopy(t *testing.T, n *cloud.Node, i int) {
+	t.Helper()
+	testkit.Eventually(t, 2*time.Minute, func() (bool, string) {
+		file, _ := findValue(t, n, i)
+		return file != "", fmt.Sprintf("%s has no intact p%d", n.Name(), i)
+	})
+}
+
+func flipBit(t *testing.T, n *cloud.Node) {
+	t.Helper()
+	file, offset := findValue(t, n, victim)
+	f, err := os.OpenFile(file, os.O_WRONLY, 0)
+	require.NoError(t, err)
+	_, err = f.WriteAt([]byte{parameterValue(victim)[0] ^ 1}, int64(offset))
+	require.NoError(t, err)
+	require.NoError(t, f.Close())
+}
+
+func awaitDoctor(t *testing.T, n *cloud.Node, status int, text string) {
+	t.Helper()
+	testkit.Eventually(t, 2*time.Minute, func() (bool, string) {
+		r := n.Spinifex("doctor")
+		return r.Status == status && strings.Contains(r.Stdout, text), r.Stdout + r.Stderr
+	})
+}
+
+func metricsOf(t *testing.T, n *cloud.Node) string {
+	t.Helper()
+	resp, err := http.Get("http://" + n.Telemetry + "/metrics")
+	require.NoError(t, err)
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	require.NoError(t, err)
+	return string(text)
+}
+
+func refusesBackup(t *testing.T, n *cloud.Node, flags ...string) {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "backup")
+	r := n.Spinifex(append([]string{"backup", file}, flags...)...)
+	assert.Equal(t, 1, r.Status)
+	assert.Contains(t, r.Stderr, "is damaged")
+	assert.NoFileExists(t, file)
+}
+
+func TestDamagedStore_OneNode(t *testing.T) {
+	t.Parallel()
+	n := cloud.Start(t, cloud.Options{Binary: binary})
+	putParameters(t, n)
+	flipBit(t, n)
+	awaitDoctor(t, n, 1, "the copy of KV_spinifex-ssm on n1 is damaged")
+	audit := n.Spinifex("bucket", "audit")
+	assert.Equal(t, 1, audit.Status)
+	assert.Contains(t, audit.Stdout, "damaged: n1")
+	assert.Regexp(t, `spinifex_store_damaged_copies\{.*state="damaged".*\} 1`, metricsOf(t, n))
+	refusesBackup(t, n)
+
+	n.Stop()
+	refusesBackup(t, n, "--stopped")
+	n.Start()
+	ended(t, n, "spinifex bucket salvage")
+
+	r := n.Spinifex("bucket", "salvage")
+	assert.Equal(t, 1, r.Status)
+	assert.Contains(t, r.Stdout, `in the record "spinifex-ssm.`)
+	r = n.Spinifex("bucket", "salvage", "--yes")
+	require.Equal(t, 0, r.Status, r.Stderr)
+	n.Start()
+	n.WaitReady()
+	hasParameters(t, n, victim)
+	awaitDoctor(t, n, 0, "everything is well")
+}
+
+func TestDamagedStore_ThreeNodes(t *testing.T) {
+	t.Parallel()
+	nodes := cloud.Form(t, cloud.Options{Binary: binary}, 3)
+	putParameters(t, nodes[0])
+	for _, n := range nodes {
+		awaitCopy(t, n, parameters-1)
+	}
+	rebuilt := func(n *cloud.Node) {
+		t.Helper()
+		for _, gateway := range nodes {
+			hasParameters(t, gateway, -1)
+		}
+		awaitCopy(t, n, victim)
+		awaitDoctor(t, n, 0, "note: the copy of KV_spinifex-ssm on "+n.Name()+" was found damaged")
+		assert.Regexp(t, `spinifex_store_damaged_copies\{.*state="repaired".*\} 1`, metricsOf(t, n))
+	}
+
+	t.Log("damage on a stopped node")
+	nodes[1].Stop()
+	flipBit(t, nodes[1])
+	refusesBackup(t, nodes[1], "--stopped")
+	nodes[1].Start()
+	nodes[1].WaitReady()
+	rebuilt(nodes[1])
+
+	t.Log("damage on a running node")
+	flipBit(t, nodes[0])
+	rebuilt(nodes[0])
+
+	t.Log("damage on all nodes")
+	for _, n := range nodes {
+		n.Kill()
+	}
+	for _, n := range nodes {
+		flipBit(t, n)
+		n.Start()
+	}
+	for _, n := range nodes {
+		testkit.Eventually(t, time.Minute, func() (bool, string) {
+			return strings.Count(lastLine(n.Output(), "waiting for a node with an intact"), ": damaged") == 2, n.Output()
+		})
+		file, _ := findValue(t, n, victim+1)
+		assert.NotEmpty(t, file, "%s has kept its copy", n.Name())
+	}
+	nodes[2].Stop()
+	r := nodes[2].Spinifex("bucket", "salvage", "--yes")
+	require.Equal(t, 0, r.Status, r.Stderr)
+	nodes[2].Start()
+	for _, n := range nodes {
+		n.WaitReady()
+	}
+	for _, n := range nodes {
+		hasParameters(t, n, victim)
+		awaitCopy(t, n, victim+1)
+	}
+	awaitDoctor(t, nodes[0], 0, "everything is well")
+}
+
+// lastLine returns the last line of a log that has a text.
+func lastLine(log, text string) string {
+	line, _, _ := strings.Cut(log[max(0, strings.LastIndex(log, text)):], "\n")
+	return line
+}

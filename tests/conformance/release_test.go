@@ -208,10 +208,27 @@ func sameCommands(t *testing.T, node *cloud.Node, reads []fixture.Read, commands
 	for _, c := range commands {
 		out := runCommand(t, node, c.Command, known)
 		assert.Empty(t, slices.DeleteFunc(missing(c.Command, c.Output, out.Output), exemptInCommand))
+		if c.Command == "doctor" {
+			c.Status = doctorStatus(t, out)
+		}
 		if !strings.HasPrefix(c.Command, "network trace ") { // UPGRADING.md: until e1e116e it was 0 for a packet that is denied, too
 			assert.Equal(t, c.Status, out.Status, c.Command)
 		}
 	}
+}
+
+// doctorStatus returns the exit status that doctor must have. Until 6b93e6c it ignored failed resources, and the
+// recorded cloud has no node that could run its load balancers and clusters. Any other fault is an error.
+func doctorStatus(t *testing.T, out printed) int {
+	status := 0
+	for _, item := range out.Output.([]any) {
+		if finding := item.(map[string]any); finding["fault"] == true {
+			assert.Contains(t, finding, "resource", "doctor: %v", finding)
+			t.Logf("doctor: %v", finding["what"])
+			status = 1
+		}
+	}
+	return status
 }
 
 // exemptInCommand reports whether a finding of missing is about a member that releaseExemptions lists.

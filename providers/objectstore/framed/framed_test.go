@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -272,4 +273,37 @@ func TestConvert_JudgesPlainCopies(t *testing.T) {
 			}
 		})
 	}
+}
+
+// badSector is an engine whose copy in one place cannot be read.
+type badSector struct {
+	*pair
+	place string
+}
+
+func (b badSector) Locate(ctx context.Context, name string, skip []string) (objectstore.Replica, error) {
+	replica, err := b.pair.Locate(ctx, name, skip)
+	if replica.Place == b.place {
+		replica.Open = func(context.Context, int64, int64) (io.ReadCloser, error) { return nil, syscall.EIO }
+	}
+	return replica, err
+}
+
+func TestRepair_UnreadablePlainCopyWithoutDigest(t *testing.T) {
+	content := storetest.Random(1000)
+	engine := newPair(t)
+	for i, store := range engine.copies {
+		copies := [][]byte{content, content}
+		copies[i] = make([]byte, len(content))
+		engine.set(key, copies...)
+		outcome, err := Repairer{Engine: badSector{engine, fmt.Sprint(i)}}.Repair(t.Context(), key, "")
+		require.NoError(t, err)
+		assert.Equal(t, []string{fmt.Sprint(i)}, outcome.Rewritten)
+		storetest.Check(t, store, key, content)
+	}
+
+	engine.set(key, content, content[:600])
+	_, err := Repairer{Engine: badSector{engine, "0"}}.Repair(t.Context(), key, "")
+	assert.ErrorIs(t, err, objectstore.ErrCorrupt, "a truncated copy replaces nothing")
+	storetest.Check(t, engine.copies[0], key, content)
 }

@@ -43,10 +43,10 @@ func (r Repairer) surveyPlain(ctx context.Context, replicas []objectstore.Replic
 }
 
 // comparePlain judges copies that can only be compared. One that is the beginning of another counts as truncated, and
-// replacing it loses nothing. With any other difference nothing says which is right.
+// replacing it loses nothing. One that its engine reports as corrupt is replaced by one of the full size. With any
+// other difference nothing says which is right.
 func (r Repairer) comparePlain(ctx context.Context, replicas []objectstore.Replica) (survey, error) {
-	longest := slices.MaxFunc(replicas, func(a, b objectstore.Replica) int { return cmp.Compare(a.Size, b.Size) })
-	whole, err := r.digest(ctx, longest, objectstore.ToEnd)
+	longest, whole, err := r.longestReadable(ctx, replicas)
 	if err != nil {
 		return survey{}, err
 	}
@@ -55,6 +55,14 @@ func (r Repairer) comparePlain(ctx context.Context, replicas []objectstore.Repli
 		if replica.Place == longest.Place {
 			continue
 		}
+		got, err := r.digest(ctx, replica, objectstore.ToEnd)
+		if errors.Is(err, objectstore.ErrCorrupt) {
+			s.bad = append(s.bad, replica)
+			continue
+		}
+		if err != nil {
+			return s, err
+		}
 		want := whole
 		if replica.Size < longest.Size {
 			s.bad = append(s.bad, replica)
@@ -62,15 +70,27 @@ func (r Repairer) comparePlain(ctx context.Context, replicas []objectstore.Repli
 				return s, err
 			}
 		}
-		got, err := r.digest(ctx, replica, objectstore.ToEnd)
-		if err != nil {
-			return s, err
-		}
 		if got != want {
 			return s, corrupt("it has no checksum, and its copies on %s and %s differ", longest.Place, replica.Place)
 		}
 	}
 	return s, nil
+}
+
+// longestReadable returns a copy of the largest size that its engine does not report as corrupt, and its digest.
+func (r Repairer) longestReadable(
+	ctx context.Context, replicas []objectstore.Replica,
+) (longest objectstore.Replica, digest string, err error) {
+	size := slices.MaxFunc(replicas, func(a, b objectstore.Replica) int { return cmp.Compare(a.Size, b.Size) }).Size
+	for _, replica := range replicas {
+		if replica.Size < size {
+			continue
+		}
+		if digest, err = r.digest(ctx, replica, objectstore.ToEnd); !errors.Is(err, objectstore.ErrCorrupt) {
+			return replica, digest, err
+		}
+	}
+	return objectstore.Replica{}, "", err
 }
 
 func (r Repairer) digest(ctx context.Context, replica objectstore.Replica, length int64) (string, error) {

@@ -24,6 +24,8 @@ const (
 	probeEvery = time.Minute
 )
 
+var errNoRecords = errors.New("its records cannot be read")
+
 // Scrub is the progress of the scrub that is running, or the result of the last one.
 type Scrub struct {
 	// Started is zero before the first scrub, Finished while one is running.
@@ -172,6 +174,8 @@ type batch struct {
 	probed  time.Time
 	// named has what the records say about the plain blobs of the batch.
 	named map[string]objectstore.Reference
+	// namedErr says why named is incomplete.
+	namedErr error
 	// damaged has the names with a record of damage.
 	damaged map[string]bool
 }
@@ -230,9 +234,8 @@ func (b *batch) prepare(ctx context.Context, items []scrubItem) error {
 			plain = append(plain, item.Key)
 		}
 	}
-	var err error
-	if b.named, err = b.references(ctx, plain); err != nil {
-		b.log.Warn("some blobs of earlier releases are not converted: cannot read their records", "error", err)
+	if b.named, b.namedErr = b.references(ctx, plain); b.namedErr != nil {
+		b.log.Warn("some blobs of earlier releases are skipped: cannot read their records", "error", b.namedErr)
 	}
 	records, err := b.listDamage(ctx)
 	b.damaged = map[string]bool{}
@@ -328,6 +331,10 @@ func (b *batch) scrub(ctx context.Context, item scrubItem) error {
 func (b *batch) repair(ctx context.Context, item scrubItem) (framed.Outcome, error) {
 	target := b.targets[item.engine]
 	ref, named := b.named[item.Key]
+	if _, isFramed := objectstore.SplitName(item.Key); !isFramed && !named && b.namedErr != nil {
+		// Without its digest, a corrupt blob could pass as intact, and one with a good copy as lost.
+		return framed.Outcome{}, errNoRecords
+	}
 	// A blob that no record names stays as it is: a new one would look young to the sweep, which treats blobs from
 	// before a restore with more care. With a node down, its plain copy would stay behind and was not compared.
 	convert := named && b.framing() && target.whole && len(b.targets) == 1

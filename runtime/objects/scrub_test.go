@@ -4,12 +4,16 @@ import (
 	"bytes"
 	"context"
 	"crypto/md5"
+	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/iotest"
 	"testing/synctest"
 	"time"
 
@@ -187,6 +191,44 @@ func TestScrub_ConvertsPlainBlobs(t *testing.T) {
 
 	require.NoError(t, l.client.Delete(t.Context(), lost))
 	assert.Zero(t, l.inventory().Corrupt)
+}
+
+func TestScrub_SkipsPlainBlobsWhoseRecordsAreUnreadable(t *testing.T) {
+	t.Parallel()
+	l := newIdleLab(t, 2)
+	l.plain.Store(true)
+	rotten, lost := l.add(100), l.add(100)
+	var unreadable atomic.Bool
+	owner := objectstore.Owner{Prefix: "test/"}
+	owner.References = func(_ context.Context, visit func(objectstore.Reference)) error {
+		if unreadable.Load() {
+			return errors.New("no leader")
+		}
+		for key, data := range l.blobs {
+			visit(objectstore.Reference{Key: key, MD5: fmt.Sprintf("%x", md5.Sum(data))})
+		}
+		return nil
+	}
+	for _, path := range l.files(lost) {
+		storetest.Flip(t, path, 5)
+	}
+	l.runScrubber(l.nodes[0], owner)
+	require.EqualValues(t, 1, l.scrub().Corrupt)
+
+	unreadable.Store(true)
+	storetest.Flip(t, l.files(rotten)[1], 5)
+	assert.EqualValues(t, 2, l.scrub().Skipped)
+	assert.ErrorIs(t, storetest.Read(t, l.client, lost), objectstore.ErrCorrupt)
+	storetest.Check(t, l.nodes[0], rotten, l.blobs[rotten])
+}
+
+func TestResumingReader_CopyIsCorruptMidway(t *testing.T) {
+	const content = "first second"
+	damaged := io.MultiReader(strings.NewReader(content[:5]), iotest.ErrReader(objectstore.ErrCorrupt))
+	other := func(skip int64) (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(content[skip:])), nil }
+	got, err := io.ReadAll(&resumingReader{body: io.NopCloser(damaged), open: other, failedAt: -1})
+	require.NoError(t, err)
+	assert.Equal(t, content, string(got))
 }
 
 func TestNextBatch_VisitsEachBlobOnce(t *testing.T) {

@@ -166,7 +166,8 @@ type resumingReader struct {
 func (r *resumingReader) Read(p []byte) (int, error) {
 	n, err := r.body.Read(p)
 	r.read += int64(n)
-	if err == nil || err == io.EOF || errors.Is(err, objectstore.ErrCorrupt) || r.read == r.failedAt {
+	// Also after ErrCorrupt: the reader of a plain blob has tried only one copy.
+	if err == nil || err == io.EOF || r.read == r.failedAt {
 		return n, err
 	}
 	r.failedAt = r.read

@@ -3,6 +3,8 @@ package s3
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -74,10 +76,28 @@ func (s *Service) putBucketPolicy(ctx context.Context, r *request, in *api.PutBu
 				"on resource: %q because public policies are blocked by the BlockPublicPolicy block public access setting.",
 				r.call.Principal, arnOf(b.Name, ""))
 		}
-		b.Policy = document
-		b.PrincipalIDs = ids
+		b.setPolicy(document, ids)
 		return nil
 	})
+}
+
+func policyDigest(document string) string {
+	sum := sha256.Sum256([]byte(document))
+	return hex.EncodeToString(sum[:])
+}
+
+func (b *bucket) setPolicy(document string, ids map[string]string) {
+	b.Policy = document
+	b.PrincipalIDs = ids
+	b.BoundPolicy = policyDigest(document)
+}
+
+// principalIDs returns the binding of the policy; nil until bindPolicies has seen one that an earlier release stored.
+func (b *bucket) principalIDs() map[string]string {
+	if b.PrincipalIDs == nil || b.BoundPolicy != policyDigest(b.Policy) {
+		return nil
+	}
+	return b.PrincipalIDs
 }
 
 // bindPolicies binds the policies that earlier releases stored to the users and roles that have their ARNs now. It
@@ -89,7 +109,7 @@ func (s *Service) bindPolicies(ctx context.Context) error {
 	}
 	var failed error
 	for _, b := range buckets {
-		if b.Policy == "" || b.PrincipalIDs != nil {
+		if b.Policy == "" || b.principalIDs() != nil {
 			continue
 		}
 		if err := s.bindPolicy(ctx, b); err != nil && !errors.Is(err, index.ErrNoBucket) {
@@ -105,8 +125,8 @@ func (s *Service) bindPolicy(ctx context.Context, b *bucket) error {
 		return err
 	}
 	return s.update(ctx, b, func(current *bucket) error {
-		if current.Policy == b.Policy && current.PrincipalIDs == nil {
-			current.PrincipalIDs = ids
+		if current.Policy == b.Policy && current.principalIDs() == nil {
+			current.setPolicy(b.Policy, ids)
 		}
 		return nil
 	})
@@ -121,7 +141,7 @@ func (s *Service) getBucketPolicy(ctx context.Context, r *request,
 	if r.bucket.Policy == "" {
 		return nil, noPolicy(r.bucket)
 	}
-	document, err := s.host.Principals.ShowPolicy(ctx, r.bucket.Policy, r.bucket.PrincipalIDs)
+	document, err := s.host.Principals.ShowPolicy(ctx, r.bucket.Policy, r.bucket.principalIDs())
 	return &api.GetBucketPolicyOutput{Policy: &document}, err
 }
 
@@ -129,6 +149,7 @@ func (s *Service) deleteBucketPolicy(ctx context.Context, r *request, _ *api.Del
 	return s.configure(ctx, r, func(b *bucket) {
 		b.Policy = ""
 		b.PrincipalIDs = nil
+		b.BoundPolicy = ""
 	})
 }
 

@@ -173,7 +173,7 @@ func (r *request) may(ctx context.Context, action string, b *bucket, key string,
 }
 
 func (b *bucket) resourcePolicy() aws.ResourcePolicy {
-	return aws.ResourcePolicy{Account: b.Account, Document: b.Policy, PrincipalIDs: b.PrincipalIDs,
+	return aws.ResourcePolicy{Account: b.Account, Document: b.Policy, PrincipalIDs: b.principalIDs(),
 		Restricted: resource.Value(resource.Value(b.PublicAccess).RestrictPublicBuckets)}
 }
 

@@ -41,9 +41,10 @@ type bucket struct {
 	Lifecycle    []api.LifecycleRule                    `json:"lifecycle,omitempty"`
 	// TransitionMinimum is the lifecycle configuration's TransitionDefaultMinimumObjectSize.
 	TransitionMinimum string `json:"transition_minimum,omitzero"`
-	// PrincipalIDs are the aws.ResourcePolicy.PrincipalIDs of Policy; nil until bindPolicies has seen a policy that an
-	// earlier release stored.
+	// PrincipalIDs are the aws.ResourcePolicy.PrincipalIDs of the policy whose digest is BoundPolicy. An earlier
+	// release keeps both when it replaces Policy, so read them with principalIDs.
 	PrincipalIDs map[string]string `json:"principal_ids,omitzero"`
+	BoundPolicy  string            `json:"bound_policy,omitzero"`
 	// MFADelete is "Disabled" once a client has said so.
 	MFADelete string `json:"mfa_delete,omitzero"`
 	// LogDeliveryACL is true if the bucket has the canned ACL log-delivery-write.

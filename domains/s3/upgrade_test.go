@@ -61,3 +61,25 @@ func TestBindPolicies_BindsPolicyOfEarlierReleaseOnce(t *testing.T) {
 		assert.Equal(t, map[string]string{"user": "AIDAFIRST"}, on.PrincipalIDs)
 	}
 }
+
+func TestBindPolicies_PolicyReplacedByEarlierRelease(t *testing.T) {
+	s, ctx := newTestService(t), t.Context()
+	user := &oneUser{}
+	s.host.Principals = user
+	b := claimed(t, s, alice, "mixed")
+	for _, user.id = range []string{"AIDAFIRST", "AIDASECOND"} {
+		// An earlier release keeps the members of the record that it does not know.
+		require.NoError(t, s.update(ctx, b, func(b *bucket) error {
+			b.Policy = "for " + user.id
+			return nil
+		}))
+		on, err := s.Policy(ctx, arnOf(b.Name, ""))
+		require.NoError(t, err)
+		assert.Nil(t, on.PrincipalIDs)
+
+		require.NoError(t, s.bindPolicies(ctx))
+		on, err = s.Policy(ctx, arnOf(b.Name, ""))
+		require.NoError(t, err)
+		assert.Equal(t, map[string]string{"user": user.id}, on.PrincipalIDs)
+	}
+}

@@ -165,7 +165,8 @@ func (s *ZoneStore) event(ctx context.Context, c kvstore.Change,
 		return ev, true, nil
 	}
 	at := cursors[c.Key]
-	if _, _, ok := parseZoneKey(c.Key); !ok || !c.Deleted && c.Rev <= at.rev { // read may run ahead of the watch
+	// read may run ahead of the watch, and an object that was only moved is no change.
+	if _, _, ok := parseZoneKey(c.Key); !ok || !c.Deleted && c.WriteRev() <= at.rev {
 		return ev, false, nil
 	}
 	ev, err = s.read(ctx, c.Entry, &at)

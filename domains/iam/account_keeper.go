@@ -178,7 +178,7 @@ func within(ctx context.Context, do func(context.Context) error) error {
 // its watch wakes the loop.
 func (w *accountWork) save(ctx context.Context, r kvstore.Record[accountRecord]) error {
 	e, err := w.k.records.Get(ctx, r.Key)
-	if errors.Is(err, kvstore.ErrNotFound) || err == nil && e.Rev != r.Rev {
+	if errors.Is(err, kvstore.ErrNotFound) || err == nil && !e.UnchangedSince(r.Rev) {
 		return nil
 	}
 	if err != nil {

@@ -294,13 +294,17 @@ func (t *table[T, P]) finishRename(ctx context.Context, r *row[T]) error {
 	old := *m.Replaces
 	m.Replaces = nil
 	var b batch
-	v, rev, err := t.store.Get(ctx, old.Key)
+	var v *T
+	e, err := t.bucket.Get(ctx, old.Key)
+	if err == nil {
+		v, err = t.store.Decode(e.Value)
+	}
 	switch {
 	case errors.Is(err, kvstore.ErrNotFound), err == nil && P(v).meta().ID != m.ID: // gone, and another may have its name
 	case err != nil:
 		return storeError("read", old.Key, err)
-	case rev == old.Rev:
-		b.delete(old.Key, rev)
+	case e.UnchangedSince(old.Rev):
+		b.delete(old.Key, e.Rev)
 	default:
 		r.value = nil
 	}

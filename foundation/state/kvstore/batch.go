@@ -2,10 +2,8 @@ package kvstore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
-	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync/natskv"
 )
 
@@ -16,29 +14,24 @@ func (b *Bucket) Batch(ctx context.Context, writes []Write) (uint64, error) {
 	if len(writes) == 0 || len(writes) > MaxWrites {
 		return 0, fmt.Errorf("batch %s: %d writes, must be 1 to %d", b.name, len(writes), MaxWrites)
 	}
-	msgs := make([]natskv.Message, len(writes))
-	remembered := false
-	for i, w := range writes {
+	for _, w := range writes {
 		if natskv.Reserved(w.Key) {
 			return 0, &natskv.Error{Op: "batch", Bucket: b.name, Key: w.Key, Err: ErrReserved}
 		}
-		remembered = remembered || w.Expect != nil && *w.Expect == 0
-		msgs[i] = natskv.Message{Key: w.Key, Value: w.Value, Delete: w.Delete, Expect: w.Expect}
 	}
 	return b.write(ctx, func(s *natskv.Store) (uint64, error) {
-		rev, err := sendBatch(ctx, s, writes, msgs, false)
-		if remembered && errors.Is(err, kvsync.ErrRevisionMismatch) && !natskv.Retryable(err) {
-			rev, err = sendBatch(ctx, s, writes, msgs, true) // what was remembered of an absent key may be old
-		}
-		return rev, err
+		// The second try also corrects what was remembered of an absent key.
+		return despiteMoves(ctx, s, writes, func(writes []Write) (uint64, error) { return sendBatch(ctx, s, writes) })
 	})
 }
 
 // sendBatch sends a batch until it is not refused for another write in flight.
-func sendBatch(ctx context.Context, s *natskv.Store, writes []Write, msgs []natskv.Message, fresh bool) (rev uint64, err error) {
+func sendBatch(ctx context.Context, s *natskv.Store, writes []Write) (rev uint64, err error) {
+	msgs := make([]natskv.Message, len(writes))
 	for i, w := range writes {
+		msgs[i] = natskv.Message{Key: w.Key, Value: w.Value, Delete: w.Delete, Expect: w.Expect}
 		if w.Expect != nil && *w.Expect == 0 {
-			absent, err := s.Absent(ctx, w.Key, fresh)
+			absent, err := s.Absent(ctx, w.Key, false)
 			if err != nil {
 				return 0, err
 			}

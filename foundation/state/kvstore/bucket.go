@@ -201,12 +201,14 @@ func (b *Bucket) Load(ctx context.Context, key string) ([]byte, uint64, error) {
 
 // CompareAndSwap implements kvsync.KVStore.
 func (b *Bucket) CompareAndSwap(ctx context.Context, key string, value []byte, rev uint64) (uint64, error) {
-	return b.write(ctx, func(s *natskv.Store) (uint64, error) { return s.CompareAndSwap(ctx, key, value, rev) })
+	w := Write{Key: key, Value: value, Expect: &rev}
+	return b.write(ctx, func(s *natskv.Store) (uint64, error) { return b.swap(ctx, s, w) })
 }
 
 // CompareAndDelete implements kvsync.KVStore.
 func (b *Bucket) CompareAndDelete(ctx context.Context, key string, rev uint64) error {
-	_, err := b.write(ctx, func(s *natskv.Store) (uint64, error) { return 0, s.CompareAndDelete(ctx, key, rev) })
+	w := Write{Key: key, Delete: true, Expect: &rev}
+	_, err := b.write(ctx, func(s *natskv.Store) (uint64, error) { return b.swap(ctx, s, w) })
 	return err
 }
 
@@ -341,7 +343,7 @@ func (b *Bucket) Heads(ctx context.Context, keyOrPrefix string) ([]Entry, error)
 
 // Create writes a key that is absent or deleted, else it is ErrConflict.
 func (b *Bucket) Create(ctx context.Context, key string, value []byte) (uint64, error) {
-	return b.record(ctx, key, func(s *natskv.Store) (uint64, error) { return s.CompareAndSwap(ctx, key, value, 0) })
+	return b.Update(ctx, key, value, 0)
 }
 
 // Put writes a key whatever it holds.
@@ -351,7 +353,8 @@ func (b *Bucket) Put(ctx context.Context, key string, value []byte) (uint64, err
 
 // Update writes a key that is at revision rev, else it is ErrConflict. Revision 0 is Create.
 func (b *Bucket) Update(ctx context.Context, key string, value []byte, rev uint64) (uint64, error) {
-	return b.record(ctx, key, func(s *natskv.Store) (uint64, error) { return s.CompareAndSwap(ctx, key, value, rev) })
+	w := Write{Key: key, Value: value, Expect: &rev}
+	return b.record(ctx, key, func(s *natskv.Store) (uint64, error) { return b.swap(ctx, s, w) })
 }
 
 // Delete deletes a key whatever it holds; one that is absent is no error.
@@ -362,7 +365,8 @@ func (b *Bucket) Delete(ctx context.Context, key string) error {
 
 // DeleteAt deletes a key that is at revision rev, else it is ErrConflict.
 func (b *Bucket) DeleteAt(ctx context.Context, key string, rev uint64) error {
-	_, err := b.record(ctx, key, func(s *natskv.Store) (uint64, error) { return 0, s.CompareAndDelete(ctx, key, rev) })
+	w := Write{Key: key, Delete: true, Expect: &rev}
+	_, err := b.record(ctx, key, func(s *natskv.Store) (uint64, error) { return b.swap(ctx, s, w) })
 	return err
 }
 

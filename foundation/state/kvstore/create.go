@@ -147,6 +147,22 @@ func (b *Bucket) repair(ctx context.Context, stored jetstream.StreamConfig) (jet
 	return stream.CachedInfo().Config, nil
 }
 
+// allowTTL lets the stream have messages that expire, which cannot be undone.
+func (b *Bucket) allowTTL(ctx context.Context) error {
+	cfg, err := b.stored(ctx)
+	if err != nil || cfg.AllowMsgTTL {
+		return err
+	}
+	cfg.AllowMsgTTL = true
+	if b.js.Conn().ConnectedClusterName() != "" { // another process may be raising them at this moment
+		cfg.Replicas = max(cfg.Replicas, b.set.size.Replicas())
+	}
+	ctx, cancel := context.WithTimeout(ctx, createTimeout)
+	defer cancel()
+	_, err = b.js.UpdateStream(ctx, cfg)
+	return err
+}
+
 // raise gives a stream more replicas, on its stored configuration, and never fewer. It reports
 // whether it did.
 func raise(ctx context.Context, js jetstream.JetStream, stored jetstream.StreamConfig, size clustersize.Size) (bool, error) {

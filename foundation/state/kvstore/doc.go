@@ -20,8 +20,13 @@
 //
 // # Deleted keys
 //
-// A delete leaves a marker, which followers are told, and which stays (ADR 0022). Those of earlier versions expired, so
-// who follows a bucket again after a break may hear nothing of a deleted key: it is not among those before Change.Ready.
+// A delete leaves a marker, which followers receive. It stays until Bucket.RetireMarkers replaces it with one that
+// expires (ADR 0022). After a break, a follower may therefore hear nothing of a deleted key: it is just missing from
+// the entries before Change.Ready.
+//
+// Retiring markers also moves live entries to the end of the stream. A moved entry keeps its value and Entry.Created,
+// and a conditional write that expects its earlier revision still succeeds. But Entry.Rev changes, and followers
+// receive the entry again: compare revisions with Entry.UnchangedSince or Entry.WriteRev.
 //
 // # Guarded writes
 //

@@ -170,9 +170,14 @@ func (f *Fence) one(ctx context.Context, op string, m natskv.Message) (uint64, e
 	})
 }
 
-// batch sends writes behind a witness: a message carries one condition, so the fence is the
-// witness's and the revisions are the writes'.
+// batch makes conditional writes.
 func (f *Fence) batch(ctx context.Context, op string, writes []Write) (uint64, error) {
+	return despiteMoves(ctx, f.store, writes, func(w []Write) (uint64, error) { return f.witnessed(ctx, op, w) })
+}
+
+// witnessed sends writes behind a witness: a message carries one condition, so the fence is the
+// witness's and the revisions are the writes'.
+func (f *Fence) witnessed(ctx context.Context, op string, writes []Write) (uint64, error) {
 	msgs := make([]natskv.Message, 1, len(writes)+1)
 	remembered := false
 	for _, w := range writes {

@@ -233,7 +233,7 @@ func (r *Records) look(ctx context.Context, account string, expected uint64, id 
 		r.noteLanded(e.Rev)
 		return true, false, nil
 	}
-	return false, e.Rev == expected, nil
+	return false, e.UnchangedSince(expected), nil
 }
 
 // noteLanded remembers the last of this process's changes.

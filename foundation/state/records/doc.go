@@ -17,7 +17,8 @@
 // again and decides anew; a rule over any number of records needs no lock and no clean-up after a crash.
 //
 // Every process that uses a Records follows the bucket and has all of it in memory. What arrives of an
-// account is shown when its mark arrives: nobody sees the half of a change.
+// account is shown when its mark arrives: nobody sees the half of a change. A record that was only moved
+// (kvstore.Bucket.RetireMarkers) waits for no mark and is no change.
 //
 // # Costs
 //

@@ -125,6 +125,11 @@ func (r *Records) step(c kvstore.Change) {
 		delete(r.staged, account)
 	case r.opts.Kinds[kind].loose:
 		r.publish(account, []kvstore.Entry{c.Entry})
+	case c.MovedFrom != 0: // its change landed long ago, so no mark may ever follow
+		if staged := r.staged[account]; len(staged) > 0 {
+			r.staged[account] = slices.DeleteFunc(staged, func(e kvstore.Entry) bool { return e.Key == c.Key })
+		}
+		r.publish(account, []kvstore.Entry{c.Entry})
 	default:
 		r.staged[account] = append(r.staged[account], c.Entry)
 	}
@@ -146,7 +151,11 @@ func (r *Records) begun() {
 func (r *Records) publish(account string, entries []kvstore.Entry) {
 	var next *Snapshot
 	if r.fresh == nil {
-		next = r.Snapshot(account).draft()
+		current := r.Snapshot(account)
+		if len(entries) == 1 && current.repeats(entries[0]) {
+			return
+		}
+		next = current.draft()
 	} else if b := r.fresh[account]; b != nil {
 		next = b
 	} else {
@@ -170,6 +179,9 @@ func (r *Records) enter(b *Snapshot, e kvstore.Entry) {
 	_, rest, _ := strings.Cut(e.Key, ".")
 	if rest == markToken {
 		b.mark, b.markValue = e.Rev, e.Value
+		if e.Deleted {
+			b.mark = 0 // the marker may expire
+		}
 		return
 	}
 	kind, id, _ := strings.Cut(rest, ".")
@@ -187,5 +199,23 @@ func (r *Records) enter(b *Snapshot, e kvstore.Entry) {
 		b.faults[kind+"."+id] = err
 		return
 	}
-	b.set(kind, id, entry{record: record, raw: e.Value, rev: e.Rev})
+	b.set(kind, id, entry{record: record, raw: e.Value, rev: e.WriteRev()})
+}
+
+// repeats reports whether an entry is a moved copy of what the snapshot already has. That includes the mark: a write
+// that expects its earlier revision still succeeds.
+func (s *Snapshot) repeats(e kvstore.Entry) bool {
+	if e.MovedFrom == 0 {
+		return false
+	}
+	_, rest, _ := strings.Cut(e.Key, ".")
+	kind, id, _ := strings.Cut(rest, ".")
+	rev := s.Rev(kind, id)
+	if rest == markToken {
+		rev = s.mark
+	}
+	if e.Deleted {
+		return rev == 0 && s.faults[rest] == nil
+	}
+	return e.UnchangedSince(rev)
 }

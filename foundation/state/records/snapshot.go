@@ -31,7 +31,7 @@ type entry struct {
 // Get returns a record, nil when there is none that can be read.
 func (s *Snapshot) Get(kind, id string) any { return s.tables[kind][id].record }
 
-// Rev returns the revision of a record, 0 when there is none.
+// Rev returns the revision at which a record was written, 0 when there is none. Retiring markers does not change it.
 func (s *Snapshot) Rev(kind, id string) uint64 { return s.tables[kind][id].rev }
 
 // Size is how many bytes the values of all records have.

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"sync"
 	"time"
-
-	"github.com/nats-io/nats.go/jetstream"
 )
 
 // maxAhead bounds the delete markers that are kept for a watch, about 100 MB of them.
@@ -117,11 +115,17 @@ func (w *watch) look(ctx context.Context, at time.Time) error {
 	if err != nil {
 		return err
 	}
-	newest := uint64(0)
-	msg, err := w.s.newestOf(ctx, filter)
-	if err == nil {
-		newest = msg.Sequence
-	} else if !errors.Is(err, jetstream.ErrMsgNotFound) {
+	seen := w.s.seen.mark()
+	expiring, err := w.s.checkExpiring(ctx)
+	if err != nil {
+		return nil
+	}
+	if !expiring { // no marker written so far can disappear without a later one in its place
+		w.ahead.begin(at, seen)
+		return nil
+	}
+	newest, err := w.s.newestRev(ctx, filter)
+	if err != nil {
 		return nil
 	}
 	return w.ahead.look(at, newest, func(from uint64) bool {
@@ -147,12 +151,7 @@ func (s *Store) scan(ctx context.Context, keyOrPrefix string, from, to uint64, s
 	reached, ready := uint64(0), false
 	wctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	w, err := s.startWatch(wctx, keyOrPrefix, func(cfg *jetstream.ConsumerConfig) {
-		cfg.HeadersOnly = true
-		if from > 0 {
-			cfg.DeliverPolicy, cfg.OptStartSeq = jetstream.DeliverByStartSequencePolicy, from
-		}
-	}, func(c Change) bool {
+	w, err := s.startWatch(wctx, keyOrPrefix, watchOptions{headersOnly: true, from: from}, func(c Change) bool {
 		reached, ready = max(reached, c.Rev), ready || c.Ready
 		return step(c) && (!ready || reached < to)
 	})

@@ -18,20 +18,15 @@ func TestAFirstCopyMayTakeLongerThanMarkersLast(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		const keys = 100
 		_, _, js := testkit.StartTestJetStream(t)
-		cfg := StreamConfig("b", 1)
-		cfg.AllowMsgTTL = true
-		_, err := js.CreateStream(t.Context(), cfg)
-		require.NoError(t, err)
-		s, err := Open(t.Context(), js, "b")
-		require.NoError(t, err)
+		s := openThenAllowTTL(t, js)
 		for i := range keys {
-			_, err = s.Put(t.Context(), fmt.Sprint("k.", i), make([]byte, 64<<10))
+			_, err := s.Put(t.Context(), fmt.Sprint("k.", i), make([]byte, 64<<10))
 			require.NoError(t, err)
 		}
 		ctx, cancel := context.WithCancelCause(t.Context())
 		defer cancel(nil)
 		changes := make(chan Change)
-		w, err := s.startWatch(ctx, "", nil, func(c Change) bool {
+		w, err := s.startWatch(ctx, "", watchOptions{}, func(c Change) bool {
 			select {
 			case changes <- c:
 				return true

@@ -17,8 +17,8 @@ const (
 // duplicateWindow is the server's default; no write here carries a message id.
 const duplicateWindow = 2 * time.Minute
 
-// MarkerLife is how long the delete markers of earlier versions stay in a stream that allows messages to expire
-// (AllowMsgTTL). Whoever was away for longer reads everything anew: a watch that may have missed a marker breaks.
+// MarkerLife is how long the replacement of a retired delete marker stays (see Store.RetireMarkers). A reader that was
+// behind for longer reads everything again: a watch that may have missed a marker breaks.
 const MarkerLife = 15 * time.Minute
 
 // StreamName returns the name of the stream that holds a bucket.

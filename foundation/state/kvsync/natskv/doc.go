@@ -7,7 +7,8 @@
 //   - Every read is answered by the stream's leader. The KV client turns direct reads on, and on a
 //     replicated stream a direct read after one's own acknowledged write is stale every sixth time.
 //   - A delete is a marker written here, so that its revision is known: the next create of the key
-//     is one round trip, where the KV client needs three. It never expires.
+//     is one round trip, where the KV client needs three. It stays until
+//     Store.RetireMarkers replaces it, which must never be done to a bucket of locks.
 //   - A write is sent once. Its outcome is landed, refused or unknown, never guessed.
 //
 // # Errors

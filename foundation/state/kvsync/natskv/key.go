@@ -51,7 +51,7 @@ func CheckBucket(bucket string) error {
 // all keys for "".
 func (s *Store) filter(keyOrPrefix string) (string, error) {
 	if keyOrPrefix == "" {
-		return s.subjects + ">", nil
+		return ">", nil // the server then need not compare the subject of each message
 	}
 	prefix, isPrefix := strings.CutSuffix(keyOrPrefix, ".")
 	if err := CheckKey(prefix); err != nil {

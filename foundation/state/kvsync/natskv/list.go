@@ -1,12 +1,10 @@
 package natskv
 
 import (
-	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
 	"iter"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -24,6 +22,8 @@ const (
 	manyKeys = 2 * listChunk
 	// markersTimeout bounds that question.
 	markersTimeout = 20 * time.Second
+	// manyMessages is from how many messages on a busy server may fail to name all keys in time.
+	manyMessages = 10_000
 )
 
 // Keys returns the keys that match (see kvsync.Watcher; "" is all keys) as the stream's leader has
@@ -33,42 +33,44 @@ func (s *Store) Keys(ctx context.Context, keyOrPrefix string) ([]string, error) 
 	return keys, err
 }
 
-// keys is Keys with a sequence of the stream: all keys that were written by then are there.
-func (s *Store) keys(ctx context.Context, keyOrPrefix string) (keys []string, sequence uint64, err error) {
+// keys is Keys with the state of the stream: all keys that were written by its last sequence are there.
+func (s *Store) keys(ctx context.Context, keyOrPrefix string) (keys []string, info *jetstream.StreamInfo, err error) {
 	filter, err := s.filter(keyOrPrefix)
 	if err != nil {
-		return nil, 0, err
+		return nil, nil, err
 	}
 	if err := s.ready(ctx, "list", keyOrPrefix); err != nil {
-		return nil, 0, err
+		return nil, nil, err
 	}
-	var info *jetstream.StreamInfo
 	for mark := s.seen.mark(); ; mark = s.seen.mark() {
 		info, err = Subjects(ctx, s.js, StreamName(s.bucket), filter)
 		if err == nil && cutOff(info.Cluster) {
 			err = errCutOff
 		}
 		if err != nil {
-			return nil, 0, s.opError("list", keyOrPrefix, err, false)
+			return nil, nil, s.opError("list", keyOrPrefix, err, false)
 		}
 		if info.State.LastSeq >= mark {
 			break
 		}
 		// What this store has seen may be missing: the stream lost it, or its leader has not applied it yet.
 		if err := s.Verify(ctx); err != nil {
-			return nil, 0, err
+			return nil, nil, err
 		}
 	}
 	keys = make([]string, 0, len(info.State.Subjects))
 	for subject := range info.State.Subjects {
 		key := strings.TrimPrefix(subject, s.subjects)
-		if !Reserved(key) || key == keyOrPrefix {
+		if listed(key, keyOrPrefix) {
 			keys = append(keys, key)
 		}
 	}
 	slices.Sort(keys)
-	return keys, info.State.LastSeq, nil
+	return keys, info, nil
 }
+
+// listed reports whether a key that matches belongs in a list: a reserved one only if it is asked for by name.
+func listed(key, keyOrPrefix string) bool { return !Reserved(key) || key == keyOrPrefix }
 
 // How long the replicas of a stream wait for its leader before they elect another one, at least: those of a NATS
 // cluster, and of the nodes' own servers, whose leaders also show more often that they live.
@@ -97,8 +99,12 @@ var errCutOff = errors.New("natskv: the stream's leader has not heard from most 
 func (s *Store) leaderInfo(ctx context.Context) (*jetstream.StreamInfo, error) {
 	for looks := 1; ; looks++ {
 		info, err := asked(ctx, func(ctx context.Context) (*jetstream.StreamInfo, error) { return s.stream.Info(ctx) })
-		if err != nil || !cutOff(info.Cluster) {
-			return info, err
+		if err != nil {
+			return nil, err
+		}
+		if !cutOff(info.Cluster) {
+			s.messages.Store(info.State.Msgs)
+			return info, nil
 		}
 		if looks == leaderLooks {
 			return nil, errCutOff
@@ -156,86 +162,102 @@ func (s *Store) Sequence(ctx context.Context) (uint64, error) {
 // replica that lags, and what a list does not show must not be there. A key that exists all through
 // the list is in it; one written or deleted meanwhile may be. An error ends the list.
 //
-// A list that was read before is yielded from memory, once the leader has said that nothing is newer.
+// A list that was read before is yielded from memory, after applying the changes that the leader has had since.
+// Its cost then does not depend on the number of deleted keys.
 func (s *Store) List(ctx context.Context, keyOrPrefix string) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
-		entries, err := s.unchanged(ctx, keyOrPrefix)
-		if err != nil {
-			yield(Entry{}, err)
-			return
-		}
-		if entries == nil {
-			s.readList(ctx, keyOrPrefix, yield)
-			return
-		}
-		for _, e := range entries {
+		err := s.each(ctx, keyOrPrefix, true, func(e Entry) bool {
 			e.Value = slices.Clone(e.Value) // the caller's to change
-			if !e.Deleted && !yield(e, nil) {
-				return
-			}
-		}
-	}
-}
-
-// readList reads a list from the leader, yields it, and keeps it if it is as it was at one moment.
-func (s *Store) readList(ctx context.Context, keyOrPrefix string, yield func(Entry, error) bool) {
-	s.lists.begin(keyOrPrefix)
-	keys, sequence, err := s.keys(ctx, keyOrPrefix)
-	if err != nil {
-		yield(Entry{}, err)
-		return
-	}
-	var markers map[string]Entry
-	if len(keys) > manyKeys {
-		markers = s.heads(ctx, keyOrPrefix)
-		maps.DeleteFunc(markers, func(_ string, e Entry) bool { return !e.Deleted })
-	}
-	var all []Entry
-	size, keep := 0, keyOrPrefix != "" // reserved keys, which are not in the list, would make that one look old
-	for chunk := range slices.Chunk(keys, listChunk) {
-		entries, err := s.getAll(ctx, chunk, markers)
-		for _, e := range entries {
-			size += len(e.Key) + len(e.Value)
-			// What was written after the keys were read says nothing of what else was.
-			if keep = keep && size <= keptList && e.Rev != 0 && e.Rev <= sequence; keep {
-				all = append(all, e)
-				e.Value = slices.Clone(e.Value)
-			}
-			if e.Rev != 0 && !e.Deleted && !yield(e, nil) {
-				return
-			}
-		}
+			return yield(e, nil)
+		})
 		if err != nil {
 			yield(Entry{}, err)
-			return
 		}
-	}
-	if keep && len(all) > 0 {
-		s.lists.keep(keyOrPrefix, all, size)
 	}
 }
 
 // Heads returns what List yields without the values, which it does not read.
 func (s *Store) Heads(ctx context.Context, keyOrPrefix string) ([]Entry, error) {
-	keys, _, err := s.keys(ctx, keyOrPrefix)
-	if err != nil || len(keys) == 0 {
+	var all []Entry
+	err := s.each(ctx, keyOrPrefix, false, func(e Entry) bool {
+		e.Value = nil
+		all = append(all, e)
+		return true
+	})
+	if err != nil {
 		return nil, err
 	}
-	var all []Entry
-	heads := s.heads(ctx, keyOrPrefix)
-	for chunk := range slices.Chunk(keys, listChunk) {
-		entries, err := s.getAll(ctx, chunk, heads)
-		if err != nil {
-			return nil, err
-		}
-		for _, e := range entries {
-			if e.Rev != 0 && !e.Deleted {
-				e.Value = nil
-				all = append(all, e)
+	return all, nil
+}
+
+// each yields the live entries that match. Their values are shared, and may be missing unless values is set.
+func (s *Store) each(ctx context.Context, keyOrPrefix string, values bool, yield func(Entry) bool) error {
+	l, err := s.cachedListing(ctx, keyOrPrefix)
+	if err == nil && l == nil {
+		l, err = s.readListing(ctx, keyOrPrefix, values)
+		if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil && s.messages.Load() > manyMessages {
+			if replayed := s.replayListing(ctx, keyOrPrefix); replayed != nil {
+				l, err = replayed, nil
 			}
 		}
 	}
-	return all, nil
+	if err != nil {
+		return err
+	}
+	incomplete := func(it item) bool { return it.Rev == 0 || values && !it.loaded }
+	if !slices.ContainsFunc(l.items, incomplete) {
+		for _, it := range l.items {
+			if !yield(it.Entry) {
+				break
+			}
+		}
+		return nil
+	}
+	completed := &listing{position: l.position}
+	for chunk := range slices.Chunk(l.items, listChunk) {
+		items, err := s.load(ctx, chunk, incomplete)
+		for _, it := range items {
+			if it.Rev == 0 || it.Deleted {
+				continue
+			}
+			if !yield(it.Entry) {
+				return nil
+			}
+			completed.add(it)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	s.lists.keep(keyOrPrefix, completed)
+	return nil
+}
+
+// readListing reads the keys that match from the leader. Deleted ones are left out where that is cheaper than
+// reading each key.
+func (s *Store) readListing(ctx context.Context, keyOrPrefix string, values bool) (*listing, error) {
+	s.lists.begin(keyOrPrefix)
+	began := time.Now()
+	keys, info, err := s.keys(ctx, keyOrPrefix)
+	if err != nil {
+		return nil, err
+	}
+	l := &listing{position: position{created: Made(info), through: info.State.LastSeq, at: began}}
+	if len(keys) == 0 {
+		return l, nil // not cached: reading it again takes one request
+	}
+	var heads map[string]Entry
+	if !values || len(keys) > manyKeys {
+		heads = s.heads(ctx, keyOrPrefix)
+	}
+	for _, key := range keys {
+		if e := heads[key]; !e.Deleted {
+			e.Key = key
+			l.add(item{Entry: e})
+		}
+	}
+	s.lists.keep(keyOrPrefix, l)
+	return l, nil
 }
 
 // heads returns the entries of the keys that match, deleted ones, too, without their values, or nil where that does not
@@ -273,164 +295,46 @@ func (s *Store) newestOf(ctx context.Context, filter string) (*jetstream.RawStre
 	})
 }
 
-// getAll reads keys at once, also deleted ones, of which some are known. The entry of one that is gone, or behind an
-// error, is zero.
-func (s *Store) getAll(ctx context.Context, keys []string, known map[string]Entry) ([]Entry, error) {
-	entries := make([]Entry, len(keys))
-	errs := make([]error, len(keys))
+// newestRev returns the revision of the last message of those that match, 0 if there is none.
+func (s *Store) newestRev(ctx context.Context, filter string) (uint64, error) {
+	msg, err := s.newestOf(ctx, filter)
+	if errors.Is(err, jetstream.ErrMsgNotFound) {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	return msg.Sequence, nil
+}
+
+// nextMessage asks the leader for the first message that matches and has a sequence above after; nil if there is none.
+func (s *Store) nextMessage(ctx context.Context, filter string, after uint64) (*jetstream.RawStreamMsg, error) {
+	msg, err := asked(ctx, func(ctx context.Context) (*jetstream.RawStreamMsg, error) {
+		return s.stream.GetMsg(ctx, after+1, jetstream.WithGetMsgSubject(filter))
+	})
+	if errors.Is(err, jetstream.ErrMsgNotFound) {
+		return nil, nil
+	}
+	return msg, err
+}
+
+// load reads the incomplete items at once and returns all items up to the first error. An item whose key is gone has
+// revision 0.
+func (s *Store) load(ctx context.Context, items []item, incomplete func(item) bool) ([]item, error) {
+	items = slices.Clone(items)
+	errs := make([]error, len(items))
 	var wg sync.WaitGroup
-	for i, key := range keys {
-		if e, ok := known[key]; ok {
-			entries[i] = e
-			continue
+	for i, it := range items {
+		if incomplete(it) {
+			items[i].loaded = true
+			wg.Go(func() { items[i].Entry, errs[i] = s.Last(ctx, it.Key) })
 		}
-		wg.Go(func() { entries[i], errs[i] = s.Last(ctx, key) })
 	}
 	wg.Wait()
 	for i, err := range errs {
 		if err != nil && !errors.Is(err, kvsync.ErrNotFound) {
-			return entries[:i], err
+			return items[:i], err
 		}
 	}
-	return entries, nil
-}
-
-// unchanged returns a list that was kept, with deleted entries, if the leader has no newer message of it. Each write
-// and each delete is a message that does not disappear before the list is looked at again, so it is then the same.
-func (s *Store) unchanged(ctx context.Context, keyOrPrefix string) ([]Entry, error) {
-	entries, last := s.lists.get(keyOrPrefix)
-	if entries == nil {
-		return nil, nil
-	}
-	filter, err := s.filter(keyOrPrefix)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.ready(ctx, "list", keyOrPrefix); err != nil {
-		return nil, err
-	}
-	asked := time.Now()
-	msg, err := s.newestOf(ctx, filter)
-	if ctx.Err() != nil {
-		return nil, s.unsent("list", keyOrPrefix, cause(ctx))
-	}
-	if errors.Is(err, jetstream.ErrMsgNotFound) {
-		return nil, nil // something was there: whoever reads it anew will find out
-	}
-	if err != nil {
-		return nil, s.opError("list", keyOrPrefix, err, false)
-	}
-	if msg.Sequence != last.Rev || !msg.Time.Equal(last.Created) {
-		return nil, nil
-	}
-	if !s.lists.confirm(keyOrPrefix, asked) {
-		return nil, nil
-	}
-	if entries, _ := s.lists.get(keyOrPrefix); entries == nil { // something newer was seen that the leader did not show
-		return nil, nil
-	}
-	return entries, nil
-}
-
-// What a store keeps of lists, in bytes of keys and values: of one, and of all.
-const (
-	keptList  = 1 << 20
-	keptLists = 4 << 20
-	emptyList = 256 // what one takes besides
-)
-
-// lists are those that a store has read lately, by key or prefix.
-type lists struct {
-	mu   sync.Mutex
-	kept map[string]*list
-	size int
-}
-
-type list struct {
-	entries []Entry // in the order of their keys, with deleted ones; none while the list has not been read
-	last    Entry   // the newest of them
-	seen    uint64  // the highest revision that this store has seen of the list's keys since it began to read it
-	size    int
-	begun   time.Time // when it was last begun to be read
-	as      time.Time // when it was last known to be as it is
-}
-
-// confirm notes that a list had not changed at a moment, unless a marker may have come and gone since it was looked at:
-// they may go since this store was opened.
-func (l *lists) confirm(keyOrPrefix string, at time.Time) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	kept := l.kept[keyOrPrefix]
-	if kept == nil || between(kept.as, time.Now()) > MarkerLife/2 {
-		return false
-	}
-	kept.as = at
-	return true
-}
-
-// between is the time between two moments by the clock that says more: one stands still while its machine sleeps, the
-// other one may be set.
-func between(from, to time.Time) time.Duration {
-	return max(to.Sub(from), to.Round(0).Sub(from.Round(0)))
-}
-
-// get returns a list and its newest entry, or nil when the store has seen a later state of one of its keys.
-func (l *lists) get(keyOrPrefix string) (entries []Entry, last Entry) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if kept := l.kept[keyOrPrefix]; kept != nil && kept.seen <= kept.last.Rev {
-		return kept.entries, kept.last
-	}
-	return nil, Entry{}
-}
-
-// begin has what is seen of a list's keys noted, before the list is read.
-func (l *lists) begin(keyOrPrefix string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.kept[keyOrPrefix] == nil {
-		l.put(keyOrPrefix, &list{}, emptyList)
-	}
-	l.kept[keyOrPrefix].begun = time.Now()
-}
-
-// keep keeps a list that is not empty, unless it was forgotten since begin.
-func (l *lists) keep(keyOrPrefix string, entries []Entry, size int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if kept := l.kept[keyOrPrefix]; kept != nil {
-		kept.entries, kept.last = entries, slices.MaxFunc(entries, func(a, b Entry) int { return cmp.Compare(a.Rev, b.Rev) })
-		kept.as = kept.begun
-		l.put(keyOrPrefix, kept, emptyList+size)
-	}
-}
-
-// put puts a list that has a new size; all others make room for one that finds none. l.mu is held.
-func (l *lists) put(keyOrPrefix string, kept *list, size int) {
-	l.size += size - kept.size
-	kept.size = size
-	if l.kept == nil || l.size > keptLists {
-		l.kept, l.size = map[string]*list{}, size
-	}
-	l.kept[keyOrPrefix] = kept
-}
-
-// saw notes a revision of a key for the lists that it is in.
-func (l *lists) saw(key string, rev uint64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if len(l.kept) == 0 {
-		return
-	}
-	note := func(keyOrPrefix string) {
-		if kept := l.kept[keyOrPrefix]; kept != nil {
-			kept.seen = max(kept.seen, rev)
-		}
-	}
-	note(key)
-	for i := range len(key) {
-		if key[i] == '.' {
-			note(key[:i+1])
-		}
-	}
+	return items, nil
 }

@@ -400,20 +400,22 @@ func TestAnUnchangedListIsReadOnce(t *testing.T) {
 	list("p.", 3, "p.a=1", "p.b=2")
 	list("p.", 1, "p.a=1", "p.b=2")
 	put("q", "4")
+	list("p.", 2, "p.a=1", "p.b=2")
+	list("p.", 2, "p.a=1", "p.b=2") // "no change" is believed the second time
 	list("p.", 1, "p.a=1", "p.b=2")
 	put("p.a", "5")
-	list("p.", 4, "p.a=5", "p.b=2")
+	list("p.", 3, "p.a=5", "p.b=2")
 	_, err = other.Delete(ctx, "p.b")
 	require.NoError(t, err)
-	list("p.", 4, "p.a=5")
+	list("p.", 3, "p.a=5")
 	list("p.", 1, "p.a=5")
 	put("p.b", "6")
-	list("p.", 4, "p.a=5", "p.b=6")
+	list("p.", 3, "p.a=5", "p.b=6")
 	put("p.big", strings.Repeat("x", 600<<10))
 	put("p.bigger", strings.Repeat("y", 600<<10))
 	big := []string{"p.a=5", "p.b=6", "p.big=" + strings.Repeat("x", 600<<10), "p.bigger=" + strings.Repeat("y", 600<<10)}
 	for range 2 { // a slow server is asked again for what is large
-		assert.GreaterOrEqual(t, read("p.", big...), 5, "too much to keep")
+		assert.GreaterOrEqual(t, read("p.", big...), 2, "too much to keep")
 	}
 	list("none.", 1)
 	list("none.", 1)
@@ -445,13 +447,12 @@ func TestAListIsNotOlderThanWhatWasSeen(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []string{"p.a", "p.b"}, got)
 
-	// The kept list is not asked for when the store knows that there is more.
 	_, err = s.Put(ctx, "p.c", nil)
 	require.NoError(t, err)
 	n := countRequests(t, conn, func() { got, err = keys() })
 	require.NoError(t, err)
 	assert.Equal(t, []string{"p.a", "p.b", "p.c"}, got)
-	assert.Equal(t, 4, n, "the keys and each of them")
+	assert.Equal(t, 3, n, "the stream's state, the change, and that there is no further one")
 	n = countRequests(t, conn, func() { got, err = keys() })
 	require.NoError(t, err)
 	assert.Len(t, got, 3)

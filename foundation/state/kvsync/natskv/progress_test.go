@@ -140,7 +140,7 @@ func TestMessageOutOfSequenceBreaksTheWatch(t *testing.T) {
 	s, err := Open(t.Context(), js, "b")
 	require.NoError(t, err)
 	changes := make(chan Change, 8)
-	w, err := s.startWatch(t.Context(), "", nil, func(c Change) bool { changes <- c; return true })
+	w, err := s.startWatch(t.Context(), "", watchOptions{}, func(c Change) bool { changes <- c; return true })
 	require.NoError(t, err)
 	require.True(t, (<-changes).Ready)
 	_, err = s.Put(t.Context(), "k", nil)

@@ -1,9 +1,11 @@
 package natskv
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -63,11 +65,15 @@ type Store struct {
 	revs      *revisions
 	lists     lists
 	newest    rounds[*jetstream.RawStreamMsg] // the last message of a list, by its subjects
+	catchUps  rounds[*listing]                // by key or prefix
+	infos     rounds[*jetstream.StreamInfo]   // of watches that check whether markers expire
 	seen      progress
 	// newKeys says that the last key that was created without being known had never been written.
 	newKeys atomic.Bool
-	// fleeting says that delete markers of earlier versions go after MarkerLife.
-	fleeting bool
+	// expiring says that the stream is known to allow messages with a TTL, which cannot be turned off again.
+	expiring atomic.Bool
+	// messages is the size of the stream when its leader was last asked.
+	messages atomic.Uint64
 	// unheard says that the server does not get this client's answers to flow control.
 	unheard atomic.Bool
 }
@@ -80,6 +86,30 @@ type Entry struct {
 	Created time.Time
 	// Deleted is a delete marker; its revision is the key's.
 	Deleted bool
+	// MovedFrom is set when RetireMarkers has copied the entry to the end of the stream: it is the revision of the
+	// write that stored the value, and Created is the time of that write. Otherwise it is 0.
+	MovedFrom uint64
+}
+
+// WriteRev returns the revision of the write that stored the value. Unlike Rev it stays when the entry is moved.
+func (e Entry) WriteRev() uint64 { return cmp.Or(e.MovedFrom, e.Rev) }
+
+// UnchangedSince reports whether the key has not been written since it had revision rev. It may have been moved.
+func (e Entry) UnchangedSince(rev uint64) bool { return e.WriteRev() <= rev && rev <= e.Rev }
+
+// entryOf returns the entry in a stored message.
+func (s *Store) entryOf(msg *jetstream.RawStreamMsg) Entry {
+	e := Entry{Key: strings.TrimPrefix(msg.Subject, s.subjects), Value: msg.Data, Rev: msg.Sequence, Created: msg.Time}
+	e.readHeader(msg.Header)
+	return e
+}
+
+// readHeader sets the fields that a message's header determines.
+func (e *Entry) readHeader(h nats.Header) {
+	e.Deleted = IsMarker(h)
+	if rev, created, ok := parseMoved(h.Get(movedHeader)); ok {
+		e.MovedFrom, e.Created = rev, created.In(e.Created.Location())
+	}
 }
 
 // Open returns the store on a bucket that exists and is fit. It creates and changes nothing: a
@@ -107,7 +137,9 @@ func Open(ctx context.Context, js jetstream.JetStream, bucket string) (*Store, e
 	if diff := Differences(info.Config, bucket); len(diff) > 0 {
 		return nil, fmt.Errorf("open %s: unfit configuration: %v", bucket, diff)
 	}
-	s.stream, s.fleeting = stream, info.Config.AllowMsgTTL
+	s.stream = stream
+	s.expiring.Store(info.Config.AllowMsgTTL)
+	s.messages.Store(info.State.Msgs)
 	s.seen = progress{created: Made(info), high: info.State.LastSeq, base: info.State.LastSeq, reconnects: reconnects}
 	return s, nil
 }
@@ -169,9 +201,12 @@ func (s *Store) read(ctx context.Context, key string) (Entry, error) {
 		}
 		return Entry{}, err
 	}
-	e := Entry{Key: key, Value: msg.Data, Rev: msg.Sequence, Created: msg.Time, Deleted: IsMarker(msg.Header)}
+	e := s.entryOf(msg)
 	if wasKnown && e.Rev < before.rev {
-		return Entry{}, s.staleRead(ctx, key, before.rev, e.Rev)
+		if !before.deleted || !s.retiredMarker(ctx, e) {
+			return Entry{}, s.staleRead(ctx, key, before.rev, e.Rev)
+		}
+		s.revs.drop(key, before.rev)
 	}
 	s.seen.saw(e.Rev)
 	s.lists.saw(key, e.Rev)
@@ -217,12 +252,35 @@ func askedFor[T any](ctx context.Context, timeouts []time.Duration, read func(co
 // marker has gone: whoever answers has applied that revision, and has nothing of the key.
 func (s *Store) wentByItself(ctx context.Context, key string, rev uint64) bool {
 	info, err := Subjects(ctx, s.js, StreamName(s.bucket), s.subjects+key)
-	// Not s.fleeting: markers may go since this store was opened.
+	// Not s.expiring: TTLs may have been allowed since this store was opened.
 	if err != nil || !info.Config.AllowMsgTTL || !Made(info).Equal(s.seen.seen().Created) || info.State.LastSeq < rev || len(info.State.Subjects) > 0 {
 		return false
 	}
 	s.revs.drop(key, rev)
 	return true
+}
+
+// retiredMarker reports whether an entry may be a retired marker that a crash has brought back after its
+// replacement expired. It is older than what was seen of the key, but says the same.
+func (s *Store) retiredMarker(ctx context.Context, e Entry) bool {
+	if !e.Deleted {
+		return false
+	}
+	expiring, err := s.checkExpiring(ctx)
+	return err == nil && expiring
+}
+
+// checkExpiring reports whether the stream allows markers with a TTL: another process may turn that on at any time.
+func (s *Store) checkExpiring(ctx context.Context) (bool, error) {
+	if s.expiring.Load() {
+		return true, nil
+	}
+	info, err := s.infos.ask(ctx, "", s.leaderInfo)
+	if err != nil || !info.Config.AllowMsgTTL {
+		return false, err
+	}
+	s.expiring.Store(true)
+	return true, nil
 }
 
 // staleRead explains an answer that is older than what this store has seen of the key: the stream

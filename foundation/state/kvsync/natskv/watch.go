@@ -48,7 +48,7 @@ type Change struct {
 
 // Watch implements kvsync.Watcher. "" watches all keys.
 func (s *Store) Watch(ctx context.Context, keyOrPrefix string) (<-chan kvsync.Update, error) {
-	return watchAs(ctx, s, keyOrPrefix, func(c Change) (kvsync.Update, bool) {
+	return watchAs(ctx, s, keyOrPrefix, watchOptions{}, func(c Change) (kvsync.Update, bool) {
 		return kvsync.Update{Key: c.Key, Value: c.Value, Rev: c.Rev, Deleted: c.Deleted}, !c.Ready && !c.Reserved
 	})
 }
@@ -57,20 +57,34 @@ func (s *Store) Watch(ctx context.Context, keyOrPrefix string) (<-chan kvsync.Up
 // through. The channel closes when ctx ends or the watch breaks: nothing is resumed behind the
 // receiver's back, who watches again and gets the current entries anew.
 func (s *Store) Follow(ctx context.Context, keyOrPrefix string) (<-chan Change, error) {
-	return watchAs(ctx, s, keyOrPrefix, func(c Change) (Change, bool) { return c, !c.Reserved })
+	opts := watchOptions{confirmReady: true}
+	return watchAs(ctx, s, keyOrPrefix, opts, func(c Change) (Change, bool) { return c, !c.Reserved })
 }
 
 // Trail is Follow of all keys, the reserved ones too: its revisions reach every sequence of the stream, so
 // that whoever receives it knows how far it has come.
 func (s *Store) Trail(ctx context.Context) (<-chan Change, error) {
-	return watchAs(ctx, s, "", func(c Change) (Change, bool) { return c, true })
+	return watchAs(ctx, s, "", watchOptions{confirmReady: true}, func(c Change) (Change, bool) { return c, true })
+}
+
+// watchOptions are the variants of a watch.
+type watchOptions struct {
+	// confirmReady holds Change.Ready back until the watch has reached the leader's newest message. Counting
+	// messages is not enough: an entry that is moved or rewritten before its turn arrives after the others.
+	confirmReady bool
+	// headersOnly leaves the values out.
+	headersOnly bool
+	// from is the revision to begin at, 0 for all current entries.
+	from uint64
 }
 
 // watchAs starts a watch that sends what convert makes of each change, and wants sent.
-func watchAs[T any](ctx context.Context, s *Store, keyOrPrefix string, convert func(Change) (T, bool)) (<-chan T, error) {
+func watchAs[T any](
+	ctx context.Context, s *Store, keyOrPrefix string, opts watchOptions, convert func(Change) (T, bool),
+) (<-chan T, error) {
 	wctx, cancel := context.WithCancelCause(ctx)
 	out := make(chan T, watchBuffer)
-	w, err := s.startWatch(wctx, keyOrPrefix, nil, func(c Change) bool {
+	w, err := s.startWatch(wctx, keyOrPrefix, opts, func(c Change) bool {
 		v, wanted := convert(c)
 		if !wanted {
 			return true
@@ -107,6 +121,8 @@ type watch struct {
 	sub    *nats.Subscription
 	status chan nats.Status
 	broken chan error // has room for the first reason why the watch cannot go on
+	// newest asks the leader for the revision of the last message that matches; nil unless Ready is confirmed.
+	newest func() (uint64, error)
 
 	ahead ahead
 
@@ -115,6 +131,7 @@ type watch struct {
 	over     bool
 	ready    bool
 	pending  uint64 // entries that existed at the start
+	readyAt  uint64 // the revision at which the watch is ready, 0 until the leader was asked
 	consumer uint64 // the last sequence of the consumer that was received
 	taken    uint64 // how many messages were taken in
 	heard    uint64 // how many they were when silent last looked
@@ -147,10 +164,9 @@ func WatchConfig(deliver, filter string) jetstream.ConsumerConfig {
 }
 
 // startWatch makes the consumer. The subscription is there before the consumer is, so nothing is
-// pushed to nobody; the status listener before either, so no break goes unseen. change, which may be nil,
-// changes the consumer.
+// pushed to nobody; the status listener before either, so no break goes unseen.
 func (s *Store) startWatch(
-	ctx context.Context, keyOrPrefix string, change func(*jetstream.ConsumerConfig), send func(Change) bool,
+	ctx context.Context, keyOrPrefix string, opts watchOptions, send func(Change) bool,
 ) (*watch, error) {
 	filter, err := s.filter(keyOrPrefix)
 	if err != nil {
@@ -160,6 +176,9 @@ func (s *Store) startWatch(
 		return nil, err
 	}
 	w := &watch{s: s, exact: keyOrPrefix, send: send, broken: make(chan error, 1)}
+	if opts.confirmReady {
+		w.newest = func() (uint64, error) { return s.newestRev(ctx, filter) }
+	}
 	w.ahead.begin(time.Now(), s.seen.mark())
 	w.mu.Lock() // what comes before the answer waits for what the answer says
 	defer w.mu.Unlock()
@@ -170,11 +189,9 @@ func (s *Store) startWatch(
 		return nil, s.opError("watch", keyOrPrefix, err, false)
 	}
 	cfg := WatchConfig(inbox, filter)
-	if keyOrPrefix == "" {
-		cfg.FilterSubject = ">" // the same keys; the server need not compare the subject of each
-	}
-	if change != nil {
-		change(&cfg)
+	cfg.HeadersOnly = opts.headersOnly
+	if opts.from > 0 {
+		cfg.DeliverPolicy, cfg.OptStartSeq = jetstream.DeliverByStartSequencePolicy, opts.from
 	}
 	if cfg.FlowControl = !s.unheard.Swap(false); cfg.FlowControl {
 		err = w.sub.SetPendingLimits(-1, -1)
@@ -209,9 +226,7 @@ func (w *watch) leave() {
 func (w *watch) run(ctx context.Context, cancel context.CancelCauseFunc) {
 	tick := time.NewTicker(heartbeat)
 	defer tick.Stop()
-	if w.s.fleeting {
-		go w.lookAhead(ctx)
-	}
+	go w.lookAhead(ctx)
 	var err error
 	for err == nil {
 		select {
@@ -291,8 +306,9 @@ func (w *watch) entry(msg *nats.Msg) error {
 	w.idle = false
 	e := Entry{
 		Key: msg.Subject[len(w.s.subjects):], Value: msg.Data, Rev: place.stream,
-		Created: time.Unix(0, int64(place.written)), Deleted: IsMarker(msg.Header),
+		Created: time.Unix(0, int64(place.written)),
 	}
+	e.readHeader(msg.Header)
 	if err := w.passed(e.Rev, e.Rev); err != nil {
 		return err
 	}
@@ -304,7 +320,7 @@ func (w *watch) entry(msg *nats.Msg) error {
 	if !w.sendEntry(e) {
 		return errEnded
 	}
-	if place.pending == 0 || w.consumer >= w.pending {
+	if place.pending == 0 || w.consumer >= w.pending || w.readyAt != 0 {
 		return w.through()
 	}
 	return nil
@@ -328,6 +344,15 @@ func (w *watch) passed(rev, comes uint64) error {
 // through says, once, that all that existed at the start was sent.
 func (w *watch) through() error {
 	if w.ready {
+		return nil
+	}
+	if w.newest != nil && w.readyAt == 0 {
+		var err error
+		if w.readyAt, err = w.newest(); err != nil {
+			return err
+		}
+	}
+	if w.ahead.position() < w.readyAt {
 		return nil
 	}
 	w.ready = true
@@ -357,6 +382,7 @@ func (w *watch) control(msg *nats.Msg) error {
 	// The last of what existed at the start may have gone before it was sent. One heartbeat may also come when the
 	// server has just been told to go on; not two in a row.
 	if w.idle {
+		w.readyAt = 0 // that message may have expired too
 		return w.through()
 	}
 	w.idle = true

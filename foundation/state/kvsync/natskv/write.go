@@ -178,17 +178,25 @@ func (s *Store) SendBatch(ctx context.Context, op string, batch []Message) (uint
 	if len(batch) == 0 || len(batch) > MaxBatch {
 		return 0, fmt.Errorf("%s %s: batch of %d messages, must be 1 to %d", op, s.bucket, len(batch), MaxBatch)
 	}
-	id := nuid.Next()
 	msgs := make([]*nats.Msg, len(batch))
-	keys := make([]string, len(batch))
 	for i, m := range batch {
 		msg, err := s.message(m)
 		if err != nil {
 			return 0, &Error{Op: op, Bucket: s.bucket, Key: m.Key, Err: err}
 		}
+		msgs[i] = msg
+	}
+	return s.commit(ctx, op, batch, msgs)
+}
+
+// commit sends the messages of a batch, one for each write, as an atomic batch.
+func (s *Store) commit(ctx context.Context, op string, batch []Message, msgs []*nats.Msg) (uint64, error) {
+	id := nuid.Next()
+	keys := make([]string, len(batch))
+	for i, msg := range msgs {
 		msg.Header.Set(batchIDHeader, id)
 		msg.Header.Set(batchSeqHeader, strconv.Itoa(i+1))
-		msgs[i], keys[i] = msg, m.Key
+		keys[i] = batch[i].Key
 	}
 	slices.Sort(keys)
 	if len(slices.Compact(keys)) != len(batch) {

@@ -179,6 +179,7 @@ bench: go-present ## Measure locks against a raw CAS and etcd, DNS against nsd, 
 	@# In a module of its own, so that etcd is no dependency of the product.
 	$(GO) run -C bench/etcd . -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(GO) run ./bench/store -out "$(if $(OUT),$(abspath $(OUT)))"
+	$(GO) run ./bench/markers -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(GO) test -run '^$$' -bench . -benchtime 1x ./bench/dns -args -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(GO) test -run '^$$' -bench . -benchtime 1x ./bench/gateway -args -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(GO) test -run '^$$' -bench . -benchtime 1x ./bench/elbv2 -args -out "$(if $(OUT),$(abspath $(OUT)))"

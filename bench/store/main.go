@@ -28,7 +28,7 @@ const (
 	memoryLimit = "1GiB"
 	valueSize   = 100
 	// mostTimes is how many times as long as its peer something may take.
-	mostTimes, mostTimesList = 1.0, 1.5
+	mostTimes = 1.0
 )
 
 func main() {
@@ -84,9 +84,6 @@ func run(ctx context.Context, out string, most int) error {
 	if err != nil {
 		return err
 	}
-	if err := lists(ctx, js, r); err != nil {
-		return err
-	}
 	for keys := min(10_000, most); keys <= most; keys *= 10 {
 		if err := followers(ctx, js, servers.URLs[0], keys, r); err != nil {
 			return err
@@ -95,11 +92,11 @@ func run(ctx context.Context, out string, most int) error {
 	return r.Publish(out)
 }
 
-// fill writes keys below a prefix, with a header each; nil is none.
-func fill(ctx context.Context, js jetstream.JetStream, bucket string, keys int, value []byte, header nats.Header) error {
+// fill writes keys below a prefix.
+func fill(ctx context.Context, js jetstream.JetStream, bucket string, keys int, value []byte) error {
 	var acks []jetstream.PubAckFuture
 	for i := range keys {
-		ack, err := js.PublishMsgAsync(&nats.Msg{Subject: fmt.Sprintf("$KV.%s.k.%d", bucket, i), Data: value, Header: header})
+		ack, err := js.PublishMsgAsync(&nats.Msg{Subject: fmt.Sprintf("$KV.%s.k.%d", bucket, i), Data: value})
 		if err != nil {
 			return err
 		}
@@ -133,7 +130,7 @@ func followers(ctx context.Context, js jetstream.JetStream, url string, keys int
 	if _, err := kvstore.Open(js, bucket).KV(ctx); err != nil {
 		return err
 	}
-	if err := fill(ctx, js, bucket, keys, []byte(strings.Repeat("x", valueSize)), nil); err != nil {
+	if err := fill(ctx, js, bucket, keys, []byte(strings.Repeat("x", valueSize))); err != nil {
 		return err
 	}
 	clients := []string{"ours", "nats.go"}

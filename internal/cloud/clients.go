@@ -263,6 +263,7 @@ func LeaseKeys() map[string]string {
 		"vpcd.reconcile": "vpcd", "appscaling.track": "daemon", "cloudmap.publish": "daemon",
 		"rds.reconciler": "daemon",
 		"ochre.reaper":   "daemon",
+		"markers.retire": "daemon",
 
 		"logs.maintain": "daemon", "ecr.maintain": "daemon", "objects.scrub": "daemon",
 	}

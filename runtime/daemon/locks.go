@@ -14,6 +14,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/lifecycle/election"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+	"github.com/mulgadc/spinifex/foundation/state/markers"
 	"github.com/mulgadc/spinifex/runtime/node"
 	"github.com/mulgadc/spinifex/runtime/objects"
 	"github.com/mulgadc/spinifex/runtime/operator"
@@ -35,7 +36,7 @@ func newDaemonLocks(store kvsync.KVStore, nodeName string, roles []node.Role, tt
 		keys []string
 	}{
 		{node.RoleDaemon, all.Leases()}, {node.RoleAWSGW, []string{quota.ReconcileLeaseKey}}, {node.RoleVPCD, []string{network.ReconcileLeaseKey}},
-		{node.RoleDaemon, []string{objects.ScrubLease}},
+		{node.RoleDaemon, []string{objects.ScrubLease, markers.LeaseKey}},
 	} {
 		for _, key := range of.keys {
 			if slices.Contains(roles, of.role) {

@@ -14,6 +14,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/dns/dnsapi"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+	"github.com/mulgadc/spinifex/foundation/state/markers"
 	"github.com/mulgadc/spinifex/runtime/node"
 	"github.com/mulgadc/spinifex/runtime/operator"
 	"github.com/mulgadc/spinifex/runtime/roles/awsgw"
@@ -68,6 +69,7 @@ func (p *process) startLoops(ctx context.Context) {
 		g.run("operators' events", p.sendKeptEvents)
 		g.run("other roles", p.serveRoles)
 		g.run("disks", p.watchDisks)
+		g.run(markers.LeaseKey, p.drain.guard(p.retireMarkers))
 		g.run("format upgrade", p.runFormatUpgrade)
 	}
 	g.run("formats", p.formats.Run)

@@ -77,13 +77,16 @@ func (b *benchmark) measureLists(ctx context.Context, markers string, none bool)
 			fmt.Sprintf("%.2f", ratio),
 		})
 		if known && !slow {
-			b.goal(fmt.Sprintf("list, %s (markers: %s), of one before any delete", kind.name, markers), ratio, mostListCost)
+			what := fmt.Sprintf("list, %s (markers: %s), of one before any delete", kind.name, markers)
+			b.goal(what, ratio, mostListCost)
 		}
 	}
 	return nil
 }
 
-func (b *benchmark) measure(ctx context.Context, count, each int, prepare func() (*kvstore.Bucket, error)) (cost, error) {
+func (b *benchmark) measure(
+	ctx context.Context, count, each int, prepare func() (*kvstore.Bucket, error),
+) (cost, error) {
 	var times []time.Duration
 	var requests uint64
 	for range count {

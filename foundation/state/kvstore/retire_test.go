@@ -47,8 +47,8 @@ func afterCrash(t *testing.T, srv *server.Server) jetstream.JetStream {
 	return testkit.NewJetStream(t, testkit.Connect(t, srv))
 }
 
-// fillWithOldKeys deletes keys whose values are in an early block of the server, among live data ("old"), and keys whose
-// values are beside their markers ("new"). Blocks hold 4 MiB, and those of the markers have nothing else that lives.
+// fillWithOldKeys deletes keys whose values are in an early block of the server, among live data ("old"), and keys
+// whose values are beside their markers ("new"). Blocks hold 4 MiB, and those of the markers have no live data.
 func fillWithOldKeys(t *testing.T, b *kvstore.Bucket) (deleted []string) {
 	large := make([]byte, 256<<10)
 	overwrite := func() {
@@ -122,7 +122,8 @@ func TestRetireMarkers_CrashBringsNoKeyBack(t *testing.T) {
 
 				got := listed(t, kvstore.Open(afterCrash(t, srv), b.Name()), "")
 				if c.comeBack {
-					require.True(t, slices.ContainsFunc(got, func(key string) bool { return strings.HasPrefix(key, "old.") }))
+					old := func(key string) bool { return strings.HasPrefix(key, "old.") }
+					require.True(t, slices.ContainsFunc(got, old))
 				} else {
 					require.Equal(t, want, got)
 				}

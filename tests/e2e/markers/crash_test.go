@@ -72,7 +72,7 @@ func killDuringRetirement(t *testing.T, replicas int) {
 		}
 	}
 	require.GreaterOrEqual(t, s.kills, *kills)
-	t.Logf("%d keys created and deleted, %d kills, %d markers retired meanwhile", len(w.deleted), s.kills, retired.Load())
+	t.Logf("%d keys deleted, %d kills, %d markers retired meanwhile", len(w.deleted), s.kills, retired.Load())
 	require.Positive(t, retired.Load(), "the walk did not run during the kills")
 
 	stopWalking()

@@ -45,7 +45,8 @@ func startServers(t *testing.T, n int) *servers {
 		routes = append(routes, fmt.Sprint(port))
 	}
 	for i := range n {
-		args := []string{"-dir", filepath.Join(dir, serverName(i)), "-name", serverName(i), "-port", fmt.Sprint(ports[i])}
+		name := serverName(i)
+		args := []string{"-dir", filepath.Join(dir, name), "-name", name, "-port", fmt.Sprint(ports[i])}
 		if n > 1 {
 			args = append(args, "-route", routes[i], "-peers", strings.Join(routes, ","))
 		}

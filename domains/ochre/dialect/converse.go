@@ -53,9 +53,10 @@ func ParseConverse(in *rt.ConverseRequest) (r engine.Request, err error) {
 	return r, cmp.Or(err, addTools(&r, resource.Value(in.ToolConfig)))
 }
 
-// isBlank lets white space of the assistant pass: models emit it before a tool call, and clients send answers back.
+// isBlank accepts any text of the assistant, because clients send responses back. These can have white space before a
+// tool call, or no text at all if the model spent its tokens on reasoning.
 func isBlank(role, text string) bool {
-	return text == "" || role != "assistant" && strings.TrimSpace(text) == ""
+	return role != "assistant" && strings.TrimSpace(text) == ""
 }
 
 func addTools(r *engine.Request, c rt.ToolConfiguration) error {

@@ -2,6 +2,8 @@ package awsingress
 
 import (
 	"crypto/tls"
+	"net/http"
+	"slices"
 	"strings"
 )
 
@@ -15,9 +17,20 @@ func (x *exchange) secureTransport() bool {
 		// A VPC endpoint's traffic may have crossed hosts, and its source address is the guest's choice.
 		return x.from.Machine != ""
 	}
-	// A reverse proxy on this host can report that its own client did not use TLS.
-	forwardedPlain := strings.EqualFold(x.r.Header.Get("X-Forwarded-Proto"), "http")
-	return x.source.IsLoopback() && !forwardedPlain
+	return x.source.IsLoopback() && !forwardedPlain(x.r.Header)
+}
+
+// forwardedPlain reports whether a reverse proxy says that any hop before it did not use TLS.
+func forwardedPlain(header http.Header) bool {
+	separator := func(r rune) bool { return r == ',' || r == ';' || r == ' ' }
+	for _, value := range slices.Concat(header.Values("X-Forwarded-Proto"), header.Values("Forwarded")) {
+		for field := range strings.FieldsFuncSeq(strings.ToLower(value), separator) {
+			if strings.Trim(strings.TrimPrefix(field, "proto="), `"`) == "http" {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // addTLSVersion sets s3:TlsVersion. A request that is secure without TLS gets the version of the gateway's HTTPS.

@@ -12,6 +12,11 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 )
 
+func TestForwardedPlain_StandardHeader(t *testing.T) {
+	assert.True(t, forwardedPlain(http.Header{"Forwarded": {`for=192.0.2.1;proto="http"`}}))
+	assert.False(t, forwardedPlain(http.Header{"Forwarded": {"for=192.0.2.1;proto=https"}}))
+}
+
 func TestConditions_SecureTransport(t *testing.T) {
 	tls12 := &tls.ConnectionState{Version: tls.VersionTLS12}
 	endpoint := &Origin{Endpoint: "vpce-1"}
@@ -29,6 +34,7 @@ func TestConditions_SecureTransport(t *testing.T) {
 		"VPC endpoint with TLS":           {peer: "10.0.0.4:1", from: endpoint, tls: tls12, version: "1.2"},
 		"local proxy with TLS":            {peer: "127.0.0.1:1", forwarded: "https", version: "1.3"},
 		"local proxy without TLS":         {peer: "127.0.0.1:1", forwarded: "http"},
+		"two proxies, one without TLS":    {peer: "127.0.0.1:1", forwarded: "HTTP, https"},
 		"remote":                          {peer: "192.0.2.1:1"},
 		"remote that claims TLS":          {peer: "192.0.2.1:1", forwarded: "https"},
 		"VPC endpoint":                    {peer: "10.0.0.4:1", from: endpoint},

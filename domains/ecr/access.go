@@ -67,7 +67,7 @@ func (s *Service) open(ctx context.Context, account, name string, may aws.Permit
 	}
 	for _, action := range actions {
 		need := aws.Permission{Action: "ecr:" + action, Resource: s.arn(r), Conditions: tags}
-		on := aws.ResourcePolicy{Account: account, Document: r.Effective, PrincipalIDs: r.PrincipalIDs}
+		on := aws.ResourcePolicy{Account: account, Document: r.Effective, PrincipalIDs: r.principalIDs()}
 		if err := may(ctx, need, on); err != nil {
 			return nil, err
 		}

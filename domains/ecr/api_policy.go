@@ -2,7 +2,9 @@ package ecr
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
+	"fmt"
 	"strings"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
@@ -60,11 +62,27 @@ func (s *Service) SetRepositoryPolicy(ctx context.Context, r *repository,
 	if err != nil {
 		return nil, err
 	}
-	err = s.set(ctx, r, func(r *repository) {
-		r.Policy, r.Effective = text, effective
-		r.PrincipalIDs = ids
-	})
+	err = s.set(ctx, r, func(r *repository) { r.setPolicy(text, effective, ids) })
 	return &api.SetRepositoryPolicyResponse{RegistryId: &r.Account, RepositoryName: &r.Name, PolicyText: &text}, err
+}
+
+func (r *repository) setPolicy(text, effective string, ids map[string]string) {
+	r.Policy = text
+	r.Effective = effective
+	r.PrincipalIDs = ids
+	r.BoundPolicy = r.policyDigest()
+}
+
+func (r *repository) policyDigest() string {
+	return fmt.Sprintf("%x", sha256.Sum256([]byte(r.Policy)))
+}
+
+// principalIDs returns the binding of the policy, or nil if an earlier release stored the policy.
+func (r *repository) principalIDs() map[string]string {
+	if r.PrincipalIDs == nil || r.BoundPolicy != r.policyDigest() {
+		return nil
+	}
+	return r.PrincipalIDs
 }
 
 // GetRepositoryPolicy returns the repository's policy.
@@ -73,7 +91,7 @@ func (s *Service) GetRepositoryPolicy(ctx context.Context, r *repository,
 	if r.Policy == "" {
 		return nil, aws.Errorf("RepositoryPolicyNotFoundException", "Repository policy does not exist for %s", r)
 	}
-	text, err := s.host.Principals.ShowPolicy(ctx, r.Policy, r.PrincipalIDs)
+	text, err := s.host.Principals.ShowPolicy(ctx, r.Policy, r.principalIDs())
 	return &api.GetRepositoryPolicyResponse{RegistryId: &r.Account, RepositoryName: &r.Name, PolicyText: &text}, err
 }
 
@@ -87,6 +105,7 @@ func (s *Service) DeleteRepositoryPolicy(ctx context.Context, r *repository,
 	err = s.set(ctx, r, func(r *repository) {
 		r.Policy, r.Effective = "", ""
 		r.PrincipalIDs = nil
+		r.BoundPolicy = ""
 	})
 	return (*api.DeleteRepositoryPolicyResponse)(old), err
 }

@@ -47,8 +47,10 @@ type repository struct {
 	// Policy is as it was given; Effective also has the Resource that ECR's policies leave out.
 	Policy    string `json:"policy,omitzero"`
 	Effective string `json:"effective,omitzero"`
-	// PrincipalIDs are the aws.ResourcePolicy.PrincipalIDs of Policy.
+	// PrincipalIDs are the aws.ResourcePolicy.PrincipalIDs of the policy whose digest is BoundPolicy. An earlier
+	// release keeps both when it replaces Policy, so read them with principalIDs.
 	PrincipalIDs map[string]string `json:"principal_ids,omitempty"`
+	BoundPolicy  string            `json:"bound_policy,omitzero"`
 	// Lifecycle is the lifecycle policy, Preview that of the last preview.
 	Lifecycle string    `json:"lifecycle,omitzero"`
 	Preview   string    `json:"preview,omitzero"`

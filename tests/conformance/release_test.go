@@ -207,6 +207,9 @@ func sameCommands(t *testing.T, node *cloud.Node, reads []fixture.Read, commands
 	known := namesIn(reads)
 	for _, c := range commands {
 		out := runCommand(t, node, c.Command, known)
+		if c.Command == "locks ls" {
+			c.Output = slices.DeleteFunc(c.Output.([]any), isClusterLease)
+		}
 		assert.Empty(t, slices.DeleteFunc(missing(c.Command, c.Output, out.Output), exemptInCommand))
 		if c.Command == "doctor" {
 			c.Status = doctorStatus(t, out)
@@ -215,6 +218,12 @@ func sameCommands(t *testing.T, node *cloud.Node, reads []fixture.Read, commands
 			assert.Equal(t, c.Status, out.Status, c.Command)
 		}
 	}
+}
+
+// isClusterLease reports whether a lock belongs to a Kubernetes cluster. It is held only while there is work to do,
+// and the recorded cluster fails for lack of a node.
+func isClusterLease(lock any) bool {
+	return strings.HasPrefix(lock.(map[string]any)["key"].(string), "eks.cluster.")
 }
 
 // doctorStatus returns the exit status that doctor must have. Until 6b93e6c it ignored failed resources, and the

@@ -33,7 +33,7 @@ SERVICES  = $$($(GO) list ./tests/e2e/... | grep -Ev '/e2e/(onenode|kvquorum|eks
 # archtest parses and searches the whole tree, which the race detector only slows down.
 UNIT_RACE = $$(echo $(UNIT) | tr ' ' '\n' | grep -Ev '/archtest|/bench/')
 # The tests of "make e2e" that are behind build tags.
-LONG_TAGS := ovn,vm,debian,seaweedfs,packages
+LONG_TAGS := ovn,vm,debian,seaweedfs,packages,hosts
 TAGGED    := ./tests/e2e/install ./tests/e2e/objects ./tests/e2e/machines ./tests/e2e/instances \
 	./providers/netdriver ./providers/machine/qemu ./runtime/objects
 # All checkouts and the binary share what is compiled.

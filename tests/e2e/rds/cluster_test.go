@@ -7,6 +7,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/rds/catalog"
 	"github.com/mulgadc/spinifex/internal/rdslab"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 func awaitCluster(u *user, name, status string) {
@@ -49,7 +50,7 @@ func cluster(u *user) {
 	u.Delete("two")
 	assert.Equal(t, "[one]", u.Do("DescribeDBClusters").Get(writers), "the reader takes over from a deleted writer")
 	one.SQL("INSERT INTO orders VALUES (0)")
-	if *full {
+	if testkit.IncludeFull(u.T, *full, "Maintenance") {
 		clusterMaintenance(u)
 	}
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/mulgadc/spinifex/internal/machinelab"
 	"github.com/mulgadc/spinifex/internal/rdslab"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 var (
@@ -52,7 +53,7 @@ func TestRDS(t *testing.T) {
 			machinelab.NoGarbage(t, lab.Nodes[0])
 		}
 	})
-	if *full {
+	if testkit.IncludeFull(t, *full, "LargeDataFaultsAndUpgrades") {
 		t.Run("Gigabyte", gigabyte)
 		t.Run("ThreeNodes", threeNodes)
 		t.Run("LeaderDies", leaderDies)

@@ -288,6 +288,9 @@ func (s *Store) heads(ctx context.Context, keyOrPrefix string) map[string]Entry 
 
 // newestOf returns the last message of those that match. Who asks at the same time shares the answer.
 func (s *Store) newestOf(ctx context.Context, filter string) (*jetstream.RawStreamMsg, error) {
+	if filter == ">" { // for that the server reads only its last sequence, whose marker may have expired
+		filter = s.subjects + ">"
+	}
 	return s.newest.ask(ctx, filter, func(ctx context.Context) (*jetstream.RawStreamMsg, error) {
 		return asked(ctx, func(ctx context.Context) (*jetstream.RawStreamMsg, error) {
 			return s.stream.GetLastMsgForSubject(ctx, filter)

@@ -28,6 +28,8 @@ type flakyS3 struct {
 	objects map[string][]byte
 	// corrupt damages the blobs of tests as they are put.
 	corrupt atomic.Bool
+	// onPut, unless nil, is called with the body of each put.
+	onPut func(body []byte)
 }
 
 func (s *flakyS3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -47,6 +49,9 @@ func (s *flakyS3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			clear(body)
 		}
 		s.objects[key] = body
+		if s.onPut != nil {
+			s.onPut(body)
+		}
 	case r.Method == http.MethodDelete:
 		delete(s.objects, key)
 	case exists:
@@ -174,4 +179,21 @@ func TestRefusedMoveChangesNothing(t *testing.T) {
 	l.grow(2)
 	assert.ErrorContains(t, l.move(SeaweedFS), "node n1 cannot run SeaweedFS: install weed")
 	assert.Len(t, l.status().Engines, 1)
+}
+
+func TestMove_TargetIsOwnS3(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, 1)
+	l.configureS3(&flakyS3{onPut: func(body []byte) {
+		_, err := l.nodes[0].local.Put(t.Context(), "s3/plain", bytes.NewReader(body), int64(len(body)))
+		assert.NoError(t, err)
+	}})
+	assert.ErrorContains(t, l.move(S3), "its own S3")
+	require.NoError(t, l.client.Delete(t.Context(), "s3/plain"))
+
+	l.configureS3(&flakyS3{onPut: func(body []byte) {
+		_, err := l.nodes[0].Put(t.Context(), "s3/framed", bytes.NewReader(body), int64(len(body)))
+		assert.NoError(t, err)
+	}})
+	assert.ErrorContains(t, l.move(S3), "its own S3")
 }

@@ -89,11 +89,12 @@ func (m *move) waitSeaweedFS(ctx context.Context) error {
 func (m *move) checkTarget(ctx context.Context, v *view, target engine) (sources []engineSpec, err error) {
 	key, probe := objectstore.NewKey(probePrefix), make([]byte, probeSize)
 	_, _ = rand.Read(probe) // never fails
-	if _, err := target.Put(ctx, key, bytes.NewReader(probe), probeSize); err != nil {
+	// Not framed: a source must show the probe's own bytes as the content of a blob.
+	if _, err := target.raw.Put(ctx, key, bytes.NewReader(probe), probeSize); err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, target.Delete(ctx, key)) }()
-	if found, err := findContent(ctx, target, key, probe); err != nil || found != key {
+	defer func() { err = errors.Join(err, target.raw.Delete(ctx, key)) }()
+	if found, err := findContent(ctx, target.raw, key, probe); err != nil || found != key {
 		return nil, errors.Join(fmt.Errorf("%s does not return what was written to it", target.spec.name()), err)
 	}
 	for _, e := range v.engines {

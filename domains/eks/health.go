@@ -38,7 +38,8 @@ func clusterProblems(account *records.Snapshot) []domainapi.Problem {
 			return
 		}
 		p.Resource = fmt.Sprintf("EKS %s %s/%s", noun, owner.Name, e.Name)
-		p.Remedy = fmt.Sprintf("aws eks describe-%[1]s --cluster-name %[2]s --%[1]s-name %[3]s", command, owner.Name, e.Name)
+		p.Remedy = fmt.Sprintf("aws eks describe-%[1]s --cluster-name %[2]s --%[1]s-name %[3]s",
+			command, owner.Name, e.Name)
 		problems = append(problems, p)
 	}
 	for g := range records.Each[nodegroup](account) {

@@ -48,7 +48,6 @@ import (
 	"github.com/mulgadc/spinifex/runtime/roles/awsgw"
 	dnsserver "github.com/mulgadc/spinifex/runtime/roles/dns"
 	"github.com/mulgadc/spinifex/runtime/roles/vpcd"
-	"github.com/mulgadc/spinifex/runtime/storecheck"
 )
 
 // gatewayDrain is how long the requests under way have when the gateway stops.
@@ -224,7 +223,7 @@ func (p *process) refused() map[string]string {
 }
 
 func (p *process) openBucket(name string) *kvstore.Bucket {
-	js := storecheck.GuardReads(p.conn.JetStream())
+	js := node.GuardReads(p.conn.JetStream())
 	return kvstore.Open(js, name, kvstore.WithSize(p.size), kvstore.WithLogger(p.log), kvstore.WithLocks(p.sync))
 }
 

@@ -42,7 +42,7 @@ func TestMonitor_GracePeriod(t *testing.T) {
 		failure = errors.New("store unavailable")
 		assert.Equal(t, "store unavailable", checkOnce(t, m).Error)
 		failure = nil
-		assert.Equal(t, domainapi.Critical, checkOnce(t, m).Problems[0].Severity, "a failed run restarts no grace period")
+		assert.Equal(t, domainapi.Critical, checkOnce(t, m).Problems[0].Severity, "the grace period continues")
 
 		broken = false
 		assert.Empty(t, checkOnce(t, m).Problems)

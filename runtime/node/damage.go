@@ -43,25 +43,26 @@ func PrepareStore(ctx context.Context, opts NATSOptions) error {
 	if err != nil {
 		return err
 	}
+	const remedy = "start the other nodes; if none has one, stop this node and run spinifex bucket salvage"
 	logged := map[string]string{}
 	for {
 		var waiting []storecheck.Report
 		for _, r := range damaged {
 			others := opts.Cluster.Copies(ctx, r.Stream)
 			log := opts.Log.With("stream", r.Stream, "damage", r.Detail, "other_nodes", others.String())
+			noneIntact := others.Count(storecheck.CopyDamaged, storecheck.CopyAbsent) == len(others)
 			switch {
 			case store.Replaceable(r, others):
 				log.Warn("this node's copy of a stream is damaged; rebuilding it from the other nodes")
 				err = store.MoveAside(r)
-			case r.State == storecheck.Salvaged && others.Count(storecheck.CopyDamaged, storecheck.CopyAbsent) == len(others):
+			case r.State == storecheck.Salvaged && noneIntact:
 				log.Warn("no node has an intact copy of a stream; using this node's salvaged one")
 				err = store.Accept(r)
 			default:
 				waiting = append(waiting, r)
 				if logged[r.Stream] != others.String() {
 					logged[r.Stream] = others.String()
-					log.Error("this node's copy of a stream is damaged; waiting for a node with an intact, current copy",
-						"remedy", "start the other nodes; if none has one, stop this node and run spinifex bucket salvage")
+					log.Error("a stream is damaged; waiting for a node with an intact, current copy", "remedy", remedy)
 				}
 			}
 			if err != nil {
@@ -97,7 +98,8 @@ func (n *NATSServer) Damage() []storecheck.Report {
 func (n *NATSServer) lookAtDamage(ctx context.Context, w *damageWatch) {
 	reports, err := n.store.Reports()
 	if err != nil {
-		reports = append(reports, storecheck.Report{State: storecheck.Unverified, Detail: err.Error(), Path: n.store.Dir})
+		failure := storecheck.Report{State: storecheck.Unverified, Detail: err.Error(), Path: n.store.Dir}
+		reports = append(reports, failure)
 	}
 	reports = append(reports, n.scrubber.Unverified()...)
 	n.mu.Lock()

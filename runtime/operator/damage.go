@@ -62,7 +62,7 @@ func (s *ClusterStatus) damageFindings() []Finding {
 				f.What = fmt.Sprintf("%s is damaged: %s", subject, r.Detail)
 				f.Mend = "stop the node, then restore a backup or run spinifex bucket salvage"
 				if s.Declared > 1 && len(s.Nodes) > 1 {
-					f.Mend = "start all nodes: it is rebuilt once a majority runs besides this one and has an intact copy"
+					f.Mend = "start all nodes: it is rebuilt once the others are a majority with an intact copy"
 				}
 			}
 			found = append(found, f)
@@ -80,7 +80,7 @@ func CheckBackupSource(ctx context.Context, cfg *config.Config, conn *messaging.
 	for _, b := range status.Buckets {
 		for _, name := range b.Damaged {
 			if len(b.Copies) == 0 || name == b.Leader {
-				return fmt.Errorf("the copy of %s on %s is damaged, and a backup would lack records: see spinifex doctor",
+				return fmt.Errorf("the copy of %s on %s is damaged, so a backup would lack records: see spinifex doctor",
 					b.Bucket, name)
 			}
 		}

@@ -85,7 +85,8 @@ func healthFindings(results []health.Result) []Finding {
 		if unlisted > 0 {
 			found = append(found, Finding{
 				Fault: unlistedFaults > 0, Check: result.Check, Mend: "spinifex doctor, once the listed ones are fixed",
-				What: fmt.Sprintf("%s has %d more findings, of which %d are faults", result.Check, unlisted, unlistedFaults),
+				What: fmt.Sprintf("%s has %d more findings, of which %d are faults",
+					result.Check, unlisted, unlistedFaults),
 			})
 		}
 		if result.Error != "" {

@@ -3,7 +3,7 @@
 // The server does not protect its clients from a damaged file. It answers "no message found" for a record with a bad
 // checksum, and when it rebuilds its index it truncates the file at that record. It does not compare replicas. So the
 // files are verified here before the server opens them (Store.Verify) and while it runs (Scrubber), and "not found" is
-// confirmed against the server's index (GuardReads).
+// confirmed against the server's index (node.GuardReads).
 //
 // # Files
 //

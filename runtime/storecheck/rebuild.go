@@ -10,8 +10,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/nats-io/nats-server/v2/server"
 )
 
 // Condition is what a node says about its copy of a stream.
@@ -109,7 +107,7 @@ func (s Store) MoveAside(r Report) error {
 	if err := writeReport(r); err != nil {
 		return err
 	}
-	groupsDir := filepath.Join(s.Dir, "jetstream", server.DEFAULT_SYSTEM_ACCOUNT, "_js_")
+	groupsDir := filepath.Join(s.Dir, "jetstream", systemAccount, "_js_")
 	groups, err := subdirectories(groupsDir)
 	if err != nil {
 		return err

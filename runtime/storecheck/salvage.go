@@ -121,7 +121,7 @@ func (s Store) CheckComplete(ctx context.Context) error {
 		case Damaged:
 			errs = append(errs, fmt.Errorf("the stream %s is damaged: in %s, %s", r.Stream, r.Path, r.Detail))
 		case Rebuilding:
-			errs = append(errs, fmt.Errorf("the stream %s was damaged and is not rebuilt yet; see %s", r.Stream, r.Path))
+			errs = append(errs, fmt.Errorf("the stream %s is not rebuilt yet after damage: %s", r.Stream, r.Path))
 		}
 	}
 	if len(errs) == 0 {

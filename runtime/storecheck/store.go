@@ -12,12 +12,16 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
-
 	"github.com/mulgadc/spinifex/foundation/privatefile"
 )
 
-const reportFile = "damage.json"
+const (
+	reportFile = "damage.json"
+	// The server's names for the account of the streams, the account of the Raft logs, and the configuration of either.
+	streamAccount = "$G"
+	systemAccount = "$SYS"
+	configFile    = "meta.inf"
+)
 
 // State is what has become of a damaged copy of a stream.
 type State string
@@ -55,7 +59,7 @@ type Store struct {
 }
 
 func (s Store) streamsDir() string {
-	return filepath.Join(s.Dir, "jetstream", server.DEFAULT_GLOBAL_ACCOUNT, "streams")
+	return filepath.Join(s.Dir, "jetstream", streamAccount, "streams")
 }
 
 func (s Store) streamDir(stream string) string { return filepath.Join(s.streamsDir(), stream) }
@@ -100,14 +104,19 @@ func (s Store) blocks(stream string) ([]int, error) {
 	return indexes, err
 }
 
+type streamConfig struct {
+	Replicas int               `json:"num_replicas"`
+	Metadata map[string]string `json:"metadata"`
+}
+
 // readConfig reads the configuration of the stream or Raft log in dir. It is empty if it cannot be read.
-func readConfig(dir string) server.StreamConfig {
-	var info server.FileStreamInfo
-	text, err := os.ReadFile(filepath.Join(dir, server.JetStreamMetaFile))
-	if err != nil || json.Unmarshal(text, &info) != nil {
-		return server.StreamConfig{}
+func readConfig(dir string) streamConfig {
+	var config streamConfig
+	text, err := os.ReadFile(filepath.Join(dir, configFile))
+	if err != nil || json.Unmarshal(text, &config) != nil {
+		return streamConfig{}
 	}
-	return info.StreamConfig
+	return config
 }
 
 // readReport returns the report in dir, or nil if there is none. An unreadable one still means damage.

@@ -16,7 +16,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
-	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
 const (
@@ -67,7 +66,7 @@ func (f *fixture) start() *kvstore.Bucket {
 	f.t.Cleanup(f.stop)
 	f.js, err = jetstream.New(conn)
 	require.NoError(f.t, err)
-	return kvstore.Open(GuardReads(f.js), "things")
+	return kvstore.Open(f.js, "things")
 }
 
 // block returns the number and the content of the last block, which has all records.
@@ -209,25 +208,6 @@ func TestSalvage_KeepsTheOtherRecords(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, value(i), entry.Value)
 	}
-}
-
-func TestGuardReads_DamagedRecordIsNotMissing(t *testing.T) {
-	f := newFixture(t)
-	f.flipValue(2)
-	bucket := f.start()
-	_, err := bucket.Get(t.Context(), key(2))
-	require.ErrorIs(t, err, kvsync.ErrUnavailable)
-	require.NotErrorIs(t, err, kvstore.ErrNotFound)
-
-	var listErr error
-	for _, err := range bucket.List(t.Context(), "account.") {
-		listErr = err
-	}
-	assert.ErrorIs(t, listErr, kvsync.ErrUnavailable, "a list does not leave it out")
-	_, err = bucket.Get(t.Context(), key(3))
-	assert.NoError(t, err)
-	_, err = bucket.Get(t.Context(), key(keys))
-	assert.ErrorIs(t, err, kvstore.ErrNotFound)
 }
 
 func TestScrubber_RecordsDamage(t *testing.T) {

@@ -190,7 +190,8 @@ func TestDamagedStore_ThreeNodes(t *testing.T) {
 	}
 	for _, n := range nodes {
 		testkit.Eventually(t, time.Minute, func() (bool, string) {
-			return strings.Count(lastLine(n.Output(), "waiting for a node with an intact"), ": damaged") == 2, n.Output()
+			waiting := lastLine(n.Output(), "waiting for a node with an intact")
+			return strings.Count(waiting, ": damaged") == 2, n.Output()
 		})
 		file, _ := findValue(t, n, victim+1)
 		assert.NotEmpty(t, file, "%s has kept its copy", n.Name())

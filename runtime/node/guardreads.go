@@ -1,4 +1,4 @@
-package storecheck
+package node
 
 import (
 	"context"

@@ -43,7 +43,7 @@ func (p *process) consoleInGateway(host domainapi.Host) hosted.Service {
 	server := consoleingress.New(consoleingress.Options{
 		Files: console.NewFiles(all.Operations), Sealer: host.Sealer, Region: host.Region, Log: host.Log,
 		SignIn: iam.New(iam.Deps{Records: p.bucket(iam.Bucket), Sealer: host.Sealer}).SignIn,
-		Ask:    p.askForConsole, Audit: auditlog.New(p.conn.JetStream(), p.size).Append,
+		Ask:    p.askForConsole, Audit: p.audit.Append,
 	})
 	return hosted.Service{Mounts: []hosted.Mount{server.Mount()}}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/iam"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/state/auditlog"
 	"github.com/mulgadc/spinifex/foundation/state/clustersize"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
@@ -74,6 +75,7 @@ type process struct {
 	manager  notifier
 	member   membership
 	refusals refusals
+	audit    *auditBacklog
 	embedded *node.NATSServer
 	size     clustersize.Size
 	conn     *messaging.Conn // for everything but the sync bucket
@@ -369,6 +371,7 @@ func (p *process) connect(ctx context.Context) error {
 	if err := p.conn.WaitJetStream(ctx); err != nil {
 		return err
 	}
+	p.audit = newAuditBacklog(auditlog.New(p.conn.JetStream(), p.size).Append, p.log)
 	p.warnOfWideUser(ctx)
 	return nil
 }

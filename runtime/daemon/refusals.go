@@ -85,7 +85,6 @@ func (r *recorded) isNew(e auditlog.Event) bool {
 
 // recordRefusals writes the events to the audit log until ctx ends.
 func (p *process) recordRefusals(ctx context.Context) error {
-	log := auditlog.New(p.conn.JetStream(), p.size)
 	var before recorded
 	for {
 		select {
@@ -95,7 +94,7 @@ func (p *process) recordRefusals(ctx context.Context) error {
 			if !before.isNew(e) {
 				continue
 			}
-			if err := log.Append(ctx, e); err != nil && ctx.Err() == nil {
+			if err := p.audit.Append(ctx, e); err != nil && ctx.Err() == nil {
 				p.log.Error("an event cannot be kept in the audit log", "event", e, "error", err)
 			}
 		}

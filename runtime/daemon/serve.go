@@ -62,6 +62,7 @@ func (p *process) startLoops(ctx context.Context) {
 		}
 		g.run(l.Name, l.Run)
 	}
+	g.run("audit backlog", p.audit.Run)
 	if p.embedded != nil {
 		g.run("cluster audit", p.recordRefusals)
 	}

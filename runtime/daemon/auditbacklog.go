@@ -1,0 +1,80 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/mulgadc/spinifex/foundation/state/auditlog"
+)
+
+const (
+	// maxAuditBacklog bounds the events that wait for the audit log.
+	maxAuditBacklog = 4096
+	// auditRetryTimeout bounds one attempt, auditRetryPause is the time between two, and auditRetryFor is how long an
+	// event may hold up the others.
+	auditRetryTimeout = 5 * time.Second
+	auditRetryPause   = time.Second
+	auditRetryFor     = 10 * time.Minute
+)
+
+// auditBacklog writes events to the audit log, and retries those that the log does not take in time, as happens while
+// the store elects leaders or a node is replaced. The backlog is in memory, so callers still log a failed event.
+type auditBacklog struct {
+	write   func(context.Context, auditlog.Event) error
+	log     *slog.Logger
+	waiting chan auditlog.Event
+}
+
+func newAuditBacklog(write func(context.Context, auditlog.Event) error, log *slog.Logger) *auditBacklog {
+	return &auditBacklog{write: write, log: log, waiting: make(chan auditlog.Event, maxAuditBacklog)}
+}
+
+// Append writes an event. If that fails, the error says whether the event will be retried.
+func (b *auditBacklog) Append(ctx context.Context, e auditlog.Event) error {
+	err := b.write(ctx, e)
+	if err == nil {
+		return nil
+	}
+	select {
+	case b.waiting <- e:
+		return fmt.Errorf("%w; it will be retried", err)
+	default:
+		return fmt.Errorf("%w; it will not be retried, because %d events are waiting", err, maxAuditBacklog)
+	}
+}
+
+// Run retries the waiting events in order until ctx ends. The stream drops a repeat of an event that did arrive.
+func (b *auditBacklog) Run(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case e := <-b.waiting:
+			if err := b.retry(ctx, e); err != nil {
+				b.log.Error("gave up writing an event to the audit log", "request_id", e.ID, "error", err)
+			} else {
+				b.log.Info("delayed event written to the audit log", "request_id", e.ID)
+			}
+		}
+	}
+}
+
+func (b *auditBacklog) retry(ctx context.Context, e auditlog.Event) error {
+	ctx, cancel := context.WithTimeout(ctx, auditRetryFor)
+	defer cancel()
+	for {
+		attempt, done := context.WithTimeout(ctx, auditRetryTimeout)
+		err := b.write(attempt, e)
+		done()
+		if err == nil {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(auditRetryPause):
+		}
+	}
+}

@@ -16,9 +16,7 @@ import (
 
 const (
 	// keepTerminated is how long after Retire a machine stays visible.
-	keepTerminated = time.Hour
-	// forgetNodeAfter is how long a silent node that has nothing stays listed.
-	forgetNodeAfter = 24 * time.Hour
+	keepTerminated  = time.Hour
 	monitorDebounce = 100 * time.Millisecond
 )
 
@@ -151,26 +149,4 @@ func (m *monitor) checkMachines(tx *records.Tx, v view) (events []event) {
 		}
 	}
 	return events
-}
-
-// forgetNodes deletes the heartbeats of nodes that have long been silent and have no machines.
-func (m *monitor) forgetNodes(ctx context.Context) error {
-	v := newView(m.service.records.Snapshots())
-	for node, last := range m.heard {
-		if !v.fenced(node) || time.Since(last.at) < forgetNodeAfter {
-			continue
-		}
-		// A relocatable machine that has yet to start may need the outage, to take over the node's claim.
-		needs := func(r *machinesapi.Record) bool {
-			return r.Node == node || r.Spec.Placement.Relocate && v.status(r).State != machinesapi.Running
-		}
-		if records.First(v.cloud, needs) == nil {
-			key := records.Key(machinesapi.NodeScope(node), machinesapi.KindHeartbeat, machinesapi.HeartbeatID)
-			if err := m.fence.DeleteAt(ctx, key, last.rev); err != nil {
-				return err
-			}
-			delete(m.heard, node)
-		}
-	}
-	return nil
 }

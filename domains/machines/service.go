@@ -29,6 +29,8 @@ type Deps struct {
 	Ask func(ctx context.Context, subject, node string, request []byte) ([]byte, error)
 	// Streams reach the machines of a node.
 	Streams func(node string) machinesapi.Streams
+	// Registered reports whether the cloud has a node of that name, running or not; nil means that it has.
+	Registered func(ctx context.Context, node string) (bool, error)
 	// Locks is the bucket of the claims.
 	Locks *kvstore.Bucket
 	// Sweep collects the garbage of the whole cloud, once in SweepEvery; 0 is never.

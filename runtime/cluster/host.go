@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -93,4 +94,30 @@ func FreeName(ctx context.Context, nodes *kvstore.Bucket, node string) error {
 		}
 	}
 	return nil
+}
+
+// Registered reports whether the cloud has a node of that name. It has none after the node was renamed, taken out or
+// forgotten, and a restored cloud has none of the original's nodes.
+func Registered(ctx context.Context, nodes *kvstore.Bucket, node string) (bool, error) {
+	for _, key := range []string{memberKey(node), HostKey(node), ObjectsKey(node)} {
+		if _, err := nodes.Get(ctx, key); !errors.Is(err, kvstore.ErrNotFound) {
+			return err == nil, err
+		}
+	}
+	return false, nil
+}
+
+// FormerName returns the name under which the daemon with a node id last ran, or "" if that is node or it never ran.
+// It relies on the record of the daemon's blobs, which takes the new name later in the start.
+func FormerName(ctx context.Context, nodes *kvstore.Bucket, node, id string) (string, error) {
+	for entry, err := range nodes.List(ctx, ObjectsPrefix) {
+		if err != nil {
+			return "", err
+		}
+		var daemon host
+		if json.Unmarshal(entry.Value, &daemon) == nil && daemon.NodeID == id && daemon.Node != node {
+			return daemon.Node, nil
+		}
+	}
+	return "", nil
 }

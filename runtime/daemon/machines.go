@@ -6,6 +6,8 @@ import (
 	"github.com/mulgadc/spinifex/domains/all/domainapi"
 	"github.com/mulgadc/spinifex/domains/machines"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
@@ -15,6 +17,9 @@ func (p *process) newMachines(host domainapi.Host) (*machines.Service, error) {
 	service = machines.New(machines.Deps{
 		Host: host, Strategy: machinesapi.Strategy(p.cfg.Machines.Placement), Ask: p.conn.AskOwner, Locks: p.sync,
 		SweepEvery: p.cfg.GC.Interval, Streams: p.daemonStreams,
+		Registered: func(ctx context.Context, node string) (bool, error) {
+			return cluster.Registered(ctx, p.bucket(messaging.NodesBucket), node)
+		},
 		Sweep: func(ctx context.Context) error {
 			return operator.PeriodicSweep(ctx, p.conn, service, p.bucket, p.log)
 		},

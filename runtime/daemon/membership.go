@@ -14,6 +14,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/pki"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/node"
 	"github.com/mulgadc/spinifex/runtime/operator"
@@ -55,6 +56,14 @@ func InitCluster(ctx context.Context, cfg *config.Config, nodes int, advertise s
 	}
 	defer conn.Close()
 	if err := operator.CheckRestored(ctx, conn); err != nil {
+		return nil, err
+	}
+	size, err := operator.DeclaredSize(cfg)
+	if err != nil {
+		return nil, err
+	}
+	bucket := func(name string) *kvstore.Bucket { return kvstore.Open(conn.JetStream(), name, kvstore.WithSize(size)) }
+	if err := checkRename(ctx, bucket, cfg.Node.Name, data.NodeID()); err != nil {
 		return nil, err
 	}
 	book, err := operator.ClusterBook(cfg, conn)

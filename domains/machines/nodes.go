@@ -1,0 +1,83 @@
+package machines
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+)
+
+// forgetNodeAfter is how long a silent node that has nothing stays listed, if the cloud still knows its name.
+const forgetNodeAfter = 24 * time.Hour
+
+// HeldBy returns the names of the machines and volumes that are on a node, without those that are being deleted.
+// It reads the bucket, so it works without a running Service.
+func HeldBy(ctx context.Context, bucket *kvstore.Bucket, node string) (names []string, err error) {
+	kinds := machinesapi.Kinds()
+	for _, prefix := range []string{
+		records.Key(machinesapi.Cloud, machinesapi.KindMachine, ""),
+		records.Key(machinesapi.StorageScope, machinesapi.KindVolume, ""),
+	} {
+		for entry, err := range bucket.List(ctx, prefix) {
+			if err != nil {
+				return nil, fmt.Errorf("list what node %s has: %w", node, err)
+			}
+			record, err := kinds.Decode(entry.Key, entry.Value)
+			if err != nil {
+				return nil, fmt.Errorf("list what node %s has: %w", node, err)
+			}
+			switch r := record.(type) {
+			case *machinesapi.Record:
+				if r.Node == node && r.Retired.IsZero() {
+					names = append(names, r.Spec.Name)
+				}
+			case *machinesapi.Volume:
+				if r.Node == node && !r.Deleted {
+					names = append(names, r.Name)
+				}
+			}
+		}
+	}
+	return names, nil
+}
+
+// forgetNodes deletes the heartbeats of lost nodes that have no machines and are not expected back.
+func (m *monitor) forgetNodes(ctx context.Context) error {
+	v := newView(m.service.records.Snapshots())
+	for node, last := range m.heard {
+		// A relocatable machine that has yet to start may need the outage, to take over the node's claim.
+		needs := func(r *machinesapi.Record) bool {
+			return r.Node == node || r.Spec.Placement.Relocate && v.status(r).State != machinesapi.Running
+		}
+		if !v.fenced(node) || records.First(v.cloud, needs) != nil {
+			continue
+		}
+		if time.Since(last.at) < forgetNodeAfter && m.expected(ctx, node) {
+			continue
+		}
+		key := records.Key(machinesapi.NodeScope(node), machinesapi.KindHeartbeat, machinesapi.HeartbeatID)
+		if err := m.fence.DeleteAt(ctx, key, last.rev); err != nil {
+			return err
+		}
+		delete(m.heard, node)
+	}
+	return nil
+}
+
+// expected reports whether a lost node may come back. One that was renamed, taken out of the cluster or left behind by
+// a restore does not, but stays listed while it has volumes.
+func (m *monitor) expected(ctx context.Context, node string) bool {
+	storage := m.service.records.Snapshot(machinesapi.StorageScope)
+	hasVolume := records.First(storage, func(v *machinesapi.Volume) bool { return v.Node == node }) != nil
+	if hasVolume || m.service.deps.Registered == nil {
+		return true
+	}
+	registered, err := m.service.deps.Registered(ctx, node)
+	if err != nil {
+		m.log.Debug("cannot look up a lost node", "node", node, "error", err)
+	}
+	return registered || err != nil
+}

@@ -93,6 +93,7 @@ def buckets():
     upload("plain", "unfinished", [noise(20_000)], complete=False)
 
     c.create_bucket(Bucket="versions")
+    client("resourcegroupstaggingapi").tag_resources(ResourceARNList=["arn:aws:s3:::versions"], Tags=TAG_MAP)
     c.put_object(Bucket="versions", Key="page", Body=b"before versioning")
     c.put_bucket_versioning(Bucket="versions", VersioningConfiguration={"Status": "Enabled"})
     for key, size in ("page", 10), ("page", 9_000), ("deleted", 11):

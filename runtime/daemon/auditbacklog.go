@@ -45,7 +45,8 @@ func (b *auditBacklog) Append(ctx context.Context, e auditlog.Event) error {
 	}
 }
 
-// Run retries the waiting events in order until ctx ends. The stream drops a repeat of an event that did arrive.
+// Run retries the waiting events in order until ctx ends. The stream drops a repeat of an event that did arrive,
+// but only within its duplicate window of two minutes.
 func (b *auditBacklog) Run(ctx context.Context) error {
 	for {
 		select {

@@ -176,7 +176,7 @@ func (p *process) start(ctx context.Context) error {
 		{"form the cluster", 0, p.formCluster},
 		{"remove obsolete buckets", 0, p.removeObsolete},
 		{"build the leases", 5 * time.Minute, p.buildLocks},
-		{"check the node's former name", 0, p.refuseRename},
+		{"check the node's former name", 0, p.reportRename},
 		{"claim the node's name", 0, p.claimName},
 		{"load the storage formats", 0, p.loadFormats},
 		{"construct the domains", time.Minute, p.constructDomains},

@@ -6,7 +6,6 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/mulgadc/spinifex/internal/cloud"
-	"github.com/mulgadc/spinifex/internal/testkit"
 	"github.com/mulgadc/spinifex/tests/fixture"
 )
 
@@ -22,9 +21,11 @@ func TestRename_NodeWithVolume(t *testing.T) {
 	result := renamed.Spinifex("cluster", "init", "--nodes", "3", "--advertise", "127.0.0.1")
 	assert.Contains(t, result.Stderr, refusal)
 	renamed.Start()
-	testkit.Eventually(t, patience, func() (bool, string) { return !renamed.Process().Running(), renamed.Output() })
-	assert.Contains(t, renamed.Output(), refusal)
+	renamed.WaitReady()
+	assert.Contains(t, renamed.Output(), "this node has 1 as laptop, such as vol-1")
+	renamed.Stop()
 
 	node.Start()
 	node.WaitReady()
+	assert.NotContains(t, node.Output(), "cannot be renamed")
 }

@@ -271,6 +271,10 @@ func missing(path string, was, is any) (out []string) {
 	case nil:
 		return nil
 	case map[string]any:
+		// The recorded Kubernetes cluster fails for lack of machines after a while, and then has no lease.
+		if key, _ := was["key"].(string); path == "locks ls[]" && strings.HasPrefix(key, "eks.cluster.") {
+			return nil
+		}
 		its, ok := is.(map[string]any)
 		if !ok {
 			break
@@ -299,9 +303,6 @@ func missing(path string, was, is any) (out []string) {
 		}
 		return out
 	default:
-		if text, _ := was.(string); strings.Contains(text, ".=session.") { // the key of a process's session is random
-			return nil
-		}
 		if was == is || fmt.Sprintf("%T", was) == fmt.Sprintf("%T", is) && newEachTime(path) {
 			return nil
 		}

@@ -38,6 +38,13 @@ reaches_outside() { spinifex machines exec "$instance" -- timeout 20 wget -qO- h
 has() { grep -x "$3" "$cgroups"/spinifex-*"$1"/"$2"; }
 running() { spinifex machines ls | grep "$1.*running"; }
 
+# A reload alone may leave the root cgroup untouched. systemd disables a controller when the last unit using it ends.
+reload_systemd() {
+  systemd-run --quiet --unit uses-cpu --property CPUQuota=50% sleep infinity
+  systemctl stop uses-cpu
+  systemctl daemon-reload
+}
+
 # push_image stores image.tar in the cloud's registry as tiny:latest, and sets $uri.
 push_image() {
   uri=$(ecr CreateRepository '{"repositoryName": "tiny"}' | jq -r .repository.repositoryUri)
@@ -71,10 +78,10 @@ image=$(spinifex images import ./image.tar --name tiny)
 instance=$(ec2 "RunInstances&ImageId=$image&InstanceType=t2.micro&MinCount=1&MaxCount=1" | grep -om1 '\bi-[0-9a-f]\{17\}' | sed -n 1p)
 await running "$instance"
 has "$instance" cpu.max '100000 100000'
-systemctl daemon-reload
+reload_systemd
 has "$instance" cpu.max '100000 100000'
 systemctl stop spinifex
-systemctl daemon-reload
+reload_systemd
 has "$instance" cpu.max '100000 100000'
 systemctl start spinifex
 
@@ -91,7 +98,7 @@ ecs RegisterTaskDefinition "{\"family\": \"pair\", \"networkMode\": \"none\", \"
   \"containerDefinitions\": [{\"name\": \"a\", $container}, {\"name\": \"b\", $container}]}"
 task=$(ecs RunTask '{"taskDefinition": "pair"}' | tee /dev/stderr | jq -er '.tasks[0].taskArn | split("/")[-1]')
 await running "$task"
-systemctl daemon-reload
+reload_systemd
 has "$task" cpu.max '25000 100000'
 has "$task" memory.max $((128 << 20))
 has "$task" memory.swap.max 0

@@ -4,5 +4,6 @@
 // Threshold, so a delete costs at most two more writes. Between walks a pass asks for the size of each bucket, and
 // counts the markers only when there have been enough writes for a walk to be due.
 //
-// The loop stores nothing and needs no fence: each of its writes is conditional and changes no value.
+// A fence keeps a deposed leader from starting a walk of a bucket that its successor has walked. The batches do not
+// carry it: each write expects its key's revision and changes no value, so a late one is refused or harmless.
 package markers

@@ -54,8 +54,12 @@ func Run(ctx context.Context, o Options) error {
 	loop := controller.Options{
 		Lease: o.Lease, Log: o.Log, Observe: o.Observe, Resync: o.Life / 3, PassTimeout: passTimeout,
 	}
-	return controller.Run(ctx, loop, func(context.Context, *controller.Term) (controller.Pass, error) {
+	return controller.Run(ctx, loop, func(_ context.Context, t *controller.Term) (controller.Pass, error) {
 		r := &retirer{Options: o, counted: map[string]natskv.Census{}, walking: map[string]bool{}}
+		r.fence = func(ctx context.Context, b *kvstore.Bucket) error {
+			_, err := t.Fence(ctx, b)
+			return err
+		}
 		return r.pass, nil
 	})
 }
@@ -63,6 +67,7 @@ func Run(ctx context.Context, o Options) error {
 // retirer is the state of one term.
 type retirer struct {
 	Options
+	fence   func(context.Context, *kvstore.Bucket) error // stamps a bucket for this term
 	started bool
 	counted map[string]natskv.Census // the last count since the bucket's last walk
 	walking map[string]bool          // buckets whose walk has failed part way
@@ -127,6 +132,9 @@ func (r *retirer) due(ctx context.Context, b *kvstore.Bucket) (bool, error) {
 func tooMany(markers, live int) bool { return markers > max(Threshold, live) }
 
 func (r *retirer) walk(ctx context.Context, b *kvstore.Bucket) error {
+	if err := r.fence(ctx, b); err != nil { // a deposed leader stops here
+		return err
+	}
 	delete(r.counted, b.Name())
 	began := time.Now()
 	var markers, values int

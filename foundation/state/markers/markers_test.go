@@ -96,11 +96,11 @@ func TestRun_WalksOnlyWhenEnabledAndDue(t *testing.T) {
 		require.False(t, allowsTTL(t, js, "due"), "nothing changes before the gate opens")
 
 		enabled.Store(true)
-		want["due"] = 5
+		want["due"] = 5 + 1 // and the fence
 		rec.expect(t, many, want)
 
 		fill(t, large, "live.", 1, true) // now its markers outnumber its live keys
-		want["large"] = many + 1         // that marker is too young for the walk
+		want["large"] = many + 2         // the fence, and that marker, which is too young
 		rec.expect(t, 2*many, want)
 
 		exists, err := kvstore.Exists(t.Context(), js, "absent")

@@ -106,7 +106,7 @@ func (s *servers) lead(js jetstream.JetStream, i int) {
 	stream := kvstore.BucketStream(bucketName)
 	request := fmt.Appendf(nil, `{"placement":{"preferred":%q}}`, serverName(i))
 	retry(s.t, func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+		ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 		defer cancel()
 		found, err := js.Stream(ctx, stream)
 		if err != nil {

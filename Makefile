@@ -124,6 +124,7 @@ e2e: go-present ## The long forms of the tests that start real processes (hours,
 	@mkdir -p .tools/artifacts
 	$(GO) test -count=1 -timeout 20m ./tests/e2e/console -artifacts -outputdir $(CURDIR)/.tools/artifacts -args -full
 	$(GO) test -count=1 -timeout 30m ./tests/e2e/upgrade -args -full
+	$(GO) test -count=1 -timeout 90m ./tests/e2e/markers -args -full
 	$(QUORUM) -args -full
 	$(QUORUM) -args -full -slow
 	$(QUORUM) -args -full -external
@@ -155,6 +156,8 @@ e2e: go-present ## The long forms of the tests that start real processes (hours,
 	@scripts/apt-install ovn
 	$(GO) test -count=1 -timeout 9m -tags ovn ./providers/netdriver
 	@scripts/apt-install vm
+	@$(MAKE) --no-print-directory package
+	$(RELEASED) test -count=1 -timeout 90m -v -tags hosts ./tests/e2e/install -args -deb $(CURDIR)/dist/spinifex_*.deb
 	@scripts/guest-kernel .tools/kernel
 	$(GO) test -count=1 -timeout 30m -tags vm ./providers/machine/qemu -args -kernel $(CURDIR)/.tools/kernel
 	$(GO) test -count=1 -timeout 30m -tags vm -run Virtual ./tests/e2e/machines -args -kernel $(CURDIR)/.tools/kernel
@@ -179,6 +182,7 @@ bench: go-present ## Measure locks against a raw CAS and etcd, DNS against nsd, 
 	@# In a module of its own, so that etcd is no dependency of the product.
 	$(GO) run -C bench/etcd . -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(GO) run ./bench/store -out "$(if $(OUT),$(abspath $(OUT)))"
+	$(GO) run ./bench/markers -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(GO) run ./bench/markers -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(GO) test -run '^$$' -bench . -benchtime 1x ./bench/dns -args -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(GO) test -run '^$$' -bench . -benchtime 1x ./bench/gateway -args -out "$(if $(OUT),$(abspath $(OUT)))"

@@ -183,7 +183,6 @@ bench: go-present ## Measure locks against a raw CAS and etcd, DNS against nsd, 
 	$(GO) run -C bench/etcd . -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(GO) run ./bench/store -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(GO) run ./bench/markers -out "$(if $(OUT),$(abspath $(OUT)))"
-	$(GO) run ./bench/markers -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(GO) test -run '^$$' -bench . -benchtime 1x ./bench/dns -args -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(GO) test -run '^$$' -bench . -benchtime 1x ./bench/gateway -args -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(GO) test -run '^$$' -bench . -benchtime 1x ./bench/elbv2 -args -out "$(if $(OUT),$(abspath $(OUT)))"

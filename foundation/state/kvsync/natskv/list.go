@@ -122,6 +122,10 @@ func cutOff(c *jetstream.ClusterInfo) bool {
 	if c == nil {
 		return false
 	}
+	// A replica that knows no leader answers too, and that of a node which has just joined is still empty.
+	if c.RaftGroup != "" && c.Leader == "" {
+		return true
+	}
 	soonest := soonestElection
 	if ofNodes(c.Name) {
 		soonest = soonestOfNodes

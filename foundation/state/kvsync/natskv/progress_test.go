@@ -170,6 +170,11 @@ func TestALeaderThatMayBeDeposedIsNotBelieved(t *testing.T) {
 	assert.True(t, cutOff(heard(12*time.Second, 12*time.Second)))
 	assert.True(t, cutOff(heard(soonestElection)))
 	assert.True(t, cutOff(heard(time.Second, time.Minute, time.Minute, time.Minute)))
+	joining := heard(0, 0, 0)
+	joining.RaftGroup = "S-R3F-1"
+	assert.True(t, cutOff(joining), "a new replica that has not heard from the leader")
+	joining.Leader = "n1"
+	assert.False(t, cutOff(joining))
 	ours := heard(time.Second, time.Second)
 	assert.False(t, cutOff(ours), "a leader of NATS's own timers says nothing for so long")
 	ours.Name = "00112233445566778899aabbccddeeff"

@@ -4,7 +4,7 @@ SHELL       := bash
 .SHELLFLAGS := -e -u -o pipefail -c
 .DEFAULT_GOAL := help
 .DELETE_ON_ERROR:
-.PHONY: help run build console engines kine package test integration check lint lint-console e2e fuzz soak mutants bench generate fmt go-present
+.PHONY: help run build console engines kine package test integration check lint lint-go lint-modules lint-console e2e fuzz soak mutants bench generate fmt go-present
 
 GO         ?= go
 ARGS       ?=
@@ -41,7 +41,7 @@ export GOFLAGS := $(filter-out -trimpath,$(GOFLAGS)) -trimpath
 # By default a program with the race detector sleeps a second as it ends, and the tests run hundreds of commands.
 export GORACE ?= atexit_sleep_ms=0
 # Compilers and linters spend less time collecting garbage. Not for tests, which bound the product's memory.
-build lint: export GOGC ?= 300
+build lint-go lint-modules: export GOGC ?= 300
 export PATH := $(CURDIR)/.tools/aws/bin:$(CURDIR)/.tools/node/node_modules/node-bin/bin:$(PATH):/usr/sbin:/sbin
 
 help: ## List these commands
@@ -73,7 +73,7 @@ kine: go-present ## Put the store of Kubernetes control planes beside bin/spinif
 test: go-present $(GOTESTSUM) ## Lint, unit tests, conformance, one node, and the quorum of three (needs no root)
 	@scripts/apt-install test
 	@scripts/boto3-python >/dev/null
-	@$(MAKE) --no-print-directory -j2 lint lint-console
+	@$(MAKE) --no-print-directory -j2 lint-go lint-console
 	CONFORMANCE_REPORT=$(CURDIR)/.tools/conformance $(call run-tests,unit) $(UNIT) $(ONE_NODE)
 	@# Alone: its NATS servers elect within two seconds, for which a busy machine is too slow.
 	$(call run-tests,quorum) -run OneLeader ./tests/e2e/kvquorum
@@ -85,6 +85,7 @@ integration: go-present $(GOTESTSUM) ## Real data planes, the browser, and the r
 	@# Now, so that no download counts against a test's time limit.
 	@scripts/tool-install rclone terraform aws2 oci-conformance session-manager-plugin helm kubernetes-1.34 spinifex-kine
 	@scripts/boto3-python >/dev/null
+	@$(MAKE) --no-print-directory lint-modules
 	$(RELEASED) vet -tags fault,testfast ./foundation/... ./cmd/...
 	$(RELEASED) vet -tags $(LONG_TAGS) $(TAGGED)
 	$(call run-tests,race,CGO_ENABLED=1) -race $(UNIT_RACE) $(DRIVERS) $(ONE_NODE)
@@ -100,18 +101,23 @@ check: go-present ## Format, vet, staticcheck, repository rules, unit tests (und
 	@$(MAKE) --no-print-directory lint
 	$(RELEASED) test -vet=off -timeout 3m $$(echo $(UNIT) | tr ' ' '\n' | grep -Ev '/tests/|/bench/')
 
-lint: go-present $(STATICCHECK) ## Format check, go vet, staticcheck
+lint: lint-go lint-modules ## Format check, go vet, staticcheck
+
+lint-go: go-present $(STATICCHECK)
 	@unformatted=$$(find . -name '*.go' -not -path './.tools/*' -not -path '*/node_modules/*' -print0 | xargs -0 gofmt -l); \
 	if [ -n "$$unformatted" ]; then echo "not formatted, run make fmt:"; echo "$$unformatted"; exit 1; fi
 	$(RELEASED) vet ./...
-	@# The other modules of the repository, and the programs that their go.mod names as tools.
+	@# The one finding that is dropped: AWS has ended the support of the SDK that the tests use as a client.
+	@findings=$$(CGO_ENABLED=0 $(STATICCHECK) ./... | grep -v 'aws-sdk-go is deprecated' || true); \
+	if [ -n "$$findings" ]; then echo "staticcheck:"; echo "$$findings"; exit 1; fi
+
+# The other modules of the repository, and the programs that their go.mod names as tools. "make test" leaves them to
+# "make integration", because their dependencies take minutes to compile.
+lint-modules: go-present
 	@for module in $$(find . -mindepth 2 -name go.mod -not -path './.tools/*' -not -path '*/node_modules/*' -printf '%h\n'); do \
 		echo "$(GO) -C $$module vet"; \
 		$(RELEASED) -C $$module vet ./... tool || { echo "$$module: after a change of dependencies: $(GO) -C $$module mod tidy"; exit 1; }; \
 	done
-	@# The one finding that is dropped: AWS has ended the support of the SDK that the tests use as a client.
-	@findings=$$(CGO_ENABLED=0 $(STATICCHECK) ./... | grep -v 'aws-sdk-go is deprecated' || true); \
-	if [ -n "$$findings" ]; then echo "staticcheck:"; echo "$$findings"; exit 1; fi
 
 lint-console: console/node_modules console/lint/node_modules ## The console's type check, unit tests and ESLint
 	cd console && npm run --silent check

@@ -74,7 +74,7 @@ test: go-present $(GOTESTSUM) ## Lint, unit tests, conformance, one node, and th
 	@scripts/apt-install test
 	@scripts/boto3-python >/dev/null
 	@$(MAKE) --no-print-directory -j2 lint-go lint-console
-	CONFORMANCE_REPORT=$(CURDIR)/.tools/conformance $(call run-tests,unit) $(UNIT) $(ONE_NODE)
+	CONFORMANCE_REPORT=$(CURDIR)/.tools/conformance $(call run-tests,unit) $(ONE_NODE) $(UNIT)
 	@# Alone: its NATS servers elect within two seconds, for which a busy machine is too slow.
 	$(call run-tests,quorum) -run OneLeader ./tests/e2e/kvquorum
 	@cat .tools/conformance/*.txt
@@ -88,7 +88,7 @@ integration: go-present $(GOTESTSUM) ## Real data planes, the browser, and the r
 	@$(MAKE) --no-print-directory lint-modules
 	$(RELEASED) vet -tags fault,testfast ./foundation/... ./cmd/...
 	$(RELEASED) vet -tags $(LONG_TAGS) $(TAGGED)
-	$(call run-tests,race,CGO_ENABLED=1) -race $(UNIT_RACE) $(DRIVERS) $(ONE_NODE)
+	$(call run-tests,race,CGO_ENABLED=1) -race $(ONE_NODE) $(DRIVERS) $(UNIT_RACE)
 	$(call run-tests,services) $(SERVICES)
 	@# Alone: the machines of a Kubernetes cluster take the processors from whatever runs beside them.
 	$(call run-tests,eks) ./tests/e2e/eks

@@ -2,6 +2,9 @@ module github.com/mulgadc/spinifex
 
 go 1.26.0
 
+// Some npm packages contain Go files.
+ignore node_modules
+
 ignore node_modules
 
 require (

@@ -2,9 +2,6 @@ module github.com/mulgadc/spinifex
 
 go 1.26.0
 
-// Some npm packages contain Go files.
-ignore node_modules
-
 ignore node_modules
 
 require (

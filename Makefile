@@ -88,13 +88,13 @@ integration: go-present $(GOTESTSUM) ## Real data planes, the browser, and the r
 	@$(MAKE) --no-print-directory lint-modules
 	$(RELEASED) vet -tags fault,testfast ./foundation/... ./cmd/...
 	$(RELEASED) vet -tags $(LONG_TAGS) $(TAGGED)
-	$(call run-tests,race,CGO_ENABLED=1) -race $(ONE_NODE) $(DRIVERS) $(UNIT_RACE)
 	$(call run-tests,services) $(SERVICES)
 	@# Alone: the machines of a Kubernetes cluster take the processors from whatever runs beside them.
 	$(call run-tests,eks) ./tests/e2e/eks
 	@# Alone: its leases live for seconds, and guests that boot beside it stall the disk for as long.
 	$(call run-tests,locks) ./tests/e2e/locks
 	$(SIMULATE) -sim.schedules=20000
+	$(call run-tests,race,CGO_ENABLED=1) -race $(ONE_NODE) $(DRIVERS) $(UNIT_RACE)
 
 check: go-present ## Format, vet, staticcheck, repository rules, unit tests (under 3 minutes when warm)
 	@scripts/apt-install check

@@ -59,7 +59,7 @@ func firstSession(u *user) {
 	if *debian != "" {
 		u.image = importImage(t, u.node, *debian, "debian")
 	}
-	page, err := os.ReadFile("../../../docs/instances.md")
+	page, err := os.ReadFile("../../../docs/services/instances.md")
 	require.NoError(t, err)
 	blocks := strings.Split(string(page), "```")
 	require.Len(t, blocks, 11, "image, launch, restart, end, shell")

@@ -24,7 +24,7 @@ func command(t *testing.T, env []string, args ...string) string {
 	return string(out)
 }
 
-// realModels does what docs/models.md tells a user to.
+// realModels does what docs/services/models.md tells a user to.
 func realModels(t *testing.T) {
 	const python = ".tools/openai/bin/python"
 	command(t, nil, "scripts/engine-install", filepath.Dir(binary))

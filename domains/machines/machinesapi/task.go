@@ -96,9 +96,11 @@ type Container struct {
 	Sysctls map[string]string `json:"sysctls,omitzero"`
 	Devices []Device          `json:"devices,omitzero"`
 
-	// Mounts include those that volumesFrom stands for.
+	// Mounts include the mount points that volumesFrom stands for.
 	Mounts []ContainerMount `json:"mounts,omitzero"`
 	Tmpfs  []Tmpfs          `json:"tmpfs,omitzero"`
+	// VolumesFrom adds the VOLUMEs of other containers' images. It needs formats.TaskImageVolumes.
+	VolumesFrom []VolumeSource `json:"volumes_from,omitzero"`
 
 	Ports      []PortMapping `json:"ports,omitzero"`
 	DNSServers []string      `json:"dns_servers,omitzero"`
@@ -180,6 +182,12 @@ type ContainerMount struct {
 	Volume   string `json:"volume"`
 	Path     string `json:"path"`
 	ReadOnly bool   `json:"read_only,omitzero"`
+}
+
+// VolumeSource is a container of the same task whose volumes another one mounts.
+type VolumeSource struct {
+	Container string `json:"container"`
+	ReadOnly  bool   `json:"read_only,omitzero"`
 }
 
 // Tmpfs is a file system in memory.

@@ -23,6 +23,8 @@ const (
 	FramedBlobs Feature = "framed-blobs"
 	// RetireMarkers lets delete markers expire.
 	RetireMarkers Feature = "retire-markers"
+	// TaskImageVolumes lets a task's record name the containers whose images' volumes another container mounts.
+	TaskImageVolumes Feature = "task-image-volumes"
 )
 
 // Supported returns the features of this release.
@@ -32,6 +34,7 @@ func Supported() []Feature {
 		ClusterBucket,
 		FramedBlobs,
 		RetireMarkers,
+		TaskImageVolumes,
 	}
 }
 

@@ -18,7 +18,7 @@ const (
 	listedKeys = 5
 	otherKeys  = 1000
 	valueBytes = 200
-	// life is that of retired markers: the benchmark does not wait as long as a cloud does.
+	// life is how long retired markers stay: the benchmark does not wait as long as a cloud does.
 	life = 3 * time.Second
 )
 

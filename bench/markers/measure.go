@@ -22,7 +22,7 @@ const (
 	listsPerSample = 100
 )
 
-// cost is that of one list.
+// cost is the measurement of one list.
 type cost struct {
 	processor time.Duration
 	requests  float64

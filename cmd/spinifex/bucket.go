@@ -94,8 +94,9 @@ func newBucketSalvage(a *app) *cobra.Command {
 	var yes bool
 	cmd := &cobra.Command{
 		Use: "salvage", Short: "Drop the damaged records from the store of this stopped node", Args: cobra.NoArgs,
-		Long: `Drop the damaged records from the store of this stopped node, and keep all others. Use it when no node has an
-intact copy and a backup would lose more. Without --yes it only lists the records, with status 1 if there are any.
+		Long: `Drop the damaged records from the store of this stopped node, and keep all others. Use it when no node
+has an intact copy and a backup would lose more. Without --yes it only lists the records, with status 1 if there are
+any.
 
 The key of a dropped record is missing afterwards or has an earlier value, so a resource that was deleted can return.
 The original files are kept. In a cluster, a salvaged copy is used only if no other node has an intact one.`,

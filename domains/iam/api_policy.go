@@ -56,8 +56,8 @@ func (s *Service) policyRow(ctx context.Context, account, arn string) (*row[poli
 	name, ok := localPolicy(account, arn)
 	if !ok {
 		if _, err := aws.ParseARN(arn); err != nil {
-			return nil, invalid("Invalid ARN: %s could not be parsed. A policy ARN looks like arn:aws:iam::%s:policy/NAME.",
-				arn, account)
+			return nil, invalid("Invalid ARN: %s could not be parsed. "+
+				"A policy ARN looks like arn:aws:iam::%s:policy/NAME.", arn, account)
 		}
 		return nil, notFound(kindPolicy, arn)
 	}

@@ -28,7 +28,8 @@ func gather(kind, name string, g *grants, compile compile, find lookup) ([]sourc
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, source{policy.Source{ID: kind + "_" + name + "_" + policyName, Policy: p}, g.Inline[policyName]})
+		id := kind + "_" + name + "_" + policyName
+		out = append(out, source{policy.Source{ID: id, Policy: p}, g.Inline[policyName]})
 	}
 	for _, arn := range g.Attached {
 		one, err := managedSource(arn, compile, find)

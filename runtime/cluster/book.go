@@ -241,7 +241,9 @@ func (b *Book) Forget(ctx context.Context, node string) error {
 			return fmt.Errorf("cluster: forget %s: %w", node, err)
 		}
 	}
-	err = b.withPrivate(ctx, func(private *privateRecords) error { return private.wrapped.Delete(ctx, secretsKey(node)) })
+	err = b.withPrivate(ctx, func(private *privateRecords) error {
+		return private.wrapped.Delete(ctx, secretsKey(node))
+	})
 	if err != nil {
 		return fmt.Errorf("cluster: forget the secrets of %s: %w", node, err)
 	}

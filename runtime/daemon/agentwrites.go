@@ -44,7 +44,8 @@ func (p *process) guardAgentWrites(fleet *machines.Service) domainapi.Domain {
 		},
 		Refused: func(host, subject string) {
 			p.refusals.record(auditlog.Event{
-				Action: "UseNATS", Principal: "node/" + host, Code: "AccessDenied", Resources: []string{"nats:" + subject},
+				Action: "UseNATS", Principal: "node/" + host, Code: "AccessDenied",
+				Resources: []string{"nats:" + subject},
 			})
 		},
 	}

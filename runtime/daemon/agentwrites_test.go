@@ -36,7 +36,8 @@ func TestAgentWrites_OwnNodeOnly(t *testing.T) {
 	volume := func(name, node string) *api.Volume {
 		return &api.Volume{VolumeSpec: api.VolumeSpec{Name: name, Account: "000000000001", Size: 1}, Node: node}
 	}
-	_, err := records.Change(ctx, followMachines(t, kvstore.Open(trusted, api.Bucket)), func(tx *records.Tx) (any, error) {
+	followed := followMachines(t, kvstore.Open(trusted, api.Bucket))
+	_, err := records.Change(ctx, followed, func(tx *records.Tx) (any, error) {
 		tx.Put(&api.Record{Spec: api.Spec{Name: "mine"}, Node: "n1"})
 		tx.Put(&api.Record{Spec: api.Spec{Name: "theirs"}, Node: "n2"})
 		tx.Put(volume("mine", "n1"))

@@ -60,7 +60,9 @@ func thefts(to, name string) []theft {
 			"durable_name": name, "name": name, "deliver_subject": to, "deliver_policy": "all", "ack_policy": "none",
 		}}
 	}
-	nodes, sync, secrets := kvstore.BucketStream(messaging.NodesBucket), kvstore.BucketStream(kvstore.SyncBucket), kvstore.BucketStream(cluster.Bucket)
+	nodes := kvstore.BucketStream(messaging.NodesBucket)
+	sync := kvstore.BucketStream(kvstore.SyncBucket)
+	secrets := kvstore.BucketStream(cluster.Bucket)
 	own := "$KV." + kvstore.SyncBucket + "."
 	var all []theft
 	for _, subject := range []string{

@@ -265,7 +265,8 @@ func dropClusterRecords(
 			"create the secrets again, including the managed passwords of databases")
 		return nil
 	}
-	return cluster.DeletePrivateRecords(ctx, kvstore.Open(conn.JetStream(), cluster.LegacyBucket, kvstore.WithSize(size)))
+	legacy := kvstore.Open(conn.JetStream(), cluster.LegacyBucket, kvstore.WithSize(size))
+	return cluster.DeletePrivateRecords(ctx, legacy)
 }
 
 // checkSealingKey wants the key that opens the secrets of the backup.

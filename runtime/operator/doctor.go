@@ -74,7 +74,8 @@ func (s *ClusterStatus) Diagnose(ctx context.Context, cfg *config.Config, conn *
 	if err != nil {
 		return nil, err
 	}
-	pending, err := formatFindings(ctx, conn, kvstore.Open(conn.JetStream(), messaging.NodesBucket, kvstore.WithSize(size)))
+	nodeRecords := kvstore.Open(conn.JetStream(), messaging.NodesBucket, kvstore.WithSize(size))
+	pending, err := formatFindings(ctx, conn, nodeRecords)
 	if err != nil {
 		pending = []Finding{{Fault: true, What: "cannot check the storage formats: " + err.Error(), Mend: mendAudit}}
 	}

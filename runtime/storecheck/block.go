@@ -91,7 +91,7 @@ func (b *block) claimedLength(at int) int {
 	return int(binary.LittleEndian.Uint32(b.data[at:]) &^ hasHeaders)
 }
 
-// valid reports whether a record of that length at that offset is intact.
+// valid reports whether the record with the given length and offset is intact.
 func (b *block) valid(at, length int) bool {
 	if length < prefixSize+checksumSize || length > len(b.data)-at {
 		return false

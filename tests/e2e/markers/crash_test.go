@@ -28,7 +28,7 @@ var (
 )
 
 const (
-	// life is that of a retired marker: short, so that most crashes come after many have expired.
+	// life is how long a retired marker stays: short, so that most crashes come after many have expired.
 	life = 3 * time.Second
 	// A group is the keys that one batch creates or deletes.
 	groupKeys = 50

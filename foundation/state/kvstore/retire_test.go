@@ -20,7 +20,7 @@ import (
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
-// life is that of retired markers in these tests. Even in virtual time a server is busy with its timers.
+// life is how long retired markers stay in these tests. Even in virtual time a server is busy with its timers.
 const life = 3 * time.Second
 
 func mustPut(t *testing.T, b *kvstore.Bucket, key string, value []byte) uint64 {

@@ -15,7 +15,7 @@ import (
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
-// life is that of retired markers; a walk moves what is older than 4 s.
+// life is how long retired markers stay; a walk moves what is older than 4 s.
 const life = 3 * time.Second
 
 func retireMarkers(t *testing.T, js jetstream.JetStream) (moved int) {

@@ -62,7 +62,7 @@ func (s Store) read(ctx context.Context, first objectstore.Replica, offset, leng
 	return r, nil
 }
 
-// Stat implements objectstore.Store. It verifies nothing, so the size may be that of a truncated copy.
+// Stat implements objectstore.Store. It verifies nothing, so the size may come from a truncated copy.
 func (s Store) Stat(ctx context.Context, key string) (objectstore.Info, error) {
 	info, err := s.Engine.Stat(ctx, Name(key))
 	return info.Content(), err

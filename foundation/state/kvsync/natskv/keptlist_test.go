@@ -78,6 +78,27 @@ func TestList_RequestsDoNotGrowWithMarkers(t *testing.T) {
 	require.LessOrEqual(t, min(traffic(), traffic(), traffic()), without)
 }
 
+// A catch-up switches to a scan after some changes. The scan must also end when those were all of them.
+func TestList_CatchUpDoesNotWaitForFurtherChanges(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		_, _, js := testkit.StartTestJetStream(t)
+		s := newStore(t, js, "b", 1)
+		keys := 0
+		for changes := 1; changes <= 20; changes++ {
+			for range changes {
+				keys++
+				_, err := s.Put(t.Context(), fmt.Sprint("k.", keys), nil)
+				require.NoError(t, err)
+			}
+			began := time.Now()
+			heads, err := s.Heads(t.Context(), "k.")
+			require.NoError(t, err)
+			require.Len(t, heads, keys)
+			require.Less(t, time.Since(began), time.Second, "virtual time, after %d changes", changes)
+		}
+	})
+}
+
 // Lists that catch up one change at a time, or through a scan, have exactly what was written.
 func TestList_CatchesUpWithRandomChanges(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)

@@ -122,7 +122,7 @@ func cutOff(c *jetstream.ClusterInfo) bool {
 	if c == nil {
 		return false
 	}
-	// A replica that knows no leader answers too, and that of a node which has just joined is still empty.
+	// A replica that knows no leader answers too, and on a node that has just joined it is still empty.
 	if c.RaftGroup != "" && c.Leader == "" {
 		return true
 	}

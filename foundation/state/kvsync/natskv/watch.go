@@ -210,8 +210,12 @@ func (s *Store) startWatch(
 	info := consumer.CachedInfo()
 	w.pending = info.NumPending + info.Delivered.Consumer
 	if w.pending == 0 {
+		// The first change always finds room, but a scan ends with it.
 		w.ready = true
-		send(Change{Ready: true}) // the first of all finds room
+		if !send(Change{Ready: true}) {
+			w.over = true
+			w.breaks(errEnded)
+		}
 	}
 	return w, nil
 }

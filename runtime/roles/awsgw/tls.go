@@ -3,23 +3,26 @@ package awsgw
 import (
 	"crypto/tls"
 	"net"
+	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/pki"
 )
 
-// certificates are what the gateway shows to its clients: one for each address under which it is reached, since a host's
-// addresses come and go.
+// certificates issues the gateway's server certificates. A client that asks for one of the gateway's names gets a
+// certificate for that name alone, which also verifies with a name-constrained root. Other clients get one for all
+// names and the address that they connected to.
 type certificates struct {
 	ca    *pki.CA
 	node  string
-	names []string
+	names []string // "*.example.com" stands for any number of labels
 	now   func() time.Time
 
 	mu sync.Mutex
-	// made are the certificates by address. Protected by mu.
+	// made are the certificates by name or address. Protected by mu.
 	made map[string]*tls.Certificate
 }
 
@@ -32,31 +35,56 @@ func newCertificates(ca *pki.CA, node string, names []string) *certificates {
 func (c *certificates) listener(l net.Listener) net.Listener {
 	return tls.NewListener(l, &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: []string{"http/1.1"},
-		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) { return c.get(hello.Conn.LocalAddr()) },
+		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+			if name := strings.ToLower(hello.ServerName); c.serves(name) {
+				return c.issue(name, []string{name})
+			}
+			return c.get(hello.Conn.LocalAddr())
+		},
 	})
 }
 
-// get returns the certificate for the names and a local address. It makes one when there is none, or none that lasts.
+var hostName = regexp.MustCompile(`^([a-z0-9-]{1,63}\.)*[a-z][a-z0-9-]{0,62}$`)
+
+// serves reports whether a name that a client has sent is one of the gateway's.
+func (c *certificates) serves(name string) bool {
+	const maxName = 253
+	if len(name) > maxName || !hostName.MatchString(name) {
+		return false
+	}
+	return slices.ContainsFunc(c.names, func(own string) bool {
+		suffix, wildcard := strings.CutPrefix(own, "*")
+		return name == own || wildcard && strings.HasSuffix(name, suffix)
+	})
+}
+
+// get returns the certificate for all names and a local address.
 func (c *certificates) get(local net.Addr) (*tls.Certificate, error) {
 	hosts, host := c.names, ""
 	if tcp, ok := local.(*net.TCPAddr); ok {
 		host = tcp.IP.String()
 		hosts = append(slices.Clip(hosts), host)
 	}
+	return c.issue(host, hosts)
+}
+
+// issue returns the cached certificate for a key, or a new one if that is missing or due for renewal.
+func (c *certificates) issue(key string, hosts []string) (*tls.Certificate, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := c.now()
-	if cert := c.made[host]; cert != nil && now.Before(pki.Due(cert.Leaf)) {
+	if cert := c.made[key]; cert != nil && now.Before(pki.Due(cert.Leaf)) {
 		return cert, nil
 	}
 	cert, err := c.ca.Serve(pki.Name{Node: c.node, Use: "api", Hosts: hosts}, now)
 	if err != nil {
 		return nil, err
 	}
-	const most = 256 // a host may have whole networks as its own
+	cert.Certificate = cert.Certificate[:1] // the client may trust a constrained form of the root
+	const most = 256                        // clients choose the names, and a host may own whole networks
 	if len(c.made) >= most {
 		clear(c.made)
 	}
-	c.made[host] = cert
+	c.made[key] = cert
 	return cert, nil
 }

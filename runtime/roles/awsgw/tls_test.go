@@ -2,7 +2,9 @@ package awsgw
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"strings"
@@ -72,4 +74,32 @@ func TestCertificatesAreMadeAnewBeforeTheyEnd(t *testing.T) {
 	assert.Equal(t, first, ends("192.0.2.1"))
 	now = start.Add(61 * 24 * time.Hour)
 	assert.True(t, ends("192.0.2.1").After(first))
+}
+
+func TestCertificates_VerifyWithConstrainedRoot(t *testing.T) {
+	ca, err := pki.NewCA("test", time.Now())
+	require.NoError(t, err)
+	root, err := ca.Constrained("cloud.test")
+	require.NoError(t, err)
+	constrained := x509.NewCertPool()
+	require.True(t, constrained.AppendCertsFromPEM(root))
+	plain, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	server := &http.Server{Handler: http.NotFoundHandler(), ErrorLog: slog.NewLogLogger(slog.DiscardHandler, 0)}
+	defer server.Close()
+	listener := newCertificates(ca, "n1", []string{"localhost", "*.us-east-1.cloud.test"}).listener(plain)
+	go func() { _ = server.Serve(listener) }()
+	dial := func(name string, roots *x509.CertPool) error {
+		conn, err := tls.Dial("tcp", plain.Addr().String(), &tls.Config{ServerName: name, RootCAs: roots})
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	}
+
+	for _, label := range []string{"api", "my.bucket.api", "000000000001.dkr.ecr"} {
+		assert.NoError(t, dial(label+".us-east-1.cloud.test", constrained), label)
+		assert.NoError(t, dial(label+".us-east-1.cloud.test", ca.Client().RootCAs), label)
+	}
+	assert.ErrorContains(t, dial("db.us-east-1.rds.cloud.test", ca.Client().RootCAs), "certificate is valid for")
 }

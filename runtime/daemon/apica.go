@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
+	"github.com/mulgadc/spinifex/foundation/apinames"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/pki"
 	"github.com/mulgadc/spinifex/foundation/seal"
@@ -43,6 +44,9 @@ func apiNames(cfg *config.Config) []string {
 func endpointNames(cfg *config.Config) []string {
 	region, base := cfg.AWS.Region, cfg.DNS.BaseDomain
 	names := []string{"*." + region + "." + base, issuerHost(cfg)}
+	for _, domain := range apinames.AmazonDomains() {
+		names = append(names, "*."+domain)
+	}
 	for _, service := range ec2api.EndpointServices(region, serviceNames()) {
 		names = append(names, service.Host, "*."+service.Label+"."+region+".vpce."+base)
 	}

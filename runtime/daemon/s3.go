@@ -8,6 +8,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/all/domainapi"
 	"github.com/mulgadc/spinifex/domains/s3"
 	"github.com/mulgadc/spinifex/domains/s3/index"
+	"github.com/mulgadc/spinifex/foundation/apinames"
 	"github.com/mulgadc/spinifex/foundation/config"
 	awsingress "github.com/mulgadc/spinifex/ingress/aws"
 )
@@ -32,7 +33,8 @@ func (p *process) s3Options(host domainapi.Host) *awsingress.S3Options {
 
 // s3Domains are the gateway's names below which a name is a bucket's.
 func s3Domains(cfg *config.Config) []string {
-	domains := []string{"s3." + cfg.AWS.Region + "." + cfg.DNS.BaseDomain, "localhost", "s3.localhost"}
+	region, base := cfg.AWS.Region, cfg.DNS.BaseDomain
+	domains := []string{"s3." + apinames.Zone(region, base), apinames.Host(region, base), "localhost", "s3.localhost"}
 	for _, name := range cfg.AWSGW.Names {
 		if _, err := netip.ParseAddr(name); err != nil && !strings.HasPrefix(name, "*") {
 			domains = append(domains, strings.ToLower(name))
@@ -41,10 +43,14 @@ func s3Domains(cfg *config.Config) []string {
 	return domains
 }
 
-// s3GuestDomains are those that guests use through VPC endpoints.
+// s3GuestDomains are those that guests use inside their VPC.
 func s3GuestDomains(cfg *config.Config) []string {
-	regional := "s3." + cfg.AWS.Region + "."
-	return []string{regional + cfg.DNS.BaseDomain, regional + "amazonaws.com", "s3.amazonaws.com"}
+	region := cfg.AWS.Region
+	domains := []string{"s3." + apinames.Zone(region, cfg.DNS.BaseDomain)}
+	for _, service := range []string{"s3." + region, "s3", "s3.dualstack." + region, "s3-" + region, "s3-external-1"} {
+		domains = append(domains, service+".amazonaws.com")
+	}
+	return domains
 }
 
 // withBuckets returns the names of a certificate for some domains and the buckets below them.

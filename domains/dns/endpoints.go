@@ -16,6 +16,8 @@ type Endpoints struct {
 	Region string
 	// Services are the names as AWS has them in its endpoints, such as "route53".
 	Services []string
+	// HTTPS are names like Services that clients use on port 443. They lead only to the gateways that have that port.
+	HTTPS []string
 	// Addrs are where this node's gateway answers, for as long as Fleet knows none. Without any there are no names.
 	Addrs []netip.Addr
 	// Fleet knows the gateways that live; required.
@@ -35,6 +37,9 @@ func (e Endpoints) RRSets(context.Context) ([]dnsapi.RRSet, bool, error) {
 	var sets []dnsapi.RRSet
 	for _, service := range e.Services {
 		sets = append(sets, e.Fleet.sets(service+"."+e.Region+"."+e.Base, dnsapi.OfGateways, e.Addrs)...)
+	}
+	for _, name := range e.HTTPS {
+		sets = append(sets, e.Fleet.sets(name+"."+e.Region+"."+e.Base, ofHTTPS, e.Addrs)...)
 	}
 	return sets, true, nil
 }

@@ -25,6 +25,9 @@ const (
 	absentAfter   = 3 * time.Second
 	// fleetTTL in seconds of addresses that may go any moment.
 	fleetTTL = 5
+	// ofHTTPS is the RRSet.Of of names that are used on port 443. A DNS server of an earlier release does not know it,
+	// and responds with the stored values.
+	ofHTTPS = "gateways.https"
 )
 
 // NameServerNames are the names of the cloud's DNS servers, absolute.
@@ -36,16 +39,23 @@ func NameServerNames(baseDomain string) []string {
 	return names
 }
 
-// presence is what a process says in its beats: where its endpoints are.
-type presence struct {
-	Version  int          `json:"version"`
+// Listeners are the addresses at which a process serves.
+type Listeners struct {
 	Gateways []netip.Addr `json:"gateways,omitzero"`
-	Servers  []netip.Addr `json:"servers,omitzero"`
+	// HTTPS are the addresses at which its gateway has port 443.
+	HTTPS   []netip.Addr `json:"https,omitzero"`
+	Servers []netip.Addr `json:"servers,omitzero"`
 }
 
-// Announce says until ctx ends that a process answers at these addresses, as a gateway and as a DNS server.
-func Announce(ctx context.Context, store heartbeat.Store, key string, gateways, servers []netip.Addr, log *slog.Logger) error {
-	value, err := json.Marshal(presence{Version: 1, Gateways: gateways, Servers: servers})
+// presence is the value of a process's heartbeats.
+type presence struct {
+	Version int `json:"version"`
+	Listeners
+}
+
+// Announce publishes the addresses of a process until ctx ends.
+func Announce(ctx context.Context, store heartbeat.Store, key string, at Listeners, log *slog.Logger) error {
+	value, err := json.Marshal(presence{Version: 1, Listeners: at})
 	if err != nil {
 		return err
 	}
@@ -62,6 +72,7 @@ type Fleet struct {
 	mu sync.Mutex
 	// Everything below is protected by mu.
 	gateways []netip.Addr
+	https    []netip.Addr
 	servers  [][]netip.Addr // of each, in the order of their keys
 	changed  chan struct{}  // closed and replaced with each change
 }
@@ -78,7 +89,7 @@ func (f *Fleet) Run(ctx context.Context) error {
 }
 
 func (f *Fleet) hear(alive map[string][]byte) {
-	var gateways, all []netip.Addr
+	var gateways, https, all []netip.Addr
 	var servers [][]netip.Addr
 	for _, key := range slices.Sorted(maps.Keys(alive)) {
 		var p presence
@@ -87,6 +98,7 @@ func (f *Fleet) hear(alive map[string][]byte) {
 			continue
 		}
 		gateways = append(gateways, p.Gateways...)
+		https = append(https, p.HTTPS...)
 		servers, all = append(servers, p.Servers), append(all, p.Servers...)
 	}
 	gateways, all = reachable(gateways), reachable(all)
@@ -96,9 +108,10 @@ func (f *Fleet) hear(alive map[string][]byte) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.gateways, f.servers = gateways, servers
+	f.https = reachable(https)
 	close(f.changed)
 	f.changed = make(chan struct{})
-	f.log.Info("endpoints that live", "gateways", gateways, "dns_servers", servers)
+	f.log.Info("endpoints that live", "gateways", gateways, "https", f.https, "dns_servers", servers)
 }
 
 // reachable leaves out the addresses that only their own node reaches, unless there are no others.
@@ -132,7 +145,10 @@ func (f *Fleet) addrs(of string) []netip.Addr {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if of == dnsapi.OfGateways {
+	if of == ofHTTPS && len(f.https) > 0 {
+		return f.https
+	}
+	if of == dnsapi.OfGateways || of == ofHTTPS { // without port 443 the names still work with the gateways' own port
 		return f.gateways
 	}
 	name, err := strconv.Atoi(strings.TrimPrefix(of, dnsapi.OfServer))

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/domains/dns/dnsapi"
 )
@@ -74,4 +75,26 @@ func TestFill(t *testing.T) {
 	assert.Equal(t, "x A - 192.0.2.50 -\nsts A - 192.0.2.1 -\nsts AAAA - 2001:db8::1 -\nns2 A - 192.0.2.12 -\nlater A - 192.0.2.9 -", show(f.Fill(zone)))
 	assert.Equal(t, before, show(zone))
 	assert.Equal(t, before, show(fleetOf().Fill(zone)), "nobody known")
+}
+
+func TestEndpoints_HTTPSNamesLeadToGatewaysWithPort443(t *testing.T) {
+	fleet := fleetOf("192.0.2.1", "192.0.2.2")
+	e := Endpoints{Base: "cloud.example", Region: "r", Services: []string{"sts"}, HTTPS: []string{"api"}, Fleet: fleet}
+	values := func() (sts, api []string) {
+		sets, _, err := e.RRSets(t.Context())
+		require.NoError(t, err)
+		require.Len(t, sets, 2)
+		return sets[0].Values, sets[1].Values
+	}
+	sts, api := values()
+	assert.Equal(t, sts, api, "no gateway has port 443")
+
+	fleet.hear(map[string][]byte{
+		"live.n1.daemon": []byte(`{"version":1,"gateways":["192.0.2.1"]}`),
+		"live.n2.daemon": []byte(`{"version":1,"gateways":["192.0.2.2"],"https":["192.0.2.22"]}`),
+		"live.n3.daemon": []byte(`{"version":1,"gateways":["127.0.0.1"],"https":["127.0.0.1"]}`),
+	})
+	sts, api = values()
+	assert.Equal(t, []string{"192.0.2.1", "192.0.2.2"}, sts)
+	assert.Equal(t, []string{"192.0.2.22"}, api)
 }

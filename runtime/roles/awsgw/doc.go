@@ -17,6 +17,8 @@
 // On every address but loopback the gateway speaks TLS 1.3, with certificates that it makes itself, in memory, from the authority in
 // Options.CA: one for each address that clients connect to, anew a month before it ends. Plain HTTP is answered 400.
 //
+// Options.HTTPS adds port 443, for the cloud's names, with TLS on loopback too (https.go).
+//
 // An Expect header other than 100-continue is ignored, as S3 does (expect.go). After a chunked request, such a header
 // on the same connection still gets net/http's 417.
 //

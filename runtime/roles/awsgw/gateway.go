@@ -51,6 +51,9 @@ type Options struct {
 	Node string
 	// Listen is the address, "host:port", from awsgw.listen; required. Port 0 takes a free one.
 	Listen string
+	// HTTPS is a second address, "host:port", that always speaks TLS; "" for none. The gateway runs without it if it
+	// cannot be opened.
+	HTTPS string
 	// CA certifies the gateway to its clients where it speaks HTTPS: on every address but loopback. Required.
 	CA *pki.CA
 	// Names are the host names and addresses under which clients reach it, besides the address that they connect to.
@@ -134,6 +137,7 @@ type Gateway struct {
 	mu       sync.Mutex
 	listener net.Listener // open and not yet taken by Run
 	addr     net.Addr     // of the last listener
+	https    httpsPort
 }
 
 // New makes a Gateway. It reads or makes the gateway's key file and does no other I/O.
@@ -237,6 +241,7 @@ func (g *Gateway) listenLocked(ctx context.Context) error {
 		return fmt.Errorf("awsgw.listen = %q: %w", g.opts.Listen, err)
 	}
 	g.listener, g.addr = listener, listener.Addr()
+	g.https = openHTTPS(ctx, g.opts.HTTPS, g.addr)
 	return nil
 }
 
@@ -299,13 +304,13 @@ func (g *Gateway) Run(ctx context.Context) error {
 
 func (g *Gateway) serve(ctx context.Context, listener net.Listener) error {
 	server := g.server()
-	served := make(chan error, 3)
+	served := make(chan error, 4)
 	addr := listener.Addr()
 	listener = g.room.Listener(listener)
 	if secure(addr) {
 		listener = newCertificates(g.opts.CA, g.opts.Node, g.opts.Names).listener(listener)
 	}
-	listeners := []net.Listener{listener}
+	listeners := append([]net.Listener{listener}, g.takeHTTPS()...)
 	if g.opts.Endpoint != nil {
 		for _, https := range []bool{false, true} {
 			endpoints, err := g.listenEndpoints(ctx, https)

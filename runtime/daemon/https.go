@@ -1,0 +1,57 @@
+package daemon
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"net/netip"
+
+	"github.com/mulgadc/spinifex/domains/eks/issuer"
+	"github.com/mulgadc/spinifex/foundation/apinames"
+	"github.com/mulgadc/spinifex/foundation/config"
+)
+
+// httpsLabels are the names below REGION.BASE_DOMAIN that clients use on port 443: the API with its buckets and
+// account ids, the registries, and the issuer of the Kubernetes clusters.
+func httpsLabels() []string {
+	const api = apinames.Label
+	// SDKs add the prefixes for Cloud Map's DiscoverInstances and for the live tail of logs.
+	return []string{api, "*." + api, "data-" + api, "stream-" + api, "*.dkr.ecr", issuer.Label}
+}
+
+// httpsAddrs returns the address at which others reach port 443 of this gateway, and logs why there is none.
+func (p *process) httpsAddrs(ctx context.Context) []netip.Addr {
+	at, err := p.domains.gateway.HTTPS()
+	if err != nil {
+		level := slog.LevelWarn
+		if p.cfg.AWSGW.HTTPSAddress == config.HTTPSAuto { // normal for an unprivileged user or a second cloud
+			level = slog.LevelInfo
+		}
+		p.log.Log(ctx, level, "cannot listen on port 443; the cloud's names do not lead to this gateway", "error", err)
+	}
+	switch {
+	case !at.IsValid():
+		return nil
+	case at.Addr().IsUnspecified():
+		return []netip.Addr{primaryAddr()}
+	}
+	return []netip.Addr{at.Addr()}
+}
+
+// primaryAddr returns the source address of the host's default route, or else its first routable address.
+func primaryAddr() netip.Addr {
+	// Connecting a UDP socket only looks up the route; nothing is sent.
+	conn, err := net.DialUDP("udp4", nil, &net.UDPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 9})
+	if err == nil {
+		defer conn.Close()
+		return conn.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
+	}
+	addrs, _ := net.InterfaceAddrs() // without them, loopback remains
+	for _, addr := range addrs {
+		prefix, err := netip.ParsePrefix(addr.String())
+		if err == nil && prefix.Addr().IsGlobalUnicast() {
+			return prefix.Addr()
+		}
+	}
+	return netip.AddrFrom4([4]byte{127, 0, 0, 1})
+}

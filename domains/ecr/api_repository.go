@@ -9,21 +9,14 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ecr"
-	"github.com/mulgadc/spinifex/foundation/aws/hosted"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/state/btree"
 )
 
-// registryHost is the gateway as the caller has reached it, so it needs no further name or certificate.
-func registryHost(ctx context.Context) string {
-	_, host, _ := strings.Cut(hosted.CallerOf(ctx).URL, "://")
-	return host
-}
-
 func (s *Service) view(ctx context.Context, r *repository) *api.Repository {
 	out := &api.Repository{
 		RegistryId: &r.Account, RepositoryName: &r.Name, RepositoryArn: new(s.arn(r)), CreatedAt: &r.Created,
-		RepositoryUri: new(registryHost(ctx) + "/" + r.Account + "/" + r.Name), ImageTagMutability: &r.Mutability,
+		RepositoryUri: new(s.repositoryURI(ctx, r)), ImageTagMutability: &r.Mutability,
 		EncryptionConfiguration:    &api.EncryptionConfiguration{EncryptionType: new(api.EncryptionTypeAes256)},
 		ImageScanningConfiguration: &api.ImageScanningConfiguration{ScanOnPush: new(false)},
 	}
@@ -65,7 +58,7 @@ func (s *Service) CreateRepository(ctx context.Context, call *aws.Call,
 		return nil, invalid("scanOnPush must be false: this cloud does not scan images.")
 	}
 	r := &repository{ID: rand.Text()[:16], Account: call.Account, Name: *in.RepositoryName, Created: time.Now().UTC(),
-		Host: registryHost(ctx)}
+		Host: gatewayHost(ctx)}
 	err := cmp.Or(r.setMutability(in.ImageTagMutability, in.ImageTagMutabilityExclusionFilters), r.retag(in.Tags, nil))
 	if err != nil {
 		return nil, err

@@ -55,14 +55,20 @@ func unauthorized(message string) error {
 }
 
 // GetAuthorizationToken returns the login for registry clients. It is good for all accounts' registries.
-func (s *Service) GetAuthorizationToken(ctx context.Context, _ *aws.Call,
+func (s *Service) GetAuthorizationToken(ctx context.Context, call *aws.Call,
 	in *api.GetAuthorizationTokenRequest) (*api.GetAuthorizationTokenResponse, error) {
 	caller, expires := hosted.CallerOf(ctx), time.Now().Add(loginTime).UTC()
 	password, err := s.sealToken(loginToken, token{Expires: expires, Key: caller.Key})
 	out := &api.GetAuthorizationTokenResponse{}
-	for range max(1, len(in.RegistryIds)) {
-		out.AuthorizationData = append(out.AuthorizationData, api.AuthorizationData{ExpiresAt: &expires, ProxyEndpoint: &caller.URL,
-			AuthorizationToken: new(base64.StdEncoding.EncodeToString([]byte(loginUser + ":" + password)))})
+	accounts := in.RegistryIds
+	if len(accounts) == 0 {
+		accounts = []string{call.Account}
+	}
+	for _, account := range accounts {
+		out.AuthorizationData = append(out.AuthorizationData, api.AuthorizationData{
+			ExpiresAt: &expires, ProxyEndpoint: new(s.registryURL(ctx, account)),
+			AuthorizationToken: new(base64.StdEncoding.EncodeToString([]byte(loginUser + ":" + password))),
+		})
 	}
 	return out, err
 }

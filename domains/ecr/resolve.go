@@ -31,7 +31,7 @@ func (s *Service) Resolve(ctx context.Context, caller, reference string, may aws
 	path, digest, _ := strings.Cut(path, "@")
 	path, tag, _ := strings.Cut(path, ":")
 	account, name := splitPath(path)
-	if inHost, ok := strings.CutSuffix(host, ".dkr.ecr."+s.host.Region+".amazonaws.com"); ok && aws.IsAccount(inHost) {
+	if inHost, ok := s.registryAccount(host); ok {
 		account, name = inHost, path
 	}
 	r, err := s.repository(ctx, cmp.Or(account, caller), name)

@@ -22,9 +22,11 @@ func newEnv(a *app) *cobra.Command {
 AWS CLI the endpoint on each command line. The CLI needs that: releases before 2.13 do not know AWS_ENDPOINT_URL, and all
 of version 1 call Amazon without it for rds, sqs, emr, docdb, neptune and health.
 
+After "spinifex host setup" the endpoint is the cloud's API name, which Terraform needs for S3 buckets.
+
 The keys are those of the administrator of the cloud's first account. They are in files, and not printed.`,
 		Example: `  eval "$(spinifex env)"`,
-		RunE: func(*cobra.Command, []string) error {
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			function, err := awsFunction(shell)
 			if err != nil {
 				return err
@@ -33,6 +35,7 @@ The keys are those of the administrator of the cloud's first account. They are i
 			if err != nil {
 				return err
 			}
+			client = a.withCloudNames(cmd.Context(), client)
 			return a.print(client.Settings(), func(w io.Writer) { fmt.Fprint(w, client.Exports(), function) })
 		},
 	}

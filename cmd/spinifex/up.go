@@ -14,6 +14,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/telemetry"
 	"github.com/mulgadc/spinifex/runtime/daemon"
+	"github.com/mulgadc/spinifex/runtime/hostsetup"
 	"github.com/mulgadc/spinifex/runtime/node"
 	"github.com/mulgadc/spinifex/runtime/roles/awsgw"
 )
@@ -43,6 +44,9 @@ On a terminal only warnings and errors are shown, and the log goes to spinifex.l
 				if err := share(info.Client, group); err != nil {
 					log.Warn("the settings for AWS clients are not shared", "group", group, "error", err)
 				}
+				if !hostIsSetUp() {
+					log.Info("this host is not set up to resolve the cloud's names", "run", a.hostSetupCommand(cfg))
+				}
 				if a.printSettings(info); brief {
 					a.welcome(cfg, info, file.path)
 				}
@@ -69,8 +73,8 @@ func share(client awsgw.ClientConfig, name string) error {
 	return client.Share(awsgw.SharedDir, gid)
 }
 
-// welcome tells a person what runs and what to try.
-func (a *app) welcome(cfg *config.Config, info daemon.Info, logPath string) {
+// nodeFlags returns the flags with which another command finds the same node.
+func (a *app) nodeFlags() string {
 	flags := ""
 	if a.configFile != "" {
 		flags += " --config " + strconv.Quote(a.configFile)
@@ -78,6 +82,16 @@ func (a *app) welcome(cfg *config.Config, info daemon.Info, logPath string) {
 	if a.dataDir != "" {
 		flags += " --data-dir " + strconv.Quote(a.dataDir)
 	}
+	return flags
+}
+
+func hostIsSetUp() bool {
+	_, err := hostsetup.Local().Record()
+	return err == nil
+}
+
+// welcome tells a person what runs and what to try.
+func (a *app) welcome(cfg *config.Config, info daemon.Info, logPath string) {
 	fmt.Fprintf(a.stderr, `
 Spinifex is ready. Ctrl-C stops it.
   AWS APIs  %[1]s (%[2]s)
@@ -89,7 +103,11 @@ In another terminal:
   eval "$(%[5]s env%[6]s)"
   aws s3 mb s3://first-bucket
   %[5]s console%[6]s
-`, info.Client.Endpoint, cfg.AWS.Region, cfg.DNS.Listen, logPath, os.Args[0], flags)
+`, info.Client.Endpoint, cfg.AWS.Region, cfg.DNS.Listen, logPath, os.Args[0], a.nodeFlags())
+	if !hostIsSetUp() {
+		fmt.Fprintf(a.stderr, "\nFor Terraform, and to use the cloud's names and links on this host, run once:\n  %s\n",
+			a.hostSetupCommand(cfg))
+	}
 	if !a.host.Root {
 		fmt.Fprintln(a.stderr, "\nInstances, tasks, load balancers and databases need a node that root runs.")
 	}

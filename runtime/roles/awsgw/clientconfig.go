@@ -25,7 +25,7 @@ type ClientCredentials struct {
 	Region                       string
 	// Endpoint is the gateway's URL.
 	Endpoint string
-	// CA is the certificate (PEM) that a client is to trust, where Endpoint is one of HTTPS.
+	// CA is the certificate (PEM) that a client is to trust over HTTPS.
 	CA []byte
 }
 
@@ -35,7 +35,12 @@ type ClientConfig struct {
 	Profile                     string
 	Endpoint                    string
 	CAFile                      string // "" where Endpoint needs none
+	// NoProxy is the list of proxy exceptions to set; "" sets none.
+	NoProxy string
 }
+
+// CAPath returns the file with the gateway's CA, whether or not Endpoint needs it.
+func (c ClientConfig) CAPath() string { return filepath.Join(filepath.Dir(c.ConfigFile), "ca.pem") }
 
 // WriteClientConfig writes the files config and credentials in dir, for an AWS client, and ca.pem for HTTPS, each
 // whole and private to its owner, over what was there.
@@ -56,7 +61,9 @@ func WriteClientConfig(dir string, c ClientCredentials) (ClientConfig, error) {
 	}
 	if files.CAFile != "" {
 		config += "ca_bundle = " + files.CAFile + "\n"
-		texts[files.CAFile] = string(c.CA)
+	}
+	if len(c.CA) > 0 {
+		texts[files.CAPath()] = string(c.CA)
 	}
 	texts[files.ConfigFile] = config
 	for path, text := range texts {
@@ -72,7 +79,7 @@ func clientConfig(dir, endpoint string) ClientConfig {
 		ConfigFile: filepath.Join(dir, "config"), CredentialsFile: filepath.Join(dir, "credentials"), Profile: Profile, Endpoint: endpoint,
 	}
 	if strings.HasPrefix(endpoint, "https:") {
-		c.CAFile = filepath.Join(dir, "ca.pem")
+		c.CAFile = c.CAPath()
 	}
 	return c
 }
@@ -111,6 +118,9 @@ func (c ClientConfig) Variables() [][2]string {
 	}
 	if c.CAFile != "" { // for clients that do not read ca_bundle
 		variables = append(variables, [2]string{"AWS_CA_BUNDLE", c.CAFile})
+	}
+	if c.NoProxy != "" {
+		variables = append(variables, [2]string{"NO_PROXY", c.NoProxy}, [2]string{"no_proxy", c.NoProxy})
 	}
 	return variables
 }

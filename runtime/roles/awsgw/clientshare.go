@@ -15,10 +15,7 @@ func (c ClientConfig) Share(dir string, gid int) error {
 	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700)); err != nil {
 		return err
 	}
-	for _, file := range []string{c.ConfigFile, c.CredentialsFile, c.CAFile} {
-		if file == "" {
-			continue
-		}
+	for _, file := range []string{c.ConfigFile, c.CredentialsFile, c.CAPath()} {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			return err

@@ -94,7 +94,7 @@ Exit status: 0 done, 1 it failed, 2 the command line or the configuration is wro
 		commands []*cobra.Command
 	}{
 		{"Run a node, or one of its roles:", []*cobra.Command{newUp(a), newDaemon(a), newAWSGW(a), newDNS(a), newVPCD(a), newAgent(a)}},
-		{"Look after accounts and their clients:", []*cobra.Command{newAccount(a), newQuota(a), newAudit(a), newEnv(a), newConsole(a), newCA(a)}},
+		{"Look after accounts and their clients:", []*cobra.Command{newAccount(a), newQuota(a), newAudit(a), newEnv(a), newHost(a), newConsole(a), newCA(a)}},
 		{"Look after machines and storage:", []*cobra.Command{newMachines(a), newImages(a), newObjects(a), newGC(a)}},
 		{"Serve models:", []*cobra.Command{newModels(a), newModelUsage(a)}},
 		{"Look after the cloud:", []*cobra.Command{newDoctor(a), newCluster(a), newNode(a), newLocks(a), newBucket(a), newNetwork(a), newBackup(a), newRestore(a)}},

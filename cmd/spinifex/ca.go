@@ -8,27 +8,50 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/runtime/daemon"
 )
 
 func newCA(a *app) *cobra.Command {
-	return &cobra.Command{
-		Use: "ca", Short: "Print the certificate that AWS clients trust where the gateway speaks HTTPS", Args: cobra.NoArgs,
-		Long: `Print the certificate of the authority that certifies the gateways, as PEM. AWS clients on other machines trust it when
-AWS_CA_BUNDLE, or ca_bundle in their configuration, is a file with it. It is the same on every node, and no secret.`,
+	var constrained, acm bool
+	cmd := &cobra.Command{
+		Use: "ca", Short: "Print the CA certificate of the gateways, or of Certificate Manager", Args: cobra.NoArgs,
+		Long: `Print the certificate of the CA that certifies the gateways, as PEM. AWS clients on other machines trust it
+when AWS_CA_BUNDLE, or ca_bundle in their configuration, is a file with it. It is the same on every node, and no secret.
+
+Certificates that accounts request for their load balancers come from a second CA, which --acm prints. Any account
+can get a certificate for any name from it, so give it to single clients and not to a system's trust store.`,
+		Example: "  spinifex ca --acm > acm.pem\n  curl --cacert acm.pem https://www.example.com",
 		RunE: func(*cobra.Command, []string) error {
 			cfg, err := a.load()
 			if err != nil {
 				return err
 			}
-			certificate, err := daemon.APICertificate(cfg)
-			if errors.Is(err, fs.ErrNotExist) {
-				err = fmt.Errorf("no cloud has run in %s yet: start spinifex up, or name another place with --data-dir", cfg.Node.DataDir)
+			read := daemon.APICertificate
+			switch {
+			case constrained:
+				read = daemon.ConstrainedCertificate
+			case acm:
+				read = daemon.ACMCertificate
 			}
+			certificate, err := read(cfg)
 			if err != nil {
-				return failed(err)
+				return caFailure(cfg, err)
 			}
 			return a.print(map[string]string{"certificate": string(certificate)}, func(w io.Writer) { _, _ = w.Write(certificate) })
 		},
 	}
+	cmd.Flags().BoolVar(&constrained, "constrained", false,
+		"print the form that is valid only for the cloud's own domain, for browsers and system trust stores")
+	cmd.Flags().BoolVar(&acm, "acm", false, "print the CA of the certificates that Certificate Manager issues")
+	cmd.MarkFlagsMutuallyExclusive("constrained", "acm")
+	return cmd
+}
+
+func caFailure(cfg *config.Config, err error) error {
+	if errors.Is(err, fs.ErrNotExist) {
+		err = fmt.Errorf("no cloud has run in %s yet: start spinifex up, or name another place with --data-dir",
+			cfg.Node.DataDir)
+	}
+	return failed(err)
 }

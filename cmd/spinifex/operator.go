@@ -28,6 +28,8 @@ func onlyLooks(command string) bool {
 		"locks doctor", "locks ls", "locks show", "locks watch", "man", "network flows", "network hosts", "network trace",
 		"images ls", "objects status", "quota ls", "quota requests", "version",
 		"console", // the gateway audits it
+
+		"host check", "host setup", "host undo", // they change the host, not the cloud
 	}, command)
 }
 

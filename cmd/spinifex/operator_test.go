@@ -49,6 +49,7 @@ func TestEveryCommandThatChangesSomethingIsAudited(t *testing.T) {
 		"account list", "audit", "awsgw", "bucket audit", "ca", "cluster nats-accounts", "cluster status", "daemon", "doctor", "env",
 		"locks doctor", "locks ls", "locks show", "locks watch", "man", "network flows", "network hosts", "network trace",
 		"quota ls", "quota requests", "up", "version", "vpcd", "console",
+		"host check", "host setup", "host undo",
 	}, looks)
 }
 

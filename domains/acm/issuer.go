@@ -20,7 +20,6 @@ import (
 	"github.com/mulgadc/spinifex/domains/acm/acmapi"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/acm"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/controller"
-	"github.com/mulgadc/spinifex/foundation/pki"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
@@ -118,14 +117,8 @@ func (s *Service) issue(ctx context.Context, fence *kvstore.Fence, c *certificat
 	return err
 }
 
-// sign uses an authority of its own, not the gateways': any account can host a zone of any name, and must not get a
-// certificate by it that the API's clients trust.
 func (s *Service) sign(c *certificate, now time.Time) (pair tls.Certificate, err error) {
-	secret, err := s.host.Sealer.Derive("acm certificate authority")
-	if err != nil {
-		return pair, err
-	}
-	authority, err := pki.DeriveCA("Spinifex certificates "+s.host.Sealer.KeyID(), secret)
+	authority, err := Authority(s.host.Sealer)
 	if err != nil {
 		return pair, err
 	}

@@ -36,6 +36,8 @@ type Config struct {
 	}
 	AWSGW struct {
 		Listen string
+		// HTTPSAddress is where the gateway also listens on port 443: HTTPSAuto, HTTPSOff or an IP address.
+		HTTPSAddress string
 		// Names are further host names and addresses for the certificate.
 		Names []string
 		// AccountRate is how many calls a second each account may make to one gateway, ActionRate how

@@ -59,6 +59,7 @@ func nodeSettings() []setting {
 			return setPath(&c.Node.SealingKey, v)
 		}},
 		{key: "awsgw.listen", def: "127.0.0.1:9999", set: func(c *Config, v string) error { return setListen(&c.AWSGW.Listen, v) }},
+		{key: "awsgw.https_address", def: HTTPSAuto, set: setHTTPSAddress},
 		{key: "awsgw.names", set: setNames},
 		{key: "awsgw.account_rate", def: "0", number: true, set: func(c *Config, v string) error { return setRate(&c.AWSGW.AccountRate, v) }},
 		{key: "awsgw.action_rate", def: "0", number: true, set: func(c *Config, v string) error { return setRate(&c.AWSGW.ActionRate, v) }},

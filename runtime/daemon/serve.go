@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -177,20 +176,21 @@ func (p *process) startGateway(ctx context.Context) error {
 
 // startAnnouncing has the cloud's names lead to this process's gateway and DNS server.
 func (p *process) startAnnouncing(ctx context.Context) {
-	var gateways, servers []netip.Addr
+	var at dns.Listeners
 	if p.domains.gateway != nil {
-		gateways = listenAddrs(p.cfg.AWSGW.Listen)
+		at.Gateways = listenAddrs(p.cfg.AWSGW.Listen)
+		at.HTTPS = p.httpsAddrs(ctx)
 	}
 	if p.domains.dnsServer != nil {
-		servers = listenAddrs(p.cfg.DNS.Listen)
+		at.Servers = listenAddrs(p.cfg.DNS.Listen)
 	}
-	if len(gateways)+len(servers) == 0 {
+	if len(at.Gateways)+len(at.HTTPS)+len(at.Servers) == 0 {
 		return
 	}
 	_, role, _ := strings.Cut(p.name, "/")
 	g := p.newGroup(ctx, "take the endpoints out of the cloud's names", 5*time.Second)
 	g.run("dns.announce", func(ctx context.Context) error {
-		return dns.Announce(ctx, p.domains.dnsServers, dnsapi.LiveKey(p.cfg.Node.Name, role), gateways, servers, p.log)
+		return dns.Announce(ctx, p.domains.dnsServers, dnsapi.LiveKey(p.cfg.Node.Name, role), at, p.log)
 	})
 }
 

@@ -19,7 +19,6 @@ import (
 	"github.com/mulgadc/spinifex/domains/ecr"
 	"github.com/mulgadc/spinifex/domains/ecs"
 	"github.com/mulgadc/spinifex/domains/eks"
-	"github.com/mulgadc/spinifex/domains/eks/issuer"
 	"github.com/mulgadc/spinifex/domains/iam"
 	"github.com/mulgadc/spinifex/domains/logs"
 	"github.com/mulgadc/spinifex/domains/machines"
@@ -237,7 +236,8 @@ func (p *process) newDNS(host domainapi.Host, names []dnsapi.Source) (*dns.Servi
 		Host: host, Zones: p.domains.zones, NameServers: servers, Fleet: p.domains.fleet,
 		Sources: append([]dnsapi.Source{dns.Endpoints{
 			Fleet: p.domains.fleet, Base: host.BaseDomain, Region: host.Region, Addrs: listenAddrs(p.cfg.AWSGW.Listen),
-			Services: append(serviceNames(), issuer.Label, "*.s3"), // buckets, in virtual-host style
+			Services: append(serviceNames(), "*.s3"), // buckets, in virtual-host style
+			HTTPS:    httpsLabels(),
 		}}, names...),
 	})
 }
@@ -331,7 +331,7 @@ func (p *process) wireGateway(ctx context.Context) (domainapi.Domains, error) {
 	p.domains.gateway, err = awsgw.New(awsgw.Options{
 		Node: p.cfg.Node.Name, Listen: p.cfg.AWSGW.Listen, CA: p.domains.apiCA, Names: apiNames(p.cfg), EndpointNames: endpointNames(p.cfg), DataDir: p.cfg.Node.DataDir, Region: p.cfg.AWS.Region,
 		Conn: p.conn, Here: &p.here, Admit: func(next awsingress.Dispatcher) awsingress.Dispatcher { return quotas.Gate(next) },
-		Audit: p.audit.Append, Endpoint: p.endpoint,
+		Audit: p.audit.Append, Endpoint: p.endpoint, HTTPS: p.cfg.HTTPSListen(),
 		Nodes: p.domains.nodes, Lookup: directory.SigningKey, Authorize: directory.Authorize, Sees: directory.Ready,
 		Operations: served.Operations, Mounts: served.Mounts, BodyLimits: served.BodyLimits,
 		S3: p.s3Options(host), AuditData: p.cfg.AWSGW.Audit == config.AuditData,

@@ -72,7 +72,7 @@ func (m *Mirror) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // locate returns a repository as ACCOUNT/NAME. A gateway has many names, so it goes by the account in the reference.
 func locate(region, host, name string) (repository string, ours bool) {
-	if account, ok := strings.CutSuffix(host, ".dkr.ecr."+region+".amazonaws.com"); ok {
+	if account, _, ok := strings.Cut(host, ".dkr.ecr."+region+"."); ok { // below Amazon's domain or the cloud's
 		return account + "/" + name, aws.IsAccount(account)
 	}
 	account, _, ok := strings.Cut(name, "/")

@@ -39,6 +39,7 @@ func TestOnlyPullsFromTheCloudGetTheNodesLogin(t *testing.T) {
 	const own, served = "cloud.test:9999/123456789012/web", "200 /v2/123456789012/web/manifests/latest Basic login-"
 	for image, want := range map[string]string{
 		own: served + "1", "123456789012.dkr.ecr.us-east-1.amazonaws.com/web": served + "1",
+		"123456789012.dkr.ecr.us-east-1.cloud.test/web":    served + "1",
 		"123456789012.dkr.ecr.eu-west-1.amazonaws.com/web": "404", "docker.io/123456789012/web": "404",
 		"other.test/kubernetes/pause": "404", "localhost/kubernetes/pause": `200 {"schemaVersion":2`,
 	} {

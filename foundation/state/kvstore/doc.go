@@ -1,51 +1,57 @@
-// Package kvstore keeps the platform's records in JetStream KV buckets: buckets that are opened at
-// first use, typed stores, watches, writes guarded by a lease, and the one bucket that all locks
-// and elections live in.
+// Package kvstore stores records in NATS JetStream key-value buckets. It adds what a control plane needs on top of
+// the NATS client: consistent reads, typed JSON records, watches, and writes that are fenced by a lease.
+//
+//   - A [Bucket] stores bytes. [Open] returns one for records, and [OpenSyncBucket] the one for the locks of package
+//     kvsync.
+//   - A [Store] keeps JSON records of one type in a Bucket, and updates them by compare-and-swap.
+//   - A [Fence] writes to a Bucket on behalf of a lease holder.
 //
 // # Buckets
 //
-// Open and OpenSyncBucket do no I/O. The first operation opens the bucket, once for all callers
-// that wait; each of them stops waiting when its ctx ends. A bucket that does not exist is created
-// then; one that was open and is gone is never created again by itself (WithRecreate is for what
-// can be computed anew): an empty store must not pass for the one that held the records.
+// Open and OpenSyncBucket do no I/O. The first operation opens the bucket, and creates it if necessary. Concurrent
+// callers share that attempt, and each stops waiting when its context ends. Pass [WithSize] to declare the number of
+// servers, which decides the number of replicas.
 //
-// Keys are dot-separated tokens that begin with the account; free-form names become one token with
-// EscapeToken. Keys that begin with "_" are this package's: the schema version (_version), fences
-// (_fence.<lease key>) and their witnesses (_witness.<lease key>), barriers (_barrier). Lists and watches leave them out.
+// A bucket that disappears after it was opened is not re-created, so that an empty store is never mistaken for the
+// real one. Use [WithRecreate] for data that can be recomputed.
+//
+// Keys are dot-separated tokens, and in Spinifex they start with the account. [EscapeToken] turns any name into one
+// token. Keys that start with "_" are reserved and are hidden from lists and watches: the schema version (_version),
+// fences (_fence.<lease key>), their witnesses (_witness.<lease key>) and barriers (_barrier).
 //
 // # Reads
 //
-// Get and List are answered by the leader of the stream. A list is complete or an error, so that
-// what it does not show may be pruned. A watch may be behind; it wakes loops, it decides nothing.
+// Get and List read from the stream's leader. A list is either complete or an error, so it is safe to prune what it
+// does not contain. A watch can lag: use it to wake a loop, not to make a decision.
 //
 // # Deleted keys
 //
-// A delete leaves a marker, which followers receive. It stays until Bucket.RetireMarkers replaces it with one that
-// expires (ADR 0022). After a break, a follower may therefore hear nothing of a deleted key: it is just missing from
-// the entries before Change.Ready.
+// A delete leaves a marker, which followers receive. [Bucket.RetireMarkers] replaces markers with ones that expire.
+// A follower that reconnects may therefore get no event for a deleted key; the key is simply missing from the entries
+// that precede Change.Ready.
 //
 // Retiring markers also moves live entries to the end of the stream. A moved entry keeps its value and Entry.Created,
-// and a conditional write that expects its earlier revision still succeeds. But Entry.Rev changes, and followers
-// receive the entry again: compare revisions with Entry.UnchangedSince or Entry.WriteRev.
+// and a conditional write that expects its earlier revision still succeeds. But Entry.Rev changes and followers
+// receive the entry again, so compare revisions with [Entry.UnchangedSince] or Entry.WriteRev.
 //
-// # Guarded writes
+// # Fenced writes
 //
-// A lease protects nobody from a leader that was paused. Bucket.Fence stamps the bucket with the
-// generation of an acquisition; every write through the Fence then carries the condition that the
-// stamp is still the last one, so that the store refuses a deposed leader's late write in the same
-// round trip. A leader reads what it will write from after it has its Fence. Keys that are written
-// under a fence are written by nobody else, or by revision (Fence.Update, Fence.DeleteAt).
+// A lease alone cannot stop a leader that was paused from writing late. [Bucket.Fence] stamps the bucket with the
+// generation of the lease. Every write through the Fence is conditional on that stamp still being the latest, so the
+// server rejects a deposed leader's write in the same round trip.
+//
+// Get the Fence first, then read the state that you will act on. A fenced key must have no other writers, unless the
+// leader writes it by revision, with [Fence.Update] or [Fence.DeleteAt].
 //
 // # Clients in other accounts
 //
-// A client that is not trusted with all buckets is in a NATS account of its own, which imports what it needs (Reads,
-// Deliveries). A Broker makes the streams and begins the watches of such clients.
+// A client that may use only some buckets runs in its own NATS account, which imports the subjects that it needs
+// (Reads, Deliveries). A [Broker] creates streams and starts watches for such clients.
 //
 // # Errors
 //
-// ErrNotFound, ErrConflict and ErrFenced also match kvsync's ErrNotFound, ErrRevisionMismatch and
-// ErrLost. A store that cannot be asked is kvsync.ErrUnavailable, a write whose fate is not known
-// kvsync.ErrUnknownOutcome, a stream that is gone or went back in time kvsync.ErrStoreRegressed.
-// What is none of these is permanent: clustersize.ErrUndeclared, ErrServerTooOld, ErrNewerVersion,
-// ErrUnfit, ErrTooLarge, a bad key.
+// [ErrNotFound], [ErrConflict] and [ErrFenced] also match kvsync's ErrNotFound, ErrRevisionMismatch and ErrLost. An
+// unreachable store is kvsync.ErrUnavailable, a write without a response is kvsync.ErrUnknownOutcome, and a stream
+// that is missing or was rolled back is kvsync.ErrStoreRegressed. Other errors are permanent:
+// clustersize.ErrUndeclared, [ErrServerTooOld], [ErrNewerVersion], [ErrUnfit], [ErrTooLarge] and invalid keys.
 package kvstore

@@ -1,47 +1,49 @@
-// Package kvsync is ownership of keys over a compare-and-swap store, in the manner of the standard
-// library's sync: claims, leases and elections that many processes on many hosts agree about. It needs
-// nothing but the standard library and a KVStore.
+// Package kvsync provides distributed locks, leases and leader election on a compare-and-swap store. It depends only
+// on the standard library. Package natskv implements its [KVStore] on NATS JetStream, and package kvsynctest
+// implements it in memory for tests.
 //
-// # Which one
+// # Choosing a primitive
 //
-//   - Claim: held until it is unlocked, like a sync.Mutex that outlives its process. For what must
-//     not be taken away by the passing of time.
-//   - Lease: held while its process renews it. For work that another process must take over.
-//   - RunElection: a lease kept by campaigning, with a worker that starts and stops with it.
-//   - LeaseGroup, ClaimGroup: one per name, for per-resource locks. A process renews one session for
-//     all the members of a LeaseGroup that it holds, be they ten or ten thousand.
+//   - A [Lease] is held for as long as its process renews it. Use it for work that another process must take over
+//     after a crash.
+//   - [RunElection] campaigns for a lease and runs a function while it is held.
+//   - A [Claim] is held until it is unlocked, even if its process dies. Use it for a resource that must never change
+//     owner just because time has passed.
+//   - [LeaseGroup] and [ClaimGroup] provide one lock per name. A process renews a single session for all the members
+//     of a LeaseGroup that it holds, so ten thousand cost as many renewals as one.
 //
-// # A lease in use
+// # Using a lease
 //
-//	l := kvsync.NewLease(store, "dns.reconcile", "node1/daemon", 20*time.Second)
-//	tok, err := l.TryLock(ctx)
+//	lease := kvsync.NewLease(store, "dns.reconcile", "node1/daemon", 20*time.Second)
+//	token, err := lease.TryLock(ctx)
 //	var held *kvsync.HeldError
 //	switch {
 //	case errors.As(err, &held):
-//		return nil // somebody else's: held.Current names the holder
+//		return nil // another process has it; held.Current names the holder
 //	case err != nil:
-//		return err // the store cannot be asked: try again later
+//		return err // the store is unavailable; retry later
 //	}
-//	defer l.Unlock(ctx, tok)
-//	work(l.Context(ctx))        // its context ends with cause ErrLost when the lease is lost
+//	defer lease.Unlock(ctx, token)
+//	work(lease.Context(ctx)) // cancelled with cause ErrLost if the lease is lost
 //
-// # Time
+// # Timing
 //
-// Only T, the time to live, is chosen. The holder renews R = T/6 after the send of its last landed
-// write and believes for V = 2T/3 after it, by the largest of its clocks: a process that was stopped or
-// suspended does not answer Held past its deadline. A contender takes over only a record that it has
-// itself seen unchanged for T on its own monotonic clock. Clocks of different hosts are never compared;
-// their rates may differ by less than T/V = 1.5.
+// The only parameter is the time to live, T. The holder renews T/6 after sending its last successful write, and
+// considers the lease valid for 2T/3 after that send. It checks the deadline against whichever of its clocks has
+// advanced most, so Held is false after a long pause or a suspend.
 //
-// # Writes have three outcomes
+// A contender takes over only a record that it has itself seen unchanged for T on its monotonic clock. Clocks of
+// different hosts are never compared. Their rates must differ by less than a factor of 1.5.
 //
-// A write lands, is refused, or stays unknown: then its nonce is looked for at the store's leader, and
-// a late landing is adopted, deleted, or made impossible by a newer write. A grant is always a landed
-// compare-and-swap, never a read.
+// # Lost responses
 //
-// # What it does not protect from
+// A write can succeed, be rejected, or get no response. In the last case the package looks for the write's nonce at
+// the store's leader. A write that is applied late is adopted, deleted, or made impossible by a newer write. Only a
+// successful compare-and-swap grants a lock; a read never does.
 //
-// A holder may be paused between its last check and its write. Token.Generation grows with every
-// acquisition of a key over its whole life; let the store that the leader writes refuse older ones
-// (fencing), as kvstore's Fence does for JetStream.
+// # Fencing
+//
+// No lease can stop a holder that is paused between checking the lease and writing. To be safe, send the generation of
+// the [Token] with each write and have the receiver reject older ones. A key's generation grows with every
+// acquisition. [CheckFence] and [FenceChecker] implement the check, and package kvstore has a Fence for JetStream.
 package kvsync

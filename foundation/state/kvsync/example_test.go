@@ -10,7 +10,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvsync/kvsynctest"
 )
 
-// A lease as a mutex between processes.
+// A lease works as a mutex between processes. Each acquisition gets a higher generation.
 func ExampleLease() {
 	ctx := context.Background()
 	server := kvsynctest.NewServer() // in production: natskv.Open on a JetStream bucket
@@ -33,13 +33,13 @@ func ExampleLease() {
 	// true <nil>
 }
 
-// Leader election with a worker that stops before the key is released.
+// RunElection runs the worker while this process leads, and releases the lease only after the worker returns.
 func ExampleRunElection() {
 	ctx, stop := context.WithCancel(context.Background())
 	lease := kvsync.NewLease(kvsynctest.NewServer().Client("p"), "scheduler", "node1/daemon", 20*time.Second)
 	kvsync.RunElection(ctx, lease, func(ctx context.Context) error {
 		fmt.Println("leading")
-		stop() // the process is told to end
+		stop() // simulate a shutdown signal
 		<-ctx.Done()
 		fmt.Println("work stopped")
 		return nil
@@ -51,7 +51,7 @@ func ExampleRunElection() {
 	// released: true
 }
 
-// One lock per resource.
+// A LeaseGroup provides one lock for each resource.
 func ExampleLeaseGroup() {
 	ctx := context.Background()
 	group := kvsync.NewLeaseGroup(kvsynctest.NewServer().Client("p"), "eks.cluster.", "node1/daemon", 20*time.Second)
@@ -66,20 +66,20 @@ func ExampleLeaseGroup() {
 	// <nil>
 }
 
-// A write that a later leader's store refuses: the first process was paused between its last check and its write.
+// A FenceChecker rejects the write of a former holder that was paused between checking its lease and writing.
 func ExampleFenceChecker() {
 	ctx := context.Background()
 	server := kvsynctest.NewServer()
 	first := kvsync.NewLease(server.Client("process-1"), "switch", "node1/daemon", 20*time.Second)
 	second := kvsync.NewLease(server.Client("process-2"), "switch", "node2/daemon", 20*time.Second)
-	var device kvsync.FenceChecker // in the one process that all writes to the device pass
+	var device kvsync.FenceChecker // lives in the one process that writes to the device
 	port := "closed"
 	set := func(tok kvsync.Token, to string) error {
 		return device.Write("port-1", tok, func() error { port = to; return nil })
 	}
 
 	paused, _ := first.TryLock(ctx)
-	first.Unlock(ctx, paused) // or it has lapsed meanwhile
+	first.Unlock(ctx, paused) // or it expires during the pause
 	tok, _ := second.TryLock(ctx)
 	fmt.Println(set(tok, "open"))
 	fmt.Println(errors.Is(set(paused, "closed"), kvsync.ErrLost), port)

@@ -17,33 +17,29 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 )
 
-func readme(t *testing.T) string {
+func userGuide(t *testing.T) string {
 	t.Helper()
-	text, err := os.ReadFile("README.md")
+	text, err := os.ReadFile("../../docs/services/route53.md")
 	require.NoError(t, err)
 	return string(text)
 }
 
-func TestReadmeNamesWhatIsServed(t *testing.T) {
-	var served, table []string
-	for _, m := range regexp.MustCompile(`(?m)^\| (\w+) \| served \|`).FindAllStringSubmatch(readme(t), -1) {
-		served = append(served, m[1])
-	}
+func TestOperationsMatchGeneratedTypes(t *testing.T) {
+	var table []string
 	for _, op := range Operations(nil) {
 		table = append(table, op.Name)
 		assert.Equal(t, "route53", op.Service)
 		read := strings.HasPrefix(op.Name, "Get") || strings.HasPrefix(op.Name, "List") || op.Name == "TestDNSAnswer"
 		assert.Equal(t, !read, op.Mutating, op.Name)
 	}
-	assert.ElementsMatch(t, table, served)
 	assert.ElementsMatch(t, api.Operations(), table)
 }
 
-func TestReadmeExamples(t *testing.T) {
+func TestUserGuideExamples(t *testing.T) {
 	c := newCloud(t)
 	s := c.node("n1")
 	id := createZone(t, s, alice, "example.test", "1")
-	examples := regexp.MustCompile("(?s)```json\n(.*?)```").FindAllStringSubmatch(readme(t), -1)
+	examples := regexp.MustCompile("(?s)```json\n(.*?)```").FindAllStringSubmatch(userGuide(t), -1)
 	require.NotEmpty(t, examples)
 	for _, m := range examples {
 		var batch api.ChangeBatch
@@ -54,12 +50,12 @@ func TestReadmeExamples(t *testing.T) {
 	assert.Len(t, listRecords(t, s, alice, id), 8)
 }
 
-func TestReadmeStates(t *testing.T) {
+func TestUserGuideStates(t *testing.T) {
 	for _, s := range []zoneState{stateActive, statePendingNameServers, statePendingDuplicate, stateReserved} {
-		assert.Contains(t, readme(t), "| `"+string(s)+"` |")
+		assert.Contains(t, userGuide(t), "| `"+string(s)+"` |")
 	}
 	for _, d := range []Delegation{DelegationTrust, DelegationBase, DelegationPublic} {
-		assert.Contains(t, readme(t), "| `"+string(d)+"`")
+		assert.Contains(t, userGuide(t), "| `"+string(d)+"`")
 	}
 }
 

@@ -326,14 +326,14 @@ func wordCases() []violation {
 }
 
 func domainCases() []violation {
-	const sections = "# X\n\n## State\n\n## Limits\n\n## Examples\n"
+	const sections = "# X\n\n## State\n"
 	return []violation{
 		{"as wanted", "domain-folder", map[string]string{
 			"domains/sts/doc.go":         "package sts",
 			"domains/sts/README.md":      sections,
 			"domains/dns/dnsapi/a.go":    "package dnsapi",
 			"domains/all/all.go":         "package all",
-			"domains/rds/README.md":      sections + "\n## Operations\n",
+			"domains/rds/README.md":      sections,
 			"domains/rds/doc.go":         "package rds",
 			"domains/rds/service.go":     "package rds\nfunc Operations() {}",
 			"domains/rds/lease_test.go":  "package rds\nvar l2 = election.NewLeaderLease",
@@ -345,8 +345,8 @@ func domainCases() []violation {
 		}, []string{"domains/sts: a domain has a doc.go", "domains/sts: a domain has a README.md"}},
 		{"sections missing", "domain-folder", map[string]string{
 			"domains/sts/doc.go":    "package sts\nfunc Operations() {}",
-			"domains/sts/README.md": "## State\n## Limits\n",
-		}, []string{`"## Operations" is missing`, `"## Examples" is missing`}},
+			"domains/sts/README.md": "## Limits\n",
+		}, []string{`"## State" is missing`}},
 		{"a lease of its own", "domain-folder", map[string]string{
 			"domains/sts/doc.go":    "package sts",
 			"domains/sts/README.md": sections,

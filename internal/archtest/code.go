@@ -353,37 +353,17 @@ func isDomain(p Package) bool {
 		len(p.Code()) > 0 && name != "main" && !strings.HasSuffix(name, "test")
 }
 
-// domainHeadings are the sections of a domain's README; Operations only where the domain has some.
-var domainHeadings = []string{"State", "Limits", "Examples"}
-
+// checkDomainReadme requires a README that says what the domain stores. Its user guide belongs in docs/services.
 func checkDomainReadme(t *Tree, p Package) []Finding {
 	readme := path.Join(p.Dir, "README.md")
 	i := slices.IndexFunc(t.Texts, func(x Text) bool { return x.Path == readme })
 	if i < 0 {
 		return []Finding{{p.Dir, 0, "a domain has a README.md"}}
 	}
-	wanted := domainHeadings
-	if p.hasFunction("Operations") {
-		wanted = append([]string{"Operations"}, wanted...)
+	if !strings.Contains("\n"+string(t.Texts[i].Content), "\n## State\n") {
+		return []Finding{{readme, 0, `the section "## State" is missing`}}
 	}
-	var out []Finding
-	for _, heading := range wanted {
-		if !strings.Contains("\n"+string(t.Texts[i].Content), "\n## "+heading+"\n") {
-			out = append(out, Finding{readme, 0, "the section \"## " + heading + "\" is missing"})
-		}
-	}
-	return out
-}
-
-func (p Package) hasFunction(name string) bool {
-	for _, f := range p.Code() {
-		for _, d := range f.AST.Decls {
-			if fn, ok := d.(*ast.FuncDecl); ok && fn.Recv == nil && fn.Name.Name == name {
-				return true
-			}
-		}
-	}
-	return false
+	return nil
 }
 
 // leaseConstructors are the calls that make a lease.

@@ -114,10 +114,10 @@ func tourEC2(t *testing.T, node *cloud.Node, checked *checked) {
 	}
 }
 
-// exampleOfEC2 runs the example of the domain's page with the AWS CLI, asks for the names that its interface has, and
+// exampleOfEC2 runs the example of the user guide with the AWS CLI, asks for the names that its interface has, and
 // takes all of it down as the page says.
 func exampleOfEC2(t *testing.T, node *cloud.Node) {
-	page, err := os.ReadFile("../../domains/ec2/README.md")
+	page, err := os.ReadFile("../../docs/services/ec2.md")
 	require.NoError(t, err)
 	_, examples, ok := strings.Cut(string(page), "\n## Examples\n")
 	require.True(t, ok)

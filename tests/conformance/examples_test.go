@@ -16,19 +16,20 @@ import (
 // block finds the commands of a page that are there to be copied: those without a language. What shows a prompt shows an answer, too.
 var block = regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```$")
 
-// examplesOfPages runs the examples of the domains' pages as they stand there, each on its own.
+// examplesOfPages runs the examples of the services' user guides verbatim, each on its own.
 func examplesOfPages(t *testing.T, node *cloud.Node) {
 	_, dns, err := net.SplitHostPort(node.DNS)
 	require.NoError(t, err)
 	asHere := strings.NewReplacer("-p 1053 ", "-p "+dns+" ", "000000000001", node.Account)
 	for domain, answer := range map[string]string{
 		"route53": "192.0.2.1", "iam": `"SecretAccessKey"`, "sts": "assumed-role/deploy/ci", "tagging": `"Value": "web"`, "cloudtrail": `"EventName": "CreateVpc"`,
-		"s3": "/photos/2026/cat.txt?",
+		"s3": "/photos/2026/cat.txt?", "secrets-manager": `"SecretString": "first"`, "ssm": `"Value": "first"`,
 	} {
-		page, err := os.ReadFile("../../domains/" + domain + "/README.md")
+		page, err := os.ReadFile("../../docs/services/" + domain + ".md")
 		require.NoError(t, err)
 		_, examples, ok := strings.Cut(string(page), "\n## Examples\n")
 		require.True(t, ok, domain)
+		examples, _, _ = strings.Cut(examples, "\n## ")
 		commands := `aws() { command aws --endpoint-url "$AWS_ENDPOINT_URL" "$@"; }` + "\n"
 		for _, m := range block.FindAllStringSubmatch(examples, -1) {
 			if m[1] == "" && !strings.HasPrefix(m[2], "$ ") {

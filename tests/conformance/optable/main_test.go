@@ -2,44 +2,52 @@ package main
 
 import (
 	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/mulgadc/spinifex/domains/all"
 	"github.com/mulgadc/spinifex/foundation/aws"
 )
 
-func TestReadmeHasTheTable(t *testing.T) {
-	readme, err := os.ReadFile("../../../README.md")
+func TestPagesAreCurrent(t *testing.T) {
+	pages, err := render("../../../docs")
 	require.NoError(t, err)
-	text, err := table(all.Operations())
-	require.NoError(t, err)
-	want, err := replace(readme, text)
-	require.NoError(t, err)
-	assert.Equal(t, string(want), string(readme), "run make generate")
+	require.Len(t, pages, 2)
+	for path, want := range pages {
+		got, err := os.ReadFile(path)
+		require.NoError(t, err)
+		assert.Equal(t, want, string(got), "%s: run make generate", path)
+	}
 }
 
-func TestTable(t *testing.T) {
-	text, err := table([]aws.Operation{{Service: "sts", Name: "GetCallerIdentity"}, {Service: "bedrock", Name: "Converse"}, {Service: "sts", Name: "AssumeRole"}})
+func TestOperationBlocks(t *testing.T) {
+	got, err := operationBlocks([]aws.Operation{
+		{Service: "sts", Name: "GetCallerIdentity"},
+		{Service: "bedrock", Name: "Converse"},
+		{Service: "sts", Name: "AssumeRole"},
+		{Service: "ec2", Name: "CreateVpc"},
+	})
 	require.NoError(t, err)
-	assert.Contains(t, text, "| STS | 2 of 11 | GetCallerIdentity AssumeRole |\n")
-	assert.Contains(t, text, "| Bedrock Runtime | 1 of ")
-	_, err = table([]aws.Operation{{Service: "sts", Name: "Nothing"}})
-	require.Error(t, err)
+	assert.Contains(t, got["summary"], "| [STS](#sts) | 2 of 11 |\n")
+	assert.Contains(t, got["summary"], "| [Bedrock Runtime](#bedrock-runtime) | 1 of ")
+	assert.Contains(t, got["sts"], "Served operations (2)</summary>AssumeRole, GetCallerIdentity<")
+	assert.Contains(t, got["sts"], "Rejected operations (9)</summary>AssumeRoleWithSAML, ")
+	assert.Regexp(t, `The other \d+ operations are rejected`, got["ec2"])
+
+	_, err = operationBlocks([]aws.Operation{{Service: "sts", Name: "Nothing"}})
+	require.ErrorContains(t, err, "Nothing")
 }
 
-func TestWrite(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "README.md")
-	require.Error(t, write(path))
-	require.NoError(t, os.WriteFile(path, []byte("before\n"+begin+"old\n"+end+"after\n"), 0o600))
-	require.NoError(t, write(path))
-	got, err := os.ReadFile(path)
+func TestReplace(t *testing.T) {
+	const a = "<!-- a: written by make generate -->\n"
+	const b = "<!-- b: written by make generate -->\n"
+	got, err := replace("before\n"+a+"old\n"+end+"notes\n"+b+end, blocks{"a": "one\n", "b": "two\n"})
 	require.NoError(t, err)
-	assert.Regexp(t, `(?s)^before\n.*\| STS \|.*after\n$`, string(got))
-	assert.NotContains(t, string(got), "old")
-	require.NoError(t, os.WriteFile(path, []byte("no comments"), 0o600))
-	require.Error(t, write(path))
+	assert.Equal(t, "before\n"+a+"one\n"+end+"notes\n"+b+"two\n"+end, got)
+
+	for _, page := range []string{"no comments", a + "notes\n" + b + end} {
+		_, err = replace(page, blocks{"a": "one\n"})
+		assert.ErrorContains(t, err, "add the lines", page)
+	}
 }

@@ -152,5 +152,11 @@ func TestReadmesFirstSession(t *testing.T) {
 	require.Equal(t, 0, r.Status, "%s%s", r.Stdout, r.Stderr)
 	assert.Regexp(t, `(?m)^www\.example\.test\.\s+60\s+IN\s+A\s+192\.0\.2\.1$`, r.Stdout)
 	assert.Contains(t, r.Stdout, "hello, cloud\n")
-	assert.Regexp(t, `(?m)^any\.dev\.example\.test\.\s+60\s+IN\s+CNAME\s+www\.example\.test\.$`, r.Stdout)
+	assert.Contains(t, r.Stdout, "correct-horse\n")
+
+	_, link, ok := strings.Cut(r.Stdout, "\nhttp")
+	require.True(t, ok, "no presigned link in %s", r.Stdout)
+	link, _, _ = strings.Cut(link, "\n")
+	fetched := node.Shell("curl -fsS 'http" + link + "'")
+	assert.Equal(t, "hello, cloud\n", fetched.Stdout, fetched.Stderr)
 }

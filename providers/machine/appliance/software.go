@@ -8,15 +8,11 @@ package appliance
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
-	"io"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/mulgadc/spinifex/providers/machine"
 	"github.com/mulgadc/spinifex/providers/machine/image"
@@ -25,8 +21,6 @@ import (
 const (
 	// MaxPackages bounds a list, without what its packages depend on.
 	MaxPackages = 100
-	// buildTimeout keeps a source that hangs from holding up all other builds.
-	buildTimeout = time.Hour
 
 	keyPrefix      = "packages-"
 	suiteSeparator = "."
@@ -72,24 +66,17 @@ func WithoutSuite(key string) string {
 
 // Software makes and finds root file systems. It is safe for concurrent use.
 type Software struct {
-	cache   *image.Cache
-	scratch string
-	mirror  string
-	build   func(context.Context, io.Writer, image.Debian, image.Options) (image.Info, error)
-	// turn is held by the one build that runs, so that builds take one processor from the host's machines.
-	turn chan struct{}
+	cache  *image.Cache
+	mirror string
+	build  func(ctx context.Context, root string, d image.Debian, o image.Options) error
 
 	mu      sync.Mutex
 	waiting map[*func(image.Progress)]string // the key that each caller waits for
 }
 
-// New returns the Software of a cache. scratch is a directory that is its alone, and is emptied by every build. mirror
-// is the URL of a Debian mirror, or "" for the default of image.Debian.
-func New(cache *image.Cache, scratch, mirror string) *Software {
-	return &Software{
-		cache: cache, scratch: scratch, mirror: mirror, build: image.BuildDebian,
-		turn: make(chan struct{}, 1), waiting: map[*func(image.Progress)]string{},
-	}
+// New returns the Software of a cache. mirror is the URL of a Debian mirror, or "" for the default of image.Debian.
+func New(cache *image.Cache, builder *image.Builder, mirror string) *Software {
+	return &Software{cache: cache, mirror: mirror, build: builder.Build, waiting: map[*func(image.Progress)]string{}}
 }
 
 // Get is GetSuite for the default suite of image.Debian.
@@ -117,16 +104,14 @@ func (s *Software) GetSuite(ctx context.Context, suite string, packages []string
 		defer s.mu.Unlock()
 		delete(s.waiting, &progress)
 	}()
-	var failure error
-	root, err := s.cache.Get(ctx, key, func(ctx context.Context) (archive io.ReadCloser, _ error) {
-		debian := image.Debian{Suite: suite, Packages: packages, Mirror: s.mirror, Bare: true}
-		archive, failure = s.archive(ctx, debian, func(p image.Progress) { s.report(key, p) })
-		return archive, failure
+	root, err := s.cache.Install(ctx, key, func(root string) error {
+		debian := image.Debian{Suite: suite, Packages: packages, Mirror: s.mirror}
+		return s.build(ctx, root, debian, image.Options{Progress: func(p image.Progress) { s.report(key, p) }})
 	})
-	if failure != nil {
-		err = fmt.Errorf("install %s: %w", strings.Join(packages, ", "), failure)
+	if err != nil {
+		return machine.Image{}, fmt.Errorf("install %s: %w", strings.Join(packages, ", "), err)
 	}
-	return root, err
+	return root, nil
 }
 
 func (s *Software) report(key string, p image.Progress) {
@@ -137,37 +122,4 @@ func (s *Software) report(key string, p image.Progress) {
 			(*progress)(p)
 		}
 	}
-}
-
-// archive builds an image into a file that is gone once it is closed.
-func (s *Software) archive(ctx context.Context, d image.Debian, report func(image.Progress)) (io.ReadCloser, error) {
-	if len(s.turn) > 0 {
-		report(image.Progress{Step: "waiting for the installation of other packages"})
-	}
-	select {
-	case s.turn <- struct{}{}:
-		defer func() { <-s.turn }()
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
-	}
-	ctx, cancel := context.WithTimeoutCause(ctx, buildTimeout, fmt.Errorf("not done after %s", buildTimeout))
-	defer cancel()
-	if err := errors.Join(os.RemoveAll(s.scratch), os.MkdirAll(s.scratch, 0o700)); err != nil {
-		return nil, err
-	}
-	defer func() { _ = os.RemoveAll(s.scratch) }()
-	file, err := os.CreateTemp(s.scratch, "image-")
-	if err != nil {
-		return nil, err
-	}
-	report(image.Progress{Step: "installing " + strings.Join(d.Packages, ", ")})
-	if _, err = s.build(ctx, file, d, image.Options{TempDir: s.scratch, Progress: report}); err == nil {
-		_, err = file.Seek(0, io.SeekStart)
-	}
-	if err != nil {
-		_ = file.Close()
-		return nil, err
-	}
-	report(image.Progress{Step: "unpacking"})
-	return file, nil
 }

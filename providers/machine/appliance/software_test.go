@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -20,18 +19,18 @@ import (
 	"github.com/mulgadc/spinifex/providers/machine/image"
 )
 
-// software has a builder that calls before, and then packs a file for each package.
+// software has a builder that writes a file for each package, and then calls before.
 func software(t *testing.T, dir string, before func(image.Options) error) *Software {
-	s := New(image.NewCache(filepath.Join(dir, "cache")), filepath.Join(dir, "scratch"), "")
-	s.build = func(ctx context.Context, w io.Writer, d image.Debian, o image.Options) (image.Info, error) {
-		root := t.TempDir()
+	s := New(image.NewCache(filepath.Join(dir, "cache")), image.NewBuilder(filepath.Join(dir, "builds")), "")
+	s.build = func(_ context.Context, root string, d image.Debian, o image.Options) error {
+		assert.NoError(t, os.Mkdir(root, 0o700))
 		for _, name := range d.Packages {
 			assert.NoError(t, os.WriteFile(filepath.Join(root, name), nil, 0o600))
 		}
 		release := "ID=debian\nVERSION_CODENAME=" + cmp.Or(d.Suite, "bookworm") + "\n"
 		assert.NoError(t, os.Mkdir(filepath.Join(root, "etc"), 0o700))
 		assert.NoError(t, os.WriteFile(filepath.Join(root, "etc/os-release"), []byte(release), 0o600))
-		return image.Info{}, errors.Join(before(o), image.PackTree(ctx, w, root))
+		return before(o)
 	}
 	return s
 }
@@ -76,7 +75,6 @@ func TestOneBuildServesAllWhoWait(t *testing.T) {
 	keys, err := s.cache.Keys()
 	require.NoError(t, err)
 	assert.Equal(t, []string{Key([]string{"g++", "haproxy"})}, keys, "a failed build leaves nothing")
-	assert.NoDirExists(t, s.scratch)
 	_, err = s.Get(t.Context(), []string{"haproxy"}, nil)
 	require.NoError(t, err, "and is not remembered")
 }

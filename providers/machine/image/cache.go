@@ -51,6 +51,23 @@ func (c *Cache) Get(
 	return imageIn(dir), nil
 }
 
+// Install is Get for a root file system that create puts at a path, on the cache's file system.
+func (c *Cache) Install(ctx context.Context, key string, create func(root string) error) (machine.Image, error) {
+	if err := os.MkdirAll(c.dir, 0o700); err != nil {
+		return machine.Image{}, err
+	}
+	err := images.Install(ctx, c.path(key), func(dir string) error {
+		if err := os.Chmod(dir, 0o700); err != nil { // images have set-user-id programs
+			return err
+		}
+		return create(filepath.Join(dir, FormatRootFS))
+	})
+	if err != nil {
+		return machine.Image{}, err
+	}
+	return imageIn(c.path(key)), nil
+}
+
 // Find returns the image of a key if it is in the cache.
 func (c *Cache) Find(key string) (machine.Image, bool) {
 	if _, err := os.Stat(c.path(key)); err != nil {

@@ -1,7 +1,6 @@
 package image
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -112,14 +111,18 @@ func BuildDebian(ctx context.Context, w io.Writer, d Debian, o Options) (Info, e
 	defer func() { _ = os.RemoveAll(scratch) }()
 	sources := d.chooseSources(readAptHost(ctx), func(s source) bool { return sourceAvailable(ctx, s, scratch) })
 	info, err := d.bootstrap(ctx, w, sources, scratch, o)
-	if err == nil {
-		return info, nil
+	if err != nil {
+		return Info{}, explainBuild(ctx, sources[0].suite, err)
 	}
-	err = fmt.Errorf("build Debian %s: %w", sources[0].suite, cmp.Or(context.Cause(ctx), err))
+	return info, nil
+}
+
+func explainBuild(ctx context.Context, suite string, err error) error {
+	err = fmt.Errorf("build Debian %s: %w", suite, cmp.Or(context.Cause(ctx), err))
 	if !exists(debianKeyring) {
 		err = fmt.Errorf("%w\nDebian's keys are missing: apt-get install debian-archive-keyring", err)
 	}
-	return Info{}, err
+	return err
 }
 
 func installBootstrap(ctx context.Context, o Options) error {
@@ -159,50 +162,7 @@ func (d Debian) bootstrap(ctx context.Context, w io.Writer, sources []source, sc
 		return err
 	})
 	if err != nil && info.Size == 0 && len(log.tail) > 0 {
-		lines := log.errors
-		if len(lines) == 0 {
-			lines = log.tail
-		}
-		err = fmt.Errorf("mmdebstrap failed:\n%s", withoutCredentials(strings.Join(lines, "\n")))
+		err = log.explain(err)
 	}
 	return info, err
-}
-
-// buildLog turns the output of mmdebstrap into progress, and keeps what explains a failure.
-type buildLog struct {
-	o            Options
-	rest         []byte
-	tail, errors []string
-	// counts are the packages that have reached each stage.
-	counts [3]int
-}
-
-func (l *buildLog) Write(p []byte) (int, error) {
-	l.rest = append(l.rest, p...)
-	for {
-		line, rest, whole := bytes.Cut(l.rest, []byte("\n"))
-		if !whole {
-			return len(p), nil
-		}
-		l.rest = rest
-		l.line(strings.TrimSpace(string(line)))
-	}
-}
-
-func (l *buildLog) line(text string) {
-	const kept, every = 10, 20
-	l.tail = append(l.tail[max(len(l.tail)-kept, 0):], text)
-	if (strings.HasPrefix(text, "E: ") || strings.HasPrefix(text, "dpkg: error")) && len(l.errors) < kept {
-		l.errors = append(l.errors, fmt.Sprintf("%.300s", text))
-	}
-	if step, ok := strings.CutPrefix(text, "I: "); ok && strings.HasSuffix(step, "...") && !strings.Contains(step, "/") {
-		l.o.report(Progress{Step: strings.TrimSuffix(step, "...")})
-	}
-	for i, stage := range [][2]string{{"Get:", "downloaded"}, {"Unpacking ", "unpacked"}, {"Setting up ", "configured"}} {
-		if strings.HasPrefix(text, stage[0]) {
-			if l.counts[i]++; l.counts[i]%every == 0 {
-				l.o.report(Progress{Step: fmt.Sprintf("%s %d packages", stage[1], l.counts[i])})
-			}
-		}
-	}
 }

@@ -49,6 +49,16 @@ func (o Options) report(p Progress) {
 	}
 }
 
+// inStage returns Options whose progress names the stage of a longer job.
+func (o Options) inStage(stage string) Options {
+	outer := o
+	o.Progress = func(p Progress) {
+		p.Step = stage + ": " + p.Step
+		outer.report(p)
+	}
+	return o
+}
+
 // progressPause is the least time between two reports of a step.
 const progressPause = 200 * time.Millisecond
 

@@ -28,6 +28,7 @@ const (
 // ImageCache keeps the images of a node's machines unpacked. It implements Images.
 type ImageCache struct {
 	cache    *image.Cache
+	builder  *image.Builder
 	software *appliance.Software
 	blobs    objectstore.Store
 	// scratch returns a directory for downloads, without those of an earlier process.
@@ -40,8 +41,9 @@ type ImageCache struct {
 // NewImageCache makes the cache below the agent's directory. It does no I/O.
 func NewImageCache(dir, debianMirror string, blobs objectstore.Store) *ImageCache {
 	cache := image.NewCache(filepath.Join(dir, "images"))
+	builder := image.NewBuilder(filepath.Join(dir, "builds"))
 	return &ImageCache{
-		cache: cache, software: appliance.New(cache, filepath.Join(dir, "builds"), debianMirror), blobs: blobs,
+		cache: cache, builder: builder, software: appliance.New(cache, builder, debianMirror), blobs: blobs,
 		used: map[string]time.Time{},
 		scratch: sync.OnceValue(func() string {
 			scratch := filepath.Join(dir, "downloads")
@@ -112,9 +114,15 @@ func (c *ImageCache) pull(ctx context.Context, reference string, progress func(i
 // Collector finds the images that no machine of the agent uses, and whose blob is gone or that have long been idle.
 func (c *ImageCache) Collector(a *Agent) machinesapi.Collector {
 	find := func(ctx context.Context) (found []machinesapi.Garbage, err error) {
+		if c.builder.Expired() {
+			found = append(found, machinesapi.Garbage{
+				Kind: "cached image", ID: "base layers", Reason: "new images need newer packages",
+				Remove: c.builder.RemoveExpired,
+			})
+		}
 		keys, err := c.cache.Keys()
 		if err != nil || len(keys) == 0 {
-			return nil, err
+			return found, err
 		}
 		inUse, err := a.imagesInUse(ctx)
 		if err != nil {

@@ -89,7 +89,7 @@ func TestApplianceBuild(t *testing.T) {
 }
 
 func buildAppliance(t *testing.T) {
-	software := appliance.New(image.NewCache(t.TempDir()), t.TempDir(), "")
+	software := appliance.New(image.NewCache(t.TempDir()), image.NewBuilder(t.TempDir()), "")
 	progress := func(p image.Progress) { t.Log(p.Step) }
 	built, err := software.GetSuite(t.Context(), machinesapi.DefaultSuite, []string{"haproxy"}, progress)
 	require.NoError(t, err)

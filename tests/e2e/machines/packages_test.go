@@ -51,7 +51,7 @@ func TestAppliancesComeFromApt(t *testing.T) {
 		}
 		return messages
 	}
-	require.Regexp(t, `(unpacked|configured) \d+ packages`, run("first", "hello"))
+	require.Regexp(t, `(unpacked|configured) \d+ of \d+ packages`, run("first", "hello"))
 	require.NoError(t, source.Close())
 	run("second", "hello")
 	for _, name := range []string{"first", "second"} {

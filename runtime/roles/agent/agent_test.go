@@ -239,6 +239,7 @@ func TestAFailedStartSaysWhyAndLeavesNothing(t *testing.T) {
 		require.Equal(t, api.ReasonImage, from("missing").Reason)
 		require.Equal(t, api.ReasonDiskFull, from("huge").Reason)
 		require.Equal(t, "preparing the image: download 1%", from("hangs").Message)
+		require.True(t, from("hangs").Preparing())
 		c.nodes[0].starved.Store(true)
 		require.Equal(t, api.ReasonHostMemory, from("a").Reason)
 		c.nodes[0].starved.Store(false)

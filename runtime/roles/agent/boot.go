@@ -207,7 +207,7 @@ func (w *worker) prepare(ctx context.Context, fetch func(ctx context.Context, te
 		case <-done:
 			return
 		case <-time.After(progressEvery):
-			w.report.Status.Message = "preparing the image"
+			w.report.Status.Message = machinesapi.PreparingMessage
 			if text := progress.Load(); text != nil {
 				w.report.Status.Message += ": " + *text
 			}

@@ -56,6 +56,15 @@ func SuiteKey(suite string, packages []string) string {
 	return Key(packages) + suiteSeparator + suite
 }
 
+// KeyIn returns the key that a list of packages from a Debian release has, or will have, in a cache.
+func KeyIn(cache *image.Cache, suite string, packages []string) string {
+	// An image that was built without a suite needs no rebuild if it is of the right one.
+	if root, ok := cache.Find(Key(packages)); ok && image.SuiteOf(root.Root) == suite {
+		return Key(packages)
+	}
+	return SuiteKey(suite, packages)
+}
+
 // WithoutSuite turns a result of SuiteKey into that of Key, and returns other cache keys unchanged.
 func WithoutSuite(key string) string {
 	if strings.HasPrefix(key, keyPrefix) {
@@ -91,11 +100,7 @@ func (s *Software) GetSuite(ctx context.Context, suite string, packages []string
 	if err := Check(packages); err != nil {
 		return machine.Image{}, err
 	}
-	// An image that was built without a suite needs no rebuild if it is of the right one.
-	if root, ok := s.cache.Find(Key(packages)); ok && suite != "" && image.SuiteOf(root.Root) == suite {
-		return root, nil
-	}
-	key := SuiteKey(suite, packages)
+	key := KeyIn(s.cache, suite, packages)
 	s.mu.Lock()
 	s.waiting[&progress] = key
 	s.mu.Unlock()

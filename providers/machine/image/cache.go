@@ -20,6 +20,9 @@ import (
 // entrySuffix ends the name of each image's directory, so that no key is "..", or another key's partial directory.
 const entrySuffix = ".image"
 
+// pinFile exists in the directory of a pinned image.
+const pinFile = "pinned"
+
 // Cache keeps images unpacked in a directory. It is safe for concurrent use, also by several processes.
 type Cache struct{ dir string }
 
@@ -99,6 +102,22 @@ func unpack(ctx context.Context, content *bufio.Reader, dir string) error {
 	}
 	return errors.New("it is neither a tar archive nor a raw disk")
 }
+
+// Pin marks an image of the cache as one to keep although no machine uses it.
+func (c *Cache) Pin(key string) error {
+	dir, err := os.Open(c.path(key))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = dir.Close() }()
+	return errors.Join(os.WriteFile(filepath.Join(c.path(key), pinFile), nil, 0o600), dir.Sync())
+}
+
+// Unpin undoes Pin. An image that is not pinned is no error.
+func (c *Cache) Unpin(key string) error { return os.RemoveAll(filepath.Join(c.path(key), pinFile)) }
+
+// Pinned reports whether an image is pinned.
+func (c *Cache) Pinned(key string) bool { return exists(filepath.Join(c.path(key), pinFile)) }
 
 // Keys returns the keys of all images in order, also of those that are half unpacked.
 func (c *Cache) Keys() ([]string, error) {

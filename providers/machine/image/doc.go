@@ -4,5 +4,6 @@
 // zstd. Import, BuildDebian, PackTree and PackDisk write such a stream; a Cache unpacks it for a machine.Driver. After
 // an error, what has been written is not an image and must be discarded.
 //
-// A Builder installs the root file systems of appliances directly into a Cache, on a base layer that they share.
+// A Builder installs the root file systems of appliances directly into a Cache, on a base layer that they share. A
+// bundle carries several images and programs to another host in one file.
 package image

@@ -58,6 +58,8 @@ type walker struct {
 	device uint64
 	// linked has the first name of each file with several.
 	linked map[[2]uint64]string
+	// prefix is the directory that add puts the entries in, which the targets of hard links must include.
+	prefix string
 }
 
 func walkTree(ctx context.Context, dir string, add sink) error {
@@ -105,7 +107,7 @@ func (w *walker) entry(ctx context.Context, parent *os.Root, name string) error 
 	default:
 		h.Typeflag, h.Size = tar.TypeReg, info.Size()
 		if st.Nlink > 1 {
-			w.linked[inode] = name
+			w.linked[inode] = path.Join(w.prefix, name)
 		}
 	}
 	if h.Typeflag != tar.TypeReg && (h.Typeflag != tar.TypeDir || uint64(st.Dev) != w.device) {

@@ -60,7 +60,7 @@ func (s Store) Dir(ctx context.Context, set string, progress func(string)) (stri
 	if set == Kine {
 		return s.copyKine(ctx)
 	}
-	dir := filepath.Join(s.Cache, release.cacheName())
+	dir := s.cached(release)
 	err := images.Install(ctx, dir, func(scratch string) error { return s.download(ctx, release, scratch, progress) })
 	if err != nil {
 		return "", fmt.Errorf("download Kubernetes %s (see machines.kubernetes_mirror and machines.programs_dir): %w",

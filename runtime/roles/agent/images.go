@@ -65,14 +65,31 @@ func imageKey(source machinesapi.Image) string {
 	return appliance.Key(source.Packages)
 }
 
+// CacheKey returns the key under which Get stores a new image.
+func CacheKey(source machinesapi.Image) string {
+	if len(source.Packages) > 0 {
+		return appliance.SuiteKey(source.Suite, source.Packages)
+	}
+	return imageKey(source)
+}
+
+// KeyOf returns the key under which Get looks for an image, which may be that of an earlier release.
+func (c *ImageCache) KeyOf(source machinesapi.Image) string {
+	if len(source.Packages) > 0 {
+		return appliance.KeyIn(c.cache, source.Suite, source.Packages)
+	}
+	return imageKey(source)
+}
+
+// Cache returns the unpacked images.
+func (c *ImageCache) Cache() *image.Cache { return c.cache }
+
 // Get implements Images.
 func (c *ImageCache) Get(ctx context.Context, source machinesapi.Image, tell func(string)) (machine.Image, error) {
 	key := imageKey(source)
 	c.mu.Lock()
 	c.used[key] = time.Now()
-	if source.Suite != "" {
-		c.used[appliance.SuiteKey(source.Suite, source.Packages)] = time.Now()
-	}
+	c.used[CacheKey(source)] = time.Now()
 	c.mu.Unlock()
 	progress := func(p image.Progress) {
 		if p.Total > 0 {
@@ -111,7 +128,8 @@ func (c *ImageCache) pull(ctx context.Context, reference string, progress func(i
 	return r, nil
 }
 
-// Collector finds the images that no machine of the agent uses, and whose blob is gone or that have long been idle.
+// Collector finds the images that no machine of the agent uses, and whose blob is gone or that have long been idle
+// and were not prepared by the operator.
 func (c *ImageCache) Collector(a *Agent) machinesapi.Collector {
 	find := func(ctx context.Context) (found []machinesapi.Garbage, err error) {
 		if c.builder.Expired() {
@@ -151,7 +169,7 @@ func (c *ImageCache) whyGarbage(ctx context.Context, key string, inUse bool) str
 			return "the image was deleted"
 		}
 	}
-	if idle > keepIdleImage {
+	if idle > keepIdleImage && !c.cache.Pinned(key) {
 		return "no machine has used it for a week"
 	}
 	return ""
@@ -162,7 +180,7 @@ func (c *ImageCache) remove(ctx context.Context, a *Agent, key string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	inUse, err := a.imagesInUse(ctx)
-	if err != nil || inUse(key) {
+	if err != nil || inUse(key) || c.cache.Pinned(key) {
 		return err
 	}
 	delete(c.used, key)

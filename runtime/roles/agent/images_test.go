@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -63,4 +64,17 @@ func TestImagesInUse_AllSuitesOfAPackageList(t *testing.T) {
 		require.True(t, inUse(appliance.Key(s.Image.Packages)), "an older agent may have created the machine")
 		require.False(t, inUse(appliance.SuiteKey("trixie", []string{"nginx"})))
 	})
+}
+
+func TestImageCache_KeepsPinnedImagesThatAreIdle(t *testing.T) {
+	c := NewImageCache(t.TempDir(), "", nil)
+	key := CacheKey(api.Image{Packages: []string{"haproxy"}, Suite: "trixie"})
+	_, err := c.Cache().Install(t.Context(), key, func(root string) error { return os.Mkdir(root, 0o755) })
+	require.NoError(t, err)
+	c.used[key] = time.Now().Add(-2 * keepIdleImage)
+
+	require.NoError(t, c.Cache().Pin(key))
+	require.Empty(t, c.whyGarbage(t.Context(), key, false))
+	require.NoError(t, c.Cache().Unpin(key))
+	require.NotEmpty(t, c.whyGarbage(t.Context(), key, false))
 }

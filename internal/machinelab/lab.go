@@ -30,6 +30,9 @@ const (
 	Router = "10.77.0.1"
 	// Patience bounds what must happen, on a busy machine.
 	Patience = 3 * time.Minute
+	// PreparedImages names a variable with the absolute path of a file from "spinifex images prepare --to". If it is
+	// set, labs run those real images in place of Options.Appliances.
+	PreparedImages = "PREPARED_IMAGES"
 
 	publicPool = "198.18.0.0/16"
 	pollEvery  = 250 * time.Millisecond
@@ -85,6 +88,8 @@ type Options struct {
 	Apart bool
 	// Appliances are lists of Image.Packages that the nodes have at once, made of the host's installed packages.
 	Appliances [][]string
+	// BuildImages leaves the nodes without images, whatever Appliances and PreparedImages say.
+	BuildImages bool
 }
 
 // Lab is a running cloud. Its machines are removed at the end of the test.
@@ -134,10 +139,29 @@ func Start(t testing.TB, o Options) *Lab {
 	default:
 		l.Nodes = []*cloud.Node{cloud.Start(t, all[0])}
 	}
-	for _, packages := range o.Appliances {
-		l.provide(packages)
+	switch file := os.Getenv(PreparedImages); {
+	case o.BuildImages, len(o.Appliances) == 0:
+	case file != "":
+		l.load(all, file)
+	default:
+		for _, packages := range o.Appliances {
+			l.provide(packages)
+		}
 	}
 	return l
+}
+
+// load loads a file of prepared images on each node. It may take longer than cloud.Node allows a command.
+func (l *Lab) load(nodes []cloud.Options, file string) {
+	l.t.Helper()
+	for i, node := range nodes {
+		args := []string{node.Binary, "images", "prepare", "--from", file, "--config", l.Nodes[i].ConfigFile()}
+		line := slices.Concat(node.Command, args)
+		cmd := exec.CommandContext(l.t.Context(), line[0], line[1:]...)
+		cmd.Env = slices.Concat(process.CleanEnv(), node.Env)
+		out, err := cmd.CombinedOutput()
+		require.NoError(l.t, err, "%s", out)
+	}
 }
 
 // provide puts the image of a list of packages into the cache of each node, as if apt had built it for every suite.

@@ -34,7 +34,7 @@ SERVICES  = $$($(GO) list ./tests/e2e/... | grep -Ev '/e2e/(onenode|kvquorum|eks
 UNIT_RACE = $$(echo $(UNIT) | tr ' ' '\n' | grep -Ev '/archtest|/bench/')
 # The tests of "make e2e" that are behind build tags.
 LONG_TAGS := ovn,vm,debian,seaweedfs,packages,hosts
-TAGGED    := ./tests/e2e/install ./tests/e2e/objects ./tests/e2e/machines ./tests/e2e/instances \
+TAGGED    := ./tests/e2e/install ./tests/e2e/images ./tests/e2e/objects ./tests/e2e/machines ./tests/e2e/instances \
 	./providers/netdriver ./providers/machine/qemu ./runtime/objects
 # All checkouts and the binary share what is compiled.
 export GOFLAGS := $(filter-out -trimpath,$(GOFLAGS)) -trimpath
@@ -154,6 +154,11 @@ e2e: go-present ## The long forms of the tests that start real processes (hours,
 	$(GO) test -count=1 -timeout 20m ./tests/e2e/s3 -args -full
 	$(GO) test -count=1 -timeout 40m ./tests/e2e/eks -args -full
 	$(GO) test -count=1 -timeout 25m ./tests/e2e/rds -args -full
+	@scripts/tool-install kubernetes-1.33 kubernetes-1.34
+	rm -rf .tools/prepare
+	SPINIFEX_MACHINES_PROGRAMS_DIR=$(CURDIR)/.tools/programs $(GO) run ./cmd/spinifex images prepare --data-dir $(CURDIR)/.tools/prepare --to .tools/images.tar.zst
+	rm -rf .tools/prepare
+	PREPARED_IMAGES=$(CURDIR)/.tools/images.tar.zst $(GO) test -count=1 -timeout 40m -p 1 -tags debian ./tests/e2e/images ./tests/e2e/elbv2 ./tests/e2e/eks
 	$(GO) test -count=1 -timeout 9m ./domains/rds -args -rapid.seed=0 -rapid.checks=500
 	@scripts/apt-install packages
 	$(GO) test -count=1 -timeout 45m -tags packages ./tests/e2e/install

@@ -29,10 +29,10 @@ var (
 
 func newImages(a *app) *cobra.Command {
 	images := &cobra.Command{
-		Use: "images", Short: "Build, import, list and remove the images that instances boot", Args: cobra.NoArgs,
+		Use: "images", Short: "Manage the images of instances and appliances", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	images.AddCommand(newImagesBuild(a), newImagesImport(a), newImagesLs(a), newImagesRm(a))
+	images.AddCommand(newImagesBuild(a), newImagesImport(a), newImagesPrepare(a), newImagesLs(a), newImagesRm(a))
 	return images
 }
 

@@ -37,6 +37,7 @@ func TestEveryCommandThatChangesSomethingIsAudited(t *testing.T) {
 	}
 	assert.ElementsMatch(t, []string{
 		"gc", "machines apply", "machines exec", "machines halt", "machines logs", "machines rm",
+		"images prepare",
 		"images build", "images import", "images rm", "objects move", "objects scrub", "models add", "models rm", "models set",
 		"account create", "account delete", "account resume", "account root-key", "account suspend", "backup",
 		"bucket salvage",

@@ -119,6 +119,7 @@ var importRules = []importRule{
 		From: "internal/rdslab", Allow: []string{"internal/...", "domains/machines/machinesapi", "domains/rds/catalog"},
 		Why: "it uses the product from outside",
 	},
+	{From: "internal/firstuse", Allow: []string{"internal/...", "domains/eks/..."}, Why: "it drives the other labs"},
 	{From: "internal/elblab", Allow: []string{"internal/...", "domains/*/*api"}, Why: "it uses the product from outside"},
 	{From: "internal/debianimage", Allow: []string{"providers/machine/image"}, Why: "it builds an image and no more"},
 	{From: "internal/natsd", Allow: []string{"foundation/rafttimers", "foundation/testfast"}, Why: "a NATS server is no part of the product"},

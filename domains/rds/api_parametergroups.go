@@ -41,7 +41,7 @@ func (s *Service) DescribeDBParameters(ctx context.Context, call *aws.Call,
 func (s *Service) ModifyDBParameterGroup(ctx context.Context, call *aws.Call,
 	in *api.ModifyDBParameterGroupMessage) (*api.DBParameterGroupNameMessage, error) {
 	g, err := s.editGroup(ctx, call, parameterGroups, in.DBParameterGroupName,
-		func(_ *change, g *group) error { return g.changeParameters(in.Parameters, false) })
+		func(c *change, g *group) error { return c.setParameters(g, in.Parameters) })
 	return &api.DBParameterGroupNameMessage{DBParameterGroupName: &g.Name}, err
 }
 
@@ -92,7 +92,7 @@ func (s *Service) DescribeDBClusterParameters(ctx context.Context, call *aws.Cal
 func (s *Service) ModifyDBClusterParameterGroup(ctx context.Context, call *aws.Call,
 	in *api.ModifyDBClusterParameterGroupMessage) (*api.DBClusterParameterGroupNameMessage, error) {
 	g, err := s.editGroup(ctx, call, clusterGroups, in.DBClusterParameterGroupName,
-		func(_ *change, g *group) error { return g.changeParameters(in.Parameters, false) })
+		func(c *change, g *group) error { return c.setParameters(g, in.Parameters) })
 	return &api.DBClusterParameterGroupNameMessage{DBClusterParameterGroupName: &g.Name}, err
 }
 

@@ -21,6 +21,9 @@ const (
 	maxParameters = 20
 )
 
+// sameOnAllInstances are the parameters that the supervisor manages and whose default the catalog knows.
+var sameOnAllInstances = []string{catalog.ExtensionsParameter, catalog.LogicalReplication, catalog.PreloadLibraries}
+
 // changeParameters sets parameters of a group, or resets them: all of them or, after a refusal, none.
 func (g *group) changeParameters(asked []api.Parameter, reset bool) error {
 	if len(asked) == 0 || len(asked) > maxParameters {
@@ -36,6 +39,8 @@ func (g *group) changeParameters(asked []api.Parameter, reset bool) error {
 		switch method := value(a.ApplyMethod); {
 		case reset && isSet: // also one that the family does not have
 			delete(g.Values, name)
+		case name == "wal_level" && known:
+			return invalid("The parameter wal_level cannot be modified. Set %s to 1 instead.", catalog.LogicalReplication)
 		case !known:
 			return invalid("Could not find parameter with name: %s", resource.Clip(value(a.ParameterName)))
 		case !p.Modifiable:
@@ -51,6 +56,41 @@ func (g *group) changeParameters(asked []api.Parameter, reset bool) error {
 		default:
 			g.Values[p.Name] = setting{*a.ParameterValue, method == immediate}
 		}
+	}
+	return nil
+}
+
+// setParameters is changeParameters for a request that sets values.
+func (c *change) setParameters(g *group, asked []api.Parameter) error {
+	if err := g.changeParameters(asked, false); err != nil {
+		return err
+	}
+	for _, a := range asked {
+		if strings.EqualFold(value(a.ParameterName), catalog.PreloadLibraries) {
+			return c.checkLibraries(g.Family, g.Values[catalog.PreloadLibraries].Value)
+		}
+	}
+	return nil
+}
+
+// checkLibraries refuses a library that a family lacks. Only the engine can tell what an image of rds.images has.
+func (s *Service) checkLibraries(family, names string) error {
+	release, offered := s.releases().OfFamily(family)
+	fromImage := func(r catalog.Release) bool { return r.Family() == family && r.Image != "" }
+	if !offered || slices.ContainsFunc(s.releases(), fromImage) {
+		return nil
+	}
+	allowed := catalog.Libraries(release.Major())
+	for _, name := range catalog.SplitLibraries(names) {
+		if slices.Contains(allowed, name) {
+			continue
+		}
+		hint := ""
+		if slices.Contains(catalog.Libraries(catalog.ExtendedMajor), name) {
+			hint = ". " + name + " needs PostgreSQL " + catalog.ExtendedMajor + "."
+		}
+		return invalid("Invalid parameter value: %s for: %s allowed values are: %s%s",
+			resource.Clip(name), catalog.PreloadLibraries, strings.Join(allowed, ","), hint)
 	}
 	return nil
 }
@@ -106,6 +146,8 @@ func (s *Service) listParameters(ctx context.Context, call *aws.Call, n noun, so
 			if out.ParameterValue, out.Source = &own.Value, new("user"); own.Immediate {
 				out.ApplyMethod = new(immediate)
 			}
+		} else if slices.Contains(sameOnAllInstances, p.Name) {
+			out.Source = new("system")
 		} else if !p.Modifiable || slices.Contains(managed, p.Name) { // the value depends on the instance
 			out.ParameterValue, out.Source = nil, new("system")
 		}

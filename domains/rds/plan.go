@@ -151,6 +151,10 @@ func (p *plan) arrange() {
 		}
 	case failoverDone:
 		p.note(nil, "failover", "Multi-AZ failover completed")
+		if catalog.IsOn(p.instanceOf(p.server(p.Primary)).Parameters[catalog.LogicalReplication]) {
+			p.note(nil, "notification", "The new primary has no logical replication slots. "+
+				"Create them again, and have their consumers copy the data again")
+		}
 	case standbyLost:
 		p.note(nil, "availability", "The standby does not answer; commits no longer wait for it")
 	case standbyReady:

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/mulgadc/spinifex/domains/rds/catalog"
 	"github.com/mulgadc/spinifex/domains/rds/supervisor"
 	"github.com/mulgadc/spinifex/foundation/fault"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/reconciler"
@@ -171,6 +172,10 @@ func (h *helm) exchange(ctx context.Context, name string, c *contact, config *su
 		if answer, err := h.client.Configure(ctx, config); err == nil {
 			status, c.answered = answer, time.Now()
 		}
+	}
+	if status.Serving && !status.HasLogicalReplication && catalog.IsOn(config.Parameters[catalog.LogicalReplication]) {
+		status.ParameterFault = "the server has run since before " + catalog.LogicalReplication + " existed. " +
+			"Reset the parameter and reboot, stop and start the instance, then set it again"
 	}
 	if status.Serving {
 		if c.served = time.Now(); status.Applied == config.Serial {

@@ -83,6 +83,25 @@ func machineSpec(release catalog.Release, className string) machinesapi.Spec {
 	}
 }
 
+// packagesFor returns the packages of a new server. A standby or a replica gets those of its primary, so that an
+// extension that works on one server works on all.
+func (p *provider) packagesFor(ctx context.Context, now *records.Snapshot, d *database, s *server) ([]string, error) {
+	source := cmp.Or(records.Find[database](now, d.Source), d)
+	if primary := source.server(source.Primary); primary != nil && primary != s && primary.Release == s.Release {
+		m, err := p.Machines.Get(ctx, p.account, primary.Name)
+		if err == nil {
+			return m.Spec.Image.Packages, nil
+		}
+		if !errors.Is(err, machinesapi.ErrNotFound) {
+			return nil, err
+		}
+	}
+	if !p.SuitesEnabled() { // a leader of an earlier release could not manage a machine with other packages
+		return d.releaseOf(s).EnginePackages(), nil
+	}
+	return d.releaseOf(s).Packages(), nil
+}
+
 func (p *provider) keep(ctx context.Context, now *records.Snapshot, d *database, s *server) error {
 	want, last := provision{serial: d.Serial, runs: d.runs(now), peers: []netip.Addr{}, at: time.Now()}, p.done[s.Name]
 	for _, other := range d.related(now) {
@@ -112,6 +131,8 @@ func (p *provider) keep(ctx context.Context, now *records.Snapshot, d *database,
 	if m != nil { // a machine's image cannot change, but an older node may have dropped its suite
 		spec.Image.Packages = m.Spec.Image.Packages
 		spec.Image.Suite = cmp.Or(m.Spec.Image.Suite, spec.Image.Suite)
+	} else if spec.Image.Packages, err = p.packagesFor(ctx, now, d, s); err != nil {
+		return err
 	}
 	spec.Name, spec.Revision, spec.Stopped, spec.Starts = s.Name, d.Serial, !want.runs, value(m).Spec.Starts
 	spec.Placement = machinesapi.Placement{Strategy: machinesapi.Spread, Group: "rds-" + d.Lineage}

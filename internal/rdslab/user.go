@@ -48,6 +48,9 @@ func Tool(name string) string {
 // Start starts a cloud that has both engines at hand.
 func Start(t testing.TB, o machinelab.Options) *machinelab.Lab {
 	o.Appliances = [][]string{Release(catalog.Postgres).Packages(), Release(catalog.MariaDB).Packages()}
+	if o.Nodes > 1 { // for a database that is created before a new cluster has enabled its formats
+		o.Appliances = append(o.Appliances, Release(catalog.Postgres).EnginePackages())
+	}
 	o.Env = append(o.Env, "SPINIFEX_MACHINES_MEMORY_OVERCOMMIT=10") // the databases use little of their classes
 	return machinelab.Start(t, o)
 }

@@ -44,6 +44,9 @@ func TestParameters_PerVersion(t *testing.T) {
 		{"postgres17", "transaction_timeout", true}, {"aurora-postgresql17", "transaction_timeout", true},
 		{"postgres18", "transaction_timeout", true}, {"postgres17", "transaction_read_only", false},
 		{"postgres17", "synchronized_standby_slots", false}, {"postgres17", "rds.force_ssl", true},
+		{"postgres17", "pgaudit.log", true}, {"postgres15", "pgaudit.log", false},
+		{"postgres17", "cron.database_name", true}, {"postgres17", "cron.enable_superuser_jobs", false},
+		{"postgres15", "rds.logical_replication", true}, {"postgres15", "rds.extensions", false},
 		{"mariadb10.6", "innodb_defragment", true}, {"mariadb10.11", "innodb_defragment", true},
 		{"mariadb11.8", "innodb_defragment", false}, {"mariadb11.8", "transaction_isolation", true},
 		{"mariadb11.8", "max_binlog_total_size", false}, // it would delete logs that are not archived yet

@@ -20,11 +20,13 @@ var lists embed.FS
 // take free text, which may name files and commands, only those that are listed may be set.
 var (
 	postgresFixed = regexp.MustCompile(`^(fsync|full_page_writes|port|ssl|hot_standby|wal_level|wal_sync_method|` +
-		`data_sync_retry|max_wal_senders|max_replication_slots|superuser_reserved_connections|unix_socket_.*|bonjour|` +
-		`db_user_namespace|recovery_.*|wal_(sender|receiver|retrieve)_.*|exit_on_error|` +
+		`data_sync_retry|superuser_reserved_connections|unix_socket_.*|bonjour|` +
+		`db_user_namespace|recovery_.*|wal_(receiver|retrieve)_.*|exit_on_error|` +
+		`cron\.(enable_superuser_jobs|use_background_workers)|` +
 		`transaction_(deferrable|isolation|read_only)|sync_replication_slots|ssl_passphrase.*|.*shared_memory_type)$`)
 	postgresText = regexp.MustCompile(`^(application_name|client_encoding|datestyle|default_text_search_config|` +
-		`lc_(monetary|numeric|time)|search_path|shared_preload_libraries|ssl_ciphers|timezone)$`)
+		`lc_(monetary|numeric|time)|search_path|shared_preload_libraries|ssl_ciphers|timezone|` +
+		`cron\.(database_name|timezone)|pgaudit\.(log|role))$`)
 	mariaDBFixed = regexp.MustCompile(`^(port|extra_.*|server_id|skip_.*|read_only|sync_binlog|log_bin|log_output|` +
 		`max_binlog_size|.*expire_logs.*|(wsrep|rpl|gtid|slave|relay|replicate|report|debug)_.*|.*encrypt.*|` +
 		`log_slave_updates|innodb_(force_recovery|read_only|page_size|doublewrite|flush_method|use_native_aio|undo_.*)|` +
@@ -32,7 +34,13 @@ var (
 	mariaDBText = regexp.MustCompile(`^(character_set_server|collation_server|init_connect|time_zone)$`)
 )
 
-const forceSSL = "rds.force_ssl\tboolean\tdynamic\t1\t\t\t\tRefuses connections without TLS.\n"
+// rdsParameters returns RDS's own parameters, in the format of the lists.
+func rdsParameters(major string) string {
+	return "rds.force_ssl\tboolean\tdynamic\t1\t\t\t\tRefuses connections without TLS.\n" +
+		LogicalReplication + "\tboolean\tstatic\t0\t\t\t\tEnables logical decoding for members of rds_replication.\n" +
+		ExtensionsParameter + "\tlist\tfixed\t" + strings.Join(Extensions(major), ", ") +
+		"\t\t\t\tThe extensions that can be created.\n"
+}
 
 // maxValue bounds the length of a value.
 const maxValue = 512
@@ -54,7 +62,11 @@ var parameters = sync.OnceValue(func() map[string]map[string]Parameter {
 		if r.Engine == MariaDB {
 			byFamily[r.Family()] = parse(string(list), mariaDBFixed, mariaDBText)
 		} else {
-			byFamily[r.Family()] = parse(string(list)+forceSSL, postgresFixed, postgresText)
+			all := parse(string(list)+rdsParameters(r.Major()), postgresFixed, postgresText)
+			preload := all[PreloadLibraries]
+			preload.Default = "pg_stat_statements"
+			all[PreloadLibraries] = preload
+			byFamily[r.Family()] = all
 		}
 	}
 	return byFamily
@@ -110,7 +122,7 @@ func (p Parameter) Accepts(value string) bool {
 	switch {
 	case len(value) > maxValue || strings.ContainsFunc(value, unicode.IsControl):
 		return false
-	case p.Name == "shared_preload_libraries":
+	case p.Name == PreloadLibraries:
 		return libraries.MatchString(value)
 	case p.Type == "boolean":
 		return among("0,1,on,off,true,false")

@@ -45,6 +45,14 @@ func (r Release) Family() string { return r.Engine + r.Major() }
 
 // Packages are the Debian packages of a release without an Image.
 func (r Release) Packages() []string {
+	if r.Image != "" || r.Engine == MariaDB {
+		return r.EnginePackages()
+	}
+	return append(r.EnginePackages(), extensionPackages(r.Major())...)
+}
+
+// EnginePackages are the Packages without those for extensions, which is all that earlier releases installed.
+func (r Release) EnginePackages() []string {
 	switch {
 	case r.Image != "":
 		return nil
@@ -52,6 +60,17 @@ func (r Release) Packages() []string {
 		return []string{"mariadb-server", "mariadb-backup"}
 	}
 	return []string{"postgresql-" + r.Major()}
+}
+
+// packagedMinors are minor versions of PostgreSQL that Debian's packages have reached, by major version.
+var packagedMinors = map[string]int{"15": 18, "17": 12}
+
+// Supersedes reports whether a release of Debian's packages runs an exact version, such as "15.7", or a later minor one.
+func (r Release) Supersedes(version string) bool {
+	text, sameMajor := strings.CutPrefix(version, r.Major()+".")
+	minor, err := strconv.ParseUint(text, 10, 8)
+	known, listed := packagedMinors[r.Major()]
+	return r.Image == "" && listed && sameMajor && err == nil && int(minor) <= known
 }
 
 // UpgradesTo reports whether a database can move to another release.

@@ -8,7 +8,6 @@ import (
 	"io"
 	"maps"
 	"net"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -25,7 +24,7 @@ const commonAdminOptions = "-c search_path=pg_catalog -c synchronous_commit=loca
 	"-c default_transaction_read_only=off -c default_transaction_isolation=read\\\\ committed -c idle_session_timeout=0 " +
 	"-c log_statement=none -c log_min_duration_statement=-1 -c log_min_duration_sample=-1 -c log_duration=off " +
 	"-c log_transaction_sample_rate=0 -c log_min_error_statement=panic -c pg_stat_statements.track=none " +
-	"-c password_encryption=scram-sha-256"
+	"-c password_encryption=scram-sha-256 -c pgaudit.log=none"
 
 type postgres struct {
 	*account
@@ -33,11 +32,17 @@ type postgres struct {
 	db    *sql.DB
 	port  atomic.Int32
 
+	// extensions are those that users can create, and hasRDSUtils says whether the image has that library.
+	extensions  []string
+	hasRDSUtils bool
+
 	// floors are what a replica must at least have of some settings, files what the server has been given.
 	floors map[string]int
 	files  map[string]string
 	// passwordID is the one that the database is known to have.
 	passwordID string
+	// rightsGranted is set once the running server is known to have the master user's rights.
+	rightsGranted bool
 	// syncFrom is a WAL position from which on the commits of syncEpoch wait for the standby.
 	syncEpoch uint64
 	syncFrom  string
@@ -59,7 +64,7 @@ func newPostgres(log io.Writer) (engine, *account, error) {
 	}
 	p.port.Store(5432)
 	connector, err := pq.NewConnector(p.local(Admin))
-	if err := errors.Join(err, p.trustExtensions()); err != nil {
+	if err := errors.Join(err, p.prepareImage()); err != nil {
 		return nil, nil, err
 	}
 	connector.Dialer(p)
@@ -70,7 +75,7 @@ func newPostgres(log io.Writer) (engine, *account, error) {
 
 func (p *postgres) adminOptions() string {
 	if p.major >= 17 {
-		return commonAdminOptions + " -c transaction_timeout=0"
+		return commonAdminOptions + " -c transaction_timeout=0 -c event_triggers=off"
 	}
 	return commonAdminOptions
 }
@@ -92,19 +97,6 @@ func (p *postgres) tool(name string) string {
 	return fmt.Sprintf("/usr/lib/postgresql/%d/bin/%s", p.major, name)
 }
 
-// trustExtensions lets the master user, who is no superuser, create the monitoring extensions that RDS allows.
-func (p *postgres) trustExtensions() error {
-	for _, name := range []string{"pg_stat_statements", "pg_buffercache", "pgstattuple", "pgrowlocks"} {
-		path := fmt.Sprintf("/usr/share/postgresql/%d/extension/%s.control", p.major, name)
-		if text, err := os.ReadFile(path); err == nil && !strings.Contains(string(text), "trusted") {
-			if err := os.WriteFile(path, append(text, "trusted = true\n"...), 0o644); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
 func (p *postgres) follow() error   { return p.write(dataDir+"/standby.signal", "") }
 func (p *postgres) following() bool { return exists(dataDir + "/standby.signal") }
 
@@ -119,6 +111,7 @@ func (p *postgres) start(ctx context.Context, c *Config) (_ *server, err error) 
 
 func (p *postgres) launch(ctx context.Context, c *Config, args ...string) (*server, error) {
 	p.files, p.passwordID = p.render(c, nil), ""
+	p.rightsGranted = false
 	p.port.Store(c.Port)
 	if err := p.writeAll(p.files); err != nil {
 		return nil, err
@@ -192,7 +185,10 @@ func (p *postgres) tend(ctx context.Context, c *Config) (bool, error) {
 	if err := p.keepSlots(ctx, c); err != nil || c.Upstream != nil {
 		return false, err
 	}
-	if err := p.setPasswords(ctx, c); err != nil || c.Sync == nil {
+	if err := p.setPasswords(ctx, c); err != nil {
+		return false, err
+	}
+	if err := p.keepRoles(ctx); err != nil || c.Sync == nil {
 		return false, err
 	}
 	return p.inSync(ctx, c)
@@ -215,7 +211,8 @@ func (p *postgres) keepSlots(ctx context.Context, c *Config) error {
 	archived, _ := parseWALCursor(c.Archived) // without one the slot stays where it is
 	_, err := p.db.ExecContext(ctx, `WITH slots AS MATERIALIZED (SELECT * FROM pg_replication_slots) SELECT
 		(SELECT count(pg_drop_replication_slot(slot_name)) FROM slots
-			WHERE slot_name LIKE 'rds\_%' AND NOT active AND (wal_status = 'lost' OR slot_name <> ALL ($1::name[]))),
+			WHERE slot_name LIKE 'rds\_%' AND slot_type = 'physical' AND NOT active
+			AND (wal_status = 'lost' OR slot_name <> ALL ($1::name[]))),
 		(SELECT count(pg_create_physical_replication_slot(wanted, true)) FROM unnest($1::name[]) wanted
 			WHERE wanted NOT IN (SELECT slot_name FROM slots)),
 		(SELECT count(pg_replication_slot_advance(slot_name, $3)) FROM slots

@@ -7,10 +7,15 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/mulgadc/spinifex/domains/rds/catalog"
 )
 
 // forceSSL is RDS's own parameter, which refuses sessions without TLS unless it is off.
 const forceSSL = "rds.force_ssl"
+
+// minSlots is the least number of replication slots and WAL senders: replicas and backups need some whatever users set.
+const minSlots = 40
 
 var quoteSetting = strings.NewReplacer(`\`, `\\`, `'`, `\'`, "\n", `\n`, "\r", `\r`)
 
@@ -35,7 +40,7 @@ func (p *postgres) settings(c *Config) map[string]string {
 		"shared_buffers": megabytes(c.Memory / 4), "effective_cache_size": megabytes(c.Memory / 2),
 		"max_connections": fmt.Sprint(min(c.Memory/9531392, 5000)), // RDS's formula
 		"max_wal_size":    megabytes(min(c.Storage/8, 2<<30)), "max_slot_wal_keep_size": megabytes(c.Storage / 4),
-		"timezone": "UTC", "default_text_search_config": "pg_catalog.english",
+		"timezone": "UTC", "default_text_search_config": "pg_catalog.english", "wal_sender_timeout": "20s",
 	}
 	maps.Copy(s, c.Parameters)
 	delete(s, forceSSL)
@@ -44,19 +49,33 @@ func (p *postgres) settings(c *Config) map[string]string {
 		"hba_file": runDir + "/pg_hba.conf", "ident_file": runDir + "/pg_ident.conf",
 		"ssl": "on", "ssl_cert_file": runDir + "/server.crt", "ssl_key_file": runDir + "/server.key",
 		"log_line_prefix": "%t:%r:%u@%d:[%p]:", "log_timezone": "UTC", "superuser_reserved_connections": "6",
-		"max_wal_senders": "40", "max_replication_slots": "40", "wal_retrieve_retry_interval": "1s",
-		"wal_sender_timeout": "20s", "wal_receiver_timeout": "20s", "recovery_init_sync_method": "syncfs",
+		"wal_retrieve_retry_interval": "1s", "wal_receiver_timeout": "20s", "recovery_init_sync_method": "syncfs",
+		catalog.PreloadLibraries: p.preloadLibraries(c), catalog.ExtensionsParameter: strings.Join(p.extensions, ", "),
+		// Otherwise pg_cron would log in over TCP, for which it has no password.
+		"cron.use_background_workers": "on", "cron.enable_superuser_jobs": "off",
 	})
-	for name, floor := range p.floors {
+	s[catalog.LogicalReplication] = "off"
+	if catalog.IsOn(c.Parameters[catalog.LogicalReplication]) {
+		s[catalog.LogicalReplication] = "on"
+		s["wal_level"] = "logical"
+	}
+	raise := func(name string, floor int) {
 		if own, err := strconv.Atoi(s[name]); err != nil || own < floor {
 			s[name] = strconv.Itoa(floor)
 		}
+	}
+	raise("max_wal_senders", minSlots)
+	raise("max_replication_slots", minSlots)
+	for name, floor := range p.floors {
+		raise(name, floor)
 	}
 	if c.Sync != nil {
 		s["synchronous_standby_names"] = `"` + c.Sync.Name + `"`
 	}
 	if c.Upstream != nil {
-		s["primary_conninfo"], s["primary_slot_name"] = upstreamOf(c)+" application_name="+c.Name, slotOf(c.Name)
+		// The primary must notice a lost standby whatever timeout users want for their own replication.
+		s["primary_conninfo"] = upstreamOf(c) + " options='-c wal_sender_timeout=20s' application_name=" + c.Name
+		s["primary_slot_name"] = slotOf(c.Name)
 	}
 	return s
 }
@@ -101,6 +120,7 @@ func (p *postgres) primarySettings(ctx context.Context) (map[string]int, error) 
 	names := map[string]string{
 		"max_connections": "max_connections", "max_worker_processes": "max_worker_processes",
 		"max_prepared_xacts": "max_prepared_transactions", "max_locks_per_xact": "max_locks_per_transaction",
+		"max_wal_senders": "max_wal_senders",
 	}
 	var out strings.Builder
 	err := p.run(ctx, nil, &out, p.tool("pg_controldata"), dataDir)

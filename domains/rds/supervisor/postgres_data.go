@@ -122,6 +122,14 @@ func (p *postgres) dump(ctx context.Context, w io.Writer) error {
 	if prepared > 0 {
 		return fmt.Errorf("a dump would lose %d prepared transactions", prepared)
 	}
+	var slots pq.StringArray
+	const logical = "SELECT array(SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'logical')"
+	if err := p.db.QueryRowContext(ctx, logical).Scan(&slots); err != nil {
+		return err
+	}
+	if len(slots) > 0 {
+		return fmt.Errorf("a dump would lose the logical replication slots %s; drop them first", strings.Join(slots, ", "))
+	}
 	return p.run(ctx, nil, w, p.tool("pg_dumpall"), "--dbname="+p.local(Admin), "--quote-all-identifiers")
 }
 
@@ -162,6 +170,10 @@ func (p *postgres) recover(ctx context.Context, c *Config, args ...string) error
 
 func (p *postgres) rewind(ctx context.Context, c *Config) error {
 	if err := errors.Join(p.writeAll(p.render(c, nil)), os.RemoveAll(dataDir+"/postmaster.pid")); err != nil {
+		return err
+	}
+	// pg_rewind discards the slots anyway, and its crash recovery would not start with a logical one.
+	if err := p.emptyDir(dataDir + "/pg_replslot"); err != nil {
 		return err
 	}
 	// Until its first checkpoint a promoted server shows the old timeline, and pg_rewind would find nothing to do.

@@ -114,6 +114,8 @@ type Status struct {
 	Size, Free int64 // of the volume, in bytes
 	// ParameterFault is why the engine runs with earlier parameters. Fault is why the last step failed.
 	ParameterFault, Fault string
+	// HasLogicalReplication is false for the supervisor of an earlier release, which ignores rds.logical_replication.
+	HasLogicalReplication bool
 }
 
 // Piece describes a range of a transaction log file. It is stored as a line of JSON before the compressed bytes.

@@ -148,7 +148,7 @@ func (s *supervisor) nudge() {
 }
 
 func (s *supervisor) status() Status {
-	out := Status{Empty: !exists(completeFile)}
+	out := Status{Empty: !exists(completeFile), HasLogicalReplication: true}
 	out.Size, out.Free = space()
 	s.mu.Lock()
 	defer s.mu.Unlock()

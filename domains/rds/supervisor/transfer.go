@@ -41,6 +41,17 @@ func (s *supervisor) unpack(ctx context.Context, backup io.Reader) error {
 	return decompress(backup, func(r io.Reader) error { return s.engine.unpack(ctx, r) })
 }
 
+type countingWriter struct {
+	io.Writer
+	written int64
+}
+
+// Write implements io.Writer.
+func (w *countingWriter) Write(p []byte) (int, error) {
+	w.written += int64(len(p))
+	return w.Writer.Write(p)
+}
+
 // stream sends a backup or a dump, compressed.
 func (s *supervisor) stream(produce func(engine, context.Context, io.Writer) error) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
@@ -51,9 +62,13 @@ func (s *supervisor) stream(produce func(engine, context.Context, io.Writer) err
 		if err != nil {
 			return err
 		}
-		encoder.Reset(w)
+		body := &countingWriter{Writer: w}
+		encoder.Reset(body)
 		if err := produce(s.engine, r.Context(), encoder); err != nil {
 			s.log.Error("backup failed", "error", err)
+			if body.written == 0 { // the receiver can still be told why
+				return err
+			}
 			panic(http.ErrAbortHandler) // a broken connection keeps the receiver from taking half for the whole
 		}
 		return encoder.Close()

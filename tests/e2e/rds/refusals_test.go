@@ -42,6 +42,9 @@ func refusals(u *user) {
 
 	u.Refused("InvalidParameterValue: Could not find", tune, parameter("absent", "1", "immediate"))
 	u.Refused("InvalidParameterValue: .*cannot be modified", tune, parameter("fsync", "0", "immediate"))
+	u.Refused("InvalidParameterValue: .*Set rds.logical_replication", tune, parameter("wal_level", "logical", "immediate"))
+	u.Refused("InvalidParameterValue: .*absent for: shared_preload_libraries allowed values are: .*auto_explain", tune,
+		parameter("shared_preload_libraries", "pg_stat_statements,absent", "pending-reboot"))
 	u.Refused("InvalidParameterValue: .*64-2147483647", tune, parameter("work_mem", "1", "immediate"))
 	u.Refused("InvalidParameterCombination: .*static", tune, parameter("shared_buffers", "1000", "immediate"))
 	assert.Equal(t, "0", u.Do("DescribeDBParameters DBParameterGroupName=tuned Source=user").Get("length(Parameters || '')"))

@@ -1,0 +1,243 @@
+/*
+ * rdsutils lets members of rds_superuser run the few statements that PostgreSQL reserves for superusers and that no
+ * GRANT can allow, and keeps users' functions from running as a superuser meanwhile.
+ *
+ * The supervisor compiles it in each machine, and generates config.h.
+ */
+#include "config.h"
+#include "abi.h"
+
+PG_MODULE_MAGIC;
+
+#define MASTER_ROLE "rds_superuser"
+
+/* The ereport macro needs most of the server's headers, and this is all that it does. */
+#define FAIL(code, hint, ...) \
+	do { \
+		errstart(ERROR, NULL); \
+		errcode(code); \
+		errmsg(__VA_ARGS__); \
+		errhint("%s", hint); \
+		errfinish("rdsutils.c", __LINE__, __func__); \
+	} while (0)
+
+typedef struct Extension {
+	char name[64]; /* not a pointer: tcc for arm64 does not relocate those in initialized data */
+	bool master_only;
+	bool needs_preload;
+} Extension;
+
+static const Extension extensions[] = {EXTENSIONS};
+
+static ProcessUtility_hook_type next_utility_hook;
+static needs_fmgr_hook_type next_needs_fmgr_hook;
+static fmgr_hook_type next_fmgr_hook;
+
+/* What become_admin changes. After an error, the abort of the transaction restores it. */
+typedef struct Identity {
+	Oid user;
+	int security_context;
+	int guc_level;
+} Identity;
+
+static void become_admin(Identity *saved, const char *search_path)
+{
+	GetUserIdAndSecContext(&saved->user, &saved->security_context);
+	saved->guc_level = NewGUCNestLevel();
+	set_config_option("search_path", search_path, PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
+	SetUserIdAndSecContext(BOOTSTRAP_SUPERUSERID,
+		saved->security_context | SECURITY_LOCAL_USERID_CHANGE | SECURITY_RESTRICTED_OPERATION);
+}
+
+static void restore_identity(const Identity *saved)
+{
+	AtEOXact_GUC(false, saved->guc_level);
+	SetUserIdAndSecContext(saved->user, saved->security_context);
+}
+
+static void run_as_admin(const char *sql)
+{
+	Identity saved;
+
+	become_admin(&saved, "pg_catalog, pg_temp");
+	SPI_connect();
+	SPI_execute(sql, false, 0);
+	SPI_finish();
+	restore_identity(&saved);
+}
+
+/* Returns the search path with "$user" resolved, so that it means the same for another user. */
+static const char *resolved_search_path(void)
+{
+	List *schemas = fetch_search_path(false);
+	const char *path = "";
+
+	for (int i = 0; schemas != NULL && i < schemas->length; i++) {
+		const char *name = get_namespace_name(schemas->elements[i].oid_value);
+
+		if (name != NULL)
+			path = psprintf("%s%s%s", path, path[0] ? "," : "", quote_identifier(name));
+	}
+	return path;
+}
+
+static bool is_master(void)
+{
+	return has_privs_of_role(GetUserId(), get_role_oid(MASTER_ROLE, true));
+}
+
+/* PostgreSQL installs the extensions itself, as trusted ones. This only refuses, with a message that helps. */
+static void check_extension(const char *name)
+{
+	const Extension *found = NULL;
+
+	if (get_extension_oid(name, true) != InvalidOid)
+		return;
+	for (int i = 0; i < (int) (sizeof(extensions) / sizeof(extensions[0])); i++) {
+		if (strcmp(extensions[i].name, name) == 0)
+			found = &extensions[i];
+	}
+	if (found == NULL)
+		FAIL(ERRCODE_FEATURE_NOT_SUPPORTED, EXTENSION_HINT,
+			"extension \"%s\" is not available on this DB instance; SHOW rds.extensions lists those that are", name);
+	else if (found->master_only && !is_master())
+		FAIL(ERRCODE_INSUFFICIENT_PRIVILEGE, "Create it as the master user or another member of " MASTER_ROLE ".",
+			"permission denied to create extension \"%s\"", name);
+	else if (found->needs_preload && strstr(GetConfigOption("shared_preload_libraries", false, false), name) == NULL)
+		FAIL(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			"Add it to shared_preload_libraries in the DB parameter group, and reboot the DB instance.",
+			"extension \"%s\" must be loaded via shared_preload_libraries", name);
+}
+
+/* Single tables never qualify: their owner needs no help, and parsing a row filter can run users' expressions. */
+static bool only_schemas(const List *objects)
+{
+	for (int i = 0; objects != NULL && i < objects->length; i++) {
+		if (((PublicationObjSpec *) objects->elements[i].ptr_value)->pubtable != NULL)
+			return false;
+	}
+	return objects != NULL;
+}
+
+static bool needs_admin(Node *statement)
+{
+	switch (statement->type) {
+	case T_CreatePublicationStmt:
+		return ((CreatePublicationStmt *) statement)->for_all_tables ||
+			only_schemas(((CreatePublicationStmt *) statement)->pubobjects);
+	case T_AlterPublicationStmt:
+		return only_schemas(((AlterPublicationStmt *) statement)->pubobjects);
+	case T_CommentStmt:
+		return ((CommentStmt *) statement)->objtype == OBJECT_EVENT_TRIGGER;
+	default:
+		/* CREATE, ALTER and DROP. Event triggers stay the admin's, because their owner must be a superuser. */
+		return strstr(GetCommandTagName(CreateCommandTag(statement)), " EVENT TRIGGER") != NULL;
+	}
+}
+
+static bool changes_replication_roles(Node *statement)
+{
+	if (statement->type != T_CreateRoleStmt && statement->type != T_AlterRoleStmt && statement->type != T_GrantRoleStmt)
+		return false;
+	return strcmp(GetConfigOption("wal_level", false, false), "logical") == 0;
+}
+
+/* Before version 16 only a superuser may alter a role with REPLICATION. SYNC_REPLICATION_ROLES gives it back. */
+static void suspend_replication(Node *statement)
+{
+	Oid role;
+
+	if (MAJOR_VERSION >= 16 || statement->type != T_AlterRoleStmt)
+		return;
+	role = get_rolespec_oid(((AlterRoleStmt *) statement)->role, true);
+	if (has_rolreplication(role) && !superuser_arg(role))
+		run_as_admin(psprintf("ALTER ROLE %s NOREPLICATION", quote_identifier(GetUserNameFromId(role, false))));
+}
+
+static void utility_hook(PlannedStmt *planned, const char *text, bool read_only_tree, ProcessUtilityContext context,
+	ParamListInfo params, QueryEnvironment *environment, DestReceiver *destination, QueryCompletion *completion)
+{
+	/* ROLLBACK arrives in an aborted transaction, so the catalogs are read only once the statement is known. */
+	Node *statement = planned->utilityStmt;
+	bool elevate = needs_admin(statement) && !superuser() && is_master();
+	bool sync_roles = changes_replication_roles(statement) && !superuser();
+	Identity saved = {0};
+
+	if (statement->type == T_CreateExtensionStmt && !superuser())
+		check_extension(((CreateExtensionStmt *) statement)->extname);
+	if (sync_roles)
+		suspend_replication(statement);
+	if (elevate)
+		become_admin(&saved, resolved_search_path());
+
+	next_utility_hook(planned, text, read_only_tree, context, params, environment, destination, completion);
+
+	if (elevate && statement->type == T_CreatePublicationStmt) {
+		CommandCounterIncrement();
+		AlterPublicationOwner(((CreatePublicationStmt *) statement)->pubname, saved.user);
+	}
+	if (elevate)
+		restore_identity(&saved);
+	if (sync_roles)
+		run_as_admin(SYNC_REPLICATION_ROLES);
+}
+
+/*
+ * Reports whether a function that a user owns is about to run for a superuser. A SECURITY DEFINER function already runs
+ * as its owner here, but an extension's script would trust its result.
+ */
+static bool would_escalate(Oid function)
+{
+	HeapTuple row;
+	Oid owner;
+	bool is_definer;
+	bool is_null;
+
+	if (function < FirstNormalObjectId || !(creating_extension || superuser()))
+		return false;
+	row = SearchSysCache1(PROCOID, function);
+	if (row == NULL)
+		return false;
+	owner = (Oid) SysCacheGetAttr(PROCOID, row, Anum_pg_proc_proowner, &is_null);
+	is_definer = SysCacheGetAttr(PROCOID, row, Anum_pg_proc_prosecdef, &is_null) != 0;
+	ReleaseSysCache(row);
+	return !superuser_arg(owner) && (is_definer || superuser());
+}
+
+/* A function that needs the hook is not inlined either. */
+static bool needs_function_hook(Oid function)
+{
+	return would_escalate(function) || (next_needs_fmgr_hook != NULL && next_needs_fmgr_hook(function));
+}
+
+static Datum do_nothing(FunctionCallInfo call)
+{
+	return 0;
+}
+
+/*
+ * An extension's script runs as a superuser. It would fire users' event triggers, and call a function that a user has
+ * named like one of its own. The admin's own sessions may call users' functions, which restoring a dump requires.
+ */
+static void function_hook(FmgrHookEventType event, FmgrInfo *function, Datum *state)
+{
+	if (event == FHET_START && would_escalate(function->fn_oid)) {
+		if (get_func_rettype(function->fn_oid) == EVENT_TRIGGEROID)
+			function->fn_addr = do_nothing;
+		else if (!superuser_arg(GetSessionUserId()))
+			FAIL(ERRCODE_INSUFFICIENT_PRIVILEGE, "Rename the function, or create the extension in another schema.",
+				"function %s belongs to a user and cannot run as a superuser", format_procedure(function->fn_oid));
+	}
+	if (next_fmgr_hook != NULL)
+		next_fmgr_hook(event, function, state);
+}
+
+void _PG_init(void)
+{
+	next_utility_hook = ProcessUtility_hook != NULL ? ProcessUtility_hook : standard_ProcessUtility;
+	next_needs_fmgr_hook = needs_fmgr_hook;
+	next_fmgr_hook = fmgr_hook;
+	ProcessUtility_hook = utility_hook;
+	needs_fmgr_hook = needs_function_hook;
+	fmgr_hook = function_hook;
+}

@@ -26,6 +26,8 @@ type change struct {
 	network *records.Snapshot
 	// noRoom is why no node takes the requested class.
 	noRoom error
+	// needsSecret is the database whose password this call has put under Secrets Manager's management.
+	needsSecret *database
 }
 
 func mutate[T any](ctx context.Context, s *Service, call *aws.Call, decide func(*change) (T, error)) (T, error) {
@@ -51,10 +53,16 @@ func configure[T any](ctx context.Context, s *Service, call *aws.Call, message a
 	if errors.Is(noRoom, machinesapi.ErrNoCapacity) {
 		noRoom = aws.Errorf(api.CodeInsufficientDBInstanceCapacityFault, "No node can run a %s: %v", class, noRoom)
 	}
-	return mutate(ctx, s, call, func(c *change) (T, error) {
+	var last *change
+	out, err = mutate(ctx, s, call, func(c *change) (T, error) {
 		c.request, c.network, c.noRoom = r, network, noRoom
+		last = c
 		return decide(c)
 	})
+	if err == nil && last.needsSecret != nil {
+		s.createSecret(ctx, last.needsSecret, out)
+	}
+	return out, err
 }
 
 func (c *change) account() *records.Snapshot { return c.tx.Snapshot(c.call.Account) }

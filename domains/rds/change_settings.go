@@ -145,6 +145,9 @@ func (c *change) setCredentials(d *database) error {
 	case c.RotateMasterUserPassword && (!d.Managed || !c.ApplyImmediately):
 		return conflicting("RotateMasterUserPassword needs ManageMasterUserPassword and ApplyImmediately.")
 	case d.Managed && (!wasManaged || c.RotateMasterUserPassword):
+		if d.SecretARN == "" {
+			c.needsSecret = d
+		}
 		return c.setPassword(d, rand.Text())
 	case password == "" && !d.Managed && (wasManaged || c.MasterUsername != nil):
 		return invalid("The parameter MasterUserPassword must be provided and must not be blank.")
@@ -241,13 +244,26 @@ func (c *change) release(engine, version string) (catalog.Release, error) {
 	if r, ok := c.reportedReleases(c.account())[catalog.Release{Engine: engine, Version: version}]; ok {
 		return r, nil
 	}
+	// A template that pins an earlier minor version gets the one that an automatic upgrade would bring.
+	if i := slices.IndexFunc(c.releases(), func(r catalog.Release) bool {
+		return r.Engine == engine && r.Supersedes(version)
+	}); i >= 0 {
+		r := c.releases()[i]
+		if c.AutoMinorVersionUpgrade == nil || *c.AutoMinorVersionUpgrade {
+			return r, nil
+		}
+		return catalog.Release{}, conflicting("Cannot find version %s for %s. This cloud runs a later minor version: "+
+			"ask for version %s, or allow AutoMinorVersionUpgrade.", version, engine, r.Version)
+	}
 	return catalog.Release{}, conflicting("Cannot find version %s for %s. This cloud has %s.",
 		resource.Clip(version), engine, c.releases())
 }
 
-// sameVersion reports whether the request names no other version than the database has.
+// sameVersion reports whether the request names no other version than the database has, or than it was ordered as.
 func (c *change) sameVersion(s settings) bool {
-	return slices.Contains([]string{"", s.Major(), s.Version, s.Running}, value(c.EngineVersion))
+	asked := value(c.EngineVersion)
+	superseded := s.Supersedes(asked) && (s.Running == "" || catalog.CompareVersions(asked, s.Running) < 0)
+	return superseded || slices.Contains([]string{"", s.Major(), s.Version, s.Running}, asked)
 }
 
 // setVersion makes an upgrade pending.

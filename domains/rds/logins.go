@@ -42,12 +42,12 @@ func (s *Service) password(d *database) (string, error) {
 
 // publishPassword keeps the managed secret. A changed password appears there once the engine takes it.
 func (w *worker) publishPassword(ctx context.Context, _ *records.Snapshot, d *database) (err error) {
-	name, arn := "rds!"+strings.ToLower(d.origin().resourceID()), ""
+	arn := ""
 	switch {
 	case d.Managed && d.Published != d.Passwords && (d.SecretARN == "" || w.sightings()[d.Primary].Applied == d.Serial):
-		arn, err = w.putSecret(ctx, d, name)
+		arn, err = w.putSecret(ctx, d)
 	case !d.Managed && d.SecretARN != "":
-		err = w.Secrets.DeleteManaged(ctx, w.account, name)
+		err = w.Secrets.DeleteManaged(ctx, w.account, d.secretName())
 	default:
 		return nil
 	}
@@ -61,8 +61,8 @@ func (w *worker) publishPassword(ctx context.Context, _ *records.Snapshot, d *da
 	})
 }
 
-func (w *worker) putSecret(ctx context.Context, d *database, name string) (string, error) {
-	password, err := w.password(d)
+func (s *Service) putSecret(ctx context.Context, d *database) (string, error) {
+	password, err := s.password(d)
 	if err != nil {
 		return "", err
 	}
@@ -70,7 +70,8 @@ func (w *worker) putSecret(ctx context.Context, d *database, name string) (strin
 	if err != nil {
 		return "", err
 	}
-	return w.Secrets.PutManaged(ctx, w.account, name, "The master user of the RDS database "+d.name(), string(text))
+	description := "The master user of the RDS database " + d.name()
+	return s.Secrets.PutManaged(ctx, d.Account, d.secretName(), description, string(text))
 }
 
 // doorman is the loop that has the IAM logins of each server answered.

@@ -1,11 +1,13 @@
 package rds
 
 import (
+	"context"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/domains/rds/catalog"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/rds"
 	"github.com/mulgadc/spinifex/foundation/state/records"
@@ -81,6 +83,66 @@ func TestDescribeDBEngineVersions_ListsReportedVersion(t *testing.T) {
 	assert.Equal(t, []string{"15"}, w.engineVersions(request{DBParameterGroupFamily: new("postgres15")}))
 	assert.Empty(t, w.engineVersions(request{EngineVersion: new("15.19")}))
 	assert.Empty(t, w.try(createInstance+`"DBInstanceIdentifier":"b","EngineVersion":"15.20"`))
+}
+
+func TestCreateDBInstance_EarlierMinorVersion(t *testing.T) {
+	w := newWorld(t, newService(t), 1)
+	const refused = "InvalidParameterCombination"
+	assert.Equal(t, refused, w.try(createInstance+onA+`,"EngineVersion":"15.7","AutoMinorVersionUpgrade":false`))
+	for _, version := range []string{"15.99", "15.", "15.-1", "15.7.1", "16.1", "14.7"} {
+		assert.Equal(t, refused, w.try(createInstance+onA+`,"EngineVersion":"`+version+`"`), version)
+	}
+	require.Empty(t, w.try(createInstance+onA+`,"EngineVersion":"15.7"`))
+	assert.Equal(t, "15", w.databases()[0].Release.Version)
+
+	// Terraform sends the pinned version again once the instance reports a later one.
+	running := settings{Release: w.databases()[0].Release, Running: "15.18"}
+	assert.True(t, (&change{request: &request{EngineVersion: new("15.7")}}).sameVersion(running))
+	running.Running = "15.5"
+	assert.False(t, (&change{request: &request{EngineVersion: new("15.7")}}).sameVersion(running))
+}
+
+func TestCheckLibraries(t *testing.T) {
+	images := []catalog.Release{{Engine: catalog.Postgres, Version: "16.3", Image: "a"}}
+	s := &Service{Deps: Deps{
+		Releases:      catalog.NewReleases("bookworm", images),
+		SuitesEnabled: func() bool { return true },
+	}}
+	assert.NoError(t, s.checkLibraries("postgres17", "pg_stat_statements, pg_cron,pgaudit"))
+	assert.NoError(t, s.checkLibraries("postgres15", ""))
+	assert.NoError(t, s.checkLibraries("postgres16", "timescaledb"), "the operator's image may have it")
+	assert.ErrorContains(t, s.checkLibraries("aurora-postgresql15", "auto_explain,pg_cron"), "pg_cron needs PostgreSQL 17")
+	assert.ErrorContains(t, s.checkLibraries("postgres17", "timescaledb"), "allowed values are: auth_delay,")
+}
+
+// onePrimary is a cloud whose machines all have the same packages.
+type onePrimary struct {
+	machinesapi.Machines
+	packages []string
+}
+
+func (o onePrimary) Get(context.Context, string, string) (*machinesapi.Machine, error) {
+	return &machinesapi.Machine{Spec: machinesapi.Spec{Image: machinesapi.Image{Packages: o.packages}}}, nil
+}
+
+func TestPackagesFor(t *testing.T) {
+	w, upgraded := newWorld(t, newService(t), 1), false
+	w.SuitesEnabled = func() bool { return upgraded }
+	require.Empty(t, w.try(createInstance+onA+`,"EngineVersion":"15"`))
+	d := w.databases()[0]
+	w.Machines = onePrimary{packages: []string{"postgresql-15"}}
+	p := &provider{worker: &worker{leader: &leader{Service: w.Service}}}
+	packages := func(s *server) []string {
+		names, err := p.packagesFor(t.Context(), w.records.Snapshot(w.call.Account), d, s)
+		require.NoError(t, err)
+		return names
+	}
+	assert.Equal(t, []string{"postgresql-15"}, packages(d.Servers[0]), "a node of an earlier release may lead")
+	upgraded = true
+	assert.Equal(t, []string{"postgresql-15", "tcc"}, packages(d.Servers[0]))
+	assert.Equal(t, []string{"postgresql-15"}, packages(&server{Release: d.Release}), "a standby follows its primary")
+	newer := &server{Release: catalog.Release{Engine: catalog.Postgres, Version: "17"}}
+	assert.Contains(t, packages(newer), "postgresql-17-pgvector", "an upgrade gets a new image")
 }
 
 func TestParameterGroup_ValueThatTheFamilyLacksCanBeReset(t *testing.T) {

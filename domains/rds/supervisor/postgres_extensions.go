@@ -68,8 +68,8 @@ var (
 // release or of rds.images may lack the compiler; without rdsutils to guard them, no further extensions are trusted.
 func (p *postgres) prepareImage() error {
 	abiKnown := (p.major == 15 || p.major == 17) && (runtime.GOARCH == "amd64" || runtime.GOARCH == "arm64")
-	p.hasRDSUtils = abiKnown && exists(compiler)
 	dir := extensionDir(fmt.Sprintf("/usr/share/postgresql/%d/extension", p.major))
+	p.hasRDSUtils = abiKnown && exists(compiler) && exists(string(dir))
 	names := catalog.MonitoringExtensions()
 	if p.hasRDSUtils {
 		names = append(names, catalog.MasterExtensions()...)

@@ -13,7 +13,7 @@ import (
 func TestExtensionDir_Trust(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"postgres_fdw.control": "default_version = '1.1'",
+		"postgres_fdw.control":  "default_version = '1.1'",
 		"postgres_fdw--1.0.sql": "", "postgres_fdw--1.0--1.1.sql": "",
 		"postgis-3.control": "default_version = '3.5'\n", "postgis--3.5.sql": "", "postgis--ANY--3.5.sql": "",
 		"file_fdw.control": "# not trusted = true\n", "uuid-ossp.control": "trusted = true\n",

@@ -20,12 +20,14 @@ import (
 
 // logins covers managed passwords, IAM tokens and logs, and ends with the deletion of the account.
 func logins(u *user) {
-	t, db := u.T, u.Create("shop", `MasterUserPassword= ManageMasterUserPassword=true BackupRetentionPeriod=0 `+
-		`EnableIAMDatabaseAuthentication=true EnableCloudwatchLogsExports=["postgresql"]`)
+	created := u.Do(`%s MasterUserPassword= ManageMasterUserPassword=true BackupRetentionPeriod=0 `+
+		`EnableIAMDatabaseAuthentication=true EnableCloudwatchLogsExports=["postgresql"]`, rdslab.Creation("shop"))
+	secret := created.Get("DBInstance.MasterUserSecret.SecretArn")
+	t, db := u.T, u.Available("shop")
+	require.Equal(t, u.Instance("shop", "MasterUserSecret.SecretArn"), secret)
 	managed := func() rdslab.Endpoint {
 		var login struct{ Username, Password string }
-		text := u.Call(secretsmanager.New(u.Node.Session()), "GetSecretValue SecretId=%s",
-			u.Instance("shop", "MasterUserSecret.SecretArn")).Get("SecretString")
+		text := u.Call(secretsmanager.New(u.Node.Session()), "GetSecretValue SecretId=%s", secret).Get("SecretString")
 		require.NoError(t, json.Unmarshal([]byte(text), &login))
 		return db.As(login.Username, login.Password)
 	}

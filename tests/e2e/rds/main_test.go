@@ -18,9 +18,10 @@ import (
 )
 
 var (
-	binary string
-	full   = flag.Bool("full", false, "also run the long tests")
-	newer  = flag.String("postgres", "", "with -full, upgrade to the PostgreSQL that is installed under this `prefix`")
+	binary     string
+	full       = flag.Bool("full", false, "also run the long tests")
+	newer      = flag.String("postgres", "", "with -full, upgrade to the PostgreSQL that is installed under this `prefix`")
+	realImages = flag.String("images", "", "the absolute data `directory` in which PostgreSQL's real images are prepared")
 )
 
 func TestMain(m *testing.M) {
@@ -42,6 +43,7 @@ func TestRDS(t *testing.T) {
 		for name, test := range map[string]func(*user){
 			"FirstSession": firstSession, "Backups": backups, "Modify": modify, "MultiAZ": multiAZ, "Logins": logins,
 			"MariaDB": mariaDB, "Cluster": cluster, "Terraform": terraformReplay, "Refusals": refusals,
+			"MasterUser": masterUser,
 		} {
 			turns <- struct{}{}
 			tests.Go(func() {

@@ -157,6 +157,7 @@ e2e: go-present ## The long forms of the tests that start real processes (hours,
 	@scripts/tool-install kubernetes-1.33 kubernetes-1.34
 	rm -rf .tools/prepare
 	SPINIFEX_MACHINES_PROGRAMS_DIR=$(CURDIR)/.tools/programs $(GO) run ./cmd/spinifex images prepare --data-dir $(CURDIR)/.tools/prepare --to .tools/images.tar.zst
+	$(GO) test -count=1 -timeout 20m -run RealImages ./tests/e2e/rds -args -images $(CURDIR)/.tools/prepare
 	rm -rf .tools/prepare
 	PREPARED_IMAGES=$(CURDIR)/.tools/images.tar.zst $(GO) test -count=1 -timeout 40m -p 1 -tags debian ./tests/e2e/images ./tests/e2e/elbv2 ./tests/e2e/eks
 	$(GO) test -count=1 -timeout 9m ./domains/rds -args -rapid.seed=0 -rapid.checks=500

@@ -48,6 +48,8 @@ type Deps struct {
 	EC2, Network *kvstore.Bucket
 	// Lease is the process's vpcd.reconcile lease; required.
 	Lease *kvsync.Lease
+	// GuestAPI decides whether this host's guests get access to the cloud's APIs; nil means never.
+	GuestAPI func(networkapi.Defaults) bool
 	// Log receives what the loops do; nil discards it.
 	Log *slog.Logger
 	// Observe is told of each pass by the loop's name, for metrics; nil is fine. It must not block.
@@ -181,6 +183,7 @@ func (s *Service) converge(ctx context.Context, look bool) (*Snapshot, error) {
 	s.restore(ctx, now)
 	look = look || time.Since(s.looked) >= lookEvery
 	host := netdriver.ForHost(now.VPCs, s.deps.Underlay, now.nodes())
+	host.GuestAPI = s.deps.GuestAPI != nil && s.deps.GuestAPI(now.Defaults())
 	begin := time.Now()
 	// Without this host's own record no port is on it: the places were lost, or are yet to be written.
 	prune := now.Complete && now.places().underlay[s.deps.Node].IsValid()
@@ -350,6 +353,9 @@ func findPort(vpcs []*netdriver.VPC, id string) (*netdriver.VPC, *netdriver.Port
 		}
 		if slices.Contains(v.GatewayEndpoints(), id) {
 			return v.EndpointPort(id)
+		}
+		if id == v.APILink() {
+			return v.APIPort()
 		}
 	}
 	return nil, nil

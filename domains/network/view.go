@@ -138,6 +138,8 @@ func decodePlace(key string, value []byte) (any, error) {
 		return decode[networkapi.Port](value)
 	case networkapi.KindGateway:
 		return decode[networkapi.Gateway](value)
+	case networkapi.KindDefaults:
+		return decode[networkapi.Defaults](value)
 	}
 	return nil, errors.New("unknown kind of record")
 }
@@ -151,6 +153,8 @@ func encodePlace(record any) ([]byte, error) {
 		return kvstore.NewStore[networkapi.Port](nil, networkapi.Version).Encode(&r)
 	case networkapi.Gateway:
 		return kvstore.NewStore[networkapi.Gateway](nil, networkapi.Version).Encode(&r)
+	case networkapi.Defaults:
+		return kvstore.NewStore[networkapi.Defaults](nil, networkapi.Version).Encode(&r)
 	}
 	return nil, errors.New("unknown kind of record")
 }

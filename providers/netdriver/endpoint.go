@@ -1,6 +1,7 @@
 package netdriver
 
 import (
+	"net"
 	"net/netip"
 	"slices"
 )
@@ -26,12 +27,24 @@ func (v *VPC) GatewayEndpoints() []string {
 	return slices.Compact(ids)
 }
 
-// EndpointPort describes the link to a gateway endpoint as Driver.Plug wants it: a port in a subnet of its own.
-func (v *VPC) EndpointPort(id string) (*VPC, *Port) {
-	link := &Subnet{ID: "endpoints", CIDR: netip.PrefixFrom(EndpointAddr(), 30).Masked()}
-	port := &Port{
-		ID: id, Subnet: link.ID, Everywhere: true, MAC: "02:00:a9:fe:ac:02", Addrs: []netip.Addr{EndpointAddr()},
+// GatewayEndpointOf returns the id of the gateway endpoint in a subnet's route table, or "". The subnet may be nil.
+func (v *VPC) GatewayEndpointOf(s *Subnet) string {
+	if s == nil {
+		return ""
 	}
+	if r, _ := v.route(s, EndpointAddr()); r.Kind == TargetEndpoint {
+		return r.Target
+	}
+	return ""
+}
+
+// EndpointPort describes the link to a gateway endpoint as Driver.Plug wants it: a port in a subnet of its own.
+func (v *VPC) EndpointPort(id string) (*VPC, *Port) { return v.servicePort(id, EndpointAddr()) }
+
+func (v *VPC) servicePort(id string, addr netip.Addr) (*VPC, *Port) {
+	link := &Subnet{ID: "endpoints", CIDR: netip.PrefixFrom(addr, 30).Masked()}
+	mac := net.HardwareAddr(append([]byte{2, 0}, addr.AsSlice()...))
+	port := &Port{ID: id, Subnet: link.ID, Everywhere: true, MAC: mac.String(), Addrs: []netip.Addr{addr}}
 	return &VPC{ID: v.ID, Subnets: []*Subnet{link}}, port
 }
 

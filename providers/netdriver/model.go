@@ -14,6 +14,8 @@ type Host struct {
 	VPCs []*VPC
 	// Nodes are the addresses of the cloud's hosts, of the underlay and of IPv6, ordered. Guests that have a way out may not use it to reach them.
 	Nodes []netip.Addr
+	// GuestAPI makes the cloud's APIs reachable at APIAddr. It needs CapGuestServices.
+	GuestAPI bool
 }
 
 // NAT64 is the range in which all IPv4 hosts have IPv6 addresses (RFC 6052). A NAT gateway leads to them.

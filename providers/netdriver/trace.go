@@ -32,6 +32,8 @@ type tracer struct {
 	answer   bool
 	// passed are the ports of guests that have forwarded the packet.
 	passed map[string]bool
+	// public is the source address that an internet gateway has given the packet.
+	public netip.Addr
 }
 
 func newTracer(vpcs []*VPC) *tracer {
@@ -232,6 +234,7 @@ func (t *tracer) throughGateway(v *VPC, r Route, from *Port, p Packet, back func
 		return t.stop(r.Target, "%s has no public address", p.From)
 	}
 	t.hop(r.Target, true, fmt.Sprintf("%s becomes %s", p.From, public))
+	t.public = public
 	return t.world(p, public, back)
 }
 

@@ -16,6 +16,8 @@ const (
 	KindHost    = "host"
 	KindPort    = "port"
 	KindGateway = "gateway"
+	// KindDefaults has one record.
+	KindDefaults = "defaults"
 )
 
 // Key is the key of a record.
@@ -52,6 +54,13 @@ type Port struct {
 	// Namespace is the path of the guest's network namespace, Device the interface's name there.
 	Namespace string `json:"namespace"`
 	Device    string `json:"device"`
+}
+
+// Defaults are fixed when a cloud is created. A cloud of an earlier release has no such record.
+type Defaults struct {
+	Version int `json:"version"`
+	// GuestAPI says whether guests get access to the cloud's APIs where the node's settings leave that open.
+	GuestAPI bool `json:"guest_api"`
 }
 
 // Gateway is where a NAT gateway translates.

@@ -69,7 +69,7 @@ func compile(cfg *Options, host *netdriver.Host, last objects) (objects, error) 
 		return nil, fmt.Errorf("underlay address %q is no IPv4 address", host.Underlay)
 	}
 	for _, v := range host.VPCs {
-		context := host.Underlay.String()
+		context := fmt.Sprintf("%s %t", host.Underlay, host.GuestAPI)
 		for _, p := range v.Peerings {
 			context += fmt.Sprintf(" %p", byID[p.VPC])
 		}
@@ -274,6 +274,7 @@ func (c *vpcCompiler) compile() {
 		})
 	}
 	c.compileEndpoints()
+	c.compileAPI()
 	c.compileRoutes()
 	c.compileBalancers()
 	for _, p := range v.Peerings {

@@ -130,7 +130,7 @@ func (c *vpcCompiler) resolve(t *netdriver.RouteTable, inner bool) ([]route, str
 			}
 		}
 	}
-	for _, r := range t.Routes {
+	for _, r := range c.withAPIRoute(t) {
 		if !slices.Contains(c.families, familyOf(r.To.Addr())) {
 			continue
 		}

@@ -3,9 +3,12 @@ package awsingress
 import (
 	"context"
 	"crypto/sha256"
+	"net"
 	"net/http"
 	"net/netip"
+	"strings"
 
+	"github.com/mulgadc/spinifex/foundation/apinames"
 	"github.com/mulgadc/spinifex/foundation/aws"
 )
 
@@ -16,8 +19,66 @@ type Origin struct {
 	Endpoint string `json:"endpoint"`
 	// Machine is set instead of Endpoint for a request through a machine's relay, which leads to all services.
 	Machine string `json:"machine,omitzero"`
-	// Source is the client's address in its VPC.
+	// Internet is set instead of Endpoint for a request through an internet gateway, which leads to all services.
+	Internet bool `json:"internet,omitzero"`
+	// Source is the client's address in its VPC, or with Internet its public address.
 	Source netip.AddrPort `json:"source"`
+	// Shared may be set with Endpoint.
+	Shared *SharedName `json:"shared,omitzero"`
+}
+
+// SharedName is a host name for all services that resolves to just one VPC endpoint. A request for that name counts as
+// having taken the path that the client has to the request's service.
+type SharedName struct {
+	Host string `json:"host"`
+	// Endpoints are the ids of the VPC endpoints that the client can reach, by the last part of their service's name.
+	Endpoints map[string]string `json:"endpoints,omitzero"`
+	// Public is the client's address on the internet; not valid if it cannot reach the APIs that way.
+	Public netip.Addr `json:"public,omitzero"`
+}
+
+// matches reports whether a Host header is the shared name or below it. s may be nil.
+func (s *SharedName) matches(host string) bool {
+	if name, _, err := net.SplitHostPort(host); err == nil {
+		host = name
+	}
+	return s != nil && apinames.Within(strings.TrimSuffix(strings.ToLower(host), "."), s.Host)
+}
+
+// endpointLabels returns the last part of the names of the endpoint services for a request, the best first.
+func (x *exchange) endpointLabels() []string {
+	switch {
+	case x.service.name == "ecr":
+		return []string{"ecr.api", "ecr"}
+	case x.service.wire != nil && x.service.wire.Model().Metadata.EndpointPrefix == "bedrock-runtime":
+		return []string{"bedrock-runtime"}
+	}
+	return []string{x.service.name}
+}
+
+// enterShared chooses the path of a request for the shared name: its service's endpoint, else the internet.
+func (p *Pipeline) enterShared(ctx context.Context, x *exchange) error {
+	shared, labels := x.from.Shared, x.endpointLabels()
+	for _, label := range labels {
+		if id := shared.Endpoints[label]; id != "" {
+			from := *x.from
+			from.Endpoint = id
+			return p.enterEndpoint(ctx, x, from)
+		}
+	}
+	if !shared.Public.IsValid() {
+		return x.service.admissionFault(&aws.Error{
+			Code: "AccessDenied", Status: http.StatusForbidden,
+			Message: "This network interface has no path to the service '" + labels[0] + "'. It needs a VPC endpoint " +
+				"for the service with private DNS, a NAT gateway, or an internet gateway and a public address; " +
+				"security groups and network ACLs must allow TCP port 443.",
+		})
+	}
+	x.source = shared.Public
+	if x.call != nil {
+		x.call.SourceIP = x.source.String()
+	}
+	return nil
 }
 
 type originKey struct{}
@@ -37,10 +98,10 @@ func originOf(ctx context.Context) *Origin {
 // client is the address that counts for lockouts and limits. VPCs may have the same addresses: a client in one is known by an IPv6
 // network of its own, of those that are nobody's (fd00::/8).
 func (x *exchange) client() netip.Addr {
-	if x.from == nil {
+	if x.from == nil || x.from.Internet {
 		return x.source
 	}
-	sum := sha256.Sum256([]byte(x.from.Endpoint + x.from.Machine + " " + x.source.String()))
+	sum := sha256.Sum256([]byte(x.from.Endpoint + x.from.Machine + " " + x.from.Source.Addr().String()))
 	var a [16]byte
 	a[0] = 0xfd
 	copy(a[1:], sum[:7])
@@ -49,15 +110,25 @@ func (x *exchange) client() netip.Addr {
 
 // enter looks up the VPC endpoint that a request came through. It leads to one service.
 func (p *Pipeline) enter(ctx context.Context, x *exchange) error {
-	if x.from == nil || x.from.Machine != "" {
+	switch {
+	case x.from == nil || x.from.Machine != "" || x.from.Internet:
 		return nil
+	case x.from.Shared.matches(x.r.Host):
+		return p.enterShared(ctx, x)
 	}
-	endpoint, err := p.opts.Endpoint(ctx, *x.from)
+	return p.enterEndpoint(ctx, x, *x.from)
+}
+
+func (p *Pipeline) enterEndpoint(ctx context.Context, x *exchange, from Origin) error {
+	endpoint, err := p.opts.Endpoint(ctx, from)
 	if err != nil {
 		return aws.Unavailable("The VPC endpoint cannot be looked up at present; try again.").WithCause(err)
 	}
 	if endpoint == nil {
-		return x.service.admissionFault(&aws.Error{Code: "AccessDenied", Status: http.StatusForbidden, Message: "The VPC endpoint '" + x.from.Endpoint + "' does not exist."})
+		return x.service.admissionFault(&aws.Error{
+			Code: "AccessDenied", Status: http.StatusForbidden,
+			Message: "The VPC endpoint '" + from.Endpoint + "' does not exist.",
+		})
 	}
 	if endpoint.Service != x.service.name {
 		return x.service.admissionFault(&aws.Error{

@@ -89,7 +89,9 @@ func (p *Pipeline) observe(x *exchange) {
 	}
 	if x.from != nil && x.from.Machine != "" {
 		attrs = append(attrs, slog.String("machine", x.from.Machine))
-	} else if x.from != nil {
+	} else if x.endpoint != nil {
+		attrs = append(attrs, slog.String("vpc_endpoint", x.endpoint.ID))
+	} else if x.from != nil && !x.from.Internet {
 		attrs = append(attrs, slog.String("vpc_endpoint", x.from.Endpoint))
 	}
 	if x.scope.AccessKeyID != "" {

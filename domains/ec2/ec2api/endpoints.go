@@ -71,8 +71,13 @@ func EndpointServices(region string, served []string) []EndpointService {
 // PrivateNames returns the names that resolve to an endpoint with private DNS: AWS's, and the cloud's own under its
 // base domain. ECR has no endpoint service "ecr" at AWS, so "ecr.api" takes the cloud's name for ECR too.
 func (s EndpointService) PrivateNames(region, base string) []string {
-	if s.Label == s.Signing || s.Label == "ecr.api" {
+	switch s.Label {
+	case s.Signing, "ecr.api":
 		return []string{s.Host, s.Signing + "." + region + "." + base}
+	case "ecr.dkr": // repository URIs
+		return []string{s.Host, "*.dkr.ecr." + region + "." + base}
+	case "data-servicediscovery": // SDKs put "data-" in front of AWS_ENDPOINT_URL's host
+		return []string{s.Host, "data-api." + region + "." + base}
 	}
 	return []string{s.Host}
 }

@@ -20,7 +20,7 @@ import (
 const (
 	// helloTime and helloBytes bound what the networks of this node say of a connection.
 	helloTime  = 5 * time.Second
-	helloBytes = 1024
+	helloBytes = 8192
 	// longestSocket is what the path of a Unix socket may have, less than the 108 bytes of Linux.
 	longestSocket = 100
 )

@@ -5,6 +5,7 @@
 //	ipv6.go      who their router is by IPv6, and the services that they find by it
 //	resolver.go  names of the VPC; forward.go has others answer for the rest: the cloud's DNS server, then the host's
 //	endpoints.go  AWS's APIs at VPC endpoints, by this node's gateway
+//	apinames.go   where the names of those APIs lead; apipaths.go has the ways that each guest has to them
 //	metadata.go  what they may know of themselves, at 169.254.169.254; instance.go has what only EC2 instances have,
 //	             credentials.go the credentials of their roles
 //

@@ -13,7 +13,10 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/network"
+	"github.com/mulgadc/spinifex/foundation/apinames"
 	"github.com/mulgadc/spinifex/foundation/seats"
+	awsingress "github.com/mulgadc/spinifex/ingress/aws"
+	"github.com/mulgadc/spinifex/providers/netdriver"
 )
 
 // endpointDevice is the name of an endpoint's interface in the network namespace that it answers in.
@@ -24,7 +27,7 @@ type EndpointOptions struct {
 	// Plug gives a network interface to the namespace at a path, as the device name.
 	Plug func(ctx context.Context, id, namespace, device string) error
 	// Gateway connects a client with AWS's APIs, over HTTP or HTTPS.
-	Gateway func(ctx context.Context, https bool, account, endpoint string, client netip.AddrPort) (net.Conn, error)
+	Gateway func(ctx context.Context, https bool, from awsingress.Origin) (net.Conn, error)
 }
 
 // endpointNames are what the endpoints of a VPC are called there, with their addresses; base is the cloud's own domain.
@@ -45,31 +48,38 @@ func endpointNames(region, base string, endpoints []network.Endpoint) map[string
 	return names
 }
 
-// endpointServer answers at one interface of an endpoint on this host: it hands what clients send to this node's gateway.
+// endpointServer answers at one interface of an endpoint on this host, or at netdriver.APIAddr: it hands what clients
+// send to this node's gateway.
 type endpointServer struct {
-	account, endpoint, id string
+	account, vpc, id string
+	// endpoint is "" at netdriver.APIAddr.
+	endpoint string
 	// changed says that the host's network was changed, and the interface with it perhaps.
 	changed chan struct{}
 }
 
-// addServers gathers the servers of endpoints, and tells those that there are that the host's network was changed. g.mu is held.
-func (g *Guests) addServers(servers map[string]*endpointServer, endpoints []network.Endpoint, routed []string) {
+// addServers gathers the servers of a VPC's endpoints. g.mu is held.
+func (g *Guests) addServers(servers map[string]*endpointServer, v *netdriver.VPC, endpoints []network.Endpoint) {
+	routed := v.GatewayEndpoints()
 	for _, e := range endpoints {
 		if slices.Contains(routed, e.Record.ID) { // the link to a gateway endpoint has the endpoint's id
 			e.Interfaces = []network.EndpointInterface{{ID: e.Record.ID}}
 		}
 		for _, i := range e.Interfaces {
-			server := g.endpoints[i.ID]
-			if server == nil {
-				server = &endpointServer{account: e.Record.Account, endpoint: e.Record.ID, id: i.ID, changed: make(chan struct{}, 1)}
-			}
-			servers[i.ID] = server
-			select {
-			case server.changed <- struct{}{}:
-			default:
-			}
+			g.addServer(servers, endpointServer{account: e.Record.Account, vpc: v.ID, id: i.ID, endpoint: e.Record.ID})
 		}
 	}
+}
+
+// addServer adds a new server, or tells the running one that the host's network was changed. g.mu is held.
+func (g *Guests) addServer(servers map[string]*endpointServer, wanted endpointServer) {
+	server := g.endpoints[wanted.id]
+	if server == nil {
+		server = &wanted
+		server.changed = make(chan struct{}, 1)
+	}
+	servers[server.id] = server
+	tell(server.changed)
 }
 
 func (g *Guests) serveEndpoint(ctx context.Context, e *endpointServer) error {
@@ -130,9 +140,15 @@ func (g *Guests) relay(ctx context.Context, e *endpointServer, https bool, clien
 	if err != nil {
 		return
 	}
-	gateway, err := g.opts.Endpoints.Gateway(ctx, https, e.account, e.endpoint, from)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	origin := awsingress.Origin{Account: e.account, Endpoint: e.endpoint, Internet: e.endpoint == "", Source: from}
+	if !origin.Internet {
+		origin.Shared = g.sharedName(ctx, e.vpc, from.Addr(), cancel)
+	}
+	gateway, err := g.opts.Endpoints.Gateway(ctx, https, origin)
 	if err != nil {
-		g.opts.Log.Warn("a VPC endpoint does not answer", "endpoint", e.endpoint, "error", err)
+		g.opts.Log.Warn("a guest cannot reach this node's gateway", "vpc", e.vpc, "endpoint", e.endpoint, "error", err)
 		return
 	}
 	defer gateway.Close()
@@ -144,4 +160,26 @@ func (g *Guests) relay(ctx context.Context, e *endpointServer, https bool, clien
 		}
 	}()
 	_, _ = io.Copy(client, gateway) // whatever is wrong, both ends see that it has ended
+}
+
+// sharedName returns the paths that the client of an endpoint has to the APIs, or nil while guests have no API
+// access. It calls revoke when those paths change: the firewall only ends flows for their own destination.
+func (g *Guests) sharedName(ctx context.Context, vpc string, client netip.Addr, revoke func()) *awsingress.SharedName {
+	g.mu.Lock()
+	n := g.vpcs[vpc]
+	g.mu.Unlock()
+	if n == nil {
+		return nil
+	}
+	view := n.api.Load()
+	if view == nil {
+		return nil
+	}
+	go func() {
+		n.awaitOtherPaths(ctx, view, client)
+		revoke()
+	}()
+	paths := view.paths(client)
+	host := apinames.Host(g.opts.Region, g.opts.BaseDomain)
+	return &awsingress.SharedName{Host: host, Endpoints: paths.endpoints, Public: paths.public}
 }

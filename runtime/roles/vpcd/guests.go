@@ -41,6 +41,10 @@ type GuestOptions struct {
 	Region, BaseDomain string
 	Forward            ForwardOptions
 	Endpoints          EndpointOptions
+	// Services are the signing names of the served APIs.
+	Services []string
+	// CA returns the root certificate (PEM) that instances get for those APIs.
+	CA func() ([]byte, error)
 	// Credentials asks the control plane for the role credentials of an instance.
 	Credentials CredentialSource
 	Log         *slog.Logger
@@ -71,6 +75,8 @@ type guestNetwork struct {
 	// endpoints are the addresses of VPC endpoints by name; names are found when somebody asks for one.
 	endpoints atomic.Pointer[map[string][]netip.Addr]
 	names     atomic.Pointer[func() *network.Names]
+	// api is nil while guests have no access to the cloud's APIs other than by VPC endpoints.
+	api atomic.Pointer[apiView]
 	// updated gets an element when the guests have changed.
 	updated chan struct{}
 	// key signs session tokens of the metadata; another process takes none of them.
@@ -99,7 +105,10 @@ func (g *Guests) Update(host *netdriver.Host, now *network.Snapshot) {
 	servers := map[string]*endpointServer{}
 	for _, v := range host.VPCs {
 		endpoints := now.Endpoints(v.ID)
-		g.addServers(servers, endpoints, v.GatewayEndpoints())
+		g.addServers(servers, v, endpoints)
+		if record := now.Record(v.ID); record != nil && host.ServesAPI(v) {
+			g.addServer(servers, endpointServer{account: record.Account, vpc: v.ID, id: v.APILink()})
+		}
 		guests := now.Guests(v, host.Underlay)
 		if len(guests) == 0 {
 			continue
@@ -121,6 +130,11 @@ func (g *Guests) Update(host *netdriver.Host, now *network.Snapshot) {
 		n.byMAC.Store(&byMAC)
 		n.endpoints.Store(new(endpointNames(g.opts.Region, g.opts.BaseDomain, endpoints)))
 		n.names.Store(new(sync.OnceValue(func() *network.Names { return now.Names(v.ID) })))
+		if host.GuestAPI {
+			n.setAPIView(newAPIView(v, byAddr, endpoints))
+		} else {
+			n.setAPIView(nil)
+		}
 		there[v.ID] = n
 		tell(n.updated)
 	}
@@ -267,12 +281,18 @@ func (g *Guests) serve(ctx context.Context, id string, n *guestNetwork) error {
 // answer runs what guests ask by either protocol, DNS and metadata, and more, until ctx ends or something breaks. It closes the sockets.
 func (g *Guests) answer(ctx context.Context, s *sockets, n *guestNetwork, more ...func(context.Context) error) error {
 	group, ctx := errgroup.WithContext(ctx)
-	resolver := &resolver{network: n, region: g.opts.Region, base: g.opts.BaseDomain, forward: g.forward}
+	resolver := &resolver{
+		network: n, region: g.opts.Region, base: g.opts.BaseDomain, forward: g.forward,
+		services: amazonServices(g.opts.Region, g.opts.Services),
+	}
 	handler := dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) { resolver.serve(ctx, w, q) })
 	overUDP := &dns.Server{PacketConn: s.dns, Handler: handler}
 	overTCP := &dns.Server{Listener: s.dnsTCP, Handler: handler}
 	web := &http.Server{
-		Handler:     &metadata{network: n, region: g.opts.Region, base: g.opts.BaseDomain, credentials: g.credentials},
+		Handler: &metadata{
+			network: n, region: g.opts.Region, base: g.opts.BaseDomain, credentials: g.credentials,
+			guestCA: g.opts.CA, log: g.opts.Log,
+		},
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context { return seats.With(ctx, seats.Of(c)) },
 		ReadTimeout: 5 * time.Second, WriteTimeout: 5 * time.Second, IdleTimeout: 30 * time.Second,
 		MaxHeaderBytes: 16 << 10, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug),

@@ -36,6 +36,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/lifecycle/election"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/records"
+	awsingress "github.com/mulgadc/spinifex/ingress/aws"
 	"github.com/mulgadc/spinifex/internal/testkit"
 	"github.com/mulgadc/spinifex/internal/testkit/netlab"
 	"github.com/mulgadc/spinifex/providers/netdriver"
@@ -85,10 +86,10 @@ func startHost(t *testing.T) (*network.Service, *records.Records, *FlowLogs) {
 }
 
 // greeter is a gateway that says who calls, and ends.
-func greeter(_ context.Context, _ bool, account, endpoint string, client netip.AddrPort) (net.Conn, error) {
+func greeter(_ context.Context, _ bool, from awsingress.Origin) (net.Conn, error) {
 	there, here := net.Pipe()
 	go func() {
-		fmt.Fprintf(there, "%s %s %s", account, endpoint, client.Addr())
+		fmt.Fprintf(there, "%s %s %s", from.Account, from.Endpoint, from.Source.Addr())
 		_ = there.Close()
 	}()
 	return here, nil

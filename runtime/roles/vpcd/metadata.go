@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"log/slog"
 	"maps"
 	"net/http"
 	"net/netip"
@@ -19,6 +20,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/network"
+	"github.com/mulgadc/spinifex/foundation/apiaccess"
 )
 
 // Headers and bounds of session tokens (IMDSv2).
@@ -39,6 +41,8 @@ type metadata struct {
 	network      *guestNetwork
 	region, base string // the region, and the cloud's own domain
 	credentials  *credentialCache
+	guestCA      func() ([]byte, error)
+	log          *slog.Logger
 }
 
 // ServeHTTP implements http.Handler.
@@ -68,6 +72,10 @@ func (m *metadata) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (m *metadata) read(w http.ResponseWriter, r *http.Request, g network.Guest) {
 	tree, wanted := m.tree(g), path.Clean("/" + r.URL.Path)[1:]
 	_, below, _ := strings.Cut(wanted, "/")
+	if below == vendorDataPath || below == apiaccess.MetadataPath {
+		m.serveAPISettings(w, below)
+		return
+	}
 	if i := instanceOf(g); i != nil && i.Profile != nil && strings.HasPrefix(below, credentialsPath) {
 		role, err := m.credentials.get(r.Context(), i, r.Header.Get(tokenHeader) != "")
 		if err != nil {

@@ -21,6 +21,7 @@ type resolver struct {
 	network      *guestNetwork
 	region, base string // the region, and the cloud's own domain
 	forward      *forwarder
+	services     []string // see amazonServices
 }
 
 // serve answers a question, in a VPC that has DNS support. What it waits for ends with ctx.
@@ -86,6 +87,10 @@ func (r *resolver) follow(ctx context.Context, guest string, asked query, reply 
 			}
 			return
 		}
+		if addrs, ok := r.findAPI(ctx, guest, asked); ok {
+			r.addAddresses(q, addrs, reply)
+			return
+		}
 		found := r.askFromInside(ctx, guest, asked)
 		if found == nil {
 			break
@@ -142,7 +147,7 @@ func openAlias(reply *dns.Msg, typ uint16) string {
 // own answers what the VPC knows: names and addresses of its own, and of its endpoints.
 func (r *resolver) own(guest string, q dns.Question, reply *dns.Msg) bool {
 	name := strings.ToLower(q.Name)
-	header := dns.RR_Header{Name: q.Name, Rrtype: q.Qtype, Class: dns.ClassINET, Ttl: 60}
+	header := ownHeader(q)
 	if labels, ok := strings.CutSuffix(name, ".in-addr.arpa."); ok && q.Qtype == dns.TypePTR {
 		parts := strings.Split(labels, ".")
 		slices.Reverse(parts)
@@ -157,10 +162,20 @@ func (r *resolver) own(guest string, q dns.Question, reply *dns.Msg) bool {
 	if !ok {
 		addrs, ok = r.find(name)
 	}
-	if !ok {
-		return false
+	if ok {
+		r.addAddresses(q, addrs, reply)
 	}
-	if len(addrs) == 0 && name != ec2api.PrivateDomain(r.region)+"." {
+	return ok
+}
+
+func ownHeader(q dns.Question) dns.RR_Header {
+	return dns.RR_Header{Name: q.Name, Rrtype: q.Qtype, Class: dns.ClassINET, Ttl: 60}
+}
+
+// addAddresses answers a question with the addresses of its type. A name without any address does not exist.
+func (r *resolver) addAddresses(q dns.Question, addrs []netip.Addr, reply *dns.Msg) {
+	header := ownHeader(q)
+	if len(addrs) == 0 && strings.ToLower(q.Name) != ec2api.PrivateDomain(r.region)+"." {
 		reply.Rcode = dns.RcodeNameError
 	}
 	for _, a := range addrs {
@@ -171,7 +186,6 @@ func (r *resolver) own(guest string, q dns.Question, reply *dns.Msg) bool {
 			reply.Answer = append(reply.Answer, &dns.AAAA{Hdr: header, AAAA: a.AsSlice()})
 		}
 	}
-	return true
 }
 
 // find returns the addresses of a name in lower case; ok is false when the VPC has no say in it.

@@ -20,17 +20,21 @@ func (r *resolver) findS3(guest, name string) ([]netip.Addr, bool) {
 	if addrs, ok := (*r.network.endpoints.Load())[domains[0]]; ok {
 		return addrs, true
 	}
-	vpc := r.network.vpc.Load()
-	i, ok := slices.BinarySearchFunc(vpc.Ports, guest, func(p *netdriver.Port, id string) int {
+	vpc, port := r.network.vpc.Load(), r.port(guest)
+	if port == nil {
+		return nil, false
+	}
+	return []netip.Addr{netdriver.EndpointAddr()}, vpc.GatewayEndpointOf(vpc.Subnet(port.Subnet)) != ""
+}
+
+// port returns the VPC's port with an id, or nil.
+func (r *resolver) port(id string) *netdriver.Port {
+	ports := r.network.vpc.Load().Ports
+	i, ok := slices.BinarySearchFunc(ports, id, func(p *netdriver.Port, id string) int {
 		return strings.Compare(p.ID, id)
 	})
 	if !ok {
-		return nil, false
+		return nil
 	}
-	subnet := vpc.Subnet(vpc.Ports[i].Subnet)
-	routed := slices.ContainsFunc(vpc.RouteTables, func(t *netdriver.RouteTable) bool {
-		return subnet != nil && t.ID == subnet.RouteTable &&
-			slices.ContainsFunc(t.Routes, func(r netdriver.Route) bool { return r.Kind == netdriver.TargetEndpoint })
-	})
-	return []netip.Addr{netdriver.EndpointAddr()}, routed
+	return ports[i]
 }

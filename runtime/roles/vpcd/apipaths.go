@@ -1,0 +1,119 @@
+package vpcd
+
+import (
+	"context"
+	"maps"
+	"net/netip"
+	"sync"
+
+	"github.com/mulgadc/spinifex/domains/network"
+	"github.com/mulgadc/spinifex/providers/netdriver"
+)
+
+// apiPaths are the ways by which one guest can reach the cloud's APIs.
+//
+// On AWS each service has its own name, so DNS picks a VPC endpoint or the internet for each. Here one name serves all
+// services. It resolves to any endpoint that the guest can reach, and the gateway treats each request as if it had
+// taken its service's own path.
+type apiPaths struct {
+	// addr is what the shared name resolves to.
+	addr netip.Addr
+	// public is the guest's address on the internet; not valid if it cannot reach the APIs that way.
+	public netip.Addr
+	// endpoints are the ids of the endpoints that the guest can reach, by the label of their service.
+	endpoints map[string]string
+}
+
+func (p apiPaths) equal(other apiPaths) bool {
+	return p.public == other.public && maps.Equal(p.endpoints, other.endpoints)
+}
+
+// apiView computes the apiPaths of a VPC's guests for one state of the network.
+type apiView struct {
+	vpc       *netdriver.VPC
+	guests    map[netip.Addr]network.Guest
+	endpoints []network.Endpoint
+	// replaced is closed when the guestNetwork has a newer view, or none.
+	replaced chan struct{}
+
+	mu     sync.Mutex
+	prober *netdriver.Prober
+	known  map[netip.Addr]apiPaths
+}
+
+func newAPIView(v *netdriver.VPC, guests map[netip.Addr]network.Guest, endpoints []network.Endpoint) *apiView {
+	return &apiView{
+		vpc: v, guests: guests, endpoints: endpoints, replaced: make(chan struct{}),
+		prober: netdriver.NewProber(v), known: map[netip.Addr]apiPaths{},
+	}
+}
+
+func (n *guestNetwork) setAPIView(view *apiView) {
+	if old := n.api.Swap(view); old != nil {
+		close(old.replaced)
+	}
+}
+
+// paths returns those of a guest's address. Other addresses, such as a peered VPC's, have none.
+func (v *apiView) paths(from netip.Addr) apiPaths {
+	guest, ok := v.guests[from]
+	if !ok || len(v.endpoints) == 0 {
+		return apiPaths{addr: netdriver.APIAddr()}
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	paths, ok := v.known[from]
+	if !ok {
+		paths = v.probe(guest, from)
+		v.known[from] = paths
+	}
+	return paths
+}
+
+func (v *apiView) probe(guest network.Guest, from netip.Addr) apiPaths {
+	paths := apiPaths{addr: netdriver.APIAddr(), endpoints: map[string]string{}}
+	reaches, public := v.prober.HTTPS(guest.Port, from, netdriver.APIAddr())
+	paths.public = public
+	// Only a guest that forwards, such as a NAT instance or a firewall, knows what it lets through. So it must get the
+	// packets.
+	forwarded := reaches && !public.IsValid()
+	add := func(e network.Endpoint, addr netip.Addr) bool {
+		if reaches, _ := v.prober.HTTPS(guest.Port, from, addr); !reaches {
+			return false
+		}
+		paths.endpoints[e.Record.Label()] = e.Record.ID
+		// The gateway endpoint is best, since no change of a security group cuts it off. Otherwise any stable choice.
+		better := paths.addr == netdriver.APIAddr() || paths.addr != netdriver.EndpointAddr() && addr.Less(paths.addr)
+		if better && !forwarded {
+			paths.addr = addr
+		}
+		return true
+	}
+	gateway := v.vpc.GatewayEndpointOf(guest.Subnet)
+	for _, e := range v.endpoints {
+		if e.Record.ID == gateway {
+			add(e, netdriver.EndpointAddr())
+		}
+	}
+	for _, e := range v.endpoints { // second, because private DNS takes precedence over a gateway endpoint
+		for _, i := range e.Interfaces {
+			if e.Record.PrivateDNS && add(e, i.Addr) {
+				break
+			}
+		}
+	}
+	return paths
+}
+
+// awaitOtherPaths returns when a guest no longer has exactly the paths that it has in a view, or ctx ends.
+func (n *guestNetwork) awaitOtherPaths(ctx context.Context, view *apiView, from netip.Addr) {
+	granted := view.paths(from)
+	for view != nil && view.paths(from).equal(granted) {
+		select {
+		case <-ctx.Done():
+			return
+		case <-view.replaced:
+			view = n.api.Load()
+		}
+	}
+}

@@ -83,6 +83,8 @@ type Config struct {
 		Uplink string
 		// Resolvers are the DNS servers, address and port, that know names of the world for guests; without any the host's own are asked.
 		Resolvers []string
+		// GuestAPI says whether guests reach the cloud's APIs without a VPC endpoint, and are set up to use them.
+		GuestAPI GuestAPIMode
 		// OVN is for the driver of that name.
 		OVN struct {
 			// Northbound are the endpoints of the northbound database, such as tcp:10.0.0.1:6641.
@@ -150,6 +152,16 @@ const (
 	NetworkLinux NetworkDriver = "linux" // network namespaces, VXLAN and nftables
 	NetworkOVN   NetworkDriver = "ovn"   // OVN and Open vSwitch, which the operator runs
 	NetworkNone  NetworkDriver = "none"  // the API alone
+)
+
+// GuestAPIMode is the value of network.guest_api.
+type GuestAPIMode string
+
+// The modes.
+const (
+	GuestAPIAuto GuestAPIMode = "auto" // on, unless a release without the setting created the cloud
+	GuestAPIOn   GuestAPIMode = "on"
+	GuestAPIOff  GuestAPIMode = "off"
 )
 
 // AuditScope says which changes the audit log keeps.

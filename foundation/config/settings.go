@@ -91,6 +91,9 @@ func nodeSettings() []setting {
 		{key: "network.ipv6_pool", set: setIPv6Pool},
 		{key: "network.uplink", set: setUplink},
 		{key: "network.resolvers", set: setResolvers},
+		{key: "network.guest_api", def: string(GuestAPIAuto), set: func(c *Config, v string) error {
+			return setChoice(&c.Network.GuestAPI, v, GuestAPIAuto, GuestAPIOn, GuestAPIOff)
+		}},
 		{key: "network.ovn_northbound", set: setNorthbound},
 		{key: "network.ovn_pki", set: func(c *Config, v string) error {
 			if v == "" {

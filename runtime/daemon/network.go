@@ -69,6 +69,7 @@ func (p *process) startNetwork(ctx context.Context) error {
 	}
 	n.guests = vpcd.NewGuests(vpcd.GuestOptions{
 		Inside: inside, Region: p.cfg.AWS.Region, BaseDomain: p.cfg.DNS.BaseDomain, Log: p.log,
+		Services: serviceNames(), CA: p.guestCA,
 		Credentials: func(ctx context.Context, r ec2api.CredentialRequest) (*ec2api.Credentials, error) {
 			select {
 			case <-n.made:
@@ -83,8 +84,8 @@ func (p *process) startNetwork(ctx context.Context) error {
 		},
 		Endpoints: vpcd.EndpointOptions{
 			Plug: n.plugEndpoint,
-			Gateway: func(ctx context.Context, https bool, account, endpoint string, client netip.AddrPort) (net.Conn, error) {
-				return awsgw.DialEndpoint(ctx, p.cfg.Node.DataDir, https, awsingress.Origin{Account: account, Endpoint: endpoint, Source: client})
+			Gateway: func(ctx context.Context, https bool, from awsingress.Origin) (net.Conn, error) {
+				return awsgw.DialEndpoint(ctx, p.cfg.Node.DataDir, https, from)
 			},
 		},
 	})
@@ -105,6 +106,7 @@ func (n *hostNetwork) restore(ctx context.Context, p *process, inside netdriver.
 	if host == nil || err != nil {
 		return err
 	}
+	host.GuestAPI = p.guestAPIEnabled(last.Defaults())
 	made, err := network.Restore(ctx, n.driver, inside, host)
 	n.guests.Update(host, last)
 	p.log.Info("guests are served by what the host had last", "vpcs", len(host.VPCs), "networks_made", made)
@@ -115,11 +117,12 @@ func (n *hostNetwork) restore(ctx context.Context, p *process, inside netdriver.
 func (p *process) wireNetwork(context.Context) (domainapi.Domains, error) {
 	n := p.network
 	var loops []domainapi.Loop
-	applied := func(*netdriver.Host, *network.Snapshot) {}
+	applied := func(*netdriver.Host, *network.Snapshot) { p.markGuestAPI(false) }
 	if n.guests != nil {
 		applied = func(host *netdriver.Host, now *network.Snapshot) {
 			n.guests.Update(host, now)
 			n.kept.Update(host, now)
+			p.markGuestAPI(host.GuestAPI)
 		}
 		loops = append(loops, domainapi.Loop{Name: network.SnapshotLoop, Run: n.kept.Run})
 	}
@@ -135,7 +138,7 @@ func (p *process) wireNetwork(context.Context) (domainapi.Domains, error) {
 	service, err := network.New(network.Deps{
 		Node: p.cfg.Node.Name, Underlay: n.underlay, IPv6: vpcd.IPv6, Driver: n.driver,
 		EC2: p.bucket(ec2api.Bucket), Network: p.bucket(networkapi.Bucket), Lease: p.locks.lease(network.ReconcileLeaseKey),
-		Log: p.log, Observe: p.loopRec.Pass, Applied: applied,
+		Log: p.log, Observe: p.loopRec.Pass, Applied: applied, GuestAPI: p.guestAPIEnabled,
 	})
 	if err != nil {
 		return nil, err

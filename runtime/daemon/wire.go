@@ -266,6 +266,9 @@ func (p *process) newSSM(host domainapi.Host, fleet *machines.Service, instances
 func (p *process) newIAM(ctx context.Context, host domainapi.Host) (*iam.Service, error) {
 	service := iam.New(iam.Deps{Records: p.bucket(iam.Bucket), Sealer: host.Sealer})
 	return service, p.retry(ctx, "the administrator cannot be made yet", func(ctx context.Context) error {
+		if err := p.initNewCloud(ctx, service); err != nil {
+			return err
+		}
 		first, err := service.EnsureAdministrator(ctx)
 		if first.Created {
 			p.log.Info("administrator made", "account", first.Account, "access_key_id", first.AccessKeyID)

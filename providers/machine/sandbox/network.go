@@ -11,10 +11,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The containers' end of the link to the host's process, named and numbered as on ECS.
+// The containers' end of the link to the host's process, named as on ECS. ECS's address for it is taken: S3's gateway
+// endpoints answer there.
 const (
 	linkDevice = "ecs-eth0"
-	linkAddr   = "169.254.172.2"
+	linkAddr   = "169.254.170.3"
 )
 
 func loopbackUp() error {

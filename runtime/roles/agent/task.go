@@ -29,6 +29,7 @@ type TaskServices struct {
 	Blobs       objectstore.Store
 	Logs        logsapi.Writer
 	Credentials func(ctx context.Context, account, task string) (*ec2api.Credentials, error)
+	API         func() (url string, ca []byte, err error)
 }
 
 // taskDriver is what tasks.Driver has beyond machine.Driver.

@@ -80,6 +80,9 @@ func (s *supervisor) create(ctx context.Context, i int) error {
 	if err := s.addNetworkFiles(&spec, c); err != nil {
 		return err
 	}
+	if err := s.addAPIAccess(&spec, image); err != nil {
+		return err
+	}
 	if err := s.addVolumes(&spec, c, slices.Sorted(maps.Keys(image.Config.Volumes))); err != nil {
 		return err
 	}

@@ -36,6 +36,9 @@ type Services struct {
 	Logs  logsapi.Writer
 	// Credentials issues those of a task's role.
 	Credentials func(ctx context.Context, account, task string) (*ec2api.Credentials, error)
+	// API returns the endpoint of the cloud's APIs and the root certificate (PEM) for it. Tasks get neither if it is
+	// nil or the URL is empty.
+	API func() (url string, ca []byte, err error)
 }
 
 // Driver runs the tasks of a directory, which one process uses at a time. It implements machine.Driver, with Launch

@@ -179,7 +179,11 @@ func (s *supervisor) start(ctx context.Context, i int) {
 
 // started records that a container runs, and watches it until it ends.
 func (s *supervisor) started(ctx context.Context, i int) {
-	s.update(func(p *progress) { lifecycle.ContainerStarted(s.spec, &p.TaskStatus, i, s.id(i), now()) })
+	notice := s.trustNotice(i)
+	s.update(func(p *progress) {
+		lifecycle.ContainerStarted(s.spec, &p.TaskStatus, i, s.id(i), now())
+		p.Containers[i].Reason = cmp.Or(p.Containers[i].Reason, notice)
+	})
 	s.background.Go(func() {
 		var checking sync.WaitGroup
 		running, cancel := context.WithCancel(ctx)

@@ -155,23 +155,10 @@ func (r *resolver) chase(s *slot, q question) {
 			return
 		}
 		visited[q.name] = true
-		from := q.name
-		q.name, s = r.follow(rrs[0], q.rtype)
-		if s == nil || visited[q.name] || r.stopsAtBaseDomain(from, q.name) {
+		if q.name, s = r.follow(rrs[0], q.rtype); s == nil || visited[q.name] {
 			return
 		}
 	}
-}
-
-// stopsAtBaseDomain reports whether a CNAME leads a client outside the VPCs out of the cloud's own domain. Hosts
-// forward only that domain here, but dnsmasq caches every record of a response. If such a CNAME were followed, an
-// account that hosts a zone "amazonaws.com" could redirect the host's lookups of it.
-func (r *resolver) stopsAtBaseDomain(from, to string) bool {
-	if r.view.platformZone(from) == nil || r.view.platformZone(to) != nil {
-		return false
-	}
-	r.resp.drawn = true // the cache does not tell guests from other clients
-	return r.client.VPC == ""
 }
 
 // any answers that a name has records, not with all of them, which would be a gift to who has others flooded

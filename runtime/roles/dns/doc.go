@@ -18,8 +18,7 @@
 // Opcodes other than QUERY are NOTIMP. Classes other than IN, MAILA, MAILB, transfers to others than
 // the secondaries (transfer.go, notify.go), and
 // names outside of every zone are REFUSED. ANY is answered with one record (RFC 8482). Wildcards follow
-// RFC 4592, negative answers RFC 2308, aliases and CNAMEs are chased within the served zones,
-// except that only guests get a CNAME chased out of the base domain. A UDP answer
+// RFC 4592, negative answers RFC 2308, aliases and CNAMEs are chased within the served zones. A UDP answer
 // that does not fit, even without the addresses that go with name servers, has the TC bit and only the
 // question, never half a set. Before the first complete look at the zone store every
 // answer is SERVFAIL, so that a resolver asks another server.

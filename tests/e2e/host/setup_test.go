@@ -120,9 +120,7 @@ func addRecord(t *testing.T, n *cloud.Node, zoneName, name, kind, value string) 
 
 func testAmazonNames(t *testing.T, n *cloud.Node) {
 	addRecord(t, n, "amazonaws.com", "s3.amazonaws.com", "A", "192.0.2.66")
-	addRecord(t, n, "app.spinifex.internal", "www.app.spinifex.internal", "CNAME", "s3.amazonaws.com")
-	assert.Equal(t, []string{"s3.amazonaws.com.", internetAddr, internetAddr}, strings.Fields(shell(t, n, `
-		dig +short www.app.spinifex.internal
+	assert.Equal(t, []string{internetAddr, internetAddr}, strings.Fields(shell(t, n, `
 		dig +short s3.amazonaws.com
 		dig +short sts.us-east-1.amazonaws.com`)))
 }

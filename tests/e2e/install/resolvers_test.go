@@ -25,5 +25,6 @@ func TestHostSetup(t *testing.T) {
 	cmd.Dir = work
 	cmd.Env = append(os.Environ(), "CLONE="+root)
 	out, err := cmd.CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	t.Logf("%s", out)
+	require.NoError(t, err)
 }

@@ -12,7 +12,7 @@ eventually() {
 }
 resolves() { [ "$(getent ahostsv4 "$1" | awk 'NR == 1 {print $1}')" = "$2" ]; }
 start_node() {
-  spinifex up >settings 2>node.log &
+  "$@" spinifex up --share-with users >settings 2>node.log &
   node=$!
   eventually grep -q AWS_PROFILE settings
 }
@@ -68,10 +68,10 @@ resolved)
   works
   resolvectl default-route spinifex-dns | grep ': no$'
   browse https://$api/console/ >page
-  grep -i '<title>.*spinifex' page
+  grep '<title>Spinifex' page
   # Chromium enforces the name constraint: this certificate is from the same key.
   browse https://localhost/console/ >page
-  grep ERR_CERT page
+  grep -o -m1 'ERR_CERT[A-Z_]*' page
   ;;
 networkmanager)
   use_resolved
@@ -104,7 +104,23 @@ last)
   plug
   start_node
   works
+  as_user=(setpriv --reuid nobody --regid users --clear-groups env HOME=/srv/user)
+  "${as_user[@]}" spinifex env | grep -x 'export AWS_CA_BUNDLE=/run/spinifex-aws/ca.pem'
   undo
+  stop_node
+  # An unprivileged node starts without port 443, and the messages lead to a working setup.
+  install -d -o nobody user
+  start_node "${as_user[@]}"
+  grep 'cannot listen on port 443.*ip_unprivileged_port_start=443' node.log
+  advice=$("${as_user[@]}" spinifex host setup 2>&1 || true)
+  status=0
+  eval "${advice##*run sudo }" || status=$?
+  [ $status = 3 ]
+  stop_node
+  echo 443 >/proc/sys/net/ipv4/ip_unprivileged_port_start
+  start_node "${as_user[@]}"
+  eventually spinifex host check
+  "${as_user[@]}" spinifex env | grep -x "export AWS_ENDPOINT_URL=https://$api"
   ;;
 esac
 stop_node

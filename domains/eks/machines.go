@@ -24,6 +24,9 @@ func (s *Service) listMachines(ctx context.Context) (fleet, error) {
 
 func gone(m *machinesapi.Machine) bool { return m == nil || m.State == machinesapi.Terminated }
 
+// errPreparing marks the progress of an image's build, which a resource that is being created shows immediately.
+var errPreparing = errors.New("its machine has not started yet")
+
 // checkRunning says why a machine cannot be spoken to.
 func checkRunning(m *machinesapi.Machine) error {
 	switch {
@@ -31,6 +34,8 @@ func checkRunning(m *machinesapi.Machine) error {
 		return errors.New("its machine has not been created")
 	case m.Unreachable:
 		return machinesapi.ErrUnreachable
+	case m.Preparing():
+		return fmt.Errorf("%w: %s", errPreparing, m.Message)
 	case m.State != machinesapi.Running:
 		return fmt.Errorf("its machine is %s %s", m.State, m.Message)
 	}

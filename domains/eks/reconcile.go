@@ -209,6 +209,9 @@ func (r *keeper) report(ctx context.Context, seen *cluster, obstacle error) erro
 		if waited = r.await("cluster"); waited > settling || seen.Status == active {
 			issues = issuesOf(api.ClusterIssueCodeClusterUnreachable, obstacle)
 		}
+		if seen.Status == creating && errors.Is(obstacle, errPreparing) {
+			issues = issuesOf(api.ClusterIssueCodeOther, obstacle)
+		}
 	}
 	// A new leader gives it some time, whatever has passed without one.
 	ends := seen.Status != active && (obstacle == nil || waited > settling && time.Since(seen.Modified) > patience)

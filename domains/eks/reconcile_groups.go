@@ -101,6 +101,9 @@ func (r *keeper) keepGroup(ctx context.Context, g *nodegroup, nodes []*nodeState
 	}
 	if lacking != nil { // each node that joins, and each call, resets the clock
 		p.wait(api.NodegroupIssueCodeNodeCreationFailure, lacking, r.await(fmt.Sprint("group ", g.ID, g.Serial, joined)))
+		if g.Status == creating && len(p.issues) == 0 && errors.Is(lacking, errPreparing) {
+			p.issues = issuesOf(api.NodegroupIssueCodeNodeCreationFailure, lacking)
+		}
 	}
 	if g.Next != nil && p.overdue {
 		return r.abortUpdate(ctx, g, nodes, p.issues)

@@ -64,6 +64,7 @@ func (p *pass) appliance(ctx context.Context, c configuration, z zone, a *applia
 		}
 	}
 	seen.node, seen.stopped, seen.lost = m.Node, m.State.AtRest(), m.Unreachable
+	seen.preparing = m.Preparing() && !m.Unreachable
 	switch {
 	case m.Unreachable:
 		seen.failure = "the appliance's node is unreachable"

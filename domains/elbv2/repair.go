@@ -40,6 +40,8 @@ type finding struct {
 	failure string
 	// stopped says that its machine will not start by itself, lost that its node is unreachable.
 	stopped, lost bool
+	// preparing says that its node is building its image, which has a time limit of its own.
+	preparing bool
 	// refused says that it has refused its configuration, which no repair would cure.
 	refused bool
 	// node is that of its machine, "" if it has none.
@@ -53,6 +55,12 @@ func (a *appliance) observe(f finding, now time.Time, interval time.Duration) {
 	}
 	if a.State == active && now.Sub(a.Since) >= stableAfter*interval {
 		a.Attempts = 0
+	}
+	if f.preparing && a.State == provisioning {
+		if a.Reason != f.failure { // provisionTime counts from the build's last step
+			a.Reason, a.Since = f.failure, now
+		}
+		return
 	}
 	state := failed
 	if f.serves {

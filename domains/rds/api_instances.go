@@ -44,7 +44,9 @@ func (s *Service) DescribeDBInstances(ctx context.Context, call *aws.Call,
 	for d := range records.Each[database](now) {
 		for _, i := range d.Instances {
 			if matches(&q.id, i.Name) {
-				all = append(all, *viewer{s, call, now}.instance(d, i))
+				shown := viewer{s, call, now}.instance(d, i)
+				shown.StatusInfos = append(shown.StatusInfos, s.imageProgress(ctx, d, i)...)
+				all = append(all, *shown)
 			}
 		}
 	}

@@ -34,7 +34,7 @@ SERVICES  = $$($(GO) list ./tests/e2e/... | grep -Ev '/e2e/(onenode|kvquorum|eks
 UNIT_RACE = $$(echo $(UNIT) | tr ' ' '\n' | grep -Ev '/archtest|/bench/')
 # The tests of "make e2e" that are behind build tags.
 LONG_TAGS := ovn,vm,debian,seaweedfs,packages,hosts
-TAGGED    := ./tests/e2e/install ./tests/e2e/images ./tests/e2e/objects ./tests/e2e/machines ./tests/e2e/instances \
+TAGGED    := ./tests/e2e/install ./tests/e2e/images ./tests/e2e/objects ./tests/e2e/machines ./tests/e2e/instances ./tests/e2e/guestapi \
 	./providers/netdriver ./providers/machine/qemu ./runtime/objects
 # All checkouts and the binary share what is compiled.
 export GOFLAGS := $(filter-out -trimpath,$(GOFLAGS)) -trimpath
@@ -150,7 +150,7 @@ e2e: go-present ## The long forms of the tests that start real processes (hours,
 	$(GO) test -count=1 -timeout 9m ./tests/e2e/ecsservices -args -full
 	$(GO) test -count=1 -run Waiters ./domains/ecs -args -seeds 25
 	test -e .tools/debian.tar.zst || $(GO) run ./internal/debianimage .tools/debian.tar.zst
-	$(GO) test -count=1 -timeout 20m -tags debian -run Debian ./tests/e2e/instances -args -debian $(CURDIR)/.tools/debian.tar.zst
+	$(GO) test -count=1 -timeout 20m -tags debian -p 1 -run Debian ./tests/e2e/instances ./tests/e2e/guestapi -args -debian $(CURDIR)/.tools/debian.tar.zst
 	$(GO) test -count=1 -timeout 20m ./tests/e2e/s3 -args -full
 	$(GO) test -count=1 -timeout 40m ./tests/e2e/eks -args -full
 	$(GO) test -count=1 -timeout 25m ./tests/e2e/rds -args -full

@@ -44,7 +44,7 @@ func (s *Service) operations() []aws.Operation {
 		}
 		return []aws.Permission{{Action: "secretsmanager:TagResource", Resource: absentARN(call, *in.Name)}}
 	})
-	return append(ops, create,
+	return append(ops, create, batchOperation(),
 		aws.NewOperation(signingName, api.OpListSecrets, false, nil, s.ListSecrets),
 		aws.NewOperation(signingName, api.OpGetRandomPassword, false, nil, s.GetRandomPassword))
 }

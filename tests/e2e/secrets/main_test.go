@@ -26,6 +26,7 @@ func TestServices(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *cloud.Node){
 		"SecretVersions": secretVersions, "SecretBounds": secretBounds, "Parameters": parameters, "ParameterBounds": parameterBounds,
 		"Policies": policies, "Certificates": certificates,
+		"BatchPaging": batchPaging, "BatchPolicies": batchPolicies,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, node.As(t, node.CreateAccount(name))) })
 	}

@@ -33,6 +33,8 @@ func secretVersions(t *testing.T, node *cloud.Node) {
 	call(c.UpdateSecretVersionStage(move.SetRemoveFromVersionId(*first.VersionId))).ok(t)
 	assert.Equal(t, []byte{0, 255}, get("AWSCURRENT").ok(t).SecretBinary)
 	assert.Equal(t, "één\r\n", *get("AWSPREVIOUS").ok(t).SecretString)
+	batch := call(c.BatchGetSecretValue(&batchInput{SecretIdList: []*string{id}})).ok(t)
+	assert.Equal(t, next.VersionId, batch.SecretValues[0].VersionId)
 	call(c.UpdateSecret(&secretsmanager.UpdateSecretInput{SecretId: id, SecretString: new("three"), Description: new("For CI")})).ok(t)
 	assert.Len(t, call(c.ListSecretVersionIds(&secretsmanager.ListSecretVersionIdsInput{SecretId: id})).ok(t).Versions, 2)
 

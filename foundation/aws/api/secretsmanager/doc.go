@@ -9,6 +9,7 @@
 //   - DeleteSecret
 //   - RestoreSecret
 //   - GetSecretValue
+//   - BatchGetSecretValue
 //   - PutSecretValue
 //   - ListSecretVersionIds
 //   - UpdateSecretVersionStage
@@ -36,6 +37,7 @@ const (
 	OpDeleteSecret             = "DeleteSecret"
 	OpRestoreSecret            = "RestoreSecret"
 	OpGetSecretValue           = "GetSecretValue"
+	OpBatchGetSecretValue      = "BatchGetSecretValue"
 	OpPutSecretValue           = "PutSecretValue"
 	OpListSecretVersionIds     = "ListSecretVersionIds"
 	OpUpdateSecretVersionStage = "UpdateSecretVersionStage"
@@ -55,6 +57,7 @@ func Operations() []string {
 		OpDeleteSecret,
 		OpRestoreSecret,
 		OpGetSecretValue,
+		OpBatchGetSecretValue,
 		OpPutSecretValue,
 		OpListSecretVersionIds,
 		OpUpdateSecretVersionStage,

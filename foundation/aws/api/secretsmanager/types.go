@@ -4,6 +4,34 @@ package secretsmanager
 
 import "time"
 
+// APIErrorType is part of BatchGetSecretValueResponse.
+type APIErrorType struct {
+	ErrorCode *string `json:"ErrorCode,omitzero"`
+	Message   *string `json:"Message,omitzero"`
+	// length 1 to 2048
+	SecretId *string `json:"SecretId,omitzero"`
+}
+
+// BatchGetSecretValueRequest belongs to BatchGetSecretValue.
+type BatchGetSecretValueRequest struct {
+	// number at most 10
+	Filters []Filter `json:"Filters,omitzero"`
+	// value 1 to 20
+	MaxResults *int32 `json:"MaxResults,omitzero"`
+	// length 1 to 4096
+	NextToken *string `json:"NextToken,omitzero"`
+	// number 1 to 20
+	SecretIdList []string `json:"SecretIdList,omitzero"`
+}
+
+// BatchGetSecretValueResponse belongs to BatchGetSecretValue.
+type BatchGetSecretValueResponse struct {
+	Errors []APIErrorType `json:"Errors,omitzero"`
+	// length 1 to 4096
+	NextToken    *string            `json:"NextToken,omitzero"`
+	SecretValues []SecretValueEntry `json:"SecretValues,omitzero"`
+}
+
 // CreateSecretRequest belongs to CreateSecret.
 type CreateSecretRequest struct {
 	// number at least 1
@@ -102,7 +130,7 @@ type ExternalSecretRotationMetadataItem struct {
 	Value *string `json:"Value,omitzero"`
 }
 
-// Filter is part of ListSecretsRequest.
+// Filter is part of BatchGetSecretValueRequest, ListSecretsRequest.
 type Filter struct {
 	// one of the values of FilterNameStringType
 	Key *string `json:"Key,omitzero"`
@@ -321,6 +349,23 @@ type SecretListEntry struct {
 	Tags                   []Tag               `json:"Tags,omitzero"`
 	// length 0 to 256
 	Type *string `json:"Type,omitzero"`
+}
+
+// SecretValueEntry is part of BatchGetSecretValueResponse.
+type SecretValueEntry struct {
+	// length 20 to 2048
+	ARN         *string    `json:"ARN,omitzero"`
+	CreatedDate *time.Time `json:"CreatedDate,omitzero"`
+	// length 1 to 256
+	Name *string `json:"Name,omitzero"`
+	// bytes 1 to 65536; never to be logged
+	SecretBinary []byte `json:"SecretBinary,omitzero"`
+	// length 1 to 65536; never to be logged
+	SecretString *string `json:"SecretString,omitzero"`
+	// length 32 to 64
+	VersionId *string `json:"VersionId,omitzero"`
+	// number 1 to 20
+	VersionStages []string `json:"VersionStages,omitzero"`
 }
 
 // SecretVersionsListEntry is part of ListSecretVersionIdsResponse.

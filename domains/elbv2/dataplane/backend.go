@@ -112,7 +112,8 @@ func (g *Group) closes(t Target, serving map[string]bool, health Health) bool {
 func (r *renderer) serverOptions(g *Group) string {
 	options := "weight 20" // slow start raises it in steps of one
 	if !r.config.Network {
-		options += " pool-max-conn -1 pool-purge-delay 5s" // servers added at run time have no defaults
+		// Servers added at run time have no defaults. HAProxy closes an unused connection at the third purge.
+		options += fmt.Sprintf(" pool-max-conn -1 pool-purge-delay %dms", g.IdleTimeout*1000/3)
 	}
 	if Encrypted(g.Protocol) {
 		options += " ssl verify none" // as at AWS: the VPC authenticates a target's address

@@ -35,6 +35,8 @@ type haproxy struct {
 	dir    string
 	log    *slog.Logger
 	output func(io.Reader) // reads the access log until it ends
+	// gentle makes it close connections with FIN instead of a reset. It takes effect at the start.
+	gentle bool
 
 	master  *os.Process
 	exited  chan struct{}        // nil before the start
@@ -116,7 +118,11 @@ func (h *haproxy) start(ctx context.Context) error {
 	defer out.Close()
 	cmd := exec.Command(haproxyPath, "-W", "-db", "-S", filepath.Join(h.dir, masterSocket), "-f", dataplane.MainFile)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = h.dir, out, os.Stderr
-	if err := cmd.Start(); err != nil {
+	start := (*exec.Cmd).Start
+	if h.gentle {
+		start = startWithoutResets
+	}
+	if err := start(cmd); err != nil {
 		return errors.Join(err, logs.Close())
 	}
 	h.master, h.exited = cmd.Process, make(chan struct{})

@@ -60,6 +60,14 @@ func New(dir string, log *slog.Logger) *Supervisor {
 	}
 }
 
+// TuneNetwork prepares the network namespace of an appliance, and must not be called elsewhere. A connection that is
+// closed with FIN holds its port for a minute, so a busy balancer would run out of ports without their reuse.
+func (s *Supervisor) TuneNetwork() {
+	if err := os.WriteFile("/proc/sys/net/ipv4/tcp_tw_reuse", []byte("1"), 0); err != nil {
+		s.log.Warn("cannot enable the reuse of ports in TIME-WAIT", "error", err)
+	}
+}
+
 // Run serves until ctx ends or HAProxy fails.
 func (s *Supervisor) Run(ctx context.Context) error {
 	err := errors.Join(os.RemoveAll(s.proxy.dir), os.MkdirAll(s.proxy.dir, 0o700), os.MkdirAll(s.spool.dir, 0o700))
@@ -183,6 +191,7 @@ func (s *Supervisor) apply(ctx context.Context, c *dataplane.Config, health data
 			s.log.Warn("the flows of removed targets cannot be ended", "error", err)
 		}
 	}
+	s.proxy.gentle = !c.Network // a network load balancer passes its clients' resets on
 	return s.proxy.apply(ctx, want)
 }
 

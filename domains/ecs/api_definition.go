@@ -59,6 +59,9 @@ func editRevision(now *records.Snapshot, call *aws.Call, ref string) (*definitio
 func (s *Service) RegisterTaskDefinition(ctx context.Context, call *aws.Call,
 	in *api.RegisterTaskDefinitionRequest) (*api.RegisterTaskDefinitionResponse, error) {
 	spec, err := newDefinition(call, in)
+	if err == nil {
+		err = s.checkVolumeSources(spec)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package ecs
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -142,4 +143,25 @@ func (s *Service) listTagged(ctx context.Context, account, kind string) (all []t
 		}
 	}
 	return all, nil
+}
+
+// TaskTags returns the tags of a task for its metadata endpoint, only to the node that runs the task.
+func (s *Service) TaskTags(ctx context.Context, node, account, id string) (map[string]string, error) {
+	m, err := s.deps.Machines.Get(ctx, account, id)
+	if err != nil {
+		return nil, fmt.Errorf("tags of task %.64s: %w", id, err)
+	}
+	now, err := s.records.Read(ctx, account)
+	if err != nil {
+		return nil, fmt.Errorf("tags of task %s: %w", id, err)
+	}
+	t := records.Find[task](now, id)
+	if t == nil || m.Node != node {
+		return nil, fmt.Errorf("tags of task %s: it does not run on node %s", id, node)
+	}
+	tags := map[string]string{}
+	for _, tag := range t.Tags {
+		tags[tag.Key] = tag.Value
+	}
+	return tags, nil
 }

@@ -35,7 +35,7 @@ func TestRefusalsSayWhyAndWriteNothing(t *testing.T) {
 			{container + `,"memory":8,"dependsOn":[{"containerName":"a","condition":"START"}]}]`, "cycle"},
 			{container + `,"secrets":[{"name":"A","valueFrom":"p"}]}]`, "executionRoleArn"},
 			{container + `,"logConfiguration":{"logDriver":"splunk"}}]`, "awslogs and json-file"},
-			{container + `},{"name":"b","image":"i","volumesFrom":[{"sourceContainer":"a"}]}],"memory":"64"`, "Give container 'a' mountPoints"},
+			{container + `},{"name":"b","image":"i","volumesFrom":[{"sourceContainer":"a"}]}],"memory":"64"`, "give container 'a' mountPoints"},
 			{run, "Network Configuration must be provided"},
 			{run + `,"count":11`, "between 1 and 10"},
 			{run + `,"networkConfiguration":{"awsvpcConfiguration":{"subnets":["s"]}}`, "InvalidSubnetID.NotFound"},

@@ -181,6 +181,20 @@ func checkVolumes(d *api.TaskDefinition) error {
 	return nil
 }
 
+// checkVolumeSources refuses a volumesFrom that would share nothing while the VOLUMEs of images cannot be shared.
+func (s *Service) checkVolumeSources(d *api.TaskDefinition) error {
+	for _, c := range d.ContainerDefinitions {
+		for _, from := range c.VolumesFrom {
+			source := containerOf(d, from.SourceContainer)
+			if len(source.MountPoints)+len(source.VolumesFrom) == 0 && !s.deps.ImageVolumesEnabled() {
+				return invalid("The VOLUMEs of images can be shared once every node of this cloud is upgraded. "+
+					"Until then, give container '%s' mountPoints.", *source.Name)
+			}
+		}
+	}
+	return nil
+}
+
 // checkDependencies refuses what containers could wait for in vain.
 func checkDependencies(d *api.TaskDefinition) error {
 	waits := map[string][]string{}
@@ -188,9 +202,6 @@ func checkDependencies(d *api.TaskDefinition) error {
 		for _, from := range c.VolumesFrom {
 			if containerOf(d, from.SourceContainer) == nil {
 				return clientError("Invalid 'volumesFrom' setting. Unknown container: '%.255s'.", value(from.SourceContainer))
-			}
-			if source := containerOf(d, from.SourceContainer); len(source.MountPoints)+len(source.VolumesFrom) == 0 {
-				return invalid("This cloud does not share the VOLUMEs of images. Give container '%s' mountPoints.", *source.Name)
 			}
 			waits[*c.Name] = append(waits[*c.Name], *from.SourceContainer)
 		}

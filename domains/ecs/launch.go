@@ -44,6 +44,11 @@ func (s *Service) launch(ctx context.Context, t *task, d *definition) (result la
 
 func (s *Service) prepareMachine(ctx context.Context, t *task, d *api.TaskDefinition) (machinesapi.Spec, error) {
 	spec := machineSpec(t, d)
+	for i, c := range d.ContainerDefinitions {
+		if len(c.VolumesFrom) > 0 && s.deps.ImageVolumesEnabled() {
+			spec.Task.Containers[i].VolumesFrom = volumeSources(&c)
+		}
+	}
 	e, err := s.newExecution(ctx, t, d)
 	for i := 0; err == nil && i < len(d.ContainerDefinitions); i++ {
 		err = e.complete(ctx, &spec.Task.Containers[i], &d.ContainerDefinitions[i])

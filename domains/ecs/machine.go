@@ -150,3 +150,15 @@ func mounts(d *api.TaskDefinition, c *api.ContainerDefinition) (all []machinesap
 	visit(c, false)
 	return all
 }
+
+// volumeSources returns a container's volumesFrom, each source once.
+func volumeSources(c *api.ContainerDefinition) (sources []machinesapi.VolumeSource) {
+	seen := map[string]bool{}
+	for _, from := range c.VolumesFrom {
+		if name := *from.SourceContainer; !seen[name] {
+			seen[name] = true
+			sources = append(sources, machinesapi.VolumeSource{Container: name, ReadOnly: value(from.ReadOnly)})
+		}
+	}
+	return sources
+}

@@ -110,6 +110,7 @@ func (r *rig) addDaemon(host domainapi.Host) {
 	d.fail()
 	others := faulty{r.fleet, r.ec2, d}
 	d.Service = New(Deps{Host: host, Machines: others, Networks: others, TargetGroups: r.group})
+	d.deps.ImageVolumesEnabled = func() bool { return false }
 	r.start(d.records.Run)
 	d.stop = r.start(d.schedule)
 	r.daemons = append(r.daemons, d)

@@ -137,6 +137,16 @@ func (r *rollout) follow(tasks []*task) {
 	}
 }
 
+// healthAdvice quotes the agent if it could not run the health check of a container.
+func healthAdvice(containers []machinesapi.ContainerStatus) string {
+	for _, c := range containers {
+		if c.Health == machinesapi.Unhealthy && strings.HasPrefix(c.Reason, "CannotRunHealthCheckError") {
+			return " (" + c.Name + ": " + c.Reason + ")"
+		}
+	}
+	return ""
+}
+
 // judge finds out which tasks are healthy and which must move.
 func (r *rollout) judge() {
 	closed := r.closedNodes()
@@ -149,7 +159,7 @@ func (r *rollout) judge() {
 		switch health := m.Report.Health; {
 		case r.machines[m.ID].Unreachable && targets.failing == "": // its last report proves nothing
 		case health == machinesapi.Unhealthy:
-			m.fault = "Task failed container health checks"
+			m.fault = "Task failed container health checks" + healthAdvice(m.Report.Containers)
 		case targets.failing != "":
 			m.fault = "Task failed ELB health checks in (target-group " + targets.failing + ")"
 		case health == "" && len(m.Balancers) == 0:

@@ -46,6 +46,8 @@ type Deps struct {
 	TargetGroups elbv2api.TargetGroups
 	Registries   ecsapi.Registries
 	Tickets      *sessionapi.Tickets
+	// ImageVolumesEnabled reports whether every node understands machinesapi.Container.VolumesFrom.
+	ImageVolumesEnabled func() bool
 
 	Sessions stsapi.Sessions
 	// Permit evaluates the policies of a role's session.

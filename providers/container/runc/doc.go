@@ -3,4 +3,7 @@
 //
 // The root file system is the image's layers with a writable directory on top, by overlayfs. Control groups are found in
 // both versions; on hosts with both, limits are those of version 1.
+//
+// A container with Membership.Users runs in that user namespace. Its image, writable layer and mounts are idmapped, and
+// are mounted in its own mount namespace only.
 package runc

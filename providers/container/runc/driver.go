@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -21,6 +22,8 @@ type Driver struct {
 	*shim.Set
 	images  *images.Store
 	program *Program
+	// layerIDs has the HighIDs of layers by name. A layer never changes.
+	layerIDs sync.Map
 }
 
 // New makes the driver of a directory. Everything that it has is there, but for mounts and cgroups.
@@ -111,10 +114,17 @@ func (d *Driver) writeBundle(id string, member *Membership) error {
 		return err
 	}
 	dir := d.Dir(id)
-	if err := d.mount(dir, image, member != nil); err != nil {
+	root := filepath.Join(dir, "rootfs")
+	if member != nil && member.Users != nil {
+		root = stagedRoot
+		err = d.stageMounts(&spec, image, member)
+	} else {
+		err = d.mount(dir, image, member != nil)
+	}
+	if err != nil {
 		return err
 	}
-	config, err := d.config(spec, image, filepath.Join(dir, "rootfs"))
+	config, err := d.config(spec, image, root)
 	if err != nil {
 		return err
 	}
@@ -124,7 +134,7 @@ func (d *Driver) writeBundle(id string, member *Membership) error {
 		}
 	}
 	if member != nil {
-		member.join(config.Linux)
+		member.join(config)
 	}
 	text, err := json.Marshal(config)
 	if err != nil {
@@ -135,10 +145,19 @@ func (d *Driver) writeBundle(id string, member *Membership) error {
 
 // Exec implements container.Runtime.
 func (d *Driver) Exec(ctx context.Context, id string, e container.Exec) (int, error) {
-	if _, err := d.Want(id, container.Running); err != nil {
+	status, err := d.Want(id, container.Running)
+	if err != nil {
 		return 0, err
 	}
-	return d.program.Exec(ctx, d.Dir(id), id, e)
+	network, err := d.prepareExec(id, status.PID)
+	if err != nil {
+		return 0, err
+	}
+	if network == nil {
+		return d.program.Exec(ctx, d.Dir(id), id, e)
+	}
+	defer network.Close()
+	return d.program.exec(ctx, []string{"nsenter", "--net=" + network.Path()}, d.Dir(id), id, e)
 }
 
 // Kill implements container.Runtime.

@@ -24,6 +24,11 @@ const execDrain = 5 * time.Second
 
 // Exec runs a command in the container of a directory. When ctx ends, the command's process group is killed.
 func (p *Program) Exec(ctx context.Context, dir, id string, e container.Exec) (int, error) {
+	return p.exec(ctx, nil, dir, id, e)
+}
+
+// exec is Exec with a command before runc's, which must replace itself with runc.
+func (p *Program) exec(ctx context.Context, wrapper []string, dir, id string, e container.Exec) (int, error) {
 	if len(e.Command) == 0 {
 		return 0, fmt.Errorf("exec in %s: no command", id)
 	}
@@ -37,7 +42,8 @@ func (p *Program) Exec(ctx context.Context, dir, id string, e container.Exec) (i
 	if err := writeProcess(dir, process, e); err != nil {
 		return 0, err
 	}
-	cmd := exec.CommandContext(ctx, p.runc, "--root", p.state, "exec", "--process", process, "--pid-file", pidFile, id)
+	args := append(wrapper, p.runc, "--root", p.state, "exec", "--process", process, "--pid-file", pidFile, id)
+	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = e.Stdin, e.Stdout, e.Stderr, execDrain
 	cmd.Cancel = func() error {
 		text, _ := os.ReadFile(pidFile) // missing until the command runs

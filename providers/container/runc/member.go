@@ -15,6 +15,7 @@ import (
 
 	"github.com/mulgadc/spinifex/providers/container/images"
 	"github.com/mulgadc/spinifex/providers/container/shim"
+	"github.com/mulgadc/spinifex/providers/machine/sandbox"
 )
 
 // startTimeout ends a start that hangs, as when runc reads a file of the image that is a pipe.
@@ -25,6 +26,10 @@ type Membership struct {
 	// Network is the path of a network namespace, unless HostNetwork is set. IPC is that of an IPC namespace, if any.
 	Network, IPC string
 	HostNetwork  bool
+	// Users, unless nil, is the container's user namespace. It owns IPC, and Network unless ForeignNetwork is set.
+	// The container then has no capabilities in its network.
+	Users          *sandbox.Users
+	ForeignNetwork bool
 	// Deadline, unless zero, is when the shim kills the container if Renew has not moved it.
 	Deadline time.Time
 }
@@ -42,7 +47,16 @@ func (d *Driver) StartMember(ctx context.Context, id string, m Membership) error
 		if err := os.RemoveAll(filepath.Join(d.Dir(id), "work", "work", "incompat")); err != nil {
 			return err
 		}
-		config.Deadline, config.Prepare = m.Deadline, func() error { return d.writeBundle(id, &m) }
+		config.Deadline = m.Deadline
+		if m.Users == nil {
+			config.Prepare = func() error { return d.writeBundle(id, &m) }
+		} else {
+			mounts, err := d.stage(id, &m, &config)
+			if err != nil {
+				return err
+			}
+			defer mounts.Close()
+		}
 		defer time.AfterFunc(startTimeout, func() { d.killAll(id) }).Stop()
 		if err := shim.Start(ctx, d.Dir(id), config); err != nil {
 			return errors.Join(err, d.program.Forget(ctx, id))
@@ -67,14 +81,19 @@ func (d *Driver) killAll(id string) {
 	}
 }
 
-func (m *Membership) join(linux *specs.Linux) {
+func (m *Membership) join(config *specs.Spec) {
+	linux := config.Linux
 	paths := map[specs.LinuxNamespaceType]string{specs.NetworkNamespace: m.Network, specs.IPCNamespace: m.IPC}
 	for i, n := range linux.Namespaces {
 		linux.Namespaces[i].Path = paths[n.Type]
 	}
 	linux.Namespaces = slices.DeleteFunc(linux.Namespaces, func(n specs.LinuxNamespace) bool {
-		return m.HostNetwork && n.Type == specs.NetworkNamespace
+		// From within the user namespace runc could not join a foreign network, so it is started there.
+		return (m.HostNetwork || m.ForeignNetwork) && n.Type == specs.NetworkNamespace
 	})
+	if m.Users != nil {
+		m.joinUsers(config)
+	}
 }
 
 // Images is the store of the driver's images.

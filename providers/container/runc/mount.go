@@ -19,6 +19,24 @@ import (
 // sync of its whole disk at the unmount.
 func (d *Driver) mount(dir string, image *images.Image, volatile bool) error {
 	root := filepath.Join(dir, "rootfs")
+	if err := createOverlayDirs(dir); err != nil {
+		return err
+	}
+	if mounted, err := isMount(root); mounted || err != nil {
+		return err
+	}
+	options := overlayOptions(image, dir)
+	if volatile {
+		options += ",volatile"
+	}
+	mount := func() error { return unix.Mount("overlay", root, "overlay", unix.MS_NODEV, options) }
+	if err := inDir(d.images.LayerDir(), mount); err != nil {
+		return fmt.Errorf("mount the root file system: %w", err)
+	}
+	return nil
+}
+
+func createOverlayDirs(dir string) error {
 	for _, sub := range []string{"rootfs", "upper", "work"} {
 		err := os.Mkdir(filepath.Join(dir, sub), 0o755)
 		if err == nil { // whatever the umask: upper's mode is that of the container's root directory
@@ -28,24 +46,22 @@ func (d *Driver) mount(dir string, image *images.Image, volatile bool) error {
 			return err
 		}
 	}
-	if mounted, err := isMount(root); mounted || err != nil {
-		return err
-	}
+	return nil
+}
+
+// overlayOptions are for a mount whose working directory has the layers.
+func overlayOptions(image *images.Image, dir string) string {
+	return "lowerdir=" + lowerDirs(image) + ",upperdir=" + escape(dir) + "/upper,workdir=" + escape(dir) + "/work"
+}
+
+func lowerDirs(image *images.Image) string {
 	var lower []string
 	for _, layer := range slices.Backward(image.Layers) { // the highest comes first
 		if !slices.Contains(lower, layer) { // the kernel refuses a directory twice
 			lower = append(lower, layer)
 		}
 	}
-	options := "lowerdir=" + strings.Join(lower, ":") + ",upperdir=" + escape(dir) + "/upper,workdir=" + escape(dir) + "/work"
-	if volatile {
-		options += ",volatile"
-	}
-	mount := func() error { return unix.Mount("overlay", root, "overlay", unix.MS_NODEV, options) }
-	if err := inDir(d.images.LayerDir(), mount); err != nil {
-		return fmt.Errorf("mount the root file system: %w", err)
-	}
-	return nil
+	return strings.Join(lower, ":")
 }
 
 // escape writes a path as the options of an overlay take it.

@@ -2,14 +2,43 @@ package runc
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path"
 	"syscall"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/mulgadc/spinifex/providers/container"
 )
+
+// SeedVolumes copies an image's files into those of the volumes that are empty, before any container of it runs.
+func (d *Driver) SeedVolumes(imageKey string, volumes []container.Mount) error {
+	image, err := d.images.Get(imageKey)
+	if err != nil {
+		return err
+	}
+	mounts, err := inStaging(func() error {
+		if err := unix.Chdir(d.images.LayerDir()); err != nil {
+			return err
+		}
+		// Without an upper layer an overlay needs two lower ones. The mount point is empty.
+		options := "lowerdir=" + lowerDirs(image) + ":" + stagedRoot
+		if err := unix.Mount("overlay", stagedRoot, "overlay", unix.MS_NODEV|unix.MS_RDONLY, options); err != nil {
+			return fmt.Errorf("mount the image: %w", err)
+		}
+		for _, v := range volumes {
+			if err := seedVolume(stagedRoot, v); err != nil {
+				return fmt.Errorf("copy the image's %s into its volume: %w", v.Target, err)
+			}
+		}
+		return nil
+	})
+	mounts.Close()
+	return err
+}
 
 // seedVolume copies what the image has at a volume's target into the volume, if that is empty. Containers control the
 // links on both sides, so every path goes through an os.Root.
@@ -68,7 +97,11 @@ func copyEntry(image, volume *os.Root, from, to string, e fs.DirEntry) error {
 		if err != nil {
 			return err
 		}
-		return volume.Symlink(link, to)
+		if err := volume.Symlink(link, to); err != nil {
+			return err
+		}
+		owner := info.Sys().(*syscall.Stat_t)
+		return volume.Lchown(to, int(owner.Uid), int(owner.Gid))
 	default:
 		return nil
 	}

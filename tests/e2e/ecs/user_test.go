@@ -36,6 +36,7 @@ func TestECS(t *testing.T) {
 	for name, test := range map[string]func(*user){
 		"FirstSession": firstSession, "LoadBalancer": behindALoadBalancer, "Terraform": terraformReplay,
 		"ExecutionRole": executionRole, "Policies": callerPolicies, "Tour": apiTour, "MovedTag": movedTag,
+		"Sidecar": monitoringSidecar,
 	} {
 		tests.Go(func() { t.Run(name, func(t *testing.T) { test(newUser(t, node, name, archive)) }) })
 	}
@@ -63,6 +64,7 @@ func webServerArchive(t *testing.T) string {
 type user struct {
 	t            *testing.T
 	node         *cloud.Node
+	operator     *cloud.Node
 	iam          *iam.IAM
 	models       map[string]*models.Service
 	archive, vpc string
@@ -71,6 +73,7 @@ type user struct {
 
 func newUser(t *testing.T, node *cloud.Node, name, archive string) *user {
 	u := &user{t: t, node: node.As(t, node.CreateAccount(name)), archive: archive, models: map[string]*models.Service{}}
+	u.operator = node
 	u.iam = iam.New(u.node.Session())
 	networks := ec2.New(u.node.Session())
 	machinelab.Await(t, func() (bool, string) {

@@ -77,13 +77,16 @@ func (s *supervisor) create(ctx context.Context, i int) error {
 	if c.Memory > 0 {
 		spec.Limits.Memory = min(c.Memory, spec.Limits.Memory)
 	}
+	if s.HostID != 0 {
+		spec.Options.Sysctls = nil // startMember sets them
+	}
 	if err := s.addNetworkFiles(&spec, c); err != nil {
 		return err
 	}
 	if err := s.addAPIAccess(&spec, image); err != nil {
 		return err
 	}
-	if err := s.addVolumes(&spec, c, slices.Sorted(maps.Keys(image.Config.Volumes))); err != nil {
+	if err := s.addVolumes(&spec, i); err != nil {
 		return err
 	}
 	return s.runtime.Create(ctx, spec)

@@ -39,6 +39,8 @@ type Services struct {
 	// API returns the endpoint of the cloud's APIs and the root certificate (PEM) for it. Tasks get neither if it is
 	// nil or the URL is empty.
 	API func() (url string, ca []byte, err error)
+	// Tags returns a task's current tags.
+	Tags func(ctx context.Context, account, task string) (map[string]string, error)
 }
 
 // Driver runs the tasks of a directory, which one process uses at a time. It implements machine.Driver, with Launch
@@ -52,6 +54,9 @@ type Driver struct {
 	starts, ports          *semaphore.Weighted
 	// cloud is zero before Connect: tasks can then only be stopped and deleted.
 	cloud Services
+
+	// launching keeps two tasks from getting the same host IDs.
+	launching sync.Mutex
 
 	mu       sync.Mutex
 	tasks    map[string]*task
@@ -106,10 +111,19 @@ func (d *Driver) all() []*task {
 
 // Launch records a task, which counts as running from then on. Drive starts its containers.
 func (d *Driver) Launch(r *machinesapi.Record, token string) error {
+	d.launching.Lock()
+	defer d.launching.Unlock()
 	if _, err := d.find(r.Spec.Name); err == nil {
 		return fmt.Errorf("task %s: %w", r.Spec.Name, machine.ErrExists)
 	}
-	t := d.newTask(r.Spec.Name, launch{Record: r, Token: token, HostBoot: d.hostBoot})
+	l := launch{Record: r, Token: token, HostBoot: d.hostBoot}
+	if !needsHostUsers(r.Spec.Task) {
+		var err error
+		if l.HostID, err = d.freeHostID(r.Spec.Name); err != nil {
+			return err
+		}
+	}
+	t := d.newTask(r.Spec.Name, l)
 	err := os.MkdirAll(t.file(""), 0o700)
 	if err == nil {
 		err = t.write(launchFile, t.launch)

@@ -66,7 +66,6 @@ func TestLinuxParameters(t *testing.T) {
 	c.Ulimits = []api.Ulimit{{Name: "nofile", Soft: 100, Hard: 200}}
 	c.Sysctls = map[string]string{"net.core.somaxconn": "77"}
 	c.Tmpfs = []api.Tmpfs{{Path: "/scratch", Size: 2 << 20}}
-	c.Devices = []api.Device{{HostPath: "/dev/zero", Path: "/dev/mine"}}
 	c.ExtraHosts, c.DNSSearch = map[string]string{"peer": "192.0.2.1"}, []string{"example.test"}
 	c.Mounts = []api.ContainerMount{{Volume: "tmp", Path: "/tmp"}, {Volume: "bin", Path: "/bin", ReadOnly: true}}
 	r.run("a", api.Task{Network: api.NetworkNone, Volumes: []api.TaskVolume{{Name: "tmp"}, {Name: "bin"}}}, c)
@@ -76,7 +75,7 @@ func TestLinuxParameters(t *testing.T) {
 		"cat /proc/1/comm /proc/sys/net/core/somaxconn":                 "^init\n77$",
 		"grep CapBnd /proc/1/status":                                    "0000000000000020",
 		"touch /x":                                                      "Read-only",
-		"cd /tmp; touch x && test -c /dev/mine && echo yes":             "^yes$",
+		"cd /tmp; touch x && echo yes":                                  "^yes$",
 		"stat -fc %b /scratch /dev/shm":                                 "^512\n256$",
 		"cat /etc/hosts /etc/resolv.conf":                               "(?s)192.0.2.1 peer.*search example.test",
 		"ip -o -4 addr | wc -l":                                         "^1$",
@@ -124,11 +123,12 @@ func TestHostAccess(t *testing.T) {
 	r := newRig(t)
 	c, dir := r.script("c", idle), t.TempDir()
 	c.Privileged, c.Mounts = true, []api.ContainerMount{{Volume: "v", Path: "/v"}}
+	c.Devices = []api.Device{{HostPath: "/dev/zero", Path: "/dev/mine"}}
 	r.run("a", api.Task{Network: api.NetworkHost, Role: "r", Volumes: []api.TaskVolume{{Name: "v", HostPath: dir}}}, c)
 	r.running("a")
 	network, err := os.Readlink("/proc/self/ns/net")
 	require.NoError(t, err)
-	require.Equal(t, network, r.shell("a", "", "touch /v/x; hostname privileged && readlink /proc/1/ns/net"))
+	require.Equal(t, network, r.shell("a", "", "test -c /dev/mine && touch /v/x; hostname privileged && readlink /proc/1/ns/net"))
 	require.FileExists(t, filepath.Join(dir, "x"))
 	uri := r.shell("a", "", "echo $AWS_CONTAINER_CREDENTIALS_FULL_URI")
 	require.Regexp(t, `^http://127\.0\.0\.1:`, uri)

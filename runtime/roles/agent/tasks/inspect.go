@@ -20,10 +20,25 @@ func (d *Driver) Exec(ctx context.Context, name string, e machine.Exec) (int, er
 	for i, c := range t.snapshot().Containers {
 		if c.State == machinesapi.Running && (e.Container == "" || e.Container == c.Name) {
 			e.Container = ""
-			return d.runtime.Exec(ctx, t.id(i), e)
+			return t.exec(ctx, i, e)
 		}
 	}
 	return 0, fmt.Errorf("container %.255q: %w", e.Container, machine.ErrNotRunning)
+}
+
+// exec runs a command, and adds advice to its output if the container does not have it.
+func (t *task) exec(ctx context.Context, i int, e machine.Exec) (int, error) {
+	code, err := t.driver.runtime.Exec(ctx, t.id(i), e)
+	out, lineEnd := e.Stderr, "\n"
+	if e.Terminal != nil {
+		out, lineEnd = e.Stdout, "\r\n"
+	}
+	if err == nil && code != 0 && out != nil {
+		if advice := t.missingCommandAdvice(i, e.Command[0]); advice != "" {
+			_, _ = fmt.Fprint(out, advice, lineEnd) // the client may have gone
+		}
+	}
+	return code, err
 }
 
 // Console implements machine.Driver: it yields the output of one container after the other, and does not follow.

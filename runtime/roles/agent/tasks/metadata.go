@@ -1,10 +1,7 @@
 package tasks
 
 import (
-	"cmp"
-	"context"
 	"maps"
-	"runtime"
 	"strings"
 	"time"
 
@@ -98,27 +95,4 @@ func (s *supervisor) networkMetadata() document {
 		d["IPv6Addresses"] = []any{s.nic.IPv6[0].Addr()}
 	}
 	return d.compact()
-}
-
-// containerStats has the main members of Docker's statistics; it is nil for a container that does not run.
-func (s *supervisor) containerStats(ctx context.Context, i int) document {
-	stats, err := s.runtime.Stats(ctx, s.id(i))
-	if err != nil {
-		return nil
-	}
-	c := &s.spec.Containers[i]
-	limits, _ := s.limits()
-	return document{
-		"id": s.id(i), "name": c.Name, "read": now(), "pids_stats": document{"current": stats.PIDs},
-		"cpu_stats":    document{"cpu_usage": document{"total_usage": stats.CPU}, "online_cpus": runtime.NumCPU()},
-		"memory_stats": document{"usage": stats.Memory, "limit": cmp.Or(c.Memory, limits.Memory)},
-	}
-}
-
-func (s *supervisor) taskStats(ctx context.Context) document {
-	all := document{}
-	for i := range s.spec.Containers {
-		all[s.id(i)] = s.containerStats(ctx, i)
-	}
-	return all
 }

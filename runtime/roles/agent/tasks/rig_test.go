@@ -135,6 +135,11 @@ func (r *rig) script(name, script string) api.Container {
 }
 
 func (r *rig) run(name string, task api.Task, containers ...api.Container) {
+	r.launch(name, task, containers...)
+	r.supervise(name)
+}
+
+func (r *rig) launch(name string, task api.Task, containers ...api.Container) {
 	task.Containers = containers
 	if task.Network == "" {
 		task.Network = api.NetworkBridge
@@ -148,7 +153,6 @@ func (r *rig) run(name string, task api.Task, containers ...api.Container) {
 	}
 	require.NoError(r.t, record.Seal(r.sealer, secrets))
 	require.NoError(r.t, r.Launch(record, "token"))
-	r.supervise(name)
 }
 
 func (r *rig) await(name string, reached func(*api.TaskStatus) bool) (s *api.TaskStatus) {

@@ -57,7 +57,9 @@ func (s *supervisor) setUp(ctx context.Context) {
 			func() error { return s.createLogStreams(waiting) }},
 		{machinesapi.ReasonImage, pullError, fresh, func() error { return s.pull(waiting) }},
 		{machinesapi.ReasonVolume, "CannotCreateVolumeError", fresh, s.createVolumes},
+		{machinesapi.ReasonVolume, "CannotCreateVolumeError", fresh, s.seedSharedVolumes},
 		{machinesapi.ReasonStartFailed, initError, fresh, s.createGroup},
+		{machinesapi.ReasonStartFailed, initError, true, func() error { return s.createUsers(waiting) }},
 		{machinesapi.ReasonNetwork, initError + ": failed to configure ENI", true, func() error { return s.connect(waiting) }},
 		{machinesapi.ReasonNetwork, initError, true, func() error { return s.serveMetadata(ctx) }},
 		{machinesapi.ReasonNetwork, "CannotStartContainerError", true, func() error { return s.publishPorts(ctx) }},
@@ -119,7 +121,7 @@ func (s *supervisor) createLogStreams(ctx context.Context) error {
 // connect makes the namespaces that no running container has given back.
 func (s *supervisor) connect(ctx context.Context) (err error) {
 	if s.spec.ShareIPC && s.ipc == nil {
-		if s.ipc, err = sandbox.New(sandbox.IPC); err != nil {
+		if s.ipc, err = s.users.New(sandbox.IPC); err != nil {
 			return err
 		}
 	}
@@ -136,7 +138,7 @@ func (s *supervisor) connect(ctx context.Context) (err error) {
 }
 
 func (s *supervisor) createNetwork(ctx context.Context) error {
-	network, err := sandbox.New(sandbox.Network)
+	network, err := s.newNetwork()
 	if err != nil {
 		return err
 	}

@@ -48,30 +48,30 @@ func (s *supervisor) createVolumes() error {
 
 func makeDir(dir string) error { return cmp.Or(os.MkdirAll(dir, 0o755), os.Chmod(dir, 0o755)) }
 
-// addVolumes mounts the task's volumes. Those that the image declares stay writable under a read-only root.
-func (s *supervisor) addVolumes(spec *container.Spec, c *machinesapi.Container, declared []string) error {
-	taken := map[string]bool{}
-	for _, m := range c.Mounts {
-		v := s.spec.Volumes[slices.IndexFunc(s.spec.Volumes, func(v machinesapi.TaskVolume) bool { return v.Name == m.Volume })]
+// addVolumes mounts a container's volumes: the task's, and those that stand for VOLUMEs of images.
+func (s *supervisor) addVolumes(spec *container.Spec, i int) error {
+	for _, m := range s.spec.Containers[i].Mounts {
+		named := func(v machinesapi.TaskVolume) bool { return v.Name == m.Volume }
+		v := s.spec.Volumes[slices.IndexFunc(s.spec.Volumes, named)]
 		mount := container.Mount{Source: s.volumePath(v), Target: path.Clean(m.Path), ReadOnly: m.ReadOnly}
-		if taken[mount.Target] = true; v.HostPath != "" {
+		if v.HostPath != "" {
 			spec.Mounts = append(spec.Mounts, mount)
 		} else {
 			spec.Options.Volumes = append(spec.Options.Volumes, mount)
 		}
 	}
-	for _, t := range c.Tmpfs {
-		taken[path.Clean(t.Path)] = true
+	mounts, err := s.imageVolumes(i, map[int][]container.Mount{})
+	if err != nil {
+		return err
 	}
-	for i, target := range declared[:min(len(declared), machinesapi.MaxMounts)] {
-		if c.ReadOnly && machinesapi.Mountable(target) && !taken[path.Clean(target)] {
-			mount := container.Mount{Source: s.file(fmt.Sprint(spec.ID, ".volume", i)), Target: target}
+	for _, mount := range mounts {
+		if _, err := os.Stat(mount.Source); err != nil { // an existing one has the image's mode
 			if err := makeDir(mount.Source); err != nil {
 				return err
 			}
-			spec.Options.Volumes = append(spec.Options.Volumes, mount)
 		}
 	}
+	spec.Options.Volumes = append(spec.Options.Volumes, mounts...)
 	return nil
 }
 

@@ -30,10 +30,13 @@ type supervisor struct {
 	*task
 	runtime      *runc.Driver
 	secrets      []machinesapi.ContainerSecrets
+	users        *sandbox.Users // nil for the host's
 	network, ipc *sandbox.Namespace
 	nic          sandbox.Interface
 	link         *sandbox.Link
 	background   sync.WaitGroup
+	stats        statsCache
+	tags         tagsCache
 }
 
 // drive supervises the task, or waits for whoever does, until the task or ctx has ended.
@@ -65,6 +68,7 @@ func (s *supervisor) run(ctx context.Context) error {
 		s.link.Close()
 		s.network.Close()
 		s.ipc.Close()
+		s.users.Close()
 	}()
 	if err := s.adopt(ctx); err != nil {
 		return err
@@ -134,6 +138,14 @@ func (s *supervisor) adopt(ctx context.Context) error {
 
 // rejoin gets the task's namespaces back from a running container.
 func (s *supervisor) rejoin(ctx context.Context, i, pid int) {
+	if s.HostID != 0 && s.users == nil { // first, because it owns the others
+		users, err := sandbox.UsersOf(pid)
+		if err != nil || s.runtime.Kill(ctx, s.id(i), 0) != nil {
+			users.Close()
+			return
+		}
+		s.users = users
+	}
 	open := func(kind sandbox.Kind) *sandbox.Namespace {
 		n, err := sandbox.Of(pid, kind)
 		if err != nil || s.runtime.Kill(ctx, s.id(i), 0) != nil { // it has just ended
@@ -165,7 +177,7 @@ func (s *supervisor) start(ctx context.Context, i int) {
 	}
 	code, err := "CannotCreateContainerError", s.create(ctx, i)
 	if err == nil {
-		code, err = "CannotStartContainerError", s.runtime.StartMember(ctx, s.id(i), m)
+		code, err = "CannotStartContainerError", s.startMember(ctx, i, m)
 	}
 	switch {
 	case err == nil:
@@ -207,7 +219,14 @@ func (s *supervisor) exited(i int, exit container.Exit) {
 	if exit.Expired {
 		s.stop(machinesapi.ReasonNodeLost, machinesapi.NodeLostMessage, true)
 	}
-	s.update(func(p *progress) { lifecycle.ContainerExited(s.spec, &p.TaskStatus, i, exit) })
+	s.update(func(p *progress) {
+		c := &p.Containers[i]
+		before := c.Reason
+		lifecycle.ContainerExited(s.spec, &p.TaskStatus, i, exit)
+		if c.Reason == "" && isCheckAdvice(before) { // it is most needed once the task has been replaced
+			c.Reason = before
+		}
+	})
 }
 
 func (s *supervisor) signal(ctx context.Context, i int, signal syscall.Signal) {

@@ -31,6 +31,9 @@ type launch struct {
 	Record   *machinesapi.Record `json:"record"`
 	Token    string              `json:"token"`
 	HostBoot string              `json:"host_boot"`
+	// HostID is the host's ID of the task's root. It is 0 for a task without a user namespace, such as one that an
+	// earlier release has started.
+	HostID int `json:"host_id,omitzero"`
 }
 
 // progress is what has happened to a task.

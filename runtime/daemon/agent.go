@@ -133,7 +133,7 @@ func (t *table) agent(host string) {
 	t.writesChecked(host, kvstore.SyncBucket, machines.ClaimPrefix, machinesapi.VolumeClaims)
 	t.writesChecked(host, machinesapi.Bucket, machinesapi.StorageScope+".")
 	t.hears(machinesapi.AgentSubject(host), machinesapi.UsageSubject(host))
-	t.asks(node.Link{Own: taskCredentialsPrefix + host})
+	t.asks(node.Link{Own: taskCredentialsPrefix + host}, node.Link{Own: taskTagsPrefix + host})
 	t.writesLogs()
 	t.servesStreams(host)
 }

@@ -12,12 +12,14 @@ import (
 	"github.com/mulgadc/spinifex/domains/tagging/taggingapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	s3types "github.com/mulgadc/spinifex/foundation/aws/api/s3"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 )
 
 // newECS adds to deps how execution roles are authorized and read objects. read are the services whose resources they
 // read, and whose tags their policies may go by.
 func (p *process) newECS(deps ecs.Deps, identities *iam.Service, read domainapi.Domains) *ecs.Service {
 	kinds := read.Taggable()
+	deps.ImageVolumesEnabled = func() bool { return p.formats.Enabled(formats.TaskImageVolumes) }
 	deps.Permit = func(session *stsapi.Session) aws.Permit {
 		return identities.PermitFor(session, deps.Host.Region, tagReader(kinds, session.Account))
 	}

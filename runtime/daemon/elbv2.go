@@ -53,5 +53,7 @@ const BalancerCommand = dataplane.Command
 
 // SuperviseBalancer runs a load balancer's appliance from the inside, until ctx ends.
 func SuperviseBalancer(ctx context.Context, console io.Writer) error {
-	return supervisor.New(dataplane.Dir, slog.New(slog.NewTextHandler(console, nil))).Run(ctx)
+	appliance := supervisor.New(dataplane.Dir, slog.New(slog.NewTextHandler(console, nil)))
+	appliance.TuneNetwork()
+	return appliance.Run(ctx)
 }

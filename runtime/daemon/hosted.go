@@ -9,6 +9,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/all"
 	"github.com/mulgadc/spinifex/domains/all/domainapi"
 	"github.com/mulgadc/spinifex/domains/ecs"
+	"github.com/mulgadc/spinifex/domains/secretsmanager"
 	"github.com/mulgadc/spinifex/domains/ssm"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/hosted"
@@ -24,6 +25,7 @@ func (p *process) hostedServices(host domainapi.Host) []hosted.Service {
 		p.newECR(host).Hosted(),
 		p.sessionsInGateway(),
 		ecs.ExecInGateway(),
+		secretsmanager.InGateway(),
 		ssm.InGateway(),
 		p.newOchre(host, nil).Hosted(),
 		{Operations: p.newS3(host).Domain().Operations},

@@ -18,6 +18,7 @@ func (p *process) taskServices(plug vpcd.PlugFunc) agent.TaskServices {
 	return agent.TaskServices{
 		Sealer: func() (*seal.Sealer, error) { return seal.Load(p.cfg.Node.SealingKey) },
 		Plug:   plug, Blobs: p.blobs(), Logs: p.logWriter(), API: p.taskAPI,
+		Tags: p.requestTaskTags,
 		Credentials: func(ctx context.Context, account, task string) (*ec2api.Credentials, error) {
 			r := ec2api.CredentialRequest{Account: account, Instance: task}
 			return requestCredentials(ctx, p.conn, taskCredentialsPrefix+p.cfg.Node.Name, r)

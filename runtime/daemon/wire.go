@@ -172,7 +172,7 @@ func (p *process) wireServices(ctx context.Context) (domainapi.Domains, error) {
 		Host: host, Machines: fleet, Networks: ec2Service, Sessions: sessions, Secrets: secrets, Parameters: parameters,
 		TargetGroups: balancers,
 	}, identities, services)
-	services = append(services, containers.Domain(), p.taskCredentials(containers.TaskCredentials), p.sessionTickets(tickets))
+	services = append(services, p.ecsDomain(containers), p.taskCredentials(containers.TaskCredentials), p.sessionTickets(tickets))
 	databases, err := p.newRDS(rds.Deps{Host: host, Machines: fleet, Storage: fleet, Networks: ec2Service, Secrets: secrets})
 	clusters, eksErr := p.newEKS(eks.Deps{Host: host, Machines: fleet, Storage: fleet, Networks: ec2Service, Stacks: balancers,
 		Sessions: sessions, Principals: identities, Admit: withinQuotas(quotas)})

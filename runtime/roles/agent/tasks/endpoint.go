@@ -88,16 +88,17 @@ func (s *supervisor) environment(i int) []string {
 
 func (s *supervisor) routes() http.Handler {
 	mux, p := http.NewServeMux(), s.snapshot()
-	get := func(path string, answer func(context.Context) document) {
+	get := func(path string, answer func(context.Context) any) {
 		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) {
 			writeJSON(w, http.StatusOK, answer(r.Context()))
 		})
 	}
 	for i := range s.spec.Containers {
 		for _, path := range []string{p.metadataPath(3, i), p.metadataPath(4, i)} {
-			get(path, func(context.Context) document { return s.containerMetadata(i) })
-			get(path+"/stats", func(ctx context.Context) document { return s.containerStats(ctx, i) })
-			get(path+"/task", func(context.Context) document { return s.taskMetadata() })
+			get(path, func(context.Context) any { return s.containerMetadata(i) })
+			get(path+"/stats", func(ctx context.Context) any { return s.currentStats(ctx)[i] })
+			get(path+"/task", func(context.Context) any { return s.taskMetadata() })
+			get(path+"/taskWithTags", s.taskWithTags)
 			get(path+"/task/stats", s.taskStats)
 		}
 	}
@@ -107,7 +108,7 @@ func (s *supervisor) routes() http.Handler {
 	return mux
 }
 
-func writeJSON(w http.ResponseWriter, status int, d document) {
+func writeJSON(w http.ResponseWriter, status int, d any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(d) // the client has gone

@@ -57,6 +57,7 @@ func main() {
 		os.Exit(exitSignal)
 	}()
 	superviseKubernetesNode(ctx)
+	prepareKubernetesContainer(ctx)
 	superviseControlPlane(ctx)
 	superviseBalancer(ctx)
 	os.Exit(run(ctx, os.Args[1:], os.Environ(), os.Stdout, os.Stderr))

@@ -44,7 +44,7 @@ func together() []part {
 
 		// Workloads.
 		{"LoadBalancer", testLoadBalancer}, {"Helm", testHelm}, {"IRSA", testIRSA}, {"PodIdentity", testPodIdentity},
-		{"Metrics", testMetrics}, {"Conformance", testConformance},
+		{"Metrics", testMetrics}, {"Conformance", testConformance}, {"CloudAPI", testCloudAPI},
 	}
 }
 

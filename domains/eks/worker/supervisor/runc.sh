@@ -5,6 +5,10 @@
 for arg; do
 	[ "$last" = --bundle ] && sed -Ei -e 's/"options":\["rbind"(,"[a-z]+")*,"ro"/&,"nodev"/g' \
 		-e 's/("source":"sysfs","options":\[[a-z",]*)"rw"/\1"ro"/' "$arg/config.json"
+	# The container starts even if this fails. The message is then in its log.
+	if [ "$last" = --bundle ] && grep -q '"io.kubernetes.cri.container-type":"container"' "$arg/config.json"; then
+		(umask 022 && /run/spinifex-helper/spinifex eks-container "$arg" </dev/null)
+	fi
 	last=$arg
 done
 exec runc "$@"

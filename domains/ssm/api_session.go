@@ -16,12 +16,6 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-const (
-	// shellDocument is what AWS runs for a session that names no document.
-	shellDocument = "SSM-SessionManagerRunShell"
-	loginShell    = `cd; test -x /bin/bash && exec /bin/bash -l; exec /bin/sh -l`
-)
-
 // Sessions is what Session Manager needs of its process.
 type Sessions struct {
 	// Instances returns an account's EC2 records, and Machine one of its machines.
@@ -49,11 +43,18 @@ func InGateway() hosted.Service {
 func (s *Service) startOperation() aws.Operation {
 	op := aws.NewOperation(signingName, api.OpStartSession, true, func(call *aws.Call, in *api.StartSessionRequest) []string {
 		arns := []string{instanceARN(call, *in.Target)}
-		if namesShell(call, in.DocumentName) {
-			arns = append(arns, ownARN(call, "document/"+shellDocument))
+		if document := namedDocument(call, in); document != "" {
+			arns = append(arns, documentARN(call, document))
 		}
 		return arns
 	}, s.StartSession)
+	// A session that names no document is a shell, and needs no permission on one. This key lets a policy refuse it.
+	op = aws.WithConditions(op, func(_ *aws.Call, in *api.StartSessionRequest) map[string][]string {
+		if in.DocumentName == nil {
+			return nil
+		}
+		return map[string][]string{"ssm:SessionDocumentAccessCheck": {"true"}}
+	})
 	op.Prepare = targetTags
 	return op
 }
@@ -70,11 +71,6 @@ func ownARN(call *aws.Call, name string) string {
 
 func instanceARN(call *aws.Call, id string) string {
 	return aws.ARN{Service: ec2types.Service, Region: call.Region, Account: call.Account, Resource: "instance/" + id}.String()
-}
-
-func namesShell(call *aws.Call, document *string) bool {
-	name := resource.Value(document)
-	return name == shellDocument || name == ownARN(call, "document/"+shellDocument)
 }
 
 // targetTags gives the instance its tags as ssm:resourceTag, by which AWS's policies for sessions go. IAM itself knows
@@ -101,23 +97,19 @@ func notConnected(target, why string) error {
 	return aws.Errorf(api.CodeTargetNotConnected, "%s is not connected: %s.", target, why)
 }
 
-// StartSession authorizes a shell in an instance. It starts when the client opens the session.
+// StartSession authorizes a shell or a forwarded port in an instance. It starts when the client opens the session.
 func (s *Service) StartSession(ctx context.Context, call *aws.Call, in *api.StartSessionRequest) (*api.StartSessionResponse, error) {
-	switch {
-	case in.DocumentName != nil && !namesShell(call, in.DocumentName):
-		return nil, aws.Errorf(api.CodeInvalidDocument, "Document %s does not exist. This cloud has only %s, a shell: "+
-			"no port forwarding, SSH or commands.", *in.DocumentName, shellDocument)
-	case len(in.Parameters) > 0:
-		return nil, aws.Errorf("ValidationException", "The document %s takes no parameters.", shellDocument)
+	ticket, err := sessionTicket(call, in)
+	if err != nil {
+		return nil, err
 	}
 	if err := s.checkTarget(ctx, call.Account, *in.Target); err != nil {
 		return nil, err
 	}
 	// As at AWS, the ID begins with the caller's name, so that a policy can allow users to end only their own.
 	id := s.sessions.Tickets.NewID(call.Principal[strings.LastIndexAny(call.Principal, ":/")+1:])
-	token, err := s.sessions.Tickets.Issue(sessionapi.Ticket{
-		Session: id, Account: call.Account, Machine: *in.Target, Args: []string{"/bin/sh", "-c", loginShell},
-	})
+	ticket.Session = id
+	token, err := s.sessions.Tickets.Issue(ticket)
 	if err != nil {
 		return nil, err
 	}

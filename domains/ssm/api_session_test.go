@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"net/url"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -51,7 +52,7 @@ func TestOnlyAShellInARunningSystemContainerIsStarted(t *testing.T) {
 	s := withMachine(t, container)
 	for want, in := range map[string]api.StartSessionRequest{
 		"TargetNotConnected.*no such EC2 instance": {Target: new("i-0fedcba9876543210")}, // a Kubernetes node, say
-		"InvalidDocument":                          {Target: new(instance), DocumentName: new("AWS-StartPortForwardingSession")},
+		"InvalidDocument":                          {Target: new(instance), DocumentName: new("AWS-StartSSHSession")},
 		"takes no parameters":                      {Target: new(instance), Parameters: map[string][]string{"command": {"id"}}},
 	} {
 		_, err := s.StartSession(t.Context(), call, &in)
@@ -68,4 +69,39 @@ func TestOnlyAShellInARunningSystemContainerIsStarted(t *testing.T) {
 	assert.Equal(t, instance, s.sessions.Tickets.Redeem(*out.TokenValue).Machine)
 	_, err = s.TerminateSession(t.Context(), call, &api.TerminateSessionRequest{SessionId: out.SessionId})
 	assert.ErrorContains(t, err, "ServiceUnavailable", "a session that may still run is not called ended")
+}
+
+func TestStartSession_PortForwarding(t *testing.T) {
+	call := &aws.Call{Account: account, Region: "us-east-1"}
+	s := withMachine(t, machinesapi.Machine{Driver: "container", Status: machinesapi.Status{State: machinesapi.Running}})
+	request := func(document, query string) *api.StartSessionRequest {
+		parameters, err := url.ParseQuery(query)
+		require.NoError(t, err)
+		return &api.StartSessionRequest{Target: new(instance), DocumentName: &document, Parameters: parameters}
+	}
+	const documentARN = "arn:aws:ssm:us-east-1::document/" + remotePortDocument
+	for in, want := range map[*api.StartSessionRequest]sessionapi.Forward{
+		request(portDocument, ""):                                   {Port: 80},
+		request(portDocument, "portNumber=22&localPortNumber=2222"): {Port: 22, LocalPort: 2222},
+		request(remotePortDocument, "host=db.example"):              {Host: "db.example", Port: 80},
+		request(documentARN, "host=2001:db8::1"):                    {Host: "2001:db8::1", Port: 80},
+	} {
+		out, err := s.StartSession(t.Context(), call, in)
+		require.NoError(t, err)
+		ticket := s.sessions.Tickets.Redeem(*out.TokenValue)
+		assert.Equal(t, &want, ticket.Forward)
+		assert.Empty(t, ticket.Args)
+	}
+	for in, want := range map[*api.StartSessionRequest]string{
+		request(portDocument, "host=db.example"):            "no parameter host. It takes localPortNumber, portNumber",
+		request(portDocument, "portNumber=0"):               "portNumber must be a number from 1",
+		request(portDocument, "portNumber=1&portNumber=2"):  "exactly one value",
+		request(portDocument, "localPortNumber=65536"):      "localPortNumber must be a number from 0",
+		request(remotePortDocument, ""):                     "host must be a host name",
+		request(remotePortDocument, "host=db.example:5432"): "without a port",
+	} {
+		_, err := s.StartSession(t.Context(), call, in)
+		assert.Regexp(t, "^InvalidParameters.*"+want, err)
+	}
+	assert.Contains(t, s.startOperation().Resources(call, request(remotePortDocument, "")), documentARN)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"sync/atomic"
 	"time"
@@ -22,7 +23,7 @@ const (
 	sizeWait = time.Second
 
 	handshakeRequest = `{"AgentVersion":"3.3.0.0","RequestedClientActions":[{"ActionType":"SessionType",` +
-		`"ActionParameters":{"SessionType":"InteractiveCommands","Properties":null}}]}`
+		`"ActionParameters":{"SessionType":%q,"Properties":%s}}]}`
 	handshakeComplete = `{"HandshakeTimeToComplete":0,"CustomerMessage":""}`
 )
 
@@ -30,6 +31,9 @@ const (
 type channel struct {
 	ws   *websocket.Conn
 	idle *time.Timer
+	// stall is set in a port forwarding session, where input waits for room until it is closed. The plugin repeats
+	// only ten messages a second, so a bulk transfer would not recover from a dropped one.
+	stall <-chan struct{}
 	// sent and received count the sequenced messages. The client has acknowledged the first acked of those sent.
 	sent, received int64
 	acked          atomic.Int64
@@ -92,18 +96,19 @@ func (c *channel) accept(ctx context.Context, m message) error {
 	switch {
 	case m.Sequence > c.received:
 		return nil
+	case m.Sequence < c.received && m.PayloadType == payloadHandshakeResponse:
+		return nil // see below
 	case m.Sequence < c.received:
 	case m.PayloadType == payloadData:
-		select {
-		case c.input <- m.payload:
-			c.idle.Reset(idleTimeout)
-		default:
+		if !c.enqueue(m.payload) {
 			return nil
 		}
+		c.idle.Reset(idleTimeout)
 	case m.PayloadType == payloadSize && json.Unmarshal(m.payload, &size) == nil:
 		replace(c.sizes, machinesapi.WindowSize{Rows: size.Rows, Columns: size.Cols})
 	case m.PayloadType == payloadHandshakeResponse:
-		replace(c.shaken, struct{}{})
+		// Acknowledge first: the plugin crashes if a message arrives while it sets up port forwarding.
+		defer replace(c.shaken, struct{}{})
 	case m.PayloadType == payloadFlag && string(m.payload) == flagTerminate:
 		return errors.New("the client ended the session")
 	}
@@ -112,6 +117,24 @@ func (c *channel) accept(ctx context.Context, m message) error {
 		"AcknowledgedMessageType": typeInput, "AcknowledgedMessageId": m.uuid(),
 		"AcknowledgedMessageSequenceNumber": m.Sequence, "IsSequentialMessage": true,
 	})
+}
+
+// enqueue reports whether the input found room.
+func (c *channel) enqueue(input []byte) bool {
+	select {
+	case c.input <- input:
+		return true
+	default:
+	}
+	if c.stall == nil {
+		return false
+	}
+	select {
+	case c.input <- input:
+		return true
+	case <-c.stall:
+		return false
+	}
 }
 
 // send sends the next sequenced message. With confirm it repeats it until the client acknowledges it.
@@ -131,25 +154,36 @@ func (c *channel) send(ctx context.Context, payloadType uint32, payload []byte, 
 	return err
 }
 
-// handshake returns the size of the client's terminal.
-func (c *channel) handshake(ctx context.Context) (*machinesapi.WindowSize, error) {
+// handshake tells the client the type of the session, and its properties in JSON.
+func (c *channel) handshake(ctx context.Context, sessionType, properties string) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, openTimeout, errors.New("the client did not answer the handshake"))
 	defer cancel()
-	if err := c.send(ctx, payloadHandshakeRequest, []byte(handshakeRequest), false); err != nil {
-		return nil, err
+	request := fmt.Appendf(nil, handshakeRequest, sessionType, properties)
+	if err := c.send(ctx, payloadHandshakeRequest, request, false); err != nil {
+		return err
 	}
 	select {
 	case <-ctx.Done():
-		return nil, context.Cause(ctx)
+		return context.Cause(ctx)
 	case <-c.shaken:
 	}
-	err := c.send(ctx, payloadHandshakeComplete, []byte(handshakeComplete), false)
+	return c.send(ctx, payloadHandshakeComplete, []byte(handshakeComplete), false)
+}
+
+// openTerminal returns a process that is connected to the client's terminal.
+func (c *channel) openTerminal(ctx context.Context) (machinesapi.Process, error) {
+	if err := c.handshake(ctx, "InteractiveCommands", "null"); err != nil {
+		return machinesapi.Process{}, err
+	}
 	size := machinesapi.WindowSize{Rows: 24, Columns: 80}
 	select {
 	case size = <-c.sizes:
 	case <-time.After(sizeWait):
 	}
-	return &size, err
+	return machinesapi.Process{
+		User: "0:0", Env: []string{"TERM=xterm-256color"},
+		Terminal: &size, Resize: c.sizes, Stdin: c.stdin(ctx), Stdout: c.stdout(ctx),
+	}, nil
 }
 
 // stdin returns the client's input, until ctx ends.

@@ -93,17 +93,24 @@ func (g Gateway) run(ctx context.Context, ws *websocket.Conn, t *sessionapi.Tick
 	idle := time.AfterFunc(idleTimeout, func() { cancel(errors.New("the session timed out due to inactivity")) })
 	defer idle.Stop()
 	c := newChannel(ws, idle)
+	if t.Forward != nil {
+		c.stall = ctx.Done()
+	}
 	// A cancelled read would close the connection before the last message.
 	go func() { cancel(c.receive(context.WithoutCancel(ctx))) }()
-	size, err := c.handshake(ctx)
+	var p machinesapi.Process
+	var err error
+	if t.Forward != nil {
+		p, err = c.openForward(ctx, t.Forward, g.Log.With("session", t.Session))
+	} else {
+		p, err = c.openTerminal(ctx)
+	}
 	if err != nil {
 		return err
 	}
 	name := cmp.Or(t.Stream, t.Machine) // during an upgrade, a daemon may name no stream
-	code, err := g.Streams(t.Daemon).Run(ctx, t.Account, name, machinesapi.Process{
-		Container: t.Container, Args: t.Args, User: "0:0", Env: []string{"TERM=xterm-256color"},
-		Terminal: size, Resize: c.sizes, Stdin: c.stdin(ctx), Stdout: c.stdout(ctx),
-	})
+	p.Container, p.Args = t.Container, t.Args
+	code, err := g.Streams(t.Daemon).Run(ctx, t.Account, name, p)
 	err = cmp.Or(context.Cause(ctx), err)
 	g.Log.Info("session ended", "session", t.Session, "account", t.Account, "machine", t.Machine,
 		"exit_code", code, "error", err)

@@ -28,8 +28,12 @@ const (
 	payloadFlag              = 10
 )
 
-// flagTerminate is the payload by which a client ends its session.
-const flagTerminate = "\x00\x00\x00\x02"
+const (
+	// flagTerminate is the payload by which a client ends its session.
+	flagTerminate = "\x00\x00\x00\x02"
+	// flagConnectError tells a client that a forwarded connection has failed.
+	flagConnectError = "\x00\x00\x00\x03"
+)
 
 // headerLength is without the last field.
 const headerLength = 116

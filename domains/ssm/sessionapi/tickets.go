@@ -25,7 +25,7 @@ const (
 
 var errEnded = errors.New("the session was terminated")
 
-// Ticket is a command that was authorized. It runs as root.
+// Ticket is a session that was authorized: a command, which runs as root, or a forwarded port.
 type Ticket struct {
 	// Session is from NewID.
 	Session   string   `json:"session"`
@@ -33,6 +33,7 @@ type Ticket struct {
 	Machine   string   `json:"machine"`
 	Container string   `json:"container"`
 	Args      []string `json:"args"`
+	Forward   *Forward `json:"forward,omitzero"`
 
 	// Daemon is the node of the one that has issued the ticket, and Stream the name by which its Relay runs it.
 	Daemon string `json:"daemon"`
@@ -146,6 +147,11 @@ func (r Relay) Run(ctx context.Context, account, name string, p machinesapi.Proc
 		return 0, errEnded
 	}
 	defer r.Tickets.End(account, id)
+	if t.Forward != nil {
+		f := &forwarder{fleet: r.Fleet, ticket: t, end: cancel, process: p}
+		err := f.run(ctx)
+		return 0, cmp.Or(context.Cause(ctx), err)
+	}
 	p.Container, p.Args = t.Container, t.Args
 	code, err := r.Fleet.Run(ctx, account, t.Machine, p)
 	return code, cmp.Or(context.Cause(ctx), err)

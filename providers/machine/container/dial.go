@@ -28,7 +28,7 @@ func (d *Driver) Dial(ctx context.Context, id, network, address string) (net.Con
 		return g.dialUnix(ctx, address)
 	}
 	if to, err := netip.ParseAddrPort(address); network == "tcp" && err == nil && to.Addr().IsLoopback() {
-		return g.dialTCP(ctx, to)
+		return g.dialIP(ctx, new(net.Dialer), "tcp", to)
 	}
 	return nil, fmt.Errorf("%.20s address %.200q is %w: want tcp with 127.0.0.1:PORT, or unix with an absolute path",
 		network, address, machine.ErrUnsupported)
@@ -64,9 +64,10 @@ func (g *guest) inNetwork(do func() error) error {
 	})
 }
 
-func (g *guest) dialTCP(ctx context.Context, to netip.AddrPort) (conn net.Conn, err error) {
+func (g *guest) dialIP(ctx context.Context, dialer *net.Dialer, network string,
+	to netip.AddrPort) (conn net.Conn, err error) {
 	err = g.inNetwork(func() (err error) {
-		conn, err = new(net.Dialer).DialContext(ctx, "tcp", to.String()) // one literal address: on this thread
+		conn, err = dialer.DialContext(ctx, network, to.String()) // one literal address: on this thread
 		return err
 	})
 	return conn, err
@@ -74,16 +75,9 @@ func (g *guest) dialTCP(ctx context.Context, to netip.AddrPort) (conn net.Conn, 
 
 // dialUnix resolves the path within the guest's root, so that none of its links leads to a socket of the host.
 func (g *guest) dialUnix(ctx context.Context, name string) (conn net.Conn, err error) {
-	root, err := g.openProc("root")
+	socket, err := g.locate(name)
 	if err != nil {
 		return nil, err
-	}
-	defer func() { _ = root.Close() }()
-	socket, err := unix.Openat2(int(root.Fd()), name, &unix.OpenHow{
-		Flags: unix.O_PATH | unix.O_CLOEXEC, Resolve: unix.RESOLVE_IN_ROOT | unix.RESOLVE_NO_MAGICLINKS,
-	})
-	if err != nil {
-		return nil, fmt.Errorf("open %.200q: %w", name, err)
 	}
 	defer func() { _ = unix.Close(socket) }()
 	err = onThread(func() (err error) {

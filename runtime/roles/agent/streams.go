@@ -14,6 +14,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/machines/lifecycle"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/domains/ssm/sessionapi"
 	"github.com/mulgadc/spinifex/providers/container"
 	"github.com/mulgadc/spinifex/providers/machine"
 )
@@ -70,7 +71,28 @@ func (s localStreams) Dial(ctx context.Context, account, name, network, address 
 	return conn, streamError(name, err)
 }
 
+// remoteDialer is a driver that can connect from a machine to another host.
+type remoteDialer interface {
+	DialRemote(ctx context.Context, id, address string) (net.Conn, error)
+}
+
+// invalidDestination is machinesapi.ErrInvalid with a text that users can be shown.
+type invalidDestination string
+
+// Error implements error.
+func (e invalidDestination) Error() string { return string(e) }
+
+// Is serves errors.Is.
+func (invalidDestination) Is(target error) bool { return target == machinesapi.ErrInvalid }
+
 func dialGuest(ctx context.Context, d machine.Driver, name, network, address string) (net.Conn, error) {
+	if remote, ok := d.(remoteDialer); ok && network == sessionapi.RemoteNetwork {
+		conn, err := remote.DialRemote(ctx, name, address)
+		if bad, ok := errors.AsType[*net.AddrError](err); ok {
+			return nil, invalidDestination(bad.Error())
+		}
+		return conn, err
+	}
 	dialer, ok := d.(machine.Dialer)
 	if !ok {
 		return nil, fmt.Errorf("connections into a machine are %w", machine.ErrUnsupported)

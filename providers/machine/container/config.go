@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/opencontainers/runtime-spec/specs-go"
+	"golang.org/x/sys/unix"
 
 	"github.com/mulgadc/spinifex/providers/container"
 	"github.com/mulgadc/spinifex/providers/container/runc"
@@ -48,11 +49,18 @@ func (g *guest) config(spaces *holder, group cgroup, terminal string) *specs.Spe
 				{Type: specs.IPCNamespace}, {Type: specs.CgroupNamespace},
 			},
 			UIDMappings: ids, GIDMappings: ids, CgroupsPath: group.name, Resources: g.resources(), Seccomp: seccomp(),
-			// Nothing of /proc is masked: it would keep the guest from mounting another, as systemd's sandboxes and
-			// nested containers do. What matters there belongs to the host's root, who has no id in the guest.
-			MaskedPaths: []string{"/sys/firmware", "/sys/module", "/sys/devices/virtual/powercap", "/sys/devices/virtual/dmi"},
+			MaskedPaths: g.maskedPaths(),
 		},
 	}
+}
+
+// maskedPaths need not protect /proc: what matters there belongs to the host's root, who has no id in the guest.
+func (g *guest) maskedPaths() []string {
+	paths := []string{"/sys/firmware", "/sys/module", "/sys/devices/virtual/powercap", "/sys/devices/virtual/dmi"}
+	if g.isInstance() {
+		paths = append(paths, hostDiskPaths()...)
+	}
+	return paths
 }
 
 func (g *guest) resources() *specs.LinuxResources {
@@ -83,6 +91,14 @@ func capabilities(nested bool) []string {
 // seccomp is that of containers, for 32-bit programs too, which would be killed otherwise.
 func seccomp() *specs.LinuxSeccomp {
 	out := runc.Seccomp()
+	// Keyrings stay closed. With ENOSYS, as on a kernel without them, runc in the guest carries on; with EPERM it fails.
+	keyrings := []string{"add_key", "keyctl", "request_key"}
+	for i := range out.Syscalls {
+		rule := &out.Syscalls[i]
+		rule.Names = slices.DeleteFunc(rule.Names, func(name string) bool { return slices.Contains(keyrings, name) })
+	}
+	out.Syscalls = append(out.Syscalls,
+		specs.LinuxSyscall{Names: keyrings, Action: specs.ActErrno, ErrnoRet: new(uint(unix.ENOSYS))})
 	out.Architectures = map[string][]specs.Arch{
 		"amd64": {specs.ArchX86_64, specs.ArchX86}, "arm64": {specs.ArchAARCH64, specs.ArchARM},
 	}[runtime.GOARCH]
@@ -112,6 +128,9 @@ func (g *guest) systemMounts(terminal string) []specs.Mount {
 	if exists(tunDevice) {
 		out = append(out, bind(tunDevice, tunDevice))
 	}
+	if g.isInstance() {
+		out = append(out, diskMounts()...)
+	}
 	return out
 }
 
@@ -131,6 +150,9 @@ func (g *guest) userMounts() []specs.Mount {
 	}
 	if g.boot.Nested != "" {
 		out = append(out, bind(nestedDir, g.boot.Nested))
+	}
+	for _, engine := range g.engines {
+		out = append(out, bind(nestedDir+"/"+engine, "/var/lib/"+engine))
 	}
 	// A directory comes before what is in it.
 	slices.SortStableFunc(out, func(a, b specs.Mount) int { return cmp.Compare(a.Destination, b.Destination) })

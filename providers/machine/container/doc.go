@@ -10,6 +10,7 @@
 //	machine.json   the Spec and the first host id
 //	boot.json      the current or last Boot, with what is attached now
 //	root.img       the machine's own root disk, if it has one
+//	disks          what an instance is told of its disks
 //	booted         exists until what a boot has left is cleaned up
 //	stop, kill     exist when Stop has asked the guest to shut down, or has killed it
 package container

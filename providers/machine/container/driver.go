@@ -115,6 +115,8 @@ type guest struct {
 	boot machine.Boot // zero before the first Start
 	dir  string
 	pid  int // 0 unless it runs
+	// engines are the directories of /var/lib that the boot being started gets from the root disk.
+	engines []string
 }
 
 func (d *Driver) load(status container.Status) (*guest, error) {

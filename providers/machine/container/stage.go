@@ -99,9 +99,23 @@ func (g *guest) stage(ctx context.Context, helpers string) (spaces *holder, err 
 			return nil, fmt.Errorf("provide programs: %w", err)
 		}
 	}
+	if g.isInstance() {
+		if err := makeReadableDir(g.disksDir()); err != nil {
+			return nil, err
+		}
+		if ms[stagedDisks], err = loopfs.Bind(g.disksDir()); err != nil {
+			return nil, err
+		}
+	}
 	err = ms.staged(func() (err error) {
 		if err := errors.Join(g.mountRoot(), g.writeFiles()); err != nil {
 			return err
+		}
+		if g.isInstance() {
+			_, err := g.describeDisks(stagedRoot)
+			if err := errors.Join(err, g.prepareEngineStorage()); err != nil {
+				return err
+			}
 		}
 		// The kernel also counts a guest's inotify instances and processes against the user who created its namespace.
 		// As root, a few guests would use up those of the host.
@@ -174,11 +188,8 @@ func wantLayer(dir string) error {
 	return err
 }
 
-func (g *guest) mountRoot() error {
-	dirs := []string{upperDir, workDir}
-	if g.boot.Nested != "" {
-		dirs = append(dirs, nestedDir)
-	}
+// makeDiskDirs creates directories of the root disk, in order.
+func (g *guest) makeDiskDirs(dirs ...string) error {
 	for _, dir := range dirs {
 		if err := os.Mkdir(dir, 0o755); err != nil && !os.IsExist(err) {
 			return err
@@ -187,9 +198,26 @@ func (g *guest) mountRoot() error {
 			return err
 		}
 	}
+	return nil
+}
+
+func (g *guest) mountRoot() error {
+	dirs := []string{upperDir, workDir}
+	if g.boot.Nested != "" {
+		dirs = append(dirs, nestedDir)
+	}
+	if err := g.makeDiskDirs(dirs...); err != nil {
+		return err
+	}
+	lower := stagedImage
+	if g.isInstance() {
+		if err := g.writeCompat(); err != nil {
+			return fmt.Errorf("provide the disk commands: %w", err)
+		}
+		lower += ":" + stagedCompat
+	}
 	// redirect_dir lets the guest rename directories of the image.
-	options := overlayOptions + ",redirect_dir=on,lowerdir=" + stagedImage +
-		",upperdir=" + upperDir + ",workdir=" + workDir
+	options := overlayOptions + ",redirect_dir=on,lowerdir=" + lower + ",upperdir=" + upperDir + ",workdir=" + workDir
 	if err := unix.Mount("overlay", stagedRoot, "overlay", unix.MS_NODEV, options); err != nil {
 		return fmt.Errorf("mount the root file system, which needs Linux 5.19: %w", err)
 	}

@@ -110,6 +110,9 @@ func (d *Driver) start(ctx context.Context, g *guest) error {
 		// this to the container manager, and runc does not do it. It fails only if the guest has ended.
 		g.pid = status.PID
 		_ = g.inMounts(func() error { return unix.Mount("", "/", "", unix.MS_REC|unix.MS_SHARED, "") })
+		if g.isInstance() {
+			g.announceDisks()
+		}
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package container
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,33 +29,45 @@ func (g *guest) writableDisks() []string {
 // AttachVolume implements machine.Driver.
 func (d *Driver) AttachVolume(ctx context.Context, id string, v machine.Volume) error {
 	return d.running(id, "attach volume "+v.ID+" to", func(g *guest) error {
-		if v.Path == g.rootDisk() {
-			return withMounted(v.Path, (*loopfs.Mount).Grow)
-		}
-		if slices.Contains(g.boot.Volumes, v) {
-			points, err := g.mountPoints(v)
-			switch {
-			case err == nil && len(points) == 0: // the last try was cut off, or the guest has unmounted it
-				return g.mountVolume(ctx, v)
-			case err != nil || v.ReadOnly:
-				return err
+		isNew := !slices.Contains(g.boot.Volumes, v) && v.Path != g.rootDisk()
+		attachErr := g.attach(ctx, v)
+		disks, err := g.syncDisks() // a volume that cannot grow yet is attached nevertheless
+		for _, d := range disks {
+			if isNew && d.volume == v {
+				g.writeConsole(d.notice())
 			}
-			return withMounted(v.Path, (*loopfs.Mount).Grow)
 		}
-		if err := v.Check(g.boot.Volumes); err != nil {
-			return err
-		}
-		// On record first: a volume that the guest has and Status lacks would never be detached.
-		g.boot.Volumes = append(g.boot.Volumes, v)
-		if err := g.save(); err != nil {
-			return err
-		}
-		if err := g.mountVolume(ctx, v); err != nil {
-			g.boot.Volumes = g.boot.Volumes[:len(g.boot.Volumes)-1]
-			return errors.Join(err, g.save())
-		}
-		return nil
+		return cmp.Or(attachErr, err)
 	})
+}
+
+func (g *guest) attach(ctx context.Context, v machine.Volume) error {
+	if v.Path == g.rootDisk() {
+		return withMounted(v.Path, (*loopfs.Mount).Grow)
+	}
+	if slices.Contains(g.boot.Volumes, v) {
+		points, err := g.mountPoints(v)
+		switch {
+		case err == nil && len(points) == 0: // the last try was cut off, or the guest has unmounted it
+			return g.mountVolume(ctx, v)
+		case err != nil || v.ReadOnly:
+			return err
+		}
+		return withMounted(v.Path, (*loopfs.Mount).Grow)
+	}
+	if err := v.Check(g.boot.Volumes); err != nil {
+		return err
+	}
+	// On record first: a volume that the guest has and Status lacks would never be detached.
+	g.boot.Volumes = append(g.boot.Volumes, v)
+	if err := g.save(); err != nil {
+		return err
+	}
+	if err := g.mountVolume(ctx, v); err != nil {
+		g.boot.Volumes = g.boot.Volumes[:len(g.boot.Volumes)-1]
+		return errors.Join(err, g.save())
+	}
+	return nil
 }
 
 // withMounted calls do with the file system of a disk that the guest has mounted.
@@ -123,19 +136,42 @@ func (d *Driver) DetachVolume(ctx context.Context, id, volumeID string, force bo
 		if err != nil {
 			return err
 		}
-		// A container that is about to start on such a bind mount would write to the directory below it.
-		if g.boot.Nested != "" && !force && slices.ContainsFunc(points, func(p string) bool { return p != v.Target() }) {
-			return fmt.Errorf("a bind mount of it %w", machine.ErrBusy)
+		// Whoever writes to such a mount point later would write to the directory below it, on the root volume.
+		own := slices.DeleteFunc(slices.Clone(points), func(p string) bool { return p == v.Target() })
+		if len(own) > 0 && !force && (g.boot.Nested != "" || g.isInstance()) {
+			return fmt.Errorf("its mount at %.200q %w: unmount it in the guest", own[0], machine.ErrBusy)
 		}
-		if err := g.inMounts(func() error { return unmount(points, v.Target(), force) }); err != nil {
+		shown, _ := volumeDisk(v) // a damaged volume must be detachable
+		err = g.inMounts(func() error {
+			if err := unmount(points, v.Target(), force); err != nil || !g.isInstance() {
+				return err
+			}
+			shown.removeNodes()
+			blockWrites(own)
+			return nil
+		})
+		if err != nil {
 			return err
 		}
 		if err := loopfs.Released(ctx, v.Path); err != nil {
 			return err
 		}
 		g.boot.Volumes = slices.Delete(g.boot.Volumes, i, i+1)
-		return g.save()
+		if err := g.save(); err != nil {
+			return err
+		}
+		_, _ = g.syncDisks() // the volume is free, whatever lsblk says
+		return nil
 	})
+}
+
+// blockWrites covers the former mount points of a volume with empty read-only file systems, until the guest unmounts
+// them.
+func blockWrites(points []string) {
+	for _, point := range points {
+		const flags = unix.MS_RDONLY | unix.MS_NODEV | unix.MS_NOSUID
+		_ = unix.Mount("detached-volume", point, "tmpfs", flags, "mode=555,size=4k") // fails for a single file
+	}
 }
 
 func unmount(points []string, target string, force bool) error {

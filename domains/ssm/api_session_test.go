@@ -73,7 +73,8 @@ func TestOnlyAShellInARunningSystemContainerIsStarted(t *testing.T) {
 
 func TestStartSession_PortForwarding(t *testing.T) {
 	call := &aws.Call{Account: account, Region: "us-east-1"}
-	s := withMachine(t, machinesapi.Machine{Driver: "container", Status: machinesapi.Status{State: machinesapi.Running}})
+	running := machinesapi.Status{State: machinesapi.Running}
+	s := withMachine(t, machinesapi.Machine{Driver: "container", Status: running})
 	request := func(document, query string) *api.StartSessionRequest {
 		parameters, err := url.ParseQuery(query)
 		require.NoError(t, err)

@@ -1,5 +1,5 @@
 // Command debianimage writes the image of "spinifex images build debian" to a file, for tests whose clouds have no way to
-// a package source.
+// a package source. For that reason the image also has the packages that those tests would install.
 package main
 
 import (
@@ -31,7 +31,8 @@ func run(args []string) error {
 		return err
 	}
 	o := image.Options{Progress: func(p image.Progress) { fmt.Fprintln(os.Stderr, p.Step) }}
-	_, err = image.BuildDebian(ctx, f, image.Debian{Mirror: os.Getenv("DEBIAN_MIRROR")}, o)
+	debian := image.Debian{Mirror: os.Getenv("DEBIAN_MIRROR"), Packages: []string{"docker.io", "busybox-static"}}
+	_, err = image.BuildDebian(ctx, f, debian, o)
 	if err := errors.Join(err, f.Close()); err != nil {
 		return errors.Join(err, os.Remove(f.Name()))
 	}

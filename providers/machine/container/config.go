@@ -91,7 +91,7 @@ func capabilities(nested bool) []string {
 // seccomp is that of containers, for 32-bit programs too, which would be killed otherwise.
 func seccomp() *specs.LinuxSeccomp {
 	out := runc.Seccomp()
-	// Keyrings stay closed. With ENOSYS, as on a kernel without them, runc in the guest carries on; with EPERM it fails.
+	// Keyrings stay closed. runc in the guest accepts ENOSYS, as from a kernel without them, but fails on EPERM.
 	keyrings := []string{"add_key", "keyctl", "request_key"}
 	for i := range out.Syscalls {
 		rule := &out.Syscalls[i]

@@ -33,8 +33,8 @@ const (
 	// nodeMajor is that of the nodes in the guest's /dev. No driver can have it, so they lead to no device.
 	nodeMajor = 4095
 
-	containerNotice = "This instance is a system container: it shares its host's kernel. Kernel modules, swap, FUSE,\n" +
-		"partitions, LVM and raw access to disks are not available.\n"
+	containerNotice = "This instance is a system container: it shares its host's kernel. " +
+		"Kernel modules, swap, FUSE,\npartitions, LVM and raw access to disks are not available.\n"
 )
 
 var diskName = regexp.MustCompile(`^(sd|xvd)([a-z]{1,2}1?)$`)

@@ -122,7 +122,8 @@ func (u *debianUser) serveMirror() {
 	}()
 }
 
-func TestDebianFromImportToTermination(t *testing.T) {
+// newDebianUser starts a cloud that admits ssh, and returns the id of the Debian image in it.
+func newDebianUser(t *testing.T) (*debianUser, string) {
 	require.FileExists(t, *debian, "-debian")
 	u := &debianUser{t: t, dir: t.TempDir(), node: machinelab.Start(t, machinelab.Options{Binary: binary}).Nodes[0]}
 	t.Cleanup(func() {
@@ -136,10 +137,15 @@ func TestDebianFromImportToTermination(t *testing.T) {
 	require.NoError(t, exec.Command("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", u.dir+"/key").Run())
 	u.ec2("import-key-pair --key-name me --public-key-material", "fileb://"+u.dir+"/key.pub")
 	u.ec2("authorize-security-group-ingress --group-name default --protocol tcp --port 22 --cidr 0.0.0.0/0")
+	return u, strings.TrimSpace(imported.Stdout)
+}
+
+func TestDebianFromImportToTermination(t *testing.T) {
+	u, image := newDebianUser(t)
 	script, last := filepath.Join(u.dir, "user-data"), "\r\necho ran >>/var/user-data\r\n"
 	text := ("#!/bin/sh\r\n" + strings.Repeat("# comment\r\n", 2000))[:16<<10-len(last)] + last
 	require.NoError(t, os.WriteFile(script, []byte(text), 0o600))
-	u.launch("--image-id", strings.TrimSpace(imported.Stdout), "--user-data", "fileb://"+script)
+	u.launch("--image-id", image, "--user-data", "fileb://"+script)
 	assert.Regexp(t, `^ip-172-31-\d+-\d+$`, u.ssh("hostname"))
 	assert.Equal(t, text, u.ssh("sudo cat /var/lib/cloud/instance/user-data.txt")+"\r\n")
 	hostKey := u.ssh("cut -d ' ' -f 2 /etc/ssh/ssh_host_ed25519_key.pub")

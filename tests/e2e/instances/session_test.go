@@ -62,7 +62,7 @@ func firstSession(u *user) {
 	page, err := os.ReadFile("../../../docs/services/instances.md")
 	require.NoError(t, err)
 	blocks := strings.Split(string(page), "```")
-	require.Len(t, blocks, 11, "image, launch, restart, end, shell")
+	require.Len(t, blocks, 13, "image, launch, restart, end, shell, port forwarding")
 
 	assert.Contains(t, s.attempt("aws ec2 run-instances --image-id ami-0123456789abcdef0").Stderr, "(InvalidAMIID.NotFound)")
 	const last = "\r\nchmod 777 /mnt/sdf; echo ran >>/var/runs\r\n"

@@ -52,7 +52,7 @@ func TestDebianVolumesDockerAndCLI(t *testing.T) {
 	assert.Equal(t, "overlay2", u.ssh("sudo docker info -f '{{.Driver}}'"))
 	u.ssh(buildWebImage)
 	assert.Equal(t, "first", u.ssh("sudo docker run --rm --memory 64m -v /data:/data:ro -v /etc:/host:ro "+
-		"-v named:/named:ro web cat /data/file 2>/tmp/log || cat /tmp/log"))
+		"-v named:/named:ro web cat /data/file 2>errors || cat errors"))
 	assert.Contains(t, u.ssh("sudo docker run --rm web wget -qO- http://mirror.example/Packages"), "greeting")
 	u.ssh("sudo docker run -d --name web --restart always -p 80:80 web httpd -f -h /www")
 	assert.Equal(t, "hello", u.ssh("sudo docker exec web cat /www/index.html"))

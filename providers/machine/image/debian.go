@@ -109,7 +109,8 @@ func BuildDebian(ctx context.Context, w io.Writer, d Debian, o Options) (Info, e
 		return Info{}, err
 	}
 	defer func() { _ = os.RemoveAll(scratch) }()
-	sources := d.chooseSources(readAptHost(ctx), func(s source) bool { return sourceAvailable(ctx, s, scratch) })
+	available := func(s source) bool { return sourceAvailable(ctx, s, scratch) }
+	d, sources := d.withAWSCLI(d.chooseSources(readAptHost(ctx), available), available)
 	info, err := d.bootstrap(ctx, w, sources, scratch, o)
 	if err != nil {
 		return Info{}, explainBuild(ctx, sources[0].suite, err)

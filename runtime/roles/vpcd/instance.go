@@ -91,6 +91,7 @@ func addInstance(tree map[string]string, g network.Guest, i *ec2api.Instance) {
 	for key, value := range about {
 		tree["meta-data/"+key] = value
 	}
+	addBlockDevices(tree, g.Account, i.ID)
 	if data := records.Find[ec2api.UserData](g.Account, i.UserData); data != nil {
 		tree[userDataPath] = string(data.Data)
 	}

@@ -74,6 +74,7 @@ func BenchmarkFirstUse(b *testing.B) {
 				create()
 				used := cpuSeconds(b, program) - before
 				total[release] += used
+				b.Logf("%s: %.1f CPU seconds", resource, used)
 				r.Rows = append(r.Rows, []string{
 					release, resource, fmt.Sprintf("%.1f", used), fmt.Sprintf("%.1f", time.Since(began).Seconds()),
 				})

@@ -30,7 +30,7 @@ import (
 var (
 	binary string
 	old    = flag.String("old", "", "the absolute `path` of the spinifex to compare with")
-	origin = flag.String("mirror", "http://deb.debian.org", "the `URL` that has /debian and /debian-security")
+	origin = flag.String("mirror", "", "the `URL` that has /debian and /debian-security")
 	out    = flag.String("out", "", "write the figures to the page in this `directory`")
 )
 
@@ -52,6 +52,7 @@ func TestMain(m *testing.M) {
 
 func BenchmarkFirstUse(b *testing.B) {
 	require.FileExists(b, *old, "-old")
+	require.NotEmpty(b, *origin, "-mirror")
 	startRelay(b)
 	r := &report.Report{
 		Name: "images", Columns: []string{"release", "first", "CPU seconds", "seconds"},

@@ -207,7 +207,7 @@ var externalRules = []externalRule{
 	{
 		Path: "github.com/stretchr/testify", Tests: true,
 		Only: []string{"providers/objectstore/storetest", "internal/testkit/...", "internal/testnet", "internal/cloud", "internal/machinelab",
-			"internal/rdslab", "internal/elblab", "internal/ekslab",
+			"internal/rdslab", "internal/elblab", "internal/ekslab", "internal/firstuse",
 			"foundation/state/kvsync/kvsynctest", "providers/container/containertest", "providers/machine/machinetest", "tests/..."},
 		Why: "assertions are for tests",
 	},
@@ -215,7 +215,7 @@ var externalRules = []externalRule{
 	{Path: "pgregory.net/rapid", Tests: true, Only: []string{"foundation/state/kvsync/kvsynctest"}, Why: "generated cases are for tests"},
 	{Path: "github.com/anishathalye/porcupine", Tests: true, Only: []string{"foundation/state/kvsync/kvsynctest"}, Why: "histories are for tests"},
 	{
-		Path: "github.com/aws/aws-sdk-go", Tests: true, Only: []string{"providers/objectstore/...", "internal/cloud", "internal/elblab", "internal/ekslab", "internal/rdslab", "bench/...", "tests/..."},
+		Path: "github.com/aws/aws-sdk-go", Tests: true, Only: []string{"providers/objectstore/...", "internal/cloud", "internal/elblab", "internal/ekslab", "internal/rdslab", "internal/firstuse", "bench/...", "tests/..."},
 		Why: "we answer AWS's clients; only the S3 driver is one",
 	},
 	{Path: "github.com/spf13/cobra", Only: []string{"cmd/..."}, Why: "commands are built in cmd"},

@@ -143,7 +143,7 @@ func (s *Service) CreateAccessEntry(ctx context.Context, call *aws.Call,
 	case p.arn != *in.PrincipalArn:
 		return nil, badPrincipal(*in.PrincipalArn)
 	case !slices.Contains(types, typ):
-		return nil, invalid("The type of an access entry must be one of %v.", types)
+		return nil, invalid("The type of an access entry must be one of %s.", commas(types))
 	case typ != standardEntry && !strings.HasPrefix(p.arn, "arn:aws:iam::"+call.Account+":role/"):
 		return nil, invalid("An access entry of type %s must be for a role of the cluster's account.", typ)
 	}

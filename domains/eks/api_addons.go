@@ -20,10 +20,14 @@ const (
 func findAddon(name string) (addons.Addon, error) {
 	a, ok := addons.Find(name)
 	if !ok {
-		return a, invalid("Addon %s specified is not supported. This cloud has %v.", resource.Clip(name),
-			mapped(addons.Catalogue(), func(a addons.Addon) string { return a.Name }))
+		return a, invalid("Addon %s specified is not supported. This cloud has %s.", resource.Clip(name),
+			commas(mapped(addons.Catalogue(), func(a addons.Addon) string { return a.Name })))
 	}
 	return a, nil
+}
+
+func invalidRelease(example string) error {
+	return invalid("Addon version specified is not supported. It must have the form of %s.", example)
 }
 
 func (v view) identitiesOf(a *addon) []*podIdentity {
@@ -60,21 +64,25 @@ func (s *Service) checkAddonRoles(ctx context.Context, call *aws.Call, in any) e
 }
 
 // configureAddon applies the members that creation and update have in common.
-func (c *change) configureAddon(a *addon, in *api.UpdateAddonRequest) error {
+func (s *Service) configureAddon(c *change, a *addon, in *api.UpdateAddonRequest) error {
 	offer, err := findAddon(a.Name)
 	if err != nil {
 		return err
 	}
 	releases, asked := offer.Releases(c.cluster.Kubernetes), value(in.AddonVersion)
-	if asked != "" && asked != a.Release && !slices.Contains(releases, asked) {
-		return invalid("Addon version specified is not supported. Kubernetes %s has %v.", c.cluster.Kubernetes, releases)
+	if asked != "" && !addons.ValidRelease(asked) {
+		return invalidRelease(releases[0])
 	}
 	a.Release, a.Role = cmp.Or(asked, a.Release, releases[0]), valueOr(in.ServiceAccountRoleArn, a.Role)
 	if a.Configuration = valueOr(in.ConfigurationValues, a.Configuration); len(a.Configuration) > maxConfiguration {
 		return invalid("configurationValues can have at most %d bytes.", maxConfiguration)
 	}
-	if err := offer.CheckConfiguration(a.Configuration); err != nil {
+	values, err := offer.ParseConfiguration(a.Configuration)
+	if err != nil {
 		return invalid("ConfigurationValue provided in request is not supported: %v", err)
+	}
+	if values.NetworkPolicy && !s.PoliciesEnabled() {
+		return invalid("enableNetworkPolicy can be set once all nodes of the cloud are upgraded to this release.")
 	}
 	if in.PodIdentityAssociations == nil {
 		return nil
@@ -109,7 +117,7 @@ func (s *Service) CreateAddon(ctx context.Context, call *aws.Call, in *api.Creat
 	return actOn(ctx, s, call, in.ClusterName, func(c *change) (*api.CreateAddonResponse, error) {
 		draft := addon{entity: entity{Name: *in.AddonName, Status: creating}}
 		a, err := create(c, draft, origin{in, in.ClientRequestToken, in.Tags}, func(a *addon) error {
-			return c.configureAddon(a, &api.UpdateAddonRequest{
+			return s.configureAddon(c, a, &api.UpdateAddonRequest{
 				AddonVersion: in.AddonVersion, ConfigurationValues: in.ConfigurationValues,
 				ServiceAccountRoleArn: in.ServiceAccountRoleArn, PodIdentityAssociations: in.PodIdentityAssociations,
 			})
@@ -151,7 +159,7 @@ func (s *Service) UpdateAddon(ctx context.Context, call *aws.Call, in *api.Updat
 		u.note(api.UpdateParamTypeServiceAccountRoleArn, in.ServiceAccountRoleArn)
 		u.note(api.UpdateParamTypePodIdentityAssociations, in.PodIdentityAssociations)
 		u.note(api.UpdateParamTypeResolveConflicts, in.ResolveConflicts)
-		return a, c.configureAddon(a, in)
+		return a, s.configureAddon(c, a, in)
 	})
 	return &api.UpdateAddonResponse{Update: u}, err
 }
@@ -166,6 +174,9 @@ func (s *Service) DeleteAddon(ctx context.Context, call *aws.Call, in *api.Delet
 		c.cluster.SelfManaged = filtered(c.cluster.SelfManaged, func(name string) bool { return name != a.Name })
 		if value(in.Preserve) {
 			c.cluster.SelfManaged = append(c.cluster.SelfManaged, a.Name)
+		}
+		if a.Name == addons.CNI {
+			c.cluster.SelfManagedPolicies = value(in.Preserve) && a.enablesPolicies()
 		}
 		c.Put(c.cluster)
 		c.doom(a)
@@ -221,8 +232,8 @@ func (s *Service) DescribeAddonConfiguration(_ context.Context, _ *aws.Call,
 	if err != nil {
 		return nil, err
 	}
-	if releases := members(s.addonVersions(a, ""), "AddonVersion"); !slices.Contains(releases, *in.AddonVersion) {
-		return nil, invalid("Addon version specified is not supported. This cloud has %v.", releases)
+	if !addons.ValidRelease(*in.AddonVersion) {
+		return nil, invalidRelease(a.Releases(s.versions()[0])[0])
 	}
 	return &api.DescribeAddonConfigurationResponse{
 		AddonName: in.AddonName, AddonVersion: in.AddonVersion, ConfigurationSchema: new(a.Schema()),

@@ -46,7 +46,8 @@ func (s *Service) release(version string) string {
 
 func (s *Service) checkVersion(version string) error {
 	if s.release(version) == "" {
-		return invalid("unsupported Kubernetes version '%s'. This cloud has %v.", resource.Clip(version), s.versions())
+		return invalid("unsupported Kubernetes version '%s'. This cloud has %s.",
+			resource.Clip(version), commas(s.versions()))
 	}
 	return nil
 }

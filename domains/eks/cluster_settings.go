@@ -211,7 +211,7 @@ func (c *cluster) reconfigure(networks *records.Snapshot, in *api.UpdateClusterC
 	case len(types) == 0:
 		return invalid("The type for cluster update was not provided.")
 	case len(types) > 1:
-		return invalid("Only one type of update can be allowed, not %v.", types)
+		return invalid("Only one type of update can be allowed, not %s.", commas(types))
 	}
 	u.Type = types[0]
 	u.note(api.UpdateParamTypeSubnets, vpc.SubnetIds)

@@ -63,6 +63,7 @@ func (r *keeper) nodeConfig(n *node, nic *ec2api.Interface) worker.Config {
 		optional = append(optional, worker.AddonCNI, worker.AddonProxy)
 		config.Labels[groupLabel], config.Labels["eks.amazonaws.com/capacityType"] = g.Name, g.CapacityType
 		config.Labels["node.kubernetes.io/instance-type"] = n.Shape.InstanceType
+		config.NetworkPolicy = r.wantsPolicies()
 	} else { // the pod may request all that its machine has, whatever the kubelet reserves for itself
 		config.Resources.MilliCPU += 100
 	}

@@ -83,7 +83,7 @@ func (g *nodegroup) setTaints(in api.UpdateTaintsPayload) error {
 			return err
 		}
 		if t.Effect == nil {
-			return invalid("The taint '%s' needs an effect: one of %v.", *t.Key, api.TaintEffectValues())
+			return invalid("The taint '%s' needs an effect: one of %s.", *t.Key, commas(api.TaintEffectValues()))
 		}
 		g.Taints = filtered(g.Taints, func(o api.Taint) bool { return *o.Key != *t.Key || *o.Effect != *t.Effect })
 		if i >= len(in.RemoveTaints) {

@@ -96,7 +96,8 @@ func (s *Service) setInstanceType(ctx context.Context, sh *shape, c *cluster, na
 			}
 		}
 	}
-	return invalid("No host of this cloud runs one of the instance types %v. EC2's DescribeInstanceTypes lists those that fit.", names)
+	return invalid("No host of this cloud runs one of the instance types %s. "+
+		"EC2's DescribeInstanceTypes lists those that fit.", commas(names))
 }
 
 // setTemplate copies what it needs of a launch template, which may then be deleted.

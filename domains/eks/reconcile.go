@@ -49,6 +49,8 @@ type keeper struct {
 	synced         map[string]syncResult
 	webhook        string
 	webhookApplied time.Time
+	// unenforced is why NetworkPolicies are wanted but not in force on all nodes.
+	unenforced error
 
 	// These are read anew for each pass.
 	vpc, edge *records.Snapshot

@@ -7,6 +7,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/eks/addons"
 	"github.com/mulgadc/spinifex/domains/eks/kube"
+	"github.com/mulgadc/spinifex/domains/eks/worker"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/eks"
 )
 
@@ -15,7 +16,10 @@ func (s *Service) addonDeps() addons.Deps {
 }
 
 func (s *Service) addonCluster(c *cluster) addons.Cluster {
-	return addons.Cluster{Account: c.Account, Region: s.Region, ID: c.ID, Name: c.Name, VPC: c.VPC, CA: c.CA}
+	nodes := worker.Config{ServiceCIDR: c.Services}
+	return addons.Cluster{
+		Account: c.Account, Region: s.Region, ID: c.ID, Name: c.Name, VPC: c.VPC, CA: c.CA, DNS: nodes.DNS().String(),
+	}
 }
 
 // runningAddons are the names of those that are turned on.
@@ -28,7 +32,7 @@ func (r *keeper) setAddons(ctx context.Context) error {
 	if !r.cluster.answers() {
 		return errNoServer
 	}
-	wanted := addons.Wanted{Addons: r.runningAddons(), Subnets: r.cluster.Subnets}
+	wanted := addons.Wanted{Addons: append(r.runningAddons(), r.policyAddons()...), Subnets: r.cluster.Subnets}
 	for _, p := range within[podIdentity](r.Snapshot, r.cluster.ID) {
 		wanted.Identities = append(wanted.Identities, p.Namespace+"/"+p.ServiceAccount)
 	}
@@ -45,6 +49,10 @@ func (r *keeper) reportAddons(ctx context.Context, seen view, obstacle error) (e
 	for _, a := range within[addon](seen.Snapshot, seen.cluster.ID) {
 		fault := addons.FaultOf(obstacle, a.Name)
 		status, outcome, code := degraded, api.UpdateStatusFailed, api.AddonIssueCodeClusterUnreachable
+		if fault == nil && a.Name == addons.CNI && !a.doomed() && r.unenforced != nil {
+			fault = r.unenforced
+			code = api.AddonIssueCodeInsufficientNumberOfReplicas
+		}
 		switch {
 		case fault == nil:
 			status, outcome = active, api.UpdateStatusSuccessful

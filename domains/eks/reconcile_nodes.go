@@ -46,6 +46,8 @@ type syncResult struct {
 	config string
 	at     time.Time
 	err    error
+	// enforces is whether the node enforces NetworkPolicies.
+	enforces bool
 }
 
 func (sh shape) spec() machinesapi.Spec {
@@ -70,6 +72,7 @@ func (r *keeper) keepNodes(ctx context.Context) error {
 	strays := matchObjects(all, objects)
 	living := filtered(all, func(n *nodeState) bool { return !n.doomed() })
 	r.syncNodes(ctx, living)
+	r.unenforced = r.checkPolicies(living, blind)
 	if blind != nil || !r.cluster.answers() {
 		r.await("nodes")
 		return nil
@@ -206,7 +209,8 @@ func (r *keeper) syncNodes(ctx context.Context, nodes []*nodeState) {
 		if !value(n.object).Ready() {
 			due = idleTick
 		}
-		if results[i].config == config.Digest() && time.Since(results[i].at) < due {
+		upToDate := results[i].config == config.Digest() && results[i].enforces == config.NetworkPolicy
+		if upToDate && time.Since(results[i].at) < due {
 			continue
 		}
 		syncs.Go(func() error {
@@ -215,7 +219,7 @@ func (r *keeper) syncNodes(ctx context.Context, nodes []*nodeState) {
 			if err == nil && status.Fault != "" {
 				err = errors.New(status.Fault)
 			}
-			results[i] = syncResult{status.Config, time.Now(), err}
+			results[i] = syncResult{status.Config, time.Now(), err, status.EnforcesPolicies}
 			return nil
 		})
 	}

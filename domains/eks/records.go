@@ -133,6 +133,8 @@ type cluster struct {
 	AutoMode   *bool `json:"auto_mode,omitzero"`
 	// SelfManaged are the add-ons that run without a record of their own.
 	SelfManaged []string `json:"self_managed,omitzero"`
+	// SelfManagedPolicies keeps NetworkPolicies enforced after the add-on vpc-cni was deleted with preserve.
+	SelfManagedPolicies bool `json:"self_managed_policies,omitzero"`
 	// Replicas is the number of control planes.
 	Replicas int `json:"replicas"`
 	// Abandoned is set when the account is deleted, and with it whatever uses the cluster security group.

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
@@ -84,6 +85,9 @@ func mapped[A, B any](all []A, convert func(A) B) []B {
 func filtered[T any](all []T, keep func(T) bool) []T {
 	return slices.DeleteFunc(slices.Clone(all), func(t T) bool { return !keep(t) })
 }
+
+// commas formats a list for a message.
+func commas(all []string) string { return strings.Join(all, ", ") }
 
 func sortedSet(all []string) []string {
 	return append([]string{}, slices.Compact(slices.Sorted(slices.Values(all)))...)

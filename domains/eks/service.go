@@ -72,6 +72,8 @@ type Deps struct {
 	Zones []string
 	// ControlPlanes is how many a new cluster gets.
 	ControlPlanes int
+	// PoliciesEnabled reports whether all daemons know enableNetworkPolicy. An earlier one would turn enforcement off.
+	PoliciesEnabled func() bool
 }
 
 // Service carries out the operations. It is safe for concurrent use, and of use while its loops run.

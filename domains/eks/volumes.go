@@ -9,6 +9,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/eks/addons"
 	"github.com/mulgadc/spinifex/domains/eks/storage"
+	"github.com/mulgadc/spinifex/domains/eks/worker"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
@@ -24,7 +25,7 @@ func (r *keeper) storageSwitch(ctx context.Context) func() {
 			own := *r.leader // with a view that the passes do not change
 			volumes := storage.Controller{
 				Account: r.cluster.Account, Cluster: r.cluster.ID, Client: r.kube, Volumes: r.Storage,
-				Attach: own.attachVolumes, Usage: volumeUsage{&own}, Log: r.term.Log,
+				Attach: own.attachVolumes, Measure: own.measureVolume, Usage: volumeUsage{&own}, Log: r.term.Log,
 			}
 			running, cancel := context.WithCancel(ctx)
 			stop = cancel
@@ -61,6 +62,21 @@ func (l *leader) attachVolumes(ctx context.Context, decide func(storage.Mounts) 
 		l.term.Wake()
 	}
 	return nil
+}
+
+// measureVolume asks the node that has a volume for the size of its file system. It returns 0 if none has.
+func (l *leader) measureVolume(ctx context.Context, volume string) (int64, error) {
+	if err := l.refresh(ctx); err != nil {
+		return 0, err
+	}
+	isVolume := func(m machinesapi.VolumeMount) bool { return m.Name == volume }
+	for _, n := range within[node](l.Snapshot, l.cluster.ID) {
+		if !n.doomed() && slices.ContainsFunc(n.Volumes, isVolume) {
+			status, err := worker.Client{Streams: l.Machines, Account: n.Account, Machine: n.ID}.Status(ctx)
+			return status.Volumes[volume], err
+		}
+	}
+	return 0, nil
 }
 
 // sortVolumes asks the cluster, while it still has control planes, which volumes go with it. Nothing that was seen

@@ -50,6 +50,8 @@ type world struct {
 	room      int
 	broken    string
 	protected bool
+	// enforcing is what the nodes say of network policies.
+	enforcing bool
 }
 
 func (w *world) with(do func()) {
@@ -188,7 +190,9 @@ func (w *world) answer(r *http.Request) any {
 			w.nodes[n.Name], w.applied[machine] = n, in.Config.Digest()
 			w.announce()
 		}
-		return worker.Status{Config: w.applied[machine], NeedsIdentity: w.applied[machine] == ""}
+		return worker.Status{
+			Config: w.applied[machine], NeedsIdentity: w.applied[machine] == "", EnforcesPolicies: w.enforcing,
+		}
 	case r.TLS == nil:
 		var in struct{ Config *controlplane.Config }
 		if _ = json.NewDecoder(r.Body).Decode(&in); in.Config != nil {

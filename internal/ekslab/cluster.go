@@ -144,7 +144,13 @@ func (c *Cluster) AwaitNodegroup(t testing.TB, name, status string) (g *eks.Node
 func (c *Cluster) AddAddon(t testing.TB, name string) {
 	t.Helper()
 	elblab.Try(c.EKS.CreateAddon(&eks.CreateAddonInput{ClusterName: &c.Name, AddonName: &name})).Must(t)
-	AwaitStatus(t, "ACTIVE", func() (*string, any, error) {
+	c.AwaitAddon(t, name, "ACTIVE")
+}
+
+// AwaitAddon waits for the status of an add-on.
+func (c *Cluster) AwaitAddon(t testing.TB, name, status string) {
+	t.Helper()
+	AwaitStatus(t, status, func() (*string, any, error) {
 		out, err := c.EKS.DescribeAddon(&eks.DescribeAddonInput{ClusterName: &c.Name, AddonName: &name})
 		return cmp.Or(out.Addon, &eks.Addon{}).Status, out, err
 	})

@@ -52,7 +52,7 @@ func Main(m *testing.M, binary *string, tools ...string) {
 	flag.String("programs", "", "the `directory` with the programs of Kubernetes; by default they are installed")
 	flag.Bool("hold", false, "keep the cloud of a failed test for a look")
 	if flag.Parse(); flag.Lookup("full") != nil && flagValue("full") == "true" {
-		tools = append(tools, "kubernetes-"+Previous, "terraform")
+		tools = append(tools, "kubernetes-"+Previous, "terraform", "coredns")
 	}
 	if flagValue("programs") == "" {
 		tools = append(tools, "kubernetes-"+Version, "spinifex-kine")

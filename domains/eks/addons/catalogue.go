@@ -1,8 +1,14 @@
 package addons
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
-	"strings"
+	"maps"
+	"regexp"
+	"slices"
+
+	"go.yaml.in/yaml/v3"
 
 	"github.com/mulgadc/spinifex/domains/eks/worker"
 )
@@ -57,21 +63,45 @@ func (a Addon) Releases(kubernetes string) []string {
 	return []string{"v1.0.0-eksbuild.1"}
 }
 
-// Schema is the JSON schema of the configuration values. No add-on has any.
+var releasePattern = regexp.MustCompile(`^v\d{1,3}\.\d{1,3}\.\d{1,3}-eksbuild\.\d{1,3}$`)
+
+// ValidRelease reports whether a version has the form of AWS's. Any such version is accepted and only recorded, so that
+// templates which pin one work unchanged.
+func ValidRelease(version string) bool { return releasePattern.MatchString(version) }
+
+const policyKey = "enableNetworkPolicy"
+
+// Schema is the JSON schema of the configuration values.
 func (a Addon) Schema() string {
+	properties := ""
+	if a.Name == CNI {
+		properties = `"` + policyKey + `":{"type":"string","format":"boolean"}`
+	}
 	return `{"$schema":"http://json-schema.org/draft-06/schema#","title":"` + a.Name +
-		`","type":"object","additionalProperties":false,"properties":{}}`
+		`","type":"object","additionalProperties":false,"properties":{` + properties + `}}`
 }
 
-// CheckConfiguration refuses JSON or YAML that does not fit the Schema.
-func (a Addon) CheckConfiguration(text string) error {
-	var content strings.Builder
-	for line := range strings.Lines(strings.TrimPrefix(text, "\ufeff")) {
-		line, _, _ = strings.Cut(strings.TrimPrefix(line, "---"), "#")
-		content.WriteString(strings.Join(strings.Fields(line), ""))
+// Configuration has the configuration values of an add-on.
+type Configuration struct{ NetworkPolicy bool }
+
+// ParseConfiguration reads JSON or YAML, and refuses what does not fit the Schema.
+func (a Addon) ParseConfiguration(text string) (c Configuration, err error) {
+	var values map[string]any
+	if json.Unmarshal([]byte(text), &values) != nil && yaml.Unmarshal([]byte(text), &values) != nil {
+		return c, errors.New("it must be an object in JSON or YAML")
 	}
-	if content.Len() > 0 && content.String() != "{}" {
-		return fmt.Errorf("the add-on %s has no configuration values in this cloud; leave them out or give {}", a.Name)
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		switch value := values[key]; {
+		case a.Name != CNI:
+			return c, fmt.Errorf("the add-on %s has no configuration values in this cloud; leave them out or give {}",
+				a.Name)
+		case key != policyKey:
+			return c, fmt.Errorf("the add-on %s has no value %.80q in this cloud, only %s", a.Name, key, policyKey)
+		case value != "true" && value != "false":
+			return c, fmt.Errorf(`%s must be the string "true" or "false", with the quotes`, policyKey)
+		default:
+			c.NetworkPolicy = value == "true"
+		}
 	}
-	return nil
+	return c, nil
 }

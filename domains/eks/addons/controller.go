@@ -27,8 +27,8 @@ type Deps struct {
 	Log      *slog.Logger
 }
 
-// Cluster is what never changes of one. CA is its certificate in PEM.
-type Cluster struct{ Account, Region, ID, Name, VPC, CA string }
+// Cluster is what never changes of one. CA is its certificate in PEM, and DNS the address of its name server.
+type Cluster struct{ Account, Region, ID, Name, VPC, CA, DNS string }
 
 // Wanted is what the cloud's records say of a cluster.
 type Wanted struct {
@@ -83,7 +83,7 @@ func (c *Controller) Set(ctx context.Context, w Wanted) error {
 		c.wake()
 	}
 	if time.Since(c.installedAt) < resync && slices.Equal(w.Addons, c.installed.Addons) &&
-		slices.Equal(w.Identities, c.installed.Identities) {
+		slices.Equal(w.Identities, c.installed.Identities) && !c.dnsHandoverDue() {
 		return nil
 	}
 	c.installedAt = time.Time{}

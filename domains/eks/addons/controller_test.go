@@ -256,7 +256,9 @@ func TestAddonsLeaveTheUsersObjectsAlone(t *testing.T) {
 func TestConfigurationValuesAreNotIgnored(t *testing.T) {
 	dns, _ := Find(DNS)
 	for _, empty := range []string{"", "{ }", "\ufeff---\r\n# none\r\n"} {
-		assert.NoError(t, dns.CheckConfiguration(empty))
+		_, err := dns.ParseConfiguration(empty)
+		assert.NoError(t, err)
 	}
-	assert.ErrorContains(t, dns.CheckConfiguration("replicaCount: 3"), "no configuration values")
+	_, err := dns.ParseConfiguration("replicaCount: 3")
+	assert.ErrorContains(t, err, "no configuration values")
 }

@@ -91,7 +91,7 @@ func FaultOf(err error, addon string) error {
 // install applies the wanted objects and deletes those of the other add-ons. One that is refused holds up no other.
 func (c *Controller) install(ctx context.Context, w Wanted) error {
 	refused := faults{}
-	for _, o := range c.objects(w.Identities) {
+	for _, o := range append(c.objects(w.Identities), policyObjects()...) {
 		if refused[o.addon] != nil {
 			continue
 		}
@@ -100,6 +100,11 @@ func (c *Controller) install(ctx context.Context, w Wanted) error {
 		} else if err != nil {
 			return err
 		}
+	}
+	if err := c.placeDNSService(ctx, slices.Contains(w.Addons, DNS)); kube.Code(err)/100 == 4 {
+		refused[DNS] = err
+	} else if err != nil {
+		return err
 	}
 	if len(refused) > 0 {
 		return refused

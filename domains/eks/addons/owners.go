@@ -40,8 +40,10 @@ type claim struct {
 	ingresses []ingress
 }
 
-// claims returns the wishes, the oldest first, and the objects that have the finalizer and no wish.
+// claims returns the wishes, the oldest first, and the objects that have the finalizer and no wish. Where AWS's
+// controller is installed, it gets all Ingresses and Services of its classes that have no balancer from here yet.
 func (w *world) claims() (claims []*claim, leaving []*owner) {
+	upstream := w.hasUpstreamBalancers()
 	byKey := map[string]*claim{}
 	join := func(o *owner) *claim {
 		if byKey[o.key] == nil {
@@ -53,6 +55,9 @@ func (w *world) claims() (claims []*claim, leaving []*owner) {
 	}
 	for _, s := range w.services {
 		o := &owner{s.Meta, "v1", "Service", "services", w.cluster.keyPrefix() + s.UID, s.Status.Hostname()}
+		if upstream && forAddon(s) && !o.held() {
+			continue
+		}
 		if wantsBalancer(s) && !s.Deleting() {
 			join(o).service = &s
 		} else if o.held() && (wantsBalancer(s) || s.Spec.Type != "LoadBalancer") {
@@ -63,6 +68,9 @@ func (w *world) claims() (claims []*claim, leaving []*owner) {
 		o := &owner{i.Meta, networking, "Ingress", "ingresses", w.cluster.keyPrefix() + i.UID, i.Status.Hostname()}
 		if group := strings.TrimSpace(i.Annotations[ingressPrefix+"group.name"]); group != "" {
 			o.key = w.cluster.keyPrefix() + "group/" + digest(group)
+		}
+		if upstream && !o.held() {
+			continue
 		}
 		if w.classOf(i) != nil && !i.Deleting() {
 			c := join(o)

@@ -90,7 +90,8 @@ func withRig(t *testing.T, test func(*testing.T, *rig)) {
 
 		var client *kube.Client
 		r.server, client = startAPIServer(t)
-		r.Controller = New(Deps{r.elb, r.ec2, log}, Cluster{r.call.Account, "r-1", "c1", "shop", subnet.VPC, "ca"}, client)
+		cluster := Cluster{r.call.Account, "r-1", "c1", "shop", subnet.VPC, "ca", "172.20.0.10"}
+		r.Controller = New(Deps{r.elb, r.ec2, log}, cluster, client)
 		require.NoError(t, r.Set(ctx, r.want))
 		leading, stop := context.WithCancel(ctx)
 		r.stop = stop

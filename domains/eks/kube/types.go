@@ -160,6 +160,7 @@ type Service struct {
 		LoadBalancerSourceRanges                                 []string
 		HealthCheckNodePort                                      int32
 		Ports                                                    []Port
+		Selector                                                 map[string]string
 	}
 	Status BalancerStatus
 }

@@ -48,7 +48,9 @@ type Controller struct {
 	Usage            Usage
 	// Attach gives the nodes what decide returns. decide gets an entry for every node that can take volumes.
 	Attach func(ctx context.Context, decide func(now Mounts) Mounts) error
-	Log    *slog.Logger
+	// Measure returns the bytes of a volume's file system as its node sees them, or 0 if no node has mounted it.
+	Measure func(ctx context.Context, volume string) (int64, error)
+	Log     *slog.Logger
 }
 
 // Run provisions, attaches, grows and deletes volumes until ctx ends.
@@ -61,16 +63,19 @@ func (c Controller) Run(ctx context.Context) error {
 	group.Go(func() error { return claims.Run(ctx, wake) })
 	group.Go(func() error { return persistent.Run(ctx, wake) })
 	group.Go(func() error { return pods.Run(ctx, wake) })
-	pass := func(ctx context.Context) (none reconciler.Result, _ error) {
+	pass := func(ctx context.Context) (result reconciler.Result, _ error) {
 		allClaims, err1 := claims.All()
 		allPersistent, err2 := persistent.All()
 		allPods, err3 := pods.All()
 		if err := errors.Join(err1, err2, err3); errors.Is(err, kube.ErrTooLarge) {
-			return none, err
+			return result, err
 		} else if err != nil { // the cluster's health tells of that, and the mirrors wake the loop
-			return none, nil
+			return result, nil
 		}
-		return none, c.pass(ctx, view{claims: allClaims, pods: allPods, persistent: byName(allPersistent)})
+		if slices.ContainsFunc(allClaims, claim.resizing) {
+			result.Revisit = resizePoll
+		}
+		return result, c.pass(ctx, view{claims: allClaims, pods: allPods, persistent: byName(allPersistent)})
 	}
 	group.Go(func() error {
 		return reconciler.New(reconciler.Options{
@@ -178,29 +183,6 @@ func (c Controller) provision(ctx context.Context, v view, one claim) error {
 		return err
 	}
 	return ignoreStale(c.Client.Create(ctx, persistentPath(), newPersistentVolume(one, of, spec), nil))
-}
-
-// grow writes the claim's status last, so that it is repeated until all is done.
-func (c Controller) grow(ctx context.Context, v view, one claim) error {
-	has, unbound := kube.ParseQuantity(one.Status.Capacity.Storage)
-	if wants, _ := kube.ParseQuantity(one.Spec.Resources.Requests.Storage); unbound != nil || wants <= has {
-		return nil
-	}
-	size, err := v.size(one, v.bound(one))
-	if err != nil {
-		return c.warn(ctx, one, "VolumeResizeFailed", err)
-	}
-	if _, err := c.ensure(ctx, v, v.bound(one), size); errors.Is(err, ErrQuota) {
-		return c.warn(ctx, one, "VolumeResizeFailed", err)
-	} else if err != nil {
-		return err
-	}
-	capacity := kube.Map{"capacity": gibibytes(size)}
-	if err := c.Client.Patch(ctx, persistentPath(one.Spec.VolumeName), kube.Map{"spec": capacity}, nil); err != nil {
-		return ignoreStale(err)
-	}
-	status := kube.Path("v1", one.Namespace, "persistentvolumeclaims", one.Name, "status")
-	return ignoreStale(c.Client.Patch(ctx, status, kube.Map{"status": capacity}, nil))
 }
 
 // reclaim deletes a PersistentVolume that no claim has any more, as its policy says, and then its volume.

@@ -32,7 +32,10 @@ type claim struct {
 		Resources                                struct{ Requests amount }
 		Selector, DataSourceRef                  *struct{}
 	}
-	Status struct{ Capacity amount }
+	Status struct {
+		Capacity   amount
+		Conditions kube.Conditions
+	}
 }
 
 // waiting reports whether Kubernetes has asked the controller for a volume.

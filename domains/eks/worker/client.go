@@ -42,6 +42,9 @@ func (c Client) Sync(ctx context.Context, config Config, issue func(context.Cont
 	return c.send(ctx, update)
 }
 
+// Status returns the supervisor's status and changes nothing.
+func (c Client) Status(ctx context.Context) (Status, error) { return c.send(ctx, Update{}) }
+
 func (c Client) send(ctx context.Context, update Update) (status Status, err error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()

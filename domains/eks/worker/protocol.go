@@ -50,6 +50,8 @@ type Config struct {
 
 	// Without names the add-ons that the node leaves out, of AddonCNI, AddonProxy, AddonDNS and AddonPodIdentity.
 	Without []string `json:"without,omitzero"`
+	// NetworkPolicy makes the node enforce NetworkPolicies. Supervisors of earlier releases ignore it.
+	NetworkPolicy bool `json:"network_policy,omitzero"`
 }
 
 // The add-ons that are a part of every node.
@@ -124,4 +126,8 @@ type Status struct {
 	NeedsIdentity bool   `json:"needs_identity,omitzero"`
 	// Fault says what does not run and why.
 	Fault string `json:"fault,omitzero"`
+	// EnforcesPolicies is true while the node's rules match the cluster's NetworkPolicies.
+	EnforcesPolicies bool `json:"enforces_policies,omitzero"`
+	// Volumes has the size in bytes of each mounted volume's file system, by the volume's name.
+	Volumes map[string]int64 `json:"volumes,omitzero"`
 }

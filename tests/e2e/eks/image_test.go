@@ -37,25 +37,34 @@ func appImage(t *testing.T, c *cluster) string {
 	if found, err := registry.DescribeRepositories(&ecr.DescribeRepositoriesInput{RepositoryNames: []*string{app}}); err == nil {
 		return *found.Repositories[0].RepositoryUri + ":1"
 	}
+	probe := elblab.Try(process.Build(t.Context(), t.TempDir(), "./tests/e2e/eks/probe")).Must(t)
+	return pushImage(t, c, *app, map[string]string{"bin/probe": probe})
+}
+
+// pushImage creates a repository with an image of busybox and further programs, given by their paths in the image.
+func pushImage(t *testing.T, c *cluster, repository string, programs map[string]string) string {
+	registry := ecr.New(c.Node.Session())
 	image := elblab.Try(mutate.ConfigFile(empty.Image, &v1.ConfigFile{
 		OS: "linux", Architecture: runtime.GOARCH, RootFS: v1.RootFS{Type: "layers"},
 		Config: v1.Config{Cmd: []string{"probe", "serve"}, Env: []string{"PATH=/bin", "AWS_EC2_METADATA_DISABLED=true"}},
 	})).Must(t)
-	image = elblab.Try(mutate.AppendLayers(image, static.NewLayer(appFiles(t), types.DockerUncompressedLayer))).Must(t)
-	uri := *elblab.Try(registry.CreateRepository(&ecr.CreateRepositoryInput{RepositoryName: app})).Must(t).Repository.RepositoryUri + ":1"
+	layer := static.NewLayer(appFiles(t, programs), types.DockerUncompressedLayer)
+	image = elblab.Try(mutate.AppendLayers(image, layer)).Must(t)
+	created := elblab.Try(registry.CreateRepository(&ecr.CreateRepositoryInput{RepositoryName: &repository})).Must(t)
+	uri := *created.Repository.RepositoryUri + ":1"
 	token := elblab.Try(registry.GetAuthorizationToken(nil)).Must(t).AuthorizationData[0].AuthorizationToken
 	require.NoError(t, remote.Write(elblab.Try(name.ParseReference(uri)).Must(t), image,
 		remote.WithAuth(authn.FromConfig(authn.AuthConfig{Auth: *token})), remote.WithTransport(&http.Transport{TLSClientConfig: c.Node.TLS()})))
 	return uri
 }
 
-func appFiles(t *testing.T) []byte {
+func appFiles(t *testing.T, programs map[string]string) []byte {
 	var archive bytes.Buffer
 	w := tar.NewWriter(&archive)
 	require.NoError(t, w.WriteHeader(&tar.Header{Name: "tmp/", Mode: 0o1777}))
 	require.NoError(t, w.WriteHeader(&tar.Header{Name: "bin/", Mode: 0o755}))
-	probe := elblab.Try(process.Build(t.Context(), t.TempDir(), "./tests/e2e/eks/probe")).Must(t)
-	for name, file := range map[string]string{"bin/busybox": "/bin/busybox", "bin/probe": probe} {
+	programs["bin/busybox"] = "/bin/busybox"
+	for name, file := range programs {
 		program := elblab.Try(os.ReadFile(file)).Must(t)
 		require.NoError(t, w.WriteHeader(&tar.Header{Name: name, Mode: 0o755, Size: int64(len(program))}))
 		elblab.Try(w.Write(program)).Must(t)

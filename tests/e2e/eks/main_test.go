@@ -41,6 +41,7 @@ func together() []part {
 
 		// Nodes.
 		{"PodNetwork", testPodNetwork}, {"Containers", testContainers}, {"Volumes", testVolumes},
+		{"UserIDs", testUserIDs}, {"StartupEvents", testStartupEvents},
 
 		// Workloads.
 		{"LoadBalancer", testLoadBalancer}, {"Helm", testHelm}, {"IRSA", testIRSA}, {"PodIdentity", testPodIdentity},

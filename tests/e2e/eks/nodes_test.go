@@ -48,6 +48,10 @@ func testPodNetwork(t *testing.T, c *cluster) {
 	s.reads(server+"/log", "^/host-port from "+address+":")
 	s.reads(server+"/log", "^/itself from ")
 	s.reads(client+"/log", "Missing")
+	// nginx is given this name as its resolver.
+	resolver := "nslookup -type=a server.$NS.svc.cluster.local. kube-dns.kube-system.svc.cluster.local"
+	lookup := s.create("Pod", "lookup", podSpec("restartPolicy: OnFailure", running(resolver)))
+	s.reads(lookup+"/log", "^Address: "+s.text(s.path("services/server"), "spec.clusterIP")+"$")
 	beside := s.create("Pod", "beside", podSpec(onNode(a)+" restartPolicy: Never", running(fetch+"fetch http://"+worker.CloudAddress)))
 	s.reads(beside+"/log", "Missing") // from the gateway, not from the pod with the host port
 	s.inNode(a, "openssl s_client -verify_return_error -verify_hostname sts.us-east-1.amazonaws.com -CAfile "+
@@ -91,9 +95,15 @@ func testVolumes(t *testing.T, c *cluster) {
 	s.reads(pod+"/log", `^\S+ +(9|10)\d\d `)
 
 	s.patch(claim, "spec: {resources: {requests: {storage: 2Gi}}}")
-	s.await(claim, "status.capacity.storage=='2Gi'")
+	// Whether a mounted file system can grow depends on the host. Either way the claim must tell the truth.
+	const pending = "conditions[?type=='FileSystemResizePending']"
+	if s.text(claim, "status | (capacity.storage=='2Gi' || "+pending+") && capacity.storage") == "2Gi" {
+		assert.Regexp(t, `\n\S+ +(19|20)\d\d `, s.kubectl("exec data -- df -m /v"))
+	}
 	s.delete(pod)
 	s.reads(use("data", b, "cat /v/file")+"/log", `^kept\n.*\n\S+ +(19|20)\d\d `)
+	s.await(claim, "status.capacity.storage=='2Gi' && !(status."+pending+")")
+	s.await(s.path("events"), "!(items[?reason=='FailedMount' && count <= `5` && contains(message, '/run/volumes')])")
 
 	volume := "/api/v1/persistentvolumes/" + s.text(claim, "spec.volumeName")
 	pattern := filepath.Join(c.Node.Dir, "machines", "volumes", path.Base(path.Dir(s.text(volume, "spec.local.path")))+"*")

@@ -28,7 +28,8 @@ var hostName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9.-]{0,252}$`)
 type control struct {
 	file    string
 	changed func()
-	fault   func() string
+	// observe adds what the rest of the supervisor knows to a status.
+	observe func(*worker.Status)
 
 	mu     sync.Mutex
 	state  worker.Update // what it points to is never changed
@@ -103,9 +104,10 @@ func (c *control) take(update worker.Update) error {
 }
 
 func (c *control) status() worker.Status {
+	status := worker.Status{NeedsIdentity: true}
+	c.observe(&status)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	status := worker.Status{Fault: c.fault(), NeedsIdentity: true}
 	if id := c.state.Identity; id != nil {
 		due := aged(id.Kubelet) || time.Until(id.Role.Expires) < worker.SessionLifetime/2
 		status.NeedsIdentity = due && time.Since(c.issued) >= askPause

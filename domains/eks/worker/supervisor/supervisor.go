@@ -16,6 +16,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/eks/worker"
 	"github.com/mulgadc/spinifex/domains/eks/worker/clusterdns"
 	"github.com/mulgadc/spinifex/domains/eks/worker/mirror"
+	"github.com/mulgadc/spinifex/domains/eks/worker/netpolicy"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/reconciler"
 )
 
@@ -34,6 +35,9 @@ type supervisor struct {
 	control  *control
 	services *services
 	dns      *clusterdns.Server
+	policies *netpolicy.Enforcer
+	// podsAllowed is false from the node's start until the NetworkPolicies that it must enforce are first in force.
+	podsAllowed bool
 }
 
 // Run supervises the node until ctx ends. programs is the directory with kubelet and kube-proxy. Outside of a machine
@@ -52,7 +56,8 @@ func Run(ctx context.Context, programs string, console io.Writer) error {
 	log := slog.New(slog.NewTextHandler(console, nil))
 	wake, woken := reconciler.NewWake()
 	s := &supervisor{programs: programs, console: console, services: newServices(log), dns: clusterdns.New(vpcResolver)}
-	s.control = &control{file: stateFile, changed: wake, fault: s.services.faults}
+	s.policies = netpolicy.New(wake)
+	s.control = &control{file: stateFile, changed: wake, observe: s.observe}
 	if err := s.control.restore(); err != nil {
 		log.Warn("the last configuration cannot be restored", "error", err)
 	}
@@ -110,7 +115,12 @@ func (s *supervisor) apply(ctx context.Context, state worker.Update) error {
 	if err != nil {
 		return err
 	}
-	if err := writeFiles(nodeFiles(c, mtu), 0o644); err != nil {
+	files := nodeFiles(c, mtu)
+	s.podsAllowed = s.podsAllowed || !c.NetworkPolicy || s.policies.Err() == nil
+	if !s.podsAllowed {
+		files[cniFile] = ""
+	}
+	if err := writeFiles(files, 0o644); err != nil {
 		return err
 	}
 	wanted := []service{
@@ -129,7 +139,13 @@ func (s *supervisor) apply(ctx context.Context, state worker.Update) error {
 			return s.dns.Follow(ctx, client, c.Region)
 		}})
 	}
+	if c.NetworkPolicy {
+		wanted = append(wanted, s.policyService(c, id))
+	}
 	s.services.set(ctx, wanted...)
+	if !c.NetworkPolicy {
+		return s.policies.Clear()
+	}
 	return nil
 }
 

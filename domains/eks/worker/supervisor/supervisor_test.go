@@ -38,7 +38,7 @@ func TestIdentitySurvivesRebootsAndIsRenewed(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "state")
 	// boot offers a new supervisor an identity with those lifetimes, and returns the one that it then has.
 	boot := func(certificate, session time.Duration) (*worker.Identity, error) {
-		c := &control{file: file, changed: func() {}, fault: func() string { return "" }}
+		c := &control{file: file, changed: func() {}, observe: func(*worker.Status) {}}
 		require.NoError(t, c.restore())
 		server := httptest.NewServer(c)
 		defer server.Close()

@@ -121,3 +121,16 @@ func prepareVolume(point string) error {
 	}
 	return unix.Mkdirat(dir, worker.VolumeData, 0o755)
 }
+
+// volumeSizes returns the bytes of the file system of each attached volume.
+func volumeSizes() map[string]int64 {
+	sizes := map[string]int64{}
+	points, _ := filepath.Glob(worker.VolumesDir + "/*") // the pattern is valid
+	for _, point := range points {
+		var fs unix.Statfs_t
+		if err := unix.Statfs(point, &fs); err == nil && fs.Type != unix.TMPFS_MAGIC {
+			sizes[filepath.Base(point)] = int64(fs.Blocks) * int64(fs.Bsize)
+		}
+	}
+	return sizes
+}

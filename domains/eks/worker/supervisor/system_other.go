@@ -18,3 +18,5 @@ func configureSystem(context.Context, *worker.Config) (int, error) { return 0, e
 func hostProcessors() int64 { return 0 }
 
 func prepareVolumes(context.Context) error { return errNotLinux }
+
+func volumeSizes() map[string]int64 { return nil }

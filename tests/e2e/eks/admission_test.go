@@ -26,6 +26,9 @@ func testUserIDs(t *testing.T, c *cluster) {
 func testStartupEvents(t *testing.T, c *cluster) {
 	s := newSpace(t, c, "startup-events")
 	assert.NotContains(t, fmt.Sprint(s.await("/api/v1/namespaces/default/events", "items[].reason")), "InvalidDisk")
+	const event = "involvedObject: {kind: Pod, namespace: $NS, name: any}, reason: InvalidDiskCapacity, count: "
+	s.refuses("Event", "first", event+"1", "is recorded if it persists")
+	s.create("Event", "second", event+"2")
 	if !testkit.IncludeFull(t, *full, "LastingFailedMount") {
 		return
 	}
@@ -37,5 +40,5 @@ func testStartupEvents(t *testing.T, c *cluster) {
 	s.create("PersistentVolumeClaim", "lost", `spec: {accessModes: [ReadWriteOnce], storageClassName: '',
 		volumeName: lost, resources: {requests: {storage: 1Gi}}}`)
 	s.create("Pod", "waits", pod)
-	s.await(s.path("events"), "items[?reason=='FailedMount' && count > `5`]")
+	assert.Greater(t, s.await(s.path("events"), "items[?reason=='FailedMount'] | [0].count"), 5.0)
 }

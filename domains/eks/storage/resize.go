@@ -43,19 +43,17 @@ func (c Controller) grow(ctx context.Context, v view, one claim) error {
 		return fmt.Errorf("measure volume %s: %w", volume, err)
 	}
 	path := persistentPath(one.Spec.VolumeName)
-	before, _ := strconv.ParseInt(v.persistent[one.Spec.VolumeName].Annotations[sizeBefore], 10, 64)
+	var current persistentVolume // the mirror may not have the annotation yet
+	if err := c.Client.Get(ctx, path, &current); err != nil {
+		return ignoreStale(err)
+	}
+	before, _ := strconv.ParseInt(current.Annotations[sizeBefore], 10, 64)
 	if size > v.sizes[volume] && mounted != before {
 		before = mounted
 		patch := kube.Map{"metadata": kube.Map{"annotations": kube.Map{sizeBefore: strconv.FormatInt(before, 10)}}}
 		if err := c.Client.Patch(ctx, path, patch, nil); err != nil {
 			return ignoreStale(err)
 		}
-	} else if before == 0 && mounted > 0 { // the mirror may not have the annotation yet
-		var current persistentVolume
-		if err := c.Client.Get(ctx, path, &current); err != nil {
-			return ignoreStale(err)
-		}
-		before, _ = strconv.ParseInt(current.Annotations[sizeBefore], 10, 64)
 	}
 	if _, err := c.ensure(ctx, v, volume, size); errors.Is(err, ErrQuota) {
 		return c.warn(ctx, one, "VolumeResizeFailed", err)

@@ -66,7 +66,7 @@ var importRules = []importRule{
 	},
 	{
 		From: "domains/*/...", Allow: []string{"foundation/...", "providers/...", "domains/*/*api", ownDomain},
-		AllowTests: []string{"internal/testkit", "domains/..."},
+		AllowTests: []string{"internal/testkit", "internal/testkit/netlab", "domains/..."},
 		Why:        "domains meet through records and leaf packages, never through each other's code",
 	},
 	{

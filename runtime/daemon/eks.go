@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/eks"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/providers/machine/programs"
 )
 
@@ -22,6 +23,7 @@ func (p *process) newEKS(deps eks.Deps) (*eks.Service, error) {
 		bySize = 3
 	}
 	deps.ControlPlanes = cmp.Or(p.cfg.EKS.ControlPlanes, bySize)
+	deps.PoliciesEnabled = func() bool { return p.formats.Enabled(formats.EKSNetworkPolicy) }
 	deps.Releases = p.kubernetesVersions()
 	deps.SupportEnds = map[string]time.Time{}
 	for _, r := range p.cfg.EKS.Releases {

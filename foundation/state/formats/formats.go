@@ -19,6 +19,8 @@ const (
 	ApplianceSuites Feature = "appliance-suites"
 	// ClusterBucket keeps the cluster's tokens, keys and revocations in their own bucket.
 	ClusterBucket Feature = "cluster-bucket"
+	// EKSNetworkPolicy lets the add-on vpc-cni turn on the enforcement of NetworkPolicies.
+	EKSNetworkPolicy Feature = "eks-network-policy"
 	// FramedBlobs stores blobs in chunks with checksums.
 	FramedBlobs Feature = "framed-blobs"
 	// RetireMarkers lets delete markers expire.
@@ -32,6 +34,7 @@ func Supported() []Feature {
 	return []Feature{
 		ApplianceSuites,
 		ClusterBucket,
+		EKSNetworkPolicy,
 		FramedBlobs,
 		RetireMarkers,
 		TaskImageVolumes,

@@ -106,6 +106,7 @@ var importRules = []importRule{
 		From: "internal/cloud", Allow: []string{"internal/process", "internal/testkit", "foundation/aws/models", "foundation/aws/modelcheck"},
 		Why: "it uses the product from outside, and holds its answers against AWS's models",
 	},
+	{From: "internal/hostlab", Why: "it changes files of the host and knows no program"},
 	{From: "internal/ociimage", Why: "it packs a binary and no more"},
 	{
 		From: "internal/machinelab", Allow: []string{"internal/...", "domains/machines/machinesapi", "providers/machine/appliance"},

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/internal/cloud"
+	"github.com/mulgadc/spinifex/internal/hostlab"
 	"github.com/mulgadc/spinifex/internal/testkit"
 	"github.com/mulgadc/spinifex/internal/testnet"
 )
@@ -28,7 +29,7 @@ const (
 )
 
 func TestHostSetup_Dnsmasq(t *testing.T) {
-	isolateHost(t)
+	hostlab.Isolate(t)
 	n := cloud.Start(t, cloud.Options{Binary: binary})
 	assert.Contains(t, n.Output(), "host setup", "the first start suggests the command")
 
@@ -37,7 +38,7 @@ func TestHostSetup_Dnsmasq(t *testing.T) {
 	assert.Contains(t, refused.Stderr, "sudo apt-get install systemd-resolved")
 	assert.NoDirExists(t, "/etc/spinifex")
 
-	installDnsmasq(t)
+	hostlab.InstallDnsmasq(t)
 	assert.Equal(t, n.Endpoint(), shell(t, n, `printf %s "$AWS_ENDPOINT_URL"`))
 	setup := n.Spinifex("host", "setup")
 	require.Zero(t, setup.Status, setup.Stdout+setup.Stderr)
@@ -55,7 +56,7 @@ func TestHostSetup_Dnsmasq(t *testing.T) {
 	assert.NoDirExists(t, "/etc/spinifex")
 	assert.FileExists(t, "/etc/dnsmasq.d/local.conf")
 	const untrusted = "60" // curl's exit status
-	assert.Equal(t, []string{n.Endpoint(), internetAddr, untrusted}, strings.Fields(shell(t, n, fmt.Sprintf(`
+	assert.Equal(t, []string{n.Endpoint(), hostlab.InternetAddr, untrusted}, strings.Fields(shell(t, n, fmt.Sprintf(`
 		echo "$AWS_ENDPOINT_URL"
 		dig +short %[1]s
 		curl -s --resolve %[1]s:443:127.0.0.1 https://%[1]s/health || echo $?`, apiHost))))
@@ -120,7 +121,7 @@ func addRecord(t *testing.T, n *cloud.Node, zoneName, name, kind, value string) 
 
 func testAmazonNames(t *testing.T, n *cloud.Node) {
 	addRecord(t, n, "amazonaws.com", "s3.amazonaws.com", "A", "192.0.2.66")
-	assert.Equal(t, []string{internetAddr, internetAddr}, strings.Fields(shell(t, n, `
+	assert.Equal(t, []string{hostlab.InternetAddr, internetAddr}, strings.Fields(shell(t, n, `
 		dig +short s3.amazonaws.com
 		dig +short sts.us-east-1.amazonaws.com`)))
 }
@@ -167,7 +168,7 @@ func TestSite(t *testing.T) {
 		})
 	}
 	ca := filepath.Join(t.TempDir(), "ca.pem")
-	writeFile(t, ca, open.Spinifex("ca", "--constrained").Stdout)
+	hostlab.WriteFile(t, ca, open.Spinifex("ca", "--constrained").Stdout)
 	curl := "curl -fsS --cacert " + ca
 	byName := open.Shell(fmt.Sprintf("%s --resolve %[2]s:443:%[3]s https://%[2]s/health", curl, apiHost, hosts[0].Addr))
 	assert.Zero(t, byName.Status, byName.Stderr)

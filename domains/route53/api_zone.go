@@ -103,7 +103,8 @@ func (s *Service) checkNewZone(in *api.CreateHostedZoneRequest) (string, error) 
 		return "", aws.Errorf(api.CodeInvalidDomainName, "%s", p)
 	}
 	if s.reserved(name) {
-		return "", aws.Errorf(api.CodeInvalidDomainName, "%s is reserved by the platform", name)
+		return "", aws.Errorf(api.CodeInvalidDomainName, "%s is reserved by the platform. A zone below the cloud's "+
+			"base domain needs the operator's setting route53.delegation = base.", name)
 	}
 	return name, nil
 }

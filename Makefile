@@ -4,7 +4,7 @@ SHELL       := bash
 .SHELLFLAGS := -e -u -o pipefail -c
 .DEFAULT_GOAL := help
 .DELETE_ON_ERROR:
-.PHONY: help run build console engines kine package test integration check lint lint-go lint-modules lint-console e2e fuzz soak mutants bench generate fmt go-present
+.PHONY: help run build console engines kine package test integration check lint lint-go lint-modules lint-python lint-console e2e fuzz soak mutants bench generate fmt go-present
 
 GO         ?= go
 ARGS       ?=
@@ -21,6 +21,7 @@ QUORUM     := $(GO) test -count=1 -timeout 30m -v ./tests/e2e/kvquorum -artifact
 # The .tools directory holds what this Makefile builds or installs for itself; it is not committed.
 STATICCHECK := .tools/staticcheck
 GOTESTSUM   := .tools/gotestsum
+PYTHON_LINT := $(CURDIR)/.tools/python-lint/bin
 # $(call run-tests,NAME[,ENVIRONMENT]) is "go test" with a closing list of the tests that were skipped, and why.
 # It leaves the events, with the time of each test, in .tools/NAME.json.
 run-tests = CGO_ENABLED=0 $(2) $(GOTESTSUM) --format standard-quiet --jsonfile .tools/$(1).json -- -vet=off -timeout 25m
@@ -76,7 +77,7 @@ test: go-present $(GOTESTSUM) ## Lint, unit tests, conformance, one node, and th
 	@$(MAKE) --no-print-directory -j2 lint-go lint-console
 	CONFORMANCE_REPORT=$(CURDIR)/.tools/conformance $(call run-tests,unit) $(ONE_NODE) $(UNIT)
 	@# Alone: its NATS servers elect within two seconds, for which a busy machine is too slow.
-	$(call run-tests,quorum) -run OneLeader ./tests/e2e/kvquorum
+	$(call run-tests,quorum) -run EachElection ./tests/e2e/kvquorum
 	@cat .tools/conformance/*.txt
 
 integration: go-present $(GOTESTSUM) ## Real data planes, the browser, and the race detector (as root)
@@ -84,8 +85,9 @@ integration: go-present $(GOTESTSUM) ## Real data planes, the browser, and the r
 	@scripts/apt-install integration
 	@# Now, so that no download counts against a test's time limit.
 	@scripts/tool-install rclone terraform aws2 oci-conformance session-manager-plugin helm kubernetes-1.34 spinifex-kine
+	@scripts/tool-install terraform-provider-aws notes-libraries
 	@scripts/boto3-python >/dev/null
-	@$(MAKE) --no-print-directory lint-modules
+	@$(MAKE) --no-print-directory lint-modules lint-python
 	$(RELEASED) vet -tags fault,testfast ./foundation/... ./cmd/...
 	$(RELEASED) vet -tags $(LONG_TAGS) $(TAGGED)
 	$(call run-tests,services) $(SERVICES)
@@ -93,6 +95,7 @@ integration: go-present $(GOTESTSUM) ## Real data planes, the browser, and the r
 	$(call run-tests,eks) ./tests/e2e/eks
 	@# Alone: its leases live for seconds, and guests that boot beside it stall the disk for as long.
 	$(call run-tests,locks) ./tests/e2e/locks
+	$(call run-tests,elections) -run 'OneLeader(Dies|Stays)' ./tests/e2e/kvquorum
 	$(SIMULATE) -sim.schedules=20000
 	$(call run-tests,race,CGO_ENABLED=1) -race $(ONE_NODE) $(DRIVERS) $(UNIT_RACE)
 
@@ -118,6 +121,11 @@ lint-modules: go-present
 		echo "$(GO) -C $$module vet"; \
 		$(RELEASED) -C $$module vet ./... tool || { echo "$$module: after a change of dependencies: $(GO) -C $$module mod tidy"; exit 1; }; \
 	done
+
+lint-python: ## ruff and mypy, for the example application
+	@scripts/tool-install python-lint
+	cd examples/notes && $(PYTHON_LINT)/ruff check --no-cache . && $(PYTHON_LINT)/ruff format --no-cache --check .
+	cd examples/notes && $(PYTHON_LINT)/mypy --cache-dir $(CURDIR)/.tools/mypy .
 
 lint-console: console/node_modules console/lint/node_modules ## The console's type check, unit tests and ESLint
 	cd console && npm run --silent check
@@ -151,6 +159,8 @@ e2e: go-present ## The long forms of the tests that start real processes (hours,
 	$(GO) test -count=1 -run Waiters ./domains/ecs -args -seeds 25
 	test -e .tools/debian.tar.zst || $(GO) run ./internal/debianimage .tools/debian.tar.zst
 	$(GO) test -count=1 -timeout 20m -tags debian -p 1 -run Debian ./tests/e2e/instances ./tests/e2e/guestapi -args -debian $(CURDIR)/.tools/debian.tar.zst
+	$(GO) test -count=1 -timeout 40m ./tests/e2e/notes -args -full -debian $(CURDIR)/.tools/debian.tar.zst
+	$(GO) test -count=1 -timeout 25m ./tests/e2e/health -args -full
 	$(GO) test -count=1 -timeout 20m ./tests/e2e/s3 -args -full
 	$(GO) test -count=1 -timeout 40m ./tests/e2e/eks -args -full
 	$(GO) test -count=1 -timeout 25m ./tests/e2e/rds -args -full

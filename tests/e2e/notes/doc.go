@@ -1,0 +1,3 @@
+// Package notes deploys examples/notes with Terraform's real AWS provider and uses it, as the tutorial does. With -full
+// the same image also runs on EKS, and the same code on an instance.
+package notes

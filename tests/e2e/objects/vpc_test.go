@@ -105,7 +105,7 @@ func TestGatewayEndpoint(t *testing.T) {
 		`{"Statement":{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"*"}}`, endpoint)
 	uploadEnds("VPC endpoint policy")
 	ec2("delete-vpc-endpoints --vpc-endpoint-ids %s", endpoint)
-	uploadEnds("does not resolve: <nil>")
+	uploadEnds("dial tcp 169.254.171.2:443") // the way through the internet gateway, which needs a public address
 	require.False(t, guest.Hears(netlab.Probe{Protocol: "tcp", To: address, Port: 443}),
 		"the other table's endpoint answers")
 	ec2("modify-vpc-endpoint --vpc-endpoint-id %s --add-route-table-ids %s", other, table)

@@ -71,7 +71,7 @@ its id. Log in to its instances as admin.`,
 	cmd.Flags().StringVar(&f.Debian.Suite, "suite", "",
 		"the release, such as bookworm (default: the host's on Debian, otherwise trixie)")
 	cmd.Flags().StringVar(&f.Debian.Mirror, "mirror", "",
-		"the URL of the package source (default: the host's on Debian, otherwise deb.debian.org)")
+		"the URL of the package source (default: the host's on Debian, otherwise Debian's public archive)")
 	cmd.Flags().StringSliceVar(&f.Debian.Packages, "packages", nil, "more packages to install")
 	cmd.Flags().BoolVar(&f.Debian.Kernel, "kernel", false, "add a kernel, which virtual machines need")
 	return cmd

@@ -29,20 +29,11 @@ var bannedWords = []banned{
 // wordsExempt are files that others wrote.
 var wordsExempt = []string{"go.sum", "tools/go.sum", "LICENSE"}
 
-// debianArchive is Debian's own public address. The image builder needs it as its default on other distributions.
-const (
-	debianArchive     = "http://" + "deb.debian.org"
-	debianArchiveFile = "providers/machine/image/apt.go"
-)
-
 func checkWords(t *Tree) []Finding {
 	var out []Finding
 	for _, text := range t.Texts {
 		if slices.Contains(wordsExempt, text.Path) {
 			continue
-		}
-		if text.Path == debianArchiveFile {
-			text.Content = bytes.ReplaceAll(text.Content, []byte(debianArchive+"/"), nil)
 		}
 		for _, b := range bannedWords {
 			if b.goOnly && !strings.HasSuffix(text.Path, ".go") {

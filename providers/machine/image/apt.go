@@ -3,6 +3,7 @@ package image
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -14,9 +15,7 @@ import (
 
 const (
 	// defaultSuite is the release that a host builds if it is not Debian.
-	defaultSuite    = "trixie"
-	defaultMirror   = "http://deb.debian.org/debian"
-	defaultSecurity = "http://deb.debian.org/debian-security"
+	defaultSuite = "trixie"
 	// debianKeyring is installed by the package debian-archive-keyring. Ubuntu's apt does not trust it by default.
 	debianKeyring = "/usr/share/keyrings/debian-archive-keyring.gpg"
 	probeTimeout  = time.Minute
@@ -80,9 +79,57 @@ func parseAptHost(suite, targets string) aptHost {
 	return host
 }
 
+// publicArchive is where mmdebstrap finds Debian when it is given no source.
+type publicArchive struct {
+	mirror   string
+	security string
+}
+
+// readPublicArchive stops mmdebstrap as soon as it has written its default sources, before any download. The result
+// is empty if that fails.
+func readPublicArchive(ctx context.Context) publicArchive {
+	out, _ := output(ctx, "mmdebstrap", "mmdebstrap", "--quiet", "--variant=custom",
+		`--setup-hook=cat "$1/etc/apt/sources.list"; exit 1`, defaultSuite, "/dev/null")
+	return parsePublicArchive(string(out))
+}
+
+func parsePublicArchive(list string) publicArchive {
+	var public publicArchive
+	for line := range strings.Lines(list) {
+		f := strings.Fields(line) // deb [OPTIONS] URL SUITE main
+		if len(f) < 4 || f[0] != "deb" {
+			continue
+		}
+		switch url := f[len(f)-3]; f[len(f)-2] {
+		case defaultSuite:
+			public.mirror = url
+		case defaultSuite + "-security":
+			public.security = url
+		}
+	}
+	if public.security == "" && public.mirror != "" { // it may not know that the release is stable
+		public.security = public.mirror + "-security"
+	}
+	return public
+}
+
+// findSources returns the sources of an image, after probing the candidates with files in dir.
+func (d Debian) findSources(ctx context.Context, dir string) ([]source, error) {
+	var public publicArchive
+	if d.Mirror == "" {
+		public = readPublicArchive(ctx)
+	}
+	sources := d.chooseSources(readAptHost(ctx), public, func(s source) bool { return sourceAvailable(ctx, s, dir) })
+	if sources[0].url == "" {
+		return nil, errors.New("neither apt nor mmdebstrap names a Debian archive: install mmdebstrap, " +
+			"or set machines.debian_mirror")
+	}
+	return sources, nil
+}
+
 // chooseSources returns the sources of an image: its release, then the release's updates and security updates.
 // available reports whether a source exists, because a private mirror may carry only some suites.
-func (d Debian) chooseSources(host aptHost, available func(source) bool) []source {
+func (d Debian) chooseSources(host aptHost, public publicArchive, available func(source) bool) []source {
 	find := func(suite string, urls ...string) (source, bool) {
 		for _, url := range urls {
 			if s := (source{url, suite}); url != "" && available(s) {
@@ -92,9 +139,9 @@ func (d Debian) chooseSources(host aptHost, available func(source) bool) []sourc
 		return source{}, false
 	}
 	suite := cmp.Or(d.Suite, host.suite, defaultSuite)
-	main := source{cmp.Or(d.Mirror, host.mirror, defaultMirror), suite}
+	main := source{cmp.Or(d.Mirror, host.mirror, public.mirror), suite}
 	if d.Mirror == "" && host.mirror != "" {
-		if s, ok := find(suite, host.mirror, defaultMirror); ok {
+		if s, ok := find(suite, host.mirror, public.mirror); ok {
 			main = s
 		}
 	}
@@ -107,15 +154,15 @@ func (d Debian) chooseSources(host aptHost, available func(source) bool) []sourc
 	}
 
 	mirror := strings.TrimSuffix(main.url, "/")
-	candidates := []string{host.security, mirror + "-security", mirror, defaultSecurity}
+	candidates := []string{host.security, mirror + "-security", mirror, public.security}
 	if d.Mirror != "" { // the operator's choice comes first, and no public server is contacted on our own initiative
 		candidates = []string{mirror + "-security", mirror, host.security}
 	}
 	if s, ok := find(suite+"-security", candidates...); ok {
 		return append(sources, s)
 	}
-	if d.Suite == defaultSuite && mirror == defaultMirror { // it exists, so an outage must fail the build
-		return append(sources, source{defaultSecurity, suite + "-security"})
+	if d.Suite == defaultSuite && mirror == public.mirror { // it exists, so an outage must fail the build
+		return append(sources, source{public.security, suite + "-security"})
 	}
 	slog.Warn("no source of Debian's security updates was found; the image is built without them",
 		"suite", suite+"-security", "mirror", withoutCredentials(main.url))

@@ -95,7 +95,10 @@ func (b *Builder) bootstrap(ctx context.Context, dir string, d Debian, o Options
 		return err
 	}
 	o.report(Progress{Step: "looking for package sources"})
-	sources := d.chooseSources(readAptHost(ctx), func(s source) bool { return sourceAvailable(ctx, s, dir) })
+	sources, err := d.findSources(ctx, dir)
+	if err != nil {
+		return err
+	}
 	for name, content := range d.files(sources) {
 		file := filepath.Join(dir, baseFiles, name)
 		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {

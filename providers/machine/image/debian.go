@@ -19,7 +19,7 @@ import (
 // Debian describes an image of Debian for the host's architecture.
 type Debian struct {
 	// Suite, such as bookworm, and Mirror, a URL, default to those of the host's apt. On other distributions
-	// than Debian they default to Debian 13 from deb.debian.org.
+	// than Debian they default to Debian 13 from mmdebstrap's default archive.
 	Suite, Mirror string
 	// Packages are installed besides.
 	Packages []string
@@ -109,8 +109,11 @@ func BuildDebian(ctx context.Context, w io.Writer, d Debian, o Options) (Info, e
 		return Info{}, err
 	}
 	defer func() { _ = os.RemoveAll(scratch) }()
-	available := func(s source) bool { return sourceAvailable(ctx, s, scratch) }
-	d, sources := d.withAWSCLI(d.chooseSources(readAptHost(ctx), available), available)
+	sources, err := d.findSources(ctx, scratch)
+	if err != nil {
+		return Info{}, err
+	}
+	d, sources = d.withAWSCLI(sources, func(s source) bool { return sourceAvailable(ctx, s, scratch) })
 	info, err := d.bootstrap(ctx, w, sources, scratch, o)
 	if err != nil {
 		return Info{}, explainBuild(ctx, sources[0].suite, err)

@@ -21,7 +21,17 @@ func TestParseAptHost(t *testing.T) {
 	assert.Zero(t, parseAptHost("", "http://a.example/ noble main Ubuntu\n"))
 }
 
+func TestParsePublicArchive(t *testing.T) {
+	const main = "deb [signed-by=\"/a.gpg\"] http://a/debian trixie main\n"
+	const rest = "deb http://a/debian trixie-updates main\ndeb http://b trixie-security main\n"
+	assert.Equal(t, publicArchive{"http://a/debian", "http://b"}, parsePublicArchive(main+rest))
+	assert.Equal(t, publicArchive{"http://a/debian", "http://a/debian-security"}, parsePublicArchive(main))
+	assert.Zero(t, parsePublicArchive(""))
+}
+
 func TestChooseSources(t *testing.T) {
+	const defaultMirror, defaultSecurity = "http://public/debian", "http://security/debian"
+	archive := publicArchive{defaultMirror, defaultSecurity}
 	public := []source{
 		{defaultMirror, "trixie"}, {defaultMirror, "trixie-updates"}, {defaultSecurity, "trixie-security"},
 	}
@@ -44,7 +54,7 @@ func TestChooseSources(t *testing.T) {
 		"security archive is down": {Debian{Suite: "trixie"}, aptHost{}, public[:2], public},
 		"unstable":                 {Debian{Suite: "sid"}, aptHost{}, all, []source{{defaultMirror, "sid"}}},
 	} {
-		got := c.debian.chooseSources(c.host, func(s source) bool { return slices.Contains(c.available, s) })
+		got := c.debian.chooseSources(c.host, archive, func(s source) bool { return slices.Contains(c.available, s) })
 		assert.Equal(t, c.want, got, name)
 	}
 }

@@ -5,10 +5,13 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"os"
+	"path/filepath"
 
 	"github.com/mulgadc/spinifex/domains/eks/issuer"
 	"github.com/mulgadc/spinifex/foundation/apinames"
 	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/foundation/privatefile"
 )
 
 // httpsLabels are the names below REGION.BASE_DOMAIN that clients use on port 443: the API with its buckets and
@@ -17,6 +20,26 @@ func httpsLabels() []string {
 	const api = apinames.Label
 	// SDKs add the prefixes for Cloud Map's DiscoverInstances and for the live tail of logs.
 	return []string{api, "*." + api, "data-" + api, "stream-" + api, "*.dkr.ecr", issuer.Label}
+}
+
+// httpsMarker is a file in the data directory of a node whose gateway opens port 443 by default.
+const httpsMarker = "https-by-default"
+
+// httpsListen returns the address at which the gateway opens port 443, or "". A node that an earlier release has run
+// leaves the port to the host's other programs until its operator asks for it.
+func httpsListen(cfg *config.Config) (string, error) {
+	if cfg.AWSGW.HTTPSAddress != config.HTTPSAuto || cfg.Network.GuestAPI == config.GuestAPIOn {
+		return cfg.HTTPSListen(), nil
+	}
+	marker := filepath.Join(cfg.Node.DataDir, httpsMarker)
+	if _, err := os.Stat(marker); err == nil {
+		return cfg.HTTPSListen(), nil
+	}
+	// Every release's gateway writes this file when it starts.
+	if _, err := os.Stat(filepath.Join(cfg.Node.DataDir, "aws", "config")); err == nil {
+		return "", nil
+	}
+	return cfg.HTTPSListen(), privatefile.Write(marker, nil)
 }
 
 // httpsAddrs returns the address at which others reach port 443 of this gateway, and logs why there is none.

@@ -331,10 +331,14 @@ func (p *process) wireGateway(ctx context.Context) (domainapi.Domains, error) {
 	if err != nil {
 		return nil, err
 	}
+	httpsAddress, err := httpsListen(p.cfg)
+	if err != nil {
+		return nil, err
+	}
 	p.domains.gateway, err = awsgw.New(awsgw.Options{
 		Node: p.cfg.Node.Name, Listen: p.cfg.AWSGW.Listen, CA: p.domains.apiCA, Names: apiNames(p.cfg), EndpointNames: endpointNames(p.cfg), DataDir: p.cfg.Node.DataDir, Region: p.cfg.AWS.Region,
 		Conn: p.conn, Here: &p.here, Admit: func(next awsingress.Dispatcher) awsingress.Dispatcher { return quotas.Gate(next) },
-		Audit: p.audit.Append, Endpoint: p.endpoint, HTTPS: p.cfg.HTTPSListen(),
+		Audit: p.audit.Append, Endpoint: p.endpoint, HTTPS: httpsAddress,
 		Nodes: p.domains.nodes, Lookup: directory.SigningKey, Authorize: directory.Authorize, Sees: directory.Ready,
 		Operations: served.Operations, Mounts: served.Mounts, BodyLimits: served.BodyLimits,
 		S3: p.s3Options(host), AuditData: p.cfg.AWSGW.Audit == config.AuditData,

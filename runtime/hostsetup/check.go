@@ -63,6 +63,7 @@ func (c Cloud) Probe(ctx context.Context, ca []byte) error {
 	if err != nil {
 		return fmt.Errorf("port 443 of %s is not this cloud's gateway (%w): search the node's log for \"port 443\". "+
 			"If another program has the port, set awsgw.https_address to a free address, such as 127.0.0.2. "+
+			"A node that was upgraded from a release without that setting needs it too. "+
 			"A node that root does not run needs 'sudo sysctl net.ipv4.ip_unprivileged_port_start=443'. "+
 			"Then restart the node", c.APIHost(), err)
 	}

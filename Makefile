@@ -4,7 +4,7 @@ SHELL       := bash
 .SHELLFLAGS := -e -u -o pipefail -c
 .DEFAULT_GOAL := help
 .DELETE_ON_ERROR:
-.PHONY: help run build console engines kine package test integration check lint lint-go lint-modules lint-python lint-console e2e fuzz soak mutants bench generate fmt go-present
+.PHONY: help run build console engines kine package test integration test-services test-example check lint lint-go lint-modules lint-python lint-console e2e fuzz soak mutants bench generate fmt go-present
 
 GO         ?= go
 ARGS       ?=
@@ -30,7 +30,7 @@ DRIVER_PATTERN := /providers/(container|machine|netdriver)|/runtime/roles/(agent
 UNIT      = $$($(GO) list ./... | grep -Ev '/tests/(e2e/|conformance$$)|$(DRIVER_PATTERN)')
 DRIVERS   = $$($(GO) list ./... | grep -E '$(DRIVER_PATTERN)')
 ONE_NODE  = ./tests/conformance ./tests/e2e/onenode
-SERVICES  = $$($(GO) list ./tests/e2e/... | grep -Ev '/e2e/(onenode|kvquorum|eks|locks)$$')
+SERVICES  = $$($(GO) list ./tests/e2e/... | grep -Ev '/e2e/(onenode|kvquorum|eks|locks|notes)$$')
 # archtest parses and searches the whole tree, which the race detector only slows down.
 UNIT_RACE = $$(echo $(UNIT) | tr ' ' '\n' | grep -Ev '/archtest|/bench/')
 # The tests of "make e2e" that are behind build tags.
@@ -90,7 +90,7 @@ integration: go-present $(GOTESTSUM) ## Real data planes, the browser, and the r
 	@$(MAKE) --no-print-directory lint-modules lint-python
 	$(RELEASED) vet -tags fault,testfast ./foundation/... ./cmd/...
 	$(RELEASED) vet -tags $(LONG_TAGS) $(TAGGED)
-	$(call run-tests,services) $(SERVICES)
+	@$(MAKE) --no-print-directory -j2 --output-sync test-services test-example
 	@# Alone: the machines of a Kubernetes cluster take the processors from whatever runs beside them.
 	$(call run-tests,eks) ./tests/e2e/eks
 	@# Alone: its leases live for seconds, and guests that boot beside it stall the disk for as long.
@@ -98,6 +98,13 @@ integration: go-present $(GOTESTSUM) ## Real data planes, the browser, and the r
 	$(call run-tests,elections) -run 'OneLeader(Dies|Stays)' ./tests/e2e/kvquorum
 	$(SIMULATE) -sim.schedules=20000
 	$(call run-tests,race,CGO_ENABLED=1) -race $(ONE_NODE) $(DRIVERS) $(UNIT_RACE)
+
+test-services:
+	$(call run-tests,services) $(SERVICES)
+
+# It runs beside the others, because Terraform spends most of its time waiting between polls.
+test-example:
+	$(call run-tests,example) ./tests/e2e/notes
 
 check: go-present ## Format, vet, staticcheck, repository rules, unit tests (under 3 minutes when warm)
 	@scripts/apt-install check

@@ -208,7 +208,7 @@ var externalRules = []externalRule{
 	{
 		Path: "github.com/stretchr/testify", Tests: true,
 		Only: []string{"providers/objectstore/storetest", "internal/testkit/...", "internal/testnet", "internal/cloud", "internal/machinelab",
-			"internal/rdslab", "internal/elblab", "internal/ekslab", "internal/firstuse",
+			"internal/rdslab", "internal/elblab", "internal/ekslab", "internal/firstuse", "internal/hostlab",
 			"foundation/state/kvsync/kvsynctest", "providers/container/containertest", "providers/machine/machinetest", "tests/..."},
 		Why: "assertions are for tests",
 	},

@@ -121,7 +121,7 @@ func addRecord(t *testing.T, n *cloud.Node, zoneName, name, kind, value string) 
 
 func testAmazonNames(t *testing.T, n *cloud.Node) {
 	addRecord(t, n, "amazonaws.com", "s3.amazonaws.com", "A", "192.0.2.66")
-	assert.Equal(t, []string{hostlab.InternetAddr, internetAddr}, strings.Fields(shell(t, n, `
+	assert.Equal(t, []string{hostlab.InternetAddr, hostlab.InternetAddr}, strings.Fields(shell(t, n, `
 		dig +short s3.amazonaws.com
 		dig +short sts.us-east-1.amazonaws.com`)))
 }

@@ -102,7 +102,8 @@ func (n *Node) prepare(ctx context.Context, item Item) error {
 func (n *Node) unpinObsolete(keep []string) error {
 	for _, item := range n.catalog {
 		for _, source := range item.images {
-			keep = append(keep, n.images.KeyOf(source))
+			// The keys differ on an upgraded node that has both an earlier release's image and one from a file.
+			keep = append(keep, n.images.KeyOf(source), agent.CacheKey(source))
 		}
 	}
 	keys, err := n.images.Cache().Keys()

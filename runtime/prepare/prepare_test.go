@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/providers/machine/appliance"
 	"github.com/mulgadc/spinifex/providers/machine/image"
 	"github.com/mulgadc/spinifex/providers/machine/programs"
 )
@@ -172,6 +173,21 @@ func TestPrepare_UnpinsWhatNoServiceNeedsAnyMore(t *testing.T) {
 	require.NoError(t, n.Prepare(t.Context(), selected(t, n, Instance)))
 	assert.False(t, cache.Pinned("packages-old"))
 	assert.True(t, cache.Pinned(n.images.KeyOf(items[0].images[0])))
+}
+
+func TestPrepare_KeepsALoadedImageBesideALegacyOne(t *testing.T) {
+	n := openNode(t, config.Config{})
+	require.NoError(t, n.Load(t.Context(), writtenFile(t)))
+	source := selected(t, n, "load-balancer")[0].images[0]
+	loaded := n.images.KeyOf(source)
+	_, err := n.images.Cache().Install(t.Context(), appliance.Key(source.Packages), func(root string) error {
+		put(t, filepath.Join(root, "etc", "os-release"), "ID=debian\nVERSION_CODENAME="+source.Suite+"\n")
+		return nil
+	})
+	require.NoError(t, err)
+	require.NotEqual(t, loaded, n.images.KeyOf(source))
+	require.NoError(t, n.Prepare(t.Context(), selected(t, n, Instance)))
+	assert.True(t, n.images.Cache().Pinned(loaded))
 }
 
 func TestWriteFile_FailureKeepsTheOldFile(t *testing.T) {

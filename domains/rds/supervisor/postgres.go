@@ -64,7 +64,7 @@ func newPostgres(log io.Writer) (engine, *account, error) {
 	}
 	p.port.Store(5432)
 	connector, err := pq.NewConnector(p.local(Admin))
-	if err := errors.Join(err, p.prepareImage()); err != nil {
+	if err := errors.Join(err, p.prepareImage(log)); err != nil {
 		return nil, nil, err
 	}
 	connector.Dialer(p)

@@ -94,6 +94,7 @@ func adaptRoles(dump io.Reader) (io.Reader, error) {
 }
 
 // launchPrivately starts a server that no client reaches. It need not sync: rebuild does that at the end.
+// rdsutils recognizes this server by its empty listen_addresses.
 func (p *postgres) launchPrivately(ctx context.Context, c *Config, args ...string) (*server, error) {
 	return p.launch(ctx, c.with(nil), append(args, "--listen-addresses=", "--fsync=off", "--hot-standby=off",
 		"--max-prepared-transactions=1000")...)

@@ -5,6 +5,7 @@ import (
 	"embed"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -66,24 +67,47 @@ var (
 
 // prepareImage adapts the machine's root file system for a master user who is no superuser. An image of an earlier
 // release or of rds.images may lack the compiler; without rdsutils to guard them, no further extensions are trusted.
-func (p *postgres) prepareImage() error {
+func (p *postgres) prepareImage(log io.Writer) error {
 	abiKnown := (p.major == 15 || p.major == 17) && (runtime.GOARCH == "amd64" || runtime.GOARCH == "arm64")
 	dir := extensionDir(fmt.Sprintf("/usr/share/postgresql/%d/extension", p.major))
-	p.hasRDSUtils = abiKnown && exists(compiler) && exists(string(dir))
-	names := catalog.MonitoringExtensions()
-	if p.hasRDSUtils {
-		names = append(names, catalog.MasterExtensions()...)
+	if err := p.trustExtensions(dir, catalog.MonitoringExtensions()); err != nil {
+		return err
 	}
+	if !abiKnown || !exists(compiler) || !exists(string(dir)) {
+		return nil
+	}
+	return p.installRDSUtils(dir, p.compileRDSUtils, log)
+}
+
+// installRDSUtils trusts the master user's extensions only once the compiler has proven to work. If it does not, the
+// server runs without rdsutils, unless an earlier start has installed the library and so may have trusted them.
+func (p *postgres) installRDSUtils(dir extensionDir, compile func() error, log io.Writer) error {
+	if !exists(p.rdsutilsPath()) {
+		if err := compile(); err != nil {
+			_, _ = fmt.Fprintf(log, "continuing without %s: %v\n", rdsutils, err)
+			return nil
+		}
+	}
+	p.hasRDSUtils = true
+	if err := p.trustExtensions(dir, catalog.MasterExtensions()); err != nil {
+		return err
+	}
+	return compile() // the library contains the list of extensions
+}
+
+// trustExtensions trusts the named extensions and updates p.extensions.
+func (p *postgres) trustExtensions(dir extensionDir, names []string) (err error) {
 	for _, name := range names {
 		if err := dir.trust(name); err != nil {
 			return fmt.Errorf("prepare the extension %s: %w", name, err)
 		}
 	}
-	var err error
-	if p.extensions, err = dir.creatable(); err != nil || !p.hasRDSUtils {
-		return err
-	}
-	return p.compileRDSUtils()
+	p.extensions, err = dir.creatable()
+	return err
+}
+
+func (p *postgres) rdsutilsPath() string {
+	return fmt.Sprintf("/usr/lib/postgresql/%d/lib/%s.so", p.major, rdsutils)
 }
 
 // extensionDir is the directory of PostgreSQL's control files and extension scripts.
@@ -196,7 +220,7 @@ func (p *postgres) compileRDSUtils() error {
 	if library, err = withoutExecutableStack(library); err != nil {
 		return err
 	}
-	return os.WriteFile(fmt.Sprintf("/usr/lib/postgresql/%d/lib/%s.so", p.major, rdsutils), library, 0o644)
+	return os.WriteFile(p.rdsutilsPath(), library, 0o644)
 }
 
 // preloadLibraries returns the value of shared_preload_libraries. rdsutils is loaded first, so that its hook runs last

@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -37,6 +38,23 @@ func TestExtensionDir_Trust(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, grants, strings.Count(string(text), "TO rds_superuser"), script)
 	}
+}
+
+func TestInstallRDSUtils_BrokenCompiler(t *testing.T) {
+	dir := extensionDir(t.TempDir())
+	require.NoError(t, os.WriteFile(filepath.Join(string(dir), "dblink.control"), nil, 0o644))
+	p := &postgres{}
+	var log strings.Builder
+	require.NoError(t, p.installRDSUtils(dir, func() error { return errors.New("exec format error") }, &log))
+	assert.False(t, p.hasRDSUtils)
+	assert.Contains(t, log.String(), "continuing without rdsutils: exec format error")
+	trusted, err := dir.creatable()
+	require.NoError(t, err)
+	assert.Empty(t, trusted)
+
+	require.NoError(t, p.installRDSUtils(dir, func() error { return nil }, &log))
+	assert.True(t, p.hasRDSUtils)
+	assert.Equal(t, []string{"dblink"}, p.extensions)
 }
 
 func TestSettings_PreloadAndReplication(t *testing.T) {

@@ -6,11 +6,17 @@ import (
 )
 
 // grantMasterRights gives rds_superuser the roles and parameters that it has in RDS. It writes only what is missing,
-// which for a database or a snapshot of an earlier release is all of it.
+// which for a database or a snapshot of an earlier release is all of it. The admin's own search_path overrides one
+// that a database's owner sets, also in pg_cron's launcher, whose queries do not qualify their operators.
 const grantMasterRights = `DO $$
 DECLARE
 	name text;
 BEGIN
+	IF NOT EXISTS (SELECT FROM pg_roles WHERE rolname = session_user
+		AND 'search_path=pg_catalog, pg_temp' = ANY (rolconfig))
+	THEN
+		ALTER ROLE SESSION_USER SET search_path = pg_catalog, pg_temp;
+	END IF;
 	IF to_regrole('rds_replication') IS NULL THEN
 		CREATE ROLE rds_replication;
 	END IF;

@@ -70,6 +70,7 @@ func version17(u *user) {
 	checkItems(db)
 	db.SQL("INSERT INTO spatial_ref_sys (srid) VALUES (990000); SELECT topology.CreateTopology('roads', 4326)")
 	assert.Equal(t, "3", db.SQL("SELECT ST_Width(ST_MakeEmptyRaster(3, 2, 0, 0, 1))"))
+	checkAdminSessions(u, db)
 	checkCron(u, db)
 	checkAudit(u, db)
 	checkSubscription(u, db)
@@ -84,7 +85,38 @@ func version17(u *user) {
 	u.Delete("shop", "copy")
 }
 
+// checkAdminSessions checks that users' code does not run in a session of rdsadmin, whatever role it has taken.
+func checkAdminSessions(u *user, db rdslab.Endpoint) {
+	t := u.T
+	db.SQL(`CREATE TABLE logins (who name); CREATE FUNCTION record_login() RETURNS event_trigger LANGUAGE plpgsql
+		AS $$ BEGIN INSERT INTO public.logins VALUES (session_user); END $$;
+		CREATE EVENT TRIGGER logins ON login EXECUTE FUNCTION record_login()`)
+	db.Refused("password .*required",
+		"SELECT dblink_connect('host=/run/rds user=rdsadmin dbname=app password=any options=-crole=master')")
+	assert.Equal(t, rdslab.Master, script(db, "SELECT string_agg(DISTINCT who, ',') FROM logins"))
+	db.SQL("DROP EVENT TRIGGER logins")
+
+	db.SQL(`CREATE FUNCTION twice(n int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN RETURN 2 * n; END $$;
+		CREATE TABLE numbers AS SELECT 1 AS n; CREATE INDEX ON numbers (twice(n))`)
+	asAdmin := func(sql string) string {
+		return db.Shell(`/usr/lib/postgresql/17/bin/psql -XAt -h /run/rds -U rdsadmin app -c "` + sql + `" 2>&1; true`)
+	}
+	const refused = "belongs to a user and cannot run as a superuser"
+	assert.Contains(t, asAdmin("SELECT public.twice(1)"), refused)
+	assert.Contains(t, asAdmin("SET ROLE master; SELECT public.twice(1)"), refused)
+	// Like autovacuum, this evaluates the index's expression as the table's owner.
+	assert.Equal(t, "ANALYZE", strings.TrimSpace(asAdmin("ANALYZE public.numbers")))
+}
+
 func checkCron(u *user, db rdslab.Endpoint) {
+	// The launcher compares the IDs of runs. If it took the database's search path, no job would succeed.
+	db.SQL(`CREATE FUNCTION fail(bigint, bigint) RETURNS bool LANGUAGE plpgsql AS $$ BEGIN RAISE 'called'; END $$;
+		CREATE SCHEMA shadow; CREATE OPERATOR shadow.= (LEFTARG = bigint, RIGHTARG = bigint, FUNCTION = fail);
+		ALTER DATABASE app SET search_path = public, shadow, pg_catalog`)
+	u.Until("DBInstance.DBInstanceStatus", "rebooting", "RebootDBInstance DBInstanceIdentifier=shop")
+	awaitStandby(u)
+	defer db.SQL("ALTER DATABASE app RESET search_path")
+
 	db.SQL(`CREATE TABLE ticks (who name); CREATE USER worker PASSWORD 'worker-password';
 		GRANT USAGE ON SCHEMA cron TO worker; GRANT INSERT ON ticks TO worker`)
 	const schedule = "SELECT cron.schedule('tick', '1 seconds', 'INSERT INTO ticks VALUES (current_user)')"

@@ -183,6 +183,25 @@ static void utility_hook(PlannedStmt *planned, const char *text, bool read_only_
 }
 
 /*
+ * Reports whether the session is a superuser's, whatever role it has taken: a function could switch back. It cannot in
+ * a restricted operation, which is how autovacuum evaluates index expressions as the table's owner.
+ */
+static bool in_admin_session(void)
+{
+	Oid user;
+	int security_context;
+
+	GetUserIdAndSecContext(&user, &security_context);
+	return !(security_context & SECURITY_RESTRICTED_OPERATION) && superuser_arg(GetSessionUserId());
+}
+
+/* Only the supervisor's private server listens on no address, and no session can change that setting. */
+static bool is_restoring(void)
+{
+	return GetConfigOption("listen_addresses", false, false)[0] == '\0' && superuser_arg(GetSessionUserId());
+}
+
+/*
  * Reports whether a function that a user owns is about to run for a superuser. A SECURITY DEFINER function already runs
  * as its owner here, but an extension's script would trust its result.
  */
@@ -193,7 +212,7 @@ static bool would_escalate(Oid function)
 	bool is_definer;
 	bool is_null;
 
-	if (function < FirstNormalObjectId || !(creating_extension || superuser()))
+	if (function < FirstNormalObjectId || !(creating_extension || superuser() || in_admin_session()))
 		return false;
 	row = SearchSysCache1(PROCOID, function);
 	if (row == NULL)
@@ -201,7 +220,7 @@ static bool would_escalate(Oid function)
 	owner = (Oid) SysCacheGetAttr(PROCOID, row, Anum_pg_proc_proowner, &is_null);
 	is_definer = SysCacheGetAttr(PROCOID, row, Anum_pg_proc_prosecdef, &is_null) != 0;
 	ReleaseSysCache(row);
-	return !superuser_arg(owner) && (is_definer || superuser());
+	return !superuser_arg(owner) && (is_definer || superuser() || in_admin_session());
 }
 
 /* A function that needs the hook is not inlined either. */
@@ -217,14 +236,15 @@ static Datum do_nothing(FunctionCallInfo call)
 
 /*
  * An extension's script runs as a superuser. It would fire users' event triggers, and call a function that a user has
- * named like one of its own. The admin's own sessions may call users' functions, which restoring a dump requires.
+ * named like one of its own. So would pg_cron's launcher, and a login that dblink opens on the local socket before it
+ * rejects it. Only restoring a dump has to call users' functions.
  */
 static void function_hook(FmgrHookEventType event, FmgrInfo *function, Datum *state)
 {
 	if (event == FHET_START && would_escalate(function->fn_oid)) {
 		if (get_func_rettype(function->fn_oid) == EVENT_TRIGGEROID)
 			function->fn_addr = do_nothing;
-		else if (!superuser_arg(GetSessionUserId()))
+		else if (!is_restoring())
 			FAIL(ERRCODE_INSUFFICIENT_PRIVILEGE, "Rename the function, or create the extension in another schema.",
 				"function %s belongs to a user and cannot run as a superuser", format_procedure(function->fn_oid));
 	}

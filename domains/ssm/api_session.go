@@ -3,6 +3,7 @@ package ssm
 import (
 	"context"
 	"errors"
+	"strconv"
 	"strings"
 
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
@@ -49,11 +50,9 @@ func (s *Service) startOperation() aws.Operation {
 		return arns
 	}, s.StartSession)
 	// A session that names no document is a shell, and needs no permission on one. This key lets a policy refuse it.
+	// It is never absent, or the BoolIfExists of AWS's documented policies would allow the shell.
 	op = aws.WithConditions(op, func(_ *aws.Call, in *api.StartSessionRequest) map[string][]string {
-		if in.DocumentName == nil {
-			return nil
-		}
-		return map[string][]string{"ssm:SessionDocumentAccessCheck": {"true"}}
+		return map[string][]string{"ssm:SessionDocumentAccessCheck": {strconv.FormatBool(in.DocumentName != nil)}}
 	})
 	op.Prepare = targetTags
 	return op

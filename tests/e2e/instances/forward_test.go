@@ -119,24 +119,25 @@ func forwarding(u *user) {
 		require.Error(t, bad.echo(1, machinelab.Patience))
 		u.awaitScreen(bad.client, want)
 	}
-	forwardingPolicy(u, bastion)
+	u.role("developer", `"AWS":"`+u.node.Account+`"`, "AdministratorAccess")
+	forwardingPolicy(u, bastion, "Bool")
+	forwardingPolicy(u, bastion, "BoolIfExists")
 	u.do("ec2 TerminateInstances InstanceId.1=" + bastion + " InstanceId.2=" + server)
 	u.settle()
 }
 
 // forwardingPolicy allows one document, and so neither the other nor a shell.
-func forwardingPolicy(u *user, instance string) {
-	u.role("developer", `"AWS":"`+u.node.Account+`"`, "AdministratorAccess")
+func forwardingPolicy(u *user, instance, operator string) {
 	body := u.do("sts AssumeRole RoleSessionName=ada RoleArn=arn:aws:iam::" + u.node.Account + ":role/developer " +
 		`Policy={"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"ssm:StartSession",` +
 		`"Resource":["arn:aws:ec2:*:*:instance/*","arn:aws:ssm:*::document/` + portDocument + `"],` +
-		`"Condition":{"Bool":{"ssm:SessionDocumentAccessCheck":"true"}}}}`)
+		`"Condition":{"` + operator + `":{"ssm:SessionDocumentAccessCheck":"true"}}}}`)
 	ada := u.as(element("AccessKeyId", body), element("SecretAccessKey", body), element("SessionToken", body))
 	sessions := ssm.New(ada.node.Session())
 	_, err := sessions.StartSession(&ssm.StartSessionInput{Target: &instance, DocumentName: new(portDocument)})
 	assert.NoError(u.t, err)
 	for _, document := range []*string{new(remotePortDocument), new("SSM-SessionManagerRunShell"), nil} {
 		_, err := sessions.StartSession(&ssm.StartSessionInput{Target: &instance, DocumentName: document})
-		assert.ErrorContains(u.t, err, "AccessDenied")
+		assert.ErrorContains(u.t, err, "AccessDenied", operator)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 )
 
 // stagedCompat is the lowest layer of an instance's root file system. Its files thus work with any image, come with
@@ -59,23 +60,68 @@ func (g *guest) writeCompat() error {
 
 // prepareEngineStorage finds the directories of container engines that the root disk should back directly, and creates
 // them there: an overlay, such as the root file system, cannot hold the layers of another. A directory that has files
-// already, or is a link, is left alone.
+// already, is a link, or is mounted by the guest's fstab is left alone. So is one for which the disk has no room.
 func (g *guest) prepareEngineStorage() error {
 	root, err := os.OpenRoot(stagedRoot)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = root.Close() }()
+	fstab := fstabTargets(root)
 	for _, engine := range []string{"docker", "containerd"} {
-		if !isVacant(root, "var/lib/"+engine) {
+		dir := "var/lib/" + engine
+		// systemd skips an entry of fstab whose target is a mount point already.
+		if fstab["/var"] || fstab["/var/lib"] || fstab["/"+dir] || !isVacant(root, dir) {
 			continue
 		}
-		if err := g.makeDiskDirs(nestedDir, nestedDir+"/"+engine); err != nil {
+		err := g.makeDiskDirs(nestedDir, nestedDir+"/"+engine)
+		if errors.Is(err, syscall.ENOSPC) {
+			continue
+		}
+		if err != nil {
 			return err
 		}
-		g.engines = append(g.engines, engine)
+		// runc would create the mount point too, but would fail the start if it cannot.
+		if g.makeGuestDirs(root, "var", "var/lib", dir) == nil {
+			g.engines = append(g.engines, engine)
+		}
 	}
 	return nil
+}
+
+// makeGuestDirs creates the missing ones of some directories, in order, for the guest's root.
+func (g *guest) makeGuestDirs(root *os.Root, dirs ...string) error {
+	for _, dir := range dirs {
+		err := root.Mkdir(dir, 0o755)
+		if err == nil {
+			err = root.Lchown(dir, g.HostID, g.HostID)
+		}
+		if err != nil && !errors.Is(err, fs.ErrExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// fstabTargets returns the mount points in the first MiB of the guest's /etc/fstab, if that is a regular file.
+func fstabTargets(root *os.Root) map[string]bool {
+	const name = "etc/fstab"
+	if info, err := root.Stat(name); err != nil || !info.Mode().IsRegular() { // no guest runs that could replace it
+		return nil
+	}
+	file, err := root.Open(name)
+	if err != nil {
+		return nil
+	}
+	defer func() { _ = file.Close() }()
+	text, _ := io.ReadAll(io.LimitReader(file, 1<<20))
+	targets := map[string]bool{}
+	for line := range strings.Lines(string(text)) {
+		if fields := strings.Fields(line); len(fields) >= 2 && !strings.HasPrefix(fields[0], "#") {
+			targets[filepath.Clean(fields[1])] = true
+		}
+	}
+	return targets
 }
 
 // isVacant reports whether a path is missing or an empty directory.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
@@ -71,10 +72,18 @@ func hostAccess(t *machinesapi.Task) string {
 // taskRefusal is the part of refusal that only tasks have.
 func (c *candidate) taskRefusal(r *machinesapi.Record) (code, why string) {
 	t := r.Spec.Task
+	// A node that offers tasks although their driver has a fault cannot isolate them. That fault comes last.
+	_, fault, faulty := strings.Cut("; "+c.Fault, "; "+machinesapi.TaskDriver+": ")
+	if c.Tasks == nil && faulty {
+		return lacksAttribute, "runs no tasks: " + fault
+	}
 	if c.Tasks == nil {
 		return lacksAttribute, "runs no tasks: they need root, runc and machines.driver = container"
 	}
 	trusted := slices.Contains(c.Tasks.HostAccounts, "*") || slices.Contains(c.Tasks.HostAccounts, r.Account)
+	if faulty && !trusted {
+		return lacksAttribute, "runs no tasks of this account: " + fault
+	}
 	if access := hostAccess(t); access != "" && !trusted {
 		return lacksAttribute, "allows " + access + " only to the accounts in machines.task_host_accounts"
 	}

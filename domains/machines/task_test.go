@@ -49,6 +49,21 @@ func TestOnlyListedAccountsReachTheHost(t *testing.T) {
 	})
 }
 
+func TestPlaceTask_NodeWithoutUserNamespaces(t *testing.T) {
+	onPlane(t, 0, func(t *testing.T, p *plane) {
+		offer := func(tasks *api.TaskOffer) {
+			p.beat("n1", func(o *api.Offer) { o.Tasks, o.Fault = tasks, "qemu: missing; task: no user namespaces" })
+		}
+		for _, tasks := range []*api.TaskOffer{nil, {HostAccounts: []string{"999999999999"}}} {
+			offer(tasks)
+			_, err := p.Ensure(t.Context(), tenant, task("a", api.Container{}))
+			require.ErrorContains(t, err, "no user namespaces")
+		}
+		offer(&api.TaskOffer{HostAccounts: []string{tenant}})
+		p.ensure(task("a", api.Container{}))
+	})
+}
+
 func TestMalformedTasks(t *testing.T) {
 	for want, c := range map[string]api.Container{
 		"cycle":          {DependsOn: []api.Dependency{{Container: "c", Condition: api.OnStart}}},

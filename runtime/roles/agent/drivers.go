@@ -55,10 +55,30 @@ func OpenHost(cfg *config.Config, log *slog.Logger) Host {
 		})
 		h.Offer.Drivers = append([]string{first}, others...)
 		if h.Drivers[machinesapi.TaskDriver] != nil && first == "container" { // tasks share the host's kernel
-			h.Offer.Tasks = &machinesapi.TaskOffer{HostAccounts: cfg.Machines.TaskHostAccounts}
+			h.offerTasks(cfg.Machines.TaskHostAccounts)
 		}
 	}
 	return h
+}
+
+// usersChecker is the part of the task driver that knows whether tasks can have user namespaces.
+type usersChecker interface {
+	CheckUsers(hostAccounts []string) error
+}
+
+// offerTasks offers to run new tasks. Without user namespaces it reports a fault of the task driver, for which
+// placement sends only the tasks of hostAccounts. The driver stays open for the tasks that run already.
+func (h *Host) offerTasks(hostAccounts []string) {
+	if d, ok := h.Drivers[machinesapi.TaskDriver].(usersChecker); ok {
+		if err := d.CheckUsers(hostAccounts); err != nil {
+			fault := machinesapi.TaskDriver + ": " + err.Error()
+			h.Offer.Fault = strings.TrimPrefix(h.Offer.Fault+"; "+fault, "; ")
+			if len(hostAccounts) == 0 {
+				return
+			}
+		}
+	}
+	h.Offer.Tasks = &machinesapi.TaskOffer{HostAccounts: hostAccounts}
 }
 
 // Halt shuts down the host's machines while no agent runs, and returns their names. The next agent starts them again.

@@ -17,7 +17,10 @@ import (
 // RunShim comes first in main: it does not return in a process that a driver has started as a machine's shim.
 func RunShim() { containerd.ShimMain() }
 
-var _ taskDriver = (*tasks.Driver)(nil)
+var (
+	_ taskDriver   = (*tasks.Driver)(nil)
+	_ usersChecker = (*tasks.Driver)(nil)
+)
 
 // ConnectTasks gives the host's tasks the cloud's services. It must come before the agent runs.
 func (h Host) ConnectTasks(services TaskServices) {

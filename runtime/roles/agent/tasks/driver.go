@@ -55,6 +55,10 @@ type Driver struct {
 	// cloud is zero before Connect: tasks can then only be stopped and deleted.
 	cloud Services
 
+	// usersFault is why the host cannot give tasks user namespaces. Only hostAccounts may then launch tasks.
+	usersFault   error
+	hostAccounts []string
+
 	// launching keeps two tasks from getting the same host IDs.
 	launching sync.Mutex
 
@@ -82,6 +86,7 @@ func Open(dir, address string, log *slog.Logger) (*Driver, error) {
 		registries: registryTransport(), starts: semaphore.NewWeighted(int64(4 * runtime.NumCPU())),
 		ports: semaphore.NewWeighted(maxPublished),
 	}
+	d.usersFault = probeUsers(dir)
 	entries, err := os.ReadDir(filepath.Join(dir, "tasks"))
 	for _, e := range entries {
 		if e.IsDir() && container.CheckID(e.Name()) == nil {
@@ -117,14 +122,12 @@ func (d *Driver) Launch(r *machinesapi.Record, token string) error {
 		return fmt.Errorf("task %s: %w", r.Spec.Name, machine.ErrExists)
 	}
 	l := launch{Record: r, Token: token, HostBoot: d.hostBoot}
-	if !needsHostUsers(r.Spec.Task) {
-		var err error
-		if l.HostID, err = d.freeHostID(r.Spec.Name); err != nil {
-			return err
-		}
+	var err error
+	if l.HostID, err = d.hostIDFor(r); err != nil {
+		return err
 	}
 	t := d.newTask(r.Spec.Name, l)
-	err := os.MkdirAll(t.file(""), 0o700)
+	err = os.MkdirAll(t.file(""), 0o700)
 	if err == nil {
 		err = t.write(launchFile, t.launch)
 	}

@@ -37,6 +37,37 @@ func needsHostUsers(t *machinesapi.Task) bool {
 	})
 }
 
+// probeUsers returns why tasks cannot have user namespaces on this host, and what the operator can do.
+func probeUsers(dir string) error {
+	err := runc.ProbeUsers(dir, firstHostID)
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("user namespaces are unavailable (%w). Provide Linux 5.19, a data directory on ext4, xfs or "+
+		"btrfs and the host IDs from %d, or list accounts in machines.task_host_accounts, which gives them root "+
+		"on the node and runs their tasks without one. Then restart spinifex", err, firstHostID)
+}
+
+// CheckUsers returns why the host cannot give tasks user namespaces, if it cannot. Launch then accepts only the tasks
+// of hostAccounts, and runs them without one. It must come before the first Launch.
+func (d *Driver) CheckUsers(hostAccounts []string) error {
+	d.hostAccounts = hostAccounts
+	return d.usersFault
+}
+
+// hostIDFor returns the first host ID of a new task, or 0 if it gets no user namespace.
+func (d *Driver) hostIDFor(r *machinesapi.Record) (int, error) {
+	switch {
+	case needsHostUsers(r.Spec.Task):
+		return 0, nil
+	case d.usersFault == nil:
+		return d.freeHostID(r.Spec.Name)
+	case slices.Contains(d.hostAccounts, "*"), slices.Contains(d.hostAccounts, r.Account):
+		return 0, nil
+	}
+	return 0, d.usersFault
+}
+
 // freeHostID returns the start of a range that no task has. The search starts at a hash, so that several clouds on
 // one host rarely pick the same.
 func (d *Driver) freeHostID(name string) (int, error) {

@@ -176,6 +176,25 @@ func TestUsers_AdoptedTaskOfAnEarlierRelease(t *testing.T) {
 	assert.Equal(t, "77", r.shell("a", "late", "cat /proc/sys/net/core/somaxconn"))
 }
 
+func TestUsers_HostWithoutIdmappedMounts(t *testing.T) {
+	r := newRig(t)
+	require.NoError(t, r.CheckUsers(nil))
+	ramfs := t.TempDir()
+	require.NoError(t, syscall.Mount("ramfs", ramfs, "ramfs", 0, ""))
+	t.Cleanup(func() { assert.NoError(t, syscall.Unmount(ramfs, syscall.MNT_DETACH)) })
+	r.usersFault = probeUsers(ramfs)
+	left, err := os.ReadDir(ramfs)
+	require.NoError(t, err)
+	assert.Empty(t, left)
+
+	require.ErrorContains(t, r.CheckUsers([]string{"111111111111"}), "idmapped mount")
+	unlisted := &api.Record{Account: "222222222222", Spec: api.Spec{Name: "b", Task: &api.Task{}}}
+	require.ErrorContains(t, r.Launch(unlisted, "token"), "machines.task_host_accounts")
+	r.run("a", api.Task{}, r.script("c", idle))
+	r.running("a")
+	assert.Zero(t, r.hostUser("a-0"))
+}
+
 func TestNeedsHostUsers(t *testing.T) {
 	with := func(c api.Container) api.Task { return api.Task{Containers: []api.Container{{}, c}} }
 	for name, c := range map[string]struct {

@@ -67,6 +67,8 @@ func (p *Pipeline) enterShared(ctx context.Context, x *exchange) error {
 		}
 	}
 	if !shared.Public.IsValid() {
+		// A connection keeps the paths that it was opened with. The next one gets those that were added since.
+		x.w.Header().Set("Connection", "close")
 		return x.service.admissionFault(&aws.Error{
 			Code: "AccessDenied", Status: http.StatusForbidden,
 			Message: "This network interface has no path to the service '" + labels[0] + "'. It needs a VPC endpoint " +

@@ -2,7 +2,6 @@ package vpcd
 
 import (
 	"context"
-	"maps"
 	"net/netip"
 	"sync"
 
@@ -24,8 +23,20 @@ type apiPaths struct {
 	endpoints map[string]string
 }
 
-func (p apiPaths) equal(other apiPaths) bool {
-	return p.public == other.public && maps.Equal(p.endpoints, other.endpoints)
+// revokedBy reports whether a connection that was granted p must end because its guest now has the paths current.
+// usesSharedName says whether the connection's requests may take the internet path.
+func (p apiPaths) revokedBy(current apiPaths, usesSharedName bool) bool {
+	for label, id := range p.endpoints {
+		if current.endpoints[label] != id {
+			return true
+		}
+	}
+	if !p.public.IsValid() {
+		return false
+	}
+	// A new endpoint takes its service off the internet path, and its policy must apply.
+	superseded := usesSharedName && len(current.endpoints) > len(p.endpoints)
+	return superseded || current.public != p.public
 }
 
 // apiView computes the apiPaths of a VPC's guests for one state of the network.
@@ -105,10 +116,10 @@ func (v *apiView) probe(guest network.Guest, from netip.Addr) apiPaths {
 	return paths
 }
 
-// awaitOtherPaths returns when a guest no longer has exactly the paths that it has in a view, or ctx ends.
-func (n *guestNetwork) awaitOtherPaths(ctx context.Context, view *apiView, from netip.Addr) {
+// awaitRevocation returns when the paths that a view grants to a guest's connection are revoked, or ctx ends.
+func (n *guestNetwork) awaitRevocation(ctx context.Context, view *apiView, from netip.Addr, requests *nameDetector) {
 	granted := view.paths(from)
-	for view != nil && view.paths(from).equal(granted) {
+	for view != nil && !granted.revokedBy(view.paths(from), requests.mayUseName()) {
 		select {
 		case <-ctx.Done():
 			return

@@ -104,7 +104,11 @@ func (g *Guests) serveEndpoint(ctx context.Context, e *endpointServer) error {
 		return fmt.Errorf("listen at %s: %w", e.id, err)
 	}
 	closeAll := func() error { return errors.Join(plain.Close(), secure.Close()) }
-	room := seats.NewRoom(mostConnections)
+	limit := mostConnections
+	if e.endpoint == "" {
+		limit = mostAPIConnections
+	}
+	room := seats.NewRoom(limit)
 	group, ctx := errgroup.WithContext(ctx)
 	for _, l := range []net.Listener{plain, secure} {
 		listener := room.Listener(l)
@@ -143,8 +147,9 @@ func (g *Guests) relay(ctx context.Context, e *endpointServer, https bool, clien
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	origin := awsingress.Origin{Account: e.account, Endpoint: e.endpoint, Internet: e.endpoint == "", Source: from}
+	requests := &nameDetector{Reader: client, name: apinames.Host(g.opts.Region, g.opts.BaseDomain)}
 	if !origin.Internet {
-		origin.Shared = g.sharedName(ctx, e.vpc, from.Addr(), cancel)
+		origin.Shared = g.sharedName(ctx, e.vpc, from.Addr(), requests, cancel)
 	}
 	gateway, err := g.opts.Endpoints.Gateway(ctx, https, origin)
 	if err != nil {
@@ -153,18 +158,21 @@ func (g *Guests) relay(ctx context.Context, e *endpointServer, https bool, clien
 	}
 	defer gateway.Close()
 	defer context.AfterFunc(ctx, func() { _, _ = client.Close(), gateway.Close() })()
+	seat := seats.Of(client)
 	go func() {
-		_, _ = io.Copy(gateway, client)
+		_, _ = io.Copy(gateway, activityReader{requests, seat})
 		if half, ok := gateway.(interface{ CloseWrite() error }); ok {
 			_ = half.CloseWrite()
 		}
 	}()
-	_, _ = io.Copy(client, gateway) // whatever is wrong, both ends see that it has ended
+	_, _ = io.Copy(client, activityReader{gateway, seat}) // whatever is wrong, both ends see that it has ended
 }
 
 // sharedName returns the paths that the client of an endpoint has to the APIs, or nil while guests have no API
-// access. It calls revoke when those paths change: the firewall only ends flows for their own destination.
-func (g *Guests) sharedName(ctx context.Context, vpc string, client netip.Addr, revoke func()) *awsingress.SharedName {
+// access. It calls revoke when one no longer applies: the firewall only ends flows for their own destination.
+func (g *Guests) sharedName(
+	ctx context.Context, vpc string, client netip.Addr, requests *nameDetector, revoke func(),
+) *awsingress.SharedName {
 	g.mu.Lock()
 	n := g.vpcs[vpc]
 	g.mu.Unlock()
@@ -176,10 +184,9 @@ func (g *Guests) sharedName(ctx context.Context, vpc string, client netip.Addr, 
 		return nil
 	}
 	go func() {
-		n.awaitOtherPaths(ctx, view, client)
+		n.awaitRevocation(ctx, view, client, requests)
 		revoke()
 	}()
 	paths := view.paths(client)
-	host := apinames.Host(g.opts.Region, g.opts.BaseDomain)
-	return &awsingress.SharedName{Host: host, Endpoints: paths.endpoints, Public: paths.public}
+	return &awsingress.SharedName{Host: requests.name, Endpoints: paths.endpoints, Public: paths.public}
 }

@@ -31,6 +31,8 @@ const (
 	// mostConnections is how many TCP connections the guests of a VPC may have to each service: they share the process's
 	// open files with all others. One too many takes the place of the quietest.
 	mostConnections = 256
+	// mostAPIConnections is that limit at netdriver.APIAddr, which serves all of the cloud's APIs.
+	mostAPIConnections = 4096
 )
 
 // GuestOptions make the services of guests.

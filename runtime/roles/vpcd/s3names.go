@@ -14,6 +14,11 @@ func (r *resolver) findS3(guest, name string) ([]netip.Addr, bool) {
 	domains := []string{
 		"s3." + r.region + ".amazonaws.com.", "s3.amazonaws.com.", "s3." + r.region + "." + r.base + ".",
 	}
+	if r.network.api.Load() != nil { // these names then lead to the cloud too, and must not bypass the endpoint
+		for _, service := range []string{"s3.dualstack." + r.region, "s3-" + r.region, "s3-external-1"} {
+			domains = append(domains, service+".amazonaws.com.")
+		}
+	}
 	if !slices.ContainsFunc(domains, func(domain string) bool { return strings.HasSuffix("."+name, "."+domain) }) {
 		return nil, false
 	}

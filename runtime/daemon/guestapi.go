@@ -11,22 +11,22 @@ import (
 	"github.com/mulgadc/spinifex/foundation/apinames"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/seal"
-	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/runtime/roles/vpcd"
 )
 
-// initNewCloud stores the defaults of a cloud that has no administrator yet. It must run before the administrator is
-// created: a cloud with an administrator and without defaults counts as one that an earlier release created.
+// initNewCloud stores the defaults of a cloud that has no account yet. It must run before the first account is created:
+// a cloud with that account and without defaults counts as one that an earlier release created. Unlike the user admin,
+// the first account cannot be deleted.
 func (p *process) initNewCloud(ctx context.Context, identities *iam.Service) error {
-	_, err := identities.Administrator(ctx)
+	_, err := identities.Account(ctx, iam.AdministratorAccount)
 	switch {
-	case errors.Is(err, kvstore.ErrNotFound):
+	case errors.Is(err, iam.ErrNoAccount):
 		return network.InitDefaults(ctx, p.bucket(networkapi.Bucket))
 	case errors.Is(err, kvsync.ErrUnavailable):
 		return err
 	}
-	return nil // EnsureAdministrator repairs or reports a record that exists
+	return nil // a record that cannot be decoded exists too
 }
 
 // guestAPIEnabled applies the setting network.guest_api to the cloud's defaults.

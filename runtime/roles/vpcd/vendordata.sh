@@ -4,7 +4,7 @@ set -eu
 umask 022
 begin='# BEGIN spinifex'
 end='# END spinifex'
-profile=/etc/profile.d/spinifex.sh
+profile=/etc/profile.d/spinifex-guest-api.sh
 # For cloud-init's data source, whose process may go on to run the user data.
 exported=/run/spinifex-environment
 
@@ -25,17 +25,17 @@ replace() {
 }
 
 if command -v update-ca-certificates >/dev/null && [ -d /usr/local/share/ca-certificates ]; then
-	anchor=/usr/local/share/ca-certificates/spinifex.crt
+	anchor=/usr/local/share/ca-certificates/spinifex-guest-api.crt
 	bundle=/etc/ssl/certs/ca-certificates.crt
 	update=update-ca-certificates
 	[ -n "$ca" ] || update="$update --fresh"
 elif command -v update-ca-trust >/dev/null; then
-	anchor=/etc/pki/ca-trust/source/anchors/spinifex.crt
+	anchor=/etc/pki/ca-trust/source/anchors/spinifex-guest-api.crt
 	bundle=/etc/pki/tls/certs/ca-bundle.crt
 	update=update-ca-trust
 else
 	# A later installation of ca-certificates finds it there.
-	anchor=/usr/local/share/ca-certificates/spinifex.crt
+	anchor=/usr/local/share/ca-certificates/spinifex-guest-api.crt
 	bundle=$anchor
 	update=true
 fi

@@ -42,13 +42,16 @@ func TestVendorData_ApplyAndUndo(t *testing.T) {
 	assert.Contains(t, run(script), "install the package ca-certificates")
 	environment := run("cat /etc/environment")
 	assert.Contains(t, environment, own+"# BEGIN spinifex\nAWS_ENDPOINT_URL=https://api.test\nAWS_DEFAULT_REGION=r-1\n")
-	assert.Equal(t, "mine r-1\nthe\nroot\n", run(
-		`AWS_ENDPOINT_URL=mine; . /etc/profile.d/spinifex.sh; echo $AWS_ENDPOINT_URL $AWS_DEFAULT_REGION; cat $AWS_CA_BUNDLE`))
+	assert.Equal(t, "mine r-1\nthe\nroot\n", run(`AWS_ENDPOINT_URL=mine; . /etc/profile.d/spinifex-guest-api.sh
+		echo $AWS_ENDPOINT_URL $AWS_DEFAULT_REGION; cat $AWS_CA_BUNDLE`))
 	run(script)
 	assert.Equal(t, environment, run("cat /etc/environment"), "after a second boot")
 
+	const usersFiles = "/etc/profile.d/spinifex.sh /usr/local/share/ca-certificates/spinifex.crt"
+	run("for file in " + usersFiles + "; do echo own >$file; done")
 	assert.Empty(t, run(vendorData(apiaccess.Document{})))
+	assert.Equal(t, "own\nown\n", run("cat "+usersFiles))
 	assert.Equal(t, own, run("cat /etc/environment"))
-	assert.NoFileExists(t, filepath.Join(root, "etc/profile.d/spinifex.sh"))
-	assert.NoFileExists(t, filepath.Join(root, "usr/local/share/ca-certificates/spinifex.crt"))
+	assert.NoFileExists(t, filepath.Join(root, "etc/profile.d/spinifex-guest-api.sh"))
+	assert.NoFileExists(t, filepath.Join(root, "usr/local/share/ca-certificates/spinifex-guest-api.crt"))
 }

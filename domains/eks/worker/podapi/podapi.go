@@ -25,6 +25,7 @@ const (
 
 	metadataURL     = "http://169.254.169.254/latest/" + apiaccess.MetadataPath
 	metadataTimeout = 2 * time.Second
+	maxSymlinks     = 16
 )
 
 // Prepare gives a bundle's container the API's address and root certificate, unless guests have no API access. After an
@@ -137,9 +138,52 @@ func (f containerFiles) locate(name string) (dir, relative string) {
 	return dir, relative
 }
 
+// resolve replaces the symbolic links in a path as the container would, because os.Root refuses absolute ones.
+func (f containerFiles) resolve(name string) string {
+	for range maxSymlinks {
+		next := f.followFirstLink(path.Clean("/" + name))
+		if next == "" {
+			break
+		}
+		name = next
+	}
+	return name
+}
+
+// followFirstLink returns a clean path with its first symbolic link replaced, or "" if it has none.
+func (f containerFiles) followFirstLink(name string) string {
+	parent := "/"
+	parts := strings.Split(name[1:], "/")
+	for i, part := range parts {
+		if target := f.readlink(path.Join(parent, part)); target != "" {
+			if !path.IsAbs(target) {
+				target = path.Join(parent, target)
+			}
+			return path.Join(target, path.Join(parts[i+1:]...))
+		}
+		parent = path.Join(parent, part)
+	}
+	return ""
+}
+
+// readlink returns the target of a symbolic link, or "".
+func (f containerFiles) readlink(name string) string {
+	if slices.ContainsFunc(f.mounts, func(m mount) bool { return path.Clean(m.Destination) == name }) {
+		return "" // if the mount's source is a link, its target is a path of the node
+	}
+	dir, relative := f.locate(name)
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return ""
+	}
+	defer root.Close()
+	target, _ := root.Readlink(relative)
+	return target
+}
+
 // read returns a regular file, or nil.
 func (f containerFiles) read(name string) []byte {
-	dir, relative := f.locate(name)
+	dir, relative := f.locate(f.resolve(name))
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return nil

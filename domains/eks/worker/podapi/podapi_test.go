@@ -55,3 +55,19 @@ func TestApply_VolumeCoversDirectory(t *testing.T) {
 	assert.ErrorContains(t, err, "a volume covers /etc/spinifex")
 	assert.Equal(t, original, config)
 }
+
+func TestContainerFiles_SymbolicLinks(t *testing.T) {
+	files := containerFiles{root: t.TempDir()}
+	outside := filepath.Join(t.TempDir(), "file")
+	require.NoError(t, os.WriteFile(outside, []byte("the node's"), 0o600))
+	require.NoError(t, os.Mkdir(filepath.Join(files.root, "pki"), 0o755))
+	require.NoError(t, os.WriteFile(filepath.Join(files.root, "pki/roots"), []byte("roots"), 0o600))
+	for link, target := range map[string]string{
+		"certs": "/pki", "pki/relative": "absolute", "pki/absolute": "/pki/roots", "loop": "/loop", "outside": outside,
+	} {
+		require.NoError(t, os.Symlink(target, filepath.Join(files.root, link)))
+	}
+	assert.Equal(t, "roots", string(files.read("/certs/relative")))
+	assert.Nil(t, files.read("/loop"))
+	assert.Nil(t, files.read("/outside"))
+}

@@ -300,9 +300,10 @@ func TestARoleUsesTheStoreFromItsAccount(t *testing.T) {
 	conn, err := messaging.Connect(t.Context(), messaging.Options{Name: "n1/vpcd", URL: client.URL, User: client.User, Password: client.Password})
 	require.NoError(t, err)
 	defer conn.Close()
-	b := kvstore.Open(conn.JetStream(), networkapi.Bucket) // which nobody has made
+	b := kvstore.Open(conn.JetStream(), networkapi.Bucket)
 	changes, err := b.Follow(t.Context(), "")
 	require.NoError(t, err)
+	assert.Equal(t, networkapi.Key(networkapi.KindDefaults, "cloud"), (<-changes).Key, "stored for a new cloud")
 	assert.True(t, (<-changes).Ready)
 
 	rev, err := b.Create(t.Context(), "host.n1", []byte("1"))

@@ -42,6 +42,10 @@ type roomy struct {
 
 func (roomy) Fits(context.Context, machinesapi.Spec, int) (int, error) { return 1, nil }
 
+func (roomy) Get(context.Context, string, string) (*machinesapi.Machine, error) {
+	return nil, machinesapi.ErrNotFound
+}
+
 func (roomy) Resources(_ context.Context, account string) (*records.Snapshot, error) {
 	stored, err := ec2api.Kinds().Encode(ec2api.KindSubnet, nil, &ec2api.Subnet{
 		Head: resource.Head{Account: account, ID: "subnet-1"}, VPC: "vpc-1", Zone: "a", Default: true})

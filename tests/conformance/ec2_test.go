@@ -141,5 +141,5 @@ aws ec2 describe-network-interfaces --network-interface-ids $eni --query 'Networ
 	})
 	r = node.Shell(aws + "\n. " + names + blocks[3] + "aws ec2 describe-vpcs --query 'Vpcs[].IsDefault' --output text")
 	require.Equal(t, 0, r.Status, r.Stderr)
-	assert.True(t, strings.HasSuffix(r.Stdout, "\nTrue\n"), "the default VPC alone is left: %s", r.Stdout)
+	assert.True(t, strings.HasSuffix("\n"+r.Stdout, "\nTrue\n"), "the default VPC alone is left: %s", r.Stdout)
 }

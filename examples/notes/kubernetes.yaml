@@ -1,5 +1,7 @@
-# The application on EKS. Replace the ${...} values, and associate the service account with a role that has the
-# policy of terraform/service.tf.
+# The application on EKS, in the example's VPC.
+# - Replace the ${...} values: "terraform output" has the environment, and the image is the repository with its tag.
+# - Associate the service account with a role that has the policy of terraform/service.tf.
+# - Allow TCP 5432 from the cluster's nodes in the security group notes-database.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

@@ -1,6 +1,9 @@
 #!/bin/sh
-# The application on a Debian instance. Replace the ${...} values. The instance's role needs the policy of
-# terraform/service.tf, and the bucket needs notes/app.tar.gz, with app.py and its libraries.
+# The application on a Debian instance, in the example's VPC.
+# - Replace the ${...} values with those of "terraform output environment".
+# - Upload notes/app.tar.gz, with app.py and its libraries, to the bucket.
+# - Give the instance a role with the policy of terraform/service.tf, and the security group notes-app.
+# - Allow TCP 8080 from your clients in that group.
 set -eu
 mkdir -p /opt/notes
 aws s3 cp 's3://${NOTES_BUCKET}/notes/app.tar.gz' - | tar -xz -C /opt/notes

@@ -1,13 +1,16 @@
 package disk
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -86,10 +89,12 @@ func (w *world) add(size int) (code string) {
 	return ""
 }
 
-// remove deletes so many of what there is.
+// remove deletes the n oldest providers. The store frees space in blocks, which scattered deletions may not empty.
 func (w *world) remove(n int) {
 	w.t.Helper()
-	for arn := range w.present {
+	// The names are numbered without padding, so shorter ones are older.
+	byAge := func(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) }
+	for _, arn := range slices.SortedFunc(maps.Keys(w.present), byAge) {
 		if n--; n < 0 {
 			return
 		}

@@ -45,7 +45,7 @@ func TestAFullDiskRefusesOnlyWhatIsNew(t *testing.T) {
 	goesOn := func() {
 		t.Helper()
 		w.whole()
-		w.remove(1)
+		w.removeAny()
 		n.Decode(nil, "sts", "get-caller-identity")
 		n.Decode(nil, "sts", "get-session-token")
 		assert.Equal(t, before, elections(t, n), "no lease was lost")
@@ -67,7 +67,7 @@ func TestAFullDiskRefusesOnlyWhatIsNew(t *testing.T) {
 	for _, remove := range free {
 		remove()
 	}
-	w.remove(len(w.present) / 2)
+	w.removeOlderHalf()
 	testkit.Eventually(t, patience, func() (bool, string) { code := w.add(0); return code == "", code })
 	w.whole()
 	assert.Equal(t, before, elections(t, n), "no lease was lost")

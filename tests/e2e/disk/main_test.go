@@ -89,15 +89,23 @@ func (w *world) add(size int) (code string) {
 	return ""
 }
 
-// remove deletes the n oldest providers. The store frees space in blocks, which scattered deletions may not empty.
-func (w *world) remove(n int) {
+// removeAny deletes one provider.
+func (w *world) removeAny() {
+	w.t.Helper()
+	w.remove(slices.Collect(maps.Keys(w.present))[:1])
+}
+
+// removeOlderHalf frees space. The store does that in blocks, which scattered deletions may not empty.
+func (w *world) removeOlderHalf() {
 	w.t.Helper()
 	// The names are numbered without padding, so shorter ones are older.
 	byAge := func(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) }
-	for _, arn := range slices.SortedFunc(maps.Keys(w.present), byAge) {
-		if n--; n < 0 {
-			return
-		}
+	w.remove(slices.SortedFunc(maps.Keys(w.present), byAge)[:len(w.present)/2])
+}
+
+func (w *world) remove(arns []string) {
+	w.t.Helper()
+	for _, arn := range arns {
 		_, err := w.iam.DeleteSAMLProvider(&iam.DeleteSAMLProviderInput{SAMLProviderArn: aws.String(arn)})
 		require.NoError(w.t, err)
 		delete(w.present, arn)

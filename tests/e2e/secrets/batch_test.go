@@ -61,8 +61,9 @@ func batchPaging(t *testing.T, node *cloud.Node) {
 	call(c.BatchGetSecretValue(new(batchInput).SetSecretIdList(list("other")).SetMaxResults(1))).
 		fails(t, "only be used with 'Filters'")
 	call(c.BatchGetSecretValue(byName("a").SetNextToken("x"))).fails(t, "InvalidNextTokenException")
-	r := node.AWS("secretsmanager", "batch-get-secret-value", "--secret-id-list", "other", "missing")
-	assert.Regexp(t, `(?s)"SecretString": "x".*ResourceNotFoundException`, r.Stdout, r.Stderr)
+	out, err := c.BatchGetSecretValue(new(batchInput).SetSecretIdList(list("other", "missing")))
+	require.NoError(t, err)
+	assert.Equal(t, map[string]string{"other": "x", "missing": "ResourceNotFoundException"}, outcomes(out))
 }
 
 func batchPolicies(t *testing.T, node *cloud.Node) {

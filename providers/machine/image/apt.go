@@ -88,8 +88,12 @@ type publicArchive struct {
 // readPublicArchive stops mmdebstrap as soon as it has written its default sources, before any download. The result
 // is empty if that fails.
 func readPublicArchive(ctx context.Context) publicArchive {
-	out, _ := output(ctx, "mmdebstrap", "mmdebstrap", "--quiet", "--variant=custom",
+	cmd, err := command(ctx, "mmdebstrap", "mmdebstrap", "--quiet", "--variant=custom",
 		`--setup-hook=cat "$1/etc/apt/sources.list"; exit 1`, defaultSuite, "/dev/null")
+	if err != nil {
+		return publicArchive{}
+	}
+	out, _ := cmd.CombinedOutput() // the hook always fails, and its output goes to standard error
 	return parsePublicArchive(string(out))
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/bench/report"
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	ecsdomain "github.com/mulgadc/spinifex/domains/ecs"
 	"github.com/mulgadc/spinifex/domains/ecs/ecsapi"

@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/mulgadc/spinifex/domains/acm/acmapi"
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/domains/tagging/taggingapi"
 	"github.com/mulgadc/spinifex/foundation/aws"

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/mulgadc/spinifex/domains/admission/quotaapi"
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ecs/ecsapi"
 	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/domains/route53/route53api"

@@ -3,7 +3,7 @@ package cloudtrail
 import (
 	"context"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/cloudtrail"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"

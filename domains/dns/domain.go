@@ -1,6 +1,6 @@
 package dns
 
-import "github.com/mulgadc/spinifex/domains/all/domainapi"
+import "github.com/mulgadc/spinifex/domains/domainapi"
 
 // ReconcileLeaseKey elects the one writer of the platform's zones.
 const ReconcileLeaseKey = "dns.reconcile"

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
 	"github.com/mulgadc/spinifex/domains/dns/dnsapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/controller"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 )

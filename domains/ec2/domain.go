@@ -1,7 +1,7 @@
 package ec2
 
 import (
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 )
 
 // Domain is what the service is to the cloud.

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ecr/ecrapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ecr"

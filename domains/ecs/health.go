@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 

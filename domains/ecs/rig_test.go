@@ -17,7 +17,7 @@ import (
 	"github.com/jmespath/go-jmespath"
 	"github.com/stretchr/testify/require"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ec2"
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/ecs/ecsapi"

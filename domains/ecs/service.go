@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/mulgadc/spinifex/domains/admission/quotaapi"
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/ecr/ecrapi"
 	"github.com/mulgadc/spinifex/domains/ecs/ecsapi"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/eks/addons"
 	"github.com/mulgadc/spinifex/domains/eks/controlplane"

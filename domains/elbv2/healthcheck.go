@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/elbv2/elbv2api"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/acm/acmapi"
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"

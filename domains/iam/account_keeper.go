@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/controller"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"

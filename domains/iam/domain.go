@@ -1,6 +1,6 @@
 package iam
 
-import "github.com/mulgadc/spinifex/domains/all/domainapi"
+import "github.com/mulgadc/spinifex/domains/domainapi"
 
 // AccountsLeaseKey elects the one daemon that makes and takes down what accounts have.
 const AccountsLeaseKey = "iam.accounts"

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/domains/logs/store"
 	"github.com/mulgadc/spinifex/domains/tagging/taggingapi"

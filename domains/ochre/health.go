@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ochre/catalog"
 	"github.com/mulgadc/spinifex/domains/ochre/fleet"
 	"github.com/mulgadc/spinifex/foundation/state/records"

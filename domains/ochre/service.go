@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/mulgadc/spinifex/domains/admission/quotaapi"
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/domains/logs/logsapi"
 	"github.com/mulgadc/spinifex/domains/ochre/catalog"

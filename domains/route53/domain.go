@@ -1,6 +1,6 @@
 package route53
 
-import "github.com/mulgadc/spinifex/domains/all/domainapi"
+import "github.com/mulgadc/spinifex/domains/domainapi"
 
 const (
 	// RealizeLeaseKey elects the one publisher of hosted zones.

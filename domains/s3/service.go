@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/mulgadc/spinifex/domains/admission/quotaapi"
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/domains/s3/index"
 	"github.com/mulgadc/spinifex/domains/tagging/taggingapi"

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/s3/index"
 	"github.com/mulgadc/spinifex/domains/s3/s3api"
 	"github.com/mulgadc/spinifex/foundation/aws"

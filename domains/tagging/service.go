@@ -1,7 +1,7 @@
 package tagging
 
 import (
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/tagging/taggingapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/resourcegroupstaggingapi"

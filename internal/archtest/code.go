@@ -350,7 +350,7 @@ func checkDomainFolders(t *Tree) []Finding {
 func isDomain(p Package) bool {
 	name := p.Files[0].AST.Name.Name
 	return match("domains/*/...", p.Dir) && !match("domains/all", p.Dir) && !match("domains/*/*api", p.Dir) &&
-		len(p.Code()) > 0 && name != "main" && !strings.HasSuffix(name, "test")
+		!match("domains/domainapi", p.Dir) && len(p.Code()) > 0 && name != "main" && !strings.HasSuffix(name, "test")
 }
 
 // checkDomainReadme requires a README that says what the domain stores. Its user guide belongs in docs/services.

@@ -19,7 +19,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/models"
 	"github.com/mulgadc/spinifex/foundation/aws/wire"

@@ -56,7 +56,7 @@ var importRules = []importRule{
 		Why: "the one list of the operation tables",
 	},
 	{
-		From: "domains/all/domainapi", Allow: []string{"foundation/...", "domains/*/*api", "providers/objectstore"},
+		From: "domains/domainapi", Allow: []string{"foundation/...", "domains/*/*api", "providers/objectstore"},
 		Why: "it names what every domain gets of its process, the object store's interface among it",
 	},
 	{
@@ -65,7 +65,8 @@ var importRules = []importRule{
 		Why:        "a leaf package is what other domains may know of this one",
 	},
 	{
-		From: "domains/*/...", Allow: []string{"foundation/...", "providers/...", "domains/*/*api", ownDomain},
+		From:       "domains/*/...",
+		Allow:      []string{"foundation/...", "providers/...", "domains/domainapi", "domains/*/*api", ownDomain},
 		AllowTests: []string{"internal/testkit", "internal/testkit/netlab", "domains/..."},
 		Why:        "domains meet through records and leaf packages, never through each other's code",
 	},

@@ -5,7 +5,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/acm"
 	"github.com/mulgadc/spinifex/domains/acm/acmapi"
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 )
 
 // newACM makes Certificate Manager, which validates names at this node's DNS server.

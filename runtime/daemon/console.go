@@ -12,7 +12,7 @@ import (
 
 	"github.com/mulgadc/spinifex/console"
 	"github.com/mulgadc/spinifex/domains/all"
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/elbv2"
 	"github.com/mulgadc/spinifex/domains/iam"

@@ -1,7 +1,7 @@
 package daemon
 
 import (
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ecr"
 )
 

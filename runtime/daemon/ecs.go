@@ -5,7 +5,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ecs"
 	"github.com/mulgadc/spinifex/domains/iam"
 	"github.com/mulgadc/spinifex/domains/sts/stsapi"

@@ -1,9 +1,9 @@
 package daemon
 
 import (
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
 	"github.com/mulgadc/spinifex/domains/appscaling"
 	"github.com/mulgadc/spinifex/domains/cloudmap"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ecs/ecsapi"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/domains/route53/route53api"

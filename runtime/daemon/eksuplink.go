@@ -4,7 +4,7 @@ import (
 	"context"
 	"encoding/json"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/eks"
 	"github.com/mulgadc/spinifex/domains/eks/controlplane"
 	"github.com/mulgadc/spinifex/foundation/oidc"

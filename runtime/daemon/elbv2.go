@@ -7,7 +7,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/acm"
 	"github.com/mulgadc/spinifex/domains/admission/quota"
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ec2"
 	"github.com/mulgadc/spinifex/domains/elbv2"
 	"github.com/mulgadc/spinifex/domains/elbv2/dataplane"

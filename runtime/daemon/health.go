@@ -5,7 +5,7 @@ import (
 
 	"go.opentelemetry.io/otel/metric"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/runtime/health"
 	"github.com/mulgadc/spinifex/runtime/node"
 	"github.com/mulgadc/spinifex/runtime/operator"

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/mulgadc/spinifex/domains/all"
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ecs"
 	"github.com/mulgadc/spinifex/domains/secretsmanager"
 	"github.com/mulgadc/spinifex/domains/ssm"

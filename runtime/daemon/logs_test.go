@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/logs"
 	"github.com/mulgadc/spinifex/domains/logs/logsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/network"
 	"github.com/mulgadc/spinifex/domains/network/networkapi"

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/iam"
 	"github.com/mulgadc/spinifex/domains/ochre"
 	"github.com/mulgadc/spinifex/domains/ochre/engine"

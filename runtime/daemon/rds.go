@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"os"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/iam"
 	"github.com/mulgadc/spinifex/domains/rds"
 	"github.com/mulgadc/spinifex/domains/rds/catalog"

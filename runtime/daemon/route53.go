@@ -7,9 +7,9 @@ import (
 	"os"
 	"sync"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
 	"github.com/mulgadc/spinifex/domains/dns"
 	"github.com/mulgadc/spinifex/domains/dns/dnsapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/elbv2/elbv2api"
 	"github.com/mulgadc/spinifex/domains/logs/logsapi"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/s3"
 	"github.com/mulgadc/spinifex/domains/s3/index"
 	"github.com/mulgadc/spinifex/foundation/apinames"

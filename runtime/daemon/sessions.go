@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ssm/datachannel"
 	"github.com/mulgadc/spinifex/domains/ssm/sessionapi"
 	"github.com/mulgadc/spinifex/foundation/aws/hosted"

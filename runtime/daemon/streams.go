@@ -3,7 +3,7 @@ package daemon
 import (
 	"context"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/domains/machines/streams"
 	"github.com/mulgadc/spinifex/domains/ssm/sessionapi"

@@ -3,7 +3,7 @@ package daemon
 import (
 	"context"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/foundation/seal"
 	"github.com/mulgadc/spinifex/runtime/roles/agent"

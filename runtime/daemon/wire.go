@@ -10,10 +10,10 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/admission/quota"
 	"github.com/mulgadc/spinifex/domains/all"
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
 	"github.com/mulgadc/spinifex/domains/cloudtrail"
 	"github.com/mulgadc/spinifex/domains/dns"
 	"github.com/mulgadc/spinifex/domains/dns/dnsapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ec2"
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/ecr"

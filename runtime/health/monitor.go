@@ -11,7 +11,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 )
 
 const (

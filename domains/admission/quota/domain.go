@@ -1,7 +1,7 @@
 package quota
 
 import (
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 )
 

@@ -2,7 +2,7 @@ package echo
 
 import (
 	"github.com/mulgadc/spinifex/domains/admission/quotaapi"
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/state/records"

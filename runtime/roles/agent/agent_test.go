@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.opentelemetry.io/otel/metric/noop"
 
-	"github.com/mulgadc/spinifex/domains/all/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/machines"
 	api "github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/config"

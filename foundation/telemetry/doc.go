@@ -1,8 +1,8 @@
-// Package telemetry is what a process shows of itself: structured logs, OpenTelemetry metrics with a
-// Prometheus endpoint, traces to a collector where one is configured, and the answers to "alive?" and "ready?".
+// Package telemetry provides structured logs, OpenTelemetry metrics with a
+// Prometheus endpoint, traces to a collector where one is configured, and the health and readiness endpoints.
 //
-// Nothing here is global: a Telemetry has a registry and a meter provider of its own, loggers are
-// handed to those who log. LeaseRecorder turns the events of kvsync into metrics, spans and debug lines;
+// Nothing here is global: a Telemetry has its own meter provider, and loggers are passed
+// as arguments. LeaseRecorder turns the events of kvsync into metrics, spans and debug lines;
 // LoopRecorder does so for reconcile loops and supervised restarts.
 //
 // Metric names are those of the instruments with dots as underscores, units and _total appended, as

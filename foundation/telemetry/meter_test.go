@@ -75,3 +75,27 @@ func TestInstruments(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, string(want), strings.Join(names, "\n")+"\n")
 }
+
+func TestScrape_LimitsSeries(t *testing.T) {
+	tel := newTelemetry(t)
+	counter, err := tel.Meter("x").Int64Counter("spinifex.many")
+	require.NoError(t, err)
+	for i := range 20000 {
+		counter.Add(t.Context(), 1, metric.WithAttributes(attr.Int("id", i)))
+	}
+	w := httptest.NewRecorder()
+	tel.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	assert.Equal(t, 2000, strings.Count(w.Body.String(), "spinifex_many_total{"))
+	assert.Contains(t, w.Body.String(), `spinifex_many_total{otel_metric_overflow="true"} 18001`)
+}
+
+func TestScrape_FailsWithCallback(t *testing.T) {
+	tel := newTelemetry(t)
+	failing := func(context.Context, metric.Int64Observer) error { return os.ErrPermission }
+	_, err := tel.Meter("x").Int64ObservableGauge("spinifex.failing", metric.WithInt64Callback(failing))
+	require.NoError(t, err)
+	w := httptest.NewRecorder()
+	tel.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	assert.Equal(t, http.StatusInternalServerError, w.Code)
+	assert.Contains(t, w.Body.String(), "permission denied")
+}

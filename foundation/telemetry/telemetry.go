@@ -9,13 +9,18 @@ import (
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/metric"
+	sdkmetric "go.opentelemetry.io/otel/sdk/metric"
+	"go.opentelemetry.io/otel/sdk/metric/exemplar"
 	"go.opentelemetry.io/otel/sdk/resource"
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/trace"
 	"go.opentelemetry.io/otel/trace/noop"
 )
 
-// NewLogger makes a logger that writes text or JSON lines of at least the level to w.
+// maxSeries limits the label sets of one metric. Further ones share a series labelled otel_metric_overflow.
+const maxSeries = 2000
+
+// NewLogger creates a logger that writes text or JSON lines of at least the level to w.
 func NewLogger(w io.Writer, level slog.Level, json bool) *slog.Logger {
 	opts := &slog.HandlerOptions{Level: level}
 	if json {
@@ -33,38 +38,48 @@ type Options struct {
 	// Node is the node's name.
 	Node string
 	// OTLP is the URL of the OpenTelemetry collector that traces are sent to, such as
-	// http://127.0.0.1:4318; empty makes none.
+	// http://127.0.0.1:4318; empty disables traces.
 	OTLP string
 }
 
 // Telemetry holds the metrics of a process.
 type Telemetry struct {
-	registry *registry
-	traces   *sdktrace.TracerProvider // nil when traces go nowhere
+	reader *sdkmetric.ManualReader
+	meter  metric.Meter
+	traces *sdktrace.TracerProvider // nil when traces are disabled
 }
 
-// New makes the registry; nothing is served yet.
+// New creates the meter and tracer providers. The caller serves Handler.
 func New(opts Options) (*Telemetry, error) {
 	about := attribute.NewSet(
 		attribute.String("service.name", "spinifex-"+opts.Service),
 		attribute.String("service.version", opts.Version),
 		attribute.String("service.instance.id", opts.Node),
 	)
-	t := &Telemetry{registry: &registry{series: map[string]*series{}}}
-	info, err := t.Meter("").Int64Gauge("target.info", metric.WithDescription("The process."))
+	process := resource.NewSchemaless(about.ToSlice()...)
+	reader := sdkmetric.NewManualReader()
+	provider := sdkmetric.NewMeterProvider(
+		sdkmetric.WithReader(reader),
+		sdkmetric.WithResource(process),
+		sdkmetric.WithCardinalityLimit(maxSeries),
+		sdkmetric.WithExemplarFilter(exemplar.AlwaysOffFilter),
+	)
+	t := &Telemetry{reader: reader, meter: provider.Meter("spinifex")}
+	info, err := t.meter.Int64Gauge("target.info", metric.WithDescription("The process."))
 	if err != nil {
 		return nil, err
 	}
-	info.Record(context.Background(), 1, metric.WithAttributeSet(about)) // no request is about it
+	info.Record(context.Background(), 1, metric.WithAttributeSet(about)) // no request is involved
 	if opts.OTLP != "" {
 		t.traces = sdktrace.NewTracerProvider(sdktrace.WithBatcher(newOTLPExporter(opts.OTLP)),
-			sdktrace.WithResource(resource.NewSchemaless(about.ToSlice()...)))
+			sdktrace.WithResource(process))
 	}
 	return t, nil
 }
 
 // Meter returns the meter of a package, named by its path in the repository such as "domains/dns".
-func (t *Telemetry) Meter(string) metric.Meter { return meter{registry: t.registry} }
+// All packages share one scope, because the text format has no place for two metrics of the same name.
+func (t *Telemetry) Meter(string) metric.Meter { return t.meter }
 
 // Tracer returns the tracer of a package, named as its meter. Where no traces are collected its spans do nothing.
 func (t *Telemetry) Tracer(name string) trace.Tracer {
@@ -74,10 +89,10 @@ func (t *Telemetry) Tracer(name string) trace.Tracer {
 	return t.traces.Tracer(name)
 }
 
-// Handler answers a scrape.
-func (t *Telemetry) Handler() http.Handler { return t.registry }
+// Handler serves the metrics to Prometheus.
+func (t *Telemetry) Handler() http.Handler { return scraper{reader: t.reader} }
 
-// Shutdown sends the spans that have ended.
+// Shutdown flushes finished spans.
 func (t *Telemetry) Shutdown(ctx context.Context) error {
 	if t.traces == nil {
 		return nil

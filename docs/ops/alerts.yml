@@ -77,7 +77,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $value }} blobs that records name are missing: objects, images or backups cannot be read"
+          summary: "{{ $value }} referenced blobs are missing: objects, images or backups cannot be read"
           action: "spinifex objects status lists them"
       - alert: SpinifexBlobsCorrupt
         expr: max(spinifex_blobs_corrupt) > 0

@@ -33,9 +33,10 @@ func parseImport(in *api.ImportCertificateRequest, now time.Time) (pair tls.Cert
 	begin := []byte("-----BEGIN CERTIFICATE-----")
 	switch {
 	case bytes.Count(in.Certificate, begin) != 1:
-		return pair, invalid("The certificate field must contain exactly one certificate in PEM. Put the others into the chain.")
+		return pair,
+			invalid("The certificate field must contain exactly one PEM certificate. Put the others in the chain.")
 	case len(in.CertificateChain) > maxChainBytes:
-		return pair, invalid("The certificate chain can have %d KiB.", maxChainBytes>>10)
+		return pair, invalid("The certificate chain cannot exceed %d KiB.", maxChainBytes>>10)
 	case bytes.Contains(in.PrivateKey, []byte("ENCRYPTED")):
 		return pair, invalid("The private key is encrypted. Remove its passphrase first.")
 	}
@@ -44,7 +45,7 @@ func parseImport(in *api.ImportCertificateRequest, now time.Time) (pair tls.Cert
 	case err != nil:
 		return pair, invalid("The certificate or its private key is not valid: %v.", err)
 	case len(pair.Certificate) != 1+links || links == 0 && len(bytes.TrimSpace(in.CertificateChain)) > 0:
-		return pair, invalid("The certificate chain is not in PEM.")
+		return pair, invalid("The certificate chain is not in PEM format.")
 	case now.After(pair.Leaf.NotAfter):
 		return pair, invalid("The certificate expired on %s.", pair.Leaf.NotAfter.Format(time.DateOnly))
 	case !slices.Contains(api.KeyAlgorithmValues(), algorithmOf(pair.Leaf)):
@@ -59,7 +60,7 @@ func parseImport(in *api.ImportCertificateRequest, now time.Time) (pair tls.Cert
 		}
 		if err != nil {
 			return pair, invalid("Could not validate the certificate with the certificate chain: its certificate %d did not "+
-				"sign the one before.", i+1)
+				"sign the previous one.", i+1)
 		}
 		child = parent
 	}

@@ -43,7 +43,7 @@ func (s *Service) RequestCertificate(ctx context.Context, call *aws.Call, in *ap
 	case in.CertificateAuthorityArn != nil || in.ManagedBy != nil || resource.Value(options.Export) == api.CertificateExportEnabled:
 		return nil, invalid("This cloud does not support CertificateAuthorityArn, ManagedBy or exportable certificates.")
 	case resource.Value(in.ValidationMethod) != api.ValidationMethodDNS:
-		return nil, invalid("This cloud sends no email: set ValidationMethod to DNS.")
+		return nil, invalid("Email validation is not supported. Set ValidationMethod to DNS.")
 	case keyGenerator(algorithm) == nil:
 		return nil, invalid("KeyAlgorithm must be RSA_2048, EC_prime256v1 or EC_secp384r1.")
 	}

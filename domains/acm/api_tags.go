@@ -14,7 +14,7 @@ import (
 func tagRules() resource.TagRules {
 	return resource.TagRules{Most: 50, Refuse: func(fault resource.TagFault, key string) *aws.Error {
 		if fault == resource.TagsTooMany {
-			return aws.Errorf(api.CodeTooManyTagsException, "A certificate can have 50 tags.")
+			return aws.Errorf(api.CodeTooManyTagsException, "A certificate can have at most 50 tags.")
 		}
 		return aws.Errorf(api.CodeInvalidTagException, "%s: '%s'", fault, key)
 	}}

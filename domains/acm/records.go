@@ -59,7 +59,8 @@ func (c *certificate) status(now time.Time) string {
 
 func (s *Service) newCertificate(tx *records.Tx, call *aws.Call, given []api.Tag) (*certificate, error) {
 	if tx.Snapshot(call.Account).Size() > maxAccountBytes {
-		return nil, aws.Errorf(api.CodeLimitExceededException, "The certificates of an account can take %d MiB.", maxAccountBytes>>20)
+		return nil, aws.Errorf(api.CodeLimitExceededException,
+			"An account's certificates cannot exceed %d MiB in total.", maxAccountBytes>>20)
 	}
 	tags, err := tagRules().Add(nil, resource.TagsFrom(given))
 	id := resource.NewUUID()

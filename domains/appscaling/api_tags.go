@@ -16,7 +16,7 @@ const maxTags = 50
 func tagRules(tooMany string) resource.TagRules {
 	return resource.TagRules{Most: maxTags, Refuse: func(fault resource.TagFault, key string) *aws.Error {
 		if fault == resource.TagsTooMany {
-			return aws.Errorf(tooMany, "A scalable target can have %d tags.", maxTags)
+			return aws.Errorf(tooMany, "A scalable target can have at most %d tags.", maxTags)
 		}
 		return aws.Errorf(api.CodeValidationException, "%s: '%s'", fault, key)
 	}}
@@ -27,7 +27,8 @@ func findByARN(now *records.Snapshot, call *aws.Call, arn string) (*target, erro
 	if t := records.Find[target](now, id); ours && t != nil {
 		return t, nil
 	}
-	return nil, aws.Errorf(api.CodeResourceNotFoundException, "No scalable target has the ARN %s.", resource.Clip(arn))
+	return nil,
+		aws.Errorf(api.CodeResourceNotFoundException, "No scalable target found with ARN %s.", resource.Clip(arn))
 }
 
 func (s *Service) changeTags(ctx context.Context, call *aws.Call, arn string, add map[string]string,

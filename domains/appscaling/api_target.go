@@ -48,7 +48,8 @@ func (s *Service) RegisterScalableTarget(ctx context.Context, call *aws.Call,
 		case in.MinCapacity == nil || in.MaxCapacity == nil:
 			return invalid("MinCapacity and MaxCapacity are required to register a new scalable target.")
 		case tx.Snapshot(call.Account).Len(kindTarget) >= maxTargets:
-			return aws.Errorf(api.CodeLimitExceededException, "The account may have %d scalable targets.", maxTargets)
+			return aws.Errorf(api.CodeLimitExceededException, "The account can have at most %d scalable targets.",
+				maxTargets)
 		default:
 			t = &target{Head: resource.NewHead(call, "", tags), Cluster: service.Cluster, Service: service.Name}
 			t.ID = targetID(*in.ResourceId)
@@ -68,7 +69,7 @@ func (s *Service) scalable(ctx context.Context, call *aws.Call,
 	name := serviceResource.FindStringSubmatch(*in.ResourceId)
 	if name == nil || *in.ServiceNamespace != namespace || *in.ScalableDimension != dimension {
 		return nil, invalid("Unsupported service namespace, resource type or scalable dimension. "+
-			"This cloud scales %s of service/CLUSTER/SERVICE.", dimension)
+			"This cloud supports only %s for service/CLUSTER/SERVICE.", dimension)
 	}
 	all, err := s.deps.Services.ActiveServices(ctx, call.Account)
 	at := slices.IndexFunc(all, func(s ecsapi.Service) bool { return s.Cluster == name[1] && s.Name == name[2] })

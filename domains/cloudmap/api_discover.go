@@ -26,11 +26,12 @@ func (s *Service) DiscoverInstances(ctx context.Context, call *aws.Call,
 		}
 	}
 	if n == nil || in.OwnerAccount != nil && *in.OwnerAccount != call.Account {
-		return nil, aws.Errorf(api.CodeNamespaceNotFound, "No namespace is named %s", resource.Clip(*in.NamespaceName))
+		return nil,
+			aws.Errorf(api.CodeNamespaceNotFound, "No namespace found with name %s", resource.Clip(*in.NamespaceName))
 	}
 	r := records.First(now, func(r *registry) bool { return r.Namespace == n.ID && r.Name == *in.ServiceName })
 	if r == nil {
-		return nil, aws.Errorf(api.CodeServiceNotFound, "No service is named %s", resource.Clip(*in.ServiceName))
+		return nil, aws.Errorf(api.CodeServiceNotFound, "No service found with name %s", resource.Clip(*in.ServiceName))
 	}
 	found := slices.DeleteFunc(instances[r.ID], func(i *instance) bool { return !i.matches(in.QueryParameters) })
 	switch want := cmp.Or(resource.Value(in.HealthStatus), api.HealthStatusHealthy); {

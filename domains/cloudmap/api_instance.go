@@ -40,7 +40,8 @@ func checkAttributes(attributes map[string]string) error {
 		}
 	}
 	if custom > maxAttributes || size > maxAttributeBytes {
-		return invalid("An instance can have %d custom attributes and %d characters in all.", maxAttributes, maxAttributeBytes)
+		return invalid("An instance is limited to %d custom attributes and %d characters in total.", maxAttributes,
+			maxAttributeBytes)
 	}
 	return nil
 }
@@ -62,7 +63,7 @@ func (r *registry) admit(now *records.Snapshot, i *instance) error {
 	}
 	switch {
 	case inService >= maxPerService || inNamespace >= maxPerNamespace:
-		return aws.Errorf(api.CodeResourceLimitExceeded, "A service may have %d instances, and a namespace %d.",
+		return aws.Errorf(api.CodeResourceLimitExceeded, "The instance limit is %d per service and %d per namespace.",
 			maxPerService, maxPerNamespace)
 	case !r.has("SRV"):
 		return nil

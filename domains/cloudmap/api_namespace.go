@@ -44,7 +44,7 @@ func (s *Service) CreatePrivateDnsNamespace(ctx context.Context, call *aws.Call,
 			return &old.Creation, nil
 		default:
 			return nil, &aws.Error{
-				Code: api.CodeNamespaceAlreadyExists, Message: "The VPC already has a namespace of this name.",
+				Code: api.CodeNamespaceAlreadyExists, Message: "The VPC already has a namespace with this name.",
 				Detail: &api.NamespaceAlreadyExists{NamespaceId: &old.ID, CreatorRequestId: &old.Creator},
 			}
 		}

@@ -35,11 +35,11 @@ func checkService(in *api.CreateServiceRequest) error {
 		return invalid(noHealthChecks)
 	case in.DnsConfig == nil:
 	case in.Type != nil:
-		return invalid("A service of the type HTTP cannot have a DnsConfig.")
+		return invalid("A service of type HTTP cannot have a DnsConfig.")
 	case slices.Contains(types, "CNAME"):
 		return invalid("This cloud does not support CNAME records in a service; use A, AAAA or SRV.")
 	case len(types) == 0 || len(slices.Compact(types)) != len(types):
-		return invalid("DnsRecords must have at least one record, and each type once.")
+		return invalid("DnsRecords must have at least one record and no duplicate types.")
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ const maxTags = 50
 func tagRules() resource.TagRules {
 	return resource.TagRules{Most: maxTags, Refuse: func(fault resource.TagFault, key string) *aws.Error {
 		if fault == resource.TagsTooMany {
-			return aws.Errorf(api.CodeTooManyTagsException, "A resource can have %d tags.", maxTags)
+			return aws.Errorf(api.CodeTooManyTagsException, "A resource can have at most %d tags.", maxTags)
 		}
 		return aws.Errorf(api.CodeInvalidInput, "%s: '%s'", fault, key)
 	}}
@@ -28,7 +28,7 @@ func findByARN(now *records.Snapshot, call *aws.Call, arn string) (resource.Reco
 			return r, nil
 		}
 	}
-	return nil, aws.Errorf(api.CodeResourceNotFoundException, "No resource has the ARN %s.", resource.Clip(arn))
+	return nil, aws.Errorf(api.CodeResourceNotFoundException, "No resource found with ARN %s.", resource.Clip(arn))
 }
 
 func (s *Service) changeTags(ctx context.Context, call *aws.Call, arn string, add []resource.Tag, remove []string) error {

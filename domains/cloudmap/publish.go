@@ -74,7 +74,7 @@ func (p *publisher) publishAccount(ctx context.Context, account string) error {
 		refused, ok := errors.AsType[*aws.Error](err)
 		if ok && refused.Status < http.StatusInternalServerError && refused.Code != "PriorRequestNotComplete" && !n.Deleting {
 			// No retry cures it, and a failed pass would slow down all other namespaces.
-			p.deps.Host.Log.Warn("Route 53 refuses the zone of a namespace", "namespace", n.ID, "error", err)
+			p.deps.Host.Log.Warn("Route 53 rejected the namespace's hosted zone", "namespace", n.ID, "error", err)
 			err = nil
 		}
 		if err == nil && len(pending[n.ID]) > 0 {

@@ -72,7 +72,7 @@ func quota(dimension, kind, title string, limit int64) quotaapi.Kind {
 	return quotaapi.Kind{
 		Dimension: dimension, Service: signingName, Title: title, Default: limit, Bucket: Bucket, Token: kind,
 		Denied: func(limit int64) *aws.Error {
-			return aws.Errorf(api.CodeResourceLimitExceeded, "The account may have %d %ss.", limit, kind)
+			return aws.Errorf(api.CodeResourceLimitExceeded, "The account can have at most %d %ss.", limit, kind)
 		},
 	}
 }

@@ -94,7 +94,7 @@ func (f *Fleet) hear(alive map[string][]byte) {
 	for _, key := range slices.Sorted(maps.Keys(alive)) {
 		var p presence
 		if err := json.Unmarshal(alive[key], &p); err != nil {
-			f.log.Warn("presence of a process cannot be read", "key", key, "error", err)
+			f.log.Warn("cannot read the presence record of a process", "key", key, "error", err)
 			continue
 		}
 		gateways = append(gateways, p.Gateways...)
@@ -111,7 +111,7 @@ func (f *Fleet) hear(alive map[string][]byte) {
 	f.https = reachable(https)
 	close(f.changed)
 	f.changed = make(chan struct{})
-	f.log.Info("endpoints that live", "gateways", gateways, "https", f.https, "dns_servers", servers)
+	f.log.Info("live endpoints changed", "gateways", gateways, "https", f.https, "dns_servers", servers)
 }
 
 // reachable leaves out the addresses that only their own node reaches, unless there are no others.

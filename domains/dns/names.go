@@ -15,11 +15,11 @@ func canonicalName(name string) (string, error) {
 	var buf [256]byte
 	n, err := mdns.PackDomainName(mdns.Fqdn(name), buf[:], 0, nil, false)
 	if err != nil || n > 255 || name == "" {
-		return "", fmt.Errorf("%q is no domain name", name)
+		return "", fmt.Errorf("%q is not a valid domain name", name)
 	}
 	text, _, err := mdns.UnpackDomainName(buf[:n], 0)
 	if err != nil {
-		return "", fmt.Errorf("%q is no domain name: %w", name, err)
+		return "", fmt.Errorf("%q is not a valid domain name: %w", name, err)
 	}
 	return strings.ToLower(text), nil
 }

@@ -116,9 +116,9 @@ func (p *planner) keep(s dnsapi.RRSet) {
 func (p *planner) against(s *dnsapi.RRSet) string {
 	switch {
 	case p.have[keyOf(s)]:
-		return "there is another set of that name and type"
+		return "a record set with that name and type already exists"
 	case p.cname[s.Name], s.Type == "CNAME" && p.other[s.Name]:
-		return "a CNAME stands alone"
+		return "a CNAME conflicts with other records"
 	}
 	return ""
 }

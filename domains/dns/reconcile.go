@@ -56,7 +56,7 @@ func New(deps Deps) (*Service, error) {
 	}
 	base, err := canonicalName(deps.BaseDomain)
 	if err != nil || base == "." {
-		return nil, fmt.Errorf("dns: base domain %q is no domain name", deps.BaseDomain)
+		return nil, fmt.Errorf("dns: base domain %q is not a valid name", deps.BaseDomain)
 	}
 	if len(deps.NameServers) == 0 {
 		return nil, errors.New("dns: no NameServers")
@@ -69,7 +69,7 @@ func New(deps Deps) (*Service, error) {
 	classes := map[string]bool{apexClass: true, "": true}
 	for _, src := range deps.Sources {
 		if classes[src.Class()] {
-			return nil, fmt.Errorf("dns: source class %q is taken", src.Class())
+			return nil, fmt.Errorf("dns: source class %q is already in use", src.Class())
 		}
 		classes[src.Class()] = true
 	}
@@ -156,10 +156,10 @@ func (d *drift) read(ctx context.Context) (zone *dnsapi.Zone, intact bool, err e
 	case isBad && errors.Is(err, kvstore.ErrNewerVersion):
 		return nil, false, err
 	case isBad:
-		d.s.deps.Log.Error("platform zone cannot be read, rebuilding it", "zone", d.s.base, "error", bad.Err)
+		d.s.deps.Log.Error("cannot read the platform zone; rebuilding it", "zone", d.s.base, "error", bad.Err)
 	case errors.Is(err, kvstore.ErrNotFound):
 		if d.lastGood != nil {
-			d.s.deps.Log.Error("platform zone is gone, rebuilding it", "zone", d.s.base)
+			d.s.deps.Log.Error("platform zone is missing; rebuilding it", "zone", d.s.base)
 		}
 	default:
 		return nil, false, err
@@ -175,7 +175,7 @@ func (d *drift) read(ctx context.Context) (zone *dnsapi.Zone, intact bool, err e
 func (d *drift) logConflicts(conflicts []string) {
 	text := strings.Join(conflicts, "; ")
 	if text != "" && text != d.conflicts {
-		d.s.deps.Log.Warn("records of the platform stand against others", "zone", d.s.base, "conflicts", text)
+		d.s.deps.Log.Warn("platform DNS records conflict with other records", "zone", d.s.base, "conflicts", text)
 	}
 	d.conflicts = text
 }

@@ -82,7 +82,7 @@ func TestReconcileKeepsWhatASourceDidNotShow(t *testing.T) {
 		both := "\nx A 60 192.0.2.1 eks\ny A 60 192.0.2.2 rds"
 		for why, spoil := range map[string]func(*fakeSource){
 			"half of it":   func(f *fakeSource) { f.sets, f.incomplete = nil, true },
-			"an error":     func(f *fakeSource) { f.sets, f.err = nil, errors.New("no answer") },
+			"an error":     func(f *fakeSource) { f.sets, f.err = nil, errors.New("no response") },
 			"a bad record": func(f *fakeSource) { f.sets = []dnsapi.RRSet{a("x."+base, "nonsense")} },
 		} {
 			eks.set(spoil)
@@ -98,7 +98,7 @@ func TestReconcileKeepsWhatASourceDidNotShow(t *testing.T) {
 			time.Sleep(2 * time.Minute)
 			assert.Equal(t, apexLines+"\n"+ns1Line+both, show(n.zone(t)))
 		}
-		assert.NotZero(t, n.log.Count("no answer"))
+		assert.NotZero(t, n.log.Count("no response"))
 		eks.set(func(f *fakeSource) { f.sets = nil })
 		time.Sleep(settle)
 		assert.Equal(t, apexLines+"\n"+ns1Line+"\ny A 60 192.0.2.2 rds", show(n.zone(t)), "a complete look at nothing prunes")
@@ -107,7 +107,7 @@ func TestReconcileKeepsWhatASourceDidNotShow(t *testing.T) {
 
 func TestReconcileRetriesWithBackOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		src := &fakeSource{class: "eks", err: errors.New("no answer")}
+		src := &fakeSource{class: "eks", err: errors.New("no response")}
 		n := newCluster(t).node(t, "n1", src)
 		stop := n.run(t)
 		defer stop()
@@ -178,8 +178,8 @@ func TestReconcileRebuildsASpoiltZone(t *testing.T) {
 			assert.Greater(t, z.Serial, serial, why)
 			serial = z.Serial
 		}
-		assert.NotZero(t, n.log.Count("platform zone cannot be read, rebuilding it"))
-		assert.NotZero(t, n.log.Count("platform zone is gone, rebuilding it"))
+		assert.NotZero(t, n.log.Count("cannot read the platform zone; rebuilding it"))
+		assert.NotZero(t, n.log.Count("platform zone is missing; rebuilding it"))
 	})
 }
 
@@ -297,7 +297,7 @@ func TestReconcilePassIsBoundedAndGivesLeadershipUp(t *testing.T) {
 		close(block) // the source answers at last, after the pass's time
 		time.Sleep(election.DefaultTTL)
 		assert.True(t, second.lease.Held(), "a healthy node leads now")
-		assert.NotZero(t, first.log.Count("standing down"))
+		assert.NotZero(t, first.log.Count("stepping down"))
 		assert.Equal(t, apexLines+"\n"+ns1Line, show(second.zone(t)))
 	})
 }

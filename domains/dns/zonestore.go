@@ -182,7 +182,7 @@ func (s *ZoneStore) decode(class dnsapi.Class, name string, value []byte) (*stor
 		return nil, err
 	}
 	if stored.Class != class || stored.Key() != name {
-		return nil, fmt.Errorf("object is of the zone %s %s", stored.Class, stored.Key())
+		return nil, fmt.Errorf("object belongs to zone %s %s", stored.Class, stored.Key())
 	}
 	return stored, stored.unpack()
 }
@@ -217,11 +217,12 @@ func (w *zoneWriter) Put(ctx context.Context, zone *dnsapi.Zone) error {
 
 func (w *zoneWriter) put(ctx context.Context, zone *dnsapi.Zone, patch *dnsapi.Patch) error {
 	if zone.Class != "" && zone.Class != w.class {
-		return fmt.Errorf("put zone %s: it is of class %s, this writer's is %s", zone.Name, zone.Class, w.class)
+		return fmt.Errorf("put zone %s: the zone has class %s, but the writer has class %s", zone.Name, zone.Class,
+			w.class)
 	}
 	// Not compared with canonicalName: other ways to write an escape are fine.
 	if _, err := canonicalName(zone.Name); err != nil || !mdns.IsFqdn(zone.Name) || zone.Name != strings.ToLower(zone.Name) {
-		return fmt.Errorf("put zone %q: want its name absolute and in lower case", zone.Name)
+		return fmt.Errorf("put zone %q: the name must be absolute and lower case", zone.Name)
 	}
 	zone.Version, zone.Class, zone.Generation = versionOf(zone), w.class, w.fence.Generation()
 	if err := w.write(ctx, &storedZone{Zone: *zone}, patch); err != nil {
@@ -260,7 +261,7 @@ func (w *zoneWriter) write(ctx context.Context, next *storedZone, patch *dnsapi.
 	case err != nil:
 		return err
 	case len(value) > MaxZoneBytes:
-		return fmt.Errorf("%d record sets take %d bytes, the limit is %d: %w",
+		return fmt.Errorf("%d record sets use %d bytes, the limit is %d: %w",
 			sets, len(value), MaxZoneBytes, kvstore.ErrTooLarge)
 	case len(writes) == 0:
 		_, err = w.fence.Put(ctx, key, value)
@@ -309,7 +310,7 @@ func (z *storedZone) pack() error {
 		return nil
 	}
 	if len(sets) > maxUnpacked {
-		return fmt.Errorf("%d record sets take %d bytes, the limit is %d: %w",
+		return fmt.Errorf("%d record sets use %d bytes, the limit is %d: %w",
 			len(z.RRSets), len(sets), maxUnpacked, kvstore.ErrTooLarge)
 	}
 	var b bytes.Buffer
@@ -340,7 +341,7 @@ func (z *storedZone) unpack() error {
 		return fmt.Errorf("decompress record sets: %w", err)
 	}
 	if len(sets) > maxUnpacked {
-		return fmt.Errorf("record sets take more than %d bytes", maxUnpacked)
+		return fmt.Errorf("record sets exceed %d bytes", maxUnpacked)
 	}
 	if err := json.Unmarshal(sets, &z.RRSets); err != nil {
 		return fmt.Errorf("decode record sets: %w", err)

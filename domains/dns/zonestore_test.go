@@ -155,7 +155,7 @@ func TestWriterRefuses(t *testing.T) {
 	other.Class = dnsapi.Platform
 	require.ErrorContains(t, w.Put(t.Context(), other), "class platform")
 	for _, name := range []string{"", "a.test", "A.test.", "a..test.", strings.Repeat("a", 64) + "."} {
-		require.ErrorContains(t, w.Put(t.Context(), hostedZone(name, 1)), "absolute and in lower case", name)
+		require.ErrorContains(t, w.Put(t.Context(), hostedZone(name, 1)), "absolute and lower case", name)
 	}
 	_, err := s.Writer(t.Context(), "other", hostedLease, kvsync.Token{Holder: "n", Generation: 1})
 	require.ErrorContains(t, err, "no writer")

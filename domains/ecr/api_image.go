@@ -84,7 +84,8 @@ func (s *Service) BatchGetImage(ctx context.Context, r *repository,
 		}
 		content, err := s.manifest(ctx, r, i)
 		if size += len(content); size > maxAnswerBytes {
-			return aws.Errorf("LimitExceededException", "The manifests exceed %d MiB. Ask for fewer.", maxAnswerBytes>>20)
+			return aws.Errorf("LimitExceededException", "The manifests exceed %d MiB. Request fewer images.",
+				maxAnswerBytes>>20)
 		}
 		images = append(images, *i.view(r, cmp.Or(resource.Optional(id.tag), i.identifiers()[0].ImageTag), string(content)))
 		return err

@@ -78,7 +78,8 @@ func (s *Service) StartLifecyclePolicyPreview(ctx context.Context, r *repository
 func (s *Service) GetLifecyclePolicyPreview(ctx context.Context, r *repository,
 	in *api.GetLifecyclePolicyPreviewRequest) (*api.GetLifecyclePolicyPreviewResponse, error) {
 	if r.Preview == "" {
-		return nil, aws.Errorf("LifecyclePolicyPreviewNotFoundException", "There is no dry run for %s", r)
+		return nil,
+			aws.Errorf("LifecyclePolicyPreviewNotFoundException", "No lifecycle policy preview exists for %s", r)
 	}
 	images, err := s.images(ctx, r)
 	if err != nil {

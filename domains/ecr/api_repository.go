@@ -69,7 +69,7 @@ func (s *Service) CreateRepository(ctx context.Context, call *aws.Call,
 				"The repository with name '%s' already exists in the registry with id '%s'", r.Name, r.Account)
 		}
 		if tx.Count(countRows+r.Account, 1) > maxRepositories {
-			return aws.Errorf("LimitExceededException", "An account may have %d repositories.", maxRepositories)
+			return aws.Errorf("LimitExceededException", "An account can have at most %d repositories.", maxRepositories)
 		}
 		tx.Set(r.key(), r)
 		return nil

@@ -42,7 +42,7 @@ func (s *Service) openToken(use, text string) (t token, err error) {
 		content, err = s.host.Sealer.Open(string(content), use)
 	}
 	if err != nil || json.Unmarshal(content, &t) != nil {
-		return t, unauthorized("Not Authorized: log in as AWS, with the password of 'aws ecr get-login-password'.")
+		return t, unauthorized("Not Authorized: log in as AWS, with the password from 'aws ecr get-login-password'.")
 	}
 	if time.Now().After(t.Expires) {
 		return t, unauthorized("Your authorization token has expired. Reauthenticate and try again.")

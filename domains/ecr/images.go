@@ -146,8 +146,9 @@ func addImage(tx *btree.Tx, r *repository, i image, tag string) (existed bool, e
 		tx.Put(r.row(tagRows, tag), i.Digest)
 	}
 	if r.Images > maxImages || len(i.Tags) > maxImageTags {
-		return false, aws.Errorf("LimitExceededException", "A repository may have %d images, and an image %d tags.",
-			maxImages, maxImageTags)
+		return false,
+			aws.Errorf("LimitExceededException", "The limit is %d images per repository and %d tags per image.",
+				maxImages, maxImageTags)
 	}
 	r.Pushes++
 	tx.Set(r.row(imageRows, i.Digest), i)

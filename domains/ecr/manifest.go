@@ -52,7 +52,7 @@ func badManifest(why string) error {
 func parseManifest(content []byte, mediaType string) (*image, error) {
 	var m manifest
 	if len(content) > maxManifestBytes {
-		return nil, badManifest("Must have at most 4 MiB")
+		return nil, badManifest("Must not exceed 4 MiB")
 	}
 	if !utf8.Valid(content) || json.Unmarshal(content, &m) != nil {
 		return nil, badManifest("Invalid JSON syntax")
@@ -65,9 +65,9 @@ func parseManifest(content []byte, mediaType string) (*image, error) {
 	case m.SchemaVersion != 2 || !isImage && !isIndex:
 		return nil, badManifest("Must have schemaVersion 2 and the media type of an OCI or Docker manifest or index")
 	case m.MediaType != "" && m.MediaType != kind:
-		return nil, badManifest("Its mediaType must be that of the request")
+		return nil, badManifest("Its mediaType must match the request")
 	case isImage && (m.Config == nil || m.Manifests != nil) || isIndex && (m.Config != nil || m.Layers != nil):
-		return nil, badManifest("An image has a config and layers, an index has manifests")
+		return nil, badManifest("An image must have a config and layers; an index must have manifests")
 	case len(m.Layers)+len(m.Manifests) > maxDescriptors || len(i.ArtifactType) > maxMediaType:
 		return nil, badManifest("Must have at most 1000 descriptors, and an artifact type of at most 255 bytes")
 	case m.Subject != nil && !digestPattern.MatchString(i.Subject):

@@ -91,7 +91,8 @@ func (x *exchange) serve(ctx context.Context) error {
 	case kind == "":
 		return &aws.Error{Code: "NAME_INVALID", Message: "No such path in the registry.", Status: http.StatusNotFound}
 	case handler == nil:
-		return &aws.Error{Code: "UNSUPPORTED", Message: "The method is not supported here.", Status: http.StatusMethodNotAllowed}
+		return &aws.Error{Code: "UNSUPPORTED", Message: "The method is not supported for this path.",
+			Status: http.StatusMethodNotAllowed}
 	}
 	account, name := x.locate(x.path)
 	if x.repo, err = x.open(ctx, account, name, x.gate.Permit, action); err == nil {

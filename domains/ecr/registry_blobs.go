@@ -68,7 +68,7 @@ func (x *exchange) sendBlob(ctx context.Context, b blob, mediaType string) (err 
 		body, err = x.blobs.Get(ctx, b.Key, from, to-from)
 	}
 	if errors.Is(err, objectstore.ErrNotFound) {
-		return aws.Errorf("LayersNotFoundException", "The object store no longer has %s.", b.Digest)
+		return aws.Errorf("LayersNotFoundException", "%s is missing from the object store.", b.Digest)
 	}
 	if err != nil {
 		return err

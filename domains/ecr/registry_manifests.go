@@ -29,7 +29,7 @@ func (x *exchange) getManifest(ctx context.Context) error {
 func (x *exchange) putManifest(ctx context.Context) error {
 	content, err := io.ReadAll(io.LimitReader(x.r.Body, maxManifestBytes+1))
 	if err != nil {
-		return badManifest("Must arrive whole")
+		return badManifest("Must be uploaded completely")
 	}
 	mediaType, _, _ := strings.Cut(x.r.Header.Get("Content-Type"), ";")
 	i, _, err := x.putImage(ctx, x.repo, parseImageID(x.reference), content, mediaType)

@@ -63,7 +63,8 @@ func (s store) addParts(ctx context.Context, r *repository, i *image, parts map[
 			part.MediaType = i.MediaType
 		}
 		if parts[digest] = part; len(parts) > maxImageParts {
-			return aws.Errorf("LimitExceededException", "An image that is run may have %d manifests and layers.", maxImageParts)
+			return aws.Errorf("LimitExceededException", "A runnable image is limited to %d manifests and layers.",
+				maxImageParts)
 		}
 	}
 	for _, digest := range i.Children {

@@ -51,7 +51,7 @@ func noUpload(r *repository, id string) *aws.Error {
 
 func (u *upload) outOfOrder() *aws.Error {
 	return aws.Errorf("InvalidLayerPartException",
-		"The next part must begin at byte %d and have the length that its range says.", u.Size)
+		"The next part must begin at byte %d, and its length must match its range.", u.Size)
 }
 
 // unchanged refuses a request that another one for the same upload has overtaken.
@@ -83,7 +83,8 @@ func (s store) upload(ctx context.Context, r *repository, id string) (*upload, e
 
 // addPart appends body, of a size that may be unknown, and updates u.
 func (s store) addPart(ctx context.Context, r *repository, u *upload, body io.Reader, size int64) error {
-	tooLarge := aws.Errorf("LimitExceededException", "A layer may have %d MiB in %d parts.", maxLayerBytes>>20, maxParts)
+	tooLarge := aws.Errorf("LimitExceededException", "A layer is limited to %d MiB and %d parts.", maxLayerBytes>>20,
+		maxParts)
 	content := bufio.NewReader(http.MaxBytesReader(nil, io.NopCloser(body), maxLayerBytes-u.Size))
 	if _, err := content.Peek(1); errors.Is(err, io.EOF) {
 		return nil

@@ -105,7 +105,8 @@ func (c *cluster) checkStrategy(given []api.CapacityProviderStrategyItem) ([]api
 		seen[name], bases, weight, out = true, bases+min(*item.Base, 1), weight+*item.Weight, append(out, item)
 	}
 	if bases > 1 || len(out) > 1 && weight == 0 {
-		return nil, invalid("At most one capacity provider of a strategy can have a base, and one must have a weight.")
+		return nil,
+			invalid("At most one capacity provider in a strategy can have a base, and at least one must have a weight.")
 	}
 	return out, nil
 }

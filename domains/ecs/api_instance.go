@@ -85,7 +85,7 @@ func (f *fleet) instanceView(at int) api.ContainerInstance {
 		RemainingResources:  resourceViews(n.free.MilliCPU, n.free.Memory),
 	}
 	if n.Unreachable {
-		out.StatusReason = new("The node's agent sends no heartbeat.")
+		out.StatusReason = new("The node's agent is not sending heartbeats.")
 	} else if n.Draining {
 		out.StatusReason = new("The cloud's operator has drained the node.")
 	}
@@ -180,7 +180,7 @@ func (s *Service) editAttributes(ctx context.Context, call *aws.Call, ref *strin
 				return aws.Errorf(api.CodeTargetNotFoundException, "Target not found: %.255s", value(a.TargetId))
 			case !attributeName.MatchString(*a.Name), strings.HasPrefix(*a.Name, "ecs."),
 				!attributeValue.MatchString(value(a.Value)):
-				return invalid("Attribute names and values have up to 128 letters, digits, hyphens, underscores, " +
+				return invalid("Attribute names and values can have up to 128 letters, digits, hyphens, underscores, " +
 					"slashes and periods. The prefix 'ecs.' is reserved.")
 			}
 			name := nodes[at].Name
@@ -189,7 +189,7 @@ func (s *Service) editAttributes(ctx context.Context, call *aws.Call, ref *strin
 			}
 			if edit(c.Attributes[name], a); len(c.Attributes[name]) > maxAttributes {
 				return aws.Errorf(api.CodeAttributeLimitExceededException,
-					"A container instance can have %d custom attributes.", maxAttributes)
+					"A container instance can have at most %d custom attributes.", maxAttributes)
 			}
 		}
 		return nil

@@ -99,7 +99,7 @@ func (s *Service) run(ctx context.Context, call *aws.Call, in *api.RunTaskReques
 func (s *Service) checkRun(ctx context.Context, call *aws.Call, in *api.RunTaskRequest) (*runRequest, error) {
 	switch {
 	case len(value(in.StartedBy)) > 128, len(value(in.Group)) > 255, len(value(in.ClientToken)) > 64:
-		return nil, invalid("startedBy can have 128 characters, group 255 and clientToken 64.")
+		return nil, invalid("startedBy is limited to 128 characters, group to 255 and clientToken to 64.")
 	case strings.HasPrefix(value(in.Group), "service:"):
 		return nil, invalid("Invalid namespace for group: 'service:' is reserved.")
 	case value(in.PropagateTags) == "SERVICE":
@@ -182,8 +182,8 @@ func (r *runRequest) place(now *records.Snapshot, nodes []node, refs []string) (
 	case err != nil:
 		return nil, nil, err
 	case len(nodes) == 0:
-		return nil, nil, invalid("No Container Instances were found in your cluster. No node of this cloud can run " +
-			"containers; its operator finds the reason with 'spinifex machines nodes'.")
+		return nil, nil, invalid("No Container Instances were found in your cluster. No node in this cloud can run " +
+			"containers; an operator can run 'spinifex machines nodes' to see why.")
 	case len(live)+len(refs) > maxTasks:
 		return nil, []api.Failure{{Reason: new(tooManyTasks)}}, nil
 	}
@@ -232,7 +232,7 @@ func (s *Service) launchAll(ctx context.Context, r *runRequest, tasks []*task) [
 		return after, nil
 	})
 	if err != nil {
-		s.deps.Host.Log.Warn("the launch of tasks is left to the scheduler", "account", r.call.Account, "error", err)
+		s.deps.Host.Log.Warn("task launch deferred to the scheduler", "account", r.call.Account, "error", err)
 		return tasks
 	}
 	return after

@@ -32,8 +32,9 @@ func serviceNotActive() error {
 }
 
 func notOfExternal() error {
-	return invalid("A service with the deployment controller EXTERNAL takes no task definition, network configuration, " +
-		"load balancers or service registries, and forces no deployment: these belong to its task sets.")
+	return invalid(
+		"A service with the EXTERNAL deployment controller cannot have a task definition, network configuration, " +
+			"load balancers or service registries, or force a deployment. Use its task sets instead.")
 }
 
 func findService(now *records.Snapshot, call *aws.Call, cluster, ref *string) (*service, error) {
@@ -220,7 +221,7 @@ func (s *Service) CreateService(ctx context.Context, call *aws.Call,
 			return &api.CreateServiceResponse{Service: old.view(now, "TAGS")}, nil
 		}
 		if len(activeServices(now, svc.Cluster)) >= maxServices {
-			return nil, clientError("A cluster can have %d services.", maxServices)
+			return nil, clientError("A cluster can have at most %d services.", maxServices)
 		}
 		if err := s.firstDeployment(ctx, now, call, svc, in); err != nil {
 			return nil, err

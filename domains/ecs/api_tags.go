@@ -157,7 +157,7 @@ func (s *Service) TaskTags(ctx context.Context, node, account, id string) (map[s
 	}
 	t := records.Find[task](now, id)
 	if t == nil || m.Node != node {
-		return nil, fmt.Errorf("tags of task %s: it does not run on node %s", id, node)
+		return nil, fmt.Errorf("tags of task %s: task is not running on node %s", id, node)
 	}
 	tags := map[string]string{}
 	for _, tag := range t.Tags {

@@ -36,7 +36,7 @@ func findExternal(now *records.Snapshot, call *aws.Call, cluster, ref *string) (
 	case svc.Status != active:
 		return nil, serviceNotActive()
 	case !svc.External:
-		return nil, invalid("Task sets need a service with the deployment controller EXTERNAL.")
+		return nil, invalid("Task sets require a service with the EXTERNAL deployment controller.")
 	}
 	return svc, nil
 }
@@ -104,7 +104,7 @@ func newTaskSet(call *aws.Call, svc *service, d *definition, in *api.CreateTaskS
 		ExternalID: value(in.ExternalId),
 	}
 	if len(set.ExternalID) > maxExternalID {
-		return nil, invalid("externalId can have %d characters.", maxExternalID)
+		return nil, invalid("externalId cannot exceed %d characters.", maxExternalID)
 	}
 	set.Judged = set.Created
 	set.Deployment = deployment{ID: id, Created: set.Created, Updated: set.Created, State: completed, Outcome: successful,
@@ -138,7 +138,8 @@ func (s *Service) CreateTaskSet(ctx context.Context, call *aws.Call,
 			}
 		}
 		if len(svc.TaskSets) >= maxTaskSets {
-			return nil, invalid("A service can have %d task sets. Delete one and wait until it has drained.", maxTaskSets)
+			return nil, invalid("A service can have at most %d task sets. Delete one and wait until it has drained.",
+				maxTaskSets)
 		}
 		if err := s.resolveFor(ctx, now, svc, &set.Deployment.template); err != nil {
 			return nil, err

@@ -40,7 +40,7 @@ func TestRefusalsSayWhyAndWriteNothing(t *testing.T) {
 			{run + `,"count":11`, "between 1 and 10"},
 			{run + `,"networkConfiguration":{"awsvpcConfiguration":{"subnets":["s"]}}`, "InvalidSubnetID.NotFound"},
 			{run + `,"overrides":{"containerOverrides":[{}]}`, "is not a container in the TaskDefinition"},
-			{run + `,"placementStrategy":[{}]`, "A placement strategy is"},
+			{run + `,"placementStrategy":[{}]`, "A placement strategy must be"},
 			{run + `,"enableExecuteCommand":true`, "taskRoleArn"},
 			{create + `,"serviceName":"web"`, "not idempotent"},
 			{create + `,"serviceName":"s","deploymentController":{"type":"CODE_DEPLOY"}`, "CODE_DEPLOY (use ECS or EXTERNAL)"},

@@ -70,7 +70,7 @@ func checkEnvironment(d *api.TaskDefinition, c *api.ContainerDefinition) error {
 	}
 	for _, s := range c.Secrets {
 		if !variableName.MatchString(*s.Name) || *s.ValueFrom == "" {
-			return clientError("A secret needs the name of a variable, and a parameter or secret as valueFrom.")
+			return clientError("A secret requires a variable name, and a parameter or secret as valueFrom.")
 		}
 		if names[*s.Name] {
 			return clientError("The secret name must be unique and not shared with any new or existing environment "+
@@ -94,7 +94,7 @@ func checkHealthCheck(h *api.HealthCheck) error {
 	switch {
 	case h == nil:
 	case len(h.Command) < 2 || h.Command[0] != "CMD" && h.Command[0] != "CMD-SHELL":
-		return clientError("A health check command must be CMD or CMD-SHELL, followed by what to run.")
+		return clientError("A health check command must be CMD or CMD-SHELL, followed by the command.")
 	case outside(h.Interval, 5, 300):
 		return clientError("Health check interval must be between 5 and 300 seconds.")
 	case outside(h.Timeout, 2, 120):
@@ -121,7 +121,7 @@ func checkLogs(call *aws.Call, c *api.ContainerDefinition) error {
 	}
 	for name := range given {
 		if !slices.Contains(logOptions[driver], name) {
-			return clientError("Log driver %s disallows options: %.255s. It takes %s.", driver, name,
+			return clientError("Log driver %s disallows options: %.255s. Valid options: %s.", driver, name,
 				strings.Join(logOptions[driver], ", "))
 		}
 	}

@@ -101,7 +101,7 @@ func checkDefinition(call *aws.Call, d *api.TaskDefinition) error {
 	case len(d.ContainerDefinitions) == 0:
 		return clientError("Container list cannot be empty.")
 	case len(d.ContainerDefinitions) > maxContainers:
-		return clientError("Too many containers. A task definition can have %d.", maxContainers)
+		return clientError("Too many containers. A task definition can have at most %d.", maxContainers)
 	case !slices.ContainsFunc(d.ContainerDefinitions, func(c api.ContainerDefinition) bool { return *c.Essential }):
 		return clientError("Task definition doesn't have any essential container.")
 	}
@@ -187,8 +187,8 @@ func (s *Service) checkVolumeSources(d *api.TaskDefinition) error {
 		for _, from := range c.VolumesFrom {
 			source := containerOf(d, from.SourceContainer)
 			if len(source.MountPoints)+len(source.VolumesFrom) == 0 && !s.deps.ImageVolumesEnabled() {
-				return invalid("The VOLUMEs of images can be shared once every node of this cloud is upgraded. "+
-					"Until then, give container '%s' mountPoints.", *source.Name)
+				return invalid("Image VOLUMEs can be shared only after every node in this cloud is upgraded. "+
+					"Until then, set mountPoints on container '%s'.", *source.Name)
 			}
 		}
 	}
@@ -241,7 +241,7 @@ func checkFargate(d *api.TaskDefinition) error {
 		return clientError("Fargate requires that 'memory' be defined at the task level.")
 	case !limit.existsOnFargate():
 		return clientError("No Fargate configuration exists for given values: %d CPU, %d memory. The smallest is 256 "+
-			"CPU, 512 memory; the launch type EC2 takes any size.", limit.CPU, limit.Memory)
+			"CPU, 512 memory; the EC2 launch type accepts any size.", limit.CPU, limit.Memory)
 	case len(d.PlacementConstraints) > 0:
 		return clientError("Fargate compatible task definitions do not support constraints.")
 	case slices.ContainsFunc(d.Volumes, onHost):

@@ -53,7 +53,7 @@ func (s *scheduler) apply(ctx context.Context, w *world, accounts []*records.Sna
 	}
 	w.revisit = min(w.revisit, retryAfter)
 	if err := work.Wait(); err != nil && ctx.Err() == nil {
-		s.term.Log.Warn("a step of a task failed and will be retried", "error", err)
+		s.term.Log.Warn("task step failed; will retry", "error", err)
 	}
 }
 

@@ -36,7 +36,7 @@ func (s *Service) launch(ctx context.Context, t *task, d *definition) (result la
 		result.node, err = s.reserve(ctx, t, spec)
 	}
 	if err != nil && refusal(err) == nil && !errors.Is(err, machinesapi.ErrNoCapacity) {
-		s.deps.Host.Log.Warn("a task could not be launched yet", "task", t.ID, "error", err)
+		s.deps.Host.Log.Warn("cannot launch task; will retry", "task", t.ID, "error", err)
 	}
 	result.err = err
 	return result

@@ -32,7 +32,8 @@ func newRequest(d *api.TaskDefinition, o options) (*placement.Request, error) {
 		constraints = append(constraints, api.PlacementConstraint(c))
 	}
 	if len(constraints) > maxConstraints || len(o.Strategies) > maxStrategies {
-		return nil, invalid("A task can have %d placement constraints and %d strategies.", maxConstraints, maxStrategies)
+		return nil, invalid("A task can have at most %d placement constraints and %d strategies.", maxConstraints,
+			maxStrategies)
 	}
 	for _, c := range constraints {
 		if value(c.Type) == "distinctInstance" {
@@ -49,8 +50,9 @@ func newRequest(d *api.TaskDefinition, o options) (*placement.Request, error) {
 	}
 	for _, s := range o.Strategies {
 		if !validStrategy.MatchString(value(s.Type) + " " + value(s.Field)) {
-			return nil, invalid("A placement strategy is random, binpack with the field cpu or memory, or spread with " +
-				"the field instanceId, host or attribute:NAME.")
+			return nil,
+				invalid("A placement strategy must be random, binpack with the field cpu or memory, or spread with " +
+					"the field instanceId, host or attribute:NAME.")
 		}
 		r.Strategies = append(r.Strategies, placement.Strategy{Type: *s.Type, Field: value(s.Field)})
 	}

@@ -54,7 +54,7 @@ func (s *Service) TaskCredentials(ctx context.Context, node, account, id string)
 	}
 	t, role := records.Find[task](now, id), value(m.Spec.Task).Role
 	if t == nil || m.Node != node || m.State.AtRest() {
-		return nil, fmt.Errorf("credentials of task %s: it does not run on node %s", id, node)
+		return nil, fmt.Errorf("credentials of task %s: task is not running on node %s", id, node)
 	}
 	if role == "" {
 		return &ec2api.Credentials{}, nil
@@ -136,7 +136,7 @@ func (e *execution) complete(ctx context.Context, out *machinesapi.Container, c 
 	for _, s := range c.Secrets {
 		text, err := e.secret(ctx, *s.ValueFrom)
 		if e.size += len(text); e.size > maxEnvironment || !isText(text) {
-			err = invalid("the secret %s is binary, or takes the environment beyond %d bytes", *s.Name, maxEnvironment)
+			err = invalid("the secret %s is binary, or makes the environment exceed %d bytes", *s.Name, maxEnvironment)
 		}
 		if err != nil {
 			return startFailure(noSecrets, err)
@@ -168,7 +168,7 @@ func (e *execution) secret(ctx context.Context, from string) (string, error) {
 	}
 	parts := strings.Split(from, ":")
 	if len(parts) != 7 && len(parts) != 10 {
-		return "", invalid("want a secret's ARN, alone or followed by :json-key:version-stage:version-id")
+		return "", invalid("expected a secret ARN, optionally followed by :json-key:version-stage:version-id")
 	}
 	parts = append(parts, "", "", "")
 	key := parts[7]
@@ -262,7 +262,7 @@ func (e *execution) environmentFile(ctx context.Context, arn string) (variables 
 		return nil, fmt.Errorf("read %s: %w", arn, err)
 	}
 	if e.size += len(text); e.size > maxEnvironment || !isText(string(text)) {
-		return nil, invalid("%s is not UTF-8 text, or takes the environment beyond %d bytes", arn, maxEnvironment)
+		return nil, invalid("%s is not UTF-8 text, or makes the environment exceed %d bytes", arn, maxEnvironment)
 	}
 	for line := range strings.Lines(strings.TrimPrefix(string(text), "\uFEFF")) {
 		line = strings.TrimLeft(strings.TrimRight(line, "\r\n"), " \t")

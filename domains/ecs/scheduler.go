@@ -85,7 +85,7 @@ func (s *scheduler) pass(ctx context.Context) (time.Duration, error) {
 		case errors.Is(err, kvsync.ErrLost), errors.Is(err, kvsync.ErrUnavailable), ctx.Err() != nil:
 			return 0, fmt.Errorf("schedule account %s: %w", now.Account, err)
 		default: // another leader would fare no better, and the other accounts must go on
-			s.term.Log.Error("an account could not be scheduled", "account", now.Account, "error", err)
+			s.term.Log.Error("cannot schedule the account's tasks", "account", now.Account, "error", err)
 		}
 	}
 	// Read after the listings, the records have every task that those show.

@@ -85,7 +85,7 @@ func (s *Service) Domain() domainapi.Domain {
 			Dimension: clustersQuota, Service: signingName, Code: "L-21C621EB", Title: "Clusters per account",
 			Default: 10_000, Bucket: Bucket, Token: kindCluster, Amount: countCluster,
 			Denied: func(limit int64) *aws.Error {
-				return aws.Errorf(api.CodeClientException, "The account may have %d clusters.", limit)
+				return aws.Errorf(api.CodeClientException, "The account can have at most %d clusters.", limit)
 			},
 		}},
 	}

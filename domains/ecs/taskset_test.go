@@ -98,10 +98,10 @@ func TestTaskSetRefusalsAndTags(t *testing.T) {
 			{"UpdateTaskSet", set + `,"scale":{"value":101}`, "between 0 and 100"},
 			{"UpdateTaskSet", ofWeb + `,"taskSet":"ecs-svc/1","scale":{}`, "TaskSetNotFoundException"},
 			{"DeleteTaskSet", set, "use force"},
-			{"UpdateService", `"service":"web","taskDefinition":"better"`, "belong to its task sets"},
+			{"UpdateService", `"service":"web","taskDefinition":"better"`, "Use its task sets"},
 			{"UpdateService", `"service":"web","deploymentController":{"type":"ECS"}`, "cannot be changed"},
 			{"UpdateService", `"service":"rolling","deploymentController":{"type":"EXTERNAL"}`, "cannot be changed"},
-			{"CreateService", external + `,NETWORK`, "belong to its task sets"},
+			{"CreateService", external + `,NETWORK`, "Use its task sets"},
 			{"CreateService", external + `,"schedulingStrategy":"DAEMON"`, "daemon scheduling strategy"},
 		} {
 			_, err := r.try(c[0], c[1])
@@ -121,7 +121,7 @@ func TestAServiceWithoutTaskSetsIsCheckedToo(t *testing.T) {
 		r.external(1)
 		for _, c := range [][3]string{
 			{"CreateService", create + constraint, "memberOf expression"},
-			{"CreateService", create + `"placementStrategy":[{"type":"binpack","field":"x"}]`, "A placement strategy is"},
+			{"CreateService", create + `"placementStrategy":[{"type":"binpack","field":"x"}]`, "A placement strategy must be"},
 			{"CreateService", create + `"capacityProviderStrategy":[{"capacityProvider":"x"}]`, "not associated"},
 			{"CreateService", create + `"launchType":"FARGATE","platformVersion":"9"`, "PlatformUnknownException"},
 			{"CreateService", create + `"launchType":"MANAGED_INSTANCES"`, "managed instances"},

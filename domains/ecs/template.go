@@ -127,7 +127,7 @@ func (s *Service) resolve(ctx context.Context, t *template, c *cluster, d *api.T
 	case len(t.Balancers)+len(t.Registries) > 0 && vpc == "":
 		return invalid("This cloud supports load balancers and service registries only with the network mode awsvpc.")
 	case len(t.Balancers) > maxBalancers || len(t.Registries) > 1:
-		return invalid("A service can have %d target groups and one service registry.", maxBalancers)
+		return invalid("A service can have at most %d target groups and one service registry.", maxBalancers)
 	}
 	for _, b := range t.Balancers {
 		if err := s.checkBalancer(ctx, c.Account, vpc, d, b); err != nil {

@@ -92,7 +92,8 @@ func (e *accessEntry) setIdentity(username string, groups []string) error {
 	}
 	for _, g := range groups {
 		if g == "" || len(g) > 63 || strings.HasPrefix(g, "system:") {
-			return invalid("The kubernetes group name %s is invalid, it cannot start with system: and has 1 to 63 characters.",
+			return invalid("The kubernetes group name %s is invalid, it cannot start with system: and must have 1 "+
+				"to 63 characters.",
 				resource.Clip(g))
 		}
 	}
@@ -145,7 +146,7 @@ func (s *Service) CreateAccessEntry(ctx context.Context, call *aws.Call,
 	case !slices.Contains(types, typ):
 		return nil, invalid("The type of an access entry must be one of %s.", commas(types))
 	case typ != standardEntry && !strings.HasPrefix(p.arn, "arn:aws:iam::"+call.Account+":role/"):
-		return nil, invalid("An access entry of type %s must be for a role of the cluster's account.", typ)
+		return nil, invalid("An access entry of type %s must be for a role in the cluster's account.", typ)
 	}
 	e, err := actOn(ctx, s, call, in.ClusterName, func(c *change) (*accessEntry, error) {
 		if err := c.cluster.checkEntries(); err != nil {
@@ -218,9 +219,10 @@ func (s *Service) AssociateAccessPolicy(ctx context.Context, call *aws.Call,
 	case !ok || !slices.Contains(access.Policies(), name):
 		return nil, aws.Errorf(api.CodeResourceNotFoundException, "The specified policyArn could not be found. See ListAccessPolicies.")
 	case scope.Type == nil || (*scope.Type == api.AccessScopeTypeCluster) != (len(scope.Namespaces) == 0):
-		return nil, invalid("An access scope is of the type cluster without namespaces, or of the type namespace with some.")
+		return nil,
+			invalid("An access scope must be of type cluster without namespaces, or of type namespace with namespaces.")
 	case len(scope.Namespaces) > maxNamespaces || len(filtered(scope.Namespaces, namespacePattern.MatchString)) < len(scope.Namespaces):
-		return nil, invalid("An access scope has up to %d names of namespaces, which may end in '*'.", maxNamespaces)
+		return nil, invalid("An access scope can have up to %d namespace names, which may end in '*'.", maxNamespaces)
 	}
 	now := timestamp()
 	grant := api.AssociatedAccessPolicy{PolicyArn: in.PolicyArn, AccessScope: scope, AssociatedAt: &now, ModifiedAt: &now}

@@ -20,14 +20,14 @@ const (
 func findAddon(name string) (addons.Addon, error) {
 	a, ok := addons.Find(name)
 	if !ok {
-		return a, invalid("Addon %s specified is not supported. This cloud has %s.", resource.Clip(name),
+		return a, invalid("Addon %s specified is not supported. This cloud supports %s.", resource.Clip(name),
 			commas(mapped(addons.Catalogue(), func(a addons.Addon) string { return a.Name })))
 	}
 	return a, nil
 }
 
 func invalidRelease(example string) error {
-	return invalid("Addon version specified is not supported. It must have the form of %s.", example)
+	return invalid("Addon version specified is not supported. It must have the same format as %s.", example)
 }
 
 func (v view) identitiesOf(a *addon) []*podIdentity {
@@ -96,7 +96,7 @@ func (c *change) setAddonIdentities(a *addon, wanted []api.AddonPodIdentityAssoc
 	}
 	for _, w := range wanted {
 		if *w.RoleArn == "" {
-			return invalid("A pod identity association needs a roleArn.")
+			return invalid("A pod identity association requires a roleArn.")
 		}
 		draft := podIdentity{Namespace: addonNamespace, ServiceAccount: *w.ServiceAccount, Role: *w.RoleArn, Addon: a.ARN}
 		if _, err := c.associate(draft, origin{}); err != nil {

@@ -211,7 +211,7 @@ func (s *Service) AssociateEncryptionConfig(ctx context.Context, call *aws.Call,
 	o := origin{in, in.ClientRequestToken, nil}
 	u, err := s.startUpdate(ctx, call, in.ClusterName, o, func(c *change, u *update) (record, error) {
 		if len(c.cluster.Encryption)+len(in.EncryptionConfig) != 1 {
-			return nil, invalid("A cluster takes exactly one encryption config, which cannot be changed.")
+			return nil, invalid("A cluster accepts exactly one encryption config, which cannot be changed.")
 		}
 		u.Type, u.Status = api.UpdateTypeAssociateEncryptionConfig, api.UpdateStatusSuccessful
 		u.note(api.UpdateParamTypeEncryptionConfig, in.EncryptionConfig)

@@ -37,8 +37,8 @@ func checkSelectors(all []api.FargateProfileSelector) error {
 		}
 	}
 	if !good {
-		return invalid("A Fargate profile has 1 to %d selectors, each with a namespace and up to %[1]d labels. "+
-			"These may have the wildcards * and ?.", maxSelectors)
+		return invalid("A Fargate profile must have 1 to %d selectors, each with a namespace and up to %[1]d labels. "+
+			"These can contain the wildcards * and ?.", maxSelectors)
 	}
 	return nil
 }

@@ -65,7 +65,8 @@ func (s *Service) checkRoom(ctx context.Context, sh shape, nodes int) error {
 	}
 	room, err := s.Machines.Fits(ctx, sh.spec(), nodes)
 	if errors.Is(err, machinesapi.ErrNoCapacity) || err == nil && room < nodes {
-		return aws.Errorf(api.CodeResourceLimitExceededException, "The cloud has room for %d more nodes of type %s, not for %d.",
+		return aws.Errorf(api.CodeResourceLimitExceededException,
+			"The cloud has capacity for %d more nodes of type %s, not %d.",
 			room, sh.InstanceType, nodes)
 	}
 	return resource.StoreError(api.Service, err)
@@ -161,7 +162,7 @@ func (s *Service) UpdateNodegroupVersion(ctx context.Context, call *aws.Call,
 		return nil, err
 	}
 	if value(value(next.Template).Id) != value(value(old.Shape.Template).Id) {
-		return nil, invalid("A node group can only get another version of the launch template that it was created with.")
+		return nil, invalid("A node group can only be updated to another version of its original launch template.")
 	}
 	o := origin{in, in.ClientRequestToken, nil}
 	u, err := s.startUpdate(ctx, call, in.ClusterName, o, func(c *change, u *update) (record, error) {

@@ -39,7 +39,7 @@ func checkPlainSession(targetRole, policy *string) error {
 
 func (c *change) associate(draft podIdentity, o origin) (*podIdentity, error) {
 	if !isSubdomain(draft.ServiceAccount) || !isSubdomain(draft.Namespace) || !namespacePattern.MatchString(draft.Namespace) {
-		return nil, invalid("namespace and serviceAccount must be names that Kubernetes allows.")
+		return nil, invalid("namespace and serviceAccount must be valid Kubernetes names.")
 	}
 	draft.Name = resource.NewID("a-")
 	return create(c, draft, o, func(p *podIdentity) error {

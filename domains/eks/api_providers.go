@@ -20,16 +20,16 @@ const (
 func (c *cluster) checkProvider(o *api.OidcIdentityProviderConfigRequest) error {
 	for _, text := range []*string{o.IssuerUrl, o.ClientId, o.UsernameClaim, o.UsernamePrefix, o.GroupsClaim, o.GroupsPrefix} {
 		if len(value(text)) > maxText || strings.ContainsFunc(value(text), func(r rune) bool { return r < ' ' }) {
-			return invalid("The members of an OIDC config have at most %d printable characters.", maxText)
+			return invalid("OIDC config fields can have at most %d printable characters.", maxText)
 		}
 	}
 	switch issuer, err := url.Parse(*o.IssuerUrl); {
 	case err != nil || issuer.Scheme != "https" || issuer.Host == "" || issuer.User != nil || strings.ContainsAny(*o.IssuerUrl, "?#"):
-		return invalid("The issuerUrl must be an https URL without user, query and fragment.")
+		return invalid("The issuerUrl must be an https URL without a user, query or fragment.")
 	case *o.IssuerUrl == c.Issuer:
-		return invalid("The issuerUrl must not be the cluster's own.")
+		return invalid("The issuerUrl must not be the cluster's own issuer.")
 	case *o.ClientId == "" || len(o.RequiredClaims) > maxClaims:
-		return invalid("An OIDC config has a clientId and at most %d requiredClaims.", maxClaims)
+		return invalid("An OIDC config must have a clientId and at most %d requiredClaims.", maxClaims)
 	case strings.HasPrefix(value(o.UsernamePrefix), "system:") || strings.HasPrefix(value(o.GroupsPrefix), "system:"):
 		return invalid("usernamePrefix and groupsPrefix must not begin with 'system:'.")
 	}

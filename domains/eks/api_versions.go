@@ -46,7 +46,7 @@ func (s *Service) release(version string) string {
 
 func (s *Service) checkVersion(version string) error {
 	if s.release(version) == "" {
-		return invalid("unsupported Kubernetes version '%s'. This cloud has %s.",
+		return invalid("unsupported Kubernetes version '%s'. This cloud supports %s.",
 			resource.Clip(version), commas(s.versions()))
 	}
 	return nil

@@ -105,7 +105,8 @@ func (c *cluster) setEndpointAccess(in api.VpcConfigRequest) error {
 	}
 	for _, text := range c.PublicCIDRs {
 		if p, err := netip.ParsePrefix(text); err != nil || !p.Addr().Is4() || p != p.Masked() {
-			return invalid("The following CIDRs are invalid in publicAccessCidrs: [%s]. Want IPv4 blocks such as 203.0.113.0/24.",
+			return invalid(
+				"The following CIDRs are invalid in publicAccessCidrs: [%s]. Use IPv4 blocks such as 203.0.113.0/24.",
 				resource.Clip(text))
 		}
 	}
@@ -160,7 +161,7 @@ func (c *cluster) setEncryption(in []api.EncryptionConfig) error {
 			return invalid("The keyArn of an encryption config must be the ARN of a KMS key.")
 		}
 		if len(e.Resources) > 1 || !passes(e.Resources, "secrets") {
-			return invalid("The only resource that an encryption config can name is 'secrets'.")
+			return invalid("The only resource that an encryption config can specify is 'secrets'.")
 		}
 		c.Encryption = in
 	}

@@ -28,7 +28,7 @@ const (
 	edgeStack = "eks/endpoint"
 )
 
-var errEndpointPending = errors.New("the load balancer of the public endpoint does not serve")
+var errEndpointPending = errors.New("the public endpoint's load balancer is not serving traffic")
 
 func (c *cluster) edgeAccount() string { return edgePrefix + c.ID }
 

@@ -38,7 +38,8 @@ func (s *Service) strays(ctx context.Context) (garbage []machinesapi.Garbage, er
 	}
 	used := namesInUse(all)
 	found := func(kind, id string, manual bool, remove func(context.Context) error) {
-		garbage = append(garbage, machinesapi.Garbage{Kind: kind, ID: id, Reason: "no EKS cluster has it", Manual: manual, Remove: remove})
+		garbage = append(garbage, machinesapi.Garbage{Kind: kind, ID: id, Reason: "not owned by any EKS cluster",
+			Manual: manual, Remove: remove})
 	}
 	for name, m := range machines {
 		if !used[name] && !gone(m) {

@@ -25,7 +25,8 @@ type candidate struct {
 }
 
 func newCandidate(owner, kind, id string, remove func(context.Context) error) candidate {
-	return candidate{machinesapi.Garbage{Kind: kind, ID: id, Reason: "no EKS cluster has it", Remove: remove}, owner}
+	return candidate{machinesapi.Garbage{Kind: kind, ID: id, Reason: "not owned by any EKS cluster", Remove: remove},
+		owner}
 }
 
 // strayNetworks finds the endpoints, load balancers and security groups that a deposed reconciler created after its

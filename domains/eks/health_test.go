@@ -25,7 +25,7 @@ func TestHealth_ClustersAndNodeGroups(t *testing.T) {
 		require.NoError(t, err)
 		stored[r.Kind()+"."+name] = value
 	}
-	unreachable := issue{"ClusterUnreachable", "no answer"}
+	unreachable := issue{"ClusterUnreachable", "no response"}
 	ready := []plane{{Ready: true}}
 	add(&cluster{Planes: ready, Reported: time.Now()}, "healthy", active)
 	add(&cluster{Reported: time.Now()}, "new", creating, unreachable)

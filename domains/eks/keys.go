@@ -40,7 +40,7 @@ func (s *Service) makeKeys(c *cluster) error {
 func (s *Service) keysOf(c *cluster) (*pki.Keys, error) {
 	plain, err := s.Sealer.Open(c.Secrets, c.sealedAs())
 	if err != nil {
-		return nil, fmt.Errorf("open the keys of cluster %s: %w", c.ID, err)
+		return nil, fmt.Errorf("decrypt keys of cluster %s: %w", c.ID, err)
 	}
 	keys := &pki.Keys{}
 	return keys, json.Unmarshal(plain, keys)

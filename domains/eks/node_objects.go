@@ -89,7 +89,7 @@ func (r *keeper) evict(ctx context.Context, n *nodeState, force bool) error {
 		if force && kube.Code(err) >= http.StatusTooManyRequests { // 500 is a pod with several budgets
 			err = r.kube.Delete(ctx, podPath(pod))
 		}
-		left = cmp.Or(err, left, fmt.Errorf("pod %s has not ended", pod.Key()))
+		left = cmp.Or(err, left, fmt.Errorf("pod %s has not terminated", pod.Key()))
 	}
 	return left
 }

@@ -34,8 +34,9 @@ func checkLabel(what, key, val string) error {
 		name = key
 	}
 	if name == "" || !labelValue.MatchString(name) || prefixed && !isSubdomain(prefix) || !labelValue.MatchString(val) {
-		return invalid("The %s '%s=%s' is invalid. Names and values have up to 63 letters, digits, '-', '_' and '.', and "+
-			"begin and end with a letter or digit.", what, resource.Clip(key), resource.Clip(val))
+		return invalid(
+			"The %s '%s=%s' is invalid. Names and values can have up to 63 letters, digits, '-', '_' and '.', and "+
+				"must begin and end with a letter or digit.", what, resource.Clip(key), resource.Clip(val))
 	}
 	return nil
 }
@@ -83,7 +84,7 @@ func (g *nodegroup) setTaints(in api.UpdateTaintsPayload) error {
 			return err
 		}
 		if t.Effect == nil {
-			return invalid("The taint '%s' needs an effect: one of %s.", *t.Key, commas(api.TaintEffectValues()))
+			return invalid("The taint '%s' requires an effect: one of %s.", *t.Key, commas(api.TaintEffectValues()))
 		}
 		g.Taints = filtered(g.Taints, func(o api.Taint) bool { return *o.Key != *t.Key || *o.Effect != *t.Effect })
 		if i >= len(in.RemoveTaints) {
@@ -116,7 +117,7 @@ func (g *nodegroup) configure(in *api.UpdateNodegroupConfigRequest) error {
 		return unsupported("warm pools")
 	case len(r.NodeRepairConfigOverrides) > 0 || cmp.Or(r.MaxParallelNodesRepairedCount, r.MaxParallelNodesRepairedPercentage,
 		r.MaxUnhealthyNodeThresholdCount, r.MaxUnhealthyNodeThresholdPercentage) != nil:
-		return unsupported("thresholds and overrides of node repair")
+		return unsupported("node repair thresholds and overrides")
 	}
 	g.Repair = cmp.Or(in.NodeRepairConfig, g.Repair)
 	return cmp.Or(g.setScaling(value(in.ScalingConfig)), g.setLabels(value(in.Labels)), g.setTaints(value(in.Taints)),

@@ -72,9 +72,11 @@ func (s *Service) setVersion(sh *shape, c *cluster, g *nodegroup, in *api.Update
 	case !releasePattern.MatchString(sh.Release) || implied != "" && implied != sh.Kubernetes:
 		return invalid("Requested release version %s is not valid for kubernetes version %s.", resource.Clip(asked), sh.Kubernetes)
 	case skew < 0 || skew > maxSkew:
-		return invalid("Nodegroup Kubernetes version must be the cluster's, %s, or up to %d minor versions older.", c.Kubernetes, maxSkew)
+		return invalid(
+			"Nodegroup Kubernetes version must match the cluster's (%s) or be up to %d minor versions older.",
+			c.Kubernetes, maxSkew)
 	case minorNumber(sh.Kubernetes) < minorNumber(g.Shape.Kubernetes):
-		return invalid("A node group cannot go back from Kubernetes %s to %s.", g.Shape.Kubernetes, sh.Kubernetes)
+		return invalid("A node group cannot be downgraded from Kubernetes %s to %s.", g.Shape.Kubernetes, sh.Kubernetes)
 	}
 	return nil
 }
@@ -96,8 +98,8 @@ func (s *Service) setInstanceType(ctx context.Context, sh *shape, c *cluster, na
 			}
 		}
 	}
-	return invalid("No host of this cloud runs one of the instance types %s. "+
-		"EC2's DescribeInstanceTypes lists those that fit.", commas(names))
+	return invalid("No host in this cloud can run any of the instance types %s. "+
+		"EC2's DescribeInstanceTypes lists the available types.", commas(names))
 }
 
 // setTemplate copies what it needs of a launch template, which may then be deleted.
@@ -119,13 +121,14 @@ func (sh *shape) setTemplate(networks *records.Snapshot, spec *api.LaunchTemplat
 	case err != nil:
 		return err
 	case data.IamInstanceProfile != nil || member(data, "NetworkInterfaces.SubnetId") != "" || len(data.SecurityGroups) > 0:
-		return invalid("The launch template of a node group must not have an instance profile, a subnet or names of security groups.")
+		return invalid(
+			"The launch template of a node group must not have an instance profile, a subnet or security group names.")
 	case value(data.ImageId)+value(data.UserData)+value(data.KeyName) != "":
 		return unsupported("an image, user data or a key pair in the launch template of a node group")
 	case strings.Contains(member(data, "BlockDeviceMappings.Ebs.Encrypted"), "true"):
-		return unsupported("encrypted disks of nodes")
+		return unsupported("encrypted node disks")
 	case len(data.NetworkInterfaces) > 1:
-		return unsupported("nodes with several network interfaces")
+		return unsupported("nodes with multiple network interfaces")
 	}
 	sh.InstanceType, sh.DiskGiB = value(data.InstanceType), 0
 	sh.SecurityGroups = sortedSet(append(data.SecurityGroupIds, members(data, "NetworkInterfaces.Groups")...))

@@ -84,7 +84,7 @@ func (s *Service) AssumeRoleForPodIdentity(ctx context.Context, call *aws.Call,
 // reviewPodToken asks the API server, which also knows whether the pod still exists.
 func (s *Service) reviewPodToken(ctx context.Context, c *cluster, token string) (pod podSubject, err error) {
 	refused := aws.Errorf(eksauth.CodeInvalidTokenException,
-		"The token is not a current one of a pod of this cluster for the audience %s.", sidecar.PodAudience)
+		"The token is not a valid token of a pod in this cluster for the audience %s.", sidecar.PodAudience)
 	if len(token) > maxPodToken {
 		return pod, refused
 	}

@@ -47,7 +47,8 @@ func (s *Service) resolve(ctx context.Context, text string) (p principal, err er
 }
 
 func badPrincipal(arn string) error {
-	return invalid("The specified principalArn is invalid: invalid principal. '%s' is no IAM user or role.", resource.Clip(arn))
+	return invalid("The specified principalArn is invalid: invalid principal. '%s' is not an IAM user or role.",
+		resource.Clip(arn))
 }
 
 // passedRole checks a role of the caller's account that a service is to assume for the resource of that ARN.

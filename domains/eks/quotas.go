@@ -29,7 +29,8 @@ func (sh shape) vcpus() int64 { return (sh.Resources.MilliCPU + 999) / 1000 }
 func quotas() []quotaapi.Kind {
 	denied := func(what string) func(int64) *aws.Error {
 		return func(limit int64) *aws.Error {
-			return aws.Errorf(api.CodeResourceLimitExceededException, "The account may have %d %s.", limit, what)
+			return aws.Errorf(api.CodeResourceLimitExceededException, "The account can have at most %d %s.", limit,
+				what)
 		}
 	}
 	return []quotaapi.Kind{{
@@ -45,7 +46,7 @@ func quotas() []quotaapi.Kind {
 		},
 	}, {
 		Dimension: diskQuota, Service: api.Service, Title: "Disks of nodes, in GiB", Default: 50 << 10,
-		Bucket: Bucket, Token: kindNode, Denied: denied("GiB in the disks of nodes and Fargate pods"),
+		Bucket: Bucket, Token: kindNode, Denied: denied("GiB of node and Fargate pod disks"),
 		Amount: func(stored []byte) (int64, error) {
 			var n node
 			err := json.Unmarshal(stored, &n)
@@ -53,7 +54,7 @@ func quotas() []quotaapi.Kind {
 		},
 	}, {
 		Dimension: volumeQuota, Service: api.Service, Title: "Volumes of claims, in GiB", Default: 50 << 10,
-		Bucket: Bucket, Token: kindCluster, Denied: denied("GiB in the volumes of its clusters"),
+		Bucket: Bucket, Token: kindCluster, Denied: denied("GiB of cluster volumes"),
 		Amount: func(stored []byte) (int64, error) {
 			var c cluster
 			err := json.Unmarshal(stored, &c)

@@ -47,7 +47,7 @@ func (r *keeper) keepFargate(ctx context.Context, nodes []*nodeState) error {
 			slices.ContainsFunc(nodes, func(n *nodeState) bool { return n.Pod == pod.UID }) {
 			continue
 		}
-		obstacle := fmt.Errorf("a cluster runs at most %d pods on Fargate", maxFargatePods)
+		obstacle := fmt.Errorf("a cluster can run at most %d pods on Fargate", maxFargatePods)
 		if count < maxFargatePods {
 			obstacle = r.addFargateNode(ctx, pod, named[fargateProfile](r.Snapshot, r.cluster.ID, profiles.Match(pod.Meta)))
 		}

@@ -83,9 +83,9 @@ func (r *keeper) keepNodes(ctx context.Context) error {
 		if err == nil {
 			continue
 		}
-		r.term.Log.Debug("a Node without a machine stays for now", "node", stray.Name, "error", err)
+		r.term.Log.Debug("keeping Node that has no machine for now", "node", stray.Name, "error", err)
 		if i := slices.IndexFunc(all, func(n *nodeState) bool { return value(n.object).Name == stray.Name }); i >= 0 {
-			all[i].obstacle = fmt.Errorf("the Node %s cannot be deleted: %w", stray.Name, err)
+			all[i].obstacle = fmt.Errorf("cannot delete Node %s: %w", stray.Name, err)
 		}
 	}
 	byGroup := map[string][]*nodeState{}
@@ -250,7 +250,7 @@ func (r *keeper) judgeNode(ctx context.Context, n *nodeState) error {
 	repairs := value(value(value(records.Find[nodegroup](r.Snapshot, n.Group)).Repair).Enabled)
 	if n.machine != nil && r.lost(ctx, n.machine, hostGrace) || waited > patience && (repairs || n.Status == creating) ||
 		waited > settling && n.Status == active && n.object == nil {
-		r.term.Log.Warn("a node is replaced", "machine", n.ID, "reason", n.obstacle)
+		r.term.Log.Warn("replacing node", "machine", n.ID, "reason", n.obstacle)
 		return r.endNode(ctx, n)
 	}
 	return nil

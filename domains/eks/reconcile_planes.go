@@ -151,7 +151,7 @@ func (r *keeper) keepPlane(ctx context.Context, p *plane, reconfigure bool) erro
 		err = r.configurePlane(ctx, p, reconfigure)
 	}
 	if !p.Ready && (r.lost(ctx, m, 0) || m.State == machinesapi.Running && !m.Unreachable && r.lasted("sick "+p.Machine) > replaceAfter) {
-		r.term.Log.Warn("a control plane is replaced", "machine", p.Machine, "reason", err)
+		r.term.Log.Warn("replacing control plane", "machine", p.Machine, "reason", err)
 		p.Retired, p.Machine = p.Machine, newPlaneMachine()
 	}
 	return err

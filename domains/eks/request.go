@@ -248,7 +248,7 @@ func earlier[T any, P pointer[T]](c *change, o origin) (P, error) {
 	}
 	digest, err := resource.Digest(o.in)
 	if err == nil && digest != made.base().Request {
-		err = invalid("The client request token has been used with other parameters.")
+		err = invalid("The client request token was already used with different parameters.")
 	}
 	return made, err
 }

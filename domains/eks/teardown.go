@@ -26,7 +26,7 @@ const (
 )
 
 // errUnfinished asks for another pass of a teardown.
-var errUnfinished = errors.New("machines have not ended")
+var errUnfinished = errors.New("machines have not terminated")
 
 // teardown takes down a cluster, a node group or a Fargate profile for one term. Each pass starts from the top and
 // does what is left, also if Kubernetes does not answer.
@@ -75,16 +75,16 @@ func (t *teardown) pass(ctx context.Context) (time.Duration, error) {
 
 // fail counts an attempt. After the last one the resource stays, with the reason, until it is deleted again.
 func (t *teardown) fail(ctx context.Context, cause error) error {
-	t.term.Log.Warn("an attempt at a teardown failed", "error", cause)
+	t.term.Log.Warn("teardown attempt failed", "error", cause)
 	return t.write(ctx, func(c *change) {
 		r, ok := c.Edit(t.duty.account, t.duty.kind, t.duty.id).(record)
 		if !ok {
 			return
 		}
-		e, next := r.base(), "it is tried again"
+		e, next := r.base(), "will retry"
 		e.Retry = timestamp().Add(teardownBackoff << e.Attempts)
 		if e.Attempts++; e.Attempts >= teardownAttempts {
-			e.Status, next = deleteFailed, "the attempts are exhausted, delete it again"
+			e.Status, next = deleteFailed, "no retries left, request deletion again"
 		}
 		e.Issues = issuesOf(api.ClusterIssueCodeInternalFailure,
 			fmt.Errorf("deletion failed (attempt %d of %d; %s): %w", e.Attempts, teardownAttempts, next, cause))

@@ -45,7 +45,7 @@ func (u uplink) Login(ctx context.Context, p controlplane.Plane, token string) (
 	// Anybody can send a token, so the store is asked only for one that is signed.
 	c := records.Find[cluster](u.records.Snapshot(p.Account), p.Cluster)
 	if c == nil {
-		return login, fmt.Errorf("%w: the cluster is gone", access.ErrDenied)
+		return login, fmt.Errorf("%w: the cluster no longer exists", access.ErrDenied)
 	}
 	if login.Principal, err = u.keys.Verify(ctx, token, c.Name); err != nil {
 		return login, err

@@ -96,7 +96,7 @@ func (t *teardown) sortVolumes(ctx context.Context) error {
 	if err != nil && time.Since(t.began) < settling {
 		return errUnfinished
 	} else if err != nil {
-		t.term.Log.Warn("a cluster's volumes stay, because their policies cannot be read", "error", err)
+		t.term.Log.Warn("cannot read volume policies; keeping the cluster's volumes", "error", err)
 	}
 	return amend(ctx, t.leader, t.cluster, func(c *cluster) { c.Disposable, c.Sorted = disposable, true })
 }
@@ -131,7 +131,7 @@ func (s *Service) strayVolumes(ctx context.Context) (garbage []machinesapi.Garba
 		has := func(account *records.Snapshot) bool { return records.Find[cluster](account, id) != nil }
 		if id != "" && !slices.ContainsFunc(all, has) {
 			garbage = append(garbage, machinesapi.Garbage{
-				Kind: "volume", ID: name, Reason: "no EKS cluster has it", Bytes: v.Size, Manual: true,
+				Kind: "volume", ID: name, Reason: "not owned by any EKS cluster", Bytes: v.Size, Manual: true,
 				Remove: func(ctx context.Context) error { return s.Storage.DeleteVolume(ctx, name) },
 			})
 		}

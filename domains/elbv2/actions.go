@@ -178,7 +178,7 @@ func (v *view) checkAction(l *listener, a action) error {
 func (b *balancer) checkFamily(g *group) error {
 	switch {
 	case g.ipv6() && !b.dualStack():
-		return misconfigured("The IPv6 target group '%s' needs a dualstack load balancer", g.Name)
+		return misconfigured("The IPv6 target group '%s' requires a dualstack load balancer", g.Name)
 	case b.dualStack() && dataplane.HasUDP(g.Protocol):
 		return misconfigured("This cloud does not support UDP on dualstack load balancers")
 	}

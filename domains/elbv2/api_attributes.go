@@ -129,7 +129,7 @@ func (s *Service) ModifyTargetGroupAttributes(ctx context.Context, call *aws.Cal
 		case a.number(slowStart) > 0 && a.get(algorithm) != "round_robin":
 			return misconfigured("Slow start cannot be enabled with the algorithm '%s'", a.get(algorithm))
 		case a.on(stickiness) && isHTTP(g.Protocol) && a.get(crossZone) == "false":
-			return misconfigured("Target stickiness needs cross-zone load balancing")
+			return misconfigured("Target stickiness requires cross-zone load balancing")
 		case a.on(preserveClient) && !s.keepsClients():
 			return unsupported("client IP preservation with its network driver")
 		}

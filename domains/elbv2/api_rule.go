@@ -118,7 +118,7 @@ func (s *Service) SetRulePriorities(ctx context.Context, call *aws.Call,
 				return nil, invalid("Exactly one priority must be specified for the rule '%s'", r.ARN)
 			}
 			if tx.Room() == 0 {
-				return nil, invalid("At most %d priorities can be changed at once", len(moved))
+				return nil, invalid("At most %d priorities can be changed per request", len(moved))
 			}
 			r.Priority = *pair.Priority
 			tx.Put(r)

@@ -83,7 +83,7 @@ func (t *target) locate(v *view, vpcs *records.Snapshot, g *group) error {
 	case !slices.ContainsFunc(v.listeners()[b.ID], func(l *listener) bool { return l.Port == t.Port }):
 		return invalid("The load balancer '%s' has no listener on port %d", b.Name, t.Port)
 	case slices.ContainsFunc(g.Targets, func(o target) bool { return !o.draining() }):
-		return aws.Errorf("TooManyTargets", "A target group of the type 'alb' can have one target")
+		return aws.Errorf("TooManyTargets", "A target group of type 'alb' can have only one target")
 	}
 	t.Zone = allZones
 	return nil

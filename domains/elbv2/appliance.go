@@ -119,7 +119,7 @@ func (p *pass) configure(c configuration, z zone, a *appliance, m *machinesapi.M
 	seen.report, seen.serves = heard.report, heard.report.Serving
 	if fault := heard.report.Fault; fault != "" {
 		seen.refused = true
-		seen.failure = fmt.Sprintf("the last change is not in force: %.600s", fault)
+		seen.failure = fmt.Sprintf("the last change has not been applied: %.600s", fault)
 	}
 	if seen.inSync() {
 		a.Starved = slices.ContainsFunc(config.Groups, func(built dataplane.Group) bool {

@@ -216,7 +216,8 @@ func (p *pass) balancer(ctx context.Context, c configuration) error {
 		st.Appliances[z.ID], sightings = a, append(sightings, seen)
 	}
 	if st.summarize(b); !p.s.deps.NetworksCan(netdriver.CapForwarding) {
-		st.State, st.Reason = active, "No packet flows: no node of this cloud realises networks (network.driver)."
+		st.State, st.Reason = active,
+			"No traffic flows: no node has a network driver that forwards packets (network.driver)."
 	}
 	if !reflect.DeepEqual(old, st) {
 		if err := p.write(ctx, b, func(tx *records.Tx) { tx.Put(st) }); err != nil {

@@ -31,7 +31,7 @@ func balancerProblems(account *records.Snapshot) []domainapi.Problem {
 			p.Detail = "is still provisioning"
 			p.Grace = 2 * provisionTime
 		case st.State == failed:
-			p.Detail = "serves in no zone: " + st.Reason
+			p.Detail = "is unavailable in all zones: " + st.Reason
 		case st.State == impaired:
 			p.Detail = "is impaired: " + st.Reason
 			p.Severity = domainapi.Warning

@@ -26,7 +26,7 @@ func TestHealth_FailedLoadBalancer(t *testing.T) {
 		problems, err = find(r.t.Context())
 		require.NoError(r.t, err)
 		require.Len(r.t, problems, 1)
-		assert.Equal(r.t, "serves in no zone: r-1a: the appliance is failed", problems[0].Detail)
+		assert.Equal(r.t, "is unavailable in all zones: r-1a: the appliance is failed", problems[0].Detail)
 		assert.Equal(r.t, domainapi.Critical, problems[0].Severity)
 		assert.Zero(r.t, problems[0].Grace)
 	})

@@ -72,7 +72,7 @@ func (s *Service) withdraw(ctx context.Context, account string, zones, except []
 			continue
 		}
 		if err := s.deps.Networks.Withdraw(ctx, account, z.Interface); err != nil {
-			s.deps.Log.Warn("a load balancer's interface is left to the sweep", "interface", z.Interface, "error", err)
+			s.deps.Log.Warn("load balancer interface left for later cleanup", "interface", z.Interface, "error", err)
 		}
 	}
 }

@@ -140,7 +140,7 @@ func (l *link) tryDelivery(ctx context.Context, name string, want *assignment) b
 	defer cancel()
 	err := l.deliverLog(ctx, name, want)
 	if err != nil {
-		l.term.Log.Warn("an access log cannot be delivered", "balancer", want.balancer.ARN, "error", err)
+		l.term.Log.Warn("cannot deliver access log", "balancer", want.balancer.ARN, "error", err)
 	}
 	return err == nil
 }
@@ -151,8 +151,8 @@ func (l *link) fail(err error, inARow int) {
 		l.hear(contact{})
 		return
 	}
-	l.term.Log.Debug("an appliance does not answer", "machine", l.machine, "error", err)
-	l.hear(contact{failure: "the appliance does not answer"})
+	l.term.Log.Debug("appliance is not responding", "machine", l.machine, "error", err)
+	l.hear(contact{failure: "the appliance is not responding"})
 }
 
 func (l *link) hear(c contact) {

@@ -70,7 +70,7 @@ func (r *accountRecord) public() Account {
 			a.Doing += fmt.Sprintf(": %d left", p.Left)
 		}
 		if p.Fault != "" {
-			a.Doing += ": trying again after: " + p.Fault
+			a.Doing += ": retrying after error: " + p.Fault
 		}
 	}
 	return a
@@ -78,12 +78,12 @@ func (r *accountRecord) public() Account {
 
 // What CreateAccount and the others refuse.
 var (
-	ErrNoAccount     = errors.New("there is no such account")
-	ErrAccountState  = errors.New("the account's state does not allow it")
-	ErrFirstAccount  = errors.New("the first account is the cloud's administrator's and cannot be deleted")
-	ErrAccountName   = errors.New("want a name of 1 to 50 printable characters")
-	ErrAccountEmail  = errors.New("want an email address of 6 to 64 characters")
-	ErrNoSealingKey  = errors.New("the cloud's sealing key is needed to make access keys")
+	ErrNoAccount     = errors.New("account not found")
+	ErrAccountState  = errors.New("not allowed in the account's current state")
+	ErrFirstAccount  = errors.New("the first account is the cloud administrator account and cannot be deleted")
+	ErrAccountName   = errors.New("must be 1 to 50 printable characters")
+	ErrAccountEmail  = errors.New("must be an email address of 6 to 64 characters")
+	ErrNoSealingKey  = errors.New("the cloud's sealing key is required to create access keys")
 	accountNameForm  = regexp.MustCompile(`^[\x20-\x7e]{1,50}$`)
 	accountEmailForm = regexp.MustCompile(`^[^\s@]+@[^\s@]+\.[^\s@]+$`)
 )
@@ -105,7 +105,7 @@ func (s *Service) CreateAccount(ctx context.Context, name, email string) (Admini
 	for range accountTries {
 		n, err := rand.Int(rand.Reader, big.NewInt(900_000_000_000))
 		if err != nil {
-			return Administrator{}, fmt.Errorf("make an account id: %w", err)
+			return Administrator{}, fmt.Errorf("generate account ID: %w", err)
 		}
 		id := n.Add(n, big.NewInt(100_000_000_000)).String()
 		_, err = s.accounts.Create(ctx, accountKey(id), &accountRecord{ID: id, Name: name, Email: email, State: AccountActive, Created: now()})
@@ -170,7 +170,7 @@ func (s *Service) DeleteAccount(ctx context.Context, id string) (Account, error)
 // setAccountState changes the state from one of those given; it need not change one that is so already.
 func (s *Service) setAccountState(ctx context.Context, id, state string, from ...string) (Account, error) {
 	if !accountIDForm.MatchString(id) {
-		return Account{}, fmt.Errorf("account %q: %w: want 12 digits", id, ErrNoAccount)
+		return Account{}, fmt.Errorf("account %q: %w: expected 12 digits", id, ErrNoAccount)
 	}
 	var refused error
 	r, _, err := s.accounts.Update(ctx, accountKey(id), func(a *accountRecord) error {
@@ -218,7 +218,7 @@ func (s *Service) DeleteRootKey(ctx context.Context, id string) error {
 
 func (s *Service) setRootKeys(ctx context.Context, id string, keys []accessKey) error {
 	if !accountIDForm.MatchString(id) {
-		return fmt.Errorf("account %q: %w: want 12 digits", id, ErrNoAccount)
+		return fmt.Errorf("account %q: %w: expected 12 digits", id, ErrNoAccount)
 	}
 	var refused error
 	_, _, err := s.accounts.Update(ctx, accountKey(id), func(a *accountRecord) error {

@@ -89,7 +89,7 @@ func (w *accountWork) pass(ctx context.Context) (revisit time.Duration, err erro
 	var errs []error
 	for r, err := range w.k.accounts.List(ctx, prefix(SystemAccount, kindAccount)) {
 		if err != nil {
-			errs = append(errs, fmt.Errorf("read the account %s: %w", r.Key, err))
+			errs = append(errs, fmt.Errorf("read account %s: %w", r.Key, err))
 			continue
 		}
 		again := time.Duration(0)
@@ -121,7 +121,7 @@ func (w *accountWork) make(ctx context.Context, r kvstore.Record[accountRecord])
 			continue
 		}
 		if err := within(ctx, func(ctx context.Context) error { return p.Create(ctx, a.ID) }); err != nil {
-			failed = fmt.Errorf("make what account %s has of %s: %w", a.ID, p.Name, err)
+			failed = fmt.Errorf("set up account %s in %s: %w", a.ID, p.Name, err)
 			break // the next may need it
 		}
 		a.Parts = append(a.Parts, p.Name)
@@ -148,14 +148,14 @@ func (w *accountWork) remove(ctx context.Context, r kvstore.Record[accountRecord
 		}
 		a.Progress = &accountProgress{Part: p.Name, Left: left}
 		if err != nil {
-			err = fmt.Errorf("take down what account %s has of %s: %w", a.ID, p.Name, err)
+			err = fmt.Errorf("delete resources of account %s in %s: %w", a.ID, p.Name, err)
 			text := err.Error()
 			a.Progress.Fault = text[:min(len(text), maxFault)]
 		}
 		return lookAgain, errors.Join(err, w.save(ctx, r))
 	}
 	if !quiet {
-		a.Progress = &accountProgress{Part: "waiting for calls under way to end"}
+		a.Progress = &accountProgress{Part: "waiting for in-flight requests to finish"}
 		return max(callsEnd-time.Since(w.asked[a.ID]), lookAgain), w.save(ctx, r)
 	}
 	a.State, a.Changed, a.Progress, a.Root, a.Parts = AccountDeleted, now(), nil, nil, nil
@@ -169,7 +169,7 @@ func (w *accountWork) remove(ctx context.Context, r kvstore.Record[accountRecord
 
 // within bounds one call of a part.
 func within(ctx context.Context, do func(context.Context) error) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, partTime, fmt.Errorf("not done within %s", partTime))
+	ctx, cancel := context.WithTimeoutCause(ctx, partTime, fmt.Errorf("timed out after %s", partTime))
 	defer cancel()
 	return do(ctx)
 }

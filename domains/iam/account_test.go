@@ -109,7 +109,7 @@ func TestAnAccountsLife(t *testing.T) {
 		_, err = s.DeleteAccount(ctx, a.Account)
 		require.NoError(t, err)
 		wantAccount(t, s, a.Account, time.Minute, func(a Account) bool {
-			return a.Doing == "machines: trying again after: take down what account "+a.ID+" has of machines: a switch is off"
+			return a.Doing == "machines: retrying after error: delete resources of account "+a.ID+" in machines: a switch is off"
 		})
 		stop()
 		th.mu.Lock()

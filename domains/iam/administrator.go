@@ -65,7 +65,7 @@ func (s *Service) Administrator(ctx context.Context) (Administrator, error) {
 func (s *Service) ensureAdministrator(ctx context.Context, account string) (Administrator, error) {
 	k := key(account, kindUser, AdministratorName)
 	fail := func(err error) (Administrator, error) {
-		return Administrator{}, fmt.Errorf("make the administrator %s: %w", k, err)
+		return Administrator{}, fmt.Errorf("create administrator %s: %w", k, err)
 	}
 	created := false
 	r, err := s.users.fetch(ctx, k)
@@ -169,7 +169,7 @@ func (s *Service) oldestKey(user *userRecord) (Credential, error) {
 	}
 	secret, err := s.sealer.Open(oldest.Secret, sealContext(user.Account, oldest.ID))
 	if err != nil {
-		return Credential{}, fmt.Errorf("open the secret of %s: %w", oldest.ID, err)
+		return Credential{}, fmt.Errorf("decrypt secret of %s: %w", oldest.ID, err)
 	}
 	return Credential{
 		AccessKeyID: oldest.ID, Secret: string(secret), Account: user.Account, User: user.Name, ARN: user.arn("user"), UserID: user.ID,

@@ -29,7 +29,8 @@ func (s *Service) UploadServerCertificate(ctx context.Context, call *aws.Call, i
 		return nil, aws.Errorf(api.CodeMalformedCertificateException, "Unable to parse certificate. Please ensure the certificate is in PEM format.")
 	}
 	if _, err := tls.X509KeyPair([]byte(value(in.CertificateBody)), []byte(value(in.PrivateKey))); err != nil {
-		return nil, aws.Errorf(api.CodeKeyPairMismatchException, "The private key does not belong to the certificate, or is not in PEM format.")
+		return nil, aws.Errorf(api.CodeKeyPairMismatchException,
+			"The private key does not match the certificate, or is not in PEM format.")
 	}
 	if in.CertificateChain != nil && !x509.NewCertPool().AppendCertsFromPEM([]byte(*in.CertificateChain)) {
 		return nil, aws.Errorf(api.CodeMalformedCertificateException, "Unable to parse the certificate chain. Please ensure it is in PEM format.")

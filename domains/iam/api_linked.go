@@ -95,7 +95,7 @@ func (s *Service) DeleteServiceLinkedRole(ctx context.Context, call *aws.Call, i
 	service := ""
 	err := s.deleteRole(ctx, call.Account, name, func(r *roleRecord) error {
 		if r.Service == "" {
-			return aws.Errorf(api.CodeInvalidInputException, "The role %s is no service-linked role.", name)
+			return aws.Errorf(api.CodeInvalidInputException, "The role %s is not a service-linked role.", name)
 		}
 		service = r.Service
 		return nil

@@ -21,7 +21,7 @@ const passwordRounds = 210_000
 func hashPassword(text string, rounds int) (password, error) {
 	salt := make([]byte, 16)
 	if _, err := rand.Read(salt); err != nil {
-		return password{}, fmt.Errorf("make a salt: %w", err)
+		return password{}, fmt.Errorf("generate salt: %w", err)
 	}
 	hash, err := pbkdf2.Key(sha256.New, text, salt, rounds, 32)
 	return password{Salt: salt, Hash: hash, Iterations: rounds}, err

@@ -51,7 +51,8 @@ func (s *Service) ownPolicy(ctx context.Context, account, arn string) (string, e
 
 func (s *Service) policyRow(ctx context.Context, account, arn string) (*row[policyRecord], error) {
 	if managedByARN(arn) != nil {
-		return nil, &aws.Error{Code: "AccessDenied", Status: 403, Message: "Policy " + arn + " is AWS's own and cannot be changed."}
+		return nil, &aws.Error{Code: "AccessDenied", Status: 403, Message: "Policy " + arn +
+			" is managed by AWS and cannot be changed."}
 	}
 	name, ok := localPolicy(account, arn)
 	if !ok {

@@ -74,7 +74,8 @@ func provider[T any, P entity[T]](ctx context.Context, t *table[T, P], account, 
 func checkIssuer(text string) (string, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "https" || u.Host == "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil {
-		return "", invalid("Invalid Open ID Connect Provider URL: want https://host[:port][/path], without a query.")
+		return "",
+			invalid("Invalid Open ID Connect Provider URL: expected https://host[:port][/path], without a query.")
 	}
 	return strings.TrimSuffix(u.Host+u.EscapedPath(), "/"), nil
 }
@@ -85,7 +86,7 @@ func checkThumbprints(list []string) error {
 	}
 	for _, t := range list {
 		if !thumbprintForm.MatchString(t) {
-			return invalid("A thumbprint is the hex-encoded SHA-1 hash of a certificate, 40 characters.")
+			return invalid("A thumbprint must be the 40-character hex-encoded SHA-1 hash of a certificate.")
 		}
 	}
 	return nil
@@ -207,7 +208,8 @@ func checkMetadata(text string) (validUntil time.Time, err error) {
 	if len(text) > maxMetadata {
 		return time.Time{}, invalid("The metadata document has %d bytes; at most %d are accepted.", len(text), maxMetadata)
 	}
-	bad := aws.Errorf(api.CodeInvalidInputException, "Could not parse metadata: want an EntityDescriptor with an entityID and an IDPSSODescriptor.")
+	bad := aws.Errorf(api.CodeInvalidInputException,
+		"Could not parse metadata: expected an EntityDescriptor with an entityID and an IDPSSODescriptor.")
 	if xml.Unmarshal([]byte(text), &entity) != nil || entity.XMLName.Local != "EntityDescriptor" || entity.EntityID == "" || entity.IDP == nil {
 		return time.Time{}, bad
 	}
@@ -224,7 +226,8 @@ func checkMetadata(text string) (validUntil time.Time, err error) {
 // noEncryption refuses what only AssumeRoleWithSAML would use, which is not served.
 func noEncryption(mode, key *string) error {
 	if mode != nil || key != nil {
-		return invalid("Encrypted assertions are not served by this cloud: AssertionEncryptionMode, AddPrivateKey and RemovePrivateKey must be left out.")
+		return invalid("Encrypted assertions are not supported by this cloud: omit AssertionEncryptionMode, " +
+			"AddPrivateKey and RemovePrivateKey.")
 	}
 	return nil
 }

@@ -42,9 +42,11 @@ func (s *Service) GetCredentialReport(ctx context.Context, call *aws.Call, _ *no
 	case err != nil:
 		return nil, err
 	case c.Report.IsZero():
-		return nil, &aws.Error{Code: api.CodeCredentialReportNotPresentException, Status: http.StatusGone, Message: "No report exists. Use GenerateCredentialReport to make one."}
+		return nil, &aws.Error{Code: api.CodeCredentialReportNotPresentException, Status: http.StatusGone,
+			Message: "No report exists. Use GenerateCredentialReport to create one."}
 	case now().Sub(c.Report) >= reportValid:
-		return nil, &aws.Error{Code: api.CodeCredentialReportExpiredException, Status: http.StatusGone, Message: "The report has expired. Use GenerateCredentialReport to make a new one."}
+		return nil, &aws.Error{Code: api.CodeCredentialReportExpiredException, Status: http.StatusGone,
+			Message: "The report has expired. Use GenerateCredentialReport to create a new one."}
 	}
 	used := map[string]*usedRecord{}
 	for r, err := range s.used.List(ctx, prefix(call.Account, kindUsed)) {
@@ -72,7 +74,7 @@ func (s *Service) GetCredentialReport(ctx context.Context, call *aws.Call, _ *no
 	}
 	var text bytes.Buffer
 	if err := csv.NewWriter(&text).WriteAll(rows); err != nil {
-		return nil, fmt.Errorf("write a credential report: %w", err)
+		return nil, fmt.Errorf("write credential report: %w", err)
 	}
 	return &api.GetCredentialReportResponse{Content: text.Bytes(), ReportFormat: new(api.ReportFormatTypeTextCsv), GeneratedTime: new(now())}, nil
 }

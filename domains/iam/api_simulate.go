@@ -54,7 +54,7 @@ func parseInputs(name string, documents []string) ([]source, error) {
 func callerOf(account, arn string) (policy.Principal, error) {
 	a, err := aws.ParseARN(arn)
 	if err != nil {
-		return policy.Principal{}, aws.Errorf(api.CodeInvalidInputException, "CallerArn %s is no ARN.", arn)
+		return policy.Principal{}, aws.Errorf(api.CodeInvalidInputException, "CallerArn %s is not a valid ARN.", arn)
 	}
 	who := policy.Principal{Type: policy.User, Account: a.Account, ARN: arn}
 	kind, rest, _ := strings.Cut(a.Resource, "/")
@@ -70,7 +70,7 @@ func callerOf(account, arn string) (policy.Principal, error) {
 		who.ARN = ""
 	case "user":
 	default:
-		return policy.Principal{}, aws.Errorf(api.CodeInvalidInputException, "CallerArn %s is no user or role.", arn)
+		return policy.Principal{}, aws.Errorf(api.CodeInvalidInputException, "CallerArn %s is not a user or role.", arn)
 	}
 	if who.Account == "" {
 		who.Account = account
@@ -81,7 +81,8 @@ func callerOf(account, arn string) (policy.Principal, error) {
 // prepare reads what both operations take.
 func (m *simulation) prepare(account string, in *api.SimulateCustomPolicyRequest) error {
 	if value(in.ResourceHandlingOption) != "" {
-		return aws.Errorf(api.CodeInvalidInputException, "ResourceHandlingOption is not served by this cloud and must be left out.")
+		return aws.Errorf(api.CodeInvalidInputException,
+			"ResourceHandlingOption is not supported by this cloud and must be omitted.")
 	}
 	m.actions, m.arns = in.ActionNames, in.ResourceArns
 	if len(m.arns) == 0 {
@@ -89,7 +90,8 @@ func (m *simulation) prepare(account string, in *api.SimulateCustomPolicyRequest
 	}
 	for _, action := range m.actions {
 		if service, name, ok := strings.Cut(action, ":"); !ok || service == "" || name == "" || strings.ContainsAny(action, "*?") {
-			return aws.Errorf(api.CodeInvalidInputException, "Invalid action name %s: want service:Action without wildcards.", action)
+			return aws.Errorf(api.CodeInvalidInputException,
+				"Invalid action name %s: expected service:Action without wildcards.", action)
 		}
 	}
 	m.request.Context, m.given = policy.NewContext(nil), map[string]bool{}
@@ -123,7 +125,7 @@ func (m *simulation) prepare(account string, in *api.SimulateCustomPolicyRequest
 		return err
 	}
 	if len(bounds) > 1 {
-		return aws.Errorf(api.CodeInvalidInputException, "PermissionsBoundaryPolicyInputList may have one policy.")
+		return aws.Errorf(api.CodeInvalidInputException, "PermissionsBoundaryPolicyInputList can have only one policy.")
 	}
 	if bounds != nil {
 		m.boundary = bounds
@@ -277,7 +279,8 @@ func (s *Service) SimulatePrincipalPolicy(ctx context.Context, call *aws.Call, i
 func (s *Service) policiesOf(ctx context.Context, account, arn string) (identity, boundary []source, err error) {
 	a, err := aws.ParseARN(arn)
 	if err != nil || a.Service != "iam" || a.Account != account {
-		return nil, nil, aws.Errorf(api.CodeInvalidInputException, "PolicySourceArn %s must be a user, group or role of the account.", arn)
+		return nil, nil, aws.Errorf(api.CodeInvalidInputException,
+			"PolicySourceArn %s must be a user, group or role in the account.", arn)
 	}
 	kind, name := splitResource(a.Resource)
 	find := func(arn string) (string, error) {

@@ -30,7 +30,8 @@ type sshKey struct {
 
 // parseSSHKey reads an RSA key in the form of ssh-keygen or in PEM.
 func parseSSHKey(text string) (ssh.PublicKey, error) {
-	refused := aws.Errorf(api.CodeInvalidPublicKeyException, "The public key must be an RSA key of 2048 bits or more, as ssh-keygen writes it (ssh-rsa) or in PEM.")
+	refused := aws.Errorf(api.CodeInvalidPublicKeyException,
+		"The public key must be an RSA key of 2048 bits or more, in OpenSSH (ssh-rsa) or PEM format.")
 	var key ssh.PublicKey
 	if block, _ := pem.Decode([]byte(text)); block != nil {
 		public, err := x509.ParsePKIXPublicKey(block.Bytes)
@@ -129,7 +130,8 @@ func (s *Service) UploadSSHPublicKey(ctx context.Context, call *aws.Call, in *ap
 		}
 		for _, k := range keys {
 			if have, err := parseSSHKey(k.Body); err == nil && fingerprint(have) == fingerprint(key) {
-				return nil, aws.Errorf(api.CodeDuplicateSSHPublicKeyException, "The user has this SSH public key already.")
+				return nil,
+					aws.Errorf(api.CodeDuplicateSSHPublicKeyException, "The user already has this SSH public key.")
 			}
 		}
 		return append(keys, made), nil

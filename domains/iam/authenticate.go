@@ -73,7 +73,7 @@ func (d *Directory) userKey(id string) (*sigv4.Credentials, error) {
 		}
 		secret, err := d.sealer.Open(k.Secret, sealContext(identity.Account, id))
 		if err != nil {
-			return nil, fmt.Errorf("open the secret of %s: %w", id, err)
+			return nil, fmt.Errorf("decrypt secret of %s: %w", id, err)
 		}
 		return &sigv4.Credentials{AccessKeyID: id, Secret: string(secret), Identity: identity}, nil
 	}

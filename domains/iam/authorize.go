@@ -69,13 +69,13 @@ func (d *Directory) noteUse(a *aws.Authorization) {
 }
 
 func unseen(err error) *aws.Error {
-	return aws.Unavailable("The policies cannot be read at present; try again.").WithCause(err)
+	return aws.Unavailable("Policies are temporarily unavailable; try again.").WithCause(err)
 }
 
 // unlooked is the error of a decision for which the tags or other condition keys of the resources have to be asked for.
 type unlooked struct{ tags, keys bool }
 
-func (*unlooked) Error() string { return "iam: a look at the resources is needed" }
+func (*unlooked) Error() string { return "iam: resource lookup required" }
 
 // seen is what was asked for of the resources of a call, by ARN.
 type seen struct{ tags, keys map[string]map[string]string }
@@ -96,7 +96,8 @@ func (d *Directory) weigh(ctx context.Context, a *aws.Authorization) error {
 		known.keys, err = a.Look(ctx, outside(a))
 	}
 	if err != nil {
-		return aws.Unavailable("The resources, by which a policy goes, cannot be read at present; try again.").WithCause(err)
+		return aws.Unavailable(
+			"The resources that a policy depends on are temporarily unavailable; try again.").WithCause(err)
 	}
 	return d.authorize(a, known)
 }

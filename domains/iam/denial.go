@@ -78,7 +78,7 @@ func (d *denial) encode(sealer *seal.Sealer, account string) (string, error) {
 		text, err = d.describe(false)
 	}
 	if err != nil {
-		return "", fmt.Errorf("encode a denial: %w", err)
+		return "", fmt.Errorf("encode denial: %w", err)
 	}
 	return sealer.Seal(text, denialContext(account))
 }

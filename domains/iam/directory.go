@@ -25,7 +25,7 @@ const (
 )
 
 // ErrNotReady: the directory has not seen the records, or not lately enough to decide by them.
-var ErrNotReady = errors.New("iam: the records of users and policies cannot be seen at present")
+var ErrNotReady = errors.New("iam: user and policy records are temporarily unavailable")
 
 // Directory is a gateway's view of the users, groups, roles and policies of all accounts, kept up to date by
 // a watch. It finds keys and decides who may do what, from memory.
@@ -170,7 +170,7 @@ func (d *Directory) apply(v *view, e kvstore.Entry) {
 		}
 	}
 	if err != nil {
-		d.log.Error("a record of a user or policy cannot be read and counts as missing", "key", e.Key, "error", err)
+		d.log.Error("cannot read user or policy record; treating it as missing", "key", e.Key, "error", err)
 	}
 }
 
@@ -206,7 +206,7 @@ func put[T any](m map[string]*T, e kvstore.Entry) (*T, error) {
 func (d *Directory) confirm(ctx context.Context) {
 	for {
 		if err := d.catchUp(ctx); err != nil && ctx.Err() == nil {
-			d.log.Debug("the directory could not be compared with the store", "error", err)
+			d.log.Debug("cannot compare the directory with the store", "error", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -316,7 +316,7 @@ func (d *Directory) noteUses(ctx context.Context) {
 				_, err = d.bucket.Put(ctx, k, value)
 			}
 			if err != nil {
-				d.log.Debug("the use of a key could not be noted", "key", k, "error", err)
+				d.log.Debug("cannot record access key usage", "key", k, "error", err)
 			}
 		}
 		written = maps.Clone(uses)

@@ -120,7 +120,7 @@ func readNamed(words []string) *managed {
 	if len(words) == 1 {
 		s.Action = []string{"sts:GetCallerIdentity"} // which everybody may
 	}
-	return newManaged(words[0], "A summary of AWS's policy of this name.", []managedStatement{s})
+	return newManaged(words[0], "A summary of the AWS managed policy with this name.", []managedStatement{s})
 }
 
 // write makes the document.

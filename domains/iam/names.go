@@ -32,7 +32,7 @@ func newID(prefix string) (string, error) {
 	const n = 17
 	random := make([]byte, (n*5+7)/8)
 	if _, err := rand.Read(random); err != nil {
-		return "", fmt.Errorf("make an id: %w", err)
+		return "", fmt.Errorf("generate ID: %w", err)
 	}
 	return prefix + base32.StdEncoding.EncodeToString(random)[:n], nil
 }

@@ -106,7 +106,7 @@ func (s *Service) principalID(ctx context.Context, text string) (string, error) 
 func (s *Service) BindPolicy(ctx context.Context, document string) (map[string]string, error) {
 	p, err := policy.Parse(document, policy.Resource)
 	if err != nil {
-		return nil, fmt.Errorf("bind the principals of a policy: %w", err)
+		return nil, fmt.Errorf("bind policy principals: %w", err)
 	}
 	ids := map[string]string{}
 	for _, named := range p.Principals() {

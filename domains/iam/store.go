@@ -191,7 +191,7 @@ func (t *table[T, P]) create(ctx context.Context, v P, others ...kvstore.Write) 
 		return nil
 	}
 	if err := t.store.DeleteAt(ctx, k, rev); err != nil {
-		return storeError("take back", k, err)
+		return storeError("roll back", k, err)
 	}
 	return exceeded(t.quota, t.limit)
 }

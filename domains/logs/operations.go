@@ -138,7 +138,8 @@ func answer(err error) error {
 			"Resource limit exceeded. An account may have %d log groups, and a group %d log streams.",
 			store.MaxGroups, store.MaxStreams)
 	case errors.Is(err, objectstore.ErrNotFound):
-		return aws.Unavailable("The object store lacks some events of this time range. Try a later startTime.").WithCause(err)
+		return aws.Unavailable(
+			"Some events in this time range are missing from the object store. Try a later startTime.").WithCause(err)
 	case errors.Is(err, objectstore.ErrFull):
 		return aws.Unavailable("The object store is full.").WithCause(err)
 	case errors.Is(err, objectstore.ErrUnavailable):

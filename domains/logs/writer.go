@@ -19,7 +19,7 @@ func (s *Service) Write(ctx context.Context, batch logsapi.Batch) error {
 		return err
 	}
 	if s.opts.DiskFull() {
-		return aws.Unavailable("The disk of the cloud is full.")
+		return aws.Unavailable("The cloud's disk is full.")
 	}
 	st, err := s.ensure(ctx, batch.Target)
 	for parts := batch.Split(); err == nil && len(parts) > 0; parts = parts[1:] {

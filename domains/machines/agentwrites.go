@@ -13,7 +13,7 @@ import (
 )
 
 // ErrForbidden is a write that an agent may not make.
-var ErrForbidden = errors.New("the agent may not write this")
+var ErrForbidden = errors.New("the agent may not write this record")
 
 // AgentRights decides which claims and storage records the agent of one node may write. The keys of these do not name
 // a node, so NATS permissions cannot. In all methods a nil value is a deletion.

@@ -35,13 +35,13 @@ func (s *Service) Ensure(ctx context.Context, account string, spec machinesapi.S
 			r = &machinesapi.Record{Account: account, UID: rand.Text(), Driver: spec.Driver, Created: time.Now().UTC()}
 			err = s.create(v, r, spec)
 		case r.Account != account || r.Spec.Owner != spec.Owner:
-			err = invalid(spec.Name, "the name is taken by another account or service")
+			err = invalid(spec.Name, "the name is in use by another account or service")
 		case !r.Retired.IsZero():
 			r.Spec.Force, secrets = r.Spec.Force || spec.Force, machinesapi.Secrets{}
 		case spec.Revision < r.Spec.Revision:
 			return v.machine(r), nil
 		case (spec.Task == nil) != (r.Spec.Task == nil):
-			err = invalid(spec.Name, "a task cannot become another kind of machine, nor the reverse")
+			err = invalid(spec.Name, "cannot convert between a task and another kind of machine")
 		case spec.Task != nil: // it runs once, as it was first described
 			r.Spec.Stopped, r.Spec.Force = r.Spec.Stopped || spec.Stopped, r.Spec.Force || spec.Force
 			tx.Put(r)
@@ -79,7 +79,7 @@ func (s *Service) update(v view, r *machinesapi.Record, spec machinesapi.Spec) e
 	case !sameImage(spec.Image, old.Image):
 		return invalid(spec.Name, "the image cannot change")
 	case spec.Resources != old.Resources && !atRest && !starts:
-		return invalid(spec.Name, "stop it before changing its CPU or memory")
+		return invalid(spec.Name, "stop the machine before changing its CPU or memory")
 	}
 	spec.Image.Suite = cmp.Or(spec.Image.Suite, old.Image.Suite)
 	r.Spec = spec

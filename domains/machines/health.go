@@ -39,17 +39,17 @@ func (s *Service) findLostNodes(ctx context.Context) ([]domainapi.Problem, error
 		p := domainapi.Problem{
 			Resource: "node " + node,
 			Severity: domainapi.Notice,
-			Detail:   "sends no heartbeat and takes no machines",
+			Detail:   "sends no heartbeat and accepts no machines",
 			Remedy:   "spinifex machines nodes",
 		}
 		if names := stranded[node]; len(names) > 0 && v.fenced(node) {
 			slices.Sort(names)
 			p.Severity = domainapi.Critical
-			p.Detail = "is lost, with the machines " + strings.Join(names[:min(len(names), namedMachines)], ", ")
+			p.Detail = "is lost, along with machines " + strings.Join(names[:min(len(names), namedMachines)], ", ")
 			if len(names) > namedMachines {
 				p.Detail += fmt.Sprintf(" and %d more", len(names)-namedMachines)
 			}
-			p.Remedy = "start the node, or replace what ran on it: spinifex machines ls"
+			p.Remedy = "start the node, or replace its machines: spinifex machines ls"
 		}
 		problems = append(problems, p)
 	}

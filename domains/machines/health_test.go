@@ -36,7 +36,7 @@ func TestHealth_LostNode(t *testing.T) {
 		assert.Equal(t, domainapi.Notice, pass()["node n1"].Severity, "unreachable, and not yet lost")
 		lost := pass()
 		assert.Equal(t, domainapi.Critical, lost["node n1"].Severity)
-		assert.Equal(t, "is lost, with the machines a", lost["node n1"].Detail)
+		assert.Equal(t, "is lost, along with machines a", lost["node n1"].Detail)
 		assert.Equal(t, domainapi.Notice, lost["node n2"].Severity, "nothing ran there")
 
 		p.beat("n1", func(*api.Offer) {})

@@ -96,7 +96,7 @@ func (m *monitor) checkNode(tx *records.Tx, v view, node string) (time.Duration,
 	case tx.Room() == 0: // the commit wakes the next pass
 	case outage != nil && outage.Heartbeat != rev:
 		tx.Delete(outage)
-		return 0, []event{{slog.LevelInfo, "node's outage is over", attrs}}
+		return 0, []event{{slog.LevelInfo, "node is reachable again", attrs}}
 	case beat == nil:
 	case outage == nil:
 		if due := machinesapi.UnreachableAfter*beat.Interval - silent; due > 0 {

@@ -23,11 +23,11 @@ func HeldBy(ctx context.Context, bucket *kvstore.Bucket, node string) (names []s
 	} {
 		for entry, err := range bucket.List(ctx, prefix) {
 			if err != nil {
-				return nil, fmt.Errorf("list what node %s has: %w", node, err)
+				return nil, fmt.Errorf("list the resources of node %s: %w", node, err)
 			}
 			record, err := kinds.Decode(entry.Key, entry.Value)
 			if err != nil {
-				return nil, fmt.Errorf("list what node %s has: %w", node, err)
+				return nil, fmt.Errorf("list the resources of node %s: %w", node, err)
 			}
 			switch r := record.(type) {
 			case *machinesapi.Record:

@@ -53,7 +53,7 @@ func (c *candidate) refusal(r *machinesapi.Record) (code, why string) {
 	case c.Draining:
 		return "INACTIVE", "is drained"
 	case len(c.Drivers) == 0:
-		return lacksAttribute, "runs no machines: " + c.Fault
+		return lacksAttribute, "cannot run machines: " + c.Fault
 	case r.Spec.Task == nil && r.Driver != "" && !slices.Contains(c.Drivers, r.Driver):
 		return lacksAttribute, strings.TrimSuffix("lacks the driver "+r.Driver+": "+c.Fault, ": ")
 	case need.Memory > memory:

@@ -29,8 +29,9 @@ func (s *Service) Console(ctx context.Context, account, name string) ([]byte, er
 func (s *Service) Exec(ctx context.Context, account, name string, c machinesapi.Command) (*machinesapi.Output, error) {
 	c.Timeout = cmp.Or(c.Timeout, time.Minute)
 	if len(c.Args) == 0 || len(c.Stdin) > machinesapi.MaxOutput || c.Timeout < 0 || c.Timeout > machinesapi.MaxExecTime {
-		return nil, invalid(name, fmt.Sprintf("want a command, at most %d bytes of input and a timeout of at most %v",
-			machinesapi.MaxOutput, machinesapi.MaxExecTime))
+		return nil,
+			invalid(name, fmt.Sprintf("expected a command, at most %d bytes of input and a timeout of at most %v",
+				machinesapi.MaxOutput, machinesapi.MaxExecTime))
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout+agentTimeout)
 	defer cancel()
@@ -96,7 +97,7 @@ func (s *Service) askAgent(ctx context.Context, account string, request machines
 	var reply machinesapi.Reply
 	switch err := json.Unmarshal(body, &reply); {
 	case err != nil:
-		return nil, fmt.Errorf("the reply of %s: %w", r.Node, err)
+		return nil, fmt.Errorf("decode the reply of %s: %w", r.Node, err)
 	case reply.NotRunning:
 		return nil, fmt.Errorf("%s: %w", name, machinesapi.ErrNotRunning)
 	case reply.Error != "":

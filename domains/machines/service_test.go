@@ -201,7 +201,7 @@ func TestBadSpecsAreRefused(t *testing.T) {
 			"cannot relocate":     func(s *api.Spec) { s.Placement = api.Placement{Relocate: true, Node: "n1"} },
 			"no command":          func(s *api.Spec) { s.Probe = &api.Probe{} },
 			"image cannot change": func(s *api.Spec) { s.Image.Blob = "images/b" },
-			"stop it before":      func(s *api.Spec) { s.Resources.Memory *= 2 },
+			"stop the machine before":      func(s *api.Spec) { s.Resources.Memory *= 2 },
 		} {
 			spec := small("a")
 			change(&spec)
@@ -341,7 +341,7 @@ func TestEnsure_Suite(t *testing.T) {
 		_, err := p.Ensure(t.Context(), tenant, appliance("pinned", "trixie"))
 		assert.ErrorContains(t, err, "the image cannot change")
 		_, err = p.Ensure(t.Context(), tenant, appliance("bad", "../x"))
-		assert.ErrorContains(t, err, "want a Debian release")
+		assert.ErrorContains(t, err, "expected a Debian release")
 
 		// The record of a release that had no suites.
 		p.ensure(appliance("old", ""))

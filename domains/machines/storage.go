@@ -20,7 +20,7 @@ var _ machinesapi.Storage = (*Service)(nil)
 
 func checkDiskName(name string) error {
 	if !diskName.MatchString(name) {
-		return fmt.Errorf("%w: name %.80q: want 1 to 63 lower-case letters, digits and hyphens",
+		return fmt.Errorf("%w: name %.80q: expected 1 to 63 lower-case letters, digits and hyphens",
 			machinesapi.ErrInvalid, name)
 	}
 	return nil
@@ -56,7 +56,7 @@ func (s *Service) EnsureVolumes(ctx context.Context, specs ...machinesapi.Volume
 		case v == nil:
 			tx.Put(&machinesapi.Volume{VolumeSpec: spec})
 		case v.Account != spec.Account || v.Service != spec.Service:
-			return fmt.Errorf("%w: the name of volume %s is taken", machinesapi.ErrInvalid, spec.Name)
+			return fmt.Errorf("%w: volume name %s is already in use", machinesapi.ErrInvalid, spec.Name)
 		case v.Size < spec.Size:
 			v.Size = spec.Size
 			tx.Put(v)

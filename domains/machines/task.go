@@ -49,7 +49,7 @@ func hostAccess(t *machinesapi.Task) string {
 	case len(hostPorts(t)) > 0: // it could take the port of one of the node's own servers
 		return "a fixed host port"
 	case slices.ContainsFunc(t.Volumes, func(v machinesapi.TaskVolume) bool { return v.HostPath != "" || v.Shared }):
-		return "a path of the host or a shared volume"
+		return "a host path or a shared volume"
 	}
 	for _, c := range t.Containers {
 		if c.Privileged || len(c.Devices) > 0 {
@@ -75,14 +75,14 @@ func (c *candidate) taskRefusal(r *machinesapi.Record) (code, why string) {
 	// A node that offers tasks although their driver has a fault cannot isolate them. That fault comes last.
 	_, fault, faulty := strings.Cut("; "+c.Fault, "; "+machinesapi.TaskDriver+": ")
 	if c.Tasks == nil && faulty {
-		return lacksAttribute, "runs no tasks: " + fault
+		return lacksAttribute, "cannot run tasks: " + fault
 	}
 	if c.Tasks == nil {
-		return lacksAttribute, "runs no tasks: they need root, runc and machines.driver = container"
+		return lacksAttribute, "cannot run tasks: they need root, runc and machines.driver = container"
 	}
 	trusted := slices.Contains(c.Tasks.HostAccounts, "*") || slices.Contains(c.Tasks.HostAccounts, r.Account)
 	if faulty && !trusted {
-		return lacksAttribute, "runs no tasks of this account: " + fault
+		return lacksAttribute, "cannot run this account's tasks: " + fault
 	}
 	if access := hostAccess(t); access != "" && !trusted {
 		return lacksAttribute, "allows " + access + " only to the accounts in machines.task_host_accounts"

@@ -43,32 +43,36 @@ func checkTask(s machinesapi.Spec) error {
 	switch {
 	case s.Driver != "" || !sameImage(s.Image, machinesapi.Image{}) || s.Probe != nil || s.Placement.Relocate || s.Helper ||
 		len(s.Command)+len(s.Env)+len(s.Files)+len(s.Volumes) > 0 || s.Restart == machinesapi.RestartAlways:
-		return errors.New("a task has no driver, image, command, env, files, volumes, probe, helper, restart or relocation")
+		return errors.New(
+			"a task cannot have a driver, image, command, env, files, volumes, probe, helper, restart or relocation")
 	case hasExtras(s):
-		return errors.New("a task has no programs, nested containers or relays")
+		return errors.New("a task cannot have programs, nested containers or relays")
 	case len(s.Name) > maxTaskName:
-		return fmt.Errorf("want a name of at most %d characters", maxTaskName)
+		return fmt.Errorf("expected a name of at most %d characters", maxTaskName)
 	case !known || len(s.Ports) < ports[0] || len(s.Ports) > ports[1]:
-		return fmt.Errorf("network %.80q: want awsvpc with one interface, bridge with at most one, host or none", t.Network)
+		return fmt.Errorf("network %.80q: expected awsvpc with one interface, bridge with at most one, host or none",
+			t.Network)
 	case len(t.Containers) > machinesapi.MaxContainers || len(t.Volumes) > machinesapi.MaxMounts:
-		return fmt.Errorf("want at most %d containers and %d volumes", machinesapi.MaxContainers, machinesapi.MaxMounts)
+		return fmt.Errorf("expected at most %d containers and %d volumes", machinesapi.MaxContainers,
+			machinesapi.MaxMounts)
 	case !slices.ContainsFunc(t.Containers, func(c machinesapi.Container) bool { return c.Essential }):
-		return errors.New("want at least one essential container")
+		return errors.New("expected at least one essential container")
 	case s.Resources.Memory < container.MinMemory:
-		return fmt.Errorf("want at least %d MiB of memory", container.MinMemory>>20)
+		return fmt.Errorf("expected at least %d MiB of memory", container.MinMemory>>20)
 	}
 	volumes := map[string]machinesapi.TaskVolume{}
 	for _, v := range t.Volumes {
 		_, twice := volumes[v.Name]
 		if twice || !partName.MatchString(v.Name) || v.HostPath != "" && (v.Shared || !path.IsAbs(v.HostPath)) {
-			return fmt.Errorf("volume %.80q: want a unique name of letters, digits, - and _, and an absolute host path", v.Name)
+			return fmt.Errorf(
+				"volume %.80q: expected a unique name of letters, digits, - and _, and an absolute host path", v.Name)
 		}
 		volumes[v.Name] = v
 	}
 	mappings := 0
 	for i, c := range t.Containers {
 		if mappings += len(c.Ports); t.Network == machinesapi.NetworkBridge && mappings > maxPortMappings {
-			return fmt.Errorf("want at most %d published ports", maxPortMappings)
+			return fmt.Errorf("expected at most %d published ports", maxPortMappings)
 		}
 		err := cmp.Or(checkContainer(t, i), checkLinux(&c), checkMounts(&c, volumes), checkAddresses(&c))
 		if err != nil {
@@ -84,13 +88,13 @@ func checkContainer(t *machinesapi.Task, i int) error {
 	c := &t.Containers[i]
 	switch h := c.Health; {
 	case !partName.MatchString(c.Name) || t.Index(c.Name) != i || c.Image == "":
-		return errors.New("want an image, and a unique name of letters, digits, - and _")
+		return errors.New("expected an image, and a unique name of letters, digits, - and _")
 	case c.StartTimeout < 0 || c.StopTimeout < 0 || c.StopTimeout > maxStopTimeout:
-		return fmt.Errorf("want timeouts that are not negative, and at most %v to stop", maxStopTimeout)
+		return fmt.Errorf("timeouts must not be negative, and the stop timeout is at most %v", maxStopTimeout)
 	case c.Restart != nil && c.Restart.Period < minProbePeriod:
-		return fmt.Errorf("want a restart period of at least %v", minProbePeriod)
+		return fmt.Errorf("expected a restart period of at least %v", minProbePeriod)
 	case h != nil && (len(h.Command) < 2 || h.Command[0] != "CMD" && h.Command[0] != "CMD-SHELL"):
-		return errors.New("want a health check of CMD or CMD-SHELL and a command")
+		return errors.New("expected a health check of CMD or CMD-SHELL and a command")
 	case h != nil && (h.Interval != 0 && h.Interval < minProbePeriod || h.Timeout < 0 || h.Retries < 0):
 		return fmt.Errorf("the health check needs an interval of at least %v and no negative values", minProbePeriod)
 	}
@@ -98,7 +102,8 @@ func checkContainer(t *machinesapi.Task, i int) error {
 	for _, d := range c.DependsOn {
 		j := t.Index(d.Container)
 		if j < 0 || !slices.Contains(conditions, d.Condition) {
-			return fmt.Errorf("dependency %.80q: want a container of the task and one of %v", d.Container, conditions)
+			return fmt.Errorf("dependency %.80q: expected a container of the task and one of %v", d.Container,
+				conditions)
 		} else if d.Condition == machinesapi.OnHealthy && t.Containers[j].Health == nil {
 			return fmt.Errorf("dependency %s has no health check", d.Container)
 		}
@@ -130,17 +135,17 @@ func checkOrder(t *machinesapi.Task) error {
 func checkLinux(c *machinesapi.Container) error {
 	for _, name := range slices.Concat(c.CapAdd, c.CapDrop) {
 		if !listed("ALL "+container.AllCapabilities, name) {
-			return fmt.Errorf("capability %.80q: want a name such as NET_ADMIN, or ALL", name)
+			return fmt.Errorf("capability %.80q: expected a name such as NET_ADMIN, or ALL", name)
 		}
 	}
 	for _, u := range c.Ulimits {
 		if !listed(ulimitNames, u.Name) || uint64(u.Soft) > uint64(u.Hard) {
-			return fmt.Errorf("ulimit %.80q: want a soft limit up to the hard limit, of one of: %s", u.Name, ulimitNames)
+			return fmt.Errorf("ulimit %.80q: expected soft limit <= hard limit, and one of: %s", u.Name, ulimitNames)
 		}
 	}
 	for name := range c.Sysctls {
 		if !sysctlName.MatchString(name) {
-			return fmt.Errorf("system control %.80q: want one of the network or IPC namespace", name)
+			return fmt.Errorf("system control %.80q: must be in the network or IPC namespace", name)
 		}
 	}
 	return nil
@@ -150,20 +155,23 @@ func listed(words, word string) bool { return slices.Contains(strings.Fields(wor
 
 func checkMounts(c *machinesapi.Container, volumes map[string]machinesapi.TaskVolume) error {
 	if len(c.Mounts)+len(c.Tmpfs) > machinesapi.MaxMounts {
-		return fmt.Errorf("want at most %d mounts", machinesapi.MaxMounts)
+		return fmt.Errorf("expected at most %d mounts", machinesapi.MaxMounts)
 	}
 	for _, m := range c.Mounts {
 		if v, ok := volumes[m.Volume]; !ok || v.HostPath == "" && !machinesapi.Mountable(m.Path) {
-			return fmt.Errorf("mount at %.80q: want a volume of the task and an absolute path outside /proc, /sys and /dev", m.Path)
+			return fmt.Errorf(
+				"mount at %.80q: expected a volume of the task and an absolute path outside /proc, /sys and /dev",
+				m.Path)
 		}
 	}
 	for _, t := range c.Tmpfs {
 		if !machinesapi.Mountable(t.Path) || t.Size <= 0 {
-			return fmt.Errorf("tmpfs %.80q: want a size and an absolute path outside /proc, /sys and /dev", t.Path)
+			return fmt.Errorf("tmpfs %.80q: expected a size and an absolute path outside /proc, /sys and /dev", t.Path)
 		}
 		for _, option := range t.Options {
 			if !tmpfsOption.MatchString(option) {
-				return fmt.Errorf("tmpfs option %.80q: want one such as ro, exec, noatime, mode=1777 or uid=1000", option)
+				return fmt.Errorf(
+					"tmpfs option %.80q: expected an option such as ro, exec, noatime, mode=1777 or uid=1000", option)
 			}
 		}
 	}
@@ -173,17 +181,17 @@ func checkMounts(c *machinesapi.Container, volumes map[string]machinesapi.TaskVo
 func checkAddresses(c *machinesapi.Container) error {
 	for _, p := range c.Ports {
 		if len(c.Ports) > maxPortMappings || p.Port < 1 || p.HostPort < 0 || max(p.Port, p.HostPort) > 65535 {
-			return fmt.Errorf("want at most %d port mappings, with ports from 1 to 65535", maxPortMappings)
+			return fmt.Errorf("expected at most %d port mappings, with ports from 1 to 65535", maxPortMappings)
 		}
 	}
 	for _, text := range slices.AppendSeq(slices.Clone(c.DNSServers), maps.Values(c.ExtraHosts)) {
 		if addr, err := netip.ParseAddr(text); err != nil || addr.Zone() != "" {
-			return fmt.Errorf("%.80q: want an IP address", text)
+			return fmt.Errorf("%.80q: expected an IP address", text)
 		}
 	}
 	for _, name := range slices.Concat(c.DNSSearch, slices.Collect(maps.Keys(c.ExtraHosts)), []string{c.Hostname}) {
 		if name != "" && !hostName.MatchString(name) {
-			return fmt.Errorf("%.80q: want a host or domain name", name)
+			return fmt.Errorf("%.80q: expected a host or domain name", name)
 		}
 	}
 	return nil

@@ -39,23 +39,23 @@ func checkSpec(s machinesapi.Spec) error {
 	case err != nil:
 		return err
 	case len(text) > maxSpecBytes:
-		return fmt.Errorf("the description has %d bytes: want at most %d", len(text), maxSpecBytes)
+		return fmt.Errorf("the description has %d bytes: expected at most %d", len(text), maxSpecBytes)
 	case !machineName.MatchString(s.Name), !machineName.MatchString(s.Owner):
-		return errors.New("want a name and an owner of 1 to 63 lower-case letters, digits and hyphens")
+		return errors.New("expected a name and an owner of 1 to 63 lower-case letters, digits and hyphens")
 	case !slices.Contains([]string{"", "container", "qemu"}, s.Driver):
-		return fmt.Errorf("driver %.80q: want container or qemu", s.Driver)
+		return fmt.Errorf("driver %.80q: expected container or qemu", s.Driver)
 	case s.Driver != "container" && (s.Helper || s.Probe != nil && s.Probe.Port != 0):
-		return errors.New("the helper and probes of a port need the driver container")
+		return errors.New("the helper and port probes need the container driver")
 	case s.Resources.MilliCPU < minMilliCPU:
-		return fmt.Errorf("milli_cpu %d: want at least %d", s.Resources.MilliCPU, minMilliCPU)
+		return fmt.Errorf("milli_cpu %d: expected at least %d", s.Resources.MilliCPU, minMilliCPU)
 	case s.ScratchSize != 0 && s.ScratchSize < machine.MinRootSize:
-		return fmt.Errorf("scratch_size %d: want at least %d bytes", s.ScratchSize, machine.MinRootSize)
+		return fmt.Errorf("scratch_size %d: expected at least %d bytes", s.ScratchSize, machine.MinRootSize)
 	case s.StopTimeout < 0 || s.StopTimeout > maxStopTimeout:
-		return fmt.Errorf("stop_timeout %v: want at most %v", s.StopTimeout, maxStopTimeout)
+		return fmt.Errorf("stop_timeout %v: expected at most %v", s.StopTimeout, maxStopTimeout)
 	case !slices.Contains([]machinesapi.Restart{"", machinesapi.RestartNever, machinesapi.RestartAlways}, s.Restart):
-		return fmt.Errorf("restart %.80q: want never, always or nothing", s.Restart)
+		return fmt.Errorf("restart %.80q: must be never, always or empty", s.Restart)
 	case !slices.Contains([]machinesapi.Strategy{"", machinesapi.Spread, machinesapi.Pack}, s.Placement.Strategy):
-		return fmt.Errorf("strategy %.80q: want spread or pack", s.Placement.Strategy)
+		return fmt.Errorf("strategy %.80q: expected spread or pack", s.Placement.Strategy)
 	case s.Placement.Relocate && (len(s.Volumes) > 0 || s.Placement.Node != ""):
 		return errors.New("a machine with volumes or a fixed node cannot relocate")
 	}
@@ -66,18 +66,19 @@ func hasExtras(s machinesapi.Spec) bool { return s.Nested || len(s.Programs)+len
 
 func checkExtras(s machinesapi.Spec) error {
 	if hasExtras(s) && s.Driver != "container" {
-		return errors.New("programs, nested containers and relays need the driver container")
+		return errors.New("programs, nested containers and relays need the container driver")
 	}
 	for _, name := range s.Programs {
 		if !packageName.MatchString(name) {
-			return fmt.Errorf("programs %.80q: want a name such as kubernetes-1.34", name)
+			return fmt.Errorf("programs %.80q: expected a name such as kubernetes-1.34", name)
 		}
 	}
 	for _, r := range s.Relays {
 		at, _ := netip.ParseAddrPort(r.Address)
 		local := at.Addr().Is4() && (at.Addr().IsLoopback() || at.Addr().IsLinkLocalUnicast())
 		if r.Service == "" || !local || at.Port() == 0 {
-			return fmt.Errorf("relay at %.80q: want a service, and a loopback or link-local IPv4 address with a port", r.Address)
+			return fmt.Errorf(
+				"relay at %.80q: expected a service, and a loopback or link-local IPv4 address with a port", r.Address)
 		}
 	}
 	return nil
@@ -85,14 +86,15 @@ func checkExtras(s machinesapi.Spec) error {
 
 func checkImage(image machinesapi.Image) error {
 	if min(len(image.Blob), 1)+min(len(image.Reference), 1)+min(len(image.Packages), 1) != 1 {
-		return errors.New("want an image with exactly one of blob, reference and packages")
+		return errors.New("expected an image with exactly one of blob, reference and packages")
 	}
 	if image.Suite != "" && (len(image.Packages) == 0 || !suiteName.MatchString(image.Suite)) {
-		return fmt.Errorf("suite %.80q: want a Debian release such as trixie, in an image with packages", image.Suite)
+		return fmt.Errorf("suite %.80q: expected a Debian release such as trixie, in an image with packages",
+			image.Suite)
 	}
 	for _, name := range image.Packages {
 		if !packageName.MatchString(name) {
-			return fmt.Errorf("package %.80q: want the name of a Debian package", name)
+			return fmt.Errorf("package %.80q: expected the name of a Debian package", name)
 		}
 	}
 	return nil
@@ -102,7 +104,7 @@ func checkBoot(s machinesapi.Spec) error {
 	boot := machine.Boot{Hostname: s.Hostname, CPU: 1, Memory: s.Resources.Memory, Command: s.Command, Env: s.Env}
 	for _, f := range s.Files {
 		if fs.FileMode(f.Mode) > fs.ModePerm {
-			return fmt.Errorf("file %.80q: mode %#o: want at most 0777", f.Path, f.Mode)
+			return fmt.Errorf("file %.80q: mode %#o: expected at most 0777", f.Path, f.Mode)
 		}
 		boot.Files = append(boot.Files, machine.File{Path: f.Path, UID: f.UID, GID: f.GID})
 	}
@@ -111,7 +113,7 @@ func checkBoot(s machinesapi.Spec) error {
 
 func checkDevices(s machinesapi.Spec) error {
 	if len(s.Ports) > maxPorts || len(s.Volumes) > maxVolumes {
-		return fmt.Errorf("want at most %d ports and %d volumes", maxPorts, maxVolumes)
+		return fmt.Errorf("expected at most %d ports and %d volumes", maxPorts, maxVolumes)
 	}
 	var nics []machine.Interface
 	for _, p := range s.Ports {
@@ -124,7 +126,7 @@ func checkDevices(s machinesapi.Spec) error {
 	for i, v := range s.Volumes {
 		clashes := func(o machinesapi.VolumeMount) bool { return o.Name == v.Name || o.Root && v.Root }
 		if !machineName.MatchString(v.Name) || slices.ContainsFunc(s.Volumes[:i], clashes) {
-			return fmt.Errorf("volume %.80q: want valid names, each once, and at most one root volume", v.Name)
+			return fmt.Errorf("volume %.80q: expected valid, unique names and at most one root volume", v.Name)
 		}
 	}
 	return nil

@@ -84,7 +84,7 @@ func New(deps Deps) (*Service, error) {
 		return nil, errors.New("network: Node, Driver, EC2, Network and Lease are required")
 	}
 	if !deps.Underlay.Is4() {
-		return nil, fmt.Errorf("network: the underlay address %q is no IPv4 address", deps.Underlay)
+		return nil, fmt.Errorf("network: the underlay address %q is not an IPv4 address", deps.Underlay)
 	}
 	deps.Log = cmp.Or(deps.Log, slog.New(slog.DiscardHandler))
 	if deps.IPv6 == nil {
@@ -168,7 +168,7 @@ func (s *Service) take(ctx context.Context) error {
 	case s.turn <- struct{}{}:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("wait for the turn to change the host's network: %w", context.Cause(ctx))
+		return fmt.Errorf("wait for the lock on the host's network: %w", context.Cause(ctx))
 	}
 }
 
@@ -223,7 +223,7 @@ func (s *Service) restore(ctx context.Context, now *Snapshot) {
 		if err == nil {
 			_, err = s.deps.Network.Create(ctx, key, value)
 		}
-		s.deps.Log.Warn("a place was lost and is written anew", "key", key, "error", err)
+		s.deps.Log.Warn("placement record was lost; rewriting it", "key", key, "error", err)
 	}
 }
 
@@ -248,7 +248,7 @@ func (s *Service) say(ctx context.Context, fault string, gateways []string) {
 		return
 	}
 	if err := s.beat(ctx, fault, gateways); err != nil {
-		s.deps.Log.Warn("the host's record is not written", "error", err)
+		s.deps.Log.Warn("cannot write the host record", "error", err)
 		return
 	}
 	s.fault, s.gateways = fault, gateways
@@ -265,7 +265,7 @@ func (s *Service) RunBeat(ctx context.Context) error {
 			s.give()
 		}
 		if err != nil && ctx.Err() == nil && !said {
-			s.deps.Log.Warn("the host's record is not written, its NAT gateways may move", "error", err)
+			s.deps.Log.Warn("cannot write the host record; its NAT gateways may move", "error", err)
 		}
 		said = err != nil
 		select {
@@ -303,7 +303,7 @@ func (s *Service) Plug(ctx context.Context, id, namespace, device string) error 
 		return err
 	}
 	if !s.deps.Driver.Capabilities().Has(netdriver.CapForwarding) {
-		return fmt.Errorf("plug %s: node %s realises no networks: network.driver is %s", id, s.deps.Node,
+		return fmt.Errorf("plug %s: node %s does not provide networking: network.driver is %s", id, s.deps.Node,
 			s.deps.Driver.Name())
 	}
 	unbind, err := s.bind(ctx, now, id, namespace, device)
@@ -337,7 +337,7 @@ func (s *Service) plug(ctx context.Context, id, namespace, device string) error 
 		}
 		vpc, port := findPort(now.VPCs, id)
 		if port == nil {
-			return fmt.Errorf("plug %s: the interface has gone", id)
+			return fmt.Errorf("plug %s: the interface was deleted", id)
 		}
 		err = s.deps.Driver.Plug(ctx, vpc, port, namespace, device)
 		if !errors.Is(err, netdriver.ErrNotApplied) || look {
@@ -368,9 +368,9 @@ func (s *Service) bind(ctx context.Context, now *Snapshot, id, namespace,
 	record := now.networkInterface(id)
 	switch {
 	case record == nil:
-		return nil, fmt.Errorf("plug %s: there is no such network interface", id)
+		return nil, fmt.Errorf("plug %s: no such network interface", id)
 	case record.Type == natInterface || record.Type == endpointInterface:
-		return nil, fmt.Errorf("plug %s: it is kept by %s", id, record.Requester)
+		return nil, fmt.Errorf("plug %s: it is managed by %s", id, record.Requester)
 	case record.Attachment != nil && record.Attachment.Host == s.deps.Node:
 		return func(context.Context) error { return nil }, nil
 	case record.Attachment != nil && record.Attachment.Host != "":

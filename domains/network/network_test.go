@@ -87,7 +87,7 @@ func TestPlan(t *testing.T) {
 		{name: "moved from a dead host", o: observed{gateways: gateways("nat-1"), hosts: hosts("a"), placed: map[string]string{"nat-1": "b"}, statuses: there},
 			steps: "place nat-1 on a"},
 		{name: "no host at all", o: observed{gateways: gateways("nat-1"), statuses: there},
-			steps: "status of nat-1: pending no node is there that could translate"},
+			steps: "status of nat-1: pending no node is available to run the NAT gateway"},
 		{name: "no host with networks", o: observed{gateways: gateways("nat-1"), hosts: []networkapi.Host{{Node: "a"}}, network: able},
 			steps: "status of network: failed no node of this cloud realises networks (network.driver); status of nat-1: available "},
 		{name: "no host with internet gateways", o: observed{gateways: gateways("nat-1"), hosts: []networkapi.Host{{Node: "a", Capabilities: forwards}}, network: able},
@@ -98,7 +98,7 @@ func TestPlan(t *testing.T) {
 			steps: "place nat-1 on a; status of nat-1: pending it has no elastic IP yet"},
 		{name: "not made yet", o: observed{gateways: gateways("nat-1", "nat-2"), placed: map[string]string{"nat-1": "a", "nat-2": "a"},
 			hosts: []networkapi.Host{{Node: "a", Capabilities: internet, Gateways: []string{"nat-2"}}}},
-			steps: "status of nat-1: pending the node that is to translate has not made it yet; status of nat-2: available "},
+			steps: "status of nat-1: pending the assigned node has not created the NAT gateway yet; status of nat-2: available "},
 		{name: "gone", o: observed{hosts: hosts("a"), placed: map[string]string{"nat-1": "a"}, statuses: there},
 			steps: "remove place of nat-1; remove status of nat-1"},
 		{name: "gone, in a pass that removes nothing", keep: true, o: observed{hosts: hosts("a"), placed: map[string]string{"nat-1": "a"}, statuses: there}},
@@ -318,7 +318,7 @@ func TestNoNetworks(t *testing.T) {
 	c := newCloud(t)
 	_, s, _ := c.host("n1", 1)
 	c.change(vpcRecords())
-	require.ErrorContains(t, s.Plug(t.Context(), "eni-3", "/run/netns/x", "eth0"), "realises no networks")
+	require.ErrorContains(t, s.Plug(t.Context(), "eni-3", "/run/netns/x", "eth0"), "does not provide networking")
 	packet := netdriver.Packet{Protocol: netdriver.ProtocolTCP, To: netip.MustParseAddr("10.1.2.10"), Port: 80, SourcePort: 50000}
 	trace := func(why string) {
 		t.Helper()
@@ -332,7 +332,7 @@ func TestNoNetworks(t *testing.T) {
 	}
 	trace("no node of this cloud realises networks")
 	c.host("n2", 2, netdriver.CapForwarding)
-	trace("no packet flows on node n1")
+	trace("no traffic flows on node n1")
 	testkit.Eventually(t, eventually, func() (bool, string) {
 		snapshot, err := c.records.Read(t.Context(), ec2api.SystemAccount)
 		require.NoError(t, err)

@@ -46,7 +46,7 @@ type step struct {
 func (s step) String() string {
 	switch {
 	case s.gateway != "" && s.node == "":
-		return "remove place of " + s.gateway
+		return "remove placement of " + s.gateway
 	case s.gateway != "":
 		return fmt.Sprintf("place %s on %s", s.gateway, s.node)
 	case s.status == nil:
@@ -130,7 +130,8 @@ func networkStatus(hosts []networkapi.Host) *ec2api.Status {
 	if len(hosts) == 0 {
 		return nil
 	}
-	out := &ec2api.Status{State: ec2api.StateFailed, Reason: "no node of this cloud realises networks (network.driver)"}
+	out := &ec2api.Status{State: ec2api.StateFailed,
+		Reason: "no node in this cloud provides networking (network.driver)"}
 	for _, h := range hosts {
 		switch {
 		case !slices.Contains(h.Capabilities, string(netdriver.CapForwarding)):
@@ -155,12 +156,13 @@ func (o observed) statusOf(g gateway, node string, realised bool) ec2api.Status 
 	case len(o.hosts) > 0 && !realised:
 		return ec2api.Status{State: ec2api.StateAvailable}
 	case at >= 0 && o.hosts[at].Gateways != nil && !slices.Contains(o.hosts[at].Gateways, g.id):
-		return ec2api.Status{State: ec2api.StatePending, Reason: "the node that is to translate has not made it yet"}
+		return ec2api.Status{State: ec2api.StatePending,
+			Reason: "the assigned node has not created the NAT gateway yet"}
 	case node == "" && len(o.hosts) > 0:
 		return ec2api.Status{State: ec2api.StateFailed,
 			Reason: "the networks of this cloud have no internet gateways (network.ovn_gateway)"}
 	case node == "":
-		return ec2api.Status{State: ec2api.StatePending, Reason: "no node is there that could translate"}
+		return ec2api.Status{State: ec2api.StatePending, Reason: "no node is available to run the NAT gateway"}
 	}
 	return ec2api.Status{State: ec2api.StateAvailable}
 }

@@ -44,7 +44,7 @@ func (s *Service) RunReconcile(ctx context.Context) error {
 				return 0, err
 			}
 			if err != nil {
-				s.deps.Log.Warn("the networks' reconcile is not done", "error", err)
+				s.deps.Log.Warn("network reconciliation is incomplete", "error", err)
 			}
 			return cmp.Or(revisit, deadAfter), nil // nobody wakes the loop when a host falls silent
 		}, nil

@@ -140,13 +140,13 @@ func (f *SnapshotFile) write(host *netdriver.Host, now *Snapshot, accounts []*re
 	}
 	text, err := json.Marshal(content)
 	if err == nil && len(text) > mostKept {
-		err = fmt.Errorf("%d bytes, more than %d", len(text), mostKept)
+		err = fmt.Errorf("%d bytes exceeds the limit of %d", len(text), mostKept)
 	}
 	if err == nil {
 		err = privatefile.Write(f.path, text)
 	}
 	if err != nil {
-		return fmt.Errorf("keep the host's networks for its next start: %w", err)
+		return fmt.Errorf("save the host's networks for the next start: %w", err)
 	}
 	return nil
 }

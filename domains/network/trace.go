@@ -26,11 +26,11 @@ func (s *Snapshot) networkInterface(id string) *ec2api.Interface {
 // interface's primary address unless it is set.
 func (s *Snapshot) Trace(id string, p netdriver.Packet) (netdriver.Trace, error) {
 	if s.networkInterface(id) == nil {
-		return netdriver.Trace{}, fmt.Errorf("there is no network interface %q", id)
+		return netdriver.Trace{}, fmt.Errorf("network interface %q does not exist", id)
 	}
 	hosts := s.hosts()
 	if n := networkStatus(hosts); n != nil && n.State == ec2api.StateFailed {
-		return netdriver.Trace{Hops: []netdriver.Hop{{At: id, Why: "no packet flows: " + n.Reason}}}, nil
+		return netdriver.Trace{Hops: []netdriver.Hop{{At: id, Why: "no traffic flows: " + n.Reason}}}, nil
 	}
 	trace := netdriver.TraceFrom(s.VPCs, id, p)
 	for i, hop := range trace.Hops {
@@ -40,7 +40,7 @@ func (s *Snapshot) Trace(id string, p netdriver.Packet) (netdriver.Trace, error)
 				!slices.Contains(h.Capabilities, string(netdriver.CapForwarding))
 		})
 		if at >= 0 {
-			why := fmt.Sprintf("no packet flows on node %s, whose network.driver is %s", hosts[at].Node,
+			why := fmt.Sprintf("no traffic flows on node %s, whose network.driver is %s", hosts[at].Node,
 				hosts[at].Driver)
 			return netdriver.Trace{Hops: append(trace.Hops[:i],
 				netdriver.Hop{At: hop.At, Why: why, Answer: hop.Answer})}, nil

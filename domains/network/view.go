@@ -115,7 +115,7 @@ func (v *View) step(c kvstore.Change) bool {
 	old, known := v.entries[c.Key]
 	record, err := decodePlace(c.Key, c.Value)
 	if err != nil {
-		v.log.Error("a record cannot be read", "bucket", networkapi.Bucket, "key", c.Key, "error", err)
+		v.log.Error("cannot read a record", "bucket", networkapi.Bucket, "key", c.Key, "error", err)
 		if !known {
 			old.record = unread{}
 		}
@@ -189,7 +189,7 @@ func (v *View) Read(ctx context.Context) (*Snapshot, error) {
 		return nil, fmt.Errorf("read the accounts' networks: %w", err)
 	}
 	if err := v.trail.CaughtUp(ctx); err != nil {
-		return nil, fmt.Errorf("read the places of networks: %w", err)
+		return nil, fmt.Errorf("read network placements: %w", err)
 	}
 	// A store that has no account at all is one that was lost, or that nobody has used yet.
 	s := &Snapshot{Complete: slices.ContainsFunc(accounts,
@@ -197,7 +197,7 @@ func (v *View) Read(ctx context.Context) (*Snapshot, error) {
 	for _, b := range accounts {
 		if fault := b.Fault(); fault != nil {
 			good := v.good[b.Account]
-			v.log.Error("an account's network stays as it is", "account", b.Account, "known", good != nil, "error",
+			v.log.Error("cannot update an account's network", "account", b.Account, "known", good != nil, "error",
 				fault)
 			if good == nil {
 				s.Complete = false

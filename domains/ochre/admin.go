@@ -73,10 +73,10 @@ func (a *Admin) List(ctx context.Context) ([]Entry, error) {
 
 func roomFor(shared *records.Snapshot, m *catalog.Model) error {
 	if catalog.Find(shared, m.ID) != nil {
-		return fmt.Errorf("the model %s exists: remove it first, or choose another --id", m.ID)
+		return fmt.Errorf("model %s already exists: remove it first, or choose another --id", m.ID)
 	}
 	if shared.Len(m.Kind()) >= maxModels {
-		return fmt.Errorf("the catalog has its limit of %d models", maxModels)
+		return fmt.Errorf("the catalog has reached its limit of %d models", maxModels)
 	}
 	return nil
 }
@@ -141,7 +141,8 @@ func (a *Admin) Remove(ctx context.Context, id string, force bool, blobs objects
 	m, err := a.change(ctx, id, func(tx *records.Tx, m *catalog.Model) error {
 		for _, account := range tx.Others() {
 			if pin := records.First[fleet.Pin](account, func(p *fleet.Pin) bool { return p.Model == id }); pin != nil && !force {
-				return fmt.Errorf("account %s has the provisioned throughput %s of it: use --force", pin.Account, pin.Name)
+				return fmt.Errorf("account %s has provisioned throughput %s for this model: use --force", pin.Account,
+					pin.Name)
 			}
 		}
 		tx.Delete(m)

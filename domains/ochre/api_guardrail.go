@@ -105,7 +105,8 @@ func createGuardrailVersion(tx *records.Tx, call *aws.Call,
 		return answer(versions[i]), nil
 	}
 	if len(versions) >= maxVersions {
-		return nil, aws.Errorf(api.CodeServiceQuotaExceededException, "A guardrail can have %d versions.", maxVersions)
+		return nil,
+			aws.Errorf(api.CodeServiceQuotaExceededException, "A guardrail can have at most %d versions.", maxVersions)
 	}
 	g := new(*old)
 	g.Number++

@@ -18,7 +18,7 @@ var taggable = []string{kindGuardrail, kindProfile, kindThroughput}
 func tagRules() resource.TagRules {
 	return resource.TagRules{Most: maxTags, Refuse: func(fault resource.TagFault, key string) *aws.Error {
 		if fault == resource.TagsTooMany {
-			return aws.Errorf(api.CodeTooManyTagsException, "A resource can have %d tags.", maxTags)
+			return aws.Errorf(api.CodeTooManyTagsException, "A resource can have at most %d tags.", maxTags)
 		}
 		return engine.Invalid("%s: '%s'", fault, key)
 	}}

@@ -58,7 +58,8 @@ func (s *Service) createThroughput(ctx context.Context, call *aws.Call,
 			err = engine.Invalid("A provisioned throughput with the name %s already exists.", pin.Name)
 		}
 		if tx.Snapshot(call.Account).Len(kindThroughput) > maxPins {
-			err = aws.Errorf(api.CodeServiceQuotaExceededException, "An account can have %d provisioned throughputs.", maxPins)
+			err = aws.Errorf(api.CodeServiceQuotaExceededException,
+				"An account can have at most %d provisioned throughputs.", maxPins)
 		}
 		return pin, err
 	})

@@ -83,7 +83,7 @@ func (x *openAIExchange) explain(err error) dialect.Object {
 	e, kind := told(err), "invalid_request_error"
 	if e.Status >= http.StatusInternalServerError || e.Status == http.StatusFailedDependency {
 		if kind = "server_error"; x.r.Context().Err() == nil {
-			x.service.deps.Host.Log.Warn("a request to a model has failed", "error", err)
+			x.service.deps.Host.Log.Warn("model request failed", "error", err)
 		}
 	}
 	return dialect.Object{"error": dialect.Object{"message": e.Message, "type": kind, "code": e.Code, "param": nil}}
@@ -92,7 +92,7 @@ func (x *openAIExchange) explain(err error) dialect.Object {
 // Write takes a piece of the request's body. Only what has arrived counts, so a slow sender holds nobody up.
 func (x *openAIExchange) Write(p []byte) (int, error) {
 	if x.body = append(x.body, p...); !x.held.add(x.account, len(p)) {
-		return 0, aws.Unavailable("The gateway has too many large requests under way; try again.")
+		return 0, aws.Unavailable("The gateway has too many large requests in progress; try again.")
 	}
 	return len(p), nil
 }
@@ -100,7 +100,8 @@ func (x *openAIExchange) Write(p []byte) (int, error) {
 func (x *openAIExchange) read(limit int64) error {
 	n, err := io.Copy(x, io.LimitReader(x.r.Body, limit+1))
 	if n > limit {
-		return refusal(http.StatusRequestEntityTooLarge, "RequestEntityTooLarge", fmt.Sprintf("The body can have %d bytes.", limit))
+		return refusal(http.StatusRequestEntityTooLarge, "RequestEntityTooLarge",
+			fmt.Sprintf("The body can be at most %d bytes.", limit))
 	}
 	return err
 }

@@ -84,7 +84,7 @@ func create(tx *records.Tx, call *aws.Call, r resource.Record, token *string, ta
 	case !ok:
 		tx.Put(r)
 	case made.Meta().Request != h.Request:
-		return engine.Invalid("The client request token was used before with other parameters.")
+		return engine.Invalid("The client request token was already used with different parameters.")
 	default:
 		*h = *made.Meta()
 	}

@@ -120,7 +120,8 @@ func quota(kind, title string, limit int64) quotaapi.Kind {
 	return quotaapi.Kind{
 		Dimension: dimension(kind), Service: api.Service, Title: title, Default: limit, Bucket: Bucket, Token: kind,
 		Denied: func(limit int64) *aws.Error {
-			return aws.Errorf(api.CodeServiceQuotaExceededException, "The account may have %d %s.", limit, strings.ToLower(title))
+			return aws.Errorf(api.CodeServiceQuotaExceededException, "The account can have at most %d %s.", limit,
+				strings.ToLower(title))
 		},
 	}
 }

@@ -79,7 +79,7 @@ func (s *Service) FailoverDBCluster(ctx context.Context, call *aws.Call,
 			return s.Name != d.Primary && i.Status == available && (i.Name == name || name == "" && s.Name == d.Sync)
 		})
 		if target == nil {
-			return aws.Errorf(clusters.badState, "The cluster %s has no such reader that is available.", d.Cluster)
+			return aws.Errorf(clusters.badState, "The cluster %s has no matching available reader.", d.Cluster)
 		}
 		d.SwitchTo = target.Name
 		d.enter(failingOver, c.now)

@@ -26,7 +26,7 @@ func (s *Service) DescribeEvents(ctx context.Context, call *aws.Call, in *api.De
 	}
 	minutes := cmp.Or(value(in.Duration), 60)
 	if minutes < 0 || float64(minutes) > eventRetention.Minutes() {
-		return nil, invalid("Duration is in minutes, up to 14 days.")
+		return nil, invalid("Duration must be in minutes, up to 14 days.")
 	}
 	now, err := s.read(ctx, call)
 	if err != nil {

@@ -92,7 +92,7 @@ func (c *change) modifyInstance(d *database, i *instance) error {
 	case d.clustered():
 		err = c.leaveToCluster(d)
 	case !matches(c.DBSubnetGroupName, d.SubnetGroup) || !matches(c.Engine, d.Engine):
-		err = conflicting("An instance keeps its engine and its DB subnet group; restore a snapshot to move it.")
+		err = conflicting("An instance's engine and DB subnet group cannot be changed; restore a snapshot to move it.")
 	default:
 		kept := d.Retention
 		if err = cmp.Or(c.setData(d), c.setVersion(d)); c.BackupRetentionPeriod != nil {
@@ -247,7 +247,8 @@ func (s *Service) CreateDBInstanceReadReplica(ctx context.Context, call *aws.Cal
 		case source.Pending.Upgrade != nil:
 			return nil, aws.Errorf(instances.badState, "%s has a pending upgrade.", i.Name)
 		case len(replicasOf(c.account(), source.ID)) >= maxReplicas:
-			return nil, aws.Errorf(api.CodeInstanceQuotaExceededFault, "An instance has up to %d read replicas.", maxReplicas)
+			return nil, aws.Errorf(api.CodeInstanceQuotaExceededFault, "An instance can have at most %d read replicas.",
+				maxReplicas)
 		}
 		d := c.newDatabase(source.settings)
 		d.Source, d.Lineage, d.Retention = source.ID, source.Lineage, 0

@@ -75,7 +75,7 @@ func (s *Service) DownloadDBLogFilePortion(ctx context.Context, call *aws.Call,
 	offset, err := strconv.ParseInt(cmp.Or(value(in.Marker), "-1"), 10, 64)
 	lines := cmp.Or(int(value(in.NumberOfLines)), defaultLogLines)
 	if err != nil || lines < 0 {
-		return nil, invalid("Marker is 0 or that of an earlier answer, and NumberOfLines is positive.")
+		return nil, invalid("Marker must be 0 or from a previous response, and NumberOfLines must be positive.")
 	}
 	var p supervisor.Portion
 	err = s.askSupervisor(ctx, call, in.DBInstanceIdentifier, func(client *supervisor.Client, machine string) (err error) {

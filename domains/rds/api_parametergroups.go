@@ -115,7 +115,7 @@ func (s *Service) DescribeEngineDefaultParameters(ctx context.Context, call *aws
 	in *api.DescribeEngineDefaultParametersMessage) (*api.DescribeEngineDefaultParametersResult, error) {
 	r, ok := s.releases().OfFamily(value(in.DBParameterGroupFamily))
 	if !ok {
-		return nil, invalid("A family is an engine with its major version; this cloud has %s.", s.releases())
+		return nil, invalid("A family is an engine and its major version; this cloud supports %s.", s.releases())
 	}
 	q := query{defaultGroup(parameterGroups, r).Name, in.Filters, in.MaxRecords, in.Marker}
 	page, next, err := s.listParameters(ctx, call, parameterGroups, nil, q)

@@ -98,7 +98,7 @@ func backupID(call *aws.Call, resourceID, arn *string) string {
 func (s *Service) restoreSource(ctx context.Context, call *aws.Call, n noun, name *string, resourceID string,
 	at *time.Time) (string, error) {
 	if (value(name) == "") == (resourceID == "") {
-		return "", conflicting("Name the source either by its identifier or by its resource id.")
+		return "", conflicting("Specify the source by either its identifier or its resource ID.")
 	}
 	now, err := s.read(ctx, call)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 // reserveSnapshot writes the record of a manual snapshot, which the worker then takes.
 func (c *change) reserveSnapshot(d *database, name *string, tags []api.Tag) (*snapshot, error) {
 	if d.Source != "" {
-		return nil, conflicting("This cloud takes no snapshots of a read replica; take one of its source.")
+		return nil, conflicting("This cloud does not support snapshots of a read replica; snapshot its source.")
 	}
 	s := d.newSnapshot("", c.now)
 	return s, c.putSnapshot(s, name, tags)

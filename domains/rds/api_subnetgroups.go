@@ -36,7 +36,8 @@ func (g *group) subnetView(call *aws.Call) *api.DBSubnetGroup {
 
 func (s *Service) setSubnets(g *group, network *records.Snapshot, ids []string) error {
 	if len(ids) > maxSubnets {
-		return aws.Errorf(api.CodeDBSubnetQuotaExceededFault, "A DB subnet group has up to %d subnets.", maxSubnets)
+		return aws.Errorf(api.CodeDBSubnetQuotaExceededFault, "A DB subnet group can have at most %d subnets.",
+			maxSubnets)
 	}
 	g.Subnets = nil
 	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {

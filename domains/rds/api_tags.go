@@ -62,7 +62,8 @@ func parseARN(call *aws.Call, arn string) (n noun, name string, err error) {
 			return n, name, nil
 		}
 	}
-	return n, "", invalid("Invalid resource name: %s. Want the ARN of an RDS resource of this account.", resource.Clip(arn))
+	return n, "",
+		invalid("Invalid resource name: %s. Expected the ARN of an RDS resource in this account.", resource.Clip(arn))
 }
 
 func (s *Service) changeTags(ctx context.Context, call *aws.Call, arn string, add []resource.Tag, remove []string) error {

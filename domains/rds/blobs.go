@@ -17,7 +17,7 @@ const (
 	frameSize  = 64 << 10
 )
 
-var errDamaged = errors.New("the backup is damaged")
+var errDamaged = errors.New("the backup is corrupt")
 
 // frames encrypts or decrypts a stream with AES-GCM in frames of frameSize. The nonce is the frame's number and only
 // the last frame is short, so frames cannot be reordered or cut off unnoticed. Each blob has a key of its own.

@@ -43,14 +43,14 @@ func (c *change) emptyDatabase() (*database, error) {
 	case err != nil:
 		return nil, err
 	case s.clustered() != (value(c.DBClusterIdentifier) != ""):
-		return nil, conflicting("The engine %s is the only one for DB clusters, and its instances need a "+
+		return nil, conflicting("Only the engine %s supports DB clusters, and its instances require a "+
 			"DBClusterIdentifier.", catalog.Aurora)
 	case !sqlName.MatchString(s.MasterUser) || reservedUser.MatchString(s.MasterUser):
 		return nil, invalid("MasterUsername must begin with a letter, have up to 63 letters, digits and underscores, " +
-			"and be no word that the engine reserves.")
+			"and not be a reserved word of the engine.")
 	case s.DBName != "" && (!sqlName.MatchString(s.DBName) || reservedName.MatchString(s.DBName)):
 		return nil, invalid("DBName must begin with a letter, have up to 63 letters, digits and underscores, " +
-			"and be no word that the engine reserves.")
+			"and not be a reserved word of the engine.")
 	case s.clustered():
 		s.Storage, s.StorageType = clusterStorage, "aurora"
 	case s.Engine == catalog.MariaDB:
@@ -62,7 +62,7 @@ func (c *change) emptyDatabase() (*database, error) {
 // restoredDatabase begins one from a backup.
 func (c *change) restoredDatabase(from origin, data *seed) (*database, error) {
 	if !matches(c.Engine, from.Engine) || !c.sameVersion(from.settings) || !matches(c.DBName, from.DBName) {
-		return nil, conflicting("A restore keeps the engine (%s %s) and the databases of its backup.",
+		return nil, conflicting("A restore cannot change the engine (%s %s) or the databases of the backup.",
 			from.Engine, from.exactVersion())
 	}
 	d := c.newDatabase(from.settings)
@@ -86,7 +86,8 @@ func (c *change) place(d *database) ([]subnet, error) {
 		return nil, err
 	}
 	if d.Source != "" && g.VPC != d.VPC {
-		return nil, aws.Errorf(api.CodeDBSubnetGroupNotAllowedFault, "A read replica must be in the VPC of its source.")
+		return nil,
+			aws.Errorf(api.CodeDBSubnetGroupNotAllowedFault, "A read replica must be in the same VPC as its source.")
 	}
 	for _, n := range g.Subnets {
 		if records.Find[ec2api.Subnet](c.network, n.ID) == nil {
@@ -176,7 +177,8 @@ func (c *change) joinCluster() (*api.DBInstance, error) {
 		return nil, err
 	}
 	if len(d.Instances) > maxReplicas {
-		return nil, aws.Errorf(api.CodeInstanceQuotaExceededFault, "A cluster has a writer and up to %d readers.", maxReplicas)
+		return nil, aws.Errorf(api.CodeInstanceQuotaExceededFault,
+			"A cluster can have one writer and up to %d readers.", maxReplicas)
 	}
 	i := &instance{ID: "db-" + rand.Text()}
 	err = cmp.Or(d.want(available, creating, modifying, rebooting, failingOver), c.leaveToCluster(d),

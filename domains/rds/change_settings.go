@@ -55,7 +55,7 @@ func (c *change) setData(d *database) error {
 	case d.Engine == catalog.MariaDB && (d.IAM || value(c.MultiAZ)):
 		return conflicting("This cloud supports Multi-AZ and IAM authentication only for PostgreSQL.")
 	case d.Source != "" && (d.Retention > 0 || value(c.MultiAZ)):
-		return conflicting("This cloud supports neither backups nor Multi-AZ for a read replica; promote it first.")
+		return conflicting("This cloud does not support backups or Multi-AZ for a read replica; promote it first.")
 	}
 	return cmp.Or(c.setStorage(d), c.setWindows(d), c.setLogExport(d), c.setCredentials(d), c.setSecurityGroups(d))
 }
@@ -65,7 +65,7 @@ func (c *change) setStorage(d *database) error {
 	kind := cmp.Or(value(c.StorageType), d.StorageType)
 	if d.clustered() {
 		if size != d.Storage || kind != d.StorageType {
-			return conflicting("A cluster's storage grows by itself; leave out AllocatedStorage and StorageType.")
+			return conflicting("Cluster storage grows automatically; omit AllocatedStorage and StorageType.")
 		}
 		return nil
 	}
@@ -74,7 +74,8 @@ func (c *change) setStorage(d *database) error {
 	case size < minStorage || size > maxStorage || d.MaxStorage > maxStorage:
 		return invalid("Invalid storage size %d. Must be between %d and %d GiB.", max(size, d.MaxStorage), minStorage, maxStorage)
 	case size < d.Storage || d.Initialized && value(c.AllocatedStorage) > d.Storage && size*10 < d.Storage*11:
-		return conflicting("Invalid storage size %d. Storage cannot shrink, and grows by at least 10%% of %d GiB.", size, d.Storage)
+		return conflicting("Invalid storage size %d. Storage cannot shrink, and must grow by at least 10%% of %d GiB.",
+			size, d.Storage)
 	case value(c.MaxAllocatedStorage) != 0 && d.MaxStorage < size:
 		return conflicting("Max storage size must be greater than storage size")
 	case !slices.Contains(storageTypes, kind):
@@ -139,11 +140,11 @@ func (c *change) setCredentials(d *database) error {
 	forbidden := func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`/@"`, r) }
 	switch {
 	case d.Source != "" && (d.Managed || password != ""):
-		return conflicting("A read replica has the master password of its source.")
+		return conflicting("A read replica uses the master password of its source.")
 	case d.Managed && password != "":
 		return conflicting("MasterUserPassword can't be specified when ManageMasterUserPassword is turned on.")
 	case c.RotateMasterUserPassword && (!d.Managed || !c.ApplyImmediately):
-		return conflicting("RotateMasterUserPassword needs ManageMasterUserPassword and ApplyImmediately.")
+		return conflicting("RotateMasterUserPassword requires ManageMasterUserPassword and ApplyImmediately.")
 	case d.Managed && (!wasManaged || c.RotateMasterUserPassword):
 		if d.SecretARN == "" {
 			c.needsSecret = d
@@ -154,8 +155,9 @@ func (c *change) setCredentials(d *database) error {
 	case password == "":
 		return nil
 	case len(password) < 8 || len(password) > 128 || strings.ContainsFunc(password, forbidden):
-		return invalid("The parameter MasterUserPassword is not a valid password. It has 8 to 128 printable ASCII " +
-			`characters besides '/', '@', '"', ' '.`)
+		return invalid(
+			"The parameter MasterUserPassword is not a valid password. It must have 8 to 128 printable ASCII " +
+				`characters besides '/', '@', '"', ' '.`)
 	}
 	return c.setPassword(d, password)
 }
@@ -227,7 +229,8 @@ func (c *change) chooseGroup(field *string, n noun, asked *string, r catalog.Rel
 	case err != nil && n == clusterGroups:
 		return aws.Errorf(api.CodeDBClusterParameterGroupNotFoundFault, "%s", n.missing(*field).Message)
 	case err == nil && g.Family != r.Family():
-		return conflicting("The %s %s is of the family %s; use one of %s.", n.title, g.Name, g.Family, r.Family())
+		return conflicting("The %s %s is in the family %s; use one in the family %s.", n.title, g.Name, g.Family,
+			r.Family())
 	}
 	return err
 }
@@ -238,7 +241,7 @@ func (c *change) release(engine, version string) (catalog.Release, error) {
 		return r, nil
 	}
 	if _, ok := c.findRelease(engine, ""); !ok {
-		return catalog.Release{}, invalid("Invalid DB engine %s. This cloud has %s.",
+		return catalog.Release{}, invalid("Invalid DB engine %s. This cloud supports %s.",
 			resource.Clip(engine), c.releases())
 	}
 	if r, ok := c.reportedReleases(c.account())[catalog.Release{Engine: engine, Version: version}]; ok {
@@ -253,9 +256,9 @@ func (c *change) release(engine, version string) (catalog.Release, error) {
 			return r, nil
 		}
 		return catalog.Release{}, conflicting("Cannot find version %s for %s. This cloud runs a later minor version: "+
-			"ask for version %s, or allow AutoMinorVersionUpgrade.", version, engine, r.Version)
+			"specify version %s, or enable AutoMinorVersionUpgrade.", version, engine, r.Version)
 	}
-	return catalog.Release{}, conflicting("Cannot find version %s for %s. This cloud has %s.",
+	return catalog.Release{}, conflicting("Cannot find version %s for %s. This cloud supports %s.",
 		resource.Clip(version), engine, c.releases())
 }
 
@@ -283,7 +286,8 @@ func (c *change) setVersion(d *database) error {
 	case !d.upgradesTo(to):
 		return conflicting("Cannot upgrade %s from %s to %s", d.Engine, d.exactVersion(), to.Version)
 	case d.Source != "" || len(replicasOf(c.account(), d.ID)) > 0:
-		return conflicting("This cloud upgrades neither a read replica nor its source; promote or delete the replicas first.")
+		return conflicting(
+			"This cloud cannot upgrade a read replica or its source; promote or delete the replicas first.")
 	case to.Major() == d.Major():
 		return nil
 	case !c.AllowMajorVersionUpgrade:
@@ -291,7 +295,8 @@ func (c *change) setVersion(d *database) error {
 	}
 	custom := first(d.Instances, func(i *instance) bool { return !isDefault(i.ParameterGroup) }) != nil
 	if custom && c.DBParameterGroupName == nil || d.clustered() && !isDefault(d.ClusterGroup) && c.DBClusterParameterGroupName == nil {
-		return conflicting("The current parameter group is custom. Name one of the family %s for the upgrade.", to.Family())
+		return conflicting("The current parameter group is custom. Specify one in the family %s for the upgrade.",
+			to.Family())
 	}
 	if d.clustered() {
 		err = c.chooseGroup(&u.ClusterGroup, clusterGroups, c.DBClusterParameterGroupName, to)

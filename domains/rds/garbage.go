@@ -29,7 +29,7 @@ func (s *Service) strayServers(ctx context.Context) (garbage []machinesapi.Garba
 	}
 	for name, account := range accounts {
 		garbage = append(garbage, machinesapi.Garbage{
-			Kind: "database server", ID: name, Reason: "no database has it", Manual: true,
+			Kind: "database server", ID: name, Reason: "not owned by any database", Manual: true,
 			Remove: func(ctx context.Context) error {
 				_, err := s.removeServer(ctx, account, name)
 				return err

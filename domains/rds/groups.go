@@ -79,7 +79,8 @@ func (s *Service) createGroup(ctx context.Context, call *aws.Call, n noun, g *gr
 	}
 	r, ok := s.releases().OfFamily(g.Family)
 	if n != subnetGroups && (!ok || n == clusterGroups && r.Engine != catalog.Aurora) {
-		return invalid("%s is not a valid family of a %s. A family is an engine with its major version; this cloud has %s.",
+		return invalid(
+			"%s is not a valid %s family. A family is an engine and its major version; this cloud supports %s.",
 			resource.Clip(g.Family), n.title, s.releases())
 	}
 	_, err := mutate(ctx, s, call, func(c *change) (none, error) {

@@ -66,9 +66,9 @@ func (d *database) problem(now time.Time) domainapi.Problem {
 	p := domainapi.Problem{Severity: domainapi.Warning, Grace: standbyGrace}
 	switch {
 	case d.lacksStandby():
-		p.Detail = "has no standby that is in sync, so it cannot fail over"
+		p.Detail = "has no in-sync standby, so it cannot fail over"
 	case d.Status == available && d.ReplicaFault != "":
-		p.Detail = "is a read replica that does not receive its source's log"
+		p.Detail = "is a read replica that is not receiving its source's log"
 	}
 	return p
 }

@@ -73,7 +73,7 @@ func TestHealth_MissingStandby(t *testing.T) {
 	require.Equal(t, available, w.databases()[0].Status)
 	problems := w.problems()
 	require.Len(t, problems, 1)
-	assert.Contains(t, problems[0].Detail, "has no standby")
+	assert.Contains(t, problems[0].Detail, "has no in-sync standby")
 	assert.Equal(t, []string{"Recovery of standby DB instance has started."}, w.recoveryEvents())
 
 	clear(w.down)

@@ -107,7 +107,7 @@ func (m *doorman) allow(ctx context.Context, server string, login supervisor.Log
 	}
 	err := m.checkToken(ctx, d, d.instanceOf(d.server(server)), login)
 	if err != nil {
-		m.term.Log.Debug("database login refused", "account", m.account, "database", d.name(), "error", err)
+		m.term.Log.Debug("database login rejected", "account", m.account, "database", d.name(), "error", err)
 	}
 	return err == nil
 }
@@ -116,13 +116,13 @@ func (m *doorman) allow(ctx context.Context, server string, login supervisor.Log
 func (s *Service) checkToken(ctx context.Context, d *database, i *instance, login supervisor.Login) error {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+login.Token, nil)
 	if err != nil {
-		return errors.New("the token is no URL") // the parser's error would repeat it
+		return errors.New("the token is not a URL") // the parser's error would repeat it
 	}
 	query := r.URL.Query()
 	life, err := strconv.Atoi(query.Get("X-Amz-Expires"))
 	if err != nil || life > maxTokenLife || query.Get("Action") != "connect" || query.Get("DBUser") != login.User ||
 		r.URL.Port() != fmt.Sprint(d.Port) || !slices.Contains(s.hostsOf(d, i), strings.ToLower(r.URL.Hostname())) {
-		return errors.New("the token is not for this endpoint and user, or lasts over 15 minutes")
+		return errors.New("the token is not for this endpoint and user, or is valid for over 15 minutes")
 	}
 	verifier, err := sigv4.New(sigv4.Options{Lookup: s.Identities.SigningKey, Region: s.Region, Keys: 1})
 	if err != nil {
@@ -134,7 +134,7 @@ func (s *Service) checkToken(ctx context.Context, d *database, i *instance, logi
 	}
 	who := signed.Identity
 	if signed.Scope.Service != tokenService || who.Account != d.Account {
-		return errors.New("the token is of another service or account")
+		return errors.New("the token is for another service or account")
 	}
 	user := aws.ARN{Service: tokenService, Region: s.Region, Account: d.Account,
 		Resource: "dbuser:" + d.origin().resourceID() + "/" + login.User}

@@ -61,7 +61,8 @@ func (n noun) newName(given *string) (string, error) {
 	name := value(given)
 	if n == subnetGroups {
 		if len(name) > n.longest || !subnetGroupName.MatchString(name) || strings.EqualFold(name, defaultName) {
-			return "", invalid("A DB subnet group's name has up to 255 letters, digits, spaces and ._- and is not default.")
+			return "", invalid(
+				"A DB subnet group name can have up to 255 letters, digits, spaces and ._- and cannot be default.")
 		}
 	} else if len(name) > n.longest || !identifier.MatchString(name) {
 		return "", invalid("'%s' is not a valid identifier of a %s. Identifiers must begin with a letter; must contain "+

@@ -27,7 +27,7 @@ var sameOnAllInstances = []string{catalog.ExtensionsParameter, catalog.LogicalRe
 // changeParameters sets parameters of a group, or resets them: all of them or, after a refusal, none.
 func (g *group) changeParameters(asked []api.Parameter, reset bool) error {
 	if len(asked) == 0 || len(asked) > maxParameters {
-		return invalid("A request changes 1 to %d parameters.", maxParameters)
+		return invalid("A request must change 1 to %d parameters.", maxParameters)
 	}
 	if g.Values == nil {
 		g.Values = map[string]setting{}
@@ -113,7 +113,7 @@ func (g *group) parameters() map[string]catalog.Parameter {
 	for name := range g.Values {
 		if _, known := all[name]; !known {
 			all[name] = catalog.Parameter{Name: name, Type: "string",
-				Description: "This engine version does not have the parameter. Reset it."}
+				Description: "This engine version does not support the parameter. Reset it."}
 		}
 	}
 	return all

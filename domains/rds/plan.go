@@ -35,7 +35,7 @@ func (p *plan) account() *records.Snapshot { return p.tx.Snapshot(p.Account) }
 // decide changes the records as what has been seen demands.
 func (p *plan) decide() error {
 	if !p.Status.known() || first(p.Instances, func(i *instance) bool { return !i.Status.known() }) != nil {
-		return fmt.Errorf("database %s has a status that only a newer release knows", p.ID)
+		return fmt.Errorf("database %s has a status that requires a newer release", p.ID)
 	}
 	before, err := json.Marshal(p.database)
 	if err != nil {
@@ -79,7 +79,8 @@ func (p *plan) catchUp() error {
 	for _, s := range p.live() {
 		ahead := p.seen[s.Name].Ahead
 		if ahead.Epoch > p.Epoch && p.Deletion == nil {
-			return fmt.Errorf("server %s has seen epoch %d, and the record has only %d", s.Name, ahead.Epoch, p.Epoch)
+			return fmt.Errorf("server %s has seen epoch %d, but the record is at epoch %d", s.Name, ahead.Epoch,
+				p.Epoch)
 		}
 		p.Serial = max(p.Serial, ahead.Serial)
 	}
@@ -93,7 +94,7 @@ func (p *plan) learn() {
 		seen, i := p.seen[s.Name], p.instanceOf(s)
 		s.port = cmp.Or(seen.port, s.port)
 		if errors.Is(seen.obstacle, machinesapi.ErrNoCapacity) && seen.machine != nil && i.FormerClass != "" {
-			p.note(i, "failure", "The class stays %s: %v", i.FormerClass, seen.obstacle)
+			p.note(i, "failure", "The instance class remains %s: %v", i.FormerClass, seen.obstacle)
 			i.Class, i.FormerClass = i.FormerClass, ""
 		}
 	}
@@ -122,7 +123,7 @@ func (p *plan) followSource() {
 			p.enterAll(modifying, p.now)
 		}
 	case p.Initialized && (seen.Epoch != 0 || seen.absent > outageAfter):
-		p.ReplicaFault = "The replica does not receive its source's log."
+		p.ReplicaFault = "The replica is not receiving its source's log."
 	}
 	if source != nil && p.Storage < source.Storage {
 		p.Storage = source.Storage
@@ -156,7 +157,7 @@ func (p *plan) arrange() {
 				"Create them again, and have their consumers copy the data again")
 		}
 	case standbyLost:
-		p.note(nil, "availability", "The standby does not answer; commits no longer wait for it")
+		p.note(nil, "availability", "The standby is not responding; commits no longer wait for it")
 	case standbyReady:
 		p.note(nil, "availability", "The standby is in sync")
 	case noShift:

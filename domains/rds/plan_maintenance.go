@@ -111,7 +111,7 @@ func (p *plan) upgrade() {
 	before, seen := records.Find[snapshot](p.account(), u.Snapshot), p.seen[u.Server]
 	switch {
 	case u.Snapshot != "" && (before == nil || before.Status == failed):
-		p.abandonUpgrade("the snapshot before it could not be taken")
+		p.abandonUpgrade("the pre-upgrade snapshot failed")
 	case p.seen[p.Primary].behind > changeTimeout:
 		p.abandonUpgrade(p.seen[p.Primary].trouble())
 	case u.Server == "":

@@ -74,17 +74,17 @@ func (p *plan) judge(now progress, servers []*server) (status, string) {
 	overdue := p.now.Sub(now.Since) > limit
 	switch {
 	case p.grown(front) && front.Free < fullBelow:
-		return storageFull, "The storage is full; raise AllocatedStorage"
+		return storageFull, "The storage is full; increase AllocatedStorage"
 	case front.Empty && front.Fault == "" && now.Status == creating: // a large restore takes its time
 		return creating, ""
 	case front.down > limit && (overdue || now.Status.settled()):
-		return failed, "The database does not start: " + front.trouble()
+		return failed, "The database failed to start: " + front.trouble()
 	case front.down > outageAfter && now.Status == available:
-		return rebooting, "The database does not answer: " + front.trouble()
+		return rebooting, "The database is not responding: " + front.trouble()
 	case !front.Serving, now.Status.changing() && !overdue && !p.done(now.Status, servers):
 		return now.Status, ""
 	case front.ParameterFault != "":
-		return badParameters, "The previous parameters stay in force: " + front.ParameterFault
+		return badParameters, "The previous parameters remain in effect: " + front.ParameterFault
 	case now.Status.changing() && !p.done(now.Status, servers):
 		return available, "The change is not complete: " + p.seen[servers[len(servers)-1].Name].trouble()
 	}

@@ -84,11 +84,11 @@ func refuseOthers(message any, known func(name string) bool) error {
 		switch {
 		case known(name) || slices.Contains(alwaysSo[name], members[name]):
 		case strings.Contains(name, "PerformanceInsights"):
-			return conflicting("Performance Insights is not supported by this cloud; leave out %s.", name)
+			return conflicting("Performance Insights is not supported by this cloud; omit %s.", name)
 		case alwaysSo[name] != nil:
 			return conflicting("This cloud supports only %s for %s.", strings.Join(alwaysSo[name], " or "), name)
 		default:
-			return conflicting("The parameter %s is not supported by this cloud; leave it out.", name)
+			return conflicting("The parameter %s is not supported by this cloud; omit it.", name)
 		}
 	}
 	return err

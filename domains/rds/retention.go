@@ -26,7 +26,7 @@ func (l *leader) keepTidy(ctx context.Context, untidy <-chan struct{}) {
 	for pause(ctx, time.Hour, untidy) {
 		for _, account := range l.records.Snapshots() {
 			if err := l.tidy(ctx, account.Account, held); err != nil && ctx.Err() == nil {
-				l.term.Log.Warn("expired backups not deleted", "account", account.Account, "error", err)
+				l.term.Log.Warn("cannot delete expired backups", "account", account.Account, "error", err)
 			}
 		}
 		pause(ctx, tidyEvery, nil)

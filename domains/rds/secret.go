@@ -18,7 +18,7 @@ func (s *Service) createSecret(ctx context.Context, d *database, response any) {
 		err = s.recordSecret(ctx, d, arn)
 	}
 	if err != nil {
-		s.Log.Warn("cannot create the master user's secret yet",
+		s.Log.Warn("cannot create master user secret; will retry",
 			"account", d.Account, "database", d.name(), "error", err)
 		return
 	}

@@ -174,7 +174,7 @@ func (h *helm) exchange(ctx context.Context, name string, c *contact, config *su
 		}
 	}
 	if status.Serving && !status.HasLogicalReplication && catalog.IsOn(config.Parameters[catalog.LogicalReplication]) {
-		status.ParameterFault = "the server has run since before " + catalog.LogicalReplication + " existed. " +
+		status.ParameterFault = "the server was started before " + catalog.LogicalReplication + " existed. " +
 			"Reset the parameter and reboot, stop and start the instance, then set it again"
 	}
 	if status.Serving {

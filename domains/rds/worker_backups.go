@@ -64,7 +64,7 @@ func (w *worker) ready(d *database) bool {
 		(seen.Applied == d.Serial || !d.closed())
 }
 
-var errOvertaken = errors.New("the database has changed meanwhile")
+var errOvertaken = errors.New("the database was modified concurrently")
 
 // shipPiece adds to an archive, or opens one, and reports whether that has caught up.
 func (a *archiver) shipPiece(ctx context.Context, d *database, open *archive) (bool, error) {
@@ -85,7 +85,8 @@ func (a *archiver) shipPiece(ctx context.Context, d *database, open *archive) (b
 		}
 		if gap {
 			endArchive(tx, current)
-			current.note(nil, "backup", "The archived log has a gap; times until the next snapshot cannot be restored")
+			current.note(nil, "backup",
+				"The archived log has a gap; point-in-time restore is unavailable until the next snapshot")
 			current.saveEvents(tx)
 			return nil
 		}

@@ -35,10 +35,10 @@ func (s *Service) TestDNSAnswer(ctx context.Context, call *aws.Call, in *api.Tes
 		return nil, invalidInput("TestDNSAnswer is not available for private hosted zones")
 	}
 	if !inZone(name, z.Name) {
-		return nil, invalidInput("RecordName %s does not lie in the hosted zone %s", name, z.Name)
+		return nil, invalidInput("RecordName %s is not in the hosted zone %s", name, z.Name)
 	}
 	if s.deps.Answer == nil {
-		return nil, invalidInput("TestDNSAnswer needs a DNS server on this node, and none runs")
+		return nil, invalidInput("TestDNSAnswer needs a DNS server on this node, but none is running")
 	}
 	out := &api.TestDNSAnswerResponse{
 		RecordName: &name, RecordType: &typ, RecordData: []string{}, Protocol: new("UDP"),
@@ -62,7 +62,7 @@ func (s *Service) TestDNSAnswer(ctx context.Context, call *aws.Call, in *api.Tes
 		*out.Protocol += " (" + strings.Join(decisions, "; ") + ")"
 	}
 	if err != nil {
-		return nil, storeError("ask the DNS server about", name, err)
+		return nil, storeError("query the DNS server for", name, err)
 	}
 	out.ResponseCode, out.RecordData = &rcode, append(out.RecordData, data...)
 	if nameserver != "" {

@@ -80,7 +80,8 @@ func (s *Service) CreateCidrCollection(ctx context.Context, call *aws.Call,
 		return nil, err
 	}
 	if len(slices.DeleteFunc(all, func(other *collectionRecord) bool { return other.ID == c.ID })) >= maxCollections {
-		return nil, aws.Errorf(api.CodeLimitsExceeded, "An account can have %d CIDR collections.", maxCollections)
+		return nil,
+			aws.Errorf(api.CodeLimitsExceeded, "An account can have at most %d CIDR collections.", maxCollections)
 	}
 	existing, err := s.collections.create(ctx, call.Account, c.ID, c)
 	if existing != nil && existing.CallerReference != c.CallerReference {
@@ -107,7 +108,7 @@ func (s *Service) ChangeCidrCollection(ctx context.Context, call *aws.Call,
 			}
 		}
 		if len(c.Blocks) > maxBlocks {
-			return aws.Errorf(api.CodeLimitsExceeded, "A CIDR collection can have %d blocks.", maxBlocks)
+			return aws.Errorf(api.CodeLimitsExceeded, "A CIDR collection can have at most %d blocks.", maxBlocks)
 		}
 		c.Revision++
 		after := c.locations()

@@ -60,7 +60,8 @@ func (s *Service) CreateReusableDelegationSet(ctx context.Context, call *aws.Cal
 		return nil, err
 	}
 	if len(all) >= maxDelegationSets {
-		return nil, aws.Errorf(api.CodeLimitsExceeded, "An account can have %d delegation sets.", maxDelegationSets)
+		return nil,
+			aws.Errorf(api.CodeLimitsExceeded, "An account can have at most %d delegation sets.", maxDelegationSets)
 	}
 	existing, err := s.reusables.create(ctx, call.Account, r.ID, r)
 	if existing != nil {

@@ -154,7 +154,8 @@ func (s *Service) CreateKeySigningKey(ctx context.Context, call *aws.Call,
 			}
 		}
 		if len(z.KeySigningKeys) >= maxKeySigningKeys {
-			return aws.Errorf(api.CodeTooManyKeySigningKeys, "A zone can have %d key-signing keys.", maxKeySigningKeys)
+			return aws.Errorf(api.CodeTooManyKeySigningKeys, "A zone can have at most %d key-signing keys.",
+				maxKeySigningKeys)
 		}
 		if k.Public == "" { // once: an earlier try may still land
 			if k.keyPair, err = newKeyPair(z, dns.ZONE|dns.SEP, s.deps.Sealer); err != nil {

@@ -153,7 +153,7 @@ func (s *Service) observations(ctx context.Context, account, id string,
 		return nil, err
 	}
 	if c.calculated() {
-		return nil, invalidInput("A calculated health check has no checkers: ask for its children")
+		return nil, invalidInput("A calculated health check has no checkers: query its child checks")
 	}
 	all := []api.HealthCheckObservation{}
 	h, err := s.healths.get(ctx, account, id)

@@ -29,7 +29,7 @@ func (s *Service) CreateQueryLoggingConfig(ctx context.Context, call *aws.Call,
 	own := logsapi.GroupARN(s.deps.Region, call.Account, "")
 	group, ok := strings.CutPrefix(strings.TrimSuffix(log.ARN, ":*"), own)
 	if !ok {
-		return nil, invalidInput("The ARN for the CloudWatch Logs log group is invalid: want %sNAME", own)
+		return nil, invalidInput("The ARN for the CloudWatch Logs log group is invalid: expected %sNAME", own)
 	}
 	log.Group = group
 	switch exists, err := s.deps.HasLogGroup(ctx, call.Account, group); {

@@ -254,7 +254,7 @@ func (s *Service) settled(ctx context.Context, account string, c *changeRecord) 
 		}
 		server := liveServer{seen: e.Created}
 		if err := json.Unmarshal(e.Value, &server.status); err != nil {
-			s.deps.Log.WarnContext(ctx, "report of a DNS server cannot be read", "key", e.Key, "error", err)
+			s.deps.Log.WarnContext(ctx, "cannot read the report of a DNS server", "key", e.Key, "error", err)
 		}
 		servers = append(servers, server)
 	}

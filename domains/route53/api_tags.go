@@ -70,7 +70,7 @@ func checkTagChange(in *api.ChangeTagsForResourceRequest) error {
 		case strings.HasPrefix(strings.ToLower(key), "aws:"):
 			return invalidInput("The key of tag '%s' begins with the reserved aws:", clip(key))
 		case seen[key]:
-			return invalidInput("Tag '%s' is given twice", clip(key))
+			return invalidInput("Tag '%s' is specified twice", clip(key))
 		}
 		seen[key] = true
 	}

@@ -34,7 +34,7 @@ func (s *Service) AssociateVPCWithHostedZone(ctx context.Context, call *aws.Call
 		case !z.private():
 			return aws.Errorf(api.CodePublicZoneVPCAssociation, "A VPC cannot be associated with a public hosted zone.")
 		case len(z.VPCs) >= maxVPCs:
-			return aws.Errorf(api.CodeLimitsExceeded, "A hosted zone can be associated with %d VPCs.", maxVPCs)
+			return aws.Errorf(api.CodeLimitsExceeded, "A hosted zone can be associated with at most %d VPCs.", maxVPCs)
 		}
 		return s.associate(ctx, z, vpc)
 	})
@@ -120,7 +120,7 @@ func (s *Service) CreateVPCAssociationAuthorization(ctx context.Context, call *a
 			return errUnchanged
 		case len(z.Authorized) >= maxAuthorizations:
 			return aws.Errorf(api.CodeTooManyVPCAssociationAuthorizations,
-				"A hosted zone can have %d authorizations.", maxAuthorizations)
+				"A hosted zone can have at most %d authorizations.", maxAuthorizations)
 		}
 		z.Authorized = append(z.Authorized, vpc)
 		return s.point(z, ownerKey(z.ID), nil)

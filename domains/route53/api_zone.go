@@ -166,7 +166,7 @@ func (s *Service) claimReference(ctx context.Context, account, reference string)
 		}
 		// The zone is gone and its deletion did not come to delete this record.
 		if err := s.callers.DeleteAt(ctx, key, rev); err != nil && !errors.Is(err, kvstore.ErrConflict) {
-			return "", storeError("free caller reference", key, err)
+			return "", storeError("release caller reference", key, err)
 		}
 	}
 }
@@ -202,7 +202,7 @@ func (s *Service) storeNewZone(ctx context.Context, z *zoneRecord) (*api.ChangeI
 		return nil, storeError("read caller reference", callerKey(z.Account, z.CallerReference), err)
 	}
 	if err := s.zones.DeleteAt(ctx, key, rev); err != nil && !errors.Is(err, kvstore.ErrConflict) {
-		return nil, storeError("take back hosted zone", key, err)
+		return nil, storeError("roll back hosted zone", key, err)
 	}
 	return nil, errReferenceUsed()
 }
@@ -293,7 +293,7 @@ func (s *Service) deleteZone(ctx context.Context, z *zoneRecord, rev uint64) err
 	callerKey := callerKey(z.Account, z.CallerReference)
 	_, callerRev, err := s.callers.Update(ctx, callerKey, func(c *callerRecord) error {
 		if c.Zone != z.ID {
-			return fmt.Errorf("caller reference is of hosted zone %s, not %s", c.Zone, z.ID)
+			return fmt.Errorf("caller reference belongs to hosted zone %s, not %s", c.Zone, z.ID)
 		}
 		c.Deleting = true
 		return nil
@@ -312,7 +312,7 @@ func (s *Service) deleteZone(ctx context.Context, z *zoneRecord, rev uint64) err
 	}
 	// What is left when this fails is found by whoever claims the reference next.
 	if err := s.callers.DeleteAt(ctx, callerKey, callerRev); err != nil && !errors.Is(err, kvstore.ErrConflict) {
-		s.deps.Log.WarnContext(ctx, "caller reference not freed", "key", callerKey, "error", err)
+		s.deps.Log.WarnContext(ctx, "cannot release caller reference", "key", callerKey, "error", err)
 	}
 	return nil
 }

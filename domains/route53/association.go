@@ -119,7 +119,7 @@ func (s *Service) dropIfVoid(ctx context.Context, key string) {
 		err = s.pointers.DeleteAt(ctx, key, rev)
 	}
 	if err != nil && !errors.Is(err, kvstore.ErrConflict) {
-		s.deps.Log.WarnContext(ctx, "pointer to a hosted zone not deleted", "key", key, "error", err)
+		s.deps.Log.WarnContext(ctx, "cannot delete hosted zone pointer", "key", key, "error", err)
 	}
 }
 

@@ -278,7 +278,7 @@ func TestMemberFaults(t *testing.T) {
 		"ttl too big":      {func(s *rr) { s.TTL = new(int64(1 << 31)) }, "TTL 2147483648 is not between 0 and 2147483647 " + where},
 		"ttl negative":     {func(s *rr) { s.TTL = new(int64(-1)) }, "TTL -1 is not between 0 and 2147483647 " + where},
 		"no name":          {func(s *rr) { s.Name = nil }, "Missing field 'Name' in Change with [Action=CREATE, Name=null, Type=A, SetIdentifier=null]"},
-		"type":             {func(s *rr) { s.Type = new("LOC") }, "Type 'LOC' is not a record type that is supported in Change with [Action=CREATE, Name=www.example.test., Type=LOC, SetIdentifier=null]"},
+		"type":             {func(s *rr) { s.Type = new("LOC") }, "Type 'LOC' is not a supported record type in Change with [Action=CREATE, Name=www.example.test., Type=LOC, SetIdentifier=null]"},
 		"traffic policy":   {func(s *rr) { s.TTL, s.ResourceRecords, s.TrafficPolicyInstanceId = nil, nil, new("x") }, "TrafficPolicyInstanceId is not supported by this release " + where},
 		"alias incomplete": {func(s *rr) {
 			s.TTL, s.ResourceRecords, s.AliasTarget = nil, nil, &api.AliasTarget{DNSName: new("example.test"), HostedZoneId: new(testZoneID)}

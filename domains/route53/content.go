@@ -212,7 +212,7 @@ func (s *Service) setContent(z *zoneRecord, old *content, names map[string][]rec
 // dropJournal deletes record sets that no zone has any more. What it fails to delete is swept later.
 func (s *Service) dropJournal(ctx context.Context, account string, p journal.Position) {
 	if err := s.journalOf(account).Drop(ctx, s.batch, p); err != nil {
-		s.deps.Log.WarnContext(ctx, "old record sets not deleted", "account", account, "error", err)
+		s.deps.Log.WarnContext(ctx, "cannot delete old record sets", "account", account, "error", err)
 	}
 }
 

@@ -58,7 +58,7 @@ func decodeChange(in *api.Change, f *batchFaults) change {
 		f.members.addf("Action '%s' is not one of [CREATE, UPSERT, DELETE] %s", clip(c.action), where)
 	}
 	if !knownType(c.set.Type) {
-		f.members.addf("Type '%s' is not a record type that is supported %s", clip(c.set.Type), where)
+		f.members.addf("Type '%s' is not a supported record type %s", clip(c.set.Type), where)
 	}
 	if rr.AliasTarget != nil {
 		c.set.Alias = decodeAlias(c.action, rr.AliasTarget, f, where)

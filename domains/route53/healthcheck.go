@@ -101,7 +101,8 @@ func (s *Service) completeCheck(ctx context.Context, c *checkRecord) error {
 				return err
 			}
 			if err != nil || child.calculated() || slices.Contains(in.ChildHealthChecks[:i], id) {
-				return invalidInput("The child health check %s must exist, be named once, and not be calculated", clip(id))
+				return invalidInput("The child health check %s must exist, be listed once, and not be calculated",
+					clip(id))
 			}
 		}
 		return nil
@@ -162,19 +163,19 @@ func (c *checkRecord) completeEndpoint(guard probe.Guard) error {
 		return invalidInput("A health check of an endpoint needs an IPAddress or a FullyQualifiedDomainName")
 	case in.IPAddress != nil && !guard.Permits(t.Addr, nil):
 		return invalidInput("IP address %s is forbidden: it is local, private or reserved, and the cloud's operator "+
-			"has not opened it in route53.health_check_networks", clip(*in.IPAddress))
+			"has not allowed it in route53.health_check_networks", clip(*in.IPAddress))
 	case t.Host != "" && !hostPattern.MatchString(t.Host):
 		return invalidInput("FullyQualifiedDomainName '%s' is not a host name", clip(t.Host))
 	case t.Port == 0:
 		return invalidInput("A TCP health check needs a Port")
 	case pathErr != nil:
-		return invalidInput("ResourcePath is not the path of a URL")
+		return invalidInput("ResourcePath is not a valid URL path")
 	case *in.RequestInterval != fastInterval && *in.RequestInterval != slowInterval:
 		return invalidInput("RequestInterval must be %d or %d", fastInterval, slowInterval)
 	case strings.HasSuffix(*in.Type, "_STR_MATCH") && t.Search == "":
 		return invalidInput("A health check of type %s needs a SearchString", *in.Type)
 	case len(slices.Compact(slices.Sorted(slices.Values(in.Regions)))) < len(in.Regions):
-		return invalidInput("Regions must name each region once")
+		return invalidInput("Regions must not contain duplicates")
 	}
 	return nil
 }

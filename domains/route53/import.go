@@ -89,6 +89,6 @@ func (s *Service) findZone(ctx context.Context, account, idOrName string) (*zone
 	case 1:
 		return zones[0], nil
 	}
-	return nil, fmt.Errorf("several hosted zones are named %s: give one of the ids %v",
+	return nil, fmt.Errorf("several hosted zones are named %s: specify one of the ids %v",
 		name, views(zones, func(z *zoneRecord) string { return z.ID }))
 }

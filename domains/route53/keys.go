@@ -104,7 +104,7 @@ func (s *Service) signKeys(z *zoneRecord, now time.Time) error {
 	for _, k := range active {
 		scalar, err := s.deps.Sealer.Open(k.Sealed, z.ID)
 		if err != nil {
-			return fmt.Errorf("open a key-signing key of %s: %w", z.ID, err)
+			return fmt.Errorf("unseal a key-signing key of %s: %w", z.ID, err)
 		}
 		private, err := ecdsa.ParseRawPrivateKey(elliptic.P256(), scalar)
 		if err != nil {

@@ -100,7 +100,7 @@ func (m *monitor) run(ctx context.Context) {
 		}
 		next, err := m.pass(ctx)
 		if err != nil && !failing && ctx.Err() == nil {
-			m.log.InfoContext(ctx, "health checks are held up", "error", err)
+			m.log.InfoContext(ctx, "health checks are delayed", "error", err)
 		}
 		if failing = err != nil; failing {
 			next = time.Now().Add(monitorRetry)
@@ -174,7 +174,7 @@ func (m *monitor) rollCall(ctx context.Context) error {
 	}
 	nodes, err := m.s.deps.Probers.Nodes(ctx)
 	if len(nodes) == 0 {
-		return errors.Join(errors.New("no node makes probes"), err)
+		return errors.Join(errors.New("no node is running probes"), err)
 	}
 	slices.SortFunc(nodes, func(a, b probe.Node) int { return cmp.Compare(a.Name, b.Name) })
 	m.nodes, m.called = nodes, time.Now()
@@ -202,7 +202,7 @@ func (m *monitor) startProbe(ctx context.Context, c *checkRecord) {
 			start := time.Now()
 			result, err := m.s.deps.Probers.Probe(ctx, name, target)
 			if err != nil {
-				m.log.DebugContext(ctx, "probe not made", "node", name, "check", c.ID, "error", err)
+				m.log.DebugContext(ctx, "cannot run probe", "node", name, "check", c.ID, "error", err)
 				return
 			}
 			select {

@@ -30,7 +30,7 @@ func (m *monitor) refresh(ctx context.Context) error {
 			m.hints.giveBack(keys[i:])
 			return err
 		} else if err != nil {
-			m.log.ErrorContext(ctx, "record cannot be read", "key", key, "error", err)
+			m.log.ErrorContext(ctx, "cannot read record", "key", key, "error", err)
 		}
 	}
 	if m.published != nil || !m.complete {

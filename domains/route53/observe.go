@@ -72,7 +72,7 @@ func readRecords[T any](ctx context.Context, store *kvstore.Store[T], prefix str
 		case err != nil && rec.Key == "":
 			return fmt.Errorf("list %s: %w", prefix, err)
 		case err != nil:
-			log.ErrorContext(ctx, "record cannot be read", "key", rec.Key, "error", err)
+			log.ErrorContext(ctx, "cannot read record", "key", rec.Key, "error", err)
 		default:
 			into[refOf(rec.Key)] = *rec.Value
 		}
@@ -88,7 +88,7 @@ func (s *Service) viewOf(key string, stored []byte, log *slog.Logger) zoneView {
 		object, err = render(z)
 	}
 	if err != nil {
-		log.Error("hosted zone cannot be read, what is published of it stays", "key", key, "error", err)
+		log.Error("cannot read hosted zone; keeping its published version", "key", key, "error", err)
 		return zoneView{unreadable: true}
 	}
 	return zoneView{rec: z, name: object.Key(), digest: digest(object)}
@@ -101,7 +101,7 @@ func (s *Service) readPublished(ctx context.Context, log *slog.Logger, into map[
 		bad, isBad := errors.AsType[*dnsapi.BadZoneError](err)
 		switch {
 		case isBad:
-			log.ErrorContext(ctx, "zone object cannot be read, it will be replaced", "name", bad.Name, "error", err)
+			log.ErrorContext(ctx, "cannot read zone object; it will be replaced", "name", bad.Name, "error", err)
 			into[bad.Name] = publishedZone{}
 		case err != nil:
 			return fmt.Errorf("list zone objects: %w", err)

@@ -45,7 +45,7 @@ type ParentOptions struct {
 // these, without recursion, for the delegation, so that no cache stands between.
 func NewParents(o ParentOptions) (Parents, error) {
 	if len(o.Resolvers) == 0 {
-		return nil, errors.New("route53: no resolvers to find parent zones with")
+		return nil, errors.New("route53: no resolvers for finding parent zones")
 	}
 	for _, r := range o.Resolvers {
 		if _, _, err := net.SplitHostPort(r); err != nil {
@@ -80,9 +80,9 @@ func (p *dnsParents) NameServers(ctx context.Context, zone string) ([]string, er
 		if servers, ok := delegation(reply, zone); ok {
 			return servers, nil
 		}
-		last = fmt.Errorf("server %s answered %s without authority", addr, dns.RcodeToString[reply.Rcode])
+		last = fmt.Errorf("server %s returned a non-authoritative %s", addr, dns.RcodeToString[reply.Rcode])
 	}
-	return nil, fmt.Errorf("no server of the parent answered: %w", last)
+	return nil, fmt.Errorf("no parent zone server responded: %w", last)
 }
 
 // delegation reads a parent's answer about a zone. ok is false when the answer proves nothing.
@@ -166,7 +166,7 @@ func (p *dnsParents) addressesOf(ctx context.Context, names []string) ([]string,
 		}
 	}
 	if len(v4)+len(v6) == 0 {
-		return nil, errors.Join(fmt.Errorf("no address of the servers %s", strings.Join(names, " ")), last)
+		return nil, errors.Join(fmt.Errorf("no address found for servers %s", strings.Join(names, " ")), last)
 	}
 	return append(v4, v6...), nil
 }
@@ -200,7 +200,7 @@ func (p *dnsParents) exchange(ctx context.Context, addr, name string, typ uint16
 		reply, _, err = client.ExchangeContext(ctx, query, addr)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("ask %s: %w", addr, err)
+		return nil, fmt.Errorf("query %s: %w", addr, err)
 	}
 	return reply, nil
 }

@@ -57,7 +57,7 @@ func (r *realizer) write(ctx context.Context, z zoneView, was publishedZone) err
 func (r *realizer) sweep(ctx context.Context) {
 	if patcher, ok := r.writer.(dnsapi.ZonePatcher); ok {
 		if err := patcher.Sweep(ctx); err != nil {
-			r.log.InfoContext(ctx, "published record sets not swept", "error", err)
+			r.log.InfoContext(ctx, "cannot clean up published record sets", "error", err)
 		}
 	}
 }

@@ -156,12 +156,12 @@ func (r *realizer) apply(ctx context.Context, a actions) error {
 		failed[ref] = true
 		if errors.Is(err, journal.ErrMissing) { // rewritten or deleted meanwhile, which the watch will tell
 			r.refused[ref] = digest
-			r.log.InfoContext(ctx, "record sets are gone, waiting for the zone's next version", "zone", ref.id)
+			r.log.InfoContext(ctx, "record sets are missing; waiting for the zone's next version", "zone", ref.id)
 			continue
 		}
 		if permanent(err) {
 			r.refused[ref] = digest
-			r.log.ErrorContext(ctx, "hosted zone cannot be published", "zone", ref.id, "account", ref.account, "error", err)
+			r.log.ErrorContext(ctx, "cannot publish hosted zone", "zone", ref.id, "account", ref.account, "error", err)
 			continue
 		}
 		if note(err) {
@@ -230,7 +230,7 @@ func (r *realizer) setStatus(ctx context.Context, c statusChange) error {
 	if err != nil {
 		return fmt.Errorf("write status %s: %w", key, err)
 	}
-	r.log.InfoContext(ctx, "state of hosted zone changed", "zone", c.ref.id, "account", c.ref.account,
+	r.log.InfoContext(ctx, "hosted zone state changed", "zone", c.ref.id, "account", c.ref.account,
 		"from", string(r.seen.statuses[c.ref].State), "to", string(c.state))
 	r.seen.statuses[c.ref] = rec
 	return nil

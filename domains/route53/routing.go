@@ -63,7 +63,7 @@ func routingFault(rr *api.ResourceRecordSet) string {
 		return fmt.Sprintf("GeoLocation needs either a ContinentCode of %v, or a CountryCode of two capital letters "+
 			"or '*'; a SubdivisionCode needs a country", dnsapi.Continents())
 	case value(near).LocalZoneGroup != nil:
-		return "LocalZoneGroup is not supported, give Coordinates"
+		return "LocalZoneGroup is not supported; use Coordinates"
 	case near != nil && (!onEarth || near.AWSRegion != nil && near.Coordinates != nil):
 		return "GeoProximityLocation needs either an AWSRegion, or Coordinates within 90 and 180 degrees"
 	case rr.CidrRoutingConfig != nil && (r.CIDR.Collection == "" || r.CIDR.Location == ""):

@@ -262,7 +262,7 @@ func parseCAA(value string, fields []field) (string, *problem) {
 		return r >= '0' && r <= '9' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z'
 	}
 	if tag == "" || fields[1].quoted || strings.ContainsFunc(tag, func(r rune) bool { return !alnum(r) }) {
-		return "", &problem{"CAARRDATAIllegalTag", "Tag is not made of letters and digits", tag}
+		return "", &problem{"CAARRDATAIllegalTag", "Tag must contain only letters and digits", tag}
 	}
 	text, p := charString(fields[2])
 	if p != nil {

@@ -72,7 +72,7 @@ func (v *verifier) verify(ctx context.Context, accounts []string) error {
 			case err != nil && rec.Key == "":
 				return fmt.Errorf("list hosted zones of %s: %w", account, err)
 			case err != nil:
-				v.log.ErrorContext(ctx, "hosted zone cannot be read", "key", rec.Key, "error", err)
+				v.log.ErrorContext(ctx, "cannot read hosted zone", "key", rec.Key, "error", err)
 			case !rec.Value.private():
 				zones[refOf(rec.Key)] = rec.Value
 			}
@@ -143,7 +143,7 @@ func (v *verifier) lookUp(ctx context.Context, zones map[zoneRef]*zoneRecord) (m
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
-				failed, last = failed+1, fmt.Errorf("ask the parent of %s: %w", name, err)
+				failed, last = failed+1, fmt.Errorf("query the parent zone of %s: %w", name, err)
 				return
 			}
 			answers[name] = servers
@@ -151,7 +151,7 @@ func (v *verifier) lookUp(ctx context.Context, zones map[zoneRef]*zoneRecord) (m
 	}
 	wg.Wait()
 	if failed > 0 {
-		return answers, fmt.Errorf("%d of %d delegations not checked, the last: %w", failed, len(names), last)
+		return answers, fmt.Errorf("%d of %d delegations not checked; last error: %w", failed, len(names), last)
 	}
 	return answers, nil
 }

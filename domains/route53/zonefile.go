@@ -53,15 +53,15 @@ func parseZoneFile(origin string, file []byte) (*zoneFile, error) {
 		case p != nil:
 			return nil, errors.New(p.String())
 		case len(out.sets) > maxSets || count > 20*maxSets: // $GENERATE makes many of few lines
-			return nil, fmt.Errorf("a zone can have %d record sets, and a file %d records", maxSets, 20*maxSets)
+			return nil, fmt.Errorf("the limit is %d record sets per zone and %d records per file", maxSets, 20*maxSets)
 		case onlyApex(origin, []recordSet{set}):
-			out.notes.addf("left out the %s of the apex: the hosted zone has its own", set.Type)
+			out.notes.addf("skipped the apex %s: the hosted zone has its own", set.Type)
 			continue
 		case slices.Contains([]string{"RRSIG", "NSEC", "NSEC3", "NSEC3PARAM", "DNSKEY", "CDS", "CDNSKEY"}, set.Type):
-			out.notes.addf("left out the %s records: the cloud signs with its own keys", set.Type)
+			out.notes.addf("skipped the %s records: the cloud signs with its own keys", set.Type)
 			continue
 		case h.Class != dns.ClassINET || !knownType(set.Type):
-			return nil, fmt.Errorf("%s %s %s: Route 53 has class IN and the types %s",
+			return nil, fmt.Errorf("%s %s %s: Route 53 supports class IN and the types %s",
 				h.Name, dns.Class(h.Class), set.Type, strings.Join(api.RRTypeValues(), " "))
 		}
 		i, known := index[set.key()]
@@ -71,7 +71,7 @@ func parseZoneFile(origin string, file []byte) (*zoneFile, error) {
 		}
 		if ttl := out.sets[i].TTL; *ttl != *set.TTL {
 			*ttl = min(*ttl, *set.TTL)
-			out.notes.addf("%s %s has several TTLs: took the lowest", name, set.Type)
+			out.notes.addf("%s %s has several TTLs: using the lowest", name, set.Type)
 		}
 		data := octalEscapes(valueOf(rr))
 		if foldsCase(set.Type) {

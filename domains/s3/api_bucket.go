@@ -48,7 +48,8 @@ func (s *Service) createBucket(ctx context.Context, r *request,
 	switch region := resource.Value(c.LocationConstraint); {
 	case !bucketName.MatchString(b.Name) || reservedName.MatchString(b.Name):
 		return nil, withElement(fail(http.StatusBadRequest, "InvalidBucketName", "The specified bucket is not valid. "+
-			"A name has 3 to 63 lower-case letters, digits, hyphens and dots, is a valid host name and no IP address, "+
+			"A name has 3 to 63 lower-case letters, digits, hyphens and dots, is a valid host name, not an "+
+			"IP address, "+
 			"and has none of S3's reserved prefixes and suffixes."), "BucketName", b.Name)
 	case region == legacyRegion, region != "" && !s.knownRegion(region):
 		return nil, withElement(fail(http.StatusBadRequest, "InvalidLocationConstraint", "The specified "+

@@ -28,7 +28,8 @@ func (s *Service) getBucketCORS(_ context.Context, r *request,
 func (s *Service) putBucketCORS(ctx context.Context, r *request, in *api.PutBucketCorsRequest) (*none, error) {
 	rules := in.CORSConfiguration.CORSRules
 	if stored, err := json.Marshal(rules); err != nil || len(stored) > largestCORS || len(rules) > mostCORSRules {
-		return nil, invalidRequest("A CORS configuration can have %d rules and %d bytes.", mostCORSRules, largestCORS)
+		return nil,
+			invalidRequest("A CORS configuration can have at most %d rules and %d bytes.", mostCORSRules, largestCORS)
 	}
 	for _, rule := range rules {
 		for _, method := range rule.AllowedMethods {

@@ -61,10 +61,10 @@ func (s *Service) deleteLifecycle(ctx context.Context, r *request, _ *api.Delete
 
 func checkLifecycle(rules []api.LifecycleRule) error {
 	if len(rules) == 0 || len(rules) > mostLifecycleRules {
-		return malformedXML("a lifecycle configuration has 1 to 1000 rules")
+		return malformedXML("a lifecycle configuration must have 1 to 1000 rules")
 	}
 	if stored, err := json.Marshal(rules); err != nil || len(stored) > largestLifecycle {
-		return invalidRequest("A lifecycle configuration can have %d bytes.", largestLifecycle)
+		return invalidRequest("A lifecycle configuration can be at most %d bytes.", largestLifecycle)
 	}
 	seen := map[string]bool{}
 	for _, rule := range rules {
@@ -98,7 +98,7 @@ func checkFilter(rule api.LifecycleRule) error {
 		return malformedXML("a rule needs either a Filter, which may be empty, or a Prefix")
 	case countTrue(f.And != nil, f.Prefix != nil, f.Tag != nil, f.ObjectSizeGreaterThan != nil,
 		f.ObjectSizeLessThan != nil) > 1:
-		return malformedXML("a Filter has one condition; combine several with And")
+		return malformedXML("a Filter takes only one condition; combine several with And")
 	case len(resource.Value(all.Prefix)) > longestKey:
 		return invalidRequest("The maximum size of a prefix is %d", longestKey)
 	case resource.Value(above) < 0, below != nil && *below <= resource.Value(above):
@@ -148,7 +148,7 @@ func checkExpiration(rule api.LifecycleRule) error {
 	case e == nil:
 	case *e == api.LifecycleExpiration{},
 		countTrue(e.Date != nil, e.Days != nil, resource.Value(e.ExpiredObjectDeleteMarker)) > 1:
-		return malformedXML("an Expiration has one of Date, Days and ExpiredObjectDeleteMarker")
+		return malformedXML("an Expiration needs one of Date, Days and ExpiredObjectDeleteMarker")
 	case e.Days != nil && *e.Days < 1:
 		return notPositive("Days", "Expiration", e.Days)
 	case e.Date != nil && !e.Date.Equal(e.Date.Truncate(day)):

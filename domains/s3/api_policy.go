@@ -43,7 +43,8 @@ func parsePolicy(name, document string) (string, *policy.Policy, error) {
 		_, actions := statement.Actions()
 		for _, action := range actions {
 			if action != "*" && !strings.HasPrefix(action, "s3:") {
-				return "", nil, malformedPolicy("Policy has invalid action: %s is not S3's", resource.Clip(action))
+				return "", nil,
+					malformedPolicy("Policy has invalid action: %s is not an S3 action", resource.Clip(action))
 			}
 		}
 		for _, arn := range statement.Resources() {

@@ -94,7 +94,7 @@ func (s *Service) copyRange(ctx context.Context, from source, offset, length int
 		part, err = s.receive(ctx, body, length, expected{algorithm: algorithm})
 	}
 	if errors.Is(err, objectstore.ErrNotFound) {
-		err = aws.Unavailable("The source changed while it was copied; try again.").WithCause(err)
+		err = aws.Unavailable("The source changed while it was being copied; try again.").WithCause(err)
 	}
 	return part, err
 }

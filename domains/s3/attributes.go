@@ -52,7 +52,7 @@ func (r *request) attributes(metadata map[string]string) (index.Attributes, erro
 			"Your request header section exceeds the maximum allowed size of %d bytes.", largestHeaders)
 	case !slices.Contains(storageClasses, class):
 		e := fail(http.StatusBadRequest, "InvalidStorageClass",
-			"The storage class you specified is not valid; this cloud has %s.", strings.Join(storageClasses, ", "))
+			"The storage class you specified is not valid; this cloud supports %s.", strings.Join(storageClasses, ", "))
 		return a, withElement(e, "StorageClassRequested", class)
 	case class != api.StorageClassStandard:
 		a.StorageClass = class

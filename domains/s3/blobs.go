@@ -33,7 +33,7 @@ func (s *Service) deleteBlobs(ctx context.Context, blobs []string, mayBePinned b
 	if mayBePinned {
 		var err error
 		if blobs, err = s.unpinned(ctx, blobs); err != nil {
-			s.host.Log.Info("blobs of deleted objects are left to the sweep", "error", err)
+			s.host.Log.Info("blobs of deleted objects are left for garbage collection", "error", err)
 			return
 		}
 	}
@@ -43,7 +43,7 @@ func (s *Service) deleteBlobs(ctx context.Context, blobs []string, mayBePinned b
 		workers.Go(func() error { return s.host.Blobs.Delete(ctx, blob) })
 	}
 	if err := workers.Wait(); err != nil {
-		s.host.Log.Info("blobs of deleted objects are left to the sweep", "error", err)
+		s.host.Log.Info("blobs of deleted objects are left for garbage collection", "error", err)
 	}
 }
 

@@ -24,7 +24,7 @@ func matchesETag(header, etag string) bool {
 // writeCondition reads the If-Match and If-None-Match of a write; it is nil without them.
 func writeCondition(ifMatch, ifNoneMatch *string) (index.Condition, error) {
 	if ifNoneMatch != nil && *ifNoneMatch != "*" {
-		return nil, notImplemented("If-None-Match on a write with another value than *")
+		return nil, notImplemented("If-None-Match on a write with a value other than *")
 	}
 	if ifMatch == nil && ifNoneMatch == nil {
 		return nil, nil

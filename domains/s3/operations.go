@@ -101,7 +101,7 @@ func op[In, Out any](s *Service, name, action string, t traits,
 		func(ctx context.Context, _ *aws.Call, in In) (out Out, err error) {
 			r, ok := ctx.Value(requestKey{}).(*request)
 			if !ok {
-				return out, errors.New("s3: the call has not passed its guard")
+				return out, errors.New("s3: the call has not passed authorization")
 			}
 			out, err = handle(ctx, r, in)
 			return out, r.explain(err)

@@ -57,7 +57,7 @@ func (s *Service) pin(ctx context.Context, b *bucket, o index.Object, extents []
 	short, cancel := context.WithTimeout(ctx, pinTimeout)
 	defer cancel()
 	if _, err := s.pins.Create(short, key, record); err != nil {
-		s.host.Log.Info("a download is not protected against an overwrite", "error", err)
+		s.host.Log.Info("cannot protect a download from overwrites", "error", err)
 		return unpin, nil
 	}
 	// A writer changes the index and then reads the pins. So it either sees this pin, or its change is visible here.

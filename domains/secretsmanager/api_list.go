@@ -38,7 +38,7 @@ func (c *secret) entry() api.SecretListEntry {
 // ListSecrets lists secrets, by default oldest first.
 func (s *Service) ListSecrets(ctx context.Context, call *aws.Call, in *api.ListSecretsRequest) (*api.ListSecretsResponse, error) {
 	if resource.Value(in.SortBy) == api.SortByTypeLastAccessedDate {
-		return nil, invalid("Access dates are not kept: sort by created-date, last-changed-date or name.")
+		return nil, invalid("Access dates are not recorded: sort by created-date, last-changed-date or name.")
 	}
 	all, err := s.list(ctx, call.Account)
 	if err != nil {

@@ -29,7 +29,7 @@ func (s *Service) UntagResource(ctx context.Context, call *aws.Call, in *api.Unt
 func (s *Service) changeTags(ctx context.Context, call *aws.Call, arn string, add map[string]string, remove []string) error {
 	_, err := s.edit(ctx, call.Account, arn, func(c *secret) (err error) {
 		if c.ARN != arn { // policies were asked about arn
-			return invalid("Name the secret by its complete ARN.")
+			return invalid("Specify the secret by its complete ARN.")
 		}
 		c.Tags, err = tagRules().Add(tagRules().Remove(c.Tags, remove), resource.TagList(add))
 		return cmp.Or(c.checkLive(), err)

@@ -34,7 +34,7 @@ func valueOf(token, text *string, binary []byte) (*value, error) {
 		v.plain = []byte(*text)
 	}
 	if len(v.plain) > maxValueBytes {
-		return nil, invalid("A secret value can have %d bytes.", maxValueBytes)
+		return nil, invalid("A secret value can be at most %d bytes.", maxValueBytes)
 	}
 	return v, nil
 }

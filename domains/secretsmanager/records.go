@@ -93,7 +93,7 @@ func (c *secret) label(stage, id string) error {
 	}
 	c.Stages[stage] = id
 	if len(c.Stages) > maxStages {
-		return aws.Errorf(api.CodeLimitExceededException, "A secret can have %d staging labels.", maxStages)
+		return aws.Errorf(api.CodeLimitExceededException, "A secret can have at most %d staging labels.", maxStages)
 	}
 	return nil
 }
@@ -108,7 +108,7 @@ func (c *secret) prune() error {
 		i := slices.IndexFunc(c.Versions, func(v version) bool { return labelled[v.ID] == nil })
 		if i < 0 {
 			return aws.Errorf(api.CodeLimitExceededException,
-				"The labelled versions of a secret can have 512 KiB together. Remove a staging label first.")
+				"The labelled versions of a secret can total at most 512 KiB. Remove a staging label first.")
 		}
 		size -= len(c.Versions[i].Sealed)
 		c.Versions = slices.Delete(c.Versions, i, i+1)
@@ -188,7 +188,8 @@ func (s *Service) edit(ctx context.Context, account, id string, change func(*sec
 // room refuses new secrets and values of an account that is full.
 func (s *Service) room(account string) error {
 	if s.records.Snapshot(account).Size() > maxAccountBytes {
-		return aws.Errorf(api.CodeLimitExceededException, "The secrets of an account can take %d MiB.", maxAccountBytes>>20)
+		return aws.Errorf(api.CodeLimitExceededException, "An account's secrets can total at most %d MiB.",
+			maxAccountBytes>>20)
 	}
 	return nil
 }

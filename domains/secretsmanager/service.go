@@ -54,7 +54,7 @@ func (s *Service) runPurge(ctx context.Context) error {
 			return context.Cause(ctx)
 		case now := <-tick:
 			if err := s.purge(ctx, now); err != nil {
-				s.host.Log.Warn("deleted secrets were not erased", "error", err)
+				s.host.Log.Warn("cannot erase deleted secrets", "error", err)
 			}
 		}
 	}

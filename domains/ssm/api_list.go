@@ -85,7 +85,7 @@ func compile(f api.ParameterStringFilter) (func(match) bool, error) {
 func (s *Service) search(ctx context.Context, q resource.PageRequest, filters []api.ParameterStringFilter) ([]match, *string, error) {
 	const maxFilters = 50
 	if len(filters) > maxFilters {
-		return nil, nil, invalid("A call can have %d filters.", maxFilters)
+		return nil, nil, invalid("A request can have at most %d filters.", maxFilters)
 	}
 	var tests []func(match) bool
 	byLabel := false

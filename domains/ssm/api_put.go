@@ -32,7 +32,7 @@ func checkPut(call *aws.Call, name string, in *api.PutParameterRequest) error {
 		return invalid(`Parameter name: can't be prefixed with "aws" or "ssm" (case-insensitive). If formed as a path, it must ` +
 			`start with a slash; each sub-path can be formed as a mix of letters, numbers and the following 3 symbols .-_`)
 	case len(parse(call, name).arn()) > maxARN:
-		return invalid("The ARN of a parameter can have %d characters.", maxARN)
+		return invalid("A parameter ARN can have at most %d characters.", maxARN)
 	case strings.Count(name, "/") > maxLevels:
 		return aws.Errorf(api.CodeHierarchyLevelLimitExceededException, "A hierarchy can have a maximum of %d levels.", maxLevels)
 	case *in.Value == "":
@@ -94,7 +94,8 @@ func (s *Service) PutParameter(ctx context.Context, call *aws.Call, in *api.PutP
 		p, last := records.Edit[parameter](tx, call.Account, id), version{Tier: api.ParameterTierStandard}
 		switch {
 		case tx.Snapshot(call.Account).Size() > maxAccountBytes:
-			return nil, aws.Errorf(api.CodeParameterLimitExceeded, "The parameters of an account can take %d MiB.", maxAccountBytes>>20)
+			return nil, aws.Errorf(api.CodeParameterLimitExceeded, "An account's parameters can total at most %d MiB.",
+				maxAccountBytes>>20)
 		case p == nil:
 			p = &parameter{Head: resource.Head{Account: call.Account, ID: id, Created: time.Now().UTC(), Tags: tags}, Name: name}
 		case resource.Value(in.Overwrite):

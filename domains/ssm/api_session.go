@@ -145,7 +145,7 @@ func (s *Service) TerminateSession(ctx context.Context, call *aws.Call,
 	in *api.TerminateSessionRequest) (*api.TerminateSessionResponse, error) {
 	mark, ok := sessionapi.MarkOf(*in.SessionId)
 	if !ok {
-		return nil, aws.Errorf("ValidationException", "%s is not the ID of a session.", *in.SessionId)
+		return nil, aws.Errorf("ValidationException", "%s is not a valid session ID.", *in.SessionId)
 	}
 	if err := s.sessions.End(ctx, mark, call.Account, *in.SessionId); err != nil {
 		return nil, aws.Unavailable("The node that has the session is unreachable, so the session may still be " +

@@ -15,7 +15,7 @@ import (
 func tagRules() resource.TagRules {
 	return resource.TagRules{Most: 50, Refuse: func(fault resource.TagFault, key string) *aws.Error {
 		if fault == resource.TagsTooMany {
-			return aws.Errorf(api.CodeTooManyTagsError, "A parameter can have 50 tags.")
+			return aws.Errorf(api.CodeTooManyTagsError, "A parameter can have at most 50 tags.")
 		}
 		return aws.Errorf("ValidationException", "%s: '%s'", fault, key)
 	}}
@@ -23,7 +23,7 @@ func tagRules() resource.TagRules {
 
 func checkResourceType(kind string) error {
 	if kind != api.ResourceTypeForTaggingParameter {
-		return aws.Errorf(api.CodeInvalidResourceType, "The only resource type of this cloud is Parameter.")
+		return aws.Errorf(api.CodeInvalidResourceType, "The only supported resource type is Parameter.")
 	}
 	return nil
 }

@@ -23,7 +23,7 @@ func (s *Service) GetCallerIdentity(_ context.Context, call *aws.Call, _ *sts.Ge
 func (s *Service) GetAccessKeyInfo(ctx context.Context, call *aws.Call, in *sts.GetAccessKeyInfoRequest) (*sts.GetAccessKeyInfoResponse, error) {
 	account, err := s.deps.Identities.KeyAccount(ctx, call.Account, value(in.AccessKeyId))
 	if errors.Is(err, iamapi.ErrNotFound) {
-		return nil, invalid("The access key id %s is of no account of this cloud.", value(in.AccessKeyId))
+		return nil, invalid("The access key id %s does not belong to any account in this cloud.", value(in.AccessKeyId))
 	}
 	if err != nil {
 		return nil, err

@@ -105,7 +105,7 @@ func checkAssumeRole(call *aws.Call, in *sts.AssumeRoleRequest) error {
 	case call.Session == stsapi.KindFederated:
 		return denied("Cannot call AssumeRole with the credentials of a federated user")
 	case len(in.ProvidedContexts) > 0:
-		return invalid("ProvidedContexts is not served by this cloud and must be left out.")
+		return invalid("ProvidedContexts is not supported by this cloud; omit it.")
 	case in.SourceIdentity != nil && call.SourceIdentity != "" && *in.SourceIdentity != call.SourceIdentity:
 		return denied("The source identity of a session cannot be changed: it is %s.", call.SourceIdentity)
 	}

@@ -49,7 +49,9 @@ func (s *Service) AssumeRoleWithWebIdentity(ctx context.Context, call *aws.Call,
 		return nil, invalid("%s is invalid", value(in.RoleArn))
 	}
 	if in.ProviderId != nil {
-		return nil, invalid("ProviderId is for OAuth 2.0 access tokens, which are not served by this cloud. Leave it out for OpenID Connect ID tokens.")
+		return nil,
+			invalid("ProviderId is for OAuth 2.0 access tokens, which this cloud does not support. Omit it for " +
+				"OpenID Connect ID tokens.")
 	}
 	arn, _ := aws.ParseARN(*in.RoleArn)
 	who, err := s.verifyToken(ctx, arn.Account, value(in.WebIdentityToken))
@@ -115,7 +117,8 @@ func (s *Service) verifyToken(ctx context.Context, account, text string) (*webId
 	case !now.Before(claims.Expires):
 		return nil, aws.Errorf(sts.CodeExpiredTokenException, "Token expired: current date/time %d must be before the expiration date/time %d", now.Unix(), claims.Expires.Unix())
 	case claims.Issued.After(now.Add(skew)):
-		return nil, badToken("Token issued in the future: it says %d, and it is %d", claims.Issued.Unix(), now.Unix())
+		return nil,
+			badToken("Token issued in the future: issued at %d, current time %d", claims.Issued.Unix(), now.Unix())
 	}
 	return who, who.readSession()
 }
@@ -142,7 +145,8 @@ func (w *webIdentity) readSession() error {
 			Transitive []string            `json:"transitive_tag_keys"`
 		}
 		if err := json.Unmarshal(text, &given); err != nil {
-			return badToken("The claim %s must have principal_tags, lists of one value by key, and may have transitive_tag_keys.", claimTags)
+			return badToken("The claim %s must have principal_tags, with a one-value list per key, and may have "+
+				"transitive_tag_keys.", claimTags)
 		}
 		for _, k := range slices.Sorted(maps.Keys(given.Tags)) {
 			if len(given.Tags[k]) != 1 {

@@ -122,7 +122,7 @@ func tag(session *stsapi.Session, inherited map[string]string, tags []sts.Tag, t
 		}
 	}
 	if len(session.Tags) > maxTags {
-		return invalid("A session has at most %d tags, not %d.", maxTags, len(session.Tags))
+		return invalid("A session can have at most %d tags, not %d.", maxTags, len(session.Tags))
 	}
 	return nil
 }

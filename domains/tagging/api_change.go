@@ -33,7 +33,7 @@ func (s *Service) change(ctx context.Context, call *aws.Call, arns []string, add
 	for _, arn := range arns {
 		k, ok := kindOf(s.deps.Kinds, arn)
 		if !ok {
-			failed[arn] = failure(invalid("The resource type of %s is none that can be tagged in this cloud", arn))
+			failed[arn] = failure(invalid("The resource type of %s does not support tagging in this cloud", arn))
 			continue
 		}
 		if err := k.Change(ctx, call, arn, add, remove); err != nil {

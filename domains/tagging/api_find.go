@@ -68,19 +68,20 @@ func checkFind(in *api.GetResourcesInput) error {
 		return invalid("TagsPerPage must be between 100 and 500")
 	}
 	if len(in.ResourceARNList) > 0 && (in.ResourcesPerPage != nil || in.TagsPerPage != nil || resource.Value(in.PaginationToken) != "" || len(in.TagFilters) > 0 || len(in.ResourceTypeFilters) > 0) {
-		return invalid("ResourceARNList cannot be given together with filters or with PaginationToken, ResourcesPerPage or TagsPerPage")
+		return invalid("ResourceARNList cannot be used together with filters or with PaginationToken, " +
+			"ResourcesPerPage or TagsPerPage")
 	}
 	if resource.Value(in.ExcludeCompliantResources) && !resource.Value(in.IncludeComplianceDetails) {
 		return invalid("ExcludeCompliantResources needs IncludeComplianceDetails")
 	}
 	for _, t := range in.ResourceTypeFilters {
 		if !typeFilter.MatchString(t) {
-			return invalid("ResourceTypeFilters: want service or service:type, such as route53:hostedzone")
+			return invalid("ResourceTypeFilters: expected service or service:type, such as route53:hostedzone")
 		}
 	}
 	for _, f := range in.TagFilters {
 		if resource.Value(f.Key) == "" {
-			return invalid("TagFilters: each needs a Key")
+			return invalid("TagFilters: each filter needs a Key")
 		}
 	}
 	return nil

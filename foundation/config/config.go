@@ -371,13 +371,13 @@ func flatten(path, prefix string, tree map[string]any, values *[]given) {
 		case int64:
 			g := given{key: key, value: fmt.Sprint(v), from: path}
 			if !isNumber(key) {
-				g.problem = "is a number, want a text in quotes"
+				g.problem = "is a number, expected a quoted string"
 			}
 			*values = append(*values, g)
 		default:
 			g := given{key: key, value: fmt.Sprint(v), from: path}
 			if _, fraction := v.(float64); !fraction || !isFactor(key) {
-				g.problem = "want a text in quotes, or a whole number"
+				g.problem = "expected a quoted string or an integer"
 			}
 			*values = append(*values, g)
 		}
@@ -427,7 +427,8 @@ func complete(cfg *Config) []error {
 	}
 	if own := DialAddr(cfg.DNS.Listen); slices.Contains(cfg.Network.Resolvers, own) {
 		faults = append(faults, &Fault{
-			Key: "network.resolvers", Value: own, From: "configuration", Problem: "is the cloud's own DNS server (dns.listen), which knows its own zones alone",
+			Key: "network.resolvers", Value: own, From: "configuration",
+			Problem: "is the cloud's own DNS server (dns.listen), which serves only its own zones",
 		})
 	}
 	faults = append(faults, cfg.ovnFaults()...)
@@ -464,7 +465,8 @@ func (cfg *Config) ovnFaults() []error {
 	}
 	ovn := &cfg.Network.OVN
 	if cfg.Network.Driver == NetworkOVN {
-		fault("network.uplink", cfg.Network.Uplink, "has no effect with the driver ovn, which has bridge mappings and network.ovn_gateway")
+		fault("network.uplink", cfg.Network.Uplink,
+			"has no effect with the ovn driver, which uses bridge mappings and network.ovn_gateway")
 		if len(ovn.Northbound) == 0 {
 			ovn.Northbound = []string{"unix:/run/ovn/ovnnb_db.sock"}
 		}

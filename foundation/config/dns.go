@@ -22,7 +22,7 @@ func setSecondaries(c *Config, v string) error {
 			server, err = netip.AddrPortFrom(addr, 53), nil
 		}
 		if err != nil || server.Port() == 0 || server.Addr().IsUnspecified() || server.Addr().IsMulticast() {
-			return errors.New("want addresses of DNS servers with commas between them, such as 192.0.2.53,192.0.2.54:5353")
+			return errors.New("expected comma-separated DNS server addresses, such as 192.0.2.53,192.0.2.54:5353")
 		}
 		c.DNS.Secondaries = append(c.DNS.Secondaries, server)
 	}
@@ -34,7 +34,7 @@ func setHealthCheckNetworks(c *Config, v string) error {
 	for text := range strings.FieldsSeq(strings.ReplaceAll(v, ",", " ")) {
 		network, err := netip.ParsePrefix(text)
 		if err != nil || network != network.Masked() {
-			return errors.New("want ranges of addresses with commas between them, such as 10.20.0.0/16")
+			return errors.New("expected comma-separated address ranges, such as 10.20.0.0/16")
 		}
 		c.Route53.HealthCheckNetworks = append(c.Route53.HealthCheckNetworks, network)
 	}

@@ -31,7 +31,7 @@ func eksSettings() []setting {
 	return []setting{{key: "eks.control_planes", def: "0", number: true, set: func(c *Config, v string) error {
 		count, ok := map[string]int{"0": 0, "1": 1, "3": 3}[v]
 		if c.EKS.ControlPlanes = count; !ok {
-			return errors.New("want 1 or 3, or 0 to go by the number of nodes")
+			return errors.New("must be 1 or 3, or 0 to choose by the number of nodes")
 		}
 		return nil
 	}}, {key: "eks.releases", set: setKubernetesReleases}}
@@ -59,7 +59,8 @@ func setKubernetesReleases(c *Config, v string) error {
 			all = append(all, KubernetesRelease{Version: version, Digests: map[string]string{}})
 		}
 		if all[i].Version != version {
-			return fmt.Errorf("want one patch of Kubernetes %s, not %s and %s", minor, all[i].Version, version)
+			return fmt.Errorf("expected one patch version of Kubernetes %s, not %s and %s", minor, all[i].Version,
+				version)
 		}
 		if program := m[4]; program != "" {
 			all[i].Digests[program] = m[5]
@@ -67,7 +68,7 @@ func setKubernetesReleases(c *Config, v string) error {
 		if date := m[3]; date != "" {
 			end, err := time.Parse(time.DateOnly, date)
 			if err != nil {
-				return fmt.Errorf("%.80q: want a date such as 2027-03-27", entry)
+				return fmt.Errorf("%.80q: expected a date such as 2027-03-27", entry)
 			}
 			all[i].SupportEnd = end
 		}
@@ -90,8 +91,9 @@ func (r KubernetesRelease) checkDigests() error {
 	}
 	for arch, count := range counts {
 		if count != kubernetesPrograms {
-			return fmt.Errorf("%s/%s: want the digests of kube-apiserver, kube-controller-manager, kube-scheduler, "+
-				"kubelet and kube-proxy", r.Version, arch)
+			return fmt.Errorf(
+				"%s/%s: expected the digests of kube-apiserver, kube-controller-manager, kube-scheduler, "+
+					"kubelet and kube-proxy", r.Version, arch)
 		}
 	}
 	return nil

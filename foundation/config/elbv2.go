@@ -18,7 +18,7 @@ func elbv2Settings() []setting {
 	return []setting{
 		{key: "elbv2.cpus", def: "1", number: true, set: func(c *Config, v string) (err error) {
 			if c.ELBv2.CPUs, err = strconv.Atoi(v); err != nil || c.ELBv2.CPUs < 1 || c.ELBv2.CPUs > 64 {
-				return errors.New("want a whole number from 1 to 64")
+				return errors.New("must be an integer from 1 to 64")
 			}
 			return nil
 		}},

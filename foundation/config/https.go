@@ -15,7 +15,8 @@ const (
 func setHTTPSAddress(c *Config, v string) error {
 	addr, err := netip.ParseAddr(v)
 	if v != HTTPSAuto && v != HTTPSOff && (err != nil || addr.IsMulticast() || addr.Zone() != "") {
-		return errors.New("want auto, off or an IP address without a port, such as 10.0.0.1: the port is always 443")
+		return errors.New(
+			"expected auto, off or an IP address without a port, such as 10.0.0.1: the port is always 443")
 	}
 	c.AWSGW.HTTPSAddress = v
 	return nil

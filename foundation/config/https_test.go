@@ -21,6 +21,6 @@ func TestHTTPSListen(t *testing.T) {
 		assert.Equal(t, c.want, cfg.HTTPSListen(), c)
 	}
 	for _, bad := range []string{"", "on", "192.0.2.1:443", "example.com", "224.0.0.1"} {
-		assert.ErrorContains(t, setHTTPSAddress(&Config{}, bad), "want auto, off or an IP address", bad)
+		assert.ErrorContains(t, setHTTPSAddress(&Config{}, bad), "expected auto, off or an IP address", bad)
 	}
 }

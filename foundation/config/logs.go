@@ -13,7 +13,7 @@ type Logs struct {
 
 func setLogsMax(c *Config, v string) (err error) {
 	if c.Logs.MaxMiB, err = strconv.ParseInt(v, 10, 32); err != nil || c.Logs.MaxMiB < 1 {
-		return errors.New("want a number of MiB from 1 to 2147483647")
+		return errors.New("expected a number of MiB from 1 to 2147483647")
 	}
 	return nil
 }

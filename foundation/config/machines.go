@@ -52,14 +52,15 @@ func machineSettings() []setting {
 		}},
 		{key: "machines.debian_mirror", set: func(c *Config, v string) error {
 			if v != "" && !isMirror(v) {
-				return errors.New("want a URL without a password, such as http://mirror.example/debian")
+				return errors.New("expected a URL without a password, such as http://mirror.example/debian")
 			}
 			c.Machines.DebianMirror = v
 			return nil
 		}},
 		{key: "machines.kubernetes_mirror", def: "https://dl.k8s.io/release", set: func(c *Config, v string) error {
 			if !isMirror(v) {
-				return errors.New("want a URL without a password, such as https://mirror.example/kubernetes/release")
+				return errors.New(
+					"expected a URL without a password, such as https://mirror.example/kubernetes/release")
 			}
 			c.Machines.KubernetesMirror = v
 			return nil
@@ -111,7 +112,7 @@ func isFactor(key string) bool { return strings.HasSuffix(key, "_overcommit") }
 func setHostShare(field *int64, v, unit string, most int64) error {
 	n, err := strconv.ParseInt(v, 10, 64)
 	if err != nil || n < 0 || n > most {
-		return fmt.Errorf("want a whole number of %s up to %d, or 0 for all that the host has", unit, most)
+		return fmt.Errorf("expected a whole number of %s up to %d, or 0 for the host's total", unit, most)
 	}
 	*field = n
 	return nil
@@ -121,7 +122,7 @@ func setOvercommit(field *float64, v string) error {
 	const most = 1000
 	factor, err := strconv.ParseFloat(v, 64)
 	if err != nil || !(factor >= 1 && factor <= most) {
-		return fmt.Errorf("want a factor from 1 (no overcommit) to %d, such as 1.5", most)
+		return fmt.Errorf("expected a factor from 1 (no overcommit) to %d, such as 1.5", most)
 	}
 	*field = factor
 	return nil
@@ -130,7 +131,7 @@ func setOvercommit(field *float64, v string) error {
 func setDurationWithin(field *time.Duration, v string, least, most time.Duration) error {
 	d, err := time.ParseDuration(v)
 	if err != nil || d < least || d > most {
-		return fmt.Errorf("want a duration from %v to %v", least, most)
+		return fmt.Errorf("expected a duration from %v to %v", least, most)
 	}
 	*field = d
 	return nil

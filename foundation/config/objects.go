@@ -59,7 +59,7 @@ func setObjectsURL(c *Config, v string) error {
 	u, err := url.Parse(v)
 	if v != "" && (err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" || u.User != nil ||
 		strings.ContainsAny(v, "?#") || strings.Trim(u.Path, "/") == "") {
-		return errors.New("want http(s)://HOST[:PORT]/BUCKET[/PREFIX], such as https://s3.example.com/cloud")
+		return errors.New("expected http(s)://HOST[:PORT]/BUCKET[/PREFIX], such as https://s3.example.com/cloud")
 	}
 	c.Objects.URL = strings.TrimRight(v, "/")
 	return nil
@@ -73,7 +73,7 @@ func setObjectsSecret(c *Config, v string) error { return setWord(&c.Objects.Sec
 func setWord(field *string, v string) error {
 	*field = strings.TrimSpace(v)
 	if strings.ContainsFunc(*field, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return errors.New("want printable ASCII characters without spaces")
+		return errors.New("expected printable ASCII characters without spaces")
 	}
 	return nil
 }
@@ -98,7 +98,7 @@ func setWeed(c *Config, v string) error {
 func setSeaweedFSPort(c *Config, v string) error {
 	port, err := strconv.ParseUint(v, 10, 16)
 	if err != nil || port == 0 || port > 65532 {
-		return errors.New("want the first of four consecutive ports, from 1 to 65532")
+		return errors.New("expected the first of four consecutive ports, from 1 to 65532")
 	}
 	c.Objects.SeaweedFSPort = uint16(port)
 	return nil
@@ -107,7 +107,7 @@ func setSeaweedFSPort(c *Config, v string) error {
 func setSweepAfter(c *Config, v string) error {
 	d, err := time.ParseDuration(v)
 	if err != nil || d < time.Second {
-		return errors.New("want a duration of at least 1s, such as 24h")
+		return errors.New("expected a duration of at least 1s, such as 24h")
 	}
 	c.Objects.SweepAfter = d
 	return nil
@@ -124,7 +124,7 @@ func setObjectsMiB(field *int64, v string, least int64) error {
 	const most = 1 << 20
 	mib, err := strconv.ParseInt(v, 10, 64)
 	if err != nil || mib < least || mib > most {
-		return fmt.Errorf("want a number of MiB from %d to %d", least, most)
+		return fmt.Errorf("expected a number of MiB from %d to %d", least, most)
 	}
 	*field = mib
 	return nil
@@ -133,7 +133,7 @@ func setObjectsMiB(field *int64, v string, least int64) error {
 func setScrubInterval(c *Config, v string) error {
 	d, err := time.ParseDuration(v)
 	if err != nil || d < time.Minute {
-		return errors.New("want a duration of at least 1m, such as 168h")
+		return errors.New("expected a duration of at least 1m, such as 168h")
 	}
 	c.Objects.ScrubInterval = d
 	return nil
@@ -142,7 +142,7 @@ func setScrubInterval(c *Config, v string) error {
 func setRebuildAfter(c *Config, v string) error {
 	d, err := time.ParseDuration(v)
 	if err != nil || d < time.Second {
-		return errors.New("want a duration of at least 1s, such as 10m")
+		return errors.New("expected a duration of at least 1s, such as 10m")
 	}
 	c.Objects.RebuildAfter = d
 	return nil

@@ -61,7 +61,7 @@ func ochreSettings() []setting {
 
 func setOchreName(field *string, v string) error {
 	if *field = v; v == "" {
-		return errors.New("want a name")
+		return errors.New("expected a name")
 	}
 	return nil
 }
@@ -76,7 +76,7 @@ func setGPUs(c *Config, v string) error {
 	c.Ochre.GPUs = nil
 	for gpu := range strings.FieldsSeq(strings.ReplaceAll(v, ",", " ")) {
 		if !gpuPattern.MatchString(gpu) || slices.Contains(c.Ochre.GPUs, gpu) {
-			return errors.New("want indices or UUIDs of devices with commas between them, each once, such as 0,1")
+			return errors.New("expected unique, comma-separated device indices or UUIDs, such as 0,1")
 		}
 		c.Ochre.GPUs = append(c.Ochre.GPUs, gpu)
 	}

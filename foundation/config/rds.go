@@ -30,7 +30,7 @@ func setDefaultVersions(c *Config, v string) error {
 	for _, entry := range strings.Fields(strings.ReplaceAll(v, ",", " ")) {
 		m := engineVersion.FindStringSubmatch(entry)
 		if m == nil || c.RDS.DefaultVersions[m[1]] != "" {
-			return errors.New("want ENGINE:VERSION at most once for each engine, such as postgres:17, mariadb:11.8")
+			return errors.New("expected ENGINE:VERSION at most once for each engine, such as postgres:17, mariadb:11.8")
 		}
 		if c.RDS.DefaultVersions == nil {
 			c.RDS.DefaultVersions = map[string]string{}
@@ -45,12 +45,12 @@ func setEngineImages(c *Config, v string) error {
 	for _, entry := range strings.Fields(strings.ReplaceAll(v, ",", " ")) {
 		m := engineImage.FindStringSubmatch(entry)
 		if m == nil {
-			return errors.New("want ENGINE:VERSION=IMAGE with commas between them, such as postgres:16.3=postgres:16.3, " +
+			return errors.New("expected comma-separated ENGINE:VERSION=IMAGE, such as postgres:16.3=postgres:16.3, " +
 				"with the full version of postgres (15 or later) or mariadb")
 		}
 		engine, version, _ := strings.Cut(m[1], ":")
 		if slices.ContainsFunc(c.RDS.Images, func(i EngineImage) bool { return i.Engine == engine && i.Version == version }) {
-			return errors.New("want each version once")
+			return errors.New("versions must be unique")
 		}
 		c.RDS.Images = append(c.RDS.Images, EngineImage{engine, version, m[2]})
 	}

@@ -162,7 +162,7 @@ func unknownKey(key string) string {
 	if near := nearest(key, all); near != "" {
 		msg += ", did you mean " + near + "?"
 	}
-	return msg + "; known are " + strings.Join(known, ", ")
+	return msg + "; known keys: " + strings.Join(known, ", ")
 }
 
 // nearest returns the candidate that differs least from word, "" when none is near.
@@ -226,18 +226,18 @@ func setNodeName(c *Config, v string) error {
 // CheckNodeName says why a node cannot have a name.
 func CheckNodeName(name string) error {
 	if !namePattern.MatchString(name) {
-		return errors.New("want 1 to 63 lower-case letters, digits and dashes, no dash first or last")
+		return errors.New("expected 1 to 63 lower-case letters, digits and dashes, no dash first or last")
 	}
 	return nil
 }
 
 func setPath(field *string, v string) error {
 	if v == "" || strings.ContainsRune(v, 0) {
-		return errors.New("want a path")
+		return errors.New("expected a path")
 	}
 	abs, err := filepath.Abs(v)
 	if err != nil {
-		return fmt.Errorf("want a path: %w", err)
+		return fmt.Errorf("expected a path: %w", err)
 	}
 	*field = abs
 	return nil
@@ -246,15 +246,15 @@ func setPath(field *string, v string) error {
 func setListen(field *string, v string) error {
 	host, port, err := net.SplitHostPort(v)
 	if err != nil {
-		return errors.New("want ADDRESS:PORT, such as 127.0.0.1:9999 or [::1]:9999")
+		return errors.New("expected ADDRESS:PORT, such as 127.0.0.1:9999 or [::1]:9999")
 	}
 	if host != "" && host != "localhost" {
 		if _, err := netip.ParseAddr(host); err != nil {
-			return errors.New("want an IP address, localhost or nothing before the port")
+			return errors.New("expected an IP address, localhost or nothing before the port")
 		}
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || strconv.FormatUint(n, 10) != port {
-		return errors.New("want a port from 1 to 65535, or 0 for any that is free")
+		return errors.New("expected a port from 1 to 65535, or 0 for any free port")
 	}
 	*field = v
 	return nil
@@ -263,7 +263,7 @@ func setListen(field *string, v string) error {
 // setFixedListen is for what other nodes remember.
 func setFixedListen(field *string, v string) error {
 	if _, port, _ := net.SplitHostPort(v); port == "0" {
-		return errors.New("want a port from 1 to 65535: other nodes remember it")
+		return errors.New("expected a port from 1 to 65535: other nodes store this address")
 	}
 	return setListen(field, v)
 }
@@ -292,7 +292,8 @@ func setNames(c *Config, v string) error {
 		labels := strings.Split(strings.TrimPrefix(name, "*."), ".")
 		bad := func(label string) bool { return !namePattern.MatchString(label) }
 		if net.ParseIP(name) == nil && (len(name) > 253 || slices.ContainsFunc(labels, bad) || name[0] == '*' && len(labels) < 2) {
-			return errors.New("want host names and IP addresses with commas between them, such as api.example.com,*.cloud.example.com,203.0.113.5")
+			return errors.New("expected comma-separated host names and IP addresses, such as " +
+				"api.example.com,*.cloud.example.com,203.0.113.5")
 		}
 		c.AWSGW.Names = append(c.AWSGW.Names, name)
 	}
@@ -302,15 +303,15 @@ func setNames(c *Config, v string) error {
 func setBaseDomain(c *Config, v string) error {
 	name := strings.TrimSuffix(strings.ToLower(v), ".")
 	if len(name) > 200 {
-		return errors.New("want a domain name of at most 200 characters, so that names below it fit")
+		return errors.New("expected a domain name of at most 200 characters, so that subdomains fit")
 	}
 	labels := strings.Split(name, ".")
 	if len(labels) < 2 {
-		return errors.New("want a domain name of at least two labels, such as spinifex.internal")
+		return errors.New("expected a domain name of at least two labels, such as spinifex.internal")
 	}
 	for _, label := range labels {
 		if !namePattern.MatchString(label) {
-			return errors.New("want a domain name: labels of 1 to 63 letters, digits and dashes, with dots between them")
+			return errors.New("expected a domain name: dot-separated labels of 1 to 63 letters, digits and dashes")
 		}
 	}
 	c.DNS.BaseDomain = name
@@ -325,10 +326,10 @@ func setNATSURL(c *Config, v string) error {
 	for one := range strings.SplitSeq(v, ",") {
 		u, err := url.Parse(strings.TrimSpace(one))
 		if err != nil || u.Hostname() == "" || u.Scheme != "nats" && u.Scheme != "tls" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" {
-			return errors.New("want nats://[user:password@]host[:port] or tls://…, several with commas between them")
+			return errors.New("expected a comma-separated list of nats://[user:password@]host[:port] or tls://…")
 		}
 		if n, err := strconv.ParseUint(u.Port(), 10, 16); u.Port() != "" && (err != nil || n == 0) {
-			return errors.New("want ports from 1 to 65535")
+			return errors.New("expected ports from 1 to 65535")
 		}
 	}
 	c.NATS.URL = v
@@ -360,7 +361,8 @@ func setOTLP(c *Config, v string) error {
 	if v != "" {
 		u, err := url.Parse(v)
 		if err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" || u.RawQuery != "" || u.User != nil {
-			return errors.New("want the URL of an OpenTelemetry collector that takes OTLP over HTTP, such as http://127.0.0.1:4318")
+			return errors.New(
+				"expected the URL of an OpenTelemetry collector for OTLP over HTTP, such as http://127.0.0.1:4318")
 		}
 	}
 	c.Telemetry.OTLP = v
@@ -370,7 +372,7 @@ func setOTLP(c *Config, v string) error {
 func setServers(c *Config, v string) error {
 	n, err := strconv.Atoi(v)
 	if err != nil || n < 0 || n > 1000 {
-		return errors.New("want the number of servers of the NATS cluster, 1 to 1000, or 0 when it is no cluster")
+		return errors.New("expected the number of servers in the NATS cluster, 1 to 1000, or 0 if not clustered")
 	}
 	c.NATS.Servers = n
 	return nil
@@ -379,7 +381,7 @@ func setServers(c *Config, v string) error {
 func setRate(rate *int, v string) error {
 	n, err := strconv.Atoi(v)
 	if err != nil || n < 0 || n > 1_000_000 {
-		return errors.New("want a number of calls a second, 1 to 1000000, or 0 for no limit")
+		return errors.New("expected calls per second, 1 to 1000000, or 0 for no limit")
 	}
 	*rate = n
 	return nil
@@ -387,7 +389,8 @@ func setRate(rate *int, v string) error {
 
 func setRegion(c *Config, v string) error {
 	if len(v) > 40 || !regionPattern.MatchString(v) {
-		return errors.New("want a region name of at most 40 lower-case letters, digits and dashes, such as us-east-1")
+		return errors.New(
+			"expected a region name of at most 40 lower-case letters, digits and dashes, such as us-east-1")
 	}
 	c.AWS.Region = v
 	return nil
@@ -397,7 +400,7 @@ func setZones(c *Config, v string) error {
 	c.AWS.Zones = strings.Split(v, ",")
 	for i, zone := range c.AWS.Zones {
 		if len(zone) != 1 || zone[0] < 'a' || zone[0] > 'z' || slices.Contains(c.AWS.Zones[:i], zone) {
-			return errors.New("want the letters of the availability zones with commas between them, each once, such as a,b,c")
+			return errors.New("expected unique, comma-separated availability zone letters, such as a,b,c")
 		}
 	}
 	return nil
@@ -412,10 +415,10 @@ func setPublicPool(c *Config, v string) error {
 	for text := range strings.SplitSeq(v, ",") {
 		p, err := netip.ParsePrefix(strings.TrimSpace(text))
 		if err != nil || !p.Addr().Is4() || p != p.Masked() || p.Bits() < 8 || p.Bits() > 29 {
-			return errors.New("want ranges of IPv4 addresses from /8 to /29 with commas between them, such as 203.0.113.0/24")
+			return errors.New("expected comma-separated IPv4 ranges from /8 to /29, such as 203.0.113.0/24")
 		}
 		if slices.ContainsFunc(c.Network.PublicPool, p.Overlaps) {
-			return fmt.Errorf("want ranges that do not overlap; %s does", p)
+			return fmt.Errorf("ranges must not overlap; %s overlaps another", p)
 		}
 		c.Network.PublicPool = append(c.Network.PublicPool, p)
 	}
@@ -433,10 +436,10 @@ func setIPv6Pool(c *Config, v string) error {
 	for text := range strings.SplitSeq(v, ",") {
 		p, err := netip.ParsePrefix(strings.TrimSpace(text))
 		if err != nil || p != p.Masked() || p.Bits() < 16 || p.Bits() > 56 || !global.Contains(p.Addr()) && !local.Contains(p.Addr()) {
-			return errors.New("want ranges of IPv6 addresses from /16 to /56 with commas between them, such as 2001:db8:100::/40")
+			return errors.New("expected comma-separated IPv6 ranges from /16 to /56, such as 2001:db8:100::/40")
 		}
 		if p.Overlaps(services) || slices.ContainsFunc(c.Network.IPv6Pool, p.Overlaps) {
-			return fmt.Errorf("want ranges that overlap neither each other nor %s; %s does", services, p)
+			return fmt.Errorf("ranges must not overlap each other or %s; %s overlaps", services, p)
 		}
 		c.Network.IPv6Pool = append(c.Network.IPv6Pool, p)
 	}
@@ -453,7 +456,9 @@ func uniqueLocal(c *Config) netip.Prefix {
 func setRoundTrip(c *Config, v string) error {
 	d, err := time.ParseDuration(v)
 	if v != "" && (err != nil || d <= 0 || d > maxRoundTrip) {
-		return fmt.Errorf("want the time to the farthest node and back, up to %s, such as 40ms, or nothing to have it measured", maxRoundTrip)
+		return fmt.Errorf(
+			"expected the round-trip time to the farthest node, up to %s, such as 40ms, or empty to measure it",
+			maxRoundTrip)
 	}
 	c.NATS.RoundTrip = d
 	return nil
@@ -462,7 +467,7 @@ func setRoundTrip(c *Config, v string) error {
 func setTTL(c *Config, v string) error {
 	d, err := time.ParseDuration(v)
 	if err != nil || d < minTTL || d > maxTTL {
-		return fmt.Errorf("want a duration from %v to %v, such as 20s", minTTL, maxTTL)
+		return fmt.Errorf("expected a duration from %v to %v, such as 20s", minTTL, maxTTL)
 	}
 	c.Locks.TTL = d
 	return nil
@@ -479,7 +484,8 @@ func setQuotaLimits(c *Config, v string) error {
 		dimension = strings.TrimSpace(dimension)
 		limit, err := strconv.ParseInt(strings.TrimSpace(number), 10, 64)
 		if _, twice := c.Quota.Limits[dimension]; !ok || dimension == "" || err != nil || limit < -1 || twice {
-			return errors.New("want DIMENSION=LIMIT, several with commas between them and each dimension once, with a limit from 0, or -1 for none")
+			return errors.New("expected comma-separated DIMENSION=LIMIT, each dimension once, with a limit of 0 or " +
+				"more, or -1 for no limit")
 		}
 		c.Quota.Limits[dimension] = limit
 	}
@@ -490,7 +496,7 @@ func setLevel(c *Config, v string) error {
 	levels := map[string]slog.Level{"debug": slog.LevelDebug, "info": slog.LevelInfo, "warn": slog.LevelWarn, "error": slog.LevelError}
 	level, ok := levels[v]
 	if !ok {
-		return errors.New("want one of debug, info, warn, error")
+		return errors.New("expected one of debug, info, warn, error")
 	}
 	c.Log.Level = level
 	return nil
@@ -502,7 +508,7 @@ func setChoice[T ~string](field *T, v string, allowed ...T) error {
 		for _, a := range allowed {
 			names = append(names, string(a))
 		}
-		return errors.New("want one of " + strings.Join(names, ", "))
+		return errors.New("expected one of " + strings.Join(names, ", "))
 	}
 	*field = T(v)
 	return nil
@@ -521,7 +527,8 @@ func setNorthbound(cfg *Config, v string) error {
 		case method == "unix" && strings.HasPrefix(rest, "/"):
 		case (method == "tcp" || method == "ssl") && err == nil && port != "":
 		default:
-			return fmt.Errorf("%q is none of unix:/PATH, tcp:ADDRESS:PORT and ssl:ADDRESS:PORT; several are separated by commas", e)
+			return fmt.Errorf(
+				"%q is not unix:/PATH, tcp:ADDRESS:PORT or ssl:ADDRESS:PORT; separate several with commas", e)
 		}
 		cfg.Network.OVN.Northbound = append(cfg.Network.OVN.Northbound, e)
 	}
@@ -535,7 +542,7 @@ func setIPv4(field *netip.Addr, v string) error {
 	}
 	addr, err := netip.ParseAddr(v)
 	if err != nil || !addr.Is4() || addr.IsUnspecified() || addr.IsMulticast() {
-		return errors.New("want the IPv4 address of a host, such as 10.0.0.11")
+		return errors.New("expected the IPv4 address of a host, such as 10.0.0.11")
 	}
 	*field = addr
 	return nil
@@ -543,7 +550,7 @@ func setIPv4(field *netip.Addr, v string) error {
 
 func setUplink(cfg *Config, v string) error {
 	if len(v) > 15 || strings.ContainsAny(v, "/ \t\n") {
-		return errors.New("want the name of a network device such as eth0")
+		return errors.New("expected the name of a network device such as eth0")
 	}
 	cfg.Network.Uplink = v
 	return nil
@@ -562,9 +569,10 @@ func setResolvers(cfg *Config, v string) error {
 		case v == "":
 			return nil
 		case err != nil, server.Port() == 0, server.Addr().IsUnspecified(), server.Addr().IsMulticast():
-			return errors.New("want addresses of DNS servers with commas between them, such as 192.0.2.53 or [2001:db8::53]:5353")
+			return errors.New(
+				"expected comma-separated DNS server addresses, such as 192.0.2.53 or [2001:db8::53]:5353")
 		case slices.Contains(cfg.Network.Resolvers, server.String()), len(cfg.Network.Resolvers) == mostResolvers:
-			return fmt.Errorf("want at most %d DNS servers, each once", mostResolvers)
+			return fmt.Errorf("expected at most %d unique DNS servers", mostResolvers)
 		}
 		cfg.Network.Resolvers = append(cfg.Network.Resolvers, server.String())
 	}

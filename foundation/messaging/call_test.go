@@ -208,7 +208,7 @@ func TestErrorsOfHandlers(t *testing.T) {
 		log := b.log.String()
 		assert.Equal(t, 1, strings.Count(log, "the secret cause"))
 		assert.Equal(t, 1, strings.Count(log, "disk 7 is on fire"))
-		assert.Equal(t, 1, strings.Count(log, "a handler panicked"))
+		assert.Equal(t, 1, strings.Count(log, "handler panicked"))
 		assert.Contains(t, log, "call_test.go", "the stack names the line")
 		assert.Contains(t, log, "request_id=r4")
 	})
@@ -273,7 +273,7 @@ func TestSlowHandler(t *testing.T) {
 		assert.InDelta(t, 30, time.Since(begin).Seconds(), 1.01, "within a process the call lasts until the handler has ended")
 		assert.Equal(t, aws.Error{
 			Code: "ServiceUnavailable", Status: 503,
-			Message: "The request was not carried out in time. It may have been carried out all the same.",
+			Message: "The request was not processed in time. It may still have been processed.",
 		}, visibleOf(t, err))
 		assert.ErrorIs(t, <-handled, context.DeadlineExceeded)
 	})
@@ -304,7 +304,7 @@ func TestDaemonDiesInTheMiddleOfACall(t *testing.T) {
 		assert.Equal(t, 5*time.Second, time.Since(begin).Round(time.Second))
 		assert.Equal(t, aws.Error{
 			Code: "ServiceUnavailable", Status: 503,
-			Message: "The daemon that was carrying out the request stopped answering. It may have been carried out all the same.",
+			Message: "The daemon that was carrying out the request stopped answering. It may still have been processed.",
 		}, visibleOf(t, err))
 		assert.EqualValues(t, 1, got.Load(), "a call that changes something is sent once")
 
@@ -312,7 +312,7 @@ func TestDaemonDiesInTheMiddleOfACall(t *testing.T) {
 		got = dyingDaemon(t, b, read)
 		_, err = b.call(t, read, "r2", "")
 		require.ErrorIs(t, err, ErrResponderLost)
-		assert.Equal(t, "The daemon that was carrying out the request stopped answering.", visibleOf(t, err).Message)
+		assert.Equal(t, "The daemon that was processing the request stopped responding.", visibleOf(t, err).Message)
 		assert.EqualValues(t, 2, got.Load())
 	})
 }
@@ -330,7 +330,7 @@ func TestTooLarge(t *testing.T) {
 		_, err := b.call(t, op, "r1", "x")
 		require.ErrorIs(t, err, ErrTooLarge)
 		assert.Equal(t, aws.Error{Code: "InternalFailure", Status: 500, Message: tooLargeMessage}, visibleOf(t, err))
-		assert.Contains(t, b.log.String(), "an output is too large")
+		assert.Contains(t, b.log.String(), "output is too large")
 
 		_, err = b.call(t, op, "r2", strings.Repeat("x", 2<<20))
 		require.ErrorIs(t, err, ErrTooLarge)
@@ -368,7 +368,7 @@ func TestNATSAway(t *testing.T) {
 		require.ErrorIs(t, err, ErrDisconnected)
 		assert.Equal(t, aws.Error{
 			Code: "ServiceUnavailable", Status: 503,
-			Message: "The gateway has lost its connection to the daemons. It may have been carried out all the same.",
+			Message: "The gateway has lost its connection to the daemons. It may still have been processed.",
 		}, visibleOf(t, err))
 		assert.LessOrEqual(t, time.Since(begin), 5*time.Second)
 		b.client.conn.Close()

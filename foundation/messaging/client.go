@@ -18,13 +18,13 @@ import (
 var (
 	// ErrNoResponder: no daemon serves the operation, or the one that got the call refused it
 	// before carrying out anything of it.
-	ErrNoResponder = errors.New("messaging: nobody serves the operation")
+	ErrNoResponder = errors.New("messaging: no daemon serves the operation")
 	// ErrTimeout: a daemon works on the call but the deadline has passed.
-	ErrTimeout = errors.New("messaging: no answer before the deadline")
+	ErrTimeout = errors.New("messaging: no response before the deadline")
 	// ErrResponderLost: the daemon that had the call gives no more signs of life.
-	ErrResponderLost = errors.New("messaging: the daemon stopped answering")
+	ErrResponderLost = errors.New("messaging: the daemon stopped responding")
 	// ErrTooLarge: the request or the answer does not fit into a message.
-	ErrTooLarge = errors.New("messaging: too large for a message")
+	ErrTooLarge = errors.New("messaging: message too large")
 	// ErrNotAccepted: the daemon refused the signed identity of the call; its log says why.
 	ErrNotAccepted = errors.New("messaging: the daemon does not accept the gateway's identity")
 	// ErrDisconnected: there is no connection to NATS.
@@ -60,7 +60,7 @@ func (o ClientOptions) withDefaults() (ClientOptions, error) {
 		o.RetryPause = 100 * time.Millisecond
 	}
 	if o.Timeout < 0 || o.Timeout > MaxLifetime {
-		return o, fmt.Errorf("messaging: Timeout %s: want more than 0 and at most %s", o.Timeout, MaxLifetime)
+		return o, fmt.Errorf("messaging: Timeout %s: expected more than 0 and at most %s", o.Timeout, MaxLifetime)
 	}
 	if o.Silence <= HeartbeatInterval || o.RetryPause < 0 {
 		return o, fmt.Errorf("messaging: Silence %s must be more than %s, RetryPause %s not negative", o.Silence, HeartbeatInterval, o.RetryPause)
@@ -106,7 +106,7 @@ func (c *Client) Call(ctx context.Context, call *aws.Call, op aws.Operation, in 
 	}
 	if int64(len(body)) > c.conn.MaxPayload()-replyOverhead && c.conn.IsConnected() {
 		return nil, (&aws.Error{
-			Code: "RequestEntityTooLarge", Status: 413, Message: "The request is too large to be carried out.",
+			Code: "RequestEntityTooLarge", Status: 413, Message: "The request is too large to be processed.",
 		}).WithCause(fmt.Errorf("%w: the input of %s %s has %d bytes", ErrTooLarge, op.Service, op.Name, len(body)))
 	}
 	// Without NATS the daemon could do little, and would find that out slowly.
@@ -199,9 +199,9 @@ func (c *Client) await(ctx context.Context, w *waiter) (*nats.Msg, error) {
 			return nil, fmt.Errorf("%w: %w", ErrTimeout, context.Cause(ctx))
 		case <-quiet.C:
 			if !c.conn.IsConnected() {
-				return nil, fmt.Errorf("%w: %w while waiting for the answer", errSent, ErrDisconnected)
+				return nil, fmt.Errorf("%w: %w while waiting for the response", errSent, ErrDisconnected)
 			}
-			return nil, fmt.Errorf("%w: silent for %s", ErrResponderLost, c.opts.Silence)
+			return nil, fmt.Errorf("%w: no response for %s", ErrResponderLost, c.opts.Silence)
 		}
 	}
 }
@@ -211,7 +211,7 @@ func (c *Client) await(ctx context.Context, w *waiter) (*nats.Msg, error) {
 func refusedError(msg *nats.Msg) error {
 	var crossing wireError
 	if err := json.Unmarshal(msg.Data, &crossing); err != nil || crossing.Code == "" {
-		return fmt.Errorf("%w: a refusal that cannot be read", ErrNoResponder)
+		return fmt.Errorf("%w: unreadable rejection", ErrNoResponder)
 	}
 	refused := &aws.Error{Code: crossing.Code, Message: crossing.Message, Status: crossing.Status}
 	if crossing.Message == notAcceptedMessage {
@@ -230,16 +230,16 @@ func noAnswer(op aws.Operation, err error) *aws.Error {
 	}
 	unknown := ""
 	if op.Mutating {
-		unknown = " It may have been carried out all the same."
+		unknown = " It may still have been processed."
 	}
 	var answer *aws.Error
 	switch {
 	case errors.Is(err, ErrNoResponder):
 		answer = aws.Unavailable("No daemon of this cloud serves " + op.Name + " at the moment.")
 	case errors.Is(err, ErrTimeout):
-		answer = aws.Unavailable("The request was not carried out in time." + unknown)
+		answer = aws.Unavailable("The request was not processed in time." + unknown)
 	case errors.Is(err, ErrResponderLost):
-		answer = aws.Unavailable("The daemon that was carrying out the request stopped answering." + unknown)
+		answer = aws.Unavailable("The daemon that was processing the request stopped responding." + unknown)
 	case errors.Is(err, errSent):
 		answer = aws.Unavailable("The gateway has lost its connection to the daemons." + unknown)
 	default:
@@ -268,6 +268,7 @@ func decodeAnswer(op aws.Operation, msg *nats.Msg) (any, error) {
 		}
 		return nil, answer
 	default:
-		return nil, aws.InternalFailure().WithCause(fmt.Errorf("the answer to %s %s is of the unknown kind %q", op.Service, op.Name, bounded(kind)))
+		return nil, aws.InternalFailure().WithCause(fmt.Errorf("the response to %s %s has unknown kind %q", op.Service,
+			op.Name, bounded(kind)))
 	}
 }

@@ -86,7 +86,7 @@ func Connect(ctx context.Context, opts Options) (*Conn, error) {
 func (c *Conn) dial(ctx context.Context, opts Options) (*nats.Conn, error) {
 	natsOpts := c.natsOptions(opts)
 	var nc *nats.Conn
-	err := retry(ctx, c.log, "NATS does not answer yet", func(context.Context) (again bool, err error) {
+	err := retry(ctx, c.log, "NATS is not responding yet", func(context.Context) (again bool, err error) {
 		nc, err = nats.Connect(opts.URL, natsOpts...)
 		return !errors.Is(err, nats.ErrAuthorization) && !errors.Is(err, nats.ErrAuthExpired), err
 	})
@@ -109,7 +109,7 @@ func (c *Conn) natsOptions(opts Options) []nats.Option {
 			}
 		}),
 		nats.ReconnectHandler(func(nc *nats.Conn) {
-			c.log.Info("connection to NATS regained", "addr", nc.ConnectedAddr()) // not the URL, whose user may be a token
+			c.log.Info("connection to NATS restored", "addr", nc.ConnectedAddr()) // not the URL, whose user may be a token
 		}),
 		nats.ErrorHandler(c.faultHandler()),
 		nats.ClosedHandler(func(*nats.Conn) { close(c.closed) }),
@@ -144,7 +144,7 @@ func (c *Conn) faultHandler() nats.ErrHandler {
 			return
 		}
 		last, logged = fault, now
-		c.log.Warn("fault on the connection to NATS", "subject", subject, "error", err)
+		c.log.Warn("NATS connection error", "subject", subject, "error", err)
 	}
 }
 
@@ -156,7 +156,7 @@ func (c *Conn) JetStream() jetstream.JetStream { return c.js }
 
 // WaitJetStream returns once JetStream answers, or when ctx ends, with the last fault.
 func (c *Conn) WaitJetStream(ctx context.Context) error {
-	err := retry(ctx, c.log, "JetStream does not answer yet", func(ctx context.Context) (bool, error) {
+	err := retry(ctx, c.log, "JetStream is not responding yet", func(ctx context.Context) (bool, error) {
 		ctx, cancel := context.WithTimeout(ctx, maxRetry)
 		defer cancel()
 		_, err := c.js.AccountInfo(ctx)
@@ -183,7 +183,7 @@ func retry(ctx context.Context, log *slog.Logger, msg string, try func(context.C
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("%w; last fault: %w", context.Cause(ctx), err)
+			return fmt.Errorf("%w; last error: %w", context.Cause(ctx), err)
 		case <-time.After(pause):
 		}
 	}

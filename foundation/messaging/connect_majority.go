@@ -35,9 +35,10 @@ func (c *Conn) KeepAnswered(ctx context.Context, every time.Duration) error {
 		if silent++; silent < moveAfter {
 			continue
 		}
-		c.log.Warn("JetStream does not answer through this server, trying another one", "server", c.nc.ConnectedServerName())
+		c.log.Warn("JetStream is not responding through this server; trying another", "server",
+			c.nc.ConnectedServerName())
 		if err := c.nc.ForceReconnect(); err != nil && !errors.Is(err, nats.ErrConnectionClosed) {
-			c.log.Warn("connection not moved", "error", err)
+			c.log.Warn("cannot switch NATS server", "error", err)
 		}
 		silent = 0
 	}

@@ -20,7 +20,7 @@ func (c *Conn) AnswerParallel(ctx context.Context, subject string, limit int,
 	questions := make(chan *nats.Msg, parallelBacklog)
 	sub, err := c.nc.ChanSubscribe(subject, questions)
 	if err != nil {
-		return fmt.Errorf("messaging: answer %s: %w", subject, err)
+		return fmt.Errorf("messaging: respond to %s: %w", subject, err)
 	}
 	defer func() { _ = sub.Unsubscribe() }() // fails only when the connection is gone
 	for {
@@ -28,7 +28,7 @@ func (c *Conn) AnswerParallel(ctx context.Context, subject string, limit int,
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-c.closed:
-			return fmt.Errorf("messaging: answer %s: %w", subject, nats.ErrConnectionClosed)
+			return fmt.Errorf("messaging: respond to %s: %w", subject, nats.ErrConnectionClosed)
 		case question := <-questions:
 			calls.Go(func() error {
 				body, err := answer(ctx, question.Data)
@@ -36,7 +36,7 @@ func (c *Conn) AnswerParallel(ctx context.Context, subject string, limit int,
 					err = question.Respond(body)
 				}
 				if err != nil {
-					c.log.Warn("question not answered", "subject", subject, "error", err)
+					c.log.Warn("cannot respond to request", "subject", subject, "error", err)
 				}
 				return nil
 			})

@@ -52,7 +52,7 @@ func (c *Conn) Answer(ctx context.Context, subject string, answer func(question 
 	questions := make(chan *nats.Msg, 16)
 	sub, err := c.nc.ChanSubscribe(subject, questions)
 	if err != nil {
-		return fmt.Errorf("messaging: answer %s: %w", subject, err)
+		return fmt.Errorf("messaging: respond to %s: %w", subject, err)
 	}
 	defer func() { _ = sub.Unsubscribe() }() // fails only when the connection is gone, and the subscription with it
 	for {
@@ -60,14 +60,14 @@ func (c *Conn) Answer(ctx context.Context, subject string, answer func(question 
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-c.closed:
-			return fmt.Errorf("messaging: answer %s: %w", subject, nats.ErrConnectionClosed)
+			return fmt.Errorf("messaging: respond to %s: %w", subject, nats.ErrConnectionClosed)
 		case question := <-questions:
 			body, err := answer(question.Data)
 			if err == nil && body != nil {
 				err = question.Respond(body)
 			}
 			if err != nil {
-				c.log.Warn("question not answered", "subject", subject, "error", err)
+				c.log.Warn("cannot respond to request", "subject", subject, "error", err)
 			}
 		}
 	}
@@ -98,7 +98,7 @@ func (c *Conn) AskOwner(ctx context.Context, subject, owner string, question []b
 		return r.by(owner)
 	})
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
-		err = fmt.Errorf("messaging: ask %s: %w", subject, context.Cause(ctx))
+		err = fmt.Errorf("messaging: query %s: %w", subject, context.Cause(ctx))
 	}
 	if err != nil {
 		return nil, err
@@ -113,23 +113,23 @@ func (c *Conn) ask(ctx context.Context, subject string, question []byte, enough 
 	for _, inbox := range []string{answerPrefix + id, vouchedPrefix + "*.*." + id} {
 		sub, err := c.nc.ChanSubscribe(inbox, messages)
 		if err != nil {
-			return fmt.Errorf("messaging: ask %s: %w", subject, err)
+			return fmt.Errorf("messaging: query %s: %w", subject, err)
 		}
 		defer func() { _ = sub.Unsubscribe() }()
 	}
 	asked := time.Now()
 	if err := c.nc.PublishRequest(subject, answerPrefix+id, question); err != nil {
-		return fmt.Errorf("messaging: ask %s: %w", subject, err)
+		return fmt.Errorf("messaging: query %s: %w", subject, err)
 	}
 	for {
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("messaging: ask %s: %w", subject, ctx.Err())
+			return fmt.Errorf("messaging: query %s: %w", subject, ctx.Err())
 		case <-c.closed:
-			return fmt.Errorf("messaging: ask %s: %w", subject, nats.ErrConnectionClosed)
+			return fmt.Errorf("messaging: query %s: %w", subject, nats.ErrConnectionClosed)
 		case msg := <-messages:
 			if len(msg.Data) == 0 && msg.Header.Get("Status") == "503" {
-				return fmt.Errorf("messaging: ask %s: %w", subject, nats.ErrNoResponders)
+				return fmt.Errorf("messaging: query %s: %w", subject, nats.ErrNoResponders)
 			}
 			r := Reply{Data: msg.Data, Took: time.Since(asked)}
 			if rest, ok := strings.CutPrefix(msg.Subject, vouchedPrefix); ok {

@@ -77,9 +77,9 @@ var (
 	// ErrStale: the deadline has passed, or lies further ahead than MaxLifetime.
 	ErrStale = errors.New("messaging: the call is stale")
 	// ErrReplayed: this process has seen the call before.
-	ErrReplayed = errors.New("messaging: the call has been seen before")
+	ErrReplayed = errors.New("messaging: the call is a replay")
 	// ErrReplayMemoryFull: too many calls are remembered, so a new one cannot be told from a replay.
-	ErrReplayMemoryFull = errors.New("messaging: too many calls to tell a new one from a replay")
+	ErrReplayMemoryFull = errors.New("messaging: too many calls to detect replays")
 )
 
 // Signer signs calls for one gateway.
@@ -92,10 +92,12 @@ type Signer struct {
 // NewSigner makes the Signer of the gateway on the node of that name.
 func NewSigner(gateway string, key ed25519.PrivateKey) (*Signer, error) {
 	if !gatewayName(gateway) {
-		return nil, fmt.Errorf("messaging: gateway name %q: want 1 to 128 letters, digits, '-', '_' or '.'", gateway)
+		return nil,
+			fmt.Errorf("messaging: gateway name %q: expected 1 to 128 letters, digits, '-', '_' or '.'", gateway)
 	}
 	if len(key) != ed25519.PrivateKeySize {
-		return nil, fmt.Errorf("messaging: the key of gateway %s has %d bytes, want %d", gateway, len(key), ed25519.PrivateKeySize)
+		return nil, fmt.Errorf("messaging: the key of gateway %s has %d bytes, expected %d", gateway, len(key),
+			ed25519.PrivateKeySize)
 	}
 	return &Signer{gateway: gateway, keyID: KeyID(key.Public().(ed25519.PublicKey)), key: key}, nil
 }
@@ -191,7 +193,7 @@ func (v *Verifier) Verify(ctx context.Context, subject string, header nats.Heade
 	}
 	millis, err := strconv.ParseInt(first(header, headerDeadline), 10, 64)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s is no number", ErrUnsigned, headerDeadline)
+		return nil, fmt.Errorf("%w: %s is not a number", ErrUnsigned, headerDeadline)
 	}
 	deadline, now := time.UnixMilli(millis), time.Now()
 	if !deadline.After(now) {
@@ -216,7 +218,7 @@ func (v *Verifier) Verify(ctx context.Context, subject string, header nats.Heade
 	var tags map[string]string
 	if text := first(header, headerTags); text != "" {
 		if err := json.Unmarshal([]byte(text), &tags); err != nil {
-			return nil, fmt.Errorf("%w: %s is no JSON object of strings", ErrUnsigned, headerTags)
+			return nil, fmt.Errorf("%w: %s is not a JSON object of strings", ErrUnsigned, headerTags)
 		}
 	}
 	return &aws.Call{
@@ -239,7 +241,7 @@ func checkShape(header nats.Header) ([]byte, error) {
 	for _, name := range append(signedHeaders(), headerSignature) {
 		values := header[name]
 		if len(values) > 1 {
-			return nil, fmt.Errorf("%w: %s stands there %d times", ErrUnsigned, name, len(values))
+			return nil, fmt.Errorf("%w: %s appears %d times", ErrUnsigned, name, len(values))
 		}
 		if len(values) == 1 && len(values[0]) > maxHeaderValue {
 			return nil, fmt.Errorf("%w: %s has %d bytes", ErrUnsigned, name, len(values[0]))
@@ -253,11 +255,11 @@ func checkShape(header nats.Header) ([]byte, error) {
 		}
 	}
 	if !gatewayName(first(header, headerGateway)) {
-		return nil, fmt.Errorf("%w: %s is no name of a gateway", ErrUnsigned, headerGateway)
+		return nil, fmt.Errorf("%w: %s is not a valid gateway name", ErrUnsigned, headerGateway)
 	}
 	signature, err := base64.StdEncoding.DecodeString(first(header, headerSignature))
 	if err != nil || len(signature) != ed25519.SignatureSize {
-		return nil, fmt.Errorf("%w: %s is no Ed25519 signature", ErrUnsigned, headerSignature)
+		return nil, fmt.Errorf("%w: %s is not an Ed25519 signature", ErrUnsigned, headerSignature)
 	}
 	return signature, nil
 }

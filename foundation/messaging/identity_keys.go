@@ -44,7 +44,7 @@ func LoadOrCreateKey(path string) (ed25519.PrivateKey, error) {
 	}
 	block, _ := pem.Decode(text)
 	if block == nil {
-		return nil, fmt.Errorf("the gateway key %s holds no PEM block", path)
+		return nil, fmt.Errorf("the gateway key %s contains no PEM block", path)
 	}
 	parsed, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {
@@ -52,7 +52,7 @@ func LoadOrCreateKey(path string) (ed25519.PrivateKey, error) {
 	}
 	key, ok := parsed.(ed25519.PrivateKey)
 	if !ok {
-		return nil, fmt.Errorf("the gateway key %s is a %T, want an Ed25519 key", path, parsed)
+		return nil, fmt.Errorf("the gateway key %s is a %T, expected an Ed25519 key", path, parsed)
 	}
 	return key, nil
 }
@@ -117,9 +117,10 @@ func parseGatewayKey(value []byte) (GatewayKey, error) {
 	case record.Version != gatewayKeyVersion:
 		return record, fmt.Errorf("record version %d, this release reads %d", record.Version, gatewayKeyVersion)
 	case len(record.PublicKey) != ed25519.PublicKeySize:
-		return record, fmt.Errorf("the public key has %d bytes, want %d", len(record.PublicKey), ed25519.PublicKeySize)
+		return record,
+			fmt.Errorf("the public key has %d bytes, expected %d", len(record.PublicKey), ed25519.PublicKeySize)
 	case record.KeyID != KeyID(record.PublicKey):
-		return record, errors.New("the key id is not that of the public key")
+		return record, errors.New("the key id does not match the public key")
 	}
 	return record, nil
 }
@@ -187,7 +188,7 @@ func (d *KeyDirectory) read(ctx context.Context, gateway string) (GatewayKey, er
 		return GatewayKey{}, fmt.Errorf("read the gateway key %s: %w", name, err)
 	}
 	if record.Node != gateway {
-		return GatewayKey{}, fmt.Errorf("read the gateway key %s: it is the record of %s", name, record.Node)
+		return GatewayKey{}, fmt.Errorf("read the gateway key %s: the record belongs to %s", name, record.Node)
 	}
 	return record, nil
 }

@@ -38,7 +38,7 @@ func (i *inbox) open() (*waiter, error) {
 		prefix := i.conn.NewInbox() + "."
 		sub, err := i.conn.Subscribe(prefix+"*", i.receive)
 		if err != nil {
-			return nil, fmt.Errorf("subscribe to answers: %w", err)
+			return nil, fmt.Errorf("subscribe to responses: %w", err)
 		}
 		sub.SetClosedHandler(func(string) { i.lost() })
 		i.prefix = prefix

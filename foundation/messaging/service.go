@@ -124,7 +124,7 @@ func NewService(conn *nats.Conn, ops []aws.Operation, verifier *Verifier, opts S
 	for _, op := range ops {
 		subject := Subject(op.Service, op.Name)
 		if _, twice := table[subject]; twice {
-			return nil, fmt.Errorf("messaging: operation %s of %s stands in the table twice", op.Name, op.Service)
+			return nil, fmt.Errorf("messaging: operation %s of %s is registered twice", op.Name, op.Service)
 		}
 		table[subject] = op
 		if op.Handler == nil || op.NewInput == nil || strings.ContainsAny(op.Service+op.Name, ".*> \t\r\n") || op.Service == "" || op.Name == "" {
@@ -206,7 +206,7 @@ func stopServices(services map[string]micro.Service) error {
 // drain ends the subscriptions, then waits for the calls that have been taken.
 func (s *Service) drain(ctx context.Context, services map[string]micro.Service, cancel context.CancelCauseFunc) {
 	if err := errors.Join(stopServices(services), s.flush(ctx)); err != nil {
-		s.opts.Log.Warn("stopping the operations was not clean", "error", err)
+		s.opts.Log.Warn("operations did not stop cleanly", "error", err)
 	}
 	// What the server sent before it knew is taken while take is not refusing yet, or refused with
 	// an answer that says that nothing was carried out.
@@ -217,12 +217,12 @@ func (s *Service) drain(ctx context.Context, services map[string]micro.Service, 
 	done := make(chan struct{})
 	go func() { s.calls.Wait(); close(done) }()
 	if !waitFor(done, s.opts.DrainTimeout) {
-		s.opts.Log.Warn("calls still run after the drain time and are ended", "drain_timeout", s.opts.DrainTimeout)
+		s.opts.Log.Warn("cancelling calls still running after the drain timeout", "drain_timeout", s.opts.DrainTimeout)
 		cancel(errStopping)
 		waitFor(done, time.Second)
 	}
 	if err := s.flush(ctx); err != nil {
-		s.opts.Log.Warn("the last answers may not have been sent", "error", err)
+		s.opts.Log.Warn("the last responses may not have been sent", "error", err)
 	}
 }
 
@@ -255,7 +255,7 @@ func waitFor(done <-chan struct{}, d time.Duration) bool {
 func (s *Service) take(handlers context.Context, op aws.Operation, req micro.Request) {
 	msg := incoming{op: op, subject: req.Subject(), reply: req.Reply(), header: nats.Header(req.Headers()), body: req.Data()}
 	if msg.reply == "" {
-		s.opts.Log.Warn("a call without a reply subject is dropped", "service", op.Service, "operation", op.Name)
+		s.opts.Log.Warn("dropped a call without a reply subject", "service", op.Service, "operation", op.Name)
 		return
 	}
 	leave, refused := s.admit()
@@ -279,7 +279,7 @@ func (s *Service) admit() (leave func(), refused *aws.Error) {
 	select {
 	case s.admitted <- struct{}{}:
 	default:
-		return nil, aws.Unavailable("The daemon has too many calls to carry out, try again.")
+		return nil, aws.Unavailable("The daemon has too many calls in progress; try again.")
 	}
 	s.calls.Add(1)
 	return func() { <-s.admitted; s.calls.Done() }, nil
@@ -302,7 +302,7 @@ func (s *Service) carryOut(handlers context.Context, msg incoming) {
 	call, err := s.verifier.Verify(verifyCtx, msg.subject, msg.header, msg.body)
 	cancelVerify()
 	if err != nil {
-		s.opts.Log.Warn("a call is refused", "service", msg.op.Service, "operation", msg.op.Name,
+		s.opts.Log.Warn("call rejected", "service", msg.op.Service, "operation", msg.op.Name,
 			"gateway", bounded(first(msg.header, headerGateway)), "error", err)
 		s.answerError(msg, kindRefused, refusal(err))
 		return
@@ -325,7 +325,7 @@ func (s *Service) perform(ctx context.Context, op aws.Operation, call *aws.Call,
 	case s.slots <- struct{}{}:
 		defer func() { <-s.slots }()
 	case <-ctx.Done():
-		return nil, kindRefused, aws.Unavailable("The daemon had no time for the call before its deadline.")
+		return nil, kindRefused, aws.Unavailable("The daemon could not start the call before its deadline.")
 	}
 	out, err := runHandler(ctx, op, call, body)
 	if err != nil {
@@ -345,27 +345,28 @@ func (s *Service) logOf(op aws.Operation, call *aws.Call) *slog.Logger {
 // visible turns a handler's error into what the caller may see, and logs what it may not.
 func (s *Service) visible(ctx context.Context, log *slog.Logger, err error) *aws.Error {
 	if errors.Is(err, kvsync.ErrUnavailable) && internal(err) {
-		log.Warn("a call found the store away", "error", err)
+		log.Warn("call failed: store unavailable", "error", err)
 		if errors.Is(err, kvsync.ErrUnknownOutcome) { // it was on its way when the leader of its stream went
-			return aws.Unavailable("The records did not answer in time; the request may have been carried out all the same. Please try again.")
+			return aws.Unavailable(
+				"The data store did not respond in time; the request may still have been processed. Please try again.")
 		}
-		return aws.Unavailable("The records cannot be reached at present. Please try again.")
+		return aws.Unavailable("The data store is temporarily unavailable. Please try again.")
 	}
 	if seen, ok := errors.AsType[*aws.Error](err); ok {
 		if seen.Unwrap() != nil {
-			log.Info("a call failed", "code", seen.Code, "error", err)
+			log.Info("call failed", "code", seen.Code, "error", err)
 		}
 		return seen
 	}
 	if panicked, ok := errors.AsType[*supervise.PanicError](err); ok {
-		log.Error("a handler panicked", "panic", panicked.Value, "stack", string(panicked.Stack))
+		log.Error("handler panicked", "panic", panicked.Value, "stack", string(panicked.Stack))
 		return aws.InternalFailure()
 	}
 	if cause := context.Cause(ctx); cause != nil {
-		log.Warn("a call was ended before it was done", "cause", cause, "error", err)
-		return aws.Unavailable("The call was ended before it was done; it may have been carried out in part.")
+		log.Warn("call cancelled before it completed", "cause", cause, "error", err)
+		return aws.Unavailable("The call was cancelled before it completed; it may have been partly processed.")
 	}
-	log.Error("a handler failed", "error", err)
+	log.Error("handler failed", "error", err)
 	return aws.InternalFailure()
 }
 
@@ -435,12 +436,12 @@ func (s *Service) signsOfLife(msg incoming) (stop func()) {
 func (s *Service) answerOutput(msg incoming, call *aws.Call, out any) {
 	body, err := json.Marshal(out)
 	if err != nil {
-		s.logOf(msg.op, call).Error("an output cannot be encoded", "error", err)
+		s.logOf(msg.op, call).Error("cannot encode output", "error", err)
 		s.answerError(msg, kindError, aws.InternalFailure())
 		return
 	}
 	if limit := s.conn.MaxPayload() - replyOverhead; int64(len(body)) > limit {
-		s.logOf(msg.op, call).Error("an output is too large to be sent", "bytes", len(body), "limit", limit)
+		s.logOf(msg.op, call).Error("output is too large to send", "bytes", len(body), "limit", limit)
 		s.answerError(msg, kindError, tooLargeAnswer())
 		return
 	}
@@ -448,7 +449,7 @@ func (s *Service) answerOutput(msg incoming, call *aws.Call, out any) {
 }
 
 // tooLargeMessage is how the client tells this failure from other InternalFailures.
-const tooLargeMessage = "The answer is too large to be sent; ask for fewer items."
+const tooLargeMessage = "The response is too large to send; request fewer items."
 
 func tooLargeAnswer() *aws.Error {
 	return &aws.Error{Code: "InternalFailure", Status: 500, Message: tooLargeMessage}
@@ -458,15 +459,15 @@ func (s *Service) answerError(msg incoming, kind string, answer *aws.Error) {
 	log := s.opts.Log.With("service", msg.op.Service, "operation", msg.op.Name)
 	crossing, err := wireErrorOf(answer)
 	if err != nil {
-		log.Error("the detail of an error cannot be encoded", "code", answer.Code, "error", err)
+		log.Error("cannot encode error detail", "code", answer.Code, "error", err)
 	}
 	body, err := json.Marshal(crossing)
 	if err == nil && int64(len(body)) > s.conn.MaxPayload()-replyOverhead {
-		log.Error("an error is too large to be sent", "code", answer.Code, "bytes", len(body))
+		log.Error("error is too large to send", "code", answer.Code, "bytes", len(body))
 		body, err = json.Marshal(wireError{Code: answer.Code, Status: answer.Status, Message: bounded(answer.Message)})
 	}
 	if err != nil {
-		log.Error("an error cannot be encoded", "code", answer.Code, "error", err)
+		log.Error("cannot encode error", "code", answer.Code, "error", err)
 		return
 	}
 	s.publish(msg, kind, body)
@@ -475,7 +476,7 @@ func (s *Service) answerError(msg incoming, kind string, answer *aws.Error) {
 func (s *Service) publish(msg incoming, kind string, body []byte) {
 	err := s.conn.PublishMsg(&nats.Msg{Subject: msg.reply, Header: nats.Header{headerKind: {kind}}, Data: body})
 	if err != nil {
-		s.opts.Log.Warn("an answer cannot be sent", "service", msg.op.Service, "operation", msg.op.Name, "error", err)
+		s.opts.Log.Warn("cannot send response", "service", msg.op.Service, "operation", msg.op.Name, "error", err)
 	}
 }
 

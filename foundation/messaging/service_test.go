@@ -72,7 +72,8 @@ func TestStopIsBounded(t *testing.T) {
 		var calls sync.WaitGroup
 		calls.Go(func() {
 			_, err := b.call(t, polite, "r1", "")
-			assert.Equal(t, "The call was ended before it was done; it may have been carried out in part.", visibleOf(t, err).Message)
+			assert.Equal(t, "The call was cancelled before it completed; it may have been partly processed.",
+				visibleOf(t, err).Message)
 		})
 		calls.Go(func() { _, _ = b.call(t, deaf, "r2", "") })
 		synctest.Wait()
@@ -103,7 +104,7 @@ func TestAStoreThatIsAwayIsForAnotherTry(t *testing.T) {
 			_, err := b.call(t, op, "r-"+what, what)
 			assert.Equal(t, want, visibleOf(t, err).Code, what)
 			if what == "unknown" {
-				assert.Contains(t, visibleOf(t, err).Message, "may have been carried out")
+				assert.Contains(t, visibleOf(t, err).Message, "may still have been processed")
 			}
 		}
 	})
@@ -148,7 +149,7 @@ func TestConcurrencyIsBounded(t *testing.T) {
 					done.Add(1)
 				} else if assert.ErrorIs(t, err, ErrNoResponder) {
 					refused.Add(1)
-					assert.Equal(t, "The daemon has too many calls to carry out, try again.", visibleOf(t, err).Message)
+					assert.Equal(t, "The daemon has too many calls in progress; try again.", visibleOf(t, err).Message)
 				}
 			})
 		}

@@ -96,7 +96,7 @@ func (s *Stream) update(change func()) {
 
 func (s *Stream) keepAlive() {
 	if s.silent++; s.silent > streamPatience {
-		s.reset("the other end is silent")
+		s.reset("the peer is not responding")
 	}
 	if !s.opening { // a listener that has just started would reset a stream that it does not know
 		s.send(nil)

@@ -58,7 +58,7 @@ func (c *Conn) OpenStream(ctx context.Context, address string) (*Stream, error) 
 		case <-time.After(reopenEvery):
 		}
 	}
-	s.Abort("the caller has given up")
+	s.Abort("the caller cancelled")
 	return nil, fmt.Errorf("messaging: open a stream to %s: %w", address, err)
 }
 
@@ -111,7 +111,7 @@ func (l *streamListener) receive(msg *nats.Msg) {
 	case g.flags&flagOpen == 0 || l.open == nil:
 		_ = publish(resetSegment("the listener has stopped").encode()) // or the caller notices the silence
 	case len(l.open) >= l.limit:
-		_ = publish(resetSegment(fmt.Sprintf("the listener has its limit of %d streams", l.limit)).encode())
+		_ = publish(resetSegment(fmt.Sprintf("the listener is at its limit of %d streams", l.limit)).encode())
 	default:
 		s := newStream(address, publish, func() {})
 		s.update(func() { s.receive(g) })

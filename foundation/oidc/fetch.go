@@ -39,7 +39,7 @@ func (v *Verifier) fetch(ctx context.Context, issuer Issuer) (*jose.JSONWebKeySe
 		return nil, err
 	}
 	if strings.TrimSuffix(discovery.Issuer, "/") != strings.TrimSuffix(issuer.URL, "/") {
-		return nil, fmt.Errorf("%w: its discovery document is that of %.200q", ErrNoKeys, discovery.Issuer)
+		return nil, fmt.Errorf("%w: its discovery document is for issuer %.200q", ErrNoKeys, discovery.Issuer)
 	}
 	if u, err := url.Parse(discovery.Keys); err != nil || u.Scheme != "https" {
 		return nil, fmt.Errorf("%w: its jwks_uri does not begin with https://", ErrNoKeys)
@@ -49,7 +49,7 @@ func (v *Verifier) fetch(ctx context.Context, issuer Issuer) (*jose.JSONWebKeySe
 		return nil, err
 	}
 	if len(keys.Keys) > mostKeys {
-		return nil, fmt.Errorf("%w: it has %d keys, %d are allowed", ErrNoKeys, len(keys.Keys), mostKeys)
+		return nil, fmt.Errorf("%w: it has %d keys, at most %d are allowed", ErrNoKeys, len(keys.Keys), mostKeys)
 	}
 	return keys, nil
 }
@@ -68,17 +68,17 @@ func (v *Verifier) get(ctx context.Context, thumbprints []string, address string
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode >= 500 {
-		return fmt.Errorf("%w: %s answers %s", ErrUnreachable, address, answer.Status)
+		return fmt.Errorf("%w: %s returned %s", ErrUnreachable, address, answer.Status)
 	}
 	if answer.StatusCode != http.StatusOK {
-		return fmt.Errorf("%w: %s answers %s", ErrNoKeys, address, answer.Status)
+		return fmt.Errorf("%w: %s returned %s", ErrNoKeys, address, answer.Status)
 	}
 	text, err := io.ReadAll(io.LimitReader(answer.Body, maxAnswer+1))
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
 	if len(text) > maxAnswer {
-		return fmt.Errorf("%w: %s answers more than %d bytes", ErrNoKeys, address, maxAnswer)
+		return fmt.Errorf("%w: %s returned more than %d bytes", ErrNoKeys, address, maxAnswer)
 	}
 	if err := json.Unmarshal(text, into); err != nil {
 		return fmt.Errorf("%w: %s: %w", ErrNoKeys, address, err)
@@ -108,7 +108,7 @@ func (v *Verifier) client(host string, thumbprints []string) *http.Client {
 // connection's state does not have the host where that is an address.
 func (v *Verifier) vouched(chain []*x509.Certificate, host string, thumbprints []string) error {
 	if len(chain) == 0 {
-		return fmt.Errorf("%s has shown no certificate", host)
+		return fmt.Errorf("%s presented no certificate", host)
 	}
 	opts := x509.VerifyOptions{DNSName: host, Roots: v.opts.Roots, Intermediates: x509.NewCertPool()}
 	for _, certificate := range chain[1:] {

@@ -19,7 +19,7 @@ var (
 	// ErrNoKeys: what the issuer's server answers has no key that can have signed the token.
 	ErrNoKeys = errors.New("oidc: the issuer has no key for the token")
 	// ErrSignature: the signature is not that of the issuer.
-	ErrSignature = errors.New("oidc: the signature of the token is wrong")
+	ErrSignature = errors.New("oidc: the token signature is invalid")
 )
 
 // algorithms are those that AWS takes.

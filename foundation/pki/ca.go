@@ -57,12 +57,12 @@ type CA struct {
 func NewCA(name string, now time.Time) (*CA, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("pki: make the authority: %w", err)
+		return nil, fmt.Errorf("pki: create the CA: %w", err)
 	}
 	template := rootTemplate(name, now.Add(-skew), now.Add(caLife))
 	cert, err := sign(template, template, &key.PublicKey, key)
 	if err != nil {
-		return nil, fmt.Errorf("pki: make the authority: %w", err)
+		return nil, fmt.Errorf("pki: create the CA: %w", err)
 	}
 	return &CA{cert: cert, key: key}, nil
 }
@@ -75,21 +75,21 @@ func DeriveCA(name string, secret []byte) (*CA, error) {
 	for try := 0; key == nil; try++ {
 		scalar, err := hkdf.Key(sha256.New, secret, nil, fmt.Sprintf("spinifex certificate authority %d %s", try, name), 32)
 		if err != nil {
-			return nil, fmt.Errorf("pki: derive the authority: %w", err)
+			return nil, fmt.Errorf("pki: derive the CA: %w", err)
 		}
 		if key, err = ecdsa.ParseRawPrivateKey(elliptic.P256(), scalar); err != nil && try > 8 {
-			return nil, fmt.Errorf("pki: derive the authority: %w", err)
+			return nil, fmt.Errorf("pki: derive the CA: %w", err)
 		}
 	}
 	template := rootTemplate(name, time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC), time.Date(2049, 12, 31, 0, 0, 0, 0, time.UTC))
 	template.SerialNumber = big.NewInt(1)
 	der, err := x509.CreateCertificate(nil, template, template, &key.PublicKey, key) // without randomness the signature is the same, too
 	if err != nil {
-		return nil, fmt.Errorf("pki: derive the authority: %w", err)
+		return nil, fmt.Errorf("pki: derive the CA: %w", err)
 	}
 	cert, err := x509.ParseCertificate(der)
 	if err != nil {
-		return nil, fmt.Errorf("pki: derive the authority: %w", err)
+		return nil, fmt.Errorf("pki: derive the CA: %w", err)
 	}
 	return &CA{cert: cert, key: key}, nil
 }
@@ -107,14 +107,14 @@ func rootTemplate(name string, from, until time.Time) *x509.Certificate {
 func ParseCA(certificate, key []byte) (*CA, error) {
 	cert, err := parseCertificate(certificate)
 	if err != nil {
-		return nil, fmt.Errorf("pki: the authority's certificate: %w", err)
+		return nil, fmt.Errorf("pki: CA certificate: %w", err)
 	}
 	private, err := parseKey(key)
 	if err != nil {
-		return nil, fmt.Errorf("pki: the authority's key: %w", err)
+		return nil, fmt.Errorf("pki: CA key: %w", err)
 	}
 	if !private.PublicKey.Equal(cert.PublicKey) {
-		return nil, errors.New("pki: the authority's key is not that of its certificate")
+		return nil, errors.New("pki: the CA key does not match the CA certificate")
 	}
 	return &CA{cert: cert, key: private}, nil
 }
@@ -136,7 +136,7 @@ func (ca *CA) Sign(request []byte, name Name, now time.Time) ([]byte, error) {
 	}
 	key, ok := csr.PublicKey.(*ecdsa.PublicKey)
 	if !ok || key.Curve != elliptic.P256() {
-		return nil, errors.New("pki: sign: want an ECDSA key on P-256")
+		return nil, errors.New("pki: sign: expected an ECDSA key on P-256")
 	}
 	cert, err := ca.certify(key, name, now.Add(-skew), now, bothEnds()...)
 	if err != nil {
@@ -158,11 +158,11 @@ func (ca *CA) Mutual(name Name, now time.Time) (*tls.Certificate, error) {
 func (ca *CA) issue(name Name, now time.Time, uses ...x509.ExtKeyUsage) (*tls.Certificate, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("pki: make a server's certificate: %w", err)
+		return nil, fmt.Errorf("pki: create a server certificate: %w", err)
 	}
 	cert, err := ca.certify(&key.PublicKey, name, now.Add(-skew), now, uses...)
 	if err != nil {
-		return nil, fmt.Errorf("pki: make a server's certificate: %w", err)
+		return nil, fmt.Errorf("pki: create a server certificate: %w", err)
 	}
 	return &tls.Certificate{Certificate: [][]byte{cert.Raw, ca.cert.Raw}, PrivateKey: key, Leaf: cert}, nil
 }
@@ -272,7 +272,7 @@ func parseKey(text []byte) (*ecdsa.PrivateKey, error) {
 	}
 	key, ok := parsed.(*ecdsa.PrivateKey)
 	if !ok {
-		return nil, fmt.Errorf("a %T, want an ECDSA key", parsed)
+		return nil, fmt.Errorf("got %T, expected an ECDSA key", parsed)
 	}
 	return key, nil
 }

@@ -75,10 +75,10 @@ func Save(dir string, certificate, ca []byte) (*Identity, error) {
 		return nil, err
 	}
 	if err := privatefile.Write(filepath.Join(dir, caFile), ca); err != nil {
-		return nil, fmt.Errorf("pki: keep the authority's certificate: %w", err)
+		return nil, fmt.Errorf("pki: save the CA certificate: %w", err)
 	}
 	if err := privatefile.Write(filepath.Join(dir, certFile), certificate); err != nil {
-		return nil, fmt.Errorf("pki: keep the node's certificate: %w", err)
+		return nil, fmt.Errorf("pki: save the node's certificate: %w", err)
 	}
 	return id, nil
 }
@@ -91,7 +91,7 @@ func Load(dir string) (*Identity, error) {
 	}
 	ca, err := privatefile.Read(filepath.Join(dir, caFile))
 	if err != nil {
-		return nil, fmt.Errorf("pki: the authority's certificate: %w", err)
+		return nil, fmt.Errorf("pki: CA certificate: %w", err)
 	}
 	return newIdentity(dir, certificate, ca)
 }
@@ -103,7 +103,7 @@ func newIdentity(dir string, certificate, ca []byte) (*Identity, error) {
 	}
 	id := &Identity{dir: dir, key: key, caPEM: ca, pool: x509.NewCertPool()}
 	if id.ca, err = parseCertificate(ca); err != nil {
-		return nil, fmt.Errorf("pki: the authority's certificate: %w", err)
+		return nil, fmt.Errorf("pki: CA certificate: %w", err)
 	}
 	id.pool.AddCert(id.ca)
 	cert, err := id.check(certificate)
@@ -122,10 +122,11 @@ func (id *Identity) check(certificate []byte) (*tls.Certificate, error) {
 		return nil, fmt.Errorf("pki: the node's certificate: %w", err)
 	}
 	if !id.key.PublicKey.Equal(cert.PublicKey) {
-		return nil, fmt.Errorf("pki: the certificate is not for the key %s", filepath.Join(id.dir, keyFile))
+		return nil, fmt.Errorf("pki: the certificate does not match the key %s", filepath.Join(id.dir, keyFile))
 	}
 	if err := cert.CheckSignatureFrom(id.ca); err != nil {
-		return nil, fmt.Errorf("pki: the certificate is not from the authority %s: %w", filepath.Join(id.dir, caFile), err)
+		return nil,
+			fmt.Errorf("pki: the certificate was not issued by the CA %s: %w", filepath.Join(id.dir, caFile), err)
 	}
 	return &tls.Certificate{Certificate: [][]byte{cert.Raw, id.ca.Raw}, PrivateKey: id.key, Leaf: cert}, nil
 }
@@ -143,7 +144,7 @@ func (id *Identity) Renew(ca *CA, name Name, now time.Time) error {
 		return err
 	}
 	if err := privatefile.Write(filepath.Join(id.dir, certFile), certificate); err != nil {
-		return fmt.Errorf("pki: keep the node's certificate: %w", err)
+		return fmt.Errorf("pki: save the node's certificate: %w", err)
 	}
 	id.cert.Store(cert)
 	return nil
@@ -188,7 +189,7 @@ func (id *Identity) notRevoked(state tls.ConnectionState) error {
 	}
 	cert := state.VerifiedChains[0][0]
 	if until, ok := (*revoked)[cert.Subject.CommonName]; ok && !cert.NotBefore.Add(skew).After(until.Truncate(time.Second)) {
-		return fmt.Errorf("%w: that of %s", ErrRevoked, cert.Subject.CommonName)
+		return fmt.Errorf("%w: certificate of %s", ErrRevoked, cert.Subject.CommonName)
 	}
 	return nil
 }
@@ -225,10 +226,10 @@ func Pinned(fingerprintOfCA string) *tls.Config {
 }
 
 // ErrOtherCA is a server that is not of the cluster that a token is for.
-var ErrOtherCA = errors.New("the server's certificate is not from the authority that the token names")
+var ErrOtherCA = errors.New("the server's certificate was not issued by the CA in the token")
 
 // ErrNoNode is the certificate of a role where only a node's will do.
-var ErrNoNode = errors.New("the certificate is from the right authority, but not a node's")
+var ErrNoNode = errors.New("the certificate is from the right CA, but is not a node certificate")
 
 // BadCertificate are the texts of which one is in the error of a handshake where the other side has shown a certificate
 // that is not good: of another authority, out of date, revoked, or for another use.

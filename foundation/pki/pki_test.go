@@ -157,7 +157,7 @@ func TestACertificateIsRenewedInPlace(t *testing.T) {
 
 	require.NoError(t, id.Renew(ca, Name{Node: "a", Use: "node", Hosts: []string{"127.0.0.1"}}, time.Now()))
 	assert.True(t, time.Now().Before(id.Due()))
-	require.ErrorContains(t, id.Renew(authority(t), Name{Node: "a", Use: "node"}, time.Now()), "not from the authority")
+	require.ErrorContains(t, id.Renew(authority(t), Name{Node: "a", Use: "node"}, time.Now()), "not issued by the CA")
 	again, err := Load(dir)
 	require.NoError(t, err)
 	assert.Equal(t, id.Expires(), again.Expires())

@@ -50,7 +50,7 @@ func LoadUnwrapper(dir string) (*Unwrapper, error) {
 func (u *Unwrapper) Public() []byte { return u.key.PublicKey().Bytes() }
 
 // ErrNotWrapped is what was not wrapped for the key that shall open it.
-var ErrNotWrapped = errors.New("it was wrapped for another node, or is altered")
+var ErrNotWrapped = errors.New("it was wrapped for another node, or was modified")
 
 // Open opens what Wrap made for this key and context, else it is ErrNotWrapped.
 func (u *Unwrapper) Open(wrapped []byte, context string) ([]byte, error) {
@@ -69,7 +69,7 @@ func (u *Unwrapper) Open(wrapped []byte, context string) ([]byte, error) {
 func Wrap(public, secret []byte, context string) ([]byte, error) {
 	point, err := ecdh.X25519().NewPublicKey(public)
 	if err != nil {
-		return nil, errors.New("pki: wrap: want an X25519 public key")
+		return nil, errors.New("pki: wrap: expected an X25519 public key")
 	}
 	key, err := hpke.NewDHKEMPublicKey(point)
 	if err != nil {

@@ -24,7 +24,7 @@ func Read(path string) ([]byte, error) {
 		return nil, err
 	}
 	if mode := info.Mode().Perm(); mode&0o077 != 0 {
-		return nil, fmt.Errorf("%s has mode %#o: others than its owner may use it, it must be 0600", path, mode)
+		return nil, fmt.Errorf("%s has mode %#o, which gives other users access; it must be 0600", path, mode)
 	}
 	content := make([]byte, info.Size())
 	n, err := file.ReadAt(content, 0)

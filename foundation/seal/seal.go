@@ -27,9 +27,9 @@ const maxSealed = 1 << 20
 
 var (
 	// ErrAltered: the text is not what Seal returned for this key and context.
-	ErrAltered = errors.New("seal: the sealed text is altered or belongs to another record")
+	ErrAltered = errors.New("seal: the sealed data was modified or belongs to another record")
 	// ErrMalformed: the text was never a sealed one.
-	ErrMalformed = errors.New("seal: no sealed text")
+	ErrMalformed = errors.New("seal: not sealed data")
 )
 
 // OtherKeyError is the error for a text that was sealed with another key than the Sealer's.
@@ -56,7 +56,7 @@ type Sealer struct {
 // New makes a Sealer with a key of KeySize bytes. path is only for messages.
 func New(key []byte, path string) (*Sealer, error) {
 	if len(key) != KeySize {
-		return nil, fmt.Errorf("seal: the key of %s has %d bytes, want %d", path, len(key), KeySize)
+		return nil, fmt.Errorf("seal: the key of %s has %d bytes, expected %d", path, len(key), KeySize)
 	}
 	block, err := aes.NewCipher(key)
 	if err != nil {
@@ -96,7 +96,7 @@ func parse(text []byte, path string) (*Sealer, error) {
 	}
 	key, err := base64.StdEncoding.DecodeString(encoded)
 	if err != nil {
-		return nil, fmt.Errorf("the sealing key %s is no base64", path) // the cause tells of the key
+		return nil, fmt.Errorf("the sealing key %s is not valid base64", path) // the cause tells of the key
 	}
 	return New(key, path)
 }

@@ -48,13 +48,14 @@ func NewLeaseRecorder(meter metric.Meter, tracer trace.Tracer, log *slog.Logger)
 	r, m := &LeaseRecorder{log: log, spans: leaseSpans{tracer: tracer, terms: map[string]trace.Span{}}}, maker{meter: meter}
 	r.held = m.gauge("spinifex.lease.held", "1 while this process holds the key")
 	r.generation = m.gauge("spinifex.lease.generation", "Generation of this process's last acquisition")
-	r.acquisitions = m.counter("spinifex.lease.acquisitions", "Acquisitions by this process of keys that were free or its own")
-	r.losses = m.counter("spinifex.lease.losses", "Acquisitions that ended otherwise than by a release")
+	r.acquisitions = m.counter("spinifex.lease.acquisitions",
+		"Acquisitions by this process of keys that were free or already its own")
+	r.losses = m.counter("spinifex.lease.losses", "Acquisitions that ended without a release")
 	r.releases = m.counter("spinifex.lease.releases", "Acquisitions that were released")
-	r.takeovers = m.counter("spinifex.lease.takeovers", "Acquisitions from a holder that had not released")
-	r.unknown = m.counter("spinifex.lease.unknown", "Writes whose outcome could not be told at once")
-	r.renewal = m.seconds("spinifex.lease.renewal", "Time from sending a renewal to its answer", renewalBounds)
-	r.margin = m.seconds("spinifex.lease.margin", "Validity left when a renewal landed", marginBounds)
+	r.takeovers = m.counter("spinifex.lease.takeovers", "Acquisitions taken over from a holder that did not release")
+	r.unknown = m.counter("spinifex.lease.unknown", "Writes whose outcome was not immediately known")
+	r.renewal = m.seconds("spinifex.lease.renewal", "Time from sending a renewal to its response", renewalBounds)
+	r.margin = m.seconds("spinifex.lease.margin", "Validity remaining when a renewal completed", marginBounds)
 	return r, m.err
 }
 

@@ -24,7 +24,7 @@ func NewLoopRecorder(meter metric.Meter) (*LoopRecorder, error) {
 	m := maker{meter: meter}
 	r := &LoopRecorder{
 		pass:     m.seconds("spinifex.loop.pass", "Duration of a pass", passBounds),
-		restarts: m.counter("spinifex.loop.restarts", "Restarts after an error, a panic or an unwanted return"),
+		restarts: m.counter("spinifex.loop.restarts", "Restarts after an error, a panic or an unexpected return"),
 	}
 	return r, m.err
 }

@@ -57,7 +57,7 @@ func (e *otlpExporter) ExportSpans(ctx context.Context, spans []sdktrace.ReadOnl
 	defer answer.Body.Close()
 	_, _ = io.Copy(io.Discard, io.LimitReader(answer.Body, 1<<16)) // so that the connection is used again
 	if answer.StatusCode/100 != 2 {
-		return fmt.Errorf("telemetry: %d spans lost: %s answered %s", len(spans), e.url, answer.Status)
+		return fmt.Errorf("telemetry: %d spans lost: %s returned %s", len(spans), e.url, answer.Status)
 	}
 	return nil
 }

@@ -65,7 +65,7 @@ func New(opts Options) (*Telemetry, error) {
 		sdkmetric.WithExemplarFilter(exemplar.AlwaysOffFilter),
 	)
 	t := &Telemetry{reader: reader, meter: provider.Meter("spinifex")}
-	info, err := t.meter.Int64Gauge("target.info", metric.WithDescription("The process."))
+	info, err := t.meter.Int64Gauge("target.info", metric.WithDescription("Process information."))
 	if err != nil {
 		return nil, err
 	}

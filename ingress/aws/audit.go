@@ -70,7 +70,7 @@ func (p *Pipeline) keep(ctx context.Context, e auditlog.Event) {
 	defer cancel()
 	if err := p.opts.Audit(ctx, e); err != nil {
 		p.metrics.unaudited(ctx)
-		p.opts.Log.Error("an event cannot be kept in the audit log", "request_id", e.ID, "event", e, "error", err)
+		p.opts.Log.Error("cannot write an event to the audit log", "request_id", e.ID, "event", e, "error", err)
 	}
 }
 

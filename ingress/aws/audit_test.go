@@ -87,7 +87,7 @@ func TestMutatingCallsAreAudited(t *testing.T) {
 	a = r.send(t, create)
 	assert.Equal(t, 201, a.status, "the work is done")
 	assert.NotEmpty(t, events)
-	assert.Contains(t, r.log.String(), "an event cannot be kept in the audit log")
+	assert.Contains(t, r.log.String(), "cannot write an event to the audit log")
 	events = nil
 
 	unsigned := create
@@ -150,7 +150,7 @@ func TestAnEventNamesWhatWasMade(t *testing.T) {
 			Credentials:     &sts.Credentials{AccessKeyId: new("ASIA1"), SecretAccessKey: new("arn:aws:x:::s3cret"), SessionToken: new("s3cret"), Expiration: new(time.Now())},
 			AssumedRoleUser: &sts.AssumedRoleUser{Arn: new("arn:aws:sts::000000000001:assumed-role/r/s"), AssumedRoleId: new("AROA1:s")},
 		}, []string{"arn:aws:sts::000000000001:assumed-role/r/s", "ASIA1"}},
-		"no answer": {nil, []string{arn + "vpc/*"}, nil, []string{arn + "vpc/*"}},
+		"no response": {nil, []string{arn + "vpc/*"}, nil, []string{arn + "vpc/*"}},
 	} {
 		x := &exchange{call: &aws.Call{Account: "000000000001"}, op: &aws.Operation{ARN: c.arnOf}, out: c.out}
 		assert.Equal(t, c.want, x.withMade(c.about), what)

@@ -82,7 +82,8 @@ func (p *Pipeline) resolve(ctx context.Context, x *exchange) ([]string, error) {
 			continue // there is none, as the call itself will say
 		}
 		if err != nil {
-			return nil, aws.Unavailable("The resources that the call names cannot be looked up at present; try again.").WithCause(err)
+			return nil,
+				aws.Unavailable("The resources in the request cannot be looked up right now; try again.").WithCause(err)
 		}
 		found = slices.AppendSeq(found, maps.Keys(f.Look.Tell(x.call, out)))
 	}

@@ -124,7 +124,7 @@ func (p *Pipeline) enter(ctx context.Context, x *exchange) error {
 func (p *Pipeline) enterEndpoint(ctx context.Context, x *exchange, from Origin) error {
 	endpoint, err := p.opts.Endpoint(ctx, from)
 	if err != nil {
-		return aws.Unavailable("The VPC endpoint cannot be looked up at present; try again.").WithCause(err)
+		return aws.Unavailable("The VPC endpoint cannot be looked up right now; try again.").WithCause(err)
 	}
 	if endpoint == nil {
 		return x.service.admissionFault(&aws.Error{

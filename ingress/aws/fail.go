@@ -40,7 +40,8 @@ func (p *Pipeline) finish(x *exchange) {
 		if value == http.ErrAbortHandler { //nolint:errorlint // net/http compares it like this
 			panic(value)
 		}
-		p.opts.Log.Error("a request made the gateway panic", "request_id", x.id, "panic", value, "stack", string(debug.Stack()))
+		p.opts.Log.Error("gateway panicked on a request", "request_id", x.id, "panic", value, "stack",
+			string(debug.Stack()))
 		p.audit(x.r.Context(), x, aws.InternalFailure())
 		if x.w.status != 0 { // or a stream would end as if it were whole
 			p.observe(x)

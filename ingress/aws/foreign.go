@@ -17,7 +17,7 @@ const unknownOperation = "UnknownOperationException"
 func foreignService(name string) *aws.Error {
 	return &aws.Error{
 		Code: unknownOperation, Status: http.StatusBadRequest,
-		Message: fmt.Sprintf("The service '%s' is not served by this cloud.", bounded(name)),
+		Message: fmt.Sprintf("The service '%s' is not supported by this cloud.", bounded(name)),
 	}
 }
 

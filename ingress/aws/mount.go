@@ -94,7 +94,7 @@ func (g gate) byKey(ctx context.Context, key hosted.Key, proven func(secret stri
 		case errors.Is(err, sigv4.ErrExpiredToken):
 			return nil, aws.Errorf("ExpiredToken", "The security token included in the request is expired")
 		case err != nil && !errors.Is(err, sigv4.ErrUnknownKey):
-			return nil, aws.Unavailable("The access keys cannot be read at present; try again.").WithCause(err)
+			return nil, aws.Unavailable("The access keys are temporarily unavailable; try again.").WithCause(err)
 		case err != nil || !sameSecret(found.SessionToken, key.SessionToken) || !proven(found.Secret):
 			return nil, aws.Errorf("InvalidClientTokenId", "The security token included in the request is invalid.")
 		}

@@ -50,13 +50,15 @@ func (m *metrics) attributes(o outcome) metric.MeasurementOption {
 
 func newMetrics(meter metric.Meter) (*metrics, error) {
 	m, errs := &metrics{}, make([]error, 5)
-	m.requests, errs[0] = meter.Int64Counter("spinifex.awsgw.requests", metric.WithDescription("Requests answered"))
+	m.requests, errs[0] = meter.Int64Counter("spinifex.awsgw.requests", metric.WithDescription("Requests completed"))
 	m.duration, errs[1] = meter.Float64Histogram("spinifex.awsgw.request.duration", metric.WithUnit("s"),
-		metric.WithDescription("Time from a request's arrival to the end of its answer"),
+		metric.WithDescription("Time from a request's arrival to the end of its response"),
 		metric.WithExplicitBucketBoundaries(0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30))
-	m.current, errs[2] = meter.Int64UpDownCounter("spinifex.awsgw.requests.underway", metric.WithDescription("Requests being answered"))
+	m.current, errs[2] = meter.Int64UpDownCounter("spinifex.awsgw.requests.underway",
+		metric.WithDescription("Requests in progress"))
 	m.lockouts, errs[3] = meter.Int64Counter("spinifex.awsgw.lockouts", metric.WithDescription("Addresses locked out for failing to authenticate"))
-	m.unkept, errs[4] = meter.Int64Counter("spinifex.awsgw.audit.failures", metric.WithDescription("Events that the audit log did not take"))
+	m.unkept, errs[4] = meter.Int64Counter("spinifex.awsgw.audit.failures",
+		metric.WithDescription("Events not written to the audit log"))
 	return m, errors.Join(errs...)
 }
 

@@ -225,7 +225,7 @@ func TestRefusedRequests(t *testing.T) {
 		{"an unknown action", func(q *request) { q.body = "Action=Nonsense&Version=2011-06-15" }, 400, []string{"<Code>InvalidAction</Code>", "Nonsense"}},
 		{"an action of AWS that is not served", func(q *request) {
 			q.body = "Action=AssumeRole&Version=2011-06-15&RoleArn=x&RoleSessionName=y"
-		}, 400, []string{"<Code>InvalidAction</Code>", "The operation AssumeRole of STS is not served by this cloud."}},
+		}, 400, []string{"<Code>InvalidAction</Code>", "The operation AssumeRole of STS is not supported by this cloud."}},
 		{"no action", func(q *request) { q.body = "" }, 400, []string{"<Code>MissingAction</Code>"}},
 		{"a REST operation that is not served", func(q *request) { zone(q); q.path = "/2013-04-01/healthcheck" }, 404, []string{"<Code>UnknownOperationException</Code>", "CreateHealthCheck of Route 53 is not served"}},
 		{"an unknown path", func(q *request) { zone(q); q.path = "/2013-04-01/nonsense" }, 404, []string{"<Code>UnknownOperationException</Code>"}},
@@ -238,7 +238,7 @@ func TestRefusedRequests(t *testing.T) {
 		{"a body far over the limit", func(q *request) { q.body = strings.Repeat("x", 3<<20) }, 413, []string{"<Code>RequestEntityTooLarge</Code>"}},
 		{"a service of JSON", func(q *request) {
 			q.service, q.contentType, q.header = "ecs", "application/x-amz-json-1.1", map[string]string{"X-Amz-Target": "AmazonEC2ContainerServiceV20141113.ListClusters"}
-		}, 400, []string{`"__type":"UnknownOperationException"`, `The operation ListClusters of ECS is not served by this cloud.`}},
+		}, 400, []string{`"__type":"UnknownOperationException"`, `The operation ListClusters of ECS is not supported by this cloud.`}},
 		{"an unknown operation of JSON", func(q *request) {
 			q.service, q.contentType, q.header = "ecs", "application/x-amz-json-1.1", map[string]string{"X-Amz-Target": "X.ListClusters"}
 		}, 400, []string{`"__type":"UnknownOperationException"`, `X-Amz-Target is AmazonEC2ContainerServiceV20141113.Operation`}},
@@ -262,9 +262,9 @@ func TestRefusedRequests(t *testing.T) {
 		{"a service without a model", func(q *request) { q.service = "sns" }, 400, []string{"<?xml", "<ErrorResponse>", "<Code>InvalidAction</Code>", "The service 'sns' is not served"}},
 		{"a JSON service without a model", func(q *request) {
 			q.service, q.contentType, q.header = "kms", "application/x-amz-json-1.1", map[string]string{"X-Amz-Target": "TrentService.ListKeys"}
-		}, 400, []string{`"__type":"UnknownOperationException"`, `The service 'kms' is not served by this cloud.`}},
+		}, 400, []string{`"__type":"UnknownOperationException"`, `The service 'kms' is not supported by this cloud.`}},
 		{"S3", func(q *request) { q.service, q.method, q.body = "s3express", "GET", "" }, 400, []string{"<Error><Code>NotImplemented</Code>", "'s3express'"}},
-		{"a service nobody has", func(q *request) { q.service, q.contentType = "no\"such<", "" }, 400, []string{`not served by this cloud`}},
+		{"a service nobody has", func(q *request) { q.service, q.contentType = "no\"such<", "" }, 400, []string{`not supported by this cloud`}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			q := identityRequest()
@@ -334,7 +334,7 @@ func TestPanicIsAnInternalFailure(t *testing.T) {
 	assert.Equal(t, 500, a.status)
 	assert.Contains(t, a.body, "<Code>InternalFailure</Code>")
 	assert.NotContains(t, a.body, "boom 9")
-	assert.Equal(t, 1, strings.Count(r.log.String(), "made the gateway panic"))
+	assert.Equal(t, 1, strings.Count(r.log.String(), "gateway panicked"))
 	assert.Contains(t, r.log.String(), "pipeline_test.go", "the stack")
 	require.Len(t, r.log.lines(t), 1)
 	assert.EqualValues(t, 500, r.log.lines(t)[0]["status"])
@@ -399,7 +399,7 @@ func TestGuessersAreLockedOutAndOthersAreNot(t *testing.T) {
 	assert.Contains(t, a.body, "<Code>AccessDenied</Code>")
 	assert.Contains(t, a.body, "Try again in 30 seconds.")
 	assert.Equal(t, 200, r.send(t, identityRequest()).status, "a key that has verified from here")
-	assert.Equal(t, 1, strings.Count(r.log.String(), "an address is locked out"))
+	assert.Equal(t, 1, strings.Count(r.log.String(), "address locked out"))
 }
 
 func TestRoomIsBounded(t *testing.T) {

@@ -205,7 +205,7 @@ func (p *Pipeline) readDocument(_ context.Context, x *exchange) (err error) {
 		return nil
 	}
 	if (s.stream.Length < 0 || s.stream.Length > smallBody) && !x.enter(p.bodies) {
-		return aws.Unavailable("The gateway has too many large requests under way; try again.")
+		return aws.Unavailable("The gateway has too many large requests in progress; try again.")
 	}
 	limit := p.opts.BodyLimit
 	if x.call.Principal != aws.Anonymous {

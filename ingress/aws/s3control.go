@@ -25,7 +25,7 @@ func (p *Pipeline) findControl(_ context.Context, x *exchange) error {
 	op, ok := p.opts.S3.Control[x.r.Method]
 	if !ok || !strings.HasPrefix(x.r.URL.Path, controlTags) {
 		return &aws.Error{Code: "NotImplemented", Status: http.StatusNotImplemented,
-			Message: "Of S3 Control, this cloud serves only the tags of buckets."}
+			Message: "This cloud supports only the bucket tag operations of S3 Control."}
 	}
 	x.op, x.s3.plain, x.matched = &op, x.r, &wire.Request{Operation: &models.Operation{Name: op.Name}}
 	return nil

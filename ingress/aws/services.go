@@ -58,7 +58,7 @@ func loadServices(table []aws.Operation) (*services, error) {
 // serve adds an operation to the services that sign with its name. Requests match it only in the model that has it.
 func (all *services) serve(op aws.Operation) (err error) {
 	if len(all.bySigning[op.Service]) == 0 {
-		return fmt.Errorf("ingress: no API model signs as %q", op.Service)
+		return fmt.Errorf("ingress: no API model has the signing name %q", op.Service)
 	}
 	if op.NewInput == nil || op.NewOutput == nil {
 		return fmt.Errorf("ingress: operation %s of %s has no types", op.Name, op.Service)

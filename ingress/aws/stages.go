@@ -75,13 +75,13 @@ func (p *Pipeline) readBody(_ context.Context, x *exchange) error {
 		limit, room = raised, p.oversized
 	}
 	if (x.r.ContentLength < 0 || x.r.ContentLength > smallBody) && !x.enter(room) {
-		return aws.Unavailable("The gateway has too many large requests under way; try again.")
+		return aws.Unavailable("The gateway has too many large requests in progress; try again.")
 	}
 	if expectsContinue(x.r) && x.r.ContentLength > limit {
 		// The client has not sent it yet, and need not.
 		return &aws.Error{
 			Code: "RequestEntityTooLarge", Status: http.StatusRequestEntityTooLarge,
-			Message: fmt.Sprintf("The request body is larger than %d bytes, the most that is accepted.", limit),
+			Message: fmt.Sprintf("The request body is larger than the maximum of %d bytes.", limit),
 		}
 	}
 	body, err := wire.ReadBody(x.r.Body, limit)
@@ -98,7 +98,7 @@ func (p *Pipeline) readBody(_ context.Context, x *exchange) error {
 // admit takes room for a request. Its body has arrived: what a slow client still sends holds up nobody.
 func (p *Pipeline) admit(_ context.Context, x *exchange) error {
 	if !x.enter(p.room) {
-		return aws.Unavailable("The gateway has too many requests under way; try again.")
+		return aws.Unavailable("The gateway has too many requests in progress; try again.")
 	}
 	return nil
 }
@@ -144,11 +144,12 @@ func (p *Pipeline) noteFailure(ctx context.Context, x *exchange, err error) {
 	}
 	if mismatch, ok := errors.AsType[*sigv4.Mismatch](err); ok && p.opts.Log.Enabled(ctx, slog.LevelDebug) {
 		first := mismatch.Difference()
-		p.opts.Log.Debug("a signature does not match", "request_id", x.id, "first_difference", first.Part, "here", bounded(first.Here), "signed", bounded(first.Signed))
+		p.opts.Log.Debug("signature mismatch", "request_id", x.id, "first_difference", first.Part, "here",
+			bounded(first.Here), "signed", bounded(first.Signed))
 	}
 	if lasts := p.lockout.failed(x.client(), x.scope.AccessKeyID, failed.Code, x.received); lasts > 0 {
 		p.metrics.lockedOut(ctx)
-		p.opts.Log.Warn("an address is locked out because too many requests failed to authenticate",
+		p.opts.Log.Warn("address locked out after too many authentication failures",
 			"source_ip", x.source.String(), "duration", lasts)
 	}
 }

@@ -32,7 +32,7 @@ func (p *Pipeline) tagsOf(call *aws.Call) func(context.Context, []string) (map[s
 			}
 			out, ok := answer.(*api.GetResourcesOutput)
 			if !ok {
-				return nil, errors.New("ingress: GetResources has answered something else")
+				return nil, errors.New("ingress: GetResources returned an unexpected type")
 			}
 			for _, r := range out.ResourceTagMappingList {
 				one := map[string]string{}

@@ -103,7 +103,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, gate hosted.Gate)
 		told, ok := errors.AsType[*aws.Error](err)
 		if !ok {
 			s.opts.Log.Warn("console request failed", "action", action, "error", err)
-			told = aws.Unavailable("The cloud does not answer at present; try again.")
+			told = aws.Unavailable("The cloud is not responding; try again.")
 		}
 		w.WriteHeader(cmp.Or(told.Status, http.StatusBadRequest))
 		out = map[string]string{"code": told.Code, "message": told.Message}

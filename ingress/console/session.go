@@ -85,7 +85,7 @@ func (s *Server) cookieSession(r request) (session stsapi.Session, _ error) {
 	}
 	text, err := s.opts.Sealer.Open(cookie.Value, r.sealContext())
 	if err != nil || json.Unmarshal(text, &session) != nil || !time.Now().Before(session.Expires) {
-		return session, unauthorized("Your session has ended.")
+		return session, unauthorized("Your session has expired.")
 	}
 	return session, nil
 }

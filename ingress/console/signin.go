@@ -115,7 +115,7 @@ func (s *Server) auditFailure(r request, of stsapi.Session, from netip.Addr) {
 		Service: serviceName, Action: signInEvent, Region: s.opts.Region, SourceIP: from.String(), Code: "FailedAuthentication",
 	})
 	if err != nil {
-		s.opts.Log.Warn("failed sign-in is not in the audit log", "principal", of.Principal, "error", err)
+		s.opts.Log.Warn("cannot write a failed sign-in to the audit log", "principal", of.Principal, "error", err)
 	}
 }
 

@@ -16,7 +16,7 @@ var (
 	// ErrNotFound is a container or image that is not here.
 	ErrNotFound = errors.New("not found")
 	// ErrExists is a container whose id is taken.
-	ErrExists = errors.New("exists already")
+	ErrExists = errors.New("already exists")
 	// ErrRunning is a container that runs and must not.
 	ErrRunning = errors.New("is running")
 	// ErrNotRunning is a container that does not run and must.
@@ -99,7 +99,9 @@ const idCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ012345
 // CheckID says what is wrong with an id.
 func CheckID(id string) error {
 	if id == "" || len(id) > 63 || id[0] == '.' || id[0] == '-' || strings.Trim(id, idCharacters) != "" {
-		return fmt.Errorf("container id %.80q: want 1 to 63 letters, digits, dots and hyphens, the first a letter or digit", id)
+		return fmt.Errorf(
+			"container id %.80q: expected 1 to 63 letters, digits, dots and hyphens, starting with a letter or digit",
+			id)
 	}
 	return nil
 }
@@ -111,24 +113,25 @@ func (s Spec) Check() error {
 	}
 	for _, text := range append(append([]string{s.Dir, s.User, s.Hostname, s.Network}, s.Command...), s.Env...) {
 		if strings.ContainsRune(text, 0) {
-			return fmt.Errorf("container %s: a command, variable or path has a zero byte", s.ID)
+			return fmt.Errorf("container %s: a command, variable or path has a NUL byte", s.ID)
 		}
 	}
 	for _, v := range s.Env {
 		if name, _, ok := strings.Cut(v, "="); !ok || name == "" {
-			return fmt.Errorf("container %s: variable %.80q: want NAME=value", s.ID, v)
+			return fmt.Errorf("container %s: variable %.80q: expected NAME=value", s.ID, v)
 		}
 	}
 	for _, m := range s.Mounts {
 		if !filepath.IsAbs(m.Source) || !filepath.IsAbs(m.Target) || filepath.Clean(m.Target) == "/" {
-			return fmt.Errorf("container %s: mount of %q on %q: want absolute paths, and not the root", s.ID, m.Source, m.Target)
+			return fmt.Errorf("container %s: mount of %q on %q: expected absolute paths other than /", s.ID, m.Source,
+				m.Target)
 		}
 	}
 	switch l := s.Limits; {
 	case l.Memory < 0 || l.CPU < 0 || l.PIDs < 0:
 		return fmt.Errorf("container %s: a limit is negative", s.ID)
 	case l.Memory > 0 && l.Memory < MinMemory:
-		return fmt.Errorf("container %s: a limit of %d bytes of memory: want %d at least", s.ID, l.Memory, MinMemory)
+		return fmt.Errorf("container %s: memory limit of %d bytes: must be at least %d", s.ID, l.Memory, MinMemory)
 	}
 	return nil
 }

@@ -126,11 +126,11 @@ func (r *logReader) lines() bool {
 func parseLine(text string) (Line, error) {
 	parts := strings.SplitN(text, " ", 4)
 	if len(parts) != 4 {
-		return Line{}, fmt.Errorf("a line of a container's log cannot be read: %.80q", text)
+		return Line{}, fmt.Errorf("cannot parse a container log line: %.80q", text)
 	}
 	at, err := time.Parse(time.RFC3339Nano, parts[0])
 	if err != nil {
-		return Line{}, fmt.Errorf("a line of a container's log cannot be read: %w", err)
+		return Line{}, fmt.Errorf("cannot parse a container log line: %w", err)
 	}
 	return Line{Time: at, Stderr: parts[1] == "stderr", Partial: parts[2] == "P", Text: parts[3]}, nil
 }

@@ -31,10 +31,10 @@ func (s Spec) Check() error {
 		return err
 	}
 	if (s.Image.Root == "") == (s.Image.Disk == "") || !path.IsAbs(s.Image.Root+s.Image.Disk) {
-		return fmt.Errorf("machine %s: want the absolute path of either a root file system or a disk image", s.ID)
+		return fmt.Errorf("machine %s: expected the absolute path of either a root file system or a disk image", s.ID)
 	}
 	if s.RootSize != 0 && s.RootSize < MinRootSize {
-		return fmt.Errorf("machine %s: root disk of %d bytes: want at least %d", s.ID, s.RootSize, MinRootSize)
+		return fmt.Errorf("machine %s: root disk of %d bytes: expected at least %d", s.ID, s.RootSize, MinRootSize)
 	}
 	return nil
 }
@@ -43,19 +43,19 @@ func (s Spec) Check() error {
 func (b Boot) Check() error {
 	switch {
 	case !(b.CPU > 0):
-		return fmt.Errorf("%v processors: want more than 0", b.CPU)
+		return fmt.Errorf("%v processors: expected more than 0", b.CPU)
 	case b.Memory < MinMemory:
-		return fmt.Errorf("%d bytes of memory: want at least %d", b.Memory, MinMemory)
+		return fmt.Errorf("%d bytes of memory: expected at least %d", b.Memory, MinMemory)
 	case len(b.Hostname) > 64:
-		return fmt.Errorf("host name %.80q: want at most 64 characters", b.Hostname)
+		return fmt.Errorf("host name %.80q: expected at most 64 characters", b.Hostname)
 	case len(b.Interfaces) > 0 && b.Plug == nil:
 		return errors.New("interfaces need a Plug function")
 	case strings.ContainsRune(b.Hostname+strings.Join(slices.Concat(b.Command, b.Env), ""), 0):
-		return errors.New("the host name, the command or a variable has a zero byte")
+		return errors.New("the host name, the command or a variable has a NUL byte")
 	}
 	for i, v := range b.Env {
 		if name, _, ok := strings.Cut(v, "="); !ok || name == "" {
-			return fmt.Errorf("variable number %d: want NAME=value", i+1)
+			return fmt.Errorf("variable number %d: expected NAME=value", i+1)
 		}
 	}
 	for i, nic := range b.Interfaces {
@@ -75,15 +75,15 @@ func checkFiles(files []File) error {
 	size := 0
 	for _, f := range files {
 		if !guestPath(f.Path) {
-			return fmt.Errorf("file %.80q: want a clean absolute path", f.Path)
+			return fmt.Errorf("file %.80q: expected a clean absolute path", f.Path)
 		}
 		if min(f.UID, f.GID) < 0 || max(f.UID, f.GID) >= IDs {
-			return fmt.Errorf("file %s: want an owner and a group from 0 to %d", f.Path, IDs-1)
+			return fmt.Errorf("file %s: expected an owner and a group from 0 to %d", f.Path, IDs-1)
 		}
 		size += len(f.Content)
 	}
 	if size > MaxFileBytes {
-		return fmt.Errorf("%d bytes of files: want at most %d", size, MaxFileBytes)
+		return fmt.Errorf("%d bytes of files: expected at most %d", size, MaxFileBytes)
 	}
 	return nil
 }
@@ -91,11 +91,11 @@ func checkFiles(files []File) error {
 // Check validates an Interface that is added to others.
 func (n Interface) Check(others []Interface) error {
 	if n.ID == "" || n.Name == "lo" || !deviceName.MatchString(n.Name) {
-		return fmt.Errorf("interface %.80q named %.80q: want an id, and a name such as eth0", n.ID, n.Name)
+		return fmt.Errorf("interface %.80q named %.80q: expected an id, and a name such as eth0", n.ID, n.Name)
 	}
 	for _, o := range others {
 		if o.ID == n.ID || o.Name == n.Name {
-			return fmt.Errorf("interface %s as %s: the machine has %s as %s", n.ID, n.Name, o.ID, o.Name)
+			return fmt.Errorf("interface %s as %s: the machine already has %s as %s", n.ID, n.Name, o.ID, o.Name)
 		}
 	}
 	return nil
@@ -104,14 +104,14 @@ func (n Interface) Check(others []Interface) error {
 // Check validates a Volume that is added to others.
 func (v Volume) Check(others []Volume) error {
 	if container.CheckID(v.ID) != nil {
-		return fmt.Errorf("volume id %.80q: want 1 to 63 letters, digits, dots and hyphens", v.ID)
+		return fmt.Errorf("volume id %.80q: expected 1 to 63 letters, digits, dots and hyphens", v.ID)
 	}
 	if !path.IsAbs(v.Path) || !guestPath(v.Target()) {
-		return fmt.Errorf("volume %s: %.80q on %.80q: want clean absolute paths", v.ID, v.Path, v.Target())
+		return fmt.Errorf("volume %s: %.80q on %.80q: expected clean absolute paths", v.ID, v.Path, v.Target())
 	}
 	for _, o := range others {
 		if o.ID == v.ID || o.Path == v.Path || o.Target() == v.Target() {
-			return fmt.Errorf("volume %s on %s: the machine has %s on %s", v.ID, v.Target(), o.ID, o.Target())
+			return fmt.Errorf("volume %s on %s: the machine already has %s on %s", v.ID, v.Target(), o.ID, o.Target())
 		}
 	}
 	return nil

@@ -210,7 +210,7 @@ func (c *Checker) aclAllows(s *Subnet, out bool, p Packet) (why string, ok bool)
 			return fmt.Sprintf("%s: %s rule %d", s.ACL, way, r.Number), r.Allow
 		}
 	}
-	return fmt.Sprintf("%s: no %s rule fits", s.ACL, way), false
+	return fmt.Sprintf("%s: no %s rule matches", s.ACL, way), false
 }
 
 // Subnet returns the subnet with an id, nil when there is none.

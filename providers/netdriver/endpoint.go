@@ -50,7 +50,7 @@ func (v *VPC) servicePort(id string, addr netip.Addr) (*VPC, *Port) {
 
 func (t *tracer) toEndpoint(r Route, p Packet, back func(Packet) bool) bool {
 	if p.Protocol != ProtocolTCP || !slices.Contains(EndpointPorts(), p.Port) {
-		return t.stop(r.Target, "a gateway endpoint takes only the TCP ports %v", EndpointPorts())
+		return t.stop(r.Target, "a gateway endpoint accepts only TCP ports %v", EndpointPorts())
 	}
 	return back(p.answer())
 }

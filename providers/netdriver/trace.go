@@ -84,7 +84,7 @@ func TraceFrom(vpcs []*VPC, port string, p Packet) Trace {
 			}
 		}
 	}
-	t.stop(port, "the interface is on no host")
+	t.stop(port, "the interface is not on any host")
 	return Trace{Hops: t.hops}
 }
 
@@ -99,13 +99,13 @@ func TraceInto(vpcs []*VPC, p Packet) Trace {
 func (t *tracer) leave(v *VPC, from *Port, p Packet, back func(Packet) bool) bool {
 	c, s := t.in(v), v.Subnet(from.Subnet)
 	if s == nil {
-		return t.stop(from.ID, "the subnet %s is not there", from.Subnet)
+		return t.stop(from.ID, "the subnet %s does not exist", from.Subnet)
 	}
 	if back == nil {
 		back = func(answer Packet) bool { return t.home(v, s, answer) }
 	}
 	if !from.Forwards && !from.Has(p.From) {
-		return t.stop(from.ID, "%s is not an address of the interface, and its source is checked", p.From)
+		return t.stop(from.ID, "%s is not an address of the interface, and the source check is on", p.From)
 	}
 	why, ok := c.groupsAllow(from, true, p)
 	if !t.hop(from.ID, ok, why) {
@@ -133,7 +133,7 @@ func (t *tracer) onward(v *VPC, s *Subnet, from *Port, p Packet, back func(Packe
 		return t.throughGateway(v, r, from, p, back)
 	case TargetEgressOnly:
 		if r.Target != v.EgressOnlyGateway {
-			return t.stop(r.Target, "the egress-only internet gateway is not there")
+			return t.stop(r.Target, "the egress-only internet gateway does not exist")
 		}
 		return t.withoutNAT(r, from, p, back)
 	case TargetNAT:
@@ -145,7 +145,7 @@ func (t *tracer) onward(v *VPC, s *Subnet, from *Port, p Packet, back func(Packe
 	case TargetEndpoint:
 		return t.toEndpoint(r, p, back)
 	}
-	return t.stop(s.RouteTable, "%s leads to a black hole", r.To)
+	return t.stop(s.RouteTable, "%s is a blackhole route", r.To)
 }
 
 func cmpOr(a, b string) string {
@@ -172,7 +172,7 @@ func (t *tracer) enter(v *VPC, p Packet, back func(Packet) bool, route func(*Sub
 	}
 	s := v.Subnet(to.Subnet)
 	if s == nil {
-		return t.stop(to.ID, "the subnet %s is not there", to.Subnet)
+		return t.stop(to.ID, "the subnet %s does not exist", to.Subnet)
 	}
 	why, ok := c.aclAllows(s, false, p)
 	if !t.hop(s.ID, ok, why) {
@@ -203,12 +203,12 @@ func (t *tracer) returns(v *VPC, s *Subnet, answer Packet) bool {
 			return false
 		}
 		if passed[port.ID] {
-			return t.stop(port.ID, "the answer comes here again")
+			return t.stop(port.ID, "the reply is in a routing loop")
 		}
 		passed[port.ID] = true
 		c := t.in(v)
 		if s = v.Subnet(port.Subnet); s == nil {
-			return t.stop(port.ID, "the subnet %s is not there", port.Subnet)
+			return t.stop(port.ID, "the subnet %s does not exist", port.Subnet)
 		}
 		for _, out := range []bool{false, true} {
 			if why, ok := c.aclAllows(s, out, answer); !t.hop(s.ID, ok, why) {
@@ -250,7 +250,7 @@ func (t *tracer) withoutNAT(r Route, from *Port, p Packet, back func(Packet) boo
 func (t *tracer) throughNAT(v *VPC, r Route, p Packet, back func(Packet) bool) bool {
 	i := slices.IndexFunc(v.NATGateways, func(n *NATGateway) bool { return n.ID == r.Target })
 	if i < 0 || !v.NATGateways[i].Placed() || v.Subnet(v.NATGateways[i].Subnet) == nil {
-		return t.stop(r.Target, "the NAT gateway is on no host")
+		return t.stop(r.Target, "the NAT gateway is not on any host")
 	}
 	n := v.NATGateways[i]
 	if t.passed[n.ID] {
@@ -270,7 +270,7 @@ func (t *tracer) throughNAT(v *VPC, r Route, p Packet, back func(Packet) bool) b
 	}
 	sent, ok := p.asIPv4()
 	if !ok {
-		return t.stop(n.ID, "the NAT gateway leads IPv6 to %s alone", NAT64())
+		return t.stop(n.ID, "the NAT gateway forwards IPv6 only to %s", NAT64())
 	}
 	gateway := &Port{ID: n.ID, Subnet: n.Subnet, Addrs: []netip.Addr{n.Private}, Public: map[netip.Addr]netip.Addr{}}
 	sent.From = n.Private
@@ -330,7 +330,7 @@ func (t *tracer) arrive(p Packet) bool {
 	return t.enter(v, p, func(Packet) bool { return true }, func(s *Subnet) bool {
 		r, ok := v.route(s, p.From)
 		if !ok || r.Kind != TargetInternet || r.Target != v.InternetGateway {
-			return t.stop(s.RouteTable, "no route leads back to %s through %s", p.From, v.InternetGateway)
+			return t.stop(s.RouteTable, "no return route to %s through %s", p.From, v.InternetGateway)
 		}
 		return true
 	})
@@ -343,19 +343,19 @@ func (t *tracer) throughPeering(v *VPC, r Route, p Packet, back func(Packet) boo
 	}
 	other := t.vpcs[v.Peerings[i].VPC]
 	if !other.contains(p.To) {
-		return t.stop(r.Target, "%s is not in %s, and a peering leads no further", p.To, other.ID)
+		return t.stop(r.Target, "%s is not in %s, and peering is not transitive", p.To, other.ID)
 	}
 	return t.enter(other, p, back, func(s *Subnet) bool {
 		if home, ok := other.route(s, p.From); !ok || home.Kind != TargetPeering || home.Target != r.Target {
-			return t.stop(s.RouteTable, "no route leads back to %s through %s", p.From, r.Target)
+			return t.stop(s.RouteTable, "no return route to %s through %s", p.From, r.Target)
 		}
 		return true
 	})
 }
 
 const (
-	forwards = "handed to the guest, which forwards it or not"
-	again    = "the packet comes here again: the subnet of this needs another route table"
+	forwards = "delivered to the guest, which may forward it"
+	again    = "routing loop: this hop's subnet needs a different route table"
 )
 
 // throughPort leads to a guest that forwards. What it does with the packet is its own affair; within the VPC the trace goes on as if
@@ -384,13 +384,13 @@ func (t *tracer) forwarder(v *VPC, r Route) *Port {
 	i := slices.IndexFunc(v.Ports, func(x *Port) bool { return x.ID == r.Target })
 	switch {
 	case r.Kind == TargetNAT:
-		t.stop(r.Target, "the NAT gateway passes on no answers to what it has not sent")
+		t.stop(r.Target, "the NAT gateway drops replies to packets that it did not send")
 	case r.Kind != TargetPort:
-		t.stop(cmpOr(r.Target, string(r.Kind)), "%s leads to a black hole", r.To)
+		t.stop(cmpOr(r.Target, string(r.Kind)), "%s is a blackhole route", r.To)
 	case i < 0 || !v.Ports[i].Host.IsValid():
-		t.stop(r.Target, "the interface is on no host")
+		t.stop(r.Target, "the interface is not on any host")
 	case !v.Ports[i].Forwards:
-		t.stop(r.Target, "the interface takes only packets for its own addresses: its source/destination check is on")
+		t.stop(r.Target, "the interface accepts only packets for its own addresses: its source/destination check is on")
 	default:
 		return v.Ports[i]
 	}

@@ -47,7 +47,7 @@ func CopyVerified(ctx context.Context, to, from Store, key string, size int64) e
 	case same:
 		return nil
 	case existed:
-		return fmt.Errorf("both engines have %s, with different bytes: delete the damaged one", key)
+		return fmt.Errorf("both engines have %s, with different content: delete the damaged one", key)
 	}
 	return errors.Join(fmt.Errorf("the copy of %s differs from the original", key), to.Delete(ctx, key))
 }

@@ -56,7 +56,7 @@ func Missing(ctx context.Context, store Lister, owner Owner, visit func(Referenc
 		if err == nil || IsLoss(err) {
 			return nil
 		}
-		return fmt.Errorf("read the records that name %s blobs: %w", owner.Prefix, err)
+		return fmt.Errorf("read the records that reference %s blobs: %w", owner.Prefix, err)
 	}
 	if err := list(); err != nil {
 		return err

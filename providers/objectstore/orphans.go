@@ -18,7 +18,7 @@ func Orphans(ctx context.Context, store Store, owner Owner, before time.Time, li
 	}
 	named := KeySet{}
 	if err := owner.Named(ctx, func(key string) { named.Add(key) }); err != nil {
-		return nil, fmt.Errorf("read the records that name %s blobs: %w", owner.Prefix, err)
+		return nil, fmt.Errorf("read the records that reference %s blobs: %w", owner.Prefix, err)
 	}
 	orphans := map[string]Info{}
 	err := store.List(ctx, owner.Prefix, func(info Info) error {
@@ -32,7 +32,7 @@ func Orphans(ctx context.Context, store Store, owner Owner, before time.Time, li
 	}
 	// One scan can miss a blob that passes from one record to another, as the parts of an upload do when it completes.
 	if err := owner.Named(ctx, func(key string) { delete(orphans, key) }); err != nil {
-		return nil, fmt.Errorf("read the records that name %s blobs again: %w", owner.Prefix, err)
+		return nil, fmt.Errorf("reread the records that reference %s blobs: %w", owner.Prefix, err)
 	}
 	return slices.Collect(maps.Values(orphans)), nil
 }

@@ -98,7 +98,7 @@ func CheckKey(key string) error {
 		ok = ok && segment != "" && segment[0] != '.' && !strings.ContainsFunc(segment, notInKey)
 	}
 	if !ok {
-		return fmt.Errorf("%w %.250q: want OWNER/NAME, at most %d letters, digits and -_./", ErrKey, key, maxKey)
+		return fmt.Errorf("%w %.250q: expected OWNER/NAME, at most %d letters, digits and -_./", ErrKey, key, maxKey)
 	}
 	return nil
 }

@@ -101,7 +101,7 @@ type Draft struct {
 // Create begins a file of size bytes, all zeros.
 func (s *Store) Create(name string, size int64) (*Draft, error) {
 	if s.Path(name) == "" {
-		return nil, fmt.Errorf("invalid volume name %.200q: want letters, digits and ._-", name)
+		return nil, fmt.Errorf("invalid volume name %.200q: expected letters, digits and ._-", name)
 	}
 	if err := os.MkdirAll(s.dir, 0o700); err != nil {
 		return nil, err

@@ -21,13 +21,13 @@ import (
 const recordVersion = 1
 
 // ErrNameTaken is a node that wants the name of another machine.
-var ErrNameTaken = errors.New("the node name is taken by another machine")
+var ErrNameTaken = errors.New("the node name is in use by another machine")
 
 // errOtherName is a machine that is in the cluster already under another name.
-var errOtherName = errors.New("this machine is in the cluster already as")
+var errOtherName = errors.New("this machine is already in the cluster as")
 
 // errAddressTaken is a machine that gives another one's address as its own: that one would be asked in its place.
-var errAddressTaken = errors.New("the address is that of the node")
+var errAddressTaken = errors.New("the address is in use by node")
 
 // Book are the records of a cluster.
 type Book struct {
@@ -157,13 +157,17 @@ func (b *Book) place(ctx context.Context, m Member, t *tokenRecord) (old *Member
 	for _, have := range members {
 		switch {
 		case have.NodeID == m.NodeID && have.Name != m.Name:
-			return nil, fmt.Errorf("%w %s: take that one out with spinifex cluster leave %s, or give a copy of its disk a data directory of its own", errOtherName, have.Name, have.Name)
+			return nil,
+				fmt.Errorf("%w %s: remove that node with spinifex cluster leave %s, or give a copy of its disk its "+
+					"own data directory", errOtherName, have.Name, have.Name)
 		case have.Name == m.Name && have.NodeID != m.NodeID && t.Replaces != m.Name:
 			return nil, nameTaken(have)
 		case have.Name == m.Name && have.NodeID != m.NodeID:
 			old = &have
 		case have.Name != m.Name && have.meets(m):
-			return nil, fmt.Errorf("%w %s: join again with --advertise and this machine's own address, or take that one out with spinifex cluster leave %s if it is gone", errAddressTaken, have.Name, have.Name)
+			return nil,
+				fmt.Errorf("%w %s: join again with --advertise and this machine's own address, or remove that node "+
+					"with spinifex cluster leave %s if it is gone", errAddressTaken, have.Name, have.Name)
 		}
 	}
 	if err == nil && old == nil {
@@ -173,7 +177,9 @@ func (b *Book) place(ctx context.Context, m Member, t *tokenRecord) (old *Member
 }
 
 func nameTaken(by Member) error {
-	return fmt.Errorf("%w: %s is the node with id %s; for a machine that takes its place spinifex cluster token --replace %s makes a token", ErrNameTaken, by.Name, by.NodeID, by.Name)
+	return fmt.Errorf(
+		"%w: %s is the node with id %s; to replace it, create a token with spinifex cluster token --replace %s",
+		ErrNameTaken, by.Name, by.NodeID, by.Name)
 }
 
 // admit writes a node's record and names its server. A record that is there must be the same machine's.
@@ -245,7 +251,7 @@ func (b *Book) Forget(ctx context.Context, node string) error {
 		return private.wrapped.Delete(ctx, secretsKey(node))
 	})
 	if err != nil {
-		return fmt.Errorf("cluster: forget the secrets of %s: %w", node, err)
+		return fmt.Errorf("cluster: delete the secrets of %s: %w", node, err)
 	}
 	if err := nodes.Delete(ctx, memberKey(node)); err != nil {
 		return fmt.Errorf("cluster: forget %s: %w", node, err)
@@ -324,7 +330,8 @@ func (s *State) renewAlone(dataDir string, now time.Time) error {
 	}
 	wrapped, err := privatefile.Read(wrappedPath(dataDir))
 	if err != nil {
-		return fmt.Errorf("cluster: renew the certificate, which ends %s: %w", id.Expires().Format(time.DateOnly), err)
+		return fmt.Errorf("cluster: renew the certificate, which expires %s: %w", id.Expires().Format(time.DateOnly),
+			err)
 	}
 	mine, err := unwrap(dataDir, s.Node, wrapped)
 	if err != nil {
@@ -337,7 +344,7 @@ func (s *State) renewAlone(dataDir string, now time.Time) error {
 func (s *State) renew(id *pki.Identity, mine *secrets, now time.Time) error {
 	me, ok := s.Member(s.Node)
 	if !ok {
-		return errors.New("cluster: the node does not know its own address any more")
+		return errors.New("cluster: the node no longer knows its own address")
 	}
 	ca, err := pki.ParseCA(mine.CA, mine.CAKey)
 	if err != nil {
@@ -517,7 +524,7 @@ func (b *Book) Token(ctx context.Context, dataDir string, life time.Duration, re
 		return "", err
 	}
 	if state == nil {
-		return "", errors.New("cluster: this node is in no cluster: see spinifex cluster init")
+		return "", errors.New("cluster: this node is not in a cluster: see spinifex cluster init")
 	}
 	mine, err := b.secrets(ctx, dataDir, state.Node)
 	if err != nil {

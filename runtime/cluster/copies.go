@@ -23,12 +23,12 @@ func (s *Server) serveCopy(w http.ResponseWriter, r *http.Request) {
 	state, _ := s.now()
 	peer, ok := pki.Peer(r.TLS)
 	if _, member := state.Member(peer.Node); !ok || peer.Use != pki.UseNode || !member {
-		answer(w, http.StatusForbidden, &refusal{Message: "want the certificate of a node of this cluster"})
+		answer(w, http.StatusForbidden, &refusal{Message: "expected the certificate of a node of this cluster"})
 		return
 	}
 	var req copyRequest
 	if err := json.NewDecoder(r.Body).Decode(&req); err != nil {
-		answer(w, http.StatusBadRequest, &refusal{Message: "want the name of a stream as JSON"})
+		answer(w, http.StatusBadRequest, &refusal{Message: "expected a stream name as JSON"})
 		return
 	}
 	found, err := s.hooks.Inspect(r.Context(), req.Stream)

@@ -47,7 +47,7 @@ func CheckName(ctx context.Context, nodes *kvstore.Bucket, node, id string) (min
 	case errors.Is(err, kvstore.ErrNotFound):
 		return checkHost(ctx, nodes, node, id)
 	case err != nil:
-		return false, fmt.Errorf("cluster: whose name %s is: %w", node, err)
+		return false, fmt.Errorf("cluster: look up the owner of name %s: %w", node, err)
 	case m.NodeID != id:
 		return false, nameTaken(*m)
 	}
@@ -61,10 +61,12 @@ func checkHost(ctx context.Context, nodes *kvstore.Bucket, node, id string) (min
 	case errors.Is(err, kvstore.ErrNotFound):
 		return false, nil
 	case err != nil:
-		return false, fmt.Errorf("cluster: whose name %s is: %w", node, err)
+		return false, fmt.Errorf("cluster: look up the owner of name %s: %w", node, err)
 	case h.NodeID != id:
-		return false, fmt.Errorf("%w: %s is the node with id %s; give this machine another node.name, or, when that one is gone for good, free its name with spinifex node forget %s",
-			ErrNameTaken, node, h.NodeID, node)
+		return false,
+			fmt.Errorf("%w: %s is the node with id %s; give this machine another node.name, or, if that node is "+
+				"permanently gone, free its name with spinifex node forget %s",
+				ErrNameTaken, node, h.NodeID, node)
 	}
 	return true, nil
 }
@@ -81,7 +83,8 @@ func TakeName(ctx context.Context, nodes *kvstore.Bucket, node, id string) error
 func FreeName(ctx context.Context, nodes *kvstore.Bucket, node string) error {
 	if _, err := nodes.Get(ctx, memberKey(node)); !errors.Is(err, kvstore.ErrNotFound) {
 		if err == nil {
-			err = fmt.Errorf("%s is a node of the cluster: spinifex cluster token --replace %s lets a machine take its place", node, node)
+			err = fmt.Errorf("%s is a cluster member: to replace it, use spinifex cluster token --replace %s", node,
+				node)
 		}
 		return err
 	}

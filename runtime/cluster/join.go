@@ -66,7 +66,7 @@ func Join(ctx context.Context, addr, text string, opts NodeOptions, admitted fun
 		return nil, err
 	}
 	if err := privatefile.Write(wrappedPath(opts.DataDir), answer.Secrets); err != nil {
-		return nil, fmt.Errorf("cluster: keep the secrets: %w", err)
+		return nil, fmt.Errorf("cluster: save the secrets: %w", err)
 	}
 	state := &answer.Cluster
 	state.Node, state.Stage, state.First, state.Via = opts.Name, Joined, false, addr
@@ -79,13 +79,14 @@ func keepSealingKey(path string, key []byte) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		if err := privatefile.Write(path, key); err != nil {
-			return fmt.Errorf("cluster: keep the sealing key: %w", err)
+			return fmt.Errorf("cluster: save the sealing key: %w", err)
 		}
 		return nil
 	case err != nil:
 		return fmt.Errorf("cluster: the sealing key: %w", err)
 	case !bytes.Equal(have, key):
-		return fmt.Errorf("cluster: %s holds the sealing key of another cloud: move it away if nothing needs it, then join again", path)
+		return fmt.Errorf("cluster: %s contains the sealing key of another cloud: move it elsewhere if it is "+
+			"unused, then join again", path)
 	}
 	return nil
 }
@@ -152,7 +153,7 @@ func AwaitForming(ctx context.Context, dataDir string, state *State, log *slog.L
 			case err == nil && answer.Recorded && !answer.has(me): // one that has not read the records may not have heard of this node
 				return nil, ErrLeft
 			}
-			say := fmt.Sprintf("%d of %d nodes run", answer.Up, answer.Nodes)
+			say := fmt.Sprintf("%d of %d nodes running", answer.Up, answer.Nodes)
 			if err != nil {
 				say = err.Error()
 			}

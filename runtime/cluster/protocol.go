@@ -107,7 +107,7 @@ func call(ctx context.Context, addr string, settings *tls.Config, path string, r
 		return fmt.Errorf("%s: %w", addr, r)
 	}
 	if err := json.Unmarshal(text, answer); err != nil {
-		return fmt.Errorf("%s: the answer is unreadable: %w", addr, err)
+		return fmt.Errorf("%s: cannot decode the response: %w", addr, err)
 	}
 	return nil
 }

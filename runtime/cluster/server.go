@@ -141,7 +141,7 @@ func (s *Server) now() (*State, *Book) {
 func (s *Server) serveJoin(w http.ResponseWriter, r *http.Request) {
 	var req joinRequest
 	if err := json.NewDecoder(r.Body).Decode(&req); err != nil {
-		answer(w, http.StatusBadRequest, &refusal{Message: "want a join request as JSON"})
+		answer(w, http.StatusBadRequest, &refusal{Message: "expected a join request as JSON"})
 		return
 	}
 	who := req.Member
@@ -161,7 +161,7 @@ func (s *Server) serveJoin(w http.ResponseWriter, r *http.Request) {
 			status = r.status
 		}
 	}
-	s.log.Warn("node refused", "node", who.Name, "node_id", who.NodeID, "from", r.RemoteAddr, "error", err)
+	s.log.Warn("node rejected", "node", who.Name, "node_id", who.NodeID, "from", r.RemoteAddr, "error", err)
 	answer(w, status, &refusal{Message: err.Error()})
 }
 
@@ -198,7 +198,7 @@ func Code(err error) string {
 // CertificateRefused is the code in the audit log for one that showed a certificate which is not good.
 const CertificateRefused = "CertificateRefused"
 
-var errCertificate = errors.New("the certificate is not good")
+var errCertificate = errors.New("the certificate is not valid")
 
 var errNotYet = errors.New("the cluster's state cannot be read yet: try again in a moment")
 
@@ -281,7 +281,7 @@ func (s *Server) join(ctx context.Context, req *joinRequest) (*joinAnswer, error
 func (s *Server) serveForm(w http.ResponseWriter, r *http.Request) {
 	peer, ok := pki.Peer(r.TLS)
 	if !ok || peer.Use != pki.UseNode {
-		answer(w, http.StatusForbidden, &refusal{Message: "want the certificate of a node of this cluster"})
+		answer(w, http.StatusForbidden, &refusal{Message: "expected the certificate of a node of this cluster"})
 		return
 	}
 	out, err := s.formed(r.Context(), peer.Node)
@@ -330,7 +330,7 @@ func (s *Server) formed(ctx context.Context, node string) (*formAnswer, error) {
 	if err := s.remember(next); err != nil {
 		return nil, err
 	}
-	s.log.Info("all declared nodes run, the cluster forms", "nodes", out.Nodes)
+	s.log.Info("all declared nodes are running; forming the cluster", "nodes", out.Nodes)
 	s.hooks.Form()
 	return &formAnswer{Form: true, Nodes: next.Nodes, Up: out.Up, Members: members}, nil
 }
@@ -379,7 +379,7 @@ func (s *Server) Refresh(ctx context.Context) error {
 		if err := book.Check(ctx, s.dataDir, state.Node); errors.Is(err, kvstore.ErrNotFound) || errors.Is(err, pki.ErrNotWrapped) {
 			return ErrLeft
 		}
-		return errors.New("cluster: the node is not among the members, but there are secrets of it")
+		return errors.New("cluster: the node is not a member, but secrets are stored for it")
 	}
 	if was := members[at]; was.Route != me.Route || was.Join != me.Join || was.ServerName() != me.ServerName() {
 		if was.ServerName() != me.ServerName() {
@@ -388,9 +388,9 @@ func (s *Server) Refresh(ctx context.Context) error {
 			}
 		}
 		if err := book.moved(ctx, me); err != nil {
-			return fmt.Errorf("cluster: record the node's new place: %w", err)
+			return fmt.Errorf("cluster: record the node's new address: %w", err)
 		}
-		s.log.Info("the node has moved", "from", was.Route, "to", me.Route, "server", me.ServerName())
+		s.log.Info("node address changed", "from", was.Route, "to", me.Route, "server", me.ServerName())
 		members[at].Route, members[at].Join, members[at].Server = me.Route, me.Join, me.Server
 	}
 	revoked, err := book.revocations(ctx)
@@ -417,7 +417,8 @@ func (s *Server) Refresh(ctx context.Context) error {
 		return nil
 	}
 	if err := s.renew(ctx, book, state); err != nil {
-		return fmt.Errorf("cluster: renew the node's certificate, which ends %s: %w", s.id.Expires().Format(time.RFC3339), err)
+		return fmt.Errorf("cluster: renew the node's certificate, which expires %s: %w",
+			s.id.Expires().Format(time.RFC3339), err)
 	}
 	s.log.Info("certificate renewed", "expires", s.id.Expires())
 	return nil

@@ -35,7 +35,8 @@ const (
 const MinNodes = 3
 
 // ErrLeft is a node that is no member of its cluster any more.
-var ErrLeft = errors.New("this node was taken out of its cluster: spinifex cluster join lets it in again, with a token of spinifex cluster token")
+var ErrLeft = errors.New("this node was removed from its cluster: to rejoin, run spinifex cluster join with a token " +
+	"from spinifex cluster token")
 
 // stateVersion is that of state.json.
 const stateVersion = 1
@@ -87,7 +88,7 @@ func ServerNode(server string) string {
 	return node
 }
 
-var errBadMember = errors.New("the node that wants to join describes itself wrongly")
+var errBadMember = errors.New("the joining node sent an invalid description")
 
 // same reports whether two records are of the same machine.
 func (m Member) same(other Member) bool { return m.Name == other.Name && m.NodeID == other.NodeID }
@@ -99,7 +100,7 @@ func (m Member) meets(other Member) bool { return m.Route == other.Route || m.Jo
 func (m Member) check() error {
 	id, err := hex.DecodeString(m.NodeID)
 	if err != nil || len(id) != 16 {
-		return fmt.Errorf("%w: its id is no 32 hexadecimal digits", errBadMember)
+		return fmt.Errorf("%w: its id is not 32 hexadecimal digits", errBadMember)
 	}
 	if err := config.CheckNodeName(m.Name); err != nil {
 		return fmt.Errorf("%w: its name: %w", errBadMember, err)
@@ -142,7 +143,7 @@ func (s *State) write(dataDir string) error {
 		err = privatefile.Write(statePath(dataDir), append(text, '\n'))
 	}
 	if err != nil {
-		return fmt.Errorf("cluster: remember the state: %w", err)
+		return fmt.Errorf("cluster: save the state: %w", err)
 	}
 	return nil
 }
@@ -171,7 +172,8 @@ func (s *State) Move(dataDir string, hosts map[string]string, now time.Time) err
 	}
 	for i, m := range next.Members {
 		if other := slices.IndexFunc(next.Members[:i], m.meets); other >= 0 {
-			return fmt.Errorf("%w %s: give %s another one, or both in one command", errAddressTaken, next.Members[other].Name, m.Name)
+			return fmt.Errorf("%w %s: give %s another address, or change both in one command", errAddressTaken,
+				next.Members[other].Name, m.Name)
 		}
 	}
 	if hosts[s.Node] != "" { // first, for a command that is run again does it all
@@ -188,7 +190,7 @@ func (s *State) Renamed(dataDir string) (*State, error) {
 	next := s.clone()
 	i := slices.IndexFunc(next.Members, func(m Member) bool { return m.Name == s.Node })
 	if i < 0 {
-		return nil, errors.New("cluster: the node is not among the members that it remembers")
+		return nil, errors.New("cluster: the node is not in its saved member list")
 	}
 	next.Members[i].Server = newServer(s.Node)
 	return next, next.write(dataDir)

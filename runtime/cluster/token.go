@@ -49,7 +49,9 @@ func parseToken(text string) (token, error) {
 			return token{id: parts[1], secret: secret, ca: hex.EncodeToString(ca)}, nil
 		}
 	}
-	return token{}, fmt.Errorf("no join token: want %s and three more parts with dots between them, as spinifex cluster init and spinifex cluster token print it", tokenPrefix)
+	return token{},
+		fmt.Errorf("invalid join token: expected %s and three more dot-separated parts, as printed by spinifex "+
+			"cluster init and spinifex cluster token", tokenPrefix)
 }
 
 // tokenRecord is token.<id> among the private records.
@@ -69,9 +71,9 @@ type tokenRecord struct {
 }
 
 var (
-	errTokenUnknown = errors.New("the join token is not one of this cluster's")
-	errTokenExpired = errors.New("the join token has expired: make another with spinifex cluster token")
-	errTokenUsed    = errors.New("the join token has been used by another node: make another with spinifex cluster token")
+	errTokenUnknown = errors.New("the join token is not for this cluster")
+	errTokenExpired = errors.New("the join token has expired: create another with spinifex cluster token")
+	errTokenUsed    = errors.New("the join token was used by another node: create another with spinifex cluster token")
 )
 
 func (b *Book) newToken(ctx context.Context, s *secrets, life time.Duration, replaces string) (string, error) {
@@ -81,7 +83,7 @@ func (b *Book) newToken(ctx context.Context, s *secrets, life time.Duration, rep
 	}
 	raw := make([]byte, 8+32)
 	if _, err := rand.Read(raw); err != nil {
-		return "", fmt.Errorf("cluster: make a token: %w", err)
+		return "", fmt.Errorf("cluster: create a token: %w", err)
 	}
 	t := token{id: hex.EncodeToString(raw[:8]), secret: raw[8:], ca: ca}
 	sum := sha256.Sum256(t.secret)
@@ -95,7 +97,7 @@ func (b *Book) newToken(ctx context.Context, s *secrets, life time.Duration, rep
 		return err
 	})
 	if err != nil {
-		return "", fmt.Errorf("cluster: make a token: %w", err)
+		return "", fmt.Errorf("cluster: create a token: %w", err)
 	}
 	return t.String(), nil
 }

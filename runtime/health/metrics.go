@@ -13,7 +13,7 @@ func (m *Monitor) Measure(meter metric.Meter) error {
 	problems, err1 := meter.Int64ObservableGauge("spinifex.health.problems",
 		metric.WithDescription("Resources that do not work as requested"))
 	failed, err2 := meter.Int64ObservableGauge("spinifex.health.check_failed",
-		metric.WithDescription("1 while a health check cannot see all of its resources"))
+		metric.WithDescription("1 while a health check cannot inspect all of its resources"))
 	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}

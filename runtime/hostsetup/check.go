@@ -51,7 +51,7 @@ func (c Cloud) lookup(ctx context.Context, resolver *net.Resolver) error {
 // Probe verifies once that the cloud's API name leads to a gateway whose certificate is from a CA (PEM).
 func (c Cloud) Probe(ctx context.Context, ca []byte) error {
 	if err := c.lookup(ctx, net.DefaultResolver); err != nil {
-		return fmt.Errorf("this host does not resolve the cloud's names (%w): the node must run, and the first "+
+		return fmt.Errorf("this host does not resolve the cloud's names (%w): the node must be running, and the first "+
 			"nameserver in /etc/resolv.conf must forward %s to %s", err, c.Domain, c.Server)
 	}
 	roots := x509.NewCertPool()
@@ -64,7 +64,7 @@ func (c Cloud) Probe(ctx context.Context, ca []byte) error {
 		return fmt.Errorf("port 443 of %s is not this cloud's gateway (%w): search the node's log for \"port 443\". "+
 			"If another program has the port, set awsgw.https_address to a free address, such as 127.0.0.2. "+
 			"A node that was upgraded from a release without that setting needs it too. "+
-			"A node that root does not run needs 'sudo sysctl net.ipv4.ip_unprivileged_port_start=443'. "+
+			"A node not run as root needs 'sudo sysctl net.ipv4.ip_unprivileged_port_start=443'. "+
 			"Then restart the node", c.APIHost(), err)
 	}
 	_ = conn.Close() // the handshake was the test

@@ -28,7 +28,7 @@ const (
 func ParseResolver(name string) (Resolver, error) {
 	resolver := Resolver(strings.ToLower(name))
 	if !slices.Contains([]Resolver{Auto, Resolved, NetworkManager, Dnsmasq, None}, resolver) {
-		return "", errors.New("want auto, systemd-resolved, networkmanager, dnsmasq or none")
+		return "", errors.New("expected auto, systemd-resolved, networkmanager, dnsmasq or none")
 	}
 	return resolver, nil
 }

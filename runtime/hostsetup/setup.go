@@ -171,7 +171,7 @@ func (h Host) Setup(ctx context.Context, cloud Cloud, opts Options) (*Record, er
 	}
 	if err := h.install(ctx, record, changes); err != nil {
 		if _, undoErr := h.Undo(context.WithoutCancel(ctx)); undoErr != nil && !errors.Is(undoErr, ErrNotSetUp) {
-			return nil, fmt.Errorf("%w; while removing the new files again: %w", err, undoErr)
+			return nil, fmt.Errorf("%w; while rolling back the new files: %w", err, undoErr)
 		}
 		return nil, fmt.Errorf("%w; the host is not set up", err)
 	}

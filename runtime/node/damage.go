@@ -124,7 +124,7 @@ func (n *NATSServer) lookAtDamage(ctx context.Context, w *damageWatch) {
 	if time.Since(w.asked) > askAgainRunning && n.canRebuild(ctx, damaged, w) {
 		n.opts.Log.Warn("restarting the embedded NATS server to rebuild damaged streams")
 		if err := n.restart(ctx); err != nil && ctx.Err() == nil {
-			n.opts.Log.Error("embedded NATS server does not start again", "error", err) // look tries again
+			n.opts.Log.Error("cannot restart the embedded NATS server", "error", err) // look tries again
 		}
 		return
 	}
@@ -185,6 +185,6 @@ func (n *NATSServer) recovering(streams []string) []string {
 // noteWarning records damage that the server has found before the scrubber.
 func (n *NATSServer) noteWarning(text string) {
 	if m := corruptBlock.FindStringSubmatch(text); m != nil && n.scrubber != nil {
-		n.scrubber.Record(m[1], m[2]+" had a damaged record, at which the NATS server has truncated it")
+		n.scrubber.Record(m[1], m[2]+" had a damaged record, and the NATS server truncated it there")
 	}
 }

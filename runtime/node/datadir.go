@@ -160,7 +160,7 @@ func bindingOf(lock *os.File) (string, error) {
 	}
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {
-		return "", fmt.Errorf("no inode number of %s", lock.Name())
+		return "", fmt.Errorf("no inode number for %s", lock.Name())
 	}
 	machine, err := os.ReadFile("/etc/machine-id")
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -178,7 +178,7 @@ func (d *DataDir) loadNodeID() error {
 		return fmt.Errorf("node id: %w", err)
 	}
 	if d.nodeID = strings.TrimSpace(string(text)); !isID(d.nodeID) {
-		return fmt.Errorf("%s is damaged: want 32 hexadecimal digits", path)
+		return fmt.Errorf("%s is damaged: expected 32 hexadecimal digits", path)
 	}
 	return nil
 }
@@ -209,7 +209,7 @@ func lockFile(path string) (*os.File, error) {
 	if errors.Is(err, syscall.EWOULDBLOCK) {
 		pid := make([]byte, 20)
 		n, _ := file.ReadAt(pid, 0) // only for the message
-		err = fmt.Errorf("%w: process %s runs this role there", ErrInUse, strings.TrimSpace(string(pid[:n])))
+		err = fmt.Errorf("%w: process %s is running this role in it", ErrInUse, strings.TrimSpace(string(pid[:n])))
 	} else if err == nil {
 		if err = file.Truncate(0); err == nil {
 			_, err = file.WriteAt(fmt.Appendf(nil, "%d\n", os.Getpid()), 0)

@@ -108,7 +108,7 @@ func (r *reserve) keep() {
 		fault = err.Error()
 	}
 	if fault != "" && fault != r.fault {
-		r.log.Warn("the disk of the store cannot be looked after", "error", err)
+		r.log.Warn("cannot monitor the store's disk", "error", err)
 	}
 	r.fault = fault
 	r.mu.Lock()
@@ -121,9 +121,9 @@ func (r *reserve) keep() {
 	attrs := []any{"dir", r.dir, "used_percent", int(100 * disk.Used()), "free_bytes", disk.Free, "size_bytes", disk.Size}
 	switch level {
 	case diskIsFull:
-		r.log.Error("the disk is full: nothing new is taken, reads, deletions and leases go on", attrs...)
+		r.log.Error("disk is full: rejecting new data; reads, deletions and leases continue", attrs...)
 	case diskFills:
-		r.log.Warn("the disk fills up", attrs...)
+		r.log.Warn("disk is filling up", attrs...)
 	default:
 		r.log.Info("the disk has space again", attrs...)
 	}
@@ -173,7 +173,7 @@ func (r *reserve) fit() (Disk, error) {
 	}
 	if err := r.resize(held, disk.Held); err != nil {
 		disk.Held = held
-		return disk, fmt.Errorf("hold a reserve: %w", err)
+		return disk, fmt.Errorf("reserve disk space: %w", err)
 	}
 	return disk, nil
 }

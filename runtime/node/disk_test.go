@@ -74,7 +74,7 @@ func TestTheReserveIsAFileWithBlocks(t *testing.T) {
 	r.dir = filepath.Join(dir, "absent")
 	r.keep()
 	r.keep()
-	assert.Equal(t, 1, strings.Count(log.String(), "cannot be looked after"), log.String())
+	assert.Equal(t, 1, strings.Count(log.String(), "cannot monitor the store's disk"), log.String())
 	assert.False(t, r.state().Full())
 }
 

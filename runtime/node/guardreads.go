@@ -48,7 +48,7 @@ func (s guardedStream) GetLastMsgForSubject(ctx context.Context, subject string)
 	// The message may have been written between the two requests.
 	msg, err = s.Stream.GetLastMsgForSubject(ctx, subject)
 	if errors.Is(err, jetstream.ErrMsgNotFound) {
-		return nil, fmt.Errorf("the stream %s has %s and cannot read it: the store may be damaged", s.name, subject)
+		return nil, fmt.Errorf("the stream %s lists %s but cannot read it: the store may be damaged", s.name, subject)
 	}
 	return msg, err
 }

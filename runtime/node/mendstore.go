@@ -88,15 +88,15 @@ func (n *NATSServer) look(ctx context.Context, told string) string {
 			}
 			return err.Error()
 		}
-		n.opts.Log.Warn("embedded NATS server is restarted because it has stopped writing", "error", fault)
+		n.opts.Log.Warn("restarting the embedded NATS server because it stopped writing", "error", fault)
 	}
 	if err := n.restart(ctx); err != nil {
 		if ctx.Err() == nil && told != err.Error() {
-			n.opts.Log.Error("embedded NATS server does not start again", "error", err)
+			n.opts.Log.Error("cannot restart the embedded NATS server", "error", err)
 		}
 		return err.Error()
 	}
-	n.opts.Log.Info("embedded NATS server runs again", "url", n.url)
+	n.opts.Log.Info("embedded NATS server restarted", "url", n.url)
 	return ""
 }
 
@@ -108,7 +108,7 @@ func (n *NATSServer) restart(ctx context.Context) error {
 		return err
 	}
 	n.scrubber.Reset()
-	ctx, cancel := context.WithTimeoutCause(ctx, restartTime, fmt.Errorf("not done within %v", restartTime))
+	ctx, cancel := context.WithTimeoutCause(ctx, restartTime, fmt.Errorf("timed out after %v", restartTime))
 	defer cancel()
 	if err := n.start(ctx); err != nil {
 		return err
@@ -131,7 +131,7 @@ func (n *NATSServer) streamFaults() []server.HealthzError {
 // writeFault is the fault for which the server or a stream refuses writes, nil if none does.
 func (n *NATSServer) writeFault() error {
 	if !n.srv.JetStreamEnabled() {
-		return errors.New("JetStream was turned off after a write had failed")
+		return errors.New("JetStream was disabled after a write failed")
 	}
 	for _, e := range n.streamFaults() {
 		if strings.Contains(e.Error, "write error") {
@@ -165,7 +165,8 @@ func (n *NATSServer) lostStreams() error {
 		if strings.HasPrefix(e.Stream, ".") || !hasMessages(dir) {
 			continue
 		}
-		errs = append(errs, fmt.Errorf("%s: restore %s from a backup, or move it away to begin without what it holds", e.Error, dir))
+		errs = append(errs,
+			fmt.Errorf("%s: restore %s from a backup, or move it elsewhere to start without its data", e.Error, dir))
 	}
 	return errors.Join(errs...)
 }

@@ -45,8 +45,8 @@ var passing = []struct{ sign, means string }{
 
 const (
 	unreachable = "the NATS server of another node cannot be reached"
-	leaderless  = "the NATS servers have no leader: as a rule half of the nodes or more are down"
-	incomplete  = "this node's copies of the cloud's state are not whole: spinifex bucket audit says which"
+	leaderless  = "the NATS servers have no leader: usually half or more of the nodes are down"
+	incomplete  = "this node's copies of the cloud's state are incomplete: see spinifex bucket audit"
 )
 
 // trouble is something that may pass.

@@ -44,7 +44,8 @@ func (o *NATSOptions) setTimers(ctx context.Context) {
 	if timers != rafttimers.Current() {
 		timers.Set()
 	}
-	o.Log.Info("a leader that is gone is noticed", "after_ms", timers.Min.Milliseconds(), "round_trip_ms", roundTrip.Milliseconds())
+	o.Log.Info("leader failure timeout set", "after_ms", timers.Min.Milliseconds(), "round_trip_ms",
+		roundTrip.Milliseconds())
 }
 
 // measured is how long a message to the farthest server takes there and back. Of servers that do not answer, as when all start

@@ -36,7 +36,7 @@ func (n *NATSServer) Disconnect(host string) {
 	srv := n.running()
 	conns, err := srv.Connz(&server.ConnzOptions{Username: true, Limit: srv.NumClients() + 1})
 	if err != nil {
-		n.opts.Log.Warn("the clients of the NATS server cannot be listed", "error", err)
+		n.opts.Log.Warn("cannot list the clients of the NATS server", "error", err)
 		return
 	}
 	for _, c := range conns.Conns {
@@ -68,7 +68,7 @@ func (n *NATSServer) RemovePeer(ctx context.Context, name string) error {
 	}
 	var answer server.JSApiMetaServerRemoveResponse
 	if err := json.Unmarshal(msg.Data, &answer); err != nil {
-		return fmt.Errorf("remove the NATS server %s: the answer: %w", name, err)
+		return fmt.Errorf("remove the NATS server %s: response: %w", name, err)
 	}
 	if answer.Error != nil && !server.IsNatsErr(answer.Error, server.JSClusterServerNotMemberErr) {
 		return fmt.Errorf("remove the NATS server %s: %w", name, errors.New(answer.Error.Description))

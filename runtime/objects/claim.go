@@ -55,8 +55,8 @@ func (s *Store) claimBucket(ctx context.Context, spec engineSpec) error {
 		if claimed = info.Key == id; claimed {
 			return nil
 		}
-		return fmt.Errorf("another cloud keeps its blobs at %s, such as the one that this was restored from: "+
-			"if it is gone for good, delete the object %s/%s there", spec.URL, claimsFolder[1:], info.Key)
+		return fmt.Errorf("another cloud, such as the one this was restored from, stores its blobs at %s: "+
+			"if it is permanently gone, delete the object %s/%s there", spec.URL, claimsFolder[1:], info.Key)
 	}
 	if err := folder.List(ctx, "", check); err != nil || claimed {
 		return err

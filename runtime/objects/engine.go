@@ -49,7 +49,7 @@ func (s *Store) responding(ctx context.Context, e engine) (engine, []string, err
 	}
 	up, down := nodes.Responding(ctx)
 	if len(up) == 0 {
-		return e, down, fmt.Errorf("%w: no node answers", objectstore.ErrUnavailable)
+		return e, down, fmt.Errorf("%w: no node is responding", objectstore.ErrUnavailable)
 	}
 	return s.newEngine(e.spec, up), down, nil
 }

@@ -54,9 +54,9 @@ func (i *Inventory) Losses() []string {
 	if len(i.MissingBlobs) > 0 {
 		state := "are missing"
 		if len(i.Down) > 0 {
-			state = "are on no node that answers"
+			state = "are not on any responding node"
 		}
-		losses = append(losses, fmt.Sprintf("%d blobs that records name %s, for example %s",
+		losses = append(losses, fmt.Sprintf("%d referenced blobs %s, for example %s",
 			i.Missing, state, example(i.MissingBlobs[0])))
 	}
 	if len(i.CorruptBlobs) > 0 {

@@ -68,7 +68,7 @@ func (n *Node) Maintain(ctx context.Context) error {
 	}
 	for {
 		err := n.onChanges(ctx, pass)
-		n.log.Debug("the records of the object store cannot be followed", "error", err)
+		n.log.Debug("cannot watch the records of the object store", "error", err)
 		if err := pause(ctx, time.Second); err != nil {
 			return err
 		}

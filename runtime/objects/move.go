@@ -178,7 +178,7 @@ func (m *move) moveBlob(ctx context.Context, v *view, from engine, blob objectst
 			return nil // its owner has deleted it
 		}
 		if errors.Is(err, objectstore.ErrCorrupt) {
-			return fmt.Errorf("move %s: %w; run spinifex objects scrub and deal with what it reports", blob.Key, err)
+			return fmt.Errorf("move %s: %w; run spinifex objects scrub and fix the problems it reports", blob.Key, err)
 		}
 		return fmt.Errorf("move %s: %w", blob.Key, err)
 	}

@@ -26,7 +26,7 @@ func (m *move) specOf(kind string) (engineSpec, error) {
 	case kind == Files, kind == SeaweedFS:
 		return engineSpec{Kind: kind}, nil
 	case kind != S3:
-		return engineSpec{}, fmt.Errorf("unknown engine %q: want %s, %s or %s", kind, Files, SeaweedFS, S3)
+		return engineSpec{}, fmt.Errorf("unknown engine %q: expected %s, %s or %s", kind, Files, SeaweedFS, S3)
 	case m.cfg.Objects.URL == "":
 		return engineSpec{}, errors.New("set objects.url, objects.access_key_id and objects.secret_access_key first")
 	}
@@ -95,7 +95,7 @@ func (m *move) checkTarget(ctx context.Context, v *view, target engine) (sources
 	}
 	defer func() { err = errors.Join(err, target.raw.Delete(ctx, key)) }()
 	if found, err := findContent(ctx, target.raw, key, probe); err != nil || found != key {
-		return nil, errors.Join(fmt.Errorf("%s does not return what was written to it", target.spec.name()), err)
+		return nil, errors.Join(fmt.Errorf("%s did not return the data written to it", target.spec.name()), err)
 	}
 	for _, e := range v.engines {
 		if e.spec.same(target.spec) {
@@ -111,7 +111,7 @@ func (m *move) checkTarget(ctx context.Context, v *view, target engine) (sources
 		case found == "":
 			sources = append(sources, e.spec)
 		case found != key:
-			return nil, fmt.Errorf("%s is itself stored in %s: a cloud cannot keep its blobs in its own S3",
+			return nil, fmt.Errorf("%s is itself stored in %s: a cloud cannot store its blobs in its own S3",
 				target.spec.name(), e.spec.name())
 		}
 	}

@@ -96,7 +96,7 @@ func (n *Node) listen(ctx context.Context, host netip.Addr) (net.Listener, error
 		listener, err = lc.Listen(ctx, "tcp", ":"+strconv.Itoa(defaultPort))
 	}
 	if err != nil {
-		n.log.Warn("the object store's port is taken, using a free one: set objects.listen", "error", err)
+		n.log.Warn("the object store's port is in use; using a free one: set objects.listen", "error", err)
 		return lc.Listen(ctx, "tcp", ":0")
 	}
 	return listener, nil
@@ -170,7 +170,7 @@ func (n *Node) ensureLayout(ctx context.Context) error {
 		return reflect.DeepEqual(opts, configured)
 	}
 	if !slices.ContainsFunc(l.Engines, inUse) {
-		n.log.Warn("objects.url or its keys are not those in use: spinifex objects move s3 applies them", "url",
+		n.log.Warn("objects.url or its keys differ from those in use: apply them with spinifex objects move s3", "url",
 			first.URL)
 	}
 	return nil

@@ -94,9 +94,9 @@ func (n *Node) keepCopies(ctx context.Context, v *view) {
 		case errors.Is(err, objectstore.ErrUnavailable):
 			wait = backoff
 			backoff = min(backoff*3/2, refillEvery)
-			n.log.Debug("missing copies of blobs cannot be restored yet", "error", err)
+			n.log.Debug("cannot restore missing blob copies yet", "error", err)
 		case ctx.Err() == nil:
-			n.log.Warn("missing copies of blobs cannot be restored", "error", err)
+			n.log.Warn("cannot restore missing blob copies", "error", err)
 		}
 	}
 }
@@ -134,7 +134,7 @@ func (n *Node) survivors(ctx context.Context, nodes replicated.Store) (replicate
 			n.downSince[name] = time.Now()
 		}
 		if time.Since(n.downSince[name]) < n.cfg.Objects.RebuildAfter {
-			waiting = fmt.Errorf("%w: node %s does not answer", objectstore.ErrUnavailable, name)
+			waiting = fmt.Errorf("%w: node %s is not responding", objectstore.ErrUnavailable, name)
 		}
 	}
 	return up, waiting

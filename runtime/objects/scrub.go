@@ -89,7 +89,7 @@ func (l *scrubLeader) keepScrubbing(ctx context.Context, woken <-chan struct{}) 
 		for {
 			more, err := l.scrubBatch(ctx)
 			if err != nil && ctx.Err() == nil {
-				l.log.Warn("the scrub is interrupted and will continue", "error", err)
+				l.log.Warn("scrub interrupted; it will resume", "error", err)
 				_ = pause(ctx, settleTime) // the outer loop notices the end of ctx
 			}
 			if !more || err != nil {
@@ -235,7 +235,7 @@ func (b *batch) prepare(ctx context.Context, items []scrubItem) error {
 		}
 	}
 	if b.named, b.namedErr = b.references(ctx, plain); b.namedErr != nil {
-		b.log.Warn("some blobs of earlier releases are skipped: cannot read their records", "error", b.namedErr)
+		b.log.Warn("skipping some blobs from earlier releases: cannot read their records", "error", b.namedErr)
 	}
 	records, err := b.listDamage(ctx)
 	b.damaged = map[string]bool{}
@@ -321,7 +321,7 @@ func (b *batch) scrub(ctx context.Context, item scrubItem) error {
 		b.reportDamage(ctx, item.Key)
 	case err != nil:
 		if b.record.Skipped++; b.record.Skipped <= maxExamples {
-			b.log.Warn("the scrub skips a blob", "blob", item.Key, "error", err)
+			b.log.Warn("scrub skipped a blob", "blob", item.Key, "error", err)
 		}
 	}
 	return nil

@@ -311,7 +311,7 @@ func TestTakeInventory_RecordsWithoutBlobs(t *testing.T) {
 	inventory := l.inventory(l.owner())
 	assert.EqualValues(t, 3, inventory.Missing)
 	require.Len(t, inventory.Losses(), 1)
-	assert.Contains(t, inventory.Losses()[0], "3 blobs that records name are missing")
+	assert.Contains(t, inventory.Losses()[0], "3 referenced blobs are missing")
 }
 
 func TestMove_UsesTheGoodCopy(t *testing.T) {

@@ -59,7 +59,8 @@ func (s *Store) Status(ctx context.Context) (*Status, error) {
 			status.problem("%s: %v", e.spec.name(), err)
 		}
 		if usage.MissingCopy > 0 {
-			status.problem("%d blobs in %s lack a copy; it is restored automatically", usage.MissingCopy, e.spec.name())
+			status.problem("%d blobs in %s lack a copy; it will be restored automatically", usage.MissingCopy,
+				e.spec.name())
 		}
 		status.Engines = append(status.Engines, EngineStatus{e.spec.Kind, e.spec.URL, usage})
 	}
@@ -88,7 +89,7 @@ func (s *Status) addNodes(ctx context.Context, v *view) {
 		s.Nodes = append(s.Nodes, NodeStatus{h.Node, h.Addr.String(), err == nil, space})
 		switch {
 		case err != nil:
-			s.problem("node %s does not answer at %s: %v", h.Node, h.Addr, err)
+			s.problem("node %s is not responding at %s: %v", h.Node, h.Addr, err)
 		case space.Free == 0:
 			s.problem("the disk of node %s is full", h.Node)
 		case h.NoWeed != "" && v.layout.has(SeaweedFS):

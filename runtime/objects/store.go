@@ -221,7 +221,7 @@ func (s *Store) List(ctx context.Context, prefix string, visit func(objectstore.
 func (s *Store) checkLayout(ctx context.Context, v *view, maxAge time.Duration) error {
 	now, err := s.view(ctx, maxAge)
 	if err == nil && now.revisions[0] != v.revisions[0] {
-		err = fmt.Errorf("%w: a move has changed its engines meanwhile", objectstore.ErrUnavailable)
+		err = fmt.Errorf("%w: a concurrent move changed its engines", objectstore.ErrUnavailable)
 	}
 	return err
 }

@@ -44,7 +44,7 @@ func (s *Store) findOrphans(ctx context.Context, owner objectstore.Owner) ([]mac
 	var found []machinesapi.Garbage
 	for _, blob := range orphans {
 		found = append(found, machinesapi.Garbage{
-			Kind: "blob", ID: blob.Key, Reason: "no record names it", Bytes: blob.Size, Written: blob.Written,
+			Kind: "blob", ID: blob.Key, Reason: "no record references it", Bytes: blob.Size, Written: blob.Written,
 			Remove: func(ctx context.Context) error { return s.Delete(ctx, blob.Key) },
 		})
 	}

@@ -76,7 +76,7 @@ func TestTransferMovesALeaseAtOnce(t *testing.T) {
 		}()
 		time.Sleep(time.Second)
 		_, err = b.Transfer(t.Context(), l1.Key(), "n5")
-		require.ErrorContains(t, err, "not leading")
+		require.ErrorContains(t, err, "not the leader")
 		cancel()
 		<-ended
 		_, err = b.Transfer(t.Context(), l1.Key(), "n5")

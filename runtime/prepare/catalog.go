@@ -71,7 +71,7 @@ func Select(all []Item, names []string) ([]Item, error) {
 	}
 	for _, name := range names {
 		if !slices.Contains(known, name) {
-			return nil, fmt.Errorf("unknown image %.80q: want one of %s", name, strings.Join(known, ", "))
+			return nil, fmt.Errorf("unknown image %.80q: expected one of %s", name, strings.Join(known, ", "))
 		}
 	}
 	return selected, nil

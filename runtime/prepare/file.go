@@ -135,10 +135,10 @@ func (n *Node) check(dir string) (m manifest, err error) {
 	case err != nil:
 		return m, fmt.Errorf("read the manifest: %w", err)
 	case m.Version != manifestVersion:
-		return m, fmt.Errorf("it has format %d, and this release reads format %d: write it with this release",
+		return m, fmt.Errorf("it has format %d, and this release reads format %d: re-create it with this release",
 			m.Version, manifestVersion)
 	case m.Architecture != runtime.GOARCH:
-		return m, fmt.Errorf("it is for %.20q, and this host is %s: write it on such a host",
+		return m, fmt.Errorf("it is for %.20q, and this host is %s: create it on a matching host",
 			m.Architecture, runtime.GOARCH)
 	}
 	for i, key := range m.Images {

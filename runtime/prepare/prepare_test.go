@@ -143,7 +143,7 @@ func TestLoad_BadFileChangesNothing(t *testing.T) {
 	}{
 		"flipped bit":   {file: flipped, want: "damaged"},
 		"truncated":     {file: good[:len(good)-1], want: "incomplete"},
-		"empty":         {want: "not a file of prepared images"},
+		"empty":         {want: "not a bundle of prepared images"},
 		"newer format":  {file: bundleOf(t, manifest{Version: 2}), want: "format 2"},
 		"architecture":  {file: bundleOf(t, manifest{Version: 1, Architecture: "mips"}), want: `for "mips"`},
 		"missing image": {file: bundleOf(t, listing("packages-a", "packages-b")), want: `"packages-b" is missing`},

@@ -131,6 +131,6 @@ func (s Store) CheckComplete(ctx context.Context) error {
 	if s.Clustered {
 		remedy = "use another node's copy"
 	}
-	return fmt.Errorf("%w; nothing was changed: %s, or give up the damaged records with spinifex bucket salvage",
+	return fmt.Errorf("%w; nothing was changed: %s, or discard the damaged records with spinifex bucket salvage",
 		errors.Join(errs...), remedy)
 }

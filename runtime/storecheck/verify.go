@@ -57,7 +57,7 @@ func (s Store) reportOf(stream string, found scan) *Report {
 		Path: s.streamDir(stream),
 	}
 	if more := len(found.faults) - 1; more > 0 {
-		r.Detail += fmt.Sprintf(", and there are %d more faults", more)
+		r.Detail += fmt.Sprintf(", and there are %d more errors", more)
 	}
 	return r
 }

@@ -99,7 +99,7 @@ func unservedCalls(t *testing.T, node *cloud.Node) {
 			code = "<Code>InvalidAction</Code>"
 		}
 		assert.Contains(t, body, code, "%s %s", c.Service, c.Action)
-		assert.Contains(t, body, "is not served by this cloud", "%s %s", c.Service, c.Action)
+		assert.Contains(t, body, "is not supported by this cloud", "%s %s", c.Service, c.Action)
 	}
 	var text strings.Builder
 	for _, s := range slices.Sorted(maps.Keys(other)) {

@@ -44,7 +44,7 @@ func newRecords(kinds []quotaapi.Kind, bucket *kvstore.Bucket, changed func(acco
 			}
 			n, err := amountOf(k, e.Value)
 			if err != nil || n < 0 {
-				log.Warn("a record that counts cannot be read, its account's counter is not lowered",
+				log.Warn("cannot read a counted record; the account's quota counter is not lowered",
 					"key", e.Key, "dimension", k.Dimension, "error", err)
 				n = unreadable
 			}

@@ -149,7 +149,7 @@ func (s *Service) limitOf(ctx context.Context, account string, k quotaapi.Kind) 
 	case err == nil:
 		return own.Limit
 	case !errors.Is(err, kvstore.ErrNotFound):
-		s.deps.Log.Warn("an account's own limit cannot be read, the configured one applies",
+		s.deps.Log.Warn("cannot read the account's quota override; using the configured limit",
 			"account", account, "dimension", k.Dimension, "limit", s.configured(k), "error", err)
 	}
 	return s.configured(k)
@@ -222,7 +222,7 @@ func (s *Service) settle(ctx context.Context, all []held, became outcome) {
 	}
 	for _, h := range all {
 		if err := s.settleOne(ctx, h, became); err != nil && !errors.Is(err, kvstore.ErrNotFound) {
-			s.deps.Log.Warn("a quota reservation could not be settled and is left to expire",
+			s.deps.Log.Warn("cannot settle a quota reservation; leaving it to expire",
 				"account", h.account, "dimension", h.kind.Dimension, "error", err)
 		}
 	}

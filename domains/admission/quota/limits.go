@@ -67,7 +67,7 @@ func (s *Service) tellSettings(ctx context.Context, fence *kvstore.Fence) error 
 // List returns the quotas of an account, in the order of the dimensions.
 func (s *Service) List(ctx context.Context, account string) ([]Line, error) {
 	if !accountPattern.MatchString(account) {
-		return nil, fmt.Errorf("account %q: want 12 digits", account)
+		return nil, fmt.Errorf("account %q: expected 12 digits", account)
 	}
 	enforced, err := s.Enforced(ctx)
 	if err != nil {
@@ -106,7 +106,7 @@ func (s *Service) SetLimit(ctx context.Context, account, dimension string, limit
 		return fmt.Errorf("limit %d: %w", limit, err)
 	}
 	if len(why) > maxWhy {
-		return fmt.Errorf("the reason has %d bytes, at most %d are kept", len(why), maxWhy)
+		return fmt.Errorf("the reason has %d bytes; the maximum is %d", len(why), maxWhy)
 	}
 	value, err := s.limits.Encode(&limitRecord{Limit: limit, Why: why, Set: time.Now().UTC().Truncate(time.Second)})
 	if err != nil {
@@ -126,7 +126,7 @@ func (s *Service) UnsetLimit(ctx context.Context, account, dimension string) err
 
 func (s *Service) check(account, dimension string) error {
 	if !accountPattern.MatchString(account) {
-		return fmt.Errorf("account %q: want 12 digits", account)
+		return fmt.Errorf("account %q: expected 12 digits", account)
 	}
 	_, err := s.kind(dimension)
 	return err

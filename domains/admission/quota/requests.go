@@ -53,9 +53,9 @@ type Request struct {
 
 var (
 	// ErrNoRequest: the account has not asked for that.
-	ErrNoRequest = errors.New("there is no such request")
+	ErrNoRequest = errors.New("no such quota request")
 	// ErrAnswered: the request has got another answer before.
-	ErrAnswered = errors.New("the request is answered")
+	ErrAnswered = errors.New("the request is already decided")
 )
 
 // Requests returns what accounts have asked for, the oldest first; those that are answered only when all is set.

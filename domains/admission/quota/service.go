@@ -71,7 +71,7 @@ func New(d Deps) (*Service, error) {
 			return nil, err
 		}
 		if _, twice := s.kinds[k.Dimension]; twice {
-			return nil, fmt.Errorf("quota %s: two kinds have this dimension", k.Dimension)
+			return nil, fmt.Errorf("quota %s: duplicate dimension", k.Dimension)
 		}
 		s.kinds[k.Dimension] = k
 	}
@@ -92,7 +92,7 @@ var ErrUnknownDimension = errors.New("no such quota")
 func (s *Service) kind(dimension string) (quotaapi.Kind, error) {
 	k, ok := s.kinds[dimension]
 	if !ok {
-		return k, fmt.Errorf("%w: %q; there are %s", ErrUnknownDimension, dimension,
+		return k, fmt.Errorf("%w: %q; valid quotas: %s", ErrUnknownDimension, dimension,
 			strings.Join(slices.Sorted(maps.Keys(s.kinds)), ", "))
 	}
 	return k, nil

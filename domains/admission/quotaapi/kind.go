@@ -39,9 +39,9 @@ var (
 func (k Kind) Validate() error {
 	switch {
 	case !dimensionPattern.MatchString(k.Dimension):
-		return fmt.Errorf("quota dimension %q: want <service>.<things>, lower case", k.Dimension)
+		return fmt.Errorf("quota dimension %q: expected <service>.<things>, lower case", k.Dimension)
 	case k.Code != "" && !codePattern.MatchString(k.Code):
-		return fmt.Errorf("quota %s: code %q is not one of Service Quotas", k.Dimension, k.Code)
+		return fmt.Errorf("quota %s: code %q is not a Service Quotas code", k.Dimension, k.Code)
 	case k.Service == "" || k.Title == "" || k.Bucket == "" || k.Token == "" || k.Denied == nil:
 		return fmt.Errorf("quota %s: Service, Title, Bucket, Token and Denied are required", k.Dimension)
 	}
@@ -51,7 +51,7 @@ func (k Kind) Validate() error {
 // CheckLimit says what is wrong with a limit.
 func CheckLimit(limit int64) error {
 	if limit < Unlimited {
-		return errors.New("want a limit from 0, for none at all, or -1 for no limit")
+		return errors.New("the limit must be 0 (allow none) or more, or -1 for no limit")
 	}
 	return nil
 }

@@ -40,7 +40,7 @@ func ParseValue(rtype, value string) (dns.RR, error) {
 	rr, ok := zp.Next()
 	err := zp.Err()
 	if err == nil && (!ok || dns.TypeToString[rr.Header().Rrtype] != rtype) {
-		err = errors.New("it is no record")
+		err = errors.New("not a valid record")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("value %q: %w", value, err)

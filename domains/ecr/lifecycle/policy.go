@@ -44,7 +44,7 @@ func Parse(text string) (Policy, error) {
 	}
 	rules := document.Rules
 	if !json.Valid([]byte(text)) || len(rules) == 0 || len(rules) > maxRules {
-		return Policy{}, fmt.Errorf("a policy is one JSON object with 1 to %d rules", maxRules)
+		return Policy{}, fmt.Errorf("a policy must be one JSON object with 1 to %d rules", maxRules)
 	}
 	slices.SortFunc(rules, func(a, b rule) int { return cmp.Compare(a.RulePriority, b.RulePriority) })
 	for i, r := range rules {
@@ -83,15 +83,15 @@ func (s selection) check() error {
 	case s.TagStatus != "tagged" && s.TagStatus != "untagged" && s.TagStatus != "any":
 		return errors.New("tagStatus must be tagged, untagged or any")
 	case (s.TagStatus == "tagged") != (len(s.patterns()) > 0) || len(s.TagPrefixList) > 0 && len(s.TagPatternList) > 0:
-		return errors.New("tagStatus tagged, and no other, needs either tagPrefixList or tagPatternList")
+		return errors.New("tagPrefixList or tagPatternList is required for, and only valid with, tagStatus tagged")
 	case slices.ContainsFunc(s.patterns(), malformed) || strings.Contains(strings.Join(s.TagPrefixList, ""), "*"):
-		return errors.New("a pattern is a tag with up to four wildcards (*), and a prefix has none")
+		return errors.New("a pattern must be a tag with at most four wildcards (*); a prefix cannot have any")
 	case s.StorageClass != "" && s.StorageClass != "standard":
 		return errors.New("storageClass must be standard")
 	case s.CountType != byCount && s.CountType != byAge:
 		return errors.New("countType must be " + byCount + " or " + byAge)
 	case s.CountType == byAge && s.CountUnit != "days" || s.CountType == byCount && s.CountUnit != "":
-		return errors.New(byAge + ", and no other countType, needs the countUnit days")
+		return errors.New(byAge + ", and only that countType, requires countUnit days")
 	case s.CountNumber < 1:
 		return errors.New("countNumber must be at least 1")
 	}

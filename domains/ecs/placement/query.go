@@ -24,12 +24,12 @@ var operatorSymbols = map[string]string{
 // Parse compiles an expression such as "attribute:rack in [a, b] and not(task:group == db)".
 func Parse(expression string) (Query, error) {
 	if len(expression) > maxQuery {
-		return nil, fmt.Errorf("want at most %d characters", maxQuery)
+		return nil, fmt.Errorf("must be at most %d characters", maxQuery)
 	}
 	p := &parser{tokens: queryToken.FindAllString(expression, -1)}
 	q := p.disjunction()
 	if len(p.tokens) > 0 {
-		p.fail("'and', 'or' or the end", p.tokens[0])
+		p.fail("'and', 'or' or end of expression", p.tokens[0])
 	}
 	return q, p.err
 }
@@ -41,7 +41,7 @@ type parser struct {
 }
 
 func (p *parser) fail(want, got string) {
-	p.tokens, p.err = nil, cmp.Or(p.err, fmt.Errorf("want %s, found %q", want, got))
+	p.tokens, p.err = nil, cmp.Or(p.err, fmt.Errorf("expected %s, found %q", want, got))
 }
 
 func (p *parser) next() (token string) {

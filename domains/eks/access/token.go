@@ -78,23 +78,23 @@ func parseToken(token string) (r *http.Request, signedAt time.Time, err error) {
 	text, decodeErr := base64.RawURLEncoding.DecodeString(strings.TrimRight(encoded, "="))
 	u, parseErr := url.Parse(string(text))
 	if !ok || len(token) > MaxToken || decodeErr != nil || parseErr != nil || u.Host == "" {
-		return nil, signedAt, errors.New("the token is no encoded URL")
+		return nil, signedAt, errors.New("the token is not an encoded URL")
 	}
 	query, err := url.ParseQuery(u.RawQuery)
 	if err != nil || u.Path != "" && u.Path != "/" || query.Get("Action") != "GetCallerIdentity" {
-		return nil, signedAt, errors.New("the token is no request of GetCallerIdentity")
+		return nil, signedAt, errors.New("the token is not a GetCallerIdentity request")
 	}
 	for _, values := range query {
 		if len(values) > 1 {
-			return nil, signedAt, errors.New("the token repeats a parameter")
+			return nil, signedAt, errors.New("the token has a duplicate parameter")
 		}
 	}
 	if !slices.Contains(strings.Split(query.Get("X-Amz-SignedHeaders"), ";"), clusterHeader) {
-		return nil, signedAt, errors.New("the token does not sign " + clusterHeader)
+		return nil, signedAt, errors.New("the token's signature does not cover " + clusterHeader)
 	}
 	signedAt, err = time.Parse("20060102T150405Z", query.Get("X-Amz-Date"))
 	if age := time.Since(signedAt); err != nil || age > tokenLife || age < -clockSkew {
-		return nil, signedAt, errors.New("the token was not made in the last 15 minutes")
+		return nil, signedAt, errors.New("the token was not signed in the last 15 minutes")
 	}
 	return &http.Request{Method: http.MethodGet, URL: u, Host: u.Host, Header: http.Header{}}, signedAt, nil
 }

@@ -40,7 +40,7 @@ func (m Mapping) User(p Principal) (User, error) {
 	}
 	// Whoever assumes a role chooses the session's name, and could pass for any node.
 	if u.Username == "" || strings.HasPrefix(u.Username, "system:node:") {
-		return User{}, fmt.Errorf("%w: the user name is empty or a node's, and nodes log in with certificates", ErrDenied)
+		return User{}, fmt.Errorf("%w: the user name is empty or a node name; nodes must use certificates", ErrDenied)
 	}
 	for _, group := range m.Groups {
 		u.Groups = append(u.Groups, fill(group))
@@ -70,7 +70,7 @@ func FromConfigMap(data map[string]string, p Principal) (*Mapping, error) {
 	read := func(list string, into any) bool {
 		err := yaml.Unmarshal([]byte(data[list]), into)
 		if err != nil {
-			denial = fmt.Errorf("%w: %s of aws-auth: %.200s", ErrDenied, list, err.Error())
+			denial = fmt.Errorf("%w: %s in aws-auth: %.200s", ErrDenied, list, err.Error())
 		}
 		return err == nil
 	}

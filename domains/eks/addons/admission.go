@@ -42,7 +42,7 @@ func admissionRules() []admissionRule {
 			`configuration values {"enableNetworkPolicy":"true"}, and wait until it is ACTIVE`,
 	}, {
 		name: "eks-user-ids", resource: "pods", operations: []string{"CREATE"}, allowed: idsInRange(), action: "Deny",
-		message: fmt.Sprintf("user and group ids end at %d on this cluster's nodes: "+
+		message: fmt.Sprintf("user and group IDs cannot exceed %d on this cluster's nodes: "+
 			"lower runAsUser, runAsGroup, fsGroup and supplementalGroups", maxID),
 	}, {
 		// A kubelet counts the repetitions of an event, also of a refused one, so a lasting fault is still recorded.

@@ -61,7 +61,8 @@ func (c *Controller) balance(ctx context.Context) (result reconciler.Result, err
 		}
 		refused, failed := c.serve(ctx, claim, p, fault)
 		if (refused || failed != nil) && slices.Contains(existing, claim.key) {
-			stuck[claim.key] = aws.Errorf("ResourceInUse", "Its rules stay until the other Ingresses of the group are valid")
+			stuck[claim.key] = aws.Errorf("ResourceInUse",
+				"Its rules remain until the other Ingresses in the group are valid")
 			failed = cmp.Or(failed, c.deps.Stacks.SetStackTargets(ctx, c.cluster.Account, claim.key, w.targets))
 		}
 		if err = cmp.Or(err, failed); refused {
@@ -106,7 +107,7 @@ func (c *Controller) remove(ctx context.Context, keys []string, claims []*claim)
 func (w *world) plan(c *claim, existing []string) (p *plan, fault error) {
 	switch {
 	case !slices.Contains(w.Addons, Balancers) && (c.service == nil || forAddon(*c.service)):
-		fault = fmt.Errorf("the add-on %s is not installed; aws eks create-addon adds it", Balancers)
+		fault = fmt.Errorf("the add-on %s is not installed; install it with aws eks create-addon", Balancers)
 	case len(existing) >= maxBalancers && !slices.Contains(existing, c.key):
 		fault = fmt.Errorf("a cluster can have at most %d load balancers", maxBalancers)
 	case c.service != nil:

@@ -93,10 +93,10 @@ func (a Addon) ParseConfiguration(text string) (c Configuration, err error) {
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		switch value := values[key]; {
 		case a.Name != CNI:
-			return c, fmt.Errorf("the add-on %s has no configuration values in this cloud; leave them out or give {}",
+			return c, fmt.Errorf("the add-on %s has no configuration values in this cloud; omit them or specify {}",
 				a.Name)
 		case key != policyKey:
-			return c, fmt.Errorf("the add-on %s has no value %.80q in this cloud, only %s", a.Name, key, policyKey)
+			return c, fmt.Errorf("the add-on %s does not support %.80q in this cloud, only %s", a.Name, key, policyKey)
 		case value != "true" && value != "false":
 			return c, fmt.Errorf(`%s must be the string "true" or "false", with the quotes`, policyKey)
 		default:

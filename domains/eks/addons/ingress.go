@@ -94,7 +94,7 @@ func (w *world) planIngresses(key string, members []ingress) (*plan, error) {
 		for _, name := range sharedAnnotations() {
 			value, other := r.a.text(name), shared.text(name)
 			if value != "" && other != "" && value != other {
-				r.a.fail(name, "differs between the Ingresses of the group")
+				r.a.fail(name, "differs between the Ingresses in the group")
 			}
 			shared.all[ingressPrefix+name] = cmp.Or(other, value)
 		}
@@ -127,7 +127,7 @@ func (r *router) join() error {
 	case r.world.classOf(r.ingress).Spec.Parameters != nil:
 		return errors.New("the parameters of its IngressClass are not supported; use annotations")
 	case arns == nil && len(r.ingress.Spec.TLS) > 0:
-		r.a.fail("certificate-arn", "is needed for TLS: certificates are neither discovered nor read from Secrets")
+		r.a.fail("certificate-arn", "is required for TLS: certificates are not discovered or read from Secrets")
 	case !given && arns != nil:
 		ports = []map[string]int32{{"HTTPS": 443}}
 	case !given:
@@ -146,7 +146,7 @@ func (r *router) join() error {
 			case *l.Settings.Protocol != protocol || protocol != "HTTP" && protocol != "HTTPS":
 				return fmt.Errorf("port %d must be either HTTP or HTTPS", entry[protocol])
 			case fallback != nil && l.Settings.DefaultActions != nil:
-				return fmt.Errorf("port %d has a default backend already", entry[protocol])
+				return fmt.Errorf("port %d already has a default backend", entry[protocol])
 			case len(l.Rules)+len(rules) > maxRules || len(r.plan.Listeners) > maxOpenings:
 				return fmt.Errorf("a load balancer can have at most %d rules", maxRules)
 			case protocol == "HTTPS":

@@ -62,7 +62,8 @@ func (w *world) newPlan(key string, a *annotations, scheme string, tags map[stri
 		p.Balancer.Subnets, p.KeepSubnets = w.discoverSubnets(scheme == public), true
 	}
 	if p.Balancer.Subnets == nil {
-		a.fail("subnets", "is needed: no subnet of %s has the tag kubernetes.io/role/elb or a route to an internet gateway",
+		a.fail("subnets",
+			"is required: no subnet in %s has the tag kubernetes.io/role/elb or a route to an internet gateway",
 			w.cluster.VPC)
 	}
 	return p
@@ -81,7 +82,7 @@ func named[T any, P records.Pointer[T]](w *world, a *annotations, annotation str
 		}
 		switch ids = append(ids, found...); {
 		case len(found) != 1:
-			a.fail(annotation, "names %.100q, of which %s has %d", name, w.cluster.VPC, len(found))
+			a.fail(annotation, "specifies %.100q, for which %s has %d matches", name, w.cluster.VPC, len(found))
 			return nil
 		case len(ids) > maxNamed:
 			a.fail(annotation, "can have at most %d entries", maxNamed)
@@ -129,7 +130,8 @@ func (p *plan) open(protocol string, port int32, ranges []string) error {
 			ranges = append(ranges, "::/0")
 		}
 	} else if p.Balancer.SecurityGroups != nil {
-		return fmt.Errorf("source ranges cannot be combined with security groups; put them into %s", p.Balancer.SecurityGroups[0])
+		return fmt.Errorf("source ranges cannot be combined with security groups; add them to %s",
+			p.Balancer.SecurityGroups[0])
 	}
 	for _, text := range ranges {
 		from, err := netip.ParsePrefix(strings.TrimSpace(text))
@@ -137,7 +139,7 @@ func (p *plan) open(protocol string, port int32, ranges []string) error {
 			return fmt.Errorf("the source range %.100q is not of the form 10.0.0.0/8", text)
 		}
 		if p.Openings = append(p.Openings, opening{protocol, port, from.Masked()}); len(p.Openings) > maxOpenings {
-			return fmt.Errorf("ports times source ranges can be at most %d", maxOpenings)
+			return fmt.Errorf("the number of ports times source ranges cannot exceed %d", maxOpenings)
 		}
 	}
 	return nil

@@ -64,7 +64,8 @@ func (r *router) conditions(host string, path ingressPath) ([]api.RuleCondition,
 	paths := &api.PathPatternConditionConfig{Values: []string{cmp.Or(path.Path, "/*")}}
 	switch prefix := strings.TrimRight(path.Path, "/"); {
 	case path.PathType != "ImplementationSpecific" && strings.ContainsAny(path.Path, "*?"):
-		return nil, fmt.Errorf("the path %.100q has wildcards, which need the pathType ImplementationSpecific", path.Path)
+		return nil,
+			fmt.Errorf("the path %.100q has wildcards, which require pathType ImplementationSpecific", path.Path)
 	case path.PathType == "Prefix" && prefix == "":
 		paths.Values = []string{"/*"}
 	case path.PathType == "Prefix":
@@ -131,7 +132,7 @@ func (r *router) annotatedAction(name string) ([]api.Action, error) {
 		if err != nil {
 			return nil, err
 		} else if group == "" {
-			r.a.fail(name, "names the Service %.100q, which does not exist", t.ServiceName)
+			r.a.fail(name, "refers to the Service %.100q, which does not exist", t.ServiceName)
 		}
 		forward.TargetGroups = append(forward.TargetGroups, api.TargetGroupTuple{TargetGroupArn: &group, Weight: t.Weight})
 	}

@@ -58,7 +58,7 @@ func (s *supervisor) apiReady(ctx context.Context) error {
 	}
 	response, err := (&http.Transport{TLSClientConfig: s.admin, DisableKeepAlives: true}).RoundTrip(request)
 	if err != nil {
-		return fmt.Errorf("the API server does not answer: %w", err)
+		return fmt.Errorf("the API server is not responding: %w", err)
 	}
 	defer func() { _ = response.Body.Close() }()
 	if response.StatusCode != http.StatusOK {
@@ -81,7 +81,7 @@ func (s *supervisor) identify(ctx context.Context) (string, error) {
 	var served, held object
 	err := errors.Join(json.Unmarshal(s.jwks, &held), s.kube.Get(ctx, "/openid/v1/jwks", &served), s.kube.Get(ctx, "/version", &version))
 	if err == nil && !reflect.DeepEqual(served, held) {
-		err = errors.New("the API server's signing keys are not those of the cluster's issuer")
+		err = errors.New("the API server's signing keys do not match the cluster's issuer")
 	}
 	return version.GitVersion, err
 }

@@ -58,7 +58,7 @@ func (p *program) ensure(ctx context.Context, args []string) {
 				pause(ctx, minRestart)
 			}
 			began := time.Now()
-			p.log.Info("program ended", "program", p.name, "error", p.run(ctx, args))
+			p.log.Info("process exited", "program", p.name, "error", p.run(ctx, args))
 			if time.Since(began) > 2*maxRestart {
 				wait = minRestart
 			}

@@ -52,7 +52,7 @@ func TestOrdersThatChangeNothing(t *testing.T) {
 	s.order = order{5, config}
 	assert.NoError(t, s.accept(order{5, config}))
 	config.Logs = []string{logAudit}
-	assert.ErrorContains(t, s.accept(order{4, config}), "a later reconciler")
-	assert.ErrorContains(t, s.accept(order{6, Config{}}), "needs an address")
+	assert.ErrorContains(t, s.accept(order{4, config}), "a newer reconciler")
+	assert.ErrorContains(t, s.accept(order{6, Config{}}), "requires an address")
 	assert.Empty(t, s.pending)
 }

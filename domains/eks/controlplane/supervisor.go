@@ -98,7 +98,7 @@ func readJSON(path string, into any) error {
 
 func (s *supervisor) load() (err error) {
 	if err := readJSON(keysFile, &s.keys); err != nil {
-		return fmt.Errorf("%s is for the machines of EKS: %w", Command, err)
+		return fmt.Errorf("%s runs only on EKS machines: %w", Command, err)
 	}
 	if s.jwks, err = s.keys.JWKS(); err != nil {
 		return err
@@ -149,9 +149,9 @@ func (s *supervisor) accept(o order) error {
 	same := o.Config.Digest() == s.order.Config.Digest()
 	switch c := o.Config; {
 	case !c.Address.IsValid() || !c.Services.IsValid() || !strings.HasPrefix(c.Issuer, "https://"):
-		return errors.New("a configuration needs an address, a range for services and an issuer with https")
+		return errors.New("the configuration requires an address, a service CIDR and an https issuer")
 	case o.Generation < s.order.Generation:
-		return errors.New("a later reconciler has configured this control plane")
+		return errors.New("a newer reconciler has configured this control plane")
 	case o.Generation == s.order.Generation && same:
 		return nil
 	}

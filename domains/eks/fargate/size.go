@@ -48,5 +48,5 @@ func Size(pod kube.Pod) (machinesapi.Resources, error) {
 			return machinesapi.Resources{MilliCPU: int64(1000 * s.cpu), Memory: int64(gib * max(s.least, s.step*math.Ceil(memory/s.step)))}, nil
 		}
 	}
-	return machinesapi.Resources{}, errors.New("it requests more than 16 processors or 120 GiB")
+	return machinesapi.Resources{}, errors.New("it requests more than 16 vCPUs or 120 GiB")
 }

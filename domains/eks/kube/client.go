@@ -25,7 +25,7 @@ const (
 )
 
 // ErrTooLarge is a response or a collection beyond the client's bounds.
-var ErrTooLarge = errors.New("kubernetes: more data than the cloud reads from a cluster")
+var ErrTooLarge = errors.New("kubernetes: the cluster's response exceeds the size limit")
 
 // Config says where an API server is and who calls it.
 type Config struct {

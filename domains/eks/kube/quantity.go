@@ -19,5 +19,5 @@ func ParseQuantity(text string) (float64, error) {
 			return number * unit, nil
 		}
 	}
-	return 0, fmt.Errorf("quantity %.40q: want one such as 250m or 2Gi", text)
+	return 0, fmt.Errorf("invalid quantity %.40q: expected e.g. 250m or 2Gi", text)
 }

@@ -193,7 +193,7 @@ func (m *Mirror[T]) follow(ctx context.Context, changed func()) error {
 			return err
 		}
 		if time.Since(began) < time.Second {
-			return fmt.Errorf("watch %s: the server ended it at once", m.path)
+			return fmt.Errorf("watch %s: the server closed it immediately", m.path)
 		}
 	}
 }

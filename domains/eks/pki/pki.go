@@ -80,7 +80,7 @@ type Subject struct {
 func (p Pair) Issue(s Subject) (Pair, error) {
 	authority, err := p.TLS()
 	if err != nil {
-		return Pair{}, fmt.Errorf("read the authority: %w", err)
+		return Pair{}, fmt.Errorf("read certificate authority: %w", err)
 	}
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: s.User, Organization: s.Groups}, NotAfter: authority.Leaf.NotAfter,
@@ -113,7 +113,7 @@ func sign(template *x509.Certificate, authority *tls.Certificate) (Pair, error) 
 	template.KeyUsage |= x509.KeyUsageDigitalSignature
 	certificate, err := x509.CreateCertificate(rand.Reader, template, authority.Leaf, key.Public(), authority.PrivateKey)
 	if err != nil {
-		return Pair{}, fmt.Errorf("certify %q: %w", template.Subject.CommonName, err)
+		return Pair{}, fmt.Errorf("issue certificate %q: %w", template.Subject.CommonName, err)
 	}
 	private, err := x509.MarshalECPrivateKey(key)
 	return Pair{encode("CERTIFICATE", certificate), encode("EC PRIVATE KEY", private)}, err

@@ -97,7 +97,7 @@ func (v view) mounts(now Mounts) Mounts {
 func (v view) size(c claim, volume string) (int64, error) {
 	bytes, err := kube.ParseQuantity(c.Spec.Resources.Requests.Storage)
 	if err != nil || bytes > maxVolumeGiB*gib {
-		return 0, fmt.Errorf("size %.40q: want at most %dGi", c.Spec.Resources.Requests.Storage, maxVolumeGiB)
+		return 0, fmt.Errorf("size %.40q: must be at most %dGi", c.Spec.Resources.Requests.Storage, maxVolumeGiB)
 	}
 	size := max(gib, int64(math.Ceil(bytes/gib))*gib, v.sizes[volume])
 	total := size - v.sizes[volume]
@@ -105,7 +105,7 @@ func (v view) size(c claim, volume string) (int64, error) {
 		total += other
 	}
 	if total > maxClusterGiB*gib || v.sizes[volume] == 0 && len(v.sizes) >= maxVolumes {
-		return 0, fmt.Errorf("a cluster may have %d volumes of %dGi in all", maxVolumes, maxClusterGiB)
+		return 0, fmt.Errorf("a cluster is limited to %d volumes and %dGi in total", maxVolumes, maxClusterGiB)
 	}
 	return size, nil
 }
@@ -124,7 +124,7 @@ func checkClaim(c claim, of class) error {
 		switch strings.ToLower(key) + "=" + of.Parameters[key] {
 		case "type=gp2", "type=gp3", "fstype=ext4", "csi.storage.k8s.io/fstype=ext4", "encrypted=false":
 		default:
-			return fmt.Errorf("the parameter %.80s=%.80s is not supported: want type gp2 or gp3, and fsType ext4",
+			return fmt.Errorf("the parameter %.80s=%.80s is not supported: use type gp2 or gp3, and fsType ext4",
 				key, of.Parameters[key])
 		}
 	}

@@ -95,7 +95,7 @@ func TestSizes(t *testing.T) {
 		return fmt.Sprint(bytes/gib, err)
 	}
 	for request, want := range map[string]string{
-		"1": "1 <nil>", "1025Mi": "2 <nil>", "3e9": "3 <nil>", "5G": "5 <nil>", "7Gi": "7 <nil>", "7.5Gi": "a cluster may have",
+		"1": "1 <nil>", "1025Mi": "2 <nil>", "3e9": "3 <nil>", "5G": "5 <nil>", "7Gi": "7 <nil>", "7.5Gi": "a cluster is limited to",
 		"8Ei": "at most", "-1": "at most", "1GB": "at most", "": "at most",
 	} {
 		assert.Contains(t, size(request, "new"), want, request)

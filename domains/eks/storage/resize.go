@@ -40,7 +40,7 @@ func (c Controller) grow(ctx context.Context, v view, one claim) error {
 	}
 	mounted, err := c.Measure(ctx, volume)
 	if err != nil {
-		return fmt.Errorf("measure volume %s: %w", volume, err)
+		return fmt.Errorf("get size of volume %s: %w", volume, err)
 	}
 	path := persistentPath(one.Spec.VolumeName)
 	var current persistentVolume // the mirror may not have the annotation yet
@@ -80,7 +80,8 @@ func (c Controller) markPending(ctx context.Context, one claim) error {
 	}
 	conditions := []kube.Map{{
 		"type": resizePending, "status": "True", "lastTransitionTime": time.Now().UTC().Format(time.RFC3339),
-		"message": "The volume has grown, but its file system has not yet. If this lasts, the host cannot grow a " +
+		"message": "The volume was expanded, but its file system was not yet. If this persists, the host " +
+			"cannot expand a " +
 			"mounted file system: stop the pods that use the claim for a minute, then start them again.",
 	}}
 	patch := kube.Map{"status": kube.Map{"conditions": conditions}}

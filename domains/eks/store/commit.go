@@ -19,7 +19,7 @@ const (
 
 // ErrDiverged means that the log does not continue what the Store has seen: it was restored from a backup, or trimmed
 // while the Store was cut off. A new Store reads it afresh.
-var ErrDiverged = errors.New("the log does not continue this copy")
+var ErrDiverged = errors.New("the log is not contiguous with the local copy")
 
 // Run reads the log and then serves calls until ctx ends or the log cannot be followed. It waits out a log that is away.
 func (s *Store) Run(ctx context.Context) error {

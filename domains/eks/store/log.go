@@ -50,7 +50,7 @@ const (
 )
 
 var (
-	errOutrun = errors.New("another record has that number")
+	errOutrun = errors.New("the record number is already in use")
 	statuses  = map[int]error{
 		http.StatusConflict: errOutrun, http.StatusInsufficientStorage: ErrNoSpace, http.StatusRequestEntityTooLarge: ErrTooLarge,
 	}

@@ -61,7 +61,7 @@ func unseal(key cipher.AEAD, e Entry) (*record, error) {
 		return nil, fmt.Errorf("read record %d: %w", e.Number, err)
 	}
 	if r.Format != format {
-		return nil, fmt.Errorf("record %d has format %d, this release reads %d", e.Number, r.Format, format)
+		return nil, fmt.Errorf("record %d has format %d, but this release supports %d", e.Number, r.Format, format)
 	}
 	return r, nil
 }

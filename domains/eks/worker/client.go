@@ -35,7 +35,7 @@ func (c Client) Sync(ctx context.Context, config Config, issue func(context.Cont
 	if status.NeedsIdentity {
 		identity, err := issue(ctx)
 		if err != nil {
-			return status, fmt.Errorf("issue the identity of node %s: %w", c.Machine, err)
+			return status, fmt.Errorf("issue credentials for node %s: %w", c.Machine, err)
 		}
 		update.Identity = &identity
 	}
@@ -64,7 +64,7 @@ func (c Client) send(ctx context.Context, update Update) (status Status, err err
 	}
 	response, err := transport.RoundTrip(request)
 	if err != nil {
-		return status, fmt.Errorf("reach node %s: %w", c.Machine, err)
+		return status, fmt.Errorf("connect to node %s: %w", c.Machine, err)
 	}
 	defer response.Body.Close()
 	if body, err = io.ReadAll(io.LimitReader(response.Body, MaxMessage)); err != nil {

@@ -61,7 +61,7 @@ func (s *Supervisor) putConfig(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if !<-u.done {
-		http.Error(w, "a later leader has configured this appliance", http.StatusConflict)
+		http.Error(w, "a newer leader has configured this appliance", http.StatusConflict)
 		return
 	}
 	s.getReport(w, r)

@@ -52,7 +52,7 @@ func (h *haproxy) apply(ctx context.Context, want *dataplane.Rendering) error {
 			return nil
 		}
 		h.has = nil
-		h.log.Warn("a runtime command failed, so HAProxy is reloaded", "error", err)
+		h.log.Warn("runtime command failed; reloading HAProxy", "error", err)
 	}
 	if err := h.writeFiles(want.Files); err != nil {
 		return err
@@ -157,7 +157,7 @@ func (h *haproxy) reload(ctx context.Context) error {
 	h.earlier = counters
 	h.earlier[dataplane.Reloads]++
 	if len(after.old) > maxOldWorkers {
-		h.log.Warn("the oldest worker is ended with its connections", "workers", len(after.old))
+		h.log.Warn("stopping the oldest worker and closing its connections", "workers", len(after.old))
 		_ = syscall.Kill(after.oldest(), syscall.SIGTERM) // it may have ended by itself
 	}
 	return h.awaitStopping(ctx, before.worker)
@@ -255,7 +255,7 @@ func (h *haproxy) counters(ctx context.Context) (map[string]int64, error) {
 	}
 	reply, err := h.ask(ctx, dataplane.AdminSocket, "show stat -1 1 -1")
 	if err != nil {
-		return nil, fmt.Errorf("ask haproxy for its counters: %w", err)
+		return nil, fmt.Errorf("query haproxy counters: %w", err)
 	}
 	totals, names := maps.Clone(h.earlier), dataplane.CounterNames()
 	header, rows, _ := strings.Cut(reply, "\n")

@@ -70,11 +70,11 @@ func (s *spool) rotate() {
 	_ = s.open.Close()
 	if waiting := s.waiting(); len(waiting) >= maxLogs {
 		err := os.Remove(filepath.Join(s.dir, waiting[0]+".gz"))
-		s.log.Warn("an undelivered access log is dropped", "name", waiting[0], "error", err)
+		s.log.Warn("dropping undelivered access log", "name", waiting[0], "error", err)
 	}
 	name := time.Now().UTC().Format(dataplane.LogTime) + "_" + strings.ToLower(rand.Text()[:8])
 	if err := writeFile(filepath.Join(s.dir, name+".gz"), s.buffer.Bytes()); err != nil {
-		s.log.Warn("an access log is lost", "error", err)
+		s.log.Warn("access log lost", "error", err)
 	}
 	s.open = nil
 	s.buffer.Reset()

@@ -78,7 +78,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	defer s.checks.running.Wait()
 	defer s.proxy.stop()
 	if err := s.restore(ctx); err != nil {
-		s.log.Warn("the last configuration cannot be restored", "error", err)
+		s.log.Warn("cannot restore the last configuration", "error", err)
 	}
 	group.Go(func() error { return s.keep(ctx) })
 	group.Go(func() error { return s.serve(ctx) })
@@ -144,7 +144,7 @@ func (s *Supervisor) configure(ctx context.Context, encoded []byte) {
 	}
 	if err != nil {
 		s.fault = err.Error()
-		s.log.Error("configuration refused", "error", err)
+		s.log.Error("configuration rejected", "error", err)
 	}
 	if s.config != nil {
 		s.checks.keepOnly(s.config)
@@ -164,7 +164,7 @@ func (s *Supervisor) converge(ctx context.Context) error {
 		err = writeFile(filepath.Join(s.dir, healthFile), encoded)
 	}
 	if err != nil {
-		s.log.Warn("the targets' health cannot be saved", "error", err)
+		s.log.Warn("cannot save target health", "error", err)
 	}
 	s.spool.rotateIfDue()
 	s.mu.Lock()
@@ -188,7 +188,7 @@ func (s *Supervisor) apply(ctx context.Context, c *dataplane.Config, health data
 	}
 	if c.Network {
 		if err := endFlows(want.Datagrams); err != nil {
-			s.log.Warn("the flows of removed targets cannot be ended", "error", err)
+			s.log.Warn("cannot terminate flows of removed targets", "error", err)
 		}
 	}
 	s.proxy.gentle = !c.Network // a network load balancer passes its clients' resets on

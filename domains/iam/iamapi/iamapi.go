@@ -10,7 +10,7 @@ var (
 	// ErrNotFound: there is no such role, provider or key.
 	ErrNotFound = errors.New("iam: not found")
 	// ErrNoDenial: a text is no encoded authorization message of this account.
-	ErrNoDenial = errors.New("iam: no encoded authorization message")
+	ErrNoDenial = errors.New("iam: not an encoded authorization message")
 )
 
 // Role is a role as those see it who begin sessions of it.

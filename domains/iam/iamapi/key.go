@@ -23,11 +23,11 @@ const accountShift = 23
 func NewAccessKeyID(prefix, account string) (string, error) {
 	number, err := strconv.ParseUint(account, 10, 40)
 	if err != nil {
-		return "", fmt.Errorf("make an access key id: %q is no account: %w", account, err)
+		return "", fmt.Errorf("generate access key ID: invalid account %q: %w", account, err)
 	}
 	var b [10]byte
 	if _, err := rand.Read(b[:]); err != nil {
-		return "", fmt.Errorf("make an access key id: %w", err)
+		return "", fmt.Errorf("generate access key ID: %w", err)
 	}
 	random := binary.BigEndian.Uint64(b[:]) & (1<<accountShift - 1)
 	binary.BigEndian.PutUint64(b[:], 1<<63|number<<accountShift|random)
@@ -54,7 +54,7 @@ func AccountOf(accessKeyID string) (account string, ok bool) {
 func NewSecret() (string, error) {
 	random := make([]byte, 30)
 	if _, err := rand.Read(random); err != nil {
-		return "", fmt.Errorf("make a secret: %w", err)
+		return "", fmt.Errorf("generate secret: %w", err)
 	}
 	return base64.StdEncoding.EncodeToString(random), nil
 }

@@ -95,7 +95,7 @@ func (b *Buffer) write(ctx context.Context, batches []Batch) []Batch {
 		err := b.writer.Write(attempt, batch)
 		cancel()
 		if Refused(err) { // the account's own doing, such as a deleted group
-			b.log.Debug("log events refused", "account", batch.Account, "group", batch.Group, "error", err)
+			b.log.Debug("log events rejected", "account", batch.Account, "group", batch.Group, "error", err)
 		} else if err != nil {
 			return batches[i:]
 		}

@@ -26,7 +26,7 @@ const (
 )
 
 var (
-	errRepeated = errors.New("the batch is stored already")
+	errRepeated = errors.New("the batch is already stored")
 	errReplaced = errors.New("another process has replaced a chunk")
 )
 

@@ -26,8 +26,8 @@ const (
 var (
 	ErrNoGroup      = errors.New("no such log group")
 	ErrNoStream     = errors.New("no such log stream")
-	ErrGroupExists  = errors.New("the log group exists")
-	ErrStreamExists = errors.New("the log stream exists")
+	ErrGroupExists  = errors.New("log group already exists")
+	ErrStreamExists = errors.New("log stream already exists")
 	ErrTooMany      = errors.New("too many log groups or streams")
 	ErrProtected    = errors.New("the log group is protected from deletion")
 )

@@ -92,7 +92,7 @@ func readFrame(r io.Reader) (kind byte, body []byte, err error) {
 	if _, err = io.ReadFull(r, head[:]); err == nil {
 		size := binary.BigEndian.Uint32(head[1:])
 		if size > maxFrame {
-			return 0, nil, fmt.Errorf("a frame of %d bytes: want at most %d", size, maxFrame)
+			return 0, nil, fmt.Errorf("frame of %d bytes exceeds the limit of %d", size, maxFrame)
 		}
 		body = make([]byte, size)
 		_, err = io.ReadFull(r, body)

@@ -100,7 +100,7 @@ func (g *gguf) scalar(kind uint64) (string, uint64) {
 		return g.text(), 0
 	}
 	if ggufSizes[kind] == 0 {
-		g.err = fmt.Errorf("a value of type %d", kind)
+		g.err = fmt.Errorf("unsupported value type %d", kind)
 	}
 	return "", g.number(ggufSizes[kind])
 }

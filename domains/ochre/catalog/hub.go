@@ -70,7 +70,7 @@ func (i *Import) download(ctx context.Context, dir string) ([]string, error) {
 	digests := map[string]string{}
 	for _, f := range repo.Files {
 		if !filepath.IsLocal(f.Name) {
-			return nil, fmt.Errorf("the hub names a file outside the model: %q", f.Name)
+			return nil, fmt.Errorf("the hub lists a file outside the model: %q", f.Name)
 		}
 		digests[f.Name] = f.LFS.SHA256
 	}
@@ -110,7 +110,7 @@ func Save(target string, content io.Reader, digest string) error {
 	sum := sha256.New()
 	_, err = io.Copy(io.MultiWriter(file, sum), content)
 	if got := hex.EncodeToString(sum.Sum(nil)); err == nil && digest != "" && got != digest {
-		err = fmt.Errorf("the digest is sha256:%s, want sha256:%s", got, digest)
+		err = fmt.Errorf("the digest is sha256:%s, expected sha256:%s", got, digest)
 	}
 	return errors.Join(err, file.Chmod(0o444), file.Sync(), file.Close())
 }

@@ -64,7 +64,7 @@ func (i *Import) Prepare() error {
 	case hubName.MatchString(i.Source) && path.Ext(i.Source) != ".gguf":
 		i.remote, m.Name = true, i.Source
 	default:
-		return fmt.Errorf("%q: want a GGUF file, a model's directory, or a name at the hub such as "+
+		return fmt.Errorf("%q: expected a GGUF file, a model's directory, or a name at the hub such as "+
 			"HuggingFaceTB/SmolLM2-135M-Instruct", i.Source)
 	}
 	m.ID = cmp.Or(m.ID, idOf(m.Name))
@@ -170,15 +170,15 @@ func (i *Import) choose(names []string) ([]string, error) {
 	case i.Match != "":
 		return nil, fmt.Errorf("--match: %s has no GGUF files to choose from", i.Source)
 	case !slices.Contains(names, "config.json") || !strings.Contains(strings.Join(names, " "), ".safetensors"):
-		return nil, fmt.Errorf("%s: want config.json and *.safetensors or, for llama.cpp, *.gguf", i.Source)
+		return nil, fmt.Errorf("%s: expected config.json and *.safetensors or, for llama.cpp, *.gguf", i.Source)
 	case len(names) > maxFiles:
-		return nil, fmt.Errorf("%s has %d files, want at most %d", i.Source, len(names), maxFiles)
+		return nil, fmt.Errorf("%s has %d files, expected at most %d", i.Source, len(names), maxFiles)
 	case i.Model.Engine != LlamaCPP:
 		return names, nil
 	}
 	var err error
 	if i.Converter, err = FindProgram(i.Converter); err != nil {
-		return nil, fmt.Errorf("the model has to be converted to GGUF, but %w: run make engines", err)
+		return nil, fmt.Errorf("the model must be converted to GGUF, but %w: run make engines", err)
 	}
 	return names, nil
 }
@@ -245,7 +245,8 @@ func (i *Import) upload(ctx context.Context, blobs objectstore.Store, dir, name 
 	f.SHA256 = hex.EncodeToString(sum.Sum(nil))
 	want := strings.TrimPrefix(strings.ToLower(i.SHA256), "sha256:")
 	if want != "" && len(i.Model.Files) == 0 && want != f.SHA256 {
-		return errors.Join(fmt.Errorf("the digest is sha256:%s, want sha256:%s", f.SHA256, want), blobs.Delete(ctx, f.Blob))
+		return errors.Join(fmt.Errorf("the digest is sha256:%s, expected sha256:%s", f.SHA256, want),
+			blobs.Delete(ctx, f.Blob))
 	}
 	if isProjector(name) {
 		f.Name, i.Model.Images = ProjectorFile, true

@@ -146,17 +146,17 @@ func (m *Model) check() error {
 	line := strings.Join(m.Args, " ")
 	switch {
 	case !idPattern.MatchString(m.ID):
-		return fmt.Errorf("--id %q: want PROVIDER.NAME in lower-case letters, digits and dashes", m.ID)
+		return fmt.Errorf("--id %q: expected PROVIDER.NAME in lower-case letters, digits and dashes", m.ID)
 	case !slices.Contains([]string{LlamaCPP, VLLM, Command}, m.Engine):
-		return fmt.Errorf("--engine %q: want llama.cpp, vllm or command", m.Engine)
+		return fmt.Errorf("--engine %q: expected llama.cpp, vllm or command", m.Engine)
 	case !slices.Contains([]string{"", Chat, Embedding, Rerank}, m.Task):
-		return fmt.Errorf("--task %q: want chat, embedding or rerank", m.Task)
+		return fmt.Errorf("--task %q: expected chat, embedding or rerank", m.Task)
 	case !slices.Contains([]string{"", NativeTools, PromptedTools}, m.Tools):
-		return fmt.Errorf("--tools %q: want native or prompted", m.Tools)
+		return fmt.Errorf("--tools %q: expected native or prompted", m.Tools)
 	case m.MemoryMiB < 0 || m.MemoryMiB > 1<<27 || m.GPUs < 0 || m.GPUs > 64 || m.Context < 0 || m.Context > 1<<24:
-		return errors.New("want --memory-mib from 0 to 2^27, --gpus from 0 to 64 and --context from 0 to 2^24")
+		return errors.New("expected --memory-mib from 0 to 2^27, --gpus from 0 to 64 and --context from 0 to 2^24")
 	case m.Engine == Command && strings.Contains(line, "{socket}") == strings.Contains(line, "{port}"):
-		return errors.New("--engine command: want a command line after -- that has either {socket} or {port}")
+		return errors.New("--engine command: expected a command line after -- that has either {socket} or {port}")
 	}
 	return m.CheckTerms()
 }
@@ -166,13 +166,13 @@ func (m *Model) CheckTerms() error {
 	t := m.Terms
 	switch {
 	case t.RequestsPerMinute < 0 || t.TokensPerMinute < 0:
-		return errors.New("want quotas of 1 or more, or 0 for none")
+		return errors.New("quotas must be 1 or more, or 0 for no quota")
 	case !(min(t.InputPrice, t.OutputPrice) >= 0 && max(t.InputPrice, t.OutputPrice) <= 1e9):
-		return errors.New("want prices from 0 to 1000000000")
+		return errors.New("expected prices from 0 to 1000000000")
 	case !(t.Similarity > 0 && t.Similarity < 1):
-		return errors.New("--similarity: want a number between 0 and 1")
+		return errors.New("--similarity: expected a number between 0 and 1")
 	case t.Judge && m.Task == Rerank:
-		return errors.New("--judge: want a chat or embedding model")
+		return errors.New("--judge: expected a chat or embedding model")
 	}
 	return nil
 }

@@ -23,7 +23,7 @@ const (
 	maxRetryAfter = 5 * time.Minute
 )
 
-var errHubStalled = errors.New("the hub has sent nothing")
+var errHubStalled = errors.New("no data from the hub")
 
 // statusError is a response without content.
 type statusError struct {
@@ -35,11 +35,11 @@ type statusError struct {
 func (e *statusError) Error() string {
 	advice := "check the name; a gated model needs HF_TOKEN"
 	if e.code == http.StatusTooManyRequests {
-		advice = "the hub limits the rate of requests; try again later, or set HF_TOKEN for a higher limit"
+		advice = "the hub is rate limiting requests; try again later, or set HF_TOKEN for a higher limit"
 	} else if e.temporary() {
 		advice = "try again later"
 	}
-	return fmt.Sprintf("%s answers %s: %s", e.url, e.status, advice)
+	return fmt.Sprintf("%s returned %s: %s", e.url, e.status, advice)
 }
 
 func (e *statusError) temporary() bool {
@@ -176,7 +176,7 @@ func (t *transfer) request(ctx context.Context) error {
 		return err
 	case http.StatusPartialContent:
 		if sent := resp.Header.Get("Content-Range"); !strings.HasPrefix(sent, fmt.Sprintf("bytes %d-", t.offset)) {
-			return fmt.Errorf("the hub sent the range %.80q, want one from byte %d", sent, t.offset)
+			return fmt.Errorf("the hub sent the range %.80q, expected one from byte %d", sent, t.offset)
 		}
 		return nil
 	}

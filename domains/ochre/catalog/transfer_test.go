@@ -89,7 +89,7 @@ func TestDownload_GivesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hub := &faultyHub{faults: strings.Fields(strings.Repeat("429 ", maxAttempts))}
 		err := hub.download(t)
-		require.ErrorContains(t, err, "limits the rate")
+		require.ErrorContains(t, err, "rate limiting")
 		assert.NotContains(t, err.Error(), "check the name")
 
 		hub = &faultyHub{faults: []string{"404"}}

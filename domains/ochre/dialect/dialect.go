@@ -56,7 +56,7 @@ func decode(body []byte, into any) error {
 		return malformed(strings.TrimPrefix(err.Error(), "json: "))
 	}
 	if d.More() {
-		return malformed("there is more after the JSON object")
+		return malformed("unexpected data after the JSON object")
 	}
 	return nil
 }

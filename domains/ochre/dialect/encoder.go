@@ -41,7 +41,7 @@ func ParseJob(task string, body []byte, reply Reply) (Job, error) {
 
 func checkTexts(texts []string) error {
 	if len(texts) == 0 || len(texts) > maxTexts || slices.Contains(texts, "") {
-		return malformed(fmt.Sprintf("want 1 to %d texts, none of them empty", maxTexts))
+		return malformed(fmt.Sprintf("expected 1 to %d texts, none of them empty", maxTexts))
 	}
 	return nil
 }
@@ -66,7 +66,7 @@ type embedRequest struct {
 func (in *embedRequest) check(texts int) error {
 	switch {
 	case texts != max(len(in.Input), len(in.Texts), 1):
-		return malformed("want either input, texts or one inputText")
+		return malformed("expected either input, texts or one inputText")
 	case in.Encoding != "" && in.Encoding != "float" && in.Encoding != "base64":
 		return malformed("encoding_format must be float or base64")
 	case in.Types != nil && !slices.Equal(in.Types, []string{"float"}):

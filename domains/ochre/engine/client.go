@@ -62,7 +62,7 @@ func (f *fault) explain(status int) error {
 		strings.Contains(f.Message, "too large to process") {
 		return Invalid("The model returned the following errors: %.1000s", f.Message)
 	}
-	return failure(fmt.Errorf("the engine reports an error, status %d", status)) // its message may quote the prompt
+	return failure(fmt.Errorf("the engine returned an error, status %d", status)) // its message may quote the prompt
 }
 
 func (c Client) send(ctx context.Context, method, route string, body io.Reader) (*http.Response, error) {

@@ -216,13 +216,13 @@ func (r *Request) Check(m *catalog.Model) error {
 	case !(temperature >= 0 && temperature <= 2 && topP >= 0 && topP <= 1):
 		return Invalid("The temperature must be from 0 to 2, and top_p from 0 to 1.")
 	case len(r.Tools) > maxTools || len(r.Stop) > maxStops:
-		return Invalid("A request can have %d tools and %d stop sequences.", maxTools, maxStops)
+		return Invalid("A request can have at most %d tools and %d stop sequences.", maxTools, maxStops)
 	case r.Prompt != "" && len(r.Tools) > 0:
 		return Invalid("Tools need messages, not a prompt.")
 	case !slices.Contains([]string{"", "auto", "none", "required"}, r.ToolChoice):
 		return Invalid("The tool choice must be auto, none, required or a tool.")
 	case r.ToolChoice == "required" && len(r.Tools) == 0:
-		return Invalid("The tool choice names no tool of the request.")
+		return Invalid("The tool choice does not match any tool in the request.")
 	}
 	for i, message := range r.Messages {
 		if !slices.Contains([]string{"system", "developer", "user", "assistant", "tool"}, message.Role) {

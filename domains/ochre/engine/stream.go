@@ -166,7 +166,7 @@ func (s *Stream) take(data []byte) (d Delta, err error) {
 		case choice.Finish == "":
 			s.result.Usage.Output++
 		case choice.Finish == "abort" || choice.Finish == "error":
-			return d, errors.New("the engine has given up")
+			return d, errors.New("the engine aborted the request")
 		case choice.Finish == "length":
 			s.result.Stop = MaxTokens
 		case matched:
@@ -203,7 +203,7 @@ func (s *Stream) keep(d Delta) error {
 		s.size += len(piece.Function.Arguments)
 	}
 	if s.size > maxAnswer {
-		return errors.New("the answer is too long")
+		return errors.New("the response is too long")
 	}
 	return nil
 }

@@ -124,7 +124,7 @@ func choose(hosts map[string]*Host, m *catalog.Model, all []resident, avoid stri
 	}), nil
 }
 
-const askOperator = "The cloud's operator finds the reason with: spinifex models list"
+const askOperator = "The operator can find the reason with: spinifex models list"
 
 func unavailable(format string, args ...any) error {
 	return &aws.Error{Code: "ServiceUnavailableException", Status: http.StatusServiceUnavailable,
@@ -144,7 +144,8 @@ func (f *Fleet) place(tx *records.Tx, account, model string) error {
 		return &aws.Error{Code: "ModelErrorException", Status: http.StatusFailedDependency,
 			Message: "The engine of " + model + " failed to start. " + askOperator}
 	case s.Len(KindEndpoint) >= maxEndpoints:
-		return unavailable("The cloud has its limit of %d endpoints. Try again when other models are idle.", maxEndpoints)
+		return unavailable("The cloud is at its limit of %d endpoints. Try again when other models are idle.",
+			maxEndpoints)
 	}
 	var all []resident
 	for e := range records.Each[Endpoint](s) {
@@ -155,7 +156,7 @@ func (f *Fleet) place(tx *records.Tx, account, model string) error {
 		return err
 	}
 	if len(at.victims) >= tx.Room() {
-		return unavailable("Too many endpoints would have to make room for %s. Try again later.", model)
+		return unavailable("Too many endpoints would have to be evicted for %s. Try again later.", model)
 	}
 	for _, victim := range at.victims {
 		tx.Put(victim.drained(reasonEvicted))

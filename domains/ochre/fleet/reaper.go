@@ -133,7 +133,7 @@ func (r reaper) keepScraping(ctx context.Context) {
 			return
 		}
 		if err != nil {
-			r.log.Warn("endpoints cannot be reclaimed at present", "error", err)
+			r.log.Warn("cannot reclaim endpoints", "error", err)
 		}
 	}
 }

@@ -145,7 +145,7 @@ func (f *Fleet) dialRemote(ctx context.Context, e *Endpoint) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer context.AfterFunc(ctx, func() { s.Abort("no answer") })()
+	defer context.AfterFunc(ctx, func() { s.Abort("no response") })()
 	if _, err = io.WriteString(s, e.ID+"\n"); err == nil {
 		_, err = io.ReadFull(s, make([]byte, 1))
 	}

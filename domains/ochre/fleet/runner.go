@@ -121,7 +121,7 @@ func (r *Runner) prune() {
 	for _, s := range r.fleet.Records.Snapshots() {
 		if s.Account == catalog.Scope && s.Fault() == nil {
 			if err := r.weights.keepOnly(catalog.All(s)); err != nil {
-				r.fleet.opts.Log.Warn("cached weights cannot be deleted", "error", err)
+				r.fleet.opts.Log.Warn("cannot delete cached weights", "error", err)
 			}
 		}
 	}
@@ -148,7 +148,7 @@ func (r *Runner) command(m *catalog.Model) (args []string, err error) {
 	case m.MemoryMiB > r.local.MemoryMiB:
 		return nil, fmt.Errorf("it needs %d MiB, and ochre.memory_mib is %d", m.MemoryMiB, r.local.MemoryMiB)
 	case m.GPUs > len(r.local.GPUs):
-		return nil, fmt.Errorf("it needs %d GPUs, and ochre.gpus names %d", m.GPUs, len(r.local.GPUs))
+		return nil, fmt.Errorf("it needs %d GPUs, and ochre.gpus lists %d", m.GPUs, len(r.local.GPUs))
 	}
 	args = engine.Of(m).Command(m, r.local.Settings)
 	if args[0], err = catalog.FindProgram(args[0]); err != nil && m.Engine == catalog.LlamaCPP {
@@ -165,7 +165,7 @@ func (r *Runner) work(ctx context.Context, w *worker, e *Endpoint) {
 	if e.State == Starting && resource.IsID(endpointPrefix, e.ID) {
 		log := f.opts.Log.With("endpoint", e.ID, "model", e.Model, "account", e.Account)
 		if failure = r.serve(ctx, w, e, log); failure != nil {
-			log.Error("an engine failed to start", "error", failure)
+			log.Error("engine failed to start", "error", failure)
 		}
 	}
 	r.record(ctx, e.ID, func(tx *records.Tx, e *Endpoint) {
@@ -200,7 +200,7 @@ func (r *Runner) record(ctx context.Context, id string, change func(*records.Tx,
 		if err == nil {
 			return
 		}
-		r.fleet.opts.Log.Debug("the state of an endpoint cannot be written yet", "endpoint", id, "error", err)
+		r.fleet.opts.Log.Debug("cannot write the endpoint state", "endpoint", id, "error", err)
 	}
 }
 
@@ -235,7 +235,7 @@ func (r *Runner) serve(ctx context.Context, w *worker, e *Endpoint, log *slog.Lo
 	select {
 	case <-c.exited:
 		w.child.Store(nil)
-		log.Warn("an engine has died", "error", c.err) // not its output, which may quote prompts by now
+		log.Warn("engine exited unexpectedly", "error", c.err) // not its output, which may quote prompts by now
 	case <-wanted.Done():
 		w.child.Store(nil)
 		r.drain(ctx, w, e.ID)
@@ -318,7 +318,7 @@ func (r *Runner) dial(ctx context.Context, id string) (net.Conn, error) {
 			r.fleet.signal()
 		}
 	})
-	conn, err := net.Conn(nil), errors.New("the endpoint does not serve")
+	conn, err := net.Conn(nil), errors.New("the endpoint is not serving")
 	if c := w.child.Load(); c != nil {
 		conn, err = c.dial(ctx)
 	}

@@ -26,7 +26,7 @@ type Judge struct {
 type Judges struct{ Topics, Content *Judge }
 
 func (j Judges) cover(p *Policy) error {
-	const how = "The cloud's operator names one with: spinifex models set MODEL --judge"
+	const how = "The operator can set one with: spinifex models set MODEL --judge"
 	switch {
 	case len(p.Topics.TopicsConfig) > 0 && j.Topics == nil:
 		return engine.Invalid("Denied topics need a chat or embedding model as their judge. %s", how)
@@ -167,7 +167,7 @@ func (j *Judge) ask(ctx context.Context, text string, c category) (int, error) {
 	var answer struct{ Match string }
 	if err == nil && (json.Unmarshal([]byte(result.Text), &answer) != nil || !slices.Contains(levels, answer.Match)) {
 		err = &aws.Error{Code: "ModelErrorException", Status: http.StatusFailedDependency,
-			Message: "The guardrail's judge has given no verdict."}
+			Message: "The guardrail's judge model returned no verdict."}
 	}
 	return slices.Index(levels, answer.Match), err
 }

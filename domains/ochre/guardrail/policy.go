@@ -49,7 +49,7 @@ func (p *Policy) Check(judges Judges) error {
 		len(p.Content.FiltersConfig) == 0:
 		return engine.Invalid("Guardrail must have at least one policy.")
 	case len(engine.JSON(p)) > maxPolicy:
-		return engine.Invalid("The policies of a guardrail can have %d bytes.", maxPolicy)
+		return engine.Invalid("The policies of a guardrail can be at most %d bytes.", maxPolicy)
 	}
 	for _, r := range p.Sensitive.RegexesConfig {
 		if _, err := compile(*r.Pattern); err != nil {
@@ -126,7 +126,7 @@ func (a *assessment) take(action string, detected bool) *string {
 func (p *Policy) Apply(ctx context.Context, judges Judges, scope Scope, texts []string) (*Verdict, error) {
 	began, whole := time.Now(), strings.Join(texts, "\n")
 	if len(whole) > maxText {
-		return nil, engine.Invalid("A guardrail assesses at most %d bytes of text at once.", maxText)
+		return nil, engine.Invalid("A guardrail assesses at most %d bytes of text at a time.", maxText)
 	}
 	if err := judges.cover(p); err != nil {
 		return nil, err

@@ -111,7 +111,7 @@ func compile(pattern string) (c custom, err error) {
 		return c, err
 	}
 	if program, err := syntax.Compile(parsed.Simplify()); err != nil || len(program.Inst) > maxInstructions {
-		return c, errors.New("it repeats too much")
+		return c, errors.New("too many repetitions")
 	}
 	if c.first, err = regexp.Compile("(" + pattern + ")"); err == nil {
 		c.later, err = regexp.Compile("(?s:.)(" + pattern + ")")

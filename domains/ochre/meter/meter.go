@@ -178,7 +178,7 @@ func (m *Meter) Run(ctx context.Context) error {
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout)
 	defer cancel()
 	if err := m.flush(last); err != nil {
-		m.log.Warn("the last usage of models is lost", "error", err)
+		m.log.Warn("the latest model usage data was lost", "error", err)
 	}
 	return cause
 }

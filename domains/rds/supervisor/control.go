@@ -14,7 +14,7 @@ import (
 
 var (
 	errNoConfig   = errors.New("the server is not configured yet")
-	errNotServing = errors.New("the engine does not serve as a primary")
+	errNotServing = errors.New("the engine is not running as a primary")
 )
 
 // statusErrors are the errors that a client can tell apart.

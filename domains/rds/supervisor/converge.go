@@ -157,7 +157,7 @@ func (v *converger) resync(ctx context.Context, c *Config, complete bool) error 
 	v.stop()
 	v.stalled = time.Time{}
 	if !v.peers.serving(ctx, c) {
-		return fmt.Errorf("the upstream %s does not serve", c.Upstream.Name)
+		return fmt.Errorf("the upstream %s is not serving", c.Upstream.Name)
 	}
 	if complete && !v.engine.following() {
 		v.log.Info("rewinding", "upstream", c.Upstream.Name)
@@ -189,7 +189,7 @@ func (v *converger) keepRunning(ctx context.Context, c *Config) error {
 				v.refused, v.refusal = old, reason
 			}
 		}
-		return fmt.Errorf("the engine ended: %s", reason)
+		return fmt.Errorf("the engine exited: %s", reason)
 	case outdated || old.Reboots != c.Reboots || old.Port != c.Port || old.Closed != c.Closed,
 		!answered && old.Upstream != nil && c.Upstream != nil && *old.Upstream != *c.Upstream:
 		v.stop()

@@ -118,7 +118,7 @@ func (s *supervisor) servePeers(ctx context.Context) error {
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			if !s.fence.grant(r.PathValue("primary"), time.Now()) {
-				return errors.New("this server does not follow that primary")
+				return errors.New("this server does not replicate from that primary")
 			}
 			if r.URL.Query().Get("serving") == "true" {
 				s.primarySeen = time.Now()

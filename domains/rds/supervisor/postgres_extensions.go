@@ -182,9 +182,9 @@ func (p *postgres) rdsutilsConfig() string {
 		needsPreload := name == "pg_cron" || name == "pgaudit"
 		fmt.Fprintf(&table, "{%q, %t, %t}, ", name, masterOnly, needsPreload)
 	}
-	hint := `Only those can be created. The extension of pgvector is named "vector".`
+	hint := `Only the listed extensions can be created. The pgvector extension is named "vector".`
 	if strconv.Itoa(p.major) != catalog.ExtendedMajor {
-		hint = "vector, postgis, pg_cron and pgaudit need PostgreSQL 17: " +
+		hint = "vector, postgis, pg_cron and pgaudit require PostgreSQL 17: " +
 			"aws rds modify-db-instance --engine-version 17 --allow-major-version-upgrade"
 	}
 	return fmt.Sprintf("#define MAJOR_VERSION %d\n#define EXTENSIONS %s\n#define EXTENSION_HINT %q\n"+

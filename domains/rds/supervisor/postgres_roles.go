@@ -71,7 +71,7 @@ func (p *postgres) keepRoles(ctx context.Context) error {
 	}
 	// A user's open transaction may hold a role, and must not hold up the next Config.
 	if _, err := p.db.ExecContext(ctx, "SET LOCAL lock_timeout = '1s';"+script); err != nil {
-		return fmt.Errorf("grant the rights of rds_superuser and rds_replication: %w", err)
+		return fmt.Errorf("grant rds_superuser and rds_replication privileges: %w", err)
 	}
 	p.rightsGranted = true
 	return nil

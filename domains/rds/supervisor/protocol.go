@@ -29,7 +29,7 @@ const (
 var (
 	ErrGap      = errors.New("the transaction log does not continue from that position")
 	ErrNotFound = errors.New("no such log file")
-	ErrRejected = errors.New("the engine rejects the backup")
+	ErrRejected = errors.New("the engine rejected the backup")
 )
 
 // Origin says where a primary without data gets it. Without an Origin it waits: an empty database must never stand in

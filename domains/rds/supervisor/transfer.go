@@ -111,7 +111,7 @@ func (s *supervisor) seed(_ http.ResponseWriter, r *http.Request) error {
 	defer s.working.Unlock()
 	ctx, c := r.Context(), s.config()
 	if c == nil || c.Origin != FromSeed || exists(completeFile) {
-		return errors.New("the server wants no seed")
+		return errors.New("the server is not expecting a seed")
 	}
 	until, err := time.Parse(time.RFC3339Nano, r.URL.Query().Get("until"))
 	if err := errors.Join(err, s.account.emptyDir(replayDir)); err != nil {

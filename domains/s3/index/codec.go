@@ -58,7 +58,7 @@ func decodeVersion(row btree.Row) (*version, error) {
 			Part{Number: int(r.int()), Size: r.int(), Blob: r.string(), ETag: r.string(), Checksum: r.checksum()})
 	}
 	if v.unknown = r.rest; r.damaged {
-		return v, fmt.Errorf("decode index row %q: it ends early", row.Key)
+		return v, fmt.Errorf("decode index row %q: truncated", row.Key)
 	}
 	return v, nil
 }

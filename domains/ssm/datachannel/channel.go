@@ -156,7 +156,7 @@ func (c *channel) send(ctx context.Context, payloadType uint32, payload []byte, 
 
 // handshake tells the client the type of the session, and its properties in JSON.
 func (c *channel) handshake(ctx context.Context, sessionType, properties string) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, openTimeout, errors.New("the client did not answer the handshake"))
+	ctx, cancel := context.WithTimeoutCause(ctx, openTimeout, errors.New("the client did not respond to the handshake"))
 	defer cancel()
 	request := fmt.Appendf(nil, handshakeRequest, sessionType, properties)
 	if err := c.send(ctx, payloadHandshakeRequest, request, false); err != nil {

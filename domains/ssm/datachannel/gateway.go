@@ -79,7 +79,7 @@ func (g Gateway) admit(ctx context.Context, ws *websocket.Conn, id string) (*ses
 	}
 	ticket, err := g.Redeem(ctx, node, open.TokenValue)
 	if err != nil {
-		return nil, errors.New("the daemon that started the session does not answer")
+		return nil, errors.New("the daemon that started the session is not responding")
 	}
 	if ticket == nil || ticket.Session != id {
 		return nil, errToken

@@ -12,7 +12,7 @@ const maxCommand = 32 << 10
 // Split turns a command line into arguments. It knows a shell's quotes and backslashes, and expands nothing.
 func Split(command string) (args []string, err error) {
 	if len(command) > maxCommand || strings.ContainsRune(command, 0) {
-		return nil, fmt.Errorf("want at most %d bytes, and no zero byte", maxCommand)
+		return nil, fmt.Errorf("expected at most %d bytes and no NUL byte", maxCommand)
 	}
 	var word strings.Builder
 	var quote rune
@@ -44,7 +44,7 @@ func Split(command string) (args []string, err error) {
 	}
 	switch {
 	case begun:
-		return nil, errors.New("it ends within quotes or with a backslash")
+		return nil, errors.New("unterminated quote or trailing backslash")
 	case len(args) == 0:
 		return nil, errors.New("it is empty")
 	}

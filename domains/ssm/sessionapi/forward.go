@@ -90,7 +90,7 @@ func (f *forwarder) run(ctx context.Context) error {
 				f.serve(ctx, client)
 			}()
 		default:
-			f.reportFailure(fmt.Errorf("the session has its limit of %d connections", maxConnections))
+			f.reportFailure(fmt.Errorf("the session is at its limit of %d connections", maxConnections))
 			_ = client.Close()
 		}
 	}

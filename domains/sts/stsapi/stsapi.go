@@ -68,7 +68,7 @@ func (s *Session) Inherited() map[string]string {
 }
 
 // ErrNoToken: a text is no session token of this cloud, or not that of the access key.
-var ErrNoToken = errors.New("sts: no session token of this access key")
+var ErrNoToken = errors.New("sts: invalid session token for this access key")
 
 func sealContext(accessKeyID string) string { return "sts-session/" + accessKeyID }
 

@@ -43,7 +43,7 @@ var (
 func (k Kind) Validate() error {
 	switch {
 	case !typePattern.MatchString(k.Type):
-		return fmt.Errorf("taggable type %q: want <service>:<type>", k.Type)
+		return fmt.Errorf("taggable type %q: expected <service>:<type>", k.Type)
 	case !actionPattern.MatchString(k.Tag) || !actionPattern.MatchString(k.Untag):
 		return fmt.Errorf("taggable type %s: Tag %q and Untag %q must be actions", k.Type, k.Tag, k.Untag)
 	case k.List == nil || k.Change == nil:

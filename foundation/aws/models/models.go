@@ -16,7 +16,7 @@ import (
 var files embed.FS
 
 // ErrUnknownService is returned by Load for a service that has no model here.
-var ErrUnknownService = errors.New("no API model of this service")
+var ErrUnknownService = errors.New("no API model for this service")
 
 // Service is the model of one service's API.
 type Service struct {
@@ -238,7 +238,7 @@ func Load(service string) (*Service, error) {
 		return nil, fmt.Errorf("model %q: decode: %w", service, err)
 	}
 	if doc.Service == nil {
-		return nil, fmt.Errorf("model %q: no service in it", service)
+		return nil, fmt.Errorf("model %q: no service defined", service)
 	}
 	if err := doc.Service.Resolve(); err != nil {
 		return nil, fmt.Errorf("model %q: %w", service, err)

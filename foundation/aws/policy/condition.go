@@ -110,13 +110,14 @@ func (c *condition) add(text string, variables bool) error {
 	case "numeric":
 		n, ok := number(text)
 		if !ok {
-			return fmt.Errorf("%q is no number", clip(text))
+			return fmt.Errorf("%q is not a number", clip(text))
 		}
 		c.numbers = append(c.numbers, n)
 	case "date":
 		t, ok := date(text)
 		if !ok {
-			return fmt.Errorf("%q is no date: want ISO 8601, such as 2026-01-02T03:04:05Z, or seconds since 1970", clip(text))
+			return fmt.Errorf(
+				"%q is not a date: expected ISO 8601, such as 2026-01-02T03:04:05Z, or seconds since 1970", clip(text))
 		}
 		c.times = append(c.times, t)
 	case "bool", "null":
@@ -133,13 +134,13 @@ func (c *condition) add(text string, variables bool) error {
 	case "binary":
 		b, err := base64.StdEncoding.DecodeString(text)
 		if err != nil {
-			return fmt.Errorf("%q is no base64", clip(text))
+			return fmt.Errorf("%q is not valid base64", clip(text))
 		}
 		c.blobs = append(c.blobs, b)
 	case "ip":
 		n, ok := network(text)
 		if !ok {
-			return fmt.Errorf("%q is no IP address or CIDR block", clip(text))
+			return fmt.Errorf("%q is not an IP address or CIDR block", clip(text))
 		}
 		c.nets = append(c.nets, n)
 	}
@@ -156,7 +157,7 @@ func (c *condition) addARN(text string, variables bool) error {
 			return err
 		}
 		if text != "*" && !p.hasVar {
-			return fmt.Errorf("%q is no ARN", clip(text))
+			return fmt.Errorf("%q is not an ARN", clip(text))
 		}
 		c.wholes = append(c.wholes, p)
 		return nil

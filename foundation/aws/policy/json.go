@@ -72,7 +72,7 @@ func readJSON(text []byte) (*node, error) {
 	}
 	end := int(r.dec.InputOffset())
 	if _, err := r.dec.Token(); !errors.Is(err, io.EOF) {
-		return nil, r.at(end, "", "there is more after the end of the document")
+		return nil, r.at(end, "", "unexpected data after the end of the document")
 	}
 	return root, nil
 }
@@ -105,7 +105,7 @@ func (r *jsonReader) token() (json.Token, int, error) {
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 		return nil, 0, r.at(int(syntax.Offset)-1, "", "the document is not valid JSON")
 	}
-	return nil, 0, r.at(len(r.text), "", "the document ends too early")
+	return nil, 0, r.at(len(r.text), "", "the document is truncated")
 }
 
 func (r *jsonReader) value(depth int) (*node, error) {
@@ -161,7 +161,7 @@ func (r *jsonReader) object(n *node, depth int) error {
 			return r.at(offset, "", "the document is not valid JSON")
 		}
 		if seen[name] {
-			return r.at(offset, name, "the element is there twice")
+			return r.at(offset, name, "duplicate element")
 		}
 		seen[name] = true
 		value, err := r.value(depth + 1)

@@ -57,7 +57,7 @@ func (p *parser) fail(n *node, path, format string, args ...any) error {
 
 func (p *parser) document(root *node) error {
 	if root.kind != '{' {
-		return p.fail(root, "", "a policy is a JSON object")
+		return p.fail(root, "", "a policy must be a JSON object")
 	}
 	var statements *node
 	for _, m := range root.members {
@@ -74,7 +74,7 @@ func (p *parser) document(root *node) error {
 		case "Statement":
 			statements = m.value
 		default:
-			return p.reader.at(m.offset, m.name, "no element of a policy; those are Version, Id and Statement")
+			return p.reader.at(m.offset, m.name, "unknown policy element; expected Version, Id or Statement")
 		}
 	}
 	if statements == nil {
@@ -104,13 +104,14 @@ type elements map[string]*node
 
 func (p *parser) statement(n *node) error {
 	if n.kind != '{' {
-		return p.fail(n, p.path, "a statement is a JSON object")
+		return p.fail(n, p.path, "a statement must be a JSON object")
 	}
 	known := []string{"Sid", "Effect", "Principal", "NotPrincipal", "Action", "NotAction", "Resource", "NotResource", "Condition"}
 	have := elements{}
 	for _, m := range n.members {
 		if !slices.Contains(known, m.name) {
-			return p.reader.at(m.offset, p.path+"."+m.name, "no element of a statement; those are %s", strings.Join(known, ", "))
+			return p.reader.at(m.offset, p.path+"."+m.name, "unknown statement element; expected one of %s",
+				strings.Join(known, ", "))
 		}
 		have[m.name] = m.value
 	}
@@ -155,7 +156,7 @@ func (p *parser) sid(_ *node, have elements, s *Statement) error {
 		return p.fail(n, p.path+".Sid", "the statement id must be a string of letters and digits")
 	}
 	if n.text != "" && p.sids[n.text] {
-		return p.fail(n, p.path+".Sid", "the statement id %q is there twice", n.text)
+		return p.fail(n, p.path+".Sid", "duplicate statement id %q", n.text)
 	}
 	p.sids[n.text] = true
 	s.Sid = n.text
@@ -179,7 +180,7 @@ func (p *parser) oneOf(at *node, have elements, name string) (n *node, found str
 	yes, not := have[name], have["Not"+name]
 	switch {
 	case yes != nil && not != nil:
-		return nil, "", p.fail(at, p.path, "there may be %s or Not%s, not both", name, name)
+		return nil, "", p.fail(at, p.path, "specify %s or Not%s, not both", name, name)
 	case yes != nil:
 		return yes, name, nil
 	case not != nil:
@@ -220,7 +221,8 @@ func (p *parser) actions(at *node, have elements, s *Statement) error {
 	s.actions.not = name == "NotAction"
 	for _, one := range list {
 		if one.text != "*" && one.text != "*:*" && !actionForm.MatchString(one.text) {
-			return p.fail(one, path, "%q is no action: want \"*\" or a service, a colon and an action, such as \"ec2:Describe*\"", clip(one.text))
+			return p.fail(one, path, "%q is not an action: expected \"*\" or service:action, such as \"ec2:Describe*\"",
+				clip(one.text))
 		}
 		lower := strings.ToLower(one.text)
 		if p.policy.Kind == Trust && !strings.HasPrefix(lower, "sts:") {
@@ -243,7 +245,7 @@ func (p *parser) resources(at *node, have elements, s *Statement) error {
 	path := p.path + "." + name
 	switch {
 	case p.policy.Kind == Trust && n != nil:
-		return p.fail(n, path, "a trust policy names no resource")
+		return p.fail(n, path, "a trust policy cannot specify a resource")
 	case p.policy.Kind == Trust:
 		return nil
 	case n == nil:
@@ -256,7 +258,9 @@ func (p *parser) resources(at *node, have elements, s *Statement) error {
 	s.resources.not = name == "NotResource"
 	for _, one := range list {
 		if one.text != "*" && !p.resourceForm(one.text) {
-			return p.fail(one, path, "%q is no resource: want \"*\" or an ARN, arn:aws:service:region:account:resource", clip(one.text))
+			return p.fail(one, path,
+				"%q is not a resource: expected \"*\" or an ARN, arn:aws:service:region:account:resource",
+				clip(one.text))
 		}
 		compiled, err := compilePattern(one.text, p.policy.Version == Version2012, true, true)
 		if err != nil {
@@ -287,13 +291,13 @@ func (p *parser) conditions(_ *node, have elements, s *Statement) error {
 	}
 	path := p.path + ".Condition"
 	if n.kind != '{' {
-		return p.fail(n, path, "a condition is a JSON object of operators")
+		return p.fail(n, path, "a condition must be a JSON object of operators")
 	}
 	for _, operator := range n.members {
 		opPath := path + "." + operator.name
 		op, ok := parseOperator(operator.name)
 		if !ok {
-			return p.reader.at(operator.offset, opPath, "no condition operator")
+			return p.reader.at(operator.offset, opPath, "unknown condition operator")
 		}
 		if operator.value.kind != '{' {
 			return p.fail(operator.value, opPath, "must be a JSON object of condition keys")
@@ -311,7 +315,7 @@ func (p *parser) conditions(_ *node, have elements, s *Statement) error {
 
 func (p *parser) condition(op operator, key member, path string) (*condition, error) {
 	if prefix, name, ok := strings.Cut(key.name, ":"); !ok || prefix == "" || name == "" {
-		return nil, p.reader.at(key.offset, path, "a condition key has a service in front, such as \"aws:SourceIp\"")
+		return nil, p.reader.at(key.offset, path, "a condition key needs a service prefix, such as \"aws:SourceIp\"")
 	}
 	c := &condition{operator: op, key: strings.ToLower(key.name), spelt: key.name}
 	list := []*node{key.value}

@@ -190,7 +190,7 @@ func TestMalformed(t *testing.T) {
 
 func TestErrorsSayWhere(t *testing.T) {
 	_, err := policy.Parse("{\n  \"Statement\": [\n    {\"Effect\": \"Allow\", \"Action\": \"*\",\n     \"Resource\": \"ünfit\"}]}", policy.Identity)
-	require.EqualError(t, err, `Statement[0].Resource (line 4, column 18): "ünfit" is no resource: want "*" or an ARN, arn:aws:service:region:account:resource`)
+	require.EqualError(t, err, `Statement[0].Resource (line 4, column 18): "ünfit" is not a resource: expected "*" or an ARN, arn:aws:service:region:account:resource`)
 	_, err = policy.Parse("{\"Statement\":\xff}", policy.Identity)
 	require.ErrorContains(t, err, "not valid UTF-8")
 	_, err = policy.Parse(strings.Repeat(" ", 300<<10), policy.Identity)

@@ -129,24 +129,24 @@ func (p *parser) principal(at *node, have elements, s *Statement) error {
 	path := p.path + "." + name
 	switch {
 	case p.policy.Kind == Identity && n != nil:
-		return p.fail(n, path, "a policy of a user, group or role names no principal")
+		return p.fail(n, path, "a user, group or role policy cannot specify a principal")
 	case p.policy.Kind == Identity:
 		return nil
 	case n == nil:
 		return p.fail(at, p.path, "the element Principal is missing")
 	case p.policy.Kind == Trust && name == "NotPrincipal":
-		return p.fail(n, path, "a trust policy has no NotPrincipal")
+		return p.fail(n, path, "a trust policy cannot have NotPrincipal")
 	}
 	s.principal = &principals{not: name == "NotPrincipal"}
 	if n.kind == 's' {
 		if n.text != "*" {
-			return p.fail(n, path, "want \"*\" or an object with AWS, Service or Federated")
+			return p.fail(n, path, "expected \"*\" or an object with AWS, Service or Federated")
 		}
 		s.principal.anybody = true
 		return nil
 	}
 	if n.kind != '{' || len(n.members) == 0 {
-		return p.fail(n, path, "want \"*\" or an object with AWS, Service or Federated")
+		return p.fail(n, path, "expected \"*\" or an object with AWS, Service or Federated")
 	}
 	for _, m := range n.members {
 		list, err := p.texts(m.value, path+"."+m.name)
@@ -169,24 +169,24 @@ func (p *principals) add(kind, text string) (reason string) {
 		return p.addAWS(text)
 	case "Service":
 		if !serviceForm.MatchString(text) {
-			return "want a service, such as ec2.amazonaws.com"
+			return "expected a service, such as ec2.amazonaws.com"
 		}
 		p.services = append(p.services, text)
 	case "Federated":
 		if text == "" || strings.ContainsAny(text, "*? ") {
-			return "want the ARN of an identity provider, or a domain"
+			return "expected the ARN of an identity provider, or a domain"
 		}
 		p.federate = append(p.federate, text)
 	case "CanonicalUser":
-		return "canonical user ids are those of Amazon S3 alone"
+		return "canonical user ids are valid only in Amazon S3"
 	default:
-		return "principals are of the kinds AWS, Service and Federated"
+		return "the principal type must be AWS, Service or Federated"
 	}
 	return ""
 }
 
 func (p *principals) addAWS(text string) (reason string) {
-	const want = "want \"*\", a 12-digit account id, or the ARN of an account's root, a user, a role or a session"
+	const want = "expected \"*\", a 12-digit account id, or the ARN of an account's root, a user, a role or a session"
 	switch {
 	case text == "*":
 		p.anybody = true

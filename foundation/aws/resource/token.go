@@ -23,7 +23,7 @@ func TokenID(call *aws.Call, operation, token string) string {
 func Digest(in any) (string, error) {
 	input, err := json.Marshal(in)
 	if err != nil {
-		return "", fmt.Errorf("digest the input: %w", err)
+		return "", fmt.Errorf("hash the input: %w", err)
 	}
 	sum := sha256.Sum256(input)
 	return hex.EncodeToString(sum[:8]), nil
@@ -59,7 +59,7 @@ func Once[T any, P entity[T]](
 	if made != nil && made.Meta().Request != digest {
 		return nil, aws.Errorf("IdempotentParameterMismatch",
 			"The client token you have provided is associated with a "+
-				"resource that is already deleted or was made with other parameters. Please use a different client "+
+				"resource that is already deleted or was created with other parameters. Please use a different client "+
 				"token.")
 	}
 	return made, nil

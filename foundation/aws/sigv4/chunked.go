@@ -139,7 +139,7 @@ func (c *chunks) next() error {
 	n, err := strconv.ParseUint(size, 16, 63)
 	switch {
 	case err != nil:
-		return malformedChunk("The size of a chunk is no hexadecimal number.")
+		return malformedChunk("The chunk size is not a hexadecimal number.")
 	case n > 0 && c.size > 0 && c.size < leastChunk:
 		return denied("InvalidChunkSizeError", "Only the last chunk is allowed to have a size less than %d bytes", leastChunk)
 	case int64(n) > c.expected, n == 0 && c.expected > 0:
@@ -158,7 +158,7 @@ func (c *chunks) next() error {
 		}
 	}
 	if _, err = c.body.ReadByte(); err == nil {
-		return malformedChunk("The body goes on after its last chunk.")
+		return malformedChunk("The body continues after its last chunk.")
 	}
 	return err
 }
@@ -171,7 +171,7 @@ func (c *chunks) finish() error {
 			return cutShort(err)
 		}
 		if string(end[:]) != "\r\n" {
-			return malformedChunk("A chunk is longer than it says.")
+			return malformedChunk("A chunk is longer than its declared size.")
 		}
 	}
 	if !c.signed {
@@ -207,7 +207,8 @@ func (c *chunks) readTrailer() error {
 		name, value, found := strings.Cut(line, ":")
 		name, value = strings.ToLower(strings.TrimSpace(name)), strings.TrimSpace(value)
 		if _, twice := given[name]; !found || twice || len(given) > mostTrailers {
-			return malformedChunk("The trailer has to be at most " + strconv.Itoa(mostTrailers) + " lines 'name:value', each name once.")
+			return malformedChunk("The trailer must have at most " + strconv.Itoa(mostTrailers) +
+				" 'name:value' lines with unique names.")
 		}
 		given[name] = value
 		if name != "x-amz-trailer-signature" {
@@ -222,7 +223,7 @@ func (c *chunks) readTrailer() error {
 	}
 	delete(given, "x-amz-trailer-signature")
 	if !maps.EqualFunc(given, c.checksums, func(string, hash.Hash) bool { return true }) {
-		return malformedChunk("The trailer is not what the header x-amz-trailer promised.")
+		return malformedChunk("The trailer does not match the x-amz-trailer header.")
 	}
 	for name, h := range c.checksums {
 		if err := checksum.Verify(strings.TrimPrefix(name, checksum.HeaderPrefix), h, given[name]); err != nil {
@@ -236,7 +237,7 @@ func (c *chunks) readTrailer() error {
 func (c *chunks) line() (string, error) {
 	line, err := c.body.ReadSlice('\n')
 	if errors.Is(err, bufio.ErrBufferFull) {
-		return "", malformedChunk("A line of the framing is too long.")
+		return "", malformedChunk("A chunk framing line is too long.")
 	}
 	if err != nil {
 		return "", cutShort(err)

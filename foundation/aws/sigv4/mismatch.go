@@ -17,7 +17,7 @@ type Mismatch struct {
 }
 
 // Error shows nothing of the request.
-func (*Mismatch) Error() string { return "the calculated signature is another one" }
+func (*Mismatch) Error() string { return "the calculated signature differs" }
 
 // Difference is the part of the canonical request in which client and verifier differ.
 type Difference struct {

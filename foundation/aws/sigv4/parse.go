@@ -240,7 +240,7 @@ func parseCredential(s string) (Scope, error) {
 		return Scope{}, denied("SignatureDoesNotMatch", "Credential should be scoped with a valid terminator: '%s', not '%s'.", terminator, clip(p[4]))
 	}
 	if len(p[0]) > 128 || len(p[1]) != 8 || len(p[2]) > 64 || len(p[3]) > 64 {
-		return Scope{}, incomplete("Credential has an element of a wrong length.")
+		return Scope{}, incomplete("Credential has an element of invalid length.")
 	}
 	return Scope{AccessKeyID: p[0], Date: p[1], Region: p[2], Service: p[3]}, nil
 }
@@ -254,7 +254,7 @@ func parseSignedHeaders(s string) ([]string, error) {
 	}
 	for i, n := range names {
 		if n == "" || n != strings.ToLower(n) || i > 0 && n <= names[i-1] {
-			return nil, incomplete("SignedHeaders must be header names in lower case, sorted, each once, with ';' between.")
+			return nil, incomplete("SignedHeaders must be unique, sorted, lower-case header names separated by ';'.")
 		}
 	}
 	return names, nil

@@ -19,7 +19,7 @@ import (
 // ServiceUnavailable.
 var (
 	ErrUnknownKey   = errors.New("sigv4: no such access key, or it is not active")
-	ErrExpiredToken = errors.New("sigv4: the session of the access key has ended")
+	ErrExpiredToken = errors.New("sigv4: the access key's session has expired")
 )
 
 // Identity is whose access key signed a request.
@@ -170,7 +170,7 @@ func (v *Verifier) credentials(ctx context.Context, sig *signature) (*Credential
 	case errors.Is(err, ErrExpiredToken):
 		return nil, denied("ExpiredToken", "The security token included in the request is expired")
 	case err != nil:
-		e := aws.Errorf("ServiceUnavailable", "The access keys cannot be read at present; try again.")
+		e := aws.Errorf("ServiceUnavailable", "The access keys are temporarily unavailable; try again.")
 		e.Status = http.StatusServiceUnavailable
 		return nil, e.WithCause(fmt.Errorf("sigv4: look up access key %s: %w", sig.scope.AccessKeyID, err))
 	}

@@ -45,7 +45,8 @@ type bucket struct {
 func New(opts Options) (*Limiter, error) {
 	for _, r := range []*Rate{&opts.Account, &opts.Action} {
 		if r.PerSecond < 0 || math.IsNaN(r.PerSecond) || math.IsInf(r.PerSecond, 0) || r.Burst < 0 {
-			return nil, fmt.Errorf("throttle: %g calls a second with a burst of %d: neither may be negative", r.PerSecond, r.Burst)
+			return nil, fmt.Errorf("throttle: %g calls per second with a burst of %d: neither may be negative",
+				r.PerSecond, r.Burst)
 		}
 		if r.Burst == 0 {
 			r.Burst = max(1, int(math.Ceil(2*r.PerSecond)))

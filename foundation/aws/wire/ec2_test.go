@@ -55,7 +55,7 @@ func TestDecodeEC2Refuses(t *testing.T) {
 	for _, c := range []struct{ params, code, message string }{
 		{"Action=DescribeVpcs&VpcIds.1=vpc-1", "UnknownParameter", "The parameter VpcIds.1 is not recognized"},
 		{"Action=DescribeVpcs&Filter.1.Values.1=a", "UnknownParameter", "The parameter Filter.1.Values.1 is not recognized"},
-		{"Action=DescribeVpcs&VpcId.member.1=vpc-1", "MalformedQueryString", "The parameter VpcId.member.1 has no number where a list needs one."},
+		{"Action=DescribeVpcs&VpcId.member.1=vpc-1", "MalformedQueryString", "The parameter VpcId.member.1 is missing a list index."},
 		{"Action=DeleteVpc", "MissingParameter", "The request must contain the parameter vpcId"},
 		{"Action=DescribeVpcs&MaxResults=many", "InvalidParameterValue", "1 validation error detected: Value 'many' at 'maxResults' failed to satisfy constraint: Member must be a whole number from -2147483648 to 2147483647"},
 		{"Action=DescribeVpcs&MaxResults=4", "InvalidParameterValue", "1 validation error detected: Value '4' at 'maxResults' failed to satisfy constraint: Member must have value greater than or equal to 5"},

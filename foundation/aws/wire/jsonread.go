@@ -72,7 +72,7 @@ func (j *jsonReader) document(m *models.Ref) (any, error) {
 		return nil, err
 	}
 	if _, err := j.dec.Token(); !errors.Is(err, io.EOF) {
-		return nil, malformedf("The request body has something after its JSON document.")
+		return nil, malformedf("The request body has extra data after its JSON document.")
 	}
 	return v, nil
 }

@@ -50,7 +50,8 @@ func (jsonCodec) match(s *Service, r *http.Request, body []byte) (*Request, erro
 	name, ok := strings.CutPrefix(target, s.model.Metadata.TargetPrefix+".")
 	op := s.model.Operations[name]
 	if !ok || op == nil || r.Method != http.MethodPost {
-		message := fmt.Sprintf("There is no operation %q: a request is a POST whose header X-Amz-Target is %s.Operation.",
+		message := fmt.Sprintf(
+			"Unknown operation %q: a request must be a POST with the header X-Amz-Target: %s.Operation.",
 			target, s.model.Metadata.TargetPrefix)
 		return nil, &aws.Error{Code: s.faults.unknown, Message: clip(message), Status: s.faults.unknownStatus}
 	}

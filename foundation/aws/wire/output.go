@@ -40,7 +40,7 @@ func (s *Service) layout(sh *models.Shape, t reflect.Type) ([]member, error) {
 			}
 		}
 	case t.Kind() != reflect.Map || t.Key().Kind() != reflect.String:
-		return nil, fmt.Errorf("%s is a structure; a %s cannot be one", sh.Name, t)
+		return nil, fmt.Errorf("%s is a structure; cannot encode a %s", sh.Name, t)
 	}
 	out := make([]member, 0, len(sh.MemberNames))
 	for _, name := range sh.MemberNames {
@@ -103,7 +103,7 @@ func structure(v any) reflect.Value {
 // eachElement calls write for each element of a list.
 func eachElement(sh *models.Shape, v reflect.Value, write func(i int, e reflect.Value) error) error {
 	if v.Kind() != reflect.Slice {
-		return fmt.Errorf("%s is a list; a %s cannot be one", sh.Name, v.Type())
+		return fmt.Errorf("%s is a list; cannot encode a %s", sh.Name, v.Type())
 	}
 	for i := range v.Len() {
 		e := given(v.Index(i))
@@ -120,7 +120,7 @@ func eachElement(sh *models.Shape, v reflect.Value, write func(i int, e reflect.
 // eachEntry calls write for each entry of a map that has a value, in the order of their keys.
 func eachEntry(sh *models.Shape, v reflect.Value, write func(key string, e reflect.Value) error) error {
 	if v.Kind() != reflect.Map || v.Type().Key().Kind() != reflect.String {
-		return fmt.Errorf("%s is a map; a %s cannot be one", sh.Name, v.Type())
+		return fmt.Errorf("%s is a map; cannot encode a %s", sh.Name, v.Type())
 	}
 	keys := v.MapKeys()
 	slices.SortFunc(keys, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })

@@ -219,7 +219,7 @@ func (p params) indices(prefix string) ([]int, error) {
 		token, _, _ := strings.Cut(e.name[len(prefix):], ".")
 		n, err := strconv.Atoi(token)
 		if err != nil || n < 0 || len(token) > 9 || token != strconv.Itoa(n) {
-			return nil, malformedf("The parameter %s has no number where a list needs one.", clip(e.name))
+			return nil, malformedf("The parameter %s is missing a list index.", clip(e.name))
 		}
 		if len(out) == 0 || out[len(out)-1] != n {
 			out = append(out, n)

@@ -56,7 +56,7 @@ func decodeJSONPayload(s *Service, req *Request, in *models.Ref, out map[string]
 	m := in.Shape.Members[in.Payload]
 	switch {
 	case m.Shape.EventStream:
-		return malformedf("The body of this operation is a stream of events, which is not accepted.")
+		return malformedf("The body of this operation is an event stream, which is not supported.")
 	case m.Shape.Type == "blob":
 		out[in.Payload] = slices.Clone(req.body)
 		return nil

@@ -59,7 +59,8 @@ func TestDecodeRESTJSONRefuses(t *testing.T) {
 		{"eks", "GET", "/nothing", "", "UnknownOperationException", "There is no operation GET /nothing.", 404},
 		{"eks", "GET", "/tags/arn:aws:eks:x:cluster/k", "", "UnknownOperationException", "There is no operation GET /tags/arn:aws:eks:x:cluster/k.", 404},
 		{"bedrock-runtime", "POST", "/model/m/converse", `{"messages":[{"role":"user","content":[{"text":"a","newer":1},{"newer":{}}]}]}`, "ValidationException", "", 400},
-		{"bedrock-runtime", "POST", "/model/m/invoke-with-bidirectional-stream", "x", "SerializationException", "The body of this operation is a stream of events, which is not accepted.", 400},
+		{"bedrock-runtime", "POST", "/model/m/invoke-with-bidirectional-stream", "x", "SerializationException",
+			"The body of this operation is an event stream, which is not supported.", 400},
 	} {
 		_, err := decode(load(t, c.model), c.method, c.target, "", c.body, &map[string]any{})
 		e := requireError(t, err, c.code, c.status)

@@ -270,7 +270,7 @@ func (s3Codec) encodeError(s *Service, f *failure, requestID string) *answer {
 // which the client sees.
 func (a *answer) sendStream(w io.Writer) error {
 	if _, err := io.Copy(w, a.stream); err != nil {
-		return fmt.Errorf("wire: stream answer: %w", err)
+		return fmt.Errorf("wire: stream response: %w", err)
 	}
 	return nil
 }

@@ -128,7 +128,7 @@ func formatScalar(sh *models.Shape, format string, v reflect.Value) (string, err
 			return v.String(), nil
 		}
 	}
-	return "", fmt.Errorf("%s is a %s; a %s cannot be one", sh.Name, sh.Type, v.Type())
+	return "", fmt.Errorf("%s is a %s; cannot encode a %s", sh.Name, sh.Type, v.Type())
 }
 
 // blob returns the bytes of a value that has some.

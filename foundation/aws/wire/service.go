@@ -155,7 +155,8 @@ func (r *Request) IdempotencyToken() string { return r.token }
 func (s *Service) NotServed(operation string) *aws.Error {
 	return &aws.Error{
 		Code: s.faults.unknown, Status: s.faults.unknownStatus,
-		Message: fmt.Sprintf("The operation %s of %s is not served by this cloud.", operation, s.model.Metadata.ServiceID),
+		Message: fmt.Sprintf("The operation %s of %s is not supported by this cloud.", operation,
+			s.model.Metadata.ServiceID),
 	}
 }
 
@@ -247,7 +248,7 @@ func (a *answer) send(w http.ResponseWriter, requestID string) error {
 		return nil
 	}
 	if _, err := w.Write(a.body); err != nil {
-		return fmt.Errorf("wire: write answer: %w", err)
+		return fmt.Errorf("wire: write response: %w", err)
 	}
 	return nil
 }
@@ -267,7 +268,7 @@ func ReadBody(body io.Reader, limit int64) ([]byte, error) {
 		b = nil
 	}
 	if err != nil || int64(len(b)) > limit {
-		e := aws.Errorf("RequestEntityTooLarge", "The request body is larger than %d bytes, the most that is accepted.", limit)
+		e := aws.Errorf("RequestEntityTooLarge", "The request body is larger than the maximum of %d bytes.", limit)
 		e.Status = http.StatusRequestEntityTooLarge
 		return nil, e
 	}

@@ -43,7 +43,7 @@ func StreamMember(op *models.Operation) string {
 func (s *Service) EncodeStream(w http.ResponseWriter, op string, out any, requestID string) (*EventWriter, error) {
 	o := s.model.Operations[op]
 	if o == nil || StreamMember(o) == "" {
-		return nil, fmt.Errorf("wire: stream: the model has no operation %q that answers a stream", op)
+		return nil, fmt.Errorf("wire: stream: the model has no operation %q that returns a stream", op)
 	}
 	member := StreamMember(o)
 	h := http.Header{}

@@ -12,7 +12,7 @@ import (
 func (s *Service) Validate(op string, in any) error {
 	o := s.model.Operations[op]
 	if o == nil || o.Input == nil {
-		return fmt.Errorf("wire: validate: the model has no input of %q", op)
+		return fmt.Errorf("wire: validate: the model has no input for %q", op)
 	}
 	tree, err := s.unbind(o.Input.Shape, structure(in))
 	if err != nil {

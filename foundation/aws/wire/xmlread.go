@@ -144,7 +144,7 @@ func (x *xmlReader) children(start xml.StartElement, f func(xml.StartElement) er
 			}
 		case xml.CharData:
 			if !blank(t) {
-				return invalidf("Invalid XML ; element %q has text where elements belong.", clip(start.Name.Local))
+				return invalidf("Invalid XML ; element %q has text instead of elements.", clip(start.Name.Local))
 			}
 		}
 	}
@@ -173,7 +173,8 @@ func (x *xmlReader) structure(sh *models.Shape, start xml.StartElement) (map[str
 		m := sh.Members[name]
 		prev, again := out[name]
 		if again && !m.Flattened {
-			return invalidf("Invalid XML ; element %q stands twice in %q.", clip(el.Name.Local), clip(start.Name.Local))
+			return invalidf("Invalid XML ; element %q appears twice in %q.", clip(el.Name.Local),
+				clip(start.Name.Local))
 		}
 		v, err := x.value(m, el, prev)
 		out[name] = v
@@ -231,7 +232,7 @@ func (x *xmlReader) entry(sh *models.Shape, start xml.StartElement, out map[stri
 		return invalidf("Invalid XML ; %q needs %q and %q.", clip(start.Name.Local), keyName, valueName)
 	}
 	if _, twice := out[*key]; twice {
-		return invalidf("Invalid XML ; the key %q stands twice.", clip(*key))
+		return invalidf("Invalid XML ; the key %q appears twice.", clip(*key))
 	}
 	out[*key] = value
 	return nil
@@ -251,7 +252,8 @@ func (x *xmlReader) text(start xml.StartElement) (string, error) {
 		case xml.CharData:
 			b.Write(t)
 		case xml.StartElement:
-			return "", invalidf("Invalid XML ; element %q holds element %q where text belongs.", clip(start.Name.Local), clip(t.Name.Local))
+			return "", invalidf("Invalid XML ; element %q contains element %q instead of text.", clip(start.Name.Local),
+				clip(t.Name.Local))
 		}
 	}
 }

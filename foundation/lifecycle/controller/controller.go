@@ -64,7 +64,7 @@ func Run(ctx context.Context, o Options, begin func(ctx context.Context, t *Term
 	log := o.Log.With("loop", o.Lease.Key())
 	if o.AtStart {
 		if err := atStart(ctx, o, log, begin); err != nil {
-			log.Warn("the pass at start was not made", "error", err)
+			log.Warn("initial pass did not complete", "error", err)
 		}
 	}
 	return election.Lead(ctx, o.Lease, log, func(ctx context.Context, tok kvsync.Token) error {
@@ -152,7 +152,7 @@ func (t *Term) Watch(ctx context.Context, what string, watch func(ctx context.Co
 			if ctx.Err() != nil {
 				return
 			}
-			t.Log.Info("watch broke, it is made again", "watch", what, "error", err)
+			t.Log.Info("watch failed; restarting it", "watch", what, "error", err)
 			select {
 			case <-ctx.Done():
 				return

@@ -53,18 +53,18 @@ func Lead(ctx context.Context, lease *kvsync.Lease, log *slog.Logger, work func(
 		err := work(ctx, tok)
 		switch {
 		case errors.Is(err, kvsync.ErrUnavailable) && ctx.Err() == nil: // for a moment, as a rule
-			log.Info("leader's work needs the store, standing down", "generation", tok.Generation, "error", err)
+			log.Info("leader task needs the store; stepping down", "generation", tok.Generation, "error", err)
 		case err != nil && ctx.Err() == nil:
-			log.Error("leader's work failed, standing down", "generation", tok.Generation, "error", err)
+			log.Error("leader task failed; stepping down", "generation", tok.Generation, "error", err)
 		case ctx.Err() == nil:
-			err = errors.New("leader's work ended by itself")
-			log.Warn("leader's work ended, standing down", "generation", tok.Generation)
+			err = errors.New("leader task exited unexpectedly")
+			log.Warn("leader task exited; stepping down", "generation", tok.Generation)
 		}
 		return err
 	}
 	lost := func() {
 		if ctx.Err() != nil {
-			log.Info("leadership given up", "cause", context.Cause(ctx))
+			log.Info("leadership released", "cause", context.Cause(ctx))
 			return
 		}
 		log.Warn("leadership lost")
@@ -132,5 +132,5 @@ func logRefusal(ctx context.Context, lease *kvsync.Lease, err error) {
 			"generation", held.Current.Generation)
 		return
 	}
-	slog.WarnContext(ctx, "lease not acquired", "lease", lease.Key(), "error", err)
+	slog.WarnContext(ctx, "cannot acquire lease", "lease", lease.Key(), "error", err)
 }

@@ -51,7 +51,7 @@ func Beat(ctx context.Context, opts Options) error {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout)
 		defer cancel()
 		if err := opts.Store.Delete(ctx, opts.Key); err != nil {
-			opts.Log.Debug("heartbeat not deleted", "key", opts.Key, "error", err)
+			opts.Log.Debug("cannot delete heartbeat", "key", opts.Key, "error", err)
 		}
 	}()
 	written, told := time.Now(), false
@@ -64,10 +64,10 @@ func Beat(ctx context.Context, opts Options) error {
 		switch {
 		case err != nil && ctx.Err() == nil && !told && time.Since(written) >= worrying:
 			told = true
-			opts.Log.Warn("heartbeat not written", "key", opts.Key, "error", err)
+			opts.Log.Warn("cannot write heartbeat", "key", opts.Key, "error", err)
 		case err == nil && told:
 			told = false
-			opts.Log.Info("heartbeat written again", "key", opts.Key)
+			opts.Log.Info("heartbeat writes recovered", "key", opts.Key)
 		}
 		if !opts.wait(ctx, start) {
 			return context.Cause(ctx)

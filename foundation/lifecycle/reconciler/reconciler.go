@@ -214,7 +214,7 @@ func (r *Reconciler) drain() {
 func (r *Reconciler) sawWake(ok bool) bool {
 	if !ok {
 		r.wake = nil
-		r.opts.Log.Warn("wake channel closed, only time drives the loop now")
+		r.opts.Log.Warn("wake channel closed; the loop now runs only on its timer")
 	}
 	return ok
 }
@@ -254,7 +254,7 @@ func (r *Reconciler) runPass(ctx context.Context) outcome {
 		case _, ok := <-r.wake:
 			woken = r.sawWake(ok) || woken
 		case <-stuck.C:
-			r.opts.Log.Error("pass does not stop", "running_ms", time.Since(start).Milliseconds())
+			r.opts.Log.Error("pass has not stopped", "running_ms", time.Since(start).Milliseconds())
 			stuck.Reset(stuckEvery)
 		}
 	}

@@ -218,7 +218,7 @@ func TestPassThatDoesNotStopIsWaitedForAndNamed(t *testing.T) {
 		})
 		require.ErrorIs(t, err, reconciler.ErrPassTimeout)
 		assert.Equal(t, 30*sec, time.Since(tr.start))
-		assert.Contains(t, out.String(), "pass does not stop")
+		assert.Contains(t, out.String(), "pass has not stopped")
 	})
 }
 

@@ -16,7 +16,7 @@ const (
 )
 
 // ErrEnded is the fault of a function that returned without an error while its context was alive.
-var ErrEnded = errors.New("supervise: ended by itself")
+var ErrEnded = errors.New("supervise: exited unexpectedly")
 
 // errGoexit is the fault of a function that called runtime.Goexit.
 var errGoexit = errors.New("supervise: goroutine exited")

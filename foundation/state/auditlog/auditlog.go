@@ -192,7 +192,7 @@ func (l *Log) read(ctx context.Context, q Query, take func(Event) bool) error {
 			return err
 		}
 		if got == 0 {
-			return errors.New("the stream has stopped answering")
+			return errors.New("the stream stopped responding")
 		}
 	}
 	return nil

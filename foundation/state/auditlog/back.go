@@ -44,7 +44,7 @@ func (l *Log) Look(ctx context.Context, b Back) (events []Event, next uint64, er
 	}
 	info, err := stream.Info(ctx)
 	if err != nil {
-		return nil, 0, fmt.Errorf("auditlog: look back: %w", err)
+		return nil, 0, fmt.Errorf("auditlog: read earlier events: %w", err)
 	}
 	last := info.State.LastSeq
 	if b.Before > 0 {
@@ -58,7 +58,7 @@ func (l *Log) Look(ctx context.Context, b Back) (events []Event, next uint64, er
 		}
 		window, err := l.window(ctx, b.Account, from, last)
 		if err != nil {
-			return nil, 0, fmt.Errorf("auditlog: look back: %w", err)
+			return nil, 0, fmt.Errorf("auditlog: read earlier events: %w", err)
 		}
 		for _, e := range slices.Backward(window) {
 			if !b.Since.IsZero() && e.event.Time.Before(b.Since.Add(-lateness)) {
@@ -120,7 +120,7 @@ func (l *Log) window(ctx context.Context, account string, from, to uint64) ([]pl
 			return nil, err
 		}
 		if got == 0 {
-			return nil, errors.New("the stream has stopped answering")
+			return nil, errors.New("the stream stopped responding")
 		}
 		left -= min(left, got)
 	}

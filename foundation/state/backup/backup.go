@@ -78,7 +78,7 @@ func Restore(ctx context.Context, js jetstream.JetStream, r io.Reader, replicas 
 		}
 		for _, stream := range made {
 			if derr := kvstore.DropStream(context.WithoutCancel(ctx), js, stream); derr != nil {
-				err = errors.Join(err, fmt.Errorf("what was restored is still there: %w", derr))
+				err = errors.Join(err, fmt.Errorf("the restored data was not removed: %w", derr))
 			}
 		}
 	}()
@@ -92,7 +92,7 @@ func Restore(ctx context.Context, js jetstream.JetStream, r io.Reader, replicas 
 		}
 		var snapshot kvstore.StreamSnapshot
 		if kind != kindStream || json.Unmarshal(payload, &snapshot) != nil {
-			return fmt.Errorf("%w: a frame of kind %q where a stream begins", ErrDamaged, kind)
+			return fmt.Errorf("%w: unexpected frame kind %q at the start of a stream", ErrDamaged, kind)
 		}
 		var size int64
 		if err := kvstore.RestoreStream(ctx, js, &snapshot, replicas, f.content(&size)); err != nil {
@@ -113,7 +113,7 @@ func (f *frameReader) content(size *int64) iter.Seq2[[]byte, error] {
 				return
 			}
 			if err == nil && kind != kindData {
-				err = fmt.Errorf("%w: a frame of kind %q within a stream", ErrDamaged, kind)
+				err = fmt.Errorf("%w: unexpected frame kind %q within a stream", ErrDamaged, kind)
 			}
 			*size += int64(len(payload))
 			if !yield(payload, err) || err != nil {

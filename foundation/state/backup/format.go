@@ -26,10 +26,10 @@ const (
 )
 
 // ErrForeign is a file that is no backup of this product, or one of a later release.
-var ErrForeign = errors.New("no backup that this release can read")
+var ErrForeign = errors.New("not a backup that this release can read")
 
 // ErrDamaged is a backup that is not as it was written.
-var ErrDamaged = errors.New("the backup is damaged")
+var ErrDamaged = errors.New("the backup is corrupt")
 
 // Header says what a backup is of.
 type Header struct {
@@ -65,7 +65,7 @@ func (f *frameWriter) write(b []byte) error {
 
 func (f *frameWriter) frame(kind byte, payload []byte) error {
 	if len(payload) > maxFrame {
-		return fmt.Errorf("a frame of %d octets is larger than %d", len(payload), maxFrame)
+		return fmt.Errorf("a frame of %d bytes is larger than %d", len(payload), maxFrame)
 	}
 	head := binary.BigEndian.AppendUint32([]byte{kind}, uint32(len(payload)))
 	crc := crc32.Update(crc32.Checksum(head, castagnoli()), castagnoli(), payload)
@@ -111,7 +111,7 @@ func (f *frameReader) next() (kind byte, payload []byte, err error) {
 	}
 	size := binary.BigEndian.Uint32(head[1:])
 	if size > maxFrame {
-		return 0, nil, fmt.Errorf("%w: a frame of %d octets", ErrDamaged, size)
+		return 0, nil, fmt.Errorf("%w: a frame of %d bytes", ErrDamaged, size)
 	}
 	rest := make([]byte, size+4)
 	if _, err := io.ReadFull(f.in, rest); err != nil {
@@ -120,11 +120,11 @@ func (f *frameReader) next() (kind byte, payload []byte, err error) {
 	payload = rest[:size]
 	crc := crc32.Update(crc32.Checksum(head, castagnoli()), castagnoli(), payload)
 	if crc != binary.BigEndian.Uint32(rest[size:]) {
-		return 0, nil, fmt.Errorf("%w: a checksum is wrong", ErrDamaged)
+		return 0, nil, fmt.Errorf("%w: checksum mismatch", ErrDamaged)
 	}
 	if head[0] == kindChecksum {
 		if !bytes.Equal(payload, f.sum.Sum(nil)) {
-			return 0, nil, fmt.Errorf("%w: the checksum of the whole is wrong", ErrDamaged)
+			return 0, nil, fmt.Errorf("%w: overall checksum mismatch", ErrDamaged)
 		}
 		return head[0], payload, nil
 	}
@@ -135,7 +135,7 @@ func (f *frameReader) next() (kind byte, payload []byte, err error) {
 
 func cutOff(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("%w: it ends too early", ErrDamaged)
+		return fmt.Errorf("%w: it is truncated", ErrDamaged)
 	}
 	return err
 }
@@ -178,11 +178,11 @@ func Check(r io.Reader) (Header, error) {
 			ended++
 		case kind == kindChecksum && begun == ended && ended == len(h.Streams):
 			if _, err := io.ReadFull(r, make([]byte, 1)); !errors.Is(err, io.EOF) {
-				return h, fmt.Errorf("%w: something follows its end", ErrDamaged)
+				return h, fmt.Errorf("%w: unexpected data after its end", ErrDamaged)
 			}
 			return h, nil
 		default:
-			return h, fmt.Errorf("%w: a frame of kind %q where none may be", ErrDamaged, kind)
+			return h, fmt.Errorf("%w: unexpected frame of kind %q", ErrDamaged, kind)
 		}
 	}
 }

@@ -154,7 +154,7 @@ func (s *Store) fetch(ctx context.Context, tree, id string) (*page, error) {
 		if id == rootID {
 			return nil, ErrNoTree
 		}
-		return nil, fmt.Errorf("%w: %s is gone", errStale, key)
+		return nil, fmt.Errorf("%w: %s is missing", errStale, key)
 	}
 	if err != nil {
 		return nil, err

@@ -100,7 +100,7 @@ func (b *Broker) serve(ctx context.Context, msg *nats.Msg) {
 		if told, ok := errors.AsType[jetstream.JetStreamError](err); ok && told.APIError() != nil {
 			fault = told.APIError()
 		}
-		b.log.Warn("not done for another account", "subject", msg.Subject, "error", err)
+		b.log.Warn("request from another account failed", "subject", msg.Subject, "error", err)
 		answer = apiFault{Error: fault}
 	}
 	body, err := json.Marshal(answer)
@@ -108,7 +108,7 @@ func (b *Broker) serve(ctx context.Context, msg *nats.Msg) {
 		err = msg.Respond(body)
 	}
 	if err != nil {
-		b.log.Warn("another account was not answered", "subject", msg.Subject, "error", err)
+		b.log.Warn("cannot respond to another account", "subject", msg.Subject, "error", err)
 	}
 }
 
@@ -136,7 +136,7 @@ func (b *Broker) do(ctx context.Context, msg *nats.Msg) (any, error) {
 	}
 	inbox := strings.Split(request.Config.DeliverSubject, ".")
 	if what != brokerWatches || len(inbox) != 3 {
-		return nil, &jetstream.APIError{Code: 403, Description: "only watches can be made from this account"}
+		return nil, &jetstream.APIError{Code: 403, Description: "this account can create only watches"}
 	}
 	// Nothing of the request but these.
 	watch := natskv.WatchConfig(deliverPrefix+client+"."+inbox[1], request.Config.FilterSubject)

@@ -104,7 +104,7 @@ func TestSyncBucketWarnsOfWhatWeakensIt(t *testing.T) {
 	_, err = kvstore.OpenSyncBucket(testkit.NewJetStream(t, buffered), kvstore.WithLogger(loud.logger())).KV(t.Context())
 	require.NoError(t, err)
 	assert.Contains(t, loud.String(), "reconnect buffer")
-	assert.Contains(t, loud.String(), "not known to sync every write")
+	assert.Contains(t, loud.String(), "may not sync every write")
 	_ = conn
 }
 

@@ -143,7 +143,7 @@ func replicasThatCannotBePlaced(t *testing.T, c *testkit.Cluster) {
 	var log logBuffer
 	_, err = kvstore.Open(js, "five", kvstore.WithSize(size(t, 5)), kvstore.WithLogger(log.logger())).Get(t.Context(), "k")
 	require.NoError(t, err, "a raise that cannot be placed yet fails no open")
-	assert.Contains(t, log.String(), "replicas not raised")
+	assert.Contains(t, log.String(), "cannot increase replicas")
 }
 
 func changeOfLeader(t *testing.T, c *testkit.Cluster) {

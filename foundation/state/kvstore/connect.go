@@ -114,7 +114,7 @@ func (b *Bucket) fit(ctx context.Context) error {
 	}
 	if _, err := raise(ctx, b.js, repaired, b.set.size); err != nil {
 		// A cluster that is still forming cannot place them yet; what is there works.
-		b.set.log.Warn("replicas not raised", "bucket", b.name,
+		b.set.log.Warn("cannot increase replicas", "bucket", b.name,
 			"have", repaired.Replicas, "want", b.set.size.Replicas(), "error", err)
 	}
 	return nil
@@ -123,11 +123,12 @@ func (b *Bucket) fit(ctx context.Context) error {
 // warn says what weakens the sync bucket without making it unusable.
 func (b *Bucket) warn(conn *nats.Conn) {
 	if conn.Opts.ReconnectBufSize >= 0 {
-		b.set.log.Warn("connection of the sync bucket has a reconnect buffer: a write of a lock may be sent after its caller gave up",
+		b.set.log.Warn(
+			"sync bucket connection has a reconnect buffer: a lock write may be sent after its caller gave up",
 			"bucket", b.name, "reconnect_buffer_bytes", conn.Opts.ReconnectBufSize)
 	}
 	if !b.set.syncAlways {
-		b.set.log.Warn("server not known to sync every write: a power cut may take back acknowledged locks",
+		b.set.log.Warn("server may not sync every write: a power failure may lose acknowledged locks",
 			"bucket", b.name, "server", conn.ConnectedServerName())
 	}
 }
@@ -142,7 +143,7 @@ func (b *Bucket) openError(err error) error {
 	}
 	switch {
 	case errors.Is(err, jetstream.ErrBadBucket):
-		return fmt.Errorf("%w: %s: the stream is not one of a bucket", ErrUnfit, b.name)
+		return fmt.Errorf("%w: %s: the stream is not a KV bucket", ErrUnfit, b.name)
 	case errors.Is(err, kvsync.ErrUnavailable), errors.Is(err, kvsync.ErrStoreRegressed):
 		return err
 	}

@@ -66,7 +66,7 @@ func (b *Bucket) replicas() (int, error) {
 	clustered := b.js.Conn().ConnectedClusterName() != ""
 	switch {
 	case !clustered && b.set.size.Replicas() > 1:
-		return 0, fmt.Errorf("%w: %s: %d replicas wanted, but the NATS server is not clustered",
+		return 0, fmt.Errorf("%w: %s: %d replicas requested, but the NATS server is not clustered",
 			ErrUnfit, b.name, b.set.size.Replicas())
 	case !clustered:
 		return 1, nil
@@ -90,7 +90,9 @@ func CheckRebuild(js jetstream.JetStream, size clustersize.Size, above uint64) e
 func rebuiltConfig(js jetstream.JetStream, size clustersize.Size, above uint64) (jetstream.StreamConfig, error) {
 	b := OpenSyncBucket(js, WithSize(size))
 	if above >= highestFirst {
-		return jetstream.StreamConfig{}, fmt.Errorf("rebuild %s: nothing can be made above sequence %d, the highest allowed is %d", b.name, above, uint64(highestFirst))
+		return jetstream.StreamConfig{}, fmt.Errorf(
+			"rebuild %s: cannot create it above sequence %d, the highest allowed is %d", b.name, above,
+			uint64(highestFirst))
 	}
 	replicas, err := b.replicas()
 	if err != nil {
@@ -192,12 +194,12 @@ func RaiseReplicas(ctx context.Context, js jetstream.JetStream, size clustersize
 	for _, name := range names {
 		stream, err := js.Stream(ctx, name)
 		if err != nil {
-			errs = append(errs, fmt.Errorf("raise replicas of %s: %w", name, err))
+			errs = append(errs, fmt.Errorf("increase replicas of %s: %w", name, err))
 			continue
 		}
 		did, err := raise(ctx, js, stream.CachedInfo().Config, size)
 		if err != nil {
-			errs = append(errs, fmt.Errorf("raise replicas of %s: %w", name, err))
+			errs = append(errs, fmt.Errorf("increase replicas of %s: %w", name, err))
 		}
 		if did {
 			raised = append(raised, name)
@@ -263,11 +265,11 @@ func OpenEventStream(ctx context.Context, js jetstream.JetStream, size clustersi
 		// A server that was killed may not be able to read its last compressed block, and then turns the stream off.
 		cfg.Compression = jetstream.NoCompression
 		if stream, err = js.UpdateStream(ctx, cfg); err != nil {
-			return nil, fmt.Errorf("turn the compression of stream %s off: %w", events.Name, err)
+			return nil, fmt.Errorf("disable compression of stream %s: %w", events.Name, err)
 		}
 	}
 	if _, err := raise(ctx, js, stream.CachedInfo().Config, size); err != nil {
-		return nil, fmt.Errorf("raise replicas of stream %s: %w", events.Name, err)
+		return nil, fmt.Errorf("increase replicas of stream %s: %w", events.Name, err)
 	}
 	return stream, nil
 }
@@ -280,7 +282,7 @@ func BoundEventStream(ctx context.Context, js jetstream.JetStream, name string, 
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("bound stream %s: %w", name, err)
+		return fmt.Errorf("set limits of stream %s: %w", name, err)
 	}
 	info := stream.CachedInfo()
 	bytes = max(bytes, int64(info.State.Bytes))

@@ -26,7 +26,7 @@ var (
 	// ErrServerTooOld is a NATS server older than MinServerVersion.
 	ErrServerTooOld = errors.New("kvstore: NATS server too old")
 	// ErrUnfit is a bucket whose stream cannot be made what it has to be.
-	ErrUnfit = errors.New("kvstore: bucket unfit")
+	ErrUnfit = errors.New("kvstore: bucket unusable")
 	// ErrNewerVersion is a record or bucket written by a newer release, which this one must not touch.
 	ErrNewerVersion = errors.New("kvstore: written by a newer release")
 )

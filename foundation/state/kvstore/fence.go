@@ -103,7 +103,7 @@ func (b *Bucket) Fence(ctx context.Context, leaseKey string, tok kvsync.Token) (
 		return nil, fmt.Errorf("fence %s: %w", b.name, err)
 	}
 	if tok.Generation == 0 {
-		return nil, fmt.Errorf("fence %s %s: token names no acquisition", b.name, leaseKey)
+		return nil, fmt.Errorf("fence %s %s: token has no acquisition", b.name, leaseKey)
 	}
 	o, err := b.open(ctx)
 	if err != nil {

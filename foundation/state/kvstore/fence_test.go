@@ -87,7 +87,7 @@ func fenceWritesAndDeletes(t *testing.T, open two) {
 	_, err = f.Put(ctx, "bad key", nil)
 	require.Error(t, err)
 	_, err = b.Fence(ctx, lease, kvsync.Token{})
-	require.ErrorContains(t, err, "names no acquisition")
+	require.ErrorContains(t, err, "has no acquisition")
 	_, err = b.Fence(ctx, "bad key", token("a", 1))
 	require.Error(t, err)
 }

@@ -46,7 +46,7 @@ func (b *Bucket) CountMarkers(ctx context.Context) (natskv.Census, error) {
 // Every process that uses the bucket must understand moved entries. The sync bucket is ErrUnfit.
 func (b *Bucket) RetireMarkers(ctx context.Context, life time.Duration, progress func(natskv.Retired)) error {
 	if b.sync {
-		return fmt.Errorf("%w: %s: the markers of locks cannot be retired", ErrUnfit, b.name)
+		return fmt.Errorf("%w: %s: cannot retire the delete markers of locks", ErrUnfit, b.name)
 	}
 	o, err := b.open(ctx)
 	if err != nil {

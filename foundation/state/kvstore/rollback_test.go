@@ -66,7 +66,7 @@ func TestRecordsAreAcceptedAfterARebuildOfTheLocks(t *testing.T) {
 	for range 3 {
 		require.ErrorIs(t, put(records, "refused"), kvsync.ErrStoreRegressed)
 	}
-	require.Contains(t, records.Refused(), "had been seen")
+	require.Contains(t, records.Refused(), "was already seen")
 	_, err = kvstore.DeleteBucketIfExists(t.Context(), js, kvstore.SyncBucket)
 	require.NoError(t, err)
 	_, _, err = locks.Load(t.Context(), "lock")

@@ -81,7 +81,7 @@ func SnapshotStream(ctx context.Context, js jetstream.JetStream, stream string) 
 
 // nextChunk returns the next piece of a snapshot, nil at its end.
 func nextChunk(ctx context.Context, chunks *nats.Subscription) ([]byte, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, snapshotPause, fmt.Errorf("nothing came for %v", snapshotPause))
+	ctx, cancel := context.WithTimeoutCause(ctx, snapshotPause, fmt.Errorf("no data received for %v", snapshotPause))
 	defer cancel()
 	m, err := chunks.NextMsgWithContext(ctx)
 	switch {
@@ -95,7 +95,7 @@ func nextChunk(ctx context.Context, chunks *nats.Subscription) ([]byte, error) {
 		return m.Data, nil
 	}
 	if status := m.Header.Get("Status"); status != "" && status != "204" {
-		return nil, fmt.Errorf("the server gave up: %s %s", status, m.Header.Get("Description"))
+		return nil, fmt.Errorf("the server aborted: %s %s", status, m.Header.Get("Description"))
 	}
 	return nil, nil
 }
@@ -138,7 +138,7 @@ func restoreStream(ctx context.Context, conn *nats.Conn, snapshot *StreamSnapsho
 }
 
 func sendChunk(ctx context.Context, conn *nats.Conn, subject string, data []byte) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, snapshotPause, fmt.Errorf("not taken within %v", snapshotPause))
+	ctx, cancel := context.WithTimeoutCause(ctx, snapshotPause, fmt.Errorf("not accepted within %v", snapshotPause))
 	defer cancel()
 	m, err := conn.RequestWithContext(ctx, subject, data)
 	for errors.Is(err, nats.ErrNoResponders) { // this server does not know yet that another one listens
@@ -159,7 +159,7 @@ func call(ctx context.Context, conn *nats.Conn, subject string, request any) ([]
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, snapshotPause, fmt.Errorf("no answer within %v", snapshotPause))
+	ctx, cancel := context.WithTimeoutCause(ctx, snapshotPause, fmt.Errorf("no response within %v", snapshotPause))
 	defer cancel()
 	m, err := conn.RequestWithContext(ctx, subject, body)
 	if err != nil && ctx.Err() != nil {
@@ -232,7 +232,7 @@ func Exists(ctx context.Context, js jetstream.JetStream, bucket string) (bool, e
 // CopyStream copies a stream from one JetStream to another, where it deletes what an earlier copy has left.
 func CopyStream(ctx context.Context, from, to jetstream.JetStream, stream string, replicas int) error {
 	if err := to.DeleteStream(ctx, stream); err != nil && !errors.Is(err, jetstream.ErrStreamNotFound) {
-		return fmt.Errorf("copy stream %s: delete what is there: %w", stream, err)
+		return fmt.Errorf("copy stream %s: delete the existing stream: %w", stream, err)
 	}
 	snapshot, content, err := SnapshotStream(ctx, from, stream)
 	if err != nil {

@@ -246,7 +246,8 @@ func (r *records) decode(value []byte) (any, error) {
 			return nil, fmt.Errorf("decode record: %w", err)
 		}
 		if head.Version > r.version {
-			return nil, fmt.Errorf("%w: record version %d, this release knows %d", ErrNewerVersion, head.Version, r.version)
+			return nil,
+				fmt.Errorf("%w: record version %d, this release supports %d", ErrNewerVersion, head.Version, r.version)
 		}
 	}
 	v := reflect.New(r.of).Interface()
@@ -305,7 +306,7 @@ func (r *records) hasUnknown(old []byte) bool {
 func (r *records) stamped(value []byte) ([]byte, error) {
 	var members map[string]json.RawMessage
 	if err := json.Unmarshal(value, &members); err != nil || members == nil {
-		return nil, fmt.Errorf("record of type %s is no JSON object", r.of)
+		return nil, fmt.Errorf("record of type %s is not a JSON object", r.of)
 	}
 	members[versionMember] = json.RawMessage(fmt.Sprint(r.version))
 	return json.Marshal(members)

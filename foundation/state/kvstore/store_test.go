@@ -207,7 +207,7 @@ func TestStoreOfWhatIsNoObject(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
 	s := kvstore.NewStore[[]int](kvstore.Open(js, "b"), 1)
 	_, err := s.Create(t.Context(), "k", &[]int{1})
-	require.ErrorContains(t, err, "no JSON object")
+	require.ErrorContains(t, err, "not a JSON object")
 }
 
 func TestStoreUnderAFence(t *testing.T) {

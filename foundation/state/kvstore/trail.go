@@ -51,7 +51,7 @@ func (t *Trail) Run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		t.log.Debug("the copy of a bucket is made anew", "error", err)
+		t.log.Debug("rebuilding the copy of a bucket", "error", err)
 		select {
 		case <-time.After(trailRetry):
 		case <-ctx.Done():
@@ -83,7 +83,7 @@ func (t *Trail) follow(ctx context.Context) error {
 			t.applied = max(t.applied, c.Rev)
 		})
 	}
-	return errors.New("the watch broke")
+	return errors.New("the watch failed")
 }
 
 // settle sees to it that the trail can come to the last sequence of the stream. The last write may have been a delete

@@ -66,7 +66,7 @@ func RaiseSyncVersion(ctx context.Context, sync *Bucket) error {
 func parseVersion(bucket string, value []byte) (int, error) {
 	n, err := strconv.Atoi(string(value))
 	if err != nil || n < 0 {
-		return 0, fmt.Errorf("%w: %s: version %.32q is no number", ErrUnfit, bucket, value)
+		return 0, fmt.Errorf("%w: %s: version %.32q is not a number", ErrUnfit, bucket, value)
 	}
 	return n, nil
 }
@@ -90,7 +90,7 @@ func ensureVersion(ctx context.Context, s *natskv.Store) error {
 		return err
 	}
 	if n > MaxSyncVersion {
-		return fmt.Errorf("%w: %s has schema version %d, this release knows %d",
+		return fmt.Errorf("%w: %s has schema version %d, this release supports %d",
 			ErrNewerVersion, s.Bucket(), n, MaxSyncVersion)
 	}
 	return nil

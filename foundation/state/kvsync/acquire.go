@@ -135,13 +135,13 @@ func (l *Lease) acquire(ctx context.Context) (Token, error) {
 			return Token{}, err
 		}
 	}
-	return Token{}, fmt.Errorf("acquire lease %s: every write was refused, and nobody seen: %w", l.key, ErrUnavailable)
+	return Token{}, fmt.Errorf("acquire lease %s: all writes rejected, but no holder found: %w", l.key, ErrUnavailable)
 }
 
 // look folds a reading into the observation and judges it.
 func (l *Lease) look(ctx context.Context, c contender, saw reading) (verdict, error) {
 	if saw.err != nil {
-		return verdict{}, fmt.Errorf("look at lease %s: %w", l.key, saw.err)
+		return verdict{}, fmt.Errorf("read lease %s: %w", l.key, saw.err)
 	}
 	v := l.judge(c, saw)
 	if v.session == "" {
@@ -149,7 +149,7 @@ func (l *Lease) look(ctx context.Context, c contender, saw reading) (verdict, er
 	}
 	var err error
 	if v.take, err = l.morgue.lapsed(ctx, v.session); err != nil {
-		return verdict{}, fmt.Errorf("look at the session of lease %s: %w", l.key, err)
+		return verdict{}, fmt.Errorf("read the session of lease %s: %w", l.key, err)
 	}
 	return v, nil
 }
@@ -162,7 +162,7 @@ func (l *Lease) judge(c contender, saw reading) verdict {
 	}
 	if saw.bad && !l.warned {
 		l.warned = true
-		slog.Warn("lease record cannot be decoded, it is taken over after its time to live", "key", l.key, "revision", saw.rev)
+		slog.Warn("cannot decode lease record; it will be taken over after its TTL", "key", l.key, "revision", saw.rev)
 	}
 	v, obs := judge(c, l.obsLocked(), saw, time.Now())
 	l.setObsLocked(obs)
@@ -180,7 +180,8 @@ func (l *Lease) grant(ctx context.Context, s *session, o outcome, rec record, fl
 		return Token{}, fmt.Errorf("acquire lease %s: revision %d after %d: %w", l.key, o.rev, floor, ErrStoreRegressed)
 	}
 	if max(l.rev, l.pushed) > o.rev { // a member is not renewed: nothing would show it later
-		return Token{}, fmt.Errorf("acquire lease %s: somebody wrote it before the answer came: %w", l.key, ErrUnavailable)
+		return Token{},
+			fmt.Errorf("acquire lease %s: overwritten before the response arrived: %w", l.key, ErrUnavailable)
 	}
 	took := max(0, o.sent.heldSince(readClock()))
 	late := took >= validity(l.ttl)
@@ -200,7 +201,8 @@ func (l *Lease) grant(ctx context.Context, s *session, o outcome, rec record, fl
 			l.disown(s, orphan{nonce: rec.Nonce, rev: o.rev, due: true})
 		}
 		l.mu.Lock()
-		return Token{}, errors.Join(fmt.Errorf("acquire lease %s: the answer took %v, too late to hold it: %w", l.key, took, ErrUnavailable), err)
+		return Token{}, errors.Join(fmt.Errorf("acquire lease %s: the response took %v, too late to hold it: %w", l.key,
+			took, ErrUnavailable), err)
 	}
 	a := &acquisition{generation: o.rev, began: o.sent.at.UnixNano(), session: s, rev: o.rev, nonce: nonceOf(rec.Nonce)}
 	l.acq = a

@@ -56,7 +56,8 @@ func (c *Claim) enter(ctx context.Context) (mine Token, rev uint64, err error) {
 		mine, rev = c.held()
 		return mine, rev, nil
 	case <-ctx.Done():
-		return Token{}, 0, fmt.Errorf("claim %s: another call is under way: %w", c.key, unavailable(context.Cause(ctx)))
+		return Token{}, 0,
+			fmt.Errorf("claim %s: another call is in progress: %w", c.key, unavailable(context.Cause(ctx)))
 	}
 }
 
@@ -270,7 +271,7 @@ func (c *Claim) Holder(ctx context.Context) (Token, bool, error) {
 	saw := load(ctx, c.store, c.key)
 	switch {
 	case saw.err != nil:
-		return Token{}, false, fmt.Errorf("look at claim %s: %w", c.key, saw.err)
+		return Token{}, false, fmt.Errorf("read claim %s: %w", c.key, saw.err)
 	case saw.absent:
 		return Token{}, false, nil
 	case saw.bad:
@@ -291,7 +292,8 @@ func (c *Claim) failed(what string, o outcome) error {
 }
 
 func (c *Claim) undecodable(rev uint64) error {
-	return fmt.Errorf("claim %s: %w at revision %d: look at it with `locks show`, free it with `locks break %s --generation %d`",
+	return fmt.Errorf(
+		"claim %s: %w at revision %d: inspect it with `locks show`, free it with `locks break %s --generation %d`",
 		c.key, errUndecodable, rev, c.key, rev)
 }
 

@@ -79,7 +79,7 @@ func lead(ctx context.Context, lease *Lease, tok Token, onGained func(context.Co
 			if errors.Is(err, ErrUnavailable) { // for a moment, as a rule
 				level = slog.LevelInfo
 			}
-			slog.Log(ctx, level, "leader stands down, its work failed", "key", lease.key, "holder", lease.holder,
+			slog.Log(ctx, level, "leader task failed; stepping down", "key", lease.key, "holder", lease.holder,
 				"generation", tok.Generation, "error", err)
 			cancel(ErrLost)
 			lease.Unlock(context.WithoutCancel(ctx), tok)
@@ -117,7 +117,7 @@ func stopThen(ctx context.Context, lease *Lease, tok Token, work <-chan error, o
 		give()
 		return true
 	case <-budget.C:
-		slog.Error("leader's work has not stopped in time, the lease is left to lapse",
+		slog.Error("leader task did not stop in time; leaving the lease to expire",
 			"key", lease.key, "holder", lease.holder, "generation", tok.Generation)
 		lease.lapse(tok)
 		<-stopped

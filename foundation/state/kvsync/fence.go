@@ -17,7 +17,7 @@ import (
 // the ETag that was read.
 func CheckFence(stored uint64, tok Token) (uint64, error) {
 	if tok.Generation == 0 || tok.Generation < stored {
-		return stored, fmt.Errorf("write by %s, after one of generation %d: %w", tok, stored, ErrLost)
+		return stored, fmt.Errorf("write by %s follows a write of generation %d: %w", tok, stored, ErrLost)
 	}
 	return tok.Generation, nil
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // ErrNotLeading is a HandOver of a lease under which no election of this process leads.
-var ErrNotLeading = errors.New("kvsync: not leading")
+var ErrNotLeading = errors.New("kvsync: not the leader")
 
 // handOver asks a leader to give its key to another holder.
 type handOver struct {
@@ -69,7 +69,7 @@ func (l *Lease) closeDesk() {
 
 // stopThenTransfer ends a term by giving the key to another holder.
 func stopThenTransfer(ctx context.Context, lease *Lease, tok Token, work <-chan error, onLost func(), to string) error {
-	err := fmt.Errorf("hand over lease %s: its work did not stop in time: %w", lease.key, ErrLost)
+	err := fmt.Errorf("hand over lease %s: its task did not stop in time: %w", lease.key, ErrLost)
 	stopThen(ctx, lease, tok, work, onLost, func() {
 		tctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unlockBudget)
 		defer cancel()

@@ -268,7 +268,7 @@ func (l *Lease) TryLock(ctx context.Context) (Token, error) {
 	switch {
 	case l.dead:
 		l.mu.Unlock()
-		return Token{}, fmt.Errorf("lease %s was forgotten: %w", l.key, ErrLost)
+		return Token{}, fmt.Errorf("lease %s was abandoned: %w", l.key, ErrLost)
 	case l.busy || l.acq != nil && !l.acq.ended:
 		err := &HeldError{Key: l.key, Current: Token{Holder: l.holder}}
 		if l.acq != nil {
@@ -284,7 +284,7 @@ func (l *Lease) TryLock(ctx context.Context) (Token, error) {
 
 	if dead := l.idle(ctx); err == nil && dead { // forgotten while the write was under way
 		l.Unlock(ctx, tok)
-		return Token{}, fmt.Errorf("lease %s was forgotten: %w", l.key, ErrLost)
+		return Token{}, fmt.Errorf("lease %s was abandoned: %w", l.key, ErrLost)
 	}
 	return tok, err
 }

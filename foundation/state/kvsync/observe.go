@@ -179,7 +179,7 @@ func Break(ctx context.Context, store KVStore, key string, tok Token, reason str
 		return &HeldError{Key: key, Current: o.saw.rec.token(o.saw.rev)}
 	}
 	if err := remove(ctx, store, key, o.rev); err != nil && !errors.Is(err, ErrNotFound) {
-		return fmt.Errorf("break %s: the reason is written, the delete failed, run it again: %w", key, err)
+		return fmt.Errorf("break %s: the reason was recorded but the delete failed; run it again: %w", key, err)
 	}
 	return nil
 }

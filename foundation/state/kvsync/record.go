@@ -102,7 +102,7 @@ func decodeRecord(value []byte) (record, error) {
 		return record{}, fmt.Errorf("%w: %v", errUndecodable, err) //nolint:errorlint // the JSON error is text only
 	}
 	if r.Holder == "" {
-		return record{}, fmt.Errorf("%w: it names no holder", errUndecodable)
+		return record{}, fmt.Errorf("%w: it has no holder", errUndecodable)
 	}
 	return r, nil
 }

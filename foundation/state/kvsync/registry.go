@@ -36,11 +36,11 @@ func (r *registry) addKey(store KVStore, key string) {
 		return
 	}
 	if _, taken := w.keys[key]; taken {
-		panic(fmt.Sprintf("kvsync: key %q is constructed twice against one store", key))
+		panic(fmt.Sprintf("kvsync: key %q is registered twice in one store", key))
 	}
 	for p := range w.prefixes {
 		if strings.HasPrefix(key, p) {
-			panic(fmt.Sprintf("kvsync: key %q lies under the prefix %q of a group", key, p))
+			panic(fmt.Sprintf("kvsync: key %q is under the group prefix %q", key, p))
 		}
 	}
 	w.keys[key] = struct{}{}

@@ -194,7 +194,7 @@ func (r *Records) enter(b *Snapshot, e kvstore.Entry) {
 		return
 	}
 	if err != nil {
-		r.opts.Log.Error("a record cannot be read", "bucket", r.opts.Bucket.Name(), "key", e.Key, "error", err)
+		r.opts.Log.Error("cannot read a record", "bucket", r.opts.Bucket.Name(), "key", e.Key, "error", err)
 		b.remove(kind, id)
 		b.faults[kind+"."+id] = err
 		return

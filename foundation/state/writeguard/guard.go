@@ -164,7 +164,7 @@ func (g *Guard) handle(ctx context.Context, last message, batch []message) {
 		}
 		if !errors.Is(err, nats.ErrNoResponders) {
 			// The write may still land. The client times out too, and then finds out.
-			g.Log.Warn("a guarded write was not acknowledged", "client", last.client, "key", last.key, "error", err)
+			g.Log.Warn("guarded write not acknowledged", "client", last.client, "key", last.key, "error", err)
 			return
 		}
 	}
@@ -176,7 +176,7 @@ func (g *Guard) handle(ctx context.Context, last message, batch []message) {
 		code = codeIncompleteBatch
 	case errors.Is(err, ErrForbidden):
 		code = jetstream.JSErrCodeJetStreamNotEnabledForAccount
-		g.Log.Warn("refused a write", "client", last.client, "error", err)
+		g.Log.Warn("write rejected", "client", last.client, "error", err)
 		g.Refused(last.client, "$KV."+batch[0].bucket+"."+batch[0].key)
 	}
 	refusal := jetstream.APIError{Code: 400, ErrorCode: code, Description: err.Error()}

@@ -25,7 +25,7 @@ type Driver struct {
 // New makes the driver of a directory, for the containerd at a socket, which need not run yet.
 func New(dir, socket string) (*Driver, error) {
 	if !filepath.IsAbs(socket) {
-		return nil, fmt.Errorf("containerd's socket %q: want an absolute path", socket)
+		return nil, fmt.Errorf("containerd's socket %q: expected an absolute path", socket)
 	}
 	bundles, err := runc.New(dir)
 	if err != nil {

@@ -140,6 +140,6 @@ func TestWithoutContainerd(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "none")
 	d, image := driver(t, t.TempDir(), socket, containertest.Busybox(t))
 	require.NoError(t, d.Create(t.Context(), container.Spec{ID: "c", Image: image, Command: []string{"true"}}))
-	require.ErrorContains(t, d.Start(t.Context(), "c"), "containerd does not answer at "+socket)
+	require.ErrorContains(t, d.Start(t.Context(), "c"), "containerd is not responding at "+socket)
 	require.NoError(t, d.Delete(t.Context(), "c"))
 }

@@ -127,7 +127,7 @@ type output struct {
 // copy makes a FIFO and copies from it until its end or that of ctx.
 func (o *output) copy(ctx context.Context, path string, to io.Writer) error {
 	if err := unix.Mkfifo(path, 0o600); err != nil {
-		return fmt.Errorf("make the pipe %s: %w", path, err)
+		return fmt.Errorf("create the pipe %s: %w", path, err)
 	}
 	holder, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {

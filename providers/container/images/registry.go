@@ -24,7 +24,7 @@ import (
 const stallTimeout = 30 * time.Second
 
 // ErrStalled is a registry that has stopped sending.
-var ErrStalled = errors.New("the registry has sent nothing")
+var ErrStalled = errors.New("no data from the registry")
 
 func hostPlatform() v1.Platform { return v1.Platform{OS: "linux", Architecture: runtime.GOARCH} }
 
@@ -65,7 +65,7 @@ func Flatten(ctx context.Context, reference string) (io.ReadCloser, error) {
 func FlattenArchive(path string) (io.ReadCloser, error) {
 	image, err := tarball.ImageFromPath(path, nil)
 	if err != nil {
-		return nil, fmt.Errorf("read the archive as one of docker save: %w", err)
+		return nil, fmt.Errorf("read the archive in docker save format: %w", err)
 	}
 	return mutate.Extract(image), nil
 }

@@ -90,7 +90,8 @@ func checkManifest(image v1.Image) error {
 	const maxConfig, maxLayers = 1 << 20, 127
 	m, err := image.Manifest()
 	if err == nil && (m.Config.Size <= 0 || m.Config.Size > maxConfig || len(m.Layers) == 0 || len(m.Layers) > maxLayers) {
-		err = fmt.Errorf("want an image with 1 to %d layers and a configuration of at most %d MiB", maxLayers, maxConfig>>20)
+		err = fmt.Errorf("expected an image with 1 to %d layers and a configuration of at most %d MiB", maxLayers,
+			maxConfig>>20)
 	}
 	return err
 }

@@ -29,7 +29,7 @@ func New(dir string) (*Driver, error) {
 
 // Pull implements container.Runtime.
 func (d *Driver) Pull(context.Context, string, func(container.Progress)) (string, error) {
-	return "", fmt.Errorf("images: %w, which runs programs of the host", container.ErrUnsupported)
+	return "", fmt.Errorf("images: %w, which runs host programs", container.ErrUnsupported)
 }
 
 // Create implements container.Runtime.
@@ -44,7 +44,7 @@ func (d *Driver) Create(_ context.Context, spec container.Spec) error {
 		}
 	}
 	if len(spec.Command) == 0 {
-		return fmt.Errorf("container %s: it says no command to run", spec.ID)
+		return fmt.Errorf("container %s: no command specified", spec.ID)
 	}
 	return d.Add(spec)
 }

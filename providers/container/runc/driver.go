@@ -58,7 +58,7 @@ func (d *Driver) Create(_ context.Context, spec container.Spec) error {
 		return err
 	}
 	if len(commandOf(spec, image)) == 0 {
-		return fmt.Errorf("container %s: neither it nor its image says which command to run", spec.ID)
+		return fmt.Errorf("container %s: neither the container nor its image specifies a command", spec.ID)
 	}
 	return d.AddUnsynced(spec)
 }

@@ -76,7 +76,7 @@ func writeProcess(bundle, path string, e container.Exec) error {
 	if e.User != "" {
 		config.Process.User = specs.User{}
 		if _, err := fmt.Sscanf(e.User+"\n", "%d:%d\n", &config.Process.User.UID, &config.Process.User.GID); err != nil {
-			return fmt.Errorf("user %.80q: want uid:gid in numbers", e.User)
+			return fmt.Errorf("user %.80q: expected a numeric uid:gid", e.User)
 		}
 	}
 	if t := e.Terminal; t != nil {

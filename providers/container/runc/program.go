@@ -26,7 +26,7 @@ type Program struct {
 // NewProgram finds runc for the driver of a directory.
 func NewProgram(dir string) (*Program, error) {
 	if os.Geteuid() != 0 {
-		return nil, errors.New("containers with namespaces of their own need root")
+		return nil, errors.New("containers with their own namespaces need root")
 	}
 	program, err := exec.LookPath("runc")
 	if err != nil {

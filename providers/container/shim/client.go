@@ -130,7 +130,7 @@ func launch(ctx context.Context, dir, program string, mode []string, starting, c
 	err = cmd.Start()
 	_ = told.Close()
 	if err != nil {
-		return fmt.Errorf("start the process that looks after the container: %w", err)
+		return fmt.Errorf("start the container's shim process: %w", err)
 	}
 	go func() {
 		_ = ended(context.Background(), cmd.Process.Pid, startOf(cmd.Process.Pid)) // Wait alone would take a thread for as long

@@ -53,7 +53,7 @@ func (l *logger) openPipes() (err error) {
 	for i, name := range []string{"stdout", "stderr"} {
 		path := filepath.Join(l.dir, name)
 		if err := unix.Mkfifo(path, 0o600); err != nil && !errors.Is(err, unix.EEXIST) {
-			return fmt.Errorf("make the pipe %s: %w", path, err)
+			return fmt.Errorf("create the pipe %s: %w", path, err)
 		}
 		if l.pipes[i], err = unix.Open(path, unix.O_RDWR|unix.O_NONBLOCK|unix.O_CLOEXEC, 0); err != nil {
 			return fmt.Errorf("open the pipe %s: %w", path, err)

@@ -24,7 +24,7 @@ type Set struct{ dir string }
 // NewSet makes the Set of a directory, which it makes if there is none.
 func NewSet(dir string) (*Set, error) {
 	if !filepath.IsAbs(dir) {
-		return nil, fmt.Errorf("the directory of containers %q: want an absolute path", dir)
+		return nil, fmt.Errorf("containers directory %q: must be an absolute path", dir)
 	}
 	return &Set{dir}, os.MkdirAll(dir, 0o711)
 }

@@ -116,7 +116,7 @@ func inherited(variable string, fd int) *os.File {
 }
 
 // errLookedAfter is a container that has a shim.
-var errLookedAfter = errors.New("another process looks after the container")
+var errLookedAfter = errors.New("another shim process manages the container")
 
 // run looks after the container of a directory until it has ended. Nothing written to ready, which it closes, means that
 // the container runs.
@@ -217,7 +217,7 @@ func start(dir string, c Config) (process, error) {
 		return startTask(dir, c)
 	}
 	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
-		return process{}, fmt.Errorf("become the parent of what its children leave: %w", err)
+		return process{}, fmt.Errorf("become a child subreaper: %w", err)
 	}
 	files := []*os.File{nil, nil, nil}
 	var err error
@@ -266,7 +266,7 @@ func failure(c Config, status unix.WaitStatus) string {
 	if reason := lastMessage(string(text)); err == nil && reason != "" {
 		return reason
 	}
-	return fmt.Sprintf("%s ended with status %d", c.Command[0], status.ExitStatus())
+	return fmt.Sprintf("%s exited with status %d", c.Command[0], status.ExitStatus())
 }
 
 // lastMessage is that of the last line of a log of JSON objects, and the text itself when it is none.
@@ -324,7 +324,7 @@ func exitOf(status unix.WaitStatus) container.Exit {
 // adopt looks after a process that another shim has started.
 func adopt(st Status) process {
 	return process{st.PID, st.Start, func() container.Exit {
-		lost := container.Exit{Code: 255, Lost: "the process that looked after the container was killed"}
+		lost := container.Exit{Code: 255, Lost: "the container's shim process was killed"}
 		fd, err := unix.PidfdOpen(st.PID, 0)
 		if err != nil || startOf(st.PID) != st.Start {
 			return lost

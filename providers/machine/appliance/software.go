@@ -32,11 +32,11 @@ var packageName = regexp.MustCompile(`^[a-z0-9][a-z0-9+.-]{0,98}[a-z0-9+]$`)
 // Check validates a list of packages.
 func Check(packages []string) error {
 	if len(packages) == 0 || len(packages) > MaxPackages {
-		return fmt.Errorf("%d packages: want 1 to %d", len(packages), MaxPackages)
+		return fmt.Errorf("%d packages: expected 1 to %d", len(packages), MaxPackages)
 	}
 	for _, name := range packages {
 		if !packageName.MatchString(name) {
-			return fmt.Errorf("package %.80q: want the name of a Debian package, such as haproxy", name)
+			return fmt.Errorf("package %.80q: expected the name of a Debian package, such as haproxy", name)
 		}
 	}
 	return nil

@@ -72,7 +72,7 @@ func (d *Driver) cgroup(id string) cgroup {
 // delegate creates the cgroup and lets the guest's root make others below it.
 func (c cgroup) delegate(owner int) error {
 	if err := os.Mkdir(c.dir, 0o755); err != nil {
-		return fmt.Errorf("create the cgroup, which needs a hierarchy of version 2 or systemd's: %w", err)
+		return fmt.Errorf("create the cgroup, which needs a cgroup v2 or systemd hierarchy: %w", err)
 	}
 	files, err := []string{".", "cgroup.procs", "tasks"}, os.Chmod(c.dir, 0o755)
 	if !c.v1 {

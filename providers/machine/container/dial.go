@@ -30,8 +30,9 @@ func (d *Driver) Dial(ctx context.Context, id, network, address string) (net.Con
 	if to, err := netip.ParseAddrPort(address); network == "tcp" && err == nil && to.Addr().IsLoopback() {
 		return g.dialIP(ctx, new(net.Dialer), "tcp", to)
 	}
-	return nil, fmt.Errorf("%.20s address %.200q is %w: want tcp with 127.0.0.1:PORT, or unix with an absolute path",
-		network, address, machine.ErrUnsupported)
+	return nil,
+		fmt.Errorf("%.20s address %.200q is %w: expected tcp with 127.0.0.1:PORT, or unix with an absolute path",
+			network, address, machine.ErrUnsupported)
 }
 
 // Listen implements machine.Listener.

@@ -106,7 +106,7 @@ func freeHostID(dir string) (int, error) {
 			return id, nil
 		}
 	}
-	return 0, fmt.Errorf("this host has its limit of %d machines", idRanges)
+	return 0, fmt.Errorf("this host is at its limit of %d machines", idRanges)
 }
 
 // guest is all that is on record of a machine.

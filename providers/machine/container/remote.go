@@ -91,7 +91,7 @@ func (g *guest) resolve(ctx context.Context, host string) ([]netip.Addr, error) 
 			}
 		}
 	}
-	return nil, &net.AddrError{Addr: host, Err: "the instance's name servers know no such host"}
+	return nil, &net.AddrError{Addr: host, Err: "the instance's name servers cannot find the host"}
 }
 
 func addressesIn(reply *dns.Msg) (addrs []netip.Addr) {

@@ -120,7 +120,7 @@ func (g *guest) stage(ctx context.Context, helpers string) (spaces *holder, err 
 		// The kernel also counts a guest's inotify instances and processes against the user who created its namespace.
 		// As root, a few guests would use up those of the host.
 		if err := setThreadUser(g.HostID); err != nil {
-			return fmt.Errorf("become user %d: %w", g.HostID, err)
+			return fmt.Errorf("switch to user %d: %w", g.HostID, err)
 		}
 		spaces, err = hold(unix.CLONE_NEWNET, g.ids())
 		return err
@@ -165,7 +165,7 @@ func (g *guest) sizeRootDisk() error {
 	}
 	size := max(g.RootSize, g.boot.RootSize)
 	if size == 0 {
-		return errors.New("it has no root disk: want a RootSize or a RootDisk")
+		return errors.New("it has no root disk: expected a RootSize or a RootDisk")
 	}
 	f, err := os.OpenFile(g.rootDisk(), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {

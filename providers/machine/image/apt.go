@@ -125,7 +125,7 @@ func (d Debian) findSources(ctx context.Context, dir string) ([]source, error) {
 	}
 	sources := d.chooseSources(readAptHost(ctx), public, func(s source) bool { return sourceAvailable(ctx, s, dir) })
 	if sources[0].url == "" {
-		return nil, errors.New("neither apt nor mmdebstrap names a Debian archive: install mmdebstrap, " +
+		return nil, errors.New("no Debian archive found in apt or mmdebstrap: install mmdebstrap, " +
 			"or set machines.debian_mirror")
 	}
 	return sources, nil

@@ -55,13 +55,13 @@ func (b *Builder) Build(ctx context.Context, root string, d Debian, o Options) e
 	if err := d.check(); err != nil {
 		return err
 	}
-	unlock, err := LockDir(ctx, b.dir, func() { o.report(Progress{Step: "waiting for the build of another image"}) })
+	unlock, err := LockDir(ctx, b.dir, func() { o.report(Progress{Step: "waiting for another image build"}) })
 	if err != nil {
 		return err
 	}
 	defer unlock()
 	defer func() { _ = os.RemoveAll(b.workDir()) }()
-	ctx, cancel := context.WithTimeoutCause(ctx, buildTimeout, fmt.Errorf("not done after %s", buildTimeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, buildTimeout, fmt.Errorf("timed out after %s", buildTimeout))
 	defer cancel()
 
 	if err := b.removeExpired(ctx); err != nil {

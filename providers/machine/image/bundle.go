@@ -93,7 +93,7 @@ func verifyBundle(ctx context.Context, file *os.File, o Options) (int64, error) 
 		return 0, err
 	}
 	if !info.Mode().IsRegular() {
-		return 0, errors.New("want a regular file")
+		return 0, errors.New("expected a regular file")
 	}
 	size := info.Size() - bundleEndSize
 	end := make([]byte, bundleEndSize)
@@ -104,7 +104,7 @@ func verifyBundle(ctx context.Context, file *os.File, o Options) (int64, error) 
 	}
 	want, marked := bytes.CutPrefix(end, []byte(bundleMark))
 	if !marked {
-		return 0, errors.New("the file is incomplete, or is not a file of prepared images")
+		return 0, errors.New("the file is incomplete, or is not a bundle of prepared images")
 	}
 	digest := sha256.New()
 	content := o.metered(ctx, io.NewSectionReader(file, 0, size), "verifying the file", size)

@@ -40,14 +40,14 @@ const systemPackages = `systemd systemd-sysv systemd-resolved libpam-systemd dbu
 func (d Debian) check() error {
 	for _, name := range d.Packages {
 		if !packageName.MatchString(name) {
-			return fmt.Errorf("package %.80q: want a name such as nginx", name)
+			return fmt.Errorf("package %.80q: expected a name such as nginx", name)
 		}
 	}
 	if d.Suite != "" && !packageName.MatchString(d.Suite) {
-		return fmt.Errorf("suite %.80q: want a name such as bookworm", d.Suite)
+		return fmt.Errorf("suite %.80q: expected a name such as bookworm", d.Suite)
 	}
 	if d.Mirror != "" && !mirrorURL.MatchString(d.Mirror) {
-		return errors.New("mirror: want a URL such as http://mirror.example/debian")
+		return errors.New("mirror: expected a URL such as http://mirror.example/debian")
 	}
 	return nil
 }

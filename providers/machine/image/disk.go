@@ -69,7 +69,7 @@ func importDisk(ctx context.Context, path, format string, w io.Writer, o Options
 		return packDisk(ctx, w, path, o)
 	}
 	if os.Geteuid() != 0 {
-		return Info{}, errors.New("taking the root file system of a disk image needs root")
+		return Info{}, errors.New("extracting the root file system of a disk image needs root")
 	}
 	root, err := rootPartition(ctx, path)
 	if err != nil {
@@ -131,7 +131,8 @@ func rootPartition(ctx context.Context, disk string) (*loopfs.Mount, error) {
 		}
 		m.Close()
 	}
-	return nil, errors.Join(errors.New("no partition has a root file system; LVM and encryption are not read"), reasons)
+	return nil,
+		errors.Join(errors.New("no partition has a root file system; LVM and encryption are not supported"), reasons)
 }
 
 // writeSparse writes a new file that has holes for runs of zeros.

@@ -33,7 +33,7 @@ func Import(ctx context.Context, source string, w io.Writer, o Options) (info In
 	case err == nil && !stat.IsDir():
 		info, err = importFile(ctx, source, stat.Size(), w, o)
 	case strings.Contains(reference, "://"):
-		err = errors.New("want a file, a directory or an OCI reference: download it first")
+		err = errors.New("expected a file, a directory or an OCI reference: download it first")
 	case err != nil && (!errors.Is(err, fs.ErrNotExist) || fileName.MatchString(source)):
 	case o.KeepDisk:
 		err = errNoDisk
@@ -48,7 +48,7 @@ func Import(ctx context.Context, source string, w io.Writer, o Options) (info In
 	return info, nil
 }
 
-var errNoDisk = errors.New("it is not a disk image, so it cannot be kept as one")
+var errNoDisk = errors.New("it is not a disk image, so it cannot be stored as one")
 
 func importTree(ctx context.Context, dir string, extra map[string]string, w io.Writer, o Options) (Info, error) {
 	m := &meter{o: o, at: Progress{Step: "packing files"}}
@@ -109,5 +109,6 @@ func importFile(ctx context.Context, path string, size int64, w io.Writer, o Opt
 	return importLayers(ctx, w, o, func() (io.ReadCloser, error) { return images.FlattenArchive(plain) })
 }
 
-var errUnknownFormat = errors.New("unknown format: want a tar archive or a disk image (raw, qcow2, vmdk, vhd, vhdx, " +
-	"vdi), plain or compressed with gzip, bzip2, xz, zstd or lz4")
+var errUnknownFormat = errors.New(
+	"unknown format: expected a tar archive or a disk image (raw, qcow2, vmdk, vhd, vhdx, " +
+		"vdi), plain or compressed with gzip, bzip2, xz, zstd or lz4")

@@ -51,7 +51,7 @@ func writeRootFS(w io.Writer, extra map[string]string, entries func(sink) error)
 			return err
 		}
 		if !s.programs {
-			return errors.New("it is not a root file system: it has no /bin, /sbin or /usr at its top")
+			return errors.New("it is not a root file system: it has no top-level /bin, /sbin or /usr")
 		}
 		files := map[string]string{}
 		if maps.Copy(files, extra); s.sources != "" {

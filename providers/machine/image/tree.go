@@ -33,7 +33,8 @@ func writeTar(w io.Writer, entries func(sink) error) error {
 		err := entries(func(h *tar.Header, content io.Reader) error {
 			files, size = files+1, size+min(h.Size, images.MaxBytes+1)
 			if files >= images.MaxFiles || size > images.MaxBytes {
-				return fmt.Errorf("a root file system may have %d files and %d GiB", images.MaxFiles, images.MaxBytes>>30)
+				return fmt.Errorf("a root file system may have at most %d files and %d GiB", images.MaxFiles,
+					images.MaxBytes>>30)
 			}
 			h.Format = tar.FormatPAX
 			err := archive.WriteHeader(h)

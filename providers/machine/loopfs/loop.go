@@ -92,7 +92,7 @@ func attach(file *os.File, offset int64) (*os.File, error) {
 		}
 		time.Sleep(time.Millisecond)
 	}
-	return nil, errors.New("no loop device stays free")
+	return nil, errors.New("cannot get a free loop device")
 }
 
 // devices opens the loop devices of a file.

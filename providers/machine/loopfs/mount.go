@@ -140,7 +140,7 @@ func (m *Mount) Path() string { return fmt.Sprintf("/proc/self/fd/%d/.", m.fd) }
 func (m *Mount) MapIDs(userns *os.File) error {
 	attr := unix.MountAttr{Attr_set: unix.MOUNT_ATTR_IDMAP, Userns_fd: uint64(userns.Fd())}
 	if err := unix.MountSetattr(m.fd, "", unix.AT_EMPTY_PATH, &attr); err != nil {
-		return fmt.Errorf("make an idmapped mount, which needs Linux 5.19 and ext4, xfs or btrfs: %w", err)
+		return fmt.Errorf("create an idmapped mount, which needs Linux 5.19 and ext4, xfs or btrfs: %w", err)
 	}
 	return nil
 }

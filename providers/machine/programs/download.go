@@ -23,7 +23,7 @@ const (
 	stallTimeout = time.Minute
 )
 
-var errStalled = errors.New("the mirror has sent nothing")
+var errStalled = errors.New("no data from the mirror")
 
 func (s Store) download(ctx context.Context, release Release, dir string, progress func(string)) error {
 	for _, name := range kubernetesPrograms {

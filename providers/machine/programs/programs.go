@@ -44,7 +44,7 @@ func (s Store) Dir(ctx context.Context, set string, progress func(string)) (stri
 		}
 	}
 	if release.Version == "" && set != Kine {
-		return "", fmt.Errorf("programs %.80q: want %s, or %s of one of %v (see eks.releases on this node)",
+		return "", fmt.Errorf("programs %.80q: expected %s, or %s of one of %v (see eks.releases on this node)",
 			set, Kine, Kubernetes("MAJOR.MINOR"), versions)
 	}
 	if s.Supplied != "" {
@@ -78,7 +78,8 @@ func checkSupplied(dir string, names []string) error {
 			return fmt.Errorf("machines.programs_dir: %w", err)
 		}
 		if info.Mode().Perm()&0o005 != 0o005 || name != "." && !info.Mode().IsRegular() {
-			return fmt.Errorf("machines.programs_dir: %s must be readable and executable by all, and no symbolic link", path)
+			return fmt.Errorf(
+				"machines.programs_dir: %s must be readable and executable by all, and not a symbolic link", path)
 		}
 	}
 	return nil

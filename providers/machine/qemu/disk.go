@@ -80,7 +80,7 @@ func (m *vm) openImage(ctx context.Context, image machine.Image, size int64) (*o
 	}
 	if err != nil {
 		_ = f.Close()
-		return nil, fmt.Errorf("make a file system of %d MiB: %w", size>>20, err)
+		return nil, fmt.Errorf("create a file system of %d MiB: %w", size>>20, err)
 	}
 	return f, nil
 }

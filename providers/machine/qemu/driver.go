@@ -49,7 +49,7 @@ func New(dir string, o Options) (*Driver, error) {
 	o.Accel, o.Kernel, o.Log = cmp.Or(o.Accel, AccelAuto), cmp.Or(o.Kernel, "/"), cmp.Or(o.Log, slog.Default())
 	switch {
 	case !slices.Contains([]string{AccelAuto, AccelKVM, AccelTCG}, o.Accel):
-		return nil, fmt.Errorf("accelerator %q: want %s, %s or %s", o.Accel, AccelAuto, AccelKVM, AccelTCG)
+		return nil, fmt.Errorf("accelerator %q: expected %s, %s or %s", o.Accel, AccelAuto, AccelKVM, AccelTCG)
 	case runtime.GOARCH != "amd64":
 		return nil, errors.New("virtual machines need an x86-64 host")
 	case os.Geteuid() != 0:

@@ -74,12 +74,12 @@ func (m *vm) ask(ctx context.Context, timeout time.Duration, call ...string) err
 	if !m.Direct {
 		return nil
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errors.New("the guest does not answer"))
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errors.New("the guest is not responding"))
 	defer cancel()
 	var reason excerpt
 	code, err := m.call(ctx, 0, call, machine.Exec{Stderr: &reason})
 	if err == nil && code != 0 {
-		err = fmt.Errorf("the guest says %q", reason.String())
+		err = fmt.Errorf("the guest returned %q", reason.String())
 	}
 	return err
 }

@@ -134,7 +134,7 @@ func (m *vm) explain(ended container.Exit) machine.Exit {
 	case ended.Lost != "":
 		exit.Reason, exit.Detail = machine.ReasonLost, ended.Lost
 	default:
-		exit.Detail = strings.TrimSuffix("QEMU has ended: "+m.lastOutput(true), ": ")
+		exit.Detail = strings.TrimSuffix("QEMU exited: "+m.lastOutput(true), ": ")
 		if exit.Code == 0 { // as after SIGTERM, which is no success of the guest
 			exit.Code = codeUnknown
 		}

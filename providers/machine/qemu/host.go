@@ -68,7 +68,7 @@ func (d *Driver) tryKVM(ctx context.Context) error {
 		args = append(args, "-kernel", pathOf(image), "-append", "panic=-1")
 	}
 	if out, err := exec.CommandContext(ctx, d.qemu, args...).CombinedOutput(); err != nil {
-		return fmt.Errorf("trial boot of up to %s: %w: %s", trialTimeout, err, bytes.TrimSpace(out))
+		return fmt.Errorf("test boot (timeout %s): %w: %s", trialTimeout, err, bytes.TrimSpace(out))
 	}
 	return nil
 }

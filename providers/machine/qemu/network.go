@@ -44,7 +44,7 @@ func onThread(do func() error) error {
 func newNamespace() (namespace *os.File, err error) {
 	err = onThread(func() error {
 		if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
-			return fmt.Errorf("make a network namespace: %w", err)
+			return fmt.Errorf("create a network namespace: %w", err)
 		}
 		namespace, err = os.Open("/proc/thread-self/ns/net")
 		return err
@@ -81,7 +81,7 @@ func plugTap(ctx context.Context, namespace *os.File, nic machine.Interface, plu
 			Flags: netlink.TUNTAP_NO_PI | netlink.TUNTAP_VNET_HDR, Queues: 1, NonPersist: true,
 		}
 		if err := netlink.LinkAdd(device); err != nil {
-			return fmt.Errorf("make a tap: %w", err)
+			return fmt.Errorf("create a tap device: %w", err)
 		}
 		t.file = device.Fds[0]
 		return errors.Join(netlink.LinkSetMTU(device, t.mtu), redirect(device, port), redirect(port, device))

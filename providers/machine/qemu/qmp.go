@@ -62,7 +62,7 @@ func (q *monitor) exchange(ctx context.Context, command string, arguments object
 	if file != nil {
 		rights = unix.UnixRights(int(file.Fd()))
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, qmpTimeout, errors.New("no answer"))
+	ctx, cancel := context.WithTimeoutCause(ctx, qmpTimeout, errors.New("no response"))
 	defer cancel()
 	defer context.AfterFunc(ctx, q.close)()
 	for _, _, err = q.conn.WriteMsgUnix(request, rights, nil); err == nil; {

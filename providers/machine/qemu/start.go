@@ -46,7 +46,8 @@ func (d *Driver) Start(ctx context.Context, id string, boot machine.Boot) error 
 		return fmt.Errorf("machine %s: %w", id, err)
 	}
 	if boot.Memory < MinMemory {
-		return fmt.Errorf("machine %s: %d MiB of memory: a virtual machine needs %d", id, boot.Memory>>20, MinMemory>>20)
+		return fmt.Errorf("machine %s: %d MiB of memory: a virtual machine needs at least %d", id, boot.Memory>>20,
+			MinMemory>>20)
 	}
 	return d.locked(ctx, id, func() error {
 		return d.set.Idle(id, func() error {
@@ -113,7 +114,7 @@ func (l *launch) openRoot(spec machine.Spec) (err error) {
 		return err
 	}
 	if spec.RootSize == 0 {
-		return errors.New("the machine has none of its own, and none is given")
+		return errors.New("the machine has no root disk, and none was specified")
 	}
 	if l.root, err = openLocked(l.rootPath(), os.O_CREATE|os.O_RDWR); err != nil {
 		return err
@@ -191,7 +192,7 @@ func (d *Driver) boot(ctx context.Context, l *launch) error {
 		return errors.Join(err, werr)
 	}
 	if said := l.lastOutput(true); errors.Is(err, machine.ErrNotRunning) {
-		err = fmt.Errorf("QEMU has ended: %s", said)
+		err = fmt.Errorf("QEMU exited: %s", said)
 	}
 	return errors.Join(err, shim.Reset(d.set.Dir(l.id)))
 }

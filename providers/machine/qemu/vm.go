@@ -137,7 +137,7 @@ func (d *Driver) connect(ctx context.Context, id string) (*vm, *monitor, error) 
 
 // awaitMonitor waits until a QEMU that may just be starting answers, or has ended.
 func (d *Driver) awaitMonitor(ctx context.Context, m *vm) (*monitor, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, qmpTimeout, errors.New("QEMU does not answer"))
+	ctx, cancel := context.WithTimeoutCause(ctx, qmpTimeout, errors.New("QEMU is not responding"))
 	defer cancel()
 	for {
 		if q, err := m.monitor(ctx); err == nil {

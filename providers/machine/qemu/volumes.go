@@ -184,7 +184,7 @@ func (q *monitor) removeVolume(ctx context.Context, id string) error {
 		return err
 	}
 	if !gone {
-		return fmt.Errorf("volume %s %w: the guest does not release the device", id, machine.ErrBusy)
+		return fmt.Errorf("volume %s %w: the guest has not released the device", id, machine.ErrBusy)
 	}
 	return q.releaseDisk(ctx, name)
 }

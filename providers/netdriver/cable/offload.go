@@ -27,7 +27,7 @@ func DisableChecksums(namespace, device string) error {
 		done <- disableChecksums(namespace, device)
 	}()
 	if err := <-done; err != nil {
-		return fmt.Errorf("turn the checksum offload of %s off: %w", device, err)
+		return fmt.Errorf("disable checksum offload on %s: %w", device, err)
 	}
 	return nil
 }

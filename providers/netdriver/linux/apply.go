@@ -156,7 +156,7 @@ func (d *Driver) applyOne(c change) error {
 		}
 		return s.nl.RouteReplace(made.netlink(index))
 	}
-	return fmt.Errorf("nobody knows how to make a %s", c.kind)
+	return fmt.Errorf("cannot create unknown kind %s", c.kind)
 }
 
 func ignore(err error, harmless ...unix.Errno) error {
@@ -235,7 +235,7 @@ func removeItem(nl *netlink.Handle, it item) error {
 		}
 		return nl.NeighDel(n.netlink(index))
 	}
-	return fmt.Errorf("nobody knows how to remove a %s", it.kind)
+	return fmt.Errorf("cannot remove unknown kind %s", it.kind)
 }
 
 func ignoreNoLink(err error) error {

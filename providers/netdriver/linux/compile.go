@@ -61,12 +61,12 @@ func compile(cfg *Options, host *netdriver.Host, last objects) (objects, error) 
 	byID := map[string]*netdriver.VPC{}
 	for _, v := range host.VPCs {
 		if byID[v.ID] != nil || v.Number == 0 || v.Number >= 1<<24 {
-			return nil, fmt.Errorf("vpc %s: twice there, or its number %d is not one of 1 to 2^24-1", v.ID, v.Number)
+			return nil, fmt.Errorf("vpc %s: duplicate, or its number %d is not from 1 to 2^24-1", v.ID, v.Number)
 		}
 		byID[v.ID] = v
 	}
 	if !host.Underlay.Is4() {
-		return nil, fmt.Errorf("underlay address %q is no IPv4 address", host.Underlay)
+		return nil, fmt.Errorf("underlay address %q is not an IPv4 address", host.Underlay)
 	}
 	for _, v := range host.VPCs {
 		context := fmt.Sprintf("%s %t", host.Underlay, host.GuestAPI)

@@ -199,7 +199,7 @@ func (d *Driver) space(vpc string) (*space, error) {
 func (d *Driver) forget(vpc string) {
 	if s := d.spaces[vpc]; s != nil {
 		if err := s.close(); err != nil {
-			d.opts.Log.Warn("close a network namespace", "vpc", vpc, "error", err)
+			d.opts.Log.Warn("cannot close a network namespace", "vpc", vpc, "error", err)
 		}
 		delete(d.spaces, vpc)
 	}

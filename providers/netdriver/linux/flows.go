@@ -112,7 +112,7 @@ func (d *Driver) endForbidden(ctx context.Context) error {
 			}
 		}
 		if err != nil {
-			errs = append(errs, fmt.Errorf("end the flows that %s forbids now: %w", id, err))
+			errs = append(errs, fmt.Errorf("drop the flows that %s now denies: %w", id, err))
 			continue
 		}
 		d.judged[id] = true

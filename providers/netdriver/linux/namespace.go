@@ -178,7 +178,7 @@ func writeSettings(settings string) error {
 func Allowed() error {
 	err := onThread(func() error { return unix.Unshare(unix.CLONE_NEWNET) })
 	if err != nil {
-		return fmt.Errorf("make a network namespace: %w (root may)", err)
+		return fmt.Errorf("create a network namespace: %w (needs root)", err)
 	}
 	return nil
 }

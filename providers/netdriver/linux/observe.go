@@ -29,7 +29,7 @@ func (d *Driver) observe() (state, error) {
 	for _, id := range ids {
 		s, err := d.space(id)
 		if err != nil {
-			d.opts.Log.Warn("a network namespace cannot be opened and is made anew", "vpc", id, "error", err)
+			d.opts.Log.Warn("cannot open a network namespace; re-creating it", "vpc", id, "error", err)
 			continue // not there, so it will be made
 		}
 		if err := observeSpace(s, id, d.opts.machine(), have); err != nil {

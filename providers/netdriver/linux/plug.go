@@ -15,7 +15,7 @@ import (
 func (d *Driver) Plug(_ context.Context, vpc *netdriver.VPC, port *netdriver.Port, namespace, name string) error {
 	subnet := vpc.Subnet(port.Subnet)
 	if subnet == nil {
-		return fmt.Errorf("plug %s: %w: its subnet %s is not there", port.ID, netdriver.ErrNotApplied, port.Subnet)
+		return fmt.Errorf("plug %s: %w: its subnet %s is missing", port.ID, netdriver.ErrNotApplied, port.Subnet)
 	}
 	err := cable.Plug(d.host.nl, subnet, port, cable.LinkLocal(hardwareAddr("router")), namespace, name)
 	if errors.Is(err, netdriver.ErrNotApplied) {

@@ -28,7 +28,7 @@ func (Driver) Apply(context.Context, []netdriver.Action) error { return nil }
 
 // Plug implements netdriver.Driver. It always fails.
 func (Driver) Plug(context.Context, *netdriver.VPC, *netdriver.Port, string, string) error {
-	return errors.New("this node realises no networks: network.driver is none")
+	return errors.New("this node does not provide networking: network.driver is none")
 }
 
 // Close implements netdriver.Driver.

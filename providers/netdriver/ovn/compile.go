@@ -39,7 +39,7 @@ func compile(s *site, vpcs []*netdriver.VPC) (state, error) {
 	}
 	for _, v := range vpcs {
 		if c.all[v.ID] != nil {
-			return nil, fmt.Errorf("vpc %s is there twice", v.ID)
+			return nil, fmt.Errorf("duplicate vpc %s", v.ID)
 		}
 		c.all[v.ID] = v
 	}

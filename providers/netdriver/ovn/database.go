@@ -67,7 +67,7 @@ func (db *database) use(ctx context.Context, endpoint string) error {
 	}
 	leads, err := s.leads(ctx, db.models.Name())
 	if err == nil && !leads {
-		err = errors.New("another server of the cluster leads")
+		err = errors.New("another cluster server is the leader")
 	}
 	var schema ovsdb.DatabaseSchema
 	if err == nil {
@@ -80,7 +80,7 @@ func (db *database) use(ctx context.Context, endpoint string) error {
 	full, faults := model.NewDatabaseModel(schema, db.models)
 	if len(faults) > 0 {
 		s.close()
-		return fmt.Errorf("it has another schema than this driver knows: %w", errors.Join(faults...))
+		return fmt.Errorf("its schema is not supported by this driver: %w", errors.Join(faults...))
 	}
 	db.close()
 	db.server, db.full = s, full

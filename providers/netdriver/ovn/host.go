@@ -42,7 +42,8 @@ func (s cableState) String() string {
 // Plan implements netdriver.Driver: a host has the cables of its ports, and all else is in the northbound database.
 func (d *Driver) Plan(ctx context.Context, want *netdriver.Host, opts netdriver.PlanOptions) ([]netdriver.Action, error) {
 	if !slices.Contains(d.tunnels, want.Underlay.String()) {
-		return nil, fmt.Errorf("the host's address between hosts is %s, but its OVN tunnels end at %v: make them the same", want.Underlay, d.tunnels)
+		return nil, fmt.Errorf("the host's underlay address is %s, but its OVN tunnel endpoint is %v: they must match",
+			want.Underlay, d.tunnels)
 	}
 	if opts.Observe || d.cables == nil {
 		cables, err := d.observe(ctx)
@@ -137,7 +138,8 @@ func (d *Driver) ports(ctx context.Context) (bridge *vswitch.Bridge, have state,
 		return nil, nil, err
 	}
 	if bridge == nil {
-		return nil, nil, fmt.Errorf("there is no bridge %s: ovn-controller makes it and does not run on this host", d.bridge)
+		return nil, nil,
+			fmt.Errorf("bridge %s is missing: ovn-controller, which creates it, is not running on this host", d.bridge)
 	}
 	have, err = d.local.state(c, tables)
 	return bridge, have, err
@@ -256,7 +258,7 @@ func (d *Driver) unplug(ctx context.Context, have state, port string) error {
 func (d *Driver) Plug(ctx context.Context, vpc *netdriver.VPC, port *netdriver.Port, namespace, name string) error {
 	subnet := vpc.Subnet(port.Subnet)
 	if subnet == nil {
-		return fmt.Errorf("plug %s: %w: its subnet %s is not there", port.ID, netdriver.ErrNotApplied, port.Subnet)
+		return fmt.Errorf("plug %s: %w: its subnet %s is missing", port.ID, netdriver.ErrNotApplied, port.Subnet)
 	}
 	err := cable.Plug(d.nl, subnet, port, netip.Addr{}, namespace, name)
 	if !errors.Is(err, netdriver.ErrNotApplied) {

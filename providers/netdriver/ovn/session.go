@@ -48,7 +48,7 @@ func openSession(ctx context.Context, endpoint string, conf *tls.Config) (*sessi
 	case "ssl":
 		conn, err = (&tls.Dialer{Config: conf}).DialContext(ctx, "tcp", addr)
 	default:
-		err = fmt.Errorf("endpoint %q: want one that begins with unix:, tcp: or ssl: before the address", endpoint)
+		err = fmt.Errorf("endpoint %q: the address must begin with unix:, tcp: or ssl:", endpoint)
 	}
 	if err != nil {
 		return nil, err
@@ -74,7 +74,7 @@ func (s *session) receive() {
 			select {
 			case s.answers <- m:
 			default:
-				s.err = errors.New("the server answers what was not asked")
+				s.err = errors.New("the server sent an unexpected response")
 				return
 			}
 		case "echo":
@@ -122,10 +122,10 @@ func (s *session) call(ctx context.Context, result any, method string, params ..
 	case m := <-s.answers:
 		if string(m.ID) != string(id) {
 			s.close()
-			return fmt.Errorf("the server answers request %s, not %s", m.ID, id)
+			return fmt.Errorf("the server responded to request %s, not %s", m.ID, id)
 		}
 		if len(m.Error) > 0 && string(m.Error) != "null" {
-			return fmt.Errorf("the server refuses %s: %s", method, m.Error)
+			return fmt.Errorf("the server rejected %s: %s", method, m.Error)
 		}
 		return json.Unmarshal(m.Result, result)
 	case <-s.done:
@@ -146,7 +146,7 @@ func (s *session) transact(ctx context.Context, database string, ops ...ovsdb.Op
 func (s *session) leads(ctx context.Context, database string) (bool, error) {
 	results, err := s.transact(ctx, "_Server", ovsdb.Operation{Op: ovsdb.OperationSelect, Table: "Database", Columns: []string{"name", "model", "leader"}})
 	if err != nil {
-		return false, fmt.Errorf("ask whether the server leads: %w", err)
+		return false, fmt.Errorf("check whether the server is the leader: %w", err)
 	}
 	for _, r := range results {
 		for _, row := range r.Rows {

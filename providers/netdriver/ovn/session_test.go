@@ -138,7 +138,7 @@ func TestTheLeaderIsAsked(t *testing.T) {
 
 	first.set(false, false)
 	_, err = read()
-	require.ErrorContains(t, err, "another server of the cluster leads")
+	require.ErrorContains(t, err, "another cluster server is the leader")
 	require.ErrorContains(t, err, "/nowhere")
 }
 

@@ -141,7 +141,7 @@ func (w *writer) id(k key) (ovsdb.UUID, error) {
 	if r, ok := w.have[k]; ok {
 		return ovsdb.UUID{GoUUID: r.uuid}, nil
 	}
-	return ovsdb.UUID{}, fmt.Errorf("%s is not there", k)
+	return ovsdb.UUID{}, fmt.Errorf("%s does not exist", k)
 }
 
 // data is a row as the database wants it.

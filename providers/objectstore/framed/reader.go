@@ -27,7 +27,7 @@ type decoder struct {
 func decode(ctx context.Context, replica objectstore.Replica, offset, length int64) (*decoder, error) {
 	d := &decoder{size: objectstore.ContentSize(replica.Size)}
 	if objectstore.FramedSize(d.size) != replica.Size {
-		return nil, corrupt("no framed blob has %d bytes", replica.Size)
+		return nil, corrupt("%d bytes is not a valid framed blob size", replica.Size)
 	}
 	_, outside := objectstore.Span(d.size, offset, length)
 	if outside != nil { // either the range is wrong or the copy is truncated: the last chunk tells

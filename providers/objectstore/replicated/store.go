@@ -96,7 +96,7 @@ func stream(ctx context.Context, nodes []*Node, key string, body io.Reader, size
 	return stored, errors.Join(errs...)
 }
 
-var errNoReceiver = errors.New("no node receives the body")
+var errNoReceiver = errors.New("no node is receiving the body")
 
 // fanOut writes to every pipe that is still read.
 type fanOut []*io.PipeWriter

@@ -55,7 +55,7 @@ func New(opts Options) (*Bucket, error) {
 	u, err := url.Parse(opts.URL)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil ||
 		strings.Trim(u.Path, "/") == "" {
-		return nil, errors.New("want the URL of a bucket, http(s)://HOST[:PORT]/BUCKET[/PREFIX]")
+		return nil, errors.New("expected the URL of a bucket, http(s)://HOST[:PORT]/BUCKET[/PREFIX]")
 	}
 	b := &Bucket{opts: opts, transport: &http.Transport{
 		DialContext: dial, Proxy: http.ProxyFromEnvironment, DisableCompression: true,
@@ -167,7 +167,7 @@ func (b *Bucket) call(ctx context.Context, r request, out any) (http.Header, err
 		err = xml.Unmarshal(text, out)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s answers %.200q: %w", objectstore.ErrUnavailable, &b.url, text, err)
+		return nil, fmt.Errorf("%w: %s returned %.200q: %w", objectstore.ErrUnavailable, &b.url, text, err)
 	}
 	return resp.Header, nil
 }

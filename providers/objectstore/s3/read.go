@@ -105,7 +105,7 @@ func (b *Bucket) List(ctx context.Context, prefix string, visit func(objectstore
 			return nil
 		}
 		if page.NextContinuationToken == "" || page.NextContinuationToken == query.Get("continuation-token") {
-			return fmt.Errorf("list %s: the answer is truncated and has no new continuation token", &b.url)
+			return fmt.Errorf("list %s: the response is truncated and has no new continuation token", &b.url)
 		}
 		query.Set("continuation-token", page.NextContinuationToken)
 	}

@@ -224,7 +224,7 @@ func (c *Cluster) assign(ctx context.Context, size, attempt int) (string, []Memb
 	replicas, err := c.replicas(ctx, volumeOf(answer.Fid))
 	for _, m := range replicas {
 		if attempt < avoidSuspects && suspect(m) {
-			return "", nil, unavailable(fmt.Errorf("the node at %s does not answer", m.Addr.Addr()))
+			return "", nil, unavailable(fmt.Errorf("the node at %s is not responding", m.Addr.Addr()))
 		}
 		if err := m.checkSpace(ctx, size); err != nil {
 			return "", nil, err
@@ -276,7 +276,7 @@ func (c *Cluster) delete(ctx context.Context, id string) error {
 	replicas, err := c.replicas(ctx, volumeOf(id))
 	for _, m := range replicas {
 		if suspect(m) {
-			return unavailable(fmt.Errorf("the node at %s does not answer", m.Addr.Addr()))
+			return unavailable(fmt.Errorf("the node at %s is not responding", m.Addr.Addr()))
 		}
 		if err := c.call(ctx, http.MethodDelete, m.ownCopy(id), nil, nil); err != nil && !errors.Is(err, errNoChunk) {
 			return err

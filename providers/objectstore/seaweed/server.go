@@ -169,7 +169,7 @@ type output struct {
 func (o *output) Write(p []byte) (int, error) {
 	for line := range bytes.Lines(p) {
 		text := string(bytes.TrimSpace(line))
-		o.log.Debug("weed prints", "line", text)
+		o.log.Debug("weed output", "line", text)
 		if !o.fatal && text != "" {
 			o.reason = text
 			o.fatal = slices.ContainsFunc([]string{"F0", "F1", "panic:", "flag provided"},

@@ -112,7 +112,7 @@ func (s *Store) Put(ctx context.Context, key string, body io.Reader, size int64)
 }
 
 func tooLarge() error {
-	return fmt.Errorf("%w: a blob on SeaweedFS has at most %d GiB", objectstore.ErrFull, maxChunks*chunkSize>>30)
+	return fmt.Errorf("%w: a blob on SeaweedFS can be at most %d GiB", objectstore.ErrFull, maxChunks*chunkSize>>30)
 }
 
 func (s *Store) writeChunks(ctx context.Context, loose *record, body *objectstore.Body) error {

@@ -19,7 +19,7 @@ func (r *verifiedReader) Read(p []byte) (int, error) {
 	r.hash.Write(p[:n])
 	if err == io.EOF {
 		if got := fmt.Sprintf("sha256:%x", r.hash.Sum(nil)); got != r.want {
-			return n, fmt.Errorf("the image is damaged: its digest is %s, want %s", got, r.want)
+			return n, fmt.Errorf("the image is damaged: its digest is %s, expected %s", got, r.want)
 		}
 	}
 	return n, err

@@ -69,7 +69,7 @@ func (a *Agent) renew(ctx context.Context, deadline time.Time) {
 		}
 		err := (*driver).Renew(ctx, name, deadline)
 		if err != nil && !errors.Is(err, machine.ErrNotRunning) && !errors.Is(err, machine.ErrNotFound) {
-			w.log.Warn("machine's deadline not extended", "error", err)
+			w.log.Warn("cannot extend machine deadline", "error", err)
 		}
 	}
 }

@@ -115,7 +115,7 @@ func (c *ImageCache) Get(ctx context.Context, source machinesapi.Image, tell fun
 func (c *ImageCache) pull(ctx context.Context, reference string, progress func(image.Progress)) (io.ReadCloser, error) {
 	// Import takes paths as well, and a Spec must not read the node's files.
 	if _, err := os.Lstat(reference); err == nil || filepath.IsAbs(reference) {
-		return nil, fmt.Errorf("image %.200q: want a reference such as example.com/name:tag", reference)
+		return nil, fmt.Errorf("image %.200q: expected a reference such as example.com/name:tag", reference)
 	}
 	if err := os.MkdirAll(c.scratch(), 0o700); err != nil {
 		return nil, err

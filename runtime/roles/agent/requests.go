@@ -78,7 +78,7 @@ func execute(ctx context.Context, d machine.Driver, name string, c *machinesapi.
 	e := machine.Exec{Command: c.Args, Stdin: bytes.NewReader(c.Stdin), Stdout: &stdout, Stderr: &stderr}
 	code, err := d.Exec(ctx, name, e)
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		err = fmt.Errorf("the command did not end within %v", c.Timeout)
+		err = fmt.Errorf("the command did not finish within %v", c.Timeout)
 	}
 	return machinesapi.Output{
 		Code: code, Stdout: stdout.data, Stderr: stderr.data, Truncated: stdout.truncated || stderr.truncated,

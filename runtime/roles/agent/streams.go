@@ -111,7 +111,7 @@ func (s localStreams) Run(ctx context.Context, account, name string, p machinesa
 		return 0, streamError(name, err)
 	}
 	if len(p.Args) == 0 {
-		return 0, streamError(name, fmt.Errorf("%w: want a command", machinesapi.ErrInvalid))
+		return 0, streamError(name, fmt.Errorf("%w: expected a command", machinesapi.ErrInvalid))
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -96,7 +96,7 @@ func (w *worker) driveTask(ctx context.Context, d taskDriver) {
 	}
 	w.waiters.Go(func() {
 		if err := d.Drive(ctx, w.name, w.wake); err != nil && ctx.Err() == nil {
-			w.log.Warn("task is not supervised and will be retried", "error", err)
+			w.log.Warn("cannot supervise task; will retry", "error", err)
 			pause(ctx, maxRetryPause, nil)
 		}
 		w.driving.Store(false)

@@ -229,7 +229,7 @@ func (w *worker) update(ctx context.Context, report machinesapi.Report) {
 	switch {
 	case s.Restarts > before.Restarts:
 		w.agent.metrics.restarts.Add(ctx, 1)
-		w.log.Warn("machine ended and will restart", "restarts", s.Restarts, "message", s.Message)
+		w.log.Warn("machine exited and will restart", "restarts", s.Restarts, "message", s.Message)
 	case s.State == before.State:
 	case s.State == machinesapi.Failed:
 		w.agent.metrics.failed(ctx, s.Reason)

@@ -99,7 +99,8 @@ func ReadClientConfig(dir string) (ClientConfig, error) {
 			return clientConfig(dir, endpoint), nil
 		}
 	}
-	return ClientConfig{}, fmt.Errorf("%s has no endpoint: it is written anew when the gateway starts", filepath.Join(dir, "config"))
+	return ClientConfig{},
+		fmt.Errorf("%s has no endpoint: it is regenerated when the gateway starts", filepath.Join(dir, "config"))
 }
 
 // Exports are the lines for a shell that make AWS clients use the files and the gateway.

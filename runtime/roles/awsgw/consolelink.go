@@ -39,12 +39,12 @@ func (c ClientConfig) ConsoleLink(ctx context.Context) (string, error) {
 	}
 	response, err := client.Do(request)
 	if err != nil {
-		return "", fmt.Errorf("the gateway does not answer, start spinifex up: %w", err)
+		return "", fmt.Errorf("the gateway is not responding; run spinifex up: %w", err)
 	}
 	defer response.Body.Close()
 	var answer struct{ Link, Message string }
 	if json.NewDecoder(response.Body).Decode(&answer) != nil || answer.Link == "" {
-		return "", fmt.Errorf("%s answers %s: %s", page, response.Status, answer.Message)
+		return "", fmt.Errorf("%s returned %s: %s", page, response.Status, answer.Message)
 	}
 	return page + "#link=" + answer.Link, nil // a fragment reaches no server's log
 }

@@ -109,7 +109,7 @@ func (o Options) withDefaults() (Options, error) {
 		return o, errors.New("awsgw: Node, CA, DataDir, Region, Conn, Nodes, Lookup and Authorize are required")
 	}
 	if _, _, err := net.SplitHostPort(o.Listen); err != nil {
-		return o, fmt.Errorf("awsgw.listen = %q: want host:port: %w", o.Listen, err)
+		return o, fmt.Errorf("awsgw.listen = %q: expected host:port: %w", o.Listen, err)
 	}
 	if o.Connections < 0 {
 		return o, fmt.Errorf("awsgw: Connections %d must not be negative", o.Connections)
@@ -189,9 +189,9 @@ func (g *Gateway) observe() error {
 		return nil
 	}
 	evicted, err1 := g.opts.Meter.Int64ObservableCounter("spinifex.awsgw.connections.evicted",
-		metric.WithDescription("Connections closed because too many were open and their clients were the quietest"))
+		metric.WithDescription("Connections closed because too many were open and they were the least active"))
 	refused, err2 := g.opts.Meter.Int64ObservableCounter("spinifex.awsgw.connections.refused",
-		metric.WithDescription("Connections closed at once because all others had calls under way"))
+		metric.WithDescription("Connections rejected because all others had calls in progress"))
 	if err := errors.Join(err1, err2); err != nil {
 		return fmt.Errorf("awsgw: %w", err)
 	}
@@ -315,7 +315,7 @@ func (g *Gateway) serve(ctx context.Context, listener net.Listener) error {
 		for _, https := range []bool{false, true} {
 			endpoints, err := g.listenEndpoints(ctx, https)
 			if err != nil {
-				g.opts.Log.Warn("the VPC endpoints of this node do not answer", "https", https, "error", err)
+				g.opts.Log.Warn("the VPC endpoints on this node are not being served", "https", https, "error", err)
 				continue
 			}
 			endpoints = g.room.Listener(endpoints)
@@ -328,7 +328,8 @@ func (g *Gateway) serve(ctx context.Context, listener net.Listener) error {
 	for _, l := range listeners {
 		go func() { served <- server.Serve(expectListener{l}) }()
 	}
-	g.opts.Log.Info("the gateway serves", "listen", addr.String(), "tls", secure(addr), "operations", len(g.opts.Operations))
+	g.opts.Log.Info("gateway is serving", "listen", addr.String(), "tls", secure(addr), "operations",
+		len(g.opts.Operations))
 	select {
 	case err := <-served:
 		err = errors.Join(fmt.Errorf("awsgw.listen = %q: %w", g.opts.Listen, err), server.Close())
@@ -341,7 +342,7 @@ func (g *Gateway) serve(ctx context.Context, listener net.Listener) error {
 	drain, cancel := context.WithTimeout(context.WithoutCancel(ctx), g.opts.DrainTimeout)
 	defer cancel()
 	if err := server.Shutdown(drain); err != nil {
-		g.opts.Log.Warn("requests still run after the drain time and are cut off", "drain_timeout", g.opts.DrainTimeout)
+		g.opts.Log.Warn("aborting requests still running after the drain timeout", "drain_timeout", g.opts.DrainTimeout)
 		_ = server.Close() // what it says is of the connections that are cut off
 	}
 	for range listeners {
@@ -379,12 +380,12 @@ func (g *Gateway) publish(ctx context.Context, first chan<- struct{}) {
 		case err == nil:
 			g.published.Store(true)
 			if failing {
-				g.opts.Log.Info("the gateway's key is published")
+				g.opts.Log.Info("gateway key published")
 			}
 		case ctx.Err() != nil:
 		default:
 			if !failing {
-				g.opts.Log.Warn("the gateway's key cannot be published; trying again", "error", err)
+				g.opts.Log.Warn("cannot publish the gateway key; retrying", "error", err)
 			}
 			pause = publishRetry
 		}

@@ -119,7 +119,7 @@ func (z *zone) edit(name string, change func(*node)) {
 func (c *compiler) addSet(n *node, src *dnsapi.RRSet) error {
 	rtype, ok := c.types[src.Type]
 	if !ok {
-		return errors.New("type is not served")
+		return errors.New("unsupported record type")
 	}
 	ch, err := c.choice(src, n.name, rtype)
 	if err != nil {
@@ -144,11 +144,11 @@ func (c *compiler) addSet(n *node, src *dnsapi.RRSet) error {
 func (c *compiler) joins(set *rrset, src *dnsapi.RRSet) error {
 	switch {
 	case src.SetID == "" || set.choices[0].id == "":
-		return errors.New("several sets without an identifier each")
+		return errors.New("several sets, but not all have an identifier")
 	case slices.ContainsFunc(set.choices, func(o choice) bool { return o.id == src.SetID }):
 		return fmt.Errorf("set identifier %q occurs twice", src.SetID)
 	case src.MultiValue != (set.values != nil):
-		return errors.New("multivalue beside another routing")
+		return errors.New("multivalue mixed with another routing policy")
 	}
 	return nil
 }
@@ -174,7 +174,7 @@ func (c *compiler) choice(src *dnsapi.RRSet, name string, rtype uint16) (choice,
 		case src.MultiValue:
 			return ch, errors.New("alias in a multivalue answer")
 		case rtype == dns.TypeSOA || rtype == dns.TypeNS:
-			return ch, errors.New("alias of a type that cannot be one")
+			return ch, errors.New("this type cannot be an alias")
 		}
 		target, err := wireName(src.Alias.Name)
 		if err != nil {
@@ -204,7 +204,7 @@ func (c *compiler) choice(src *dnsapi.RRSet, name string, rtype uint16) (choice,
 		ch.rrs = append(ch.rrs, rr)
 	}
 	if total > maxSetBytes {
-		return ch, fmt.Errorf("%d octets of records, more than the %d that a set may have", total, maxSetBytes)
+		return ch, fmt.Errorf("%d bytes of records exceed the limit of %d per set", total, maxSetBytes)
 	}
 	if rtype == dns.TypeCNAME && len(ch.rrs) != 1 {
 		return ch, errors.New("more than one CNAME")
@@ -261,7 +261,7 @@ func (c *compiler) finish(changed map[string]*node) error {
 
 func (c *compiler) finishNode(n *node) error {
 	if n.set(dns.TypeCNAME) != nil && len(n.sets) > 1 {
-		return errors.New("CNAME beside other types")
+		return errors.New("CNAME conflicts with other types")
 	}
 	if n.name != c.out.origin && n.set(dns.TypeSOA) != nil {
 		return errors.New("SOA below the apex")

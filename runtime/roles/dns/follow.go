@@ -136,7 +136,7 @@ func (f *follower) startWatch(ctx context.Context) (<-chan dnsapi.ZoneEvent, con
 func (f *follower) lostWatch(ctx context.Context, err error) {
 	if ctx.Err() == nil && !f.broken {
 		f.broken = true
-		f.s.opts.Log.Info("zone watch broke, serving what is loaded", "error", err)
+		f.s.opts.Log.Info("zone watch failed; serving the loaded zones", "error", err)
 	}
 }
 
@@ -199,7 +199,7 @@ func (f *follower) changeOf(ev dnsapi.ZoneEvent) (change, bool) {
 // watchReady ends the first part of a watch: what it did not send is gone.
 func (f *follower) watchReady() {
 	if f.broken {
-		f.s.opts.Log.Info("zone watch works again")
+		f.s.opts.Log.Info("zone watch recovered")
 	}
 	f.broken, f.backoff = false, minWatchBackoff
 	if f.seen != nil {
@@ -246,7 +246,7 @@ func (f *follower) list(ctx context.Context) listing {
 // takeListing applies what a complete listing found and the watch has not told already.
 func (f *follower) takeListing(l listing) {
 	if l.err != nil {
-		f.s.opts.Log.Debug("zone store not listed", "error", l.err)
+		f.s.opts.Log.Debug("cannot list the zone store", "error", l.err)
 		return
 	}
 	found := make(map[zoneKey]bool, len(l.found))
@@ -361,7 +361,7 @@ func (f *follower) load(c change, last *zone) (z *zone, err error) {
 		return nil, err
 	}
 	if z.key != c.key {
-		return nil, fmt.Errorf("object is of the zone %s %s", z.key.class, textName(z.key.name))
+		return nil, fmt.Errorf("object belongs to zone %s %s", z.key.class, textName(z.key.name))
 	}
 	delete(f.filled, c.key)
 	if slices.ContainsFunc(c.zone.RRSets, func(s dnsapi.RRSet) bool { return s.Of != "" }) {

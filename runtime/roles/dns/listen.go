@@ -41,7 +41,7 @@ func checkListen(addr string) error {
 		_, err = strconv.ParseUint(port, 10, 16)
 	}
 	if err != nil {
-		return fmt.Errorf("dns.listen = %q: want host:port: %w", addr, err)
+		return fmt.Errorf("dns.listen = %q: expected host:port: %w", addr, err)
 	}
 	return nil
 }

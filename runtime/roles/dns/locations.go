@@ -68,15 +68,15 @@ func (l *Locations) addRow(networks map[netip.Prefix]place, header, row []string
 	_, twice := networks[network.Masked()]
 	switch {
 	case len(row) > len(header):
-		return fmt.Errorf("%d cells under %d columns", len(row), len(header))
+		return fmt.Errorf("%d fields for %d columns", len(row), len(header))
 	case err != nil || twice:
-		return fmt.Errorf("network %q: want a range such as 192.0.2.0/24, each once", cell("network"))
+		return fmt.Errorf("network %q: expected a range such as 192.0.2.0/24, each once", cell("network"))
 	case p.geo.Continent != "" && !slices.Contains(dnsapi.Continents(), p.geo.Continent):
-		return fmt.Errorf("continent %q: want one of %v", p.geo.Continent, dnsapi.Continents())
+		return fmt.Errorf("continent %q: expected one of %v", p.geo.Continent, dnsapi.Continents())
 	case p.geo.Country != "" && len(p.geo.Country) != 2:
-		return fmt.Errorf("country %q: want a code of two letters", p.geo.Country)
+		return fmt.Errorf("country %q: expected a two-letter code", p.geo.Country)
 	case !onEarth || at.Region != "" && at.Latitude+at.Longitude != "":
-		return errors.New("want either an AWS region, or latitude and longitude in degrees")
+		return errors.New("expected either an AWS region, or latitude and longitude in degrees")
 	}
 	networks[network.Masked()] = p
 	return nil

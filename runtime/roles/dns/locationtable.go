@@ -79,7 +79,7 @@ func trimCells(row []string) []string {
 // findLocationHeader returns the number of lines above the first one with a cell "network", and the separator that
 // yields this cell. The separator is 0 for a text with only comments and empty rows.
 func findLocationHeader(text string) (above int, separator rune, err error) {
-	const want = "want a header with the column network, and some of %s"
+	const want = "expected a header with the column network, and some of %s"
 	optional := strings.Join(locationColumns()[1:], ",")
 	hasText := false
 	for i, line := range strings.Split(text, "\n") {

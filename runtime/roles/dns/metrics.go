@@ -108,7 +108,7 @@ func (s *Server) observe() (func() error, error) {
 	in.queries, errs[0] = m.Int64ObservableCounter("spinifex.dns.queries",
 		metric.WithDescription("Queries answered, by transport, response code and type."))
 	in.hits, errs[1] = m.Int64ObservableCounter("spinifex.dns.cache.hits",
-		metric.WithDescription("Queries answered with a packed answer made before."))
+		metric.WithDescription("Queries answered from the cache of packed responses."))
 	in.dropped, errs[2] = m.Int64ObservableCounter("spinifex.dns.dropped",
 		metric.WithDescription("Datagrams and messages that were not answered: too short, or responses."))
 	in.failures, errs[3] = m.Int64ObservableCounter("spinifex.dns.failures",

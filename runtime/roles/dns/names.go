@@ -25,7 +25,7 @@ func wireName(name string) (string, error) {
 		return "", fmt.Errorf("%w %q: %w", errName, name, err)
 	}
 	if n > maxName {
-		return "", fmt.Errorf("%w %q: longer than %d octets", errName, name, maxName)
+		return "", fmt.Errorf("%w %q: longer than %d bytes", errName, name, maxName)
 	}
 	lower(buf[:n])
 	return string(buf[:n]), nil

@@ -43,7 +43,7 @@ func (s *Server) notify(ctx context.Context, from netip.Addr, to netip.AddrPort)
 			msg.Answer = z.apex.set(dns.TypeSOA).plain()
 			_, _, err := sender.ExchangeContext(ctx, msg, to.String())
 			if err != nil && !silent && ctx.Err() == nil {
-				s.opts.Log.Warn("a secondary does not answer NOTIFY", "secondary", to, "error", err)
+				s.opts.Log.Warn("secondary did not respond to NOTIFY", "secondary", to, "error", err)
 			}
 			if silent = err != nil; silent {
 				break

@@ -39,7 +39,7 @@ func (r *resolver) pick(set *rrset, depth int) *choice {
 	var chosen *choice
 	switch {
 	case len(among) == 0:
-		r.explainf("%s: no record set is for %s", policy, r.client.addr)
+		r.explainf("%s: no record set matches %s", policy, r.client.addr)
 		return nil
 	case policy == "":
 		chosen, policy = r.drawChoice(among), "weighted"

@@ -166,7 +166,7 @@ func (s *Server) Refill() { s.refill() }
 // answered with SERVFAIL.
 func (s *Server) Loaded() error {
 	if s.view.Load() == nil {
-		return errors.New("the zone store was not read completely yet")
+		return errors.New("the zone store is not fully loaded yet")
 	}
 	return nil
 }
@@ -206,7 +206,7 @@ func (s *Server) Run(ctx context.Context) error {
 	for _, secondary := range s.opts.Secondaries {
 		loop("dns.notify", func(ctx context.Context) error { return s.notify(ctx, socks.addr.Addr(), secondary) })
 	}
-	s.opts.Log.Info("dns server listens", "addr", socks.addr.String(), "udp_sockets", len(socks.udp))
+	s.opts.Log.Info("dns server listening", "addr", socks.addr.String(), "udp_sockets", len(socks.udp))
 	s.opts.Listening(socks.addr)
 	<-ctx.Done()
 	closeErr := socks.close()

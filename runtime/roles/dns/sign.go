@@ -38,7 +38,7 @@ type signer struct {
 func newSigner(src *dnsapi.Zone, unseal func(sealed, zoneID string) ([]byte, error)) (*signer, error) {
 	scalar, err := unseal(src.Signing.Sealed, src.ID)
 	if err != nil {
-		return nil, fmt.Errorf("open the zone-signing key: %w", err)
+		return nil, fmt.Errorf("unseal the zone-signing key: %w", err)
 	}
 	s := &signer{tag: src.Signing.Tag, origin: src.Name}
 	if s.key, err = ecdsa.ParseRawPrivateKey(elliptic.P256(), scalar); err != nil {

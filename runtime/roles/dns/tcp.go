@@ -82,7 +82,7 @@ func (s *Server) serveRequest(conn *seats.Seat, in *bufio.Reader, workers *sync.
 	}
 	size := int(binary.BigEndian.Uint16(head))
 	if size > tcpRequest {
-		return fmt.Errorf("request of %d octets", size)
+		return fmt.Errorf("request of %d bytes", size)
 	}
 	msg, err := in.Peek(2 + size)
 	if err != nil {

@@ -103,7 +103,7 @@ func wantDestination(conn *net.UDPConn) error {
 	err6 := ipv6.NewPacketConn(conn).SetControlMessage(ipv6.FlagDst|ipv6.FlagInterface, true)
 	err4 := ipv4.NewPacketConn(conn).SetControlMessage(ipv4.FlagDst|ipv4.FlagInterface, true)
 	if err4 != nil && err6 != nil {
-		return fmt.Errorf("ask for the destination of DNS datagrams: %w", errors.Join(err4, err6))
+		return fmt.Errorf("enable destination addresses on DNS datagrams: %w", errors.Join(err4, err6))
 	}
 	return nil
 }

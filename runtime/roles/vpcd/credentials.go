@@ -81,7 +81,7 @@ func (c *credentialCache) fetch(ctx context.Context, key string, r ec2api.Creden
 	defer c.mu.Unlock()
 	e, now := c.entries[key], time.Now()
 	if err != nil && e.err == nil {
-		c.log.Warn("the credentials of an instance cannot be renewed", "instance", r.Instance, "error", err)
+		c.log.Warn("cannot renew the credentials of an instance", "instance", r.Instance, "error", err)
 	}
 	e.err, e.refresh = err, now.Add(retryCredentials)
 	if err == nil {

@@ -28,7 +28,8 @@ func OpenDriver(cfg *config.Config, log *slog.Logger) (netdriver.Driver, error) 
 		return driver, nil
 	}
 	if cfg.Network.Driver == config.NetworkAuto {
-		log.Warn("VPCs work at the API and no packet flows: this process cannot make networks", "network_driver", "none", "error", err)
+		log.Warn("cannot create networks in this process: the VPC API works, but no traffic flows", "network_driver",
+			"none", "error", err)
 		return none.Driver{}, nil
 	}
 	return nil, fmt.Errorf("network.driver = %q: %w", cfg.Network.Driver, err)
@@ -58,7 +59,7 @@ func Underlay(cfg *config.Config) (netip.Addr, error) {
 	}
 	local, ok := conn.LocalAddr().(*net.UDPAddr)
 	if err := conn.Close(); err != nil || !ok {
-		return netip.Addr{}, errors.Join(errors.New("the host's address cannot be found, set network.underlay"), err)
+		return netip.Addr{}, errors.Join(errors.New("cannot determine the host's address; set network.underlay"), err)
 	}
 	return local.AddrPort().Addr().Unmap(), nil
 }

@@ -51,7 +51,7 @@ func (d *lockedDriver) Close() error { return errors.Join(d.Driver.Close(), d.lo
 func lockHost() (net.Listener, error) {
 	lock, err := net.Listen("unix", lockName)
 	if errors.Is(err, unix.EADDRINUSE) {
-		return nil, errors.New("another spinifex makes the networks of this machine")
+		return nil, errors.New("another spinifex process manages this host's networks")
 	}
 	return lock, err
 }

@@ -15,7 +15,7 @@ func openOVN(cfg *config.Config, log *slog.Logger) (netdriver.Driver, error) {
 }
 
 func openLinux(*config.Config, *slog.Logger) (netdriver.Driver, error) {
-	return nil, errors.New("only Linux has what the networks are made of")
+	return nil, errors.New("VPC networking requires Linux")
 }
 
 func linuxCapabilities() netdriver.Capabilities { return nil }

@@ -129,7 +129,7 @@ func (g *Guests) serveEndpoint(ctx context.Context, e *endpointServer) error {
 				return errors.Join(context.Cause(ctx), closeAll())
 			case <-e.changed:
 				if err := space.Do(func() error { _, err := net.InterfaceByName(endpointDevice); return err }); err != nil {
-					return errors.Join(fmt.Errorf("%s was made anew: %w", e.id, err), closeAll())
+					return errors.Join(fmt.Errorf("%s was re-created: %w", e.id, err), closeAll())
 				}
 			}
 		}

@@ -75,7 +75,7 @@ func (l *FlowLogs) Run(ctx context.Context) error {
 	for {
 		began := time.Now()
 		if err := errors.Join(l.Collect(began), l.deliver(ctx)); err != nil {
-			l.opts.Log.Warn("flow logs are not complete", "error", err)
+			l.opts.Log.Warn("flow logs are incomplete", "error", err)
 		}
 		pause := ec2api.FlowInterval*time.Second - time.Since(began)
 		if l.since.IsZero() { // the host's network is not known yet

@@ -100,7 +100,8 @@ func (f *forwarder) find(ctx context.Context, q query) *dns.Msg {
 	}
 	servers := f.servers()
 	if none := len(servers) == 0; f.alone.Swap(none) != none && none {
-		f.log.Warn("guests cannot resolve names of the internet: no DNS server is set in network.resolvers or named by the host", "file", f.opts.HostFile)
+		f.log.Warn("guests cannot resolve internet names: no DNS server is set in network.resolvers or on the host",
+			"file", f.opts.HostFile)
 	}
 	found := f.askInTurn(ctx, q, servers)
 	if away && found != nil && found.Rcode == dns.RcodeNameError {
@@ -196,7 +197,7 @@ func exchangeBy(ctx context.Context, network string, q query, server string, opt
 	}
 	if !reply.Response || len(reply.Question) != 1 || !strings.EqualFold(reply.Question[0].Name, q.name) ||
 		reply.Question[0].Qtype != q.typ || reply.Question[0].Qclass != dns.ClassINET {
-		return nil, errors.New("the answer is to another question")
+		return nil, errors.New("the response does not match the query")
 	}
 	return reply, nil
 }

@@ -210,7 +210,7 @@ func (g *Guests) keepServing(ctx context.Context, name string, serve func(contex
 			return
 		}
 		if !said {
-			g.opts.Log.Warn("guests are not served", "by", name, "error", err)
+			g.opts.Log.Warn("cannot serve guests", "by", name, "error", err)
 		}
 		select {
 		case <-ctx.Done():

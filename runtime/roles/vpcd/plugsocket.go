@@ -107,7 +107,7 @@ func RemotePlug(dataDir string) PlugFunc {
 		defer dir.Close()
 		conn, err := new(net.Dialer).DialContext(ctx, "unix", path)
 		if err != nil {
-			return fmt.Errorf("spinifex vpcd does not run on this node: %w", err)
+			return fmt.Errorf("spinifex vpcd is not running on this node: %w", err)
 		}
 		defer conn.Close()
 		defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
@@ -116,7 +116,7 @@ func RemotePlug(dataDir string) PlugFunc {
 			err = json.NewDecoder(io.LimitReader(conn, maxPlugMessage)).Decode(&reply)
 		}
 		if err != nil {
-			return fmt.Errorf("ask vpcd to plug %s: %w", id, err)
+			return fmt.Errorf("request vpcd to plug %s: %w", id, err)
 		}
 		if reply.Error != "" {
 			return errors.New(reply.Error)

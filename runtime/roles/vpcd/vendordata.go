@@ -23,7 +23,7 @@ func (m *metadata) serveAPISettings(w http.ResponseWriter, path string) {
 	if m.network.api.Load() != nil && m.network.record.Load().DNSSupport {
 		ca, err := m.guestCA()
 		if err != nil {
-			m.log.Warn("cannot give a guest the certificate authority of the APIs", "error", err)
+			m.log.Warn("cannot provide the API CA certificate to a guest", "error", err)
 			http.Error(w, "503 - Service Unavailable", http.StatusServiceUnavailable)
 			return
 		}

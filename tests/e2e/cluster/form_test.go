@@ -270,7 +270,7 @@ func leaveAndReturn(t *testing.T, nodes []*cloud.Node, fourth *cloud.Node) {
 		return r.Status == 0, r.Stdout + r.Stderr
 	})
 	nodes[0].Start()
-	ended(t, nodes[0], "this node was taken out of its cluster")
+	ended(t, nodes[0], "this node was removed from its cluster")
 
 	killLeave("n3", 2) // it is drained, and not told to leave
 

@@ -66,14 +66,14 @@ func TestCommandsThatAreKilled(t *testing.T) {
 	first.Stop()
 	first.Start()
 	first.WaitReady()
-	assert.Contains(t, second.JoinWith(void[0], first).Stderr, "not one of this cluster's")
+	assert.Contains(t, second.JoinWith(void[0], first).Stderr, "not for this cluster")
 	atEachWrite(t, 4, func(env string) cloud.Result { return third.JoinWith(tokens[1], first, env) })
 	assert.Equal(t, []string{"n1", "n2", "n3"}, names(t, first))
 
 	// What was taken out has neither a name nor a token any more.
 	atEachWrite(t, 5, func(env string) cloud.Result { return first.SpinifexWith([]string{env}, "cluster", "leave", "n3") })
 	assert.Equal(t, []string{"n1", "n2"}, names(t, first))
-	assert.Contains(t, third.JoinWith(tokens[1], first).Stderr, "not one of this cluster's")
+	assert.Contains(t, third.JoinWith(tokens[1], first).Stderr, "not for this cluster")
 
 	// Another machine takes a name, or the place of a member.
 	newToken := func(args ...string) string {
@@ -103,7 +103,7 @@ func TestCommandsThatAreKilled(t *testing.T) {
 	first.Start("SPINIFEX_FAULT=cluster.bring=exit:after=3")
 	second.Start()
 	third.Start()
-	ended(t, first, "all declared nodes run")
+	ended(t, first, "all declared nodes are running")
 	first.Start()
 	for _, n := range []*cloud.Node{first, second, third} {
 		n.WaitFormed()

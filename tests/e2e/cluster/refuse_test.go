@@ -40,17 +40,17 @@ func TestWhoMayNotJoin(t *testing.T) {
 	second, third := node("n2"), node("n3")
 	r := second.JoinWith(tokens[0], first)
 	require.Equal(t, 0, r.Status, r.Stderr)
-	refused(third, tokens[0], "has been used by another node")
-	refused(node("n2"), tokens[1], "the node name is taken by another machine: n2")
+	refused(third, tokens[0], "was used by another node")
+	refused(node("n2"), tokens[1], "the node name is in use by another machine: n2")
 
 	r = first.Spinifex("cluster", "token", "--valid", "1ms")
 	require.Equal(t, 0, r.Status, r.Stderr)
 	refused(third, strings.TrimSpace(r.Stdout), "has expired")
 	parts := strings.Split(tokens[1], ".")
 	parts[2] = strings.Split(tokens[0], ".")[2]
-	refused(third, strings.Join(parts, "."), "not one of this cluster's")
+	refused(third, strings.Join(parts, "."), "not for this cluster")
 	refused(third, "spxjoin1.x", "no join token")
-	refused(third, node("elsewhere").Init(3)[0], "not from the authority that the token names")
+	refused(third, node("elsewhere").Init(3)[0], "not issued by the CA in the token")
 
 	r = third.JoinWith(tokens[1], first)
 	require.Equal(t, 0, r.Status, "the refusals have not used the token up: %s", r.Stderr)

@@ -40,7 +40,7 @@ func TestAFullDiskRefusesOnlyWhatIsNew(t *testing.T) {
 	}
 	assert.Equal(t, "InsufficientCapacity", code)
 	assert.True(t, filling, "the doctor says nothing before the disk is full")
-	assert.Contains(t, n.Log(), "the disk fills up")
+	assert.Contains(t, n.Log(), "disk is filling up")
 	t.Logf("full after %d calls", w.made)
 	goesOn := func() {
 		t.Helper()

@@ -96,7 +96,7 @@ func (r *rig) hangingRegistry(t *testing.T) {
 	machinelab.Await(t, func() (bool, string) { return waiting.Load() == 1, "no pull" })
 	require.Equal(t, "UserInitiated", *r.stop(t, id).StopCode)
 	if testkit.IncludeFull(t, *full, "SilentRegistry") { // it takes 30 s
-		r.failsToStart(t, image, "^CannotPullContainerError: .*the registry has sent nothing")
+		r.failsToStart(t, image, "^CannotPullContainerError: .*no data from the registry")
 	}
 	machinelab.Await(t, func() (bool, string) { return waiting.Load() == 0, "the pull goes on" })
 }

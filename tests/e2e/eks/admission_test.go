@@ -12,7 +12,7 @@ import (
 
 func testUserIDs(t *testing.T, c *cluster) {
 	s := newSpace(t, c, "user-ids")
-	const message = "user and group ids end at 65535"
+	const message = "user and group IDs cannot exceed 65535"
 	s.refuses("Pod", "user", podSpec("securityContext: {runAsUser: 1000660000}", ""), message)
 	s.refuses("Pod", "groups", podSpec("securityContext: {supplementalGroups: [1, 65536]}", ""), message)
 	s.refuses("Pod", "container", podSpec("", "securityContext: {runAsGroup: 65536}"), message)

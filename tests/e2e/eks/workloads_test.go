@@ -132,8 +132,8 @@ func testPodIdentity(t *testing.T, c *cluster) {
 	}
 	const audience, bound = "audiences: [pods.eks.amazonaws.com],", "boundObjectRef: {apiVersion: v1, kind: Pod, name: writer}"
 	assert.Contains(t, exchange(audience+bound), *association.AssociationId)
-	assert.Contains(t, exchange(audience), "not a current one of a pod")
-	assert.Contains(t, exchange(bound), "not a current one of a pod")
+	assert.Contains(t, exchange(audience), "not a valid token of a pod")
+	assert.Contains(t, exchange(bound), "not a valid token of a pod")
 	elblab.Try(c.IAM.UpdateAssumeRolePolicy(&iam.UpdateAssumeRolePolicyInput{RoleName: &s.ns, PolicyDocument: new(`{"Version":"2012-10-17",
 		"Statement":{"Effect":"Allow","Action":"sts:AssumeRole","Principal":{"Service":"pods.eks.amazonaws.com"}}}`)})).Must(t)
 	assert.Contains(t, exchange(audience+bound), "sts:TagSession")

@@ -29,7 +29,7 @@ func TestWritesGoOnWhenOneLeaderDies(t *testing.T) {
 	s := form(t)
 	s.settled()
 	for _, n := range s.nodes { // NATS's own timers would say nothing, or 4 seconds
-		assert.Regexp(t, `msg="a leader that is gone is noticed" after_ms=[12]\d{3} `, n.Log(), n.Name())
+		assert.Regexp(t, `msg="leader failure timeout set" after_ms=[12]\d{3} `, n.Log(), n.Name())
 	}
 	c := s.client()
 	kills := 3

@@ -137,8 +137,8 @@ func TestBitRot_OneNode(t *testing.T) {
 	check(t, n, map[string][]byte{"large": data})
 
 	require.NoError(t, os.Rename(n.Dir+"/objects/files/s3", n.Dir+"/moved"))
-	fails(t, n.Spinifex("objects", "status"), `3 blobs that records name are missing, for example "s3://data/large"`)
-	doctorReports(t, n, "3 blobs that records name are missing")
+	fails(t, n.Spinifex("objects", "status"), `3 referenced blobs are missing, for example "s3://data/large"`)
+	doctorReports(t, n, "3 referenced blobs are missing")
 	waitMetric(t, n, "spinifex_blobs_missing", "3")
 }
 

@@ -44,8 +44,8 @@ func TestABackupIsRestoredIntoANewNode(t *testing.T) {
 	bad := filepath.Join(t.TempDir(), "bad.backup")
 	for why, text := range map[string][]byte{
 		"no backup":           []byte("something else, and long enough"),
-		"it ends too early":   content[:len(content)/2],
-		"a checksum is wrong": append(append([]byte{}, content[:len(content)/2]...), append([]byte{content[len(content)/2] ^ 1}, content[len(content)/2+1:]...)...),
+		"it is truncated":   content[:len(content)/2],
+		"checksum mismatch": append(append([]byte{}, content[:len(content)/2]...), append([]byte{content[len(content)/2] ^ 1}, content[len(content)/2+1:]...)...),
 	} {
 		require.NoError(t, os.WriteFile(bad, text, 0o600))
 		refused(fresh, why, "restore", bad)

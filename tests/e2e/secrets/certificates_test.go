@@ -21,7 +21,7 @@ func certificates(t *testing.T, node *cloud.Node) {
 	request := &acm.RequestCertificateInput{
 		DomainName: new("shop.test"), SubjectAlternativeNames: list("*.shop.test"), IdempotencyToken: new("once"),
 	}
-	call(c.RequestCertificate(request)).fails(t, "set ValidationMethod to DNS")
+	call(c.RequestCertificate(request)).fails(t, "Set ValidationMethod to DNS")
 	stranger := acm.New(node.As(t, node.CreateAccount("rival")).Session())
 	theirs := call(stranger.RequestCertificate(request.SetValidationMethod("DNS"))).ok(t).CertificateArn
 	arn := call(c.RequestCertificate(request)).ok(t).CertificateArn

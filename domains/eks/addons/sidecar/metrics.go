@@ -101,7 +101,7 @@ func (m *metrics) scrapeOf(ctx context.Context, node string) scrape {
 			defer cancel()
 			path := kube.Path("v1", "", "nodes", node, "proxy", "stats", "summary")
 			if err := m.client.Get(ctx, kube.Query(path, "only_cpu_and_memory", "true"), &s); err != nil {
-				m.log.Warn("a node reports no metrics", "node", node, "error", err)
+				m.log.Warn("cannot get metrics from node", "node", node, "error", err)
 			}
 			return s
 		})}
@@ -187,7 +187,8 @@ func respond(r *http.Request, kind string, items []kube.Map) (kube.Map, error) {
 	case name == "":
 		return kube.Map{"apiVersion": metricsVersion, "kind": kind + "List", "metadata": kube.Map{}, "items": items}, nil
 	case len(items) == 0:
-		return nil, &kube.Status{Code: http.StatusNotFound, Message: fmt.Sprintf("there are no metrics of %q yet", name)}
+		return nil,
+			&kube.Status{Code: http.StatusNotFound, Message: fmt.Sprintf("no metrics are available for %q yet", name)}
 	}
 	items[0]["apiVersion"], items[0]["kind"] = metricsVersion, kind
 	return items[0], nil

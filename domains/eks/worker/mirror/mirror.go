@@ -101,7 +101,7 @@ func (m *Mirror) forward(w http.ResponseWriter, r *http.Request, path, token str
 
 func (m *Mirror) login(ctx context.Context, region string, session worker.Session) (string, error) {
 	if session.AccessKeyID == "" {
-		return "", fmt.Errorf("%w: the node has no session of it", errRefused)
+		return "", fmt.Errorf("%w: the node has no session for the role", errRefused)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

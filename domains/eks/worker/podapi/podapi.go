@@ -63,11 +63,11 @@ func apply(bundle string, settings apiaccess.Document) error {
 		Mounts  []mount
 	}
 	if err := json.Unmarshal(text, &spec); err != nil || spec.Process == nil {
-		return errors.Join(fmt.Errorf("%s describes no process", file), err)
+		return errors.Join(fmt.Errorf("%s does not define a process", file), err)
 	}
 	files := containerFiles{root: filepath.Join(bundle, "rootfs"), mounts: spec.Mounts}
 	if dir, _ := files.locate(apiaccess.Dir); dir != files.root {
-		return fmt.Errorf("a volume covers %s", apiaccess.Dir)
+		return fmt.Errorf("a volume is mounted over %s", apiaccess.Dir)
 	}
 	env := spec.Process.Env
 	if !has(env, "AWS_CA_BUNDLE") { // a bundle of the user's may lack the cloud's root, and plain HTTP needs none

@@ -140,13 +140,13 @@ func checkConfig(c *worker.Config) error {
 	switch {
 	case c == nil:
 	case !hostName.MatchString(c.Name) || !hostName.MatchString(c.Endpoint):
-		return fmt.Errorf("node %.80q with endpoint %.80q: want host names", c.Name, c.Endpoint)
+		return fmt.Errorf("node %.80q with endpoint %.80q: expected host names", c.Name, c.Endpoint)
 	case len(c.Addresses) < 2 || slices.ContainsFunc(c.Addresses, func(a netip.Addr) bool { return !blockOf(c, a).IsValid() }):
-		return errors.New("want an IPv4 address of the VPC for the node, and at least one for pods")
+		return errors.New("expected a VPC IPv4 address for the node and at least one for pods")
 	case !c.ServiceCIDR.Addr().Is4():
-		return errors.New("want an IPv4 block for services")
+		return errors.New("expected an IPv4 CIDR block for services")
 	case c.Resources.MilliCPU <= 0 || c.Resources.Memory <= 0:
-		return errors.New("want the CPU and memory of the machine")
+		return errors.New("the machine's CPU and memory are required")
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ func configureNetwork(ctx context.Context, c *worker.Config) (mtu int, err error
 		err = errors.Join(err, netlink.RouteReplace(unused))
 	}
 	if err != nil {
-		return 0, fmt.Errorf("set addresses aside for pods: %w", err)
+		return 0, fmt.Errorf("reserve addresses for pods: %w", err)
 	}
 	nft := exec.CommandContext(ctx, "nft", "-f", "-")
 	nft.Stdin = strings.NewReader(ruleSet(c))

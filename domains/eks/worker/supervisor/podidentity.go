@@ -30,7 +30,7 @@ func (p podIdentity) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case token == "":
 		http.Error(w, "Service account token cannot be empty", http.StatusBadRequest)
 	case state.Identity == nil || state.Identity.Role.AccessKeyID == "":
-		http.Error(w, "The node has no session of its role.", http.StatusServiceUnavailable)
+		http.Error(w, "The node has no session for its role.", http.StatusServiceUnavailable)
 	default:
 		status, document, err := p.exchange(r.Context(), state, token)
 		if err != nil {

@@ -95,7 +95,7 @@ func (s *services) report(name string, err error) {
 	defer s.mu.Unlock()
 	if delete(s.failed, name); err != nil {
 		s.failed[name] = name + ": " + err.Error()
-		s.log.Error("a part of the node failed and will be retried", "part", name, "error", err)
+		s.log.Error("node component failed; will retry", "part", name, "error", err)
 	}
 }
 

@@ -59,7 +59,7 @@ func Run(ctx context.Context, programs string, console io.Writer) error {
 	s.policies = netpolicy.New(wake)
 	s.control = &control{file: stateFile, changed: wake, observe: s.observe}
 	if err := s.control.restore(); err != nil {
-		log.Warn("the last configuration cannot be restored", "error", err)
+		log.Warn("cannot restore the last configuration", "error", err)
 	}
 	images, err := mirror.New(worker.RelayHTTP, pause, s.control.role)
 	if err != nil {

@@ -26,7 +26,7 @@ const (
 func prepareSystem() error {
 	ids, _ := os.ReadFile("/proc/self/uid_map")
 	if first := strings.Fields(string(ids)); len(first) < 2 || first[1] == "0" || os.Getppid() != 1 {
-		return errors.New("this command runs only in the machine of a Kubernetes node")
+		return errors.New("this command runs only on a Kubernetes node machine")
 	}
 	// Overlays cannot be stacked on the root's, and the kubelet measures the file system of these directories.
 	for _, dir := range []string{"/var/lib/containerd", "/var/lib/kubelet", "/var/log/pods"} {
@@ -38,7 +38,7 @@ func prepareSystem() error {
 		}
 	}
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_SHARED, ""); err != nil {
-		return fmt.Errorf("share the mounts: %w", err)
+		return fmt.Errorf("make mounts shared: %w", err)
 	}
 	return errors.Join(os.MkdirAll(staticPods, 0o755), prepareCgroups(), prepareNetwork())
 }

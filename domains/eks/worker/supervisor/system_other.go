@@ -9,7 +9,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/eks/worker"
 )
 
-var errNotLinux = errors.New("a Kubernetes node needs Linux")
+var errNotLinux = errors.New("a Kubernetes node requires Linux")
 
 func prepareSystem() error { return errNotLinux }
 

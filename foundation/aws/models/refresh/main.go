@@ -26,8 +26,8 @@ func main() {
 func run(args []string, stderr io.Writer) error {
 	flags := flag.NewFlagSet("refresh", flag.ContinueOnError)
 	flags.SetOutput(stderr)
-	from := flags.String("from", "", "botocore's wheel, or a directory that has botocore/data in it")
-	out := flags.String("out", ".", "directory that gets the models")
+	from := flags.String("from", "", "botocore's wheel, or a directory that contains botocore/data")
+	out := flags.String("out", ".", "output directory for the models")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}

@@ -76,7 +76,8 @@ func Append(dst []byte, m Message) ([]byte, error) {
 	headers := len(dst) - start - preludeLen - checksumLen
 	total := overhead + headers + len(m.Payload)
 	if headers > MaxHeaders || total > MaxMessage {
-		return nil, fmt.Errorf("event stream: a message of %d bytes with headers of %d is larger than %d and %d", total, headers, MaxMessage, MaxHeaders)
+		return nil, fmt.Errorf("event stream: a message of %d bytes with %d header bytes exceeds the limits %d and %d",
+			total, headers, MaxMessage, MaxHeaders)
 	}
 	binary.BigEndian.PutUint32(dst[start:], uint32(total))
 	binary.BigEndian.PutUint32(dst[start+4:], uint32(headers))
@@ -87,7 +88,7 @@ func Append(dst []byte, m Message) ([]byte, error) {
 
 func appendHeader(dst []byte, h Header) ([]byte, error) {
 	if len(h.Name) == 0 || len(h.Name) > math.MaxUint8 {
-		return nil, fmt.Errorf("a name has 1 to %d bytes", math.MaxUint8)
+		return nil, fmt.Errorf("a name must have 1 to %d bytes", math.MaxUint8)
 	}
 	dst = append(dst, byte(len(h.Name)))
 	dst = append(dst, h.Name...)
@@ -114,12 +115,12 @@ func appendHeader(dst []byte, h Header) ([]byte, error) {
 	case [16]byte:
 		return append(append(dst, typeUUID), v[:]...), nil
 	}
-	return nil, fmt.Errorf("a %T is no header value", h.Value)
+	return nil, fmt.Errorf("a %T is not a valid header value", h.Value)
 }
 
 func appendSized(dst []byte, v string) ([]byte, error) {
 	if len(v) > math.MaxInt16 {
-		return nil, fmt.Errorf("a value has at most %d bytes", math.MaxInt16)
+		return nil, fmt.Errorf("a value can have at most %d bytes", math.MaxInt16)
 	}
 	return append(binary.BigEndian.AppendUint16(dst, uint16(len(v))), v...), nil
 }
@@ -136,7 +137,7 @@ func Read(r io.Reader, limit int) (Message, error) {
 	}
 	total, headers := int(binary.BigEndian.Uint32(prelude[:])), int(binary.BigEndian.Uint32(prelude[4:]))
 	if binary.BigEndian.Uint32(prelude[preludeLen:]) != crc32.ChecksumIEEE(prelude[:preludeLen]) {
-		return Message{}, corrupt("the prelude's checksum is wrong")
+		return Message{}, corrupt("prelude checksum mismatch")
 	}
 	if total < overhead || total > min(limit, MaxMessage) || headers > min(total-overhead, MaxHeaders) {
 		return Message{}, corrupt("length %d with headers of %d", total, headers)
@@ -147,7 +148,7 @@ func Read(r io.Reader, limit int) (Message, error) {
 	}
 	body, sum := rest[:len(rest)-checksumLen], rest[len(rest)-checksumLen:]
 	if binary.BigEndian.Uint32(sum) != crc32.Update(crc32.ChecksumIEEE(prelude[:]), crc32.IEEETable, body) {
-		return Message{}, corrupt("the checksum is wrong")
+		return Message{}, corrupt("checksum mismatch")
 	}
 	m := Message{Payload: body[headers:]}
 	for b := body[:headers]; len(b) > 0; {
@@ -170,14 +171,14 @@ func readHeader(b []byte) (Header, int, error) {
 	name := int(b[0])
 	at := 1 + name
 	if name == 0 || len(b) < at+1 {
-		return Header{}, 0, corrupt("a header is cut off")
+		return Header{}, 0, corrupt("a header is truncated")
 	}
 	h := Header{Name: string(b[1:at])}
 	kind := b[at]
 	at++
 	size, known := map[byte]int{typeTrue: 0, typeFalse: 0, typeByte: 1, typeShort: 2, typeInteger: 4, typeLong: 8, typeBytes: 2, typeString: 2, typeTimestamp: 8, typeUUID: 16}[kind]
 	if !known || len(b) < at+size {
-		return Header{}, 0, corrupt("header %q of type %d is cut off or of no known type", h.Name, kind)
+		return Header{}, 0, corrupt("header %q of type %d is truncated or has an unknown type", h.Name, kind)
 	}
 	v := b[at : at+size]
 	at += size
@@ -199,7 +200,7 @@ func readHeader(b []byte) (Header, int, error) {
 	case typeBytes, typeString:
 		n := int(binary.BigEndian.Uint16(v))
 		if len(b) < at+n || n > math.MaxInt16 {
-			return Header{}, 0, corrupt("the value of header %q is cut off", h.Name)
+			return Header{}, 0, corrupt("the value of header %q is truncated", h.Name)
 		}
 		h.Value = b[at : at+n : at+n]
 		if kind == typeString {

@@ -11,7 +11,7 @@ import (
 const maxAhead = 1 << 19
 
 // errBehind ends a watch that may have missed a delete marker, or that a replica serves which was cut off.
-var errBehind = errors.New("natskv: delete markers may have gone before a watch had come to them")
+var errBehind = errors.New("natskv: delete markers may have expired before the watch reached them")
 
 // ahead has the delete markers that a watch has yet to come to and that may have gone by then: a first copy may take
 // longer than they last, because the bucket is large or its receiver slow. Without them the receiver would have what was

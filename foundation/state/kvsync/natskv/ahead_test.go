@@ -53,7 +53,7 @@ func TestAFirstCopyMayTakeLongerThanMarkersLast(t *testing.T) {
 				last, have[c.Key] = c.Rev, !c.Deleted
 				told = told || c.Deleted && c.Key == "k.0"
 			case <-ended:
-				require.FailNow(t, "the watch broke", "%v", context.Cause(ctx))
+				require.FailNow(t, "the watch failed", "%v", context.Cause(ctx))
 			case <-time.After(time.Hour):
 				require.FailNow(t, "the deleted key was never told")
 			}

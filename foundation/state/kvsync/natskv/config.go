@@ -75,7 +75,7 @@ type Difference struct {
 
 // String formats the difference for logs and errors.
 func (d Difference) String() string {
-	return fmt.Sprintf("%s is %s, want %s", d.Setting, d.Have, d.Want)
+	return fmt.Sprintf("%s is %s, expected %s", d.Setting, d.Have, d.Want)
 }
 
 // Differences lists what makes a stored stream unfit as the bucket's. The number of replicas, the

@@ -42,7 +42,7 @@ func keyByte(c byte) bool {
 // CheckBucket reports what is wrong with the name of a bucket.
 func CheckBucket(bucket string) error {
 	if bucket == "" || len(bucket) > 128 || strings.ContainsAny(bucket, "./=") || CheckKey(bucket) != nil {
-		return fmt.Errorf("%w: bucket %q: must be of [-_a-zA-Z0-9]", ErrKey, bucket)
+		return fmt.Errorf("%w: bucket %q: must contain only [-_a-zA-Z0-9]", ErrKey, bucket)
 	}
 	return nil
 }

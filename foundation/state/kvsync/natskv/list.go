@@ -92,7 +92,8 @@ func ofNodes(cluster string) bool {
 	return err == nil && len(id) == 16
 }
 
-var errCutOff = errors.New("natskv: the stream's leader has not heard from most replicas lately and may be none any more")
+var errCutOff = errors.New(
+	"natskv: the stream leader has lost contact with most replicas and may no longer be the leader")
 
 // leaderInfo asks the stream's leader about it. One that was stopped or cut off and may not know yet that there is
 // another is not believed.

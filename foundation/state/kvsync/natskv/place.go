@@ -22,7 +22,7 @@ func placeOf(reply string) (p place, err error) {
 	names := 3
 	switch dots := strings.Count(rest, "."); {
 	case !ok || dots < 6 || dots == 7:
-		return place{}, fmt.Errorf("natskv: a watch got a message that does not tell its place: %q", reply)
+		return place{}, fmt.Errorf("natskv: a watch received a message without a position: %q", reply)
 	case dots > 7:
 		names = 5
 	}
@@ -34,7 +34,7 @@ func placeOf(reply string) (p place, err error) {
 		for ; end < len(rest) && rest[end] != '.'; end++ {
 			digit := rest[end] - '0'
 			if digit > 9 {
-				return place{}, fmt.Errorf("natskv: a watch got a message whose place is no number: %q", reply)
+				return place{}, fmt.Errorf("natskv: a watch received a message with a non-numeric position: %q", reply)
 			}
 			*number = *number*10 + uint64(digit)
 		}

@@ -53,7 +53,7 @@ func (p *progress) acked(mark, seq uint64) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if seq <= mark && p.regressed == "" {
-		p.regressed = fmt.Sprintf("a write got sequence %d when %d had been seen", seq, mark)
+		p.regressed = fmt.Sprintf("a write got sequence %d, but %d was already seen", seq, mark)
 	}
 	p.high = max(p.high, seq)
 	return p.regressed
@@ -81,12 +81,12 @@ func (p *progress) looked(l look) (why string, replaced bool) {
 	defer p.mu.Unlock()
 	switch {
 	case l.created.Before(p.created):
-		why = fmt.Sprintf("the stream was created %s, the one seen before %s",
+		why = fmt.Sprintf("the stream was created %s, the previous one %s",
 			l.created.Format(time.RFC3339Nano), p.created.Format(time.RFC3339Nano))
 	case l.lastSeq < l.mark:
-		why = fmt.Sprintf("the last sequence is %d, %d had been seen", l.lastSeq, l.mark)
+		why = fmt.Sprintf("the last sequence is %d, but %d was already seen", l.lastSeq, l.mark)
 	case l.created.After(p.created) && l.firstSeq <= p.base:
-		why = fmt.Sprintf("the stream was made anew at sequence %d, %d had been seen", l.firstSeq, p.base)
+		why = fmt.Sprintf("the stream was re-created at sequence %d, but %d was already seen", l.firstSeq, p.base)
 	case l.created.After(p.created):
 		replaced = true
 		p.created, p.regressed = l.created, ""

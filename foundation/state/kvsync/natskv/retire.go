@@ -88,7 +88,7 @@ type Retired struct {
 // leader and moved strictly in order, reserved keys included.
 func (s *Store) RetireMarkers(ctx context.Context, life time.Duration, progress func(Retired)) error {
 	if life < time.Second {
-		return &Error{Op: opRetire, Bucket: s.bucket, Err: fmt.Errorf("life %s: must be 1s or more", life)}
+		return &Error{Op: opRetire, Bucket: s.bucket, Err: fmt.Errorf("lifetime %s: must be 1s or more", life)}
 	}
 	if err := s.ready(ctx, opRetire, ""); err != nil {
 		return err

@@ -135,7 +135,7 @@ func Open(ctx context.Context, js jetstream.JetStream, bucket string) (*Store, e
 	}
 	info := stream.CachedInfo()
 	if diff := Differences(info.Config, bucket); len(diff) > 0 {
-		return nil, fmt.Errorf("open %s: unfit configuration: %v", bucket, diff)
+		return nil, fmt.Errorf("open %s: unsuitable configuration: %v", bucket, diff)
 	}
 	s.stream = stream
 	s.expiring.Store(info.Config.AllowMsgTTL)
@@ -292,7 +292,7 @@ func (s *Store) staleRead(ctx context.Context, key string, seen, got uint64) err
 	if _, wasKnown := s.revs.get(key); !wasKnown {
 		return s.unsent("load", key, errReplaced)
 	}
-	return s.unsent("load", key, fmt.Errorf("stale answer: revision %d, %d had been seen", got, seen))
+	return s.unsent("load", key, fmt.Errorf("stale response: revision %d, but %d was already seen", got, seen))
 }
 
 // Verify looks at the stream and returns an error that is kvsync.ErrStoreRegressed when it is gone
@@ -317,7 +317,7 @@ func (s *Store) Verify(ctx context.Context) error {
 		case <-time.After(wait):
 			wait *= 2
 		case <-ctx.Done():
-			return s.unsent("verify", "", fmt.Errorf("%w while a replicated stream was short: %s", cause(ctx), why))
+			return s.unsent("verify", "", fmt.Errorf("%w while a replicated stream was behind: %s", cause(ctx), why))
 		}
 	}
 }

@@ -17,7 +17,7 @@ var listTimeouts = [...]time.Duration{time.Second, 2 * time.Second, 4 * time.Sec
 // ErrListMoves is a list of more keys than the server tells at a time, of which so many came and went meanwhile that it
 // had no end.
 var ErrListMoves = errors.New(
-	"natskv: keys come and go faster than they can be listed: list them by prefix, or when less is written")
+	"natskv: keys change faster than they can be listed: list them by prefix, or when there are fewer writes")
 
 // subjectPage is a part of the subjects of a stream that match a filter, in their order.
 type subjectPage struct {
@@ -58,7 +58,7 @@ func Subjects(ctx context.Context, js jetstream.JetStream, stream, filter string
 				return nil, page.Error
 			}
 			if page.StreamInfo == nil {
-				return nil, fmt.Errorf("subjects of %s: the answer describes no stream", stream)
+				return nil, fmt.Errorf("subjects of %s: the response has no stream info", stream)
 			}
 			return page, nil
 		})

@@ -32,9 +32,9 @@ const (
 var (
 	errGap     = errors.New("natskv: watch lost messages")
 	errSilence = errors.New("natskv: watch without heartbeats")
-	errEnded   = errors.New("natskv: the receiver of a watch has gone")
+	errEnded   = errors.New("natskv: the watch receiver has stopped")
 	// errUnheard is an account that may not answer flow control: the next watch does without.
-	errUnheard = errors.New("natskv: the server does not hear what a watch answers")
+	errUnheard = errors.New("natskv: the server is not receiving the watch's replies")
 )
 
 // Change is one step of a watch.

@@ -58,7 +58,7 @@ func (s *Store) CompareAndSwap(ctx context.Context, key string, value []byte, re
 func (s *Store) CompareAndDelete(ctx context.Context, key string, rev uint64) error {
 	if rev == 0 {
 		return &Error{Op: "delete", Bucket: s.bucket, Key: key, Kind: kvsync.ErrRevisionMismatch,
-			Err: errors.New("revision 0 is never a key's")}
+			Err: errors.New("revision 0 is not valid")}
 	}
 	_, err := s.Send(ctx, "delete", Message{Key: key, Delete: true, Expect: &rev})
 	return err
@@ -299,7 +299,7 @@ func (s *Store) message(m Message) (*nats.Msg, error) {
 	}
 	switch {
 	case m.Expect != nil && m.Guard != nil:
-		return nil, errors.New("a message carries one condition, not two")
+		return nil, errors.New("a message can have only one condition")
 	case m.Expect != nil:
 		msg.Header.Set(jetstream.ExpectedLastSubjSeqHeader, strconv.FormatUint(*m.Expect, 10))
 	case m.Guard != nil:

@@ -18,9 +18,9 @@ import (
 
 var (
 	// ErrNotFound is a container, task or process that containerd does not have.
-	ErrNotFound = errors.New("containerd does not have it")
+	ErrNotFound = errors.New("not found in containerd")
 	// ErrUnavailable is a call that got no answer. It may have been carried out.
-	ErrUnavailable = errors.New("containerd does not answer")
+	ErrUnavailable = errors.New("containerd is not responding")
 )
 
 const (
@@ -76,7 +76,7 @@ func (c Client) call(ctx context.Context, method string, in message) (message, e
 	case status == statusUnavailable || status == statusCanceled:
 		return nil, fmt.Errorf("%w at %s: %s", ErrUnavailable, c.Socket, reason)
 	}
-	return nil, fmt.Errorf("containerd: %s", cmp.Or(reason, "no gRPC answer to "+method))
+	return nil, fmt.Errorf("containerd: %s", cmp.Or(reason, "no gRPC response to "+method))
 }
 
 func (c Client) roundTrip(req *http.Request) (*http.Response, []byte, error) {

@@ -224,7 +224,7 @@ func (d *Driver) Delete(ctx context.Context, name string) error {
 	if err := t.flushLogs(ctx, lastFlushTimeout); ctx.Err() != nil {
 		return context.Cause(ctx)
 	} else if err != nil {
-		t.log.Warn("the end of a task's logs is lost", "error", err)
+		t.log.Warn("the last logs of a task were lost", "error", err)
 	}
 	if err := d.remove(ctx, name); err != nil {
 		return err
@@ -243,7 +243,7 @@ func (d *Driver) remove(ctx context.Context, name string) error {
 		}
 	}
 	if err := d.runtime.DeleteGroup(name); err != nil {
-		d.log.Warn("a task's cgroup stays behind", "machine", name, "error", err)
+		d.log.Warn("cannot remove a task's cgroup", "machine", name, "error", err)
 	}
 	dir := filepath.Join(d.dir, "tasks", name)
 	if err := os.RemoveAll(filepath.Join(dir, launchFile)); err != nil { // first: without its progress it would run again

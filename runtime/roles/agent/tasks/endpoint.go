@@ -138,7 +138,7 @@ func (c *credentials) get(ctx context.Context) ec2api.Credentials {
 	fresh, err := c.task.driver.cloud.Credentials(ctx, c.task.Record.Account, c.task.name)
 	c.refresh = time.Now().Add(retryPause)
 	if err != nil {
-		c.task.log.Warn("the credentials of a task cannot be renewed", "error", err)
+		c.task.log.Warn("cannot renew the credentials of a task", "error", err)
 	} else if c.current = *fresh; time.Until(fresh.Expires) > refreshCredentials {
 		c.refresh = time.Now().Add(refreshCredentials)
 	}

@@ -69,7 +69,7 @@ func (s *shipper) follow(ctx context.Context, to logsapi.Writer) {
 	for failing := false; pause(ctx, shipEvery); {
 		err := s.ship(ctx, to, false)
 		if err != nil && !failing && ctx.Err() == nil {
-			s.task.log.Warn("a container's log is not shipped and will be retried", "error", err)
+			s.task.log.Warn("cannot ship a container's log; will retry", "error", err)
 		}
 		failing = err != nil
 	}

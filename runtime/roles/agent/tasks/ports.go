@@ -57,7 +57,7 @@ type proxy struct {
 
 func (p *proxy) listen(ctx context.Context) (port int, _ error) {
 	if !p.driver.ports.TryAcquire(1) {
-		return 0, fmt.Errorf("the container instance publishes its maximum of %d ports", maxPublished)
+		return 0, fmt.Errorf("the container instance is at its limit of %d published ports", maxPublished)
 	}
 	context.AfterFunc(ctx, func() { p.driver.ports.Release(1) })
 	address := net.JoinHostPort(p.driver.address, fmt.Sprint(p.port.HostPort))

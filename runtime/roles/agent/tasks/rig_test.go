@@ -52,7 +52,7 @@ func (l *logStore) Write(_ context.Context, b logsapi.Batch) error {
 		}
 	}
 	if l.loseAnswers {
-		return errors.New("no answer")
+		return errors.New("no response")
 	}
 	return nil
 }

@@ -204,7 +204,7 @@ func (s *supervisor) started(ctx context.Context, i int) {
 		}
 		exit, err := s.runtime.Wait(ctx, s.id(i))
 		for err != nil && pause(ctx, retryPause) {
-			s.log.Warn("a container cannot be watched", "error", err)
+			s.log.Warn("cannot watch a container", "error", err)
 			exit, err = s.runtime.Wait(ctx, s.id(i))
 		}
 		cancel()
@@ -231,7 +231,7 @@ func (s *supervisor) exited(i int, exit container.Exit) {
 
 func (s *supervisor) signal(ctx context.Context, i int, signal syscall.Signal) {
 	if err := s.runtime.Kill(ctx, s.id(i), signal); err != nil && !errors.Is(err, container.ErrNotRunning) {
-		s.log.Warn("a container cannot be signalled", "signal", signal, "error", err)
+		s.log.Warn("cannot signal a container", "signal", signal, "error", err)
 	}
 }
 

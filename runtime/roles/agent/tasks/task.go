@@ -164,7 +164,7 @@ func (t *task) save() error {
 func (t *task) update(change func(*progress)) {
 	t.edit(change)
 	if err := t.save(); err != nil {
-		t.log.Warn("a task's progress is not saved", "error", err)
+		t.log.Warn("cannot save a task's progress", "error", err)
 	}
 	t.wake()
 	if changed := t.changed.Load(); changed != nil {
@@ -201,7 +201,7 @@ func (t *task) status() machine.Status {
 func (t *task) renew(i int) {
 	err := t.driver.runtime.Renew(t.id(i), t.driver.currentDeadline())
 	if err != nil && !errors.Is(err, machine.ErrNotRunning) && !errors.Is(err, machine.ErrNotFound) {
-		t.log.Warn("container's deadline not extended", "error", err)
+		t.log.Warn("cannot extend container deadline", "error", err)
 	}
 }
 

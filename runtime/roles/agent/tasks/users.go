@@ -81,7 +81,7 @@ func (d *Driver) freeHostID(name string) (int, error) {
 			return id, nil
 		}
 	}
-	return 0, fmt.Errorf("this node has its limit of %d tasks", idRanges)
+	return 0, fmt.Errorf("this node is at its limit of %d tasks", idRanges)
 }
 
 // createUsers creates the task's user namespace, unless it has none or a running container has given it back.

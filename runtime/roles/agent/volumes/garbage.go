@@ -50,7 +50,7 @@ func (m *Manager) findGarbage(ctx context.Context) (found []machinesapi.Garbage,
 	}
 	for _, name := range captures {
 		if s := records.Find[machinesapi.Snapshot](state, name); s == nil || !s.Ended.IsZero() {
-			add(m.captures, "snapshot file", name, "its snapshot has ended")
+			add(m.captures, "snapshot file", name, "its snapshot has finished")
 		}
 	}
 	return found, nil

@@ -76,7 +76,7 @@ func (a *acquisition) try(ctx context.Context) (string, error) {
 	case v == nil || v.Account != a.account || v.Deleted && v.Holder != a.machine:
 		return "", errors.New("it does not exist")
 	case v.Holder != "" && v.Holder != a.machine:
-		return "", fmt.Errorf("%w: %s holds it", errWait, v.Holder)
+		return "", fmt.Errorf("%w: in use by %s", errWait, v.Holder)
 	case v.Node != "" && v.Node != a.opts.Node:
 		return "", a.askFor(ctx, v)
 	}

@@ -62,7 +62,7 @@ func (m *Manager) handOver(ctx context.Context, seen *machinesapi.Volume) error 
 	err = m.change(ctx, func(tx *records.Tx) error {
 		v := records.Edit[machinesapi.Volume](tx, machinesapi.StorageScope, seen.Name)
 		if v == nil || v.Node != m.opts.Node || v.Moves != seen.Moves || v.Holder != "" || !v.Moving || v.Deleted {
-			return fmt.Errorf("volume %s changed while it was uploaded", seen.Name)
+			return fmt.Errorf("volume %s changed during the upload", seen.Name)
 		}
 		for _, c := range m.dueCaptures(tx.Snapshot(machinesapi.StorageScope)) {
 			if c.volume.Name == v.Name { // requested during the upload

@@ -64,7 +64,7 @@ func New(opts Options) *Manager {
 	}
 	m.clean = sync.OnceFunc(func() {
 		if err := errors.Join(m.files.Clean(), m.captures.Clean()); err != nil {
-			opts.Log.Warn("unfinished volume files cannot be removed", "error", err)
+			opts.Log.Warn("cannot remove unfinished volume files", "error", err)
 		}
 	})
 	return m

@@ -19,5 +19,5 @@
 //   - outage: leases held while the server that leads their stream is killed
 //
 // Each may be run alone with -only. A figure that falls short never fails the run. The figures,
-// with the reasons for what falls short, are in bench/results/README.md.
+// with the reasons for what falls short, are in bench/results/details.md.
 package main

@@ -5,6 +5,7 @@ package images
 import (
 	"flag"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httputil"
@@ -14,7 +15,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -97,10 +97,12 @@ func startRelay(b *testing.B) {
 	cmd := exec.Command("nsenter", fmt.Sprintf("--net=/proc/%d/ns/net", os.Getppid()), self)
 	cmd.Env = append(os.Environ(), relayVariable+"="+*origin)
 	cmd.ExtraFiles, cmd.Stderr = []*os.File{socket}, os.Stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	// The relay exits when this pipe closes. Pdeathsig would kill it with the thread that started it, and the lab
+	// discards threads that have entered other namespaces.
+	input := elblab.Try(cmd.StdinPipe()).Must(b)
 	require.NoError(b, cmd.Start())
 	b.Cleanup(func() {
-		_ = cmd.Process.Kill()
+		_ = input.Close()
 		_ = cmd.Wait()
 	})
 }
@@ -114,23 +116,27 @@ func relay(to string) error {
 	if err != nil {
 		return err
 	}
+	go func() {
+		_, _ = io.Copy(io.Discard, os.Stdin)
+		os.Exit(0)
+	}()
 	return http.Serve(listener, &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) }})
 }
 
 // cpuSeconds adds up the processes that run a program, which are the node and its machines' shims, and all their
-// descendants, running or ended.
+// descendants, running or exited.
 func cpuSeconds(b *testing.B, program string) float64 {
 	wanted := elblab.Try(os.Stat(program)).Must(b)
 	parents, ticks, roots := map[string]string{}, map[string]int{}, map[string]bool{}
 	for _, dir := range elblab.Try(filepath.Glob("/proc/[0-9]*")).Must(b) {
 		stat, err := os.ReadFile(dir + "/stat")
 		if err != nil {
-			continue // it has ended
+			continue // it has exited
 		}
 		pid := filepath.Base(dir)
 		fields := strings.Fields(string(stat[strings.LastIndex(string(stat), ")")+1:]))
 		parents[pid] = fields[1]
-		for _, field := range fields[11:15] { // user and system time, its own and that of its ended children
+		for _, field := range fields[11:15] { // user and system time, including exited children
 			ticks[pid] += elblab.Try(strconv.Atoi(field)).Must(b)
 		}
 		exe, err := os.Stat(dir + "/exe")

@@ -1,6 +1,5 @@
-// Package report prints what a benchmark measured, each figure beside what it is measured against
-// and what the design asks for, and keeps them in a page when it is asked to: bench/results/README.md has a section of
-// each benchmark.
+// Package report prints a benchmark's figures beside those of its peer and its targets. On request it also writes them
+// to the benchmark's section of bench/results/details.md.
 //
-// Figures are compared within one run on one machine only: a ratio travels, a time does not.
+// Compare figures only within one run on one machine: ratios carry over to other machines, times do not.
 package report

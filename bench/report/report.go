@@ -94,7 +94,7 @@ func (t Table) write(out io.Writer) {
 }
 
 // Page is the file with the figures of all benchmarks, in the directory that Publish is given.
-const Page = "README.md"
+const Page = "details.md"
 
 // Publish prints the figures to standard output and, when dir is not empty, puts them into the page there, in the
 // place of those of an earlier run.

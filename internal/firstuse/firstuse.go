@@ -70,7 +70,9 @@ func awaitStart(t testing.TB, lab *ekslab.Lab, prefix string) {
 		if len(machines) == 0 {
 			return false, "no machine is named " + prefix + "*"
 		}
-		return machines[0].State != "pending", machines[0].Message
+		first := machines[0]
+		require.NotEqual(t, "failed", string(first.State), first.Message)
+		return first.State != "pending", first.Message
 	})
 }
 

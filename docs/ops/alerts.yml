@@ -1,5 +1,5 @@
-# Alerts for Prometheus (rule_files). The metrics are those of every process's /metrics. The margins are for the
-# default time to live of 20 s, whose validity is 13.3 s; scale them with locks.ttl.
+# Alerts for Prometheus (rule_files). Scrape /metrics of every process. The lease margins assume the
+# default time to live of 20 s, which gives a validity of 13.3 s; scale them with locks.ttl.
 groups:
   - name: spinifex-locks
     rules:
@@ -9,49 +9,49 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.key }} is renewed with little validity left: the NATS stream is slow or often away"
-          action: "spinifex bucket audit; look at the disks and the network of the NATS servers"
+          summary: "{{ $labels.key }} is renewed with little validity left: the NATS stream is slow or often unavailable"
+          action: "spinifex bucket audit; check the disks and the network of the NATS servers"
       - alert: SpinifexNoLeader
         expr: min by (key) (spinifex_lease_without_leader_seconds) > 60
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.key }} has had no leader for {{ $value }} s: its work is not done"
+          summary: "{{ $labels.key }} has had no leader for {{ $value }} s: its work is stalled"
           action: "spinifex locks doctor"
       - alert: SpinifexElectionStuck
         expr: max by (key, instance) (spinifex_lease_without_try_seconds) > 60
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} has not tried to get {{ $labels.key }} for {{ $value }} s: the work of its last term has not stopped"
-          action: "the log of the process names the lease; restart the process when nobody else leads"
+          summary: "{{ $labels.instance }} has not tried to acquire {{ $labels.key }} for {{ $value }} s: the work of its last term has not stopped"
+          action: "the process's log names the lease; restart the process if no other one leads"
       - alert: SpinifexLeaseUnknownOutcomes
         expr: sum by (key) (increase(spinifex_lease_unknown_total[15m])) > 5
         labels:
           severity: warning
         annotations:
-          summary: "writes of {{ $labels.key }} go unanswered: nothing is lost yet, connections or the stream are unwell"
+          summary: "writes to {{ $labels.key }} get no response: no lease is lost yet, but the connections or the stream are unhealthy"
           action: "spinifex bucket audit"
       - alert: SpinifexLeaseLost
         expr: sum by (key, reason) (increase(spinifex_lease_losses_total[15m])) > 0
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.key }} was lost, {{ $labels.reason }}: the store was away longer than the validity, or somebody else wrote the key"
-          action: "spinifex locks ls; the logs of both holders"
+          summary: "{{ $labels.key }} was lost, {{ $labels.reason }}: the store was unavailable for longer than the lease's validity, or another client wrote the key"
+          action: "spinifex locks ls; check the logs of both holders"
       - alert: SpinifexStoreRegressed
         expr: max(spinifex_sync_bucket_regressed) > 0 or sum(increase(spinifex_lease_losses_total{reason="regressed"}[15m])) > 0
         labels:
           severity: critical
         annotations:
-          summary: "the bucket of the locks is gone or went back in time: nothing is granted"
+          summary: "the lock bucket is missing or was rolled back: no lock can be acquired"
           action: "spinifex locks doctor, then spinifex locks rebuild --yes"
       - alert: SpinifexObsoleteBucketReappeared
         expr: sum by (bucket) (increase(spinifex_obsolete_buckets_reappeared_total[1h])) > 0
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.bucket }} was made again: a node runs an earlier release, which elects leaders of its own there"
+          summary: "{{ $labels.bucket }} was re-created: a node runs an earlier release, which elects its own leaders in that bucket"
           action: "upgrade the node; its name is in the NATS server's list of connections"
   - name: spinifex-disk
     rules:
@@ -61,14 +61,14 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the disk with the store of {{ $labels.instance }} are used"
+          summary: "{{ $value | humanizePercentage }} of the store's disk on {{ $labels.instance }} is used"
           action: "free some space there before only the reserve is left"
       - alert: SpinifexDiskFull
         expr: max(spinifex_store_disk_refuses) > 0
         labels:
           severity: critical
         annotations:
-          summary: "nothing new is taken for lack of space: reads, deletions and leases go on"
+          summary: "new data is rejected because disks are full: reads, deletes and leases still work"
           action: "spinifex doctor names the disks"
   - name: spinifex-blobs
     rules:
@@ -128,7 +128,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $value }} members of the cluster do not answer"
+          summary: "{{ $value }} members of the cluster are not responding"
           action: "spinifex cluster status names them; start or replace them"
       - alert: SpinifexNodeLost
         expr: max(spinifex_health_problems{check="machines.nodes",severity="critical"}) > 0
@@ -146,7 +146,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.check }}: {{ $value }} resources do not serve"
+          summary: "{{ $labels.check }}: {{ $value }} resources are not serving"
           action: "spinifex doctor names them"
       - alert: SpinifexResourcesDegraded
         expr: max by (check) (spinifex_health_problems{severity="warning"}) > 0

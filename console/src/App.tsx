@@ -65,7 +65,7 @@ function Notices() {
     onDismiss: () => notice.set(''),
     ariaRole: 'status' as const,
   }
-  const lost = { type: 'warning' as const, content: 'The cloud does not answer. What you see may be out of date.' }
+  const lost = { type: 'warning' as const, content: 'The cloud is not responding. This page may be out of date.' }
   return <Flashbar items={[...(stale ? [lost] : []), ...(content ? [done] : [])]} />
 }
 

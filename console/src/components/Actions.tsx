@@ -12,7 +12,7 @@ export function Actions({ kind, resource, onRemoved }: { kind: Kind; resource?: 
   const actions = [...(kind.actions ?? []), ...(kind.remove ? [kind.remove] : [])]
   function start(index: number) {
     const action = actions[index]
-    const removal = action === kind.remove && { warning: 'Whatever relies on it will stop working.', onDone: onRemoved }
+    const removal = action === kind.remove && { warning: 'Anything that uses it will stop working.', onDone: onRemoved }
     open({
       service: kind.service,
       action,

@@ -181,7 +181,7 @@ function Control(props: Props) {
 function Lines({ value = [], onChange }: { value?: string[]; onChange(lines: string[]): void }) {
   return (
     <Textarea
-      placeholder="One on each line"
+      placeholder="One per line"
       spellcheck={false}
       value={value.join('\n')}
       onChange={({ detail }) => onChange(detail.value.split('\n'))}

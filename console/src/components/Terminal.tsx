@@ -30,7 +30,7 @@ export function Terminal({ running, start, children }: Props) {
             <Button
               variant="primary"
               disabled={!running}
-              disabledReason="It is not running."
+              disabledReason="The resource is not running."
               loading={task.busy}
               onClick={() => task.run(async () => setTicket(await start()))}
             >

@@ -134,7 +134,7 @@ export const balancers: Kind[] = [
       initial: { ValidationMethod: 'DNS' },
     },
     actions: [
-      { op: 'ImportCertificate', label: 'Import again', fields: ['Certificate', 'PrivateKey', 'CertificateChain'] },
+      { op: 'ImportCertificate', label: 'Reimport', fields: ['Certificate', 'PrivateKey', 'CertificateChain'] },
     ],
     remove: { op: 'DeleteCertificate' },
     views: { Certificate: 'DescribeCertificate' },

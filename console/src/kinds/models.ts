@@ -32,7 +32,7 @@ export const models: Kind[] = [
       ],
       initial: {
         blockedInputMessaging: 'This request is blocked.',
-        blockedOutputsMessaging: 'This answer is blocked.',
+        blockedOutputsMessaging: 'This response is blocked.',
       },
     },
     actions: [{ op: 'CreateGuardrailVersion' }],

@@ -21,7 +21,7 @@ export default function SignIn({ error }: { error?: Error }) {
   async function submit() {
     if (method === 'key') return signIn({ accessKeyId: typed.key.trim(), secretAccessKey: typed.secret.trim() })
     if (mustChange) {
-      if (typed.next !== typed.again) throw new Error('The two passwords differ.')
+      if (typed.next !== typed.again) throw new Error('The passwords do not match.')
       await call('iam', 'ChangePassword', { OldPassword: typed.password, NewPassword: typed.next })
     }
     return signIn({
@@ -50,7 +50,7 @@ export default function SignIn({ error }: { error?: Error }) {
       field('account', 'Account', 'organization', 'An ID or alias. Leave it empty for the first account.'),
     ],
     key: [field('key', 'Access key ID', 'off'), field('secret', 'Secret access key', 'off')],
-    change: [field('next', 'New password', 'new-password'), field('again', 'Repeat it', 'new-password')],
+    change: [field('next', 'New password', 'new-password'), field('again', 'Confirm password', 'new-password')],
   }[mustChange ? 'change' : method]
 
   return (

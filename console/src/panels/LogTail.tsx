@@ -74,7 +74,7 @@ export default function LogTail({ scope }: { scope: Data }) {
                     <time>{new Date(event.timestamp).toLocaleString()}</time> {event.message}
                   </div>
                 ))}
-                {!events.length && 'There are no events in this time.'}
+                {!events.length && 'There are no events in this time range.'}
               </div>
             </pre>
           )}

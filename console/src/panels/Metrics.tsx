@@ -82,7 +82,7 @@ export default function Metrics({ kind, item }: Resource) {
       <Await loaded={useLoad(sample, [resource], 3000)}>
         {all => (
           <SpaceBetween size="l">
-            {all.at(-1)!.length === 0 && <Box color="text-body-secondary">It is not running.</Box>}
+            {all.at(-1)!.length === 0 && <Box color="text-body-secondary">The resource is not running.</Box>}
             {all.at(-1)!.map(({ name, label }, _, machines) => (
               <div key={name}>
                 {machines.length > 1 && <Box variant="h2">{label}</Box>}

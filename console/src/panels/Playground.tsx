@@ -45,7 +45,7 @@ export default function Playground({ item }: Resource) {
     }
   }
 
-  if (!item.outputModalities?.includes('TEXT')) return <Alert>This model does not write text.</Alert>
+  if (!item.outputModalities?.includes('TEXT')) return <Alert>This model does not generate text.</Alert>
   return (
     <Container footer={usage}>
       <SpaceBetween size="m">

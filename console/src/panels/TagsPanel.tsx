@@ -27,7 +27,7 @@ function Editor({ resource, initial }: { resource: Resource; initial: Tags }) {
   const task = useTask()
   async function save() {
     const tags = Object.fromEntries(rows)
-    if ('' in tags || Object.keys(tags).length < rows.length) throw new Error('Each tag needs a key of its own.')
+    if ('' in tags || Object.keys(tags).length < rows.length) throw new Error('Each tag needs a unique key.')
     const changed = Object.fromEntries(rows.filter(([key, value]) => saved[key] !== value))
     await resource.kind.tags!.write(
       resource,

@@ -219,7 +219,7 @@ step('a user without rights sees what is denied and why, until the password is g
   await ada.isRefused('password is wrong')
   await ada.shot('sign-in')
   await ada.signIn({ Password: 'first secret' })
-  await ada.signIn({ 'New password': 'second secret', 'Repeat it': 'second secret' })
+  await ada.signIn({ 'New password': 'second secret', 'Confirm password': 'second secret' })
   await ada.isRefused('cloudtrail:LookupEvents')
   await ada.open('vpcs')
   await ada.isRefused(/You lack the permission ec2:DescribeVpcs.*because no identity-based policy allows/s)

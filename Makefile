@@ -11,12 +11,12 @@ ARGS       ?=
 OUT        ?=
 # How long each fuzz target runs.
 FUZZTIME   ?= 30s
-# As the binary is built: what that has compiled is not compiled anew.
+# The same environment as the binary's build, so that its compiled packages are reused.
 RELEASED   := CGO_ENABLED=0 $(GO)
-# Schedules of the locks, without the race detector, which would see a tenth of them. It prints the seeds.
+# The lock simulation, without the race detector, which would make it ten times slower. It prints the seeds.
 SIMULATE   := $(RELEASED) test -trimpath -count=1 -vet=off -timeout 2h -v -run 'TestSim$$' ./foundation/state/kvsync/kvsynctest
 LOCKS      := $(GO) test -count=1 -timeout 3h -v ./tests/e2e/locks -args
-# Three nodes; the timelines of who led what are left in .tools/artifacts.
+# Three nodes; the timelines of leaders are written to .tools/artifacts.
 QUORUM     := $(GO) test -count=1 -timeout 30m -v ./tests/e2e/kvquorum -artifacts -outputdir $(CURDIR)/.tools/artifacts
 # The .tools directory holds what this Makefile builds or installs for itself; it is not committed.
 STATICCHECK := .tools/staticcheck
@@ -37,7 +37,7 @@ UNIT_RACE = $$(echo $(UNIT) | tr ' ' '\n' | grep -Ev '/archtest|/bench/')
 LONG_TAGS := ovn,vm,debian,seaweedfs,packages,hosts
 TAGGED    := ./tests/e2e/install ./tests/e2e/images ./tests/e2e/objects ./tests/e2e/machines ./tests/e2e/instances ./tests/e2e/guestapi \
 	./providers/netdriver ./providers/machine/qemu ./runtime/objects
-# All checkouts and the binary share what is compiled.
+# Lets all checkouts and the binary share the build cache.
 export GOFLAGS := $(filter-out -trimpath,$(GOFLAGS)) -trimpath
 # By default a program with the race detector sleeps a second as it ends, and the tests run hundreds of commands.
 export GORACE ?= atexit_sleep_ms=0
@@ -55,7 +55,7 @@ run: build ## Build and start a one-node cloud (ARGS="--config my.toml" are pass
 
 build: go-present ## Build bin/spinifex, one static binary
 	@mkdir -p bin
-	@# Without the tables of debuggers, a third of the file; traces of a panic and profiles name functions and lines all the same.
+	@# Debug tables would be a third of the file. Stack traces and profiles still show functions and lines.
 	$(RELEASED) build -trimpath -ldflags='-s -w' -o bin/spinifex ./cmd/spinifex
 
 package: build ## Build a Debian package, an rpm, a tarball and a container image into dist/
@@ -65,13 +65,13 @@ package: build ## Build a Debian package, an rpm, a tarball and a container imag
 console: console/node_modules ## Format, check and build the web console into console/dist, which is committed
 	cd console && npm run format && npm run check && npm run build
 
-engines: go-present ## Put llama.cpp and the converter of models beside bin/spinifex
+engines: go-present ## Install llama.cpp and the model converter in bin/
 	GO=$(GO) scripts/engine-install bin
 
-kine: go-present ## Put the store of Kubernetes control planes beside bin/spinifex
+kine: go-present ## Build bin/spinifex-kine, the store of Kubernetes control planes
 	$(RELEASED) -C tools/spinifex-kine build -ldflags='-s -w' -o $(CURDIR)/bin/spinifex-kine .
 
-test: go-present $(GOTESTSUM) ## Lint, unit tests, conformance, one node, and the quorum of three (needs no root)
+test: go-present $(GOTESTSUM) ## Run lint and the unit, conformance, one-node and failover tests (needs no root)
 	@scripts/apt-install test
 	@scripts/boto3-python >/dev/null
 	@$(MAKE) --no-print-directory -j2 lint-go lint-console
@@ -80,7 +80,7 @@ test: go-present $(GOTESTSUM) ## Lint, unit tests, conformance, one node, and th
 	$(call run-tests,quorum) -run EachElection ./tests/e2e/kvquorum
 	@cat .tools/conformance/*.txt
 
-integration: go-present $(GOTESTSUM) ## Real data planes, the browser, and the race detector (as root)
+integration: go-present $(GOTESTSUM) ## Test real data planes and the console, and run the race detector (as root)
 	@[ "$$(id -u)" = 0 ] || { echo "make integration needs root: it runs containers and loop devices" >&2; exit 1; }
 	@scripts/apt-install integration
 	@# Now, so that no download counts against a test's time limit.
@@ -138,7 +138,7 @@ lint-console: console/node_modules console/lint/node_modules ## The console's ty
 	cd console && npm run --silent check
 	console/lint/node_modules/.bin/eslint -c console/lint/eslint.config.js console tests/e2e/console
 
-e2e: go-present ## The long forms of the tests that start real processes (hours, as root)
+e2e: go-present ## Run the long forms of the end-to-end tests (hours, as root)
 	@scripts/apt-install integration
 	@scripts/tool-install aws2 session-manager-plugin
 	$(GO) test -count=1 -timeout 9m $$($(GO) list ./tests/... | grep -v -e /e2e/locks -e /e2e/kvquorum)
@@ -196,19 +196,19 @@ e2e: go-present ## The long forms of the tests that start real processes (hours,
 fuzz: go-present ## Run each fuzz target for a while (FUZZTIME=30s each; about 3 minutes in all on two processors)
 	scripts/fuzz $(GO) $(FUZZTIME)
 
-soak: go-present ## The long forms of the tests of locks (about two hours), and each fuzz target for 10 minutes
+soak: go-present ## Run the long lock tests (about two hours), and each fuzz target for 10 minutes
 	@scripts/apt-install test
 	@$(MAKE) --no-print-directory fuzz FUZZTIME=10m
 	$(LOCKS) -kills=100 -holders=96 -handovers=5000 -chaos=1h
 	$(SIMULATE) -sim.seed=1000001 -sim.schedules=1000000
 
-mutants: go-present ## Plant each known bug in the locks and see the named test kill it (about 6 minutes)
+mutants: go-present ## Inject each known bug into the lock library and check that a test catches it (about 6 minutes)
 	$(GO) run ./foundation/state/kvsync/mutants
 
-bench: go-present ## Measure locks against a raw CAS and etcd, DNS against nsd, the gateway, VPCs (OUT=bench/results writes the page of figures anew)
+bench: go-present ## Measure locks against a raw CAS and etcd, DNS against nsd, the gateway, VPCs (OUT=bench/results regenerates the published figures)
 	@scripts/apt-install integration
 	@scripts/apt-install bench
-	@# In a module of its own, so that etcd is no dependency of the product.
+	@# A separate module, so that the product does not depend on etcd.
 	$(GO) run -C bench/etcd . -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(GO) run ./bench/store -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(GO) run ./bench/markers -out "$(if $(OUT),$(abspath $(OUT)))"
@@ -226,7 +226,7 @@ bench: go-present ## Measure locks against a raw CAS and etcd, DNS against nsd, 
 	$(RELEASED) test -trimpath -run '^$$' -bench . -benchtime 1x ./bench/ecs -args -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(GO) test -run '^$$' -bench . -benchmem ./domains/network ./providers/netdriver/linux
 
-generate: go-present ## Write the generated code anew
+generate: go-present ## Regenerate the generated code and docs
 	$(GO) generate ./...
 
 fmt: ## Format the code

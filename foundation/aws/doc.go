@@ -1,6 +1,6 @@
-// Package aws has what every AWS service of this cloud shares and no protocol knows of: the line of
-// an operation table, the call, the error that a client may see, and ARNs.
+// Package aws defines what all of the cloud's AWS services share, independent of the wire protocol: Operation, Call,
+// Authorization, Error, ARN, and the Client with which one service calls another.
 //
-// The packages below it speak the protocols: models (AWS's API models), api (generated types), wire
-// (codecs), sigv4 (request signatures), policy (IAM policy documents and decisions), modelcheck (a judge of answers).
+// Its subpackages implement the protocols: models (AWS's API models), api (generated types), wire (codecs), sigv4
+// (request signatures), policy (IAM policy documents and their evaluation) and modelcheck (validation of responses).
 package aws

@@ -39,6 +39,11 @@ const (
 
 	// headerSignature is the base64 of the Ed25519 signature.
 	headerSignature = "Spinifex-Signature"
+
+	// These hold aws.Call.Key. The signature leaves them out, so that earlier releases accept it. The key grants nothing
+	// on its own: a client looks it up, and requires that it belongs to the signed principal.
+	headerCallerKey   = "Spinifex-Caller-Key"
+	headerCallerToken = "Spinifex-Caller-Token"
 )
 
 // signedHeaders is the fixed order in which the signature covers the headers. A change of the list
@@ -121,6 +126,10 @@ func (s *Signer) sign(subject string, body []byte, call *aws.Call, attempt int, 
 	if len(call.SessionTags) > 0 {
 		tags, _ := json.Marshal(call.SessionTags) // a map of strings has a form
 		set(headerTags, string(tags))
+	}
+	if call.Key != nil {
+		set(headerCallerKey, call.Key.ID)
+		set(headerCallerToken, call.Key.SessionToken)
 	}
 	set(headerDeadline, strconv.FormatInt(call.Deadline.UnixMilli(), 10))
 	set(headerAttempt, strconv.Itoa(attempt))
@@ -221,6 +230,10 @@ func (v *Verifier) Verify(ctx context.Context, subject string, header nats.Heade
 			return nil, fmt.Errorf("%w: %s is not a JSON object of strings", ErrUnsigned, headerTags)
 		}
 	}
+	var callerKey *aws.CallerKey
+	if id := first(header, headerCallerKey); id != "" {
+		callerKey = &aws.CallerKey{ID: id, SessionToken: first(header, headerCallerToken)}
+	}
 	return &aws.Call{
 		Account:   first(header, headerAccount),
 		Principal: first(header, headerPrincipal),
@@ -233,6 +246,7 @@ func (v *Verifier) Verify(ctx context.Context, subject string, header nats.Heade
 
 		SourceIdentity: first(header, headerSourceID),
 		SessionTags:    tags,
+		Key:            callerKey,
 	}, nil
 }
 

@@ -240,3 +240,21 @@ func TestVerifyWithoutKeysIsNotARefusalOfTheGateway(t *testing.T) {
 	assert.Equal(t, 503, refusal(err).Status)
 	assert.Equal(t, 500, refusal(fmt.Errorf("x: %w", ErrReplayed)).Status)
 }
+
+func TestSign_CallerKeyAndChain(t *testing.T) {
+	const subject = "aws.sts.GetCallerIdentity"
+	signer, verifier := testIdentity(t)
+	call := testCall("r1")
+	plain := signer.sign(subject, nil, call, 1, nil)
+	call.Key = &aws.CallerKey{ID: "ASIAEXAMPLE", SessionToken: "token"}
+	call.Via = []string{"rds.amazonaws.com"}
+	call.SourceARN = "arn:aws:rds:eu-west-1:000000000001:db:orders"
+	header := signer.sign(subject, nil, call, 1, nil)
+	assert.Equal(t, plain[headerSignature], header[headerSignature], "earlier releases verify the same signature")
+
+	got, err := verifier.Verify(t.Context(), subject, header, nil)
+	require.NoError(t, err)
+	assert.Equal(t, call.Key, got.Key)
+	assert.Empty(t, got.Via, "no message can claim to come from a service")
+	assert.Empty(t, got.SourceARN)
+}

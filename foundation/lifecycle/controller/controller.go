@@ -21,6 +21,9 @@ const rewatch = time.Second
 type Options struct {
 	// Lease elects the node that runs the loop; its key is the loop's name. Required.
 	Lease *kvsync.Lease
+	// Home is the service's own bucket. Set it if the loop calls other services: every write that is made with the
+	// term's context, in any bucket, is then fenced (see kvstore.Leader). That needs a daemon's rights in NATS.
+	Home *kvstore.Bucket
 	// Log receives what is not an answer; nil discards it.
 	Log *slog.Logger
 	// Observe is told of each pass by the loop's name, for metrics; nil is fine. It must not block.
@@ -50,6 +53,9 @@ type Term struct {
 	key  string
 	wake func()
 	work sync.WaitGroup
+	// home and leader are set if Options.Home is.
+	home   *kvstore.Bucket
+	leader *kvstore.Leader
 }
 
 // Run runs a loop while this process holds the lease, and blocks until ctx ends, whose cause it returns. begin is
@@ -67,12 +73,17 @@ func Run(ctx context.Context, o Options, begin func(ctx context.Context, t *Term
 			log.Warn("initial pass did not complete", "error", err)
 		}
 	}
-	return election.Lead(ctx, o.Lease, log, func(ctx context.Context, tok kvsync.Token) error {
-		ctx, cancel := context.WithCancel(ctx)
+	return election.Lead(ctx, o.Lease, log, func(leading context.Context, tok kvsync.Token) error {
+		leading, cancel := context.WithCancel(leading)
 		wake, woken := reconciler.NewWake()
 		t := &Term{Token: tok, Log: log, key: o.Lease.Key(), wake: wake}
+		defer t.retire(ctx)
 		defer t.work.Wait()
 		defer cancel()
+		ctx, err := t.fenceCalls(leading, o.Home)
+		if err != nil {
+			return err
+		}
 		t.Go(ctx, func(ctx context.Context) { t.relay(ctx, o.Woken) })
 		pass, err := begin(ctx, t)
 		if err != nil {
@@ -106,6 +117,9 @@ func atStart(ctx context.Context, o Options, log *slog.Logger, begin func(contex
 	t := &Term{Token: tok, AtStart: true, Log: log, key: o.Lease.Key(), wake: func() {}}
 	defer t.work.Wait()
 	defer cancel()
+	if ctx, err = t.fenceCalls(ctx, o.Home); err != nil {
+		return err
+	}
 	pass, err := begin(ctx, t)
 	if err == nil {
 		_, err = pass(ctx)
@@ -128,6 +142,9 @@ func (t *Term) relay(ctx context.Context, woken <-chan struct{}) {
 // Fence returns what writes to a bucket in this term. Read what you decide on after it: an earlier leader may have
 // written until then.
 func (t *Term) Fence(ctx context.Context, bucket *kvstore.Bucket) (*kvstore.Fence, error) {
+	if bucket == t.home {
+		return t.leader.Home(), nil
+	}
 	fence, err := bucket.Fence(ctx, t.key, t.Token)
 	if err != nil {
 		return nil, fmt.Errorf("fence %s: %w", bucket.Name(), err)

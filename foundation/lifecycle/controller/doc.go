@@ -17,4 +17,7 @@
 // same; it runs at the beginning of a term, soon after a watch saw a change, and every Resync in any case. A pass that
 // fails is repeated with back-off. When the lease is lost the pass's context ends; the lease is given up only after all
 // work of the term has stopped.
+//
+// A loop that calls other services sets Options.Home. The term's context then carries its token, and the called
+// services' writes fail once a successor has begun its term.
 package controller

@@ -39,7 +39,7 @@ type Event struct {
 	ID        string    `json:"id"` // the request id
 	Time      time.Time `json:"time"`
 	Account   string    `json:"account"`
-	Principal string    `json:"principal"`         // ARN
+	Principal string    `json:"principal"`         // an ARN or a service principal
 	UserID    string    `json:"user_id,omitempty"` // unique id, as GetCallerIdentity answers it
 	// AccessKeyID is that of the signature.
 	AccessKeyID string `json:"access_key_id,omitempty"`
@@ -53,6 +53,10 @@ type Event struct {
 	// VPCEndpoint is what the call came through, "" for none. SourceIP is then an address of its VPC.
 	VPCEndpoint string `json:"vpc_endpoint,omitempty"`
 	UserAgent   string `json:"user_agent,omitempty"`
+	// InvokedBy is the service principal that made the call, for itself or as Principal, and SourceARN the resource
+	// that it acted for. Both are empty for a call from outside.
+	InvokedBy string `json:"invoked_by,omitempty"`
+	SourceARN string `json:"source_arn,omitempty"`
 	// ReadOnly is true of a call that changes nothing.
 	ReadOnly bool `json:"read_only,omitempty"`
 	// Code is the error code that was answered, "" for a call that succeeded.

@@ -19,7 +19,7 @@ func (b *Bucket) Batch(ctx context.Context, writes []Write) (uint64, error) {
 			return 0, &natskv.Error{Op: "batch", Bucket: b.name, Key: w.Key, Err: ErrReserved}
 		}
 	}
-	return b.write(ctx, func(s *natskv.Store) (uint64, error) {
+	return b.commit(ctx, writes, func(s *natskv.Store) (uint64, error) {
 		// The second try also corrects what was remembered of an absent key.
 		return despiteMoves(ctx, s, writes, func(writes []Write) (uint64, error) { return sendBatch(ctx, s, writes) })
 	})

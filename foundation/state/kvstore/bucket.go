@@ -37,6 +37,7 @@ type Bucket struct {
 	sync bool // the sync bucket
 
 	incarnation string
+	siblings    sync.Map // of *Bucket by name: the other buckets that this one's leaders have written to
 
 	mu sync.Mutex
 	// Everything below is protected by mu.
@@ -348,35 +349,40 @@ func (b *Bucket) Create(ctx context.Context, key string, value []byte) (uint64, 
 
 // Put writes a key whatever it holds.
 func (b *Bucket) Put(ctx context.Context, key string, value []byte) (uint64, error) {
-	return b.record(ctx, key, func(s *natskv.Store) (uint64, error) { return s.Put(ctx, key, value) })
+	w := Write{Key: key, Value: value}
+	return b.record(ctx, w, func(s *natskv.Store) (uint64, error) { return s.Put(ctx, key, value) })
 }
 
 // Update writes a key that is at revision rev, else it is ErrConflict. Revision 0 is Create.
 func (b *Bucket) Update(ctx context.Context, key string, value []byte, rev uint64) (uint64, error) {
 	w := Write{Key: key, Value: value, Expect: &rev}
-	return b.record(ctx, key, func(s *natskv.Store) (uint64, error) { return b.swap(ctx, s, w) })
+	return b.record(ctx, w, func(s *natskv.Store) (uint64, error) { return b.swap(ctx, s, w) })
 }
 
 // Delete deletes a key whatever it holds; one that is absent is no error.
 func (b *Bucket) Delete(ctx context.Context, key string) error {
-	_, err := b.record(ctx, key, func(s *natskv.Store) (uint64, error) { return s.Delete(ctx, key) })
+	w := Write{Key: key, Delete: true}
+	_, err := b.record(ctx, w, func(s *natskv.Store) (uint64, error) { return s.Delete(ctx, key) })
 	return err
 }
 
 // DeleteAt deletes a key that is at revision rev, else it is ErrConflict.
 func (b *Bucket) DeleteAt(ctx context.Context, key string, rev uint64) error {
+	if rev == 0 { // always a conflict, whereas a fenced batch would take it for "absent"
+		ctx = WithoutLeader(ctx)
+	}
 	w := Write{Key: key, Delete: true, Expect: &rev}
-	_, err := b.record(ctx, key, func(s *natskv.Store) (uint64, error) { return b.swap(ctx, s, w) })
+	_, err := b.record(ctx, w, func(s *natskv.Store) (uint64, error) { return b.swap(ctx, s, w) })
 	return err
 }
 
-// record is write for keys that are not reserved.
-func (b *Bucket) record(ctx context.Context, key string, do func(*natskv.Store) (uint64, error)) (uint64, error) {
-	if natskv.Reserved(key) {
-		return 0, &natskv.Error{Op: "write", Bucket: b.name, Key: key, Err: ErrReserved}
+// record commits one write of a key that is not reserved.
+func (b *Bucket) record(ctx context.Context, w Write, unfenced func(*natskv.Store) (uint64, error)) (uint64, error) {
+	if natskv.Reserved(w.Key) {
+		return 0, &natskv.Error{Op: "write", Bucket: b.name, Key: w.Key, Err: ErrReserved}
 	}
 	fault.Point(ctx, fault.Write)
-	return b.write(ctx, do)
+	return b.commit(ctx, []Write{w}, unfenced)
 }
 
 func (b *Bucket) write(ctx context.Context, do func(*natskv.Store) (uint64, error)) (uint64, error) {

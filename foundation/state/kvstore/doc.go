@@ -4,7 +4,7 @@
 //   - A [Bucket] stores bytes. [Open] returns one for records, and [OpenSyncBucket] the one for the locks of package
 //     kvsync.
 //   - A [Store] keeps JSON records of one type in a Bucket, and updates them by compare-and-swap.
-//   - A [Fence] writes to a Bucket on behalf of a lease holder.
+//   - A [Fence] writes to a Bucket on behalf of a lease holder, and a [Leader] extends that to all buckets.
 //
 // # Buckets
 //
@@ -17,7 +17,8 @@
 //
 // Keys are dot-separated tokens, and in Spinifex they start with the account. [EscapeToken] turns any name into one
 // token. Keys that start with "_" are reserved and are hidden from lists and watches: the schema version (_version),
-// fences (_fence.<lease key>), their witnesses (_witness.<lease key>) and barriers (_barrier).
+// fences (_fence.<lease key>), their witnesses (_witness, _witness.<lease key>), the other buckets that a lease has
+// fenced (_callees.<lease key>) and barriers (_barrier).
 //
 // # Reads
 //
@@ -42,6 +43,8 @@
 //
 // Get the Fence first, then read the state that you will act on. A fenced key must have no other writers, unless the
 // leader writes it by revision, with [Fence.Update] or [Fence.DeleteAt].
+//
+// A leader that calls other services puts a [Leader] into its context. Their ordinary writes are then fenced too.
 //
 // # Clients in other accounts
 //

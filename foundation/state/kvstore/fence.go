@@ -48,6 +48,7 @@ type Fence struct {
 	doubts   *doubts           // of the open bucket
 	log      *slog.Logger
 	leaseKey string
+	witness  string // the key that carries the fence's condition in a batch
 	point    string // of faults
 	tok      kvsync.Token
 
@@ -112,7 +113,7 @@ func (b *Bucket) Fence(ctx context.Context, leaseKey string, tok kvsync.Token) (
 	f := &Fence{
 		store: o.store, done: func(err error) error { return b.done(o, err) }, doubts: &o.doubts,
 		log: b.set.log.With("bucket", b.name, "lease", leaseKey), leaseKey: leaseKey, point: beforePublish + leaseKey, tok: tok,
-		turn: make(chan struct{}, 1),
+		witness: witnessPrefix + leaseKey, turn: make(chan struct{}, 1),
 	}
 	if err := f.stamp(ctx); err != nil {
 		return nil, f.done(err)
@@ -198,7 +199,7 @@ func (f *Fence) witnessed(ctx context.Context, op string, writes []Write) (uint6
 			}
 		}
 		msgs[0] = natskv.Message{
-			Key:   witnessPrefix + f.leaseKey,
+			Key:   f.witness,
 			Guard: &natskv.Guard{Key: fencePrefix + f.leaseKey, Seq: seq},
 		}
 		return f.store.SendBatch(fault.Point(ctx, f.point), op, msgs)
@@ -265,7 +266,8 @@ func (f *Fence) stamp(ctx context.Context) error {
 		if there, seq, err = f.current(ctx); err != nil {
 			return err
 		}
-		if there > f.tok.Generation {
+		// A stamp that has disappeared is not renewed: a successor may have replaced it and then retired the lease.
+		if there > f.tok.Generation || f.seq != 0 && there != f.tok.Generation {
 			return f.refuse(there)
 		}
 		// A stamp later than the one in doubt is as good as a new one: it refuses the same writes.

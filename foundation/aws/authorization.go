@@ -1,0 +1,86 @@
+package aws
+
+import "context"
+
+// Authorization holds everything that IAM needs to allow or deny a call.
+type Authorization struct {
+	Call      *Call
+	Operation Operation
+	// Action is the policy action, such as "s3:ListBucket". It defaults to the operation's name.
+	Action string
+	// Policies holds the owners and resource policies of Resources, by ARN.
+	Policies map[string]ResourcePolicy
+	// Input is the operation's input, or nil if the input is invalid.
+	Input any
+	// Resources are the ARNs that the call acts on. There is at least one; "*" stands for no specific resource.
+	Resources []string
+	// Passes are the roles that the call passes to services.
+	Passes []PassedRole
+	// Needs are the additional permissions that the caller must have.
+	Needs []Permission
+	// Conditions are the request's condition keys. IAM adds the principal's.
+	Conditions map[string][]string
+	// Tags reads the tags of resources in the caller's account, by ARN, except for IAM's own resources. IAM calls it
+	// only if a policy tests tags. It may be nil.
+	Tags func(ctx context.Context, arns []string) (map[string]map[string]string, error)
+	// Endpoint is the VPC endpoint that the call came through, if any.
+	Endpoint *Endpoint
+	// About returns the condition keys that the input gives one of the resources. It may be nil.
+	About func(arn string) map[string][]string
+	// Look reads the condition keys LookKeys from the current state of resources, by ARN. IAM calls it only if a policy
+	// tests one of them. LookKeys are in lower case.
+	Look     func(ctx context.Context, arns []string) (map[string]map[string]string, error)
+	LookKeys []string
+	// Protocol is the service's wire protocol, which determines the error code of a denial.
+	Protocol string
+	// AccessKeyID is the key that signed the call.
+	AccessKeyID string
+	// Session is the session that the key belongs to, or nil for a long-lived key.
+	Session any
+}
+
+// Permission is a policy action on a resource, such as "iam:TagPolicy" on a policy's ARN.
+type Permission struct {
+	Action, Resource string
+	// Conditions are condition keys in addition to the call's.
+	Conditions map[string][]string
+}
+
+// PassedRole is a role that a call passes to a service.
+type PassedRole struct {
+	ARN string
+	// Service is the principal that receives the role, such as "ec2.amazonaws.com".
+	Service string
+	// Resource is the ARN of the resource that will use the role.
+	Resource string
+}
+
+// Look describes how a read-only operation resolves condition keys from the current state of resources.
+type Look struct {
+	// Type is the resource type in ARNs, such as "subnet".
+	Type string
+	// Keys are the condition keys, in lower case.
+	Keys []string
+	// Ask fills in an input that selects resources by ID.
+	Ask func(in any, ids []string)
+	// Tell extracts the keys from the output, by ARN.
+	Tell func(call *Call, out any) map[string]map[string]string
+}
+
+// Find describes how to resolve a resource that a call refers to by name, such as a security group.
+type Find struct {
+	// Operation is the same service's operation that lists such resources.
+	Operation string
+	// Look selects the resources called Name.
+	Look *Look
+	Name string
+}
+
+// Endpoint is a VPC endpoint of a service.
+type Endpoint struct {
+	ID, VPC string
+	// Service is the service's signing name.
+	Service string
+	// Policy restricts the calls through the endpoint. It grants no permissions.
+	Policy string
+}

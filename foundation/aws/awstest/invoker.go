@@ -1,0 +1,130 @@
+package awstest
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/mulgadc/spinifex/foundation/aws"
+)
+
+// Invoker calls handlers directly and allows everything. The zero value is ready for use. Set its fields before the
+// first call.
+type Invoker struct {
+	// Operations are the operations that Invoke can run.
+	Operations []aws.Operation
+	Region     string
+	// Admit may refuse a call for the quotas that it uses. It is called for every Invoke and WithinQuota.
+	Admit func(uses []aws.Use) error
+	// Permits replaces the function that Permit returns.
+	Permits func(as aws.Identity) (aws.Permit, error)
+
+	mu    sync.Mutex
+	pause *Pause
+}
+
+// Invoke implements aws.Invoker.
+func (i *Invoker) Invoke(ctx context.Context, as aws.Identity, service, operation string, in any) (out any, err error) {
+	at := slices.IndexFunc(i.Operations, func(op aws.Operation) bool {
+		return op.Service == service && op.Name == operation
+	})
+	if at < 0 {
+		return nil, fmt.Errorf("awstest: no operation %s %s", service, operation)
+	}
+	op := i.Operations[at]
+	call := &aws.Call{Account: as.Account, Region: i.Region, Principal: as.Service, Via: []string{as.Service}}
+	var uses []aws.Use
+	if op.Takes != nil {
+		uses = op.Takes(call, in)
+	}
+	err = i.run(ctx, as, operation, func(ctx context.Context) error {
+		return i.WithinQuota(ctx, as.Account, uses, func(ctx context.Context) (err error) {
+			out, err = op.Handler(ctx, call, in)
+			return err
+		})
+	})
+	return out, err
+}
+
+// Do implements aws.Invoker.
+func (i *Invoker) Do(
+	ctx context.Context, as aws.Identity, action aws.Action, run func(context.Context) (string, error),
+) error {
+	return i.run(ctx, as, action.Name, func(ctx context.Context) error {
+		_, err := run(ctx)
+		return err
+	})
+}
+
+// Permit implements aws.Invoker.
+func (i *Invoker) Permit(_ context.Context, as aws.Identity) (aws.Permit, error) {
+	if i.Permits != nil {
+		return i.Permits(as)
+	}
+	return func(context.Context, aws.Permission, aws.ResourcePolicy) error { return nil }, nil
+}
+
+// WithinQuota implements aws.Invoker.
+func (i *Invoker) WithinQuota(ctx context.Context, _ string, uses []aws.Use, write func(context.Context) error) error {
+	if i.Admit != nil {
+		if err := i.Admit(uses); err != nil {
+			return err
+		}
+	}
+	return write(ctx)
+}
+
+// Pause holds up one call, as if its process had been stopped just before making it.
+type Pause struct {
+	operation string
+	reached   chan aws.Identity
+	resume    chan struct{}
+	outcome   chan error
+}
+
+// PauseAt holds up the next call of an operation. The test must call Resume.
+func (i *Invoker) PauseAt(operation string) *Pause {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.pause = &Pause{
+		operation: operation,
+		reached:   make(chan aws.Identity, 1),
+		resume:    make(chan struct{}),
+		outcome:   make(chan error, 1),
+	}
+	return i.pause
+}
+
+// Reached delivers the caller's identity when the call is being held up.
+func (p *Pause) Reached() <-chan aws.Identity { return p.reached }
+
+// Resume lets the call proceed and returns its outcome. The call ignores that its context has ended meanwhile, like
+// one that had passed every such check before its process was stopped.
+func (p *Pause) Resume() error {
+	close(p.resume)
+	return <-p.outcome
+}
+
+func (i *Invoker) run(ctx context.Context, as aws.Identity, operation string, call func(context.Context) error) error {
+	pause := i.takePause(operation)
+	if pause == nil {
+		return call(ctx)
+	}
+	pause.reached <- as
+	<-pause.resume
+	err := call(context.WithoutCancel(ctx))
+	pause.outcome <- err
+	return err
+}
+
+func (i *Invoker) takePause(operation string) *Pause {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	pause := i.pause
+	if pause == nil || pause.operation != operation {
+		return nil
+	}
+	i.pause = nil
+	return pause
+}

@@ -16,32 +16,32 @@ import (
 // eventPrefix begins the names of the cloud's streams of events.
 const eventPrefix = "spinifex-"
 
-// BucketReport is what an audit says about one bucket, or stream of events.
+// BucketReport is the result of an [Audit] for one bucket or event stream.
 type BucketReport struct {
 	Bucket string `json:"bucket"`
-	// Events is true of a stream of events, such as the audit log: it has the name Bucket itself.
+	// Events is true for an event stream, such as an audit log. Bucket is then the name of the stream.
 	Events bool `json:"events,omitzero"`
-	// ReplicasWanted is what the declared size asks for, 0 when it is undeclared.
+	// ReplicasWanted is the number of replicas for the declared cluster size, or 0 if no size is declared.
 	ReplicasWanted int `json:"replicas_wanted"`
-	// ReplicasActual is what the stream is configured with.
+	// ReplicasActual is the number of replicas in the stream's configuration.
 	ReplicasActual int `json:"replicas_actual"`
-	// ReplicasOnline are those that answer and are up to date, the leader included. The leader of a stream takes a
-	// server for up to date that has heard of a write and may still be copying what came before: see Mark.
+	// ReplicasOnline is the number of replicas that respond and are up to date, including the leader. The leader
+	// considers a server up to date once it has heard of a write, even if it is still copying older data. See Mark.
 	ReplicasOnline int `json:"replicas_online"`
 	// Leader is the server that leads the stream, empty when none does.
 	Leader string `json:"leader,omitzero"`
-	// Copies are the servers that have a replica, the leader first; none without a cluster.
+	// Copies lists the servers that have a replica, the leader first. It is empty on a standalone server.
 	Copies []Copy `json:"copies,omitzero"`
-	// Damaged are the nodes whose copy has damaged files.
+	// Damaged lists the nodes whose replica has damaged files.
 	Damaged []string `json:"damaged,omitzero"`
-	// Lag is how many writes the replica that is furthest behind misses.
+	// Lag is the number of writes that the slowest replica is missing.
 	Lag uint64 `json:"lag"`
-	// Keys counts the keys, with those deleted lately, whose markers are still there, and reserved ones; or the events.
+	// Keys is the number of events, or of keys including reserved ones and deleted ones that still have a marker.
 	Keys  uint64 `json:"keys"`
 	Bytes uint64 `json:"bytes"`
-	// Drift names each setting that is not what it has to be.
+	// Drift names each setting that differs from its required value.
 	Drift []string `json:"drift,omitzero"`
-	// Error says why the bucket could not be looked at; then only Bucket and ReplicasWanted are set.
+	// Error explains why the bucket could not be inspected. Only Bucket and ReplicasWanted are then set.
 	Error string `json:"error,omitzero"`
 }
 
@@ -58,10 +58,10 @@ type Copy struct {
 	State  CopyState `json:"state"`
 }
 
-// CopyState is how a replica is.
+// CopyState is the state of a replica.
 type CopyState string
 
-// A replica is whole, or its server does not have all of it yet, or does not answer, or has damaged files.
+// A replica is complete, still being copied, on a server that does not respond, or has damaged files.
 const (
 	Whole   CopyState = "whole"
 	Copying CopyState = "copying"
@@ -69,7 +69,7 @@ const (
 	Damaged CopyState = "damaged"
 )
 
-// Stream is the name of the stream.
+// Stream returns the name of the stream.
 func (r *BucketReport) Stream() string {
 	if r.Events {
 		return r.Bucket
@@ -77,7 +77,7 @@ func (r *BucketReport) Stream() string {
 	return natskv.StreamName(r.Bucket)
 }
 
-// Mark corrects the state of a server's replica, of which the leader knows less than others.
+// Mark overrides the state of a server's replica, for callers that know more about it than the stream's leader.
 func (r *BucketReport) Mark(server string, state CopyState) {
 	for i := range r.Copies {
 		if r.Copies[i].Server == server {
@@ -93,7 +93,7 @@ func (r *BucketReport) MarkDamaged(server string) {
 	r.Mark(server, Damaged)
 }
 
-// In are the servers whose replica is in a state.
+// In returns the servers whose replica is in the given state.
 func (r *BucketReport) In(state CopyState) []string {
 	var servers []string
 	for _, c := range r.Copies {
@@ -117,8 +117,8 @@ func stateOf(peer *jetstream.PeerInfo) CopyState {
 
 func (r *BucketReport) count() { r.ReplicasOnline = len(r.In(Whole)) }
 
-// Audit reports on every KV bucket and the cloud's streams of events, in the order of their names. It changes nothing. One
-// that cannot be looked at has its Error; a list that cannot be had is the error returned.
+// Audit reports on every KV bucket and on Spinifex's event streams, sorted by name. It changes nothing. If a bucket
+// cannot be inspected, its report has Error set. Audit returns an error if it cannot list the streams.
 func Audit(ctx context.Context, js jetstream.JetStream, size clustersize.Size) ([]BucketReport, error) {
 	names, err := StreamNames(ctx, js)
 	if err != nil {

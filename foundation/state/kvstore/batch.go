@@ -7,9 +7,9 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvsync/natskv"
 )
 
-// Batch makes 1 to MaxWrites writes of different keys, all or none, and returns the revision of the last. A
-// revision that is not the expected one is ErrConflict. They land one behind the other: nothing else is
-// written between them.
+// Batch atomically applies 1 to [MaxWrites] writes to distinct keys and returns the revision of the last one. The
+// writes are consecutive: no other write comes between them. It returns [ErrConflict] if an expected revision does not
+// match.
 func (b *Bucket) Batch(ctx context.Context, writes []Write) (uint64, error) {
 	if len(writes) == 0 || len(writes) > MaxWrites {
 		return 0, fmt.Errorf("batch %s: %d writes, must be 1 to %d", b.name, len(writes), MaxWrites)

@@ -31,25 +31,26 @@ const (
 	brokerCalls = 64
 )
 
-// Broker does for clients in NATS accounts of their own what they cannot be allowed: it makes streams and begins
-// watches. It also sees to what is left of earlier releases in the streams. JetStream publishes the messages of a stream or a consumer wherever the one who made it says, without a
-// look at what that one may publish. Everything else such clients ask of JetStream itself.
+// Broker creates streams and starts watches on behalf of clients in other NATS accounts. These clients must not do so
+// themselves, because JetStream publishes the messages of a stream or consumer to any subject that its creator names,
+// without checking the creator's permissions. They send all other requests directly to JetStream. The Broker also
+// cleans up what earlier releases left in the streams.
 //
-// A client is named "<node>.<role>". Its account imports what Reads and Deliveries say.
+// A client is named "<node>.<role>". Its account imports the subjects returned by [Reads] and [Deliveries].
 type Broker struct {
 	js   jetstream.JetStream
 	open func(ctx context.Context, stream string) error
 	log  *slog.Logger
 }
 
-// NewBroker makes a Broker on the connection of the streams' account. open makes a stream that a client wants to use, if
-// it does not exist, and sees to its settings.
+// NewBroker returns a Broker that uses js, a connection to the account that owns the streams. open is called for a
+// stream that a client wants to use. It must create the stream if necessary and correct its settings.
 func NewBroker(js jetstream.JetStream, open func(ctx context.Context, stream string) error, log *slog.Logger) *Broker {
 	return &Broker{js: js, open: open, log: log}
 }
 
-// Reads are what a client needs for reading a stream, requests of JetStream's API and answers to its flow control: by
-// the subjects that it sends them to, those that they have in the account of the streams.
+// Reads returns the subjects that a client needs to read a stream: JetStream API requests and flow control replies. It
+// maps each subject that the client publishes to its counterpart in the account that owns the streams.
 func Reads(client, stream string) map[string]string {
 	opens := brokerPrefix + client + "." + brokerOpens + "." + stream
 	return map[string]string{
@@ -62,12 +63,14 @@ func Reads(client, stream string) map[string]string {
 	}
 }
 
-// Deliveries are the subjects on which a client gets what it watches, and what they are in the account of the streams.
+// Deliveries returns the subject pattern on which a client receives watch updates, and its counterpart in the account
+// that owns the streams.
 func Deliveries(client string) (own, streams string) {
 	return natskv.DeliverSubject, deliverPrefix + client + ".*"
 }
 
-// Run serves until ctx ends and returns its cause. Any number of processes may; one of them does each thing.
+// Run serves requests until ctx ends, and returns the context's cause. Any number of processes may run a Broker; each
+// request is handled by one of them.
 func (b *Broker) Run(ctx context.Context) error {
 	var calls errgroup.Group
 	calls.SetLimit(brokerCalls)

@@ -16,16 +16,16 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvsync/natskv"
 )
 
-// SyncBucket holds every claim, lease and election of the platform.
+// SyncBucket is the name of the bucket that holds all claims, leases and elections.
 const SyncBucket = "spinifex-sync"
 
 // openTimeout bounds one attempt to open a bucket, its creation included.
 const openTimeout = 10 * time.Second
 
-// Entry is the value of a key at a revision. Deleted is set in changes only.
+// Entry is the value of a key at a revision. Deleted is set only in a [Change].
 type Entry = natskv.Entry
 
-// Change is one step of Follow.
+// Change is one event of [Bucket.Follow].
 type Change = natskv.Change
 
 // Bucket is a KV bucket that is opened at first use. It implements kvsync.KVStore, kvsync.Watcher,
@@ -61,14 +61,13 @@ type flight struct {
 	err    error
 }
 
-// Open returns the bucket of that name, without any I/O. A bad name is reported at first use.
+// Open returns a handle for the named bucket. It does no I/O. An invalid name is reported on first use.
 func Open(js jetstream.JetStream, bucket string, opts ...Option) *Bucket {
 	return &Bucket{js: js, name: bucket, set: newSettings(opts), sync: bucket == SyncBucket, incarnation: nuid.Next()}
 }
 
-// OpenSyncBucket returns the bucket of all locks, without any I/O. Give it a connection of its own
-// that has no reconnect buffer: a buffered compare-and-swap sent seconds later is a write that
-// nobody waits for.
+// OpenSyncBucket returns a handle for the bucket of locks. It does no I/O. Give it a dedicated connection without a
+// reconnect buffer, which could otherwise send a compare-and-swap seconds after its caller gave up.
 func OpenSyncBucket(js jetstream.JetStream, opts ...Option) *Bucket {
 	return Open(js, SyncBucket, opts...)
 }
@@ -76,7 +75,7 @@ func OpenSyncBucket(js jetstream.JetStream, opts ...Option) *Bucket {
 // Name returns the bucket's name.
 func (b *Bucket) Name() string { return b.name }
 
-// KV returns the raw handle, opening the bucket when it is not. Its reads go to the stream's leader.
+// KV returns the underlying NATS handle, opening the bucket if necessary. Its reads go to the stream's leader.
 func (b *Bucket) KV(ctx context.Context) (jetstream.KeyValue, error) {
 	o, err := b.open(ctx)
 	if err != nil {
@@ -155,7 +154,7 @@ func (b *Bucket) rebuiltSince(o *opened) bool {
 	return life != 0 && b.life() > life
 }
 
-// Refused says why the bucket is refused for what it has lost, "" while it is not. It asks nobody.
+// Refused explains why the bucket is rejected for having lost data, or returns "" if it is not. It does no I/O.
 func (b *Bucket) Refused() string {
 	b.mu.Lock()
 	o := b.opened
@@ -179,8 +178,8 @@ func (b *Bucket) life() int64 {
 	return seen.Created.UnixNano()
 }
 
-// Seen is what this process has seen of the bucket's stream; false before the bucket was opened. It asks
-// nobody.
+// Seen returns what this process has observed of the bucket's stream, or false if the bucket has not been opened yet.
+// It does no I/O.
 func (b *Bucket) Seen() (natskv.Seen, bool) {
 	b.mu.Lock()
 	o := b.opened
@@ -191,7 +190,7 @@ func (b *Bucket) Seen() (natskv.Seen, bool) {
 	return o.store.Seen(), true
 }
 
-// Bounded implements kvsync.Bounded: every wait ends with its context, that for an open too.
+// Bounded implements kvsync.Bounded: every call returns when its context ends, even while the bucket is opening.
 func (b *Bucket) Bounded() {}
 
 // Load implements kvsync.KVStore.
@@ -239,9 +238,8 @@ func (b *Bucket) Notices(ctx context.Context, key string) <-chan kvsync.Notice {
 	return o.store.Notices(ctx, key)
 }
 
-// Follow is Watch with the time of each entry, and with a step that says when the entries that
-// existed at the start are through. The channel closes when ctx ends or the watch breaks; whoever
-// follows on calls it again.
+// Follow is like Watch, but includes each entry's time and marks the end of the initial entries with Change.Ready. The
+// channel is closed when ctx ends or the watch fails. Call Follow again to continue.
 func (b *Bucket) Follow(ctx context.Context, keyOrPrefix string) (<-chan Change, error) {
 	o, err := b.open(ctx)
 	if err != nil {
@@ -261,7 +259,7 @@ func (b *Bucket) trail(ctx context.Context) (<-chan Change, error) {
 	return ch, b.done(o, err)
 }
 
-// Sequence returns the sequence of the last write to the bucket, as the stream's leader has it.
+// Sequence returns the sequence of the last write to the bucket according to the stream's leader.
 func (b *Bucket) Sequence(ctx context.Context) (uint64, error) {
 	o, err := b.open(ctx)
 	if err != nil {
@@ -274,13 +272,13 @@ func (b *Bucket) Sequence(ctx context.Context) (uint64, error) {
 // barrierKey is written by Barrier. Nobody reads it.
 const barrierKey = "_barrier"
 
-// BarrierSubject is where Barrier writes to for a bucket; a connection that may not write the bucket's records may
-// be allowed this.
+// BarrierSubject returns the subject that [Bucket.Barrier] publishes to. It can be granted to a connection that may not
+// write the bucket's records.
 func BarrierSubject(bucket string) string { return "$KV." + bucket + "." + barrierKey }
 
-// Barrier writes to the bucket, and returns the sequence of the write: everything that was acknowledged
-// before Barrier was called has a lower one. No read can promise that: the answer may be of a leader that
-// has been deposed and does not know it yet.
+// Barrier writes to the bucket and returns the sequence of that write. Every write acknowledged before the call has a
+// lower sequence. A read cannot guarantee this, because it may be served by a leader that does not yet know that it was
+// deposed.
 func (b *Bucket) Barrier(ctx context.Context) (uint64, error) {
 	return b.write(ctx, func(s *natskv.Store) (uint64, error) { return s.Put(ctx, barrierKey, nil) })
 }
@@ -305,7 +303,7 @@ func (b *Bucket) Record(e kvsync.Event) {
 	}
 }
 
-// Get returns the entry of a key, or ErrNotFound.
+// Get returns the entry for a key, or [ErrNotFound].
 func (b *Bucket) Get(ctx context.Context, key string) (Entry, error) {
 	o, err := b.open(ctx)
 	if err != nil {
@@ -315,8 +313,8 @@ func (b *Bucket) Get(ctx context.Context, key string) (Entry, error) {
 	return e, b.done(o, err)
 }
 
-// List yields the entries of the keys below a prefix that ends in a dot, of one key, or of all keys
-// for "", in the order of the keys. Each is read from the stream's leader. An error ends the list.
+// List yields entries in key order, read from the stream's leader. keyOrPrefix is one key, a prefix that ends in a dot,
+// or "" for all keys. An error ends the list.
 func (b *Bucket) List(ctx context.Context, keyOrPrefix string) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		o, err := b.open(ctx)
@@ -332,7 +330,7 @@ func (b *Bucket) List(ctx context.Context, keyOrPrefix string) iter.Seq2[Entry, 
 	}
 }
 
-// Heads returns what List yields without the values, which it does not read.
+// Heads returns the same entries as List without reading their values.
 func (b *Bucket) Heads(ctx context.Context, keyOrPrefix string) ([]Entry, error) {
 	o, err := b.open(ctx)
 	if err != nil {
@@ -342,31 +340,32 @@ func (b *Bucket) Heads(ctx context.Context, keyOrPrefix string) ([]Entry, error)
 	return entries, b.done(o, err)
 }
 
-// Create writes a key that is absent or deleted, else it is ErrConflict.
+// Create writes a key that is absent or deleted. It returns [ErrConflict] if the key exists.
 func (b *Bucket) Create(ctx context.Context, key string, value []byte) (uint64, error) {
 	return b.Update(ctx, key, value, 0)
 }
 
-// Put writes a key whatever it holds.
+// Put writes a key unconditionally.
 func (b *Bucket) Put(ctx context.Context, key string, value []byte) (uint64, error) {
 	w := Write{Key: key, Value: value}
 	return b.record(ctx, w, func(s *natskv.Store) (uint64, error) { return s.Put(ctx, key, value) })
 }
 
-// Update writes a key that is at revision rev, else it is ErrConflict. Revision 0 is Create.
+// Update writes a key if it is at revision rev, and otherwise returns [ErrConflict]. With revision 0 it is equivalent
+// to Create.
 func (b *Bucket) Update(ctx context.Context, key string, value []byte, rev uint64) (uint64, error) {
 	w := Write{Key: key, Value: value, Expect: &rev}
 	return b.record(ctx, w, func(s *natskv.Store) (uint64, error) { return b.swap(ctx, s, w) })
 }
 
-// Delete deletes a key whatever it holds; one that is absent is no error.
+// Delete deletes a key unconditionally. It is not an error if the key is absent.
 func (b *Bucket) Delete(ctx context.Context, key string) error {
 	w := Write{Key: key, Delete: true}
 	_, err := b.record(ctx, w, func(s *natskv.Store) (uint64, error) { return s.Delete(ctx, key) })
 	return err
 }
 
-// DeleteAt deletes a key that is at revision rev, else it is ErrConflict.
+// DeleteAt deletes a key if it is at revision rev, and otherwise returns [ErrConflict].
 func (b *Bucket) DeleteAt(ctx context.Context, key string, rev uint64) error {
 	if rev == 0 { // always a conflict, whereas a fenced batch would take it for "absent"
 		ctx = WithoutLeader(ctx)

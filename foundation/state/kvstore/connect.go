@@ -16,8 +16,8 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvsync/natskv"
 )
 
-// MinServerVersion is the oldest NATS server that is served: earlier ones get batches with a
-// condition on another key wrong.
+// MinServerVersion is the oldest supported NATS server. Earlier versions mishandle batches with a condition on another
+// key.
 const MinServerVersion = "2.14.4"
 
 // lookTimeout bounds one question about the bucket.

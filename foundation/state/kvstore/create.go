@@ -80,8 +80,8 @@ func (b *Bucket) replicas() (int, error) {
 // nobody can have reached honestly must not use up the sequences of the rebuilt bucket.
 const highestFirst = 1 << 53
 
-// CheckRebuild says what would keep RebuildSync from making the bucket, apart from the server: ask it
-// before the old one is deleted.
+// CheckRebuild validates the arguments of [RebuildSync]. Call it before deleting the old bucket. It cannot foresee
+// errors from the server.
 func CheckRebuild(js jetstream.JetStream, size clustersize.Size, above uint64) error {
 	_, err := rebuiltConfig(js, size, above)
 	return err
@@ -103,8 +103,8 @@ func rebuiltConfig(js jetstream.JetStream, size clustersize.Size, above uint64) 
 	return cfg, nil
 }
 
-// RebuildSync makes the sync bucket, which must not exist, with a first sequence above a number and above
-// every one that time alone would give. It returns the first sequence.
+// RebuildSync creates the sync bucket, which must not exist, and returns its first sequence. That sequence is greater
+// than above, and than any first sequence derived from the time alone.
 func RebuildSync(ctx context.Context, js jetstream.JetStream, size clustersize.Size, above uint64) (uint64, error) {
 	cfg, err := rebuiltConfig(js, size, above)
 	if err != nil {
@@ -178,9 +178,9 @@ func raise(ctx context.Context, js jetstream.JetStream, stored jetstream.StreamC
 	return err == nil, err
 }
 
-// RaiseReplicas gives every stream that has fewer the replicas of the declared size, and returns
-// the names of those it has changed. One that cannot be raised yet, for lack of servers, does not
-// keep the others from it; call it again later.
+// RaiseReplicas raises every under-replicated stream to the replica count for the declared size, and returns the names
+// of the streams that it changed. If there are too few servers for one stream, it continues with the others; call it
+// again later.
 func RaiseReplicas(ctx context.Context, js jetstream.JetStream, size clustersize.Size) ([]string, error) {
 	if !size.Declared() {
 		return nil, clustersize.ErrUndeclared
@@ -223,7 +223,7 @@ func DeleteBucketIfExists(ctx context.Context, js jetstream.JetStream, name stri
 	return false, fmt.Errorf("delete bucket %s: %w", name, err)
 }
 
-// DropStream deletes a stream with everything in it; one that does not exist is no error.
+// DropStream deletes a stream and its contents. It is not an error if the stream does not exist.
 func DropStream(ctx context.Context, js jetstream.JetStream, stream string) error {
 	if err := js.DeleteStream(ctx, stream); err != nil && !errors.Is(err, jetstream.ErrStreamNotFound) {
 		return fmt.Errorf("delete stream %s: %w", stream, err)
@@ -231,17 +231,17 @@ func DropStream(ctx context.Context, js jetstream.JetStream, stream string) erro
 	return nil
 }
 
-// EventStream is a stream of events that are kept for a time and never changed.
+// EventStream describes a stream of immutable events with limited retention.
 type EventStream struct {
 	Name     string
 	Subjects []string
-	// Age and Bytes bound what is kept; the oldest events go first.
+	// Age and Bytes limit retention. The oldest events are dropped first.
 	Age   time.Duration
 	Bytes int64
 }
 
-// OpenEventStream makes the stream where it does not exist, with the replicas of the declared size, and
-// raises the replicas of one that has fewer. Other settings of a stream that exists stay as they are, but for compression.
+// OpenEventStream creates the stream if necessary, with the replica count for the declared size. On an existing stream
+// it raises the replica count if that is too low, and changes no other setting except compression.
 func OpenEventStream(ctx context.Context, js jetstream.JetStream, size clustersize.Size, events EventStream) (jetstream.Stream, error) {
 	stream, err := natskv.Ask(ctx, func(ctx context.Context) (jetstream.Stream, error) { return js.Stream(ctx, events.Name) })
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
@@ -274,8 +274,8 @@ func OpenEventStream(ctx context.Context, js jetstream.JetStream, size clustersi
 	return stream, nil
 }
 
-// BoundEventStream sets how much a stream of events may keep; nothing that it has is lost for it. One that does not exist
-// is no error, and where NATS servers allow less it gets as much as they do.
+// BoundEventStream sets the size limit of an event stream without dropping any stored event. If the NATS servers allow
+// less, the stream gets as much as they allow. It is not an error if the stream does not exist.
 func BoundEventStream(ctx context.Context, js jetstream.JetStream, name string, bytes int64) error {
 	stream, err := js.Stream(ctx, name)
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
@@ -298,7 +298,7 @@ func BoundEventStream(ctx context.Context, js jetstream.JetStream, name string, 
 	}
 }
 
-// Create makes a log with the replicas of the declared size; one that exists is no error.
+// Create creates a log with the replica count for the declared size. It is not an error if the log exists.
 func (l *Logs) Create(ctx context.Context, id string) error {
 	name := l.prefix + id
 	replicas, err := Open(l.js, name, WithSize(l.size)).replicas()

@@ -12,22 +12,22 @@ import (
 )
 
 var (
-	// ErrNotFound is a key that is absent or deleted. It is also kvsync.ErrNotFound.
+	// ErrNotFound means that a key is absent or deleted. It also matches kvsync.ErrNotFound.
 	ErrNotFound = fmt.Errorf("kvstore: key not found: %w", kvsync.ErrNotFound)
-	// ErrConflict is a write refused for the revision of its key. It is also kvsync.ErrRevisionMismatch.
+	// ErrConflict means that a key was not at the expected revision. It also matches kvsync.ErrRevisionMismatch.
 	ErrConflict = fmt.Errorf("kvstore: revision conflict: %w", kvsync.ErrRevisionMismatch)
-	// ErrFenced is a guarded write refused because a later acquisition of the lease has fenced the
-	// bucket. It is also kvsync.ErrLost, and nothing was written.
+	// ErrFenced means that a write through a Fence was rejected because a later acquisition of the lease has fenced the
+	// bucket. Nothing was written. It also matches kvsync.ErrLost.
 	ErrFenced = fmt.Errorf("kvstore: fenced by a later leader: %w", kvsync.ErrLost)
-	// ErrTooLarge is a value above the server's limit.
+	// ErrTooLarge means that a value exceeds the server's size limit.
 	ErrTooLarge = errors.New("kvstore: value too large")
-	// ErrReserved is a key that begins with "_", which only this package writes.
+	// ErrReserved means that a key starts with "_". Only this package writes such keys.
 	ErrReserved = errors.New("kvstore: keys that begin with _ are reserved")
-	// ErrServerTooOld is a NATS server older than MinServerVersion.
+	// ErrServerTooOld means that the NATS server is older than MinServerVersion.
 	ErrServerTooOld = errors.New("kvstore: NATS server too old")
-	// ErrUnfit is a bucket whose stream cannot be made what it has to be.
+	// ErrUnfit means that a bucket's stream has settings that are wrong and cannot be repaired.
 	ErrUnfit = errors.New("kvstore: bucket unusable")
-	// ErrNewerVersion is a record or bucket written by a newer release, which this one must not touch.
+	// ErrNewerVersion means that a newer release wrote the record or bucket, so this release must not use it.
 	ErrNewerVersion = errors.New("kvstore: written by a newer release")
 )
 
@@ -59,10 +59,10 @@ func hasCode(err error, code jetstream.ErrorCode) bool {
 	return ok && api.ErrorCode == code
 }
 
-// Away reports whether an error says that the store cannot be reached or has no majority of its servers.
+// Away reports whether err means that the store is unreachable or has lost its quorum.
 func Away(err error) bool { return errors.Is(err, kvsync.ErrUnavailable) || hasCode(err, 10008) }
 
-// NoStorage reports whether an error says that the NATS servers have less storage than a stream asks for.
+// NoStorage reports whether err means that the NATS servers have too little storage for a stream.
 func NoStorage(err error) bool { return hasCode(err, 10047) }
 
 // unavailable is an open that was not waited for or did not succeed.
@@ -70,12 +70,12 @@ func unavailable(bucket string, cause error) error {
 	return &natskv.Error{Op: "open", Bucket: bucket, Kind: kvsync.ErrUnavailable, Err: cause}
 }
 
-// FencedError is the ErrFenced of one refused write.
+// FencedError describes a write that was rejected with [ErrFenced].
 type FencedError struct {
 	Bucket   string
 	LeaseKey string
-	Mine     uint64 // the generation that was refused
-	Theirs   uint64 // the generation that the bucket is fenced with; 0 when the fence is gone
+	Mine     uint64 // the generation that was rejected
+	Theirs   uint64 // the generation of the bucket's current fence; 0 if the fence is gone
 }
 
 // Error names the lease and both generations.
@@ -84,5 +84,5 @@ func (e *FencedError) Error() string {
 		ErrFenced, e.Bucket, e.LeaseKey, e.Mine, e.Theirs)
 }
 
-// Unwrap makes it ErrFenced.
+// Unwrap returns ErrFenced.
 func (e *FencedError) Unwrap() error { return ErrFenced }

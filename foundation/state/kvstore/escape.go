@@ -10,8 +10,8 @@ import (
 // emptyToken stands for the empty name: a key has no empty token.
 const emptyToken = "="
 
-// EscapeToken turns a free-form name into one token of a key: every byte outside [-_a-zA-Z0-9]
-// becomes "=" and two upper-case hexadecimal digits. Different names give different tokens.
+// EscapeToken encodes an arbitrary name as one token of a key. Every byte outside [-_a-zA-Z0-9] becomes "=" followed by
+// two upper-case hexadecimal digits. Distinct names give distinct tokens.
 func EscapeToken(name string) string {
 	if name == "" {
 		return emptyToken
@@ -27,7 +27,7 @@ func EscapeToken(name string) string {
 	return b.String()
 }
 
-// UnescapeToken is the inverse of EscapeToken. What EscapeToken does not yield is an error.
+// UnescapeToken is the inverse of [EscapeToken]. It rejects any token that EscapeToken could not have produced.
 func UnescapeToken(token string) (string, error) {
 	if token == emptyToken {
 		return "", nil

@@ -20,13 +20,13 @@ const (
 	witnessPrefix = "_witness."
 )
 
-// FenceKeys are the keys that a Fence writes beside the records.
+// FenceKeys returns the reserved keys that a [Fence] writes for a lease.
 func FenceKeys(leaseKey string) []string {
 	return []string{fencePrefix + leaseKey, witnessPrefix + leaseKey}
 }
 
 const (
-	// MaxWrites bounds one Batch of a Fence.
+	// MaxWrites is the maximum number of writes in a batch.
 	MaxWrites = natskv.MaxBatch - 1
 	// fenceTries bounds how often one write is sent again because of another one in flight.
 	fenceTries = 60
@@ -39,9 +39,8 @@ const (
 // beforePublish begins the fault point at which the leader of a lease has checked everything and sends its write.
 const beforePublish = "kvstore.fence.before_publish."
 
-// Fence writes to a bucket on behalf of one acquisition of a lease. Once a later acquisition has
-// its own fence on the bucket, every write is refused with ErrFenced. It is safe for concurrent
-// use; its writes are sent one after the other.
+// Fence writes to a bucket on behalf of one acquisition of a lease. Once a later acquisition has fenced the bucket,
+// every write fails with [ErrFenced]. A Fence is safe for concurrent use, and sends its writes one at a time.
 type Fence struct {
 	store    *natskv.Store
 	done     func(error) error // Bucket.done for the open bucket
@@ -88,17 +87,15 @@ type Write struct {
 	Key    string
 	Value  []byte
 	Delete bool // deletes the key; Value is ignored
-	// Expect is the revision that the key must have, 0 for a key that is absent or deleted. nil
-	// writes the key whatever it holds.
+	// Expect is the revision that the key must have, or 0 if it must be absent or deleted. nil writes unconditionally.
 	Expect *uint64
 }
 
-// Fence stamps the bucket with the generation of tok, the current acquisition of the lease of that
-// key, and returns the Fence to write with. A higher generation there is ErrFenced. The stamp of
-// this very acquisition is taken as it is, so a pass may call Fence each time it begins.
+// Fence stamps the bucket with the generation of tok, the current acquisition of the lease leaseKey, and returns a
+// Fence for writing. It returns [ErrFenced] if the bucket has a higher generation. An existing stamp of the same
+// acquisition is reused, so a reconcile loop may call Fence at the start of every pass.
 //
-// What the leader read before the stamp may have been written by an earlier leader since: read
-// after it.
+// Read state only after calling Fence. Until then, an earlier leader can still change it.
 func (b *Bucket) Fence(ctx context.Context, leaseKey string, tok kvsync.Token) (*Fence, error) {
 	if err := natskv.CheckKey(leaseKey); err != nil {
 		return nil, fmt.Errorf("fence %s: %w", b.name, err)
@@ -124,24 +121,24 @@ func (b *Bucket) Fence(ctx context.Context, leaseKey string, tok kvsync.Token) (
 // Generation returns the generation that the fence writes for.
 func (f *Fence) Generation() uint64 { return f.tok.Generation }
 
-// Put writes a key whatever it holds and returns its revision.
+// Put writes a key regardless of its revision, and returns the new revision.
 func (f *Fence) Put(ctx context.Context, key string, value []byte) (uint64, error) {
 	return f.one(ctx, "put", natskv.Message{Key: key, Value: value})
 }
 
-// Delete deletes a key whatever it holds; one that is absent is no error.
+// Delete deletes a key regardless of its revision. It is not an error if the key is absent.
 func (f *Fence) Delete(ctx context.Context, key string) error {
 	_, err := f.one(ctx, "delete", natskv.Message{Key: key, Delete: true})
 	return err
 }
 
-// Update writes a key that is at revision rev, 0 for one that is absent or deleted, and returns its
-// new revision. Another revision is ErrConflict.
+// Update writes a key if it is at revision rev, and returns the new revision. A rev of 0 requires the key to be absent
+// or deleted. It returns [ErrConflict] if the revision does not match.
 func (f *Fence) Update(ctx context.Context, key string, value []byte, rev uint64) (uint64, error) {
 	return f.batch(ctx, "update", []Write{{Key: key, Value: value, Expect: &rev}})
 }
 
-// DeleteAt deletes a key that is at revision rev. Another revision is ErrConflict.
+// DeleteAt deletes a key if it is at revision rev, and otherwise returns [ErrConflict].
 func (f *Fence) DeleteAt(ctx context.Context, key string, rev uint64) error {
 	if rev == 0 {
 		return f.done(&natskv.Error{Op: "delete", Bucket: f.store.Bucket(), Key: key, Kind: kvsync.ErrRevisionMismatch})
@@ -150,8 +147,8 @@ func (f *Fence) DeleteAt(ctx context.Context, key string, rev uint64) error {
 	return err
 }
 
-// Batch makes 1 to MaxWrites writes of different keys, all or none. A revision that is not the
-// expected one is ErrConflict.
+// Batch atomically applies 1 to [MaxWrites] writes to distinct keys. It returns [ErrConflict] if an expected revision
+// does not match.
 func (f *Fence) Batch(ctx context.Context, writes []Write) error {
 	if len(writes) == 0 || len(writes) > MaxWrites {
 		return fmt.Errorf("batch %s: %d writes, must be 1 to %d", f.store.Bucket(), len(writes), MaxWrites)

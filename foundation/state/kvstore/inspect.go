@@ -18,24 +18,24 @@ import (
 // inspectTimeout bounds one question of an inspection. Where nobody leads the stream there is no answer.
 const inspectTimeout = 5 * time.Second
 
-// Inspection is a look at a bucket as it is stored, fit or not.
+// Inspection describes a bucket as it is stored, even if it is misconfigured.
 type Inspection struct {
 	BucketReport
-	// Exists is false when there is no such bucket; then only Bucket and ReplicasWanted are set.
+	// Exists is false if there is no such bucket. Only Bucket and ReplicasWanted are then set.
 	Exists bool
-	// Created is when the stream was made, FirstSeq the sequence that it was made to begin with, LastSeq
-	// that of its last write.
+	// Created is the stream's creation time. FirstSeq is its configured first sequence, and LastSeq the sequence of its
+	// last write.
 	Created           time.Time
 	FirstSeq, LastSeq uint64
-	// Away are the servers whose replica is offline or behind.
+	// Away lists the servers whose replica is offline or lagging.
 	Away []string
-	// Differences are the settings that are not what they have to be (see BucketReport.Drift).
+	// Differences lists the settings that differ from their required values (see BucketReport.Drift).
 	Differences []natskv.Difference
-	// Entries are the keys that are neither deleted nor reserved, in their order.
+	// Entries lists the entries in key order, without deleted and reserved keys.
 	Entries []Entry
 }
 
-// Inspect looks at a bucket, and unlike an open it neither makes nor mends anything.
+// Inspect describes a bucket. Unlike opening it, Inspect neither creates nor repairs anything.
 func Inspect(ctx context.Context, js jetstream.JetStream, bucket string, size clustersize.Size) (Inspection, error) {
 	in := Inspection{BucketReport: BucketReport{Bucket: bucket, ReplicasWanted: size.Replicas()}}
 	stream, info, err := look(ctx, js, bucket, ">")
@@ -72,8 +72,8 @@ func Inspect(ctx context.Context, js jetstream.JetStream, bucket string, size cl
 	return in, nil
 }
 
-// HighestFence returns the highest generation that any bucket is fenced with, 0 when none is. A fence that
-// cannot be read is an error: what is not known may be higher.
+// HighestFence returns the highest generation that any bucket is fenced with, or 0 if none is. It fails if a fence
+// cannot be read, because that fence might be the highest.
 func HighestFence(ctx context.Context, js jetstream.JetStream) (uint64, error) {
 	names, err := bucketNames(ctx, js)
 	if err != nil {

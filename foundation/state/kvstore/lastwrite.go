@@ -12,9 +12,9 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvsync/natskv"
 )
 
-// LastWrite returns the key that was last written among those that a bucket holds, with its value
-// and the server's time of the write. Deleted keys are not held. It opens and creates nothing, and
-// takes a bucket of any configuration; one that does not exist holds nothing.
+// LastWrite returns the most recently written key in a bucket, with its value and the server's time of the write. It
+// ignores deleted keys. It creates and changes nothing, accepts a bucket of any configuration, and treats a missing
+// bucket as empty.
 func LastWrite(ctx context.Context, js jetstream.JetStream, bucket string) (key string, value []byte, at time.Time, found bool, err error) {
 	if err := natskv.CheckBucket(bucket); err != nil {
 		return "", nil, time.Time{}, false, err
@@ -29,17 +29,16 @@ func LastWrite(ctx context.Context, js jetstream.JetStream, bucket string) (key 
 	return strings.TrimPrefix(last.Subject, "$KV."+bucket+"."), last.Data, last.Time, true, nil
 }
 
-// Activity is when a bucket was last written to.
+// Activity describes the last write to a bucket.
 type Activity struct {
-	// Idle is the time since the last write, also of a key that has gone with its age, by the clock of the
-	// server.
+	// Idle is the time since the last write by the server's clock, even if that key has since expired.
 	Idle time.Duration
 	// Released is true when that write deleted a key.
 	Released bool
 }
 
-// LastActivity returns when a bucket was last written to; found is false where it never was or does not
-// exist. It opens and creates nothing, and takes a bucket of any configuration.
+// LastActivity describes the last write to a bucket. found is false if the bucket was never written to or does not
+// exist. It creates and changes nothing, and accepts a bucket of any configuration.
 func LastActivity(ctx context.Context, js jetstream.JetStream, bucket string) (a Activity, found bool, err error) {
 	if err := natskv.CheckBucket(bucket); err != nil {
 		return a, false, err

@@ -15,7 +15,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvsync/natskv"
 )
 
-// ErrFull is an append to a log that has reached its size.
+// ErrFull means that a log has reached its size limit.
 var ErrFull = errors.New("kvstore: the log is full")
 
 const (
@@ -28,8 +28,8 @@ const (
 
 func logSubject(stream, topic string) string { return "spinifex.log." + stream + "." + topic }
 
-// Logs are streams of numbered records that several writers append to by compare-and-swap. Backups and the management
-// of replicas treat them as they do buckets.
+// Logs manages streams of numbered records, which several writers append to by compare-and-swap. Backups and replica
+// management treat them like buckets.
 type Logs struct {
 	js     jetstream.JetStream
 	size   clustersize.Size
@@ -37,12 +37,12 @@ type Logs struct {
 	bytes  int64
 }
 
-// NewLogs returns the logs of an owner such as "eks", each of at most so many bytes. It does no I/O.
+// NewLogs returns the logs that belong to an owner, such as "eks". bytes limits the size of each log. It does no I/O.
 func NewLogs(js jetstream.JetStream, size clustersize.Size, owner string, bytes int64) *Logs {
 	return &Logs{js, size, logPrefix + owner + "-", bytes}
 }
 
-// Delete deletes a log; one that does not exist is no error.
+// Delete deletes a log. It is not an error if the log does not exist.
 func (l *Logs) Delete(ctx context.Context, id string) error {
 	return DropStream(ctx, l.js, l.prefix+id)
 }
@@ -58,7 +58,7 @@ func (l *Logs) List(ctx context.Context) (ids []string, err error) {
 	return ids, err
 }
 
-// Log is one writer's handle of a log. It is safe for concurrent use.
+// Log is one writer's handle for a log. It is safe for concurrent use.
 type Log struct {
 	js           jetstream.JetStream
 	stream       jetstream.Stream
@@ -68,7 +68,8 @@ type Log struct {
 	won, wanted  atomic.Bool
 }
 
-// Open opens a log for a named writer. It never creates one: an empty log must not pass for a lost one.
+// Open opens a log for a named writer. It never creates the log, so that a lost log is not silently replaced by an
+// empty one.
 func (l *Logs) Open(ctx context.Context, id, writer string) (log *Log, err error) {
 	log = &Log{js: l.js, name: l.prefix + id, writer: writer, news: make(chan struct{}, 1), passed: make(chan struct{}, 1)}
 	log.stream, err = natskv.Ask(ctx, func(ctx context.Context) (jetstream.Stream, error) { return l.js.Stream(ctx, log.name) })
@@ -81,10 +82,10 @@ func (l *Logs) Open(ctx context.Context, id, writer string) (log *Log, err error
 	return log, nil
 }
 
-// Close ends News.
+// Close stops the signals on [Log.News].
 func (l *Log) Close() { _ = l.notices.Unsubscribe() } // fails only when the connection is gone
 
-// News is signalled when another writer has appended. A signal may be lost.
+// News returns a channel that is signalled when another writer appends. Signals may be lost.
 func (l *Log) News() <-chan struct{} { return l.news }
 
 func (l *Log) hear(m *nats.Msg) {
@@ -121,8 +122,9 @@ func (l *Log) yield(ctx context.Context) {
 	}
 }
 
-// Append writes record number after+1; the first is 1. It is ErrConflict if after is not the last, or another append is
-// under way. After errors other than that, ErrFull and ErrTooLarge, the record may still be written.
+// Append writes record number after+1. The first record is number 1. It returns [ErrConflict] if after is not the last
+// record or another append is in progress. After any error other than ErrConflict, [ErrFull] and [ErrTooLarge], the
+// record may still be written.
 func (l *Log) Append(ctx context.Context, after uint64, record []byte) error {
 	const wrongSequence, inFlight, storeFailed = 10071, 10164, 10077
 	l.yield(ctx)
@@ -144,12 +146,13 @@ func (l *Log) Append(ctx context.Context, after uint64, record []byte) error {
 	return translate(err)
 }
 
-// Next returns the first record that is kept after a number, or number 0. The stream's leader answers.
+// Next returns the first retained record whose number is greater than after, or number 0 if there is none. It reads
+// from the stream's leader.
 func (l *Log) Next(ctx context.Context, after uint64) (uint64, []byte, error) {
 	return logRecord(l.stream.GetMsg(ctx, after+1, jetstream.WithGetMsgSubject(logSubject(l.name, "records"))))
 }
 
-// Last returns the last record, or number 0.
+// Last returns the last record, or number 0 if the log is empty.
 func (l *Log) Last(ctx context.Context) (uint64, []byte, error) {
 	return logRecord(l.stream.GetLastMsgForSubject(ctx, logSubject(l.name, "records")))
 }
@@ -164,8 +167,8 @@ func logRecord(m *jetstream.RawStreamMsg, err error) (uint64, []byte, error) {
 	return m.Sequence, m.Data, nil
 }
 
-// Trim drops the records before a number, and never the last one. It is ErrConflict during a snapshot, which
-// would miss both those records and the later ones that replace them.
+// Trim drops the records numbered below before, but never the last record. It returns [ErrConflict] during a snapshot,
+// which would otherwise miss both the dropped records and the later ones that replace them.
 func (l *Log) Trim(ctx context.Context, before uint64) error {
 	last, _, err := l.Last(ctx)
 	if err != nil || before <= 1 { // to JetStream, 0 means all

@@ -40,10 +40,10 @@ func (b *Bucket) CountMarkers(ctx context.Context) (natskv.Census, error) {
 }
 
 // RetireMarkers walks the bucket from its oldest message and replaces delete markers with ones that expire after life,
-// which is natskv.MarkerLife outside of tests. It leaves the messages that are younger than 4/3 of life. Live entries
-// are moved, see the package documentation. progress is called after each batch.
+// which is natskv.MarkerLife outside of tests. It skips messages that are younger than 4/3 of life. Live entries are
+// moved, as the package documentation describes. progress is called after each batch.
 //
-// Every process that uses the bucket must understand moved entries. The sync bucket is ErrUnfit.
+// Every process that uses the bucket must understand moved entries. It returns [ErrUnfit] for the sync bucket.
 func (b *Bucket) RetireMarkers(ctx context.Context, life time.Duration, progress func(natskv.Retired)) error {
 	if b.sync {
 		return fmt.Errorf("%w: %s: cannot retire the delete markers of locks", ErrUnfit, b.name)

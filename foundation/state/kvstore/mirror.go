@@ -7,9 +7,9 @@ import (
 	"sync"
 )
 
-// Mirror keeps what one needs of every key of a bucket in memory. Unlike a watch it can be asked to be
-// complete: after Complete it has everything that had been acknowledged when Complete was called, so what it
-// does not show then is not there. Make one with NewMirror; it is of use while its Run runs.
+// Mirror keeps an in-memory copy of a bucket, with a value of type T derived from each entry. Unlike a watch, it can
+// guarantee completeness: after [Trail.Complete] returns, it reflects every write acknowledged before that call, so a
+// key that it lacks did not exist. Create one with [NewMirror]. It is usable only while Run is running.
 type Mirror[T any] struct {
 	*Trail
 	keep    func(Entry) (T, bool)
@@ -21,9 +21,9 @@ type Mirror[T any] struct {
 	kept map[string]T // protected by mu
 }
 
-// NewMirror makes the mirror of a bucket. keep says what is kept of an entry that is not deleted, and
-// whether; changed, which may be nil, is told of each key that was written or deleted and must not block.
-// Both are called from Run alone. A mirror that begins anew, as after a break, tells every key again.
+// NewMirror returns a mirror of a bucket. keep converts a live entry to the value to retain, or returns false to skip
+// it. changed, which may be nil, is called for each key that is written or deleted, and must not block. Both are called
+// only from Run. When the mirror restarts, for example after a failed watch, it reports every key again.
 func NewMirror[T any](b *Bucket, keep func(Entry) (T, bool), changed func(key string), log *slog.Logger) *Mirror[T] {
 	if changed == nil {
 		changed = func(string) {}
@@ -77,7 +77,7 @@ func (m *Mirror[T]) tellGone() {
 	m.before = nil
 }
 
-// All yields the keys and what is kept of them, in no order, as they were at one moment.
+// All yields a consistent snapshot of the keys and their retained values, in no particular order.
 func (m *Mirror[T]) All() iter.Seq2[string, T] {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -21,35 +21,35 @@ type settings struct {
 	locks      *Bucket
 }
 
-// WithSize declares the size of the cluster, which sets the replicas of the bucket when it is
-// created and raises them when it has fewer. Without it a bucket is created on a standalone server
-// only, with one replica.
+// WithSize declares the cluster size, which determines the bucket's replica count. The count is set at creation, and
+// raised if an existing bucket has too few replicas. Without this option, a bucket can be created only on a standalone
+// server, with one replica.
 func WithSize(size clustersize.Size) Option { return func(s *settings) { s.size = size } }
 
-// WithRecreate lets a bucket that was open and is gone be created again, empty. It is for records
-// that are computed anew anyway, and is ignored for the sync bucket.
+// WithRecreate allows a bucket that disappears after it was opened to be re-created empty. Use it for data that can be
+// recomputed. It is ignored for the sync bucket.
 func WithRecreate() Option { return func(s *settings) { s.recreate = true } }
 
-// WithLocks names the bucket of the locks, whose rebuild is the operator's word that what the records have lost
-// is lost. A bucket that went back in time is refused for as long as the process runs that had seen more of
-// it; with this option only until the bucket of the locks is made anew after that.
+// WithLocks lets an operator accept data loss by rebuilding the given bucket of locks. Normally, a process that sees a
+// bucket go back in time rejects it until the process exits. With this option, it accepts the bucket again once the
+// bucket of locks has subsequently been re-created.
 func WithLocks(sync *Bucket) Option { return func(s *settings) { s.locks = sync } }
 
-// WithIdentity says which process this is (see kvsync.Identity). Without it the bucket makes up a
-// random incarnation and proves nobody dead.
+// WithIdentity identifies this process (see kvsync.Identity). Without it, the bucket uses a random incarnation and
+// never proves another one dead.
 func WithIdentity(id kvsync.Identity) Option { return func(s *settings) { s.identity = id } }
 
-// WithRecorder is told what happens to the leases and claims on the bucket.
+// WithRecorder sends the events of the bucket's leases and claims to r.
 func WithRecorder(r kvsync.Recorder) Option { return func(s *settings) { s.recorder = r } }
 
-// WithLogger logs to l instead of nowhere.
+// WithLogger sets the logger. By default nothing is logged.
 func WithLogger(l *slog.Logger) Option { return func(s *settings) { s.log = l } }
 
-// WithSyncAlways says that the server syncs every acknowledged write to disk, which no client can
-// ask it. Without it opening the sync bucket warns: locks that a power cut takes back are not locks.
+// WithSyncAlways declares that the server syncs every write to disk before acknowledging it, which a client cannot
+// query. Without it, opening the sync bucket logs a warning, because a power failure could undo a granted lock.
 func WithSyncAlways() Option { return func(s *settings) { s.syncAlways = true } }
 
-// WithoutNotices is for a NATS user that may publish to the store only: its leases send no kvsync.Notice.
+// WithoutNotices stops leases from sending a kvsync.Notice. Use it if the NATS user may publish only to the store.
 func WithoutNotices() Option { return func(s *settings) { s.noNotices = true } }
 
 func newSettings(opts []Option) settings {

@@ -25,10 +25,10 @@ const (
 	apiPrefix = "$JS.API."
 )
 
-// StreamSnapshot describes a snapshot of a stream; with the content it is all that Restore needs.
+// StreamSnapshot is the metadata of a stream snapshot. [RestoreStream] needs it along with the content.
 type StreamSnapshot struct {
 	Stream string `json:"stream"`
-	// Config and State are as the server described them.
+	// Config and State are the stream's configuration and state as reported by the server.
 	Config json.RawMessage `json:"config"`
 	State  json.RawMessage `json:"state"`
 }
@@ -38,9 +38,9 @@ type apiFault struct {
 	Error *jetstream.APIError `json:"error"`
 }
 
-// SnapshotStream takes a snapshot of a stream as of one moment: what describes it, and its content in pieces,
-// in the server's own format, with all sequences and times, without consumers. The content must be ranged
-// over, once; an error ends it, and what came before is then worth nothing.
+// SnapshotStream takes a point-in-time snapshot of a stream, and returns its metadata and its content in chunks. The
+// content is in the server's own format and includes all sequences and times, but no consumers. The caller must iterate
+// over the content exactly once. An error ends the iteration and invalidates the chunks before it.
 func SnapshotStream(ctx context.Context, js jetstream.JetStream, stream string) (*StreamSnapshot, iter.Seq2[[]byte, error], error) {
 	conn := js.Conn()
 	inbox := conn.NewInbox()
@@ -100,8 +100,8 @@ func nextChunk(ctx context.Context, chunks *nats.Subscription) ([]byte, error) {
 	return nil, nil
 }
 
-// RestoreStream makes a stream, which must not exist, from a snapshot and its content, with that many
-// replicas. Sequences and times are as they were. When it fails no stream is left.
+// RestoreStream creates a stream, which must not exist, from a snapshot with the given number of replicas. It preserves
+// sequences and times. If it fails, it leaves no stream behind.
 func RestoreStream(ctx context.Context, js jetstream.JetStream, snapshot *StreamSnapshot, replicas int, content iter.Seq2[[]byte, error]) error {
 	if err := restoreStream(ctx, js.Conn(), snapshot, replicas, content); err != nil {
 		return fmt.Errorf("restore stream %s: %w", snapshot.Stream, err)
@@ -185,8 +185,8 @@ func faultOf(answer []byte) error {
 	return nil
 }
 
-// StreamNames lists all streams: those of buckets and those of events. A question that is asked while JetStream
-// has no leader is never answered, so it is asked again.
+// StreamNames lists all streams, both buckets and event streams. It retries on timeout, because JetStream never
+// responds to a request that arrives while it has no leader.
 func StreamNames(ctx context.Context, js jetstream.JetStream) ([]string, error) {
 	var err error
 	for range listTries {
@@ -212,13 +212,13 @@ func streamNames(ctx context.Context, js jetstream.JetStream) ([]string, error) 
 	return names, nil
 }
 
-// BucketStream is the name of the stream that holds a bucket.
+// BucketStream returns the name of the stream that holds a bucket.
 func BucketStream(bucket string) string { return natskv.StreamName(bucket) }
 
-// StreamBucket is the bucket that a stream holds, and whether it is one of a bucket.
+// StreamBucket returns the bucket that a stream holds, or false if the stream is not a bucket.
 func StreamBucket(stream string) (string, bool) { return natskv.BucketName(stream) }
 
-// Exists reports whether there is a bucket of that name. Unlike an open it makes none.
+// Exists reports whether a bucket exists. Unlike opening it, Exists never creates the bucket.
 func Exists(ctx context.Context, js jetstream.JetStream, bucket string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
@@ -229,7 +229,7 @@ func Exists(ctx context.Context, js jetstream.JetStream, bucket string) (bool, e
 	return err == nil, err
 }
 
-// CopyStream copies a stream from one JetStream to another, where it deletes what an earlier copy has left.
+// CopyStream copies a stream from one JetStream to another, first deleting anything that an earlier copy left there.
 func CopyStream(ctx context.Context, from, to jetstream.JetStream, stream string, replicas int) error {
 	if err := to.DeleteStream(ctx, stream); err != nil && !errors.Is(err, jetstream.ErrStreamNotFound) {
 		return fmt.Errorf("copy stream %s: delete the existing stream: %w", stream, err)

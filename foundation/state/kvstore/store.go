@@ -20,9 +20,9 @@ const versionMember = "version"
 
 // Store keeps records of one type as JSON objects in a bucket.
 //
-// Members that T does not know, written by a newer release, survive a rewrite: of the record, of
-// objects in it, and of the elements of a list that the rewrite leaves as they were. A record whose
-// member "version" is higher than the store's is ErrNewerVersion, to readers and writers alike.
+// Updates preserve JSON fields that T does not know, such as those written by a newer release. This applies to the
+// record, to nested objects, and to list elements that the update leaves unchanged. Reads and writes fail with
+// [ErrNewerVersion] if the record's "version" field is higher than the store's version.
 type Store[T any] struct{ records }
 
 // records is a Store without its type. All that is more than a line is a method of it: the compiler makes the methods
@@ -38,12 +38,12 @@ type records struct {
 type Record[T any] struct {
 	Key   string
 	Value *T
-	// Rev is the revision, Created the server's time of its write.
+	// Rev is the record's revision, and Created the server's time of the write.
 	Rev     uint64
 	Created time.Time
 }
 
-// NewStore returns the store of records of type T, a struct, at that major version. It does no I/O.
+// NewStore returns a store for records of struct type T with the given major version. It does no I/O.
 func NewStore[T any](b *Bucket, version int) *Store[T] {
 	return &Store[T]{records{bucket: b, version: version, of: reflect.TypeFor[T]()}}
 }
@@ -51,7 +51,7 @@ func NewStore[T any](b *Bucket, version int) *Store[T] {
 // Bucket returns the bucket of the records.
 func (r *records) Bucket() *Bucket { return r.bucket }
 
-// Get returns the record of a key and its revision, or ErrNotFound.
+// Get returns the record for a key and its revision, or [ErrNotFound].
 func (s *Store[T]) Get(ctx context.Context, key string) (*T, uint64, error) {
 	v, rev, err := s.get(ctx, key)
 	record, _ := v.(*T)
@@ -67,7 +67,7 @@ func (r *records) get(ctx context.Context, key string) (any, uint64, error) {
 	return v, e.Rev, err
 }
 
-// Create writes the record of a key that is absent or deleted, else it is ErrConflict.
+// Create writes a new record. It returns [ErrConflict] if the key exists.
 func (s *Store[T]) Create(ctx context.Context, key string, v *T) (uint64, error) {
 	return s.create(ctx, key, v)
 }
@@ -80,10 +80,10 @@ func (r *records) create(ctx context.Context, key string, v any) (uint64, error)
 	return r.bucket.Create(ctx, key, value)
 }
 
-// Update changes a record: it calls change with the current one and writes the outcome when nobody
-// else has written meanwhile, else it starts again. It returns the record and its revision. An
-// error of change is returned as it is and nothing is written; neither is a record that change
-// leaves as it was. change may be called several times and must do nothing else.
+// Update reads a record, calls change to modify it, and writes it back by compare-and-swap, retrying if another writer
+// got there first. It returns the record and its revision. If change fails, Update writes nothing and returns that
+// error unwrapped. It also writes nothing if the record is unchanged. change may be called several times and must have
+// no side effects.
 func (s *Store[T]) Update(ctx context.Context, key string, change func(*T) error) (*T, uint64, error) {
 	v, rev, err := s.update(ctx, key, func(v any) error { return change(v.(*T)) })
 	record, _ := v.(*T)
@@ -133,21 +133,21 @@ func (r *records) DeleteAt(ctx context.Context, key string, rev uint64) error {
 	return r.bucket.DeleteAt(ctx, key, rev)
 }
 
-// List yields the records below a prefix that ends in a dot, or all for "", in the order of their
-// keys. A record that cannot be read is yielded with its key and an error, and the list goes on; an
-// error without a key ends it, and then the list is not complete.
+// List yields records in key order. prefix ends in a dot, or is "" for all records. A record that cannot be decoded is
+// yielded with its key and an error, and the list continues. An error without a key ends the list, which is then
+// incomplete.
 func (s *Store[T]) List(ctx context.Context, prefix string) iter.Seq2[Record[T], error] {
 	return func(yield func(Record[T], error) bool) { s.each(ctx, prefix, s.decodeEntry, typed(yield)) }
 }
 
-// ListShared is List for those who change nothing of what they get: a record that has not changed since it was last
-// listed is not decoded again, and all who list it share it.
+// ListShared is like List, but caches decoded records and shares them between callers, who must not modify them. A
+// record is decoded again only if it has changed since it was last listed.
 func (s *Store[T]) ListShared(ctx context.Context, prefix string) iter.Seq2[Record[T], error] {
 	return func(yield func(Record[T], error) bool) { s.each(ctx, prefix, s.decodeOnce, typed(yield)) }
 }
 
-// ListLight is ListShared for large records: it reads only those that have changed since they were last listed, and
-// keeps of each what lighten leaves. A store lists in this way or the other, not in both.
+// ListLight is like ListShared for large records. It reads only the records that have changed since they were last
+// listed, and calls lighten to strip each one before caching it. Do not use both ListShared and ListLight on one Store.
 func (s *Store[T]) ListLight(ctx context.Context, prefix string, lighten func(*T)) iter.Seq2[Record[T], error] {
 	light := func(e Entry) (any, error) {
 		if v := s.shared.get(e); v != nil {
@@ -211,11 +211,11 @@ func (r *records) each(ctx context.Context, prefix string, decode func(Entry) (a
 	}
 }
 
-// Encode returns the stored form of a new record, for a guarded write.
+// Encode returns the stored form of a new record, for writing through a [Fence] or a batch.
 func (s *Store[T]) Encode(v *T) ([]byte, error) { return s.encode(nil, v) }
 
-// EncodeOver returns the stored form of a record that replaces old, with the members of old that T
-// does not know. old may be nil.
+// EncodeOver returns the stored form of a record that replaces old, preserving the fields of old that T does not know.
+// old may be nil.
 func (s *Store[T]) EncodeOver(old []byte, v *T) ([]byte, error) { return s.encode(old, v) }
 
 func (r *records) encode(old []byte, v any) ([]byte, error) {
@@ -229,7 +229,7 @@ func (r *records) encode(old []byte, v any) ([]byte, error) {
 	return r.stamped(value)
 }
 
-// Decode returns the record of a stored form, or ErrNewerVersion.
+// Decode decodes a stored record. It returns [ErrNewerVersion] if the record's version is too high.
 func (s *Store[T]) Decode(value []byte) (*T, error) {
 	v, err := s.decode(value)
 	record, _ := v.(*T)

@@ -21,9 +21,8 @@ const (
 // errNoTrail is why a trail is not caught up.
 var errNoTrail = errors.New("the copy of the bucket is not complete yet")
 
-// Trail goes through everything that is in a bucket and is written to it, and knows how far it has come, so
-// that who keeps a copy of the bucket can say that it is complete. Make one with NewTrail; it is of use while
-// its Run runs.
+// Trail follows every entry and write of a bucket and tracks its position, so that a cache of the bucket can tell when
+// it is complete. Create one with [NewTrail]. It is usable only while Run is running.
 type Trail struct {
 	bucket *Bucket
 	begin  func()
@@ -37,14 +36,14 @@ type Trail struct {
 	moved   chan struct{}
 }
 
-// NewTrail makes the trail of a bucket. step is told of each entry, in the order of their revisions, also of
-// those of reserved keys (Change.Reserved), and when those that existed are through (Change.Ready); begin when
-// it starts from the beginning, as it does after a break. Both are called from Run alone.
+// NewTrail returns a trail of a bucket. step is called for each entry in revision order, including reserved keys
+// (Change.Reserved), and at the end of the initial entries (Change.Ready). begin is called whenever the trail starts
+// from the beginning, as it does after a failed watch. Both are called only from Run.
 func NewTrail(b *Bucket, begin func(), step func(Change), log *slog.Logger) *Trail {
 	return &Trail{bucket: b, begin: begin, step: step, log: log.With("bucket", b.Name()), moved: make(chan struct{})}
 }
 
-// Run follows the bucket until ctx ends, and takes it up anew after every break. It returns the cause of ctx.
+// Run follows the bucket until ctx ends, restarting whenever the watch fails. It returns the context's cause.
 func (t *Trail) Run(ctx context.Context) error {
 	for {
 		err := t.follow(ctx)
@@ -117,20 +116,20 @@ func (t *Trail) set(change func()) {
 	t.moved = make(chan struct{})
 }
 
-// Reached waits until the trail is past its beginning and has come to a revision, 0 for none in particular. It
-// asks nobody; it is kvsync.ErrUnavailable when that takes more than 5 s.
+// Reached waits until the trail has delivered the initial entries and reached revision rev, which may be 0. It does no
+// I/O. It returns kvsync.ErrUnavailable if that takes more than 5 s.
 func (t *Trail) Reached(ctx context.Context, rev uint64) error {
 	return t.await(ctx, func(context.Context) (uint64, error) { return rev, nil })
 }
 
-// CaughtUp waits until the trail has come to the last write that the stream's leader knows of. It is
-// kvsync.ErrUnavailable when that takes more than 5 s.
+// CaughtUp waits until the trail has reached the last write known to the stream's leader. It returns
+// kvsync.ErrUnavailable if that takes more than 5 s.
 func (t *Trail) CaughtUp(ctx context.Context) error {
 	return t.await(ctx, t.bucket.Sequence)
 }
 
-// Complete waits until the trail has come to everything that was acknowledged before the call, which a write
-// of its own makes certain (Bucket.Barrier). It is kvsync.ErrUnavailable when that takes more than 5 s.
+// Complete waits until the trail has reached every write acknowledged before the call. It uses [Bucket.Barrier] to
+// guarantee this. It returns kvsync.ErrUnavailable if that takes more than 5 s.
 func (t *Trail) Complete(ctx context.Context) error {
 	return t.await(ctx, t.bucket.Barrier)
 }

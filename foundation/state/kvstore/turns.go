@@ -5,10 +5,10 @@ import (
 	"sync"
 )
 
-// Turns lets the writers of one record within this process take turns. It saves the work of losing races
-// with oneself; between processes, and for safety, the compare-and-swap decides. Make one with NewTurns.
+// Turns is a per-key mutex that serializes the writers of a record within one process. It only avoids wasted retries:
+// safety, including between processes, still comes from compare-and-swap. Create one with [NewTurns].
 //
-// No key waits for another, so one may hold several. Whoever does takes them in order.
+// Keys are independent, so a caller may hold several. Take them in a consistent order to avoid deadlock.
 type Turns struct {
 	mu     sync.Mutex
 	queues map[string]*queue
@@ -20,10 +20,11 @@ type queue struct {
 	users int
 }
 
-// NewTurns makes a Turns.
+// NewTurns returns a Turns with no key held.
 func NewTurns() *Turns { return &Turns{queues: map[string]*queue{}} }
 
-// Take waits for the turn of key and returns what gives it up; ctx's cause when it ends first.
+// Take waits for its turn on key and returns a function that releases it. If ctx ends first, it returns the context's
+// cause.
 func (t *Turns) Take(ctx context.Context, key string) (release func(), err error) {
 	t.mu.Lock()
 	q := t.queues[key]

@@ -17,12 +17,13 @@ const (
 	VersionKey = "_version"
 	// SyncVersion is the schema version of a new sync bucket.
 	SyncVersion = 1
-	// MaxSyncVersion is the highest version that this release reads. Its records are the same as in version 1; it
-	// only keeps releases that predate package formats from starting in a cloud that uses newer formats.
+	// MaxSyncVersion is the highest sync bucket version that this release reads. Its records are the same as in version
+	// 1. It exists only to stop releases that predate package formats from starting in a cluster that uses newer
+	// formats.
 	MaxSyncVersion = 2
 )
 
-// ReadVersion returns the schema version of a bucket, 0 when it has none.
+// ReadVersion returns the schema version of a bucket, or 0 if it has none.
 func ReadVersion(ctx context.Context, kv jetstream.KeyValue) (int, error) {
 	e, err := kv.Get(ctx, VersionKey)
 	switch {

@@ -15,10 +15,10 @@ const (
 	busyPause   = 5 * time.Millisecond  // between looks at a release or acquisition of this process
 )
 
-// Lock acquires the lease, waiting for it: it wakes when the key is freed, T after the last write that
-// it saw, and at least every T/3; a holder in this process is waited for like a sync.Mutex. It returns
-// only with the lease, when ctx ends, or with an error that waiting cannot mend: a store that
-// regressed, a lease that was forgotten.
+// Lock blocks until it acquires the lease. It retries when the key is freed, one TTL after the last write that it saw,
+// and at least every TTL/3. If another goroutine of this process holds the lease, Lock waits as for a sync.Mutex. It
+// fails only when ctx ends, or with an error that waiting cannot fix: the store regressed, or the lease was removed
+// with [LeaseGroup.Forget].
 func (l *Lease) Lock(ctx context.Context) (Token, error) {
 	c := campaign{lease: l}
 	return c.win(ctx)

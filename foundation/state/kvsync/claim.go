@@ -14,10 +14,10 @@ const (
 	claimRetry = 5 * time.Millisecond
 )
 
-// Claim is ownership of a key with no expiry: it is held until it is unlocked, taken over with the
-// current token, or broken. It survives the process: a successor that may adopt the record does so.
+// Claim is ownership of a key without expiry. It is held until it is unlocked, taken over with the current token, or
+// broken with [Break]. A claim outlives its process, and a successor can adopt it (see [Claim.TryLock]).
 //
-// All methods may be called from any goroutine.
+// A Claim is safe for concurrent use.
 type Claim struct {
 	store  KVStore
 	key    string
@@ -29,7 +29,8 @@ type Claim struct {
 	rev  uint64        // last known revision of tok's record
 }
 
-// NewClaim makes the claim of key for holder. It does no I/O and panics on the wiring errors of NewLease.
+// NewClaim returns holder's claim on key, not yet acquired. It does no I/O. It panics on the same programming errors as
+// [NewLease].
 func NewClaim(store KVStore, key, holder string) *Claim {
 	mustStore(store)
 	mustHolder(holder)
@@ -68,11 +69,12 @@ func (c *Claim) leave(tok Token, rev uint64) {
 	<-c.turn
 }
 
-// TryLock acquires the claim, or adopts it where this holder's own incarnation, or one that the store
-// proves dead, has it. It is *HeldError when another has it, or another goroutine of this process does.
+// TryLock acquires the claim. It adopts an existing claim of the same holder if this incarnation wrote it, or one that
+// the store proves dead (see [Identity]). It returns a *[HeldError] if anyone else holds the claim, including another
+// goroutine of this process.
 //
-// What a write without an answer may have left is taken back, for up to 5 s even after ctx has ended.
-// Where the store cannot be reached for so long, this holder may have the claim: its next TryLock adopts it.
+// If a write gets no response, TryLock tries to undo it for up to 5 s, even after ctx has ended. If the store stays
+// unreachable for that long, this holder may own the claim, and its next TryLock adopts it.
 func (c *Claim) TryLock(ctx context.Context) (Token, error) {
 	select {
 	case c.turn <- struct{}{}:
@@ -157,8 +159,8 @@ func (c *Claim) takeBack(ctx context.Context, ghosts []string) {
 	}
 }
 
-// Unlock frees the claim if it is still held with tok. ErrLost means that the key is gone or another's;
-// after any other error the claim is still held, as far as is known.
+// Unlock releases the claim if it is still held with tok. It returns [ErrLost] if the key is gone or has another owner.
+// After any other error, assume that the claim is still held.
 func (c *Claim) Unlock(ctx context.Context, tok Token) error {
 	mine, held, err := c.enter(ctx)
 	if err != nil {
@@ -218,8 +220,8 @@ func (c *Claim) free(ctx context.Context, tok Token, rev uint64) error {
 	return fmt.Errorf("unlock claim %s: %w", c.key, unavailable(last))
 }
 
-// TakeOver moves the claim to this holder only while it is held by exactly from; otherwise it is
-// *HeldError that names who has it, with a zero Token when nobody does.
+// TakeOver moves the claim to this holder if its current token is exactly from. Otherwise it returns a *[HeldError]
+// with the current token, which is zero if the claim is free.
 func (c *Claim) TakeOver(ctx context.Context, from Token) (Token, error) {
 	mine, rev, err := c.enter(ctx)
 	if err != nil {
@@ -266,7 +268,7 @@ func (c *Claim) takeOver(ctx context.Context, from Token) (Token, uint64, error)
 	return Token{}, 0, fmt.Errorf("take over claim %s: every write was refused: %w", c.key, ErrUnavailable)
 }
 
-// Holder says who has the claim, or false when nobody does.
+// Holder returns the token of the claim's current owner, or false if the claim is free.
 func (c *Claim) Holder(ctx context.Context) (Token, bool, error) {
 	saw := load(ctx, c.store, c.key)
 	switch {

@@ -9,17 +9,16 @@ import (
 	"time"
 )
 
-// RunElection campaigns for lease until ctx ends and leads while it holds it.
+// RunElection campaigns for lease until ctx ends, and leads whenever it holds the lease.
 //
-// onGained is called once per acquisition, with a context that ends with it; it may return at once or
-// work until that context ends. If it fails or panics, the lease is released, onLost is not called, and
-// this node sits out T/3 so that a healthy peer wins; if it returns nil the node goes on leading.
-// onLost is called once per loss, and when ctx ends while leading. Either may be nil.
+// onGained is called once per acquisition, with a context that ends with the acquisition. It may return immediately or
+// work until that context ends. If it returns nil, the process remains the leader. If it fails or panics, the lease is
+// released, onLost is not called, and the process waits TTL/3 before campaigning again so that a healthy peer can win.
+// onLost is called once per loss, and when ctx ends while the process leads. Either callback may be nil.
 //
-// On every way out the order is: the context of the acquisition ends, onLost runs, onGained has
-// returned, the key is released. Work that does not stop within T-V keeps the key from being released
-// early: it lapses, with an error in the log. RunElection returns, and campaigns again, only after the
-// work has stopped.
+// Leadership always ends in this order: the acquisition's context ends, onLost runs, onGained returns, and the key is
+// released. If the work does not stop within TTL/3, the key is left to expire instead and an error is logged.
+// RunElection neither returns nor campaigns again until the work has stopped.
 func RunElection(ctx context.Context, lease *Lease, onGained func(context.Context) error, onLost func()) {
 	c := campaign{lease: lease}
 	lease.setTried(time.Now())
@@ -169,9 +168,9 @@ func (l *Lease) lapse(tok Token) {
 	}
 }
 
-// LastTry is when RunElection last tried to acquire the lease, or lost or released it, or began; false when no
-// RunElection runs. One that does not lead tries at least every T/3: an older time says that it is stuck, such as
-// on work of its last term that does not stop.
+// LastTry returns when [RunElection] last started, tried to acquire the lease, lost it or released it. It returns false
+// if no RunElection is running. A follower tries at least every TTL/3, so an older time means that it is stuck, for
+// example on work from its last term that does not stop.
 func (l *Lease) LastTry() (time.Time, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -5,16 +5,16 @@ import (
 	"sync"
 )
 
-// CheckFence is the rule of every fence: a write by tok is allowed unless the object was already
-// written by a later acquisition. It returns the generation to store beside the object, in the same
-// atomic step as the write, or an error that is ErrLost.
+// CheckFence implements the fencing rule: tok may write an object unless a later acquisition has already written it.
+// stored is the generation kept with the object. CheckFence returns the generation to store in the same atomic step as
+// the write, or an error that matches [ErrLost].
 //
-// In SQL the step is one statement, whose row count 0 is ErrLost:
+// In SQL the step is one statement, and a row count of 0 means ErrLost:
 //
 //	UPDATE zone SET body = $2, generation = $3 WHERE id = $1 AND generation <= $3
 //
-// On S3 it is a read, CheckFence on the generation in the object, and a PutObject with If-Match of
-// the ETag that was read.
+// On S3, read the object, call CheckFence with its generation, and send PutObject with If-Match set to the ETag that
+// you read.
 func CheckFence(stored uint64, tok Token) (uint64, error) {
 	if tok.Generation == 0 || tok.Generation < stored {
 		return stored, fmt.Errorf("write by %s follows a write of generation %d: %w", tok, stored, ErrLost)
@@ -22,25 +22,26 @@ func CheckFence(stored uint64, tok Token) (uint64, error) {
 	return tok.Generation, nil
 }
 
-// FenceChecker applies CheckFence for a store or device that cannot compare by itself, in the one
-// process that all writes to it pass: it keeps the highest generation seen of each object. It forgets
-// at a restart, so an object that outlives the process stores its generation beside itself and is given to
-// Seen first. The zero value is ready; all methods may be called from any goroutine.
+// FenceChecker applies [CheckFence] for a store or device that has no conditional writes. It keeps the highest
+// generation seen for each object, so all writes must go through the same checker. That state is lost on restart: if an
+// object outlives the process, store its generation with it and call [FenceChecker.Seen] before the first write.
+//
+// The zero value is ready to use. A FenceChecker is safe for concurrent use.
 type FenceChecker struct {
 	mu      sync.Mutex // guards highest
 	highest map[string]uint64
 }
 
-// Seen raises what is known of an object to generation.
+// Seen raises the recorded generation of object to at least generation.
 func (f *FenceChecker) Seen(object string, generation uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.raiseLocked(object, generation)
 }
 
-// Write runs write if tok may write the object, and remembers its generation first, so that an older
-// leader is refused from then on even if write fails. Writes of one checker run one at a time: the
-// check and the write are one step. A refusal is ErrLost.
+// Write calls write if tok may write the object, and otherwise returns an error that matches [ErrLost]. It records the
+// generation first, so older leaders are rejected from then on even if write fails. A checker runs one write at a time,
+// which makes the check and the write atomic.
 func (f *FenceChecker) Write(object string, tok Token, write func() error) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()

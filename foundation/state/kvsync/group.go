@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// LeaseGroup is a family of leases below one prefix, one per name. However many of them this process
-// holds, it renews one session for all: they are valid while the session is, and lost with it.
+// LeaseGroup provides one lease per name under a key prefix. The process renews a single session for all the members
+// that it holds. They are valid as long as the session is, and are lost with it.
 type LeaseGroup struct {
 	*family
 	prefix string
@@ -25,8 +25,8 @@ type LeaseGroup struct {
 	orphans []orphan
 }
 
-// NewLeaseGroup makes the group of leases whose keys begin with prefix, which ends in a dot. It panics
-// on the wiring errors of NewLease, and on a prefix that overlaps another or covers a lease's key.
+// NewLeaseGroup returns the group of leases whose keys start with prefix, which must end in a dot. It panics on the
+// same programming errors as [NewLease], and if the prefix overlaps another group's or covers the key of a lease.
 func NewLeaseGroup(store KVStore, prefix, holder string, ttl time.Duration) *LeaseGroup {
 	mustStore(store)
 	mustHolder(holder)
@@ -41,8 +41,8 @@ func NewLeaseGroup(store KVStore, prefix, holder string, ttl time.Duration) *Lea
 	return g
 }
 
-// Get returns the lease of name, always the same one until Forget. It panics on a name that makes no
-// valid key, or that begins with "=session.".
+// Get returns the lease for name. It returns the same Lease until Forget is called. It panics if name does not form a
+// valid key or starts with "=session.".
 func (g *LeaseGroup) Get(name string) *Lease {
 	mustKey(g.prefix + name)
 	if strings.HasPrefix(name, sessionName) {
@@ -58,8 +58,8 @@ func (g *LeaseGroup) Get(name string) *Lease {
 	return l
 }
 
-// Forget unlocks the lease of name, if there is one, and makes it dead for good: also a TryLock that is
-// under way will not keep it. A later Get makes a new lease.
+// Forget unlocks the lease for name, if there is one, and disables it permanently. A TryLock that is in progress does
+// not keep it either. A later Get creates a new Lease.
 func (g *LeaseGroup) Forget(name string) {
 	g.mu.Lock()
 	l, ok := g.members[name]
@@ -81,7 +81,7 @@ func (g *LeaseGroup) Forget(name string) {
 	l.Unlock(context.Background(), tok)
 }
 
-// ClaimGroup is a family of claims below one prefix, one per name.
+// ClaimGroup provides one claim per name under a key prefix.
 type ClaimGroup struct {
 	store  KVStore
 	prefix string
@@ -91,8 +91,8 @@ type ClaimGroup struct {
 	members map[string]*Claim
 }
 
-// NewClaimGroup makes the group of claims whose keys begin with prefix, which ends in a dot, with the
-// panics of NewLeaseGroup.
+// NewClaimGroup returns the group of claims whose keys start with prefix, which must end in a dot. It panics in the
+// same cases as [NewLeaseGroup].
 func NewClaimGroup(store KVStore, prefix, holder string) *ClaimGroup {
 	mustStore(store)
 	mustHolder(holder)
@@ -101,7 +101,7 @@ func NewClaimGroup(store KVStore, prefix, holder string) *ClaimGroup {
 	return &ClaimGroup{store: store, prefix: prefix, holder: holder, members: map[string]*Claim{}}
 }
 
-// Get returns the claim of name, always the same one. It panics on a name that makes no valid key.
+// Get returns the claim for name, always the same Claim. It panics if name does not form a valid key.
 func (g *ClaimGroup) Get(name string) *Claim {
 	mustKey(g.prefix + name)
 	g.mu.Lock()

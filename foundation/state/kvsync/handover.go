@@ -6,7 +6,7 @@ import (
 	"fmt"
 )
 
-// ErrNotLeading is a HandOver of a lease under which no election of this process leads.
+// ErrNotLeading is returned by [Lease.HandOver] when this process does not lead an election on the lease.
 var ErrNotLeading = errors.New("kvsync: not the leader")
 
 // handOver asks a leader to give its key to another holder.
@@ -15,13 +15,13 @@ type handOver struct {
 	done chan error // has room for the answer
 }
 
-// HandOver asks the leader that RunElection runs under this lease to stop its work and, when it has stopped,
-// to transfer the key to another holder, who takes it at once. The order is that of every way out of
-// RunElection, which goes on campaigning.
+// HandOver asks the leader that [RunElection] runs on this lease to stop its work, and then transfers the key to
+// another holder, who can take it immediately. Leadership ends in the order described at RunElection, which continues
+// to campaign.
 //
-// It returns nil once the key is the other's to take, ErrNotLeading when nobody leads here, and ErrLost
-// when the leadership ended otherwise or the work did not stop in time, in which case the key lapses. When
-// ctx ends before, the hand-over may still happen.
+// HandOver returns nil once the other holder can take the key, and [ErrNotLeading] if this process does not lead. It
+// returns [ErrLost] if leadership ended in another way, or if the work did not stop in time, in which case the key is
+// left to expire. If ctx ends first, the handover may still happen.
 func (l *Lease) HandOver(ctx context.Context, to string) error {
 	if to == "" || to == l.holder {
 		return fmt.Errorf("hand over lease %s: to %q: another holder is needed", l.key, to)

@@ -7,27 +7,27 @@ import (
 	"time"
 )
 
-// KVStore is the compare-and-swap store that ownership is built on.
+// KVStore is the compare-and-swap store that holds the locks.
 //
-// Revisions of a key only grow, also across a delete, and Load is linearizable
-// with the writes: it must not be answered by a lagging replica.
-// Errors are matched with errors.Is against this package's sentinels.
+// A key's revision must only increase, even across a delete. Load must be linearizable with the writes, so a lagging
+// replica must not serve it. Errors must match this package's sentinel errors with errors.Is.
 type KVStore interface {
 	// Load returns the value and revision of key, or ErrNotFound when the key is absent or deleted.
 	Load(ctx context.Context, key string) (value []byte, rev uint64, err error)
-	// CompareAndSwap writes value if the key's revision is still rev and returns the new revision.
-	// rev 0 means that the key must be absent or deleted. A refusal is ErrRevisionMismatch; a write
-	// whose fate is not known is ErrUnknownOutcome; one that certainly did not happen for lack of a
-	// store is ErrUnavailable.
+	// CompareAndSwap writes value if the key's revision is still rev, and returns the new revision. A rev of 0 requires
+	// the key to be absent or deleted. It returns ErrRevisionMismatch if the store rejected the write,
+	// ErrUnknownOutcome if the write may have been applied, and ErrUnavailable if the store was unreachable and the
+	// write was certainly not applied.
 	CompareAndSwap(ctx context.Context, key string, value []byte, rev uint64) (newRev uint64, err error)
-	// CompareAndDelete deletes key if its revision is still rev, with the errors of CompareAndSwap.
+	// CompareAndDelete deletes key if its revision is still rev. It returns the same errors as CompareAndSwap.
 	CompareAndDelete(ctx context.Context, key string, rev uint64) error
 }
 
-// Watcher is implemented by a store that can push changes. Leases work without it, slower.
+// Watcher is an optional interface for stores that can push changes. Without it, leases fall back to polling and change
+// hands more slowly.
 type Watcher interface {
-	// Watch sends the current entries of a key, or of every key below a prefix that ends in a dot,
-	// and then every change, until ctx ends or the watch breaks; then it closes the channel.
+	// Watch sends the current entry of a key, or of every key under a prefix that ends in a dot, and then every change.
+	// It closes the channel when ctx ends or the watch fails.
 	Watch(ctx context.Context, keyOrPrefix string) (<-chan Update, error)
 }
 
@@ -39,31 +39,30 @@ type Update struct {
 	Deleted bool
 }
 
-// Recorder is implemented by a store that wants an Event for each thing that happens to a lease or
-// claim on it: the seam for metrics and traces. Record must not block.
+// Recorder is an optional interface for stores that collect metrics or traces. It receives an [Event] for everything
+// that happens to a lease or claim on the store. Record must not block.
 type Recorder interface{ Record(Event) }
 
-// Bounded is implemented by a store whose calls return soon after their context ends, whatever the
-// server does. The calls of any other store are made in goroutines that can be left behind, which
-// costs a little.
+// Bounded is an optional interface for stores whose calls return soon after their context ends, whatever the server
+// does. Calls to other stores run in goroutines that can be abandoned, at a small cost.
 type Bounded interface{ Bounded() }
 
-// Identity is implemented by a store that knows which process this is. Without it a random
-// incarnation is made once per process and nobody is ever proven dead.
+// Identity is an optional interface for stores that can identify processes. Without it, each process gets a random
+// incarnation and no incarnation is ever proven dead.
 type Identity interface {
-	// Incarnation names this start of this process; never empty.
+	// Incarnation identifies the current run of this process. It is never empty.
 	Incarnation() string
-	// ProvenDead reports whether the process of that incarnation is certainly gone, such as an
-	// earlier owner of a data directory whose lock this process now has.
+	// ProvenDead reports whether the process with that incarnation has certainly exited, for example because this
+	// process now holds the lock on its data directory.
 	ProvenDead(incarnation string) bool
 }
 
-// Token names one acquisition of a key.
+// Token identifies one acquisition of a key.
 type Token struct {
-	// Holder is the stable name of the owner, "<node>/<role>".
+	// Holder is the stable name of the owner. Spinifex uses "<node>/<role>".
 	Holder string
-	// Generation is the store revision of the acquiring write: a later holder's is always greater.
-	// It is the fencing token. Zero names nothing.
+	// Generation is the fencing token: the store revision of the acquiring write. A later acquisition always has a
+	// greater generation. Zero identifies no acquisition.
 	Generation uint64
 }
 
@@ -71,17 +70,18 @@ type Token struct {
 func (t Token) String() string { return fmt.Sprintf("%s@%d", t.Holder, t.Generation) }
 
 var (
-	// ErrNotFound is a key that is absent or deleted.
+	// ErrNotFound means that a key is absent or deleted.
 	ErrNotFound = errors.New("kvsync: key not found")
-	// ErrRevisionMismatch is a compare-and-swap that the store refused.
+	// ErrRevisionMismatch means that the store rejected a compare-and-swap.
 	ErrRevisionMismatch = errors.New("kvsync: revision mismatch")
-	// ErrUnavailable is a store that could not be asked; nothing is known to have changed.
+	// ErrUnavailable means that the store could not be reached. Nothing is known to have changed.
 	ErrUnavailable = errors.New("kvsync: store unavailable")
-	// ErrUnknownOutcome is a write that may have landed or may land later. It is also ErrUnavailable.
+	// ErrUnknownOutcome means that a write may have been applied or may be applied later. It also matches
+	// ErrUnavailable.
 	ErrUnknownOutcome error = unknownOutcome{}
-	// ErrLost is ownership that has ended; the cause of a lease's context.
+	// ErrLost means that ownership has ended. It is the cancellation cause of a lease's context.
 	ErrLost = errors.New("kvsync: ownership lost")
-	// ErrStoreRegressed is a store whose revisions or identity went backwards: nothing is granted on it.
+	// ErrStoreRegressed means that the store's revisions or identity went backwards. No lock is granted on it.
 	ErrStoreRegressed = errors.New("kvsync: store regressed")
 )
 
@@ -90,8 +90,8 @@ type unknownOutcome struct{}
 func (unknownOutcome) Error() string        { return "kvsync: outcome of the write unknown" }
 func (unknownOutcome) Is(target error) bool { return target == ErrUnavailable }
 
-// HeldError is returned when somebody else has the key. Current is the zero Token when a TakeOver
-// found the key absent, and has generation 0 when the record could not be read.
+// HeldError is returned when someone else holds the key. Current is the zero Token if TakeOver found the key absent,
+// and has generation 0 if the record could not be read.
 type HeldError struct {
 	Key     string
 	Current Token
@@ -105,25 +105,25 @@ func (e *HeldError) Error() string {
 	return fmt.Sprintf("kvsync: %s is held by %s", e.Key, e.Current)
 }
 
-// EventKind says what an Event reports.
+// EventKind is the type of an [Event].
 type EventKind string
 
 // The kinds of Event.
 const (
 	EventAcquired EventKind = "acquired"  // Reason: created, adopted, expired, confirmed
 	EventRenewed  EventKind = "renewed"   // Latency and Margin are set
-	EventUnknown  EventKind = "unknown"   // a write whose outcome could not be told at once
+	EventUnknown  EventKind = "unknown"   // the outcome of a write was not immediately known
 	EventLost     EventKind = "lost"      // Reason: expired, replaced, broken, regressed
 	EventReleased EventKind = "released"  // Reason: unlocked, transferred, overrun
 	EventTookOver EventKind = "took_over" // Reason: expired, dead, claim
 )
 
-// Event is one thing that happened to a key, as seen by this process.
+// Event describes something that happened to a key, as seen by this process.
 type Event struct {
 	Kind    EventKind
 	Key     string
 	Token   Token
 	Reason  string
-	Latency time.Duration // of the write
-	Margin  time.Duration // validity left when a renewal landed
+	Latency time.Duration // duration of the write
+	Margin  time.Duration // validity remaining when a renewal succeeded
 }

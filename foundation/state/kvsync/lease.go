@@ -26,10 +26,10 @@ const (
 // validity is V: how long after sending its last landed write a holder may believe.
 func validity(ttl time.Duration) time.Duration { return ttl * 2 / 3 }
 
-// Lease is ownership of a key that lapses unless it is renewed. While held it renews itself. It
-// excludes like a sync.Mutex within the process and can be acquired again after it ended.
+// Lease is ownership of a key that expires unless it is renewed. While held, it is renewed automatically. Within a
+// process it excludes other goroutines like a sync.Mutex. It can be acquired again after it is released or lost.
 //
-// All methods may be called from any goroutine.
+// A Lease is safe for concurrent use.
 type Lease struct {
 	*family
 	key string
@@ -119,9 +119,9 @@ type observation struct {
 	since   time.Time // zero: nothing is being observed
 }
 
-// NewLease makes the lease of key for holder with time to live ttl. It does no I/O. It panics on a
-// wiring error: a nil store, an empty holder, a ttl that is not positive, a key that the store cannot take or that is
-// already constructed against this store value.
+// NewLease returns holder's lease on key with time to live ttl, not yet acquired. It does no I/O. It panics on
+// programming errors: a nil store, an empty holder, a ttl that is not positive, an invalid key, or a key that already
+// has a lease or claim on this store value.
 func NewLease(store KVStore, key, holder string, ttl time.Duration) *Lease {
 	mustStore(store)
 	mustHolder(holder)
@@ -169,14 +169,14 @@ func (l *Lease) Key() string { return l.key }
 // Holder returns the name that this Lease acquires the key for.
 func (l *Lease) Holder() string { return l.holder }
 
-// TTL returns T.
+// TTL returns the lease's time to live.
 func (l *Lease) TTL() time.Duration { return l.ttl }
 
-// Held reports whether this process holds the lease at this instant, by the clock: it is false past
-// the deadline even if nothing of this process has run since.
+// Held reports whether this process holds the lease now. It reads the clock, so it returns false after the deadline
+// even if the process has been paused since the last renewal.
 func (l *Lease) Held() bool { return l.ValidFor() > 0 }
 
-// ValidFor is how much longer the lease may be believed without another renewal; 0 when not held.
+// ValidFor returns how long the lease remains valid without another renewal, or 0 if it is not held.
 func (l *Lease) ValidFor() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -193,7 +193,7 @@ func (l *Lease) validForLocked(now instant) time.Duration {
 	return max(0, validity(l.ttl)-l.acq.sent.heldSince(now))
 }
 
-// Token returns the current acquisition, or false when the lease is not held.
+// Token returns the token of the current acquisition, or false if the lease is not held.
 func (l *Lease) Token() (Token, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -203,8 +203,8 @@ func (l *Lease) Token() (Token, bool) {
 	return l.token(l.acq), true
 }
 
-// Since is when the current acquisition was sent, or false when the lease is not held. It is for people,
-// not for decisions.
+// Since returns when the write that acquired the lease was sent, or false if the lease is not held. Use it for display
+// only, not for decisions.
 func (l *Lease) Since() (time.Time, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -214,8 +214,8 @@ func (l *Lease) Since() (time.Time, bool) {
 	return time.Unix(0, l.acq.began), true
 }
 
-// Lost returns a channel that is closed when the current acquisition ends, by loss or Unlock. Each
-// acquisition has its own; before the first it is closed.
+// Lost returns a channel that is closed when the current acquisition is lost or unlocked. Each acquisition has its own
+// channel. Before the first acquisition, the channel is already closed.
 func (l *Lease) Lost() <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -232,8 +232,8 @@ func (l *Lease) lostLocked(a *acquisition) <-chan struct{} {
 	return a.lost
 }
 
-// Context returns a child of parent that ends with cause ErrLost when the current acquisition ends.
-// When the lease is not held it has ended already.
+// Context returns a child of parent that is cancelled with cause [ErrLost] when the current acquisition ends. If the
+// lease is not held, the context is already cancelled.
 func (l *Lease) Context(parent context.Context) context.Context {
 	ctx, cancel := context.WithCancelCause(parent)
 	l.mu.Lock()
@@ -257,9 +257,10 @@ func (l *Lease) Context(parent context.Context) context.Context {
 	return ctx
 }
 
-// TryLock acquires the lease or says why not: *HeldError when another holder has it, or this process
-// does already; ErrUnavailable when the store could not be asked; ErrUnknownOutcome when the write may
-// still land, in which case the next TryLock of this Lease adopts it and others wait T.
+// TryLock acquires the lease without waiting for it to become free. It returns a *[HeldError] if another holder or this
+// process already holds it, and [ErrUnavailable] if the store could not be reached. It returns [ErrUnknownOutcome] if
+// the write may still be applied; the next TryLock on this Lease then adopts that write, and other contenders wait one
+// TTL.
 func (l *Lease) TryLock(ctx context.Context) (Token, error) {
 	l.mu.Lock()
 	if l.acq != nil && !l.acq.ended && l.validForLocked(readClock()) <= 0 {
@@ -289,9 +290,8 @@ func (l *Lease) TryLock(ctx context.Context) (Token, error) {
 	return tok, err
 }
 
-// Unlock ends the acquisition that tok names and frees the key; it does nothing when the lease is not
-// held at that generation. It does not wait for a stuck renewal, and takes at most 5 s whatever ctx
-// and the store do.
+// Unlock ends the acquisition identified by tok and frees the key. It does nothing if the lease is not held at that
+// generation. It does not wait for a stuck renewal, and returns within 5 s regardless of ctx and the store.
 func (l *Lease) Unlock(ctx context.Context, tok Token) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unlockBudget)
 	defer cancel()
@@ -422,8 +422,8 @@ func (l *Lease) disown(s *session, o orphan) {
 	}
 }
 
-// Transfer hands the lease to another holder: the caller's work has stopped. `to` may take the key at
-// once, others after T. The acquisition has ended when Transfer returns, whatever the error.
+// Transfer hands the lease to the holder named to. Stop the protected work before calling it. That holder can take the
+// key immediately, and any other after one TTL. The acquisition has ended when Transfer returns, even with an error.
 func (l *Lease) Transfer(ctx context.Context, tok Token, to string) error {
 	if to == "" {
 		return fmt.Errorf("transfer lease %s: the new holder is empty", l.key)
@@ -467,8 +467,9 @@ func (l *Lease) hand(ctx context.Context, to string, rev uint64, pending map[str
 	return ErrUnavailable
 }
 
-// Do acquires the lease, waiting as Lock does, runs fn under a context that ends with the acquisition,
-// and releases it after fn has returned or panicked. A loss during fn is ErrLost, joined to fn's error.
+// Do acquires the lease as [Lease.Lock] does and calls fn with a context that ends with the acquisition. It releases
+// the lease after fn returns or panics. If the lease is lost while fn runs, Do returns [ErrLost] joined with fn's
+// error.
 func (l *Lease) Do(ctx context.Context, fn func(context.Context, Token) error) error {
 	tok, err := l.Lock(ctx)
 	if err != nil {

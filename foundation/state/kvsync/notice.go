@@ -15,20 +15,20 @@ const (
 	maxNoticeWait = 100 * time.Millisecond
 )
 
-// Notifier is implemented by a store that can also pass messages, without storing them. With it a much contended lease
-// changes hands in one write instead of two: the holder sends a notice of release, and the next one overwrites its
-// record. Notices may be lost, late, repeated or forged.
+// Notifier is an optional interface for stores that can also pass messages without storing them. It lets a heavily
+// contended lease change hands in one write instead of two: the holder sends a release notice, and the next holder
+// overwrites its record. Notices may be lost, delayed, duplicated or forged.
 type Notifier interface {
-	// Notify sends a notice to all who listen for key. It returns when one of them has answered, when there is
-	// none, or when ctx ends.
+	// Notify sends a notice to all listeners for key. It returns when one of them has replied, when there are none, or
+	// when ctx ends.
 	Notify(ctx context.Context, key, secret string)
-	// Notices delivers those of key until ctx ends. The channel is never closed; nil delivers none.
+	// Notices delivers the notices for key until ctx ends. The channel is never closed, and may be nil.
 	Notices(ctx context.Context, key string) <-chan Notice
 }
 
-// Notice says that an acquisition has ended.
+// Notice announces that an acquisition has ended.
 type Notice struct {
-	// Secret proves it: the nonce of the acquiring write is its hash, and only the holder knew it.
+	// Secret authenticates the notice. Only the holder knew it, and its hash is the nonce of the acquiring write.
 	Secret string
 	// Answer tells the sender that the key was taken. It does not block.
 	Answer func()

@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// Why says what a Change was.
+// Why is the reason for a [Change].
 type Why string
 
-// The reasons of a Change.
+// The reasons for a Change.
 const (
 	WhyAcquired    Why = "acquired"
 	WhyReleased    Why = "released"
@@ -20,8 +20,8 @@ const (
 	WhyTransferred Why = "transferred"
 )
 
-// Change is one change of who has a key. After WhyReleased, WhyExpired and WhyBroken, Token is the
-// one whose ownership ended; after WhyTransferred it names the holder to be.
+// Change describes a change in the ownership of a key. For WhyReleased, WhyExpired and WhyBroken, Token is the
+// acquisition that ended. For WhyTransferred, it names the designated next holder.
 type Change struct {
 	Key   string
 	Token Token
@@ -31,10 +31,10 @@ type Change struct {
 // observePoll is how often a key is looked at where the store cannot be watched.
 const observePoll = time.Second
 
-// Observe sends the changes of ownership of a key, or of the keys below a prefix that ends in a dot,
-// beginning with who has them now, until ctx ends or the watch breaks; then the channel is closed.
-// Renewals are no changes, and the sessions of a LeaseGroup are no keys of their own. A store without a Watcher is polled for a key; for a prefix that is
-// errors.ErrUnsupported.
+// Observe reports the ownership of a key, or of the keys under a prefix that ends in a dot. It sends the current
+// holders first and then every change, and closes the channel when ctx ends or the watch fails. Renewals and the
+// session keys of a [LeaseGroup] are not reported. If the store is not a [Watcher], Observe polls a single key, and
+// returns errors.ErrUnsupported for a prefix.
 func Observe(ctx context.Context, store KVStore, keyOrPrefix string) (<-chan Change, error) {
 	var updates <-chan Update
 	if w, ok := store.(Watcher); ok {
@@ -139,9 +139,10 @@ func (o *observer) changes(u Update) []Change {
 	return []Change{{u.Key, tok, WhyAcquired}}
 }
 
-// Break frees a key that still holds exactly tok, whoever's it is: first it writes the reason, so that
-// observers and the holder learn it, then it deletes. Otherwise it is *HeldError with the current token
-// (zero when absent). A key that no lease can have is refused. A record that cannot be decoded is named by Token{Generation: its revision}.
+// Break forcibly frees a key whose current token is exactly tok, whoever holds it. It first writes the reason, so that
+// observers and the holder can see it, and then deletes the key. If the token differs, it returns a *[HeldError] with
+// the current token, which is zero if the key is absent. It rejects keys that are invalid for a lease. To break a
+// record that cannot be decoded, pass a Token whose Generation is the record's revision.
 func Break(ctx context.Context, store KVStore, key string, tok Token, reason string) error {
 	if why := badKey(key); why != "" {
 		return fmt.Errorf("break: key %q %s", key, why)

@@ -11,8 +11,8 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
-// Conformance checks what kvsync needs of a store. open returns a handle on one empty store; it is
-// called once for each subtest.
+// Conformance tests that a store meets the requirements of kvsync. open is called once for each subtest and must return
+// an empty store.
 func Conformance(t *testing.T, open func(t *testing.T) kvsync.KVStore) {
 	t.Helper()
 	cases := map[string]func(*testing.T, kvsync.KVStore){

@@ -5,56 +5,57 @@ import (
 	"slices"
 )
 
-// Rule is a rule of the protocol that the explorer can take away, to show what it is for.
+// Rule is a protocol rule that [Explore] can disable, to show why it is needed.
 type Rule string
 
-// The rules. Each is what the code does; without it, Explore finds how ownership goes wrong.
+// The rules that kvsync implements. With any one of them disabled, Explore finds a violation. T is the time to live,
+// and V is the holder's validity period, 2T/3.
 const (
-	// WaitT: a contender takes over only what it has itself seen unchanged for T.
+	// WaitT: a contender takes over only a record that it has itself seen unchanged for T.
 	WaitT Rule = "a contender waits for T"
-	// RestartOnChange: what it sees changed, it begins to watch anew.
+	// RestartOnChange: a contender restarts its wait when the record changes.
 	RestartOnChange Rule = "a change restarts the observation"
-	// StampAfter: an observation begins when the answer has arrived, not when it was asked for.
+	// StampAfter: the wait starts when the response arrives, not when the request was sent.
 	StampAfter Rule = "an observation counts from its answer"
-	// ShorterV: a holder believes for 2T/3, so that clocks may run at different rates.
+	// ShorterV: a lease is valid for only 2T/3, so that clocks may run at different rates.
 	ShorterV Rule = "a holder believes for less than T"
-	// FromSend: a holder counts from when it sent its last landed write.
+	// FromSend: a holder measures validity from when it sent its last successful write.
 	FromSend Rule = "validity counts from the send"
-	// LateGrant: a grant whose answer took V is none.
+	// LateGrant: a grant is void if its response took V or longer.
 	LateGrant Rule = "a late grant is refused"
-	// AtUse: whether a lease is held is computed when it is asked for.
+	// AtUse: whether a lease is held is computed at the time of the call.
 	AtUse Rule = "validity is computed at the call"
-	// SuspendCounts: the time that a host is suspended counts for a holder.
+	// SuspendCounts: time during which the host is suspended counts against a holder's validity.
 	SuspendCounts Rule = "suspended time counts"
-	// OwnClock: a contender counts by its monotonic clock, which cannot be set.
+	// OwnClock: a contender measures time with its monotonic clock, which cannot be set.
 	OwnClock Rule = "a contender's clock cannot be set"
-	// NoRevival: a success that arrives after the end restores nothing.
+	// NoRevival: a successful response that arrives after the lease ended does not restore it.
 	NoRevival Rule = "a late success restores nothing"
-	// SwapToAcquire: a grant is a landed compare-and-swap.
+	// SwapToAcquire: only a successful compare-and-swap grants a lease.
 	SwapToAcquire Rule = "acquiring is a compare-and-swap"
 	// SwapToRenew: a renewal replaces only the revision that it renews.
 	SwapToRenew Rule = "renewing is a compare-and-swap"
-	// SwapToRelease: an unlock deletes only what it holds.
+	// SwapToRelease: an unlock deletes only the holder's own record.
 	SwapToRelease Rule = "releasing is a compare-and-delete"
-	// LookBeforeLoss: after a refusal the holder looks for its own write before it believes in a loss.
+	// LookBeforeLoss: after a rejected write, the holder looks for its own write before it reports a loss.
 	LookBeforeLoss Rule = "a refusal is looked into"
 	// IgnoreOlder: a read of a lower revision than one already seen is ignored.
 	IgnoreOlder Rule = "older reads are ignored"
-	// OwnGhostOnly: at once adopted is only what this very process wrote and lost sight of.
+	// OwnGhostOnly: a process adopts a record without waiting only if it is its own unconfirmed write.
 	OwnGhostOnly Rule = "only an own ghost is adopted"
-	// NewGeneration: an adoption is a new acquisition, with a generation of its own.
+	// NewGeneration: an adoption is a new acquisition with its own generation.
 	NewGeneration Rule = "an adoption has a new generation"
 	// LongerTTL: a contender waits for the longer of its own T and the record's.
 	LongerTTL Rule = "the longer time to live counts"
-	// Fenced: a leader's write carries the condition that no later leader has written.
+	// Fenced: a leader's write is conditional on no later leader having written.
 	Fenced Rule = "writes are fenced"
-	// MarkDead: a session is marked dead by a write before its members are taken.
+	// MarkDead: a write marks a session as dead before its members are taken over.
 	MarkDead Rule = "a session is marked dead first"
-	// ProveAbsent: that a session is absent is proven by a write.
+	// ProveAbsent: a write, not a read, proves that a session is absent.
 	ProveAbsent Rule = "absence is proven by a write"
 )
 
-// Rules are all of them.
+// Rules returns all rules.
 func Rules() []Rule {
 	return []Rule{
 		WaitT, RestartOnChange, StampAfter, ShorterV, FromSend, LateGrant, AtUse, SuspendCounts, OwnClock, NoRevival,
@@ -63,12 +64,12 @@ func Rules() []Rule {
 	}
 }
 
-// Exploration is what was found in every schedule of a small model within its bounds.
+// Exploration is the result of searching every schedule of a small, bounded model.
 type Exploration struct {
 	Model     string
 	States    int
 	Violation string   // empty when there is none
-	Trace     []string // the shortest way to it
+	Trace     []string // the shortest path to the violation
 }
 
 // step is one thing that can happen next.
@@ -132,8 +133,8 @@ var shownBy = map[Rule]string{
 	StampAfter: "slow reads", LookBeforeLoss: "slow reads", ShorterV: "clock rates", FromSend: "clock rates", SuspendCounts: "a suspended host",
 }
 
-// Explore searches every small model without the given rules. It stops at the first violation; when there
-// is none, it says how many states all of them have.
+// Explore searches all the models with the given rules disabled. It stops at the first violation. If there is none, it
+// reports the total number of states.
 func Explore(without ...Rule) Exploration {
 	off, soonest := map[Rule]bool{}, map[string]bool{}
 	for _, r := range without {
@@ -165,7 +166,7 @@ func Explore(without ...Rule) Exploration {
 	return all
 }
 
-// String tells how a violation comes about.
+// String describes the result, including the steps that lead to a violation.
 func (e Exploration) String() string {
 	if e.Violation == "" {
 		return fmt.Sprintf("%d states, no violation", e.States)

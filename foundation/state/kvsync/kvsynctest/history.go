@@ -13,11 +13,11 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
-// History records what clients asked of a store and what they were answered, to check afterwards that
-// one register per key could have answered so. The zero value is ready.
+// History records the requests and responses of a store's clients, so that they can be checked for linearizability. The
+// zero value is ready to use.
 type History struct {
-	// LooseRefusals allows a compare-and-swap to be refused at the right revision, as replicated stores
-	// do while another write is in flight.
+	// LooseRefusals allows a compare-and-swap to be rejected despite a matching revision, as replicated stores do while
+	// another write is in flight.
 	LooseRefusals bool
 
 	mu    sync.Mutex // guards everything below
@@ -48,13 +48,13 @@ type registerAnswer struct {
 	rev   uint64
 }
 
-// Record returns s with every call by client recorded. Clients are numbered from 0, and each makes one
-// call at a time.
+// Record wraps s so that its calls are recorded for client. Clients are numbered from 0, and each must make one call at
+// a time.
 func (h *History) Record(client int, s kvsync.KVStore) kvsync.KVStore {
 	return &recorded{history: h, client: client, store: s}
 }
 
-// Len is how many calls were recorded, and how many of them have an unknown outcome.
+// Len returns the number of recorded calls, and how many of them have an unknown outcome.
 func (h *History) Len() (calls, unknowns int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -195,9 +195,8 @@ func (s register) steps(in registerCall, out registerAnswer, loose bool) []any {
 	return nil // refused at the right revision
 }
 
-// Check reports whether the history is linearizable: every answer is one that a single register per key
-// could have given, with each call taking effect at one instant between its beginning and its end. It
-// gives up after the timeout.
+// Check verifies that the history is linearizable: a single register per key could have given every response, with each
+// call taking effect at one instant between its start and its end. It gives up after the timeout.
 func (h *History) Check(timeout time.Duration) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()

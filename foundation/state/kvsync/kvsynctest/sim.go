@@ -21,28 +21,29 @@ const resumeEvery = 16
 // simTTL is T of the simulated leases, by their own clocks.
 const simTTL = 12 * time.Second
 
-// Profile says how hostile the hosts and the network of a Simulation are. Probabilities are per request.
+// Profile configures the faults of a [Simulation]. Probabilities are per request, and T is the time to live.
 type Profile struct {
-	Hosts            int           // most; at least 2 take part
-	Delay            time.Duration // most that a request, an answer or a pushed update usually takes
+	Hosts            int           // maximum; at least 2 take part
+	Delay            time.Duration // usual maximum latency of a request, a response or a pushed update
 	Slow             float64       // takes up to ten times as long
-	Lost, Unanswered float64       // never arrives; is carried out but the answer is lost
-	Late             float64       // is carried out up to 2T after its sender has given up
-	Duplicate        float64       // is carried out twice
-	Stale            float64       // a read is answered from up to three writes ago
-	InFlight         float64       // a write is refused although nothing is wrong with it
-	Down             float64       // certainly did not happen
+	Lost, Unanswered float64       // never arrives; is applied but the response is lost
+	Late             float64       // is applied up to 2T after the sender gave up
+	Duplicate        float64       // is applied twice
+	Stale            float64       // a read returns a value up to three writes old
+	InFlight         float64       // a valid write is rejected
+	Down             float64       // fails and is certainly not applied
 
-	// The most of each in one schedule.
+	// The maximum number of each fault in one schedule.
 	Partitions, Suspends, Crashes, WatchBreaks int
 
-	// MinRate and MaxRate bound how fast the hosts' clocks run. Guarantee S1 is for MaxRate/MinRate < 1.5.
+	// MinRate and MaxRate bound the rates of the hosts' clocks. Invariant S1 requires MaxRate/MinRate < 1.5.
 	MinRate, MaxRate float64
-	// MixedTTL gives some hosts twice the time to live, as in the middle of a change of configuration.
+	// MixedTTL gives some hosts twice the time to live, as during a configuration rollout.
 	MixedTTL bool
 }
 
-// Hostile is everything that the protocol must stay safe under, with clock rates just within the bound.
+// Hostile returns a profile with every fault under which the protocol must stay safe, and clock rates just within the
+// bound.
 func Hostile() Profile {
 	return Profile{
 		Hosts: 5, Delay: simTTL / 240, Slow: 0.05, Lost: 0.03, Unanswered: 0.03, Late: 0.03, Duplicate: 0.02, Stale: 0.1,
@@ -50,8 +51,8 @@ func Hostile() Profile {
 	}
 }
 
-// Mild is what no lease may be lost to: lost requests and answers, refusals that mean nothing, old and slow
-// answers, broken watches.
+// Mild returns a profile with faults that must not cause the loss of a lease: lost requests and responses, spurious
+// rejections, stale and slow responses, and failed watches.
 func Mild() Profile {
 	return Profile{
 		Hosts: 3, Delay: simTTL / 240, Slow: 0.02, Lost: 0.01, Unanswered: 0.02, Duplicate: 0.01,
@@ -59,34 +60,34 @@ func Mild() Profile {
 	}
 }
 
-// Simulation is one schedule: a few hosts with clocks, processes and connections of their own contend
-// for leases, members of a group and claims over one store, while their requests are delayed, lost,
-// repeated and answered wrongly, and they are cut off, suspended and killed, all as drawn from Seed.
-// An omniscient checker looks after every step:
+// Simulation runs one random schedule, derived from Seed. A few hosts, each with its own clock, processes and
+// connections, contend for leases, group members and claims on one store. Requests are delayed, lost, duplicated and
+// given wrong responses, and hosts are partitioned, suspended and killed. After every step, a checker with a global
+// view verifies these invariants:
 //
-//   - S1: of one key, no two acquisitions are valid at one instant;
-//   - S2: its generations increase strictly, in the store and in the order of the grants;
-//   - S3: nothing that another acquisition does changes or frees the one that is valid;
-//   - S4: after a guarded write, none of an older generation is taken;
-//   - in one schedule of sixteen, when the faults are over: every key is held again soon.
+//   - S1: no two acquisitions of a key are valid at the same instant.
+//   - S2: a key's generations increase strictly, in the store and in the order of the grants.
+//   - S3: no other acquisition changes or frees the valid one.
+//   - S4: after a guarded write, no write of an older generation is accepted.
+//   - In one schedule out of sixteen: soon after the faults stop, every key is held again.
 //
-// Everything happens in virtual time, so that a Seed repeats its schedule exactly.
+// The simulation runs in virtual time, so a Seed reproduces its schedule exactly.
 type Simulation struct {
 	Seed    uint64
 	Profile Profile
 	Trace   bool // keep the History
 }
 
-// SimReport is what became of a Simulation.
+// SimReport is the result of a [Simulation].
 type SimReport struct {
-	Violation string // the first one; empty when every invariant held
+	Violation string // the first violation; empty if there was none
 	History   []string
-	Digest    uint64 // of the history, kept or not
+	Digest    uint64 // hash of the history, even without Trace
 
 	Steps, Checks, Grants, Losses, GuardedWrites, Refused int
 }
 
-// Run runs the simulation in a bubble of its own. t must not be in one.
+// Run runs the simulation in its own testing/synctest bubble. It must not be called from inside one.
 func (s Simulation) Run(t *testing.T) SimReport {
 	var r SimReport
 	synctest.Test(t, func(t *testing.T) {

@@ -24,7 +24,7 @@ const (
 	Watch  Kind = "watch"
 )
 
-// Request is one request of a Client, as its Fault sees it.
+// Request describes one request of a [Client] to the function passed to [Client.SetFault].
 type Request struct {
 	Kind Kind
 	Key  string
@@ -32,28 +32,27 @@ type Request struct {
 	N int
 }
 
-// Fate is what happens to a request. The zero Fate is that it is carried out at once.
+// Fate decides what happens to a request. The zero value executes it immediately.
 type Fate struct {
-	// Delay before the request reaches the store.
+	// Delay delays the request before it reaches the store.
 	Delay time.Duration
-	// Reply delays the answer after the request was carried out.
+	// Reply delays the response after the request is executed.
 	Reply time.Duration
-	// Lost never reaches the store; the client waits out its timeout.
+	// Lost drops the request before it reaches the store. The client times out.
 	Lost bool
-	// Unanswered is carried out, but the answer is lost; the client waits out its timeout.
+	// Unanswered executes the request but drops the response. The client times out.
 	Unanswered bool
-	// Late, when positive, carries the request out so much later than the client was told that it got
-	// no answer.
+	// Late, if positive, executes the request this long after the client has timed out.
 	Late time.Duration
-	// Err is answered instead of carrying the request out.
+	// Err is returned instead of executing the request.
 	Err error
-	// Stale answers a Load from the value before the last write of the key.
+	// Stale makes a Load return the value from before the key's last write.
 	Stale bool
-	// Stuck ignores the context: the call returns only when Release is closed.
+	// Stuck blocks the call, regardless of its context, until the channel is closed.
 	Stuck <-chan struct{}
 }
 
-// Server is the store that all clients share. The zero value is not usable; see NewServer.
+// Server is an in-memory store that is shared by all its clients. Create one with [NewServer].
 type Server struct {
 	mu       sync.Mutex // guards everything below
 	seq      uint64
@@ -72,24 +71,24 @@ type watcher struct {
 	updates chan kvsync.Update
 }
 
-// NewServer makes an empty store whose first revision is 1.
+// NewServer returns an empty store whose first revision is 1.
 func NewServer() *Server {
 	return &Server{entries: map[string][]entry{}, watchers: map[*watcher]struct{}{}}
 }
 
-// Client makes a process of its own: incarnation is what its Identity answers.
+// Client returns a connection that represents a separate process with the given incarnation.
 func (s *Server) Client(incarnation string) *Client {
 	return &Client{server: s, incarnation: incarnation, timeout: time.Second, counts: map[Kind]int{}, dead: map[string]bool{}}
 }
 
-// Set writes a value whatever is there, as an operator or an old release might.
+// Set writes a value unconditionally, as an operator or an old release might.
 func (s *Server) Set(key string, value []byte) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.writeLocked(key, value, false)
 }
 
-// Value returns what key holds, or nil.
+// Value returns the value and revision of key. The value is nil if the key is absent.
 func (s *Server) Value(key string) ([]byte, uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -100,7 +99,7 @@ func (s *Server) Value(key string) ([]byte, uint64) {
 	return e.value, e.rev
 }
 
-// ValueOf returns what key holds, or nil.
+// ValueOf returns the value of key, or nil.
 func (s *Server) ValueOf(key string) []byte {
 	v, _ := s.Value(key)
 	return v
@@ -120,7 +119,7 @@ func (s *Server) Keys() []string {
 	return keys
 }
 
-// Writes returns how many writes the store has taken.
+// Writes returns the number of writes that the store has accepted.
 func (s *Server) Writes() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -137,7 +136,7 @@ func (s *Server) BreakWatches() {
 	}
 }
 
-// Regress sets the next revision back, as a data directory rolled back to an older copy does.
+// Regress rewinds the next revision, as restoring an older copy of a data directory does.
 func (s *Server) Regress(seq uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -213,14 +212,14 @@ type Client struct {
 	events  []kvsync.Event
 }
 
-// SetFault decides the fate of every later request; nil is none.
+// SetFault sets the function that decides the fate of every later request. nil disables faults.
 func (c *Client) SetFault(f func(Request) Fate) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.fault = f
 }
 
-// SetTimeout is how long the client waits for an answer that does not come.
+// SetTimeout sets how long the client waits for a lost response.
 func (c *Client) SetTimeout(d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -234,7 +233,7 @@ func (c *Client) Count(k Kind) int {
 	return c.counts[k]
 }
 
-// Kill proves an incarnation dead to this client.
+// Kill makes this client's ProvenDead report true for an incarnation.
 func (c *Client) Kill(incarnation string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -258,7 +257,7 @@ func (c *Client) Record(e kvsync.Event) {
 	c.events = append(c.events, e)
 }
 
-// Events returns what was recorded so far.
+// Events returns the events recorded so far.
 func (c *Client) Events() []kvsync.Event {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -17,19 +17,19 @@ const (
 // duplicateWindow is the server's default; no write here carries a message id.
 const duplicateWindow = 2 * time.Minute
 
-// MarkerLife is how long the replacement of a retired delete marker stays (see Store.RetireMarkers). A reader that was
-// behind for longer reads everything again: a watch that may have missed a marker breaks.
+// MarkerLife is how long the replacement of a retired delete marker is kept (see [Store.RetireMarkers]). A reader that
+// falls further behind must read everything again, so a watch that may have missed a marker fails.
 const MarkerLife = 15 * time.Minute
 
 // StreamName returns the name of the stream that holds a bucket.
 func StreamName(bucket string) string { return streamPrefix + bucket }
 
-// BucketName returns the bucket that a stream holds, and whether it is one of a bucket.
+// BucketName returns the bucket that a stream holds, or false if the stream is not a bucket.
 func BucketName(stream string) (string, bool) { return strings.CutPrefix(stream, streamPrefix) }
 
-// StreamConfig returns the stream of a bucket: the layout of JetStream KV with one revision per
-// key, reads by the leader only, atomic batches, and nothing that makes a revision disappear. The
-// caller sets what is chosen when the stream is made (FirstSeq).
+// StreamConfig returns the stream configuration for a bucket: the JetStream KV layout with one revision per key, reads
+// from the leader only, atomic batches, and no setting that could drop a revision. The caller sets FirstSeq, which is
+// chosen at creation.
 func StreamConfig(bucket string, replicas int) jetstream.StreamConfig {
 	return jetstream.StreamConfig{
 		Name:               StreamName(bucket),
@@ -55,8 +55,8 @@ func StreamConfig(bucket string, replicas int) jetstream.StreamConfig {
 // microseconds is a first sequence that can only be a time: that of the year 2001.
 const microseconds = 1e15
 
-// Made is when a stream was made. Servers that got it from a snapshot differ by a moment in what they say, so it is
-// the first sequence that counts where that is the time of the making.
+// Made returns when a stream was created. Servers that received the stream from a snapshot report slightly different
+// times, so Made uses the first sequence instead if that encodes the creation time.
 func Made(info *jetstream.StreamInfo) time.Time {
 	if info.Config.FirstSeq >= microseconds {
 		return time.UnixMicro(int64(info.Config.FirstSeq)).UTC()
@@ -64,12 +64,12 @@ func Made(info *jetstream.StreamInfo) time.Time {
 	return info.Created
 }
 
-// Difference is one setting of a stored stream that is not what StreamConfig says.
+// Difference is a setting of an existing stream that differs from [StreamConfig].
 type Difference struct {
 	Setting    string // the setting's name in the stream's JSON configuration
 	Have, Want string
-	// Fixed settings are not put right on an existing stream: they cannot be, or what they have
-	// made disappear does not come back.
+	// Fixed is true if the setting is not repaired on an existing stream, either because it cannot be changed or
+	// because it may already have dropped data.
 	Fixed bool
 }
 
@@ -78,8 +78,8 @@ func (d Difference) String() string {
 	return fmt.Sprintf("%s is %s, expected %s", d.Setting, d.Have, d.Want)
 }
 
-// Differences lists what makes a stored stream unfit as the bucket's. The number of replicas, the
-// first sequence and descriptions are not compared: they are chosen elsewhere and break nothing.
+// Differences lists the settings that make an existing stream unsuitable for the bucket. It ignores the number of
+// replicas, the first sequence and descriptions, which are chosen elsewhere and do not affect correctness.
 func Differences(have jetstream.StreamConfig, bucket string) []Difference {
 	want := StreamConfig(bucket, have.Replicas)
 	var out []Difference
@@ -109,8 +109,7 @@ func Differences(have jetstream.StreamConfig, bucket string) []Difference {
 	return out
 }
 
-// Repaired returns the stored configuration with the settings that Differences compares put right,
-// but for the fixed ones.
+// Repaired returns the configuration with every difference corrected, except those marked Fixed.
 func Repaired(have jetstream.StreamConfig, bucket string) jetstream.StreamConfig {
 	want := StreamConfig(bucket, have.Replicas)
 	have.Sources = nil

@@ -1,30 +1,30 @@
-// Package natskv is a compare-and-swap store on one NATS JetStream bucket, for package kvsync and
-// for anything else that needs revisions it can trust.
+// Package natskv implements a compare-and-swap store on one NATS JetStream bucket, for package kvsync and for other
+// code that needs reliable revisions.
 //
-// The bucket is a stream in the layout of JetStream KV (StreamConfig), so that every KV tool reads
-// it. This package differs from the KV client in what leases need:
+// The bucket is a stream with the JetStream KV layout (see [StreamConfig]), so any KV tool can read it. The package
+// differs from the standard KV client where leases require it:
 //
-//   - Every read is answered by the stream's leader. The KV client turns direct reads on, and on a
-//     replicated stream a direct read after one's own acknowledged write is stale every sixth time.
-//   - A delete is a marker written here, so that its revision is known: the next create of the key
-//     is one round trip, where the KV client needs three. It stays until
-//     Store.RetireMarkers replaces it, which must never be done to a bucket of locks.
-//   - A write is sent once. Its outcome is landed, refused or unknown, never guessed.
+//   - The stream's leader serves every read. The KV client enables direct reads, and on a replicated stream about one
+//     in six direct reads after the client's own acknowledged write is stale.
+//   - The Store writes delete markers itself and so knows their revisions. Re-creating a key takes one round trip,
+//     where the KV client needs three. A marker stays until [Store.RetireMarkers] replaces it, which must never be done
+//     in a bucket of locks.
+//   - A write is sent once. Its outcome is reported as applied, rejected or unknown, and is never guessed.
 //
 // # Errors
 //
-// An error names the operation, the bucket and the key, and matches one of kvsync's sentinels:
-// ErrNotFound, ErrRevisionMismatch, ErrUnavailable, ErrUnknownOutcome, ErrStoreRegressed. A refusal
-// that only says that another write of the key is in flight is ErrInFlight too. An error that
-// matches none of them is the caller's mistake, such as a bad key or too large a value.
+// An error names the operation, the bucket and the key, and matches one of kvsync's sentinel errors: ErrNotFound,
+// ErrRevisionMismatch, ErrUnavailable, ErrUnknownOutcome or ErrStoreRegressed. A rejection caused only by another write
+// to the key being in flight also matches [ErrInFlight]. An error that matches none of them is a caller error, such as
+// an invalid key or an oversized value.
 //
-// # Revisions that went backwards
+// # Rollback detection
 //
-// A Store remembers the highest sequence and the creation time that it has seen. A stream that is
-// gone, or that shows less than that, was restored from an older copy: ErrStoreRegressed, until a
-// stream made later and numbered above everything seen has taken its place.
+// A Store remembers the stream's creation time and the highest sequence that it has seen. If the stream disappears or
+// falls behind that state, the Store assumes that it was restored from an older copy. Operations then fail with
+// ErrStoreRegressed until the stream is replaced by one that was created later and starts above every sequence seen.
 //
 // # Concurrency
 //
-// A Store is safe for concurrent use and holds no lock over a network call.
+// A Store is safe for concurrent use and holds no lock during a network call.
 package natskv

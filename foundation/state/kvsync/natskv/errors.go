@@ -11,8 +11,8 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
-// ErrInFlight is the refusal of a write because another one of the same key has not been applied
-// yet. It does not say that the revision is wrong: look after a few milliseconds. It is also
+// ErrInFlight means that a write was rejected because another write to the same key has not been applied yet. The
+// expected revision may still be correct, so check again after a few milliseconds. It also matches
 // kvsync.ErrRevisionMismatch.
 var ErrInFlight error = inFlight{}
 
@@ -21,13 +21,13 @@ type inFlight struct{}
 func (inFlight) Error() string        { return "natskv: another write of the key is in flight" }
 func (inFlight) Is(target error) bool { return target == kvsync.ErrRevisionMismatch }
 
-// Error is a failed operation on a key or on the bucket.
+// Error describes a failed operation on a key or on the bucket.
 type Error struct {
 	Op     string // such as "load" or "swap"
 	Bucket string
 	Key    string // empty for an operation on the bucket
-	Kind   error  // the sentinel, nil for a caller's mistake
-	Err    error  // the cause, nil when the sentinel says it all
+	Kind   error  // the sentinel error; nil for a caller error
+	Err    error  // the cause; nil if Kind is the whole explanation
 }
 
 // Error names the operation, the bucket, the key and the cause.
@@ -46,7 +46,7 @@ func (e *Error) Error() string {
 	}
 }
 
-// Unwrap gives the sentinel and the cause.
+// Unwrap returns the sentinel error and the cause.
 func (e *Error) Unwrap() []error {
 	out := make([]error, 0, 2)
 	if e.Kind != nil {
@@ -84,12 +84,11 @@ const (
 	codeTooManyBatches       jetstream.ErrorCode = 10210
 )
 
-// Classify returns the sentinel that an error of the client library or server stands for, nil for
-// nil and for a mistake of the caller. write says that a write may have been sent: then what is
-// not known to be refused is unknown.
+// Classify maps an error from the NATS client or server to a kvsync sentinel error. It returns nil for nil and for
+// caller errors. Set write if a write may have been sent: anything but a definite rejection is then an unknown outcome.
 //
-// Whatever is not listed is unavailable, never a refusal: ownership must not be lost to an error
-// code that a later server invents.
+// An unrecognized error counts as unavailable, never as a rejection, so that a new error code in a later server cannot
+// cost a holder its lock.
 func Classify(err error, write bool) error {
 	if api, ok := errors.AsType[*jetstream.APIError](err); ok {
 		return classifyCode(api.ErrorCode, write)
@@ -145,8 +144,8 @@ func classifyCode(code jetstream.ErrorCode, write bool) error {
 	return kvsync.ErrUnavailable
 }
 
-// Retryable reports whether a write was refused only because of what the server was doing at the
-// moment, so that the same write may be sent again: nothing of it has landed or will.
+// Retryable reports whether a write was rejected only because of a transient server condition. No part of such a write
+// has been or will be applied, so it is safe to send it again.
 func Retryable(err error) bool {
 	if errors.Is(err, ErrInFlight) {
 		return true

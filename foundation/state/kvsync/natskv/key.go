@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// MaxKeyLen bounds a key: the server's line limit is 4 KiB and an audit line should stay readable.
+// MaxKeyLen is the maximum length of a key. It stays below the server's line limit of 4 KiB and keeps audit lines
+// readable.
 const MaxKeyLen = 1024
 
-// ErrKey is a key, prefix or bucket name that JetStream KV refuses.
+// ErrKey means that a key, prefix or bucket name is invalid in JetStream KV.
 var ErrKey = errors.New("natskv: bad key")
 
-// CheckKey reports what is wrong with a key: it must be of [-/_=.a-zA-Z0-9] without a leading,
-// trailing or doubled dot.
+// CheckKey validates a key. It must consist of [-/_=.a-zA-Z0-9] and have no leading, trailing or doubled dot.
 func CheckKey(key string) error {
 	switch {
 	case key == "":
@@ -39,7 +39,7 @@ func keyByte(c byte) bool {
 	return strings.IndexByte("-/_=.", c) >= 0
 }
 
-// CheckBucket reports what is wrong with the name of a bucket.
+// CheckBucket validates a bucket name.
 func CheckBucket(bucket string) error {
 	if bucket == "" || len(bucket) > 128 || strings.ContainsAny(bucket, "./=") || CheckKey(bucket) != nil {
 		return fmt.Errorf("%w: bucket %q: must contain only [-_a-zA-Z0-9]", ErrKey, bucket)
@@ -63,6 +63,6 @@ func (s *Store) filter(keyOrPrefix string) (string, error) {
 	return s.subjects + keyOrPrefix, nil
 }
 
-// Reserved reports whether a key is bookkeeping of the store (the schema version, fences), which
-// lists and watches leave out.
+// Reserved reports whether a key holds internal data, such as the schema version or a fence. Lists and watches omit
+// reserved keys.
 func Reserved(key string) bool { return strings.HasPrefix(key, "_") }

@@ -26,8 +26,8 @@ const (
 	manyMessages = 10_000
 )
 
-// Keys returns the keys that match (see kvsync.Watcher; "" is all keys) as the stream's leader has
-// them, sorted, with deleted ones and without reserved ones. It is complete or an error.
+// Keys returns the sorted keys that match keyOrPrefix (see kvsync.Watcher; "" matches all), read from the stream's
+// leader. It includes deleted keys and omits reserved ones. It never returns a partial result.
 func (s *Store) Keys(ctx context.Context, keyOrPrefix string) ([]string, error) {
 	keys, _, err := s.keys(ctx, keyOrPrefix)
 	return keys, err
@@ -144,8 +144,9 @@ func cutOff(c *jetstream.ClusterInfo) bool {
 	return 2*silent >= members
 }
 
-// Sequence returns the sequence of the last write to the stream, as its leader has it, 0 when there was none.
-// It is never below one that this store has seen: a leader that has not applied all of it yet is not believed.
+// Sequence returns the sequence of the last write to the stream according to its leader, or 0 if there was none. The
+// result is never below a sequence that this Store has seen: a response from a leader that has not caught up is not
+// accepted.
 func (s *Store) Sequence(ctx context.Context) (uint64, error) {
 	if err := s.ready(ctx, "sequence", ""); err != nil {
 		return 0, err
@@ -162,13 +163,13 @@ func (s *Store) Sequence(ctx context.Context) (uint64, error) {
 	return high, nil
 }
 
-// List yields the entries that match in the order of their keys, without deleted and reserved ones.
-// Each entry is read from the stream's leader, not through a consumer: the server may put one on a
-// replica that lags, and what a list does not show must not be there. A key that exists all through
-// the list is in it; one written or deleted meanwhile may be. An error ends the list.
+// List yields the matching entries in key order, without deleted and reserved keys. A key that exists throughout the
+// call is included; one that is written or deleted during it may be. An error ends the list. Entries are read from the
+// stream's leader, because the server may place a consumer on a lagging replica, and callers rely on a missing key
+// being absent.
 //
-// A list that was read before is yielded from memory, after applying the changes that the leader has had since.
-// Its cost then does not depend on the number of deleted keys.
+// A repeated list is served from memory after applying the leader's changes since the last one. Its cost then does not
+// depend on the number of deleted keys.
 func (s *Store) List(ctx context.Context, keyOrPrefix string) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		err := s.each(ctx, keyOrPrefix, true, func(e Entry) bool {
@@ -181,7 +182,7 @@ func (s *Store) List(ctx context.Context, keyOrPrefix string) iter.Seq2[Entry, e
 	}
 }
 
-// Heads returns what List yields without the values, which it does not read.
+// Heads returns the same entries as List without reading their values.
 func (s *Store) Heads(ctx context.Context, keyOrPrefix string) ([]Entry, error) {
 	var all []Entry
 	err := s.each(ctx, keyOrPrefix, false, func(e Entry) bool {

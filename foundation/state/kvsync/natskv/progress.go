@@ -17,13 +17,13 @@ type progress struct {
 	reconnects uint64 // of the connection when the stream was last looked at
 }
 
-// Seen is what a store has seen of its stream.
+// Seen is the state of the stream as a [Store] has observed it.
 type Seen struct {
-	// Created is when the stream was made that is obeyed.
+	// Created is the creation time of the stream that the Store currently accepts.
 	Created time.Time
-	// High is the highest sequence seen in any answer, of this stream or one before it.
+	// High is the highest sequence seen in any response, from this stream or a predecessor.
 	High uint64
-	// Regressed says why the stream is refused for good, empty while it is not.
+	// Regressed explains why the stream is permanently rejected. It is empty if the stream is accepted.
 	Regressed string
 }
 

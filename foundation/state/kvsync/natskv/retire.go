@@ -39,15 +39,16 @@ func parseMoved(header string) (rev uint64, created time.Time, ok bool) {
 
 // Census counts the messages of a bucket.
 type Census struct {
-	// Live are the keys that have a value, reserved ones included.
+	// Live is the number of keys that have a value, including reserved keys.
 	Live int
-	// Markers are the delete markers that have not been retired.
+	// Markers is the number of delete markers that have not been retired.
 	Markers int
 	// Sequence is the last revision that was counted.
 	Sequence uint64
 }
 
-// CountMarkers reads the header of every message from some replica. Writes during the count make it approximate.
+// CountMarkers counts live keys and delete markers by reading every message header from any replica. Concurrent writes
+// make the result approximate.
 func (s *Store) CountMarkers(ctx context.Context) (Census, error) {
 	ctx, stop := context.WithTimeout(ctx, scanTimeout)
 	defer stop()
@@ -71,21 +72,21 @@ func (s *Store) CountMarkers(ctx context.Context) (Census, error) {
 
 // Retired counts one batch of RetireMarkers.
 type Retired struct {
-	// Markers were replaced by markers that expire, Values by copies of themselves.
+	// Markers counts the markers replaced by expiring ones, and Values the values replaced by copies.
 	Markers, Values int
 }
 
-// RetireMarkers moves the bucket's oldest messages to its end, in atomic batches: a value becomes a copy of itself
-// (see Entry.MovedFrom), a delete marker one that expires after life. It stops at the first message that is younger
-// than 4/3 of life at the call. progress is called after each batch. It stores no state, so it may be
+// RetireMarkers moves the bucket's oldest messages to its end in atomic batches. A value is replaced by a copy (see
+// Entry.MovedFrom), and a delete marker by one that expires after life. It stops at the first message that was younger
+// than 4/3 of life when it was called, and calls progress after each batch. It stores no state, so it may be
 // interrupted at any point, and concurrent calls are safe.
 //
-// The stream must allow TTLs (AllowMsgTTL). Readers rely on a life of MarkerLife; another one is for tests. Never
-// call it on a bucket of locks, where a revision is a generation and a marker refuses late creates.
+// The stream must allow TTLs (AllowMsgTTL). Readers assume that life is [MarkerLife]; other values are for tests. Never
+// call it on a bucket of locks, where revisions are generations and markers reject delayed creates.
 //
-// The server leaves replaced values in its block files, and after a crash only a later message of the key hides them.
-// A marker may therefore go only when the blocks before it have been deleted. That is why messages are read from the
-// leader and moved strictly in order, reserved keys included.
+// The server leaves replaced values in its block files, and after a crash only a later message for the key hides them.
+// A marker may therefore be removed only after the blocks before it have been deleted. That is why messages are read
+// from the leader and moved strictly in order, including reserved keys.
 func (s *Store) RetireMarkers(ctx context.Context, life time.Duration, progress func(Retired)) error {
 	if life < time.Second {
 		return &Error{Op: opRetire, Bucket: s.bucket, Err: fmt.Errorf("lifetime %s: must be 1s or more", life)}

@@ -53,7 +53,7 @@ const (
 	operationPurge  = "PURGE"
 )
 
-// Store is one bucket. It implements kvsync.KVStore and kvsync.Watcher.
+// Store provides access to one bucket. It implements kvsync.KVStore and kvsync.Watcher.
 type Store struct {
 	js       jetstream.JetStream
 	conn     *nats.Conn
@@ -84,14 +84,15 @@ type Entry struct {
 	Value   []byte
 	Rev     uint64
 	Created time.Time
-	// Deleted is a delete marker; its revision is the key's.
+	// Deleted is true for a delete marker. Rev is then the marker's revision.
 	Deleted bool
 	// MovedFrom is set when RetireMarkers has copied the entry to the end of the stream: it is the revision of the
 	// write that stored the value, and Created is the time of that write. Otherwise it is 0.
 	MovedFrom uint64
 }
 
-// WriteRev returns the revision of the write that stored the value. Unlike Rev it stays when the entry is moved.
+// WriteRev returns the revision of the write that stored the value. Unlike Rev, it does not change when the entry is
+// moved.
 func (e Entry) WriteRev() uint64 { return cmp.Or(e.MovedFrom, e.Rev) }
 
 // UnchangedSince reports whether the key has not been written since it had revision rev. It may have been moved.
@@ -112,9 +113,9 @@ func (e *Entry) readHeader(h nats.Header) {
 	}
 }
 
-// Open returns the store on a bucket that exists and is fit. It creates and changes nothing: a
-// missing bucket is an error that is jetstream.ErrBucketNotFound, an unfit one names each setting
-// that differs from StreamConfig.
+// Open returns a Store for an existing bucket. It creates and changes nothing. If the bucket is missing, the error
+// matches jetstream.ErrBucketNotFound. If it is misconfigured, the error names each setting that differs from
+// [StreamConfig].
 func Open(ctx context.Context, js jetstream.JetStream, bucket string) (*Store, error) {
 	if err := CheckBucket(bucket); err != nil {
 		return nil, err
@@ -147,10 +148,10 @@ func Open(ctx context.Context, js jetstream.JetStream, bucket string) (*Store, e
 // Bucket returns the bucket's name.
 func (s *Store) Bucket() string { return s.bucket }
 
-// Seen returns what this store has seen of its stream so far, without asking it.
+// Seen returns what the Store has observed of its stream so far. It does no I/O.
 func (s *Store) Seen() Seen { return s.seen.seen() }
 
-// Bounded implements kvsync.Bounded: every wait of this store ends with its context.
+// Bounded implements kvsync.Bounded: every call returns when its context ends.
 func (s *Store) Bounded() {}
 
 // Load implements kvsync.KVStore.
@@ -159,7 +160,7 @@ func (s *Store) Load(ctx context.Context, key string) ([]byte, uint64, error) {
 	return e.Value, e.Rev, err
 }
 
-// Get returns the entry of a key, or an error that is kvsync.ErrNotFound when it is absent or deleted.
+// Get returns the entry for a key. The error matches kvsync.ErrNotFound if the key is absent or deleted.
 func (s *Store) Get(ctx context.Context, key string) (Entry, error) {
 	e, err := s.Last(ctx, key)
 	if err != nil {
@@ -171,8 +172,8 @@ func (s *Store) Get(ctx context.Context, key string) (Entry, error) {
 	return e, nil
 }
 
-// Last returns the last message of a key as the stream's leader has it, also a delete marker. It is
-// kvsync.ErrNotFound only when the key was never written.
+// Last returns the last message for a key from the stream's leader, even if it is a delete marker. It returns
+// kvsync.ErrNotFound only if the key was never written.
 func (s *Store) Last(ctx context.Context, key string) (Entry, error) {
 	if err := CheckKey(key); err != nil {
 		return Entry{}, err
@@ -221,7 +222,8 @@ func (s *Store) lastMessage(ctx context.Context, key string) (*jetstream.RawStre
 	})
 }
 
-// Ask reads, again when nobody answers: a question that came while nobody led a stream is never answered.
+// Ask calls read and retries it if it times out. JetStream never responds to a request that arrives while the stream
+// has no leader.
 func Ask[T any](ctx context.Context, read func(context.Context) (T, error)) (v T, err error) {
 	return asked(ctx, read)
 }
@@ -295,11 +297,11 @@ func (s *Store) staleRead(ctx context.Context, key string, seen, got uint64) err
 	return s.unsent("load", key, fmt.Errorf("stale response: revision %d, but %d was already seen", got, seen))
 }
 
-// Verify looks at the stream and returns an error that is kvsync.ErrStoreRegressed when it is gone
-// or shows less than was seen before.
+// Verify checks the stream. The error matches kvsync.ErrStoreRegressed if the stream is gone or is behind what the
+// Store has already seen.
 //
-// The leader of a replicated stream may show less for a moment: a watch that is served by another
-// replica has sent what the leader has not applied yet. Only what stays short has regressed.
+// The leader of a replicated stream can be briefly behind, because a watch served by another replica may deliver writes
+// that the leader has not applied yet. Only a stream that stays behind has regressed.
 func (s *Store) Verify(ctx context.Context) error {
 	mark := s.seen.mark()
 	wait := verifyPause
@@ -358,8 +360,8 @@ func (s *Store) ready(ctx context.Context, op, key string) error {
 	return nil
 }
 
-// IsMarker reports whether a message says that its key is deleted: by a client, or by the server
-// when it dropped the last message for its age or a purge.
+// IsMarker reports whether a message is a delete marker. Clients write markers, and so does the server when it drops a
+// key's last message because of its age or a purge.
 func IsMarker(h nats.Header) bool {
 	switch h.Get(operationHeader) {
 	case operationDelete, operationPurge:

@@ -14,8 +14,8 @@ import (
 // listTimeouts are the attempts to get one page of a stream's subjects: a server sorts them all for each.
 var listTimeouts = [...]time.Duration{time.Second, 2 * time.Second, 4 * time.Second}
 
-// ErrListMoves is a list of more keys than the server tells at a time, of which so many came and went meanwhile that it
-// had no end.
+// ErrListMoves means that a list spanning several pages could not be completed, because too many keys were created or
+// deleted while it was read.
 var ErrListMoves = errors.New(
 	"natskv: keys change faster than they can be listed: list them by prefix, or when there are fewer writes")
 
@@ -27,11 +27,10 @@ type subjectPage struct {
 	*jetstream.StreamInfo
 }
 
-// Subjects asks the leader of a stream for all subjects that match a filter, with what it says of the stream. Every
-// subject is there that exists all the while; what had been written by the LastSeq of the answer is among them.
+// Subjects returns the stream's info with all subjects that match filter, read from the leader. The result includes
+// every subject that exists throughout the call, and those written up to the returned LastSeq.
 //
-// The client library's own way (jetstream.WithSubjectFilter) asks for ever when there are several pages and a subject
-// is made between them.
+// It replaces jetstream.WithSubjectFilter, which loops forever if a subject is created between two pages.
 func Subjects(ctx context.Context, js jetstream.JetStream, stream, filter string) (*jetstream.StreamInfo, error) {
 	prefix := jetstream.DefaultAPIPrefix
 	switch opts := js.Options(); {

@@ -37,10 +37,10 @@ var (
 	errUnheard = errors.New("natskv: the server is not receiving the watch's replies")
 )
 
-// Change is one step of a watch.
+// Change is one event of [Store.Follow] or [Store.Trail].
 type Change struct {
 	Entry
-	// Ready is set, alone, once the entries that existed when the watch began have all been sent.
+	// Ready marks the end of the entries that existed when the watch began. No other field is set with it.
 	Ready bool
 	// Reserved is set for a write to a reserved key, which only Trail sends.
 	Reserved bool
@@ -53,16 +53,16 @@ func (s *Store) Watch(ctx context.Context, keyOrPrefix string) (<-chan kvsync.Up
 	})
 }
 
-// Follow is Watch with the time of each entry and a step that says when the current ones are
-// through. The channel closes when ctx ends or the watch breaks: nothing is resumed behind the
-// receiver's back, who watches again and gets the current entries anew.
+// Follow is like Watch, but includes each entry's time and marks the end of the initial entries with Change.Ready. The
+// channel is closed when ctx ends or the watch fails. A failed watch is never resumed silently: call Follow again to
+// receive the current entries.
 func (s *Store) Follow(ctx context.Context, keyOrPrefix string) (<-chan Change, error) {
 	opts := watchOptions{confirmReady: true}
 	return watchAs(ctx, s, keyOrPrefix, opts, func(c Change) (Change, bool) { return c, !c.Reserved })
 }
 
-// Trail is Follow of all keys, the reserved ones too: its revisions reach every sequence of the stream, so
-// that whoever receives it knows how far it has come.
+// Trail is like Follow for all keys, including reserved ones. Its revisions therefore reach the stream's last sequence,
+// which lets the receiver tell whether it has caught up.
 func (s *Store) Trail(ctx context.Context) (<-chan Change, error) {
 	return watchAs(ctx, s, "", watchOptions{confirmReady: true}, func(c Change) (Change, bool) { return c, true })
 }
@@ -149,7 +149,7 @@ const deliveries = ".watch"
 // DeliverSubject matches the subjects that watches deliver to.
 const DeliverSubject = "_INBOX.*" + deliveries
 
-// WatchConfig is the consumer of a watch of the subjects that match filter.
+// WatchConfig returns the consumer configuration for a watch on the subjects that match filter.
 func WatchConfig(deliver, filter string) jetstream.ConsumerConfig {
 	return jetstream.ConsumerConfig{
 		DeliverSubject:    deliver,

@@ -17,7 +17,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
-// MaxBatch bounds the messages of one atomic batch: 100 writes and what guards them.
+// MaxBatch is the maximum number of messages in an atomic batch: 100 writes and their guard.
 const MaxBatch = 101
 
 // Headers of an atomic batch. The client library has no API for one.
@@ -27,26 +27,26 @@ const (
 	batchCommitHeader = "Nats-Batch-Commit"
 )
 
-// Message is one write. At most one of Expect and Guard may be set: a message carries one condition.
+// Message is one write. It carries at most one condition, so set either Expect or Guard, not both.
 type Message struct {
 	Key    string
 	Value  []byte
 	Delete bool // a delete marker; Value is not sent
-	// Expect is the sequence that the key's last message must have, marker included; 0 means that
-	// the key was never written. nil expects nothing.
+	// Expect is the required sequence of the key's last message, which may be a delete marker. 0 requires that the key
+	// was never written. nil sets no condition.
 	Expect *uint64
-	// Guard is the condition that the last message of another key has a sequence.
+	// Guard requires the last message of another key to have a given sequence.
 	Guard *Guard
 }
 
-// Guard is a condition on another key than the one written.
+// Guard is a condition on a key other than the one being written.
 type Guard struct {
 	Key string
 	Seq uint64
 }
 
-// CompareAndSwap implements kvsync.KVStore. It takes one round trip, two when rev is 0 and it is
-// not known whether the key was deleted, and when.
+// CompareAndSwap implements kvsync.KVStore. It takes one round trip, or two if rev is 0 and the Store does not know
+// whether or when the key was deleted.
 func (s *Store) CompareAndSwap(ctx context.Context, key string, value []byte, rev uint64) (uint64, error) {
 	if rev != 0 {
 		return s.Send(ctx, "swap", Message{Key: key, Value: value, Expect: &rev})
@@ -64,12 +64,12 @@ func (s *Store) CompareAndDelete(ctx context.Context, key string, rev uint64) er
 	return err
 }
 
-// Put writes a key whatever it holds.
+// Put writes a key unconditionally.
 func (s *Store) Put(ctx context.Context, key string, value []byte) (uint64, error) {
 	return s.Send(ctx, "put", Message{Key: key, Value: value})
 }
 
-// Delete writes a delete marker whatever the key holds and returns its revision.
+// Delete writes a delete marker unconditionally and returns its revision.
 func (s *Store) Delete(ctx context.Context, key string) (uint64, error) {
 	return s.Send(ctx, "delete", Message{Key: key, Delete: true})
 }
@@ -130,9 +130,9 @@ func refused(err error) bool {
 	return errors.Is(err, kvsync.ErrRevisionMismatch) && !errors.Is(err, ErrInFlight)
 }
 
-// Absent returns the sequence that a write of an absent or deleted key has to expect: that of its
-// delete marker, 0 for a key never written. It is known or else asked of the leader, always when
-// fresh. A key that exists is kvsync.ErrRevisionMismatch.
+// Absent returns the sequence that a write must expect to create key: the sequence of its delete marker, or 0 if it was
+// never written. It uses a cached value if there is one and fresh is false, and otherwise queries the leader. It
+// returns kvsync.ErrRevisionMismatch if the key exists.
 func (s *Store) Absent(ctx context.Context, key string, fresh bool) (uint64, error) {
 	if k, ok := s.revs.get(key); ok && k.deleted && !fresh {
 		return k.rev, nil
@@ -172,8 +172,8 @@ func (s *Store) Send(ctx context.Context, op string, m Message) (uint64, error) 
 	return seq, nil
 }
 
-// SendBatch sends writes that land all or not at all, and returns the sequence of the last. Their
-// keys must differ, and a key that a message expects or guards must not be written before it.
+// SendBatch applies writes atomically and returns the sequence of the last one. Their keys must be distinct, and a key
+// in a message's condition must not be written earlier in the batch.
 func (s *Store) SendBatch(ctx context.Context, op string, batch []Message) (uint64, error) {
 	if len(batch) == 0 || len(batch) > MaxBatch {
 		return 0, fmt.Errorf("%s %s: batch of %d messages, must be 1 to %d", op, s.bucket, len(batch), MaxBatch)

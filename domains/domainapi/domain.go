@@ -28,6 +28,8 @@ type Host struct {
 	Blobs objectstore.Store
 	// Principals binds the policies of resources to the users and roles that they name.
 	Principals iamapi.Principals
+	// Calls runs this service's calls to other services. See Client.
+	Calls aws.Invoker
 	// Sealer has the key that all nodes of the cloud share.
 	Sealer *seal.Sealer
 	// Region is the cloud's, such as "us-east-1", BaseDomain its own domain, such as "spinifex.internal".
@@ -36,6 +38,9 @@ type Host struct {
 	// Observe is told of each pass of a loop, for metrics. It does not block.
 	Observe func(loop string, err error, took time.Duration)
 }
+
+// Client returns a client for calling other services as an identity.
+func (h Host) Client(as aws.Identity) aws.Client { return aws.NewClient(h.Calls, as) }
 
 // Domain is what a service is to the cloud. That of a nil service has Operations, Leases, Quotas and Taggable, whose
 // functions must not be called.

@@ -16,6 +16,7 @@ resource "aws_db_instance" "notes" {
   engine                      = "postgres"
   instance_class              = "db.t3.micro"
   allocated_storage           = 20
+  multi_az                    = var.multi_az
   db_name                     = "notes"
   username                    = "notes"
   manage_master_user_password = true

@@ -19,6 +19,18 @@ variable "image_tag" {
   default     = "v1"
 }
 
+variable "tasks" {
+  description = "How many copies of the application run"
+  type        = number
+  default     = 1
+}
+
+variable "multi_az" {
+  description = "Whether the database has a standby that takes over when the primary is lost"
+  type        = bool
+  default     = false
+}
+
 data "aws_region" "current" {}
 
 output "url" {

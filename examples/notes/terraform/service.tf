@@ -95,7 +95,7 @@ resource "aws_ecs_service" "app" {
   cluster                           = aws_ecs_cluster.main.id
   task_definition                   = aws_ecs_task_definition.app.arn
   launch_type                       = "FARGATE"
-  desired_count                     = 1
+  desired_count                     = var.tasks
   health_check_grace_period_seconds = 120
 
   network_configuration {

@@ -146,7 +146,7 @@ func (s *Service) CreateNetworkAcl(ctx context.Context, call *aws.Call,
 			}
 			if n >= mostACLs {
 				return nil, aws.Errorf("NetworkAclLimitExceeded",
-					"The maximum number of network ACLs has been reached: a VPC may have %d.", mostACLs)
+					"The maximum number of network ACLs has been reached: the limit is %d per VPC.", mostACLs)
 			}
 			made = acl
 			c.Put(acl)

@@ -106,13 +106,14 @@ func (s *Service) AllocateAddress(ctx context.Context, call *aws.Call,
 	}
 	switch {
 	case resource.Value(in.Domain) == api.DomainTypeStandard:
-		return nil, unsupported("domain", "addresses are for VPCs")
+		return nil, unsupported("domain", "only VPC addresses are supported")
 	case in.PublicIpv4Pool != nil && *in.PublicIpv4Pool != publicPool:
 		return nil, aws.Errorf("InvalidPublicIpv4PoolID.NotFound", "The public IPv4 pool '%s' does not exist",
 			resource.Clip(*in.PublicIpv4Pool))
 	case in.NetworkBorderGroup != nil && *in.NetworkBorderGroup != s.deps.Region:
 		return nil, aws.Errorf("InvalidParameterValue",
-			"Value (%s) for parameter networkBorderGroup is invalid: it is %s.", resource.Clip(*in.NetworkBorderGroup),
+			"Value (%s) for parameter networkBorderGroup is invalid: expected %s.",
+			resource.Clip(*in.NetworkBorderGroup),
 			s.deps.Region)
 	}
 	tags, err := tagsFor(api.ResourceTypeElasticIp, in.TagSpecifications)

@@ -45,7 +45,7 @@ func (s *Service) AttachNetworkInterface(ctx context.Context, call *aws.Call,
 		}
 		if main.VPC != i.VPC {
 			return nil, aws.Errorf("InvalidParameterValue",
-				"You may not attach a network interface to an instance of another VPC.")
+				"You may not attach a network interface to an instance in another VPC.")
 		}
 		i.Attachment = &ec2api.Attachment{
 			ID: resource.NewID("eni-attach-"), Instance: instance, Host: main.Attachment.Host,

@@ -61,7 +61,7 @@ func (s *Service) DescribeInstanceCreditSpecifications(ctx context.Context, call
 func (s *Service) ModifyInstanceCreditSpecification(ctx context.Context, call *aws.Call,
 	in *api.ModifyInstanceCreditSpecificationRequest) (*api.ModifyInstanceCreditSpecificationResult, error) {
 	if n := len(in.InstanceCreditSpecifications); n == 0 || n > changedAtOnce {
-		return nil, aws.Errorf("InvalidParameterValue", "A request must name 1 to %d instances.", changedAtOnce)
+		return nil, aws.Errorf("InvalidParameterValue", "A request must specify 1 to %d instances.", changedAtOnce)
 	}
 	return act(ctx, s, call, func(c *change) (*api.ModifyInstanceCreditSpecificationResult, error) {
 		done := []api.SuccessfulInstanceCreditSpecificationItem{}

@@ -89,7 +89,7 @@ func (s *Service) CreateDhcpOptions(ctx context.Context, call *aws.Call,
 			return nil, err
 		}
 		if slices.ContainsFunc(options, func(other ec2api.DHCPOption) bool { return other.Name == o.Name }) {
-			return nil, aws.Errorf("InvalidParameterValue", "The option %s is given twice.", o.Name)
+			return nil, aws.Errorf("InvalidParameterValue", "The option %s is specified twice.", o.Name)
 		}
 		options = append(options, o)
 	}
@@ -110,7 +110,7 @@ func checkOption(o ec2api.DHCPOption) error {
 	switch o.Name {
 	case "domain-name":
 		if len(o.Values) != 1 || o.Values[0] == "" || len(o.Values[0]) > 253 {
-			return bad("It must be one domain name.")
+			return bad("It must be a single domain name.")
 		}
 	case "domain-name-servers", "ntp-servers", "netbios-name-servers":
 		most, four, six := 4, 0, 0
@@ -130,9 +130,9 @@ func checkOption(o ec2api.DHCPOption) error {
 			switch {
 			case text == ec2api.ProvidedDNS && o.Name == "domain-name-servers":
 			case err != nil || a.Zone() != "" || a.Is4In6():
-				return bad("It must have IP addresses.")
+				return bad("It must contain IP addresses.")
 			case a.Is6() && o.Name == "netbios-name-servers": // which IPv6 has none of
-				return bad("It must have IPv4 addresses.")
+				return bad("It must contain IPv4 addresses.")
 			case max(four, six) > 4:
 				return bad("It must have up to four IPv4 and up to four IPv6 addresses.")
 			}

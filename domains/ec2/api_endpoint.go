@@ -165,7 +165,7 @@ func checkPolicy(document *string) (string, error) {
 		return openPolicy, nil
 	}
 	if len(text) > mostPolicy {
-		return "", aws.Errorf("InvalidPolicyDocument", "The policy has %d characters; it may have %d.", len(text),
+		return "", aws.Errorf("InvalidPolicyDocument", "The policy has %d characters; the maximum is %d.", len(text),
 			mostPolicy)
 	}
 	if _, err := policy.Parse(text, policy.Resource); err != nil {
@@ -177,17 +177,17 @@ func checkPolicy(document *string) (string, error) {
 // onlyIPv4 refuses addresses and records that the network does not have.
 func onlyIPv4(addresses *string, dns *api.DnsOptionsSpecification) error {
 	if t := resource.Value(addresses); t != "" && t != api.IpAddressTypeIpv4 {
-		return unsupported("ipAddressType", "endpoints have IPv4 addresses")
+		return unsupported("ipAddressType", "endpoints support only IPv4")
 	}
 	if dns == nil {
 		return nil
 	}
 	if t := resource.Value(dns.DnsRecordIpType); t != "" && t != api.DnsRecordIpTypeIpv4 {
-		return unsupported("dnsOptions.dnsRecordIpType", "endpoints have IPv4 addresses")
+		return unsupported("dnsOptions.dnsRecordIpType", "endpoints support only IPv4")
 	}
 	if resource.Value(dns.PrivateDnsOnlyForInboundResolverEndpoint) || resource.Value(dns.PrivateDnsPreference) != "" ||
 		len(dns.PrivateDnsSpecifiedDomains) > 0 {
-		return unsupported("dnsOptions", "the private names answer the guests of the VPC")
+		return unsupported("dnsOptions", "private DNS names resolve only within the VPC")
 	}
 	return nil
 }
@@ -204,7 +204,7 @@ func (s *Service) CreateVpcEndpoint(ctx context.Context, call *aws.Call,
 	}
 	if region := resource.Value(in.ServiceRegion); region != "" && region != s.deps.Region {
 		return nil, aws.Errorf("InvalidParameter",
-			"Value (%s) for parameter serviceRegion is invalid: this cloud has the region %s.", resource.Clip(region),
+			"Value (%s) for parameter serviceRegion is invalid: this cloud's region is %s.", resource.Clip(region),
 			s.deps.Region)
 	}
 	service, err := s.endpointService(resource.Value(in.ServiceName))
@@ -263,7 +263,7 @@ func (c *change) makeEndpoint(e *ec2api.Endpoint, in *api.CreateVpcEndpointReque
 	}
 	if n >= mostEndpoints {
 		return aws.Errorf("VpcEndpointLimitExceeded",
-			"The maximum number of VPC endpoints has been reached: a VPC may have %d.", mostEndpoints)
+			"The maximum number of VPC endpoints has been reached: the limit is %d per VPC.", mostEndpoints)
 	}
 	if e.Type == api.VpcEndpointTypeGateway {
 		e.PrivateDNS = false
@@ -313,10 +313,10 @@ func (c *change) enterSubnets(e *ec2api.Endpoint, ids []string, wanted []api.Sub
 	addresses := map[string]*string{}
 	for _, w := range wanted {
 		if w.Ipv6 != nil {
-			return unsupported("subnetConfigurations.ipv6", "endpoints have IPv4 addresses")
+			return unsupported("subnetConfigurations.ipv6", "endpoints support only IPv4")
 		}
 		if !slices.Contains(ids, resource.Value(w.SubnetId)) {
-			return aws.Errorf("InvalidParameter", "The subnet '%s' of subnetConfigurations is not one of subnetIds.",
+			return aws.Errorf("InvalidParameter", "The subnet '%s' in subnetConfigurations is not listed in subnetIds.",
 				resource.Clip(resource.Value(w.SubnetId)))
 		}
 		addresses[resource.Value(w.SubnetId)] = w.Ipv4
@@ -354,7 +354,8 @@ func (c *change) enterSubnets(e *ec2api.Endpoint, ids []string, wanted []api.Sub
 func (c *change) leaveSubnet(e *ec2api.Endpoint, id string) error {
 	at := slices.Index(e.Subnets, id)
 	if at < 0 {
-		return aws.Errorf("InvalidParameter", "The subnet '%s' is not one of the VPC endpoint '%s'.", resource.Clip(id),
+		return aws.Errorf("InvalidParameter", "The subnet '%s' is not associated with VPC endpoint '%s'.",
+			resource.Clip(id),
 			e.ID)
 	}
 	if i := records.Find[ec2api.Interface](c.records, e.Interfaces[at]); i != nil {
@@ -423,7 +424,7 @@ func (c *change) regroup(e *ec2api.Endpoint, add, remove []string) error {
 	}
 	for _, id := range remove {
 		if !slices.Contains(e.Groups, id) {
-			return aws.Errorf("InvalidParameter", "The security group '%s' is not one of the VPC endpoint '%s'.",
+			return aws.Errorf("InvalidParameter", "The security group '%s' is not associated with VPC endpoint '%s'.",
 				resource.Clip(id), e.ID)
 		}
 	}

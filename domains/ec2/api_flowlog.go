@@ -91,7 +91,7 @@ func (s *Service) CreateFlowLogs(ctx context.Context, call *aws.Call,
 	}
 	switch _, _, faulty := ec2api.FlowFields(log.Format); {
 	case kind == "":
-		return nil, unsupported("resourceType", "flow logs are of VPC, Subnet and NetworkInterface")
+		return nil, unsupported("resourceType", "it must be VPC, Subnet or NetworkInterface")
 	case !slices.Contains(api.TrafficTypeValues(), log.Traffic):
 		return nil, aws.Errorf("InvalidParameter",
 			"Value (%s) for parameter trafficType is invalid. Valid values: ACCEPT, REJECT, ALL.",
@@ -104,10 +104,10 @@ func (s *Service) CreateFlowLogs(ctx context.Context, call *aws.Call,
 			resource.Clip(log.Format), faulty)
 	case log.Role != "" && !isRole(log.Role, call.Account):
 		return nil, aws.Errorf("InvalidParameter",
-			"Value (%s) for parameter deliverLogsPermissionArn is invalid: it is no role of this account.",
+			"Value (%s) for parameter deliverLogsPermissionArn is invalid: it is not a role in this account.",
 			resource.Clip(log.Role))
 	case len(in.ResourceIds) == 0 || len(in.ResourceIds) > 25:
-		return nil, aws.Errorf("InvalidParameter", "A request names 1 to 25 resources.")
+		return nil, aws.Errorf("InvalidParameter", "A request must specify 1 to 25 resources.")
 	}
 	refusal, err := s.checkFlowDestination(ctx, call, in, &log)
 	if err != nil {
@@ -159,7 +159,7 @@ func (c *change) checkFlowLog(kind string, log *ec2api.FlowLog) *aws.Error {
 	}
 	if n >= mostFlowLogs {
 		return aws.Errorf("FlowLogsLimitExceeded",
-			"The maximum number of flow logs has been reached: '%s' may have %d.", log.Resource, mostFlowLogs)
+			"The maximum number of flow logs has been reached: the limit for '%s' is %d.", log.Resource, mostFlowLogs)
 	}
 	return nil
 }
@@ -174,7 +174,7 @@ func unsuccessful(id string, fault *aws.Error) api.UnsuccessfulItem {
 func (s *Service) deleteEach(ctx context.Context, call *aws.Call, ids []string, size int,
 	remove func(*change, string) *aws.Error) ([]api.UnsuccessfulItem, error) {
 	if len(ids) > mostNamed {
-		return nil, aws.Errorf("InvalidParameterValue", "A request can delete %d resources at most.", mostNamed)
+		return nil, aws.Errorf("InvalidParameterValue", "A request can delete at most %d resources.", mostNamed)
 	}
 	failed := []api.UnsuccessfulItem{}
 	for some := range slices.Chunk(ids, changedAtOnce/size) {

@@ -63,7 +63,7 @@ func checkEndpointType(typ string, service ec2api.EndpointService) error {
 func checkEndpointMembers(typ string, tables, interfaces int, privateDNS *bool) error {
 	switch gateway := typ == api.VpcEndpointTypeGateway; {
 	case !gateway && tables > 0:
-		return aws.Errorf("InvalidParameter", "Route tables are of gateway endpoints; an interface endpoint has none.")
+		return aws.Errorf("InvalidParameter", "Route tables are supported only for gateway endpoints.")
 	case gateway && (interfaces > 0 || resource.Value(privateDNS)):
 		return aws.Errorf("InvalidParameter",
 			"Subnets, security groups and private DNS are only supported for Interface type VPC Endpoints.")
@@ -87,7 +87,8 @@ func endpointTables(b *records.Snapshot, e *ec2api.Endpoint) []string {
 func (c *change) routeEndpoint(e *ec2api.Endpoint, add, remove []string) error {
 	before := endpointTables(c.records, e)
 	if len(slices.Compact(slices.Sorted(slices.Values(slices.Concat(before, add))))) > mostEndpointTables {
-		return aws.Errorf("InvalidParameter", "A gateway endpoint may have %d route tables.", mostEndpointTables)
+		return aws.Errorf("InvalidParameter", "A gateway endpoint can have at most %d route tables.",
+			mostEndpointTables)
 	}
 	for _, id := range slices.Concat(add, remove) {
 		table := records.Find[ec2api.RouteTable](c.records, id)
@@ -99,7 +100,8 @@ func (c *change) routeEndpoint(e *ec2api.Endpoint, add, remove []string) error {
 			continue
 		}
 		if slices.Contains(remove, id) {
-			return aws.Errorf("InvalidParameter", "The route table '%s' is not one of the VPC endpoint '%s'.", id, e.ID)
+			return aws.Errorf("InvalidParameter", "The route table '%s' is not associated with VPC endpoint '%s'.", id,
+				e.ID)
 		}
 		if slices.ContainsFunc(table.Routes, func(r ec2api.Route) bool { return same(r, e.Route()) }) {
 			return aws.Errorf("RouteAlreadyExists",

@@ -131,7 +131,7 @@ func (c *change) putImage(image *ec2api.Image) error {
 		}
 		snap := records.Find[ec2api.Snapshot](c.records, d.Snapshot)
 		if snap == nil {
-			return invalidMapping("The snapshot %s is another account's. Copy it first.", d.Snapshot)
+			return invalidMapping("The snapshot %s belongs to another account. Copy it first.", d.Snapshot)
 		}
 		if err := checkFits("InvalidBlockDeviceMapping", d.Size, snap); err != nil {
 			return err
@@ -165,7 +165,7 @@ func (s *Service) RegisterImage(ctx context.Context, call *aws.Call,
 	case in.VirtualizationType != nil && *in.VirtualizationType != api.VirtualizationTypeHvm:
 		return nil, unsupported("VirtualizationType", "all images are hvm")
 	case in.SriovNetSupport != nil && *in.SriovNetSupport != sriovSimple:
-		return nil, aws.Errorf("InvalidParameterValue", "The only value of sriovNetSupport is 'simple'.")
+		return nil, aws.Errorf("InvalidParameterValue", "The only valid value for sriovNetSupport is 'simple'.")
 	}
 	return act(ctx, s, call, func(c *change) (_ *api.RegisterImageResult, err error) {
 		image := &ec2api.Image{

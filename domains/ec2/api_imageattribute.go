@@ -43,7 +43,7 @@ func (s *Service) DescribeImageAttribute(ctx context.Context, call *aws.Call,
 	case api.ImageAttributeNameProductCodes:
 		out.ProductCodes = []api.ProductCode{}
 	case api.ImageAttributeNameLastLaunchedTime: // an empty answer would mean "never"
-		return nil, unsupported("Attribute", "the launches of an image are not tracked")
+		return nil, unsupported("Attribute", "image launches are not tracked")
 	} // no image has a kernel id, RAM disk, boot mode, TPM or UEFI data
 	return out, nil
 }
@@ -82,7 +82,7 @@ func (s *Service) ModifyImageAttribute(ctx context.Context, call *aws.Call,
 	changes := resource.Value(in.LaunchPermission)
 	for i, p := range slices.Concat(changes.Add, changes.Remove) {
 		if p.OrganizationArn != nil || p.OrganizationalUnitArn != nil {
-			return nil, unsupported("LaunchPermission", "this cloud has no organizations")
+			return nil, unsupported("LaunchPermission", "this cloud does not support Organizations")
 		}
 		grants = append(grants, grant{add: i < len(changes.Add), group: p.Group, user: p.UserId})
 	}
@@ -91,7 +91,7 @@ func (s *Service) ModifyImageAttribute(ctx context.Context, call *aws.Call,
 		case description == nil && imds == nil && len(grants) == 0:
 			return aws.Errorf("InvalidParameterCombination", "No attributes specified.")
 		case imds != nil && *imds != api.ImdsSupportValuesV20:
-			return aws.Errorf("InvalidParameterValue", "The only value of imdsSupport is 'v2.0'.")
+			return aws.Errorf("InvalidParameterValue", "The only valid value for imdsSupport is 'v2.0'.")
 		}
 		image.Description, image.IMDSv2 = *cmp.Or(description, &image.Description), image.IMDSv2 || imds != nil
 		return applyGrants(&image.Sharing, grants)

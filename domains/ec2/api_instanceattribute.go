@@ -121,7 +121,7 @@ func expandAttribute(in *api.ModifyInstanceAttributeRequest) error {
 	case api.InstanceAttributeNameEbsOptimized:
 		in.EbsOptimized = flag()
 	default:
-		return badValue("attribute", name, "With Value it can be instanceType, userData, disableApiTermination, "+
+		return badValue("attribute", name, "With Value, it must be instanceType, userData, disableApiTermination, "+
 			"disableApiStop, instanceInitiatedShutdownBehavior, sourceDestCheck or ebsOptimized.")
 	}
 	in.Attribute, in.Value = nil, nil

@@ -286,7 +286,7 @@ func addressesOf(in *api.CreateNetworkInterfaceRequest) (primary *string, second
 func (c *change) assign(i *ec2api.Interface, subnet *ec2api.Subnet, named []string, count int32) error {
 	if count < 0 || len(i.Addresses)+len(named)+int(count) > mostAddresses {
 		return aws.Errorf("PrivateIpAddressLimitExceeded",
-			"Number of private addresses will exceed limit: an interface may have %d.", mostAddresses)
+			"Number of private addresses will exceed limit: the limit is %d per interface.", mostAddresses)
 	}
 	for _, text := range named {
 		a, err := c.checkPrivate(subnet, text, i.Addresses)
@@ -427,7 +427,7 @@ func managed(i *ec2api.Interface) error {
 	if i.Requester == "" {
 		return nil
 	}
-	return aws.Errorf("OperationNotPermitted", "You are not allowed to manage '%s': it is kept by %s.", i.ID,
+	return aws.Errorf("OperationNotPermitted", "You are not allowed to manage '%s': it is managed by %s.", i.ID,
 		i.Requester)
 }
 
@@ -436,7 +436,7 @@ func (c *change) editOwn(id *string) (*ec2api.Interface, error) {
 	i, err := edit[ec2api.Interface](c, id)
 	if err == nil && i.Requester != "" {
 		return nil, aws.Errorf("AuthFailure",
-			"You do not have permission to access the specified resource: '%s' is kept by %s.", i.ID, i.Requester)
+			"You do not have permission to access the specified resource: '%s' is managed by %s.", i.ID, i.Requester)
 	}
 	return i, err
 }

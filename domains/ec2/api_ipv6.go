@@ -58,13 +58,13 @@ func (c *change) joinIPv6(vpc *ec2api.VPC) (ec2api.Block, error) {
 	}
 	if len(vpc.IPv6Blocks) >= mostBlocks {
 		return none, aws.Errorf("VpcCidrBlockLimitExceeded",
-			"The VPC '%s' has the most IPv6 CIDR blocks that it may have, %d.", vpc.ID, mostBlocks)
+			"The VPC '%s' has reached the limit of %d IPv6 CIDR blocks.", vpc.ID, mostBlocks)
 	}
 	p, ok := c.freeRange6()
 	if !ok {
 		return none, aws.Errorf("InsufficientAddressCapacity",
 			"Not enough available addresses to satisfy your request: the cloud's pool of IPv6 addresses "+
-				"(network.ipv6_pool) is used up.")
+				"(network.ipv6_pool) is exhausted.")
 	}
 	b := ec2api.Block{Association: resource.NewID("vpc-cidr-assoc-"), CIDR: p}
 	vpc.IPv6Blocks = append(vpc.IPv6Blocks, b)
@@ -169,7 +169,7 @@ func (c *change) setIPv6(vpc *ec2api.VPC, subnet *ec2api.Subnet, text *string) e
 	}
 	if len(subnet.IPv6Blocks) > 0 {
 		return aws.Errorf("SubnetCidrBlockLimitExceeded",
-			"The subnet '%s' has an IPv6 CIDR block, %s, and may have one.", subnet.ID, subnet.IPv6Blocks[0].CIDR)
+			"The subnet '%s' already has IPv6 CIDR block %s; the limit is one.", subnet.ID, subnet.IPv6Blocks[0].CIDR)
 	}
 	for _, o := range c.view().subnets()[vpc.ID] {
 		if len(o.IPv6Blocks) > 0 && o.IPv6Blocks[0].CIDR == p {
@@ -235,7 +235,7 @@ func (c *change) assignIPv6(i *ec2api.Interface, subnet *ec2api.Subnet, named []
 		return nil
 	}
 	if len(subnet.IPv6Blocks) == 0 {
-		return aws.Errorf("InvalidParameterValue", "The subnet '%s' has no IPv6 CIDR block to take addresses from.",
+		return aws.Errorf("InvalidParameterValue", "The subnet '%s' has no IPv6 CIDR block to assign addresses from.",
 			subnet.ID)
 	}
 	if count < 0 {
@@ -244,7 +244,7 @@ func (c *change) assignIPv6(i *ec2api.Interface, subnet *ec2api.Subnet, named []
 	}
 	if len(i.IPv6)+len(named)+int(count) > mostAddresses {
 		return aws.Errorf("Ipv6AddressLimitExceeded",
-			"Number of IPv6 addresses will exceed limit: an interface may have %d.", mostAddresses)
+			"Number of IPv6 addresses will exceed limit: the limit is %d per interface.", mostAddresses)
 	}
 	block, used := subnet.IPv6Blocks[0].CIDR, map[netip.Addr]bool{}
 	for o := range records.Each[ec2api.Interface](c.records) {

@@ -24,11 +24,11 @@ func keyNamed(b *records.Snapshot, name string) *ec2api.KeyPair {
 func (s *Service) CreateKeyPair(ctx context.Context, call *aws.Call,
 	in *api.CreateKeyPairRequest) (*api.KeyPair, error) {
 	if resource.Value(in.KeyFormat) == api.KeyFormatPpk {
-		return nil, unsupported("KeyFormat", "ask for pem and convert the key with puttygen")
+		return nil, unsupported("KeyFormat", "request pem and convert the key with puttygen")
 	}
 	key, private, err := generateKey(resource.Value(in.KeyType))
 	if err != nil {
-		return nil, fmt.Errorf("generate a key pair: %w", err)
+		return nil, fmt.Errorf("generate key pair: %w", err)
 	}
 	k, err := s.addKey(ctx, call, resource.Value(in.KeyName), key, in.TagSpecifications)
 	if err != nil {

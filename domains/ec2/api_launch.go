@@ -170,7 +170,7 @@ func (s *Service) sizeLaunch(ctx context.Context, call *aws.Call, l *launch) err
 		return err
 	}
 	if l.count = int32(room); l.count < *l.in.MinCount {
-		return noCapacity("The nodes have room for %d of the %d %s instances.", room, *l.in.MinCount, l.typ.name)
+		return noCapacity("The nodes have capacity for only %d of %d %s instances.", room, *l.in.MinCount, l.typ.name)
 	}
 	return nil
 }

@@ -64,7 +64,7 @@ func checkInstanceIDs(ids []string) error {
 	case len(ids) == 0:
 		return badCombination("No instances specified")
 	case len(ids) > mostNamed:
-		return aws.Errorf("InvalidParameterValue", "A request can name %d instances at most.", mostNamed)
+		return aws.Errorf("InvalidParameterValue", "A request can specify at most %d instances.", mostNamed)
 	}
 	return nil
 }

@@ -71,10 +71,10 @@ func (v *view) natGateway(r *ec2api.NATGateway) api.NatGateway {
 func (v *view) natState(r *ec2api.NATGateway, now time.Time) (state, why string) {
 	s := records.Find[ec2api.Status](v.Snapshot, r.ID)
 	if s == nil {
-		s = &ec2api.Status{State: ec2api.StatePending, Since: r.Created, Reason: "no node has said anything of it"}
+		s = &ec2api.Status{State: ec2api.StatePending, Since: r.Created, Reason: "no node has reported its status"}
 	}
 	if s.State == ec2api.StatePending && now.Sub(s.Since) > patience {
-		return ec2api.StateFailed, "The network has not made the gateway: " + s.Reason + "."
+		return ec2api.StateFailed, "The NAT gateway could not be created: " + s.Reason + "."
 	}
 	return s.State, s.Reason
 }
@@ -159,12 +159,12 @@ func (s *Service) CreateNatGateway(ctx context.Context, call *aws.Call,
 	}
 	switch {
 	case resource.Value(in.AvailabilityMode) == api.AvailabilityModeRegional:
-		return nil, unsupported("availabilityMode", "a NAT gateway is in one zone")
+		return nil, unsupported("availabilityMode", "NAT gateways are limited to one zone")
 	case in.SubnetId == nil:
 		return nil, aws.Errorf("MissingParameter", "The request must contain the parameter subnetId")
 	case private && in.AllocationId != nil:
 		return nil, aws.Errorf("InvalidParameterCombination",
-			"A private NAT gateway has no elastic IP: AllocationId and the ConnectivityType private exclude each other.")
+			"A private NAT gateway has no Elastic IP: AllocationId cannot be used with ConnectivityType private.")
 	case !private && in.AllocationId == nil:
 		return nil, aws.Errorf("MissingParameter",
 			"The request must include the AllocationId parameter. Add the required parameter and retry the request.")

@@ -152,7 +152,7 @@ func (s *Service) CreateVpcPeeringConnection(ctx context.Context, call *aws.Call
 		return nil, aws.Errorf("MissingParameter", "The request must contain the parameter peerVpcId")
 	case in.PeerRegion != nil && *in.PeerRegion != s.deps.Region:
 		return nil, aws.Errorf("InvalidParameterValue",
-			"Value (%s) for parameter peerRegion is invalid: this cloud has the region %s.",
+			"Value (%s) for parameter peerRegion is invalid: this cloud's region is %s.",
 			resource.Clip(*in.PeerRegion), s.deps.Region)
 	}
 	tags, err := tagsFor(api.ResourceTypeVpcPeeringConnection, in.TagSpecifications)
@@ -184,7 +184,7 @@ func (s *Service) CreateVpcPeeringConnection(ctx context.Context, call *aws.Call
 		}
 		if requests >= mostRequests {
 			return nil, aws.Errorf("OutstandingVpcPeeringConnectionLimitExceeded",
-				"%s has asked for the most VPC peering connections that may be outstanding, %d.", vpc.ID, mostRequests)
+				"%s has reached the limit of %d outstanding VPC peering connection requests.", vpc.ID, mostRequests)
 		}
 		for _, b := range c.Others() {
 			for o := range records.Each[ec2api.Peering](b) {
@@ -218,7 +218,7 @@ func (c *change) peerings(vpc string) (requests int, err error) {
 	}
 	if active >= mostPeerings {
 		return requests, aws.Errorf("VpcPeeringConnectionsPerVpcLimitExceeded",
-			"%s has the most VPC peering connections that a VPC may have, %d.", vpc, mostPeerings)
+			"%s has reached the limit of %d VPC peering connections per VPC.", vpc, mostPeerings)
 	}
 	return requests, nil
 }

@@ -128,11 +128,11 @@ func addEntries(p *ec2api.PrefixList, entries []api.AddPrefixListEntry) error {
 	for _, e := range entries {
 		cidr := peerCIDR(e.Cidr, p.IPv6)
 		if !cidr.IsValid() {
-			return aws.Errorf("InvalidParameterValue", "The CIDR '%s' is not one of the prefix list's address family.",
+			return aws.Errorf("InvalidParameterValue", "The CIDR '%s' does not match the prefix list's address family.",
 				resource.Clip(resource.Value(e.Cidr)))
 		}
 		if len(resource.Value(e.Description)) > mostAbout {
-			return aws.Errorf("InvalidParameterValue", "The description of an entry may have %d characters.", mostAbout)
+			return aws.Errorf("InvalidParameterValue", "An entry description cannot exceed %d characters.", mostAbout)
 		}
 		entry := ec2api.PrefixEntry{CIDR: cidr, Description: resource.Value(e.Description)}
 		if i := slices.IndexFunc(p.Entries, func(o ec2api.PrefixEntry) bool { return o.CIDR == cidr }); i >= 0 {
@@ -142,7 +142,7 @@ func addEntries(p *ec2api.PrefixList, entries []api.AddPrefixListEntry) error {
 		}
 	}
 	if len(p.Entries) > int(p.MaxEntries) {
-		return aws.Errorf("PrefixListMaxEntriesExceeded", "The prefix list may have %d entries, and would have %d.",
+		return aws.Errorf("PrefixListMaxEntriesExceeded", "The prefix list is limited to %d entries but would have %d.",
 			p.MaxEntries, len(p.Entries))
 	}
 	slices.SortFunc(p.Entries, func(a, b ec2api.PrefixEntry) int { return a.CIDR.Compare(b.CIDR) })
@@ -165,7 +165,7 @@ func (s *Service) ModifyManagedPrefixList(ctx context.Context, call *aws.Call,
 			return nil, err
 		}
 		if in.CurrentVersion != nil && *in.CurrentVersion != p.Revision {
-			return nil, aws.Errorf("PrefixListVersionMismatch", "The prefix list has the version %d, not %d.",
+			return nil, aws.Errorf("PrefixListVersionMismatch", "The prefix list is at version %d, not %d.",
 				p.Revision, *in.CurrentVersion)
 		}
 		if entries {
@@ -228,7 +228,8 @@ func entriesOf(p *ec2api.PrefixList, version int64) ([]ec2api.PrefixEntry, error
 	i := slices.IndexFunc(p.Earlier, func(v ec2api.PrefixVersion) bool { return v.Revision == version })
 	if i < 0 {
 		return nil, aws.Errorf("InvalidPrefixListVersion.NotFound",
-			"The version %d of the prefix list does not exist or is not kept any more; the current one is %d.", version,
+			"Version %d of the prefix list does not exist or is no longer retained; the current version is %d.",
+			version,
 			p.Revision)
 	}
 	return p.Earlier[i].Entries, nil
@@ -259,7 +260,7 @@ func (s *Service) RestoreManagedPrefixListVersion(ctx context.Context, call *aws
 			return nil, err
 		}
 		if resource.Value(in.CurrentVersion) != p.Revision {
-			return nil, aws.Errorf("PrefixListVersionMismatch", "The prefix list has the version %d, not %d.",
+			return nil, aws.Errorf("PrefixListVersionMismatch", "The prefix list is at version %d, not %d.",
 				p.Revision, resource.Value(in.CurrentVersion))
 		}
 		entries, err := entriesOf(p, resource.Value(in.PreviousVersion))
@@ -268,7 +269,7 @@ func (s *Service) RestoreManagedPrefixListVersion(ctx context.Context, call *aws
 		}
 		if len(entries) > int(p.MaxEntries) {
 			return nil, aws.Errorf("PrefixListMaxEntriesExceeded",
-				"The prefix list may have %d entries, and would have %d.", p.MaxEntries, len(entries))
+				"The prefix list is limited to %d entries but would have %d.", p.MaxEntries, len(entries))
 		}
 		entries = slices.Clone(entries)
 		keepVersion(p)

@@ -57,7 +57,7 @@ func findProfile(spec *api.IamInstanceProfileSpecification,
 	case refused && refusal.Code == iam.CodeNoSuchEntityException:
 		return nil, unknown
 	case err != nil:
-		return nil, aws.Unavailable("The instance profile cannot be read at present; try again.").WithCause(err)
+		return nil, aws.Unavailable("The instance profile is temporarily unavailable; try again.").WithCause(err)
 	case arn != "" && arn != *found.InstanceProfile.Arn:
 		return nil, unknown
 	case len(found.InstanceProfile.Roles) == 0:
@@ -189,7 +189,7 @@ func (s *Service) InstanceCredentials(ctx context.Context, node string,
 		return nil, fmt.Errorf("credentials of %s: %w", i.ID, err)
 	}
 	if m.Node != node || m.State.AtRest() {
-		return nil, fmt.Errorf("credentials of %s: it does not run on node %s", i.ID, node)
+		return nil, fmt.Errorf("credentials of %s: instance is not running on node %s", i.ID, node)
 	}
 	p, err := s.profile(ctx, call, &api.IamInstanceProfileSpecification{Arn: &i.Profile.ARN})
 	if err != nil && !isRefusal(err) {

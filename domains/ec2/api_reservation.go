@@ -90,7 +90,7 @@ func (s *Service) CreateSubnetCidrReservation(ctx context.Context, call *aws.Cal
 		reserved := c.reserved(subnet.ID)
 		if len(reserved) >= mostReservations {
 			return nil, aws.Errorf(codeLimit,
-				"The subnet '%s' has the most CIDR reservations that it may have, %d.", subnet.ID, mostReservations)
+				"The subnet '%s' has reached the limit of %d CIDR reservations.", subnet.ID, mostReservations)
 		}
 		if _, ok := overlapping(block, reserved); ok {
 			return nil, aws.Errorf("InvalidParameterValue",

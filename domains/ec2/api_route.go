@@ -153,7 +153,7 @@ func (c *change) checkTarget(table *ec2api.RouteTable, route ec2api.Route, id st
 		}
 	} else if protocol := map[string]string{ec2api.KindEgressOnlyGateway: "IPv6",
 		ec2api.KindNATGateway: "IPv4"}[kind.Record]; protocol != "" && six != (protocol == "IPv6") {
-		return "", aws.Errorf("InvalidParameterValue", "%s can be the target of %s routes only, and %s is none.",
+		return "", aws.Errorf("InvalidParameterValue", "%s can be the target of %s routes only, which excludes %s.",
 			resource.Clip(id), protocol, name(route))
 	}
 	if c.inner(table.VPC, route.CIDR) {
@@ -269,8 +269,8 @@ func (c *change) checkRoutes(table *ec2api.RouteTable) error {
 	}
 	if all.over(mostRoutes) {
 		return aws.Errorf("RouteLimitExceeded",
-			"The maximum number of routes has been reached: a route table may have %d for IPv4 and %d for IPv6. A "+
-				"prefix list counts for as many as it may have entries.", mostRoutes, mostRoutes)
+			"The maximum number of routes has been reached: the limit is %d for IPv4 and %d for IPv6 per table. A "+
+				"prefix list counts as its maximum number of entries.", mostRoutes, mostRoutes)
 	}
 	return nil
 }
@@ -329,7 +329,7 @@ func (s *Service) ReplaceRoute(ctx context.Context, call *aws.Call, in *api.Repl
 		func(c *change, table *ec2api.RouteTable, route ec2api.Route, local bool) error {
 			if target == localTarget && !local {
 				return aws.Errorf("InvalidParameterValue",
-					"Only the routes for the VPC's own CIDR blocks can have the local target, and %s is none.",
+					"Only routes for the VPC's own CIDR blocks can have the local target, and %s is not one.",
 					name(route))
 			}
 			i := slices.IndexFunc(table.Routes, func(r ec2api.Route) bool { return same(r, route) })

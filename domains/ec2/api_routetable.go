@@ -116,7 +116,7 @@ func (s *Service) CreateRouteTable(ctx context.Context, call *aws.Call,
 			}
 			if n >= mostTables {
 				return nil, aws.Errorf("RouteTableLimitExceeded",
-					"The maximum number of route tables has been reached: a VPC may have %d.", mostTables)
+					"The maximum number of route tables has been reached: the limit is %d per VPC.", mostTables)
 			}
 			made = table
 			c.Put(table)

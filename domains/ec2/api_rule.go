@@ -168,7 +168,7 @@ func (c *change) checkRules(group *ec2api.SecurityGroup) error {
 	if in.over(mostRules) || out.over(mostRules) {
 		return aws.Errorf("RulesPerSecurityGroupLimitExceeded",
 			"The maximum number of rules per security group has been reached: %d for IPv4 and %d for IPv6 in each "+
-				"direction. A prefix list counts for as many as it may have entries.", mostRules, mostRules)
+				"direction. A prefix list counts as its maximum number of entries.", mostRules, mostRules)
 	}
 	return nil
 }
@@ -297,7 +297,7 @@ func (s *Service) ModifySecurityGroupRules(ctx context.Context, call *aws.Call,
 			}
 			if len(rules) != 1 {
 				return nil, aws.Errorf("InvalidParameterCombination",
-					"A rule has exactly one of cidrIpv4, cidrIpv6, prefixListId and referencedGroupId.")
+					"A rule must have exactly one of cidrIpv4, cidrIpv6, prefixListId and referencedGroupId.")
 			}
 			next := rules[0]
 			next.ID, next.Tags = was.ID, was.Tags

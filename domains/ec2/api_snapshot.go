@@ -76,7 +76,7 @@ func (s *Service) DescribeSnapshots(ctx context.Context, call *aws.Call,
 
 func checkDescriptionLength(description *string) error {
 	if utf8.RuneCountInString(resource.Value(description)) > maxDescription {
-		return aws.Errorf("InvalidParameterValue", "The description can have %d characters at most.", maxDescription)
+		return aws.Errorf("InvalidParameterValue", "The description cannot exceed %d characters.", maxDescription)
 	}
 	return nil
 }

@@ -132,7 +132,7 @@ func (c *change) newSubnet(vpc *ec2api.VPC, block netip.Prefix, zone string,
 	siblings := c.view().subnets()[vpc.ID]
 	if len(siblings) >= mostSubnets {
 		return nil, aws.Errorf("SubnetLimitExceeded",
-			"The maximum number of subnets has been reached: a VPC may have %d.", mostSubnets)
+			"The maximum number of subnets has been reached: the limit is %d per VPC.", mostSubnets)
 	}
 	in := map[string]int{}
 	for _, o := range siblings {

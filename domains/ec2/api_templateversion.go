@@ -90,7 +90,7 @@ func (c *change) addVersion(t *ec2api.LaunchTemplate, v *ec2api.TemplateVersion,
 		return aws.Errorf("InvalidParameterValue", "Launch template data is limited to %d bytes.", maxTemplateData)
 	}
 	if c.records.Len(ec2api.KindTemplateVersion) >= maxVersions {
-		return aws.Errorf(codeLimit, "An account can have %d launch template versions.", maxVersions)
+		return aws.Errorf(codeLimit, "An account can have at most %d launch template versions.", maxVersions)
 	}
 	t.Issued++
 	t.Latest, v.Number, v.Template = t.Issued, t.Issued, t.ID
@@ -181,7 +181,8 @@ func (s *Service) DescribeLaunchTemplateVersions(ctx context.Context, call *aws.
 func selectVersions(b *records.Snapshot,
 	in *api.DescribeLaunchTemplateVersionsRequest) (func(*ec2api.LaunchTemplate, int64) bool, error) {
 	if len(in.Versions) > maxVersionsPerCall {
-		return nil, aws.Errorf("InvalidParameterValue", "A request can name %d versions.", maxVersionsPerCall)
+		return nil,
+			aws.Errorf("InvalidParameterValue", "A request can specify at most %d versions.", maxVersionsPerCall)
 	}
 	named := func(t *ec2api.LaunchTemplate, n int64) bool {
 		return len(in.Versions) == 0 || slices.ContainsFunc(in.Versions, func(version string) bool {
@@ -214,7 +215,7 @@ func selectVersions(b *records.Snapshot,
 func (s *Service) DeleteLaunchTemplateVersions(ctx context.Context, call *aws.Call,
 	in *api.DeleteLaunchTemplateVersionsRequest) (*api.DeleteLaunchTemplateVersionsResult, error) {
 	if len(in.Versions) == 0 || len(in.Versions) > maxVersionsPerCall {
-		return nil, aws.Errorf("InvalidParameterValue", "A request must name 1 to %d versions.", maxVersionsPerCall)
+		return nil, aws.Errorf("InvalidParameterValue", "A request must specify 1 to %d versions.", maxVersionsPerCall)
 	}
 	var numbers []int64
 	for _, version := range in.Versions {

@@ -231,7 +231,7 @@ func (c *change) checkAttachable(vol *ec2api.Volume, inst *ec2api.Instance, devi
 		return aws.Errorf("InvalidVolume.ZoneMismatch",
 			"The volume '%s' is not in the same availability zone as instance '%s'", vol.ID, inst.ID)
 	case len(others) >= maxAttachedVolumes:
-		return aws.Errorf("AttachmentLimitExceeded", "An instance can have %d volumes at most.", maxAttachedVolumes)
+		return aws.Errorf("AttachmentLimitExceeded", "An instance can have at most %d volumes.", maxAttachedVolumes)
 	}
 	for _, other := range others {
 		if deviceSlot(other.Attachment.Device) == deviceSlot(device) {

@@ -117,7 +117,7 @@ func vpcCIDR(text *string) (netip.Prefix, error) {
 			"The CIDR '%s' is invalid. The size of a VPC must be between /%d and /%d.", p, largestBlock, smallestBlock)
 	}
 	if o, ok := overlapping(p, unusable()); ok {
-		return p, aws.Errorf("InvalidVpc.Range", "The CIDR '%s' is invalid. No VPC can have addresses of %s.", p, o)
+		return p, aws.Errorf("InvalidVpc.Range", "The CIDR '%s' is invalid. A VPC cannot use addresses in %s.", p, o)
 	}
 	return p, nil
 }
@@ -272,7 +272,7 @@ func (s *Service) ModifyVpcAttribute(ctx context.Context, call *aws.Call,
 	}
 	if metrics := in.EnableNetworkAddressUsageMetrics; metrics != nil && resource.Value(metrics.Value) {
 		return nil, unsupported("enableNetworkAddressUsageMetrics",
-			"they would go to CloudWatch, which this cloud does not have")
+			"the metrics require CloudWatch, which this cloud does not provide")
 	}
 	return act(ctx, s, call, func(c *change) (*none, error) {
 		vpc, err := edit[ec2api.VPC](c, in.VpcId)
@@ -349,16 +349,17 @@ func (s *Service) AssociateVpcCidrBlock(ctx context.Context, call *aws.Call,
 			return nil, err
 		}
 		if o, ok := overlapping(block, blocksOf(vpc)); ok {
-			return nil, aws.Errorf("InvalidVpc.Range", "The CIDR '%s' conflicts with %s, which the VPC has.", block, o)
+			return nil,
+				aws.Errorf("InvalidVpc.Range", "The CIDR '%s' conflicts with the VPC's existing block %s.", block, o)
 		}
 		if o, ok := overlapping(block, restricted(vpc)); ok {
 			return nil, aws.Errorf("InvalidVpc.Range",
-				"The CIDR '%s' is restricted: a VPC of %s can have no block of %s. "+
-					"Use one of the same private range, or a publicly routable one.", block, vpc.Blocks[0].CIDR, o)
+				"The CIDR '%s' is restricted: a VPC with %s cannot have a block in %s. "+
+					"Use a block in the same private range, or a publicly routable one.", block, vpc.Blocks[0].CIDR, o)
 		}
 		if len(vpc.Blocks) >= mostBlocks {
 			return nil, aws.Errorf("VpcCidrBlockLimitExceeded",
-				"The VPC '%s' has the most CIDR blocks that it may have, %d.", vpc.ID, mostBlocks)
+				"The VPC '%s' has reached the limit of %d CIDR blocks.", vpc.ID, mostBlocks)
 		}
 		if err := c.outsideOfRoutes(vpc, block); err != nil {
 			return nil, err
@@ -396,7 +397,8 @@ func (c *change) outsideOfRoutes(vpc *ec2api.VPC, block netip.Prefix) error {
 	for table := range records.Each[ec2api.RouteTable](c.records) {
 		for _, r := range table.Routes {
 			if table.VPC == vpc.ID && r.CIDR.IsValid() && r.CIDR.Bits() >= block.Bits() && block.Overlaps(r.CIDR) {
-				return aws.Errorf("InvalidCidr.InUse", "The CIDR '%s' has the destination %s of a route in %s.", block,
+				return aws.Errorf("InvalidCidr.InUse", "The CIDR '%s' contains the destination %s of a route in %s.",
+					block,
 					r.CIDR, table.ID)
 			}
 		}
@@ -418,7 +420,7 @@ func (c *change) outsideOfPeers(vpc *ec2api.VPC, block netip.Prefix) error {
 			}
 			if joins(p, c.now) && p.State == peeringPending && p.Requester.VPC == vpc.ID {
 				return aws.Errorf("OperationNotPermitted",
-					"The VPC '%s' can get no CIDR block while its request for the VPC peering connection %s is "+
+					"Cannot add a CIDR block to VPC '%s' while its request for VPC peering connection %s is "+
 						"pending acceptance.", vpc.ID, p.ID)
 			}
 			if p.State != peeringActive {
@@ -427,7 +429,7 @@ func (c *change) outsideOfPeers(vpc *ec2api.VPC, block netip.Prefix) error {
 			if other := c.vpcOf(peer); other != nil {
 				if o, ok := overlapping(block, blocksOf(other)); ok {
 					return aws.Errorf("InvalidVpc.Range",
-						"The CIDR '%s' conflicts with %s of %s, to which %s joins the VPC.", block, o, other.ID, p.ID)
+						"The CIDR '%s' conflicts with %s of %s, which is peered through %s.", block, o, other.ID, p.ID)
 				}
 			}
 		}

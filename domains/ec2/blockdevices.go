@@ -75,7 +75,7 @@ func (c *change) mergeDevices(devices []ec2api.BlockDevice, root string,
 		seen[slot] = true
 	}
 	if len(devices) > maxAttachedVolumes {
-		return nil, invalidMapping("An instance can have %d volumes at most.", maxAttachedVolumes)
+		return nil, invalidMapping("An instance can have at most %d volumes.", maxAttachedVolumes)
 	}
 	return devices, nil
 }
@@ -87,7 +87,7 @@ func (c *change) applyMapping(d *ec2api.BlockDevice, ebs *api.EbsBlockDevice, ro
 	if cmp.Or(ebs.OutpostArn, ebs.AvailabilityZone, ebs.AvailabilityZoneId) != nil ||
 		ebs.VolumeInitializationRate != nil || resource.Value(ebs.EbsCardIndex) != 0 {
 		return unsupported("Ebs",
-			"a mapping can have SnapshotId, VolumeSize, VolumeType, Iops, Throughput and DeleteOnTermination")
+			"a mapping supports only SnapshotId, VolumeSize, VolumeType, Iops, Throughput and DeleteOnTermination")
 	}
 	if id := resource.Value(ebs.SnapshotId); id != "" && id != d.Snapshot {
 		if root && d.Snapshot != "" {
@@ -119,7 +119,7 @@ func checkFits(code string, size int32, snap *ec2api.Snapshot) error {
 // checkDefaultEncryption refuses new volumes to an account that wants all of them encrypted.
 func (c *change) checkDefaultEncryption() error {
 	if resource.Value(records.Find[ec2api.Settings](c.records, ec2api.AccountSettings)).EncryptVolumes {
-		return aws.Errorf("UnsupportedOperation", "The account has EBS encryption by default, and this cloud does not "+
+		return aws.Errorf("UnsupportedOperation", "EBS encryption by default is enabled, but this cloud does not "+
 			"encrypt volumes. Call DisableEbsEncryptionByDefault to create unencrypted ones.")
 	}
 	return nil

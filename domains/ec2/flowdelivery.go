@@ -39,7 +39,7 @@ func setBucket(log *ec2api.FlowLog, in *api.CreateFlowLogsRequest) error {
 			"Value (%s) for parameter logDestination is invalid. It must be %sBUCKET[/FOLDER], of at most %d bytes.",
 			resource.Clip(log.Destination), bucketARN, longestFlowDestination)
 	case format != "" && format != api.DestinationFileFormatPlainText:
-		return unsupported("destinationOptions.fileFormat", "flow logs are plain-text")
+		return unsupported("destinationOptions.fileFormat", "only plain-text flow logs are supported")
 	}
 	return nil
 }

@@ -36,7 +36,8 @@ func flowGroup(call *aws.Call, in *api.CreateFlowLogsRequest) (string, error) {
 	}
 	switch typ := resource.Value(in.LogDestinationType); {
 	case typ != "" && typ != api.LogDestinationTypeCloudWatchLogs:
-		return "", unsupported("logDestinationType", "this cloud has no "+resource.Clip(typ)+"; use s3 or cloud-watch-logs")
+		return "", unsupported("logDestinationType", "this cloud does not support "+resource.Clip(typ)+
+			"; use s3 or cloud-watch-logs")
 	case in.DestinationOptions != nil:
 		return "", aws.Errorf("InvalidParameter", "DestinationOptions are only supported for the destination type s3.")
 	case in.LogGroupName != nil && in.LogDestination != nil:

@@ -30,7 +30,7 @@ func (c *change) connect(l *launch, i *ec2api.Instance) error {
 		case subnet.VPC != vpc:
 			return badCombination("All network interfaces of an instance must be in one VPC.")
 		case resource.Value(records.Find[ec2api.VPC](c.records, vpc)).Tenancy == api.TenancyDedicated:
-			return unsupported("SubnetId", "its VPC has dedicated tenancy, and all accounts share the nodes")
+			return unsupported("SubnetId", "the VPC has dedicated tenancy, but nodes are shared by all accounts")
 		}
 		created := spec.NetworkInterfaceId == nil
 		eni.Attachment = &ec2api.Attachment{

@@ -155,7 +155,7 @@ func (q *inquiry) volumes(mappings []api.BlockDeviceMapping, image api.Image, zo
 		devices[deviceSlot(resource.Value(m.DeviceName))] = resource.Value(m.Ebs)
 	}
 	if len(mappings) > 2*maxAttachedVolumes { // each may cost a lookup
-		q.err = cmp.Or[error](q.err, invalidMapping("An instance can have %d volumes at most.", maxAttachedVolumes))
+		q.err = cmp.Or[error](q.err, invalidMapping("An instance can have at most %d volumes.", maxAttachedVolumes))
 	}
 	for _, m := range mappings {
 		slot, ebs := deviceSlot(resource.Value(m.DeviceName)), resource.Value(m.Ebs)

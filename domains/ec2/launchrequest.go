@@ -39,7 +39,7 @@ func versionRequest(t *api.LaunchTemplateSpecification) (*api.DescribeLaunchTemp
 func applyTemplate(in *api.RunInstancesRequest, version api.LaunchTemplateVersion) error {
 	data := version.LaunchTemplateData
 	if data.InstanceRequirements != nil || len(data.ElasticGpuSpecifications) > 0 {
-		return unsupported("LaunchTemplate", "it has InstanceRequirements or ElasticGpuSpecifications")
+		return unsupported("LaunchTemplate", "it specifies InstanceRequirements or ElasticGpuSpecifications")
 	}
 	var t api.RunInstancesRequest
 	if err := copyMembers(&t, data); err != nil {
@@ -92,16 +92,16 @@ func checkLaunch(in *api.RunInstancesRequest) error {
 	case least < 1 || most < least:
 		return badValue("minCount", fmt.Sprint(least), "It must be at least 1 and at most maxCount.")
 	case least > maxLaunch:
-		return aws.Errorf("ResourceCountExceeded", "One request can launch %d instances at most.", maxLaunch)
+		return aws.Errorf("ResourceCountExceeded", "A request can launch at most %d instances.", maxLaunch)
 	case len(resource.Value(in.ClientToken)) > 64:
-		return badValue("clientToken", *in.ClientToken, "It can have 64 characters at most.")
+		return badValue("clientToken", *in.ClientToken, "It cannot exceed 64 characters.")
 	case cmp.Or(resource.Value(resource.Value(in.Placement).Tenancy), api.TenancyDefault) != api.TenancyDefault:
-		return unsupported("Placement.Tenancy", "all accounts share the nodes")
+		return unsupported("Placement.Tenancy", "nodes are shared by all accounts")
 	case resource.Value(resource.Value(in.MaintenanceOptions).AutoRecovery) == "disabled":
 		return unsupported("MaintenanceOptions.AutoRecovery", "instances always restart after a crash")
 	case cmp.Or(resource.Value(reservations.CapacityReservationPreference), "open") != "open",
 		reservations.CapacityReservationTarget != nil:
-		return unsupported("CapacityReservationSpecification", "this cloud has no capacity reservations")
+		return unsupported("CapacityReservationSpecification", "capacity reservations are not available")
 	}
 	return cmp.Or(onlyMembers("", in, every+" "+launchParameters),
 		onlyMembers("Placement.", in.Placement, "AvailabilityZone AvailabilityZoneId Tenancy"))
@@ -151,9 +151,9 @@ func checkInterfaceSpec(spec interfaceSpec, instances int32) error {
 	case len(spec.Ipv6Addresses) > 0 && resource.Value(spec.Ipv6AddressCount) > 0:
 		return badCombination("ipv6AddressCount cannot be used with ipv6Addresses.")
 	case len(resource.Value(spec.Description)) > 255:
-		return badValue("description", *spec.Description, "It can have 255 characters at most.")
+		return badValue("description", *spec.Description, "It cannot exceed 255 characters.")
 	case cmp.Or(resource.Value(spec.InterfaceType), "interface") != "interface":
-		return unsupported("InterfaceType", "the only type is interface")
+		return unsupported("InterfaceType", "the only supported type is interface")
 	}
 	return cmp.Or(checkDeviceIndex(deviceIndex(spec)), onlyMembers("NetworkInterfaces.", &spec,
 		`AssociatePublicIpAddress DeleteOnTermination Description DeviceIndex Groups InterfaceType Ipv6AddressCount
@@ -166,7 +166,8 @@ func checkDeviceIndex(index int32) error {
 		return badValue("deviceIndex", fmt.Sprint(index), "It must not be negative.")
 	case index >= maxInterfaces:
 		return aws.Errorf("AttachmentLimitExceeded",
-			"An instance can have %d network interfaces, at device indexes 0 to %d.", maxInterfaces, maxInterfaces-1)
+			"An instance can have at most %d network interfaces, at device indexes 0 to %d.", maxInterfaces,
+			maxInterfaces-1)
 	}
 	return nil
 }

@@ -43,7 +43,7 @@ func (s *Service) room(ctx context.Context, t instanceType, spec machinesapi.Spe
 	usable := slices.ContainsFunc(nodes, func(n machinesapi.Node) bool { return len(n.Drivers) > 0 })
 	if usable && !slices.ContainsFunc(nodes, t.runsOn) { // without a usable node, Fits says what is missing
 		return 0, aws.Errorf("Unsupported", "No node can run the instance type %s (%s, %d vCPUs, %d MiB). "+
-			"DescribeInstanceTypes lists those that fit.", t.name, t.architecture, t.vcpus, t.memoryMiB)
+			"DescribeInstanceTypes lists the available types.", t.name, t.architecture, t.vcpus, t.memoryMiB)
 	}
 	n, err := s.deps.Machines.Fits(ctx, spec, limit)
 	return n, machineError(err)

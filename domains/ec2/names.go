@@ -54,7 +54,7 @@ func (n names) RRSets(ctx context.Context) ([]dnsapi.RRSet, bool, error) {
 		}
 	}
 	if left := len(public) - len(sets); left > 0 {
-		n.s.deps.Log.Warn("some public addresses have no name in the DNS, because there are too many", "names",
+		n.s.deps.Log.Warn("too many public addresses; some have no DNS name", "names",
 			len(sets), "left_out", left)
 	}
 	return sets, complete, nil

@@ -33,7 +33,7 @@ func (s *Service) idle() *string {
 	if s.capabilities().Has(netdriver.CapForwarding) {
 		return nil
 	}
-	return new("No packet flows: no node of this cloud realises networks (network.driver).")
+	return new("No traffic flows: no node has a network driver that forwards packets (network.driver).")
 }
 
 // networksHave refuses what networks cannot do through which packets flow.
@@ -44,17 +44,17 @@ func (s *Service) networksHave(needed netdriver.Capability) error {
 	}
 	lacks := map[netdriver.Capability]string{
 		netdriver.CapInternet: "internet gateways, NAT gateways and elastic IPs. With the network driver ovn " +
-			"they need the setting network.ovn_gateway",
-		netdriver.CapPeering:       "peering. It needs another network driver (network.driver)",
-		netdriver.CapGuestServices: "DHCP options and VPC endpoints. They need network.driver = \"linux\"",
-		netdriver.CapFlowLogs:      "flow logs. They need network.driver = \"linux\"",
-		netdriver.CapIPv6:          "IPv6. It needs network.driver = \"linux\" and nodes whose kernels have IPv6",
-		netdriver.CapPrivateNAT:    "private NAT gateways. They need network.driver = \"linux\"",
-		netdriver.CapNAT64: "NAT64. It needs IPv6, network.driver = \"linux\" and nodes with TUN devices " +
+			"they require the setting network.ovn_gateway",
+		netdriver.CapPeering:       "peering. It requires a different network driver (network.driver)",
+		netdriver.CapGuestServices: "DHCP options and VPC endpoints. They require network.driver = \"linux\"",
+		netdriver.CapFlowLogs:      "flow logs. They require network.driver = \"linux\"",
+		netdriver.CapIPv6:          "IPv6. It requires network.driver = \"linux\" and node kernels with IPv6",
+		netdriver.CapPrivateNAT:    "private NAT gateways. They require network.driver = \"linux\"",
+		netdriver.CapNAT64: "NAT64. It requires IPv6, network.driver = \"linux\" and nodes with TUN devices " +
 			"(/dev/net/tun)",
-		netdriver.CapInnerRoutes: "routes within a VPC. They need network.driver = \"linux\"",
+		netdriver.CapInnerRoutes: "routes within a VPC. They require network.driver = \"linux\"",
 	}
-	return aws.Errorf("UnsupportedOperation", "The networks of this cloud have no %s.", lacks[needed])
+	return aws.Errorf("UnsupportedOperation", "This cloud's networks do not support %s.", lacks[needed])
 }
 
 // internet reports whether VPCs can have a way out.

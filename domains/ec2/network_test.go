@@ -181,7 +181,7 @@ func TestCloudWithoutNetworks(t *testing.T) {
 			}
 			return why
 		}
-		const none = "No packet flows: no node of this cloud realises networks (network.driver)."
+		const none = "No traffic flows: no node has a network driver that forwards packets (network.driver)."
 		assert.Equal(t, []string{"available", none, "FAILED", none, none}, said())
 		say(t, s, &ec2api.Status{State: ec2api.StateAvailable, Capabilities: []string{"forwarding"}})
 		assert.Equal(t, []string{"pending", "", "SUCCESS", ""}, said())

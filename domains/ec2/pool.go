@@ -40,11 +40,11 @@ func (c *change) freePublic(want netip.Addr) (netip.Addr, error) {
 	}
 	if want.IsValid() {
 		return want, aws.Errorf("InvalidAddress.Unavailable",
-			"The address '%s' is not one of this cloud's pool that is free.", want)
+			"The address '%s' is not a free address in this cloud's pool.", want)
 	}
 	return want, aws.Errorf("InsufficientAddressCapacity",
 		"Not enough available addresses to satisfy your request: the cloud's pool of public addresses "+
-			"(network.public_pool) is used up.")
+			"(network.public_pool) is exhausted.")
 }
 
 // freePrivate picks an address of a subnet that no interface has, besides some that are about to be.

@@ -27,7 +27,7 @@ const (
 func Quotas() []quotaapi.Kind {
 	denied := func(code, what string) func(int64) *aws.Error {
 		return func(limit int64) *aws.Error {
-			return aws.Errorf(code, "The maximum number of %s has been reached: the account may have %d.", what, limit)
+			return aws.Errorf(code, "The maximum number of %s has been reached: the account limit is %d.", what, limit)
 		}
 	}
 	return append([]quotaapi.Kind{
@@ -117,13 +117,13 @@ func (c *change) within(before *records.Snapshot) error {
 		}
 		if n := c.records.Len(r.Record); r.Record != "" && n > most && n > before.Len(r.Record) {
 			return aws.Errorf(limitCode(r.Record),
-				"The account has the most resources of the type %s that any may have, %d.", r.Type, most)
+				"The account has reached the maximum number of resources of type %s: %d.", r.Type, most)
 		}
 	}
 	if c.records.Size() > c.s.ceilings.size && c.records.Size() > before.Size() {
 		return aws.Errorf(codeLimit,
-			"The resources of this account need more room than any account may have, %d bytes. Delete some, or tags "+
-				"and entries of some.", c.s.ceilings.size)
+			"The account's resources exceed the size limit of %d bytes. Delete some resources, or remove tags "+
+				"and entries from them.", c.s.ceilings.size)
 	}
 	return nil
 }

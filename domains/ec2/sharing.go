@@ -153,7 +153,7 @@ func applyGrants(s *ec2api.Sharing, grants []grant) error {
 		}
 		switch i, has := slices.BinarySearch(s.Accounts, *g.user); {
 		case g.add && !has && len(s.Accounts) == maxSharedWith:
-			return aws.Errorf(codeLimit, "A resource can be shared with %d accounts at most.", maxSharedWith)
+			return aws.Errorf(codeLimit, "A resource can be shared with at most %d accounts.", maxSharedWith)
 		case g.add && !has:
 			s.Accounts = slices.Insert(s.Accounts, i, *g.user)
 		case !g.add && has:

@@ -95,7 +95,7 @@ func parseKey(material []byte) (key ec2api.KeyPair, err error) {
 	}
 	parsed, _, options, rest, err := ssh.ParseAuthorizedKey(material)
 	if len(options) > 0 || len(bytes.TrimSpace(rest)) > 0 {
-		return key, badKey("give exactly one key, without options")
+		return key, badKey("provide exactly one key, without options")
 	}
 	if err != nil {
 		raw := unarmour(string(material))

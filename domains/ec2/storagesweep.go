@@ -58,7 +58,8 @@ func (s *Service) orphanedVolumes(ctx context.Context) (found []machinesapi.Garb
 	for name, vol := range disks.Volumes {
 		if vol.Service == api.Service && !vol.Deleted && !known[name] {
 			found = append(found, machinesapi.Garbage{
-				Kind: "volume", ID: name, Reason: "no account has it", Bytes: vol.Size, Manual: vol.Node != "" || vol.Moves > 0,
+				Kind: "volume", ID: name, Reason: "not owned by any account", Bytes: vol.Size,
+				Manual: vol.Node != "" || vol.Moves > 0,
 				Remove: func(ctx context.Context) error { return s.deps.Storage.DeleteVolume(ctx, name) },
 			})
 		}

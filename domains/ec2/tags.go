@@ -89,7 +89,7 @@ func (s *Service) DeleteTags(ctx context.Context, call *aws.Call, in *api.Delete
 func (s *Service) retag(ctx context.Context, call *aws.Call, ids []string,
 	do func([]resource.Tag) ([]resource.Tag, error)) (*none, error) {
 	if len(ids) > mostNamed {
-		return nil, aws.Errorf("InvalidParameterValue", "A request can change the tags of %d resources at most.",
+		return nil, aws.Errorf("InvalidParameterValue", "A request can change the tags of at most %d resources.",
 			mostNamed)
 	}
 	step := func(ids []string, look bool) error {
@@ -120,7 +120,7 @@ func (s *Service) retag(ctx context.Context, call *aws.Call, ids []string,
 }
 
 // errLookOnly ends a change that was made to see whether it can be.
-var errLookOnly = errors.New("it can be done")
+var errLookOnly = errors.New("dry run succeeded")
 
 // retag changes the tags of one resource.
 func (c *change) retag(id string, do func([]resource.Tag) ([]resource.Tag, error)) error {

@@ -29,7 +29,7 @@ func checkUserData(data []byte) error {
 	}
 	hint := ""
 	if len(data)-bytes.Count(data, []byte("\r\n")) <= maxUserData {
-		hint = " It would fit without its Windows line ends (CRLF)."
+		hint = " It would fit without its Windows line endings (CRLF)."
 	}
 	return aws.Errorf("InvalidParameterValue", "User data is limited to %d bytes; this has %d.%s", maxUserData,
 		len(data), hint)

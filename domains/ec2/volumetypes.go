@@ -56,7 +56,7 @@ func (o volumeOptions) apply(old ec2api.VolumeConfig) (ec2api.VolumeConfig, erro
 		return c, aws.Errorf("UnknownVolumeType", "Unsupported volume type '%s'. The types are %s.",
 			resource.Clip(c.Type), strings.Join(slices.Sorted(maps.Keys(volumeTypes())), ", "))
 	case c.Size < t.minSize || c.Size > t.maxSize:
-		return c, aws.Errorf("InvalidParameterValue", "Volume of %dGiB is invalid; %s volumes have %d to %d GiB.",
+		return c, aws.Errorf("InvalidParameterValue", "Volume of %dGiB is invalid; %s volumes must be %d to %d GiB.",
 			c.Size, c.Type, t.minSize, t.maxSize)
 	case o.iops != nil && t.maxIOPS == 0:
 		return c, aws.Errorf("InvalidParameterCombination", "The parameter iops is not supported for %s volumes.",
@@ -74,7 +74,7 @@ func (o volumeOptions) apply(old ec2api.VolumeConfig) (ec2api.VolumeConfig, erro
 	}
 	if most := max(t.minIOPS, min(t.maxIOPS, c.Size*t.iopsPerGiB)); c.IOPS < t.minIOPS || c.IOPS > most {
 		return c, aws.Errorf("InvalidParameterValue",
-			"Volume iops of %d is invalid; %s volumes of %d GiB have %d to %d.",
+			"Volume iops of %d is invalid; %s volumes of %d GiB support %d to %d.",
 			c.IOPS, c.Type, c.Size, t.minIOPS, most)
 	}
 	if c.Type != api.VolumeTypeGp3 {
@@ -83,7 +83,7 @@ func (o volumeOptions) apply(old ec2api.VolumeConfig) (ec2api.VolumeConfig, erro
 	c.Throughput = *cmp.Or(o.throughput, new(max(old.Throughput, minThroughput)))
 	if most := min(maxThroughput, c.IOPS/4); c.Throughput < minThroughput || c.Throughput > most {
 		return c, aws.Errorf("InvalidParameterValue",
-			"Volume throughput of %d is invalid; gp3 volumes with %d iops have %d to %d MiB/s.",
+			"Volume throughput of %d is invalid; gp3 volumes with %d iops support %d to %d MiB/s.",
 			c.Throughput, c.IOPS, minThroughput, most)
 	}
 	return c, nil

@@ -32,17 +32,17 @@ var flowFormat = regexp.MustCompile(`^\$\{[a-z0-9-]+\}( \$\{[a-z0-9-]+\})*$`)
 // FlowFields returns the fields of a flow log's format in their order, and its version: that of its newest field.
 func FlowFields(format string) (fields []string, version int, err error) {
 	if !flowFormat.MatchString(format) {
-		return nil, 0, fmt.Errorf("want fields as ${srcaddr}, separated by one space")
+		return nil, 0, fmt.Errorf("expected fields such as ${srcaddr}, separated by one space")
 	}
 	known := flowFields()
 	version = 2
 	for field := range strings.FieldsSeq(format) {
 		field = strings.Trim(field, "${}")
 		if known[field] == 0 {
-			return nil, 0, fmt.Errorf("the field %s is unknown, or cannot be told by this cloud", field)
+			return nil, 0, fmt.Errorf("the field %s is unknown or not supported by this cloud", field)
 		}
 		if slices.Contains(fields, field) { // this bounds the records, too
-			return nil, 0, fmt.Errorf("the field %s stands in it twice", field)
+			return nil, 0, fmt.Errorf("the field %s appears twice", field)
 		}
 		version = max(version, known[field])
 		fields = append(fields, field)

@@ -1,7 +1,8 @@
 package ec2
 
 import (
-	"encoding/json"
+	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -22,7 +23,7 @@ func TestCodesOfWhatIsNotThere(t *testing.T) {
 		s := node(t, js)
 		vpc := makeVPC(t, s, alice, "10.0.0.0/16").VpcId
 		subnet := *makeSubnet(t, s, alice, vpc, "10.0.0.0/24")
-		snapshot, err := s.records.Read(t.Context(), alice)
+		snapshot, err := s.store.Read(t.Context(), alice)
 		require.NoError(t, err)
 		route := `{"RouteTableId":"` + records.Find[ec2api.VPC](snapshot, *vpc).MainRouteTable + `","DestinationCidrBlock":"0.0.0.0/0",`
 		for _, c := range [][3]string{
@@ -82,18 +83,24 @@ func TestCodesOfWhatIsNotThere(t *testing.T) {
 	})
 }
 
-// ask carries out an operation whose input is JSON, and returns its output as such.
-func ask(t *testing.T, s *Service, operation, input string) (string, error) {
-	t.Helper()
-	for _, op := range Operations(s) {
-		if op.Name == operation {
-			in := op.NewInput()
-			require.NoError(t, json.Unmarshal([]byte(input), in))
-			out, err := op.Handler(t.Context(), call(alice), in)
-			text, _ := json.Marshal(out)
-			return string(text), err
+// Every listing has the filters that AWS documents for it: a line of testdata/filters.txt names an operation and them.
+func TestDocumentedFilters(t *testing.T) {
+	text, err := os.ReadFile("testdata/filters.txt")
+	require.NoError(t, err)
+	testkit.Bubble(t, func(t *testing.T) {
+		_, _, js := testkit.StartTestJetStream(t)
+		s := node(t, js)
+		vpc := *makeVPC(t, s, alice, "10.0.0.0/16").VpcId
+		for line := range strings.Lines(string(text)) {
+			operation, names, _ := strings.Cut(strings.TrimSpace(line), " ")
+			for _, name := range append(strings.Fields(names), "tag:a") {
+				if name == "tag:a" && !strings.Contains(names, "tag-key") {
+					continue
+				}
+				filter := fmt.Sprintf(`[{"Name":%q,"Values":["x"]}]`, name)
+				_, err := ask(t, s, operation, fmt.Sprintf(`{"VpcId":%q,"Filter":%s,"Filters":%s}`, vpc, filter, filter))
+				assert.NoError(t, err, "%s %s", operation, name)
+			}
 		}
-	}
-	require.Fail(t, operation)
-	return "", nil
+	})
 }

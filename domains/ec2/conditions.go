@@ -5,6 +5,10 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/mulgadc/spinifex/domains/ec2/instance"
+	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
+	"github.com/mulgadc/spinifex/domains/ec2/volume"
+	"github.com/mulgadc/spinifex/domains/ec2/vpc"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
@@ -77,7 +81,7 @@ func resourceKeys(call *aws.Call, in any, text string) map[string][]string {
 	}
 	keys := map[string][]string{}
 	if create, ok := in.(*api.CreateVolumeRequest); ok {
-		keys = newVolumeKeys(create)
+		keys = volume.CreateConditionKeys(create)
 	}
 	v := reflect.Indirect(reflect.ValueOf(in))
 	for _, p := range []struct{ parameter, key, typ string }{
@@ -94,7 +98,7 @@ func resourceKeys(call *aws.Call, in any, text string) map[string][]string {
 		switch {
 		case !ok || given == nil:
 		case p.typ != "":
-			keys[p.key] = []string{arnOf(call, p.typ, *given)}
+			keys[p.key] = []string{core.ARN(call, p.typ, *given)}
 		default:
 			keys[p.key] = []string{*given}
 		}
@@ -105,7 +109,7 @@ func resourceKeys(call *aws.Call, in any, text string) map[string][]string {
 // taggedNeeds is what a caller has to be allowed who makes something with tags: tagging it, when it is made.
 func taggedNeeds(operation string) func(*aws.Call, any) []aws.Permission {
 	if operation == api.OpDeregisterImage {
-		return deregisterNeeds
+		return volume.DeregisterNeeds
 	}
 	return func(call *aws.Call, in any) (needs []aws.Permission) {
 		specs := reflect.Indirect(reflect.ValueOf(in)).FieldByName("TagSpecifications")
@@ -116,72 +120,34 @@ func taggedNeeds(operation string) func(*aws.Call, any) []aws.Permission {
 		for _, spec := range list {
 			needs = append(needs, aws.Permission{
 				Action:     "ec2:" + api.OpCreateTags,
-				Resource:   arnOf(call, resource.Value(spec.ResourceType), "*"),
+				Resource:   core.ARN(call, resource.Value(spec.ResourceType), "*"),
 				Conditions: map[string][]string{"ec2:CreateAction": {operation}},
 			})
 		}
-		return append(needs, flowLogNeeds(call, in)...)
+		return append(needs, vpc.FlowLogNeeds(call, in)...)
 	}
 }
 
 // looks are the operations that tell where existing resources are.
 func looks() map[string]*aws.Look {
 	return map[string]*aws.Look{
-		api.OpDescribeVpcs: look(api.ResourceTypeVpc, "vpc-id", "Vpcs", "VpcId",
+		api.OpDescribeVpcs: core.Look(api.ResourceTypeVpc, "vpc-id", "Vpcs", "VpcId",
 			"ec2:tenancy=InstanceTenancy"),
-		api.OpDescribeVolumes: look(api.ResourceTypeVolume, "volume-id", "Volumes", "VolumeId",
+		api.OpDescribeVolumes: core.Look(api.ResourceTypeVolume, "volume-id", "Volumes", "VolumeId",
 			"ec2:availabilityzone=AvailabilityZone ec2:volumetype=VolumeType"),
-		api.OpDescribeInstances: instanceLook(),
-		api.OpDescribeSubnets: look(api.ResourceTypeSubnet, "subnet-id", "Subnets", "SubnetId",
+		api.OpDescribeInstances: instance.Look(),
+		api.OpDescribeSubnets: core.Look(api.ResourceTypeSubnet, "subnet-id", "Subnets", "SubnetId",
 			"ec2:vpc=VpcId ec2:availabilityzone=AvailabilityZone"),
-		api.OpDescribeSecurityGroups: look(api.ResourceTypeSecurityGroup, "group-id", "SecurityGroups", "GroupId",
+		api.OpDescribeSecurityGroups: core.Look(api.ResourceTypeSecurityGroup, "group-id", "SecurityGroups", "GroupId",
 			"ec2:vpc=VpcId"),
-		api.OpDescribeRouteTables: look(api.ResourceTypeRouteTable, "route-table-id", "RouteTables",
+		api.OpDescribeRouteTables: core.Look(api.ResourceTypeRouteTable, "route-table-id", "RouteTables",
 			"RouteTableId", "ec2:vpc=VpcId"),
-		api.OpDescribeNetworkAcls: look(api.ResourceTypeNetworkAcl, "network-acl-id", "NetworkAcls",
+		api.OpDescribeNetworkAcls: core.Look(api.ResourceTypeNetworkAcl, "network-acl-id", "NetworkAcls",
 			"NetworkAclId", "ec2:vpc=VpcId"),
-		api.OpDescribeNetworkInterfaces: look(api.ResourceTypeNetworkInterface, "network-interface-id",
+		api.OpDescribeNetworkInterfaces: core.Look(api.ResourceTypeNetworkInterface, "network-interface-id",
 			"NetworkInterfaces", "NetworkInterfaceId",
 			"ec2:vpc=VpcId ec2:subnet=SubnetId ec2:availabilityzone=AvailabilityZone"),
-		api.OpDescribeAddresses: look(api.ResourceTypeElasticIp, "allocation-id", "Addresses", "AllocationId",
+		api.OpDescribeAddresses: core.Look(api.ResourceTypeElasticIp, "allocation-id", "Addresses", "AllocationId",
 			"ec2:domain=Domain ec2:publicipaddress=PublicIp"),
 	}
-}
-
-// look reads condition keys in the members of what a Describe answers. It filters, because an id of nothing is then no
-// error: that is the call's own.
-func look(typ, filter, list, id, keys string) *aws.Look {
-	members := map[string]string{}
-	l := &aws.Look{Type: typ}
-	for pair := range strings.FieldsSeq(keys) {
-		key, member, _ := strings.Cut(pair, "=")
-		members[key] = member
-		l.Keys = append(l.Keys, key)
-	}
-	l.Ask = func(in any, ids []string) {
-		reflect.ValueOf(in).Elem().FieldByName("Filters").Set(reflect.ValueOf([]api.Filter{{Name: &filter,
-			Values: ids}}))
-	}
-	l.Tell = func(call *aws.Call, out any) map[string]map[string]string {
-		found := map[string]map[string]string{}
-		things := reflect.ValueOf(out).Elem().FieldByName(list)
-		for i := range things.Len() {
-			text := func(member string) string {
-				v, _ := things.Index(i).FieldByName(member).Interface().(*string)
-				return resource.Value(v)
-			}
-			one := map[string]string{}
-			for key, member := range members {
-				switch one[key] = text(member); key {
-				case "ec2:vpc":
-					one[key] = arnOf(call, api.ResourceTypeVpc, one[key])
-				case "ec2:subnet":
-					one[key] = arnOf(call, api.ResourceTypeSubnet, one[key])
-				}
-			}
-			found[arnOf(call, typ, text(id))] = one
-		}
-		return found
-	}
-	return l
 }

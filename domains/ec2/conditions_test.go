@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
 	"github.com/mulgadc/spinifex/internal/testkit"
@@ -103,4 +104,24 @@ func TestTagsAreChangedByTheOwnARNOnly(t *testing.T) {
 	}
 	refused(t, "InvalidSubnetID.NotFound", change("arn:aws:ec2:eu-central-1:"+alice+":subnet/"+id))
 	require.NoError(t, change("arn:aws:ec2:eu-central-1:"+alice+":vpc/"+id))
+}
+
+// Every operation that makes something says what, for policies, and every parameter that a line names is one.
+func TestOperationTable(t *testing.T) {
+	for _, op := range Operations(nil) {
+		if !op.Mutating && op.Name != api.OpGetConsoleOutput && op.Name != api.OpDescribeInstanceAttribute {
+			assert.Nil(t, op.Resources, op.Name)
+			continue
+		}
+		got := op.Resources(call(alice), op.NewInput())
+		if len(op.Name) > 6 && op.Name[:6] == "Create" && core.CreatedType(op.Name) != "" {
+			assert.Equal(t, []string{core.ARN(call(alice), core.CreatedType(op.Name), "*")}, got, op.Name)
+		}
+	}
+	in := &api.AttachInternetGatewayRequest{InternetGatewayId: new("igw-1"), VpcId: new("vpc-1")}
+	for _, op := range Operations(nil) {
+		if op.Name == api.OpAttachInternetGateway {
+			assert.ElementsMatch(t, []string{"arn:aws:ec2:eu-central-1:000000000001:internet-gateway/igw-1", "arn:aws:ec2:eu-central-1:000000000001:vpc/vpc-1"}, op.Resources(call(alice), in))
+		}
+	}
 }

@@ -13,6 +13,8 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/admission/quota"
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
+	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
+	"github.com/mulgadc/spinifex/domains/ec2/vpc"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
@@ -33,13 +35,13 @@ func TestQuotas(t *testing.T) {
 		_, _, js := testkit.StartTestJetStream(t)
 		s := node(t, js)
 		require.NoError(t, s.AccountPart().Create(t.Context(), alice))
-		snapshot, err := s.records.Read(t.Context(), alice)
+		snapshot, err := s.store.Read(t.Context(), alice)
 		require.NoError(t, err)
 		limits := map[string]int64{}
 		for _, k := range Quotas() {
 			limits[k.Dimension] = int64(snapshot.Len(k.Token)) + 1
 		}
-		limits[dimensionSecurityGroups]++ // each VPC has one
+		limits[vpc.DimensionSecurityGroups]++ // each VPC has one
 		quotas, err := quota.New(quota.Deps{
 			Node: "n1", Kinds: Quotas(), Open: func(name string) *kvstore.Bucket { return kvstore.Open(js, name) }, Enforce: true, Limits: limits,
 		})
@@ -88,7 +90,7 @@ func TestNoAccountTakesEverything(t *testing.T) {
 		_, _, js := testkit.StartTestJetStream(t)
 		s := node(t, js)
 		ctx := t.Context()
-		s.ceilings = ceilings{records: 3, interfaces: 3, size: 20_000}
+		s.store.Limits = core.Limits{Records: 3, Interfaces: 3, Size: 20_000}
 		create := func(tag string) (*api.CreateDhcpOptionsResult, error) {
 			return s.CreateDhcpOptions(ctx, call(alice), &api.CreateDhcpOptionsRequest{TagSpecifications: []api.TagSpecification{{
 				ResourceType: new(api.ResourceTypeDhcpOptions), Tags: []api.Tag{{Key: new("a"), Value: &tag}},
@@ -100,11 +102,11 @@ func TestNoAccountTakesEverything(t *testing.T) {
 		}
 		_, err := create("a")
 		refused(t, "ResourceLimitExceeded", err)
-		s.ceilings.records = 2
+		s.store.Limits.Records = 2
 		_, err = s.DeleteDhcpOptions(ctx, call(alice), &api.DeleteDhcpOptionsRequest{DhcpOptionsId: last})
 		require.NoError(t, err)
 
-		s.ceilings.records = 1000
+		s.store.Limits.Records = 1000
 		made := 0
 		for ; err == nil; made++ {
 			_, err = create(strings.Repeat("a", 255))
@@ -112,37 +114,5 @@ func TestNoAccountTakesEverything(t *testing.T) {
 		refused(t, "ResourceLimitExceeded", err)
 		assert.Less(t, made, 20_000/255)
 		makeVPC(t, s, bob, "10.0.0.0/16")
-	})
-}
-
-// A VPC has so many peering connections and requests for some, and what has ended is listed as far as there is room.
-func TestPeeringLimits(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
-		_, _, js := testkit.StartTestJetStream(t)
-		s := node(t, js)
-		ctx := t.Context()
-		hub := makeVPC(t, s, alice, "10.0.0.0/16").VpcId
-		ask := func(from, to *string) (*api.CreateVpcPeeringConnectionResult, error) {
-			return s.CreateVpcPeeringConnection(ctx, call(alice), &api.CreateVpcPeeringConnectionRequest{VpcId: from, PeerVpcId: to})
-		}
-		var first *string
-		for i := range mostRequests {
-			made := must[api.CreateVpcPeeringConnectionResult](t)(ask(hub, makeVPC(t, s, alice, fmt.Sprintf("10.%d.0.0/16", i+1)).VpcId))
-			if first == nil {
-				first = made.VpcPeeringConnection.VpcPeeringConnectionId
-			}
-		}
-		more := makeVPC(t, s, alice, "10.200.0.0/16").VpcId
-		_, err := ask(hub, more)
-		refused(t, "OutstandingVpcPeeringConnectionLimitExceeded", err)
-		must[api.AcceptVpcPeeringConnectionResult](t)(s.AcceptVpcPeeringConnection(ctx, call(alice), &api.AcceptVpcPeeringConnectionRequest{VpcPeeringConnectionId: first}))
-		must[api.CreateVpcPeeringConnectionResult](t)(ask(hub, more))
-
-		for range mostEnded + 5 {
-			must[api.CreateVpcPeeringConnectionResult](t)(ask(more, new("vpc-none"))) // which fails
-		}
-		snapshot, err := s.records.Read(ctx, alice)
-		require.NoError(t, err)
-		assert.Equal(t, mostEnded+mostRequests+1, snapshot.Len(ec2api.KindPeering))
 	})
 }

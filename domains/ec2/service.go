@@ -6,70 +6,87 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
+	"github.com/mulgadc/spinifex/domains/ec2/instance"
+	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
+	"github.com/mulgadc/spinifex/domains/ec2/volume"
+	"github.com/mulgadc/spinifex/domains/ec2/vpc"
 	"github.com/mulgadc/spinifex/domains/logs/logsapi"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/domains/s3/s3api"
 	"github.com/mulgadc/spinifex/domains/sts/stsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
-	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
-	"github.com/mulgadc/spinifex/foundation/state/records"
 	"github.com/mulgadc/spinifex/providers/netdriver"
 )
 
-// Deps is what a Service needs from the process.
+// Profiles reads instance profiles from IAM.
+type Profiles = instance.Profiles
+
+// Deps are the dependencies of a Service.
 type Deps struct {
-	// Bucket is the one named ec2api.Bucket; required.
+	// Bucket is the bucket named ec2api.Bucket. Required.
 	Bucket *kvstore.Bucket
-	// Sealer seals the tokens of pages; required.
+	// Sealer seals pagination tokens. Required.
 	Sealer resource.Sealer
-	// Storage keeps the data of volumes; without it they stay empty.
+	// Storage holds the data of volumes. Without it, volumes stay empty.
 	Storage machinesapi.Storage
-	// Buckets take flow logs; without them none can go to S3.
+	// Buckets receives flow logs. Without it, flow logs cannot go to S3.
 	Buckets s3api.Buckets
-	// Logs take the flow logs that go to log groups; Permit evaluates the policies of their roles.
-	Logs   logsapi.Writer
+	// Logs receives the flow logs that go to log groups.
+	Logs logsapi.Writer
+	// Permit evaluates the policies of a flow log's role.
 	Permit func(*stsapi.Session) aws.Permit
-	// Region is the cloud's, such as "us-east-1"; required.
+	// Region is the name of the region, such as "us-east-1". Required.
 	Region string
-	// Zones are the letters of its availability zones, such as "a"; at least one is required.
+	// Zones are the letters of the availability zones, such as "a". At least one is required.
 	Zones []string
-	// PublicPool are the ranges that public addresses are taken from. The first two addresses and the last of each
-	// are left to the network.
+	// PublicPool are the ranges that public addresses are allocated from. The first two addresses and the last
+	// address of each range are reserved for the network.
 	PublicPool []netip.Prefix
-	// IPv6Pool are the ranges that VPCs get theirs from.
+	// IPv6Pool are the ranges that the IPv6 blocks of VPCs are allocated from.
 	IPv6Pool []netip.Prefix
-	// Capabilities are what the networks can do as far as the configuration says. It counts until the nodes have said
-	// it themselves (ec2api.NetworkStatus).
+	// Capabilities are the configured network capabilities. They apply until the nodes report their own
+	// (ec2api.NetworkStatus).
 	Capabilities netdriver.Capabilities
-	// BaseDomain is the platform's own domain, such as "spinifex.internal"; required.
+	// BaseDomain is the platform's DNS domain, such as "spinifex.internal". Required.
 	BaseDomain string
-	// Services are the signing names of the cloud's services, to which VPC endpoints lead.
+	// Services are the signing names of the services that VPC endpoints can connect to.
 	Services []string
-	// Machines runs instances. Lease, that of InstanceLeaseKey, elects the node that directs it, and Observe is told of
-	// each of its passes.
+	// Machines runs instances.
 	Machines machinesapi.Machines
-	Lease    *kvsync.Lease
-	Observe  func(loop string, err error, took time.Duration)
-	// Profiles and Sessions give instances their roles.
+	// Lease is the lease named InstanceLeaseKey. Its holder runs the instance loop.
+	Lease *kvsync.Lease
+	// Observe is called after each pass of the instance loop.
+	Observe func(loop string, err error, took time.Duration)
+	// Profiles resolves the instance profiles of instances.
 	Profiles Profiles
+	// Sessions issues the role credentials of instances and flow logs.
 	Sessions stsapi.Sessions
-	// Log receives what is not an answer; nil discards it.
+	// Log may be nil.
 	Log *slog.Logger
 }
 
-// Service carries out the operations of EC2. It is safe for concurrent use, and of use while its Run runs.
+// The aliases let Service embed three types of the same name.
+type (
+	vpcService      = vpc.Service
+	volumeService   = volume.Service
+	instanceService = instance.Service
+)
+
+// Service implements the operations of EC2. It is safe for concurrent use, and works only while Run is running.
 type Service struct {
-	deps     Deps
-	records  *records.Records
-	watchers watchers
-	ceilings ceilings
+	*vpcService
+	*volumeService
+	*instanceService
+
+	store  *core.Store
+	region core.Region
+	sealer resource.Sealer
 }
 
-// New makes a Service. It does no I/O and panics where something required is missing.
+// New creates a Service. It does no I/O, and panics if a required dependency is missing.
 func New(d Deps) *Service {
 	if d.Bucket == nil || d.Sealer == nil || d.Region == "" || len(d.Zones) == 0 || d.BaseDomain == "" {
 		panic("ec2: Bucket, Sealer, Region, Zones and BaseDomain are required")
@@ -77,89 +94,43 @@ func New(d Deps) *Service {
 	if d.Log == nil {
 		d.Log = slog.New(slog.DiscardHandler)
 	}
-	s := &Service{deps: d, ceilings: defaultCeilings()}
-	s.records = records.New(records.Options{Bucket: d.Bucket, Kinds: ec2api.Kinds(), Changed: s.watchers.tell,
-		Log: d.Log})
+	s := &Service{
+		store:  newStore(d.Bucket, d.Log),
+		region: core.Region{Name: d.Region, Letters: d.Zones},
+		sealer: d.Sealer,
+	}
+	s.vpcService = vpc.New(s.store, s.region, vpc.Deps{
+		Sealer:       d.Sealer,
+		BaseDomain:   d.BaseDomain,
+		PublicPool:   d.PublicPool,
+		IPv6Pool:     d.IPv6Pool,
+		Capabilities: d.Capabilities,
+		Services:     d.Services,
+		Buckets:      d.Buckets,
+		Logs:         d.Logs,
+		Sessions:     d.Sessions,
+		Permit:       d.Permit,
+		Log:          d.Log,
+	})
+	s.volumeService = volume.New(s.store, s.region, volume.Deps{Sealer: d.Sealer, Storage: d.Storage})
+	s.instanceService = instance.New(s.store, s.region, instance.Deps{
+		VPC:      s.vpcService,
+		Volumes:  s.volumeService,
+		Sealer:   d.Sealer,
+		Machines: d.Machines,
+		Profiles: d.Profiles,
+		Sessions: d.Sessions,
+		Bucket:   d.Bucket,
+		Lease:    d.Lease,
+		Observe:  d.Observe,
+		Log:      d.Log,
+	})
 	return s
 }
 
-// Run keeps the copy of the records that the operations look at, until ctx ends.
-func (s *Service) Run(ctx context.Context) error { return s.records.Run(ctx) }
-
-// change is a change under way of the caller's account, and of others where an operation says so.
-type change struct {
-	*records.Tx
-	s       *Service
-	call    *aws.Call
-	records *records.Snapshot // of the caller's account
-	now     time.Time
+func newStore(bucket *kvstore.Bucket, log *slog.Logger) *core.Store {
+	return core.NewStore(core.StoreOptions{Bucket: bucket, Quotas: Quotas(), Prune: vpc.PruneEnded, Log: log})
 }
 
-// act decides on the records of the caller's account and writes what was decided, whole or not at all. decide may be
-// called several times.
-func act[Out any](ctx context.Context, s *Service, call *aws.Call, decide func(*change) (*Out, error),
-	others ...string) (*Out, error) {
-	out, err := records.Change(ctx, s.records, func(tx *records.Tx) (*Out, error) {
-		c := &change{Tx: tx, s: s, call: call, records: tx.Snapshot(call.Account),
-			now: time.Now().UTC().Truncate(time.Second)}
-		before := s.records.Snapshot(call.Account)
-		out, err := decide(c)
-		if err == nil {
-			c.forget()
-			err = c.within(before)
-		}
-		return out, err
-	}, append([]string{call.Account}, others...)...)
-	if err != nil {
-		return nil, resource.StoreError(api.Service, err)
-	}
-	return out, nil
-}
-
-// read returns what the caller's account has.
-func (s *Service) read(ctx context.Context, call *aws.Call) (*view, error) {
-	snapshot, err := s.records.Read(ctx, call.Account)
-	if err != nil {
-		return nil, resource.StoreError(api.Service, err)
-	}
-	return s.view(snapshot), nil
-}
-
-// find returns the record of that id in a snapshot, to be looked at only, or the answer that there is none.
-func find[T any, P records.Pointer[T]](b *records.Snapshot, id *string) (P, error) {
-	if r := records.Find[T, P](b, resource.Value(id)); r != nil {
-		return r, nil
-	}
-	return nil, notFound(P(nil).Kind(), resource.Value(id))
-}
-
-// edit returns a copy of a record of the caller's account, to be changed and put.
-func edit[T any, P records.Pointer[T]](c *change, id *string) (P, error) {
-	if r, ok := c.Edit(c.call.Account, P(nil).Kind(), resource.Value(id)).(P); ok && r != nil {
-		return r, nil
-	}
-	return nil, notFound(P(nil).Kind(), resource.Value(id))
-}
-
-// each calls do with a copy of every record that matches, and puts it.
-func each[T any, P interface {
-	*T
-	records.Record
-}](c *change, matches func(P) bool, do func(P)) {
-	var ids []string
-	for r := range records.Each[T, P](c.records) {
-		if matches(r) {
-			_, id := r.Owner()
-			ids = append(ids, id)
-		}
-	}
-	for _, id := range ids {
-		if r, err := edit[T, P](c, &id); err == nil {
-			do(r)
-			c.Put(r)
-		}
-	}
-}
-
-// none is an answer without members.
-type none struct{}
+// Run keeps the in-memory copy of the records current until ctx ends.
+func (s *Service) Run(ctx context.Context) error { return s.store.Run(ctx) }

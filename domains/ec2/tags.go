@@ -8,56 +8,13 @@ import (
 	"strings"
 
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
+	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
+	"github.com/mulgadc/spinifex/domains/ec2/vpc"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
-
-const (
-	// mostTags is how many tags a resource may have.
-	mostTags = 50
-	// mostNamed is how many resources a call may tag or delete, changedAtOnce how many records are changed in one step.
-	mostNamed     = 1000
-	changedAtOnce = 90
-)
-
-// tagRules are EC2's. Of tags of one key the last one counts, but for those of a new resource.
-func tagRules() resource.TagRules {
-	return resource.TagRules{Most: mostTags, Refuse: func(fault resource.TagFault, _ string) *aws.Error {
-		switch fault {
-		case resource.TagTwice:
-			return nil
-		case resource.TagsTooMany:
-			return aws.Errorf("TagLimitExceeded", "More than %d tags specified", mostTags)
-		}
-		return aws.Errorf("InvalidParameterValue", "%s", fault)
-	}}
-}
-
-// tagsFor returns the tags that a request gives to what it makes, which is of type typ.
-func tagsFor(typ string, specs []api.TagSpecification) ([]resource.Tag, error) {
-	var tags []resource.Tag
-	for _, spec := range specs {
-		if resource.Value(spec.ResourceType) != typ {
-			return nil, aws.Errorf("InvalidParameterValue",
-				"'%s' is not a valid taggable resource type for this operation.",
-				resource.Clip(resource.Value(spec.ResourceType)))
-		}
-		if len(tags) > 0 {
-			return nil, aws.Errorf("InvalidParameterValue",
-				"The same resource type may not be specified more than once in tag specifications")
-		}
-		var err error
-		if tags, err = tagRules().Add(nil, tagsOf(spec.Tags)); err != nil {
-			return nil, err
-		}
-		if len(tags) != len(spec.Tags) {
-			return nil, aws.Errorf("InvalidParameterValue", "%s", resource.TagTwice)
-		}
-	}
-	return tags, nil
-}
 
 // withoutTags returns tags without some: those of the same key and, where a value was given, the same value; all
 // without any. Those that the cloud has set stay.
@@ -72,13 +29,15 @@ func withoutTags(tags []resource.Tag, given []api.Tag) []resource.Tag {
 }
 
 // CreateTags tags resources.
-func (s *Service) CreateTags(ctx context.Context, call *aws.Call, in *api.CreateTagsRequest) (*none, error) {
+func (s *Service) CreateTags(ctx context.Context, call *aws.Call, in *api.CreateTagsRequest) (*core.None, error) {
 	return s.retag(ctx, call, in.Resources,
-		func(tags []resource.Tag) ([]resource.Tag, error) { return tagRules().Add(tags, tagsOf(in.Tags)) })
+		func(tags []resource.Tag) ([]resource.Tag, error) {
+			return core.TagRules().Add(tags, core.TagsOf(in.Tags))
+		})
 }
 
 // DeleteTags takes tags from resources.
-func (s *Service) DeleteTags(ctx context.Context, call *aws.Call, in *api.DeleteTagsRequest) (*none, error) {
+func (s *Service) DeleteTags(ctx context.Context, call *aws.Call, in *api.DeleteTagsRequest) (*core.None, error) {
 	return s.retag(ctx, call, in.Resources,
 		func(tags []resource.Tag) ([]resource.Tag, error) { return withoutTags(tags, in.Tags), nil })
 }
@@ -87,49 +46,46 @@ func (s *Service) DeleteTags(ctx context.Context, call *aws.Call, in *api.Delete
 // step are looked at first; a call that fails between two steps, because the store is away, is finished by its
 // repetition.
 func (s *Service) retag(ctx context.Context, call *aws.Call, ids []string,
-	do func([]resource.Tag) ([]resource.Tag, error)) (*none, error) {
-	if len(ids) > mostNamed {
+	do func([]resource.Tag) ([]resource.Tag, error)) (*core.None, error) {
+	if len(ids) > core.MaxIDsPerCall {
 		return nil, aws.Errorf("InvalidParameterValue", "A request can change the tags of at most %d resources.",
-			mostNamed)
+			core.MaxIDsPerCall)
 	}
 	step := func(ids []string, look bool) error {
-		_, err := act(ctx, s, call, func(c *change) (*none, error) {
+		_, err := core.Update(ctx, s.store, call, func(c *core.Change) (*core.None, error) {
 			for _, id := range ids {
-				if err := c.retag(id, do); err != nil {
+				if err := s.retagOne(c, id, do); err != nil {
 					return nil, err
 				}
 			}
 			if !look {
-				return &none{}, nil
+				return &core.None{}, nil
 			}
-			return nil, cmp.Or(c.within(s.records.Snapshot(call.Account)), errLookOnly)
+			return nil, cmp.Or(c.CheckLimits(s.store.Snapshot(call.Account)), core.ErrRehearsal)
 		})
 		return err
 	}
-	if len(ids) > changedAtOnce {
-		if err := step(ids, true); !errors.Is(err, errLookOnly) {
+	if len(ids) > core.BatchSize {
+		if err := step(ids, true); !errors.Is(err, core.ErrRehearsal) {
 			return nil, err
 		}
 	}
-	for some := range slices.Chunk(ids, changedAtOnce) {
+	for some := range slices.Chunk(ids, core.BatchSize) {
 		if err := step(some, false); err != nil {
 			return nil, err
 		}
 	}
-	return &none{}, nil
+	return &core.None{}, nil
 }
 
-// errLookOnly ends a change that was made to see whether it can be.
-var errLookOnly = errors.New("dry run succeeded")
-
-// retag changes the tags of one resource.
-func (c *change) retag(id string, do func([]resource.Tag) ([]resource.Tag, error)) error {
-	kind, ok := kinds().OfID(id)
+// retagOne changes the tags of one resource.
+func (s *Service) retagOne(c *core.Change, id string, do func([]resource.Tag) ([]resource.Tag, error)) error {
+	kind, ok := core.Kinds().OfID(id)
 	if !ok {
 		return aws.Errorf("InvalidID", "The ID '%s' is not valid", resource.Clip(id))
 	}
 	if kind.Type == api.ResourceTypeSecurityGroupRule {
-		group, i, err := c.editRule(id)
+		group, i, err := vpc.NewChange(s.vpcService, c).EditRule(id)
 		if err != nil {
 			return err
 		}
@@ -137,9 +93,9 @@ func (c *change) retag(id string, do func([]resource.Tag) ([]resource.Tag, error
 		c.Put(group)
 		return err
 	}
-	r, ok := c.Edit(c.call.Account, kind.Record, id).(resource.Record)
+	r, ok := c.Edit(c.Call.Account, kind.Record, id).(resource.Record)
 	if !ok {
-		return notFound(kind.Record, id)
+		return core.NotFound(kind.Record, id)
 	}
 	var err error
 	r.Meta().Tags, err = do(r.Meta().Tags)
@@ -147,14 +103,14 @@ func (c *change) retag(id string, do func([]resource.Tag) ([]resource.Tag, error
 	return err
 }
 
-// tagged tells of every resource that can have tags, and of its tags.
-func (v *view) tagged(tell func(id, typ string, tags []resource.Tag)) {
-	for _, kind := range kinds() {
-		for id, r := range v.All(kind.Record) {
+// eachTagged tells of every resource that can have tags, and of its tags.
+func eachTagged(snapshot *records.Snapshot, tell func(id, typ string, tags []resource.Tag)) {
+	for _, kind := range core.Kinds() {
+		for id, r := range snapshot.All(kind.Record) {
 			tell(id, kind.Type, r.(resource.Record).Meta().Tags)
 		}
 	}
-	for g := range records.Each[ec2api.SecurityGroup](v.Snapshot) {
+	for g := range records.Each[ec2api.SecurityGroup](snapshot) {
 		for _, r := range g.Rules {
 			tell(r.ID, api.ResourceTypeSecurityGroupRule, r.Tags)
 		}
@@ -173,12 +129,12 @@ func tagListing() resource.Listing[api.TagDescription] {
 // DescribeTags answers the tags of the account's resources.
 func (s *Service) DescribeTags(ctx context.Context, call *aws.Call,
 	in *api.DescribeTagsRequest) (*api.DescribeTagsResult, error) {
-	v, err := s.read(ctx, call)
+	snapshot, err := s.store.ReadAccount(ctx, call)
 	if err != nil {
 		return nil, err
 	}
 	all := []api.TagDescription{}
-	v.tagged(func(id, typ string, tags []resource.Tag) {
+	eachTagged(snapshot, func(id, typ string, tags []resource.Tag) {
 		for _, t := range tags {
 			all = append(all,
 				api.TagDescription{Key: new(t.Key), Value: new(t.Value), ResourceId: &id, ResourceType: &typ})
@@ -190,6 +146,7 @@ func (s *Service) DescribeTags(ctx context.Context, call *aws.Call,
 			in.Filters[i].Name = new("value")
 		}
 	}
-	page, next, err := list(s, call, tagListing(), request{nil, in.Filters, in.MaxResults, in.NextToken}, all)
+	query := core.Query{Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
+	page, next, err := core.List(s.sealer, call, tagListing(), query, all)
 	return &api.DescribeTagsResult{Tags: page, NextToken: next}, err
 }

@@ -1,0 +1,173 @@
+package instance
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+
+	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
+	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
+	"github.com/mulgadc/spinifex/domains/ec2/volume"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+)
+
+// instancesPerChange leaves room for an interface beside each instance.
+const instancesPerChange = core.BatchSize / 2
+
+// transition applies a request to instances: to all, or to none if one refuses. More than fit into one change are
+// checked first.
+func (s *Service) transition(ctx context.Context, call *aws.Call, ids []string,
+	do func(*change, *ec2api.Instance) error, others ...string) ([]api.InstanceStateChange, error) {
+	if err := checkInstanceIDs(ids); err != nil {
+		return nil, err
+	}
+	step := func(ids []string, outcome error) (*[]api.InstanceStateChange, error) {
+		return update(ctx, s, call, func(c *change) (*[]api.InstanceStateChange, error) {
+			var changes []api.InstanceStateChange
+			for _, id := range ids {
+				i, err := core.Edit[ec2api.Instance](c.Change, &id)
+				if err != nil {
+					return nil, err
+				}
+				previous := instanceState(i.State)
+				if err := do(c, i); err != nil {
+					return nil, err
+				}
+				c.Put(i)
+				changes = append(changes, api.InstanceStateChange{InstanceId: &id, PreviousState: previous,
+					CurrentState: instanceState(i.State)})
+			}
+			return &changes, outcome
+		}, others...)
+	}
+	if len(ids) > instancesPerChange {
+		if _, err := step(ids, core.ErrRehearsal); !errors.Is(err, core.ErrRehearsal) {
+			return nil, err
+		}
+	}
+	var all []api.InstanceStateChange
+	for some := range slices.Chunk(ids, instancesPerChange) {
+		changes, err := step(some, nil)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, *changes...)
+	}
+	return all, nil
+}
+
+func checkInstanceIDs(ids []string) error {
+	switch {
+	case len(ids) == 0:
+		return core.InvalidCombination("No instances specified")
+	case len(ids) > core.MaxIDsPerCall:
+		return aws.Errorf("InvalidParameterValue", "A request can specify at most %d instances.", core.MaxIDsPerCall)
+	}
+	return nil
+}
+
+// StartInstances starts stopped instances, with new public addresses.
+func (s *Service) StartInstances(ctx context.Context, call *aws.Call,
+	in *api.StartInstancesRequest) (*api.StartInstancesResult, error) {
+	v, err := s.read(ctx, call)
+	if err = cmp.Or(err, checkInstanceIDs(in.InstanceIds)); err != nil {
+		return nil, err
+	}
+	for _, id := range in.InstanceIds {
+		if i := records.Find[ec2api.Instance](v.Snapshot, id); i != nil && i.State == ec2api.InstanceStopped {
+			spec := v.machineSpec(i)
+			spec.Stopped, spec.Force = false, false
+			if _, err := s.room(ctx, instanceType{i.Type, i.Architecture, i.VCPUs, i.MemoryMiB}, spec, 1); err != nil {
+				return nil, err
+			}
+		}
+	}
+	changes, err := s.transition(ctx, call, in.InstanceIds, (*change).startInstance, ec2api.SystemAccount)
+	return &api.StartInstancesResult{StartingInstances: changes}, err
+}
+
+func (c *change) startInstance(i *ec2api.Instance) error {
+	if active(i.State) {
+		return nil
+	}
+	if err := requestStart(i, c.Now); err != nil {
+		return err
+	}
+	if records.First(c.Records, func(v *ec2api.Volume) bool {
+		return volume.AttachedTo(i.ID)(v) && v.Attachment.Root && v.Attachment.State != api.AttachmentStatusDetaching
+	}) == nil {
+		return aws.Errorf("InvalidParameterValue",
+			"Invalid value '%s' for instanceId. Instance does not have a volume attached at root (%s)",
+			i.ID, i.RootDevice)
+	}
+	if !i.PublicIP {
+		return nil
+	}
+	return c.changePrimary(i.ID, func(eni *ec2api.Interface) (err error) {
+		eni.Addresses[0].Public, err = c.network.PickPublicIP(netip.Addr{})
+		return err
+	})
+}
+
+// StopInstances shuts instances down. Their volumes, private addresses and elastic IPs stay.
+func (s *Service) StopInstances(ctx context.Context, call *aws.Call,
+	in *api.StopInstancesRequest) (*api.StopInstancesResult, error) {
+	if resource.Value(in.Hibernate) {
+		return nil, aws.Errorf("UnsupportedHibernationConfiguration", "No instance type supports hibernation.")
+	}
+	changes, err := s.transition(ctx, call, in.InstanceIds, func(c *change, i *ec2api.Instance) error {
+		return requestStop(i, resource.Value(in.Force) || resource.Value(in.SkipOsShutdown), c.Now)
+	})
+	return &api.StopInstancesResult{StoppingInstances: changes}, err
+}
+
+// RebootInstances reboots instances, which stay in the state running.
+func (s *Service) RebootInstances(ctx context.Context, call *aws.Call, in *api.RebootInstancesRequest) (*core.None, error) {
+	_, err := s.transition(ctx, call, in.InstanceIds,
+		func(_ *change, i *ec2api.Instance) error { return requestReboot(i) })
+	return &core.None{}, err
+}
+
+// TerminateInstances ends instances. The instance loop releases what they have once their machines are gone.
+func (s *Service) TerminateInstances(ctx context.Context, call *aws.Call,
+	in *api.TerminateInstancesRequest) (*api.TerminateInstancesResult, error) {
+	changes, err := s.transition(ctx, call, in.InstanceIds, func(c *change, i *ec2api.Instance) error {
+		return requestTermination(i, resource.Value(in.Force) || resource.Value(in.SkipOsShutdown), c.Now)
+	})
+	return &api.TerminateInstancesResult{TerminatingInstances: changes}, err
+}
+
+// terminateAll terminates instances by force, protected or not.
+func (s *Service) terminateAll(ctx context.Context, call *aws.Call, all []*ec2api.Instance,
+	reason ec2api.StateReason) error {
+	for some := range slices.Chunk(all, instancesPerChange) {
+		var ids []string
+		for _, i := range some {
+			ids = append(ids, i.ID)
+		}
+		if _, err := s.transition(ctx, call, ids, func(c *change, i *ec2api.Instance) error {
+			terminate(i, reason, true, c.Now)
+			return nil
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// RemoveInstances terminates the instances of an account that is deleted, and returns how many are not gone yet.
+func (s *Service) RemoveInstances(ctx context.Context, account string) (left int, err error) {
+	call := &aws.Call{Account: account}
+	v, err := s.read(ctx, call)
+	if err != nil {
+		return 0, err
+	}
+	live := slices.DeleteFunc(slices.Collect(records.Each[ec2api.Instance](v.Snapshot)),
+		func(i *ec2api.Instance) bool { return i.State == ec2api.InstanceTerminated })
+	return len(live), s.terminateAll(ctx, call, live, byUser())
+}

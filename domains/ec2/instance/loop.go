@@ -1,0 +1,242 @@
+package instance
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
+	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
+	"github.com/mulgadc/spinifex/domains/ec2/volume"
+	"github.com/mulgadc/spinifex/domains/ec2/vpc"
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/controller"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+)
+
+// LeaseKey elects the node that keeps instances and their machines in step.
+const LeaseKey = "ec2.instances"
+
+// RunInstanceLoop advances instances through a fence. Its writes to machines, which are another domain's, carry the
+// instance's revision, so there a deposed leader can only repeat what the next one would do.
+func (s *Service) RunInstanceLoop(ctx context.Context) error {
+	o := controller.Options{Lease: s.deps.Lease, Log: s.deps.Log, Observe: s.deps.Observe,
+		Debounce: 10 * time.Millisecond}
+	return controller.Run(ctx, o, func(ctx context.Context, t *controller.Term) (controller.Pass, error) {
+		fence, err := t.Fence(ctx, s.deps.Bucket)
+		if err != nil {
+			return nil, err
+		}
+		context.AfterFunc(ctx, s.store.OnChange(t.Wake))
+		t.Watch(ctx, "machines", s.deps.Machines.Watch)
+		return func(ctx context.Context) (time.Duration, error) { return 0, s.reconcileInstances(ctx, fence) }, nil
+	})
+}
+
+// reconcileInstances is one pass. Whatever it writes wakes the next.
+func (s *Service) reconcileInstances(ctx context.Context, fence *kvstore.Fence) error {
+	// Machines are read first: an instance is older than its machine, so one that is missing below is really gone.
+	machines, err := s.machinesByName(ctx)
+	if err != nil {
+		return err
+	}
+	accounts, err := s.store.ReadAll(ctx)
+	if err != nil {
+		return err
+	}
+	faults := []error{s.deps.Volumes.SyncStorage(ctx)} // now, so that the nodes know every volume that a spec below names
+	readable := map[string]*records.Snapshot{}
+	for _, b := range accounts {
+		if b.Fault() == nil {
+			readable[b.Account] = b
+			faults = append(faults, s.reconcileAccount(ctx, fence, b, machines))
+		}
+	}
+	for name, m := range machines {
+		b := readable[m.Account]
+		if b == nil || retired(m) {
+			continue
+		}
+		if i := records.Find[ec2api.Instance](b, name); i == nil || i.State == ec2api.InstanceTerminated {
+			faults = append(faults, s.deps.Machines.Retire(ctx, m.Account, name))
+		}
+	}
+	return errors.Join(faults...)
+}
+
+func retired(m *machinesapi.Machine) bool {
+	return m.State == machinesapi.ShuttingDown || m.State == machinesapi.Terminated
+}
+
+func (s *Service) reconcileAccount(ctx context.Context, fence *kvstore.Fence, b *records.Snapshot,
+	machines map[string]*machinesapi.Machine) error {
+	v, now := newView(s, b), time.Now()
+	var faults []error
+	var outdated []*ec2api.Instance
+	for i := range records.Each[ec2api.Instance](b) {
+		if i.State == ec2api.InstanceTerminated {
+			continue
+		}
+		next, err := v.advance(*i, machines[i.ID], now)
+		switch {
+		case err != nil:
+			faults = append(faults, err)
+		case next.State != i.State || next.Host != i.Host || next.Revision != i.Revision,
+			v.storage.DisksSettled(i, machines[i.ID]):
+			outdated = append(outdated, i)
+		default:
+			faults = append(faults, s.driveMachine(ctx, v, i, machines[i.ID]))
+		}
+	}
+	if len(outdated) == 0 && len(expired(b, now)) == 0 {
+		return errors.Join(faults...)
+	}
+	// Not by act: an account at its ceiling must still see its instances stop.
+	_, err := records.Change(ctx, s.store.Records, func(tx *records.Tx) (*core.None, error) {
+		tx.Guard(fence)
+		c := newChange(s, s.store.NewChange(tx, &aws.Call{Account: b.Account}))
+		return nil, c.updateInstances(outdated, machines)
+	}, b.Account)
+	return errors.Join(append(faults, err)...)
+}
+
+// advance returns an instance as its record should be: with a new revision if its machine has to change, else moved on
+// by the machine's state.
+func (v *view) advance(i ec2api.Instance, m *machinesapi.Machine, now time.Time) (*ec2api.Instance, error) {
+	digest, err := resource.Digest(v.machineSpec(&i))
+	if err != nil {
+		return nil, fmt.Errorf("instance %s: %w", i.ID, err)
+	}
+	// A machine is ahead of its instance after a restore from a backup that was taken during a change.
+	if known := resource.Value(m).Spec.Revision; digest != i.SpecDigest || known > i.Revision {
+		i.SpecDigest, i.Revision = digest, max(i.Revision, known)+1
+	} else {
+		observe(&i, m, now)
+	}
+	return &i, nil
+}
+
+// updateInstances advances as many instances as the change has room for, and deletes what has expired.
+func (c *change) updateInstances(outdated []*ec2api.Instance, machines map[string]*machinesapi.Machine) error {
+	const writesPerInstance = 2 + vpc.MaxInterfaces + volume.MaxAttached
+	v := c.view()
+	for _, seen := range outdated {
+		if c.Room() < writesPerInstance {
+			return nil
+		}
+		if records.Find[ec2api.Instance](c.Records, seen.ID) != seen {
+			continue // it changed after the machines were read
+		}
+		i, err := v.advance(*seen, machines[seen.ID], c.Now)
+		if err != nil {
+			return err
+		}
+		if i.State == ec2api.InstanceTerminated {
+			if c.freeElasticIPs(v, i.ID); c.Room() >= writesPerInstance {
+				c.releaseInstance(v, i)
+			}
+			continue
+		}
+		c.Put(i)
+		c.storage.ObserveDisks(i, machines[i.ID])
+		core.EditEach(c.Change, interfaceOf(i.ID), func(eni *ec2api.Interface) {
+			eni.Attachment.Host = i.Host
+			if i.State == ec2api.InstanceStopped {
+				eni.Addresses[0].Public = netip.Addr{}
+			}
+		})
+	}
+	old := expired(c.Records, c.Now)
+	for _, r := range old[:min(len(old), c.Room())] {
+		c.Delete(r)
+	}
+	return nil
+}
+
+// freeElasticIPs disassociates those of the interfaces that go with an instance, as far as the change has room.
+func (c *change) freeElasticIPs(v *view, instance string) {
+	for _, eni := range v.interfaces()[instance] {
+		for _, a := range eni.Addresses {
+			e := v.network.ElasticIP(eni.ID, a.Private)
+			if e != nil && eni.Attachment.DeleteOnTermination && c.Room() > 0 {
+				c.network.DisassociateAddresses(func(o *ec2api.ElasticIP) bool { return o.ID == e.ID })
+			}
+		}
+	}
+}
+
+// releaseInstance puts a terminated instance, and deletes or detaches all that it had.
+func (c *change) releaseInstance(v *view, i *ec2api.Instance) {
+	for _, eni := range v.interfaces()[i.ID] {
+		if eni.Attachment.DeleteOnTermination {
+			c.Delete(eni)
+		}
+	}
+	core.EditEach(c.Change, interfaceOf(i.ID),
+		func(eni *ec2api.Interface) { eni.Attachment, eni.Addresses[0].Public = nil, netip.Addr{} })
+	c.storage.ReleaseVolumes(i.ID)
+	userData := i.UserData
+	i.UserData, i.Profile, i.Host = "", nil, ""
+	c.Put(i)
+	c.dropUserData(userData)
+}
+
+// expired returns instances that were terminated long ago, and the versions of deleted launch templates.
+func expired(b *records.Snapshot, now time.Time) (old []records.Record) {
+	for i := range records.Each[ec2api.Instance](b) {
+		if i.State == ec2api.InstanceTerminated && core.Expired(i.Since, now) {
+			old = append(old, i)
+		}
+	}
+	for v := range records.Each[ec2api.TemplateVersion](b) {
+		if records.Find[ec2api.LaunchTemplate](b, v.Template) == nil {
+			old = append(old, v)
+		}
+	}
+	return old
+}
+
+// driveMachine tells a machine the current revision of its instance. One that is to go is retired once it has
+// stopped, or its node is lost.
+func (s *Service) driveMachine(ctx context.Context, v *view, i *ec2api.Instance, m *machinesapi.Machine) error {
+	switch {
+	case m == nil:
+		if !active(i.State) {
+			return nil
+		}
+	case m.State == machinesapi.Terminated:
+		return nil
+	case retired(m):
+		if !i.Force || m.Spec.Force {
+			return nil
+		}
+	case i.Ended() && (m.State.AtRest() || m.Unreachable && m.Spec.Revision == i.Revision):
+		return s.deps.Machines.Retire(ctx, i.Account, i.ID)
+	case m.Spec.Revision == i.Revision:
+		return nil
+	}
+	spec := v.machineSpec(i)
+	spec.Revision = i.Revision
+	_, err := s.deps.Machines.Ensure(ctx, i.Account, spec)
+	if err == nil {
+		return nil
+	}
+	full := errors.Is(err, machinesapi.ErrNoCapacity)
+	if i.State != ec2api.InstancePending || !full && !errors.Is(err, machinesapi.ErrInvalid) {
+		return fmt.Errorf("ensure the machine of %s: %w", i.ID, err)
+	}
+	reason := ec2api.StateReason{Code: *either(full, reasonNoCapacity, reasonServerError), Message: err.Error()}
+	_, err = s.transition(ctx, &aws.Call{Account: i.Account}, []string{i.ID},
+		func(c *change, now *ec2api.Instance) error {
+			if now.Starts == i.Starts && now.State == i.State {
+				fail(now, reason, m != nil, c.Now)
+			}
+			return nil
+		})
+	return err
+}

@@ -1,0 +1,106 @@
+package instance
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
+	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+)
+
+// Quota dimensions of instances and key pairs.
+const (
+	DimensionVCPUs    = "ec2.vcpus"
+	DimensionKeyPairs = "ec2.key-pairs"
+)
+
+// Operations returns this package's part of the operation table. With a nil Service it returns only the metadata.
+func Operations(s *Service) []aws.Operation {
+	return slices.Concat(instanceOperations(s), keyAndTemplateOperations(s))
+}
+
+func instanceOperations(s *Service) []aws.Operation {
+	const stop = "InstanceIds Force SkipOsShutdown"
+	return []aws.Operation{
+		prepared(core.Operation(api.OpRunInstances, core.Writes, launchParameters, s.RunInstances), (*inquiry).launch),
+		prepared(core.Operation(api.OpStartInstances, core.Writes, "InstanceIds", s.StartInstances), (*inquiry).start),
+		core.Operation(api.OpStopInstances, core.Writes, stop+" Hibernate", s.StopInstances),
+		core.Operation(api.OpRebootInstances, core.Writes, "InstanceIds", s.RebootInstances),
+		core.Operation(api.OpTerminateInstances, core.Writes, stop, s.TerminateInstances),
+		core.Operation(api.OpDescribeInstances, core.Reads, "InstanceIds IncludeManagedResources", s.DescribeInstances),
+		core.Operation(api.OpDescribeInstanceStatus, core.Reads, "InstanceIds IncludeAllInstances IncludeManagedResources",
+			s.DescribeInstanceStatus),
+		perInstance(core.Operation(api.OpGetConsoleOutput, core.Reads, "InstanceId Latest", s.GetConsoleOutput)),
+		perInstance(core.Operation(api.OpDescribeInstanceAttribute, core.Reads, "InstanceId Attribute",
+			s.DescribeInstanceAttribute)),
+		prepared(core.Operation(api.OpModifyInstanceAttribute, core.Writes, `InstanceId Attribute Value BlockDeviceMappings
+			DisableApiStop DisableApiTermination EbsOptimized Groups InstanceInitiatedShutdownBehavior InstanceType
+			SourceDestCheck UserData`, s.ModifyInstanceAttribute), (*inquiry).attribute),
+		core.Operation(api.OpResetInstanceAttribute, core.Writes, "InstanceId Attribute", s.ResetInstanceAttribute),
+		prepared(core.Operation(api.OpModifyInstanceMetadataOptions, core.Writes,
+			"InstanceId HttpEndpoint HttpProtocolIpv6 HttpPutResponseHopLimit HttpTokens InstanceMetadataTags",
+			s.ModifyInstanceMetadataOptions), (*inquiry).metadata),
+		core.Operation(api.OpModifyPrivateDnsNameOptions, core.Writes,
+			"InstanceId PrivateDnsHostnameType EnableResourceNameDnsARecord EnableResourceNameDnsAAAARecord",
+			s.ModifyPrivateDnsNameOptions),
+		core.Operation(api.OpDescribeInstanceCreditSpecifications, core.Reads, "InstanceIds",
+			s.DescribeInstanceCreditSpecifications),
+		prepared(core.Operation(api.OpModifyInstanceCreditSpecification, core.Writes, "InstanceCreditSpecifications",
+			s.ModifyInstanceCreditSpecification), (*inquiry).credits),
+		core.Operation(api.OpDescribeInstanceTypes, core.Reads, "InstanceTypes IncludeUnsupportedInRegion",
+			s.DescribeInstanceTypes),
+		core.Operation(api.OpDescribeInstanceTypeOfferings, core.Reads, "LocationType", s.DescribeInstanceTypeOfferings),
+
+		prepared(core.Operation(api.OpAssociateIamInstanceProfile, core.Writes, "InstanceId IamInstanceProfile",
+			s.AssociateIamInstanceProfile), (*inquiry).associate),
+		prepared(core.Operation(api.OpReplaceIamInstanceProfileAssociation, core.Writes, "AssociationId IamInstanceProfile",
+			s.ReplaceIamInstanceProfileAssociation), (*inquiry).replace),
+		prepared(core.Operation(api.OpDisassociateIamInstanceProfile, core.Writes, "AssociationId",
+			s.DisassociateIamInstanceProfile), (*inquiry).disassociate),
+		core.Operation(api.OpDescribeIamInstanceProfileAssociations, core.Reads, "AssociationIds",
+			s.DescribeIamInstanceProfileAssociations),
+	}
+}
+
+func keyAndTemplateOperations(s *Service) []aws.Operation {
+	const template = "LaunchTemplateId LaunchTemplateName "
+	key := aws.Use{Dimension: DimensionKeyPairs, Amount: 1}
+	return []aws.Operation{
+		core.Operation(api.OpCreateKeyPair, core.Writes, "KeyName KeyType KeyFormat", s.CreateKeyPair).Taking(key),
+		core.Operation(api.OpImportKeyPair, core.Writes, "KeyName PublicKeyMaterial", s.ImportKeyPair).Taking(key),
+		core.Operation(api.OpDescribeKeyPairs, core.Reads, "KeyNames KeyPairIds IncludePublicKey", s.DescribeKeyPairs),
+		prepared(core.Operation(api.OpDeleteKeyPair, core.Writes, "KeyName KeyPairId", s.DeleteKeyPair), (*inquiry).deleteKey),
+
+		core.Operation(api.OpCreateLaunchTemplate, core.Writes, "LaunchTemplateName LaunchTemplateData VersionDescription",
+			s.CreateLaunchTemplate),
+		core.Operation(api.OpDescribeLaunchTemplates, core.Reads, "LaunchTemplateIds LaunchTemplateNames IncludeManagedResources",
+			s.DescribeLaunchTemplates),
+		core.Operation(api.OpModifyLaunchTemplate, core.Writes, template+"DefaultVersion", s.ModifyLaunchTemplate),
+		core.Operation(api.OpDeleteLaunchTemplate, core.Writes, template, s.DeleteLaunchTemplate),
+		core.Operation(api.OpCreateLaunchTemplateVersion, core.Writes,
+			template+"LaunchTemplateData SourceVersion VersionDescription", s.CreateLaunchTemplateVersion),
+		core.Operation(api.OpDescribeLaunchTemplateVersions, core.Reads,
+			template+"Versions MinVersion MaxVersion IncludeManagedResources", s.DescribeLaunchTemplateVersions),
+		core.Operation(api.OpDeleteLaunchTemplateVersions, core.Writes, template+"Versions", s.DeleteLaunchTemplateVersions),
+	}
+}
+
+// perInstance lets policies allow a read-only operation for single instances: it shows what is inside them.
+func perInstance(op aws.Operation) aws.Operation {
+	op.Resources = func(call *aws.Call, in any) []string {
+		return core.ResourceARNs(op.Name, call, reflect.ValueOf(in).Elem())
+	}
+	return op
+}
+
+// RunningVCPUs is what an instance record counts against the quota.
+func RunningVCPUs(value []byte) (int64, error) {
+	i, err := kvstore.NewStore[ec2api.Instance](nil, ec2api.Version).Decode(value)
+	if err != nil || !active(i.State) {
+		return 0, err
+	}
+	return int64(i.VCPUs), nil
+}

@@ -1,0 +1,213 @@
+package instance
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
+	"github.com/mulgadc/spinifex/foundation/aws/api/iam"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+)
+
+// inquiry runs at the gateway, which has no records. It finds out by Describe calls what a call implies, so that
+// policies and quotas apply to what a template, a default or a name stands for. After the first error it does nothing.
+type inquiry struct {
+	aws.Implied
+	call   *aws.Call
+	lookup aws.Lookup
+	err    error
+}
+
+func prepared[In any](op aws.Operation, inquire func(*inquiry, *In)) aws.Operation {
+	op.Prepare = func(call *aws.Call, in any, lookup aws.Lookup) (aws.Implied, error) {
+		q := &inquiry{call: call, lookup: lookup}
+		q.Conditions = map[string]map[string][]string{}
+		inquire(q, in.(*In))
+		return q.Implied, q.err
+	}
+	return op
+}
+
+// describe returns the response of an operation, or an empty one after an error.
+func describe[Out any](q *inquiry, operation string, in any) *Out {
+	if q.err == nil {
+		var out any
+		if out, q.err = q.lookup(api.Service, operation, in); q.err == nil {
+			return out.(*Out)
+		}
+	}
+	return new(Out)
+}
+
+func where(name string, values ...string) api.Filter { return api.Filter{Name: &name, Values: values} }
+
+// involves adds a resource of the caller's account and returns its ARN.
+func (q *inquiry) involves(typ, id string) string {
+	arn := core.ARN(q.call, typ, id)
+	if !slices.Contains(q.Resources, arn) {
+		q.Resources = append(q.Resources, arn)
+	}
+	return arn
+}
+
+// set gives a resource a condition key, unless the value is empty.
+func (q *inquiry) set(arn, key, value string) {
+	if q.Conditions[arn] == nil {
+		q.Conditions[arn] = map[string][]string{}
+	}
+	if value != "" && !slices.Contains(q.Conditions[arn][key], value) {
+		q.Conditions[arn][key] = append(q.Conditions[arn][key], value)
+	}
+}
+
+func (q *inquiry) setTags(arn string, tags []api.Tag) {
+	for _, t := range tags {
+		q.set(arn, "aws:ResourceTag/"+strings.ToLower(*t.Key), *t.Value)
+		q.set(arn, "ec2:ResourceTag/"+strings.ToLower(*t.Key), *t.Value)
+	}
+}
+
+// passes requires iam:PassRole for the role of a profile, and returns the profile's ARN.
+func (q *inquiry) passes(spec *api.IamInstanceProfileSpecification, instance string) string {
+	if q.err != nil {
+		return ""
+	}
+	p, err := findProfile(spec, func(in *iam.GetInstanceProfileRequest) (*iam.GetInstanceProfileResponse, error) {
+		out, err := q.lookup(iam.Service, iam.OpGetInstanceProfile, in)
+		found, _ := out.(*iam.GetInstanceProfileResponse)
+		return found, err
+	})
+	if q.err = err; err != nil {
+		return ""
+	}
+	q.Passes = append(q.Passes, aws.PassedRole{ARN: *p.Roles[0].Arn, Service: servicePrincipal, Resource: instance})
+	return *p.Arn
+}
+
+func (q *inquiry) associate(in *api.AssociateIamInstanceProfileRequest) {
+	arn := core.ARN(q.call, api.ResourceTypeInstance, resource.Value(in.InstanceId))
+	q.set(arn, "ec2:NewInstanceProfile", q.passes(in.IamInstanceProfile, arn))
+}
+
+func (q *inquiry) replace(in *api.ReplaceIamInstanceProfileAssociationRequest) {
+	arn := q.associated(in.AssociationId)
+	q.set(arn, "ec2:NewInstanceProfile", q.passes(in.IamInstanceProfile, arn))
+}
+
+func (q *inquiry) disassociate(in *api.DisassociateIamInstanceProfileRequest) {
+	q.associated(in.AssociationId)
+}
+
+// associated adds the instance of a profile association.
+func (q *inquiry) associated(id *string) (arn string) {
+	found := describe[api.DescribeIamInstanceProfileAssociationsResult](q, api.OpDescribeIamInstanceProfileAssociations,
+		&api.DescribeIamInstanceProfileAssociationsRequest{AssociationIds: []string{resource.Value(id)}})
+	for _, a := range found.IamInstanceProfileAssociations {
+		arn = q.involves(api.ResourceTypeInstance, *a.InstanceId)
+	}
+	return arn
+}
+
+// attribute makes ec2:Attribute the same for both forms of the request.
+func (q *inquiry) attribute(in *api.ModifyInstanceAttributeRequest) { q.err = expandAttribute(in) }
+
+func (q *inquiry) metadata(in *api.ModifyInstanceMetadataOptionsRequest) {
+	arn := core.ARN(q.call, api.ResourceTypeInstance, resource.Value(in.InstanceId))
+	q.set(arn, "ec2:Attribute/HttpTokens", resource.Value(in.HttpTokens))
+	q.set(arn, "ec2:Attribute/HttpEndpoint", resource.Value(in.HttpEndpoint))
+	if hops := in.HttpPutResponseHopLimit; hops != nil {
+		q.set(arn, "ec2:Attribute/HttpPutResponseHopLimit", fmt.Sprint(*hops))
+	}
+}
+
+func (q *inquiry) credits(in *api.ModifyInstanceCreditSpecificationRequest) {
+	for _, spec := range in.InstanceCreditSpecifications {
+		q.involves(api.ResourceTypeInstance, resource.Value(spec.InstanceId))
+	}
+}
+
+func (q *inquiry) deleteKey(in *api.DeleteKeyPairRequest) {
+	if in.KeyPairId != nil {
+		q.keys(where("key-pair-id", *in.KeyPairId))
+	} else if in.KeyName != nil {
+		q.key(*in.KeyName)
+	}
+}
+
+func (q *inquiry) key(name string) { q.keys(where("key-name", literal(name))) }
+
+// literal is the filter value that matches exactly this text.
+func literal(text string) string {
+	return strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`).Replace(text)
+}
+
+// keys adds key pairs. Policies know them by name, the Tagging API by ID, so their tags are supplied here.
+func (q *inquiry) keys(filter api.Filter) {
+	for _, k := range describe[api.DescribeKeyPairsResult](q, api.OpDescribeKeyPairs,
+		&api.DescribeKeyPairsRequest{Filters: []api.Filter{filter}}).KeyPairs {
+		arn := q.involves(api.ResourceTypeKeyPair, *k.KeyName)
+		q.set(arn, "ec2:KeyPairType", *k.KeyType)
+		q.setTags(arn, k.Tags)
+	}
+}
+
+func (q *inquiry) instances(in api.DescribeInstancesRequest) (all []api.Instance) {
+	for {
+		out := describe[api.DescribeInstancesResult](q, api.OpDescribeInstances, &in)
+		for _, r := range out.Reservations {
+			all = append(all, r.Instances...)
+		}
+		if in.NextToken = out.NextToken; in.NextToken == nil {
+			return all
+		}
+	}
+}
+
+// start reserves the vCPUs of those instances that do not count already.
+func (q *inquiry) start(in *api.StartInstancesRequest) {
+	q.err = checkInstanceIDs(in.InstanceIds)
+	for _, i := range q.instances(api.DescribeInstancesRequest{InstanceIds: in.InstanceIds}) {
+		if !active(*i.State.Name) {
+			q.Takes = append(q.Takes, aws.Use{Dimension: DimensionVCPUs, Amount: int64(*i.CpuOptions.CoreCount)})
+		}
+	}
+}
+
+// instanceKeys are the condition keys of an instance.
+func instanceKeys(i api.Instance) map[string]string {
+	place, metadata := resource.Value(i.Placement), resource.Value(i.MetadataOptions)
+	return map[string]string{
+		"ec2:instancetype": resource.Value(i.InstanceType), "ec2:instancemarkettype": "on-demand",
+		"ec2:rootdevicetype": "ebs", "ec2:tenancy": api.TenancyDefault,
+		"ec2:availabilityzone":                resource.Value(place.AvailabilityZone),
+		"ec2:ebsoptimized":                    strconv.FormatBool(resource.Value(i.EbsOptimized)),
+		"ec2:instanceprofile":                 resource.Value(resource.Value(i.IamInstanceProfile).Arn),
+		"ec2:metadatahttpendpoint":            resource.Value(metadata.HttpEndpoint),
+		"ec2:metadatahttptokens":              resource.Value(metadata.HttpTokens),
+		"ec2:metadatahttpputresponsehoplimit": fmt.Sprint(resource.Value(metadata.HttpPutResponseHopLimit)),
+		"ec2:instancemetadatatags":            resource.Value(metadata.InstanceMetadataTags),
+	}
+}
+
+// Look tells the condition keys of existing instances.
+func Look() *aws.Look {
+	l := core.Look(api.ResourceTypeInstance, "instance-id", "", "", "")
+	l.Keys = slices.Sorted(maps.Keys(instanceKeys(api.Instance{})))
+	l.Tell = func(call *aws.Call, out any) map[string]map[string]string {
+		found := map[string]map[string]string{}
+		for _, r := range out.(*api.DescribeInstancesResult).Reservations {
+			for _, i := range r.Instances {
+				keys := instanceKeys(i)
+				maps.DeleteFunc(keys, func(_, value string) bool { return value == "" })
+				found[core.ARN(call, api.ResourceTypeInstance, *i.InstanceId)] = keys
+			}
+		}
+		return found
+	}
+	return l
+}

@@ -1,0 +1,111 @@
+package core
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/admission/quotaapi"
+	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+)
+
+// HostGrace is how long a health check tolerates an unreachable host. It allows for a restart of Spinifex, during
+// which guests keep running.
+const HostGrace = time.Minute
+
+// Retention is how long deleted resources stay listed, for clients that wait for the deletion.
+const Retention = time.Hour
+
+// Expired reports whether a resource ended more than Retention ago.
+func Expired(ended, now time.Time) bool { return !ended.IsZero() && now.Sub(ended) > Retention }
+
+// StoreOptions configure a Store.
+type StoreOptions struct {
+	// Bucket is the bucket named ec2api.Bucket.
+	Bucket *kvstore.Bucket
+	// Quotas supply the error codes for an account that reaches its Limits.
+	Quotas []quotaapi.Kind
+	// Prune adds the deletion of expired records to every Update. It may be nil.
+	Prune func(*Change)
+	// Log may be nil.
+	Log *slog.Logger
+}
+
+// Store is the in-memory copy of the EC2 records of all accounts. It is safe for concurrent use.
+type Store struct {
+	*records.Records
+	// Limits must not change while the Store is in use.
+	Limits Limits
+
+	quotas []quotaapi.Kind
+	prune  func(*Change)
+
+	mu          sync.Mutex
+	watchers    map[int]func() // protected by mu
+	nextWatcher int            // protected by mu
+}
+
+// NewStore creates a Store. It does no I/O.
+func NewStore(o StoreOptions) *Store {
+	s := &Store{Limits: DefaultLimits(), quotas: o.Quotas, prune: o.Prune, watchers: map[int]func(){}}
+	s.Records = records.New(records.Options{Bucket: o.Bucket, Kinds: ec2api.Kinds(), Changed: s.notify, Log: o.Log})
+	return s
+}
+
+// ReadAccount returns the current records of the caller's account, or an API error.
+func (s *Store) ReadAccount(ctx context.Context, call *aws.Call) (*records.Snapshot, error) {
+	snapshot, err := s.Read(ctx, call.Account)
+	if err != nil {
+		return nil, resource.StoreError(api.Service, err)
+	}
+	return snapshot, nil
+}
+
+// OnChange calls changed after every change of any account, until remove is called. changed must not block.
+func (s *Store) OnChange(changed func()) (remove func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	id := s.nextWatcher
+	s.nextWatcher++
+	s.watchers[id] = changed
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.watchers, id)
+	}
+}
+
+func (s *Store) notify(string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, changed := range s.watchers {
+		changed()
+	}
+}
+
+// Await blocks until ready returns true for an account's records, or until the timeout.
+func (s *Store) Await(ctx context.Context, account string, timeout time.Duration, ready func(*records.Snapshot) bool) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	changed := make(chan struct{}, 1)
+	remove := s.OnChange(func() {
+		select {
+		case changed <- struct{}{}:
+		default:
+		}
+	})
+	defer remove()
+	for !ready(s.Snapshot(account)) {
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
+}

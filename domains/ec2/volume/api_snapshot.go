@@ -1,0 +1,261 @@
+package volume
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
+	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+)
+
+const (
+	// captureWait is how long a call waits until its snapshots are captured, so that writes after the answer are not in
+	// them. A node that takes longer captures them later.
+	captureWait = 10 * time.Second
+	// maxPendingSnapshots is AWS's limit for one volume.
+	maxPendingSnapshots = 5
+	// maxDescription is the length of that of a snapshot or an image.
+	maxDescription = 255
+	// noVolume is the VolumeId of a snapshot that was copied or imported.
+	noVolume = "vol-ffffffff"
+)
+
+func snapshotOf(caller string, r *ec2api.Snapshot) api.Snapshot {
+	return api.Snapshot{
+		CompletionTime: core.NonZero(r.Completed), Description: new(r.Description), Encrypted: new(false),
+		OwnerAlias: ownerAlias(r.Account), OwnerId: new(r.Account), Progress: new(fmt.Sprint(r.Progress, "%")),
+		SnapshotId: new(r.ID), StartTime: new(r.Created), State: new(r.State), StateMessage: core.OptionalString(r.Error),
+		StorageTier: new(api.StorageTierStandard), Tags: ownTags(caller, &r.Head),
+		VolumeId: new(cmp.Or(r.Volume, noVolume)), VolumeSize: new(r.Size),
+	}
+}
+
+// ownTags hides the tags of a shared resource from all but its owner.
+func ownTags(caller string, h *resource.Head) []api.Tag {
+	if caller != h.Account {
+		return nil
+	}
+	return core.APITags(h.Tags)
+}
+
+// DescribeSnapshots answers the snapshots that the account owns or can restore.
+func (s *Service) DescribeSnapshots(ctx context.Context, call *aws.Call,
+	in *api.DescribeSnapshotsRequest) (*api.DescribeSnapshotsResult, error) {
+	if _, err := s.read(ctx, call); err != nil {
+		return nil, err
+	}
+	who := audience{caller: call.Account, owners: in.OwnerIds, users: in.RestorableByUserIds}
+	all := []api.Snapshot{}
+	for _, owner := range s.store.Snapshots() {
+		for r := range records.Each[ec2api.Snapshot](owner) {
+			restorers := ec2api.Sharing{Public: r.Sharing.Public,
+				Accounts: append([]string{r.Account}, r.Sharing.Accounts...)}
+			if who.selects(r.Account, restorers) {
+				all = append(all, snapshotOf(call.Account, r))
+			}
+		}
+	}
+	l := resource.Listing[api.Snapshot]{
+		Operation: api.OpDescribeSnapshots, Param: "snapshotSet",
+		Missing: core.Kinds().OfRecord(ec2api.KindSnapshot).Missing,
+		ID:      func(s *api.Snapshot) string { return *s.SnapshotId },
+		Tags:    func(s *api.Snapshot) []resource.Tag { return core.TagsOf(s.Tags) },
+		Members: `description=Description encrypted=Encrypted owner-alias=OwnerAlias owner-id=OwnerId progress=Progress
+			snapshot-id=SnapshotId start-time=StartTime status=State storage-tier=StorageTier volume-id=VolumeId
+			volume-size=VolumeSize`,
+	}
+	query := core.Query{IDs: in.SnapshotIds, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
+	page, next, err := core.List(s.deps.Sealer, call, l, query, all)
+	return &api.DescribeSnapshotsResult{Snapshots: page, NextToken: next}, err
+}
+
+func checkDescriptionLength(description *string) error {
+	if utf8.RuneCountInString(resource.Value(description)) > maxDescription {
+		return aws.Errorf("InvalidParameterValue", "The description cannot exceed %d characters.", maxDescription)
+	}
+	return nil
+}
+
+// CreateSnapshot starts a snapshot of a volume, attached or not.
+func (s *Service) CreateSnapshot(ctx context.Context, call *aws.Call,
+	in *api.CreateSnapshotRequest) (*api.Snapshot, error) {
+	tags, err := core.TagsFor(api.ResourceTypeSnapshot, in.TagSpecifications)
+	if err = cmp.Or(err, checkDescriptionLength(in.Description)); err != nil {
+		return nil, err
+	}
+	snap, err := update(ctx, s, call, func(c *Change) (*ec2api.Snapshot, error) {
+		vol, err := c.liveVolume(in.VolumeId)
+		if err != nil {
+			return nil, err
+		}
+		snap, err := c.newSnapshot(vol, resource.Value(in.Description), tags)
+		if err == nil {
+			c.Put(snap)
+		}
+		return snap, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	s.awaitCapture(ctx, call, snap.ID)
+	return new(snapshotOf(call.Account, snap)), nil
+}
+
+// newSnapshot begins the record of a snapshot. That of a volume which was never attached is complete at once.
+func (c *Change) newSnapshot(vol *ec2api.Volume, description string, tags []resource.Tag) (*ec2api.Snapshot, error) {
+	pending := 0
+	for other := range records.Each[ec2api.Snapshot](c.Records) {
+		if other.Volume == vol.ID && other.State == api.SnapshotStatePending {
+			pending++
+		}
+	}
+	if pending >= maxPendingSnapshots {
+		return nil, aws.Errorf("ConcurrentSnapshotLimitExceeded",
+			"The volume '%s' has %d pending snapshots. Wait for one to complete.", vol.ID, pending)
+	}
+	snap := &ec2api.Snapshot{
+		Head: c.NewHead(ec2api.KindSnapshot, tags), Volume: vol.ID, Size: vol.Size, Description: description,
+		State: api.SnapshotStatePending, Content: ec2api.DiskContent{Base: vol.Source.Base, Driver: vol.Source.Driver},
+	}
+	if !vol.Used {
+		completeSnapshot(snap, vol.Source.Manifest, c.Now)
+	}
+	return snap, nil
+}
+
+func (s *Service) awaitCapture(ctx context.Context, call *aws.Call, id string) {
+	if s.deps.Storage == nil {
+		return
+	}
+	s.store.Await(ctx, call.Account, captureWait, func(account *records.Snapshot) bool {
+		return resource.Value(records.Find[ec2api.Snapshot](account, id)).Captured
+	})
+}
+
+// checkCopy refuses what neither a snapshot nor an image can be copied with.
+func (s *Service) checkCopy(region *string, encrypted *bool, key *string) error {
+	if resource.Value(region) != s.region.Name {
+		return aws.Errorf("InvalidParameterValue", "Invalid region '%s': this cloud has only %s.",
+			resource.Clip(resource.Value(region)), s.region.Name)
+	}
+	return refuseEncryption(encrypted, key)
+}
+
+// CopySnapshot gives the account its own snapshot with the content of another. The two share their chunks.
+func (s *Service) CopySnapshot(ctx context.Context, call *aws.Call,
+	in *api.CopySnapshotRequest) (*api.CopySnapshotResult, error) {
+	tags, err := core.TagsFor(api.ResourceTypeSnapshot, in.TagSpecifications)
+	err = cmp.Or(err, checkDescriptionLength(in.Description), s.checkCopy(in.SourceRegion, in.Encrypted, in.KmsKeyId))
+	if err != nil {
+		return nil, err
+	}
+	return update(ctx, s, call, func(c *Change) (*api.CopySnapshotResult, error) {
+		id, err := c.copySnapshot(resource.Value(in.SourceSnapshotId), resource.Value(in.Description), tags)
+		return &api.CopySnapshotResult{SnapshotId: &id, Tags: core.TagsIfAny(tags)}, err
+	})
+}
+
+func (c *Change) copySnapshot(id, description string, tags []resource.Tag) (string, error) {
+	source, err := c.completedSnapshot(id)
+	if err = cmp.Or(err, c.checkDefaultEncryption()); err != nil {
+		return "", err
+	}
+	snap := &ec2api.Snapshot{
+		Head: c.NewHead(ec2api.KindSnapshot, tags), Size: source.Size, Description: description, Content: source.Content,
+	}
+	completeSnapshot(snap, source.Content.Manifest, c.Now)
+	c.Put(snap)
+	return snap.ID, nil
+}
+
+// DeleteSnapshot deletes or cancels a snapshot that no image uses. The sweep frees the chunks that only it had.
+func (s *Service) DeleteSnapshot(ctx context.Context, call *aws.Call, in *api.DeleteSnapshotRequest) (*core.None, error) {
+	return update(ctx, s, call, func(c *Change) (*core.None, error) { return &core.None{}, c.deleteSnapshot(in.SnapshotId) })
+}
+
+func (c *Change) deleteSnapshot(id *string) error {
+	snap, err := core.Find[ec2api.Snapshot](c.Records, id)
+	if err != nil {
+		return err
+	}
+	if image := records.First(c.Records, func(i *ec2api.Image) bool {
+		return slices.ContainsFunc(i.Devices, func(d ec2api.BlockDevice) bool { return d.Snapshot == snap.ID })
+	}); image != nil {
+		return aws.Errorf("InvalidSnapshot.InUse", "The snapshot %s is currently in use by %s", snap.ID, image.ID)
+	}
+	c.Delete(snap)
+	return nil
+}
+
+// DescribeSnapshotAttribute answers who can restore a snapshot.
+func (s *Service) DescribeSnapshotAttribute(ctx context.Context, call *aws.Call,
+	in *api.DescribeSnapshotAttributeRequest) (*api.DescribeSnapshotAttributeResult, error) {
+	v, err := s.read(ctx, call)
+	if err != nil {
+		return nil, err
+	}
+	snap, err := core.Find[ec2api.Snapshot](v.Snapshot, in.SnapshotId)
+	if err != nil {
+		return nil, err
+	}
+	if resource.Value(in.Attribute) == api.SnapshotAttributeNameProductCodes {
+		return &api.DescribeSnapshotAttributeResult{SnapshotId: in.SnapshotId, ProductCodes: []api.ProductCode{}}, nil
+	}
+	permissions := []api.CreateVolumePermission{}
+	for _, g := range grantsOf(snap.Sharing) {
+		permissions = append(permissions, api.CreateVolumePermission{Group: g.group, UserId: g.user})
+	}
+	return &api.DescribeSnapshotAttributeResult{SnapshotId: in.SnapshotId, CreateVolumePermissions: permissions}, nil
+}
+
+// ModifySnapshotAttribute shares a snapshot with accounts, or stops sharing it.
+func (s *Service) ModifySnapshotAttribute(ctx context.Context, call *aws.Call,
+	in *api.ModifySnapshotAttributeRequest) (*core.None, error) {
+	grants, err := flatGrants(in.OperationType, in.GroupNames, in.UserIds)
+	if err != nil {
+		return nil, err
+	}
+	changes := resource.Value(in.CreateVolumePermission)
+	for i, p := range slices.Concat(changes.Add, changes.Remove) {
+		grants = append(grants, grant{add: i < len(changes.Add), group: p.Group, user: p.UserId})
+	}
+	return s.shareSnapshot(ctx, call, in.SnapshotId, in.Attribute, func(sharing *ec2api.Sharing) error {
+		if len(grants) == 0 {
+			return aws.Errorf("InvalidParameterCombination", "No attributes specified.")
+		}
+		return applyGrants(sharing, grants)
+	})
+}
+
+// ResetSnapshotAttribute makes a snapshot private.
+func (s *Service) ResetSnapshotAttribute(ctx context.Context, call *aws.Call,
+	in *api.ResetSnapshotAttributeRequest) (*core.None, error) {
+	return s.shareSnapshot(ctx, call, in.SnapshotId, in.Attribute, func(sharing *ec2api.Sharing) error {
+		*sharing = ec2api.Sharing{}
+		return nil
+	})
+}
+
+func (s *Service) shareSnapshot(ctx context.Context, call *aws.Call, id, attribute *string,
+	do func(*ec2api.Sharing) error) (*core.None, error) {
+	if attribute != nil && *attribute != api.SnapshotAttributeNameCreateVolumePermission {
+		return nil, aws.Errorf("InvalidParameterValue", "Only createVolumePermission of a snapshot can be changed.")
+	}
+	return update(ctx, s, call, func(c *Change) (*core.None, error) {
+		snap, err := core.Edit[ec2api.Snapshot](c.Change, id)
+		if err != nil {
+			return nil, err
+		}
+		err = do(&snap.Sharing)
+		c.Put(snap)
+		return &core.None{}, err
+	})
+}

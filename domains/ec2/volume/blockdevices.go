@@ -1,0 +1,233 @@
+package volume
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
+	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+)
+
+// MaxAttached is how many volumes an instance can have, its root included.
+const MaxAttached = 16
+
+var deviceName = regexp.MustCompile(`^(?:/dev/)?(?:sd|xvd)([a-z]{1,2})1?$`)
+
+// DeviceSlot is what the names of one attachment point have in common: "f" for /dev/sdf and xvdf. It is "" for an
+// invalid name.
+func DeviceSlot(name string) string {
+	if m := deviceName.FindStringSubmatch(name); m != nil {
+		return m[1]
+	}
+	return ""
+}
+
+func InvalidMapping(format string, args ...any) *aws.Error {
+	return aws.Errorf("InvalidBlockDeviceMapping", format, args...)
+}
+
+// refuseEncryption refuses a request for encryption, which would otherwise be promised and not done.
+func refuseEncryption(encrypted *bool, key *string) error {
+	if resource.Value(encrypted) || resource.Value(key) != "" {
+		return core.Unsupported("Encrypted or KmsKeyId", "this cloud does not encrypt volumes")
+	}
+	return nil
+}
+
+// mergeDevices returns the devices of an image with the mappings of a request applied.
+func (c *Change) mergeDevices(devices []ec2api.BlockDevice, root string,
+	mappings []api.BlockDeviceMapping) ([]ec2api.BlockDevice, error) {
+	devices = slices.Clone(devices)
+	seen := map[string]bool{}
+	for _, m := range mappings {
+		name := resource.Value(m.DeviceName)
+		slot := DeviceSlot(name)
+		i := slices.IndexFunc(devices, func(d ec2api.BlockDevice) bool { return DeviceSlot(d.Device) == slot })
+		switch {
+		case slot == "":
+			return nil, InvalidMapping("Invalid device name %s: use /dev/sd[a-z] or /dev/xvd[a-z].",
+				resource.Clip(name))
+		case seen[slot]:
+			return nil, InvalidMapping("The device '%s' is used in more than one block-device mapping", name)
+		case resource.Value(m.VirtualName) != "":
+			return nil, core.Unsupported("VirtualName", "no instance type has instance store volumes")
+		case m.NoDevice != nil && slot == DeviceSlot(root):
+			return nil, InvalidMapping("The root device %s cannot be suppressed.", root)
+		case m.NoDevice != nil:
+			if i >= 0 {
+				devices = slices.Delete(devices, i, i+1)
+			}
+		case m.Ebs == nil:
+			return nil, aws.Errorf("MissingParameter", "The request must contain the parameter ebs")
+		default:
+			if i < 0 {
+				i, devices = len(devices), append(devices, ec2api.BlockDevice{Device: name, DeleteOnTermination: true})
+			}
+			if err := c.applyMapping(&devices[i], m.Ebs, slot == DeviceSlot(root)); err != nil {
+				return nil, err
+			}
+		}
+		seen[slot] = true
+	}
+	if len(devices) > MaxAttached {
+		return nil, InvalidMapping("An instance can have at most %d volumes.", MaxAttached)
+	}
+	return devices, nil
+}
+
+func (c *Change) applyMapping(d *ec2api.BlockDevice, ebs *api.EbsBlockDevice, root bool) (err error) {
+	if err := refuseEncryption(ebs.Encrypted, ebs.KmsKeyId); err != nil {
+		return err
+	}
+	if cmp.Or(ebs.OutpostArn, ebs.AvailabilityZone, ebs.AvailabilityZoneId) != nil ||
+		ebs.VolumeInitializationRate != nil || resource.Value(ebs.EbsCardIndex) != 0 {
+		return core.Unsupported("Ebs",
+			"a mapping supports only SnapshotId, VolumeSize, VolumeType, Iops, Throughput and DeleteOnTermination")
+	}
+	if id := resource.Value(ebs.SnapshotId); id != "" && id != d.Snapshot {
+		if root && d.Snapshot != "" {
+			return InvalidMapping("snapshotId cannot be modified on root device")
+		}
+		snap, err := c.completedSnapshot(id)
+		if err != nil {
+			return err
+		}
+		d.Snapshot, d.Size = id, snap.Size
+	}
+	if d.Size == 0 && ebs.VolumeSize == nil {
+		return aws.Errorf("MissingParameter", "The request must contain the parameter size or snapshotId")
+	}
+	d.DeleteOnTermination = *cmp.Or(ebs.DeleteOnTermination, &d.DeleteOnTermination)
+	d.VolumeConfig, err = volumeOptions{ebs.VolumeType, ebs.VolumeSize, ebs.Iops, ebs.Throughput}.apply(d.VolumeConfig)
+	return err
+}
+
+// checkFits refuses a volume that is smaller than its snapshot.
+func checkFits(code string, size int32, snap *ec2api.Snapshot) error {
+	if size < snap.Size {
+		return aws.Errorf(code, "Volume of size %dGB is smaller than snapshot '%s', expect size >= %dGB",
+			size, snap.ID, snap.Size)
+	}
+	return nil
+}
+
+// checkDefaultEncryption refuses new volumes to an account that wants all of them encrypted.
+func (c *Change) checkDefaultEncryption() error {
+	if resource.Value(records.Find[ec2api.Settings](c.Records, ec2api.AccountSettings)).EncryptVolumes {
+		return aws.Errorf("UnsupportedOperation", "EBS encryption by default is enabled, but this cloud does not "+
+			"encrypt volumes. Call DisableEbsEncryptionByDefault to create unencrypted ones.")
+	}
+	return nil
+}
+
+// CreateLaunchVolumes puts the volumes of a new instance: one write for each.
+func (c *Change) CreateLaunchVolumes(image *ec2api.Image, mappings []api.BlockDeviceMapping, instance, zone string,
+	tags []resource.Tag) error {
+	devices, err := c.mergeDevices(image.Devices, image.RootDevice, mappings)
+	if err = cmp.Or(err, c.checkDefaultEncryption()); err != nil {
+		return err
+	}
+	for _, d := range devices {
+		vol := &ec2api.Volume{
+			Head: c.NewHead(ec2api.KindVolume, tags), VolumeConfig: d.VolumeConfig, Zone: zone, Snapshot: d.Snapshot,
+			Used: true, Attachment: &ec2api.VolumeAttachment{
+				Instance: instance, Device: d.Device, Root: d.Device == image.RootDevice, Time: c.Now,
+				State: api.AttachmentStatusAttached, DeleteOnTermination: d.DeleteOnTermination,
+			},
+		}
+		if d.Snapshot != "" {
+			// Permission to launch an image covers its snapshots; mergeDevices has checked all others.
+			snap := records.Find[ec2api.Snapshot](c.recordsOf(image.Account), d.Snapshot)
+			if snap == nil {
+				if snap, err = c.completedSnapshot(d.Snapshot); err != nil {
+					return err
+				}
+			}
+			if err := checkFits("InvalidBlockDeviceMapping", d.Size, snap); err != nil {
+				return err
+			}
+			vol.Source = snap.Content
+		}
+		c.Put(vol)
+	}
+	return nil
+}
+
+func AttachedTo(instance string) func(*ec2api.Volume) bool {
+	return func(v *ec2api.Volume) bool { return v.Attachment != nil && v.Attachment.Instance == instance }
+}
+
+// ReleaseVolumes detaches the volumes of a terminated instance, and deletes those that go with it.
+func (c *Change) ReleaseVolumes(instance string) {
+	core.EditEach(c.Change, AttachedTo(instance), func(v *ec2api.Volume) {
+		v.Deleting = v.Attachment.DeleteOnTermination && v.Attachment.State != api.AttachmentStatusDetaching
+		v.Attachment = nil
+	})
+}
+
+// volumesByInstance groups an account's attached volumes, each instance's with the root first and then by device.
+func volumesByInstance(account *records.Snapshot) map[string][]*ec2api.Volume {
+	out := map[string][]*ec2api.Volume{}
+	for v := range records.Each[ec2api.Volume](account) {
+		if v.Attachment != nil {
+			out[v.Attachment.Instance] = append(out[v.Attachment.Instance], v)
+		}
+	}
+	order := func(v *ec2api.Volume) string {
+		if v.Attachment.Root {
+			return ""
+		}
+		return v.Attachment.Device
+	}
+	for _, volumes := range out {
+		slices.SortFunc(volumes, func(a, b *ec2api.Volume) int { return strings.Compare(order(a), order(b)) })
+	}
+	return out
+}
+
+// attachedVolumes are the volumes that an instance's machine should have, the root first.
+func (v *View) attachedVolumes(instance string) []*ec2api.Volume {
+	return slices.DeleteFunc(slices.Clone(v.volumes()[instance]),
+		func(vol *ec2api.Volume) bool { return vol.Attachment.State == api.AttachmentStatusDetaching })
+}
+
+func (v *View) BlockDevices(instance string) []api.InstanceBlockDeviceMapping {
+	out := []api.InstanceBlockDeviceMapping{}
+	for _, vol := range v.volumes()[instance] {
+		a := vol.Attachment
+		out = append(out, api.InstanceBlockDeviceMapping{DeviceName: new(a.Device), Ebs: &api.EbsInstanceBlockDevice{
+			AttachTime: new(a.Time), DeleteOnTermination: new(a.DeleteOnTermination), Status: new(a.State),
+			VolumeId: new(vol.ID),
+		}})
+	}
+	return out
+}
+
+// ModifyBlockDevices sets whether volumes of an instance are deleted with it.
+func (c *Change) ModifyBlockDevices(instance string, specs []api.InstanceBlockDeviceMappingSpecification) error {
+	for _, spec := range specs {
+		if spec.Ebs == nil || spec.NoDevice != nil || spec.VirtualName != nil {
+			return aws.Errorf("InvalidParameterCombination",
+				"Only Ebs.DeleteOnTermination of a device can be modified.")
+		}
+		device := resource.Value(spec.DeviceName)
+		matches := func(v *ec2api.Volume) bool {
+			return AttachedTo(instance)(v) && DeviceSlot(v.Attachment.Device) == DeviceSlot(device) &&
+				(spec.Ebs.VolumeId == nil || *spec.Ebs.VolumeId == v.ID)
+		}
+		if records.First(c.Records, matches) == nil {
+			return aws.Errorf("InvalidInstanceAttributeValue", "No device is currently mapped at %s",
+				resource.Clip(device))
+		}
+		core.EditEach(c.Change, matches, func(v *ec2api.Volume) {
+			v.Attachment.DeleteOnTermination = *cmp.Or(spec.Ebs.DeleteOnTermination, new(true))
+		})
+	}
+	return nil
+}

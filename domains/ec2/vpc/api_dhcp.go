@@ -1,0 +1,201 @@
+package vpc
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"net/netip"
+	"slices"
+	"strconv"
+
+	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
+	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+	"github.com/mulgadc/spinifex/providers/netdriver"
+)
+
+// noOptions is what a VPC without a set of DHCP options has in place of its id.
+const noOptions = "default"
+
+// shortestLease is how long guests keep an IPv6 address at least, in seconds.
+const shortestLease = 140
+
+func (v *View) dhcpOptions(r *ec2api.DHCPOptions) api.DhcpOptions {
+	out := api.DhcpOptions{DhcpConfigurations: []api.DhcpConfiguration{}, DhcpOptionsId: new(r.ID),
+		OwnerId: new(r.Account), Tags: core.APITags(r.Tags)}
+	for _, o := range r.Options {
+		c := api.DhcpConfiguration{Key: new(o.Name)}
+		for _, text := range o.Values {
+			c.Values = append(c.Values, api.AttributeValue{Value: &text})
+		}
+		out.DhcpConfigurations = append(out.DhcpConfigurations, c)
+	}
+	return out
+}
+
+func dhcpListing() resource.Listing[api.DhcpOptions] {
+	type options = api.DhcpOptions
+	return resource.Listing[options]{
+		Operation: api.OpDescribeDhcpOptions, Param: "dhcpOptionsIds",
+		ID:      func(o *options) string { return *o.DhcpOptionsId },
+		Missing: core.Kinds().OfRecord(ec2api.KindDHCPOptions).Missing,
+		Tags:    func(o *options) []resource.Tag { return core.TagsOf(o.Tags) },
+		Members: "dhcp-options-id=DhcpOptionsId owner-id=OwnerId key=DhcpConfigurations.Key " +
+			"value=DhcpConfigurations.Values.Value",
+	}
+}
+
+// DescribeDhcpOptions answers the account's sets of DHCP options.
+func (s *Service) DescribeDhcpOptions(ctx context.Context, call *aws.Call,
+	in *api.DescribeDhcpOptionsRequest) (*api.DescribeDhcpOptionsResult, error) {
+	v, err := s.read(ctx, call)
+	if err != nil {
+		return nil, err
+	}
+	query := core.Query{IDs: in.DhcpOptionsIds, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
+	page, next, err := core.List(s.deps.Sealer, call, dhcpListing(), query, core.Collect(v.Snapshot, v.dhcpOptions))
+	return &api.DescribeDhcpOptionsResult{DhcpOptions: page, NextToken: next}, err
+}
+
+// defaultOptions returns the set that new VPCs get, which it puts when there is none.
+func (c *Change) defaultOptions() *ec2api.DHCPOptions {
+	if o := records.First(c.Records, func(o *ec2api.DHCPOptions) bool { return o.Default }); o != nil {
+		return o
+	}
+	o := &ec2api.DHCPOptions{Head: c.NewHead(ec2api.KindDHCPOptions, nil), Default: true, Options: []ec2api.DHCPOption{
+		{Name: "domain-name", Values: []string{ec2api.PrivateDomain(c.s.region.Name)}},
+		{Name: "domain-name-servers", Values: []string{ec2api.ProvidedDNS}},
+	}}
+	c.Put(o)
+	return o
+}
+
+// CreateDhcpOptions makes a set of DHCP options.
+func (s *Service) CreateDhcpOptions(ctx context.Context, call *aws.Call,
+	in *api.CreateDhcpOptionsRequest) (*api.CreateDhcpOptionsResult, error) {
+	if err := s.RequireCapability(netdriver.CapGuestServices); err != nil {
+		return nil, err
+	}
+	tags, err := core.TagsFor(api.ResourceTypeDhcpOptions, in.TagSpecifications)
+	if err != nil {
+		return nil, err
+	}
+	var options []ec2api.DHCPOption
+	for _, c := range in.DhcpConfigurations {
+		o := ec2api.DHCPOption{Name: resource.Value(c.Key), Values: c.Values}
+		if err := checkOption(o); err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(options, func(other ec2api.DHCPOption) bool { return other.Name == o.Name }) {
+			return nil, aws.Errorf("InvalidParameterValue", "The option %s is specified twice.", o.Name)
+		}
+		options = append(options, o)
+	}
+	return update(ctx, s, call, func(c *Change) (*api.CreateDhcpOptionsResult, error) {
+		o := &ec2api.DHCPOptions{Head: c.NewHead(ec2api.KindDHCPOptions, tags), Options: options}
+		c.Put(o)
+		answer := c.view().dhcpOptions(o)
+		return &api.CreateDhcpOptionsResult{DhcpOptions: &answer}, nil
+	})
+}
+
+// checkOption wants an option that guests can be told.
+func checkOption(o ec2api.DHCPOption) error {
+	bad := func(why string) error {
+		return aws.Errorf("InvalidParameterValue", "Value (%s) for parameter %s is invalid. %s",
+			resource.Clip(resource.Value(firstOf(o.Values))), resource.Clip(o.Name), why)
+	}
+	switch o.Name {
+	case "domain-name":
+		if len(o.Values) != 1 || o.Values[0] == "" || len(o.Values[0]) > 253 {
+			return bad("It must be a single domain name.")
+		}
+	case "domain-name-servers", "ntp-servers", "netbios-name-servers":
+		most, four, six := 4, 0, 0
+		if o.Name == "ntp-servers" {
+			most = 8
+		}
+		if len(o.Values) < 1 || len(o.Values) > most {
+			return bad(fmt.Sprintf("It must have 1 to %d addresses.", most))
+		}
+		for _, text := range o.Values {
+			a, err := netip.ParseAddr(text)
+			if a.Is6() {
+				six++
+			} else {
+				four++
+			}
+			switch {
+			case text == ec2api.ProvidedDNS && o.Name == "domain-name-servers":
+			case err != nil || a.Zone() != "" || a.Is4In6():
+				return bad("It must contain IP addresses.")
+			case a.Is6() && o.Name == "netbios-name-servers": // which IPv6 has none of
+				return bad("It must contain IPv4 addresses.")
+			case max(four, six) > 4:
+				return bad("It must have up to four IPv4 and up to four IPv6 addresses.")
+			}
+		}
+	case "netbios-node-type":
+		if len(o.Values) != 1 || !slices.Contains([]string{"1", "2", "4", "8"}, o.Values[0]) {
+			return bad("It must be 1, 2, 4 or 8.")
+		}
+	case "ipv6-address-preferred-lease-time":
+		if seconds, err := strconv.ParseInt(resource.Value(firstOf(o.Values)), 10, 32); len(o.Values) != 1 ||
+			err != nil || seconds < shortestLease {
+			return bad(fmt.Sprintf("It must be a number of seconds from %d to %d.", shortestLease, math.MaxInt32))
+		}
+	default:
+		return bad("The options are domain-name, domain-name-servers, ntp-servers, netbios-name-servers, " +
+			"netbios-node-type and ipv6-address-preferred-lease-time.")
+	}
+	return nil
+}
+
+func firstOf(list []string) *string {
+	if len(list) == 0 {
+		return nil
+	}
+	return &list[0]
+}
+
+// DeleteDhcpOptions deletes a set that no VPC has.
+func (s *Service) DeleteDhcpOptions(ctx context.Context, call *aws.Call,
+	in *api.DeleteDhcpOptionsRequest) (*core.None, error) {
+	return update(ctx, s, call, func(c *Change) (*core.None, error) {
+		o, err := core.Find[ec2api.DHCPOptions](c.Records, in.DhcpOptionsId)
+		if err != nil {
+			return nil, err
+		}
+		if vpc := records.First(c.Records, func(v *ec2api.VPC) bool { return v.DHCPOptions == o.ID }); vpc != nil {
+			return nil, aws.Errorf("DependencyViolation",
+				"The dhcpOptions '%s' has dependencies and cannot be deleted: %s.", o.ID, vpc.ID)
+		}
+		c.Delete(o)
+		return &core.None{}, nil
+	})
+}
+
+// AssociateDhcpOptions gives a VPC a set of DHCP options, or with "default" none.
+func (s *Service) AssociateDhcpOptions(ctx context.Context, call *aws.Call,
+	in *api.AssociateDhcpOptionsRequest) (*core.None, error) {
+	return update(ctx, s, call, func(c *Change) (*core.None, error) {
+		vpc, err := core.Edit[ec2api.VPC](c.Change, in.VpcId)
+		if err != nil {
+			return nil, err
+		}
+		if vpc.DHCPOptions = resource.Value(in.DhcpOptionsId); vpc.DHCPOptions != noOptions {
+			o, err := core.Find[ec2api.DHCPOptions](c.Records, in.DhcpOptionsId)
+			if err != nil {
+				return nil, err
+			}
+			if err := s.RequireCapability(netdriver.CapGuestServices); err != nil && !o.Default {
+				return nil, err
+			}
+		}
+		c.Put(vpc)
+		return &core.None{}, nil
+	})
+}

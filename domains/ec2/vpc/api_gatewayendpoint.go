@@ -1,0 +1,122 @@
+package vpc
+
+import (
+	"net/netip"
+	"slices"
+
+	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
+	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+	"github.com/mulgadc/spinifex/providers/netdriver"
+)
+
+// A gateway endpoint is associated with a route table by a route in that table, so the association goes with the table.
+
+// mostEndpointTables lets an endpoint be deleted with all its routes in one change.
+const mostEndpointTables = 80
+
+// servicePrefixLists are the lists that every account has and none can change: S3's.
+func (s *Service) servicePrefixLists() []*ec2api.PrefixList {
+	if !slices.Contains(s.deps.Services, ec2api.GatewayService) {
+		return nil
+	}
+	return []*ec2api.PrefixList{{
+		Head: resource.Head{ID: ec2api.S3PrefixList, Account: "aws"}, MaxEntries: 1, Revision: 1,
+		Name:    ec2api.NewEndpointService(s.region.Name, ec2api.GatewayService).Name,
+		Entries: []ec2api.PrefixEntry{{CIDR: netip.PrefixFrom(netdriver.EndpointAddr(), 32)}},
+	}}
+}
+
+// findPrefixList finds a list of the account or of a service.
+func (s *Service) findPrefixList(b *records.Snapshot, id *string) (*ec2api.PrefixList, error) {
+	for _, l := range s.servicePrefixLists() {
+		if l.ID == resource.Value(id) {
+			return l, nil
+		}
+	}
+	return core.Find[ec2api.PrefixList](b, id)
+}
+
+// asGatewayService describes the gateway endpoints of a service, which AWS lists apart from its interface endpoints.
+func asGatewayService(detail api.ServiceDetail, e ec2api.EndpointService) api.ServiceDetail {
+	detail.ServiceId, detail.BaseEndpointDnsNames = new(*detail.ServiceId+"-gateway"), []string{e.Host}
+	detail.ServiceType = []api.ServiceTypeDetail{{ServiceType: new(api.ServiceTypeGateway)}}
+	detail.PrivateDnsName, detail.PrivateDnsNames, detail.PrivateDnsNameVerificationState = nil, nil, nil
+	return detail
+}
+
+func checkEndpointType(typ string, service ec2api.EndpointService) error {
+	types := []string{api.VpcEndpointTypeInterface}
+	if service.Signing == ec2api.GatewayService {
+		types = append(types, api.VpcEndpointTypeGateway)
+	}
+	if !slices.Contains(types, typ) {
+		return aws.Errorf("InvalidParameter", "Endpoint type (%s) does not match available service types (%v).",
+			resource.Clip(typ), types)
+	}
+	return nil
+}
+
+// checkEndpointMembers refuses what belongs to the other type. interfaces counts subnets and security groups.
+func checkEndpointMembers(typ string, tables, interfaces int, privateDNS *bool) error {
+	switch gateway := typ == api.VpcEndpointTypeGateway; {
+	case !gateway && tables > 0:
+		return aws.Errorf("InvalidParameter", "Route tables are supported only for gateway endpoints.")
+	case gateway && (interfaces > 0 || resource.Value(privateDNS)):
+		return aws.Errorf("InvalidParameter",
+			"Subnets, security groups and private DNS are only supported for Interface type VPC Endpoints.")
+	}
+	return nil
+}
+
+// endpointTables returns the sorted ids of the route tables that lead to an endpoint.
+func endpointTables(b *records.Snapshot, e *ec2api.Endpoint) []string {
+	ids := []string{}
+	for t := range records.Each[ec2api.RouteTable](b) {
+		if t.VPC == e.VPC && slices.Contains(t.Routes, e.Route()) {
+			ids = append(ids, t.ID)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// routeEndpoint adds the endpoint's route to some tables and removes it from others.
+func (c *Change) routeEndpoint(e *ec2api.Endpoint, add, remove []string) error {
+	before := endpointTables(c.Records, e)
+	if len(slices.Compact(slices.Sorted(slices.Values(slices.Concat(before, add))))) > mostEndpointTables {
+		return aws.Errorf("InvalidParameter", "A gateway endpoint can have at most %d route tables.",
+			mostEndpointTables)
+	}
+	for _, id := range slices.Concat(add, remove) {
+		table := records.Find[ec2api.RouteTable](c.Records, id)
+		if table == nil || table.VPC != e.VPC {
+			return aws.Errorf("InvalidRouteTableId.NotFound", "The route table '%s' does not exist in the VPC '%s'.",
+				resource.Clip(id), e.VPC)
+		}
+		if slices.Contains(before, id) {
+			continue
+		}
+		if slices.Contains(remove, id) {
+			return aws.Errorf("InvalidParameter", "The route table '%s' is not associated with VPC endpoint '%s'.", id,
+				e.ID)
+		}
+		if slices.ContainsFunc(table.Routes, func(r ec2api.Route) bool { return same(r, e.Route()) }) {
+			return aws.Errorf("RouteAlreadyExists",
+				"route table %s already has a route with destination-prefix-list-id %s", id, ec2api.S3PrefixList)
+		}
+	}
+	core.EditEach(c.Change, func(t *ec2api.RouteTable) bool { return slices.Contains(add, t.ID) && !slices.Contains(before, t.ID) },
+		func(t *ec2api.RouteTable) { t.Routes = append(t.Routes, e.Route()) })
+	c.unrouteEndpoint(e, remove)
+	return nil
+}
+
+func (c *Change) unrouteEndpoint(e *ec2api.Endpoint, tables []string) {
+	core.EditEach(c.Change, func(t *ec2api.RouteTable) bool { return slices.Contains(tables, t.ID) }, func(t *ec2api.RouteTable) {
+		t.Routes = slices.DeleteFunc(t.Routes, func(r ec2api.Route) bool { return r == e.Route() })
+	})
+}

@@ -1,0 +1,271 @@
+package vpc
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
+	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+)
+
+// DefaultGroup is the name of the group that every VPC has.
+const DefaultGroup = "default"
+
+func (v *View) securityGroup(r *ec2api.SecurityGroup) api.SecurityGroup {
+	return api.SecurityGroup{
+		Description: new(r.Description), GroupId: new(r.ID), GroupName: new(r.Name),
+		IpPermissions:       permissions(r.Rules, false),
+		IpPermissionsEgress: permissions(r.Rules, true), OwnerId: new(r.Account),
+		SecurityGroupArn: new(v.s.region.ARN(r.Account, api.ResourceTypeSecurityGroup, r.ID)),
+		Tags:             core.APITags(r.Tags), VpcId: new(r.VPC),
+	}
+}
+
+func groupListing(v *View) resource.Listing[api.SecurityGroup] {
+	type group = api.SecurityGroup
+	l := resource.Listing[group]{
+		Operation: api.OpDescribeSecurityGroups, Param: "groupIds",
+		ID:      func(g *group) string { return *g.GroupId },
+		Missing: core.Kinds().OfRecord(ec2api.KindSecurityGroup).Missing,
+		Tags:    func(g *group) []resource.Tag { return core.TagsOf(g.Tags) },
+		Members: "description=Description group-id=GroupId group-name=GroupName owner-id=OwnerId vpc-id=VpcId",
+	}
+	names := func(permissions []api.IpPermission) (out []string) {
+		for _, p := range permissions {
+			for _, r := range p.UserIdGroupPairs {
+				if g := records.Find[ec2api.SecurityGroup](v.Snapshot, *r.GroupId); g != nil {
+					out = append(out, g.Name)
+				}
+			}
+		}
+		return out
+	}
+	l.Filters = map[string]func(*group) []string{
+		"ip-permission.group-name":        func(g *group) []string { return names(g.IpPermissions) },
+		"egress.ip-permission.group-name": func(g *group) []string { return names(g.IpPermissionsEgress) },
+	}
+	for filter, list := range map[string]string{
+		" ip-permission.": "=IpPermissions.", " egress.ip-permission.": "=IpPermissionsEgress.",
+	} {
+		l.Members += filter + "cidr" + list + "IpRanges.CidrIp" + filter + "ipv6-cidr" + list + "Ipv6Ranges.CidrIpv6" +
+			filter + "prefix-list-id" + list + "PrefixListIds.PrefixListId" + filter + "group-id" +
+			list + "UserIdGroupPairs.GroupId" +
+			filter + "user-id" + list + "UserIdGroupPairs.UserId" + filter + "from-port" + list + "FromPort" +
+			filter + "to-port" + list + "ToPort" + filter + "protocol" + list + "IpProtocol"
+	}
+	return l
+}
+
+// DescribeSecurityGroups answers the account's security groups, by id or, in the default VPC, by name.
+func (s *Service) DescribeSecurityGroups(ctx context.Context, call *aws.Call,
+	in *api.DescribeSecurityGroupsRequest) (*api.DescribeSecurityGroupsResult, error) {
+	v, err := s.read(ctx, call)
+	if err != nil {
+		return nil, err
+	}
+	all := core.Collect(v.Snapshot, v.securityGroup)
+	if len(in.GroupNames) > 0 {
+		vpc := resource.Value(records.First(v.Snapshot, func(r *ec2api.VPC) bool { return r.Default }))
+		named := map[string]bool{} // by id
+		for _, name := range in.GroupNames {
+			g := groupNamed(v.Snapshot, vpc.ID, name)
+			if g == nil {
+				return nil, aws.Errorf("InvalidGroup.NotFound",
+					"The security group '%s' does not exist in default VPC '%s'", resource.Clip(name), vpc.ID)
+			}
+			named[g.ID] = true
+		}
+		all = slices.DeleteFunc(all, func(g api.SecurityGroup) bool { return !named[*g.GroupId] })
+	}
+	query := core.Query{IDs: in.GroupIds, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
+	page, next, err := core.List(s.deps.Sealer, call, groupListing(v), query, all)
+	return &api.DescribeSecurityGroupsResult{SecurityGroups: page, NextToken: next}, err
+}
+
+// GetSecurityGroupsForVpc answers the groups that interfaces of a VPC can have.
+func (s *Service) GetSecurityGroupsForVpc(ctx context.Context, call *aws.Call,
+	in *api.GetSecurityGroupsForVpcRequest) (*api.GetSecurityGroupsForVpcResult, error) {
+	v, err := s.read(ctx, call)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := core.Find[ec2api.VPC](v.Snapshot, in.VpcId); err != nil {
+		return nil, err
+	}
+	type group = api.SecurityGroupForVpc
+	all := []group{}
+	for g := range records.Each[ec2api.SecurityGroup](v.Snapshot) {
+		if g.VPC == *in.VpcId {
+			all = append(all, group{Description: new(g.Description), GroupId: new(g.ID), GroupName: new(g.Name),
+				OwnerId: new(g.Account), PrimaryVpcId: new(g.VPC), Tags: core.APITags(g.Tags)})
+		}
+	}
+	l := resource.Listing[group]{
+		Operation: api.OpGetSecurityGroupsForVpc, ID: func(g *group) string { return *g.GroupId },
+		Tags: func(g *group) []resource.Tag { return core.TagsOf(g.Tags) },
+		Members: "group-id=GroupId description=Description group-name=GroupName owner-id=OwnerId " +
+			"primary-vpc-id=PrimaryVpcId",
+	}
+	query := core.Query{Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
+	page, next, err := core.List(s.deps.Sealer, call, l, query, all)
+	return &api.GetSecurityGroupsForVpcResult{SecurityGroupForVpcs: page, NextToken: next}, err
+}
+
+// CreateSecurityGroup makes a group whose interfaces may send anything and receive nothing.
+func (s *Service) CreateSecurityGroup(ctx context.Context, call *aws.Call,
+	in *api.CreateSecurityGroupRequest) (*api.CreateSecurityGroupResult, error) {
+	groupName, description := resource.Value(in.GroupName), resource.Value(in.Description)
+	if err := checkDescription(description); err != nil {
+		return nil, err
+	}
+	switch {
+	case description == "":
+		return nil, aws.Errorf("MissingParameter", "The request must contain the parameter GroupDescription")
+	case groupName == "" || checkDescription(groupName) != nil:
+		return nil, aws.Errorf("InvalidParameterValue",
+			"Value (%s) for parameter groupName is invalid. Character sets beyond ASCII are not supported.",
+			resource.Clip(groupName))
+	case len(groupName) > 3 && strings.EqualFold(groupName[:3], "sg-"):
+		return nil, aws.Errorf("InvalidParameterValue",
+			"Value (%s) for parameter groupName is invalid. Group names may not be in the format sg-*",
+			resource.Clip(groupName))
+	case strings.EqualFold(groupName, DefaultGroup):
+		return nil, aws.Errorf("InvalidParameterValue", "Cannot use reserved security group name: default")
+	}
+	tags, err := core.TagsFor(api.ResourceTypeSecurityGroup, in.TagSpecifications)
+	if err != nil {
+		return nil, err
+	}
+	return update(ctx, s, call, func(c *Change) (*api.CreateSecurityGroupResult, error) {
+		vpc := c.DefaultVPC()
+		if in.VpcId != nil {
+			if vpc, err = core.Find[ec2api.VPC](c.Records, in.VpcId); err != nil {
+				return nil, err
+			}
+		} else if vpc == nil {
+			return nil, aws.Errorf("VPCIdNotSpecified", "No default VPC for this user")
+		}
+		if groupNamed(c.Records, vpc.ID, groupName) != nil {
+			return nil, aws.Errorf("InvalidGroup.Duplicate", "The security group '%s' already exists for VPC '%s'",
+				groupName, vpc.ID)
+		}
+		group := &ec2api.SecurityGroup{
+			Head: c.NewHead(ec2api.KindSecurityGroup, tags), VPC: vpc.ID, Name: groupName, Description: description,
+			Rules: []ec2api.Rule{allowAllOut(false)},
+		}
+		if len(vpc.IPv6Blocks) > 0 {
+			group.Rules = append(group.Rules, allowAllOut(true))
+		}
+		c.Put(group)
+		return &api.CreateSecurityGroupResult{
+			GroupId: new(group.ID), SecurityGroupArn: new(s.region.ARN(group.Account, api.ResourceTypeSecurityGroup,
+				group.ID)), Tags: core.TagsIfAny(tags),
+		}, nil
+	})
+}
+
+// groupNamed returns the group of a VPC that has a name, nil for none. Upper and lower case are the same in names; a
+// VPC that has groups from before this was so has two such names, and they differ.
+func groupNamed(b *records.Snapshot, vpc, name string) *ec2api.SecurityGroup {
+	is := func(same func(a, b string) bool) *ec2api.SecurityGroup {
+		return records.First(b, func(g *ec2api.SecurityGroup) bool { return g.VPC == vpc && same(g.Name, name) })
+	}
+	if g := is(func(a, b string) bool { return a == b }); g != nil {
+		return g
+	}
+	return is(strings.EqualFold)
+}
+
+// groupID returns the id of a group that a request names by id or, in the default VPC, by name.
+func (c *Change) groupID(id, name *string) (*string, error) {
+	if id != nil {
+		return id, nil
+	}
+	if name == nil {
+		return nil, aws.Errorf("MissingParameter", "The request must contain the parameter groupName or groupId")
+	}
+	if vpc := c.DefaultVPC(); vpc != nil {
+		if g := groupNamed(c.Records, vpc.ID, *name); g != nil {
+			return &g.ID, nil
+		}
+	}
+	return nil, aws.Errorf("InvalidGroup.NotFound", "The security group '%s' does not exist", resource.Clip(*name))
+}
+
+// DeleteSecurityGroup deletes a group that no interface has and no rule refers to.
+func (s *Service) DeleteSecurityGroup(ctx context.Context, call *aws.Call,
+	in *api.DeleteSecurityGroupRequest) (*api.DeleteSecurityGroupResult, error) {
+	return update(ctx, s, call, func(c *Change) (*api.DeleteSecurityGroupResult, error) {
+		id, err := c.groupID(in.GroupId, in.GroupName)
+		if err != nil {
+			return nil, err
+		}
+		group, err := core.Find[ec2api.SecurityGroup](c.Records, id)
+		if err != nil {
+			return nil, err
+		}
+		if group.Name == DefaultGroup {
+			return nil, aws.Errorf("CannotDelete",
+				"the specified group: \"%s\" name: \"default\" cannot be deleted by a user", group.ID)
+		}
+		if by := c.userOf(group); by != "" {
+			return nil, aws.Errorf("DependencyViolation", "resource %s has a dependent object: %s", group.ID, by)
+		}
+		c.Delete(group)
+		return &api.DeleteSecurityGroupResult{GroupId: new(group.ID), Return: new(true)}, nil
+	})
+}
+
+// userOf returns what keeps a group from being deleted, "" for nothing.
+func (c *Change) userOf(group *ec2api.SecurityGroup) string {
+	if i := records.First(c.Records,
+		func(i *ec2api.Interface) bool { return slices.Contains(i.Groups, group.ID) }); i != nil {
+		return i.ID
+	}
+	if e := records.First(c.Records,
+		func(e *ec2api.Endpoint) bool { return slices.Contains(e.Groups, group.ID) }); e != nil {
+		return e.ID
+	}
+	refers := func(r ec2api.Rule) bool { return r.Group == group.ID }
+	if g := records.First(c.Records,
+		func(g *ec2api.SecurityGroup) bool {
+			return g.ID != group.ID && slices.ContainsFunc(g.Rules, refers)
+		}); g != nil {
+		return g.ID
+	}
+	return ""
+}
+
+// DescribeSecurityGroupReferences answers which joined VPCs have groups that refer to the account's.
+func (s *Service) DescribeSecurityGroupReferences(ctx context.Context, call *aws.Call,
+	in *api.DescribeSecurityGroupReferencesRequest) (*api.DescribeSecurityGroupReferencesResult, error) {
+	v, err := s.read(ctx, call)
+	if err != nil {
+		return nil, err
+	}
+	out := []api.SecurityGroupReference{}
+	for _, id := range in.GroupId {
+		group, err := core.Find[ec2api.SecurityGroup](v.Snapshot, &id)
+		if err != nil {
+			return nil, err
+		}
+		for _, b := range s.store.Snapshots() {
+			for g := range records.Each[ec2api.SecurityGroup](b) {
+				if g.VPC == group.VPC ||
+					!slices.ContainsFunc(g.Rules, func(r ec2api.Rule) bool { return r.Group == id }) {
+					continue
+				}
+				if p := s.joinedBy(g.VPC, group.VPC); p != nil {
+					out = append(out, api.SecurityGroupReference{GroupId: &id, ReferencingVpcId: new(g.VPC),
+						VpcPeeringConnectionId: new(p.ID)})
+				}
+			}
+		}
+	}
+	return &api.DescribeSecurityGroupReferencesResult{SecurityGroupReferenceSet: out}, nil
+}

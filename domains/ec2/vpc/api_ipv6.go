@@ -1,0 +1,346 @@
+package vpc
+
+import (
+	"context"
+	"crypto/rand"
+	"net/netip"
+	"slices"
+
+	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
+	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+	"github.com/mulgadc/spinifex/providers/netdriver"
+)
+
+const (
+	// A VPC gets ranges of vpcBits6, its subnets parts of subnetBits6.
+	vpcBits6    = 56
+	subnetBits6 = 64
+)
+
+func everywhere6() netip.Prefix { return netip.PrefixFrom(netip.IPv6Unspecified(), 0) }
+
+// vpcBlock6 shows an IPv6 range of a VPC.
+func (s *Service) vpcBlock6(b ec2api.Block, state string) api.VpcIpv6CidrBlockAssociation {
+	return api.VpcIpv6CidrBlockAssociation{
+		AssociationId: new(b.Association), Ipv6CidrBlock: new(b.CIDR.String()),
+		Ipv6CidrBlockState: &api.VpcCidrBlockState{State: &state},
+		Ipv6Pool:           new("Amazon"), IpSource: new(api.IpSourceAmazon),
+		Ipv6AddressAttribute: new(attribute6(b.CIDR)),
+		NetworkBorderGroup:   new(s.region.Name),
+	}
+}
+
+func subnetBlock6(b ec2api.Block, state string) api.SubnetIpv6CidrBlockAssociation {
+	return api.SubnetIpv6CidrBlockAssociation{
+		AssociationId: new(b.Association), Ipv6CidrBlock: new(b.CIDR.String()),
+		Ipv6CidrBlockState: &api.SubnetCidrBlockState{State: &state},
+		IpSource:           new(api.IpSourceAmazon), Ipv6AddressAttribute: new(attribute6(b.CIDR)),
+	}
+}
+
+// attribute6 says whether the world can know the way to a range.
+func attribute6(p netip.Prefix) string {
+	if p.Addr().IsPrivate() {
+		return api.Ipv6AddressAttributePrivate
+	}
+	return api.Ipv6AddressAttributePublic
+}
+
+// joinIPv6 gives a VPC an IPv6 range of the cloud's pool that no other has. The change has to be about the system
+// account, too. The default group and ACL let IPv6 through as they do IPv4, unless somebody has changed that.
+func (c *Change) joinIPv6(vpc *ec2api.VPC) (ec2api.Block, error) {
+	if err := c.s.RequireCapability(netdriver.CapIPv6); err != nil {
+		return ec2api.Block{}, err
+	}
+	if len(vpc.IPv6Blocks) >= mostBlocks {
+		return ec2api.Block{}, aws.Errorf("VpcCidrBlockLimitExceeded",
+			"The VPC '%s' has reached the limit of %d IPv6 CIDR blocks.", vpc.ID, mostBlocks)
+	}
+	p, ok := c.freeRange6()
+	if !ok {
+		return ec2api.Block{}, aws.Errorf("InsufficientAddressCapacity",
+			"Not enough available addresses to satisfy your request: the cloud's pool of IPv6 addresses "+
+				"(network.ipv6_pool) is exhausted.")
+	}
+	b := ec2api.Block{Association: resource.NewID("vpc-cidr-assoc-"), CIDR: p}
+	vpc.IPv6Blocks = append(vpc.IPv6Blocks, b)
+	core.EditEach(c.Change, func(g *ec2api.SecurityGroup) bool { return g.VPC == vpc.ID && g.Name == DefaultGroup },
+		func(g *ec2api.SecurityGroup) {
+			if out := egressOf(g); len(out) == 1 && sameRule(out[0], allowAllOut(false)) {
+				g.Rules = append(g.Rules, allowAllOut(true))
+			}
+		})
+	core.EditEach(c.Change, func(a *ec2api.NetworkACL) bool { return a.VPC == vpc.ID && a.Default }, func(a *ec2api.NetworkACL) {
+		for _, egress := range []bool{false, true} {
+			entries := slices.DeleteFunc(slices.Clone(a.Entries),
+				func(e ec2api.ACLEntry) bool { return e.Egress != egress })
+			if len(entries) == 1 && entries[0] == allowAll(100, egress, false) {
+				a.Entries = append(a.Entries, allowAll(101, egress, true))
+			}
+		}
+	})
+	return b, nil
+}
+
+func egressOf(g *ec2api.SecurityGroup) []ec2api.Rule {
+	return slices.DeleteFunc(slices.Clone(g.Rules), func(r ec2api.Rule) bool { return !r.Egress })
+}
+
+// freeRange6 picks a range that no VPC of the cloud has.
+func (c *Change) freeRange6() (netip.Prefix, bool) {
+	used := map[netip.Prefix]bool{}
+	for _, b := range append(c.Others(), c.Records) {
+		for vpc := range records.Each[ec2api.VPC](b) {
+			for _, o := range vpc.IPv6Blocks {
+				used[o.CIDR] = true
+			}
+		}
+	}
+	for _, pool := range c.s.deps.IPv6Pool {
+		start := randomPart(pool, vpcBits6)
+		for p := start; ; {
+			if !used[p] {
+				return p, true
+			}
+			if p = after(p); !pool.Contains(p.Addr()) {
+				p = netip.PrefixFrom(pool.Addr(), vpcBits6)
+			}
+			if p == start {
+				break
+			}
+		}
+	}
+	return netip.Prefix{}, false
+}
+
+// randomPart is any part of a prefix that is bits long.
+func randomPart(of netip.Prefix, bits int) netip.Prefix {
+	a := of.Masked().Addr().As16()
+	var dice [16]byte
+	_, _ = rand.Read(dice[:]) // never fails
+	for i := of.Bits(); i < bits; i++ {
+		a[i/8] |= dice[i/8] & (0x80 >> (i % 8))
+	}
+	return netip.PrefixFrom(netip.AddrFrom16(a), bits)
+}
+
+// after is the prefix of the same length behind p.
+func after(p netip.Prefix) netip.Prefix {
+	a := p.Addr().As16()
+	for i := p.Bits() - 1; i >= 0; i-- {
+		bit := byte(0x80 >> (i % 8))
+		if a[i/8] ^= bit; a[i/8]&bit != 0 {
+			break
+		}
+	}
+	return netip.PrefixFrom(netip.AddrFrom16(a), p.Bits())
+}
+
+// leaveIPv6 takes an IPv6 range from a VPC, of which no subnet has anything.
+func (c *Change) leaveIPv6(vpc *ec2api.VPC, i int) (ec2api.Block, error) {
+	b := vpc.IPv6Blocks[i]
+	for _, sn := range c.view().subnets()[vpc.ID] {
+		if len(sn.IPv6Blocks) > 0 && b.CIDR.Overlaps(sn.IPv6Blocks[0].CIDR) {
+			return b, aws.Errorf("InvalidCidrBlock.InUse", "The vpc CIDR block with association ID %s is in use by %s.",
+				b.Association, sn.ID)
+		}
+	}
+	vpc.IPv6Blocks = slices.Delete(vpc.IPv6Blocks, i, i+1)
+	c.dropLocalRoutes(vpc, b.CIDR)
+	return b, nil
+}
+
+// setIPv6 gives a subnet without IPv6 the range that a request names.
+func (c *Change) setIPv6(vpc *ec2api.VPC, subnet *ec2api.Subnet, text *string) error {
+	p := peerCIDR(text, true)
+	if !p.IsValid() {
+		return aws.Errorf("InvalidParameterValue",
+			"Value (%s) for parameter ipv6CidrBlock is invalid. This is not a valid IPv6 CIDR block.",
+			resource.Clip(resource.Value(text)))
+	}
+	if p.Bits() != subnetBits6 ||
+		!slices.ContainsFunc(vpc.IPv6Blocks, func(b ec2api.Block) bool { return b.CIDR.Contains(p.Addr()) }) {
+		return aws.Errorf("InvalidSubnet.Range",
+			"The CIDR '%s' is invalid. It must be a /%d within an IPv6 CIDR block of the VPC.", p, subnetBits6)
+	}
+	if len(subnet.IPv6Blocks) > 0 {
+		return aws.Errorf("SubnetCidrBlockLimitExceeded",
+			"The subnet '%s' already has IPv6 CIDR block %s; the limit is one.", subnet.ID, subnet.IPv6Blocks[0].CIDR)
+	}
+	for _, o := range c.view().subnets()[vpc.ID] {
+		if len(o.IPv6Blocks) > 0 && o.IPv6Blocks[0].CIDR == p {
+			return aws.Errorf("InvalidSubnet.Conflict", "The CIDR '%s' conflicts with another subnet", p)
+		}
+	}
+	subnet.IPv6Blocks = []ec2api.Block{{Association: resource.NewID("subnet-cidr-assoc-"), CIDR: p}}
+	return nil
+}
+
+// AssociateSubnetCidrBlock gives a subnet an IPv6 range.
+func (s *Service) AssociateSubnetCidrBlock(ctx context.Context, call *aws.Call,
+	in *api.AssociateSubnetCidrBlockRequest) (*api.AssociateSubnetCidrBlockResult, error) {
+	return update(ctx, s, call, func(c *Change) (*api.AssociateSubnetCidrBlockResult, error) {
+		subnet, err := core.Edit[ec2api.Subnet](c.Change, in.SubnetId)
+		if err != nil {
+			return nil, err
+		}
+		vpc, err := core.Find[ec2api.VPC](c.Records, &subnet.VPC)
+		if err != nil {
+			return nil, err
+		}
+		if err := c.setIPv6(vpc, subnet, in.Ipv6CidrBlock); err != nil {
+			return nil, err
+		}
+		c.Put(subnet)
+		answer := subnetBlock6(subnet.IPv6Blocks[0], api.SubnetCidrBlockStateCodeAssociating)
+		return &api.AssociateSubnetCidrBlockResult{SubnetId: new(subnet.ID), Ipv6CidrBlockAssociation: &answer}, nil
+	})
+}
+
+// DisassociateSubnetCidrBlock takes the IPv6 range from a subnet, of which no interface has an address.
+func (s *Service) DisassociateSubnetCidrBlock(ctx context.Context, call *aws.Call,
+	in *api.DisassociateSubnetCidrBlockRequest) (*api.DisassociateSubnetCidrBlockResult, error) {
+	id := resource.Value(in.AssociationId)
+	return update(ctx, s, call, func(c *Change) (*api.DisassociateSubnetCidrBlockResult, error) {
+		found := records.First(c.Records,
+			func(n *ec2api.Subnet) bool { return len(n.IPv6Blocks) > 0 && n.IPv6Blocks[0].Association == id })
+		if found == nil {
+			return nil, aws.Errorf("InvalidSubnetCidrBlockAssociationID.NotFound",
+				"The subnet CIDR block association ID '%s' does not exist", resource.Clip(id))
+		}
+		if i := records.First(c.Records,
+			func(i *ec2api.Interface) bool { return i.Subnet == found.ID && len(i.IPv6) > 0 }); i != nil {
+			return nil, aws.Errorf("InvalidCidrBlock.InUse",
+				"The subnet CIDR block with association ID %s is in use by %s.", id, i.ID)
+		}
+		subnet, err := core.Edit[ec2api.Subnet](c.Change, &found.ID)
+		if err != nil {
+			return nil, err
+		}
+		answer := subnetBlock6(subnet.IPv6Blocks[0], api.SubnetCidrBlockStateCodeDisassociating)
+		c.dropReservations(subnet.ID, subnet.IPv6Blocks[0].CIDR)
+		subnet.IPv6Blocks, subnet.AssignIPv6 = nil, false
+		c.Put(subnet)
+		return &api.DisassociateSubnetCidrBlockResult{SubnetId: new(subnet.ID), Ipv6CidrBlockAssociation: &answer}, nil
+	})
+}
+
+// AssignIPv6 gives an interface IPv6 addresses of its subnet: those named, and count free ones.
+func (c *Change) AssignIPv6(i *ec2api.Interface, subnet *ec2api.Subnet, named []string, count int32) error {
+	if len(named) == 0 && count == 0 {
+		return nil
+	}
+	if len(subnet.IPv6Blocks) == 0 {
+		return aws.Errorf("InvalidParameterValue", "The subnet '%s' has no IPv6 CIDR block to assign addresses from.",
+			subnet.ID)
+	}
+	if count < 0 {
+		return aws.Errorf("InvalidParameterValue",
+			"Value (%d) for parameter ipv6AddressCount is invalid. It must be positive.", count)
+	}
+	if len(i.IPv6)+len(named)+int(count) > MaxAddresses {
+		return aws.Errorf("Ipv6AddressLimitExceeded",
+			"Number of IPv6 addresses will exceed limit: the limit is %d per interface.", MaxAddresses)
+	}
+	block, used := subnet.IPv6Blocks[0].CIDR, map[netip.Addr]bool{}
+	for o := range records.Each[ec2api.Interface](c.Records) {
+		if o.Subnet == subnet.ID {
+			for _, a := range o.IPv6 {
+				used[a] = true
+			}
+		}
+	}
+	for _, text := range named {
+		a, err := netip.ParseAddr(text)
+		switch {
+		case err != nil || !a.Is6() || a.Zone() != "":
+			return aws.Errorf("InvalidParameterValue", "invalid value for parameter address: %s", resource.Clip(text))
+		case !block.Contains(a):
+			return aws.Errorf("InvalidParameterValue", "Address does not fall within the subnet's address range")
+		case kept6(a):
+			return aws.Errorf("InvalidParameterValue", "Address is in subnet's reserved address range")
+		case used[a] || slices.Contains(i.IPv6, a):
+			return aws.Errorf("InvalidIPAddress.InUse", "Address %s is in use.", a)
+		}
+		i.IPv6 = append(i.IPv6, a)
+	}
+	reserved := c.reserved(subnet.ID)
+	for range count {
+		a, free := randomPart(block, 128).Addr(), false
+		// What is in the way is stepped over, once on each way round.
+		for range 2 * (len(reserved) + len(used) + len(i.IPv6) + keptAddresses) {
+			r, ok := overlapping(netip.PrefixFrom(a, 128), reserved)
+			if free = !ok && !used[a] && !kept6(a) && !slices.Contains(i.IPv6, a); free {
+				break
+			}
+			if !ok {
+				r = netip.PrefixFrom(a, 128)
+			}
+			if a = after(r).Addr(); !block.Contains(a) {
+				a = block.Addr()
+			}
+		}
+		if !free {
+			return aws.Errorf("InsufficientFreeAddressesInSubnet",
+				"The specified subnet does not have enough free addresses to satisfy the request.")
+		}
+		i.IPv6 = append(i.IPv6, a)
+	}
+	return nil
+}
+
+// kept6 reports whether an address is one of the first four of its subnet, or the last, which no interface gets.
+func kept6(a netip.Addr) bool {
+	b := a.As16()
+	low := [8]byte(b[8:])
+	return low == [8]byte{7: low[7] & 3} || low == [8]byte{255, 255, 255, 255, 255, 255, 255, 255}
+}
+
+// AssignIpv6Addresses gives an interface more IPv6 addresses.
+func (s *Service) AssignIpv6Addresses(ctx context.Context, call *aws.Call,
+	in *api.AssignIpv6AddressesRequest) (*api.AssignIpv6AddressesResult, error) {
+	count, params := in.Ipv6AddressCount, "ipv6Addresses or ipv6AddressCount"
+	return addressing(ctx, s, call, in.NetworkInterfaceId, in.Ipv6Addresses, count, params,
+		func(c *Change, i *ec2api.Interface, subnet *ec2api.Subnet) (*api.AssignIpv6AddressesResult, error) {
+			before := len(i.IPv6)
+			if err := c.AssignIPv6(i, subnet, in.Ipv6Addresses, resource.Value(count)); err != nil {
+				return nil, err
+			}
+			out := &api.AssignIpv6AddressesResult{NetworkInterfaceId: new(i.ID)}
+			for _, a := range i.IPv6[before:] {
+				out.AssignedIpv6Addresses = append(out.AssignedIpv6Addresses, a.String())
+			}
+			return out, nil
+		})
+}
+
+// UnassignIpv6Addresses takes IPv6 addresses from an interface.
+func (s *Service) UnassignIpv6Addresses(ctx context.Context, call *aws.Call,
+	in *api.UnassignIpv6AddressesRequest) (*api.UnassignIpv6AddressesResult, error) {
+	if len(in.Ipv6Addresses) == 0 {
+		return nil, aws.Errorf("MissingParameter", "The request must contain the parameter ipv6Addresses")
+	}
+	return update(ctx, s, call, func(c *Change) (*api.UnassignIpv6AddressesResult, error) {
+		i, err := c.EditOwnInterface(in.NetworkInterfaceId)
+		if err != nil {
+			return nil, err
+		}
+		out := &api.UnassignIpv6AddressesResult{NetworkInterfaceId: new(i.ID)}
+		for _, text := range in.Ipv6Addresses {
+			a, _ := netip.ParseAddr(text)
+			at := slices.Index(i.IPv6, a)
+			if at < 0 {
+				return nil, aws.Errorf("InvalidParameterValue",
+					"Some of the specified addresses are not assigned to interface %s", i.ID)
+			}
+			i.IPv6 = slices.Delete(i.IPv6, at, at+1)
+			out.UnassignedIpv6Addresses = append(out.UnassignedIpv6Addresses, a.String())
+		}
+		c.Put(i)
+		return out, nil
+	})
+}

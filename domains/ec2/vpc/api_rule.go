@@ -1,0 +1,391 @@
+package vpc
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+
+	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
+	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+)
+
+func ruleListing() resource.Listing[api.SecurityGroupRule] {
+	type rule = api.SecurityGroupRule
+	return resource.Listing[rule]{
+		Operation: api.OpDescribeSecurityGroupRules, Param: "securityGroupRuleIds",
+		ID:      func(r *rule) string { return *r.SecurityGroupRuleId },
+		Missing: noRule,
+		Tags:    func(r *rule) []resource.Tag { return core.TagsOf(r.Tags) },
+		Members: "group-id=GroupId security-group-rule-id=SecurityGroupRuleId",
+	}
+}
+
+// noRule is the answer to the id of nothing: a rule is no record of its own.
+func noRule(id string) *aws.Error {
+	return core.NotFound("", id)
+}
+
+// DescribeSecurityGroupRules answers the rules of the account's groups.
+func (s *Service) DescribeSecurityGroupRules(ctx context.Context, call *aws.Call,
+	in *api.DescribeSecurityGroupRulesRequest) (*api.DescribeSecurityGroupRulesResult, error) {
+	v, err := s.read(ctx, call)
+	if err != nil {
+		return nil, err
+	}
+	all := []api.SecurityGroupRule{}
+	for g := range records.Each[ec2api.SecurityGroup](v.Snapshot) {
+		for _, r := range g.Rules {
+			all = append(all, s.apiRule(g, r))
+		}
+	}
+	query := core.Query{IDs: in.SecurityGroupRuleIds, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
+	page, next, err := core.List(s.deps.Sealer, call, ruleListing(), query, all)
+	return &api.DescribeSecurityGroupRulesResult{SecurityGroupRules: page, NextToken: next}, err
+}
+
+// ruleRequest is what the operations on rules have in common, of both directions.
+type ruleRequest struct {
+	egress      bool
+	id, name    *string // of the group
+	permissions []api.IpPermission
+	rules       []string // ids
+	tags        []api.TagSpecification
+}
+
+// single adds the permission that a request gives by parameters of its own.
+func (r ruleRequest) single(protocol *string, from, to *int32, cidr, source *string) ruleRequest {
+	if protocol == nil && cidr == nil && source == nil {
+		return r
+	}
+	p := api.IpPermission{IpProtocol: protocol, FromPort: from, ToPort: to}
+	if protocol == nil {
+		p.IpProtocol = new(allProtocols)
+	}
+	if cidr != nil {
+		p.IpRanges = []api.IpRange{{CidrIp: cidr}}
+	}
+	if source != nil {
+		p.UserIdGroupPairs = []api.UserIdGroupPair{{GroupName: source}}
+	}
+	r.permissions = append(slices.Clone(r.permissions), p)
+	return r
+}
+
+// AuthorizeSecurityGroupIngress adds rules for what interfaces may receive.
+func (s *Service) AuthorizeSecurityGroupIngress(ctx context.Context, call *aws.Call,
+	in *api.AuthorizeSecurityGroupIngressRequest) (*api.AuthorizeSecurityGroupIngressResult, error) {
+	r := ruleRequest{false, in.GroupId, in.GroupName, in.IpPermissions, nil, in.TagSpecifications}
+	rules, err := s.authorize(ctx, call,
+		r.single(in.IpProtocol, in.FromPort, in.ToPort, in.CidrIp, in.SourceSecurityGroupName))
+	return &api.AuthorizeSecurityGroupIngressResult{Return: new(true), SecurityGroupRules: resource.Value(rules)}, err
+}
+
+// AuthorizeSecurityGroupEgress adds rules for what interfaces may send.
+func (s *Service) AuthorizeSecurityGroupEgress(ctx context.Context, call *aws.Call,
+	in *api.AuthorizeSecurityGroupEgressRequest) (*api.AuthorizeSecurityGroupEgressResult, error) {
+	r := ruleRequest{true, in.GroupId, nil, in.IpPermissions, nil, in.TagSpecifications}
+	rules, err := s.authorize(ctx, call,
+		r.single(in.IpProtocol, in.FromPort, in.ToPort, in.CidrIp, in.SourceSecurityGroupName))
+	return &api.AuthorizeSecurityGroupEgressResult{Return: new(true), SecurityGroupRules: resource.Value(rules)}, err
+}
+
+// authorize adds rules: all or none.
+func (s *Service) authorize(ctx context.Context, call *aws.Call, in ruleRequest) (*[]api.SecurityGroupRule, error) {
+	tags, err := core.TagsFor(api.ResourceTypeSecurityGroupRule, in.tags)
+	if err != nil {
+		return nil, err
+	}
+	return update(ctx, s, call, func(c *Change) (*[]api.SecurityGroupRule, error) {
+		group, err := c.editGroup(in)
+		if err != nil {
+			return nil, err
+		}
+		rules, err := c.rulesOf(group, in.egress, in.permissions)
+		if err != nil {
+			return nil, err
+		}
+		out := []api.SecurityGroupRule{}
+		for _, r := range rules {
+			if slices.ContainsFunc(group.Rules, func(o ec2api.Rule) bool { return sameRule(o, r) }) {
+				return nil, aws.Errorf("InvalidPermission.Duplicate", "the specified rule \"%s\" already exists",
+					describeRule(r))
+			}
+			r.Tags = tags
+			group.Rules = append(group.Rules, r)
+			out = append(out, s.apiRule(group, r))
+		}
+		if err := c.checkRules(group); err != nil {
+			return nil, err
+		}
+		c.Put(group)
+		return &out, nil
+	})
+}
+
+func (c *Change) editGroup(in ruleRequest) (*ec2api.SecurityGroup, error) {
+	id, err := c.groupID(in.id, in.name)
+	if err != nil {
+		return nil, err
+	}
+	return core.Edit[ec2api.SecurityGroup](c.Change, id)
+}
+
+// weights are what rules, routes or entries count for by IP version, each of which has a quota of its own.
+type weights struct{ four, six int }
+
+// add counts one that is for a range, a prefix list or, without either, a security group, which has addresses of both
+// versions. A list counts for as many as it may have entries.
+func (w *weights) add(cidr netip.Prefix, l *ec2api.PrefixList) {
+	switch {
+	case l != nil && l.IPv6:
+		w.six += int(l.MaxEntries)
+	case l != nil:
+		w.four += int(l.MaxEntries)
+	case !cidr.IsValid():
+		w.four++
+		w.six++
+	case cidr.Addr().Is6():
+		w.six++
+	default:
+		w.four++
+	}
+}
+
+func (w *weights) over(most int) bool { return max(w.four, w.six) > most }
+
+func (c *Change) checkRules(group *ec2api.SecurityGroup) error {
+	var in, out weights
+	for _, r := range group.Rules {
+		side := &in
+		if r.Egress {
+			side = &out
+		}
+		side.add(r.CIDR, records.Find[ec2api.PrefixList](c.Records, r.PrefixList))
+	}
+	if in.over(mostRules) || out.over(mostRules) {
+		return aws.Errorf("RulesPerSecurityGroupLimitExceeded",
+			"The maximum number of rules per security group has been reached: %d for IPv4 and %d for IPv6 in each "+
+				"direction. A prefix list counts as its maximum number of entries.", mostRules, mostRules)
+	}
+	return nil
+}
+
+// RevokeSecurityGroupIngress deletes rules for what interfaces may receive.
+func (s *Service) RevokeSecurityGroupIngress(ctx context.Context, call *aws.Call,
+	in *api.RevokeSecurityGroupIngressRequest) (*api.RevokeSecurityGroupIngressResult, error) {
+	r := ruleRequest{false, in.GroupId, in.GroupName, in.IpPermissions, in.SecurityGroupRuleIds, nil}
+	gone, err := s.revoke(ctx, call,
+		r.single(in.IpProtocol, in.FromPort, in.ToPort, in.CidrIp, in.SourceSecurityGroupName))
+	if err != nil {
+		return nil, err
+	}
+	return &api.RevokeSecurityGroupIngressResult{Return: new(true), RevokedSecurityGroupRules: gone.rules,
+		UnknownIpPermissions: gone.unknown}, nil
+}
+
+// RevokeSecurityGroupEgress deletes rules for what interfaces may send.
+func (s *Service) RevokeSecurityGroupEgress(ctx context.Context, call *aws.Call,
+	in *api.RevokeSecurityGroupEgressRequest) (*api.RevokeSecurityGroupEgressResult, error) {
+	r := ruleRequest{true, in.GroupId, nil, in.IpPermissions, in.SecurityGroupRuleIds, nil}
+	gone, err := s.revoke(ctx, call,
+		r.single(in.IpProtocol, in.FromPort, in.ToPort, in.CidrIp, in.SourceSecurityGroupName))
+	if err != nil {
+		return nil, err
+	}
+	return &api.RevokeSecurityGroupEgressResult{Return: new(true), RevokedSecurityGroupRules: gone.rules,
+		UnknownIpPermissions: gone.unknown}, nil
+}
+
+// revoked is what became of a revocation.
+type revoked struct {
+	rules   []api.RevokedSecurityGroupRule
+	unknown []api.IpPermission
+}
+
+// revoke deletes rules by their ids or by what they allow. One that is not there is an error and nothing is deleted,
+// but in the default VPC, where AWS answers those that were unknown.
+func (s *Service) revoke(ctx context.Context, call *aws.Call, in ruleRequest) (*revoked, error) {
+	return update(ctx, s, call, func(c *Change) (*revoked, error) {
+		group, err := c.editGroup(in)
+		if err != nil {
+			return nil, err
+		}
+		out := &revoked{rules: []api.RevokedSecurityGroupRule{}, unknown: []api.IpPermission{}}
+		remove := func(i int) {
+			r := s.apiRule(group, group.Rules[i])
+			gone := api.RevokedSecurityGroupRule{
+				CidrIpv4: r.CidrIpv4, CidrIpv6: r.CidrIpv6, Description: r.Description, FromPort: r.FromPort,
+				ToPort: r.ToPort, GroupId: r.GroupId,
+				IpProtocol: r.IpProtocol, IsEgress: r.IsEgress, PrefixListId: r.PrefixListId,
+				SecurityGroupRuleId: r.SecurityGroupRuleId,
+			}
+			if r.ReferencedGroupInfo != nil {
+				gone.ReferencedGroupId = r.ReferencedGroupInfo.GroupId
+			}
+			out.rules = append(out.rules, gone)
+			group.Rules = slices.Delete(group.Rules, i, i+1)
+		}
+		for _, id := range in.rules {
+			i := slices.IndexFunc(group.Rules, func(r ec2api.Rule) bool { return r.ID == id && r.Egress == in.egress })
+			if i < 0 {
+				return nil, noRule(id)
+			}
+			remove(i)
+		}
+		if len(in.rules) > 0 && len(in.permissions) == 0 {
+			c.Put(group)
+			return out, nil
+		}
+		rules, err := c.rulesOf(group, in.egress, in.permissions)
+		if err != nil {
+			return nil, err
+		}
+		vpc := records.Find[ec2api.VPC](c.Records, group.VPC)
+		for _, r := range rules {
+			i := slices.IndexFunc(group.Rules, func(o ec2api.Rule) bool { return sameRule(o, r) })
+			switch {
+			case i >= 0:
+				remove(i)
+			case vpc != nil && vpc.Default:
+				out.unknown = append(out.unknown, permissions([]ec2api.Rule{r}, in.egress)...)
+			default:
+				return nil, aws.Errorf("InvalidPermission.NotFound",
+					"The specified rule does not exist in this security group.")
+			}
+		}
+		c.Put(group)
+		return out, nil
+	})
+}
+
+// EditRule returns the group of a rule, to be changed and put, and the rule's index in it.
+func (c *Change) EditRule(id string) (*ec2api.SecurityGroup, int, error) {
+	has := func(r ec2api.Rule) bool { return r.ID == id }
+	found := records.First(c.Records, func(g *ec2api.SecurityGroup) bool { return slices.ContainsFunc(g.Rules, has) })
+	if found == nil {
+		return nil, 0, noRule(id)
+	}
+	group, err := core.Edit[ec2api.SecurityGroup](c.Change, &found.ID)
+	if err != nil {
+		return nil, 0, err
+	}
+	return group, slices.IndexFunc(group.Rules, has), nil
+}
+
+// ModifySecurityGroupRules changes what rules allow, which keep their ids: all or none.
+func (s *Service) ModifySecurityGroupRules(ctx context.Context, call *aws.Call,
+	in *api.ModifySecurityGroupRulesRequest) (*api.ModifySecurityGroupRulesResult, error) {
+	return update(ctx, s, call, func(c *Change) (*api.ModifySecurityGroupRulesResult, error) {
+		group, err := core.Edit[ec2api.SecurityGroup](c.Change, in.GroupId)
+		if err != nil {
+			return nil, err
+		}
+		for _, u := range in.SecurityGroupRules {
+			i := slices.IndexFunc(group.Rules,
+				func(r ec2api.Rule) bool { return r.ID == resource.Value(u.SecurityGroupRuleId) })
+			if i < 0 {
+				return nil, noRule(resource.Value(u.SecurityGroupRuleId))
+			}
+			was := group.Rules[i]
+			rules, err := c.rulesOf(group, was.Egress,
+				[]api.IpPermission{permissionOf(resource.Value(u.SecurityGroupRule))})
+			if err != nil {
+				return nil, err
+			}
+			if len(rules) != 1 {
+				return nil, aws.Errorf("InvalidParameterCombination",
+					"A rule must have exactly one of cidrIpv4, cidrIpv6, prefixListId and referencedGroupId.")
+			}
+			next := rules[0]
+			next.ID, next.Tags = was.ID, was.Tags
+			group.Rules[i] = next
+			if slices.ContainsFunc(group.Rules,
+				func(o ec2api.Rule) bool { return o.ID != next.ID && sameRule(o, next) }) {
+				return nil, aws.Errorf("InvalidPermission.Duplicate", "the specified rule \"%s\" already exists",
+					describeRule(next))
+			}
+		}
+		if err := c.checkRules(group); err != nil {
+			return nil, err
+		}
+		c.Put(group)
+		return &api.ModifySecurityGroupRulesResult{Return: new(true)}, nil
+	})
+}
+
+// permissionOf is a rule of a request as a permission.
+func permissionOf(r api.SecurityGroupRuleRequest) api.IpPermission {
+	p := api.IpPermission{IpProtocol: r.IpProtocol, FromPort: r.FromPort, ToPort: r.ToPort}
+	if r.CidrIpv4 != nil {
+		p.IpRanges = []api.IpRange{{CidrIp: r.CidrIpv4, Description: r.Description}}
+	}
+	if r.CidrIpv6 != nil {
+		p.Ipv6Ranges = []api.Ipv6Range{{CidrIpv6: r.CidrIpv6, Description: r.Description}}
+	}
+	if r.PrefixListId != nil {
+		p.PrefixListIds = []api.PrefixListId{{PrefixListId: r.PrefixListId, Description: r.Description}}
+	}
+	if r.ReferencedGroupId != nil {
+		p.UserIdGroupPairs = []api.UserIdGroupPair{{GroupId: r.ReferencedGroupId, Description: r.Description}}
+	}
+	return p
+}
+
+// UpdateSecurityGroupRuleDescriptionsIngress changes what is said of rules for what interfaces may receive.
+func (s *Service) UpdateSecurityGroupRuleDescriptionsIngress(ctx context.Context, call *aws.Call,
+	in *api.UpdateSecurityGroupRuleDescriptionsIngressRequest) (*api.UpdateSecurityGroupRuleDescriptionsIngressResult, error) {
+	err := s.describeRules(ctx, call, ruleRequest{egress: false, id: in.GroupId, name: in.GroupName,
+		permissions: in.IpPermissions}, in.SecurityGroupRuleDescriptions)
+	return &api.UpdateSecurityGroupRuleDescriptionsIngressResult{Return: new(true)}, err
+}
+
+// UpdateSecurityGroupRuleDescriptionsEgress changes what is said of rules for what interfaces may send.
+func (s *Service) UpdateSecurityGroupRuleDescriptionsEgress(ctx context.Context, call *aws.Call,
+	in *api.UpdateSecurityGroupRuleDescriptionsEgressRequest) (*api.UpdateSecurityGroupRuleDescriptionsEgressResult, error) {
+	err := s.describeRules(ctx, call, ruleRequest{egress: true, id: in.GroupId, name: in.GroupName,
+		permissions: in.IpPermissions}, in.SecurityGroupRuleDescriptions)
+	return &api.UpdateSecurityGroupRuleDescriptionsEgressResult{Return: new(true)}, err
+}
+
+func (s *Service) describeRules(ctx context.Context, call *aws.Call, in ruleRequest,
+	byID []api.SecurityGroupRuleDescription) error {
+	_, err := update(ctx, s, call, func(c *Change) (*core.None, error) {
+		group, err := c.editGroup(in)
+		if err != nil {
+			return nil, err
+		}
+		for _, d := range byID {
+			i := slices.IndexFunc(group.Rules, func(r ec2api.Rule) bool {
+				return r.ID == resource.Value(d.SecurityGroupRuleId) && r.Egress == in.egress
+			})
+			if i < 0 {
+				return nil, noRule(resource.Value(d.SecurityGroupRuleId))
+			}
+			if err := checkDescription(resource.Value(d.Description)); err != nil {
+				return nil, err
+			}
+			group.Rules[i].Description = resource.Value(d.Description)
+		}
+		if len(byID) == 0 || len(in.permissions) > 0 {
+			rules, err := c.rulesOf(group, in.egress, in.permissions)
+			if err != nil {
+				return nil, err
+			}
+			for _, r := range rules {
+				i := slices.IndexFunc(group.Rules, func(o ec2api.Rule) bool { return sameRule(o, r) })
+				if i < 0 {
+					return nil, aws.Errorf("InvalidPermission.NotFound",
+						"The specified rule does not exist in this security group.")
+				}
+				group.Rules[i].Description = r.Description
+			}
+		}
+		c.Put(group)
+		return &core.None{}, nil
+	})
+	return err
+}

@@ -1,0 +1,256 @@
+package vpc
+
+import (
+	"slices"
+
+	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+)
+
+// Quota dimensions of network resources.
+const (
+	DimensionVPCs             = "ec2.vpcs"
+	DimensionSubnets          = "ec2.subnets"
+	DimensionElasticIPs       = "ec2.elastic-ips"
+	DimensionInterfaces       = "ec2.network-interfaces"
+	DimensionInternetGateways = "ec2.internet-gateways"
+	DimensionSecurityGroups   = "ec2.security-groups"
+	DimensionPrefixLists      = "ec2.prefix-lists"
+)
+
+// Operations returns this package's part of the operation table. With a nil Service it returns only the metadata.
+func Operations(s *Service) []aws.Operation {
+	return slices.Concat(vpcOperations(s), routeOperations(s), groupOperations(s), interfaceOperations(s),
+		peeringOperations(s), endpointOperations(s), regionOperations(s))
+}
+
+func vpcOperations(s *Service) []aws.Operation {
+	return []aws.Operation{
+		core.Operation(api.OpCreateVpc, core.Writes, "CidrBlock AmazonProvidedIpv6CidrBlock InstanceTenancy", s.CreateVpc).
+			Taking(aws.Use{Dimension: DimensionVPCs, Amount: 1},
+				aws.Use{Dimension: DimensionSecurityGroups, Amount: 1}),
+		core.Operation(api.OpDescribeVpcs, core.Reads, "VpcIds", s.DescribeVpcs),
+		core.Operation(api.OpDeleteVpc, core.Writes, "VpcId", s.DeleteVpc),
+		core.Operation(api.OpDescribeVpcAttribute, core.Reads, "VpcId Attribute", s.DescribeVpcAttribute),
+		core.Operation(api.OpModifyVpcAttribute, core.Writes,
+			"VpcId EnableDnsHostnames EnableDnsSupport EnableNetworkAddressUsageMetrics", s.ModifyVpcAttribute),
+		core.Operation(api.OpModifyVpcTenancy, core.Writes, "VpcId InstanceTenancy", s.ModifyVpcTenancy),
+		core.Operation(api.OpAssociateVpcCidrBlock, core.Writes, "VpcId CidrBlock AmazonProvidedIpv6CidrBlock",
+			s.AssociateVpcCidrBlock),
+		core.Operation(api.OpDisassociateVpcCidrBlock, core.Writes, "AssociationId", s.DisassociateVpcCidrBlock),
+		core.Operation(api.OpCreateDefaultVpc, core.Writes, "", s.CreateDefaultVpc).
+			Taking(aws.Use{Dimension: DimensionVPCs, Amount: 1}, aws.Use{Dimension: DimensionSecurityGroups, Amount: 1},
+				aws.Use{Dimension: DimensionInternetGateways, Amount: 1}),
+		core.Operation(api.OpCreateDefaultSubnet, core.Writes, "AvailabilityZone AvailabilityZoneId",
+			s.CreateDefaultSubnet).Taking(aws.Use{Dimension: DimensionSubnets, Amount: 1}),
+		core.Operation(api.OpCreateSubnet, core.Writes, "VpcId CidrBlock Ipv6CidrBlock AvailabilityZone AvailabilityZoneId",
+			s.CreateSubnet).Taking(aws.Use{Dimension: DimensionSubnets, Amount: 1}),
+		core.Operation(api.OpDescribeSubnets, core.Reads, "SubnetIds", s.DescribeSubnets),
+		core.Operation(api.OpDeleteSubnet, core.Writes, "SubnetId", s.DeleteSubnet),
+		core.Operation(api.OpCreateSubnetCidrReservation, core.Writes, "SubnetId Cidr ReservationType Description",
+			s.CreateSubnetCidrReservation),
+		core.Operation(api.OpGetSubnetCidrReservations, core.Reads, "SubnetId", s.GetSubnetCidrReservations),
+		core.Operation(api.OpDeleteSubnetCidrReservation, core.Writes, "SubnetCidrReservationId", s.DeleteSubnetCidrReservation),
+		core.Operation(api.OpModifySubnetAttribute, core.Writes,
+			"SubnetId MapPublicIpOnLaunch AssignIpv6AddressOnCreation EnableDns64 "+
+				"PrivateDnsHostnameTypeOnLaunch EnableResourceNameDnsARecordOnLaunch "+
+				"EnableResourceNameDnsAAAARecordOnLaunch", s.ModifySubnetAttribute),
+		core.Operation(api.OpAssociateSubnetCidrBlock, core.Writes, "SubnetId Ipv6CidrBlock", s.AssociateSubnetCidrBlock),
+		core.Operation(api.OpDisassociateSubnetCidrBlock, core.Writes, "AssociationId", s.DisassociateSubnetCidrBlock),
+		core.Operation(api.OpCreateDhcpOptions, core.Writes, "DhcpConfigurations", s.CreateDhcpOptions),
+		core.Operation(api.OpDescribeDhcpOptions, core.Reads, "DhcpOptionsIds", s.DescribeDhcpOptions),
+		core.Operation(api.OpDeleteDhcpOptions, core.Writes, "DhcpOptionsId", s.DeleteDhcpOptions),
+		core.Operation(api.OpAssociateDhcpOptions, core.Writes, "DhcpOptionsId VpcId", s.AssociateDhcpOptions),
+	}
+}
+
+func routeOperations(s *Service) []aws.Operation {
+	const destinations, targets = "RouteTableId DestinationCidrBlock DestinationIpv6CidrBlock DestinationPrefixListId ",
+		"GatewayId EgressOnlyInternetGatewayId NatGatewayId NetworkInterfaceId InstanceId VpcPeeringConnectionId"
+	return []aws.Operation{
+		core.Operation(api.OpCreateInternetGateway, core.Writes, "",
+			s.CreateInternetGateway).Taking(aws.Use{Dimension: DimensionInternetGateways, Amount: 1}),
+		core.Operation(api.OpDescribeInternetGateways, core.Reads, "InternetGatewayIds", s.DescribeInternetGateways),
+		core.Operation(api.OpAttachInternetGateway, core.Writes, "InternetGatewayId VpcId", s.AttachInternetGateway),
+		core.Operation(api.OpDetachInternetGateway, core.Writes, "InternetGatewayId VpcId", s.DetachInternetGateway),
+		core.Operation(api.OpDeleteInternetGateway, core.Writes, "InternetGatewayId", s.DeleteInternetGateway),
+		core.Operation(api.OpCreateEgressOnlyInternetGateway, core.Writes, "VpcId", s.CreateEgressOnlyInternetGateway),
+		core.Operation(api.OpDescribeEgressOnlyInternetGateways, core.Reads, "EgressOnlyInternetGatewayIds",
+			s.DescribeEgressOnlyInternetGateways),
+		core.Operation(api.OpDeleteEgressOnlyInternetGateway, core.Writes, "EgressOnlyInternetGatewayId",
+			s.DeleteEgressOnlyInternetGateway),
+		core.Operation(api.OpCreateRouteTable, core.Writes, "VpcId", s.CreateRouteTable),
+		core.Operation(api.OpDescribeRouteTables, core.Reads, "RouteTableIds", s.DescribeRouteTables),
+		core.Operation(api.OpDeleteRouteTable, core.Writes, "RouteTableId", s.DeleteRouteTable),
+		core.Operation(api.OpAssociateRouteTable, core.Writes, "RouteTableId SubnetId", s.AssociateRouteTable),
+		core.Operation(api.OpDisassociateRouteTable, core.Writes, "AssociationId", s.DisassociateRouteTable),
+		core.Operation(api.OpReplaceRouteTableAssociation, core.Writes, "AssociationId RouteTableId",
+			s.ReplaceRouteTableAssociation),
+		core.Operation(api.OpCreateRoute, core.Writes, destinations+targets, s.CreateRoute),
+		core.Operation(api.OpReplaceRoute, core.Writes, destinations+targets+" LocalTarget", s.ReplaceRoute),
+		core.Operation(api.OpDeleteRoute, core.Writes, destinations, s.DeleteRoute),
+		core.Operation(api.OpCreateNatGateway, core.Writes,
+			"AllocationId AvailabilityMode ConnectivityType SubnetId PrivateIpAddress", s.CreateNatGateway).
+			Taking(aws.Use{Dimension: DimensionInterfaces, Amount: 1}),
+		core.Operation(api.OpDescribeNatGateways, core.Reads, "NatGatewayIds", s.DescribeNatGateways),
+		core.Operation(api.OpDeleteNatGateway, core.Writes, "NatGatewayId", s.DeleteNatGateway),
+	}
+}
+
+func groupOperations(s *Service) []aws.Operation {
+	const single = "GroupId GroupName IpPermissions CidrIp IpProtocol FromPort ToPort SourceSecurityGroupName "
+	return []aws.Operation{
+		core.Operation(api.OpCreateSecurityGroup, core.Writes, "Description GroupName VpcId",
+			s.CreateSecurityGroup).Taking(aws.Use{Dimension: DimensionSecurityGroups, Amount: 1}),
+		core.Operation(api.OpDescribeSecurityGroups, core.Reads, "GroupIds GroupNames", s.DescribeSecurityGroups),
+		core.Operation(api.OpDeleteSecurityGroup, core.Writes, "GroupId GroupName", s.DeleteSecurityGroup),
+		core.Operation(api.OpAuthorizeSecurityGroupIngress, core.Writes, single, s.AuthorizeSecurityGroupIngress),
+		core.Operation(api.OpAuthorizeSecurityGroupEgress, core.Writes, single, s.AuthorizeSecurityGroupEgress),
+		core.Operation(api.OpRevokeSecurityGroupIngress, core.Writes, single+"SecurityGroupRuleIds",
+			s.RevokeSecurityGroupIngress),
+		core.Operation(api.OpRevokeSecurityGroupEgress, core.Writes, single+"SecurityGroupRuleIds", s.RevokeSecurityGroupEgress),
+		core.Operation(api.OpDescribeSecurityGroupRules, core.Reads, "SecurityGroupRuleIds", s.DescribeSecurityGroupRules),
+		core.Operation(api.OpModifySecurityGroupRules, core.Writes, "GroupId SecurityGroupRules", s.ModifySecurityGroupRules),
+		core.Operation(api.OpUpdateSecurityGroupRuleDescriptionsIngress, core.Writes,
+			"GroupId GroupName IpPermissions SecurityGroupRuleDescriptions",
+			s.UpdateSecurityGroupRuleDescriptionsIngress),
+		core.Operation(api.OpUpdateSecurityGroupRuleDescriptionsEgress, core.Writes,
+			"GroupId GroupName IpPermissions SecurityGroupRuleDescriptions",
+			s.UpdateSecurityGroupRuleDescriptionsEgress),
+		core.Operation(api.OpDescribeSecurityGroupReferences, core.Reads, "GroupId", s.DescribeSecurityGroupReferences),
+		core.Operation(api.OpGetSecurityGroupsForVpc, core.Reads, "VpcId", s.GetSecurityGroupsForVpc),
+		core.Operation(api.OpCreateNetworkAcl, core.Writes, "VpcId", s.CreateNetworkAcl),
+		core.Operation(api.OpDescribeNetworkAcls, core.Reads, "NetworkAclIds", s.DescribeNetworkAcls),
+		core.Operation(api.OpDeleteNetworkAcl, core.Writes, "NetworkAclId", s.DeleteNetworkAcl),
+		core.Operation(api.OpCreateNetworkAclEntry, core.Writes,
+			"CidrBlock Egress IcmpTypeCode Ipv6CidrBlock NetworkAclId PortRange Protocol RuleAction RuleNumber",
+			s.CreateNetworkAclEntry),
+		core.Operation(api.OpReplaceNetworkAclEntry, core.Writes,
+			"CidrBlock Egress IcmpTypeCode Ipv6CidrBlock NetworkAclId PortRange Protocol RuleAction RuleNumber",
+			s.ReplaceNetworkAclEntry),
+		core.Operation(api.OpDeleteNetworkAclEntry, core.Writes, "Egress NetworkAclId RuleNumber", s.DeleteNetworkAclEntry),
+		core.Operation(api.OpReplaceNetworkAclAssociation, core.Writes, "AssociationId NetworkAclId",
+			s.ReplaceNetworkAclAssociation),
+	}
+}
+
+func interfaceOperations(s *Service) []aws.Operation {
+	return []aws.Operation{
+		core.Operation(api.OpCreateNetworkInterface, core.Writes,
+			"Description Groups Ipv6AddressCount Ipv6Addresses PrivateIpAddress PrivateIpAddresses "+
+				"SecondaryPrivateIpAddressCount SubnetId", s.CreateNetworkInterface).
+			Taking(aws.Use{Dimension: DimensionInterfaces, Amount: 1}),
+		core.Operation(api.OpDescribeNetworkInterfaces, core.Reads, "NetworkInterfaceIds IncludeManagedResources",
+			s.DescribeNetworkInterfaces),
+		core.Operation(api.OpDeleteNetworkInterface, core.Writes, "NetworkInterfaceId", s.DeleteNetworkInterface),
+		core.Operation(api.OpAttachNetworkInterface, core.Writes, "DeviceIndex InstanceId NetworkInterfaceId",
+			s.AttachNetworkInterface),
+		core.Operation(api.OpDetachNetworkInterface, core.Writes, "AttachmentId Force", s.DetachNetworkInterface),
+		core.Operation(api.OpModifyNetworkInterfaceAttribute, core.Writes,
+			"Attachment Description Groups NetworkInterfaceId SourceDestCheck", s.ModifyNetworkInterfaceAttribute),
+		core.Operation(api.OpDescribeNetworkInterfaceAttribute, core.Reads, "Attribute NetworkInterfaceId",
+			s.DescribeNetworkInterfaceAttribute),
+		core.Operation(api.OpResetNetworkInterfaceAttribute, core.Writes, "NetworkInterfaceId SourceDestCheck",
+			s.ResetNetworkInterfaceAttribute),
+		core.Operation(api.OpAssignPrivateIpAddresses, core.Writes,
+			"AllowReassignment NetworkInterfaceId PrivateIpAddresses SecondaryPrivateIpAddressCount",
+			s.AssignPrivateIpAddresses),
+		core.Operation(api.OpUnassignPrivateIpAddresses, core.Writes, "NetworkInterfaceId PrivateIpAddresses",
+			s.UnassignPrivateIpAddresses),
+		core.Operation(api.OpAssignIpv6Addresses, core.Writes, "Ipv6AddressCount Ipv6Addresses NetworkInterfaceId",
+			s.AssignIpv6Addresses),
+		core.Operation(api.OpUnassignIpv6Addresses, core.Writes, "Ipv6Addresses NetworkInterfaceId", s.UnassignIpv6Addresses),
+		core.Operation(api.OpAllocateAddress, core.Writes, "Address Domain NetworkBorderGroup PublicIpv4Pool", s.AllocateAddress).
+			Taking(aws.Use{Dimension: DimensionElasticIPs, Amount: 1}),
+		core.Operation(api.OpDescribeAddresses, core.Reads, "AllocationIds PublicIps", s.DescribeAddresses),
+		core.Operation(api.OpDescribeAddressesAttribute, core.Reads, "AllocationIds Attribute", s.DescribeAddressesAttribute),
+		core.Operation(api.OpAssociateAddress, core.Writes,
+			"AllocationId AllowReassociation InstanceId NetworkInterfaceId PrivateIpAddress PublicIp",
+			s.AssociateAddress),
+		core.Operation(api.OpDisassociateAddress, core.Writes, "AssociationId PublicIp", s.DisassociateAddress),
+		core.Operation(api.OpReleaseAddress, core.Writes, "AllocationId PublicIp NetworkBorderGroup", s.ReleaseAddress),
+	}
+}
+
+func peeringOperations(s *Service) []aws.Operation {
+	const id = "VpcPeeringConnectionId"
+	return []aws.Operation{
+		core.Operation(api.OpCreateVpcPeeringConnection, core.Writes, "PeerOwnerId PeerRegion PeerVpcId VpcId",
+			s.CreateVpcPeeringConnection),
+		core.Operation(api.OpAcceptVpcPeeringConnection, core.Writes, id, s.AcceptVpcPeeringConnection),
+		core.Operation(api.OpRejectVpcPeeringConnection, core.Writes, id, s.RejectVpcPeeringConnection),
+		core.Operation(api.OpDeleteVpcPeeringConnection, core.Writes, id, s.DeleteVpcPeeringConnection),
+		core.Operation(api.OpDescribeVpcPeeringConnections, core.Reads, "VpcPeeringConnectionIds",
+			s.DescribeVpcPeeringConnections),
+		core.Operation(api.OpModifyVpcPeeringConnectionOptions, core.Writes,
+			id+" AccepterPeeringConnectionOptions RequesterPeeringConnectionOptions",
+			s.ModifyVpcPeeringConnectionOptions),
+		core.Operation(api.OpCreateManagedPrefixList, core.Writes, "AddressFamily Entries MaxEntries PrefixListName",
+			s.CreateManagedPrefixList).Taking(aws.Use{Dimension: DimensionPrefixLists, Amount: 1}),
+		core.Operation(api.OpDescribeManagedPrefixLists, core.Reads, "PrefixListIds", s.DescribeManagedPrefixLists),
+		core.Operation(api.OpGetManagedPrefixListEntries, core.Reads, "PrefixListId TargetVersion",
+			s.GetManagedPrefixListEntries),
+		core.Operation(api.OpGetManagedPrefixListAssociations, core.Reads, "PrefixListId", s.GetManagedPrefixListAssociations),
+		core.Operation(api.OpModifyManagedPrefixList, core.Writes,
+			"AddEntries CurrentVersion MaxEntries PrefixListId PrefixListName RemoveEntries",
+			s.ModifyManagedPrefixList),
+		core.Operation(api.OpRestoreManagedPrefixListVersion, core.Writes, "CurrentVersion PrefixListId PreviousVersion",
+			s.RestoreManagedPrefixListVersion),
+		core.Operation(api.OpDeleteManagedPrefixList, core.Writes, "PrefixListId", s.DeleteManagedPrefixList),
+	}
+}
+
+func endpointOperations(s *Service) []aws.Operation {
+	const shared = "DnsOptions IpAddressType PolicyDocument PrivateDnsEnabled SubnetConfigurations "
+	create := core.Operation(api.OpCreateVpcEndpoint, core.Writes,
+		shared+"RouteTableIds SecurityGroupIds ServiceName ServiceRegion SubnetIds VpcEndpointType VpcId",
+		s.CreateVpcEndpoint)
+	create.Takes = func(_ *aws.Call, in any) []aws.Use {
+		return interfacesIn(in.(*api.CreateVpcEndpointRequest).SubnetIds)
+	}
+	modify := core.Operation(api.OpModifyVpcEndpoint, core.Writes, shared+
+		"AddRouteTableIds AddSecurityGroupIds AddSubnetIds RemoveRouteTableIds RemoveSecurityGroupIds "+
+		"RemoveSubnetIds ResetPolicy VpcEndpointId", s.ModifyVpcEndpoint)
+	modify.Takes = func(_ *aws.Call, in any) []aws.Use {
+		return interfacesIn(in.(*api.ModifyVpcEndpointRequest).AddSubnetIds)
+	}
+	return []aws.Operation{
+		create,
+		core.Operation(api.OpDescribeVpcEndpoints, core.Reads, "VpcEndpointIds", s.DescribeVpcEndpoints),
+		modify,
+		core.Operation(api.OpDeleteVpcEndpoints, core.Writes, "VpcEndpointIds", s.DeleteVpcEndpoints),
+		core.Operation(api.OpDescribeVpcEndpointServices, core.Reads, "ServiceNames ServiceRegions",
+			s.DescribeVpcEndpointServices),
+		aws.Passing(core.Operation(api.OpCreateFlowLogs, core.Writes,
+			"DeliverLogsPermissionArn DestinationOptions LogDestination LogDestinationType LogFormat LogGroupName "+
+				"MaxAggregationInterval ResourceIds ResourceType TrafficType", s.CreateFlowLogs), flowLogPasses),
+		core.Operation(api.OpDescribeFlowLogs, core.Reads, "FlowLogIds", s.DescribeFlowLogs),
+		core.Operation(api.OpDeleteFlowLogs, core.Writes, "FlowLogIds", s.DeleteFlowLogs),
+	}
+}
+
+// interfacesIn is what an endpoint takes in subnets: an interface in each.
+func interfacesIn(subnets []string) []aws.Use {
+	if len(subnets) == 0 {
+		return nil
+	}
+	return []aws.Use{{Dimension: DimensionInterfaces, Amount: int64(len(subnets))}}
+}
+
+func regionOperations(s *Service) []aws.Operation {
+	return []aws.Operation{
+		core.Operation(api.OpDescribeAvailabilityZones, core.Reads, "AllAvailabilityZones ZoneIds ZoneNames",
+			s.DescribeAvailabilityZones),
+		core.Operation(api.OpDescribeRegions, core.Reads, "AllRegions RegionNames", s.DescribeRegions),
+		core.Operation(api.OpDescribeAccountAttributes, core.Reads, "AttributeNames", s.DescribeAccountAttributes),
+		core.Operation(api.OpDescribePrefixLists, core.Reads, "PrefixListIds", s.DescribePrefixLists),
+		core.Operation(api.OpDescribeVpcClassicLink, core.Reads, "VpcIds", s.DescribeVpcClassicLink),
+		core.Operation(api.OpDescribeVpcClassicLinkDnsSupport, core.Reads, "VpcIds", s.DescribeVpcClassicLinkDnsSupport),
+		core.Operation(api.OpDescribeVpnGateways, core.Reads, "VpnGatewayIds",
+			nothing[api.DescribeVpnGatewaysRequest, api.DescribeVpnGatewaysResult](
+				func(in *api.DescribeVpnGatewaysRequest) []string { return in.VpnGatewayIds },
+				resource.Kind{NotFound: "InvalidVpnGatewayID.NotFound", Noun: "vpnGateway ID"})),
+	}
+}

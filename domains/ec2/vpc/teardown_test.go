@@ -1,0 +1,207 @@
+package vpc
+
+import (
+	"encoding/json"
+	"errors"
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
+	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+	"github.com/mulgadc/spinifex/internal/testkit"
+)
+
+// making makes VPCs with all that one can have. $vpc is the id of a VPC, $subnet that of a subnet in it, and so on; $peer is any VPC.
+const making = `
+CreateVpc {"CidrBlock":"10.0.0.0/16","AmazonProvidedIpv6CidrBlock":true}
+AssociateVpcCidrBlock {"VpcId":"$vpc","CidrBlock":"10.1.0.0/16"}
+CreateSubnet {"VpcId":"$vpc","CidrBlock":"10.0.0.0/24"}
+CreateSubnet {"VpcId":"$vpc","CidrBlock":"10.1.0.0/24"}
+CreateSubnetCidrReservation {"SubnetId":"$subnet","Cidr":"10.0.0.16/28","ReservationType":"explicit"}
+CreateInternetGateway {}
+AttachInternetGateway {"InternetGatewayId":"$igw","VpcId":"$vpc"}
+CreateEgressOnlyInternetGateway {"VpcId":"$vpc"}
+CreateManagedPrefixList {"PrefixListName":"l","AddressFamily":"IPv4","MaxEntries":2}
+CreateRouteTable {"VpcId":"$vpc"}
+AssociateRouteTable {"RouteTableId":"$rtb","SubnetId":"$subnet"}
+CreateRoute {"RouteTableId":"$rtb","DestinationPrefixListId":"$pl","GatewayId":"$igw"}
+CreateSecurityGroup {"GroupName":"a","Description":"d","VpcId":"$vpc"}
+CreateSecurityGroup {"GroupName":"b","Description":"d","VpcId":"$vpc"}
+AuthorizeSecurityGroupIngress {"GroupId":"$sg","IpPermissions":[{"IpProtocol":"6","FromPort":1,"ToPort":9,"UserIdGroupPairs":[{"GroupId":"$sg"}]}]}
+AuthorizeSecurityGroupIngress {"GroupId":"$sg","IpPermissions":[{"IpProtocol":"6","FromPort":1,"ToPort":9,"PrefixListIds":[{"PrefixListId":"$pl"}]}]}
+CreateNetworkAcl {"VpcId":"$vpc"}
+ReplaceNetworkAclAssociation {"AssociationId":"$aclassoc","NetworkAclId":"$acl"}
+CreateDhcpOptions {"DhcpConfigurations":[{"Key":"domain-name","Values":["a.test"]}]}
+AssociateDhcpOptions {"VpcId":"$vpc","DhcpOptionsId":"$dopt"}
+CreateNetworkInterface {"SubnetId":"$subnet","Groups":["$sg"]}
+AllocateAddress {}
+AssociateAddress {"AllocationId":"$eipalloc","NetworkInterfaceId":"$eni"}
+AllocateAddress {}
+CreateNatGateway {"SubnetId":"$subnet","AllocationId":"$eipalloc"}
+CreateVpcEndpoint {"VpcId":"$vpc","ServiceName":"com.amazonaws.eu-central-1.sts","VpcEndpointType":"Interface","SubnetIds":["$subnet"],"SecurityGroupIds":["$sg"],"PrivateDnsEnabled":false}
+CreateFlowLogs {"ResourceType":"VPC","ResourceIds":["$vpc"],"TrafficType":"ALL","LogGroupName":"/spinifex/flow-logs"}
+CreateFlowLogs {"ResourceType":"Subnet","ResourceIds":["$subnet"],"TrafficType":"ALL","LogGroupName":"/spinifex/flow-logs"}
+CreateFlowLogs {"ResourceType":"NetworkInterface","ResourceIds":["$eni"],"TrafficType":"ALL","LogGroupName":"/spinifex/flow-logs"}
+CreateVpc {"CidrBlock":"10.2.0.0/16"}
+CreateVpcPeeringConnection {"VpcId":"$vpc","PeerVpcId":"$peer"}
+AcceptVpcPeeringConnection {"VpcPeeringConnectionId":"$pcx"}`
+
+// undoing takes all of it down again.
+const undoing = `
+DeleteVpc {"VpcId":"$vpc"}
+DisassociateVpcCidrBlock {"AssociationId":"$vpc-cidr-assoc"}
+DeleteSubnet {"SubnetId":"$subnet"}
+DeleteSubnetCidrReservation {"SubnetCidrReservationId":"$scr"}
+DetachInternetGateway {"InternetGatewayId":"$igw","VpcId":"$vpc"}
+DeleteInternetGateway {"InternetGatewayId":"$igw"}
+DeleteEgressOnlyInternetGateway {"EgressOnlyInternetGatewayId":"$eigw"}
+DeleteManagedPrefixList {"PrefixListId":"$pl"}
+DisassociateRouteTable {"AssociationId":"$rtbassoc"}
+DeleteRouteTable {"RouteTableId":"$rtb"}
+RevokeSecurityGroupIngress {"GroupId":"$sg","SecurityGroupRuleIds":["$sgr"]}
+DeleteSecurityGroup {"GroupId":"$sg"}
+DeleteNetworkAcl {"NetworkAclId":"$acl"}
+AssociateDhcpOptions {"VpcId":"$vpc","DhcpOptionsId":"default"}
+DeleteDhcpOptions {"DhcpOptionsId":"$dopt"}
+ModifyNetworkInterfaceAttribute {"NetworkInterfaceId":"$eni","Groups":["$sg"]}
+DeleteNetworkInterface {"NetworkInterfaceId":"$eni"}
+DisassociateAddress {"AssociationId":"$eipassoc"}
+ReleaseAddress {"AllocationId":"$eipalloc"}
+DeleteNatGateway {"NatGatewayId":"$nat"}
+DeleteVpcEndpoints {"VpcEndpointIds":["$vpce"]}
+DeleteFlowLogs {"FlowLogIds":["$fl"]}
+DeleteVpcPeeringConnection {"VpcPeeringConnectionId":"$pcx"}`
+
+// Whatever is deleted first, by two nodes at once, everything can be deleted in the end, and nothing ever refers to what is gone.
+func TestEverythingIsTakenDownInAnyOrder(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		srv, _, js := testkit.StartTestJetStream(t)
+		nodes := []*Service{node(t, js), node(t, testkit.NewJetStream(t, testkit.Connect(t, srv)))}
+		try := func(s *Service, line string) (left int, err error) {
+			snapshot, err := s.store.Read(t.Context(), alice)
+			require.NoError(t, err)
+			operation, input, _ := strings.Cut(fill(snapshot, line), " ")
+			if strings.Contains(input, nowhere) {
+				return rest(t, snapshot), errors.New("there is nothing of that kind")
+			}
+			_, err = ask(t, s, operation, input)
+			if told, ok := errors.AsType[*aws.Error](err); err != nil {
+				assert.True(t, ok && told.Code != "InternalError", "%s %s: %v", operation, input, err)
+			}
+			return rest(t, snapshot), err
+		}
+		for line := range strings.SplitSeq(strings.TrimSpace(making), "\n") {
+			_, err := try(nodes[0], line)
+			for range 100 { // not everything goes with everything
+				if err != nil {
+					_, err = try(nodes[0], line)
+				}
+			}
+			require.NoError(t, err, line)
+		}
+		lines := strings.Split(strings.TrimSpace(undoing), "\n")
+		var all sync.WaitGroup
+		for _, s := range nodes {
+			all.Go(func() {
+				for left, tries := 1, 0; left > 0; tries++ {
+					if left, _ = try(s, lines[rand.IntN(len(lines))]); !assert.Less(t, tries, 5000, "%d are left", left) {
+						return
+					}
+				}
+			})
+		}
+		all.Wait()
+	})
+}
+
+// rest counts the records that are left to delete, and checks that what they refer to is there.
+func rest(t *testing.T, snapshot *records.Snapshot) (n int) {
+	for _, kind := range core.Kinds() {
+		for _, r := range snapshot.All(kind.Record) {
+			if o, ok := r.(*ec2api.DHCPOptions); ended(r) || ok && o.Default {
+				continue
+			}
+			n++
+			text, _ := json.Marshal(r)
+			for _, m := range reference.FindAllSubmatch(text, -1) {
+				if to, _ := core.Kinds().OfID(string(m[2])); to.Record != "" && string(m[1]) != "target" && string(m[1]) != "resource" {
+					assert.NotNil(t, snapshot.Get(to.Record, string(m[2])), "%s", text)
+				}
+			}
+		}
+	}
+	return n
+}
+
+// reference is a member with an id. The target of a route may be gone: it leads nowhere then. So may the resource of a flow log, whose
+// lines are still to be read.
+var reference = regexp.MustCompile(`"([a-z_]+)":\[?"([a-z]+-[0-9a-f]{17})"`)
+
+// ended reports whether a record is only kept to be listed for a while.
+func ended(r any) bool {
+	switch r := r.(type) {
+	case *ec2api.NATGateway:
+		return !r.Deleted.IsZero()
+	case *ec2api.Peering:
+		return !r.Ended.IsZero()
+	}
+	return false
+}
+
+var variable = regexp.MustCompile(`\$[a-z]+(-[a-z]+)*`)
+
+const nowhere = "none" // in the place of an id when there is nothing of its kind
+
+// fill puts ids that there are in the place of variables, all of them of one VPC but for $peer, which is any VPC.
+func fill(snapshot *records.Snapshot, line string) string {
+	var records []string
+	for _, kind := range core.Kinds() {
+		for _, r := range snapshot.All(kind.Record) {
+			text, _ := json.Marshal(r)
+			records = append(records, string(text))
+		}
+	}
+	vpc := ""
+	pick := func(name string) string {
+		var ids []string
+		pattern := regexp.MustCompile(`"(` + name + `-[0-9a-f]{17})"`)
+		for _, r := range records {
+			if vpc == "" || strings.Contains(r, vpc) || !strings.Contains(r, `"vpc-`) {
+				for _, m := range pattern.FindAllStringSubmatch(r, -1) {
+					if !slices.Contains(ids, m[1]) {
+						ids = append(ids, m[1])
+					}
+				}
+			}
+		}
+		if len(ids) == 0 {
+			return nowhere
+		}
+		return ids[rand.IntN(len(ids))]
+	}
+	peer, one := pick("vpc"), pick("vpc")
+	for range 20 {
+		if one == peer {
+			one = pick("vpc")
+		}
+	}
+	vpc = one
+	return variable.ReplaceAllStringFunc(line, func(name string) string {
+		switch name {
+		case "$peer":
+			return peer
+		case "$vpc":
+			return vpc
+		}
+		return pick(name[1:])
+	})
+}

@@ -57,7 +57,7 @@ func Update[Out any](ctx context.Context, s *Store, call *aws.Call, decide func(
 	return out, nil
 }
 
-// Find returns the record of that id in a snapshot, to be looked at only, or the answer that there is none.
+// Find returns a record, which the caller must not modify, or the NotFound error of its kind.
 func Find[T any, P records.Pointer[T]](b *records.Snapshot, id *string) (P, error) {
 	if r := records.Find[T, P](b, resource.Value(id)); r != nil {
 		return r, nil
@@ -65,7 +65,7 @@ func Find[T any, P records.Pointer[T]](b *records.Snapshot, id *string) (P, erro
 	return nil, NotFound(P(nil).Kind(), resource.Value(id))
 }
 
-// Edit returns a copy of a record of the caller's account, to be changed and put.
+// Edit returns a copy of a record of the caller's account, to modify and Put.
 func Edit[T any, P records.Pointer[T]](c *Change, id *string) (P, error) {
 	if r, ok := c.Edit(c.Call.Account, P(nil).Kind(), resource.Value(id)).(P); ok && r != nil {
 		return r, nil
@@ -73,7 +73,7 @@ func Edit[T any, P records.Pointer[T]](c *Change, id *string) (P, error) {
 	return nil, NotFound(P(nil).Kind(), resource.Value(id))
 }
 
-// EditEach calls do with a copy of every record that matches, and puts it.
+// EditEach calls do with a copy of every record that matches, and puts the copy.
 func EditEach[T any, P interface {
 	*T
 	records.Record
@@ -93,8 +93,8 @@ func EditEach[T any, P interface {
 	}
 }
 
-// None is an answer without members.
+// None is a response without members.
 type None struct{}
 
-// ErrRehearsal ends a change that was made to see whether it can be.
+// ErrRehearsal aborts a change that ran only to check that it would succeed.
 var ErrRehearsal = errors.New("dry run succeeded")

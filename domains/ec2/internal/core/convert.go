@@ -1,6 +1,6 @@
 package core
 
-// OptionalString is a value of the API, nil for an empty text.
+// OptionalString returns a pointer to s, or nil if s is empty.
 func OptionalString(s string) *string {
 	if s == "" {
 		return nil
@@ -8,7 +8,7 @@ func OptionalString(s string) *string {
 	return &s
 }
 
-// NonZero is a value of the API, nil for the zero value.
+// NonZero returns a pointer to v, or nil if v is the zero value.
 func NonZero[T comparable](v T) *T {
 	if v == *new(T) {
 		return nil

@@ -15,11 +15,11 @@ const (
 	BatchSize = 90
 )
 
-// CodeLimitExceeded is the code of limits that have none of their own.
+// CodeLimitExceeded is the error code of limits that have no code of their own.
 const CodeLimitExceeded = "ResourceLimitExceeded"
 
-// Limits are what an account may have whatever its quotas: every node has all records in memory, and none may take
-// the place of everybody else's.
+// Limits bound an account regardless of its quotas. Every node holds all records in memory, so one account must not be
+// able to exhaust it.
 type Limits struct {
 	Records    int // of one kind
 	Interfaces int
@@ -29,7 +29,7 @@ type Limits struct {
 // DefaultLimits returns the limits of every account.
 func DefaultLimits() Limits { return Limits{Records: 10_000, Interfaces: 50_000, Size: 64 << 20} }
 
-// limitCode is the code of the answer to a resource too many.
+// limitCode returns the error code for too many resources of a kind.
 func (s *Store) limitCode(kind string) string {
 	for _, k := range s.quotas {
 		if k.Token == kind {
@@ -37,23 +37,25 @@ func (s *Store) limitCode(kind string) string {
 		}
 	}
 	codes := map[string]string{
-		ec2api.KindEndpoint: "VpcEndpointLimitExceeded", ec2api.KindRouteTable: "RouteTableLimitExceeded",
+		ec2api.KindEndpoint:   "VpcEndpointLimitExceeded",
+		ec2api.KindRouteTable: "RouteTableLimitExceeded",
 		ec2api.KindNetworkACL: "NetworkAclLimitExceeded",
-		ec2api.KindNATGateway: "NatGatewayLimitExceeded", ec2api.KindFlowLog: "FlowLogsLimitExceeded",
+		ec2api.KindNATGateway: "NatGatewayLimitExceeded",
+		ec2api.KindFlowLog:    "FlowLogsLimitExceeded",
 	}
 	return cmp.Or(codes[kind], CodeLimitExceeded)
 }
 
-// CheckLimits refuses a change by which an account comes to have more than any account may.
+// CheckLimits rejects a change that grows the account beyond its Limits.
 func (c *Change) CheckLimits(before *records.Snapshot) error {
 	for _, r := range Kinds() {
-		most := c.store.Limits.Records
+		maximum := c.store.Limits.Records
 		if r.Record == ec2api.KindInterface {
-			most = c.store.Limits.Interfaces
+			maximum = c.store.Limits.Interfaces
 		}
-		if n := c.Records.Len(r.Record); r.Record != "" && n > most && n > before.Len(r.Record) {
+		if n := c.Records.Len(r.Record); r.Record != "" && n > maximum && n > before.Len(r.Record) {
 			return aws.Errorf(c.store.limitCode(r.Record),
-				"The account has reached the maximum number of resources of type %s: %d.", r.Type, most)
+				"The account has reached the maximum number of resources of type %s: %d.", r.Type, maximum)
 		}
 	}
 	if c.Records.Size() > c.store.Limits.Size && c.Records.Size() > before.Size() {

@@ -8,13 +8,13 @@ import (
 )
 
 const (
-	// mostItems bounds a page.
-	mostItems = 1000
-	// mostFilterValues is AWS's bound of the values of all filters of a call.
-	mostFilterValues = 200
+	// maxPageSize is the maximum number of items in a page.
+	maxPageSize = 1000
+	// maxFilterValues is AWS's limit on the values of all filters in one call.
+	maxFilterValues = 200
 )
 
-// Query is what all operations that describe have in common.
+// Query holds the parameters that Describe operations have in common.
 type Query struct {
 	IDs        []string
 	Filters    []api.Filter
@@ -22,31 +22,34 @@ type Query struct {
 	NextToken  *string
 }
 
-// checkPageSize wants the size of a page as AWS does, whose model says it of some operations only. Of VPC endpoints it
-// answers the largest page to whoever asks for more.
+// checkPageSize validates MaxResults as AWS does; its model has the bounds for only some operations. For VPC endpoints,
+// AWS returns a full page instead of rejecting a larger value.
 func checkPageSize(operation string, n int32) error {
-	least := int32(1)
+	minimum := int32(1)
 	if operation == api.OpDescribeTags {
-		least = 5
+		minimum = 5
 	}
-	if n < least {
+	if n < minimum {
 		return aws.Errorf("InvalidParameterValue",
-			"Value ( %d ) for parameter maxResults is invalid. Expecting a value of %d or more.", n, least)
+			"Value ( %d ) for parameter maxResults is invalid. Expecting a value of %d or more.", n, minimum)
 	}
-	if n > mostItems && operation != api.OpDescribeVpcEndpoints && operation != api.OpDescribeVpcEndpointServices {
+	if n > maxPageSize && operation != api.OpDescribeVpcEndpoints && operation != api.OpDescribeVpcEndpointServices {
 		return aws.Errorf("InvalidParameterValue",
-			"Value ( %d ) for parameter maxResults is invalid. Expecting a value of %d or less.", n, mostItems)
+			"Value ( %d ) for parameter maxResults is invalid. Expecting a value of %d or less.", n, maxPageSize)
 	}
 	return nil
 }
 
-// List returns the page of all that a request asks for.
-func List[A any](sealer resource.Sealer, call *aws.Call, l resource.Listing[A], r Query, all []A) ([]A, *string, error) {
-	l.Operation, l.Invalid, l.Size, l.MaxFilterValues = "ec2 "+l.Operation, "InvalidParameterValue", mostItems,
-		mostFilterValues
+// List filters all and returns the requested page and the token of the next one.
+func List[A any](sealer resource.Sealer, call *aws.Call, l resource.Listing[A], r Query,
+	all []A) ([]A, *string, error) {
+	l.Operation = "ec2 " + l.Operation
+	l.Invalid = "InvalidParameterValue"
+	l.Size = maxPageSize
+	l.MaxFilterValues = maxFilterValues
 	q := resource.Query{Call: call, IDs: r.IDs, Max: r.MaxResults, Token: r.NextToken}
 	if r.MaxResults != nil {
-		q.Max = new(min(*r.MaxResults, mostItems))
+		q.Max = new(min(*r.MaxResults, maxPageSize))
 	}
 	for _, f := range r.Filters {
 		q.Filters = append(q.Filters, resource.Filter{Name: resource.Value(f.Name), Values: f.Values})
@@ -54,7 +57,7 @@ func List[A any](sealer resource.Sealer, call *aws.Call, l resource.Listing[A], 
 	return resource.List(sealer, l, q, all)
 }
 
-// Collect makes something of every record of a type.
+// Collect renders every record of one type.
 func Collect[T, A any, P records.Pointer[T]](snapshot *records.Snapshot, make func(P) A) []A {
 	out := []A{}
 	for r := range records.Each[T, P](snapshot) {

@@ -9,7 +9,8 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
-// Finds says how the resources are found that a call names by a name, an address or the id of a part of them.
+// Finds returns the lookups for resources that a call identifies by name, by IP address, or by the ID of an association
+// or attachment.
 func Finds(_ *aws.Call, in any) (all []aws.Find) {
 	v := reflect.Indirect(reflect.ValueOf(in))
 	for i := range v.NumField() {
@@ -19,25 +20,32 @@ func Finds(_ *aws.Call, in any) (all []aws.Find) {
 		}
 		switch v.Type().Field(i).Name {
 		case "GroupName":
-			// By a filter it would be the groups of that name in all VPCs.
+			// A filter would match groups of that name in every VPC.
 			byName := Look(api.ResourceTypeSecurityGroup, "", "SecurityGroups", "GroupId", "")
 			byName.Ask = func(in any, names []string) { in.(*api.DescribeSecurityGroupsRequest).GroupNames = names }
 			all = append(all, aws.Find{Operation: api.OpDescribeSecurityGroups, Look: byName, Name: *given})
 		case "LaunchTemplateName":
-			all = append(all, aws.Find{Operation: api.OpDescribeLaunchTemplates, Name: *given,
-				Look: Look(api.ResourceTypeLaunchTemplate, "launch-template-name", "LaunchTemplates", "LaunchTemplateId", "")})
+			all = append(all, aws.Find{
+				Operation: api.OpDescribeLaunchTemplates,
+				Name:      *given,
+				Look: Look(api.ResourceTypeLaunchTemplate, "launch-template-name", "LaunchTemplates",
+					"LaunchTemplateId", ""),
+			})
 		case "PublicIp":
-			all = append(all, aws.Find{Operation: api.OpDescribeAddresses,
-				Look: Look(api.ResourceTypeElasticIp, "public-ip", "Addresses", "AllocationId", ""), Name: *given})
+			all = append(all, aws.Find{
+				Operation: api.OpDescribeAddresses,
+				Look:      Look(api.ResourceTypeElasticIp, "public-ip", "Addresses", "AllocationId", ""),
+				Name:      *given,
+			})
 		default:
-			all = append(all, partOf(*given)...)
+			all = append(all, ownerLookups(*given)...)
 		}
 	}
 	return all
 }
 
-// partOf says how the resource is found that an association or attachment is a part of; nil for any other id.
-func partOf(id string) (all []aws.Find) {
+// ownerLookups returns the lookups for the resource that owns an association or attachment ID, or nil for any other ID.
+func ownerLookups(id string) (all []aws.Find) {
 	add := func(operation, typ, filter, list, member string) {
 		all = append(all, aws.Find{Operation: operation, Look: Look(typ, filter, list, member, ""), Name: id})
 	}
@@ -64,8 +72,8 @@ func partOf(id string) (all []aws.Find) {
 	return all
 }
 
-// Look reads condition keys in the members of what a Describe answers. It filters, because an id of nothing is then no
-// error: that is the call's own.
+// Look builds a lookup that reads condition keys from the response of a Describe operation. It uses a filter, so that
+// an unknown ID is not an error here and the call's own handler reports it.
 func Look(typ, filter, list, id, keys string) *aws.Look {
 	members := map[string]string{}
 	l := &aws.Look{Type: typ}
@@ -75,15 +83,17 @@ func Look(typ, filter, list, id, keys string) *aws.Look {
 		l.Keys = append(l.Keys, key)
 	}
 	l.Ask = func(in any, ids []string) {
-		reflect.ValueOf(in).Elem().FieldByName("Filters").Set(reflect.ValueOf([]api.Filter{{Name: &filter,
-			Values: ids}}))
+		reflect.ValueOf(in).Elem().FieldByName("Filters").Set(reflect.ValueOf([]api.Filter{{
+			Name:   &filter,
+			Values: ids,
+		}}))
 	}
 	l.Tell = func(call *aws.Call, out any) map[string]map[string]string {
 		found := map[string]map[string]string{}
-		things := reflect.ValueOf(out).Elem().FieldByName(list)
-		for i := range things.Len() {
+		items := reflect.ValueOf(out).Elem().FieldByName(list)
+		for i := range items.Len() {
 			valueOf := func(member string) string {
-				v, _ := things.Index(i).FieldByName(member).Interface().(*string)
+				v, _ := items.Index(i).FieldByName(member).Interface().(*string)
 				return resource.Value(v)
 			}
 			one := map[string]string{}

@@ -11,28 +11,31 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
-// CommonParameters parameter of these names has its effect wherever it is.
+// CommonParameters are supported by every operation that has them.
 const CommonParameters = "DryRun Filter Filters MaxResults NextToken TagSpecifications ClientToken"
 
 const (
-	Reads  = false
+	// Reads marks an operation that changes nothing.
+	Reads = false
+	// Writes marks an operation that can change state.
 	Writes = true
 )
 
-// Operation makes a table line.
+// Operation builds an entry of the operation table. parameters names what the handler implements besides
+// CommonParameters. A request that sets any other parameter is rejected, so that none is silently ignored.
 func Operation[In, Out any](name string, mutating bool, parameters string,
 	handler func(context.Context, *aws.Call, In) (Out, error)) aws.Operation {
 	var zero Out
 	known := strings.Fields(CommonParameters + " " + parameters)
-	var about func(*aws.Call, In) []string
+	var resources func(*aws.Call, In) []string
 	if mutating {
-		about = func(call *aws.Call, in In) []string { return ResourceARNs(name, call, reflect.ValueOf(in).Elem()) }
+		resources = func(call *aws.Call, in In) []string { return ResourceARNs(name, call, reflect.ValueOf(in).Elem()) }
 	}
-	return aws.NewOperation(api.Service, name, mutating, about,
+	return aws.NewOperation(api.Service, name, mutating, resources,
 		func(ctx context.Context, call *aws.Call, in In) (Out, error) {
 			v := reflect.ValueOf(in).Elem()
 			for i := range v.NumField() {
-				if field := v.Type().Field(i).Name; !slices.Contains(known, field) && given(v.Field(i)) {
+				if field := v.Type().Field(i).Name; !slices.Contains(known, field) && isSet(v.Field(i)) {
 					return zero, aws.Errorf("UnsupportedOperation",
 						"The parameter %s of %s is not supported by this cloud.", field, name)
 				}
@@ -46,22 +49,26 @@ func Operation[In, Out any](name string, mutating bool, parameters string,
 		})
 }
 
-// ARN is the ARN of a resource of the caller's account.
+// ARN returns the ARN of a resource in the caller's account.
 func ARN(call *aws.Call, typ, id string) string {
-	return aws.ARN{Service: api.Service, Region: call.Region, Account: arnAccount(typ, call.Account),
-		Resource: typ + "/" + id}.String()
+	return aws.ARN{
+		Service:  api.Service,
+		Region:   call.Region,
+		Account:  arnAccount(typ, call.Account),
+		Resource: typ + "/" + id,
+	}.String()
 }
 
-// ARNOfID is the ARN of a resource of the caller's account by its id, "" for what is none.
+// ARNOfID returns the ARN for a resource ID in the caller's account, or "" if id is not a resource ID.
 func ARNOfID(call *aws.Call, id string) string {
-	if r, ok := Kinds().OfID(id); ok && len(partOf(id)) == 0 {
+	if r, ok := Kinds().OfID(id); ok && len(ownerLookups(id)) == 0 {
 		return ARN(call, r.Type, id)
 	}
 	return ""
 }
 
-// ResourceARNs are the ARNs of what a call is about, for authorisation: of each resource that a parameter names by its id,
-// and of what a Create makes, whose id nobody knows yet.
+// ResourceARNs returns the ARNs to authorize a call against: each resource that a parameter identifies by ID, and a
+// wildcard for the resource that the call creates.
 func ResourceARNs(operation string, call *aws.Call, in reflect.Value) []string {
 	var out []string
 	add := func(id string) {
@@ -74,7 +81,7 @@ func ResourceARNs(operation string, call *aws.Call, in reflect.Value) []string {
 		if key, _ := in.Field(i).Interface().(*string); name == "KeyName" && resource.Value(key) != "" {
 			out = append(out, ARN(call, api.ResourceTypeKeyPair, *key))
 		}
-		// Free text may look like an id. Policies know key pairs by name, and inquiry.launch adds a launch's resources.
+		// Free text may look like an ID. Policies identify key pairs by name. RunInstances adds its own resources.
 		if strings.HasSuffix(name, "Name") || strings.HasSuffix(name, "Description") || name == "ClientToken" ||
 			name == "KeyPairId" || operation == api.OpRunInstances {
 			continue
@@ -94,7 +101,7 @@ func ResourceARNs(operation string, call *aws.Call, in reflect.Value) []string {
 	return out
 }
 
-// CreatedType is the type of what an operation makes, "" for one that makes nothing.
+// CreatedType returns the resource type that an operation creates, or "".
 func CreatedType(operation string) string {
 	switch operation {
 	case api.OpCreateVpc, api.OpCreateDefaultVpc:
@@ -143,7 +150,7 @@ func CreatedType(operation string) string {
 	return ""
 }
 
-// arnAccount is the account in the ARN of a resource: AWS leaves it out of those of images and snapshots.
+// arnAccount returns the account field of an ARN. AWS leaves it empty for images and snapshots.
 func arnAccount(typ, account string) string {
 	if typ == api.ResourceTypeImage || typ == api.ResourceTypeSnapshot {
 		return ""

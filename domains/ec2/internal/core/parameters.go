@@ -9,8 +9,8 @@ import (
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
 )
 
-// OnlyMembers refuses a structure, given by a pointer that may be nil, that asks for more than the supported members.
-// Terraform sends empty strings and zeros for what it leaves unset; those ask for nothing.
+// OnlyMembers rejects a structure that sets any member other than the supported ones. structure is a pointer and may be
+// nil. Empty strings and zeros count as unset, because Terraform sends them for omitted arguments.
 func OnlyMembers(prefix string, structure any, supported string) error {
 	v := reflect.Indirect(reflect.ValueOf(structure))
 	if !v.IsValid() {
@@ -19,7 +19,7 @@ func OnlyMembers(prefix string, structure any, supported string) error {
 	names := strings.Fields(supported)
 	for i := range v.NumField() {
 		name, field := v.Type().Field(i).Name, v.Field(i)
-		if !slices.Contains(names, name) && given(field) && !reflect.Indirect(field).IsZero() {
+		if !slices.Contains(names, name) && isSet(field) && !reflect.Indirect(field).IsZero() {
 			return aws.Errorf("UnsupportedOperation", "The parameter %s%s is not supported by this cloud.",
 				prefix, name)
 		}
@@ -27,14 +27,14 @@ func OnlyMembers(prefix string, structure any, supported string) error {
 	return nil
 }
 
-// given reports whether a parameter asks for anything: one that is absent, empty or false does not.
-func given(v reflect.Value) bool {
+// isSet reports whether a parameter is present and neither empty nor false.
+func isSet(v reflect.Value) bool {
 	switch v.Kind() {
 	case reflect.Pointer:
-		return !v.IsNil() && (v.Elem().Kind() != reflect.Bool && v.Elem().Kind() != reflect.Struct || given(v.Elem()))
+		return !v.IsNil() && (v.Elem().Kind() != reflect.Bool && v.Elem().Kind() != reflect.Struct || isSet(v.Elem()))
 	case reflect.Struct:
 		for i := range v.NumField() {
-			if given(v.Field(i)) {
+			if isSet(v.Field(i)) {
 				return true
 			}
 		}
@@ -45,7 +45,7 @@ func given(v reflect.Value) bool {
 	return !v.IsZero()
 }
 
-// SetBool takes over an attribute that was given.
+// SetBool copies an attribute into field if the request has it.
 func SetBool(field *bool, given *api.AttributeBooleanValue) {
 	if given != nil && given.Value != nil {
 		*field = *given.Value

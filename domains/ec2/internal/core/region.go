@@ -28,7 +28,7 @@ func (r Region) ARN(account, typ, id string) string {
 	}.String()
 }
 
-// Zones are the names of the region's availability zones.
+// Zones returns the names of the availability zones.
 func (r Region) Zones() []string {
 	var out []string
 	for _, letter := range r.Letters {
@@ -37,7 +37,7 @@ func (r Region) Zones() []string {
 	return out
 }
 
-// ZoneID is the id of a zone, such as "use1-az1" of "us-east-1a".
+// ZoneID returns the ID of a zone, such as "use1-az1" for "us-east-1a".
 func (r Region) ZoneID(zone string) string {
 	short := ""
 	for i, part := range strings.Split(r.Name, "-") {
@@ -53,7 +53,7 @@ func (r Region) ZoneID(zone string) string {
 	return fmt.Sprintf("%s-az%d", short, slices.Index(r.Zones(), zone)+1)
 }
 
-// ZoneOf returns the zone that a request names by name or id, "" for none.
+// ZoneOf returns the zone that a request identifies by name or ID, or "" if it has neither.
 func (r Region) ZoneOf(name, id *string) (string, error) {
 	if name == nil && id == nil {
 		return "", nil

@@ -6,20 +6,23 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
-// TagRules are EC2's. Of tags of one key the last one counts, but for those of a new resource.
+// TagRules returns EC2's tag rules. If a key is repeated the last value wins; TagsFor is stricter.
 func TagRules() resource.TagRules {
-	return resource.TagRules{Most: mostTags, Refuse: func(fault resource.TagFault, _ string) *aws.Error {
-		switch fault {
-		case resource.TagTwice:
-			return nil
-		case resource.TagsTooMany:
-			return aws.Errorf("TagLimitExceeded", "More than %d tags specified", mostTags)
-		}
-		return aws.Errorf("InvalidParameterValue", "%s", fault)
-	}}
+	return resource.TagRules{
+		Most: maxTags,
+		Refuse: func(fault resource.TagFault, _ string) *aws.Error {
+			switch fault {
+			case resource.TagTwice:
+				return nil
+			case resource.TagsTooMany:
+				return aws.Errorf("TagLimitExceeded", "More than %d tags specified", maxTags)
+			}
+			return aws.Errorf("InvalidParameterValue", "%s", fault)
+		},
+	}
 }
 
-// TagsFor returns the tags that a request gives to what it makes, which is of type typ.
+// TagsFor validates and returns the tags that a request specifies for a new resource of type typ.
 func TagsFor(typ string, specs []api.TagSpecification) ([]resource.Tag, error) {
 	var tags []resource.Tag
 	for _, spec := range specs {
@@ -43,9 +46,10 @@ func TagsFor(typ string, specs []api.TagSpecification) ([]resource.Tag, error) {
 	return tags, nil
 }
 
-// mostTags is how many tags a resource may have.
-const mostTags = 50
+// maxTags is the maximum number of tags on a resource.
+const maxTags = 50
 
+// APITags converts stored tags to API tags.
 func APITags(tags []resource.Tag) []api.Tag {
 	out := make([]api.Tag, len(tags))
 	for i, t := range tags {
@@ -54,6 +58,7 @@ func APITags(tags []resource.Tag) []api.Tag {
 	return out
 }
 
+// TagsOf converts API tags to stored tags.
 func TagsOf(tags []api.Tag) []resource.Tag {
 	out := make([]resource.Tag, len(tags))
 	for i, t := range tags {
@@ -62,7 +67,7 @@ func TagsOf(tags []api.Tag) []resource.Tag {
 	return out
 }
 
-// TagsIfAny is apiTags for the results of create operations, which omit an empty tag set.
+// TagsIfAny is APITags for the responses of create operations, which omit an empty tag set.
 func TagsIfAny(tags []resource.Tag) []api.Tag {
 	if len(tags) == 0 {
 		return nil

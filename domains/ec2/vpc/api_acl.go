@@ -16,23 +16,29 @@ import (
 )
 
 const (
-	// lastEntry is the number of the entry that every ACL ends with, which denies; that of IPv6 has the next.
+	// lastEntry is the rule number of the final deny entry of every ACL. The IPv6 entry has the next number.
 	lastEntry = 32767
-	// mostEntries is how many others an ACL may have in each direction and for each IP version.
-	mostEntries = 20
-	// mostACLs is how many ACLs a VPC may have.
-	mostACLs = 200
+	// maxACLEntries is the limit on other entries, for each direction and IP version.
+	maxACLEntries = 20
+	// maxACLs is the limit for one VPC.
+	maxACLs = 200
 )
 
 func (v *View) networkACL(r *ec2api.NetworkACL) api.NetworkAcl {
 	out := api.NetworkAcl{
-		Associations: []api.NetworkAclAssociation{}, IsDefault: new(r.Default), NetworkAclId: new(r.ID),
-		OwnerId: new(r.Account), Tags: core.APITags(r.Tags), VpcId: new(r.VPC),
+		Associations: []api.NetworkAclAssociation{},
+		IsDefault:    new(r.Default),
+		NetworkAclId: new(r.ID),
+		OwnerId:      new(r.Account),
+		Tags:         core.APITags(r.Tags),
+		VpcId:        new(r.VPC),
 	}
-	for _, sn := range v.subnets()[r.VPC] {
-		if sn.ACL == r.ID {
+	for _, subnet := range v.subnets()[r.VPC] {
+		if subnet.ACL == r.ID {
 			out.Associations = append(out.Associations, api.NetworkAclAssociation{
-				NetworkAclAssociationId: new(sn.ACLAssociation), NetworkAclId: new(r.ID), SubnetId: new(sn.ID),
+				NetworkAclAssociationId: new(subnet.ACLAssociation),
+				NetworkAclId:            new(r.ID),
+				SubnetId:                new(subnet.ID),
 			})
 		}
 	}
@@ -44,7 +50,7 @@ func (v *View) networkACL(r *ec2api.NetworkACL) api.NetworkAcl {
 		last.Allow = false
 		entries = append(entries, last)
 		if vpc := records.Find[ec2api.VPC](v.Snapshot, r.VPC); vpc != nil && len(vpc.IPv6Blocks) > 0 {
-			last.Number, last.CIDR = lastEntry+1, everywhere6()
+			last.Number, last.CIDR = lastEntry+1, anyIPv6()
 			entries = append(entries, last)
 		}
 	}
@@ -63,19 +69,28 @@ func (v *View) networkACL(r *ec2api.NetworkACL) api.NetworkAcl {
 	return out
 }
 
-// allowAll is an entry that allows everything of IPv4 or IPv6.
-func allowAll(number int32, egress, six bool) ec2api.ACLEntry {
-	e := ec2api.ACLEntry{Number: number, Egress: egress, Allow: true, Protocol: allProtocols,
-		CIDR: netip.PrefixFrom(netip.IPv4Unspecified(), 0)}
-	if six {
-		e.CIDR = everywhere6()
+// allowAll returns an ACL entry that allows all IPv4 or all IPv6 traffic.
+func allowAll(number int32, egress, ipv6 bool) ec2api.ACLEntry {
+	e := ec2api.ACLEntry{
+		Number:   number,
+		Egress:   egress,
+		Allow:    true,
+		Protocol: allProtocols,
+		CIDR:     netip.PrefixFrom(netip.IPv4Unspecified(), 0),
+	}
+	if ipv6 {
+		e.CIDR = anyIPv6()
 	}
 	return e
 }
 
 func aclEntry(e ec2api.ACLEntry) api.NetworkAclEntry {
-	out := api.NetworkAclEntry{Egress: new(e.Egress), Protocol: new(e.Protocol), RuleAction: new(api.RuleActionDeny),
-		RuleNumber: new(e.Number)}
+	out := api.NetworkAclEntry{
+		Egress:     new(e.Egress),
+		Protocol:   new(e.Protocol),
+		RuleAction: new(api.RuleActionDeny),
+		RuleNumber: new(e.Number),
+	}
 	if e.Allow {
 		out.RuleAction = new(api.RuleActionAllow)
 	}
@@ -96,10 +111,11 @@ func aclEntry(e ec2api.ACLEntry) api.NetworkAclEntry {
 func aclListing() resource.Listing[api.NetworkAcl] {
 	type acl = api.NetworkAcl
 	return resource.Listing[acl]{
-		Operation: api.OpDescribeNetworkAcls, Param: "networkAclIds",
-		ID:      func(a *acl) string { return *a.NetworkAclId },
-		Missing: core.Kinds().OfRecord(ec2api.KindNetworkACL).Missing,
-		Tags:    func(a *acl) []resource.Tag { return core.TagsOf(a.Tags) },
+		Operation: api.OpDescribeNetworkAcls,
+		Param:     "networkAclIds",
+		ID:        func(a *acl) string { return *a.NetworkAclId },
+		Missing:   core.Kinds().OfRecord(ec2api.KindNetworkACL).Missing,
+		Tags:      func(a *acl) []resource.Tag { return core.TagsOf(a.Tags) },
 		Members: "default=IsDefault network-acl-id=NetworkAclId owner-id=OwnerId vpc-id=VpcId " +
 			"association.association-id=Associations.NetworkAclAssociationId " +
 			"association.network-acl-id=Associations.NetworkAclId association.subnet-id=Associations.SubnetId " +
@@ -110,7 +126,7 @@ func aclListing() resource.Listing[api.NetworkAcl] {
 	}
 }
 
-// DescribeNetworkAcls answers the account's ACLs.
+// DescribeNetworkAcls lists the account's ACLs.
 func (s *Service) DescribeNetworkAcls(ctx context.Context, call *aws.Call,
 	in *api.DescribeNetworkAclsRequest) (*api.DescribeNetworkAclsResult, error) {
 	v, err := s.read(ctx, call)
@@ -122,7 +138,7 @@ func (s *Service) DescribeNetworkAcls(ctx context.Context, call *aws.Call,
 	return &api.DescribeNetworkAclsResult{NetworkAcls: page, NextToken: next}, err
 }
 
-// CreateNetworkAcl makes an ACL that denies everything.
+// CreateNetworkAcl creates an ACL that denies all traffic.
 func (s *Service) CreateNetworkAcl(ctx context.Context, call *aws.Call,
 	in *api.CreateNetworkAclRequest) (*api.CreateNetworkAclResult, error) {
 	tags, err := core.TagsFor(api.ResourceTypeNetworkAcl, in.TagSpecifications)
@@ -134,30 +150,30 @@ func (s *Service) CreateNetworkAcl(ctx context.Context, call *aws.Call,
 		if _, err := core.Find[ec2api.VPC](c.Records, in.VpcId); err != nil {
 			return nil, err
 		}
-		made, err := resource.Once(c.Tx, c.Call, "ec2 "+api.OpCreateNetworkAcl, in.ClientToken, in, acl)
+		created, err := resource.Once(c.Tx, c.Call, "ec2 "+api.OpCreateNetworkAcl, in.ClientToken, in, acl)
 		if err != nil {
 			return nil, err
 		}
-		if made == nil {
+		if created == nil {
 			n := 0
 			for a := range records.Each[ec2api.NetworkACL](c.Records) {
 				if a.VPC == acl.VPC {
 					n++
 				}
 			}
-			if n >= mostACLs {
+			if n >= maxACLs {
 				return nil, aws.Errorf("NetworkAclLimitExceeded",
-					"The maximum number of network ACLs has been reached: the limit is %d per VPC.", mostACLs)
+					"The maximum number of network ACLs has been reached: the limit is %d per VPC.", maxACLs)
 			}
-			made = acl
+			created = acl
 			c.Put(acl)
 		}
-		answer := c.view().networkACL(made)
-		return &api.CreateNetworkAclResult{NetworkAcl: &answer, ClientToken: in.ClientToken}, nil
+		rendered := c.view().networkACL(created)
+		return &api.CreateNetworkAclResult{NetworkAcl: &rendered, ClientToken: in.ClientToken}, nil
 	})
 }
 
-// DeleteNetworkAcl deletes an ACL that no subnet has.
+// DeleteNetworkAcl deletes an ACL that no subnet uses.
 func (s *Service) DeleteNetworkAcl(ctx context.Context, call *aws.Call,
 	in *api.DeleteNetworkAclRequest) (*core.None, error) {
 	return update(ctx, s, call, func(c *Change) (*core.None, error) {
@@ -168,19 +184,22 @@ func (s *Service) DeleteNetworkAcl(ctx context.Context, call *aws.Call,
 		if acl.Default {
 			return nil, aws.Errorf("InvalidParameterValue", "cannot delete default network ACL %s", acl.ID)
 		}
-		if sn := records.First(c.Records, func(n *ec2api.Subnet) bool { return n.ACL == acl.ID }); sn != nil {
+		if subnet := records.First(c.Records, func(n *ec2api.Subnet) bool { return n.ACL == acl.ID }); subnet != nil {
 			return nil, aws.Errorf("DependencyViolation",
-				"The networkAcl '%s' has dependencies and cannot be deleted: %s.", acl.ID, sn.ID)
+				"The networkAcl '%s' has dependencies and cannot be deleted: %s.", acl.ID, subnet.ID)
 		}
 		c.Delete(acl)
 		return &core.None{}, nil
 	})
 }
 
-// entryOf reads an entry of a request.
-func entryOf(in *api.CreateNetworkAclEntryRequest) (ec2api.ACLEntry, error) {
-	e := ec2api.ACLEntry{Number: resource.Value(in.RuleNumber), Egress: resource.Value(in.Egress),
-		Allow: resource.Value(in.RuleAction) == api.RuleActionAllow}
+// parseACLEntry validates the ACL entry in a request.
+func parseACLEntry(in *api.CreateNetworkAclEntryRequest) (ec2api.ACLEntry, error) {
+	e := ec2api.ACLEntry{
+		Number: resource.Value(in.RuleNumber),
+		Egress: resource.Value(in.Egress),
+		Allow:  resource.Value(in.RuleAction) == api.RuleActionAllow,
+	}
 	if e.Number < 1 || e.Number >= lastEntry {
 		return e, aws.Errorf("InvalidParameterValue",
 			"Value (%d) for parameter ruleNumber is invalid. It must be between 1 and %d.", e.Number, lastEntry-1)
@@ -192,7 +211,8 @@ func entryOf(in *api.CreateNetworkAclEntryRequest) (ec2api.ACLEntry, error) {
 	if given == nil {
 		given = in.Ipv6CidrBlock
 	}
-	if e.CIDR = peerCIDR(given, in.CidrBlock == nil); !e.CIDR.IsValid() {
+	e.CIDR = peerCIDR(given, in.CidrBlock == nil)
+	if !e.CIDR.IsValid() {
 		return e, aws.Errorf("InvalidParameterValue", "CIDR block %s is malformed", resource.Clip(*given))
 	}
 	protocol, err := protocolOf(resource.Value(in.Protocol))
@@ -208,7 +228,7 @@ func entryOf(in *api.CreateNetworkAclEntryRequest) (ec2api.ACLEntry, error) {
 		}
 	case "icmp", "icmpv6":
 		if protocol == "icmpv6" && e.CIDR.Addr().Is4() {
-			break // all types, whatever the request says
+			break // all types, regardless of the request
 		}
 		if in.IcmpTypeCode == nil {
 			return e, aws.Errorf("MissingParameter", "The request must contain the parameter icmpTypeCode")
@@ -218,7 +238,7 @@ func entryOf(in *api.CreateNetworkAclEntryRequest) (ec2api.ACLEntry, error) {
 	return e, err
 }
 
-// protocolNumber is the number of a protocol, as ACLs have it.
+// protocolNumber converts a protocol name to the number that ACLs use.
 func protocolNumber(name string) string {
 	if n, ok := map[string]int{"icmp": 1, "tcp": 6, "udp": 17, "icmpv6": 58}[name]; ok {
 		return strconv.Itoa(n)
@@ -229,7 +249,7 @@ func protocolNumber(name string) string {
 // CreateNetworkAclEntry adds an entry.
 func (s *Service) CreateNetworkAclEntry(ctx context.Context, call *aws.Call,
 	in *api.CreateNetworkAclEntryRequest) (*core.None, error) {
-	e, err := entryOf(in)
+	e, err := parseACLEntry(in)
 	if err != nil {
 		return nil, err
 	}
@@ -243,33 +263,34 @@ func (s *Service) CreateNetworkAclEntry(ctx context.Context, call *aws.Call,
 	})
 }
 
-// ReplaceNetworkAclEntry puts an entry in the place of that of its number.
+// ReplaceNetworkAclEntry replaces the entry with the same rule number and direction.
 func (s *Service) ReplaceNetworkAclEntry(ctx context.Context, call *aws.Call,
 	in *api.ReplaceNetworkAclEntryRequest) (*core.None, error) {
-	e, err := entryOf((*api.CreateNetworkAclEntryRequest)(in))
+	e, err := parseACLEntry((*api.CreateNetworkAclEntryRequest)(in))
 	if err != nil {
 		return nil, err
 	}
 	return s.changeEntry(ctx, call, in.NetworkAclId, e, func(acl *ec2api.NetworkACL, i int) error {
 		if i < 0 {
-			return noEntry(e, acl)
+			return entryNotFound(e, acl)
 		}
 		acl.Entries[i] = e
 		return checkEntries(acl, e.Egress)
 	})
 }
 
-// checkEntries refuses an ACL that has come to have too many entries in a direction.
+// checkEntries rejects an ACL with too many entries in one direction.
 func checkEntries(acl *ec2api.NetworkACL, egress bool) error {
-	var all weights
+	var all ruleCount
 	for _, e := range acl.Entries {
 		if e.Egress == egress {
 			all.add(e.CIDR, nil)
 		}
 	}
-	if all.over(mostEntries) {
+	if all.over(maxACLEntries) {
 		return aws.Errorf("NetworkAclEntryLimitExceeded",
-			"The maximum number of network ACL entries has been reached: %d for IPv4 and %d for IPv6 in each direction.", mostEntries, mostEntries)
+			"The maximum number of network ACL entries has been reached: %d for IPv4 and %d for IPv6 in each "+
+				"direction.", maxACLEntries, maxACLEntries)
 	}
 	return nil
 }
@@ -280,20 +301,20 @@ func (s *Service) DeleteNetworkAclEntry(ctx context.Context, call *aws.Call,
 	e := ec2api.ACLEntry{Number: resource.Value(in.RuleNumber), Egress: resource.Value(in.Egress)}
 	return s.changeEntry(ctx, call, in.NetworkAclId, e, func(acl *ec2api.NetworkACL, i int) error {
 		if i < 0 {
-			return noEntry(e, acl)
+			return entryNotFound(e, acl)
 		}
 		acl.Entries = slices.Delete(acl.Entries, i, i+1)
 		return nil
 	})
 }
 
-func noEntry(e ec2api.ACLEntry, acl *ec2api.NetworkACL) error {
+func entryNotFound(e ec2api.ACLEntry, acl *ec2api.NetworkACL) error {
 	return aws.Errorf("InvalidNetworkAclEntry.NotFound",
 		"The specified entry with rule number %d and egress %t does not exist in network ACL %s.", e.Number, e.Egress,
 		acl.ID)
 }
 
-// changeEntry changes an ACL; do gets the index of the entry that has e's number and direction, or -1.
+// changeEntry modifies an ACL. do receives the index of the entry with e's number and direction, or -1.
 func (s *Service) changeEntry(ctx context.Context, call *aws.Call, id *string, e ec2api.ACLEntry,
 	do func(acl *ec2api.NetworkACL, i int) error) (*core.None, error) {
 	return update(ctx, s, call, func(c *Change) (*core.None, error) {
@@ -310,7 +331,7 @@ func (s *Service) changeEntry(ctx context.Context, call *aws.Call, id *string, e
 	})
 }
 
-// ReplaceNetworkAclAssociation gives a subnet another ACL.
+// ReplaceNetworkAclAssociation associates a subnet with another ACL.
 func (s *Service) ReplaceNetworkAclAssociation(ctx context.Context, call *aws.Call,
 	in *api.ReplaceNetworkAclAssociationRequest) (*api.ReplaceNetworkAclAssociationResult, error) {
 	return update(ctx, s, call, func(c *Change) (*api.ReplaceNetworkAclAssociationResult, error) {

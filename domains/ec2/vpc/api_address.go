@@ -14,19 +14,24 @@ import (
 	"github.com/mulgadc/spinifex/providers/netdriver"
 )
 
-// publicPool is the name that clients know the cloud's pool of addresses by.
+// publicPool is the name of the public address pool in the API.
 const publicPool = "amazon"
 
 func (v *View) address(r *ec2api.ElasticIP) api.Address {
 	out := api.Address{
-		AllocationId: new(r.ID), Domain: new(api.DomainTypeVpc), NetworkBorderGroup: new(v.s.region.Name),
-		PublicIp:       new(r.Address.String()),
-		PublicIpv4Pool: new(publicPool), Tags: core.APITags(r.Tags), AssociationId: core.OptionalString(r.Association),
+		AllocationId:       new(r.ID),
+		Domain:             new(api.DomainTypeVpc),
+		NetworkBorderGroup: new(v.s.region.Name),
+		PublicIp:           new(r.Address.String()),
+		PublicIpv4Pool:     new(publicPool),
+		Tags:               core.APITags(r.Tags),
+		AssociationId:      core.OptionalString(r.Association),
 		NetworkInterfaceId: core.OptionalString(r.Interface),
 	}
 	if i := records.Find[ec2api.Interface](v.Snapshot, r.Interface); i != nil {
-		out.NetworkInterfaceOwnerId, out.PrivateIpAddress, out.SubnetId = new(i.Account), new(r.Private.String()),
-			new(i.Subnet)
+		out.NetworkInterfaceOwnerId = new(i.Account)
+		out.PrivateIpAddress = new(r.Private.String())
+		out.SubnetId = new(i.Subnet)
 		if i.Attachment != nil {
 			out.InstanceId = core.OptionalString(i.Attachment.Instance)
 		}
@@ -37,10 +42,11 @@ func (v *View) address(r *ec2api.ElasticIP) api.Address {
 func addressListing() resource.Listing[api.Address] {
 	type address = api.Address
 	return resource.Listing[address]{
-		Operation: api.OpDescribeAddresses, Param: "allocationIds",
-		ID:      func(a *address) string { return *a.AllocationId },
-		Missing: core.Kinds().OfRecord(ec2api.KindElasticIP).Missing,
-		Tags:    func(a *address) []resource.Tag { return core.TagsOf(a.Tags) },
+		Operation: api.OpDescribeAddresses,
+		Param:     "allocationIds",
+		ID:        func(a *address) string { return *a.AllocationId },
+		Missing:   core.Kinds().OfRecord(ec2api.KindElasticIP).Missing,
+		Tags:      func(a *address) []resource.Tag { return core.TagsOf(a.Tags) },
 		Members: "allocation-id=AllocationId association-id=AssociationId domain=Domain instance-id=InstanceId " +
 			"network-border-group=NetworkBorderGroup network-interface-id=NetworkInterfaceId " +
 			"network-interface-owner-id=NetworkInterfaceOwnerId private-ip-address=PrivateIpAddress " +
@@ -48,7 +54,7 @@ func addressListing() resource.Listing[api.Address] {
 	}
 }
 
-// DescribeAddresses answers the account's elastic IPs, which AWS does not page.
+// DescribeAddresses lists the account's elastic IPs. The operation has no pagination.
 func (s *Service) DescribeAddresses(ctx context.Context, call *aws.Call,
 	in *api.DescribeAddressesRequest) (*api.DescribeAddressesResult, error) {
 	v, err := s.read(ctx, call)
@@ -59,7 +65,7 @@ func (s *Service) DescribeAddresses(ctx context.Context, call *aws.Call,
 	if len(in.PublicIps) > 0 {
 		for _, ip := range in.PublicIps {
 			if !slices.ContainsFunc(all, func(a api.Address) bool { return *a.PublicIp == ip }) {
-				return nil, noAddress(ip)
+				return nil, addressNotFound(ip)
 			}
 		}
 		all = slices.DeleteFunc(all, func(a api.Address) bool { return !slices.Contains(in.PublicIps, *a.PublicIp) })
@@ -69,11 +75,11 @@ func (s *Service) DescribeAddresses(ctx context.Context, call *aws.Call,
 	return &api.DescribeAddressesResult{Addresses: page}, err
 }
 
-func noAddress(ip string) *aws.Error {
+func addressNotFound(ip string) *aws.Error {
 	return aws.Errorf("InvalidAddress.NotFound", "Address '%s' not found.", resource.Clip(ip))
 }
 
-// DescribeAddressesAttribute answers the reverse names of elastic IPs, of which this release has none.
+// DescribeAddressesAttribute lists elastic IPs without reverse DNS records, which are not supported.
 func (s *Service) DescribeAddressesAttribute(ctx context.Context, call *aws.Call,
 	in *api.DescribeAddressesAttributeRequest) (*api.DescribeAddressesAttributeResult, error) {
 	v, err := s.read(ctx, call)
@@ -84,16 +90,17 @@ func (s *Service) DescribeAddressesAttribute(ctx context.Context, call *aws.Call
 		return api.AddressAttribute{AllocationId: new(r.ID), PublicIp: new(r.Address.String())}
 	})
 	l := resource.Listing[api.AddressAttribute]{
-		Operation: api.OpDescribeAddressesAttribute, Param: "allocationIds",
-		ID:      func(a *api.AddressAttribute) string { return *a.AllocationId },
-		Missing: core.Kinds().OfRecord(ec2api.KindElasticIP).Missing,
+		Operation: api.OpDescribeAddressesAttribute,
+		Param:     "allocationIds",
+		ID:        func(a *api.AddressAttribute) string { return *a.AllocationId },
+		Missing:   core.Kinds().OfRecord(ec2api.KindElasticIP).Missing,
 	}
 	query := core.Query{IDs: in.AllocationIds, MaxResults: in.MaxResults, NextToken: in.NextToken}
 	page, next, err := core.List(s.deps.Sealer, call, l, query, all)
 	return &api.DescribeAddressesAttributeResult{Addresses: page, NextToken: next}, err
 }
 
-// AllocateAddress gives the account a public address.
+// AllocateAddress allocates an elastic IP.
 func (s *Service) AllocateAddress(ctx context.Context, call *aws.Call,
 	in *api.AllocateAddressRequest) (*api.AllocateAddressResult, error) {
 	if err := s.RequireCapability(netdriver.CapInternet); err != nil {
@@ -131,14 +138,17 @@ func (s *Service) AllocateAddress(ctx context.Context, call *aws.Call,
 		e := &ec2api.ElasticIP{Head: c.NewHead(ec2api.KindElasticIP, tags), Address: a}
 		c.Put(e)
 		return &api.AllocateAddressResult{
-			AllocationId: new(e.ID), Domain: new(api.DomainTypeVpc), NetworkBorderGroup: new(s.region.Name),
-			PublicIp: new(a.String()), PublicIpv4Pool: new(publicPool),
+			AllocationId:       new(e.ID),
+			Domain:             new(api.DomainTypeVpc),
+			NetworkBorderGroup: new(s.region.Name),
+			PublicIp:           new(a.String()),
+			PublicIpv4Pool:     new(publicPool),
 		}, nil
 	}, ec2api.SystemAccount)
 }
 
-// allocation returns the id of the elastic IP that a request names by id or by address.
-func (c *Change) allocation(id, ip *string) (*string, error) {
+// allocationID returns the ID of the elastic IP that a request identifies by ID or by address.
+func (c *Change) allocationID(id, ip *string) (*string, error) {
 	if id != nil {
 		return id, nil
 	}
@@ -148,11 +158,11 @@ func (c *Change) allocation(id, ip *string) (*string, error) {
 	if e := records.First(c.Records, func(e *ec2api.ElasticIP) bool { return e.Address.String() == *ip }); e != nil {
 		return &e.ID, nil
 	}
-	return nil, noAddress(*ip)
+	return nil, addressNotFound(*ip)
 }
 
-// AssociateAddress has an elastic IP stand for an address of an interface. One that stands for another moves, unless
-// the request says that it must not.
+// AssociateAddress maps an elastic IP to a private address of an interface. An elastic IP that is already associated
+// moves, unless AllowReassociation is false.
 func (s *Service) AssociateAddress(ctx context.Context, call *aws.Call,
 	in *api.AssociateAddressRequest) (*api.AssociateAddressResult, error) {
 	if err := s.RequireCapability(netdriver.CapInternet); err != nil {
@@ -163,7 +173,7 @@ func (s *Service) AssociateAddress(ctx context.Context, call *aws.Call,
 			"The request must have either networkInterfaceId or instanceId.")
 	}
 	return update(ctx, s, call, func(c *Change) (*api.AssociateAddressResult, error) {
-		id, err := c.allocation(in.AllocationId, in.PublicIp)
+		id, err := c.allocationID(in.AllocationId, in.PublicIp)
 		if err != nil {
 			return nil, err
 		}
@@ -171,7 +181,7 @@ func (s *Service) AssociateAddress(ctx context.Context, call *aws.Call,
 		if err != nil {
 			return nil, err
 		}
-		i, private, err := c.associable(in)
+		i, private, err := c.associationTarget(in)
 		if err != nil {
 			return nil, err
 		}
@@ -179,23 +189,23 @@ func (s *Service) AssociateAddress(ctx context.Context, call *aws.Call,
 			if kept == nil {
 				continue
 			}
-			if err := managed(kept); err != nil {
+			if err := checkUnmanaged(kept); err != nil {
 				return nil, err
 			}
 		}
 		if e.Interface == i.ID && e.Private == private {
 			return &api.AssociateAddressResult{AssociationId: new(e.Association)}, nil
 		}
-		again := in.AllowReassociation == nil || *in.AllowReassociation
-		if err := c.join(e, i, private, again); err != nil {
+		reassociate := in.AllowReassociation == nil || *in.AllowReassociation
+		if err := c.associateAddress(e, i, private, reassociate); err != nil {
 			return nil, err
 		}
 		return &api.AssociateAddressResult{AssociationId: new(e.Association)}, nil
 	})
 }
 
-// associable finds the interface and its address that a request means.
-func (c *Change) associable(in *api.AssociateAddressRequest) (*ec2api.Interface, netip.Addr, error) {
+// associationTarget returns the interface and private address that a request identifies.
+func (c *Change) associationTarget(in *api.AssociateAddressRequest) (*ec2api.Interface, netip.Addr, error) {
 	var i *ec2api.Interface
 	if in.InstanceId != nil {
 		i = records.First(c.Records, func(i *ec2api.Interface) bool {
@@ -222,32 +232,40 @@ func (c *Change) associable(in *api.AssociateAddressRequest) (*ec2api.Interface,
 		"The private IP address '%s' is not assigned to interface '%s'.", resource.Clip(*in.PrivateIpAddress), i.ID)
 }
 
-// join puts the association of an elastic IP with an address of an interface; again allows that either has another one.
-func (c *Change) join(e *ec2api.ElasticIP, i *ec2api.Interface, private netip.Addr, again bool) error {
-	if e.Association != "" && !again {
+// associateAddress associates an elastic IP with a private address. reassociate allows it to replace an existing
+// association on either side.
+func (c *Change) associateAddress(e *ec2api.ElasticIP, i *ec2api.Interface, private netip.Addr,
+	reassociate bool) error {
+	if e.Association != "" && !reassociate {
 		return aws.Errorf("Resource.AlreadyAssociated", "resource %s is already associated with associate-id %s", e.ID,
 			e.Association)
 	}
 	if c.gatewayOf(i.VPC) == nil {
 		return aws.Errorf("Gateway.NotAttached", "Network %s is not attached to any internet gateway", i.VPC)
 	}
-	there := func(o *ec2api.ElasticIP) bool { return o.ID != e.ID && o.Interface == i.ID && o.Private == private }
-	if o := records.First(c.Records, there); o != nil && !again {
+	onSameAddress := func(o *ec2api.ElasticIP) bool {
+		return o.ID != e.ID && o.Interface == i.ID && o.Private == private
+	}
+	if o := records.First(c.Records, onSameAddress); o != nil && !reassociate {
 		return aws.Errorf("Resource.AlreadyAssociated", "resource %s is already associated with associate-id %s", i.ID,
 			o.Association)
 	}
-	c.DisassociateAddresses(there)
-	e.Association, e.Interface, e.Private = resource.NewID("eipassoc-"), i.ID, private
+	c.DisassociateAddresses(onSameAddress)
+	e.Association = resource.NewID("eipassoc-")
+	e.Interface = i.ID
+	e.Private = private
 	c.Put(e)
 	return nil
 }
 
-// DisassociateAddresses frees elastic IPs from their interfaces.
+// DisassociateAddresses removes the associations of the matching elastic IPs.
 func (c *Change) DisassociateAddresses(which func(*ec2api.ElasticIP) bool) {
-	core.EditEach(c.Change, which, func(e *ec2api.ElasticIP) { e.Association, e.Interface, e.Private = "", "", netip.Addr{} })
+	core.EditEach(c.Change, which, func(e *ec2api.ElasticIP) {
+		e.Association, e.Interface, e.Private = "", "", netip.Addr{}
+	})
 }
 
-// DisassociateAddress frees an elastic IP from its interface.
+// DisassociateAddress removes the association of an elastic IP.
 func (s *Service) DisassociateAddress(ctx context.Context, call *aws.Call,
 	in *api.DisassociateAddressRequest) (*core.None, error) {
 	return update(ctx, s, call, func(c *Change) (*core.None, error) {
@@ -260,7 +278,7 @@ func (s *Service) DisassociateAddress(ctx context.Context, call *aws.Call,
 				return nil, core.AssociationNotFound(*in.AssociationId)
 			}
 		} else {
-			id, err := c.allocation(nil, in.PublicIp)
+			id, err := c.allocationID(nil, in.PublicIp)
 			if err != nil {
 				return nil, err
 			}
@@ -269,7 +287,7 @@ func (s *Service) DisassociateAddress(ctx context.Context, call *aws.Call,
 			}
 		}
 		if i := records.Find[ec2api.Interface](c.Records, e.Interface); i != nil {
-			if err := managed(i); err != nil {
+			if err := checkUnmanaged(i); err != nil {
 				return nil, err
 			}
 		}
@@ -278,10 +296,11 @@ func (s *Service) DisassociateAddress(ctx context.Context, call *aws.Call,
 	})
 }
 
-// ReleaseAddress gives an elastic IP back. In the default VPC it may still have an association.
-func (s *Service) ReleaseAddress(ctx context.Context, call *aws.Call, in *api.ReleaseAddressRequest) (*core.None, error) {
+// ReleaseAddress returns an elastic IP to the pool. In the default VPC it may still be associated.
+func (s *Service) ReleaseAddress(ctx context.Context, call *aws.Call,
+	in *api.ReleaseAddressRequest) (*core.None, error) {
 	return update(ctx, s, call, func(c *Change) (*core.None, error) {
-		id, err := c.allocation(in.AllocationId, in.PublicIp)
+		id, err := c.allocationID(in.AllocationId, in.PublicIp)
 		if err != nil {
 			return nil, err
 		}
@@ -291,7 +310,7 @@ func (s *Service) ReleaseAddress(ctx context.Context, call *aws.Call, in *api.Re
 		}
 		if e.Association != "" {
 			i := resource.Value(records.Find[ec2api.Interface](c.Records, e.Interface))
-			if vpc := c.DefaultVPC(); vpc == nil || vpc.ID != i.VPC || managed(&i) != nil {
+			if vpc := c.DefaultVPC(); vpc == nil || vpc.ID != i.VPC || checkUnmanaged(&i) != nil {
 				return nil, aws.Errorf("InvalidIPAddress.InUse", "Address %s is in use.", e.Address)
 			}
 		}

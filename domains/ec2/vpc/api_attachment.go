@@ -12,7 +12,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// AttachNetworkInterface gives an instance one more interface.
+// AttachNetworkInterface attaches an additional interface to an instance.
 func (s *Service) AttachNetworkInterface(ctx context.Context, call *aws.Call,
 	in *api.AttachNetworkInterfaceRequest) (*api.AttachNetworkInterfaceResult, error) {
 	return update(ctx, s, call, func(c *Change) (*api.AttachNetworkInterfaceResult, error) {
@@ -20,7 +20,7 @@ func (s *Service) AttachNetworkInterface(ctx context.Context, call *aws.Call,
 		if err != nil {
 			return nil, err
 		}
-		if err := managed(i); err != nil {
+		if err := checkUnmanaged(i); err != nil {
 			return nil, err
 		}
 		if i.Attachment != nil {
@@ -50,16 +50,21 @@ func (s *Service) AttachNetworkInterface(ctx context.Context, call *aws.Call,
 				"You may not attach a network interface to an instance in another VPC.")
 		}
 		i.Attachment = &ec2api.Attachment{
-			ID: resource.NewID("eni-attach-"), Instance: instance, Host: main.Attachment.Host,
-			DeviceIndex: resource.Value(in.DeviceIndex), Attached: c.Now,
+			ID:          resource.NewID("eni-attach-"),
+			Instance:    instance,
+			Host:        main.Attachment.Host,
+			DeviceIndex: resource.Value(in.DeviceIndex),
+			Attached:    c.Now,
 		}
 		c.Put(i)
-		return &api.AttachNetworkInterfaceResult{AttachmentId: new(i.Attachment.ID),
-			NetworkCardIndex: new(int32(0))}, nil
+		return &api.AttachNetworkInterfaceResult{
+			AttachmentId:     new(i.Attachment.ID),
+			NetworkCardIndex: new(int32(0)),
+		}, nil
 	})
 }
 
-// DetachNetworkInterface takes an interface from an instance; the first one stays.
+// DetachNetworkInterface detaches an interface other than the primary one.
 func (s *Service) DetachNetworkInterface(ctx context.Context, call *aws.Call,
 	in *api.DetachNetworkInterfaceRequest) (*core.None, error) {
 	return update(ctx, s, call, func(c *Change) (*core.None, error) {
@@ -67,7 +72,7 @@ func (s *Service) DetachNetworkInterface(ctx context.Context, call *aws.Call,
 		if err != nil {
 			return nil, err
 		}
-		if err := managed(i); err != nil {
+		if err := checkUnmanaged(i); err != nil {
 			return nil, err
 		}
 		if i.Attachment.DeviceIndex == 0 {
@@ -80,7 +85,7 @@ func (s *Service) DetachNetworkInterface(ctx context.Context, call *aws.Call,
 	})
 }
 
-// editAttached returns the interface of an attachment, to be changed and put.
+// editAttached returns an editable copy of the interface that has an attachment ID.
 func (c *Change) editAttached(id string) (*ec2api.Interface, error) {
 	found := records.First(c.Records,
 		func(i *ec2api.Interface) bool { return i.Attachment != nil && i.Attachment.ID == id })
@@ -131,7 +136,7 @@ func (s *Service) ModifyNetworkInterfaceAttribute(ctx context.Context, call *aws
 	})
 }
 
-// DescribeNetworkInterfaceAttribute answers one attribute.
+// DescribeNetworkInterfaceAttribute returns one attribute.
 func (s *Service) DescribeNetworkInterfaceAttribute(ctx context.Context, call *aws.Call,
 	in *api.DescribeNetworkInterfaceAttributeRequest) (*api.DescribeNetworkInterfaceAttributeResult, error) {
 	v, err := s.read(ctx, call)
@@ -159,8 +164,7 @@ func (s *Service) DescribeNetworkInterfaceAttribute(ctx context.Context, call *a
 	return out, nil
 }
 
-// ResetNetworkInterfaceAttribute has the interface's addresses checked again, which is the only attribute with a
-// default.
+// ResetNetworkInterfaceAttribute turns the source/destination check back on. No other attribute has a default.
 func (s *Service) ResetNetworkInterfaceAttribute(ctx context.Context, call *aws.Call,
 	in *api.ResetNetworkInterfaceAttributeRequest) (*core.None, error) {
 	return update(ctx, s, call, func(c *Change) (*core.None, error) {
@@ -174,10 +178,11 @@ func (s *Service) ResetNetworkInterfaceAttribute(ctx context.Context, call *aws.
 	})
 }
 
-// MaxInterfaces is how many network interfaces an instance of any type can have.
+// MaxInterfaces is the maximum number of network interfaces on an instance of any type.
 const MaxInterfaces = 8
 
-// checkInterfaceFits applies the rules of EC2 instances to an attachment. Guests of other services have no record here.
+// checkInterfaceFits applies the rules for EC2 instances to a new attachment. It skips the machines of other services,
+// which have no instance record.
 func (c *Change) checkInterfaceFits(instance string, eni *ec2api.Interface, index int32) error {
 	i := records.Find[ec2api.Instance](c.Records, instance)
 	switch {
@@ -186,12 +191,14 @@ func (c *Change) checkInterfaceFits(instance string, eni *ec2api.Interface, inde
 	case i.State != ec2api.InstanceRunning && i.State != ec2api.InstanceStopped:
 		return core.IncorrectInstanceState(i, "running or stopped")
 	case resource.Value(records.Find[ec2api.Subnet](c.Records, eni.Subnet)).Zone != i.Zone:
-		return core.InvalidCombination("You may not attach a network interface to an instance if they are not in the same " +
-			"availability zone")
+		return core.InvalidCombination(
+			"You may not attach a network interface to an instance if they are not in the same " +
+				"availability zone")
 	}
 	return CheckDeviceIndex(index)
 }
 
+// CheckDeviceIndex validates the device index of an interface attachment.
 func CheckDeviceIndex(index int32) error {
 	switch {
 	case index < 0:

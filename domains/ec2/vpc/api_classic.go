@@ -10,8 +10,8 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
-// DescribeVpcClassicLink answers that no VPC is linked to EC2-Classic, as AWS does since that has ended. Older clients
-// ask for each VPC.
+// DescribeVpcClassicLink reports that no VPC is linked to EC2-Classic, which AWS has retired. Older clients call it for
+// each VPC.
 func (s *Service) DescribeVpcClassicLink(ctx context.Context, call *aws.Call,
 	in *api.DescribeVpcClassicLinkRequest) (*api.DescribeVpcClassicLinkResult, error) {
 	v, err := s.read(ctx, call)
@@ -34,7 +34,7 @@ func (s *Service) DescribeVpcClassicLink(ctx context.Context, call *aws.Call,
 	return &api.DescribeVpcClassicLinkResult{Vpcs: page}, err
 }
 
-// DescribeVpcClassicLinkDnsSupport answers the same of the names of such links.
+// DescribeVpcClassicLinkDnsSupport reports that no VPC has ClassicLink DNS support.
 func (s *Service) DescribeVpcClassicLinkDnsSupport(ctx context.Context, call *aws.Call,
 	in *api.DescribeVpcClassicLinkDnsSupportRequest) (*api.DescribeVpcClassicLinkDnsSupportResult, error) {
 	v, err := s.read(ctx, call)
@@ -43,11 +43,14 @@ func (s *Service) DescribeVpcClassicLinkDnsSupport(ctx context.Context, call *aw
 	}
 	type link = api.ClassicLinkDnsSupport
 	l := resource.Listing[link]{
-		Operation: api.OpDescribeVpcClassicLinkDnsSupport, Param: "vpcIds",
-		ID:      func(l *link) string { return *l.VpcId },
-		Missing: core.Kinds().OfRecord(ec2api.KindVPC).Missing,
+		Operation: api.OpDescribeVpcClassicLinkDnsSupport,
+		Param:     "vpcIds",
+		ID:        func(l *link) string { return *l.VpcId },
+		Missing:   core.Kinds().OfRecord(ec2api.KindVPC).Missing,
 	}
-	all := core.Collect(v.Snapshot, func(r *ec2api.VPC) link { return link{ClassicLinkDnsSupported: new(false), VpcId: new(r.ID)} })
+	all := core.Collect(v.Snapshot, func(r *ec2api.VPC) link {
+		return link{ClassicLinkDnsSupported: new(false), VpcId: new(r.ID)}
+	})
 	query := core.Query{IDs: in.VpcIds, MaxResults: in.MaxResults, NextToken: in.NextToken}
 	page, next, err := core.List(s.deps.Sealer, call, l, query, all)
 	return &api.DescribeVpcClassicLinkDnsSupportResult{Vpcs: page, NextToken: next}, err

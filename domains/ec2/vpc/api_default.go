@@ -11,10 +11,10 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// defaultSubnetBits is the size of the default subnets.
+// defaultSubnetBits is the prefix length of default subnets.
 const defaultSubnetBits = 20
 
-// CreateDefaultVpc makes the account's default VPC, if it has none, as a new account has it.
+// CreateDefaultVpc creates a default VPC in an account that has none.
 func (s *Service) CreateDefaultVpc(ctx context.Context, call *aws.Call,
 	_ *api.CreateDefaultVpcRequest) (*api.CreateDefaultVpcResult, error) {
 	return update(ctx, s, call, func(c *Change) (*api.CreateDefaultVpcResult, error) {
@@ -26,22 +26,23 @@ func (s *Service) CreateDefaultVpc(ctx context.Context, call *aws.Call,
 		if err != nil {
 			return nil, err
 		}
-		answer := c.view().vpc(vpc)
-		return &api.CreateDefaultVpcResult{Vpc: &answer}, nil
+		rendered := c.view().vpc(vpc)
+		return &api.CreateDefaultVpcResult{Vpc: &rendered}, nil
 	}, ec2api.SystemAccount)
 }
 
+// DefaultVPC returns the account's default VPC, or nil.
 func (c *Change) DefaultVPC() *ec2api.VPC {
 	return records.First(c.Records, func(v *ec2api.VPC) bool { return v.Default })
 }
 
-// newDefaultVPC puts a VPC that guests can be started in at once: a subnet in each zone, whose guests have public
-// addresses and a way out, where the network has such a thing.
+// newDefaultVPC stores a VPC with a subnet in each zone. If the network supports internet access, the VPC also gets an
+// internet gateway and its subnets assign public addresses.
 func (c *Change) newDefaultVPC() (*ec2api.VPC, error) {
 	vpc := c.newVPC(netip.MustParsePrefix("172.31.0.0/16"), "", nil)
 	vpc.Default, vpc.DNSHostnames = true, true
 	c.Put(vpc)
-	if c.s.internet() {
+	if c.s.hasInternet() {
 		gateway := &ec2api.InternetGateway{Head: c.NewHead(ec2api.KindInternetGateway, nil), VPC: vpc.ID}
 		c.Put(gateway)
 		table, err := core.Edit[ec2api.RouteTable](c.Change, &vpc.MainRouteTable)
@@ -59,14 +60,14 @@ func (c *Change) newDefaultVPC() (*ec2api.VPC, error) {
 	return vpc, nil
 }
 
-// newDefaultSubnet puts the default subnet of a zone, at the first free place.
+// newDefaultSubnet stores the default subnet of a zone in the first free range.
 func (c *Change) newDefaultSubnet(vpc *ec2api.VPC, zone string) (*ec2api.Subnet, error) {
 	var taken []netip.Prefix
 	for _, o := range c.view().subnets()[vpc.ID] {
 		taken = append(taken, o.CIDR)
 	}
 	block := vpc.Blocks[0].CIDR
-	for at := block.Addr(); block.Contains(at); at = add(at, 1<<(32-defaultSubnetBits)) {
+	for at := block.Addr(); block.Contains(at); at = addrAdd(at, 1<<(32-defaultSubnetBits)) {
 		p := netip.PrefixFrom(at, defaultSubnetBits)
 		if _, ok := overlapping(p, taken); ok {
 			continue
@@ -75,7 +76,7 @@ func (c *Change) newDefaultSubnet(vpc *ec2api.VPC, zone string) (*ec2api.Subnet,
 		if err != nil {
 			return nil, err
 		}
-		subnet.Default, subnet.MapPublicIP = true, c.s.internet()
+		subnet.Default, subnet.MapPublicIP = true, c.s.hasInternet()
 		c.Put(subnet)
 		return subnet, nil
 	}
@@ -83,7 +84,7 @@ func (c *Change) newDefaultSubnet(vpc *ec2api.VPC, zone string) (*ec2api.Subnet,
 		defaultSubnetBits)
 }
 
-// CreateDefaultSubnet makes the default subnet of a zone that has none.
+// CreateDefaultSubnet creates the default subnet of a zone that has none.
 func (s *Service) CreateDefaultSubnet(ctx context.Context, call *aws.Call,
 	in *api.CreateDefaultSubnetRequest) (*api.CreateDefaultSubnetResult, error) {
 	zone, err := s.region.ZoneOf(in.AvailabilityZone, in.AvailabilityZoneId)
@@ -107,7 +108,7 @@ func (s *Service) CreateDefaultSubnet(ctx context.Context, call *aws.Call,
 		if err != nil {
 			return nil, err
 		}
-		answer := c.view().subnet(subnet)
-		return &api.CreateDefaultSubnetResult{Subnet: &answer}, nil
+		rendered := c.view().subnet(subnet)
+		return &api.CreateDefaultSubnetResult{Subnet: &rendered}, nil
 	})
 }

@@ -17,15 +17,19 @@ import (
 	"github.com/mulgadc/spinifex/providers/netdriver"
 )
 
-// noOptions is what a VPC without a set of DHCP options has in place of its id.
+// noOptions is the DHCP options ID of a VPC without an option set.
 const noOptions = "default"
 
-// shortestLease is how long guests keep an IPv6 address at least, in seconds.
-const shortestLease = 140
+// minLeaseSeconds is the minimum lease time of an IPv6 address.
+const minLeaseSeconds = 140
 
 func (v *View) dhcpOptions(r *ec2api.DHCPOptions) api.DhcpOptions {
-	out := api.DhcpOptions{DhcpConfigurations: []api.DhcpConfiguration{}, DhcpOptionsId: new(r.ID),
-		OwnerId: new(r.Account), Tags: core.APITags(r.Tags)}
+	out := api.DhcpOptions{
+		DhcpConfigurations: []api.DhcpConfiguration{},
+		DhcpOptionsId:      new(r.ID),
+		OwnerId:            new(r.Account),
+		Tags:               core.APITags(r.Tags),
+	}
 	for _, o := range r.Options {
 		c := api.DhcpConfiguration{Key: new(o.Name)}
 		for _, text := range o.Values {
@@ -39,16 +43,17 @@ func (v *View) dhcpOptions(r *ec2api.DHCPOptions) api.DhcpOptions {
 func dhcpListing() resource.Listing[api.DhcpOptions] {
 	type options = api.DhcpOptions
 	return resource.Listing[options]{
-		Operation: api.OpDescribeDhcpOptions, Param: "dhcpOptionsIds",
-		ID:      func(o *options) string { return *o.DhcpOptionsId },
-		Missing: core.Kinds().OfRecord(ec2api.KindDHCPOptions).Missing,
-		Tags:    func(o *options) []resource.Tag { return core.TagsOf(o.Tags) },
+		Operation: api.OpDescribeDhcpOptions,
+		Param:     "dhcpOptionsIds",
+		ID:        func(o *options) string { return *o.DhcpOptionsId },
+		Missing:   core.Kinds().OfRecord(ec2api.KindDHCPOptions).Missing,
+		Tags:      func(o *options) []resource.Tag { return core.TagsOf(o.Tags) },
 		Members: "dhcp-options-id=DhcpOptionsId owner-id=OwnerId key=DhcpConfigurations.Key " +
 			"value=DhcpConfigurations.Values.Value",
 	}
 }
 
-// DescribeDhcpOptions answers the account's sets of DHCP options.
+// DescribeDhcpOptions lists the account's sets of DHCP options.
 func (s *Service) DescribeDhcpOptions(ctx context.Context, call *aws.Call,
 	in *api.DescribeDhcpOptionsRequest) (*api.DescribeDhcpOptionsResult, error) {
 	v, err := s.read(ctx, call)
@@ -60,20 +65,24 @@ func (s *Service) DescribeDhcpOptions(ctx context.Context, call *aws.Call,
 	return &api.DescribeDhcpOptionsResult{DhcpOptions: page, NextToken: next}, err
 }
 
-// defaultOptions returns the set that new VPCs get, which it puts when there is none.
+// defaultOptions returns the option set for new VPCs, and creates it if necessary.
 func (c *Change) defaultOptions() *ec2api.DHCPOptions {
 	if o := records.First(c.Records, func(o *ec2api.DHCPOptions) bool { return o.Default }); o != nil {
 		return o
 	}
-	o := &ec2api.DHCPOptions{Head: c.NewHead(ec2api.KindDHCPOptions, nil), Default: true, Options: []ec2api.DHCPOption{
-		{Name: "domain-name", Values: []string{ec2api.PrivateDomain(c.s.region.Name)}},
-		{Name: "domain-name-servers", Values: []string{ec2api.ProvidedDNS}},
-	}}
+	o := &ec2api.DHCPOptions{
+		Head:    c.NewHead(ec2api.KindDHCPOptions, nil),
+		Default: true,
+		Options: []ec2api.DHCPOption{
+			{Name: "domain-name", Values: []string{ec2api.PrivateDomain(c.s.region.Name)}},
+			{Name: "domain-name-servers", Values: []string{ec2api.ProvidedDNS}},
+		},
+	}
 	c.Put(o)
 	return o
 }
 
-// CreateDhcpOptions makes a set of DHCP options.
+// CreateDhcpOptions creates a set of DHCP options.
 func (s *Service) CreateDhcpOptions(ctx context.Context, call *aws.Call,
 	in *api.CreateDhcpOptionsRequest) (*api.CreateDhcpOptionsResult, error) {
 	if err := s.RequireCapability(netdriver.CapGuestServices); err != nil {
@@ -97,16 +106,16 @@ func (s *Service) CreateDhcpOptions(ctx context.Context, call *aws.Call,
 	return update(ctx, s, call, func(c *Change) (*api.CreateDhcpOptionsResult, error) {
 		o := &ec2api.DHCPOptions{Head: c.NewHead(ec2api.KindDHCPOptions, tags), Options: options}
 		c.Put(o)
-		answer := c.view().dhcpOptions(o)
-		return &api.CreateDhcpOptionsResult{DhcpOptions: &answer}, nil
+		rendered := c.view().dhcpOptions(o)
+		return &api.CreateDhcpOptionsResult{DhcpOptions: &rendered}, nil
 	})
 }
 
-// checkOption wants an option that guests can be told.
+// checkOption validates a DHCP option.
 func checkOption(o ec2api.DHCPOption) error {
-	bad := func(why string) error {
+	bad := func(reason string) error {
 		return aws.Errorf("InvalidParameterValue", "Value (%s) for parameter %s is invalid. %s",
-			resource.Clip(resource.Value(firstOf(o.Values))), resource.Clip(o.Name), why)
+			resource.Clip(resource.Value(firstOf(o.Values))), resource.Clip(o.Name), reason)
 	}
 	switch o.Name {
 	case "domain-name":
@@ -114,27 +123,29 @@ func checkOption(o ec2api.DHCPOption) error {
 			return bad("It must be a single domain name.")
 		}
 	case "domain-name-servers", "ntp-servers", "netbios-name-servers":
-		most, four, six := 4, 0, 0
+		maximum := 4
+		ipv4 := 0
+		ipv6 := 0
 		if o.Name == "ntp-servers" {
-			most = 8
+			maximum = 8
 		}
-		if len(o.Values) < 1 || len(o.Values) > most {
-			return bad(fmt.Sprintf("It must have 1 to %d addresses.", most))
+		if len(o.Values) < 1 || len(o.Values) > maximum {
+			return bad(fmt.Sprintf("It must have 1 to %d addresses.", maximum))
 		}
 		for _, text := range o.Values {
 			a, err := netip.ParseAddr(text)
 			if a.Is6() {
-				six++
+				ipv6++
 			} else {
-				four++
+				ipv4++
 			}
 			switch {
 			case text == ec2api.ProvidedDNS && o.Name == "domain-name-servers":
 			case err != nil || a.Zone() != "" || a.Is4In6():
 				return bad("It must contain IP addresses.")
-			case a.Is6() && o.Name == "netbios-name-servers": // which IPv6 has none of
+			case a.Is6() && o.Name == "netbios-name-servers": // NetBIOS has no IPv6 form
 				return bad("It must contain IPv4 addresses.")
-			case max(four, six) > 4:
+			case max(ipv4, ipv6) > 4:
 				return bad("It must have up to four IPv4 and up to four IPv6 addresses.")
 			}
 		}
@@ -144,8 +155,8 @@ func checkOption(o ec2api.DHCPOption) error {
 		}
 	case "ipv6-address-preferred-lease-time":
 		if seconds, err := strconv.ParseInt(resource.Value(firstOf(o.Values)), 10, 32); len(o.Values) != 1 ||
-			err != nil || seconds < shortestLease {
-			return bad(fmt.Sprintf("It must be a number of seconds from %d to %d.", shortestLease, math.MaxInt32))
+			err != nil || seconds < minLeaseSeconds {
+			return bad(fmt.Sprintf("It must be a number of seconds from %d to %d.", minLeaseSeconds, math.MaxInt32))
 		}
 	default:
 		return bad("The options are domain-name, domain-name-servers, ntp-servers, netbios-name-servers, " +
@@ -161,7 +172,7 @@ func firstOf(list []string) *string {
 	return &list[0]
 }
 
-// DeleteDhcpOptions deletes a set that no VPC has.
+// DeleteDhcpOptions deletes an option set that no VPC uses.
 func (s *Service) DeleteDhcpOptions(ctx context.Context, call *aws.Call,
 	in *api.DeleteDhcpOptionsRequest) (*core.None, error) {
 	return update(ctx, s, call, func(c *Change) (*core.None, error) {
@@ -178,7 +189,7 @@ func (s *Service) DeleteDhcpOptions(ctx context.Context, call *aws.Call,
 	})
 }
 
-// AssociateDhcpOptions gives a VPC a set of DHCP options, or with "default" none.
+// AssociateDhcpOptions sets the option set of a VPC. The ID "default" means none.
 func (s *Service) AssociateDhcpOptions(ctx context.Context, call *aws.Call,
 	in *api.AssociateDhcpOptionsRequest) (*core.None, error) {
 	return update(ctx, s, call, func(c *Change) (*core.None, error) {
@@ -186,7 +197,8 @@ func (s *Service) AssociateDhcpOptions(ctx context.Context, call *aws.Call,
 		if err != nil {
 			return nil, err
 		}
-		if vpc.DHCPOptions = resource.Value(in.DhcpOptionsId); vpc.DHCPOptions != noOptions {
+		vpc.DHCPOptions = resource.Value(in.DhcpOptionsId)
+		if vpc.DHCPOptions != noOptions {
 			o, err := core.Find[ec2api.DHCPOptions](c.Records, in.DhcpOptionsId)
 			if err != nil {
 				return nil, err

@@ -16,20 +16,20 @@ import (
 )
 
 const (
-	// mostEndpoints is how many endpoints a VPC may have.
-	mostEndpoints = 50
-	// mostPolicy is how many characters the policy of an endpoint may have.
-	mostPolicy = 20480
-	// openPolicy is that of an endpoint which was given none.
+	// maxEndpoints is the limit for one VPC.
+	maxEndpoints = 50
+	// maxPolicyLength is the maximum number of characters in an endpoint policy.
+	maxPolicyLength = 20480
+	// openPolicy is the default endpoint policy.
 	openPolicy = `{"Statement":[{"Action":"*","Effect":"Allow","Principal":"*","Resource":"*"}]}`
 
-	// endpointRequester keeps the interfaces of endpoints.
+	// endpointRequester is the requester ID on the interfaces of endpoints.
 	endpointRequester = "vpce.ec2"
-	// endpointState is what AWS answers for an endpoint that works; the model spells it otherwise.
+	// endpointState is the state that AWS returns for a working endpoint. The model spells it differently.
 	endpointState = "available"
 )
 
-// services are those that endpoints may lead to.
+// services returns the services that endpoints can connect to.
 func (s *Service) services() []ec2api.EndpointService {
 	return ec2api.EndpointServices(s.region.Name, s.deps.Services)
 }
@@ -46,18 +46,28 @@ func (s *Service) endpointService(name string) (ec2api.EndpointService, error) {
 
 func (v *View) endpoint(r *ec2api.Endpoint) api.VpcEndpoint {
 	out := api.VpcEndpoint{
-		CreationTimestamp: new(r.Created), DnsEntries: []api.DnsEntry{}, Groups: []api.SecurityGroupIdentifier{},
+		CreationTimestamp:   new(r.Created),
+		DnsEntries:          []api.DnsEntry{},
+		Groups:              []api.SecurityGroupIdentifier{},
 		IpAddressType:       new(api.IpAddressTypeIpv4),
 		DnsOptions:          &api.DnsOptions{DnsRecordIpType: new(api.DnsRecordIpTypeIpv4)},
-		NetworkInterfaceIds: append([]string{}, r.Interfaces...), OwnerId: new(r.Account),
-		PolicyDocument: new(r.Policy), PrivateDnsEnabled: new(r.PrivateDNS),
-		RequesterManaged: new(false), RouteTableIds: endpointTables(v.Snapshot, r), ServiceName: new(r.Service),
-		ServiceRegion: new(v.s.region.Name), State: new(endpointState),
-		SubnetIds: append([]string{}, r.Subnets...), Tags: core.APITags(r.Tags), VpcEndpointId: new(r.ID),
-		VpcEndpointType: new(r.Type), VpcId: new(r.VPC),
+		NetworkInterfaceIds: append([]string{}, r.Interfaces...),
+		OwnerId:             new(r.Account),
+		PolicyDocument:      new(r.Policy),
+		PrivateDnsEnabled:   new(r.PrivateDNS),
+		RequesterManaged:    new(false),
+		RouteTableIds:       endpointTables(v.Snapshot, r),
+		ServiceName:         new(r.Service),
+		ServiceRegion:       new(v.s.region.Name),
+		State:               new(endpointState),
+		SubnetIds:           append([]string{}, r.Subnets...),
+		Tags:                core.APITags(r.Tags),
+		VpcEndpointId:       new(r.ID),
+		VpcEndpointType:     new(r.Type),
+		VpcId:               new(r.VPC),
 	}
-	if why := v.s.idle(); why != nil {
-		out.LastError = &api.LastError{Code: new(idleCode), Message: why}
+	if reason := v.s.inactiveReason(); reason != nil {
+		out.LastError = &api.LastError{Code: new(inactiveCode), Message: reason}
 	}
 	for _, g := range v.groups(r.Groups) {
 		out.Groups = append(out.Groups, api.SecurityGroupIdentifier(g))
@@ -82,16 +92,17 @@ func (v *View) endpoint(r *ec2api.Endpoint) api.VpcEndpoint {
 func endpointListing() resource.Listing[api.VpcEndpoint] {
 	type point = api.VpcEndpoint
 	return resource.Listing[point]{
-		Operation: api.OpDescribeVpcEndpoints, Param: "vpcEndpointIds",
-		ID:      func(e *point) string { return *e.VpcEndpointId },
-		Missing: core.Kinds().OfRecord(ec2api.KindEndpoint).Missing,
-		Tags:    func(e *point) []resource.Tag { return core.TagsOf(e.Tags) },
+		Operation: api.OpDescribeVpcEndpoints,
+		Param:     "vpcEndpointIds",
+		ID:        func(e *point) string { return *e.VpcEndpointId },
+		Missing:   core.Kinds().OfRecord(ec2api.KindEndpoint).Missing,
+		Tags:      func(e *point) []resource.Tag { return core.TagsOf(e.Tags) },
 		Members: "ip-address-type=IpAddressType service-name=ServiceName service-region=ServiceRegion " +
 			"vpc-endpoint-id=VpcEndpointId vpc-endpoint-state=State vpc-endpoint-type=VpcEndpointType vpc-id=VpcId",
 	}
 }
 
-// DescribeVpcEndpoints answers the account's endpoints.
+// DescribeVpcEndpoints lists the account's endpoints.
 func (s *Service) DescribeVpcEndpoints(ctx context.Context, call *aws.Call,
 	in *api.DescribeVpcEndpointsRequest) (*api.DescribeVpcEndpointsResult, error) {
 	v, err := s.read(ctx, call)
@@ -103,7 +114,7 @@ func (s *Service) DescribeVpcEndpoints(ctx context.Context, call *aws.Call,
 	return &api.DescribeVpcEndpointsResult{VpcEndpoints: page, NextToken: next}, err
 }
 
-// DescribeVpcEndpointServices answers the services that endpoints may lead to: those of this cloud.
+// DescribeVpcEndpointServices lists the services that endpoints can connect to.
 func (s *Service) DescribeVpcEndpointServices(_ context.Context, call *aws.Call,
 	in *api.DescribeVpcEndpointServicesRequest) (*api.DescribeVpcEndpointServicesResult, error) {
 	type service = api.ServiceDetail
@@ -115,8 +126,11 @@ func (s *Service) DescribeVpcEndpointServices(_ context.Context, call *aws.Call,
 		}
 		for _, e := range s.services() {
 			all = append(all, service{
-				AcceptanceRequired: new(false), AvailabilityZones: s.region.Zones(), AvailabilityZoneIds: zoneIDs,
-				ManagesVpcEndpoints: new(false), Owner: new("amazon"),
+				AcceptanceRequired:  new(false),
+				AvailabilityZones:   s.region.Zones(),
+				AvailabilityZoneIds: zoneIDs,
+				ManagesVpcEndpoints: new(false),
+				Owner:               new("amazon"),
 				BaseEndpointDnsNames: []string{e.Label + "." + s.region.Name + ".vpce." +
 					s.deps.BaseDomain},
 				PrivateDnsName:                  new(e.Host),
@@ -160,15 +174,15 @@ func (s *Service) DescribeVpcEndpointServices(_ context.Context, call *aws.Call,
 	return out, err
 }
 
-// checkPolicy returns the policy that an endpoint is to have.
+// checkPolicy validates an endpoint policy and returns it, or the default policy if it is empty.
 func checkPolicy(document *string) (string, error) {
 	text := resource.Value(document)
 	if text == "" {
 		return openPolicy, nil
 	}
-	if len(text) > mostPolicy {
+	if len(text) > maxPolicyLength {
 		return "", aws.Errorf("InvalidPolicyDocument", "The policy has %d characters; the maximum is %d.", len(text),
-			mostPolicy)
+			maxPolicyLength)
 	}
 	if _, err := policy.Parse(text, policy.Resource); err != nil {
 		return "", aws.Errorf("InvalidPolicyDocument", "The policy document is invalid: %s", err)
@@ -176,7 +190,7 @@ func checkPolicy(document *string) (string, error) {
 	return text, nil
 }
 
-// onlyIPv4 refuses addresses and records that the network does not have.
+// onlyIPv4 rejects the address and DNS options that endpoints do not support.
 func onlyIPv4(addresses *string, dns *api.DnsOptionsSpecification) error {
 	if t := resource.Value(addresses); t != "" && t != api.IpAddressTypeIpv4 {
 		return core.Unsupported("ipAddressType", "endpoints support only IPv4")
@@ -194,7 +208,7 @@ func onlyIPv4(addresses *string, dns *api.DnsOptionsSpecification) error {
 	return nil
 }
 
-// CreateVpcEndpoint makes an endpoint with an interface in each of its subnets, or a route in each of its tables.
+// CreateVpcEndpoint creates an endpoint with an interface in each of its subnets, or a route in each of its tables.
 func (s *Service) CreateVpcEndpoint(ctx context.Context, call *aws.Call,
 	in *api.CreateVpcEndpointRequest) (*api.CreateVpcEndpointResult, error) {
 	if err := s.RequireCapability(netdriver.CapGuestServices); err != nil {
@@ -233,25 +247,28 @@ func (s *Service) CreateVpcEndpoint(ctx context.Context, call *aws.Call,
 	}
 	return update(ctx, s, call, func(c *Change) (*api.CreateVpcEndpointResult, error) {
 		e := &ec2api.Endpoint{
-			Head: c.NewHead(ec2api.KindEndpoint, tags), Service: service.Name, Type: typ, Policy: document,
+			Head:       c.NewHead(ec2api.KindEndpoint, tags),
+			Service:    service.Name,
+			Type:       typ,
+			Policy:     document,
 			PrivateDNS: in.PrivateDnsEnabled == nil || *in.PrivateDnsEnabled,
 		}
-		made, err := resource.Once(c.Tx, c.Call, "ec2 "+api.OpCreateVpcEndpoint, in.ClientToken, in, e)
+		created, err := resource.Once(c.Tx, c.Call, "ec2 "+api.OpCreateVpcEndpoint, in.ClientToken, in, e)
 		if err != nil {
 			return nil, err
 		}
-		if made == nil {
-			if err := c.makeEndpoint(e, in); err != nil {
+		if created == nil {
+			if err := c.createEndpoint(e, in); err != nil {
 				return nil, err
 			}
-			made = e
+			created = e
 		}
-		answer := c.view().endpoint(made)
-		return &api.CreateVpcEndpointResult{VpcEndpoint: &answer, ClientToken: in.ClientToken}, nil
+		rendered := c.view().endpoint(created)
+		return &api.CreateVpcEndpointResult{VpcEndpoint: &rendered, ClientToken: in.ClientToken}, nil
 	})
 }
 
-func (c *Change) makeEndpoint(e *ec2api.Endpoint, in *api.CreateVpcEndpointRequest) error {
+func (c *Change) createEndpoint(e *ec2api.Endpoint, in *api.CreateVpcEndpointRequest) error {
 	vpc, err := core.Find[ec2api.VPC](c.Records, in.VpcId)
 	if err != nil {
 		return err
@@ -263,9 +280,9 @@ func (c *Change) makeEndpoint(e *ec2api.Endpoint, in *api.CreateVpcEndpointReque
 			n++
 		}
 	}
-	if n >= mostEndpoints {
+	if n >= maxEndpoints {
 		return aws.Errorf("VpcEndpointLimitExceeded",
-			"The maximum number of VPC endpoints has been reached: the limit is %d per VPC.", mostEndpoints)
+			"The maximum number of VPC endpoints has been reached: the limit is %d per VPC.", maxEndpoints)
 	}
 	if e.Type == api.VpcEndpointTypeGateway {
 		e.PrivateDNS = false
@@ -278,14 +295,14 @@ func (c *Change) makeEndpoint(e *ec2api.Endpoint, in *api.CreateVpcEndpointReque
 	if err := c.checkPrivateDNS(e); err != nil {
 		return err
 	}
-	if err := c.enterSubnets(e, in.SubnetIds, in.SubnetConfigurations); err != nil {
+	if err := c.addEndpointSubnets(e, in.SubnetIds, in.SubnetConfigurations); err != nil {
 		return err
 	}
 	c.Put(e)
 	return nil
 }
 
-// checkPrivateDNS wants the service's own name to be free in the VPC, and the VPC to have names.
+// checkPrivateDNS requires that the VPC has DNS enabled and that no other endpoint in it uses the service's name.
 func (c *Change) checkPrivateDNS(e *ec2api.Endpoint) error {
 	if !e.PrivateDNS {
 		return nil
@@ -309,9 +326,9 @@ func (c *Change) checkPrivateDNS(e *ec2api.Endpoint) error {
 	return nil
 }
 
-// enterSubnets gives an endpoint an interface in each of some subnets, of different zones, with the addresses that are
-// wanted.
-func (c *Change) enterSubnets(e *ec2api.Endpoint, ids []string, wanted []api.SubnetConfiguration) error {
+// addEndpointSubnets creates an endpoint's interface in each subnet, with the requested address if there is one. The
+// subnets must be in different zones.
+func (c *Change) addEndpointSubnets(e *ec2api.Endpoint, ids []string, wanted []api.SubnetConfiguration) error {
 	addresses := map[string]*string{}
 	for _, w := range wanted {
 		if w.Ipv6 != nil {
@@ -343,8 +360,9 @@ func (c *Change) enterSubnets(e *ec2api.Endpoint, ids []string, wanted []api.Sub
 				"Found another VPC endpoint subnet in the availability zone of %s: %s", id, other)
 		}
 		zones[subnet.Zone] = id
-		i.Type, i.Requester, i.Description = api.NetworkInterfaceTypeVpcEndpoint, endpointRequester,
-			"VPC Endpoint Interface "+e.ID
+		i.Type = api.NetworkInterfaceTypeVpcEndpoint
+		i.Requester = endpointRequester
+		i.Description = "VPC Endpoint Interface " + e.ID
 		i.Attachment = &ec2api.Attachment{ID: resource.NewID("eni-attach-"), DeviceIndex: 1, Attached: c.Now}
 		c.Put(i)
 		e.Subnets, e.Interfaces = append(e.Subnets, id), append(e.Interfaces, i.ID)
@@ -352,8 +370,8 @@ func (c *Change) enterSubnets(e *ec2api.Endpoint, ids []string, wanted []api.Sub
 	return nil
 }
 
-// leaveSubnet takes the interface of a subnet from an endpoint.
-func (c *Change) leaveSubnet(e *ec2api.Endpoint, id string) error {
+// removeEndpointSubnet deletes an endpoint's interface in a subnet.
+func (c *Change) removeEndpointSubnet(e *ec2api.Endpoint, id string) error {
 	at := slices.Index(e.Subnets, id)
 	if at < 0 {
 		return aws.Errorf("InvalidParameter", "The subnet '%s' is not associated with VPC endpoint '%s'.",
@@ -363,7 +381,8 @@ func (c *Change) leaveSubnet(e *ec2api.Endpoint, id string) error {
 	if i := records.Find[ec2api.Interface](c.Records, e.Interfaces[at]); i != nil {
 		c.removeInterface(i)
 	}
-	e.Subnets, e.Interfaces = slices.Delete(e.Subnets, at, at+1), slices.Delete(e.Interfaces, at, at+1)
+	e.Subnets = slices.Delete(e.Subnets, at, at+1)
+	e.Interfaces = slices.Delete(e.Interfaces, at, at+1)
 	return nil
 }
 
@@ -403,15 +422,15 @@ func (s *Service) ModifyVpcEndpoint(ctx context.Context, call *aws.Call,
 				return nil, err
 			}
 		}
-		if err := c.regroup(e, in.AddSecurityGroupIds, in.RemoveSecurityGroupIds); err != nil {
+		if err := c.changeEndpointGroups(e, in.AddSecurityGroupIds, in.RemoveSecurityGroupIds); err != nil {
 			return nil, err
 		}
 		for _, id := range in.RemoveSubnetIds {
-			if err := c.leaveSubnet(e, id); err != nil {
+			if err := c.removeEndpointSubnet(e, id); err != nil {
 				return nil, err
 			}
 		}
-		if err := c.enterSubnets(e, in.AddSubnetIds, in.SubnetConfigurations); err != nil {
+		if err := c.addEndpointSubnets(e, in.AddSubnetIds, in.SubnetConfigurations); err != nil {
 			return nil, err
 		}
 		c.Put(e)
@@ -419,8 +438,8 @@ func (s *Service) ModifyVpcEndpoint(ctx context.Context, call *aws.Call,
 	})
 }
 
-// regroup changes the groups of an endpoint and of its interfaces. It keeps one at least.
-func (c *Change) regroup(e *ec2api.Endpoint, add, remove []string) error {
+// changeEndpointGroups changes the security groups of an endpoint and its interfaces. At least one must remain.
+func (c *Change) changeEndpointGroups(e *ec2api.Endpoint, add, remove []string) error {
 	if len(add)+len(remove) == 0 {
 		return nil
 	}
@@ -444,11 +463,10 @@ func (c *Change) regroup(e *ec2api.Endpoint, add, remove []string) error {
 	return nil
 }
 
-// DeleteVpcEndpoints deletes endpoints with their interfaces or routes. What is wrong with one keeps
-// no other.
+// DeleteVpcEndpoints deletes endpoints with their interfaces or routes, and reports failures for each endpoint.
 func (s *Service) DeleteVpcEndpoints(ctx context.Context, call *aws.Call,
 	in *api.DeleteVpcEndpointsRequest) (*api.DeleteVpcEndpointsResult, error) {
-	size := 1 + max(len(s.region.Letters), mostEndpointTables)
+	size := 1 + max(len(s.region.Letters), maxEndpointTables)
 	failed, err := s.deleteEach(ctx, call, in.VpcEndpointIds, size, func(c *Change, id string) *aws.Error {
 		e := records.Find[ec2api.Endpoint](c.Records, id)
 		if e == nil {

@@ -15,32 +15,43 @@ import (
 	"github.com/mulgadc/spinifex/providers/netdriver"
 )
 
-// mostFlowLogs is how many flow logs a VPC, subnet or interface may have.
-const mostFlowLogs = 2
+// maxFlowLogs is the limit for one VPC, subnet or interface.
+const maxFlowLogs = 2
 
 func (v *View) flowLog(r *ec2api.FlowLog) api.FlowLog {
 	out := api.FlowLog{
-		CreationTime: new(r.Created), DeliverLogsPermissionArn: core.OptionalString(r.Role), DeliverLogsStatus: new("SUCCESS"),
-		FlowLogId: new(r.ID), FlowLogStatus: new("ACTIVE"), LogDestination: new(r.Destination),
-		LogDestinationType: new(r.DestinationType), LogFormat: new(r.Format), LogGroupName: new(r.Group()),
-		MaxAggregationInterval: new(r.Interval),
-		ResourceId:             new(r.Resource), Tags: core.APITags(r.Tags), TrafficType: new(r.Traffic),
+		CreationTime:             new(r.Created),
+		DeliverLogsPermissionArn: core.OptionalString(r.Role),
+		DeliverLogsStatus:        new("SUCCESS"),
+		FlowLogId:                new(r.ID),
+		FlowLogStatus:            new("ACTIVE"),
+		LogDestination:           new(r.Destination),
+		LogDestinationType:       new(r.DestinationType),
+		LogFormat:                new(r.Format),
+		LogGroupName:             new(r.Group()),
+		MaxAggregationInterval:   new(r.Interval),
+		ResourceId:               new(r.Resource),
+		Tags:                     core.APITags(r.Tags),
+		TrafficType:              new(r.Traffic),
 	}
 	if r.DestinationType == ec2api.FlowLogToS3 {
-		out.LogGroupName, out.DestinationOptions = nil, &api.DestinationOptionsResponse{
-			FileFormat: new(api.DestinationFileFormatPlainText), HiveCompatiblePartitions: new(r.Hive),
-			PerHourPartition: new(r.Hourly),
+		out.LogGroupName = nil
+		out.DestinationOptions = &api.DestinationOptionsResponse{
+			FileFormat:               new(api.DestinationFileFormatPlainText),
+			HiveCompatiblePartitions: new(r.Hive),
+			PerHourPartition:         new(r.Hourly),
 		}
 	}
 	if r.Refused {
-		out.DeliverLogsStatus, out.DeliverLogsErrorMessage = new("FAILED"), new("Access error")
-	} else if why := v.s.idle(); why != nil {
-		out.DeliverLogsStatus, out.DeliverLogsErrorMessage = new("FAILED"), why
+		out.DeliverLogsStatus = new("FAILED")
+		out.DeliverLogsErrorMessage = new("Access error")
+	} else if reason := v.s.inactiveReason(); reason != nil {
+		out.DeliverLogsStatus, out.DeliverLogsErrorMessage = new("FAILED"), reason
 	}
 	return out
 }
 
-// DescribeFlowLogs answers the account's flow logs.
+// DescribeFlowLogs lists the account's flow logs.
 func (s *Service) DescribeFlowLogs(ctx context.Context, call *aws.Call,
 	in *api.DescribeFlowLogsRequest) (*api.DescribeFlowLogsResult, error) {
 	v, err := s.read(ctx, call)
@@ -49,10 +60,11 @@ func (s *Service) DescribeFlowLogs(ctx context.Context, call *aws.Call,
 	}
 	type flows = api.FlowLog
 	l := resource.Listing[flows]{
-		Operation: api.OpDescribeFlowLogs, Param: "flowLogIds",
-		ID:      func(f *flows) string { return *f.FlowLogId },
-		Missing: core.Kinds().OfRecord(ec2api.KindFlowLog).Missing,
-		Tags:    func(f *flows) []resource.Tag { return core.TagsOf(f.Tags) },
+		Operation: api.OpDescribeFlowLogs,
+		Param:     "flowLogIds",
+		ID:        func(f *flows) string { return *f.FlowLogId },
+		Missing:   core.Kinds().OfRecord(ec2api.KindFlowLog).Missing,
+		Tags:      func(f *flows) []resource.Tag { return core.TagsOf(f.Tags) },
 		Members: "deliver-log-status=DeliverLogsStatus log-destination-type=LogDestinationType flow-log-id=FlowLogId " +
 			"log-group-name=LogGroupName resource-id=ResourceId traffic-type=TrafficType",
 	}
@@ -61,13 +73,58 @@ func (s *Service) DescribeFlowLogs(ctx context.Context, call *aws.Call,
 	return &api.DescribeFlowLogsResult{FlowLogs: page, NextToken: next}, err
 }
 
-// isRole reports whether a text is the ARN of a role of an account.
+// isRole reports whether arn identifies an IAM role in the account.
 func isRole(arn, account string) bool {
 	a, err := aws.ParseARN(arn)
 	return err == nil && a.Service == "iam" && a.Account == account && strings.HasPrefix(a.Resource, "role/")
 }
 
-// CreateFlowLogs has the flows of VPCs, subnets or interfaces written down, each by a log of its own.
+// parseFlowLog validates a request. It returns the flow log without its destination, and the record kind of the
+// monitored resources.
+func parseFlowLog(call *aws.Call, in *api.CreateFlowLogsRequest) (log ec2api.FlowLog, kind string, err error) {
+	kinds := map[string]string{
+		api.FlowLogsResourceTypeVPC:              ec2api.KindVPC,
+		api.FlowLogsResourceTypeSubnet:           ec2api.KindSubnet,
+		api.FlowLogsResourceTypeNetworkInterface: ec2api.KindInterface,
+	}
+	log = ec2api.FlowLog{
+		Traffic:         resource.Value(in.TrafficType),
+		Role:            resource.Value(in.DeliverLogsPermissionArn),
+		DestinationType: api.LogDestinationTypeCloudWatchLogs,
+		Format:          resource.Value(in.LogFormat),
+		Interval:        600,
+	}
+	kind = kinds[resource.Value(in.ResourceType)]
+	if in.MaxAggregationInterval != nil {
+		log.Interval = *in.MaxAggregationInterval
+	}
+	if log.Format == "" {
+		log.Format = ec2api.DefaultFlowFormat
+	}
+	switch _, _, formatErr := ec2api.FlowFields(log.Format); {
+	case kind == "":
+		return log, "", core.Unsupported("resourceType", "it must be VPC, Subnet or NetworkInterface")
+	case !slices.Contains(api.TrafficTypeValues(), log.Traffic):
+		return log, "", aws.Errorf("InvalidParameter",
+			"Value (%s) for parameter trafficType is invalid. Valid values: ACCEPT, REJECT, ALL.",
+			resource.Clip(log.Traffic))
+	case log.Interval != 60 && log.Interval != 600:
+		return log, "", aws.Errorf("InvalidParameter",
+			"Value (%d) for parameter maxAggregationInterval is invalid. Valid values: 60, 600.", log.Interval)
+	case formatErr != nil:
+		return log, "", aws.Errorf("InvalidParameter", "Value (%s) for parameter logFormat is invalid: %s.",
+			resource.Clip(log.Format), formatErr)
+	case log.Role != "" && !isRole(log.Role, call.Account):
+		return log, "", aws.Errorf("InvalidParameter",
+			"Value (%s) for parameter deliverLogsPermissionArn is invalid: it is not a role in this account.",
+			resource.Clip(log.Role))
+	case len(in.ResourceIds) == 0 || len(in.ResourceIds) > 25:
+		return log, "", aws.Errorf("InvalidParameter", "A request must specify 1 to 25 resources.")
+	}
+	return log, kind, nil
+}
+
+// CreateFlowLogs creates one flow log for each VPC, subnet or interface in the request.
 func (s *Service) CreateFlowLogs(ctx context.Context, call *aws.Call,
 	in *api.CreateFlowLogsRequest) (*api.CreateFlowLogsResult, error) {
 	if err := s.RequireCapability(netdriver.CapFlowLogs); err != nil {
@@ -77,38 +134,9 @@ func (s *Service) CreateFlowLogs(ctx context.Context, call *aws.Call,
 	if err != nil {
 		return nil, err
 	}
-	kinds := map[string]string{
-		api.FlowLogsResourceTypeVPC: ec2api.KindVPC, api.FlowLogsResourceTypeSubnet: ec2api.KindSubnet,
-		api.FlowLogsResourceTypeNetworkInterface: ec2api.KindInterface,
-	}
-	log := ec2api.FlowLog{Traffic: resource.Value(in.TrafficType), Role: resource.Value(in.DeliverLogsPermissionArn),
-		DestinationType: api.LogDestinationTypeCloudWatchLogs, Format: resource.Value(in.LogFormat), Interval: 600}
-	kind := kinds[resource.Value(in.ResourceType)]
-	if in.MaxAggregationInterval != nil {
-		log.Interval = *in.MaxAggregationInterval
-	}
-	if log.Format == "" {
-		log.Format = ec2api.DefaultFlowFormat
-	}
-	switch _, _, faulty := ec2api.FlowFields(log.Format); {
-	case kind == "":
-		return nil, core.Unsupported("resourceType", "it must be VPC, Subnet or NetworkInterface")
-	case !slices.Contains(api.TrafficTypeValues(), log.Traffic):
-		return nil, aws.Errorf("InvalidParameter",
-			"Value (%s) for parameter trafficType is invalid. Valid values: ACCEPT, REJECT, ALL.",
-			resource.Clip(log.Traffic))
-	case log.Interval != 60 && log.Interval != 600:
-		return nil, aws.Errorf("InvalidParameter",
-			"Value (%d) for parameter maxAggregationInterval is invalid. Valid values: 60, 600.", log.Interval)
-	case faulty != nil:
-		return nil, aws.Errorf("InvalidParameter", "Value (%s) for parameter logFormat is invalid: %s.",
-			resource.Clip(log.Format), faulty)
-	case log.Role != "" && !isRole(log.Role, call.Account):
-		return nil, aws.Errorf("InvalidParameter",
-			"Value (%s) for parameter deliverLogsPermissionArn is invalid: it is not a role in this account.",
-			resource.Clip(log.Role))
-	case len(in.ResourceIds) == 0 || len(in.ResourceIds) > 25:
-		return nil, aws.Errorf("InvalidParameter", "A request must specify 1 to 25 resources.")
+	log, kind, err := parseFlowLog(call, in)
+	if err != nil {
+		return nil, err
 	}
 	refusal, err := s.checkFlowDestination(ctx, call, in, &log)
 	if err != nil {
@@ -116,8 +144,9 @@ func (s *Service) CreateFlowLogs(ctx context.Context, call *aws.Call,
 	}
 	return update(ctx, s, call, func(c *Change) (*api.CreateFlowLogsResult, error) {
 		out := &api.CreateFlowLogsResult{
-			ClientToken: cmp.Or(in.ClientToken, new(resource.NewUUID())),
-			FlowLogIds:  []string{}, Unsuccessful: []api.UnsuccessfulItem{},
+			ClientToken:  cmp.Or(in.ClientToken, new(resource.NewUUID())),
+			FlowLogIds:   []string{},
+			Unsuccessful: []api.UnsuccessfulItem{},
 		}
 		for _, id := range in.ResourceIds {
 			one := log
@@ -126,11 +155,11 @@ func (s *Service) CreateFlowLogs(ctx context.Context, call *aws.Call,
 			if token != nil {
 				token = new(*token + " " + id)
 			}
-			made, err := resource.Once(c.Tx, c.Call, "ec2 "+api.OpCreateFlowLogs, token, in, &one)
+			created, err := resource.Once(c.Tx, c.Call, "ec2 "+api.OpCreateFlowLogs, token, in, &one)
 			if err != nil {
 				return nil, err
 			}
-			if made == nil {
+			if created == nil {
 				if fault := cmp.Or(c.checkFlowLog(kind, &one), refusal); fault != nil {
 					out.Unsuccessful = append(out.Unsuccessful, unsuccessful(id, fault))
 					continue
@@ -143,7 +172,7 @@ func (s *Service) CreateFlowLogs(ctx context.Context, call *aws.Call,
 	})
 }
 
-// checkFlowLog wants a resource that there is and has no such log yet.
+// checkFlowLog requires that the resource exists, has no identical flow log and is below its limit.
 func (c *Change) checkFlowLog(kind string, log *ec2api.FlowLog) *aws.Error {
 	if of, _ := core.Kinds().OfID(log.Resource); of.Record != kind || c.Records.Get(kind, log.Resource) == nil {
 		return core.NotFound(kind, log.Resource)
@@ -153,35 +182,40 @@ func (c *Change) checkFlowLog(kind string, log *ec2api.FlowLog) *aws.Error {
 		if o.Resource != log.Resource {
 			continue
 		}
-		if n++; o.Traffic == log.Traffic && o.Format == log.Format && o.Destination == log.Destination {
+		n++
+		if o.Traffic == log.Traffic && o.Format == log.Format && o.Destination == log.Destination {
 			return aws.Errorf("FlowLogAlreadyExists",
 				"Error. There is an existing Flow Log with the same configuration and log destination.")
 		}
 	}
-	if n >= mostFlowLogs {
+	if n >= maxFlowLogs {
 		return aws.Errorf("FlowLogsLimitExceeded",
-			"The maximum number of flow logs has been reached: the limit for '%s' is %d.", log.Resource, mostFlowLogs)
+			"The maximum number of flow logs has been reached: the limit for '%s' is %d.", log.Resource, maxFlowLogs)
 	}
 	return nil
 }
 
-// unsuccessful says why one resource of several was not dealt with.
+// unsuccessful reports the failure of one resource in a batch operation.
 func unsuccessful(id string, fault *aws.Error) api.UnsuccessfulItem {
-	return api.UnsuccessfulItem{ResourceId: new(id),
-		Error: &api.UnsuccessfulItemError{Code: new(fault.Code), Message: new(fault.Message)}}
+	return api.UnsuccessfulItem{
+		ResourceId: new(id),
+		Error:      &api.UnsuccessfulItemError{Code: new(fault.Code), Message: new(fault.Message)},
+	}
 }
 
-// deleteEach deletes resources, of which each has some records at most. What is wrong with one keeps no other.
+// deleteEach deletes resources in batches and reports failures for each resource. size is the maximum number of records
+// that one deletion writes.
 func (s *Service) deleteEach(ctx context.Context, call *aws.Call, ids []string, size int,
 	remove func(*Change, string) *aws.Error) ([]api.UnsuccessfulItem, error) {
 	if len(ids) > core.MaxIDsPerCall {
-		return nil, aws.Errorf("InvalidParameterValue", "A request can delete at most %d resources.", core.MaxIDsPerCall)
+		return nil, aws.Errorf("InvalidParameterValue", "A request can delete at most %d resources.",
+			core.MaxIDsPerCall)
 	}
 	failed := []api.UnsuccessfulItem{}
-	for some := range slices.Chunk(ids, core.BatchSize/size) {
+	for batch := range slices.Chunk(ids, core.BatchSize/size) {
 		step, err := update(ctx, s, call, func(c *Change) (*[]api.UnsuccessfulItem, error) {
 			var out []api.UnsuccessfulItem
-			for _, id := range some {
+			for _, id := range batch {
 				if fault := remove(c, id); fault != nil {
 					out = append(out, unsuccessful(id, fault))
 				}
@@ -196,7 +230,7 @@ func (s *Service) deleteEach(ctx context.Context, call *aws.Call, ids []string, 
 	return failed, nil
 }
 
-// DeleteFlowLogs ends flow logs. What the hosts have of them goes too; what was delivered stays.
+// DeleteFlowLogs deletes flow logs. Hosts discard undelivered records; delivered records stay.
 func (s *Service) DeleteFlowLogs(ctx context.Context, call *aws.Call,
 	in *api.DeleteFlowLogsRequest) (*api.DeleteFlowLogsResult, error) {
 	failed, err := s.deleteEach(ctx, call, in.FlowLogIds, 1, func(c *Change, id string) *aws.Error {

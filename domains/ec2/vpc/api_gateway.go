@@ -12,13 +12,15 @@ import (
 	"github.com/mulgadc/spinifex/providers/netdriver"
 )
 
-// attachedState is what AWS answers for a gateway that is attached; the model does not have it.
+// attachedState is the state that AWS returns for an attached gateway. The model lacks it.
 const attachedState = "available"
 
 func (v *View) internetGateway(r *ec2api.InternetGateway) api.InternetGateway {
 	out := api.InternetGateway{
-		Attachments: []api.InternetGatewayAttachment{}, InternetGatewayId: new(r.ID), OwnerId: new(r.Account),
-		Tags: core.APITags(r.Tags),
+		Attachments:       []api.InternetGatewayAttachment{},
+		InternetGatewayId: new(r.ID),
+		OwnerId:           new(r.Account),
+		Tags:              core.APITags(r.Tags),
 	}
 	if r.VPC != "" {
 		out.Attachments = append(out.Attachments,
@@ -29,28 +31,35 @@ func (v *View) internetGateway(r *ec2api.InternetGateway) api.InternetGateway {
 
 func internetGatewayListing() resource.Listing[api.InternetGateway] {
 	return resource.Listing[api.InternetGateway]{
-		Operation: api.OpDescribeInternetGateways, Param: "internetGatewayIds",
-		ID:      func(g *api.InternetGateway) string { return *g.InternetGatewayId },
-		Missing: core.Kinds().OfRecord(ec2api.KindInternetGateway).Missing,
-		Tags:    func(g *api.InternetGateway) []resource.Tag { return core.TagsOf(g.Tags) },
+		Operation: api.OpDescribeInternetGateways,
+		Param:     "internetGatewayIds",
+		ID:        func(g *api.InternetGateway) string { return *g.InternetGatewayId },
+		Missing:   core.Kinds().OfRecord(ec2api.KindInternetGateway).Missing,
+		Tags:      func(g *api.InternetGateway) []resource.Tag { return core.TagsOf(g.Tags) },
 		Members: "internet-gateway-id=InternetGatewayId owner-id=OwnerId attachment.state=Attachments.State " +
 			"attachment.vpc-id=Attachments.VpcId",
 	}
 }
 
-// DescribeInternetGateways answers the account's internet gateways.
+// DescribeInternetGateways lists the account's internet gateways.
 func (s *Service) DescribeInternetGateways(ctx context.Context, call *aws.Call,
 	in *api.DescribeInternetGatewaysRequest) (*api.DescribeInternetGatewaysResult, error) {
 	v, err := s.read(ctx, call)
 	if err != nil {
 		return nil, err
 	}
-	query := core.Query{IDs: in.InternetGatewayIds, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
-	page, next, err := core.List(s.deps.Sealer, call, internetGatewayListing(), query, core.Collect(v.Snapshot, v.internetGateway))
+	query := core.Query{
+		IDs:        in.InternetGatewayIds,
+		Filters:    in.Filters,
+		MaxResults: in.MaxResults,
+		NextToken:  in.NextToken,
+	}
+	page, next, err := core.List(s.deps.Sealer, call, internetGatewayListing(), query,
+		core.Collect(v.Snapshot, v.internetGateway))
 	return &api.DescribeInternetGatewaysResult{InternetGateways: page, NextToken: next}, err
 }
 
-// CreateInternetGateway makes a gateway that is not attached.
+// CreateInternetGateway creates a detached gateway.
 func (s *Service) CreateInternetGateway(ctx context.Context, call *aws.Call,
 	in *api.CreateInternetGatewayRequest) (*api.CreateInternetGatewayResult, error) {
 	if err := s.RequireCapability(netdriver.CapInternet); err != nil {
@@ -63,8 +72,8 @@ func (s *Service) CreateInternetGateway(ctx context.Context, call *aws.Call,
 	return update(ctx, s, call, func(c *Change) (*api.CreateInternetGatewayResult, error) {
 		gateway := &ec2api.InternetGateway{Head: c.NewHead(ec2api.KindInternetGateway, tags)}
 		c.Put(gateway)
-		answer := c.view().internetGateway(gateway)
-		return &api.CreateInternetGatewayResult{InternetGateway: &answer}, nil
+		rendered := c.view().internetGateway(gateway)
+		return &api.CreateInternetGatewayResult{InternetGateway: &rendered}, nil
 	})
 }
 
@@ -97,7 +106,7 @@ func (s *Service) AttachInternetGateway(ctx context.Context, call *aws.Call,
 	})
 }
 
-// gatewayOf returns the internet gateway of a VPC, nil for none.
+// gatewayOf returns the internet gateway of a VPC, or nil.
 func (c *Change) gatewayOf(vpc string) *ec2api.InternetGateway {
 	return records.First(c.Records, func(g *ec2api.InternetGateway) bool { return g.VPC == vpc })
 }
@@ -117,7 +126,7 @@ func (s *Service) DetachInternetGateway(ctx context.Context, call *aws.Call,
 		}
 		v := c.view()
 		mapped := records.First(c.Records,
-			func(i *ec2api.Interface) bool { return i.VPC == vpc && len(v.publicOf(i)) > 0 })
+			func(i *ec2api.Interface) bool { return i.VPC == vpc && len(v.publicAddresses(i)) > 0 })
 		if mapped != nil {
 			return nil, aws.Errorf("DependencyViolation",
 				"Network %s has some mapped public address(es). Please unmap those public address(es) before "+
@@ -149,13 +158,16 @@ func (s *Service) DeleteInternetGateway(ctx context.Context, call *aws.Call,
 
 func (v *View) egressOnlyGateway(r *ec2api.EgressOnlyGateway) api.EgressOnlyInternetGateway {
 	return api.EgressOnlyInternetGateway{
-		Attachments: []api.InternetGatewayAttachment{{State: new(api.AttachmentStatusAttached),
-			VpcId: new(r.VPC)}},
-		EgressOnlyInternetGatewayId: new(r.ID), Tags: core.APITags(r.Tags),
+		Attachments: []api.InternetGatewayAttachment{{
+			State: new(api.AttachmentStatusAttached),
+			VpcId: new(r.VPC),
+		}},
+		EgressOnlyInternetGatewayId: new(r.ID),
+		Tags:                        core.APITags(r.Tags),
 	}
 }
 
-// DescribeEgressOnlyInternetGateways answers the account's egress-only internet gateways.
+// DescribeEgressOnlyInternetGateways lists the account's egress-only internet gateways.
 func (s *Service) DescribeEgressOnlyInternetGateways(ctx context.Context, call *aws.Call,
 	in *api.DescribeEgressOnlyInternetGatewaysRequest) (*api.DescribeEgressOnlyInternetGatewaysResult, error) {
 	v, err := s.read(ctx, call)
@@ -164,17 +176,23 @@ func (s *Service) DescribeEgressOnlyInternetGateways(ctx context.Context, call *
 	}
 	type gateway = api.EgressOnlyInternetGateway
 	l := resource.Listing[gateway]{
-		Operation: api.OpDescribeEgressOnlyInternetGateways, Param: "egressOnlyInternetGatewayIds",
-		ID:      func(g *gateway) string { return *g.EgressOnlyInternetGatewayId },
-		Missing: core.Kinds().OfRecord(ec2api.KindEgressOnlyGateway).Missing,
-		Tags:    func(g *gateway) []resource.Tag { return core.TagsOf(g.Tags) },
+		Operation: api.OpDescribeEgressOnlyInternetGateways,
+		Param:     "egressOnlyInternetGatewayIds",
+		ID:        func(g *gateway) string { return *g.EgressOnlyInternetGatewayId },
+		Missing:   core.Kinds().OfRecord(ec2api.KindEgressOnlyGateway).Missing,
+		Tags:      func(g *gateway) []resource.Tag { return core.TagsOf(g.Tags) },
 	}
-	query := core.Query{IDs: in.EgressOnlyInternetGatewayIds, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
+	query := core.Query{
+		IDs:        in.EgressOnlyInternetGatewayIds,
+		Filters:    in.Filters,
+		MaxResults: in.MaxResults,
+		NextToken:  in.NextToken,
+	}
 	page, next, err := core.List(s.deps.Sealer, call, l, query, core.Collect(v.Snapshot, v.egressOnlyGateway))
 	return &api.DescribeEgressOnlyInternetGatewaysResult{EgressOnlyInternetGateways: page, NextToken: next}, err
 }
 
-// CreateEgressOnlyInternetGateway makes the gateway by which IPv6 connections leave a VPC and none enter it.
+// CreateEgressOnlyInternetGateway creates a gateway that allows only outbound IPv6 connections.
 func (s *Service) CreateEgressOnlyInternetGateway(ctx context.Context, call *aws.Call,
 	in *api.CreateEgressOnlyInternetGatewayRequest) (*api.CreateEgressOnlyInternetGatewayResult, error) {
 	if err := s.RequireCapability(netdriver.CapIPv6); err != nil {
@@ -189,27 +207,29 @@ func (s *Service) CreateEgressOnlyInternetGateway(ctx context.Context, call *aws
 			return nil, err
 		}
 		gateway := &ec2api.EgressOnlyGateway{Head: c.NewHead(ec2api.KindEgressOnlyGateway, tags), VPC: *in.VpcId}
-		made, err := resource.Once(c.Tx, c.Call, "ec2 "+api.OpCreateEgressOnlyInternetGateway, in.ClientToken, in,
+		created, err := resource.Once(c.Tx, c.Call, "ec2 "+api.OpCreateEgressOnlyInternetGateway, in.ClientToken, in,
 			gateway)
 		if err != nil {
 			return nil, err
 		}
-		if made == nil {
+		if created == nil {
 			if o := records.First(c.Records,
 				func(g *ec2api.EgressOnlyGateway) bool { return g.VPC == gateway.VPC }); o != nil {
 				return nil, aws.Errorf("InvalidParameterValue",
 					"Network %s already has an egress-only internet gateway, %s", gateway.VPC, o.ID)
 			}
-			made = gateway
+			created = gateway
 			c.Put(gateway)
 		}
-		answer := c.view().egressOnlyGateway(made)
-		return &api.CreateEgressOnlyInternetGatewayResult{EgressOnlyInternetGateway: &answer,
-			ClientToken: in.ClientToken}, nil
+		rendered := c.view().egressOnlyGateway(created)
+		return &api.CreateEgressOnlyInternetGatewayResult{
+			EgressOnlyInternetGateway: &rendered,
+			ClientToken:               in.ClientToken,
+		}, nil
 	})
 }
 
-// DeleteEgressOnlyInternetGateway deletes a gateway. Routes to it lead nowhere from then on.
+// DeleteEgressOnlyInternetGateway deletes a gateway. Routes to it become blackholes.
 func (s *Service) DeleteEgressOnlyInternetGateway(ctx context.Context, call *aws.Call,
 	in *api.DeleteEgressOnlyInternetGatewayRequest) (*api.DeleteEgressOnlyInternetGatewayResult, error) {
 	return update(ctx, s, call, func(c *Change) (*api.DeleteEgressOnlyInternetGatewayResult, error) {

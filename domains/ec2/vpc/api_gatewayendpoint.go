@@ -13,24 +13,26 @@ import (
 	"github.com/mulgadc/spinifex/providers/netdriver"
 )
 
-// A gateway endpoint is associated with a route table by a route in that table, so the association goes with the table.
+// A gateway endpoint is associated with a route table by a route in that table, which is deleted with it.
 
-// mostEndpointTables lets an endpoint be deleted with all its routes in one change.
-const mostEndpointTables = 80
+// maxEndpointTables is low enough to delete an endpoint and all its routes in one change.
+const maxEndpointTables = 80
 
-// servicePrefixLists are the lists that every account has and none can change: S3's.
+// servicePrefixLists returns the read-only prefix lists that every account sees. Only S3 has one.
 func (s *Service) servicePrefixLists() []*ec2api.PrefixList {
 	if !slices.Contains(s.deps.Services, ec2api.GatewayService) {
 		return nil
 	}
 	return []*ec2api.PrefixList{{
-		Head: resource.Head{ID: ec2api.S3PrefixList, Account: "aws"}, MaxEntries: 1, Revision: 1,
-		Name:    ec2api.NewEndpointService(s.region.Name, ec2api.GatewayService).Name,
-		Entries: []ec2api.PrefixEntry{{CIDR: netip.PrefixFrom(netdriver.EndpointAddr(), 32)}},
+		Head:       resource.Head{ID: ec2api.S3PrefixList, Account: "aws"},
+		MaxEntries: 1,
+		Revision:   1,
+		Name:       ec2api.NewEndpointService(s.region.Name, ec2api.GatewayService).Name,
+		Entries:    []ec2api.PrefixEntry{{CIDR: netip.PrefixFrom(netdriver.EndpointAddr(), 32)}},
 	}}
 }
 
-// findPrefixList finds a list of the account or of a service.
+// findPrefixList returns a prefix list of the account or of a service.
 func (s *Service) findPrefixList(b *records.Snapshot, id *string) (*ec2api.PrefixList, error) {
 	for _, l := range s.servicePrefixLists() {
 		if l.ID == resource.Value(id) {
@@ -40,11 +42,15 @@ func (s *Service) findPrefixList(b *records.Snapshot, id *string) (*ec2api.Prefi
 	return core.Find[ec2api.PrefixList](b, id)
 }
 
-// asGatewayService describes the gateway endpoints of a service, which AWS lists apart from its interface endpoints.
+// asGatewayService describes the gateway endpoints of a service. AWS lists them separately from its interface
+// endpoints.
 func asGatewayService(detail api.ServiceDetail, e ec2api.EndpointService) api.ServiceDetail {
-	detail.ServiceId, detail.BaseEndpointDnsNames = new(*detail.ServiceId+"-gateway"), []string{e.Host}
+	detail.ServiceId = new(*detail.ServiceId + "-gateway")
+	detail.BaseEndpointDnsNames = []string{e.Host}
 	detail.ServiceType = []api.ServiceTypeDetail{{ServiceType: new(api.ServiceTypeGateway)}}
-	detail.PrivateDnsName, detail.PrivateDnsNames, detail.PrivateDnsNameVerificationState = nil, nil, nil
+	detail.PrivateDnsName = nil
+	detail.PrivateDnsNames = nil
+	detail.PrivateDnsNameVerificationState = nil
 	return detail
 }
 
@@ -60,7 +66,7 @@ func checkEndpointType(typ string, service ec2api.EndpointService) error {
 	return nil
 }
 
-// checkEndpointMembers refuses what belongs to the other type. interfaces counts subnets and security groups.
+// checkEndpointMembers rejects parameters of the other endpoint type. interfaces counts subnets and security groups.
 func checkEndpointMembers(typ string, tables, interfaces int, privateDNS *bool) error {
 	switch gateway := typ == api.VpcEndpointTypeGateway; {
 	case !gateway && tables > 0:
@@ -72,7 +78,7 @@ func checkEndpointMembers(typ string, tables, interfaces int, privateDNS *bool) 
 	return nil
 }
 
-// endpointTables returns the sorted ids of the route tables that lead to an endpoint.
+// endpointTables returns the sorted IDs of the route tables with a route to an endpoint.
 func endpointTables(b *records.Snapshot, e *ec2api.Endpoint) []string {
 	ids := []string{}
 	for t := range records.Each[ec2api.RouteTable](b) {
@@ -87,9 +93,9 @@ func endpointTables(b *records.Snapshot, e *ec2api.Endpoint) []string {
 // routeEndpoint adds the endpoint's route to some tables and removes it from others.
 func (c *Change) routeEndpoint(e *ec2api.Endpoint, add, remove []string) error {
 	before := endpointTables(c.Records, e)
-	if len(slices.Compact(slices.Sorted(slices.Values(slices.Concat(before, add))))) > mostEndpointTables {
+	if len(slices.Compact(slices.Sorted(slices.Values(slices.Concat(before, add))))) > maxEndpointTables {
 		return aws.Errorf("InvalidParameter", "A gateway endpoint can have at most %d route tables.",
-			mostEndpointTables)
+			maxEndpointTables)
 	}
 	for _, id := range slices.Concat(add, remove) {
 		table := records.Find[ec2api.RouteTable](c.Records, id)
@@ -104,19 +110,22 @@ func (c *Change) routeEndpoint(e *ec2api.Endpoint, add, remove []string) error {
 			return aws.Errorf("InvalidParameter", "The route table '%s' is not associated with VPC endpoint '%s'.", id,
 				e.ID)
 		}
-		if slices.ContainsFunc(table.Routes, func(r ec2api.Route) bool { return same(r, e.Route()) }) {
+		if slices.ContainsFunc(table.Routes, func(r ec2api.Route) bool { return sameDestination(r, e.Route()) }) {
 			return aws.Errorf("RouteAlreadyExists",
 				"route table %s already has a route with destination-prefix-list-id %s", id, ec2api.S3PrefixList)
 		}
 	}
-	core.EditEach(c.Change, func(t *ec2api.RouteTable) bool { return slices.Contains(add, t.ID) && !slices.Contains(before, t.ID) },
+	core.EditEach(c.Change, func(t *ec2api.RouteTable) bool {
+		return slices.Contains(add, t.ID) && !slices.Contains(before, t.ID)
+	},
 		func(t *ec2api.RouteTable) { t.Routes = append(t.Routes, e.Route()) })
 	c.unrouteEndpoint(e, remove)
 	return nil
 }
 
 func (c *Change) unrouteEndpoint(e *ec2api.Endpoint, tables []string) {
-	core.EditEach(c.Change, func(t *ec2api.RouteTable) bool { return slices.Contains(tables, t.ID) }, func(t *ec2api.RouteTable) {
-		t.Routes = slices.DeleteFunc(t.Routes, func(r ec2api.Route) bool { return r == e.Route() })
-	})
+	core.EditEach(c.Change, func(t *ec2api.RouteTable) bool { return slices.Contains(tables, t.ID) },
+		func(t *ec2api.RouteTable) {
+			t.Routes = slices.DeleteFunc(t.Routes, func(r ec2api.Route) bool { return r == e.Route() })
+		})
 }

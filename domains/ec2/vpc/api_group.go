@@ -13,27 +13,32 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// DefaultGroup is the name of the group that every VPC has.
+// DefaultGroup is the name of the security group that every VPC has.
 const DefaultGroup = "default"
 
 func (v *View) securityGroup(r *ec2api.SecurityGroup) api.SecurityGroup {
 	return api.SecurityGroup{
-		Description: new(r.Description), GroupId: new(r.ID), GroupName: new(r.Name),
+		Description:         new(r.Description),
+		GroupId:             new(r.ID),
+		GroupName:           new(r.Name),
 		IpPermissions:       permissions(r.Rules, false),
-		IpPermissionsEgress: permissions(r.Rules, true), OwnerId: new(r.Account),
-		SecurityGroupArn: new(v.s.region.ARN(r.Account, api.ResourceTypeSecurityGroup, r.ID)),
-		Tags:             core.APITags(r.Tags), VpcId: new(r.VPC),
+		IpPermissionsEgress: permissions(r.Rules, true),
+		OwnerId:             new(r.Account),
+		SecurityGroupArn:    new(v.s.region.ARN(r.Account, api.ResourceTypeSecurityGroup, r.ID)),
+		Tags:                core.APITags(r.Tags),
+		VpcId:               new(r.VPC),
 	}
 }
 
 func groupListing(v *View) resource.Listing[api.SecurityGroup] {
 	type group = api.SecurityGroup
 	l := resource.Listing[group]{
-		Operation: api.OpDescribeSecurityGroups, Param: "groupIds",
-		ID:      func(g *group) string { return *g.GroupId },
-		Missing: core.Kinds().OfRecord(ec2api.KindSecurityGroup).Missing,
-		Tags:    func(g *group) []resource.Tag { return core.TagsOf(g.Tags) },
-		Members: "description=Description group-id=GroupId group-name=GroupName owner-id=OwnerId vpc-id=VpcId",
+		Operation: api.OpDescribeSecurityGroups,
+		Param:     "groupIds",
+		ID:        func(g *group) string { return *g.GroupId },
+		Missing:   core.Kinds().OfRecord(ec2api.KindSecurityGroup).Missing,
+		Tags:      func(g *group) []resource.Tag { return core.TagsOf(g.Tags) },
+		Members:   "description=Description group-id=GroupId group-name=GroupName owner-id=OwnerId vpc-id=VpcId",
 	}
 	names := func(permissions []api.IpPermission) (out []string) {
 		for _, p := range permissions {
@@ -49,19 +54,18 @@ func groupListing(v *View) resource.Listing[api.SecurityGroup] {
 		"ip-permission.group-name":        func(g *group) []string { return names(g.IpPermissions) },
 		"egress.ip-permission.group-name": func(g *group) []string { return names(g.IpPermissionsEgress) },
 	}
-	for filter, list := range map[string]string{
-		" ip-permission.": "=IpPermissions.", " egress.ip-permission.": "=IpPermissionsEgress.",
-	} {
-		l.Members += filter + "cidr" + list + "IpRanges.CidrIp" + filter + "ipv6-cidr" + list + "Ipv6Ranges.CidrIpv6" +
-			filter + "prefix-list-id" + list + "PrefixListIds.PrefixListId" + filter + "group-id" +
-			list + "UserIdGroupPairs.GroupId" +
-			filter + "user-id" + list + "UserIdGroupPairs.UserId" + filter + "from-port" + list + "FromPort" +
-			filter + "to-port" + list + "ToPort" + filter + "protocol" + list + "IpProtocol"
+	const permissionFilters = `cidr=IpRanges.CidrIp ipv6-cidr=Ipv6Ranges.CidrIpv6
+		prefix-list-id=PrefixListIds.PrefixListId group-id=UserIdGroupPairs.GroupId user-id=UserIdGroupPairs.UserId
+		from-port=FromPort to-port=ToPort protocol=IpProtocol`
+	for pair := range strings.FieldsSeq(permissionFilters) {
+		filter, member, _ := strings.Cut(pair, "=")
+		l.Members += " ip-permission." + filter + "=IpPermissions." + member
+		l.Members += " egress.ip-permission." + filter + "=IpPermissionsEgress." + member
 	}
 	return l
 }
 
-// DescribeSecurityGroups answers the account's security groups, by id or, in the default VPC, by name.
+// DescribeSecurityGroups lists the account's security groups. Names refer to the default VPC.
 func (s *Service) DescribeSecurityGroups(ctx context.Context, call *aws.Call,
 	in *api.DescribeSecurityGroupsRequest) (*api.DescribeSecurityGroupsResult, error) {
 	v, err := s.read(ctx, call)
@@ -71,7 +75,7 @@ func (s *Service) DescribeSecurityGroups(ctx context.Context, call *aws.Call,
 	all := core.Collect(v.Snapshot, v.securityGroup)
 	if len(in.GroupNames) > 0 {
 		vpc := resource.Value(records.First(v.Snapshot, func(r *ec2api.VPC) bool { return r.Default }))
-		named := map[string]bool{} // by id
+		named := map[string]bool{} // by ID
 		for _, name := range in.GroupNames {
 			g := groupNamed(v.Snapshot, vpc.ID, name)
 			if g == nil {
@@ -87,7 +91,7 @@ func (s *Service) DescribeSecurityGroups(ctx context.Context, call *aws.Call,
 	return &api.DescribeSecurityGroupsResult{SecurityGroups: page, NextToken: next}, err
 }
 
-// GetSecurityGroupsForVpc answers the groups that interfaces of a VPC can have.
+// GetSecurityGroupsForVpc lists the security groups that interfaces in a VPC can use.
 func (s *Service) GetSecurityGroupsForVpc(ctx context.Context, call *aws.Call,
 	in *api.GetSecurityGroupsForVpcRequest) (*api.GetSecurityGroupsForVpcResult, error) {
 	v, err := s.read(ctx, call)
@@ -101,13 +105,20 @@ func (s *Service) GetSecurityGroupsForVpc(ctx context.Context, call *aws.Call,
 	all := []group{}
 	for g := range records.Each[ec2api.SecurityGroup](v.Snapshot) {
 		if g.VPC == *in.VpcId {
-			all = append(all, group{Description: new(g.Description), GroupId: new(g.ID), GroupName: new(g.Name),
-				OwnerId: new(g.Account), PrimaryVpcId: new(g.VPC), Tags: core.APITags(g.Tags)})
+			all = append(all, group{
+				Description:  new(g.Description),
+				GroupId:      new(g.ID),
+				GroupName:    new(g.Name),
+				OwnerId:      new(g.Account),
+				PrimaryVpcId: new(g.VPC),
+				Tags:         core.APITags(g.Tags),
+			})
 		}
 	}
 	l := resource.Listing[group]{
-		Operation: api.OpGetSecurityGroupsForVpc, ID: func(g *group) string { return *g.GroupId },
-		Tags: func(g *group) []resource.Tag { return core.TagsOf(g.Tags) },
+		Operation: api.OpGetSecurityGroupsForVpc,
+		ID:        func(g *group) string { return *g.GroupId },
+		Tags:      func(g *group) []resource.Tag { return core.TagsOf(g.Tags) },
 		Members: "group-id=GroupId description=Description group-name=GroupName owner-id=OwnerId " +
 			"primary-vpc-id=PrimaryVpcId",
 	}
@@ -116,10 +127,11 @@ func (s *Service) GetSecurityGroupsForVpc(ctx context.Context, call *aws.Call,
 	return &api.GetSecurityGroupsForVpcResult{SecurityGroupForVpcs: page, NextToken: next}, err
 }
 
-// CreateSecurityGroup makes a group whose interfaces may send anything and receive nothing.
+// CreateSecurityGroup creates a group that allows all outbound and no inbound traffic.
 func (s *Service) CreateSecurityGroup(ctx context.Context, call *aws.Call,
 	in *api.CreateSecurityGroupRequest) (*api.CreateSecurityGroupResult, error) {
-	groupName, description := resource.Value(in.GroupName), resource.Value(in.Description)
+	groupName := resource.Value(in.GroupName)
+	description := resource.Value(in.Description)
 	if err := checkDescription(description); err != nil {
 		return nil, err
 	}
@@ -155,25 +167,32 @@ func (s *Service) CreateSecurityGroup(ctx context.Context, call *aws.Call,
 				groupName, vpc.ID)
 		}
 		group := &ec2api.SecurityGroup{
-			Head: c.NewHead(ec2api.KindSecurityGroup, tags), VPC: vpc.ID, Name: groupName, Description: description,
-			Rules: []ec2api.Rule{allowAllOut(false)},
+			Head:        c.NewHead(ec2api.KindSecurityGroup, tags),
+			VPC:         vpc.ID,
+			Name:        groupName,
+			Description: description,
+			Rules:       []ec2api.Rule{allowAllEgress(false)},
 		}
 		if len(vpc.IPv6Blocks) > 0 {
-			group.Rules = append(group.Rules, allowAllOut(true))
+			group.Rules = append(group.Rules, allowAllEgress(true))
 		}
 		c.Put(group)
 		return &api.CreateSecurityGroupResult{
-			GroupId: new(group.ID), SecurityGroupArn: new(s.region.ARN(group.Account, api.ResourceTypeSecurityGroup,
-				group.ID)), Tags: core.TagsIfAny(tags),
+			GroupId: new(group.ID),
+			SecurityGroupArn: new(s.region.ARN(group.Account, api.ResourceTypeSecurityGroup,
+				group.ID)),
+			Tags: core.TagsIfAny(tags),
 		}, nil
 	})
 }
 
-// groupNamed returns the group of a VPC that has a name, nil for none. Upper and lower case are the same in names; a
-// VPC that has groups from before this was so has two such names, and they differ.
+// groupNamed returns the security group with a name in a VPC, or nil. Names are case-insensitive. An exact match wins,
+// because older VPCs can have names that differ only in case.
 func groupNamed(b *records.Snapshot, vpc, name string) *ec2api.SecurityGroup {
-	is := func(same func(a, b string) bool) *ec2api.SecurityGroup {
-		return records.First(b, func(g *ec2api.SecurityGroup) bool { return g.VPC == vpc && same(g.Name, name) })
+	is := func(equal func(a, b string) bool) *ec2api.SecurityGroup {
+		return records.First(b, func(g *ec2api.SecurityGroup) bool {
+			return g.VPC == vpc && equal(g.Name, name)
+		})
 	}
 	if g := is(func(a, b string) bool { return a == b }); g != nil {
 		return g
@@ -181,7 +200,7 @@ func groupNamed(b *records.Snapshot, vpc, name string) *ec2api.SecurityGroup {
 	return is(strings.EqualFold)
 }
 
-// groupID returns the id of a group that a request names by id or, in the default VPC, by name.
+// groupID returns the ID of the group that a request identifies by ID or, in the default VPC, by name.
 func (c *Change) groupID(id, name *string) (*string, error) {
 	if id != nil {
 		return id, nil
@@ -197,7 +216,7 @@ func (c *Change) groupID(id, name *string) (*string, error) {
 	return nil, aws.Errorf("InvalidGroup.NotFound", "The security group '%s' does not exist", resource.Clip(*name))
 }
 
-// DeleteSecurityGroup deletes a group that no interface has and no rule refers to.
+// DeleteSecurityGroup deletes a group that no interface, endpoint or rule refers to.
 func (s *Service) DeleteSecurityGroup(ctx context.Context, call *aws.Call,
 	in *api.DeleteSecurityGroupRequest) (*api.DeleteSecurityGroupResult, error) {
 	return update(ctx, s, call, func(c *Change) (*api.DeleteSecurityGroupResult, error) {
@@ -213,7 +232,7 @@ func (s *Service) DeleteSecurityGroup(ctx context.Context, call *aws.Call,
 			return nil, aws.Errorf("CannotDelete",
 				"the specified group: \"%s\" name: \"default\" cannot be deleted by a user", group.ID)
 		}
-		if by := c.userOf(group); by != "" {
+		if by := c.groupDependent(group); by != "" {
 			return nil, aws.Errorf("DependencyViolation", "resource %s has a dependent object: %s", group.ID, by)
 		}
 		c.Delete(group)
@@ -221,8 +240,8 @@ func (s *Service) DeleteSecurityGroup(ctx context.Context, call *aws.Call,
 	})
 }
 
-// userOf returns what keeps a group from being deleted, "" for nothing.
-func (c *Change) userOf(group *ec2api.SecurityGroup) string {
+// groupDependent returns the ID of a resource that prevents the deletion of a group, or "".
+func (c *Change) groupDependent(group *ec2api.SecurityGroup) string {
 	if i := records.First(c.Records,
 		func(i *ec2api.Interface) bool { return slices.Contains(i.Groups, group.ID) }); i != nil {
 		return i.ID
@@ -241,7 +260,7 @@ func (c *Change) userOf(group *ec2api.SecurityGroup) string {
 	return ""
 }
 
-// DescribeSecurityGroupReferences answers which joined VPCs have groups that refer to the account's.
+// DescribeSecurityGroupReferences lists the peered VPCs whose rules refer to the account's groups.
 func (s *Service) DescribeSecurityGroupReferences(ctx context.Context, call *aws.Call,
 	in *api.DescribeSecurityGroupReferencesRequest) (*api.DescribeSecurityGroupReferencesResult, error) {
 	v, err := s.read(ctx, call)
@@ -260,9 +279,12 @@ func (s *Service) DescribeSecurityGroupReferences(ctx context.Context, call *aws
 					!slices.ContainsFunc(g.Rules, func(r ec2api.Rule) bool { return r.Group == id }) {
 					continue
 				}
-				if p := s.joinedBy(g.VPC, group.VPC); p != nil {
-					out = append(out, api.SecurityGroupReference{GroupId: &id, ReferencingVpcId: new(g.VPC),
-						VpcPeeringConnectionId: new(p.ID)})
+				if p := s.activePeering(g.VPC, group.VPC); p != nil {
+					out = append(out, api.SecurityGroupReference{
+						GroupId:                &id,
+						ReferencingVpcId:       new(g.VPC),
+						VpcPeeringConnectionId: new(p.ID),
+					})
 				}
 			}
 		}

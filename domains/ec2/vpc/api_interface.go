@@ -2,7 +2,7 @@ package vpc
 
 import (
 	"context"
-	"encoding/hex"
+	"fmt"
 	"slices"
 
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
@@ -14,32 +14,47 @@ import (
 )
 
 const (
-	// mostGroups is how many security groups an interface may have, mostAddresses how many private addresses.
-	mostGroups   = 16
+	// maxGroups is the maximum number of security groups on an interface.
+	maxGroups = 16
+	// MaxAddresses is the maximum number of addresses on an interface, for each IP version.
 	MaxAddresses = 50
 )
 
+// NetworkInterface renders an interface.
 func (v *View) NetworkInterface(r *ec2api.Interface) api.NetworkInterface {
 	out := api.NetworkInterface{
-		Description: new(r.Description), Groups: v.groups(r.Groups), InterfaceType: new(r.Type),
-		Ipv6Addresses: []api.NetworkInterfaceIpv6Address{},
-		MacAddress:    new(r.MAC), NetworkInterfaceId: new(r.ID), OwnerId: new(r.Account),
-		PrivateIpAddress: new(r.Addresses[0].Private.String()),
-		Operator:         &api.OperatorResponse{Managed: new(false)}, RequesterId: core.OptionalString(r.Requester),
-		RequesterManaged: new(r.Requester != ""), SourceDestCheck: new(r.SourceDestCheck),
-		Status: new(api.NetworkInterfaceStatusAvailable), SubnetId: new(r.Subnet), TagSet: core.APITags(r.Tags),
-		VpcId: new(r.VPC), Attachment: attachment(r),
+		Description:        new(r.Description),
+		Groups:             v.groups(r.Groups),
+		InterfaceType:      new(r.Type),
+		Ipv6Addresses:      []api.NetworkInterfaceIpv6Address{},
+		MacAddress:         new(r.MAC),
+		NetworkInterfaceId: new(r.ID),
+		OwnerId:            new(r.Account),
+		PrivateIpAddress:   new(r.Addresses[0].Private.String()),
+		Operator:           &api.OperatorResponse{Managed: new(false)},
+		RequesterId:        core.OptionalString(r.Requester),
+		RequesterManaged:   new(r.Requester != ""),
+		SourceDestCheck:    new(r.SourceDestCheck),
+		Status:             new(api.NetworkInterfaceStatusAvailable),
+		SubnetId:           new(r.Subnet),
+		TagSet:             core.APITags(r.Tags),
+		VpcId:              new(r.VPC),
+		Attachment:         attachment(r),
 	}
-	if sn := records.Find[ec2api.Subnet](v.Snapshot, r.Subnet); sn != nil {
-		out.AvailabilityZone, out.AvailabilityZoneId = new(sn.Zone), new(v.s.region.ZoneID(sn.Zone))
+	if subnet := records.Find[ec2api.Subnet](v.Snapshot, r.Subnet); subnet != nil {
+		out.AvailabilityZone = new(subnet.Zone)
+		out.AvailabilityZoneId = new(v.s.region.ZoneID(subnet.Zone))
 	}
 	if r.Attachment != nil {
 		out.Status = new(api.NetworkInterfaceStatusInUse)
 	}
 	vpc := resource.Value(records.Find[ec2api.VPC](v.Snapshot, r.VPC))
 	for i, a := range r.Addresses {
-		p := api.NetworkInterfacePrivateIpAddress{Primary: new(i == 0), PrivateIpAddress: new(a.Private.String()),
-			Association: v.association(r, a, vpc.DNSHostnames)}
+		p := api.NetworkInterfacePrivateIpAddress{
+			Primary:          new(i == 0),
+			PrivateIpAddress: new(a.Private.String()),
+			Association:      v.association(r, a, vpc.DNSHostnames),
+		}
 		if vpc.DNSHostnames {
 			p.PrivateDnsName = new(v.s.privateName(a.Private))
 		}
@@ -59,14 +74,17 @@ func (v *View) NetworkInterface(r *ec2api.Interface) api.NetworkInterface {
 	return out
 }
 
-// association shows the public address that stands for an address of an interface, nil for none.
+// association renders the public address that is mapped to a private address, or returns nil.
 func (v *View) association(r *ec2api.Interface, a ec2api.Address, named bool) *api.NetworkInterfaceAssociation {
 	var out *api.NetworkInterfaceAssociation
 	public := a.Public
 	if e := v.ElasticIP(r.ID, a.Private); e != nil {
 		public = e.Address
-		out = &api.NetworkInterfaceAssociation{AllocationId: new(e.ID), AssociationId: new(e.Association),
-			IpOwnerId: new(e.Account)}
+		out = &api.NetworkInterfaceAssociation{
+			AllocationId:  new(e.ID),
+			AssociationId: new(e.Association),
+			IpOwnerId:     new(e.Account),
+		}
 	} else if public.IsValid() {
 		out = &api.NetworkInterfaceAssociation{IpOwnerId: new("amazon")}
 	} else {
@@ -79,8 +97,8 @@ func (v *View) association(r *ec2api.Interface, a ec2api.Address, named bool) *a
 	return out
 }
 
-// publicOf are the public addresses of an interface.
-func (v *View) publicOf(r *ec2api.Interface) []string {
+// publicAddresses returns the public addresses of an interface.
+func (v *View) publicAddresses(r *ec2api.Interface) []string {
 	var out []string
 	for _, a := range r.Addresses {
 		if as := v.association(r, a, false); as != nil {
@@ -105,20 +123,25 @@ func attachment(r *ec2api.Interface) *api.NetworkInterfaceAttachment {
 		return nil
 	}
 	return &api.NetworkInterfaceAttachment{
-		AttachTime: new(a.Attached), AttachmentId: new(a.ID), DeleteOnTermination: new(a.DeleteOnTermination),
-		DeviceIndex: new(a.DeviceIndex),
-		InstanceId:  core.OptionalString(a.Instance), InstanceOwnerId: new(r.Account), NetworkCardIndex: new(int32(0)),
-		Status: new(api.AttachmentStatusAttached),
+		AttachTime:          new(a.Attached),
+		AttachmentId:        new(a.ID),
+		DeleteOnTermination: new(a.DeleteOnTermination),
+		DeviceIndex:         new(a.DeviceIndex),
+		InstanceId:          core.OptionalString(a.Instance),
+		InstanceOwnerId:     new(r.Account),
+		NetworkCardIndex:    new(int32(0)),
+		Status:              new(api.AttachmentStatusAttached),
 	}
 }
 
 func interfaceListing() resource.Listing[api.NetworkInterface] {
 	type port = api.NetworkInterface
 	return resource.Listing[port]{
-		Operation: api.OpDescribeNetworkInterfaces, Param: "networkInterfaceIds",
-		ID:      func(i *port) string { return *i.NetworkInterfaceId },
-		Missing: core.Kinds().OfRecord(ec2api.KindInterface).Missing,
-		Tags:    func(i *port) []resource.Tag { return core.TagsOf(i.TagSet) },
+		Operation: api.OpDescribeNetworkInterfaces,
+		Param:     "networkInterfaceIds",
+		ID:        func(i *port) string { return *i.NetworkInterfaceId },
+		Missing:   core.Kinds().OfRecord(ec2api.KindInterface).Missing,
+		Tags:      func(i *port) []resource.Tag { return core.TagsOf(i.TagSet) },
 		Members: "availability-zone=AvailabilityZone availability-zone-id=AvailabilityZoneId description=Description " +
 			"interface-type=InterfaceType mac-address=MacAddress network-interface-id=NetworkInterfaceId " +
 			"operator.managed=Operator.Managed operator.principal=Operator.Principal owner-id=OwnerId " +
@@ -144,19 +167,25 @@ func interfaceListing() resource.Listing[api.NetworkInterface] {
 	}
 }
 
-// DescribeNetworkInterfaces answers the account's network interfaces.
+// DescribeNetworkInterfaces lists the account's network interfaces.
 func (s *Service) DescribeNetworkInterfaces(ctx context.Context, call *aws.Call,
 	in *api.DescribeNetworkInterfacesRequest) (*api.DescribeNetworkInterfacesResult, error) {
 	v, err := s.read(ctx, call)
 	if err != nil {
 		return nil, err
 	}
-	query := core.Query{IDs: in.NetworkInterfaceIds, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
-	page, next, err := core.List(s.deps.Sealer, call, interfaceListing(), query, core.Collect(v.Snapshot, v.NetworkInterface))
+	query := core.Query{
+		IDs:        in.NetworkInterfaceIds,
+		Filters:    in.Filters,
+		MaxResults: in.MaxResults,
+		NextToken:  in.NextToken,
+	}
+	page, next, err := core.List(s.deps.Sealer, call, interfaceListing(), query,
+		core.Collect(v.Snapshot, v.NetworkInterface))
 	return &api.DescribeNetworkInterfacesResult{NetworkInterfaces: page, NextToken: next}, err
 }
 
-// NewInterface makes an interface of a subnet with its primary address, given or free.
+// NewInterface returns an unsaved interface and its subnet. If address is nil, it picks a free primary address.
 func (c *Change) NewInterface(subnetID *string, groups []string, address *string,
 	tags []resource.Tag) (*ec2api.Interface, *ec2api.Subnet, error) {
 	subnet, err := core.Find[ec2api.Subnet](c.Records, subnetID)
@@ -164,8 +193,11 @@ func (c *Change) NewInterface(subnetID *string, groups []string, address *string
 		return nil, nil, err
 	}
 	i := &ec2api.Interface{
-		Head: c.NewHead(ec2api.KindInterface, tags), VPC: subnet.VPC, Subnet: subnet.ID,
-		Type: api.NetworkInterfaceTypeInterface, SourceDestCheck: true,
+		Head:            c.NewHead(ec2api.KindInterface, tags),
+		VPC:             subnet.VPC,
+		Subnet:          subnet.ID,
+		Type:            api.NetworkInterfaceTypeInterface,
+		SourceDestCheck: true,
 	}
 	if i.Groups, err = c.ResolveGroups(subnet.VPC, groups); err != nil {
 		return nil, nil, err
@@ -174,20 +206,19 @@ func (c *Change) NewInterface(subnetID *string, groups []string, address *string
 	if address != nil {
 		a.Private, err = c.checkPrivate(subnet, *address, nil)
 	} else {
-		a.Private, err = c.freePrivate(subnet, nil)
+		a.Private, err = c.pickPrivateIP(subnet, nil)
 	}
 	if err != nil {
 		return nil, nil, err
 	}
 	i.Addresses = []ec2api.Address{a}
-	// No two interfaces of a VPC have one primary address, so none have one MAC address.
+	// Primary addresses are unique within a VPC, so these MAC addresses are too.
 	b := a.Private.As4()
-	i.MAC = "02:00:" + hex.EncodeToString(b[:1]) + ":" + hex.EncodeToString(b[1:2]) + ":" + hex.EncodeToString(b[2:3]) +
-		":" + hex.EncodeToString(b[3:])
+	i.MAC = fmt.Sprintf("02:00:%02x:%02x:%02x:%02x", b[0], b[1], b[2], b[3])
 	return i, subnet, nil
 }
 
-// ResolveGroups checks the groups of an interface; without any it is the default one.
+// ResolveGroups validates and sorts the security groups of an interface. An empty list means the default group.
 func (c *Change) ResolveGroups(vpc string, ids []string) ([]string, error) {
 	if len(ids) == 0 {
 		g := records.First(c.Records,
@@ -195,9 +226,9 @@ func (c *Change) ResolveGroups(vpc string, ids []string) ([]string, error) {
 		return []string{resource.Value(g).ID}, nil
 	}
 	out := slices.Compact(slices.Sorted(slices.Values(ids)))
-	if len(out) > mostGroups {
+	if len(out) > maxGroups {
 		return nil, aws.Errorf("SecurityGroupsPerInterfaceLimitExceeded",
-			"The maximum number of security groups per interface has been reached: %d.", mostGroups)
+			"The maximum number of security groups per interface has been reached: %d.", maxGroups)
 	}
 	for _, id := range out {
 		g, err := core.Find[ec2api.SecurityGroup](c.Records, &id)
@@ -214,7 +245,7 @@ func (c *Change) ResolveGroups(vpc string, ids []string) ([]string, error) {
 	return out, nil
 }
 
-// CreateNetworkInterface makes an interface that is not attached.
+// CreateNetworkInterface creates a detached interface.
 func (s *Service) CreateNetworkInterface(ctx context.Context, call *aws.Call,
 	in *api.CreateNetworkInterfaceRequest) (*api.CreateNetworkInterfaceResult, error) {
 	tags, err := core.TagsFor(api.ResourceTypeNetworkInterface, in.TagSpecifications)
@@ -225,44 +256,47 @@ func (s *Service) CreateNetworkInterface(ctx context.Context, call *aws.Call,
 	if err != nil {
 		return nil, err
 	}
-	var named6 []string
+	var namedIPv6 []string
 	for _, a := range in.Ipv6Addresses {
-		named6 = append(named6, resource.Value(a.Ipv6Address))
+		namedIPv6 = append(namedIPv6, resource.Value(a.Ipv6Address))
 	}
-	if len(named6) > 0 && in.Ipv6AddressCount != nil {
+	if len(namedIPv6) > 0 && in.Ipv6AddressCount != nil {
 		return nil, aws.Errorf("InvalidParameterCombination", "ipv6AddressCount cannot be used with ipv6Addresses.")
 	}
 	return update(ctx, s, call, func(c *Change) (*api.CreateNetworkInterfaceResult, error) {
-		begun := &ec2api.Interface{Head: c.NewHead(ec2api.KindInterface, tags)}
-		made, err := resource.Once(c.Tx, c.Call, "ec2 "+api.OpCreateNetworkInterface, in.ClientToken, in, begun)
+		placeholder := &ec2api.Interface{Head: c.NewHead(ec2api.KindInterface, tags)}
+		created, err := resource.Once(c.Tx, c.Call, "ec2 "+api.OpCreateNetworkInterface, in.ClientToken, in,
+			placeholder)
 		if err != nil {
 			return nil, err
 		}
-		if made == nil {
+		if created == nil {
 			i, subnet, err := c.NewInterface(in.SubnetId, in.Groups, primary, tags)
 			if err != nil {
 				return nil, err
 			}
-			i.Head, i.Description = begun.Head, resource.Value(in.Description)
-			if err := c.AssignIPv4(i, subnet, secondary, resource.Value(in.SecondaryPrivateIpAddressCount)); err != nil {
+			i.Head = placeholder.Head
+			i.Description = resource.Value(in.Description)
+			if err := c.AssignIPv4(i, subnet, secondary,
+				resource.Value(in.SecondaryPrivateIpAddressCount)); err != nil {
 				return nil, err
 			}
 			count := resource.Value(in.Ipv6AddressCount)
 			if in.Ipv6AddressCount == nil && len(in.Ipv6Addresses) == 0 && subnet.AssignIPv6 {
 				count = 1
 			}
-			if err := c.AssignIPv6(i, subnet, named6, count); err != nil {
+			if err := c.AssignIPv6(i, subnet, namedIPv6, count); err != nil {
 				return nil, err
 			}
-			made = i
+			created = i
 			c.Put(i)
 		}
-		answer := c.view().NetworkInterface(made)
-		return &api.CreateNetworkInterfaceResult{NetworkInterface: &answer, ClientToken: in.ClientToken}, nil
+		rendered := c.view().NetworkInterface(created)
+		return &api.CreateNetworkInterfaceResult{NetworkInterface: &rendered, ClientToken: in.ClientToken}, nil
 	})
 }
 
-// RequestedAddresses returns the addresses that a request names.
+// RequestedAddresses returns the private addresses that a request specifies.
 func RequestedAddresses(in *api.CreateNetworkInterfaceRequest) (primary *string, secondary []string, err error) {
 	primary = in.PrivateIpAddress
 	for _, a := range in.PrivateIpAddresses {
@@ -283,7 +317,7 @@ func RequestedAddresses(in *api.CreateNetworkInterfaceRequest) (primary *string,
 	return primary, secondary, nil
 }
 
-// AssignIPv4 gives an interface secondary addresses: those named, and count free ones.
+// AssignIPv4 adds secondary addresses to an interface: the named ones, and count free ones.
 func (c *Change) AssignIPv4(i *ec2api.Interface, subnet *ec2api.Subnet, named []string, count int32) error {
 	if count < 0 || len(i.Addresses)+len(named)+int(count) > MaxAddresses {
 		return aws.Errorf("PrivateIpAddressLimitExceeded",
@@ -297,7 +331,7 @@ func (c *Change) AssignIPv4(i *ec2api.Interface, subnet *ec2api.Subnet, named []
 		i.Addresses = append(i.Addresses, ec2api.Address{Private: a})
 	}
 	for range count {
-		a, err := c.freePrivate(subnet, i.Addresses)
+		a, err := c.pickPrivateIP(subnet, i.Addresses)
 		if err != nil {
 			return err
 		}
@@ -306,8 +340,9 @@ func (c *Change) AssignIPv4(i *ec2api.Interface, subnet *ec2api.Subnet, named []
 	return nil
 }
 
-// addressing gives an interface more addresses of its subnet, by do: the request has either named ones or a count.
-func addressing[Out any](ctx context.Context, s *Service, call *aws.Call, id *string, named []string, count *int32,
+// assignAddresses runs do on an interface and saves it. The request must have either named addresses or a count; params
+// names those two parameters in the error.
+func assignAddresses[Out any](ctx context.Context, s *Service, call *aws.Call, id *string, named []string, count *int32,
 	params string,
 	do func(*Change, *ec2api.Interface, *ec2api.Subnet) (*Out, error),
 ) (*Out, error) {
@@ -332,29 +367,32 @@ func addressing[Out any](ctx context.Context, s *Service, call *aws.Call, id *st
 	})
 }
 
-// AssignPrivateIpAddresses gives an interface more addresses.
+// AssignPrivateIpAddresses adds secondary addresses to an interface.
 func (s *Service) AssignPrivateIpAddresses(ctx context.Context, call *aws.Call,
 	in *api.AssignPrivateIpAddressesRequest) (*api.AssignPrivateIpAddressesResult, error) {
-	count, params := in.SecondaryPrivateIpAddressCount, "privateIpAddresses or secondaryPrivateIpAddressCount"
-	return addressing(ctx, s, call, in.NetworkInterfaceId, in.PrivateIpAddresses, count, params,
+	count := in.SecondaryPrivateIpAddressCount
+	params := "privateIpAddresses or secondaryPrivateIpAddressCount"
+	return assignAddresses(ctx, s, call, in.NetworkInterfaceId, in.PrivateIpAddresses, count, params,
 		func(c *Change, i *ec2api.Interface, subnet *ec2api.Subnet) (*api.AssignPrivateIpAddressesResult, error) {
 			before := len(i.Addresses)
 			var named []string
 			for _, a := range in.PrivateIpAddresses {
-				mine := slices.IndexFunc(i.Addresses, func(o ec2api.Address) bool { return o.Private.String() == a })
+				index := slices.IndexFunc(i.Addresses, func(o ec2api.Address) bool { return o.Private.String() == a })
 				switch {
-				case mine >= 0:
-					continue // assigned already, which is fine
+				case index >= 0:
+					continue // already assigned
 				case resource.Value(in.AllowReassignment):
-					c.takeOver(a, i)
+					c.reassignAddress(a, i)
 				}
 				named = append(named, a)
 			}
 			if err := c.AssignIPv4(i, subnet, named, resource.Value(count)); err != nil {
 				return nil, err
 			}
-			out := &api.AssignPrivateIpAddressesResult{NetworkInterfaceId: new(i.ID),
-				AssignedPrivateIpAddresses: []api.AssignedPrivateIpAddress{}}
+			out := &api.AssignPrivateIpAddressesResult{
+				NetworkInterfaceId:         new(i.ID),
+				AssignedPrivateIpAddresses: []api.AssignedPrivateIpAddress{},
+			}
 			for _, a := range i.Addresses[before:] {
 				out.AssignedPrivateIpAddresses = append(out.AssignedPrivateIpAddresses,
 					api.AssignedPrivateIpAddress{PrivateIpAddress: new(a.Private.String())})
@@ -363,20 +401,22 @@ func (s *Service) AssignPrivateIpAddresses(ctx context.Context, call *aws.Call,
 		})
 }
 
-// takeOver takes a secondary address from another interface of the subnet, for one that is about to get it. The elastic
-// IP that stands for the address moves along.
-func (c *Change) takeOver(address string, by *ec2api.Interface) {
+// reassignAddress removes a secondary address from the interface that has it, and moves the address's elastic IP to the
+// new owner.
+func (c *Change) reassignAddress(address string, newOwner *ec2api.Interface) {
 	has := func(a ec2api.Address) bool { return a.Private.String() == address }
 	core.EditEach(c.Change, func(i *ec2api.Interface) bool {
-		return i.Subnet == by.Subnet && i.ID != by.ID && slices.ContainsFunc(i.Addresses[1:], has)
+		return i.Subnet == newOwner.Subnet && i.ID != newOwner.ID && slices.ContainsFunc(i.Addresses[1:], has)
 	}, func(i *ec2api.Interface) {
 		i.Addresses = slices.DeleteFunc(i.Addresses, has)
-		core.EditEach(c.Change, func(e *ec2api.ElasticIP) bool { return e.Interface == i.ID && e.Private.String() == address },
-			func(e *ec2api.ElasticIP) { e.Interface = by.ID })
+		core.EditEach(c.Change, func(e *ec2api.ElasticIP) bool {
+			return e.Interface == i.ID && e.Private.String() == address
+		},
+			func(e *ec2api.ElasticIP) { e.Interface = newOwner.ID })
 	})
 }
 
-// UnassignPrivateIpAddresses takes secondary addresses from an interface.
+// UnassignPrivateIpAddresses removes secondary addresses from an interface.
 func (s *Service) UnassignPrivateIpAddresses(ctx context.Context, call *aws.Call,
 	in *api.UnassignPrivateIpAddressesRequest) (*core.None, error) {
 	return update(ctx, s, call, func(c *Change) (*core.None, error) {
@@ -412,7 +452,7 @@ func (s *Service) DeleteNetworkInterface(ctx context.Context, call *aws.Call,
 		if err != nil {
 			return nil, err
 		}
-		if err := managed(i); err != nil {
+		if err := checkUnmanaged(i); err != nil {
 			return nil, err
 		}
 		if i.Attachment != nil {
@@ -423,8 +463,8 @@ func (s *Service) DeleteNetworkInterface(ctx context.Context, call *aws.Call,
 	})
 }
 
-// managed refuses what only the service that keeps an interface may do.
-func managed(i *ec2api.Interface) error {
+// checkUnmanaged rejects an interface that a service manages.
+func checkUnmanaged(i *ec2api.Interface) error {
 	if i.Requester == "" {
 		return nil
 	}
@@ -432,7 +472,7 @@ func managed(i *ec2api.Interface) error {
 		i.Requester)
 }
 
-// EditOwnInterface returns an interface whose attributes and addresses the account may change, as a copy to be changed and put.
+// EditOwnInterface returns an editable copy of an interface, unless a service manages it.
 func (c *Change) EditOwnInterface(id *string) (*ec2api.Interface, error) {
 	i, err := core.Edit[ec2api.Interface](c.Change, id)
 	if err == nil && i.Requester != "" {
@@ -442,7 +482,7 @@ func (c *Change) EditOwnInterface(id *string) (*ec2api.Interface, error) {
 	return i, err
 }
 
-// removeInterface deletes an interface and frees its elastic IPs.
+// removeInterface deletes an interface and disassociates its elastic IPs.
 func (c *Change) removeInterface(i *ec2api.Interface) {
 	c.DisassociateAddresses(func(e *ec2api.ElasticIP) bool { return e.Interface == i.ID })
 	c.Delete(i)

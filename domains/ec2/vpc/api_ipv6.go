@@ -16,51 +16,55 @@ import (
 )
 
 const (
-	// A VPC gets ranges of vpcBits6, its subnets parts of subnetBits6.
+	// The prefix lengths of the IPv6 blocks of VPCs and subnets.
 	vpcBits6    = 56
 	subnetBits6 = 64
 )
 
-func everywhere6() netip.Prefix { return netip.PrefixFrom(netip.IPv6Unspecified(), 0) }
+func anyIPv6() netip.Prefix { return netip.PrefixFrom(netip.IPv6Unspecified(), 0) }
 
-// vpcBlock6 shows an IPv6 range of a VPC.
+// vpcBlock6 renders an IPv6 block of a VPC.
 func (s *Service) vpcBlock6(b ec2api.Block, state string) api.VpcIpv6CidrBlockAssociation {
 	return api.VpcIpv6CidrBlockAssociation{
-		AssociationId: new(b.Association), Ipv6CidrBlock: new(b.CIDR.String()),
-		Ipv6CidrBlockState: &api.VpcCidrBlockState{State: &state},
-		Ipv6Pool:           new("Amazon"), IpSource: new(api.IpSourceAmazon),
-		Ipv6AddressAttribute: new(attribute6(b.CIDR)),
+		AssociationId:        new(b.Association),
+		Ipv6CidrBlock:        new(b.CIDR.String()),
+		Ipv6CidrBlockState:   &api.VpcCidrBlockState{State: &state},
+		Ipv6Pool:             new("Amazon"),
+		IpSource:             new(api.IpSourceAmazon),
+		Ipv6AddressAttribute: new(ipv6Attribute(b.CIDR)),
 		NetworkBorderGroup:   new(s.region.Name),
 	}
 }
 
 func subnetBlock6(b ec2api.Block, state string) api.SubnetIpv6CidrBlockAssociation {
 	return api.SubnetIpv6CidrBlockAssociation{
-		AssociationId: new(b.Association), Ipv6CidrBlock: new(b.CIDR.String()),
-		Ipv6CidrBlockState: &api.SubnetCidrBlockState{State: &state},
-		IpSource:           new(api.IpSourceAmazon), Ipv6AddressAttribute: new(attribute6(b.CIDR)),
+		AssociationId:        new(b.Association),
+		Ipv6CidrBlock:        new(b.CIDR.String()),
+		Ipv6CidrBlockState:   &api.SubnetCidrBlockState{State: &state},
+		IpSource:             new(api.IpSourceAmazon),
+		Ipv6AddressAttribute: new(ipv6Attribute(b.CIDR)),
 	}
 }
 
-// attribute6 says whether the world can know the way to a range.
-func attribute6(p netip.Prefix) string {
+// ipv6Attribute returns whether a block is public or private.
+func ipv6Attribute(p netip.Prefix) string {
 	if p.Addr().IsPrivate() {
 		return api.Ipv6AddressAttributePrivate
 	}
 	return api.Ipv6AddressAttributePublic
 }
 
-// joinIPv6 gives a VPC an IPv6 range of the cloud's pool that no other has. The change has to be about the system
-// account, too. The default group and ACL let IPv6 through as they do IPv4, unless somebody has changed that.
-func (c *Change) joinIPv6(vpc *ec2api.VPC) (ec2api.Block, error) {
+// addIPv6Block allocates an IPv6 block to a VPC. The change must include the system account. The default security group
+// and ACL get IPv6 rules that match their IPv4 rules, unless those were modified.
+func (c *Change) addIPv6Block(vpc *ec2api.VPC) (ec2api.Block, error) {
 	if err := c.s.RequireCapability(netdriver.CapIPv6); err != nil {
 		return ec2api.Block{}, err
 	}
-	if len(vpc.IPv6Blocks) >= mostBlocks {
+	if len(vpc.IPv6Blocks) >= maxBlocks {
 		return ec2api.Block{}, aws.Errorf("VpcCidrBlockLimitExceeded",
-			"The VPC '%s' has reached the limit of %d IPv6 CIDR blocks.", vpc.ID, mostBlocks)
+			"The VPC '%s' has reached the limit of %d IPv6 CIDR blocks.", vpc.ID, maxBlocks)
 	}
-	p, ok := c.freeRange6()
+	p, ok := c.pickIPv6Block()
 	if !ok {
 		return ec2api.Block{}, aws.Errorf("InsufficientAddressCapacity",
 			"Not enough available addresses to satisfy your request: the cloud's pool of IPv6 addresses "+
@@ -70,19 +74,20 @@ func (c *Change) joinIPv6(vpc *ec2api.VPC) (ec2api.Block, error) {
 	vpc.IPv6Blocks = append(vpc.IPv6Blocks, b)
 	core.EditEach(c.Change, func(g *ec2api.SecurityGroup) bool { return g.VPC == vpc.ID && g.Name == DefaultGroup },
 		func(g *ec2api.SecurityGroup) {
-			if out := egressOf(g); len(out) == 1 && sameRule(out[0], allowAllOut(false)) {
-				g.Rules = append(g.Rules, allowAllOut(true))
+			if out := egressOf(g); len(out) == 1 && sameRule(out[0], allowAllEgress(false)) {
+				g.Rules = append(g.Rules, allowAllEgress(true))
 			}
 		})
-	core.EditEach(c.Change, func(a *ec2api.NetworkACL) bool { return a.VPC == vpc.ID && a.Default }, func(a *ec2api.NetworkACL) {
-		for _, egress := range []bool{false, true} {
-			entries := slices.DeleteFunc(slices.Clone(a.Entries),
-				func(e ec2api.ACLEntry) bool { return e.Egress != egress })
-			if len(entries) == 1 && entries[0] == allowAll(100, egress, false) {
-				a.Entries = append(a.Entries, allowAll(101, egress, true))
+	core.EditEach(c.Change, func(a *ec2api.NetworkACL) bool { return a.VPC == vpc.ID && a.Default },
+		func(a *ec2api.NetworkACL) {
+			for _, egress := range []bool{false, true} {
+				entries := slices.DeleteFunc(slices.Clone(a.Entries),
+					func(e ec2api.ACLEntry) bool { return e.Egress != egress })
+				if len(entries) == 1 && entries[0] == allowAll(100, egress, false) {
+					a.Entries = append(a.Entries, allowAll(101, egress, true))
+				}
 			}
-		}
-	})
+		})
 	return b, nil
 }
 
@@ -90,8 +95,8 @@ func egressOf(g *ec2api.SecurityGroup) []ec2api.Rule {
 	return slices.DeleteFunc(slices.Clone(g.Rules), func(r ec2api.Rule) bool { return !r.Egress })
 }
 
-// freeRange6 picks a range that no VPC of the cloud has.
-func (c *Change) freeRange6() (netip.Prefix, bool) {
+// pickIPv6Block picks a block that no VPC in any account uses.
+func (c *Change) pickIPv6Block() (netip.Prefix, bool) {
 	used := map[netip.Prefix]bool{}
 	for _, b := range append(c.Others(), c.Records) {
 		for vpc := range records.Each[ec2api.VPC](b) {
@@ -101,12 +106,13 @@ func (c *Change) freeRange6() (netip.Prefix, bool) {
 		}
 	}
 	for _, pool := range c.s.deps.IPv6Pool {
-		start := randomPart(pool, vpcBits6)
+		start := randomSubprefix(pool, vpcBits6)
 		for p := start; ; {
 			if !used[p] {
 				return p, true
 			}
-			if p = after(p); !pool.Contains(p.Addr()) {
+			p = nextPrefix(p)
+			if !pool.Contains(p.Addr()) {
 				p = netip.PrefixFrom(pool.Addr(), vpcBits6)
 			}
 			if p == start {
@@ -117,36 +123,37 @@ func (c *Change) freeRange6() (netip.Prefix, bool) {
 	return netip.Prefix{}, false
 }
 
-// randomPart is any part of a prefix that is bits long.
-func randomPart(of netip.Prefix, bits int) netip.Prefix {
+// randomSubprefix returns a random prefix of the given length within another.
+func randomSubprefix(of netip.Prefix, bits int) netip.Prefix {
 	a := of.Masked().Addr().As16()
-	var dice [16]byte
-	_, _ = rand.Read(dice[:]) // never fails
+	var random [16]byte
+	_, _ = rand.Read(random[:]) // never fails
 	for i := of.Bits(); i < bits; i++ {
-		a[i/8] |= dice[i/8] & (0x80 >> (i % 8))
+		a[i/8] |= random[i/8] & (0x80 >> (i % 8))
 	}
 	return netip.PrefixFrom(netip.AddrFrom16(a), bits)
 }
 
-// after is the prefix of the same length behind p.
-func after(p netip.Prefix) netip.Prefix {
+// nextPrefix returns the prefix of the same length that follows p.
+func nextPrefix(p netip.Prefix) netip.Prefix {
 	a := p.Addr().As16()
 	for i := p.Bits() - 1; i >= 0; i-- {
 		bit := byte(0x80 >> (i % 8))
-		if a[i/8] ^= bit; a[i/8]&bit != 0 {
+		a[i/8] ^= bit
+		if a[i/8]&bit != 0 {
 			break
 		}
 	}
 	return netip.PrefixFrom(netip.AddrFrom16(a), p.Bits())
 }
 
-// leaveIPv6 takes an IPv6 range from a VPC, of which no subnet has anything.
-func (c *Change) leaveIPv6(vpc *ec2api.VPC, i int) (ec2api.Block, error) {
+// removeIPv6Block removes an IPv6 block that no subnet uses from a VPC.
+func (c *Change) removeIPv6Block(vpc *ec2api.VPC, i int) (ec2api.Block, error) {
 	b := vpc.IPv6Blocks[i]
-	for _, sn := range c.view().subnets()[vpc.ID] {
-		if len(sn.IPv6Blocks) > 0 && b.CIDR.Overlaps(sn.IPv6Blocks[0].CIDR) {
+	for _, subnet := range c.view().subnets()[vpc.ID] {
+		if len(subnet.IPv6Blocks) > 0 && b.CIDR.Overlaps(subnet.IPv6Blocks[0].CIDR) {
 			return b, aws.Errorf("InvalidCidrBlock.InUse", "The vpc CIDR block with association ID %s is in use by %s.",
-				b.Association, sn.ID)
+				b.Association, subnet.ID)
 		}
 	}
 	vpc.IPv6Blocks = slices.Delete(vpc.IPv6Blocks, i, i+1)
@@ -154,7 +161,7 @@ func (c *Change) leaveIPv6(vpc *ec2api.VPC, i int) (ec2api.Block, error) {
 	return b, nil
 }
 
-// setIPv6 gives a subnet without IPv6 the range that a request names.
+// setIPv6 validates an IPv6 block and assigns it to a subnet that has none.
 func (c *Change) setIPv6(vpc *ec2api.VPC, subnet *ec2api.Subnet, text *string) error {
 	p := peerCIDR(text, true)
 	if !p.IsValid() {
@@ -180,7 +187,7 @@ func (c *Change) setIPv6(vpc *ec2api.VPC, subnet *ec2api.Subnet, text *string) e
 	return nil
 }
 
-// AssociateSubnetCidrBlock gives a subnet an IPv6 range.
+// AssociateSubnetCidrBlock adds an IPv6 block to a subnet.
 func (s *Service) AssociateSubnetCidrBlock(ctx context.Context, call *aws.Call,
 	in *api.AssociateSubnetCidrBlockRequest) (*api.AssociateSubnetCidrBlockResult, error) {
 	return update(ctx, s, call, func(c *Change) (*api.AssociateSubnetCidrBlockResult, error) {
@@ -196,12 +203,12 @@ func (s *Service) AssociateSubnetCidrBlock(ctx context.Context, call *aws.Call,
 			return nil, err
 		}
 		c.Put(subnet)
-		answer := subnetBlock6(subnet.IPv6Blocks[0], api.SubnetCidrBlockStateCodeAssociating)
-		return &api.AssociateSubnetCidrBlockResult{SubnetId: new(subnet.ID), Ipv6CidrBlockAssociation: &answer}, nil
+		rendered := subnetBlock6(subnet.IPv6Blocks[0], api.SubnetCidrBlockStateCodeAssociating)
+		return &api.AssociateSubnetCidrBlockResult{SubnetId: new(subnet.ID), Ipv6CidrBlockAssociation: &rendered}, nil
 	})
 }
 
-// DisassociateSubnetCidrBlock takes the IPv6 range from a subnet, of which no interface has an address.
+// DisassociateSubnetCidrBlock removes a subnet's IPv6 block if no interface has an address in it.
 func (s *Service) DisassociateSubnetCidrBlock(ctx context.Context, call *aws.Call,
 	in *api.DisassociateSubnetCidrBlockRequest) (*api.DisassociateSubnetCidrBlockResult, error) {
 	id := resource.Value(in.AssociationId)
@@ -221,15 +228,18 @@ func (s *Service) DisassociateSubnetCidrBlock(ctx context.Context, call *aws.Cal
 		if err != nil {
 			return nil, err
 		}
-		answer := subnetBlock6(subnet.IPv6Blocks[0], api.SubnetCidrBlockStateCodeDisassociating)
+		rendered := subnetBlock6(subnet.IPv6Blocks[0], api.SubnetCidrBlockStateCodeDisassociating)
 		c.dropReservations(subnet.ID, subnet.IPv6Blocks[0].CIDR)
 		subnet.IPv6Blocks, subnet.AssignIPv6 = nil, false
 		c.Put(subnet)
-		return &api.DisassociateSubnetCidrBlockResult{SubnetId: new(subnet.ID), Ipv6CidrBlockAssociation: &answer}, nil
+		return &api.DisassociateSubnetCidrBlockResult{
+			SubnetId:                 new(subnet.ID),
+			Ipv6CidrBlockAssociation: &rendered,
+		}, nil
 	})
 }
 
-// AssignIPv6 gives an interface IPv6 addresses of its subnet: those named, and count free ones.
+// AssignIPv6 adds IPv6 addresses to an interface: the named ones, and count free ones.
 func (c *Change) AssignIPv6(i *ec2api.Interface, subnet *ec2api.Subnet, named []string, count int32) error {
 	if len(named) == 0 && count == 0 {
 		return nil
@@ -261,26 +271,28 @@ func (c *Change) AssignIPv6(i *ec2api.Interface, subnet *ec2api.Subnet, named []
 			return aws.Errorf("InvalidParameterValue", "invalid value for parameter address: %s", resource.Clip(text))
 		case !block.Contains(a):
 			return aws.Errorf("InvalidParameterValue", "Address does not fall within the subnet's address range")
-		case kept6(a):
+		case reservedIPv6(a):
 			return aws.Errorf("InvalidParameterValue", "Address is in subnet's reserved address range")
 		case used[a] || slices.Contains(i.IPv6, a):
 			return aws.Errorf("InvalidIPAddress.InUse", "Address %s is in use.", a)
 		}
 		i.IPv6 = append(i.IPv6, a)
 	}
-	reserved := c.reserved(subnet.ID)
+	reserved := c.reservedRanges(subnet.ID)
 	for range count {
-		a, free := randomPart(block, 128).Addr(), false
-		// What is in the way is stepped over, once on each way round.
-		for range 2 * (len(reserved) + len(used) + len(i.IPv6) + keptAddresses) {
+		a, free := randomSubprefix(block, 128).Addr(), false
+		// Skip reserved and used addresses, wrapping around at the end of the block.
+		for range 2 * (len(reserved) + len(used) + len(i.IPv6) + reservedAddresses) {
 			r, ok := overlapping(netip.PrefixFrom(a, 128), reserved)
-			if free = !ok && !used[a] && !kept6(a) && !slices.Contains(i.IPv6, a); free {
+			free = !ok && !used[a] && !reservedIPv6(a) && !slices.Contains(i.IPv6, a)
+			if free {
 				break
 			}
 			if !ok {
 				r = netip.PrefixFrom(a, 128)
 			}
-			if a = after(r).Addr(); !block.Contains(a) {
+			a = nextPrefix(r).Addr()
+			if !block.Contains(a) {
 				a = block.Addr()
 			}
 		}
@@ -293,18 +305,18 @@ func (c *Change) AssignIPv6(i *ec2api.Interface, subnet *ec2api.Subnet, named []
 	return nil
 }
 
-// kept6 reports whether an address is one of the first four of its subnet, or the last, which no interface gets.
-func kept6(a netip.Addr) bool {
+// reservedIPv6 reports whether an address is one of the first four or the last in its subnet.
+func reservedIPv6(a netip.Addr) bool {
 	b := a.As16()
 	low := [8]byte(b[8:])
 	return low == [8]byte{7: low[7] & 3} || low == [8]byte{255, 255, 255, 255, 255, 255, 255, 255}
 }
 
-// AssignIpv6Addresses gives an interface more IPv6 addresses.
+// AssignIpv6Addresses adds IPv6 addresses to an interface.
 func (s *Service) AssignIpv6Addresses(ctx context.Context, call *aws.Call,
 	in *api.AssignIpv6AddressesRequest) (*api.AssignIpv6AddressesResult, error) {
 	count, params := in.Ipv6AddressCount, "ipv6Addresses or ipv6AddressCount"
-	return addressing(ctx, s, call, in.NetworkInterfaceId, in.Ipv6Addresses, count, params,
+	return assignAddresses(ctx, s, call, in.NetworkInterfaceId, in.Ipv6Addresses, count, params,
 		func(c *Change, i *ec2api.Interface, subnet *ec2api.Subnet) (*api.AssignIpv6AddressesResult, error) {
 			before := len(i.IPv6)
 			if err := c.AssignIPv6(i, subnet, in.Ipv6Addresses, resource.Value(count)); err != nil {
@@ -318,7 +330,7 @@ func (s *Service) AssignIpv6Addresses(ctx context.Context, call *aws.Call,
 		})
 }
 
-// UnassignIpv6Addresses takes IPv6 addresses from an interface.
+// UnassignIpv6Addresses removes IPv6 addresses from an interface.
 func (s *Service) UnassignIpv6Addresses(ctx context.Context, call *aws.Call,
 	in *api.UnassignIpv6AddressesRequest) (*api.UnassignIpv6AddressesResult, error) {
 	if len(in.Ipv6Addresses) == 0 {

@@ -15,17 +15,17 @@ import (
 )
 
 const (
-	// patience is how long a gateway is pending before it counts as failed. AWS's clients wait for 10 minutes.
-	patience = 5 * time.Minute
-	// settling is how long CreateNatGateway waits for the gateway to be there: clients look at once, and then every 15
+	// natPendingTimeout is how long a gateway can be pending before it is reported as failed. AWS's waiters give up
+	// after 10 minutes.
+	natPendingTimeout = 5 * time.Minute
+	// natCreateWait is how long CreateNatGateway waits for the gateway. Waiters poll immediately and then only every 15
 	// seconds.
-	settling = 2 * time.Second
-	// mostEnded is how much of one kind that has ended an account has listed; the earliest is forgotten before its
-	// time.
-	mostEnded = 200
+	natCreateWait = 2 * time.Second
+	// maxEnded is how many deleted resources of one kind stay listed. Beyond that, the oldest are pruned early.
+	maxEnded = 200
 )
 
-// natRequester keeps the interfaces of NAT gateways, which have a type of their own.
+// The requester ID and the type of the interfaces of NAT gateways.
 const (
 	natRequester = "nat.ec2"
 	natInterface = "nat_gateway"
@@ -33,46 +33,59 @@ const (
 
 func (v *View) natGateway(r *ec2api.NATGateway) api.NatGateway {
 	out := api.NatGateway{
-		AvailabilityMode: new(api.AvailabilityModeZonal), ConnectivityType: new(api.ConnectivityTypePrivate),
-		CreateTime: new(r.Created), NatGatewayAddresses: []api.NatGatewayAddress{}, NatGatewayId: new(r.ID),
-		State: new(api.NatGatewayStateAvailable), SubnetId: new(r.Subnet), Tags: core.APITags(r.Tags), VpcId: new(r.VPC),
+		AvailabilityMode:    new(api.AvailabilityModeZonal),
+		ConnectivityType:    new(api.ConnectivityTypePrivate),
+		CreateTime:          new(r.Created),
+		NatGatewayAddresses: []api.NatGatewayAddress{},
+		NatGatewayId:        new(r.ID),
+		State:               new(api.NatGatewayStateAvailable),
+		SubnetId:            new(r.Subnet),
+		Tags:                core.APITags(r.Tags),
+		VpcId:               new(r.VPC),
 	}
 	if r.Public {
 		out.ConnectivityType = new(api.ConnectivityTypePublic)
 	}
-	if why := v.s.idle(); why != nil {
-		out.FailureCode, out.FailureMessage = new(idleCode), why
-	} else if state, why := v.natState(r, time.Now()); state != ec2api.StateAvailable {
-		if out.State = &state; state == ec2api.StateFailed {
-			out.FailureCode, out.FailureMessage = new("InternalError"), &why
+	if reason := v.s.inactiveReason(); reason != nil {
+		out.FailureCode, out.FailureMessage = new(inactiveCode), reason
+	} else if state, reason := v.natState(r, time.Now()); state != ec2api.StateAvailable {
+		out.State = &state
+		if state == ec2api.StateFailed {
+			out.FailureCode, out.FailureMessage = new("InternalError"), &reason
 		}
 	}
 	if !r.Deleted.IsZero() {
-		out.State, out.DeleteTime, out.FailureCode, out.FailureMessage = new(api.NatGatewayStateDeleted),
-			new(r.Deleted), nil, nil
+		out.State = new(api.NatGatewayStateDeleted)
+		out.DeleteTime = new(r.Deleted)
+		out.FailureCode = nil
+		out.FailureMessage = nil
 	}
 	if i := records.Find[ec2api.Interface](v.Snapshot, r.Interface); i != nil {
 		private := i.Addresses[0].Private
 		a := api.NatGatewayAddress{
-			IsPrimary: new(true), NetworkInterfaceId: new(i.ID), PrivateIp: new(private.String()),
-			Status: new(api.NatGatewayAddressStatusSucceeded),
+			IsPrimary:          new(true),
+			NetworkInterfaceId: new(i.ID),
+			PrivateIp:          new(private.String()),
+			Status:             new(api.NatGatewayAddressStatusSucceeded),
 		}
 		if e := v.ElasticIP(i.ID, private); e != nil {
-			a.AllocationId, a.AssociationId, a.PublicIp = new(e.ID), new(e.Association), new(e.Address.String())
+			a.AllocationId = new(e.ID)
+			a.AssociationId = new(e.Association)
+			a.PublicIp = new(e.Address.String())
 		}
 		out.NatGatewayAddresses = append(out.NatGatewayAddresses, a)
 	}
 	return out
 }
 
-// natState is what the network has made of a gateway, and why it is not available. One that has been pending for long
-// has failed, for clients that would wait on; it becomes available when a node makes it after all.
-func (v *View) natState(r *ec2api.NATGateway, now time.Time) (state, why string) {
+// natState returns the state that the network reports for a gateway, and the reason if it is not available. A gateway
+// that stays pending is reported as failed so that waiters stop; it can still become available later.
+func (v *View) natState(r *ec2api.NATGateway, now time.Time) (state, reason string) {
 	s := records.Find[ec2api.Status](v.Snapshot, r.ID)
 	if s == nil {
 		s = &ec2api.Status{State: ec2api.StatePending, Since: r.Created, Reason: "no node has reported its status"}
 	}
-	if s.State == ec2api.StatePending && now.Sub(s.Since) > patience {
+	if s.State == ec2api.StatePending && now.Sub(s.Since) > natPendingTimeout {
 		return ec2api.StateFailed, "The NAT gateway could not be created: " + s.Reason + "."
 	}
 	return s.State, s.Reason
@@ -81,15 +94,16 @@ func (v *View) natState(r *ec2api.NATGateway, now time.Time) (state, why string)
 func natListing() resource.Listing[api.NatGateway] {
 	type gateway = api.NatGateway
 	return resource.Listing[gateway]{
-		Operation: api.OpDescribeNatGateways, Param: "natGatewayIds",
-		ID:      func(g *gateway) string { return *g.NatGatewayId },
-		Missing: core.Kinds().OfRecord(ec2api.KindNATGateway).Missing,
-		Tags:    func(g *gateway) []resource.Tag { return core.TagsOf(g.Tags) },
-		Members: "nat-gateway-id=NatGatewayId state=State subnet-id=SubnetId vpc-id=VpcId",
+		Operation: api.OpDescribeNatGateways,
+		Param:     "natGatewayIds",
+		ID:        func(g *gateway) string { return *g.NatGatewayId },
+		Missing:   core.Kinds().OfRecord(ec2api.KindNATGateway).Missing,
+		Tags:      func(g *gateway) []resource.Tag { return core.TagsOf(g.Tags) },
+		Members:   "nat-gateway-id=NatGatewayId state=State subnet-id=SubnetId vpc-id=VpcId",
 	}
 }
 
-// DescribeNatGateways answers the account's NAT gateways, deleted ones for an hour.
+// DescribeNatGateways lists the account's NAT gateways. Deleted ones stay listed for an hour.
 func (s *Service) DescribeNatGateways(ctx context.Context, call *aws.Call,
 	in *api.DescribeNatGatewaysRequest) (*api.DescribeNatGatewaysResult, error) {
 	v, err := s.read(ctx, call)
@@ -107,8 +121,8 @@ func (s *Service) DescribeNatGateways(ctx context.Context, call *aws.Call,
 	return &api.DescribeNatGatewaysResult{NatGateways: page, NextToken: next}, err
 }
 
-// PruneEnded deletes the records of what ended long ago. It comes with every change, as far as that has room, so that no
-// loop is needed.
+// PruneEnded deletes the expired records of NAT gateways and peering connections, as far as the batch has room. It runs
+// in every change, so no cleanup loop is needed.
 func PruneEnded(c *core.Change) {
 	type ended struct {
 		records.Record
@@ -132,7 +146,7 @@ func PruneEnded(c *core.Change) {
 	for _, list := range [][]ended{gateways, peerings} {
 		slices.SortFunc(list, func(a, b ended) int { return a.at.Compare(b.at) })
 		for i, e := range list {
-			if core.Expired(e.at, c.Now) || len(list)-i > mostEnded {
+			if core.Expired(e.at, c.Now) || len(list)-i > maxEnded {
 				old = append(old, e.Record)
 			}
 		}
@@ -142,11 +156,12 @@ func PruneEnded(c *core.Change) {
 	}
 }
 
-// CreateNatGateway makes a gateway with an interface of its own, and the elastic IP of a public one associated with
-// that.
+// CreateNatGateway creates a gateway with its own interface. A public gateway's elastic IP is associated with that
+// interface.
 func (s *Service) CreateNatGateway(ctx context.Context, call *aws.Call,
 	in *api.CreateNatGatewayRequest) (*api.CreateNatGatewayResult, error) {
-	private, needed := resource.Value(in.ConnectivityType) == api.ConnectivityTypePrivate, netdriver.CapInternet
+	private := resource.Value(in.ConnectivityType) == api.ConnectivityTypePrivate
+	needed := netdriver.CapInternet
 	if private {
 		needed = netdriver.CapPrivateNAT
 	}
@@ -171,22 +186,22 @@ func (s *Service) CreateNatGateway(ctx context.Context, call *aws.Call,
 	}
 	out, err := update(ctx, s, call, func(c *Change) (*api.CreateNatGatewayResult, error) {
 		g := &ec2api.NATGateway{Head: c.NewHead(ec2api.KindNATGateway, tags), Public: !private}
-		made, err := resource.Once(c.Tx, c.Call, "ec2 "+api.OpCreateNatGateway, in.ClientToken, in, g)
+		created, err := resource.Once(c.Tx, c.Call, "ec2 "+api.OpCreateNatGateway, in.ClientToken, in, g)
 		if err != nil {
 			return nil, err
 		}
-		if made == nil {
-			if err := c.makeNAT(g, in); err != nil {
+		if created == nil {
+			if err := c.createNATGateway(g, in); err != nil {
 				return nil, err
 			}
-			made = g
+			created = g
 		}
-		answer := c.view().natGateway(made)
-		answer.State = new(api.NatGatewayStatePending)
-		return &api.CreateNatGatewayResult{NatGateway: &answer, ClientToken: in.ClientToken}, nil
+		rendered := c.view().natGateway(created)
+		rendered.State = new(api.NatGatewayStatePending)
+		return &api.CreateNatGatewayResult{NatGateway: &rendered, ClientToken: in.ClientToken}, nil
 	})
-	if err == nil && s.idle() == nil {
-		s.store.Await(ctx, call.Account, settling, func(b *records.Snapshot) bool {
+	if err == nil && s.inactiveReason() == nil {
+		s.store.Await(ctx, call.Account, natCreateWait, func(b *records.Snapshot) bool {
 			status := records.Find[ec2api.Status](b, *out.NatGateway.NatGatewayId)
 			return status != nil && status.State != ec2api.StatePending
 		})
@@ -194,12 +209,15 @@ func (s *Service) CreateNatGateway(ctx context.Context, call *aws.Call,
 	return out, err
 }
 
-func (c *Change) makeNAT(g *ec2api.NATGateway, in *api.CreateNatGatewayRequest) error {
+func (c *Change) createNATGateway(g *ec2api.NATGateway, in *api.CreateNatGatewayRequest) error {
 	i, subnet, err := c.NewInterface(in.SubnetId, nil, in.PrivateIpAddress, nil)
 	if err != nil {
 		return err
 	}
-	i.Groups, i.Type, i.Requester, i.SourceDestCheck = nil, natInterface, natRequester, false
+	i.Groups = nil
+	i.Type = natInterface
+	i.Requester = natRequester
+	i.SourceDestCheck = false
 	i.Description = "Interface for NAT Gateway " + g.ID
 	i.Attachment = &ec2api.Attachment{ID: resource.NewID("eni-attach-"), DeviceIndex: 1, Attached: c.Now}
 	c.Put(i)
@@ -208,16 +226,18 @@ func (c *Change) makeNAT(g *ec2api.NATGateway, in *api.CreateNatGatewayRequest) 
 		if err != nil {
 			return err
 		}
-		if err := c.join(e, i, i.Addresses[0].Private, false); err != nil {
+		if err := c.associateAddress(e, i, i.Addresses[0].Private, false); err != nil {
 			return err
 		}
 	}
-	g.VPC, g.Subnet, g.Interface = subnet.VPC, subnet.ID, i.ID
+	g.VPC = subnet.VPC
+	g.Subnet = subnet.ID
+	g.Interface = i.ID
 	c.Put(g)
 	return nil
 }
 
-// DeleteNatGateway ends a gateway, whose elastic IP is free then. It is listed for an hour.
+// DeleteNatGateway deletes a gateway and disassociates its elastic IP. The gateway stays listed for an hour.
 func (s *Service) DeleteNatGateway(ctx context.Context, call *aws.Call,
 	in *api.DeleteNatGatewayRequest) (*api.DeleteNatGatewayResult, error) {
 	return update(ctx, s, call, func(c *Change) (*api.DeleteNatGatewayResult, error) {

@@ -14,12 +14,12 @@ import (
 )
 
 const (
-	// requestLife is how long a request for a peering connection can be accepted.
-	requestLife = 7 * 24 * time.Hour
-	// mostRequests is how many connections a VPC may have asked for that are not accepted yet, mostPeerings how many it
-	// may have. AWS gives nobody more.
-	mostRequests = 25
-	mostPeerings = 125
+	// peeringRequestTTL is how long a peering request can be accepted.
+	peeringRequestTTL = 7 * 24 * time.Hour
+	// maxPeeringRequests is the maximum number of pending requests from one VPC.
+	maxPeeringRequests = 25
+	// maxPeerings is the maximum number of active connections of one VPC. It is AWS's hard limit.
+	maxPeerings = 125
 )
 
 // States of a peering connection.
@@ -29,8 +29,8 @@ const (
 	peeringFailed  = api.VpcPeeringConnectionStateReasonCodeFailed
 )
 
-// peering finds a peering connection, which is a record of the requester's account, that the snapshot's account has a
-// part in.
+// peering returns a peering connection of which the snapshot's account is either side, or nil. The record is stored in
+// the requester's account.
 func (s *Service) peering(b *records.Snapshot, id string) *ec2api.Peering {
 	if p := records.Find[ec2api.Peering](b, id); p != nil {
 		return p
@@ -43,8 +43,8 @@ func (s *Service) peering(b *records.Snapshot, id string) *ec2api.Peering {
 	return nil
 }
 
-// joinedBy returns the active peering connection of two VPCs, nil for none.
-func (s *Service) joinedBy(a, b string) *ec2api.Peering {
+// activePeering returns the active peering connection between two VPCs, or nil.
+func (s *Service) activePeering(a, b string) *ec2api.Peering {
 	for _, o := range s.store.Snapshots() {
 		for p := range records.Each[ec2api.Peering](o) {
 			if p.State == peeringActive &&
@@ -56,10 +56,10 @@ func (s *Service) joinedBy(a, b string) *ec2api.Peering {
 	return nil
 }
 
-func (s *Service) joined(a, b string) bool { return s.joinedBy(a, b) != nil }
+func (s *Service) peered(a, b string) bool { return s.activePeering(a, b) != nil }
 
-// joins reports whether a peering connection ties its VPCs down: it is active or can become so.
-func joins(p *ec2api.Peering, now time.Time) bool {
+// activeOrPending reports whether a peering connection is active or can still be accepted.
+func activeOrPending(p *ec2api.Peering, now time.Time) bool {
 	return p.State == peeringActive || p.State == peeringPending && now.Before(p.Expires)
 }
 
@@ -67,24 +67,29 @@ func (v *View) peeringConnection(p *ec2api.Peering) api.VpcPeeringConnection {
 	out := api.VpcPeeringConnection{
 		VpcPeeringConnectionId: new(p.ID),
 		Status:                 &api.VpcPeeringConnectionStateReason{Code: new(p.State), Message: new(p.Message)},
-		RequesterVpcInfo:       v.s.peeringSide(p.Requester), AccepterVpcInfo: v.s.peeringSide(p.Accepter),
-		Tags: []api.Tag{},
+		RequesterVpcInfo:       v.s.peeringSide(p.Requester),
+		AccepterVpcInfo:        v.s.peeringSide(p.Accepter),
+		Tags:                   []api.Tag{},
 	}
-	if p.Account == v.Account { // the accepter does not see the requester's
+	if p.Account == v.Account { // the accepter does not see the requester's tags
 		out.Tags = core.APITags(p.Tags)
 	}
-	switch why := v.s.idle(); {
+	switch reason := v.s.inactiveReason(); {
 	case p.State == peeringPending:
 		out.ExpirationTime = new(p.Expires)
-	case p.State == peeringActive && why != nil:
-		out.Status.Message = why
+	case p.State == peeringActive && reason != nil:
+		out.Status.Message = reason
 	}
 	return out
 }
 
 func (s *Service) peeringSide(side ec2api.PeeringSide) *api.VpcPeeringConnectionVpcInfo {
-	out := &api.VpcPeeringConnectionVpcInfo{OwnerId: new(side.Account), VpcId: new(side.VPC),
-		Region: new(s.region.Name), CidrBlockSet: []api.CidrBlock{}}
+	out := &api.VpcPeeringConnectionVpcInfo{
+		OwnerId:      new(side.Account),
+		VpcId:        new(side.VPC),
+		Region:       new(s.region.Name),
+		CidrBlockSet: []api.CidrBlock{},
+	}
 	for _, b := range s.store.Snapshots() {
 		if vpc := records.Find[ec2api.VPC](b, side.VPC); vpc != nil && b.Account == side.Account {
 			out.CidrBlock = new(vpc.Blocks[0].CIDR.String())
@@ -99,7 +104,8 @@ func (s *Service) peeringSide(side ec2api.PeeringSide) *api.VpcPeeringConnection
 		}
 	}
 	out.PeeringOptions = &api.VpcPeeringConnectionOptionsDescription{
-		AllowDnsResolutionFromRemoteVpc: new(side.ResolveDNS), AllowEgressFromLocalClassicLinkToRemoteVpc: new(false),
+		AllowDnsResolutionFromRemoteVpc:            new(side.ResolveDNS),
+		AllowEgressFromLocalClassicLinkToRemoteVpc: new(false),
 		AllowEgressFromLocalVpcToRemoteClassicLink: new(false),
 	}
 	return out
@@ -108,19 +114,21 @@ func (s *Service) peeringSide(side ec2api.PeeringSide) *api.VpcPeeringConnection
 func peeringListing() resource.Listing[api.VpcPeeringConnection] {
 	type connection = api.VpcPeeringConnection
 	return resource.Listing[connection]{
-		Operation: api.OpDescribeVpcPeeringConnections, Param: "vpcPeeringConnectionIds",
-		ID:      func(p *connection) string { return *p.VpcPeeringConnectionId },
-		Missing: core.Kinds().OfRecord(ec2api.KindPeering).Missing,
-		Tags:    func(p *connection) []resource.Tag { return core.TagsOf(p.Tags) },
+		Operation: api.OpDescribeVpcPeeringConnections,
+		Param:     "vpcPeeringConnectionIds",
+		ID:        func(p *connection) string { return *p.VpcPeeringConnectionId },
+		Missing:   core.Kinds().OfRecord(ec2api.KindPeering).Missing,
+		Tags:      func(p *connection) []resource.Tag { return core.TagsOf(p.Tags) },
 		Members: "status-code=Status.Code status-message=Status.Message " +
 			"vpc-peering-connection-id=VpcPeeringConnectionId expiration-time=ExpirationTime " +
-			"accepter-vpc-info.cidr-block=AccepterVpcInfo.CidrBlock accepter-vpc-info.owner-id=AccepterVpcInfo.OwnerId " +
+			"accepter-vpc-info.cidr-block=AccepterVpcInfo.CidrBlock " +
+			"accepter-vpc-info.owner-id=AccepterVpcInfo.OwnerId " +
 			"accepter-vpc-info.vpc-id=AccepterVpcInfo.VpcId requester-vpc-info.cidr-block=RequesterVpcInfo.CidrBlock " +
 			"requester-vpc-info.owner-id=RequesterVpcInfo.OwnerId requester-vpc-info.vpc-id=RequesterVpcInfo.VpcId",
 	}
 }
 
-// DescribeVpcPeeringConnections answers the connections that the account's VPCs have a part in.
+// DescribeVpcPeeringConnections lists the connections of which the account is the requester or the accepter.
 func (s *Service) DescribeVpcPeeringConnections(ctx context.Context, call *aws.Call,
 	in *api.DescribeVpcPeeringConnectionsRequest) (*api.DescribeVpcPeeringConnectionsResult, error) {
 	v, err := s.read(ctx, call)
@@ -136,13 +144,18 @@ func (s *Service) DescribeVpcPeeringConnections(ctx context.Context, call *aws.C
 			}
 		}
 	}
-	query := core.Query{IDs: in.VpcPeeringConnectionIds, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
+	query := core.Query{
+		IDs:        in.VpcPeeringConnectionIds,
+		Filters:    in.Filters,
+		MaxResults: in.MaxResults,
+		NextToken:  in.NextToken,
+	}
 	page, next, err := core.List(s.deps.Sealer, call, peeringListing(), query, all)
 	return &api.DescribeVpcPeeringConnectionsResult{VpcPeeringConnections: page, NextToken: next}, err
 }
 
-// CreateVpcPeeringConnection asks for a connection of two VPCs. As with AWS, one that cannot be is made and has
-// failed: the caller learns nothing of other accounts' VPCs.
+// CreateVpcPeeringConnection requests a connection between two VPCs. As in AWS, an impossible connection is created in
+// the failed state, so the caller learns nothing about other accounts' VPCs.
 func (s *Service) CreateVpcPeeringConnection(ctx context.Context, call *aws.Call,
 	in *api.CreateVpcPeeringConnectionRequest) (*api.CreateVpcPeeringConnectionResult, error) {
 	if err := s.RequireCapability(netdriver.CapPeering); err != nil {
@@ -170,26 +183,31 @@ func (s *Service) CreateVpcPeeringConnection(ctx context.Context, call *aws.Call
 			return nil, err
 		}
 		p := &ec2api.Peering{
-			Head: c.NewHead(ec2api.KindPeering, tags), State: peeringPending, Message: "Pending Acceptance by " + peer,
-			Expires:   c.Now.Add(requestLife),
+			Head:      c.NewHead(ec2api.KindPeering, tags),
+			State:     peeringPending,
+			Message:   "Pending Acceptance by " + peer,
+			Expires:   c.Now.Add(peeringRequestTTL),
 			Requester: ec2api.PeeringSide{Account: call.Account, VPC: vpc.ID},
 			Accepter:  ec2api.PeeringSide{Account: peer, VPC: *in.PeerVpcId},
 		}
-		if why := c.unjoinable(vpc, p.Accepter); why != nil {
-			p.State, p.Message, p.Ended, p.Expires = peeringFailed,
-				"Failed due to incorrect VPC-ID, Account ID, or overlapping CIDR range", c.Now, time.Time{}
+		if reason := c.checkPeerable(vpc, p.Accepter); reason != nil {
+			p.State = peeringFailed
+			p.Message = "Failed due to incorrect VPC-ID, Account ID, or overlapping CIDR range"
+			p.Ended = c.Now
+			p.Expires = time.Time{}
 		}
-		requests, err := c.peerings(vpc.ID)
+		requests, err := c.checkPeeringLimit(vpc.ID)
 		if err != nil {
 			return nil, err
 		}
-		if requests >= mostRequests {
+		if requests >= maxPeeringRequests {
 			return nil, aws.Errorf("OutstandingVpcPeeringConnectionLimitExceeded",
-				"%s has reached the limit of %d outstanding VPC peering connection requests.", vpc.ID, mostRequests)
+				"%s has reached the limit of %d outstanding VPC peering connection requests.", vpc.ID,
+				maxPeeringRequests)
 		}
 		for _, b := range c.Others() {
 			for o := range records.Each[ec2api.Peering](b) {
-				if joins(o, c.Now) && (o.Requester.VPC == vpc.ID && o.Accepter.VPC == *in.PeerVpcId ||
+				if activeOrPending(o, c.Now) && (o.Requester.VPC == vpc.ID && o.Accepter.VPC == *in.PeerVpcId ||
 					o.Accepter.VPC == vpc.ID && o.Requester.VPC == *in.PeerVpcId) {
 					return nil, aws.Errorf("VpcPeeringConnectionAlreadyExists",
 						"A VPC peering connection already exists between %s and %s: %s.", vpc.ID, *in.PeerVpcId, o.ID)
@@ -197,19 +215,19 @@ func (s *Service) CreateVpcPeeringConnection(ctx context.Context, call *aws.Call
 			}
 		}
 		c.Put(p)
-		answer := c.view().peeringConnection(p)
-		return &api.CreateVpcPeeringConnectionResult{VpcPeeringConnection: &answer}, nil
+		rendered := c.view().peeringConnection(p)
+		return &api.CreateVpcPeeringConnectionResult{VpcPeeringConnection: &rendered}, nil
 	})
 }
 
-// peerings counts the connections that a VPC has asked for and that nobody has accepted yet, and refuses a VPC that has
-// the most active ones.
-func (c *Change) peerings(vpc string) (requests int, err error) {
+// checkPeeringLimit rejects a VPC that has the maximum number of active connections, and returns the number of its
+// pending requests.
+func (c *Change) checkPeeringLimit(vpc string) (requests int, err error) {
 	active := 0
 	for _, b := range c.Others() {
 		for p := range records.Each[ec2api.Peering](b) {
 			switch {
-			case !joins(p, c.Now):
+			case !activeOrPending(p, c.Now):
 			case p.State == peeringActive && (p.Requester.VPC == vpc || p.Accepter.VPC == vpc):
 				active++
 			case p.State == peeringPending && p.Requester.VPC == vpc:
@@ -217,15 +235,15 @@ func (c *Change) peerings(vpc string) (requests int, err error) {
 			}
 		}
 	}
-	if active >= mostPeerings {
+	if active >= maxPeerings {
 		return requests, aws.Errorf("VpcPeeringConnectionsPerVpcLimitExceeded",
-			"%s has reached the limit of %d VPC peering connections per VPC.", vpc, mostPeerings)
+			"%s has reached the limit of %d VPC peering connections per VPC.", vpc, maxPeerings)
 	}
 	return requests, nil
 }
 
-// unjoinable says why a VPC cannot be joined to another.
-func (c *Change) unjoinable(vpc *ec2api.VPC, peer ec2api.PeeringSide) error {
+// checkPeerable requires that the peer VPC exists and that the two VPCs do not overlap.
+func (c *Change) checkPeerable(vpc *ec2api.VPC, peer ec2api.PeeringSide) error {
 	for _, b := range append(c.Others(), c.Records) {
 		other := records.Find[ec2api.VPC](b, peer.VPC)
 		if other == nil || b.Account != peer.Account || other.ID == vpc.ID {
@@ -241,7 +259,7 @@ func (c *Change) unjoinable(vpc *ec2api.VPC, peer ec2api.PeeringSide) error {
 	return core.NotFound(ec2api.KindVPC, peer.VPC)
 }
 
-// changePeering changes a connection that the caller has a part in: it is a record of the requester's account.
+// changePeering modifies a connection of which the caller is either side.
 func (s *Service) changePeering(ctx context.Context, call *aws.Call, id *string,
 	do func(c *Change, p *ec2api.Peering) error) (*api.VpcPeeringConnection, error) {
 	v, err := s.read(ctx, call)
@@ -261,17 +279,17 @@ func (s *Service) changePeering(ctx context.Context, call *aws.Call, id *string,
 			return nil, err
 		}
 		c.Put(p)
-		answer := c.view().peeringConnection(p)
-		return &answer, nil
+		rendered := c.view().peeringConnection(p)
+		return &rendered, nil
 	}, found.Requester.Account, found.Accepter.Account)
 }
 
-func wrongState(p *ec2api.Peering, wanted string) error {
+func invalidTransition(p *ec2api.Peering, wanted string) error {
 	return aws.Errorf("InvalidStateTransition",
 		"Invalid state transition for %s, attempted to transition from %s to %s", p.ID, p.State, wanted)
 }
 
-// AcceptVpcPeeringConnection makes a requested connection active.
+// AcceptVpcPeeringConnection activates a pending connection.
 func (s *Service) AcceptVpcPeeringConnection(ctx context.Context, call *aws.Call,
 	in *api.AcceptVpcPeeringConnectionRequest) (*api.AcceptVpcPeeringConnectionResult, error) {
 	out, err := s.changePeering(ctx, call, in.VpcPeeringConnectionId, func(c *Change, p *ec2api.Peering) error {
@@ -279,55 +297,62 @@ func (s *Service) AcceptVpcPeeringConnection(ctx context.Context, call *aws.Call
 		case p.Accepter.Account != call.Account:
 			return aws.Errorf("OperationNotPermitted", "User %s cannot accept peering %s", call.Account, p.ID)
 		case p.State != peeringPending || !c.Now.Before(p.Expires):
-			return wrongState(p, peeringActive)
+			return invalidTransition(p, peeringActive)
 		}
 		vpc := records.Find[ec2api.VPC](c.Snapshot(p.Requester.Account), p.Requester.VPC)
 		if vpc == nil {
 			return core.NotFound(ec2api.KindVPC, p.Requester.VPC)
 		}
-		if err := c.unjoinable(vpc, p.Accepter); err != nil {
+		if err := c.checkPeerable(vpc, p.Accepter); err != nil {
 			return err
 		}
 		for _, side := range []string{p.Requester.VPC, p.Accepter.VPC} {
-			if _, err := c.peerings(side); err != nil {
+			if _, err := c.checkPeeringLimit(side); err != nil {
 				return err
 			}
 		}
-		p.State, p.Message, p.Expires = peeringActive, "Active", time.Time{}
+		p.State = peeringActive
+		p.Message = "Active"
+		p.Expires = time.Time{}
 		return nil
 	})
 	return &api.AcceptVpcPeeringConnectionResult{VpcPeeringConnection: out}, err
 }
 
-// RejectVpcPeeringConnection turns a requested connection down.
+// RejectVpcPeeringConnection rejects a pending connection.
 func (s *Service) RejectVpcPeeringConnection(ctx context.Context, call *aws.Call,
 	in *api.RejectVpcPeeringConnectionRequest) (*api.RejectVpcPeeringConnectionResult, error) {
 	_, err := s.changePeering(ctx, call, in.VpcPeeringConnectionId, func(c *Change, p *ec2api.Peering) error {
 		if p.Accepter.Account != call.Account || p.State != peeringPending {
-			return wrongState(p, api.VpcPeeringConnectionStateReasonCodeRejected)
+			return invalidTransition(p, api.VpcPeeringConnectionStateReasonCodeRejected)
 		}
-		p.State, p.Message, p.Ended, p.Expires = api.VpcPeeringConnectionStateReasonCodeRejected,
-			"Rejected by "+call.Account, c.Now, time.Time{}
+		p.State = api.VpcPeeringConnectionStateReasonCodeRejected
+		p.Message = "Rejected by " + call.Account
+		p.Ended = c.Now
+		p.Expires = time.Time{}
 		return nil
 	})
 	return &api.RejectVpcPeeringConnectionResult{Return: new(true)}, err
 }
 
-// DeleteVpcPeeringConnection ends a connection. It is listed for an hour.
+// DeleteVpcPeeringConnection deletes a connection. It stays listed for an hour.
 func (s *Service) DeleteVpcPeeringConnection(ctx context.Context, call *aws.Call,
 	in *api.DeleteVpcPeeringConnectionRequest) (*api.DeleteVpcPeeringConnectionResult, error) {
 	_, err := s.changePeering(ctx, call, in.VpcPeeringConnectionId, func(c *Change, p *ec2api.Peering) error {
 		if !p.Ended.IsZero() || p.State == peeringPending && p.Requester.Account != call.Account {
-			return wrongState(p, api.VpcPeeringConnectionStateReasonCodeDeleting) // by which Terraform knows that it has ended
+			// Terraform treats this message as "already deleted".
+			return invalidTransition(p, api.VpcPeeringConnectionStateReasonCodeDeleting)
 		}
-		p.State, p.Message, p.Ended, p.Expires = api.VpcPeeringConnectionStateReasonCodeDeleted,
-			"Deleted by "+call.Account, c.Now, time.Time{}
+		p.State = api.VpcPeeringConnectionStateReasonCodeDeleted
+		p.Message = "Deleted by " + call.Account
+		p.Ended = c.Now
+		p.Expires = time.Time{}
 		return nil
 	})
 	return &api.DeleteVpcPeeringConnectionResult{Return: new(true)}, err
 }
 
-// ModifyVpcPeeringConnectionOptions says whether the names of a VPC resolve to private addresses in the other.
+// ModifyVpcPeeringConnectionOptions sets whether a VPC's DNS names resolve to private addresses in its peer.
 func (s *Service) ModifyVpcPeeringConnectionOptions(ctx context.Context, call *aws.Call,
 	in *api.ModifyVpcPeeringConnectionOptionsRequest) (*api.ModifyVpcPeeringConnectionOptionsResult, error) {
 	out := &api.ModifyVpcPeeringConnectionOptionsResult{}

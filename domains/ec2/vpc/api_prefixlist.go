@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
@@ -14,20 +15,25 @@ import (
 )
 
 const (
-	// mostPrefixes is how many entries a prefix list may have.
-	mostPrefixes = 1000
-	// mostEarlier bounds what is kept of earlier versions, in bytes: a list is one record with them.
-	mostEarlier = 400 << 10
-	// mostAbout is how many characters the description of an entry may have.
-	mostAbout = 255
+	// maxPrefixes is the maximum number of entries in a prefix list.
+	maxPrefixes = 1000
+	// maxHistoryBytes bounds the earlier versions of a list, which are stored in the same record.
+	maxHistoryBytes = 400 << 10
+	// maxEntryDescription is the maximum length of an entry's description.
+	maxEntryDescription = 255
 )
 
 func (v *View) prefixList(r *ec2api.PrefixList) api.ManagedPrefixList {
 	out := api.ManagedPrefixList{
-		AddressFamily: new("IPv4"), MaxEntries: new(r.MaxEntries), OwnerId: new(r.Account),
-		PrefixListArn: new(v.s.region.ARN(r.Account, api.ResourceTypePrefixList, r.ID)),
-		PrefixListId:  new(r.ID), PrefixListName: new(r.Name), State: new(api.PrefixListStateCreateComplete),
-		Tags: core.APITags(r.Tags), Version: new(r.Revision),
+		AddressFamily:  new("IPv4"),
+		MaxEntries:     new(r.MaxEntries),
+		OwnerId:        new(r.Account),
+		PrefixListArn:  new(v.s.region.ARN(r.Account, api.ResourceTypePrefixList, r.ID)),
+		PrefixListId:   new(r.ID),
+		PrefixListName: new(r.Name),
+		State:          new(api.PrefixListStateCreateComplete),
+		Tags:           core.APITags(r.Tags),
+		Version:        new(r.Revision),
 	}
 	if r.ID == ec2api.S3PrefixList {
 		out.OwnerId = new("AWS")
@@ -41,7 +47,7 @@ func (v *View) prefixList(r *ec2api.PrefixList) api.ManagedPrefixList {
 	return out
 }
 
-// DescribeManagedPrefixLists answers the prefix lists of the account and of services.
+// DescribeManagedPrefixLists lists the prefix lists of the account and of services.
 func (s *Service) DescribeManagedPrefixLists(ctx context.Context, call *aws.Call,
 	in *api.DescribeManagedPrefixListsRequest) (*api.DescribeManagedPrefixListsResult, error) {
 	v, err := s.read(ctx, call)
@@ -54,18 +60,19 @@ func (s *Service) DescribeManagedPrefixLists(ctx context.Context, call *aws.Call
 	}
 	type prefixes = api.ManagedPrefixList
 	l := resource.Listing[prefixes]{
-		Operation: api.OpDescribeManagedPrefixLists, Param: "prefixListIds",
-		ID:      func(p *prefixes) string { return *p.PrefixListId },
-		Missing: core.Kinds().OfRecord(ec2api.KindPrefixList).Missing,
-		Tags:    func(p *prefixes) []resource.Tag { return core.TagsOf(p.Tags) },
-		Members: "owner-id=OwnerId prefix-list-id=PrefixListId prefix-list-name=PrefixListName",
+		Operation: api.OpDescribeManagedPrefixLists,
+		Param:     "prefixListIds",
+		ID:        func(p *prefixes) string { return *p.PrefixListId },
+		Missing:   core.Kinds().OfRecord(ec2api.KindPrefixList).Missing,
+		Tags:      func(p *prefixes) []resource.Tag { return core.TagsOf(p.Tags) },
+		Members:   "owner-id=OwnerId prefix-list-id=PrefixListId prefix-list-name=PrefixListName",
 	}
 	query := core.Query{IDs: in.PrefixListIds, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
 	page, next, err := core.List(s.deps.Sealer, call, l, query, all)
 	return &api.DescribeManagedPrefixListsResult{PrefixLists: page, NextToken: next}, err
 }
 
-// DescribePrefixLists answers the prefix lists of services, for gateway endpoints.
+// DescribePrefixLists lists the prefix lists of services, for gateway endpoints.
 func (s *Service) DescribePrefixLists(_ context.Context, call *aws.Call,
 	in *api.DescribePrefixListsRequest) (*api.DescribePrefixListsResult, error) {
 	all := []api.PrefixList{}
@@ -74,16 +81,17 @@ func (s *Service) DescribePrefixLists(_ context.Context, call *aws.Call,
 		all = append(all, api.PrefixList{PrefixListId: &l.ID, PrefixListName: &l.Name, Cidrs: cidrs})
 	}
 	l := resource.Listing[api.PrefixList]{
-		Operation: api.OpDescribePrefixLists, ID: func(p *api.PrefixList) string { return *p.PrefixListId },
-		Missing: core.Kinds().OfRecord(ec2api.KindPrefixList).Missing,
-		Members: "prefix-list-id=PrefixListId prefix-list-name=PrefixListName",
+		Operation: api.OpDescribePrefixLists,
+		ID:        func(p *api.PrefixList) string { return *p.PrefixListId },
+		Missing:   core.Kinds().OfRecord(ec2api.KindPrefixList).Missing,
+		Members:   "prefix-list-id=PrefixListId prefix-list-name=PrefixListName",
 	}
 	query := core.Query{IDs: in.PrefixListIds, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
 	page, next, err := core.List(s.deps.Sealer, call, l, query, all)
 	return &api.DescribePrefixListsResult{PrefixLists: page, NextToken: next}, err
 }
 
-// CreateManagedPrefixList makes a prefix list.
+// CreateManagedPrefixList creates a prefix list.
 func (s *Service) CreateManagedPrefixList(ctx context.Context, call *aws.Call,
 	in *api.CreateManagedPrefixListRequest) (*api.CreateManagedPrefixListResult, error) {
 	tags, err := core.TagsFor(api.ResourceTypePrefixList, in.TagSpecifications)
@@ -95,38 +103,41 @@ func (s *Service) CreateManagedPrefixList(ctx context.Context, call *aws.Call,
 		return nil, aws.Errorf("InvalidParameterValue",
 			"Value (%s) for parameter addressFamily is invalid. Valid values: IPv4, IPv6.", resource.Clip(family))
 	}
-	if n := resource.Value(in.MaxEntries); n < 1 || n > mostPrefixes {
+	if n := resource.Value(in.MaxEntries); n < 1 || n > maxPrefixes {
 		return nil, aws.Errorf("InvalidParameterValue",
-			"Value (%d) for parameter maxEntries is invalid. It must be between 1 and %d.", n, mostPrefixes)
+			"Value (%d) for parameter maxEntries is invalid. It must be between 1 and %d.", n, maxPrefixes)
 	}
 	if n := len(resource.Value(in.PrefixListName)); n == 0 || n > 255 ||
-		slices.Contains([]string{"com.amazonaws"}, resource.Value(in.PrefixListName)[:min(n, 13)]) {
+		strings.HasPrefix(resource.Value(in.PrefixListName), "com.amazonaws") {
 		return nil, aws.Errorf("InvalidParameterValue",
 			"Value (%s) for parameter prefixListName is invalid. It must have 1 to 255 characters and must not begin "+
 				"with com.amazonaws.", resource.Clip(resource.Value(in.PrefixListName)))
 	}
 	return update(ctx, s, call, func(c *Change) (*api.CreateManagedPrefixListResult, error) {
 		p := &ec2api.PrefixList{
-			Head: c.NewHead(ec2api.KindPrefixList, tags), Name: *in.PrefixListName, IPv6: family == "IPv6",
-			MaxEntries: *in.MaxEntries, Revision: 1,
+			Head:       c.NewHead(ec2api.KindPrefixList, tags),
+			Name:       *in.PrefixListName,
+			IPv6:       family == "IPv6",
+			MaxEntries: *in.MaxEntries,
+			Revision:   1,
 		}
-		made, err := resource.Once(c.Tx, c.Call, "ec2 "+api.OpCreateManagedPrefixList, in.ClientToken, in, p)
+		created, err := resource.Once(c.Tx, c.Call, "ec2 "+api.OpCreateManagedPrefixList, in.ClientToken, in, p)
 		if err != nil {
 			return nil, err
 		}
-		if made == nil {
+		if created == nil {
 			if err := addEntries(p, in.Entries); err != nil {
 				return nil, err
 			}
-			made = p
+			created = p
 			c.Put(p)
 		}
-		answer := c.view().prefixList(made)
-		return &api.CreateManagedPrefixListResult{PrefixList: &answer}, nil
+		rendered := c.view().prefixList(created)
+		return &api.CreateManagedPrefixListResult{PrefixList: &rendered}, nil
 	})
 }
 
-// addEntries adds entries, or describes those anew that there are.
+// addEntries adds entries to a list. For an existing entry it replaces the description.
 func addEntries(p *ec2api.PrefixList, entries []api.AddPrefixListEntry) error {
 	for _, e := range entries {
 		cidr := peerCIDR(e.Cidr, p.IPv6)
@@ -134,8 +145,9 @@ func addEntries(p *ec2api.PrefixList, entries []api.AddPrefixListEntry) error {
 			return aws.Errorf("InvalidParameterValue", "The CIDR '%s' does not match the prefix list's address family.",
 				resource.Clip(resource.Value(e.Cidr)))
 		}
-		if len(resource.Value(e.Description)) > mostAbout {
-			return aws.Errorf("InvalidParameterValue", "An entry description cannot exceed %d characters.", mostAbout)
+		if len(resource.Value(e.Description)) > maxEntryDescription {
+			return aws.Errorf("InvalidParameterValue", "An entry description cannot exceed %d characters.",
+				maxEntryDescription)
 		}
 		entry := ec2api.PrefixEntry{CIDR: cidr, Description: resource.Value(e.Description)}
 		if i := slices.IndexFunc(p.Entries, func(o ec2api.PrefixEntry) bool { return o.CIDR == cidr }); i >= 0 {
@@ -152,7 +164,7 @@ func addEntries(p *ec2api.PrefixList, entries []api.AddPrefixListEntry) error {
 	return nil
 }
 
-// ModifyManagedPrefixList changes entries, which makes a new version, or the name or size.
+// ModifyManagedPrefixList changes the name, size or entries of a list. Changing entries creates a new version.
 func (s *Service) ModifyManagedPrefixList(ctx context.Context, call *aws.Call,
 	in *api.ModifyManagedPrefixListRequest) (*api.ModifyManagedPrefixListResult, error) {
 	entries := len(in.AddEntries)+len(in.RemoveEntries) > 0
@@ -172,7 +184,7 @@ func (s *Service) ModifyManagedPrefixList(ctx context.Context, call *aws.Call,
 				p.Revision, *in.CurrentVersion)
 		}
 		if entries {
-			keepVersion(p)
+			archiveVersion(p)
 		}
 		for _, e := range in.RemoveEntries {
 			cidr := peerCIDR(e.Cidr, p.IPv6)
@@ -184,9 +196,9 @@ func (s *Service) ModifyManagedPrefixList(ctx context.Context, call *aws.Call,
 			p.Entries = slices.Delete(p.Entries, i, i+1)
 		}
 		if in.MaxEntries != nil {
-			if n := *in.MaxEntries; n < 1 || n > mostPrefixes {
+			if n := *in.MaxEntries; n < 1 || n > maxPrefixes {
 				return nil, aws.Errorf("InvalidParameterValue",
-					"Value (%d) for parameter maxEntries is invalid. It must be between 1 and %d.", n, mostPrefixes)
+					"Value (%d) for parameter maxEntries is invalid. It must be between 1 and %d.", n, maxPrefixes)
 			}
 			p.MaxEntries = *in.MaxEntries
 		}
@@ -198,17 +210,18 @@ func (s *Service) ModifyManagedPrefixList(ctx context.Context, call *aws.Call,
 		}
 		c.Put(p)
 		if in.MaxEntries != nil {
-			if err := c.checkUsers(p.ID); err != nil {
+			if err := c.checkPrefixListUsers(p.ID); err != nil {
 				return nil, err
 			}
 		}
-		answer := c.view().prefixList(p)
-		return &api.ModifyManagedPrefixListResult{PrefixList: &answer}, nil
+		rendered := c.view().prefixList(p)
+		return &api.ModifyManagedPrefixListResult{PrefixList: &rendered}, nil
 	})
 }
 
-// keepVersion begins a new version of a list, and keeps the one that there is as far as there is room.
-func keepVersion(p *ec2api.PrefixList) {
+// archiveVersion saves the current version of a list and starts a new one. It drops the oldest versions beyond
+// maxHistoryBytes.
+func archiveVersion(p *ec2api.PrefixList) {
 	p.Earlier = append(p.Earlier, ec2api.PrefixVersion{Revision: p.Revision, Entries: slices.Clone(p.Entries)})
 	p.Revision++
 	size := 0
@@ -216,14 +229,15 @@ func keepVersion(p *ec2api.PrefixList) {
 		for _, e := range v.Entries {
 			size += 60 + len(e.Description)
 		}
-		if size += 60; size > mostEarlier {
+		size += 60
+		if size > maxHistoryBytes {
 			p.Earlier = slices.Delete(p.Earlier, 0, i+1)
 			return
 		}
 	}
 }
 
-// entriesOf returns the entries of a version that is kept.
+// entriesOf returns the entries of the current or an archived version.
 func entriesOf(p *ec2api.PrefixList, version int64) ([]ec2api.PrefixEntry, error) {
 	if version == p.Revision {
 		return p.Entries, nil
@@ -238,9 +252,9 @@ func entriesOf(p *ec2api.PrefixList, version int64) ([]ec2api.PrefixEntry, error
 	return p.Earlier[i].Entries, nil
 }
 
-// checkUsers wants what refers to a prefix list to have room for all entries that it may have.
-func (c *Change) checkUsers(id string) error {
-	for _, user := range users(c.view(), id) {
+// checkPrefixListUsers requires that every route table and group that refers to a list has room for its maximum size.
+func (c *Change) checkPrefixListUsers(id string) error {
+	for _, user := range prefixListUsers(c.view(), id) {
 		var err error
 		if t := records.Find[ec2api.RouteTable](c.Records, user); t != nil {
 			err = c.checkRoutes(t)
@@ -254,7 +268,7 @@ func (c *Change) checkUsers(id string) error {
 	return nil
 }
 
-// RestoreManagedPrefixListVersion makes the entries of an earlier version those of a new one.
+// RestoreManagedPrefixListVersion creates a new version with the entries of an earlier one.
 func (s *Service) RestoreManagedPrefixListVersion(ctx context.Context, call *aws.Call,
 	in *api.RestoreManagedPrefixListVersionRequest) (*api.RestoreManagedPrefixListVersionResult, error) {
 	return update(ctx, s, call, func(c *Change) (*api.RestoreManagedPrefixListVersionResult, error) {
@@ -275,16 +289,16 @@ func (s *Service) RestoreManagedPrefixListVersion(ctx context.Context, call *aws
 				"The prefix list is limited to %d entries but would have %d.", p.MaxEntries, len(entries))
 		}
 		entries = slices.Clone(entries)
-		keepVersion(p)
+		archiveVersion(p)
 		p.Entries = entries
 		c.Put(p)
-		answer := c.view().prefixList(p)
-		answer.State = new(api.PrefixListStateRestoreComplete)
-		return &api.RestoreManagedPrefixListVersionResult{PrefixList: &answer}, nil
+		rendered := c.view().prefixList(p)
+		rendered.State = new(api.PrefixListStateRestoreComplete)
+		return &api.RestoreManagedPrefixListVersionResult{PrefixList: &rendered}, nil
 	})
 }
 
-// GetManagedPrefixListEntries answers the entries of the current version or of an earlier one.
+// GetManagedPrefixListEntries lists the entries of the current or an earlier version.
 func (s *Service) GetManagedPrefixListEntries(ctx context.Context, call *aws.Call,
 	in *api.GetManagedPrefixListEntriesRequest) (*api.GetManagedPrefixListEntriesResult, error) {
 	v, err := s.read(ctx, call)
@@ -307,15 +321,18 @@ func (s *Service) GetManagedPrefixListEntries(ctx context.Context, call *aws.Cal
 	for i, e := range entries {
 		all[i] = api.PrefixListEntry{Cidr: new(e.CIDR.String()), Description: core.OptionalString(e.Description)}
 	}
-	l := resource.Listing[api.PrefixListEntry]{Operation: fmt.Sprint(api.OpGetManagedPrefixListEntries, " ", p.ID,
-		version), ID: func(e *api.PrefixListEntry) string { return *e.Cidr }}
+	l := resource.Listing[api.PrefixListEntry]{
+		Operation: fmt.Sprint(api.OpGetManagedPrefixListEntries, " ", p.ID,
+			version),
+		ID: func(e *api.PrefixListEntry) string { return *e.Cidr },
+	}
 	query := core.Query{MaxResults: in.MaxResults, NextToken: in.NextToken}
 	page, next, err := core.List(s.deps.Sealer, call, l, query, all)
 	return &api.GetManagedPrefixListEntriesResult{Entries: page, NextToken: next}, err
 }
 
-// users returns the ids of the route tables and groups that refer to a prefix list.
-func users(v *View, id string) []string {
+// prefixListUsers returns the IDs of the route tables and security groups that refer to a prefix list.
+func prefixListUsers(v *View, id string) []string {
 	var out []string
 	for t := range records.Each[ec2api.RouteTable](v.Snapshot) {
 		if slices.ContainsFunc(t.Routes, func(r ec2api.Route) bool { return r.PrefixList == id }) {
@@ -330,7 +347,7 @@ func users(v *View, id string) []string {
 	return out
 }
 
-// GetManagedPrefixListAssociations answers what refers to a prefix list.
+// GetManagedPrefixListAssociations lists the resources that refer to a prefix list.
 func (s *Service) GetManagedPrefixListAssociations(ctx context.Context, call *aws.Call,
 	in *api.GetManagedPrefixListAssociationsRequest) (*api.GetManagedPrefixListAssociationsResult, error) {
 	v, err := s.read(ctx, call)
@@ -341,7 +358,7 @@ func (s *Service) GetManagedPrefixListAssociations(ctx context.Context, call *aw
 		return nil, err
 	}
 	all := []api.PrefixListAssociation{}
-	for _, id := range users(v, *in.PrefixListId) {
+	for _, id := range prefixListUsers(v, *in.PrefixListId) {
 		all = append(all, api.PrefixListAssociation{ResourceId: &id, ResourceOwner: new(call.Account)})
 	}
 	l := resource.Listing[api.PrefixListAssociation]{
@@ -362,13 +379,13 @@ func (s *Service) DeleteManagedPrefixList(ctx context.Context, call *aws.Call,
 			return nil, err
 		}
 		v := c.view()
-		if by := users(v, p.ID); len(by) > 0 {
+		if by := prefixListUsers(v, p.ID); len(by) > 0 {
 			return nil, aws.Errorf("DependencyViolation",
 				"The prefix list '%s' has dependencies and cannot be deleted: %s.", p.ID, by[0])
 		}
-		answer := v.prefixList(p)
-		answer.State = new(api.PrefixListStateDeleteInProgress)
+		rendered := v.prefixList(p)
+		rendered.State = new(api.PrefixListStateDeleteInProgress)
 		c.Delete(p)
-		return &api.DeleteManagedPrefixListResult{PrefixList: &answer}, nil
+		return &api.DeleteManagedPrefixListResult{PrefixList: &rendered}, nil
 	})
 }

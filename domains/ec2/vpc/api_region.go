@@ -14,20 +14,26 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// DescribeAvailabilityZones answers the region's zones.
+// DescribeAvailabilityZones lists the region's zones.
 func (s *Service) DescribeAvailabilityZones(_ context.Context, call *aws.Call,
 	in *api.DescribeAvailabilityZonesRequest) (*api.DescribeAvailabilityZonesResult, error) {
 	type zone = api.AvailabilityZone
 	all, messages := []zone{}, []api.AvailabilityZoneMessage{}
-	if why := s.idle(); why != nil {
-		messages = append(messages, api.AvailabilityZoneMessage{Message: why})
+	if reason := s.inactiveReason(); reason != nil {
+		messages = append(messages, api.AvailabilityZoneMessage{Message: reason})
 	}
 	for _, z := range s.region.Zones() {
 		all = append(all, zone{
-			GroupName: new(s.region.Name + "-zg-1"), Messages: messages, NetworkBorderGroup: new(s.region.Name),
-			OptInStatus: new(api.AvailabilityZoneOptInStatusOptInNotRequired), RegionName: new(s.region.Name),
-			State: new(api.AvailabilityZoneStateAvailable), GroupLongName: new(regionLongName(s.region.Name) + " 1"),
-			ZoneId: new(s.region.ZoneID(z)), ZoneName: &z, ZoneType: new("availability-zone"),
+			GroupName:          new(s.region.Name + "-zg-1"),
+			Messages:           messages,
+			NetworkBorderGroup: new(s.region.Name),
+			OptInStatus:        new(api.AvailabilityZoneOptInStatusOptInNotRequired),
+			RegionName:         new(s.region.Name),
+			State:              new(api.AvailabilityZoneStateAvailable),
+			GroupLongName:      new(regionLongName(s.region.Name) + " 1"),
+			ZoneId:             new(s.region.ZoneID(z)),
+			ZoneName:           &z,
+			ZoneType:           new("availability-zone"),
 		})
 	}
 	for _, id := range in.ZoneIds {
@@ -39,7 +45,8 @@ func (s *Service) DescribeAvailabilityZones(_ context.Context, call *aws.Call,
 		all = slices.DeleteFunc(all, func(z zone) bool { return !slices.Contains(in.ZoneIds, *z.ZoneId) })
 	}
 	l := resource.Listing[zone]{
-		Operation: api.OpDescribeAvailabilityZones, ID: func(z *zone) string { return *z.ZoneName },
+		Operation: api.OpDescribeAvailabilityZones,
+		ID:        func(z *zone) string { return *z.ZoneName },
 		Missing: func(id string) *aws.Error {
 			return aws.Errorf("InvalidParameterValue", "Invalid availability zone: [%s]", resource.Clip(id))
 		},
@@ -52,7 +59,7 @@ func (s *Service) DescribeAvailabilityZones(_ context.Context, call *aws.Call,
 	return &api.DescribeAvailabilityZonesResult{AvailabilityZones: page}, err
 }
 
-// regionLongName returns AWS's display name of a region, or the region itself if AWS has none of that name.
+// regionLongName returns AWS's display name for a region, or the region itself if AWS has no such region.
 func regionLongName(region string) string {
 	names := map[string]string{
 		"af-south-1":     "Africa (Cape Town)",
@@ -93,14 +100,18 @@ func regionLongName(region string) string {
 	return cmp.Or(names[region], region)
 }
 
-// DescribeRegions answers the cloud's one region.
+// DescribeRegions returns the only region.
 func (s *Service) DescribeRegions(_ context.Context, call *aws.Call,
 	in *api.DescribeRegionsRequest) (*api.DescribeRegionsResult, error) {
 	type region = api.Region
-	all := []region{{Endpoint: new("ec2." + s.region.Name + "." + s.deps.BaseDomain),
-		OptInStatus: new("opt-in-not-required"), RegionName: new(s.region.Name)}}
+	all := []region{{
+		Endpoint:    new("ec2." + s.region.Name + "." + s.deps.BaseDomain),
+		OptInStatus: new("opt-in-not-required"),
+		RegionName:  new(s.region.Name),
+	}}
 	l := resource.Listing[region]{
-		Operation: api.OpDescribeRegions, ID: func(r *region) string { return *r.RegionName },
+		Operation: api.OpDescribeRegions,
+		ID:        func(r *region) string { return *r.RegionName },
 		Missing: func(id string) *aws.Error {
 			return aws.Errorf("InvalidParameterValue", "Invalid region provided: [%s]", resource.Clip(id))
 		},
@@ -111,7 +122,7 @@ func (s *Service) DescribeRegions(_ context.Context, call *aws.Call,
 	return &api.DescribeRegionsResult{Regions: page}, err
 }
 
-// DescribeAccountAttributes answers what the account may have, as older clients ask for it.
+// DescribeAccountAttributes returns the default VPC and the limits that older clients query.
 func (s *Service) DescribeAccountAttributes(ctx context.Context, call *aws.Call,
 	in *api.DescribeAccountAttributesRequest) (*api.DescribeAccountAttributesResult, error) {
 	v, err := s.read(ctx, call)
@@ -129,16 +140,18 @@ func (s *Service) DescribeAccountAttributes(ctx context.Context, call *aws.Call,
 	} {
 		if len(in.AttributeNames) == 0 || slices.Contains(in.AttributeNames, a[0]) {
 			out.AccountAttributes = append(out.AccountAttributes, api.AccountAttribute{
-				AttributeName: new(a[0]), AttributeValues: []api.AccountAttributeValue{{AttributeValue: new(a[1])}},
+				AttributeName:   new(a[0]),
+				AttributeValues: []api.AccountAttributeValue{{AttributeValue: new(a[1])}},
 			})
 		}
 	}
 	return out, nil
 }
 
-// nothing makes the operation that describes a kind of resource which this cloud does not have yet: tools ask for
-// them when they refresh or delete a VPC. ids are those asked for.
-func nothing[In, Out any](ids func(*In) []string, r resource.Kind) func(context.Context, *aws.Call, *In) (*Out, error) {
+// emptyListing returns the Describe handler for a resource type that is not implemented. Tools list such types when
+// they refresh or delete a VPC. ids returns the requested IDs.
+func emptyListing[In, Out any](ids func(*In) []string,
+	r resource.Kind) func(context.Context, *aws.Call, *In) (*Out, error) {
 	return func(_ context.Context, _ *aws.Call, in *In) (*Out, error) {
 		if list := ids(in); len(list) > 0 {
 			return nil, r.Missing(list[0])

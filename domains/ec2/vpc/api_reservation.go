@@ -13,14 +13,18 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// mostReservations is how many reservations a subnet may have, which go with it in one step.
-const mostReservations = 50
+// maxReservations is low enough to delete a subnet and its reservations in one change.
+const maxReservations = 50
 
 func reservation(r *ec2api.Reservation) api.SubnetCidrReservation {
 	return api.SubnetCidrReservation{
-		Cidr: new(r.CIDR.String()), Description: core.OptionalString(r.Description), OwnerId: new(r.Account),
-		ReservationType: new(r.Type), SubnetCidrReservationId: new(r.ID),
-		SubnetId: new(r.Subnet), Tags: core.APITags(r.Tags),
+		Cidr:                    new(r.CIDR.String()),
+		Description:             core.OptionalString(r.Description),
+		OwnerId:                 new(r.Account),
+		ReservationType:         new(r.Type),
+		SubnetCidrReservationId: new(r.ID),
+		SubnetId:                new(r.Subnet),
+		Tags:                    core.APITags(r.Tags),
 	}
 }
 
@@ -34,7 +38,7 @@ func reservationListing() resource.Listing[api.SubnetCidrReservation] {
 	}
 }
 
-// GetSubnetCidrReservations answers the ranges of a subnet that are kept.
+// GetSubnetCidrReservations lists the reserved ranges of a subnet.
 func (s *Service) GetSubnetCidrReservations(ctx context.Context, call *aws.Call,
 	in *api.GetSubnetCidrReservationsRequest) (*api.GetSubnetCidrReservationsResult, error) {
 	v, err := s.read(ctx, call)
@@ -48,9 +52,11 @@ func (s *Service) GetSubnetCidrReservations(ctx context.Context, call *aws.Call,
 		func(r api.SubnetCidrReservation) bool { return *r.SubnetId != *in.SubnetId })
 	query := core.Query{Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
 	page, next, err := core.List(s.deps.Sealer, call, reservationListing(), query, all)
-	out := &api.GetSubnetCidrReservationsResult{NextToken: next,
+	out := &api.GetSubnetCidrReservationsResult{
+		NextToken:                  next,
 		SubnetIpv4CidrReservations: []api.SubnetCidrReservation{},
-		SubnetIpv6CidrReservations: []api.SubnetCidrReservation{}}
+		SubnetIpv6CidrReservations: []api.SubnetCidrReservation{},
+	}
 	for _, r := range page {
 		if netip.MustParsePrefix(*r.Cidr).Addr().Is4() {
 			out.SubnetIpv4CidrReservations = append(out.SubnetIpv4CidrReservations, r)
@@ -61,7 +67,7 @@ func (s *Service) GetSubnetCidrReservations(ctx context.Context, call *aws.Call,
 	return out, err
 }
 
-// CreateSubnetCidrReservation keeps a range of a subnet from being given to interfaces that ask for no address of it.
+// CreateSubnetCidrReservation excludes a range of a subnet from automatic address assignment.
 func (s *Service) CreateSubnetCidrReservation(ctx context.Context, call *aws.Call,
 	in *api.CreateSubnetCidrReservationRequest) (*api.CreateSubnetCidrReservationResult, error) {
 	block, err := netip.ParsePrefix(resource.Value(in.Cidr))
@@ -80,8 +86,11 @@ func (s *Service) CreateSubnetCidrReservation(ctx context.Context, call *aws.Cal
 			return nil, err
 		}
 		r := &ec2api.Reservation{
-			Head: c.NewHead(ec2api.KindReservation, tags), Subnet: subnet.ID, CIDR: block.Masked(),
-			Type: resource.Value(in.ReservationType), Description: resource.Value(in.Description),
+			Head:        c.NewHead(ec2api.KindReservation, tags),
+			Subnet:      subnet.ID,
+			CIDR:        block.Masked(),
+			Type:        resource.Value(in.ReservationType),
+			Description: resource.Value(in.Description),
 		}
 		within := func(p netip.Prefix) bool { return p.Bits() <= block.Bits() && p.Contains(block.Addr()) }
 		if !within(subnet.CIDR) &&
@@ -89,22 +98,22 @@ func (s *Service) CreateSubnetCidrReservation(ctx context.Context, call *aws.Cal
 			return nil, aws.Errorf("InvalidParameterValue",
 				"Reservation CIDR %s is not within a CIDR block of the subnet '%s'", r.CIDR, subnet.ID)
 		}
-		reserved := c.reserved(subnet.ID)
-		if len(reserved) >= mostReservations {
+		reserved := c.reservedRanges(subnet.ID)
+		if len(reserved) >= maxReservations {
 			return nil, aws.Errorf(core.CodeLimitExceeded,
-				"The subnet '%s' has reached the limit of %d CIDR reservations.", subnet.ID, mostReservations)
+				"The subnet '%s' has reached the limit of %d CIDR reservations.", subnet.ID, maxReservations)
 		}
 		if _, ok := overlapping(block, reserved); ok {
 			return nil, aws.Errorf("InvalidParameterValue",
 				"Reservation CIDR %s has overlap with existing reserved CIDR block", r.CIDR)
 		}
 		c.Put(r)
-		answer := reservation(r)
-		return &api.CreateSubnetCidrReservationResult{SubnetCidrReservation: &answer}, nil
+		rendered := reservation(r)
+		return &api.CreateSubnetCidrReservationResult{SubnetCidrReservation: &rendered}, nil
 	})
 }
 
-// DeleteSubnetCidrReservation gives the addresses free that nobody has.
+// DeleteSubnetCidrReservation makes a reserved range available again.
 func (s *Service) DeleteSubnetCidrReservation(ctx context.Context, call *aws.Call,
 	in *api.DeleteSubnetCidrReservationRequest) (*api.DeleteSubnetCidrReservationResult, error) {
 	return update(ctx, s, call, func(c *Change) (*api.DeleteSubnetCidrReservationResult, error) {
@@ -113,13 +122,13 @@ func (s *Service) DeleteSubnetCidrReservation(ctx context.Context, call *aws.Cal
 			return nil, err
 		}
 		c.Delete(r)
-		answer := reservation(r)
-		return &api.DeleteSubnetCidrReservationResult{DeletedSubnetCidrReservation: &answer}, nil
+		rendered := reservation(r)
+		return &api.DeleteSubnetCidrReservationResult{DeletedSubnetCidrReservation: &rendered}, nil
 	})
 }
 
-// reserved are the ranges of a subnet that are kept.
-func (c *Change) reserved(subnet string) []netip.Prefix {
+// reservedRanges returns the reserved ranges of a subnet.
+func (c *Change) reservedRanges(subnet string) []netip.Prefix {
 	var out []netip.Prefix
 	for r := range records.Each[ec2api.Reservation](c.Records) {
 		if r.Subnet == subnet {
@@ -129,15 +138,15 @@ func (c *Change) reserved(subnet string) []netip.Prefix {
 	return out
 }
 
-// dropReservations deletes those of a subnet that are within a range it loses.
+// dropReservations deletes a subnet's reservations within a block.
 func (c *Change) dropReservations(subnet string, block netip.Prefix) {
-	var gone []*ec2api.Reservation
+	var deleted []*ec2api.Reservation
 	for r := range records.Each[ec2api.Reservation](c.Records) {
 		if r.Subnet == subnet && block.Overlaps(r.CIDR) {
-			gone = append(gone, r)
+			deleted = append(deleted, r)
 		}
 	}
-	for _, r := range gone {
+	for _, r := range deleted {
 		c.Delete(r)
 	}
 }

@@ -15,46 +15,50 @@ import (
 	"github.com/mulgadc/spinifex/providers/netdriver"
 )
 
-// mostRoutes is how many routes a table may have for each IP version beside the local ones.
-const mostRoutes = 500
+// maxRoutes is the limit for one route table and IP version, not counting local routes.
+const maxRoutes = 500
 
-// route shows a route of a table of a VPC.
+// route renders a route of a table in the given VPC.
 func (v *View) route(vpc string, r ec2api.Route) api.Route {
-	out := api.Route{Origin: new(api.RouteOriginCreateRoute), State: new(api.RouteStateBlackhole),
-		DestinationPrefixListId: core.OptionalString(r.PrefixList)}
+	out := api.Route{
+		Origin:                  new(api.RouteOriginCreateRoute),
+		State:                   new(api.RouteStateBlackhole),
+		DestinationPrefixListId: core.OptionalString(r.PrefixList),
+	}
 	if r.CIDR.IsValid() {
 		setDestination(&out, r.CIDR)
 	}
-	good := false
+	reachable := false
 	target := new(r.Target)
 	switch kind, _ := core.Kinds().OfID(r.Target); kind.Record {
 	case ec2api.KindInternetGateway:
 		out.GatewayId = target
 		g := records.Find[ec2api.InternetGateway](v.Snapshot, r.Target)
-		good = g != nil && g.VPC == vpc
+		reachable = g != nil && g.VPC == vpc
 	case ec2api.KindEndpoint:
-		out.GatewayId, good = target, true
+		out.GatewayId, reachable = target, true
 	case ec2api.KindEgressOnlyGateway:
 		out.EgressOnlyInternetGatewayId = target
-		good = records.Find[ec2api.EgressOnlyGateway](v.Snapshot, r.Target) != nil
+		reachable = records.Find[ec2api.EgressOnlyGateway](v.Snapshot, r.Target) != nil
 	case ec2api.KindNATGateway:
 		out.NatGatewayId = target
 		g := records.Find[ec2api.NATGateway](v.Snapshot, r.Target)
-		good = g != nil && g.Deleted.IsZero()
+		reachable = g != nil && g.Deleted.IsZero()
 	case ec2api.KindInterface:
 		out.NetworkInterfaceId = target
 		if i := records.Find[ec2api.Interface](v.Snapshot, r.Target); i != nil && i.Attachment != nil {
-			good = true
+			reachable = true
 			if i.Attachment.Instance != "" {
-				out.InstanceId, out.InstanceOwnerId = new(i.Attachment.Instance), new(i.Account)
+				out.InstanceId = new(i.Attachment.Instance)
+				out.InstanceOwnerId = new(i.Account)
 			}
 		}
 	case ec2api.KindPeering:
 		out.VpcPeeringConnectionId = target
 		p := v.s.peering(v.Snapshot, r.Target)
-		good = p != nil && p.State == api.VpcPeeringConnectionStateReasonCodeActive
+		reachable = p != nil && p.State == api.VpcPeeringConnectionStateReasonCodeActive
 	}
-	if good {
+	if reachable {
 		out.State = new(api.RouteStateActive)
 	}
 	return out
@@ -68,7 +72,7 @@ func setDestination(r *api.Route, p netip.Prefix) {
 	}
 }
 
-// destination is what a route is for: as a request names it.
+// destination holds the destination parameters of a route request.
 type destination struct {
 	cidr, cidr6, prefixList *string
 }
@@ -106,21 +110,21 @@ func (d destination) parse(c *Change) (ec2api.Route, error) {
 	return ec2api.Route{CIDR: p}, err
 }
 
-// same reports whether two routes have one destination.
-func same(a, b ec2api.Route) bool { return a.CIDR == b.CIDR && a.PrefixList == b.PrefixList }
+// sameDestination reports whether two routes have the same destination.
+func sameDestination(a, b ec2api.Route) bool { return a.CIDR == b.CIDR && a.PrefixList == b.PrefixList }
 
-// name is a destination in messages.
-func name(r ec2api.Route) string {
+// destinationName returns a route's destination for error messages.
+func destinationName(r ec2api.Route) string {
 	if r.PrefixList != "" {
 		return r.PrefixList
 	}
 	return r.CIDR.String()
 }
 
-// localTarget is the target of the routes that every table has for the ranges of its VPC.
+// localTarget is the target of the implicit routes for a VPC's own blocks.
 const localTarget = "local"
 
-// targetOf returns the one target that a request names, by the members that CreateRoute and ReplaceRoute share.
+// targetOf returns the single target that a CreateRoute or ReplaceRoute request specifies.
 func targetOf(in *api.CreateRouteRequest, local *bool) (string, error) {
 	var targets []string
 	if resource.Value(local) {
@@ -140,37 +144,50 @@ func targetOf(in *api.CreateRouteRequest, local *bool) (string, error) {
 	return targets[0], nil
 }
 
-// checkTarget wants a target that the VPC of a table can reach, and returns what the route is to name.
-func (c *Change) checkTarget(table *ec2api.RouteTable, route ec2api.Route, id string) (string, error) {
+// checkTargetKind requires a kind of target that can serve the destination of a route.
+func (c *Change) checkTargetKind(table *ec2api.RouteTable, route ec2api.Route, id string) error {
 	kind, _ := core.Kinds().OfID(id)
-	six := route.CIDR.IsValid() && route.CIDR.Addr().Is6()
+	ipv6 := route.CIDR.IsValid() && route.CIDR.Addr().Is6()
 	if l := records.Find[ec2api.PrefixList](c.Records, route.PrefixList); l != nil {
-		six = l.IPv6
+		ipv6 = l.IPv6
 	}
-	if six && kind.Record == ec2api.KindNATGateway && route.CIDR.IsValid() && netdriver.WithinNAT64(route.CIDR) {
+	requiredProtocol := map[string]string{
+		ec2api.KindEgressOnlyGateway: "IPv6",
+		ec2api.KindNATGateway:        "IPv4",
+	}[kind.Record]
+	if ipv6 && kind.Record == ec2api.KindNATGateway && route.CIDR.IsValid() && netdriver.WithinNAT64(route.CIDR) {
 		if err := c.s.RequireCapability(netdriver.CapNAT64); err != nil {
-			return "", err
+			return err
 		}
-	} else if protocol := map[string]string{ec2api.KindEgressOnlyGateway: "IPv6",
-		ec2api.KindNATGateway: "IPv4"}[kind.Record]; protocol != "" && six != (protocol == "IPv6") {
-		return "", aws.Errorf("InvalidParameterValue", "%s can be the target of %s routes only, which excludes %s.",
-			resource.Clip(id), protocol, name(route))
+	} else if requiredProtocol != "" && ipv6 != (requiredProtocol == "IPv6") {
+		return aws.Errorf("InvalidParameterValue", "%s can be the target of %s routes only, which excludes %s.",
+			resource.Clip(id), requiredProtocol, destinationName(route))
 	}
-	if c.inner(table.VPC, route.CIDR) {
+	if c.withinVPC(table.VPC, route.CIDR) {
 		if err := c.s.RequireCapability(netdriver.CapInnerRoutes); err != nil {
-			return "", err
+			return err
 		}
 		if kind.Record != ec2api.KindInterface && kind.Record != ec2api.KindNATGateway && !strings.HasPrefix(id, "i-") {
-			return "", aws.Errorf("InvalidParameterValue",
+			return aws.Errorf("InvalidParameterValue",
 				"The destination CIDR block %s is equal to or more specific than one of this VPC's CIDR blocks. This "+
 					"route can target only a NAT gateway, an interface or an instance.", route.CIDR)
 		}
 	}
+	return nil
+}
+
+// checkTarget requires a target in the table's VPC and returns the ID to store. An instance resolves to its primary
+// interface.
+func (c *Change) checkTarget(table *ec2api.RouteTable, route ec2api.Route, id string) (string, error) {
+	if err := c.checkTargetKind(table, route, id); err != nil {
+		return "", err
+	}
+	kind, _ := core.Kinds().OfID(id)
 	var network string
 	switch kind.Record {
 	case ec2api.KindInternetGateway:
 		g := records.Find[ec2api.InternetGateway](c.Records, id)
-		if g == nil { // the targets of routes have codes of their own
+		if g == nil { // route targets have their own error codes
 			return "", aws.Errorf("InvalidGatewayID.NotFound", "The gateway ID '%s' does not exist", resource.Clip(id))
 		}
 		network = g.VPC
@@ -198,7 +215,8 @@ func (c *Change) checkTarget(table *ec2api.RouteTable, route ec2api.Route, id st
 		if p == nil {
 			return "", core.NotFound(ec2api.KindPeering, id)
 		}
-		if network = p.Requester.VPC; p.Accepter.VPC == table.VPC {
+		network = p.Requester.VPC
+		if p.Accepter.VPC == table.VPC {
 			network = table.VPC
 		}
 	default:
@@ -241,17 +259,18 @@ func (s *Service) CreateRoute(ctx context.Context, call *aws.Call,
 		if err := checkRoutable(route.CIDR); err != nil {
 			return nil, err
 		}
-		if err := c.checkInner(table.VPC, route.CIDR); err != nil {
+		if err := c.checkInnerRoute(table.VPC, route.CIDR); err != nil {
 			return nil, err
 		}
 		if route.Target, err = c.checkTarget(table, route, target); err != nil {
 			return nil, err
 		}
-		if i := slices.IndexFunc(table.Routes, func(r ec2api.Route) bool { return same(r, route) }); i >= 0 {
+		if i := slices.IndexFunc(table.Routes, func(r ec2api.Route) bool { return sameDestination(r, route) }); i >= 0 {
 			if table.Routes[i].Target == route.Target {
-				return &api.CreateRouteResult{Return: new(true)}, nil // as AWS does: a repetition is fine
+				return &api.CreateRouteResult{Return: new(true)}, nil // idempotent, as in AWS
 			}
-			return nil, aws.Errorf("RouteAlreadyExists", "The route identified by %s already exists.", name(route))
+			return nil, aws.Errorf("RouteAlreadyExists", "The route identified by %s already exists.",
+				destinationName(route))
 		}
 		table.Routes = append(table.Routes, route)
 		if err := c.checkRoutes(table); err != nil {
@@ -263,22 +282,21 @@ func (s *Service) CreateRoute(ctx context.Context, call *aws.Call,
 }
 
 func (c *Change) checkRoutes(table *ec2api.RouteTable) error {
-	var all weights
+	var all ruleCount
 	for _, r := range table.Routes {
 		all.add(r.CIDR, records.Find[ec2api.PrefixList](c.Records, r.PrefixList))
 	}
-	if all.over(mostRoutes) {
+	if all.over(maxRoutes) {
 		return aws.Errorf("RouteLimitExceeded",
 			"The maximum number of routes has been reached: the limit is %d for IPv4 and %d for IPv6 per table. A "+
-				"prefix list counts as its maximum number of entries.", mostRoutes, mostRoutes)
+				"prefix list counts as its maximum number of entries.", maxRoutes, maxRoutes)
 	}
 	return nil
 }
 
-// checkRoutable refuses a route for addresses that no route table decides about, such as those of the services of each
-// VPC.
+// checkRoutable rejects destinations that route tables do not control, such as link-local addresses.
 func checkRoutable(p netip.Prefix) error {
-	for _, r := range unusable() {
+	for _, r := range unusableRanges() {
 		if r.Overlaps(p) && p.Bits() >= r.Bits() {
 			return aws.Errorf("InvalidParameterValue",
 				"The destination CIDR block %s is within %s, which cannot be routed.", p, r)
@@ -287,25 +305,27 @@ func checkRoutable(p netip.Prefix) error {
 	return nil
 }
 
-// inner reports whether a range is one of a VPC's, or a part of one.
-func (c *Change) inner(vpc string, p netip.Prefix) bool {
+// withinVPC reports whether a range lies within one of a VPC's blocks.
+func (c *Change) withinVPC(vpc string, p netip.Prefix) bool {
 	r := records.Find[ec2api.VPC](c.Records, vpc)
 	return r != nil &&
 		slices.ContainsFunc(blocksOf(r), func(b netip.Prefix) bool { return b.Overlaps(p) && p.Bits() >= b.Bits() })
 }
 
-// checkInner refuses a new route for a part of the VPC that is no subnet. The whole has its local route, which is
-// there.
-func (c *Change) checkInner(vpc string, p netip.Prefix) error {
+// checkInnerRoute requires that a new route within the VPC matches a subnet exactly. A whole block already has its
+// local route.
+func (c *Change) checkInnerRoute(vpc string, p netip.Prefix) error {
 	r, err := core.Find[ec2api.VPC](c.Records, &vpc)
-	if err != nil || !c.inner(vpc, p) {
+	if err != nil || !c.withinVPC(vpc, p) {
 		return err
 	}
 	if slices.Contains(blocksOf(r), p) {
 		return aws.Errorf("RouteAlreadyExists", "The route identified by %s already exists.", p)
 	}
-	for _, sn := range c.view().subnets()[vpc] {
-		if sn.CIDR == p || slices.ContainsFunc(sn.IPv6Blocks, func(b ec2api.Block) bool { return b.CIDR == p }) {
+	for _, subnet := range c.view().subnets()[vpc] {
+		if subnet.CIDR == p || slices.ContainsFunc(subnet.IPv6Blocks, func(b ec2api.Block) bool {
+			return b.CIDR == p
+		}) {
 			return nil
 		}
 	}
@@ -314,12 +334,15 @@ func (c *Change) checkInner(vpc string, p netip.Prefix) error {
 			"a subnet.", p)
 }
 
-// ReplaceRoute gives a route another target. That of a local route can be replaced, too, and restored.
+// ReplaceRoute changes the target of a route. It can also redirect and restore a local route.
 func (s *Service) ReplaceRoute(ctx context.Context, call *aws.Call, in *api.ReplaceRouteRequest) (*core.None, error) {
 	target, err := targetOf(&api.CreateRouteRequest{
-		GatewayId: in.GatewayId, EgressOnlyInternetGatewayId: in.EgressOnlyInternetGatewayId,
-		NatGatewayId: in.NatGatewayId, NetworkInterfaceId: in.NetworkInterfaceId, InstanceId: in.InstanceId,
-		VpcPeeringConnectionId: in.VpcPeeringConnectionId,
+		GatewayId:                   in.GatewayId,
+		EgressOnlyInternetGatewayId: in.EgressOnlyInternetGatewayId,
+		NatGatewayId:                in.NatGatewayId,
+		NetworkInterfaceId:          in.NetworkInterfaceId,
+		InstanceId:                  in.InstanceId,
+		VpcPeeringConnectionId:      in.VpcPeeringConnectionId,
 	}, in.LocalTarget)
 	if err != nil {
 		return nil, err
@@ -330,9 +353,9 @@ func (s *Service) ReplaceRoute(ctx context.Context, call *aws.Call, in *api.Repl
 			if target == localTarget && !local {
 				return aws.Errorf("InvalidParameterValue",
 					"Only routes for the VPC's own CIDR blocks can have the local target, and %s is not one.",
-					name(route))
+					destinationName(route))
 			}
-			i := slices.IndexFunc(table.Routes, func(r ec2api.Route) bool { return same(r, route) })
+			i := slices.IndexFunc(table.Routes, func(r ec2api.Route) bool { return sameDestination(r, route) })
 			if i < 0 {
 				i, table.Routes = len(table.Routes), append(table.Routes, route)
 			}
@@ -351,16 +374,18 @@ func (s *Service) DeleteRoute(ctx context.Context, call *aws.Call, in *api.Delet
 	return s.changeRoute(ctx, call, in.RouteTableId,
 		destination{in.DestinationCidrBlock, in.DestinationIpv6CidrBlock, in.DestinationPrefixListId},
 		func(_ *Change, table *ec2api.RouteTable, route ec2api.Route, local bool) error {
-			if local { // Terraform knows these words
+			if local { // Terraform matches this message
 				return aws.Errorf("InvalidParameterValue", "cannot remove local route %s in route table %s", route.CIDR,
 					table.ID)
 			}
-			table.Routes = slices.DeleteFunc(table.Routes, func(r ec2api.Route) bool { return same(r, route) })
+			table.Routes = slices.DeleteFunc(table.Routes, func(r ec2api.Route) bool {
+				return sameDestination(r, route)
+			})
 			return nil
 		})
 }
 
-// changeRoute changes the route of a destination, which its table has or, for a local one, need not have.
+// changeRoute modifies the route for a destination. The route must exist, unless it is an implicit local route.
 func (s *Service) changeRoute(ctx context.Context, call *aws.Call, id *string, d destination,
 	do func(c *Change, table *ec2api.RouteTable, route ec2api.Route, local bool) error) (*core.None, error) {
 	return update(ctx, s, call, func(c *Change) (*core.None, error) {
@@ -374,9 +399,11 @@ func (s *Service) changeRoute(ctx context.Context, call *aws.Call, id *string, d
 		}
 		vpc := records.Find[ec2api.VPC](c.Records, table.VPC)
 		local := vpc != nil && slices.Contains(blocksOf(vpc), route.CIDR)
-		if !local && !slices.ContainsFunc(table.Routes, func(r ec2api.Route) bool { return same(r, route) }) {
+		if !local && !slices.ContainsFunc(table.Routes, func(r ec2api.Route) bool {
+			return sameDestination(r, route)
+		}) {
 			return nil, aws.Errorf("InvalidRoute.NotFound", "no route with destination %s in route table %s",
-				name(route), table.ID)
+				destinationName(route), table.ID)
 		}
 		if err := do(c, table, route, local); err != nil {
 			return nil, err

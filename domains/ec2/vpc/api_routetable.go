@@ -13,13 +13,17 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// mostTables is how many route tables a VPC may have.
-const mostTables = 200
+// maxRouteTables is the limit for one VPC.
+const maxRouteTables = 200
 
 func (v *View) routeTable(r *ec2api.RouteTable) api.RouteTable {
 	out := api.RouteTable{
-		Associations: []api.RouteTableAssociation{}, OwnerId: new(r.Account), PropagatingVgws: []api.PropagatingVgw{},
-		RouteTableId: new(r.ID), Tags: core.APITags(r.Tags), VpcId: new(r.VPC),
+		Associations:    []api.RouteTableAssociation{},
+		OwnerId:         new(r.Account),
+		PropagatingVgws: []api.PropagatingVgw{},
+		RouteTableId:    new(r.ID),
+		Tags:            core.APITags(r.Tags),
+		VpcId:           new(r.VPC),
 	}
 	routes := slices.Clone(r.Routes)
 	if vpc := records.Find[ec2api.VPC](v.Snapshot, r.VPC); vpc != nil {
@@ -27,7 +31,8 @@ func (v *View) routeTable(r *ec2api.RouteTable) api.RouteTable {
 			local := api.Route{GatewayId: new(localTarget), State: new(api.RouteStateActive)}
 			setDestination(&local, p)
 			if i := slices.IndexFunc(routes, func(r ec2api.Route) bool { return r.CIDR == p }); i >= 0 {
-				local, routes = v.route(r.VPC, routes[i]), slices.Delete(routes, i, i+1)
+				local = v.route(r.VPC, routes[i])
+				routes = slices.Delete(routes, i, i+1)
 			}
 			local.Origin = new(api.RouteOriginCreateRouteTable)
 			out.Routes = append(out.Routes, local)
@@ -39,9 +44,9 @@ func (v *View) routeTable(r *ec2api.RouteTable) api.RouteTable {
 	for _, route := range routes {
 		out.Routes = append(out.Routes, v.route(r.VPC, route))
 	}
-	for _, sn := range v.subnets()[r.VPC] {
-		if sn.RouteTable == r.ID {
-			out.Associations = append(out.Associations, tableAssociation(r.ID, sn.RouteAssociation, new(sn.ID)))
+	for _, subnet := range v.subnets()[r.VPC] {
+		if subnet.RouteTable == r.ID {
+			out.Associations = append(out.Associations, tableAssociation(r.ID, subnet.RouteAssociation, new(subnet.ID)))
 		}
 	}
 	slices.SortFunc(out.Associations, func(a, b api.RouteTableAssociation) int {
@@ -50,21 +55,28 @@ func (v *View) routeTable(r *ec2api.RouteTable) api.RouteTable {
 	return out
 }
 
-// tableAssociation is that of a subnet, or with none that of the VPC.
+// tableAssociation renders a subnet's association, or the VPC's main association if subnet is nil.
 func tableAssociation(table, id string, subnet *string) api.RouteTableAssociation {
 	return api.RouteTableAssociation{
-		AssociationState: &api.RouteTableAssociationState{State: new(api.RouteTableAssociationStateCodeAssociated)},
-		Main:             new(subnet == nil), RouteTableAssociationId: &id, RouteTableId: &table, SubnetId: subnet,
+		AssociationState: &api.RouteTableAssociationState{
+			State: new(
+				api.RouteTableAssociationStateCodeAssociated),
+		},
+		Main:                    new(subnet == nil),
+		RouteTableAssociationId: &id,
+		RouteTableId:            &table,
+		SubnetId:                subnet,
 	}
 }
 
 func routeTableListing() resource.Listing[api.RouteTable] {
 	type table = api.RouteTable
 	return resource.Listing[table]{
-		Operation: api.OpDescribeRouteTables, Param: "routeTableIds",
-		ID:      func(t *table) string { return *t.RouteTableId },
-		Missing: core.Kinds().OfRecord(ec2api.KindRouteTable).Missing,
-		Tags:    func(t *table) []resource.Tag { return core.TagsOf(t.Tags) },
+		Operation: api.OpDescribeRouteTables,
+		Param:     "routeTableIds",
+		ID:        func(t *table) string { return *t.RouteTableId },
+		Missing:   core.Kinds().OfRecord(ec2api.KindRouteTable).Missing,
+		Tags:      func(t *table) []resource.Tag { return core.TagsOf(t.Tags) },
 		Members: "owner-id=OwnerId route-table-id=RouteTableId vpc-id=VpcId association.main=Associations.Main " +
 			"association.route-table-association-id=Associations.RouteTableAssociationId " +
 			"association.route-table-id=Associations.RouteTableId association.subnet-id=Associations.SubnetId " +
@@ -80,7 +92,7 @@ func routeTableListing() resource.Listing[api.RouteTable] {
 	}
 }
 
-// DescribeRouteTables answers the account's route tables.
+// DescribeRouteTables lists the account's route tables.
 func (s *Service) DescribeRouteTables(ctx context.Context, call *aws.Call,
 	in *api.DescribeRouteTablesRequest) (*api.DescribeRouteTablesResult, error) {
 	v, err := s.read(ctx, call)
@@ -88,11 +100,12 @@ func (s *Service) DescribeRouteTables(ctx context.Context, call *aws.Call,
 		return nil, err
 	}
 	query := core.Query{IDs: in.RouteTableIds, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
-	page, next, err := core.List(s.deps.Sealer, call, routeTableListing(), query, core.Collect(v.Snapshot, v.routeTable))
+	page, next, err := core.List(s.deps.Sealer, call, routeTableListing(), query,
+		core.Collect(v.Snapshot, v.routeTable))
 	return &api.DescribeRouteTablesResult{RouteTables: page, NextToken: next}, err
 }
 
-// CreateRouteTable makes a table with the local routes.
+// CreateRouteTable creates a table that has only the local routes.
 func (s *Service) CreateRouteTable(ctx context.Context, call *aws.Call,
 	in *api.CreateRouteTableRequest) (*api.CreateRouteTableResult, error) {
 	tags, err := core.TagsFor(api.ResourceTypeRouteTable, in.TagSpecifications)
@@ -104,26 +117,26 @@ func (s *Service) CreateRouteTable(ctx context.Context, call *aws.Call,
 		if _, err := core.Find[ec2api.VPC](c.Records, in.VpcId); err != nil {
 			return nil, err
 		}
-		made, err := resource.Once(c.Tx, c.Call, "ec2 "+api.OpCreateRouteTable, in.ClientToken, in, table)
+		created, err := resource.Once(c.Tx, c.Call, "ec2 "+api.OpCreateRouteTable, in.ClientToken, in, table)
 		if err != nil {
 			return nil, err
 		}
-		if made == nil {
+		if created == nil {
 			n := 0
 			for t := range records.Each[ec2api.RouteTable](c.Records) {
 				if t.VPC == table.VPC {
 					n++
 				}
 			}
-			if n >= mostTables {
+			if n >= maxRouteTables {
 				return nil, aws.Errorf("RouteTableLimitExceeded",
-					"The maximum number of route tables has been reached: the limit is %d per VPC.", mostTables)
+					"The maximum number of route tables has been reached: the limit is %d per VPC.", maxRouteTables)
 			}
-			made = table
+			created = table
 			c.Put(table)
 		}
-		answer := c.view().routeTable(made)
-		return &api.CreateRouteTableResult{RouteTable: &answer, ClientToken: in.ClientToken}, nil
+		rendered := c.view().routeTable(created)
+		return &api.CreateRouteTableResult{RouteTable: &rendered, ClientToken: in.ClientToken}, nil
 	})
 }
 
@@ -144,7 +157,7 @@ func (s *Service) DeleteRouteTable(ctx context.Context, call *aws.Call,
 	})
 }
 
-// AssociateRouteTable has a subnet use a table in place of the main one.
+// AssociateRouteTable makes a subnet use a table instead of the main table.
 func (s *Service) AssociateRouteTable(ctx context.Context, call *aws.Call,
 	in *api.AssociateRouteTableRequest) (*api.AssociateRouteTableResult, error) {
 	if in.SubnetId == nil {
@@ -167,7 +180,8 @@ func (s *Service) AssociateRouteTable(ctx context.Context, call *aws.Call,
 			return nil, err
 		}
 		if subnet.RouteTable == "" {
-			subnet.RouteTable, subnet.RouteAssociation = table.ID, resource.NewID("rtbassoc-")
+			subnet.RouteTable = table.ID
+			subnet.RouteAssociation = resource.NewID("rtbassoc-")
 			c.Put(subnet)
 		}
 		return &api.AssociateRouteTableResult{
@@ -185,7 +199,7 @@ func sameNetwork(table *ec2api.RouteTable, subnet *ec2api.Subnet) error {
 	return nil
 }
 
-// DisassociateRouteTable has a subnet use the main table again.
+// DisassociateRouteTable makes a subnet use the main table again.
 func (s *Service) DisassociateRouteTable(ctx context.Context, call *aws.Call,
 	in *api.DisassociateRouteTableRequest) (*core.None, error) {
 	id := resource.Value(in.AssociationId)
@@ -208,7 +222,7 @@ func (s *Service) DisassociateRouteTable(ctx context.Context, call *aws.Call,
 	})
 }
 
-// ReplaceRouteTableAssociation has a subnet use another table, or makes another one the main table.
+// ReplaceRouteTableAssociation changes a subnet's table or the VPC's main table.
 func (s *Service) ReplaceRouteTableAssociation(ctx context.Context, call *aws.Call,
 	in *api.ReplaceRouteTableAssociationRequest) (*api.ReplaceRouteTableAssociationResult, error) {
 	id := resource.Value(in.AssociationId)
@@ -218,7 +232,7 @@ func (s *Service) ReplaceRouteTableAssociation(ctx context.Context, call *aws.Ca
 			return nil, err
 		}
 		next := resource.NewID("rtbassoc-")
-		answer := &api.ReplaceRouteTableAssociationResult{
+		rendered := &api.ReplaceRouteTableAssociationResult{
 			AssociationState: &api.RouteTableAssociationState{State: new(api.RouteTableAssociationStateCodeAssociated)},
 			NewAssociationId: &next,
 		}
@@ -233,7 +247,7 @@ func (s *Service) ReplaceRouteTableAssociation(ctx context.Context, call *aws.Ca
 			}
 			vpc.MainRouteTable, vpc.MainAssociation = table.ID, next
 			c.Put(vpc)
-			return answer, nil
+			return rendered, nil
 		}
 		found := records.First(c.Records, func(n *ec2api.Subnet) bool { return n.RouteAssociation == id && id != "" })
 		if found == nil {
@@ -248,6 +262,6 @@ func (s *Service) ReplaceRouteTableAssociation(ctx context.Context, call *aws.Ca
 		}
 		subnet.RouteTable, subnet.RouteAssociation = table.ID, next
 		c.Put(subnet)
-		return answer, nil
+		return rendered, nil
 	})
 }

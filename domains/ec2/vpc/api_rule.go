@@ -16,20 +16,21 @@ import (
 func ruleListing() resource.Listing[api.SecurityGroupRule] {
 	type rule = api.SecurityGroupRule
 	return resource.Listing[rule]{
-		Operation: api.OpDescribeSecurityGroupRules, Param: "securityGroupRuleIds",
-		ID:      func(r *rule) string { return *r.SecurityGroupRuleId },
-		Missing: noRule,
-		Tags:    func(r *rule) []resource.Tag { return core.TagsOf(r.Tags) },
-		Members: "group-id=GroupId security-group-rule-id=SecurityGroupRuleId",
+		Operation: api.OpDescribeSecurityGroupRules,
+		Param:     "securityGroupRuleIds",
+		ID:        func(r *rule) string { return *r.SecurityGroupRuleId },
+		Missing:   ruleNotFound,
+		Tags:      func(r *rule) []resource.Tag { return core.TagsOf(r.Tags) },
+		Members:   "group-id=GroupId security-group-rule-id=SecurityGroupRuleId",
 	}
 }
 
-// noRule is the answer to the id of nothing: a rule is no record of its own.
-func noRule(id string) *aws.Error {
+// ruleNotFound returns the error for an unknown rule ID. Rules are stored in their group and have no record kind.
+func ruleNotFound(id string) *aws.Error {
 	return core.NotFound("", id)
 }
 
-// DescribeSecurityGroupRules answers the rules of the account's groups.
+// DescribeSecurityGroupRules lists the rules of the account's groups.
 func (s *Service) DescribeSecurityGroupRules(ctx context.Context, call *aws.Call,
 	in *api.DescribeSecurityGroupRulesRequest) (*api.DescribeSecurityGroupRulesResult, error) {
 	v, err := s.read(ctx, call)
@@ -42,12 +43,17 @@ func (s *Service) DescribeSecurityGroupRules(ctx context.Context, call *aws.Call
 			all = append(all, s.apiRule(g, r))
 		}
 	}
-	query := core.Query{IDs: in.SecurityGroupRuleIds, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
+	query := core.Query{
+		IDs:        in.SecurityGroupRuleIds,
+		Filters:    in.Filters,
+		MaxResults: in.MaxResults,
+		NextToken:  in.NextToken,
+	}
 	page, next, err := core.List(s.deps.Sealer, call, ruleListing(), query, all)
 	return &api.DescribeSecurityGroupRulesResult{SecurityGroupRules: page, NextToken: next}, err
 }
 
-// ruleRequest is what the operations on rules have in common, of both directions.
+// ruleRequest holds the parameters that the ingress and egress operations have in common.
 type ruleRequest struct {
 	egress      bool
 	id, name    *string // of the group
@@ -56,7 +62,7 @@ type ruleRequest struct {
 	tags        []api.TagSpecification
 }
 
-// single adds the permission that a request gives by parameters of its own.
+// single adds the permission that a request specifies with top-level parameters.
 func (r ruleRequest) single(protocol *string, from, to *int32, cidr, source *string) ruleRequest {
 	if protocol == nil && cidr == nil && source == nil {
 		return r
@@ -75,7 +81,7 @@ func (r ruleRequest) single(protocol *string, from, to *int32, cidr, source *str
 	return r
 }
 
-// AuthorizeSecurityGroupIngress adds rules for what interfaces may receive.
+// AuthorizeSecurityGroupIngress adds inbound rules.
 func (s *Service) AuthorizeSecurityGroupIngress(ctx context.Context, call *aws.Call,
 	in *api.AuthorizeSecurityGroupIngressRequest) (*api.AuthorizeSecurityGroupIngressResult, error) {
 	r := ruleRequest{false, in.GroupId, in.GroupName, in.IpPermissions, nil, in.TagSpecifications}
@@ -84,7 +90,7 @@ func (s *Service) AuthorizeSecurityGroupIngress(ctx context.Context, call *aws.C
 	return &api.AuthorizeSecurityGroupIngressResult{Return: new(true), SecurityGroupRules: resource.Value(rules)}, err
 }
 
-// AuthorizeSecurityGroupEgress adds rules for what interfaces may send.
+// AuthorizeSecurityGroupEgress adds outbound rules.
 func (s *Service) AuthorizeSecurityGroupEgress(ctx context.Context, call *aws.Call,
 	in *api.AuthorizeSecurityGroupEgressRequest) (*api.AuthorizeSecurityGroupEgressResult, error) {
 	r := ruleRequest{true, in.GroupId, nil, in.IpPermissions, nil, in.TagSpecifications}
@@ -93,7 +99,7 @@ func (s *Service) AuthorizeSecurityGroupEgress(ctx context.Context, call *aws.Ca
 	return &api.AuthorizeSecurityGroupEgressResult{Return: new(true), SecurityGroupRules: resource.Value(rules)}, err
 }
 
-// authorize adds rules: all or none.
+// authorize adds all the rules of a request, or none.
 func (s *Service) authorize(ctx context.Context, call *aws.Call, in ruleRequest) (*[]api.SecurityGroupRule, error) {
 	tags, err := core.TagsFor(api.ResourceTypeSecurityGroupRule, in.tags)
 	if err != nil {
@@ -134,31 +140,31 @@ func (c *Change) editGroup(in ruleRequest) (*ec2api.SecurityGroup, error) {
 	return core.Edit[ec2api.SecurityGroup](c.Change, id)
 }
 
-// weights are what rules, routes or entries count for by IP version, each of which has a quota of its own.
-type weights struct{ four, six int }
+// ruleCount counts rules, routes or ACL entries by IP version. Each version has its own limit.
+type ruleCount struct{ ipv4, ipv6 int }
 
-// add counts one that is for a range, a prefix list or, without either, a security group, which has addresses of both
-// versions. A list counts for as many as it may have entries.
-func (w *weights) add(cidr netip.Prefix, l *ec2api.PrefixList) {
+// add counts one rule. A prefix list counts as its maximum size. A rule with neither a range nor a list refers to a
+// security group, and counts for both versions.
+func (w *ruleCount) add(cidr netip.Prefix, l *ec2api.PrefixList) {
 	switch {
 	case l != nil && l.IPv6:
-		w.six += int(l.MaxEntries)
+		w.ipv6 += int(l.MaxEntries)
 	case l != nil:
-		w.four += int(l.MaxEntries)
+		w.ipv4 += int(l.MaxEntries)
 	case !cidr.IsValid():
-		w.four++
-		w.six++
+		w.ipv4++
+		w.ipv6++
 	case cidr.Addr().Is6():
-		w.six++
+		w.ipv6++
 	default:
-		w.four++
+		w.ipv4++
 	}
 }
 
-func (w *weights) over(most int) bool { return max(w.four, w.six) > most }
+func (w *ruleCount) over(maximum int) bool { return max(w.ipv4, w.ipv6) > maximum }
 
 func (c *Change) checkRules(group *ec2api.SecurityGroup) error {
-	var in, out weights
+	var in, out ruleCount
 	for _, r := range group.Rules {
 		side := &in
 		if r.Egress {
@@ -166,48 +172,54 @@ func (c *Change) checkRules(group *ec2api.SecurityGroup) error {
 		}
 		side.add(r.CIDR, records.Find[ec2api.PrefixList](c.Records, r.PrefixList))
 	}
-	if in.over(mostRules) || out.over(mostRules) {
+	if in.over(maxRules) || out.over(maxRules) {
 		return aws.Errorf("RulesPerSecurityGroupLimitExceeded",
 			"The maximum number of rules per security group has been reached: %d for IPv4 and %d for IPv6 in each "+
-				"direction. A prefix list counts as its maximum number of entries.", mostRules, mostRules)
+				"direction. A prefix list counts as its maximum number of entries.", maxRules, maxRules)
 	}
 	return nil
 }
 
-// RevokeSecurityGroupIngress deletes rules for what interfaces may receive.
+// RevokeSecurityGroupIngress deletes inbound rules.
 func (s *Service) RevokeSecurityGroupIngress(ctx context.Context, call *aws.Call,
 	in *api.RevokeSecurityGroupIngressRequest) (*api.RevokeSecurityGroupIngressResult, error) {
 	r := ruleRequest{false, in.GroupId, in.GroupName, in.IpPermissions, in.SecurityGroupRuleIds, nil}
-	gone, err := s.revoke(ctx, call,
+	deleted, err := s.revoke(ctx, call,
 		r.single(in.IpProtocol, in.FromPort, in.ToPort, in.CidrIp, in.SourceSecurityGroupName))
 	if err != nil {
 		return nil, err
 	}
-	return &api.RevokeSecurityGroupIngressResult{Return: new(true), RevokedSecurityGroupRules: gone.rules,
-		UnknownIpPermissions: gone.unknown}, nil
+	return &api.RevokeSecurityGroupIngressResult{
+		Return:                    new(true),
+		RevokedSecurityGroupRules: deleted.rules,
+		UnknownIpPermissions:      deleted.unknown,
+	}, nil
 }
 
-// RevokeSecurityGroupEgress deletes rules for what interfaces may send.
+// RevokeSecurityGroupEgress deletes outbound rules.
 func (s *Service) RevokeSecurityGroupEgress(ctx context.Context, call *aws.Call,
 	in *api.RevokeSecurityGroupEgressRequest) (*api.RevokeSecurityGroupEgressResult, error) {
 	r := ruleRequest{true, in.GroupId, nil, in.IpPermissions, in.SecurityGroupRuleIds, nil}
-	gone, err := s.revoke(ctx, call,
+	deleted, err := s.revoke(ctx, call,
 		r.single(in.IpProtocol, in.FromPort, in.ToPort, in.CidrIp, in.SourceSecurityGroupName))
 	if err != nil {
 		return nil, err
 	}
-	return &api.RevokeSecurityGroupEgressResult{Return: new(true), RevokedSecurityGroupRules: gone.rules,
-		UnknownIpPermissions: gone.unknown}, nil
+	return &api.RevokeSecurityGroupEgressResult{
+		Return:                    new(true),
+		RevokedSecurityGroupRules: deleted.rules,
+		UnknownIpPermissions:      deleted.unknown,
+	}, nil
 }
 
-// revoked is what became of a revocation.
+// revoked is the result of revoke.
 type revoked struct {
 	rules   []api.RevokedSecurityGroupRule
 	unknown []api.IpPermission
 }
 
-// revoke deletes rules by their ids or by what they allow. One that is not there is an error and nothing is deleted,
-// but in the default VPC, where AWS answers those that were unknown.
+// revoke deletes rules by ID or by content. An unknown rule fails the whole call, except in the default VPC, where AWS
+// lists unknown rules in the response.
 func (s *Service) revoke(ctx context.Context, call *aws.Call, in ruleRequest) (*revoked, error) {
 	return update(ctx, s, call, func(c *Change) (*revoked, error) {
 		group, err := c.editGroup(in)
@@ -217,22 +229,28 @@ func (s *Service) revoke(ctx context.Context, call *aws.Call, in ruleRequest) (*
 		out := &revoked{rules: []api.RevokedSecurityGroupRule{}, unknown: []api.IpPermission{}}
 		remove := func(i int) {
 			r := s.apiRule(group, group.Rules[i])
-			gone := api.RevokedSecurityGroupRule{
-				CidrIpv4: r.CidrIpv4, CidrIpv6: r.CidrIpv6, Description: r.Description, FromPort: r.FromPort,
-				ToPort: r.ToPort, GroupId: r.GroupId,
-				IpProtocol: r.IpProtocol, IsEgress: r.IsEgress, PrefixListId: r.PrefixListId,
+			deleted := api.RevokedSecurityGroupRule{
+				CidrIpv4:            r.CidrIpv4,
+				CidrIpv6:            r.CidrIpv6,
+				Description:         r.Description,
+				FromPort:            r.FromPort,
+				ToPort:              r.ToPort,
+				GroupId:             r.GroupId,
+				IpProtocol:          r.IpProtocol,
+				IsEgress:            r.IsEgress,
+				PrefixListId:        r.PrefixListId,
 				SecurityGroupRuleId: r.SecurityGroupRuleId,
 			}
 			if r.ReferencedGroupInfo != nil {
-				gone.ReferencedGroupId = r.ReferencedGroupInfo.GroupId
+				deleted.ReferencedGroupId = r.ReferencedGroupInfo.GroupId
 			}
-			out.rules = append(out.rules, gone)
+			out.rules = append(out.rules, deleted)
 			group.Rules = slices.Delete(group.Rules, i, i+1)
 		}
 		for _, id := range in.rules {
 			i := slices.IndexFunc(group.Rules, func(r ec2api.Rule) bool { return r.ID == id && r.Egress == in.egress })
 			if i < 0 {
-				return nil, noRule(id)
+				return nil, ruleNotFound(id)
 			}
 			remove(i)
 		}
@@ -262,12 +280,12 @@ func (s *Service) revoke(ctx context.Context, call *aws.Call, in ruleRequest) (*
 	})
 }
 
-// EditRule returns the group of a rule, to be changed and put, and the rule's index in it.
+// EditRule returns an editable copy of a rule's security group and the rule's index in it.
 func (c *Change) EditRule(id string) (*ec2api.SecurityGroup, int, error) {
 	has := func(r ec2api.Rule) bool { return r.ID == id }
 	found := records.First(c.Records, func(g *ec2api.SecurityGroup) bool { return slices.ContainsFunc(g.Rules, has) })
 	if found == nil {
-		return nil, 0, noRule(id)
+		return nil, 0, ruleNotFound(id)
 	}
 	group, err := core.Edit[ec2api.SecurityGroup](c.Change, &found.ID)
 	if err != nil {
@@ -276,7 +294,7 @@ func (c *Change) EditRule(id string) (*ec2api.SecurityGroup, int, error) {
 	return group, slices.IndexFunc(group.Rules, has), nil
 }
 
-// ModifySecurityGroupRules changes what rules allow, which keep their ids: all or none.
+// ModifySecurityGroupRules changes all the rules of a request, or none. The rules keep their IDs.
 func (s *Service) ModifySecurityGroupRules(ctx context.Context, call *aws.Call,
 	in *api.ModifySecurityGroupRulesRequest) (*api.ModifySecurityGroupRulesResult, error) {
 	return update(ctx, s, call, func(c *Change) (*api.ModifySecurityGroupRulesResult, error) {
@@ -288,10 +306,10 @@ func (s *Service) ModifySecurityGroupRules(ctx context.Context, call *aws.Call,
 			i := slices.IndexFunc(group.Rules,
 				func(r ec2api.Rule) bool { return r.ID == resource.Value(u.SecurityGroupRuleId) })
 			if i < 0 {
-				return nil, noRule(resource.Value(u.SecurityGroupRuleId))
+				return nil, ruleNotFound(resource.Value(u.SecurityGroupRuleId))
 			}
-			was := group.Rules[i]
-			rules, err := c.rulesOf(group, was.Egress,
+			previous := group.Rules[i]
+			rules, err := c.rulesOf(group, previous.Egress,
 				[]api.IpPermission{permissionOf(resource.Value(u.SecurityGroupRule))})
 			if err != nil {
 				return nil, err
@@ -301,7 +319,7 @@ func (s *Service) ModifySecurityGroupRules(ctx context.Context, call *aws.Call,
 					"A rule must have exactly one of cidrIpv4, cidrIpv6, prefixListId and referencedGroupId.")
 			}
 			next := rules[0]
-			next.ID, next.Tags = was.ID, was.Tags
+			next.ID, next.Tags = previous.ID, previous.Tags
 			group.Rules[i] = next
 			if slices.ContainsFunc(group.Rules,
 				func(o ec2api.Rule) bool { return o.ID != next.ID && sameRule(o, next) }) {
@@ -317,7 +335,7 @@ func (s *Service) ModifySecurityGroupRules(ctx context.Context, call *aws.Call,
 	})
 }
 
-// permissionOf is a rule of a request as a permission.
+// permissionOf converts a rule in a request to a permission.
 func permissionOf(r api.SecurityGroupRuleRequest) api.IpPermission {
 	p := api.IpPermission{IpProtocol: r.IpProtocol, FromPort: r.FromPort, ToPort: r.ToPort}
 	if r.CidrIpv4 != nil {
@@ -335,23 +353,33 @@ func permissionOf(r api.SecurityGroupRuleRequest) api.IpPermission {
 	return p
 }
 
-// UpdateSecurityGroupRuleDescriptionsIngress changes what is said of rules for what interfaces may receive.
+// UpdateSecurityGroupRuleDescriptionsIngress changes the descriptions of inbound rules.
 func (s *Service) UpdateSecurityGroupRuleDescriptionsIngress(ctx context.Context, call *aws.Call,
-	in *api.UpdateSecurityGroupRuleDescriptionsIngressRequest) (*api.UpdateSecurityGroupRuleDescriptionsIngressResult, error) {
-	err := s.describeRules(ctx, call, ruleRequest{egress: false, id: in.GroupId, name: in.GroupName,
-		permissions: in.IpPermissions}, in.SecurityGroupRuleDescriptions)
+	in *api.UpdateSecurityGroupRuleDescriptionsIngressRequest,
+) (*api.UpdateSecurityGroupRuleDescriptionsIngressResult, error) {
+	err := s.updateRuleDescriptions(ctx, call, ruleRequest{
+		egress:      false,
+		id:          in.GroupId,
+		name:        in.GroupName,
+		permissions: in.IpPermissions,
+	}, in.SecurityGroupRuleDescriptions)
 	return &api.UpdateSecurityGroupRuleDescriptionsIngressResult{Return: new(true)}, err
 }
 
-// UpdateSecurityGroupRuleDescriptionsEgress changes what is said of rules for what interfaces may send.
+// UpdateSecurityGroupRuleDescriptionsEgress changes the descriptions of outbound rules.
 func (s *Service) UpdateSecurityGroupRuleDescriptionsEgress(ctx context.Context, call *aws.Call,
-	in *api.UpdateSecurityGroupRuleDescriptionsEgressRequest) (*api.UpdateSecurityGroupRuleDescriptionsEgressResult, error) {
-	err := s.describeRules(ctx, call, ruleRequest{egress: true, id: in.GroupId, name: in.GroupName,
-		permissions: in.IpPermissions}, in.SecurityGroupRuleDescriptions)
+	in *api.UpdateSecurityGroupRuleDescriptionsEgressRequest,
+) (*api.UpdateSecurityGroupRuleDescriptionsEgressResult, error) {
+	err := s.updateRuleDescriptions(ctx, call, ruleRequest{
+		egress:      true,
+		id:          in.GroupId,
+		name:        in.GroupName,
+		permissions: in.IpPermissions,
+	}, in.SecurityGroupRuleDescriptions)
 	return &api.UpdateSecurityGroupRuleDescriptionsEgressResult{Return: new(true)}, err
 }
 
-func (s *Service) describeRules(ctx context.Context, call *aws.Call, in ruleRequest,
+func (s *Service) updateRuleDescriptions(ctx context.Context, call *aws.Call, in ruleRequest,
 	byID []api.SecurityGroupRuleDescription) error {
 	_, err := update(ctx, s, call, func(c *Change) (*core.None, error) {
 		group, err := c.editGroup(in)
@@ -363,7 +391,7 @@ func (s *Service) describeRules(ctx context.Context, call *aws.Call, in ruleRequ
 				return r.ID == resource.Value(d.SecurityGroupRuleId) && r.Egress == in.egress
 			})
 			if i < 0 {
-				return nil, noRule(resource.Value(d.SecurityGroupRuleId))
+				return nil, ruleNotFound(resource.Value(d.SecurityGroupRuleId))
 			}
 			if err := checkDescription(resource.Value(d.Description)); err != nil {
 				return nil, err

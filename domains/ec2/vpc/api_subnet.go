@@ -16,28 +16,37 @@ import (
 )
 
 const (
-	// mostSubnets is how many subnets a VPC may have.
-	mostSubnets = 200
-	// keptAddresses are those of a subnet that no interface gets: the first four and the last.
-	keptAddresses = 5
+	// maxSubnets is the limit for one VPC.
+	maxSubnets = 200
+	// reservedAddresses counts the addresses of a subnet that are never assigned: the first four and the last.
+	reservedAddresses = 5
 )
 
 func (v *View) subnet(r *ec2api.Subnet) api.Subnet {
-	free := 1<<(32-r.CIDR.Bits()) - keptAddresses - v.usedAddresses()[r.ID]
+	free := 1<<(32-r.CIDR.Bits()) - reservedAddresses - v.usedAddresses()[r.ID]
 	out := api.Subnet{
-		AssignIpv6AddressOnCreation: new(r.AssignIPv6), AvailabilityZone: new(r.Zone),
-		AvailabilityZoneId:      new(v.s.region.ZoneID(r.Zone)),
-		AvailableIpAddressCount: new(int32(free)), CidrBlock: new(r.CIDR.String()), DefaultForAz: new(r.Default),
+		AssignIpv6AddressOnCreation: new(r.AssignIPv6),
+		AvailabilityZone:            new(r.Zone),
+		AvailabilityZoneId:          new(v.s.region.ZoneID(r.Zone)),
+		AvailableIpAddressCount:     new(int32(free)),
+		CidrBlock:                   new(r.CIDR.String()),
+		DefaultForAz:                new(r.Default),
 		EnableDns64:                 new(r.DNS64),
-		Ipv6CidrBlockAssociationSet: []api.SubnetIpv6CidrBlockAssociation{}, Ipv6Native: new(false),
-		MapCustomerOwnedIpOnLaunch: new(false),
-		MapPublicIpOnLaunch:        new(r.MapPublicIP), OwnerId: new(r.Account), State: new(api.SubnetStateAvailable),
+		Ipv6CidrBlockAssociationSet: []api.SubnetIpv6CidrBlockAssociation{},
+		Ipv6Native:                  new(false),
+		MapCustomerOwnedIpOnLaunch:  new(false),
+		MapPublicIpOnLaunch:         new(r.MapPublicIP),
+		OwnerId:                     new(r.Account),
+		State:                       new(api.SubnetStateAvailable),
 		PrivateDnsNameOptionsOnLaunch: &api.PrivateDnsNameOptionsOnLaunch{
-			HostnameType: new(r.HostnameType), EnableResourceNameDnsARecord: new(r.ResourceNameRecord),
+			HostnameType:                    new(r.HostnameType),
+			EnableResourceNameDnsARecord:    new(r.ResourceNameRecord),
 			EnableResourceNameDnsAAAARecord: new(r.ResourceNameAAAA),
 		},
-		SubnetArn: new(v.s.region.ARN(r.Account, api.ResourceTypeSubnet, r.ID)), SubnetId: new(r.ID), Tags: core.APITags(r.Tags),
-		VpcId: new(r.VPC),
+		SubnetArn: new(v.s.region.ARN(r.Account, api.ResourceTypeSubnet, r.ID)),
+		SubnetId:  new(r.ID),
+		Tags:      core.APITags(r.Tags),
+		VpcId:     new(r.VPC),
 	}
 	for _, b := range r.IPv6Blocks {
 		out.Ipv6CidrBlockAssociationSet = append(out.Ipv6CidrBlockAssociationSet,
@@ -48,10 +57,11 @@ func (v *View) subnet(r *ec2api.Subnet) api.Subnet {
 
 func subnetListing() resource.Listing[api.Subnet] {
 	return resource.Listing[api.Subnet]{
-		Operation: api.OpDescribeSubnets, Param: "subnetIds",
-		ID:      func(n *api.Subnet) string { return *n.SubnetId },
-		Missing: core.Kinds().OfRecord(ec2api.KindSubnet).Missing,
-		Tags:    func(n *api.Subnet) []resource.Tag { return core.TagsOf(n.Tags) },
+		Operation: api.OpDescribeSubnets,
+		Param:     "subnetIds",
+		ID:        func(n *api.Subnet) string { return *n.SubnetId },
+		Missing:   core.Kinds().OfRecord(ec2api.KindSubnet).Missing,
+		Tags:      func(n *api.Subnet) []resource.Tag { return core.TagsOf(n.Tags) },
 		Members: "availability-zone=AvailabilityZone availabilityZone=AvailabilityZone " +
 			"availability-zone-id=AvailabilityZoneId availabilityZoneId=AvailabilityZoneId " +
 			"available-ip-address-count=AvailableIpAddressCount cidr=CidrBlock cidr-block=CidrBlock " +
@@ -61,8 +71,10 @@ func subnetListing() resource.Listing[api.Subnet] {
 			"map-customer-owned-ip-on-launch=MapCustomerOwnedIpOnLaunch " +
 			"map-public-ip-on-launch=MapPublicIpOnLaunch outpost-arn=OutpostArn owner-id=OwnerId " +
 			"private-dns-name-options-on-launch.hostname-type=PrivateDnsNameOptionsOnLaunch.HostnameType " +
-			"private-dns-name-options-on-launch.enable-resource-name-dns-a-record=PrivateDnsNameOptionsOnLaunch.EnableResourceNameDnsARecord " +
-			"private-dns-name-options-on-launch.enable-resource-name-dns-aaaa-record=PrivateDnsNameOptionsOnLaunch.EnableResourceNameDnsAAAARecord " +
+			"private-dns-name-options-on-launch.enable-resource-name-dns-a-record=" +
+			"PrivateDnsNameOptionsOnLaunch.EnableResourceNameDnsARecord " +
+			"private-dns-name-options-on-launch.enable-resource-name-dns-aaaa-record=" +
+			"PrivateDnsNameOptionsOnLaunch.EnableResourceNameDnsAAAARecord " +
 			"state=State subnet-arn=SubnetArn subnet-id=SubnetId vpc-id=VpcId " +
 			"ipv6-cidr-block-association.ipv6-cidr-block=Ipv6CidrBlockAssociationSet.Ipv6CidrBlock " +
 			"ipv6-cidr-block-association.association-id=Ipv6CidrBlockAssociationSet.AssociationId " +
@@ -70,7 +82,7 @@ func subnetListing() resource.Listing[api.Subnet] {
 	}
 }
 
-// DescribeSubnets answers the account's subnets.
+// DescribeSubnets lists the account's subnets.
 func (s *Service) DescribeSubnets(ctx context.Context, call *aws.Call,
 	in *api.DescribeSubnetsRequest) (*api.DescribeSubnetsResult, error) {
 	v, err := s.read(ctx, call)
@@ -82,7 +94,7 @@ func (s *Service) DescribeSubnets(ctx context.Context, call *aws.Call,
 	return &api.DescribeSubnetsResult{Subnets: page, NextToken: next}, err
 }
 
-// CreateSubnet makes a subnet of addresses that no other has.
+// CreateSubnet creates a subnet that overlaps no other in its VPC.
 func (s *Service) CreateSubnet(ctx context.Context, call *aws.Call,
 	in *api.CreateSubnetRequest) (*api.CreateSubnetResult, error) {
 	if in.CidrBlock == nil {
@@ -121,18 +133,18 @@ func (s *Service) CreateSubnet(ctx context.Context, call *aws.Call,
 			}
 		}
 		c.Put(subnet)
-		answer := c.view().subnet(subnet)
-		return &api.CreateSubnetResult{Subnet: &answer}, nil
+		rendered := c.view().subnet(subnet)
+		return &api.CreateSubnetResult{Subnet: &rendered}, nil
 	})
 }
 
-// newSubnet makes a subnet, without a zone in the one that has the fewest of the VPC's.
+// newSubnet returns an unsaved subnet. If zone is empty, it picks the zone where the VPC has the fewest subnets.
 func (c *Change) newSubnet(vpc *ec2api.VPC, block netip.Prefix, zone string,
 	tags []resource.Tag) (*ec2api.Subnet, error) {
 	siblings := c.view().subnets()[vpc.ID]
-	if len(siblings) >= mostSubnets {
+	if len(siblings) >= maxSubnets {
 		return nil, aws.Errorf("SubnetLimitExceeded",
-			"The maximum number of subnets has been reached: the limit is %d per VPC.", mostSubnets)
+			"The maximum number of subnets has been reached: the limit is %d per VPC.", maxSubnets)
 	}
 	in := map[string]int{}
 	for _, o := range siblings {
@@ -149,7 +161,11 @@ func (c *Change) newSubnet(vpc *ec2api.VPC, block netip.Prefix, zone string,
 		return nil, fmt.Errorf("ec2: %s has no default ACL", vpc.ID)
 	}
 	return &ec2api.Subnet{
-		Head: c.NewHead(ec2api.KindSubnet, tags), VPC: vpc.ID, CIDR: block, Zone: zone, ACL: acl.ID,
+		Head:           c.NewHead(ec2api.KindSubnet, tags),
+		VPC:            vpc.ID,
+		CIDR:           block,
+		Zone:           zone,
+		ACL:            acl.ID,
 		ACLAssociation: resource.NewID("aclassoc-"),
 		InstanceNames:  ec2api.InstanceNames{HostnameType: api.HostnameTypeIpName},
 	}, nil
@@ -180,7 +196,8 @@ func (s *Service) ModifySubnetAttribute(ctx context.Context, call *aws.Call,
 	in *api.ModifySubnetAttributeRequest) (*core.None, error) {
 	if in.PrivateDnsHostnameTypeOnLaunch == nil {
 		if err := exactlyOne(in.MapPublicIpOnLaunch, in.AssignIpv6AddressOnCreation, in.EnableDns64,
-			in.EnableResourceNameDnsARecordOnLaunch, in.EnableResourceNameDnsAAAARecordOnLaunch, in.MapCustomerOwnedIpOnLaunch); err != nil {
+			in.EnableResourceNameDnsARecordOnLaunch, in.EnableResourceNameDnsAAAARecordOnLaunch,
+			in.MapCustomerOwnedIpOnLaunch); err != nil {
 			return nil, err
 		}
 	}

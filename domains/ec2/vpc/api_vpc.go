@@ -15,18 +15,23 @@ import (
 )
 
 const (
-	// mostBlocks is how many ranges a VPC may have of each protocol.
-	mostBlocks = 5
-	// segments is how many network identifiers VXLAN has.
+	// maxBlocks is the maximum number of CIDR blocks in a VPC, for each IP version.
+	maxBlocks = 5
+	// segments is the number of VXLAN network identifiers.
 	segments = 1 << 24
 )
 
 func (v *View) vpc(r *ec2api.VPC) api.Vpc {
 	out := api.Vpc{
-		CidrBlock: new(r.Blocks[0].CIDR.String()), DhcpOptionsId: new(r.DHCPOptions), InstanceTenancy: new(r.Tenancy),
-		Ipv6CidrBlockAssociationSet: []api.VpcIpv6CidrBlockAssociation{}, IsDefault: new(r.Default),
-		OwnerId: new(r.Account),
-		State:   new(api.VpcStateAvailable), Tags: core.APITags(r.Tags), VpcId: new(r.ID),
+		CidrBlock:                   new(r.Blocks[0].CIDR.String()),
+		DhcpOptionsId:               new(r.DHCPOptions),
+		InstanceTenancy:             new(r.Tenancy),
+		Ipv6CidrBlockAssociationSet: []api.VpcIpv6CidrBlockAssociation{},
+		IsDefault:                   new(r.Default),
+		OwnerId:                     new(r.Account),
+		State:                       new(api.VpcStateAvailable),
+		Tags:                        core.APITags(r.Tags),
+		VpcId:                       new(r.ID),
 	}
 	for _, b := range r.Blocks {
 		out.CidrBlockAssociationSet = append(out.CidrBlockAssociationSet,
@@ -41,17 +46,19 @@ func (v *View) vpc(r *ec2api.VPC) api.Vpc {
 
 func vpcBlock(b ec2api.Block, state string) api.VpcCidrBlockAssociation {
 	return api.VpcCidrBlockAssociation{
-		AssociationId: new(b.Association), CidrBlock: new(b.CIDR.String()),
+		AssociationId:  new(b.Association),
+		CidrBlock:      new(b.CIDR.String()),
 		CidrBlockState: &api.VpcCidrBlockState{State: &state},
 	}
 }
 
 func vpcListing() resource.Listing[api.Vpc] {
 	return resource.Listing[api.Vpc]{
-		Operation: api.OpDescribeVpcs, Param: "vpcIds",
-		ID:      func(v *api.Vpc) string { return *v.VpcId },
-		Missing: core.Kinds().OfRecord(ec2api.KindVPC).Missing,
-		Tags:    func(v *api.Vpc) []resource.Tag { return core.TagsOf(v.Tags) },
+		Operation: api.OpDescribeVpcs,
+		Param:     "vpcIds",
+		ID:        func(v *api.Vpc) string { return *v.VpcId },
+		Missing:   core.Kinds().OfRecord(ec2api.KindVPC).Missing,
+		Tags:      func(v *api.Vpc) []resource.Tag { return core.TagsOf(v.Tags) },
 		Members: "cidr=CidrBlock dhcp-options-id=DhcpOptionsId is-default=IsDefault isDefault=IsDefault " +
 			"owner-id=OwnerId state=State vpc-id=VpcId " +
 			"cidr-block-association.cidr-block=CidrBlockAssociationSet.CidrBlock " +
@@ -64,7 +71,7 @@ func vpcListing() resource.Listing[api.Vpc] {
 	}
 }
 
-// DescribeVpcs answers the account's VPCs.
+// DescribeVpcs lists the account's VPCs.
 func (s *Service) DescribeVpcs(ctx context.Context, call *aws.Call,
 	in *api.DescribeVpcsRequest) (*api.DescribeVpcsResult, error) {
 	v, err := s.read(ctx, call)
@@ -76,13 +83,13 @@ func (s *Service) DescribeVpcs(ctx context.Context, call *aws.Call,
 	return &api.DescribeVpcsResult{Vpcs: page, NextToken: next}, err
 }
 
-// CreateVpc makes a VPC with what each has: a main route table, a default security group and a default ACL.
+// CreateVpc creates a VPC with a main route table, a default security group and a default ACL.
 func (s *Service) CreateVpc(ctx context.Context, call *aws.Call,
 	in *api.CreateVpcRequest) (*api.CreateVpcResult, error) {
 	if in.CidrBlock == nil {
 		return nil, aws.Errorf("MissingParameter", "The request must contain the parameter cidrBlock")
 	}
-	block, err := vpcCIDR(in.CidrBlock)
+	block, err := parseVPCBlock(in.CidrBlock)
 	if err != nil {
 		return nil, err
 	}
@@ -93,22 +100,22 @@ func (s *Service) CreateVpc(ctx context.Context, call *aws.Call,
 	return update(ctx, s, call, func(c *Change) (*api.CreateVpcResult, error) {
 		vpc := c.newVPC(block, resource.Value(in.InstanceTenancy), tags)
 		if resource.Value(in.AmazonProvidedIpv6CidrBlock) {
-			if _, err := c.joinIPv6(vpc); err != nil {
+			if _, err := c.addIPv6Block(vpc); err != nil {
 				return nil, err
 			}
 		}
 		c.Put(vpc)
-		answer := c.view().vpc(vpc)
-		answer.State = new(api.VpcStatePending)
-		for _, b := range answer.Ipv6CidrBlockAssociationSet {
+		rendered := c.view().vpc(vpc)
+		rendered.State = new(api.VpcStatePending)
+		for _, b := range rendered.Ipv6CidrBlockAssociationSet {
 			b.Ipv6CidrBlockState.State = new(api.VpcCidrBlockStateCodeAssociating)
 		}
-		return &api.CreateVpcResult{Vpc: &answer}, nil
+		return &api.CreateVpcResult{Vpc: &rendered}, nil
 	}, ec2api.SystemAccount)
 }
 
-// vpcCIDR reads a block of a VPC.
-func vpcCIDR(text *string) (netip.Prefix, error) {
+// parseVPCBlock validates an IPv4 block for a VPC.
+func parseVPCBlock(text *string) (netip.Prefix, error) {
 	p, err := parseCIDR("cidrBlock", text)
 	if err != nil {
 		return p, err
@@ -117,18 +124,21 @@ func vpcCIDR(text *string) (netip.Prefix, error) {
 		return p, aws.Errorf("InvalidVpc.Range",
 			"The CIDR '%s' is invalid. The size of a VPC must be between /%d and /%d.", p, largestBlock, smallestBlock)
 	}
-	if o, ok := overlapping(p, unusable()); ok {
+	if o, ok := overlapping(p, unusableRanges()); ok {
 		return p, aws.Errorf("InvalidVpc.Range", "The CIDR '%s' is invalid. A VPC cannot use addresses in %s.", p, o)
 	}
 	return p, nil
 }
 
-// newVPC makes a VPC and puts everything of it but itself. The change has to be about the system account, too.
+// newVPC returns an unsaved VPC and stores its default resources. The change must include the system account.
 func (c *Change) newVPC(block netip.Prefix, tenancy string, tags []resource.Tag) *ec2api.VPC {
 	vpc := &ec2api.VPC{
-		Head:    c.NewHead(ec2api.KindVPC, tags),
-		Blocks:  []ec2api.Block{{Association: resource.NewID("vpc-cidr-assoc-"), CIDR: block}},
-		Segment: c.freeSegment(), Tenancy: tenancy, DNSSupport: true, DHCPOptions: c.defaultOptions().ID,
+		Head:            c.NewHead(ec2api.KindVPC, tags),
+		Blocks:          []ec2api.Block{{Association: resource.NewID("vpc-cidr-assoc-"), CIDR: block}},
+		Segment:         c.pickSegment(),
+		Tenancy:         tenancy,
+		DNSSupport:      true,
+		DHCPOptions:     c.defaultOptions().ID,
 		MainAssociation: resource.NewID("rtbassoc-"),
 	}
 	if vpc.Tenancy == "" {
@@ -138,22 +148,32 @@ func (c *Change) newVPC(block netip.Prefix, tenancy string, tags []resource.Tag)
 	vpc.MainRouteTable = table.ID
 	c.Put(table)
 	group := &ec2api.SecurityGroup{
-		Head: c.NewHead(ec2api.KindSecurityGroup, nil), VPC: vpc.ID, Name: DefaultGroup,
+		Head:        c.NewHead(ec2api.KindSecurityGroup, nil),
+		VPC:         vpc.ID,
+		Name:        DefaultGroup,
 		Description: "default VPC security group",
 	}
-	group.Rules = []ec2api.Rule{{ID: resource.NewID("sgr-"), Protocol: allProtocols, Group: group.ID,
-		GroupAccount: c.Call.Account}, allowAllOut(false)}
+	group.Rules = []ec2api.Rule{{
+		ID:           resource.NewID("sgr-"),
+		Protocol:     allProtocols,
+		Group:        group.ID,
+		GroupAccount: c.Call.Account,
+	}, allowAllEgress(false)}
 	c.Put(group)
-	c.Put(&ec2api.NetworkACL{Head: c.NewHead(ec2api.KindNetworkACL, nil), VPC: vpc.ID, Default: true,
+	c.Put(&ec2api.NetworkACL{
+		Head:    c.NewHead(ec2api.KindNetworkACL, nil),
+		VPC:     vpc.ID,
+		Default: true,
 		Entries: []ec2api.ACLEntry{
 			allowAll(100, false, false), allowAll(100, true, false),
-		}})
+		},
+	})
 	return vpc
 }
 
-// freeSegment picks a network identifier that no VPC has. That no other change picks the same at once is due to both
-// being about the system account.
-func (c *Change) freeSegment() uint32 {
+// pickSegment picks an unused network identifier. The change must include the system account, so that no concurrent
+// change picks the same one.
+func (c *Change) pickSegment() uint32 {
 	used := map[uint32]bool{}
 	for _, b := range append(c.Others(), c.Records) {
 		for vpc := range records.Each[ec2api.VPC](b) {
@@ -167,14 +187,14 @@ func (c *Change) freeSegment() uint32 {
 	}
 }
 
-// DeleteVpc deletes a VPC of which nothing is left but what each has.
+// DeleteVpc deletes a VPC that contains only its default resources.
 func (s *Service) DeleteVpc(ctx context.Context, call *aws.Call, in *api.DeleteVpcRequest) (*core.None, error) {
 	return update(ctx, s, call, func(c *Change) (*core.None, error) {
 		vpc, err := core.Find[ec2api.VPC](c.Records, in.VpcId)
 		if err != nil {
 			return nil, err
 		}
-		own, other := c.partsOf(vpc)
+		own, other := c.vpcContents(vpc)
 		if other != "" {
 			return nil, aws.Errorf("DependencyViolation", "The vpc '%s' has dependencies and cannot be deleted: %s.",
 				vpc.ID, other)
@@ -187,26 +207,26 @@ func (s *Service) DeleteVpc(ctx context.Context, call *aws.Call, in *api.DeleteV
 	})
 }
 
-// partsOf returns what every VPC has, which goes with it, and the id of something else in it.
-func (c *Change) partsOf(vpc *ec2api.VPC) (own []records.Record, other string) {
+// vpcContents returns the default resources of a VPC, and the ID of any other resource that depends on it.
+func (c *Change) vpcContents(vpc *ec2api.VPC) (own []records.Record, other string) {
 	for _, kind := range core.Kinds() {
 		if kind.Record == "" {
 			continue
 		}
 		for id, r := range c.Records.All(kind.Record) {
 			r := r.(records.Record)
-			switch in, goes := placeOf(r); {
+			switch in, isDefault := vpcsOf(r); {
 			case !slices.Contains(in, vpc.ID):
-			case goes, id == vpc.MainRouteTable:
+			case isDefault, id == vpc.MainRouteTable:
 				own = append(own, r)
 			default:
 				other = id
 			}
 		}
 	}
-	for _, b := range c.Others() { // requests that others have made
+	for _, b := range c.Others() { // peering requests from other accounts
 		for p := range records.Each[ec2api.Peering](b) {
-			if p.Accepter.VPC == vpc.ID && joins(p, c.Now) {
+			if p.Accepter.VPC == vpc.ID && activeOrPending(p, c.Now) {
 				other = p.ID
 			}
 		}
@@ -214,8 +234,8 @@ func (c *Change) partsOf(vpc *ec2api.VPC) (own []records.Record, other string) {
 	return own, other
 }
 
-// placeOf returns the VPCs that a record ties down, and whether it goes with its VPC.
-func placeOf(r records.Record) (vpcs []string, goes bool) {
+// vpcsOf returns the VPCs that a record depends on, and whether the record is deleted with its VPC.
+func vpcsOf(r records.Record) (vpcs []string, isDefault bool) {
 	switch r := r.(type) {
 	case *ec2api.Subnet:
 		return []string{r.VPC}, false
@@ -242,7 +262,7 @@ func placeOf(r records.Record) (vpcs []string, goes bool) {
 	return nil, false
 }
 
-// DescribeVpcAttribute answers one attribute.
+// DescribeVpcAttribute returns one attribute.
 func (s *Service) DescribeVpcAttribute(ctx context.Context, call *aws.Call,
 	in *api.DescribeVpcAttributeRequest) (*api.DescribeVpcAttributeResult, error) {
 	v, err := s.read(ctx, call)
@@ -292,7 +312,7 @@ func (s *Service) ModifyVpcAttribute(ctx context.Context, call *aws.Call,
 	})
 }
 
-// exactlyOne wants one attribute of those that an operation can change.
+// exactlyOne requires that a request sets exactly one of the attributes.
 func exactlyOne(given ...*api.AttributeBooleanValue) error {
 	n := 0
 	for _, g := range given {
@@ -310,7 +330,7 @@ func exactlyOne(given ...*api.AttributeBooleanValue) error {
 		"Fields for multiple attribute types specified: one attribute can be changed at a time.")
 }
 
-// ModifyVpcTenancy changes the tenancy to "default", the only change that there is.
+// ModifyVpcTenancy sets the tenancy. The API allows only the value "default".
 func (s *Service) ModifyVpcTenancy(ctx context.Context, call *aws.Call,
 	in *api.ModifyVpcTenancyRequest) (*api.ModifyVpcTenancyResult, error) {
 	return update(ctx, s, call, func(c *Change) (*api.ModifyVpcTenancyResult, error) {
@@ -324,16 +344,18 @@ func (s *Service) ModifyVpcTenancy(ctx context.Context, call *aws.Call,
 	})
 }
 
-// AssociateVpcCidrBlock gives a VPC one more range.
+// AssociateVpcCidrBlock adds a CIDR block to a VPC.
 func (s *Service) AssociateVpcCidrBlock(ctx context.Context, call *aws.Call,
 	in *api.AssociateVpcCidrBlockRequest) (*api.AssociateVpcCidrBlockResult, error) {
-	if six := resource.Value(in.AmazonProvidedIpv6CidrBlock); six == (in.CidrBlock != nil) {
+	ipv6 := resource.Value(in.AmazonProvidedIpv6CidrBlock)
+	if ipv6 == (in.CidrBlock != nil) {
 		return nil, aws.Errorf("InvalidParameterCombination",
 			"The request must have either cidrBlock or amazonProvidedIpv6CidrBlock.")
-	} else if six {
+	}
+	if ipv6 {
 		return s.associateIPv6(ctx, call, in.VpcId)
 	}
-	block, err := vpcCIDR(in.CidrBlock)
+	block, err := parseVPCBlock(in.CidrBlock)
 	if err != nil {
 		return nil, err
 	}
@@ -346,26 +368,26 @@ func (s *Service) AssociateVpcCidrBlock(ctx context.Context, call *aws.Call,
 			return nil,
 				aws.Errorf("InvalidVpc.Range", "The CIDR '%s' conflicts with the VPC's existing block %s.", block, o)
 		}
-		if o, ok := overlapping(block, restricted(vpc)); ok {
+		if o, ok := overlapping(block, restrictedRanges(vpc)); ok {
 			return nil, aws.Errorf("InvalidVpc.Range",
 				"The CIDR '%s' is restricted: a VPC with %s cannot have a block in %s. "+
 					"Use a block in the same private range, or a publicly routable one.", block, vpc.Blocks[0].CIDR, o)
 		}
-		if len(vpc.Blocks) >= mostBlocks {
+		if len(vpc.Blocks) >= maxBlocks {
 			return nil, aws.Errorf("VpcCidrBlockLimitExceeded",
-				"The VPC '%s' has reached the limit of %d CIDR blocks.", vpc.ID, mostBlocks)
+				"The VPC '%s' has reached the limit of %d CIDR blocks.", vpc.ID, maxBlocks)
 		}
-		if err := c.outsideOfRoutes(vpc, block); err != nil {
+		if err := c.checkRouteOverlap(vpc, block); err != nil {
 			return nil, err
 		}
-		if err := c.outsideOfPeers(vpc, block); err != nil {
+		if err := c.checkPeerOverlap(vpc, block); err != nil {
 			return nil, err
 		}
 		b := ec2api.Block{Association: resource.NewID("vpc-cidr-assoc-"), CIDR: block}
 		vpc.Blocks = append(vpc.Blocks, b)
 		c.Put(vpc)
-		answer := vpcBlock(b, api.VpcCidrBlockStateCodeAssociating)
-		return &api.AssociateVpcCidrBlockResult{VpcId: new(vpc.ID), CidrBlockAssociation: &answer}, nil
+		rendered := vpcBlock(b, api.VpcCidrBlockStateCodeAssociating)
+		return &api.AssociateVpcCidrBlockResult{VpcId: new(vpc.ID), CidrBlockAssociation: &rendered}, nil
 	}, ec2api.SystemAccount)
 }
 
@@ -376,18 +398,18 @@ func (s *Service) associateIPv6(ctx context.Context, call *aws.Call,
 		if err != nil {
 			return nil, err
 		}
-		block, err := c.joinIPv6(vpc)
+		block, err := c.addIPv6Block(vpc)
 		if err != nil {
 			return nil, err
 		}
 		c.Put(vpc)
-		answer := s.vpcBlock6(block, api.VpcCidrBlockStateCodeAssociating)
-		return &api.AssociateVpcCidrBlockResult{VpcId: new(vpc.ID), Ipv6CidrBlockAssociation: &answer}, nil
+		rendered := s.vpcBlock6(block, api.VpcCidrBlockStateCodeAssociating)
+		return &api.AssociateVpcCidrBlockResult{VpcId: new(vpc.ID), Ipv6CidrBlockAssociation: &rendered}, nil
 	}, ec2api.SystemAccount)
 }
 
-// outsideOfRoutes refuses a new range that a route of the VPC leads out of it.
-func (c *Change) outsideOfRoutes(vpc *ec2api.VPC, block netip.Prefix) error {
+// checkRouteOverlap rejects a new block that contains the destination of an existing route.
+func (c *Change) checkRouteOverlap(vpc *ec2api.VPC, block netip.Prefix) error {
 	for table := range records.Each[ec2api.RouteTable](c.Records) {
 		for _, r := range table.Routes {
 			if table.VPC == vpc.ID && r.CIDR.IsValid() && r.CIDR.Bits() >= block.Bits() && block.Overlaps(r.CIDR) {
@@ -400,10 +422,9 @@ func (c *Change) outsideOfRoutes(vpc *ec2api.VPC, block netip.Prefix) error {
 	return nil
 }
 
-// outsideOfPeers refuses a new range that an active peer has a part of, and any while the VPC's own request for a
-// connection is open. The change has to be about the system account, too: the peer may be getting a range at this
-// moment.
-func (c *Change) outsideOfPeers(vpc *ec2api.VPC, block netip.Prefix) error {
+// checkPeerOverlap rejects a new block that overlaps an active peer, and any new block while the VPC has a pending
+// peering request. The change must include the system account, because the peer may be adding a block concurrently.
+func (c *Change) checkPeerOverlap(vpc *ec2api.VPC, block netip.Prefix) error {
 	for _, b := range c.Others() {
 		for p := range records.Each[ec2api.Peering](b) {
 			peer := p.Accepter
@@ -412,7 +433,7 @@ func (c *Change) outsideOfPeers(vpc *ec2api.VPC, block netip.Prefix) error {
 			} else if p.Requester.VPC != vpc.ID {
 				continue
 			}
-			if joins(p, c.Now) && p.State == peeringPending && p.Requester.VPC == vpc.ID {
+			if activeOrPending(p, c.Now) && p.State == peeringPending && p.Requester.VPC == vpc.ID {
 				return aws.Errorf("OperationNotPermitted",
 					"Cannot add a CIDR block to VPC '%s' while its request for VPC peering connection %s is "+
 						"pending acceptance.", vpc.ID, p.ID)
@@ -431,7 +452,7 @@ func (c *Change) outsideOfPeers(vpc *ec2api.VPC, block netip.Prefix) error {
 	return nil
 }
 
-// vpcOf returns the VPC of a side of a peering connection, nil when it is gone.
+// vpcOf returns the VPC on one side of a peering connection, or nil if it was deleted.
 func (c *Change) vpcOf(side ec2api.PeeringSide) *ec2api.VPC {
 	for _, b := range append(c.Others(), c.Records) {
 		if vpc := records.Find[ec2api.VPC](b, side.VPC); vpc != nil && b.Account == side.Account {
@@ -441,7 +462,7 @@ func (c *Change) vpcOf(side ec2api.PeeringSide) *ec2api.VPC {
 	return nil
 }
 
-// blocksOf are all ranges of a VPC, of both protocols.
+// blocksOf returns the IPv4 and IPv6 blocks of a VPC.
 func blocksOf(vpc *ec2api.VPC) []netip.Prefix {
 	var out []netip.Prefix
 	for _, b := range slices.Concat(vpc.Blocks, vpc.IPv6Blocks) {
@@ -450,14 +471,16 @@ func blocksOf(vpc *ec2api.VPC) []netip.Prefix {
 	return out
 }
 
-// dropLocalRoutes takes the routes for a block that the VPC loses from its tables, where they had another target.
+// dropLocalRoutes deletes the redirected local routes for a block that is removed from a VPC.
 func (c *Change) dropLocalRoutes(vpc *ec2api.VPC, block netip.Prefix) {
 	is := func(r ec2api.Route) bool { return r.CIDR == block }
-	core.EditEach(c.Change, func(t *ec2api.RouteTable) bool { return t.VPC == vpc.ID && slices.ContainsFunc(t.Routes, is) },
+	core.EditEach(c.Change, func(t *ec2api.RouteTable) bool {
+		return t.VPC == vpc.ID && slices.ContainsFunc(t.Routes, is)
+	},
 		func(t *ec2api.RouteTable) { t.Routes = slices.DeleteFunc(t.Routes, is) })
 }
 
-// DisassociateVpcCidrBlock takes a range from a VPC, of which no subnet has anything.
+// DisassociateVpcCidrBlock removes a block that no subnet uses from a VPC.
 func (s *Service) DisassociateVpcCidrBlock(ctx context.Context, call *aws.Call,
 	in *api.DisassociateVpcCidrBlockRequest) (*api.DisassociateVpcCidrBlockResult, error) {
 	id := resource.Value(in.AssociationId)
@@ -474,13 +497,13 @@ func (s *Service) DisassociateVpcCidrBlock(ctx context.Context, call *aws.Call,
 			return nil, err
 		}
 		if i := slices.IndexFunc(vpc.IPv6Blocks, has); i >= 0 {
-			block, err := c.leaveIPv6(vpc, i)
+			block, err := c.removeIPv6Block(vpc, i)
 			if err != nil {
 				return nil, err
 			}
 			c.Put(vpc)
-			answer := s.vpcBlock6(block, api.VpcCidrBlockStateCodeDisassociating)
-			return &api.DisassociateVpcCidrBlockResult{VpcId: new(vpc.ID), Ipv6CidrBlockAssociation: &answer}, nil
+			rendered := s.vpcBlock6(block, api.VpcCidrBlockStateCodeDisassociating)
+			return &api.DisassociateVpcCidrBlockResult{VpcId: new(vpc.ID), Ipv6CidrBlockAssociation: &rendered}, nil
 		}
 		i := slices.IndexFunc(vpc.Blocks, has)
 		block := vpc.Blocks[i]
@@ -489,16 +512,16 @@ func (s *Service) DisassociateVpcCidrBlock(ctx context.Context, call *aws.Call,
 				"The vpc CIDR block with association ID %s may not be disassociated. It is the primary IPv4 CIDR "+
 					"block of the VPC", id)
 		}
-		for _, sn := range c.view().subnets()[vpc.ID] {
-			if sn.CIDR.Overlaps(block.CIDR) {
+		for _, subnet := range c.view().subnets()[vpc.ID] {
+			if subnet.CIDR.Overlaps(block.CIDR) {
 				return nil, aws.Errorf("InvalidCidrBlock.InUse",
-					"The vpc CIDR block with association ID %s is in use by %s.", id, sn.ID)
+					"The vpc CIDR block with association ID %s is in use by %s.", id, subnet.ID)
 			}
 		}
 		vpc.Blocks = slices.Delete(vpc.Blocks, i, i+1)
 		c.dropLocalRoutes(vpc, block.CIDR)
 		c.Put(vpc)
-		answer := vpcBlock(block, api.VpcCidrBlockStateCodeDisassociating)
-		return &api.DisassociateVpcCidrBlockResult{VpcId: new(vpc.ID), CidrBlockAssociation: &answer}, nil
+		rendered := vpcBlock(block, api.VpcCidrBlockStateCodeDisassociating)
+		return &api.DisassociateVpcCidrBlockResult{VpcId: new(vpc.ID), CidrBlockAssociation: &rendered}, nil
 	})
 }

@@ -9,13 +9,13 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
-// Sizes that the blocks of VPCs and subnets may have, as lengths of the prefix.
+// The range of prefix lengths for VPCs and subnets.
 const (
 	largestBlock  = 16
 	smallestBlock = 28
 )
 
-// parseCIDR reads a range of IPv4 addresses. Bits behind the prefix are dropped, as AWS does.
+// parseCIDR parses an IPv4 range. Like AWS, it clears the host bits.
 func parseCIDR(param string, text *string) (netip.Prefix, error) {
 	p, err := netip.ParsePrefix(resource.Value(text))
 	if err != nil || !p.Addr().Is4() {
@@ -26,7 +26,7 @@ func parseCIDR(param string, text *string) (netip.Prefix, error) {
 	return p.Masked(), nil
 }
 
-// overlapping returns the first range that has an address in common with p.
+// overlapping returns the first range that overlaps p.
 func overlapping(p netip.Prefix, others []netip.Prefix) (netip.Prefix, bool) {
 	for _, o := range others {
 		if o.Overlaps(p) {
@@ -36,8 +36,8 @@ func overlapping(p netip.Prefix, others []netip.Prefix) (netip.Prefix, bool) {
 	return netip.Prefix{}, false
 }
 
-// unusable are ranges that no VPC can have and no route can be for.
-func unusable() []netip.Prefix {
+// unusableRanges returns the ranges that no VPC or route can use.
+func unusableRanges() []netip.Prefix {
 	return []netip.Prefix{
 		netip.MustParsePrefix("0.0.0.0/8"), netip.MustParsePrefix("127.0.0.0/8"),
 		netip.MustParsePrefix("169.254.0.0/16"), netip.MustParsePrefix("224.0.0.0/3"),
@@ -46,10 +46,12 @@ func unusable() []netip.Prefix {
 	}
 }
 
-// restricted are the ranges that a VPC cannot get blocks of besides its first one, as AWS's guide has them: those of
-// private addresses do not mix, and 198.19.0.0/16 goes with none but public ones.
-func restricted(vpc *ec2api.VPC) []netip.Prefix {
-	ten, first, default172 := netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("10.0.0.0/16"), netip.MustParsePrefix("172.31.0.0/16")
+// restrictedRanges returns the ranges from which a VPC cannot add secondary blocks. AWS does not mix different private
+// ranges, and combines 198.19.0.0/16 only with public ranges.
+func restrictedRanges(vpc *ec2api.VPC) []netip.Prefix {
+	ten := netip.MustParsePrefix("10.0.0.0/8")
+	first := netip.MustParsePrefix("10.0.0.0/16")
+	default172 := netip.MustParsePrefix("172.31.0.0/16")
 	private := []netip.Prefix{ten, netip.MustParsePrefix("172.16.0.0/12"), netip.MustParsePrefix("192.168.0.0/16")}
 	benchmark := netip.MustParsePrefix("198.19.0.0/16")
 	main := vpc.Blocks[0].CIDR
@@ -66,14 +68,14 @@ func restricted(vpc *ec2api.VPC) []netip.Prefix {
 	return out
 }
 
-// add is the address n behind a.
-func add(a netip.Addr, n uint32) netip.Addr { return fromNumber(number(a) + n) }
+// addrAdd returns the IPv4 address n places after a.
+func addrAdd(a netip.Addr, n uint32) netip.Addr { return addrFromUint32(addrToUint32(a) + n) }
 
-func number(a netip.Addr) uint32 {
+func addrToUint32(a netip.Addr) uint32 {
 	b := a.As4()
 	return uint32(b[0])<<24 | uint32(b[1])<<16 | uint32(b[2])<<8 | uint32(b[3])
 }
 
-func fromNumber(n uint32) netip.Addr {
+func addrFromUint32(n uint32) netip.Addr {
 	return netip.AddrFrom4([4]byte{byte(n >> 24), byte(n >> 16), byte(n >> 8), byte(n)})
 }

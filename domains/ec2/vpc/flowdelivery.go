@@ -21,31 +21,33 @@ import (
 
 const (
 	bucketARN = "arn:aws:s3:::"
-	// longestFlowDestination leaves room for the rest of a key of 1,024 bytes.
-	longestFlowDestination = 700
+	// maxFlowDestination leaves room for the rest of a 1,024-byte object key.
+	maxFlowDestination = 700
 )
 
-// setBucket makes a flow log one that goes to S3.
+// setBucket validates and sets the S3 destination of a flow log.
 func setBucket(log *ec2api.FlowLog, in *api.CreateFlowLogsRequest) error {
 	options := resource.Value(in.DestinationOptions)
-	log.DestinationType, log.Destination = ec2api.FlowLogToS3, resource.Value(in.LogDestination)
-	log.Hive, log.Hourly = resource.Value(options.HiveCompatiblePartitions), resource.Value(options.PerHourPartition)
+	log.DestinationType = ec2api.FlowLogToS3
+	log.Destination = resource.Value(in.LogDestination)
+	log.Hive = resource.Value(options.HiveCompatiblePartitions)
+	log.Hourly = resource.Value(options.PerHourPartition)
 	switch format := resource.Value(options.FileFormat); {
 	case in.LogGroupName != nil || log.Role != "":
 		return aws.Errorf("InvalidParameter",
 			"LogGroupName and DeliverLogsPermissionArn are not applicable for s3 delivery.")
 	case !strings.HasPrefix(log.Destination, bucketARN) || log.Destination == bucketARN ||
-		len(log.Destination) > longestFlowDestination:
+		len(log.Destination) > maxFlowDestination:
 		return aws.Errorf("InvalidParameter",
 			"Value (%s) for parameter logDestination is invalid. It must be %sBUCKET[/FOLDER], of at most %d bytes.",
-			resource.Clip(log.Destination), bucketARN, longestFlowDestination)
+			resource.Clip(log.Destination), bucketARN, maxFlowDestination)
 	case format != "" && format != api.DestinationFileFormatPlainText:
 		return core.Unsupported("destinationOptions.fileFormat", "only plain-text flow logs are supported")
 	}
 	return nil
 }
 
-// flowFolder is the ARN that the names of all files of a log begin with.
+// flowFolder returns the ARN prefix of all the files of a flow log.
 func flowFolder(log *ec2api.FlowLog, account string) string {
 	if log.Hive {
 		account = "aws-account-id=" + account
@@ -53,7 +55,7 @@ func flowFolder(log *ec2api.FlowLog, account string) string {
 	return strings.TrimSuffix(log.Destination, "/") + "/AWSLogs/" + account + "/"
 }
 
-// FlowLogNeeds keeps a caller from having files written where it may not write itself.
+// FlowLogNeeds requires s3:PutObject, so that a caller cannot deliver flow logs where it may not write.
 func FlowLogNeeds(call *aws.Call, in any) []aws.Permission {
 	var log ec2api.FlowLog
 	create, ok := in.(*api.CreateFlowLogsRequest)
@@ -83,13 +85,16 @@ func (s *Service) flowDelivery(log *ec2api.FlowLog, file ec2api.FlowFile) s3api.
 	key += fmt.Sprintf("%s_vpcflowlogs_%s_%s_%sZ_%.4x.log.gz",
 		file.Account, s.region.Name, file.Log, end.Format("20060102T1504"), sha256.Sum256(file.Gzip))
 	return s3api.Delivery{
-		Service: "delivery.logs.amazonaws.com", Account: file.Account, Bucket: bucket, Key: key,
+		Service:   "delivery.logs.amazonaws.com",
+		Account:   file.Account,
+		Bucket:    bucket,
+		Key:       key,
 		SourceARN: aws.ARN{Service: "logs", Region: s.region.Name, Account: file.Account, Resource: "*"}.String(),
 		Headers:   map[string]string{"Content-Type": "text/plain", "Content-Encoding": "gzip"},
 	}
 }
 
-// bucketRefusal returns EC2's answer for a delivery that the bucket refuses, nil for any other outcome.
+// bucketRefusal returns EC2's error if the bucket rejected a delivery, and nil for any other outcome.
 func bucketRefusal(d s3api.Delivery, err error) *aws.Error {
 	switch refusal, ok := errors.AsType[*aws.Error](err); {
 	case ok && refusal.Code == "AccessDenied":
@@ -119,8 +124,8 @@ func (s *Service) checkFlowDestination(ctx context.Context, call *aws.Call, in *
 	return nil, err
 }
 
-// DeliverFlows stores a host's file in the bucket or group of its log, and records whether that accepts deliveries.
-// After an error the host sends the file again later. That of a deleted log is dropped.
+// DeliverFlows writes a host's file to the flow log's bucket or log group, and records whether the destination accepts
+// deliveries. After an error the host retries later. Files of deleted flow logs are dropped.
 func (s *Service) DeliverFlows(ctx context.Context, file ec2api.FlowFile) error {
 	call := &aws.Call{Account: file.Account, Region: s.region.Name}
 	v, err := s.read(ctx, call)
@@ -145,7 +150,9 @@ func (s *Service) DeliverFlows(ctx context.Context, file ec2api.FlowFile) error 
 		return failure
 	}
 	_, err = update(ctx, s, call, func(c *Change) (*core.None, error) {
-		core.EditEach(c.Change, func(l *ec2api.FlowLog) bool { return l.ID == log.ID }, func(l *ec2api.FlowLog) { l.Refused = refused })
+		core.EditEach(c.Change, func(l *ec2api.FlowLog) bool { return l.ID == log.ID }, func(l *ec2api.FlowLog) {
+			l.Refused = refused
+		})
 		return &core.None{}, nil
 	})
 	return errors.Join(failure, err)

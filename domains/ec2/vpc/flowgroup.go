@@ -3,7 +3,6 @@ package vpc
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"compress/gzip"
 	"context"
 	"crypto/sha256"
@@ -24,7 +23,7 @@ import (
 
 const (
 	flowLogsPrincipal = "vpc-flow-logs.amazonaws.com"
-	// maxFlowText is well above what a host puts into a file.
+	// maxFlowText is well above the uncompressed size of a host's file.
 	maxFlowText = 4 << 20
 )
 
@@ -44,7 +43,8 @@ func flowGroup(call *aws.Call, in *api.CreateFlowLogsRequest) (string, error) {
 	case in.LogGroupName != nil && in.LogDestination != nil:
 		return "", aws.Errorf("InvalidParameter", "Please only provide LogGroupName or only provide LogDestination.")
 	case !own || logsapi.CheckGroup(name) != nil:
-		return "", aws.Errorf("InvalidParameter", "Provide a valid LogGroupName, or a LogDestination of the form %sNAME.", prefix)
+		return "", aws.Errorf("InvalidParameter",
+			"Provide a valid LogGroupName, or a LogDestination of the form %sNAME.", prefix)
 	case name != ec2api.FlowLogGroup && resource.Value(in.DeliverLogsPermissionArn) == "":
 		return "", aws.Errorf("InvalidParameter",
 			"DeliverLogsPermissionArn can't be empty if LogDestinationType is cloud-watch-logs.")
@@ -58,18 +58,26 @@ func flowLogPasses(call *aws.Call, in *api.CreateFlowLogsRequest) []aws.PassedRo
 		return nil // no role will be used
 	}
 	return []aws.PassedRole{{
-		ARN: *in.DeliverLogsPermissionArn, Service: flowLogsPrincipal, Resource: core.ARN(call, api.ResourceTypeVpcFlowLog, "*"),
+		ARN:      *in.DeliverLogsPermissionArn,
+		Service:  flowLogsPrincipal,
+		Resource: core.ARN(call, api.ResourceTypeVpcFlowLog, "*"),
 	}}
 }
 
-// writeFlows writes a file to its log group, a stream for each interface, as far as the log's role may.
+// writeFlows writes a file to its log group, one stream for each interface, with the permissions of the flow log's
+// role.
 func (s *Service) writeFlows(ctx context.Context, call *aws.Call, log *ec2api.FlowLog, file ec2api.FlowFile) error {
 	byInterface, err := flowEvents(file)
 	if err != nil {
 		return err
 	}
-	session, _, err := s.deps.Sessions.AssumeForService(ctx, stsapi.ServiceRequest{Service: flowLogsPrincipal, Role: log.Role,
-		Name: "vpc-flow-logging+" + log.Account, Source: core.ARN(call, api.ResourceTypeVpcFlowLog, log.ID), Lifetime: time.Hour})
+	session, _, err := s.deps.Sessions.AssumeForService(ctx, stsapi.ServiceRequest{
+		Service:  flowLogsPrincipal,
+		Role:     log.Role,
+		Name:     "vpc-flow-logging+" + log.Account,
+		Source:   core.ARN(call, api.ResourceTypeVpcFlowLog, log.ID),
+		Lifetime: time.Hour,
+	})
 	if errors.Is(err, stsapi.ErrNotTrusted) {
 		return aws.Errorf("AccessDenied", "The role %s does not trust %s.", log.Role, flowLogsPrincipal)
 	}
@@ -81,11 +89,20 @@ func (s *Service) writeFlows(ctx context.Context, call *aws.Call, log *ec2api.Fl
 		arn := logsapi.StreamARN(call.Region, log.Account, log.Group(), stream)
 		return permit(ctx, aws.Permission{Action: action, Resource: arn}, aws.ResourcePolicy{})
 	}
-	batch := logsapi.Batch{ID: fmt.Sprintf("%x", sha256.Sum256(file.Gzip)),
-		Target: logsapi.Target{Account: log.Account, Group: log.Group(), CreateGroup: may("logs:CreateLogGroup", "") == nil}}
+	batch := logsapi.Batch{
+		ID: fmt.Sprintf("%x", sha256.Sum256(file.Gzip)),
+		Target: logsapi.Target{
+			Account:     log.Account,
+			Group:       log.Group(),
+			CreateGroup: may("logs:CreateLogGroup", "") == nil,
+		},
+	}
 	for id, events := range byInterface {
 		batch.Stream, batch.Events = id+"-"+strings.ToLower(log.Traffic), events
-		if err := cmp.Or(may("logs:CreateLogStream", batch.Stream), may("logs:PutLogEvents", batch.Stream)); err != nil {
+		if err := may("logs:CreateLogStream", batch.Stream); err != nil {
+			return err
+		}
+		if err := may("logs:PutLogEvents", batch.Stream); err != nil {
 			return err
 		}
 		if err := s.deps.Logs.Write(ctx, batch); err != nil {
@@ -101,7 +118,8 @@ func flowEvents(file ec2api.FlowFile) (map[string][]logsapi.Event, error) {
 	if err != nil {
 		return nil, err
 	}
-	events, lines := map[string][]logsapi.Event{}, bufio.NewScanner(io.LimitReader(text, maxFlowText))
+	events := map[string][]logsapi.Event{}
+	lines := bufio.NewScanner(io.LimitReader(text, maxFlowText))
 	lines.Scan() // the header
 	for lines.Scan() {
 		id, record, _ := strings.Cut(lines.Text(), " ")

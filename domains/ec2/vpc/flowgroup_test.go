@@ -36,15 +36,19 @@ func (r *flowRole) Write(_ context.Context, b logsapi.Batch) error {
 	return nil
 }
 
-func TestFlowLogsToAGroupNeedTheirRole(t *testing.T) {
+func TestFlowLogsToLogGroup_RequireRole(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
-	s, ctx, me := node(t, js), t.Context(), call(alice)
+	s := node(t, js)
+	ctx := t.Context()
+	me := call(alice)
 	in := &api.CreateFlowLogsRequest{
-		ResourceType: new("VPC"), ResourceIds: []string{*makeVPC(t, s, alice, "10.0.0.0/16").VpcId},
-		TrafficType: new("REJECT"), LogDestination: new(logsapi.GroupARN(me.Region, alice, "flows:*")),
+		ResourceType:   new("VPC"),
+		ResourceIds:    []string{*createVPC(t, s, alice, "10.0.0.0/16").VpcId},
+		TrafficType:    new("REJECT"),
+		LogDestination: new(logsapi.GroupARN(me.Region, alice, "flows:*")),
 	}
 	_, err := s.CreateFlowLogs(ctx, me, in)
-	refused(t, "InvalidParameter", err)
+	requireCode(t, "InvalidParameter", err)
 	in.DeliverLogsPermissionArn = new("arn:aws:iam::" + alice + ":role/flows")
 	assert.Equal(t, *in.DeliverLogsPermissionArn, flowLogPasses(me, in)[0].ARN)
 	id := must[api.CreateFlowLogsResult](t)(s.CreateFlowLogs(ctx, me, in)).FlowLogIds[0]
@@ -55,13 +59,19 @@ func TestFlowLogsToAGroupNeedTheirRole(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, zipper.Close())
 	streams := map[string][]logsapi.Event{}
-	for _, role := range []*flowRole{{untrusted: stsapi.ErrNotTrusted}, {denied: aws.Errorf("AccessDenied", "no")}, {}} {
-		role.streams, s.deps.Sessions, s.deps.Permit, s.deps.Logs = streams, role, role.permit, role
+	for _, role := range []*flowRole{{untrusted: stsapi.ErrNotTrusted}, {denied: aws.Errorf("AccessDenied", "no")},
+		{}} {
+		role.streams = streams
+		s.deps.Sessions = role
+		s.deps.Permit = role.permit
+		s.deps.Logs = role
 		err := s.DeliverFlows(ctx, ec2api.FlowFile{Account: alice, Log: id, End: 61, Gzip: file.Bytes()})
-		log := must[api.DescribeFlowLogsResult](t)(s.DescribeFlowLogs(ctx, me, &api.DescribeFlowLogsRequest{})).FlowLogs[0]
+		log := must[api.DescribeFlowLogsResult](t)(s.DescribeFlowLogs(ctx, me,
+			&api.DescribeFlowLogsRequest{})).FlowLogs[0]
 		assert.Equal(t, err != nil, assert.ObjectsAreEqual(new("Access error"), log.DeliverLogsErrorMessage))
 	}
 	assert.Equal(t, map[string][]logsapi.Event{
-		"flows eni-1-reject": {{Time: 1000, Message: "a b"}}, "flows eni-2-reject": {{Time: 1000, Message: "c d"}},
+		"flows eni-1-reject": {{Time: 1000, Message: "a b"}},
+		"flows eni-2-reject": {{Time: 1000, Message: "c d"}},
 	}, streams)
 }

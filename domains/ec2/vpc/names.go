@@ -10,21 +10,21 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// mostNames bounds the names in the platform's zone, which is one object.
-const mostNames = 10_000
+// maxNames bounds the names in the platform's DNS zone, which is stored as one object.
+const maxNames = 10_000
 
-// names is the source of the names of public addresses.
-type names struct{ s *Service }
+// nameSource provides the DNS names of public addresses.
+type nameSource struct{ s *Service }
 
-// Names returns the source of the names that the public addresses of VPCs with DNS hostnames have. Those of private
-// addresses are for the resolvers of VPCs alone.
-func (s *Service) Names() dnsapi.WatchedSource { return names{s} }
+// Names returns the DNS names of public addresses in VPCs that have DNS hostnames enabled. Private names are served
+// only by each VPC's resolver.
+func (s *Service) Names() dnsapi.WatchedSource { return nameSource{s} }
 
 // Class implements dnsapi.Source.
-func (names) Class() string { return "ec2-interfaces" }
+func (nameSource) Class() string { return "ec2-interfaces" }
 
 // RRSets implements dnsapi.Source.
-func (n names) RRSets(ctx context.Context) ([]dnsapi.RRSet, bool, error) {
+func (n nameSource) RRSets(ctx context.Context) ([]dnsapi.RRSet, bool, error) {
 	accounts, err := n.s.store.ReadAll(ctx)
 	if err != nil {
 		return nil, false, err
@@ -47,7 +47,7 @@ func (n names) RRSets(ctx context.Context) ([]dnsapi.RRSet, bool, error) {
 	}
 	var sets []dnsapi.RRSet
 	for _, name := range slices.Sorted(maps.Keys(public)) {
-		if len(sets) < mostNames {
+		if len(sets) < maxNames {
 			sets = append(sets, dnsapi.RRSet{Name: name, Type: "A", Values: []string{public[name]}})
 		}
 	}
@@ -59,7 +59,7 @@ func (n names) RRSets(ctx context.Context) ([]dnsapi.RRSet, bool, error) {
 }
 
 // Watch implements dnsapi.WatchedSource.
-func (n names) Watch(ctx context.Context, changed func()) error {
+func (n nameSource) Watch(ctx context.Context, changed func()) error {
 	defer n.s.store.OnChange(changed)()
 	<-ctx.Done()
 	return nil

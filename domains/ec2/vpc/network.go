@@ -7,7 +7,7 @@ import (
 	"github.com/mulgadc/spinifex/providers/netdriver"
 )
 
-// capabilities are what the networks of the cloud can do, none when no packet flows.
+// capabilities returns the capabilities that the nodes report, or else the configured ones.
 func (s *Service) capabilities() netdriver.Capabilities {
 	status := records.Find[ec2api.Status](s.store.Snapshot(ec2api.SystemAccount), ec2api.NetworkStatus)
 	if status == nil {
@@ -23,20 +23,20 @@ func (s *Service) capabilities() netdriver.Capabilities {
 // NetworksCan reports whether the networks of all nodes have a capability.
 func (s *Service) NetworksCan(c netdriver.Capability) bool { return s.capabilities().Has(c) }
 
-// idleCode is the code of what idle says, where AWS has one.
-const idleCode = "NetworkNotRealised"
+// inactiveCode is the error code for inactiveReason, in responses that have a field for one.
+const inactiveCode = "NetworkNotRealised"
 
-// idle says why nothing that is wanted of the network comes true, nil when it does. A cloud without networks is for
-// trying out the API: it takes everything, its resources reach the states that clients wait for, and say this where
-// they can.
-func (s *Service) idle() *string {
+// inactiveReason explains why no traffic is forwarded, or returns nil if it is. A cloud without a network driver is for
+// trying out the API: it accepts every request, its resources reach the states that clients wait for, and responses
+// include this reason where they can.
+func (s *Service) inactiveReason() *string {
 	if s.capabilities().Has(netdriver.CapForwarding) {
 		return nil
 	}
 	return new("No traffic flows: no node has a network driver that forwards packets (network.driver).")
 }
 
-// RequireCapability refuses what networks cannot do through which packets flow.
+// RequireCapability rejects a feature that the network driver lacks. A cloud without a driver accepts all features.
 func (s *Service) RequireCapability(needed netdriver.Capability) error {
 	can := s.capabilities()
 	if !can.Has(netdriver.CapForwarding) || can.Has(needed) {
@@ -57,5 +57,5 @@ func (s *Service) RequireCapability(needed netdriver.Capability) error {
 	return aws.Errorf("UnsupportedOperation", "This cloud's networks do not support %s.", lacks[needed])
 }
 
-// internet reports whether VPCs can have a way out.
-func (s *Service) internet() bool { return s.RequireCapability(netdriver.CapInternet) == nil }
+// hasInternet reports whether VPCs can have internet access.
+func (s *Service) hasInternet() bool { return s.RequireCapability(netdriver.CapInternet) == nil }

@@ -18,42 +18,60 @@ import (
 	"github.com/mulgadc/spinifex/providers/netdriver"
 )
 
-// What the networks cannot do is not stored.
-func TestWhatNetworksLack(t *testing.T) {
+// Features that the network driver lacks are rejected.
+func TestRequireCapability_RejectsUnsupportedFeatures(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		_, _, js := testkit.StartTestJetStream(t)
 		s := node(t, js)
 		ctx := t.Context()
-		gateway := must[api.CreateInternetGatewayResult](t)(s.CreateInternetGateway(ctx, call(alice), &api.CreateInternetGatewayRequest{})).InternetGateway.InternetGatewayId
-		options := must[api.CreateDhcpOptionsResult](t)(s.CreateDhcpOptions(ctx, call(alice), &api.CreateDhcpOptionsRequest{
-			DhcpConfigurations: []api.NewDhcpConfiguration{{Key: new("domain-name"), Values: []string{"example.test"}}},
-		})).DhcpOptions.DhcpOptionsId
+		gateway := must[api.CreateInternetGatewayResult](t)(s.CreateInternetGateway(ctx, call(alice),
+			&api.CreateInternetGatewayRequest{})).InternetGateway.InternetGatewayId
+		options := must[api.CreateDhcpOptionsResult](t)(s.CreateDhcpOptions(ctx, call(alice),
+			&api.CreateDhcpOptionsRequest{
+				DhcpConfigurations: []api.NewDhcpConfiguration{{
+					Key:    new("domain-name"),
+					Values: []string{"example.test"},
+				}},
+			})).DhcpOptions.DhcpOptionsId
 
-		s.deps.Capabilities = netdriver.Capabilities{netdriver.CapForwarding, netdriver.CapPeering} // as ovn without a gateway
+		// as ovn without a gateway
+		s.deps.Capabilities = netdriver.Capabilities{netdriver.CapForwarding, netdriver.CapPeering}
 		require.NoError(t, s.CreateDefaults(ctx, alice))
-		vpc := must[api.DescribeVpcsResult](t)(s.DescribeVpcs(ctx, call(alice), &api.DescribeVpcsRequest{})).Vpcs[0].VpcId
-		subnet := must[api.DescribeSubnetsResult](t)(s.DescribeSubnets(ctx, call(alice), &api.DescribeSubnetsRequest{})).Subnets[0]
+		vpc := must[api.DescribeVpcsResult](t)(s.DescribeVpcs(ctx, call(alice),
+			&api.DescribeVpcsRequest{})).Vpcs[0].VpcId
+		subnet := must[api.DescribeSubnetsResult](t)(s.DescribeSubnets(ctx, call(alice),
+			&api.DescribeSubnetsRequest{})).Subnets[0]
 		assert.False(t, *subnet.MapPublicIpOnLaunch)
-		gateways := must[api.DescribeInternetGatewaysResult](t)(s.DescribeInternetGateways(ctx, call(alice), &api.DescribeInternetGatewaysRequest{})).InternetGateways
+		gateways := must[api.DescribeInternetGatewaysResult](t)(s.DescribeInternetGateways(ctx, call(alice),
+			&api.DescribeInternetGatewaysRequest{})).InternetGateways
 		assert.Len(t, gateways, 1, "the default VPC has none")
 
 		on := &api.AttributeBooleanValue{Value: new(true)}
 		for names, try := range map[string]func() error{
 			"IPv6": func() error {
-				_, err := s.CreateVpc(ctx, call(alice), &api.CreateVpcRequest{CidrBlock: new("10.0.0.0/16"), AmazonProvidedIpv6CidrBlock: new(true)})
+				_, err := s.CreateVpc(ctx, call(alice), &api.CreateVpcRequest{
+					CidrBlock:                   new("10.0.0.0/16"),
+					AmazonProvidedIpv6CidrBlock: new(true),
+				})
 				return err
 			},
 			"endpoints": func() error {
 				_, err := s.CreateVpcEndpoint(ctx, call(alice), &api.CreateVpcEndpointRequest{})
 				return err
 			},
-			"flow logs": func() error { _, err := s.CreateFlowLogs(ctx, call(alice), &api.CreateFlowLogsRequest{}); return err },
+			"flow logs": func() error {
+				_, err := s.CreateFlowLogs(ctx, call(alice), &api.CreateFlowLogsRequest{})
+				return err
+			},
 			"DHCP": func() error {
 				_, err := s.CreateDhcpOptions(ctx, call(alice), &api.CreateDhcpOptionsRequest{})
 				return err
 			},
 			"linux": func() error {
-				_, err := s.AssociateDhcpOptions(ctx, call(alice), &api.AssociateDhcpOptionsRequest{VpcId: vpc, DhcpOptionsId: options})
+				_, err := s.AssociateDhcpOptions(ctx, call(alice), &api.AssociateDhcpOptionsRequest{
+					VpcId:         vpc,
+					DhcpOptionsId: options,
+				})
 				return err
 			},
 			"gateways": func() error {
@@ -61,38 +79,50 @@ func TestWhatNetworksLack(t *testing.T) {
 				return err
 			},
 			"internet": func() error {
-				_, err := s.AttachInternetGateway(ctx, call(alice), &api.AttachInternetGatewayRequest{VpcId: vpc, InternetGatewayId: gateway})
+				_, err := s.AttachInternetGateway(ctx, call(alice), &api.AttachInternetGatewayRequest{
+					VpcId:             vpc,
+					InternetGatewayId: gateway,
+				})
 				return err
 			},
-			"elastic": func() error { _, err := s.AllocateAddress(ctx, call(alice), &api.AllocateAddressRequest{}); return err },
+			"elastic": func() error {
+				_, err := s.AllocateAddress(ctx, call(alice), &api.AllocateAddressRequest{})
+				return err
+			},
 			"NAT": func() error {
 				_, err := s.CreateNatGateway(ctx, call(alice), &api.CreateNatGatewayRequest{})
 				return err
 			},
 			"network.ovn_gateway": func() error {
-				_, err := s.ModifySubnetAttribute(ctx, call(alice), &api.ModifySubnetAttributeRequest{SubnetId: subnet.SubnetId, MapPublicIpOnLaunch: on})
+				_, err := s.ModifySubnetAttribute(ctx, call(alice), &api.ModifySubnetAttributeRequest{
+					SubnetId:            subnet.SubnetId,
+					MapPublicIpOnLaunch: on,
+				})
 				return err
 			},
 		} {
 			err := try()
-			refused(t, "UnsupportedOperation", err)
+			requireCode(t, "UnsupportedOperation", err)
 			assert.ErrorContains(t, err, names)
 		}
 
-		// What the nodes say counts more than the configuration.
-		say(t, js, s, &ec2api.Status{State: ec2api.StateAvailable, Capabilities: []string{"forwarding", "internet"}})
+		// The capabilities that the nodes report override the configuration.
+		reportCapabilities(t, js, s, &ec2api.Status{
+			State:        ec2api.StateAvailable,
+			Capabilities: []string{"forwarding", "internet"},
+		})
 		must[api.AllocateAddressResult](t)(s.AllocateAddress(ctx, call(alice), &api.AllocateAddressRequest{}))
 	})
 }
 
-// say has the network say what it can do.
-func say(t *testing.T, js jetstream.JetStream, s *Service, status *ec2api.Status) {
+// reportCapabilities stores the status of the network as a whole.
+func reportCapabilities(t *testing.T, js jetstream.JetStream, s *Service, status *ec2api.Status) {
 	t.Helper()
-	sayOf(t, js, s, ec2api.SystemAccount, ec2api.NetworkStatus, status)
+	reportStatus(t, js, s, ec2api.SystemAccount, ec2api.NetworkStatus, status)
 }
 
-// sayOf has the network say what it has made of a resource.
-func sayOf(t *testing.T, js jetstream.JetStream, s *Service, account, id string, status *ec2api.Status) {
+// reportStatus stores the status that the network reports for a resource.
+func reportStatus(t *testing.T, js jetstream.JetStream, s *Service, account, id string, status *ec2api.Status) {
 	t.Helper()
 	value, err := ec2api.Kinds().Encode(ec2api.KindStatus, nil, status)
 	require.NoError(t, err)
@@ -102,36 +132,44 @@ func sayOf(t *testing.T, js jetstream.JetStream, s *Service, account, id string,
 	require.NoError(t, err)
 }
 
-// A NAT gateway is available once the network says so and not before. The call that makes it waits for that a moment, and clients
-// do not wait for ever.
-func TestStatesOfNATGateways(t *testing.T) {
+// A NAT gateway is available only once the network reports it. CreateNatGateway waits briefly for that, and a gateway
+// that stays pending fails eventually.
+func TestNATGateway_States(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		_, _, js := testkit.StartTestJetStream(t)
 		s := node(t, js)
 		ctx := t.Context()
 		s.deps.Capabilities = netdriver.Capabilities{netdriver.CapForwarding, netdriver.CapInternet}
 		require.NoError(t, s.CreateDefaults(ctx, alice))
-		subnet := must[api.DescribeSubnetsResult](t)(s.DescribeSubnets(ctx, call(alice), &api.DescribeSubnetsRequest{})).Subnets[0].SubnetId
+		subnet := must[api.DescribeSubnetsResult](t)(s.DescribeSubnets(ctx, call(alice),
+			&api.DescribeSubnetsRequest{})).Subnets[0].SubnetId
 		create := func() (string, time.Duration) {
-			address := must[api.AllocateAddressResult](t)(s.AllocateAddress(ctx, call(alice), &api.AllocateAddressRequest{})).AllocationId
+			address := must[api.AllocateAddressResult](t)(s.AllocateAddress(ctx, call(alice),
+				&api.AllocateAddressRequest{})).AllocationId
 			began := time.Now()
-			made := must[api.CreateNatGatewayResult](t)(s.CreateNatGateway(ctx, call(alice), &api.CreateNatGatewayRequest{SubnetId: subnet, AllocationId: address})).NatGateway
-			assert.Equal(t, "pending", *made.State)
-			return *made.NatGatewayId, time.Since(began)
+			created := must[api.CreateNatGatewayResult](t)(s.CreateNatGateway(ctx, call(alice),
+				&api.CreateNatGatewayRequest{SubnetId: subnet, AllocationId: address})).NatGateway
+			assert.Equal(t, "pending", *created.State)
+			return *created.NatGatewayId, time.Since(began)
 		}
 		state := func(id string) string {
-			g := must[api.DescribeNatGatewaysResult](t)(s.DescribeNatGateways(ctx, call(alice), &api.DescribeNatGatewaysRequest{NatGatewayIds: []string{id}})).NatGateways[0]
+			g := must[api.DescribeNatGatewaysResult](t)(s.DescribeNatGateways(ctx, call(alice),
+				&api.DescribeNatGatewaysRequest{NatGatewayIds: []string{id}})).NatGateways[0]
 			return *g.State + " " + resource.Value(g.FailureMessage)
 		}
 		id, took := create()
-		assert.GreaterOrEqual(t, took, settling)
+		assert.GreaterOrEqual(t, took, natCreateWait)
 		assert.Equal(t, "pending ", state(id))
-		sayOf(t, js, s, alice, id, &ec2api.Status{State: ec2api.StatePending, Reason: "no node is there", Since: time.Now()})
-		time.Sleep(patience - time.Second)
+		reportStatus(t, js, s, alice, id, &ec2api.Status{
+			State:  ec2api.StatePending,
+			Reason: "no node is there",
+			Since:  time.Now(),
+		})
+		time.Sleep(natPendingTimeout - time.Second)
 		assert.Equal(t, "pending ", state(id))
 		time.Sleep(2 * time.Second)
 		assert.Equal(t, "failed The NAT gateway could not be created: no node is there.", state(id))
-		sayOf(t, js, s, alice, id, &ec2api.Status{State: ec2api.StateAvailable})
+		reportStatus(t, js, s, alice, id, &ec2api.Status{State: ec2api.StateAvailable})
 		assert.Equal(t, "available ", state(id))
 
 		before, err := s.store.Read(ctx, alice)
@@ -145,7 +183,7 @@ func TestStatesOfNATGateways(t *testing.T) {
 				}
 				for g := range records.Each[ec2api.NATGateway](snapshot) {
 					if records.Find[ec2api.NATGateway](before, g.ID) == nil {
-						sayOf(t, js, s, alice, g.ID, &ec2api.Status{State: ec2api.StateAvailable})
+						reportStatus(t, js, s, alice, g.ID, &ec2api.Status{State: ec2api.StateAvailable})
 						return
 					}
 				}
@@ -154,30 +192,43 @@ func TestStatesOfNATGateways(t *testing.T) {
 		})
 		id, took = create()
 		network.Wait()
-		assert.Less(t, took, settling)
+		assert.Less(t, took, natCreateWait)
 		assert.Equal(t, "available ", state(id), "at the first look")
 	})
 }
 
-// A cloud through which no packet flows takes everything, and says so.
+// A cloud without a network driver accepts every request and reports that no traffic is forwarded.
 func TestCloudWithoutNetworks(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		_, _, js := testkit.StartTestJetStream(t)
 		s := node(t, js)
 		ctx := t.Context()
 		require.NoError(t, s.CreateDefaults(ctx, alice))
-		vpc := must[api.DescribeVpcsResult](t)(s.DescribeVpcs(ctx, call(alice), &api.DescribeVpcsRequest{})).Vpcs[0].VpcId
-		subnet := must[api.DescribeSubnetsResult](t)(s.DescribeSubnets(ctx, call(alice), &api.DescribeSubnetsRequest{})).Subnets[0].SubnetId
-		address := must[api.AllocateAddressResult](t)(s.AllocateAddress(ctx, call(alice), &api.AllocateAddressRequest{})).AllocationId
-		must[api.CreateNatGatewayResult](t)(s.CreateNatGateway(ctx, call(alice), &api.CreateNatGatewayRequest{SubnetId: subnet, AllocationId: address}))
+		vpc := must[api.DescribeVpcsResult](t)(s.DescribeVpcs(ctx, call(alice),
+			&api.DescribeVpcsRequest{})).Vpcs[0].VpcId
+		subnet := must[api.DescribeSubnetsResult](t)(s.DescribeSubnets(ctx, call(alice),
+			&api.DescribeSubnetsRequest{})).Subnets[0].SubnetId
+		address := must[api.AllocateAddressResult](t)(s.AllocateAddress(ctx, call(alice),
+			&api.AllocateAddressRequest{})).AllocationId
+		must[api.CreateNatGatewayResult](t)(s.CreateNatGateway(ctx, call(alice), &api.CreateNatGatewayRequest{
+			SubnetId:     subnet,
+			AllocationId: address,
+		}))
 		must[api.CreateFlowLogsResult](t)(s.CreateFlowLogs(ctx, call(alice), &api.CreateFlowLogsRequest{
-			ResourceType: new("VPC"), ResourceIds: []string{*vpc}, TrafficType: new("ALL"), LogGroupName: new(ec2api.FlowLogGroup),
+			ResourceType: new("VPC"),
+			ResourceIds:  []string{*vpc},
+			TrafficType:  new("ALL"),
+			LogGroupName: new(ec2api.FlowLogGroup),
 		}))
 		said := func() (why []string) {
-			nat := must[api.DescribeNatGatewaysResult](t)(s.DescribeNatGateways(ctx, call(alice), &api.DescribeNatGatewaysRequest{})).NatGateways[0]
-			log := must[api.DescribeFlowLogsResult](t)(s.DescribeFlowLogs(ctx, call(alice), &api.DescribeFlowLogsRequest{})).FlowLogs[0]
-			zone := must[api.DescribeAvailabilityZonesResult](t)(s.DescribeAvailabilityZones(ctx, call(alice), &api.DescribeAvailabilityZonesRequest{})).AvailabilityZones[0]
-			why = append(why, *nat.State, resource.Value(nat.FailureMessage), *log.DeliverLogsStatus, resource.Value(log.DeliverLogsErrorMessage))
+			nat := must[api.DescribeNatGatewaysResult](t)(s.DescribeNatGateways(ctx, call(alice),
+				&api.DescribeNatGatewaysRequest{})).NatGateways[0]
+			log := must[api.DescribeFlowLogsResult](t)(s.DescribeFlowLogs(ctx, call(alice),
+				&api.DescribeFlowLogsRequest{})).FlowLogs[0]
+			zone := must[api.DescribeAvailabilityZonesResult](t)(s.DescribeAvailabilityZones(ctx, call(alice),
+				&api.DescribeAvailabilityZonesRequest{})).AvailabilityZones[0]
+			why = append(why, *nat.State, resource.Value(nat.FailureMessage), *log.DeliverLogsStatus,
+				resource.Value(log.DeliverLogsErrorMessage))
 			for _, m := range zone.Messages {
 				why = append(why, *m.Message)
 			}
@@ -185,7 +236,7 @@ func TestCloudWithoutNetworks(t *testing.T) {
 		}
 		const noTraffic = "No traffic flows: no node has a network driver that forwards packets (network.driver)."
 		assert.Equal(t, []string{"available", noTraffic, "FAILED", noTraffic, noTraffic}, said())
-		say(t, js, s, &ec2api.Status{State: ec2api.StateAvailable, Capabilities: []string{"forwarding"}})
+		reportCapabilities(t, js, s, &ec2api.Status{State: ec2api.StateAvailable, Capabilities: []string{"forwarding"}})
 		assert.Equal(t, []string{"pending", "", "SUCCESS", ""}, said())
 	})
 }

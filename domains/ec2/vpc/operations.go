@@ -28,7 +28,8 @@ func Operations(s *Service) []aws.Operation {
 
 func vpcOperations(s *Service) []aws.Operation {
 	return []aws.Operation{
-		core.Operation(api.OpCreateVpc, core.Writes, "CidrBlock AmazonProvidedIpv6CidrBlock InstanceTenancy", s.CreateVpc).
+		core.Operation(api.OpCreateVpc, core.Writes, "CidrBlock AmazonProvidedIpv6CidrBlock InstanceTenancy",
+			s.CreateVpc).
 			Taking(aws.Use{Dimension: DimensionVPCs, Amount: 1},
 				aws.Use{Dimension: DimensionSecurityGroups, Amount: 1}),
 		core.Operation(api.OpDescribeVpcs, core.Reads, "VpcIds", s.DescribeVpcs),
@@ -45,19 +46,22 @@ func vpcOperations(s *Service) []aws.Operation {
 				aws.Use{Dimension: DimensionInternetGateways, Amount: 1}),
 		core.Operation(api.OpCreateDefaultSubnet, core.Writes, "AvailabilityZone AvailabilityZoneId",
 			s.CreateDefaultSubnet).Taking(aws.Use{Dimension: DimensionSubnets, Amount: 1}),
-		core.Operation(api.OpCreateSubnet, core.Writes, "VpcId CidrBlock Ipv6CidrBlock AvailabilityZone AvailabilityZoneId",
+		core.Operation(api.OpCreateSubnet, core.Writes,
+			"VpcId CidrBlock Ipv6CidrBlock AvailabilityZone AvailabilityZoneId",
 			s.CreateSubnet).Taking(aws.Use{Dimension: DimensionSubnets, Amount: 1}),
 		core.Operation(api.OpDescribeSubnets, core.Reads, "SubnetIds", s.DescribeSubnets),
 		core.Operation(api.OpDeleteSubnet, core.Writes, "SubnetId", s.DeleteSubnet),
 		core.Operation(api.OpCreateSubnetCidrReservation, core.Writes, "SubnetId Cidr ReservationType Description",
 			s.CreateSubnetCidrReservation),
 		core.Operation(api.OpGetSubnetCidrReservations, core.Reads, "SubnetId", s.GetSubnetCidrReservations),
-		core.Operation(api.OpDeleteSubnetCidrReservation, core.Writes, "SubnetCidrReservationId", s.DeleteSubnetCidrReservation),
+		core.Operation(api.OpDeleteSubnetCidrReservation, core.Writes, "SubnetCidrReservationId",
+			s.DeleteSubnetCidrReservation),
 		core.Operation(api.OpModifySubnetAttribute, core.Writes,
 			"SubnetId MapPublicIpOnLaunch AssignIpv6AddressOnCreation EnableDns64 "+
 				"PrivateDnsHostnameTypeOnLaunch EnableResourceNameDnsARecordOnLaunch "+
 				"EnableResourceNameDnsAAAARecordOnLaunch", s.ModifySubnetAttribute),
-		core.Operation(api.OpAssociateSubnetCidrBlock, core.Writes, "SubnetId Ipv6CidrBlock", s.AssociateSubnetCidrBlock),
+		core.Operation(api.OpAssociateSubnetCidrBlock, core.Writes, "SubnetId Ipv6CidrBlock",
+			s.AssociateSubnetCidrBlock),
 		core.Operation(api.OpDisassociateSubnetCidrBlock, core.Writes, "AssociationId", s.DisassociateSubnetCidrBlock),
 		core.Operation(api.OpCreateDhcpOptions, core.Writes, "DhcpConfigurations", s.CreateDhcpOptions),
 		core.Operation(api.OpDescribeDhcpOptions, core.Reads, "DhcpOptionsIds", s.DescribeDhcpOptions),
@@ -67,8 +71,9 @@ func vpcOperations(s *Service) []aws.Operation {
 }
 
 func routeOperations(s *Service) []aws.Operation {
-	const destinations, targets = "RouteTableId DestinationCidrBlock DestinationIpv6CidrBlock DestinationPrefixListId ",
-		"GatewayId EgressOnlyInternetGatewayId NatGatewayId NetworkInterfaceId InstanceId VpcPeeringConnectionId"
+	const destinations = "RouteTableId DestinationCidrBlock DestinationIpv6CidrBlock DestinationPrefixListId "
+	const targets = "GatewayId EgressOnlyInternetGatewayId NatGatewayId " +
+		"NetworkInterfaceId InstanceId VpcPeeringConnectionId"
 	return []aws.Operation{
 		core.Operation(api.OpCreateInternetGateway, core.Writes, "",
 			s.CreateInternetGateway).Taking(aws.Use{Dimension: DimensionInternetGateways, Amount: 1}),
@@ -110,9 +115,12 @@ func groupOperations(s *Service) []aws.Operation {
 		core.Operation(api.OpAuthorizeSecurityGroupEgress, core.Writes, single, s.AuthorizeSecurityGroupEgress),
 		core.Operation(api.OpRevokeSecurityGroupIngress, core.Writes, single+"SecurityGroupRuleIds",
 			s.RevokeSecurityGroupIngress),
-		core.Operation(api.OpRevokeSecurityGroupEgress, core.Writes, single+"SecurityGroupRuleIds", s.RevokeSecurityGroupEgress),
-		core.Operation(api.OpDescribeSecurityGroupRules, core.Reads, "SecurityGroupRuleIds", s.DescribeSecurityGroupRules),
-		core.Operation(api.OpModifySecurityGroupRules, core.Writes, "GroupId SecurityGroupRules", s.ModifySecurityGroupRules),
+		core.Operation(api.OpRevokeSecurityGroupEgress, core.Writes, single+"SecurityGroupRuleIds",
+			s.RevokeSecurityGroupEgress),
+		core.Operation(api.OpDescribeSecurityGroupRules, core.Reads, "SecurityGroupRuleIds",
+			s.DescribeSecurityGroupRules),
+		core.Operation(api.OpModifySecurityGroupRules, core.Writes, "GroupId SecurityGroupRules",
+			s.ModifySecurityGroupRules),
 		core.Operation(api.OpUpdateSecurityGroupRuleDescriptionsIngress, core.Writes,
 			"GroupId GroupName IpPermissions SecurityGroupRuleDescriptions",
 			s.UpdateSecurityGroupRuleDescriptionsIngress),
@@ -130,7 +138,8 @@ func groupOperations(s *Service) []aws.Operation {
 		core.Operation(api.OpReplaceNetworkAclEntry, core.Writes,
 			"CidrBlock Egress IcmpTypeCode Ipv6CidrBlock NetworkAclId PortRange Protocol RuleAction RuleNumber",
 			s.ReplaceNetworkAclEntry),
-		core.Operation(api.OpDeleteNetworkAclEntry, core.Writes, "Egress NetworkAclId RuleNumber", s.DeleteNetworkAclEntry),
+		core.Operation(api.OpDeleteNetworkAclEntry, core.Writes, "Egress NetworkAclId RuleNumber",
+			s.DeleteNetworkAclEntry),
 		core.Operation(api.OpReplaceNetworkAclAssociation, core.Writes, "AssociationId NetworkAclId",
 			s.ReplaceNetworkAclAssociation),
 	}
@@ -161,11 +170,14 @@ func interfaceOperations(s *Service) []aws.Operation {
 			s.UnassignPrivateIpAddresses),
 		core.Operation(api.OpAssignIpv6Addresses, core.Writes, "Ipv6AddressCount Ipv6Addresses NetworkInterfaceId",
 			s.AssignIpv6Addresses),
-		core.Operation(api.OpUnassignIpv6Addresses, core.Writes, "Ipv6Addresses NetworkInterfaceId", s.UnassignIpv6Addresses),
-		core.Operation(api.OpAllocateAddress, core.Writes, "Address Domain NetworkBorderGroup PublicIpv4Pool", s.AllocateAddress).
+		core.Operation(api.OpUnassignIpv6Addresses, core.Writes, "Ipv6Addresses NetworkInterfaceId",
+			s.UnassignIpv6Addresses),
+		core.Operation(api.OpAllocateAddress, core.Writes, "Address Domain NetworkBorderGroup PublicIpv4Pool",
+			s.AllocateAddress).
 			Taking(aws.Use{Dimension: DimensionElasticIPs, Amount: 1}),
 		core.Operation(api.OpDescribeAddresses, core.Reads, "AllocationIds PublicIps", s.DescribeAddresses),
-		core.Operation(api.OpDescribeAddressesAttribute, core.Reads, "AllocationIds Attribute", s.DescribeAddressesAttribute),
+		core.Operation(api.OpDescribeAddressesAttribute, core.Reads, "AllocationIds Attribute",
+			s.DescribeAddressesAttribute),
 		core.Operation(api.OpAssociateAddress, core.Writes,
 			"AllocationId AllowReassociation InstanceId NetworkInterfaceId PrivateIpAddress PublicIp",
 			s.AssociateAddress),
@@ -192,12 +204,13 @@ func peeringOperations(s *Service) []aws.Operation {
 		core.Operation(api.OpDescribeManagedPrefixLists, core.Reads, "PrefixListIds", s.DescribeManagedPrefixLists),
 		core.Operation(api.OpGetManagedPrefixListEntries, core.Reads, "PrefixListId TargetVersion",
 			s.GetManagedPrefixListEntries),
-		core.Operation(api.OpGetManagedPrefixListAssociations, core.Reads, "PrefixListId", s.GetManagedPrefixListAssociations),
+		core.Operation(api.OpGetManagedPrefixListAssociations, core.Reads, "PrefixListId",
+			s.GetManagedPrefixListAssociations),
 		core.Operation(api.OpModifyManagedPrefixList, core.Writes,
 			"AddEntries CurrentVersion MaxEntries PrefixListId PrefixListName RemoveEntries",
 			s.ModifyManagedPrefixList),
-		core.Operation(api.OpRestoreManagedPrefixListVersion, core.Writes, "CurrentVersion PrefixListId PreviousVersion",
-			s.RestoreManagedPrefixListVersion),
+		core.Operation(api.OpRestoreManagedPrefixListVersion, core.Writes,
+			"CurrentVersion PrefixListId PreviousVersion", s.RestoreManagedPrefixListVersion),
 		core.Operation(api.OpDeleteManagedPrefixList, core.Writes, "PrefixListId", s.DeleteManagedPrefixList),
 	}
 }
@@ -208,13 +221,13 @@ func endpointOperations(s *Service) []aws.Operation {
 		shared+"RouteTableIds SecurityGroupIds ServiceName ServiceRegion SubnetIds VpcEndpointType VpcId",
 		s.CreateVpcEndpoint)
 	create.Takes = func(_ *aws.Call, in any) []aws.Use {
-		return interfacesIn(in.(*api.CreateVpcEndpointRequest).SubnetIds)
+		return endpointInterfaceUse(in.(*api.CreateVpcEndpointRequest).SubnetIds)
 	}
 	modify := core.Operation(api.OpModifyVpcEndpoint, core.Writes, shared+
 		"AddRouteTableIds AddSecurityGroupIds AddSubnetIds RemoveRouteTableIds RemoveSecurityGroupIds "+
 		"RemoveSubnetIds ResetPolicy VpcEndpointId", s.ModifyVpcEndpoint)
 	modify.Takes = func(_ *aws.Call, in any) []aws.Use {
-		return interfacesIn(in.(*api.ModifyVpcEndpointRequest).AddSubnetIds)
+		return endpointInterfaceUse(in.(*api.ModifyVpcEndpointRequest).AddSubnetIds)
 	}
 	return []aws.Operation{
 		create,
@@ -231,8 +244,8 @@ func endpointOperations(s *Service) []aws.Operation {
 	}
 }
 
-// interfacesIn is what an endpoint takes in subnets: an interface in each.
-func interfacesIn(subnets []string) []aws.Use {
+// endpointInterfaceUse returns the quota that an endpoint uses: one interface for each subnet.
+func endpointInterfaceUse(subnets []string) []aws.Use {
 	if len(subnets) == 0 {
 		return nil
 	}
@@ -247,9 +260,10 @@ func regionOperations(s *Service) []aws.Operation {
 		core.Operation(api.OpDescribeAccountAttributes, core.Reads, "AttributeNames", s.DescribeAccountAttributes),
 		core.Operation(api.OpDescribePrefixLists, core.Reads, "PrefixListIds", s.DescribePrefixLists),
 		core.Operation(api.OpDescribeVpcClassicLink, core.Reads, "VpcIds", s.DescribeVpcClassicLink),
-		core.Operation(api.OpDescribeVpcClassicLinkDnsSupport, core.Reads, "VpcIds", s.DescribeVpcClassicLinkDnsSupport),
+		core.Operation(api.OpDescribeVpcClassicLinkDnsSupport, core.Reads, "VpcIds",
+			s.DescribeVpcClassicLinkDnsSupport),
 		core.Operation(api.OpDescribeVpnGateways, core.Reads, "VpnGatewayIds",
-			nothing[api.DescribeVpnGatewaysRequest, api.DescribeVpnGatewaysResult](
+			emptyListing[api.DescribeVpnGatewaysRequest, api.DescribeVpnGatewaysResult](
 				func(in *api.DescribeVpnGatewaysRequest) []string { return in.VpnGatewayIds },
 				resource.Kind{NotFound: "InvalidVpnGatewayID.NotFound", Noun: "vpnGateway ID"})),
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// PickPublicIP picks a public address that nobody has, or the wanted one. The change has to be about the system
-// account, too: that no other picks the same at once is due to both being about it.
+// PickPublicIP returns an unused public address: want if it is valid, or else a random one. The change must include the
+// system account, so that no concurrent change picks the same address.
 func (c *Change) PickPublicIP(want netip.Addr) (netip.Addr, error) {
 	used := map[netip.Addr]bool{}
 	for _, b := range append(c.Others(), c.Records) {
@@ -25,15 +25,15 @@ func (c *Change) PickPublicIP(want netip.Addr) (netip.Addr, error) {
 		}
 	}
 	for _, p := range c.s.deps.PublicPool {
-		from, n := add(p.Masked().Addr(), 2), uint32(1)<<(32-p.Bits())-3
+		from, n := addrAdd(p.Masked().Addr(), 2), uint32(1)<<(32-p.Bits())-3
 		if want.IsValid() {
-			if at := number(want) - number(from); want.Is4() && at < n && !used[want] {
+			if at := addrToUint32(want) - addrToUint32(from); want.Is4() && at < n && !used[want] {
 				return want, nil
 			}
 			continue
 		}
-		for i, start := uint32(0), rand.Uint32N(n); i < n; i++ { // not the lowest: it was somebody's a moment ago
-			if a := add(from, (start+i)%n); !used[a] {
+		for i, start := uint32(0), rand.Uint32N(n); i < n; i++ { // a random start avoids immediate reuse
+			if a := addrAdd(from, (start+i)%n); !used[a] {
 				return a, nil
 			}
 		}
@@ -47,8 +47,8 @@ func (c *Change) PickPublicIP(want netip.Addr) (netip.Addr, error) {
 			"(network.public_pool) is exhausted.")
 }
 
-// freePrivate picks an address of a subnet that no interface has, besides some that are about to be.
-func (c *Change) freePrivate(subnet *ec2api.Subnet, besides []ec2api.Address) (netip.Addr, error) {
+// pickPrivateIP returns an unused address of a subnet. pending are addresses that are assigned but not yet stored.
+func (c *Change) pickPrivateIP(subnet *ec2api.Subnet, pending []ec2api.Address) (netip.Addr, error) {
 	used := map[netip.Addr]bool{}
 	for i := range records.Each[ec2api.Interface](c.Records) {
 		if i.Subnet == subnet.ID {
@@ -57,16 +57,17 @@ func (c *Change) freePrivate(subnet *ec2api.Subnet, besides []ec2api.Address) (n
 			}
 		}
 	}
-	for _, a := range besides {
+	for _, a := range pending {
 		used[a.Private] = true
 	}
-	from, n := add(subnet.CIDR.Addr(), 4), uint32(1)<<(32-subnet.CIDR.Bits())-keptAddresses
-	reserved := c.reserved(subnet.ID)
+	from := addrAdd(subnet.CIDR.Addr(), 4)
+	n := uint32(1)<<(32-subnet.CIDR.Bits()) - reservedAddresses
+	reserved := c.reservedRanges(subnet.ID)
 	for i, start := uint32(0), rand.Uint32N(n); i < n; i++ {
 		at := (start + i) % n
-		a := add(from, at)
-		if r, ok := overlapping(netip.PrefixFrom(a, 32), reserved); ok { // on to its last address
-			i += min(number(r.Addr())+1<<(32-r.Bits())-1-number(from), n-1) - at
+		a := addrAdd(from, at)
+		if r, ok := overlapping(netip.PrefixFrom(a, 32), reserved); ok { // skip the reservation
+			i += min(addrToUint32(r.Addr())+1<<(32-r.Bits())-1-addrToUint32(from), n-1) - at
 		} else if !used[a] {
 			return a, nil
 		}
@@ -75,13 +76,14 @@ func (c *Change) freePrivate(subnet *ec2api.Subnet, besides []ec2api.Address) (n
 		"The specified subnet does not have enough free addresses to satisfy the request.")
 }
 
-// checkPrivate wants an address of a subnet that an interface may have and none has.
-func (c *Change) checkPrivate(subnet *ec2api.Subnet, given string, besides []ec2api.Address) (netip.Addr, error) {
+// checkPrivate parses an address and requires that it is assignable and unused in the subnet.
+func (c *Change) checkPrivate(subnet *ec2api.Subnet, given string, pending []ec2api.Address) (netip.Addr, error) {
 	a, err := netip.ParseAddr(given)
 	if err != nil || !a.Is4() {
 		return a, aws.Errorf("InvalidParameterValue", "invalid value for parameter address: %s", resource.Clip(given))
 	}
-	at, n := number(a)-number(subnet.CIDR.Addr()), uint32(1)<<(32-subnet.CIDR.Bits())
+	at := addrToUint32(a) - addrToUint32(subnet.CIDR.Addr())
+	n := uint32(1) << (32 - subnet.CIDR.Bits())
 	if !subnet.CIDR.Contains(a) {
 		return a, aws.Errorf("InvalidParameterValue", "Address does not fall within the subnet's address range")
 	}
@@ -96,7 +98,7 @@ func (c *Change) checkPrivate(subnet *ec2api.Subnet, given string, besides []ec2
 		}
 		return false
 	}
-	if has(besides) || records.First(c.Records,
+	if has(pending) || records.First(c.Records,
 		func(i *ec2api.Interface) bool { return i.Subnet == subnet.ID && has(i.Addresses) }) != nil {
 		return a, aws.Errorf("InvalidIPAddress.InUse", "Address %s is in use.", a)
 	}

@@ -19,7 +19,7 @@ var _ ec2api.Networks = (*Service)(nil)
 func (s *Service) Provide(ctx context.Context, account string, spec ec2api.InterfaceSpec) (*ec2api.Interface, error) {
 	call := &aws.Call{Account: account}
 	rules := core.TagRules()
-	rules.Most *= 2 // the service's own "aws:" tags come on top of the user's
+	rules.Most *= 2 // the service's "aws:" tags are in addition to the user's
 	rules.Refuse = func(fault resource.TagFault, key string) *aws.Error {
 		if fault == resource.TagReserved {
 			return nil
@@ -33,8 +33,8 @@ func (s *Service) Provide(ctx context.Context, account string, spec ec2api.Inter
 	id := core.Kinds().OfRecord(ec2api.KindInterface).Prefix + resource.TokenID(call, "ec2 guest",
 		fmt.Sprintf("%s/%d", spec.Instance, spec.DeviceIndex))
 	return update(ctx, s, call, func(c *Change) (*ec2api.Interface, error) {
-		if made := records.Find[ec2api.Interface](c.Records, id); made != nil {
-			return made, nil
+		if created := records.Find[ec2api.Interface](c.Records, id); created != nil {
+			return created, nil
 		}
 		i, subnet, err := c.NewInterface(&spec.Subnet, spec.Groups, core.OptionalString(spec.Address), tags)
 		if err != nil {
@@ -43,7 +43,9 @@ func (s *Service) Provide(ctx context.Context, account string, spec ec2api.Inter
 		if err := c.AssignIPv4(i, subnet, nil, spec.Secondary); err != nil {
 			return nil, err
 		}
-		i.ID, i.Description, i.Requester = id, spec.Description, spec.Requester
+		i.ID = id
+		i.Description = spec.Description
+		i.Requester = spec.Requester
 		if spec.Type != "" {
 			i.Type = spec.Type
 		}
@@ -62,9 +64,13 @@ func (s *Service) Provide(ctx context.Context, account string, spec ec2api.Inter
 			}
 		}
 		i.Attachment = &ec2api.Attachment{
-			ID: resource.NewID("eni-attach-"), Instance: spec.Instance, Host: spec.Host, DeviceIndex: spec.DeviceIndex,
-			Attached: c.Now, DeleteOnTermination: true,
-			InstanceNames: subnet.InstanceNames,
+			ID:                  resource.NewID("eni-attach-"),
+			Instance:            spec.Instance,
+			Host:                spec.Host,
+			DeviceIndex:         spec.DeviceIndex,
+			Attached:            c.Now,
+			DeleteOnTermination: true,
+			InstanceNames:       subnet.InstanceNames,
 		}
 		c.Put(i)
 		if spec.ElasticIP == "" {
@@ -74,7 +80,7 @@ func (s *Service) Provide(ctx context.Context, account string, spec ec2api.Inter
 		if err != nil {
 			return nil, err
 		}
-		return i, c.join(e, i, i.Addresses[0].Private, false)
+		return i, c.associateAddress(e, i, i.Addresses[0].Private, false)
 	}, ec2api.SystemAccount)
 }
 
@@ -127,7 +133,8 @@ func (s *Service) Reconfigure(ctx context.Context, account, id string,
 		if want.Peers != nil && !slices.Equal(want.Peers, i.Peers) {
 			i.Peers, changed = slices.Clone(want.Peers), true
 		}
-		if public := &i.Addresses[0].Public; want.Public != nil && *want.Public != public.IsValid() {
+		public := &i.Addresses[0].Public
+		if want.Public != nil && *want.Public != public.IsValid() {
 			*public, changed = netip.Addr{}, true
 			if *want.Public {
 				if *public, err = c.PickPublicIP(netip.Addr{}); err != nil {
@@ -170,7 +177,7 @@ func (s *Service) Provided(ctx context.Context, requester string) ([]*ec2api.Int
 	return out, nil
 }
 
-// AllResources returns the records of every account. They are complete or an error.
+// AllResources returns the records of every account. It fails if any account is unreadable.
 func (s *Service) AllResources(ctx context.Context) ([]*records.Snapshot, error) {
 	all, err := s.store.ReadAll(ctx)
 	if err != nil {

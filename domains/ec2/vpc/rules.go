@@ -17,23 +17,27 @@ import (
 
 const (
 	allProtocols = "-1"
-	// mostRules is how many rules a group may have in each direction and for each IP version.
-	mostRules = 60
-	// mostDescription bounds the descriptions of groups and rules.
-	mostDescription = 255
+	// maxRules is the limit for one security group, direction and IP version.
+	maxRules = 60
+	// maxDescription is the maximum length of the description of a group or rule.
+	maxDescription = 255
 )
 
-// allowAllOut is a rule that new groups have: for IPv4, and for IPv6 where the VPC has it.
-func allowAllOut(six bool) ec2api.Rule {
-	r := ec2api.Rule{ID: resource.NewID("sgr-"), Egress: true, Protocol: allProtocols,
-		CIDR: netip.PrefixFrom(netip.IPv4Unspecified(), 0)}
-	if six {
-		r.CIDR = everywhere6()
+// allowAllEgress returns the default outbound rule for IPv4 or IPv6.
+func allowAllEgress(ipv6 bool) ec2api.Rule {
+	r := ec2api.Rule{
+		ID:       resource.NewID("sgr-"),
+		Egress:   true,
+		Protocol: allProtocols,
+		CIDR:     netip.PrefixFrom(netip.IPv4Unspecified(), 0),
+	}
+	if ipv6 {
+		r.CIDR = anyIPv6()
 	}
 	return r
 }
 
-// protocolOf returns a protocol as it is stored: by its name where AWS has one, else by its number.
+// protocolOf normalizes a protocol to its name if AWS has one for it, or else to its number.
 func protocolOf(given string) (string, error) {
 	names := map[string]string{"1": "icmp", "6": "tcp", "17": "udp", "58": "icmpv6", "all": allProtocols}
 	p := strings.ToLower(given)
@@ -50,7 +54,7 @@ func protocolOf(given string) (string, error) {
 		resource.Clip(given))
 }
 
-// portsOf checks the ports of a protocol and returns those that it has.
+// portsOf validates a port range, or an ICMP type and code. It returns nil for protocols that have neither.
 func portsOf(protocol string, from, to *int32) (f, t *int32, err error) {
 	switch protocol {
 	case "tcp", "udp":
@@ -79,7 +83,7 @@ func portsOf(protocol string, from, to *int32) (f, t *int32, err error) {
 	return from, to, nil
 }
 
-// sameRule reports whether two rules allow the same; descriptions and tags do not matter.
+// sameRule reports whether two rules allow the same traffic. It ignores descriptions and tags.
 func sameRule(a, b ec2api.Rule) bool {
 	return a.Egress == b.Egress && a.Protocol == b.Protocol &&
 		resource.Value(a.FromPort) == resource.Value(b.FromPort) &&
@@ -87,7 +91,7 @@ func sameRule(a, b ec2api.Rule) bool {
 		a.CIDR == b.CIDR && a.PrefixList == b.PrefixList && a.Group == b.Group
 }
 
-// describeRule names a rule as AWS's messages do.
+// describeRule formats a rule as AWS does in error messages.
 func describeRule(r ec2api.Rule) string {
 	peer := r.Group + r.PrefixList
 	if r.CIDR.IsValid() {
@@ -103,7 +107,7 @@ func describeRule(r ec2api.Rule) string {
 	return fmt.Sprintf("peer: %s, %s%s, ALLOW", peer, protocol, ports)
 }
 
-// rulesOf makes the rules of permissions: one for each peer.
+// rulesOf converts permissions to rules, one for each peer.
 func (c *Change) rulesOf(group *ec2api.SecurityGroup, egress bool,
 	permissions []api.IpPermission) ([]ec2api.Rule, error) {
 	var out []ec2api.Rule
@@ -152,7 +156,11 @@ func (c *Change) rulesOf(group *ec2api.SecurityGroup, egress bool,
 				"The request must contain the parameter cidrIp, cidrIpv6, a prefix list or a source security group")
 		}
 		for _, r := range peers {
-			r.ID, r.Egress, r.Protocol, r.FromPort, r.ToPort = resource.NewID("sgr-"), egress, protocol, from, to
+			r.ID = resource.NewID("sgr-")
+			r.Egress = egress
+			r.Protocol = protocol
+			r.FromPort = from
+			r.ToPort = to
 			if err := checkDescription(r.Description); err != nil {
 				return nil, err
 			}
@@ -169,7 +177,7 @@ func (c *Change) rulesOf(group *ec2api.SecurityGroup, egress bool,
 	return out, nil
 }
 
-// peerCIDR reads a range of addresses of a family; the zero Prefix is a text that is none.
+// peerCIDR parses a range of the given IP version. It returns the zero Prefix for invalid input.
 func peerCIDR(text *string, v6 bool) netip.Prefix {
 	p, err := netip.ParsePrefix(resource.Value(text))
 	if err != nil || p.Addr().Is4() == v6 || p.Addr().Is4In6() {
@@ -178,7 +186,7 @@ func peerCIDR(text *string, v6 bool) netip.Prefix {
 	return p.Masked()
 }
 
-// peerGroup finds a group that a rule refers to: of the same VPC, or of one that is joined to it.
+// peerGroup returns the group that a rule refers to. It must be in the same VPC or a peered one.
 func (c *Change) peerGroup(of *ec2api.SecurityGroup, id, name *string) (*ec2api.SecurityGroup, error) {
 	if id == nil && name != nil {
 		g := groupNamed(c.Records, of.VPC, *name)
@@ -190,7 +198,7 @@ func (c *Change) peerGroup(of *ec2api.SecurityGroup, id, name *string) (*ec2api.
 	}
 	for _, b := range append([]*records.Snapshot{c.Records}, c.Others()...) {
 		g := records.Find[ec2api.SecurityGroup](b, resource.Value(id))
-		if g != nil && (g.VPC == of.VPC || c.s.joined(of.VPC, g.VPC)) {
+		if g != nil && (g.VPC == of.VPC || c.s.peered(of.VPC, g.VPC)) {
 			return g, nil
 		}
 		if g != nil && b == c.Records {
@@ -206,7 +214,7 @@ func checkDescription(text string) error {
 	bad := strings.ContainsFunc(text, func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune(others, r)
 	})
-	if bad || len(text) > mostDescription {
+	if bad || len(text) > maxDescription {
 		return aws.Errorf("InvalidParameterValue",
 			"Invalid security group description. Valid descriptions are strings less than 256 characters from the "+
 				"following set: a-zA-Z0-9. _-:/()#,@[]+=&;{}!$*")
@@ -214,7 +222,7 @@ func checkDescription(text string) error {
 	return nil
 }
 
-// permissions shows the rules of a direction as AWS does: together where protocol and ports are the same.
+// permissions renders the rules of one direction, grouped by protocol and ports as in AWS.
 func permissions(rules []ec2api.Rule, egress bool) []api.IpPermission {
 	out := []api.IpPermission{}
 	for _, r := range rules {
@@ -228,35 +236,45 @@ func permissions(rules []ec2api.Rule, egress bool) []api.IpPermission {
 		if i < 0 {
 			i = len(out)
 			out = append(out, api.IpPermission{
-				IpProtocol: new(r.Protocol), FromPort: r.FromPort, ToPort: r.ToPort,
-				IpRanges: []api.IpRange{}, Ipv6Ranges: []api.Ipv6Range{}, PrefixListIds: []api.PrefixListId{},
+				IpProtocol:       new(r.Protocol),
+				FromPort:         r.FromPort,
+				ToPort:           r.ToPort,
+				IpRanges:         []api.IpRange{},
+				Ipv6Ranges:       []api.Ipv6Range{},
+				PrefixListIds:    []api.PrefixListId{},
 				UserIdGroupPairs: []api.UserIdGroupPair{},
 			})
 		}
-		p, about := &out[i], core.OptionalString(r.Description)
+		p, description := &out[i], core.OptionalString(r.Description)
 		switch {
 		case r.Group != "":
 			p.UserIdGroupPairs = append(p.UserIdGroupPairs,
-				api.UserIdGroupPair{GroupId: new(r.Group), UserId: new(r.GroupAccount), Description: about})
+				api.UserIdGroupPair{GroupId: new(r.Group), UserId: new(r.GroupAccount), Description: description})
 		case r.PrefixList != "":
 			p.PrefixListIds = append(p.PrefixListIds,
-				api.PrefixListId{PrefixListId: new(r.PrefixList), Description: about})
+				api.PrefixListId{PrefixListId: new(r.PrefixList), Description: description})
 		case r.CIDR.Addr().Is4():
-			p.IpRanges = append(p.IpRanges, api.IpRange{CidrIp: new(r.CIDR.String()), Description: about})
+			p.IpRanges = append(p.IpRanges, api.IpRange{CidrIp: new(r.CIDR.String()), Description: description})
 		default:
-			p.Ipv6Ranges = append(p.Ipv6Ranges, api.Ipv6Range{CidrIpv6: new(r.CIDR.String()), Description: about})
+			p.Ipv6Ranges = append(p.Ipv6Ranges, api.Ipv6Range{CidrIpv6: new(r.CIDR.String()), Description: description})
 		}
 	}
 	return out
 }
 
-// apiRule shows one rule. Where it has no ports, AWS answers -1 here and nothing in permissions.
+// apiRule renders one rule. For a rule without ports, AWS returns -1 here but omits the ports in permissions.
 func (s *Service) apiRule(g *ec2api.SecurityGroup, r ec2api.Rule) api.SecurityGroupRule {
 	out := api.SecurityGroupRule{
-		Description: core.OptionalString(r.Description), FromPort: new(int32(-1)), ToPort: new(int32(-1)), GroupId: new(g.ID),
-		GroupOwnerId: new(g.Account),
-		IpProtocol:   new(r.Protocol), IsEgress: new(r.Egress), PrefixListId: core.OptionalString(r.PrefixList),
-		SecurityGroupRuleId: new(r.ID), Tags: core.APITags(r.Tags),
+		Description:          core.OptionalString(r.Description),
+		FromPort:             new(int32(-1)),
+		ToPort:               new(int32(-1)),
+		GroupId:              new(g.ID),
+		GroupOwnerId:         new(g.Account),
+		IpProtocol:           new(r.Protocol),
+		IsEgress:             new(r.Egress),
+		PrefixListId:         core.OptionalString(r.PrefixList),
+		SecurityGroupRuleId:  new(r.ID),
+		Tags:                 core.APITags(r.Tags),
 		SecurityGroupRuleArn: new(s.region.ARN(g.Account, api.ResourceTypeSecurityGroupRule, r.ID)),
 	}
 	if r.FromPort != nil {

@@ -18,9 +18,11 @@ import (
 
 func TestGatewayEndpointOwnsItsRoutes(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
-	s, ctx, me := node(t, js), t.Context(), call(alice)
+	s := node(t, js)
+	ctx := t.Context()
+	me := call(alice)
 	s.deps.Services = []string{"s3"}
-	vpc := makeVPC(t, s, alice, "10.0.0.0/16").VpcId
+	vpc := createVPC(t, s, alice, "10.0.0.0/16").VpcId
 	table := func(vpc *string) string {
 		out := must[api.CreateRouteTableResult](t)(s.CreateRouteTable(ctx, me,
 			&api.CreateRouteTableRequest{VpcId: vpc}))
@@ -28,8 +30,11 @@ func TestGatewayEndpointOwnsItsRoutes(t *testing.T) {
 	}
 	create := func(tables ...string) (*api.CreateVpcEndpointResult, error) {
 		return s.CreateVpcEndpoint(ctx, me,
-			&api.CreateVpcEndpointRequest{VpcId: vpc, ServiceName: new("com.amazonaws.eu-central-1.s3"),
-				RouteTableIds: tables})
+			&api.CreateVpcEndpointRequest{
+				VpcId:         vpc,
+				ServiceName:   new("com.amazonaws.eu-central-1.s3"),
+				RouteTableIds: tables,
+			})
 	}
 	routes := func(id string) []api.Route {
 		in := &api.DescribeRouteTablesRequest{RouteTableIds: []string{id}}
@@ -42,24 +47,28 @@ func TestGatewayEndpointOwnsItsRoutes(t *testing.T) {
 		&api.DescribePrefixListsRequest{})).PrefixLists[0]
 	assert.Equal(t, endpoint.ServiceName, list.PrefixListName)
 	want := []api.Route{{
-		DestinationPrefixListId: list.PrefixListId, GatewayId: endpoint.VpcEndpointId, Origin: new("CreateRoute"),
-		State: new("active"),
+		DestinationPrefixListId: list.PrefixListId,
+		GatewayId:               endpoint.VpcEndpointId,
+		Origin:                  new("CreateRoute"),
+		State:                   new("active"),
 	}}
 	assert.Equal(t, want, routes(first))
 
 	_, err := create(second, first)
-	refused(t, "RouteAlreadyExists", err)
-	_, err = create(table(makeVPC(t, s, alice, "10.1.0.0/16").VpcId))
-	refused(t, "InvalidRouteTableId.NotFound", err)
+	requireCode(t, "RouteAlreadyExists", err)
+	_, err = create(table(createVPC(t, s, alice, "10.1.0.0/16").VpcId))
+	requireCode(t, "InvalidRouteTableId.NotFound", err)
 	_, err = s.DeleteRoute(ctx, me,
 		&api.DeleteRouteRequest{RouteTableId: &first, DestinationPrefixListId: list.PrefixListId})
-	refused(t, "InvalidParameterValue", err)
+	requireCode(t, "InvalidParameterValue", err)
 	_, err = s.ModifyVpcEndpoint(ctx, me,
 		&api.ModifyVpcEndpointRequest{VpcEndpointId: endpoint.VpcEndpointId, PrivateDnsEnabled: new(true)})
-	refused(t, "InvalidParameter", err)
+	requireCode(t, "InvalidParameter", err)
 
 	must[api.ModifyVpcEndpointResult](t)(s.ModifyVpcEndpoint(ctx, me, &api.ModifyVpcEndpointRequest{
-		VpcEndpointId: endpoint.VpcEndpointId, AddRouteTableIds: []string{second}, RemoveRouteTableIds: []string{first},
+		VpcEndpointId:       endpoint.VpcEndpointId,
+		AddRouteTableIds:    []string{second},
+		RemoveRouteTableIds: []string{first},
 	}))
 	assert.Empty(t, routes(first))
 	assert.Equal(t, want, routes(second))
@@ -82,16 +91,21 @@ func (b *logBuckets) Deliver(_ context.Context, d s3api.Delivery, _ io.Reader, _
 
 func TestFlowLogsToS3(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
-	s, ctx, me, buckets := node(t,
-		js), t.Context(), call(alice), &logBuckets{refusal: aws.Errorf("NoSuchBucket", "none")}
+	s := node(t,
+		js)
+	ctx := t.Context()
+	me := call(alice)
+	buckets := &logBuckets{refusal: aws.Errorf("NoSuchBucket", "none")}
 	s.deps.Buckets = buckets
 	in := &api.CreateFlowLogsRequest{
-		ResourceType: new("VPC"), ResourceIds: []string{*makeVPC(t, s, alice, "10.0.0.0/16").VpcId},
+		ResourceType:       new("VPC"),
+		ResourceIds:        []string{*createVPC(t, s, alice, "10.0.0.0/16").VpcId},
 		TrafficType:        new("ALL"),
-		LogDestinationType: new("s3"), LogDestination: new("s3://logs"),
+		LogDestinationType: new("s3"),
+		LogDestination:     new("s3://logs"),
 	}
 	_, err := s.CreateFlowLogs(ctx, me, in)
-	refused(t, "InvalidParameter", err)
+	requireCode(t, "InvalidParameter", err)
 	in.LogDestination = new("arn:aws:s3:::logs")
 	create := func() *api.CreateFlowLogsResult {
 		return must[api.CreateFlowLogsResult](t)(s.CreateFlowLogs(ctx, me, in))
@@ -111,7 +125,8 @@ func TestFlowLogsToS3(t *testing.T) {
 	deliversTo("AWSLogs/" + alice + "/vpcflowlogs/eu-central-1/2027/01/15/")
 	in.LogDestination = new("arn:aws:s3:::logs/vpc/")
 	in.DestinationOptions = &api.DestinationOptionsRequest{
-		HiveCompatiblePartitions: new(true), PerHourPartition: new(true),
+		HiveCompatiblePartitions: new(true),
+		PerHourPartition:         new(true),
 	}
 	deliversTo("vpc/AWSLogs/aws-account-id=" + alice +
 		"/aws-service=vpcflowlogs/aws-region=eu-central-1/year=2027/month=01/day=15/hour=08/")
@@ -120,6 +135,7 @@ func TestFlowLogsToS3(t *testing.T) {
 		require.ErrorIs(t, s.DeliverFlows(ctx, file), buckets.refusal)
 		out := must[api.DescribeFlowLogsResult](t)(s.DescribeFlowLogs(ctx, me,
 			&api.DescribeFlowLogsRequest{FlowLogIds: []string{file.Log}}))
-		assert.Equal(t, buckets.refusal != nil, resource.Value(out.FlowLogs[0].DeliverLogsErrorMessage) == "Access error")
+		assert.Equal(t, buckets.refusal != nil,
+			resource.Value(out.FlowLogs[0].DeliverLogsErrorMessage) == "Access error")
 	}
 }

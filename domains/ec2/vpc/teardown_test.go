@@ -20,8 +20,10 @@ import (
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
-// making makes VPCs with all that one can have. $vpc is the id of a VPC, $subnet that of a subnet in it, and so on; $peer is any VPC.
-const making = `
+// setupScript creates VPCs with every kind of resource. $vpc is the ID of a VPC, $subnet is a subnet in it, and so on;
+// $peer is any VPC.
+// An indented line continues the previous one.
+const setupScript = `
 CreateVpc {"CidrBlock":"10.0.0.0/16","AmazonProvidedIpv6CidrBlock":true}
 AssociateVpcCidrBlock {"VpcId":"$vpc","CidrBlock":"10.1.0.0/16"}
 CreateSubnet {"VpcId":"$vpc","CidrBlock":"10.0.0.0/24"}
@@ -36,8 +38,10 @@ AssociateRouteTable {"RouteTableId":"$rtb","SubnetId":"$subnet"}
 CreateRoute {"RouteTableId":"$rtb","DestinationPrefixListId":"$pl","GatewayId":"$igw"}
 CreateSecurityGroup {"GroupName":"a","Description":"d","VpcId":"$vpc"}
 CreateSecurityGroup {"GroupName":"b","Description":"d","VpcId":"$vpc"}
-AuthorizeSecurityGroupIngress {"GroupId":"$sg","IpPermissions":[{"IpProtocol":"6","FromPort":1,"ToPort":9,"UserIdGroupPairs":[{"GroupId":"$sg"}]}]}
-AuthorizeSecurityGroupIngress {"GroupId":"$sg","IpPermissions":[{"IpProtocol":"6","FromPort":1,"ToPort":9,"PrefixListIds":[{"PrefixListId":"$pl"}]}]}
+AuthorizeSecurityGroupIngress {"GroupId":"$sg",
+	"IpPermissions":[{"IpProtocol":"6","FromPort":1,"ToPort":9,"UserIdGroupPairs":[{"GroupId":"$sg"}]}]}
+AuthorizeSecurityGroupIngress {"GroupId":"$sg",
+	"IpPermissions":[{"IpProtocol":"6","FromPort":1,"ToPort":9,"PrefixListIds":[{"PrefixListId":"$pl"}]}]}
 CreateNetworkAcl {"VpcId":"$vpc"}
 ReplaceNetworkAclAssociation {"AssociationId":"$aclassoc","NetworkAclId":"$acl"}
 CreateDhcpOptions {"DhcpConfigurations":[{"Key":"domain-name","Values":["a.test"]}]}
@@ -47,16 +51,20 @@ AllocateAddress {}
 AssociateAddress {"AllocationId":"$eipalloc","NetworkInterfaceId":"$eni"}
 AllocateAddress {}
 CreateNatGateway {"SubnetId":"$subnet","AllocationId":"$eipalloc"}
-CreateVpcEndpoint {"VpcId":"$vpc","ServiceName":"com.amazonaws.eu-central-1.sts","VpcEndpointType":"Interface","SubnetIds":["$subnet"],"SecurityGroupIds":["$sg"],"PrivateDnsEnabled":false}
-CreateFlowLogs {"ResourceType":"VPC","ResourceIds":["$vpc"],"TrafficType":"ALL","LogGroupName":"/spinifex/flow-logs"}
-CreateFlowLogs {"ResourceType":"Subnet","ResourceIds":["$subnet"],"TrafficType":"ALL","LogGroupName":"/spinifex/flow-logs"}
-CreateFlowLogs {"ResourceType":"NetworkInterface","ResourceIds":["$eni"],"TrafficType":"ALL","LogGroupName":"/spinifex/flow-logs"}
+CreateVpcEndpoint {"VpcId":"$vpc","ServiceName":"com.amazonaws.eu-central-1.sts","VpcEndpointType":"Interface",
+	"SubnetIds":["$subnet"],"SecurityGroupIds":["$sg"],"PrivateDnsEnabled":false}
+CreateFlowLogs {"ResourceType":"VPC","ResourceIds":["$vpc"],"TrafficType":"ALL",
+	"LogGroupName":"/spinifex/flow-logs"}
+CreateFlowLogs {"ResourceType":"Subnet","ResourceIds":["$subnet"],"TrafficType":"ALL",
+	"LogGroupName":"/spinifex/flow-logs"}
+CreateFlowLogs {"ResourceType":"NetworkInterface","ResourceIds":["$eni"],"TrafficType":"ALL",
+	"LogGroupName":"/spinifex/flow-logs"}
 CreateVpc {"CidrBlock":"10.2.0.0/16"}
 CreateVpcPeeringConnection {"VpcId":"$vpc","PeerVpcId":"$peer"}
 AcceptVpcPeeringConnection {"VpcPeeringConnectionId":"$pcx"}`
 
-// undoing takes all of it down again.
-const undoing = `
+// teardownScript deletes everything that setupScript creates.
+const teardownScript = `
 DeleteVpc {"VpcId":"$vpc"}
 DisassociateVpcCidrBlock {"AssociationId":"$vpc-cidr-assoc"}
 DeleteSubnet {"SubnetId":"$subnet"}
@@ -81,8 +89,8 @@ DeleteVpcEndpoints {"VpcEndpointIds":["$vpce"]}
 DeleteFlowLogs {"FlowLogIds":["$fl"]}
 DeleteVpcPeeringConnection {"VpcPeeringConnectionId":"$pcx"}`
 
-// Whatever is deleted first, by two nodes at once, everything can be deleted in the end, and nothing ever refers to what is gone.
-func TestEverythingIsTakenDownInAnyOrder(t *testing.T) {
+// Two nodes delete resources in random order. Everything is deleted eventually, and no reference ever dangles.
+func TestTeardown_AnyOrder(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		srv, _, js := testkit.StartTestJetStream(t)
 		nodes := []*Service{node(t, js), node(t, testkit.NewJetStream(t, testkit.Connect(t, srv)))}
@@ -91,29 +99,30 @@ func TestEverythingIsTakenDownInAnyOrder(t *testing.T) {
 			require.NoError(t, err)
 			operation, input, _ := strings.Cut(fill(snapshot, line), " ")
 			if strings.Contains(input, nowhere) {
-				return rest(t, snapshot), errors.New("there is nothing of that kind")
+				return remaining(t, snapshot), errors.New("there is nothing of that kind")
 			}
-			_, err = ask(t, s, operation, input)
-			if told, ok := errors.AsType[*aws.Error](err); err != nil {
-				assert.True(t, ok && told.Code != "InternalError", "%s %s: %v", operation, input, err)
+			_, err = invoke(t, s, operation, input)
+			if apiErr, ok := errors.AsType[*aws.Error](err); err != nil {
+				assert.True(t, ok && apiErr.Code != "InternalError", "%s %s: %v", operation, input, err)
 			}
-			return rest(t, snapshot), err
+			return remaining(t, snapshot), err
 		}
-		for line := range strings.SplitSeq(strings.TrimSpace(making), "\n") {
+		for line := range strings.SplitSeq(strings.TrimSpace(strings.ReplaceAll(setupScript, "\n\t", "")), "\n") {
 			_, err := try(nodes[0], line)
-			for range 100 { // not everything goes with everything
+			for range 100 { // some random combinations are invalid
 				if err != nil {
 					_, err = try(nodes[0], line)
 				}
 			}
 			require.NoError(t, err, line)
 		}
-		lines := strings.Split(strings.TrimSpace(undoing), "\n")
+		lines := strings.Split(strings.TrimSpace(teardownScript), "\n")
 		var all sync.WaitGroup
 		for _, s := range nodes {
 			all.Go(func() {
 				for left, tries := 1, 0; left > 0; tries++ {
-					if left, _ = try(s, lines[rand.IntN(len(lines))]); !assert.Less(t, tries, 5000, "%d are left", left) {
+					left, _ = try(s, lines[rand.IntN(len(lines))])
+					if !assert.Less(t, tries, 5000, "%d are left", left) {
 						return
 					}
 				}
@@ -123,8 +132,8 @@ func TestEverythingIsTakenDownInAnyOrder(t *testing.T) {
 	})
 }
 
-// rest counts the records that are left to delete, and checks that what they refer to is there.
-func rest(t *testing.T, snapshot *records.Snapshot) (n int) {
+// remaining counts the records that are left to delete, and checks that their references exist.
+func remaining(t *testing.T, snapshot *records.Snapshot) (n int) {
 	for _, kind := range core.Kinds() {
 		for _, r := range snapshot.All(kind.Record) {
 			if o, ok := r.(*ec2api.DHCPOptions); ended(r) || ok && o.Default {
@@ -133,7 +142,8 @@ func rest(t *testing.T, snapshot *records.Snapshot) (n int) {
 			n++
 			text, _ := json.Marshal(r)
 			for _, m := range reference.FindAllSubmatch(text, -1) {
-				if to, _ := core.Kinds().OfID(string(m[2])); to.Record != "" && string(m[1]) != "target" && string(m[1]) != "resource" {
+				if to, _ := core.Kinds().OfID(string(m[2])); to.Record != "" && string(m[1]) != "target" &&
+					string(m[1]) != "resource" {
 					assert.NotNil(t, snapshot.Get(to.Record, string(m[2])), "%s", text)
 				}
 			}
@@ -142,8 +152,7 @@ func rest(t *testing.T, snapshot *records.Snapshot) (n int) {
 	return n
 }
 
-// reference is a member with an id. The target of a route may be gone: it leads nowhere then. So may the resource of a flow log, whose
-// lines are still to be read.
+// reference matches a member that holds an ID. The target of a route and the resource of a flow log may be deleted.
 var reference = regexp.MustCompile(`"([a-z_]+)":\[?"([a-z]+-[0-9a-f]{17})"`)
 
 // ended reports whether a record is only kept to be listed for a while.
@@ -159,9 +168,9 @@ func ended(r any) bool {
 
 var variable = regexp.MustCompile(`\$[a-z]+(-[a-z]+)*`)
 
-const nowhere = "none" // in the place of an id when there is nothing of its kind
+const nowhere = "none" // replaces an ID when no such resource exists
 
-// fill puts ids that there are in the place of variables, all of them of one VPC but for $peer, which is any VPC.
+// fill replaces variables with existing IDs. All belong to one VPC except $peer, which is any VPC.
 func fill(snapshot *records.Snapshot, line string) string {
 	var records []string
 	for _, kind := range core.Kinds() {

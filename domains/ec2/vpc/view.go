@@ -76,12 +76,12 @@ func (v *View) ElasticIP(eni string, private netip.Addr) *ec2api.ElasticIP {
 	return v.elasticIPs()[interfaceAddress{eni, private}]
 }
 
-// privateName is the name of an address of a VPC.
+// privateName returns the DNS name of a private address.
 func (s *Service) privateName(a netip.Addr) string {
 	return ec2api.Label(ec2api.PrivateAddress, a) + "." + ec2api.PrivateDomain(s.region.Name)
 }
 
-// publicName is the name of a public address.
+// publicName returns the DNS name of a public address.
 func (s *Service) publicName(a netip.Addr) string {
 	return ec2api.Label(ec2api.PublicAddress, a) + "." + ec2api.PublicDomain(s.region.Name, s.deps.BaseDomain)
 }

@@ -11,10 +11,10 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// volumeKey is the key that AWS encrypts volumes with whose owner has named no other.
-const volumeKey = "alias/aws/ebs"
+// defaultKMSKey is AWS's default key for volume encryption.
+const defaultKMSKey = "alias/aws/ebs"
 
-// GetEbsEncryptionByDefault answers whether the account's new volumes are encrypted.
+// GetEbsEncryptionByDefault returns the account's default encryption setting.
 func (s *Service) GetEbsEncryptionByDefault(ctx context.Context, call *aws.Call,
 	_ *api.GetEbsEncryptionByDefaultRequest) (*api.GetEbsEncryptionByDefaultResult, error) {
 	v, err := s.read(ctx, call)
@@ -25,13 +25,14 @@ func (s *Service) GetEbsEncryptionByDefault(ctx context.Context, call *aws.Call,
 	return &api.GetEbsEncryptionByDefaultResult{EbsEncryptionByDefault: new(settings.EncryptVolumes)}, nil
 }
 
-// EnableEbsEncryptionByDefault has the account's new volumes encrypted.
+// EnableEbsEncryptionByDefault turns the setting on. Encryption is not implemented, so the account can then create no
+// volumes.
 func (s *Service) EnableEbsEncryptionByDefault(ctx context.Context, call *aws.Call,
 	_ *api.EnableEbsEncryptionByDefaultRequest) (*api.EnableEbsEncryptionByDefaultResult, error) {
 	return &api.EnableEbsEncryptionByDefaultResult{EbsEncryptionByDefault: new(true)}, s.encryptVolumes(ctx, call, true)
 }
 
-// DisableEbsEncryptionByDefault has the account's new volumes encrypted only where their calls say so.
+// DisableEbsEncryptionByDefault turns the setting off.
 func (s *Service) DisableEbsEncryptionByDefault(ctx context.Context, call *aws.Call,
 	_ *api.DisableEbsEncryptionByDefaultRequest) (*api.DisableEbsEncryptionByDefaultResult, error) {
 	return &api.DisableEbsEncryptionByDefaultResult{EbsEncryptionByDefault: new(false)}, s.encryptVolumes(ctx, call,
@@ -41,9 +42,12 @@ func (s *Service) DisableEbsEncryptionByDefault(ctx context.Context, call *aws.C
 func (s *Service) encryptVolumes(ctx context.Context, call *aws.Call, on bool) error {
 	_, err := update(ctx, s, call, func(c *Change) (*core.None, error) {
 		settings, err := core.Edit[ec2api.Settings](c.Change, new(ec2api.AccountSettings))
-		if err != nil { // the first setting that the account has changed
-			settings = &ec2api.Settings{Head: resource.Head{Account: call.Account, ID: ec2api.AccountSettings,
-				Created: c.Now}}
+		if err != nil { // the account has no settings record yet
+			settings = &ec2api.Settings{Head: resource.Head{
+				Account: call.Account,
+				ID:      ec2api.AccountSettings,
+				Created: c.Now,
+			}}
 		}
 		settings.EncryptVolumes = on
 		c.Put(settings)
@@ -52,8 +56,8 @@ func (s *Service) encryptVolumes(ctx context.Context, call *aws.Call, on bool) e
 	return err
 }
 
-// GetEbsDefaultKmsKeyId answers the key that new volumes are encrypted with.
+// GetEbsDefaultKmsKeyId returns AWS's default key alias.
 func (s *Service) GetEbsDefaultKmsKeyId(context.Context, *aws.Call,
 	*api.GetEbsDefaultKmsKeyIdRequest) (*api.GetEbsDefaultKmsKeyIdResult, error) {
-	return &api.GetEbsDefaultKmsKeyIdResult{KmsKeyId: new(volumeKey)}, nil
+	return &api.GetEbsDefaultKmsKeyIdResult{KmsKeyId: new(defaultKMSKey)}, nil
 }

@@ -27,21 +27,39 @@ var imageName = regexp.MustCompile(`^[A-Za-z0-9()\[\] ./'@_-]{3,128}$`)
 func (s *Service) imageOf(caller string, owner *records.Snapshot, r *ec2api.Image) api.Image {
 	state, reason := imageState(owner, r)
 	out := api.Image{
-		Architecture: new(r.Architecture), CreationDate: new(r.Created.UTC().Format(imageTime)),
-		DeregistrationProtection: new("disabled"), Description: core.OptionalString(r.Description), EnaSupport: new(r.ENA),
-		Hypervisor: new(api.HypervisorTypeXen), ImageId: new(r.ID), ImageLocation: new(r.Account + "/" + r.Name),
-		ImageOwnerAlias: ownerAlias(r.Account), ImageType: new(api.ImageTypeValuesMachine), Name: new(r.Name),
-		OwnerId: new(r.Account), PlatformDetails: new("Linux/UNIX"), Public: new(r.Sharing.Public),
-		RootDeviceName: new(r.RootDevice), RootDeviceType: new(api.DeviceTypeEbs), State: &state,
-		SourceInstanceId: core.OptionalString(r.SourceInstance), Tags: ownTags(caller, &r.Head),
-		UsageOperation: new("RunInstances"), VirtualizationType: new(api.VirtualizationTypeHvm),
+		Architecture:             new(r.Architecture),
+		CreationDate:             new(r.Created.UTC().Format(imageTime)),
+		DeregistrationProtection: new("disabled"),
+		Description:              core.OptionalString(r.Description),
+		EnaSupport:               new(r.ENA),
+		Hypervisor:               new(api.HypervisorTypeXen),
+		ImageId:                  new(r.ID),
+		ImageLocation:            new(r.Account + "/" + r.Name),
+		ImageOwnerAlias:          ownerAlias(r.Account),
+		ImageType:                new(api.ImageTypeValuesMachine),
+		Name:                     new(r.Name),
+		OwnerId:                  new(r.Account),
+		PlatformDetails:          new("Linux/UNIX"),
+		Public:                   new(r.Sharing.Public),
+		RootDeviceName:           new(r.RootDevice),
+		RootDeviceType:           new(api.DeviceTypeEbs),
+		State:                    &state,
+		SourceInstanceId:         core.OptionalString(r.SourceInstance),
+		Tags:                     ownTags(caller, &r.Head),
+		UsageOperation:           new("RunInstances"),
+		VirtualizationType:       new(api.VirtualizationTypeHvm),
 	}
 	for _, d := range r.Devices {
 		out.BlockDeviceMappings = append(out.BlockDeviceMappings, api.BlockDeviceMapping{
-			DeviceName: new(d.Device), Ebs: &api.EbsBlockDevice{
-				DeleteOnTermination: new(d.DeleteOnTermination), Encrypted: new(false), Iops: core.NonZero(d.IOPS),
-				SnapshotId: core.OptionalString(d.Snapshot), Throughput: core.NonZero(d.Throughput), VolumeSize: new(d.Size),
-				VolumeType: new(d.Type),
+			DeviceName: new(d.Device),
+			Ebs: &api.EbsBlockDevice{
+				DeleteOnTermination: new(d.DeleteOnTermination),
+				Encrypted:           new(false),
+				Iops:                core.NonZero(d.IOPS),
+				SnapshotId:          core.OptionalString(d.Snapshot),
+				Throughput:          core.NonZero(d.Throughput),
+				VolumeSize:          new(d.Size),
+				VolumeType:          new(d.Type),
 			},
 		})
 	}
@@ -49,7 +67,8 @@ func (s *Service) imageOf(caller string, owner *records.Snapshot, r *ec2api.Imag
 		out.StateReason = &api.StateReason{Code: new("Server.InternalError"), Message: &reason}
 	}
 	if r.SourceImage != "" {
-		out.SourceImageId, out.SourceImageRegion = new(r.SourceImage), new(s.region.Name)
+		out.SourceImageId = new(r.SourceImage)
+		out.SourceImageRegion = new(s.region.Name)
 	}
 	if r.SRIOV {
 		out.SriovNetSupport = new(sriovSimple)
@@ -65,9 +84,11 @@ func (s *Service) imageOf(caller string, owner *records.Snapshot, r *ec2api.Imag
 
 func imageListing() resource.Listing[api.Image] {
 	return resource.Listing[api.Image]{
-		Operation: api.OpDescribeImages, Param: "imageIds", Missing: core.Kinds().OfRecord(ec2api.KindImage).Missing,
-		ID:   func(i *api.Image) string { return *i.ImageId },
-		Tags: func(i *api.Image) []resource.Tag { return core.TagsOf(i.Tags) },
+		Operation: api.OpDescribeImages,
+		Param:     "imageIds",
+		Missing:   core.Kinds().OfRecord(ec2api.KindImage).Missing,
+		ID:        func(i *api.Image) string { return *i.ImageId },
+		Tags:      func(i *api.Image) []resource.Tag { return core.TagsOf(i.Tags) },
 		Members: `architecture=Architecture boot-mode=BootMode creation-date=CreationDate description=Description
 			block-device-mapping.delete-on-termination=BlockDeviceMappings.Ebs.DeleteOnTermination
 			block-device-mapping.device-name=BlockDeviceMappings.DeviceName
@@ -87,7 +108,7 @@ func imageListing() resource.Listing[api.Image] {
 	}
 }
 
-// DescribeImages answers the images that the account owns or can launch. Deprecated ones of other accounts are listed
+// DescribeImages lists the images that the account owns or can launch. Deprecated images of other accounts are listed
 // only on request.
 func (s *Service) DescribeImages(ctx context.Context, call *aws.Call,
 	in *api.DescribeImagesRequest) (*api.DescribeImagesResult, error) {
@@ -110,9 +131,10 @@ func (s *Service) DescribeImages(ctx context.Context, call *aws.Call,
 	return &api.DescribeImagesResult{Images: page, NextToken: next}, err
 }
 
-// nameImage gives a new image its name, which is unique in the account, and its description.
+// nameImage validates and sets the name and description of a new image. Names are unique within an account.
 func (c *Change) nameImage(image *ec2api.Image, name, description *string) error {
-	image.Name, image.Description = resource.Value(name), resource.Value(description)
+	image.Name = resource.Value(name)
+	image.Description = resource.Value(description)
 	if !imageName.MatchString(image.Name) {
 		return aws.Errorf("InvalidAMIName.Malformed",
 			"AMI names must be between 3 and 128 characters long, and may contain "+
@@ -124,7 +146,7 @@ func (c *Change) nameImage(image *ec2api.Image, name, description *string) error
 	return checkDescriptionLength(description)
 }
 
-// putImage checks that the account owns the snapshots of an image and that its root can boot, and puts it.
+// putImage stores an image after checking that the account owns its snapshots and that its root is bootable.
 func (c *Change) putImage(image *ec2api.Image) error {
 	image.Content = ec2api.ImageContent{}
 	for _, d := range image.Devices {
@@ -155,7 +177,7 @@ func (c *Change) putImage(image *ec2api.Image) error {
 	return nil
 }
 
-// RegisterImage makes an image of snapshots.
+// RegisterImage creates an image from snapshots.
 func (s *Service) RegisterImage(ctx context.Context, call *aws.Call,
 	in *api.RegisterImageRequest) (*api.RegisterImageResult, error) {
 	tags, err := core.TagsFor(api.ResourceTypeImage, in.TagSpecifications)
@@ -171,9 +193,12 @@ func (s *Service) RegisterImage(ctx context.Context, call *aws.Call,
 	}
 	return update(ctx, s, call, func(c *Change) (_ *api.RegisterImageResult, err error) {
 		image := &ec2api.Image{
-			Head: c.NewHead(ec2api.KindImage, tags), Architecture: resource.Value(in.Architecture),
-			RootDevice: resource.Value(in.RootDeviceName), ENA: resource.Value(in.EnaSupport),
-			SRIOV: in.SriovNetSupport != nil, IMDSv2: in.ImdsSupport != nil,
+			Head:         c.NewHead(ec2api.KindImage, tags),
+			Architecture: resource.Value(in.Architecture),
+			RootDevice:   resource.Value(in.RootDeviceName),
+			ENA:          resource.Value(in.EnaSupport),
+			SRIOV:        in.SriovNetSupport != nil,
+			IMDSv2:       in.ImdsSupport != nil,
 		}
 		if err := c.nameImage(image, in.Name, in.Description); err != nil {
 			return nil, err
@@ -185,24 +210,24 @@ func (s *Service) RegisterImage(ctx context.Context, call *aws.Call,
 	})
 }
 
-// imageTags returns the tags that a request gives to an image and to its snapshots.
+// imageTags returns the tags that a request specifies for an image and for its snapshots.
 func imageTags(specs []api.TagSpecification) (image, snapshots []resource.Tag, err error) {
-	var ofImage, ofSnapshots []api.TagSpecification
+	var imageSpecs, snapshotSpecs []api.TagSpecification
 	for _, spec := range specs {
 		if resource.Value(spec.ResourceType) == api.ResourceTypeSnapshot {
-			ofSnapshots = append(ofSnapshots, spec)
+			snapshotSpecs = append(snapshotSpecs, spec)
 		} else {
-			ofImage = append(ofImage, spec)
+			imageSpecs = append(imageSpecs, spec)
 		}
 	}
-	if image, err = core.TagsFor(api.ResourceTypeImage, ofImage); err == nil {
-		snapshots, err = core.TagsFor(api.ResourceTypeSnapshot, ofSnapshots)
+	if image, err = core.TagsFor(api.ResourceTypeImage, imageSpecs); err == nil {
+		snapshots, err = core.TagsFor(api.ResourceTypeSnapshot, snapshotSpecs)
 	}
 	return image, snapshots, err
 }
 
-// CreateImage makes an image of an instance, with a snapshot of each volume. A running instance is rebooted and copied
-// while it is down, or with NoReboot only paused.
+// CreateImage creates an image from an instance, with a snapshot of each volume. A running instance is rebooted and
+// copied while it is down, or only paused if NoReboot is set.
 func (s *Service) CreateImage(ctx context.Context, call *aws.Call,
 	in *api.CreateImageRequest) (*api.CreateImageResult, error) {
 	tags, snapshotTags, err := imageTags(in.TagSpecifications)
@@ -215,11 +240,17 @@ func (s *Service) CreateImage(ctx context.Context, call *aws.Call,
 			return nil, err
 		}
 		image := &ec2api.Image{
-			Head: c.NewHead(ec2api.KindImage, tags), RootDevice: inst.RootDevice, SourceInstance: inst.ID,
-			SourceImage: inst.Image, ENA: true, SRIOV: true,
+			Head:           c.NewHead(ec2api.KindImage, tags),
+			RootDevice:     inst.RootDevice,
+			SourceInstance: inst.ID,
+			SourceImage:    inst.Image,
+			ENA:            true,
+			SRIOV:          true,
 		}
-		if source, err := c.AvailableImage(inst.Image); err == nil { // it may be deregistered by now
-			image.ENA, image.SRIOV, image.IMDSv2 = source.ENA, source.SRIOV, source.IMDSv2
+		if source, err := c.AvailableImage(inst.Image); err == nil { // it may have been deregistered
+			image.ENA = source.ENA
+			image.SRIOV = source.SRIOV
+			image.IMDSv2 = source.IMDSv2
 		}
 		if err := c.nameImage(image, in.Name, in.Description); err != nil {
 			return nil, err
@@ -236,7 +267,7 @@ func (s *Service) CreateImage(ctx context.Context, call *aws.Call,
 	return &api.CreateImageResult{ImageId: &image.ID}, nil
 }
 
-// snapshotInstance gives an image the devices of an instance, and puts the snapshots of those that the request keeps.
+// snapshotInstance adds an instance's devices to an image, and stores a snapshot of each device that the request keeps.
 func (c *Change) snapshotInstance(image *ec2api.Image, inst *ec2api.Instance, in *api.CreateImageRequest,
 	tags []resource.Tag) (err error) {
 	snapshots := map[string]*ec2api.Snapshot{}
@@ -245,13 +276,16 @@ func (c *Change) snapshotInstance(image *ec2api.Image, inst *ec2api.Instance, in
 		if err != nil {
 			return err
 		}
-		snap.Image, snap.Offline = image.ID, inst.State == ec2api.InstanceRunning && !resource.Value(in.NoReboot)
+		snap.Image = image.ID
+		snap.Offline = inst.State == ec2api.InstanceRunning && !resource.Value(in.NoReboot)
 		if snap.Offline && vol.Attachment.Root {
 			snap.Reboot = inst.ID
 		}
 		snapshots[snap.ID] = snap
 		image.Devices = append(image.Devices, ec2api.BlockDevice{
-			VolumeConfig: vol.VolumeConfig, Device: vol.Attachment.Device, Snapshot: snap.ID,
+			VolumeConfig:        vol.VolumeConfig,
+			Device:              vol.Attachment.Device,
+			Snapshot:            snap.ID,
 			DeleteOnTermination: vol.Attachment.DeleteOnTermination,
 		})
 	}
@@ -264,26 +298,32 @@ func (c *Change) snapshotInstance(image *ec2api.Image, inst *ec2api.Instance, in
 	return err
 }
 
-// CopyImage gives the account its own copy of an image whose snapshots it can restore.
+// CopyImage copies an image into the account, which must have access to the image's snapshots.
 func (s *Service) CopyImage(ctx context.Context, call *aws.Call,
 	in *api.CopyImageRequest) (*api.CopyImageResult, error) {
 	tags, snapshotTags, err := imageTags(in.TagSpecifications)
-	if err = cmp.Or(err, s.checkCopy(in.SourceRegion, in.Encrypted, in.KmsKeyId)); err != nil {
+	if err != nil {
+		return nil, err
+	}
+	if err := s.checkCopy(in.SourceRegion, in.Encrypted, in.KmsKeyId); err != nil {
 		return nil, err
 	}
 	return update(ctx, s, call, func(c *Change) (*api.CopyImageResult, error) {
 		image := &ec2api.Image{Head: c.NewHead(ec2api.KindImage, tags)}
-		made, err := resource.Once(c.Tx, call, "ec2 "+api.OpCopyImage, in.ClientToken, in, image)
-		if err == nil && made == nil {
+		created, err := resource.Once(c.Tx, call, "ec2 "+api.OpCopyImage, in.ClientToken, in, image)
+		if err == nil && created == nil {
 			err = c.copyImage(image, in, snapshotTags)
 		}
-		return &api.CopyImageResult{ImageId: &cmp.Or(made, image).ID}, err
+		return &api.CopyImageResult{ImageId: &cmp.Or(created, image).ID}, err
 	})
 }
 
 func (c *Change) copyImage(image *ec2api.Image, in *api.CopyImageRequest, snapshotTags []resource.Tag) error {
 	source, err := c.AvailableImage(resource.Value(in.SourceImageId))
-	if err = cmp.Or(err, c.nameImage(image, in.Name, in.Description)); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := c.nameImage(image, in.Name, in.Description); err != nil {
 		return err
 	}
 	if resource.Value(in.CopyImageTags) && source.Account == c.Call.Account {
@@ -291,8 +331,12 @@ func (c *Change) copyImage(image *ec2api.Image, in *api.CopyImageRequest, snapsh
 			return err
 		}
 	}
-	image.SourceImage, image.RootDevice, image.Devices = source.ID, source.RootDevice, slices.Clone(source.Devices)
-	image.ENA, image.SRIOV, image.IMDSv2 = source.ENA, source.SRIOV, source.IMDSv2
+	image.SourceImage = source.ID
+	image.RootDevice = source.RootDevice
+	image.Devices = slices.Clone(source.Devices)
+	image.ENA = source.ENA
+	image.SRIOV = source.SRIOV
+	image.IMDSv2 = source.IMDSv2
 	for i, d := range image.Devices {
 		if d.Snapshot == "" {
 			continue
@@ -308,7 +352,7 @@ func (c *Change) copyImage(image *ec2api.Image, in *api.CopyImageRequest, snapsh
 	return c.putImage(image)
 }
 
-// ownImage returns a copy of an image of the caller's.
+// ownImage returns an editable copy of an image that the caller owns.
 func (c *Change) ownImage(id *string) (*ec2api.Image, error) {
 	image, err := findShared(c, resource.Value(id), func(i *ec2api.Image) ec2api.Sharing { return i.Sharing })
 	if err == nil && image.Account != c.Call.Account {

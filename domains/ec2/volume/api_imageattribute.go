@@ -13,7 +13,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
-// DescribeImageAttribute answers one attribute of an image to its owner.
+// DescribeImageAttribute returns one attribute of an image to its owner.
 func (s *Service) DescribeImageAttribute(ctx context.Context, call *aws.Call,
 	in *api.DescribeImageAttributeRequest) (*api.ImageAttribute, error) {
 	v, err := s.read(ctx, call)
@@ -24,7 +24,8 @@ func (s *Service) DescribeImageAttribute(ctx context.Context, call *aws.Call,
 	if err != nil {
 		return nil, err
 	}
-	image, out := s.imageOf(call.Account, v.Snapshot, r), &api.ImageAttribute{ImageId: in.ImageId}
+	image := s.imageOf(call.Account, v.Snapshot, r)
+	out := &api.ImageAttribute{ImageId: in.ImageId}
 	switch resource.Value(in.Attribute) {
 	case api.ImageAttributeNameLaunchPermission:
 		out.LaunchPermissions = []api.LaunchPermission{}
@@ -43,7 +44,7 @@ func (s *Service) DescribeImageAttribute(ctx context.Context, call *aws.Call,
 		out.DeregistrationProtection = &api.AttributeValue{Value: image.DeregistrationProtection}
 	case api.ImageAttributeNameProductCodes:
 		out.ProductCodes = []api.ProductCode{}
-	case api.ImageAttributeNameLastLaunchedTime: // an empty answer would mean "never"
+	case api.ImageAttributeNameLastLaunchedTime: // an empty response would mean "never"
 		return nil, core.Unsupported("Attribute", "image launches are not tracked")
 	} // no image has a kernel id, RAM disk, boot mode, TPM or UEFI data
 	return out, nil
@@ -65,7 +66,8 @@ func (s *Service) editImage(ctx context.Context, call *aws.Call, id *string, do 
 // ModifyImageAttribute changes an image's description or launch permissions, or makes it require IMDSv2.
 func (s *Service) ModifyImageAttribute(ctx context.Context, call *aws.Call,
 	in *api.ModifyImageAttributeRequest) (*core.None, error) {
-	description, imds := resource.Value(in.Description).Value, resource.Value(in.ImdsSupport).Value
+	description := resource.Value(in.Description).Value
+	imds := resource.Value(in.ImdsSupport).Value
 	switch resource.Value(in.Attribute) {
 	case "", api.ImageAttributeNameLaunchPermission:
 	case api.ImageAttributeNameDescription:
@@ -77,7 +79,10 @@ func (s *Service) ModifyImageAttribute(ctx context.Context, call *aws.Call,
 			"Only description, imdsSupport and launchPermission of an image can be changed.")
 	}
 	grants, err := flatGrants(in.OperationType, in.UserGroups, in.UserIds)
-	if err = cmp.Or(err, checkDescriptionLength(description)); err != nil {
+	if err != nil {
+		return nil, err
+	}
+	if err := checkDescriptionLength(description); err != nil {
 		return nil, err
 	}
 	changes := resource.Value(in.LaunchPermission)
@@ -94,7 +99,8 @@ func (s *Service) ModifyImageAttribute(ctx context.Context, call *aws.Call,
 		case imds != nil && *imds != api.ImdsSupportValuesV20:
 			return aws.Errorf("InvalidParameterValue", "The only valid value for imdsSupport is 'v2.0'.")
 		}
-		image.Description, image.IMDSv2 = *cmp.Or(description, &image.Description), image.IMDSv2 || imds != nil
+		image.Description = *cmp.Or(description, &image.Description)
+		image.IMDSv2 = image.IMDSv2 || imds != nil
 		return applyGrants(&image.Sharing, grants)
 	})
 }
@@ -108,7 +114,7 @@ func (s *Service) ResetImageAttribute(ctx context.Context, call *aws.Call,
 	})
 }
 
-// EnableImageDeprecation hides an image from the listings of other accounts from some time on.
+// EnableImageDeprecation sets the time from which an image is hidden from other accounts' listings.
 func (s *Service) EnableImageDeprecation(ctx context.Context, call *aws.Call,
 	in *api.EnableImageDeprecationRequest) (*api.EnableImageDeprecationResult, error) {
 	err := s.editImage(ctx, call, in.ImageId, func(image *ec2api.Image) error {

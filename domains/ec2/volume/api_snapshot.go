@@ -17,12 +17,12 @@ import (
 )
 
 const (
-	// captureWait is how long a call waits until its snapshots are captured, so that writes after the answer are not in
-	// them. A node that takes longer captures them later.
+	// captureWait is how long a call waits for its snapshots to be captured, so that they exclude writes made after the
+	// response. A slower node captures them later.
 	captureWait = 10 * time.Second
 	// maxPendingSnapshots is AWS's limit for one volume.
 	maxPendingSnapshots = 5
-	// maxDescription is the length of that of a snapshot or an image.
+	// maxDescription is the maximum length of the description of a snapshot or image.
 	maxDescription = 255
 	// noVolume is the VolumeId of a snapshot that was copied or imported.
 	noVolume = "vol-ffffffff"
@@ -30,15 +30,24 @@ const (
 
 func snapshotOf(caller string, r *ec2api.Snapshot) api.Snapshot {
 	return api.Snapshot{
-		CompletionTime: core.NonZero(r.Completed), Description: new(r.Description), Encrypted: new(false),
-		OwnerAlias: ownerAlias(r.Account), OwnerId: new(r.Account), Progress: new(fmt.Sprint(r.Progress, "%")),
-		SnapshotId: new(r.ID), StartTime: new(r.Created), State: new(r.State), StateMessage: core.OptionalString(r.Error),
-		StorageTier: new(api.StorageTierStandard), Tags: ownTags(caller, &r.Head),
-		VolumeId: new(cmp.Or(r.Volume, noVolume)), VolumeSize: new(r.Size),
+		CompletionTime: core.NonZero(r.Completed),
+		Description:    new(r.Description),
+		Encrypted:      new(false),
+		OwnerAlias:     ownerAlias(r.Account),
+		OwnerId:        new(r.Account),
+		Progress:       new(fmt.Sprint(r.Progress, "%")),
+		SnapshotId:     new(r.ID),
+		StartTime:      new(r.Created),
+		State:          new(r.State),
+		StateMessage:   core.OptionalString(r.Error),
+		StorageTier:    new(api.StorageTierStandard),
+		Tags:           ownTags(caller, &r.Head),
+		VolumeId:       new(cmp.Or(r.Volume, noVolume)),
+		VolumeSize:     new(r.Size),
 	}
 }
 
-// ownTags hides the tags of a shared resource from all but its owner.
+// ownTags returns the tags of a shared resource only to its owner.
 func ownTags(caller string, h *resource.Head) []api.Tag {
 	if caller != h.Account {
 		return nil
@@ -46,7 +55,7 @@ func ownTags(caller string, h *resource.Head) []api.Tag {
 	return core.APITags(h.Tags)
 }
 
-// DescribeSnapshots answers the snapshots that the account owns or can restore.
+// DescribeSnapshots lists the snapshots that the account owns or can restore.
 func (s *Service) DescribeSnapshots(ctx context.Context, call *aws.Call,
 	in *api.DescribeSnapshotsRequest) (*api.DescribeSnapshotsResult, error) {
 	if _, err := s.read(ctx, call); err != nil {
@@ -56,18 +65,21 @@ func (s *Service) DescribeSnapshots(ctx context.Context, call *aws.Call,
 	all := []api.Snapshot{}
 	for _, owner := range s.store.Snapshots() {
 		for r := range records.Each[ec2api.Snapshot](owner) {
-			restorers := ec2api.Sharing{Public: r.Sharing.Public,
-				Accounts: append([]string{r.Account}, r.Sharing.Accounts...)}
+			restorers := ec2api.Sharing{
+				Public:   r.Sharing.Public,
+				Accounts: append([]string{r.Account}, r.Sharing.Accounts...),
+			}
 			if who.selects(r.Account, restorers) {
 				all = append(all, snapshotOf(call.Account, r))
 			}
 		}
 	}
 	l := resource.Listing[api.Snapshot]{
-		Operation: api.OpDescribeSnapshots, Param: "snapshotSet",
-		Missing: core.Kinds().OfRecord(ec2api.KindSnapshot).Missing,
-		ID:      func(s *api.Snapshot) string { return *s.SnapshotId },
-		Tags:    func(s *api.Snapshot) []resource.Tag { return core.TagsOf(s.Tags) },
+		Operation: api.OpDescribeSnapshots,
+		Param:     "snapshotSet",
+		Missing:   core.Kinds().OfRecord(ec2api.KindSnapshot).Missing,
+		ID:        func(s *api.Snapshot) string { return *s.SnapshotId },
+		Tags:      func(s *api.Snapshot) []resource.Tag { return core.TagsOf(s.Tags) },
 		Members: `description=Description encrypted=Encrypted owner-alias=OwnerAlias owner-id=OwnerId progress=Progress
 			snapshot-id=SnapshotId start-time=StartTime status=State storage-tier=StorageTier volume-id=VolumeId
 			volume-size=VolumeSize`,
@@ -88,7 +100,10 @@ func checkDescriptionLength(description *string) error {
 func (s *Service) CreateSnapshot(ctx context.Context, call *aws.Call,
 	in *api.CreateSnapshotRequest) (*api.Snapshot, error) {
 	tags, err := core.TagsFor(api.ResourceTypeSnapshot, in.TagSpecifications)
-	if err = cmp.Or(err, checkDescriptionLength(in.Description)); err != nil {
+	if err != nil {
+		return nil, err
+	}
+	if err := checkDescriptionLength(in.Description); err != nil {
 		return nil, err
 	}
 	snap, err := update(ctx, s, call, func(c *Change) (*ec2api.Snapshot, error) {
@@ -109,7 +124,7 @@ func (s *Service) CreateSnapshot(ctx context.Context, call *aws.Call,
 	return new(snapshotOf(call.Account, snap)), nil
 }
 
-// newSnapshot begins the record of a snapshot. That of a volume which was never attached is complete at once.
+// newSnapshot returns an unsaved snapshot. If the volume was never attached, the snapshot is already complete.
 func (c *Change) newSnapshot(vol *ec2api.Volume, description string, tags []resource.Tag) (*ec2api.Snapshot, error) {
 	pending := 0
 	for other := range records.Each[ec2api.Snapshot](c.Records) {
@@ -122,8 +137,12 @@ func (c *Change) newSnapshot(vol *ec2api.Volume, description string, tags []reso
 			"The volume '%s' has %d pending snapshots. Wait for one to complete.", vol.ID, pending)
 	}
 	snap := &ec2api.Snapshot{
-		Head: c.NewHead(ec2api.KindSnapshot, tags), Volume: vol.ID, Size: vol.Size, Description: description,
-		State: api.SnapshotStatePending, Content: ec2api.DiskContent{Base: vol.Source.Base, Driver: vol.Source.Driver},
+		Head:        c.NewHead(ec2api.KindSnapshot, tags),
+		Volume:      vol.ID,
+		Size:        vol.Size,
+		Description: description,
+		State:       api.SnapshotStatePending,
+		Content:     ec2api.DiskContent{Base: vol.Source.Base, Driver: vol.Source.Driver},
 	}
 	if !vol.Used {
 		completeSnapshot(snap, vol.Source.Manifest, c.Now)
@@ -140,21 +159,26 @@ func (s *Service) awaitCapture(ctx context.Context, call *aws.Call, id string) {
 	})
 }
 
-// checkCopy refuses what neither a snapshot nor an image can be copied with.
+// checkCopy rejects unsupported parameters of CopySnapshot and CopyImage.
 func (s *Service) checkCopy(region *string, encrypted *bool, key *string) error {
 	if resource.Value(region) != s.region.Name {
 		return aws.Errorf("InvalidParameterValue", "Invalid region '%s': this cloud has only %s.",
 			resource.Clip(resource.Value(region)), s.region.Name)
 	}
-	return refuseEncryption(encrypted, key)
+	return rejectEncryption(encrypted, key)
 }
 
-// CopySnapshot gives the account its own snapshot with the content of another. The two share their chunks.
+// CopySnapshot copies a snapshot into the account. The copy shares its chunks with the source.
 func (s *Service) CopySnapshot(ctx context.Context, call *aws.Call,
 	in *api.CopySnapshotRequest) (*api.CopySnapshotResult, error) {
 	tags, err := core.TagsFor(api.ResourceTypeSnapshot, in.TagSpecifications)
-	err = cmp.Or(err, checkDescriptionLength(in.Description), s.checkCopy(in.SourceRegion, in.Encrypted, in.KmsKeyId))
 	if err != nil {
+		return nil, err
+	}
+	if err := checkDescriptionLength(in.Description); err != nil {
+		return nil, err
+	}
+	if err := s.checkCopy(in.SourceRegion, in.Encrypted, in.KmsKeyId); err != nil {
 		return nil, err
 	}
 	return update(ctx, s, call, func(c *Change) (*api.CopySnapshotResult, error) {
@@ -165,20 +189,29 @@ func (s *Service) CopySnapshot(ctx context.Context, call *aws.Call,
 
 func (c *Change) copySnapshot(id, description string, tags []resource.Tag) (string, error) {
 	source, err := c.completedSnapshot(id)
-	if err = cmp.Or(err, c.checkDefaultEncryption()); err != nil {
+	if err != nil {
+		return "", err
+	}
+	if err := c.checkDefaultEncryption(); err != nil {
 		return "", err
 	}
 	snap := &ec2api.Snapshot{
-		Head: c.NewHead(ec2api.KindSnapshot, tags), Size: source.Size, Description: description, Content: source.Content,
+		Head:        c.NewHead(ec2api.KindSnapshot, tags),
+		Size:        source.Size,
+		Description: description,
+		Content:     source.Content,
 	}
 	completeSnapshot(snap, source.Content.Manifest, c.Now)
 	c.Put(snap)
 	return snap.ID, nil
 }
 
-// DeleteSnapshot deletes or cancels a snapshot that no image uses. The sweep frees the chunks that only it had.
-func (s *Service) DeleteSnapshot(ctx context.Context, call *aws.Call, in *api.DeleteSnapshotRequest) (*core.None, error) {
-	return update(ctx, s, call, func(c *Change) (*core.None, error) { return &core.None{}, c.deleteSnapshot(in.SnapshotId) })
+// DeleteSnapshot deletes or cancels a snapshot that no image uses. The sweep later frees unreferenced chunks.
+func (s *Service) DeleteSnapshot(ctx context.Context, call *aws.Call,
+	in *api.DeleteSnapshotRequest) (*core.None, error) {
+	return update(ctx, s, call, func(c *Change) (*core.None, error) {
+		return &core.None{}, c.deleteSnapshot(in.SnapshotId)
+	})
 }
 
 func (c *Change) deleteSnapshot(id *string) error {
@@ -195,7 +228,7 @@ func (c *Change) deleteSnapshot(id *string) error {
 	return nil
 }
 
-// DescribeSnapshotAttribute answers who can restore a snapshot.
+// DescribeSnapshotAttribute returns who can restore a snapshot.
 func (s *Service) DescribeSnapshotAttribute(ctx context.Context, call *aws.Call,
 	in *api.DescribeSnapshotAttributeRequest) (*api.DescribeSnapshotAttributeResult, error) {
 	v, err := s.read(ctx, call)

@@ -13,8 +13,9 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// volumeSettling is how long a call waits for its effect on a volume. Waiters look at once and then every 15 seconds.
-const volumeSettling = 3 * time.Second
+// volumeWait is how long a call waits for its effect on a volume. Waiters poll immediately and then only every 15
+// seconds.
+const volumeWait = 3 * time.Second
 
 func volumeState(r *ec2api.Volume) string {
 	switch {
@@ -28,10 +29,20 @@ func volumeState(r *ec2api.Volume) string {
 
 func (s *Service) volume(r *ec2api.Volume) api.Volume {
 	out := api.Volume{
-		Attachments: []api.VolumeAttachment{}, AvailabilityZone: new(r.Zone), AvailabilityZoneId: new(s.region.ZoneID(r.Zone)),
-		CreateTime: new(r.Created), Encrypted: new(false), Iops: reportedIOPS(r.VolumeConfig),
-		MultiAttachEnabled: new(false), Size: new(r.Size), SnapshotId: new(r.Snapshot), State: new(volumeState(r)),
-		Tags: core.APITags(r.Tags), Throughput: core.NonZero(r.Throughput), VolumeId: new(r.ID), VolumeType: new(r.Type),
+		Attachments:        []api.VolumeAttachment{},
+		AvailabilityZone:   new(r.Zone),
+		AvailabilityZoneId: new(s.region.ZoneID(r.Zone)),
+		CreateTime:         new(r.Created),
+		Encrypted:          new(false),
+		Iops:               reportedIOPS(r.VolumeConfig),
+		MultiAttachEnabled: new(false),
+		Size:               new(r.Size),
+		SnapshotId:         new(r.Snapshot),
+		State:              new(volumeState(r)),
+		Tags:               core.APITags(r.Tags),
+		Throughput:         core.NonZero(r.Throughput),
+		VolumeId:           new(r.ID),
+		VolumeType:         new(r.Type),
 	}
 	if r.Attachment != nil {
 		out.Attachments = append(out.Attachments, *volumeAttachment(r))
@@ -42,12 +53,16 @@ func (s *Service) volume(r *ec2api.Volume) api.Volume {
 func volumeAttachment(r *ec2api.Volume) *api.VolumeAttachment {
 	a := r.Attachment
 	return &api.VolumeAttachment{
-		AttachTime: new(a.Time), DeleteOnTermination: new(a.DeleteOnTermination), Device: new(a.Device),
-		InstanceId: new(a.Instance), State: new(a.State), VolumeId: new(r.ID),
+		AttachTime:          new(a.Time),
+		DeleteOnTermination: new(a.DeleteOnTermination),
+		Device:              new(a.Device),
+		InstanceId:          new(a.Instance),
+		State:               new(a.State),
+		VolumeId:            new(r.ID),
 	}
 }
 
-// DescribeVolumes answers the account's volumes.
+// DescribeVolumes lists the account's volumes.
 func (s *Service) DescribeVolumes(ctx context.Context, call *aws.Call,
 	in *api.DescribeVolumesRequest) (*api.DescribeVolumesResult, error) {
 	v, err := s.read(ctx, call)
@@ -55,9 +70,11 @@ func (s *Service) DescribeVolumes(ctx context.Context, call *aws.Call,
 		return nil, err
 	}
 	l := resource.Listing[api.Volume]{
-		Operation: api.OpDescribeVolumes, Param: "volumeSet", Missing: core.Kinds().OfRecord(ec2api.KindVolume).Missing,
-		ID:   func(v *api.Volume) string { return *v.VolumeId },
-		Tags: func(v *api.Volume) []resource.Tag { return core.TagsOf(v.Tags) },
+		Operation: api.OpDescribeVolumes,
+		Param:     "volumeSet",
+		Missing:   core.Kinds().OfRecord(ec2api.KindVolume).Missing,
+		ID:        func(v *api.Volume) string { return *v.VolumeId },
+		Tags:      func(v *api.Volume) []resource.Tag { return core.TagsOf(v.Tags) },
 		Members: `attachment.attach-time=Attachments.AttachTime attachment.device=Attachments.Device
 			attachment.delete-on-termination=Attachments.DeleteOnTermination attachment.status=Attachments.State
 			attachment.instance-id=Attachments.InstanceId availability-zone=AvailabilityZone create-time=CreateTime
@@ -70,7 +87,7 @@ func (s *Service) DescribeVolumes(ctx context.Context, call *aws.Call,
 	return &api.DescribeVolumesResult{Volumes: page, NextToken: next}, err
 }
 
-// CreateVolume makes a volume, empty or from a snapshot. Its file is made when an instance first uses it.
+// CreateVolume creates a volume, empty or from a snapshot. Its file is created when an instance first uses it.
 func (s *Service) CreateVolume(ctx context.Context, call *aws.Call, in *api.CreateVolumeRequest) (*api.Volume, error) {
 	zone, err := s.region.ZoneOf(in.AvailabilityZone, in.AvailabilityZoneId)
 	switch {
@@ -83,7 +100,7 @@ func (s *Service) CreateVolume(ctx context.Context, call *aws.Call, in *api.Crea
 	case in.Size == nil && resource.Value(in.SnapshotId) == "":
 		return nil, aws.Errorf("MissingParameter", "The request must contain the parameter size or snapshotId")
 	}
-	if err := refuseEncryption(in.Encrypted, in.KmsKeyId); err != nil {
+	if err := rejectEncryption(in.Encrypted, in.KmsKeyId); err != nil {
 		return nil, err
 	}
 	tags, err := core.TagsFor(api.ResourceTypeVolume, in.TagSpecifications)
@@ -92,14 +109,14 @@ func (s *Service) CreateVolume(ctx context.Context, call *aws.Call, in *api.Crea
 	}
 	return update(ctx, s, call, func(c *Change) (*api.Volume, error) {
 		vol := &ec2api.Volume{Head: c.NewHead(ec2api.KindVolume, tags), Zone: zone}
-		made, err := resource.Once(c.Tx, call, "ec2 "+api.OpCreateVolume, in.ClientToken, in, vol)
+		created, err := resource.Once(c.Tx, call, "ec2 "+api.OpCreateVolume, in.ClientToken, in, vol)
 		if err != nil {
 			return nil, err
 		}
-		if made != nil {
-			return new(s.volume(made)), nil
+		if created != nil {
+			return new(s.volume(created)), nil
 		}
-		if err := c.makeVolume(vol, in); err != nil {
+		if err := c.createVolume(vol, in); err != nil {
 			return nil, err
 		}
 		out := s.volume(vol)
@@ -108,7 +125,7 @@ func (s *Service) CreateVolume(ctx context.Context, call *aws.Call, in *api.Crea
 	})
 }
 
-func (c *Change) makeVolume(vol *ec2api.Volume, in *api.CreateVolumeRequest) (err error) {
+func (c *Change) createVolume(vol *ec2api.Volume, in *api.CreateVolumeRequest) (err error) {
 	if err := c.checkDefaultEncryption(); err != nil {
 		return err
 	}
@@ -130,7 +147,7 @@ func (c *Change) makeVolume(vol *ec2api.Volume, in *api.CreateVolumeRequest) (er
 	return nil
 }
 
-// liveVolume returns a copy of a volume that is not being deleted.
+// liveVolume returns an editable copy of a volume that is not being deleted.
 func (c *Change) liveVolume(id *string) (*ec2api.Volume, error) {
 	vol, err := core.Edit[ec2api.Volume](c.Change, id)
 	if err == nil && vol.Deleting {
@@ -139,15 +156,15 @@ func (c *Change) liveVolume(id *string) (*ec2api.Volume, error) {
 	return vol, err
 }
 
-// awaitVolume waits briefly until a volume is gone or done.
+// awaitVolume waits briefly until a volume is deleted or done returns true.
 func (s *Service) awaitVolume(ctx context.Context, call *aws.Call, id *string, done func(*ec2api.Volume) bool) {
 	if s.deps.Storage == nil {
 		return
 	}
-	if _, err := s.read(ctx, call); err != nil { // the copy must have the call's own change
+	if _, err := s.read(ctx, call); err != nil { // catch up with this call's write
 		return
 	}
-	s.store.Await(ctx, call.Account, volumeSettling, func(account *records.Snapshot) bool {
+	s.store.Await(ctx, call.Account, volumeWait, func(account *records.Snapshot) bool {
 		vol := records.Find[ec2api.Volume](account, *id)
 		return vol == nil || done(vol)
 	})
@@ -197,8 +214,12 @@ func (s *Service) AttachVolume(ctx context.Context, call *aws.Call,
 		if err := c.checkAttachable(vol, inst, device); err != nil {
 			return nil, err
 		}
-		vol.Used, vol.Attachment = true, &ec2api.VolumeAttachment{
-			Instance: inst.ID, Device: device, State: api.AttachmentStatusAttaching, Time: c.Now,
+		vol.Used = true
+		vol.Attachment = &ec2api.VolumeAttachment{
+			Instance: inst.ID,
+			Device:   device,
+			State:    api.AttachmentStatusAttaching,
+			Time:     c.Now,
 		}
 		c.Put(vol)
 		return volumeAttachment(vol), nil
@@ -209,7 +230,7 @@ func (s *Service) AttachVolume(ctx context.Context, call *aws.Call,
 	return out, err
 }
 
-// settledInstance returns an instance that is running or stopped. code is that of the answer in any other state.
+// settledInstance returns an instance that is running or stopped. code is the error code for any other state.
 func (c *Change) settledInstance(id *string, code string) (*ec2api.Instance, error) {
 	inst := records.Find[ec2api.Instance](c.Records, resource.Value(id))
 	if inst == nil {
@@ -245,7 +266,7 @@ func (c *Change) checkAttachable(vol *ec2api.Volume, inst *ec2api.Instance, devi
 	return nil
 }
 
-// DetachVolume takes a volume from its instance. It stays detaching while the guest uses it.
+// DetachVolume detaches a volume. It stays in the detaching state while the guest uses it.
 func (s *Service) DetachVolume(ctx context.Context, call *aws.Call,
 	in *api.DetachVolumeRequest) (*api.VolumeAttachment, error) {
 	out, err := update(ctx, s, call, func(c *Change) (*api.VolumeAttachment, error) {
@@ -265,7 +286,8 @@ func (s *Service) DetachVolume(ctx context.Context, call *aws.Call,
 			return nil, aws.Errorf("IncorrectState", "Unable to detach root volume '%s' from instance '%s'. To read "+
 				"it elsewhere, create a volume from a snapshot of it.", vol.ID, a.Instance)
 		}
-		a.State, a.Force = api.AttachmentStatusDetaching, a.Force || resource.Value(in.Force)
+		a.State = api.AttachmentStatusDetaching
+		a.Force = a.Force || resource.Value(in.Force)
 		c.Put(vol)
 		return volumeAttachment(vol), nil
 	})

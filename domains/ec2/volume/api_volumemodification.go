@@ -14,24 +14,32 @@ import (
 func volumeModification(r *ec2api.Volume) *api.VolumeModification {
 	m := r.Modification
 	out := &api.VolumeModification{
-		VolumeId: new(r.ID), StartTime: new(m.Started), Progress: new(int64(0)),
+		VolumeId:          new(r.ID),
+		StartTime:         new(m.Started),
+		Progress:          new(int64(0)),
 		ModificationState: new(api.VolumeModificationStateModifying),
 
-		OriginalSize: new(m.Original.Size), OriginalVolumeType: new(m.Original.Type),
-		OriginalIops: reportedIOPS(m.Original), OriginalThroughput: core.NonZero(m.Original.Throughput),
+		OriginalSize:               new(m.Original.Size),
+		OriginalVolumeType:         new(m.Original.Type),
+		OriginalIops:               reportedIOPS(m.Original),
+		OriginalThroughput:         core.NonZero(m.Original.Throughput),
 		OriginalMultiAttachEnabled: new(false),
 
-		TargetSize: new(r.Size), TargetVolumeType: new(r.Type), TargetIops: reportedIOPS(r.VolumeConfig),
-		TargetThroughput: core.NonZero(r.Throughput), TargetMultiAttachEnabled: new(false),
+		TargetSize:               new(r.Size),
+		TargetVolumeType:         new(r.Type),
+		TargetIops:               reportedIOPS(r.VolumeConfig),
+		TargetThroughput:         core.NonZero(r.Throughput),
+		TargetMultiAttachEnabled: new(false),
 	}
 	if !m.Ended.IsZero() {
-		out.ModificationState, out.Progress = new(api.VolumeModificationStateCompleted), new(int64(100))
+		out.ModificationState = new(api.VolumeModificationStateCompleted)
+		out.Progress = new(int64(100))
 		out.EndTime = new(m.Ended)
 	}
 	return out
 }
 
-// ModifyVolume grows a volume, also an attached one, or changes its type and performance figures.
+// ModifyVolume grows a volume, even an attached one, or changes its type, IOPS or throughput.
 func (s *Service) ModifyVolume(ctx context.Context, call *aws.Call,
 	in *api.ModifyVolumeRequest) (*api.ModifyVolumeResult, error) {
 	options := volumeOptions{in.VolumeType, in.Size, in.Iops, in.Throughput}
@@ -64,7 +72,7 @@ func (s *Service) ModifyVolume(ctx context.Context, call *aws.Call,
 	})
 }
 
-// DescribeVolumesModifications answers the latest modification of each volume.
+// DescribeVolumesModifications lists the latest modification of each volume.
 func (s *Service) DescribeVolumesModifications(ctx context.Context, call *aws.Call,
 	in *api.DescribeVolumesModificationsRequest) (*api.DescribeVolumesModificationsResult, error) {
 	v, err := s.read(ctx, call)

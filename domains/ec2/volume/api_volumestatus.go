@@ -11,7 +11,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
-// DescribeVolumeStatus answers whether the account's volumes can be used, and why not.
+// DescribeVolumeStatus reports whether each volume is usable, with the reason if it is not.
 func (s *Service) DescribeVolumeStatus(ctx context.Context, call *aws.Call,
 	in *api.DescribeVolumeStatusRequest) (*api.DescribeVolumeStatusResult, error) {
 	v, err := s.read(ctx, call)
@@ -24,10 +24,14 @@ func (s *Service) DescribeVolumeStatus(ctx context.Context, call *aws.Call,
 			return nil, resource.StoreError(api.Service, err)
 		}
 	}
-	all := core.Collect(v.Snapshot, func(r *ec2api.Volume) api.VolumeStatusItem { return s.volumeStatus(r, volumeFault(r, disks)) })
+	all := core.Collect(v.Snapshot, func(r *ec2api.Volume) api.VolumeStatusItem {
+		return s.volumeStatus(r, volumeFault(r, disks))
+	})
 	l := resource.Listing[api.VolumeStatusItem]{
-		Operation: api.OpDescribeVolumeStatus, Param: "volumeSet", Missing: core.Kinds().OfRecord(ec2api.KindVolume).Missing,
-		ID: func(v *api.VolumeStatusItem) string { return *v.VolumeId },
+		Operation: api.OpDescribeVolumeStatus,
+		Param:     "volumeSet",
+		Missing:   core.Kinds().OfRecord(ec2api.KindVolume).Missing,
+		ID:        func(v *api.VolumeStatusItem) string { return *v.VolumeId },
 		Members: `action.code=Actions.Code action.description=Actions.Description action.event-id=Actions.EventId
 			availability-zone=AvailabilityZone event.description=Events.Description event.event-id=Events.EventId
 			event.event-type=Events.EventType event.not-after=Events.NotAfter event.not-before=Events.NotBefore
@@ -48,19 +52,28 @@ func volumeFault(r *ec2api.Volume, disks machinesapi.Disks) string {
 }
 
 func (s *Service) volumeStatus(r *ec2api.Volume, fault string) api.VolumeStatusItem {
-	status, io, events := api.VolumeStatusInfoStatusOk, "passed", []api.VolumeStatusEvent{}
+	status := api.VolumeStatusInfoStatusOk
+	io := "passed"
+	events := []api.VolumeStatusEvent{}
 	if fault != "" {
 		status, io = api.VolumeStatusInfoStatusImpaired, "failed"
 		events = append(events, api.VolumeStatusEvent{
-			EventType: new("io-enabled"), Description: new("The volume is impaired: " + fault + "."),
+			EventType:   new("io-enabled"),
+			Description: new("The volume is impaired: " + fault + "."),
 		})
 	}
 	return api.VolumeStatusItem{
-		VolumeId: new(r.ID), AvailabilityZone: new(r.Zone), AvailabilityZoneId: new(s.region.ZoneID(r.Zone)),
-		Actions: []api.VolumeStatusAction{}, Events: events,
-		VolumeStatus: &api.VolumeStatusInfo{Status: &status, Details: []api.VolumeStatusDetails{
-			{Name: new(api.VolumeStatusNameIoEnabled), Status: &io},
-			{Name: new(api.VolumeStatusNameIoPerformance), Status: new("not-applicable")},
-		}},
+		VolumeId:           new(r.ID),
+		AvailabilityZone:   new(r.Zone),
+		AvailabilityZoneId: new(s.region.ZoneID(r.Zone)),
+		Actions:            []api.VolumeStatusAction{},
+		Events:             events,
+		VolumeStatus: &api.VolumeStatusInfo{
+			Status: &status,
+			Details: []api.VolumeStatusDetails{
+				{Name: new(api.VolumeStatusNameIoEnabled), Status: &io},
+				{Name: new(api.VolumeStatusNameIoPerformance), Status: new("not-applicable")},
+			},
+		},
 	}
 }

@@ -14,13 +14,12 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// MaxAttached is how many volumes an instance can have, its root included.
+// MaxAttached is the maximum number of volumes on an instance, including the root volume.
 const MaxAttached = 16
 
 var deviceName = regexp.MustCompile(`^(?:/dev/)?(?:sd|xvd)([a-z]{1,2})1?$`)
 
-// DeviceSlot is what the names of one attachment point have in common: "f" for /dev/sdf and xvdf. It is "" for an
-// invalid name.
+// DeviceSlot normalizes a device name: both /dev/sdf and xvdf become "f". It returns "" for an invalid name.
 func DeviceSlot(name string) string {
 	if m := deviceName.FindStringSubmatch(name); m != nil {
 		return m[1]
@@ -28,12 +27,13 @@ func DeviceSlot(name string) string {
 	return ""
 }
 
+// InvalidMapping returns an InvalidBlockDeviceMapping error.
 func InvalidMapping(format string, args ...any) *aws.Error {
 	return aws.Errorf("InvalidBlockDeviceMapping", format, args...)
 }
 
-// refuseEncryption refuses a request for encryption, which would otherwise be promised and not done.
-func refuseEncryption(encrypted *bool, key *string) error {
+// rejectEncryption rejects a request for encryption, which is not implemented.
+func rejectEncryption(encrypted *bool, key *string) error {
 	if resource.Value(encrypted) || resource.Value(key) != "" {
 		return core.Unsupported("Encrypted or KmsKeyId", "this cloud does not encrypt volumes")
 	}
@@ -67,7 +67,8 @@ func (c *Change) mergeDevices(devices []ec2api.BlockDevice, root string,
 			return nil, aws.Errorf("MissingParameter", "The request must contain the parameter ebs")
 		default:
 			if i < 0 {
-				i, devices = len(devices), append(devices, ec2api.BlockDevice{Device: name, DeleteOnTermination: true})
+				i = len(devices)
+				devices = append(devices, ec2api.BlockDevice{Device: name, DeleteOnTermination: true})
 			}
 			if err := c.applyMapping(&devices[i], m.Ebs, slot == DeviceSlot(root)); err != nil {
 				return nil, err
@@ -82,7 +83,7 @@ func (c *Change) mergeDevices(devices []ec2api.BlockDevice, root string,
 }
 
 func (c *Change) applyMapping(d *ec2api.BlockDevice, ebs *api.EbsBlockDevice, root bool) (err error) {
-	if err := refuseEncryption(ebs.Encrypted, ebs.KmsKeyId); err != nil {
+	if err := rejectEncryption(ebs.Encrypted, ebs.KmsKeyId); err != nil {
 		return err
 	}
 	if cmp.Or(ebs.OutpostArn, ebs.AvailabilityZone, ebs.AvailabilityZoneId) != nil ||
@@ -108,7 +109,7 @@ func (c *Change) applyMapping(d *ec2api.BlockDevice, ebs *api.EbsBlockDevice, ro
 	return err
 }
 
-// checkFits refuses a volume that is smaller than its snapshot.
+// checkFits rejects a volume that is smaller than its snapshot.
 func checkFits(code string, size int32, snap *ec2api.Snapshot) error {
 	if size < snap.Size {
 		return aws.Errorf(code, "Volume of size %dGB is smaller than snapshot '%s', expect size >= %dGB",
@@ -117,7 +118,7 @@ func checkFits(code string, size int32, snap *ec2api.Snapshot) error {
 	return nil
 }
 
-// checkDefaultEncryption refuses new volumes to an account that wants all of them encrypted.
+// checkDefaultEncryption rejects new volumes in an account that has encryption by default turned on.
 func (c *Change) checkDefaultEncryption() error {
 	if resource.Value(records.Find[ec2api.Settings](c.Records, ec2api.AccountSettings)).EncryptVolumes {
 		return aws.Errorf("UnsupportedOperation", "EBS encryption by default is enabled, but this cloud does not "+
@@ -126,19 +127,30 @@ func (c *Change) checkDefaultEncryption() error {
 	return nil
 }
 
-// CreateLaunchVolumes puts the volumes of a new instance: one write for each.
+// CreateLaunchVolumes stores the volumes of a new instance, with one write for each.
 func (c *Change) CreateLaunchVolumes(image *ec2api.Image, mappings []api.BlockDeviceMapping, instance, zone string,
 	tags []resource.Tag) error {
 	devices, err := c.mergeDevices(image.Devices, image.RootDevice, mappings)
-	if err = cmp.Or(err, c.checkDefaultEncryption()); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := c.checkDefaultEncryption(); err != nil {
 		return err
 	}
 	for _, d := range devices {
 		vol := &ec2api.Volume{
-			Head: c.NewHead(ec2api.KindVolume, tags), VolumeConfig: d.VolumeConfig, Zone: zone, Snapshot: d.Snapshot,
-			Used: true, Attachment: &ec2api.VolumeAttachment{
-				Instance: instance, Device: d.Device, Root: d.Device == image.RootDevice, Time: c.Now,
-				State: api.AttachmentStatusAttached, DeleteOnTermination: d.DeleteOnTermination,
+			Head:         c.NewHead(ec2api.KindVolume, tags),
+			VolumeConfig: d.VolumeConfig,
+			Zone:         zone,
+			Snapshot:     d.Snapshot,
+			Used:         true,
+			Attachment: &ec2api.VolumeAttachment{
+				Instance:            instance,
+				Device:              d.Device,
+				Root:                d.Device == image.RootDevice,
+				Time:                c.Now,
+				State:               api.AttachmentStatusAttached,
+				DeleteOnTermination: d.DeleteOnTermination,
 			},
 		}
 		if d.Snapshot != "" {
@@ -159,11 +171,12 @@ func (c *Change) CreateLaunchVolumes(image *ec2api.Image, mappings []api.BlockDe
 	return nil
 }
 
+// AttachedTo returns a predicate for the volumes that are attached to an instance.
 func AttachedTo(instance string) func(*ec2api.Volume) bool {
 	return func(v *ec2api.Volume) bool { return v.Attachment != nil && v.Attachment.Instance == instance }
 }
 
-// ReleaseVolumes detaches the volumes of a terminated instance, and deletes those that go with it.
+// ReleaseVolumes detaches the volumes of a terminated instance, and deletes those with DeleteOnTermination.
 func (c *Change) ReleaseVolumes(instance string) {
 	core.EditEach(c.Change, AttachedTo(instance), func(v *ec2api.Volume) {
 		v.Deleting = v.Attachment.DeleteOnTermination && v.Attachment.State != api.AttachmentStatusDetaching
@@ -171,7 +184,7 @@ func (c *Change) ReleaseVolumes(instance string) {
 	})
 }
 
-// volumesByInstance groups an account's attached volumes, each instance's with the root first and then by device.
+// volumesByInstance groups an account's attached volumes by instance, with the root first and the rest by device name.
 func volumesByInstance(account *records.Snapshot) map[string][]*ec2api.Volume {
 	out := map[string][]*ec2api.Volume{}
 	for v := range records.Each[ec2api.Volume](account) {
@@ -191,20 +204,26 @@ func volumesByInstance(account *records.Snapshot) map[string][]*ec2api.Volume {
 	return out
 }
 
-// attachedVolumes are the volumes that an instance's machine should have, the root first.
+// attachedVolumes returns the volumes that an instance's machine should have, with the root first.
 func (v *View) attachedVolumes(instance string) []*ec2api.Volume {
 	return slices.DeleteFunc(slices.Clone(v.volumes()[instance]),
 		func(vol *ec2api.Volume) bool { return vol.Attachment.State == api.AttachmentStatusDetaching })
 }
 
+// BlockDevices renders the block device mappings of an instance.
 func (v *View) BlockDevices(instance string) []api.InstanceBlockDeviceMapping {
 	out := []api.InstanceBlockDeviceMapping{}
 	for _, vol := range v.volumes()[instance] {
 		a := vol.Attachment
-		out = append(out, api.InstanceBlockDeviceMapping{DeviceName: new(a.Device), Ebs: &api.EbsInstanceBlockDevice{
-			AttachTime: new(a.Time), DeleteOnTermination: new(a.DeleteOnTermination), Status: new(a.State),
-			VolumeId: new(vol.ID),
-		}})
+		out = append(out, api.InstanceBlockDeviceMapping{
+			DeviceName: new(a.Device),
+			Ebs: &api.EbsInstanceBlockDevice{
+				AttachTime:          new(a.Time),
+				DeleteOnTermination: new(a.DeleteOnTermination),
+				Status:              new(a.State),
+				VolumeId:            new(vol.ID),
+			},
+		})
 	}
 	return out
 }

@@ -24,13 +24,13 @@ func NewCatalog(store *core.Store) *Catalog { return &Catalog{&Service{store: st
 // importedRootDevice is the root device of imported images.
 const importedRootDevice = "/dev/xvda"
 
-// Run keeps a copy of the records until ctx ends.
+// Run keeps the in-memory copy of the records current until ctx ends.
 func (k *Catalog) Run(ctx context.Context) error { return k.s.store.Run(ctx) }
 
 // NewImage describes an image to add.
 type NewImage struct {
 	Name, Description string
-	// Account gets a private image. Without one the image is the cloud's own, and public.
+	// Account owns the image, which is then private. If Account is empty, the image is public.
 	Account string
 	// RootSize is the default and minimum size of root volumes, in GiB.
 	RootSize int32
@@ -55,8 +55,16 @@ type CatalogEntry struct {
 func catalogEntry(owner *records.Snapshot, i *ec2api.Image) CatalogEntry {
 	state, _ := imageState(owner, i)
 	return CatalogEntry{
-		ID: i.ID, Name: i.Name, Owner: i.Account, Public: i.Sharing.Public, State: state, Architecture: i.Architecture,
-		Format: i.Content.Format, Digest: i.Content.Digest, Size: i.Content.Size, Created: i.Created,
+		ID:           i.ID,
+		Name:         i.Name,
+		Owner:        i.Account,
+		Public:       i.Sharing.Public,
+		State:        state,
+		Architecture: i.Architecture,
+		Format:       i.Content.Format,
+		Digest:       i.Content.Digest,
+		Size:         i.Content.Size,
+		Created:      i.Created,
 	}
 }
 
@@ -66,15 +74,21 @@ func (n NewImage) call() *aws.Call {
 
 func (c *Change) beginImport(n NewImage) (*ec2api.Image, error) {
 	config, err := volumeOptions{typ: new(api.VolumeTypeGp3), size: &n.RootSize}.apply(ec2api.VolumeConfig{})
-	image := &ec2api.Image{
-		Head: c.NewHead(ec2api.KindImage, nil), RootDevice: importedRootDevice, ENA: true, SRIOV: true,
-		Devices: []ec2api.BlockDevice{{VolumeConfig: config, Device: importedRootDevice, DeleteOnTermination: true}},
-		Sharing: ec2api.Sharing{Public: n.Account == ""},
+	if err != nil {
+		return nil, err
 	}
-	return image, cmp.Or(err, c.nameImage(image, &n.Name, &n.Description))
+	image := &ec2api.Image{
+		Head:       c.NewHead(ec2api.KindImage, nil),
+		RootDevice: importedRootDevice,
+		ENA:        true,
+		SRIOV:      true,
+		Devices:    []ec2api.BlockDevice{{VolumeConfig: config, Device: importedRootDevice, DeleteOnTermination: true}},
+		Sharing:    ec2api.Sharing{Public: n.Account == ""},
+	}
+	return image, c.nameImage(image, &n.Name, &n.Description)
 }
 
-// Check says whether Add would refuse an image, before its content is built.
+// Check returns the error that Add would return, before the caller builds the image's content.
 func (k *Catalog) Check(ctx context.Context, n NewImage) error {
 	_, err := update(ctx, k.s, n.call(), func(c *Change) (*ec2api.Image, error) { return c.beginImport(n) })
 	return err
@@ -88,8 +102,11 @@ func (k *Catalog) Add(ctx context.Context, n NewImage, content ec2api.ImageConte
 			return nil, err
 		}
 		snap := &ec2api.Snapshot{
-			Head: c.NewHead(ec2api.KindSnapshot, nil), Size: n.RootSize, Description: "Imported for " + image.ID,
-			Content: ec2api.DiskContent{Base: content, Driver: n.Driver}, Sharing: image.Sharing,
+			Head:        c.NewHead(ec2api.KindSnapshot, nil),
+			Size:        n.RootSize,
+			Description: "Imported for " + image.ID,
+			Content:     ec2api.DiskContent{Base: content, Driver: n.Driver},
+			Sharing:     image.Sharing,
 		}
 		completeSnapshot(snap, "", c.Now)
 		c.Put(snap)

@@ -27,18 +27,21 @@ func volumeOperations(s *Service) []aws.Operation {
 		core.Operation(api.OpDetachVolume, core.Writes, "VolumeId InstanceId Device Force", s.DetachVolume),
 		metered(grownVolumeUse, core.Operation(api.OpModifyVolume, core.Writes, config+"VolumeId", s.ModifyVolume)),
 		core.Operation(api.OpDescribeVolumesModifications, core.Reads, "VolumeIds", s.DescribeVolumesModifications),
-		core.Operation(api.OpDescribeVolumeStatus, core.Reads, "VolumeIds IncludeManagedResources", s.DescribeVolumeStatus),
+		core.Operation(api.OpDescribeVolumeStatus, core.Reads, "VolumeIds IncludeManagedResources",
+			s.DescribeVolumeStatus),
 
 		core.Operation(api.OpCreateSnapshot, core.Writes, "VolumeId Description", s.CreateSnapshot).
 			Taking(aws.Use{Dimension: dimensionSnapshots, Amount: 1}),
-		// SDKs add the last two by themselves; they matter only between regions.
+		// SDKs add the last two automatically; they matter only between regions.
 		core.Operation(api.OpCopySnapshot, core.Writes,
 			"SourceSnapshotId SourceRegion Description Encrypted KmsKeyId DestinationRegion PresignedUrl",
 			s.CopySnapshot).
 			Taking(aws.Use{Dimension: dimensionSnapshots, Amount: 1}),
-		core.Operation(api.OpDescribeSnapshots, core.Reads, "SnapshotIds OwnerIds RestorableByUserIds", s.DescribeSnapshots),
+		core.Operation(api.OpDescribeSnapshots, core.Reads, "SnapshotIds OwnerIds RestorableByUserIds",
+			s.DescribeSnapshots),
 		core.Operation(api.OpDeleteSnapshot, core.Writes, "SnapshotId", s.DeleteSnapshot),
-		core.Operation(api.OpDescribeSnapshotAttribute, core.Reads, "SnapshotId Attribute", s.DescribeSnapshotAttribute),
+		core.Operation(api.OpDescribeSnapshotAttribute, core.Reads, "SnapshotId Attribute",
+			s.DescribeSnapshotAttribute),
 		core.Operation(api.OpModifySnapshotAttribute, core.Writes,
 			"SnapshotId Attribute CreateVolumePermission OperationType GroupNames UserIds", s.ModifySnapshotAttribute),
 		core.Operation(api.OpResetSnapshotAttribute, core.Writes, "SnapshotId Attribute", s.ResetSnapshotAttribute),
@@ -52,8 +55,8 @@ func volumeOperations(s *Service) []aws.Operation {
 
 func imageOperations(s *Service) []aws.Operation {
 	return []aws.Operation{
-		core.Operation(api.OpDescribeImages, core.Reads, "ImageIds Owners ExecutableUsers IncludeDeprecated IncludeDisabled",
-			s.DescribeImages),
+		core.Operation(api.OpDescribeImages, core.Reads,
+			"ImageIds Owners ExecutableUsers IncludeDeprecated IncludeDisabled", s.DescribeImages),
 		metered(registeredImageUse, core.Operation(api.OpRegisterImage, core.Writes,
 			"Name Description Architecture RootDeviceName BlockDeviceMappings EnaSupport SriovNetSupport ImdsSupport "+
 				"VirtualizationType ImageLocation", s.RegisterImage)),
@@ -72,22 +75,27 @@ func imageOperations(s *Service) []aws.Operation {
 	}
 }
 
-// DeregisterNeeds keeps DeregisterImage from deleting snapshots for a caller who may not.
+// DeregisterNeeds requires ec2:DeleteSnapshot if DeregisterImage also deletes snapshots.
 func DeregisterNeeds(call *aws.Call, in any) []aws.Permission {
 	if !resource.Value(in.(*api.DeregisterImageRequest).DeleteAssociatedSnapshots) {
 		return nil
 	}
-	return []aws.Permission{{Action: "ec2:" + api.OpDeleteSnapshot,
-		Resource: core.ARN(call, api.ResourceTypeSnapshot, "*")}}
+	return []aws.Permission{{
+		Action:   "ec2:" + api.OpDeleteSnapshot,
+		Resource: core.ARN(call, api.ResourceTypeSnapshot, "*"),
+	}}
 }
 
-// CreateConditionKeys are the condition keys that say what kind of volume a call creates.
+// CreateConditionKeys returns the condition keys that describe the volume that CreateVolume creates.
 func CreateConditionKeys(in *api.CreateVolumeRequest) map[string][]string {
 	keys := map[string][]string{
-		"ec2:VolumeType": {cmp.Or(resource.Value(in.VolumeType), api.VolumeTypeGp2)}, "ec2:Encrypted": {"false"},
+		"ec2:VolumeType": {cmp.Or(resource.Value(in.VolumeType), api.VolumeTypeGp2)},
+		"ec2:Encrypted":  {"false"},
 	}
 	for key, n := range map[string]*int32{
-		"ec2:VolumeSize": in.Size, "ec2:VolumeIops": in.Iops, "ec2:VolumeThroughput": in.Throughput,
+		"ec2:VolumeSize":       in.Size,
+		"ec2:VolumeIops":       in.Iops,
+		"ec2:VolumeThroughput": in.Throughput,
 	} {
 		if n != nil {
 			keys[key] = []string{strconv.Itoa(int(*n))}

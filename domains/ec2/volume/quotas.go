@@ -12,13 +12,14 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
-// Dimensions of the quotas of storage. AWS has one of volumes for each type, but here all types share the same disks.
+// Quota dimensions of storage. AWS has a quota for each volume type, but here all types share the same disks.
 const (
 	DimensionGiB       = "ec2.volume-gib"
 	dimensionSnapshots = "ec2.snapshots"
 	dimensionImages    = "ec2.images"
 )
 
+// Quotas returns the quotas of volumes, snapshots and images.
 func Quotas() []quotaapi.Kind {
 	denied := func(code, what string) func(int64) *aws.Error {
 		return func(limit int64) *aws.Error {
@@ -27,8 +28,13 @@ func Quotas() []quotaapi.Kind {
 	}
 	return []quotaapi.Kind{
 		{
-			Dimension: DimensionGiB, Service: "ec2", Title: "Storage for volumes, in GiB", Default: 50 << 10,
-			Bucket: ec2api.Bucket, Token: ec2api.KindVolume, Denied: denied("VolumeLimitExceeded", "GiB of volumes"),
+			Dimension: DimensionGiB,
+			Service:   "ec2",
+			Title:     "Storage for volumes, in GiB",
+			Default:   50 << 10,
+			Bucket:    ec2api.Bucket,
+			Token:     ec2api.KindVolume,
+			Denied:    denied("VolumeLimitExceeded", "GiB of volumes"),
 			Amount: func(value []byte) (int64, error) {
 				var config ec2api.VolumeConfig
 				err := json.Unmarshal(value, &config)
@@ -36,18 +42,28 @@ func Quotas() []quotaapi.Kind {
 			},
 		},
 		{
-			Dimension: dimensionSnapshots, Service: "ec2", Title: "Snapshots per Region", Default: 10_000,
-			Bucket: ec2api.Bucket, Token: ec2api.KindSnapshot, Denied: denied("SnapshotLimitExceeded", "snapshots"),
+			Dimension: dimensionSnapshots,
+			Service:   "ec2",
+			Title:     "Snapshots per Region",
+			Default:   10_000,
+			Bucket:    ec2api.Bucket,
+			Token:     ec2api.KindSnapshot,
+			Denied:    denied("SnapshotLimitExceeded", "snapshots"),
 		},
 		{
-			Dimension: dimensionImages, Service: "ec2", Title: "AMIs", Default: 10_000,
-			Bucket: ec2api.Bucket, Token: ec2api.KindImage, Denied: denied(core.CodeLimitExceeded, "AMIs"),
+			Dimension: dimensionImages,
+			Service:   "ec2",
+			Title:     "AMIs",
+			Default:   10_000,
+			Bucket:    ec2api.Bucket,
+			Token:     ec2api.KindImage,
+			Denied:    denied(core.CodeLimitExceeded, "AMIs"),
 		},
 	}
 }
 
-// storageMeter works out at the gateway what a call takes of the quotas of storage. It looks resources up by filters:
-// one that does not exist counts nothing, and is left for the handler to refuse.
+// storageMeter computes at the gateway how much storage quota a call uses. It looks up resources with filters, so a
+// missing resource counts as zero and the handler reports it.
 type storageMeter struct {
 	call    *aws.Call
 	lookup  aws.Lookup
@@ -94,7 +110,8 @@ func (m *storageMeter) imageDevices(id *string) []api.BlockDeviceMapping {
 	return nil
 }
 
-// size is that of a new volume in GiB: the given one, else that of its snapshot. An invalid one is 0.
+// size returns the size of a new volume in GiB: the requested size or else the snapshot's. It returns 0 for an invalid
+// size.
 func (m *storageMeter) size(given *int32, snapshot *string) int {
 	if given == nil && snapshot != nil {
 		in := &api.DescribeSnapshotsRequest{Filters: filterBy("snapshot-id", snapshot)}
@@ -108,7 +125,7 @@ func (m *storageMeter) size(given *int32, snapshot *string) int {
 	return 0
 }
 
-// involve has the snapshots of mappings authorized with the call.
+// involve adds the snapshots in mappings to the resources that the call is authorized against.
 func (m *storageMeter) involve(mappings []api.BlockDeviceMapping) {
 	for _, mapping := range mappings {
 		if arn := core.ARNOfID(m.call, resource.Value(resource.Value(mapping.Ebs).SnapshotId)); arn != "" {

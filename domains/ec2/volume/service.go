@@ -40,7 +40,8 @@ type Change struct {
 func NewChange(s *Service, c *core.Change) *Change { return &Change{Change: c, s: s} }
 
 // update is core.Update with this package's Change.
-func update[Out any](ctx context.Context, s *Service, call *aws.Call, decide func(*Change) (*Out, error)) (*Out, error) {
+func update[Out any](ctx context.Context, s *Service, call *aws.Call,
+	decide func(*Change) (*Out, error)) (*Out, error) {
 	return core.Update(ctx, s.store, call, func(c *core.Change) (*Out, error) {
 		return decide(NewChange(s, c))
 	})

@@ -15,8 +15,7 @@ import (
 // Images and snapshots are the only resources that an account can use without owning them.
 
 const (
-	// providerAlias is the owner alias of the images that the cloud's operators provide. It is the one that tools
-	// written for AWS ask for.
+	// providerAlias is the owner alias of the images that operators provide. Tools written for AWS filter by it.
 	providerAlias = "amazon"
 	// maxSharedWith is how many accounts an image or a snapshot can be shared with.
 	maxSharedWith = 1000
@@ -24,7 +23,7 @@ const (
 
 var accountNumber = regexp.MustCompile(`^[0-9]{12}$`)
 
-// recordsOf returns the records of any account. Those of another than the caller's may be slightly old.
+// recordsOf returns the records of any account. Another account's records may be slightly stale.
 func (c *Change) recordsOf(account string) *records.Snapshot {
 	if account == c.Call.Account {
 		return c.Records
@@ -67,7 +66,7 @@ func (c *Change) AvailableImage(id string) (*ec2api.Image, error) {
 	return image, nil
 }
 
-// imageState derives the state of an image from its snapshots, with the reason of a failure.
+// imageState derives the state of an image from its snapshots, with the reason if it failed.
 func imageState(owner *records.Snapshot, image *ec2api.Image) (state, reason string) {
 	state = api.ImageStateAvailable
 	for _, d := range image.Devices {
@@ -106,7 +105,7 @@ func (a audience) selects(owner string, sharing ec2api.Sharing) bool {
 		if u == "self" {
 			u = a.caller
 		}
-		// Only the owner may learn whom else a resource is shared with.
+		// Only the owner may learn which other accounts a resource is shared with.
 		return u == api.PermissionGroupAll && sharing.Public ||
 			(own || u == a.caller) && slices.Contains(sharing.Accounts, u)
 	}
@@ -120,7 +119,7 @@ type grant struct {
 	group, user *string
 }
 
-// flatGrants reads the older form of a change of permissions: an operation and lists.
+// flatGrants parses the older form of a permission change: an operation type with lists of groups and users.
 func flatGrants(operation *string, groups, users []string) (grants []grant, err error) {
 	add := resource.Value(operation) == api.OperationTypeAdd
 	if !add && resource.Value(operation) != api.OperationTypeRemove && len(groups)+len(users) > 0 {
@@ -154,7 +153,8 @@ func applyGrants(s *ec2api.Sharing, grants []grant) error {
 		}
 		switch i, has := slices.BinarySearch(s.Accounts, *g.user); {
 		case g.add && !has && len(s.Accounts) == maxSharedWith:
-			return aws.Errorf(core.CodeLimitExceeded, "A resource can be shared with at most %d accounts.", maxSharedWith)
+			return aws.Errorf(core.CodeLimitExceeded, "A resource can be shared with at most %d accounts.",
+				maxSharedWith)
 		case g.add && !has:
 			s.Accounts = slices.Insert(s.Accounts, i, *g.user)
 		case !g.add && has:

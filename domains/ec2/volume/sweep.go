@@ -12,8 +12,8 @@ import (
 
 // References implements machinesapi.Referrer with the images and manifests that snapshots and volumes need.
 func (s *Service) References(ctx context.Context, refs machinesapi.References) error {
-	// Twice, because accounts are not read at one moment: a copy may arrive in one that was read already, and its
-	// source leave one that was not.
+	// Read twice, because accounts are not read atomically: a copy may appear in an account that was already read
+	// while its source is deleted from one that was not.
 	for range 2 {
 		accounts, err := s.store.ReadAll(ctx)
 		if err != nil {
@@ -24,22 +24,25 @@ func (s *Service) References(ctx context.Context, refs machinesapi.References) e
 				return err
 			}
 			for snap := range records.Each[ec2api.Snapshot](account) {
-				refs.Images[snap.Content.Base.Blob], refs.Manifests[snap.Content.Manifest] = true, true
+				refs.Images[snap.Content.Base.Blob] = true
+				refs.Manifests[snap.Content.Manifest] = true
 			}
 			for vol := range records.Each[ec2api.Volume](account) {
-				refs.Images[vol.Source.Base.Blob], refs.Manifests[vol.Source.Manifest] = true, true
+				refs.Images[vol.Source.Base.Blob] = true
+				refs.Manifests[vol.Source.Manifest] = true
 			}
 		}
 	}
 	return nil
 }
 
+// StorageGarbage returns the collectors that find leftover volumes.
 func (s *Service) StorageGarbage() []machinesapi.Collector {
 	return []machinesapi.Collector{{Name: "ec2.volumes", Find: s.orphanedVolumes}}
 }
 
-// orphanedVolumes finds volumes that the nodes keep for EC2 and that no account has, as after the late write of a loop
-// that had lost its lease.
+// orphanedVolumes finds EC2 volumes on the nodes that no account has a record of. A late write by a deposed leader can
+// leave one behind.
 func (s *Service) orphanedVolumes(ctx context.Context) (found []machinesapi.Garbage, err error) {
 	if s.deps.Storage == nil {
 		return nil, nil
@@ -58,7 +61,10 @@ func (s *Service) orphanedVolumes(ctx context.Context) (found []machinesapi.Garb
 	for name, vol := range disks.Volumes {
 		if vol.Service == api.Service && !vol.Deleted && !known[name] {
 			found = append(found, machinesapi.Garbage{
-				Kind: "volume", ID: name, Reason: "not owned by any account", Bytes: vol.Size,
+				Kind:   "volume",
+				ID:     name,
+				Reason: "not owned by any account",
+				Bytes:  vol.Size,
 				Manual: vol.Node != "" || vol.Moves > 0,
 				Remove: func(ctx context.Context) error { return s.deps.Storage.DeleteVolume(ctx, name) },
 			})

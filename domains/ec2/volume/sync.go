@@ -17,7 +17,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// SetMachineDisks gives the spec of an instance's machine its image and volumes.
+// SetMachineDisks sets the image and volumes in the spec of an instance's machine.
 func (v *View) SetMachineDisks(inst *ec2api.Instance, spec *machinesapi.Spec) error {
 	volumes := v.attachedVolumes(inst.ID)
 	if len(volumes) == 0 || !volumes[0].Attachment.Root {
@@ -25,10 +25,15 @@ func (v *View) SetMachineDisks(inst *ec2api.Instance, spec *machinesapi.Spec) er
 	}
 	base := volumes[0].Source.Base
 	spec.Image = machinesapi.Image{Blob: base.Blob, Format: base.Format, Digest: base.Digest}
-	spec.Driver, spec.Volumes, spec.ForceDetach = volumes[0].Source.Driver, nil, nil
+	spec.Driver = volumes[0].Source.Driver
+	spec.Volumes = nil
+	spec.ForceDetach = nil
 	for _, vol := range volumes {
 		spec.Volumes = append(spec.Volumes, machinesapi.VolumeMount{
-			Name: vol.ID, Device: vol.Attachment.Device, Root: vol.Attachment.Root, Size: int64(vol.Size) * gibibyte,
+			Name:   vol.ID,
+			Device: vol.Attachment.Device,
+			Root:   vol.Attachment.Root,
+			Size:   int64(vol.Size) * gibibyte,
 		})
 	}
 	for _, vol := range v.volumes()[inst.ID] {
@@ -69,8 +74,8 @@ func attachmentSettled(v *ec2api.Volume, m *machinesapi.Machine) bool {
 	return false
 }
 
-// SyncStorage asks the nodes for the volumes and snapshots of all accounts, and copies their progress back. A change on
-// either side causes the next pass. Every step can be repeated, and progress is only ever copied forwards.
+// SyncStorage requests the volumes and snapshots of all accounts from the nodes, and copies their progress back. A
+// change on either side triggers the next pass. Every step is idempotent, and progress never moves backwards.
 func (s *Service) SyncStorage(ctx context.Context) error {
 	if s.deps.Storage == nil {
 		return nil
@@ -98,7 +103,7 @@ func (s *Service) SyncStorage(ctx context.Context) error {
 	return err
 }
 
-// readStorage reads the nodes' records before EC2's, so that one without a counterpart in EC2 has really lost it.
+// readStorage reads the nodes' records before EC2's, so that a node record without an EC2 record is really orphaned.
 func (s *Service) readStorage(ctx context.Context) (machinesapi.Disks, []*records.Snapshot, error) {
 	disks, err := s.deps.Storage.Disks(ctx)
 	if err != nil {
@@ -109,13 +114,13 @@ func (s *Service) readStorage(ctx context.Context) (machinesapi.Disks, []*record
 }
 
 func (s *Service) syncAccountStorage(ctx context.Context, account *records.Snapshot, disks machinesapi.Disks) error {
-	// In this order, a volume that was deleted right after CreateSnapshot still gets its snapshot.
+	// Snapshots come before deletions, so a volume deleted right after CreateSnapshot still gets its snapshot.
 	plan := planStorage(account, disks)
 	if err := s.deps.Storage.EnsureVolumes(ctx, plan.ensure...); err != nil {
 		return err
 	}
-	for _, together := range plan.take {
-		if err := s.deps.Storage.TakeSnapshots(ctx, together...); err != nil {
+	for _, group := range plan.take {
+		if err := s.deps.Storage.TakeSnapshots(ctx, group...); err != nil {
 			return err
 		}
 	}
@@ -145,8 +150,8 @@ func (s *Service) syncAccountStorage(ctx context.Context, account *records.Snaps
 	return err
 }
 
-// rebootFor reboots the instance that an offline snapshot waits for. The snapshot must be known to the node by now, or
-// the reboot would pass it by.
+// rebootFor reboots the instance that an offline snapshot waits for. The node must already know the snapshot, or it
+// would not capture it during the reboot.
 func (c *Change) rebootFor(snap *ec2api.Snapshot) {
 	if inst := records.Edit[ec2api.Instance](c.Tx, snap.Account, snap.Reboot); inst != nil {
 		inst.Reboots++
@@ -155,10 +160,10 @@ func (c *Change) rebootFor(snap *ec2api.Snapshot) {
 	snap.Reboot = ""
 }
 
-// storagePlan is what the nodes have not been asked for yet.
+// storagePlan lists the work that has not been requested from the nodes yet.
 type storagePlan struct {
 	ensure []machinesapi.VolumeSpec
-	take   map[string][]machinesapi.SnapshotSpec // by image, or one by one
+	take   map[string][]machinesapi.SnapshotSpec // grouped by image ID, or else by snapshot ID
 	remove []*ec2api.Volume
 }
 
@@ -168,7 +173,11 @@ func planStorage(account *records.Snapshot, disks machinesapi.Disks) storagePlan
 		size := int64(v.Size) * gibibyte
 		if has := disks.Volumes[v.ID]; has == nil && v.Used && !v.Placed || has != nil && has.Size < size {
 			plan.ensure = append(plan.ensure, machinesapi.VolumeSpec{
-				Name: v.ID, Account: v.Account, Service: api.Service, Size: size, Source: v.Source.Manifest,
+				Name:    v.ID,
+				Account: v.Account,
+				Service: api.Service,
+				Size:    size,
+				Source:  v.Source.Manifest,
 			})
 		}
 		if v.Deleting {
@@ -179,15 +188,18 @@ func planStorage(account *records.Snapshot, disks machinesapi.Disks) storagePlan
 		if snap.State == api.SnapshotStatePending && disks.Snapshots[snap.ID] == nil {
 			group := cmp.Or(snap.Image, snap.ID)
 			plan.take[group] = append(plan.take[group], machinesapi.SnapshotSpec{
-				Name: snap.ID, Service: api.Service, Volume: snap.Volume, Offline: snap.Offline,
-				Parent: parentManifest(account, snap.Volume),
+				Name:    snap.ID,
+				Service: api.Service,
+				Volume:  snap.Volume,
+				Offline: snap.Offline,
+				Parent:  parentManifest(account, snap.Volume),
 			})
 		}
 	}
 	return plan
 }
 
-// parentManifest is the manifest of the latest snapshot of a volume, or of the one that it was made from.
+// parentManifest returns the manifest of a volume's latest snapshot, or of the snapshot that it was created from.
 func parentManifest(account *records.Snapshot, volume string) string {
 	latest := &ec2api.Snapshot{}
 	vol := records.Find[ec2api.Volume](account, volume)
@@ -226,7 +238,8 @@ func storageProgress(account *records.Snapshot, disks machinesapi.Disks, now tim
 			continue
 		}
 		snap := *old
-		snap.Captured, snap.Progress = snap.Captured || job.Captured(), max(snap.Progress, job.Progress)
+		snap.Captured = snap.Captured || job.Captured()
+		snap.Progress = max(snap.Progress, job.Progress)
 		if job.Error != "" {
 			snap.State, snap.Error = api.SnapshotStateError, job.Error
 		} else if !job.Ended.IsZero() {
@@ -241,19 +254,22 @@ func storageProgress(account *records.Snapshot, disks machinesapi.Disks, now tim
 }
 
 func completeSnapshot(snap *ec2api.Snapshot, manifest string, at time.Time) {
-	snap.State, snap.Captured, snap.Progress = api.SnapshotStateCompleted, true, 100
+	snap.State = api.SnapshotStateCompleted
+	snap.Captured = true
+	snap.Progress = 100
 	snap.Content.Manifest, snap.Completed = manifest, at
 }
 
-// RetireVolumes has the nodes delete the volumes of an account that is being removed, and returns how many are left.
-// Their records must stay until it returns 0.
+// RetireVolumes marks the volumes of a removed account for deletion, and returns how many are left. Their records must
+// stay until it returns 0.
 func (c *Change) RetireVolumes() (left int) {
 	room := c.Room()
 	core.EditEach(c.Change, func(v *ec2api.Volume) bool {
 		if !v.Used {
 			return false
 		}
-		if left++; v.Deleting {
+		left++
+		if v.Deleting {
 			return false
 		}
 		room--
@@ -262,7 +278,8 @@ func (c *Change) RetireVolumes() (left int) {
 	return left
 }
 
-// DisksSettled reports whether a machine has finished an attachment or detachment that is still shown as under way.
+// DisksSettled reports whether a machine has finished an attachment or detachment that the records still show as in
+// progress.
 func (v *View) DisksSettled(i *ec2api.Instance, m *machinesapi.Machine) bool {
 	return m != nil &&
 		slices.ContainsFunc(v.volumes()[i.ID], func(vol *ec2api.Volume) bool { return attachmentSettled(vol, m) })

@@ -21,7 +21,7 @@ const (
 	minThroughput, maxThroughput = 125, 2000
 )
 
-// volumeType is what AWS allows of the volumes of a type. A type without maxIOPS takes no IOPS.
+// volumeType holds AWS's limits for a volume type. A type without maxIOPS has no IOPS parameter.
 type volumeType struct {
 	minSize, maxSize                          int32
 	minIOPS, maxIOPS, defaultIOPS, iopsPerGiB int32
@@ -31,8 +31,14 @@ func volumeTypes() map[string]volumeType {
 	return map[string]volumeType{
 		api.VolumeTypeStandard: {minSize: 1, maxSize: 1024},
 		api.VolumeTypeGp2:      {minSize: 1, maxSize: MaxSize},
-		api.VolumeTypeGp3: {minSize: 1, maxSize: MaxSize, minIOPS: 3000, maxIOPS: 80_000, iopsPerGiB: 500,
-			defaultIOPS: 3000},
+		api.VolumeTypeGp3: {
+			minSize:     1,
+			maxSize:     MaxSize,
+			minIOPS:     3000,
+			maxIOPS:     80_000,
+			iopsPerGiB:  500,
+			defaultIOPS: 3000,
+		},
 		api.VolumeTypeIo1: {minSize: 4, maxSize: MaxSize, minIOPS: 100, maxIOPS: 64_000, iopsPerGiB: 50},
 		api.VolumeTypeIo2: {minSize: 4, maxSize: MaxSize, minIOPS: 100, maxIOPS: 256_000, iopsPerGiB: 1000},
 		api.VolumeTypeSt1: {minSize: 125, maxSize: MaxSize},
@@ -40,16 +46,17 @@ func volumeTypes() map[string]volumeType {
 	}
 }
 
-// volumeOptions are what a request says of a volume; nil leaves a value as it is.
+// volumeOptions are the volume parameters of a request. A nil field keeps the current value.
 type volumeOptions struct {
 	typ                    *string
 	size, iops, throughput *int32
 }
 
-// apply returns a configuration with the options and the defaults of its type, or what is wrong with them.
+// apply applies the options and the defaults of the volume type to a configuration, and validates the result.
 func (o volumeOptions) apply(old ec2api.VolumeConfig) (ec2api.VolumeConfig, error) {
 	c := ec2api.VolumeConfig{
-		Type: cmp.Or(resource.Value(o.typ), old.Type, api.VolumeTypeGp2), Size: *cmp.Or(o.size, &old.Size),
+		Type: cmp.Or(resource.Value(o.typ), old.Type, api.VolumeTypeGp2),
+		Size: *cmp.Or(o.size, &old.Size),
 	}
 	t, ok := volumeTypes()[c.Type]
 	switch {
@@ -73,24 +80,24 @@ func (o volumeOptions) apply(old ec2api.VolumeConfig) (ec2api.VolumeConfig, erro
 		return c, aws.Errorf("InvalidParameterCombination", "The parameter iops must be specified for %s volumes.",
 			c.Type)
 	}
-	if most := max(t.minIOPS, min(t.maxIOPS, c.Size*t.iopsPerGiB)); c.IOPS < t.minIOPS || c.IOPS > most {
+	if maximum := max(t.minIOPS, min(t.maxIOPS, c.Size*t.iopsPerGiB)); c.IOPS < t.minIOPS || c.IOPS > maximum {
 		return c, aws.Errorf("InvalidParameterValue",
 			"Volume iops of %d is invalid; %s volumes of %d GiB support %d to %d.",
-			c.IOPS, c.Type, c.Size, t.minIOPS, most)
+			c.IOPS, c.Type, c.Size, t.minIOPS, maximum)
 	}
 	if c.Type != api.VolumeTypeGp3 {
 		return c, nil
 	}
 	c.Throughput = *cmp.Or(o.throughput, new(max(old.Throughput, minThroughput)))
-	if most := min(maxThroughput, c.IOPS/4); c.Throughput < minThroughput || c.Throughput > most {
+	if maximum := min(maxThroughput, c.IOPS/4); c.Throughput < minThroughput || c.Throughput > maximum {
 		return c, aws.Errorf("InvalidParameterValue",
 			"Volume throughput of %d is invalid; gp3 volumes with %d iops support %d to %d MiB/s.",
-			c.Throughput, c.IOPS, minThroughput, most)
+			c.Throughput, c.IOPS, minThroughput, maximum)
 	}
 	return c, nil
 }
 
-// reportedIOPS is the Iops of answers: gp2 has a baseline that follows from its size.
+// reportedIOPS returns the Iops member of responses. For gp2 it is the baseline that follows from the size.
 func reportedIOPS(c ec2api.VolumeConfig) *int32 {
 	if c.Type == api.VolumeTypeGp2 {
 		return new(min(max(100, 3*c.Size), 16_000))

@@ -47,10 +47,10 @@ func (s *Service) DescribeInstanceAttribute(ctx context.Context, call *aws.Call,
 	if err != nil {
 		return nil, err
 	}
-	shown, out := v.instance(i), &api.InstanceAttribute{InstanceId: new(i.ID)}
+	rendered, out := v.instance(i), &api.InstanceAttribute{InstanceId: new(i.ID)}
 	switch name := resource.Value(in.Attribute); name {
 	case api.InstanceAttributeNameInstanceType:
-		out.InstanceType = &api.AttributeValue{Value: shown.InstanceType}
+		out.InstanceType = &api.AttributeValue{Value: rendered.InstanceType}
 	case api.InstanceAttributeNameUserData:
 		data := resource.Value(records.Find[ec2api.UserData](v.Snapshot, i.UserData)).Data
 		out.UserData = &api.AttributeValue{Value: core.OptionalString(base64.StdEncoding.EncodeToString(data))}
@@ -60,23 +60,23 @@ func (s *Service) DescribeInstanceAttribute(ctx context.Context, call *aws.Call,
 		out.DisableApiStop = &api.AttributeBooleanValue{Value: new(i.DisableStop)}
 	case api.InstanceAttributeNameInstanceInitiatedShutdownBehavior:
 		out.InstanceInitiatedShutdownBehavior = &api.AttributeValue{
-			Value: either(i.TerminateOnShutdown, api.ShutdownBehaviorTerminate, api.ShutdownBehaviorStop)}
+			Value: choose(i.TerminateOnShutdown, api.ShutdownBehaviorTerminate, api.ShutdownBehaviorStop)}
 	case api.InstanceAttributeNameRootDeviceName:
-		out.RootDeviceName = &api.AttributeValue{Value: shown.RootDeviceName}
+		out.RootDeviceName = &api.AttributeValue{Value: rendered.RootDeviceName}
 	case api.InstanceAttributeNameBlockDeviceMapping:
-		out.BlockDeviceMappings = shown.BlockDeviceMappings
+		out.BlockDeviceMappings = rendered.BlockDeviceMappings
 	case api.InstanceAttributeNameSourceDestCheck:
-		out.SourceDestCheck = &api.AttributeBooleanValue{Value: shown.SourceDestCheck}
+		out.SourceDestCheck = &api.AttributeBooleanValue{Value: rendered.SourceDestCheck}
 	case api.InstanceAttributeNameGroupSet:
-		out.Groups = shown.SecurityGroups
+		out.Groups = rendered.SecurityGroups
 	case api.InstanceAttributeNameEbsOptimized:
-		out.EbsOptimized = &api.AttributeBooleanValue{Value: shown.EbsOptimized}
+		out.EbsOptimized = &api.AttributeBooleanValue{Value: rendered.EbsOptimized}
 	case api.InstanceAttributeNameEnaSupport:
-		out.EnaSupport = &api.AttributeBooleanValue{Value: shown.EnaSupport}
+		out.EnaSupport = &api.AttributeBooleanValue{Value: rendered.EnaSupport}
 	case api.InstanceAttributeNameEnclaveOptions:
-		out.EnclaveOptions = shown.EnclaveOptions
+		out.EnclaveOptions = rendered.EnclaveOptions
 	case api.InstanceAttributeNameProductCodes:
-		out.ProductCodes = shown.ProductCodes
+		out.ProductCodes = rendered.ProductCodes
 	case api.InstanceAttributeNameKernel:
 		out.KernelId = &api.AttributeValue{}
 	case api.InstanceAttributeNameRamdisk:
@@ -122,8 +122,9 @@ func expandAttribute(in *api.ModifyInstanceAttributeRequest) error {
 	case api.InstanceAttributeNameEbsOptimized:
 		in.EbsOptimized = flag()
 	default:
-		return core.InvalidValue("attribute", name, "With Value, it must be instanceType, userData, disableApiTermination, "+
-			"disableApiStop, instanceInitiatedShutdownBehavior, sourceDestCheck or ebsOptimized.")
+		return core.InvalidValue("attribute", name,
+			"With Value, it must be instanceType, userData, disableApiTermination, "+
+				"disableApiStop, instanceInitiatedShutdownBehavior, sourceDestCheck or ebsOptimized.")
 	}
 	in.Attribute, in.Value = nil, nil
 	return err
@@ -190,16 +191,20 @@ func (s *Service) ResetInstanceAttribute(ctx context.Context, call *aws.Call,
 	if name := resource.Value(in.Attribute); name != api.InstanceAttributeNameSourceDestCheck {
 		return nil, core.InvalidValue("attribute", name, "Only sourceDestCheck can be reset.")
 	}
-	return s.ModifyInstanceAttribute(ctx, call, &api.ModifyInstanceAttributeRequest{InstanceId: in.InstanceId,
-		SourceDestCheck: &api.AttributeBooleanValue{Value: new(true)}})
+	return s.ModifyInstanceAttribute(ctx, call, &api.ModifyInstanceAttributeRequest{
+		InstanceId:      in.InstanceId,
+		SourceDestCheck: &api.AttributeBooleanValue{Value: new(true)},
+	})
 }
 
 func metadataOptions(o ec2api.MetadataOptions) *api.InstanceMetadataOptionsResponse {
 	return &api.InstanceMetadataOptionsResponse{
-		HttpEndpoint:     either(o.Disabled, "disabled", "enabled"),
-		HttpProtocolIpv6: either(o.IPv6, "enabled", "disabled"),
-		HttpTokens:       either(o.TokensRequired, "required", "optional"), HttpPutResponseHopLimit: new(o.HopLimit),
-		InstanceMetadataTags: either(o.Tags, "enabled", "disabled"), State: new("applied"),
+		HttpEndpoint:            choose(o.Disabled, "disabled", "enabled"),
+		HttpProtocolIpv6:        choose(o.IPv6, "enabled", "disabled"),
+		HttpTokens:              choose(o.TokensRequired, "required", "optional"),
+		HttpPutResponseHopLimit: new(o.HopLimit),
+		InstanceMetadataTags:    choose(o.Tags, "enabled", "disabled"),
+		State:                   new("applied"),
 	}
 }
 
@@ -232,15 +237,20 @@ func (s *Service) ModifyInstanceMetadataOptions(ctx context.Context, call *aws.C
 	in *api.ModifyInstanceMetadataOptionsRequest) (*api.ModifyInstanceMetadataOptionsResult, error) {
 	i, err := s.modifyInstance(ctx, call, in.InstanceId, func(_ *change, i *ec2api.Instance) error {
 		return setMetadataOptions(&i.Metadata, api.InstanceMetadataOptionsRequest{
-			HttpEndpoint: in.HttpEndpoint, HttpProtocolIpv6: in.HttpProtocolIpv6, HttpTokens: in.HttpTokens,
-			HttpPutResponseHopLimit: in.HttpPutResponseHopLimit, InstanceMetadataTags: in.InstanceMetadataTags,
+			HttpEndpoint:            in.HttpEndpoint,
+			HttpProtocolIpv6:        in.HttpProtocolIpv6,
+			HttpTokens:              in.HttpTokens,
+			HttpPutResponseHopLimit: in.HttpPutResponseHopLimit,
+			InstanceMetadataTags:    in.InstanceMetadataTags,
 		})
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &api.ModifyInstanceMetadataOptionsResult{InstanceId: new(i.ID),
-		InstanceMetadataOptions: metadataOptions(i.Metadata)}, nil
+	return &api.ModifyInstanceMetadataOptionsResult{
+		InstanceId:              new(i.ID),
+		InstanceMetadataOptions: metadataOptions(i.Metadata),
+	}, nil
 }
 
 // ModifyPrivateDnsNameOptions changes the names of an instance in its VPC.
@@ -250,7 +260,8 @@ func (s *Service) ModifyPrivateDnsNameOptions(ctx context.Context, call *aws.Cal
 		return c.changePrimary(i.ID, func(eni *ec2api.Interface) error {
 			before := eni.Hostname()
 			setNames(&eni.Attachment.InstanceNames, api.PrivateDnsNameOptionsRequest{
-				HostnameType: in.PrivateDnsHostnameType, EnableResourceNameDnsARecord: in.EnableResourceNameDnsARecord,
+				HostnameType:                    in.PrivateDnsHostnameType,
+				EnableResourceNameDnsARecord:    in.EnableResourceNameDnsARecord,
 				EnableResourceNameDnsAAAARecord: in.EnableResourceNameDnsAAAARecord,
 			})
 			if eni.Hostname() != before && i.State != ec2api.InstanceStopped {

@@ -12,8 +12,8 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
-// The credit options of burstable instances. Terraform sets and reads one for each. No credits are counted: with
-// either option an instance can use its vCPUs fully.
+// The credit options of burstable instances, which Terraform sets and reads. Credits are not metered: with either
+// option, an instance can use its vCPUs fully.
 const (
 	standardCredits  = "standard"
 	unlimitedCredits = "unlimited"
@@ -32,7 +32,7 @@ func setCredits(i *ec2api.Instance, credits string) error {
 	return nil
 }
 
-// DescribeInstanceCreditSpecifications lists the option of the named instances, or all that are unlimited.
+// DescribeInstanceCreditSpecifications lists the credit option of the named instances, or all unlimited instances.
 func (s *Service) DescribeInstanceCreditSpecifications(ctx context.Context, call *aws.Call,
 	in *api.DescribeInstanceCreditSpecificationsRequest) (*api.DescribeInstanceCreditSpecificationsResult, error) {
 	v, err := s.read(ctx, call)
@@ -51,15 +51,18 @@ func (s *Service) DescribeInstanceCreditSpecifications(ctx context.Context, call
 		}
 	}
 	l := resource.Listing[item]{
-		Operation: api.OpDescribeInstanceCreditSpecifications, Param: "instanceIds", Missing: core.InstanceKind().Missing,
-		ID: func(i *item) string { return *i.InstanceId }, Members: "instance-id=InstanceId",
+		Operation: api.OpDescribeInstanceCreditSpecifications,
+		Param:     "instanceIds",
+		Missing:   core.InstanceKind().Missing,
+		ID:        func(i *item) string { return *i.InstanceId },
+		Members:   "instance-id=InstanceId",
 	}
 	query := core.Query{IDs: in.InstanceIds, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
 	page, next, err := core.List(s.deps.Sealer, call, l, query, all)
 	return &api.DescribeInstanceCreditSpecificationsResult{InstanceCreditSpecifications: page, NextToken: next}, err
 }
 
-// ModifyInstanceCreditSpecification sets the option of instances, and reports on each.
+// ModifyInstanceCreditSpecification sets the credit option of instances, and reports the result for each.
 func (s *Service) ModifyInstanceCreditSpecification(ctx context.Context, call *aws.Call,
 	in *api.ModifyInstanceCreditSpecificationRequest) (*api.ModifyInstanceCreditSpecificationResult, error) {
 	if n := len(in.InstanceCreditSpecifications); n == 0 || n > core.BatchSize {
@@ -82,12 +85,18 @@ func (s *Service) ModifyInstanceCreditSpecification(ctx context.Context, call *a
 			case !ok || refusal.Code == "InvalidCpuCredits.Malformed":
 				return nil, err
 			default:
-				failed = append(failed, api.UnsuccessfulInstanceCreditSpecificationItem{InstanceId: spec.InstanceId,
-					Error: &api.UnsuccessfulInstanceCreditSpecificationItemError{Code: &refusal.Code,
-						Message: &refusal.Message}})
+				failed = append(failed, api.UnsuccessfulInstanceCreditSpecificationItem{
+					InstanceId: spec.InstanceId,
+					Error: &api.UnsuccessfulInstanceCreditSpecificationItemError{
+						Code:    &refusal.Code,
+						Message: &refusal.Message,
+					},
+				})
 			}
 		}
-		return &api.ModifyInstanceCreditSpecificationResult{SuccessfulInstanceCreditSpecifications: done,
-			UnsuccessfulInstanceCreditSpecifications: failed}, nil
+		return &api.ModifyInstanceCreditSpecificationResult{
+			SuccessfulInstanceCreditSpecifications:   done,
+			UnsuccessfulInstanceCreditSpecifications: failed,
+		}, nil
 	})
 }

@@ -21,18 +21,35 @@ func newReservation(account, id string) api.Reservation {
 
 func (v *view) instance(i *ec2api.Instance) api.Instance {
 	out := api.Instance{
-		InstanceId: new(i.ID), ImageId: new(i.Image), InstanceType: new(i.Type), State: instanceState(i.State),
-		AmiLaunchIndex: new(i.LaunchIndex), Architecture: new(i.Architecture), ClientToken: new(i.ClientToken),
-		KeyName: core.OptionalString(i.KeyName), LaunchTime: new(i.Launched), Tags: core.APITags(i.Tags),
-		BlockDeviceMappings: v.storage.BlockDevices(i.ID), RootDeviceName: new(i.RootDevice), RootDeviceType: new("ebs"),
-		EbsOptimized: new(i.EBSOptimized), MetadataOptions: metadataOptions(i.Metadata),
-		CpuOptions: &api.CpuOptions{CoreCount: new(i.VCPUs), ThreadsPerCore: new(int32(1))},
-		Placement: &api.Placement{AvailabilityZone: new(i.Zone), AvailabilityZoneId: new(i.ZoneID),
-			GroupName: new(""), Tenancy: new(api.TenancyDefault)},
-		NetworkInterfaces: []api.InstanceNetworkInterface{}, SecurityGroups: []api.GroupIdentifier{},
-		PrivateDnsName: new(""), PublicDnsName: new(""), StateTransitionReason: new(""),
+		InstanceId:          new(i.ID),
+		ImageId:             new(i.Image),
+		InstanceType:        new(i.Type),
+		State:               instanceState(i.State),
+		AmiLaunchIndex:      new(i.LaunchIndex),
+		Architecture:        new(i.Architecture),
+		ClientToken:         new(i.ClientToken),
+		KeyName:             core.OptionalString(i.KeyName),
+		LaunchTime:          new(i.Launched),
+		Tags:                core.APITags(i.Tags),
+		BlockDeviceMappings: v.storage.BlockDevices(i.ID),
+		RootDeviceName:      new(i.RootDevice),
+		RootDeviceType:      new("ebs"),
+		EbsOptimized:        new(i.EBSOptimized),
+		MetadataOptions:     metadataOptions(i.Metadata),
+		CpuOptions:          &api.CpuOptions{CoreCount: new(i.VCPUs), ThreadsPerCore: new(int32(1))},
+		Placement: &api.Placement{
+			AvailabilityZone:   new(i.Zone),
+			AvailabilityZoneId: new(i.ZoneID),
+			GroupName:          new(""),
+			Tenancy:            new(api.TenancyDefault),
+		},
+		NetworkInterfaces:     []api.InstanceNetworkInterface{},
+		SecurityGroups:        []api.GroupIdentifier{},
+		PrivateDnsName:        new(""),
+		PublicDnsName:         new(""),
+		StateTransitionReason: new(""),
 
-		// RunInstances refuses any other value of these.
+		// RunInstances rejects any other value for these.
 		CapacityReservationSpecification: &api.CapacityReservationSpecificationResponse{
 			CapacityReservationPreference: new("open")},
 		EnclaveOptions:     &api.EnclaveOptions{Enabled: new(false)},
@@ -40,12 +57,15 @@ func (v *view) instance(i *ec2api.Instance) api.Instance {
 		MaintenanceOptions: &api.InstanceMaintenanceOptions{AutoRecovery: new("default")},
 		Monitoring:         &api.Monitoring{State: new("disabled")},
 		Operator:           &api.OperatorResponse{Managed: new(false)},
-		EnaSupport:         new(false), PlatformDetails: new("Linux/UNIX"), ProductCodes: []api.ProductCode{},
-		UsageOperation: new(api.OpRunInstances), VirtualizationType: new("hvm"),
+		EnaSupport:         new(false),
+		PlatformDetails:    new("Linux/UNIX"),
+		ProductCodes:       []api.ProductCode{},
+		UsageOperation:     new(api.OpRunInstances),
+		VirtualizationType: new("hvm"),
 	}
 	if r := i.Reason; r.Code != "" {
 		out.StateReason = &api.StateReason{Code: new(r.Code), Message: new(r.Code + ": " + r.Message)}
-		out.StateTransitionReason = either(r.Code == reasonUser,
+		out.StateTransitionReason = choose(r.Code == reasonUser,
 			"User initiated ("+i.Since.UTC().Format(time.DateTime)+" GMT)", r.Code)
 	}
 	if p := i.Profile; p != nil {
@@ -57,8 +77,11 @@ func (v *view) instance(i *ec2api.Instance) api.Instance {
 		if at.DeviceIndex != 0 {
 			continue
 		}
-		out.VpcId, out.SubnetId, out.SecurityGroups = eni.VpcId, eni.SubnetId, eni.Groups
-		out.PrivateIpAddress, out.Ipv6Address = eni.PrivateIpAddress, eni.Ipv6Address
+		out.VpcId = eni.VpcId
+		out.SubnetId = eni.SubnetId
+		out.SecurityGroups = eni.Groups
+		out.PrivateIpAddress = eni.PrivateIpAddress
+		out.Ipv6Address = eni.Ipv6Address
 		out.SourceDestCheck = eni.SourceDestCheck
 		out.PrivateDnsName = new(record.Hostname() + "." + ec2api.PrivateDomain(v.s.region.Name))
 		out.PrivateDnsNameOptions = &api.PrivateDnsNameOptionsResponse{
@@ -67,7 +90,8 @@ func (v *view) instance(i *ec2api.Instance) api.Instance {
 			EnableResourceNameDnsAAAARecord: new(at.ResourceNameAAAA),
 		}
 		if a := eni.Association; a != nil {
-			out.PublicIpAddress, out.PublicDnsName = a.PublicIp, new(resource.Value(a.PublicDnsName))
+			out.PublicIpAddress = a.PublicIp
+			out.PublicDnsName = new(resource.Value(a.PublicDnsName))
 		}
 	}
 	return out
@@ -78,25 +102,44 @@ func instanceInterface(eni api.NetworkInterface) api.InstanceNetworkInterface {
 		if a == nil {
 			return nil
 		}
-		return &api.InstanceNetworkInterfaceAssociation{IpOwnerId: a.IpOwnerId, PublicIp: a.PublicIp,
-			PublicDnsName: new(resource.Value(a.PublicDnsName))}
+		return &api.InstanceNetworkInterfaceAssociation{
+			IpOwnerId:     a.IpOwnerId,
+			PublicIp:      a.PublicIp,
+			PublicDnsName: new(resource.Value(a.PublicDnsName)),
+		}
 	}
 	at := eni.Attachment
 	out := api.InstanceNetworkInterface{
-		Association: association(eni.Association), Description: eni.Description, Groups: eni.Groups,
-		InterfaceType: eni.InterfaceType, Ipv6Addresses: []api.InstanceIpv6Address{}, MacAddress: eni.MacAddress,
-		NetworkInterfaceId: eni.NetworkInterfaceId, OwnerId: eni.OwnerId, PrivateDnsName: eni.PrivateDnsName,
-		PrivateIpAddress: eni.PrivateIpAddress, SourceDestCheck: eni.SourceDestCheck, Status: eni.Status,
-		SubnetId: eni.SubnetId, VpcId: eni.VpcId,
+		Association:        association(eni.Association),
+		Description:        eni.Description,
+		Groups:             eni.Groups,
+		InterfaceType:      eni.InterfaceType,
+		Ipv6Addresses:      []api.InstanceIpv6Address{},
+		MacAddress:         eni.MacAddress,
+		NetworkInterfaceId: eni.NetworkInterfaceId,
+		OwnerId:            eni.OwnerId,
+		PrivateDnsName:     eni.PrivateDnsName,
+		PrivateIpAddress:   eni.PrivateIpAddress,
+		SourceDestCheck:    eni.SourceDestCheck,
+		Status:             eni.Status,
+		SubnetId:           eni.SubnetId,
+		VpcId:              eni.VpcId,
 		Attachment: &api.InstanceNetworkInterfaceAttachment{
-			AttachTime: at.AttachTime, AttachmentId: at.AttachmentId, DeleteOnTermination: at.DeleteOnTermination,
-			DeviceIndex: at.DeviceIndex, NetworkCardIndex: at.NetworkCardIndex, Status: at.Status,
+			AttachTime:          at.AttachTime,
+			AttachmentId:        at.AttachmentId,
+			DeleteOnTermination: at.DeleteOnTermination,
+			DeviceIndex:         at.DeviceIndex,
+			NetworkCardIndex:    at.NetworkCardIndex,
+			Status:              at.Status,
 		},
 	}
 	for _, a := range eni.PrivateIpAddresses {
-		out.PrivateIpAddresses = append(out.PrivateIpAddresses, api.InstancePrivateIpAddress{Primary: a.Primary,
-			Association: association(a.Association), PrivateDnsName: a.PrivateDnsName,
-			PrivateIpAddress: a.PrivateIpAddress})
+		out.PrivateIpAddresses = append(out.PrivateIpAddresses, api.InstancePrivateIpAddress{
+			Primary:          a.Primary,
+			Association:      association(a.Association),
+			PrivateDnsName:   a.PrivateDnsName,
+			PrivateIpAddress: a.PrivateIpAddress,
+		})
 	}
 	for _, a := range eni.Ipv6Addresses {
 		out.Ipv6Addresses = append(out.Ipv6Addresses,
@@ -105,7 +148,7 @@ func instanceInterface(eni api.NetworkInterface) api.InstanceNetworkInterface {
 	return out
 }
 
-// listedInstance is an instance with what filters can ask of its reservation.
+// listedInstance is an instance with the reservation fields that filters can match.
 type listedInstance struct {
 	api.Instance
 	Reservation, Owner string
@@ -141,7 +184,7 @@ const instanceFilters = `affinity=Placement.Affinity architecture=Architecture b
 	tag-value=Tags.Value tenancy=Placement.Tenancy usage-operation=UsageOperation vpc-id=VpcId
 	virtualization-type=VirtualizationType network-interface.availability-zone=Placement.AvailabilityZone`
 
-// instanceInterfaceFilters are those that begin with "network-interface.".
+// instanceInterfaceFilters are the filters with the prefix "network-interface.".
 const instanceInterfaceFilters = `addresses.association.ip-owner-id=PrivateIpAddresses.Association.IpOwnerId
 	addresses.association.public-ip=PrivateIpAddresses.Association.PublicIp addresses.primary=PrivateIpAddresses.Primary
 	addresses.private-ip-address=PrivateIpAddresses.PrivateIpAddress association.ip-owner-id=Association.IpOwnerId
@@ -159,13 +202,17 @@ func instanceListing() resource.Listing[listedInstance] {
 		members = append(members, "network-interface."+strings.Replace(pair, "=", "=NetworkInterfaces.", 1))
 	}
 	return resource.Listing[listedInstance]{
-		Operation: api.OpDescribeInstances, Param: "instancesSet", Missing: core.InstanceKind().Missing,
-		ID:   func(i *listedInstance) string { return *i.InstanceId },
-		Tags: func(i *listedInstance) []resource.Tag { return core.TagsOf(i.Tags) }, Members: strings.Join(members, " "),
+		Operation: api.OpDescribeInstances,
+		Param:     "instancesSet",
+		Missing:   core.InstanceKind().Missing,
+		ID:        func(i *listedInstance) string { return *i.InstanceId },
+		Tags:      func(i *listedInstance) []resource.Tag { return core.TagsOf(i.Tags) },
+		Members:   strings.Join(members, " "),
 	}
 }
 
-// namedInstances returns the instances of some IDs, all for none. Waiters ask for one among thousands.
+// namedInstances returns the instances with the given IDs, or all if ids is empty. Waiters poll one instance among
+// thousands, so it avoids a scan.
 func (v *view) namedInstances(ids []string) ([]*ec2api.Instance, error) {
 	if len(ids) == 0 {
 		return slices.Collect(records.Each[ec2api.Instance](v.Snapshot)), nil
@@ -181,9 +228,9 @@ func (v *view) namedInstances(ids []string) ([]*ec2api.Instance, error) {
 	return found, nil
 }
 
-// ruledOut reports whether a filter with literal IDs excludes an instance, which then need not be rendered. The
-// gateway asks in this way when it authorises a call.
-func ruledOut(i *ec2api.Instance, filters []api.Filter) bool {
+// excludedByID reports whether a filter with literal IDs excludes an instance, which then need not be rendered. The
+// gateway uses such filters when it authorizes a call.
+func excludedByID(i *ec2api.Instance, filters []api.Filter) bool {
 	return slices.ContainsFunc(filters, func(f api.Filter) bool {
 		name := resource.Value(f.Name)
 		return (name == "instance-id" || name == "reservation-id") && !slices.ContainsFunc(f.Values,
@@ -204,7 +251,7 @@ func (s *Service) DescribeInstances(ctx context.Context, call *aws.Call,
 	}
 	var all []listedInstance
 	for _, i := range named {
-		if len(in.InstanceIds) > 0 || !ruledOut(i, in.Filters) {
+		if len(in.InstanceIds) > 0 || !excludedByID(i, in.Filters) {
 			all = append(all, listedInstance{v.instance(i), i.Reservation, i.Account})
 		}
 	}

@@ -35,8 +35,13 @@ func (s *Service) CreateKeyPair(ctx context.Context, call *aws.Call,
 	if err != nil {
 		return nil, err
 	}
-	return &api.KeyPair{KeyFingerprint: &k.Fingerprint, KeyMaterial: new(string(private)), KeyName: &k.Name,
-		KeyPairId: &k.ID, Tags: core.TagsIfAny(k.Tags)}, nil
+	return &api.KeyPair{
+		KeyFingerprint: &k.Fingerprint,
+		KeyMaterial:    new(string(private)),
+		KeyName:        &k.Name,
+		KeyPairId:      &k.ID,
+		Tags:           core.TagsIfAny(k.Tags),
+	}, nil
 }
 
 // ImportKeyPair stores a public key.
@@ -50,8 +55,12 @@ func (s *Service) ImportKeyPair(ctx context.Context, call *aws.Call,
 	if err != nil {
 		return nil, err
 	}
-	return &api.ImportKeyPairResult{KeyFingerprint: &k.Fingerprint, KeyName: &k.Name, KeyPairId: &k.ID,
-		Tags: core.TagsIfAny(k.Tags)}, nil
+	return &api.ImportKeyPairResult{
+		KeyFingerprint: &k.Fingerprint,
+		KeyName:        &k.Name,
+		KeyPairId:      &k.ID,
+		Tags:           core.TagsIfAny(k.Tags),
+	}, nil
 }
 
 func (s *Service) addKey(ctx context.Context, call *aws.Call, name string, key ec2api.KeyPair,
@@ -93,14 +102,21 @@ func (s *Service) DescribeKeyPairs(ctx context.Context, call *aws.Call,
 		r.IDs = append(r.IDs, k.ID)
 	}
 	l := resource.Listing[api.KeyPairInfo]{
-		Operation: api.OpDescribeKeyPairs, ID: func(k *api.KeyPairInfo) string { return *k.KeyPairId },
-		Missing: core.Kinds().OfRecord(ec2api.KindKeyPair).Missing,
-		Tags:    func(k *api.KeyPairInfo) []resource.Tag { return core.TagsOf(k.Tags) },
-		Members: "key-pair-id=KeyPairId fingerprint=KeyFingerprint key-name=KeyName key-type=KeyType",
+		Operation: api.OpDescribeKeyPairs,
+		ID:        func(k *api.KeyPairInfo) string { return *k.KeyPairId },
+		Missing:   core.Kinds().OfRecord(ec2api.KindKeyPair).Missing,
+		Tags:      func(k *api.KeyPairInfo) []resource.Tag { return core.TagsOf(k.Tags) },
+		Members:   "key-pair-id=KeyPairId fingerprint=KeyFingerprint key-name=KeyName key-type=KeyType",
 	}
 	all := core.Collect(v.Snapshot, func(k *ec2api.KeyPair) api.KeyPairInfo {
-		info := api.KeyPairInfo{CreateTime: new(k.Created), KeyFingerprint: new(k.Fingerprint), KeyName: new(k.Name),
-			KeyPairId: new(k.ID), KeyType: new(k.Type), Tags: core.APITags(k.Tags)}
+		info := api.KeyPairInfo{
+			CreateTime:     new(k.Created),
+			KeyFingerprint: new(k.Fingerprint),
+			KeyName:        new(k.Name),
+			KeyPairId:      new(k.ID),
+			KeyType:        new(k.Type),
+			Tags:           core.APITags(k.Tags),
+		}
 		if resource.Value(in.IncludePublicKey) {
 			info.PublicKey = new(k.PublicKey + " " + k.Name + "\n")
 		}
@@ -116,7 +132,7 @@ func (s *Service) DescribeKeyPairs(ctx context.Context, call *aws.Call,
 	}
 }
 
-// DeleteKeyPair deletes a key pair. As at AWS, one that does not exist is no error.
+// DeleteKeyPair deletes a key pair. As in AWS, a missing key pair is not an error.
 func (s *Service) DeleteKeyPair(ctx context.Context, call *aws.Call,
 	in *api.DeleteKeyPairRequest) (*api.DeleteKeyPairResult, error) {
 	switch {

@@ -17,11 +17,11 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// resumeWindow is how long a repeated call completes a launch that was interrupted between two changes. It is shorter
-// than terminated instances are remembered, so that none of them is launched again.
+// resumeWindow is how long a retry can complete a launch that was interrupted between two changes. It is shorter than
+// core.Retention, so that no terminated instance is launched again.
 const resumeWindow = 10 * time.Minute
 
-// launch is a RunInstances call whose input has been checked.
+// launch is a validated RunInstances call.
 type launch struct {
 	in                  *api.RunInstancesRequest
 	reservation, digest string
@@ -53,19 +53,19 @@ func (s *Service) RunInstances(ctx context.Context, call *aws.Call,
 	if err != nil {
 		return nil, err
 	}
-	made, err := l.progress(v.Snapshot)
+	instances, err := l.progress(v.Snapshot)
 	if err != nil {
 		return nil, err
 	}
-	if l.complete(made) {
-		return v.launched(made), nil
+	if l.complete(instances) {
+		return v.launched(instances), nil
 	}
-	if namesProfile(l.in.IamInstanceProfile) {
+	if hasProfile(l.in.IamInstanceProfile) {
 		if l.profile, err = s.profile(ctx, call, l.in.IamInstanceProfile); err != nil {
 			return nil, err
 		}
 	}
-	if len(made) == 0 {
+	if len(instances) == 0 {
 		if err := s.sizeLaunch(ctx, call, l); err != nil {
 			return nil, err
 		}
@@ -73,7 +73,7 @@ func (s *Service) RunInstances(ctx context.Context, call *aws.Call,
 	for {
 		out, err := update(ctx, s, call, l.step, ec2api.SystemAccount)
 		if err != nil {
-			return s.cutShort(ctx, call, l, err)
+			return s.abortLaunch(ctx, call, l, err)
 		}
 		if out != nil {
 			return out, nil
@@ -104,7 +104,8 @@ func (s *Service) newLaunch(ctx context.Context, call *aws.Call, in api.RunInsta
 		return nil, err
 	}
 	place := resource.Value(in.Placement)
-	if l.zone, err = s.region.ZoneOf(core.OptionalString(resource.Value(place.AvailabilityZone)), place.AvailabilityZoneId); err != nil {
+	if l.zone, err = s.region.ZoneOf(core.OptionalString(resource.Value(place.AvailabilityZone)),
+		place.AvailabilityZoneId); err != nil {
 		return nil, err
 	}
 	if l.interfaces, err = launchInterfaces(&in); err != nil {
@@ -122,7 +123,7 @@ func (s *Service) newLaunch(ctx context.Context, call *aws.Call, in api.RunInsta
 
 // progress returns the instances that this call, or an earlier one with its client token, has launched, and adopts
 // their count.
-func (l *launch) progress(b *records.Snapshot) (made []*ec2api.Instance, err error) {
+func (l *launch) progress(b *records.Snapshot) (instances []*ec2api.Instance, err error) {
 	for i := range records.Each[ec2api.Instance](b) {
 		if i.Reservation != l.reservation {
 			continue
@@ -131,17 +132,18 @@ func (l *launch) progress(b *records.Snapshot) (made []*ec2api.Instance, err err
 			return nil, aws.Errorf("IdempotentParameterMismatch",
 				"Arguments on this idempotent request are inconsistent with arguments used in previous request(s).")
 		}
-		made, l.count = append(made, i), i.LaunchCount
+		instances, l.count = append(instances, i), i.LaunchCount
 	}
-	slices.SortFunc(made, func(a, b *ec2api.Instance) int { return cmp.Compare(a.LaunchIndex, b.LaunchIndex) })
-	return made, nil
+	slices.SortFunc(instances, func(a, b *ec2api.Instance) int { return cmp.Compare(a.LaunchIndex, b.LaunchIndex) })
+	return instances, nil
 }
 
-func (l *launch) complete(made []*ec2api.Instance) bool {
-	return len(made) > 0 && (len(made) >= int(l.count) || made[0].Ended() || time.Since(made[0].Created) > resumeWindow)
+func (l *launch) complete(instances []*ec2api.Instance) bool {
+	return len(instances) > 0 &&
+		(len(instances) >= int(l.count) || instances[0].Ended() || time.Since(instances[0].Created) > resumeWindow)
 }
 
-// sizeLaunch rehearses the launch, and lowers its count to what addresses and nodes have room for.
+// sizeLaunch rehearses the launch, and lowers its count to fit the available addresses and node capacity.
 func (s *Service) sizeLaunch(ctx context.Context, call *aws.Call, l *launch) error {
 	var fit int32
 	var spec machinesapi.Spec
@@ -166,66 +168,68 @@ func (s *Service) sizeLaunch(ctx context.Context, call *aws.Call, l *launch) err
 	if !errors.Is(err, core.ErrRehearsal) {
 		return err
 	}
-	room, err := s.room(ctx, l.typ, spec, int(fit))
+	room, err := s.capacityFor(ctx, l.typ, spec, int(fit))
 	if err != nil {
 		return err
 	}
-	if l.count = int32(room); l.count < *l.in.MinCount {
+	l.count = int32(room)
+	if l.count < *l.in.MinCount {
 		return noCapacity("The nodes have capacity for only %d of %d %s instances.", room, *l.in.MinCount, l.typ.name)
 	}
 	return nil
 }
 
-// step launches the instances that fit into one change. It returns nil while there are more.
+// step launches as many instances as fit into one change. It returns nil if more remain.
 func (l *launch) step(c *change) (*api.Reservation, error) {
-	made, err := l.progress(c.Records)
+	instances, err := l.progress(c.Records)
 	if err != nil {
 		return nil, err
 	}
-	for writes := 0; !l.complete(made); {
+	for writes := 0; !l.complete(instances); {
 		room := c.Room()
 		if room < writes {
 			return nil, nil
 		}
-		i, err := c.launchInstance(l, int32(len(made)))
+		i, err := c.launchInstance(l, int32(len(instances)))
 		if err != nil {
 			return nil, err
 		}
-		made, writes = append(made, i), room-c.Room()
+		instances, writes = append(instances, i), room-c.Room()
 	}
-	return c.view().launched(made), nil
+	return c.view().launched(instances), nil
 }
 
-// cutShort ends a launch of which a step was refused, because another call took what the rehearsal had counted on.
-// Fewer instances than MinCount are terminated. After a fault of the store they stay, for the client's retry.
-func (s *Service) cutShort(ctx context.Context, call *aws.Call, l *launch, cause error) (*api.Reservation, error) {
-	if !isRefusal(cause) {
+// abortLaunch ends a launch that failed midway because a concurrent call took resources that the rehearsal had counted
+// on. If fewer than MinCount instances exist, it terminates them. After a store error they stay, for the client's
+// retry.
+func (s *Service) abortLaunch(ctx context.Context, call *aws.Call, l *launch, cause error) (*api.Reservation, error) {
+	if !isClientError(cause) {
 		return nil, cause
 	}
 	v, err := s.read(ctx, call)
 	if err != nil {
 		return nil, err
 	}
-	made, err := l.progress(v.Snapshot)
+	instances, err := l.progress(v.Snapshot)
 	if err != nil {
 		return nil, err
 	}
-	if len(made) >= int(*l.in.MinCount) {
-		return v.launched(made), nil
+	if len(instances) >= int(*l.in.MinCount) {
+		return v.launched(instances), nil
 	}
 	reason := ec2api.StateReason{Code: reasonClientError, Message: cause.Error()}
-	return nil, cmp.Or(s.terminateAll(ctx, call, made, reason), cause)
+	return nil, cmp.Or(s.terminateAll(ctx, call, instances, reason), cause)
 }
 
-func (v *view) launched(made []*ec2api.Instance) *api.Reservation {
-	out := newReservation(v.Account, made[0].Reservation)
-	for _, i := range made {
+func (v *view) launched(instances []*ec2api.Instance) *api.Reservation {
+	out := newReservation(v.Account, instances[0].Reservation)
+	for _, i := range instances {
 		out.Instances = append(out.Instances, v.instance(i))
 	}
 	return &out
 }
 
-// launchInstance puts one instance with its interfaces and volumes.
+// launchInstance stores one instance with its interfaces and volumes.
 func (c *change) launchInstance(l *launch, index int32) (*ec2api.Instance, error) {
 	in := l.in
 	image, err := c.storage.AvailableImage(*in.ImageId)
@@ -233,17 +237,31 @@ func (c *change) launchInstance(l *launch, index int32) (*ec2api.Instance, error
 		return nil, err
 	}
 	i := &ec2api.Instance{
-		Head: c.NewHead(ec2api.KindInstance, l.tags[api.ResourceTypeInstance]), Reservation: l.reservation,
-		LaunchIndex: index, LaunchCount: l.count, ClientToken: resource.Value(in.ClientToken),
-		Image: image.ID, Architecture: image.Architecture, RootDevice: image.RootDevice,
-		Zone: l.zone, State: ec2api.InstancePending, Since: c.Now, Launched: c.Now, Starts: 1,
-		UserData: c.putUserData(l.userData), Metadata: defaultMetadataOptions(image.IMDSv2),
+		Head:                c.NewHead(ec2api.KindInstance, l.tags[api.ResourceTypeInstance]),
+		Reservation:         l.reservation,
+		LaunchIndex:         index,
+		LaunchCount:         l.count,
+		ClientToken:         resource.Value(in.ClientToken),
+		Image:               image.ID,
+		Architecture:        image.Architecture,
+		RootDevice:          image.RootDevice,
+		Zone:                l.zone,
+		State:               ec2api.InstancePending,
+		Since:               c.Now,
+		Launched:            c.Now,
+		Starts:              1,
+		UserData:            c.putUserData(l.userData),
+		Metadata:            defaultMetadataOptions(image.IMDSv2),
 		TerminateOnShutdown: resource.Value(in.InstanceInitiatedShutdownBehavior) == api.ShutdownBehaviorTerminate,
-		DisableTermination:  resource.Value(in.DisableApiTermination), DisableStop: resource.Value(in.DisableApiStop),
-		EBSOptimized: resource.Value(in.EbsOptimized),
+		DisableTermination:  resource.Value(in.DisableApiTermination),
+		DisableStop:         resource.Value(in.DisableApiStop),
+		EBSOptimized:        resource.Value(in.EbsOptimized),
 	}
 	i.Request = l.digest
-	if err := cmp.Or(l.typ.apply(i), setMetadataOptions(&i.Metadata, resource.Value(in.MetadataOptions))); err != nil {
+	if err := l.typ.apply(i); err != nil {
+		return nil, err
+	}
+	if err := setMetadataOptions(&i.Metadata, resource.Value(in.MetadataOptions)); err != nil {
 		return nil, err
 	}
 	if credits := resource.Value(in.CreditSpecification).CpuCredits; credits != nil {
@@ -261,7 +279,7 @@ func (c *change) launchInstance(l *launch, index int32) (*ec2api.Instance, error
 	if l.profile != nil {
 		c.associate(i, l.profile)
 	}
-	if err := c.connect(l, i); err != nil {
+	if err := c.attachLaunchInterfaces(l, i); err != nil {
 		return nil, err
 	}
 	i.ZoneID = c.s.region.ZoneID(i.Zone)

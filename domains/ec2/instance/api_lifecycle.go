@@ -1,7 +1,6 @@
 package instance
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/netip"
@@ -16,11 +15,11 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// instancesPerChange leaves room for an interface beside each instance.
+// instancesPerChange leaves room in the batch for one interface write per instance.
 const instancesPerChange = core.BatchSize / 2
 
-// transition applies a request to instances: to all, or to none if one refuses. More than fit into one change are
-// checked first.
+// transition applies a request to all instances, or to none if one rejects it. A call that needs several batches is
+// rehearsed first.
 func (s *Service) transition(ctx context.Context, call *aws.Call, ids []string,
 	do func(*change, *ec2api.Instance) error, others ...string) ([]api.InstanceStateChange, error) {
 	if err := checkInstanceIDs(ids); err != nil {
@@ -39,8 +38,11 @@ func (s *Service) transition(ctx context.Context, call *aws.Call, ids []string,
 					return nil, err
 				}
 				c.Put(i)
-				changes = append(changes, api.InstanceStateChange{InstanceId: &id, PreviousState: previous,
-					CurrentState: instanceState(i.State)})
+				changes = append(changes, api.InstanceStateChange{
+					InstanceId:    &id,
+					PreviousState: previous,
+					CurrentState:  instanceState(i.State),
+				})
 			}
 			return &changes, outcome
 		}, others...)
@@ -51,8 +53,8 @@ func (s *Service) transition(ctx context.Context, call *aws.Call, ids []string,
 		}
 	}
 	var all []api.InstanceStateChange
-	for some := range slices.Chunk(ids, instancesPerChange) {
-		changes, err := step(some, nil)
+	for batch := range slices.Chunk(ids, instancesPerChange) {
+		changes, err := step(batch, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -75,14 +77,18 @@ func checkInstanceIDs(ids []string) error {
 func (s *Service) StartInstances(ctx context.Context, call *aws.Call,
 	in *api.StartInstancesRequest) (*api.StartInstancesResult, error) {
 	v, err := s.read(ctx, call)
-	if err = cmp.Or(err, checkInstanceIDs(in.InstanceIds)); err != nil {
+	if err != nil {
+		return nil, err
+	}
+	if err := checkInstanceIDs(in.InstanceIds); err != nil {
 		return nil, err
 	}
 	for _, id := range in.InstanceIds {
 		if i := records.Find[ec2api.Instance](v.Snapshot, id); i != nil && i.State == ec2api.InstanceStopped {
 			spec := v.machineSpec(i)
 			spec.Stopped, spec.Force = false, false
-			if _, err := s.room(ctx, instanceType{i.Type, i.Architecture, i.VCPUs, i.MemoryMiB}, spec, 1); err != nil {
+			if _, err := s.capacityFor(ctx, instanceType{i.Type, i.Architecture, i.VCPUs, i.MemoryMiB}, spec,
+				1); err != nil {
 				return nil, err
 			}
 		}
@@ -127,13 +133,14 @@ func (s *Service) StopInstances(ctx context.Context, call *aws.Call,
 }
 
 // RebootInstances reboots instances, which stay in the state running.
-func (s *Service) RebootInstances(ctx context.Context, call *aws.Call, in *api.RebootInstancesRequest) (*core.None, error) {
+func (s *Service) RebootInstances(ctx context.Context, call *aws.Call,
+	in *api.RebootInstancesRequest) (*core.None, error) {
 	_, err := s.transition(ctx, call, in.InstanceIds,
 		func(_ *change, i *ec2api.Instance) error { return requestReboot(i) })
 	return &core.None{}, err
 }
 
-// TerminateInstances ends instances. The instance loop releases what they have once their machines are gone.
+// TerminateInstances terminates instances. The instance loop releases their resources once their machines are gone.
 func (s *Service) TerminateInstances(ctx context.Context, call *aws.Call,
 	in *api.TerminateInstancesRequest) (*api.TerminateInstancesResult, error) {
 	changes, err := s.transition(ctx, call, in.InstanceIds, func(c *change, i *ec2api.Instance) error {
@@ -142,12 +149,12 @@ func (s *Service) TerminateInstances(ctx context.Context, call *aws.Call,
 	return &api.TerminateInstancesResult{TerminatingInstances: changes}, err
 }
 
-// terminateAll terminates instances by force, protected or not.
+// terminateAll forcibly terminates instances, even protected ones.
 func (s *Service) terminateAll(ctx context.Context, call *aws.Call, all []*ec2api.Instance,
 	reason ec2api.StateReason) error {
-	for some := range slices.Chunk(all, instancesPerChange) {
+	for batch := range slices.Chunk(all, instancesPerChange) {
 		var ids []string
-		for _, i := range some {
+		for _, i := range batch {
 			ids = append(ids, i.ID)
 		}
 		if _, err := s.transition(ctx, call, ids, func(c *change, i *ec2api.Instance) error {
@@ -160,7 +167,7 @@ func (s *Service) terminateAll(ctx context.Context, call *aws.Call, all []*ec2ap
 	return nil
 }
 
-// RemoveInstances terminates the instances of an account that is deleted, and returns how many are not gone yet.
+// RemoveInstances terminates the instances of a removed account, and returns how many are left.
 func (s *Service) RemoveInstances(ctx context.Context, account string) (left int, err error) {
 	call := &aws.Call{Account: account}
 	v, err := s.read(ctx, call)
@@ -169,5 +176,5 @@ func (s *Service) RemoveInstances(ctx context.Context, account string) (left int
 	}
 	live := slices.DeleteFunc(slices.Collect(records.Each[ec2api.Instance](v.Snapshot)),
 		func(i *ec2api.Instance) bool { return i.State == ec2api.InstanceTerminated })
-	return len(live), s.terminateAll(ctx, call, live, byUser())
+	return len(live), s.terminateAll(ctx, call, live, userInitiated())
 }

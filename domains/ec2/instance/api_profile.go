@@ -19,21 +19,21 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// servicePrincipal is who the trust policy of an instance's role must allow.
+// servicePrincipal is the principal that the trust policy of an instance's role must allow.
 const servicePrincipal = "ec2.amazonaws.com"
 
-// credentialLifetime is AWS's for the credentials of instances.
+// credentialLifetime matches the lifetime of instance credentials in AWS.
 const credentialLifetime = 6 * time.Hour
 
 var profileNamePattern = regexp.MustCompile(`^[\w+=,.@-]{1,128}$`)
 
-// Profiles is what EC2 asks of IAM.
+// Profiles reads instance profiles from IAM.
 type Profiles interface {
 	GetInstanceProfile(context.Context, *aws.Call,
 		*iam.GetInstanceProfileRequest) (*iam.GetInstanceProfileResponse, error)
 }
 
-func namesProfile(spec *api.IamInstanceProfileSpecification) bool {
+func hasProfile(spec *api.IamInstanceProfileSpecification) bool {
 	return spec != nil && resource.Value(spec.Arn)+resource.Value(spec.Name) != ""
 }
 
@@ -41,7 +41,7 @@ func namesProfile(spec *api.IamInstanceProfileSpecification) bool {
 // its errors.
 func findProfile(spec *api.IamInstanceProfileSpecification,
 	get func(*iam.GetInstanceProfileRequest) (*iam.GetInstanceProfileResponse, error)) (*iam.InstanceProfile, error) {
-	if !namesProfile(spec) {
+	if !hasProfile(spec) {
 		return nil, core.MissingParameter("iamInstanceProfile")
 	}
 	name, arn := resource.Value(spec.Name), resource.Value(spec.Arn)
@@ -75,18 +75,25 @@ func (s *Service) profile(ctx context.Context, call *aws.Call,
 }
 
 func (c *change) associate(i *ec2api.Instance, p *iam.InstanceProfile) {
-	i.Profile = &ec2api.ProfileAssociation{ID: resource.NewID("iip-assoc-"), ARN: *p.Arn,
-		ProfileID: *p.InstanceProfileId, Since: c.Now}
+	i.Profile = &ec2api.ProfileAssociation{
+		ID:        resource.NewID("iip-assoc-"),
+		ARN:       *p.Arn,
+		ProfileID: *p.InstanceProfileId,
+		Since:     c.Now,
+	}
 }
 
 func profileAssociation(i *ec2api.Instance, state string) *api.IamInstanceProfileAssociation {
 	return &api.IamInstanceProfileAssociation{
-		AssociationId: new(i.Profile.ID), InstanceId: new(i.ID), State: &state, Timestamp: new(i.Profile.Since),
+		AssociationId:      new(i.Profile.ID),
+		InstanceId:         new(i.ID),
+		State:              &state,
+		Timestamp:          new(i.Profile.Since),
 		IamInstanceProfile: &api.IamInstanceProfile{Arn: new(i.Profile.ARN), Id: new(i.Profile.ProfileID)},
 	}
 }
 
-// editAssociated returns the instance of a profile association, to be changed and put.
+// editAssociated returns an editable copy of the instance that has a profile association.
 func (c *change) editAssociated(id string) (*ec2api.Instance, error) {
 	i := records.First(c.Records, func(i *ec2api.Instance) bool { return i.Profile != nil && i.Profile.ID == id })
 	if i == nil {
@@ -95,7 +102,7 @@ func (c *change) editAssociated(id string) (*ec2api.Instance, error) {
 	return core.Edit[ec2api.Instance](c.Change, &i.ID)
 }
 
-// AssociateIamInstanceProfile gives an instance a role.
+// AssociateIamInstanceProfile attaches an instance profile to an instance.
 func (s *Service) AssociateIamInstanceProfile(ctx context.Context, call *aws.Call,
 	in *api.AssociateIamInstanceProfileRequest) (*api.AssociateIamInstanceProfileResult, error) {
 	p, err := s.profile(ctx, call, in.IamInstanceProfile)
@@ -116,7 +123,7 @@ func (s *Service) AssociateIamInstanceProfile(ctx context.Context, call *aws.Cal
 		IamInstanceProfileAssociation: profileAssociation(i, "associating")}, nil
 }
 
-// ReplaceIamInstanceProfileAssociation gives an instance another role.
+// ReplaceIamInstanceProfileAssociation replaces the instance profile of an instance.
 func (s *Service) ReplaceIamInstanceProfileAssociation(ctx context.Context, call *aws.Call,
 	in *api.ReplaceIamInstanceProfileAssociationRequest) (*api.ReplaceIamInstanceProfileAssociationResult, error) {
 	p, err := s.profile(ctx, call, in.IamInstanceProfile)
@@ -135,7 +142,7 @@ func (s *Service) ReplaceIamInstanceProfileAssociation(ctx context.Context, call
 	})
 }
 
-// DisassociateIamInstanceProfile takes the role from an instance. Credentials that it has fetched stay valid.
+// DisassociateIamInstanceProfile detaches an instance profile. Credentials that the instance has fetched stay valid.
 func (s *Service) DisassociateIamInstanceProfile(ctx context.Context, call *aws.Call,
 	in *api.DisassociateIamInstanceProfileRequest) (*api.DisassociateIamInstanceProfileResult, error) {
 	return update(ctx, s, call, func(c *change) (*api.DisassociateIamInstanceProfileResult, error) {
@@ -165,16 +172,18 @@ func (s *Service) DescribeIamInstanceProfileAssociations(ctx context.Context, ca
 		}
 	}
 	l := resource.Listing[item]{
-		Operation: api.OpDescribeIamInstanceProfileAssociations, Missing: core.AssociationNotFound,
-		ID: func(a *item) string { return *a.AssociationId }, Members: "instance-id=InstanceId state=State",
+		Operation: api.OpDescribeIamInstanceProfileAssociations,
+		Missing:   core.AssociationNotFound,
+		ID:        func(a *item) string { return *a.AssociationId },
+		Members:   "instance-id=InstanceId state=State",
 	}
 	query := core.Query{IDs: in.AssociationIds, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
 	page, next, err := core.List(s.deps.Sealer, call, l, query, all)
 	return &api.DescribeIamInstanceProfileAssociationsResult{IamInstanceProfileAssociations: page, NextToken: next}, err
 }
 
-// InstanceCredentials begins a session of an instance's role for the metadata service of a node. A node gets those of
-// the instances that it runs and no others.
+// InstanceCredentials starts a session of an instance's role for a node's metadata service. A node gets credentials
+// only for the instances that it runs.
 func (s *Service) InstanceCredentials(ctx context.Context, node string,
 	r ec2api.CredentialRequest) (*ec2api.Credentials, error) {
 	call := &aws.Call{Account: r.Account}
@@ -194,7 +203,7 @@ func (s *Service) InstanceCredentials(ctx context.Context, node string,
 		return nil, fmt.Errorf("credentials of %s: instance is not running on node %s", i.ID, node)
 	}
 	p, err := s.profile(ctx, call, &api.IamInstanceProfileSpecification{Arn: &i.Profile.ARN})
-	if err != nil && !isRefusal(err) {
+	if err != nil && !isClientError(err) {
 		return nil, err
 	}
 	if err != nil || *p.InstanceProfileId != i.Profile.ProfileID {
@@ -202,9 +211,14 @@ func (s *Service) InstanceCredentials(ctx context.Context, node string,
 	}
 	arn := s.region.ARN(i.Account, api.ResourceTypeInstance, i.ID)
 	session, token, err := s.deps.Sessions.AssumeForService(ctx, stsapi.ServiceRequest{
-		Service: servicePrincipal, Role: *p.Roles[0].Arn, Name: i.ID, Source: arn, Lifetime: credentialLifetime,
+		Service:  servicePrincipal,
+		Role:     *p.Roles[0].Arn,
+		Name:     i.ID,
+		Source:   arn,
+		Lifetime: credentialLifetime,
 		Claims: map[string][]string{
-			"ec2:SourceInstanceARN": {arn}, "ec2:RoleDelivery": {*either(r.WithToken, "2.0", "1.0")},
+			"ec2:SourceInstanceARN": {arn},
+			"ec2:RoleDelivery":      {*choose(r.WithToken, "2.0", "1.0")},
 		},
 	})
 	out := &ec2api.Credentials{Role: *p.Roles[0].RoleName}
@@ -214,7 +228,9 @@ func (s *Service) InstanceCredentials(ctx context.Context, node string,
 	if err != nil {
 		return nil, fmt.Errorf("credentials of %s: %w", i.ID, err)
 	}
-	out.AccessKeyID, out.Secret, out.Token = session.AccessKeyID, session.Secret, token
+	out.AccessKeyID = session.AccessKeyID
+	out.Secret = session.Secret
+	out.Token = token
 	out.Issued, out.Expires = session.Issued, session.Expires
 	return out, nil
 }

@@ -14,11 +14,13 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
-// statusChecks returns the results of the checks of an instance's node and of the instance itself.
+// statusChecks returns the system and instance status checks.
 func statusChecks(i *ec2api.Instance, m *machinesapi.Machine) (system, instance *api.InstanceStatusSummary) {
 	check := func(status, reachability string) *api.InstanceStatusSummary {
-		return &api.InstanceStatusSummary{Status: &status,
-			Details: []api.InstanceStatusDetails{{Name: new("reachability"), Status: &reachability}}}
+		return &api.InstanceStatusSummary{
+			Status:  &status,
+			Details: []api.InstanceStatusDetails{{Name: new("reachability"), Status: &reachability}},
+		}
 	}
 	passed, failed := check("ok", "passed"), check("impaired", "failed")
 	switch {
@@ -35,7 +37,7 @@ func statusChecks(i *ec2api.Instance, m *machinesapi.Machine) (system, instance 
 	return passed, failed
 }
 
-// DescribeInstanceStatus reports the status checks of running instances, as their machines are at this moment.
+// DescribeInstanceStatus reports the status checks of running instances, from the current state of their machines.
 func (s *Service) DescribeInstanceStatus(ctx context.Context, call *aws.Call,
 	in *api.DescribeInstanceStatusRequest) (*api.DescribeInstanceStatusResult, error) {
 	if len(in.InstanceIds) > 0 && in.MaxResults != nil {
@@ -58,13 +60,18 @@ func (s *Service) DescribeInstanceStatus(ctx context.Context, call *aws.Call,
 		if i.State == ec2api.InstanceRunning || resource.Value(in.IncludeAllInstances) {
 			system, own := statusChecks(i, machines[i.ID])
 			all = append(all, api.InstanceStatus{
-				InstanceId: new(i.ID), AvailabilityZone: new(i.Zone), AvailabilityZoneId: new(i.ZoneID),
-				InstanceState: instanceState(i.State), SystemStatus: system, InstanceStatus: own,
+				InstanceId:         new(i.ID),
+				AvailabilityZone:   new(i.Zone),
+				AvailabilityZoneId: new(i.ZoneID),
+				InstanceState:      instanceState(i.State),
+				SystemStatus:       system,
+				InstanceStatus:     own,
 			})
 		}
 	}
 	l := resource.Listing[api.InstanceStatus]{
-		Operation: api.OpDescribeInstanceStatus, ID: func(i *api.InstanceStatus) string { return *i.InstanceId },
+		Operation: api.OpDescribeInstanceStatus,
+		ID:        func(i *api.InstanceStatus) string { return *i.InstanceId },
 		Members: `availability-zone=AvailabilityZone availability-zone-id=AvailabilityZoneId event.code=Events.Code
 			event.description=Events.Description event.instance-event-id=Events.InstanceEventId
 			event.not-after=Events.NotAfter event.not-before=Events.NotBefore instance-state-code=InstanceState.Code

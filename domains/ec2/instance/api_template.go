@@ -17,9 +17,14 @@ var templateNamePattern = regexp.MustCompile(`^[a-zA-Z0-9().\-/_]{3,128}$`)
 
 func launchTemplate(t *ec2api.LaunchTemplate) api.LaunchTemplate {
 	return api.LaunchTemplate{
-		CreateTime: new(t.Created), CreatedBy: new(t.CreatedBy), DefaultVersionNumber: new(t.Default),
-		LatestVersionNumber: new(t.Latest), LaunchTemplateId: new(t.ID), LaunchTemplateName: new(t.Name),
-		Operator: &api.OperatorResponse{Managed: new(false)}, Tags: core.APITags(t.Tags),
+		CreateTime:           new(t.Created),
+		CreatedBy:            new(t.CreatedBy),
+		DefaultVersionNumber: new(t.Default),
+		LatestVersionNumber:  new(t.Latest),
+		LaunchTemplateId:     new(t.ID),
+		LaunchTemplateName:   new(t.Name),
+		Operator:             &api.OperatorResponse{Managed: new(false)},
+		Tags:                 core.APITags(t.Tags),
 	}
 }
 
@@ -29,7 +34,8 @@ func findTemplate(b *records.Snapshot, id, name *string) (*ec2api.LaunchTemplate
 	case id == nil && name == nil:
 		return nil, core.MissingParameter("launchTemplateId or launchTemplateName")
 	case id != nil && name != nil:
-		return nil, core.InvalidCombination("Specify either the launch template ID or the launch template name, not both.")
+		return nil, core.InvalidCombination(
+			"Specify either the launch template ID or the launch template name, not both.")
 	case id != nil:
 		return core.Find[ec2api.LaunchTemplate](b, id)
 	}
@@ -48,7 +54,7 @@ func (c *change) editTemplate(id, name *string) (*ec2api.LaunchTemplate, error) 
 	return core.Edit[ec2api.LaunchTemplate](c.Change, &t.ID)
 }
 
-// CreateLaunchTemplate creates a template with its first version. As at AWS, its parameters are checked at launch.
+// CreateLaunchTemplate creates a template with its first version. As in AWS, its parameters are validated at launch.
 func (s *Service) CreateLaunchTemplate(ctx context.Context, call *aws.Call,
 	in *api.CreateLaunchTemplateRequest) (*api.CreateLaunchTemplateResult, error) {
 	name := resource.Value(in.LaunchTemplateName)
@@ -61,8 +67,12 @@ func (s *Service) CreateLaunchTemplate(ctx context.Context, call *aws.Call,
 		return nil, err
 	}
 	return update(ctx, s, call, func(c *change) (*api.CreateLaunchTemplateResult, error) {
-		t := &ec2api.LaunchTemplate{Head: c.NewHead(ec2api.KindLaunchTemplate, tags), Name: name,
-			CreatedBy: call.Principal, Default: 1}
+		t := &ec2api.LaunchTemplate{
+			Head:      c.NewHead(ec2api.KindLaunchTemplate, tags),
+			Name:      name,
+			CreatedBy: call.Principal,
+			Default:   1,
+		}
 		earlier, err := resource.Once(c.Tx, call, "ec2 "+api.OpCreateLaunchTemplate, in.ClientToken, in, t)
 		if err != nil {
 			return nil, err
@@ -98,10 +108,11 @@ func (s *Service) DescribeLaunchTemplates(ctx context.Context, call *aws.Call,
 		ids = append(ids, t.ID)
 	}
 	l := resource.Listing[api.LaunchTemplate]{
-		Operation: api.OpDescribeLaunchTemplates, ID: func(t *api.LaunchTemplate) string { return *t.LaunchTemplateId },
-		Missing: core.Kinds().OfRecord(ec2api.KindLaunchTemplate).Missing,
-		Tags:    func(t *api.LaunchTemplate) []resource.Tag { return core.TagsOf(t.Tags) },
-		Members: "create-time=CreateTime launch-template-name=LaunchTemplateName",
+		Operation: api.OpDescribeLaunchTemplates,
+		ID:        func(t *api.LaunchTemplate) string { return *t.LaunchTemplateId },
+		Missing:   core.Kinds().OfRecord(ec2api.KindLaunchTemplate).Missing,
+		Tags:      func(t *api.LaunchTemplate) []resource.Tag { return core.TagsOf(t.Tags) },
+		Members:   "create-time=CreateTime launch-template-name=LaunchTemplateName",
 	}
 	query := core.Query{IDs: ids, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
 	page, next, err := core.List(s.deps.Sealer, call, l, query, core.Collect(v.Snapshot, launchTemplate))

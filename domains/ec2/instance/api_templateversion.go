@@ -35,7 +35,7 @@ func versionsOf(b *records.Snapshot, template string) (all []*ec2api.TemplateVer
 	return all
 }
 
-// versionNumber reads a number, $Latest or $Default; "" is the default version.
+// versionNumber parses a number, $Latest or $Default. The empty string means the default version.
 func versionNumber(t *ec2api.LaunchTemplate, version string) (int64, error) {
 	switch version {
 	case "", defaultVersion:
@@ -65,19 +65,27 @@ func findVersion(b *records.Snapshot, t *ec2api.LaunchTemplate, version string) 
 
 func templateVersion(t *ec2api.LaunchTemplate, v *ec2api.TemplateVersion) (*api.LaunchTemplateVersion, error) {
 	out := &api.LaunchTemplateVersion{
-		CreateTime: new(v.Created), CreatedBy: new(v.CreatedBy), DefaultVersion: new(v.Number == t.Default),
-		LaunchTemplateId: new(t.ID), LaunchTemplateName: new(t.Name), VersionDescription: core.OptionalString(v.Description),
-		VersionNumber: new(v.Number), Operator: &api.OperatorResponse{Managed: new(false)},
+		CreateTime:         new(v.Created),
+		CreatedBy:          new(v.CreatedBy),
+		DefaultVersion:     new(v.Number == t.Default),
+		LaunchTemplateId:   new(t.ID),
+		LaunchTemplateName: new(t.Name),
+		VersionDescription: core.OptionalString(v.Description),
+		VersionNumber:      new(v.Number),
+		Operator:           &api.OperatorResponse{Managed: new(false)},
 	}
 	return out, copyMembers(&out.LaunchTemplateData, v.Data)
 }
 
 func (c *change) newVersion(description *string) *ec2api.TemplateVersion {
-	return &ec2api.TemplateVersion{Head: resource.NewHead(c.Call, "ltv-", nil), CreatedBy: c.Call.Principal,
-		Description: resource.Value(description)}
+	return &ec2api.TemplateVersion{
+		Head:        resource.NewHead(c.Call, "ltv-", nil),
+		CreatedBy:   c.Call.Principal,
+		Description: resource.Value(description),
+	}
 }
 
-// addVersion puts v as the latest version of t, and t.
+// addVersion stores v as the latest version of t, and stores t.
 func (c *change) addVersion(t *ec2api.LaunchTemplate, v *ec2api.TemplateVersion,
 	data api.RequestLaunchTemplateData) error {
 	_, err := decodeUserData(data.UserData)
@@ -91,10 +99,13 @@ func (c *change) addVersion(t *ec2api.LaunchTemplate, v *ec2api.TemplateVersion,
 		return aws.Errorf("InvalidParameterValue", "Launch template data is limited to %d bytes.", maxTemplateData)
 	}
 	if c.Records.Len(ec2api.KindTemplateVersion) >= maxVersions {
-		return aws.Errorf(core.CodeLimitExceeded, "An account can have at most %d launch template versions.", maxVersions)
+		return aws.Errorf(core.CodeLimitExceeded, "An account can have at most %d launch template versions.",
+			maxVersions)
 	}
 	t.Issued++
-	t.Latest, v.Number, v.Template = t.Issued, t.Issued, t.ID
+	t.Latest = t.Issued
+	v.Number = t.Issued
+	v.Template = t.ID
 	c.Put(t)
 	c.Put(v)
 	return nil
@@ -179,7 +190,7 @@ func (s *Service) DescribeLaunchTemplateVersions(ctx context.Context, call *aws.
 	return &api.DescribeLaunchTemplateVersionsResult{LaunchTemplateVersions: page, NextToken: next}, err
 }
 
-// selectVersions returns the test for the versions that a request asks for.
+// selectVersions returns a predicate for the versions that a request selects.
 func selectVersions(b *records.Snapshot,
 	in *api.DescribeLaunchTemplateVersionsRequest) (func(*ec2api.LaunchTemplate, int64) bool, error) {
 	if len(in.Versions) > maxVersionsPerCall {
@@ -213,7 +224,7 @@ func selectVersions(b *records.Snapshot,
 	}, cmp.Or(lowErr, highErr)
 }
 
-// DeleteLaunchTemplateVersions deletes versions other than the default one, and reports on each.
+// DeleteLaunchTemplateVersions deletes versions other than the default one, and reports the result for each.
 func (s *Service) DeleteLaunchTemplateVersions(ctx context.Context, call *aws.Call,
 	in *api.DeleteLaunchTemplateVersionsRequest) (*api.DeleteLaunchTemplateVersionsResult, error) {
 	if len(in.Versions) == 0 || len(in.Versions) > maxVersionsPerCall {
@@ -231,13 +242,13 @@ func (s *Service) DeleteLaunchTemplateVersions(ctx context.Context, call *aws.Ca
 		SuccessfullyDeletedLaunchTemplateVersions:   []api.DeleteLaunchTemplateVersionsResponseSuccessItem{},
 		UnsuccessfullyDeletedLaunchTemplateVersions: []api.DeleteLaunchTemplateVersionsResponseErrorItem{},
 	}
-	for some := range slices.Chunk(numbers, core.BatchSize) {
+	for batch := range slices.Chunk(numbers, core.BatchSize) {
 		next, err := update(ctx, s, call, func(c *change) (*api.DeleteLaunchTemplateVersionsResult, error) {
 			t, err := c.editTemplate(in.LaunchTemplateId, in.LaunchTemplateName)
 			if err != nil {
 				return nil, err
 			}
-			return c.deleteVersions(t, some, *out), nil
+			return c.deleteVersions(t, batch, *out), nil
 		})
 		if err != nil {
 			return nil, err
@@ -257,8 +268,12 @@ func (c *change) deleteVersions(t *ec2api.LaunchTemplate, numbers []int64,
 	for _, n := range numbers {
 		fail := func(code, message string) {
 			out.UnsuccessfullyDeletedLaunchTemplateVersions = append(out.UnsuccessfullyDeletedLaunchTemplateVersions,
-				api.DeleteLaunchTemplateVersionsResponseErrorItem{LaunchTemplateId: &t.ID, LaunchTemplateName: &t.Name,
-					VersionNumber: &n, ResponseError: &api.ResponseError{Code: &code, Message: &message}})
+				api.DeleteLaunchTemplateVersionsResponseErrorItem{
+					LaunchTemplateId:   &t.ID,
+					LaunchTemplateName: &t.Name,
+					VersionNumber:      &n,
+					ResponseError:      &api.ResponseError{Code: &code, Message: &message},
+				})
 		}
 		switch {
 		case left[n] == nil:
@@ -269,8 +284,11 @@ func (c *change) deleteVersions(t *ec2api.LaunchTemplate, numbers []int64,
 			c.Delete(left[n])
 			delete(left, n)
 			out.SuccessfullyDeletedLaunchTemplateVersions = append(out.SuccessfullyDeletedLaunchTemplateVersions,
-				api.DeleteLaunchTemplateVersionsResponseSuccessItem{LaunchTemplateId: &t.ID,
-					LaunchTemplateName: &t.Name, VersionNumber: &n})
+				api.DeleteLaunchTemplateVersionsResponseSuccessItem{
+					LaunchTemplateId:   &t.ID,
+					LaunchTemplateName: &t.Name,
+					VersionNumber:      &n,
+				})
 		}
 	}
 	t.Latest = t.Default

@@ -70,7 +70,7 @@ func TestInstanceLifecycle(t *testing.T) {
 	})
 }
 
-func TestRefusedLaunchesLeaveNothing(t *testing.T) {
+func TestRunInstances_RejectedLaunchWritesNothing(t *testing.T) {
 	withInstances(t, func(t *testing.T, r *instanceRig) {
 		before := r.records()
 		for input, code := range map[string]string{
@@ -105,12 +105,13 @@ func TestRefusedLaunchesLeaveNothing(t *testing.T) {
 		}
 		long := base64.StdEncoding.EncodeToString(bytes.Repeat([]byte("#\r\n"), 5462))
 		_, err := r.try("RunInstances", `'UserData':'%s'`, long)
-		assert.ErrorContains(t, err, "limited to 16384 bytes; this has 16386. It would fit without its Windows line endings")
+		assert.ErrorContains(t, err,
+			"limited to 16384 bytes; this has 16386. It would fit without its Windows line endings")
 		assert.Same(t, before, r.records())
 	})
 }
 
-func TestLargeLaunch(t *testing.T) {
+func TestRunInstances_SeveralBatches(t *testing.T) {
 	withInstances(t, func(t *testing.T, r *instanceRig) {
 		const input = `'MinCount':%d,'MaxCount':90,'ClientToken':'t','UserData':'aGk=',` +
 			`'NetworkInterfaces':[{'AssociatePublicIpAddress':false}]`
@@ -146,7 +147,7 @@ func TestLargeLaunch(t *testing.T) {
 	})
 }
 
-func TestReasonsOfInstancesThatEndByThemselves(t *testing.T) {
+func TestStateReason_UnrequestedStops(t *testing.T) {
 	withInstances(t, func(t *testing.T, r *instanceRig) {
 		for _, c := range []struct {
 			input  string
@@ -176,7 +177,7 @@ func TestReasonsOfInstancesThatEndByThemselves(t *testing.T) {
 		assert.Equal(t, "[[running impaired]]",
 			r.get("InstanceStatuses[].[InstanceState.Name, SystemStatus.Status]", "DescribeInstanceStatus", ""))
 
-		// Somebody else takes the capacity between the call and the placement.
+		// Another launch takes the capacity between the call and the placement.
 		r.order("Stop", old)
 		r.do("StartInstances", `'InstanceIds':['%s']`, old)
 		young := r.run("")
@@ -188,12 +189,15 @@ func TestReasonsOfInstancesThatEndByThemselves(t *testing.T) {
 	})
 }
 
-// Requests, passes, passes of a deposed leader on old data, and faults come in any order. The instance follows AWS's
-// state diagram, is never terminated unasked once it has run, and ends up in the state of its machine.
+// Requests, passes, a deposed leader's passes on stale data, and faults occur in any order. The instance follows AWS's
+// state diagram, is never terminated without a request once it has run, and converges with its machine.
 func TestInstanceStateMachine(t *testing.T) {
 	successors := map[string]string{
-		"pending": "running stopping shutting-down", "running": "stopping shutting-down",
-		"stopping": "stopped shutting-down", "stopped": "pending shutting-down", "shutting-down": "terminated",
+		"pending":       "running stopping shutting-down",
+		"running":       "stopping shutting-down",
+		"stopping":      "stopped shutting-down",
+		"stopped":       "pending shutting-down",
+		"shutting-down": "terminated",
 	}
 	steps := strings.Fields("pass pass pass pass work work Start Start Stop Force Reboot Terminate crash full down " +
 		"remember late")
@@ -204,10 +208,14 @@ func TestInstanceStateMachine(t *testing.T) {
 	r := newInstanceRig(t)
 	rapid.Check(t, func(rt *rapid.T) {
 		plan := rapid.SliceOfN(rapid.SampledFrom(steps), 15, 40).Draw(rt, "steps")
-		r.machines.all, r.machines.slots, r.machines.down = map[string]machinesapi.Machine{}, 1000, nil
+		r.machines.all = map[string]machinesapi.Machine{}
+		r.machines.slots = 1000
+		r.machines.down = nil
 		id := r.run(`'NetworkInterfaces':[{'AssociatePublicIpAddress':false}]`)
 		state := func() string { return records.Find[ec2api.Instance](r.records(), id).State }
-		before, late, ran := state(), func() {}, false
+		before := state()
+		late := func() {}
+		ran := false
 		for _, step := range plan {
 			switch step { // refusals and faults are expected
 			case "pass":
@@ -248,7 +256,7 @@ func TestInstanceStateMachine(t *testing.T) {
 	})
 }
 
-func TestEveryInstanceFilterNamesAMember(t *testing.T) {
+func TestDescribeInstances_Filters(t *testing.T) {
 	withInstances(t, func(t *testing.T, r *instanceRig) {
 		id := r.run("")
 		r.run("")
@@ -303,8 +311,9 @@ type oneProfile struct{ id string }
 func (p *oneProfile) GetInstanceProfile(context.Context, *aws.Call,
 	*iam.GetInstanceProfileRequest) (*iam.GetInstanceProfileResponse, error) {
 	return &iam.GetInstanceProfileResponse{InstanceProfile: &iam.InstanceProfile{
-		Arn: new("arn:aws:iam::" + alice + ":instance-profile/app"), InstanceProfileId: new(p.id),
-		Roles: []iam.Role{{Arn: new("role"), RoleName: new("app")}},
+		Arn:               new("arn:aws:iam::" + alice + ":instance-profile/app"),
+		InstanceProfileId: new(p.id),
+		Roles:             []iam.Role{{Arn: new("role"), RoleName: new("app")}},
 	}}, nil
 }
 
@@ -312,7 +321,7 @@ func (*oneProfile) AssumeForService(_ context.Context, r stsapi.ServiceRequest) 
 	return &stsapi.Session{AccessKeyID: "key of " + r.Name}, "token", nil
 }
 
-func TestOnlyItsNodeGetsTheCredentialsOfAnInstance(t *testing.T) {
+func TestInstanceCredentials_OnlyForHostNode(t *testing.T) {
 	withInstances(t, func(t *testing.T, r *instanceRig) {
 		profile := &oneProfile{"first"}
 		r.s.deps.Profiles, r.s.deps.Sessions = profile, profile

@@ -16,8 +16,8 @@ import (
 	"github.com/mulgadc/spinifex/providers/netdriver"
 )
 
-// connect attaches the interfaces of a new instance, which decide on its zone and its public address.
-func (c *change) connect(l *launch, i *ec2api.Instance) error {
+// attachLaunchInterfaces attaches the interfaces of a new instance. They determine its zone and public address.
+func (c *change) attachLaunchInterfaces(l *launch, i *ec2api.Instance) error {
 	var vpcID string
 	for _, spec := range l.interfaces {
 		eni, subnet, err := c.launchInterface(l, spec)
@@ -36,8 +36,12 @@ func (c *change) connect(l *launch, i *ec2api.Instance) error {
 		}
 		created := spec.NetworkInterfaceId == nil
 		eni.Attachment = &ec2api.Attachment{
-			ID: resource.NewID("eni-attach-"), Instance: i.ID, DeviceIndex: deviceIndex(spec), Attached: c.Now,
-			DeleteOnTermination: *cmp.Or(spec.DeleteOnTermination, &created), InstanceNames: subnet.InstanceNames,
+			ID:                  resource.NewID("eni-attach-"),
+			Instance:            i.ID,
+			DeviceIndex:         deviceIndex(spec),
+			Attached:            c.Now,
+			DeleteOnTermination: *cmp.Or(spec.DeleteOnTermination, &created),
+			InstanceNames:       subnet.InstanceNames,
 		}
 		setNames(&eni.Attachment.InstanceNames, resource.Value(l.in.PrivateDnsNameOptions))
 		if len(l.interfaces) == 1 && *cmp.Or(spec.AssociatePublicIpAddress, &subnet.MapPublicIP) {
@@ -60,7 +64,7 @@ func setNames(names *ec2api.InstanceNames, o api.PrivateDnsNameOptionsRequest) {
 	override(&names.ResourceNameAAAA, o.EnableResourceNameDnsAAAARecord)
 }
 
-// launchInterface returns a new or an existing interface, to be attached and put.
+// launchInterface returns a new or existing interface for the caller to attach and store.
 func (c *change) launchInterface(l *launch, spec interfaceSpec) (*ec2api.Interface, *ec2api.Subnet, error) {
 	if spec.NetworkInterfaceId != nil {
 		eni, err := c.network.EditOwnInterface(spec.NetworkInterfaceId)
@@ -81,9 +85,11 @@ func (c *change) launchInterface(l *launch, spec interfaceSpec) (*ec2api.Interfa
 	if err != nil {
 		return nil, nil, err
 	}
-	primary, secondary, err := vpc.RequestedAddresses(&api.CreateNetworkInterfaceRequest{PrivateIpAddress: spec.PrivateIpAddress,
+	primary, secondary, err := vpc.RequestedAddresses(&api.CreateNetworkInterfaceRequest{
+		PrivateIpAddress:               spec.PrivateIpAddress,
 		PrivateIpAddresses:             spec.PrivateIpAddresses,
-		SecondaryPrivateIpAddressCount: spec.SecondaryPrivateIpAddressCount})
+		SecondaryPrivateIpAddressCount: spec.SecondaryPrivateIpAddressCount,
+	})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -100,12 +106,15 @@ func (c *change) launchInterface(l *launch, spec interfaceSpec) (*ec2api.Interfa
 	if spec.Ipv6AddressCount == nil && len(named) == 0 && subnet.AssignIPv6 {
 		count = 1
 	}
-	return eni, subnet, cmp.Or(c.network.AssignIPv4(eni, subnet, secondary, resource.Value(spec.SecondaryPrivateIpAddressCount)),
-		c.network.AssignIPv6(eni, subnet, named, count))
+	secondaryCount := resource.Value(spec.SecondaryPrivateIpAddressCount)
+	if err := c.network.AssignIPv4(eni, subnet, secondary, secondaryCount); err != nil {
+		return nil, nil, err
+	}
+	return eni, subnet, c.network.AssignIPv6(eni, subnet, named, count)
 }
 
-// launchSubnet returns the subnet of an ID, else the default one of the zone, else that of the first zone. The
-// gateway authorises the call for the same one (inquiry.subnet).
+// launchSubnet returns the subnet with the given ID, or else the default subnet of the zone or of the first zone.
+// resolver.subnet must choose the same one, because the gateway authorizes the call against it.
 func (c *change) launchSubnet(id *string, zone string) (*ec2api.Subnet, error) {
 	if id != nil {
 		return core.Find[ec2api.Subnet](c.Records, id)
@@ -150,7 +159,7 @@ func (c *change) launchGroups(subnet *ec2api.Subnet, ids, names []string) ([]str
 	return ids, nil
 }
 
-// interfacesByInstance groups an account's attached interfaces, each instance's by device index.
+// interfacesByInstance groups an account's attached interfaces by instance, sorted by device index.
 func interfacesByInstance(b *records.Snapshot) map[string][]*ec2api.Interface {
 	out := map[string][]*ec2api.Interface{}
 	for eni := range records.Each[ec2api.Interface](b) {
@@ -172,7 +181,9 @@ func interfaceOf(instance string) func(*ec2api.Interface) bool {
 
 // changePrimary changes the interface at device index 0 of an instance.
 func (c *change) changePrimary(instance string, do func(*ec2api.Interface) error) (err error) {
-	core.EditEach(c.Change, func(eni *ec2api.Interface) bool { return interfaceOf(instance)(eni) && eni.Attachment.DeviceIndex == 0 },
+	core.EditEach(c.Change, func(eni *ec2api.Interface) bool {
+		return interfaceOf(instance)(eni) && eni.Attachment.DeviceIndex == 0
+	},
 		func(eni *ec2api.Interface) { err = do(eni) })
 	return err
 }

@@ -14,15 +14,17 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
-// launch applies the template of a RunInstances call, and adds all that the instances will use and consist of.
-func (q *inquiry) launch(in *api.RunInstancesRequest) {
+// launch applies the template of a RunInstances call, and adds every resource that the launch uses or creates.
+func (q *resolver) launch(in *api.RunInstancesRequest) {
 	template := q.template(in)
-	if q.err = cmp.Or(q.err, checkLaunch(in)); q.err != nil {
+	q.err = cmp.Or(q.err, checkLaunch(in))
+	if q.err != nil {
 		return
 	}
 	specs, specErr := launchInterfaces(in)
 	typ, typeErr := findInstanceType(cmp.Or(resource.Value(in.InstanceType), defaultInstanceType))
-	if q.err = cmp.Or(specErr, typeErr); q.err != nil {
+	q.err = cmp.Or(specErr, typeErr)
+	if q.err != nil {
 		return
 	}
 	var zone string
@@ -39,13 +41,17 @@ func (q *inquiry) launch(in *api.RunInstancesRequest) {
 	image := q.image(*in.ImageId)
 	gib := q.volumes(in.BlockDeviceMappings, image, zone)
 
-	arn := q.involves(api.ResourceTypeInstance, "*")
+	arn := q.addResource(api.ResourceTypeInstance, "*")
 	options := defaultMetadataOptions(image.ImdsSupport != nil)
 	q.err = cmp.Or(q.err, setMetadataOptions(&options, resource.Value(in.MetadataOptions)))
-	planned := api.Instance{InstanceType: &typ.name, EbsOptimized: in.EbsOptimized,
-		MetadataOptions: metadataOptions(options), Placement: &api.Placement{AvailabilityZone: &zone}}
-	if namesProfile(in.IamInstanceProfile) {
-		planned.IamInstanceProfile = &api.IamInstanceProfile{Arn: new(q.passes(in.IamInstanceProfile, arn))}
+	planned := api.Instance{
+		InstanceType:    &typ.name,
+		EbsOptimized:    in.EbsOptimized,
+		MetadataOptions: metadataOptions(options),
+		Placement:       &api.Placement{AvailabilityZone: &zone},
+	}
+	if hasProfile(in.IamInstanceProfile) {
+		planned.IamInstanceProfile = &api.IamInstanceProfile{Arn: new(q.passRole(in.IamInstanceProfile, arn))}
 	}
 	for key, value := range instanceKeys(planned) {
 		q.set(arn, key, value)
@@ -55,17 +61,17 @@ func (q *inquiry) launch(in *api.RunInstancesRequest) {
 	}
 
 	count := int64(min(*in.MaxCount, maxLaunch))
-	if in.ClientToken != nil { // a repeated call must not be refused for the quota that the first one took
+	if in.ClientToken != nil { // a retry must not be charged for the quota that the first call used
 		count -= int64(len(q.instances(api.DescribeInstancesRequest{
-			Filters: []api.Filter{where("reservation-id", reservationID(q.call, in.ClientToken))}})))
+			Filters: []api.Filter{filterBy("reservation-id", reservationID(q.call, in.ClientToken))}})))
 	}
 	q.Takes = []aws.Use{{Dimension: DimensionVCPUs, Amount: count * int64(typ.vcpus)},
 		{Dimension: vpc.DimensionInterfaces, Amount: count * interfaces},
 		{Dimension: volume.DimensionGiB, Amount: count * gib}}
 }
 
-// template completes the input from its launch template, and returns the ARN of that, "" for none.
-func (q *inquiry) template(in *api.RunInstancesRequest) (arn string) {
+// template completes the input from its launch template, and returns the template's ARN or "".
+func (q *resolver) template(in *api.RunInstancesRequest) (arn string) {
 	if in.LaunchTemplate == nil {
 		return ""
 	}
@@ -73,14 +79,15 @@ func (q *inquiry) template(in *api.RunInstancesRequest) (arn string) {
 	q.err = err
 	found := describe[api.DescribeLaunchTemplateVersionsResult](q, api.OpDescribeLaunchTemplateVersions, query)
 	for _, version := range found.LaunchTemplateVersions {
-		arn, q.err = q.involves(api.ResourceTypeLaunchTemplate, *version.LaunchTemplateId), applyTemplate(in, version)
+		arn = q.addResource(api.ResourceTypeLaunchTemplate, *version.LaunchTemplateId)
+		q.err = applyTemplate(in, version)
 	}
 	return arn
 }
 
 // networkInterface adds an interface with its subnet and groups, and returns its zone.
-func (q *inquiry) networkInterface(in *api.RunInstancesRequest, spec interfaceSpec) (zone string) {
-	arn := q.involves(api.ResourceTypeNetworkInterface, cmp.Or(resource.Value(spec.NetworkInterfaceId), "*"))
+func (q *resolver) networkInterface(in *api.RunInstancesRequest, spec interfaceSpec) (zone string) {
+	arn := q.addResource(api.ResourceTypeNetworkInterface, cmp.Or(resource.Value(spec.NetworkInterfaceId), "*"))
 	if spec.NetworkInterfaceId != nil {
 		query := &api.DescribeNetworkInterfacesRequest{NetworkInterfaceIds: []string{*spec.NetworkInterfaceId}}
 		found := describe[api.DescribeNetworkInterfacesResult](q, api.OpDescribeNetworkInterfaces, query)
@@ -92,43 +99,45 @@ func (q *inquiry) networkInterface(in *api.RunInstancesRequest, spec interfaceSp
 		}
 	}
 	for _, id := range spec.Groups {
-		q.involves(api.ResourceTypeSecurityGroup, id)
+		q.addResource(api.ResourceTypeSecurityGroup, id)
 	}
 	subnet := q.subnet(spec.SubnetId, resource.Value(in.Placement))
-	if subnet == nil { // as the handler will say
-		q.involves(api.ResourceTypeSubnet, cmp.Or(resource.Value(spec.SubnetId), "*"))
+	if subnet == nil { // the handler reports the error
+		q.addResource(api.ResourceTypeSubnet, cmp.Or(resource.Value(spec.SubnetId), "*"))
 		return ""
 	}
 	public := len(in.NetworkInterfaces) <= 1 && *cmp.Or(spec.AssociatePublicIpAddress, subnet.MapPublicIpOnLaunch)
 	q.set(arn, "ec2:AssociatePublicIpAddress", strconv.FormatBool(public))
-	q.set(arn, "ec2:Subnet", q.involves(api.ResourceTypeSubnet, *subnet.SubnetId))
+	q.set(arn, "ec2:Subnet", q.addResource(api.ResourceTypeSubnet, *subnet.SubnetId))
 	q.set(arn, "ec2:Vpc", core.ARN(q.call, api.ResourceTypeVpc, *subnet.VpcId))
 	q.set(arn, "ec2:AvailabilityZone", *subnet.AvailabilityZone)
 	var names []string
 	for _, name := range in.SecurityGroups {
-		names = append(names, literal(name))
+		names = append(names, escapeFilter(name))
 	}
 	if len(names)+len(spec.Groups) == 0 {
 		names = []string{vpc.DefaultGroup}
 	}
 	if len(names) > 0 {
 		query := &api.DescribeSecurityGroupsRequest{
-			Filters: []api.Filter{where("vpc-id", *subnet.VpcId), where("group-name", names...)}}
+			Filters: []api.Filter{filterBy("vpc-id", *subnet.VpcId), filterBy("group-name", names...)}}
 		found := describe[api.DescribeSecurityGroupsResult](q, api.OpDescribeSecurityGroups, query)
 		for _, g := range found.SecurityGroups {
-			q.involves(api.ResourceTypeSecurityGroup, *g.GroupId)
+			q.addResource(api.ResourceTypeSecurityGroup, *g.GroupId)
 		}
 	}
 	return *subnet.AvailabilityZone
 }
 
-// subnet returns the one that launchSubnet chooses, nil for none.
-func (q *inquiry) subnet(id *string, place api.Placement) *api.Subnet {
+// subnet returns the subnet that launchSubnet chooses, or nil.
+func (q *resolver) subnet(id *string, place api.Placement) *api.Subnet {
 	query := &api.DescribeSubnetsRequest{SubnetIds: []string{resource.Value(id)}}
 	if id == nil {
-		query = &api.DescribeSubnetsRequest{Filters: []api.Filter{where("default-for-az", "true"),
-			where("availability-zone", cmp.Or(resource.Value(place.AvailabilityZone), "*")),
-			where("availability-zone-id", cmp.Or(resource.Value(place.AvailabilityZoneId), "*"))}}
+		query = &api.DescribeSubnetsRequest{
+			Filters: []api.Filter{filterBy("default-for-az", "true"),
+				filterBy("availability-zone", cmp.Or(resource.Value(place.AvailabilityZone), "*")),
+				filterBy("availability-zone-id", cmp.Or(resource.Value(place.AvailabilityZoneId), "*"))},
+		}
 	}
 	found := describe[api.DescribeSubnetsResult](q, api.OpDescribeSubnets, query).Subnets
 	if len(found) == 0 {
@@ -138,8 +147,8 @@ func (q *inquiry) subnet(id *string, place api.Placement) *api.Subnet {
 		func(a, b api.Subnet) int { return cmp.Compare(*a.AvailabilityZone, *b.AvailabilityZone) }))
 }
 
-func (q *inquiry) image(id string) (image api.Image) {
-	arn := q.involves(api.ResourceTypeImage, id)
+func (q *resolver) image(id string) (image api.Image) {
+	arn := q.addResource(api.ResourceTypeImage, id)
 	query := &api.DescribeImagesRequest{ImageIds: []string{id}}
 	for _, image = range describe[api.DescribeImagesResult](q, api.OpDescribeImages, query).Images {
 		q.set(arn, "ec2:ImageID", id)
@@ -150,27 +159,30 @@ func (q *inquiry) image(id string) (image api.Image) {
 	return image
 }
 
-// volumes adds the new volumes and the snapshots that the request names, and returns their total size. The volumes
-// share one ARN, whose ec2:VolumeSize is that of the largest.
-func (q *inquiry) volumes(mappings []api.BlockDeviceMapping, image api.Image, zone string) (gib int64) {
+// volumes adds the new volumes and the snapshots that the request names, and returns the total size. The volumes share
+// one ARN, whose ec2:VolumeSize is the largest size.
+func (q *resolver) volumes(mappings []api.BlockDeviceMapping, image api.Image, zone string) (gib int64) {
 	devices := map[string]api.EbsBlockDevice{}
 	for _, m := range image.BlockDeviceMappings {
 		devices[volume.DeviceSlot(resource.Value(m.DeviceName))] = resource.Value(m.Ebs)
 	}
 	if len(mappings) > 2*volume.MaxAttached { // each may cost a lookup
-		q.err = cmp.Or[error](q.err, volume.InvalidMapping("An instance can have at most %d volumes.", volume.MaxAttached))
+		q.err = cmp.Or[error](q.err,
+			volume.InvalidMapping("An instance can have at most %d volumes.", volume.MaxAttached))
 	}
 	for _, m := range mappings {
-		slot, ebs := volume.DeviceSlot(resource.Value(m.DeviceName)), resource.Value(m.Ebs)
+		slot := volume.DeviceSlot(resource.Value(m.DeviceName))
+		ebs := resource.Value(m.Ebs)
 		if id := resource.Value(ebs.SnapshotId); id != "" && id != resource.Value(devices[slot].SnapshotId) {
 			ebs.VolumeSize = cmp.Or(ebs.VolumeSize, q.snapshot(id).VolumeSize)
 		}
 		fillMembers(&ebs, new(devices[slot]))
-		if devices[slot] = ebs; m.NoDevice != nil {
+		devices[slot] = ebs
+		if m.NoDevice != nil {
 			delete(devices, slot)
 		}
 	}
-	arn, largest := q.involves(api.ResourceTypeVolume, "*"), int32(0)
+	arn, largest := q.addResource(api.ResourceTypeVolume, "*"), int32(0)
 	for _, d := range devices {
 		gib += int64(min(resource.Value(d.VolumeSize), volume.MaxSize))
 		largest = max(largest, resource.Value(d.VolumeSize))
@@ -182,8 +194,8 @@ func (q *inquiry) volumes(mappings []api.BlockDeviceMapping, image api.Image, zo
 	return gib
 }
 
-func (q *inquiry) snapshot(id string) (snapshot api.Snapshot) {
-	arn := q.involves(api.ResourceTypeSnapshot, id)
+func (q *resolver) snapshot(id string) (snapshot api.Snapshot) {
+	arn := q.addResource(api.ResourceTypeSnapshot, id)
 	query := &api.DescribeSnapshotsRequest{SnapshotIds: []string{id}}
 	for _, snapshot = range describe[api.DescribeSnapshotsResult](q, api.OpDescribeSnapshots, query).Snapshots {
 		q.set(arn, "ec2:Owner", resource.Value(snapshot.OwnerId))

@@ -14,31 +14,32 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
-// launchParameters are those of RunInstances that have an effect.
+// launchParameters are the supported parameters of RunInstances.
 const launchParameters = `BlockDeviceMappings CapacityReservationSpecification CreditSpecification DisableApiStop
 	DisableApiTermination EbsOptimized IamInstanceProfile ImageId InstanceInitiatedShutdownBehavior InstanceType
 	Ipv6AddressCount Ipv6Addresses KeyName LaunchTemplate MaintenanceOptions MaxCount MetadataOptions MinCount
 	NetworkInterfaces Placement PrivateDnsNameOptions PrivateIpAddress SecurityGroupIds SecurityGroups SubnetId
 	UserData`
 
-// maxLaunch is how many instances one call launches at most.
+// maxLaunch is the maximum number of instances that one call launches.
 const maxLaunch = 500
 
 type interfaceSpec = api.InstanceNetworkInterfaceSpecification
 
-// versionRequest asks for the version of a template that a launch names.
+// versionRequest builds the request for the template version that a launch specifies.
 func versionRequest(t *api.LaunchTemplateSpecification) (*api.DescribeLaunchTemplateVersionsRequest, error) {
 	if t.LaunchTemplateId == nil && t.LaunchTemplateName == nil {
 		return nil, core.MissingParameter("launchTemplateId or launchTemplateName")
 	}
 	return &api.DescribeLaunchTemplateVersionsRequest{
-		LaunchTemplateId: t.LaunchTemplateId, LaunchTemplateName: t.LaunchTemplateName,
-		Versions: []string{cmp.Or(resource.Value(t.Version), defaultVersion)},
+		LaunchTemplateId:   t.LaunchTemplateId,
+		LaunchTemplateName: t.LaunchTemplateName,
+		Versions:           []string{cmp.Or(resource.Value(t.Version), defaultVersion)},
 	}, nil
 }
 
-// applyTemplate fills in what a request leaves to its launch template, and pins the version. A second call changes
-// nothing.
+// applyTemplate fills the unset parameters of a request from its launch template, and pins the version. It is
+// idempotent.
 func applyTemplate(in *api.RunInstancesRequest, version api.LaunchTemplateVersion) error {
 	data := version.LaunchTemplateData
 	if data.InstanceRequirements != nil || len(data.ElasticGpuSpecifications) > 0 {
@@ -48,7 +49,7 @@ func applyTemplate(in *api.RunInstancesRequest, version api.LaunchTemplateVersio
 	if err := copyMembers(&t, data); err != nil {
 		return err
 	}
-	if !namesProfile(in.IamInstanceProfile) {
+	if !hasProfile(in.IamInstanceProfile) {
 		in.IamInstanceProfile = nil
 	}
 	fillMembers(in.MetadataOptions, t.MetadataOptions)
@@ -65,12 +66,14 @@ func applyTemplate(in *api.RunInstancesRequest, version api.LaunchTemplateVersio
 				fillMembers)
 		})
 	fillMembers(in, &t)
-	in.LaunchTemplate = &api.LaunchTemplateSpecification{LaunchTemplateId: version.LaunchTemplateId,
-		Version: new(strconv.FormatInt(*version.VersionNumber, 10))}
+	in.LaunchTemplate = &api.LaunchTemplateSpecification{
+		LaunchTemplateId: version.LaunchTemplateId,
+		Version:          new(strconv.FormatInt(*version.VersionNumber, 10)),
+	}
 	return nil
 }
 
-// mergeBy adds the inherited elements whose key own lacks, and merges the others.
+// mergeBy merges elements with the same key, and appends the inherited elements that own lacks.
 func mergeBy[T any, K comparable](own, inherited []T, key func(T) K, merge func(own, inherited *T)) []T {
 	all := slices.Clone(own)
 	for _, e := range inherited {
@@ -85,16 +88,16 @@ func mergeBy[T any, K comparable](own, inherited []T, key func(T) K, merge func(
 
 func deviceIndex(spec interfaceSpec) int32 { return resource.Value(spec.DeviceIndex) }
 
-// checkLaunch finds the faults of a request that show without any record.
+// checkLaunch performs the validation that needs no records.
 func checkLaunch(in *api.RunInstancesRequest) error {
-	least, most := resource.Value(in.MinCount), resource.Value(in.MaxCount)
+	minimum, maximum := resource.Value(in.MinCount), resource.Value(in.MaxCount)
 	reservations := resource.Value(in.CapacityReservationSpecification)
 	switch {
 	case resource.Value(in.ImageId) == "":
 		return core.MissingParameter("ImageId")
-	case least < 1 || most < least:
-		return core.InvalidValue("minCount", fmt.Sprint(least), "It must be at least 1 and at most maxCount.")
-	case least > maxLaunch:
+	case minimum < 1 || maximum < minimum:
+		return core.InvalidValue("minCount", fmt.Sprint(minimum), "It must be at least 1 and at most maxCount.")
+	case minimum > maxLaunch:
 		return aws.Errorf("ResourceCountExceeded", "A request can launch at most %d instances.", maxLaunch)
 	case len(resource.Value(in.ClientToken)) > 64:
 		return core.InvalidValue("clientToken", *in.ClientToken, "It cannot exceed 64 characters.")
@@ -106,16 +109,23 @@ func checkLaunch(in *api.RunInstancesRequest) error {
 		reservations.CapacityReservationTarget != nil:
 		return core.Unsupported("CapacityReservationSpecification", "capacity reservations are not available")
 	}
-	return cmp.Or(core.OnlyMembers("", in, core.CommonParameters+" "+launchParameters),
-		core.OnlyMembers("Placement.", in.Placement, "AvailabilityZone AvailabilityZoneId Tenancy"))
+	if err := core.OnlyMembers("", in, core.CommonParameters+" "+launchParameters); err != nil {
+		return err
+	}
+	return core.OnlyMembers("Placement.", in.Placement, "AvailabilityZone AvailabilityZoneId Tenancy")
 }
 
-// launchInterfaces returns the interfaces of each instance by device index, whichever way the request gives them.
+// launchInterfaces returns the interfaces of each instance, sorted by device index, from either form of the request.
 func launchInterfaces(in *api.RunInstancesRequest) ([]interfaceSpec, error) {
 	specs := slices.SortedFunc(slices.Values(in.NetworkInterfaces),
 		func(a, b interfaceSpec) int { return cmp.Compare(deviceIndex(a), deviceIndex(b)) })
-	flat := interfaceSpec{SubnetId: core.OptionalString(resource.Value(in.SubnetId)), Groups: in.SecurityGroupIds,
-		PrivateIpAddress: in.PrivateIpAddress, Ipv6AddressCount: in.Ipv6AddressCount, Ipv6Addresses: in.Ipv6Addresses}
+	flat := interfaceSpec{
+		SubnetId:         core.OptionalString(resource.Value(in.SubnetId)),
+		Groups:           in.SecurityGroupIds,
+		PrivateIpAddress: in.PrivateIpAddress,
+		Ipv6AddressCount: in.Ipv6AddressCount,
+		Ipv6Addresses:    in.Ipv6Addresses,
+	}
 	switch {
 	case len(specs) == 0 && flat.SubnetId != nil && len(in.SecurityGroups) > 0:
 		return nil, core.InvalidCombination("The parameter groupName cannot be used with the parameter subnet")
@@ -133,8 +143,9 @@ func launchInterfaces(in *api.RunInstancesRequest) ([]interfaceSpec, error) {
 			return nil, aws.Errorf("InvalidParameterValue", "Each network interface requires a unique device index.")
 		}
 		if resource.Value(spec.AssociatePublicIpAddress) && len(specs) > 1 {
-			return nil, core.InvalidCombination("The associatePublicIPAddress parameter cannot be specified when launching " +
-				"with multiple network interfaces.")
+			return nil, core.InvalidCombination(
+				"The associatePublicIPAddress parameter cannot be specified when launching " +
+					"with multiple network interfaces.")
 		}
 		if err := checkInterfaceSpec(spec, resource.Value(in.MaxCount)); err != nil {
 			return nil, err
@@ -147,10 +158,12 @@ func checkInterfaceSpec(spec interfaceSpec, instances int32) error {
 	existing := spec.NetworkInterfaceId != nil
 	switch {
 	case existing && core.OnlyMembers("", &spec, "NetworkInterfaceId DeviceIndex DeleteOnTermination") != nil:
-		return core.InvalidCombination("An existing network interface can be given only a device index and deleteOnTermination.")
+		return core.InvalidCombination(
+			"An existing network interface can be given only a device index and deleteOnTermination.")
 	case instances > 1 && (existing || spec.PrivateIpAddress != nil ||
 		len(spec.PrivateIpAddresses)+len(spec.Ipv6Addresses) > 0):
-		return core.InvalidCombination("Multiple instances cannot be launched with a specific address or network interface.")
+		return core.InvalidCombination(
+			"Multiple instances cannot be launched with a specific address or network interface.")
 	case len(spec.Ipv6Addresses) > 0 && resource.Value(spec.Ipv6AddressCount) > 0:
 		return core.InvalidCombination("ipv6AddressCount cannot be used with ipv6Addresses.")
 	case len(resource.Value(spec.Description)) > 255:
@@ -158,18 +171,21 @@ func checkInterfaceSpec(spec interfaceSpec, instances int32) error {
 	case cmp.Or(resource.Value(spec.InterfaceType), "interface") != "interface":
 		return core.Unsupported("InterfaceType", "the only supported type is interface")
 	}
-	return cmp.Or(vpc.CheckDeviceIndex(deviceIndex(spec)), core.OnlyMembers("NetworkInterfaces.", &spec,
+	if err := vpc.CheckDeviceIndex(deviceIndex(spec)); err != nil {
+		return err
+	}
+	return core.OnlyMembers("NetworkInterfaces.", &spec,
 		`AssociatePublicIpAddress DeleteOnTermination Description DeviceIndex Groups InterfaceType Ipv6AddressCount
-		Ipv6Addresses NetworkInterfaceId PrivateIpAddress PrivateIpAddresses SecondaryPrivateIpAddressCount SubnetId`))
+		Ipv6Addresses NetworkInterfaceId PrivateIpAddress PrivateIpAddresses SecondaryPrivateIpAddressCount SubnetId`)
 }
 
-// launchTags returns the tags of what a launch creates, by resource type.
+// launchTags returns the tags of the resources that a launch creates, by resource type.
 func launchTags(in *api.RunInstancesRequest) (map[string][]resource.Tag, error) {
 	specs := map[string][]api.TagSpecification{}
 	for _, spec := range in.TagSpecifications {
 		typ := resource.Value(spec.ResourceType)
 		if typ != api.ResourceTypeVolume && typ != api.ResourceTypeNetworkInterface {
-			typ = api.ResourceTypeInstance // tagsFor refuses any other
+			typ = api.ResourceTypeInstance // core.TagsFor rejects any other type
 		}
 		specs[typ] = append(specs[typ], spec)
 	}

@@ -19,14 +19,18 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// LeaseKey elects the node that keeps instances and their machines in step.
+// LeaseKey names the lease whose holder reconciles instances with their machines.
 const LeaseKey = "ec2.instances"
 
-// RunInstanceLoop advances instances through a fence. Its writes to machines, which are another domain's, carry the
-// instance's revision, so there a deposed leader can only repeat what the next one would do.
+// RunInstanceLoop reconciles instances while this node holds the lease. Writes to EC2's records are fenced. Writes to
+// machines carry the instance's revision, so a deposed leader can only repeat what its successor would do.
 func (s *Service) RunInstanceLoop(ctx context.Context) error {
-	o := controller.Options{Lease: s.deps.Lease, Log: s.deps.Log, Observe: s.deps.Observe,
-		Debounce: 10 * time.Millisecond}
+	o := controller.Options{
+		Lease:    s.deps.Lease,
+		Log:      s.deps.Log,
+		Observe:  s.deps.Observe,
+		Debounce: 10 * time.Millisecond,
+	}
 	return controller.Run(ctx, o, func(ctx context.Context, t *controller.Term) (controller.Pass, error) {
 		fence, err := t.Fence(ctx, s.deps.Bucket)
 		if err != nil {
@@ -38,9 +42,9 @@ func (s *Service) RunInstanceLoop(ctx context.Context) error {
 	})
 }
 
-// reconcileInstances is one pass. Whatever it writes wakes the next.
+// reconcileInstances runs one pass. Any write triggers the next pass.
 func (s *Service) reconcileInstances(ctx context.Context, fence *kvstore.Fence) error {
-	// Machines are read first: an instance is older than its machine, so one that is missing below is really gone.
+	// Machines are read first: an instance is older than its machine, so a missing instance is really gone.
 	machines, err := s.machinesByName(ctx)
 	if err != nil {
 		return err
@@ -49,12 +53,12 @@ func (s *Service) reconcileInstances(ctx context.Context, fence *kvstore.Fence) 
 	if err != nil {
 		return err
 	}
-	faults := []error{s.deps.Volumes.SyncStorage(ctx)} // now, so that the nodes know every volume that a spec below names
+	errs := []error{s.deps.Volumes.SyncStorage(ctx)} // first, so that the nodes know every volume in the specs
 	readable := map[string]*records.Snapshot{}
 	for _, b := range accounts {
 		if b.Fault() == nil {
 			readable[b.Account] = b
-			faults = append(faults, s.reconcileAccount(ctx, fence, b, machines))
+			errs = append(errs, s.reconcileAccount(ctx, fence, b, machines))
 		}
 	}
 	for name, m := range machines {
@@ -63,10 +67,10 @@ func (s *Service) reconcileInstances(ctx context.Context, fence *kvstore.Fence) 
 			continue
 		}
 		if i := records.Find[ec2api.Instance](b, name); i == nil || i.State == ec2api.InstanceTerminated {
-			faults = append(faults, s.deps.Machines.Retire(ctx, m.Account, name))
+			errs = append(errs, s.deps.Machines.Retire(ctx, m.Account, name))
 		}
 	}
-	return errors.Join(faults...)
+	return errors.Join(errs...)
 }
 
 func retired(m *machinesapi.Machine) bool {
@@ -76,7 +80,7 @@ func retired(m *machinesapi.Machine) bool {
 func (s *Service) reconcileAccount(ctx context.Context, fence *kvstore.Fence, b *records.Snapshot,
 	machines map[string]*machinesapi.Machine) error {
 	v, now := newView(s, b), time.Now()
-	var faults []error
+	var errs []error
 	var outdated []*ec2api.Instance
 	for i := range records.Each[ec2api.Instance](b) {
 		if i.State == ec2api.InstanceTerminated {
@@ -85,28 +89,28 @@ func (s *Service) reconcileAccount(ctx context.Context, fence *kvstore.Fence, b 
 		next, err := v.advance(*i, machines[i.ID], now)
 		switch {
 		case err != nil:
-			faults = append(faults, err)
+			errs = append(errs, err)
 		case next.State != i.State || next.Host != i.Host || next.Revision != i.Revision,
 			v.storage.DisksSettled(i, machines[i.ID]):
 			outdated = append(outdated, i)
 		default:
-			faults = append(faults, s.driveMachine(ctx, v, i, machines[i.ID]))
+			errs = append(errs, s.driveMachine(ctx, v, i, machines[i.ID]))
 		}
 	}
 	if len(outdated) == 0 && len(expired(b, now)) == 0 {
-		return errors.Join(faults...)
+		return errors.Join(errs...)
 	}
-	// Not by act: an account at its ceiling must still see its instances stop.
+	// This bypasses update, because an account at its limits must still be able to stop instances.
 	_, err := records.Change(ctx, s.store.Records, func(tx *records.Tx) (*core.None, error) {
 		tx.Guard(fence)
 		c := newChange(s, s.store.NewChange(tx, &aws.Call{Account: b.Account}))
 		return nil, c.updateInstances(outdated, machines)
 	}, b.Account)
-	return errors.Join(append(faults, err)...)
+	return errors.Join(append(errs, err)...)
 }
 
-// advance returns an instance as its record should be: with a new revision if its machine has to change, else moved on
-// by the machine's state.
+// advance returns the next form of an instance's record: with a new revision if its machine spec changed, or else with
+// the state that follows from its machine.
 func (v *view) advance(i ec2api.Instance, m *machinesapi.Machine, now time.Time) (*ec2api.Instance, error) {
 	digest, err := resource.Digest(v.machineSpec(&i))
 	if err != nil {
@@ -137,7 +141,8 @@ func (c *change) updateInstances(outdated []*ec2api.Instance, machines map[strin
 			return err
 		}
 		if i.State == ec2api.InstanceTerminated {
-			if c.freeElasticIPs(v, i.ID); c.Room() >= writesPerInstance {
+			c.freeElasticIPs(v, i.ID)
+			if c.Room() >= writesPerInstance {
 				c.releaseInstance(v, i)
 			}
 			continue
@@ -158,7 +163,8 @@ func (c *change) updateInstances(outdated []*ec2api.Instance, machines map[strin
 	return nil
 }
 
-// freeElasticIPs disassociates those of the interfaces that go with an instance, as far as the change has room.
+// freeElasticIPs disassociates the elastic IPs of the interfaces that are deleted with an instance, as far as the batch
+// has room.
 func (c *change) freeElasticIPs(v *view, instance string) {
 	for _, eni := range v.interfaces()[instance] {
 		for _, a := range eni.Addresses {
@@ -170,7 +176,7 @@ func (c *change) freeElasticIPs(v *view, instance string) {
 	}
 }
 
-// releaseInstance puts a terminated instance, and deletes or detaches all that it had.
+// releaseInstance stores a terminated instance, and deletes or detaches its interfaces, volumes and user data.
 func (c *change) releaseInstance(v *view, i *ec2api.Instance) {
 	for _, eni := range v.interfaces()[i.ID] {
 		if eni.Attachment.DeleteOnTermination {
@@ -181,7 +187,9 @@ func (c *change) releaseInstance(v *view, i *ec2api.Instance) {
 		func(eni *ec2api.Interface) { eni.Attachment, eni.Addresses[0].Public = nil, netip.Addr{} })
 	c.storage.ReleaseVolumes(i.ID)
 	userData := i.UserData
-	i.UserData, i.Profile, i.Host = "", nil, ""
+	i.UserData = ""
+	i.Profile = nil
+	i.Host = ""
 	c.Put(i)
 	c.dropUserData(userData)
 }
@@ -201,8 +209,8 @@ func expired(b *records.Snapshot, now time.Time) (old []records.Record) {
 	return old
 }
 
-// driveMachine tells a machine the current revision of its instance. One that is to go is retired once it has
-// stopped, or its node is lost.
+// driveMachine sends the current revision of an instance to its machine. The machine of a terminating instance is
+// retired once it has stopped or its node is lost.
 func (s *Service) driveMachine(ctx context.Context, v *view, i *ec2api.Instance, m *machinesapi.Machine) error {
 	switch {
 	case m == nil:
@@ -230,11 +238,11 @@ func (s *Service) driveMachine(ctx context.Context, v *view, i *ec2api.Instance,
 	if i.State != ec2api.InstancePending || !full && !errors.Is(err, machinesapi.ErrInvalid) {
 		return fmt.Errorf("ensure the machine of %s: %w", i.ID, err)
 	}
-	reason := ec2api.StateReason{Code: *either(full, reasonNoCapacity, reasonServerError), Message: err.Error()}
+	reason := ec2api.StateReason{Code: *choose(full, reasonNoCapacity, reasonServerError), Message: err.Error()}
 	_, err = s.transition(ctx, &aws.Call{Account: i.Account}, []string{i.ID},
-		func(c *change, now *ec2api.Instance) error {
-			if now.Starts == i.Starts && now.State == i.State {
-				fail(now, reason, m != nil, c.Now)
+		func(c *change, current *ec2api.Instance) error {
+			if current.Starts == i.Starts && current.State == i.State {
+				fail(current, reason, m != nil, c.Now)
 			}
 			return nil
 		})

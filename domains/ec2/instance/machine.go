@@ -14,14 +14,18 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
-// machineOwner marks the machines of instances.
+// machineOwner is the owner name on the machines of instances.
 const machineOwner = "ec2"
 
-// machineSpec is the machine that an instance should have, without a revision.
+// machineSpec returns the desired machine of an instance, without a revision.
 func (v *view) machineSpec(i *ec2api.Instance) machinesapi.Spec {
 	spec := machinesapi.Spec{
-		Name: i.ID, Owner: machineOwner, Stopped: !active(i.State), Force: i.Force,
-		Starts: i.Starts, Reboots: i.Reboots,
+		Name:      i.ID,
+		Owner:     machineOwner,
+		Stopped:   !active(i.State),
+		Force:     i.Force,
+		Starts:    i.Starts,
+		Reboots:   i.Reboots,
 		Resources: machinesapi.Resources{MilliCPU: int64(i.VCPUs) * 1000, Memory: i.MemoryMiB << 20},
 	}
 	for _, eni := range v.interfaces()[i.ID] {
@@ -34,14 +38,14 @@ func (v *view) machineSpec(i *ec2api.Instance) machinesapi.Spec {
 	return spec
 }
 
-// room returns how many machines like spec the nodes can start now, from 1 to limit.
-func (s *Service) room(ctx context.Context, t instanceType, spec machinesapi.Spec, limit int) (int, error) {
+// capacityFor returns how many machines like spec the nodes can start now, from 1 to limit.
+func (s *Service) capacityFor(ctx context.Context, t instanceType, spec machinesapi.Spec, limit int) (int, error) {
 	nodes, err := s.deps.Machines.Nodes(ctx)
 	if err != nil {
 		return 0, machineError(err)
 	}
 	usable := slices.ContainsFunc(nodes, func(n machinesapi.Node) bool { return len(n.Drivers) > 0 })
-	if usable && !slices.ContainsFunc(nodes, t.runsOn) { // without a usable node, Fits says what is missing
+	if usable && !slices.ContainsFunc(nodes, t.runsOn) { // without a usable node, Fits explains why
 		return 0, aws.Errorf("Unsupported", "No node can run the instance type %s (%s, %d vCPUs, %d MiB). "+
 			"DescribeInstanceTypes lists the available types.", t.name, t.architecture, t.vcpus, t.memoryMiB)
 	}
@@ -53,7 +57,7 @@ func noCapacity(format string, args ...any) *aws.Error {
 	return aws.Errorf("InsufficientInstanceCapacity", format, args...)
 }
 
-// machineError turns an error of machinesapi into a response.
+// machineError converts an error from machinesapi to an API error.
 func machineError(err error) error {
 	switch {
 	case errors.Is(err, machinesapi.ErrNoCapacity):

@@ -10,8 +10,8 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 )
 
-// copyMembers copies the members that are set in one API structure to those of the same name in another. The model
-// has several structures of one shape, such as the request and response forms of a launch template.
+// copyMembers copies the members that are set in one API structure to the members of the same name in another. The
+// model has several structures of the same shape, such as the request and response forms of a launch template.
 func copyMembers(to, from any) error {
 	encoded, err := json.Marshal(from)
 	if err == nil {
@@ -23,7 +23,7 @@ func copyMembers(to, from any) error {
 	return nil
 }
 
-// fillMembers gives the members of a structure that are unset the value that they have in defaults.
+// fillMembers sets the unset members of a structure from defaults.
 func fillMembers[T any](structure, defaults *T) {
 	if structure == nil || defaults == nil {
 		return
@@ -36,23 +36,23 @@ func fillMembers[T any](structure, defaults *T) {
 	}
 }
 
-// override replaces a value by a parameter, if that was given.
+// override replaces a value with a parameter, if the request has it.
 func override[T any](value, parameter *T) {
 	if parameter != nil {
 		*value = *parameter
 	}
 }
 
-// either is the API's word for a flag.
-func either(flag bool, yes, no string) *string {
+// choose returns the API's string for a flag.
+func choose(flag bool, yes, no string) *string {
 	if flag {
 		return &yes
 	}
 	return &no
 }
 
-// isRefusal reports whether an error is the caller's fault and not the cloud's.
-func isRefusal(err error) bool {
+// isClientError reports whether an error has a 4xx status.
+func isClientError(err error) bool {
 	e, ok := errors.AsType[*aws.Error](err)
 	return ok && e.Status < http.StatusInternalServerError
 }

@@ -25,41 +25,44 @@ func Operations(s *Service) []aws.Operation {
 func instanceOperations(s *Service) []aws.Operation {
 	const stop = "InstanceIds Force SkipOsShutdown"
 	return []aws.Operation{
-		prepared(core.Operation(api.OpRunInstances, core.Writes, launchParameters, s.RunInstances), (*inquiry).launch),
-		prepared(core.Operation(api.OpStartInstances, core.Writes, "InstanceIds", s.StartInstances), (*inquiry).start),
+		prepared(core.Operation(api.OpRunInstances, core.Writes, launchParameters, s.RunInstances), (*resolver).launch),
+		prepared(core.Operation(api.OpStartInstances, core.Writes, "InstanceIds", s.StartInstances), (*resolver).start),
 		core.Operation(api.OpStopInstances, core.Writes, stop+" Hibernate", s.StopInstances),
 		core.Operation(api.OpRebootInstances, core.Writes, "InstanceIds", s.RebootInstances),
 		core.Operation(api.OpTerminateInstances, core.Writes, stop, s.TerminateInstances),
 		core.Operation(api.OpDescribeInstances, core.Reads, "InstanceIds IncludeManagedResources", s.DescribeInstances),
-		core.Operation(api.OpDescribeInstanceStatus, core.Reads, "InstanceIds IncludeAllInstances IncludeManagedResources",
-			s.DescribeInstanceStatus),
+		core.Operation(api.OpDescribeInstanceStatus, core.Reads,
+			"InstanceIds IncludeAllInstances IncludeManagedResources", s.DescribeInstanceStatus),
 		perInstance(core.Operation(api.OpGetConsoleOutput, core.Reads, "InstanceId Latest", s.GetConsoleOutput)),
 		perInstance(core.Operation(api.OpDescribeInstanceAttribute, core.Reads, "InstanceId Attribute",
 			s.DescribeInstanceAttribute)),
-		prepared(core.Operation(api.OpModifyInstanceAttribute, core.Writes, `InstanceId Attribute Value BlockDeviceMappings
+		prepared(core.Operation(api.OpModifyInstanceAttribute, core.Writes,
+			`InstanceId Attribute Value BlockDeviceMappings
 			DisableApiStop DisableApiTermination EbsOptimized Groups InstanceInitiatedShutdownBehavior InstanceType
-			SourceDestCheck UserData`, s.ModifyInstanceAttribute), (*inquiry).attribute),
+			SourceDestCheck UserData`, s.ModifyInstanceAttribute), (*resolver).attribute),
 		core.Operation(api.OpResetInstanceAttribute, core.Writes, "InstanceId Attribute", s.ResetInstanceAttribute),
 		prepared(core.Operation(api.OpModifyInstanceMetadataOptions, core.Writes,
 			"InstanceId HttpEndpoint HttpProtocolIpv6 HttpPutResponseHopLimit HttpTokens InstanceMetadataTags",
-			s.ModifyInstanceMetadataOptions), (*inquiry).metadata),
+			s.ModifyInstanceMetadataOptions), (*resolver).metadata),
 		core.Operation(api.OpModifyPrivateDnsNameOptions, core.Writes,
 			"InstanceId PrivateDnsHostnameType EnableResourceNameDnsARecord EnableResourceNameDnsAAAARecord",
 			s.ModifyPrivateDnsNameOptions),
 		core.Operation(api.OpDescribeInstanceCreditSpecifications, core.Reads, "InstanceIds",
 			s.DescribeInstanceCreditSpecifications),
 		prepared(core.Operation(api.OpModifyInstanceCreditSpecification, core.Writes, "InstanceCreditSpecifications",
-			s.ModifyInstanceCreditSpecification), (*inquiry).credits),
+			s.ModifyInstanceCreditSpecification), (*resolver).credits),
 		core.Operation(api.OpDescribeInstanceTypes, core.Reads, "InstanceTypes IncludeUnsupportedInRegion",
 			s.DescribeInstanceTypes),
-		core.Operation(api.OpDescribeInstanceTypeOfferings, core.Reads, "LocationType", s.DescribeInstanceTypeOfferings),
+		core.Operation(api.OpDescribeInstanceTypeOfferings, core.Reads, "LocationType",
+			s.DescribeInstanceTypeOfferings),
 
 		prepared(core.Operation(api.OpAssociateIamInstanceProfile, core.Writes, "InstanceId IamInstanceProfile",
-			s.AssociateIamInstanceProfile), (*inquiry).associate),
-		prepared(core.Operation(api.OpReplaceIamInstanceProfileAssociation, core.Writes, "AssociationId IamInstanceProfile",
-			s.ReplaceIamInstanceProfileAssociation), (*inquiry).replace),
+			s.AssociateIamInstanceProfile), (*resolver).associate),
+		prepared(core.Operation(api.OpReplaceIamInstanceProfileAssociation, core.Writes,
+			"AssociationId IamInstanceProfile",
+			s.ReplaceIamInstanceProfileAssociation), (*resolver).replace),
 		prepared(core.Operation(api.OpDisassociateIamInstanceProfile, core.Writes, "AssociationId",
-			s.DisassociateIamInstanceProfile), (*inquiry).disassociate),
+			s.DisassociateIamInstanceProfile), (*resolver).disassociate),
 		core.Operation(api.OpDescribeIamInstanceProfileAssociations, core.Reads, "AssociationIds",
 			s.DescribeIamInstanceProfileAssociations),
 	}
@@ -72,23 +75,25 @@ func keyAndTemplateOperations(s *Service) []aws.Operation {
 		core.Operation(api.OpCreateKeyPair, core.Writes, "KeyName KeyType KeyFormat", s.CreateKeyPair).Taking(key),
 		core.Operation(api.OpImportKeyPair, core.Writes, "KeyName PublicKeyMaterial", s.ImportKeyPair).Taking(key),
 		core.Operation(api.OpDescribeKeyPairs, core.Reads, "KeyNames KeyPairIds IncludePublicKey", s.DescribeKeyPairs),
-		prepared(core.Operation(api.OpDeleteKeyPair, core.Writes, "KeyName KeyPairId", s.DeleteKeyPair), (*inquiry).deleteKey),
+		prepared(core.Operation(api.OpDeleteKeyPair, core.Writes, "KeyName KeyPairId", s.DeleteKeyPair),
+			(*resolver).deleteKey),
 
-		core.Operation(api.OpCreateLaunchTemplate, core.Writes, "LaunchTemplateName LaunchTemplateData VersionDescription",
-			s.CreateLaunchTemplate),
-		core.Operation(api.OpDescribeLaunchTemplates, core.Reads, "LaunchTemplateIds LaunchTemplateNames IncludeManagedResources",
-			s.DescribeLaunchTemplates),
+		core.Operation(api.OpCreateLaunchTemplate, core.Writes,
+			"LaunchTemplateName LaunchTemplateData VersionDescription", s.CreateLaunchTemplate),
+		core.Operation(api.OpDescribeLaunchTemplates, core.Reads,
+			"LaunchTemplateIds LaunchTemplateNames IncludeManagedResources", s.DescribeLaunchTemplates),
 		core.Operation(api.OpModifyLaunchTemplate, core.Writes, template+"DefaultVersion", s.ModifyLaunchTemplate),
 		core.Operation(api.OpDeleteLaunchTemplate, core.Writes, template, s.DeleteLaunchTemplate),
 		core.Operation(api.OpCreateLaunchTemplateVersion, core.Writes,
 			template+"LaunchTemplateData SourceVersion VersionDescription", s.CreateLaunchTemplateVersion),
 		core.Operation(api.OpDescribeLaunchTemplateVersions, core.Reads,
 			template+"Versions MinVersion MaxVersion IncludeManagedResources", s.DescribeLaunchTemplateVersions),
-		core.Operation(api.OpDeleteLaunchTemplateVersions, core.Writes, template+"Versions", s.DeleteLaunchTemplateVersions),
+		core.Operation(api.OpDeleteLaunchTemplateVersions, core.Writes, template+"Versions",
+			s.DeleteLaunchTemplateVersions),
 	}
 }
 
-// perInstance lets policies allow a read-only operation for single instances: it shows what is inside them.
+// perInstance lets policies restrict a read-only operation to single instances, because it reveals their contents.
 func perInstance(op aws.Operation) aws.Operation {
 	op.Resources = func(call *aws.Call, in any) []string {
 		return core.ResourceARNs(op.Name, call, reflect.ValueOf(in).Elem())
@@ -96,7 +101,7 @@ func perInstance(op aws.Operation) aws.Operation {
 	return op
 }
 
-// RunningVCPUs is what an instance record counts against the quota.
+// RunningVCPUs returns how many vCPUs a stored instance counts against the quota.
 func RunningVCPUs(value []byte) (int64, error) {
 	i, err := kvstore.NewStore[ec2api.Instance](nil, ec2api.Version).Decode(value)
 	if err != nil || !active(i.State) {

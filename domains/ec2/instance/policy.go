@@ -14,18 +14,18 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
-// inquiry runs at the gateway, which has no records. It finds out by Describe calls what a call implies, so that
-// policies and quotas apply to what a template, a default or a name stands for. After the first error it does nothing.
-type inquiry struct {
+// resolver runs at the gateway, which has no records. It uses Describe calls to resolve what a request implies, so that
+// policies and quotas also cover templates, defaults and names. After the first error it does nothing.
+type resolver struct {
 	aws.Implied
 	call   *aws.Call
 	lookup aws.Lookup
 	err    error
 }
 
-func prepared[In any](op aws.Operation, inquire func(*inquiry, *In)) aws.Operation {
+func prepared[In any](op aws.Operation, inquire func(*resolver, *In)) aws.Operation {
 	op.Prepare = func(call *aws.Call, in any, lookup aws.Lookup) (aws.Implied, error) {
-		q := &inquiry{call: call, lookup: lookup}
+		q := &resolver{call: call, lookup: lookup}
 		q.Conditions = map[string]map[string][]string{}
 		inquire(q, in.(*In))
 		return q.Implied, q.err
@@ -34,7 +34,7 @@ func prepared[In any](op aws.Operation, inquire func(*inquiry, *In)) aws.Operati
 }
 
 // describe returns the response of an operation, or an empty one after an error.
-func describe[Out any](q *inquiry, operation string, in any) *Out {
+func describe[Out any](q *resolver, operation string, in any) *Out {
 	if q.err == nil {
 		var out any
 		if out, q.err = q.lookup(api.Service, operation, in); q.err == nil {
@@ -44,10 +44,12 @@ func describe[Out any](q *inquiry, operation string, in any) *Out {
 	return new(Out)
 }
 
-func where(name string, values ...string) api.Filter { return api.Filter{Name: &name, Values: values} }
+func filterBy(name string, values ...string) api.Filter {
+	return api.Filter{Name: &name, Values: values}
+}
 
-// involves adds a resource of the caller's account and returns its ARN.
-func (q *inquiry) involves(typ, id string) string {
+// addResource adds a resource of the caller's account and returns its ARN.
+func (q *resolver) addResource(typ, id string) string {
 	arn := core.ARN(q.call, typ, id)
 	if !slices.Contains(q.Resources, arn) {
 		q.Resources = append(q.Resources, arn)
@@ -55,8 +57,8 @@ func (q *inquiry) involves(typ, id string) string {
 	return arn
 }
 
-// set gives a resource a condition key, unless the value is empty.
-func (q *inquiry) set(arn, key, value string) {
+// set sets a condition key on a resource, unless the value is empty.
+func (q *resolver) set(arn, key, value string) {
 	if q.Conditions[arn] == nil {
 		q.Conditions[arn] = map[string][]string{}
 	}
@@ -65,15 +67,15 @@ func (q *inquiry) set(arn, key, value string) {
 	}
 }
 
-func (q *inquiry) setTags(arn string, tags []api.Tag) {
+func (q *resolver) setTags(arn string, tags []api.Tag) {
 	for _, t := range tags {
 		q.set(arn, "aws:ResourceTag/"+strings.ToLower(*t.Key), *t.Value)
 		q.set(arn, "ec2:ResourceTag/"+strings.ToLower(*t.Key), *t.Value)
 	}
 }
 
-// passes requires iam:PassRole for the role of a profile, and returns the profile's ARN.
-func (q *inquiry) passes(spec *api.IamInstanceProfileSpecification, instance string) string {
+// passRole requires iam:PassRole for the role of a profile, and returns the profile's ARN.
+func (q *resolver) passRole(spec *api.IamInstanceProfileSpecification, instance string) string {
 	if q.err != nil {
 		return ""
 	}
@@ -82,41 +84,42 @@ func (q *inquiry) passes(spec *api.IamInstanceProfileSpecification, instance str
 		found, _ := out.(*iam.GetInstanceProfileResponse)
 		return found, err
 	})
-	if q.err = err; err != nil {
+	q.err = err
+	if err != nil {
 		return ""
 	}
 	q.Passes = append(q.Passes, aws.PassedRole{ARN: *p.Roles[0].Arn, Service: servicePrincipal, Resource: instance})
 	return *p.Arn
 }
 
-func (q *inquiry) associate(in *api.AssociateIamInstanceProfileRequest) {
+func (q *resolver) associate(in *api.AssociateIamInstanceProfileRequest) {
 	arn := core.ARN(q.call, api.ResourceTypeInstance, resource.Value(in.InstanceId))
-	q.set(arn, "ec2:NewInstanceProfile", q.passes(in.IamInstanceProfile, arn))
+	q.set(arn, "ec2:NewInstanceProfile", q.passRole(in.IamInstanceProfile, arn))
 }
 
-func (q *inquiry) replace(in *api.ReplaceIamInstanceProfileAssociationRequest) {
+func (q *resolver) replace(in *api.ReplaceIamInstanceProfileAssociationRequest) {
 	arn := q.associated(in.AssociationId)
-	q.set(arn, "ec2:NewInstanceProfile", q.passes(in.IamInstanceProfile, arn))
+	q.set(arn, "ec2:NewInstanceProfile", q.passRole(in.IamInstanceProfile, arn))
 }
 
-func (q *inquiry) disassociate(in *api.DisassociateIamInstanceProfileRequest) {
+func (q *resolver) disassociate(in *api.DisassociateIamInstanceProfileRequest) {
 	q.associated(in.AssociationId)
 }
 
 // associated adds the instance of a profile association.
-func (q *inquiry) associated(id *string) (arn string) {
+func (q *resolver) associated(id *string) (arn string) {
 	found := describe[api.DescribeIamInstanceProfileAssociationsResult](q, api.OpDescribeIamInstanceProfileAssociations,
 		&api.DescribeIamInstanceProfileAssociationsRequest{AssociationIds: []string{resource.Value(id)}})
 	for _, a := range found.IamInstanceProfileAssociations {
-		arn = q.involves(api.ResourceTypeInstance, *a.InstanceId)
+		arn = q.addResource(api.ResourceTypeInstance, *a.InstanceId)
 	}
 	return arn
 }
 
 // attribute makes ec2:Attribute the same for both forms of the request.
-func (q *inquiry) attribute(in *api.ModifyInstanceAttributeRequest) { q.err = expandAttribute(in) }
+func (q *resolver) attribute(in *api.ModifyInstanceAttributeRequest) { q.err = expandAttribute(in) }
 
-func (q *inquiry) metadata(in *api.ModifyInstanceMetadataOptionsRequest) {
+func (q *resolver) metadata(in *api.ModifyInstanceMetadataOptionsRequest) {
 	arn := core.ARN(q.call, api.ResourceTypeInstance, resource.Value(in.InstanceId))
 	q.set(arn, "ec2:Attribute/HttpTokens", resource.Value(in.HttpTokens))
 	q.set(arn, "ec2:Attribute/HttpEndpoint", resource.Value(in.HttpEndpoint))
@@ -125,51 +128,53 @@ func (q *inquiry) metadata(in *api.ModifyInstanceMetadataOptionsRequest) {
 	}
 }
 
-func (q *inquiry) credits(in *api.ModifyInstanceCreditSpecificationRequest) {
+func (q *resolver) credits(in *api.ModifyInstanceCreditSpecificationRequest) {
 	for _, spec := range in.InstanceCreditSpecifications {
-		q.involves(api.ResourceTypeInstance, resource.Value(spec.InstanceId))
+		q.addResource(api.ResourceTypeInstance, resource.Value(spec.InstanceId))
 	}
 }
 
-func (q *inquiry) deleteKey(in *api.DeleteKeyPairRequest) {
+func (q *resolver) deleteKey(in *api.DeleteKeyPairRequest) {
 	if in.KeyPairId != nil {
-		q.keys(where("key-pair-id", *in.KeyPairId))
+		q.keys(filterBy("key-pair-id", *in.KeyPairId))
 	} else if in.KeyName != nil {
 		q.key(*in.KeyName)
 	}
 }
 
-func (q *inquiry) key(name string) { q.keys(where("key-name", literal(name))) }
+func (q *resolver) key(name string) { q.keys(filterBy("key-name", escapeFilter(name))) }
 
-// literal is the filter value that matches exactly this text.
-func literal(text string) string {
+// escapeFilter returns the filter value that matches exactly this text.
+func escapeFilter(text string) string {
 	return strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`).Replace(text)
 }
 
-// keys adds key pairs. Policies know them by name, the Tagging API by ID, so their tags are supplied here.
-func (q *inquiry) keys(filter api.Filter) {
+// keys adds key pairs with their tags. Policies identify key pairs by name and the Tagging API by ID, so the gateway
+// cannot look up the tags itself.
+func (q *resolver) keys(filter api.Filter) {
 	for _, k := range describe[api.DescribeKeyPairsResult](q, api.OpDescribeKeyPairs,
 		&api.DescribeKeyPairsRequest{Filters: []api.Filter{filter}}).KeyPairs {
-		arn := q.involves(api.ResourceTypeKeyPair, *k.KeyName)
+		arn := q.addResource(api.ResourceTypeKeyPair, *k.KeyName)
 		q.set(arn, "ec2:KeyPairType", *k.KeyType)
 		q.setTags(arn, k.Tags)
 	}
 }
 
-func (q *inquiry) instances(in api.DescribeInstancesRequest) (all []api.Instance) {
+func (q *resolver) instances(in api.DescribeInstancesRequest) (all []api.Instance) {
 	for {
 		out := describe[api.DescribeInstancesResult](q, api.OpDescribeInstances, &in)
 		for _, r := range out.Reservations {
 			all = append(all, r.Instances...)
 		}
-		if in.NextToken = out.NextToken; in.NextToken == nil {
+		in.NextToken = out.NextToken
+		if in.NextToken == nil {
 			return all
 		}
 	}
 }
 
-// start reserves the vCPUs of those instances that do not count already.
-func (q *inquiry) start(in *api.StartInstancesRequest) {
+// start reserves vCPU quota for the instances that are not already pending or running.
+func (q *resolver) start(in *api.StartInstancesRequest) {
 	q.err = checkInstanceIDs(in.InstanceIds)
 	for _, i := range q.instances(api.DescribeInstancesRequest{InstanceIds: in.InstanceIds}) {
 		if !active(*i.State.Name) {
@@ -178,12 +183,15 @@ func (q *inquiry) start(in *api.StartInstancesRequest) {
 	}
 }
 
-// instanceKeys are the condition keys of an instance.
+// instanceKeys returns the condition keys of an instance.
 func instanceKeys(i api.Instance) map[string]string {
-	place, metadata := resource.Value(i.Placement), resource.Value(i.MetadataOptions)
+	place := resource.Value(i.Placement)
+	metadata := resource.Value(i.MetadataOptions)
 	return map[string]string{
-		"ec2:instancetype": resource.Value(i.InstanceType), "ec2:instancemarkettype": "on-demand",
-		"ec2:rootdevicetype": "ebs", "ec2:tenancy": api.TenancyDefault,
+		"ec2:instancetype":                    resource.Value(i.InstanceType),
+		"ec2:instancemarkettype":              "on-demand",
+		"ec2:rootdevicetype":                  "ebs",
+		"ec2:tenancy":                         api.TenancyDefault,
 		"ec2:availabilityzone":                resource.Value(place.AvailabilityZone),
 		"ec2:ebsoptimized":                    strconv.FormatBool(resource.Value(i.EbsOptimized)),
 		"ec2:instanceprofile":                 resource.Value(resource.Value(i.IamInstanceProfile).Arn),
@@ -194,7 +202,7 @@ func instanceKeys(i api.Instance) map[string]string {
 	}
 }
 
-// Look tells the condition keys of existing instances.
+// Look returns the lookup for the condition keys of existing instances.
 func Look() *aws.Look {
 	l := core.Look(api.ResourceTypeInstance, "instance-id", "", "", "")
 	l.Keys = slices.Sorted(maps.Keys(instanceKeys(api.Instance{})))

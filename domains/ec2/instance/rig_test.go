@@ -53,7 +53,7 @@ func node(t *testing.T, js jetstream.JetStream) *Service {
 	return New(store, region, Deps{VPC: network, Volumes: volumes, Sealer: sealer})
 }
 
-// fakeMachines keeps the contract of machinesapi.Machines. Machines move only when the test calls work.
+// fakeMachines implements machinesapi.Machines. Machines change state only when the test calls work.
 type fakeMachines struct {
 	machinesapi.Machines
 	all   map[string]machinesapi.Machine
@@ -66,8 +66,14 @@ func newFakeMachines() *fakeMachines {
 }
 
 func (f *fakeMachines) Nodes(context.Context) ([]machinesapi.Node, error) {
-	return []machinesapi.Node{{Name: "n1", Offer: machinesapi.Offer{Drivers: []string{"container"}, Arch: "amd64",
-		Largest: machinesapi.Resources{MilliCPU: 2000, Memory: 2 << 30}}}}, nil
+	return []machinesapi.Node{{
+		Name: "n1",
+		Offer: machinesapi.Offer{
+			Drivers: []string{"container"},
+			Arch:    "amd64",
+			Largest: machinesapi.Resources{MilliCPU: 2000, Memory: 2 << 30},
+		},
+	}}, nil
 }
 
 func (f *fakeMachines) Fits(_ context.Context, _ machinesapi.Spec, limit int) (int, error) {
@@ -83,7 +89,8 @@ func (f *fakeMachines) Fits(_ context.Context, _ machinesapi.Spec, limit int) (i
 	return min(free, limit), nil
 }
 
-func (f *fakeMachines) Ensure(ctx context.Context, account string, spec machinesapi.Spec) (*machinesapi.Machine, error) {
+func (f *fakeMachines) Ensure(ctx context.Context, account string,
+	spec machinesapi.Spec) (*machinesapi.Machine, error) {
 	m, exists := f.all[spec.Name]
 	switch {
 	case f.down != nil:
@@ -98,7 +105,9 @@ func (f *fakeMachines) Ensure(ctx context.Context, account string, spec machines
 	case spec.Stopped && !m.State.AtRest():
 		m.State = machinesapi.Stopping
 	}
-	m.Account, m.Spec, m.Node = account, spec, "n1"
+	m.Account = account
+	m.Spec = spec
+	m.Node = "n1"
 	f.all[spec.Name] = m
 	return &m, nil
 }
@@ -122,12 +131,14 @@ func (f *fakeMachines) List(context.Context, string) (all []*machinesapi.Machine
 	return all, nil
 }
 
-// work does what the agents would.
+// work advances every machine, as the agents would.
 func (f *fakeMachines) work() {
 	for name, m := range f.all {
 		switch m.State {
 		case machinesapi.Pending:
-			m.State, m.Health, m.Booted = machinesapi.Running, machinesapi.Healthy, time.Now()
+			m.State = machinesapi.Running
+			m.Health = machinesapi.Healthy
+			m.Booted = time.Now()
 		case machinesapi.Stopping:
 			m.State, m.Reason = machinesapi.Stopped, machinesapi.ReasonRequested
 		case machinesapi.ShuttingDown:
@@ -137,7 +148,7 @@ func (f *fakeMachines) work() {
 	}
 }
 
-// end brings a machine to rest by itself.
+// end makes a machine fail.
 func (f *fakeMachines) end(name string, reason machinesapi.Reason) {
 	if m := f.all[name]; m.State == machinesapi.Running || m.State == machinesapi.Pending {
 		m.State, m.Reason = machinesapi.Failed, reason
@@ -178,7 +189,7 @@ func (r *instanceRig) try(operation, input string, args ...any) (string, error) 
 		}
 		input = strings.TrimSuffix(defaults+input, ",")
 	}
-	return ask(r.t, r.s, operation, "{"+input+"}")
+	return invoke(r.t, r.s, operation, "{"+input+"}")
 }
 
 // get makes a call that must succeed and returns what a JMESPath query finds in the response.
@@ -201,7 +212,7 @@ func (r *instanceRig) do(operation, input string, args ...any) {
 func (r *instanceRig) refuses(code, operation, input string, args ...any) {
 	r.t.Helper()
 	_, err := r.try(operation, input, args...)
-	refused(r.t, code, err)
+	requireCode(r.t, code, err)
 }
 
 func (r *instanceRig) run(input string, args ...any) string {
@@ -214,7 +225,7 @@ func (r *instanceRig) show(id, query string) string {
 	return r.get("Reservations[0].Instances[0]."+query, "DescribeInstances", `'InstanceIds':['%s']`, id)
 }
 
-// order sends a request such as "Stop" and lets everything follow from it.
+// order sends a request such as "Stop" and waits for its effects.
 func (r *instanceRig) order(verb, id string) {
 	r.t.Helper()
 	r.do(verb+"Instances", `'InstanceIds':['%s']`, id)
@@ -241,8 +252,8 @@ func (r *instanceRig) converge(between func()) {
 	r.t.Fatal("the loop does not come to rest")
 }
 
-// ask carries out an operation whose input is JSON, and returns its output as such.
-func ask(t *testing.T, s *Service, operation, input string) (string, error) {
+// invoke runs an operation with JSON input and returns its output as JSON.
+func invoke(t *testing.T, s *Service, operation, input string) (string, error) {
 	t.Helper()
 	for _, op := range slices.Concat(Operations(s), vpc.Operations(s.deps.VPC), volume.Operations(s.deps.Volumes)) {
 		if op.Name == operation {
@@ -266,7 +277,7 @@ const (
 
 func call(account string) *aws.Call { return &aws.Call{Account: account, Region: "eu-central-1"} }
 
-// must wants a call to succeed.
+// must requires a call to succeed.
 func must[Out any](t *testing.T) func(*Out, error) *Out {
 	return func(out *Out, err error) *Out {
 		t.Helper()
@@ -275,9 +286,9 @@ func must[Out any](t *testing.T) func(*Out, error) *Out {
 	}
 }
 
-func refused(t *testing.T, code string, err error) {
+func requireCode(t *testing.T, code string, err error) {
 	t.Helper()
-	told, ok := errors.AsType[*aws.Error](err)
+	apiErr, ok := errors.AsType[*aws.Error](err)
 	require.True(t, ok, "%v", err)
-	assert.Equal(t, code, told.Code, told.Message)
+	assert.Equal(t, code, apiErr.Code, apiErr.Message)
 }

@@ -23,7 +23,7 @@ import (
 
 const maxKeyMaterial = 16 << 10
 
-// generateKey makes a key pair and returns its private half as PEM.
+// generateKey generates a key pair and returns its private key as PEM.
 func generateKey(typ string) (key ec2api.KeyPair, private []byte, err error) {
 	if typ == api.KeyTypeEd25519 {
 		public, secret, err := ed25519.GenerateKey(rand.Reader)
@@ -46,7 +46,7 @@ func generateKey(typ string) (key ec2api.KeyPair, private []byte, err error) {
 		return key, nil, err
 	}
 	key, err = describeKey(&secret.PublicKey)
-	sum := sha1.Sum(der) // AWS fingerprints the private half of RSA keys that it generates
+	sum := sha1.Sum(der) // AWS fingerprints the private key of RSA pairs that it generates
 	key.Fingerprint = colonHex(sum[:])
 	return key, pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(secret)}), err
 }
@@ -61,7 +61,8 @@ func describeKey(public any) (key ec2api.KeyPair, err error) {
 	switch public.(type) {
 	case ed25519.PublicKey:
 		sum := sha256.Sum256(encoded.Marshal())
-		key.Type, key.Fingerprint = api.KeyTypeEd25519, base64.StdEncoding.EncodeToString(sum[:])
+		key.Type = api.KeyTypeEd25519
+		key.Fingerprint = base64.StdEncoding.EncodeToString(sum[:])
 	case *rsa.PublicKey:
 		der, err := x509.MarshalPKIXPublicKey(public)
 		if err != nil {
@@ -77,8 +78,8 @@ func describeKey(public any) (key ec2api.KeyPair, err error) {
 
 func colonHex(b []byte) string { return strings.ReplaceAll(fmt.Sprintf("% x", b), " ", ":") }
 
-func badKey(why string) *aws.Error {
-	return aws.Errorf("InvalidKey.Format", "Key is not in valid OpenSSH public key format: %s.", why)
+func badKey(reason string) *aws.Error {
+	return aws.Errorf("InvalidKey.Format", "Key is not in valid OpenSSH public key format: %s.", reason)
 }
 
 // parseKey reads a public key in the formats that AWS accepts: OpenSSH, RFC 4716, and base64 DER with or without
@@ -98,7 +99,7 @@ func parseKey(material []byte) (key ec2api.KeyPair, err error) {
 		return key, badKey("provide exactly one key, without options")
 	}
 	if err != nil {
-		raw := unarmour(string(material))
+		raw := decodeArmor(string(material))
 		if public, err := x509.ParsePKIXPublicKey(raw); err == nil {
 			return describeKey(public)
 		}
@@ -113,8 +114,8 @@ func parseKey(material []byte) (key ec2api.KeyPair, err error) {
 	return describeKey(public.CryptoPublicKey())
 }
 
-// unarmour decodes the base64 between markers and headers, nil if there is none.
-func unarmour(text string) []byte {
+// decodeArmor decodes the base64 body of a PEM or RFC 4716 file. It returns nil if the body is invalid.
+func decodeArmor(text string) []byte {
 	var body strings.Builder
 	continued := false
 	for line := range strings.Lines(text) {

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Keys and fingerprints are checked with the commands that AWS's guide gives for them.
-func TestKeysAgreeWithOpenSSHAndOpenSSL(t *testing.T) {
+// Keys and fingerprints are checked with the commands from AWS's user guide.
+func TestKeyPairs_MatchOpenSSHAndOpenSSL(t *testing.T) {
 	dir := t.TempDir()
 	shell := func(script string) string {
 		cmd := exec.CommandContext(t.Context(), "sh", "-ec", script)
@@ -26,20 +26,21 @@ func TestKeysAgreeWithOpenSSHAndOpenSSL(t *testing.T) {
 			"openssl rsa -in key -pubout -outform DER | openssl md5 -c"},
 		"ed25519": {"ssh-keygen -l -f key", "ssh-keygen -l -f key"},
 	} {
-		made, private, err := generateKey(typ)
+		created, private, err := generateKey(typ)
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "key"), private, 0o600))
-		require.NotEmpty(t, made.Fingerprint)
-		assert.Contains(t, shell(fingerprints[0]), strings.TrimRight(made.Fingerprint, "="))
+		require.NotEmpty(t, created.Fingerprint)
+		assert.Contains(t, shell(fingerprints[0]), strings.TrimRight(created.Fingerprint, "="))
 		for _, public := range []string{shell("ssh-keygen -y -f key"), shell("ssh-keygen -e -f key")} {
 			imported, err := parseKey([]byte("\ufeff" + strings.ReplaceAll(public, "\n", "\r\n")))
 			require.NoError(t, err, public)
-			assert.Equal(t, made.PublicKey, imported.PublicKey)
+			assert.Equal(t, created.PublicKey, imported.PublicKey)
 			assert.Contains(t, shell(fingerprints[1]), strings.TrimRight(imported.Fingerprint, "="))
 		}
 		for material, why := range map[string]string{
 			string(private): "private key", "\xff\xfes\x00": "UTF-16", "": "expected a line",
-			made.PublicKey + "\n" + made.PublicKey: "exactly one key", "no-pty " + made.PublicKey: "without options",
+			created.PublicKey + "\n" + created.PublicKey: "exactly one key",
+			"no-pty " + created.PublicKey:                "without options",
 		} {
 			_, err := parseKey([]byte(material))
 			assert.ErrorContains(t, err, why)

@@ -12,7 +12,7 @@ import (
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
 )
 
-// The state machine of an instance. Everything here is pure.
+// The state machine of an instance. The functions in this file do no I/O.
 
 // AWS's codes for why an instance was stopped or terminated.
 const (
@@ -24,7 +24,7 @@ const (
 	reasonServerError = "Server.InternalError"
 )
 
-func byUser() ec2api.StateReason {
+func userInitiated() ec2api.StateReason {
 	return ec2api.StateReason{Code: reasonUser, Message: "User initiated shutdown"}
 }
 
@@ -34,7 +34,7 @@ func instanceState(name string) *api.InstanceState {
 	return &api.InstanceState{Code: new(int32(16 * at)), Name: &name}
 }
 
-// active reports whether an instance in this state is meant to run.
+// active reports whether an instance in this state is supposed to run.
 func active(state string) bool {
 	return state == ec2api.InstancePending || state == ec2api.InstanceRunning
 }
@@ -51,7 +51,11 @@ func requestStart(i *ec2api.Instance, now time.Time) error {
 	if i.State != ec2api.InstanceStopped {
 		return core.IncorrectInstanceState(i, "stopped")
 	}
-	i.State, i.Since, i.Launched, i.Reason, i.Force = ec2api.InstancePending, now, now, ec2api.StateReason{}, false
+	i.State = ec2api.InstancePending
+	i.Since = now
+	i.Launched = now
+	i.Reason = ec2api.StateReason{}
+	i.Force = false
 	i.Starts++
 	return nil
 }
@@ -65,13 +69,15 @@ func requestStop(i *ec2api.Instance, force bool, now time.Time) error {
 	case i.DisableStop:
 		return protected(i, "stopped", "disableApiStop")
 	case active(i.State):
-		i.State, i.Since, i.Reason = ec2api.InstanceStopping, now, byUser()
+		i.State = ec2api.InstanceStopping
+		i.Since = now
+		i.Reason = userInitiated()
 	}
 	i.Force = i.Force || force
 	return nil
 }
 
-// requestReboot ignores terminated instances, as AWS does, and those that are booting anyway.
+// requestReboot ignores terminated instances, as AWS does, and instances that are still booting.
 func requestReboot(i *ec2api.Instance) error {
 	switch i.State {
 	case ec2api.InstanceRunning:
@@ -90,28 +96,33 @@ func requestTermination(i *ec2api.Instance, force bool, now time.Time) error {
 	case i.DisableStop:
 		return protected(i, "terminated", "disableApiStop")
 	}
-	terminate(i, byUser(), force, now)
+	terminate(i, userInitiated(), force, now)
 	return nil
 }
 
 func terminate(i *ec2api.Instance, reason ec2api.StateReason, force bool, now time.Time) {
 	if !i.Ended() {
-		i.State, i.Since, i.Reason = ec2api.InstanceShuttingDown, now, reason
+		i.State = ec2api.InstanceShuttingDown
+		i.Since = now
+		i.Reason = reason
 	}
 	i.Force = i.Force || force
 }
 
-// fail gives up on running an instance. Only a launch that never booted is terminated: any other instance has data.
+// fail gives up on running an instance. It terminates only a first launch that never booted; any other instance has
+// data and is stopped.
 func fail(i *ec2api.Instance, reason ec2api.StateReason, booted bool, now time.Time) {
 	if i.State == ec2api.InstancePending && i.Starts == 1 && !booted {
 		terminate(i, reason, false, now)
 	} else if active(i.State) {
-		i.State, i.Since, i.Reason = ec2api.InstanceStopping, now, reason
+		i.State = ec2api.InstanceStopping
+		i.Since = now
+		i.Reason = reason
 	}
 }
 
-// observe moves an instance on by the state of its machine, nil for none. A machine that has not been given the
-// instance's latest revision says nothing about the latest request.
+// observe advances an instance according to the state of its machine, which may be nil. It ignores a machine that does
+// not have the instance's latest revision yet.
 func observe(i *ec2api.Instance, m *machinesapi.Machine, now time.Time) {
 	enter := func(state string) { i.State, i.Since = state, now }
 	if m == nil || m.State.AtRest() {
@@ -128,7 +139,7 @@ func observe(i *ec2api.Instance, m *machinesapi.Machine, now time.Time) {
 		if i.State == ec2api.InstanceStopping {
 			enter(ec2api.InstanceStopped)
 		}
-	case m.State == machinesapi.Terminated: // by an operator; the volumes are the owner's to delete
+	case m.State == machinesapi.Terminated: // removed by an operator; the volumes stay
 		if i.State != ec2api.InstanceStopped {
 			i.Reason = ec2api.StateReason{Code: reasonServerError, Message: "The instance's machine was removed."}
 			enter(ec2api.InstanceStopped)
@@ -147,7 +158,7 @@ func observe(i *ec2api.Instance, m *machinesapi.Machine, now time.Time) {
 	}
 }
 
-// reasonOf is AWS's reason for a machine that came to rest by itself.
+// reasonOf returns AWS's state reason for a machine that stopped without a request.
 func reasonOf(m *machinesapi.Machine) ec2api.StateReason {
 	reason := ec2api.StateReason{Code: reasonServerError, Message: cmp.Or(m.Message, string(m.Reason))}
 	switch m.Reason {

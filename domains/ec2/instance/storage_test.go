@@ -23,10 +23,11 @@ func (r *instanceRig) showVolume(id, query string) string {
 	return r.get("Volumes[0]."+query, "DescribeVolumes", `'VolumeIds':['%s']`, id)
 }
 
-func TestAttachmentsFollowTheMachine(t *testing.T) {
+func TestAttachVolume_FollowsMachine(t *testing.T) {
 	withInstances(t, func(t *testing.T, r *instanceRig) {
 		const attach = `'VolumeId':'%s','InstanceId':'%s','Device':'%s'`
-		id, vol := r.run(`'Placement':{'AvailabilityZone':'eu-central-1a'}`), r.newVolume("a")
+		id := r.run(`'Placement':{'AvailabilityZone':'eu-central-1a'}`)
+		vol := r.newVolume("a")
 		guestHas := func(volumes ...string) string {
 			m := r.machines.all[id]
 			m.Volumes = volumes
@@ -93,10 +94,15 @@ func TestBlockDeviceMappings(t *testing.T) {
 	})
 }
 
-func TestImagesArePrivateUntilShared(t *testing.T) {
+func TestImages_PrivateUntilShared(t *testing.T) {
 	withInstances(t, func(t *testing.T, r *instanceRig) {
 		ctx, catalog := t.Context(), volume.NewCatalog(r.s.store)
-		id := must[volume.CatalogEntry](t)(catalog.Add(ctx, volume.NewImage{Name: "bobs", Account: bob, RootSize: 1, Driver: "container"},
+		id := must[volume.CatalogEntry](t)(catalog.Add(ctx, volume.NewImage{
+			Name:     "bobs",
+			Account:  bob,
+			RootSize: 1,
+			Driver:   "container",
+		},
 			ec2api.ImageContent{Blob: "images/bobs", Architecture: "x86_64"})).ID
 		snap := must[api.DescribeSnapshotsResult](t)(r.s.deps.Volumes.DescribeSnapshots(ctx, call(bob),
 			&api.DescribeSnapshotsRequest{OwnerIds: []string{"self"}})).Snapshots[0].SnapshotId
@@ -113,7 +119,9 @@ func TestImagesArePrivateUntilShared(t *testing.T) {
 		r.refuses("InvalidAMIID.NotFound", "RunInstances", `'ImageId':'%s'`, id)
 
 		must[core.None](t)(r.s.deps.Volumes.ModifyImageAttribute(ctx, call(bob), &api.ModifyImageAttributeRequest{
-			ImageId: &id, OperationType: new("add"), UserIds: []string{alice, "000000000003"},
+			ImageId:       &id,
+			OperationType: new("add"),
+			UserIds:       []string{alice, "000000000003"},
 		}))
 		assert.Equal(t, "[bobs tiny]", names(""))
 		assert.Equal(t, "[tiny]", names(`'Owners':['amazon','self']`))
@@ -121,7 +129,8 @@ func TestImagesArePrivateUntilShared(t *testing.T) {
 		assert.Equal(t, "[]", names(`'ExecutableUsers':['000000000003']`))
 		assert.Equal(t, "[]", names(`'Filters':[{'Name':'tag-key','Values':['secret']}]`))
 		r.refuses("AuthFailure", "DeregisterImage", `'ImageId':'%s'`, id)
-		r.refuses("InvalidSnapshot.NotFound", "CreateVolume", `'AvailabilityZone':'eu-central-1a','SnapshotId':'%s'`, *snap)
+		r.refuses("InvalidSnapshot.NotFound", "CreateVolume", `'AvailabilityZone':'eu-central-1a','SnapshotId':'%s'`,
+			*snap)
 		r.refuses("InvalidRequest", "CopyImage", `'SourceRegion':'eu-central-1','SourceImageId':'%s','Name':'mine'`, id)
 		instance := r.run(`'ImageId':'%s'`, id)
 		r.settle()

@@ -16,10 +16,10 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
-// defaultInstanceType is AWS's for a launch that names none.
+// defaultInstanceType is AWS's default for a launch that specifies no type.
 const defaultInstanceType = "m1.small"
 
-// instanceType is a size under one of AWS's names.
+// instanceType is a machine size with the name of an AWS instance type.
 type instanceType struct {
 	name, architecture string
 	vcpus              int32
@@ -38,14 +38,21 @@ func instanceTypes() []instanceType {
 			all = append(all, instanceType{family[0] + "." + size, family[1], vcpus, 512 << i})
 		}
 	}
-	sizes := map[string]int32{"large": 2, "xlarge": 4, "2xlarge": 8, "4xlarge": 16, "8xlarge": 32, "12xlarge": 48,
-		"16xlarge": 64}
+	sizes := map[string]int32{
+		"large":    2,
+		"xlarge":   4,
+		"2xlarge":  8,
+		"4xlarge":  16,
+		"8xlarge":  32,
+		"12xlarge": 48,
+		"16xlarge": 64,
+	}
 	generations := map[string]string{"5": x86, "5a": x86, "6a": x86, "6i": x86, "7i": x86, "6g": arm, "7g": arm}
 	for class, mibPerVCPU := range map[string]int64{"c": 2048, "m": 4096, "r": 8192} {
 		for generation, architecture := range generations {
 			for size, vcpus := range sizes {
 				name := class + generation + "." + size
-				if name != "c5.8xlarge" && name != "c5.16xlarge" { // which AWS does not have
+				if name != "c5.8xlarge" && name != "c5.16xlarge" { // AWS has no such types
 					all = append(all, instanceType{name, architecture, vcpus, int64(vcpus) * mibPerVCPU})
 				}
 			}
@@ -60,21 +67,24 @@ func findInstanceType(name string) (instanceType, error) {
 			return t, nil
 		}
 	}
-	return instanceType{}, core.InvalidValue("InstanceType", name, "DescribeInstanceTypes lists the types of this cloud.")
+	return instanceType{},
+		core.InvalidValue("InstanceType", name, "DescribeInstanceTypes lists the types of this cloud.")
 }
 
 func (t instanceType) burstable() bool { return t.name[0] == 't' }
 
-// apply gives an instance this type.
+// apply sets the type of an instance.
 func (t instanceType) apply(i *ec2api.Instance) error {
 	if t.architecture != i.Architecture {
 		return aws.Errorf("InvalidParameterValue", "The architecture '%s' of the specified instance type does not "+
 			"match the architecture '%s' of the specified AMI.", t.architecture, i.Architecture)
 	}
-	i.Type, i.VCPUs, i.MemoryMiB = t.name, t.vcpus, t.memoryMiB
+	i.Type = t.name
+	i.VCPUs = t.vcpus
+	i.MemoryMiB = t.memoryMiB
 	if t.burstable() {
 		i.CPUCredits = cmp.Or(i.CPUCredits,
-			*either(strings.HasPrefix(t.name, "t2."), standardCredits, unlimitedCredits))
+			*choose(strings.HasPrefix(t.name, "t2."), standardCredits, unlimitedCredits))
 	} else {
 		i.CPUCredits = ""
 	}
@@ -89,30 +99,49 @@ func (t instanceType) runsOn(n machinesapi.Node) bool {
 
 func (t instanceType) info(offered bool) api.InstanceTypeInfo {
 	return api.InstanceTypeInfo{
-		InstanceType: new(t.name), AutoRecoverySupported: new(true), BareMetal: new(false),
-		BurstablePerformanceSupported: new(t.burstable()), CurrentGeneration: new(t.name != defaultInstanceType),
-		DedicatedHostsSupported: new(false), FreeTierEligible: new(false), HibernationSupported: new(false),
-		InstanceStorageSupported: new(false), SupportedInRegion: &offered,
-		EbsInfo: &api.EbsInfo{EbsOptimizedSupport: new("default"), EncryptionSupport: new("unsupported"),
-			NvmeSupport: new("unsupported"), MaximumEbsAttachments: new(int32(volume.MaxAttached))},
+		InstanceType:                  new(t.name),
+		AutoRecoverySupported:         new(true),
+		BareMetal:                     new(false),
+		BurstablePerformanceSupported: new(t.burstable()),
+		CurrentGeneration:             new(t.name != defaultInstanceType),
+		DedicatedHostsSupported:       new(false),
+		FreeTierEligible:              new(false),
+		HibernationSupported:          new(false),
+		InstanceStorageSupported:      new(false),
+		SupportedInRegion:             &offered,
+		EbsInfo: &api.EbsInfo{
+			EbsOptimizedSupport:   new("default"),
+			EncryptionSupport:     new("unsupported"),
+			NvmeSupport:           new("unsupported"),
+			MaximumEbsAttachments: new(int32(volume.MaxAttached)),
+		},
 		MemoryInfo: &api.MemoryInfo{SizeInMiB: new(t.memoryMiB)},
 		NetworkInfo: &api.NetworkInfo{
-			DefaultNetworkCardIndex: new(int32(0)), EfaSupported: new(false), EnaSupport: new("unsupported"),
-			EncryptionInTransitSupported: new(false), Ipv4AddressesPerInterface: new(int32(vpc.MaxAddresses)),
-			Ipv6AddressesPerInterface: new(int32(vpc.MaxAddresses)), Ipv6Supported: new(true),
-			MaximumNetworkCards: new(int32(1)), MaximumNetworkInterfaces: new(int32(vpc.MaxInterfaces)),
+			DefaultNetworkCardIndex:      new(int32(0)),
+			EfaSupported:                 new(false),
+			EnaSupport:                   new("unsupported"),
+			EncryptionInTransitSupported: new(false),
+			Ipv4AddressesPerInterface:    new(int32(vpc.MaxAddresses)),
+			Ipv6AddressesPerInterface:    new(int32(vpc.MaxAddresses)),
+			Ipv6Supported:                new(true),
+			MaximumNetworkCards:          new(int32(1)),
+			MaximumNetworkInterfaces:     new(int32(vpc.MaxInterfaces)),
 		},
-		PlacementGroupInfo:       &api.PlacementGroupInfo{SupportedStrategies: []string{}},
-		ProcessorInfo:            &api.ProcessorInfo{SupportedArchitectures: []string{t.architecture}},
-		SupportedRootDeviceTypes: []string{"ebs"}, SupportedUsageClasses: []string{"on-demand"},
+		PlacementGroupInfo:           &api.PlacementGroupInfo{SupportedStrategies: []string{}},
+		ProcessorInfo:                &api.ProcessorInfo{SupportedArchitectures: []string{t.architecture}},
+		SupportedRootDeviceTypes:     []string{"ebs"},
+		SupportedUsageClasses:        []string{"on-demand"},
 		SupportedVirtualizationTypes: []string{"hvm"},
-		VCpuInfo: &api.VCpuInfo{DefaultCores: new(t.vcpus), DefaultThreadsPerCore: new(int32(1)),
-			DefaultVCpus: new(t.vcpus)},
+		VCpuInfo: &api.VCpuInfo{
+			DefaultCores:          new(t.vcpus),
+			DefaultThreadsPerCore: new(int32(1)),
+			DefaultVCpus:          new(t.vcpus),
+		},
 	}
 }
 
-// DescribeInstanceTypes lists the types that some node is large enough for. Types that are named are described in any
-// case: Terraform asks for that of every instance it reads.
+// DescribeInstanceTypes lists the types that fit on at least one node. It describes a named type even if it does not
+// fit, because Terraform looks up the type of every instance that it reads.
 func (s *Service) DescribeInstanceTypes(ctx context.Context, call *aws.Call,
 	in *api.DescribeInstanceTypesRequest) (*api.DescribeInstanceTypesResult, error) {
 	nodes, err := s.deps.Machines.Nodes(ctx)
@@ -127,9 +156,12 @@ func (s *Service) DescribeInstanceTypes(ctx context.Context, call *aws.Call,
 		}
 	}
 	l := resource.Listing[api.InstanceTypeInfo]{
-		Operation: api.OpDescribeInstanceTypes, ID: func(t *api.InstanceTypeInfo) string { return *t.InstanceType },
-		Missing: resource.Kind{NotFound: "InvalidInstanceType",
-			Absent: "The following supplied instance types do not exist: [%s]"}.Missing,
+		Operation: api.OpDescribeInstanceTypes,
+		ID:        func(t *api.InstanceTypeInfo) string { return *t.InstanceType },
+		Missing: resource.Kind{
+			NotFound: "InvalidInstanceType",
+			Absent:   "The following supplied instance types do not exist: [%s]",
+		}.Missing,
 		Members: `instance-type=InstanceType auto-recovery-supported=AutoRecoverySupported bare-metal=BareMetal
 			burstable-performance-supported=BurstablePerformanceSupported current-generation=CurrentGeneration
 			dedicated-hosts-supported=DedicatedHostsSupported free-tier-eligible=FreeTierEligible hypervisor=Hypervisor
@@ -179,8 +211,9 @@ func (s *Service) DescribeInstanceTypeOfferings(ctx context.Context, call *aws.C
 		}
 	}
 	l := resource.Listing[api.InstanceTypeOffering]{
-		Operation: api.OpDescribeInstanceTypeOfferings, Members: "instance-type=InstanceType location=Location",
-		ID: func(o *api.InstanceTypeOffering) string { return *o.InstanceType + " " + *o.Location },
+		Operation: api.OpDescribeInstanceTypeOfferings,
+		Members:   "instance-type=InstanceType location=Location",
+		ID:        func(o *api.InstanceTypeOffering) string { return *o.InstanceType + " " + *o.Location },
 	}
 	query := core.Query{Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
 	page, next, err := core.List(s.deps.Sealer, call, l, query, all)

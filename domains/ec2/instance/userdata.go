@@ -35,7 +35,7 @@ func checkUserData(data []byte) error {
 		len(data), hint)
 }
 
-// putUserData stores user data byte for byte and returns its ID, "" for none.
+// putUserData stores user data unmodified and returns its ID, or "" if the data is empty.
 func (c *change) putUserData(data []byte) string {
 	if len(data) == 0 {
 		return ""

@@ -12,23 +12,27 @@ import (
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
-// An account begins with a default VPC, once, and nothing of it is left at the end.
-func TestAccountsComeAndGo(t *testing.T) {
+// A new account gets exactly one default VPC, and removal leaves no records.
+func TestAccountPart_CreateAndRemove(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		_, _, js := testkit.StartTestJetStream(t)
 		s := node(t, js)
 		part := s.AccountPart()
 		require.NoError(t, part.Create(t.Context(), alice))
 		require.NoError(t, part.Create(t.Context(), alice), "again after a crash")
-		vpcs := must[api.DescribeVpcsResult](t)(s.DescribeVpcs(t.Context(), call(alice), &api.DescribeVpcsRequest{})).Vpcs
+		vpcs := must[api.DescribeVpcsResult](t)(s.DescribeVpcs(t.Context(), call(alice),
+			&api.DescribeVpcsRequest{})).Vpcs
 		require.Len(t, vpcs, 1)
 		assert.True(t, *vpcs[0].IsDefault)
-		subnets := must[api.DescribeSubnetsResult](t)(s.DescribeSubnets(t.Context(), call(alice), &api.DescribeSubnetsRequest{})).Subnets
+		subnets := must[api.DescribeSubnetsResult](t)(s.DescribeSubnets(t.Context(), call(alice),
+			&api.DescribeSubnetsRequest{})).Subnets
 		require.Len(t, subnets, 2)
-		assert.ElementsMatch(t, []string{"euc1-az1", "euc1-az2"}, []string{*subnets[0].AvailabilityZoneId, *subnets[1].AvailabilityZoneId})
+		assert.ElementsMatch(t, []string{"euc1-az1", "euc1-az2"},
+			[]string{*subnets[0].AvailabilityZoneId, *subnets[1].AvailabilityZoneId})
 
-		for range 100 { // more than one batch deletes
-			must[api.CreateInternetGatewayResult](t)(s.CreateInternetGateway(t.Context(), call(alice), &api.CreateInternetGatewayRequest{}))
+		for range 100 { // more than fit into one batch
+			must[api.CreateInternetGatewayResult](t)(s.CreateInternetGateway(t.Context(), call(alice),
+				&api.CreateInternetGatewayRequest{}))
 		}
 		left, err := part.Remove(t.Context(), alice)
 		require.NoError(t, err)
@@ -44,19 +48,22 @@ func TestAccountsComeAndGo(t *testing.T) {
 	})
 }
 
-// Whether new volumes are encrypted is a setting of the account's, which goes with it.
-func TestEncryptionOfVolumes(t *testing.T) {
+// EBS encryption by default is a setting of one account, and is deleted with it.
+func TestAccountPart_RemovesEncryptionSetting(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		_, _, js := testkit.StartTestJetStream(t)
 		s := node(t, js)
 		ctx := t.Context()
 		is := func(account string) bool {
-			return *must[api.GetEbsEncryptionByDefaultResult](t)(s.GetEbsEncryptionByDefault(ctx, call(account), &api.GetEbsEncryptionByDefaultRequest{})).EbsEncryptionByDefault
+			return *must[api.GetEbsEncryptionByDefaultResult](t)(s.GetEbsEncryptionByDefault(ctx, call(account),
+				&api.GetEbsEncryptionByDefaultRequest{})).EbsEncryptionByDefault
 		}
 		assert.False(t, is(alice))
-		must[api.EnableEbsEncryptionByDefaultResult](t)(s.EnableEbsEncryptionByDefault(ctx, call(alice), &api.EnableEbsEncryptionByDefaultRequest{}))
+		must[api.EnableEbsEncryptionByDefaultResult](t)(s.EnableEbsEncryptionByDefault(ctx, call(alice),
+			&api.EnableEbsEncryptionByDefaultRequest{}))
 		assert.Equal(t, []bool{true, false}, []bool{is(alice), is(bob)})
-		must[api.DisableEbsEncryptionByDefaultResult](t)(s.DisableEbsEncryptionByDefault(ctx, call(alice), &api.DisableEbsEncryptionByDefaultRequest{}))
+		must[api.DisableEbsEncryptionByDefaultResult](t)(s.DisableEbsEncryptionByDefault(ctx, call(alice),
+			&api.DisableEbsEncryptionByDefaultRequest{}))
 		assert.False(t, is(alice))
 		_, err := s.AccountPart().Remove(ctx, alice)
 		require.NoError(t, err)

@@ -14,26 +14,30 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
-// EC2's own condition keys, by which policies bound who may work where: those that the call says, and those that only
-// the resources tell (looks).
+// EC2's condition keys come either from the request or from a lookup of existing resources (conditionLookups).
 
-// idKeys are the condition keys with the ids of resources, by their types.
+// idKeys maps resource types to the condition keys that hold their IDs.
 func idKeys() map[string]string {
 	return map[string]string{
-		api.ResourceTypeInstance: "ec2:InstanceID", api.ResourceTypeKeyPair: "ec2:KeyPairName",
-		api.ResourceTypeVpc: "ec2:VpcID", api.ResourceTypeSubnet: "ec2:SubnetID",
-		api.ResourceTypeVolume: "ec2:VolumeID", api.ResourceTypeSnapshot: "ec2:SnapshotID",
-		api.ResourceTypeImage:         "ec2:ImageID",
-		api.ResourceTypeSecurityGroup: "ec2:SecurityGroupID",
-		api.ResourceTypeRouteTable:    "ec2:RouteTableID", api.ResourceTypeNetworkAcl: "ec2:NetworkAclID",
-		api.ResourceTypeInternetGateway:  "ec2:InternetGatewayID",
-		api.ResourceTypeNetworkInterface: "ec2:NetworkInterfaceID", api.ResourceTypeElasticIp: "ec2:AllocationId",
+		api.ResourceTypeInstance:             "ec2:InstanceID",
+		api.ResourceTypeKeyPair:              "ec2:KeyPairName",
+		api.ResourceTypeVpc:                  "ec2:VpcID",
+		api.ResourceTypeSubnet:               "ec2:SubnetID",
+		api.ResourceTypeVolume:               "ec2:VolumeID",
+		api.ResourceTypeSnapshot:             "ec2:SnapshotID",
+		api.ResourceTypeImage:                "ec2:ImageID",
+		api.ResourceTypeSecurityGroup:        "ec2:SecurityGroupID",
+		api.ResourceTypeRouteTable:           "ec2:RouteTableID",
+		api.ResourceTypeNetworkAcl:           "ec2:NetworkAclID",
+		api.ResourceTypeInternetGateway:      "ec2:InternetGatewayID",
+		api.ResourceTypeNetworkInterface:     "ec2:NetworkInterfaceID",
+		api.ResourceTypeElasticIp:            "ec2:AllocationId",
 		api.ResourceTypeDhcpOptions:          "ec2:DhcpOptionsID",
 		api.ResourceTypeVpcPeeringConnection: "ec2:VpcPeeringConnectionID",
 	}
 }
 
-// callKeys are the condition keys of every resource of a call.
+// callKeys returns the function for the condition keys that apply to every resource of a call.
 func callKeys(operation string) func(*aws.Call, any) map[string][]string {
 	return func(call *aws.Call, in any) map[string][]string {
 		keys := map[string][]string{"ec2:Region": {call.Region}}
@@ -52,7 +56,7 @@ func callKeys(operation string) func(*aws.Call, any) map[string][]string {
 	}
 }
 
-// attributeText is the value of an attribute that a call changes: a structure with nothing but a Value.
+// attributeText returns the new value of an attribute, which is a structure with the single member Value.
 func attributeText(v reflect.Value) (string, bool) {
 	if v.Kind() != reflect.Pointer || v.IsNil() || v.Elem().Kind() != reflect.Struct || v.Elem().NumField() != 1 {
 		return "", false
@@ -66,7 +70,7 @@ func attributeText(v reflect.Value) (string, bool) {
 	return "", false
 }
 
-// resourceKeys are the condition keys of one resource of a call: its id, or where what is made will be.
+// resourceKeys returns the condition keys of one resource of a call: its ID or, for a new resource, its placement.
 func resourceKeys(call *aws.Call, in any, text string) map[string][]string {
 	arn, err := aws.ParseARN(text)
 	if err != nil {
@@ -106,8 +110,9 @@ func resourceKeys(call *aws.Call, in any, text string) map[string][]string {
 	return keys
 }
 
-// taggedNeeds is what a caller has to be allowed who makes something with tags: tagging it, when it is made.
-func taggedNeeds(operation string) func(*aws.Call, any) []aws.Permission {
+// extraPermissions returns the function for the permissions that an operation needs besides its own action, such as
+// ec2:CreateTags for a request with tag specifications.
+func extraPermissions(operation string) func(*aws.Call, any) []aws.Permission {
 	if operation == api.OpDeregisterImage {
 		return volume.DeregisterNeeds
 	}
@@ -128,8 +133,8 @@ func taggedNeeds(operation string) func(*aws.Call, any) []aws.Permission {
 	}
 }
 
-// looks are the operations that tell where existing resources are.
-func looks() map[string]*aws.Look {
+// conditionLookups returns, by Describe operation, the lookups for the condition keys of existing resources.
+func conditionLookups() map[string]*aws.Look {
 	return map[string]*aws.Look{
 		api.OpDescribeVpcs: core.Look(api.ResourceTypeVpc, "vpc-id", "Vpcs", "VpcId",
 			"ec2:tenancy=InstanceTenancy"),

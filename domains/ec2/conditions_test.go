@@ -15,20 +15,33 @@ import (
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
-func TestConditionKeysOfACall(t *testing.T) {
+func TestConditionKeys_FromRequest(t *testing.T) {
 	call := &aws.Call{Account: "000000000001", Region: "us-east-1"}
-	in := &api.ModifyVpcAttributeRequest{VpcId: new("vpc-1"), EnableDnsSupport: &api.AttributeBooleanValue{Value: new(true)}}
+	in := &api.ModifyVpcAttributeRequest{
+		VpcId:            new("vpc-1"),
+		EnableDnsSupport: &api.AttributeBooleanValue{Value: new(true)},
+	}
 	assert.Equal(t, map[string][]string{
-		"ec2:Region": {"us-east-1"}, "ec2:Attribute": {"EnableDnsSupport"}, "ec2:Attribute/EnableDnsSupport": {"true"},
+		"ec2:Region":                     {"us-east-1"},
+		"ec2:Attribute":                  {"EnableDnsSupport"},
+		"ec2:Attribute/EnableDnsSupport": {"true"},
 	}, callKeys(api.OpModifyVpcAttribute)(call, in))
-	empty := &api.ModifyNetworkInterfaceAttributeRequest{Description: &api.AttributeValue{}, SourceDestCheck: &api.AttributeBooleanValue{}}
-	assert.Equal(t, map[string][]string{"ec2:Region": {"us-east-1"}}, callKeys(api.OpModifyNetworkInterfaceAttribute)(call, empty))
-	assert.Equal(t, map[string][]string{"ec2:Vpc": {"arn:aws:ec2:us-east-1:000000000001:vpc/vpc-1"}, "ec2:AvailabilityZone": {"us-east-1a"}},
-		resourceKeys(call, &api.CreateSubnetRequest{VpcId: new("vpc-1"), AvailabilityZone: new("us-east-1a")}, "arn:aws:ec2:us-east-1:000000000001:subnet/*"))
+	empty := &api.ModifyNetworkInterfaceAttributeRequest{
+		Description:     &api.AttributeValue{},
+		SourceDestCheck: &api.AttributeBooleanValue{},
+	}
+	assert.Equal(t, map[string][]string{"ec2:Region": {"us-east-1"}},
+		callKeys(api.OpModifyNetworkInterfaceAttribute)(call, empty))
+	assert.Equal(t, map[string][]string{
+		"ec2:Vpc":              {"arn:aws:ec2:us-east-1:000000000001:vpc/vpc-1"},
+		"ec2:AvailabilityZone": {"us-east-1a"},
+	},
+		resourceKeys(call, &api.CreateSubnetRequest{VpcId: new("vpc-1"), AvailabilityZone: new("us-east-1a")},
+			"arn:aws:ec2:us-east-1:000000000001:subnet/*"))
 }
 
-// A call is about what it names by a name, an address or the id of a part, as it is about what it names by its id.
-func TestResourcesAreFoundByWhateverACallSays(t *testing.T) {
+// A resource that is identified by name, address or association ID is authorized as if identified by ID.
+func TestFinds_IndirectReferences(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
 	s, ctx := node(t, js), t.Context()
 	ops := map[string]aws.Operation{}
@@ -37,14 +50,23 @@ func TestResourcesAreFoundByWhateverACallSays(t *testing.T) {
 	}
 	who := call(alice)
 	vpc := must[api.CreateDefaultVpcResult](t)(s.CreateDefaultVpc(ctx, who, &api.CreateDefaultVpcRequest{})).Vpc
-	other := makeVPC(t, s, alice, "10.9.0.0/16")
-	subnet := makeSubnet(t, s, alice, other.VpcId, "10.9.0.0/24")
-	group := must[api.CreateSecurityGroupResult](t)(s.CreateSecurityGroup(ctx, who, &api.CreateSecurityGroupRequest{GroupName: new("web"), Description: new("d")})).GroupId
-	must[api.CreateSecurityGroupResult](t)(s.CreateSecurityGroup(ctx, who, &api.CreateSecurityGroupRequest{GroupName: new("web"), Description: new("d"), VpcId: other.VpcId}))
+	other := createVPC(t, s, alice, "10.9.0.0/16")
+	subnet := createSubnet(t, s, alice, other.VpcId, "10.9.0.0/24")
+	group := must[api.CreateSecurityGroupResult](t)(s.CreateSecurityGroup(ctx, who,
+		&api.CreateSecurityGroupRequest{GroupName: new("web"), Description: new("d")})).GroupId
+	must[api.CreateSecurityGroupResult](t)(s.CreateSecurityGroup(ctx, who, &api.CreateSecurityGroupRequest{
+		GroupName:   new("web"),
+		Description: new("d"),
+		VpcId:       other.VpcId,
+	}))
 	address := must[api.AllocateAddressResult](t)(s.AllocateAddress(ctx, who, &api.AllocateAddressRequest{}))
-	table := must[api.CreateRouteTableResult](t)(s.CreateRouteTable(ctx, who, &api.CreateRouteTableRequest{VpcId: other.VpcId})).RouteTable.RouteTableId
-	association := must[api.AssociateRouteTableResult](t)(s.AssociateRouteTable(ctx, who, &api.AssociateRouteTableRequest{RouteTableId: table, SubnetId: subnet})).AssociationId
-	acls := must[api.DescribeNetworkAclsResult](t)(s.DescribeNetworkAcls(ctx, who, &api.DescribeNetworkAclsRequest{Filters: []api.Filter{{Name: new("association.subnet-id"), Values: []string{*subnet}}}})).NetworkAcls
+	table := must[api.CreateRouteTableResult](t)(s.CreateRouteTable(ctx, who,
+		&api.CreateRouteTableRequest{VpcId: other.VpcId})).RouteTable.RouteTableId
+	association := must[api.AssociateRouteTableResult](t)(s.AssociateRouteTable(ctx, who,
+		&api.AssociateRouteTableRequest{RouteTableId: table, SubnetId: subnet})).AssociationId
+	acls := must[api.DescribeNetworkAclsResult](t)(s.DescribeNetworkAcls(ctx, who, &api.DescribeNetworkAclsRequest{
+		Filters: []api.Filter{{Name: new("association.subnet-id"), Values: []string{*subnet}}},
+	})).NetworkAcls
 	require.Len(t, acls, 1)
 	var inACL *string
 	for _, a := range acls[0].Associations {
@@ -57,12 +79,21 @@ func TestResourcesAreFoundByWhateverACallSays(t *testing.T) {
 		in        any
 		want      []string
 	}{
-		{api.OpDeleteSecurityGroup, &api.DeleteSecurityGroupRequest{GroupName: new("web")}, []string{"security-group/" + *group}},
-		{api.OpDeleteSecurityGroup, &api.DeleteSecurityGroupRequest{GroupId: group}, []string{"security-group/" + *group}},
-		{api.OpReleaseAddress, &api.ReleaseAddressRequest{PublicIp: address.PublicIp}, []string{"elastic-ip/" + *address.AllocationId}},
-		{api.OpDisassociateRouteTable, &api.DisassociateRouteTableRequest{AssociationId: association}, []string{"route-table/" + *table}},
-		{api.OpReplaceNetworkAclAssociation, &api.ReplaceNetworkAclAssociationRequest{AssociationId: inACL, NetworkAclId: new("acl-1")}, []string{"network-acl/acl-1", "network-acl/" + *acls[0].NetworkAclId}},
-		{api.OpDisassociateVpcCidrBlock, &api.DisassociateVpcCidrBlockRequest{AssociationId: vpc.CidrBlockAssociationSet[0].AssociationId}, []string{"vpc/" + *vpc.VpcId}},
+		{api.OpDeleteSecurityGroup, &api.DeleteSecurityGroupRequest{GroupName: new("web")},
+			[]string{"security-group/" + *group}},
+		{api.OpDeleteSecurityGroup, &api.DeleteSecurityGroupRequest{GroupId: group},
+			[]string{"security-group/" + *group}},
+		{api.OpReleaseAddress, &api.ReleaseAddressRequest{PublicIp: address.PublicIp},
+			[]string{"elastic-ip/" + *address.AllocationId}},
+		{api.OpDisassociateRouteTable, &api.DisassociateRouteTableRequest{AssociationId: association},
+			[]string{"route-table/" + *table}},
+		{api.OpReplaceNetworkAclAssociation, &api.ReplaceNetworkAclAssociationRequest{
+			AssociationId: inACL,
+			NetworkAclId:  new("acl-1"),
+		}, []string{"network-acl/acl-1", "network-acl/" + *acls[0].NetworkAclId}},
+		{api.OpDisassociateVpcCidrBlock, &api.DisassociateVpcCidrBlockRequest{
+			AssociationId: vpc.CidrBlockAssociationSet[0].AssociationId,
+		}, []string{"vpc/" + *vpc.VpcId}},
 	} {
 		op := ops[c.operation]
 		got := op.Resources(who, c.in)
@@ -82,11 +113,11 @@ func TestResourcesAreFoundByWhateverACallSays(t *testing.T) {
 	assert.Nil(t, ops[api.OpCreateSecurityGroup].Finds, "which gives a name")
 }
 
-// Policies are asked about the ARN that a call of the Tagging API has: no other one leads to the resource.
-func TestTagsAreChangedByTheOwnARNOnly(t *testing.T) {
+// Policies are evaluated on the ARN in a Tagging API call, so no other ARN may reach the resource.
+func TestTaggable_RequiresExactARN(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
 	s := node(t, js)
-	id := *makeVPC(t, s, alice, "10.0.0.0/16").VpcId
+	id := *createVPC(t, s, alice, "10.0.0.0/16").VpcId
 	change := func(arn string) error {
 		parsed, err := aws.ParseARN(arn)
 		require.NoError(t, err)
@@ -98,15 +129,16 @@ func TestTagsAreChangedByTheOwnARNOnly(t *testing.T) {
 		return nil
 	}
 	for _, arn := range []string{
-		"arn:aws-cn:ec2:eu-central-1:" + alice + ":vpc/", "arn:aws:ec2:us-east-1:" + alice + ":vpc/", "arn:aws:ec2:eu-central-1::vpc/", "arn:aws:ec2:eu-central-1:" + alice + ":vpc/x/",
+		"arn:aws-cn:ec2:eu-central-1:" + alice + ":vpc/", "arn:aws:ec2:us-east-1:" + alice + ":vpc/",
+		"arn:aws:ec2:eu-central-1::vpc/", "arn:aws:ec2:eu-central-1:" + alice + ":vpc/x/",
 	} {
-		refused(t, "InvalidVpcID.NotFound", change(arn+id))
+		requireCode(t, "InvalidVpcID.NotFound", change(arn+id))
 	}
-	refused(t, "InvalidSubnetID.NotFound", change("arn:aws:ec2:eu-central-1:"+alice+":subnet/"+id))
+	requireCode(t, "InvalidSubnetID.NotFound", change("arn:aws:ec2:eu-central-1:"+alice+":subnet/"+id))
 	require.NoError(t, change("arn:aws:ec2:eu-central-1:"+alice+":vpc/"+id))
 }
 
-// Every operation that makes something says what, for policies, and every parameter that a line names is one.
+// Every create operation reports the ARN of its new resource for authorization.
 func TestOperationTable(t *testing.T) {
 	for _, op := range Operations(nil) {
 		if !op.Mutating && op.Name != api.OpGetConsoleOutput && op.Name != api.OpDescribeInstanceAttribute {
@@ -121,7 +153,8 @@ func TestOperationTable(t *testing.T) {
 	in := &api.AttachInternetGatewayRequest{InternetGatewayId: new("igw-1"), VpcId: new("vpc-1")}
 	for _, op := range Operations(nil) {
 		if op.Name == api.OpAttachInternetGateway {
-			assert.ElementsMatch(t, []string{"arn:aws:ec2:eu-central-1:000000000001:internet-gateway/igw-1", "arn:aws:ec2:eu-central-1:000000000001:vpc/vpc-1"}, op.Resources(call(alice), in))
+			assert.ElementsMatch(t, []string{"arn:aws:ec2:eu-central-1:000000000001:internet-gateway/igw-1",
+				"arn:aws:ec2:eu-central-1:000000000001:vpc/vpc-1"}, op.Resources(call(alice), in))
 		}
 	}
 }

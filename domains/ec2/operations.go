@@ -23,13 +23,13 @@ func Operations(s *Service) []aws.Operation {
 		tagOperations(s),
 		volume.Operations(s.volumeService),
 	)
-	looks := looks()
+	looks := conditionLookups()
 	for i := range table {
 		op := &table[i]
 		op.ARN = core.ARNOfID
 		op.Conditions = callKeys(op.Name)
 		op.About = resourceKeys
-		op.Needs = taggedNeeds(op.Name)
+		op.Needs = extraPermissions(op.Name)
 		op.Look = looks[op.Name]
 		// In these two operations, the name belongs to the new resource and not to an existing one.
 		if op.Mutating && op.Name != api.OpCreateSecurityGroup && op.Name != api.OpCreateLaunchTemplate {

@@ -43,8 +43,8 @@ func node(t *testing.T, js jetstream.JetStream) *Service {
 	return s
 }
 
-// ask carries out an operation whose input is JSON, and returns its output as such.
-func ask(t *testing.T, s *Service, operation, input string) (string, error) {
+// invoke runs an operation with JSON input and returns its output as JSON.
+func invoke(t *testing.T, s *Service, operation, input string) (string, error) {
 	t.Helper()
 	for _, op := range Operations(s) {
 		if op.Name == operation {
@@ -68,7 +68,7 @@ const (
 
 func call(account string) *aws.Call { return &aws.Call{Account: account, Region: "eu-central-1"} }
 
-// must wants a call to succeed.
+// must requires a call to succeed.
 func must[Out any](t *testing.T) func(*Out, error) *Out {
 	return func(out *Out, err error) *Out {
 		t.Helper()
@@ -77,19 +77,21 @@ func must[Out any](t *testing.T) func(*Out, error) *Out {
 	}
 }
 
-func refused(t *testing.T, code string, err error) {
+func requireCode(t *testing.T, code string, err error) {
 	t.Helper()
-	told, ok := errors.AsType[*aws.Error](err)
+	apiErr, ok := errors.AsType[*aws.Error](err)
 	require.True(t, ok, "%v", err)
-	assert.Equal(t, code, told.Code, told.Message)
+	assert.Equal(t, code, apiErr.Code, apiErr.Message)
 }
 
-func makeVPC(t *testing.T, s *Service, account, cidr string) *api.Vpc {
+func createVPC(t *testing.T, s *Service, account, cidr string) *api.Vpc {
 	t.Helper()
-	return must[api.CreateVpcResult](t)(s.CreateVpc(t.Context(), call(account), &api.CreateVpcRequest{CidrBlock: &cidr})).Vpc
+	return must[api.CreateVpcResult](t)(s.CreateVpc(t.Context(), call(account),
+		&api.CreateVpcRequest{CidrBlock: &cidr})).Vpc
 }
 
-func makeSubnet(t *testing.T, s *Service, account string, vpc *string, cidr string) *string {
+func createSubnet(t *testing.T, s *Service, account string, vpc *string, cidr string) *string {
 	t.Helper()
-	return must[api.CreateSubnetResult](t)(s.CreateSubnet(t.Context(), call(account), &api.CreateSubnetRequest{VpcId: vpc, CidrBlock: &cidr})).Subnet.SubnetId
+	return must[api.CreateSubnetResult](t)(s.CreateSubnet(t.Context(), call(account),
+		&api.CreateSubnetRequest{VpcId: vpc, CidrBlock: &cidr})).Subnet.SubnetId
 }

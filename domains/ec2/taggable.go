@@ -11,12 +11,14 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
-// Taggable are the kinds of resources that have tags. With a nil Service it is the metadata alone.
+// Taggable returns the resource types for the Tagging API. With a nil Service it returns only the metadata.
 func Taggable(s *Service) []taggingapi.Kind {
 	var out []taggingapi.Kind
 	for _, r := range core.Kinds() {
 		out = append(out, taggingapi.Kind{
-			Type: "ec2:" + r.Type, Tag: "ec2:" + api.OpCreateTags, Untag: "ec2:" + api.OpDeleteTags,
+			Type:  "ec2:" + r.Type,
+			Tag:   "ec2:" + api.OpCreateTags,
+			Untag: "ec2:" + api.OpDeleteTags,
 			List: func(ctx context.Context, account string) ([]taggingapi.Resource, error) {
 				snapshot, err := s.store.ReadAccount(ctx, &aws.Call{Account: account})
 				if err != nil {
@@ -34,7 +36,8 @@ func Taggable(s *Service) []taggingapi.Kind {
 				})
 				return out, nil
 			},
-			Change: func(ctx context.Context, call *aws.Call, arn string, add map[string]string, remove []string) error {
+			Change: func(
+				ctx context.Context, call *aws.Call, arn string, add map[string]string, remove []string) error {
 				var added []resource.Tag
 				for key, value := range add {
 					added = append(added, resource.Tag{Key: key, Value: value})

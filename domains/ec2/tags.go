@@ -16,8 +16,8 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// withoutTags returns tags without some: those of the same key and, where a value was given, the same value; all
-// without any. Those that the cloud has set stay.
+// withoutTags removes the tags that match by key and, if one is given, by value. An empty list matches all. Tags with
+// the prefix "aws:" always stay.
 func withoutTags(tags []resource.Tag, given []api.Tag) []resource.Tag {
 	return slices.DeleteFunc(slices.Clone(tags), func(t resource.Tag) bool {
 		if strings.HasPrefix(t.Key, "aws:") {
@@ -28,7 +28,7 @@ func withoutTags(tags []resource.Tag, given []api.Tag) []resource.Tag {
 	})
 }
 
-// CreateTags tags resources.
+// CreateTags adds or overwrites tags.
 func (s *Service) CreateTags(ctx context.Context, call *aws.Call, in *api.CreateTagsRequest) (*core.None, error) {
 	return s.retag(ctx, call, in.Resources,
 		func(tags []resource.Tag) ([]resource.Tag, error) {
@@ -36,29 +36,28 @@ func (s *Service) CreateTags(ctx context.Context, call *aws.Call, in *api.Create
 		})
 }
 
-// DeleteTags takes tags from resources.
+// DeleteTags removes tags.
 func (s *Service) DeleteTags(ctx context.Context, call *aws.Call, in *api.DeleteTagsRequest) (*core.None, error) {
 	return s.retag(ctx, call, in.Resources,
 		func(tags []resource.Tag) ([]resource.Tag, error) { return withoutTags(tags, in.Tags), nil })
 }
 
-// retag changes the tags of all resources or, when one of them cannot have it, of none. More than are changed in one
-// step are looked at first; a call that fails between two steps, because the store is away, is finished by its
-// repetition.
+// retag changes the tags of all resources, or of none if one is rejected. A call that needs several batches is
+// rehearsed first. If the store fails between batches, a retry completes the call.
 func (s *Service) retag(ctx context.Context, call *aws.Call, ids []string,
 	do func([]resource.Tag) ([]resource.Tag, error)) (*core.None, error) {
 	if len(ids) > core.MaxIDsPerCall {
 		return nil, aws.Errorf("InvalidParameterValue", "A request can change the tags of at most %d resources.",
 			core.MaxIDsPerCall)
 	}
-	step := func(ids []string, look bool) error {
+	step := func(ids []string, rehearse bool) error {
 		_, err := core.Update(ctx, s.store, call, func(c *core.Change) (*core.None, error) {
 			for _, id := range ids {
 				if err := s.retagOne(c, id, do); err != nil {
 					return nil, err
 				}
 			}
-			if !look {
+			if !rehearse {
 				return &core.None{}, nil
 			}
 			return nil, cmp.Or(c.CheckLimits(s.store.Snapshot(call.Account)), core.ErrRehearsal)
@@ -70,8 +69,8 @@ func (s *Service) retag(ctx context.Context, call *aws.Call, ids []string,
 			return nil, err
 		}
 	}
-	for some := range slices.Chunk(ids, core.BatchSize) {
-		if err := step(some, false); err != nil {
+	for batch := range slices.Chunk(ids, core.BatchSize) {
+		if err := step(batch, false); err != nil {
 			return nil, err
 		}
 	}
@@ -103,16 +102,16 @@ func (s *Service) retagOne(c *core.Change, id string, do func([]resource.Tag) ([
 	return err
 }
 
-// eachTagged tells of every resource that can have tags, and of its tags.
-func eachTagged(snapshot *records.Snapshot, tell func(id, typ string, tags []resource.Tag)) {
+// eachTagged calls visit for every taggable resource.
+func eachTagged(snapshot *records.Snapshot, visit func(id, typ string, tags []resource.Tag)) {
 	for _, kind := range core.Kinds() {
 		for id, r := range snapshot.All(kind.Record) {
-			tell(id, kind.Type, r.(resource.Record).Meta().Tags)
+			visit(id, kind.Type, r.(resource.Record).Meta().Tags)
 		}
 	}
 	for g := range records.Each[ec2api.SecurityGroup](snapshot) {
 		for _, r := range g.Rules {
-			tell(r.ID, api.ResourceTypeSecurityGroupRule, r.Tags)
+			visit(r.ID, api.ResourceTypeSecurityGroupRule, r.Tags)
 		}
 	}
 }
@@ -126,7 +125,7 @@ func tagListing() resource.Listing[api.TagDescription] {
 	}
 }
 
-// DescribeTags answers the tags of the account's resources.
+// DescribeTags lists the tags of the account's resources.
 func (s *Service) DescribeTags(ctx context.Context, call *aws.Call,
 	in *api.DescribeTagsRequest) (*api.DescribeTagsResult, error) {
 	snapshot, err := s.store.ReadAccount(ctx, call)

@@ -20,27 +20,32 @@ func TestWithoutTags_KeepsReservedTags(t *testing.T) {
 	assert.Equal(t, tags, withoutTags(tags, []api.Tag{{Key: &reserved.Key}}))
 }
 
-// A call tags a thousand resources, or none when one of them is not there.
-func TestManyAreTagged(t *testing.T) {
+// One call tags a thousand resources, or none if one of them is missing.
+func TestCreateTags_ManyResources(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		_, _, js := testkit.StartTestJetStream(t)
 		s := node(t, js)
 		ctx := t.Context()
 		var ids []string
 		for range core.BatchSize + 1 {
-			ids = append(ids, *must[api.CreateInternetGatewayResult](t)(s.CreateInternetGateway(ctx, call(alice), &api.CreateInternetGatewayRequest{})).InternetGateway.InternetGatewayId)
+			ids = append(ids, *must[api.CreateInternetGatewayResult](t)(s.CreateInternetGateway(ctx, call(alice),
+				&api.CreateInternetGatewayRequest{})).InternetGateway.InternetGatewayId)
 		}
 		tag := func(ids []string) error {
-			_, err := s.CreateTags(ctx, call(alice), &api.CreateTagsRequest{Resources: ids, Tags: []api.Tag{{Key: new("a"), Value: new("b")}}})
+			_, err := s.CreateTags(ctx, call(alice), &api.CreateTagsRequest{
+				Resources: ids,
+				Tags:      []api.Tag{{Key: new("a"), Value: new("b")}},
+			})
 			return err
 		}
 		tagged := func() int {
-			return len(must[api.DescribeTagsResult](t)(s.DescribeTags(ctx, call(alice), &api.DescribeTagsRequest{})).Tags)
+			return len(must[api.DescribeTagsResult](t)(s.DescribeTags(ctx, call(alice),
+				&api.DescribeTagsRequest{})).Tags)
 		}
-		refused(t, "InvalidInternetGatewayID.NotFound", tag(append(slices.Clone(ids), "igw-00000000")))
+		requireCode(t, "InvalidInternetGatewayID.NotFound", tag(append(slices.Clone(ids), "igw-00000000")))
 		assert.Zero(t, tagged())
 		require.NoError(t, tag(slices.Concat(slices.Repeat(ids[:1], core.MaxIDsPerCall-len(ids)), ids)))
 		assert.Equal(t, len(ids), tagged())
-		refused(t, "InvalidParameterValue", tag(make([]string, core.MaxIDsPerCall+1)))
+		requireCode(t, "InvalidParameterValue", tag(make([]string, core.MaxIDsPerCall+1)))
 	})
 }

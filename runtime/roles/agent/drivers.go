@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/mulgadc/spinifex/domains/machines/lifecycle"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/providers/machine"
@@ -55,7 +56,7 @@ func OpenHost(cfg *config.Config, log *slog.Logger) Host {
 		})
 		h.Offer.Drivers = append([]string{first}, others...)
 		if h.Drivers[machinesapi.TaskDriver] != nil && first == "container" { // tasks share the host's kernel
-			h.offerTasks(cfg.Machines.TaskHostAccounts)
+			h.offerTasks(cfg.Machines.TaskHostAccounts, log)
 		}
 	}
 	return h
@@ -63,22 +64,32 @@ func OpenHost(cfg *config.Config, log *slog.Logger) Host {
 
 // usersChecker is the part of the task driver that knows whether tasks can have user namespaces.
 type usersChecker interface {
-	CheckUsers(hostAccounts []string) error
+	CheckUsers(hostAccounts []string) (required bool, fault error)
 }
 
-// offerTasks offers to run new tasks. Without user namespaces it reports a fault of the task driver, for which
-// placement sends only the tasks of hostAccounts. The driver stays open for the tasks that run already.
-func (h *Host) offerTasks(hostAccounts []string) {
-	if d, ok := h.Drivers[machinesapi.TaskDriver].(usersChecker); ok {
-		if err := d.CheckUsers(hostAccounts); err != nil {
-			fault := machinesapi.TaskDriver + ": " + err.Error()
-			h.Offer.Fault = strings.TrimPrefix(h.Offer.Fault+"; "+fault, "; ")
-			if len(hostAccounts) == 0 {
-				return
-			}
-		}
-	}
+// offerTasks offers to run new tasks. If the node requires user namespaces and lacks them, it reports a fault of the
+// task driver, for which placement sends only the tasks of hostAccounts. The driver stays open for running tasks.
+func (h *Host) offerTasks(hostAccounts []string, log *slog.Logger) {
 	h.Offer.Tasks = &machinesapi.TaskOffer{HostAccounts: hostAccounts}
+	d, ok := h.Drivers[machinesapi.TaskDriver].(usersChecker)
+	if !ok {
+		return
+	}
+	required, fault := d.CheckUsers(hostAccounts)
+	if fault == nil {
+		return
+	}
+	prefix := lifecycle.UnisolatedTasks
+	if required {
+		log.Warn("this node refuses ECS tasks, except those of machines.task_host_accounts", "error", fault)
+		prefix = machinesapi.TaskDriver + ": "
+		if len(hostAccounts) == 0 {
+			h.Offer.Tasks = nil
+		}
+	} else {
+		log.Warn("ECS tasks run without user namespaces, so their root is the host's root", "error", fault)
+	}
+	h.Offer.Fault = strings.TrimPrefix(h.Offer.Fault+"; "+prefix+fault.Error(), "; ")
 }
 
 // Halt shuts down the host's machines while no agent runs, and returns their names. The next agent starts them again.

@@ -55,9 +55,11 @@ type Driver struct {
 	// cloud is zero before Connect: tasks can then only be stopped and deleted.
 	cloud Services
 
-	// usersFault is why the host cannot give tasks user namespaces. Only hostAccounts may then launch tasks.
-	usersFault   error
-	hostAccounts []string
+	// usersFault is why the host cannot give tasks user namespaces. With usersRequired, only hostAccounts may then
+	// launch tasks.
+	usersFault    error
+	usersRequired bool
+	hostAccounts  []string
 
 	// launching keeps two tasks from getting the same host IDs.
 	launching sync.Mutex
@@ -69,6 +71,10 @@ type Driver struct {
 
 // Open loads the tasks of a directory. Their ports are published at address.
 func Open(dir, address string, log *slog.Logger) (*Driver, error) {
+	usersRequired, err := requiresUsers(dir)
+	if err != nil {
+		return nil, err
+	}
 	// Closed to other users: volumes and layers may have set-user-id programs.
 	if err := os.MkdirAll(filepath.Join(dir, "tasks"), 0o700); err != nil {
 		return nil, err
@@ -86,7 +92,12 @@ func Open(dir, address string, log *slog.Logger) (*Driver, error) {
 		registries: registryTransport(), starts: semaphore.NewWeighted(int64(4 * runtime.NumCPU())),
 		ports: semaphore.NewWeighted(maxPublished),
 	}
+	d.usersRequired = usersRequired
 	d.usersFault = probeUsers(dir)
+	if d.usersFault != nil && usersRequired {
+		d.usersFault = fmt.Errorf("user namespaces are unavailable: %w. Provide those, or delete %s to run tasks "+
+			"as the host's root. Then restart spinifex", d.usersFault, filepath.Join(dir, requireUsersFile))
+	}
 	entries, err := os.ReadDir(filepath.Join(dir, "tasks"))
 	for _, e := range entries {
 		if e.IsDir() && container.CheckID(e.Name()) == nil {

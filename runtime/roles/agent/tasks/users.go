@@ -2,15 +2,20 @@ package tasks
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"hash/crc32"
+	"io/fs"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/privatefile"
 	"github.com/mulgadc/spinifex/providers/container"
 	"github.com/mulgadc/spinifex/providers/container/runc"
 	"github.com/mulgadc/spinifex/providers/machine/sandbox"
@@ -43,16 +48,30 @@ func probeUsers(dir string) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("user namespaces are unavailable (%w). Provide Linux 5.19, a data directory on ext4, xfs or "+
-		"btrfs and the host IDs from %d, or list accounts in machines.task_host_accounts, which gives them root "+
-		"on the node and runs their tasks without one. Then restart spinifex", err, firstHostID)
+	return fmt.Errorf("%w. User namespaces need Linux 5.19, a data directory on ext4, xfs or btrfs, and the host IDs "+
+		"from %d", err, firstHostID)
 }
 
-// CheckUsers returns why the host cannot give tasks user namespaces, if it cannot. Launch then accepts only the tasks
-// of hostAccounts, and runs them without one. It must come before the first Launch.
-func (d *Driver) CheckUsers(hostAccounts []string) error {
+// requireUsersFile is in the driver's directory unless a release without user namespaces created that, or the operator
+// has deleted the file.
+const requireUsersFile = "require-user-namespaces"
+
+// requiresUsers reports whether the node refuses tasks that it cannot give a user namespace. It must run before the
+// directory of tasks is created, by which it recognizes a node that has been started before.
+func requiresUsers(dir string) (bool, error) {
+	marker := filepath.Join(dir, requireUsersFile)
+	if _, err := os.Stat(filepath.Join(dir, "tasks")); errors.Is(err, fs.ErrNotExist) {
+		return true, privatefile.Write(marker, nil)
+	}
+	_, err := os.Stat(marker)
+	return !errors.Is(err, fs.ErrNotExist), nil
+}
+
+// CheckUsers returns why the host cannot give tasks user namespaces, if it cannot. Tasks then run without one, and if
+// the node requires them, Launch accepts only the tasks of hostAccounts. It must come before the first Launch.
+func (d *Driver) CheckUsers(hostAccounts []string) (required bool, fault error) {
 	d.hostAccounts = hostAccounts
-	return d.usersFault
+	return d.usersRequired, d.usersFault
 }
 
 // hostIDFor returns the first host ID of a new task, or 0 if it gets no user namespace.
@@ -62,7 +81,7 @@ func (d *Driver) hostIDFor(r *machinesapi.Record) (int, error) {
 		return 0, nil
 	case d.usersFault == nil:
 		return d.freeHostID(r.Spec.Name)
-	case slices.Contains(d.hostAccounts, "*"), slices.Contains(d.hostAccounts, r.Account):
+	case !d.usersRequired, slices.Contains(d.hostAccounts, "*"), slices.Contains(d.hostAccounts, r.Account):
 		return 0, nil
 	}
 	return 0, d.usersFault

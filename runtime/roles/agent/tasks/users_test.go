@@ -176,23 +176,55 @@ func TestUsers_AdoptedTaskOfAnEarlierRelease(t *testing.T) {
 	assert.Equal(t, "77", r.shell("a", "late", "cat /proc/sys/net/core/somaxconn"))
 }
 
-func TestUsers_HostWithoutIdmappedMounts(t *testing.T) {
-	r := newRig(t)
-	require.NoError(t, r.CheckUsers(nil))
+// withoutIdmappedMounts returns a directory for a driver on a file system that holds overlays but cannot be idmapped.
+func withoutIdmappedMounts(t *testing.T) string {
 	ramfs := t.TempDir()
 	require.NoError(t, syscall.Mount("ramfs", ramfs, "ramfs", 0, ""))
 	t.Cleanup(func() { assert.NoError(t, syscall.Unmount(ramfs, syscall.MNT_DETACH)) })
-	r.usersFault = probeUsers(ramfs)
-	left, err := os.ReadDir(ramfs)
-	require.NoError(t, err)
-	assert.Empty(t, left)
+	return filepath.Join(ramfs, "task")
+}
 
-	require.ErrorContains(t, r.CheckUsers([]string{"111111111111"}), "idmapped mount")
+func TestUsers_NewNodeWithoutIdmappedMounts(t *testing.T) {
+	root := withoutIdmappedMounts(t)
+	r := newRig(t)
+	r.root = root
+	r.reopen()
+	r.reopen() // the second start is not an upgrade
+	probes, _ := filepath.Glob(filepath.Join(root, "probe-*"))
+	assert.Empty(t, probes)
+
+	required, fault := r.CheckUsers([]string{"111111111111"})
+	assert.True(t, required)
+	require.ErrorContains(t, fault, "idmapped mount")
 	unlisted := &api.Record{Account: "222222222222", Spec: api.Spec{Name: "b", Task: &api.Task{}}}
-	require.ErrorContains(t, r.Launch(unlisted, "token"), "machines.task_host_accounts")
+	require.ErrorContains(t, r.Launch(unlisted, "token"), "delete "+filepath.Join(root, requireUsersFile))
 	r.run("a", api.Task{}, r.script("c", idle))
 	r.running("a")
 	assert.Zero(t, r.hostUser("a-0"))
+}
+
+func TestUsers_UpgradedNodeWithoutIdmappedMounts(t *testing.T) {
+	root := withoutIdmappedMounts(t)
+	require.NoError(t, os.MkdirAll(filepath.Join(root, "tasks"), 0o700)) // as each start of an earlier release does
+	r := newRig(t)
+	r.root = root
+	r.reopen()
+
+	required, fault := r.CheckUsers(nil)
+	assert.False(t, required)
+	require.ErrorContains(t, fault, "idmapped mount")
+	r.run("a", api.Task{}, r.script("c", idle))
+	r.running("a")
+	assert.Zero(t, r.hostUser("a-0"))
+}
+
+func TestUsers_UpgradedNodeUsesThemIfItCan(t *testing.T) {
+	r := newRig(t)
+	require.NoError(t, os.Remove(filepath.Join(r.root, requireUsersFile)))
+	r.reopen()
+	r.run("a", api.Task{}, r.script("c", idle))
+	r.running("a")
+	assert.GreaterOrEqual(t, r.hostUser("a-0"), firstHostID)
 }
 
 func TestNeedsHostUsers(t *testing.T) {

@@ -1,10 +1,12 @@
 package vpcd
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 	"sync"
 
+	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/network"
 	"github.com/mulgadc/spinifex/providers/netdriver"
 )
@@ -101,6 +103,9 @@ func (v *apiView) probe(guest network.Guest, from netip.Addr) apiPaths {
 		return true
 	}
 	gateway := v.vpc.GatewayEndpointOf(guest.Subnet)
+	if id := cmp.Or(gateway, v.gatewayEndpointOfNAT(public)); id != "" && public.IsValid() {
+		paths.endpoints[ec2api.GatewayService] = id // S3 never takes the internet path past it
+	}
 	for _, e := range v.endpoints {
 		if e.Record.ID == gateway {
 			add(e, netdriver.EndpointAddr())
@@ -114,6 +119,16 @@ func (v *apiView) probe(guest network.Guest, from netip.Addr) apiPaths {
 		}
 	}
 	return paths
+}
+
+// gatewayEndpointOfNAT returns the gateway endpoint in the subnet of the NAT gateway with a public address, or "".
+func (v *apiView) gatewayEndpointOfNAT(public netip.Addr) string {
+	for _, n := range v.vpc.NATGateways {
+		if n.Public == public {
+			return v.vpc.GatewayEndpointOf(v.vpc.Subnet(n.Subnet))
+		}
+	}
+	return ""
 }
 
 // awaitRevocation returns when the paths that a view grants to a guest's connection are revoked, or ctx ends.

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -56,6 +57,8 @@ type endpointServer struct {
 	endpoint string
 	// changed says that the host's network was changed, and the interface with it perhaps.
 	changed chan struct{}
+	// routing is set only at netdriver.APIAddr.
+	routing atomic.Pointer[routing]
 }
 
 // addServers gathers the servers of a VPC's endpoints. g.mu is held.
@@ -66,16 +69,17 @@ func (g *Guests) addServers(servers map[string]*endpointServer, v *netdriver.VPC
 			e.Interfaces = []network.EndpointInterface{{ID: e.Record.ID}}
 		}
 		for _, i := range e.Interfaces {
-			g.addServer(servers, endpointServer{account: e.Record.Account, vpc: v.ID, id: i.ID, endpoint: e.Record.ID})
+			server := &endpointServer{account: e.Record.Account, vpc: v.ID, id: i.ID, endpoint: e.Record.ID}
+			g.addServer(servers, server)
 		}
 	}
 }
 
 // addServer adds a new server, or tells the running one that the host's network was changed. g.mu is held.
-func (g *Guests) addServer(servers map[string]*endpointServer, wanted endpointServer) {
+func (g *Guests) addServer(servers map[string]*endpointServer, wanted *endpointServer) {
 	server := g.endpoints[wanted.id]
 	if server == nil {
-		server = &wanted
+		server = wanted
 		server.changed = make(chan struct{}, 1)
 	}
 	servers[server.id] = server
@@ -148,7 +152,13 @@ func (g *Guests) relay(ctx context.Context, e *endpointServer, https bool, clien
 	defer cancel()
 	origin := awsingress.Origin{Account: e.account, Endpoint: e.endpoint, Internet: e.endpoint == "", Source: from}
 	requests := &nameDetector{Reader: client, name: apinames.Host(g.opts.Region, g.opts.BaseDomain)}
-	if !origin.Internet {
+	if origin.Internet {
+		server := netip.AddrPortFrom(netdriver.APIAddr(), uint16(client.LocalAddr().(*net.TCPAddr).Port))
+		if origin.S3, err = g.s3Route(ctx, e, from, server, cancel); err != nil {
+			g.opts.Log.Warn("cannot identify the guest behind an API connection", "vpc", e.vpc, "error", err)
+			return
+		}
+	} else {
 		origin.Shared = g.sharedName(ctx, e.vpc, from.Addr(), requests, cancel)
 	}
 	gateway, err := g.opts.Endpoints.Gateway(ctx, https, origin)

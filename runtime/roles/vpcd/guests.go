@@ -109,7 +109,8 @@ func (g *Guests) Update(host *netdriver.Host, now *network.Snapshot) {
 		endpoints := now.Endpoints(v.ID)
 		g.addServers(servers, v, endpoints)
 		if record := now.Record(v.ID); record != nil && host.ServesAPI(v) {
-			g.addServer(servers, endpointServer{account: record.Account, vpc: v.ID, id: v.APILink()})
+			g.addServer(servers, &endpointServer{account: record.Account, vpc: v.ID, id: v.APILink()})
+			servers[v.APILink()].setRouting(v)
 		}
 		guests := now.Guests(v, host.Underlay)
 		if len(guests) == 0 {

@@ -36,6 +36,8 @@ type guest struct {
 	id        *string
 	transport *http.Transport
 	session   *session.Session
+	// pinned is the address of every name, if it is set.
+	pinned string
 }
 
 // newGuest plugs in an interface with the tenth address of a subnet.
@@ -76,7 +78,10 @@ func (g *guest) resolve(name string) (result string) {
 
 func (g *guest) dial(_ context.Context, network, address string) (conn net.Conn, err error) {
 	host, port, _ := net.SplitHostPort(address)
-	ip := g.resolve(host)
+	ip := g.pinned
+	if ip == "" {
+		ip = g.resolve(host)
+	}
 	if net.ParseIP(ip) == nil {
 		return nil, fmt.Errorf("resolve %s: %s", host, ip)
 	}

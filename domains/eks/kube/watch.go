@@ -17,10 +17,10 @@ import (
 
 const (
 	pageSize = 250
-	// maxCollection bounds the JSON of a list, and maxMirror that of the fields that a mirror keeps.
+	// maxCollection bounds the JSON that List reads, and maxMirror that of the fields that a mirror keeps.
 	maxCollection = 64 << 20
 	maxMirror     = 16 << 20
-	maxEvent      = 4 << 20
+	maxEvent      = maxResponse
 	watchSeconds  = 600
 	// The pauses before a mirror lists again.
 	firstPause, longestPause = 250 * time.Millisecond, 8 * time.Second
@@ -29,7 +29,11 @@ const (
 // List reads a collection, page by page. The path may have selectors.
 func List[T any](ctx context.Context, c *Client, path string) ([]T, error) {
 	var all []T
+	total := 0
 	_, err := c.list(ctx, path, func(data json.RawMessage) error {
+		if total += len(data); total > maxCollection {
+			return ErrTooLarge
+		}
 		all = append(all, *new(T))
 		return json.Unmarshal(data, &all[len(all)-1])
 	})
@@ -40,24 +44,21 @@ func List[T any](ctx context.Context, c *Client, path string) ([]T, error) {
 }
 
 func (c *Client) list(ctx context.Context, path string, each func(json.RawMessage) error) (version string, err error) {
-	limit, next, total := pageSize, "", 0
+	limit, next := pageSize, ""
 	for {
 		var page struct {
 			Metadata struct{ ResourceVersion, Continue string }
 			Items    []json.RawMessage
 		}
 		err := c.Get(ctx, Query(Query(path, "limit", strconv.Itoa(limit)), "continue", next), &page)
-		if errors.Is(err, ErrTooLarge) && limit >= 10 {
-			limit /= 10
+		if errors.Is(err, ErrTooLarge) && limit > 1 {
+			limit = max(1, limit/10)
 			continue
 		}
 		if err != nil {
 			return "", err
 		}
 		for _, item := range page.Items {
-			if total += len(item); total > maxCollection {
-				return "", fmt.Errorf("list %s: %w", path, ErrTooLarge)
-			}
 			if err := each(item); err != nil {
 				return "", fmt.Errorf("list %s: %w", path, err)
 			}
@@ -151,6 +152,7 @@ func (m *Mirror[T]) Run(ctx context.Context, changed func()) error {
 		m.mu.Lock()
 		m.items, m.err = nil, err
 		m.mu.Unlock()
+		changed()
 		if errors.Is(err, ErrTooLarge) {
 			pause = time.Minute
 		} else if time.Since(began) > time.Minute {

@@ -5,6 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"net"
+	"net/netip"
 	"os/exec"
 	"slices"
 	"strings"
@@ -23,6 +26,8 @@ const (
 	// rebuildPause gathers the changes of a rollout.
 	rebuildPause = 100 * time.Millisecond
 	retryPause   = 2 * time.Second
+	// leasePause is how often the leases are read while a pod of the node has no address.
+	leasePause = 100 * time.Millisecond
 
 	livePods = "spec.nodeName!=,status.phase!=Succeeded,status.phase!=Failed"
 )
@@ -33,12 +38,16 @@ var errNotLoaded = errors.New("the rules have not been loaded yet")
 type Enforcer struct {
 	// nft runs one transaction.
 	nft      func(script string) error
+	links    func() ([]net.Interface, error)
 	enforced func()
 
 	// active is the table in force, and loaded has its commands.
 	active  string
 	loaded  []string
 	cleared bool
+	// vetted are the node's links at the last successful update, and holding says that all newer ones are closed.
+	vetted  []net.Interface
+	holding bool
 
 	mu  sync.Mutex
 	err error
@@ -46,7 +55,7 @@ type Enforcer struct {
 
 // New creates an Enforcer, which calls enforced whenever Err becomes nil.
 func New(enforced func()) *Enforcer {
-	return &Enforcer{nft: runNFT, enforced: enforced, err: errNotLoaded}
+	return &Enforcer{nft: runNFT, links: net.Interfaces, enforced: enforced, err: errNotLoaded}
 }
 
 // runNFT cannot be canceled, or it would be unknown whether the transaction took effect.
@@ -80,28 +89,45 @@ func (e *Enforcer) report(err error) {
 func (e *Enforcer) Follow(ctx context.Context, client *kube.Client, node Node) error {
 	policies := kube.NewMirror[policy](client, kube.Path("networking.k8s.io/v1", "", "networkpolicies"))
 	pods := kube.NewMirror[pod](client, kube.Query(kube.Path("v1", "", "pods"), "fieldSelector", livePods))
-	namespaces := kube.NewMirror[kube.Any](client, kube.Path("v1", "", "namespaces"))
+	namespaces := kube.NewMirror[namespace](client, kube.Path("v1", "", "namespaces"))
 	wake, woken := reconciler.NewWake()
 	var mirrors sync.WaitGroup
 	defer mirrors.Wait()
 	for _, run := range []func(context.Context, func()) error{policies.Run, pods.Run, namespaces.Run} {
 		mirrors.Go(func() { _ = run(ctx, wake) }) // it ends only with ctx
 	}
-	var retry <-chan time.Time
-	for {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-woken:
-		case <-retry:
-		}
+	var leased map[string]netip.Addr
+	var waiting bool
+	update := func() error {
 		allPolicies, errPolicies := policies.All()
 		allPods, errPods := pods.All()
 		allNamespaces, errNamespaces := namespaces.All()
-		err := errors.Join(errPolicies, errPods, errNamespaces)
-		if err == nil {
-			err = e.load(newPlanner(node, allPolicies, allPods, allNamespaces).commands())
+		if err := errors.Join(errPolicies, errPods, errNamespaces); err != nil {
+			return err
 		}
+		leased, waiting = node.assignLeases(allPods)
+		return e.load(newPlanner(node, allPolicies, allPods, allNamespaces).commands())
+	}
+	var retry <-chan time.Time
+	for {
+		var poll <-chan time.Time
+		if waiting {
+			poll = time.After(leasePause)
+		}
+		select {
+		case <-ctx.Done():
+		case <-woken:
+		case <-retry:
+		case <-poll:
+			if maps.Equal(leased, node.Leases()) {
+				continue
+			}
+		}
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		waiting = false
+		err := e.guard(node.PodDevices, update)
 		if err != nil {
 			retry = time.After(retryPause)
 		}
@@ -155,10 +181,12 @@ func (e *Enforcer) Clear() error {
 		return nil
 	}
 	e.report(errNotLoaded)
-	if err := e.nft(deleteTable(tableA) + deleteTable(tableB)); err != nil {
+	if err := e.nft(deleteTable(tableA) + deleteTable(tableB) + deleteTable(holdTable)); err != nil {
 		return err
 	}
 	e.loaded = nil
+	e.vetted = nil
+	e.holding = false
 	e.cleared = true
 	return nil
 }

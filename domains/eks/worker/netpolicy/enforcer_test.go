@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"strings"
 	"sync"
@@ -15,7 +16,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/mulgadc/spinifex/domains/eks/kube"
 	"github.com/mulgadc/spinifex/internal/testkit/netlab"
 )
 
@@ -68,19 +68,31 @@ func newLab(t *testing.T) *lab {
 		})
 		return err
 	}
+	l.links = func() (links []net.Interface, err error) {
+		router.Do(func() error {
+			links, err = net.Interfaces()
+			return nil
+		})
+		return links, err
+	}
 	for i, name := range []string{"web", "db", "far", "unassigned"} {
-		s := netlab.NewSpace(t, name)
-		gateway := fmt.Sprintf("10.0.%d.1", i+1)
-		l.spaces[name] = s
-		l.addresses[name] = fmt.Sprintf("10.0.%d.2", i+1)
-		router.Cable(name, s, "eth0")
-		router.AddAddr(name, gateway+"/24")
-		s.AddAddr("eth0", l.addresses[name]+"/24")
-		s.AddRoute("eth0", "0.0.0.0/0", gateway)
-		s.Serve(80)
-		s.Serve(81)
+		l.plug(name, i+1)
 	}
 	return l
+}
+
+// plug adds a namespace with the address 10.0.subnet.2.
+func (l *lab) plug(name string, subnet int) {
+	router, s := l.spaces["node"], netlab.NewSpace(l.t, name)
+	gateway := fmt.Sprintf("10.0.%d.1", subnet)
+	l.spaces[name] = s
+	l.addresses[name] = fmt.Sprintf("10.0.%d.2", subnet)
+	router.Cable("veth"+name, s, "eth0")
+	router.AddAddr("veth"+name, gateway+"/24")
+	s.AddAddr("eth0", l.addresses[name]+"/24")
+	s.AddRoute("eth0", "0.0.0.0/0", gateway)
+	s.Serve(80)
+	s.Serve(81)
 }
 
 // enforce loads policies of the namespace shop, given by their specs.
@@ -94,7 +106,7 @@ func (l *lab) enforce(specs ...string) error {
 		Name: "here", DNS: dns, Pods: parse[[]netip.Addr](l.t, "[10.0.1.2, 10.0.2.2, 10.0.4.2]"),
 		Services: []Service{{"UDP", []netip.Addr{dns}, []int{53}, netip.MustParseAddrPort("10.0.1.1:53")}},
 	}
-	namespaces := parse[[]kube.Any](l.t, `[{metadata: {name: shop}}, {metadata: {name: ops, labels: {team: ops}}},
+	namespaces := parse[[]namespace](l.t, `[{metadata: {name: shop}}, {metadata: {name: ops, labels: {team: ops}}},
 		{metadata: {name: kube-system}}]`)
 	return l.load(newPlanner(node, policies, l.pods, namespaces).commands())
 }

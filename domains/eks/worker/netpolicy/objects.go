@@ -3,14 +3,32 @@ package netpolicy
 import (
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/mulgadc/spinifex/domains/eks/kube"
 )
 
+// metadata is the part of kube.Meta that policies depend on. Annotations, above all, are left out: every node keeps
+// these objects for the whole cluster, and one object can have 256 KiB of them.
+type metadata struct {
+	Name, Namespace, UID, ResourceVersion string            `json:",omitzero"`
+	CreationTimestamp, DeletionTimestamp  time.Time         `json:",omitzero"`
+	Labels                                map[string]string `json:",omitzero"`
+}
+
+// Metadata implements kube.Object.
+func (m metadata) Metadata() kube.Meta {
+	return kube.Meta{Name: m.Name, Namespace: m.Namespace, ResourceVersion: m.ResourceVersion}
+}
+
+type namespace struct {
+	metadata `json:"metadata"`
+}
+
 // policy is a networking.k8s.io/v1 NetworkPolicy. The API server has filled in PolicyTypes and the protocols.
 type policy struct {
-	kube.Meta `json:"metadata"`
-	Spec      struct {
+	metadata `json:"metadata"`
+	Spec     struct {
 		PodSelector     selector
 		PolicyTypes     []string
 		Ingress, Egress []rule
@@ -24,11 +42,11 @@ type rule struct {
 }
 
 type peer struct {
-	PodSelector, NamespaceSelector *selector
+	PodSelector, NamespaceSelector *selector `json:",omitzero"`
 	IPBlock                        *struct {
 		CIDR   string
-		Except []string
-	}
+		Except []string `json:",omitzero"`
+	} `json:",omitzero"`
 }
 
 type port struct {
@@ -67,10 +85,10 @@ func (s selector) matches(labels map[string]string) bool {
 	return true
 }
 
-// pod has only the fields that policies depend on, since every node keeps all pods in memory.
+// pod has only the fields that policies depend on.
 type pod struct {
-	kube.Meta `json:"metadata"`
-	Spec      struct {
+	metadata `json:"metadata"`
+	Spec     struct {
 		NodeName                   string
 		HostNetwork                bool
 		InitContainers, Containers []container

@@ -5,8 +5,6 @@ import (
 	"math"
 	"net/netip"
 	"slices"
-
-	"github.com/mulgadc/spinifex/domains/eks/kube"
 )
 
 // direction is spelled as in a policy's policyTypes.
@@ -22,6 +20,10 @@ type Node struct {
 	Name string
 	// Pods are the addresses that the node gives to its pods.
 	Pods []netip.Addr
+	// PodDevices begins the names of the node's links to its pods.
+	PodDevices string
+	// Leases returns the addresses that the node has assigned, by the pod's UID. It may be nil.
+	Leases func() map[string]netip.Addr
 	// DNS is the address of the built-in name server. Egress rules can select it like the pods of CoreDNS.
 	DNS netip.Addr
 	// Services are subject to egress rules, unlike the rest of the node.
@@ -71,7 +73,7 @@ type planner struct {
 	peers     map[*rule]addresses
 }
 
-func newPlanner(node Node, policies []policy, pods []pod, namespaces []kube.Any) *planner {
+func newPlanner(node Node, policies []policy, pods []pod, namespaces []namespace) *planner {
 	p := &planner{
 		node: node, policies: policies, namespaces: map[string]map[string]string{},
 		byAddress: map[netip.Addr]*pod{}, peers: map[*rule]addresses{},
@@ -85,7 +87,7 @@ func newPlanner(node Node, policies []policy, pods []pod, namespaces []kube.Any)
 		switch other := p.byAddress[address]; {
 		case one.Spec.HostNetwork:
 		case !address.Is4():
-			if one.Spec.NodeName == node.Name && !one.Deleting() {
+			if one.Spec.NodeName == node.Name && one.DeletionTimestamp.IsZero() {
 				p.starting = append(p.starting, one)
 			}
 		case other == nil || other.CreationTimestamp.Before(one.CreationTimestamp): // the older one has lost it
@@ -100,7 +102,7 @@ func newPlanner(node Node, policies []policy, pods []pod, namespaces []kube.Any)
 
 // nameServerPod has the namespace, label and port names of CoreDNS on EKS.
 func nameServerPod() *pod {
-	server := &pod{Meta: kube.Meta{Namespace: "kube-system", Labels: map[string]string{"k8s-app": "kube-dns"}}}
+	server := &pod{metadata: metadata{Namespace: "kube-system", Labels: map[string]string{"k8s-app": "kube-dns"}}}
 	server.Spec.Containers = []container{{Ports: []containerPort{{"dns", "UDP", 53}, {"dns-tcp", "TCP", 53}}}}
 	return server
 }

@@ -15,6 +15,10 @@ const (
 	// podDevices begins the names that the CNI plugin ptp gives to the node's ends of its links.
 	podDevices = "veth"
 	cniFile    = "/etc/cni/net.d/10-vpc.conflist"
+	cniNetwork = "vpc"
+	cniLeases  = "/run/cni-leases"
+	// cniCache is where containerd's CNI library records each sandbox's arguments.
+	cniCache = "/var/lib/cni/results"
 )
 
 // nodeFiles are those that programs read again by themselves.
@@ -51,9 +55,9 @@ func cniConfig(c *worker.Config, mtu int) string {
 	for _, addr := range c.Addresses[1:] {
 		pool = append(pool, kube.Map{"subnet": blockOf(c, addr), "rangeStart": addr, "rangeEnd": addr, "gateway": c.Addresses[0]})
 	}
-	return encode(kube.Map{"cniVersion": "1.0.0", "name": "vpc", "plugins": []kube.Map{
+	return encode(kube.Map{"cniVersion": "1.0.0", "name": cniNetwork, "plugins": []kube.Map{
 		{"type": "ptp", "mtu": mtu, "ipam": kube.Map{
-			"type": "host-local", "dataDir": "/run/cni-leases", "ranges": []any{pool},
+			"type": "host-local", "dataDir": cniLeases, "ranges": []any{pool},
 			"routes": []kube.Map{{"dst": "0.0.0.0/0"}},
 		}},
 		{"type": "portmap", "capabilities": kube.Map{"portMappings": true}},

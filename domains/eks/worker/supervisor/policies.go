@@ -12,6 +12,8 @@ import (
 // policyService enforces NetworkPolicies. It logs in as kube-proxy, which may read them while they are enforced.
 func (s *supervisor) policyService(c *worker.Config, id *worker.Identity) service {
 	node := policyNode(c)
+	version := fmt.Sprint(node, kubeconfig(c, id.Proxy))
+	node.Leases = func() map[string]netip.Addr { return netpolicy.ReadLeases(cniLeases, cniCache, cniNetwork) }
 	run := func(ctx context.Context) error {
 		client, err := apiClient(c, id.Proxy)
 		if err != nil {
@@ -20,7 +22,7 @@ func (s *supervisor) policyService(c *worker.Config, id *worker.Identity) servic
 		defer client.Close()
 		return s.policies.Follow(ctx, client, node)
 	}
-	return service{name: "network policies", version: fmt.Sprint(node, kubeconfig(c, id.Proxy)), run: run}
+	return service{name: "network policies", version: version, run: run}
 }
 
 // policyNode lists what the node serves in place of CoreDNS and AWS, so that the egress rules written for those apply.
@@ -33,13 +35,14 @@ func policyNode(c *worker.Config) netpolicy.Node {
 	dns := []netip.Addr{c.DNS(), c.Addresses[0]} // CoreDNS would have an address of the VPC
 	cloud := []netip.Addr{netip.MustParseAddr(worker.CloudAddress)}
 	identity := []netip.Addr{netip.MustParseAddr(worker.PodIdentityAddress)}
-	return netpolicy.Node{Name: c.Name, Pods: c.Addresses[1:], DNS: c.DNS(), Services: []netpolicy.Service{
+	services := []netpolicy.Service{
 		local("UDP", dnsAddress, dns, 53),
 		local("TCP", dnsAddress, dns, 53),
 		local("TCP", worker.RelayHTTP, cloud, 80, 443), // it replaces endpoints that have port 443 on AWS
 		local("TCP", worker.RelayHTTPS, cloud, 443),
 		local("TCP", podIdentityAddress, identity, 80),
-	}}
+	}
+	return netpolicy.Node{Name: c.Name, Pods: c.Addresses[1:], PodDevices: podDevices, DNS: c.DNS(), Services: services}
 }
 
 // observe adds the state of the node's policies and volumes to a status.

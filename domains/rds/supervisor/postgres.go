@@ -26,11 +26,17 @@ const commonAdminOptions = "-c search_path=pg_catalog -c synchronous_commit=loca
 	"-c log_transaction_sample_rate=0 -c log_min_error_statement=panic -c pg_stat_statements.track=none " +
 	"-c password_encryption=scram-sha-256 -c pgaudit.log=none"
 
+// clientUser may log in as Admin without a password, like root. The server's own user must not, because dblink,
+// postgres_fdw and subscriptions connect as that user.
+const clientUser = "nobody"
+
 type postgres struct {
 	*account
-	major int
-	db    *sql.DB
-	port  atomic.Int32
+	// client runs the tools that log in as Admin on the local socket.
+	client *account
+	major  int
+	db     *sql.DB
+	port   atomic.Int32
 
 	// extensions are those that users can create, and hasRDSUtils says whether the image has that library.
 	extensions  []string
@@ -53,7 +59,11 @@ func newPostgres(log io.Writer) (engine, *account, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	p := &postgres{account: a}
+	client, err := a.newClient(clientUser)
+	if err != nil {
+		return nil, nil, err
+	}
+	p := &postgres{account: a, client: client}
 	servers, _ := filepath.Glob("/usr/lib/postgresql/*/bin/postgres")
 	for _, path := range servers {
 		major, _ := strconv.Atoi(strings.Split(path, "/")[4])

@@ -39,17 +39,20 @@ func (p *postgres) create(ctx context.Context, c *Config, dump io.Reader) error 
 	}
 	defer s.stop()
 	target := "--dbname=" + p.local("postgres")
-	if err := s.await(ctx, func() bool { return p.run(ctx, nil, nil, p.tool("pg_isready"), target) == nil }); err != nil {
+	ready := func() bool { return p.client.run(ctx, nil, nil, p.tool("pg_isready"), target) == nil }
+	if err := s.await(ctx, ready); err != nil {
 		return err
 	}
 	psql := []string{"--no-psqlrc", "--set=ON_ERROR_STOP=1", target}
-	if err := p.run(ctx, script, nil, p.tool("psql"), psql...); err != nil {
+	if err := p.client.run(ctx, script, nil, p.tool("psql"), psql...); err != nil {
 		return err
 	}
-	if err := p.run(ctx, strings.NewReader(p.masterRights(c)), nil, p.tool("psql"), psql...); err != nil || dump == nil {
+	rights := strings.NewReader(p.masterRights(c))
+	if err := p.client.run(ctx, rights, nil, p.tool("psql"), psql...); err != nil || dump == nil {
 		return err
 	}
-	return p.run(ctx, nil, nil, p.tool("vacuumdb"), "--all", "--analyze-only", "--maintenance-db="+p.local(Admin))
+	return p.client.run(ctx, nil, nil, p.tool("vacuumdb"), "--all", "--analyze-only",
+		"--maintenance-db="+p.local(Admin))
 }
 
 func firstObjects(c *Config) string {
@@ -111,8 +114,8 @@ func (p *postgres) backup(ctx context.Context, w io.Writer) error {
 	if _, err := session.ExecContext(ctx, hold); err != nil {
 		return err
 	}
-	return p.run(ctx, nil, w, p.tool("pg_basebackup"), "--dbname="+p.local(Admin), "--pgdata=-", "--format=tar",
-		"--wal-method=fetch", "--checkpoint=fast", "--no-manifest")
+	return p.client.run(ctx, nil, w, p.tool("pg_basebackup"), "--dbname="+p.local(Admin), "--pgdata=-",
+		"--format=tar", "--wal-method=fetch", "--checkpoint=fast", "--no-manifest")
 }
 
 func (p *postgres) dump(ctx context.Context, w io.Writer) error {
@@ -131,7 +134,7 @@ func (p *postgres) dump(ctx context.Context, w io.Writer) error {
 	if len(slots) > 0 {
 		return fmt.Errorf("a dump would lose the logical replication slots %s; drop them first", strings.Join(slots, ", "))
 	}
-	return p.run(ctx, nil, w, p.tool("pg_dumpall"), "--dbname="+p.local(Admin), "--quote-all-identifiers")
+	return p.client.run(ctx, nil, w, p.tool("pg_dumpall"), "--dbname="+p.local(Admin), "--quote-all-identifiers")
 }
 
 func (p *postgres) unpack(ctx context.Context, backup io.Reader) error {

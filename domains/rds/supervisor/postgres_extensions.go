@@ -188,7 +188,8 @@ func (p *postgres) rdsutilsConfig() string {
 			"aws rds modify-db-instance --engine-version 17 --allow-major-version-upgrade"
 	}
 	return fmt.Sprintf("#define MAJOR_VERSION %d\n#define EXTENSIONS %s\n#define EXTENSION_HINT %q\n"+
-		"#define SYNC_REPLICATION_ROLES %q\n", p.major, table.String(), hint, syncReplicationRoles)
+		"#define SYNC_REPLICATION_ROLES %q\n#define REFUSE_SERVER_ROLES %q\n",
+		p.major, table.String(), hint, syncReplicationRoles, refuseServerRoles)
 }
 
 // compileRDSUtils takes a few milliseconds. It runs at each start of the machine, so the library is this release's.

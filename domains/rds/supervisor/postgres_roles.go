@@ -63,6 +63,20 @@ BEGIN
 	END LOOP;
 END $$`
 
+// refuseServerRoles fails if this transaction has granted a role with which its member could become a superuser. Before
+// version 16, CREATEROLE is enough for that grant, so rdsutils runs this after each statement that can make one.
+const refuseServerRoles = `DO $$
+DECLARE
+	granted regrole;
+BEGIN
+	SELECT roleid INTO granted FROM pg_auth_members WHERE age(xmin) <= 0 AND roleid = ANY (
+		'{pg_execute_server_program, pg_read_server_files, pg_write_server_files}'::regrole[]);
+	IF FOUND THEN
+		RAISE insufficient_privilege USING MESSAGE = format('permission denied to grant role "%s"', granted),
+			HINT = 'Use the \copy command of psql to read or write files on the client.';
+	END IF;
+END $$`
+
 // keepRoles grants the master user's rights once after each start, and keeps the replication roles up to date.
 func (p *postgres) keepRoles(ctx context.Context) error {
 	script := syncReplicationRoles

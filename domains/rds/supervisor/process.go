@@ -37,6 +37,19 @@ func newAccount(name string, log io.Writer) (*account, error) {
 	return a, errors.Join(uidErr, gidErr, a.emptyDir(runDir))
 }
 
+// newClient returns an account for another user, which can reach the sockets in runDir but read none of its files.
+func (a *account) newClient(name string) (*account, error) {
+	u, err := user.Lookup(name)
+	if err != nil {
+		return nil, fmt.Errorf("the image lacks the user for the engine's tools: %w", err)
+	}
+	uid, err := strconv.Atoi(u.Uid)
+	if err != nil {
+		return nil, err
+	}
+	return &account{uid: uid, gid: a.gid, log: a.log}, os.Chmod(runDir, 0o710)
+}
+
 func (a *account) emptyDir(path string) error {
 	return errors.Join(os.RemoveAll(path), os.Mkdir(path, 0o700), os.Lchown(path, a.uid, a.gid))
 }

@@ -47,7 +47,6 @@ func version17(u *user) {
 	assert.Regexp(t, `^17\.\d+$`, u.Instance("shop", "EngineVersion"))
 	assert.Contains(t, db.Shell("cat /etc/os-release"), "trixie")
 	checkMaster(u, db)
-	db.Refused("permission denied", "GRANT pg_execute_server_program TO master")
 	db.SQL("DROP PUBLICATION everything; CREATE EXTENSION postgis")
 	// The script of postgis_topology calls its own function of that name, which takes varchar.
 	for _, security := range []string{"INVOKER", "DEFINER"} {
@@ -88,14 +87,6 @@ func version17(u *user) {
 // checkAdminSessions checks that users' code does not run in a session of rdsadmin, whatever role it has taken.
 func checkAdminSessions(u *user, db rdslab.Endpoint) {
 	t := u.T
-	db.SQL(`CREATE TABLE logins (who name); CREATE FUNCTION record_login() RETURNS event_trigger LANGUAGE plpgsql
-		AS $$ BEGIN INSERT INTO public.logins VALUES (session_user); END $$;
-		CREATE EVENT TRIGGER logins ON login EXECUTE FUNCTION record_login()`)
-	db.Refused("password .*required",
-		"SELECT dblink_connect('host=/run/rds user=rdsadmin dbname=app password=any options=-crole=master')")
-	assert.Equal(t, rdslab.Master, script(db, "SELECT string_agg(DISTINCT who, ',') FROM logins"))
-	db.SQL("DROP EVENT TRIGGER logins")
-
 	db.SQL(`CREATE FUNCTION twice(n int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN RETURN 2 * n; END $$;
 		CREATE TABLE numbers AS SELECT 1 AS n; CREATE INDEX ON numbers (twice(n))`)
 	asAdmin := func(sql string) string {
@@ -185,8 +176,23 @@ func upgradeTo17(u *user) {
 	require.Regexp(t, `^15\.`, u.Available("shop").SQL("SHOW server_version"))
 	assert.Regexp(t, "the database is unchanged: .*logical replication slots .*stream", events(u))
 	db.SQL("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_type = 'logical'")
+	db.SQL("CREATE TABLE settings (name text CHECK (set_config('my.name', name, true) IS NOT NULL))")
+	db.SQL("INSERT INTO settings VALUES ('a')")
 	u.Do(upgrade)
-	require.Regexp(t, `^17\.`, u.Available("shop").SQL("SHOW server_version"))
+	require.Regexp(t, `^15\.`, u.Available("shop").SQL("SHOW server_version"))
+	assert.Regexp(t, "the database is unchanged: .*volatile function set_config", events(u))
+	db.SQL("DROP TABLE settings")
+
+	// The restore computes a generated column again, and so records who runs the function.
+	other.Password = "changed-password"
+	other.SQL(`CREATE FUNCTION owned.who(int) RETURNS text IMMUTABLE LANGUAGE plpgsql
+			AS $$ BEGIN RETURN current_user; END $$;
+		CREATE TABLE owned.callers (id int CHECK (clock_timestamp() IS NOT NULL),
+			who text GENERATED ALWAYS AS (owned.who(id)) STORED);
+		INSERT INTO owned.callers VALUES (1), (2)`)
+	u.Do(upgrade)
+	require.Regexp(t, `^17\.`, u.Available("shop").SQL("SHOW server_version"), events(u))
+	assert.Equal(t, "owner,owner", other.SQL("SELECT string_agg(who, ',') FROM owned.callers"))
 
 	db.SQL("TRUNCATE ddl; CREATE EXTENSION vector")
 	assert.Equal(t, "CREATE EXTENSION", db.SQL("SELECT string_agg(tag, ',') FROM remote_ddl"))

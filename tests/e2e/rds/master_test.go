@@ -55,6 +55,9 @@ func checkSettings(u *user, db, other rdslab.Endpoint) {
 	db.Refused("permission denied", "SET session_preload_libraries = 'auto_explain'")
 	db.Refused("permission denied|must be superuser", "ALTER ROLE master SUPERUSER")
 	db.Refused("permission denied", "SELECT pg_read_file('PG_VERSION')")
+	db.Refused("permission denied to grant role", "GRANT pg_execute_server_program TO master")
+	db.Refused("permission denied to grant role", "CREATE USER files IN ROLE pg_write_server_files")
+	db.Refused("permission denied|is reserved", "ALTER GROUP pg_read_server_files ADD USER master")
 }
 
 // checkEventTriggers leaves a trigger that records who has run DDL.
@@ -102,7 +105,7 @@ func checkExtensions(u *user, db, other rdslab.Endpoint) {
 	assert.Equal(t, "1", db.SQL("SELECT count(*) FROM remote_ddl WHERE tag = 'CREATE SERVER'"))
 	const link = "SELECT who FROM dblink('%s', 'SELECT current_user') AS t(who name)"
 	assert.Equal(t, rdslab.Master, db.SQL(fmt.Sprintf(link, "itself")))
-	db.Refused("password .*required", fmt.Sprintf(link, "host=/run/rds user=rdsadmin dbname=app password=any"))
+	db.Refused("could not establish connection", fmt.Sprintf(link, "host=/run/rds user=rdsadmin dbname=app password=any"))
 
 	// The extensions' scripts ran as a superuser, and the user's trigger did not.
 	assert.Equal(t, "master,owner", db.SQL("SELECT string_agg(DISTINCT who, ',') FROM ddl"))

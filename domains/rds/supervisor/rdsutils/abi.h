@@ -9,6 +9,7 @@
 
 #include "access/xact.h"
 #include "catalog/namespace.h"
+#include "catalog/objectaccess.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
@@ -27,6 +28,7 @@
 #else
 
 #define NULL ((void *) 0)
+#define PRINTF_LIKE __attribute__((format(printf, 1, 2)))
 #define true 1
 #define false 0
 typedef _Bool bool;
@@ -64,10 +66,12 @@ typedef enum NodeTag {
 #define FirstNormalObjectId 16384
 #define GUC_ACTION_SAVE 2
 #define InvalidOid 0
+#define OAT_FUNCTION_EXECUTE 4
 #define OBJECT_EVENT_TRIGGER 14
 #define PGC_S_SESSION 13
 #define PGC_USERSET 6
 #define PROCOID 45
+#define PROVOLATILE_VOLATILE 'v'
 #define SECURITY_LOCAL_USERID_CHANGE 1
 #define SECURITY_RESTRICTED_OPERATION 2
 
@@ -92,7 +96,7 @@ typedef struct Pg_magic_struct {
 
 typedef void *FunctionCallInfo, *HeapTuple, *ParamListInfo;
 typedef void DestReceiver, QueryCompletion, QueryEnvironment;
-typedef unsigned int FmgrHookEventType, ProcessUtilityContext;
+typedef unsigned int FmgrHookEventType, ObjectAccessType, ProcessUtilityContext;
 
 /* Each struct ends with the last member that is used. */
 typedef struct Node {
@@ -166,19 +170,21 @@ typedef void (*ProcessUtility_hook_type)(PlannedStmt *, const char *, bool, Proc
 	QueryEnvironment *, DestReceiver *, QueryCompletion *);
 typedef bool (*needs_fmgr_hook_type)(Oid);
 typedef void (*fmgr_hook_type)(FmgrHookEventType, FmgrInfo *, Datum *);
+typedef void (*object_access_hook_type)(ObjectAccessType, Oid, Oid, int, void *);
 
 extern bool creating_extension;
 extern ProcessUtility_hook_type ProcessUtility_hook;
 extern needs_fmgr_hook_type needs_fmgr_hook;
 extern fmgr_hook_type fmgr_hook;
+extern object_access_hook_type object_access_hook;
 
 ObjectAddress AlterPublicationOwner(const char *name, Oid owner);
 void AtEOXact_GUC(bool commit, int level);
 void CommandCounterIncrement(void);
 unsigned int CreateCommandTag(Node *statement);
+Oid GetAuthenticatedUserId(void);
 const char *GetCommandTagName(unsigned int tag);
 const char *GetConfigOption(const char *name, bool missing_ok, bool restrict_privileged);
-Oid GetSessionUserId(void);
 Oid GetUserId(void);
 void GetUserIdAndSecContext(Oid *user, int *context);
 char *GetUserNameFromId(Oid role, bool missing_ok);
@@ -192,19 +198,21 @@ void SetUserIdAndSecContext(Oid user, int context);
 Datum SysCacheGetAttr(int cache, HeapTuple row, short attribute, bool *is_null);
 int errcode(int code);
 void errfinish(const char *file, int line, const char *function);
-int errhint(const char *format, ...);
-int errmsg(const char *format, ...);
+int errhint(const char *format, ...) PRINTF_LIKE;
+int errmsg(const char *format, ...) PRINTF_LIKE;
 bool errstart(int level, const char *domain);
 List *fetch_search_path(bool include_implicit);
 char *format_procedure(Oid function);
+char func_volatile(Oid function);
 Oid get_extension_oid(const char *name, bool missing_ok);
+int get_func_nargs(Oid function);
 Oid get_func_rettype(Oid function);
 char *get_namespace_name(Oid schema);
 Oid get_role_oid(const char *name, bool missing_ok);
 Oid get_rolespec_oid(const void *role, bool missing_ok);
 bool has_privs_of_role(Oid member, Oid role);
 bool has_rolreplication(Oid role);
-char *psprintf(const char *format, ...);
+char *psprintf(const char *format, ...) PRINTF_LIKE;
 const char *quote_identifier(const char *name);
 int set_config_option(const char *name, const char *value, int context, int source, int action, bool change, int level,
 	bool reload);

@@ -32,21 +32,30 @@ static const Extension extensions[] = {EXTENSIONS};
 static ProcessUtility_hook_type next_utility_hook;
 static needs_fmgr_hook_type next_needs_fmgr_hook;
 static fmgr_hook_type next_fmgr_hook;
+static object_access_hook_type next_access_hook;
 
-/* What become_admin changes. After an error, the abort of the transaction restores it. */
+/* Set during a statement other than a query. An error leaves it set, but also ends the restore, which alone reads it. */
+static bool in_utility_statement;
+
+/* What become changes. After an error, the abort of the transaction restores it. */
 typedef struct Identity {
 	Oid user;
 	int security_context;
 	int guc_level;
 } Identity;
 
-static void become_admin(Identity *saved, const char *search_path)
+/* Switches to a user in a restricted operation, in which no function can switch back. */
+static void become(Identity *saved, Oid user)
 {
 	GetUserIdAndSecContext(&saved->user, &saved->security_context);
 	saved->guc_level = NewGUCNestLevel();
+	SetUserIdAndSecContext(user, saved->security_context | SECURITY_LOCAL_USERID_CHANGE | SECURITY_RESTRICTED_OPERATION);
+}
+
+static void become_admin(Identity *saved, const char *search_path)
+{
+	become(saved, BOOTSTRAP_SUPERUSERID);
 	set_config_option("search_path", search_path, PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
-	SetUserIdAndSecContext(BOOTSTRAP_SUPERUSERID,
-		saved->security_context | SECURITY_LOCAL_USERID_CHANGE | SECURITY_RESTRICTED_OPERATION);
 }
 
 static void restore_identity(const Identity *saved)
@@ -135,11 +144,10 @@ static bool needs_admin(Node *statement)
 	}
 }
 
-static bool changes_replication_roles(Node *statement)
+static bool changes_roles(const Node *statement)
 {
-	if (statement->type != T_CreateRoleStmt && statement->type != T_AlterRoleStmt && statement->type != T_GrantRoleStmt)
-		return false;
-	return strcmp(GetConfigOption("wal_level", false, false), "logical") == 0;
+	return statement->type == T_CreateRoleStmt || statement->type == T_AlterRoleStmt ||
+		statement->type == T_GrantRoleStmt;
 }
 
 /* Before version 16 only a superuser may alter a role with REPLICATION. SYNC_REPLICATION_ROLES gives it back. */
@@ -160,7 +168,9 @@ static void utility_hook(PlannedStmt *planned, const char *text, bool read_only_
 	/* ROLLBACK arrives in an aborted transaction, so the catalogs are read only once the statement is known. */
 	Node *statement = planned->utilityStmt;
 	bool elevate = needs_admin(statement) && !superuser() && is_master();
-	bool sync_roles = changes_replication_roles(statement) && !superuser();
+	bool check_roles = changes_roles(statement) && !superuser();
+	bool sync_roles = check_roles && strcmp(GetConfigOption("wal_level", false, false), "logical") == 0;
+	bool nested = in_utility_statement;
 	Identity saved = {0};
 
 	if (statement->type == T_CreateExtensionStmt && !superuser())
@@ -170,7 +180,9 @@ static void utility_hook(PlannedStmt *planned, const char *text, bool read_only_
 	if (elevate)
 		become_admin(&saved, resolved_search_path());
 
+	in_utility_statement = true;
 	next_utility_hook(planned, text, read_only_tree, context, params, environment, destination, completion);
+	in_utility_statement = nested;
 
 	if (elevate && statement->type == T_CreatePublicationStmt) {
 		CommandCounterIncrement();
@@ -178,6 +190,8 @@ static void utility_hook(PlannedStmt *planned, const char *text, bool read_only_
 	}
 	if (elevate)
 		restore_identity(&saved);
+	if (check_roles && MAJOR_VERSION < 16)
+		run_as_admin(REFUSE_SERVER_ROLES);
 	if (sync_roles)
 		run_as_admin(SYNC_REPLICATION_ROLES);
 }
@@ -192,13 +206,27 @@ static bool in_admin_session(void)
 	int security_context;
 
 	GetUserIdAndSecContext(&user, &security_context);
-	return !(security_context & SECURITY_RESTRICTED_OPERATION) && superuser_arg(GetSessionUserId());
+	return !(security_context & SECURITY_RESTRICTED_OPERATION) && superuser_arg(GetAuthenticatedUserId());
 }
 
 /* Only the supervisor's private server listens on no address, and no session can change that setting. */
 static bool is_restoring(void)
 {
-	return GetConfigOption("listen_addresses", false, false)[0] == '\0' && superuser_arg(GetSessionUserId());
+	return GetConfigOption("listen_addresses", false, false)[0] == '\0' && superuser_arg(GetAuthenticatedUserId());
+}
+
+/* Returns a column of pg_proc that is passed by value, or 0 if there is no such function. */
+static Datum function_attribute(Oid function, short column)
+{
+	HeapTuple row = SearchSysCache1(PROCOID, function);
+	Datum value;
+	bool is_null;
+
+	if (row == NULL)
+		return 0;
+	value = SysCacheGetAttr(PROCOID, row, column, &is_null);
+	ReleaseSysCache(row);
+	return value;
 }
 
 /*
@@ -207,20 +235,14 @@ static bool is_restoring(void)
  */
 static bool would_escalate(Oid function)
 {
-	HeapTuple row;
 	Oid owner;
-	bool is_definer;
-	bool is_null;
 
 	if (function < FirstNormalObjectId || !(creating_extension || superuser() || in_admin_session()))
 		return false;
-	row = SearchSysCache1(PROCOID, function);
-	if (row == NULL)
+	owner = (Oid) function_attribute(function, Anum_pg_proc_proowner);
+	if (owner == InvalidOid || superuser_arg(owner))
 		return false;
-	owner = (Oid) SysCacheGetAttr(PROCOID, row, Anum_pg_proc_proowner, &is_null);
-	is_definer = SysCacheGetAttr(PROCOID, row, Anum_pg_proc_prosecdef, &is_null) != 0;
-	ReleaseSysCache(row);
-	return !superuser_arg(owner) && (is_definer || superuser() || in_admin_session());
+	return function_attribute(function, Anum_pg_proc_prosecdef) != 0 || superuser() || in_admin_session();
 }
 
 /* A function that needs the hook is not inlined either. */
@@ -231,25 +253,67 @@ static bool needs_function_hook(Oid function)
 
 static Datum do_nothing(FunctionCallInfo call)
 {
+	(void) call;
 	return 0;
+}
+
+/* The function that call_as_owner replaces for the call that is about to start, and its own address. */
+static FmgrInfo *replaced;
+static Datum (*replaced_address)(FunctionCallInfo);
+
+static Datum call_as_owner(FunctionCallInfo call)
+{
+	FmgrInfo *function = replaced;
+	Identity saved;
+	Datum result;
+
+	function->fn_addr = replaced_address;
+	become(&saved, (Oid) function_attribute(function->fn_oid, Anum_pg_proc_proowner));
+	result = function->fn_addr(call);
+	restore_identity(&saved);
+	return result;
 }
 
 /*
  * An extension's script runs as a superuser. It would fire users' event triggers, and call a function that a user has
- * named like one of its own. So would pg_cron's launcher, and a login that dblink opens on the local socket before it
- * rejects it. Only restoring a dump has to call users' functions.
+ * named like one of its own. So would pg_cron's launcher. Only restoring a dump has to call users' functions, as for
+ * check constraints, and there they run as their owners.
  */
 static void function_hook(FmgrHookEventType event, FmgrInfo *function, Datum *state)
 {
-	if (event == FHET_START && would_escalate(function->fn_oid)) {
-		if (get_func_rettype(function->fn_oid) == EVENT_TRIGGEROID)
-			function->fn_addr = do_nothing;
-		else if (!is_restoring())
-			FAIL(ERRCODE_INSUFFICIENT_PRIVILEGE, "Rename the function, or create the extension in another schema.",
-				"function %s belongs to a user and cannot run as a superuser", format_procedure(function->fn_oid));
-	}
 	if (next_fmgr_hook != NULL)
 		next_fmgr_hook(event, function, state);
+	if (event != FHET_START || !would_escalate(function->fn_oid))
+		return;
+	if (get_func_rettype(function->fn_oid) == EVENT_TRIGGEROID) {
+		function->fn_addr = do_nothing;
+		return;
+	}
+	if (creating_extension || !is_restoring())
+		FAIL(ERRCODE_INSUFFICIENT_PRIVILEGE, "Rename the function, or create the extension in another schema.",
+			"function %s belongs to a user and cannot run as a superuser", format_procedure(function->fn_oid));
+	replaced = function;
+	replaced_address = function->fn_addr;
+	function->fn_addr = call_as_owner;
+}
+
+/*
+ * A user's constraint can also call the server's own functions, such as lo_export or query_to_xml, while a dump is
+ * restored. Those that can do harm are volatile and take arguments, unlike clock_timestamp. The dump calls some of
+ * them itself, but only in queries.
+ */
+static void access_hook(ObjectAccessType access, Oid catalog, Oid object, int column, void *argument)
+{
+	if (next_access_hook != NULL)
+		next_access_hook(access, catalog, object, column, argument);
+	if (access != OAT_FUNCTION_EXECUTE || !in_utility_statement || creating_extension || !is_restoring())
+		return;
+	if (!superuser() && !in_admin_session())
+		return;
+	if (func_volatile(object) == PROVOLATILE_VOLATILE && get_func_nargs(object) > 0 && !would_escalate(object))
+		FAIL(ERRCODE_INSUFFICIENT_PRIVILEGE, "Such a function runs as its owner.",
+			"a constraint calls the volatile function %s; call it from a function of your own instead",
+			format_procedure(object));
 }
 
 void _PG_init(void)
@@ -257,7 +321,9 @@ void _PG_init(void)
 	next_utility_hook = ProcessUtility_hook != NULL ? ProcessUtility_hook : standard_ProcessUtility;
 	next_needs_fmgr_hook = needs_fmgr_hook;
 	next_fmgr_hook = fmgr_hook;
+	next_access_hook = object_access_hook;
 	ProcessUtility_hook = utility_hook;
 	needs_fmgr_hook = needs_function_hook;
 	fmgr_hook = function_hook;
+	object_access_hook = access_hook;
 }

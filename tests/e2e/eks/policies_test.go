@@ -67,7 +67,8 @@ func testNetworkPolicy(t *testing.T, c *cluster) {
 	first := running("timeout 1 probe get http://" + worker.CloudAddress + "; echo status $?")
 	s.reads(s.create("Pod", "new", podSpec(onNode(b)+"restartPolicy: Never", first))+"/log", "^status [1-9]")
 	// The kubelet reports this pod's address only after the hook has reached the server, which is on the same node.
-	hook := `lifecycle: {postStart: {exec: {command: [sh, -c, "until timeout 2 probe get http://server; do sleep 1; done"]}}}`
+	hook := `lifecycle: {postStart: {exec: {command: [sh, -c,
+		"until timeout 2 probe get http://server; do sleep 1; done"]}}}`
 	s.holds(s.create("Pod", "hooked, labels: {app: friend}", podSpec(onNode(a), hook)), "Ready")
 	s.holds(server, "Ready") // the kubelet's probes pass
 

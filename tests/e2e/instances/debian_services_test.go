@@ -72,7 +72,8 @@ func TestDebianRegistryAndDatabase(t *testing.T) {
 		_, port, _ := strings.Cut(session.address, ":")
 		psql := exec.CommandContext(t.Context(), rdslab.Tool("psql"), "-XAt", "-c", "SELECT repeat('x', 1000000)")
 		psql.Env = []string{
-			"PGHOSTADDR=127.0.0.1", "PGPORT=" + port, "PGDATABASE=app", "PGUSER=" + db.User, "PGPASSWORD=" + db.Password,
+			"PGHOSTADDR=127.0.0.1", "PGPORT=" + port, "PGDATABASE=app",
+			"PGUSER=" + db.User, "PGPASSWORD=" + db.Password,
 			"PGHOST=" + db.Host, "PGSSLMODE=verify-full", "PGSSLROOTCERT=" + owner.CA, "PGCONNECT_TIMEOUT=30",
 		}
 		out, err := psql.CombinedOutput()

@@ -105,7 +105,8 @@ func checkExtensions(u *user, db, other rdslab.Endpoint) {
 	assert.Equal(t, "1", db.SQL("SELECT count(*) FROM remote_ddl WHERE tag = 'CREATE SERVER'"))
 	const link = "SELECT who FROM dblink('%s', 'SELECT current_user') AS t(who name)"
 	assert.Equal(t, rdslab.Master, db.SQL(fmt.Sprintf(link, "itself")))
-	db.Refused("could not establish connection", fmt.Sprintf(link, "host=/run/rds user=rdsadmin dbname=app password=any"))
+	db.Refused("could not establish connection",
+		fmt.Sprintf(link, "host=/run/rds user=rdsadmin dbname=app password=any"))
 
 	// The extensions' scripts ran as a superuser, and the user's trigger did not.
 	assert.Equal(t, "master,owner", db.SQL("SELECT string_agg(DISTINCT who, ',') FROM ddl"))

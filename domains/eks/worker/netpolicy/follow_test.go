@@ -85,7 +85,8 @@ func (l *lab) follow(node Node, pods ...string) *apiServer {
 func podJSON(name, node, address, annotation string) string {
 	app, _, _ := strings.Cut(name, "-")
 	return fmt.Sprintf(`{"metadata":{"namespace":"shop","name":%q,"uid":"uid-%[1]s","labels":{"app":%q},
-		"annotations":{"note":"%s"}},"spec":{"nodeName":%q},"status":{"podIP":%q}}`, name, app, annotation, node, address)
+		"annotations":{"note":"%s"}},"spec":{"nodeName":%q},"status":{"podIP":%q}}`,
+		name, app, annotation, node, address)
 }
 
 func (l *lab) awaitEnforcing(want bool) {
@@ -104,7 +105,8 @@ func TestFollow_LargeAnnotations(t *testing.T) {
 	annotation := strings.Repeat("x", 11<<10)
 	var pods []string
 	for i := range count {
-		pods = append(pods, podJSON(fmt.Sprint("web-", i), "there", fmt.Sprintf("10.1.%d.%d", i/100, i%100*2), annotation))
+		address := fmt.Sprintf("10.1.%d.%d", i/100, i%100*2)
+		pods = append(pods, podJSON(fmt.Sprint("web-", i), "there", address, annotation))
 	}
 	l := newLab(t)
 	l.follow(Node{}, pods...)

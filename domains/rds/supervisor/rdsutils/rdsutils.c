@@ -34,7 +34,7 @@ static needs_fmgr_hook_type next_needs_fmgr_hook;
 static fmgr_hook_type next_fmgr_hook;
 static object_access_hook_type next_access_hook;
 
-/* Set during a statement other than a query. An error leaves it set, but also ends the restore, which alone reads it. */
+/* Set during a statement other than a query. An error leaves it set, but ends the restore that needs it. */
 static bool in_utility_statement;
 
 /* What become changes. After an error, the abort of the transaction restores it. */
@@ -49,7 +49,8 @@ static void become(Identity *saved, Oid user)
 {
 	GetUserIdAndSecContext(&saved->user, &saved->security_context);
 	saved->guc_level = NewGUCNestLevel();
-	SetUserIdAndSecContext(user, saved->security_context | SECURITY_LOCAL_USERID_CHANGE | SECURITY_RESTRICTED_OPERATION);
+	SetUserIdAndSecContext(user,
+		saved->security_context | SECURITY_LOCAL_USERID_CHANGE | SECURITY_RESTRICTED_OPERATION);
 }
 
 static void become_admin(Identity *saved, const char *search_path)

@@ -15,7 +15,10 @@ import (
 const namedMachines = 5
 
 func (s *Service) healthChecks() []domainapi.HealthCheck {
-	return []domainapi.HealthCheck{{Name: "machines.nodes", Find: s.findLostNodes}}
+	return []domainapi.HealthCheck{
+		{Name: "machines.nodes", Find: s.findLostNodes},
+		{Name: "machines.tasks", Find: s.findTaskFaults},
+	}
 }
 
 // findLostNodes reports the nodes whose agent is silent. That is a fault once the node counts as lost, and only while

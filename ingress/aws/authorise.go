@@ -62,7 +62,7 @@ func (p *Pipeline) authorise(ctx context.Context, x *exchange) error {
 	if err := p.bucketPolicies(ctx, x, a); err != nil {
 		return err
 	}
-	if err := p.opts.Authorize(ctx, a); err != nil {
+	if err := p.opts.Authorize(ctx, a); err != nil && !p.allowsDefaultDocument(ctx, x, a) {
 		return err
 	}
 	return cmp.Or(x.inputFault, unprepared)

@@ -25,6 +25,8 @@ type Origin struct {
 	Source netip.AddrPort `json:"source"`
 	// Shared may be set with Endpoint.
 	Shared *SharedName `json:"shared,omitzero"`
+	// S3 may be set with Internet. It is the origin of S3's requests, whose route leads to a gateway endpoint.
+	S3 *Origin `json:"s3,omitzero"`
 }
 
 // SharedName is a host name for all services that resolves to just one VPC endpoint. A request for that name counts as
@@ -76,11 +78,16 @@ func (p *Pipeline) enterShared(ctx context.Context, x *exchange) error {
 				"security groups and network ACLs must allow TCP port 443.",
 		})
 	}
-	x.source = shared.Public
-	if x.call != nil {
-		x.call.SourceIP = x.source.String()
-	}
+	x.setSource(shared.Public)
 	return nil
+}
+
+// setSource changes the client's address that policies and the audit log see.
+func (x *exchange) setSource(addr netip.Addr) {
+	x.source = addr
+	if x.call != nil {
+		x.call.SourceIP = addr.String()
+	}
 }
 
 type originKey struct{}
@@ -100,8 +107,11 @@ func originOf(ctx context.Context) *Origin {
 // client is the address that counts for lockouts and limits. VPCs may have the same addresses: a client in one is known by an IPv6
 // network of its own, of those that are nobody's (fd00::/8).
 func (x *exchange) client() netip.Addr {
-	if x.from == nil || x.from.Internet {
+	if x.from == nil {
 		return x.source
+	}
+	if x.from.Internet { // not x.source, which may have become a private address
+		return x.from.Source.Addr()
 	}
 	sum := sha256.Sum256([]byte(x.from.Endpoint + x.from.Machine + " " + x.from.Source.Addr().String()))
 	var a [16]byte
@@ -113,6 +123,9 @@ func (x *exchange) client() netip.Addr {
 // enter looks up the VPC endpoint that a request came through. It leads to one service.
 func (p *Pipeline) enter(ctx context.Context, x *exchange) error {
 	switch {
+	case x.from != nil && x.from.S3 != nil && x.service.name == "s3":
+		x.setSource(x.from.S3.Source.Addr())
+		return p.enterEndpoint(ctx, x, *x.from.S3)
 	case x.from == nil || x.from.Machine != "" || x.from.Internet:
 		return nil
 	case x.from.Shared.matches(x.r.Host):

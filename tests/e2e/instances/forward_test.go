@@ -114,7 +114,8 @@ func forwarding(u *user) {
 	require.NoError(t, remote.Wait(), remote.screen.String())
 	assert.Contains(t, remote.screen.String(), "the session was terminated")
 
-	for host, want := range map[string]string{"typo.test": "no such host", "127.0.0.1": "use " + portDocument} {
+	refusals := map[string]string{"typo.test": "cannot find the host", "127.0.0.1": "use " + portDocument}
+	for host, want := range refusals {
 		bad := u.forwardTo(bastion, host)
 		require.Error(t, bad.echo(1, machinelab.Patience))
 		u.awaitScreen(bad.client, want)
@@ -128,16 +129,25 @@ func forwarding(u *user) {
 
 // forwardingPolicy allows one document, and so neither the other nor a shell.
 func forwardingPolicy(u *user, instance, operator string) {
-	body := u.do("sts AssumeRole RoleSessionName=ada RoleArn=arn:aws:iam::" + u.node.Account + ":role/developer " +
-		`Policy={"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"ssm:StartSession",` +
-		`"Resource":["arn:aws:ec2:*:*:instance/*","arn:aws:ssm:*::document/` + portDocument + `"],` +
-		`"Condition":{"` + operator + `":{"ssm:SessionDocumentAccessCheck":"true"}}}}`)
-	ada := u.as(element("AccessKeyId", body), element("SecretAccessKey", body), element("SessionToken", body))
-	sessions := ssm.New(ada.node.Session())
+	sessions := sessionsWith(u, "arn:aws:ssm:*::document/"+portDocument, operator)
 	_, err := sessions.StartSession(&ssm.StartSessionInput{Target: &instance, DocumentName: new(portDocument)})
 	assert.NoError(u.t, err)
 	for _, document := range []*string{new(remotePortDocument), new("SSM-SessionManagerRunShell"), nil} {
 		_, err := sessions.StartSession(&ssm.StartSessionInput{Target: &instance, DocumentName: document})
 		assert.ErrorContains(u.t, err, "AccessDenied", operator)
 	}
+
+	shell := sessionsWith(u, "arn:aws:ssm:*:*:document/SSM-SessionManagerRunShell", operator)
+	_, err = shell.StartSession(&ssm.StartSessionInput{Target: &instance})
+	assert.NoError(u.t, err, "a caller who may use the shell's document need not name it")
+}
+
+// sessionsWith returns a client that may use one document, under the condition ssm:SessionDocumentAccessCheck.
+func sessionsWith(u *user, documentARN, operator string) *ssm.SSM {
+	body := u.do("sts AssumeRole RoleSessionName=ada RoleArn=arn:aws:iam::" + u.node.Account + ":role/developer " +
+		`Policy={"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"ssm:StartSession",` +
+		`"Resource":["arn:aws:ec2:*:*:instance/*","` + documentARN + `"],` +
+		`"Condition":{"` + operator + `":{"ssm:SessionDocumentAccessCheck":"true"}}}}`)
+	ada := u.as(element("AccessKeyId", body), element("SecretAccessKey", body), element("SessionToken", body))
+	return ssm.New(ada.node.Session())
 }

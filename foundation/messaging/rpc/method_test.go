@@ -1,0 +1,136 @@
+package rpc
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/internal/testkit"
+)
+
+func TestMain(m *testing.M) { testkit.Main(m) }
+
+// connect returns endpoints of the nodes n1 and n2.
+func connect(t *testing.T) (n1, n2 Endpoint) {
+	server, _, _ := testkit.StartTestJetStream(t)
+	conn, err := messaging.Connect(t.Context(), messaging.Options{InProcess: server, Name: "test"})
+	require.NoError(t, err)
+	t.Cleanup(conn.Close)
+	log := slog.New(slog.DiscardHandler)
+	return Endpoint{Conn: conn, Node: "n1", Log: log}, Endpoint{Conn: conn, Node: "n2", Log: log}
+}
+
+func serve[In, Out any](t *testing.T, m Method[In, Out], at Endpoint, handle Handler[In, Out]) {
+	before := at.Conn.Raw().NumSubscriptions()
+	ended := make(chan error)
+	go func() { ended <- m.Serve(t.Context(), at, handle) }()
+	t.Cleanup(func() { assert.ErrorIs(t, <-ended, context.Canceled) })
+	testkit.Eventually(t, time.Minute, func() (bool, string) {
+		return at.Conn.Raw().NumSubscriptions() > before, "not subscribed"
+	})
+}
+
+func greeting(route Route) Method[string, string] {
+	return Method[string, string]{
+		Subject:  "test.greet",
+		Route:    route,
+		From:     []Role{Agent},
+		Request:  JSON[string]{},
+		Response: Envelope[string]{Field: "greeting"},
+	}
+}
+
+func TestMethod_FromNodeNamesTheCaller(t *testing.T) {
+	n1, n2 := connect(t)
+	m := greeting(FromNode)
+	serve(t, m, n1, func(_ context.Context, caller, in string) (string, error) {
+		if in == "" {
+			return "", errors.New("no greeting")
+		}
+		return in + " " + caller, nil
+	})
+
+	out, err := m.Call(t.Context(), n2, "hello")
+	require.NoError(t, err)
+	assert.Equal(t, "hello n2", out)
+	_, err = m.Call(t.Context(), n2, "")
+	assert.EqualError(t, err, "no greeting")
+
+	// The bytes on the wire are what nodes of other releases see.
+	for request, want := range map[string]string{
+		`"hi"`: `{"greeting":"hi n3"}`,
+		`""`:   `{"error":"no greeting"}`,
+		`{`:    `{"error":"unexpected end of JSON input"}`,
+	} {
+		response, err := n2.Conn.Raw().RequestWithContext(t.Context(), "test.greet.n3", []byte(request))
+		require.NoError(t, err)
+		assert.Equal(t, want, string(response.Data))
+	}
+}
+
+func TestMethod_ToNodeReachesOnlyThatNode(t *testing.T) {
+	n1, n2 := connect(t)
+	m := greeting(ToNode)
+	serve(t, m, n1, func(context.Context, string, string) (string, error) { return "from n1", nil })
+
+	out, err := m.CallNode(t.Context(), n2, "n1", "hello")
+	require.NoError(t, err)
+	assert.Equal(t, "from n1", out)
+	_, err = m.CallNode(t.Context(), n1, "n2", "hello")
+	assert.ErrorIs(t, err, messaging.ErrNoResponders)
+}
+
+func TestMethod_AllDaemonsSkipsFailedOnes(t *testing.T) {
+	n1, n2 := connect(t)
+	m := greeting(AllDaemons)
+	m.Response = ValueOnly[string]{Codec: Raw[string]{}}
+	failed := make(chan struct{})
+	serve(t, m, n1, func(context.Context, string, string) (string, error) {
+		close(failed)
+		return "", errors.New("broken")
+	})
+	serve(t, m, n2, func(context.Context, string, string) (string, error) {
+		<-failed
+		return "from n2", nil
+	})
+
+	out, err := m.Call(t.Context(), n1, "hello")
+	require.NoError(t, err)
+	assert.Equal(t, "from n2", out)
+}
+
+func TestMethod_TimeoutBoundsTheHandler(t *testing.T) {
+	n1, _ := connect(t)
+	m := Method[None, None]{Subject: "test.slow", Request: Empty{}, Response: ErrorText{}, Timeout: time.Millisecond}
+	serve(t, m, n1, func(ctx context.Context, _ string, _ None) (None, error) {
+		<-ctx.Done()
+		return None{}, ctx.Err()
+	})
+
+	_, err := m.Call(t.Context(), n1, None{})
+	assert.EqualError(t, err, context.DeadlineExceeded.Error())
+}
+
+func TestMethod_Grant(t *testing.T) {
+	for route, subject := range map[Route]string{
+		AnyDaemon:  "test.greet",
+		AllDaemons: "test.greet",
+		FromNode:   "test.greet.n1",
+		OwnNode:    "test.greet.n1",
+		ToNode:     "test.greet.*",
+	} {
+		caller := &Rights{Node: "n1", Role: Agent}
+		greeting(route).Grant(caller)
+		assert.Equal(t, []Link{{Own: subject}}, caller.Publish)
+
+		other := &Rights{Node: "n1", Role: DNS}
+		greeting(route).Grant(other)
+		assert.Empty(t, other.Publish)
+	}
+}

@@ -25,7 +25,6 @@ import (
 	"github.com/mulgadc/spinifex/foundation/lifecycle/election"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/reconciler"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
-	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
@@ -75,11 +74,9 @@ func startScheduler(b *testing.B, services int) *simulation {
 	_, _, js := testkit.StartTestJetStream(b)
 	s := &simulation{bucket: kvstore.Open(js, ecsdomain.Bucket), passes: make(chan time.Duration)}
 	s.wake, s.woken = reconciler.NewWake()
-	service := ecsdomain.New(ecsdomain.Deps{Machines: s, Networks: s, Host: domainapi.Host{
+	lease := election.NewLeaderLease(kvstore.OpenSyncBucket(js), ecsdomain.SchedulerLeaseKey, "n1/daemon")
+	service := ecsdomain.New(ecsdomain.Deps{Lease: lease, Machines: s, Networks: s, Host: domainapi.Host{
 		Bucket: func(string) *kvstore.Bucket { return s.bucket }, Log: slog.New(slog.DiscardHandler),
-		Lease: func(key string) *kvsync.Lease {
-			return election.NewLeaderLease(kvstore.OpenSyncBucket(js), key, "n1/daemon")
-		},
 		Observe: func(_ string, err error, took time.Duration) {
 			assert.NoError(b, err)
 			select {

@@ -8,10 +8,9 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/acm/acmapi"
 	"github.com/mulgadc/spinifex/domains/domainapi"
-	"github.com/mulgadc/spinifex/domains/iam/accountapi"
-	"github.com/mulgadc/spinifex/domains/tagging/taggingapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/acm"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
@@ -20,6 +19,8 @@ const signingName = "acm"
 // Deps are what the service needs.
 type Deps struct {
 	Host domainapi.Host
+	// Lease has the key LeaseKey.
+	Lease *kvsync.Lease
 	// CNAME returns what the cloud's public zones answer for a name.
 	CNAME   func(ctx context.Context, name string) ([]string, error)
 	InUseBy acmapi.InUseBy
@@ -45,23 +46,6 @@ func New(deps Deps) *Service {
 		},
 	})
 	return s
-}
-
-// Domain is what the service is to the cloud. It has no quota, because gateways may read the buckets that they count.
-func (s *Service) Domain() domainapi.Domain {
-	d := domainapi.Domain{
-		Operations: s.operations(),
-		Leases:     []string{issueLease},
-		Taggable: []taggingapi.Kind{{
-			Type: "acm:certificate", Tag: "acm:AddTagsToCertificate", Untag: "acm:RemoveTagsFromCertificate",
-			List: s.listTagged, Change: s.changeTags,
-		}},
-	}
-	if s != nil {
-		d.Account = accountapi.Part{Name: signingName, Remove: accountapi.Records(s.host.Bucket(Bucket))}
-		d.Loops = []domainapi.Loop{{Name: "acm.records", Run: s.records.Run}, {Name: issueLease, Run: s.runIssuer}}
-	}
-	return d
 }
 
 func (s *Service) operations() []aws.Operation {

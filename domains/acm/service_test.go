@@ -33,7 +33,7 @@ func TestACertificateIsRenewedWhileItsRecordIsThere(t *testing.T) {
 	running.Go(func() { _ = s.records.Run(ctx) })
 	t.Cleanup(running.Wait)
 	leader := func(generation uint64) *kvstore.Fence {
-		fence, err := bucket.Fence(ctx, issueLease, kvsync.Token{Holder: "n1/daemon", Generation: generation})
+		fence, err := bucket.Fence(ctx, LeaseKey, kvsync.Token{Holder: "n1/daemon", Generation: generation})
 		require.NoError(t, err)
 		return fence
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/iam"
 	"github.com/mulgadc/spinifex/domains/logs"
 	"github.com/mulgadc/spinifex/domains/machines"
+	"github.com/mulgadc/spinifex/domains/network"
 	"github.com/mulgadc/spinifex/domains/ochre"
 	"github.com/mulgadc/spinifex/domains/rds"
 	"github.com/mulgadc/spinifex/domains/route53"
@@ -29,42 +30,40 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 )
 
-// domains are those of nil services, which are their metadata: nothing in them must be called.
-func domains() domainapi.Domains {
-	services := domainapi.Domains{
-		(*acm.Service)(nil).Domain(),
-		(*appscaling.Service)(nil).Domain(),
-		(*cloudmap.Service)(nil).Domain(),
-		(*cloudtrail.Service)(nil).Domain(),
-		(*dns.Service)(nil).Domain(),
-		(*ec2.Service)(nil).Domain(),
-		(*ecs.Service)(nil).Domain(),
-		(*ecr.Service)(nil).Domain(),
-		(*eks.Service)(nil).Domain(),
-		(*elbv2.Service)(nil).Domain(),
-		(*iam.Service)(nil).Domain(nil),
-		(*logs.Service)(nil).Domain(),
-		(*machines.Service)(nil).Domain(),
-		(*ochre.Service)(nil).Domain(),
-		(*quota.Service)(nil).Domain(),
-		(*rds.Service)(nil).Domain(),
-		(*route53.Service)(nil).Domain(),
-		(*s3.Service)(nil).Domain(),
-		(*secretsmanager.Service)(nil).Domain(),
-		(*ssm.Service)(nil).Domain(),
-		(*sts.Service)(nil).Domain(),
+// Modules returns the module of every service.
+func Modules() domainapi.Modules {
+	modules := domainapi.Modules{
+		acm.Module(),
+		appscaling.Module(),
+		cloudmap.Module(),
+		cloudtrail.Module(),
+		dns.Module(),
+		ec2.Module(),
+		ecs.Module(),
+		ecr.Module(),
+		eks.Module(),
+		elbv2.Module(),
+		iam.Module(),
+		logs.Module(),
+		machines.Module(),
+		network.Module(),
+		ochre.Module(),
+		quota.Module(),
+		rds.Module(),
+		route53.Module(),
+		s3.Module(),
+		secretsmanager.Module(),
+		ssm.Module(),
+		sts.Module(),
 	}
-	return append(services, tagging.New(tagging.Deps{Kinds: services.Taggable()}).Domain())
+	return append(modules, tagging.Module(modules.Taggable()))
 }
 
 // Operations returns the metadata of every operation that this release serves.
-func Operations() []aws.Operation { return domains().Operations() }
+func Operations() []aws.Operation { return Modules().Operations() }
 
-// Taggable returns the kinds of resources that have tags.
-func Taggable() []taggingapi.Kind { return domains().Taggable() }
+// Taggable returns the metadata of the kinds of resources that have tags.
+func Taggable() []taggingapi.Kind { return Modules().Taggable() }
 
-// Quotas returns everything that an account may have so much of.
-func Quotas() []quotaapi.Kind { return domains().Quotas() }
-
-// Leases returns the keys that elect the leaders among the daemons.
-func Leases() []string { return domains().Leases() }
+// Quotas returns the quotas of all services.
+func Quotas() []quotaapi.Kind { return Modules().Quotas() }

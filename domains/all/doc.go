@@ -1,2 +1,2 @@
-// Package all is the list of all domains, and nothing else. A domain that is not in it is served by nobody.
+// Package all lists the modules of all services. Gateways serve only the operations that are in this list.
 package all

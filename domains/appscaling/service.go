@@ -9,13 +9,12 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ecs/ecsapi"
-	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
-	"github.com/mulgadc/spinifex/domains/tagging/taggingapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/applicationautoscaling"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/reconciler"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
@@ -30,7 +29,9 @@ const (
 
 // Deps is what a Service needs of its process.
 type Deps struct {
-	Host     domainapi.Host
+	Host domainapi.Host
+	// Lease has the key LeaseKey.
+	Lease    *kvsync.Lease
 	Services ecsapi.Services
 	Meter    machinesapi.TaskMeter
 	// Period is the time between two measurements.
@@ -51,22 +52,6 @@ func New(deps Deps) *Service {
 		Bucket: deps.Host.Bucket(Bucket), Kinds: records.NewKinds(records.Of[target](version)), Log: deps.Host.Log,
 		Changed: func(string) { wake() },
 	})}
-}
-
-// Domain is what the service is to the cloud.
-func (s *Service) Domain() domainapi.Domain {
-	d := domainapi.Domain{
-		Operations: s.operations(), Leases: []string{LeaseKey},
-		Taggable: []taggingapi.Kind{{
-			Type: api.Service + ":scalable-target", Tag: api.Service + ":TagResource", Untag: api.Service + ":UntagResource",
-			List: s.listTagged, Change: s.changeTags,
-		}},
-	}
-	if s != nil {
-		d.Account = accountapi.Part{Name: "appscaling", Remove: accountapi.Records(s.deps.Host.Bucket(Bucket))}
-		d.Loops = []domainapi.Loop{{Name: "appscaling.records", Run: s.records.Run}, {Name: LeaseKey, Run: s.track}}
-	}
-	return d
 }
 
 // change is records.Change in the caller's account.

@@ -33,7 +33,7 @@ type tracker struct {
 func (s *Service) track(ctx context.Context) error {
 	host := s.deps.Host
 	o := controller.Options{
-		Lease: host.Lease(LeaseKey), Log: host.Log, Observe: host.Observe, Woken: s.woken, Debounce: 100 * time.Millisecond,
+		Lease: s.deps.Lease, Log: host.Log, Observe: host.Observe, Woken: s.woken, Debounce: 100 * time.Millisecond,
 	}
 	return controller.Run(ctx, o, func(ctx context.Context, term *controller.Term) (controller.Pass, error) {
 		fence, err := term.Fence(ctx, host.Bucket(Bucket))

@@ -10,13 +10,12 @@ import (
 	"github.com/mulgadc/spinifex/domains/admission/quotaapi"
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ecs/ecsapi"
-	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/domains/route53/route53api"
-	"github.com/mulgadc/spinifex/domains/tagging/taggingapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/servicediscovery"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/reconciler"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
@@ -31,7 +30,9 @@ const (
 
 // Deps is what a Service needs of its process.
 type Deps struct {
-	Host     domainapi.Host
+	Host domainapi.Host
+	// Lease has the key LeaseKey.
+	Lease    *kvsync.Lease
 	Services ecsapi.Services
 	Zones    route53api.Zones
 }
@@ -49,23 +50,6 @@ func New(deps Deps) *Service {
 	return &Service{deps: deps, woken: woken, records: records.New(records.Options{
 		Bucket: deps.Host.Bucket(Bucket), Kinds: kinds(), Log: deps.Host.Log, Changed: func(string) { wake() },
 	})}
-}
-
-// Domain is what the service is to the cloud. Route 53 removes the zones of an account that ends.
-func (s *Service) Domain() domainapi.Domain {
-	d := domainapi.Domain{
-		Operations: s.operations(), Leases: []string{LeaseKey},
-		Taggable: []taggingapi.Kind{s.taggable(kindNamespace), s.taggable(kindService)},
-		Quotas: []quotaapi.Kind{
-			quota(namespacesQuota, kindNamespace, "Namespaces per Region", 50),
-			quota(servicesQuota, kindService, "Services per Region", 5000),
-		},
-	}
-	if s != nil {
-		d.Account = accountapi.Part{Name: "cloudmap", Remove: accountapi.Records(s.deps.Host.Bucket(Bucket))}
-		d.Loops = []domainapi.Loop{{Name: "cloudmap.records", Run: s.records.Run}, {Name: LeaseKey, Run: s.publish}}
-	}
-	return d
 }
 
 func quota(dimension, kind, title string, limit int64) quotaapi.Kind {

@@ -66,9 +66,10 @@ func (c *cluster) node(t *testing.T, name string, sources ...*fakeSource) *node 
 	n.lease = election.NewLeaderLease(c.sync(), ReconcileLeaseKey, name+"/daemon")
 	deps := Deps{
 		Host: domainapi.Host{
-			Lease: func(string) *kvsync.Lease { return n.lease }, BaseDomain: "cloud.example", Region: "eu-test-1",
+			BaseDomain: "cloud.example", Region: "eu-test-1",
 			Log: slog.New(slog.NewTextHandler(n.log, nil)),
 		},
+		Lease:       n.lease,
 		Zones:       n.store,
 		NameServers: []NameServer{{Name: "ns1.cloud.example", Addrs: []netip.Addr{netip.MustParseAddr("192.0.2.53")}}},
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/controller"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
 const (
@@ -33,6 +34,8 @@ type NameServer struct {
 // Deps is what a Service needs from the process.
 type Deps struct {
 	domainapi.Host
+	// Lease has the key ReconcileLeaseKey; required.
+	Lease *kvsync.Lease
 	// Zones is the zone store; required.
 	Zones *ZoneStore
 	// NameServers are the cluster's; the first is the primary of the SOA. Required.
@@ -80,7 +83,7 @@ func New(deps Deps) (*Service, error) {
 // ctx ends. The lease is kept between passes and released when the work has stopped.
 func (s *Service) Run(ctx context.Context) error {
 	return controller.Run(ctx, controller.Options{
-		Lease: s.deps.Lease(ReconcileLeaseKey), Log: s.deps.Log, Observe: s.deps.Observe,
+		Lease: s.deps.Lease, Log: s.deps.Log, Observe: s.deps.Observe,
 		Debounce: driftDebounce, Resync: driftResync, PassTimeout: driftPass,
 	}, func(ctx context.Context, t *controller.Term) (controller.Pass, error) {
 		writer, err := s.deps.Zones.Writer(ctx, dnsapi.Platform, ReconcileLeaseKey, t.Token)

@@ -1,3 +1,5 @@
-// Package domainapi is what a domain and the process that runs it know of each other: the process gives it a Host and
-// gets a Domain. domains/all lists the Domains of nil services, which are their metadata; runtime/daemon runs the real ones.
+// Package domainapi is the interface between a service and the process that runs it.
+//
+// A Module describes a service without running it; domains/all lists them. To run a service, runtime/daemon passes a
+// Host, the service's leases and the services that it depends on to its constructor, and gets a Domain back.
 package domainapi

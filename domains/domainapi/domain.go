@@ -2,72 +2,44 @@ package domainapi
 
 import (
 	"context"
-	"log/slog"
-	"time"
 
-	"github.com/mulgadc/spinifex/domains/admission/quotaapi"
 	"github.com/mulgadc/spinifex/domains/dns/dnsapi"
 	"github.com/mulgadc/spinifex/domains/iam/accountapi"
-	"github.com/mulgadc/spinifex/domains/iam/iamapi"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/domains/tagging/taggingapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
-	"github.com/mulgadc/spinifex/foundation/seal"
-	"github.com/mulgadc/spinifex/foundation/state/kvstore"
-	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
 	"github.com/mulgadc/spinifex/providers/objectstore"
 )
 
-// Host is what every domain gets of its process.
-type Host struct {
-	// Bucket returns the process's one handle of a bucket for records.
-	Bucket func(name string) *kvstore.Bucket
-	// Lease returns the process's lease of that key, one of Domain.Leases.
-	Lease func(key string) *kvsync.Lease
-	// Blobs is the cloud's object store, the same on every node.
-	Blobs objectstore.Store
-	// Principals binds the policies of resources to the users and roles that they name.
-	Principals iamapi.Principals
-	// Calls runs this service's calls to other services. See Client.
-	Calls aws.Invoker
-	// Sealer has the key that all nodes of the cloud share.
-	Sealer *seal.Sealer
-	// Region is the cloud's, such as "us-east-1", BaseDomain its own domain, such as "spinifex.internal".
-	Region, BaseDomain string
-	Log                *slog.Logger
-	// Observe is told of each pass of a loop, for metrics. It does not block.
-	Observe func(loop string, err error, took time.Duration)
-}
-
-// Client returns a client for calling other services as an identity.
-func (h Host) Client(as aws.Identity) aws.Client { return aws.NewClient(h.Calls, as) }
-
-// Domain is what a service is to the cloud. That of a nil service has Operations, Leases, Quotas and Taggable, whose
-// functions must not be called.
+// Domain is what a running service or role contributes to its process. Every field is optional.
 type Domain struct {
-	// Operations are what the service answers.
+	// Operations are the API operations with their handlers.
 	Operations []aws.Operation
-	// Leases are the keys of those that elect the service's leaders.
-	Leases []string
-	// Quotas are what an account may have so much of, Taggable the kinds of resources that have tags.
-	Quotas   []quotaapi.Kind
+	// Taggable are the kinds of resources that the Tagging API can list and change.
 	Taggable []taggingapi.Kind
-	// Account is what the service does when accounts come and go; one without a name does nothing.
+	// Account sets up and removes what the service keeps for an account. It is ignored without a name.
 	Account accountapi.Part
-	// Names are those that the service has in the platform's DNS zone; nil has none.
+	// Names supplies the service's records in the platform's DNS zone.
 	Names dnsapi.Source
-	// BlobOwners tell the sweep which blobs the service still needs.
+	// BlobOwners tell the garbage collector which blobs the service still needs.
 	BlobOwners []objectstore.Owner
-	// Garbage finds what the service has left behind, for the sweep.
+	// Garbage finds what the service has left behind after a crash.
 	Garbage []machinesapi.Collector
-	// Health finds the resources that do not work, for the doctor and the metrics.
+	// Health finds the resources that do not work, for "spinifex doctor" and the metrics.
 	Health []HealthCheck
-	// Loops run as long as the process.
+	// Loops run as long as the process, and are restarted when they fail.
 	Loops []Loop
 }
 
-// Loop is a named function that runs until its context ends. One that elects a leader has the name of its lease.
+// Loop is a named function that runs until its context ends. A loop that elects a leader must be named after its
+// lease's key, so that it is stopped while the node is drained.
 type Loop struct {
 	Name string
 	Run  func(ctx context.Context) error
+}
+
+// Serve returns the loop that serves a call from other roles.
+func Serve[In, Out any](name string, at rpc.Endpoint, method rpc.Method[In, Out], handle rpc.Handler[In, Out]) Loop {
+	return Loop{Name: name, Run: func(ctx context.Context) error { return method.Serve(ctx, at, handle) }}
 }

@@ -1,7 +1,6 @@
 package domainapi
 
 import (
-	"github.com/mulgadc/spinifex/domains/admission/quotaapi"
 	"github.com/mulgadc/spinifex/domains/dns/dnsapi"
 	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
@@ -10,68 +9,52 @@ import (
 	"github.com/mulgadc/spinifex/providers/objectstore"
 )
 
-// Domains are several, whose parts it puts together in their order.
+// Domains is a list of running services. Its methods combine their parts in the order of the list.
 type Domains []Domain
 
-func gather[T any](all Domains, of func(Domain) []T) []T {
-	var out []T
-	for _, d := range all {
-		out = append(out, of(d)...)
-	}
-	return out
-}
-
-// Operations are those of all.
+// Operations returns all operations.
 func (all Domains) Operations() []aws.Operation {
 	return gather(all, func(d Domain) []aws.Operation { return d.Operations })
 }
 
-// Leases are the keys of all.
-func (all Domains) Leases() []string {
-	return gather(all, func(d Domain) []string { return d.Leases })
-}
-
-// Quotas are those of all.
-func (all Domains) Quotas() []quotaapi.Kind {
-	return gather(all, func(d Domain) []quotaapi.Kind { return d.Quotas })
-}
-
-// Taggable are the kinds of all.
+// Taggable returns all kinds of resources that have tags.
 func (all Domains) Taggable() []taggingapi.Kind {
 	return gather(all, func(d Domain) []taggingapi.Kind { return d.Taggable })
 }
 
-// BlobOwners are those of all.
+// BlobOwners returns all owners of blobs.
 func (all Domains) BlobOwners() []objectstore.Owner {
 	return gather(all, func(d Domain) []objectstore.Owner { return d.BlobOwners })
 }
 
-// Garbage are the collectors of all.
+// Garbage returns all garbage collectors.
 func (all Domains) Garbage() []machinesapi.Collector {
 	return gather(all, func(d Domain) []machinesapi.Collector { return d.Garbage })
 }
 
-// Loops are those of all.
+// Loops returns all loops.
 func (all Domains) Loops() []Loop {
 	return gather(all, func(d Domain) []Loop { return d.Loops })
 }
 
-// Accounts are the parts of those that do something when accounts come and go.
+// Accounts returns the account parts of the services that have one.
 func (all Domains) Accounts() []accountapi.Part {
-	return gather(all, func(d Domain) []accountapi.Part {
-		if d.Account.Name == "" {
-			return nil
+	var parts []accountapi.Part
+	for _, d := range all {
+		if d.Account.Name != "" {
+			parts = append(parts, d.Account)
 		}
-		return []accountapi.Part{d.Account}
-	})
+	}
+	return parts
 }
 
-// Names are the sources of those that have names in the platform's zone.
+// Names returns the sources of the platform's DNS zone.
 func (all Domains) Names() []dnsapi.Source {
-	return gather(all, func(d Domain) []dnsapi.Source {
-		if d.Names == nil {
-			return nil
+	var sources []dnsapi.Source
+	for _, d := range all {
+		if d.Names != nil {
+			sources = append(sources, d.Names)
 		}
-		return []dnsapi.Source{d.Names}
-	})
+	}
+	return sources
 }

@@ -14,7 +14,6 @@ import (
 )
 
 const (
-	maintainLease = "ecr.maintain"
 	// A repository is tended at the pass after it has changed, and else every tendEvery.
 	passEvery, tendEvery = time.Minute, time.Hour
 	// pushTime is how long a push may take: so long, unused layers and idle uploads are kept.
@@ -22,7 +21,7 @@ const (
 )
 
 func (s *Service) maintain(ctx context.Context) error {
-	o := controller.Options{Lease: s.host.Lease(maintainLease), Log: s.host.Log, Observe: s.host.Observe,
+	o := controller.Options{Lease: s.lease, Log: s.host.Log, Observe: s.host.Observe,
 		PassTimeout: 30 * time.Minute}
 	return controller.Run(ctx, o, func(ctx context.Context, t *controller.Term) (controller.Pass, error) {
 		fence, err := t.Fence(ctx, s.host.Bucket(Bucket))

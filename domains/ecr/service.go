@@ -4,11 +4,8 @@ import (
 	"context"
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
-	"github.com/mulgadc/spinifex/domains/iam/accountapi"
-	"github.com/mulgadc/spinifex/domains/tagging/taggingapi"
-	"github.com/mulgadc/spinifex/foundation/aws/hosted"
 	"github.com/mulgadc/spinifex/foundation/state/btree"
-	"github.com/mulgadc/spinifex/providers/objectstore"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
 const (
@@ -21,35 +18,12 @@ const (
 type Service struct {
 	host domainapi.Host
 	store
+	lease *kvsync.Lease
 }
 
-// New makes a Service.
-func New(host domainapi.Host) *Service {
-	return &Service{host, store{btree.NewTable(host.Bucket(Bucket)), host.Blobs}}
-}
-
-// Domain is what the service is to the cloud.
-func (s *Service) Domain() domainapi.Domain {
-	d := domainapi.Domain{
-		Operations: s.operations(), Leases: []string{maintainLease},
-		Taggable: []taggingapi.Kind{{
-			Type: "ecr:repository", Tag: "ecr:TagResource", Untag: "ecr:UntagResource", List: s.tagged, Change: s.retagARN,
-		}},
-	}
-	if s != nil {
-		d.Account = accountapi.Part{Name: signingName, Remove: s.removeAccount}
-		d.BlobOwners = []objectstore.Owner{{Prefix: blobPrefix, Named: s.named}}
-		d.Loops = []domainapi.Loop{{Name: maintainLease, Run: s.maintain}}
-	}
-	return d
-}
-
-// Hosted is what the gateway runs.
-func (s *Service) Hosted() hosted.Service {
-	return hosted.Service{
-		Operations: s.operations(), BodyLimits: map[string]int64{signingName: bodyLimit},
-		Mounts: []hosted.Mount{{Prefix: registryPath, Service: signingName, Serve: s.serveRegistry}},
-	}
+// New creates the Service that a process's daemon and gateway share. lease is nil without a daemon.
+func New(host domainapi.Host, lease *kvsync.Lease) *Service {
+	return &Service{host: host, lease: lease, store: store{btree.NewTable(host.Bucket(Bucket)), host.Blobs}}
 }
 
 func (s *Service) removeAccount(ctx context.Context, account string) (int, error) {

@@ -42,8 +42,8 @@ func newRig(t *testing.T) *rig {
 	require.NoError(t, err)
 	kv, blobs := btreetest.New(), files.New(t.TempDir(), nil)
 	other := kv.Client()
-	return &rig{&Service{domainapi.Host{Region: "us-east-1", Sealer: sealer}, store{btree.NewTable(kv), blobs}},
-		t, kv, other, &maintenance{store: store{btree.NewTable(other), blobs}}, time.Now()}
+	service := &Service{host: domainapi.Host{Region: "us-east-1", Sealer: sealer}, store: store{btree.NewTable(kv), blobs}}
+	return &rig{service, t, kv, other, &maintenance{store: store{btree.NewTable(other), blobs}}, time.Now()}
 }
 
 func (g *rig) create(account string) *repository {

@@ -9,7 +9,6 @@ import (
 	"github.com/mulgadc/spinifex/domains/ssm/sessionapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ecs"
-	"github.com/mulgadc/spinifex/foundation/aws/hosted"
 )
 
 func (s *Service) execOperation() aws.Operation {
@@ -40,14 +39,6 @@ func nameOnlyContainer(_ *aws.Call, input any, lookup aws.Lookup) (aws.Implied, 
 		in.Container = tasks[0].Containers[0].Name
 	}
 	return aws.Implied{}, nil
-}
-
-// ExecInGateway is the gateway's part of ExecuteCommand.
-func ExecInGateway() hosted.Service {
-	absolute := func(caller hosted.Caller, out *api.ExecuteCommandResponse) {
-		out.Session.StreamUrl = new(sessionapi.URL(caller, *out.Session.StreamUrl))
-	}
-	return hosted.Service{Operations: []aws.Operation{hosted.Completing((*Service)(nil).execOperation(), absolute)}}
 }
 
 // ExecuteCommand authorizes a session. The command starts when the client opens it.

@@ -69,17 +69,21 @@ func onRig(t *testing.T, nodes int, test func(*testing.T, *rig)) {
 		_, _, js := testkit.StartTestJetStream(t)
 		sealer, err := seal.New(make([]byte, seal.KeySize), "")
 		require.NoError(t, err)
-		host := func(holder, bucket, key string) domainapi.Host {
+		lease := func(holder, key string) *kvsync.Lease {
+			return election.NewLeaderLease(kvstore.OpenSyncBucket(js), key, holder+"/daemon")
+		}
+		host := func(bucket string) domainapi.Host {
 			b := kvstore.Open(js, bucket)
-			lease := election.NewLeaderLease(kvstore.OpenSyncBucket(js), key, holder+"/daemon")
 			return domainapi.Host{
-				Bucket: func(string) *kvstore.Bucket { return b }, Lease: func(string) *kvsync.Lease { return lease },
+				Bucket: func(string) *kvstore.Bucket { return b },
 				Sealer: sealer, Region: region, Log: slog.New(slog.DiscardHandler),
 			}
 		}
 		r := &rig{t: t, group: &targetGroup{targets: map[elbv2api.Target]targetTimes{}}}
 		t.Cleanup(r.work.Wait)
-		r.fleet = machines.New(machines.Deps{Host: host("n1", machinesapi.Bucket, machines.MonitorLeaseKey)})
+		r.fleet = machines.New(machines.Deps{
+			Host: host(machinesapi.Bucket), MonitorLease: lease("n1", machines.MonitorLeaseKey),
+		})
 		r.ec2 = ec2.New(ec2.Deps{
 			Bucket: kvstore.Open(js, ec2api.Bucket), Sealer: sealer, Region: region, Zones: []string{"a", "b"},
 			BaseDomain: "cloud.test", PublicPool: []netip.Prefix{netip.MustParsePrefix("203.0.113.0/24")},
@@ -91,7 +95,7 @@ func onRig(t *testing.T, nodes int, test func(*testing.T, *rig)) {
 			r.start(loop)
 		}
 		for _, name := range []string{"n1", "n2"} {
-			r.addDaemon(host(name, Bucket, SchedulerLeaseKey))
+			r.addDaemon(host(Bucket), lease(name, SchedulerLeaseKey))
 		}
 		r.setUpAccount()
 		test(t, r)
@@ -105,11 +109,11 @@ func (r *rig) start(loop func(context.Context) error) (stop func()) {
 	return func() { cancel(); <-done }
 }
 
-func (r *rig) addDaemon(host domainapi.Host) {
-	d := &daemon{lease: host.Lease(SchedulerLeaseKey)}
+func (r *rig) addDaemon(host domainapi.Host, lease *kvsync.Lease) {
+	d := &daemon{lease: lease}
 	d.fail()
 	others := faulty{r.fleet, r.ec2, d}
-	d.Service = New(Deps{Host: host, Machines: others, Networks: others, TargetGroups: r.group})
+	d.Service = New(Deps{Host: host, Lease: lease, Machines: others, Networks: others, TargetGroups: r.group})
 	d.deps.ImageVolumesEnabled = func() bool { return false }
 	r.start(d.records.Run)
 	d.stop = r.start(d.schedule)

@@ -7,13 +7,11 @@ import (
 	"io"
 	"sync"
 
-	"github.com/mulgadc/spinifex/domains/admission/quotaapi"
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/ecr/ecrapi"
 	"github.com/mulgadc/spinifex/domains/ecs/ecsapi"
 	"github.com/mulgadc/spinifex/domains/elbv2/elbv2api"
-	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/domains/logs/logsapi"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/domains/secretsmanager/secretsapi"
@@ -23,6 +21,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ecs"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
@@ -40,7 +39,9 @@ const (
 
 // Deps is what a Service needs of its process.
 type Deps struct {
-	Host         domainapi.Host
+	Host domainapi.Host
+	// Lease has the key SchedulerLeaseKey.
+	Lease        *kvsync.Lease
 	Machines     machinesapi.Machines
 	Networks     ec2api.Networks
 	TargetGroups elbv2api.TargetGroups
@@ -75,27 +76,6 @@ func New(deps Deps) *Service {
 		Bucket: deps.Host.Bucket(Bucket), Kinds: kinds(), Log: deps.Host.Log, Changed: s.notify,
 	})
 	return s
-}
-
-// Domain is what the service is to the cloud.
-func (s *Service) Domain() domainapi.Domain {
-	d := domainapi.Domain{
-		Operations: s.operations(), Leases: []string{SchedulerLeaseKey}, Taggable: s.taggable(),
-		Quotas: []quotaapi.Kind{{
-			Dimension: clustersQuota, Service: signingName, Code: "L-21C621EB", Title: "Clusters per account",
-			Default: 10_000, Bucket: Bucket, Token: kindCluster, Amount: countCluster,
-			Denied: func(limit int64) *aws.Error {
-				return aws.Errorf(api.CodeClientException, "The account can have at most %d clusters.", limit)
-			},
-		}},
-	}
-	if s != nil {
-		d.Account = accountapi.Part{Name: signingName, Remove: s.removeAccount}
-		d.Garbage = []machinesapi.Collector{{Name: "ecs.tasks", Find: s.findGarbage}}
-		d.Health = s.healthChecks()
-		d.Loops = []domainapi.Loop{{Name: "ecs.records", Run: s.records.Run}, {Name: SchedulerLeaseKey, Run: s.schedule}}
-	}
-	return d
 }
 
 func countCluster(stored []byte) (int64, error) {

@@ -11,11 +11,9 @@ import (
 	"github.com/mulgadc/spinifex/domains/eks/controlplane"
 	"github.com/mulgadc/spinifex/domains/eks/storage"
 	"github.com/mulgadc/spinifex/domains/elbv2/elbv2api"
-	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/domains/sts/stsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
-	api "github.com/mulgadc/spinifex/foundation/aws/api/eks"
 	iamtypes "github.com/mulgadc/spinifex/foundation/aws/api/iam"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/reconciler"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
@@ -96,22 +94,6 @@ func New(deps Deps) *Service {
 			Bucket: deps.Bucket(Bucket), Kinds: kinds(), Log: deps.Log, Changed: func(string) { dispatch(); rename() },
 		}),
 	}
-}
-
-// Domain is what the service is to the cloud.
-func (s *Service) Domain() domainapi.Domain {
-	d := domainapi.Domain{Operations: s.operations(), Taggable: s.taggable(), Quotas: quotas()}
-	if s != nil {
-		d.Account = accountapi.Part{Name: api.Service, Remove: s.removeAccount}
-		d.Names = endpoints{s}
-		d.Garbage = []machinesapi.Collector{
-			{Name: "eks.strays", Find: s.strays}, {Name: "eks.networks", Find: s.strayNetworks},
-			{Name: "eks.volumes", Find: s.strayVolumes},
-		}
-		d.Health = s.healthChecks()
-		d.Loops = []domainapi.Loop{{Name: "eks.records", Run: s.records.Run}, {Name: ClustersLoop, Run: s.dispatch}}
-	}
-	return d
 }
 
 // callEC2 carries out an operation of EC2 in an account, whatever its policies and quotas say.

@@ -24,7 +24,7 @@ func TestAPI(t *testing.T) {
 func TestEveryChangeIsAuthorisedOnItsResource(t *testing.T) {
 	call := &aws.Call{Account: account, Region: "r-1"}
 	var served []string
-	for _, op := range (*Service)(nil).Domain().Operations {
+	for _, op := range Module().Operations {
 		if served = append(served, op.Name); !op.Mutating {
 			continue
 		}

@@ -15,6 +15,7 @@ import (
 	api "github.com/mulgadc/spinifex/foundation/aws/api/elbv2"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/aws/wire"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 	"github.com/mulgadc/spinifex/providers/netdriver"
 )
@@ -25,6 +26,8 @@ const LeaseKey = "elbv2.datapath"
 // Deps is what a Service needs. All of it is required.
 type Deps struct {
 	domainapi.Host
+	// Lease has the key LeaseKey.
+	Lease *kvsync.Lease
 	// Node is the name of this one.
 	Node     string
 	Networks ec2api.Networks
@@ -61,18 +64,6 @@ func New(deps Deps) *Service {
 			}
 		}})
 	return s
-}
-
-// Domain is what the service is to the cloud.
-func (s *Service) Domain() domainapi.Domain {
-	d := domainapi.Domain{Operations: s.operations(), Leases: []string{LeaseKey}, Quotas: quotas(), Taggable: s.taggable()}
-	if s != nil {
-		d.Account = accountapi.Part{Name: owner, Remove: s.removeAccount}
-		d.Names = names{s}
-		d.Health = s.healthChecks()
-		d.Loops = []domainapi.Loop{{Name: "elbv2.records", Run: s.records.Run}, {Name: LeaseKey, Run: s.runDataPath}}
-	}
-	return d
 }
 
 // Watch implements elbv2api.TargetGroups and elbv2api.Balancers.

@@ -32,6 +32,7 @@ const (
 // accounts' records and in what is left, so another one goes on where it was.
 type AccountKeeper struct {
 	host     domainapi.Host
+	lease    *kvsync.Lease
 	records  *kvstore.Bucket
 	accounts *kvstore.Store[accountRecord]
 	parts    []accountapi.Part
@@ -39,10 +40,10 @@ type AccountKeeper struct {
 
 // NewAccountKeeper makes an AccountKeeper. Each of the other domains' parts is made after those before it and taken
 // down before them.
-func NewAccountKeeper(host domainapi.Host, parts []accountapi.Part) *AccountKeeper {
+func NewAccountKeeper(host domainapi.Host, lease *kvsync.Lease, parts []accountapi.Part) *AccountKeeper {
 	records := host.Bucket(Bucket)
 	return &AccountKeeper{
-		host: host, records: records, accounts: kvstore.NewStore[accountRecord](records, recordVersion),
+		host: host, lease: lease, records: records, accounts: kvstore.NewStore[accountRecord](records, recordVersion),
 		parts: append([]accountapi.Part{{Name: "iam", Remove: New(Deps{Records: records}).removeAccount}}, parts...),
 	}
 }
@@ -64,7 +65,8 @@ func (s *Service) removeAccount(ctx context.Context, account string) (int, error
 // Run works while this process holds the lease, and blocks until ctx ends.
 func (k *AccountKeeper) Run(ctx context.Context) error {
 	return controller.Run(ctx, controller.Options{
-		Lease: k.host.Lease(AccountsLeaseKey), Log: k.host.Log, Observe: k.host.Observe, Debounce: 20 * time.Millisecond, PassTimeout: 10 * time.Minute,
+		Lease: k.lease, Log: k.host.Log, Observe: k.host.Observe,
+		Debounce: 20 * time.Millisecond, PassTimeout: 10 * time.Minute,
 	}, func(ctx context.Context, t *controller.Term) (controller.Pass, error) {
 		fence, err := t.Fence(ctx, k.records)
 		if err != nil {

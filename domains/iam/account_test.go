@@ -19,7 +19,6 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/sigv4"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/election"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
-	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
@@ -66,9 +65,9 @@ func (th *things) lines() []string {
 func keep(t *testing.T, js jetstream.JetStream, holder string, parts ...accountapi.Part) (stop func()) {
 	lease := election.NewLeaderLease(kvstore.OpenSyncBucket(js), AccountsLeaseKey, holder, election.WithTTL(3*time.Second))
 	k := NewAccountKeeper(domainapi.Host{
-		Bucket: func(name string) *kvstore.Bucket { return kvstore.Open(js, name) }, Lease: func(string) *kvsync.Lease { return lease },
-		Log: slog.New(slog.DiscardHandler),
-	}, parts)
+		Bucket: func(name string) *kvstore.Bucket { return kvstore.Open(js, name) },
+		Log:    slog.New(slog.DiscardHandler),
+	}, lease, parts)
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
 	var wg sync.WaitGroup
 	wg.Go(func() { _ = k.Run(ctx) })

@@ -6,11 +6,9 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
-	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/domains/logs/store"
-	"github.com/mulgadc/spinifex/domains/tagging/taggingapi"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/controller"
-	"github.com/mulgadc/spinifex/providers/objectstore"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
 const (
@@ -20,13 +18,13 @@ const (
 	BodyLimit = 7 << 20
 
 	signingName   = "logs"
-	maintainLease = "logs.maintain"
 	maintainEvery = time.Minute
 )
 
 // Service carries out the operations. It is safe for concurrent use.
 type Service struct {
 	host  domainapi.Host
+	lease *kvsync.Lease
 	store *store.Store
 	opts  Options
 }
@@ -40,24 +38,8 @@ type Options struct {
 }
 
 // New makes a Service.
-func New(host domainapi.Host, opts Options) *Service {
-	return &Service{host, store.New(host.Bucket(Bucket), host.Blobs), opts}
-}
-
-// Domain is what the service is to the cloud.
-func (s *Service) Domain() domainapi.Domain {
-	d := domainapi.Domain{
-		Operations: s.operations(), Leases: []string{maintainLease},
-		Taggable: []taggingapi.Kind{{
-			Type: "logs:log-group", Tag: "logs:TagResource", Untag: "logs:UntagResource", List: s.tagged, Change: s.retag,
-		}},
-	}
-	if s != nil {
-		d.Account = accountapi.Part{Name: signingName, Remove: s.removeAccount}
-		d.BlobOwners = []objectstore.Owner{{Prefix: store.BlobPrefix, Named: s.store.Blobs}}
-		d.Loops = []domainapi.Loop{{Name: maintainLease, Run: s.maintain}}
-	}
-	return d
+func New(host domainapi.Host, lease *kvsync.Lease, opts Options) *Service {
+	return &Service{host: host, lease: lease, store: store.New(host.Bucket(Bucket), host.Blobs), opts: opts}
 }
 
 func (s *Service) removeAccount(ctx context.Context, account string) (int, error) {
@@ -71,7 +53,7 @@ func (s *Service) removeAccount(ctx context.Context, account string) (int, error
 }
 
 func (s *Service) maintain(ctx context.Context) error {
-	o := controller.Options{Lease: s.host.Lease(maintainLease), Log: s.host.Log, Observe: s.host.Observe,
+	o := controller.Options{Lease: s.lease, Log: s.host.Log, Observe: s.host.Observe,
 		PassTimeout: 30 * time.Minute}
 	return controller.Run(ctx, o, func(ctx context.Context, t *controller.Term) (controller.Pass, error) {
 		fence, err := t.Fence(ctx, s.host.Bucket(Bucket))

@@ -23,7 +23,7 @@ const (
 // RunMonitor handles silent and drained nodes and prunes terminated machines, while this process leads.
 func (s *Service) RunMonitor(ctx context.Context) error {
 	o := controller.Options{
-		Lease: s.host.Lease(MonitorLeaseKey), Log: s.host.Log, Observe: s.host.Observe, Woken: s.monitorWoken,
+		Lease: s.deps.MonitorLease, Log: s.host.Log, Observe: s.host.Observe, Woken: s.monitorWoken,
 		Debounce: monitorDebounce,
 	}
 	return controller.Run(ctx, o, func(ctx context.Context, t *controller.Term) (controller.Pass, error) {

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
-	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/reconciler"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
@@ -23,6 +23,8 @@ const (
 // Deps is what a Service needs from its process.
 type Deps struct {
 	Host domainapi.Host
+	// MonitorLease is required by RunMonitor, and SweepLease by RunSweep.
+	MonitorLease, SweepLease *kvsync.Lease
 	// Strategy places machines whose Spec has none; "" is Spread.
 	Strategy machinesapi.Strategy
 	// Ask sends a request to a process of a node, as messaging.Conn.AskOwner does.
@@ -64,22 +66,6 @@ func New(deps Deps) *Service {
 		Bucket: s.host.Bucket(machinesapi.Bucket), Kinds: machinesapi.Kinds(), Changed: s.changed, Log: s.host.Log,
 	})
 	return s
-}
-
-// Domain is what the service is to the cloud.
-func (s *Service) Domain() domainapi.Domain {
-	d := domainapi.Domain{Leases: []string{MonitorLeaseKey, SweepLeaseKey}}
-	if s != nil {
-		d.Account = accountapi.Part{Name: "machines", Remove: s.removeAccount}
-		d.Garbage = []machinesapi.Collector{{Name: "machines.claims", Find: s.findStaleClaims}}
-		d.Health = s.healthChecks()
-		d.Loops = []domainapi.Loop{
-			{Name: "machines.records", Run: s.RunRecords},
-			{Name: MonitorLeaseKey, Run: s.RunMonitor},
-			{Name: SweepLeaseKey, Run: s.RunSweep},
-		}
-	}
-	return d
 }
 
 // RunRecords keeps the copy of the records until ctx ends.

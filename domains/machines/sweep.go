@@ -30,7 +30,7 @@ type lastSweep struct {
 // RunSweep collects the cloud's garbage periodically, while this process leads.
 func (s *Service) RunSweep(ctx context.Context) error {
 	o := controller.Options{
-		Lease: s.host.Lease(SweepLeaseKey), Log: s.host.Log, Observe: s.host.Observe, PassTimeout: SweepTimeout,
+		Lease: s.deps.SweepLease, Log: s.host.Log, Observe: s.host.Observe, PassTimeout: SweepTimeout,
 	}
 	return controller.Run(ctx, o, func(ctx context.Context, t *controller.Term) (controller.Pass, error) {
 		fence, err := t.Fence(ctx, s.host.Bucket(machinesapi.Bucket))

@@ -17,11 +17,10 @@ import (
 	"github.com/mulgadc/spinifex/domains/sts/stsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/bedrock"
-	"github.com/mulgadc/spinifex/foundation/aws/hosted"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/controller"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/records"
-	"github.com/mulgadc/spinifex/providers/objectstore"
 )
 
 // bodyLimit is that of a request with images or documents, as at AWS.
@@ -42,6 +41,8 @@ type Deps struct {
 
 // Daemon is what only a daemon needs.
 type Daemon struct {
+	// Lease has the key LeaseKey.
+	Lease *kvsync.Lease
 	Local fleet.Local
 	// AsRole evaluates the policies of a role that trusts the service.
 	AsRole func(context.Context, stsapi.ServiceRequest) (aws.Permit, error)
@@ -69,46 +70,9 @@ func New(d Deps) *Service {
 	return s
 }
 
-// Domain is what the service is to the cloud.
-func (s *Service) Domain() domainapi.Domain {
-	d := domainapi.Domain{
-		Operations: slices.Concat(s.modelOperations(), s.guardrailOperations(), s.accountOperations(), s.runtimeOperations()),
-		Leases:     []string{fleet.ReaperLease},
-		Quotas: []quotaapi.Kind{
-			quota(kindGuardrail, "Guardrails", 100), quota(kindProfile, "Inference profiles", 1000),
-			quota(kindThroughput, "Provisioned throughputs", 2),
-		},
-		Taggable: each(taggable, s.tagKind),
-	}
-	if s != nil {
-		d.Account = accountapi.Part{Name: "ochre", Remove: s.removeAccount}
-		d.BlobOwners = []objectstore.Owner{{Prefix: catalog.BlobPrefix, Named: s.namedBlobs}}
-		d.Health = s.healthChecks()
-		d.Loops = []domainapi.Loop{
-			{Name: "ochre.records", Run: s.fleet.Run}, {Name: "ochre.engines", Run: s.runner.Run},
-			{Name: fleet.ReaperLease, Run: s.reap},
-		}
-	}
-	return d
-}
-
-// Hosted is what the service is to a gateway.
-func (s *Service) Hosted() hosted.Service {
-	h := hosted.Service{
-		Operations: s.runtimeOperations(), Mounts: s.openAIMounts(), BodyLimits: map[string]int64{api.Service: bodyLimit},
-		Loops: map[string]func(context.Context) error{
-			"ochre.meter": s.meter.Run, "ochre.log": s.toLogs.Run, "ochre.log.s3": s.toS3.Run,
-		},
-	}
-	if s.deps.Daemon == nil {
-		h.Loops["ochre.records"] = s.fleet.Run
-	}
-	return h
-}
-
 func (s *Service) reap(ctx context.Context) error {
 	h := s.deps.Host
-	return s.fleet.RunReaper(ctx, controller.Options{Lease: h.Lease(fleet.ReaperLease), Log: h.Log, Observe: h.Observe})
+	return s.fleet.RunReaper(ctx, controller.Options{Lease: s.deps.Daemon.Lease, Log: h.Log, Observe: h.Observe})
 }
 
 // shared are the models and endpoints as this process has them.

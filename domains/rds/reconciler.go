@@ -23,7 +23,7 @@ type leader struct {
 }
 
 func (s *Service) reconcile(ctx context.Context) error {
-	o := controller.Options{Lease: s.Lease(LeaseKey), Log: s.Log, Observe: s.Observe, Woken: s.changed,
+	o := controller.Options{Lease: s.Lease, Log: s.Log, Observe: s.Observe, Woken: s.changed,
 		Debounce: 20 * time.Millisecond}
 	return controller.Run(ctx, o, func(termCtx context.Context, t *controller.Term) (controller.Pass, error) {
 		fence, err := t.Fence(termCtx, s.Bucket(Bucket))

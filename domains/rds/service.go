@@ -6,7 +6,6 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
-	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/domains/logs/logsapi"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/domains/rds/catalog"
@@ -17,8 +16,8 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/sigv4"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/reconciler"
 	"github.com/mulgadc/spinifex/foundation/pki"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/records"
-	"github.com/mulgadc/spinifex/providers/objectstore"
 )
 
 const signingName = "rds"
@@ -32,6 +31,8 @@ type Identities interface {
 // Deps are what the service needs; all are required.
 type Deps struct {
 	domainapi.Host
+	// Lease has the key LeaseKey.
+	Lease      *kvsync.Lease
 	Machines   machinesapi.Machines
 	Storage    machinesapi.Storage
 	Networks   ec2api.Networks
@@ -65,20 +66,6 @@ func New(deps Deps) *Service {
 	return &Service{Deps: deps, changed: changed, renamed: renamed, records: records.New(records.Options{
 		Bucket: deps.Bucket(Bucket), Kinds: kinds(), Log: deps.Log, Changed: func(string) { reconcile(); rename() },
 	})}
-}
-
-// Domain is what the service is to the cloud.
-func (s *Service) Domain() domainapi.Domain {
-	d := domainapi.Domain{Operations: s.operations(), Leases: []string{LeaseKey}, Quotas: quotas(), Taggable: s.taggable()}
-	if s != nil {
-		d.Account = accountapi.Part{Name: signingName, Remove: s.removeAccount}
-		d.Names = endpoints{s}
-		d.BlobOwners = []objectstore.Owner{{Prefix: blobPrefix, Named: s.namedBlobs}}
-		d.Garbage = []machinesapi.Collector{{Name: "rds.servers", Find: s.strayServers}}
-		d.Health = s.healthChecks()
-		d.Loops = []domainapi.Loop{{Name: "rds.records", Run: s.records.Run}, {Name: LeaseKey, Run: s.reconcile}}
-	}
-	return d
 }
 
 func (s *Service) supervisors(account string) *supervisor.Client {

@@ -82,7 +82,7 @@ type Deps struct {
 	// ZoneWriter stamps the zones' bucket for one acquisition of RealizeLease and returns the writer
 	// of class Hosted; required by the realizer.
 	ZoneWriter func(ctx context.Context, tok kvsync.Token) (dnsapi.ZoneWriter, error)
-	// RealizeLease and VerifyLease are those of domain.go; each is required by its loop.
+	// RealizeLease and VerifyLease have the keys in module.go; each is required by its loop.
 	RealizeLease, VerifyLease *kvsync.Lease
 	// PlatformDelegation answers the platform's name servers for a zone that may have its name below the base
 	// domain, none for others; required by the verifier with DelegationBase.

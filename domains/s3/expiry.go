@@ -16,8 +16,6 @@ import (
 )
 
 const (
-	// expiryLease is held by the one node that applies lifecycle rules.
-	expiryLease = "s3.expire"
 	// expiryPage is how many versions or uploads of a bucket one pass looks at, expiryWorkers how many it deletes at
 	// once, and expiryPause the time between passes, which leaves the store to clients.
 	expiryPage, expiryWorkers = 1000, 128
@@ -30,7 +28,7 @@ var errVersionChanged = errors.New("s3: the version has changed since it was lis
 
 // runExpiry applies the lifecycle rules of all buckets, and binds the policies of earlier releases, on one node.
 func (s *Service) runExpiry(ctx context.Context) error {
-	o := controller.Options{Lease: s.host.Lease(expiryLease), Log: s.host.Log, Observe: s.host.Observe,
+	o := controller.Options{Lease: s.lease, Log: s.host.Log, Observe: s.host.Observe,
 		Debounce: 100 * time.Millisecond}
 	return controller.Run(ctx, o, func(ctx context.Context, t *controller.Term) (controller.Pass, error) {
 		t.WatchBucket(ctx, s.buckets.Bucket(), kindBucket+".")

@@ -61,7 +61,7 @@ func newAgingBucket(t *testing.T, versioning index.Versioning, rules ...string) 
 
 func (a *agingBucket) lead(generation uint64) (*kvstore.Fence, error) {
 	token := kvsync.Token{Holder: "n1/daemon", Generation: generation}
-	return a.host.Bucket(index.Bucket).Fence(a.t.Context(), expiryLease, token)
+	return a.host.Bucket(index.Bucket).Fence(a.t.Context(), LeaseKey, token)
 }
 
 func (a *agingBucket) blob(body string) index.Part {

@@ -4,15 +4,10 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/mulgadc/spinifex/domains/admission/quotaapi"
 	"github.com/mulgadc/spinifex/domains/domainapi"
-	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/domains/s3/index"
-	"github.com/mulgadc/spinifex/domains/tagging/taggingapi"
-	"github.com/mulgadc/spinifex/foundation/aws"
-	api "github.com/mulgadc/spinifex/foundation/aws/api/s3"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
-	"github.com/mulgadc/spinifex/providers/objectstore"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
 const bucketsDimension = "s3.buckets"
@@ -20,6 +15,7 @@ const bucketsDimension = "s3.buckets"
 // Service carries out the operations. It is safe for concurrent use.
 type Service struct {
 	host    domainapi.Host
+	lease   *kvsync.Lease // set by Wire
 	index   *index.Index
 	buckets *kvstore.Store[bucket]
 	entries *kvstore.Store[bucketEntry]
@@ -35,31 +31,6 @@ func New(host domainapi.Host, objects *index.Index) *Service {
 		entries: kvstore.NewStore[bucketEntry](host.Bucket(Bucket), recordVersion),
 		pins:    kvstore.NewStore[pin](host.Bucket(Bucket), recordVersion),
 	}
-}
-
-// Domain is what the service is to the cloud.
-func (s *Service) Domain() domainapi.Domain {
-	d := domainapi.Domain{
-		Operations: s.operations(),
-		Leases:     []string{expiryLease},
-		Quotas: []quotaapi.Kind{{
-			Dimension: bucketsDimension, Service: api.Service, Code: "L-DC2B2D3D", Title: "General purpose buckets",
-			Default: 10_000, Bucket: Bucket, Token: kindBucket,
-			Denied: func(limit int64) *aws.Error {
-				return aws.Errorf("TooManyBuckets", "You have attempted to create more buckets than allowed (%d).", limit)
-			},
-		}},
-		Taggable: []taggingapi.Kind{{
-			Type: "s3:bucket", Bare: true, Tag: "s3:PutBucketTagging", Untag: "s3:PutBucketTagging",
-			List: s.taggedBuckets, Change: s.changeBucketTags,
-		}},
-	}
-	if s != nil {
-		d.Account = accountapi.Part{Name: api.Service, Remove: s.removeAccount}
-		d.Loops = []domainapi.Loop{{Name: expiryLease, Run: s.runExpiry}}
-		d.BlobOwners = []objectstore.Owner{s.blobOwner()}
-	}
-	return d
 }
 
 // removeAccount deletes an account's buckets with all that they hold. Their blobs go with the next sweep.

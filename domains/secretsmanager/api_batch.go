@@ -16,11 +16,6 @@ import (
 // batchSize is the default of MaxResults, and the most that the API model allows.
 const batchSize = 20
 
-// InGateway returns the operations that run in the gateway.
-func InGateway() hosted.Service {
-	return hosted.Service{Operations: []aws.Operation{batchOperation()}}
-}
-
 // batchOperation runs in the gateway, which alone can evaluate the caller's policies for each secret. It gets the
 // values from a daemon one by one; together they could exceed a message.
 func batchOperation() aws.Operation {

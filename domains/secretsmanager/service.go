@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
-	"github.com/mulgadc/spinifex/domains/iam/accountapi"
-	"github.com/mulgadc/spinifex/domains/tagging/taggingapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/secretsmanager"
 	"github.com/mulgadc/spinifex/foundation/state/records"
@@ -27,22 +25,6 @@ func New(host domainapi.Host) *Service {
 	return &Service{host: host, records: records.New(records.Options{
 		Bucket: host.Bucket(Bucket), Kinds: records.NewKinds(records.Of[secret](1)), Log: host.Log,
 	})}
-}
-
-// Domain is what the service is to the cloud. It has no quota, because gateways may read the buckets that they count.
-func (s *Service) Domain() domainapi.Domain {
-	d := domainapi.Domain{
-		Operations: s.operations(),
-		Taggable: []taggingapi.Kind{{
-			Type: "secretsmanager:secret", Tag: "secretsmanager:TagResource", Untag: "secretsmanager:UntagResource",
-			List: s.listTagged, Change: s.changeTags,
-		}},
-	}
-	if s != nil {
-		d.Account = accountapi.Part{Name: signingName, Remove: accountapi.Records(s.host.Bucket(Bucket))}
-		d.Loops = []domainapi.Loop{{Name: "secrets.records", Run: s.records.Run}, {Name: "secrets.purge", Run: s.runPurge}}
-	}
-	return d
 }
 
 // runPurge erases the secrets whose recovery window has ended, which no call finds any more. It needs no lease: of

@@ -12,7 +12,6 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	ec2types "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ssm"
-	"github.com/mulgadc/spinifex/foundation/aws/hosted"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
@@ -31,14 +30,6 @@ type Sessions struct {
 func (s *Service) WithSessions(sessions Sessions) *Service {
 	s.sessions = sessions
 	return s
-}
-
-// InGateway is the gateway's part of StartSession.
-func InGateway() hosted.Service {
-	absolute := func(caller hosted.Caller, out *api.StartSessionResponse) {
-		out.StreamUrl = new(sessionapi.URL(caller, *out.StreamUrl))
-	}
-	return hosted.Service{Operations: []aws.Operation{hosted.Completing((*Service)(nil).startOperation(), absolute)}}
 }
 
 func (s *Service) startOperation() aws.Operation {

@@ -5,8 +5,6 @@ import (
 	"strconv"
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
-	"github.com/mulgadc/spinifex/domains/iam/accountapi"
-	"github.com/mulgadc/spinifex/domains/tagging/taggingapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ssm"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
@@ -28,22 +26,6 @@ func New(host domainapi.Host) *Service {
 	return &Service{host: host, records: records.New(records.Options{
 		Bucket: host.Bucket(Bucket), Kinds: records.NewKinds(records.Of[parameter](1)), Log: host.Log,
 	})}
-}
-
-// Domain is what the service is to the cloud. It has no quota, because gateways may read the buckets that they count.
-func (s *Service) Domain() domainapi.Domain {
-	d := domainapi.Domain{
-		Operations: s.operations(),
-		Taggable: []taggingapi.Kind{{
-			Type: "ssm:parameter", Tag: "ssm:AddTagsToResource", Untag: "ssm:RemoveTagsFromResource",
-			List: s.listTagged, Change: s.changeTags,
-		}},
-	}
-	if s != nil {
-		d.Account = accountapi.Part{Name: signingName, Remove: accountapi.Records(s.host.Bucket(Bucket))}
-		d.Loops = []domainapi.Loop{{Name: "ssm.records", Run: s.records.Run}}
-	}
-	return d
 }
 
 func (s *Service) operations() []aws.Operation {

@@ -3,7 +3,6 @@ package sts
 import (
 	"context"
 
-	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/iam/iamapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/api/sts"
@@ -39,11 +38,6 @@ type Service struct{ deps Deps }
 
 // New makes a Service.
 func New(deps Deps) *Service { return &Service{deps: deps} }
-
-// Domain is what the service is to the cloud.
-func (s *Service) Domain() domainapi.Domain {
-	return domainapi.Domain{Operations: Operations(s)}
-}
 
 // Operations is the table of the operations. With a nil Service it is the metadata alone.
 func Operations(s *Service) []aws.Operation {

@@ -1,7 +1,6 @@
 package tagging
 
 import (
-	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/tagging/taggingapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/resourcegroupstaggingapi"
@@ -21,11 +20,6 @@ type Service struct{ deps Deps }
 
 // New makes a Service.
 func New(deps Deps) *Service { return &Service{deps} }
-
-// Domain is what the service is to the cloud. It is the metadata alone when the functions of the kinds are.
-func (s *Service) Domain() domainapi.Domain {
-	return domainapi.Domain{Operations: s.operations()}
-}
 
 func (s *Service) operations() []aws.Operation {
 	const (

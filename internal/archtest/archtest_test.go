@@ -351,7 +351,7 @@ func domainCases() []violation {
 			"domains/sts/doc.go":    "package sts",
 			"domains/sts/README.md": sections,
 			"domains/sts/loop.go":   "package sts\nvar l = kvsync.NewLease",
-		}, []string{"domains/sts/loop.go:2: a domain makes no lease"}},
+		}, []string{"domains/sts/loop.go:2: a domain creates no lease"}},
 	}
 }
 

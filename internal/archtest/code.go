@@ -369,13 +369,13 @@ func checkDomainReadme(t *Tree, p Package) []Finding {
 // leaseConstructors are the calls that make a lease.
 var leaseConstructors = []string{"NewLeaderLease", "NewLease", "NewLeaseGroup"}
 
-// checkDomainLeases has the process make every lease, once, by the keys that the domains name.
+// checkDomainLeases requires every lease to be created once, in daemonLocks.
 func checkDomainLeases(t *Tree, p Package) []Finding {
 	var out []Finding
 	for _, f := range p.Code() {
 		ast.Inspect(f.AST, func(n ast.Node) bool {
 			if sel, ok := n.(*ast.SelectorExpr); ok && slices.Contains(leaseConstructors, sel.Sel.Name) {
-				out = append(out, Finding{f.Path, t.line(sel), "a domain makes no lease: name its key in Domain.Leases and take it from the Host"})
+				out = append(out, Finding{f.Path, t.line(sel), "a domain creates no lease: add a field to daemonLocks and pass it to the constructor"})
 			}
 			return true
 		})

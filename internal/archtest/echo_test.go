@@ -28,7 +28,6 @@ import (
 	"github.com/mulgadc/spinifex/foundation/seal"
 	"github.com/mulgadc/spinifex/foundation/state/clustersize"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
-	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/internal/archtest/echo"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
@@ -67,7 +66,7 @@ func (g oneGateway) PublicKey(context.Context, string, string) (ed25519.PublicKe
 
 // TestAWholeServiceRuns does with the echo service what a process does with one, and asks over HTTP form and NATS.
 func TestAWholeServiceRuns(t *testing.T) {
-	table := (*echo.Service)(nil).Domain()
+	table := echo.Module()
 	for _, k := range table.Quotas {
 		require.NoError(t, k.Validate())
 	}
@@ -77,11 +76,11 @@ func TestAWholeServiceRuns(t *testing.T) {
 	bucket, locks := kvstore.Open(js, echo.Bucket, kvstore.WithSize(size)), kvstore.OpenSyncBucket(js, kvstore.WithSize(size))
 	sealer, err := seal.New(make([]byte, seal.KeySize), "test")
 	require.NoError(t, err)
-	lease := election.NewLeaderLease(locks, table.Leases[0], "n1/daemon")
+	lease := election.NewLeaderLease(locks, echo.LeaseKey, "n1/daemon")
 	domain := echo.New(domainapi.Host{
-		Bucket: func(string) *kvstore.Bucket { return bucket }, Lease: func(string) *kvsync.Lease { return lease },
+		Bucket: func(string) *kvstore.Bucket { return bucket },
 		Sealer: sealer, Region: "eu-test-1", BaseDomain: "cloud.test", Log: slog.New(slog.DiscardHandler),
-	}).Domain()
+	}, lease).Domain()
 	for _, loop := range domain.Loops {
 		run(t, loop.Run)
 	}

@@ -7,10 +7,24 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mulgadc/spinifex/domains/acm"
 	"github.com/mulgadc/spinifex/domains/admission/quota"
-	"github.com/mulgadc/spinifex/domains/all"
+	"github.com/mulgadc/spinifex/domains/appscaling"
+	"github.com/mulgadc/spinifex/domains/cloudmap"
+	"github.com/mulgadc/spinifex/domains/dns"
+	"github.com/mulgadc/spinifex/domains/ec2"
+	"github.com/mulgadc/spinifex/domains/ecr"
+	"github.com/mulgadc/spinifex/domains/ecs"
 	"github.com/mulgadc/spinifex/domains/eks"
+	"github.com/mulgadc/spinifex/domains/elbv2"
+	"github.com/mulgadc/spinifex/domains/iam"
+	"github.com/mulgadc/spinifex/domains/logs"
+	"github.com/mulgadc/spinifex/domains/machines"
 	"github.com/mulgadc/spinifex/domains/network"
+	"github.com/mulgadc/spinifex/domains/ochre"
+	"github.com/mulgadc/spinifex/domains/rds"
+	"github.com/mulgadc/spinifex/domains/route53"
+	"github.com/mulgadc/spinifex/domains/s3"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/election"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
@@ -20,69 +34,103 @@ import (
 	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
-// daemonLocks are all leases of a process, those of the roles that it runs. A key that two of them had would panic
-// when they are made.
+// daemonLocks holds every lease of a process. It is built once at start, right after the legacy lease buckets have been
+// removed, and each service receives its field as a constructor argument. A field is nil if the process does not run
+// its role. ARCHITECTURE.md shows this struct.
 type daemonLocks struct {
+	// The daemon role.
+	acm             *kvsync.Lease
+	appScaling      *kvsync.Lease
+	cloudMap        *kvsync.Lease
+	dns             *kvsync.Lease
+	ec2             *kvsync.Lease
+	ecr             *kvsync.Lease
+	ecs             *kvsync.Lease
+	eks             *kvsync.LeaseGroup // with leases for each Kubernetes cluster
+	elbv2           *kvsync.Lease
+	iamAccounts     *kvsync.Lease
+	logs            *kvsync.Lease
+	machinesMonitor *kvsync.Lease
+	machinesSweep   *kvsync.Lease
+	markers         *kvsync.Lease
+	objectsScrub    *kvsync.Lease
+	ochre           *kvsync.Lease
+	rds             *kvsync.Lease
+	route53Realize  *kvsync.Lease
+	route53Verify   *kvsync.Lease
+	s3              *kvsync.Lease
+
+	// The gateway role.
+	quota *kvsync.Lease
+
+	// The vpcd role.
+	vpcd *kvsync.Lease
+
+	// leases lists the single leases above, for status reports and the shutdown.
 	leases []*kvsync.Lease
-	// clusters has those of Kubernetes clusters. Only a daemon has it.
-	clusters *kvsync.LeaseGroup
 }
 
-// newDaemonLocks builds the leases of the roles that a process runs, once. holders are "<node>/<role>".
+// newDaemonLocks builds the leases of the given roles. kvsync panics if two of them have the same key.
 func newDaemonLocks(store kvsync.KVStore, nodeName string, roles []node.Role, ttl time.Duration) *daemonLocks {
-	locks := &daemonLocks{}
-	for _, of := range []struct {
-		role node.Role
-		keys []string
-	}{
-		{node.RoleDaemon, all.Leases()}, {node.RoleAWSGW, []string{quota.ReconcileLeaseKey}}, {node.RoleVPCD, []string{network.ReconcileLeaseKey}},
-		{node.RoleDaemon, []string{objects.ScrubLease, markers.LeaseKey}},
-	} {
-		for _, key := range of.keys {
-			if slices.Contains(roles, of.role) {
-				locks.leases = append(locks.leases, election.NewLeaderLease(store, key, holderName(nodeName, of.role), election.WithTTL(ttl)))
-			}
+	l := &daemonLocks{}
+	newLease := func(role node.Role, key string) *kvsync.Lease {
+		if !slices.Contains(roles, role) {
+			return nil
 		}
+		lease := election.NewLeaderLease(store, key, holderName(nodeName, role), election.WithTTL(ttl))
+		l.leases = append(l.leases, lease)
+		return lease
 	}
+	l.acm = newLease(node.RoleDaemon, acm.LeaseKey)
+	l.appScaling = newLease(node.RoleDaemon, appscaling.LeaseKey)
+	l.cloudMap = newLease(node.RoleDaemon, cloudmap.LeaseKey)
+	l.dns = newLease(node.RoleDaemon, dns.ReconcileLeaseKey)
+	l.ec2 = newLease(node.RoleDaemon, ec2.InstanceLeaseKey)
+	l.ecr = newLease(node.RoleDaemon, ecr.LeaseKey)
+	l.ecs = newLease(node.RoleDaemon, ecs.SchedulerLeaseKey)
+	l.elbv2 = newLease(node.RoleDaemon, elbv2.LeaseKey)
+	l.iamAccounts = newLease(node.RoleDaemon, iam.AccountsLeaseKey)
+	l.logs = newLease(node.RoleDaemon, logs.LeaseKey)
+	l.machinesMonitor = newLease(node.RoleDaemon, machines.MonitorLeaseKey)
+	l.machinesSweep = newLease(node.RoleDaemon, machines.SweepLeaseKey)
+	l.markers = newLease(node.RoleDaemon, markers.LeaseKey)
+	l.objectsScrub = newLease(node.RoleDaemon, objects.ScrubLease)
+	l.ochre = newLease(node.RoleDaemon, ochre.LeaseKey)
+	l.rds = newLease(node.RoleDaemon, rds.LeaseKey)
+	l.route53Realize = newLease(node.RoleDaemon, route53.RealizeLeaseKey)
+	l.route53Verify = newLease(node.RoleDaemon, route53.VerifyLeaseKey)
+	l.s3 = newLease(node.RoleDaemon, s3.LeaseKey)
+	l.quota = newLease(node.RoleAWSGW, quota.ReconcileLeaseKey)
+	l.vpcd = newLease(node.RoleVPCD, network.ReconcileLeaseKey)
 	if slices.Contains(roles, node.RoleDaemon) {
-		locks.clusters = kvsync.NewLeaseGroup(store, eks.LeasePrefix, holderName(nodeName, node.RoleDaemon), ttl)
+		l.eks = kvsync.NewLeaseGroup(store, eks.LeasePrefix, holderName(nodeName, node.RoleDaemon), ttl)
 	}
-	return locks
+	return l
 }
 
 func holderName(nodeName string, role node.Role) string { return nodeName + "/" + string(role) }
 
-func (l *daemonLocks) index(key string) int {
-	return slices.IndexFunc(l.leases, func(lease *kvsync.Lease) bool { return lease.Key() == key })
+// has reports whether the named loop campaigns for a lease, and so must not run while the node is drained.
+func (l *daemonLocks) has(loop string) bool {
+	namedAfter := func(lease *kvsync.Lease) bool { return lease.Key() == loop }
+	return loop == eks.ClustersLoop || slices.ContainsFunc(l.leases, namedAfter)
 }
 
-// has reports whether the loop of that name works under leases.
-func (l *daemonLocks) has(loop string) bool { return l.index(loop) >= 0 || loop == eks.ClustersLoop }
-
-// lease returns the lease of a key. It panics for one that the domain has not named in domainapi.Domain.Leases.
-func (l *daemonLocks) lease(key string) *kvsync.Lease {
-	i := l.index(key)
-	if i < 0 {
-		panic("daemon: no lease has the key " + key + ": name it in Domain.Leases")
-	}
-	return l.leases[i]
-}
-
-// release gives up what is still held. It must be called only when the work under the leases has
-// stopped; normally each loop has released its own by then.
+// release unlocks the leases that are still held. Call it only after their loops have stopped; normally each loop has
+// released its own lease by then.
 func (l *daemonLocks) release(ctx context.Context, log *slog.Logger) {
 	for _, lease := range l.leases {
-		if tok, held := lease.Token(); held {
-			log.Warn("lease was still held after its work had stopped", "lease", lease.Key(), "generation", tok.Generation)
-			lease.Unlock(ctx, tok)
+		if token, held := lease.Token(); held {
+			log.Warn("lease was still held after its work had stopped",
+				"lease", lease.Key(), "generation", token.Generation)
+			lease.Unlock(ctx, token)
 		}
 	}
 }
 
-// checkLost keeps a daemon that starts from making the bucket of the locks anew under processes that remember it: a holder
-// that is cut off may still believe, and generations may repeat. Who remembers is asked before it is looked whether the
-// bucket is there, since daemons of a new cloud start together. A role with rights of its own may not look, and waits for a
-// daemon.
+// checkLost keeps a starting daemon from re-creating a lost lock bucket while other processes still remember it: a
+// holder that is cut off may believe that it leads, and generations could repeat. A role with restricted rights cannot
+// query the other processes, so it waits until a daemon has created the bucket.
 func (p *process) checkLost(ctx context.Context) error {
 	exists, err := kvstore.Exists(ctx, p.conn.JetStream(), kvstore.SyncBucket)
 	switch {
@@ -90,10 +138,10 @@ func (p *process) checkLost(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", kvsync.ErrUnavailable, err)
 	case exists:
 		return nil
-	case !p.runs(node.RoleDaemon) && (p.cfg.NATS.URL == "" || p.cfg.NATS.Certificate != ""):
-		return fmt.Errorf("%w: no daemon has made %s", kvsync.ErrUnavailable, kvstore.SyncBucket)
-	case !p.runs(node.RoleDaemon):
-		return nil // opening the bucket looks at the fences
+	case p.runs(node.RoleDaemon):
+		return operator.NewLockBook(p.conn).CheckLost(ctx, p.size)
+	case p.cfg.NATS.URL == "" || p.cfg.NATS.Certificate != "":
+		return fmt.Errorf("%w: no daemon has created %s", kvsync.ErrUnavailable, kvstore.SyncBucket)
 	}
-	return operator.NewLockBook(p.conn).CheckLost(ctx, p.size)
+	return nil // opening the bucket checks the fences
 }

@@ -2,147 +2,98 @@ package daemon
 
 import (
 	"context"
-	"slices"
 
-	"github.com/mulgadc/spinifex/domains/admission/quota"
 	"github.com/mulgadc/spinifex/domains/all"
-	"github.com/mulgadc/spinifex/domains/dns/dnsapi"
-	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
-	"github.com/mulgadc/spinifex/domains/iam"
-	"github.com/mulgadc/spinifex/domains/network"
-	"github.com/mulgadc/spinifex/domains/network/networkapi"
-	"github.com/mulgadc/spinifex/domains/s3"
-	"github.com/mulgadc/spinifex/domains/s3/index"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
-	"github.com/mulgadc/spinifex/foundation/state/records"
+	"github.com/mulgadc/spinifex/providers/objectstore/seaweed"
 	"github.com/mulgadc/spinifex/runtime/cluster"
+	"github.com/mulgadc/spinifex/runtime/consoleviews"
 	"github.com/mulgadc/spinifex/runtime/node"
+	"github.com/mulgadc/spinifex/runtime/objects"
 	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
-// rights are what the processes of a role on a host may use of the embedded server. The daemon may use everything; the
-// other roles have accounts of their own, into which this table links what they need: the streams that they read and,
-// subject by subject, what they write. A write that is refused is an error in the log of both sides and an event of the
-// audit log.
-func rights(host string, role node.Role) node.Rights {
-	t := &table{client: host + "." + string(role)}
+// rights returns what a role's processes on a node may use of NATS. The daemon may use everything. Each other role has
+// an account of its own, which imports only what the runtime and the modules declare for it. A refused write is logged
+// on both sides and recorded in the audit log.
+func rights(nodeName string, role node.Role) node.Rights {
 	switch role {
 	case node.RoleDaemon:
-		return node.Rights{Trusted: true, Deny: keepStream(kvstore.SyncBucket)}
-	case node.RoleAWSGW:
-		t.reads(kvstore.SyncBucket, messaging.NodesBucket, iam.Bucket, quota.UsageBucket, quota.LimitsBucket)
-		for _, kind := range all.Quotas() { // it counts these records
-			t.reads(kind.Bucket)
-		}
-		t.writes(kvstore.SyncBucket, "quota.>")
-		t.writes(messaging.NodesBucket, messaging.GatewayKeyName(host))
-		t.reads(dnsapi.ServersBucket)
-		t.writes(dnsapi.ServersBucket, dnsapi.LiveKey(host, string(role)))
-		t.writes(iam.Bucket, iam.UsedKeys)
-		t.writes(quota.UsageBucket, ">")
-		t.reads(index.Bucket) // it carries out S3's operations
-		t.writes(s3.Bucket, ">")
-		t.writes(index.Bucket, ">")
-		t.servesRegistry()
-		t.asks(node.Link{Own: issuerSubject})
-		t.opensStreams(host)
-		t.asks(node.Link{Own: redeemPrefix + "*"})
-		t.servesModels(host)
-		t.opens(auditlog.Stream)
-		t.asks(node.Link{Own: consoleSubject}, node.Link{Own: consoleSubject + "." + host})
-		t.usesBlobs()
-		t.asks(node.Link{Own: auditlog.Subject + "*"}, node.Link{Own: "aws.>", Stream: true})
-	case node.RoleVPCD:
-		t.reads(kvstore.SyncBucket, messaging.NodesBucket, ec2api.Bucket, networkapi.Bucket)
-		t.writes(kvstore.SyncBucket, network.ReconcileLeaseKey)
-		for _, bucket := range []string{ec2api.Bucket, networkapi.Bucket} {
-			t.writes(bucket, kvstore.FenceKeys(network.ReconcileLeaseKey)...)
-		}
-		t.writes(ec2api.Bucket, records.Key("*", ec2api.KindStatus, "*"))
-		t.writes(networkapi.Bucket, networkapi.Key(networkapi.KindHost, host),
-			networkapi.Key(networkapi.KindPort, "*"), networkapi.Key(networkapi.KindGateway, "*"))
-		t.asks(node.Link{Own: credentialsPrefix + host})
-		t.asks(node.Link{Own: flowFileSubject})
-		t.hears(plugSubject, flowsSubject)
-	case node.RoleDNS:
-		t.reads(kvstore.SyncBucket, messaging.NodesBucket, dnsapi.ZonesBucket, dnsapi.ServersBucket)
-		t.writes(dnsapi.ServersBucket, dnsapi.ServerKey(host), dnsapi.LiveKey(host, string(role)))
-		t.asks(node.Link{Own: zoneKeySubject})
-		t.writesLogs()
-	case node.RoleAgent:
-		t.agent(host)
+		return node.Rights{Trusted: true, Deny: destructiveRequests(kvstore.SyncBucket)}
+	case node.RoleAWSGW, node.RoleVPCD, node.RoleDNS, node.RoleAgent:
 	default:
-		return node.Rights{} // of a later release
+		return node.Rights{} // a role of a later release
 	}
-	t.asks(node.Link{Own: "$JS.API.INFO"}, node.Link{Own: messaging.AnswerSubject, Cloud: messaging.VouchedSubject(host, string(role))},
-		node.Link{Own: "$JS.API.STREAM.INFO." + kvstore.BucketStream(operator.RestoreBucket)}) // whether it exists
-	t.writes(messaging.NodesBucket, cluster.HostKey(host))
-	t.hears(operator.LocksSubject, operator.TransferSubject, operator.ClusterSubject, operator.SweepSubject)
-	own, cloud := kvstore.Deliveries(t.client)
-	t.Hear = append(t.Hear, node.Link{Own: own, Cloud: cloud})
-	return t.Rights
-}
+	r := &rpc.Rights{Node: nodeName, Role: rpc.Role(role)}
+	grantRuntime(r)
+	append(all.Modules(), consoleviews.Module()).Grant(r)
 
-// table collects the rights of a client.
-type table struct {
-	client string
-	node.Rights
-}
-
-// asks links subjects once each.
-func (t *table) asks(links ...node.Link) {
-	for _, l := range links {
-		if !slices.Contains(t.Ask, l) {
-			t.Ask = append(t.Ask, l)
-		}
+	var result node.Rights
+	for _, link := range r.Publish {
+		result.Ask = append(result.Ask, node.Link(link))
 	}
-}
-
-func (t *table) hears(subjects ...string) {
-	for _, s := range subjects {
-		t.Hear = append(t.Hear, node.Link{Own: s})
+	for _, link := range r.Subscribe {
+		result.Hear = append(result.Hear, node.Link(link))
 	}
+	return result
 }
 
-func (t *table) opens(stream string) {
-	for own, cloud := range kvstore.Reads(t.client, stream) {
-		t.asks(node.Link{Own: own, Cloud: cloud})
-	}
-}
+// grantRuntime adds the rights that belong to no service.
+func grantRuntime(r *rpc.Rights) {
+	r.AllowPublish("$JS.API.INFO")
+	r.AllowPublish("$JS.API.STREAM.INFO." + kvstore.BucketStream(operator.RestoreBucket)) // to see whether it exists
+	r.AllowRead(kvstore.SyncBucket, messaging.NodesBucket)
+	r.AllowWrite(messaging.NodesBucket, cluster.HostKey(r.Node))
+	own, cloud := kvstore.Deliveries(r.Client())
+	r.Subscribe = append(r.Subscribe, rpc.Link{Own: own, Cloud: cloud})
 
-// reads also lets the client make sure that it has seen everything (kvstore's Barrier).
-func (t *table) reads(buckets ...string) {
-	for _, bucket := range buckets {
-		t.opens(kvstore.BucketStream(bucket))
-		t.asks(node.Link{Own: kvstore.BarrierSubject(bucket)})
+	// Every process responds to operators' commands, under a subject by which NATS vouches for its identity.
+	r.AllowSubscribe(operator.LocksSubject, operator.TransferSubject, operator.ClusterSubject, operator.SweepSubject)
+	r.AllowLinks(rpc.Link{Own: messaging.AnswerSubject, Cloud: messaging.VouchedSubject(r.Node, string(r.Role))})
+
+	switch r.Role {
+	case rpc.Gateway:
+		r.AllowWrite(messaging.NodesBucket, messaging.GatewayKeyName(r.Node))
+		r.AllowLinks(rpc.Link{Own: "aws.>", Stream: true})
+		r.AllowReadStream(auditlog.Stream)
+		r.AllowPublish(auditlog.Subject + "*")
+		grantBlobs(r)
+	case rpc.Agent:
+		grantBlobs(r)
+	case rpc.VPCD:
+		r.AllowSubscribe(plugSubject, flowsSubject)
 	}
 }
 
-func (t *table) writes(bucket string, keys ...string) {
-	for _, key := range keys {
-		t.asks(node.Link{Own: "$KV." + bucket + "." + key})
-	}
+// grantBlobs lets a role find, write and delete blobs and report damaged copies, but not change where blobs are placed.
+func grantBlobs(r *rpc.Rights) {
+	r.AllowRead(objects.Bucket)
+	r.AllowWrite(objects.Bucket, seaweed.RecordKeys()...)
+	r.AllowWrite(messaging.NodesBucket, objects.DamageKeys)
 }
 
-// keepStream are the requests that change a bucket's stream or take something out of it.
-func keepStream(bucket string) []string {
-	stream := kvstore.BucketStream(bucket)
-	return []string{
-		"$JS.API.STREAM.UPDATE." + stream, "$JS.API.STREAM.DELETE." + stream, "$JS.API.STREAM.PURGE." + stream,
-		"$JS.API.STREAM.RESTORE." + stream, "$JS.API.STREAM.MSG.DELETE." + stream, "$JS.API.STREAM.PEER.REMOVE." + stream,
+// destructiveRequests returns the JetStream requests that change a bucket's stream or remove messages from it.
+func destructiveRequests(bucket string) []string {
+	var subjects []string
+	for _, verb := range []string{"UPDATE", "DELETE", "PURGE", "RESTORE", "MSG.DELETE", "PEER.REMOVE"} {
+		subjects = append(subjects, "$JS.API.STREAM."+verb+"."+kvstore.BucketStream(bucket))
 	}
+	return subjects
 }
 
-// serveRoles makes the streams and begins the watches of the roles that are in other accounts, until ctx ends.
+// serveRoles creates streams and starts watches for the roles in other accounts, until ctx ends.
 func (p *process) serveRoles(ctx context.Context) error {
-	return kvstore.NewBroker(p.conn.JetStream(), func(ctx context.Context, stream string) error {
+	js := p.conn.JetStream()
+	createStream := func(ctx context.Context, stream string) error {
 		bucket, ok := kvstore.StreamBucket(stream)
 		if !ok {
-			return auditlog.New(p.conn.JetStream(), p.size).Open(ctx)
+			return auditlog.New(js, p.size).Open(ctx)
 		}
-		_, err := kvstore.Open(p.conn.JetStream(), bucket, kvstore.WithSize(p.size), kvstore.WithLogger(p.log)).KV(ctx)
+		_, err := kvstore.Open(js, bucket, kvstore.WithSize(p.size), kvstore.WithLogger(p.log)).KV(ctx)
 		return err
-	}, p.log).Run(ctx)
+	}
+	return kvstore.NewBroker(js, createStream, p.log).Run(ctx)
 }

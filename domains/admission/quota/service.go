@@ -30,7 +30,7 @@ type Deps struct {
 	Limits map[string]int64
 	// Sealer makes the pagination tokens of the API; required by Operations.
 	Sealer resource.Sealer
-	// Lease is that of domain.go; required by RunReconciler.
+	// Lease has the key ReconcileLeaseKey; required by RunReconciler.
 	Lease *kvsync.Lease
 	// Log receives what is not an answer; nil discards it.
 	Log *slog.Logger

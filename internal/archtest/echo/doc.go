@@ -1,8 +1,7 @@
-// Package echo is a whole service in little: it exists to prove that a new one is a folder such as this one and four
-// lines elsewhere, and to be copied from. It is no part of the product; the tests of archtest look at it as if it
-// stood at domains/echo, and run it.
+// Package echo is a minimal but complete service, and the template for new ones. It is not part of the product: the
+// tests of archtest check it as if it were at domains/echo, compile the daemon with it, and run it.
 //
-// Whoever calls out a text gets an echo, which is heard a little later. The bucket spinifex-echo has
-// "<account>.echo.<id>", what was called, and "<account>.heard.<id>", which the loop echo.hear writes under its lease.
-// A crash loses nothing: the next pass finds what has not been heard.
+// A caller creates an echo with a text, and the echo is heard a little later. The bucket spinifex-echo stores the text
+// under "<account>.echo.<id>". The loop echo.hear writes "<account>.heard.<id>" under its lease. A crash loses nothing:
+// the next pass finds the echoes that have not been heard.
 package echo

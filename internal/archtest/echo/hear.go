@@ -9,12 +9,9 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// hearLease is held by the one node that hears echoes.
-const hearLease = "echo.hear"
-
 // hear hears every echo, on one node.
 func (s *Service) hear(ctx context.Context) error {
-	o := controller.Options{Lease: s.host.Lease(hearLease), Log: s.host.Log, Observe: s.host.Observe,
+	o := controller.Options{Lease: s.lease, Log: s.host.Log, Observe: s.host.Observe,
 		Debounce: 10 * time.Millisecond}
 	return controller.Run(ctx, o, func(ctx context.Context, t *controller.Term) (controller.Pass, error) {
 		fence, err := t.Fence(ctx, s.host.Bucket(Bucket))

@@ -46,9 +46,9 @@ func inCluster(t *testing.T, nodes int, test func(*testing.T, *cluster)) {
 	testkit.Bubble(t, func(t *testing.T) {
 		_, _, js := testkit.StartTestJetStream(t)
 		bucket, locks := kvstore.Open(js, api.Bucket), kvstore.OpenSyncBucket(js)
-		c := &cluster{t: t, js: js, Service: machines.New(machines.Deps{Host: domainapi.Host{
+		lease := kvsync.NewLease(locks, machines.MonitorLeaseKey, "daemon", time.Minute)
+		c := &cluster{t: t, js: js, Service: machines.New(machines.Deps{MonitorLease: lease, Host: domainapi.Host{
 			Bucket: func(string) *kvstore.Bucket { return bucket }, Log: slog.New(slog.DiscardHandler),
-			Lease: func(key string) *kvsync.Lease { return kvsync.NewLease(locks, key, "daemon", time.Minute) },
 		}})}
 		c.run(c.RunRecords, c.RunMonitor)
 		hosts := &fakeHosts{t: t, running: map[string]string{}, boots: map[string]int{}}

@@ -1,0 +1,55 @@
+package acm
+
+import (
+	"context"
+
+	"github.com/mulgadc/spinifex/domains/acm/acmapi"
+	"github.com/mulgadc/spinifex/domains/dns/dnsapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/domains/iam/accountapi"
+	"github.com/mulgadc/spinifex/domains/tagging/taggingapi"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+)
+
+// LeaseKey elects the node that validates and issues certificates.
+const LeaseKey = "acm.issue"
+
+// Module describes Certificate Manager. It has no quota, because that would let gateways read the private keys' bucket.
+func Module() domainapi.Module {
+	var s Service
+	return domainapi.Module{
+		Name:          "acm",
+		Operations:    s.operations(),
+		Taggable:      s.taggable(),
+		RetireMarkers: []string{Bucket},
+	}
+}
+
+// Wire creates the daemon's Service, which validates names at the node's own DNS server.
+func Wire(host domainapi.Host, lease *kvsync.Lease, local dnsapi.Client, inUseBy acmapi.InUseBy) *Service {
+	lookupCNAME := func(ctx context.Context, name string) ([]string, error) {
+		_, targets, err := local.Query(ctx, name, "CNAME")
+		return targets, err
+	}
+	return New(Deps{Host: host, Lease: lease, CNAME: lookupCNAME, InUseBy: inUseBy})
+}
+
+// Domain returns what the daemon runs.
+func (s *Service) Domain() domainapi.Domain {
+	return domainapi.Domain{
+		Operations: s.operations(),
+		Taggable:   s.taggable(),
+		Account:    accountapi.Part{Name: signingName, Remove: accountapi.Records(s.host.Bucket(Bucket))},
+		Loops: []domainapi.Loop{
+			{Name: "acm.records", Run: s.records.Run},
+			{Name: LeaseKey, Run: s.runIssuer},
+		},
+	}
+}
+
+func (s *Service) taggable() []taggingapi.Kind {
+	return []taggingapi.Kind{{
+		Type: "acm:certificate", Tag: "acm:AddTagsToCertificate", Untag: "acm:RemoveTagsFromCertificate",
+		List: s.listTagged, Change: s.changeTags,
+	}}
+}

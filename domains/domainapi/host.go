@@ -1,0 +1,59 @@
+package domainapi
+
+import (
+	"log/slog"
+	"time"
+
+	"go.opentelemetry.io/otel/metric"
+
+	"github.com/mulgadc/spinifex/domains/iam/iamapi"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
+	"github.com/mulgadc/spinifex/foundation/seal"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/providers/objectstore"
+)
+
+// Host is what a process provides to every service and role.
+type Host struct {
+	// Config holds the node's settings.
+	Config *config.Config
+	// Region is the cloud's region, such as "us-east-1". BaseDomain is its DNS domain, such as "spinifex.internal".
+	Region, BaseDomain string
+
+	// Bucket returns the process's shared handle of a bucket.
+	Bucket func(name string) *kvstore.Bucket
+	// Blobs is the cloud's object store. It is nil in vpcd and in the DNS server.
+	Blobs objectstore.Store
+	// FormatEnabled reports whether every node can read a storage format, so that it may be written.
+	FormatEnabled func(formats.Feature) bool
+	// Calls runs this service's calls to other services. See Client.
+	Calls aws.Invoker
+	// RPC makes and serves calls between roles.
+	RPC rpc.Endpoint
+
+	// Sealer holds the key that all nodes share. It is set for the daemon and the gateway.
+	Sealer *seal.Sealer
+	// Principals binds resource policies to the users and roles that they name. It is set together with Sealer.
+	Principals iamapi.Principals
+
+	Log *slog.Logger
+	// Meter returns the meter for a package's own instruments, by the package's path.
+	Meter func(scope string) metric.Meter
+	// Observe records one pass of a loop in the metrics. It does not block.
+	Observe func(loop string, err error, took time.Duration)
+}
+
+// Client returns a client for calling other services as an identity.
+func (h Host) Client(as aws.Identity) aws.Client { return aws.NewClient(h.Calls, as) }
+
+// ZoneNames returns the names of the availability zones, such as "us-east-1a".
+func (h Host) ZoneNames() []string {
+	var names []string
+	for _, letter := range h.Config.AWS.Zones {
+		names = append(names, h.Region+letter)
+	}
+	return names
+}

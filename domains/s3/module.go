@@ -1,0 +1,74 @@
+package s3
+
+import (
+	"github.com/mulgadc/spinifex/domains/admission/quotaapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/domains/iam/accountapi"
+	"github.com/mulgadc/spinifex/domains/s3/index"
+	"github.com/mulgadc/spinifex/domains/tagging/taggingapi"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/s3"
+	"github.com/mulgadc/spinifex/foundation/aws/hosted"
+	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+	"github.com/mulgadc/spinifex/providers/objectstore"
+)
+
+// LeaseKey elects the node that applies lifecycle rules.
+const LeaseKey = "s3.expire"
+
+// Module describes S3.
+func Module() domainapi.Module {
+	var s Service
+	return domainapi.Module{
+		Name:       "s3",
+		Operations: s.operations(),
+		Taggable:   s.taggable(),
+		Quotas: []quotaapi.Kind{{
+			Dimension: bucketsDimension, Service: api.Service, Code: "L-DC2B2D3D", Title: "General purpose buckets",
+			Default: 10_000, Bucket: Bucket, Token: kindBucket,
+			Denied: func(limit int64) *aws.Error {
+				return aws.Errorf("TooManyBuckets",
+					"You have attempted to create more buckets than allowed (%d).", limit)
+			},
+		}},
+		Rights:        map[rpc.Role]func(*rpc.Rights){rpc.Gateway: gatewayRights},
+		RetireMarkers: []string{Bucket, index.Bucket},
+	}
+}
+
+// gatewayRights lets a gateway run the operations.
+func gatewayRights(r *rpc.Rights) {
+	r.AllowRead(Bucket, index.Bucket)
+	r.AllowWrite(Bucket, ">")
+	r.AllowWrite(index.Bucket, ">")
+}
+
+// Wire creates the Service that a process's daemon and gateway share. lease is nil without a daemon. replicated says
+// whether the store runs on more than one server.
+func Wire(host domainapi.Host, lease *kvsync.Lease, replicated bool) *Service {
+	s := New(host, index.New(host.Bucket(index.Bucket), index.Options{Replicated: replicated}))
+	s.lease = lease
+	return s
+}
+
+// Domain returns what the daemon runs.
+func (s *Service) Domain() domainapi.Domain {
+	return domainapi.Domain{
+		Operations: s.operations(),
+		Taggable:   s.taggable(),
+		Account:    accountapi.Part{Name: api.Service, Remove: s.removeAccount},
+		BlobOwners: []objectstore.Owner{s.blobOwner()},
+		Loops:      []domainapi.Loop{{Name: LeaseKey, Run: s.runExpiry}},
+	}
+}
+
+// Hosted returns what the gateway runs.
+func (s *Service) Hosted() hosted.Service { return hosted.Service{Operations: s.operations()} }
+
+func (s *Service) taggable() []taggingapi.Kind {
+	return []taggingapi.Kind{{
+		Type: "s3:bucket", Bare: true, Tag: "s3:PutBucketTagging", Untag: "s3:PutBucketTagging",
+		List: s.taggedBuckets, Change: s.changeBucketTags,
+	}}
+}

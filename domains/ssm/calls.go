@@ -1,0 +1,66 @@
+package ssm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/mulgadc/spinifex/domains/ssm/sessionapi"
+	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
+)
+
+// redeemCall exchanges a session's token for its ticket at the daemon that issued it. An unknown token has none.
+var redeemCall = rpc.Method[string, *sessionapi.Ticket]{
+	Subject:  "spinifex.ecs.redeem",
+	Route:    rpc.ToNode,
+	From:     []rpc.Role{rpc.Gateway},
+	Request:  rpc.Raw[string]{},
+	Response: rpc.ValueOnly[*sessionapi.Ticket]{Codec: rpc.JSON[*sessionapi.Ticket]{}},
+	Parallel: 64,
+}
+
+// endSessionCall tells the daemon with a sessionapi.Mark to end the session "<account> <id>". Only daemons call it.
+var endSessionCall = rpc.Method[string, string]{
+	Subject:  "spinifex.session.end",
+	Route:    rpc.ToNode,
+	Request:  rpc.Raw[string]{},
+	Response: rpc.ValueOnly[string]{Codec: rpc.Raw[string]{}},
+}
+
+func (s *Service) serveRedeem(_ context.Context, _, token string) (*sessionapi.Ticket, error) {
+	return s.sessions.Tickets.Redeem(token), nil
+}
+
+func (s *Service) serveEndSession(_ context.Context, _, session string) (string, error) {
+	account, id, _ := strings.Cut(session, " ")
+	s.sessions.Tickets.End(account, id)
+	return "ended", nil
+}
+
+// SessionEnder ends a session on whichever node runs it.
+type SessionEnder struct {
+	RPC rpc.Endpoint
+	// Nodes lists the names of the cloud's nodes, running or not.
+	Nodes func(context.Context) ([]string, error)
+}
+
+// End implements Sessions.End. It succeeds only if the session's daemon confirms, or if its node has left the cloud: a
+// daemon that does not respond may be cut off rather than dead, and still run the shell.
+func (e SessionEnder) End(ctx context.Context, mark, account, id string) error {
+	_, err := endSessionCall.CallNode(ctx, e.RPC, mark, account+" "+id)
+	if !errors.Is(err, messaging.ErrNoResponders) {
+		return err
+	}
+	nodes, listErr := e.Nodes(ctx)
+	if listErr != nil {
+		return listErr
+	}
+	for _, name := range append(nodes, e.RPC.Node) {
+		if sessionapi.Mark(name) == mark {
+			return fmt.Errorf("end a session on node %s: %w", name, err)
+		}
+	}
+	return nil
+}

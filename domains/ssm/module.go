@@ -1,0 +1,69 @@
+package ssm
+
+import (
+	"context"
+
+	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/domains/iam/accountapi"
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/domains/ssm/datachannel"
+	"github.com/mulgadc/spinifex/domains/ssm/sessionapi"
+	"github.com/mulgadc/spinifex/domains/tagging/taggingapi"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/ssm"
+	"github.com/mulgadc/spinifex/foundation/aws/hosted"
+	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
+)
+
+// Module describes Parameter Store and Session Manager. It has no quota, because that would let gateways read the
+// bucket of parameters.
+func Module() domainapi.Module {
+	var s Service
+	return domainapi.Module{
+		Name:          "ssm",
+		Operations:    s.operations(),
+		Taggable:      s.taggable(),
+		Calls:         []rpc.Declaration{redeemCall, endSessionCall},
+		RetireMarkers: []string{Bucket},
+	}
+}
+
+// Domain returns what the daemon runs.
+func (s *Service) Domain() domainapi.Domain {
+	// Sessions are addressed by the mark of their node, which is all that a session's ID contains.
+	atMark := s.host.RPC
+	atMark.Node = sessionapi.Mark(atMark.Node)
+	return domainapi.Domain{
+		Operations: s.operations(),
+		Taggable:   s.taggable(),
+		Account:    accountapi.Part{Name: signingName, Remove: accountapi.Records(s.host.Bucket(Bucket))},
+		Loops: []domainapi.Loop{
+			{Name: "ssm.records", Run: s.records.Run},
+			domainapi.Serve("sessions.tickets", s.host.RPC, redeemCall, s.serveRedeem),
+			domainapi.Serve("sessions.end", atMark, endSessionCall, s.serveEndSession),
+		},
+	}
+}
+
+// Hosted returns what the gateway runs: the stream URL of StartSession, and the WebSocket of all sessions, including
+// those of ECS Exec. relay reaches the machines through the daemon of a node.
+func Hosted(host domainapi.Host, relay func(node string) machinesapi.Streams) hosted.Service {
+	completeURL := func(caller hosted.Caller, out *api.StartSessionResponse) {
+		out.StreamUrl = new(sessionapi.URL(caller, *out.StreamUrl))
+	}
+	redeem := func(ctx context.Context, node, token string) (*sessionapi.Ticket, error) {
+		return redeemCall.CallNode(ctx, host.RPC, node, token)
+	}
+	channel := datachannel.Gateway{Redeem: redeem, Streams: relay, Log: host.Log}
+	return hosted.Service{
+		Operations: []aws.Operation{hosted.Completing(new(Service).startOperation(), completeURL)},
+		Mounts:     []hosted.Mount{channel.Mount()},
+	}
+}
+
+func (s *Service) taggable() []taggingapi.Kind {
+	return []taggingapi.Kind{{
+		Type: "ssm:parameter", Tag: "ssm:AddTagsToResource", Untag: "ssm:RemoveTagsFromResource",
+		List: s.listTagged, Change: s.changeTags,
+	}}
+}

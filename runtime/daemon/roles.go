@@ -1,0 +1,188 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/admission/quota"
+	"github.com/mulgadc/spinifex/domains/all"
+	"github.com/mulgadc/spinifex/domains/dns"
+	"github.com/mulgadc/spinifex/domains/dns/dnsapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/domains/iam"
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/domains/machines/streams"
+	"github.com/mulgadc/spinifex/foundation/apica"
+	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/foundation/seal"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+	awsingress "github.com/mulgadc/spinifex/ingress/aws"
+	"github.com/mulgadc/spinifex/runtime/node"
+	"github.com/mulgadc/spinifex/runtime/roles/agent"
+	"github.com/mulgadc/spinifex/runtime/roles/awsgw"
+	dnsserver "github.com/mulgadc/spinifex/runtime/roles/dns"
+	"github.com/mulgadc/spinifex/runtime/roles/vpcd"
+)
+
+const (
+	// gatewayDrain is how long running requests may take when the gateway stops.
+	gatewayDrain = 10 * time.Second
+	// keptNetworks is the file in the data directory with the last known state of the host's networks.
+	keptNetworks = vpcd.SnapshotFileName
+)
+
+type hostNetwork = vpcd.Role
+
+// startNetwork serves this host's guests from the last known state. It runs before NATS starts, because the store and
+// the other nodes may be unavailable for a long time.
+func (p *process) startNetwork(ctx context.Context) error {
+	if !p.runs(node.RoleVPCD) {
+		return nil
+	}
+	role, err := vpcd.OpenRole(p.cfg, p.log)
+	if err != nil {
+		return err
+	}
+	p.network = role
+	p.onStop("close the network driver", 10*time.Second, func(context.Context) error { return role.Close() })
+	if guests := role.RestoreGuests(ctx, all.Modules().SigningNames()); guests != nil {
+		p.newGroup(ctx, "stop the services of guests", 10*time.Second).run("network.guests", guests.Run)
+	}
+	return nil
+}
+
+func (w *wiring) wireVPCD(context.Context) (domainapi.Domains, error) {
+	p := w.p
+	domain, err := p.network.Wire(w.host, w.locks.vpcd, p.runs(node.RoleAgent))
+	if err != nil {
+		return nil, err
+	}
+	p.addLoop("network.plug", func(ctx context.Context) error {
+		return answerPlugs(ctx, p.conn, p.cfg.Node.Name, p.network.Service())
+	})
+	p.addLoop("network.flowlogs", func(ctx context.Context) error {
+		return answerFlows(ctx, p.conn, p.cfg.Node.Name, p.network.FlowLogDir())
+	})
+	return domainapi.Domains{domain}, nil
+}
+
+func (w *wiring) wireAgent(context.Context) (domainapi.Domains, error) {
+	p := w.p
+	a, domain, err := agent.Wire(w.host, agent.Process{
+		Locks:        p.sync,
+		Logs:         p.domains.logWriter,
+		Network:      p.network,
+		Drained:      p.drain.isDrained,
+		AwaitDrained: p.drain.await,
+	})
+	p.domains.agent = a
+	return domainapi.Domains{domain}, err
+}
+
+// waitAgent waits until machines can be placed on this node.
+func (p *process) waitAgent(ctx context.Context) error {
+	return p.settle(ctx, "the agent has not announced this node yet", func(context.Context) error {
+		if a := p.domains.agent; a != nil && !a.Announced() {
+			return errors.New("no heartbeat has been written")
+		}
+		return nil
+	})
+}
+
+// machineStreams reaches the machines of a node, directly if this process is the node's agent.
+func (p *process) machineStreams(nodeName string) machinesapi.Streams {
+	if a := p.domains.agent; a != nil && nodeName == p.cfg.Node.Name {
+		return a.Streams()
+	}
+	return streams.Client{Conn: p.conn, Address: streams.AgentAddress(nodeName)}
+}
+
+func (w *wiring) wireDNSServer(context.Context) (domainapi.Domains, error) {
+	d := w.p.domains
+	d.dnsListens = make(chan struct{})
+	markListening := sync.OnceFunc(func() { close(d.dnsListens) }) // the server listens again after each restart
+	server, domain, err := dnsserver.Wire(w.host, d.logWriter, dnsserver.Options{
+		Zones: d.zones,
+		Fill:  d.fleet.Fill,
+		Listening: func(addr netip.AddrPort) {
+			d.dnsAddr.Store(addr.String())
+			markListening()
+		},
+	})
+	if err != nil {
+		return nil, err
+	}
+	d.dnsServer = server
+	w.p.addLoop("dns.refill", func(ctx context.Context) error { return d.fleet.Watch(ctx, server.Refill) })
+	return domainapi.Domains{domain}, nil
+}
+
+// localDNS returns a client of this node's DNS server, which may run in another process.
+func (p *process) localDNS() dnsapi.Client {
+	return dnsapi.Client{
+		Addr: func() string {
+			if addr, ok := p.domains.dnsAddr.Load().(string); ok {
+				return config.DialAddr(addr)
+			}
+			return config.DialAddr(p.cfg.DNS.Listen)
+		},
+		InsiderKey: func() []byte { return dnsapi.LoadInsiderKey(p.cfg.Node.DataDir, p.log) },
+	}
+}
+
+func (w *wiring) wireGateway(ctx context.Context) (domainapi.Domains, error) {
+	p, d := w.p, w.p.domains
+	quotas, err := quota.Wire(w.host, w.locks.quota, d.modules.Quotas())
+	if err != nil {
+		return nil, err
+	}
+	if err := p.readAdministrator(ctx, w.host.Sealer); err != nil {
+		return nil, err
+	}
+	d.apiCA, err = apica.Derive(w.host.Sealer)
+	if err != nil {
+		return nil, err
+	}
+	parts := w.hostedServices()
+	for i := range parts {
+		parts[i].Operations = p.disks.guard(parts[i].Operations)
+	}
+	gateway, domain, err := awsgw.Wire(w.host, d.modules, parts, awsgw.Options{
+		CA:           d.apiCA,
+		Here:         &p.here,
+		Lookup:       w.directory.SigningKey,
+		Authorize:    w.directory.Authorize,
+		Sees:         w.directory.Ready,
+		Admit:        func(next awsingress.Dispatcher) awsingress.Dispatcher { return quotas.Gate(next) },
+		Audit:        p.audit.Append,
+		S3:           &awsingress.S3Options{CORS: w.s3.CORS, Policy: w.s3.Policy, Control: w.s3.ControlOperations()},
+		DrainTimeout: gatewayDrain,
+	})
+	d.gateway = gateway
+	p.addLoop(quota.ReconcileLeaseKey, quotas.RunReconciler)
+	return domainapi.Domains{domain}, err
+}
+
+// readAdministrator reads the keys that the gateway writes to the node's client configuration. It fails if the node has
+// another cloud's sealing key.
+func (p *process) readAdministrator(ctx context.Context, sealer *seal.Sealer) error {
+	identities := iam.New(iam.Deps{Records: p.bucket(iam.Bucket), Sealer: sealer})
+	return p.retry(ctx, "cannot read the administrator yet", func(ctx context.Context) (err error) {
+		p.administrator, err = identities.Administrator(ctx)
+		if errors.Is(err, kvstore.ErrNotFound) {
+			return fmt.Errorf("%w: no daemon has created it: %w", kvsync.ErrUnavailable, err)
+		}
+		return err
+	})
+}
+
+func (p *process) httpsAddrs(ctx context.Context) []netip.Addr {
+	return awsgw.HTTPSAddrs(ctx, p.domains.gateway, p.cfg, p.log)
+}
+
+func listenAddrs(listen string) []netip.Addr { return dns.ListenAddrs(listen) }

@@ -1,0 +1,236 @@
+package agent
+
+import (
+	"context"
+	"io"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+
+	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
+	"github.com/mulgadc/spinifex/domains/ecs/ecsapi"
+	"github.com/mulgadc/spinifex/domains/logs/logsapi"
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/domains/machines/streams"
+	"github.com/mulgadc/spinifex/foundation/apica"
+	"github.com/mulgadc/spinifex/foundation/apinames"
+	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/seal"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+	awsingress "github.com/mulgadc/spinifex/ingress/aws"
+	"github.com/mulgadc/spinifex/providers/machine/programs"
+	"github.com/mulgadc/spinifex/providers/netdriver"
+	"github.com/mulgadc/spinifex/runtime/roles/agent/volumes"
+	"github.com/mulgadc/spinifex/runtime/roles/awsgw"
+	"github.com/mulgadc/spinifex/runtime/roles/vpcd"
+)
+
+const (
+	// parallelRequests bounds the commands and console reads that an agent serves at once.
+	parallelRequests = 64
+	// relaySource is the aws:SourceIp of requests through a relay. The guest could choose their real source address.
+	relaySource = "169.254.170.1:0"
+)
+
+// Process is what the agent needs from the other parts of its process.
+type Process struct {
+	// Locks is the bucket of the claims.
+	Locks *kvstore.Bucket
+	Logs  logsapi.Writer
+	// Network is nil if vpcd runs in another process.
+	Network *vpcd.Role
+	// Drained reports whether the node is drained. AwaitDrained blocks until it is known to be in the given state.
+	Drained      func() bool
+	AwaitDrained func(ctx context.Context, drained bool) error
+}
+
+// Wire creates the Agent of a process, and the loops that run the host's machines and keep their volumes.
+func Wire(host domainapi.Host, process Process) (*Agent, domainapi.Domain, error) {
+	cfg := host.Config
+	dir := filepath.Join(cfg.Node.DataDir, Dir)
+
+	// The records, the volumes and the agent refer to each other. None of the callbacks runs before the loops do.
+	var a *Agent
+	var disks *volumes.Manager
+	view := records.New(records.Options{
+		Bucket: host.Bucket(machinesapi.Bucket),
+		Kinds:  machinesapi.Kinds(),
+		Log:    host.Log,
+		Changed: func(scope string) {
+			a.Changed(scope)
+			if _, isReport := machinesapi.ScopeNode(scope); !isReport {
+				disks.Changed()
+			}
+		},
+	})
+	disks = volumes.New(volumes.Options{
+		Node:    cfg.Node.Name,
+		Dir:     filepath.Join(dir, "volumes"),
+		Records: view,
+		Blobs:   host.Blobs,
+		Log:     host.Log,
+		Claim:   process.volumeClaim,
+		Pause:   func(ctx context.Context, machine string, do func() error) error { return a.Pause(ctx, machine, do) },
+	})
+	drivers, plug := openDrivers(host, process.Network)
+	drivers.ConnectTasks(newTaskServices(host, process.Logs, plug))
+	images := NewImageCache(dir, cfg.Machines.DebianMirror, host.Blobs)
+	a, err := New(Options{
+		Node:     cfg.Node.Name,
+		Bucket:   host.Bucket(machinesapi.Bucket),
+		Records:  view,
+		Locks:    process.Locks,
+		Sealer:   func() (*seal.Sealer, error) { return seal.Load(cfg.Node.SealingKey) },
+		Drivers:  drivers.Drivers,
+		Images:   images,
+		Volumes:  disks,
+		Programs: programStore(cfg).Dir,
+		Plug:     plug,
+		Relays: map[string]RelayFunc{
+			machinesapi.RelayHTTP:  relayToGateway(host, false),
+			machinesapi.RelayHTTPS: relayToGateway(host, true),
+		},
+		Offer: func() machinesapi.Offer {
+			offer := drivers.Offer
+			offer.Draining = process.Drained()
+			return offer
+		},
+		FreeMemory:  FreeMemory,
+		Heartbeat:   cfg.Machines.Heartbeat,
+		StopTimeout: cfg.Machines.StopTimeout,
+		Log:         host.Log,
+		Meter:       host.Meter("runtime/roles/agent"),
+	})
+	if err != nil {
+		return nil, domainapi.Domain{}, err
+	}
+	return a, domainapi.Domain{
+		Garbage: []machinesapi.Collector{
+			{Name: "agent.machines", Local: true, Find: a.FindOrphans},
+			images.Collector(a),
+			disks.Collector(),
+			{Name: "agent.tasks", Local: true, Find: a.FindTaskGarbage},
+		},
+		Loops: a.loops(host.RPC.Conn, process, disks),
+	}, nil
+}
+
+func (a *Agent) loops(conn *messaging.Conn, process Process, disks *volumes.Manager) []domainapi.Loop {
+	node := a.opts.Node
+	announceDrain := func(ctx context.Context) error {
+		for drained := true; ; drained = !drained {
+			if err := process.AwaitDrained(ctx, drained); err != nil {
+				return err
+			}
+			a.Announce()
+		}
+	}
+	serveStreams := func(ctx context.Context) error {
+		return streams.Serve(ctx, conn, streams.AgentAddress(node), a.Streams())
+	}
+	serveUsage := func(ctx context.Context) error {
+		return conn.AnswerParallel(ctx, machinesapi.UsageSubject(node), 1, a.AnswerUsage)
+	}
+	serveRequests := func(ctx context.Context) error {
+		return conn.AnswerParallel(ctx, machinesapi.AgentSubject(node), parallelRequests, a.Answer)
+	}
+	return []domainapi.Loop{
+		{Name: "agent.records", Run: a.opts.Records.Run},
+		{Name: "agent.machines", Run: a.Run},
+		{Name: "agent.heartbeat", Run: a.RunHeartbeat},
+		{Name: "agent.drain", Run: announceDrain},
+		{Name: "agent.volumes", Run: disks.Run},
+		{Name: "agent.streams", Run: serveStreams},
+		{Name: "agent.usage", Run: serveUsage},
+		{Name: "agent.requests", Run: serveRequests},
+	}
+}
+
+// volumeClaim creates a claim for one use. kvsync allows each key once per store value, and a volume's holder changes
+// with its machine, so each claim wraps the bucket in a new value.
+func (p Process) volumeClaim(key, holder string) *kvsync.Claim {
+	return kvsync.NewClaim(&struct{ *kvstore.Bucket }{p.Locks}, key, holder)
+}
+
+// openDrivers opens the machine drivers and connects them to the host's networks. Without networks, the host offers no
+// drivers.
+func openDrivers(host domainapi.Host, network *vpcd.Role) (Host, vpcd.PlugFunc) {
+	drivers := OpenHost(host.Config, host.Log)
+	plug := vpcd.RemotePlug(host.Config.Node.DataDir)
+	capabilities := vpcd.Capabilities(host.Config)
+	if network != nil {
+		plug = network.Service().Plug
+		capabilities = network.Capabilities()
+	}
+	if len(drivers.Offer.Drivers) > 0 && !capabilities.Has(netdriver.CapForwarding) {
+		drivers.Offer.Drivers = nil
+		drivers.Offer.Tasks = nil
+		drivers.Offer.Fault = "network.driver is none"
+	}
+	host.Log.Info("machines", "machine_drivers", drivers.Offer.Drivers, "missing", drivers.Offer.Fault)
+	return drivers, plug
+}
+
+func newTaskServices(host domainapi.Host, logs logsapi.Writer, plug vpcd.PlugFunc) TaskServices {
+	cfg := host.Config
+	return TaskServices{
+		Sealer: func() (*seal.Sealer, error) { return seal.Load(cfg.Node.SealingKey) },
+		Plug:   plug,
+		Blobs:  host.Blobs,
+		Logs:   logs,
+		Credentials: func(ctx context.Context, account, task string) (*ec2api.Credentials, error) {
+			request := ec2api.CredentialRequest{Account: account, Instance: task}
+			return ecsapi.CredentialsCall.Call(ctx, host.RPC, request)
+		},
+		Tags: func(ctx context.Context, account, task string) (map[string]string, error) {
+			return ecsapi.TagsCall.Call(ctx, host.RPC, ecsapi.TagsRequest{Account: account, Task: task})
+		},
+		API: func() (url string, ca []byte, err error) {
+			enabled, err := vpcd.HasGuestAPI(cfg.Node.DataDir)
+			if !enabled {
+				return "", nil, err
+			}
+			ca, err = apica.GuestCertificate(cfg.Node.SealingKey, host.BaseDomain)
+			return apinames.URL(host.Region, host.BaseDomain), ca, err
+		},
+	}
+}
+
+func programStore(cfg *config.Config) programs.Store {
+	self, err := os.Executable()
+	if err != nil {
+		self = "/usr/bin/spinifex"
+	}
+	return programs.Store{
+		Cache:     filepath.Join(cfg.Node.DataDir, Dir, "programs"),
+		Installed: filepath.Dir(self),
+		Supplied:  cfg.Machines.ProgramsDir,
+		Mirror:    cfg.Machines.KubernetesMirror,
+		Added:     programs.Configured(cfg),
+	}
+}
+
+// relayToGateway connects a machine to this node's gateway.
+func relayToGateway(host domainapi.Host, https bool) RelayFunc {
+	return func(ctx context.Context, account, machine string, guest net.Conn) {
+		from := awsingress.Origin{Account: account, Machine: machine, Source: netip.MustParseAddrPort(relaySource)}
+		gateway, err := awsgw.DialEndpoint(ctx, host.Config.Node.DataDir, https, from)
+		if err != nil {
+			host.Log.Warn("a machine cannot reach the gateway", "machine", machine, "error", err)
+			return
+		}
+		defer gateway.Close()
+		stop := context.AfterFunc(ctx, func() { _ = gateway.Close() })
+		defer stop()
+		go func() {
+			_, _ = io.Copy(gateway, guest)
+			_ = gateway.Close()
+		}()
+		_, _ = io.Copy(guest, gateway)
+	}
+}

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mulgadc/spinifex/foundation/config"
-	"github.com/mulgadc/spinifex/runtime/daemon"
+	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
 func newCA(a *app) *cobra.Command {
@@ -27,12 +27,12 @@ can get a certificate for any name from it, so give it to single clients and not
 			if err != nil {
 				return err
 			}
-			read := daemon.APICertificate
+			read := operator.APICertificate
 			switch {
 			case constrained:
-				read = daemon.ConstrainedCertificate
+				read = operator.ConstrainedCertificate
 			case acm:
-				read = daemon.ACMCertificate
+				read = operator.ACMCertificate
 			}
 			certificate, err := read(cfg)
 			if err != nil {

@@ -9,14 +9,14 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
-	"github.com/mulgadc/spinifex/runtime/daemon"
+	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
 // maxZoneFile bounds a zone file in bytes.
 const maxZoneFile = 32 << 20
 
 func newDNSImport(a *app) *cobra.Command {
-	var in daemon.ZoneImport
+	var in operator.ZoneImport
 	cmd := &cobra.Command{
 		Use: "import ACCOUNT ZONE FILE", Short: "Add the records of a BIND zone file to a hosted zone", Args: withAccount(3),
 		Long: `Add the records of a BIND zone file to a hosted zone, all or none. ZONE is its name or id, and the origin of
@@ -31,7 +31,7 @@ refuse the import if the file has other values for them.`,
 				return failed(err)
 			}
 			return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
-				done, err := daemon.ImportZone(cmd.Context(), cfg, conn, in)
+				done, err := operator.ImportZone(cmd.Context(), cfg, conn, in)
 				if err != nil {
 					return failed(fmt.Errorf("import %s: %w", args[2], err))
 				}
@@ -60,7 +60,7 @@ func readZoneFile(path string, from io.Reader) ([]byte, error) {
 	return text, err
 }
 
-func printImport(w io.Writer, done *daemon.ImportedZone, dryRun bool) {
+func printImport(w io.Writer, done *operator.ImportedZone, dryRun bool) {
 	verb := "written"
 	if dryRun {
 		verb = "to write"

@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mulgadc/spinifex/foundation/config"
-	"github.com/mulgadc/spinifex/runtime/daemon"
 	"github.com/mulgadc/spinifex/runtime/hostsetup"
+	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
 // resolverReloadTime is how long a resolver may take to use its new configuration.
@@ -67,7 +67,7 @@ func (a *app) setUpHost(ctx context.Context, opts hostsetup.Options) error {
 	if !a.host.Root {
 		return failed(fmt.Errorf("setting up the host needs root: run %s", a.hostSetupCommand(cfg)))
 	}
-	ca, err := daemon.ConstrainedCertificate(cfg)
+	ca, err := operator.ConstrainedCertificate(cfg)
 	if err != nil {
 		return caFailure(cfg, err)
 	}

@@ -15,7 +15,6 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
-	"github.com/mulgadc/spinifex/runtime/daemon"
 	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
@@ -219,7 +218,7 @@ Use it before the host is switched off. They start again with the node.`,
 			if force {
 				grace = 0
 			}
-			names, err := daemon.HaltMachines(cmd.Context(), cfg, grace, remove, a.logger(cfg))
+			names, err := operator.HaltMachines(cmd.Context(), cfg, grace, remove, a.logger(cfg))
 			if err != nil {
 				return failed(err)
 			}

@@ -5,13 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"os/signal"
-	"slices"
 	"syscall"
-
-	"github.com/spf13/cobra"
 
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/runtime/daemon"
@@ -56,21 +52,20 @@ func main() {
 		fmt.Fprintln(os.Stderr, "spinifex: ended by a second signal:", second)
 		os.Exit(exitSignal)
 	}()
-	superviseKubernetesNode(ctx)
-	prepareKubernetesContainer(ctx)
-	superviseControlPlane(ctx)
-	superviseBalancer(ctx)
+	// Machines start this program as their supervisor. These commands are not part of the command line.
+	if found, err := daemon.RunMachineCommand(ctx, os.Args[1:], os.Stderr); found {
+		if err != nil {
+			fmt.Fprintln(os.Stderr, "spinifex:", err)
+			os.Exit(exitFailed)
+		}
+		os.Exit(exitDone)
+	}
 	os.Exit(run(ctx, os.Args[1:], os.Environ(), os.Stdout, os.Stderr))
 }
 
 // run is main without the process around it; it returns the exit status.
 func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) int {
 	root := newRoot(&app{environ: environ, host: thisHost(), stdout: stdout, stderr: stderr})
-	if slices.Equal(args, []string{daemon.SupervisorCommand}) { // for machines, so in no list of commands
-		root.AddCommand(&cobra.Command{Use: args[0], RunE: func(*cobra.Command, []string) error {
-			return failed(daemon.SuperviseDatabase(ctx, slog.New(slog.NewTextHandler(stderr, nil))))
-		}})
-	}
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
 	if err == nil {

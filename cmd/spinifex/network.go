@@ -13,6 +13,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/runtime/daemon"
+	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
 func newNetwork(a *app) *cobra.Command {
@@ -125,7 +126,7 @@ while spinifex makes networks here.`,
 			if err != nil {
 				return err
 			}
-			done, err := daemon.CleanNetworks(cmd.Context(), cfg, a.logger(cfg))
+			done, err := operator.CleanNetworks(cmd.Context(), cfg, a.logger(cfg))
 			if err != nil {
 				return failed(err)
 			}

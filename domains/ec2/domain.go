@@ -8,14 +8,10 @@ import (
 // InstanceLeaseKey names the lease whose holder reconciles instances with their machines.
 const InstanceLeaseKey = instance.LeaseKey
 
-// Domain describes the service to the runtime. On a nil Service it returns only the metadata.
+// Domain returns what the daemon runs.
 func (s *Service) Domain() domainapi.Domain {
-	if s == nil {
-		s = &Service{}
-	}
 	return domainapi.Domain{
 		Operations: Operations(s),
-		Quotas:     Quotas(),
 		Taggable:   Taggable(s),
 		Account:    s.AccountPart(),
 		Names:      s.Names(),
@@ -25,6 +21,5 @@ func (s *Service) Domain() domainapi.Domain {
 			{Name: "ec2.records", Run: s.Run},
 			{Name: InstanceLeaseKey, Run: s.RunInstanceLoop},
 		},
-		Leases: []string{InstanceLeaseKey},
 	}
 }

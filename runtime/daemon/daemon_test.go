@@ -270,7 +270,7 @@ func TestARoleWaitsForADaemonToMakeTheLocks(t *testing.T) {
 	testkit.Eventually(t, startWithin, func() (bool, string) {
 		return gateway.log.count("the sync bucket cannot be opened yet") > 0, gateway.log.String()
 	})
-	assert.Contains(t, gateway.log.String(), "no daemon has made "+kvstore.SyncBucket)
+	assert.Contains(t, gateway.log.String(), "no daemon has created "+kvstore.SyncBucket)
 	assert.NotContains(t, log.String(), "NATS client refused")
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/mulgadc/spinifex/domains/all"
 	"github.com/mulgadc/spinifex/domains/dns"
 	"github.com/mulgadc/spinifex/domains/route53"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/election"
@@ -40,7 +39,7 @@ func startPeer(t *testing.T, srv *server.Server, name string, answers bool) *pee
 	conn := inProcess(t, srv)
 	bucket := kvstore.OpenSyncBucket(conn.JetStream())
 	p := &peer{}
-	for _, key := range all.Leases() {
+	for _, key := range []string{dns.ReconcileLeaseKey, route53.RealizeLeaseKey, route53.VerifyLeaseKey} {
 		p.leases = append(p.leases, election.NewLeaderLease(bucket, key, name+"/daemon", election.WithTTL(20*time.Second)))
 	}
 	ctx, cancel := context.WithCancel(t.Context())

@@ -132,7 +132,7 @@ func TestPlacementStrategies(t *testing.T) {
 		p.beat("n2", func(o *api.Offer) { o.Draining = true })
 		p.beat("n3", func(o *api.Offer) { o.Drivers, o.Fault = nil, "runc is missing" })
 		_, err := p.Ensure(t.Context(), tenant, small("last"))
-		require.ErrorContains(t, err, "node n2 is drained; node n3 runs no machines: runc is missing")
+		require.ErrorContains(t, err, "node n2 is drained; node n3 cannot run machines: runc is missing")
 	})
 }
 
@@ -197,7 +197,7 @@ func TestBadSpecsAreRefused(t *testing.T) {
 			"absolute path":       func(s *api.Spec) { s.Files = []api.File{{Path: "/../x"}} },
 			"at most 524288":      func(s *api.Spec) { s.Env = []string{"A=" + strings.Repeat("x", maxSpecBytes)} },
 			"such as eth0":        func(s *api.Spec) { s.Ports = []api.Port{{Interface: "eni-1"}} },
-			"each once":           func(s *api.Spec) { s.Volumes = []api.VolumeMount{{Name: "v"}, {Name: "v"}} },
+			"unique names":           func(s *api.Spec) { s.Volumes = []api.VolumeMount{{Name: "v"}, {Name: "v"}} },
 			"cannot relocate":     func(s *api.Spec) { s.Placement = api.Placement{Relocate: true, Node: "n1"} },
 			"no command":          func(s *api.Spec) { s.Probe = &api.Probe{} },
 			"image cannot change": func(s *api.Spec) { s.Image.Blob = "images/b" },

@@ -89,7 +89,7 @@ func TestPlan(t *testing.T) {
 		{name: "no host at all", o: observed{gateways: gateways("nat-1"), statuses: there},
 			steps: "status of nat-1: pending no node is available to run the NAT gateway"},
 		{name: "no host with networks", o: observed{gateways: gateways("nat-1"), hosts: []networkapi.Host{{Node: "a"}}, network: able},
-			steps: "status of network: failed no node of this cloud realises networks (network.driver); status of nat-1: available "},
+			steps: "status of network: failed no node in this cloud provides networking (network.driver); status of nat-1: available "},
 		{name: "no host with internet gateways", o: observed{gateways: gateways("nat-1"), hosts: []networkapi.Host{{Node: "a", Capabilities: forwards}}, network: able},
 			steps: "status of network: available ; status of nat-1: failed the networks of this cloud have no internet gateways (network.ovn_gateway)"},
 		{name: "what all hosts can do whose packets flow", o: observed{hosts: []networkapi.Host{{Node: "a"}, {Node: "b", Capabilities: append(forwards, "ipv6")}, {Node: "c", Capabilities: append(internet, "ipv6")}},
@@ -330,7 +330,7 @@ func TestNoNetworks(t *testing.T) {
 			return !trace.Reaches && strings.Contains(trace.Hops[len(trace.Hops)-1].Why, why), fmt.Sprintf("%+v", trace)
 		})
 	}
-	trace("no node of this cloud realises networks")
+	trace("no node in this cloud provides networking")
 	c.host("n2", 2, netdriver.CapForwarding)
 	trace("no traffic flows on node n1")
 	testkit.Eventually(t, eventually, func() (bool, string) {

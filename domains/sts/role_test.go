@@ -84,7 +84,7 @@ func TestWhatAssumeRoleRefuses(t *testing.T) {
 		"a tag not given":   {func(in *api.AssumeRoleRequest) { in.TransitiveTagKeys = []string{"a"} }, "InvalidParameterValue", "must be included"},
 		"a device":          {func(in *api.AssumeRoleRequest) { in.SerialNumber, in.TokenCode = new("arn:x"), new("123456") }, "AccessDenied", "unable to validate MFA code"},
 		"half a device":     {func(in *api.AssumeRoleRequest) { in.TokenCode = new("123456") }, "AccessDenied", "must provide both"},
-		"provided contexts": {func(in *api.AssumeRoleRequest) { in.ProvidedContexts = make([]api.ProvidedContext, 1) }, "ValidationError", "not served"},
+		"provided contexts": {func(in *api.AssumeRoleRequest) { in.ProvidedContexts = make([]api.ProvidedContext, 1) }, "ValidationError", "not supported"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := &api.AssumeRoleRequest{RoleArn: arn}

@@ -106,7 +106,7 @@ func TestTheLastGoodConfigurationStays(t *testing.T) {
 
 	stop := start()
 	assert.NotContains(t, put(2, fixed("404")), "fault")
-	assert.Contains(t, put(1, fixed("403")), "409 a later leader")
+	assert.Contains(t, put(1, fixed("403")), "409 a newer leader")
 	assert.Regexp(t, `"fault":.*status`, put(2, fixed("bad")))
 	assert.Equal(t, "404 ", get())
 	assert.NotContains(t, put(3, dataplane.Action{Forward: []dataplane.Share{{Group: "g"}}}), "fault")

@@ -357,7 +357,7 @@ func TestCompileRefuses(t *testing.T) {
 		{"an include", zoneOf("example.test.", "www TXT \n$INCLUDE /etc/passwd"), "line break"},
 		{"an empty value", zoneOf("example.test.", "www TXT  "), "empty"},
 		{"no values", set(dnsapi.RRSet{Name: "www.example.test.", Type: "A"}), "no values"},
-		{"a type that is not served", set(dnsapi.RRSet{Name: "www.example.test.", Type: "DNAME", Values: []string{"x."}}), "not served"},
+		{"a type that is not served", set(dnsapi.RRSet{Name: "www.example.test.", Type: "DNAME", Values: []string{"x."}}), "unsupported record type"},
 		{"a name outside of the zone", set(dnsapi.RRSet{Name: "www.other.test.", Type: "A", Values: []string{"192.0.2.1"}}), "not within"},
 		{"a name that is too long", set(dnsapi.RRSet{Name: strings.Repeat("a", 64) + ".example.test.", Type: "A", Values: []string{"192.0.2.1"}}), "bad domain name"},
 		{"no SOA", &dnsapi.Zone{Name: "example.test."}, "one SOA"},

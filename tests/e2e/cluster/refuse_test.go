@@ -49,7 +49,7 @@ func TestWhoMayNotJoin(t *testing.T) {
 	parts := strings.Split(tokens[1], ".")
 	parts[2] = strings.Split(tokens[0], ".")[2]
 	refused(third, strings.Join(parts, "."), "not for this cluster")
-	refused(third, "spxjoin1.x", "no join token")
+	refused(third, "spxjoin1.x", "invalid join token")
 	refused(third, node("elsewhere").Init(3)[0], "not issued by the CA in the token")
 
 	r = third.JoinWith(tokens[1], first)

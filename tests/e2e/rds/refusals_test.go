@@ -15,7 +15,7 @@ func refusals(u *user) {
 	createGroup(u, catalog.Postgres)
 	for members, refusal := range map[string]string{
 		"DBInstanceIdentifier=a--b":                 "InvalidParameterValue: .*two consecutive hyphens",
-		"Engine=oracle-ee":                          "InvalidParameterValue: .*This cloud has .*postgres",
+		"Engine=oracle-ee":                          "InvalidParameterValue: .*This cloud supports .*postgres",
 		"EngineVersion=9.6":                         "InvalidParameterCombination: Cannot find version 9.6",
 		"DBInstanceClass=t3.micro":                  "InvalidParameterValue: Invalid DB instance class",
 		"AllocatedStorage=-1":                       "InvalidParameterValue: Invalid storage size",

@@ -65,5 +65,5 @@ func privateZones(u *user) {
 
 	rules := u.node.SendWith(map[string]string{"X-Amz-Target": "Route53Resolver.ListResolverRules"},
 		"route53resolver", "POST", "/", "application/x-amz-json-1.1", "{}")
-	assert.Regexp(t, "route53resolver.* is not served", rules.Body)
+	assert.Regexp(t, "route53resolver.* is not supported", rules.Body)
 }

@@ -68,7 +68,7 @@ func TestProgressJudgesLooks(t *testing.T) {
 		later := same
 		later.created, later.firstSeq, later.lastSeq = t0.Add(time.Second), 0, 5000
 		why, _ := p.looked(later)
-		assert.Contains(t, why, "made anew")
+		assert.Contains(t, why, "re-created")
 	})
 	t.Run("a later stream that was written to before it was looked at", func(t *testing.T) {
 		p := fresh()

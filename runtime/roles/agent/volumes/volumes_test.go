@@ -174,10 +174,10 @@ func TestOneMachineHoldsAVolume(t *testing.T) {
 		c.release(c.a, "m2")
 		for _, n := range []*node{c.a, c.b} {
 			_, err := c.try(n, "vol", "m2")
-			assert.ErrorContains(t, err, "m1 holds it")
+			assert.ErrorContains(t, err, "in use by m1")
 		}
 		_, err := c.b.Acquire(t.Context(), account, "vol", "m2", time.Second)
-		assert.ErrorContains(t, err, "m1 holds it", "it runs out of patience")
+		assert.ErrorContains(t, err, "in use by m1", "it runs out of patience")
 		_, err = c.a.Acquire(t.Context(), "000000000002", "vol", "m1", 0)
 		assert.ErrorContains(t, err, "does not exist")
 		assert.EqualValues(t, 1, c.swap(c.a, "vol", "m1", 2))

@@ -1,16 +1,12 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
-	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/runtime/roles/awsgw"
 )
 
@@ -24,7 +20,8 @@ of version 1 call Amazon without it for rds, sqs, emr, docdb, neptune and health
 
 After "spinifex host setup" the endpoint is the cloud's API name, which Terraform needs for S3 buckets.
 
-The keys are those of the administrator of the cloud's first account. They are in files, and not printed.`,
+The keys are those of the administrator of the cloud's first account. They are in files, and not printed. Without
+--data-dir the cloud is your own, unless that one is stopped and the machine's service is running.`,
 		Example: `  eval "$(spinifex env)"`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			function, err := awsFunction(shell)
@@ -54,22 +51,4 @@ func awsFunction(shell string) (string, error) {
 		return `function aws; command aws --endpoint-url "$AWS_ENDPOINT_URL" $argv; end` + "\n", nil
 	}
 	return "", fmt.Errorf("--shell = %q: want sh, bash, zsh or fish", shell)
-}
-
-// clientConfig finds the clients' files of the user's own node, or else those that the machine's service shares.
-func (a *app) clientConfig() (awsgw.ClientConfig, error) {
-	cfg, err := a.load()
-	if err != nil {
-		return awsgw.ClientConfig{}, err
-	}
-	client, err := awsgw.ReadClientConfig(filepath.Join(cfg.Node.DataDir, "aws"))
-	if errors.Is(err, fs.ErrNotExist) && cfg.Node.DataDir == config.DefaultDataDir(a.environ, a.host) {
-		if client, err = awsgw.ReadClientConfig(awsgw.SharedDir); errors.Is(err, fs.ErrPermission) {
-			err = fmt.Errorf(`%w: join its group (sudo usermod -aG spinifex "$USER") and log in again`, err)
-		}
-	}
-	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("no gateway has run in %s yet: start spinifex up, or name another place with --data-dir", cfg.Node.DataDir)
-	}
-	return client, failed(err)
 }

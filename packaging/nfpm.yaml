@@ -33,7 +33,7 @@ deb:
 overrides:
   deb:
     depends: [debconf | debconf-2.0, passwd]
-    recommends: [ca-certificates, debian-archive-keyring, e2fsprogs, mmdebstrap, runc]
+    recommends: [ca-certificates, debian-archive-keyring, e2fsprogs, iproute2, mmdebstrap, runc]
     suggests: [awscli, qemu-system-x86, qemu-utils]
   rpm:
     depends: [/usr/sbin/groupadd]

@@ -1,6 +1,7 @@
 package hostsetup
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -45,6 +46,8 @@ var errNoResolver = errors.New(`/etc/resolv.conf names no local resolver that ca
 Install one, then run this command again:
   sudo apt-get install systemd-resolved
 or install dnsmasq and make "nameserver 127.0.0.1" the first line of /etc/resolv.conf.
+The package systemd-resolved replaces /etc/resolv.conf, so first copy your DNS servers to "DNS=" in the section
+[Resolve] of /etc/systemd/resolved.conf.d/servers.conf.
 If your network's DNS servers already forward the cloud's domain, use --resolver none`)
 
 // chooseResolver detects the resolver if need be, and checks that the host has what its configuration needs.
@@ -106,7 +109,7 @@ func (h Host) detectResolver() Resolver {
 func (h Host) resolverChange(resolver Resolver, cloud Cloud) change {
 	switch resolver {
 	case Resolved:
-		return resolvedChange(cloud)
+		return h.resolvedChange(cloud)
 	case NetworkManager:
 		return h.networkManagerChange(cloud)
 	case Dnsmasq:
@@ -181,10 +184,20 @@ ExecStopPost=-ip link delete spinifex-dns
 WantedBy=systemd-resolved.service
 `
 
-func resolvedChange(cloud Cloud) change {
+// connectResolved restarts a systemd-resolved that resolvectl cannot reach. Debian's package starts the service before
+// D-Bus knows its user, so it has no name on the bus until its next start.
+func (h Host) connectResolved(ctx context.Context) error {
+	if h.Run(ctx, []string{"busctl", "status", "org.freedesktop.resolve1"}) == nil {
+		return nil
+	}
+	return h.Run(ctx, []string{"systemctl", "restart", "systemd-resolved.service"})
+}
+
+func (h Host) resolvedChange(cloud Cloud) change {
 	text := header + fmt.Sprintf(resolvedUnitText, cloud.Domain, cloud.Server)
 	return change{
-		files: []file{{"/etc/systemd/system/" + resolvedUnit, text}},
+		prepare: h.connectResolved,
+		files:   []file{{"/etc/systemd/system/" + resolvedUnit, text}},
 		apply: [][]string{
 			{"systemctl", "enable", resolvedUnit},
 			{"systemctl", "restart", resolvedUnit},

@@ -117,6 +117,8 @@ type Record struct {
 // change is the configuration of one part of the host.
 type change struct {
 	files []file
+	// prepare, if set, runs before the files are written.
+	prepare func(context.Context) error
 	// apply runs after the files are written.
 	apply [][]string
 	// stop runs before the files are removed, and revert after that.
@@ -195,6 +197,11 @@ func (h Host) install(ctx context.Context, record *Record, changes []change) err
 		return err
 	}
 	for _, c := range changes {
+		if c.prepare != nil {
+			if err := c.prepare(ctx); err != nil {
+				return err
+			}
+		}
 		for _, f := range c.files {
 			if err := h.write(f); err != nil {
 				return err

@@ -107,6 +107,20 @@ func TestSetup_UndoRestoresTheHost(t *testing.T) {
 	assert.ErrorIs(t, err, ErrNotSetUp)
 }
 
+func TestSetup_RestartsResolvedOnlyIfNotOnTheBus(t *testing.T) {
+	const restart = "systemctl restart systemd-resolved.service"
+	h := newFakeHost(t, "resolvectl ip", nil)
+	opts := Options{Resolver: Resolved, NoTrust: true}
+	_, err := h.Setup(t.Context(), testCloud(), opts)
+	require.NoError(t, err)
+	assert.NotContains(t, h.commands, restart)
+
+	h.failing = "busctl status org.freedesktop.resolve1"
+	_, err = h.Setup(t.Context(), testCloud(), opts)
+	require.NoError(t, err)
+	assert.Contains(t, h.commands, restart)
+}
+
 func TestSetup_FailedCommandRollsBack(t *testing.T) {
 	h := dnsmasqHost(t)
 	before := h.tree(t)

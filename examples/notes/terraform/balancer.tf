@@ -5,6 +5,11 @@ resource "aws_route53_zone" "app" {
 resource "aws_acm_certificate" "app" {
   domain_name       = var.domain
   validation_method = "DNS"
+
+  # A certificate cannot be deleted while the listener uses it.
+  lifecycle {
+    create_before_destroy = true
+  }
 }
 
 resource "aws_route53_record" "validation" {

@@ -49,8 +49,8 @@ help: ## List these commands
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 run: build ## Build and start a one-node cloud (ARGS="--config my.toml" are passed on)
-	@# Only Kubernetes clusters need it, so the start does not wait.
-	@(nice $(MAKE) -s --no-print-directory kine &)
+	@# Only Kubernetes clusters need it, so the start does not wait, and its output stays off the terminal.
+	@(nice $(MAKE) -s --no-print-directory kine >bin/spinifex-kine.log 2>&1 &)
 	@exec bin/spinifex up $(ARGS)
 
 build: go-present ## Build bin/spinifex, one static binary
@@ -187,6 +187,7 @@ e2e: go-present ## Run the long forms of the end-to-end tests (hours, as root)
 	$(GO) test -count=1 -timeout 9m -tags ovn ./providers/netdriver
 	@scripts/apt-install vm
 	@$(MAKE) --no-print-directory package
+	$(RELEASED) test -count=1 -timeout 45m -v ./tests/e2e/tutorial -args -full
 	$(RELEASED) test -count=1 -timeout 90m -v -tags hosts ./tests/e2e/install -args -deb $(CURDIR)/dist/spinifex_*.deb
 	@scripts/guest-kernel .tools/kernel
 	$(GO) test -count=1 -timeout 30m -tags vm ./providers/machine/qemu -args -kernel $(CURDIR)/.tools/kernel

@@ -92,7 +92,7 @@ func TestParallelCreatesComeToTheQuotaExactly(t *testing.T) {
 	require.NoError(t, create("more.quota.test"))
 	out = n.Spinifex("quota", "set", "000000000001", "route53.zones", "51")
 	assert.NotEqual(t, 0, out.Status)
-	assert.Regexp(t, "there are .*route53.hosted-zones", out.Stderr)
+	assert.Regexp(t, "valid quotas: .*route53.hosted-zones", out.Stderr)
 
 	// What counts is what the gateway runs with, not what a command would read.
 	n.WriteConfig(strings.Replace(n.Config(), "enforce", "off", 1))

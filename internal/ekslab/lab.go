@@ -47,13 +47,23 @@ type Lab struct {
 }
 
 // Main is machinelab.Main after the installation of tools, which the tests' namespaces have no network for.
-// With a flag -full it adds those of the long tests.
+// With a flag -full it adds those of the long tests of EKS.
 func Main(m *testing.M, binary *string, tools ...string) {
-	flag.String("programs", "", "the `directory` with the programs of Kubernetes; by default they are installed")
-	flag.Bool("hold", false, "keep the cloud of a failed test for a look")
-	if flag.Parse(); flag.Lookup("full") != nil && flagValue("full") == "true" {
+	if ParseFlags(); flag.Lookup("full") != nil && flagValue("full") == "true" {
 		tools = append(tools, "kubernetes-"+Previous, "terraform", "coredns")
 	}
+	Run(m, binary, tools...)
+}
+
+// ParseFlags adds this package's flags to the program's and parses them.
+func ParseFlags() {
+	flag.String("programs", "", "the `directory` with the programs of Kubernetes; by default they are installed")
+	flag.Bool("hold", false, "keep the cloud of a failed test for a look")
+	flag.Parse()
+}
+
+// Run installs the tools and Kubernetes of Version only, and runs the tests. Call ParseFlags first.
+func Run(m *testing.M, binary *string, tools ...string) {
 	if flagValue("programs") == "" {
 		tools = append(tools, "kubernetes-"+Version, "spinifex-kine")
 	}

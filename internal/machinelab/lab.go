@@ -90,6 +90,8 @@ type Options struct {
 	Appliances [][]string
 	// BuildImages leaves the nodes without images, whatever Appliances and PreparedImages say.
 	BuildImages bool
+	// OwnBinaries gives each node a copy of Binary, which Lab.Install replaces.
+	OwnBinaries bool
 }
 
 // Lab is a running cloud. Its machines are removed at the end of the test.
@@ -101,17 +103,17 @@ type Lab struct {
 	Roles map[string]*process.Process
 
 	t     testing.TB
-	first cloud.Options
+	nodes []cloud.Options
 }
 
-// Start starts a cloud and waits until it is ready.
-func Start(t testing.TB, o Options) *Lab {
+// newLab creates the hosts and the options of their nodes.
+func newLab(t testing.TB, o Options) *Lab {
 	t.Helper()
 	l := &Lab{t: t, Hosts: testnet.New(t, max(o.Nodes, 1)), Roles: map[string]*process.Process{}}
-	var all []cloud.Options
-	for _, h := range l.Hosts {
+	for i, h := range l.Hosts {
 		l.ip("-n", h.Name, "route", "add", "default", "via", Router)
 		node := cloud.Options{
+			Name:   fmt.Sprint("n", i+1),
 			Binary: o.Binary, Addr: h.Addr, Dir: filepath.Join(t.TempDir(), "data"),
 			// Unlike "ip netns exec", nsenter keeps the mounts, so networks and machines outlive a process.
 			Command: []string{"nsenter", "--net=/run/netns/" + h.Name},
@@ -120,11 +122,34 @@ func Start(t testing.TB, o Options) *Lab {
 				"SPINIFEX_NETWORK_RESOLVERS=" + Router,
 			}, o.Env...),
 		}
-		all = append(all, node)
+		if o.OwnBinaries {
+			node.Binary = filepath.Join(t.TempDir(), "spinifex")
+		}
+		l.nodes = append(l.nodes, node)
+		if o.OwnBinaries {
+			l.Install(i, o.Binary)
+		}
 		t.Cleanup(func() { l.clean(node) }) // after the nodes have been killed
 	}
-	l.first = all[0]
 	l.Route(publicPool, 0)
+	return l
+}
+
+// New creates the hosts and their nodes, and starts nothing. The caller forms the cloud and calls ProvideImages.
+func New(t testing.TB, o Options) *Lab {
+	t.Helper()
+	l := newLab(t, o)
+	for _, node := range l.nodes {
+		l.Nodes = append(l.Nodes, cloud.New(t, node))
+	}
+	return l
+}
+
+// Start starts a cloud and waits until it is ready.
+func Start(t testing.TB, o Options) *Lab {
+	t.Helper()
+	l := newLab(t, o)
+	all := slices.Clone(l.nodes)
 	switch {
 	case len(all) > 1:
 		l.Nodes = cloud.FormOf(t, all)
@@ -139,22 +164,28 @@ func Start(t testing.TB, o Options) *Lab {
 	default:
 		l.Nodes = []*cloud.Node{cloud.Start(t, all[0])}
 	}
-	switch file := os.Getenv(PreparedImages); {
-	case o.BuildImages, len(o.Appliances) == 0:
-	case file != "":
-		l.load(all, file)
-	default:
-		for _, packages := range o.Appliances {
-			l.provide(packages)
-		}
+	if !o.BuildImages && len(o.Appliances) > 0 {
+		l.ProvideImages(o.Appliances...)
 	}
 	return l
 }
 
-// load loads a file of prepared images on each node. It may take longer than cloud.Node allows a command.
-func (l *Lab) load(nodes []cloud.Options, file string) {
+// ProvideImages gives each node the images of Options.Appliances.
+func (l *Lab) ProvideImages(appliances ...[]string) {
 	l.t.Helper()
-	for i, node := range nodes {
+	if file := os.Getenv(PreparedImages); file != "" {
+		l.load(file)
+		return
+	}
+	for _, packages := range appliances {
+		l.provide(packages)
+	}
+}
+
+// load loads a file of prepared images on each node. It may take longer than cloud.Node allows a command.
+func (l *Lab) load(file string) {
+	l.t.Helper()
+	for i, node := range l.nodes {
 		args := []string{node.Binary, "images", "prepare", "--from", file, "--config", l.Nodes[i].ConfigFile()}
 		line := slices.Concat(node.Command, args)
 		cmd := exec.CommandContext(l.t.Context(), line[0], line[1:]...)
@@ -191,9 +222,10 @@ func (l *Lab) Route(to string, host int) { l.ip("route", "replace", to, "via", l
 // StartRole starts a role of the first node as a process of its own, and waits until it is ready.
 func (l *Lab) StartRole(role string) {
 	l.t.Helper()
-	line := slices.Concat(l.first.Command, []string{l.first.Binary, role, "--config", l.Nodes[0].ConfigFile()})
+	first := l.nodes[0]
+	line := slices.Concat(first.Command, []string{first.Binary, role, "--config", l.Nodes[0].ConfigFile()})
 	p, err := process.Start(process.Options{
-		Path: line[0], Args: line[1:], Env: append(slices.Clone(l.first.Env), "SPINIFEX_TELEMETRY_LISTEN=127.0.0.1:0"),
+		Path: line[0], Args: line[1:], Env: append(slices.Clone(first.Env), "SPINIFEX_TELEMETRY_LISTEN=127.0.0.1:0"),
 	})
 	require.NoError(l.t, err)
 	l.Roles[role] = p
@@ -210,14 +242,19 @@ func (l *Lab) StartRole(role string) {
 	})
 }
 
+// runStopped runs a command of a node that is not running. A failure is reported, and the test continues.
+func (l *Lab) runStopped(node cloud.Options, args ...string) {
+	l.t.Helper()
+	line := slices.Concat(node.Command, []string{node.Binary}, args)
+	cmd := exec.Command(line[0], line[1:]...)
+	cmd.Env = slices.Concat(process.CleanEnv(), node.Env, []string{"SPINIFEX_NODE_DATA_DIR=" + node.Dir})
+	out, err := cmd.CombinedOutput()
+	assert.NoError(l.t, err, "%v: %s", args, out)
+}
+
 func (l *Lab) clean(node cloud.Options) {
-	for _, args := range [][]string{{"machines", "halt", "--force", "--delete"}, {"network", "clean"}} {
-		line := slices.Concat(node.Command, []string{node.Binary}, args)
-		cmd := exec.Command(line[0], line[1:]...)
-		cmd.Env = slices.Concat(process.CleanEnv(), node.Env, []string{"SPINIFEX_NODE_DATA_DIR=" + node.Dir})
-		out, err := cmd.CombinedOutput()
-		assert.NoError(l.t, err, "%v: %s", args, out)
-	}
+	l.runStopped(node, "machines", "halt", "--force", "--delete")
+	l.runStopped(node, "network", "clean")
 	mounts, err := os.ReadFile("/proc/self/mountinfo")
 	assert.NoError(l.t, err)
 	assert.NotContains(l.t, string(mounts), node.Dir, "mounts are left")

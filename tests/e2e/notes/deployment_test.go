@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -42,6 +43,8 @@ type deployment struct {
 	root string
 	dir  string
 	env  []string
+	// host is the start of a command line that runs on another host than the test's.
+	host []string
 }
 
 func newDeployment(t *testing.T, lab *machinelab.Lab) *deployment {
@@ -64,7 +67,6 @@ func newDeployment(t *testing.T, lab *machinelab.Lab) *deployment {
 		"CHECKPOINT_DISABLE=1",
 		"TF_CLI_ARGS=-no-color",
 	)
-	d.shell("spinifex host setup --config " + d.node.ConfigFile())
 	t.Cleanup(d.explainFailure)
 	return d
 }
@@ -72,10 +74,17 @@ func newDeployment(t *testing.T, lab *machinelab.Lab) *deployment {
 // try runs a script with no other settings than those of "spinifex env".
 func (d *deployment) try(script string) (stdout string, err error) {
 	setup := fmt.Sprintf(`eval "$(spinifex env --config %q)"`, d.node.ConfigFile())
-	cmd := exec.Command("bash", "-euo", "pipefail", "-c", setup+"\n"+script)
+	return d.bash(d.host, setup, script, "")
+}
+
+// bash runs a script on a host, after some setup. The error has the script and the end of its output.
+func (d *deployment) bash(host []string, setup, script, stdin string) (stdout string, err error) {
+	line := slices.Concat(host, []string{"bash", "-euo", "pipefail", "-c", setup + "\n" + script})
+	cmd := exec.Command(line[0], line[1:]...)
 	var stderr strings.Builder
 	cmd.Dir = d.dir
 	cmd.Env = d.env
+	cmd.Stdin = strings.NewReader(stdin)
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {

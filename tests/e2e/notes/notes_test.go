@@ -28,12 +28,13 @@ import (
 
 var (
 	binary string
-	full   = flag.Bool("full", false, "also run the application on EKS and on an instance")
+	full   = flag.Bool("full", false, "also run the application on EKS, on an instance and on three nodes")
 	debian = flag.String("debian", "", "with -full, the instance's image: a `file` from internal/debianimage")
 )
 
 func TestMain(m *testing.M) {
-	ekslab.Main(m, &binary, "terraform", "terraform-provider-aws", "notes-libraries", "aws2")
+	ekslab.ParseFlags()
+	ekslab.Run(m, &binary, "terraform", "terraform-provider-aws", "notes-libraries", "aws2")
 }
 
 func TestNotes(t *testing.T) {
@@ -51,6 +52,7 @@ func TestNotes(t *testing.T) {
 		lab = machinelab.Start(t, options)
 	}
 	d := newDeployment(t, lab)
+	d.shell("spinifex host setup --config " + d.node.ConfigFile())
 	d.terraform("fmt -check -diff")
 	d.terraform("apply -auto-approve -target=aws_ecr_repository.app")
 	d.pushImage()

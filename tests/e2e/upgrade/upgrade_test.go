@@ -2,11 +2,9 @@ package upgrade
 
 import (
 	"bytes"
-	"flag"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -18,34 +16,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/internal/cloud"
-	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
-const (
-	lastRelease = "6b93e6c"
-	bucket      = "upgrade"
-)
-
-var (
-	full          = flag.Bool("full", false, "run the rolling upgrade")
-	releaseBinary = flag.String("release-binary", "", "use this `file` instead of building the last release")
-)
-
-func buildRelease(t *testing.T) string {
-	if *releaseBinary != "" {
-		return *releaseBinary
-	}
-	root, err := process.Root()
-	require.NoError(t, err)
-	dir := t.TempDir()
-	script := `git -C "$1" archive "$2" | tar -x && CGO_ENABLED=0 go build -trimpath -buildvcs=false ./cmd/spinifex`
-	build := exec.CommandContext(t.Context(), "bash", "-o", "pipefail", "-c", script, "bash", root, lastRelease)
-	build.Dir = dir
-	out, err := build.CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	return filepath.Join(dir, "spinifex")
-}
+const bucket = "upgrade"
 
 // install points a node's program at a binary.
 func install(t *testing.T, program, binary string) {
@@ -125,16 +99,13 @@ func checkBackup(t *testing.T, from *cloud.Node, binary string, written ledger) 
 
 func TestRollingUpgrade(t *testing.T) {
 	testkit.RequireFull(t, *full)
-	release := buildRelease(t)
-	current, err := process.Build(t.Context(), t.TempDir(), "./cmd/spinifex")
-	require.NoError(t, err)
 	options := make([]cloud.Options, 3)
 	for i := range options {
 		options[i].Binary = filepath.Join(t.TempDir(), "spinifex")
 		install(t, options[i].Binary, release)
 	}
 	nodes := cloud.FormOf(t, options)
-	_, err = storage(nodes[0]).CreateBucket(&s3.CreateBucketInput{Bucket: new(bucket)})
+	_, err := storage(nodes[0]).CreateBucket(&s3.CreateBucketInput{Bucket: new(bucket)})
 	require.NoError(t, err)
 	var written ledger
 	written.writeAndCheck(t, nodes)
@@ -174,4 +145,17 @@ func TestRollingUpgrade(t *testing.T) {
 	downgraded := nodes[2].Spinifex("up")
 	assert.NotZero(t, downgraded.Status)
 	assert.Contains(t, downgraded.Stderr, "written by a newer release")
+}
+
+// A cloud that this release has created has records that the last release cannot read, such as the network's
+// defaults. So it must refuse that release from its first start, before the cluster has formed.
+func TestNewCloud_RefusesLastRelease(t *testing.T) {
+	testkit.RequireFull(t, *full)
+	first := cloud.New(t, cloud.Options{Binary: current})
+	tokens := first.Init(3)
+	first.Start()
+	first.WaitReady()
+	joined := cloud.New(t, cloud.Options{Binary: release, Name: "n2"}).JoinWith(tokens[0], first)
+	assert.NotZero(t, joined.Status)
+	assert.Contains(t, joined.Stderr, "storage formats that this release does not support")
 }

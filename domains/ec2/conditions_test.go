@@ -158,3 +158,14 @@ func TestOperationTable(t *testing.T) {
 		}
 	}
 }
+
+func TestNeeds_FlowLogToBucket(t *testing.T) {
+	operations := Operations(nil)
+	i := slices.IndexFunc(operations, func(op aws.Operation) bool { return op.Name == api.OpCreateFlowLogs })
+	in := &api.CreateFlowLogsRequest{
+		LogDestinationType: new(api.LogDestinationTypeS3),
+		LogDestination:     new("arn:aws:s3:::logs"),
+	}
+	want := aws.Permission{Action: "s3:PutObject", Resource: "arn:aws:s3:::logs/AWSLogs/000000000001/*"}
+	assert.Equal(t, []aws.Permission{want}, operations[i].Needs(&aws.Call{Account: "000000000001"}, in))
+}

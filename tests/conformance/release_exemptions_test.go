@@ -4,8 +4,9 @@ import "github.com/mulgadc/spinifex/tests/fixture"
 
 // releaseExemptions lists the members of answers that differ from those of a release on purpose, because they were
 // wrong or missing. The recorded files are never edited: add a row with the service, operation and member path that
-// TestDataOfReleases reports. A path that ends in "+" names a list that may gain entries. For the output of a command,
-// the service is "spinifex" and the operation is the command line, such as "cluster status".
+// TestDataOfReleases reports. A path that ends in "+" names a list that may gain entries, and one that ends in "~"
+// names prose that may be reworded. For the output of a command, the service is "spinifex" and
+// the operation is the command line, such as "cluster status".
 func releaseExemptions() []fixture.Exemption {
 	const trust, linked = ".AssumeRolePolicyDocument.Statement.", "a string, not a list, in service-linked roles"
 	rows := [][4]string{
@@ -28,6 +29,12 @@ func releaseExemptions() []fixture.Exemption {
 		{"ec2", "DescribePrefixLists", "PrefixLists+", "e1e116e had no prefix list for S3"},
 		{"ec2", "DescribeVpcEndpointServices", "ServiceDetails+", "new services have endpoints"},
 		{"ec2", "DescribeVpcEndpointServices", "ServiceNames+", "new services have endpoints"},
+		{"ec2", "DescribeAvailabilityZones", "AvailabilityZones.Messages.Message~", "prose"},
+		{"ec2", "DescribeFlowLogs", "FlowLogs.DeliverLogsErrorMessage~", "prose"},
+		{"ec2", "DescribeNatGateways", "NatGateways.FailureMessage~", "prose"},
+		{"ec2", "DescribeVpcEndpoints", "VpcEndpoints.LastError.Message~", "prose"},
+		{"ec2", "DescribeVpcPeeringConnections", "VpcPeeringConnections.Status.Message~", "prose"},
+		{"elbv2", "DescribeLoadBalancers", "LoadBalancers.State.Reason~", "prose"},
 
 		{"s3", "*", "Owner.DisplayName", "S3 no longer returns display names of owners"},
 		{"s3", "*", "Grants.Grantee.DisplayName", "S3 no longer returns display names of owners"},

@@ -133,6 +133,8 @@ func (m Method[In, Out]) Serve(ctx context.Context, at Endpoint, handle Handler[
 			return context.Cause(ctx)
 		case errors.Is(err, nats.ErrSlowConsumer):
 			continue // the connection logs dropped requests
+		case errors.Is(err, nats.ErrNoResponders):
+			continue // a request that imitates the server's status message must not stop the method
 		case err != nil:
 			return fmt.Errorf("serve %s: %w", m.Subject, err)
 		}

@@ -163,7 +163,7 @@ func TestNeeds_FlowLogToBucket(t *testing.T) {
 	operations := Operations(nil)
 	i := slices.IndexFunc(operations, func(op aws.Operation) bool { return op.Name == api.OpCreateFlowLogs })
 	in := &api.CreateFlowLogsRequest{
-		LogDestinationType: new(api.LogDestinationTypeS3),
+		LogDestinationType: new("s3"),
 		LogDestination:     new("arn:aws:s3:::logs"),
 	}
 	want := aws.Permission{Action: "s3:PutObject", Resource: "arn:aws:s3:::logs/AWSLogs/000000000001/*"}

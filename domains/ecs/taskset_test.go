@@ -77,7 +77,7 @@ func TestTaskSetsLargerThanOneBatch(t *testing.T) {
 			r.do("CreateTaskSet", ofWeb+`,"taskDefinition":"tiny","scale":{"value":100}`)
 		}
 		_, err := r.try("CreateTaskSet", ofWeb+`,"taskDefinition":"tiny"`)
-		require.ErrorContains(t, err, "can have 5 task sets")
+		require.ErrorContains(t, err, "at most 5 task sets")
 		r.await("110", r.service, "runningCount")
 		r.do("DeleteService", `"service":"web","force":true`)
 		r.await("INACTIVE", r.service, "status")
@@ -93,7 +93,7 @@ func TestTaskSetRefusalsAndTags(t *testing.T) {
 		r.do("UpdateServicePrimaryTaskSet", ofWeb+`,"primaryTaskSet":%q`, id)
 		set, external := ofWeb+`,"taskSet":"`+id+`"`, `"serviceName":"s","deploymentController":{"type":"EXTERNAL"}`
 		for _, c := range [][3]string{
-			{"CreateTaskSet", `"cluster":"default","service":"rolling","taskDefinition":"good"`, "controller EXTERNAL"},
+			{"CreateTaskSet", `"cluster":"default","service":"rolling","taskDefinition":"good"`, "EXTERNAL deployment controller"},
 			{"CreateTaskSet", ofWeb + `,"taskDefinition":"good"`, "Network Configuration must be provided"},
 			{"UpdateTaskSet", set + `,"scale":{"value":101}`, "between 0 and 100"},
 			{"UpdateTaskSet", ofWeb + `,"taskSet":"ecs-svc/1","scale":{}`, "TaskSetNotFoundException"},

@@ -116,7 +116,7 @@ func TestScalingBeyondTheCloudDegradesAGroup(t *testing.T) {
 		r.run(`UpdateNodegroupConfig $g, scalingConfig: {desiredSize: 1}
 			DescribeNodegroup $g ~> issues:\[\].*status:ACTIVE
 			CreateNodegroup clusterName: k, nodegroupName: large, instanceTypes: [t3.xlarge], $nodes
-			DescribeNodegroup clusterName: k, nodegroupName: large ~> may have 2 vCPUs`)
+			DescribeNodegroup clusterName: k, nodegroupName: large ~> at most 2 vCPUs`)
 		assert.Len(t, r.world.names("i-"), 1)
 	})
 }
@@ -129,7 +129,7 @@ func TestATeardownThatKeepsFailingSaysSo(t *testing.T) {
 			DeleteNodegroup $g
 			DeleteCluster name: k ~> status:DELETING
 			DescribeCluster name: k ~> attempt 1 of 6.*$eni.*status:DELETING
-			DescribeCluster name: k ~> attempt 6 of 6.*exhausted.*status:FAILED
+			DescribeCluster name: k ~> attempt 6 of 6.*no retries left.*status:FAILED
 			CreateCluster name: k, $cluster => !ResourceInUse
 			DeleteNetworkInterface NetworkInterfaceId: $eni
 			DeleteCluster name: k => status:DELETING

@@ -227,7 +227,7 @@ func TestRefusedRequests(t *testing.T) {
 			q.body = "Action=AssumeRole&Version=2011-06-15&RoleArn=x&RoleSessionName=y"
 		}, 400, []string{"<Code>InvalidAction</Code>", "The operation AssumeRole of STS is not supported by this cloud."}},
 		{"no action", func(q *request) { q.body = "" }, 400, []string{"<Code>MissingAction</Code>"}},
-		{"a REST operation that is not served", func(q *request) { zone(q); q.path = "/2013-04-01/healthcheck" }, 404, []string{"<Code>UnknownOperationException</Code>", "CreateHealthCheck of Route 53 is not served"}},
+		{"a REST operation that is not served", func(q *request) { zone(q); q.path = "/2013-04-01/healthcheck" }, 404, []string{"<Code>UnknownOperationException</Code>", "CreateHealthCheck of Route 53 is not supported"}},
 		{"an unknown path", func(q *request) { zone(q); q.path = "/2013-04-01/nonsense" }, 404, []string{"<Code>UnknownOperationException</Code>"}},
 		{"broken XML", func(q *request) { zone(q); q.body = "<CreateHostedZoneRequest><Name>" }, 400, []string{"<Code>MalformedInput</Code>"}},
 		{"a missing member", func(q *request) {
@@ -241,25 +241,25 @@ func TestRefusedRequests(t *testing.T) {
 		}, 400, []string{`"__type":"UnknownOperationException"`, `The operation ListClusters of ECS is not supported by this cloud.`}},
 		{"an unknown operation of JSON", func(q *request) {
 			q.service, q.contentType, q.header = "ecs", "application/x-amz-json-1.1", map[string]string{"X-Amz-Target": "X.ListClusters"}
-		}, 400, []string{`"__type":"UnknownOperationException"`, `X-Amz-Target is AmazonEC2ContainerServiceV20141113.Operation`}},
-		{"a service of query", func(q *request) { q.service, q.body = "rds", "Action=DescribeDBInstances&Version=2014-10-31" }, 400, []string{"<?xml", "<ErrorResponse", "<Code>InvalidAction</Code>", "DescribeDBInstances of RDS is not served"}},
+		}, 400, []string{`"__type":"UnknownOperationException"`, `X-Amz-Target: AmazonEC2ContainerServiceV20141113.Operation`}},
+		{"a service of query", func(q *request) { q.service, q.body = "rds", "Action=DescribeDBInstances&Version=2014-10-31" }, 400, []string{"<?xml", "<ErrorResponse", "<Code>InvalidAction</Code>", "DescribeDBInstances of RDS is not supported"}},
 		{"a service of query with the wrong secret", func(q *request) { q.service, q.secret = "rds", "bad" }, 403, []string{"<ErrorResponse", "<Code>SignatureDoesNotMatch</Code>"}},
 		{"classic load balancing", func(q *request) {
 			q.service, q.body = "elasticloadbalancing", "Action=DescribeLoadBalancers&Version=2012-06-01"
 		}, 400, []string{"<ErrorResponse", "<Code>InvalidAction</Code>", "Could not find operation DescribeLoadBalancers for version 2012-06-01"}},
 		{"load balancing", func(q *request) {
 			q.service, q.body = "elasticloadbalancing", "Action=DescribeLoadBalancers&Version=2015-12-01"
-		}, 400, []string{"<Code>InvalidAction</Code>", "DescribeLoadBalancers of Elastic Load Balancing v2 is not served"}},
+		}, 400, []string{"<Code>InvalidAction</Code>", "DescribeLoadBalancers of Elastic Load Balancing v2 is not supported"}},
 		{"a service of REST-JSON", func(q *request) {
 			q.service, q.method, q.path, q.body = "eks", "GET", "/tags/arn%3Aaws%3Aeks%3Aeu-west-1%3A000000000001%3Acluster%2Fk", ""
-		}, 404, []string{`"__type":"UnknownOperationException"`, "The operation ListTagsForResource of EKS is not served"}},
+		}, 404, []string{`"__type":"UnknownOperationException"`, "The operation ListTagsForResource of EKS is not supported"}},
 		{"a model's name with slashes", func(q *request) {
 			q.service, q.path, q.body = "bedrock", "/model/arn%3Aaws%3Abedrock%3Aeu-west-1%3A%3Afoundation-model%2Fx.y/converse", "{}"
-		}, 404, []string{"The operation Converse of Bedrock Runtime is not served"}},
-		{"Bedrock's control", func(q *request) { q.service, q.method, q.path, q.body = "bedrock", "GET", "/foundation-models", "" }, 404, []string{"The operation ListFoundationModels of Bedrock is not served"}},
-		{"Bedrock's guardrails", func(q *request) { q.service, q.method, q.path, q.body = "bedrock", "GET", "/guardrails/x", "" }, 404, []string{"The operation GetGuardrail of Bedrock is not served"}},
-		{"EC2", func(q *request) { q.service, q.body = "ec2", "Action=DescribeVpcs&Version=2016-11-15" }, 400, []string{"<Response><Errors><Error><Code>InvalidAction</Code>", "DescribeVpcs of EC2 is not served", "<RequestID>"}},
-		{"a service without a model", func(q *request) { q.service = "sns" }, 400, []string{"<?xml", "<ErrorResponse>", "<Code>InvalidAction</Code>", "The service 'sns' is not served"}},
+		}, 404, []string{"The operation Converse of Bedrock Runtime is not supported"}},
+		{"Bedrock's control", func(q *request) { q.service, q.method, q.path, q.body = "bedrock", "GET", "/foundation-models", "" }, 404, []string{"The operation ListFoundationModels of Bedrock is not supported"}},
+		{"Bedrock's guardrails", func(q *request) { q.service, q.method, q.path, q.body = "bedrock", "GET", "/guardrails/x", "" }, 404, []string{"The operation GetGuardrail of Bedrock is not supported"}},
+		{"EC2", func(q *request) { q.service, q.body = "ec2", "Action=DescribeVpcs&Version=2016-11-15" }, 400, []string{"<Response><Errors><Error><Code>InvalidAction</Code>", "DescribeVpcs of EC2 is not supported", "<RequestID>"}},
+		{"a service without a model", func(q *request) { q.service = "sns" }, 400, []string{"<?xml", "<ErrorResponse>", "<Code>InvalidAction</Code>", "The service 'sns' is not supported"}},
 		{"a JSON service without a model", func(q *request) {
 			q.service, q.contentType, q.header = "kms", "application/x-amz-json-1.1", map[string]string{"X-Amz-Target": "TrentService.ListKeys"}
 		}, 400, []string{`"__type":"UnknownOperationException"`, `The service 'kms' is not supported by this cloud.`}},
@@ -555,7 +555,7 @@ func TestUnsignedCalls(t *testing.T) {
 	a = ask("AssumeRoleWithWebIdentity", "x")
 	assert.Contains(t, a.body, "<Code>ValidationError</Code>")
 	a = ask("AssumeRoleWithSAML", "x")
-	assert.Contains(t, a.body, "AssumeRoleWithSAML of STS is not served")
+	assert.Contains(t, a.body, "AssumeRoleWithSAML of STS is not supported")
 
 	q.key, q.secret = goodKey, "bad"
 	a = r.send(t, q)

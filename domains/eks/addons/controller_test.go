@@ -104,7 +104,7 @@ func TestAFaultyServiceIsToldWhyAndKeepsServing(t *testing.T) {
 		r.put(web, loadBalancer)
 		name := r.hostname(web)
 		for i, c := range [][2]string{
-			{"subnets=" + foreign, "of which " + r.cluster.VPC + " has 0"},
+			{"subnets=" + foreign, "for which " + r.cluster.VPC + " has 0"},
 			{"name=mine", "Another load balancer has the name"},
 			{"name=no spaces", "1 to 32 alphanumeric"},
 			{"scheme=private", "must be one of internal, internet-facing"},

@@ -141,3 +141,18 @@ func TestTheEventIsAsCloudTrailWritesIt(t *testing.T) {
 	assert.Contains(t, *e.CloudTrailEvent, `"readOnly":true`)
 	assert.Contains(t, *e.CloudTrailEvent, `"type":"WebIdentityUser"`)
 }
+
+func TestEventOf_CallOfAService(t *testing.T) {
+	const service = "rds.amazonaws.com"
+	for principal, want := range map[string]string{
+		service: `{"type":"AWSService","invokedBy":"rds.amazonaws.com"}`,
+		"arn:aws:iam::000000000001:user/ann": `{"type":"IAMUser","arn":"arn:aws:iam::000000000001:user/ann",
+			"accountId":"000000000001","userName":"ann","invokedBy":"rds.amazonaws.com"}`,
+	} {
+		event, err := eventOf(auditlog.Event{Account: "000000000001", Principal: principal, InvokedBy: service})
+		require.NoError(t, err)
+		var got struct{ UserIdentity json.RawMessage }
+		require.NoError(t, json.Unmarshal([]byte(*event.CloudTrailEvent), &got))
+		assert.JSONEq(t, want, string(got.UserIdentity))
+	}
+}

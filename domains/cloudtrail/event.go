@@ -46,10 +46,11 @@ type identity struct {
 	Type           string          `json:"type"`
 	PrincipalID    string          `json:"principalId,omitempty"`
 	ARN            string          `json:"arn,omitempty"`
-	AccountID      string          `json:"accountId"`
+	AccountID      string          `json:"accountId,omitempty"`
 	AccessKeyID    string          `json:"accessKeyId,omitempty"`
 	UserName       string          `json:"userName,omitempty"`
 	SessionContext *sessionContext `json:"sessionContext,omitempty"`
+	InvokedBy      string          `json:"invokedBy,omitempty"`
 }
 
 type sessionContext struct {
@@ -68,6 +69,8 @@ func (i identity) name() string {
 	switch i.Type {
 	case "Root":
 		return "root"
+	case "AWSService":
+		return i.InvokedBy
 	case "IAMUser":
 		return i.UserName
 	}
@@ -76,10 +79,14 @@ func (i identity) name() string {
 
 func identityOf(e auditlog.Event) identity {
 	out := identity{Type: "IAMUser", PrincipalID: e.UserID, ARN: e.Principal, AccountID: e.Account, AccessKeyID: e.AccessKeyID}
+	out.InvokedBy = e.InvokedBy
 	if e.Principal == aws.Anonymous { // it came with a token of another provider
 		return identity{Type: "WebIdentityUser", AccountID: e.Account, ARN: e.Principal}
 	}
 	arn, err := aws.ParseARN(e.Principal)
+	if err != nil && e.InvokedBy != "" {
+		return identity{Type: "AWSService", InvokedBy: e.InvokedBy}
+	}
 	if err != nil {
 		out.Type = "Unknown"
 		return out

@@ -32,6 +32,9 @@ func alwaysAllowed(service, name string) bool {
 // written until now, so that who has just been allowed something is not refused. A directory that cannot
 // see the records answers ServiceUnavailable.
 func (d *Directory) Authorize(ctx context.Context, a *aws.Authorization) error {
+	if a.Call.IsService() {
+		return d.authorizeService(a)
+	}
 	if a.Operation.Unsigned && a.Endpoint == nil { // the operation itself finds out who calls, and whether it may
 		return nil
 	}

@@ -53,8 +53,11 @@ func (x *exchange) event(failed error) auditlog.Event {
 	e := auditlog.Event{
 		ID: x.id, Time: x.received.UTC(), Account: x.call.Account, Principal: x.call.Principal, UserID: x.call.UserID,
 		AccessKeyID: bounded(x.scope.AccessKeyID), Service: x.op.Service, Action: x.op.Name,
-		Region: x.call.Region, SourceIP: x.call.SourceIP, UserAgent: bounded(x.r.UserAgent()),
-		ReadOnly: !x.op.Mutating,
+		Region: x.call.Region, SourceIP: x.call.SourceIP, UserAgent: x.call.InvokedBy(),
+		InvokedBy: x.call.InvokedBy(), SourceARN: x.call.SourceARN, ReadOnly: !x.op.Mutating,
+	}
+	if !x.internal() {
+		e.UserAgent = bounded(x.r.UserAgent())
 	}
 	if x.endpoint != nil {
 		e.VPCEndpoint = x.endpoint.ID

@@ -22,8 +22,8 @@ func (p *Pipeline) authorise(ctx context.Context, x *exchange) error {
 		return x.runGuard(ctx, p.permit(x))
 	}
 	a := &aws.Authorization{
-		Call: x.call, Operation: *x.op, AccessKeyID: x.scope.AccessKeyID, Session: x.session, Protocol: x.service.wire.Model().Metadata.Protocol, Conditions: x.conditions(),
-		Tags: p.tagsOf(x.call), Endpoint: x.endpoint,
+		Call: x.call, Operation: *x.op, AccessKeyID: x.scope.AccessKeyID, Session: x.session,
+		Protocol: x.service.protocol(), Conditions: x.conditions(), Tags: p.tagsOf(x.call), Endpoint: x.endpoint,
 	}
 	a.Look, a.LookKeys = p.lookOf(x.call, x.service)
 	implied, unprepared := p.prepare(ctx, x)
@@ -92,6 +92,9 @@ func (p *Pipeline) resolve(ctx context.Context, x *exchange) ([]string, error) {
 
 // conditions are the condition keys that every request has.
 func (x *exchange) conditions() map[string][]string {
+	if x.internal() {
+		return x.internalConditions()
+	}
 	keys := map[string][]string{
 		"aws:CurrentTime":     {x.received.UTC().Format(time.RFC3339)},
 		"aws:EpochTime":       {strconv.FormatInt(x.received.Unix(), 10)},

@@ -38,6 +38,11 @@
 // Other services run operations here too, answer event streams (hosted.go), or serve a path in a protocol of their
 // own (mount.go). foundation/aws/hosted is their contract.
 //
+// # Calls between services
+//
+// An Invoker takes a call of one service to another through authorise, dryRun, dispatch and record, inside the calling
+// process. An aws.Identity takes the place of the signature, and the input is validated against the API model.
+//
 // # What a client gets
 //
 // Every answer has a request id, and every error is in the protocol's own shape, with a code that

@@ -16,6 +16,7 @@ import (
 
 // exchange is one request and what the stages have found out about it.
 type exchange struct {
+	// w and r are nil for a call between services.
 	w        *answerWriter
 	r        *http.Request
 	received time.Time
@@ -36,6 +37,8 @@ type exchange struct {
 	// inputFault is what is wrong with the input; it is told after authorisation.
 	inputFault error
 	audited    bool // its event was kept, or tried to be
+	// assumedRole is true if a service has assumed a role for this call.
+	assumedRole bool
 
 	// s3 is set of a request for S3.
 	s3 *s3Exchange
@@ -64,6 +67,9 @@ func newExchange(w http.ResponseWriter, r *http.Request, now time.Time) *exchang
 	x.from = originOf(r.Context())
 	return x
 }
+
+// internal reports whether the exchange is a call between services, which has no HTTP request.
+func (x *exchange) internal() bool { return x.r == nil }
 
 // enter takes a place in a room until leave, if there is one.
 func (x *exchange) enter(room chan struct{}) bool {

@@ -86,9 +86,6 @@ type Options struct {
 }
 
 func (o Options) withDefaults() (Options, error) {
-	if o.Verifier == nil || o.Authorize == nil || o.Dispatcher == nil || o.Region == "" {
-		return o, errors.New("ingress: Verifier, Authorize, Dispatcher and Region are required")
-	}
 	if o.BodyLimit < 0 || o.MaxRequests < 0 || o.UnreadLimit < 0 || o.CallTimeout < 0 {
 		return o, fmt.Errorf("ingress: BodyLimit %d, MaxRequests %d, UnreadLimit %d and CallTimeout %s must not be negative", o.BodyLimit, o.MaxRequests, o.UnreadLimit, o.CallTimeout)
 	}
@@ -137,6 +134,13 @@ type Pipeline struct {
 
 // New makes a Pipeline.
 func New(opts Options) (*Pipeline, error) {
+	if opts.Verifier == nil || opts.Authorize == nil || opts.Dispatcher == nil || opts.Region == "" {
+		return nil, errors.New("ingress: Verifier, Authorize, Dispatcher and Region are required")
+	}
+	return newPipeline(opts)
+}
+
+func newPipeline(opts Options) (*Pipeline, error) {
 	opts, err := opts.withDefaults()
 	if err != nil {
 		return nil, err

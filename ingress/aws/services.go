@@ -93,6 +93,29 @@ func (all *services) find(signing string, r *http.Request) (*service, error) {
 			s = all.byModel["bedrock-runtime"]
 		}
 	}
+	return s.loaded()
+}
+
+// operation returns a served operation, and the service whose model has it.
+func (all *services) operation(signing, name string) (*service, aws.Operation, error) {
+	for _, candidate := range all.bySigning[signing] {
+		op, served := candidate.ops[name]
+		if !served {
+			continue
+		}
+		s, err := candidate.loaded()
+		if err != nil {
+			return nil, op, err
+		}
+		if s.wire.Model().Operations[name] != nil {
+			return s, op, nil
+		}
+	}
+	return nil, aws.Operation{}, fmt.Errorf("ingress: this process does not serve %s %s", signing, name)
+}
+
+// loaded returns the service with its API model.
+func (s *service) loaded() (*service, error) {
 	if s.wire != nil {
 		return s, nil
 	}

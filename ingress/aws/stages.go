@@ -225,17 +225,23 @@ func (p *Pipeline) dispatch(ctx context.Context, x *exchange) error {
 	if x.guarded != nil {
 		ctx = x.guarded()
 	}
-	if x.op.InGateway && x.s3 == nil {
+	if x.op.InGateway && x.s3 == nil && !x.internal() {
 		ctx = hosted.WithCaller(ctx, x.caller())
+	}
+	if x.op.CallsAsCaller && !x.internal() && x.call.Principal != aws.Anonymous {
+		key := x.caller().Key
+		x.call.Key = &aws.CallerKey{ID: key.ID, SessionToken: key.SessionToken}
 	}
 	if !x.op.Transfers {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, x.call.Deadline)
 		defer cancel()
 	}
-	seat := seats.From(ctx) // who is waiting for a daemon does not lose its connection
-	seat.Busy()
-	defer seat.Idle()
+	if !x.internal() {
+		seat := seats.From(ctx) // a client that waits for a daemon keeps its connection
+		seat.Busy()
+		defer seat.Idle()
+	}
 	out, err := p.opts.Dispatcher.Call(ctx, x.call, *x.op, x.in)
 	x.out = out
 	return err

@@ -11,7 +11,7 @@ import (
 // of loopback and of a machine's relay.
 func (x *exchange) secureTransport() bool {
 	switch {
-	case x.r.TLS != nil:
+	case x.internal(), x.r.TLS != nil:
 		return true
 	case x.from != nil:
 		// A VPC endpoint's traffic may have crossed hosts, and its source address is the guest's choice.
@@ -39,7 +39,7 @@ func (x *exchange) addTLSVersion(keys map[string][]string) {
 		return
 	}
 	version := uint16(tls.VersionTLS13)
-	if x.r.TLS != nil {
+	if !x.internal() && x.r.TLS != nil {
 		version = x.r.TLS.Version
 	}
 	keys["s3:TlsVersion"] = []string{strings.TrimPrefix(tls.VersionName(version), "TLS ")}

@@ -48,12 +48,13 @@ func (g *Gate) Call(ctx context.Context, call *aws.Call, op aws.Operation, in an
 	if !g.s.deps.Enforce || op.Takes == nil {
 		return g.next.Call(ctx, call, op, in)
 	}
-	held, err := g.s.reserve(ctx, call, op.Takes(call, in))
+	// A leader's fence guards what the call creates. Its reservation must be released even after the leader is deposed.
+	held, err := g.s.reserve(kvstore.WithoutLeader(ctx), call, op.Takes(call, in))
 	if err != nil {
 		return nil, err
 	}
 	out, err := g.next.Call(fault.Point(ctx, "quota.reserved"), call, op, in)
-	ctx = fault.Point(ctx, "quota.carried_out")
+	ctx = fault.Point(kvstore.WithoutLeader(ctx), "quota.carried_out")
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), settleTime)
 	defer cancel()
 	g.s.settle(ctx, held, outcomeOf(err))
@@ -75,7 +76,8 @@ func outcomeOf(err error) outcome {
 	switch {
 	case err == nil:
 		return made
-	case errors.Is(err, messaging.ErrNoResponder), errors.Is(err, messaging.ErrNotAccepted):
+	case errors.Is(err, messaging.ErrNoResponder), errors.Is(err, messaging.ErrNotAccepted),
+		errors.Is(err, kvstore.ErrFenced):
 		return refused
 	case !ok || failed.Status >= 500:
 		return unknown

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"testing"
+	"time"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 )
@@ -77,17 +79,19 @@ func (i *Invoker) WithinQuota(ctx context.Context, _ string, uses []aws.Use, wri
 
 // Pause holds up one call, as if its process had been stopped just before making it.
 type Pause struct {
+	t         testing.TB
 	operation string
 	reached   chan aws.Identity
 	resume    chan struct{}
 	outcome   chan error
 }
 
-// PauseAt holds up the next call of an operation. The test must call Resume.
-func (i *Invoker) PauseAt(operation string) *Pause {
+// PauseAt holds up the next call of an operation, until Resume or the end of the test.
+func (i *Invoker) PauseAt(t testing.TB, operation string) *Pause {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	i.pause = &Pause{
+		t:         t,
 		operation: operation,
 		reached:   make(chan aws.Identity, 1),
 		resume:    make(chan struct{}),
@@ -96,8 +100,17 @@ func (i *Invoker) PauseAt(operation string) *Pause {
 	return i.pause
 }
 
-// Reached delivers the caller's identity when the call is being held up.
-func (p *Pause) Reached() <-chan aws.Identity { return p.reached }
+// Await waits until the call is being held up, and returns the caller's identity.
+func (p *Pause) Await() aws.Identity {
+	p.t.Helper()
+	select {
+	case as := <-p.reached:
+		return as
+	case <-time.After(time.Minute):
+		p.t.Fatalf("nobody has called %s", p.operation)
+		return aws.Identity{}
+	}
+}
 
 // Resume lets the call proceed and returns its outcome. The call ignores that its context has ended meanwhile, like
 // one that had passed every such check before its process was stopped.
@@ -112,7 +125,11 @@ func (i *Invoker) run(ctx context.Context, as aws.Identity, operation string, ca
 		return call(ctx)
 	}
 	pause.reached <- as
-	<-pause.resume
+	select {
+	case <-pause.resume:
+	case <-pause.t.Context().Done():
+		return pause.t.Context().Err()
+	}
 	err := call(context.WithoutCancel(ctx))
 	pause.outcome <- err
 	return err

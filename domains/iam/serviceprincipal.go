@@ -1,0 +1,69 @@
+package iam
+
+import (
+	"cmp"
+
+	"github.com/mulgadc/spinifex/foundation/aws"
+	"github.com/mulgadc/spinifex/foundation/aws/policy"
+)
+
+// authorizeService decides a call of a service principal. Such a principal has no identity policies, so the decision
+// needs none of IAM's records, and a service keeps working while they are unavailable.
+func (d *Directory) authorizeService(a *aws.Authorization) error {
+	action := cmp.Or(a.Action, actionPrefix(a.Operation.Service)+":"+a.Operation.Name)
+	var needs []aws.Permission
+	for _, arn := range a.Resources {
+		needs = append(needs, aws.Permission{Action: action, Resource: arn})
+	}
+	needs = append(needs, a.Needs...)
+	for _, role := range a.Passes {
+		needs = append(needs, aws.Permission{Action: "iam:PassRole", Resource: role.ARN})
+	}
+	for _, need := range needs {
+		if err := d.decideService(a, need); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// decideService allows a service principal the resources of the account that it acts for, unless a resource's policy
+// denies it. Another account's resource needs a policy that allows it.
+func (d *Directory) decideService(a *aws.Authorization, need aws.Permission) error {
+	on := a.Policies[need.Resource]
+	arn, _ := aws.ParseARN(need.Resource) // "*" has no account
+	if arn.Account == "aws" {             // AWS's managed policies belong to everybody
+		arn.Account = ""
+	}
+	owner := cmp.Or(on.Account, arn.Account, a.Call.Account)
+	var about map[string][]string
+	if a.About != nil {
+		about = a.About(need.Resource)
+	}
+	request := &policy.Request{
+		Principal:       policy.Principal{Type: policy.Service, Name: a.Call.Principal},
+		Action:          need.Action,
+		Resource:        need.Resource,
+		ResourceAccount: owner,
+		Context: policy.NewContext(a.Conditions, about, need.Conditions, map[string][]string{
+			"aws:PrincipalIsAWSService": {"true"},
+			"aws:PrincipalServiceName":  {a.Call.Principal},
+			"aws:ResourceAccount":       {owner},
+		}),
+	}
+	var set policy.Set
+	if on.Document != "" {
+		document, err := d.cache.Parse(on.Document, policy.Resource)
+		if err != nil {
+			return unseen(err)
+		}
+		set.Resource = &policy.Source{ID: need.Resource, Policy: document}
+	}
+	decision := policy.Evaluate(request, &set)
+	// STS is excluded because a service must go through a role's trust policy, with aws.Identity.Role.
+	own := owner == a.Call.Account && a.Operation.Service != "sts"
+	if decision.Allowed || own && !decision.Explicit {
+		return nil
+	}
+	return d.answer(a, &denial{principal: a.Call.Principal, request: request, decision: decision, tells: true})
+}

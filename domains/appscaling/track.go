@@ -17,6 +17,9 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
+// servicePrincipal identifies Application Auto Scaling in its calls to ECS.
+const servicePrincipal = "ecs.application-autoscaling.amazonaws.com"
+
 // serviceKey names an ECS service in the cloud.
 type serviceKey struct{ account, cluster, name string }
 
@@ -33,7 +36,8 @@ type tracker struct {
 func (s *Service) track(ctx context.Context) error {
 	host := s.deps.Host
 	o := controller.Options{
-		Lease: s.deps.Lease, Log: host.Log, Observe: host.Observe, Woken: s.woken, Debounce: 100 * time.Millisecond,
+		Lease: s.deps.Lease, Home: host.Bucket(Bucket), Log: host.Log, Observe: host.Observe,
+		Woken: s.woken, Debounce: 100 * time.Millisecond,
 	}
 	return controller.Run(ctx, o, func(ctx context.Context, term *controller.Term) (controller.Pass, error) {
 		fence, err := term.Fence(ctx, host.Bucket(Bucket))
@@ -103,7 +107,7 @@ func (k *tracker) reconcile(ctx context.Context, t *target, service *ecsapi.Serv
 		return k.edit(ctx, t, func(tx *records.Tx, t *target) { tx.Delete(t) })
 	}
 	if t.scaling() {
-		return k.finish(ctx, t)
+		return k.finish(ctx, t, service)
 	}
 	now := time.Now().UTC()
 	a, needed := t.decide(*service, history, now)
@@ -120,9 +124,17 @@ func (k *tracker) reconcile(ctx context.Context, t *target, service *ecsapi.Serv
 }
 
 // finish gives ECS the count of the latest activity.
-func (k *tracker) finish(ctx context.Context, t *target) error {
+func (k *tracker) finish(ctx context.Context, t *target, service *ecsapi.Service) error {
 	a := t.Activities[0]
-	err := k.deps.Services.Scale(ctx, t.Account, t.Cluster, t.Service, a.To, a.Cause)
+	client := k.deps.Host.Client(aws.Identity{
+		Service:   servicePrincipal,
+		Account:   t.Account,
+		SourceARN: targetARN(k.deps.Host.Region, t.Account, t.ID),
+	})
+	action := aws.Action{Service: "ecs", Name: "UpdateService", Resource: service.ARN}
+	err := client.Do(ctx, action, func(ctx context.Context) (string, error) {
+		return "", k.deps.Services.Scale(ctx, t.Account, t.Cluster, t.Service, a.To, a.Cause)
+	})
 	if refused, ok := errors.AsType[*aws.Error](err); ok && refused.Status < http.StatusInternalServerError {
 		a.Failure = refused.Message
 	} else if err != nil {

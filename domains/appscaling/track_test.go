@@ -14,6 +14,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/applicationautoscaling"
+	"github.com/mulgadc/spinifex/foundation/aws/awstest"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/internal/testkit"
@@ -47,7 +48,8 @@ func (*flakyECS) TaskUsage(context.Context) (map[string]machinesapi.Resources, e
 func TestAnActivityHappensOnceAcrossLeaders(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
 	ctx, bucket, ecs, call := t.Context(), kvstore.Open(js, Bucket), &flakyECS{}, &aws.Call{Account: "111111111111"}
-	s := New(Deps{Host: domainapi.Host{Bucket: func(string) *kvstore.Bucket { return bucket }}, Services: ecs, Meter: ecs})
+	host := domainapi.Host{Bucket: func(string) *kvstore.Bucket { return bucket }, Calls: &awstest.Invoker{}}
+	s := New(Deps{Host: host, Services: ecs, Meter: ecs})
 	var running sync.WaitGroup
 	running.Go(func() { _ = s.records.Run(ctx) })
 	t.Cleanup(running.Wait)

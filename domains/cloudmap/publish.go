@@ -16,7 +16,8 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// republishEvery bounds how long a late write of a deposed leader stays in a zone, which has no fence of this lease.
+// republishEvery bounds how long a zone stays wrong after a write that no fence stops, such as the late write of a
+// leader that runs an earlier release.
 const republishEvery = time.Minute
 
 // publisher is one term of the leader.
@@ -31,7 +32,8 @@ type publisher struct {
 func (s *Service) publish(ctx context.Context) error {
 	host := s.deps.Host
 	o := controller.Options{
-		Lease: s.deps.Lease, Log: host.Log, Observe: host.Observe, Woken: s.woken, Debounce: 100 * time.Millisecond,
+		Lease: s.deps.Lease, Home: host.Bucket(Bucket), Log: host.Log, Observe: host.Observe,
+		Woken: s.woken, Debounce: 100 * time.Millisecond,
 	}
 	return controller.Run(ctx, o, func(ctx context.Context, term *controller.Term) (controller.Pass, error) {
 		fence, err := term.Fence(ctx, host.Bucket(Bucket))
@@ -91,17 +93,14 @@ func (p *publisher) publishAccount(ctx context.Context, account string) error {
 func (p *publisher) keepZone(ctx context.Context, n *namespace, want []route53api.Record) (string, error) {
 	switch have, known := p.published[n.Zone]; {
 	case n.Deleting:
-		return "", p.deps.Zones.DeleteZone(ctx, n.Account, n.Zone)
+		return "", p.deleteZone(ctx, n)
 	case n.Zone == "":
-		return p.deps.Zones.EnsureZone(ctx, route53api.Zone{
-			Account: n.Account, Reference: n.ID, Name: canonical(n.Name), VPC: n.VPC,
-			Principal: signingName + ".amazonaws.com", Description: arnOf(p.deps.Host.Region, n.Account, kindNamespace, n.ID),
-		})
+		return p.createZone(ctx, n)
 	case known && reflect.DeepEqual(have, want):
 		return n.Zone, nil
 	}
 	delete(p.published, n.Zone)
-	err := p.deps.Zones.SetRecords(ctx, n.Account, n.Zone, canonical(n.Name), want)
+	err := p.setRecords(ctx, n, want)
 	if err == nil {
 		p.published[n.Zone] = want
 	}

@@ -69,7 +69,7 @@ func (s *scheduler) effectsOf(w *world, now *records.Snapshot, t *task) []effect
 		return []effect{func(ctx context.Context) error { return s.deps.Machines.Retire(ctx, t.Account, t.ID) }}
 	case t.Phase == deprovisioning && eni != nil:
 		return []effect{func(ctx context.Context) error {
-			err := s.deps.Networks.Withdraw(ctx, t.Account, eni.ID)
+			err := s.interfaces().Withdraw(ctx, t.Account, eni.ID)
 			if err == nil {
 				s.term.Wake() // EC2's records are not watched
 			}
@@ -113,9 +113,7 @@ func (s *scheduler) targetEffects(w *world, t *task) (effects []effect) {
 		arn, state := *b.TargetGroupArn, w.targetHealth(t, b).State
 		switch registered := state != "" && state != elbv2api.Draining; {
 		case registered && !t.wanted():
-			effects = append(effects, func(ctx context.Context) error {
-				return s.deps.TargetGroups.Deregister(ctx, t.Account, arn, t.target(b))
-			})
+			effects = append(effects, func(ctx context.Context) error { return s.deregisterTarget(ctx, t, b) })
 		case !registered && (t.Phase == activating || t.Phase == running && w.groups[arn] != nil):
 			effects = append(effects, func(ctx context.Context) error { return s.register(ctx, t, b) })
 		}
@@ -124,7 +122,7 @@ func (s *scheduler) targetEffects(w *world, t *task) (effects []effect) {
 }
 
 func (s *scheduler) register(ctx context.Context, t *task, b api.LoadBalancer) error {
-	err := s.deps.TargetGroups.Register(ctx, t.Account, *b.TargetGroupArn, t.target(b))
+	err := s.registerTarget(ctx, t, b)
 	why := "The target group does not exist."
 	if r := refusal(err); r != nil {
 		why = r.Message

@@ -35,7 +35,7 @@ func (s *Service) orphans(w *world, accounts []*records.Snapshot) (found []machi
 	for id, i := range w.interfaces {
 		if m := w.machines[id]; (m == nil || m.State.AtRest()) && past(deprovisioning, i.Account, id) {
 			found = append(found, machinesapi.Garbage{Kind: "interface", ID: i.ID, Reason: reason,
-				Remove: func(ctx context.Context) error { return s.deps.Networks.Withdraw(ctx, i.Account, i.ID) }})
+				Remove: func(ctx context.Context) error { return s.interfaces().Withdraw(ctx, i.Account, i.ID) }})
 		}
 	}
 	return found

@@ -25,6 +25,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/machines"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
+	"github.com/mulgadc/spinifex/foundation/aws/awstest"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/election"
 	"github.com/mulgadc/spinifex/foundation/seal"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
@@ -46,6 +47,8 @@ type rig struct {
 	ec2     *ec2.Service
 	agents  *agents
 	group   *targetGroup
+	calls   *awstest.Invoker
+	locks   *kvstore.Bucket
 	// network is the networkConfiguration member for the default subnets.
 	network string
 	work    sync.WaitGroup
@@ -80,6 +83,8 @@ func onRig(t *testing.T, nodes int, test func(*testing.T, *rig)) {
 			}
 		}
 		r := &rig{t: t, group: &targetGroup{targets: map[elbv2api.Target]targetTimes{}}}
+		r.calls = &awstest.Invoker{}
+		r.locks = kvstore.OpenSyncBucket(js)
 		t.Cleanup(r.work.Wait)
 		r.fleet = machines.New(machines.Deps{
 			Host: host(machinesapi.Bucket), MonitorLease: lease("n1", machines.MonitorLeaseKey),
@@ -112,6 +117,7 @@ func (r *rig) start(loop func(context.Context) error) (stop func()) {
 func (r *rig) addDaemon(host domainapi.Host, lease *kvsync.Lease) {
 	d := &daemon{lease: lease}
 	d.fail()
+	host.Calls = r.calls
 	others := faulty{r.fleet, r.ec2, d}
 	d.Service = New(Deps{Host: host, Lease: lease, Machines: others, Networks: others, TargetGroups: r.group})
 	d.deps.ImageVolumesEnabled = func() bool { return false }

@@ -20,6 +20,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/sts/stsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ecs"
+	s3types "github.com/mulgadc/spinifex/foundation/aws/api/s3"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
@@ -34,12 +35,17 @@ func (s *Service) assume(ctx context.Context, t *task, role string) (*stsapi.Ses
 	session, token, err := s.deps.Sessions.AssumeForService(ctx, stsapi.ServiceRequest{
 		Service: servicePrincipal, Role: role, Name: t.ID, Source: t.arn(), Lifetime: credentialLifetime,
 	})
-	if errors.Is(err, stsapi.ErrNotTrusted) {
-		err = clientError("ECS was unable to assume the role '%s' that was provided for this task. Please verify that "+
-			"the role being passed has the proper trust relationship and permissions and that your IAM user has "+
-			"permissions to pass this role.", role)
+	return session, token, explainUntrusted(err, role)
+}
+
+// explainUntrusted replaces stsapi.ErrNotTrusted with ECS's message.
+func explainUntrusted(err error, role string) error {
+	if !errors.Is(err, stsapi.ErrNotTrusted) {
+		return err
 	}
-	return session, token, err
+	return clientError("ECS was unable to assume the role '%s' that was provided for this task. Please verify that "+
+		"the role being passed has the proper trust relationship and permissions and that your IAM user has "+
+		"permissions to pass this role.", role)
 }
 
 // TaskCredentials returns the credentials of a task's role, only to the node that runs the task.
@@ -73,6 +79,8 @@ func (s *Service) TaskCredentials(ctx context.Context, node, account, id string)
 type execution struct {
 	*Deps
 	task *task
+	// role is nil for a task without an execution role.
+	role *aws.Client
 	may  aws.Permit
 	// size counts the bytes of files and secrets.
 	size int
@@ -88,11 +96,17 @@ func (s *Service) newExecution(ctx context.Context, t *task, d *api.TaskDefiniti
 	if d.ExecutionRoleArn == nil {
 		return &execution{Deps: &s.deps, task: t, may: t.permitWithoutRole}, nil
 	}
-	session, _, err := s.assume(ctx, t, *d.ExecutionRoleArn)
+	role := s.deps.Host.Client(aws.Identity{
+		Service:     servicePrincipal,
+		SourceARN:   t.arn(),
+		Role:        *d.ExecutionRoleArn,
+		SessionName: t.ID,
+	})
+	may, err := role.Permit(ctx)
 	if err != nil {
-		return nil, err
+		return nil, explainUntrusted(err, *d.ExecutionRoleArn)
 	}
-	return &execution{Deps: &s.deps, task: t, may: s.deps.Permit(session)}, nil
+	return &execution{Deps: &s.deps, task: t, role: &role, may: may}, nil
 }
 
 // permitWithoutRole stands in for the role of a container instance, which pulls the account's images and writes its
@@ -104,8 +118,12 @@ func (t *task) permitWithoutRole(_ context.Context, p aws.Permission, on aws.Res
 	if own && usual && on.Document == "" && t.LaunchType != api.LaunchTypeFargate {
 		return nil
 	}
+	return needsExecutionRole(p.Action, p.Resource)
+}
+
+func needsExecutionRole(action, arn string) error {
 	return aws.Errorf(api.CodeAccessDeniedException, "The task needs an execution role that allows %s on %s.",
-		p.Action, p.Resource)
+		action, arn)
 }
 
 func (e *execution) allowed(ctx context.Context, action, arn string) error {
@@ -251,13 +269,17 @@ func (e *execution) authorizeLogs(ctx context.Context, to *machinesapi.LogTarget
 
 // environmentFile returns the NAME=value lines of an object. ECS ignores all others.
 func (e *execution) environmentFile(ctx context.Context, arn string) (variables []string, err error) {
+	if e.role == nil {
+		return nil, needsExecutionRole("s3:GetObject", arn)
+	}
 	at := envFileARN.FindStringSubmatch(arn)
-	body, err := e.OpenObject(ctx, e.task.Account, at[1], at[2], e.may)
+	request := &s3types.GetObjectRequest{Bucket: &at[1], Key: &at[2]}
+	object, err := aws.Invoke[s3types.GetObjectOutput](ctx, *e.role, s3types.Service, s3types.OpGetObject, request)
 	if err != nil {
 		return nil, err
 	}
-	defer body.Close()
-	text, err := io.ReadAll(io.LimitReader(body, maxEnvironment+1))
+	defer object.Body.Close()
+	text, err := io.ReadAll(io.LimitReader(object.Body, maxEnvironment+1))
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", arn, err)
 	}

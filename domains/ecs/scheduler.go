@@ -37,7 +37,9 @@ type scheduler struct {
 
 func (s *Service) schedule(ctx context.Context) error {
 	host := s.deps.Host
-	o := controller.Options{Lease: s.deps.Lease, Log: host.Log, Observe: host.Observe, Debounce: debounce}
+	o := controller.Options{
+		Lease: s.deps.Lease, Home: host.Bucket(Bucket), Log: host.Log, Observe: host.Observe, Debounce: debounce,
+	}
 	return controller.Run(ctx, o, func(ctx context.Context, t *controller.Term) (controller.Pass, error) {
 		fence, err := t.Fence(ctx, host.Bucket(Bucket))
 		if err != nil {

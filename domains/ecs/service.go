@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"io"
 	"sync"
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
@@ -51,15 +50,12 @@ type Deps struct {
 	ImageVolumesEnabled func() bool
 
 	Sessions stsapi.Sessions
-	// Permit evaluates the policies of a role's session.
-	Permit func(*stsapi.Session) aws.Permit
 
 	// What an execution role reads.
 	Secrets    secretsapi.Secrets
 	Parameters ssmapi.Parameters
 	Images     ecrapi.Images
 	Logs       logsapi.Logs
-	OpenObject func(ctx context.Context, account, bucket, key string, may aws.Permit) (io.ReadCloser, error)
 }
 
 // Service carries out the operations. It is safe for concurrent use, and works while its loops run.

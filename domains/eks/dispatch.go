@@ -102,11 +102,12 @@ func (s *Service) assign(ctx context.Context, campaigns map[string]*campaign, en
 }
 
 func (s *Service) startCampaign(ctx context.Context, d duty, ended chan<- *campaign) *campaign {
-	ctx, stop := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancelCause(ctx)
 	wake, woken := reconciler.NewWake()
-	c := &campaign{duty: d, wake: wake, stop: stop}
+	c := &campaign{duty: d, wake: wake, stop: func() { cancel(controller.ErrRetired) }}
 	o := controller.Options{
-		Lease: s.Leases.Get(d.lease), Log: s.Log, Woken: woken, Debounce: dispatchPause, PassTimeout: passTimeout,
+		Lease: s.Leases.Get(d.lease), Home: s.Bucket(Bucket), Log: s.Log,
+		Woken: woken, Debounce: dispatchPause, PassTimeout: passTimeout,
 		Observe: func(_ string, err error, took time.Duration) { s.Observe(ClustersLoop, err, took) },
 	}
 	go func() {

@@ -91,7 +91,7 @@ func (s *Service) converge(ctx context.Context, account string, next func(*recor
 		if operation == "" {
 			return networks, nil
 		}
-		if _, err := s.callEC2(ctx, account, operation, in); err != nil {
+		if _, err := s.client(account).Call(ctx, ec2types.Service, operation, in); err != nil {
 			return nil, fmt.Errorf("%s: %w", operation, err)
 		}
 	}

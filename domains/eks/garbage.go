@@ -49,7 +49,8 @@ func (s *Service) strays(ctx context.Context) (garbage []machinesapi.Garbage, er
 	for _, nic := range interfaces {
 		inStrayEdge := strings.HasPrefix(nic.Account, edgePrefix) && !used[nic.Account] // it goes with the edge
 		if !inStrayEdge && !used[value(nic.Attachment).Instance] {
-			found("network interface", nic.ID, false, func(ctx context.Context) error { return s.Networks.Withdraw(ctx, nic.Account, nic.ID) })
+			withdraw := func(ctx context.Context) error { return s.interfaces().Withdraw(ctx, nic.Account, nic.ID) }
+			found("network interface", nic.ID, false, withdraw)
 		}
 	}
 	for _, id := range stores {

@@ -98,7 +98,8 @@ func groupInUse(networks *records.Snapshot, group string) bool {
 
 // deleteGroup deletes a security group. One that is gone is no error.
 func (s *Service) deleteGroup(ctx context.Context, account, id string) error {
-	_, err := s.callEC2(ctx, account, ec2types.OpDeleteSecurityGroup, &ec2types.DeleteSecurityGroupRequest{GroupId: &id})
+	request := &ec2types.DeleteSecurityGroupRequest{GroupId: &id}
+	_, err := s.client(account).Call(ctx, ec2types.Service, ec2types.OpDeleteSecurityGroup, request)
 	if refused, ok := errors.AsType[*aws.Error](err); ok && refused.Code == "InvalidGroup.NotFound" {
 		return nil
 	}

@@ -44,7 +44,7 @@ func TestStrayNetworks(t *testing.T) {
 		living, gone := r.onlyCluster().ID, strings.Repeat("a", 32)
 		stacks := &listedStacks{keys: []string{"eks/workload/" + living + "/x", "eks/workload/" + gone + "/x"}}
 		r.Stacks = stacks
-		_, err := r.callEC2(t.Context(), edgePrefix+gone, ec2types.OpCreateVpc,
+		_, err := r.client(edgePrefix+gone).Call(t.Context(), ec2types.Service, ec2types.OpCreateVpc,
 			&ec2types.CreateVpcRequest{CidrBlock: new(edgeBlock)})
 		require.NoError(t, err)
 		const managed = "[k8s] Managed SecurityGroup for LoadBalancer"

@@ -86,7 +86,7 @@ func (s *Service) unplug(ctx context.Context, account, name string) error {
 		return err
 	}
 	if nic := ec2api.PrimaryInterface(networks, name); nic != nil {
-		return s.Networks.Withdraw(ctx, account, nic.ID)
+		return s.interfaces().Withdraw(ctx, account, nic.ID)
 	}
 	return nil
 }

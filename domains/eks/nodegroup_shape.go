@@ -10,6 +10,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/aws"
 	ec2types "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/eks"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
@@ -83,14 +84,16 @@ func (s *Service) setVersion(sh *shape, c *cluster, g *nodegroup, in *api.Update
 
 // setInstanceType takes the first of the types that a host can run.
 func (s *Service) setInstanceType(ctx context.Context, sh *shape, c *cluster, names []string) error {
-	out, err := s.callEC2(ctx, c.Account, ec2types.OpDescribeInstanceTypes, &ec2types.DescribeInstanceTypesRequest{
+	request := &ec2types.DescribeInstanceTypesRequest{
 		Filters: []ec2types.Filter{{Name: new("instance-type"), Values: names}},
-	})
+	}
+	out, err := aws.Invoke[ec2types.DescribeInstanceTypesResult](
+		ctx, s.client(c.Account), ec2types.Service, ec2types.OpDescribeInstanceTypes, request)
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
-		for _, t := range out.(*ec2types.DescribeInstanceTypesResult).InstanceTypes {
+		for _, t := range out.InstanceTypes {
 			if *t.InstanceType == name {
 				sh.InstanceType = name
 				sh.Resources = machinesapi.Resources{MilliCPU: 1000 * int64(*t.VCpuInfo.DefaultVCpus), Memory: *t.MemoryInfo.SizeInMiB << 20}

@@ -20,7 +20,8 @@ type principal struct{ arn, id string }
 // resolve finds a principal by its ARN, and a role also by that of a session.
 func (s *Service) resolve(ctx context.Context, text string) (p principal, err error) {
 	arn, _ := aws.ParseARN(text) // what is none has no account
-	parts, call := strings.Split(arn.Resource, "/"), &aws.Call{Account: arn.Account}
+	parts := strings.Split(arn.Resource, "/")
+	client := s.client(arn.Account)
 	name := path.Base(arn.Resource)
 	if len(parts) == 3 && parts[0] == "assumed-role" {
 		parts[0], name = "role", parts[1]
@@ -31,12 +32,16 @@ func (s *Service) resolve(ctx context.Context, text string) (p principal, err er
 		p = principal{aws.ARN{Service: "iam", Account: arn.Account, Resource: "root"}.String(), arn.Account}
 	case parts[0] == "role":
 		var out *iamtypes.GetRoleResponse
-		if out, err = s.Principals.GetRole(ctx, call, &iamtypes.GetRoleRequest{RoleName: &name}); err == nil {
+		request := &iamtypes.GetRoleRequest{RoleName: &name}
+		out, err = aws.Invoke[iamtypes.GetRoleResponse](ctx, client, iamtypes.Service, iamtypes.OpGetRole, request)
+		if err == nil {
 			p = principal{*out.Role.Arn, *out.Role.RoleId}
 		}
 	case parts[0] == "user":
 		var out *iamtypes.GetUserResponse
-		if out, err = s.Principals.GetUser(ctx, call, &iamtypes.GetUserRequest{UserName: &name}); err == nil {
+		request := &iamtypes.GetUserRequest{UserName: &name}
+		out, err = aws.Invoke[iamtypes.GetUserResponse](ctx, client, iamtypes.Service, iamtypes.OpGetUser, request)
+		if err == nil {
 			p = principal{*out.User.Arn, *out.User.UserId}
 		}
 	}

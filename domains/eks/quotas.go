@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/mulgadc/spinifex/domains/admission/quotaapi"
 	"github.com/mulgadc/spinifex/domains/eks/storage"
@@ -20,8 +19,6 @@ const (
 	// diskQuota and volumeQuota stand in for EC2's on volumes, which counts neither nodes' disks nor claims.
 	diskQuota   = "eks.node-disk-gib"
 	volumeQuota = "eks.volume-gib"
-	// admitTimeout is also how long a share of a quota is reserved.
-	admitTimeout = 30 * time.Second
 )
 
 func (sh shape) vcpus() int64 { return (sh.Resources.MilliCPU + 999) / 1000 }
@@ -71,12 +68,7 @@ func (l *leader) writeWithinQuota(ctx context.Context, sh shape, decide func(*ch
 
 // admit calls write if the account's quotas have room for the uses.
 func (l *leader) admit(ctx context.Context, write func(context.Context) error, uses ...aws.Use) error {
-	call := &aws.Call{Account: l.duty.account, Region: l.Region, Deadline: time.Now().Add(admitTimeout)}
-	ctx, cancel := context.WithDeadline(ctx, call.Deadline)
-	defer cancel()
-	op := aws.Operation{Handler: func(ctx context.Context, _ *aws.Call, _ any) (any, error) { return nil, write(ctx) }}
-	_, err := l.Admit(ctx, call, op.Taking(uses...), nil)
-	return err
+	return l.Calls.WithinQuota(ctx, l.duty.account, uses, write)
 }
 
 // volumeUsage implements storage.Usage in the cluster's record, where the quota counts it.

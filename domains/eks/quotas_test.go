@@ -1,7 +1,6 @@
 package eks
 
 import (
-	"context"
 	"encoding/json"
 	"sync/atomic"
 	"testing"
@@ -15,19 +14,19 @@ import (
 func TestQuotas_NodeDisks(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
 		var used atomic.Int64
-		r.Admit = func(ctx context.Context, call *aws.Call, op aws.Operation, in any) (any, error) {
-			for _, use := range op.Takes(call, in) {
+		r.calls.Admit = func(uses []aws.Use) error {
+			for _, use := range uses {
 				if use.Dimension == diskQuota && used.Add(use.Amount) > 100 {
 					used.Add(-use.Amount)
-					return nil, quotas()[2].Denied(100)
+					return quotas()[2].Denied(100)
 				}
 			}
-			return op.Handler(ctx, call, in)
+			return nil
 		}
 		r.start()
 		assert.EqualValues(t, 2*defaultDiskGiB, used.Load())
 		r.run(`CreateNodegroup clusterName: k, nodegroupName: large, diskSize: 61, $nodes
-			DescribeNodegroup clusterName: k, nodegroupName: large ~> may have 100 GiB`)
+			DescribeNodegroup clusterName: k, nodegroupName: large ~> at most 100 GiB`)
 		assert.Len(t, r.world.names("i-"), 2)
 	})
 }

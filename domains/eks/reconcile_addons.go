@@ -12,7 +12,7 @@ import (
 )
 
 func (s *Service) addonDeps() addons.Deps {
-	return addons.Deps{Stacks: s.Stacks, Networks: s.Networks, Log: s.Log}
+	return addons.Deps{Stacks: s.Stacks, Networks: s.Networks, Calls: s.Calls, Log: s.Log}
 }
 
 func (s *Service) addonCluster(c *cluster) addons.Cluster {

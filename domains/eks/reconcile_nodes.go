@@ -160,7 +160,7 @@ func (r *keeper) plugNode(ctx context.Context, n *node) (nic *ec2api.Interface, 
 	spec := r.nodeInterface(n)
 	for _, spec.Subnet = range slices.Concat([]string{n.Subnet}, value(records.Find[nodegroup](r.Snapshot, n.Group)).Subnets,
 		value(records.Find[fargateProfile](r.Snapshot, n.Group)).Subnets) {
-		if nic, err = r.Networks.Provide(ctx, n.Account, spec); refusal(err) == nil {
+		if nic, err = r.interfaces().Provide(ctx, n.Account, spec); refusal(err) == nil {
 			break
 		}
 	}

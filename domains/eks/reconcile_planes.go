@@ -177,9 +177,9 @@ func (r *keeper) plugPlane(ctx context.Context, p plane) (nics []*ec2api.Interfa
 	}
 	nic := ec2api.PrimaryInterface(r.vpc, p.Name)
 	if nic == nil {
-		nic, err = r.Networks.Provide(ctx, c.Account, spec)
+		nic, err = r.interfaces().Provide(ctx, c.Account, spec)
 	} else if !slices.Equal(sortedSet(nic.Groups), spec.Groups) {
-		nic, err = r.Networks.Reconfigure(ctx, c.Account, nic.ID, ec2api.InterfaceChange{Groups: spec.Groups})
+		nic, err = r.interfaces().Reconfigure(ctx, c.Account, nic.ID, ec2api.InterfaceChange{Groups: spec.Groups})
 	}
 	subnets := edgeSubnets(r.edge)
 	if err != nil || !c.Public || len(subnets) == 0 {
@@ -188,7 +188,7 @@ func (r *keeper) plugPlane(ctx context.Context, p plane) (nics []*ec2api.Interfa
 	outer := ec2api.PrimaryInterface(r.edge, p.Name)
 	if outer == nil {
 		spec.Subnet, spec.Groups = subnets[0], nil
-		outer, err = r.Networks.Provide(ctx, c.edgeAccount(), spec)
+		outer, err = r.interfaces().Provide(ctx, c.edgeAccount(), spec)
 	}
 	return []*ec2api.Interface{nic, outer}, err
 }

@@ -28,6 +28,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/domains/sts"
 	"github.com/mulgadc/spinifex/foundation/aws"
+	"github.com/mulgadc/spinifex/foundation/aws/awstest"
 	"github.com/mulgadc/spinifex/foundation/seal"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
@@ -46,8 +47,11 @@ type rig struct {
 	*Service
 	t     *testing.T
 	world *world
-	table []aws.Operation
-	vars  map[string]string
+	calls *awstest.Invoker
+	// locks and ec2Records are the buckets of the leases and of EC2.
+	locks, ec2Records *kvstore.Bucket
+	table             []aws.Operation
+	vars              map[string]string
 	// daemon starts the loops of another process.
 	daemon func(name string) (stop func())
 }
@@ -90,19 +94,25 @@ func withRig(t *testing.T, test func(*testing.T, *rig)) {
 				Bucket: func(string) *kvstore.Bucket { return bucket }, Sealer: sealer, Region: "r-1", BaseDomain: "test",
 				Log: slog.New(slog.DiscardHandler), Observe: func(string, error, time.Duration) {},
 			},
-			Machines: w, Networks: networks, Stacks: healthyStacks{}, Stores: fakeStores{w}, Storage: fakeVolumes{w: w}, Principals: identities,
+			Machines: w, Networks: networks, Stacks: healthyStacks{}, Stores: fakeStores{w}, Storage: fakeVolumes{w: w},
 			Sessions: sts.New(sts.Deps{Identities: identities, Sealer: sealer}), Zones: []string{"r-1a", "r-1b"}, ControlPlanes: 1,
 			Releases: []string{"1.34.3", "1.33.4", "1.32.9", "1.30.1"}, IssuerBase: "https://oidc.test/id/",
 			PoliciesEnabled: func() bool { return true },
 		})}
-		r.Admit = func(ctx context.Context, call *aws.Call, op aws.Operation, in any) (any, error) {
-			if op.Takes(call, in)[0].Amount > 2 {
-				return nil, quotas()[1].Denied(2)
-			}
-			return op.Handler(ctx, call, in)
-		}
 		r.table = append(append(r.operations(), networks.Domain().Operations...),
-			aws.NewOperation("iam", "CreateRole", true, nil, identities.CreateRole))
+			aws.NewOperation("iam", "CreateRole", true, nil, identities.CreateRole),
+			aws.NewOperation("iam", "GetRole", false, nil, identities.GetRole),
+			aws.NewOperation("iam", "GetUser", false, nil, identities.GetUser))
+		r.calls = &awstest.Invoker{Operations: r.table, Region: "r-1", Admit: func(uses []aws.Use) error {
+			tooLarge := func(use aws.Use) bool { return use.Dimension == vcpuQuota && use.Amount > 2 }
+			if slices.ContainsFunc(uses, tooLarge) {
+				return quotas()[1].Denied(2)
+			}
+			return nil
+		}}
+		r.Calls = r.calls
+		r.locks = kvstore.OpenSyncBucket(js)
+		r.ec2Records = kvstore.Open(js, ec2api.Bucket)
 		r.daemon = func(name string) func() {
 			s := New(r.Deps)
 			s.Leases = kvsync.NewLeaseGroup(kvstore.OpenSyncBucket(js), LeasePrefix, name, leaseTTL)

@@ -100,6 +100,7 @@ func (s *Service) CreateLoadBalancer(ctx context.Context, call *aws.Call,
 	if err != nil {
 		return nil, err
 	}
+	b.joinStack(ctx)
 	v, err := s.read(ctx, call.Account)
 	if err != nil {
 		return nil, err

@@ -172,6 +172,7 @@ func (s *Service) CreateTargetGroup(ctx context.Context, call *aws.Call,
 	if g.entity, err = newEntity(call, kindGroup, g.Name, in.Tags); err != nil {
 		return nil, err
 	}
+	g.joinStack(ctx)
 	if a := g.attributes(); a.on(preserveClient) && !s.keepsClients() {
 		if !a.settings[preserveClient].allows("false") {
 			return nil, unsupported("UDP and targets of the type 'alb' with its network driver")

@@ -36,8 +36,10 @@ type leader struct {
 }
 
 func (s *Service) runDataPath(ctx context.Context) error {
-	o := controller.Options{Lease: s.deps.Lease, Log: s.deps.Log, Observe: s.deps.Observe,
-		Debounce: 5 * time.Millisecond}
+	o := controller.Options{
+		Lease: s.deps.Lease, Home: s.deps.Bucket(Bucket), Log: s.deps.Log, Observe: s.deps.Observe,
+		Debounce: 5 * time.Millisecond,
+	}
 	return controller.Run(ctx, o, func(ctx context.Context, t *controller.Term) (controller.Pass, error) {
 		fence, err := t.Fence(ctx, s.deps.Bucket(Bucket))
 		if err != nil {

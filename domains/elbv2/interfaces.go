@@ -39,7 +39,7 @@ func (s *Service) withInterfaces(ctx context.Context, b *balancer,
 		if b.network() {
 			spec.Type = ec2api.NetworkLoadBalancer
 		}
-		eni, err := s.deps.Networks.Provide(ctx, b.Account, spec)
+		eni, err := s.interfaces().Provide(ctx, b.Account, spec)
 		if refusal := refusalIn(err); refusal != nil {
 			err = aws.Errorf("InvalidSubnet", "%s: %s", z.Subnet, refusal.Message)
 		}
@@ -71,7 +71,7 @@ func (s *Service) withdraw(ctx context.Context, account string, zones, except []
 		if slices.Contains(except, z) {
 			continue
 		}
-		if err := s.deps.Networks.Withdraw(ctx, account, z.Interface); err != nil {
+		if err := s.interfaces().Withdraw(ctx, account, z.Interface); err != nil {
 			s.deps.Log.Warn("load balancer interface left for later cleanup", "interface", z.Interface, "error", err)
 		}
 	}
@@ -131,6 +131,6 @@ func (s *Service) syncInterface(ctx context.Context, vpcs *records.Snapshot, b *
 		len(eni.IPv6) > 0 == b.dualStack() {
 		return eni, nil
 	}
-	return s.deps.Networks.Reconfigure(ctx, b.Account, z.Interface,
+	return s.interfaces().Reconfigure(ctx, b.Account, z.Interface,
 		ec2api.InterfaceChange{Groups: b.SecurityGroups, Public: new(b.public(z)), IPv6: new(b.dualStack())})
 }

@@ -102,7 +102,7 @@ func (p *pass) sweep(ctx context.Context, accounts []*records.Snapshot, interfac
 			continue
 		}
 		if p.due(eni.Created.Add(orphanAge)) {
-			err = errors.Join(err, p.s.deps.Networks.Withdraw(ctx, eni.Account, eni.ID))
+			err = errors.Join(err, p.s.interfaces().Withdraw(ctx, eni.Account, eni.ID))
 		}
 	}
 	for name, l := range p.links {

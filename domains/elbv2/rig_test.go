@@ -26,6 +26,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
+	"github.com/mulgadc/spinifex/foundation/aws/awstest"
 	"github.com/mulgadc/spinifex/foundation/seal"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/internal/testkit"
@@ -71,7 +72,7 @@ func withRig(t *testing.T, test func(*rig)) {
 			fleet: &deadFleet{all: map[string]*machinesapi.Machine{}}}
 		r.Service = New(Deps{
 			Host: domainapi.Host{Bucket: func(string) *kvstore.Bucket { return bucket }, Sealer: sealer, Region: "r-1",
-				BaseDomain: "test", Log: slog.New(slog.DiscardHandler)},
+				BaseDomain: "test", Log: slog.New(slog.DiscardHandler), Calls: &awstest.Invoker{}},
 			Networks: networks, NetworksCan: func(netdriver.Capability) bool { return true }, Machines: r.fleet,
 			Certificates: someCertificates{}, RepairInterval: interval, CPUs: 1,
 		})

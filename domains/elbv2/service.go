@@ -36,8 +36,6 @@ type Deps struct {
 	Machines     machinesapi.Machines
 	Certificates acmapi.Certificates
 	Buckets      s3api.Buckets
-	// Admit carries out an operation for a stack, within the account's quotas.
-	Admit func(ctx context.Context, call *aws.Call, op aws.Operation, in any) (any, error)
 	// RepairInterval is the least time between two repairs, and the unit of the other times of a repair.
 	RepairInterval time.Duration
 	// CPUs are those of a new appliance.

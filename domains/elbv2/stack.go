@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/mulgadc/spinifex/domains/elbv2/elbv2api"
 	"github.com/mulgadc/spinifex/foundation/aws"
@@ -16,13 +15,6 @@ import (
 )
 
 var _ elbv2api.Stacks = (*Service)(nil)
-
-// stackPrincipal makes the calls for a stack, whose key is their UserID. The name of a part may follow it. No caller
-// of the API has it, since it is no ARN.
-const stackPrincipal = "stack/"
-
-// stackCallTimeout is also how long a call reserves its share of a quota.
-const stackCallTimeout = 30 * time.Second
 
 // stackRun is one call of EnsureStack. It writes through the API's operations, so their checks hold for stacks too.
 type stackRun struct {
@@ -38,7 +30,7 @@ type stackRun struct {
 // EnsureStack implements elbv2api.Stacks.
 func (s *Service) EnsureStack(ctx context.Context, account string, stack elbv2api.Stack) (none elbv2api.Endpoint, err error) {
 	r := &stackRun{Stack: stack, s: s, arns: map[string]string{},
-		call: &aws.Call{Account: account, Region: s.deps.Region, Principal: stackPrincipal, UserID: stack.Key}}
+		call: &aws.Call{Account: account, Region: s.deps.Region}}
 	if err := checkStack(stack); err != nil {
 		return none, err
 	}
@@ -89,7 +81,7 @@ func checkStack(stack elbv2api.Stack) error {
 
 func (e *entity) of(stack string) bool { return e.Stack == stack && stack != "" }
 
-// validate stands in for the gateway: handlers and appliances rely on inputs that fit the model.
+// validate checks an input against the API model, before the stack derives anything from it.
 func (r *stackRun) validate(operation string, in any) error {
 	model, err := r.s.model()
 	if err != nil {
@@ -103,16 +95,8 @@ func (r *stackRun) do(ctx context.Context, operation string, in any) error {
 }
 
 func (r *stackRun) doFor(ctx context.Context, part, operation string, in any) error {
-	call := *r.call
-	call.Principal, call.Deadline = call.Principal+part, time.Now().Add(stackCallTimeout)
-	ctx, cancel := context.WithDeadline(ctx, call.Deadline)
-	defer cancel()
-	if err := r.validate(operation, in); err != nil {
-		return err
-	}
-	table := r.s.operations()
-	op := table[slices.IndexFunc(table, func(o aws.Operation) bool { return o.Name == operation })]
-	if _, err := r.s.deps.Admit(ctx, &call, op, in); err != nil {
+	ctx = withStackPart(ctx, stackPart{stack: r.Key, name: part})
+	if _, err := r.s.stackClient(r.call.Account).Call(ctx, api.Service, operation, in); err != nil {
 		return err
 	}
 	return r.reread(ctx)
@@ -235,7 +219,10 @@ func (r *stackRun) ensureTags(ctx context.Context, of record) error {
 	if maps.Equal(has, resource.TagMap(want)) {
 		return nil
 	}
-	return r.s.retag(ctx, r.call.Account, []string{of.base().ARN}, want, slices.Collect(maps.Keys(has)))
+	action := aws.Action{Service: api.Service, Name: api.OpAddTags, Resource: of.base().ARN}
+	return r.s.stackClient(r.call.Account).Do(ctx, action, func(ctx context.Context) (string, error) {
+		return "", r.s.retag(ctx, r.call.Account, []string{action.Resource}, want, slices.Collect(maps.Keys(has)))
+	})
 }
 
 // RemoveStack implements elbv2api.Stacks. A target group that a user's own balancer forwards to stays.
@@ -244,9 +231,13 @@ func (s *Service) RemoveStack(ctx context.Context, account, key string, force bo
 	if err != nil {
 		return err
 	}
+	client := s.stackClient(account)
 	for b := range records.Each[balancer](v.Snapshot) {
 		if b.of(key) && err == nil {
-			err = s.deleteBalancer(ctx, account, b.ARN, force)
+			action := aws.Action{Service: api.Service, Name: api.OpDeleteLoadBalancer, Resource: b.ARN}
+			err = client.Do(ctx, action, func(ctx context.Context) (string, error) {
+				return "", s.deleteBalancer(ctx, account, b.ARN, force)
+			})
 		}
 	}
 	for g := range records.Each[group](v.Snapshot) {
@@ -254,7 +245,8 @@ func (s *Service) RemoveStack(ctx context.Context, account, key string, force bo
 			continue
 		}
 		if user := v.users()[g.ID]; user == nil || user.of(key) {
-			_, err = s.DeleteTargetGroup(ctx, &aws.Call{Account: account}, &api.DeleteTargetGroupInput{TargetGroupArn: &g.ARN})
+			request := &api.DeleteTargetGroupInput{TargetGroupArn: &g.ARN}
+			_, err = client.Call(ctx, api.Service, api.OpDeleteTargetGroup, request)
 		}
 	}
 	return err

@@ -101,11 +101,7 @@ func newEntity(call *aws.Call, kind, parent string, given []api.Tag) (entity, er
 	tags, err := tagRules().Add(nil, resource.TagsFrom(given))
 	head := resource.NewHead(call, "", tags)
 	head.ID = newID()
-	e := entity{Head: head, ARN: arnOf(call, kind, parent+"/"+head.ID)}
-	if part, ok := strings.CutPrefix(call.Principal, stackPrincipal); ok {
-		e.Stack, e.Part = call.UserID, part
-	}
-	return e, err
+	return entity{Head: head, ARN: arnOf(call, kind, parent+"/"+head.ID)}, err
 }
 
 func idOf(arn string) string { return arn[strings.LastIndexByte(arn, '/')+1:] }

@@ -59,8 +59,12 @@ func (s *Service) checkLogGroup(ctx context.Context, call *aws.Call, c *api.Clou
 	if !strings.HasPrefix(*c.RoleArn, "arn:aws:iam::"+call.Account+":") {
 		return aws.Errorf(api.CodeAccessDeniedException, "Cross-account pass role is not allowed.")
 	}
-	may, err := s.deps.Daemon.AsRole(ctx, stsapi.ServiceRequest{Service: principal, Role: *c.RoleArn,
-		Name: "BedrockModelInvocationLogSession", Source: sourceARN(call.Region, call.Account), Lifetime: time.Hour})
+	may, err := s.deps.Host.Client(aws.Identity{
+		Service:     principal,
+		SourceARN:   sourceARN(call.Region, call.Account),
+		Role:        *c.RoleArn,
+		SessionName: "BedrockModelInvocationLogSession",
+	}).Permit(ctx)
 	stream := logsapi.StreamARN(call.Region, call.Account, *c.LogGroupName, logStream)
 	for _, action := range []string{"logs:CreateLogStream", "logs:PutLogEvents"} {
 		if err == nil {

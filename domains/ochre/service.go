@@ -14,7 +14,6 @@ import (
 	"github.com/mulgadc/spinifex/domains/ochre/fleet"
 	"github.com/mulgadc/spinifex/domains/ochre/meter"
 	"github.com/mulgadc/spinifex/domains/s3/s3api"
-	"github.com/mulgadc/spinifex/domains/sts/stsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/bedrock"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/controller"
@@ -44,8 +43,6 @@ type Daemon struct {
 	// Lease has the key LeaseKey.
 	Lease *kvsync.Lease
 	Local fleet.Local
-	// AsRole evaluates the policies of a role that trusts the service.
-	AsRole func(context.Context, stsapi.ServiceRequest) (aws.Permit, error)
 }
 
 // Service is that of one process, for its daemon and its gateway. It is of use while its loops run.

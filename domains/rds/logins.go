@@ -47,7 +47,7 @@ func (w *worker) publishPassword(ctx context.Context, _ *records.Snapshot, d *da
 	case d.Managed && d.Published != d.Passwords && (d.SecretARN == "" || w.sightings()[d.Primary].Applied == d.Serial):
 		arn, err = w.putSecret(ctx, d)
 	case !d.Managed && d.SecretARN != "":
-		err = w.Secrets.DeleteManaged(ctx, w.account, d.secretName())
+		err = w.deleteSecret(ctx, d)
 	default:
 		return nil
 	}
@@ -70,8 +70,7 @@ func (s *Service) putSecret(ctx context.Context, d *database) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	description := "The master user of the RDS database " + d.name()
-	return s.Secrets.PutManaged(ctx, d.Account, d.secretName(), description, string(text))
+	return s.storeSecret(ctx, d, string(text))
 }
 
 // doorman is the loop that has the IAM logins of each server answered.

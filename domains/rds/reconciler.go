@@ -23,8 +23,10 @@ type leader struct {
 }
 
 func (s *Service) reconcile(ctx context.Context) error {
-	o := controller.Options{Lease: s.Lease, Log: s.Log, Observe: s.Observe, Woken: s.changed,
-		Debounce: 20 * time.Millisecond}
+	o := controller.Options{
+		Lease: s.Lease, Home: s.Bucket(Bucket), Log: s.Log, Observe: s.Observe,
+		Woken: s.changed, Debounce: 20 * time.Millisecond,
+	}
 	return controller.Run(ctx, o, func(termCtx context.Context, t *controller.Term) (controller.Pass, error) {
 		fence, err := t.Fence(termCtx, s.Bucket(Bucket))
 		if err != nil {

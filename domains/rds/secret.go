@@ -47,5 +47,5 @@ func (s *Service) recordSecret(ctx context.Context, d *database, arn string) err
 	if err != nil || wanted {
 		return err
 	}
-	return s.Secrets.DeleteManaged(ctx, d.Account, d.secretName())
+	return s.deleteSecret(ctx, d)
 }

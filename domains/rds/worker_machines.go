@@ -177,14 +177,16 @@ func (p *provider) ensure(ctx context.Context, spec machinesapi.Spec, nic *ec2ap
 func (p *provider) plug(ctx context.Context, d *database, s *server, peers []netip.Addr) (*ec2api.Interface, error) {
 	id, public := s.Interface, d.instanceOf(s).Public
 	if id == "" {
-		nic, err := p.Networks.Provide(ctx, p.account, ec2api.InterfaceSpec{Subnet: s.Subnet.ID, Groups: d.SecurityGroups,
-			Description: "RDSNetworkInterface", Requester: signingName, Instance: s.Name, Public: &public})
+		nic, err := p.interfaces().Provide(ctx, p.account, ec2api.InterfaceSpec{
+			Subnet: s.Subnet.ID, Groups: d.SecurityGroups, Description: "RDSNetworkInterface",
+			Requester: signingName, Instance: s.Name, Public: &public,
+		})
 		if err != nil {
 			return nil, err
 		}
 		id = nic.ID
 	}
-	nic, err := p.Networks.Reconfigure(ctx, p.account, id,
+	nic, err := p.interfaces().Reconfigure(ctx, p.account, id,
 		ec2api.InterfaceChange{Groups: d.SecurityGroups, Public: &public, Peers: peers})
 	if err != nil {
 		return nil, err
@@ -219,7 +221,7 @@ func (s *Service) removeServer(ctx context.Context, account, name string) (bool,
 		return false, err
 	}
 	if nic := ec2api.PrimaryInterface(resources, name); nic != nil {
-		err = s.Networks.Withdraw(ctx, account, nic.ID)
+		err = s.interfaces().Withdraw(ctx, account, nic.ID)
 	}
 	err = errors.Join(err, s.Storage.DeleteVolume(ctx, name))
 	return err == nil, err

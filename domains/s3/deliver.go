@@ -2,12 +2,13 @@ package s3
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"io"
+	"net/http"
 
 	"github.com/mulgadc/spinifex/domains/s3/index"
 	"github.com/mulgadc/spinifex/domains/s3/s3api"
-	"github.com/mulgadc/spinifex/foundation/aws/policy"
+	"github.com/mulgadc/spinifex/foundation/aws"
 )
 
 // CheckDelivery implements s3api.Buckets.
@@ -38,25 +39,21 @@ func (s *Service) destination(ctx context.Context, d s3api.Delivery) (*bucket, e
 	if err != nil {
 		return nil, err
 	}
-	var set policy.Set
-	if b.Policy != "" {
-		p, err := policy.Parse(b.Policy, policy.Resource)
-		if err != nil {
-			return nil, fmt.Errorf("policy of bucket %s: %w", b.Name, err)
-		}
-		set.Resource = &policy.Source{ID: b.Name, Policy: p}
+	client := s.host.Client(aws.Identity{Service: d.Service, Account: d.Account, SourceARN: d.SourceARN})
+	permit, err := client.Permit(ctx)
+	if err != nil {
+		return nil, err
 	}
-	decision := policy.Evaluate(&policy.Request{
-		Principal: policy.Principal{Type: policy.Service, Name: d.Service},
-		Action:    "s3:PutObject", Resource: arnOf(b.Name, d.Key), ResourceAccount: b.Account,
-		Context: policy.NewContext(map[string][]string{
-			"aws:SourceAccount": {d.Account}, "aws:SourceArn": {d.SourceARN}, "aws:SecureTransport": {"true"},
-			"aws:PrincipalIsAWSService": {"true"}, "aws:PrincipalServiceName": {d.Service},
-			"s3:x-amz-acl": {"bucket-owner-full-control"}, "s3:TlsVersion": {"1.3"},
-		}),
-	}, &set)
-	if decision.Explicit || !decision.Allowed && b.Account != d.Account {
+	err = permit(ctx, aws.Permission{
+		Action:     "s3:PutObject",
+		Resource:   arnOf(b.Name, d.Key),
+		Conditions: map[string][]string{"s3:x-amz-acl": {"bucket-owner-full-control"}},
+	}, b.resourcePolicy())
+	if denied, ok := errors.AsType[*aws.Error](err); ok && denied.Status == http.StatusForbidden {
 		return nil, accessDenied()
+	}
+	if err != nil {
+		return nil, err
 	}
 	return b, nil
 }

@@ -16,10 +16,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/domains/iam"
 	"github.com/mulgadc/spinifex/domains/s3/index"
 	"github.com/mulgadc/spinifex/domains/s3/s3api"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/s3"
+	"github.com/mulgadc/spinifex/foundation/aws/awstest"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/internal/testkit"
 	"github.com/mulgadc/spinifex/providers/objectstore"
@@ -31,7 +33,7 @@ const alice, bob = "111111111111", "222222222222"
 func newTestService(t *testing.T) *Service {
 	_, _, js := testkit.StartTestJetStream(t)
 	host := domainapi.Host{Bucket: func(name string) *kvstore.Bucket { return kvstore.Open(js, name) },
-		Log: slog.New(slog.DiscardHandler), Blobs: files.New(t.TempDir(), nil)}
+		Log: slog.New(slog.DiscardHandler), Blobs: files.New(t.TempDir(), nil), Calls: &awstest.Invoker{}}
 	return New(host, index.New(host.Bucket(index.Bucket), index.Options{}))
 }
 
@@ -95,6 +97,17 @@ func TestTeardownTakesTheBucketsOfOneAccount(t *testing.T) {
 func TestDeliveriesFollowTheBucketPolicy(t *testing.T) {
 	s, ctx := newTestService(t), t.Context()
 	b := claimed(t, s, alice, "logs")
+	directory := iam.NewDirectory(s.host.Bucket(iam.Bucket), nil, nil)
+	s.host.Calls = &awstest.Invoker{Permits: func(as aws.Identity) (aws.Permit, error) {
+		return func(ctx context.Context, need aws.Permission, on aws.ResourcePolicy) error {
+			return directory.Authorize(ctx, &aws.Authorization{
+				Call:      &aws.Call{Account: as.Account, Principal: as.Service, Via: []string{as.Service}},
+				Action:    need.Action,
+				Resources: []string{need.Resource},
+				Policies:  map[string]aws.ResourcePolicy{need.Resource: on},
+			})
+		}, nil
+	}}
 	allowed := func() (accounts []string) {
 		return slices.DeleteFunc([]string{alice, bob}, func(account string) bool {
 			d := s3api.Delivery{Service: "logs.amazonaws.com", Account: account, Bucket: "logs", Key: "k"}

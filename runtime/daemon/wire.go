@@ -82,12 +82,12 @@ type sharedServices struct {
 
 // wireShared builds the shared services of a process with a daemon or a gateway.
 func (w *wiring) wireShared() {
+	w.sharedServices = &sharedServices{}
+	w.directory = iam.NewDirectory(w.host.Bucket(iam.Bucket), w.host.Sealer, w.host.Log)
+	w.host.Calls = w.newInvoker()
 	p, host := w.p, w.host
-	w.sharedServices = &sharedServices{
-		directory: iam.NewDirectory(host.Bucket(iam.Bucket), host.Sealer, host.Log),
-		s3:        s3.Wire(host, w.locks.s3, p.size.Nodes() > 1 || p.member.state.Clustered()),
-		ecr:       ecr.New(host, w.locks.ecr),
-	}
+	w.s3 = s3.Wire(host, w.locks.s3, p.size.Nodes() > 1 || p.member.state.Clustered())
+	w.ecr = ecr.New(host, w.locks.ecr)
 	var engines *ochre.Daemon
 	if p.runs(node.RoleDaemon) {
 		w.logs = logs.Wire(host, w.locks.logs, p.disks.refuse)
@@ -96,7 +96,7 @@ func (w *wiring) wireShared() {
 		if err != nil {
 			p.log.Warn("this node serves no models until ochre.memory_mib is set", "error", err)
 		}
-		engines = &ochre.Daemon{AsRole: w.ochreAsRole}
+		engines = &ochre.Daemon{}
 		engines.Local.MemoryMiB = capacity.Memory >> 20
 		engines.Local.Drained = p.drain.isDrained
 	}
@@ -184,7 +184,6 @@ func (w *wiring) wireCompute() (err error) {
 		Sessions:     w.sessions,
 		Buckets:      w.s3,
 		Logs:         w.logs,
-		Permit:       w.flowLogPermit,
 	})
 
 	w.parameters = ssm.New(host).WithPublic(eks.PublicParameters(eks.ConfiguredVersions(p.cfg)))
@@ -210,7 +209,6 @@ func (w *wiring) wireCompute() (err error) {
 		Machines:     w.machines,
 		Certificates: certificates,
 		Buckets:      w.s3,
-		Admit:        w.withinQuotas,
 	})
 	if err != nil {
 		return err
@@ -233,8 +231,6 @@ func (w *wiring) wireWorkloads() (err error) {
 		Parameters:   w.parameters,
 		Images:       w.ecr,
 		Logs:         w.logs,
-		Permit:       w.rolePermit,
-		OpenObject:   w.objectOpener(),
 	})
 	w.add(w.containers.Domain(), w.containers.ServeAgents())
 
@@ -252,13 +248,11 @@ func (w *wiring) wireWorkloads() (err error) {
 	w.add(w.databases.Domain())
 
 	w.clusters, err = eks.Wire(host, w.locks.eks, w.p.size, eks.Deps{
-		Machines:   w.machines,
-		Storage:    w.machines,
-		Networks:   w.ec2,
-		Stacks:     w.balancers,
-		Sessions:   w.sessions,
-		Principals: w.identities,
-		Admit:      w.withinQuotas,
+		Machines: w.machines,
+		Storage:  w.machines,
+		Networks: w.ec2,
+		Stacks:   w.balancers,
+		Sessions: w.sessions,
 	})
 	if err != nil {
 		return err

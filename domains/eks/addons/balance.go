@@ -69,7 +69,7 @@ func (c *Controller) balance(ctx context.Context) (result reconciler.Result, err
 			result.Revisit = retryRefused
 		}
 	}
-	f := firewall{c.deps.Networks, c.cluster}
+	f := firewall{c.deps, c.cluster}
 	err = cmp.Or(err, f.sweep(ctx, groups, false), f.openNodes(ctx, w.Interfaces))
 	for _, o := range leaving {
 		if stuck[o.key] == nil {
@@ -155,7 +155,7 @@ func (c *Controller) apply(ctx context.Context, p *plan) (outcome, error) {
 }
 
 func (c *Controller) ensure(ctx context.Context, p *plan) (hostname string, err error) {
-	f, stack := firewall{c.deps.Networks, c.cluster}, p.Stack
+	f, stack := firewall{c.deps, c.cluster}, p.Stack
 	add := func(name string, openings []opening) error {
 		id, err := f.ensure(ctx, name, openings, true)
 		stack.Balancer.SecurityGroups = append(slices.Clone(stack.Balancer.SecurityGroups), id)

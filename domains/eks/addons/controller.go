@@ -11,6 +11,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/eks/kube"
 	"github.com/mulgadc/spinifex/domains/elbv2/elbv2api"
+	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/reconciler"
 )
 
@@ -24,7 +25,9 @@ const (
 type Deps struct {
 	Stacks   elbv2api.Stacks
 	Networks Networks
-	Log      *slog.Logger
+	// Calls changes security groups.
+	Calls aws.Invoker
+	Log   *slog.Logger
 }
 
 // Cluster is what never changes of one. CA is its certificate in PEM, and DNS the address of its name server.
@@ -130,5 +133,5 @@ func Teardown(ctx context.Context, deps Deps, cluster Cluster) error {
 	if err != nil {
 		return err
 	}
-	return firewall{deps.Networks, cluster}.sweep(ctx, nil, true)
+	return firewall{deps, cluster}.sweep(ctx, nil, true)
 }

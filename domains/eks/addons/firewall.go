@@ -14,15 +14,9 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// Networks is the part of EC2 that the controller uses.
+// Networks reads EC2's records.
 type Networks interface {
 	Resources(ctx context.Context, account string) (*records.Snapshot, error)
-	CreateSecurityGroup(context.Context, *aws.Call, *ec2.CreateSecurityGroupRequest) (*ec2.CreateSecurityGroupResult, error)
-	DeleteSecurityGroup(context.Context, *aws.Call, *ec2.DeleteSecurityGroupRequest) (*ec2.DeleteSecurityGroupResult, error)
-	AuthorizeSecurityGroupIngress(context.Context, *aws.Call,
-		*ec2.AuthorizeSecurityGroupIngressRequest) (*ec2.AuthorizeSecurityGroupIngressResult, error)
-	RevokeSecurityGroupIngress(context.Context, *aws.Call,
-		*ec2.RevokeSecurityGroupIngressRequest) (*ec2.RevokeSecurityGroupIngressResult, error)
 }
 
 const (
@@ -35,8 +29,8 @@ const (
 
 // firewall keeps the security groups of a cluster's balancers.
 type firewall struct {
-	networks Networks
-	cluster  Cluster
+	Deps
+	cluster Cluster
 }
 
 // opening lets clients reach a listener.
@@ -56,8 +50,14 @@ func (o opening) permission() ec2.IpPermission {
 	return p
 }
 
-func (f firewall) call() *aws.Call {
-	return &aws.Call{Account: f.cluster.Account, Region: f.cluster.Region}
+func (f firewall) client() aws.Client {
+	return aws.NewClient(f.Calls, aws.Identity{Service: "eks.amazonaws.com", Account: f.cluster.Account})
+}
+
+// change runs an EC2 operation whose response is not needed.
+func (f firewall) change(ctx context.Context, operation string, in any) error {
+	_, err := f.client().Call(ctx, ec2.Service, operation, in)
+	return err
 }
 
 func (f firewall) prefix() string { return "k8s-" + f.cluster.ID + "-" }
@@ -70,21 +70,23 @@ func (f firewall) find(vpcs *records.Snapshot, name string) *ec2api.SecurityGrou
 // ensure returns the id of a group that admits exactly the openings. With otherPorts, ports that are not among them
 // stay open too, if the group has room.
 func (f firewall) ensure(ctx context.Context, name string, openings []opening, otherPorts bool) (string, error) {
-	vpcs, err := f.networks.Resources(ctx, f.cluster.Account)
+	vpcs, err := f.Networks.Resources(ctx, f.cluster.Account)
 	if err != nil {
 		return "", err
 	}
 	g := resource.Value(f.find(vpcs, name))
 	if g.ID == "" {
-		made, err := f.networks.CreateSecurityGroup(ctx, f.call(), &ec2.CreateSecurityGroupRequest{
+		request := &ec2.CreateSecurityGroupRequest{
 			GroupName: new(f.prefix() + name), VpcId: &f.cluster.VPC, Description: new(groupDescription),
 			TagSpecifications: []ec2.TagSpecification{{ResourceType: new(ec2.ResourceTypeSecurityGroup),
 				Tags: []ec2.Tag{{Key: new(clusterTag), Value: &f.cluster.Name}}}},
-		})
+		}
+		created, err := aws.Invoke[ec2.CreateSecurityGroupResult](
+			ctx, f.client(), ec2.Service, ec2.OpCreateSecurityGroup, request)
 		if err != nil {
 			return "", err
 		}
-		g.ID = *made.GroupId
+		g.ID = *created.GroupId
 	}
 	missing := map[opening]bool{}
 	for _, o := range openings {
@@ -111,8 +113,7 @@ func (f firewall) ensure(ctx context.Context, name string, openings []opening, o
 	for o := range missing {
 		request.IpPermissions = append(request.IpPermissions, o.permission())
 	}
-	_, err = f.networks.AuthorizeSecurityGroupIngress(ctx, f.call(), request)
-	return g.ID, err
+	return g.ID, f.change(ctx, ec2.OpAuthorizeSecurityGroupIngress, request)
 }
 
 func (f firewall) revoke(ctx context.Context, g *ec2api.SecurityGroup, unwanted func(ec2api.Rule) bool) (err error) {
@@ -123,7 +124,7 @@ func (f firewall) revoke(ctx context.Context, g *ec2api.SecurityGroup, unwanted 
 		}
 	}
 	if len(request.SecurityGroupRuleIds) > 0 {
-		_, err = f.networks.RevokeSecurityGroupIngress(ctx, f.call(), request)
+		err = f.change(ctx, ec2.OpRevokeSecurityGroupIngress, request)
 	}
 	return err
 }
@@ -131,7 +132,7 @@ func (f firewall) revoke(ctx context.Context, g *ec2api.SecurityGroup, unwanted 
 // openNodes lets the backend group, if there is one, reach the nodes' interfaces. Of several security groups it changes
 // the one that is tagged as the cluster's.
 func (f firewall) openNodes(ctx context.Context, interfaces []string) error {
-	vpcs, err := f.networks.Resources(ctx, f.cluster.Account)
+	vpcs, err := f.Networks.Resources(ctx, f.cluster.Account)
 	if err != nil {
 		return err
 	}
@@ -153,7 +154,7 @@ func (f firewall) openNodes(ctx context.Context, interfaces []string) error {
 			continue
 		}
 		opened[chosen.ID] = true
-		_, err := f.networks.AuthorizeSecurityGroupIngress(ctx, f.call(), &ec2.AuthorizeSecurityGroupIngressRequest{
+		err := f.change(ctx, ec2.OpAuthorizeSecurityGroupIngress, &ec2.AuthorizeSecurityGroupIngressRequest{
 			GroupId: &chosen.ID, IpPermissions: []ec2.IpPermission{{IpProtocol: new("-1"), UserIdGroupPairs: []ec2.UserIdGroupPair{
 				{GroupId: &backend.ID, Description: new("elbv2.k8s.aws/targetGroupBinding=shared")},
 			}}},
@@ -168,7 +169,7 @@ func (f firewall) openNodes(ctx context.Context, interfaces []string) error {
 // sweep deletes the groups whose names are not to be kept, with the rules that refer to them. One that an interface
 // still has stays, which is an error if all must go.
 func (f firewall) sweep(ctx context.Context, keep map[string]bool, all bool) error {
-	vpcs, err := f.networks.Resources(ctx, f.cluster.Account)
+	vpcs, err := f.Networks.Resources(ctx, f.cluster.Account)
 	if err != nil {
 		return err
 	}
@@ -185,7 +186,7 @@ func (f firewall) sweep(ctx context.Context, keep map[string]bool, all bool) err
 		}
 	}
 	for _, id := range doomed {
-		if _, err := f.networks.DeleteSecurityGroup(ctx, f.call(), &ec2.DeleteSecurityGroupRequest{GroupId: &id}); err != nil {
+		if err := f.change(ctx, ec2.OpDeleteSecurityGroup, &ec2.DeleteSecurityGroupRequest{GroupId: &id}); err != nil {
 			return err
 		}
 	}

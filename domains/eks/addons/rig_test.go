@@ -26,6 +26,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	ec2types "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/elbv2"
+	"github.com/mulgadc/spinifex/foundation/aws/awstest"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/seal"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
@@ -47,7 +48,7 @@ type rig struct {
 	elb    *elbv2.Service
 	want   Wanted
 	stop   func()
-	// writes counts the operations of stacks, and full refuses those that take of a quota.
+	// writes counts the calls to EC2 and ELB, and full refuses those that take of a quota.
 	writes atomic.Int32
 	full   atomic.Bool
 }
@@ -72,11 +73,14 @@ func withRig(t *testing.T, test func(*testing.T, *rig)) {
 		r := &rig{t: t, call: &aws.Call{Account: "000000000001", Region: "r-1"}, want: Wanted{Addons: []string{Balancers}}}
 		r.ec2 = ec2.New(ec2.Deps{Bucket: kvstore.Open(js, ec2api.Bucket), Sealer: sealer, Region: "r-1", BaseDomain: "test",
 			Zones: []string{"a", "b"}, PublicPool: []netip.Prefix{netip.MustParsePrefix("203.0.113.0/24")}})
+		calls := &awstest.Invoker{Region: "r-1", Admit: r.admit}
 		r.elb = elbv2.New(elbv2.Deps{
 			Host: domainapi.Host{Bucket: func(name string) *kvstore.Bucket { return kvstore.Open(js, name) }, Sealer: sealer,
-				Region: "r-1", BaseDomain: "test", Log: log},
-			Networks: r.ec2, NetworksCan: func(netdriver.Capability) bool { return true }, Certificates: anyCertificate{}, Admit: r.admit,
+				Region: "r-1", BaseDomain: "test", Log: log, Calls: calls},
+			Networks: r.ec2, NetworksCan: func(netdriver.Capability) bool { return true },
+			Certificates: anyCertificate{},
 		})
+		calls.Operations = slices.Concat(r.ec2.Domain().Operations, r.elb.Domain().Operations)
 		var running sync.WaitGroup
 		running.Go(func() { _ = r.ec2.Run(ctx) })
 		running.Go(func() { _ = r.elb.Domain().Loops[0].Run(ctx) })
@@ -91,7 +95,7 @@ func withRig(t *testing.T, test func(*testing.T, *rig)) {
 		var client *kube.Client
 		r.server, client = startAPIServer(t)
 		cluster := Cluster{r.call.Account, "r-1", "c1", "shop", subnet.VPC, "ca", "172.20.0.10"}
-		r.Controller = New(Deps{r.elb, r.ec2, log}, cluster, client)
+		r.Controller = New(Deps{Stacks: r.elb, Networks: r.ec2, Calls: calls, Log: log}, cluster, client)
 		require.NoError(t, r.Set(ctx, r.want))
 		leading, stop := context.WithCancel(ctx)
 		r.stop = stop
@@ -101,11 +105,13 @@ func withRig(t *testing.T, test func(*testing.T, *rig)) {
 	})
 }
 
-func (r *rig) admit(ctx context.Context, call *aws.Call, op aws.Operation, in any) (any, error) {
-	if r.writes.Add(1); op.Takes != nil && r.full.Load() {
-		return nil, aws.Errorf("TooManyLoadBalancers", "quota")
+func (r *rig) admit(uses []aws.Use) error {
+	r.writes.Add(1)
+	ofBalancers := func(use aws.Use) bool { return !strings.HasPrefix(use.Dimension, "ec2.") }
+	if r.full.Load() && slices.ContainsFunc(uses, ofBalancers) {
+		return aws.Errorf("TooManyLoadBalancers", "quota")
 	}
-	return op.Handler(ctx, call, in)
+	return nil
 }
 
 func (r *rig) vpcs() *records.Snapshot { return must(r.ec2.Resources(r.t.Context(), r.call.Account)) }

@@ -39,7 +39,7 @@ func Resources(ctx context.Context, deps Deps, region string, networks *records.
 		if name == nil || g.Description != groupDescription || attached(networks, g.ID) {
 			continue
 		}
-		f := firewall{deps.Networks, Cluster{Account: account, Region: region, ID: name[1], VPC: g.VPC}}
+		f := firewall{deps, Cluster{Account: account, Region: region, ID: name[1], VPC: g.VPC}}
 		remove := func(ctx context.Context) error { return f.sweep(ctx, nil, false) }
 		found = append(found, Resource{name[1], "security group", g.ID, remove})
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ecs"
+	"github.com/mulgadc/spinifex/foundation/aws/awstest"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/election"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/reconciler"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
@@ -77,6 +78,7 @@ func startScheduler(b *testing.B, services int) *simulation {
 	lease := election.NewLeaderLease(kvstore.OpenSyncBucket(js), ecsdomain.SchedulerLeaseKey, "n1/daemon")
 	service := ecsdomain.New(ecsdomain.Deps{Lease: lease, Machines: s, Networks: s, Host: domainapi.Host{
 		Bucket: func(string) *kvstore.Bucket { return s.bucket }, Log: slog.New(slog.DiscardHandler),
+		Calls: &awstest.Invoker{},
 		Observe: func(_ string, err error, took time.Duration) {
 			assert.NoError(b, err)
 			select {

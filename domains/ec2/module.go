@@ -35,6 +35,7 @@ func Wire(host domainapi.Host, lease *kvsync.Lease, deps Deps) *Service {
 	deps.Zones = host.Config.AWS.Zones
 	deps.PublicPool = host.Config.Network.PublicPool
 	deps.IPv6Pool = host.Config.Network.IPv6Pool
+	deps.Calls = host.Calls
 	deps.Log = host.Log
 	deps.Observe = host.Observe
 	return New(deps)

@@ -36,8 +36,8 @@ type Deps struct {
 	Buckets s3api.Buckets
 	// Logs receives the flow logs that go to log groups.
 	Logs logsapi.Writer
-	// Permit evaluates the policies of a flow log's role.
-	Permit func(*stsapi.Session) aws.Permit
+	// Calls evaluates the policies of a flow log's role.
+	Calls aws.Invoker
 	// Region is the name of the region, such as "us-east-1". Required.
 	Region string
 	// Zones are the letters of the availability zones, such as "a". At least one is required.
@@ -62,7 +62,7 @@ type Deps struct {
 	Observe func(loop string, err error, took time.Duration)
 	// Profiles resolves the instance profiles of instances.
 	Profiles Profiles
-	// Sessions issues the role credentials of instances and flow logs.
+	// Sessions issues the role credentials of instances.
 	Sessions stsapi.Sessions
 	// Log may be nil.
 	Log *slog.Logger
@@ -108,8 +108,7 @@ func New(d Deps) *Service {
 		Services:     d.Services,
 		Buckets:      d.Buckets,
 		Logs:         d.Logs,
-		Sessions:     d.Sessions,
-		Permit:       d.Permit,
+		Calls:        d.Calls,
 		Log:          d.Log,
 	})
 	s.volumeService = volume.New(s.store, s.region, volume.Deps{Sealer: d.Sealer, Storage: d.Storage})

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"time"
 
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
@@ -71,20 +70,18 @@ func (s *Service) writeFlows(ctx context.Context, call *aws.Call, log *ec2api.Fl
 	if err != nil {
 		return err
 	}
-	session, _, err := s.deps.Sessions.AssumeForService(ctx, stsapi.ServiceRequest{
-		Service:  flowLogsPrincipal,
-		Role:     log.Role,
-		Name:     "vpc-flow-logging+" + log.Account,
-		Source:   core.ARN(call, api.ResourceTypeVpcFlowLog, log.ID),
-		Lifetime: time.Hour,
-	})
+	permit, err := aws.NewClient(s.deps.Calls, aws.Identity{
+		Service:     flowLogsPrincipal,
+		SourceARN:   core.ARN(call, api.ResourceTypeVpcFlowLog, log.ID),
+		Role:        log.Role,
+		SessionName: "vpc-flow-logging+" + log.Account,
+	}).Permit(ctx)
 	if errors.Is(err, stsapi.ErrNotTrusted) {
 		return aws.Errorf("AccessDenied", "The role %s does not trust %s.", log.Role, flowLogsPrincipal)
 	}
 	if err != nil {
 		return err
 	}
-	permit := s.deps.Permit(session)
 	may := func(action, stream string) error {
 		arn := logsapi.StreamARN(call.Region, log.Account, log.Group(), stream)
 		return permit(ctx, aws.Permission{Action: action, Resource: arn}, aws.ResourcePolicy{})

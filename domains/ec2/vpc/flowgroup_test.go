@@ -14,6 +14,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/sts/stsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
+	"github.com/mulgadc/spinifex/foundation/aws/awstest"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
@@ -23,12 +24,8 @@ type flowRole struct {
 	streams           map[string][]logsapi.Event
 }
 
-func (r *flowRole) AssumeForService(context.Context, stsapi.ServiceRequest) (*stsapi.Session, string, error) {
-	return nil, "", r.untrusted
-}
-
-func (r *flowRole) permit(*stsapi.Session) aws.Permit {
-	return func(context.Context, aws.Permission, aws.ResourcePolicy) error { return r.denied }
+func (r *flowRole) permit(aws.Identity) (aws.Permit, error) {
+	return func(context.Context, aws.Permission, aws.ResourcePolicy) error { return r.denied }, r.untrusted
 }
 
 func (r *flowRole) Write(_ context.Context, b logsapi.Batch) error {
@@ -62,8 +59,7 @@ func TestFlowLogsToLogGroup_RequireRole(t *testing.T) {
 	for _, role := range []*flowRole{{untrusted: stsapi.ErrNotTrusted}, {denied: aws.Errorf("AccessDenied", "no")},
 		{}} {
 		role.streams = streams
-		s.deps.Sessions = role
-		s.deps.Permit = role.permit
+		s.deps.Calls = &awstest.Invoker{Permits: role.permit}
 		s.deps.Logs = role
 		err := s.DeliverFlows(ctx, ec2api.FlowFile{Account: alice, Log: id, End: 61, Gzip: file.Bytes()})
 		log := must[api.DescribeFlowLogsResult](t)(s.DescribeFlowLogs(ctx, me,

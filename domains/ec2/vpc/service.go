@@ -9,7 +9,6 @@ import (
 	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
 	"github.com/mulgadc/spinifex/domains/logs/logsapi"
 	"github.com/mulgadc/spinifex/domains/s3/s3api"
-	"github.com/mulgadc/spinifex/domains/sts/stsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/providers/netdriver"
@@ -26,10 +25,9 @@ type Deps struct {
 	Log          *slog.Logger
 
 	// These deliver flow logs.
-	Buckets  s3api.Buckets
-	Logs     logsapi.Writer
-	Sessions stsapi.Sessions
-	Permit   func(*stsapi.Session) aws.Permit
+	Buckets s3api.Buckets
+	Logs    logsapi.Writer
+	Calls   aws.Invoker
 }
 
 // Service implements the networking operations. It is safe for concurrent use.

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
+	"github.com/mulgadc/spinifex/foundation/aws/api/ec2"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
@@ -31,6 +32,7 @@ type (
 	CreateEchoRequest struct {
 		Text        *string `json:"Text,omitzero"`
 		ClientToken *string `json:"ClientToken,omitzero"`
+		VpcId       *string `json:"VpcId,omitzero"`
 		Tags        []Tag   `json:"Tags,omitzero"`
 	}
 	// CreateEchoResponse is the output of CreateEcho.
@@ -90,6 +92,9 @@ func (s *Service) CreateEcho(ctx context.Context, call *aws.Call, in *CreateEcho
 	if err != nil {
 		return nil, err
 	}
+	if err := s.checkVPC(ctx, call, in.VpcId); err != nil {
+		return nil, err
+	}
 	out, err := records.Change(ctx, s.records, func(tx *records.Tx) (*CreateEchoResponse, error) {
 		e := &echo{Head: resource.NewHead(call, echoKind().Prefix, tags), Text: *in.Text}
 		made, err := resource.Once(tx, call, "echo CreateEcho", in.ClientToken, in, e)
@@ -105,6 +110,16 @@ func (s *Service) CreateEcho(ctx context.Context, call *aws.Call, in *CreateEcho
 		return &CreateEchoResponse{Echo: &answer}, nil
 	}, call.Account)
 	return out, resource.StoreError(signingName, err)
+}
+
+// checkVPC asks EC2 as the caller, who therefore needs ec2:DescribeVpcs to name a VPC.
+func (s *Service) checkVPC(ctx context.Context, call *aws.Call, id *string) error {
+	if id == nil {
+		return nil
+	}
+	client := s.host.Client(aws.Identity{Service: signingName + ".amazonaws.com", Caller: call})
+	_, err := client.Call(ctx, ec2.Service, ec2.OpDescribeVpcs, &ec2.DescribeVpcsRequest{VpcIds: []string{*id}})
+	return err
 }
 
 // DescribeEchoes answers the account's echoes.

@@ -25,8 +25,10 @@ func New(host domainapi.Host, lease *kvsync.Lease) *Service {
 
 func (s *Service) operations() []aws.Operation {
 	oneEcho := aws.Use{Dimension: dimension, Amount: 1}
+	create := aws.NewOperation(signingName, "CreateEcho", true, nil, s.CreateEcho).Taking(oneEcho)
+	create.CallsAsCaller = true
 	return []aws.Operation{
-		aws.NewOperation(signingName, "CreateEcho", true, nil, s.CreateEcho).Taking(oneEcho),
+		create,
 		aws.NewOperation(signingName, "DescribeEchoes", false, nil, s.DescribeEchoes),
 		aws.NewOperation(signingName, "DeleteEcho", true, nil, s.DeleteEcho),
 	}

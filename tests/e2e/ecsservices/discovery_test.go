@@ -99,6 +99,9 @@ func (s *site) testDiscovery(t *testing.T) {
 	d.ends(must(d.DeleteNamespace(&sd.DeleteNamespaceInput{Id: n.Id}))(t).OperationId, "SUCCESS")
 	zone := &route53.GetHostedZoneInput{Id: n.Properties.DnsProperties.HostedZoneId}
 	assert.ErrorContains(t, failure(route53.New(s.node.Session()).GetHostedZone(zone)), "NoSuchHostedZone")
+	calls := s.callsBy(t, "servicediscovery.amazonaws.com")
+	assert.Contains(t, calls, "ChangeResourceRecordSets")
+	assert.Equal(t, 1, calls["DeleteHostedZone"])
 }
 
 func (d directory) followsTasks() {

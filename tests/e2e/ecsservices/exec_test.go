@@ -109,11 +109,11 @@ func (s *site) testExec(t *testing.T) {
 	})
 	t.Run("refusals", func(t *testing.T) {
 		for want, in := range map[string]*ecs.ExecuteCommandInput{
-			"was not enabled": request("sh").SetTask(*s.running(t, "closed", 1)[0].TaskArn),
-			"only mode":       request("sh").SetInteractive(false),
-			"does not exist":  request("sh").SetContainer("other"),
-			"was not found":   request("sh").SetTask(strings.Repeat("0", 32)),
-			"within quotes":   request(`sh -c "`),
+			"was not enabled":    request("sh").SetTask(*s.running(t, "closed", 1)[0].TaskArn),
+			"only mode":          request("sh").SetInteractive(false),
+			"does not exist":     request("sh").SetContainer("other"),
+			"was not found":      request("sh").SetTask(strings.Repeat("0", 32)),
+			"unterminated quote": request(`sh -c "`),
 		} {
 			assert.Regexp(t, "InvalidParameterException.*"+want, failure(s.ecs.ExecuteCommand(in)))
 		}

@@ -67,6 +67,8 @@ func (s *site) testScaling(t *testing.T) {
 		}))
 	t.Log(causes)
 	assert.Regexp(t, "^.*to 1. minimum.*\n.*to 2.*policy CPU\n.*to 1.*\n.*to 2.*policy Memory\n$", causes)
+	assert.Equal(t, map[string]int{"UpdateService": 4}, s.callsBy(t, "ecs.application-autoscaling.amazonaws.com"))
+	assert.Contains(t, s.callsBy(t, "ecs.amazonaws.com"), "CreateNetworkInterface")
 	policies := must(c.DescribeScalingPolicies(&scaling.DescribeScalingPoliciesInput{ServiceNamespace: space}))(t)
 	require.Len(t, policies.ScalingPolicies, 1)
 	assert.Equal(t, tracking("Memory", 4).TargetTrackingScalingPolicyConfiguration,

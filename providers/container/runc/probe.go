@@ -15,23 +15,24 @@ import (
 )
 
 // ProbeUsers returns why the host cannot run containers from dir in a user namespace that starts at hostID. It mounts
-// a root file system as their start does. A full or unwritable disk says nothing about that, and is no error.
-func ProbeUsers(dir string, hostID int) error {
+// a root file system as their start does. A full or unwritable disk says nothing about that: it is no error,
+// but proven is false.
+func ProbeUsers(dir string, hostID int) (proven bool, err error) {
 	if _, err := exec.LookPath("nsenter"); err != nil {
-		return errors.New("nsenter is not installed: apt-get install util-linux")
+		return false, errors.New("nsenter is not installed: apt-get install util-linux")
 	}
 	users, err := sandbox.NewUsers([]syscall.SysProcIDMap{{HostID: hostID, Size: LowIDs}}, hostID)
 	if err != nil {
-		return err
+		return false, err
 	}
 	defer users.Close()
 	probe, err := os.MkdirTemp(dir, "probe-")
 	if err != nil {
-		return nil
+		return false, nil
 	}
 	defer func() { _ = os.RemoveAll(probe) }()
 	if createOverlayDirs(probe) != nil {
-		return nil
+		return false, nil
 	}
 	mounts, err := inStaging(func() error {
 		if err := bindMapped(probe, stagedDir, users, false); err != nil {
@@ -46,7 +47,7 @@ func ProbeUsers(dir string, hostID int) error {
 	})
 	mounts.Close()
 	if errors.Is(err, unix.ENOSPC) {
-		return nil
+		return false, nil
 	}
-	return err
+	return err == nil, err
 }

@@ -93,7 +93,7 @@ func Open(dir, address string, log *slog.Logger) (*Driver, error) {
 		ports: semaphore.NewWeighted(maxPublished),
 	}
 	d.usersRequired = usersRequired
-	d.usersFault = probeUsers(dir)
+	d.usersFault = d.probeUsers(runc.ProbeUsers)
 	if d.usersFault != nil && usersRequired {
 		d.usersFault = fmt.Errorf("user namespaces are unavailable: %w. Provide those, or delete %s to run tasks "+
 			"as the host's root. Then restart spinifex", d.usersFault, filepath.Join(dir, requireUsersFile))

@@ -42,18 +42,25 @@ func needsHostUsers(t *machinesapi.Task) bool {
 	})
 }
 
-// probeUsers returns why tasks cannot have user namespaces on this host, and what the operator can do.
-func probeUsers(dir string) error {
-	err := runc.ProbeUsers(dir, firstHostID)
-	if err == nil {
-		return nil
+// probeUsers returns why tasks cannot have user namespaces on this host, and what the operator can do. Once the host
+// has proven that they can, the node requires them, so that a later failure does not run tasks as the host's root.
+func (d *Driver) probeUsers(probe func(dir string, hostID int) (proven bool, err error)) error {
+	proven, err := probe(d.dir, firstHostID)
+	if err != nil {
+		return fmt.Errorf("%w. User namespaces need Linux 5.19, a data directory on ext4, xfs or btrfs, and the "+
+			"host IDs from %d", err, firstHostID)
 	}
-	return fmt.Errorf("%w. User namespaces need Linux 5.19, a data directory on ext4, xfs or btrfs, and the host IDs "+
-		"from %d", err, firstHostID)
+	if proven && !d.usersRequired {
+		d.usersRequired = true
+		if err := privatefile.Write(filepath.Join(d.dir, requireUsersFile), nil); err != nil {
+			d.log.Warn("cannot record that tasks require user namespaces; the next start tries again", "error", err)
+		}
+	}
+	return nil
 }
 
-// requireUsersFile is in the driver's directory unless a release without user namespaces created that, or the operator
-// has deleted the file.
+// requireUsersFile is created with the driver's directory, and by each successful probe. The operator of a host that
+// fails the probe opts out by deleting it.
 const requireUsersFile = "require-user-namespaces"
 
 // requiresUsers reports whether the node refuses tasks that it cannot give a user namespace. It must run before the

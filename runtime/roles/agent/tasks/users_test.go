@@ -1,6 +1,7 @@
 package tasks
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -225,6 +226,26 @@ func TestUsers_UpgradedNodeUsesThemIfItCan(t *testing.T) {
 	r.run("a", api.Task{}, r.script("c", idle))
 	r.running("a")
 	assert.GreaterOrEqual(t, r.hostUser("a-0"), firstHostID)
+	assert.FileExists(t, filepath.Join(r.root, requireUsersFile))
+}
+
+func TestProbeUsers_OnlyProofMakesThemRequired(t *testing.T) {
+	for name, c := range map[string]struct {
+		proven bool
+		fault  error
+	}{
+		"succeeded":    {proven: true},
+		"disk is full": {},
+		"failed":       {fault: errors.New("no idmapped mounts")},
+	} {
+		d := &Driver{dir: t.TempDir()}
+		require.NoError(t, os.Mkdir(filepath.Join(d.dir, "tasks"), 0o700))
+		err := d.probeUsers(func(string, int) (bool, error) { return c.proven, c.fault })
+		require.ErrorIs(t, err, c.fault, name)
+		requiredAtNextStart, err := requiresUsers(d.dir)
+		require.NoError(t, err)
+		assert.Equal(t, c.proven, requiredAtNextStart, name)
+	}
 }
 
 func TestNeedsHostUsers(t *testing.T) {

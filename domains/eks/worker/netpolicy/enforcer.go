@@ -26,7 +26,7 @@ const (
 	// rebuildPause gathers the changes of a rollout.
 	rebuildPause = 100 * time.Millisecond
 	retryPause   = 2 * time.Second
-	// leasePause is how often the leases are read while a pod of the node has no address.
+	// leasePause is how often the leases are read while the kubelet has not reported the address of a pod.
 	leasePause = 100 * time.Millisecond
 
 	livePods = "spec.nodeName!=,status.phase!=Succeeded,status.phase!=Failed"

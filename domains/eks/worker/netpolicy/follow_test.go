@@ -146,4 +146,15 @@ func TestFollow_AddressFromLease(t *testing.T) {
 		return l.spaces["web"].Hears(netlab.Probe{Protocol: "tcp", To: "10.0.4.2", Port: 80}), "closed"
 	})
 	l.expect("", "far unassigned tcp 80")
+
+	// The sandbox is re-created with another address, twice, and the API server has no event for that.
+	moveLease := func(from, to string, wantOpen bool) {
+		require.NoError(t, os.Rename(filepath.Join(dir, "vpc", from), filepath.Join(dir, "vpc", to)))
+		testkit.Eventually(t, time.Minute, func() (bool, string) {
+			open := l.spaces["far"].Hears(netlab.Probe{Protocol: "tcp", To: "10.0.4.2", Port: 80})
+			return open == wantOpen, "the pod's rules have not moved to " + to
+		})
+	}
+	moveLease("10.0.4.2", "10.0.5.2", true)
+	moveLease("10.0.5.2", "10.0.4.2", false)
 }

@@ -9,7 +9,8 @@ import (
 )
 
 // assignLeases gives this node's pods the addresses that the kubelet has not reported yet. It reports one only after a
-// pod's postStart hooks, which may need the network. waiting says that a pod is left without an address.
+// pod's postStart hooks, which may need the network. waiting says that there is such a pod, with or without a lease:
+// its sandbox can be re-created with another address, and no event announces that.
 func (n Node) assignLeases(pods []pod) (leased map[string]netip.Addr, waiting bool) {
 	if n.Leases == nil {
 		return nil, false
@@ -19,13 +20,12 @@ func (n Node) assignLeases(pods []pod) (leased map[string]netip.Addr, waiting bo
 		if one.Spec.NodeName != n.Name || one.Spec.HostNetwork || one.Status.PodIP != "" {
 			continue
 		}
+		waiting = true
 		if leased == nil {
 			leased = n.Leases()
 		}
 		if address := leased[one.UID]; address.IsValid() {
 			one.Status.PodIP = address.String()
-		} else {
-			waiting = true
 		}
 	}
 	return leased, waiting

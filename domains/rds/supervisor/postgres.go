@@ -27,7 +27,7 @@ const commonAdminOptions = "-c search_path=pg_catalog -c synchronous_commit=loca
 	"-c password_encryption=scram-sha-256 -c pgaudit.log=none"
 
 // clientUser may log in as Admin without a password, like root. The server's own user must not, because dblink,
-// postgres_fdw and subscriptions connect as that user.
+// postgres_fdw and subscriptions connect as that user. It takes this place only in an image without clientUser.
 const clientUser = "nobody"
 
 type postgres struct {

@@ -28,7 +28,7 @@ func (p *postgres) render(c *Config, iamUsers []string) map[string]string {
 	}
 	return map[string]string{
 		"postgresql.conf": conf.String(), "pg_hba.conf": p.accessRules(c, iamUsers),
-		"pg_ident.conf": "admin root " + Admin + "\nadmin " + clientUser + " " + Admin + "\n",
+		"pg_ident.conf": "admin root " + Admin + "\nadmin " + p.client.name + " " + Admin + "\n",
 		".pgpass":       "*:*:*:" + Admin + ":" + c.adminPassword() + "\n",
 		"server.crt":    c.Certificate, "server.key": c.Key, "ca.crt": c.CA,
 	}

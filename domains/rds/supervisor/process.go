@@ -22,6 +22,7 @@ const stopTimeout = 90 * time.Second
 
 // account is the unprivileged user who runs the engine and its tools.
 type account struct {
+	name     string
 	uid, gid int
 	log      io.Writer
 }
@@ -33,21 +34,27 @@ func newAccount(name string, log io.Writer) (*account, error) {
 	}
 	uid, uidErr := strconv.Atoi(u.Uid)
 	gid, gidErr := strconv.Atoi(u.Gid)
-	a := &account{uid: uid, gid: gid, log: log}
+	a := &account{name: name, uid: uid, gid: gid, log: log}
 	return a, errors.Join(uidErr, gidErr, a.emptyDir(runDir))
 }
 
 // newClient returns an account for another user, which can reach the sockets in runDir but read none of its files.
+// If the image lacks that user it returns a itself: peer authentication rejects a user ID that has no name.
 func (a *account) newClient(name string) (*account, error) {
 	u, err := user.Lookup(name)
+	if errors.As(err, new(user.UnknownUserError)) {
+		_, _ = fmt.Fprintf(a.log, "warning: the image lacks the user %s, so every process of the user %s can log in "+
+			"as %s without a password; add the user to the image\n", name, a.name, Admin)
+		return a, nil
+	}
 	if err != nil {
-		return nil, fmt.Errorf("the image lacks the user for the engine's tools: %w", err)
+		return nil, fmt.Errorf("look up the user for the engine's tools: %w", err)
 	}
 	uid, err := strconv.Atoi(u.Uid)
 	if err != nil {
 		return nil, err
 	}
-	return &account{uid: uid, gid: a.gid, log: a.log}, os.Chmod(runDir, 0o710)
+	return &account{name: name, uid: uid, gid: a.gid, log: a.log}, os.Chmod(runDir, 0o710)
 }
 
 func (a *account) emptyDir(path string) error {

@@ -15,9 +15,9 @@ import (
 func TestNodesThatJoinNobodyHaveNamesOfTheirOwn(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
 	nodes := kvstore.Open(js, "spinifex-nodes")
-	book := NewBook(opener(js))
+	membership := NewMembership(opener(js))
 	member := Member{Name: "n1", NodeID: strings.Repeat("01", 16), Route: "192.0.2.1:6222", Join: "192.0.2.1:6223"}
-	require.NoError(t, book.admit(t.Context(), &member))
+	require.NoError(t, membership.admit(t.Context(), &member))
 
 	_, err := CheckName(t.Context(), nodes, "n1", "another")
 	require.ErrorIs(t, err, ErrNameTaken)
@@ -29,9 +29,9 @@ func TestNodesThatJoinNobodyHaveNamesOfTheirOwn(t *testing.T) {
 	require.NoError(t, TakeName(t.Context(), nodes, "edge", "a machine"))
 	require.ErrorIs(t, TakeName(t.Context(), nodes, "edge", "another"), kvstore.ErrConflict)
 	edge := Member{Name: "edge", NodeID: strings.Repeat("02", 16), Route: "192.0.2.2:6222", Join: "192.0.2.2:6223"}
-	_, err = book.place(t.Context(), edge, &tokenRecord{})
+	_, err = membership.place(t.Context(), edge, &tokenRecord{})
 	require.ErrorIs(t, err, ErrNameTaken)
 	require.NoError(t, FreeName(t.Context(), nodes, "edge"))
-	_, err = book.place(t.Context(), edge, &tokenRecord{})
+	_, err = membership.place(t.Context(), edge, &tokenRecord{})
 	require.NoError(t, err)
 }

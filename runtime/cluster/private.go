@@ -52,62 +52,62 @@ func newPrivateRecords(bucket *kvstore.Bucket) *privateRecords {
 //
 // The migration lists the legacy records only after the feature is enabled. If the feature is still disabled after
 // op, the migration will see op's writes.
-func (b *Book) withPrivate(ctx context.Context, op func(*privateRecords) error) error {
-	migrated, err := b.migrateIfEnabled(ctx)
+func (ms *Membership) withPrivate(ctx context.Context, op func(*privateRecords) error) error {
+	migrated, err := ms.migrateIfEnabled(ctx)
 	if err != nil {
 		return err
 	}
 	if !migrated {
-		result := op(b.legacy)
-		if migrated, err = b.migrateIfEnabled(ctx); err != nil {
+		result := op(ms.legacy)
+		if migrated, err = ms.migrateIfEnabled(ctx); err != nil {
 			return err
 		}
 		if !migrated {
 			return result
 		}
 	}
-	return op(b.current)
+	return op(ms.current)
 }
 
 // Migrate moves the private records to Bucket if all nodes support that. Any node can resume an interrupted migration.
-func (b *Book) Migrate(ctx context.Context) error {
-	_, err := b.migrateIfEnabled(ctx)
+func (ms *Membership) Migrate(ctx context.Context) error {
+	_, err := ms.migrateIfEnabled(ctx)
 	return err
 }
 
-func (b *Book) migrateIfEnabled(ctx context.Context) (bool, error) {
-	if b.migrated.Load() {
+func (ms *Membership) migrateIfEnabled(ctx context.Context) (bool, error) {
+	if ms.migrated.Load() {
 		return true, nil
 	}
-	enabled, err := formats.Read(ctx, b.members.Bucket())
+	enabled, err := formats.Read(ctx, ms.members.Bucket())
 	if err != nil || !slices.Contains(enabled, formats.ClusterBucket) {
 		return false, err
 	}
 	for range migrationTries {
-		if err = b.copyLegacy(ctx); !errors.Is(err, kvstore.ErrConflict) {
+		if err = ms.copyLegacy(ctx); !errors.Is(err, kvstore.ErrConflict) {
 			break
 		}
 	}
 	if err == nil {
-		err = DeletePrivateRecords(ctx, b.legacy.bucket)
+		err = DeletePrivateRecords(ctx, ms.legacy.bucket)
 	}
 	if err != nil {
 		return false, fmt.Errorf("cluster: move the private records to %s: %w", Bucket, err)
 	}
-	b.migrated.Store(true)
+	ms.migrated.Store(true)
 	return true, nil
 }
 
 // copyLegacy copies the legacy records unless that is done. It returns kvstore.ErrConflict if another node was faster.
-func (b *Book) copyLegacy(ctx context.Context) error {
-	progress, err := b.current.bucket.Get(ctx, migrationKey)
+func (ms *Membership) copyLegacy(ctx context.Context) error {
+	progress, err := ms.current.bucket.Get(ctx, migrationKey)
 	if err != nil && !errors.Is(err, kvstore.ErrNotFound) {
 		return err
 	}
 	if string(progress.Value) == migrationDone {
 		return nil
 	}
-	remaining, err := listPrivate(ctx, b.legacy.bucket)
+	remaining, err := listPrivate(ctx, ms.legacy.bucket)
 	if err != nil {
 		return err
 	}
@@ -122,7 +122,7 @@ func (b *Book) copyLegacy(ctx context.Context) error {
 			state = migrationDone
 		}
 		writes = append(writes, kvstore.Write{Key: migrationKey, Value: []byte(state), Expect: new(revision)})
-		revision, err = b.current.bucket.Batch(fault.Point(ctx, "cluster.migrate"), writes)
+		revision, err = ms.current.bucket.Batch(fault.Point(ctx, "cluster.migrate"), writes)
 		if err != nil || state == migrationDone {
 			return err
 		}

@@ -41,11 +41,11 @@ func TestMigrate_MovesOnlyTheClusterRecords(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
 	_, err := kvstore.Open(js, LegacyBucket).Put(t.Context(), userSecretKey, []byte("{}"))
 	require.NoError(t, err)
-	book := NewBook(opener(js))
+	membership := NewMembership(opener(js))
 	opts := optionsOf(t.TempDir(), "n1", "1")
-	_, err = Init(t.Context(), book, opts, 3)
+	_, err = Init(t.Context(), membership, opts, 3)
 	require.NoError(t, err)
-	require.NoError(t, book.Migrate(t.Context()))
+	require.NoError(t, membership.Migrate(t.Context()))
 	before := keysOf(t, js, LegacyBucket)
 	assert.Contains(t, before, userSecretKey, "init keeps the users' secrets")
 	assert.Contains(t, before, "secrets.n1")
@@ -54,7 +54,7 @@ func TestMigrate_MovesOnlyTheClusterRecords(t *testing.T) {
 	assert.False(t, exists, "nothing moves while a node of an earlier release may run")
 
 	enableFormats(t, js)
-	require.NoError(t, book.Check(t.Context(), opts.DataDir, "n1"))
+	require.NoError(t, membership.Check(t.Context(), opts.DataDir, "n1"))
 	assert.Equal(t, []string{userSecretKey}, keysOf(t, js, LegacyBucket))
 	assert.ElementsMatch(t, append(before[1:], migrationKey), keysOf(t, js, Bucket))
 }
@@ -62,10 +62,10 @@ func TestMigrate_MovesOnlyTheClusterRecords(t *testing.T) {
 func TestMigrate_KeepsWriteThatRacesWithIt(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
 	var once sync.Once
-	err := NewBook(opener(js)).withPrivate(t.Context(), func(private *privateRecords) error {
+	err := NewMembership(opener(js)).withPrivate(t.Context(), func(private *privateRecords) error {
 		once.Do(func() {
 			enableFormats(t, js)
-			require.NoError(t, NewBook(opener(js)).Migrate(t.Context()))
+			require.NoError(t, NewMembership(opener(js)).Migrate(t.Context()))
 		})
 		_, err := private.bucket.Put(t.Context(), "revoked.late", []byte("{}"))
 		return err
@@ -94,7 +94,7 @@ func TestMigrate_ResumesAndNeverRestoresDeletedRecords(t *testing.T) {
 
 	var nodes sync.WaitGroup
 	for range 3 {
-		nodes.Go(func() { assert.NoError(t, NewBook(opener(js)).Migrate(t.Context())) })
+		nodes.Go(func() { assert.NoError(t, NewMembership(opener(js)).Migrate(t.Context())) })
 	}
 	nodes.Wait()
 	assert.Len(t, keysOf(t, js, Bucket), records+1)
@@ -103,7 +103,7 @@ func TestMigrate_ResumesAndNeverRestoresDeletedRecords(t *testing.T) {
 	_, err = legacy.Batch(t.Context(), writes[:1])
 	require.NoError(t, err)
 	require.NoError(t, current.Delete(t.Context(), writes[0].Key))
-	require.NoError(t, NewBook(opener(js)).Migrate(t.Context()))
+	require.NoError(t, NewMembership(opener(js)).Migrate(t.Context()))
 	assert.NotContains(t, keysOf(t, js, Bucket), writes[0].Key)
 	assert.Empty(t, keysOf(t, js, LegacyBucket))
 }
@@ -111,15 +111,15 @@ func TestMigrate_ResumesAndNeverRestoresDeletedRecords(t *testing.T) {
 func TestJoin_RejectsReleaseWithoutEnabledFormats(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
 	enableFormats(t, js)
-	book := NewBook(opener(js))
+	membership := NewMembership(opener(js))
 	first := optionsOf(t.TempDir(), "n1", "1")
-	tokens, err := Init(t.Context(), book, first, 3)
+	tokens, err := Init(t.Context(), membership, first, 3)
 	require.NoError(t, err)
 	state, err := ReadState(first.DataDir)
 	require.NoError(t, err)
 	server, err := NewServer(first.DataDir, state, Hooks{}, slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
-	server.SetBook(book)
+	server.SetMembership(membership)
 	token, err := parseToken(tokens[0])
 	require.NoError(t, err)
 	second := optionsOf(t.TempDir(), "n2", "2")

@@ -26,17 +26,17 @@ import (
 const upFor = 5 * time.Second
 
 // Server is a node's join port. It listens from early on, for a cluster that starts needs it before the state can
-// be read; SetBook makes it let nodes in.
+// be read; it admits nodes only after SetMembership.
 type Server struct {
 	dataDir string
 	id      *pki.Identity
 	log     *slog.Logger
 	hooks   Hooks
 
-	mu    sync.Mutex
-	state *State
-	book  *Book
-	up    map[string]time.Time // when a node has last asked whether the cluster forms
+	mu         sync.Mutex
+	state      *State
+	membership *Membership
+	up         map[string]time.Time // when a node has last asked whether the cluster forms
 }
 
 // Hooks are what a Server tells the process. They must not block, but for Replaced.
@@ -63,17 +63,17 @@ func NewServer(dataDir string, state *State, hooks Hooks, log *slog.Logger) (*Se
 	return &Server{dataDir: dataDir, id: id, log: log, hooks: hooks, state: state, up: map[string]time.Time{}}, nil
 }
 
-// SetBook gives the server the records of the cluster.
-func (s *Server) SetBook(book *Book) {
+// SetMembership gives the server the records of the cluster.
+func (s *Server) SetMembership(membership *Membership) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.book = book
+	s.membership = membership
 }
 
-// HasBook reports whether the node can read the records itself.
-func (s *Server) HasBook() bool {
-	_, book := s.now()
-	return book != nil
+// hasMembership reports whether the node can read the records itself.
+func (s *Server) hasMembership() bool {
+	_, membership := s.now()
+	return membership != nil
 }
 
 // Identity is the node's certificate.
@@ -131,10 +131,10 @@ func (h handshakes) Handle(ctx context.Context, r slog.Record) error {
 	return h.Handler.Handle(ctx, r)
 }
 
-func (s *Server) now() (*State, *Book) {
+func (s *Server) now() (*State, *Membership) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.state, s.book
+	return s.state, s.membership
 }
 
 // serveJoin lets a node in.
@@ -206,8 +206,8 @@ var errNotYet = errors.New("the cluster's state cannot be read yet: try again in
 const joinPoint = "cluster.join"
 
 func (s *Server) join(ctx context.Context, req *joinRequest) (*joinAnswer, error) {
-	state, book := s.now()
-	if book == nil {
+	state, membership := s.now()
+	if membership == nil {
 		return nil, errNotYet
 	}
 	if err := req.Member.check(); err != nil {
@@ -217,7 +217,7 @@ func (s *Server) join(ctx context.Context, req *joinRequest) (*joinAnswer, error
 	if err != nil {
 		return nil, err
 	}
-	mine, err := book.secrets(ctx, s.dataDir, state.Node)
+	mine, err := membership.secrets(ctx, s.dataDir, state.Node)
 	if err != nil {
 		return nil, err
 	}
@@ -226,22 +226,22 @@ func (s *Server) join(ctx context.Context, req *joinRequest) (*joinAnswer, error
 		return nil, err
 	}
 	// Nothing is changed before the token is the node's, and what is done then the node can have done again.
-	token, err := book.useToken(ctx, mine, req.TokenID, req.Secret, by, true)
+	token, err := membership.useToken(ctx, mine, req.TokenID, req.Secret, by, true)
 	if err != nil {
 		return nil, err
 	}
-	enabled, err := formats.Read(ctx, book.members.Bucket())
+	enabled, err := formats.Read(ctx, membership.members.Bucket())
 	if err != nil {
 		return nil, err
 	}
 	if err := formats.Check(enabled, req.Formats); err != nil {
 		return nil, err
 	}
-	old, err := book.place(ctx, req.Member, token)
+	old, err := membership.place(ctx, req.Member, token)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := book.useToken(ctx, mine, req.TokenID, req.Secret, by, false); err != nil {
+	if _, err := membership.useToken(ctx, mine, req.TokenID, req.Secret, by, false); err != nil {
 		return nil, err
 	}
 	if old != nil {
@@ -250,11 +250,11 @@ func (s *Server) join(ctx context.Context, req *joinRequest) (*joinAnswer, error
 				return nil, err
 			}
 		}
-		if err := book.Forget(ctx, old.Name); err != nil {
+		if err := membership.Forget(ctx, old.Name); err != nil {
 			return nil, err
 		}
 	}
-	at, err := book.issueTime(ctx, req.Member.Name)
+	at, err := membership.issueTime(ctx, req.Member.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -262,14 +262,14 @@ func (s *Server) join(ctx context.Context, req *joinRequest) (*joinAnswer, error
 	if err != nil {
 		return nil, err
 	}
-	if err := book.admit(fault.Point(ctx, joinPoint), &req.Member); err != nil {
+	if err := membership.admit(fault.Point(ctx, joinPoint), &req.Member); err != nil {
 		return nil, err
 	}
-	wrapped, err := book.wrap(fault.Point(ctx, joinPoint), req.Member, mine)
+	wrapped, err := membership.wrap(fault.Point(ctx, joinPoint), req.Member, mine)
 	if err != nil {
 		return nil, err
 	}
-	members, err := book.Members(ctx)
+	members, err := membership.Members(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -293,22 +293,22 @@ func (s *Server) serveForm(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) formed(ctx context.Context, node string) (*formAnswer, error) {
-	state, book := s.now()
+	state, membership := s.now()
 	if state.Stage != Alone {
 		out := &formAnswer{Form: state.Clustered(), Formed: state.Stage == Formed, Nodes: state.Nodes, Members: state.Members}
-		if book == nil || !out.Form {
+		if membership == nil || !out.Form {
 			return out, nil
 		}
-		members, err := book.Members(ctx) // a later one is not in the state yet
+		members, err := membership.Members(ctx) // a later one is not in the state yet
 		if err == nil {
 			out.Members, out.Recorded, out.Nodes = members, true, state.Follow(members).Nodes
 		}
 		return out, nil
 	}
-	if book == nil {
+	if membership == nil {
 		return nil, errNotYet
 	}
-	members, err := book.Members(ctx)
+	members, err := membership.Members(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -367,8 +367,8 @@ func (s *Server) Leave() error {
 // MinNodes. Where the node itself is reached it knows best. A node that is no member any more gets ErrLeft. Certificates that were revoked are refused from now on, and
 // hooks.Revoked is told whose.
 func (s *Server) Refresh(ctx context.Context) error {
-	state, book := s.now()
-	members, err := book.Members(ctx)
+	state, membership := s.now()
+	members, err := membership.Members(ctx)
 	if err != nil {
 		return err
 	}
@@ -376,7 +376,7 @@ func (s *Server) Refresh(ctx context.Context) error {
 	at := slices.IndexFunc(members, me.same)
 	if at < 0 {
 		// A list that lacks it may be one of an older copy; its secrets, or those of who has its place, are in another bucket.
-		if err := book.Check(ctx, s.dataDir, state.Node); errors.Is(err, kvstore.ErrNotFound) || errors.Is(err, pki.ErrNotWrapped) {
+		if err := membership.Check(ctx, s.dataDir, state.Node); errors.Is(err, kvstore.ErrNotFound) || errors.Is(err, pki.ErrNotWrapped) {
 			return ErrLeft
 		}
 		return errors.New("cluster: the node is not a member, but secrets are stored for it")
@@ -387,13 +387,13 @@ func (s *Server) Refresh(ctx context.Context) error {
 				return err
 			}
 		}
-		if err := book.moved(ctx, me); err != nil {
+		if err := membership.moved(ctx, me); err != nil {
 			return fmt.Errorf("cluster: record the node's new address: %w", err)
 		}
 		s.log.Info("node address changed", "from", was.Route, "to", me.Route, "server", me.ServerName())
 		members[at].Route, members[at].Join, members[at].Server = me.Route, me.Join, me.Server
 	}
-	revoked, err := book.revocations(ctx)
+	revoked, err := membership.revocations(ctx)
 	if err != nil {
 		return err
 	}
@@ -416,7 +416,7 @@ func (s *Server) Refresh(ctx context.Context) error {
 	if time.Now().Before(s.id.Due()) {
 		return nil
 	}
-	if err := s.renew(ctx, book, state); err != nil {
+	if err := s.renew(ctx, membership, state); err != nil {
 		return fmt.Errorf("cluster: renew the node's certificate, which expires %s: %w",
 			s.id.Expires().Format(time.RFC3339), err)
 	}
@@ -424,8 +424,8 @@ func (s *Server) Refresh(ctx context.Context) error {
 	return nil
 }
 
-func (s *Server) renew(ctx context.Context, book *Book, state *State) error {
-	mine, err := book.secrets(ctx, s.dataDir, state.Node)
+func (s *Server) renew(ctx context.Context, membership *Membership, state *State) error {
+	mine, err := membership.secrets(ctx, s.dataDir, state.Node)
 	if err != nil {
 		return err
 	}

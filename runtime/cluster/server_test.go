@@ -34,15 +34,15 @@ func optionsOf(dir, name, id string) NodeOptions {
 // afterwards and says to be that node gets nothing.
 func TestAUsedTokenIsForTheSameKeys(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
-	book := NewBook(opener(js))
+	membership := NewMembership(opener(js))
 	first := optionsOf(t.TempDir(), "n1", "1")
-	tokens, err := Init(t.Context(), book, first, 3)
+	tokens, err := Init(t.Context(), membership, first, 3)
 	require.NoError(t, err)
 	state, err := ReadState(first.DataDir)
 	require.NoError(t, err)
 	s, err := NewServer(first.DataDir, state, Hooks{}, slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
-	s.SetBook(book)
+	s.SetMembership(membership)
 
 	token, err := parseToken(tokens[0])
 	require.NoError(t, err)
@@ -63,7 +63,7 @@ func TestAUsedTokenIsForTheSameKeys(t *testing.T) {
 	// One that is written by who does not have the cluster's secrets.
 	token, err = parseToken(tokens[1])
 	require.NoError(t, err)
-	_, _, err = book.legacy.tokens.Update(t.Context(), tokenKey(token.id), func(r *tokenRecord) error {
+	_, _, err = membership.legacy.tokens.Update(t.Context(), tokenKey(token.id), func(r *tokenRecord) error {
 		r.MAC = r.mac(token.id, &secrets{CAKey: []byte("a guess")})
 		return nil
 	})
@@ -74,29 +74,29 @@ func TestAUsedTokenIsForTheSameKeys(t *testing.T) {
 // TestAnAddressIsForOneNode: the others would ask the wrong one, and a copied command line makes that easy.
 func TestAnAddressIsForOneNode(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
-	book := NewBook(opener(js))
+	membership := NewMembership(opener(js))
 	first := optionsOf(t.TempDir(), "n1", "1")
-	_, err := Init(t.Context(), book, first, 3)
+	_, err := Init(t.Context(), membership, first, 3)
 	require.NoError(t, err)
 	second := optionsOf(t.TempDir(), "n2", "2")
 	second.Host = first.Host
 	me, err := second.member()
 	require.NoError(t, err)
-	_, err = book.place(t.Context(), me, &tokenRecord{})
+	_, err = membership.place(t.Context(), me, &tokenRecord{})
 	require.ErrorIs(t, err, errAddressTaken)
 	second.RoutePort, second.JoinPort = "7222", "7223"
 	me, err = second.member()
 	require.NoError(t, err)
-	_, err = book.place(t.Context(), me, &tokenRecord{})
+	_, err = membership.place(t.Context(), me, &tokenRecord{})
 	require.NoError(t, err)
 }
 
 // TestANodeMoves: it is told its new address, shows a certificate for it, and tells the others.
 func TestANodeMoves(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
-	book := NewBook(opener(js))
+	membership := NewMembership(opener(js))
 	first := optionsOf(t.TempDir(), "n1", "1")
-	_, err := Init(t.Context(), book, first, 3)
+	_, err := Init(t.Context(), membership, first, 3)
 	require.NoError(t, err)
 	state, err := ReadState(first.DataDir)
 	require.NoError(t, err)
@@ -116,9 +116,9 @@ func TestANodeMoves(t *testing.T) {
 	shown, err := s.Identity().Server(true).GetCertificate(nil)
 	require.NoError(t, err)
 	require.NoError(t, shown.Leaf.VerifyHostname("192.0.2.9"))
-	s.SetBook(book)
+	s.SetMembership(membership)
 	require.NoError(t, s.Refresh(t.Context()))
-	members, err := book.Members(t.Context())
+	members, err := membership.Members(t.Context())
 	require.NoError(t, err)
 	assert.Equal(t, "192.0.2.9:6222 192.0.2.9:6223", members[0].Route+" "+members[0].Join)
 
@@ -130,11 +130,11 @@ func TestANodeMoves(t *testing.T) {
 	var out []string
 	s, err = NewServer(first.DataDir, state, Hooks{Replaced: func(_ context.Context, old Member) error { out = append(out, old.Server); return nil }}, slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
-	s.SetBook(book)
+	s.SetMembership(membership)
 	require.NoError(t, s.Refresh(t.Context()))
 	require.NoError(t, s.Refresh(t.Context()))
 	assert.Equal(t, []string{members[0].Server}, out)
-	again, err := book.Member(t.Context(), "n1")
+	again, err := membership.Member(t.Context(), "n1")
 	require.NoError(t, err)
 	assert.NotEqual(t, members[0].Server, again.Server)
 }
@@ -157,8 +157,8 @@ func TestACertificateOfAnotherClusterIsToldOf(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
 	begin := func(n string) (string, *State) {
 		opts := optionsOf(t.TempDir(), "n1", "01")
-		book := NewBook(func(bucket string) *kvstore.Bucket { return kvstore.Open(js, bucket+n) })
-		_, err := Init(t.Context(), book, opts, 3)
+		membership := NewMembership(func(bucket string) *kvstore.Bucket { return kvstore.Open(js, bucket+n) })
+		_, err := Init(t.Context(), membership, opts, 3)
 		require.NoError(t, err)
 		state, err := ReadState(opts.DataDir)
 		require.NoError(t, err)

@@ -43,9 +43,9 @@ func TestTheDeclaredSizeFollowsTheMembers(t *testing.T) {
 // TestANodeRenewsItsCertificateBeforeAnythingElse: all nodes may have been off for longer than certificates are good.
 func TestANodeRenewsItsCertificateBeforeAnythingElse(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
-	book := NewBook(opener(js))
+	membership := NewMembership(opener(js))
 	opts := optionsOf(t.TempDir(), "n1", "1")
-	_, err := Init(t.Context(), book, opts, 3)
+	_, err := Init(t.Context(), membership, opts, 3)
 	require.NoError(t, err)
 	state, err := ReadState(opts.DataDir)
 	require.NoError(t, err)
@@ -65,14 +65,14 @@ func TestANodeRenewsItsCertificateBeforeAnythingElse(t *testing.T) {
 // TestRevokedIsWhatWasMadeBefore, by whatever clock, and as often as one is made and revoked.
 func TestRevokedIsWhatWasMadeBefore(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
-	book := NewBook(opener(js))
+	membership := NewMembership(opener(js))
 	made := time.Now().Add(time.Minute) // on a node whose clock is ahead
 	for range 3 {
-		require.NoError(t, book.Revoke(t.Context(), "edge"))
-		revoked, err := book.revocations(t.Context())
+		require.NoError(t, membership.Revoke(t.Context(), "edge"))
+		revoked, err := membership.revocations(t.Context())
 		require.NoError(t, err)
 		assert.False(t, made.After(revoked["edge"]), "made %s, refused until %s", made, revoked["edge"])
-		made, err = book.issueTime(t.Context(), "edge")
+		made, err = membership.issueTime(t.Context(), "edge")
 		require.NoError(t, err)
 		assert.True(t, made.After(revoked["edge"]))
 	}
@@ -81,11 +81,11 @@ func TestRevokedIsWhatWasMadeBefore(t *testing.T) {
 // TestAReplacedNodeHasAnotherServer: the others must not count a new disk as one that has what the old one had.
 func TestAReplacedNodeHasAnotherServer(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
-	book := NewBook(opener(js))
+	membership := NewMembership(opener(js))
 	admitted := func() string {
 		m := Member{Name: "n1", NodeID: "01", Server: "what it says itself"}
-		require.NoError(t, book.admit(t.Context(), &m))
-		members, err := book.Members(t.Context())
+		require.NoError(t, membership.admit(t.Context(), &m))
+		members, err := membership.Members(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, []Member{m}, members)
 		assert.Equal(t, "n1", ServerNode(m.ServerName()))
@@ -93,6 +93,6 @@ func TestAReplacedNodeHasAnotherServer(t *testing.T) {
 	}
 	first := admitted()
 	assert.Equal(t, first, admitted(), "an answer was lost")
-	require.NoError(t, book.Forget(t.Context(), "n1"))
+	require.NoError(t, membership.Forget(t.Context(), "n1"))
 	assert.NotEqual(t, first, admitted())
 }

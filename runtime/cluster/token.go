@@ -76,7 +76,7 @@ var (
 	errTokenUsed    = errors.New("the join token was used by another node: create another with spinifex cluster token")
 )
 
-func (b *Book) newToken(ctx context.Context, s *secrets, life time.Duration, replaces string) (string, error) {
+func (ms *Membership) newToken(ctx context.Context, s *secrets, life time.Duration, replaces string) (string, error) {
 	ca, err := pki.Fingerprint(s.CA)
 	if err != nil {
 		return "", err
@@ -89,7 +89,7 @@ func (b *Book) newToken(ctx context.Context, s *secrets, life time.Duration, rep
 	sum := sha256.Sum256(t.secret)
 	record := &tokenRecord{SecretSHA256: sum[:], Expires: time.Now().Add(life).UTC(), Replaces: replaces}
 	record.MAC = record.mac(t.id, s)
-	err = b.withPrivate(ctx, func(private *privateRecords) error {
+	err = ms.withPrivate(ctx, func(private *privateRecords) error {
 		_, err := private.tokens.Create(ctx, tokenKey(t.id), record)
 		if errors.Is(err, kvstore.ErrConflict) {
 			return nil // the id is random, so this is the same token, copied by the migration
@@ -141,8 +141,8 @@ func (r *tokenRecord) check(secret []byte, by tokenUser, now time.Time) error {
 }
 
 // dropTokens deletes the tokens of which old is true.
-func (b *Book) dropTokens(ctx context.Context, old func(*tokenRecord) bool) error {
-	return b.withPrivate(ctx, func(private *privateRecords) error {
+func (ms *Membership) dropTokens(ctx context.Context, old func(*tokenRecord) bool) error {
+	return ms.withPrivate(ctx, func(private *privateRecords) error {
 		for r, err := range private.tokens.List(ctx, "token.") {
 			if err == nil && old(r.Value) {
 				err = private.tokens.Delete(ctx, r.Key)
@@ -156,7 +156,7 @@ func (b *Book) dropTokens(ctx context.Context, old func(*tokenRecord) bool) erro
 }
 
 // useToken uses a token up, for one node. dry only looks whether that could be.
-func (b *Book) useToken(
+func (ms *Membership) useToken(
 	ctx context.Context, s *secrets, id string, secret []byte, by tokenUser, dry bool,
 ) (*tokenRecord, error) {
 	if raw, err := hex.DecodeString(id); err != nil || len(raw) != 8 {
@@ -176,7 +176,7 @@ func (b *Book) useToken(
 		return nil
 	}
 	var used *tokenRecord
-	err := b.withPrivate(ctx, func(private *privateRecords) (err error) {
+	err := ms.withPrivate(ctx, func(private *privateRecords) (err error) {
 		used, _, err = private.tokens.Update(ctx, tokenKey(id), use)
 		return err
 	})

@@ -268,7 +268,7 @@ func TestARoleWaitsForADaemonToMakeTheLocks(t *testing.T) {
 	defer srv.Stop()
 	gateway, _ := launch(t, cfg, node.RoleAWSGW)
 	testkit.Eventually(t, startWithin, func() (bool, string) {
-		return gateway.log.count("the sync bucket cannot be opened yet") > 0, gateway.log.String()
+		return gateway.log.count("cannot open the sync bucket yet") > 0, gateway.log.String()
 	})
 	assert.Contains(t, gateway.log.String(), "no daemon has created "+kvstore.SyncBucket)
 	assert.NotContains(t, log.String(), "NATS client refused")

@@ -1,23 +1,26 @@
-// Package daemon starts and stops a process of the cloud, whatever roles it runs: it is the composition
-// root. Nothing else knows all domains.
+// Package daemon starts and stops a process of the cloud, whichever roles it runs. It is the composition root: no
+// other package knows all domains.
 //
-//	daemon.go    Run: the start sequence, each step a named function with a bound, and the way back
+//	daemon.go    Run and the start sequence; step.go: named steps with timeouts, and the shutdown
+//	nats.go      the embedded NATS server and the process's connections
+//	cluster.go   the node's membership in its cluster
+//	obsolete.go  removal of the buckets in which earlier releases elected leaders
 //	locks.go     daemonLocks: every lease of the process, built once
-//	obsolete.go  the buckets in which earlier releases elected, waited for and removed
-//	wire.go      from dependencies to the domains, and from them to loops and operations
-//	cluster.go   what a process has to do with the cluster of its node
-//	drain.go     a node that gives its leases away and takes none
+//	wire.go      the list of services; construct.go, roles.go and storage.go: what they and the other roles need
+//	rights.go    what each role may use of NATS
+//	serve.go     start of the loops and endpoints
+//	drain.go     no elections while the node is drained; disks.go: no new data while the disks are full
 //
-// What operators ask of a cloud that runs, and how its processes answer, is in package operator below this one.
+// Package operator implements the operators' commands, and the handlers with which processes respond to them.
 //
 // # Locks
 //
-// A process has one connection for the sync bucket, one handle of that bucket and one daemonLocks, and
-// hands its leases to the domains as arguments. The connection does not buffer while it is away.
+// A process has one connection for the sync bucket, one handle of that bucket and one daemonLocks, and passes its
+// leases to the domains as arguments. The connection does not buffer writes while it is disconnected.
 //
 // # Failure
 //
-// A step that fails ends the start with an error that names it; what was started before is stopped.
-// After the start every loop runs under the supervisor, and an outage of NATS ends nothing: leases lapse,
-// and are won again by whoever can. What is lost in a crash: nothing that was acknowledged.
+// A failed step ends the start with an error that names the step, and everything started before it is stopped.
+// After the start every loop is supervised, and a NATS outage stops nothing: leases expire and are acquired again
+// later. A crash loses nothing that was acknowledged.
 package daemon

@@ -11,48 +11,48 @@ import (
 	"github.com/mulgadc/spinifex/runtime/cluster"
 )
 
-// watchAgain is the pause before a watch that broke is begun anew.
-const watchAgain = time.Second
+// rewatchDelay is the pause before a broken watch is restarted.
+const rewatchDelay = time.Second
 
-// errDrained is the cause with which the context of an election ends on a node that is drained.
+// errDrained is the cause with which an election is cancelled on a drained node.
 var errDrained = errors.New("the node is drained")
 
-// drainWatch keeps the elections of a process from running while its node is drained. Until it is known
-// whether it is, they wait; when the store is away, what was known last counts.
+// drainWatch suspends a process's elections while its node is drained, and until the node's state is first known.
+// While the store is unavailable, the last known state applies.
 type drainWatch struct {
 	nodes *kvstore.Bucket
 	key   string
 	log   *slog.Logger
 
-	mu sync.Mutex
-	// Everything below is protected by mu.
-	known, drained bool
-	changed        chan struct{} // closed and replaced with each change
+	mu      sync.Mutex // protects the fields below
+	known   bool
+	drained bool
+	changed chan struct{} // closed and replaced on each change
 }
 
 func newDrainWatch(nodes *kvstore.Bucket, nodeName string, log *slog.Logger) *drainWatch {
 	return &drainWatch{nodes: nodes, key: cluster.DrainedKey(nodeName), log: log, changed: make(chan struct{})}
 }
 
-// run follows the node's record until ctx ends and returns its cause.
+// run follows the node's drain record until ctx is done, and returns the cause.
 func (d *drainWatch) run(ctx context.Context) error {
 	for {
 		changes, err := d.nodes.Follow(ctx, d.key)
-		if err == nil { // otherwise whoever needs the store says why not
-			there, ready := false, false
-			for c := range changes {
-				if ready = ready || c.Ready; !c.Ready {
-					there = !c.Deleted
+		if err == nil { // otherwise other users of the store report the problem
+			var exists, caughtUp bool
+			for change := range changes {
+				if change.Ready {
+					caughtUp = true
+				} else {
+					exists = !change.Deleted
 				}
-				if ready {
-					d.set(there)
+				if caughtUp {
+					d.set(exists)
 				}
 			}
 		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(watchAgain):
+		if err := sleep(ctx, rewatchDelay); err != nil {
+			return err
 		}
 	}
 }
@@ -64,29 +64,31 @@ func (d *drainWatch) set(drained bool) {
 		return
 	}
 	if drained {
-		d.log.Warn("node is drained: it gives its leases away and takes none")
+		d.log.Warn("node is drained; releasing its leases and acquiring no new ones")
 	} else if d.known {
-		d.log.Info("node takes leases again")
+		d.log.Info("node is no longer drained; acquiring leases again")
 	}
-	d.known, d.drained = true, drained
+	d.known = true
+	d.drained = drained
 	close(d.changed)
 	d.changed = make(chan struct{})
 }
 
-// isDrained is false while it is not known.
+// isDrained returns false while the state is unknown.
 func (d *drainWatch) isDrained() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.drained
 }
 
-// await waits until the node is known to be drained, or not to be.
+// await waits until the node is known to be in the given state.
 func (d *drainWatch) await(ctx context.Context, drained bool) error {
 	for {
 		d.mu.Lock()
-		is, changed := d.known && d.drained == drained, d.changed
+		reached := d.known && d.drained == drained
+		changed := d.changed
 		d.mu.Unlock()
-		if is {
+		if reached {
 			return nil
 		}
 		select {
@@ -97,15 +99,15 @@ func (d *drainWatch) await(ctx context.Context, drained bool) error {
 	}
 }
 
-// guard makes a loop that elects one that does so only while the node is not drained. The loop ends an
-// election as at a stop: its work ends, and then it releases the lease.
+// guard wraps an election loop so that it runs only while the node is not drained. A drain cancels the loop as a
+// shutdown does: the loop stops its work and then releases its lease.
 func (d *drainWatch) guard(elect func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		for {
 			if err := d.await(ctx, false); err != nil {
 				return err
 			}
-			err := d.untilDrained(ctx, elect)
+			err := d.runUntilDrained(ctx, elect)
 			if ctx.Err() != nil || !errors.Is(err, errDrained) {
 				return err
 			}
@@ -113,12 +115,12 @@ func (d *drainWatch) guard(elect func(context.Context) error) func(context.Conte
 	}
 }
 
-func (d *drainWatch) untilDrained(ctx context.Context, elect func(context.Context) error) error {
+func (d *drainWatch) runUntilDrained(ctx context.Context, elect func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
-	var watching sync.WaitGroup
-	defer watching.Wait()
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
 	defer cancel(nil)
-	watching.Go(func() {
+	watcher.Go(func() {
 		if d.await(ctx, true) == nil {
 			cancel(errDrained)
 		}

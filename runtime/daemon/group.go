@@ -12,44 +12,40 @@ import (
 	"github.com/mulgadc/spinifex/foundation/lifecycle/supervise"
 )
 
-// errStopping is the cause with which the contexts of loops end when the process stops.
+// errStopping is the cause with which loops are cancelled at shutdown.
 var errStopping = errors.New("the process is stopping")
 
 // group is a set of supervised loops that stop together.
 type group struct {
-	log       *slog.Logger
-	restarted func(loop string, err error)
-	cancel    context.CancelCauseFunc
-	run       func(name string, fn func(context.Context) error)
-	wg        sync.WaitGroup
+	run    func(name string, loop func(context.Context) error) // starts a loop in the background
+	cancel context.CancelCauseFunc
+	wg     sync.WaitGroup
 
-	mu sync.Mutex
-	// running is protected by mu.
-	running []string
+	mu      sync.Mutex
+	running []string // protected by mu
 }
 
-// newGroup makes an empty group. Its loops have the values of ctx and not its end: they stop when the
-// way back from the start sequence comes to them.
-func newGroup(ctx context.Context, log *slog.Logger, restarted func(loop string, err error)) *group {
-	g := &group{log: log, restarted: restarted}
-	ctx, g.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
-	g.run = func(name string, fn func(context.Context) error) {
-		g.note(name, true)
+// newGroup creates an empty group. Its loops inherit the values of ctx but not its cancellation: only stop ends them.
+func newGroup(ctx context.Context, log *slog.Logger, onRestart func(loop string, err error)) *group {
+	ctx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	g := &group{cancel: cancel}
+	g.run = func(name string, loop func(context.Context) error) {
+		g.setRunning(name, true)
 		g.wg.Go(func() {
-			defer g.note(name, false)
-			opts := supervise.Options{Name: name, Log: log, OnRestart: restarted}
-			if err := supervise.Run(ctx, opts, fn); !errors.Is(err, errStopping) {
-				log.Error("loop ended", "loop", name, "error", err) // only for options that are wrong
+			defer g.setRunning(name, false)
+			opts := supervise.Options{Name: name, Log: log, OnRestart: onRestart}
+			if err := supervise.Run(ctx, opts, loop); !errors.Is(err, errStopping) {
+				log.Error("loop ended", "loop", name, "error", err) // happens only for invalid options
 			}
 		})
 	}
 	return g
 }
 
-func (g *group) note(name string, runs bool) {
+func (g *group) setRunning(name string, running bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if runs {
+	if running {
 		g.running = append(g.running, name)
 		return
 	}
@@ -58,12 +54,12 @@ func (g *group) note(name string, runs bool) {
 	}
 }
 
-// start runs a loop and returns once ready is closed. An error of the loop before that is returned and
-// not repaired: an address that is in use at the start stays so. ctx bounds the wait only.
-func (g *group) start(ctx context.Context, name string, ready <-chan struct{}, fn func(context.Context) error) error {
-	fault := make(chan error, 1)
+// start runs a loop and returns once ready is closed. If the loop fails before that, start returns the error and the
+// loop is not restarted, because a restart does not fix errors such as an address in use. ctx limits only the wait.
+func (g *group) start(ctx context.Context, name string, ready <-chan struct{}, loop func(context.Context) error) error {
+	failed := make(chan error, 1)
 	g.run(name, func(ctx context.Context) error {
-		err := fn(ctx)
+		err := loop(ctx)
 		select {
 		case <-ready:
 			return err
@@ -73,7 +69,7 @@ func (g *group) start(ctx context.Context, name string, ready <-chan struct{}, f
 			err = supervise.ErrEnded
 		}
 		select {
-		case fault <- err:
+		case failed <- err:
 		default:
 		}
 		<-ctx.Done()
@@ -82,18 +78,21 @@ func (g *group) start(ctx context.Context, name string, ready <-chan struct{}, f
 	select {
 	case <-ready:
 		return nil
-	case err := <-fault:
+	case err := <-failed:
 		return err
 	case <-ctx.Done():
 		return fmt.Errorf("%s: not ready: %w", name, context.Cause(ctx))
 	}
 }
 
-// stop ends the loops and waits for them until ctx ends; then it says which are still running.
+// stop cancels the loops and waits for them. If ctx is done first, the error names the loops that are still running.
 func (g *group) stop(ctx context.Context) error {
 	g.cancel(errStopping)
 	done := make(chan struct{})
-	go func() { g.wg.Wait(); close(done) }()
+	go func() {
+		g.wg.Wait()
+		close(done)
+	}()
 	select {
 	case <-done:
 		return nil

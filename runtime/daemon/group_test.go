@@ -105,13 +105,13 @@ func TestGroupStartIsBounded(t *testing.T) {
 	})
 }
 
-func TestASlowStopIsAFaultOnlyWhileTheStoreAnswers(t *testing.T) {
+func TestRunStopSteps_Timeout(t *testing.T) {
 	for name, c := range map[string]struct {
 		answers int // how often the store does
 		took    time.Duration
 		fault   bool
 	}{
-		"no majority":                       {0, hurriedStep, false},
+		"no majority":                       {0, shortStopTimeout, false},
 		"the majority goes during the stop": {1, time.Minute, false},
 		"a loop hangs":                      {2, time.Minute, true},
 	} {
@@ -121,7 +121,7 @@ func TestASlowStopIsAFaultOnlyWhileTheStoreAnswers(t *testing.T) {
 			defer close(written)
 			g.run("last write", func(context.Context) error { <-written; return nil })
 			unlocked, start := false, time.Now()
-			err := undo(t.Context(), []step{
+			err := runStopSteps(t.Context(), []step{
 				{"unlock", time.Minute, func(context.Context) error { unlocked = true; return nil }},
 				{"stop the loops", time.Minute, g.stop},
 			}, log.logger(), func() bool { c.answers--; return c.answers >= 0 })

@@ -10,58 +10,87 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+	"github.com/mulgadc/spinifex/runtime/audit"
 	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/node"
+	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
-// nameWait bounds the first note of whose name a node's is, by a role that may lack the right to it, and the event that
-// says that it was refused.
-const nameWait = 5 * time.Second
+// nameWriteTimeout limits the writes that a role may lack the right for: the registration of the node's name, and the
+// audit event about a name conflict.
+const nameWriteTimeout = 5 * time.Second
 
-// claimName refuses the second machine with a node's name: each would overwrite what the other one says of the node. Those
-// with a NATS server of a cluster have joined it, which sees to that.
+// reportRename logs an error if the node's machines or volumes are recorded under a former name. The start continues,
+// because the name follows the host name by default, and a new host name must not take the whole cloud down. A member
+// of a cluster cannot change its name.
+func (p *process) reportRename(ctx context.Context) error {
+	if !p.runs(node.RoleDaemon) || p.member.state != nil {
+		return nil
+	}
+	err := p.retry(ctx, "cannot look up the node's former name yet", func(ctx context.Context) error {
+		return operator.CheckRename(ctx, p.bucket, p.cfg.Node.Name, p.data.NodeID())
+	})
+	if errors.Is(err, operator.ErrRenamed) {
+		p.log.Error("machines and volumes are unavailable until the node has its former name again", "error", err)
+		return nil
+	}
+	return err
+}
+
+// claimName rejects a second machine with this node's name, because the two would overwrite each other's records. It
+// applies only to external NATS servers: joining a cluster of embedded servers already checks the name.
 func (p *process) claimName(ctx context.Context) error {
 	if p.cfg.NATS.URL == "" {
 		return nil
 	}
-	nodes, name, id := p.bucket(messaging.NodesBucket), p.cfg.Node.Name, p.data.NodeID()
-	err := p.retry(ctx, "it is not known yet whose name the node has", func(ctx context.Context) error {
-		mine, err := cluster.CheckName(ctx, nodes, name, id)
-		if mine || err != nil {
-			return err
-		}
-		if p.runs(node.RoleDaemon) {
-			err = cluster.TakeName(ctx, nodes, name, id)
-		} else {
-			err = p.takeNameIfAllowed(ctx, nodes, name, id)
-		}
-		if errors.Is(err, kvstore.ErrConflict) {
-			_, err = cluster.CheckName(ctx, nodes, name, id)
-		}
-		return err
-	})
+	err := p.retry(ctx, "cannot check who owns the node name yet", p.registerName)
 	if !errors.Is(err, cluster.ErrNameTaken) {
 		return err
 	}
-	e := clusterEvent(auditlog.Event{Action: "StartNode", Principal: "node/" + name, Resources: []string{"node/" + id}, Code: cluster.Code(err)})
+	event := audit.NewSystemEvent(auditlog.Event{
+		Action:    "StartNode",
+		Principal: "node/" + p.cfg.Node.Name,
+		Resources: []string{"node/" + p.data.NodeID()},
+		Code:      cluster.Code(err),
+	})
 	if ip, err := p.conn.Raw().GetClientIP(); err == nil {
-		e.SourceIP = ip.String()
+		event.SourceIP = ip.String()
 	}
-	ctx, cancel := context.WithTimeout(ctx, nameWait)
+	ctx, cancel := context.WithTimeout(ctx, nameWriteTimeout)
 	defer cancel()
-	if err := auditlog.New(p.conn.JetStream(), p.size).Append(ctx, e); err != nil {
-		p.log.Error("an event cannot be kept in the audit log", "event", e, "error", err)
+	if err := p.auditLog().Append(ctx, event); err != nil {
+		p.log.Error("cannot write an event to the audit log", "event", event, "error", err)
 	}
-	return fmt.Errorf("node.name = %q: %w", name, err)
+	return fmt.Errorf("node.name = %q: %w", p.cfg.Node.Name, err)
 }
 
-// takeNameIfAllowed is for a role with a NATS account of its own, which may be that of an earlier release.
+// registerName registers the node's name for this data directory, unless it is already registered.
+func (p *process) registerName(ctx context.Context) error {
+	nodes := p.bucket(messaging.NodesBucket)
+	name, id := p.cfg.Node.Name, p.data.NodeID()
+	registered, err := cluster.CheckName(ctx, nodes, name, id)
+	if registered || err != nil {
+		return err
+	}
+	if p.runs(node.RoleDaemon) {
+		err = cluster.TakeName(ctx, nodes, name, id)
+	} else {
+		err = p.takeNameIfAllowed(ctx, nodes, name, id)
+	}
+	if errors.Is(err, kvstore.ErrConflict) {
+		_, err = cluster.CheckName(ctx, nodes, name, id)
+	}
+	return err
+}
+
+// takeNameIfAllowed tolerates a NATS account that an earlier release generated without the right to register the name.
 func (p *process) takeNameIfAllowed(ctx context.Context, nodes *kvstore.Bucket, name, id string) error {
-	ctx, cancel := context.WithTimeout(ctx, nameWait)
+	ctx, cancel := context.WithTimeout(ctx, nameWriteTimeout)
 	defer cancel()
 	err := cluster.TakeName(ctx, nodes, name, id)
 	if errors.Is(err, kvsync.ErrUnavailable) {
-		p.log.Warn("a second machine with this node's name would not be noticed, as the NATS user of this process may not write whose it is: print its account again with spinifex cluster nats-accounts",
+		p.log.Warn("the NATS user of this process cannot register the node name, so a duplicate name would go "+
+			"unnoticed; regenerate its account with spinifex cluster nats-accounts",
 			"account_for", p.name, "error", err)
 		return nil
 	}

@@ -9,14 +9,18 @@ import (
 	"time"
 	"unicode"
 
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/metric"
+
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync/natskv"
 	"github.com/mulgadc/spinifex/foundation/testfast"
+	"github.com/mulgadc/spinifex/runtime/node"
 )
 
-// obsoleteBuckets are those in which earlier releases elected each loop. Nothing in them is read any
-// more. No other bucket is ever deleted at a start.
+// obsoleteBuckets are the legacy lease buckets, in which earlier releases elected the leader of each loop. Their
+// contents are no longer used. A start never deletes any other bucket.
 var obsoleteBuckets = []string{
 	"spinifex-dhcp-leases",
 	"spinifex-vpcd-reconcile",
@@ -32,64 +36,82 @@ var obsoleteBuckets = []string{
 }
 
 const (
-	// obsoleteFresh is how long ago a key must have been written for nobody to elect by it any more.
-	obsoleteFresh = 60 * time.Second / testfast.Divisor
-	// obsoleteTry is for how long after a key has lapsed or was released nobody may lead there and somebody be about
-	// to: the nodes of an earlier release that do not lead try every 20 s, and the first try may come a moment too early.
-	obsoleteTry = 40 * time.Second / testfast.Divisor
-	// obsoleteLook is how often a start that waits looks.
-	obsoleteLook = 2 * time.Second / testfast.Divisor
-	// obsoleteSay is how often it says what it waits for.
-	obsoleteSay = 10 * time.Second / testfast.Divisor
-	// obsoleteBlind is how long a bucket that cannot be looked at holds a start up: longer than
-	// anybody could have renewed a key in it unseen.
-	obsoleteBlind = 2 * obsoleteFresh
-	// obsoleteAgain is how often a running daemon looks.
-	obsoleteAgain = time.Minute / testfast.Divisor
-	// obsoleteCall bounds one request.
-	obsoleteCall = 10 * time.Second
+	// legacyLeaseTTL is the age after which a key in an obsolete bucket no longer stands for a leader.
+	legacyLeaseTTL = 60 * time.Second / testfast.Divisor
+	// legacyTakeoverWindow is how long after a key expired or was released another old node may still take over. Old
+	// followers try every 20 s, and their first try may come just too early.
+	legacyTakeoverWindow = 40 * time.Second / testfast.Divisor
+	// obsoleteUnreadableWait is how long an unreadable bucket delays the start. It is longer than anyone could have
+	// renewed a key in it unseen.
+	obsoleteUnreadableWait = 2 * legacyLeaseTTL
+
+	obsoletePollInterval   = 2 * time.Second / testfast.Divisor  // while the start waits
+	obsoleteLogInterval    = 10 * time.Second / testfast.Divisor // while the start waits
+	obsoleteWatchInterval  = time.Minute / testfast.Divisor      // after the start
+	obsoleteRequestTimeout = 10 * time.Second
 )
 
-// bucketStore is what the obsolete buckets are looked at and deleted with.
+// removeObsolete removes the obsolete buckets. Only the daemon does so, because its leases replace them.
+func (p *process) removeObsolete(ctx context.Context) error {
+	if !p.runs(node.RoleDaemon) {
+		return nil
+	}
+	reappeared, err := p.tel.Meter("runtime/daemon").Int64Counter("spinifex.obsolete_buckets.reappeared")
+	if err != nil {
+		return err
+	}
+	count := func(bucket string, n int64) {
+		reappeared.Add(context.Background(), n, metric.WithAttributes(attribute.String("bucket", bucket)))
+	}
+	for _, bucket := range obsoleteBuckets {
+		count(bucket, 0) // Prometheus sees no increase in a series that starts at 1
+	}
+	p.obsolete = &obsoleteRemover{
+		store:      natsBuckets{p.conn},
+		log:        p.log,
+		reappeared: func(bucket string) { count(bucket, 1) },
+	}
+	return p.obsolete.removeAtStart(ctx)
+}
+
+// bucketStore inspects and deletes buckets.
 type bucketStore interface {
-	// LastWrite returns the key written last among those that a bucket holds, and how long ago by the
-	// clock of the server; found is false when it holds none or does not exist.
+	// LastWrite returns the most recently written key that a bucket still holds, and its age by the server's clock.
+	// found is false if the bucket is empty or does not exist.
 	LastWrite(ctx context.Context, bucket string) (key string, value []byte, age time.Duration, found bool, err error)
-	// LastActivity returns when a bucket was last written to; found is false when it never was.
+	// LastActivity returns when a bucket was last written to. found is false if it never was.
 	LastActivity(ctx context.Context, bucket string) (a kvstore.Activity, found bool, err error)
 	// Delete deletes a bucket and reports whether it existed.
 	Delete(ctx context.Context, bucket string) (existed bool, err error)
 }
 
-// obsoleteRemover removes the obsolete buckets. A rolling upgrade must never give two leaders: while an
-// earlier release still elects in one of them, the leases of this one must not be built.
+// obsoleteRemover removes the obsolete buckets. A rolling upgrade must never produce two leaders, so this release
+// must not build its leases while an earlier release still holds elections in those buckets.
 type obsoleteRemover struct {
 	store bucketStore
 	log   *slog.Logger
-	// reappeared is told of a bucket that was deleted before and is there again.
+	// reappeared is called for a bucket that exists again after it was deleted.
 	reappeared func(bucket string)
 }
 
-// removeAtStart waits until nobody elects in an obsolete bucket any more and then deletes all of them.
-// It returns early only with the cause of ctx: a bucket that cannot be deleted is logged, and tried
-// again by watch and by the next start.
+// removeAtStart waits until the obsolete buckets are unused and then deletes them. It fails only if ctx is done. A
+// bucket that cannot be deleted is logged, and retried by watch and by the next start.
 func (r *obsoleteRemover) removeAtStart(ctx context.Context) error {
-	if err := r.waitUntilLapsed(ctx); err != nil {
+	if err := r.waitUntilUnused(ctx); err != nil {
 		return err
 	}
 	return r.deleteAll(ctx, func(bucket string) { r.log.Info("obsolete bucket deleted", "bucket", bucket) })
 }
 
-// watch looks every minute until ctx ends and returns its cause.
+// watch deletes buckets that reappear until ctx is done, and returns the cause.
 func (r *obsoleteRemover) watch(ctx context.Context) error {
 	for {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(obsoleteAgain):
+		if err := sleep(ctx, obsoleteWatchInterval); err != nil {
+			return err
 		}
 		err := r.deleteAll(ctx, func(bucket string) {
-			r.log.Error("obsolete bucket has re-appeared and was deleted again: a node runs an earlier release", "bucket", bucket)
+			r.log.Error("obsolete bucket has re-appeared and was deleted again: a node runs an earlier release",
+				"bucket", bucket)
 			r.reappeared(bucket)
 		})
 		if err != nil {
@@ -98,15 +120,17 @@ func (r *obsoleteRemover) watch(ctx context.Context) error {
 	}
 }
 
-// deleteAll tries to delete every obsolete bucket and tells of those that were there. Its only error is
-// the cause of ctx.
+// deleteAll tries to delete every obsolete bucket, and calls deleted for each that existed. It fails only if ctx is
+// done.
 func (r *obsoleteRemover) deleteAll(ctx context.Context, deleted func(bucket string)) error {
 	for _, bucket := range obsoleteBuckets {
-		existed, err := r.delete(ctx, bucket)
+		request, cancel := context.WithTimeout(ctx, obsoleteRequestTimeout)
+		existed, err := r.store.Delete(request, bucket)
+		cancel()
 		switch {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
-		case kvstore.Away(err): // as while a leader is elected; it is tried again
+		case kvstore.Away(err): // for example during a JetStream election; watch retries
 			r.log.Info("obsolete bucket not deleted yet", "bucket", bucket, "error", err)
 		case err != nil:
 			r.log.Error("obsolete bucket not deleted", "bucket", bucket, "error", err)
@@ -117,43 +141,42 @@ func (r *obsoleteRemover) deleteAll(ctx context.Context, deleted func(bucket str
 	return nil
 }
 
-// waitUntilLapsed returns when no obsolete bucket holds a key that was written within obsoleteFresh, and
-// no other node of the earlier release can still follow the one that held it.
-func (r *obsoleteRemover) waitUntilLapsed(ctx context.Context) error {
-	start, said := time.Now(), time.Time{}
+// waitUntilUnused returns once no obsolete bucket has a live leader and no old node can take over any more.
+func (r *obsoleteRemover) waitUntilUnused(ctx context.Context) error {
+	start := time.Now()
+	var lastLogged time.Time
 	for {
-		waiting := false
-		say := said.IsZero() || time.Since(said) >= obsoleteSay
+		anyInUse := false
+		logDue := lastLogged.IsZero() || time.Since(lastLogged) >= obsoleteLogInterval
 		for _, bucket := range obsoleteBuckets {
-			blocks, attrs := r.look(ctx, bucket, time.Since(start))
+			inUse, attrs := r.mayBeInUse(ctx, bucket, time.Since(start))
 			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			}
-			if waiting = waiting || blocks; blocks && say {
-				said = time.Now()
-				r.log.Warn("start waits: an earlier release still elects in an obsolete bucket",
+			anyInUse = anyInUse || inUse
+			if inUse && logDue {
+				lastLogged = time.Now()
+				r.log.Warn("start waits: an earlier release still elects leaders in an obsolete bucket",
 					append(attrs, "waited_ms", time.Since(start).Milliseconds())...)
 			}
 		}
-		if !waiting {
+		if !anyInUse {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(obsoleteLook):
+		if err := sleep(ctx, obsoletePollInterval); err != nil {
+			return err
 		}
 	}
 }
 
-// look decides whether a bucket holds the start up, and says why in attributes. waited is how long the
-// start has been held up.
-func (r *obsoleteRemover) look(ctx context.Context, bucket string, waited time.Duration) (blocks bool, attrs []any) {
-	ctx, cancel := context.WithTimeout(ctx, obsoleteCall)
+// mayBeInUse reports whether the start must keep waiting for a bucket, with the reason as log attributes. waited is
+// how long the start has waited so far.
+func (r *obsoleteRemover) mayBeInUse(ctx context.Context, bucket string, waited time.Duration) (bool, []any) {
+	ctx, cancel := context.WithTimeout(ctx, obsoleteRequestTimeout)
 	defer cancel()
 	key, value, age, held, err := r.store.LastWrite(ctx, bucket)
-	if err == nil && held && age < obsoleteFresh {
-		return true, []any{"bucket", bucket, "key", key, "holder", oldHolder(value), "age_ms", age.Milliseconds()}
+	if err == nil && held && age < legacyLeaseTTL {
+		return true, []any{"bucket", bucket, "key", key, "holder", legacyHolder(value), "age_ms", age.Milliseconds()}
 	}
 	var last kvstore.Activity
 	found := false
@@ -161,36 +184,29 @@ func (r *obsoleteRemover) look(ctx context.Context, bucket string, waited time.D
 		last, found, err = r.store.LastActivity(ctx, bucket)
 	}
 	switch {
-	case err != nil && waited < obsoleteBlind:
+	case err != nil && waited < obsoleteUnreadableWait:
 		return true, []any{"bucket", bucket, "error", err}
 	case err != nil:
-		r.log.Error("obsolete bucket cannot be looked at, the start goes on", "bucket", bucket, "error", err)
+		r.log.Error("cannot inspect obsolete bucket; continuing", "bucket", bucket, "error", err)
 		return false, nil
 	}
-	// The holder is gone; another node of the earlier release may be about to take its place.
-	quiet := obsoleteFresh + obsoleteTry
+	// The leader is gone, but another old node may be about to take over.
+	requiredIdle := legacyLeaseTTL + legacyTakeoverWindow
 	if last.Released {
-		quiet = obsoleteTry
+		requiredIdle = legacyTakeoverWindow
 	}
-	if !found || last.Idle >= quiet {
+	if !found || last.Idle >= requiredIdle {
 		return false, nil
 	}
 	return true, []any{"bucket", bucket, "holder", "none, another node may follow", "idle_ms", last.Idle.Milliseconds()}
 }
 
-func (r *obsoleteRemover) delete(ctx context.Context, bucket string) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, obsoleteCall)
-	defer cancel()
-	return r.store.Delete(ctx, bucket)
-}
-
-// oldHolder finds a name in what an earlier release wrote: a member of a JSON object that may hold
-// one, or the text itself.
-func oldHolder(value []byte) string {
+// legacyHolder extracts the holder from a legacy lease, which is a JSON object or plain text.
+func legacyHolder(value []byte) string {
 	var object map[string]any
 	if json.Unmarshal(value, &object) == nil {
-		for _, member := range []string{"holder", "leader", "node", "owner", "id"} {
-			if name, ok := object[member].(string); ok && name != "" {
+		for _, field := range []string{"holder", "leader", "node", "owner", "id"} {
+			if name, ok := object[field].(string); ok && name != "" {
 				return printable(name)
 			}
 		}
@@ -198,36 +214,36 @@ func oldHolder(value []byte) string {
 	return printable(string(value))
 }
 
-// printable shortens a text of unknown origin for a log line.
+// printable shortens and sanitizes untrusted text for a log line.
 func printable(s string) string {
-	const longest = 64
+	const maxLength = 64
 	s = strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) {
 			return r
 		}
 		return -1
-	}, s[:min(len(s), longest)])
+	}, s[:min(len(s), maxLength)])
 	if s == "" {
 		return "unknown"
 	}
 	return s
 }
 
-// natsBuckets is the bucketStore on a connection.
+// natsBuckets implements bucketStore on a NATS connection.
 type natsBuckets struct{ conn *messaging.Conn }
 
 func (b natsBuckets) LastWrite(ctx context.Context, bucket string) (string, []byte, time.Duration, bool, error) {
-	key, value, at, found, err := kvstore.LastWrite(ctx, b.conn.JetStream(), bucket)
+	key, value, written, found, err := kvstore.LastWrite(ctx, b.conn.JetStream(), bucket)
 	if err != nil || !found {
 		return "", nil, 0, false, err
 	}
-	// The age by the server's own clock: this node's may be wrong.
+	// Use the server's clock, because this node's may be wrong.
 	stream, err := b.conn.JetStream().Stream(ctx, natskv.StreamName(bucket))
 	if err != nil {
 		return "", nil, 0, false, fmt.Errorf("last write of %s: %w", bucket, err)
 	}
 	now := stream.CachedInfo().TimeStamp
-	return key, value, now.Sub(at), true, nil
+	return key, value, now.Sub(written), true, nil
 }
 
 func (b natsBuckets) LastActivity(ctx context.Context, bucket string) (kvstore.Activity, bool, error) {

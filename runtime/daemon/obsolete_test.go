@@ -89,7 +89,7 @@ func (c *oldCloud) buckets() []string {
 	return names
 }
 
-func TestAllObsoleteBucketsGoAndNoOther(t *testing.T) {
+func TestObsolete_DeletesOnlyListedBuckets(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		c := newOldCloud(t)
 		require.Len(t, obsoleteBuckets, 11)
@@ -97,7 +97,7 @@ func TestAllObsoleteBucketsGoAndNoOther(t *testing.T) {
 			c.put(bucket, "leader", "old")
 		}
 		c.put("spinifex-dns-zones", "platform.x", "keep")
-		time.Sleep(obsoleteFresh + obsoleteTry)
+		time.Sleep(legacyLeaseTTL + legacyTakeoverWindow)
 		start := time.Now()
 		require.NoError(t, c.remover.removeAtStart(t.Context()))
 		assert.Zero(t, time.Since(start), "nothing to wait for")
@@ -109,7 +109,7 @@ func TestAllObsoleteBucketsGoAndNoOther(t *testing.T) {
 	})
 }
 
-func TestStartWaitsWhileAnEarlierReleaseElects(t *testing.T) {
+func TestObsolete_WaitsForLegacyLeader(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		c := newOldCloud(t)
 		c.put("spinifex-rds-leader", "leader", `{"node":"old-2"}`)
@@ -126,16 +126,16 @@ func TestStartWaitsWhileAnEarlierReleaseElects(t *testing.T) {
 		require.NoError(t, c.remover.removeAtStart(t.Context()))
 		waited := time.Since(start)
 		since := time.Since(<-last)
-		assert.GreaterOrEqual(t, since, obsoleteFresh+obsoleteTry)
-		assert.LessOrEqual(t, since, obsoleteFresh+obsoleteTry+obsoleteLook)
+		assert.GreaterOrEqual(t, since, legacyLeaseTTL+legacyTakeoverWindow)
+		assert.LessOrEqual(t, since, legacyLeaseTTL+legacyTakeoverWindow+obsoletePollInterval)
 		assert.Empty(t, c.buckets())
 		said := c.log.count("start waits", "bucket=spinifex-ecs-leader", "holder=old-1")
-		assert.InDelta(t, int((waited-obsoleteTry)/obsoleteSay), said, 1, "every ten seconds while it has a holder")
+		assert.InDelta(t, int((waited-legacyTakeoverWindow)/obsoleteLogInterval), said, 1, "every ten seconds while it has a holder")
 		assert.InDelta(t, 6, c.log.count("start waits", "bucket=spinifex-rds-leader", "holder=old-2"), 1)
 	})
 }
 
-func TestAKeyThatWasReleasedHoldsUpUntilNobodyCanFollow(t *testing.T) {
+func TestObsolete_WaitsAfterRelease(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		c := newOldCloud(t)
 		c.put("bedrock-leader", "leader", "old-1")
@@ -144,32 +144,32 @@ func TestAKeyThatWasReleasedHoldsUpUntilNobodyCanFollow(t *testing.T) {
 		require.NoError(t, kv.Delete(t.Context(), "leader"))
 		start := time.Now()
 		require.NoError(t, c.remover.removeAtStart(t.Context()))
-		assert.GreaterOrEqual(t, time.Since(start), obsoleteTry)
-		assert.LessOrEqual(t, time.Since(start), obsoleteTry+obsoleteLook)
+		assert.GreaterOrEqual(t, time.Since(start), legacyTakeoverWindow)
+		assert.LessOrEqual(t, time.Since(start), legacyTakeoverWindow+obsoletePollInterval)
 		assert.Empty(t, c.buckets())
 	})
 }
 
-// TestStartWaitsForAFollowerOfAHolderThatDied has a bucket whose keys go with their age, as those of earlier
+// TestObsolete_WaitsForTakeover has a bucket whose keys go with their age, as those of earlier
 // releases did: that nobody holds one says nothing yet.
-func TestStartWaitsForAFollowerOfAHolderThatDied(t *testing.T) {
+func TestObsolete_WaitsForTakeover(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		c := newOldCloud(t)
-		kv, err := c.js.CreateKeyValue(t.Context(), jetstream.KeyValueConfig{Bucket: "bedrock-leader", TTL: obsoleteFresh})
+		kv, err := c.js.CreateKeyValue(t.Context(), jetstream.KeyValueConfig{Bucket: "bedrock-leader", TTL: legacyLeaseTTL})
 		require.NoError(t, err)
 		c.put("bedrock-leader", "leader", "old-1")
 		start := time.Now()
-		time.AfterFunc(obsoleteFresh+obsoleteTry-time.Second, func() {
+		time.AfterFunc(legacyLeaseTTL+legacyTakeoverWindow-time.Second, func() {
 			_, err := kv.Create(t.Context(), "leader", []byte("old-2"))
 			assert.NoError(t, err, "the key has gone with its age")
 		})
 		require.NoError(t, c.remover.removeAtStart(t.Context()))
-		assert.GreaterOrEqual(t, time.Since(start), 2*(obsoleteFresh+obsoleteTry)-time.Second)
+		assert.GreaterOrEqual(t, time.Since(start), 2*(legacyLeaseTTL+legacyTakeoverWindow)-time.Second)
 		assert.NotZero(t, c.log.count("start waits", "holder=old-2"))
 	})
 }
 
-func TestWaitEndsWithItsContext(t *testing.T) {
+func TestObsolete_WaitCancelled(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		c := newOldCloud(t)
 		c.put("bedrock-leader", "leader", "old-1")
@@ -180,7 +180,7 @@ func TestWaitEndsWithItsContext(t *testing.T) {
 	})
 }
 
-func TestBucketThatReappearsIsDeletedNamedAndCounted(t *testing.T) {
+func TestObsolete_BucketReappears(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		c := newOldCloud(t)
 		require.NoError(t, c.remover.removeAtStart(t.Context()))
@@ -217,7 +217,7 @@ func (f *faultyBuckets) Delete(_ context.Context, bucket string) (bool, error) {
 	return true, f.del[bucket]
 }
 
-func TestAFailureIsLoggedAndTheRestTried(t *testing.T) {
+func TestObsolete_ContinuesAfterErrors(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		var log lines
 		boom := errors.New("boom")
@@ -228,15 +228,15 @@ func TestAFailureIsLoggedAndTheRestTried(t *testing.T) {
 		r := &obsoleteRemover{store: store, log: log.logger()}
 		start := time.Now()
 		require.NoError(t, r.removeAtStart(t.Context()))
-		assert.Equal(t, obsoleteBlind, time.Since(start), "a bucket that cannot be looked at may be one that is elected in")
+		assert.Equal(t, obsoleteUnreadableWait, time.Since(start), "an unreadable bucket may still be in use")
 		assert.Equal(t, obsoleteBuckets, store.deleted)
 		assert.Equal(t, 2, log.count("level=ERROR", "obsolete bucket not deleted", "boom"))
-		assert.Equal(t, 1, log.count("level=ERROR", "cannot be looked at", "bucket=spinifex-rds-leader"))
+		assert.Equal(t, 1, log.count("level=ERROR", "cannot inspect", "bucket=spinifex-rds-leader"))
 		assert.Equal(t, 9, log.count("obsolete bucket deleted"))
 	})
 }
 
-func TestOldHolder(t *testing.T) {
+func TestLegacyHolder(t *testing.T) {
 	for value, want := range map[string]string{
 		"node-1":                       "node-1",
 		`{"holder":"a/b","rev":3}`:     "a/b",
@@ -246,6 +246,6 @@ func TestOldHolder(t *testing.T) {
 		strings.Repeat("x", 500):       strings.Repeat("x", 64),
 		`{"leader":"` + "\n" + `evil"`: `{"leader":"evil"`,
 	} {
-		assert.Equal(t, want, oldHolder([]byte(value)))
+		assert.Equal(t, want, legacyHolder([]byte(value)))
 	}
 }

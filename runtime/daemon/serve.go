@@ -12,27 +12,17 @@ import (
 	"github.com/mulgadc/spinifex/domains/dns"
 	"github.com/mulgadc/spinifex/domains/dns/dnsapi"
 	"github.com/mulgadc/spinifex/foundation/messaging"
-	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/markers"
 	"github.com/mulgadc/spinifex/runtime/node"
 	"github.com/mulgadc/spinifex/runtime/operator"
 	"github.com/mulgadc/spinifex/runtime/roles/awsgw"
 )
 
-const (
-	// operationsDrain is how long the calls under way have when the daemon stops.
-	operationsDrain = 10 * time.Second
-	// settleWait bounds the wait for each thing that normally takes a moment; the process is ready
-	// without it all the same.
-	settleWait = 10 * time.Second
-	// answerWait is how long JetStream may take to answer before the server counts as cut off; three in a row do.
-	answerWait = 2 * time.Second
-	// settlePoll is how often it is looked for.
-	settlePoll = 50 * time.Millisecond
-)
+// operationsDrain is how long calls in progress may take to finish when the daemon stops.
+const operationsDrain = 10 * time.Second
 
-// startServing starts the loops and then the endpoints, so that they stop the other way round: the names of
-// the endpoints, the gateway, which still needs the daemon for its last calls, the DNS server, the operations, the loops.
+// startServing starts the loops and then the endpoints. They stop in reverse order: the endpoints' DNS records, the
+// gateway (whose last calls still need the daemon), the DNS server, the operations, and the loops.
 func (p *process) startServing(ctx context.Context) error {
 	p.startLoops(ctx)
 	if err := p.startOperations(ctx); err != nil {
@@ -44,7 +34,7 @@ func (p *process) startServing(ctx context.Context) error {
 	if err := p.startGateway(ctx); err != nil {
 		return err
 	}
-	p.startAnnouncing(ctx)
+	p.announceEndpoints(ctx)
 	return p.waitAgent(ctx)
 }
 
@@ -52,7 +42,7 @@ func (p *process) startLoops(ctx context.Context) {
 	g := newGroup(ctx, p.log, p.loopRec.Restarted)
 	p.onStop("stop the loops", 30*time.Second, func(ctx context.Context) error {
 		err := g.stop(ctx)
-		p.stuck = err != nil
+		p.loopsStuck = err != nil
 		return err
 	})
 	for _, l := range p.domains.loops {
@@ -63,19 +53,21 @@ func (p *process) startLoops(ctx context.Context) {
 	}
 	g.run("audit backlog", p.audit.Run)
 	if p.embedded != nil {
-		g.run("cluster audit", p.recordRefusals)
+		g.run("cluster audit", func(ctx context.Context) error { return p.clusterEvents.Run(ctx, p.audit) })
 	}
 	if p.runs(node.RoleDaemon) {
-		g.run("operators' events", p.sendKeptEvents)
+		g.run("operators' events", func(ctx context.Context) error {
+			return operator.ForwardCommandEvents(ctx, p.data, p.auditLog(), p.log)
+		})
 		g.run("other roles", p.serveRoles)
 		g.run("disks", p.watchDisks)
 		g.run(markers.LeaseKey, p.drain.guard(p.retireMarkers))
-		g.run("format upgrade", p.runFormatUpgrade)
+		g.run("format upgrade", p.formatUpgrader().Run)
 	}
 	g.run("formats", p.formats.Run)
-	if p.member.state.Clustered() && p.member.port != nil {
-		g.run("cluster", p.tendCluster)
-		g.run("cluster leave", p.answerLeaving)
+	if p.member.state.Clustered() && p.member.server != nil {
+		g.run("cluster", p.runClusterReconciler)
+		g.run("cluster leave", p.serveLeaveRequests)
 	}
 	if p.obsolete != nil {
 		g.run("obsolete buckets", p.obsolete.watch)
@@ -84,15 +76,21 @@ func (p *process) startLoops(ctx context.Context) {
 	if len(p.locks.leases) > 0 || p.runs(node.RoleAgent) {
 		g.run("drain", p.drain.run)
 	}
-	p.witness(g)
-	answers := &operator.LockAnswers{
-		Process: p.name, Incarnation: p.data.Incarnation(), Leases: p.locks.leases,
-		Sync: p.sync, SyncAlways: p.embedded != nil, Leaders: p.leaders, Drained: p.drain.isDrained, Refused: p.refused,
+	p.startWitnesses(g)
+	lockStatus := &operator.LockAnswers{
+		Process:     p.name,
+		Incarnation: p.data.Incarnation(),
+		Leases:      p.locks.leases,
+		Sync:        p.sync,
+		SyncAlways:  p.embedded != nil,
+		Leaders:     p.leaders,
+		Drained:     p.drain.isDrained,
+		Refused:     p.refused,
 	}
-	g.run("cluster status", p.tellCluster)
-	g.run("connection", func(ctx context.Context) error { return p.conn.KeepAnswered(ctx, answerWait) })
-	g.run("connection of the locks", func(ctx context.Context) error { return p.syncConn.KeepAnswered(ctx, answerWait) })
-	g.run("locks status", func(ctx context.Context) error { return answers.Run(ctx, p.conn) })
+	g.run("cluster status", p.serveClusterStatus)
+	g.run("connection", func(ctx context.Context) error { return p.conn.KeepAnswered(ctx, jetStreamTimeout) })
+	g.run("sync connection", func(ctx context.Context) error { return p.syncConn.KeepAnswered(ctx, jetStreamTimeout) })
+	g.run("locks status", func(ctx context.Context) error { return lockStatus.Run(ctx, p.conn) })
 	g.run("locks transfer", func(ctx context.Context) error {
 		return operator.AnswerTransfers(ctx, p.conn, p.locks.leases, p.log)
 	})
@@ -105,10 +103,15 @@ func (p *process) startOperations(ctx context.Context) error {
 	}
 	verifier := messaging.NewVerifier(messaging.NewKeyDirectory(p.domains.nodes))
 	opts := messaging.ServiceOptions{
-		Version: strings.TrimPrefix(p.opts.Version, "v"), Node: p.cfg.Node.Name, Here: &p.here, DrainTimeout: operationsDrain, Log: p.log,
+		Version:      strings.TrimPrefix(p.opts.Version, "v"),
+		Node:         p.cfg.Node.Name,
+		Here:         &p.here,
+		DrainTimeout: operationsDrain,
+		Log:          p.log,
 	}
+	// Validate the table now: inside the loop, an invalid one would fail on every restart.
 	if _, err := messaging.NewService(p.conn.Raw(), p.domains.operations, verifier, opts); err != nil {
-		return err // a table that is wrong would fail at each restart
+		return err
 	}
 	g := p.newGroup(ctx, "drain the operations", operationsDrain+5*time.Second)
 	g.run("operations", func(ctx context.Context) error {
@@ -118,23 +121,23 @@ func (p *process) startOperations(ctx context.Context) error {
 		}
 		return service.Run(ctx)
 	})
-	return p.settle(ctx, "operations are not served yet", p.operationsServed)
+	return p.settle(ctx, "operations are not served yet", p.pingServices)
 }
 
-// operationsServed asks NATS's service discovery for each AWS service.
-func (p *process) operationsServed(ctx context.Context) error {
+// pingServices checks that NATS service discovery finds every AWS service of this process.
+func (p *process) pingServices(ctx context.Context) error {
 	var names []string
 	for _, op := range p.domains.operations {
 		names = append(names, op.Service)
 	}
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		answers, err := p.conn.Survey(ctx, "$SRV.PING.aws-"+name, nil, settlePoll)
+		responses, err := p.conn.Survey(ctx, "$SRV.PING.aws-"+name, nil, pollInterval)
 		if err != nil {
 			return err
 		}
-		if len(answers) == 0 {
-			return fmt.Errorf("nobody serves %s", name)
+		if len(responses) == 0 {
+			return fmt.Errorf("no daemon serves %s", name)
 		}
 	}
 	return nil
@@ -153,55 +156,37 @@ func (p *process) startDNS(ctx context.Context) error {
 	})
 }
 
-// startGateway opens the port, serves, and writes the files for AWS clients.
+// startGateway opens the gateway's port, serves it, and writes the configuration files for AWS clients.
 func (p *process) startGateway(ctx context.Context) error {
-	if p.domains.gateway == nil {
+	gateway := p.domains.gateway
+	if gateway == nil {
 		return nil
 	}
-	if err := p.domains.gateway.Listen(ctx); err != nil {
-		return err // names awsgw.listen
+	if err := gateway.Listen(ctx); err != nil {
+		return err // already names awsgw.listen
 	}
-	g := p.newGroup(ctx, "drain the gateway", gatewayDrain+5*time.Second)
-	g.run("gateway", p.domains.gateway.Run)
-	var err error
-	p.info.Client, err = awsgw.WriteClientConfig(p.data.Path("aws"), awsgw.ClientCredentials{
-		AccessKeyID: p.administrator.AccessKeyID, SecretAccessKey: p.administrator.Secret,
-		Region: p.cfg.AWS.Region, Endpoint: p.domains.gateway.Endpoint(), CA: p.domains.apiCA.Certificate(),
+	p.newGroup(ctx, "drain the gateway", gatewayDrain+5*time.Second).run("gateway", gateway.Run)
+	client, err := awsgw.WriteClientConfig(p.data.Path("aws"), awsgw.ClientCredentials{
+		AccessKeyID:     p.administrator.AccessKeyID,
+		SecretAccessKey: p.administrator.Secret,
+		Region:          p.cfg.AWS.Region,
+		Endpoint:        gateway.Endpoint(),
+		CA:              p.domains.apiCA.Certificate(),
 	})
 	if err != nil {
 		return err
 	}
-	return p.settle(ctx, "the gateway does not answer yet", p.gatewayAnswers)
+	p.info.Client = client
+	return p.settle(ctx, "the gateway is not responding yet", p.checkGatewayHealth)
 }
 
-// startAnnouncing has the cloud's names lead to this process's gateway and DNS server.
-func (p *process) startAnnouncing(ctx context.Context) {
-	var at dns.Listeners
-	if p.domains.gateway != nil {
-		at.Gateways = listenAddrs(p.cfg.AWSGW.Listen)
-		at.HTTPS = p.httpsAddrs(ctx)
-	}
-	if p.domains.dnsServer != nil {
-		at.Servers = listenAddrs(p.cfg.DNS.Listen)
-	}
-	if len(at.Gateways)+len(at.HTTPS)+len(at.Servers) == 0 {
-		return
-	}
-	_, role, _ := strings.Cut(p.name, "/")
-	g := p.newGroup(ctx, "take the endpoints out of the cloud's names", 5*time.Second)
-	g.run("dns.announce", func(ctx context.Context) error {
-		return dns.Announce(ctx, p.domains.dnsServers, dnsapi.LiveKey(p.cfg.Node.Name, role), at, p.log)
-	})
-}
-
-// gatewayAnswers asks the gateway whether it is well.
-func (p *process) gatewayAnswers(ctx context.Context) error {
+func (p *process) checkGatewayHealth(ctx context.Context) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, p.domains.gateway.Endpoint()+"/health", nil)
 	if err != nil {
 		return err
 	}
-	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: p.domains.apiCA.Client()}}
-	resp, err := client.Do(req)
+	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: p.domains.apiCA.Client()}
+	resp, err := (&http.Client{Transport: transport}).Do(req)
 	if err != nil {
 		return err
 	}
@@ -214,25 +199,46 @@ func (p *process) gatewayAnswers(ctx context.Context) error {
 	return nil
 }
 
-// waitElections waits until each of this process's leases has a holder, here or elsewhere: what a
-// person asks for as soon as the process is ready is then carried out at once.
+// announceEndpoints adds this process's gateway and DNS server to the cloud's DNS names.
+func (p *process) announceEndpoints(ctx context.Context) {
+	var listeners dns.Listeners
+	if p.domains.gateway != nil {
+		listeners.Gateways = listenAddrs(p.cfg.AWSGW.Listen)
+		listeners.HTTPS = p.httpsAddrs(ctx)
+	}
+	if p.domains.dnsServer != nil {
+		listeners.Servers = listenAddrs(p.cfg.DNS.Listen)
+	}
+	if len(listeners.Gateways)+len(listeners.HTTPS)+len(listeners.Servers) == 0 {
+		return
+	}
+	_, role, _ := strings.Cut(p.name, "/")
+	g := p.newGroup(ctx, "remove the endpoints from DNS", 5*time.Second)
+	g.run("dns.announce", func(ctx context.Context) error {
+		return dns.Announce(ctx, p.domains.dnsServers, dnsapi.LiveKey(p.cfg.Node.Name, role), listeners, p.log)
+	})
+}
+
+// waitElections waits until each lease of this process has a holder on some node, so that a request made right after
+// the start is carried out immediately.
 func (p *process) waitElections(ctx context.Context) error {
 	if p.drain.isDrained() {
-		return nil // whoever leads elsewhere, it will not be this one
+		return nil // this node takes no part in elections
 	}
 	for _, lease := range p.locks.leases {
-		if err := p.settle(ctx, "an election has no winner yet", func(ctx context.Context) error {
+		err := p.settle(ctx, "an election has no winner yet", func(ctx context.Context) error {
 			_, _, err := p.sync.Load(ctx, lease.Key())
 			return err
-		}); err != nil {
+		})
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// waitCopies waits until every node that runs has a whole copy of what it is to have, so that any of them may stop as
-// soon as this one is ready. It serves all the while.
+// waitCopies waits until every running node has complete copies of its streams, so that any node may stop once this
+// one is ready. The process already serves requests meanwhile.
 func (p *process) waitCopies(ctx context.Context) error {
 	if p.embedded == nil || !p.member.state.Clustered() {
 		return nil
@@ -244,43 +250,4 @@ func (p *process) waitCopies(ctx context.Context) error {
 		}
 		return status.Copying()
 	})
-}
-
-// settle waits until look succeeds, for settleWait at most; then it warns and the start goes on. Its only
-// error is the cause of ctx.
-func (p *process) settle(ctx context.Context, msg string, look func(context.Context) error) error {
-	waiting, cancel := context.WithTimeout(ctx, settleWait)
-	defer cancel()
-	for {
-		err := look(waiting)
-		if err == nil {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("%w; last fault: %w", context.Cause(ctx), err)
-		case <-waiting.Done():
-			p.log.Warn(msg, "waited_ms", settleWait.Milliseconds(), "error", err)
-			return nil
-		case <-time.After(settlePoll):
-		}
-	}
-}
-
-// retry calls try until it succeeds, fails for another reason than a store that is away, or ctx ends.
-func (p *process) retry(ctx context.Context, msg string, try func(context.Context) error) error {
-	for said := false; ; said = true {
-		err := try(ctx)
-		if err == nil || !errors.Is(err, kvsync.ErrUnavailable) {
-			return err
-		}
-		if !said {
-			p.log.Warn(msg, "error", err)
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("%w; last fault: %w", context.Cause(ctx), err)
-		case <-time.After(time.Second):
-		}
-	}
 }

@@ -2,5 +2,5 @@
 
 package daemon
 
-// witness does nothing in a build without the tag fault.
-func (p *process) witness(*group) {}
+// startWitnesses does nothing in a build without the fault tag.
+func (p *process) startWitnesses(*group) {}

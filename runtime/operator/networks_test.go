@@ -1,4 +1,4 @@
-package daemon
+package operator
 
 import (
 	"context"
@@ -19,7 +19,7 @@ import (
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
-func TestFlowsAreReadOnTheNodesThatAnswer(t *testing.T) {
+func TestFlows_OneNodeFails(t *testing.T) {
 	srv, _, js := testkit.StartTestJetStream(t)
 	conn, err := messaging.Connect(t.Context(), messaging.Options{Name: "test", InProcess: srv})
 	require.NoError(t, err)
@@ -47,15 +47,15 @@ func TestFlowsAreReadOnTheNodesThatAnswer(t *testing.T) {
 		require.NoError(t, err)
 		_, err = places.Put(t.Context(), networkapi.Key(networkapi.KindHost, node), value)
 		require.NoError(t, err)
-		background(func(ctx context.Context) error { return answerFlows(ctx, conn, node, dir) })
+		background(func(ctx context.Context) error { return ServeFlowRequests(ctx, conn, node, dir) })
 	}
 	require.NoError(t, os.Mkdir(filepath.Join(dirs["n1"], id+".log"), 0o700)) // which cannot be read
 	require.NoError(t, os.WriteFile(filepath.Join(dirs["n2"], id+".log"), []byte("one\ntwo\n"), 0o600))
 
-	book := NewNetworkBook(conn, log)
-	lines, err := book.Flows(t.Context(), id, 10)
+	networks := NewNetworks(conn, log)
+	lines, err := networks.Flows(t.Context(), id, 10)
 	require.ErrorContains(t, err, "read fl-1 on node n1")
 	assert.Equal(t, []string{"one", "two"}, lines)
-	_, err = book.Flows(t.Context(), "fl-2", 10)
+	_, err = networks.Flows(t.Context(), "fl-2", 10)
 	require.EqualError(t, err, `there is no flow log "fl-2"`)
 }

@@ -1,4 +1,4 @@
-package daemon
+package audit
 
 import (
 	"fmt"
@@ -10,15 +10,14 @@ import (
 	"github.com/mulgadc/spinifex/runtime/cluster"
 )
 
-// Certificates that are not good are recorded once for each address and no more than so many, whatever the other side
-// calls itself.
-func TestRefusedCertificatesDoNotFillTheAuditLog(t *testing.T) {
-	r := newRefusals()
-	var before recorded
+// Invalid certificates are recorded once for each address and up to a limit, whatever name the peer claims.
+func TestClusterEvents_LimitsRefusedCertificates(t *testing.T) {
+	r := NewClusterEvents()
+	var filter refusalFilter
 	refused := func(addr string, n int) (auditlog.Event, bool) {
-		r.add(fmt.Sprintf("%s:%d - rid:%d - TLS route handshake error: tls: failed to verify certificate (CN=%d)", addr, 1000+n, n, n))
-		e := <-r.events
-		return e, before.isNew(e)
+		r.RecordNATSRefusal(fmt.Sprintf("%s:%d - rid:%d - TLS route handshake error: tls: failed to verify certificate (CN=%d)", addr, 1000+n, n, n))
+		e := <-r.queue
+		return e, filter.allow(e)
 	}
 	first, isNew := refused("192.0.2.1", 0)
 	assert.True(t, isNew)
@@ -31,5 +30,5 @@ func TestRefusedCertificatesDoNotFillTheAuditLog(t *testing.T) {
 		assert.Equal(t, fmt.Sprintf("2001:db8::%x", n), e.SourceIP)
 		assert.Equal(t, n < maxRefusals, isNew)
 	}
-	assert.True(t, before.isNew(auditlog.Event{Action: "JoinCluster"}), "who is let in is always recorded")
+	assert.True(t, filter.allow(auditlog.Event{Action: "JoinCluster"}), "an admitted node is always recorded")
 }

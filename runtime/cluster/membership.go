@@ -20,26 +20,26 @@ import (
 
 const recordVersion = 1
 
-// ErrNameTaken is a node that wants the name of another machine.
+// ErrNameTaken means that another machine already has the node's name.
 var ErrNameTaken = errors.New("the node name is in use by another machine")
 
-// errOtherName is a machine that is in the cluster already under another name.
+// errOtherName means that the machine is already in the cluster under another name.
 var errOtherName = errors.New("this machine is already in the cluster as")
 
-// errAddressTaken is a machine that gives another one's address as its own: that one would be asked in its place.
+// errAddressTaken means that the machine advertises another member's address, so its requests would go to that member.
 var errAddressTaken = errors.New("the address is in use by node")
 
-// Book are the records of a cluster.
-type Book struct {
+// Membership holds the records of a cluster: its members, join tokens, secrets and revocations.
+type Membership struct {
 	members *kvstore.Store[Member]
 	// Use current and legacy through withPrivate, which picks the one that holds the records.
 	current, legacy *privateRecords
 	migrated        atomic.Bool
 }
 
-// NewBook creates a Book on the buckets that open returns. It does no I/O.
-func NewBook(open func(bucket string) *kvstore.Bucket) *Book {
-	return &Book{
+// NewMembership creates a Membership on the buckets that open returns. It does no I/O.
+func NewMembership(open func(bucket string) *kvstore.Bucket) *Membership {
+	return &Membership{
 		members: kvstore.NewStore[Member](open(messaging.NodesBucket), recordVersion),
 		current: newPrivateRecords(open(Bucket)),
 		legacy:  newPrivateRecords(open(LegacyBucket)),
@@ -59,26 +59,26 @@ type wrappedSecrets struct {
 	Wrapped []byte `json:"wrapped"`
 }
 
-// revocation is revoked.<host>: certificates that the host got until then are refused.
+// revocation is the record revoked.<host>. Certificates issued to the host up to its time are rejected.
 type revocation struct {
 	Host  string    `json:"host"`
 	Until time.Time `json:"until"`
 }
 
-// clocksApart is how far the clock of the node that made a certificate may be ahead of that of one that revokes it. It
-// is well below the time for which a new certificate is good before it was made.
+// clocksApart is how far the clock of a certificate's issuer may be ahead of the clock of the node that revokes it. It
+// is well below the time by which new certificates are backdated.
 const clocksApart = 10 * time.Minute
 
-// Revoke has all nodes refuse the certificates that a node or another host has had so far, within a minute.
-func (b *Book) Revoke(ctx context.Context, host string) error {
-	until, err := b.issueTime(ctx, host) // not before one that was made since the last time
+// Revoke makes all nodes reject, within a minute, the certificates issued so far to a node or another host.
+func (ms *Membership) Revoke(ctx context.Context, host string) error {
+	until, err := ms.issueTime(ctx, host) // also covers one issued since the last revocation
 	if err != nil {
 		return err
 	}
 	if now := time.Now().Add(clocksApart); until.Before(now) {
 		until = now
 	}
-	err = b.withPrivate(ctx, func(private *privateRecords) error {
+	err = ms.withPrivate(ctx, func(private *privateRecords) error {
 		value, err := private.revoked.Encode(&revocation{Host: host, Until: until.UTC()})
 		if err == nil {
 			_, err = private.bucket.Put(ctx, "revoked."+kvstore.EscapeToken(host), value)
@@ -91,9 +91,9 @@ func (b *Book) Revoke(ctx context.Context, host string) error {
 	return nil
 }
 
-func (b *Book) revocations(ctx context.Context) (map[string]time.Time, error) {
+func (ms *Membership) revocations(ctx context.Context) (map[string]time.Time, error) {
 	var before map[string]time.Time
-	err := b.withPrivate(ctx, func(private *privateRecords) error {
+	err := ms.withPrivate(ctx, func(private *privateRecords) error {
 		before = nil
 		for r, err := range private.revoked.List(ctx, "revoked.") {
 			if err != nil {
@@ -112,9 +112,9 @@ func (b *Book) revocations(ctx context.Context) (map[string]time.Time, error) {
 	return before, nil
 }
 
-// issueTime is the time of a new certificate: now, or after those that were revoked.
-func (b *Book) issueTime(ctx context.Context, host string) (time.Time, error) {
-	revoked, err := b.revocations(ctx)
+// issueTime returns the issue time for a new certificate: now, or just after the last revocation.
+func (ms *Membership) issueTime(ctx context.Context, host string) (time.Time, error) {
+	revoked, err := ms.revocations(ctx)
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -129,9 +129,9 @@ func memberKey(node string) string  { return "member." + kvstore.EscapeToken(nod
 func secretsKey(node string) string { return "secrets." + kvstore.EscapeToken(node) }
 
 // Members lists the nodes in the order of their names.
-func (b *Book) Members(ctx context.Context) ([]Member, error) {
+func (ms *Membership) Members(ctx context.Context) ([]Member, error) {
 	var members []Member
-	for r, err := range b.members.List(ctx, "member.") {
+	for r, err := range ms.members.List(ctx, "member.") {
 		if err != nil {
 			return nil, fmt.Errorf("cluster: list the members: %w", err)
 		}
@@ -142,18 +142,18 @@ func (b *Book) Members(ctx context.Context) ([]Member, error) {
 }
 
 // Member reads the record of a node.
-func (b *Book) Member(ctx context.Context, name string) (Member, error) {
-	m, _, err := b.members.Get(ctx, memberKey(name))
+func (ms *Membership) Member(ctx context.Context, name string) (Member, error) {
+	m, _, err := ms.members.Get(ctx, memberKey(name))
 	if err != nil {
 		return Member{}, fmt.Errorf("cluster: the member %s: %w", name, err)
 	}
 	return *m, nil
 }
 
-// place looks whether a machine may have the name that it wants, and returns the member that has it if that is another
-// one, which gives way to a token made for that.
-func (b *Book) place(ctx context.Context, m Member, t *tokenRecord) (old *Member, err error) {
-	members, err := b.Members(ctx)
+// place checks whether a machine may use the name that it asks for. If the token lets it replace another member with
+// that name, place returns that member.
+func (ms *Membership) place(ctx context.Context, m Member, t *tokenRecord) (old *Member, err error) {
+	members, err := ms.Members(ctx)
 	for _, have := range members {
 		switch {
 		case have.NodeID == m.NodeID && have.Name != m.Name:
@@ -171,7 +171,7 @@ func (b *Book) place(ctx context.Context, m Member, t *tokenRecord) (old *Member
 		}
 	}
 	if err == nil && old == nil {
-		_, err = checkHost(ctx, b.members.Bucket(), m.Name, m.NodeID)
+		_, err = checkHost(ctx, ms.members.Bucket(), m.Name, m.NodeID)
 	}
 	return old, err
 }
@@ -182,14 +182,14 @@ func nameTaken(by Member) error {
 		ErrNameTaken, by.Name, by.NodeID, by.Name)
 }
 
-// admit writes a node's record and names its server. A record that is there must be the same machine's.
-func (b *Book) admit(ctx context.Context, m *Member) error {
+// admit writes a node's record and names its server. An existing record must belong to the same machine.
+func (ms *Membership) admit(ctx context.Context, m *Member) error {
 	m.Server = newServer(m.Name)
-	_, err := b.members.Create(ctx, memberKey(m.Name), m)
+	_, err := ms.members.Create(ctx, memberKey(m.Name), m)
 	if !errors.Is(err, kvstore.ErrConflict) {
 		return err
 	}
-	_, _, err = b.members.Update(ctx, memberKey(m.Name), func(have *Member) error {
+	_, _, err = ms.members.Update(ctx, memberKey(m.Name), func(have *Member) error {
 		if have.NodeID != m.NodeID {
 			return nameTaken(*have)
 		}
@@ -200,21 +200,21 @@ func (b *Book) admit(ctx context.Context, m *Member) error {
 	return err
 }
 
-// DrainedPrefix begins the keys of the records of drained nodes, in messaging.NodesBucket.
+// DrainedPrefix is the key prefix of the records of drained nodes, in messaging.NodesBucket.
 const DrainedPrefix = "drained."
 
 // DrainedKey is the key of a node's record while it is drained.
 func DrainedKey(node string) string { return DrainedPrefix + kvstore.EscapeToken(node) }
 
-// ObjectsPrefix begins the keys of the records that say where nodes serve their blobs, in messaging.NodesBucket.
+// ObjectsPrefix is the key prefix of the records that say where nodes serve their blobs, in messaging.NodesBucket.
 const ObjectsPrefix = "objects."
 
-// ObjectsKey is the key of that record of a node.
+// ObjectsKey returns the key of the record that says where a node serves its blobs.
 func ObjectsKey(node string) string { return ObjectsPrefix + kvstore.EscapeToken(node) }
 
-// moved records where a member is reached now, and as what its server runs.
-func (b *Book) moved(ctx context.Context, m Member) error {
-	_, _, err := b.members.Update(ctx, memberKey(m.Name), func(have *Member) error {
+// moved records a member's new address and server name.
+func (ms *Membership) moved(ctx context.Context, m Member) error {
+	_, _, err := ms.members.Update(ctx, memberKey(m.Name), func(have *Member) error {
 		if !have.same(m) {
 			return nameTaken(*have)
 		}
@@ -224,21 +224,21 @@ func (b *Book) moved(ctx context.Context, m Member) error {
 	return err
 }
 
-// Forget deletes all that is recorded of a node, so that another machine may join under its name, and revokes its
-// certificate and the token with which it has joined. One that is not there is no error. Until all is done it is a member,
-// so that what was interrupted is done again.
-func (b *Book) Forget(ctx context.Context, node string) error {
-	if err := b.Revoke(ctx, node); err != nil {
+// Forget deletes all records of a node, so that another machine can join under its name, and revokes its certificate
+// and its join token. An unknown node is not an error. The member record goes last, so an interrupted call can be
+// repeated.
+func (ms *Membership) Forget(ctx context.Context, node string) error {
+	if err := ms.Revoke(ctx, node); err != nil {
 		return err
 	}
-	m, _, err := b.members.Get(ctx, memberKey(node))
+	m, _, err := ms.members.Get(ctx, memberKey(node))
 	if err == nil {
-		err = b.dropTokens(ctx, func(t *tokenRecord) bool { return t.UsedBy == m.NodeID })
+		err = ms.dropTokens(ctx, func(t *tokenRecord) bool { return t.UsedBy == m.NodeID })
 	}
 	if err != nil && !errors.Is(err, kvstore.ErrNotFound) {
 		return fmt.Errorf("cluster: forget %s: %w", node, err)
 	}
-	nodes := b.members.Bucket()
+	nodes := ms.members.Bucket()
 	if err := messaging.WithdrawKey(ctx, nodes, node); err != nil {
 		return err
 	}
@@ -247,7 +247,7 @@ func (b *Book) Forget(ctx context.Context, node string) error {
 			return fmt.Errorf("cluster: forget %s: %w", node, err)
 		}
 	}
-	err = b.withPrivate(ctx, func(private *privateRecords) error {
+	err = ms.withPrivate(ctx, func(private *privateRecords) error {
 		return private.wrapped.Delete(ctx, secretsKey(node))
 	})
 	if err != nil {
@@ -259,7 +259,7 @@ func (b *Book) Forget(ctx context.Context, node string) error {
 	return nil
 }
 
-func (b *Book) wrap(ctx context.Context, m Member, s *secrets) ([]byte, error) {
+func (ms *Membership) wrap(ctx context.Context, m Member, s *secrets) ([]byte, error) {
 	plain, err := json.Marshal(s)
 	if err != nil {
 		return nil, err
@@ -268,7 +268,7 @@ func (b *Book) wrap(ctx context.Context, m Member, s *secrets) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = b.withPrivate(ctx, func(private *privateRecords) error {
+	err = ms.withPrivate(ctx, func(private *privateRecords) error {
 		value, err := private.wrapped.Encode(&wrappedSecrets{Wrapped: wrapped})
 		if err == nil {
 			_, err = private.bucket.Put(ctx, secretsKey(m.Name), value)
@@ -295,15 +295,15 @@ func unwrap(dataDir, node string, wrapped []byte) (*secrets, error) {
 	}
 	var s secrets
 	if err := json.Unmarshal(plain, &s); err != nil {
-		return nil, fmt.Errorf("cluster: the secrets of %s are unreadable", node) // the cause tells of them
+		return nil, fmt.Errorf("cluster: the secrets of %s are unreadable", node) // the cause could reveal them
 	}
 	return &s, nil
 }
 
 // secrets reads and unwraps this node's copy.
-func (b *Book) secrets(ctx context.Context, dataDir, node string) (*secrets, error) {
+func (ms *Membership) secrets(ctx context.Context, dataDir, node string) (*secrets, error) {
 	var record *wrappedSecrets
-	err := b.withPrivate(ctx, func(private *privateRecords) (err error) {
+	err := ms.withPrivate(ctx, func(private *privateRecords) (err error) {
 		record, _, err = private.wrapped.Get(ctx, secretsKey(node))
 		return err
 	})
@@ -313,8 +313,8 @@ func (b *Book) secrets(ctx context.Context, dataDir, node string) (*secrets, err
 	return unwrap(dataDir, node, record.Wrapped)
 }
 
-// Renew renews the node's certificate when that is due, without the cluster: a node, or all of them, may have been off
-// for longer than it is good.
+// Renew renews the node's certificate if it is due. It does not need the cluster, because some or all nodes may have
+// been off for longer than the certificate is valid.
 func (s *State) Renew(dataDir string, now time.Time) error {
 	id, err := pki.Load(pkiDir(dataDir))
 	if err != nil || now.Before(id.Due()) {
@@ -353,16 +353,16 @@ func (s *State) renew(id *pki.Identity, mine *secrets, now time.Time) error {
 	return id.Renew(ca, nodeName(me), now)
 }
 
-// Check reads this node's copy of the secrets; an error says why it cannot be had.
-func (b *Book) Check(ctx context.Context, dataDir, node string) error {
-	_, err := b.secrets(ctx, dataDir, node)
+// Check returns an error if this node's copy of the secrets cannot be read.
+func (ms *Membership) Check(ctx context.Context, dataDir, node string) error {
+	_, err := ms.secrets(ctx, dataDir, node)
 	return err
 }
 
 // Certify writes a key and a certificate for a role of another host into a directory. dataDir and node are this
 // node's, whose copy of the authority's key signs.
-func (b *Book) Certify(ctx context.Context, dataDir, node string, name pki.Name, dir string) (*pki.Identity, error) {
-	mine, err := b.secrets(ctx, dataDir, node)
+func (ms *Membership) Certify(ctx context.Context, dataDir, node string, name pki.Name, dir string) (*pki.Identity, error) {
+	mine, err := ms.secrets(ctx, dataDir, node)
 	if err != nil {
 		return nil, err
 	}
@@ -374,7 +374,7 @@ func (b *Book) Certify(ctx context.Context, dataDir, node string, name pki.Name,
 	if err != nil {
 		return nil, err
 	}
-	at, err := b.issueTime(ctx, name.Node)
+	at, err := ms.issueTime(ctx, name.Node)
 	if err != nil {
 		return nil, err
 	}
@@ -385,13 +385,13 @@ func (b *Book) Certify(ctx context.Context, dataDir, node string, name pki.Name,
 	return pki.Save(dir, certificate, mine.CA)
 }
 
-// NodeOptions say who a node is.
+// NodeOptions identify a node.
 type NodeOptions struct {
 	Name, NodeID string
 	DataDir      string
 	// SealingKey is the path of the sealing key.
 	SealingKey string
-	// Host is the address under which other nodes reach this one; RoutePort and JoinPort are the ports there.
+	// Host is the address at which other nodes reach this one, on RoutePort and JoinPort.
 	Host, RoutePort, JoinPort string
 }
 
@@ -410,11 +410,10 @@ func nodeName(m Member) pki.Name {
 	return pki.Name{Node: m.Name, Use: pki.UseNode, Hosts: []string{hostOf(m.Route), m.Name}}
 }
 
-// Init makes a cluster of the node whose records the book has, and returns a token for each node that has not joined.
-//
-// Until the cluster forms it may be called again, when it was interrupted or for another number or address: who has joined
-// stays in, and tokens that nobody has used are good no more.
-func Init(ctx context.Context, book *Book, opts NodeOptions, nodes int) ([]string, error) {
+// Init creates a cluster with this node as its first, and returns a token for each node that has not joined. Until the
+// cluster forms, it can be called again after an interruption or with another size or address: nodes that have joined
+// remain members, and unused tokens become invalid.
+func Init(ctx context.Context, membership *Membership, opts NodeOptions, nodes int) ([]string, error) {
 	state, err := ReadState(opts.DataDir)
 	if err != nil {
 		return nil, err
@@ -422,9 +421,9 @@ func Init(ctx context.Context, book *Book, opts NodeOptions, nodes int) ([]strin
 	var s *secrets
 	if state == nil {
 		state = &State{Node: opts.Name, Stage: Alone, First: true}
-		s, err = book.begin(ctx, state, opts.SealingKey)
+		s, err = membership.begin(ctx, state, opts.SealingKey)
 	} else {
-		s, err = book.secrets(ctx, opts.DataDir, state.Node)
+		s, err = membership.secrets(ctx, opts.DataDir, state.Node)
 	}
 	if err != nil {
 		return nil, err
@@ -433,39 +432,39 @@ func Init(ctx context.Context, book *Book, opts NodeOptions, nodes int) ([]strin
 	if err != nil {
 		return nil, err
 	}
-	if err := book.enrol(ctx, opts.DataDir, &me, s); err != nil {
+	if err := membership.enrol(ctx, opts.DataDir, &me, s); err != nil {
 		return nil, err
 	}
-	if state.Members, err = book.Members(ctx); err != nil {
+	if state.Members, err = membership.Members(ctx); err != nil {
 		return nil, err
 	}
-	if err := book.dropTokens(ctx, func(t *tokenRecord) bool { return t.UsedBy == "" }); err != nil {
+	if err := membership.dropTokens(ctx, func(t *tokenRecord) bool { return t.UsedBy == "" }); err != nil {
 		return nil, err
 	}
 	var tokens []string
 	for range nodes - len(state.Members) {
-		t, err := book.newToken(ctx, s, TokenLife, "")
+		t, err := membership.newToken(ctx, s, TokenLife, "")
 		if err != nil {
 			return nil, err
 		}
 		tokens = append(tokens, t)
 	}
-	// The last, so that a first init that was interrupted has made no cluster.
+	// This comes last, so that an interrupted first init leaves no cluster behind.
 	state.Nodes = nodes
 	return tokens, state.write(opts.DataDir)
 }
 
-// begin makes the secrets of a new cluster, in place of what an interrupted init has left.
-func (b *Book) begin(ctx context.Context, state *State, sealingKey string) (*secrets, error) {
-	for e, err := range b.members.Bucket().List(ctx, "member.") {
+// begin creates the secrets of a new cluster, replacing any that an interrupted init has left.
+func (ms *Membership) begin(ctx context.Context, state *State, sealingKey string) (*secrets, error) {
+	for e, err := range ms.members.Bucket().List(ctx, "member.") {
 		if err == nil {
-			err = b.members.Delete(ctx, e.Key)
+			err = ms.members.Delete(ctx, e.Key)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("cluster: delete the members of an interrupted init: %w", err)
 		}
 	}
-	err := b.withPrivate(ctx, func(private *privateRecords) error { return DeletePrivateRecords(ctx, private.bucket) })
+	err := ms.withPrivate(ctx, func(private *privateRecords) error { return DeletePrivateRecords(ctx, private.bucket) })
 	if err != nil {
 		return nil, fmt.Errorf("cluster: delete the keys of an interrupted init: %w", err)
 	}
@@ -489,8 +488,8 @@ func (b *Book) begin(ctx context.Context, state *State, sealingKey string) (*sec
 	return s, nil
 }
 
-// enrol makes the first node a member, with a certificate for where it is.
-func (b *Book) enrol(ctx context.Context, dataDir string, me *Member, s *secrets) error {
+// enrol makes the first node a member, with a certificate for its address.
+func (ms *Membership) enrol(ctx context.Context, dataDir string, me *Member, s *secrets) error {
 	ca, err := pki.ParseCA(s.CA, s.CAKey)
 	if err != nil {
 		return err
@@ -503,10 +502,10 @@ func (b *Book) enrol(ctx context.Context, dataDir string, me *Member, s *secrets
 	if err != nil {
 		return err
 	}
-	if err := b.admit(ctx, me); err != nil {
+	if err := ms.admit(ctx, me); err != nil {
 		return err
 	}
-	wrapped, err := b.wrap(ctx, *me, s)
+	wrapped, err := ms.wrap(ctx, *me, s)
 	if err == nil {
 		err = privatefile.Write(wrappedPath(dataDir), wrapped)
 	}
@@ -516,9 +515,9 @@ func (b *Book) enrol(ctx context.Context, dataDir string, me *Member, s *secrets
 	return err
 }
 
-// Token makes a join token of the cluster that the node of a data directory is in. With a name the machine that joins
-// takes the place of that node.
-func (b *Book) Token(ctx context.Context, dataDir string, life time.Duration, replaces string) (string, error) {
+// Token creates a join token for the cluster of the node in dataDir. If replaces is set, the machine that joins takes
+// the place of that node.
+func (ms *Membership) Token(ctx context.Context, dataDir string, life time.Duration, replaces string) (string, error) {
 	state, err := ReadState(dataDir)
 	if err != nil {
 		return "", err
@@ -526,9 +525,9 @@ func (b *Book) Token(ctx context.Context, dataDir string, life time.Duration, re
 	if state == nil {
 		return "", errors.New("cluster: this node is not in a cluster: see spinifex cluster init")
 	}
-	mine, err := b.secrets(ctx, dataDir, state.Node)
+	mine, err := ms.secrets(ctx, dataDir, state.Node)
 	if err != nil {
 		return "", err
 	}
-	return b.newToken(ctx, mine, life, replaces)
+	return ms.newToken(ctx, mine, life, replaces)
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
-func TestWhatAFullDiskRefuses(t *testing.T) {
+func TestDisksGuard_Full(t *testing.T) {
 	var operations []aws.Operation
 	done := func(context.Context, *aws.Call, any) (any, error) { return "done", nil }
 	for _, name := range []string{"CreateUser", "DeleteUser", "GetUser", "ChangeResourceRecordSets", "UntagUser"} {
@@ -26,7 +26,7 @@ func TestWhatAFullDiskRefuses(t *testing.T) {
 		return in
 	}
 	disk := node.Disk{Size: 100 << 20, Free: 1 << 20, Reserve: 10 << 20, Held: 10 << 20} // only its reserve is left
-	d := &disks{alone: true, own: func() node.Disk { return disk }}
+	d := &disks{standalone: true, local: func() node.Disk { return disk }}
 	guarded := map[string]aws.Operation{}
 	for _, op := range d.guard(operations) {
 		guarded[op.Name] = op
@@ -49,9 +49,9 @@ func TestWhatAFullDiskRefuses(t *testing.T) {
 	assert.Equal(t, "done", call("CreateUser", nil))
 }
 
-func TestTheAuditLogFitsTheSmallestDisk(t *testing.T) {
+func TestAuditLogLimit(t *testing.T) {
 	disk := func(size int64) operator.NodeStatus { return operator.NodeStatus{Disk: &node.Disk{Size: size}} }
-	assert.EqualValues(t, 5<<20, auditBytes([]operator.NodeStatus{disk(1 << 40), disk(100 << 20), {}}))
-	assert.EqualValues(t, 1<<30, auditBytes([]operator.NodeStatus{disk(1 << 40)}))
-	assert.EqualValues(t, 1<<30, auditBytes(nil))
+	assert.EqualValues(t, 5<<20, auditLogLimit([]operator.NodeStatus{disk(1 << 40), disk(100 << 20), {}}))
+	assert.EqualValues(t, 1<<30, auditLogLimit([]operator.NodeStatus{disk(1 << 40)}))
+	assert.EqualValues(t, 1<<30, auditLogLimit(nil))
 }

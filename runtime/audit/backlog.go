@@ -1,4 +1,4 @@
-package daemon
+package audit
 
 import (
 	"context"
@@ -10,29 +10,30 @@ import (
 )
 
 const (
-	// maxAuditBacklog bounds the events that wait for the audit log.
-	maxAuditBacklog = 4096
-	// auditRetryTimeout bounds one attempt, auditRetryPause is the time between two, and auditRetryFor is how long an
+	// maxBacklog bounds the events that wait for the audit log.
+	maxBacklog = 4096
+	// attemptTimeout bounds one attempt, retryInterval is the time between two, and retryLimit is how long an
 	// event may hold up the others.
-	auditRetryTimeout = 5 * time.Second
-	auditRetryPause   = time.Second
-	auditRetryFor     = 10 * time.Minute
+	attemptTimeout = 5 * time.Second
+	retryInterval  = time.Second
+	retryLimit     = 10 * time.Minute
 )
 
-// auditBacklog writes events to the audit log, and retries those that the log does not take in time, as happens while
+// Backlog writes events to the audit log, and retries those that the log does not take in time, as happens while
 // the store elects leaders or a node is replaced. The backlog is in memory, so callers still log a failed event.
-type auditBacklog struct {
+type Backlog struct {
 	write   func(context.Context, auditlog.Event) error
 	log     *slog.Logger
 	waiting chan auditlog.Event
 }
 
-func newAuditBacklog(write func(context.Context, auditlog.Event) error, log *slog.Logger) *auditBacklog {
-	return &auditBacklog{write: write, log: log, waiting: make(chan auditlog.Event, maxAuditBacklog)}
+// NewBacklog returns a backlog that writes events with write.
+func NewBacklog(write func(context.Context, auditlog.Event) error, log *slog.Logger) *Backlog {
+	return &Backlog{write: write, log: log, waiting: make(chan auditlog.Event, maxBacklog)}
 }
 
 // Append writes an event. If that fails, the error says whether the event will be retried.
-func (b *auditBacklog) Append(ctx context.Context, e auditlog.Event) error {
+func (b *Backlog) Append(ctx context.Context, e auditlog.Event) error {
 	err := b.write(ctx, e)
 	if err == nil {
 		return nil
@@ -41,13 +42,13 @@ func (b *auditBacklog) Append(ctx context.Context, e auditlog.Event) error {
 	case b.waiting <- e:
 		return fmt.Errorf("%w; it will be retried", err)
 	default:
-		return fmt.Errorf("%w; it will not be retried, because %d events are waiting", err, maxAuditBacklog)
+		return fmt.Errorf("%w; it will not be retried, because %d events are waiting", err, maxBacklog)
 	}
 }
 
 // Run retries the waiting events in order until ctx ends. The stream drops a repeat of an event that did arrive,
 // but only within its duplicate window of two minutes.
-func (b *auditBacklog) Run(ctx context.Context) error {
+func (b *Backlog) Run(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
@@ -62,11 +63,11 @@ func (b *auditBacklog) Run(ctx context.Context) error {
 	}
 }
 
-func (b *auditBacklog) retry(ctx context.Context, e auditlog.Event) error {
-	ctx, cancel := context.WithTimeout(ctx, auditRetryFor)
+func (b *Backlog) retry(ctx context.Context, e auditlog.Event) error {
+	ctx, cancel := context.WithTimeout(ctx, retryLimit)
 	defer cancel()
 	for {
-		attempt, done := context.WithTimeout(ctx, auditRetryTimeout)
+		attempt, done := context.WithTimeout(ctx, attemptTimeout)
 		err := b.write(attempt, e)
 		done()
 		if err == nil {
@@ -75,7 +76,7 @@ func (b *auditBacklog) retry(ctx context.Context, e auditlog.Event) error {
 		select {
 		case <-ctx.Done():
 			return err
-		case <-time.After(auditRetryPause):
+		case <-time.After(retryInterval):
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package daemon
+package operator
 
 import (
 	"testing"
@@ -7,15 +7,14 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/mulgadc/spinifex/foundation/state/formats"
-	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
 func TestFormatAgreement_WaitsForRolesThatMayReconnect(t *testing.T) {
-	ready := operator.FormatSupport{Ready: formats.Supported()}
+	ready := FormatSupport{Ready: formats.Supported()}
 	start := time.Now()
 	var agreement formatAgreement
 	assert.Empty(t, agreement.observe(ready, start))
-	assert.Empty(t, agreement.observe(operator.FormatSupport{Outdated: []string{"n1/awsgw"}}, start.Add(time.Second)))
+	assert.Empty(t, agreement.observe(FormatSupport{Outdated: []string{"n1/awsgw"}}, start.Add(time.Second)))
 	assert.Empty(t, agreement.observe(ready, start.Add(formatGrace)), "the outdated gateway restarts the wait")
 	assert.Equal(t, ready.Ready, agreement.observe(ready, start.Add(2*formatGrace)))
 

@@ -1,4 +1,4 @@
-package daemon
+package audit
 
 import (
 	"context"
@@ -14,11 +14,11 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
 )
 
-func TestAuditBacklog_StoreUnavailable(t *testing.T) {
+func TestBacklog_StoreUnavailable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		back := time.Now().Add(20 * time.Second)
 		written := make(chan string)
-		backlog := newAuditBacklog(func(_ context.Context, e auditlog.Event) error {
+		backlog := NewBacklog(func(_ context.Context, e auditlog.Event) error {
 			if time.Now().Before(back) || e.ID == "rejected" {
 				return errors.New("no response from stream")
 			}
@@ -27,13 +27,13 @@ func TestAuditBacklog_StoreUnavailable(t *testing.T) {
 		}, slog.New(slog.DiscardHandler))
 
 		require.ErrorContains(t, backlog.Append(t.Context(), auditlog.Event{ID: "rejected"}), "will be retried")
-		for i := 1; i < maxAuditBacklog; i++ {
+		for i := 1; i < maxBacklog; i++ {
 			require.ErrorContains(t, backlog.Append(t.Context(), auditlog.Event{ID: fmt.Sprint(i)}), "will be retried")
 		}
 		require.ErrorContains(t, backlog.Append(t.Context(), auditlog.Event{ID: "extra"}), "will not be retried")
 
 		go func() { _ = backlog.Run(t.Context()) }()
-		for i := 1; i < maxAuditBacklog; i++ {
+		for i := 1; i < maxBacklog; i++ {
 			require.Equal(t, fmt.Sprint(i), <-written)
 		}
 	})

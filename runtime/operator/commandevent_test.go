@@ -1,4 +1,4 @@
-package daemon
+package operator
 
 import (
 	"context"
@@ -14,13 +14,13 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
 )
 
-// A daemon sends what commands have left, also one that was killed, and leaves those that run alone.
-func TestEventsOfCommandsAreSent(t *testing.T) {
+// A daemon forwards the events of commands that have ended or were killed, and skips those of running commands.
+func TestFlushSpool(t *testing.T) {
 	cfg := &config.Config{}
 	cfg.Node.DataDir = t.TempDir()
-	dir := filepath.Join(cfg.Node.DataDir, keptEvents)
-	command := func(action string) *OperatorCommand {
-		c := NewOperatorCommand(auditlog.Event{Action: action, Resources: []string{"000000000007"}})
+	dir := filepath.Join(cfg.Node.DataDir, spoolDir)
+	command := func(action string) *CommandEvent {
+		c := NewCommandEvent(auditlog.Event{Action: action, Resources: []string{"000000000007"}})
 		require.NoError(t, c.Begin(cfg, "n1"))
 		return c
 	}
@@ -29,19 +29,19 @@ func TestEventsOfCommandsAreSent(t *testing.T) {
 	require.NoError(t, killed.file.Close()) // the kernel unlocks it
 	require.NoError(t, dropped.Drop())
 
-	away := errors.New("the store is away")
-	require.ErrorIs(t, sendEvents(t.Context(), dir, func(context.Context, auditlog.Event) error { return away }), away)
+	unavailable := errors.New("the store is unavailable")
+	require.ErrorIs(t, flushSpool(t.Context(), dir, func(context.Context, auditlog.Event) error { return unavailable }), unavailable)
 	sent := map[string]string{}
 	send := func() {
 		t.Helper()
-		require.NoError(t, sendEvents(t.Context(), dir, func(_ context.Context, e auditlog.Event) error {
+		require.NoError(t, flushSpool(t.Context(), dir, func(_ context.Context, e auditlog.Event) error {
 			assert.Equal(t, "000000000007", e.Account)
 			sent[e.Action] = e.Code
 			return nil
 		}))
 	}
 	send()
-	assert.Equal(t, map[string]string{"Stopped": CommandFailed, "Killed": CommandInterrupted}, sent)
+	assert.Equal(t, map[string]string{"Stopped": commandFailed, "Killed": commandInterrupted}, sent)
 	require.NoError(t, running.End(nil, cfg, nil))
 	send()
 	assert.Empty(t, sent["Running"])

@@ -1,0 +1,136 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/mulgadc/spinifex/foundation/aws"
+	iamapi "github.com/mulgadc/spinifex/foundation/aws/api/iam"
+	route53api "github.com/mulgadc/spinifex/foundation/aws/api/route53"
+	s3api "github.com/mulgadc/spinifex/foundation/aws/api/s3"
+	"github.com/mulgadc/spinifex/foundation/state/auditlog"
+	"github.com/mulgadc/spinifex/runtime/cluster"
+	"github.com/mulgadc/spinifex/runtime/node"
+	"github.com/mulgadc/spinifex/runtime/operator"
+)
+
+const (
+	diskPollInterval = 2 * time.Second
+	// auditDiskDivisor limits the audit log to this fraction of the smallest disk.
+	auditDiskDivisor = 20
+)
+
+// disks rejects new data while the store's disks are full on so many nodes that the rest are no majority. Writes that
+// must continue use the reserve; see node.Disk.
+type disks struct {
+	local      func() node.Disk // nil without an embedded server
+	standalone bool             // no other node has a copy of the store
+	full       atomic.Bool
+	nodesDown  atomic.Int64 // members that did not respond to the last poll
+}
+
+func (p *process) makeDisks() error {
+	p.disks = &disks{}
+	if p.embedded == nil {
+		return nil
+	}
+	p.disks.local = p.embedded.Disk
+	p.disks.standalone = !p.member.state.Clustered()
+	if err := p.embedded.MeasureDisk(p.tel.Meter("runtime/daemon"), p.disks.refuse); err != nil {
+		return fmt.Errorf("register the disk metrics: %w", err)
+	}
+	return nil
+}
+
+// refuse reports whether new data is being rejected.
+func (d *disks) refuse() bool { return d.full.Load() || (d.standalone && d.local().Full()) }
+
+// watchDisks polls the nodes' disks until ctx is done, and adjusts the audit log's size limit once a minute.
+func (p *process) watchDisks(ctx context.Context) error {
+	auditLog := p.auditLog()
+	var lastResize time.Time
+	for {
+		status, err := p.pollDisks(ctx)
+		if err == nil {
+			p.disks.full.Store(status.RefusesNew())
+			p.disks.nodesDown.Store(int64(len(status.Down)))
+			if time.Since(lastResize) > time.Minute && auditLog.Fit(ctx, auditLogLimit(status.Nodes)) == nil {
+				lastResize = time.Now()
+			}
+		}
+		if err := sleep(ctx, diskPollInterval); err != nil {
+			return err
+		}
+	}
+}
+
+// pollDisks returns the disk of this node, or the disks of all nodes in its cluster.
+func (p *process) pollDisks(ctx context.Context) (*operator.ClusterStatus, error) {
+	if p.disks.local == nil {
+		return &operator.ClusterStatus{}, nil
+	}
+	if p.disks.standalone {
+		self := operator.NodeStatus{Node: p.cfg.Node.Name, Up: true, Disk: new(p.disks.local())}
+		return &operator.ClusterStatus{Nodes: []operator.NodeStatus{self}}, nil
+	}
+	state, err := cluster.ReadState(p.cfg.Node.DataDir) // read again, because nodes join and leave
+	if err != nil {
+		return nil, err
+	}
+	return operator.LookAtDisks(ctx, p.conn, state)
+}
+
+// auditLogLimit returns the audit log's size limit in bytes. It fits the smallest disk, and is the same on every node.
+func auditLogLimit(nodes []operator.NodeStatus) int64 {
+	smallest := int64(math.MaxInt64)
+	for _, n := range nodes {
+		if n.Disk != nil && n.Disk.Size > 0 {
+			smallest = min(smallest, n.Disk.Size)
+		}
+	}
+	return min(smallest/auditDiskDivisor, auditlog.MostBytes)
+}
+
+// guard wraps the mutating operations so that they reject new data while the disks are full. Clients do not retry
+// this error, so users see it immediately.
+func (d *disks) guard(operations []aws.Operation) []aws.Operation {
+	guarded := slices.Clone(operations)
+	for i, op := range operations {
+		if !op.Mutating {
+			continue
+		}
+		guarded[i].Handler = func(ctx context.Context, call *aws.Call, in any) (any, error) {
+			if d.refuse() && !allowedWhenFull(op.Name, in) {
+				return nil, aws.Errorf("InsufficientCapacity", "The disk of the cloud is full, and %s needs space. "+
+					"Reads and deletions work. Try again when the cloud's operator has freed some space.", op.Name)
+			}
+			return op.Handler(ctx, call, in)
+		}
+	}
+	return guarded
+}
+
+// allowedWhenFull reports whether a call removes something or revokes access.
+func allowedWhenFull(operation string, in any) bool {
+	verbs := []string{"Delete", "Detach", "Disassociate", "Reject", "Release", "Remove", "Revoke", "Unassign", "Untag"}
+	for _, verb := range verbs {
+		if strings.HasPrefix(operation, verb) {
+			return true
+		}
+	}
+	switch in := in.(type) {
+	case *route53api.ChangeResourceRecordSetsRequest:
+		adds := func(c route53api.Change) bool { return c.Action == nil || *c.Action != route53api.ChangeActionDelete }
+		return in.ChangeBatch != nil && !slices.ContainsFunc(in.ChangeBatch.Changes, adds)
+	case *route53api.ChangeTagsForResourceRequest:
+		return len(in.AddTags) == 0
+	case *iamapi.UpdateAccessKeyRequest, *s3api.AbortMultipartUploadRequest, *s3api.PutPublicAccessBlockRequest:
+		return true
+	}
+	return false
+}

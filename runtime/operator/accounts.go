@@ -1,0 +1,40 @@
+package operator
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"github.com/mulgadc/spinifex/domains/iam"
+	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/seal"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+)
+
+type (
+	// Accounts creates, suspends and deletes accounts.
+	Accounts = iam.Service
+	// Account is an account's record.
+	Account = iam.Account
+	// AccountKey is an access key of an account, with its secret.
+	AccountKey = iam.Credential
+)
+
+// AccountDeleted is the state of an account whose resources have all been deleted.
+const AccountDeleted = iam.AccountDeleted
+
+// OpenAccounts opens a cloud's accounts. On a machine without the cloud's sealing key, everything works except
+// creating access keys.
+func OpenAccounts(cfg *config.Config, conn *messaging.Conn) (*Accounts, error) {
+	size, err := DeclaredSize(cfg)
+	if err != nil {
+		return nil, err
+	}
+	sealer, err := seal.Load(cfg.Node.SealingKey)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("node.sealing_key = %q: %w", cfg.Node.SealingKey, err)
+	}
+	records := kvstore.Open(conn.JetStream(), iam.Bucket, kvstore.WithSize(size))
+	return iam.New(iam.Deps{Records: records, Sealer: sealer}), nil
+}

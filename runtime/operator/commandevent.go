@@ -1,0 +1,269 @@
+package operator
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/iam"
+	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/state/auditlog"
+	"github.com/mulgadc/spinifex/runtime/audit"
+	"github.com/mulgadc/spinifex/runtime/node"
+)
+
+const (
+	// commandService is the service in the audit events of operators' commands.
+	commandService = "operator"
+	// commandFailed is the error code of a command that failed, and commandInterrupted that of one that was killed.
+	commandFailed      = "Failed"
+	commandInterrupted = "Interrupted"
+
+	// spoolDir, in the data directory, holds the events that are not in the audit log yet.
+	spoolDir          = "events"
+	maxSpoolFileBytes = 64 << 10
+	spoolScanInterval = 2 * time.Second
+	// commandEventTimeout limits how long a command waits for the audit log.
+	commandEventTimeout = 5 * time.Second
+)
+
+var accountIDPattern = regexp.MustCompile(`^[0-9]{12}$`)
+
+// OpenAuditLog opens a cloud's audit log.
+func OpenAuditLog(cfg *config.Config, conn *messaging.Conn) (*auditlog.Log, error) {
+	size, err := DeclaredSize(cfg)
+	if err != nil {
+		return nil, err
+	}
+	return auditlog.New(conn.JetStream(), size), nil
+}
+
+// CommandEvent is the audit event of an operator's command that changes something or prints a secret.
+//
+// While the command runs, the event is a locked spool file in the data directory. The command moves it to the audit
+// log when it ends. If the command was killed or the node is stopped, the node's daemon does so later. On a machine
+// without a data directory, the event is recorded only at the end.
+type CommandEvent struct {
+	event   auditlog.Event
+	dataDir string // empty before Begin
+	file    *os.File
+	ended   bool
+}
+
+// NewCommandEvent creates a command's event and sets its ID, time and service. The event belongs to the first of its
+// resources that is an account ID, or else to the system account.
+func NewCommandEvent(e auditlog.Event) *CommandEvent {
+	e = audit.NewSystemEvent(e)
+	e.Service = commandService
+	c := &CommandEvent{event: e}
+	c.AddResources(e.Resources...)
+	return c
+}
+
+// AddResources adds resources that the command affects, ignoring duplicates.
+func (c *CommandEvent) AddResources(resources ...string) {
+	for _, r := range resources {
+		if accountIDPattern.MatchString(r) && c.event.Account == iam.SystemAccount {
+			c.event.Account = r
+		}
+		if !slices.Contains(c.event.Resources, r) {
+			c.event.Resources = append(c.event.Resources, r)
+		}
+	}
+}
+
+// Begin records that the command has started on a machine. Until End, the spooled event says that it was interrupted.
+func (c *CommandEvent) Begin(cfg *config.Config, machine string) error {
+	c.dataDir = cfg.Node.DataDir
+	c.event.Region = cfg.AWS.Region
+	c.event.Principal += "@" + machine
+	interrupted := c.event
+	interrupted.Code = commandInterrupted
+	return c.spool(interrupted)
+}
+
+// Drop discards the event of a command that found no cloud to work on.
+func (c *CommandEvent) Drop() error {
+	c.ended = true
+	return c.removeFile()
+}
+
+// End writes the event to the audit log, or leaves it to the node's daemon if conn is nil or the write fails. Only the
+// first call has an effect. Call it before printing a secret, or else when the command ends.
+func (c *CommandEvent) End(conn *messaging.Conn, cfg *config.Config, commandErr error) error {
+	if c.ended {
+		return nil
+	}
+	c.ended = true
+	if commandErr != nil {
+		c.event.Code = commandFailed
+	}
+	spoolErr := c.spool(c.event)
+	err := c.appendToLog(conn, cfg)
+	if err == nil {
+		return c.removeFile()
+	}
+	if c.file != nil && spoolErr == nil {
+		return c.file.Close() // unlocks the file for the daemon
+	}
+	return errors.Join(err, spoolErr)
+}
+
+func (c *CommandEvent) appendToLog(conn *messaging.Conn, cfg *config.Config) error {
+	if conn == nil {
+		return errors.New("no cloud has run on this machine")
+	}
+	log, err := OpenAuditLog(cfg, conn)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), commandEventTimeout)
+	defer cancel()
+	return log.Append(ctx, c.event)
+}
+
+// spool writes e to the spool file. It does nothing if there is no data directory.
+func (c *CommandEvent) spool(e auditlog.Event) error {
+	dirInfo, err := os.Stat(c.dataDir)
+	if c.dataDir == "" || errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if c.file == nil {
+		if err := c.createFile(dirInfo); err != nil {
+			return fmt.Errorf("save this command's audit event: %w", err)
+		}
+	}
+	text, err := json.Marshal(e)
+	if err == nil {
+		_, err = c.file.WriteAt(text, 0)
+	}
+	return errors.Join(err, c.file.Truncate(int64(len(text))), c.file.Sync())
+}
+
+// createFile creates the spool file and locks it before a daemon can find it. The file gets the owner of the data
+// directory, because the daemon may run as another user.
+func (c *CommandEvent) createFile(dataDir fs.FileInfo) error {
+	dir := filepath.Join(c.dataDir, spoolDir)
+	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	file, err := os.CreateTemp(dir, ".*") // mode 0600
+	if err != nil {
+		return err
+	}
+	if stat, ok := dataDir.Sys().(*syscall.Stat_t); ok && os.Geteuid() == 0 {
+		uid, gid := int(stat.Uid), int(stat.Gid)
+		err = errors.Join(os.Chown(dir, uid, gid), file.Chown(uid, gid))
+	}
+	if err == nil {
+		err = syscall.Flock(int(file.Fd()), syscall.LOCK_EX)
+	}
+	if err == nil {
+		err = os.Rename(file.Name(), c.path())
+	}
+	if err != nil {
+		return errors.Join(err, file.Close(), os.Remove(file.Name()))
+	}
+	c.file = file
+	return nil
+}
+
+func (c *CommandEvent) path() string { return filepath.Join(c.dataDir, spoolDir, c.event.ID+".json") }
+
+func (c *CommandEvent) removeFile() error {
+	if c.file == nil {
+		return nil
+	}
+	return errors.Join(os.Remove(c.path()), c.file.Close())
+}
+
+// ForwardCommandEvents moves the events that commands have left in the data directory to the audit log, until ctx is
+// done.
+func ForwardCommandEvents(ctx context.Context, data *node.DataDir, auditLog *auditlog.Log, log *slog.Logger) error {
+	logged := ""
+	for {
+		err := flushSpool(ctx, data.Path(spoolDir), auditLog.Append)
+		if err != nil && ctx.Err() == nil && err.Error() != logged {
+			logged = err.Error()
+			log.Error("cannot write commands' events to the audit log yet", "error", err)
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(spoolScanInterval):
+		}
+	}
+}
+
+// flushSpool writes and removes the events in dir, except those of commands that are still running.
+func flushSpool(ctx context.Context, dir string, write func(context.Context, auditlog.Event) error) error {
+	files, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	for _, f := range files {
+		if strings.HasSuffix(f.Name(), ".json") {
+			err = errors.Join(err, flushSpoolFile(ctx, filepath.Join(dir, f.Name()), write))
+		}
+	}
+	return err
+}
+
+func flushSpoolFile(ctx context.Context, path string, write func(context.Context, auditlog.Event) error) error {
+	file, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil // the command has just ended
+	}
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	err = syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+	if errors.Is(err, syscall.EWOULDBLOCK) {
+		return nil // the command is still running
+	}
+	if err != nil {
+		return fmt.Errorf("lock %s: %w", path, err)
+	}
+	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
+		return nil // the command ended between Open and Flock
+	}
+	event, err := readSpooledEvent(file)
+	if err != nil {
+		return fmt.Errorf("%s: %w; inspect the file and delete it", path, err)
+	}
+	if err := write(ctx, event); err != nil {
+		return err
+	}
+	return os.Remove(path)
+}
+
+func readSpooledEvent(r io.Reader) (auditlog.Event, error) {
+	var event auditlog.Event
+	text, err := io.ReadAll(io.LimitReader(r, maxSpoolFileBytes))
+	if err != nil {
+		return event, err
+	}
+	if err := json.Unmarshal(text, &event); err != nil {
+		return event, err
+	}
+	if event.ID == "" || !accountIDPattern.MatchString(event.Account) {
+		return event, errors.New("not an audit event")
+	}
+	return event, nil
+}

@@ -1,0 +1,34 @@
+package operator
+
+import (
+	"github.com/mulgadc/spinifex/domains/admission/quota"
+	"github.com/mulgadc/spinifex/domains/all"
+	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+)
+
+// Quotas lists the accounts' quotas and changes their limits.
+type Quotas = quota.Service
+
+// OpenQuotas opens a cloud's quotas, with the default limits of cfg.
+func OpenQuotas(cfg *config.Config, conn *messaging.Conn) (*Quotas, error) {
+	size, err := DeclaredSize(cfg)
+	if err != nil {
+		return nil, err
+	}
+	buckets := map[string]*kvstore.Bucket{}
+	open := func(name string) *kvstore.Bucket {
+		if buckets[name] == nil {
+			buckets[name] = kvstore.Open(conn.JetStream(), name, kvstore.WithSize(size))
+		}
+		return buckets[name]
+	}
+	return quota.New(quota.Deps{
+		Node:    cfg.Node.Name,
+		Kinds:   all.Quotas(),
+		Limits:  cfg.Quota.Limits,
+		Enforce: cfg.Quota.Mode == config.QuotaEnforce,
+		Open:    open,
+	})
+}

@@ -20,19 +20,18 @@ import (
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/telemetry"
 	"github.com/mulgadc/spinifex/runtime/cluster"
-	"github.com/mulgadc/spinifex/runtime/daemon"
 	"github.com/mulgadc/spinifex/runtime/node"
 	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
 const (
-	// connectTimeout bounds how long a command that looks at a cloud tries to reach it.
+	// connectTimeout limits how long a command tries to reach the cloud.
 	connectTimeout = 5 * time.Second
-	// startingTimeout does it where no process has the node's store: one may be starting.
+	// startingTimeout applies instead if no process runs the node's NATS server: one may be starting.
 	startingTimeout = time.Second
 )
 
-// app is what the commands share: the outside world and the flags that all have.
+// app holds what all commands share: the environment, the output streams and the global flags.
 type app struct {
 	environ        []string
 	host           config.Host
@@ -40,15 +39,15 @@ type app struct {
 
 	configFile, dataDir, nats, node, output string
 
-	// event is that of the command, nil when it is none; cfg and conn are what it has found to work on.
-	event *daemon.OperatorCommand
+	// event is the command's audit event, or nil if it is not audited. cfg and conn are set once they are known.
+	event *operator.CommandEvent
 	cfg   *config.Config
 	conn  *messaging.Conn
 }
 
 func thisHost() config.Host {
 	hostname, _ := os.Hostname() // the default name is then "node"
-	home, _ := os.UserHomeDir()  // the default directory is then relative, and refused where it matters
+	home, _ := os.UserHomeDir()  // the default directory is then relative, and rejected where that matters
 	return config.Host{Root: os.Geteuid() == 0, Hostname: hostname, Home: home}
 }
 
@@ -58,14 +57,14 @@ func newRoot(a *app) *cobra.Command {
 		Short: "An AWS-compatible private cloud in one binary",
 		Long: `An AWS-compatible private cloud in one binary.
 
-"spinifex up" starts a one-node cloud. Settings come from spinifex.toml, from variables
-SPINIFEX_<SECTION>_<KEY> and from flags, each overriding the one before.
+"spinifex up" starts a one-node cloud. Settings come from spinifex.toml, from environment variables
+named SPINIFEX_<SECTION>_<KEY>, and from flags; later sources override earlier ones.
 
-"spinifex completion bash" makes a shell complete commands and flags, "spinifex man DIRECTORY" writes the
+"spinifex completion bash" prints a shell completion script, and "spinifex man DIRECTORY" writes the
 manual pages.
 
-Exit status: 0 done, 1 it failed, 2 the command line or the configuration is wrong,
-3 the cloud works and something is missing (cluster status), 130 ended by a second signal while it was stopping.`,
+Exit status: 0 success, 1 failure, 2 invalid command line or configuration, 3 the cloud works but is
+degraded (cluster status), 130 a second signal interrupted the shutdown.`,
 		Version:       thisBuild().String(),
 		SilenceUsage:  true,
 		SilenceErrors: true,
@@ -83,35 +82,37 @@ Exit status: 0 done, 1 it failed, 2 the command line or the configuration is wro
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.SetFlagErrorFunc(unknownFlag)
 	flags := root.PersistentFlags()
-	flags.StringVar(&a.configFile, "config", "", "configuration file (SPINIFEX_CONFIG; default "+config.DefaultFile(a.environ, a.host)+", if it exists)")
+	flags.StringVar(&a.configFile, "config", "",
+		"configuration file (SPINIFEX_CONFIG; default "+config.DefaultFile(a.environ, a.host)+", if it exists)")
 	flags.StringVar(&a.dataDir, "data-dir", "", "data directory of the node (node.data_dir)")
-	flags.StringVar(&a.nats, "nats", "", "NATS server or cluster to use in place of the embedded server (nats.url)")
+	flags.StringVar(&a.nats, "nats", "", "NATS server or cluster to use instead of the embedded server (nats.url)")
 	flags.StringVar(&a.node, "node", "", "name of the node (node.name)")
-	flags.StringVar(&a.output, "output", "text", "text or json")
-	_ = root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{"text", "json"}, cobra.ShellCompDirectiveNoFileComp)) // fails only for a flag that does not exist
-	for _, g := range []struct {
-		title    string
-		commands []*cobra.Command
-	}{
-		{"Run a node, or one of its roles:", []*cobra.Command{newUp(a), newDaemon(a), newAWSGW(a), newDNS(a), newVPCD(a), newAgent(a)}},
-		{"Look after accounts and their clients:", []*cobra.Command{newAccount(a), newQuota(a), newAudit(a), newEnv(a), newHost(a), newConsole(a), newCA(a)}},
-		{"Look after machines and storage:", []*cobra.Command{newMachines(a), newImages(a), newObjects(a), newGC(a)}},
-		{"Serve models:", []*cobra.Command{newModels(a), newModelUsage(a)}},
-		{"Look after the cloud:", []*cobra.Command{newDoctor(a), newCluster(a), newNode(a), newLocks(a), newBucket(a), newNetwork(a), newBackup(a), newRestore(a)}},
-	} {
-		root.AddGroup(&cobra.Group{ID: g.title, Title: g.title})
-		for _, c := range g.commands {
-			c.GroupID = g.title
+	flags.StringVar(&a.output, "output", "text", "output format: text or json")
+	formats := cobra.FixedCompletions([]string{"text", "json"}, cobra.ShellCompDirectiveNoFileComp)
+	_ = root.RegisterFlagCompletionFunc("output", formats) // fails only for a flag that does not exist
+
+	addGroup := func(title string, commands ...*cobra.Command) {
+		root.AddGroup(&cobra.Group{ID: title, Title: title})
+		for _, c := range commands {
+			c.GroupID = title
 			root.AddCommand(c)
 		}
 	}
+	addGroup("Run a node, or one of its roles:",
+		newUp(a), newDaemon(a), newAWSGW(a), newDNS(a), newVPCD(a), newAgent(a))
+	addGroup("Manage accounts and clients:",
+		newAccount(a), newQuota(a), newAudit(a), newEnv(a), newHost(a), newConsole(a), newCA(a))
+	addGroup("Manage machines and storage:", newMachines(a), newImages(a), newObjects(a), newGC(a))
+	addGroup("Serve models:", newModels(a), newModelUsage(a))
+	addGroup("Operate the cloud:",
+		newDoctor(a), newCluster(a), newNode(a), newLocks(a), newBucket(a), newNetwork(a), newBackup(a), newRestore(a))
 	root.AddCommand(newMan(a), newVersion(a))
 	checkUsage(root)
 	a.auditCommands(root)
 	return root
 }
 
-// load reads the configuration. Its errors are those of usage.
+// load reads the configuration. Its errors count as usage errors.
 func (a *app) load() (*config.Config, error) {
 	src := config.Source{File: a.configFile, Environ: a.environ, Host: a.host}
 	if src.File == "" {
@@ -139,44 +140,56 @@ func (a *app) logger(cfg *config.Config) *slog.Logger {
 
 // connect connects a command to the cloud: at nats.url, or to the embedded server of the data directory.
 func (a *app) connect(ctx context.Context, cfg *config.Config) (*messaging.Conn, error) {
-	// A lock that is broken must not be written by a buffer after the command has given up.
 	opts, err := operator.ExternalNATS(cfg)
 	if err != nil {
 		return nil, failed(err)
 	}
-	opts.Name, opts.NoReconnectBuffer = cfg.Node.Name+"/cli", true
+	opts.Name = cfg.Node.Name + "/cli"
+	opts.NoReconnectBuffer = true // a buffered write must not break a lock after the command has given up
 	if opts.URL == "" {
 		client, err := node.ReadClient(cfg.Node.DataDir, node.RoleOperator)
 		if errors.Is(err, fs.ErrNotExist) {
-			if state, _ := cluster.ReadState(cfg.Node.DataDir); state != nil && state.Stage == cluster.Joined {
-				return nil, failed(fmt.Errorf("%s has joined a cluster that has not formed yet, or was not started since: spinifex cluster status on the first node says who is missing", cfg.Node.Name))
-			}
-			return nil, failed(fmt.Errorf("no NATS server has run in %s yet: start spinifex up, or name another place with --data-dir or --nats", cfg.Node.DataDir))
+			return nil, failed(neverStartedError(cfg))
 		}
 		if err != nil {
 			return nil, failed(err)
 		}
-		opts.URL, opts.User, opts.Password = client.URL, client.User, client.Password
+		opts.URL = client.URL
+		opts.User = client.User
+		opts.Password = client.Password
 	}
-	timeout, silent := connectTimeout, fmt.Errorf("no answer from %s within %v, is it running?", config.RedactURL(opts.URL), connectTimeout)
-	stopped := cfg.NATS.URL == "" && !storeRuns(cfg.Node.DataDir)
+	timeout := connectTimeout
+	timeoutErr := fmt.Errorf("no response from %s within %v; is it running?", config.RedactURL(opts.URL), timeout)
+	stopped := cfg.NATS.URL == "" && !natsIsRunning(cfg.Node.DataDir)
 	if stopped {
-		timeout, silent = startingTimeout, fmt.Errorf("spinifex does not run in %s: start spinifex up", cfg.Node.DataDir)
+		timeout = startingTimeout
+		timeoutErr = fmt.Errorf("spinifex is not running in %s: start it with spinifex up", cfg.Node.DataDir)
 	}
-	waiting, cancel := context.WithTimeoutCause(ctx, timeout, silent)
+	waiting, cancel := context.WithTimeoutCause(ctx, timeout, timeoutErr)
 	defer cancel()
 	conn, err := messaging.Connect(waiting, opts)
-	if stopped && errors.Is(err, silent) {
-		err = silent // why there is no connection is said
+	if stopped && errors.Is(err, timeoutErr) {
+		err = timeoutErr // the dial error adds nothing
 	}
 	return conn, failed(err)
 }
 
-// storeRuns reports whether the process lives that was the last to run the NATS server of a data directory.
-func storeRuns(dataDir string) bool {
+// neverStartedError explains why a data directory has no credentials for a NATS server.
+func neverStartedError(cfg *config.Config) error {
+	state, _ := cluster.ReadState(cfg.Node.DataDir)
+	if state != nil && state.Stage == cluster.Joined {
+		return fmt.Errorf("%s has joined a cluster that has not formed yet, or has not been started since: "+
+			"spinifex cluster status on the first node shows which nodes are missing", cfg.Node.Name)
+	}
+	return fmt.Errorf("no NATS server has run in %s yet: start spinifex up, "+
+		"or select a cloud with --data-dir or --nats", cfg.Node.DataDir)
+}
+
+// natsIsRunning reports whether the last process that ran a data directory's NATS server is still alive.
+func natsIsRunning(dataDir string) bool {
 	text, err := os.ReadFile(filepath.Join(dataDir, "roles", string(node.RoleNATS), "lock"))
 	if err != nil {
-		return true // who can tell
+		return true // unknown, so assume that it is
 	}
 	pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
 	return err != nil || !errors.Is(syscall.Kill(pid, 0), syscall.ESRCH)

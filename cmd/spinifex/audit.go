@@ -11,10 +11,10 @@ import (
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
-	"github.com/mulgadc/spinifex/runtime/daemon"
+	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
-// auditFilter are the flags of spinifex audit.
+// auditFilter holds the flags of spinifex audit.
 type auditFilter struct {
 	account, principal, service, action string
 	since                               span
@@ -25,19 +25,22 @@ type auditFilter struct {
 func newAudit(a *app) *cobra.Command {
 	var f auditFilter
 	cmd := &cobra.Command{
-		Use: "audit", Short: "List who has changed what in the last 90 days: AWS calls and operators' commands", Args: cobra.NoArgs,
-		Long: `List who has changed what in the last 90 days, the oldest first: AWS calls, what happened to the cluster, and the
-commands of operators that change something or print a secret, such as operator:AccountRootKey.
+		Use:   "audit",
+		Short: "List the AWS calls and operator commands that changed something in the last 90 days",
+		Args:  cobra.NoArgs,
+		Long: `List the audit events of the last 90 days, oldest first: AWS calls, cluster events, and operator
+commands that change something or print a secret, such as operator:AccountRootKey.
 
-An event has the caller, the action, the resources it was about, the address it came from and its result:
-ok or the error code. An operator is the user who logged in and the node. Parameters of calls and secrets are not kept.`,
+Each event has the caller, the action, the affected resources, the source address and the result,
+which is ok or an error code. An operator is identified by login name and node. Call parameters and
+secrets are not recorded.`,
 		Example: "  spinifex audit --service operator --since 24h",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := f.check(); err != nil {
 				return err
 			}
 			return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
-				log, err := daemon.OpenAudit(cfg, conn)
+				log, err := operator.OpenAuditLog(cfg, conn)
 				if err != nil {
 					return err
 				}
@@ -46,7 +49,8 @@ ok or the error code. An operator is the user who logged in and the node. Parame
 					if err != nil {
 						return failed(err)
 					}
-					if events = append(events, e); len(events) > f.limit {
+					events = append(events, e)
+					if len(events) > f.limit {
 						events = events[1:]
 					}
 				}
@@ -55,13 +59,14 @@ ok or the error code. An operator is the user who logged in and the node. Parame
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.account, "account", "", "only those of an account, 12 digits")
-	flags.StringVar(&f.principal, "principal", "", "only those of a caller: an ARN, or such as operator/alice@n1")
-	flags.StringVar(&f.service, "service", "", "only those of a service, such as route53, or operator for commands")
-	flags.StringVar(&f.action, "action", "", "only those of an action, such as CreateHostedZone")
-	flags.Var(&f.since, "since", "only those of the last while, such as 30m, 12h or 7d; 0 for all")
-	flags.BoolVar(&f.failed, "failed", false, "only those that failed")
-	flags.IntVar(&f.limit, "limit", 1000, "only the last so many, 1 to 100000")
+	flags.StringVar(&f.account, "account", "", "only events of this account (12 digits)")
+	flags.StringVar(&f.principal, "principal", "",
+		"only events of this caller: an ARN, or a name like operator/alice@n1")
+	flags.StringVar(&f.service, "service", "", "only events of this service, such as route53, or operator for commands")
+	flags.StringVar(&f.action, "action", "", "only events of this action, such as CreateHostedZone")
+	flags.Var(&f.since, "since", "only events newer than this, such as 30m, 12h or 7d; 0 for all")
+	flags.BoolVar(&f.failed, "failed", false, "only failed calls and commands")
+	flags.IntVar(&f.limit, "limit", 1000, "show at most this many of the newest events, 1 to 100000")
 	return cmd
 }
 
@@ -70,7 +75,7 @@ func (f auditFilter) check() error {
 		return fmt.Errorf("--account = %q: want 12 digits", f.account)
 	}
 	if f.since < 0 {
-		return fmt.Errorf("--since = %s: want a time that is not negative", &f.since)
+		return fmt.Errorf("--since = %s: must not be negative", &f.since)
 	}
 	if f.limit < 1 || f.limit > 100_000 {
 		return fmt.Errorf("--limit = %d: want a number from 1 to 100000", f.limit)
@@ -81,7 +86,8 @@ func (f auditFilter) check() error {
 func (f auditFilter) query() auditlog.Query {
 	q := auditlog.Query{Account: f.account, Match: func(e auditlog.Event) bool {
 		is := func(want, have string) bool { return want == "" || want == have }
-		return is(f.principal, e.Principal) && is(f.service, e.Service) && is(f.action, e.Action) && (!f.failed || e.Code != "")
+		return is(f.principal, e.Principal) && is(f.service, e.Service) && is(f.action, e.Action) &&
+			(!f.failed || e.Code != "")
 	}}
 	if f.since > 0 {
 		q.Since = time.Now().Add(-time.Duration(f.since))
@@ -90,7 +96,7 @@ func (f auditFilter) query() auditlog.Query {
 }
 
 func writeEvents(w io.Writer, events []auditlog.Event) {
-	rows := [][]string{{"TIME", "RESULT", "ACTION", "PRINCIPAL", "FROM", "RESOURCES", "REQUEST"}}
+	rows := [][]string{{"TIME", "RESULT", "ACTION", "PRINCIPAL", "SOURCE", "RESOURCES", "REQUEST"}}
 	for _, e := range events {
 		result := e.Code
 		if result == "" {

@@ -21,17 +21,21 @@ func newBackup(a *app) *cobra.Command {
 	var stopped bool
 	var endpoint string
 	cmd := &cobra.Command{
-		Use: "backup [FILE | DIRECTORY]", Short: "Write the state of the cloud, which goes on running, into a new file", Args: cobra.MaximumNArgs(1),
-		Long: `Write the state of the cloud, which goes on running, into a new file that only its owner may read. Without FILE it is
-spinifex-DATE-TIME.backup, in the directory that is named, or in this one.
+		Use:   "backup [FILE | DIRECTORY]",
+		Short: "Back up the state of the cloud while it keeps running",
+		Args:  cobra.MaximumNArgs(1),
+		Long: `Back up the state of the running cloud to a new file that only its owner can read. The default name
+is spinifex-DATE-TIME.backup, in DIRECTORY or the current directory.
 
-Each bucket is as it was at one moment. Secrets stay sealed: keep the sealing key too, and elsewhere, for without it they
-are lost. It is the file keys/sealing.key in the data directory, unless node.sealing_key names another one. Locks and the
-members of the cluster are not in a backup, nor are the bytes of S3 objects, images and snapshots.
+Each bucket is a point-in-time snapshot. Secrets stay encrypted and cannot be restored without the
+sealing key, so keep a copy of that key in a separate place. It is keys/sealing.key in the data
+directory, unless node.sealing_key is set. A backup does not contain locks, cluster membership, or
+the data of S3 objects, images and snapshots.
 
-With --stopped the state is what this node alone has on its disk. That is the way out when most nodes of a cluster are
-lost for good: those that are left can serve nothing. The last changes may be missing.` + s3BackupHelp,
-		Example: "  spinifex backup /var/backups\n  spinifex backup s3://backups/cloud/ --endpoint-url https://s3.example.com",
+--stopped backs up this node's local copy of the state. Use it when most nodes of a cluster are
+permanently lost and the rest cannot serve. The most recent changes may be missing.` + s3BackupHelp,
+		Example: "  spinifex backup /var/backups\n" +
+			"  spinifex backup s3://backups/cloud/ --endpoint-url https://s3.example.com",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, location := cmd.Context(), strings.Join(args, "")
 			if inS3(location) {
@@ -39,7 +43,8 @@ lost for good: those that are left can serve nothing. The last changes may be mi
 					if err := b.Reserve(ctx, backupFile("", time.Now())); err != nil {
 						return failed(err)
 					}
-					return a.backup(ctx, file, b.String(), stopped, func(size int64) error { return b.Upload(ctx, file, size) })
+					upload := func(size int64) error { return b.Upload(ctx, file, size) }
+					return a.backup(ctx, file, b.String(), stopped, upload)
 				})
 			}
 			if endpoint != "" {
@@ -49,21 +54,23 @@ lost for good: those that are left can serve nothing. The last changes may be mi
 			return a.backup(ctx, file, file, stopped, func(int64) error { return nil })
 		},
 	}
-	cmd.Flags().BoolVar(&stopped, "stopped", false, "of what this node, which is stopped, has on its disk")
+	cmd.Flags().BoolVar(&stopped, "stopped", false, "back up the local copy on this node, which must be stopped")
 	cmd.Flags().StringVar(&endpoint, "endpoint-url", "", endpointUsage)
 	return cmd
 }
 
-// backup writes a file, has deliver take it to its destination and prints the result.
-func (a *app) backup(ctx context.Context, file, destination string, stopped bool, deliver func(size int64) error) error {
+// backup writes a backup to file, calls deliver to move it to its destination, and prints the result.
+func (a *app) backup(
+	ctx context.Context, file, destination string, stopped bool, deliver func(size int64) error,
+) error {
 	a.about(destination)
 	done := func(cfg *config.Config, size int64, asOf time.Time) error {
 		if err := deliver(size); err != nil {
 			return failed(err)
 		}
-		a.say("the bytes of S3 objects, images and snapshots are not in a backup")
+		a.say("a backup does not contain the data of S3 objects, images and snapshots")
 		return a.print(map[string]any{"file": destination, "bytes": size, "as_of": asOf}, func(w io.Writer) {
-			fmt.Fprintf(w, "%s has the state of the cloud as of %s, %d bytes; its secrets need the key %s\n",
+			fmt.Fprintf(w, "%s contains the cloud's state as of %s, %d bytes; its secrets need the key %s\n",
 				destination, asOf.Format(time.RFC3339), size, cfg.Node.SealingKey)
 		})
 	}
@@ -91,7 +98,7 @@ func (a *app) backup(ctx context.Context, file, destination string, stopped bool
 	})
 }
 
-// backupFile is where a backup goes: a file that is named, or one with the time in its name in a directory.
+// backupFile returns path, or a timestamped file name in it if it is empty or a directory.
 func backupFile(path string, now time.Time) string {
 	if info, err := os.Stat(path); path != "" && (err != nil || !info.IsDir()) {
 		return path
@@ -99,14 +106,14 @@ func backupFile(path string, now time.Time) string {
 	return filepath.Join(path, "spinifex-"+now.UTC().Format("20060102-150405")+".backup")
 }
 
-// newestBackup is the backup at a path, which may be a directory of them.
+// newestBackup returns path, or the newest backup in it if it is a directory.
 func newestBackup(path string) (string, error) {
 	if info, err := os.Stat(path); err != nil || !info.IsDir() {
 		return path, nil
 	}
 	files, err := filepath.Glob(filepath.Join(path, "spinifex-*.backup"))
 	if err == nil && len(files) == 0 {
-		err = fmt.Errorf("%s has no file spinifex-*.backup", path)
+		err = fmt.Errorf("%s contains no file named spinifex-*.backup", path)
 	}
 	if err != nil {
 		return "", err
@@ -117,13 +124,17 @@ func newestBackup(path string) (string, error) {
 func newRestore(a *app) *cobra.Command {
 	var endpoint string
 	cmd := &cobra.Command{
-		Use: "restore FILE | DIRECTORY", Short: "Make the state of a backup that of a new cloud", Args: cobra.ExactArgs(1),
-		Long: `Make the state of a backup that of a new cloud: of this node, before it has ever been started, or of the empty
-NATS server at nats.url. Of a directory it takes the newest spinifex-DATE-TIME.backup.
+		Use:   "restore FILE | DIRECTORY",
+		Short: "Restore a backup into a new cloud",
+		Args:  cobra.ExactArgs(1),
+		Long: `Restore a backup into a new cloud: either this node, which must never have been started, or the
+empty NATS server at nats.url. Given a directory, it restores the newest spinifex-DATE-TIME.backup.
 
-Copy the old cloud's sealing key first, to keys/sealing.key in the data directory, or where node.sealing_key says.
+First copy the old cloud's sealing key to keys/sealing.key in the data directory, or to the path in
+node.sealing_key.
 
-Start the node afterwards. It may then become the first of a cluster: see "spinifex cluster init".` + s3BackupHelp,
+Afterwards, start the node. It can then become the first node of a cluster: see "spinifex cluster
+init".` + s3BackupHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if inS3(args[0]) {
 				return a.withS3Backup(args[0], endpoint, func(b *operator.S3Backup, file string) error {
@@ -147,7 +158,7 @@ Start the node afterwards. It may then become the first of a cluster: see "spini
 	return cmd
 }
 
-// restore restores a file that has come from source.
+// restore restores a local file. source is the name shown to the user.
 func (a *app) restore(ctx context.Context, file, source string) error {
 	cfg, err := a.load()
 	if err != nil {
@@ -158,7 +169,7 @@ func (a *app) restore(ctx context.Context, file, source string) error {
 		return failed(err)
 	}
 	return a.print(h, func(w io.Writer) {
-		fmt.Fprintf(w, "restored %d streams of %s as of %s\n", len(h.Streams), source, h.Created.Format(time.RFC3339))
+		fmt.Fprintf(w, "restored %d streams from %s as of %s\n", len(h.Streams), source, h.Created.Format(time.RFC3339))
 	})
 }
 

@@ -13,14 +13,15 @@ import (
 )
 
 const (
-	endpointUsage = "the S3 endpoint of s3://, in place of AWS_ENDPOINT_URL"
+	endpointUsage = "S3 endpoint for an s3:// location (default: AWS_ENDPOINT_URL)"
 	s3BackupHelp  = `
 
-s3://BUCKET/KEY stands for a file and s3://BUCKET/FOLDER/ for a directory. The keys are AWS_ACCESS_KEY_ID and
-AWS_SECRET_ACCESS_KEY, or those of AWS_PROFILE. The backup passes through a temporary file in TMPDIR, or else /var/tmp.`
+s3://BUCKET/KEY can be used as a file and s3://BUCKET/FOLDER/ as a directory. Credentials come from
+AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or from AWS_PROFILE. The backup passes through a
+temporary file in TMPDIR, or else /var/tmp.`
 )
 
-var errEndpointWithoutS3 = errors.New("--endpoint-url is for a backup at s3://BUCKET/")
+var errEndpointWithoutS3 = errors.New("--endpoint-url requires an s3://BUCKET/ location")
 
 // workDir returns the directory for large temporary files. It avoids /tmp, which Debian 13 keeps in memory.
 func (a *app) workDir() string {
@@ -58,7 +59,7 @@ func (a *app) withS3Backup(location, endpoint string, do func(b *operator.S3Back
 	}
 	defer backup.Close()
 	if endpoint == own.Endpoint {
-		a.say("this bucket is in the cloud itself and is lost with it: copy the backup away, or use --endpoint-url")
+		a.say("this bucket is in the cloud itself and is lost with it: copy the backup out, or use --endpoint-url")
 	}
 	dir, err := os.MkdirTemp(a.workDir(), "spinifex-backup-")
 	if err != nil {

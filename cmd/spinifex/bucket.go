@@ -18,8 +18,10 @@ import (
 
 func newBucket(a *app) *cobra.Command {
 	bucket := &cobra.Command{
-		Use: "bucket", Short: "Look at the buckets that hold the cloud's state", Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Use:   "bucket",
+		Short: "Inspect the buckets that hold the cloud's state",
+		Args:  cobra.NoArgs,
+		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	bucket.AddCommand(newBucketAudit(a), newBucketSalvage(a))
 	return bucket
@@ -27,12 +29,14 @@ func newBucket(a *app) *cobra.Command {
 
 func newBucketAudit(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "audit", Short: "Check replicas and settings of every bucket and the audit log; status 1 when one is not as it has to be", Args: cobra.NoArgs,
+		Use:   "audit",
+		Short: "Check the replicas and settings of every bucket and the audit log; exits 1 on a problem",
+		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
 				status, err := operator.LookAtCluster(cmd.Context(), cfg, conn)
 				if err == nil && status.Fault != "" {
-					err = fmt.Errorf("the buckets cannot be looked at: %s; spinifex doctor says why", status.Fault)
+					err = fmt.Errorf("cannot inspect the buckets: %s; run spinifex doctor for the cause", status.Fault)
 				}
 				if err != nil {
 					return failed(err)
@@ -48,7 +52,7 @@ func newBucketAudit(a *app) *cobra.Command {
 }
 
 func auditTable(w io.Writer, reports []kvstore.BucketReport) {
-	rows := [][]string{{"BUCKET", "REPLICAS", "ONLINE", "LEADER", "LAG", "KEYS", "BYTES", "FAULTS"}}
+	rows := [][]string{{"BUCKET", "REPLICAS", "ONLINE", "LEADER", "LAG", "KEYS", "BYTES", "PROBLEMS"}}
 	for _, r := range reports {
 		wanted := "?"
 		if r.ReplicasWanted > 0 {
@@ -69,13 +73,13 @@ func auditTable(w io.Writer, reports []kvstore.BucketReport) {
 		}
 		rows = append(rows, []string{
 			r.Bucket, fmt.Sprintf("%d of %s", r.ReplicasActual, wanted), strconv.Itoa(r.ReplicasOnline), dash(r.Leader),
-			strconv.FormatUint(r.Lag, 10), strconv.FormatUint(r.Keys, 10), strconv.FormatUint(r.Bytes, 10), dash(faults),
+			fmt.Sprint(r.Lag), fmt.Sprint(r.Keys), fmt.Sprint(r.Bytes), dash(faults),
 		})
 	}
 	table(w, rows)
 }
 
-// auditFaults names the buckets that are not as they have to be.
+// auditFaults returns an error that names the buckets with problems.
 func auditFaults(reports []kvstore.BucketReport) error {
 	var bad []string
 	for _, r := range reports {
@@ -87,19 +91,22 @@ func auditFaults(reports []kvstore.BucketReport) error {
 	if len(bad) == 0 {
 		return nil
 	}
-	return fmt.Errorf("not as they have to be: %s", strings.Join(bad, ", "))
+	return fmt.Errorf("buckets with problems: %s", strings.Join(bad, ", "))
 }
 
 func newBucketSalvage(a *app) *cobra.Command {
 	var yes bool
 	cmd := &cobra.Command{
-		Use: "salvage", Short: "Drop the damaged records from the store of this stopped node", Args: cobra.NoArgs,
-		Long: `Drop the damaged records from the store of this stopped node, and keep all others. Use it when no node
-has an intact copy and a backup would lose more. Without --yes it only lists the records, with status 1 if there are
-any.
+		Use:   "salvage",
+		Short: "Drop the damaged records from this stopped node's store",
+		Args:  cobra.NoArgs,
+		Long: `Drop the damaged records from this stopped node's store and keep all others. Use it when no node has
+an intact copy and restoring a backup would lose more. Without --yes it only lists the records, and
+exits 1 if there are any.
 
-The key of a dropped record is missing afterwards or has an earlier value, so a resource that was deleted can return.
-The original files are kept. In a cluster, a salvaged copy is used only if no other node has an intact one.`,
+The key of a dropped record is then missing or has an earlier value, so a deleted resource can
+reappear. The original files are kept. In a cluster, a salvaged copy is used only if no other node
+has an intact one.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg, err := a.load()
 			if err != nil {

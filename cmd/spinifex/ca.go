@@ -15,12 +15,16 @@ import (
 func newCA(a *app) *cobra.Command {
 	var constrained, acm bool
 	cmd := &cobra.Command{
-		Use: "ca", Short: "Print the CA certificate of the gateways, or of Certificate Manager", Args: cobra.NoArgs,
-		Long: `Print the certificate of the CA that certifies the gateways, as PEM. AWS clients on other machines trust it
-when AWS_CA_BUNDLE, or ca_bundle in their configuration, is a file with it. It is the same on every node, and no secret.
+		Use:   "ca",
+		Short: "Print the CA certificate of the gateways, or of Certificate Manager",
+		Args:  cobra.NoArgs,
+		Long: `Print the PEM certificate of the CA that signs the gateways' certificates. To trust it on another
+machine, save it to a file and set AWS_CA_BUNDLE, or ca_bundle in the AWS configuration. It is the
+same on every node and is not secret.
 
-Certificates that accounts request for their load balancers come from a second CA, which --acm prints. Any account
-can get a certificate for any name from it, so give it to single clients and not to a system's trust store.`,
+Certificates that accounts request for their load balancers come from a second CA, which --acm
+prints. Any account can get a certificate for any name from that CA, so give it to individual
+clients and do not add it to a system trust store.`,
 		Example: "  spinifex ca --acm > acm.pem\n  curl --cacert acm.pem https://www.example.com",
 		RunE: func(*cobra.Command, []string) error {
 			cfg, err := a.load()
@@ -38,7 +42,9 @@ can get a certificate for any name from it, so give it to single clients and not
 			if err != nil {
 				return caFailure(cfg, err)
 			}
-			return a.print(map[string]string{"certificate": string(certificate)}, func(w io.Writer) { _, _ = w.Write(certificate) })
+			return a.print(map[string]string{"certificate": string(certificate)}, func(w io.Writer) {
+				_, _ = w.Write(certificate)
+			})
 		},
 	}
 	cmd.Flags().BoolVar(&constrained, "constrained", false,
@@ -50,7 +56,7 @@ can get a certificate for any name from it, so give it to single clients and not
 
 func caFailure(cfg *config.Config, err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("no cloud has run in %s yet: start spinifex up, or name another place with --data-dir",
+		err = fmt.Errorf("no cloud has run in %s yet: start spinifex up, or select a cloud with --data-dir",
 			cfg.Node.DataDir)
 	}
 	return failed(err)

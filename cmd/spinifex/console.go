@@ -18,9 +18,12 @@ import (
 func newConsole(a *app) *cobra.Command {
 	var printOnly bool
 	cmd := &cobra.Command{
-		Use: "console", Short: "Open the web console in a browser, signed in", Args: cobra.NoArgs,
-		Long: `Print a link that signs a browser in to the web console as the administrator of the cloud's first account, and open it
-with $BROWSER, or with xdg-open on a desktop. The link works once, within five minutes.`,
+		Use:   "console",
+		Short: "Open the web console in a browser, already signed in",
+		Args:  cobra.NoArgs,
+		Long: `Print a link that signs in to the web console as the administrator of the cloud's first account, and
+open it with $BROWSER, or with xdg-open on a desktop. The link works once and expires after five
+minutes.`,
 		Example: "  spinifex console\n  spinifex console --no-browser",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			client, err := a.clientConfig()
@@ -33,7 +36,7 @@ with $BROWSER, or with xdg-open on a desktop. The link works once, within five m
 			}
 			if !printOnly {
 				if err := openBrowser(a.environ, link); err != nil {
-					a.say("open the link yourself: " + err.Error())
+					a.say("cannot start a browser; open the link yourself: " + err.Error())
 				}
 			}
 			return a.print(map[string]string{"url": link}, func(w io.Writer) { fmt.Fprintln(w, link) })
@@ -54,7 +57,8 @@ func openBrowser(environ []string, link string) error {
 		return err
 	}
 	page := filepath.Join(cache, "spinifex", "console.html")
-	redirect := fmt.Appendf(nil, `<!doctype html><meta http-equiv="refresh" content="0;url=%s">`, html.EscapeString(link))
+	const template = `<!doctype html><meta http-equiv="refresh" content="0;url=%s">`
+	redirect := fmt.Appendf(nil, template, html.EscapeString(link))
 	if err := privatefile.Write(page, redirect); err != nil {
 		return err
 	}

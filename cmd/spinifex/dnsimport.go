@@ -18,12 +18,14 @@ const maxZoneFile = 32 << 20
 func newDNSImport(a *app) *cobra.Command {
 	var in operator.ZoneImport
 	cmd := &cobra.Command{
-		Use: "import ACCOUNT ZONE FILE", Short: "Add the records of a BIND zone file to a hosted zone", Args: withAccount(3),
-		Long: `Add the records of a BIND zone file to a hosted zone, all or none. ZONE is its name or id, and the origin of
-relative names; FILE may be - for standard input.
+		Use:   "import ACCOUNT ZONE FILE",
+		Short: "Add the records of a BIND zone file to a hosted zone",
+		Args:  withAccount(3),
+		Long: `Add the records of a BIND zone file to a hosted zone, all or none. ZONE is the zone's name or ID,
+and is the origin of relative names. If FILE is -, standard input is read.
 
-The SOA and NS of the apex and DNSSEC's records are left out. Record sets that the zone has already are kept, and
-refuse the import if the file has other values for them.`,
+The SOA and NS records of the apex and DNSSEC records are skipped. Existing record sets are kept;
+the import fails if the file has different values for them, unless --overwrite is given.`,
 		Example: "  spinifex dns import 000000000001 example.com db.example.com --dry-run",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			in.Account, in.Zone = args[0], args[1]
@@ -39,8 +41,8 @@ refuse the import if the file has other values for them.`,
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&in.Overwrite, "overwrite", false, "replace record sets that exist with other values")
-	cmd.Flags().BoolVar(&in.DryRun, "dry-run", false, "check the file and print its records, and change nothing")
+	cmd.Flags().BoolVar(&in.Overwrite, "overwrite", false, "replace existing record sets that have different values")
+	cmd.Flags().BoolVar(&in.DryRun, "dry-run", false, "check the file and print its records without changing anything")
 	return cmd
 }
 
@@ -73,5 +75,6 @@ func printImport(w io.Writer, done *operator.ImportedZone, dryRun bool) {
 	for _, note := range done.Notes {
 		fmt.Fprintln(w, note)
 	}
-	fmt.Fprintf(w, "hosted zone %s: %d record sets %s, %d unchanged\n", done.Zone, len(done.Written), verb, done.Unchanged)
+	fmt.Fprintf(w, "hosted zone %s: %d record sets %s, %d unchanged\n",
+		done.Zone, len(done.Written), verb, done.Unchanged)
 }

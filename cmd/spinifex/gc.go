@@ -14,14 +14,17 @@ import (
 func newGC(a *app) *cobra.Command {
 	var dryRun bool
 	cmd := &cobra.Command{
-		Use: "gc", Short: "Remove leftover machines, volumes, images and blobs", Args: cobra.NoArgs,
+		Use:   "gc",
+		Short: "Remove leftover machines, volumes, images and blobs",
+		Args:  cobra.NoArgs,
 		Long: `Remove leftover machines, volumes, images and blobs on all nodes, and list them.
 
-The cloud sweeps by itself once in gc.interval, but leaves machines and volumes that have no record to this command.
-After a restore it waits for this command, which then deletes all that is newer than the backup: use --dry-run first.
+The cloud collects garbage automatically every gc.interval, but only this command removes machines
+and volumes that have no record. After a restore, automatic collection is paused until this command
+has run. It then deletes everything newer than the backup, so use --dry-run first.
 
-Nothing is printed when there is no garbage. The status is 1 when something could not be looked at or removed,
-3 when a node did not answer.`,
+It prints nothing if there is no garbage. It exits 1 if something could not be inspected or removed,
+and 3 if a node did not respond.`,
 		Example: "  spinifex gc --dry-run\n  spinifex gc",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withFleet(cmd, func(fleet *operator.Fleet) error {
@@ -33,13 +36,13 @@ Nothing is printed when there is no garbage. The status is 1 when something coul
 					return err
 				}
 				if swept.Err() == nil && len(swept.Skipped) > 0 {
-					return &degraded{fmt.Errorf("not swept, no answer from: %s", strings.Join(swept.Skipped, ", "))}
+					return &degraded{fmt.Errorf("skipped, no response from: %s", strings.Join(swept.Skipped, ", "))}
 				}
 				return swept.Err()
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "list the garbage and remove nothing")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "list the garbage without removing it")
 	return cmd
 }
 

@@ -24,8 +24,9 @@ const resolverReloadTime = 10 * time.Second
 
 func newHost(a *app) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "host", Short: "Make this host resolve and trust the cloud's names",
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Use:   "host",
+		Short: "Configure this host to resolve and trust the cloud's names",
+		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newHostSetup(a), newHostCheck(a), newHostUndo(a))
 	return cmd
@@ -35,7 +36,8 @@ func newHostSetup(a *app) *cobra.Command {
 	var resolver string
 	var opts hostsetup.Options
 	cmd := &cobra.Command{
-		Use: "setup", Short: "Forward the cloud's domain to the cloud, and trust its CA for that domain",
+		Use:   "setup",
+		Short: "Forward the cloud's domain to the cloud, and trust its CA for that domain",
 		Long: `Configure systemd-resolved, NetworkManager or dnsmasq to forward the cloud's domain (dns.base_domain) to
 this node, and add a CA that is valid only for that domain to the trust stores of the system and of Chromium.
 Presigned links, repository URIs and the names of load balancers and databases then work on this host, and
@@ -126,7 +128,9 @@ func (a *app) hostSetupCommand(cfg *config.Config) string {
 
 func newHostCheck(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "check", Short: "Check that the cloud's names work on this host", Args: cobra.NoArgs,
+		Use:   "check",
+		Short: "Check that the cloud's names work on this host",
+		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			record, err := hostsetup.Local().Record()
 			if err != nil {
@@ -143,7 +147,9 @@ func newHostCheck(a *app) *cobra.Command {
 
 func newHostUndo(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "undo", Short: "Remove what host setup has installed", Args: cobra.NoArgs,
+		Use:   "undo",
+		Short: "Remove what host setup has installed",
+		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !a.host.Root {
 				return failed(errors.New("undoing the host's setup needs root: run sudo spinifex host undo"))

@@ -15,7 +15,6 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
-	"github.com/mulgadc/spinifex/runtime/daemon"
 	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
@@ -29,8 +28,10 @@ var (
 
 func newImages(a *app) *cobra.Command {
 	images := &cobra.Command{
-		Use: "images", Short: "Manage the images of instances and appliances", Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Use:   "images",
+		Short: "Manage the images of instances and appliances",
+		Args:  cobra.NoArgs,
+		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	images.AddCommand(newImagesBuild(a), newImagesImport(a), newImagesPrepare(a), newImagesLs(a), newImagesRm(a))
 	return images
@@ -46,7 +47,7 @@ func (f *imageFlags) addTo(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.Name, "name", "", "the image's name, unique among its owner's (default: from the source)")
 	flags.StringVar(&f.Description, "description", "", "the image's description (default: the distribution's name)")
-	flags.StringVar(&f.Account, "account", "", "make it a private image of this account instead of a public one")
+	flags.StringVar(&f.Account, "account", "", "create a private image for this account instead of a public one")
 	flags.Int32Var(&f.RootSize, "root-size", 0, "the default and minimum size of root volumes, in GiB (default 8)")
 	flags.DurationVar(&f.timeout, "timeout", 2*time.Hour, "give up after this long")
 }
@@ -54,9 +55,10 @@ func (f *imageFlags) addTo(cmd *cobra.Command) {
 func newImagesBuild(a *app) *cobra.Command {
 	f := &imageFlags{ImageRequest: operator.ImageRequest{Debian: &operator.Debian{}}}
 	cmd := &cobra.Command{
-		Use: "build debian", Short: "Build a Debian image from this host's package source",
+		Use:   "build debian",
+		Short: "Build a Debian image from this host's package source",
 		Long: `Build a small Debian image with systemd, sshd and cloud-init from this host's package source, and print
-its id. Log in to its instances as admin.`,
+its ID. Log in to its instances as admin.`,
 		Example: "  spinifex images build debian --packages curl,vim",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -72,7 +74,7 @@ its id. Log in to its instances as admin.`,
 		"the release, such as bookworm (default: the host's on Debian, otherwise trixie)")
 	cmd.Flags().StringVar(&f.Debian.Mirror, "mirror", "",
 		"the URL of the package source (default: the host's on Debian, otherwise Debian's public archive)")
-	cmd.Flags().StringSliceVar(&f.Debian.Packages, "packages", nil, "more packages to install")
+	cmd.Flags().StringSliceVar(&f.Debian.Packages, "packages", nil, "additional packages to install")
 	cmd.Flags().BoolVar(&f.Debian.Kernel, "kernel", false, "add a kernel, which virtual machines need")
 	return cmd
 }
@@ -80,9 +82,10 @@ its id. Log in to its instances as admin.`,
 func newImagesImport(a *app) *cobra.Command {
 	f := &imageFlags{}
 	cmd := &cobra.Command{
-		Use: "import SOURCE", Short: "Import a root file system, a disk image or an OCI image",
-		Args: cobra.ExactArgs(1),
-		Long: `Import an image and print its id. SOURCE is a root file system (a directory or a tar archive), an archive
+		Use:   "import SOURCE",
+		Short: "Import a root file system, a disk image or an OCI image",
+		Args:  cobra.ExactArgs(1),
+		Long: `Import an image and print its ID. SOURCE is a root file system (a directory or a tar archive), an archive
 of docker save, a disk image (raw, qcow2, vmdk, vhd, vhdx, vdi) or an OCI reference. Files may be compressed.
 The image must have an /sbin/init. Work files go to $TMPDIR, or else /var/tmp.`,
 		Example: "  spinifex images import ./rootfs.tar.xz --name base\n" +
@@ -94,7 +97,7 @@ The image must have an /sbin/init. Work files go to $TMPDIR, or else /var/tmp.`,
 	}
 	f.addTo(cmd)
 	cmd.Flags().BoolVar(&f.KeepDisk, "keep-disk", false,
-		"keep a disk image whole, for virtual machines only, instead of taking its root file system")
+		"keep the whole disk image (for virtual machines only) instead of extracting its root file system")
 	return cmd
 }
 
@@ -115,7 +118,7 @@ func (a *app) addImage(ctx context.Context, f *imageFlags) error {
 	f.TempDir, f.Progress = a.workDir(), a.imageProgress()
 	return a.withCloud(ctx, func(cfg *config.Config, conn *messaging.Conn) error {
 		if f.Account != "" {
-			accounts, err := daemon.NewAccountBook(cfg, conn)
+			accounts, err := operator.OpenAccounts(cfg, conn)
 			if err == nil {
 				_, err = accounts.Account(ctx, f.Account)
 			}
@@ -128,7 +131,7 @@ func (a *app) addImage(ctx context.Context, f *imageFlags) error {
 		defer cancel()
 		image, err := operator.AddImage(ctx, cfg, conn, f.ImageRequest)
 		if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			err = fmt.Errorf("not done within --timeout %s: %w", f.timeout, err)
+			err = fmt.Errorf("timed out after %s (--timeout): %w", f.timeout, err)
 		}
 		if err != nil {
 			return failed(err)
@@ -138,7 +141,7 @@ func (a *app) addImage(ctx context.Context, f *imageFlags) error {
 	})
 }
 
-// imageProgress returns what prints each step, and now and then how far a long one is.
+// imageProgress returns a function that prints each step, and the progress of a long one at intervals.
 func (a *app) imageProgress() func(operator.ImageProgress) {
 	var step string
 	var shown time.Time
@@ -162,7 +165,10 @@ func mebibytes(n int64) string { return fmt.Sprintf("%.1f MiB", float64(n)/(1<<2
 
 func newImagesLs(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "ls", Short: "List the images of all accounts", Args: cobra.NoArgs, Aliases: []string{"list"},
+		Use:     "ls",
+		Short:   "List the images of all accounts",
+		Args:    cobra.NoArgs,
+		Aliases: []string{"list"},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
 				images, err := operator.ListImages(cmd.Context(), cfg, conn)
@@ -179,7 +185,7 @@ func newImagesLs(a *app) *cobra.Command {
 							mebibytes(i.Size), i.Created.Format(time.RFC3339),
 						})
 					}
-					listing(w, rows, "no images: make one with spinifex images build debian")
+					listing(w, rows, "no images: create one with spinifex images build debian")
 				})
 			})
 		},
@@ -188,8 +194,9 @@ func newImagesLs(a *app) *cobra.Command {
 
 func newImagesRm(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "rm IMAGE", Short: "Deregister an image and delete its snapshots; its instances keep working",
-		Args: cobra.ExactArgs(1),
+		Use:   "rm IMAGE",
+		Short: "Deregister an image and delete its snapshots; its instances keep working",
+		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
 				image, err := operator.RemoveImage(cmd.Context(), cfg, conn, args[0])

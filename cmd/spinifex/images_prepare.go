@@ -26,19 +26,22 @@ type preparedImage struct {
 func newImagesPrepare(a *app) *cobra.Command {
 	var to, from string
 	cmd := &cobra.Command{
-		Use: "prepare [NAME...]", Short: "Get this node's images ahead of time, or carry them offline in a file",
-		Long: `Build or download what load balancers, databases, Kubernetes clusters and instances need on this node, so
-that their first use is quick and needs no internet. Names such as load-balancer, postgres-17, kubernetes-1.34 and
-instance select a part. Run it as root on each node; spinifex may be running.
+		Use:   "prepare [NAME...]",
+		Short: "Build or download this node's images ahead of time, or transfer them offline in a file",
+		Long: `Build or download the images that load balancers, databases, Kubernetes clusters and instances need
+on this node, so that their first use is fast and needs no internet access. Names such as
+load-balancer, postgres-17, kubernetes-1.34 and instance select a subset. Run it as root on each
+node; spinifex may be running.
 
---to also writes them to one file, and --from loads such a file on a host without internet.`,
+--to also writes the images to one file, and --from loads such a file on a host without internet
+access.`,
 		Example: "  spinifex images prepare\n" +
 			"  spinifex images prepare load-balancer postgres-17 --to images.tar.zst\n" +
 			"  spinifex images prepare --from images.tar.zst",
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, names []string) error {
 			if from != "" && (to != "" || len(names) > 0) {
-				return errors.New("--from loads the whole file: give no names and no --to")
+				return errors.New("--from loads the whole file and cannot be combined with names or --to")
 			}
 			if err := checkTarget(to); err != nil {
 				return fmt.Errorf("--to: %w", err)
@@ -52,7 +55,7 @@ instance select a part. Run it as root on each node; spinifex may be running.
 				return err
 			}
 			if !a.host.Root {
-				return failed(errors.New("images have files of several users: run this command as root"))
+				return failed(errors.New("images contain files of several users: run this command as root"))
 			}
 			return failed(a.prepareImages(cmd.Context(), cfg, items, to, from))
 		},

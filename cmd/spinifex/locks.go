@@ -18,26 +18,32 @@ import (
 	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
-// watchAgain is the pause after a watch has broken.
-const watchAgain = time.Second
+// rewatchDelay is the pause before a broken watch is restarted.
+const rewatchDelay = time.Second
 
 func newLocks(a *app) *cobra.Command {
 	locks := &cobra.Command{
-		Use: "locks", Short: "Look at the leases and claims of the cloud, and mend them", Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Use:   "locks",
+		Short: "Inspect and repair the cloud's leases and claims",
+		Args:  cobra.NoArgs,
+		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	locks.AddCommand(newLocksLs(a), newLocksWatch(a), newLocksShow(a), newLocksBreak(a), newLocksTransfer(a), newLocksDoctor(a), newLocksRebuild(a))
+	locks.AddCommand(newLocksLs(a), newLocksWatch(a), newLocksShow(a), newLocksBreak(a), newLocksTransfer(a),
+		newLocksDoctor(a), newLocksRebuild(a))
 	return locks
 }
 
 func newLocksLs(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "ls", Aliases: []string{"list"}, Short: "List every lock with its holder", Args: cobra.NoArgs,
-		Long: `List every lock with its holder, generation, age and time left.
+		Use:     "ls",
+		Aliases: []string{"list"},
+		Short:   "List every lock with its holder",
+		Args:    cobra.NoArgs,
+		Long: `List every lock with its holder, generation, age and remaining time.
 
-AGE is how long the holder has held the key, LEFT how much longer it may believe so without
-another renewal; both are what the holder itself answers within half a second. "unanswered"
-means that nobody holds the key with this generation as far as anybody says.`,
+AGE is how long the holder has held the lock, and REMAINING is how long the lock stays valid without
+another renewal. The holder itself reports both. "unconfirmed" means that no process confirmed
+within half a second that it holds the lock at this generation.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withLocks(cmd.Context(), func(l *operator.LockBook) error {
 				list, err := l.List(cmd.Context())
@@ -45,14 +51,14 @@ means that nobody holds the key with this generation as far as anybody says.`,
 					return failed(err)
 				}
 				return a.print(list, func(w io.Writer) {
-					rows := [][]string{{"KEY", "HOLDER", "GENERATION", "AGE", "LEFT", "CONTENDERS"}}
+					rows := [][]string{{"KEY", "HOLDER", "GENERATION", "AGE", "REMAINING", "CONTENDERS"}}
 					for _, lock := range list {
 						rows = append(rows, []string{
 							lock.Key, holder(lock), strconv.FormatUint(lock.Generation, 10),
 							age(lock), left(lock), dash(strings.Join(lock.Contenders, " ")),
 						})
 					}
-					listing(w, rows, "nobody holds a lock")
+					listing(w, rows, "no locks are held")
 				})
 			})
 		},
@@ -61,7 +67,9 @@ means that nobody holds the key with this generation as far as anybody says.`,
 
 func newLocksShow(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "show KEY", Short: "Show one lock", Args: cobra.ExactArgs(1),
+		Use:   "show KEY",
+		Short: "Show one lock",
+		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withLocks(cmd.Context(), func(l *operator.LockBook) error {
 				lock, err := l.Show(cmd.Context(), args[0])
@@ -76,7 +84,7 @@ func newLocksShow(a *app) *cobra.Command {
 						{"age", age(lock)},
 						{"renewed", millis(lock.RenewedMS) + " ago"},
 						{"time to live", millis(lock.TTLMS)},
-						{"left", left(lock)},
+						{"remaining", left(lock)},
 						{"contenders", dash(strings.Join(lock.Contenders, " "))},
 						{"reason", dash(lock.Reason)},
 					})
@@ -90,35 +98,39 @@ func newLocksBreak(a *app) *cobra.Command {
 	var generation uint64
 	var reason string
 	cmd := &cobra.Command{
-		Use: "break KEY --generation N --reason R", Short: "Take a lock away from its holder", Args: cobra.ExactArgs(1),
-		Long: `Take a lock away from its holder, if it still has the generation given.
+		Use:   "break KEY --generation N --reason R",
+		Short: "Forcibly release a lock",
+		Args:  cobra.ExactArgs(1),
+		Long: `Forcibly release a lock, if it still has the given generation.
 
-The holder notices at its next renewal and stops its work then; until then its guarded writes are
-refused only once another holder has written. Breaking the lock of a process that is alive is safe
-for guarded work, and seldom useful.`,
+The holder notices at its next renewal and stops its work. Until then, its fenced writes are
+rejected only after a new holder has written. Breaking the lock of a running process is safe for
+fenced work, but rarely useful.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if strings.TrimSpace(reason) == "" {
-				return fmt.Errorf("--reason is empty: say why, it is recorded")
+				return fmt.Errorf("--reason is empty: give a reason, which is recorded")
 			}
 			return a.withLocks(cmd.Context(), func(l *operator.LockBook) error {
 				if err := l.Break(cmd.Context(), args[0], generation, reason); err != nil {
 					return failed(err)
 				}
-				return a.print(map[string]any{"key": args[0], "generation": generation, "broken": true}, func(w io.Writer) {
+				result := map[string]any{"key": args[0], "generation": generation, "broken": true}
+				return a.print(result, func(w io.Writer) {
 					fmt.Fprintf(w, "%s at generation %d is free\n", args[0], generation)
 				})
 			})
 		},
 	}
-	cmd.Flags().Uint64Var(&generation, "generation", 0, "the generation that is to end, from locks ls")
-	cmd.Flags().StringVar(&reason, "reason", "", "why, for the record")
+	cmd.Flags().Uint64Var(&generation, "generation", 0, "the generation to release, as shown by locks ls")
+	cmd.Flags().StringVar(&reason, "reason", "", "the reason to record")
 	for _, flag := range []string{"generation", "reason"} {
 		_ = cmd.MarkFlagRequired(flag) // fails only for a flag that does not exist
 	}
 	return cmd
 }
 
-// lockChange is a line of "locks watch". Who had a key before the watch began acquired it at Time, AgeMS ago.
+// lockChange is a line of "locks watch". For a lock held before the watch began, Time is when it was acquired and AgeMS
+// how long ago that was.
 type lockChange struct {
 	Time       time.Time `json:"time"`
 	AgeMS      *int64    `json:"age_ms,omitempty"`
@@ -130,8 +142,10 @@ type lockChange struct {
 
 func newLocksWatch(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "watch [KEY | PREFIX.]", Short: "Follow who gets and loses locks, until interrupted", Args: cobra.MaximumNArgs(1),
-		Long:    `Follow who gets and loses locks, until interrupted: a line for who has each of them, with how long, and one for each change.`,
+		Use:     "watch [KEY | PREFIX.]",
+		Short:   "Print changes of lock holders until interrupted",
+		Args:    cobra.MaximumNArgs(1),
+		Long:    `Print each lock's current holder and age, and then a line for each change, until interrupted.`,
 		Example: "  spinifex locks watch route53.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withLocks(cmd.Context(), func(l *operator.LockBook) error {
@@ -141,8 +155,8 @@ func newLocksWatch(a *app) *cobra.Command {
 	}
 }
 
-// watchLocks prints changes until ctx ends. A watch that breaks is begun anew, and tells anew who has
-// what: a change meanwhile may show only by that.
+// watchLocks prints changes until ctx is done. A broken watch is restarted and prints the current holders again, which
+// may be the only sign of a change in between.
 func (a *app) watchLocks(ctx context.Context, l *operator.LockBook, keyOrPrefix string) error {
 	for {
 		changes, err := l.Watch(ctx, keyOrPrefix)
@@ -152,7 +166,7 @@ func (a *app) watchLocks(ctx context.Context, l *operator.LockBook, keyOrPrefix 
 		if err != nil {
 			return err
 		}
-		before, err := l.List(ctx) // the watch tells who has a key, not since when
+		before, err := l.List(ctx) // the watch reports holders but not ages
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -167,15 +181,23 @@ func (a *app) watchLocks(ctx context.Context, l *operator.LockBook, keyOrPrefix 
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(watchAgain):
-			fmt.Fprintln(a.stderr, "spinifex: the watch broke and begins anew")
+		case <-time.After(rewatchDelay):
+			fmt.Fprintln(a.stderr, "spinifex: the watch was interrupted; restarting it")
 		}
 	}
 }
 
 func (a *app) printChange(c kvsync.Change, before []operator.Lock) error {
-	change := lockChange{Time: time.Now().UTC(), Key: c.Key, Why: string(c.Why), Holder: c.Token.Holder, Generation: c.Token.Generation}
-	was := slices.IndexFunc(before, func(l operator.Lock) bool { return l.Key == c.Key && l.Generation == c.Token.Generation })
+	change := lockChange{
+		Time:       time.Now().UTC(),
+		Key:        c.Key,
+		Why:        string(c.Why),
+		Holder:     c.Token.Holder,
+		Generation: c.Token.Generation,
+	}
+	was := slices.IndexFunc(before, func(l operator.Lock) bool {
+		return l.Key == c.Key && l.Generation == c.Token.Generation
+	})
 	ago := ""
 	if was >= 0 && c.Why == kvsync.WhyAcquired && before[was].AgeMS != nil {
 		change.AgeMS = before[was].AgeMS
@@ -185,13 +207,16 @@ func (a *app) printChange(c kvsync.Change, before []operator.Lock) error {
 	if a.output == "json" {
 		return json.NewEncoder(a.stdout).Encode(change) // one line per change
 	}
-	_, err := fmt.Fprintf(a.stdout, "%s  %-11s  %s  %s  %d%s\n", change.Time.Format("15:04:05.000"), change.Why, change.Key, dash(change.Holder), change.Generation, ago)
+	_, err := fmt.Fprintf(a.stdout, "%s  %-11s  %s  %s  %d%s\n",
+		change.Time.Format("15:04:05.000"), change.Why, change.Key, dash(change.Holder), change.Generation, ago)
 	return err
 }
 
 // withLocks connects a command to the sync bucket.
 func (a *app) withLocks(ctx context.Context, do func(*operator.LockBook) error) error {
-	return a.withCloud(ctx, func(_ *config.Config, conn *messaging.Conn) error { return do(operator.NewLockBook(conn)) })
+	return a.withCloud(ctx, func(_ *config.Config, conn *messaging.Conn) error {
+		return do(operator.NewLockBook(conn))
+	})
 }
 
 func holder(lock operator.Lock) string {
@@ -203,7 +228,7 @@ func holder(lock operator.Lock) string {
 
 func age(lock operator.Lock) string {
 	if lock.AgeMS == nil {
-		return "unanswered"
+		return "unconfirmed"
 	}
 	return millis(*lock.AgeMS)
 }
@@ -211,9 +236,9 @@ func age(lock operator.Lock) string {
 func left(lock operator.Lock) string {
 	switch {
 	case lock.TTLMS == 0 && !lock.Undecodable:
-		return "no end"
+		return "no expiry"
 	case !lock.Answered:
-		return "unanswered"
+		return "unconfirmed"
 	}
 	return millis(lock.ValidForMS)
 }

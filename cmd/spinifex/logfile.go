@@ -5,9 +5,9 @@ import (
 	"os"
 )
 
-// logFile appends to a file, which it renames to path+".1" when it reaches the limit. It opens the file for each
-// line: the directory is the node's to create, and whoever deletes the log gets the space back. slog's handlers
-// serialize the calls.
+// logFile appends to a file, which it renames to path+".1" when it reaches the limit. It opens the file for each line,
+// because the node creates the directory later, and so that deleting the log frees its space. slog's handlers serialize
+// the calls.
 type logFile struct {
 	path  string
 	limit int64

@@ -20,8 +20,10 @@ import (
 
 func newMachines(a *app) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "machines", Short: "Look at the machines behind instances, and run your own", Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Use:   "machines",
+		Short: "Inspect the machines behind instances, and run your own",
+		Args:  cobra.NoArgs,
+		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newMachinesList(a), newMachinesNodes(a), newMachinesLogs(a), newMachinesExec(a),
 		newMachinesApply(a), newMachinesRemove(a), newMachinesHalt(a))
@@ -47,19 +49,24 @@ func (a *app) withMachine(cmd *cobra.Command, name string, do func(*operator.Fle
 func newMachinesList(a *app) *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
-		Use: "ls", Aliases: []string{"list"}, Short: "List the machines of all accounts", Args: cobra.NoArgs,
+		Use:     "ls",
+		Aliases: []string{"list"},
+		Short:   "List the machines of all accounts",
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withFleet(cmd, func(fleet *operator.Fleet) error {
 				list, err := fleet.List(cmd.Context(), "")
 				if err != nil {
 					return err
 				}
-				list = slices.DeleteFunc(list, func(m *operator.Machine) bool { return !all && m.State == "terminated" })
+				if !all {
+					list = slices.DeleteFunc(list, func(m *operator.Machine) bool { return m.State == "terminated" })
+				}
 				return a.print(list, func(w io.Writer) { writeMachines(w, list...) })
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&all, "all", false, "include those terminated in the last hour")
+	cmd.Flags().BoolVar(&all, "all", false, "include machines terminated in the last hour")
 	return cmd
 }
 
@@ -81,14 +88,16 @@ func writeMachines(w io.Writer, list ...*operator.Machine) {
 
 func newMachinesNodes(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "nodes", Short: "List the nodes with their reserved and total capacity", Args: cobra.NoArgs,
+		Use:   "nodes",
+		Short: "List the nodes with their reserved and total capacity",
+		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withFleet(cmd, func(fleet *operator.Fleet) error {
 				nodes, err := fleet.Nodes(cmd.Context())
 				if err != nil {
 					return err
 				}
-				rows := [][]string{{"NODE", "STATE", "DRIVERS", "MACHINES", "VCPUS", "MIB", "MISSING"}}
+				rows := [][]string{{"NODE", "STATE", "DRIVERS", "MACHINES", "VCPUS", "MIB", "PROBLEM"}}
 				for _, n := range nodes {
 					state := "ready"
 					switch {
@@ -113,7 +122,9 @@ func newMachinesNodes(a *app) *cobra.Command {
 
 func newMachinesLogs(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "logs NAME", Short: "Print the last 64 KiB of a machine's console", Args: cobra.ExactArgs(1),
+		Use:     "logs NAME",
+		Short:   "Print the last 64 KiB of a machine's console",
+		Args:    cobra.ExactArgs(1),
 		Example: "  spinifex machines logs i-0a1b2c3d4e5f60718",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withMachine(cmd, args[0], func(fleet *operator.Fleet, m *operator.Machine) error {
@@ -121,7 +132,8 @@ func newMachinesLogs(a *app) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return a.print(map[string]string{"console": string(text)}, func(w io.Writer) { writeGuestText(w, text) })
+				result := map[string]string{"console": string(text)}
+				return a.print(result, func(w io.Writer) { writeGuestText(w, text) })
 			})
 		},
 	}
@@ -140,7 +152,9 @@ func writeGuestText(w io.Writer, text []byte) {
 func newMachinesExec(a *app) *cobra.Command {
 	var timeout time.Duration
 	cmd := &cobra.Command{
-		Use: "exec NAME COMMAND...", Short: "Run a command as root in a machine", Args: cobra.MinimumNArgs(2),
+		Use:     "exec NAME COMMAND...",
+		Short:   "Run a command as root in a machine",
+		Args:    cobra.MinimumNArgs(2),
 		Example: "  spinifex machines exec i-0a1b2c3d4e5f60718 -- df -h",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withMachine(cmd, args[0], func(fleet *operator.Fleet, m *operator.Machine) error {
@@ -150,11 +164,14 @@ func newMachinesExec(a *app) *cobra.Command {
 					return err
 				}
 				if out.Truncated {
-					a.say("the output is cut off after 64 KiB")
+					a.say("the output was truncated at 64 KiB")
 				}
-				err = a.print(out, func(w io.Writer) { writeGuestText(w, out.Stdout); writeGuestText(a.stderr, out.Stderr) })
+				err = a.print(out, func(w io.Writer) {
+					writeGuestText(w, out.Stdout)
+					writeGuestText(a.stderr, out.Stderr)
+				})
 				if err == nil && out.Code != 0 {
-					err = fmt.Errorf("the command ended with exit code %d", out.Code)
+					err = fmt.Errorf("the command exited with code %d", out.Code)
 				}
 				return err
 			})
@@ -166,7 +183,9 @@ func newMachinesExec(a *app) *cobra.Command {
 
 func newMachinesApply(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "apply FILE", Short: "Create or change a machine of your own from a JSON file", Args: cobra.ExactArgs(1),
+		Use:     "apply FILE",
+		Short:   "Create or update your own machine from a JSON file",
+		Args:    cobra.ExactArgs(1),
 		Example: "  spinifex machines apply proxy.json",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			file, err := os.Open(args[0])
@@ -188,7 +207,9 @@ func newMachinesApply(a *app) *cobra.Command {
 
 func newMachinesRemove(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "rm NAME", Short: "Terminate a machine that was made with apply", Args: cobra.ExactArgs(1),
+		Use:     "rm NAME",
+		Short:   "Terminate a machine that was created with apply",
+		Args:    cobra.ExactArgs(1),
 		Example: "  spinifex machines rm proxy",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withMachine(cmd, args[0], func(fleet *operator.Fleet, m *operator.Machine) error {
@@ -205,10 +226,12 @@ func newMachinesRemove(a *app) *cobra.Command {
 func newMachinesHalt(a *app) *cobra.Command {
 	var force, remove bool
 	cmd := &cobra.Command{
-		Use: "halt", Short: "Shut down this host's machines after spinifex has stopped", Args: cobra.NoArgs,
+		Use:   "halt",
+		Short: "Shut down this host's machines after spinifex has stopped",
+		Args:  cobra.NoArgs,
 		Long: `Shut down this host's machines, which keep running when spinifex stops.
 
-Use it before the host is switched off. They start again with the node.`,
+Use it before powering off the host. The machines start again with the node.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg, err := a.load()
 			if err != nil {
@@ -226,6 +249,6 @@ Use it before the host is switched off. They start again with the node.`,
 		},
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "kill them without waiting for machines.stop_timeout")
-	cmd.Flags().BoolVar(&remove, "delete", false, "also delete their console logs and scratch disks; volumes stay")
+	cmd.Flags().BoolVar(&remove, "delete", false, "also delete their console logs and scratch disks, but not volumes")
 	return cmd
 }

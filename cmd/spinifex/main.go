@@ -16,20 +16,19 @@ import (
 
 // The exit statuses.
 const (
-	exitDone   = 0
-	exitFailed = 1
-	exitUsage  = 2
-	exitLess   = 3   // it works, and something is missing
-	exitSignal = 130 // a second signal did not wait for the stop to end
+	exitDone     = 0
+	exitFailed   = 1
+	exitUsage    = 2
+	exitDegraded = 3   // the cloud works, but something is missing
+	exitSignal   = 130 // a second signal interrupted the shutdown
 )
 
-// failure is an error of the work itself; every other error that a command returns is one of its
-// usage or configuration.
+// failure is an error in a command's work. Any other error that a command returns is a usage or configuration error.
 type failure struct{ error }
 
 func (f *failure) Unwrap() error { return f.error }
 
-// failed marks an error of the work itself. failed(nil) is nil.
+// failed marks err as a failure. failed(nil) is nil.
 func failed(err error) error {
 	if err == nil {
 		return nil
@@ -37,7 +36,7 @@ func failed(err error) error {
 	return &failure{err}
 }
 
-// degraded is the error of a look at what works while something is missing.
+// degraded is the error of a command that finds the cloud working, but with something missing.
 type degraded struct{ error }
 
 func main() {
@@ -49,7 +48,7 @@ func main() {
 		first := <-signals
 		cancel(fmt.Errorf("%s signal received", first))
 		second := <-signals
-		fmt.Fprintln(os.Stderr, "spinifex: ended by a second signal:", second)
+		fmt.Fprintln(os.Stderr, "spinifex: shutdown interrupted by a second signal:", second)
 		os.Exit(exitSignal)
 	}()
 	// Machines start this program as their supervisor. These commands are not part of the command line.
@@ -63,7 +62,7 @@ func main() {
 	os.Exit(run(ctx, os.Args[1:], os.Environ(), os.Stdout, os.Stderr))
 }
 
-// run is main without the process around it; it returns the exit status.
+// run executes a command line and returns the exit status.
 func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) int {
 	root := newRoot(&app{environ: environ, host: thisHost(), stdout: stdout, stderr: stderr})
 	root.SetArgs(args)
@@ -73,10 +72,11 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 	}
 	fmt.Fprintln(stderr, "spinifex:", err)
 	if kvstore.Away(err) {
-		fmt.Fprintln(stderr, "spinifex: as a rule half of the nodes or more are down, or their disks full: spinifex doctor says which")
+		fmt.Fprintln(stderr, "spinifex: this usually means that half or more of the nodes are down "+
+			"or have full disks; run spinifex doctor")
 	}
 	if _, ok := errors.AsType[*degraded](err); ok {
-		return exitLess
+		return exitDegraded
 	}
 	if _, ok := errors.AsType[*failure](err); ok {
 		return exitFailed

@@ -64,7 +64,7 @@ func TestUsage(t *testing.T) {
 		"icmp with a port":    {[]string{"network", "trace", "eni-1", "10.0.0.1", "80", "--protocol", "icmp"}, "icmp has no ports"},
 		"tcp without a port":  {[]string{"network", "trace", "eni-1", "10.0.0.1"}, "tcp needs a port"},
 		"unlimited, twice":    {[]string{"quota", "set", "000000000001", "ec2.vpcs", "7", "-1"}, "accepts 2 arg(s), received 3"},
-		"no time":             {[]string{"audit", "--since", "1x"}, "want a time such as 30m, 12h or 7d"},
+		"no time":             {[]string{"audit", "--since", "1x"}, "want a duration such as 30m, 12h or 7d"},
 		"unknown output":      {[]string{"version", "--output", "xml"}, `--output = "xml": want text or json`},
 		"unknown key":         {[]string{"up", "--config", config}, "dns.lisen: unknown key, did you mean dns.listen?"},
 		"unknown key, daemon": {[]string{"daemon", "--config", config}, "dns.lisen"},
@@ -145,7 +145,7 @@ func TestNothingToConnectTo(t *testing.T) {
 	}
 	status, _, stderr = spinifex(t, "locks", "ls", "--data-dir", stopped)
 	assert.Equal(t, exitFailed, status)
-	assert.Equal(t, "spinifex: spinifex does not run in "+stopped+": start spinifex up\n", stderr)
+	assert.Equal(t, "spinifex: spinifex is not running in "+stopped+": start it with spinifex up\n", stderr)
 	status, _, stderr = spinifex(t, "bucket", "audit", "--nats", "nats://u:topsecret@127.0.0.1:1", "--output", "json")
 	assert.Equal(t, exitFailed, status)
 	assert.Contains(t, stderr, "nats://u:xxxxx@127.0.0.1:1")
@@ -183,11 +183,11 @@ func TestLocksOfACloud(t *testing.T) {
 	status, stdout, stderr := spinifex(t, "locks", "ls", "--data-dir", dir)
 	require.Equal(t, exitDone, status, stderr)
 	lines := strings.Split(stdout, "\n")
-	assert.Equal(t, []string{"KEY", "HOLDER", "GENERATION", "AGE", "LEFT", "CONTENDERS"}, strings.Fields(lines[0]))
+	assert.Equal(t, []string{"KEY", "HOLDER", "GENERATION", "AGE", "REMAINING", "CONTENDERS"}, strings.Fields(lines[0]))
 	fields := strings.Fields(lines[1])
 	assert.Equal(t, "dns.reconcile", fields[0])
 	assert.Equal(t, "n9/daemon", fields[1])
-	assert.Equal(t, "unanswered", fields[4])
+	assert.Equal(t, "unconfirmed", fields[4])
 
 	_, stdout, _ = spinifex(t, "locks", "ls", "--data-dir", dir, "--output", "json")
 	var list []operator.Lock
@@ -240,7 +240,7 @@ func TestLocksDoctorAndRebuild(t *testing.T) {
 	status, stdout, stderr = spinifex(t, "locks", "doctor", "--data-dir", dir)
 	assert.Equal(t, exitDone, status, stderr)
 	assert.Contains(t, stdout, "note: it is not known whether the NATS servers sync")
-	assert.Contains(t, stdout, "the locks are well")
+	assert.Contains(t, stdout, "no faults found in the locks")
 	status, stdout, _ = spinifex(t, "locks", "doctor", "--data-dir", dir, "--output", "json")
 	assert.Equal(t, exitDone, status)
 	var found []operator.Finding
@@ -255,7 +255,7 @@ func TestLocksDoctorAndRebuild(t *testing.T) {
 	var out, errs testkit.Buffer
 	status = run(t.Context(), []string{"locks", "rebuild", "--yes", "--force", "--data-dir", dir, "--output", "json"}, env, &out, &errs)
 	require.Equal(t, exitDone, status, errs.String())
-	assert.Contains(t, errs.String(), "the new one is made in 3s")
+	assert.Contains(t, errs.String(), "creating the new one in 3s")
 	var done operator.Rebuilt
 	require.NoError(t, json.Unmarshal([]byte(out.String()), &done))
 	assert.NotZero(t, done.FirstSequence)
@@ -277,7 +277,7 @@ func TestBucketAudit(t *testing.T) {
 	require.NoError(t, err)
 	status, stdout, stderr = spinifex(t, "bucket", "audit", "--data-dir", dir, "--output", "json")
 	assert.Equal(t, exitFailed, status)
-	assert.Contains(t, stderr, "not as they have to be: foreign")
+	assert.Contains(t, stderr, "buckets with problems: foreign")
 	var reports []kvstore.BucketReport
 	require.NoError(t, json.Unmarshal([]byte(stdout), &reports))
 	require.Len(t, reports, 2)
@@ -304,7 +304,7 @@ func TestBackupsHaveNamesOfTheirOwn(t *testing.T) {
 	assert.Equal(t, "spinifex-20261224-195315.backup", backupFile("", at))
 	assert.Equal(t, filepath.Join(dir, "mine"), backupFile(filepath.Join(dir, "mine"), at))
 	_, err := newestBackup(dir)
-	require.ErrorContains(t, err, "has no file spinifex-*.backup")
+	require.ErrorContains(t, err, "contains no file named spinifex-*.backup")
 	for _, later := range []time.Duration{time.Hour, 0} {
 		require.NoError(t, os.WriteFile(backupFile(dir, at.Add(later)), nil, 0o600))
 	}
@@ -375,7 +375,7 @@ func TestJoinTokenFrom(t *testing.T) {
 		assert.Equal(t, tc.want, got)
 	}
 	_, err := (&app{stderr: io.Discard}).joinToken(t.Context(), strings.NewReader("\n"), "", "")
-	require.EqualError(t, err, "standard input has no join token")
+	require.EqualError(t, err, "standard input contains no join token")
 }
 
 // A token that is typed is not left on the screen, and the terminal is as before afterwards, also after an interrupt.

@@ -13,25 +13,28 @@ import (
 
 func newMan(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "man DIRECTORY", Short: "Write the manual pages, one for each command", Args: cobra.ExactArgs(1),
-		Long:    `Write the manual pages, one for each command, into a directory that exists. Then "man spinifex" shows the first.`,
+		Use:   "man DIRECTORY",
+		Short: "Write the manual pages, one for each command",
+		Args:  cobra.ExactArgs(1),
+		Long: `Write a manual page for each command into an existing directory. "man spinifex" then shows the
+overview.`,
 		Example: "  spinifex man /usr/local/share/man/man1",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if info, err := os.Stat(args[0]); err != nil || !info.IsDir() {
-				return failed(fmt.Errorf("%s is no directory: make it first", args[0]))
+				return failed(fmt.Errorf("%s is not a directory: create it first", args[0]))
 			}
 			pages, err := writePages(cmd.Root(), args[0])
 			if err != nil {
 				return failed(err)
 			}
 			return a.print(map[string]any{"directory": args[0], "pages": pages}, func(w io.Writer) {
-				fmt.Fprintf(w, "%d pages are in %s\n", pages, args[0])
+				fmt.Fprintf(w, "wrote %d pages to %s\n", pages, args[0])
 			})
 		},
 	}
 }
 
-// writePages writes the pages of a command and of those below it, and returns how many.
+// writePages writes the pages of a command and its subcommands, and returns their number.
 func writePages(cmd *cobra.Command, dir string) (pages int, err error) {
 	if err := os.WriteFile(filepath.Join(dir, pageName(cmd)+".1"), []byte(page(cmd)), 0o644); err != nil {
 		return 0, err
@@ -51,7 +54,7 @@ func writePages(cmd *cobra.Command, dir string) (pages int, err error) {
 
 func pageName(cmd *cobra.Command) string { return strings.ReplaceAll(cmd.CommandPath(), " ", "-") }
 
-// page is a manual page, in the macros of man(7).
+// page renders a manual page with the macros of man(7).
 func page(cmd *cobra.Command) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, ".TH %q 1 \"\" %q \"Spinifex\"\n", strings.ToUpper(pageName(cmd)), "spinifex "+thisBuild().Version)
@@ -89,7 +92,7 @@ func roffFlag(f *pflag.Flag) string {
 	return fmt.Sprintf(".TP\n\\fB%s\\fR %s\n%s\n", roff(name), roff(value), roff(usage))
 }
 
-// roff keeps a text from being taken for requests of the formatter.
+// roff escapes text so that it is not interpreted as formatter requests.
 func roff(text string) string {
 	text = strings.NewReplacer(`\`, `\e`, "-", `\-`).Replace(text)
 	lines := strings.Split(text, "\n")
@@ -101,7 +104,7 @@ func roff(text string) string {
 	return strings.Join(lines, "\n")
 }
 
-// roffText keeps paragraphs, and the lines of those that are indented.
+// roffText preserves paragraphs, and the line breaks of indented ones.
 func roffText(text string) string {
 	var b strings.Builder
 	for paragraph := range strings.SplitSeq(text, "\n\n") {

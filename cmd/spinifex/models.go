@@ -22,48 +22,53 @@ const modelsTimeout = time.Minute
 
 func newModels(a *app) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "models", Short: "Add, list and remove the models behind Bedrock's API", Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Use:   "models",
+		Short: "Add, list and remove the models behind Bedrock's API",
+		Args:  cobra.NoArgs,
+		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newModelsAdd(a), newModelsList(a), newModelsSet(a), newModelsRm(a))
 	return cmd
 }
 
-func (a *app) withModels(cmd *cobra.Command, timeout time.Duration, weights bool, do func(context.Context, operator.Models) error) error {
+func (a *app) withModels(
+	cmd *cobra.Command, timeout time.Duration, weights bool, do func(context.Context, operator.Models) error,
+) error {
 	ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
 	defer cancel()
 	return a.withCloud(ctx, func(cfg *config.Config, conn *messaging.Conn) error {
-		if err := operator.WithModels(ctx, cfg, conn, weights, func(m operator.Models) error { return do(ctx, m) }); err != nil {
-			return failed(err)
-		}
-		return nil
+		return failed(operator.WithModels(ctx, cfg, conn, weights, func(m operator.Models) error { return do(ctx, m) }))
 	})
 }
 
 // termFlags write to t, whose values are their defaults.
 func termFlags(t *operator.ModelTerms) *pflag.FlagSet {
 	f := pflag.NewFlagSet("terms", pflag.ContinueOnError)
-	f.Int64Var(&t.RequestsPerMinute, "requests-per-minute", t.RequestsPerMinute, "the quota of each account; 0 is none")
-	f.Int64Var(&t.TokensPerMinute, "tokens-per-minute", t.TokensPerMinute, "the quota of each account; 0 is none")
+	f.Int64Var(&t.RequestsPerMinute, "requests-per-minute", t.RequestsPerMinute,
+		"each account's request quota; 0 for unlimited")
+	f.Int64Var(&t.TokensPerMinute, "tokens-per-minute", t.TokensPerMinute,
+		"each account's token quota; 0 for unlimited")
 	f.Float64Var(&t.InputPrice, "input-price", t.InputPrice, "the price of a million input tokens")
 	f.Float64Var(&t.OutputPrice, "output-price", t.OutputPrice, "the price of a million output tokens")
 	f.BoolVar(&t.Judge, "judge", t.Judge, "let guardrails classify text with this model")
-	f.Float64Var(&t.Similarity, "similarity", t.Similarity, "the cosine from which an embedding judge sees a topic")
+	f.Float64Var(&t.Similarity, "similarity", t.Similarity,
+		"the cosine similarity at which an embedding judge matches a topic")
 	return f
 }
 
 func importFlags(f *pflag.FlagSet, i *operator.ModelImport) {
 	m := &i.Model
-	f.StringVar(&m.ID, "id", "", "the model's id, PROVIDER.NAME (default: from the source)")
-	f.StringVar(&m.Revision, "revision", "", "the branch, tag or commit at the hub (default main)")
-	f.StringVar(&i.Match, "match", "", "a part of the name of the GGUF file, if there are several (default Q4_K_M)")
-	f.StringVar(&i.SHA256, "sha256", "", "the digest that the GGUF file must have")
-	f.StringVar(&i.Converter, "converter", "spinifex-convert", "the program that makes GGUF of safetensors")
+	f.StringVar(&m.ID, "id", "", "the model's ID, PROVIDER.NAME (default: from the source)")
+	f.StringVar(&m.Revision, "revision", "", "the branch, tag or commit on Hugging Face (default main)")
+	f.StringVar(&i.Match, "match", "", "part of the GGUF file's name, if there are several (default Q4_K_M)")
+	f.StringVar(&i.SHA256, "sha256", "", "the expected digest of the GGUF file")
+	f.StringVar(&i.Converter, "converter", "spinifex-convert", "the program that converts safetensors to GGUF")
 	f.StringVar(&m.Engine, "engine", "llama.cpp", "llama.cpp, vllm or command")
 	f.StringVar(&m.Task, "task", "", "chat, embedding or rerank (default: from the GGUF file, else chat)")
 	f.StringVar(&m.Tools, "tools", "", "native or prompted (default: from the chat template)")
-	f.BoolVar(&m.Images, "images", false, "the model takes images (default: if it has a projector)")
-	f.Int64Var(&m.Context, "context", 0, "the context length in tokens (default: the model's; with llama.cpp up to 4096)")
+	f.BoolVar(&m.Images, "images", false, "the model accepts images (default: true if it has a projector)")
+	f.Int64Var(&m.Context, "context", 0,
+		"the context length in tokens (default: the model's; with llama.cpp up to 4096)")
 	f.Int64Var(&m.MemoryMiB, "memory-mib", 0, "the memory that an endpoint reserves (default: estimated)")
 	f.IntVar(&m.GPUs, "gpus", 0, "the GPUs that an endpoint reserves (with vllm at least 1)")
 	m.Terms.Similarity = 0.4
@@ -74,13 +79,15 @@ func newModelsAdd(a *app) *cobra.Command {
 	var i operator.ModelImport
 	var timeout time.Duration
 	cmd := &cobra.Command{
-		Use: "add NAME|PATH [-- ARGUMENT...]", Short: "Add a model from Hugging Face, a directory or a GGUF file",
-		Long: `Add a model and print its id. NAME is one at Hugging Face; $HF_TOKEN and $HF_ENDPOINT are honoured.
-Safetensors are converted for llama.cpp. "make engines" installs llama.cpp and the converter.
-Work files go to $TMPDIR, or else /var/tmp.
+		Use:   "add NAME|PATH [-- ARGUMENT...]",
+		Short: "Add a model from Hugging Face, a directory or a GGUF file",
+		Long: `Add a model and print its ID. NAME is a Hugging Face repository; $HF_TOKEN and $HF_ENDPOINT are
+honoured. Safetensors are converted for llama.cpp. "make engines" installs llama.cpp and the
+converter. Work files go to $TMPDIR, or else /var/tmp.
 
-Arguments after -- go to the engine. With --engine command they are the whole command line of an
-OpenAI-compatible server, in which {socket} or {port}, {model} and {id} are replaced; the source is then optional.`,
+Arguments after -- are passed to the engine. With --engine command, they are the whole command line
+of an OpenAI-compatible server, in which {socket} or {port}, {model} and {id} are replaced. The
+source is then optional.`,
 		Example: "  spinifex models add HuggingFaceTB/SmolLM2-135M-Instruct\n" +
 			"  spinifex models add ./model.gguf --id acme.helper --gpus 1 --context 16384",
 		Args: cobra.MinimumNArgs(1),
@@ -143,7 +150,9 @@ func newModelsList(a *app) *cobra.Command {
 			rows = append(rows, []string{e.ID, e.Task, e.Engine, mebibytes(e.Size()), digest,
 				fmt.Sprint(e.MemoryMiB, " MiB"), fmt.Sprint(e.GPUs), fmt.Sprint(e.Context)})
 			for _, p := range e.Endpoints {
-				endpoints = append(endpoints, []string{p.ID, p.Model, p.Account, p.Node, string(p.State), p.Since.Format(time.RFC3339)})
+				endpoints = append(endpoints, []string{
+					p.ID, p.Model, p.Account, p.Node, string(p.State), p.Since.Format(time.RFC3339),
+				})
 			}
 			for _, problem := range e.Problems {
 				fmt.Fprintf(&problems, "\n%s: %s\n", e.ID, problem)
@@ -159,14 +168,20 @@ func newModelsList(a *app) *cobra.Command {
 		})
 	}
 	return &cobra.Command{
-		Use: "list", Short: "List the models, their endpoints, and what keeps nodes from serving them",
-		Args: cobra.NoArgs, Aliases: []string{"ls"},
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.withModels(cmd, modelsTimeout, false, list) },
+		Use:     "list",
+		Short:   "List the models, their endpoints, and any reasons why nodes cannot serve them",
+		Args:    cobra.NoArgs,
+		Aliases: []string{"ls"},
+		RunE:    func(cmd *cobra.Command, _ []string) error { return a.withModels(cmd, modelsTimeout, false, list) },
 	}
 }
 
 func newModelsSet(a *app) *cobra.Command {
-	cmd := &cobra.Command{Use: "set MODEL", Short: "Change a model's quotas, prices or use by guardrails", Args: cobra.ExactArgs(1)}
+	cmd := &cobra.Command{
+		Use:   "set MODEL",
+		Short: "Change a model's quotas, prices or use by guardrails",
+		Args:  cobra.ExactArgs(1),
+	}
 	cmd.Flags().AddFlagSet(termFlags(&operator.ModelTerms{}))
 	applyGiven := func(t *operator.ModelTerms) (err error) {
 		termFlags(t).VisitAll(func(f *pflag.Flag) {
@@ -191,8 +206,12 @@ func newModelsSet(a *app) *cobra.Command {
 }
 
 func newModelsRm(a *app) *cobra.Command {
-	cmd := &cobra.Command{Use: "rm MODEL", Short: "Remove a model and its weights; answers under way finish", Args: cobra.ExactArgs(1)}
-	force := cmd.Flags().Bool("force", false, "even if an account has a provisioned throughput of it")
+	cmd := &cobra.Command{
+		Use:   "rm MODEL",
+		Short: "Remove a model and its weights; responses in progress finish",
+		Args:  cobra.ExactArgs(1),
+	}
+	force := cmd.Flags().Bool("force", false, "remove it even if an account has provisioned throughput for it")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return a.withModels(cmd, modelsTimeout, true, func(ctx context.Context, m operator.Models) error {
 			removed, err := m.Remove(ctx, args[0], *force, m.Blobs)
@@ -207,8 +226,12 @@ func newModelsRm(a *app) *cobra.Command {
 
 func newModelUsage(a *app) *cobra.Command {
 	const layout = "2006-01"
-	cmd := &cobra.Command{Use: "usage", Short: "Show the tokens that accounts have used of models, and their cost", Args: cobra.NoArgs}
-	given := cmd.Flags().String("month", "", "the month in UTC, such as 2026-01 (default: this one)")
+	cmd := &cobra.Command{
+		Use:   "usage",
+		Short: "Show each account's token usage and cost for each model",
+		Args:  cobra.NoArgs,
+	}
+	given := cmd.Flags().String("month", "", "the month in UTC, such as 2026-01 (default: the current month)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		month, err := time.Parse(layout, cmp.Or(*given, time.Now().UTC().Format(layout)))
 		if err != nil {

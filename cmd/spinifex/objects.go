@@ -19,9 +19,10 @@ import (
 
 func newObjects(a *app) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "objects", Short: "Inspect, verify and move the bytes of S3 objects, images and snapshots",
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Use:   "objects",
+		Short: "Inspect, verify and move the data of S3 objects, images and snapshots",
+		Args:  cobra.NoArgs,
+		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newObjectsStatus(a), newObjectsScrub(a), newObjectsMove(a))
 	return cmd
@@ -29,8 +30,9 @@ func newObjects(a *app) *cobra.Command {
 
 func newObjectsStatus(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "status", Args: cobra.NoArgs,
-		Short: "Show the engine, its space and missing or corrupt blobs; status 1 when something is wrong",
+		Use:   "status",
+		Args:  cobra.NoArgs,
+		Short: "Show the engine, its free space, and missing or corrupt blobs; exits 1 on a problem",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
 				status, err := operator.BlobStatus(cmd.Context(), cfg, conn)
@@ -91,7 +93,8 @@ func binarySize(bytes int64) string {
 func newObjectsMove(a *app) *cobra.Command {
 	engines := []string{objects.Files, objects.SeaweedFS, objects.S3}
 	return &cobra.Command{
-		Use: "move ENGINE", Short: "Move all blobs to another engine while the cloud is in use",
+		Use:   "move ENGINE",
+		Short: "Move all blobs to another engine while the cloud is in use",
 		Long: `Move all blobs to another engine while the cloud is in use. ENGINE is one of:
 
   files      the disks of the nodes
@@ -99,7 +102,9 @@ func newObjectsMove(a *app) *cobra.Command {
   s3         the bucket at objects.url; run it again to apply new keys
 
 A blob is deleted from the old engine once its copy has been read back. If the command is interrupted, run it again.`,
-		Example: "  spinifex objects move seaweedfs", Args: cobra.ExactArgs(1), ValidArgs: engines,
+		Example:   "  spinifex objects move seaweedfs",
+		Args:      cobra.ExactArgs(1),
+		ValidArgs: engines,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !slices.Contains(engines, args[0]) {
 				return fmt.Errorf("unknown engine %q: want one of %s", args[0], strings.Join(engines, ", "))

@@ -19,8 +19,9 @@ import (
 func newObjectsScrub(a *app) *cobra.Command {
 	var noWait bool
 	cmd := &cobra.Command{
-		Use: "scrub", Args: cobra.NoArgs,
-		Short: "Verify every copy of every blob and repair the bad ones; status 1 when some cannot be",
+		Use:   "scrub",
+		Args:  cobra.NoArgs,
+		Short: "Verify every copy of every blob and repair bad ones; exits 1 if some cannot be repaired",
 		Long: `Verify every copy of every blob, repair the bad ones, and add checksums to the blobs of earlier releases.
 
 A daemon does the work, at the rate of objects.scrub_mib_per_second, and continues if this command is interrupted.

@@ -15,17 +15,18 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
-	"github.com/mulgadc/spinifex/runtime/daemon"
+	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
-// onlyLooks reports whether a command changes nothing and hands out no secret, or is a role of a node. Every other command is
-// an event of the audit log, a new one too.
-func onlyLooks(command string) bool {
+// skipsAudit reports whether a command is exempt from the audit log: it changes nothing and prints no secret, or it
+// runs a role. Every other command is audited, including new ones.
+func skipsAudit(command string) bool {
 	return slices.Contains([]string{
 		"up", "daemon", "awsgw", "dns", "vpcd", "agent",
 		"machines ls", "machines nodes", "models list", "usage",
 		"account list", "audit", "bucket audit", "ca", "cluster nats-accounts", "cluster status", "doctor", "env",
-		"locks doctor", "locks ls", "locks show", "locks watch", "man", "network flows", "network hosts", "network trace",
+		"locks doctor", "locks ls", "locks show", "locks watch", "man",
+		"network flows", "network hosts", "network trace",
 		"images ls", "objects status", "quota ls", "quota requests", "version",
 		"console", // the gateway audits it
 
@@ -33,20 +34,20 @@ func onlyLooks(command string) bool {
 	}, command)
 }
 
-// auditCommands makes the commands below cmd events of the audit log, those excepted that only look.
+// auditCommands wraps cmd and its subcommands so that they record an audit event, unless they are exempt.
 func (a *app) auditCommands(cmd *cobra.Command) {
 	for _, c := range cmd.Commands() {
 		a.auditCommands(c)
 	}
 	name := commandName(cmd)
-	if cmd.HasSubCommands() || onlyLooks(name) {
+	if cmd.HasSubCommands() || skipsAudit(name) {
 		return
 	}
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		who, from := operatorOf(a.environ, "/proc")
-		a.event = daemon.NewOperatorCommand(auditlog.Event{
-			Action: eventName(name), Resources: namedBy(cmd, args), SourceIP: from,
+		a.event = operator.NewCommandEvent(auditlog.Event{
+			Action: eventName(name), Resources: eventResources(cmd, args), SourceIP: from,
 			Principal: "operator/" + who, UserAgent: "spinifex/" + thisBuild().Version,
 		})
 		err := run(cmd, args)
@@ -55,13 +56,13 @@ func (a *app) auditCommands(cmd *cobra.Command) {
 	}
 }
 
-// commandName is a command without the program's name, such as "account create".
+// commandName returns a command's path without the program name, such as "account create".
 func commandName(cmd *cobra.Command) string {
 	_, name, _ := strings.Cut(cmd.CommandPath(), " ")
 	return name
 }
 
-// eventName is the action of a command's event: "account root-key" is AccountRootKey.
+// eventName returns the action of a command's event: "account root-key" becomes AccountRootKey.
 func eventName(command string) string {
 	var name strings.Builder
 	for _, word := range strings.FieldsFunc(command, func(r rune) bool { return r == ' ' || r == '-' }) {
@@ -70,50 +71,52 @@ func eventName(command string) string {
 	return name.String()
 }
 
-// namedBy are what a command line is about: its arguments and flags. Flags that are texts may be secrets, as --token is, but for
-// those that are known.
-func namedBy(cmd *cobra.Command, args []string) []string {
+// eventResources returns the arguments and flags of a command line. String flags may be secrets, as --token is, so only
+// known ones are included.
+func eventResources(cmd *cobra.Command, args []string) []string {
 	const longest = 256
 	var out []string
 	for _, arg := range args {
 		out = append(out, arg[:min(len(arg), longest)])
 	}
+	safeFlags := []string{"to", "replace", "role", "host", "email", "reason"}
 	cmd.Flags().Visit(func(f *pflag.Flag) {
-		if f.Value.Type() != "string" || slices.Contains([]string{"to", "replace", "role", "host", "email", "reason"}, f.Name) {
-			out = append(out, f.Name+"="+f.Value.String()[:min(len(f.Value.String()), longest)])
+		if f.Value.Type() != "string" || slices.Contains(safeFlags, f.Name) {
+			value := f.Value.String()
+			out = append(out, f.Name+"="+value[:min(len(value), longest)])
 		}
 	})
 	return out
 }
 
-// beginEvent notes that the command of an event begins, now that it is known where.
+// beginEvent records the start of an audited command, once the data directory is known.
 func (a *app) beginEvent(cfg *config.Config) {
 	if a.event == nil || a.cfg != nil {
 		return
 	}
 	a.cfg = cfg
 	machine := cfg.Node.Name
-	if a.node != "" { // it may be another machine's
+	if a.node != "" { // --node may name another machine
 		machine = a.host.Hostname
 	}
-	_ = a.event.Begin(cfg, machine) // the end says when the event could be kept nowhere
+	_ = a.event.Begin(cfg, machine) // endEvent reports if the event could not be saved
 }
 
-// about adds to the command's event what it has turned out to be about.
+// about adds resources to the command's audit event.
 func (a *app) about(resources ...string) {
 	if a.event != nil {
-		a.event.About(resources...)
+		a.event.AddResources(resources...)
 	}
 }
 
-// endEvent puts the command's event into the audit log, unless it is there.
+// endEvent writes the command's event to the audit log, at most once.
 func (a *app) endEvent(failed error) {
-	if a.event != nil && a.cfg != nil { // before, nothing was done
+	if a.event != nil && a.cfg != nil { // without a configuration, the command has done nothing
 		a.noteUnaudited(a.event.End(a.conn, a.cfg, failed))
 	}
 }
 
-// dropEvent forgets the command's event: there was no cloud to change.
+// dropEvent discards the command's event, because there was no cloud to change.
 func (a *app) dropEvent() {
 	if a.event != nil && a.cfg != nil {
 		a.noteUnaudited(a.event.Drop())
@@ -122,15 +125,15 @@ func (a *app) dropEvent() {
 
 func (a *app) noteUnaudited(err error) {
 	if err != nil {
-		a.say("this command is not in the audit log: " + err.Error())
+		a.say("this command was not recorded in the audit log: " + err.Error())
 	}
 }
 
-// operatorOf says who runs this command, and from where: the user who logged in, also when that one has become root
-// since, and the address of the SSH client, else this machine's own. proc is where the processes are.
+// operatorOf returns who runs this command and from where: the user who logged in, even after becoming root, and the
+// SSH client's address or else loopback. proc is the mount point of procfs.
 func operatorOf(environ []string, proc string) (name, from string) {
 	from = "127.0.0.1"
-	for pid, around := "self", environ; pid != ""; { // sudo keeps the variable from its command: a parent has it
+	for pid, around := "self", environ; pid != ""; { // sudo drops the variable, but a parent process has it
 		if client := config.Lookup(around, "SSH_CONNECTION"); client != "" {
 			from, _, _ = strings.Cut(client, " ")
 			break
@@ -139,7 +142,7 @@ func operatorOf(environ []string, proc string) (name, from string) {
 		text, _ := os.ReadFile(filepath.Join(proc, pid, "environ"))
 		around = strings.Split(string(text), "\x00")
 	}
-	const nobody = "4294967295" // of a process that no login has begun
+	const nobody = "4294967295" // the loginuid of a process outside any login
 	id, err := os.ReadFile(filepath.Join(proc, "self", "loginuid"))
 	login := string(bytes.TrimSpace(id))
 	if err != nil || login == "" || login == nobody {
@@ -154,10 +157,10 @@ func operatorOf(environ []string, proc string) (name, from string) {
 	return fmt.Sprint("uid ", login), from
 }
 
-// parentOf returns the id of a process's parent, "" when that is not known.
+// parentOf returns the ID of a process's parent, or "" if it is unknown.
 func parentOf(proc, pid string) string {
 	stat, _ := os.ReadFile(filepath.Join(proc, pid, "stat"))
-	after := bytes.LastIndexByte(stat, ')') // the program's name may have anything in it
+	after := bytes.LastIndexByte(stat, ')') // the program's name may contain anything
 	if fields := strings.Fields(string(stat[after+1:])); len(fields) > 1 && fields[1] != "0" {
 		return fields[1]
 	}

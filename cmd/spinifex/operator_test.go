@@ -25,11 +25,11 @@ func commands(cmd *cobra.Command) (all []string) {
 	return all
 }
 
-// A new command is an event of the audit log, unless somebody says here that it only looks.
+// A new command is an event of the audit log, unless it is listed here as exempt.
 func TestEveryCommandThatChangesSomethingIsAudited(t *testing.T) {
 	var audited, looks []string
 	for _, name := range commands(newRoot(&app{})) {
-		if onlyLooks(name) {
+		if skipsAudit(name) {
 			looks = append(looks, name)
 		} else {
 			audited = append(audited, name)

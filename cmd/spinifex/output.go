@@ -10,8 +10,8 @@ import (
 	"unicode"
 )
 
-// print writes a result: as JSON, or by the function as text. The event of its command is kept first, so that nobody is told a
-// secret without a trace.
+// print writes a result as JSON, or as text by calling text. It records the command's audit event first, so that no
+// secret is printed without a trace.
 func (a *app) print(value any, text func(w io.Writer)) error {
 	a.endEvent(nil)
 	if a.output == "json" {
@@ -23,7 +23,8 @@ func (a *app) print(value any, text func(w io.Writer)) error {
 	return nil
 }
 
-// table writes aligned columns; the first row is the heading. What others have sent cannot move the cursor or add a row.
+// table writes aligned columns; the first row is the heading. It replaces unprintable characters, so that untrusted
+// text cannot move the cursor or add a row.
 func table(w io.Writer, rows [][]string) {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	for _, row := range rows {
@@ -38,10 +39,10 @@ func table(w io.Writer, rows [][]string) {
 		}
 		fmt.Fprintln(t, strings.Join(cells, "\t"))
 	}
-	_ = t.Flush() // a reader that has gone away is told to nobody
+	_ = t.Flush() // there is nowhere to report a closed output
 }
 
-// listing is table for a list that may have nothing but its heading, which is then said.
+// listing writes a table, or the line nothing if it has only a heading.
 func listing(w io.Writer, rows [][]string, nothing string) {
 	if len(rows) == 1 {
 		fmt.Fprintln(w, nothing)
@@ -50,7 +51,7 @@ func listing(w io.Writer, rows [][]string, nothing string) {
 	table(w, rows)
 }
 
-// millis shows milliseconds as seconds with one decimal below a minute.
+// millis formats milliseconds as seconds, with one decimal below a minute.
 func millis(ms int64) string {
 	d := time.Duration(ms) * time.Millisecond
 	if d < time.Minute {
@@ -58,3 +59,6 @@ func millis(ms int64) string {
 	}
 	return d.Round(time.Second).String()
 }
+
+// say prints a progress message or a warning to stderr.
+func (a *app) say(step string) { fmt.Fprintf(a.stderr, "spinifex: %s\n", step) }

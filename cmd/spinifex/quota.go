@@ -10,31 +10,34 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
-	"github.com/mulgadc/spinifex/runtime/daemon"
+	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
 func newQuota(a *app) *cobra.Command {
 	quota := &cobra.Command{
-		Use: "quota", Short: "Look at what accounts have and may have, and set their limits", Args: cobra.NoArgs,
-		Long: `Look at what accounts have and may have, and set their limits.
+		Use:   "quota",
+		Short: "Show accounts' usage and limits, and change the limits",
+		Args:  cobra.NoArgs,
+		Long: `Show accounts' usage and limits, and change the limits.
 
-Limits count only where quota.mode is enforce; what accounts have is counted always.`,
+Limits apply only if quota.mode is enforce. Usage is always counted.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	quota.AddCommand(newQuotaLs(a), newQuotaSet(a), newQuotaUnset(a), newQuotaRequests(a),
-		newQuotaAnswer(a, "approve", "Give an account the limit that it has asked for", true), newQuotaAnswer(a, "deny", "Deny what an account has asked for", false))
+		newQuotaAnswer(a, "approve", "Approve an account's request for a quota increase", true),
+		newQuotaAnswer(a, "deny", "Deny an account's request for a quota increase", false))
 	return quota
 }
 
-// withQuotas runs a command on the quotas, or on those of an account, which must exist.
-func (a *app) withQuotas(cmd *cobra.Command, account string, do func(q *daemon.QuotaBook) error) error {
+// withQuotas runs a command on the quotas. If account is set, it must exist.
+func (a *app) withQuotas(cmd *cobra.Command, account string, do func(q *operator.Quotas) error) error {
 	return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
-		q, err := daemon.NewQuotaBook(cfg, conn)
+		q, err := operator.OpenQuotas(cfg, conn)
 		if err != nil {
 			return err
 		}
 		if account != "" {
-			accounts, err := daemon.NewAccountBook(cfg, conn)
+			accounts, err := operator.OpenAccounts(cfg, conn)
 			if err == nil {
 				_, err = accounts.Account(cmd.Context(), account)
 			}
@@ -46,23 +49,28 @@ func (a *app) withQuotas(cmd *cobra.Command, account string, do func(q *daemon.Q
 	})
 }
 
-// unenforced is what is said of limits where they refuse nothing.
-const unenforced = `limits are not enforced: set quota.mode = "enforce" in spinifex.toml on every node with a gateway and restart it`
+// unenforced is printed if quota.mode does not enforce limits.
+const unenforced = `limits are not enforced: set quota.mode = "enforce" in spinifex.toml ` +
+	`on every node with a gateway and restart it`
 
 func newQuotaLs(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "ls ACCOUNT", Short: "List an account's quotas", Args: withAccount(1), Aliases: []string{"list"},
-		Long: `List an account's quotas: what it has, what calls under way may come to have, the limit, -1 for none,
-and where the limit is from: AWS's default, this node's configuration, or the account's own.`,
+		Use:     "ls ACCOUNT",
+		Short:   "List an account's quotas",
+		Args:    withAccount(1),
+		Aliases: []string{"list"},
+		Long: `List an account's quotas: its usage, the amount reserved by calls in progress, the limit (-1 for
+unlimited), and the limit's source, which is AWS's default, this node's configuration, or an
+override for the account.`,
 		Example: "  spinifex quota ls 000000000001",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withQuotas(cmd, args[0], func(q *daemon.QuotaBook) error {
+			return a.withQuotas(cmd, args[0], func(q *operator.Quotas) error {
 				lines, err := q.List(cmd.Context(), args[0])
 				if err != nil {
 					return err
 				}
 				return a.print(lines, func(w io.Writer) {
-					rows := [][]string{{"QUOTA", "USED", "RESERVED", "LIMIT", "FROM", "WHY"}}
+					rows := [][]string{{"QUOTA", "USED", "RESERVED", "LIMIT", "SOURCE", "REASON"}}
 					for _, l := range lines {
 						rows = append(rows, []string{
 							l.Dimension, strconv.FormatInt(l.Used, 10), strconv.FormatInt(l.Reserved, 10),
@@ -83,7 +91,8 @@ func newQuotaSet(a *app) *cobra.Command {
 	var reason string
 	var none bool
 	cmd := &cobra.Command{
-		Use: "set ACCOUNT QUOTA LIMIT", Short: "Give an account a limit of its own, -1 for none and 0 for nothing at all",
+		Use:   "set ACCOUNT QUOTA LIMIT",
+		Short: "Override a limit for an account; -1 is unlimited and 0 allows nothing",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if none { // the -1 was taken for a flag
 				return withAccount(2)(cmd, args)
@@ -96,10 +105,10 @@ func newQuotaSet(a *app) *cobra.Command {
 			if !none {
 				var err error
 				if limit, err = strconv.ParseInt(args[2], 10, 64); err != nil || limit < -1 {
-					return fmt.Errorf("limit %q: want a whole number from 0, or -1 for no limit", args[2])
+					return fmt.Errorf("limit %q: want a whole number of 0 or more, or -1 for no limit", args[2])
 				}
 			}
-			return a.withQuotas(cmd, args[0], func(q *daemon.QuotaBook) error {
+			return a.withQuotas(cmd, args[0], func(q *operator.Quotas) error {
 				err := q.SetLimit(cmd.Context(), args[0], args[1], limit, reason)
 				enforced := false
 				if err == nil {
@@ -108,7 +117,8 @@ func newQuotaSet(a *app) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return a.print(map[string]any{"account": args[0], "dimension": args[1], "limit": limit, "enforced": enforced}, func(w io.Writer) {
+				result := map[string]any{"account": args[0], "dimension": args[1], "limit": limit, "enforced": enforced}
+				return a.print(result, func(w io.Writer) {
 					fmt.Fprintf(w, "%s of account %s: the limit is %d\n", args[1], args[0], limit)
 					if !enforced {
 						fmt.Fprintln(w, unenforced)
@@ -117,21 +127,23 @@ func newQuotaSet(a *app) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringVar(&reason, "reason", "", "why, for the record")
-	cmd.Flags().BoolVarP(&none, "no-limit", "1", false, "no limit, as LIMIT -1")
+	cmd.Flags().StringVar(&reason, "reason", "", "the reason to record")
+	cmd.Flags().BoolVarP(&none, "no-limit", "1", false, "no limit; the same as LIMIT -1")
 	return cmd
 }
 
 func newQuotaUnset(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "unset ACCOUNT QUOTA", Short: "Take an account's own limit away, so that the configured one counts", Args: withAccount(2),
+		Use:   "unset ACCOUNT QUOTA",
+		Short: "Remove an account's override, so that the configured limit applies",
+		Args:  withAccount(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withQuotas(cmd, args[0], func(q *daemon.QuotaBook) error {
+			return a.withQuotas(cmd, args[0], func(q *operator.Quotas) error {
 				if err := q.UnsetLimit(cmd.Context(), args[0], args[1]); err != nil {
 					return err
 				}
 				return a.print(map[string]any{"account": args[0], "dimension": args[1]}, func(w io.Writer) {
-					fmt.Fprintf(w, "%s of account %s: no limit of its own\n", args[1], args[0])
+					fmt.Fprintf(w, "%s of account %s: override removed\n", args[1], args[0])
 				})
 			})
 		},
@@ -141,32 +153,39 @@ func newQuotaUnset(a *app) *cobra.Command {
 func newQuotaRequests(a *app) *cobra.Command {
 	var every bool
 	cmd := &cobra.Command{
-		Use: "requests", Short: "List the increases that accounts have asked for and that are not answered", Args: cobra.NoArgs,
+		Use:   "requests",
+		Short: "List pending requests for quota increases",
+		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withQuotas(cmd, "", func(q *daemon.QuotaBook) error {
+			return a.withQuotas(cmd, "", func(q *operator.Quotas) error {
 				list, err := q.Requests(cmd.Context(), every)
 				if err != nil {
 					return err
 				}
 				return a.print(list, func(w io.Writer) {
-					rows := [][]string{{"ACCOUNT", "REQUEST", "QUOTA", "WANTS", "STATUS", "BY", "CREATED"}}
+					rows := [][]string{{"ACCOUNT", "REQUEST", "QUOTA", "REQUESTED", "STATUS", "BY", "CREATED"}}
 					for _, r := range list {
-						rows = append(rows, []string{r.Account, r.ID, r.Dimension, strconv.FormatInt(r.Desired, 10), r.Status, r.By, r.Created.Format(time.RFC3339)})
+						rows = append(rows, []string{
+							r.Account, r.ID, r.Dimension, strconv.FormatInt(r.Desired, 10), r.Status, r.By,
+							r.Created.Format(time.RFC3339),
+						})
 					}
 					listing(w, rows, "no requests")
 				})
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&every, "all", false, "those that are answered, too")
+	cmd.Flags().BoolVar(&every, "all", false, "include approved and denied requests")
 	return cmd
 }
 
 func newQuotaAnswer(a *app, name, short string, approve bool) *cobra.Command {
 	return &cobra.Command{
-		Use: name + " ACCOUNT REQUEST", Short: short, Args: withAccount(2),
+		Use:   name + " ACCOUNT REQUEST",
+		Short: short,
+		Args:  withAccount(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withQuotas(cmd, "", func(q *daemon.QuotaBook) error {
+			return a.withQuotas(cmd, "", func(q *operator.Quotas) error {
 				r, err := q.Answer(cmd.Context(), args[0], args[1], approve)
 				if err != nil {
 					return err

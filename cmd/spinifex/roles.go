@@ -14,11 +14,12 @@ import (
 )
 
 func newDaemon(a *app) *cobra.Command {
-	return a.roleCommand("daemon", "Run the daemon and, without nats.url, the node's NATS server", node.RoleNATS, node.RoleDaemon)
+	return a.roleCommand("daemon", "Run the daemon and, unless nats.url is set, the node's NATS server",
+		node.RoleNATS, node.RoleDaemon)
 }
 
 func newAWSGW(a *app) *cobra.Command {
-	return a.roleCommand("awsgw", "Run the gateway: AWS's APIs over HTTP and HTTPS", node.RoleAWSGW)
+	return a.roleCommand("awsgw", "Run the gateway, which serves the AWS APIs over HTTP and HTTPS", node.RoleAWSGW)
 }
 
 func newDNS(a *app) *cobra.Command {
@@ -28,17 +29,19 @@ func newDNS(a *app) *cobra.Command {
 }
 
 func newVPCD(a *app) *cobra.Command {
-	return a.roleCommand("vpcd", "Run the networks of this host", node.RoleVPCD)
+	return a.roleCommand("vpcd", "Run the network daemon, which manages this host's VPC networks", node.RoleVPCD)
 }
 
 func newAgent(a *app) *cobra.Command {
-	return a.roleCommand("agent", "Run the machines of this host", node.RoleAgent)
+	return a.roleCommand("agent", "Run the agent, which manages this host's machines", node.RoleAgent)
 }
 
-// roleCommand makes a command that runs roles until a signal comes.
+// roleCommand returns a command that runs roles until it receives a signal.
 func (a *app) roleCommand(name, short string, roles ...node.Role) *cobra.Command {
 	return &cobra.Command{
-		Use: name, Short: short, Args: cobra.NoArgs,
+		Use:   name,
+		Short: short,
+		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg, err := a.load()
 			if err != nil {
@@ -49,7 +52,9 @@ func (a *app) roleCommand(name, short string, roles ...node.Role) *cobra.Command
 	}
 }
 
-func (a *app) runRoles(ctx context.Context, cfg *config.Config, log *slog.Logger, ready func(daemon.Info), roles ...node.Role) error {
+func (a *app) runRoles(
+	ctx context.Context, cfg *config.Config, log *slog.Logger, ready func(daemon.Info), roles ...node.Role,
+) error {
 	slog.SetDefault(log) // for libraries that take no logger, such as kvsync
 	return failed(daemon.Run(ctx, daemon.Options{
 		Config: cfg, Roles: roles, Version: thisBuild().Version, Log: log, Ready: ready,
@@ -57,12 +62,12 @@ func (a *app) runRoles(ctx context.Context, cfg *config.Config, log *slog.Logger
 	}))
 }
 
-// printSettings says how AWS clients reach the cloud, in a form that a shell evaluates.
+// printSettings prints the settings for AWS clients in a form that a shell can evaluate.
 func (a *app) printSettings(info daemon.Info) {
 	c := info.Client
 	if c.Endpoint == "" {
 		return
 	}
-	// Who started the process may have closed its output; it runs on all the same.
+	// Keep running even if the parent has closed our output.
 	_ = a.print(c.Settings(), func(w io.Writer) { fmt.Fprint(w, c.Exports()) })
 }

@@ -23,7 +23,9 @@ func newUp(a *app) *cobra.Command {
 	var verbose bool
 	var group string
 	cmd := &cobra.Command{
-		Use: "up", Short: "Run every role of a node and print the settings for AWS clients", Args: cobra.NoArgs,
+		Use:   "up",
+		Short: "Run every role of a node and print the settings for AWS clients",
+		Args:  cobra.NoArgs,
 		Long: `Run every role of a node and print the settings for AWS clients.
 
 On a terminal only warnings and errors are shown, and the log goes to spinifex.log in the data directory.`,
@@ -32,7 +34,8 @@ On a terminal only warnings and errors are shown, and the log goes to spinifex.l
 			if err != nil {
 				return err
 			}
-			log, file := a.logger(cfg), &logFile{path: filepath.Join(cfg.Node.DataDir, "spinifex.log"), limit: 16 << 20}
+			log := a.logger(cfg)
+			file := &logFile{path: filepath.Join(cfg.Node.DataDir, "spinifex.log"), limit: 16 << 20}
 			stderr, isFile := a.stderr.(*os.File)
 			brief := !verbose && isFile && term.IsTerminal(int(stderr.Fd()))
 			if brief {
@@ -42,19 +45,21 @@ On a terminal only warnings and errors are shown, and the log goes to spinifex.l
 			}
 			return a.runRoles(cmd.Context(), cfg, log, func(info daemon.Info) {
 				if err := share(info.Client, group); err != nil {
-					log.Warn("the settings for AWS clients are not shared", "group", group, "error", err)
+					log.Warn("cannot share the settings for AWS clients", "group", group, "error", err)
 				}
 				if !hostIsSetUp() {
 					log.Info("this host is not set up to resolve the cloud's names", "run", a.hostSetupCommand(cfg))
 				}
-				if a.printSettings(info); brief {
+				a.printSettings(info)
+				if brief {
 					a.welcome(cfg, info, file.path)
 				}
 			}, node.RoleNATS, node.RoleDaemon, node.RoleVPCD, node.RoleAgent, node.RoleDNS, node.RoleAWSGW)
 		},
 	}
 	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "write the whole log to the terminal")
-	cmd.Flags().StringVar(&group, "share-with", "", "let spinifex env give this Unix `group` the first account's keys")
+	cmd.Flags().StringVar(&group, "share-with", "",
+		"let members of this Unix `group` get the first account's keys from spinifex env")
 	return cmd
 }
 
@@ -90,7 +95,7 @@ func hostIsSetUp() bool {
 	return err == nil
 }
 
-// welcome tells a person what runs and what to try.
+// welcome prints what is running and what to try next.
 func (a *app) welcome(cfg *config.Config, info daemon.Info, logPath string) {
 	fmt.Fprintf(a.stderr, `
 Spinifex is ready. Ctrl-C stops it.
@@ -109,6 +114,6 @@ In another terminal:
 			a.hostSetupCommand(cfg))
 	}
 	if !a.host.Root {
-		fmt.Fprintln(a.stderr, "\nInstances, tasks, load balancers and databases need a node that root runs.")
+		fmt.Fprintln(a.stderr, "\nInstances, tasks, load balancers and databases require running the node as root.")
 	}
 }

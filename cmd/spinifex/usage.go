@@ -12,10 +12,10 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// nearDistance is how many letters what was typed may differ by from what is proposed.
+// nearDistance is the largest edit distance between a typed word and a suggestion.
 const nearDistance = 2
 
-// nearest returns those of the names that somebody may have meant.
+// nearest returns the names that the user may have meant.
 func nearest(typed string, names []string) []string {
 	words := &cobra.Command{SuggestionsMinimumDistance: min(nearDistance, len(typed)/2)}
 	for _, name := range names {
@@ -24,8 +24,7 @@ func nearest(typed string, names []string) []string {
 	return words.SuggestionsFor(typed)
 }
 
-// checkUsage makes the commands below cmd say what they want when they are given something else: the command or the flag
-// that may be meant, the number of arguments.
+// checkUsage makes cmd and its subcommands explain invalid input, with a suggested command or flag, or the usage line.
 func checkUsage(cmd *cobra.Command) {
 	for _, c := range cmd.Commands() {
 		checkUsage(c)
@@ -49,8 +48,7 @@ func checkUsage(cmd *cobra.Command) {
 	}
 }
 
-// noCommand refuses the arguments of a command that only has others, and names those below it that are
-// like the first one.
+// noCommand rejects arguments to a command group, and suggests subcommands that resemble the first one.
 func noCommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
@@ -62,7 +60,7 @@ func noCommand(cmd *cobra.Command, args []string) error {
 	return fmt.Errorf("%w: see %s --help", err, cmd.CommandPath())
 }
 
-// commandsLike are the command lines below cmd whose last word, or another name of that, is like word.
+// commandsLike returns the commands below cmd whose name or alias resembles word.
 func commandsLike(cmd *cobra.Command, word string) (lines []string) {
 	for _, c := range cmd.Commands() {
 		if names := append([]string{c.Name()}, c.Aliases...); !c.Hidden && len(nearest(word, names)) > 0 {
@@ -78,7 +76,7 @@ func commandsLike(cmd *cobra.Command, word string) (lines []string) {
 	return lines
 }
 
-// unknownFlag names the flag that may be meant.
+// unknownFlag suggests the flag that the user may have meant.
 func unknownFlag(cmd *cobra.Command, err error) error {
 	unknown, ok := errors.AsType[*pflag.NotExistError](err)
 	if !ok {
@@ -94,7 +92,7 @@ func unknownFlag(cmd *cobra.Command, err error) error {
 
 var accountID = regexp.MustCompile(`^[0-9]{12}$`)
 
-// withAccount wants so many arguments, of which the first is an account.
+// withAccount requires n arguments, of which the first is an account ID.
 func withAccount(n int) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if err := cobra.ExactArgs(n)(cmd, args); err != nil {
@@ -107,7 +105,7 @@ func withAccount(n int) cobra.PositionalArgs {
 	}
 }
 
-// span is a flag for a time that may be days long.
+// span is a duration flag that also accepts days.
 type span time.Duration
 
 func (s *span) String() string {
@@ -127,7 +125,7 @@ func (s *span) Set(text string) error {
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil {
-		return errors.New("want a time such as 30m, 12h or 7d")
+		return errors.New("want a duration such as 30m, 12h or 7d")
 	}
 	*s = span(d)
 	return nil

@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// unreleased is the version of a build that knows no other.
+// unreleased is the version of a build without version information.
 const unreleased = "v0.0.0-dev"
 
-// build says what this binary was made of.
+// build describes how this binary was built.
 type build struct {
 	Version  string `json:"version"`
 	Revision string `json:"revision,omitempty"`
@@ -47,7 +47,9 @@ func (b build) String() string {
 
 func newVersion(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "version", Short: "Print the version of this binary", Args: cobra.NoArgs,
+		Use:   "version",
+		Short: "Print the version of this binary",
+		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			b := thisBuild()
 			return a.print(b, func(w io.Writer) { fmt.Fprintln(w, b) })

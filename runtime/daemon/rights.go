@@ -64,7 +64,7 @@ func grantRuntime(r *rpc.Rights) {
 	case rpc.Agent:
 		grantBlobs(r)
 	case rpc.VPCD:
-		r.AllowSubscribe(plugSubject, flowsSubject)
+		r.AllowSubscribe(operator.PlugSubject, operator.FlowsSubject)
 	}
 }
 

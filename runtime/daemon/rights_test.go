@@ -239,12 +239,12 @@ func TestARoleSpeaksForItselfOnly(t *testing.T) {
 func TestOnlyTheOwnerAnswers(t *testing.T) {
 	r := start(t, testConfig(t, "n1"), node.RoleNATS, node.RoleDaemon)
 	thief := roleConn(t, r, node.RoleVPCD)
-	_, err := thief.Subscribe(plugSubject, func(m *nats.Msg) { _ = m.Respond([]byte("{}")) })
+	_, err := thief.Subscribe(operator.PlugSubject, func(m *nats.Msg) { _ = m.Respond([]byte("{}")) })
 	require.NoError(t, err)
 	require.NoError(t, thief.Flush())
-	_, err = operator.AskOwner[operator.Nothing](t.Context(), r.cli(), plugSubject, "n1", operator.Nothing{}, time.Minute)
+	_, err = operator.AskOwner[operator.Nothing](t.Context(), r.cli(), operator.PlugSubject, "n1", operator.Nothing{}, time.Minute)
 	require.NoError(t, err)
-	_, err = operator.AskOwner[operator.Nothing](t.Context(), r.cli(), plugSubject, "n2", operator.Nothing{}, 100*time.Millisecond)
+	_, err = operator.AskOwner[operator.Nothing](t.Context(), r.cli(), operator.PlugSubject, "n2", operator.Nothing{}, 100*time.Millisecond)
 	require.ErrorContains(t, err, "n2 has not answered within 100ms")
 }
 
@@ -274,7 +274,7 @@ OLD_DNS_PASSWORD: pw
 	const warning = "can read and change everything in the cloud"
 	assert.Contains(t, careless.log.String(), warning)
 	old := start(t, testConfig(t, "old", fmt.Sprintf("NATS_URL=nats://old-dns:pw@%s", srv.Addr())), node.RoleDNS)
-	const again = "print its account again"
+	const again = "regenerate its account"
 	assert.Contains(t, old.log.String(), again)
 	assert.NotContains(t, gateway.log.String(), again)
 	assert.NotContains(t, gateway.log.String(), warning)

@@ -23,18 +23,15 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	awsingress "github.com/mulgadc/spinifex/ingress/aws"
 	"github.com/mulgadc/spinifex/runtime/node"
+	"github.com/mulgadc/spinifex/runtime/operator"
 	"github.com/mulgadc/spinifex/runtime/roles/agent"
 	"github.com/mulgadc/spinifex/runtime/roles/awsgw"
 	dnsserver "github.com/mulgadc/spinifex/runtime/roles/dns"
 	"github.com/mulgadc/spinifex/runtime/roles/vpcd"
 )
 
-const (
-	// gatewayDrain is how long running requests may take when the gateway stops.
-	gatewayDrain = 10 * time.Second
-	// keptNetworks is the file in the data directory with the last known state of the host's networks.
-	keptNetworks = vpcd.SnapshotFileName
-)
+// gatewayDrain is how long running requests may take when the gateway stops.
+const gatewayDrain = 10 * time.Second
 
 type hostNetwork = vpcd.Role
 
@@ -63,10 +60,10 @@ func (w *wiring) wireVPCD(context.Context) (domainapi.Domains, error) {
 		return nil, err
 	}
 	p.addLoop("network.plug", func(ctx context.Context) error {
-		return answerPlugs(ctx, p.conn, p.cfg.Node.Name, p.network.Service())
+		return operator.ServePlugRequests(ctx, p.conn, p.cfg.Node.Name, p.network.Service())
 	})
 	p.addLoop("network.flowlogs", func(ctx context.Context) error {
-		return answerFlows(ctx, p.conn, p.cfg.Node.Name, p.network.FlowLogDir())
+		return operator.ServeFlowRequests(ctx, p.conn, p.cfg.Node.Name, p.network.FlowLogDir())
 	})
 	return domainapi.Domains{domain}, nil
 }

@@ -165,7 +165,7 @@ func (w *wiring) wireBase() (err error) {
 		return err
 	}
 	w.tickets = sessionapi.NewTickets(p.cfg.Node.Name)
-	w.add(w.machines.Domain(), w.machines.ServeGateways(w.tickets), w.machines.GuardAgentWrites(p.refusals.record))
+	w.add(w.machines.Domain(), w.machines.ServeGateways(w.tickets), w.machines.GuardAgentWrites(p.clusterEvents.Record))
 
 	w.secrets = secretsmanager.New(host)
 	w.add(w.secrets.Domain())
@@ -313,8 +313,8 @@ func (w *wiring) wireAggregates() {
 		Databases:  w.databases,
 		Identities: w.identities,
 		Audit:      audit,
-		NewPacket:  NewPacket,
-		Trace:      NewNetworkBook(p.conn, p.log).Trace,
+		NewPacket:  operator.NewPacket,
+		Trace:      operator.NewNetworks(p.conn, p.log).Trace,
 	}.Domain())
 	w.add(p.blobSweep(w.locks.objectsScrub, w.list.BlobOwners()))
 	w.add(tagging.New(tagging.Deps{Kinds: w.list.Taggable(), Sealer: host.Sealer}).Domain())

@@ -56,7 +56,7 @@ func TestDoctorNamesEachFaultAndWhatMendsIt(t *testing.T) {
 		"gone": {func(c *checkup) { c.in.Exists = false }, "n1/daemon had seen it at sequence 2000", mendRebuild, true},
 		"a setting": {func(c *checkup) {
 			c.in.Differences = []natskv.Difference{{Setting: "deny_purge", Have: "false", Want: "true"}}
-		}, "deny_purge is false, want true", mendOpen, false},
+		}, "deny_purge is false, expected true", mendOpen, false},
 		"a fixed setting": {func(c *checkup) {
 			c.in.Differences = []natskv.Difference{{Setting: "max_age", Have: "1h", Want: "0s", Fixed: true}}
 		}, "vanish with their age", mendRebuild, true},

@@ -49,13 +49,13 @@ func ExternalNATS(cfg *config.Config) (messaging.Options, error) {
 }
 
 // ClusterBook returns the records of the cluster of a connection, for commands.
-func ClusterBook(cfg *config.Config, conn *messaging.Conn) (*cluster.Book, error) {
+func ClusterBook(cfg *config.Config, conn *messaging.Conn) (*cluster.Membership, error) {
 	size, err := DeclaredSize(cfg)
 	if err != nil {
 		return nil, err
 	}
 	open := func(name string) *kvstore.Bucket { return kvstore.Open(conn.JetStream(), name, kvstore.WithSize(size)) }
-	return cluster.NewBook(open), nil
+	return cluster.NewMembership(open), nil
 }
 
 // Within makes options those of a connection to a server of this process, as the operator.

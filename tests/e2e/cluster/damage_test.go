@@ -148,7 +148,7 @@ func TestDamagedStore_OneNode(t *testing.T) {
 	n.Start()
 	n.WaitReady()
 	hasParameters(t, n, victim)
-	awaitDoctor(t, n, 0, "everything is well")
+	awaitDoctor(t, n, 0, "no faults found")
 }
 
 func TestDamagedStore_ThreeNodes(t *testing.T) {
@@ -207,7 +207,7 @@ func TestDamagedStore_ThreeNodes(t *testing.T) {
 		hasParameters(t, n, victim)
 		awaitCopy(t, n, victim+1)
 	}
-	awaitDoctor(t, nodes[0], 0, "everything is well")
+	awaitDoctor(t, nodes[0], 0, "no faults found")
 }
 
 // lastLine returns the last line of a log that has a text.

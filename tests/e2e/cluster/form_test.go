@@ -283,7 +283,7 @@ func leaveAndReturn(t *testing.T, nodes []*cloud.Node, fourth *cloud.Node) {
 	}
 	assert.Equal(t, 0, r.Status, r.Stderr)
 	assert.Equal(t, 1, r4.Status, "for a reason that depends on how far the first one is")
-	ended(t, third, "the node has left its cluster and stops")
+	ended(t, third, "this node has left its cluster; stopping")
 	r = second.Spinifex("cluster", "leave", fourth.Name())
 	assert.Contains(t, r.Stderr, "a cluster has two nodes or more")
 	createZone(t, fourth, "two.test", "192.0.2.5")
@@ -323,12 +323,12 @@ func stopAlone(t *testing.T, last *cloud.Node, others ...*cloud.Node) {
 	}
 	testkit.Eventually(t, time.Minute, func() (bool, string) { // its server takes a while to notice
 		r := last.Spinifex("bucket", "audit")
-		return strings.Contains(r.Stderr, "the buckets cannot be looked at"), r.Stderr
+		return strings.Contains(r.Stderr, "cannot inspect the buckets"), r.Stderr
 	})
 	begin := time.Now()
 	last.Stop()
 	t.Logf("without a majority a stop takes %.1f s", time.Since(begin).Seconds())
-	assert.Contains(t, last.Output(), "nothing can be handed over")
+	assert.Contains(t, last.Output(), "leases cannot be handed over")
 }
 
 // ended waits until a node has stopped by itself, and wants its log to say why.

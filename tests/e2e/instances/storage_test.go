@@ -110,7 +110,7 @@ func failedImports(t *testing.T, node *cloud.Node, archive string) {
 		"no such file":              {filepath.Join(scratch, "missing.tar")},
 		"the file is truncated":     {cut},
 		"MANIFEST_UNKNOWN":          {registry.Listener.Addr().String() + "/missing:1"},
-		"not done within --timeout": {registry.Listener.Addr().String() + "/hangs:1", "--timeout", "1s"},
+		"timed out after .*timeout": {registry.Listener.Addr().String() + "/hangs:1", "--timeout", "1s"},
 		"already in use by AMI":     {archive, "--name", "base"},
 	} {
 		r := node.SpinifexWith([]string{"TMPDIR=" + scratch}, append([]string{"images", "import"}, args...)...)

@@ -89,7 +89,7 @@ func (o *operator) run(name, line string) {
 	replace := strings.NewReplacer("--advertise 10.0.0.1", "--advertise "+o.hosts["n1"].Addr, " 10.0.0.1", " "+o.hosts["n1"].Addr+":"+port,
 		"/var/backups", o.backups, "/var/lib/spinifex", node.Dir)
 	look := strings.HasSuffix(line, "audit") || strings.HasSuffix(line, "doctor") // until what has just started has caught up
-	away := regexp.MustCompile("unavailable|no answer|not done within|deadline|timeout")
+	away := regexp.MustCompile("unavailable|no answer|no response|not done within|timed out|deadline|timeout")
 	testkit.Eventually(o.t, patience, func() (bool, string) {
 		args := append(o.hosts[name].Command(), "bash", "-c", replace.Replace(line))
 		cmd := exec.CommandContext(o.t.Context(), args[0], args[1:]...)

@@ -53,5 +53,5 @@ func TestAStoppedCloudIsCleaned(t *testing.T) {
 	links, err := exec.Command("nsenter", "--net=/run/netns/"+host.Name, "ip", "-br", "link").CombinedOutput()
 	require.NoError(t, err)
 	assert.Contains(t, string(links), "mine")
-	assert.Contains(t, n.Spinifex("network", "clean").Stdout, "nothing was left")
+	assert.Contains(t, n.Spinifex("network", "clean").Stdout, "nothing to remove")
 }

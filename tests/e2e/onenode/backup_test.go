@@ -43,7 +43,7 @@ func TestABackupIsRestoredIntoANewNode(t *testing.T) {
 	require.NoError(t, err)
 	bad := filepath.Join(t.TempDir(), "bad.backup")
 	for why, text := range map[string][]byte{
-		"no backup":           []byte("something else, and long enough"),
+		"not a backup":      []byte("something else, and long enough"),
 		"it is truncated":   content[:len(content)/2],
 		"checksum mismatch": append(append([]byte{}, content[:len(content)/2]...), append([]byte{content[len(content)/2] ^ 1}, content[len(content)/2+1:]...)...),
 	} {

@@ -68,11 +68,11 @@ func TestLocksAreShownWithTheirTimeLeft(t *testing.T) {
 	require.Equal(t, 0, r.Status, r.Stderr)
 	lines := strings.Split(strings.TrimSpace(r.Stdout), "\n")
 	require.Len(t, lines, 1+len(cloud.LeaseKeys()), "a head and the leases:\n%s", r.Stdout)
-	for _, column := range []string{"KEY", "HOLDER", "GENERATION", "AGE", "LEFT"} {
+	for _, column := range []string{"KEY", "HOLDER", "GENERATION", "AGE", "REMAINING"} {
 		assert.Contains(t, lines[0], column)
 	}
 	for _, line := range lines[1:] {
 		assert.Contains(t, line, node.Name()+"/"+cloud.LeaseKeys()[strings.Fields(line)[0]])
-		assert.NotContains(t, line, "unanswered")
+		assert.NotContains(t, line, "unconfirmed")
 	}
 }

@@ -17,27 +17,28 @@ import (
 	"github.com/mulgadc/spinifex/providers/objectstore/s3"
 )
 
-// S3Scheme begins the name of a backup in a bucket.
+// S3Scheme is the prefix of a backup location in an S3 bucket.
 const S3Scheme = "s3://"
 
-// S3Backup is a backup in a bucket, or a folder of them until Reserve or Download has chosen one.
+// S3Backup is a backup in an S3 bucket. It may refer to a folder until Reserve or Download has chosen an object.
 type S3Backup struct {
 	bucket    *s3.Bucket
 	name, key string
 }
 
-// OpenS3Backup parses s3://BUCKET[/KEY]. Keys, region and CA bundle are found in environ as the AWS CLI finds them.
+// OpenS3Backup parses s3://BUCKET[/KEY]. It looks up credentials, region and CA bundle like the AWS CLI: in environ,
+// then in the shared configuration files.
 func OpenS3Backup(location, endpoint string, environ []string) (*S3Backup, error) {
 	b := &S3Backup{}
-	if b.name, b.key, _ = strings.Cut(strings.TrimPrefix(location, S3Scheme), "/"); b.name == "" {
-		return nil, fmt.Errorf("%q: want s3://BUCKET/FOLDER/ or s3://BUCKET/KEY", location)
+	b.name, b.key, _ = strings.Cut(strings.TrimPrefix(location, S3Scheme), "/")
+	if b.name == "" {
+		return nil, fmt.Errorf("%q: expected s3://BUCKET/FOLDER/ or s3://BUCKET/KEY", location)
 	}
-	if u, err := url.Parse(endpoint); err != nil || u.Scheme != "http" && u.Scheme != "https" ||
-		strings.TrimRight(endpoint, "/") != u.Scheme+"://"+u.Host {
-		return nil, fmt.Errorf("S3 endpoint %q: want http(s)://HOST[:PORT] in --endpoint-url or AWS_ENDPOINT_URL",
+	if !isS3Endpoint(endpoint) {
+		return nil, fmt.Errorf("S3 endpoint %q: expected http(s)://HOST[:PORT] in --endpoint-url or AWS_ENDPOINT_URL",
 			config.RedactURL(endpoint))
 	}
-	opts, err := clientOptions(environ)
+	opts, err := s3ClientOptions(environ)
 	if err != nil {
 		return nil, err
 	}
@@ -46,44 +47,61 @@ func OpenS3Backup(location, endpoint string, environ []string) (*S3Backup, error
 	return b, err
 }
 
-func clientOptions(environ []string) (opts s3.Options, err error) {
-	env := func(name string) string { return config.Lookup(environ, name) }
-	home, profile := filepath.Join(env("HOME"), ".aws"), cmp.Or(env("AWS_PROFILE"), "default")
-	settings := map[string]string{}
-	err = errors.Join(readProfile(cmp.Or(env("AWS_CONFIG_FILE"), home+"/config"), profile, settings),
-		readProfile(cmp.Or(env("AWS_SHARED_CREDENTIALS_FILE"), home+"/credentials"), profile, settings))
-	key := env
-	if env("AWS_ACCESS_KEY_ID") == "" {
-		key = func(name string) string { return settings[strings.ToLower(name)] }
+// isS3Endpoint reports whether endpoint is an HTTP(S) URL that has nothing but a host and an optional port.
+func isS3Endpoint(endpoint string) bool {
+	u, err := url.Parse(endpoint)
+	if err != nil || (u.Scheme != "http" && u.Scheme != "https") {
+		return false
 	}
-	opts = s3.Options{
-		AccessKeyID: key("AWS_ACCESS_KEY_ID"), SecretAccessKey: key("AWS_SECRET_ACCESS_KEY"),
-		SessionToken: key("AWS_SESSION_TOKEN"),
-		Region:       cmp.Or(env("AWS_REGION"), env("AWS_DEFAULT_REGION"), settings["region"], "us-east-1"),
+	return strings.TrimRight(endpoint, "/") == u.Scheme+"://"+u.Host
+}
+
+func s3ClientOptions(environ []string) (s3.Options, error) {
+	env := func(name string) string { return config.Lookup(environ, name) }
+	awsDir := filepath.Join(env("HOME"), ".aws")
+	profile := cmp.Or(env("AWS_PROFILE"), "default")
+	settings := map[string]string{}
+	// An unreadable profile is reported only if no credentials are found.
+	profileErr := errors.Join(
+		readProfile(cmp.Or(env("AWS_CONFIG_FILE"), awsDir+"/config"), profile, settings),
+		readProfile(cmp.Or(env("AWS_SHARED_CREDENTIALS_FILE"), awsDir+"/credentials"), profile, settings),
+	)
+	credential := env
+	if env("AWS_ACCESS_KEY_ID") == "" {
+		credential = func(name string) string { return settings[strings.ToLower(name)] }
+	}
+	opts := s3.Options{
+		AccessKeyID:     credential("AWS_ACCESS_KEY_ID"),
+		SecretAccessKey: credential("AWS_SECRET_ACCESS_KEY"),
+		SessionToken:    credential("AWS_SESSION_TOKEN"),
+		Region:          cmp.Or(env("AWS_REGION"), env("AWS_DEFAULT_REGION"), settings["region"], "us-east-1"),
 	}
 	if opts.AccessKeyID == "" || opts.SecretAccessKey == "" {
-		return opts, errors.Join(fmt.Errorf("no keys for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, "+
-			"or put them into the AWS profile %q", profile), err)
+		return opts, errors.Join(fmt.Errorf("no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, "+
+			"or add them to the AWS profile %q", profile), profileErr)
 	}
 	if bundle := cmp.Or(env("AWS_CA_BUNDLE"), settings["ca_bundle"]); bundle != "" {
-		if opts.CA, err = os.ReadFile(bundle); err != nil {
+		ca, err := os.ReadFile(bundle)
+		if err != nil {
 			return opts, fmt.Errorf("read the CA bundle: %w", err)
 		}
+		opts.CA = ca
 	}
 	return opts, nil
 }
 
-// readProfile adds a profile's values in one of the AWS CLI's files to settings.
+// readProfile adds the values of a profile in an AWS CLI configuration file to settings. It ignores a missing file.
 func readProfile(file, profile string, settings map[string]string) error {
 	text, err := os.ReadFile(file)
 	if os.IsNotExist(err) {
 		return nil
 	}
-	wanted := false
+	inProfile := false
 	for line := range strings.Lines(strings.TrimPrefix(string(text), "\ufeff")) {
-		if line = strings.TrimSpace(line); strings.HasPrefix(line, "[") {
-			wanted = line == "["+profile+"]" || line == "[profile "+profile+"]"
-		} else if name, value, ok := strings.Cut(line, "="); ok && wanted {
+		line = strings.TrimSpace(line)
+		if strings.HasPrefix(line, "[") {
+			inProfile = line == "["+profile+"]" || line == "[profile "+profile+"]"
+		} else if name, value, ok := strings.Cut(line, "="); ok && inProfile {
 			settings[strings.ToLower(strings.TrimSpace(name))] = strings.TrimSpace(value)
 		}
 	}
@@ -98,7 +116,7 @@ func (b *S3Backup) Close() { b.bucket.Close() }
 
 func (b *S3Backup) isFolder() bool { return b.key == "" || strings.HasSuffix(b.key, "/") }
 
-// Reserve gives a new backup its name if b is a folder, and refuses a key that is taken.
+// Reserve appends name to the key if b is a folder. It returns an error if an object with that key exists.
 func (b *S3Backup) Reserve(ctx context.Context, name string) error {
 	if b.isFolder() {
 		b.key += name
@@ -107,10 +125,13 @@ func (b *S3Backup) Reserve(ctx context.Context, name string) error {
 	if errors.Is(err, objectstore.ErrNotFound) {
 		return nil
 	}
-	return cmp.Or(err, fmt.Errorf("%s exists: end the name with a slash, and the backup gets a name with the time", b))
+	if err != nil {
+		return err
+	}
+	return fmt.Errorf("%s already exists: end the location with a slash to get a name with a timestamp", b)
 }
 
-// Upload stores a file as the backup, whole or not at all.
+// Upload atomically stores a file as the backup.
 func (b *S3Backup) Upload(ctx context.Context, file string, size int64) error {
 	body, err := os.Open(file)
 	if err != nil {
@@ -121,27 +142,36 @@ func (b *S3Backup) Upload(ctx context.Context, file string, size int64) error {
 	return err
 }
 
-// Download writes the backup, or the newest of a folder, to a new file.
+// selectNewest changes b from a folder to the newest backup in that folder.
+func (b *S3Backup) selectNewest(ctx context.Context) error {
+	folder := b.key
+	err := b.bucket.List(ctx, folder+"spinifex-", func(info objectstore.Info) error {
+		if ok, _ := path.Match("spinifex-*.backup", info.Key[len(folder):]); ok { // the pattern is valid
+			b.key = max(b.key, info.Key) // names sort by their timestamps
+		}
+		return nil
+	})
+	if err == nil && b.isFolder() {
+		return fmt.Errorf("%s has no object named spinifex-*.backup", b)
+	}
+	return err
+}
+
+// Download writes the backup to a new file. If b is a folder, it chooses the newest backup in it.
 func (b *S3Backup) Download(ctx context.Context, file string) error {
-	if folder := b.key; b.isFolder() {
-		err := b.bucket.List(ctx, folder+"spinifex-", func(info objectstore.Info) error {
-			if ok, _ := path.Match("spinifex-*.backup", info.Key[len(folder):]); ok { // the pattern is valid
-				b.key = max(b.key, info.Key)
-			}
-			return nil
-		})
-		if err != nil || b.isFolder() {
-			return cmp.Or(err, fmt.Errorf("%s has no object spinifex-*.backup", b))
+	if b.isFolder() {
+		if err := b.selectNewest(ctx); err != nil {
+			return err
 		}
 	}
 	body, err := b.bucket.Get(ctx, b.key, 0, objectstore.ToEnd)
 	if errors.Is(err, objectstore.ErrNotFound) {
-		return fmt.Errorf("%s does not exist; the name of a folder ends with a slash", b)
+		return fmt.Errorf("%s does not exist; to specify a folder, end the location with a slash", b)
 	}
 	if err != nil {
 		return err
 	}
 	defer body.Close()
-	_, err = writeNew(file, func(w io.Writer) (int64, error) { return io.Copy(w, body) })
+	_, err = writeNewFile(file, func(w io.Writer) (int64, error) { return io.Copy(w, body) })
 	return err
 }

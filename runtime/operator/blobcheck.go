@@ -17,19 +17,20 @@ const inventorySubject = "spinifex.objects.inventory"
 
 const (
 	parallelInventories = 4
-	// inventoryTimeout bounds a daemon's work. It continues after the command has stopped waiting, for the next one.
+	// inventoryTimeout bounds a daemon's work. The work outlasts a command's wait, so a later command can use it.
 	inventoryTimeout = 30 * time.Minute
-	// offerWait is how long a command waits for any daemon to offer; doctorWait and statusWait for the result.
-	offerWait  = 3 * time.Second
+	// offerWait is how long a command waits for any daemon to offer to take an inventory.
+	offerWait = 3 * time.Second
+	// doctorWait and statusWait are how long spinifex doctor and spinifex objects status wait for the inventory.
 	doctorWait = 20 * time.Second
 	statusWait = 2 * time.Minute
 	// scrubStartWait covers the election of a new leader.
-	scrubStartWait = 2 * time.Minute
-	scrubPoll      = 250 * time.Millisecond
+	scrubStartWait    = 2 * time.Minute
+	scrubPollInterval = 250 * time.Millisecond
 )
 
 type inventoryRequest struct {
-	// Process is the one that is to take the inventory. Without it, every daemon answers with its name.
+	// Process is the daemon that must take the inventory. If it is empty, every daemon responds with its name.
 	Process string `json:"process,omitempty"`
 }
 
@@ -39,9 +40,9 @@ type inventoryResponse struct {
 	Error     string             `json:"error,omitempty"`
 }
 
-// AnswerInventories takes inventories for commands until ctx ends.
+// AnswerInventories takes an inventory whenever a command requests one, until ctx ends.
 func AnswerInventories(ctx context.Context, conn *messaging.Conn, process string, scrubber *objects.Scrubber) error {
-	answer := func(ctx context.Context, body []byte) ([]byte, error) {
+	handle := func(ctx context.Context, body []byte) ([]byte, error) {
 		var request inventoryRequest
 		if err := json.Unmarshal(body, &request); err != nil {
 			return nil, err
@@ -55,36 +56,38 @@ func AnswerInventories(ctx context.Context, conn *messaging.Conn, process string
 		}
 		ctx, cancel := context.WithTimeout(ctx, inventoryTimeout)
 		defer cancel()
-		var err error
-		if response.Inventory, err = scrubber.TakeInventory(ctx); err != nil {
+		inventory, err := scrubber.TakeInventory(ctx)
+		response.Inventory = inventory
+		if err != nil {
 			response.Error = err.Error()
 		}
 		return json.Marshal(response)
 	}
-	return conn.AnswerParallel(ctx, inventorySubject, parallelInventories, answer)
+	return conn.AnswerParallel(ctx, inventorySubject, parallelInventories, handle)
 }
 
-func askInventory(ctx context.Context, conn *messaging.Conn, process string,
+func requestInventory(ctx context.Context, conn *messaging.Conn, process string,
 	wait time.Duration) (response inventoryResponse, err error) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	question, err := json.Marshal(inventoryRequest{Process: process})
+	request, err := json.Marshal(inventoryRequest{Process: process})
 	if err != nil {
 		return response, err
 	}
-	answer, err := conn.AskOwner(ctx, inventorySubject, process, question)
+	reply, err := conn.AskOwner(ctx, inventorySubject, process, request)
 	if err != nil {
 		return response, err
 	}
-	return response, json.Unmarshal(answer, &response)
+	return response, json.Unmarshal(reply, &response)
 }
 
-// currentInventory has a daemon take an inventory. If none does in time, it returns the last one and fresh is false.
+// currentInventory requests an inventory from a daemon. If none arrives in time, it returns the last stored inventory,
+// and fresh is false.
 func currentInventory(ctx context.Context, conn *messaging.Conn, store *objects.Store,
 	wait time.Duration) (inventory *objects.Inventory, fresh bool, err error) {
-	response, err := askInventory(ctx, conn, "", offerWait)
+	response, err := requestInventory(ctx, conn, "", offerWait)
 	if err == nil {
-		response, err = askInventory(ctx, conn, response.Process, wait)
+		response, err = requestInventory(ctx, conn, response.Process, wait)
 	}
 	switch {
 	case err != nil:
@@ -122,7 +125,7 @@ func (s *ClusterStatus) blobFindings(ctx context.Context, cfg *config.Config, co
 		if len(s.Down) > 0 {
 			return nil // the nodes that are down are the cause
 		}
-		return []Finding{{Fault: true, What: fmt.Sprint("cannot compare records with blobs: ", cause), Mend: inspect}}
+		return []Finding{faultf(inspect, "cannot compare records with blobs: %v", cause)}
 	}
 	store, err := OpenBlobs(ctx, cfg, conn)
 	if err != nil {
@@ -135,30 +138,29 @@ func (s *ClusterStatus) blobFindings(ctx context.Context, cfg *config.Config, co
 	}
 	var found []Finding
 	for _, loss := range inventory.Losses() {
-		found = append(found, Finding{Fault: true, What: loss, Mend: inspect})
+		found = append(found, faultf(inspect, "%s", loss))
 	}
 	if len(s.Down) == 0 {
 		for _, name := range inventory.Down {
-			what := "node " + name + " does not serve its blobs"
-			found = append(found, Finding{Fault: true, What: what, Mend: inspect})
+			found = append(found, faultf(inspect, "node %s does not serve its blobs", name))
 		}
 		if inventory.MissingCopy > 0 {
-			what := fmt.Sprintf("%d blobs lack a copy, which is being restored", inventory.MissingCopy)
-			found = append(found, Finding{Fault: true, What: what, Mend: inspect})
+			found = append(found,
+				faultf(inspect, "%d blobs lack a copy, which is being restored", inventory.MissingCopy))
 		}
 	}
 	if len(inventory.Errors) > 0 {
 		found = append(found, failure(inventory.Errors[0])...)
 	}
 	if !fresh && !inventory.Taken.IsZero() {
-		what := "the findings about blobs are from " + inventory.Taken.Format(time.RFC3339)
-		found = append(found, Finding{What: what, Mend: inspect})
+		taken := inventory.Taken.Format(time.RFC3339)
+		found = append(found, warningf(inspect, "the findings about blobs are from %s", taken))
 	}
 	return found
 }
 
-// ScrubBlobs requests a scrub. If progress is not nil, it calls that repeatedly until the scrub has finished, and
-// returns the result.
+// ScrubBlobs requests a scrub. If progress is not nil, it waits for the scrub to finish, calls progress periodically,
+// and returns the result.
 func ScrubBlobs(ctx context.Context, cfg *config.Config, conn *messaging.Conn,
 	progress func(*objects.Scrub)) (*objects.Scrub, error) {
 	store, err := OpenBlobs(ctx, cfg, conn)
@@ -171,7 +173,7 @@ func ScrubBlobs(ctx context.Context, cfg *config.Config, conn *messaging.Conn,
 	if err != nil || progress == nil {
 		return &objects.Scrub{Request: request}, err
 	}
-	ticker := time.NewTicker(scrubPoll)
+	ticker := time.NewTicker(scrubPollInterval)
 	defer ticker.Stop()
 	for {
 		select {
@@ -188,7 +190,7 @@ func ScrubBlobs(ctx context.Context, cfg *config.Config, conn *messaging.Conn,
 		case scrub.Request >= request:
 			progress(scrub)
 		case time.Since(requested) > scrubStartWait:
-			return nil, errors.New("the scrub is requested but has not started yet: see spinifex locks show " +
+			return nil, errors.New("the scrub was requested but has not started yet: see spinifex locks show " +
 				objects.ScrubLease)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -13,7 +12,6 @@ import (
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/clustersize"
-	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/node"
@@ -21,301 +19,245 @@ import (
 )
 
 const (
-	// ClusterSubject is where every process tells who it is and what time it has, and which of the streams in the
-	// question it has not copied yet.
-	ClusterSubject = "spinifex.cluster.status"
-	// statusTime bounds the look at the streams: where there is no majority there is no answer.
-	statusTime = 5 * time.Second
-	// leaderless is how much longer than the processes the streams may take once it is known that a node is down.
-	leaderless = 250 * time.Millisecond
-	// maxClockOffset is how far the clocks of nodes may be apart before the doctor says so. Signed calls between
-	// nodes bear some seconds, clients' signatures minutes; leases none of it.
-	maxClockOffset = time.Second
-	// certificateSoon is how long before the end of a node's certificate its renewal should have happened.
-	certificateSoon = 20 * 24 * time.Hour
+	// auditTimeout bounds the audit of the streams, which never respond without a quorum.
+	auditTimeout = 5 * time.Second
+	// nodeDownGrace is how much longer the audit may take once the survey has shown that a node is down.
+	nodeDownGrace = 250 * time.Millisecond
 )
 
-// ProcessInfo is what a process says about itself.
-type ProcessInfo struct {
-	Process string    `json:"process"` // "<node>/<role>"
-	Node    string    `json:"node"`
-	Roles   []string  `json:"roles"`
-	Version string    `json:"version"`
-	Started time.Time `json:"started"`
-	Clock   time.Time `json:"clock"`
-	Drained bool      `json:"drained"`
-	// CertificateExpires is the end of the node's certificate, of a process with the NATS server of a cluster.
-	CertificateExpires time.Time `json:"certificate_expires,omitzero"`
-	// Copying are those of the streams asked for of which the node does not have all yet.
-	Copying []string `json:"copying,omitempty"`
-	// Stuck says why the node's NATS server takes no writes.
-	Stuck string `json:"stuck,omitempty"`
-	// Disk is the one of the node's NATS server.
-	Disk *node.Disk `json:"disk,omitempty"`
-	// Formats are the storage formats that the process supports.
-	Formats []formats.Feature `json:"formats,omitempty"`
-	// Damage lists the node's copies of streams that are or were damaged.
-	Damage []storecheck.Report `json:"damage,omitempty"`
-	// ChecksHealth is true of a daemon that runs the services' health checks. Those of earlier releases do not.
-	ChecksHealth bool `json:"checks_health,omitempty"`
-}
-
-// from reports whether the process that the NATS server vouches for says nothing of others, nor what only the daemon of a
-// node can know; "" may say all.
-func (p *ProcessInfo) from(process string) bool {
-	node, role, _ := strings.Cut(process, "/")
-	own := p.Process == process && p.Node == node && slices.Equal(p.Roles, []string{role})
-	daemonOnly := len(p.Copying) > 0 || p.Stuck != "" || p.Disk != nil || !p.CertificateExpires.IsZero() ||
-		p.ChecksHealth || len(p.Damage) > 0
-	return process == "" || own && !daemonOnly
-}
-
-// NodeStatus is a node as the others see it.
+// NodeStatus is the status of one node.
 type NodeStatus struct {
 	Node string `json:"node"`
-	// Address is where its NATS server is for the other ones; empty without a cluster.
+	// Address is where the other nodes reach its NATS server; empty without a cluster.
 	Address string   `json:"address,omitempty"`
 	Up      bool     `json:"up"`
 	Drained bool     `json:"drained"`
 	Roles   []string `json:"roles"`
 	Version string   `json:"version"`
-	// Leads is how many streams it leads.
+	// Leads is the number of streams that the node leads.
 	Leads int `json:"leads"`
-	// ClockOffsetMS is how far its clock is ahead of the median of all.
+	// ClockOffsetMS is how far the node's clock is ahead of the median of all nodes.
 	ClockOffsetMS      int64     `json:"clock_offset_ms"`
 	CertificateExpires time.Time `json:"certificate_expires,omitzero"`
-	// Stuck says why its NATS server takes no writes: as a rule, its disk is full.
+	// Stuck is the reason why the node's NATS server rejects writes, usually a full disk.
 	Stuck string `json:"stuck,omitempty"`
-	// Disk is the one of its NATS server.
+	// Disk is the disk of the node's NATS server.
 	Disk *node.Disk `json:"disk,omitempty"`
-	// Damage lists its copies of streams that are or were damaged.
+	// Damage lists the node's copies of streams that are or were damaged.
 	Damage []storecheck.Report `json:"damage,omitempty"`
 
-	copying []string // streams
+	copying []string // streams that the node has not finished copying
 }
 
-// Health is what a cloud can do.
-type Health string
-
-// A cloud is well, or does all its work while something is missing, or stores nothing.
-const (
-	Well     Health = "well"
-	Degraded Health = "degraded"
-	Stopped  Health = "stopped"
-)
-
-// ClusterStatus is how a cloud is.
+// ClusterStatus is the status of a cloud's nodes and streams.
 type ClusterStatus struct {
-	// Cluster is its id and Stage how far it has formed; empty without a cluster.
+	// Cluster is the cluster's ID and Stage its stage of formation; both are empty without a cluster.
 	Cluster string `json:"cluster,omitempty"`
 	Stage   string `json:"stage,omitempty"`
-	// Declared is the number of nodes that it shall have, 0 when nobody has said.
+	// Declared is the intended number of nodes, or 0 if none was declared.
 	Declared int          `json:"declared"`
 	Nodes    []NodeStatus `json:"nodes"`
-	// Buckets are the streams' leaders, replicas and lag.
+	// Buckets has the leader, replicas and lag of each stream.
 	Buckets []kvstore.BucketReport `json:"buckets"`
-	// Fault says why the buckets could not be looked at: as a rule, a majority of the nodes is missing.
+	// Fault is the reason why the buckets could not be audited, usually a lost quorum.
 	Fault string `json:"fault,omitempty"`
-	// Health is what the cloud can do, and Summary says it in a sentence, with what mends it.
+	// Health is the overall state. Summary explains it in a sentence that includes the remedy.
 	Health  Health `json:"health"`
 	Summary string `json:"summary"`
-	// Down are the nodes that do not answer.
+	// Down lists the nodes that do not respond.
 	Down []string `json:"down,omitempty"`
 
 	healthCheckers []ProcessInfo
 }
 
-// LookAtCluster looks at the streams and then asks all processes for half a second. Nodes that do not answer are
-// listed as far as this node remembers them.
+// LookAtCluster audits the streams and then surveys all processes for half a second. Nodes that do not respond are
+// listed if this node knows them as members.
 func LookAtCluster(ctx context.Context, cfg *config.Config, conn *messaging.Conn) (*ClusterStatus, error) {
 	size, err := DeclaredSize(cfg)
 	if err != nil {
 		return nil, err
 	}
-	s := &ClusterStatus{Declared: size.Nodes(), Nodes: []NodeStatus{}, Buckets: []kvstore.BucketReport{}}
 	var state *cluster.State
 	if cfg.NATS.URL == "" {
-		if state, err = cluster.ReadState(cfg.Node.DataDir); err != nil {
+		state, err = cluster.ReadState(cfg.Node.DataDir)
+		if err != nil {
 			return nil, err
 		}
 	}
-	answers, err := s.ask(ctx, conn, size, state)
+	s := &ClusterStatus{Declared: size.Nodes(), Nodes: []NodeStatus{}, Buckets: []kvstore.BucketReport{}}
+	reports, err := s.auditAndSurvey(ctx, conn, size, state)
 	if err != nil {
 		return nil, err
 	}
-	if state != nil && s.Fault == "" && !s.unseen() {
-		state = newestState(ctx, cfg, conn, state)
+	if state != nil && !s.auditFailed() {
+		state = refreshMembers(ctx, cfg, conn, state)
 	}
-	s.remember(state)
-	for _, a := range answers {
-		s.add(a.info, a.offset)
+	s.addMembers(state)
+	for _, report := range reports {
+		s.addProcess(report.info, report.clockOffset)
 	}
-	s.level()
-	s.compare()
-	s.judge()
+	slices.SortFunc(s.Nodes, func(a, b NodeStatus) int { return strings.Compare(a.Node, b.Node) })
+	s.normalizeClockOffsets()
+	s.mergeReplicaStates()
+	s.summarize()
 	return s, nil
 }
 
-// LookAtDisks asks all processes for the disks of their nodes. state is what is remembered of the cluster.
+// LookAtDisks surveys all processes for their nodes' disks, without auditing the streams. state supplies the known
+// members of the cluster.
 func LookAtDisks(ctx context.Context, conn *messaging.Conn, state *cluster.State) (*ClusterStatus, error) {
 	s := &ClusterStatus{}
-	s.remember(state)
-	answers, err := askProcesses(ctx, conn, nil)
-	for _, a := range answers {
-		s.add(a.info, a.offset)
+	s.addMembers(state)
+	reports, err := surveyProcesses(ctx, conn, nil)
+	for _, report := range reports {
+		s.addProcess(report.info, report.clockOffset)
 	}
-	s.Down = s.silent()
+	s.Down = s.downNodes()
 	return s, err
 }
 
-// processAnswer is what a process has said, with how far its clock is ahead of this one.
-type processAnswer struct {
-	info   ProcessInfo
-	offset time.Duration
-}
-
-func askProcesses(ctx context.Context, conn *messaging.Conn, question []byte) ([]processAnswer, error) {
-	asked := time.Now()
-	replies, err := conn.Survey(ctx, ClusterSubject, question, locksWait)
-	var answers []processAnswer
-	for _, r := range replies {
-		var info ProcessInfo
-		// As for locks: whoever answers must not blind the rest.
-		if json.Unmarshal(r.Data, &info) == nil && info.Node != "" && info.from(r.From) {
-			answers = append(answers, processAnswer{info, info.Clock.Sub(asked.Add(r.Took / 2))})
-		}
-	}
-	return answers, err
-}
-
-// ask looks at the streams, and asks the processes how they are and which of the streams they have not copied yet. A
-// stream whose leader has just died, or that has no majority, does not answer for seconds: so it asks the processes at
-// the same time, and once they show that a node is down it waits no longer for the streams.
-func (s *ClusterStatus) ask(
+// auditAndSurvey audits the streams, then surveys the processes for their status and the streams they are copying.
+//
+// A stream that has just lost its leader or its quorum does not respond for seconds. A first survey therefore runs
+// in parallel with the audit, and cuts the audit short if a node is down.
+func (s *ClusterStatus) auditAndSurvey(
 	ctx context.Context, conn *messaging.Conn, size clustersize.Size, state *cluster.State,
-) ([]processAnswer, error) {
-	looking, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	looking, cancel := context.WithTimeoutCause(looking, statusTime, fmt.Errorf("no answer within %v", statusTime))
+) ([]processReport, error) {
+	auditCtx, abortAudit := context.WithCancelCause(ctx)
+	defer abortAudit(nil)
+	timedOut := fmt.Errorf("no response within %v", auditTimeout)
+	auditCtx, cancel := context.WithTimeoutCause(auditCtx, auditTimeout, timedOut)
 	defer cancel()
-	looked := make(chan struct{})
-	go func() { defer close(looked); s.look(looking, conn, size) }()
-	asking, enough := context.WithCancel(ctx)
-	defer enough()
-	asked := make(chan struct{})
-	var answers []processAnswer
-	var err error
-	go func() { defer close(asked); answers, err = askProcesses(asking, conn, nil) }()
+	auditDone := make(chan struct{})
+	go func() {
+		defer close(auditDone)
+		s.auditBuckets(auditCtx, conn, size)
+	}()
+
+	surveyCtx, cancelSurvey := context.WithCancel(ctx)
+	defer cancelSurvey()
+	surveyDone := make(chan struct{})
+	var reports []processReport
+	var surveyErr error
+	go func() {
+		defer close(surveyDone)
+		reports, surveyErr = surveyProcesses(surveyCtx, conn, nil)
+	}()
 
 	select {
-	case <-looked:
-	case <-asked:
-		if err != nil || !allAnswer(state, answers) {
+	case <-auditDone:
+	case <-surveyDone:
+		if surveyErr != nil || !allMembersResponded(state, reports) {
 			select {
-			case <-looked:
-			case <-time.After(leaderless):
-				stop(errors.New("no answer yet, as while another node takes over, or without a majority of the nodes"))
+			case <-auditDone:
+			case <-time.After(nodeDownGrace):
+				abortAudit(errors.New("no response yet; a failover is in progress or a majority of the nodes is down"))
 			}
 		}
-		<-looked
+		<-auditDone
 	}
-	if s.Fault != "" || s.unseen() {
-		<-asked
-		return answers, err
+	if s.auditFailed() {
+		<-surveyDone
+		return reports, surveyErr
 	}
-	enough()
-	<-asked
-	question, err := s.question()
+	cancelSurvey()
+	<-surveyDone
+	request, err := json.Marshal(s.streamNames())
 	if err != nil {
 		return nil, err
 	}
-	return askProcesses(ctx, conn, question)
+	return surveyProcesses(ctx, conn, request)
 }
 
-// allAnswer reports whether each node that is remembered has answered.
-func allAnswer(state *cluster.State, answers []processAnswer) bool {
-	return state == nil || !slices.ContainsFunc(state.Members, func(m cluster.Member) bool {
-		return !slices.ContainsFunc(answers, func(a processAnswer) bool { return a.info.Node == m.Name })
-	})
+// auditBuckets sets Buckets, or Fault if the audit fails as a whole.
+func (s *ClusterStatus) auditBuckets(ctx context.Context, conn *messaging.Conn, size clustersize.Size) {
+	buckets, err := kvstore.Audit(ctx, conn.JetStream(), size)
+	if err != nil {
+		if ctx.Err() != nil {
+			err = context.Cause(ctx)
+		}
+		s.Fault = err.Error()
+		return
+	}
+	for i := range buckets {
+		if buckets[i].Error != "" && ctx.Err() != nil {
+			buckets[i].Error = context.Cause(ctx).Error()
+		}
+	}
+	s.Buckets = buckets
 }
 
-// unseen reports whether a stream did not answer.
-func (s *ClusterStatus) unseen() bool {
+// allMembersResponded reports whether every known member of the cluster has responded.
+func allMembersResponded(state *cluster.State, reports []processReport) bool {
+	if state == nil {
+		return true
+	}
+	for _, member := range state.Members {
+		if !slices.ContainsFunc(reports, func(r processReport) bool { return r.info.Node == member.Name }) {
+			return false
+		}
+	}
+	return true
+}
+
+// hasBucketErrors reports whether any stream failed to respond.
+func (s *ClusterStatus) hasBucketErrors() bool {
 	return slices.ContainsFunc(s.Buckets, func(b kvstore.BucketReport) bool { return b.Error != "" })
 }
 
-// question names the streams that were found.
-func (s *ClusterStatus) question() ([]byte, error) {
+// auditFailed reports whether the audit failed, as a whole or for any stream.
+func (s *ClusterStatus) auditFailed() bool { return s.Fault != "" || s.hasBucketErrors() }
+
+func (s *ClusterStatus) streamNames() []string {
 	var streams []string
-	for _, b := range s.Buckets {
-		streams = append(streams, b.Stream())
+	for _, bucket := range s.Buckets {
+		streams = append(streams, bucket.Stream())
 	}
-	return json.Marshal(streams)
+	return streams
 }
 
-// compare puts the streams and the nodes together: who leads what, and how the replicas are by what the nodes say of
-// their own. Without a cluster of the nodes' own the replicas are on other servers, of which nothing is known here.
-func (s *ClusterStatus) compare() {
-	for i := range s.Buckets {
-		b := &s.Buckets[i]
-		b.Leader = cluster.ServerNode(b.Leader)
-		for j := range b.Copies {
-			b.Copies[j].Server = cluster.ServerNode(b.Copies[j].Server)
-		}
-	}
-	for i := range s.Nodes {
-		n := &s.Nodes[i]
-		for j := range s.Buckets {
-			b := &s.Buckets[j]
-			if b.Leader == n.Node {
-				n.Leads++
-			}
-			switch {
-			case s.Cluster == "":
-			case !n.Up:
-				b.Mark(n.Node, kvstore.Offline)
-			case slices.Contains(n.copying, b.Stream()):
-				b.Mark(n.Node, kvstore.Copying)
-			}
-			markDamage(b, n)
-		}
-	}
-}
-
-// newestState is what a node remembers of its cluster, with the members of the records where they can be read.
-func newestState(ctx context.Context, cfg *config.Config, conn *messaging.Conn, state *cluster.State) *cluster.State {
-	ctx, cancel := context.WithTimeout(ctx, statusTime)
+// refreshMembers returns the node's local state with the members recorded in the store, or unchanged if those cannot
+// be read.
+func refreshMembers(
+	ctx context.Context, cfg *config.Config, conn *messaging.Conn, state *cluster.State,
+) *cluster.State {
+	ctx, cancel := context.WithTimeout(ctx, auditTimeout)
 	defer cancel()
-	book, err := ClusterBook(cfg, conn)
+	membership, err := ClusterBook(cfg, conn)
 	if err != nil {
 		return state
 	}
-	members, err := book.Members(ctx)
+	members, err := membership.Members(ctx)
 	if err != nil || len(members) == 0 {
 		return state
 	}
 	return state.Follow(members)
 }
 
-func (s *ClusterStatus) remember(state *cluster.State) {
+// addMembers adds the known members of the cluster. Each counts as down until addProcess is called for it.
+func (s *ClusterStatus) addMembers(state *cluster.State) {
 	if state == nil {
 		return
 	}
-	s.Cluster, s.Stage, s.Declared = state.ID, string(state.Stage), state.Nodes
-	for _, m := range state.Members {
-		s.Nodes = append(s.Nodes, NodeStatus{Node: m.Name, Address: m.Route, Roles: []string{}})
+	s.Cluster = state.ID
+	s.Stage = string(state.Stage)
+	s.Declared = state.Nodes
+	for _, member := range state.Members {
+		s.Nodes = append(s.Nodes, NodeStatus{Node: member.Name, Address: member.Route, Roles: []string{}})
 	}
 }
 
-// add takes what a process has answered; offset is that of its clock.
-func (s *ClusterStatus) add(info ProcessInfo, offset time.Duration) {
+// addProcess merges the report of a process into the status of its node.
+func (s *ClusterStatus) addProcess(info ProcessInfo, clockOffset time.Duration) {
 	i := slices.IndexFunc(s.Nodes, func(n NodeStatus) bool { return n.Node == info.Node })
 	if i < 0 {
 		i = len(s.Nodes)
 		s.Nodes = append(s.Nodes, NodeStatus{Node: info.Node})
 	}
 	n := &s.Nodes[i]
-	n.Up, n.Drained, n.ClockOffsetMS = true, n.Drained || info.Drained, offset.Milliseconds()
+	n.Up = true
+	n.Drained = n.Drained || info.Drained
+	n.ClockOffsetMS = clockOffset.Milliseconds()
 	n.Roles = append(n.Roles, info.Roles...)
 	slices.Sort(n.Roles)
 	if !strings.Contains(n.Version, info.Version) { // the processes of a node may differ during an upgrade
@@ -335,22 +277,8 @@ func (s *ClusterStatus) add(info ProcessInfo, offset time.Duration) {
 	}
 }
 
-// Copying is an error while a node that is up has not copied all that it is to have.
-func (s *ClusterStatus) Copying() error {
-	if s.Fault != "" {
-		return errors.New(s.Fault)
-	}
-	for _, b := range s.Buckets {
-		if servers := b.In(kvstore.Copying); len(servers) > 0 {
-			return fmt.Errorf("%s is being copied to %s", b.Bucket, strings.Join(servers, ", "))
-		}
-	}
-	return nil
-}
-
-// level makes the offsets those from the median, so that it does not matter whose clock is asked.
-func (s *ClusterStatus) level() {
-	slices.SortFunc(s.Nodes, func(a, b NodeStatus) int { return strings.Compare(a.Node, b.Node) })
+// normalizeClockOffsets makes the offsets relative to their median, so that they do not depend on the local clock.
+func (s *ClusterStatus) normalizeClockOffsets() {
 	var offsets []int64
 	for _, n := range s.Nodes {
 		if n.Up {
@@ -369,141 +297,44 @@ func (s *ClusterStatus) level() {
 	}
 }
 
-func (s *ClusterStatus) look(ctx context.Context, conn *messaging.Conn, size clustersize.Size) {
-	buckets, err := kvstore.Audit(ctx, conn.JetStream(), size)
-	if err != nil {
-		if ctx.Err() != nil {
-			err = context.Cause(ctx)
-		}
-		s.Fault = err.Error()
-		return
-	}
-	for i := range buckets {
-		if buckets[i].Error != "" && ctx.Err() != nil {
-			buckets[i].Error = context.Cause(ctx).Error()
+// mergeReplicaStates counts the streams that each node leads, and updates the state of each replica with the report
+// of its node.
+func (s *ClusterStatus) mergeReplicaStates() {
+	for i := range s.Buckets {
+		bucket := &s.Buckets[i]
+		bucket.Leader = cluster.ServerNode(bucket.Leader)
+		for j := range bucket.Copies {
+			bucket.Copies[j].Server = cluster.ServerNode(bucket.Copies[j].Server)
 		}
 	}
-	s.Buckets = buckets
+	for i := range s.Nodes {
+		n := &s.Nodes[i]
+		for j := range s.Buckets {
+			bucket := &s.Buckets[j]
+			if bucket.Leader == n.Node {
+				n.Leads++
+			}
+			switch {
+			case s.Cluster == "": // any replicas are on external servers, about which the nodes know nothing
+			case !n.Up:
+				bucket.Mark(n.Node, kvstore.Offline)
+			case slices.Contains(n.copying, bucket.Stream()):
+				bucket.Mark(n.Node, kvstore.Copying)
+			}
+			markDamage(bucket, n)
+		}
+	}
 }
 
-// Findings are what the doctor has to say about it.
-func (s *ClusterStatus) Findings() []Finding {
-	var found []Finding
-	add := func(fault bool, mend, format string, args ...any) {
-		found = append(found, Finding{Fault: fault, What: fmt.Sprintf(format, args...), Mend: mend})
+// Copying returns an error if the audit failed or a running node has not finished copying its replicas.
+func (s *ClusterStatus) Copying() error {
+	if s.Fault != "" {
+		return errors.New(s.Fault)
 	}
-	up, drained, versions := 0, []string{}, []string{}
-	for _, n := range s.Nodes {
-		if !n.Up && s.Stage == string(cluster.Alone) {
-			add(true, "spinifex up", "%s has joined, and does not run or waits until all %d nodes do", n.Node, s.Declared)
-			continue
-		}
-		if !n.Up {
-			continue
-		}
-		up++
-		if n.Drained {
-			drained = append(drained, n.Node)
-		}
-		versions = append(versions, n.Version)
-		if n.Disk != nil && n.Disk.Filling() && !n.Disk.Full() && n.Stuck == "" {
-			add(false, "df -h", "the disk of %s is %.0f %% full: nothing new is taken when only its reserve is left",
-				n.Node, 100*n.Disk.Used())
-		}
-		if offset := time.Duration(n.ClockOffsetMS) * time.Millisecond; offset.Abs() > maxClockOffset {
-			add(false, "chronyc makestep", "the clock of %s is %s from the others'", n.Node, offset)
-		}
-		if left := time.Until(n.CertificateExpires); !n.CertificateExpires.IsZero() && left < certificateSoon {
-			add(true, "spinifex up", "the certificate of %s ends %s and was not renewed", n.Node, n.CertificateExpires.Format(time.RFC3339))
+	for _, bucket := range s.Buckets {
+		if servers := bucket.In(kvstore.Copying); len(servers) > 0 {
+			return fmt.Errorf("%s is being copied to %s", bucket.Bucket, strings.Join(servers, ", "))
 		}
 	}
-	stores, works, _, _ := s.stores()
-	down := s.silent()
-	switch {
-	case len(down) == 0:
-	case works < majority(stores):
-		add(true, "spinifex up", "the nodes %s do not answer, and nothing can be stored until one of them runs: start them",
-			strings.Join(down, ", "))
-	default:
-		for _, name := range down {
-			add(true, "spinifex up", "the node %s does not answer: start it, or let another one take its place", name)
-		}
-	}
-	if up > 0 && len(drained) == up {
-		add(true, "spinifex node uncordon "+drained[0], "every node that runs is drained: nobody does the work of leaders")
-	}
-	if s.Cluster != "" && len(s.Nodes) < s.Declared {
-		add(true, "spinifex cluster token", "the cluster has %d of %d declared nodes: let another one join, %s", len(s.Nodes), s.Declared, s.endures())
-	}
-	slices.Sort(versions)
-	if versions = slices.Compact(versions); len(versions) > 1 {
-		add(false, "spinifex version", "the nodes run different versions: %s", strings.Join(versions, ", "))
-	}
-	if s.Fault != "" && len(down) == 0 {
-		add(true, "spinifex cluster status", "the streams cannot be looked at, %d of %d nodes are up: %s", up, max(len(s.Nodes), s.Declared), s.Fault)
-	}
-	return slices.Concat(found, s.damageFindings(), s.replicas())
-}
-
-// endures says how many more nodes the cloud survives.
-func (s *ClusterStatus) endures() string {
-	if spare := len(s.Nodes) - majority(len(s.Nodes)); spare > 0 {
-		return fmt.Sprintf("%d may still stop at a time", spare)
-	}
-	return "until then everything stops with the next one that does"
-}
-
-// replicas says what is wrong with the buckets' replicas.
-func (s *ClusterStatus) replicas() []Finding {
-	var found []Finding
-	add := func(mend, format string, args ...any) {
-		found = append(found, Finding{Fault: true, What: fmt.Sprintf(format, args...), Mend: mend})
-	}
-	var few []string
-	copying, away := map[string][]string{}, map[string][]string{} // buckets by server
-	unseen := map[string][]string{}                               // buckets by the reason
-	for _, b := range s.Buckets {
-		switch {
-		case b.Error != "":
-			unseen[b.Error] = append(unseen[b.Error], b.Bucket)
-		case b.ReplicasActual < b.ReplicasWanted:
-			few = append(few, b.Bucket)
-		case len(b.Copies) > 0 && len(b.Copies) < b.ReplicasWanted: // a server was taken out and none has its place
-			few = append(few, b.Bucket)
-		}
-		for _, server := range b.In(kvstore.Copying) {
-			copying[server] = append(copying[server], b.Bucket)
-		}
-		for _, server := range b.In(kvstore.Offline) {
-			away[server] = append(away[server], b.Bucket)
-		}
-	}
-	for _, name := range s.silent() {
-		delete(away, name)
-		clear(unseen) // what it has led is led by another one in a moment
-	}
-	for _, n := range s.Nodes {
-		switch {
-		case n.Stuck != "":
-			add("df -h", "the NATS server of %s takes no writes, and goes on by itself once it can: %s", n.Node, n.Stuck)
-			delete(copying, n.Node)
-			delete(away, n.Node)
-		case n.Disk != nil && n.Disk.Full():
-			add("df -h", "the disk of %s is full: free some space; when half of the nodes are so, nothing new is taken", n.Node)
-		}
-	}
-	for _, reason := range slices.Sorted(maps.Keys(unseen)) {
-		add(mendAudit, "cannot be looked at: %s: %s", strings.Join(unseen[reason], ", "), reason)
-	}
-	if len(few) > 0 {
-		add("spinifex up", "fewer replicas than declared, which the nodes mend when enough of them are up: %s", strings.Join(few, ", "))
-	}
-	for _, server := range slices.Sorted(maps.Keys(copying)) {
-		add(mendAudit, "wait until %s has copied the rest of %s: what it does not have yet is lost or waits if another node dies now",
-			server, strings.Join(copying[server], ", "))
-	}
-	for _, server := range slices.Sorted(maps.Keys(away)) {
-		add("spinifex up", "the replicas on %s are offline, start it or let another node take its place: %s", server, strings.Join(away[server], ", "))
-	}
-	return found
+	return nil
 }

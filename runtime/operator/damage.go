@@ -13,20 +13,22 @@ import (
 	"github.com/mulgadc/spinifex/runtime/storecheck"
 )
 
-// markDamage adds what a node reports about the files of its copy to the audit of a bucket.
+// markDamage updates the audit of a bucket with the damage that a node reports for its copy.
 func markDamage(b *kvstore.BucketReport, n *NodeStatus) {
 	for _, r := range n.Damage {
-		switch {
-		case r.Stream != b.Stream():
-		case r.State == storecheck.Rebuilding:
+		if r.Stream != b.Stream() {
+			continue
+		}
+		switch r.State {
+		case storecheck.Rebuilding:
 			b.Mark(n.Node, kvstore.Copying)
-		case r.State == storecheck.Damaged:
+		case storecheck.Damaged:
 			b.MarkDamaged(n.Node)
 		}
 	}
 }
 
-// damagedNodes returns the nodes that have a damaged copy in place.
+// damagedNodes returns the nodes that still have a damaged copy.
 func (s *ClusterStatus) damagedNodes() []string {
 	var names []string
 	for _, n := range s.Nodes {
@@ -40,12 +42,12 @@ func (s *ClusterStatus) damagedNodes() []string {
 	return names
 }
 
-// damageFindings reports the damaged copies of streams, and those that were replaced and point to a failing disk.
+// damageFindings reports damaged copies of streams. It also warns about repaired ones, which suggest a failing disk.
 func (s *ClusterStatus) damageFindings() []Finding {
 	var found []Finding
 	for _, n := range s.Nodes {
 		for _, r := range n.Damage {
-			f := Finding{Fault: true, Mend: mendAudit}
+			f := Finding{Fault: true, Mend: remedyAudit}
 			subject := fmt.Sprintf("the copy of %s on %s", r.Stream, n.Node)
 			switch r.State {
 			case storecheck.Repaired:
@@ -62,7 +64,7 @@ func (s *ClusterStatus) damageFindings() []Finding {
 				f.What = fmt.Sprintf("%s is damaged: %s", subject, r.Detail)
 				f.Mend = "stop the node, then restore a backup or run spinifex bucket salvage"
 				if s.Declared > 1 && len(s.Nodes) > 1 {
-					f.Mend = "start all nodes: it is rebuilt once the others are a majority with an intact copy"
+					f.Mend = "start all nodes: the copy is rebuilt once a majority of nodes has an intact one"
 				}
 			}
 			found = append(found, f)
@@ -80,29 +82,27 @@ func CheckBackupSource(ctx context.Context, cfg *config.Config, conn *messaging.
 	for _, b := range status.Buckets {
 		for _, name := range b.Damaged {
 			if len(b.Copies) == 0 || name == b.Leader {
-				return fmt.Errorf("the copy of %s on %s is damaged, so a backup would lack records: see spinifex doctor",
-					b.Bucket, name)
+				return fmt.Errorf("the copy of %s on %s is damaged, so a backup would lack records: "+
+					"see spinifex doctor", b.Bucket, name)
 			}
 		}
 	}
 	return nil
 }
 
-// Loss is what Salvage drops from one stream.
+// Loss describes the records that Salvage drops from one stream.
 type Loss = storecheck.Loss
 
 // Salvage drops the damaged records from the store of this node, which must be stopped. Without apply it only lists
 // them.
 func Salvage(ctx context.Context, cfg *config.Config, apply bool) ([]Loss, error) {
 	if _, err := os.Stat(cfg.Node.DataDir); err != nil {
-		return nil, fmt.Errorf("no cloud has run in %s: %w", cfg.Node.DataDir, err)
+		return nil, noCloudDataError(cfg.Node.DataDir, err)
 	}
 	data, state, err := OpenIdle(cfg, "bucket salvage")
 	if err != nil {
 		return nil, err
 	}
 	defer data.Close()
-	// The first node keeps the store that it had alone until its cluster has formed.
-	clustered := HasCopies(data) && (state == nil || !state.First)
-	return node.Store(data, clustered).Salvage(ctx, apply)
+	return node.Store(data, usesClusterStore(data, state)).Salvage(ctx, apply)
 }

@@ -9,54 +9,42 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/runtime/cluster"
 )
 
-// drainRecord is a drained node's, there while it is, over its restarts too.
+// drainRecord is stored for as long as a node is drained, so that the drain survives restarts.
 type drainRecord struct {
 	Node  string    `json:"node"`
 	Since time.Time `json:"since"`
 }
 
-// Moved is a lease that a drained node gave away.
+// Moved is a lease that a drained node has released.
 type Moved struct {
 	Key  string `json:"key"`
 	From string `json:"from"`
-	To   string `json:"to"` // empty when nobody has taken it yet
+	To   string `json:"to"` // empty if no other node has acquired it yet
 }
 
-// NodeBook changes which nodes may lead.
-type NodeBook struct {
-	locks *LockBook
-	nodes *kvstore.Bucket
-}
-
-// NewNodeBook makes a NodeBook on a connection; it does no I/O.
-func NewNodeBook(conn *messaging.Conn) *NodeBook {
-	return &NodeBook{locks: NewLockBook(conn), nodes: kvstore.Open(conn.JetStream(), messaging.NodesBucket)}
-}
-
-// Drain makes a node give all its leases away and take none, until Uncordon. It returns when another one has
-// each of them, or ctx ends. moved is told of each one. A lease that no other node wants is an error before
-// anything is done, unless forced: its work would stand still.
-func (b *NodeBook) Drain(ctx context.Context, nodeName string, force bool, moved func(Moved)) ([]Moved, error) {
-	answers, err := askLocks(ctx, b.locks.conn)
+// Drain makes a node release all its leases and acquire none until Uncordon. It calls onMove for each lease, and
+// returns when other nodes hold them all or ctx ends. Unless force is set, it fails without changing anything if a
+// lease has no other candidate, because that lease's work would stop.
+func (a *NodeBook) Drain(ctx context.Context, nodeName string, force bool, onMove func(Moved)) ([]Moved, error) {
+	processes, err := surveyLocks(ctx, a.locks.conn)
 	if err != nil {
 		return nil, err
 	}
-	if err := b.known(ctx, nodeName, answers); err != nil {
+	if err := a.checkNodeExists(ctx, nodeName, processes); err != nil {
 		return nil, err
 	}
-	alone, err := b.onlyWantedBy(ctx, nodeName, answers)
-	if err == nil && !force {
-		err = nobodyElse(alone)
-	}
+	stranded, err := a.strandedLeases(ctx, nodeName, processes)
 	if err != nil {
 		return nil, err
 	}
-	before, err := b.locks.List(ctx)
+	if len(stranded) > 0 && !force {
+		return nil, strandedError(stranded)
+	}
+	before, err := a.locks.List(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -64,116 +52,28 @@ func (b *NodeBook) Drain(ctx context.Context, nodeName string, force bool, moved
 	if err != nil {
 		return nil, err
 	}
-	rev, err := b.nodes.Put(ctx, cluster.DrainedKey(nodeName), record)
+	rev, err := a.nodes.Put(ctx, cluster.DrainedKey(nodeName), record)
 	if err != nil {
 		return nil, fmt.Errorf("drain %s: %w", nodeName, err)
 	}
-	// Of several nodes that are drained at once each sees those whose records were written before.
+	// Check again after the write: of several concurrent drains, each sees the records written before its own.
 	if !force {
-		again, err := b.onlyWantedBy(ctx, nodeName, answers)
-		if err == nil {
-			err = nobodyElse(again)
+		strandedNow, err := a.strandedLeases(ctx, nodeName, processes)
+		if err == nil && len(strandedNow) > 0 {
+			err = strandedError(strandedNow)
 		}
 		if err != nil {
-			return nil, errors.Join(err, b.nodes.DeleteAt(ctx, cluster.DrainedKey(nodeName), rev))
+			return nil, errors.Join(err, a.nodes.DeleteAt(ctx, cluster.DrainedKey(nodeName), rev))
 		}
 	}
-	return b.followDrain(ctx, nodeName, before, alone, moved)
+	return a.waitForDrain(ctx, nodeName, before, stranded, onMove)
 }
 
-// nobodyElse is an error unless the keys that only one node wants are none.
-func nobodyElse(alone []string) error {
-	if len(alone) == 0 {
-		return nil
-	}
-	return fmt.Errorf("no other node can take %s: that work would stand still; spinifex node uncordon lets a drained one, spinifex node drain --force goes on without", strings.Join(alone, ", "))
-}
-
-// followDrain waits until no lease is the node's any more, and each one that others want is somebody's.
-func (b *NodeBook) followDrain(ctx context.Context, nodeName string, before []Lock, alone []string, moved func(Moved)) ([]Moved, error) {
-	waiting := map[string]string{} // holders by key
-	for _, lock := range before {
-		if lock.TTLMS > 0 && ofNode(lock.Holder, nodeName) {
-			waiting[lock.Key] = lock.Holder
-		}
-	}
-	done := []Moved{}
-	for {
-		locks, err := b.locks.List(ctx) // takes half a second
-		if err != nil && ctx.Err() == nil {
-			return done, fmt.Errorf("drain %s: it is drained; who has its leases is not known: %w", nodeName, err)
-		}
-		holders := map[string]string{}
-		for _, lock := range locks {
-			holders[lock.Key] = lock.Holder
-		}
-		for key, from := range waiting {
-			to := holders[key]
-			if err != nil || ofNode(to, nodeName) || to == "" && !slices.Contains(alone, key) {
-				continue
-			}
-			delete(waiting, key)
-			done = append(done, Moved{Key: key, From: from, To: to})
-			moved(done[len(done)-1])
-		}
-		if len(waiting) == 0 {
-			slices.SortFunc(done, func(a, b Moved) int { return strings.Compare(a.Key, b.Key) })
-			return done, nil
-		}
-		if ctx.Err() != nil {
-			return done, fmt.Errorf("drain %s: it is drained and takes no lease; %d are not handed over yet, see spinifex locks ls: %w", nodeName, len(waiting), context.Cause(ctx))
-		}
-	}
-}
-
-// Uncordon lets a node take leases again and reports whether it was drained.
-func (b *NodeBook) Uncordon(ctx context.Context, nodeName string) (bool, error) {
-	entry, err := b.nodes.Get(ctx, cluster.DrainedKey(nodeName))
-	if errors.Is(err, kvstore.ErrNotFound) {
-		answers, err := askLocks(ctx, b.locks.conn)
-		if err != nil {
-			return false, err
-		}
-		return false, b.known(ctx, nodeName, answers)
-	}
-	if err != nil {
-		return false, fmt.Errorf("uncordon %s: %w", nodeName, err)
-	}
-	if err := b.nodes.DeleteAt(ctx, entry.Key, entry.Rev); err != nil {
-		return false, fmt.Errorf("uncordon %s: %w", nodeName, err)
-	}
-	return true, nil
-}
-
-// known is an error that names the nodes there are, unless the node is one of them, running or not.
-func (b *NodeBook) known(ctx context.Context, nodeName string, answers []ProcessLocks) error {
-	var names []string
-	for _, a := range answers {
-		name, _, _ := strings.Cut(a.Process, "/")
-		names = append(names, name)
-	}
-	for entry, err := range b.nodes.List(ctx, "") {
-		if err != nil {
-			return fmt.Errorf("list the nodes: %w", err)
-		}
-		var record struct {
-			Node string `json:"node"`
-		}
-		if json.Unmarshal(entry.Value, &record) == nil && record.Node != "" {
-			names = append(names, record.Node)
-		}
-	}
-	slices.Sort(names)
-	if names = slices.Compact(names); !slices.Contains(names, nodeName) {
-		return fmt.Errorf("no node %q, there are: %s", nodeName, strings.Join(names, ", "))
-	}
-	return nil
-}
-
-// onlyWantedBy are the keys that a node wants and no other does that has answered and is not drained.
-func (b *NodeBook) onlyWantedBy(ctx context.Context, nodeName string, answers []ProcessLocks) ([]string, error) {
+// strandedLeases returns the leases whose only candidate is the node, ignoring nodes that are drained or did not
+// respond.
+func (a *NodeBook) strandedLeases(ctx context.Context, nodeName string, processes []ProcessLocks) ([]string, error) {
 	drained := map[string]bool{}
-	for entry, err := range b.nodes.List(ctx, cluster.DrainedPrefix) {
+	for entry, err := range a.nodes.List(ctx, cluster.DrainedPrefix) {
 		if err != nil {
 			return nil, fmt.Errorf("list the drained nodes: %w", err)
 		}
@@ -182,42 +82,89 @@ func (b *NodeBook) onlyWantedBy(ctx context.Context, nodeName string, answers []
 			drained[record.Node] = true
 		}
 	}
-	wanted := map[string]bool{} // whether by others
-	for _, a := range answers {
-		if name, _, _ := strings.Cut(a.Process, "/"); drained[name] {
+	hasOtherCandidate := map[string]bool{} // by key
+	for _, p := range processes {
+		if drained[nodeOf(p.Process)] {
 			continue
 		}
-		for _, view := range a.Locks {
-			wanted[view.Key] = wanted[view.Key] || !ofNode(a.holder(view), nodeName)
+		for _, lease := range p.Locks {
+			hasOtherCandidate[lease.Key] = hasOtherCandidate[lease.Key] || !isOnNode(p.holderOf(lease), nodeName)
 		}
 	}
-	var alone []string
-	for key, byOthers := range wanted {
-		if !byOthers {
-			alone = append(alone, key)
+	var stranded []string
+	for key, hasOther := range hasOtherCandidate {
+		if !hasOther {
+			stranded = append(stranded, key)
 		}
 	}
-	slices.Sort(alone)
-	return alone, nil
+	slices.Sort(stranded)
+	return stranded, nil
 }
 
-func ofNode(holder, nodeName string) bool { return strings.HasPrefix(holder, nodeName+"/") }
+func strandedError(keys []string) error {
+	return fmt.Errorf("no other node can take %s, so that work would stop; "+
+		"run spinifex node uncordon for a drained node, or spinifex node drain --force to drain anyway",
+		strings.Join(keys, ", "))
+}
 
-// Forget frees the name of a node that is gone for good, for another machine. A node that runs is refused, and one with a
-// NATS server of a cluster, which leaves it. One that is not there is no error.
-func (b *NodeBook) Forget(ctx context.Context, nodeName string) error {
-	runs, err := NodeRuns(ctx, b.locks.conn, nodeName)
+// waitForDrain waits until the node has released all its leases, and other nodes hold all but the stranded ones.
+func (a *NodeBook) waitForDrain(
+	ctx context.Context, nodeName string, before []Lock, stranded []string, onMove func(Moved),
+) ([]Moved, error) {
+	pending := map[string]string{} // previous holders by key
+	for _, lock := range before {
+		if lock.TTLMS > 0 && isOnNode(lock.Holder, nodeName) {
+			pending[lock.Key] = lock.Holder
+		}
+	}
+	moves := []Moved{}
+	for {
+		locks, err := a.locks.List(ctx) // takes half a second, which paces the loop
+		if err != nil && ctx.Err() == nil {
+			return moves, fmt.Errorf("drain %s: the node is drained, but its leases could not be checked: %w",
+				nodeName, err)
+		}
+		holders := map[string]string{}
+		for _, lock := range locks {
+			holders[lock.Key] = lock.Holder
+		}
+		for key, from := range pending {
+			to := holders[key]
+			awaitsSuccessor := to == "" && !slices.Contains(stranded, key)
+			if err != nil || isOnNode(to, nodeName) || awaitsSuccessor {
+				continue
+			}
+			delete(pending, key)
+			move := Moved{Key: key, From: from, To: to}
+			moves = append(moves, move)
+			onMove(move)
+		}
+		if len(pending) == 0 {
+			slices.SortFunc(moves, func(x, y Moved) int { return strings.Compare(x.Key, y.Key) })
+			return moves, nil
+		}
+		if ctx.Err() != nil {
+			return moves, fmt.Errorf("drain %s: the node is drained, but %d of its leases have not moved yet; "+
+				"see spinifex locks ls: %w", nodeName, len(pending), context.Cause(ctx))
+		}
+	}
+}
+
+// Uncordon lets a node acquire leases again, and reports whether it was drained.
+func (a *NodeBook) Uncordon(ctx context.Context, nodeName string) (bool, error) {
+	entry, err := a.nodes.Get(ctx, cluster.DrainedKey(nodeName))
+	if errors.Is(err, kvstore.ErrNotFound) {
+		processes, err := surveyLocks(ctx, a.locks.conn)
+		if err != nil {
+			return false, err
+		}
+		return false, a.checkNodeExists(ctx, nodeName, processes)
+	}
 	if err != nil {
-		return err
+		return false, fmt.Errorf("uncordon %s: %w", nodeName, err)
 	}
-	if runs {
-		return fmt.Errorf("%s runs: stop it first, and never start it again", nodeName)
+	if err := a.nodes.DeleteAt(ctx, entry.Key, entry.Rev); err != nil {
+		return false, fmt.Errorf("uncordon %s: %w", nodeName, err)
 	}
-	return cluster.FreeName(ctx, b.nodes, nodeName)
-}
-
-// NodeRuns reports whether a process of a node answers.
-func NodeRuns(ctx context.Context, conn *messaging.Conn, nodeName string) (bool, error) {
-	answers, err := askLocks(ctx, conn)
-	return slices.ContainsFunc(answers, func(a ProcessLocks) bool { return ofNode(a.Process, nodeName) }), err
+	return true, nil
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
-// Each of two nodes may be drained, and not both: who asks second, or at the same moment, is refused.
-func TestTwoNodesAreNotDrainedAtOnce(t *testing.T) {
+// Either of two nodes may be drained, but not both, even if the drains are concurrent.
+func TestDrain_Concurrent(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		srv, _, _ := testkit.StartTestJetStream(t)
 		conn, err := messaging.Connect(t.Context(), messaging.Options{Name: "cli", InProcess: srv})
@@ -25,11 +25,11 @@ func TestTwoNodesAreNotDrainedAtOnce(t *testing.T) {
 		_, err = kvstore.OpenSyncBucket(conn.JetStream()).Put(t.Context(), "x", []byte("{}"))
 		require.NoError(t, err)
 		ctx, cancel := context.WithCancel(t.Context())
-		var answering sync.WaitGroup
-		defer answering.Wait()
+		var wg sync.WaitGroup
+		defer wg.Wait()
 		defer cancel()
 		for _, node := range []string{"n1", "n2"} {
-			answering.Go(func() {
+			wg.Go(func() {
 				_ = conn.Answer(ctx, LocksSubject, func([]byte) ([]byte, error) {
 					return json.Marshal(ProcessLocks{Process: node + "/daemon", Locks: []LeaseView{{Key: "k"}}})
 				})

@@ -2,7 +2,6 @@ package operator
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -17,10 +16,12 @@ import (
 type FormatSupport struct {
 	// Ready are the pending features that can be enabled.
 	Ready []formats.Feature
-	// Outdated are the processes that lack a pending feature, and Silent the registered nodes that did not respond.
-	Outdated, Silent []string
-	// Complete is true if every role of every node responded. If not, a process of an earlier release may exist
-	// that is only reconnecting.
+	// Outdated are the processes that lack a pending feature.
+	Outdated []string
+	// Silent are the registered nodes that did not respond.
+	Silent []string
+	// Complete is true if every role of every node responded. If not, a process of an earlier release may
+	// still be reconnecting.
 	Complete bool
 }
 
@@ -28,7 +29,7 @@ type FormatSupport struct {
 func SurveyFormats(
 	ctx context.Context, conn *messaging.Conn, nodes *kvstore.Bucket, pending []formats.Feature,
 ) (FormatSupport, error) {
-	answers, err := askProcesses(ctx, conn, nil)
+	reports, err := surveyProcesses(ctx, conn, nil)
 	if err != nil {
 		return FormatSupport{}, err
 	}
@@ -38,8 +39,8 @@ func SurveyFormats(
 		return FormatSupport{}, err
 	}
 	var processes []ProcessInfo
-	for _, answer := range answers {
-		processes = append(processes, answer.info)
+	for _, report := range reports {
+		processes = append(processes, report.info)
 	}
 	return JudgeFormats(registered, processes, pending), nil
 }
@@ -65,8 +66,9 @@ func JudgeFormats(registered []string, processes []ProcessInfo, pending []format
 		support.Ready = nil
 		support.Complete = false
 	}
+	expectedRoles := []node.Role{node.RoleDaemon, node.RoleVPCD, node.RoleAgent, node.RoleDNS, node.RoleAWSGW}
 	for _, running := range roles {
-		for _, role := range []node.Role{node.RoleDaemon, node.RoleVPCD, node.RoleAgent, node.RoleDNS, node.RoleAWSGW} {
+		for _, role := range expectedRoles {
 			support.Complete = support.Complete && slices.Contains(running, string(role))
 		}
 	}
@@ -93,18 +95,13 @@ func formatFindings(ctx context.Context, conn *messaging.Conn, nodes *kvstore.Bu
 	}
 	var found []Finding
 	if len(support.Outdated) > 0 {
-		found = append(found, Finding{
-			What: fmt.Sprintf("the storage formats %q are not enabled until these processes are upgraded: %s",
-				pending, strings.Join(support.Outdated, ", ")),
-			Mend: "spinifex cluster status",
-		})
+		found = append(found, warningf(remedyStatus,
+			"the storage formats %q are not enabled until these processes are upgraded: %s",
+			pending, strings.Join(support.Outdated, ", ")))
 	}
 	for _, name := range support.Silent {
-		found = append(found, Finding{
-			What:  fmt.Sprintf("the storage formats %q are not enabled until %s runs or is removed", pending, name),
-			Mend:  "spinifex cluster status",
-			nodes: []string{name},
-		})
+		f := warningf(remedyStatus, "the storage formats %q are not enabled until %s runs or is removed", pending, name)
+		found = append(found, f.causedBy(name))
 	}
 	return found, nil
 }

@@ -31,11 +31,12 @@ type healthResponse struct {
 
 // AnswerHealth runs the health checks whenever a doctor asks this process, until ctx ends.
 func AnswerHealth(ctx context.Context, conn *messaging.Conn, process string, monitor *health.Monitor) error {
-	own := func(request healthRequest) bool { return request.Process == process }
-	return AnswerOwn(ctx, conn, healthSubject, own, func(ctx context.Context, _ healthRequest) (healthResponse, error) {
+	isOwner := func(request healthRequest) bool { return request.Process == process }
+	check := func(ctx context.Context, _ healthRequest) (healthResponse, error) {
 		results, err := monitor.Check(ctx)
 		return healthResponse{Results: results}, err
-	})
+	}
+	return AnswerOwn(ctx, conn, healthSubject, isOwner, check)
 }
 
 // resourceFindings reports the problems of the services' resources, or why they could not be checked.
@@ -44,7 +45,7 @@ func (s *ClusterStatus) resourceFindings(ctx context.Context, conn *messaging.Co
 	daemons := slices.SortedFunc(slices.Values(s.healthCheckers), func(a, b ProcessInfo) int {
 		return a.Started.Compare(b.Started)
 	})
-	err := errors.New("no daemon that has health checks is running; start or upgrade one")
+	err := errors.New("no daemon with health checks is running; start or upgrade one")
 	for _, daemon := range daemons[:min(len(daemons), healthAttempts)] {
 		var response healthResponse
 		request := healthRequest{Process: daemon.Process}
@@ -53,13 +54,12 @@ func (s *ClusterStatus) resourceFindings(ctx context.Context, conn *messaging.Co
 			return healthFindings(response.Results)
 		}
 	}
-	return []Finding{{
-		Fault: true,
-		What:  fmt.Sprintf("databases, services, instances and other resources could not be checked: %v", err),
-		Mend:  "spinifex cluster status",
-	}}
+	return []Finding{faultf(remedyStatus,
+		"databases, services, instances and other resources could not be checked: %v", err)}
 }
 
+// healthFindings converts the results of health checks to findings. A check lists a limited number of problems, so
+// one more finding counts the rest.
 func healthFindings(results []health.Result) []Finding {
 	var found []Finding
 	for _, result := range results {
@@ -70,8 +70,12 @@ func healthFindings(results []health.Result) []Finding {
 		unlistedFaults := unlisted - result.Counts[domainapi.Notice]
 		for _, p := range result.Problems {
 			f := Finding{
-				Fault: p.Severity != domainapi.Notice, What: p.Resource + " " + p.Detail, Mend: p.Remedy,
-				Check: result.Check, Account: p.Account, Resource: p.Resource,
+				Fault:    p.Severity != domainapi.Notice,
+				What:     p.Resource + " " + p.Detail,
+				Mend:     p.Remedy,
+				Check:    result.Check,
+				Account:  p.Account,
+				Resource: p.Resource,
 			}
 			if p.Account != "" {
 				f.What = "account " + p.Account + ": " + f.What
@@ -84,16 +88,17 @@ func healthFindings(results []health.Result) []Finding {
 		}
 		if unlisted > 0 {
 			found = append(found, Finding{
-				Fault: unlistedFaults > 0, Check: result.Check, Mend: "spinifex doctor, once the listed ones are fixed",
+				Fault: unlistedFaults > 0,
 				What: fmt.Sprintf("%s has %d more findings, of which %d are faults",
 					result.Check, unlisted, unlistedFaults),
+				Mend:  "fix the listed findings, then run spinifex doctor again",
+				Check: result.Check,
 			})
 		}
 		if result.Error != "" {
-			found = append(found, Finding{
-				Fault: true, Check: result.Check, Mend: mendAudit,
-				What: fmt.Sprintf("%s could not be checked: %s", result.Check, result.Error),
-			})
+			f := faultf(remedyAudit, "%s could not be checked: %s", result.Check, result.Error)
+			f.Check = result.Check
+			found = append(found, f)
 		}
 	}
 	return found

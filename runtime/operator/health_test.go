@@ -34,7 +34,7 @@ func TestHealthFindings(t *testing.T) {
 
 func TestResourceFindings_OnlyDaemonsOfEarlierReleases(t *testing.T) {
 	var status ClusterStatus
-	status.add(ProcessInfo{Process: "n1/daemon", Node: "n1", Roles: []string{"daemon"}}, 0)
+	status.addProcess(ProcessInfo{Process: "n1/daemon", Node: "n1", Roles: []string{"daemon"}}, 0)
 	found := status.resourceFindings(t.Context(), nil)
 	require.Len(t, found, 1)
 	assert.True(t, found[0].Fault)

@@ -24,17 +24,17 @@ import (
 )
 
 const (
-	// defaultRootSize is that of an image's root volumes, in GiB, unless its content needs more.
+	// defaultRootSize is the size of an image's root volumes in GiB, unless its content needs more.
 	defaultRootSize = 8
-	// catalogTimeout bounds each look at the records of images, and each change.
+	// catalogTimeout bounds each read or change of the image catalog.
 	catalogTimeout = 30 * time.Second
 )
 
-// The types of the commands for images.
+// Types that the image commands use.
 type (
-	// Image is an image of the cloud.
+	// Image is an entry of the image catalog.
 	Image = ec2.CatalogEntry
-	// ImageProgress is how far a step of AddImage is.
+	// ImageProgress is the progress of one step of AddImage.
 	ImageProgress = image.Progress
 	// Debian describes an image to build.
 	Debian = image.Debian
@@ -43,15 +43,15 @@ type (
 // ImageRequest describes an image to add. A RootSize of 0 and an empty Description are derived from the content.
 type ImageRequest struct {
 	ec2.NewImage
-	// Source is a file, a directory or an OCI reference. Debian, unless nil, is built instead.
+	// Source is a file, a directory or an OCI reference. It is ignored if Debian is set.
 	Source string
 	Debian *Debian
 	// Options must have a Progress.
 	image.Options
 }
 
-// inCatalog calls do with the cloud's images.
-func inCatalog[T any](ctx context.Context, cfg *config.Config, conn *messaging.Conn,
+// withCatalog calls do with the cloud's image catalog.
+func withCatalog[T any](ctx context.Context, cfg *config.Config, conn *messaging.Conn,
 	do func(context.Context, *ec2.Catalog) (T, error)) (result T, err error) {
 	size, err := DeclaredSize(cfg)
 	if err != nil {
@@ -68,23 +68,26 @@ func inCatalog[T any](ctx context.Context, cfg *config.Config, conn *messaging.C
 
 // ListImages returns the images of all accounts.
 func ListImages(ctx context.Context, cfg *config.Config, conn *messaging.Conn) ([]Image, error) {
-	return inCatalog(ctx, cfg, conn, func(ctx context.Context, c *ec2.Catalog) ([]Image, error) { return c.List(ctx) })
+	return withCatalog(ctx, cfg, conn, func(ctx context.Context, c *ec2.Catalog) ([]Image, error) {
+		return c.List(ctx)
+	})
 }
 
 // RemoveImage deregisters an image. The sweep deletes its content once no volume or snapshot needs it.
 func RemoveImage(ctx context.Context, cfg *config.Config, conn *messaging.Conn, id string) (*Image, error) {
-	return inCatalog(ctx, cfg, conn, func(ctx context.Context, c *ec2.Catalog) (*Image, error) {
+	return withCatalog(ctx, cfg, conn, func(ctx context.Context, c *ec2.Catalog) (*Image, error) {
 		return c.Remove(ctx, id)
 	})
 }
 
-// AddImage packs an image, uploads it and registers it. Nothing reaches the cloud before the whole source has been read
-// and checked, and the image appears with one write. A blob that a killed command leaves is found by the sweep.
+// AddImage packs, uploads and registers an image. It reads and validates the whole source before it uploads anything,
+// and registers the image with a single write. If the command is killed, the sweep finds the orphaned blob.
 func AddImage(ctx context.Context, cfg *config.Config, conn *messaging.Conn, r ImageRequest) (*Image, error) {
-	early := r.NewImage
-	early.RootSize = cmp.Or(early.RootSize, defaultRootSize)
-	_, err := inCatalog(ctx, cfg, conn, func(ctx context.Context, c *ec2.Catalog) (*Image, error) {
-		return nil, c.Check(ctx, early)
+	// Validate the request before the slow steps.
+	draft := r.NewImage
+	draft.RootSize = cmp.Or(draft.RootSize, defaultRootSize)
+	_, err := withCatalog(ctx, cfg, conn, func(ctx context.Context, c *ec2.Catalog) (*Image, error) {
+		return nil, c.Check(ctx, draft)
 	})
 	if err != nil {
 		return nil, err
@@ -98,29 +101,31 @@ func AddImage(ctx context.Context, cfg *config.Config, conn *messaging.Conn, r I
 	if err != nil {
 		return nil, err
 	}
-	added, err := inCatalog(ctx, cfg, conn, func(ctx context.Context, c *ec2.Catalog) (*Image, error) {
+	added, err := withCatalog(ctx, cfg, conn, func(ctx context.Context, c *ec2.Catalog) (*Image, error) {
 		return c.Add(ctx, r.NewImage, content)
 	})
-	// After any other error the record may have been written.
-	if refused, ok := errors.AsType[*aws.Error](err); ok && refused.Code == "InvalidAMIName.Duplicate" {
+	// Delete the blob only after a definite rejection: after any other error the record may have been written.
+	if apiErr, ok := errors.AsType[*aws.Error](err); ok && apiErr.Code == "InvalidAMIName.Duplicate" {
 		err = errors.Join(err, blobs.Delete(ctx, content.Blob))
 	}
 	return added, err
 }
 
-// upload stores the image's content, and completes the request from it.
+// upload stores the image's content and derives the request's remaining fields from it.
 func (r *ImageRequest) upload(ctx context.Context, blobs objectstore.Store) (content ec2api.ImageContent, err error) {
 	file, err := os.CreateTemp(r.TempDir, "spinifex-image-")
 	if err != nil {
 		return content, err
 	}
 	defer file.Close()
-	if err := os.Remove(file.Name()); err != nil { // without a name, not even a kill leaves it
+	// Unlink the file now, so that it disappears even if the process is killed.
+	if err := os.Remove(file.Name()); err != nil {
 		return content, err
 	}
 	var info image.Info
 	digest := sha256.New()
-	if w := io.MultiWriter(file, digest); r.Debian != nil {
+	w := io.MultiWriter(file, digest)
+	if r.Debian != nil {
 		info, err = image.BuildDebian(ctx, w, *r.Debian, r.Options)
 	} else {
 		info, err = image.Import(ctx, r.Source, w, r.Options)
@@ -128,14 +133,17 @@ func (r *ImageRequest) upload(ctx context.Context, blobs objectstore.Store) (con
 	if err != nil {
 		return content, err
 	}
-	if err := r.complete(info); err != nil {
+	if err := r.applyImageInfo(info); err != nil {
 		return content, err
 	}
 	content = ec2api.ImageContent{
-		Blob: objectstore.NewKey(machinesapi.ImageBlobs), Format: info.Format,
-		Digest: fmt.Sprintf("sha256:%x", digest.Sum(nil)), Architecture: cmp.Or(info.Architecture, hostArchitecture()),
+		Blob:         objectstore.NewKey(machinesapi.ImageBlobs),
+		Format:       info.Format,
+		Digest:       fmt.Sprintf("sha256:%x", digest.Sum(nil)),
+		Architecture: cmp.Or(info.Architecture, hostArchitecture()),
 	}
-	if content.Size, err = file.Seek(0, io.SeekCurrent); err != nil {
+	content.Size, err = file.Seek(0, io.SeekCurrent)
+	if err != nil {
 		return content, err
 	}
 	counter := &progressWriter{report: r.Progress, state: ImageProgress{Step: "uploading", Total: content.Size}}
@@ -146,7 +154,8 @@ func (r *ImageRequest) upload(ctx context.Context, blobs objectstore.Store) (con
 	return content, nil
 }
 
-func (r *ImageRequest) complete(info image.Info) error {
+// applyImageInfo checks that the image can boot and fits its root volume, and sets the driver and the defaults.
+func (r *ImageRequest) applyImageInfo(info image.Info) error {
 	if !info.Init {
 		return fmt.Errorf("%s has no /sbin/init, so its instances could not boot: add an init system such as systemd",
 			r.Source)
@@ -156,13 +165,15 @@ func (r *ImageRequest) complete(info image.Info) error {
 	} else if !info.Kernel {
 		r.Driver = "container"
 	}
-	need := info.Size
-	if info.Format == image.FormatRootFS { // a virtual machine's disk also needs the file system around it
-		need += need / 4
+	minBytes := info.Size
+	if info.Format == image.FormatRootFS { // a virtual machine's disk also needs room for file system overhead
+		minBytes += minBytes / 4
 	}
-	least := int32((need + 1<<30 - 1) >> 30)
-	if r.RootSize = cmp.Or(r.RootSize, max(least, defaultRootSize)); r.RootSize < least {
-		return fmt.Errorf("a root volume of %d GiB is too small: the image needs %d GiB", r.RootSize, least)
+	const gib = 1 << 30
+	minGiB := int32((minBytes + gib - 1) / gib)
+	r.RootSize = cmp.Or(r.RootSize, max(minGiB, defaultRootSize))
+	if r.RootSize < minGiB {
+		return fmt.Errorf("a root volume of %d GiB is too small: the image needs %d GiB", r.RootSize, minGiB)
 	}
 	r.Description = cmp.Or(r.Description, fmt.Sprintf("%.255s", info.Description))
 	return nil
@@ -175,6 +186,7 @@ func hostArchitecture() string {
 	return runtime.GOARCH
 }
 
+// progressWriter reports the number of bytes written to it.
 type progressWriter struct {
 	report func(ImageProgress)
 	state  ImageProgress

@@ -17,31 +17,31 @@ import (
 )
 
 const (
-	// leaveSubject is where a node is told to leave its cluster, and one that stays to remove its NATS server.
+	// leaveSubject is where a node is told to leave its cluster, and a remaining node to remove the leaver's server.
 	leaveSubject = "spinifex.cluster.leave"
-	// leaveLeaseKey elects the one command that takes a node out.
+	// leaveLeaseKey ensures that only one command at a time removes a node.
 	leaveLeaseKey = "cluster.leave"
-	// LeaveAnswer bounds one of these steps.
+	// LeaveAnswer bounds each request on leaveSubject.
 	LeaveAnswer = 20 * time.Second
-	// leavePoll is how often it is looked whether the node has stopped.
-	leavePoll = 500 * time.Millisecond
+	// leavePollInterval is the pause between checks and retries while a node leaves.
+	leavePollInterval = 500 * time.Millisecond
 )
 
-// leaveRequest is for the process with the NATS server on one node.
+// leaveRequest is sent to the process that runs the NATS server of node To.
 type leaveRequest struct {
 	To string `json:"to"`
-	// Remove is the member whose server it shall remove; none tells To to leave and stop.
+	// Remove is the member whose server To must remove. If it is nil, To itself leaves and stops.
 	Remove *cluster.Member `json:"remove,omitempty"`
 }
 
-// AnswerLeaving does what a leaveRequest asks of a node, until ctx ends: leave makes the node one that has left, and
-// remove takes the NATS server of another member out.
+// AnswerLeaving serves the leave requests for a node until ctx ends. leave marks this node as having left the
+// cluster; remove removes the NATS server of another member.
 func AnswerLeaving(
 	ctx context.Context, conn *messaging.Conn, nodeName string,
 	leave func() error, remove func(context.Context, cluster.Member) error,
 ) error {
-	own := func(r leaveRequest) bool { return r.To == nodeName }
-	return AnswerOwn(ctx, conn, leaveSubject, own, func(ctx context.Context, r leaveRequest) (Nothing, error) {
+	isOwner := func(r leaveRequest) bool { return r.To == nodeName }
+	return AnswerOwn(ctx, conn, leaveSubject, isOwner, func(ctx context.Context, r leaveRequest) (Nothing, error) {
 		if r.Remove == nil {
 			return Nothing{}, leave()
 		}
@@ -49,160 +49,177 @@ func AnswerLeaving(
 	})
 }
 
-func askToLeave(ctx context.Context, conn *messaging.Conn, request leaveRequest) error {
+func sendLeaveRequest(ctx context.Context, conn *messaging.Conn, request leaveRequest) error {
 	fault.Point(ctx, fault.Write)
 	_, err := AskOwner[Nothing](ctx, conn, leaveSubject, request.To, request, LeaveAnswer)
 	return err
 }
 
-// Leave takes a node out of the cluster for good: it hands its leases over, hands the streams over and stops, its copies
-// are made on other nodes where there are any without one, and it is forgotten. One that is dead is taken out likewise.
-// What would lose data or the majority is refused before anything is done. What was interrupted goes on when it is
-// called again. told is told of each step.
-func Leave(ctx context.Context, cfg *config.Config, conn *messaging.Conn, name string, told func(string)) error {
+// Leave permanently removes a node, running or dead, from the cluster. A running node hands over its leases and
+// streams and stops. Its replicas are re-created on nodes that have none, and its records are deleted.
+//
+// Leave fails before it changes anything if the removal would lose data or the quorum. After an interruption, call
+// it again to resume. It reports each step to progress.
+func Leave(ctx context.Context, cfg *config.Config, conn *messaging.Conn, name string, progress func(string)) error {
 	if name == cfg.Node.Name {
-		return fmt.Errorf("%s cannot take itself out: run the command on a node that stays", name)
+		return fmt.Errorf("%s cannot remove itself: run the command on a node that stays", name)
 	}
-	if _, err := lookBeforeLeave(ctx, cfg, conn, name); err != nil {
-		return err // also where no lease can be had
+	// Check before taking the lease too: without a quorum, the operator would otherwise get no explanation.
+	if _, err := inspectForLeave(ctx, cfg, conn, name); err != nil {
+		return err
 	}
-	// Two nodes that leave at once could both be spared one by one, and not together.
-	return exclusively(ctx, cfg, conn, leaveLeaseKey, "leave", told, func(ctx context.Context) error {
+	// Two concurrent removals could each be safe alone, but not together.
+	return withCommandLease(ctx, cfg, conn, leaveLeaseKey, "leave", progress, func(ctx context.Context) error {
 		if err := checkBlobsSurvive(ctx, cfg, conn, name); err != nil {
 			return err
 		}
-		return takeOut(ctx, cfg, conn, name, told)
+		return removeNode(ctx, cfg, conn, name, progress)
 	})
 }
 
-func lookBeforeLeave(ctx context.Context, cfg *config.Config, conn *messaging.Conn, name string) (*ClusterStatus, error) {
+// inspectForLeave returns the cluster's status, and an error if the node cannot leave safely.
+func inspectForLeave(
+	ctx context.Context, cfg *config.Config, conn *messaging.Conn, name string,
+) (*ClusterStatus, error) {
 	status, err := LookAtCluster(ctx, cfg, conn)
 	if err != nil {
 		return nil, err
 	}
-	return status, status.mayLeave(name)
+	return status, status.checkCanLeave(name)
 }
 
-func takeOut(ctx context.Context, cfg *config.Config, conn *messaging.Conn, name string, told func(string)) error {
-	status, err := lookBeforeLeave(ctx, cfg, conn, name)
+func removeNode(
+	ctx context.Context, cfg *config.Config, conn *messaging.Conn, name string, progress func(string),
+) error {
+	status, err := inspectForLeave(ctx, cfg, conn, name)
 	if err != nil {
 		return err
 	}
-	book, err := ClusterBook(cfg, conn)
+	membership, err := ClusterBook(cfg, conn)
 	if err != nil {
 		return err
 	}
-	gone, err := book.Member(ctx, name)
+	member, err := membership.Member(ctx, name)
 	if err != nil {
 		return err
 	}
-	if status.runs(name) {
-		if _, err := NewNodeBook(conn).Drain(ctx, name, false, func(m Moved) { told(fmt.Sprintf("%s moved from %s to %s", m.Key, m.From, m.To)) }); err != nil {
+	if status.isUp(name) {
+		onMove := func(m Moved) { progress(fmt.Sprintf("%s moved from %s to %s", m.Key, m.From, m.To)) }
+		if _, err := NewNodeBook(conn).Drain(ctx, name, false, onMove); err != nil {
 			return err
 		}
-		if err := askToLeave(ctx, conn, leaveRequest{To: name}); err != nil {
+		if err := sendLeaveRequest(ctx, conn, leaveRequest{To: name}); err != nil {
 			return fmt.Errorf("tell %s to leave: %w", name, err)
 		}
-		told("waiting until " + name + " has stopped")
-		if err := awaitStopped(ctx, cfg, conn, name); err != nil {
+		progress("waiting until " + name + " has stopped")
+		if err := waitUntilStopped(ctx, cfg, conn, name); err != nil {
 			return err
 		}
 	}
 	if status.Stage != string(cluster.Alone) {
-		if err := askToLeave(ctx, conn, leaveRequest{To: cfg.Node.Name, Remove: &gone}); err != nil {
+		if err := sendLeaveRequest(ctx, conn, leaveRequest{To: cfg.Node.Name, Remove: &member}); err != nil {
 			return err
 		}
-		told(name + " counts for no majority any more")
+		progress(name + " no longer counts towards the majority")
 	}
 	for {
-		err := book.Forget(ctx, name)
-		if !errors.Is(err, kvsync.ErrUnavailable) { // as while streams elect other leaders
+		err := membership.Forget(ctx, name)
+		if !errors.Is(err, kvsync.ErrUnavailable) { // the store is unavailable while streams elect new leaders
 			return err
 		}
 		select {
 		case <-ctx.Done():
 			return errors.Join(context.Cause(ctx), err)
-		case <-time.After(leavePoll):
+		case <-time.After(leavePollInterval):
 		}
 	}
 }
 
-// awaitStopped waits until no process of a node answers.
-func awaitStopped(ctx context.Context, cfg *config.Config, conn *messaging.Conn, name string) error {
+// waitUntilStopped waits until no process of a node responds.
+func waitUntilStopped(ctx context.Context, cfg *config.Config, conn *messaging.Conn, name string) error {
 	for {
 		status, err := LookAtCluster(ctx, cfg, conn)
-		if err == nil && !status.runs(name) {
+		if err == nil && !status.isUp(name) {
 			return nil
 		}
 		select {
 		case <-ctx.Done():
 			return errors.Join(fmt.Errorf("%s has not stopped: %w", name, context.Cause(ctx)), err)
-		case <-time.After(leavePoll):
+		case <-time.After(leavePollInterval):
 		}
 	}
 }
 
-func (s *ClusterStatus) runs(name string) bool {
+func (s *ClusterStatus) isUp(name string) bool {
 	return slices.ContainsFunc(s.Nodes, func(n NodeStatus) bool { return n.Node == name && n.Up })
 }
 
-// mayLeave says why a node must not be taken out: the others could write nothing, or not all of them have what it has.
-func (s *ClusterStatus) mayLeave(name string) error {
+// checkCanLeave returns an error if the remaining nodes would lack a quorum or some of the node's data.
+func (s *ClusterStatus) checkCanLeave(name string) error {
 	switch {
 	case s.Cluster == "":
-		return errors.New("this node is in no cluster")
+		return errors.New("this node is not in a cluster")
 	case s.Fault != "":
-		return fmt.Errorf("the streams cannot be looked at: %s; spinifex doctor says why", s.Fault)
+		return fmt.Errorf("cannot inspect the streams: %s; run spinifex doctor for details", s.Fault)
 	case s.Stage != string(cluster.Formed) && s.Stage != string(cluster.Alone):
-		return errors.New("the cluster is forming at this moment: try again when it has")
+		return errors.New("the cluster is still forming: try again when it has formed")
 	}
-	var names, away []string
+	var members, down []string
 	for _, n := range s.Nodes {
 		if n.Address == "" {
 			continue // a host without a NATS server
 		}
-		names = append(names, n.Node)
+		members = append(members, n.Node)
 		if n.Node != name && !n.Up {
-			away = append(away, n.Node)
+			down = append(down, n.Node)
 		}
 	}
-	if !slices.Contains(names, name) {
-		return fmt.Errorf("no node of the cluster has the name %q, there are: %s", name, strings.Join(names, ", "))
+	if !slices.Contains(members, name) {
+		return fmt.Errorf("the cluster has no node %q; its nodes are: %s", name, strings.Join(members, ", "))
 	}
 	if s.Stage == string(cluster.Alone) {
-		return nil // it has nothing yet
+		return nil // the node has no data until the cluster forms
 	}
-	left := len(names) - 1
-	if left < 2 {
-		return errors.New("a cluster has two nodes or more: to go on with one, make a backup and restore it on a new node")
+	remaining := len(members) - 1
+	if remaining < 2 {
+		return errors.New("a cluster needs at least two nodes: " +
+			"to continue with one, create a backup and restore it on a new node")
 	}
-	if left-len(away) < majority(left) {
-		return fmt.Errorf("without %s only %d of %d nodes would run, and nothing could be written: start %s first", name, left-len(away), left, strings.Join(away, ", "))
+	if running := remaining - len(down); running < majority(remaining) {
+		return fmt.Errorf("without %s only %d of %d nodes would be running, and writes would stop: start %s first",
+			name, running, remaining, strings.Join(down, ", "))
 	}
-	for _, b := range s.Buckets {
-		others, whole, off := 0, 0, []string(nil)
-		for _, c := range b.Copies {
-			if c.Server == name {
-				continue
-			}
-			others++
-			switch c.State {
-			case kvstore.Whole:
-				whole++
-			case kvstore.Offline:
-				off = append(off, c.Server)
-			}
-		}
-		if whole < majority(others) || whole == 0 {
-			mend := "wait until spinifex bucket audit says that all is well"
-			if len(off) > 0 {
-				mend = "start " + strings.Join(off, ", ") + " first"
-			}
-			return fmt.Errorf("without %s only %d of %d copies of %s would be whole: %s", name, whole, others, b.Bucket, mend)
+	for _, bucket := range s.Buckets {
+		if err := checkBucketSurvives(bucket, name); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// majority is how many of n have to agree.
-func majority(n int) int { return n/2 + 1 }
+// checkBucketSurvives returns an error unless a majority of the bucket's copies on other nodes is complete.
+func checkBucketSurvives(bucket kvstore.BucketReport, leaving string) error {
+	var remaining, complete int
+	var offline []string
+	for _, replica := range bucket.Copies {
+		if replica.Server == leaving {
+			continue
+		}
+		remaining++
+		switch replica.State {
+		case kvstore.Whole:
+			complete++
+		case kvstore.Offline:
+			offline = append(offline, replica.Server)
+		}
+	}
+	if complete >= majority(remaining) {
+		return nil
+	}
+	remedy := "wait until spinifex bucket audit passes"
+	if len(offline) > 0 {
+		remedy = "start " + strings.Join(offline, ", ") + " first"
+	}
+	return fmt.Errorf("without %s only %d of %d copies of %s would be complete: %s",
+		leaving, complete, remaining, bucket.Bucket, remedy)
+}

@@ -20,24 +20,24 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 )
 
-// The types of machines that commands use.
+// Types that the machine commands use.
 type (
 	// Machine is a machine with its status.
 	Machine = machinesapi.Machine
-	// MachineCommand is a command to run in one.
+	// MachineCommand is a command to run in a machine.
 	MachineCommand = machinesapi.Command
 )
 
 const (
-	// machineOwner is the owner and the account of the machines that an operator makes.
+	// machineOwner is the owner and the account of the machines that an operator creates.
 	machineOwner = "operator"
 	maxSpecFile  = 1 << 20
 )
 
-// Fleet is the cloud's machines as a command sees them.
+// Fleet gives a command access to the cloud's machines.
 type Fleet struct {
 	machinesapi.Machines
-	// keyErr is why the sealing key cannot be read. Only secrets need it.
+	// keyErr is the error from loading the sealing key, which only machines with secrets need.
 	keyErr error
 }
 
@@ -45,10 +45,12 @@ type Fleet struct {
 func WithFleet(ctx context.Context, cfg *config.Config, conn *messaging.Conn, do func(*Fleet) error) error {
 	sealer, keyErr := seal.Load(cfg.Node.SealingKey)
 	service := machines.New(machines.Deps{
-		Strategy: machinesapi.Strategy(cfg.Machines.Placement), Ask: conn.AskOwner,
+		Strategy: machinesapi.Strategy(cfg.Machines.Placement),
+		Ask:      conn.AskOwner,
 		Host: domainapi.Host{
 			Bucket: func(name string) *kvstore.Bucket { return kvstore.Open(conn.JetStream(), name) },
-			Sealer: sealer, Log: slog.New(slog.DiscardHandler),
+			Sealer: sealer,
+			Log:    slog.New(slog.DiscardHandler),
 		},
 	})
 	var running sync.WaitGroup
@@ -80,20 +82,21 @@ func (f *Fleet) Apply(ctx context.Context, file io.Reader) (*Machine, error) {
 	var spec machinesapi.Spec
 	decoder := json.NewDecoder(bytes.NewReader(bytes.TrimPrefix(text, []byte("\ufeff"))))
 	decoder.DisallowUnknownFields()
-	switch err := decoder.Decode(&spec); {
+	err = decoder.Decode(&spec)
+	switch {
 	case len(text) > maxSpecFile, err == nil && decoder.More():
-		return nil, fmt.Errorf("want one machine, in at most %d bytes", maxSpecFile)
+		return nil, fmt.Errorf("expected one machine specification of at most %d bytes", maxSpecFile)
 	case err != nil:
-		return nil, fmt.Errorf("want a machine as JSON in UTF-8: %w", err)
+		return nil, fmt.Errorf("expected a machine specification in UTF-8 JSON: %w", err)
 	case cmp.Or(spec.Owner, machineOwner) != machineOwner, len(spec.Volumes) > 0:
-		return nil, fmt.Errorf("machine %.80q: an operator's machine has no other owner and no volumes", spec.Name)
+		return nil, fmt.Errorf("machine %.80q: an operator's machine cannot have another owner or volumes", spec.Name)
 	case f.keyErr != nil && len(spec.Env)+len(spec.Files) > 0:
 		return nil, fmt.Errorf("files and variables need the sealing key: %w", f.keyErr)
 	}
 	spec.Owner = machineOwner
 	m, err := f.Ensure(ctx, machineOwner, spec)
 	if err == nil && (m.State == machinesapi.ShuttingDown || m.State == machinesapi.Terminated) {
-		return nil, fmt.Errorf("machine %s was removed; its name is free an hour after that", spec.Name)
+		return nil, fmt.Errorf("machine %s was removed; its name can be reused an hour after the removal", spec.Name)
 	}
 	return m, err
 }

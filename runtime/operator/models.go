@@ -12,7 +12,7 @@ import (
 	"github.com/mulgadc/spinifex/providers/objectstore"
 )
 
-// The types of the commands for models.
+// Types that the model commands use.
 type (
 	// ModelImport describes a model to add.
 	ModelImport = catalog.Import
@@ -26,14 +26,16 @@ type Models struct {
 	Blobs objectstore.Store
 }
 
-// WithModels calls do with the cloud's models. Blobs is nil unless weights are needed.
-func WithModels(ctx context.Context, cfg *config.Config, conn *messaging.Conn, weights bool, do func(Models) error) error {
+// WithModels calls do with the cloud's models. Blobs is nil unless needWeights is set.
+func WithModels(
+	ctx context.Context, cfg *config.Config, conn *messaging.Conn, needWeights bool, do func(Models) error,
+) error {
 	size, err := DeclaredSize(cfg)
 	if err != nil {
 		return err
 	}
 	m := Models{Admin: ochre.NewAdmin(kvstore.Open(conn.JetStream(), ochre.Bucket, kvstore.WithSize(size)))}
-	if weights {
+	if needWeights {
 		blobs, err := OpenBlobs(ctx, cfg, conn)
 		if err != nil {
 			return err
@@ -41,10 +43,10 @@ func WithModels(ctx context.Context, cfg *config.Config, conn *messaging.Conn, w
 		defer blobs.Close()
 		m.Blobs = blobs
 	}
-	var following sync.WaitGroup
-	defer following.Wait()
+	var wg sync.WaitGroup
+	defer wg.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	following.Go(func() { _ = m.Run(ctx) }) // it returns only the cause of ctx
+	wg.Go(func() { _ = m.Run(ctx) }) // it returns only the cause of ctx
 	return do(m)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/state/clustersize"
@@ -11,144 +12,146 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
-// ErrHealthy refuses a rebuild that nothing asks for.
-var ErrHealthy = errors.New("the bucket of the locks needs no rebuild")
+// maxRebuildWait caps the wait that a stored or reported TTL can impose on a rebuild. It is longer than any TTL that
+// the configuration allows.
+const maxRebuildWait = 10 * time.Minute
 
-// RebuildOptions say how to rebuild.
+// ErrHealthy is returned by Rebuild if the lock bucket is healthy and the rebuild is not forced.
+var ErrHealthy = errors.New("the lock bucket needs no rebuild")
+
+// RebuildOptions configure Rebuild.
 type RebuildOptions struct {
-	// Size of the NATS cluster.
+	// Size is the size of the NATS cluster.
 	Size clustersize.Size
-	// TTL is the time to live that processes are configured with; the longest of this one and of those
-	// seen is waited for.
+	// TTL is the configured lease TTL. Rebuild waits for this long, or for the longest TTL that it finds in use.
 	TTL time.Duration
-	// Force rebuilds a bucket that is healthy.
+	// Force rebuilds even a healthy bucket.
 	Force bool
-	// Wait is told how long the bucket is away before it is made anew; nil is fine.
+	// Wait, if not nil, is called with the length of the wait once the old bucket is deleted.
 	Wait func(time.Duration)
 }
 
-// Rebuilt is what a rebuild did.
+// Rebuilt is the result of a rebuild.
 type Rebuilt struct {
-	// FirstSequence is above every generation that anybody remembers.
+	// FirstSequence is higher than every known generation.
 	FirstSequence uint64 `json:"first_sequence"`
-	// WaitedMS is how long the bucket was away.
+	// WaitedMS is how long the bucket was absent.
 	WaitedMS int64 `json:"waited_ms"`
-	// Leases and Claims are the keys that the old bucket held. Leases are acquired again by those who want
-	// them; a claim is gone until its owner makes it again.
+	// Leases and Claims are the keys of the old bucket. Candidates acquire the leases again; a claim is gone until
+	// its owner re-creates it.
 	Leases []string `json:"leases"`
 	Claims []string `json:"claims"`
 }
 
-// Rebuild deletes the bucket of the locks and makes it anew, above the clock's microseconds, the old
-// stream, every sequence that a live process remembers and every fence.
+// Rebuild deletes and re-creates the lock bucket. The new stream starts above the current time in microseconds, the
+// old stream, every sequence that a running process has seen, and every fence.
 //
-// Between the two it waits for the longest time to live: a holder that is cut off, and has not learned
-// yet that its key is gone, has stopped believing before anybody else can acquire it. A rebuild that was
-// interrupted is run again.
-func (b *LockBook) Rebuild(ctx context.Context, opts RebuildOptions) (Rebuilt, error) {
-	c, err := b.checkUp(ctx, opts.Size)
+// In between it waits for the longest TTL, so that a partitioned holder, which does not know that its key is gone,
+// gives up its lease before another process can acquire it. An interrupted rebuild must be run again.
+func (a *LockBook) Rebuild(ctx context.Context, opts RebuildOptions) (Rebuilt, error) {
+	snap, err := a.snapshot(ctx, opts.Size)
 	if err != nil {
 		return Rebuilt{}, err
 	}
-	if c.err != nil {
-		return Rebuilt{}, fmt.Errorf("rebuild: %w", c.err)
+	if snap.err != nil {
+		return Rebuilt{}, fmt.Errorf("rebuild: %w", snap.err)
 	}
-	if !opts.Force && !c.needsRebuild() {
+	if !opts.Force && !snap.needsRebuild() {
 		return Rebuilt{}, ErrHealthy
 	}
-	done := Rebuilt{Leases: []string{}, Claims: []string{}}
-	wait := c.longestTTL(opts.TTL)
-	floor := c.floor()
-	for _, entry := range c.in.Entries {
-		if record, ok := readLockRecord(entry.Value); ok && record.TTLMillis == 0 {
-			done.Claims = append(done.Claims, entry.Key)
+	result := Rebuilt{Leases: []string{}, Claims: []string{}}
+	for _, entry := range snap.bucket.Entries {
+		if record, ok := decodeLockRecord(entry.Value); ok && record.TTLMillis == 0 {
+			result.Claims = append(result.Claims, entry.Key)
 		} else {
-			done.Leases = append(done.Leases, entry.Key)
+			result.Leases = append(result.Leases, entry.Key)
 		}
 	}
-	if err := kvstore.CheckRebuild(b.conn.JetStream(), opts.Size, floor); err != nil {
-		return done, err
+	floor := snap.highestSequence()
+	if err := kvstore.CheckRebuild(a.conn.JetStream(), opts.Size, floor); err != nil {
+		return result, err
 	}
-	if _, err := kvstore.DeleteBucketIfExists(ctx, b.conn.JetStream(), b.bucket.Name()); err != nil {
-		return done, fmt.Errorf("rebuild: %w", err)
+	if _, err := kvstore.DeleteBucketIfExists(ctx, a.conn.JetStream(), a.bucket.Name()); err != nil {
+		return result, fmt.Errorf("rebuild: %w", err)
 	}
-	done.WaitedMS = wait.Milliseconds()
+	wait := snap.longestTTL(opts.TTL)
+	result.WaitedMS = wait.Milliseconds()
 	if opts.Wait != nil {
 		opts.Wait(wait)
 	}
-	if done.FirstSequence, err = b.makeAnew(ctx, opts.Size, floor, wait); err != nil {
-		return done, fmt.Errorf("rebuild: the old bucket is deleted, run it again: %w", err)
+	result.FirstSequence, err = a.recreateAfter(ctx, wait, opts.Size, floor)
+	if err != nil {
+		return result, fmt.Errorf("rebuild is incomplete and the old bucket is deleted; run it again: %w", err)
 	}
-	return done, nil
+	return result, nil
 }
 
-// makeAnew waits, looks once more who remembers what, since who was cut off may have come back, and makes
-// the bucket.
-func (b *LockBook) makeAnew(ctx context.Context, size clustersize.Size, floor uint64, wait time.Duration) (uint64, error) {
+// recreateAfter waits, then creates the lock bucket and returns its first sequence. It surveys the processes again
+// first, because a partitioned one may have come back.
+func (a *LockBook) recreateAfter(
+	ctx context.Context, wait time.Duration, size clustersize.Size, floor uint64,
+) (uint64, error) {
 	select {
 	case <-time.After(wait):
 	case <-ctx.Done():
 		return 0, context.Cause(ctx)
 	}
-	c, err := b.checkUp(ctx, size)
+	snap, err := a.snapshot(ctx, size)
 	if err != nil {
 		return 0, err
 	}
-	if c.err != nil {
-		return 0, c.err
+	if snap.err != nil {
+		return 0, snap.err
 	}
-	return kvstore.RebuildSync(ctx, b.conn.JetStream(), size, max(floor, c.floor()))
+	return kvstore.RebuildSync(ctx, a.conn.JetStream(), size, max(floor, snap.highestSequence()))
 }
 
-// floor is the highest sequence that the stream, a process or a fence knows.
-func (c *checkup) floor() uint64 {
-	floor := max(c.in.LastSeq, c.fence)
-	for _, a := range c.answers {
-		floor = max(floor, a.SyncSequence)
+// highestSequence returns the highest sequence found in the stream, a process's report or a fence.
+func (s *lockSnapshot) highestSequence() uint64 {
+	highest := max(s.bucket.LastSeq, s.highestFence)
+	for _, p := range s.processes {
+		highest = max(highest, p.SyncSequence)
 	}
-	return floor
+	return highest
 }
 
-func (c *checkup) needsRebuild() bool {
-	for _, f := range c.findings() {
-		if f.rebuild {
-			return true
-		}
+func (s *lockSnapshot) needsRebuild() bool {
+	if !s.bucket.Exists {
+		return true // a rebuild may have been interrupted, with no process left that has seen the old bucket
 	}
-	// A rebuild that was interrupted, with nobody alive who remembers the bucket.
-	return !c.in.Exists
+	return slices.ContainsFunc(s.findings(), func(f Finding) bool { return f.needsRebuild })
 }
 
-// longestTTL is the longest of the times to live that are configured, recorded and answered.
-func (c *checkup) longestTTL(configured time.Duration) time.Duration {
+// longestTTL returns the longest of the configured, stored and reported TTLs.
+func (s *lockSnapshot) longestTTL(configured time.Duration) time.Duration {
 	longest := configured
-	for _, entry := range c.in.Entries {
-		if record, ok := readLockRecord(entry.Value); ok {
-			longest = max(longest, min(millis(record.TTLMillis), longestRecordTTL))
+	for _, entry := range s.bucket.Entries {
+		if record, ok := decodeLockRecord(entry.Value); ok {
+			longest = max(longest, min(millis(record.TTLMillis), maxRebuildWait))
 		}
 	}
-	for _, a := range c.answers {
-		for _, view := range a.Locks {
-			longest = max(longest, min(millis(view.TTLMS), longestRecordTTL))
+	for _, p := range s.processes {
+		for _, lease := range p.Locks {
+			longest = max(longest, min(millis(lease.TTLMS), maxRebuildWait))
 		}
 	}
 	return longest
 }
 
-// longestRecordTTL bounds what a record or an answer can make a rebuild wait: more than any configuration allows.
-const longestRecordTTL = 10 * time.Minute
-
-// CheckLost is kvsync.ErrStoreRegressed when the bucket of the locks is gone and a process or a fence remembers it, and
-// kvsync.ErrUnavailable when that cannot be told.
-func (b *LockBook) CheckLost(ctx context.Context, size clustersize.Size) error {
-	c, err := b.checkUp(ctx, size)
+// CheckLost returns kvsync.ErrStoreRegressed if the lock bucket is missing although a process or a fence shows that
+// it existed, and kvsync.ErrUnavailable if that cannot be determined.
+func (a *LockBook) CheckLost(ctx context.Context, size clustersize.Size) error {
+	snap, err := a.snapshot(ctx, size)
 	if err == nil {
-		err = c.err
+		err = snap.err
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", kvsync.ErrUnavailable, err)
 	}
-	if f := c.missing(); !c.in.Exists && f.rebuild {
+	if snap.bucket.Exists {
+		return nil
+	}
+	if f := snap.missingBucketFinding(); f.needsRebuild {
 		return fmt.Errorf("%w: %s: see %s", kvsync.ErrStoreRegressed, f.What, f.Mend)
 	}
 	return nil

@@ -15,8 +15,9 @@ import (
 	"github.com/mulgadc/spinifex/runtime/node"
 )
 
-// DeclaredSize is that of the node's cluster for the embedded server, one node without a cluster, and what is
-// configured for an external cluster; undeclared is fine for an external server that is no cluster.
+// DeclaredSize returns the intended size of the NATS cluster. With the embedded server, that is the size of the node's
+// cluster, or one for a standalone node. With external servers it is nats.servers, which may be unset for a single
+// server.
 func DeclaredSize(cfg *config.Config) (clustersize.Size, error) {
 	switch {
 	case cfg.NATS.URL == "":
@@ -31,7 +32,7 @@ func DeclaredSize(cfg *config.Config) (clustersize.Size, error) {
 	return clustersize.Size{}, nil
 }
 
-// ExternalNATS is how the servers at nats.url are reached.
+// ExternalNATS returns the options for connecting to the servers at nats.url.
 func ExternalNATS(cfg *config.Config) (messaging.Options, error) {
 	opts := messaging.Options{URL: cfg.NATS.URL}
 	if cfg.NATS.Certificate == "" {
@@ -42,7 +43,9 @@ func ExternalNATS(cfg *config.Config) (messaging.Options, error) {
 		return opts, fmt.Errorf("nats.certificate = %q: %w", cfg.NATS.Certificate, err)
 	}
 	if time.Now().After(id.Expires()) {
-		return opts, fmt.Errorf("nats.certificate = %q: it ended %s: make another with spinifex cluster certificate", cfg.NATS.Certificate, id.Expires().Format(time.RFC3339))
+		return opts, fmt.Errorf("nats.certificate = %q: the certificate expired at %s: "+
+			"issue a new one with spinifex cluster certificate",
+			cfg.NATS.Certificate, id.Expires().Format(time.RFC3339))
 	}
 	opts.TLS = id.Client()
 	return opts, nil
@@ -58,21 +61,26 @@ func ClusterBook(cfg *config.Config, conn *messaging.Conn) (*cluster.Membership,
 	return cluster.NewMembership(open), nil
 }
 
-// Within makes options those of a connection to a server of this process, as the operator.
+// Within returns opts, changed to connect to an in-process server as the operator.
 func Within(store *node.NATSServer, opts messaging.Options) messaging.Options {
 	client := store.Client(node.RoleOperator)
-	opts.InProcess, opts.User, opts.Password = store, client.User, client.Password
+	opts.InProcess = store
+	opts.User = client.User
+	opts.Password = client.Password
 	return opts
 }
 
-// OpenIdle locks the directory of a node that does not run, and reads what it remembers of its cluster.
+// OpenIdle locks the data directory of a stopped node and reads its cluster state, which is nil for a
+// standalone node. command names the calling command in the error for a running node.
 func OpenIdle(cfg *config.Config, command string) (*node.DataDir, *cluster.State, error) {
 	if cfg.NATS.URL != "" {
-		return nil, nil, errors.New("nats.url is set: nodes that use an external NATS server need no cluster of their own")
+		return nil, nil, errors.New("nats.url is set: " +
+			"a node that uses an external NATS server has no cluster of its own")
 	}
 	data, err := node.OpenDataDir(cfg.Node.DataDir, node.RoleNATS, node.RoleDaemon)
 	if errors.Is(err, node.ErrInUse) {
-		return nil, nil, fmt.Errorf("this node runs: stop it, then spinifex %s, then start it again: %w", command, err)
+		return nil, nil, fmt.Errorf("this node is running: stop it, run spinifex %s, then start it again: %w",
+			command, err)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -84,17 +92,29 @@ func OpenIdle(cfg *config.Config, command string) (*node.DataDir, *cluster.State
 	return data, state, nil
 }
 
-// CheckStateKept refuses the directory of a node that does not know any more that it is one of a cluster: it would begin a
-// cloud of its own, without a user or a zone, under the addresses where clients look for theirs.
+// CheckStateKept returns an error if the directory belongs to a cluster member that has lost its cluster state.
+// Such a node would start an empty cloud, with no users or zones, at the addresses where clients expect the real one.
 func CheckStateKept(data *node.DataDir, state *cluster.State) error {
 	if state != nil || !HasCopies(data) {
 		return nil
 	}
-	return fmt.Errorf("node.data_dir = %q: it is that of a node of a cluster, and the file cluster/state.json is gone: put it back, or take the node out with spinifex cluster leave on another one, move the directory away and join again", data.Path())
+	return fmt.Errorf("node.data_dir = %q: the directory belongs to a cluster member, "+
+		"but cluster/state.json is missing: restore that file, "+
+		"or run spinifex cluster leave on another node, move the directory aside and join again", data.Path())
 }
 
-// HasCopies reports whether a node has streams of a cluster.
+// HasCopies reports whether a node has replicas of a cluster's streams.
 func HasCopies(data *node.DataDir) bool {
 	_, err := os.Stat(data.Path("nats", "cluster"))
 	return err == nil
+}
+
+// usesClusterStore reports whether the node's data is in its cluster store. The first node keeps using its standalone
+// store until the cluster has formed.
+func usesClusterStore(data *node.DataDir, state *cluster.State) bool {
+	return HasCopies(data) && (state == nil || !state.First)
+}
+
+func noCloudDataError(dir string, cause error) error {
+	return fmt.Errorf("no cloud has run in %s: %w", dir, cause)
 }

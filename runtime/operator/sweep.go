@@ -22,7 +22,7 @@ import (
 const SweepSubject = "spinifex.gc"
 
 const (
-	// maxListed bounds the findings and the errors of one answer. All garbage is counted and removed.
+	// maxListed bounds the findings and the errors in one response. All garbage is still counted and removed.
 	maxListed = 1000
 	// A survey that misses a node is repeated with twice the wait, up to maxSurveyWait.
 	firstSurveyWait = 500 * time.Millisecond
@@ -33,24 +33,24 @@ const (
 // Swept is the outcome of a sweep.
 type Swept struct {
 	Garbage []SweptItem `json:"garbage"`
-	// Found, Removed and Bytes count what is not listed, too.
+	// Found, Removed and Bytes include the garbage that is not listed.
 	Found   int   `json:"found"`
 	Removed int   `json:"removed"`
 	Bytes   int64 `json:"bytes"`
 	// Errors are collectors that failed and garbage that could not be removed.
 	Errors []string `json:"errors,omitzero"`
-	// Skipped are nodes that did not answer: their disks were not looked at.
+	// Skipped are nodes that did not respond, so their disks were not checked.
 	Skipped []string `json:"skipped,omitzero"`
 }
 
-// SweptItem is one piece of garbage. Node is set for what is on a node's own disk.
+// SweptItem is one piece of garbage. Node is set for garbage on a node's local disk.
 type SweptItem struct {
 	machinesapi.Garbage
 	Node    string `json:"node,omitzero"`
 	Removed bool   `json:"removed"`
 }
 
-// Err is nil if nothing failed.
+// Err summarizes the first ten errors. It returns nil if nothing failed.
 func (s *Swept) Err() error {
 	if len(s.Errors) == 0 {
 		return nil
@@ -63,23 +63,28 @@ type sweepRequest struct {
 	Process    string   `json:"process,omitzero"`
 	Collectors []string `json:"collectors,omitzero"`
 	Remove     bool     `json:"remove,omitzero"`
-	// Periodic spares manual garbage, and what was written before Since.
+	// Periodic keeps garbage that only an operator may remove, and garbage written before Since.
 	Periodic bool      `json:"periodic,omitzero"`
 	Since    time.Time `json:"since,omitzero"`
 }
 
-func (r sweepRequest) removes(g machinesapi.Garbage) bool {
-	doubtful := g.Manual || !g.Written.IsZero() && g.Written.Before(r.Since)
-	return r.Remove && (!r.Periodic || !doubtful)
+func (r sweepRequest) shouldRemove(g machinesapi.Garbage) bool {
+	predatesStore := !g.Written.IsZero() && g.Written.Before(r.Since)
+	if r.Periodic && (g.Manual || predatesStore) {
+		return false
+	}
+	return r.Remove
 }
 
+// sweepOffer lists the collectors of a process.
 type sweepOffer struct {
 	Process string `json:"process"`
-	// Local has the names of all its collectors, and whether each is local.
+	// Local maps the name of each collector to whether it is local to the node.
 	Local map[string]bool `json:"local"`
 }
 
-// Sweep is an operator's sweep. One that has removed all garbage without an error resumes a paused PeriodicSweep.
+// Sweep finds garbage for an operator, and removes it if remove is set. Removing all garbage without an error resumes
+// a paused PeriodicSweep.
 func Sweep(ctx context.Context, conn *messaging.Conn, fleet machinesapi.Machines, remove bool) (*Swept, error) {
 	swept, err := runCollectors(ctx, conn, fleet, sweepRequest{Remove: remove})
 	if err == nil && remove && swept.Err() == nil {
@@ -101,57 +106,71 @@ func runCollectors(ctx context.Context, conn *messaging.Conn, fleet machinesapi.
 	if err != nil {
 		return nil, err
 	}
-	parts, assigned := make([]Swept, len(offers)), map[string]bool{}
-	var asking sync.WaitGroup
+	results := make([]Swept, len(offers))
+	assigned := map[string]bool{} // by collector name
+	var wg sync.WaitGroup
 	for i, process := range slices.Sorted(maps.Keys(offers)) {
 		request := mode
 		request.Process = process
 		for name, local := range offers[process] {
 			if local || !assigned[name] {
-				request.Collectors, assigned[name] = append(request.Collectors, name), true
+				request.Collectors = append(request.Collectors, name)
+				assigned[name] = true
 			}
 		}
-		asking.Go(func() {
-			var err error
-			if parts[i], err = AskOwner[Swept](ctx, conn, SweepSubject, process, request, machines.SweepTimeout); err != nil {
-				parts[i].Errors = []string{err.Error()}
+		wg.Go(func() {
+			result, err := AskOwner[Swept](ctx, conn, SweepSubject, process, request, machines.SweepTimeout)
+			if err != nil {
+				result.Errors = []string{err.Error()}
 			}
+			results[i] = result
 		})
 	}
-	asking.Wait()
-	all := &Swept{Garbage: []SweptItem{}, Skipped: skipped}
-	for _, p := range parts {
-		all.Garbage, all.Errors = append(all.Garbage, p.Garbage...), append(all.Errors, p.Errors...)
-		all.Found, all.Removed, all.Bytes = all.Found+p.Found, all.Removed+p.Removed, all.Bytes+p.Bytes
+	wg.Wait()
+	total := &Swept{Garbage: []SweptItem{}, Skipped: skipped}
+	for _, result := range results {
+		total.Garbage = append(total.Garbage, result.Garbage...)
+		total.Errors = append(total.Errors, result.Errors...)
+		total.Found += result.Found
+		total.Removed += result.Removed
+		total.Bytes += result.Bytes
 	}
-	return all, nil
+	return total, nil
 }
 
-// surveyCollectors returns the collectors by process, and the nodes of which no process has answered.
+// surveyCollectors returns the collectors by process, and the nodes from which no process responded.
 func surveyCollectors(ctx context.Context, conn *messaging.Conn,
 	nodes []machinesapi.Node) (map[string]map[string]bool, []string, error) {
-	offers, answered, daemon := map[string]map[string]bool{}, map[string]bool{}, false
-	awaited := func(n machinesapi.Node) bool { return !n.Unreachable && !answered[n.Name] }
-	for wait := firstSurveyWait; wait <= maxSurveyWait && (!daemon || slices.ContainsFunc(nodes, awaited)); wait *= 2 {
+	offers := map[string]map[string]bool{}
+	responded := map[string]bool{} // by node
+	daemonResponded := false
+	isAwaited := func(n machinesapi.Node) bool { return !n.Unreachable && !responded[n.Name] }
+	for wait := firstSurveyWait; wait <= maxSurveyWait; wait *= 2 {
 		replies, err := conn.Survey(ctx, SweepSubject, []byte("{}"), wait)
 		if err != nil {
 			return nil, nil, err
 		}
 		for _, reply := range replies {
 			var offer sweepOffer
-			if json.Unmarshal(reply.Data, &offer) == nil {
-				process := cmp.Or(reply.From, offer.Process)
-				node, role, _ := strings.Cut(process, "/")
-				offers[process], answered[node], daemon = offer.Local, true, daemon || role == "daemon"
+			if json.Unmarshal(reply.Data, &offer) != nil {
+				continue
 			}
+			process := cmp.Or(reply.From, offer.Process)
+			nodeName, role, _ := strings.Cut(process, "/")
+			offers[process] = offer.Local
+			responded[nodeName] = true
+			daemonResponded = daemonResponded || role == "daemon"
+		}
+		if daemonResponded && !slices.ContainsFunc(nodes, isAwaited) {
+			break
 		}
 	}
-	if !daemon {
-		return nil, nil, errors.New("no daemon answers")
+	if !daemonResponded {
+		return nil, nil, errors.New("no daemon responded")
 	}
 	var skipped []string
 	for _, n := range nodes {
-		if !answered[n.Name] {
+		if !responded[n.Name] {
 			skipped = append(skipped, n.Name)
 		}
 	}
@@ -166,17 +185,18 @@ type Sweeper struct {
 	Log        *slog.Logger
 }
 
-// Run answers until ctx ends.
+// Run serves sweep requests until ctx ends.
 func (s Sweeper) Run(ctx context.Context, conn *messaging.Conn) error {
 	offer := sweepOffer{Process: s.Process, Local: map[string]bool{}}
 	for _, c := range s.Collectors {
 		offer.Local[c.Name] = c.Local
 	}
-	return conn.AnswerParallel(ctx, SweepSubject, parallelSweeps, func(ctx context.Context, body []byte) ([]byte, error) {
+	handle := func(ctx context.Context, body []byte) ([]byte, error) {
 		var request sweepRequest
-		switch err := json.Unmarshal(body, &request); {
-		case err != nil:
+		if err := json.Unmarshal(body, &request); err != nil {
 			return nil, err
+		}
+		switch {
 		case request.Process == "":
 			return json.Marshal(offer)
 		case request.Process != s.Process:
@@ -191,9 +211,11 @@ func (s Sweeper) Run(ctx context.Context, conn *messaging.Conn) error {
 			}
 		}
 		return json.Marshal(out)
-	})
+	}
+	return conn.AnswerParallel(ctx, SweepSubject, parallelSweeps, handle)
 }
 
+// collect runs one collector and adds its results to out.
 func (s Sweeper) collect(ctx context.Context, c machinesapi.Collector, request sweepRequest, out *Swept) {
 	fail := func(err error) {
 		if len(out.Errors) < maxListed {
@@ -208,11 +230,11 @@ func (s Sweeper) collect(ctx context.Context, c machinesapi.Collector, request s
 	for _, g := range found {
 		item := SweptItem{Garbage: g}
 		if c.Local {
-			item.Node, _, _ = strings.Cut(s.Process, "/")
+			item.Node = nodeOf(s.Process)
 		}
 		out.Found++
 		out.Bytes += g.Bytes
-		if request.removes(g) {
+		if request.shouldRemove(g) {
 			if err := g.Remove(ctx); err != nil {
 				fail(fmt.Errorf("remove %s %s: %w", g.Kind, g.ID, err))
 			} else {

@@ -22,38 +22,40 @@ import (
 // so the absence of a record proves nothing. The key is reserved: lists and watches leave it out.
 const sweepMarkKey = "_sweep"
 
-// guardedBuckets have the records that keep users' data from the sweep, except for the first: no backup has that one,
-// so a restore shows as its loss.
+// guardedBuckets returns the buckets whose records protect users' data from the sweep, and the nodes bucket. Backups
+// omit the nodes bucket, so a restore is detected as the loss of that bucket.
 func guardedBuckets() []string {
 	return []string{messaging.NodesBucket, machinesapi.Bucket, ec2api.Bucket, s3.Bucket, index.Bucket, objects.Bucket}
 }
 
 type sweepMark struct {
-	// Since is when the store was created. Older blobs are from an earlier one, whose marks may all be lost with it.
+	// Since is when the store was created. Older blobs belong to an earlier store, which may have been lost
+	// together with all its marks.
 	Since time.Time `json:"since,omitzero"`
 }
 
-// sweepMarks is what the guarded buckets hold.
+// sweepMarks is the state of the marks in all guarded buckets.
 type sweepMarks struct {
 	sweepMark
 	revs    map[string]uint64 // by bucket
-	missing []string
+	missing []string          // buckets without a mark
 }
 
 func readSweepMarks(ctx context.Context, conn *messaging.Conn) (sweepMarks, error) {
 	marks := sweepMarks{revs: map[string]uint64{}}
 	for _, name := range guardedBuckets() {
-		var e kvstore.Entry
+		var entry kvstore.Entry
 		exists, err := kvstore.Exists(ctx, conn.JetStream(), name) // opening the bucket would create it
 		if exists {
-			e, err = kvstore.Open(conn.JetStream(), name).Get(ctx, sweepMarkKey)
+			entry, err = kvstore.Open(conn.JetStream(), name).Get(ctx, sweepMarkKey)
 		}
-		if errors.Is(err, kvstore.ErrNotFound) || err == nil && !exists {
+		if errors.Is(err, kvstore.ErrNotFound) || (err == nil && !exists) {
 			marks.missing = append(marks.missing, name)
 			continue
 		}
 		if err == nil {
-			marks.revs[name], err = e.Rev, json.Unmarshal(e.Value, &marks.sweepMark)
+			marks.revs[name] = entry.Rev
+			err = json.Unmarshal(entry.Value, &marks.sweepMark)
 		}
 		if err != nil {
 			return marks, fmt.Errorf("read the sweep's mark in %s: %w", name, err)
@@ -75,8 +77,8 @@ func (m sweepMarks) write(ctx context.Context, open func(string) *kvstore.Bucket
 	return nil
 }
 
-// PeriodicSweep is the sweep that no operator has asked for. It leaves whatever may be users' data that has lost its
-// record, and after a restore or the loss of a bucket it removes nothing until Sweep has run.
+// PeriodicSweep is the automatic sweep. It keeps anything that might be user data whose record was lost. After a
+// restore or the loss of a bucket, it removes nothing until an operator has run Sweep.
 func PeriodicSweep(ctx context.Context, conn *messaging.Conn, fleet machinesapi.Machines,
 	open func(string) *kvstore.Bucket, log *slog.Logger) error {
 	const advice = "check spinifex gc --dry-run, then run spinifex gc"
@@ -102,7 +104,7 @@ func PeriodicSweep(ctx context.Context, conn *messaging.Conn, fleet machinesapi.
 		return err
 	}
 	if left := swept.Found - swept.Removed; left > 0 {
-		log.Warn("the sweep has left garbage to an operator: "+advice, "count", left)
+		log.Warn("the sweep found garbage that only an operator may remove: "+advice, "count", left)
 	}
 	return swept.Err()
 }
@@ -110,8 +112,12 @@ func PeriodicSweep(ctx context.Context, conn *messaging.Conn, fleet machinesapi.
 // resumePeriodicSweep records that an operator has accepted the records as they are.
 func resumePeriodicSweep(ctx context.Context, conn *messaging.Conn) error {
 	marks, err := readSweepMarks(ctx, conn)
-	if err != nil || len(marks.revs) == 0 || len(marks.missing) == 0 && marks.Since.IsZero() {
+	if err != nil {
 		return err
+	}
+	restricted := len(marks.missing) > 0 || !marks.Since.IsZero()
+	if len(marks.revs) == 0 || !restricted {
+		return nil
 	}
 	marks.Since = time.Time{}
 	return marks.write(ctx, func(name string) *kvstore.Bucket { return kvstore.Open(conn.JetStream(), name) })

@@ -21,16 +21,16 @@ type emptyFleet struct{ machinesapi.Machines }
 
 func (emptyFleet) Nodes(context.Context) ([]machinesapi.Node, error) { return nil, nil }
 
-func TestOnlyAnOperatorRemovesDataThatMayHaveLostItsRecord(t *testing.T) {
-	require.Contains(t, notKept(), kvstore.BucketStream(messaging.NodesBucket), "this is how a restore is noticed")
+func TestPeriodicSweep_KeepsPossibleUserData(t *testing.T) {
+	require.Contains(t, excludedStreams(), kvstore.BucketStream(messaging.NodesBucket), "needed to detect a restore")
 	testkit.Bubble(t, func(t *testing.T) {
 		srv, _, _ := testkit.StartTestJetStream(t)
 		conn, err := messaging.Connect(t.Context(), messaging.Options{Name: "n1/daemon", InProcess: srv})
 		require.NoError(t, err)
 		defer conn.Close()
 		ctx, cancel := context.WithCancel(t.Context())
-		var answering sync.WaitGroup
-		defer answering.Wait()
+		var wg sync.WaitGroup
+		defer wg.Wait()
 		defer cancel()
 		open := func(name string) *kvstore.Bucket { return kvstore.Open(conn.JetStream(), name) }
 		_, err = open(messaging.NodesBucket).Barrier(ctx)
@@ -42,12 +42,18 @@ func TestOnlyAnOperatorRemovesDataThatMayHaveLostItsRecord(t *testing.T) {
 		}
 		removals := make(chan string, len(garbage))
 		for i, g := range garbage {
-			garbage[i].Remove = func(context.Context) error { removals <- g.ID; return nil }
+			garbage[i].Remove = func(context.Context) error {
+				removals <- g.ID
+				return nil
+			}
 		}
-		sweeper := Sweeper{Process: "n1/daemon", Log: slog.New(slog.DiscardHandler), Collectors: []machinesapi.Collector{
-			{Name: "all", Find: func(context.Context) ([]machinesapi.Garbage, error) { return garbage, nil }},
-		}}
-		answering.Go(func() { _ = sweeper.Run(ctx, conn) })
+		find := func(context.Context) ([]machinesapi.Garbage, error) { return garbage, nil }
+		sweeper := Sweeper{
+			Process:    "n1/daemon",
+			Log:        slog.New(slog.DiscardHandler),
+			Collectors: []machinesapi.Collector{{Name: "all", Find: find}},
+		}
+		wg.Go(func() { _ = sweeper.Run(ctx, conn) })
 		synctest.Wait()
 		removed := func(err error) (ids []string) {
 			require.NoError(t, err)

@@ -1,0 +1,177 @@
+package operator
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/runtime/cluster"
+)
+
+const (
+	// maxClockOffset is the largest clock difference that the doctor accepts. Signed calls between nodes tolerate a
+	// few seconds and clients' signatures minutes; leases do not depend on it.
+	maxClockOffset = time.Second
+	// minCertificateLife is the remaining validity below which a node's certificate should have been renewed.
+	minCertificateLife = 20 * 24 * time.Hour
+)
+
+// Findings returns the doctor's findings about the nodes and the streams.
+func (s *ClusterStatus) Findings() []Finding {
+	var found []Finding
+	for _, n := range s.Nodes {
+		switch {
+		case n.Up:
+			found = append(found, n.findings()...)
+		case s.Stage == string(cluster.Alone):
+			found = append(found, faultf(remedyStart,
+				"%s has joined, but is not running or is waiting for all %d nodes to start", n.Node, s.Declared))
+		}
+	}
+	return slices.Concat(found, s.downFindings(), s.clusterFindings(), s.damageFindings(), s.replicaFindings())
+}
+
+// findings checks the disk usage, the clock and the certificate of a running node.
+func (n *NodeStatus) findings() []Finding {
+	var found []Finding
+	if n.Disk != nil && n.Disk.Filling() && !n.Disk.Full() && n.Stuck == "" {
+		found = append(found, warningf(remedyDisk,
+			"the disk of %s is %.0f %% full: new data will be rejected when only the reserve is left",
+			n.Node, 100*n.Disk.Used()))
+	}
+	if offset := millis(n.ClockOffsetMS); offset.Abs() > maxClockOffset {
+		found = append(found, warningf("chronyc makestep",
+			"the clock of %s differs from the other nodes by %s", n.Node, offset))
+	}
+	if !n.CertificateExpires.IsZero() && time.Until(n.CertificateExpires) < minCertificateLife {
+		found = append(found, faultf(remedyStart, "the certificate of %s expires at %s and has not been renewed",
+			n.Node, n.CertificateExpires.Format(time.RFC3339)))
+	}
+	return found
+}
+
+// downFindings reports the nodes that are down: together if the quorum is lost, otherwise one by one.
+func (s *ClusterStatus) downFindings() []Finding {
+	down := s.downNodes()
+	if stores := s.countStores(); len(down) > 0 && stores.writable < stores.quorum() {
+		return []Finding{faultf(remedyStart,
+			"nodes %s do not respond, and nothing can be stored without a majority: start them",
+			strings.Join(down, ", "))}
+	}
+	var found []Finding
+	for _, name := range down {
+		found = append(found, faultf(remedyStart, "node %s does not respond: start it or replace it", name))
+	}
+	return found
+}
+
+// clusterFindings reports problems of the cluster as a whole.
+func (s *ClusterStatus) clusterFindings() []Finding {
+	var up int
+	var drained, versions []string
+	for _, n := range s.Nodes {
+		if !n.Up {
+			continue
+		}
+		up++
+		versions = append(versions, n.Version)
+		if n.Drained {
+			drained = append(drained, n.Node)
+		}
+	}
+	slices.Sort(versions)
+	versions = slices.Compact(versions)
+
+	var found []Finding
+	if up > 0 && len(drained) == up {
+		found = append(found, faultf("spinifex node uncordon "+drained[0],
+			"every running node is drained, so no work that needs a leader is done"))
+	}
+	if s.Cluster != "" && len(s.Nodes) < s.Declared {
+		found = append(found, faultf("spinifex cluster token",
+			"the cluster has %d of %d declared nodes: add another node; until then, %s",
+			len(s.Nodes), s.Declared, describeFailureTolerance(len(s.Nodes))))
+	}
+	if len(versions) > 1 {
+		found = append(found, warningf("spinifex version",
+			"the nodes run different versions: %s", strings.Join(versions, ", ")))
+	}
+	if s.Fault != "" && len(s.downNodes()) == 0 {
+		found = append(found, faultf(remedyStatus, "cannot inspect the streams (%d of %d nodes are up): %s",
+			up, max(len(s.Nodes), s.Declared), s.Fault))
+	}
+	return found
+}
+
+// describeFailureTolerance says how many failures a cluster of the given size survives.
+func describeFailureTolerance(nodes int) string {
+	if spare := nodes - majority(nodes); spare > 0 {
+		return fmt.Sprintf("%d can be down at a time", spare)
+	}
+	return "the failure of any node stops the cloud"
+}
+
+// replicaFindings reports streams that could not be audited, full disks, and missing or incomplete replicas.
+func (s *ClusterStatus) replicaFindings() []Finding {
+	var underReplicated []string
+	failed := map[string][]string{}  // buckets by error
+	copying := map[string][]string{} // buckets by server
+	offline := map[string][]string{} // buckets by server
+	for _, b := range s.Buckets {
+		switch {
+		case b.Error != "":
+			failed[b.Error] = append(failed[b.Error], b.Bucket)
+		case b.ReplicasActual < b.ReplicasWanted:
+			underReplicated = append(underReplicated, b.Bucket)
+		case len(b.Copies) > 0 && len(b.Copies) < b.ReplicasWanted: // a server was removed and not replaced
+			underReplicated = append(underReplicated, b.Bucket)
+		}
+		for _, server := range b.In(kvstore.Copying) {
+			copying[server] = append(copying[server], b.Bucket)
+		}
+		for _, server := range b.In(kvstore.Offline) {
+			offline[server] = append(offline[server], b.Bucket)
+		}
+	}
+	for _, name := range s.downNodes() {
+		delete(offline, name) // the node has a finding of its own
+		clear(failed)         // the streams that it led are about to elect new leaders
+	}
+
+	var found []Finding
+	for _, n := range s.Nodes {
+		switch {
+		case n.Stuck != "":
+			found = append(found, faultf(remedyDisk,
+				"the NATS server of %s rejects writes, and resumes automatically once the cause is fixed: %s",
+				n.Node, n.Stuck))
+			delete(copying, n.Node)
+			delete(offline, n.Node)
+		case n.Disk != nil && n.Disk.Full():
+			found = append(found, faultf(remedyDisk,
+				"the disk of %s is full: free some space; new data is rejected once half of the nodes are full",
+				n.Node))
+		}
+	}
+	for _, reason := range slices.Sorted(maps.Keys(failed)) {
+		found = append(found, faultf(remedyAudit, "cannot inspect %s: %s", strings.Join(failed[reason], ", "), reason))
+	}
+	if len(underReplicated) > 0 {
+		found = append(found, faultf(remedyStart,
+			"these buckets have fewer replicas than declared, and are repaired once enough nodes are up: %s",
+			strings.Join(underReplicated, ", ")))
+	}
+	for _, server := range slices.Sorted(maps.Keys(copying)) {
+		found = append(found, faultf(remedyAudit,
+			"wait until %s has finished copying %s: if another node fails now, data may be lost or unavailable",
+			server, strings.Join(copying[server], ", ")))
+	}
+	for _, server := range slices.Sorted(maps.Keys(offline)) {
+		found = append(found, faultf(remedyStart, "the replicas on %s are offline; start or replace that node: %s",
+			server, strings.Join(offline[server], ", ")))
+	}
+	return found
+}

@@ -1,0 +1,136 @@
+package operator
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/mulgadc/spinifex/runtime/node"
+)
+
+// fullDisk is a 100 MiB disk with only its reserve left.
+var fullDisk = node.Disk{Size: 100 << 20, Free: 1 << 20, Reserve: 10 << 20, Held: 10 << 20}
+
+// fillDisks gives the first n nodes a full disk.
+func fillDisks(s *ClusterStatus, n int) {
+	for i := range n {
+		s.Nodes[i].Disk = &fullDisk
+	}
+}
+
+// TestHealth checks the summary and the findings when nodes are down or disks are full. Each cause must produce
+// exactly one finding.
+func TestHealth(t *testing.T) {
+	for name, c := range map[string]struct {
+		change     func(*ClusterStatus)
+		health     Health
+		summary    string
+		findings   []string
+		rejectsNew bool
+	}{
+		"healthy": {func(*ClusterStatus) {}, Well, "everything works", nil, false},
+		"one node down": {
+			func(s *ClusterStatus) { stopNodes(s, "n2") },
+			Degraded, "everything works without n2", []string{"node n2 does not respond"}, false,
+		},
+		"stream leader just failed": {
+			func(s *ClusterStatus) {
+				stopNodes(s, "n2")
+				s.Buckets[0].Error = "no response yet"
+			},
+			Degraded, "another node takes over within seconds", []string{"node n2 does not respond"}, false,
+		},
+		"cluster leader just failed": {
+			func(s *ClusterStatus) {
+				stopNodes(s, "n2")
+				s.Buckets = nil
+				s.Fault = "no response yet"
+			},
+			Degraded, "another node takes over within seconds", []string{"node n2 does not respond"}, false,
+		},
+		"two nodes down": {
+			func(s *ClusterStatus) {
+				stopNodes(s, "n2", "n3")
+				s.Fault = "no response yet"
+			},
+			Stopped, "nothing can be stored: 1 of 3 nodes can write, but 2 are required",
+			[]string{"nodes n2, n3 do not respond"}, false,
+		},
+		"one disk full": {
+			func(s *ClusterStatus) { fillDisks(s, 1) },
+			Degraded, "the disk is full on n1", []string{"the disk of n1 is full"}, false,
+		},
+		"two disks full": {
+			func(s *ClusterStatus) { fillDisks(s, 2) },
+			Degraded, "new data is rejected because the disk is full on n1, n2",
+			[]string{"the disk of n1 is full", "the disk of n2 is full"}, true,
+		},
+		"one node down and one disk full": {
+			func(s *ClusterStatus) {
+				fillDisks(s, 1)
+				stopNodes(s, "n3")
+			},
+			Degraded, "without n3", []string{"node n3", "the disk of n1 is full"}, true,
+		},
+		"one server rejects writes": {
+			func(s *ClusterStatus) { s.Nodes[0].Stuck = "no space left" },
+			Degraded, "everything works without n1", []string{"the NATS server of n1 rejects writes"}, false,
+		},
+		"nodes up but streams unresponsive": {
+			func(s *ClusterStatus) { s.Fault = "no response within 5s" },
+			Stopped, "the streams do not respond", []string{"cannot inspect the streams"}, false,
+		},
+		"joined nodes not started": {
+			func(s *ClusterStatus) {
+				s.Stage = "alone"
+				s.Nodes[1].Up, s.Nodes[2].Up = false, false
+			},
+			Well, "everything works", []string{"n2 has joined", "n3 has joined"}, false,
+		},
+		"standalone with a full disk": {
+			func(s *ClusterStatus) {
+				s.Cluster, s.Nodes = "", s.Nodes[:1]
+				fillDisks(s, 1)
+			},
+			Degraded, "new data is rejected", []string{"the disk of n1 is full"}, true,
+		},
+		"standalone and rejecting writes": {
+			func(s *ClusterStatus) {
+				s.Cluster, s.Nodes = "", s.Nodes[:1]
+				fillDisks(s, 1)
+				s.Nodes[0].Stuck = "no space left"
+			},
+			Stopped, "free space on the disk of n1", []string{"rejects writes"}, true,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := formedCluster(3, 3)
+			c.change(s)
+			s.summarize()
+			assert.Equal(t, c.health, s.Health, s.Summary)
+			assert.Contains(t, s.Summary, c.summary)
+			assert.Equal(t, c.rejectsNew, s.RefusesNew())
+			found := s.Findings()
+			require.Len(t, found, len(c.findings), "%+v", found)
+			for i, want := range c.findings {
+				assert.Contains(t, found[i].What, want)
+			}
+		})
+	}
+}
+
+// A dead node's offline replica and its unrenewed leases have the same cause.
+func TestLockFindings_DeadNodeReportedOnce(t *testing.T) {
+	s := healthySnapshot()
+	s.bucket.ReplicasOnline = 2
+	s.bucket.Away = []string{"n1/qz7"}
+	s.processes = s.processes[1:]
+	found := s.findings()
+	require.Len(t, found, 1, "%+v", found)
+	assert.Equal(t, "spinifex up", found[0].Mend)
+	assert.Empty(t, withoutSymptomsOf([]string{"n1"}, found))
+
+	s.bucket.Away = nil // the node's NATS server is running, but its daemon does not respond
+	assert.Len(t, withoutSymptomsOf(nil, s.findings()), 1)
+}

@@ -1,0 +1,35 @@
+package operator
+
+import (
+	"context"
+	"errors"
+
+	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+)
+
+// withCommandLease calls run while holding the lease for key, so that only one such command runs at a time. The
+// context of run ends if the lease is lost.
+func withCommandLease(
+	ctx context.Context, cfg *config.Config, conn *messaging.Conn, key, command string,
+	progress func(string), run func(context.Context) error,
+) error {
+	size, err := DeclaredSize(cfg)
+	if err != nil {
+		return err
+	}
+	bucket := kvstore.OpenSyncBucket(conn.JetStream(), kvstore.WithSize(size))
+	lease := kvsync.NewLease(bucket, key, cfg.Node.Name+"/"+command, cfg.Locks.TTL)
+	token, err := lease.TryLock(ctx)
+	if held, ok := errors.AsType[*kvsync.HeldError](err); ok {
+		progress("waiting for another command to finish or its lease to expire: " + held.Current.Holder)
+		token, err = lease.Lock(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	defer lease.Unlock(context.WithoutCancel(ctx), token)
+	return run(lease.Context(ctx))
+}

@@ -1,0 +1,67 @@
+package operator
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/runtime/cluster"
+)
+
+// NodeBook drains, uncordons and forgets nodes.
+type NodeBook struct {
+	locks *LockBook
+	nodes *kvstore.Bucket
+}
+
+// NewNodeBook returns a NodeBook that uses conn. It does no I/O.
+func NewNodeBook(conn *messaging.Conn) *NodeBook {
+	return &NodeBook{locks: NewLockBook(conn), nodes: kvstore.Open(conn.JetStream(), messaging.NodesBucket)}
+}
+
+// checkNodeExists returns an error that lists the known nodes, unless the node is running or registered.
+func (a *NodeBook) checkNodeExists(ctx context.Context, nodeName string, processes []ProcessLocks) error {
+	var names []string
+	for _, p := range processes {
+		names = append(names, nodeOf(p.Process))
+	}
+	for entry, err := range a.nodes.List(ctx, "") {
+		if err != nil {
+			return fmt.Errorf("list the nodes: %w", err)
+		}
+		var record struct {
+			Node string `json:"node"`
+		}
+		if json.Unmarshal(entry.Value, &record) == nil && record.Node != "" {
+			names = append(names, record.Node)
+		}
+	}
+	if slices.Contains(names, nodeName) {
+		return nil
+	}
+	slices.Sort(names)
+	return fmt.Errorf("no node %q; known nodes: %s", nodeName, strings.Join(slices.Compact(names), ", "))
+}
+
+// Forget releases the name of a permanently removed node, so that another machine can use it. It rejects a running
+// node, and a cluster member with a NATS server, which must use Leave. An unknown node is not an error.
+func (a *NodeBook) Forget(ctx context.Context, nodeName string) error {
+	running, err := NodeRuns(ctx, a.locks.conn, nodeName)
+	if err != nil {
+		return err
+	}
+	if running {
+		return fmt.Errorf("%s is running: stop it first, and never start it again", nodeName)
+	}
+	return cluster.FreeName(ctx, a.nodes, nodeName)
+}
+
+// NodeRuns reports whether any process of a node responds.
+func NodeRuns(ctx context.Context, conn *messaging.Conn, nodeName string) (bool, error) {
+	processes, err := surveyLocks(ctx, conn)
+	return slices.ContainsFunc(processes, func(p ProcessLocks) bool { return isOnNode(p.Process, nodeName) }), err
+}

@@ -1,0 +1,94 @@
+package operator
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
+	"github.com/mulgadc/spinifex/runtime/node"
+	"github.com/mulgadc/spinifex/runtime/storecheck"
+)
+
+const (
+	// ClusterSubject is where every process reports its ProcessInfo. The request may list streams; the response then
+	// says which of them the node is still copying.
+	ClusterSubject = "spinifex.cluster.status"
+	// surveyWait is how long a survey of all processes collects responses.
+	surveyWait = 500 * time.Millisecond
+)
+
+// ProcessInfo is the status that a process reports about itself.
+type ProcessInfo struct {
+	Process string    `json:"process"` // "<node>/<role>"
+	Node    string    `json:"node"`
+	Roles   []string  `json:"roles"`
+	Version string    `json:"version"`
+	Started time.Time `json:"started"`
+	Clock   time.Time `json:"clock"`
+	Drained bool      `json:"drained"`
+	// CertificateExpires is when the node's certificate expires. Only a process that runs a cluster's NATS server
+	// sets it.
+	CertificateExpires time.Time `json:"certificate_expires,omitzero"`
+	// Copying lists the requested streams that the node has not finished copying.
+	Copying []string `json:"copying,omitempty"`
+	// Stuck is the reason why the node's NATS server rejects writes.
+	Stuck string `json:"stuck,omitempty"`
+	// Disk is the disk of the node's NATS server.
+	Disk *node.Disk `json:"disk,omitempty"`
+	// Formats are the storage formats that the process supports.
+	Formats []formats.Feature `json:"formats,omitempty"`
+	// Damage lists the node's copies of streams that are or were damaged.
+	Damage []storecheck.Report `json:"damage,omitempty"`
+	// ChecksHealth is true for a daemon that runs the services' health checks. Daemons of earlier releases do not.
+	ChecksHealth bool `json:"checks_health,omitempty"`
+}
+
+// validFrom reports whether sender, as authenticated by the NATS server, may send this report: it must describe only
+// the sender, and contain nothing that only a node's daemon can know. An empty sender is unrestricted.
+func (p *ProcessInfo) validFrom(sender string) bool {
+	if sender == "" {
+		return true
+	}
+	nodeName, role, _ := strings.Cut(sender, "/")
+	describesSender := p.Process == sender && p.Node == nodeName && slices.Equal(p.Roles, []string{role})
+	hasDaemonFields := len(p.Copying) > 0 || p.Stuck != "" || p.Disk != nil || !p.CertificateExpires.IsZero() ||
+		p.ChecksHealth || len(p.Damage) > 0
+	return describesSender && !hasDaemonFields
+}
+
+// processReport is the response of one process.
+type processReport struct {
+	info ProcessInfo
+	// clockOffset is how far the process's clock is ahead of the local one.
+	clockOffset time.Duration
+}
+
+// surveyProcesses collects the status of all processes. It skips invalid responses, so that one bad responder cannot
+// hide the others.
+func surveyProcesses(ctx context.Context, conn *messaging.Conn, request []byte) ([]processReport, error) {
+	sent := time.Now()
+	replies, err := conn.Survey(ctx, ClusterSubject, request, surveyWait)
+	var reports []processReport
+	for _, reply := range replies {
+		var info ProcessInfo
+		if json.Unmarshal(reply.Data, &info) != nil || info.Node == "" || !info.validFrom(reply.From) {
+			continue
+		}
+		received := sent.Add(reply.Took / 2)
+		reports = append(reports, processReport{info: info, clockOffset: info.Clock.Sub(received)})
+	}
+	return reports, err
+}
+
+// nodeOf returns the node of a process or lease holder named "<node>/<role>".
+func nodeOf(process string) string {
+	name, _, _ := strings.Cut(process, "/")
+	return name
+}
+
+// isOnNode reports whether a process or lease holder belongs to the node.
+func isOnNode(process, nodeName string) bool { return strings.HasPrefix(process, nodeName+"/") }

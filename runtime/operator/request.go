@@ -1,0 +1,69 @@
+package operator
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/mulgadc/spinifex/foundation/messaging"
+)
+
+// errorResponse is the response of a process that failed to handle a request.
+type errorResponse struct {
+	Error string `json:"error,omitzero"`
+}
+
+// Nothing is the response to a request that has no result.
+type Nothing struct{}
+
+// AskOwner sends a request to a node, or to one process ("<node>/<role>"), and waits up to timeout for the response.
+// An error of the remote handler is returned with its text unchanged.
+func AskOwner[Response any](
+	ctx context.Context, conn *messaging.Conn, subject, owner string, request any, timeout time.Duration,
+) (response Response, err error) {
+	body, err := json.Marshal(request)
+	if err != nil {
+		return response, err
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("%s did not respond within %v", owner, timeout))
+	defer cancel()
+	reply, err := conn.AskOwner(ctx, subject, owner, body)
+	if err != nil {
+		return response, err
+	}
+	var failure errorResponse
+	if err := json.Unmarshal(reply, &failure); err != nil {
+		return response, fmt.Errorf("decode the response from %s: %w", owner, err)
+	}
+	if failure.Error != "" {
+		return response, errors.New(failure.Error)
+	}
+	if err := json.Unmarshal(reply, &response); err != nil {
+		return response, fmt.Errorf("decode the response from %s: %w", owner, err)
+	}
+	return response, nil
+}
+
+// AnswerOwn serves the requests of AskOwner until ctx ends. Every subscriber receives every request, so it handles
+// only those for which isOwner returns true.
+func AnswerOwn[Request, Response any](
+	ctx context.Context, conn *messaging.Conn, subject string,
+	isOwner func(Request) bool, handle func(context.Context, Request) (Response, error),
+) error {
+	return conn.Answer(ctx, subject, func(body []byte) ([]byte, error) {
+		var request Request
+		if err := json.Unmarshal(body, &request); err != nil {
+			return nil, fmt.Errorf("decode the request: %w", err)
+		}
+		if !isOwner(request) {
+			return nil, nil
+		}
+		response, err := handle(ctx, request)
+		if err != nil {
+			return json.Marshal(errorResponse{Error: err.Error()})
+		}
+		return json.Marshal(response)
+	})
+}

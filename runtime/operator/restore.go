@@ -1,0 +1,199 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"slices"
+
+	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/seal"
+	"github.com/mulgadc/spinifex/foundation/state/backup"
+	"github.com/mulgadc/spinifex/foundation/state/clustersize"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/runtime/cluster"
+	"github.com/mulgadc/spinifex/runtime/node"
+)
+
+// RestoreBucket exists during a restore and after an interrupted one. No process serves a store that contains it.
+const RestoreBucket = "spinifex-restore"
+
+// ErrHalfRestored means that the store contains an incomplete restore.
+var ErrHalfRestored = errors.New("a restore of this cloud was interrupted or is still in progress: " +
+	"run spinifex restore again with the same file to start over")
+
+// CheckRestored returns ErrHalfRestored if the store contains an incomplete restore and so must not be served.
+func CheckRestored(ctx context.Context, conn *messaging.Conn) error {
+	incomplete, err := kvstore.Exists(ctx, conn.JetStream(), RestoreBucket)
+	if err == nil && incomplete {
+		return ErrHalfRestored
+	}
+	return err
+}
+
+// Restore loads a backup into an empty store: the NATS server at nats.url, or else this node, which must be stopped.
+// It verifies the whole file before it changes anything. An interrupted restore leaves a store that is not served,
+// and can be run again.
+func Restore(
+	ctx context.Context, cfg *config.Config, path string, log *slog.Logger, progress backup.Progress,
+) (backup.Header, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return backup.Header{}, err
+	}
+	defer file.Close()
+	header, err := backup.Check(file)
+	if err != nil {
+		return header, fmt.Errorf("%s: %w", path, err)
+	}
+	if err := checkSealingKey(cfg, header); err != nil {
+		return header, err
+	}
+	if _, err := file.Seek(0, io.SeekStart); err != nil {
+		return header, err
+	}
+	size, err := DeclaredSize(cfg)
+	if err != nil {
+		return header, err
+	}
+	return header, withRestoreTarget(ctx, cfg, log, func(conn *messaging.Conn) error {
+		if err := beginRestore(ctx, conn, size, path); err != nil {
+			return err
+		}
+		if err := backup.Restore(ctx, conn.JetStream(), file, max(1, size.Replicas()), progress); err != nil {
+			return errors.Join(err, abortRestore(context.WithoutCancel(ctx), conn))
+		}
+		if err := dropClusterRecords(ctx, conn, size, header, log); err != nil {
+			return err
+		}
+		return finishRestore(ctx, conn, size, header)
+	})
+}
+
+// beginRestore creates RestoreBucket. The store must be empty or contain only the remains of an interrupted restore,
+// which are deleted.
+func beginRestore(ctx context.Context, conn *messaging.Conn, size clustersize.Size, path string) error {
+	js := conn.JetStream()
+	streams, err := kvstore.StreamNames(ctx, js)
+	if err != nil {
+		return err
+	}
+	marker := kvstore.BucketStream(RestoreBucket)
+	if len(streams) > 0 && !slices.Contains(streams, marker) {
+		return fmt.Errorf("the cloud is not empty (it has %d streams, including %s): "+
+			"restore into a new data directory, before the first start", len(streams), slices.Min(streams))
+	}
+	if _, err := kvstore.Open(js, RestoreBucket, kvstore.WithSize(size)).Put(ctx, "file", []byte(path)); err != nil {
+		return err
+	}
+	for _, stream := range streams {
+		if stream == marker {
+			continue
+		}
+		if err := kvstore.DropStream(ctx, js, stream); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// abortRestore deletes RestoreBucket if a failed restore has left nothing else, so that the store is usable again.
+func abortRestore(ctx context.Context, conn *messaging.Conn) error {
+	streams, err := kvstore.StreamNames(ctx, conn.JetStream())
+	if err != nil || len(streams) != 1 {
+		return err
+	}
+	_, err = kvstore.DeleteBucketIfExists(ctx, conn.JetStream(), RestoreBucket)
+	return err
+}
+
+// finishRestore creates the lock bucket and deletes RestoreBucket. New generations start above those of the old
+// cloud, so they outrank both late writes of its leaders and the fences in the restored buckets.
+func finishRestore(ctx context.Context, conn *messaging.Conn, size clustersize.Size, header backup.Header) error {
+	js := conn.JetStream()
+	fence, err := kvstore.HighestFence(ctx, js)
+	if err != nil {
+		return err
+	}
+	if _, err := kvstore.RebuildSync(ctx, js, size, max(header.Generation, fence)); err != nil {
+		return err
+	}
+	_, err = kvstore.DeleteBucketIfExists(ctx, js, RestoreBucket)
+	return err
+}
+
+// dropClusterRecords deletes the old cluster's tokens and keys, which a backup contains if it was taken before they
+// moved out of the Secrets Manager bucket.
+func dropClusterRecords(
+	ctx context.Context, conn *messaging.Conn, size clustersize.Size, header backup.Header, log *slog.Logger,
+) error {
+	if !slices.Contains(header.Streams, kvstore.BucketStream(cluster.LegacyBucket)) {
+		log.Warn("this backup contains no Secrets Manager secrets, because an earlier release wrote it; " +
+			"create the secrets again, including the managed passwords of databases")
+		return nil
+	}
+	legacy := kvstore.Open(conn.JetStream(), cluster.LegacyBucket, kvstore.WithSize(size))
+	return cluster.DeletePrivateRecords(ctx, legacy)
+}
+
+// checkSealingKey verifies that the configured key is the one that sealed the backup's secrets.
+func checkSealingKey(cfg *config.Config, header backup.Header) error {
+	path := cfg.Node.SealingKey
+	sealer, err := seal.Load(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("node.sealing_key = %q: no such file: "+
+			"copy the original cloud's sealing key (key %s) to this path; backups do not contain it",
+			path, header.SealingKey)
+	case err != nil:
+		return fmt.Errorf("node.sealing_key = %q: %w", path, err)
+	case sealer.KeyID() != header.SealingKey:
+		return fmt.Errorf("node.sealing_key = %q: the file contains key %s, "+
+			"but the secrets of the backup are sealed with key %s", path, sealer.KeyID(), header.SealingKey)
+	}
+	return nil
+}
+
+// withRestoreTarget calls do with a connection to the store to restore into. Without nats.url, it runs a NATS server
+// on this node's data directory for the duration of the call.
+func withRestoreTarget(
+	ctx context.Context, cfg *config.Config, log *slog.Logger, do func(*messaging.Conn) error,
+) error {
+	opts, err := ExternalNATS(cfg)
+	if err != nil {
+		return err
+	}
+	opts.Name = cfg.Node.Name + "/restore"
+	opts.Log = log
+	if cfg.NATS.URL == "" {
+		data, state, err := OpenIdle(cfg, "restore")
+		if err != nil {
+			return err
+		}
+		defer data.Close()
+		if err := CheckStateKept(data, state); err != nil {
+			return err
+		}
+		if state != nil {
+			return fmt.Errorf("node.data_dir = %q: the directory belongs to a member of cluster %s: "+
+				"restore into a new directory", cfg.Node.DataDir, state.ID)
+		}
+		server, err := node.OpenAlone(ctx, data, log)
+		if err != nil {
+			return err
+		}
+		defer server.Stop()
+		opts = Within(server, opts)
+	}
+	conn, err := messaging.Connect(ctx, opts)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	return do(conn)
+}

@@ -239,7 +239,7 @@ func TestLocksDoctorAndRebuild(t *testing.T) {
 	require.NoError(t, err)
 	status, stdout, stderr = spinifex(t, "locks", "doctor", "--data-dir", dir)
 	assert.Equal(t, exitDone, status, stderr)
-	assert.Contains(t, stdout, "note: it is not known whether the NATS servers sync")
+	assert.Contains(t, stdout, "note: cannot verify that the NATS servers sync")
 	assert.Contains(t, stdout, "no faults found in the locks")
 	status, stdout, _ = spinifex(t, "locks", "doctor", "--data-dir", dir, "--output", "json")
 	assert.Equal(t, exitDone, status)

@@ -44,6 +44,6 @@ func TestClusterStatus_ClockSkew(t *testing.T) {
 			assert.False(t, f.Fault, "%+v", f)
 			found = append(found, f.What)
 		}
-		assert.Equal(t, []string{"the clock of n3 is -5s from the others'"}, found)
+		assert.Equal(t, []string{"the clock of n3 differs from the other nodes by -5s"}, found)
 	})
 }

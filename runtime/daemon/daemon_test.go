@@ -345,7 +345,7 @@ func TestASecondMachineWithANodesNameIsRefused(t *testing.T) {
 	}
 	assert.Equal(t, 2, refused)
 
-	require.ErrorContains(t, operator.NewNodeBook(cli).Forget(t.Context(), "n1"), "n1 runs")
+	require.ErrorContains(t, operator.NewNodeBook(cli).Forget(t.Context(), "n1"), "n1 is running")
 	first.stopped()
 	start(t, cfg, node.RoleDaemon).stopped() // the same machine again
 	require.NoError(t, operator.NewNodeBook(cli).Forget(t.Context(), "n1"))
@@ -368,7 +368,7 @@ func TestLostLocksAreNotMadeAnewByAStart(t *testing.T) {
 
 	again, ready := launch(t, cfg, allRoles...)
 	testkit.Eventually(t, startWithin, func() (bool, string) {
-		return again.log.count("records are fenced at its generation", "spinifex locks rebuild") > 0, again.log.String()
+		return again.log.count("records are fenced at generation", "spinifex locks rebuild") > 0, again.log.String()
 	})
 	size, err := clustersize.Declare(1)
 	require.NoError(t, err)

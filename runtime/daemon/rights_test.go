@@ -245,7 +245,7 @@ func TestOnlyTheOwnerAnswers(t *testing.T) {
 	_, err = operator.AskOwner[operator.Nothing](t.Context(), r.cli(), operator.PlugSubject, "n1", operator.Nothing{}, time.Minute)
 	require.NoError(t, err)
 	_, err = operator.AskOwner[operator.Nothing](t.Context(), r.cli(), operator.PlugSubject, "n2", operator.Nothing{}, 100*time.Millisecond)
-	require.ErrorContains(t, err, "n2 has not answered within 100ms")
+	require.ErrorContains(t, err, "n2 did not respond within 100ms")
 }
 
 // With the accounts that a command prints, the same is true of the operator's own NATS servers.

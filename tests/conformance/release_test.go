@@ -264,6 +264,12 @@ func newEachTime(path string) bool {
 		slices.Contains(strings.Fields("id created account arn access_key_id secret_access_key keys bytes leads generation version"), member)
 }
 
+// isProse reports whether a member is text for people. It must stay present, but its wording may change.
+func isProse(path string) bool {
+	member := path[strings.LastIndex(path, ".")+1:]
+	return slices.Contains([]string{"summary", "what", "mend", "why", "error", "fault"}, member)
+}
+
 // missing says which members of one value another one lacks, or has as something else. An element of a list may stand elsewhere in
 // the other one.
 func missing(path string, was, is any) (out []string) {
@@ -303,6 +309,10 @@ func missing(path string, was, is any) (out []string) {
 		}
 		return out
 	default:
+		_, wasText := was.(string)
+		if text, _ := is.(string); wasText && text != "" && isProse(path) {
+			return nil
+		}
 		if was == is || fmt.Sprintf("%T", was) == fmt.Sprintf("%T", is) && newEachTime(path) {
 			return nil
 		}

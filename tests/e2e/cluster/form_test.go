@@ -238,7 +238,7 @@ func replaceFirst(t *testing.T, nodes []*cloud.Node) (fourth *cloud.Node) {
 	})
 	r := nodes[2].Spinifex("doctor")
 	assert.Equal(t, 1, r.Status)
-	assert.Contains(t, r.Stdout, "the node n1 does not answer")
+	assert.Contains(t, r.Stdout, "node n1 does not respond")
 	return fourth
 }
 
@@ -285,7 +285,7 @@ func leaveAndReturn(t *testing.T, nodes []*cloud.Node, fourth *cloud.Node) {
 	assert.Equal(t, 1, r4.Status, "for a reason that depends on how far the first one is")
 	ended(t, third, "this node has left its cluster; stopping")
 	r = second.Spinifex("cluster", "leave", fourth.Name())
-	assert.Contains(t, r.Stderr, "a cluster has two nodes or more")
+	assert.Contains(t, r.Stderr, "a cluster needs at least two nodes")
 	createZone(t, fourth, "two.test", "192.0.2.5")
 	r = second.Spinifex("doctor")
 	assert.Equal(t, 1, r.Status)

@@ -57,7 +57,7 @@ func TestWhoMayNotJoin(t *testing.T) {
 	r = third.JoinWith(tokens[1], first)
 	require.Equal(t, 0, r.Status, "the same once more: the answer may have been lost: %s", r.Stderr)
 	r = first.Spinifex("cluster", "init", "--nodes", "3", "--advertise", "127.0.0.1")
-	assert.Contains(t, r.Stderr, "this node runs: stop it")
+	assert.Contains(t, r.Stderr, "this node is running: stop it")
 
 	assert.Equal(t, map[string]int{"ok": 3, "TokenUsed": 1, "NameTaken": 1, "TokenExpired": 1, "TokenUnknown": 1}, auditOf(t, first, 7))
 }

@@ -23,7 +23,7 @@ func TestAnInterruptedRestoreIsNotServed(t *testing.T) {
 	r = fresh.SpinifexWith([]string{"SPINIFEX_FAULT=backup.restored=exit:after=3"}, "restore", file)
 	require.Equal(t, 86, r.Status, r.Stderr)
 	fresh.Start()
-	ended(t, fresh, "run spinifex restore once more with the same file")
+	ended(t, fresh, "run spinifex restore again with the same file")
 	r = fresh.Spinifex("cluster", "init", "--nodes", "3", "--advertise", "127.0.0.1")
 	assert.Contains(t, r.Stderr, "a restore of this cloud was interrupted")
 
@@ -45,7 +45,7 @@ func TestOneNodeOfThreeHasEverything(t *testing.T) {
 	answers(t, nodes[2], "www.kept.test", "192.0.2.1")
 	file := filepath.Join(t.TempDir(), "cloud.backup")
 	r := nodes[2].Spinifex("backup", "--stopped", file)
-	assert.Contains(t, r.Stderr, "this node runs: stop it")
+	assert.Contains(t, r.Stderr, "this node is running: stop it")
 	for _, n := range nodes {
 		n.Kill()
 	}
@@ -60,7 +60,7 @@ func TestOneNodeOfThreeHasEverything(t *testing.T) {
 	// What is left must not begin a cloud of its own when it forgets whose it is.
 	require.NoError(t, os.Remove(filepath.Join(nodes[2].Dir, "cluster", "state.json")))
 	nodes[2].Start()
-	ended(t, nodes[2], "it is that of a node of a cluster")
+	ended(t, nodes[2], "the directory belongs to a cluster member")
 
 	fresh := cloud.New(t, cloud.Options{Binary: binary, SealingKey: filepath.Join(nodes[2].Dir, "keys", "sealing.key")})
 	r = fresh.Spinifex("backup", "--stopped", file+".2")

@@ -58,8 +58,8 @@ func TestThreeNodesGoOnWhenOneDiskIsFull(t *testing.T) {
 	nodes[2].Kill()
 	r = nodes[0].Spinifex("cluster", "status")
 	assert.Equal(t, 1, r.Status, r.Stdout)
-	assert.Contains(t, r.Stdout, "stopped: nothing can be stored: 1 of 3 nodes can, and 2 must")
+	assert.Contains(t, r.Stdout, "stopped: nothing can be stored: 1 of 3 nodes can write, but 2 are required")
 	r = nodes[0].Spinifex("doctor", "--output", "json")
 	assert.Equal(t, 1, r.Status)
-	assert.Contains(t, r.Stdout, "the nodes n2, n3 do not answer")
+	assert.Contains(t, r.Stdout, "nodes n2, n3 do not respond")
 }

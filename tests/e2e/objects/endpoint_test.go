@@ -110,11 +110,11 @@ func restoreThrough(t *testing.T, site, n *cloud.Node) *cloud.Node {
 		"s3://data/backups/spinifex-")
 	fails(t, n.SpinifexWith(site.Settings(), "backup", "s3://none/"), "NoSuchBucket")
 	own := n.SpinifexWith([]string{"AWS_ENDPOINT_URL=", "AWS_ENDPOINT_URL_S3="}, "backup", "s3://data/object")
-	fails(t, own, "s3://data/object exists")
+	fails(t, own, "s3://data/object already exists")
 	assert.Contains(t, own.Stderr, "in the cloud itself")
 
 	restored := cloud.New(t, cloud.Options{Binary: binary, SealingKey: filepath.Join(n.Dir, "keys", "sealing.key")})
-	fails(t, restored.SpinifexWith(site.Settings(), "restore", "s3://data/backups"), "ends with a slash")
+	fails(t, restored.SpinifexWith(site.Settings(), "restore", "s3://data/backups"), "end the location with a slash")
 	succeeds(t, restored.SpinifexWith(site.Settings(), "restore", "s3://data/backups/"))
 	require.NoError(t, os.CopyFS(restored.Dir+"/objects/files", os.DirFS(n.Dir+"/objects/files")))
 	restored.Start()

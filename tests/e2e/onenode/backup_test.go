@@ -30,10 +30,10 @@ func TestABackupIsRestoredIntoANewNode(t *testing.T) {
 		assert.Contains(t, r.Stderr, why)
 	}
 	refused(old, "already exists", "backup", file)
-	refused(old, "this node runs", "restore", file)
+	refused(old, "this node is running", "restore", file)
 
 	fresh := cloud.New(t, cloud.Options{Binary: binary, Name: "n2"})
-	refused(fresh, "copy the old cloud's there", "restore", file)
+	refused(fresh, "copy the original cloud's sealing key", "restore", file)
 	keys := filepath.Join(fresh.Dir, "keys")
 	require.NoError(t, os.MkdirAll(keys, 0o700))
 	key, err := os.ReadFile(filepath.Join(old.Dir, "keys", "sealing.key"))

@@ -24,7 +24,7 @@ func TestADrainedNodeLeadsNothingAndServes(t *testing.T) {
 	}
 	r = n2.Spinifex("locks", "transfer", "dns.reconcile", "--to", "n1")
 	assert.Equal(t, 1, r.Status)
-	assert.Contains(t, r.Stderr, "n1/daemon does not want it")
+	assert.Contains(t, r.Stderr, "n1/daemon is not a candidate")
 	assert.Contains(t, n2.Spinifex("locks", "doctor").Stdout, "spinifex node uncordon n1")
 
 	r = n2.Spinifex("node", "drain", "n2")
@@ -32,7 +32,7 @@ func TestADrainedNodeLeadsNothingAndServes(t *testing.T) {
 	assert.Regexp(t, `no other node can take .*dns\.reconcile`, r.Stderr)
 	r = n2.Spinifex("node", "drain", "n3")
 	assert.Equal(t, 1, r.Status)
-	assert.Contains(t, r.Stderr, `no node "n3", there are: n1, n2`)
+	assert.Contains(t, r.Stderr, `no node "n3"; known nodes: n1, n2`)
 
 	n1.Stop()
 	n1.Start()

@@ -34,7 +34,7 @@ func newBucketAudit(a *app) *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
-				status, err := operator.LookAtCluster(cmd.Context(), cfg, conn)
+				status, err := operator.InspectCluster(cmd.Context(), cfg, conn)
 				if err == nil && status.Fault != "" {
 					err = fmt.Errorf("cannot inspect the buckets: %s; run spinifex doctor for the cause", status.Fault)
 				}

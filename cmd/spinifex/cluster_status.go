@@ -30,7 +30,7 @@ It exits 0 if the cloud is healthy, 3 if it works but is degraded, for example b
 down or a disk is full, and 1 if nothing can be stored or no node responds.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
-				status, err := operator.LookAtCluster(cmd.Context(), cfg, conn)
+				status, err := operator.InspectCluster(cmd.Context(), cfg, conn)
 				if err != nil {
 					return failed(err)
 				}

@@ -46,7 +46,7 @@ and 3 if a node did not respond.`,
 	return cmd
 }
 
-func writeSwept(w io.Writer, swept *operator.Swept) {
+func writeSwept(w io.Writer, swept *operator.SweepResult) {
 	if swept.Found == 0 {
 		return
 	}

@@ -45,7 +45,7 @@ AGE is how long the holder has held the lock, and REMAINING is how long the lock
 another renewal. The holder itself reports both. "unconfirmed" means that no process confirmed
 within half a second that it holds the lock at this generation.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withLocks(cmd.Context(), func(l *operator.LockBook) error {
+			return a.withLocks(cmd.Context(), func(l *operator.LockAdmin) error {
 				list, err := l.List(cmd.Context())
 				if err != nil {
 					return failed(err)
@@ -71,7 +71,7 @@ func newLocksShow(a *app) *cobra.Command {
 		Short: "Show one lock",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withLocks(cmd.Context(), func(l *operator.LockBook) error {
+			return a.withLocks(cmd.Context(), func(l *operator.LockAdmin) error {
 				lock, err := l.Show(cmd.Context(), args[0])
 				if err != nil {
 					return failed(err)
@@ -110,7 +110,7 @@ fenced work, but rarely useful.`,
 			if strings.TrimSpace(reason) == "" {
 				return fmt.Errorf("--reason is empty: give a reason, which is recorded")
 			}
-			return a.withLocks(cmd.Context(), func(l *operator.LockBook) error {
+			return a.withLocks(cmd.Context(), func(l *operator.LockAdmin) error {
 				if err := l.Break(cmd.Context(), args[0], generation, reason); err != nil {
 					return failed(err)
 				}
@@ -148,7 +148,7 @@ func newLocksWatch(a *app) *cobra.Command {
 		Long:    `Print each lock's current holder and age, and then a line for each change, until interrupted.`,
 		Example: "  spinifex locks watch route53.",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withLocks(cmd.Context(), func(l *operator.LockBook) error {
+			return a.withLocks(cmd.Context(), func(l *operator.LockAdmin) error {
 				return failed(a.watchLocks(cmd.Context(), l, strings.Join(args, "")))
 			})
 		},
@@ -157,7 +157,7 @@ func newLocksWatch(a *app) *cobra.Command {
 
 // watchLocks prints changes until ctx is done. A broken watch is restarted and prints the current holders again, which
 // may be the only sign of a change in between.
-func (a *app) watchLocks(ctx context.Context, l *operator.LockBook, keyOrPrefix string) error {
+func (a *app) watchLocks(ctx context.Context, l *operator.LockAdmin, keyOrPrefix string) error {
 	for {
 		changes, err := l.Watch(ctx, keyOrPrefix)
 		if ctx.Err() != nil {
@@ -213,9 +213,9 @@ func (a *app) printChange(c kvsync.Change, before []operator.Lock) error {
 }
 
 // withLocks connects a command to the sync bucket.
-func (a *app) withLocks(ctx context.Context, do func(*operator.LockBook) error) error {
+func (a *app) withLocks(ctx context.Context, do func(*operator.LockAdmin) error) error {
 	return a.withCloud(ctx, func(_ *config.Config, conn *messaging.Conn) error {
-		return do(operator.NewLockBook(conn))
+		return do(operator.NewLockAdmin(conn))
 	})
 }
 

@@ -25,7 +25,7 @@ func newLocksTransfer(a *app) *cobra.Command {
 The holder is asked to stop its work. It then passes the lease to the same role on the other node,
 which confirms immediately. That node must be a contender for the lease.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withLocks(cmd.Context(), func(l *operator.LockBook) error {
+			return a.withLocks(cmd.Context(), func(l *operator.LockAdmin) error {
 				lock, err := l.Transfer(cmd.Context(), args[0], to)
 				if err != nil {
 					return failed(err)
@@ -57,7 +57,7 @@ exit status.`,
 				if err != nil {
 					return err
 				}
-				found, err := operator.NewLockBook(conn).Doctor(cmd.Context(), size)
+				found, err := operator.NewLockAdmin(conn).Doctor(cmd.Context(), size)
 				if err != nil {
 					return failed(err)
 				}
@@ -93,7 +93,7 @@ func writeFindings(w io.Writer, found []operator.Finding, faults int, healthy st
 		if f.Fault {
 			kind = "fault"
 		}
-		fmt.Fprintf(w, "%s: %s -> %s\n", kind, f.What, f.Mend)
+		fmt.Fprintf(w, "%s: %s -> %s\n", kind, f.What, f.Remedy)
 	}
 	if faults == 0 {
 		fmt.Fprintln(w, healthy)
@@ -123,7 +123,7 @@ rebuilt only with --force.`,
 				if err != nil {
 					return err
 				}
-				done, err := operator.NewLockBook(conn).Rebuild(cmd.Context(), operator.RebuildOptions{
+				done, err := operator.NewLockAdmin(conn).Rebuild(cmd.Context(), operator.RebuildOptions{
 					Size: size, TTL: cfg.Locks.TTL, Force: force,
 					Wait: func(d time.Duration) {
 						fmt.Fprintf(a.stderr, "spinifex: old bucket deleted; creating the new one in %s\n", d)

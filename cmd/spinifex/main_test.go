@@ -256,7 +256,7 @@ func TestLocksDoctorAndRebuild(t *testing.T) {
 	status = run(t.Context(), []string{"locks", "rebuild", "--yes", "--force", "--data-dir", dir, "--output", "json"}, env, &out, &errs)
 	require.Equal(t, exitDone, status, errs.String())
 	assert.Contains(t, errs.String(), "creating the new one in 3s")
-	var done operator.Rebuilt
+	var done operator.RebuildResult
 	require.NoError(t, json.Unmarshal([]byte(out.String()), &done))
 	assert.NotZero(t, done.FirstSequence)
 	status, _, stderr = spinifex(t, "locks", "doctor", "--data-dir", dir)

@@ -41,7 +41,7 @@ down starts drained when it returns.`,
 			if timeout <= 0 {
 				return fmt.Errorf("--timeout = %s: want a positive duration", timeout)
 			}
-			return a.withNodes(cmd.Context(), func(nodes *operator.NodeBook) error {
+			return a.withNodes(cmd.Context(), func(nodes *operator.NodeAdmin) error {
 				timeoutErr := fmt.Errorf("timed out after %v", timeout)
 				ctx, cancel := context.WithTimeoutCause(cmd.Context(), timeout, timeoutErr)
 				defer cancel()
@@ -68,7 +68,7 @@ func newNodeUncordon(a *app) *cobra.Command {
 		Short: "Let a drained node acquire leases again",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withNodes(cmd.Context(), func(nodes *operator.NodeBook) error {
+			return a.withNodes(cmd.Context(), func(nodes *operator.NodeAdmin) error {
 				was, err := nodes.Uncordon(cmd.Context(), args[0])
 				if err != nil {
 					return failed(err)
@@ -97,7 +97,7 @@ again.
 
 To replace a member of a cluster of embedded NATS servers, use "spinifex cluster token --replace".`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withNodes(cmd.Context(), func(nodes *operator.NodeBook) error {
+			return a.withNodes(cmd.Context(), func(nodes *operator.NodeAdmin) error {
 				if err := nodes.Forget(cmd.Context(), args[0]); err != nil {
 					return failed(err)
 				}
@@ -110,8 +110,8 @@ To replace a member of a cluster of embedded NATS servers, use "spinifex cluster
 }
 
 // withNodes runs a command on the nodes.
-func (a *app) withNodes(ctx context.Context, do func(nodes *operator.NodeBook) error) error {
+func (a *app) withNodes(ctx context.Context, do func(nodes *operator.NodeAdmin) error) error {
 	return a.withCloud(ctx, func(_ *config.Config, conn *messaging.Conn) error {
-		return do(operator.NewNodeBook(conn))
+		return do(operator.NewNodeAdmin(conn))
 	})
 }

@@ -68,7 +68,7 @@ func (v Views) serve(ctx context.Context, _ string, q consoleingress.Question) (
 
 func (v Views) describeCluster(ctx context.Context) (map[string]any, error) {
 	cfg, conn := v.Host.Config, v.Host.RPC.Conn
-	status, err := operator.LookAtCluster(ctx, cfg, conn)
+	status, err := operator.InspectCluster(ctx, cfg, conn)
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +80,7 @@ func (v Views) describeCluster(ctx context.Context) (map[string]any, error) {
 	if status.Fault != "" {
 		return view, nil // the rest needs the store
 	}
-	view["leases"], err = operator.NewLockBook(conn).List(ctx)
+	view["leases"], err = operator.NewLockAdmin(conn).List(ctx)
 	if err != nil {
 		return nil, err
 	}

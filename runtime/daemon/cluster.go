@@ -53,12 +53,12 @@ func (p *process) findCluster(ctx context.Context) error {
 		return nil
 	}
 	if state == nil {
-		return operator.CheckStateKept(p.data, nil)
+		return operator.CheckClusterState(p.data, nil)
 	}
 	if state.Node != p.cfg.Node.Name {
 		return fmt.Errorf("node.name = %q: this node has joined its cluster as %s", p.cfg.Node.Name, state.Node)
 	}
-	p.member.state, err = state.PrepareStart(ctx, p.cfg.Node.DataDir, operator.HasCopies(p.data), p.log)
+	p.member.state, err = state.PrepareStart(ctx, p.cfg.Node.DataDir, operator.HasReplicas(p.data), p.log)
 	if err != nil {
 		return err
 	}
@@ -248,12 +248,12 @@ func (p *process) serveClusterStatus(ctx context.Context) error {
 
 // serveLeaveRequests handles requests to remove this node, or a dead member, from the cluster until ctx is done.
 func (p *process) serveLeaveRequests(ctx context.Context) error {
-	return operator.AnswerLeaving(ctx, p.conn, p.cfg.Node.Name, p.member.leave, p.removeServer)
+	return operator.ServeLeave(ctx, p.conn, p.cfg.Node.Name, p.member.leave, p.removeServer)
 }
 
 // removeServer removes the NATS server of a member that is permanently gone from the cluster.
 func (p *process) removeServer(ctx context.Context, gone cluster.Member) error {
-	ctx, cancel := context.WithTimeout(ctx, operator.LeaveAnswer)
+	ctx, cancel := context.WithTimeout(ctx, operator.LeaveTimeout)
 	defer cancel()
 	if err := p.embedded.RemovePeer(ctx, gone.ServerName()); err != nil {
 		return err

@@ -36,7 +36,7 @@ func TestClusterStatus_ClockSkew(t *testing.T) {
 			answering.Go(func() { _ = p.serveClusterStatus(ctx) })
 		}
 		synctest.Wait()
-		status, err := operator.LookAtCluster(t.Context(), testConfig(t, "n3"), conn)
+		status, err := operator.InspectCluster(t.Context(), testConfig(t, "n3"), conn)
 		require.NoError(t, err)
 		require.Len(t, status.Nodes, 3)
 		var found []string

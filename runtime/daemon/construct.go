@@ -150,7 +150,7 @@ func (p *process) wireHealth(checks []domainapi.HealthCheck) error {
 	monitor := health.NewMonitor(checks)
 	p.addLoop("health.monitor", monitor.Run)
 	p.addLoop("health.answers", func(ctx context.Context) error {
-		return operator.AnswerHealth(ctx, p.conn, p.name, monitor)
+		return operator.ServeHealthChecks(ctx, p.conn, p.name, monitor)
 	})
 	meter := p.tel.Meter("runtime/health")
 	_, err := meter.Int64ObservableGauge("spinifex.cluster.nodes_down",

@@ -130,7 +130,7 @@ func (r *running) cli() *messaging.Conn {
 
 func (r *running) locks() map[string]operator.Lock {
 	r.t.Helper()
-	list, err := operator.NewLockBook(r.cli()).List(r.t.Context())
+	list, err := operator.NewLockAdmin(r.cli()).List(r.t.Context())
 	require.NoError(r.t, err)
 	locks := map[string]operator.Lock{}
 	for _, lock := range list {
@@ -345,10 +345,10 @@ func TestASecondMachineWithANodesNameIsRefused(t *testing.T) {
 	}
 	assert.Equal(t, 2, refused)
 
-	require.ErrorContains(t, operator.NewNodeBook(cli).Forget(t.Context(), "n1"), "n1 is running")
+	require.ErrorContains(t, operator.NewNodeAdmin(cli).Forget(t.Context(), "n1"), "n1 is running")
 	first.stopped()
 	start(t, cfg, node.RoleDaemon).stopped() // the same machine again
-	require.NoError(t, operator.NewNodeBook(cli).Forget(t.Context(), "n1"))
+	require.NoError(t, operator.NewNodeAdmin(cli).Forget(t.Context(), "n1"))
 	start(t, other, node.RoleDaemon).stopped()
 	gone, _ := launch(t, cfg, node.RoleDaemon)
 	require.ErrorIs(t, <-gone.ended, cluster.ErrNameTaken, "the machine that was replaced")
@@ -372,7 +372,8 @@ func TestLostLocksAreNotMadeAnewByAStart(t *testing.T) {
 	})
 	size, err := clustersize.Declare(1)
 	require.NoError(t, err)
-	_, err = operator.NewLockBook(again.cli()).Rebuild(t.Context(), operator.RebuildOptions{Size: size, TTL: time.Second})
+	_, err = operator.NewLockAdmin(again.cli()).Rebuild(t.Context(),
+		operator.RebuildOptions{Size: size, TTL: time.Second})
 	require.NoError(t, err)
 	again.await(ready)
 	again.stopped()

@@ -57,7 +57,7 @@ func (p *process) watchDisks(ctx context.Context) error {
 	for {
 		status, err := p.pollDisks(ctx)
 		if err == nil {
-			p.disks.full.Store(status.RefusesNew())
+			p.disks.full.Store(status.RejectsNewData())
 			p.disks.nodesDown.Store(int64(len(status.Down)))
 			if time.Since(lastResize) > time.Minute && auditLog.Fit(ctx, auditLogLimit(status.Nodes)) == nil {
 				lastResize = time.Now()
@@ -82,7 +82,7 @@ func (p *process) pollDisks(ctx context.Context) (*operator.ClusterStatus, error
 	if err != nil {
 		return nil, err
 	}
-	return operator.LookAtDisks(ctx, p.conn, state)
+	return operator.InspectDisks(ctx, p.conn, state)
 }
 
 // auditLogLimit returns the audit log's size limit in bytes. It fits the smallest disk, and is the same on every node.

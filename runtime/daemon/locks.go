@@ -139,7 +139,7 @@ func (p *process) checkLost(ctx context.Context) error {
 	case exists:
 		return nil
 	case p.runs(node.RoleDaemon):
-		return operator.NewLockBook(p.conn).CheckLost(ctx, p.size)
+		return operator.NewLockAdmin(p.conn).CheckLost(ctx, p.size)
 	case p.cfg.NATS.URL == "" || p.cfg.NATS.Certificate != "":
 		return fmt.Errorf("%w: no daemon has created %s", kvsync.ErrUnavailable, kvstore.SyncBucket)
 	}

@@ -91,7 +91,8 @@ func (p *process) connect(ctx context.Context) error {
 		return err
 	}
 	if p.embedded != nil {
-		if p.adminConn, err = p.dialNATS(ctx, p.name+"/operator", operator.Within(p.embedded, opts)); err != nil {
+		p.adminConn, err = p.dialNATS(ctx, p.name+"/operator", operator.InProcessOptions(p.embedded, opts))
+		if err != nil {
 			return err
 		}
 	}
@@ -159,7 +160,7 @@ func (p *process) checkRestored(ctx context.Context) error {
 	var incomplete error
 	err := p.retryAnyError(ctx, "cannot read the cloud's state yet", func(ctx context.Context) error {
 		err := operator.CheckRestored(ctx, p.conn)
-		if errors.Is(err, operator.ErrHalfRestored) {
+		if errors.Is(err, operator.ErrRestoreIncomplete) {
 			incomplete = err
 			return nil
 		}

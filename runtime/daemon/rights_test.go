@@ -194,7 +194,7 @@ func TestARoleCannotBlindTheOperator(t *testing.T) {
 	_, err := thief.Subscribe(operator.ClusterSubject, func(m *nats.Msg) { _ = m.Respond([]byte("nonsense")) })
 	require.NoError(t, err)
 	require.NoError(t, thief.Flush())
-	status, err := operator.LookAtCluster(t.Context(), r.cfg, r.cli())
+	status, err := operator.InspectCluster(t.Context(), r.cfg, r.cli())
 	require.NoError(t, err)
 	require.Len(t, status.Nodes, 1)
 	assert.Equal(t, "n1", status.Nodes[0].Node)
@@ -228,7 +228,7 @@ func TestARoleSpeaksForItselfOnly(t *testing.T) {
 		require.NoError(t, err)
 	}
 	require.NoError(t, thief.Flush())
-	status, err := operator.LookAtCluster(t.Context(), r.cfg, r.cli())
+	status, err := operator.InspectCluster(t.Context(), r.cfg, r.cli())
 	require.NoError(t, err)
 	require.Len(t, status.Nodes, 1)
 	assert.Equal(t, []string{"daemon", "dns", "nats"}, status.Nodes[0].Roles, "the one true answer counts")
@@ -242,9 +242,11 @@ func TestOnlyTheOwnerAnswers(t *testing.T) {
 	_, err := thief.Subscribe(operator.PlugSubject, func(m *nats.Msg) { _ = m.Respond([]byte("{}")) })
 	require.NoError(t, err)
 	require.NoError(t, thief.Flush())
-	_, err = operator.AskOwner[operator.Nothing](t.Context(), r.cli(), operator.PlugSubject, "n1", operator.Nothing{}, time.Minute)
+	_, err = operator.Call[operator.Nothing](t.Context(), r.cli(), operator.PlugSubject, "n1",
+		operator.Nothing{}, time.Minute)
 	require.NoError(t, err)
-	_, err = operator.AskOwner[operator.Nothing](t.Context(), r.cli(), operator.PlugSubject, "n2", operator.Nothing{}, 100*time.Millisecond)
+	_, err = operator.Call[operator.Nothing](t.Context(), r.cli(), operator.PlugSubject, "n2",
+		operator.Nothing{}, 100*time.Millisecond)
 	require.ErrorContains(t, err, "n2 did not respond within 100ms")
 }
 

@@ -77,7 +77,7 @@ func (p *process) startLoops(ctx context.Context) {
 		g.run("drain", p.drain.run)
 	}
 	p.startWitnesses(g)
-	lockStatus := &operator.LockAnswers{
+	lockStatus := &operator.LockReporter{
 		Process:     p.name,
 		Incarnation: p.data.Incarnation(),
 		Leases:      p.locks.leases,
@@ -92,7 +92,7 @@ func (p *process) startLoops(ctx context.Context) {
 	g.run("sync connection", func(ctx context.Context) error { return p.syncConn.KeepAnswered(ctx, jetStreamTimeout) })
 	g.run("locks status", func(ctx context.Context) error { return lockStatus.Run(ctx, p.conn) })
 	g.run("locks transfer", func(ctx context.Context) error {
-		return operator.AnswerTransfers(ctx, p.conn, p.locks.leases, p.log)
+		return operator.ServeTransfers(ctx, p.conn, p.locks.leases, p.log)
 	})
 }
 
@@ -244,7 +244,7 @@ func (p *process) waitCopies(ctx context.Context) error {
 		return nil
 	}
 	return p.settle(ctx, "the nodes are still copying the cluster's state", func(ctx context.Context) error {
-		status, err := operator.LookAtCluster(ctx, p.cfg, p.conn)
+		status, err := operator.InspectCluster(ctx, p.cfg, p.conn)
 		if err != nil {
 			return err
 		}

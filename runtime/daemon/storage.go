@@ -102,7 +102,7 @@ func (p *process) blobSweep(scrubLease *kvsync.Lease, owners []objectstore.Owner
 		p.log.Warn("cannot register the metrics of the object store", "error", err)
 	}
 	scrub := func(ctx context.Context) error { return scrubber.Run(ctx, scrubLease, p.loopRec.Pass) }
-	inventory := func(ctx context.Context) error { return operator.AnswerInventories(ctx, p.conn, p.name, scrubber) }
+	inventory := func(ctx context.Context) error { return operator.ServeInventories(ctx, p.conn, p.name, scrubber) }
 	return domainapi.Domain{
 		Garbage: p.objects.store.Collectors(owners),
 		Loops:   []domainapi.Loop{{Name: objects.ScrubLease, Run: scrub}, {Name: "objects.inventory", Run: inventory}},

@@ -25,7 +25,7 @@ func BackupStopped(
 	if _, err := os.Stat(cfg.Node.DataDir); err != nil { // opening the directory would create it
 		return 0, changed, noCloudDataError(cfg.Node.DataDir, err)
 	}
-	data, state, err := OpenIdle(cfg, "backup --stopped")
+	data, state, err := OpenStoppedNode(cfg, "backup --stopped")
 	if err != nil {
 		return 0, changed, err
 	}
@@ -41,7 +41,7 @@ func BackupStopped(
 	}
 	defer store.Stop()
 	opts := messaging.Options{Name: cfg.Node.Name + "/backup", Log: log}
-	conn, err := messaging.Connect(ctx, Within(store, opts))
+	conn, err := messaging.Connect(ctx, InProcessOptions(store, opts))
 	if err != nil {
 		return 0, changed, err
 	}

@@ -40,8 +40,8 @@ type inventoryResponse struct {
 	Error     string             `json:"error,omitempty"`
 }
 
-// AnswerInventories takes an inventory whenever a command requests one, until ctx ends.
-func AnswerInventories(ctx context.Context, conn *messaging.Conn, process string, scrubber *objects.Scrubber) error {
+// ServeInventories takes an inventory whenever a command requests one, until ctx ends.
+func ServeInventories(ctx context.Context, conn *messaging.Conn, process string, scrubber *objects.Scrubber) error {
 	handle := func(ctx context.Context, body []byte) ([]byte, error) {
 		var request inventoryRequest
 		if err := json.Unmarshal(body, &request); err != nil {

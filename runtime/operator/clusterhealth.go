@@ -12,8 +12,8 @@ import (
 type Health string
 
 const (
-	// Well means that the cloud is healthy.
-	Well Health = "well"
+	// Healthy means that the cloud is healthy.
+	Healthy Health = "well"
 	// Degraded means that the cloud is running, but a node, a disk or a stream has a problem.
 	Degraded Health = "degraded"
 	// Stopped means that the cloud cannot store anything.
@@ -56,7 +56,7 @@ func (s *ClusterStatus) assess() (Health, string) {
 	case s.hasBucketErrors():
 		return Degraded, "everything works except for the streams with errors below"
 	}
-	return Well, "everything works"
+	return Healthy, "everything works"
 }
 
 // downNodes returns the members that do not respond. Nodes that have joined do not count until the cluster forms.
@@ -131,8 +131,8 @@ func (s *ClusterStatus) remedy(stuck []string) string {
 	return strings.Join(steps, "; ")
 }
 
-// RefusesNew reports whether so many disks are full that the remaining writable nodes are not a majority.
-func (s *ClusterStatus) RefusesNew() bool {
+// RejectsNewData reports whether so many disks are full that the remaining writable nodes are not a majority.
+func (s *ClusterStatus) RejectsNewData() bool {
 	stores := s.countStores()
 	return len(stores.full) > 0 && stores.writable-len(stores.full) < stores.quorum()
 }

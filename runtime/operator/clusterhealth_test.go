@@ -29,7 +29,7 @@ func TestHealth(t *testing.T) {
 		findings   []string
 		rejectsNew bool
 	}{
-		"healthy": {func(*ClusterStatus) {}, Well, "everything works", nil, false},
+		"healthy": {func(*ClusterStatus) {}, Healthy, "everything works", nil, false},
 		"one node down": {
 			func(s *ClusterStatus) { stopNodes(s, "n2") },
 			Degraded, "everything works without n2", []string{"node n2 does not respond"}, false,
@@ -86,7 +86,7 @@ func TestHealth(t *testing.T) {
 				s.Stage = "alone"
 				s.Nodes[1].Up, s.Nodes[2].Up = false, false
 			},
-			Well, "everything works", []string{"n2 has joined", "n3 has joined"}, false,
+			Healthy, "everything works", []string{"n2 has joined", "n3 has joined"}, false,
 		},
 		"standalone with a full disk": {
 			func(s *ClusterStatus) {
@@ -110,7 +110,7 @@ func TestHealth(t *testing.T) {
 			s.summarize()
 			assert.Equal(t, c.health, s.Health, s.Summary)
 			assert.Contains(t, s.Summary, c.summary)
-			assert.Equal(t, c.rejectsNew, s.RefusesNew())
+			assert.Equal(t, c.rejectsNew, s.RejectsNewData())
 			found := s.Findings()
 			require.Len(t, found, len(c.findings), "%+v", found)
 			for i, want := range c.findings {
@@ -128,7 +128,7 @@ func TestLockFindings_DeadNodeReportedOnce(t *testing.T) {
 	s.processes = s.processes[1:]
 	found := s.findings()
 	require.Len(t, found, 1, "%+v", found)
-	assert.Equal(t, "spinifex up", found[0].Mend)
+	assert.Equal(t, "spinifex up", found[0].Remedy)
 	assert.Empty(t, withoutSymptomsOf([]string{"n1"}, found))
 
 	s.bucket.Away = nil // the node's NATS server is running, but its daemon does not respond

@@ -70,9 +70,9 @@ type ClusterStatus struct {
 	healthCheckers []ProcessInfo
 }
 
-// LookAtCluster audits the streams and then surveys all processes for half a second. Nodes that do not respond are
+// InspectCluster audits the streams and then surveys all processes for half a second. Nodes that do not respond are
 // listed if this node knows them as members.
-func LookAtCluster(ctx context.Context, cfg *config.Config, conn *messaging.Conn) (*ClusterStatus, error) {
+func InspectCluster(ctx context.Context, cfg *config.Config, conn *messaging.Conn) (*ClusterStatus, error) {
 	size, err := DeclaredSize(cfg)
 	if err != nil {
 		return nil, err
@@ -103,9 +103,9 @@ func LookAtCluster(ctx context.Context, cfg *config.Config, conn *messaging.Conn
 	return s, nil
 }
 
-// LookAtDisks surveys all processes for their nodes' disks, without auditing the streams. state supplies the known
+// InspectDisks surveys all processes for their nodes' disks, without auditing the streams. state supplies the known
 // members of the cluster.
-func LookAtDisks(ctx context.Context, conn *messaging.Conn, state *cluster.State) (*ClusterStatus, error) {
+func InspectDisks(ctx context.Context, conn *messaging.Conn, state *cluster.State) (*ClusterStatus, error) {
 	s := &ClusterStatus{}
 	s.addMembers(state)
 	reports, err := surveyProcesses(ctx, conn, nil)
@@ -223,7 +223,7 @@ func refreshMembers(
 ) *cluster.State {
 	ctx, cancel := context.WithTimeout(ctx, auditTimeout)
 	defer cancel()
-	membership, err := ClusterBook(cfg, conn)
+	membership, err := OpenMembership(cfg, conn)
 	if err != nil {
 		return state
 	}

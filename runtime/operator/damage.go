@@ -47,24 +47,24 @@ func (s *ClusterStatus) damageFindings() []Finding {
 	var found []Finding
 	for _, n := range s.Nodes {
 		for _, r := range n.Damage {
-			f := Finding{Fault: true, Mend: remedyAudit}
+			f := Finding{Fault: true, Remedy: remedyAudit}
 			subject := fmt.Sprintf("the copy of %s on %s", r.Stream, n.Node)
 			switch r.State {
 			case storecheck.Repaired:
 				f.Fault = false
 				f.What = fmt.Sprintf("%s was found damaged at %s and has been rebuilt: check that node's disk",
 					subject, r.Found.Format(time.RFC3339))
-				f.Mend = fmt.Sprintf("delete %s on %s", r.Path, n.Node)
+				f.Remedy = fmt.Sprintf("delete %s on %s", r.Path, n.Node)
 			case storecheck.Rebuilding:
 				f.What = fmt.Sprintf("%s was damaged and is being rebuilt: %s", subject, r.Detail)
 			case storecheck.Unverified:
 				f.What = fmt.Sprintf("%s could not be verified: %s", subject, r.Detail)
-				f.Mend = fmt.Sprintf("check %s on %s", r.Path, n.Node)
+				f.Remedy = fmt.Sprintf("check %s on %s", r.Path, n.Node)
 			default:
 				f.What = fmt.Sprintf("%s is damaged: %s", subject, r.Detail)
-				f.Mend = "stop the node, then restore a backup or run spinifex bucket salvage"
+				f.Remedy = "stop the node, then restore a backup or run spinifex bucket salvage"
 				if s.Declared > 1 && len(s.Nodes) > 1 {
-					f.Mend = "start all nodes: the copy is rebuilt once a majority of nodes has an intact one"
+					f.Remedy = "start all nodes: the copy is rebuilt once a majority of nodes has an intact one"
 				}
 			}
 			found = append(found, f)
@@ -75,7 +75,7 @@ func (s *ClusterStatus) damageFindings() []Finding {
 
 // CheckBackupSource returns an error if a backup of the running cloud would read a copy that is known to be damaged.
 func CheckBackupSource(ctx context.Context, cfg *config.Config, conn *messaging.Conn) error {
-	status, err := LookAtCluster(ctx, cfg, conn)
+	status, err := InspectCluster(ctx, cfg, conn)
 	if err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ func Salvage(ctx context.Context, cfg *config.Config, apply bool) ([]Loss, error
 	if _, err := os.Stat(cfg.Node.DataDir); err != nil {
 		return nil, noCloudDataError(cfg.Node.DataDir, err)
 	}
-	data, state, err := OpenIdle(cfg, "bucket salvage")
+	data, state, err := OpenStoppedNode(cfg, "bucket salvage")
 	if err != nil {
 		return nil, err
 	}

@@ -28,8 +28,8 @@ type Finding struct {
 	Fault bool `json:"fault"`
 	// What describes the problem, in a sentence without a period.
 	What string `json:"what"`
-	// Mend is the command or action that fixes the problem.
-	Mend string `json:"mend"`
+	// Remedy is the command or action that fixes the problem.
+	Remedy string `json:"mend"`
 	// Check, Account and Resource are set if the finding comes from a service's health check.
 	Check    string `json:"check,omitzero"`
 	Account  string `json:"account,omitzero"`
@@ -40,11 +40,11 @@ type Finding struct {
 }
 
 func faultf(remedy, format string, args ...any) Finding {
-	return Finding{Fault: true, What: fmt.Sprintf(format, args...), Mend: remedy}
+	return Finding{Fault: true, What: fmt.Sprintf(format, args...), Remedy: remedy}
 }
 
 func warningf(remedy, format string, args ...any) Finding {
-	return Finding{What: fmt.Sprintf(format, args...), Mend: remedy}
+	return Finding{What: fmt.Sprintf(format, args...), Remedy: remedy}
 }
 
 // causedBy returns the finding, marked as a symptom of these nodes being down.
@@ -64,7 +64,7 @@ func withoutSymptomsOf(down []string, found []Finding) []Finding {
 
 // Diagnose checks the nodes, streams, locks and resources of a cloud.
 func Diagnose(ctx context.Context, cfg *config.Config, conn *messaging.Conn) ([]Finding, error) {
-	status, err := LookAtCluster(ctx, cfg, conn)
+	status, err := InspectCluster(ctx, cfg, conn)
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +88,7 @@ func (s *ClusterStatus) Diagnose(ctx context.Context, cfg *config.Config, conn *
 	}
 	found = append(found, withoutSymptomsOf(s.Down, pending)...)
 	found = append(found, s.blobFindings(ctx, cfg, conn)...)
-	locks, err := NewLockBook(conn).Doctor(ctx, size)
+	locks, err := NewLockAdmin(conn).Doctor(ctx, size)
 	if err != nil {
 		return found, err
 	}

@@ -29,7 +29,7 @@ type Moved struct {
 // Drain makes a node release all its leases and acquire none until Uncordon. It calls onMove for each lease, and
 // returns when other nodes hold them all or ctx ends. Unless force is set, it fails without changing anything if a
 // lease has no other candidate, because that lease's work would stop.
-func (a *NodeBook) Drain(ctx context.Context, nodeName string, force bool, onMove func(Moved)) ([]Moved, error) {
+func (a *NodeAdmin) Drain(ctx context.Context, nodeName string, force bool, onMove func(Moved)) ([]Moved, error) {
 	processes, err := surveyLocks(ctx, a.locks.conn)
 	if err != nil {
 		return nil, err
@@ -71,7 +71,7 @@ func (a *NodeBook) Drain(ctx context.Context, nodeName string, force bool, onMov
 
 // strandedLeases returns the leases whose only candidate is the node, ignoring nodes that are drained or did not
 // respond.
-func (a *NodeBook) strandedLeases(ctx context.Context, nodeName string, processes []ProcessLocks) ([]string, error) {
+func (a *NodeAdmin) strandedLeases(ctx context.Context, nodeName string, processes []ProcessLocks) ([]string, error) {
 	drained := map[string]bool{}
 	for entry, err := range a.nodes.List(ctx, cluster.DrainedPrefix) {
 		if err != nil {
@@ -108,7 +108,7 @@ func strandedError(keys []string) error {
 }
 
 // waitForDrain waits until the node has released all its leases, and other nodes hold all but the stranded ones.
-func (a *NodeBook) waitForDrain(
+func (a *NodeAdmin) waitForDrain(
 	ctx context.Context, nodeName string, before []Lock, stranded []string, onMove func(Moved),
 ) ([]Moved, error) {
 	pending := map[string]string{} // previous holders by key
@@ -151,7 +151,7 @@ func (a *NodeBook) waitForDrain(
 }
 
 // Uncordon lets a node acquire leases again, and reports whether it was drained.
-func (a *NodeBook) Uncordon(ctx context.Context, nodeName string) (bool, error) {
+func (a *NodeAdmin) Uncordon(ctx context.Context, nodeName string) (bool, error) {
 	entry, err := a.nodes.Get(ctx, cluster.DrainedKey(nodeName))
 	if errors.Is(err, kvstore.ErrNotFound) {
 		processes, err := surveyLocks(ctx, a.locks.conn)

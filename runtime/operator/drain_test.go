@@ -40,13 +40,13 @@ func TestDrain_Concurrent(t *testing.T) {
 			drained := make(chan error, 2)
 			for _, node := range []string{"n1", "n2"} {
 				go func() {
-					_, err := NewNodeBook(conn).Drain(t.Context(), node, false, nil)
+					_, err := NewNodeAdmin(conn).Drain(t.Context(), node, false, nil)
 					drained <- err
 				}()
 			}
 			require.ErrorContains(t, errors.Join(<-drained, <-drained), "no other node can take k")
 			for _, node := range []string{"n1", "n2"} {
-				_, err := NewNodeBook(conn).Uncordon(t.Context(), node)
+				_, err := NewNodeAdmin(conn).Uncordon(t.Context(), node)
 				require.NoError(t, err)
 			}
 		}

@@ -42,11 +42,11 @@ func SurveyFormats(
 	for _, report := range reports {
 		processes = append(processes, report.info)
 	}
-	return JudgeFormats(registered, processes, pending), nil
+	return EvaluateFormats(registered, processes, pending), nil
 }
 
-// JudgeFormats compares the registered nodes and the responses of processes with the pending features.
-func JudgeFormats(registered []string, processes []ProcessInfo, pending []formats.Feature) FormatSupport {
+// EvaluateFormats compares the registered nodes and the responses of processes with the pending features.
+func EvaluateFormats(registered []string, processes []ProcessInfo, pending []formats.Feature) FormatSupport {
 	support := FormatSupport{Ready: pending, Complete: true}
 	roles := map[string][]string{}
 	for _, process := range processes {

@@ -8,7 +8,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/formats"
 )
 
-func TestJudgeFormats(t *testing.T) {
+func TestEvaluateFormats(t *testing.T) {
 	both := []formats.Feature{"a", "b"}
 	whole := func(name string, features ...formats.Feature) ProcessInfo {
 		roles := []string{"nats", "daemon", "vpcd", "agent", "dns", "awsgw"}
@@ -43,7 +43,7 @@ func TestJudgeFormats(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			assert.Equal(t, c.want, JudgeFormats([]string{"n1", "n2"}, c.processes, both))
+			assert.Equal(t, c.want, EvaluateFormats([]string{"n1", "n2"}, c.processes, both))
 		})
 	}
 }

@@ -42,7 +42,7 @@ func (u *FormatUpgrader) EnableIfAlone(ctx context.Context, self ProcessInfo) er
 	if err != nil {
 		return err
 	}
-	support := JudgeFormats(registered, []ProcessInfo{self}, pending)
+	support := EvaluateFormats(registered, []ProcessInfo{self}, pending)
 	if !support.Complete {
 		return nil
 	}

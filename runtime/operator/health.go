@@ -29,14 +29,14 @@ type healthResponse struct {
 	Results []health.Result `json:"results"`
 }
 
-// AnswerHealth runs the health checks whenever a doctor asks this process, until ctx ends.
-func AnswerHealth(ctx context.Context, conn *messaging.Conn, process string, monitor *health.Monitor) error {
+// ServeHealthChecks runs the health checks whenever a doctor asks this process, until ctx ends.
+func ServeHealthChecks(ctx context.Context, conn *messaging.Conn, process string, monitor *health.Monitor) error {
 	isOwner := func(request healthRequest) bool { return request.Process == process }
 	check := func(ctx context.Context, _ healthRequest) (healthResponse, error) {
 		results, err := monitor.Check(ctx)
 		return healthResponse{Results: results}, err
 	}
-	return AnswerOwn(ctx, conn, healthSubject, isOwner, check)
+	return ServeCalls(ctx, conn, healthSubject, isOwner, check)
 }
 
 // resourceFindings reports the problems of the services' resources, or why they could not be checked.
@@ -49,7 +49,7 @@ func (s *ClusterStatus) resourceFindings(ctx context.Context, conn *messaging.Co
 	for _, daemon := range daemons[:min(len(daemons), healthAttempts)] {
 		var response healthResponse
 		request := healthRequest{Process: daemon.Process}
-		response, err = AskOwner[healthResponse](ctx, conn, healthSubject, daemon.Process, request, healthWait)
+		response, err = Call[healthResponse](ctx, conn, healthSubject, daemon.Process, request, healthWait)
 		if err == nil {
 			return healthFindings(response.Results)
 		}
@@ -72,7 +72,7 @@ func healthFindings(results []health.Result) []Finding {
 			f := Finding{
 				Fault:    p.Severity != domainapi.Notice,
 				What:     p.Resource + " " + p.Detail,
-				Mend:     p.Remedy,
+				Remedy:   p.Remedy,
 				Check:    result.Check,
 				Account:  p.Account,
 				Resource: p.Resource,
@@ -91,8 +91,8 @@ func healthFindings(results []health.Result) []Finding {
 				Fault: unlistedFaults > 0,
 				What: fmt.Sprintf("%s has %d more findings, of which %d are faults",
 					result.Check, unlisted, unlistedFaults),
-				Mend:  "fix the listed findings, then run spinifex doctor again",
-				Check: result.Check,
+				Remedy: "fix the listed findings, then run spinifex doctor again",
+				Check:  result.Check,
 			})
 		}
 		if result.Error != "" {

@@ -24,7 +24,7 @@ func TestHealthFindings(t *testing.T) {
 	})
 	require.Len(t, found, 3)
 	assert.Equal(t, Finding{
-		Fault: true, What: "account 1: database a failed", Mend: "look",
+		Fault: true, What: "account 1: database a failed", Remedy: "look",
 		Check: "rds.databases", Account: "1", Resource: "database a",
 	}, found[0])
 	assert.Equal(t, "rds.databases has 3 more findings, of which 2 are faults", found[1].What)

@@ -21,8 +21,8 @@ const (
 	leaveSubject = "spinifex.cluster.leave"
 	// leaveLeaseKey ensures that only one command at a time removes a node.
 	leaveLeaseKey = "cluster.leave"
-	// LeaveAnswer bounds each request on leaveSubject.
-	LeaveAnswer = 20 * time.Second
+	// LeaveTimeout bounds each request on leaveSubject.
+	LeaveTimeout = 20 * time.Second
 	// leavePollInterval is the pause between checks and retries while a node leaves.
 	leavePollInterval = 500 * time.Millisecond
 )
@@ -34,14 +34,14 @@ type leaveRequest struct {
 	Remove *cluster.Member `json:"remove,omitempty"`
 }
 
-// AnswerLeaving serves the leave requests for a node until ctx ends. leave marks this node as having left the
+// ServeLeave serves the leave requests for a node until ctx ends. leave marks this node as having left the
 // cluster; remove removes the NATS server of another member.
-func AnswerLeaving(
+func ServeLeave(
 	ctx context.Context, conn *messaging.Conn, nodeName string,
 	leave func() error, remove func(context.Context, cluster.Member) error,
 ) error {
 	isOwner := func(r leaveRequest) bool { return r.To == nodeName }
-	return AnswerOwn(ctx, conn, leaveSubject, isOwner, func(ctx context.Context, r leaveRequest) (Nothing, error) {
+	return ServeCalls(ctx, conn, leaveSubject, isOwner, func(ctx context.Context, r leaveRequest) (Nothing, error) {
 		if r.Remove == nil {
 			return Nothing{}, leave()
 		}
@@ -51,7 +51,7 @@ func AnswerLeaving(
 
 func sendLeaveRequest(ctx context.Context, conn *messaging.Conn, request leaveRequest) error {
 	fault.Point(ctx, fault.Write)
-	_, err := AskOwner[Nothing](ctx, conn, leaveSubject, request.To, request, LeaveAnswer)
+	_, err := Call[Nothing](ctx, conn, leaveSubject, request.To, request, LeaveTimeout)
 	return err
 }
 
@@ -81,7 +81,7 @@ func Leave(ctx context.Context, cfg *config.Config, conn *messaging.Conn, name s
 func inspectForLeave(
 	ctx context.Context, cfg *config.Config, conn *messaging.Conn, name string,
 ) (*ClusterStatus, error) {
-	status, err := LookAtCluster(ctx, cfg, conn)
+	status, err := InspectCluster(ctx, cfg, conn)
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +95,7 @@ func removeNode(
 	if err != nil {
 		return err
 	}
-	membership, err := ClusterBook(cfg, conn)
+	membership, err := OpenMembership(cfg, conn)
 	if err != nil {
 		return err
 	}
@@ -105,7 +105,7 @@ func removeNode(
 	}
 	if status.isUp(name) {
 		onMove := func(m Moved) { progress(fmt.Sprintf("%s moved from %s to %s", m.Key, m.From, m.To)) }
-		if _, err := NewNodeBook(conn).Drain(ctx, name, false, onMove); err != nil {
+		if _, err := NewNodeAdmin(conn).Drain(ctx, name, false, onMove); err != nil {
 			return err
 		}
 		if err := sendLeaveRequest(ctx, conn, leaveRequest{To: name}); err != nil {
@@ -138,7 +138,7 @@ func removeNode(
 // waitUntilStopped waits until no process of a node responds.
 func waitUntilStopped(ctx context.Context, cfg *config.Config, conn *messaging.Conn, name string) error {
 	for {
-		status, err := LookAtCluster(ctx, cfg, conn)
+		status, err := InspectCluster(ctx, cfg, conn)
 		if err == nil && !status.isUp(name) {
 			return nil
 		}

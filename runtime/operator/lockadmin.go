@@ -13,27 +13,27 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
-// ErrNoLocks means that no process has created the lock bucket yet.
-var ErrNoLocks = errors.New("the bucket " + kvstore.SyncBucket +
+// ErrNoLockBucket means that no process has created the lock bucket yet.
+var ErrNoLockBucket = errors.New("the bucket " + kvstore.SyncBucket +
 	" does not exist: no daemon has started on this NATS server yet")
 
-// ErrFree means that the lock is not held.
-var ErrFree = errors.New("no lock of that name is held")
+// ErrLockNotHeld means that the lock is not held.
+var ErrLockNotHeld = errors.New("no lock of that name is held")
 
-// LockBook inspects and repairs the locks of a cloud. Only Break, Transfer and Rebuild change anything, and only
+// LockAdmin inspects and repairs the locks of a cloud. Only Break, Transfer and Rebuild change anything, and only
 // Rebuild creates the lock bucket.
-type LockBook struct {
+type LockAdmin struct {
 	conn   *messaging.Conn
 	bucket *kvstore.Bucket
 }
 
-// NewLockBook returns a LockBook that uses conn. It does no I/O.
-func NewLockBook(conn *messaging.Conn) *LockBook {
-	return &LockBook{conn: conn, bucket: kvstore.OpenSyncBucket(conn.JetStream())}
+// NewLockAdmin returns a LockAdmin that uses conn. It does no I/O.
+func NewLockAdmin(conn *messaging.Conn) *LockAdmin {
+	return &LockAdmin{conn: conn, bucket: kvstore.OpenSyncBucket(conn.JetStream())}
 }
 
 // List returns all locks, sorted by key. It surveys the processes for half a second.
-func (a *LockBook) List(ctx context.Context) ([]Lock, error) {
+func (a *LockAdmin) List(ctx context.Context) ([]Lock, error) {
 	if err := a.checkBucketExists(ctx); err != nil {
 		return nil, err
 	}
@@ -53,8 +53,8 @@ func (a *LockBook) List(ctx context.Context) ([]Lock, error) {
 	return locks, nil
 }
 
-// Show returns one lock, or ErrFree if it is not held.
-func (a *LockBook) Show(ctx context.Context, key string) (Lock, error) {
+// Show returns one lock, or ErrLockNotHeld if it is not held.
+func (a *LockAdmin) Show(ctx context.Context, key string) (Lock, error) {
 	if err := a.checkBucketExists(ctx); err != nil {
 		return Lock{}, err
 	}
@@ -69,18 +69,18 @@ func (a *LockBook) Show(ctx context.Context, key string) (Lock, error) {
 	return newLock(entry, processes, time.Now()), nil
 }
 
-// get reads a key. It returns ErrFree in place of the store's error for a missing key.
-func (a *LockBook) get(ctx context.Context, key string) (kvstore.Entry, error) {
+// get reads a key. It returns ErrLockNotHeld in place of the store's error for a missing key.
+func (a *LockAdmin) get(ctx context.Context, key string) (kvstore.Entry, error) {
 	entry, err := a.bucket.Get(ctx, key)
 	if errors.Is(err, kvstore.ErrNotFound) {
-		return entry, ErrFree
+		return entry, ErrLockNotHeld
 	}
 	return entry, err
 }
 
 // Watch sends the current holders and then every change, until ctx ends or the watch fails. keyOrPrefix is one key,
 // a prefix that ends in a dot, or "" for all keys.
-func (a *LockBook) Watch(ctx context.Context, keyOrPrefix string) (<-chan kvsync.Change, error) {
+func (a *LockAdmin) Watch(ctx context.Context, keyOrPrefix string) (<-chan kvsync.Change, error) {
 	if err := a.checkBucketExists(ctx); err != nil {
 		return nil, err
 	}
@@ -88,8 +88,8 @@ func (a *LockBook) Watch(ctx context.Context, keyOrPrefix string) (<-chan kvsync
 }
 
 // Break forcibly releases a lock. It returns kvsync.ErrRevisionMismatch if the lock is not at the given generation,
-// and ErrFree if it is not held.
-func (a *LockBook) Break(ctx context.Context, key string, generation uint64, reason string) error {
+// and ErrLockNotHeld if it is not held.
+func (a *LockAdmin) Break(ctx context.Context, key string, generation uint64, reason string) error {
 	if err := a.checkBucketExists(ctx); err != nil {
 		return err
 	}
@@ -105,15 +105,15 @@ func (a *LockBook) Break(ctx context.Context, key string, generation uint64, rea
 	return kvsync.Break(ctx, a.bucket, key, kvsync.Token{Holder: lock.Holder, Generation: lock.Generation}, reason)
 }
 
-// checkBucketExists returns ErrNoLocks if the lock bucket is missing. Commands call it first, because opening the
+// checkBucketExists returns ErrNoLockBucket if the lock bucket is missing. Commands call it first, because opening the
 // bucket would create it.
-func (a *LockBook) checkBucketExists(ctx context.Context) error {
+func (a *LockAdmin) checkBucketExists(ctx context.Context) error {
 	_, _, _, found, err := kvstore.LastWrite(ctx, a.conn.JetStream(), a.bucket.Name())
 	if err != nil {
 		return err
 	}
 	if !found { // an existing bucket always contains at least its schema version
-		return ErrNoLocks
+		return ErrNoLockBucket
 	}
 	return nil
 }

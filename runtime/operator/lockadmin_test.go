@@ -48,7 +48,7 @@ func startPeer(t *testing.T, srv *server.Server, name string, responds bool) *pe
 	go func() {
 		defer close(stopped)
 		if responds {
-			reporter := LockAnswers{
+			reporter := LockReporter{
 				Process: name + "/daemon", Incarnation: bucket.Incarnation(), Leases: p.leases, Sync: bucket,
 			}
 			_ = reporter.Run(ctx, conn)
@@ -71,15 +71,15 @@ func (p *peer) lease(key string) *kvsync.Lease {
 	return p.leases[slices.IndexFunc(p.leases, func(l *kvsync.Lease) bool { return l.Key() == key })]
 }
 
-func newLockAdmin(t *testing.T, srv *server.Server) *LockBook {
-	return NewLockBook(connectInProcess(t, srv))
+func newLockAdmin(t *testing.T, srv *server.Server) *LockAdmin {
+	return NewLockAdmin(connectInProcess(t, srv))
 }
 
 func TestList_IncludesHolderReports(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		srv, _, _ := testkit.StartTestJetStream(t)
 		_, err := newLockAdmin(t, srv).List(t.Context())
-		require.ErrorIs(t, err, ErrNoLocks, "listing must not create the bucket")
+		require.ErrorIs(t, err, ErrNoLockBucket, "listing must not create the bucket")
 
 		n1, n2 := startPeer(t, srv, "n1", true), startPeer(t, srv, "n2", true)
 		silent := startPeer(t, srv, "n3", false)
@@ -127,7 +127,7 @@ func TestList_IncludesHolderReports(t *testing.T) {
 		assert.Less(t, list[0].RenewedMS, int64(4_000))
 		assert.Nil(t, list[2].AgeMS, "the holder does not respond, and the record has been renewed")
 		_, err = newLockAdmin(t, srv).Show(t.Context(), "absent")
-		require.ErrorIs(t, err, ErrFree)
+		require.ErrorIs(t, err, ErrLockNotHeld)
 		require.EqualError(t, err, "show lock absent: no lock of that name is held")
 		n1.stop()
 		n2.stop()
@@ -157,7 +157,7 @@ func TestBreak_RequiresGeneration(t *testing.T) {
 		for range changes {
 		}
 		<-lost
-		require.ErrorIs(t, admin.Break(t.Context(), "dns.reconcile", token.Generation, "test"), ErrFree)
+		require.ErrorIs(t, admin.Break(t.Context(), "dns.reconcile", token.Generation, "test"), ErrLockNotHeld)
 		n1.stop()
 	})
 }

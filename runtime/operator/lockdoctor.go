@@ -25,7 +25,7 @@ type lockSnapshot struct {
 
 // Doctor checks the lock bucket and the holders of its locks, without changing anything. A failure to inspect the
 // bucket is a finding; an error means that the processes could not be surveyed at all.
-func (a *LockBook) Doctor(ctx context.Context, size clustersize.Size) ([]Finding, error) {
+func (a *LockAdmin) Doctor(ctx context.Context, size clustersize.Size) ([]Finding, error) {
 	snap, err := a.snapshot(ctx, size)
 	if err != nil {
 		return nil, err
@@ -33,7 +33,7 @@ func (a *LockBook) Doctor(ctx context.Context, size clustersize.Size) ([]Finding
 	return snap.findings(), nil
 }
 
-func (a *LockBook) snapshot(ctx context.Context, size clustersize.Size) (*lockSnapshot, error) {
+func (a *LockAdmin) snapshot(ctx context.Context, size clustersize.Size) (*lockSnapshot, error) {
 	processes, err := surveyLocks(ctx, a.conn)
 	if err != nil {
 		return nil, err
@@ -98,7 +98,7 @@ func (s *lockSnapshot) streamFindings() []Finding {
 			f.What += ": locks would be deleted when they reach that age"
 		}
 		if difference.Fixed {
-			f.Mend = remedyRebuild
+			f.Remedy = remedyRebuild
 			f.needsRebuild = true
 		}
 		found = append(found, f)

@@ -178,7 +178,7 @@ func TestLockFindings_Faults(t *testing.T) {
 			require.Len(t, found, 1, "%+v", found)
 			assert.True(t, found[0].Fault)
 			assert.Contains(t, found[0].What, tc.what)
-			assert.Equal(t, tc.remedy, found[0].Mend)
+			assert.Equal(t, tc.remedy, found[0].Remedy)
 			assert.Equal(t, tc.remedy == remedyRebuild, found[0].needsRebuild)
 		})
 	}

@@ -69,8 +69,8 @@ func (p *ProcessLocks) validFrom(sender string) bool {
 	return p.Process == sender && !slices.ContainsFunc(p.Locks, isForeign)
 }
 
-// LockAnswers reports the leases of this process on LocksSubject.
-type LockAnswers struct {
+// LockReporter reports the leases of this process on LocksSubject.
+type LockReporter struct {
 	Process, Incarnation string
 	Leases               []*kvsync.Lease
 	Sync                 *kvstore.Bucket
@@ -81,11 +81,11 @@ type LockAnswers struct {
 }
 
 // Run serves requests until ctx ends.
-func (l *LockAnswers) Run(ctx context.Context, conn *messaging.Conn) error {
+func (l *LockReporter) Run(ctx context.Context, conn *messaging.Conn) error {
 	return conn.Answer(ctx, LocksSubject, func([]byte) ([]byte, error) { return json.Marshal(l.report()) })
 }
 
-func (l *LockAnswers) report() ProcessLocks {
+func (l *LockReporter) report() ProcessLocks {
 	report := ProcessLocks{
 		Process:     l.Process,
 		Incarnation: l.Incarnation,

@@ -30,12 +30,12 @@ func InitCluster(
 		return nil, fmt.Errorf("--nodes = %d: want %d or more, because a smaller cluster survives no failure",
 			nodes, cluster.MinNodes)
 	}
-	data, state, err := OpenIdle(cfg, "cluster init")
+	data, state, err := OpenStoppedNode(cfg, "cluster init")
 	if err != nil {
 		return nil, err
 	}
 	defer data.Close()
-	if err := CheckStateKept(data, state); err != nil {
+	if err := CheckClusterState(data, state); err != nil {
 		return nil, err
 	}
 	if err := checkCanInit(cfg, state); err != nil {
@@ -46,7 +46,8 @@ func InitCluster(
 		return nil, err
 	}
 	defer store.Stop()
-	conn, err := messaging.Connect(ctx, Within(store, messaging.Options{Name: cfg.Node.Name + "/init", Log: log}))
+	opts := messaging.Options{Name: cfg.Node.Name + "/init", Log: log}
+	conn, err := messaging.Connect(ctx, InProcessOptions(store, opts))
 	if err != nil {
 		return nil, err
 	}
@@ -89,12 +90,12 @@ func checkCanInit(cfg *config.Config, state *cluster.State) error {
 func JoinCluster(
 	ctx context.Context, cfg *config.Config, addr, token, advertise string, progress func(string),
 ) (*cluster.State, error) {
-	data, state, err := OpenIdle(cfg, "cluster join")
+	data, state, err := OpenStoppedNode(cfg, "cluster join")
 	if err != nil {
 		return nil, err
 	}
 	defer data.Close()
-	if err := CheckStateKept(data, state); err != nil {
+	if err := CheckClusterState(data, state); err != nil {
 		return nil, err
 	}
 	if state.Clustered() && !errors.Is(cluster.CheckMember(ctx, cfg.Node.DataDir, state), cluster.ErrLeft) {
@@ -126,7 +127,7 @@ func JoinCluster(
 
 // SetNodeAddresses stores the new addresses of cluster members, by node name, on this node, which must be stopped.
 func SetNodeAddresses(cfg *config.Config, addresses map[string]string) error {
-	data, state, err := OpenIdle(cfg, "cluster address")
+	data, state, err := OpenStoppedNode(cfg, "cluster address")
 	if err != nil {
 		return err
 	}
@@ -140,7 +141,7 @@ func SetNodeAddresses(cfg *config.Config, addresses map[string]string) error {
 func CreateJoinToken(
 	ctx context.Context, cfg *config.Config, conn *messaging.Conn, validity time.Duration, replaces string,
 ) (string, error) {
-	membership, err := ClusterBook(cfg, conn)
+	membership, err := OpenMembership(cfg, conn)
 	if err != nil {
 		return "", err
 	}
@@ -163,7 +164,7 @@ func checkReplaceable(ctx context.Context, conn *messaging.Conn, membership *clu
 	if !member {
 		return fmt.Errorf("--replace = %q: no node of the cluster has that name", name)
 	}
-	running, err := NodeRuns(ctx, conn, name)
+	running, err := IsNodeRunning(ctx, conn, name)
 	if err != nil {
 		return err
 	}
@@ -200,7 +201,7 @@ func IssueCertificate(
 	if _, taken := state.Member(host); taken {
 		return time.Time{}, fmt.Errorf("--host = %q: a node of the cluster has that name", host)
 	}
-	membership, err := ClusterBook(cfg, conn)
+	membership, err := OpenMembership(cfg, conn)
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -216,7 +217,7 @@ func RevokeCertificates(ctx context.Context, cfg *config.Config, conn *messaging
 	if err := config.CheckNodeName(host); err != nil {
 		return fmt.Errorf("%q: %w", host, err)
 	}
-	membership, err := ClusterBook(cfg, conn)
+	membership, err := OpenMembership(cfg, conn)
 	if err != nil {
 		return err
 	}

@@ -114,14 +114,14 @@ type plugRequest struct {
 // The error names the interface, or the node if that does not respond.
 func (n *Networks) Plug(ctx context.Context, node, interfaceID, namespace, device string) error {
 	request := plugRequest{Node: node, Interface: interfaceID, Namespace: namespace, Device: device}
-	_, err := AskOwner[Nothing](ctx, n.conn, PlugSubject, node, request, vpcdRequestTimeout+time.Second)
+	_, err := Call[Nothing](ctx, n.conn, PlugSubject, node, request, vpcdRequestTimeout+time.Second)
 	return err
 }
 
 // ServePlugRequests handles the Plug requests for a node until ctx is done.
 func ServePlugRequests(ctx context.Context, conn *messaging.Conn, node string, service *network.Service) error {
 	forThisNode := func(r plugRequest) bool { return r.Node == node }
-	return AnswerOwn(ctx, conn, PlugSubject, forThisNode, func(ctx context.Context, r plugRequest) (Nothing, error) {
+	return ServeCalls(ctx, conn, PlugSubject, forThisNode, func(ctx context.Context, r plugRequest) (Nothing, error) {
 		ctx, cancel := context.WithTimeout(ctx, vpcdRequestTimeout)
 		defer cancel()
 		if r.Namespace == "" {
@@ -155,7 +155,7 @@ func (n *Networks) Flows(ctx context.Context, id string, linesPerNode int) ([]st
 	var errs []error
 	for _, host := range snap.Hosts() {
 		request := flowsRequest{Node: host.Node, Log: id, Lines: linesPerNode}
-		response, err := AskOwner[flowsResponse](ctx, n.conn, FlowsSubject, host.Node, request, vpcdRequestTimeout)
+		response, err := Call[flowsResponse](ctx, n.conn, FlowsSubject, host.Node, request, vpcdRequestTimeout)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("read %s on node %s: %w", id, host.Node, err))
 		}
@@ -171,5 +171,5 @@ func ServeFlowRequests(ctx context.Context, conn *messaging.Conn, node, dir stri
 		lines, err := vpcd.ReadFlowLog(dir, r.Log, min(max(r.Lines, 0), MaxFlowLines))
 		return flowsResponse{Lines: lines}, err
 	}
-	return AnswerOwn(ctx, conn, FlowsSubject, forThisNode, read)
+	return ServeCalls(ctx, conn, FlowsSubject, forThisNode, read)
 }

@@ -12,19 +12,19 @@ import (
 	"github.com/mulgadc/spinifex/runtime/cluster"
 )
 
-// NodeBook drains, uncordons and forgets nodes.
-type NodeBook struct {
-	locks *LockBook
+// NodeAdmin drains, uncordons and forgets nodes.
+type NodeAdmin struct {
+	locks *LockAdmin
 	nodes *kvstore.Bucket
 }
 
-// NewNodeBook returns a NodeBook that uses conn. It does no I/O.
-func NewNodeBook(conn *messaging.Conn) *NodeBook {
-	return &NodeBook{locks: NewLockBook(conn), nodes: kvstore.Open(conn.JetStream(), messaging.NodesBucket)}
+// NewNodeAdmin returns a NodeAdmin that uses conn. It does no I/O.
+func NewNodeAdmin(conn *messaging.Conn) *NodeAdmin {
+	return &NodeAdmin{locks: NewLockAdmin(conn), nodes: kvstore.Open(conn.JetStream(), messaging.NodesBucket)}
 }
 
 // checkNodeExists returns an error that lists the known nodes, unless the node is running or registered.
-func (a *NodeBook) checkNodeExists(ctx context.Context, nodeName string, processes []ProcessLocks) error {
+func (a *NodeAdmin) checkNodeExists(ctx context.Context, nodeName string, processes []ProcessLocks) error {
 	var names []string
 	for _, p := range processes {
 		names = append(names, nodeOf(p.Process))
@@ -49,8 +49,8 @@ func (a *NodeBook) checkNodeExists(ctx context.Context, nodeName string, process
 
 // Forget releases the name of a permanently removed node, so that another machine can use it. It rejects a running
 // node, and a cluster member with a NATS server, which must use Leave. An unknown node is not an error.
-func (a *NodeBook) Forget(ctx context.Context, nodeName string) error {
-	running, err := NodeRuns(ctx, a.locks.conn, nodeName)
+func (a *NodeAdmin) Forget(ctx context.Context, nodeName string) error {
+	running, err := IsNodeRunning(ctx, a.locks.conn, nodeName)
 	if err != nil {
 		return err
 	}
@@ -60,8 +60,8 @@ func (a *NodeBook) Forget(ctx context.Context, nodeName string) error {
 	return cluster.FreeName(ctx, a.nodes, nodeName)
 }
 
-// NodeRuns reports whether any process of a node responds.
-func NodeRuns(ctx context.Context, conn *messaging.Conn, nodeName string) (bool, error) {
+// IsNodeRunning reports whether any process of a node responds.
+func IsNodeRunning(ctx context.Context, conn *messaging.Conn, nodeName string) (bool, error) {
 	processes, err := surveyLocks(ctx, conn)
 	return slices.ContainsFunc(processes, func(p ProcessLocks) bool { return isOnNode(p.Process, nodeName) }), err
 }

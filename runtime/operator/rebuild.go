@@ -31,8 +31,8 @@ type RebuildOptions struct {
 	Wait func(time.Duration)
 }
 
-// Rebuilt is the result of a rebuild.
-type Rebuilt struct {
+// RebuildResult is the result of a rebuild.
+type RebuildResult struct {
 	// FirstSequence is higher than every known generation.
 	FirstSequence uint64 `json:"first_sequence"`
 	// WaitedMS is how long the bucket was absent.
@@ -48,18 +48,18 @@ type Rebuilt struct {
 //
 // In between it waits for the longest TTL, so that a partitioned holder, which does not know that its key is gone,
 // gives up its lease before another process can acquire it. An interrupted rebuild must be run again.
-func (a *LockBook) Rebuild(ctx context.Context, opts RebuildOptions) (Rebuilt, error) {
+func (a *LockAdmin) Rebuild(ctx context.Context, opts RebuildOptions) (RebuildResult, error) {
 	snap, err := a.snapshot(ctx, opts.Size)
 	if err != nil {
-		return Rebuilt{}, err
+		return RebuildResult{}, err
 	}
 	if snap.err != nil {
-		return Rebuilt{}, fmt.Errorf("rebuild: %w", snap.err)
+		return RebuildResult{}, fmt.Errorf("rebuild: %w", snap.err)
 	}
 	if !opts.Force && !snap.needsRebuild() {
-		return Rebuilt{}, ErrHealthy
+		return RebuildResult{}, ErrHealthy
 	}
-	result := Rebuilt{Leases: []string{}, Claims: []string{}}
+	result := RebuildResult{Leases: []string{}, Claims: []string{}}
 	for _, entry := range snap.bucket.Entries {
 		if record, ok := decodeLockRecord(entry.Value); ok && record.TTLMillis == 0 {
 			result.Claims = append(result.Claims, entry.Key)
@@ -88,7 +88,7 @@ func (a *LockBook) Rebuild(ctx context.Context, opts RebuildOptions) (Rebuilt, e
 
 // recreateAfter waits, then creates the lock bucket and returns its first sequence. It surveys the processes again
 // first, because a partitioned one may have come back.
-func (a *LockBook) recreateAfter(
+func (a *LockAdmin) recreateAfter(
 	ctx context.Context, wait time.Duration, size clustersize.Size, floor uint64,
 ) (uint64, error) {
 	select {
@@ -140,7 +140,7 @@ func (s *lockSnapshot) longestTTL(configured time.Duration) time.Duration {
 
 // CheckLost returns kvsync.ErrStoreRegressed if the lock bucket is missing although a process or a fence shows that
 // it existed, and kvsync.ErrUnavailable if that cannot be determined.
-func (a *LockBook) CheckLost(ctx context.Context, size clustersize.Size) error {
+func (a *LockAdmin) CheckLost(ctx context.Context, size clustersize.Size) error {
 	snap, err := a.snapshot(ctx, size)
 	if err == nil {
 		err = snap.err
@@ -152,7 +152,7 @@ func (a *LockBook) CheckLost(ctx context.Context, size clustersize.Size) error {
 		return nil
 	}
 	if f := snap.missingBucketFinding(); f.needsRebuild {
-		return fmt.Errorf("%w: %s: see %s", kvsync.ErrStoreRegressed, f.What, f.Mend)
+		return fmt.Errorf("%w: %s: see %s", kvsync.ErrStoreRegressed, f.What, f.Remedy)
 	}
 	return nil
 }

@@ -18,9 +18,9 @@ type errorResponse struct {
 // Nothing is the response to a request that has no result.
 type Nothing struct{}
 
-// AskOwner sends a request to a node, or to one process ("<node>/<role>"), and waits up to timeout for the response.
+// Call sends a request to a node, or to one process ("<node>/<role>"), and waits up to timeout for the response.
 // An error of the remote handler is returned with its text unchanged.
-func AskOwner[Response any](
+func Call[Response any](
 	ctx context.Context, conn *messaging.Conn, subject, owner string, request any, timeout time.Duration,
 ) (response Response, err error) {
 	body, err := json.Marshal(request)
@@ -46,9 +46,9 @@ func AskOwner[Response any](
 	return response, nil
 }
 
-// AnswerOwn serves the requests of AskOwner until ctx ends. Every subscriber receives every request, so it handles
+// ServeCalls serves the requests of Call until ctx ends. Every subscriber receives every request, so it handles
 // only those for which isOwner returns true.
-func AnswerOwn[Request, Response any](
+func ServeCalls[Request, Response any](
 	ctx context.Context, conn *messaging.Conn, subject string,
 	isOwner func(Request) bool, handle func(context.Context, Request) (Response, error),
 ) error {

@@ -23,15 +23,15 @@ import (
 // RestoreBucket exists during a restore and after an interrupted one. No process serves a store that contains it.
 const RestoreBucket = "spinifex-restore"
 
-// ErrHalfRestored means that the store contains an incomplete restore.
-var ErrHalfRestored = errors.New("a restore of this cloud was interrupted or is still in progress: " +
+// ErrRestoreIncomplete means that the store contains an incomplete restore.
+var ErrRestoreIncomplete = errors.New("a restore of this cloud was interrupted or is still in progress: " +
 	"run spinifex restore again with the same file to start over")
 
-// CheckRestored returns ErrHalfRestored if the store contains an incomplete restore and so must not be served.
+// CheckRestored returns ErrRestoreIncomplete if the store contains an incomplete restore and so must not be served.
 func CheckRestored(ctx context.Context, conn *messaging.Conn) error {
 	incomplete, err := kvstore.Exists(ctx, conn.JetStream(), RestoreBucket)
 	if err == nil && incomplete {
-		return ErrHalfRestored
+		return ErrRestoreIncomplete
 	}
 	return err
 }
@@ -171,12 +171,12 @@ func withRestoreTarget(
 	opts.Name = cfg.Node.Name + "/restore"
 	opts.Log = log
 	if cfg.NATS.URL == "" {
-		data, state, err := OpenIdle(cfg, "restore")
+		data, state, err := OpenStoppedNode(cfg, "restore")
 		if err != nil {
 			return err
 		}
 		defer data.Close()
-		if err := CheckStateKept(data, state); err != nil {
+		if err := CheckClusterState(data, state); err != nil {
 			return err
 		}
 		if state != nil {
@@ -188,7 +188,7 @@ func withRestoreTarget(
 			return err
 		}
 		defer server.Stop()
-		opts = Within(server, opts)
+		opts = InProcessOptions(server, opts)
 	}
 	conn, err := messaging.Connect(ctx, opts)
 	if err != nil {

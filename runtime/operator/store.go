@@ -51,8 +51,8 @@ func ExternalNATS(cfg *config.Config) (messaging.Options, error) {
 	return opts, nil
 }
 
-// ClusterBook returns the records of the cluster of a connection, for commands.
-func ClusterBook(cfg *config.Config, conn *messaging.Conn) (*cluster.Membership, error) {
+// OpenMembership returns the records of the cluster of a connection, for commands.
+func OpenMembership(cfg *config.Config, conn *messaging.Conn) (*cluster.Membership, error) {
 	size, err := DeclaredSize(cfg)
 	if err != nil {
 		return nil, err
@@ -61,8 +61,8 @@ func ClusterBook(cfg *config.Config, conn *messaging.Conn) (*cluster.Membership,
 	return cluster.NewMembership(open), nil
 }
 
-// Within returns opts, changed to connect to an in-process server as the operator.
-func Within(store *node.NATSServer, opts messaging.Options) messaging.Options {
+// InProcessOptions returns opts, changed to connect to an in-process server as the operator.
+func InProcessOptions(store *node.NATSServer, opts messaging.Options) messaging.Options {
 	client := store.Client(node.RoleOperator)
 	opts.InProcess = store
 	opts.User = client.User
@@ -70,9 +70,9 @@ func Within(store *node.NATSServer, opts messaging.Options) messaging.Options {
 	return opts
 }
 
-// OpenIdle locks the data directory of a stopped node and reads its cluster state, which is nil for a
+// OpenStoppedNode locks the data directory of a stopped node and reads its cluster state, which is nil for a
 // standalone node. command names the calling command in the error for a running node.
-func OpenIdle(cfg *config.Config, command string) (*node.DataDir, *cluster.State, error) {
+func OpenStoppedNode(cfg *config.Config, command string) (*node.DataDir, *cluster.State, error) {
 	if cfg.NATS.URL != "" {
 		return nil, nil, errors.New("nats.url is set: " +
 			"a node that uses an external NATS server has no cluster of its own")
@@ -92,10 +92,10 @@ func OpenIdle(cfg *config.Config, command string) (*node.DataDir, *cluster.State
 	return data, state, nil
 }
 
-// CheckStateKept returns an error if the directory belongs to a cluster member that has lost its cluster state.
+// CheckClusterState returns an error if the directory belongs to a cluster member that has lost its cluster state.
 // Such a node would start an empty cloud, with no users or zones, at the addresses where clients expect the real one.
-func CheckStateKept(data *node.DataDir, state *cluster.State) error {
-	if state != nil || !HasCopies(data) {
+func CheckClusterState(data *node.DataDir, state *cluster.State) error {
+	if state != nil || !HasReplicas(data) {
 		return nil
 	}
 	return fmt.Errorf("node.data_dir = %q: the directory belongs to a cluster member, "+
@@ -103,8 +103,8 @@ func CheckStateKept(data *node.DataDir, state *cluster.State) error {
 		"or run spinifex cluster leave on another node, move the directory aside and join again", data.Path())
 }
 
-// HasCopies reports whether a node has replicas of a cluster's streams.
-func HasCopies(data *node.DataDir) bool {
+// HasReplicas reports whether a node has replicas of a cluster's streams.
+func HasReplicas(data *node.DataDir) bool {
 	_, err := os.Stat(data.Path("nats", "cluster"))
 	return err == nil
 }
@@ -112,7 +112,7 @@ func HasCopies(data *node.DataDir) bool {
 // usesClusterStore reports whether the node's data is in its cluster store. The first node keeps using its standalone
 // store until the cluster has formed.
 func usesClusterStore(data *node.DataDir, state *cluster.State) bool {
-	return HasCopies(data) && (state == nil || !state.First)
+	return HasReplicas(data) && (state == nil || !state.First)
 }
 
 func noCloudDataError(dir string, cause error) error {

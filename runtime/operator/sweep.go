@@ -30,9 +30,9 @@ const (
 	parallelSweeps  = 8
 )
 
-// Swept is the outcome of a sweep.
-type Swept struct {
-	Garbage []SweptItem `json:"garbage"`
+// SweepResult is the outcome of a sweep.
+type SweepResult struct {
+	Garbage []SweepItem `json:"garbage"`
 	// Found, Removed and Bytes include the garbage that is not listed.
 	Found   int   `json:"found"`
 	Removed int   `json:"removed"`
@@ -43,15 +43,15 @@ type Swept struct {
 	Skipped []string `json:"skipped,omitzero"`
 }
 
-// SweptItem is one piece of garbage. Node is set for garbage on a node's local disk.
-type SweptItem struct {
+// SweepItem is one piece of garbage. Node is set for garbage on a node's local disk.
+type SweepItem struct {
 	machinesapi.Garbage
 	Node    string `json:"node,omitzero"`
 	Removed bool   `json:"removed"`
 }
 
 // Err summarizes the first ten errors. It returns nil if nothing failed.
-func (s *Swept) Err() error {
+func (s *SweepResult) Err() error {
 	if len(s.Errors) == 0 {
 		return nil
 	}
@@ -85,7 +85,7 @@ type sweepOffer struct {
 
 // Sweep finds garbage for an operator, and removes it if remove is set. Removing all garbage without an error resumes
 // a paused PeriodicSweep.
-func Sweep(ctx context.Context, conn *messaging.Conn, fleet machinesapi.Machines, remove bool) (*Swept, error) {
+func Sweep(ctx context.Context, conn *messaging.Conn, fleet machinesapi.Machines, remove bool) (*SweepResult, error) {
 	swept, err := runCollectors(ctx, conn, fleet, sweepRequest{Remove: remove})
 	if err == nil && remove && swept.Err() == nil {
 		if err := resumePeriodicSweep(ctx, conn); err != nil {
@@ -97,7 +97,7 @@ func Sweep(ctx context.Context, conn *messaging.Conn, fleet machinesapi.Machines
 
 // runCollectors runs every collector of the cloud: local ones in each process that has them, the others once.
 func runCollectors(ctx context.Context, conn *messaging.Conn, fleet machinesapi.Machines,
-	mode sweepRequest) (*Swept, error) {
+	mode sweepRequest) (*SweepResult, error) {
 	nodes, err := fleet.Nodes(ctx)
 	if err != nil {
 		return nil, err
@@ -106,7 +106,7 @@ func runCollectors(ctx context.Context, conn *messaging.Conn, fleet machinesapi.
 	if err != nil {
 		return nil, err
 	}
-	results := make([]Swept, len(offers))
+	results := make([]SweepResult, len(offers))
 	assigned := map[string]bool{} // by collector name
 	var wg sync.WaitGroup
 	for i, process := range slices.Sorted(maps.Keys(offers)) {
@@ -119,7 +119,7 @@ func runCollectors(ctx context.Context, conn *messaging.Conn, fleet machinesapi.
 			}
 		}
 		wg.Go(func() {
-			result, err := AskOwner[Swept](ctx, conn, SweepSubject, process, request, machines.SweepTimeout)
+			result, err := Call[SweepResult](ctx, conn, SweepSubject, process, request, machines.SweepTimeout)
 			if err != nil {
 				result.Errors = []string{err.Error()}
 			}
@@ -127,7 +127,7 @@ func runCollectors(ctx context.Context, conn *messaging.Conn, fleet machinesapi.
 		})
 	}
 	wg.Wait()
-	total := &Swept{Garbage: []SweptItem{}, Skipped: skipped}
+	total := &SweepResult{Garbage: []SweepItem{}, Skipped: skipped}
 	for _, result := range results {
 		total.Garbage = append(total.Garbage, result.Garbage...)
 		total.Errors = append(total.Errors, result.Errors...)
@@ -204,7 +204,7 @@ func (s Sweeper) Run(ctx context.Context, conn *messaging.Conn) error {
 		}
 		ctx, cancel := context.WithTimeout(ctx, machines.SweepTimeout)
 		defer cancel()
-		var out Swept
+		var out SweepResult
 		for _, c := range s.Collectors {
 			if slices.Contains(request.Collectors, c.Name) {
 				s.collect(ctx, c, request, &out)
@@ -216,7 +216,7 @@ func (s Sweeper) Run(ctx context.Context, conn *messaging.Conn) error {
 }
 
 // collect runs one collector and adds its results to out.
-func (s Sweeper) collect(ctx context.Context, c machinesapi.Collector, request sweepRequest, out *Swept) {
+func (s Sweeper) collect(ctx context.Context, c machinesapi.Collector, request sweepRequest, out *SweepResult) {
 	fail := func(err error) {
 		if len(out.Errors) < maxListed {
 			out.Errors = append(out.Errors, fmt.Sprintf("%s on %s: %.300s", c.Name, s.Process, err))
@@ -228,7 +228,7 @@ func (s Sweeper) collect(ctx context.Context, c machinesapi.Collector, request s
 		return
 	}
 	for _, g := range found {
-		item := SweptItem{Garbage: g}
+		item := SweepItem{Garbage: g}
 		if c.Local {
 			item.Node = nodeOf(s.Process)
 		}

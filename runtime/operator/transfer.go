@@ -28,8 +28,8 @@ type transferRequest struct {
 	To         string `json:"to"`
 }
 
-// AnswerTransfers hands over leases on request until ctx ends.
-func AnswerTransfers(ctx context.Context, conn *messaging.Conn, leases []*kvsync.Lease, log *slog.Logger) error {
+// ServeTransfers hands over leases on request until ctx ends.
+func ServeTransfers(ctx context.Context, conn *messaging.Conn, leases []*kvsync.Lease, log *slog.Logger) error {
 	isOwner := func(r transferRequest) bool { return findHeldLease(leases, r.Key, r.Generation) != nil }
 	handOver := func(ctx context.Context, r transferRequest) (Nothing, error) {
 		log.Info("handing over lease", "lease", r.Key, "generation", r.Generation, "to", r.To)
@@ -43,7 +43,7 @@ func AnswerTransfers(ctx context.Context, conn *messaging.Conn, leases []*kvsync
 		}
 		return Nothing{}, err
 	}
-	return AnswerOwn(ctx, conn, TransferSubject, isOwner, handOver)
+	return ServeCalls(ctx, conn, TransferSubject, isOwner, handOver)
 }
 
 // findHeldLease returns the lease for a key, or nil unless this process holds it at the given generation.
@@ -58,7 +58,7 @@ func findHeldLease(leases []*kvsync.Lease, key string, generation uint64) *kvsyn
 
 // Transfer moves a lease to the same role on another node, which must be a candidate for it. The holder stops its
 // work and hands the lease over, and the new holder confirms. Transfer returns the updated lock.
-func (a *LockBook) Transfer(ctx context.Context, key, toNode string) (Lock, error) {
+func (a *LockAdmin) Transfer(ctx context.Context, key, toNode string) (Lock, error) {
 	lock, err := a.Show(ctx, key)
 	if err != nil {
 		return Lock{}, err
@@ -82,14 +82,14 @@ func (a *LockBook) Transfer(ctx context.Context, key, toNode string) (Lock, erro
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %v", timeout))
 	defer cancel()
 	request := transferRequest{Key: key, Generation: lock.Generation, To: to}
-	if _, err := AskOwner[Nothing](ctx, a.conn, TransferSubject, lock.Holder, request, timeout); err != nil {
+	if _, err := Call[Nothing](ctx, a.conn, TransferSubject, lock.Holder, request, timeout); err != nil {
 		return lock, fmt.Errorf("transfer %s: %w", key, err)
 	}
 	return a.waitForConfirmation(ctx, lock, to)
 }
 
 // waitForConfirmation waits until the new holder has written the record itself.
-func (a *LockBook) waitForConfirmation(ctx context.Context, before Lock, to string) (Lock, error) {
+func (a *LockAdmin) waitForConfirmation(ctx context.Context, before Lock, to string) (Lock, error) {
 	for {
 		entry, err := a.bucket.Get(ctx, before.Key)
 		if err == nil {

@@ -25,7 +25,7 @@ func startCandidate(t *testing.T, srv *server.Server, name string) (lease *kvsyn
 	ctx, cancel := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
 	wg.Go(func() { kvsync.RunElection(ctx, p.lease(dns.ReconcileLeaseKey), nil, nil) })
-	wg.Go(func() { _ = AnswerTransfers(ctx, conn, p.leases, slog.New(slog.DiscardHandler)) })
+	wg.Go(func() { _ = ServeTransfers(ctx, conn, p.leases, slog.New(slog.DiscardHandler)) })
 	return p.lease(dns.ReconcileLeaseKey), func() {
 		cancel()
 		wg.Wait()
@@ -45,7 +45,7 @@ func TestTransfer(t *testing.T) {
 		require.True(t, held)
 
 		_, err := admin.Transfer(t.Context(), "absent", "n2")
-		require.ErrorIs(t, err, ErrFree)
+		require.ErrorIs(t, err, ErrLockNotHeld)
 		_, err = admin.Transfer(t.Context(), l1.Key(), "n1")
 		require.ErrorContains(t, err, "n1/daemon already holds it")
 		_, err = admin.Transfer(t.Context(), l1.Key(), "n3")
@@ -76,7 +76,7 @@ func TestTransfer(t *testing.T) {
 		stopped := make(chan struct{})
 		go func() {
 			defer close(stopped)
-			_ = AnswerTransfers(ctx, conn, n4.leases, slog.New(slog.DiscardHandler))
+			_ = ServeTransfers(ctx, conn, n4.leases, slog.New(slog.DiscardHandler))
 		}()
 		time.Sleep(time.Second)
 		_, err = admin.Transfer(t.Context(), l1.Key(), "n5")

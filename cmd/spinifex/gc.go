@@ -21,7 +21,7 @@ func newGC(a *app) *cobra.Command {
 
 The cloud collects garbage automatically every gc.interval, but only this command removes machines
 and volumes that have no record. After a restore, automatic collection is paused until this command
-has run. It then deletes everything newer than the backup, so use --dry-run first.
+has run. This command then deletes everything newer than the backup, so use --dry-run first.
 
 It prints nothing if there is no garbage. It exits 1 if something could not be inspected or removed,
 and 3 if a node did not respond.`,

@@ -33,7 +33,7 @@ func (s *Service) GetResources(ctx context.Context, call *aws.Call, in *api.GetR
 	if err := checkFind(in); err != nil {
 		return nil, err
 	}
-	found, err := s.tagged(ctx, call.Account, in.ResourceTypeFilters)
+	found, err := s.tagged(ctx, call.Account, in.ResourceTypeFilters, in.ResourceARNList)
 	if err != nil {
 		return nil, err
 	}
@@ -141,12 +141,24 @@ func token(next *string) *string {
 	return next
 }
 
-// tagged returns the account's resources with tags, of the types that are asked for, or of all.
-func (s *Service) tagged(ctx context.Context, account string, types []string) ([]taggingapi.Resource, error) {
+// hasAny reports whether one of the ARNs is of the kind.
+func hasAny(kind taggingapi.Kind, arns []string) bool {
+	return slices.ContainsFunc(arns, func(text string) bool {
+		arn, err := aws.ParseARN(text)
+		return err == nil && kind.Has(arn)
+	})
+}
+
+// tagged returns the account's resources that have tags. If types or ARNs are given, it lists only their kinds:
+// authorization looks up single ARNs, and must not depend on unrelated services.
+func (s *Service) tagged(ctx context.Context, account string, types, arns []string) ([]taggingapi.Resource, error) {
 	var out []taggingapi.Resource
 	for _, k := range s.deps.Kinds {
 		service, _, _ := strings.Cut(k.Type, ":")
 		if len(types) > 0 && !slices.Contains(types, k.Type) && !slices.Contains(types, service) {
+			continue
+		}
+		if len(arns) > 0 && !hasAny(k, arns) {
 			continue
 		}
 		list, err := k.List(ctx, account)
@@ -189,7 +201,7 @@ func (s *Service) GetTagValues(ctx context.Context, call *aws.Call, in *api.GetT
 
 // words answers a page of the different texts that pick finds in the tags of the account's resources.
 func (s *Service) words(ctx context.Context, call *aws.Call, q resource.PageRequest, pick func(tags map[string]string, add func(string))) ([]string, *string, error) {
-	found, err := s.tagged(ctx, call.Account, nil)
+	found, err := s.tagged(ctx, call.Account, nil, nil)
 	if err != nil {
 		return nil, nil, err
 	}

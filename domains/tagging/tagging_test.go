@@ -172,3 +172,12 @@ func TestNeeds(t *testing.T) {
 		assert.Equal(t, []aws.Permission{{Action: "toys:Tag", Resource: arn("ball", 1)}}, got)
 	}
 }
+
+func TestGetResources_ByARNListsOnlyItsKind(t *testing.T) {
+	s, _ := newToys(t)
+	s.deps.Kinds[1].List = func(context.Context, string) ([]taggingapi.Resource, error) {
+		return nil, errors.New("the dolls are unavailable")
+	}
+	found, _ := find(t, s, api.GetResourcesInput{ResourceARNList: []string{arn("ball", 1)}})
+	assert.Equal(t, []string{arn("ball", 1)}, found)
+}

@@ -2,6 +2,7 @@ package audit
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -18,6 +19,8 @@ const (
 	retryInterval  = time.Second
 	retryLimit     = 10 * time.Minute
 )
+
+var errBehind = errors.New("earlier events are still waiting for the audit log")
 
 // Backlog writes events to the audit log, and retries those that the log does not take in time, as happens while
 // the store elects leaders or a node is replaced. The backlog is in memory, so callers still log a failed event.
@@ -38,6 +41,19 @@ func (b *Backlog) Append(ctx context.Context, e auditlog.Event) error {
 	if err == nil {
 		return nil
 	}
+	return b.enqueue(e, err)
+}
+
+// AppendUnlessBehind is Append for reconcile loops. While earlier events are waiting it queues the event without
+// trying, so that an unavailable audit log does not delay each of a loop's calls by a timeout.
+func (b *Backlog) AppendUnlessBehind(ctx context.Context, e auditlog.Event) error {
+	if len(b.waiting) > 0 {
+		return b.enqueue(e, errBehind)
+	}
+	return b.Append(ctx, e)
+}
+
+func (b *Backlog) enqueue(e auditlog.Event, err error) error {
 	select {
 	case b.waiting <- e:
 		return fmt.Errorf("%w; it will be retried", err)

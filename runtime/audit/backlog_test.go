@@ -38,3 +38,16 @@ func TestBacklog_StoreUnavailable(t *testing.T) {
 		}
 	})
 }
+
+func TestBacklog_AppendUnlessBehind(t *testing.T) {
+	attempts := 0
+	backlog := NewBacklog(func(context.Context, auditlog.Event) error {
+		attempts++
+		return errors.New("no response from stream")
+	}, slog.New(slog.DiscardHandler))
+	for range 3 {
+		require.ErrorContains(t, backlog.AppendUnlessBehind(t.Context(), auditlog.Event{}), "will be retried")
+	}
+	require.Equal(t, 1, attempts)
+	require.Len(t, backlog.waiting, 3)
+}

@@ -17,7 +17,7 @@ func (w *wiring) newInvoker() aws.Invoker {
 		Region:    w.host.Region,
 		Authorize: w.directory.Authorize,
 		Lookup:    w.directory.SigningKey,
-		Audit:     func(ctx context.Context, e auditlog.Event) error { return w.p.audit.Append(ctx, e) },
+		Audit:     func(ctx context.Context, e auditlog.Event) error { return w.p.audit.AppendUnlessBehind(ctx, e) },
 		Meter:     w.host.Meter("ingress/aws"),
 		Log:       w.host.Log,
 	}

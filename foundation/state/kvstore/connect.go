@@ -37,7 +37,7 @@ func (b *Bucket) connect(ctx context.Context) (*opened, error) {
 		return nil, err
 	}
 	_, err := b.handle(ctx)
-	if errors.Is(err, jetstream.ErrBucketNotFound) {
+	if errors.Is(err, jetstream.ErrBucketNotFound) && !b.set.noCreate {
 		if err = b.checkNew(ctx); err == nil {
 			err = b.create(ctx)
 		}

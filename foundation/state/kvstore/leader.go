@@ -73,7 +73,7 @@ func (l *Leader) Home() *Fence { return l.home }
 
 // FenceCallees stamps the buckets that earlier leaders have written to. It is idempotent.
 func (l *Leader) FenceCallees(ctx context.Context) error {
-	return l.eachCallee(func(b *Bucket) error {
+	return l.eachCallee(ctx, func(b *Bucket) error {
 		_, err := b.Fence(ctx, l.home.leaseKey, l.home.tok)
 		return err
 	})
@@ -85,7 +85,7 @@ func (l *Leader) Retire(ctx context.Context) error {
 	if len(l.calleeNames()) == 0 {
 		return nil
 	}
-	if err := l.eachCallee(func(b *Bucket) error { return l.deleteStamp(ctx, b) }); err != nil {
+	if err := l.eachCallee(ctx, func(b *Bucket) error { return l.deleteStamp(ctx, b) }); err != nil {
 		return err
 	}
 	return l.writeList(ctx, true)
@@ -103,14 +103,19 @@ func (l *Leader) deleteStamp(ctx context.Context, b *Bucket) error {
 	return err
 }
 
-// eachCallee visits the listed buckets in parallel, so that an unavailable one does not delay the others.
-func (l *Leader) eachCallee(visit func(*Bucket) error) error {
+// eachCallee visits the listed buckets in parallel, so that an unavailable one does not delay the others. It skips
+// buckets that are lost: their stamps are gone too, so late writes to them fail.
+func (l *Leader) eachCallee(ctx context.Context, visit func(*Bucket) error) error {
 	names := l.calleeNames()
 	errs := make([]error, len(names))
 	var visits sync.WaitGroup
 	for i, name := range names {
 		visits.Go(func() {
-			if err := visit(l.bucket.sibling(name)); err != nil {
+			exists, err := Exists(ctx, l.bucket.js, name)
+			if exists {
+				err = visit(l.bucket.sibling(name))
+			}
+			if err != nil {
 				errs[i] = fmt.Errorf("bucket %s: %w", name, err)
 			}
 		})
@@ -169,9 +174,12 @@ func (l *Leader) writeList(ctx context.Context, remove bool) error {
 	return err
 }
 
-// sibling returns a handle of another bucket, with the connection and the settings of b.
+// sibling returns a handle of another bucket, with the connection and the settings of b. The handle never creates
+// the bucket, because running processes would accept the empty one in place of a bucket that was lost.
 func (b *Bucket) sibling(name string) *Bucket {
-	handle, _ := b.siblings.LoadOrStore(name, &Bucket{js: b.js, name: name, set: b.set, incarnation: b.incarnation})
+	set := b.set
+	set.noCreate = true
+	handle, _ := b.siblings.LoadOrStore(name, &Bucket{js: b.js, name: name, set: set, incarnation: b.incarnation})
 	return handle.(*Bucket)
 }
 

@@ -21,6 +21,21 @@ func TestLeader(t *testing.T) {
 	testLeader(t, func(name string) *kvstore.Bucket { return kvstore.Open(js, name) })
 }
 
+func TestLeader_DoesNotRecreateLostCallee(t *testing.T) {
+	_, _, js := testkit.StartTestJetStream(t)
+	terms := leaseTerms{t: t, key: "lease", open: func(name string) *kvstore.Bucket { return kvstore.Open(js, name) }}
+	old, _, callee := terms.begin(10)
+	_, err := callee.Put(old, "key", []byte("value"))
+	require.NoError(t, err)
+	require.NoError(t, js.DeleteKeyValue(t.Context(), "callee"))
+
+	_, successor, _ := terms.begin(20)
+	require.NoError(t, successor.Retire(t.Context()))
+	exists, err := kvstore.Exists(t.Context(), js, "callee")
+	require.NoError(t, err)
+	assert.False(t, exists)
+}
+
 // testLeader runs on one server and on three. Each case has its own lease and keys.
 func testLeader(t *testing.T, open opener) {
 	for name, test := range map[string]func(*testing.T, leaseTerms){

@@ -18,6 +18,7 @@ type settings struct {
 	log        *slog.Logger
 	syncAlways bool
 	noNotices  bool
+	noCreate   bool
 	locks      *Bucket
 }
 

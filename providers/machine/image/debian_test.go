@@ -74,10 +74,10 @@ func TestAFailedBuildSaysWhy(t *testing.T) {
 	var steps []string
 	o := Options{Progress: func(p Progress) { steps = append(steps, p.Step) }}
 	for want, d := range map[string]Debian{
-		"Unable to locate package ngnix": {Mirror: "file:/none", Packages: []string{"ngnix"}},
-		"expected a name such as nginx":      {Packages: []string{"a,b"}},
-		"expected a name such as bookworm":   {Suite: "--help"},
-		"expected a URL":                     {Mirror: "mirror.example"},
+		"Unable to locate package ngnix":   {Mirror: "file:/none", Packages: []string{"ngnix"}},
+		"expected a name such as nginx":    {Packages: []string{"a,b"}},
+		"expected a name such as bookworm": {Suite: "--help"},
+		"expected a URL":                   {Mirror: "mirror.example"},
 	} {
 		_, err := BuildDebian(t.Context(), io.Discard, d, o)
 		assert.ErrorContains(t, err, want)

@@ -91,6 +91,8 @@ func (s *Store) Put(ctx context.Context, key string, body io.Reader, size int64)
 	if size > maxChunks*chunkSize {
 		return 0, tooLarge()
 	}
+	// Blobs are immutable and need no fence, which would serialize all of a leader's uploads.
+	ctx = kvstore.WithoutLeader(ctx)
 	loose := record{Key: loosePrefix + rand.Text(), Value: &manifest{Info: objectstore.Info{Key: key}}}
 	checked := objectstore.NewBody(ctx, body, size)
 	err := s.writeChunks(ctx, &loose, checked)
@@ -188,6 +190,7 @@ func (s *Store) Stat(ctx context.Context, key string) (objectstore.Info, error) 
 
 // Delete implements objectstore.Store.
 func (s *Store) Delete(ctx context.Context, key string) error {
+	ctx = kvstore.WithoutLeader(ctx) // as in Put
 	blob, err := s.load(ctx, key)
 	if err == nil {
 		blob, err = s.rename(ctx, blob, loosePrefix+rand.Text())

@@ -305,8 +305,9 @@ func TestReconcilePassIsBoundedAndGivesLeadershipUp(t *testing.T) {
 func TestNewRefusesBadDeps(t *testing.T) {
 	c := newCluster(t)
 	good := func() Deps {
+		n := c.node(t, "n1")
 		return Deps{
-			Host: c.node(t, "n1").service.deps.Host, Zones: NewZoneStore(c.zones()),
+			Host: n.service.deps.Host, Lease: n.lease, Zones: NewZoneStore(c.zones()),
 			NameServers: []NameServer{{Name: "ns1.cloud.example"}},
 		}
 	}

@@ -100,7 +100,7 @@ func TestPlan(t *testing.T) {
 			hosts: []networkapi.Host{{Node: "a", Capabilities: internet, Gateways: []string{"nat-2"}}}},
 			steps: "status of nat-1: pending the assigned node has not created the NAT gateway yet; status of nat-2: available "},
 		{name: "gone", o: observed{hosts: hosts("a"), placed: map[string]string{"nat-1": "a"}, statuses: there},
-			steps: "remove place of nat-1; remove status of nat-1"},
+			steps: "remove placement of nat-1; remove status of nat-1"},
 		{name: "gone, in a pass that removes nothing", keep: true, o: observed{hosts: hosts("a"), placed: map[string]string{"nat-1": "a"}, statuses: there}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -26,7 +26,9 @@ func TestSetKubernetesReleases(t *testing.T) {
 		"1.35", "v1.35.2", "1.32.9", "1.35.2/../x", "1.35.1 1.35.2", "1.35.2/support=soon", "1.35.2/amd64/kubelet=ab",
 		"1.35.2/amd64/kubelet=" + digest,
 	} {
-		assert.ErrorContains(t, setKubernetesReleases(&c, bad), "want", bad)
+		err := setKubernetesReleases(&c, bad)
+		require.Error(t, err, bad)
+		assert.Regexp(t, "want VERSION|expected (one patch version|a date|the digests)", err.Error(), bad)
 	}
 }
 
@@ -35,6 +37,6 @@ func TestSetDefaultVersions(t *testing.T) {
 	require.NoError(t, setDefaultVersions(&c, "postgres:17, mariadb:11.8"))
 	assert.Equal(t, map[string]string{"postgres": "17", "mariadb": "11.8"}, c.RDS.DefaultVersions)
 	for _, bad := range []string{"17", "mysql:8", "postgres:", "postgres:15,postgres:17"} {
-		assert.ErrorContains(t, setDefaultVersions(&c, bad), "want", bad)
+		assert.ErrorContains(t, setDefaultVersions(&c, bad), "expected", bad)
 	}
 }

@@ -19,7 +19,7 @@ func TestMachineSettings(t *testing.T) {
 	require.Equal(t, 1.5, cfg.Machines.MemoryOvercommit)
 	require.Zero(t, cfg.GC.Interval)
 	for line, want := range map[string]string{
-		"cpu_overcommit = nan": "a factor from 1", "cpus = 1.5": "whole number", "memory_mib = '8G'": "number of MiB",
+		"cpu_overcommit = nan": "a factor from 1", "cpus = 1.5": "or an integer", "memory_mib = '8G'": "number of MiB",
 		"heartbeat = '0s'": "a duration from 1s",
 	} {
 		_, err := read("[machines]\n" + line)

@@ -304,7 +304,7 @@ func TestDaemonDiesInTheMiddleOfACall(t *testing.T) {
 		assert.Equal(t, 5*time.Second, time.Since(begin).Round(time.Second))
 		assert.Equal(t, aws.Error{
 			Code: "ServiceUnavailable", Status: 503,
-			Message: "The daemon that was carrying out the request stopped answering. It may still have been processed.",
+			Message: "The daemon that was processing the request stopped responding. It may still have been processed.",
 		}, visibleOf(t, err))
 		assert.EqualValues(t, 1, got.Load(), "a call that changes something is sent once")
 

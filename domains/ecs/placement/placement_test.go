@@ -67,6 +67,6 @@ func TestQueries(t *testing.T) {
 		"attribute:a exists b", strings.Repeat("(", maxQuery),
 	} {
 		_, err := Parse(bad)
-		assert.ErrorContains(t, err, "want", bad)
+		assert.ErrorContains(t, err, "expected", bad)
 	}
 }

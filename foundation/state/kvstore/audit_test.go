@@ -60,7 +60,7 @@ func TestAudit(t *testing.T) {
 	require.NoError(t, err)
 	reports, err = kvstore.Audit(t.Context(), js, size(t, 1))
 	require.NoError(t, err)
-	assert.Equal(t, []string{"allow_direct is true, want false"}, reports[2].Drift)
+	assert.Equal(t, []string{"allow_direct is true, expected false"}, reports[2].Drift)
 }
 
 func TestSizeWithoutACluster(t *testing.T) {

@@ -85,7 +85,7 @@ func TestBadLists(t *testing.T) {
 		nil, {""}, {"a,b"}, {"--help"}, {"apt-"}, {"./x.deb"}, {"nginx\r"}, slices.Repeat([]string{"vim"}, MaxPackages+1),
 	} {
 		_, err := s.Get(t.Context(), list, nil)
-		assert.ErrorContains(t, err, "want", "%q", list)
+		assert.ErrorContains(t, err, "expected", "%q", list)
 	}
 }
 

@@ -46,7 +46,7 @@ func TestAReleaseIsDownloadedOnceAndCanBeSuppliedToOthers(t *testing.T) {
 	s := mirrored(t, nil)
 	assert.Equal(t, "kubelet", read(t, s, "kubernetes-1.34", "kubelet"))
 	assert.Contains(t, read(t, s, "kubernetes-1.33", "kubelet"), "404")
-	assert.Contains(t, read(t, s, "kubernetes-../x", "kubelet"), "want")
+	assert.Contains(t, read(t, s, "kubernetes-../x", "kubelet"), "expected")
 	s.Mirror += "/gone"
 	assert.Equal(t, "kubelet", read(t, s, "kubernetes-1.34", "kubelet"))
 

@@ -188,7 +188,7 @@ func TestErrorsWithTheSDK(t *testing.T) {
 		RoleArn: new("arn:aws:iam::000000000001:role/r"), PrincipalArn: new("arn:aws:iam::000000000001:saml-provider/p"), SAMLAssertion: new("PHNhbWw+"),
 	})
 	assert.Equal(t, "InvalidAction", code(err), "its calls are not signed")
-	assert.Contains(t, err.Error(), "AssumeRoleWithSAML of STS is not served")
+	assert.Contains(t, err.Error(), "AssumeRoleWithSAML of STS is not supported")
 
 	sess, err := session.NewSession(&awssdk.Config{
 		Endpoint: new(c.gateway.Endpoint()), Region: new("us-east-2"), MaxRetries: new(0),

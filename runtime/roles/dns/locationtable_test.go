@@ -51,7 +51,7 @@ func TestParseLocations_AmbiguousTables(t *testing.T) {
 		"network,country,Country\n10.0.0.0/8,DE,FR":        "appears twice",
 		"title\n10.0.0.0/8\nnetwork\n":                     "line 2: column names are missing",
 		"not a table":                                      "column names are missing",
-		"title\nnetwork,latitude,longitude\n::/0,52,5,1,4": "line 3: 5 cells",
+		"title\nnetwork,latitude,longitude\n::/0,52,5,1,4": "line 3: 5 fields",
 		"network,remarks\n::/0,\"open\n10.0.0.0/8,x":       "line 2: ",
 	} {
 		_, err := ParseLocations(text, "")

@@ -52,7 +52,7 @@ func TestApply_KeepsUserSettings(t *testing.T) {
 func TestApply_VolumeCoversDirectory(t *testing.T) {
 	const original = `{"process":{},"mounts":[{"destination":"/etc","source":"/volume"}]}`
 	_, config, err := applyTo(t, original)
-	assert.ErrorContains(t, err, "a volume covers /etc/spinifex")
+	assert.ErrorContains(t, err, "a volume is mounted over /etc/spinifex")
 	assert.Equal(t, original, config)
 }
 

@@ -71,7 +71,7 @@ degraded (cluster status), 130 a second signal interrupted the shutdown.`,
 		Args:          cobra.NoArgs,
 		PersistentPreRunE: func(*cobra.Command, []string) error {
 			if a.output != "text" && a.output != "json" {
-				return fmt.Errorf("--output = %q: want text or json", a.output)
+				return fmt.Errorf("--output = %q: expected text or json", a.output)
 			}
 			return nil
 		},

@@ -72,13 +72,13 @@ secrets are not recorded.`,
 
 func (f auditFilter) check() error {
 	if f.account != "" && !accountID.MatchString(f.account) {
-		return fmt.Errorf("--account = %q: want 12 digits", f.account)
+		return fmt.Errorf("--account = %q: expected 12 digits", f.account)
 	}
 	if f.since < 0 {
 		return fmt.Errorf("--since = %s: must not be negative", &f.since)
 	}
 	if f.limit < 1 || f.limit > 100_000 {
-		return fmt.Errorf("--limit = %d: want a number from 1 to 100000", f.limit)
+		return fmt.Errorf("--limit = %d: expected a number from 1 to 100000", f.limit)
 	}
 	return nil
 }

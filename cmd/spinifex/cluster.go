@@ -156,7 +156,7 @@ func (a *app) checkAdvertise(advertise string) error {
 func nodeAddress(what, addr string) (net.IP, error) {
 	ip := net.ParseIP(addr)
 	if ip == nil || ip.IsUnspecified() || ip.IsMulticast() {
-		return nil, fmt.Errorf("%s = %q: want the IP address at which the other nodes reach this one", what, addr)
+		return nil, fmt.Errorf("%s = %q: expected the IP address at which the other nodes reach this one", what, addr)
 	}
 	return ip, nil
 }
@@ -209,7 +209,7 @@ data or leave too few running nodes. The same or another machine can later join 
 name with a new token.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if timeout <= 0 {
-				return fmt.Errorf("--timeout = %s: want a positive duration", timeout)
+				return fmt.Errorf("--timeout = %s: expected a positive duration", timeout)
 			}
 			return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
 				timeoutErr := fmt.Errorf("timed out after %v; run the command again to continue", timeout)

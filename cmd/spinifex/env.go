@@ -50,5 +50,5 @@ func awsFunction(shell string) (string, error) {
 	case "fish":
 		return `function aws; command aws --endpoint-url "$AWS_ENDPOINT_URL" $argv; end` + "\n", nil
 	}
-	return "", fmt.Errorf("--shell = %q: want sh, bash, zsh or fish", shell)
+	return "", fmt.Errorf("--shell = %q: expected sh, bash, zsh or fish", shell)
 }

@@ -63,7 +63,7 @@ its ID. Log in to its instances as admin.`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[0] != "debian" {
-				return fmt.Errorf("cannot build %q: want debian; add others with spinifex images import", args[0])
+				return fmt.Errorf("cannot build %q: expected debian; add others with spinifex images import", args[0])
 			}
 			f.Name = cmp.Or(f.Name, "debian-"+time.Now().UTC().Format("20060102-150405"))
 			return a.addImage(cmd.Context(), f)
@@ -112,7 +112,7 @@ func imageNameOf(source string) string {
 
 func (a *app) addImage(ctx context.Context, f *imageFlags) error {
 	if f.timeout <= 0 {
-		return fmt.Errorf("--timeout %s: want a positive duration, such as 30m", f.timeout)
+		return fmt.Errorf("--timeout %s: expected a positive duration, such as 30m", f.timeout)
 	}
 	// /tmp is often in memory, and too small for an image.
 	f.TempDir, f.Progress = a.workDir(), a.imageProgress()

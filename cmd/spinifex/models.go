@@ -96,7 +96,7 @@ source is then optional.`,
 				args, i.Model.Args = args[:dash], args[dash:]
 			}
 			if len(args) > 1 || timeout <= 0 {
-				return errors.New("want one NAME or PATH, and a positive --timeout")
+				return errors.New("expected one NAME or PATH, and a positive --timeout")
 			}
 			i.Source = strings.Join(args, "")
 			return a.addModel(cmd, &i, timeout)
@@ -235,7 +235,7 @@ func newModelUsage(a *app) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		month, err := time.Parse(layout, cmp.Or(*given, time.Now().UTC().Format(layout)))
 		if err != nil {
-			return fmt.Errorf("--month %q: want YEAR-MONTH, such as 2026-01", *given)
+			return fmt.Errorf("--month %q: expected YEAR-MONTH, such as 2026-01", *given)
 		}
 		return a.withModels(cmd, modelsTimeout, false, func(ctx context.Context, m operator.Models) error {
 			lines, err := m.Usage(ctx, month)

@@ -79,7 +79,7 @@ It exits 0 if both the request and the reply are allowed, and 1 if either is den
 			if len(args) == 3 {
 				var err error
 				if port, err = strconv.Atoi(args[2]); err != nil || port == 0 {
-					return fmt.Errorf("port %q: want a number from 1 to 65535", args[2])
+					return fmt.Errorf("port %q: expected a number from 1 to 65535", args[2])
 				}
 			}
 			packet, err := operator.NewPacket(args[1], protocol, port)
@@ -175,7 +175,7 @@ attached to an instance stays attached to it. With --node, the namespace is on t
 				return fmt.Errorf("--netns is missing: give the name or path of a network namespace")
 			}
 			if device == "" || len(device) > 15 || strings.ContainsAny(device, "/ ") {
-				return fmt.Errorf("--device = %q: want a name of 1 to 15 characters", device)
+				return fmt.Errorf("--device = %q: expected a name of 1 to 15 characters", device)
 			}
 			if !strings.Contains(namespace, "/") {
 				namespace = filepath.Join("/run/netns", namespace)
@@ -226,7 +226,7 @@ Each node records the flows of its interfaces every minute, in flow-logs in its 
 		Example: "  spinifex network flows fl-0a1b2c3d4e5f60718",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if lines < 1 || lines > operator.MaxFlowLines {
-				return fmt.Errorf("--lines = %d: want 1 to %d", lines, operator.MaxFlowLines)
+				return fmt.Errorf("--lines = %d: expected 1 to %d", lines, operator.MaxFlowLines)
 			}
 			return a.withNetworks(cmd, func(_ *config.Config, b *operator.Networks) error {
 				records, err := b.Flows(cmd.Context(), args[0], lines)

@@ -39,7 +39,7 @@ server keep serving until you stop the node, which lets calls in progress finish
 down starts drained when it returns.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if timeout <= 0 {
-				return fmt.Errorf("--timeout = %s: want a positive duration", timeout)
+				return fmt.Errorf("--timeout = %s: expected a positive duration", timeout)
 			}
 			return a.withNodes(cmd.Context(), func(nodes *operator.NodeAdmin) error {
 				timeoutErr := fmt.Errorf("timed out after %v", timeout)

@@ -107,7 +107,7 @@ A blob is deleted from the old engine once its copy has been read back. If the c
 		ValidArgs: engines,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !slices.Contains(engines, args[0]) {
-				return fmt.Errorf("unknown engine %q: want one of %s", args[0], strings.Join(engines, ", "))
+				return fmt.Errorf("unknown engine %q: expected one of %s", args[0], strings.Join(engines, ", "))
 			}
 			return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
 				moved, err := operator.MoveBlobs(cmd.Context(), cfg, conn, args[0], a.moveProgress())

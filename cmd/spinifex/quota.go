@@ -105,7 +105,7 @@ func newQuotaSet(a *app) *cobra.Command {
 			if !none {
 				var err error
 				if limit, err = strconv.ParseInt(args[2], 10, 64); err != nil || limit < -1 {
-					return fmt.Errorf("limit %q: want a whole number of 0 or more, or -1 for no limit", args[2])
+					return fmt.Errorf("limit %q: expected a whole number of 0 or more, or -1 for no limit", args[2])
 				}
 			}
 			return a.withQuotas(cmd, args[0], func(q *operator.Quotas) error {

@@ -99,7 +99,7 @@ func withAccount(n int) cobra.PositionalArgs {
 			return err
 		}
 		if !accountID.MatchString(args[0]) {
-			return fmt.Errorf("account %q: want 12 digits, as in spinifex account list", args[0])
+			return fmt.Errorf("account %q: expected 12 digits, as in spinifex account list", args[0])
 		}
 		return nil
 	}
@@ -125,7 +125,7 @@ func (s *span) Set(text string) error {
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil {
-		return errors.New("want a duration such as 30m, 12h or 7d")
+		return errors.New("expected a duration such as 30m, 12h or 7d")
 	}
 	*s = span(d)
 	return nil

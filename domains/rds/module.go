@@ -68,7 +68,7 @@ func configuredReleases(cfg *config.Config) (catalog.Releases, error) {
 	offered := releases.WithAllSuites()
 	for engine, version := range cfg.RDS.DefaultVersions {
 		if _, ok := offered.Find(engine, version); !ok {
-			return releases, fmt.Errorf("rds.default_versions: no version %s of %s; want one of %s",
+			return releases, fmt.Errorf("rds.default_versions: no version %s of %s; expected one of %s",
 				version, engine, offered)
 		}
 	}

@@ -49,7 +49,7 @@ func setKubernetesReleases(c *Config, v string) error {
 	for _, entry := range strings.Fields(strings.ReplaceAll(v, ",", " ")) {
 		m := releaseEntry.FindStringSubmatch(entry)
 		if m == nil {
-			return fmt.Errorf("%.80q: want VERSION, VERSION/ARCH/PROGRAM=SHA256 or VERSION/support=YYYY-MM-DD, "+
+			return fmt.Errorf("%.80q: expected VERSION, VERSION/ARCH/PROGRAM=SHA256 or VERSION/support=YYYY-MM-DD, "+
 				"with the full version of Kubernetes 1.33 or later, such as 1.35.2", entry)
 		}
 		version, minor := m[1], m[2]

@@ -291,7 +291,7 @@ OLD_DNS_PASSWORD: pw
 		v.withstand(t, thief, user)
 	}
 	_, err = NATSAccounts([]string{"n1/daemon"})
-	require.ErrorContains(t, err, "want <host>/<role>")
+	require.ErrorContains(t, err, "expected <host>/<role>")
 }
 
 // From an account of its own a role watches, writes under conditions and fences as from that of the streams.

@@ -52,7 +52,7 @@ func parseClient(client string) (string, Role, error) {
 	}
 	allowed := []Role{RoleAWSGW, RoleVPCD, RoleDNS, RoleAgent}
 	if !slices.Contains(allowed, Role(role)) {
-		return "", "", fmt.Errorf("%q: want <host>/<role> with one of the roles %q", client, allowed)
+		return "", "", fmt.Errorf("%q: expected <host>/<role> with one of the roles %q", client, allowed)
 	}
 	return host, Role(role), nil
 }

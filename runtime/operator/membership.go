@@ -27,7 +27,7 @@ func InitCluster(
 	ctx context.Context, cfg *config.Config, nodes int, advertise string, log *slog.Logger,
 ) ([]string, error) {
 	if nodes < cluster.MinNodes {
-		return nil, fmt.Errorf("--nodes = %d: want %d or more, because a smaller cluster survives no failure",
+		return nil, fmt.Errorf("--nodes = %d: expected %d or more, because a smaller cluster survives no failure",
 			nodes, cluster.MinNodes)
 	}
 	data, state, err := OpenStoppedNode(cfg, "cluster init")
@@ -151,7 +151,7 @@ func CreateJoinToken(
 		}
 	}
 	if validity <= 0 || validity > cluster.MaxTokenLife {
-		return "", fmt.Errorf("--valid = %s: want a positive duration up to %s", validity, cluster.MaxTokenLife)
+		return "", fmt.Errorf("--valid = %s: expected a positive duration up to %s", validity, cluster.MaxTokenLife)
 	}
 	return membership.Token(ctx, cfg.Node.DataDir, validity, replaces)
 }
@@ -186,7 +186,7 @@ func IssueCertificate(
 ) (time.Time, error) {
 	roles := []node.Role{node.RoleDaemon, node.RoleVPCD, node.RoleAWSGW, node.RoleDNS, node.RoleAgent}
 	if !slices.Contains(roles, role) {
-		return time.Time{}, fmt.Errorf("--role = %q: want one of %q", role, roles)
+		return time.Time{}, fmt.Errorf("--role = %q: expected one of %q", role, roles)
 	}
 	if err := config.CheckNodeName(host); err != nil {
 		return time.Time{}, fmt.Errorf("--host = %q: %w", host, err)

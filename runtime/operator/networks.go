@@ -63,7 +63,7 @@ func (n *Networks) snapshot(ctx context.Context) (*network.Snapshot, error) {
 func NewPacket(to, protocol string, port int) (Packet, error) {
 	addr, err := netip.ParseAddr(to)
 	if err != nil || addr.Zone() != "" {
-		return Packet{}, fmt.Errorf("address %q: want an IPv4 or IPv6 address", to)
+		return Packet{}, fmt.Errorf("address %q: expected an IPv4 or IPv6 address", to)
 	}
 	if protocol == "icmp" {
 		if port != 0 {
@@ -76,7 +76,7 @@ func NewPacket(to, protocol string, port int) (Packet, error) {
 	}
 	number, ok := map[string]int{"tcp": netdriver.ProtocolTCP, "udp": netdriver.ProtocolUDP}[protocol]
 	if !ok {
-		return Packet{}, fmt.Errorf("protocol %q: want tcp, udp or icmp", protocol)
+		return Packet{}, fmt.Errorf("protocol %q: expected tcp, udp or icmp", protocol)
 	}
 	if port < 1 || port > 65535 {
 		return Packet{}, fmt.Errorf("%s needs a port from 1 to 65535", protocol)

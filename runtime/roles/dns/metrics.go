@@ -120,7 +120,7 @@ func (s *Server) observe() (func() error, error) {
 	in.badZones, errs[6] = m.Int64ObservableGauge("spinifex.dns.zones.bad",
 		metric.WithDescription("Zone objects that cannot be read or compiled; the last good one is served."))
 	if err := errors.Join(errs[:]...); err != nil {
-		return nil, fmt.Errorf("make DNS instruments: %w", err)
+		return nil, fmt.Errorf("create DNS instruments: %w", err)
 	}
 	reg, err := m.RegisterCallback(func(_ context.Context, o metric.Observer) error {
 		s.collect(o, &in)

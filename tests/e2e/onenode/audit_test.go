@@ -59,5 +59,5 @@ func TestAudit(t *testing.T) {
 	assert.Contains(t, text, "NoSuchHostedZone  route53:DeleteHostedZone")
 	bad := node.Spinifex("audit", "--account", "me")
 	assert.Equal(t, 2, bad.Status)
-	assert.Contains(t, bad.Stderr, "want 12 digits")
+	assert.Contains(t, bad.Stderr, "expected 12 digits")
 }

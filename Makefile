@@ -129,14 +129,16 @@ lint-modules: go-present
 		$(RELEASED) -C $$module vet ./... tool || { echo "$$module: after a change of dependencies: $(GO) -C $$module mod tidy"; exit 1; }; \
 	done
 
-lint-python: ## ruff and mypy, for the example application
+lint-python: ## ruff and mypy for the example application, and ruff for the scripts of tests
 	@scripts/tool-install python-lint
 	cd examples/notes && $(PYTHON_LINT)/ruff check --no-cache . && $(PYTHON_LINT)/ruff format --no-cache --check .
 	cd examples/notes && $(PYTHON_LINT)/mypy --cache-dir $(CURDIR)/.tools/mypy .
+	$(PYTHON_LINT)/ruff check --no-cache --config examples/notes/pyproject.toml --target-version py310 tests/e2e/guestapi/testdata \
+		$(addprefix tests/conformance/testdata/releases/,clients.py reads.py services.py)
 
 lint-console: console/node_modules console/lint/node_modules ## The console's type check, unit tests and ESLint
 	cd console && npm run --silent check
-	console/lint/node_modules/.bin/eslint -c console/lint/eslint.config.js console tests/e2e/console
+	console/lint/node_modules/.bin/eslint -c console/lint/eslint.config.js console tests/e2e/console tests/e2e/guestapi/testdata
 
 e2e: go-present ## Run the long forms of the end-to-end tests (hours, as root)
 	@scripts/apt-install integration

@@ -35,7 +35,7 @@ func (a *app) clientConfig() (awsgw.ClientConfig, error) {
 		client, err = awsgw.ReadClientConfig(filepath.Join(dataDir, "aws"))
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("no gateway has run in %s yet: start spinifex up, or name another place with --data-dir", dataDir)
+		err = fmt.Errorf("no gateway has run in %s yet: start spinifex up, or pass another --data-dir", dataDir)
 	}
 	return client, failed(err)
 }

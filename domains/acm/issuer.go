@@ -53,7 +53,9 @@ func keyGenerator(algorithm string) func() (crypto.Signer, error) {
 }
 
 func (s *Service) runIssuer(ctx context.Context) error {
-	o := controller.Options{Lease: s.deps.Lease, Log: s.host.Log, Observe: s.host.Observe, Debounce: 100 * time.Millisecond}
+	o := controller.Options{
+		Lease: s.deps.Lease, Log: s.host.Log, Observe: s.host.Observe, Debounce: 100 * time.Millisecond,
+	}
 	return controller.Run(ctx, o, func(ctx context.Context, t *controller.Term) (controller.Pass, error) {
 		fence, err := t.Fence(ctx, s.host.Bucket(Bucket))
 		if err != nil {

@@ -40,7 +40,8 @@ func (g *group) changeParameters(asked []api.Parameter, reset bool) error {
 		case reset && isSet: // also one that the family does not have
 			delete(g.Values, name)
 		case name == "wal_level" && known:
-			return invalid("The parameter wal_level cannot be modified. Set %s to 1 instead.", catalog.LogicalReplication)
+			return invalid("The parameter wal_level cannot be modified. Set %s to 1 instead.",
+				catalog.LogicalReplication)
 		case !known:
 			return invalid("Could not find parameter with name: %s", resource.Clip(value(a.ParameterName)))
 		case !p.Modifiable:

@@ -375,7 +375,8 @@ func checkDomainLeases(t *Tree, p Package) []Finding {
 	for _, f := range p.Code() {
 		ast.Inspect(f.AST, func(n ast.Node) bool {
 			if sel, ok := n.(*ast.SelectorExpr); ok && slices.Contains(leaseConstructors, sel.Sel.Name) {
-				out = append(out, Finding{f.Path, t.line(sel), "a domain creates no lease: add a field to daemonLocks and pass it to the constructor"})
+				out = append(out, Finding{f.Path, t.line(sel),
+					"a domain creates no lease: add a field to daemonLocks and pass it to the constructor"})
 			}
 			return true
 		})

@@ -132,7 +132,8 @@ func (p *postgres) dump(ctx context.Context, w io.Writer) error {
 		return err
 	}
 	if len(slots) > 0 {
-		return fmt.Errorf("a dump would lose the logical replication slots %s; drop them first", strings.Join(slots, ", "))
+		return fmt.Errorf("a dump would lose the logical replication slots %s; drop them first",
+			strings.Join(slots, ", "))
 	}
 	return p.client.run(ctx, nil, w, p.tool("pg_dumpall"), "--dbname="+p.local(Admin), "--quote-all-identifiers")
 }

@@ -15,7 +15,6 @@ import urllib.request
 
 import botocore.exceptions
 import botocore.response
-
 from clients import ENDPOINT, client
 
 # Operations that answer with a fixed catalogue, with recent events only, or with something new each time.
@@ -190,7 +189,7 @@ def inputs(service, operation, scope):
             elif required:
                 return
     for values in itertools.product(*choices.values()):
-        yield dict(zip(choices, values))
+        yield dict(zip(choices, values, strict=True))
 
 
 def discover(operations):

@@ -3,7 +3,6 @@
 The cloud runs no machines, so databases, balancers, clusters and services have records but nothing behind them.
 A release's data is opened years later: create nothing here that expires.
 """
-import base64
 import gzip
 import hashlib
 import json
@@ -216,7 +215,9 @@ def discovery():
     c = client("servicediscovery")
 
     def finished(started):
-        operation = lambda: c.get_operation(OperationId=started["OperationId"])["Operation"]
+        def operation():
+            return c.get_operation(OperationId=started["OperationId"])["Operation"]
+
         until("Cloud Map's operation succeeds", lambda: operation()["Status"] == "SUCCESS")
         return operation()["Targets"]
 
@@ -410,7 +411,7 @@ def change_zones():
         zone = c.list_hosted_zones_by_name(DNSName=name)["HostedZones"][0]["Id"]
         added = {"Action": "CREATE", "ResourceRecordSet": record_set(f"added.{name}", "192.0.2.200")}
         change = c.change_resource_record_sets(HostedZoneId=zone, ChangeBatch={"Changes": [added]})["ChangeInfo"]["Id"]
-        until(f"{name} is published", lambda: c.get_change(Id=change)["ChangeInfo"]["Status"] == "INSYNC")
+        until(f"{name} is published", lambda id=change: c.get_change(Id=id)["ChangeInfo"]["Status"] == "INSYNC")
 
 
 def create():

@@ -83,7 +83,7 @@ func testFargate(t *testing.T, c *cluster) {
 	s.refuses("Pod", "root, labels: {runs: alone}", podSpec("", "securityContext: {privileged: true}"), "not supported on Fargate")
 	alone := s.create("Pod", "alone, labels: {runs: alone}", podSpec("", "resources: {requests: {cpu: '1', memory: 1792Mi}}"))
 	huge := s.create("Pod", "huge, labels: {runs: alone}", podSpec("", "resources: {requests: {cpu: '17'}}"))
-	s.await(huge, "status.conditions[?contains(message, 'more than 16 processors')]")
+	s.await(huge, "status.conditions[?contains(message, 'more than 16 vCPUs')]")
 	s.holds(alone, "Ready")
 	node := s.text(alone, "spec.nodeName")
 	assert.Regexp(t, "^fargate-ip-10-0-", node)

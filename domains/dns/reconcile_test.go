@@ -314,14 +314,14 @@ func TestNewRefusesBadDeps(t *testing.T) {
 	_, err := New(good())
 	require.NoError(t, err)
 	for want, change := range map[string]func(*Deps){
-		"required":                  func(d *Deps) { d.Lease = nil },
-		"base domain \"a..b\"":      func(d *Deps) { d.BaseDomain = "a..b" },
-		"base domain \"\"":          func(d *Deps) { d.BaseDomain = "" },
-		"no NameServers":            func(d *Deps) { d.NameServers = nil },
-		"name server":               func(d *Deps) { d.NameServers = []NameServer{{Name: "a..b"}} },
-		"class \"zone\" is taken":   func(d *Deps) { d.Sources = []dnsapi.Source{&fakeSource{class: "zone"}} },
-		"class \"eks\" is taken":    func(d *Deps) { d.Sources = []dnsapi.Source{&fakeSource{class: "eks"}, &fakeSource{class: "eks"}} },
-		"source class \"\" is take": func(d *Deps) { d.Sources = []dnsapi.Source{&fakeSource{}} },
+		"required":                            func(d *Deps) { d.Lease = nil },
+		"base domain \"a..b\"":                func(d *Deps) { d.BaseDomain = "a..b" },
+		"base domain \"\"":                    func(d *Deps) { d.BaseDomain = "" },
+		"no NameServers":                      func(d *Deps) { d.NameServers = nil },
+		"name server":                         func(d *Deps) { d.NameServers = []NameServer{{Name: "a..b"}} },
+		"class \"zone\" is already in use":    func(d *Deps) { d.Sources = []dnsapi.Source{&fakeSource{class: "zone"}} },
+		"class \"eks\" is already in use":     func(d *Deps) { d.Sources = []dnsapi.Source{&fakeSource{class: "eks"}, &fakeSource{class: "eks"}} },
+		"source class \"\" is already in use": func(d *Deps) { d.Sources = []dnsapi.Source{&fakeSource{}} },
 	} {
 		d := good()
 		change(&d)

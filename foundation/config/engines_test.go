@@ -28,7 +28,7 @@ func TestSetKubernetesReleases(t *testing.T) {
 	} {
 		err := setKubernetesReleases(&c, bad)
 		require.Error(t, err, bad)
-		assert.Regexp(t, "want VERSION|expected (one patch version|a date|the digests)", err.Error(), bad)
+		assert.Regexp(t, "expected (VERSION|one patch version|a date|the digests)", err.Error(), bad)
 	}
 }
 

@@ -59,7 +59,7 @@ func TestStreamWaitsForASlowReader(t *testing.T) {
 }
 
 func TestStreamBreaksRatherThanSkipsBytes(t *testing.T) {
-	for why, forGood := range map[string]bool{"lost": false, "silent": true} {
+	for why, forGood := range map[string]bool{"lost": false, "not responding": true} {
 		synctest.Test(t, func(t *testing.T) {
 			var cut atomic.Bool
 			a, b := streamPair(&cut)

@@ -29,5 +29,5 @@ func TestVolumesFrom_ImageVolumes(t *testing.T) {
 	assert.Equal(t, []string{"shipped", "too"}, r.logs.all(), "the files are there before their source starts")
 	assert.Equal(t, "7 750\n7 777", r.shell("a", "app", "stat -c '%u %a' /agent /agent/link"))
 	r.shell("a", "source", "echo written >/agent/new")
-	assert.Regexp(t, "^written\n.*Read-only", r.shell("a", "reader", "cat /agent/new; touch /agent/new"))
+	assert.Regexp(t, "^written\n.*Read-only", r.shell("a", "reader", "cat /agent/new; touch /agent/new 2>&1"))
 }

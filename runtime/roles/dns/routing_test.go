@@ -119,7 +119,7 @@ func TestWideTreeOfAliases(t *testing.T) {
 
 func TestLocationsRefused(t *testing.T) {
 	for text, want := range map[string]string{
-		"10.0.0.0/8,EU": "line 1: column", "network\n10.0.0.0": "line 2: network", "network\n10.0.0.0/8,x": "2 cells",
+		"10.0.0.0/8,EU": "line 1: column", "network\n10.0.0.0": "line 2: network", "network\n10.0.0.0/8,x": "2 fields",
 		"network,continent\n10.0.0.0/8,Europe": "continent", "network,latitude\n10.0.0.0/8,5": "longitude",
 	} {
 		_, err := ParseLocations(text, "")

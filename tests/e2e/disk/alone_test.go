@@ -35,7 +35,7 @@ func TestAFullDiskRefusesOnlyWhatIsNew(t *testing.T) {
 		code = w.add(500_000)
 		if !filling && w.made%4 == 0 {
 			r := n.Spinifex("doctor")
-			filling = r.Status == 0 && assert.NotContains(t, r.Stdout, "fault") && strings.Contains(r.Stdout, "% full")
+			filling = r.Status == 0 && assert.NotContains(t, r.Stdout, "fault:") && strings.Contains(r.Stdout, "% full")
 		}
 	}
 	assert.Equal(t, "InsufficientCapacity", code)

@@ -33,10 +33,16 @@ func TestThreeNodesGoOnWhenOneDiskIsFull(t *testing.T) {
 	require.Empty(t, worlds[0].add(0))
 
 	free := fill(t, disk)
-	for range 5 {
+	for round := range 5 {
 		for _, w := range worlds {
 			require.Empty(t, w.add(0), "two disks have space")
 			w.whole()
+		}
+		if round == 0 { // a node reports its last periodic measurement of the disk
+			testkit.Eventually(t, 30*time.Second, func() (bool, string) {
+				r := nodes[0].Spinifex("cluster", "status")
+				return r.Status != 0, r.Stdout
+			})
 		}
 		r := nodes[0].Spinifex("cluster", "status")
 		assert.Equal(t, 3, r.Status, r.Stdout)

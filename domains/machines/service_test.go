@@ -189,19 +189,19 @@ func TestBadSpecsAreRefused(t *testing.T) {
 	onPlane(t, 1, func(t *testing.T, p *plane) {
 		p.ensure(small("a"))
 		for want, change := range map[string]func(*api.Spec){
-			"lower-case":          func(s *api.Spec) { s.Name = "a.b" },
-			"container or qemu":   func(s *api.Spec) { s.Driver = "xen" },
-			"exactly one":         func(s *api.Spec) { s.Image.Reference = "x" },
-			"package":             func(s *api.Spec) { s.Image = api.Image{Packages: []string{"--force"}} },
-			"bytes of memory":     func(s *api.Spec) { s.Resources.Memory = -1 },
-			"absolute path":       func(s *api.Spec) { s.Files = []api.File{{Path: "/../x"}} },
-			"at most 524288":      func(s *api.Spec) { s.Env = []string{"A=" + strings.Repeat("x", maxSpecBytes)} },
-			"such as eth0":        func(s *api.Spec) { s.Ports = []api.Port{{Interface: "eni-1"}} },
-			"unique names":           func(s *api.Spec) { s.Volumes = []api.VolumeMount{{Name: "v"}, {Name: "v"}} },
-			"cannot relocate":     func(s *api.Spec) { s.Placement = api.Placement{Relocate: true, Node: "n1"} },
-			"no command":          func(s *api.Spec) { s.Probe = &api.Probe{} },
-			"image cannot change": func(s *api.Spec) { s.Image.Blob = "images/b" },
-			"stop the machine before":      func(s *api.Spec) { s.Resources.Memory *= 2 },
+			"lower-case":              func(s *api.Spec) { s.Name = "a.b" },
+			"container or qemu":       func(s *api.Spec) { s.Driver = "xen" },
+			"exactly one":             func(s *api.Spec) { s.Image.Reference = "x" },
+			"package":                 func(s *api.Spec) { s.Image = api.Image{Packages: []string{"--force"}} },
+			"bytes of memory":         func(s *api.Spec) { s.Resources.Memory = -1 },
+			"absolute path":           func(s *api.Spec) { s.Files = []api.File{{Path: "/../x"}} },
+			"at most 524288":          func(s *api.Spec) { s.Env = []string{"A=" + strings.Repeat("x", maxSpecBytes)} },
+			"such as eth0":            func(s *api.Spec) { s.Ports = []api.Port{{Interface: "eni-1"}} },
+			"unique names":            func(s *api.Spec) { s.Volumes = []api.VolumeMount{{Name: "v"}, {Name: "v"}} },
+			"cannot relocate":         func(s *api.Spec) { s.Placement = api.Placement{Relocate: true, Node: "n1"} },
+			"no command":              func(s *api.Spec) { s.Probe = &api.Probe{} },
+			"image cannot change":     func(s *api.Spec) { s.Image.Blob = "images/b" },
+			"stop the machine before": func(s *api.Spec) { s.Resources.Memory *= 2 },
 		} {
 			spec := small("a")
 			change(&spec)

@@ -43,15 +43,15 @@ func TestRulesExpireImagesInOrderOfPriority(t *testing.T) {
 
 func TestFaultyPoliciesSayWhatIsAllowed(t *testing.T) {
 	for want, text := range map[string]string{
-		"1 to 50 rules":        policyOf(),
-		"one JSON object":      policyOf(`"any"`+keepOne) + "}",
-		"unknown field":        policyOf(`"any","tagPrefix":["a"]` + keepOne),
+		"1 to 50 rules":                   policyOf(),
+		"one JSON object":                 policyOf(`"any"`+keepOne) + "}",
+		"unknown field":                   policyOf(`"any","tagPrefix":["a"]` + keepOne),
 		"tagPrefixList or tagPatternList": policyOf(`"tagged"` + keepOne),
-		"a prefix cannot have any":    policyOf(`"tagged","tagPrefixList":["a*"]` + keepOne),
-		"countUnit days":       policyOf(`"any","countUnit":"days"` + keepOne),
-		"at least 1":           policyOf(`"any","countType":"imageCountMoreThan"`),
-		"highest rulePriority": policyOf(`"any"`+keepOne, `"untagged"`+keepOne),
-		"same images":          policyOf(`"untagged"`+keepOne, `"untagged"`+keepDays),
+		"a prefix cannot have any":        policyOf(`"tagged","tagPrefixList":["a*"]` + keepOne),
+		"countUnit days":                  policyOf(`"any","countUnit":"days"` + keepOne),
+		"at least 1":                      policyOf(`"any","countType":"imageCountMoreThan"`),
+		"highest rulePriority":            policyOf(`"any"`+keepOne, `"untagged"`+keepOne),
+		"same images":                     policyOf(`"untagged"`+keepOne, `"untagged"`+keepDays),
 	} {
 		_, err := Parse(text)
 		assert.ErrorContains(t, err, want)

@@ -63,12 +63,12 @@ func TestImportFromAHub(t *testing.T) {
 	assert.Equal(t, []any{"acme.tiny-1-5b", "c1", Chat, NativeTools, int64(2048), digest},
 		[]any{m.ID, m.Revision, m.Task, m.Tools, m.Context, m.Files[0].SHA256})
 	for want, files := range map[string]string{
-		"expected sha256:00":    `{"rfilename":"t-Q4_K_M.gguf","lfs":{"sha256":"00"}}`,
-		"outside the model": `{"rfilename":"../t.gguf"}`,
-		"--match":           `{"rfilename":"a.gguf"},{"rfilename":"b.gguf"}`,
-		"404":               `{"rfilename":"a.gguf"}`,
-		"*.safetensors":     `{"rfilename":"config.json"},{"rfilename":"pytorch_model.bin"}`,
-		"make engines":      `{"rfilename":"config.json"},{"rfilename":"model.safetensors"}`,
+		"expected sha256:00": `{"rfilename":"t-Q4_K_M.gguf","lfs":{"sha256":"00"}}`,
+		"outside the model":  `{"rfilename":"../t.gguf"}`,
+		"--match":            `{"rfilename":"a.gguf"},{"rfilename":"b.gguf"}`,
+		"404":                `{"rfilename":"a.gguf"}`,
+		"*.safetensors":      `{"rfilename":"config.json"},{"rfilename":"pytorch_model.bin"}`,
+		"make engines":       `{"rfilename":"config.json"},{"rfilename":"model.safetensors"}`,
 	} {
 		_, err := add(files)
 		assert.ErrorContains(t, err, want)

@@ -48,7 +48,7 @@ func openSession(ctx context.Context, endpoint string, conf *tls.Config) (*sessi
 	case "ssl":
 		conn, err = (&tls.Dialer{Config: conf}).DialContext(ctx, "tcp", addr)
 	default:
-		err = fmt.Errorf("endpoint %q: the address must begin with unix:, tcp: or ssl:", endpoint)
+		err = fmt.Errorf("endpoint %q: expected unix:, tcp: or ssl: before the address", endpoint)
 	}
 	if err != nil {
 		return nil, err

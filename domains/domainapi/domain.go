@@ -30,6 +30,8 @@ type Domain struct {
 	Health []HealthCheck
 	// Ignored finds the settings that resources store but that have no effect, for "spinifex ignored".
 	Ignored []IgnoredFinder
+	// Drain reports what the service still has on a drained node, for "spinifex node drain".
+	Drain DrainReporter
 	// Loops run as long as the process, and are restarted when they fail.
 	Loops []Loop
 }

@@ -111,6 +111,13 @@ type Machine struct {
 	// Unreachable is set while the node's agent is silent. Status is then the last that is known.
 	Unreachable bool      `json:"unreachable,omitzero"`
 	Created     time.Time `json:"created"`
+
+	// Zone is the availability zone of Node, which may differ from Placement.Zone.
+	Zone string `json:"zone,omitzero"`
+	// Draining is set while Node is drained. Owners then move what they can move without an outage.
+	Draining bool `json:"draining,omitzero"`
+	// Recoverable is set if Placement.Recover applies: the machine has volumes, and all of them are replicated.
+	Recoverable bool `json:"recoverable,omitzero"`
 }
 
 // Status is what an agent observes of a machine.
@@ -145,6 +152,8 @@ type Exit struct {
 // Node is a node as placement sees it.
 type Node struct {
 	Name string `json:"name"`
+	// Zone is the node's availability zone, such as "us-east-1a". It is "" until the node has been assigned to one.
+	Zone string `json:"zone,omitzero"`
 	Offer
 	Reserved Resources `json:"reserved"`
 	Machines int       `json:"machines"`
@@ -164,6 +173,8 @@ type Offer struct {
 	Largest  Resources `json:"largest"`
 	// Draining nodes take no new machines.
 	Draining bool `json:"draining,omitzero"`
+	// Evacuating is set with Draining if the operator wants recoverable machines restarted on other nodes.
+	Evacuating bool `json:"evacuating,omitzero"`
 	// Tasks is set if the node runs machines with Spec.Task.
 	Tasks *TaskOffer `json:"tasks,omitzero"`
 	// Encryption is how the node opens encrypted disks: "dm-crypt" or "qemu-storage-daemon". If it cannot,

@@ -21,6 +21,9 @@ type Spec struct {
 	// Raising Starts starts a machine that came to rest by itself. Raising Reboots reboots one that runs.
 	Starts  uint64 `json:"starts,omitzero"`
 	Reboots uint64 `json:"reboots,omitzero"`
+	// Raising Moves shuts a running machine down and starts it on another node, once one has room. Its volumes follow
+	// it, and its scratch disk is lost. It needs the format AvailabilityZones.
+	Moves uint64 `json:"moves,omitzero"`
 
 	// Task makes the machine a group of containers.
 	Task *Task `json:"task,omitzero"`
@@ -198,6 +201,15 @@ type Placement struct {
 	Partition string `json:"partition,omitzero"`
 	// Hold names a Hold of the machine's account. The machine takes a free slot of it, or else any room.
 	Hold string `json:"hold,omitzero"`
+
+	// Zone is the availability zone, such as "us-east-1a", whose nodes are preferred from the next start. The machine
+	// runs elsewhere if none of them can take it. Like Recover, Ensure drops it until the format AvailabilityZones is
+	// enabled, so owners need not check.
+	Zone string `json:"zone,omitzero"`
+	// Recover restarts the machine on another node when its own is lost or evacuated, if it has volumes and all of them
+	// are replicated. Its scratch disk is lost. Unlike with Relocate, the old copy may still run until its node
+	// reaches the store again, but it cannot write to the volumes. It takes effect immediately.
+	Recover bool `json:"recover,omitzero"`
 }
 
 // Strategy chooses among the nodes that have room.

@@ -73,6 +73,9 @@ type VolumeSpec struct {
 	// Key encrypts the volume. If Source is encrypted, Key must wrap the same passphrase; any other Source is encrypted
 	// as it is restored.
 	Key VolumeKey `json:"key,omitzero"`
+	// Local keeps the volume in a file even if the cloud replicates volumes, because its owner replicates the data.
+	// Only a new volume takes it.
+	Local bool `json:"local,omitzero"`
 }
 
 // Volume is a disk whose content is either a file on Node or, without one, Source in the object store.
@@ -93,6 +96,8 @@ type Volume struct {
 	// Fault is why the last attempt to provide, grow or move the volume failed.
 	Fault   string `json:"fault,omitzero"`
 	Deleted bool   `json:"deleted,omitzero"`
+	// Replicated means that the content does not depend on Node: it is an image in the Ceph pool, or still Source.
+	Replicated bool `json:"replicated,omitzero"`
 }
 
 // Kind implements records.Record.

@@ -15,10 +15,16 @@ import (
 type Feature string
 
 const (
+	// AddressFailover lets a load balancer's public address move to another node.
+	AddressFailover Feature = "address-failover"
 	// ApplianceSuites lets a database run the packages of another Debian release than its host's.
 	ApplianceSuites Feature = "appliance-suites"
+	// AvailabilityZones assigns nodes to zones, and lets machines name a zone, move and recover.
+	AvailabilityZones Feature = "availability-zones"
 	// ClusterBucket keeps the cluster's tokens, keys and revocations in their own bucket.
 	ClusterBucket Feature = "cluster-bucket"
+	// CompleteBackups lets backups keep snapshots of volumes, whose blobs older nodes would delete.
+	CompleteBackups Feature = "complete-backups"
 	// EKSNetworkPolicy lets the add-on vpc-cni turn on the enforcement of NetworkPolicies.
 	EKSNetworkPolicy Feature = "eks-network-policy"
 	// EncryptedBlobs encrypts new blobs, and lets S3 objects use KMS keys and customers' keys.
@@ -37,6 +43,8 @@ const (
 	KMS Feature = "kms"
 	// ObjectLock lets object versions have retention periods and legal holds, which older nodes would not enforce.
 	ObjectLock Feature = "object-lock"
+	// ReplicatedVolumes lets volumes be images in a Ceph pool.
+	ReplicatedVolumes Feature = "replicated-volumes"
 	// ResourcePolicies lets secrets and other resources have policies, which older nodes would not enforce.
 	ResourcePolicies Feature = "resource-policies"
 	// RetireMarkers lets delete markers expire.
@@ -50,8 +58,11 @@ const (
 // Supported returns the features of this release.
 func Supported() []Feature {
 	return []Feature{
+		AddressFailover,
 		ApplianceSuites,
+		AvailabilityZones,
 		ClusterBucket,
+		CompleteBackups,
 		EKSNetworkPolicy,
 		EncryptedBlobs,
 		EncryptedVolumes,
@@ -61,6 +72,7 @@ func Supported() []Feature {
 		KeyRotation,
 		KMS,
 		ObjectLock,
+		ReplicatedVolumes,
 		ResourcePolicies,
 		RetireMarkers,
 		SealedFields,

@@ -112,6 +112,7 @@ type Config struct {
 	// GC.Interval is the time between two sweeps; 0 is never.
 	GC        struct{ Interval time.Duration }
 	Objects   Objects
+	Ceph      Ceph
 	Logs      Logs
 	RDS       RDS
 	Telemetry struct {
@@ -446,6 +447,7 @@ func complete(cfg *Config) []error {
 	}
 	faults = append(faults, cfg.ovnFaults()...)
 	faults = append(faults, cfg.Objects.faults()...)
+	faults = append(faults, cfg.Ceph.faults()...)
 	if cfg.NATS.Certificate != "" && cfg.NATS.URL == "" {
 		faults = append(faults, &Fault{
 			Key: "nats.certificate", Value: cfg.NATS.Certificate, From: "configuration", Problem: "is for the servers at nats.url, which is not set",

@@ -112,6 +112,10 @@ type Machine struct {
 	Unreachable bool      `json:"unreachable,omitzero"`
 	Created     time.Time `json:"created"`
 
+	// Restored is when the cloud was last restored from a complete backup that had this machine. Its volumes went back
+	// to their snapshots, which are older than its owner's records, and its scratch disk was lost. Node is "" until the
+	// machine is placed again.
+	Restored time.Time `json:"restored,omitzero"`
 	// Zone is the availability zone of Node, which may differ from Placement.Zone.
 	Zone string `json:"zone,omitzero"`
 	// Draining is set while Node is drained. Owners then move what they can move without an outage.

@@ -68,6 +68,8 @@ type Record struct {
 	Booted  time.Time `json:"booted,omitzero"`
 	Created time.Time `json:"created"`
 	Retired time.Time `json:"retired,omitzero"`
+	// Restored is when the cloud was last restored from a complete backup that had this machine.
+	Restored time.Time `json:"restored,omitzero"`
 	// Abandoned means that the machine counts as stopped or terminated although its unreachable node has not said so.
 	Abandoned bool `json:"abandoned,omitzero"`
 }
@@ -80,6 +82,9 @@ func (r *Record) Owner() (scope, id string) { return Cloud, r.Spec.Name }
 
 // Wanted reports whether the machine should run.
 func (r *Record) Wanted() bool { return !r.Spec.Stopped && r.Retired.IsZero() }
+
+// Unplaced reports whether the machine has had no node since the cloud was restored.
+func (r *Record) Unplaced() bool { return r.Node == "" && !r.Restored.IsZero() }
 
 // Outage says that a node has been silent since a heartbeat. While it exists, the node's agent does not extend the
 // deadlines of its relocatable machines; the monitor deletes it after the next heartbeat.

@@ -15,6 +15,12 @@ const (
 	KindSnapshot = "snapshot"
 )
 
+// BackupService is the Service of the snapshots that backups of the cloud take. They need the format CompleteBackups.
+const BackupService = "backup"
+
+// LostFault is the Fault of a volume that is Lost.
+const LostFault = "its data was not in the backup from which the cloud was restored"
+
 // VolumeClaims begins the keys of the claims by which machines hold volumes.
 const VolumeClaims = "volumes."
 
@@ -96,6 +102,8 @@ type Volume struct {
 	// Fault is why the last attempt to provide, grow or move the volume failed.
 	Fault   string `json:"fault,omitzero"`
 	Deleted bool   `json:"deleted,omitzero"`
+	// Lost means that the cloud was restored without the content. Such a volume has no Node, and can only be deleted.
+	Lost bool `json:"lost,omitzero"`
 	// Replicated means that the content does not depend on Node: it is an image in the Ceph pool, or still Source.
 	Replicated bool `json:"replicated,omitzero"`
 }
@@ -116,6 +124,10 @@ type SnapshotSpec struct {
 	// Offline waits until the volume's machine is down, which the owner brings about by a stop or a reboot. Otherwise
 	// the machine is paused.
 	Offline bool `json:"offline,omitzero"`
+	// MaxPause, unless 0, fails the snapshot rather than pause the machine for longer.
+	MaxPause time.Duration `json:"max_pause,omitzero"`
+	// Requested, in UTC, orders the snapshots of BackupService.
+	Requested time.Time `json:"requested,omitzero"`
 	// Source and Key, in place of Volume, request an encrypted copy of the snapshot with the manifest Source.
 	// A snapshot of a volume needs neither: it opens with the volume's passphrase.
 	Source string    `json:"source,omitzero"`

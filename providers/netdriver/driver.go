@@ -31,6 +31,8 @@ const (
 	CapPrivateNAT Capability = "private-nat"
 	// CapNAT64: NAT gateways lead guests from IPv6 to IPv4 hosts.
 	CapNAT64 Capability = "nat64"
+	// CapAddressFailover: a port's IPv4 addresses can be diverted to its standby.
+	CapAddressFailover Capability = "address-failover"
 )
 
 // Capabilities are those of one driver.
@@ -150,6 +152,13 @@ type HostKeeper interface {
 	// seconds, but not concurrently with the methods of Driver. damaged means that something applied is gone, and
 	// needs a Plan with Observe.
 	KeepHost(ctx context.Context) (damaged bool)
+}
+
+// Announcer is implemented by a driver whose host answers for public addresses on a shared network.
+type Announcer interface {
+	// Announce tells the host's neighbours again which public addresses it has, in case another host has claimed them
+	// meanwhile. It must not be called concurrently with the methods of Driver.
+	Announce() error
 }
 
 // Space is a network namespace without a name: it ends with its Close, or with the process.

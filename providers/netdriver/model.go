@@ -102,6 +102,11 @@ type Port struct {
 	// Balances is set, with Forwards, of a load balancer that opens IPv4 flows from its clients' addresses. Their replies
 	// return to it, and rules that name its groups allow them. It needs CapInnerRoutes.
 	Balances bool
+	// Standby is the ID of a port of the VPC that can serve this port's primary address and its public address. While
+	// Diverted is set, new flows to them lead to the standby. Flows in progress stay where they began, whenever
+	// Diverted changes. Both need CapAddressFailover.
+	Standby  string
+	Diverted bool
 }
 
 // On reports whether a host that has a part of the VPC has the port.

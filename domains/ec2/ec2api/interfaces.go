@@ -67,6 +67,8 @@ type InterfaceChange struct {
 	Public, IPv6 *bool
 	// Peers replace Interface.Peers.
 	Peers []netip.Addr
+	// Failover replaces Interface.Failover.
+	Failover *Failover
 }
 
 // NetworkLoadBalancer is the Type of the interfaces of network load balancers. One that is provided without security

@@ -232,6 +232,17 @@ type Interface struct {
 	// SourceDestCheck drops packets that are neither from nor to its own addresses.
 	SourceDestCheck bool        `json:"source_dest_check"`
 	Attachment      *Attachment `json:"attachment,omitzero"`
+	// Failover is set on the interfaces of load balancers, once the format AddressFailover is enabled.
+	Failover Failover `json:"failover,omitzero"`
+}
+
+// Failover names in advance who serves an interface's IPv4 addresses when its own guest cannot.
+type Failover struct {
+	// Standby is an interface of the same VPC whose guest offers the same service. It gets the new connections while
+	// this interface's host is silent, and while Diverted is set.
+	Standby string `json:"standby,omitzero"`
+	// Diverted means that the guest should get no new connections, because it is broken, starting or about to stop.
+	Diverted bool `json:"diverted,omitzero"`
 }
 
 // Kind implements records.Record.

@@ -133,6 +133,9 @@ func (s *Service) Reconfigure(ctx context.Context, account, id string,
 		if want.Peers != nil && !slices.Equal(want.Peers, i.Peers) {
 			i.Peers, changed = slices.Clone(want.Peers), true
 		}
+		if want.Failover != nil && *want.Failover != i.Failover {
+			i.Failover, changed = *want.Failover, true
+		}
 		public := &i.Addresses[0].Public
 		if want.Public != nil && *want.Public != public.IsValid() {
 			*public, changed = netip.Addr{}, true

@@ -18,6 +18,8 @@ const (
 	KindGateway = "gateway"
 	// KindDefaults has one record.
 	KindDefaults = "defaults"
+	// KindLive needs the format AddressFailover.
+	KindLive = "live"
 )
 
 // Key is the key of a record.
@@ -45,6 +47,15 @@ type Host struct {
 	// Gateways are the NAT gateways that it translates for, ordered. It is nil of a node that does not say: one of an earlier release, or
 	// one that has just begun.
 	Gateways []string `json:"gateways,omitzero"`
+	// Draining is set while the node is drained. Its NAT gateways then move to other nodes.
+	Draining bool `json:"draining,omitzero"`
+}
+
+// Live is a host's heartbeat. The addresses of load balancers leave a host whose heartbeats stop.
+type Live struct {
+	Version int `json:"version"`
+	// Starting is set while vpcd has only just started, so the host's guests may still be booting.
+	Starting bool `json:"starting,omitzero"`
 }
 
 // Port is where a network interface is plugged in.

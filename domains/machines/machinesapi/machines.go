@@ -122,6 +122,12 @@ type Machine struct {
 	Draining bool `json:"draining,omitzero"`
 	// Recoverable is set if Placement.Recover applies: the machine has volumes, and all of them are replicated.
 	Recoverable bool `json:"recoverable,omitzero"`
+	// Moving is set while the machine is due to leave Node: for Spec.Moves, an evacuation or a recovery. If it cannot
+	// leave now, Blocked says why.
+	Moving  bool   `json:"moving,omitzero"`
+	Blocked string `json:"blocked,omitzero"`
+	// From is the node that the machine has left in one of these ways, while it is still Pending on Node.
+	From string `json:"from,omitzero"`
 }
 
 // Status is what an agent observes of a machine.
@@ -185,6 +191,9 @@ type Offer struct {
 	// EncryptionFault says why.
 	Encryption      string `json:"encryption,omitzero"`
 	EncryptionFault string `json:"encryption_fault,omitzero"`
+	// RBD is how the node attaches replicated volumes. If it cannot, RBD is "" and RBDFault says why.
+	RBD      string `json:"rbd,omitzero"`
+	RBDFault string `json:"rbd_fault,omitzero"`
 }
 
 // Bounds of Console and Exec.

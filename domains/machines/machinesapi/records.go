@@ -44,6 +44,7 @@ func Kinds() records.Kinds {
 		records.Of[Record](Version),
 		records.Of[Outage](Version),
 		records.Of[Hold](Version),
+		records.Of[NodeZone](Version),
 		records.Of[Volume](Version),
 		records.Of[Snapshot](Version),
 		records.Loose[Report](Version),
@@ -72,6 +73,18 @@ type Record struct {
 	Restored time.Time `json:"restored,omitzero"`
 	// Abandoned means that the machine counts as stopped or terminated although its unreachable node has not said so.
 	Abandoned bool `json:"abandoned,omitzero"`
+
+	// MoveRequested is set from when Spec.Moves is raised until the machine has another node. MoveForDrain means that
+	// Node was drained at the time of the request.
+	MoveRequested bool `json:"move_requested,omitzero"`
+	MoveForDrain  bool `json:"move_for_drain,omitzero"`
+	// MovingTo is set while Node shuts the machine down for a move. It reserves capacity on the node that it names.
+	MovingTo string `json:"moving_to,omitzero"`
+	// From is the node of the previous run, if a move or a recovery began this one.
+	From string `json:"from,omitzero"`
+	// Displaced means that the machine has changed nodes while all its volumes were replicated. A silent node may then
+	// still have its claim, and a copy that the volumes' fence keeps from writing.
+	Displaced bool `json:"displaced,omitzero"`
 }
 
 // Kind implements records.Record.
@@ -86,6 +99,14 @@ func (r *Record) Wanted() bool { return !r.Spec.Stopped && r.Retired.IsZero() }
 // Unplaced reports whether the machine has had no node since the cloud was restored.
 func (r *Record) Unplaced() bool { return r.Node == "" && !r.Restored.IsZero() }
 
+// MayTakeOver reports whether the machine's node may take its claim from a node with the given outage, or nil.
+func (r *Record) MayTakeOver(holder *Outage) bool {
+	if r.Spec.Placement.Relocate {
+		return holder != nil && holder.Fenced
+	}
+	return holder != nil && r.Displaced
+}
+
 // Outage says that a node has been silent since a heartbeat. While it exists, the node's agent does not extend the
 // deadlines of its relocatable machines; the monitor deletes it after the next heartbeat.
 type Outage struct {
@@ -95,6 +116,8 @@ type Outage struct {
 	Heartbeat uint64 `json:"heartbeat"`
 	// Fenced means that those deadlines have passed, so the claims of these machines may be taken over.
 	Fenced bool `json:"fenced,omitzero"`
+	// Recovering means that the silence has lasted RecoverAfter intervals, so recoverable machines leave the node.
+	Recovering bool `json:"recovering,omitzero"`
 }
 
 // Kind implements records.Record.
@@ -144,3 +167,6 @@ const (
 	SelfFenceAfter   = 4
 	RelocateAfter    = 6
 )
+
+// RecoverAfter is the silence, in heartbeat intervals, after which recoverable machines start on other nodes.
+const RecoverAfter = 4

@@ -22,7 +22,8 @@ type Spec struct {
 	Starts  uint64 `json:"starts,omitzero"`
 	Reboots uint64 `json:"reboots,omitzero"`
 	// Raising Moves shuts a running machine down and starts it on another node, once one has room. Its volumes follow
-	// it, and its scratch disk is lost. It needs the format AvailabilityZones.
+	// it, and its scratch disk is lost. Lowering it withdraws a move that has not begun, and so does the end of the
+	// drain during which it was raised. Ensure drops it until the format AvailabilityZones is enabled.
 	Moves uint64 `json:"moves,omitzero"`
 
 	// Task makes the machine a group of containers.

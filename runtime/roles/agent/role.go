@@ -48,6 +48,8 @@ type Process struct {
 	// Drained reports whether the node is drained. AwaitDrained blocks until it is known to be in the given state.
 	Drained      func() bool
 	AwaitDrained func(ctx context.Context, drained bool) error
+	// Evacuating reports whether the drain also restarts recoverable machines on other nodes. It may be nil.
+	Evacuating func() bool
 }
 
 // Wire creates the Agent of a process, and the loops that run the host's machines and keep their volumes.
@@ -103,6 +105,7 @@ func Wire(host domainapi.Host, process Process) (*Agent, domainapi.Domain, error
 		Offer: func() machinesapi.Offer {
 			offer := drivers.Offer
 			offer.Draining = process.Drained()
+			offer.Evacuating = offer.Draining && process.Evacuating != nil && process.Evacuating()
 			return offer
 		},
 		FreeMemory:  FreeMemory,

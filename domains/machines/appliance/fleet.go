@@ -72,9 +72,11 @@ func (f Fleet) Get(ctx context.Context, account, name string) (*machinesapi.Mach
 // Ensure creates or updates an appliance, and binds its interfaces to the machine's node. current is the machine as
 // List or Get returned it, nil if there is none. After an error, the result is the latest known machine.
 //
-// An existing machine keeps its image, root disk, placement and (without Resize) its size. It is written only to stop,
-// start, reboot or resize it, or to change its interfaces or volumes. So a release with other defaults, or a new
-// leader with a higher Revision, leaves running appliances untouched.
+// An existing machine keeps its image, root disk, (without Resize) its size, and its placement except Zone and Recover.
+// It is written only to stop, start, reboot, move or resize it, or to change those two, its interfaces or its volumes.
+// So a release with other defaults, or a new leader with a higher Revision, restarts no appliance.
+//
+// Call it again whenever the machine changes: a machine that has moved waits until its interfaces follow.
 func (f Fleet) Ensure(ctx context.Context, current *machinesapi.Machine, a Spec) (*machinesapi.Machine, error) {
 	spec := f.machineSpec(current, a)
 	m := current
@@ -111,7 +113,10 @@ func (f Fleet) machineSpec(current *machinesapi.Machine, a Spec) machinesapi.Spe
 	spec.Image = old.Image
 	spec.Image.Suite = cmp.Or(old.Image.Suite, a.Machine.Image.Suite) // a node of an earlier release drops it
 	spec.ScratchSize = old.ScratchSize
+	spec.Moves = max(old.Moves, spec.Moves)
 	spec.Placement = old.Placement
+	spec.Placement.Zone = a.Machine.Placement.Zone
+	spec.Placement.Recover = a.Machine.Placement.Recover
 	switch {
 	case !a.Resize:
 		spec.Resources = old.Resources
@@ -126,9 +131,12 @@ func needsUpdate(old, spec machinesapi.Spec) bool {
 	if spec.Revision < old.Revision {
 		return false // Machines.Ensure would ignore it
 	}
+	// While the cloud's format lacks zones, the placements always differ. Machines.Ensure then stores nothing.
 	return spec.Stopped != old.Stopped || spec.Starts > old.Starts || spec.Reboots > old.Reboots ||
+		spec.Moves > old.Moves || spec.Placement != old.Placement ||
 		spec.Resources != old.Resources || spec.Image.Suite != old.Image.Suite ||
-		!slices.Equal(spec.Ports, old.Ports) || !slices.Equal(spec.Volumes, old.Volumes)
+		!slices.Equal(spec.Ports, old.Ports) || !slices.Equal(spec.Volumes, old.Volumes) ||
+		!slices.Equal(spec.ForceDetach, old.ForceDetach)
 }
 
 func (f Fleet) ensureVolume(ctx context.Context, a Spec) error {

@@ -76,6 +76,32 @@ func TestEnsure_NewDefaultsLeaveMachineUntouched(t *testing.T) {
 	assert.Equal(t, want, ensure(t, fleet, spec).Spec, "a restart keeps what cannot change")
 }
 
+func TestEnsure_ExistingMachineTakesZoneRecoveryAndMoves(t *testing.T) {
+	fleet := appliancetest.New().Fleet("toy")
+	spec := specOf(t, fleet, "a")
+	ensure(t, fleet, spec)
+
+	spec.Machine.Placement = machinesapi.Placement{Zone: "r-1b", Recover: true, Group: "ignored"}
+	assert.Equal(t, machinesapi.Placement{Zone: "r-1b", Recover: true}, ensure(t, fleet, spec).Spec.Placement)
+	spec.Machine.Moves = 1
+	assert.EqualValues(t, 1, ensure(t, fleet, spec).Spec.Moves)
+	spec.Machine.Moves = 0
+	spec.Machine.ForceDetach = []string{"data"}
+	m := ensure(t, fleet, spec)
+	assert.Equal(t, []string{"data"}, m.Spec.ForceDetach)
+	assert.EqualValues(t, 1, m.Spec.Moves, "the count never falls")
+}
+
+func TestEnsure_InterfacesFollowTheMachine(t *testing.T) {
+	cloud := appliancetest.New()
+	fleet := cloud.Fleet("toy")
+	ensure(t, fleet, specOf(t, fleet, "a"))
+
+	cloud.Update("a", func(m *machinesapi.Machine) { m.Node = "node-2" })
+	ensure(t, fleet, specOf(t, fleet, "a"))
+	assert.Equal(t, "node-2", specOf(t, fleet, "a").Interfaces[0].Attachment.Host)
+}
+
 func TestEnsure_ResizeStopsFirst(t *testing.T) {
 	fleet := appliancetest.New().Fleet("toy")
 	spec := specOf(t, fleet, "a")

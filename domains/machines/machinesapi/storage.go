@@ -56,6 +56,8 @@ type Disks struct {
 	Snapshots map[string]*Snapshot
 	// Reachable are the nodes whose agents answer.
 	Reachable map[string]bool
+	// PoolFault is why replicated volumes cannot be written at present, or "" if they can.
+	PoolFault string
 }
 
 // References are the keys of the images and of the manifests of snapshots that are in use. The key "" is ignored.
@@ -84,7 +86,8 @@ type VolumeSpec struct {
 	Local bool `json:"local,omitzero"`
 }
 
-// Volume is a disk whose content is either a file on Node or, without one, Source in the object store.
+// Volume is a disk whose content is a file on Node, an Image in the Ceph pool or, without either, Source in the object
+// store. A replicated volume has a Node only while it has a Holder.
 type Volume struct {
 	Version int `json:"version"`
 	VolumeSpec
@@ -106,7 +109,19 @@ type Volume struct {
 	Lost bool `json:"lost,omitzero"`
 	// Replicated means that the content does not depend on Node: it is an image in the Ceph pool, or still Source.
 	Replicated bool `json:"replicated,omitzero"`
+	// Image names the content of a replicated volume in the pool, once a machine has used it.
+	Image string `json:"image,omitzero"`
+	// Client is the address of the one Ceph client that may write to Image. It is recorded before a guest sees the disk,
+	// and cleared only after the client has exited or been blocklisted.
+	Client string `json:"client,omitzero"`
+	// Epoch rises whenever a replicated volume is attached or released, so that late work of a node is rejected.
+	Epoch uint64 `json:"epoch,omitzero"`
+	// Convert requests that Replicated be reversed as soon as no machine holds the volume.
+	Convert bool `json:"convert,omitzero"`
 }
+
+// Placed reports whether the content is a file or an image, so that Source no longer matters.
+func (v *Volume) Placed() bool { return v.Image != "" || !v.Replicated && v.Node != "" }
 
 // Kind implements records.Record.
 func (*Volume) Kind() string { return KindVolume }
@@ -147,6 +162,9 @@ type Snapshot struct {
 	Ended    time.Time `json:"ended,omitzero"`
 	Manifest string    `json:"manifest,omitzero"`
 	Error    string    `json:"error,omitzero"`
+	// Capture is "image@snapshot" in the Ceph pool for a replicated volume. Node then only uploads it, and another node
+	// takes over if Node is lost.
+	Capture string `json:"capture,omitzero"`
 }
 
 // Captured reports whether the snapshot no longer needs its volume.

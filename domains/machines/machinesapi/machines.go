@@ -191,10 +191,6 @@ type Offer struct {
 	// EncryptionFault says why.
 	Encryption      string `json:"encryption,omitzero"`
 	EncryptionFault string `json:"encryption_fault,omitzero"`
-	// Replication is set if replication is on and the node can attach replicated volumes. If it is on and the node
-	// cannot, ReplicationFault says why.
-	Replication      bool   `json:"replication,omitzero"`
-	ReplicationFault string `json:"replication_fault,omitzero"`
 	// RBD is how the node attaches replicated volumes. If it cannot, RBD is "" and RBDFault says why.
 	RBD      string `json:"rbd,omitzero"`
 	RBDFault string `json:"rbd_fault,omitzero"`

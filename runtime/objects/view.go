@@ -22,6 +22,7 @@ const (
 	// viewTTL is how old a view may be for a write.
 	viewTTL     = time.Second
 	viewTimeout = 15 * time.Second
+	slowView    = 250 * time.Millisecond
 	// blobsFolder keeps the cloud away from whatever else a bucket has.
 	blobsFolder = "/spinifex-blobs"
 )
@@ -95,6 +96,10 @@ func (s *Store) view(ctx context.Context, maxAge time.Duration) (*view, error) {
 	last, now := s.last.Load(), time.Now()
 	if last != nil && last.at.After(oldest) {
 		return last.view, nil
+	}
+	if last != nil {
+		// A slow read suggests a lost node. Writes that wait for the election should not then wait for that node too.
+		defer time.AfterFunc(slowView, last.view.nodes.DetectLosses).Stop()
 	}
 	v, err := s.readRecords(ctx)
 	if err != nil {

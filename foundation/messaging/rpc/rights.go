@@ -68,6 +68,7 @@ func (r *Rights) AllowReadStream(stream string) {
 	for own, cloud := range kvstore.Reads(r.Client(), stream) {
 		r.AllowLinks(Link{Own: own, Cloud: cloud})
 	}
+	r.AllowSubscribe(kvstore.Elections(stream))
 }
 
 // AllowAppend allows creating a log and appending to it for any account, but not reading its messages.
@@ -76,6 +77,7 @@ func (r *Rights) AllowAppend(log streamlog.Config) {
 		r.AllowLinks(Link{Own: own, Cloud: cloud})
 	}
 	r.AllowPublish(log.Subject + "*")
+	r.AllowSubscribe(kvstore.Elections(log.Stream))
 }
 
 // AllowRead allows reading and watching all keys of the buckets, and kvstore's Barrier on them.

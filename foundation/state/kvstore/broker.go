@@ -76,6 +76,10 @@ func Deliveries(client string) (own, streams string) {
 	return natskv.DeliverSubject, deliverPrefix + client + ".*"
 }
 
+// Elections returns the subject that tells a client of a stream about its leader changes, in both accounts. Without
+// it, the client notices a lost leader only by its timeouts.
+func Elections(stream string) string { return natskv.ElectionSubject(stream) }
+
 // Run serves requests until ctx ends, and returns the context's cause. Any number of processes may run a Broker; each
 // request is handled by one of them.
 func (b *Broker) Run(ctx context.Context) error {
@@ -154,9 +158,5 @@ func (b *Broker) do(ctx context.Context, msg *nats.Msg) (any, error) {
 	if request.Config.DeliverPolicy == jetstream.DeliverByStartSequencePolicy {
 		watch.DeliverPolicy, watch.OptStartSeq = jetstream.DeliverByStartSequencePolicy, request.Config.OptStartSeq
 	}
-	consumer, err := b.js.CreatePushConsumer(ctx, stream, watch)
-	if err != nil {
-		return nil, err
-	}
-	return consumer.CachedInfo(), nil
+	return natskv.CreateWatchConsumer(ctx, b.js, stream, watch)
 }

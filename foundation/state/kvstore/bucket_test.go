@@ -205,7 +205,7 @@ func TestOpenThatIsStuck(t *testing.T) {
 		require.Equal(t, 3*time.Second, time.Since(start))
 		n, _, err := requests.Pending()
 		require.NoError(t, err)
-		require.LessOrEqual(t, n, 9, "one attempt for all, which asks again while nobody answers")
+		require.LessOrEqual(t, n, 11, "one attempt for all, which asks again while nobody answers")
 	})
 }
 

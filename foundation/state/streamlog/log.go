@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/state/clustersize"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync/natskv"
 )
 
 const (
@@ -38,11 +40,14 @@ type Log struct {
 	size   clustersize.Size
 	config Config
 	stream atomic.Pointer[jetstream.Stream] // nil until it has been opened
+	// elections starts following the stream's leaders when it is first called.
+	elections func() *natskv.Elections
 }
 
 // New returns a handle of a log. It does no I/O.
 func New(js jetstream.JetStream, size clustersize.Size, config Config) *Log {
-	return &Log{js: js, size: size, config: config}
+	elections := sync.OnceValue(func() *natskv.Elections { return natskv.FollowElections(js.Conn(), config.Stream) })
+	return &Log{js: js, size: size, config: config, elections: elections}
 }
 
 // Open creates the stream if it does not exist.
@@ -90,7 +95,14 @@ func (l *Log) Append(ctx context.Context, account, id string, data []byte) error
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	_, err := l.js.Publish(ctx, l.config.Subject+account, data, jetstream.WithMsgID(id))
+	publish := func(ctx context.Context) error {
+		_, err := l.js.Publish(ctx, l.config.Subject+account, data, jetstream.WithMsgID(id))
+		return err
+	}
+	err := l.elections().Request(ctx, publish)
+	for errors.Is(err, natskv.ErrLeaderChanged) {
+		err = l.elections().Request(ctx, publish)
+	}
 	if errors.Is(err, jetstream.ErrNoStreamResponse) {
 		l.stream.Store(nil) // the stream may have been deleted
 	}

@@ -43,11 +43,13 @@ type Node struct {
 	local      bool
 
 	unreachable, putFailed failure
+	liveness               liveness
 }
 
 // NewNode returns the client of the node at addr. local is the node's files if this process serves them, else nil.
 func NewNode(id *Identity, name, addr string, local objectstore.Store) *Node {
 	n := &Node{name: name, addr: addr, transport: id.nodeTransport(name), store: local, local: local != nil}
+	n.transport.DialContext = n.liveness.observe(n.transport.DialContext)
 	if local == nil {
 		n.store = remote{n}
 	}

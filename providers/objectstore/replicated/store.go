@@ -32,6 +32,7 @@ func (s Store) placement(key string, preferred ...string) []*Node {
 			rank[n] += 1 << 18
 		}
 		if n.Suspect() || n.putFailed.recent() {
+			n.recheck()
 			rank[n] += 1 << 20
 		}
 	}
@@ -55,7 +56,7 @@ func (s Store) PutAt(ctx context.Context, places []string, key string, body io.R
 	order := s.placement(key, places...)
 	first := min(copies, len(order))
 	checked := objectstore.NewBody(ctx, body, size)
-	stored, err := stream(ctx, order[:first], key, checked, size)
+	stored, err := stream(ctx, order[:first], key, checked, size, len(order) > first)
 	switch {
 	case len(stored) == 0:
 		return 0, err
@@ -68,8 +69,9 @@ func (s Store) PutAt(ctx context.Context, places []string, key string, body io.R
 	return checked.Len(), nil
 }
 
-// stream sends a body to several nodes at once and returns those that stored it, with the errors of the others.
-func stream(ctx context.Context, nodes []*Node, key string, body io.Reader, size int64) ([]*Node, error) {
+// stream sends a body to several nodes at once and returns those that stored it, with the errors of the others. With
+// spare, another node can take a copy, so a silent node is not waited for.
+func stream(ctx context.Context, nodes []*Node, key string, body io.Reader, size int64, spare bool) ([]*Node, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var wg sync.WaitGroup
@@ -77,9 +79,19 @@ func stream(ctx context.Context, nodes []*Node, key string, body io.Reader, size
 	for i, n := range nodes {
 		reader, writer := io.Pipe()
 		pipes[i] = writer
+		put := func(ctx context.Context) error {
+			_, err := n.store.Put(ctx, key, reader, size)
+			return err
+		}
 		wg.Go(func() {
 			defer reader.Close()
-			if _, errs[i] = n.store.Put(ctx, key, reader, size); ctx.Err() == nil {
+			// The first node is always waited for, so that the body, which can be read only once, is stored somewhere.
+			if spare && i > 0 {
+				errs[i] = n.unlessSilent(ctx, put)
+			} else {
+				errs[i] = put(ctx)
+			}
+			if ctx.Err() == nil {
 				n.putFailed.note(errs[i])
 			}
 		})
@@ -261,7 +273,8 @@ func (s Store) Delete(ctx context.Context, key string) error {
 	errs := make([]error, len(up))
 	var wg sync.WaitGroup
 	for i, n := range up {
-		wg.Go(func() { errs[i] = n.store.Delete(ctx, key) })
+		remove := func(ctx context.Context) error { return n.store.Delete(ctx, key) }
+		wg.Go(func() { errs[i] = n.unlessSilent(ctx, remove) })
 	}
 	wg.Wait()
 	for i, n := range up {

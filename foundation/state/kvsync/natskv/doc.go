@@ -9,6 +9,8 @@
 //   - The Store writes delete markers itself and so knows their revisions. Re-creating a key takes one round trip,
 //     where the KV client needs three. A marker stays until [Store.RetireMarkers] replaces it, which must never be done
 //     in a bucket of locks.
+//   - A watch is served by the stream's leader, and moves to the next one. A write stops waiting when another leader
+//     is elected. So the loss of a server delays neither by more than the election.
 //   - A write is sent once. Its outcome is reported as applied, rejected or unknown, and is never guessed.
 //
 // # Errors

@@ -24,7 +24,8 @@ const requestTimeout = 5 * time.Second
 // that was asked before. It may take a second to elect one. The last attempts are for a server that is slow.
 var readTimeouts = []time.Duration{
 	250 * time.Millisecond, 250 * time.Millisecond, 250 * time.Millisecond, 250 * time.Millisecond,
-	250 * time.Millisecond, 250 * time.Millisecond, 500 * time.Millisecond, time.Second, 2 * time.Second,
+	250 * time.Millisecond, 250 * time.Millisecond, 250 * time.Millisecond, 250 * time.Millisecond,
+	500 * time.Millisecond, 500 * time.Millisecond, 2 * time.Second,
 }
 
 // leaderless is the longest attempt after which a stream whose servers say that nobody leads it is asked again: after those
@@ -62,6 +63,7 @@ type Store struct {
 	subjects string // prefix of the subjects of keys
 	// ackPrefix begins the acknowledgement of a write, up to its sequence.
 	ackPrefix string
+	elections *Elections
 	revs      *revisions
 	lists     lists
 	newest    rounds[*jetstream.RawStreamMsg] // the last message of a list, by its subjects
@@ -139,6 +141,7 @@ func Open(ctx context.Context, js jetstream.JetStream, bucket string) (*Store, e
 		return nil, fmt.Errorf("open %s: unsuitable configuration: %v", bucket, diff)
 	}
 	s.stream = stream
+	s.elections = FollowElections(s.conn, StreamName(bucket))
 	s.expiring.Store(info.Config.AllowMsgTTL)
 	s.messages.Store(info.State.Msgs)
 	s.seen = progress{created: Made(info), high: info.State.LastSeq, base: info.State.LastSeq, reconnects: reconnects}

@@ -32,13 +32,7 @@ type subjectPage struct {
 //
 // It replaces jetstream.WithSubjectFilter, which loops forever if a subject is created between two pages.
 func Subjects(ctx context.Context, js jetstream.JetStream, stream, filter string) (*jetstream.StreamInfo, error) {
-	prefix := jetstream.DefaultAPIPrefix
-	switch opts := js.Options(); {
-	case opts.Domain != "":
-		prefix = "$JS." + opts.Domain + ".API."
-	case opts.APIPrefix != "":
-		prefix = strings.TrimSuffix(opts.APIPrefix, ".") + "."
-	}
+	prefix := apiPrefix(js)
 	return allPages(func(offset int) (*subjectPage, error) {
 		body, err := json.Marshal(map[string]any{"subjects_filter": filter, "offset": offset})
 		if err != nil {
@@ -62,6 +56,17 @@ func Subjects(ctx context.Context, js jetstream.JetStream, stream, filter string
 			return page, nil
 		})
 	})
+}
+
+// apiPrefix returns the start of the subjects of JetStream's API.
+func apiPrefix(js jetstream.JetStream) string {
+	switch opts := js.Options(); {
+	case opts.Domain != "":
+		return "$JS." + opts.Domain + ".API."
+	case opts.APIPrefix != "":
+		return strings.TrimSuffix(opts.APIPrefix, ".") + "."
+	}
+	return jetstream.DefaultAPIPrefix
 }
 
 // allPages puts the pages together that ask returns from an offset on. A page begins before the end of the one before

@@ -118,16 +118,23 @@ type watch struct {
 	s      *Store
 	exact  string            // the key, when one key is watched
 	send   func(Change) bool // false ends the watch
-	sub    *nats.Subscription
 	status chan nats.Status
 	broken chan error // has room for the first reason why the watch cannot go on
 	// newest asks the leader for the revision of the last message that matches; nil unless Ready is confirmed.
 	newest func() (uint64, error)
 
+	// created identifies the stream.
+	created time.Time
+	// term ends when another leader is elected. Only the start and run use it.
+	term context.Context
+
 	ahead ahead
 
 	mu sync.Mutex // held while a message is taken in
 	// Everything below is protected by mu.
+	sub      *nats.Subscription
+	config   jetstream.ConsumerConfig
+	movedAt  uint64 // the revision after which the current consumer continues an earlier one
 	over     bool
 	ready    bool
 	pending  uint64 // entries that existed at the start
@@ -163,8 +170,7 @@ func WatchConfig(deliver, filter string) jetstream.ConsumerConfig {
 	}
 }
 
-// startWatch makes the consumer. The subscription is there before the consumer is, so nothing is
-// pushed to nobody; the status listener before either, so no break goes unseen.
+// startWatch creates the consumer. The status listener comes first, so that no disconnection is missed.
 func (s *Store) startWatch(
 	ctx context.Context, keyOrPrefix string, opts watchOptions, send func(Change) bool,
 ) (*watch, error) {
@@ -183,31 +189,19 @@ func (s *Store) startWatch(
 	w.mu.Lock() // what comes before the answer waits for what the answer says
 	defer w.mu.Unlock()
 	w.status = s.conn.StatusChanged(nats.RECONNECTING, nats.DISCONNECTED, nats.CLOSED)
-	inbox := s.conn.NewInbox() + deliveries
-	if w.sub, err = s.conn.Subscribe(inbox, w.take); err != nil {
-		s.conn.RemoveStatusListener(w.status)
-		return nil, s.opError("watch", keyOrPrefix, err, false)
-	}
-	cfg := WatchConfig(inbox, filter)
-	cfg.HeadersOnly = opts.headersOnly
+	w.config = WatchConfig("", filter)
+	w.config.HeadersOnly = opts.headersOnly
+	w.config.FlowControl = !s.unheard.Swap(false)
 	if opts.from > 0 {
-		cfg.DeliverPolicy, cfg.OptStartSeq = jetstream.DeliverByStartSequencePolicy, opts.from
+		w.config.DeliverPolicy, w.config.OptStartSeq = jetstream.DeliverByStartSequencePolicy, opts.from
 	}
-	if cfg.FlowControl = !s.unheard.Swap(false); cfg.FlowControl {
-		err = w.sub.SetPendingLimits(-1, -1)
-	}
-	var consumer jetstream.PushConsumer
-	if err == nil {
-		cctx, done := context.WithTimeout(ctx, requestTimeout)
-		defer done()
-		consumer, err = s.js.CreatePushConsumer(cctx, StreamName(s.bucket), cfg)
-	}
+	info, err := w.subscribe(ctx)
 	if err != nil {
 		w.over = true
 		w.leave()
 		return nil, s.opError("watch", keyOrPrefix, err, false)
 	}
-	info := consumer.CachedInfo()
+	w.created = s.seen.seen().Created
 	w.pending = info.NumPending + info.Delivered.Consumer
 	if w.pending == 0 {
 		// The first change always finds room, but a scan ends with it.
@@ -222,7 +216,7 @@ func (s *Store) startWatch(
 
 // leave gives the subscription up. The server drops the consumer when nobody is subscribed any more.
 func (w *watch) leave() {
-	_ = w.sub.Unsubscribe()
+	_ = w.sub.Unsubscribe() // nil is an error too
 	w.s.conn.RemoveStatusListener(w.status)
 }
 
@@ -241,6 +235,8 @@ func (w *watch) run(ctx context.Context, cancel context.CancelCauseFunc) {
 		// connection is lost: the watch ends with the connection.
 		case <-w.status:
 			err = nats.ErrDisconnected
+		case <-w.term.Done():
+			err = w.move(ctx)
 		case <-tick.C:
 			err = w.silent()
 		}
@@ -273,7 +269,7 @@ func (w *watch) silent() error {
 func (w *watch) take(msg *nats.Msg) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.over {
+	if w.over || msg.Sub != w.sub {
 		return
 	}
 	var err error
@@ -308,6 +304,9 @@ func (w *watch) entry(msg *nats.Msg) error {
 	}
 	w.consumer++
 	w.idle = false
+	if place.stream <= w.movedAt { // the broker of an earlier release starts every consumer at the beginning
+		return nil
+	}
 	e := Entry{
 		Key: msg.Subject[len(w.s.subjects):], Value: msg.Data, Rev: place.stream,
 		Created: time.Unix(0, int64(place.written)),

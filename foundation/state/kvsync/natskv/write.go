@@ -239,7 +239,11 @@ func (s *Store) publish(ctx context.Context, msg *nats.Msg) (uint64, error) {
 		ctx, cancel = context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
 	}
-	answer, err := s.conn.RequestMsgWithContext(ctx, msg)
+	var answer *nats.Msg
+	err := s.elections.Request(ctx, func(ctx context.Context) (err error) {
+		answer, err = s.conn.RequestMsgWithContext(ctx, msg)
+		return err
+	})
 	if err != nil {
 		return 0, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -25,47 +26,72 @@ func newNode(a *app) *cobra.Command {
 }
 
 func newNodeDrain(a *app) *cobra.Command {
-	var force bool
+	opts := operator.DrainOptions{
+		OnMove: func(m operator.Moved) {
+			fmt.Fprintf(a.stderr, "spinifex: %s moved from %s to %s\n", m.Key, m.From, dash(m.To))
+		},
+		OnWait: func(r operator.Remaining) {
+			fmt.Fprintf(a.stderr, "spinifex: waiting for %s %s: %s\n", r.Kind, r.ID, r.Detail)
+		},
+	}
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "drain NODE",
-		Short: "Move a node's leases to other nodes and keep it from acquiring new ones",
+		Short: "Move a node's leases and workloads to other nodes, and list what is left",
 		Args:  cobra.ExactArgs(1),
-		Long: `Move a node's leases to other nodes and keep it from acquiring new ones, even after a restart, until
-"spinifex node uncordon".
+		Long: `Move a node's leases and workloads to other nodes, and keep new ones off it, even after a restart,
+until "spinifex node uncordon".
 
-The command returns when other nodes hold all the leases. The node's gateway, DNS server and NATS
-server keep serving until you stop the node, which lets calls in progress finish. A node that is
-down starts drained when it returns.`,
+Database primaries are switched over. Load balancers, services' tasks and Kubernetes clusters move.
+The command returns when that is done, and lists what is left: "redundant" if its clients will not
+notice that the node stops, otherwise "stays".
+
+The node's gateway, DNS server and NATS server keep serving until you stop the node, which lets calls
+in progress finish. A node that is down starts drained when it returns.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if timeout <= 0 {
 				return fmt.Errorf("--timeout = %s: expected a positive duration", timeout)
 			}
-			return a.withNodes(cmd.Context(), func(nodes *operator.NodeAdmin) error {
+			opts.Node = args[0]
+			return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
 				timeoutErr := fmt.Errorf("timed out after %v", timeout)
 				ctx, cancel := context.WithTimeoutCause(cmd.Context(), timeout, timeoutErr)
 				defer cancel()
-				moved, err := nodes.Drain(ctx, args[0], force, func(m operator.Moved) {
-					fmt.Fprintf(a.stderr, "spinifex: %s moved from %s to %s\n", m.Key, m.From, dash(m.To))
-				})
+				result, err := operator.NewNodeAdmin(conn).DrainWorkloads(ctx, cfg, opts)
 				if err != nil {
+					printRemaining(a.stderr, result.Remaining)
 					return failed(err)
 				}
-				return a.print(map[string]any{"node": args[0], "drained": true, "moved": moved}, func(w io.Writer) {
-					fmt.Fprintf(w, "%s is drained, %d leases moved\n", args[0], len(moved))
+				return a.print(result, func(w io.Writer) {
+					fmt.Fprintf(w, "%s is drained, %d leases moved\n", result.Node, len(result.Moved))
+					printRemaining(w, result.Remaining)
 				})
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "drain even if no other node can take over a lease")
-	cmd.Flags().DurationVar(&timeout, "timeout", 2*time.Minute, "how long to wait for the leases to be handed over")
+	cmd.Flags().BoolVar(&opts.Force, "force", false, "drain even if no other node can take over a lease")
+	cmd.Flags().BoolVar(&opts.RestartInstances, "restart-instances", false,
+		"also restart instances and databases whose volumes are replicated on other nodes")
+	cmd.Flags().DurationVar(&timeout, "timeout", 10*time.Minute, "how long to wait for leases and workloads to move")
 	return cmd
+}
+
+func printRemaining(w io.Writer, remaining []operator.Remaining) {
+	if len(remaining) == 0 {
+		return
+	}
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "KIND\tID\tACCOUNT\tSTATE\tDETAIL")
+	for _, r := range remaining {
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", r.Kind, r.ID, dash(r.Account), r.State, dash(r.Detail))
+	}
+	_ = table.Flush()
 }
 
 func newNodeUncordon(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "uncordon NODE",
-		Short: "Let a drained node acquire leases again",
+		Short: "Let a drained node take leases and workloads again",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withNodes(cmd.Context(), func(nodes *operator.NodeAdmin) error {

@@ -192,6 +192,9 @@ func (p *process) reconcileCluster(ctx context.Context) error {
 	return err
 }
 
+// rewatchDelay is the pause before a broken watch is restarted.
+const rewatchDelay = time.Second
+
 // wakeOnChange calls wake whenever a key with the prefix changes, until ctx is done.
 func (p *process) wakeOnChange(ctx context.Context, bucket, prefix string, wake func()) {
 	for {
@@ -240,7 +243,7 @@ func (p *process) serveClusterStatus(ctx context.Context) error {
 			info.Damage = p.embedded.Damage()
 		}
 		info.Clock = p.clock().UTC()
-		info.Drained = p.drain.isDrained()
+		info.Drained = p.drain.IsDrained()
 		info.Keys = p.keyStatus()
 		if p.member.server != nil {
 			info.CertificateExpires = p.member.server.Identity().Expires()

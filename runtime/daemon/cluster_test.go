@@ -31,7 +31,7 @@ func TestClusterStatus_ClockSkew(t *testing.T) {
 		defer cancel()
 		for name, offset := range offsets {
 			p := &process{cfg: testConfig(t, name), name: name + "/daemon", conn: conn}
-			p.drain = newDrainWatch(kvstore.Open(conn.JetStream(), messaging.NodesBucket), name, slog.New(slog.DiscardHandler))
+			p.drain = drain.NewWatch(kvstore.Open(conn.JetStream(), messaging.NodesBucket), name, slog.New(slog.DiscardHandler))
 			p.clock = func() time.Time { return time.Now().Add(offset) }
 			answering.Go(func() { _ = p.serveClusterStatus(ctx) })
 		}

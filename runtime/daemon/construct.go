@@ -25,6 +25,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/runtime/cluster"
+	"github.com/mulgadc/spinifex/runtime/drain"
 	"github.com/mulgadc/spinifex/runtime/health"
 	"github.com/mulgadc/spinifex/runtime/node"
 	"github.com/mulgadc/spinifex/runtime/operator"
@@ -88,6 +89,7 @@ func (p *process) constructDomains(ctx context.Context) error {
 	p.addLoop("gc.collect", func(ctx context.Context) error { return sweeper.Run(ctx, p.conn) })
 	if p.runs(node.RoleDaemon) {
 		p.domains.loops = append(p.domains.loops, operator.ServeIgnored(w.host.RPC, wired.IgnoredFinders()))
+		p.domains.loops = append(p.domains.loops, drain.Serve(w.host.RPC, wired))
 		return p.wireHealth(wired.HealthChecks())
 	}
 	return nil
@@ -104,7 +106,7 @@ func (p *process) newWiring() (*wiring, error) {
 		logWriter:  logsapi.RemoteWriter{RPC: endpoint},
 	}
 	p.domains = d
-	p.drain = newDrainWatch(d.nodes, p.cfg.Node.Name, p.log)
+	p.drain = drain.NewWatch(d.nodes, p.cfg.Node.Name, p.log)
 	if err := p.makeDisks(); err != nil {
 		return nil, err
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/telemetry"
 	"github.com/mulgadc/spinifex/runtime/audit"
 	"github.com/mulgadc/spinifex/runtime/cluster"
+	"github.com/mulgadc/spinifex/runtime/drain"
 	"github.com/mulgadc/spinifex/runtime/node"
 	"github.com/mulgadc/spinifex/runtime/operator"
 	"github.com/mulgadc/spinifex/runtime/roles/awsgw"
@@ -78,7 +79,7 @@ type process struct {
 	bucketsMu sync.Mutex
 	locks     *daemonLocks
 	leaders   *operator.LeaderWatch
-	drain     *drainWatch
+	drain     *drain.Watch
 	formats   *formats.Gate
 	keys      keyFollower
 

@@ -9,7 +9,7 @@
 //	wire.go      the list of services; construct.go, roles.go and storage.go: what they and the other roles need
 //	rights.go    what each role may use of NATS
 //	serve.go     start of the loops and endpoints
-//	drain.go     no elections while the node is drained; disks.go: no new data while the disks are full
+//	disks.go     no new data while the disks are full
 //
 // Package operator implements the operators' commands, and the handlers with which processes respond to them.
 //

@@ -74,8 +74,8 @@ func (w *wiring) wireAgent(context.Context) (domainapi.Domains, error) {
 		Locks:        p.sync,
 		Logs:         p.domains.logWriter,
 		Network:      p.network,
-		Drained:      p.drain.isDrained,
-		AwaitDrained: p.drain.await,
+		Drained:      p.drain.IsDrained,
+		AwaitDrained: p.drain.Await,
 	})
 	p.domains.agent = a
 	return domainapi.Domains{domain}, err

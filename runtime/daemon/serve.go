@@ -48,7 +48,7 @@ func (p *process) startLoops(ctx context.Context) {
 	})
 	for _, l := range p.domains.loops {
 		if p.locks.has(l.Name) {
-			l.Run = p.drain.guard(l.Run)
+			l.Run = p.drain.Guard(l.Run)
 		}
 		g.run(l.Name, l.Run)
 	}
@@ -63,7 +63,7 @@ func (p *process) startLoops(ctx context.Context) {
 		g.run("other roles", p.serveRoles)
 		g.run("disks", p.watchDisks)
 		g.run("key transfers", p.keyMember().Serve)
-		g.run(markers.LeaseKey, p.drain.guard(p.retireMarkers))
+		g.run(markers.LeaseKey, p.drain.Guard(p.retireMarkers))
 		g.run("format upgrade", p.formatUpgrader().Run)
 	}
 	g.run("formats", p.formats.Run)
@@ -76,7 +76,7 @@ func (p *process) startLoops(ctx context.Context) {
 	}
 	g.run("leader watch", p.leaders.Run)
 	if len(p.locks.leases) > 0 || p.runs(node.RoleAgent) {
-		g.run("drain", p.drain.run)
+		g.run("drain", p.drain.Run)
 	}
 	p.startWitnesses(g)
 	lockStatus := &operator.LockReporter{
@@ -86,7 +86,7 @@ func (p *process) startLoops(ctx context.Context) {
 		Sync:        p.sync,
 		SyncAlways:  p.embedded != nil,
 		Leaders:     p.leaders,
-		Drained:     p.drain.isDrained,
+		Drained:     p.drain.IsDrained,
 		Refused:     p.refused,
 	}
 	g.run("cluster status", p.serveClusterStatus)
@@ -225,7 +225,7 @@ func (p *process) announceEndpoints(ctx context.Context) {
 // waitElections waits until each lease of this process has a holder on some node, so that a request made right after
 // the start is carried out immediately.
 func (p *process) waitElections(ctx context.Context) error {
-	if p.drain.isDrained() {
+	if p.drain.IsDrained() {
 		return nil // this node takes no part in elections
 	}
 	for _, lease := range p.locks.leases {

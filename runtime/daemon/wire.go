@@ -98,7 +98,7 @@ func (w *wiring) wireShared() {
 		}
 		engines = &ochre.Daemon{}
 		engines.Local.MemoryMiB = capacity.Memory >> 20
-		engines.Local.Drained = p.drain.isDrained
+		engines.Local.Drained = p.drain.IsDrained
 	}
 	w.ochre = ochre.Wire(host, w.locks.ochre, p.domains.logWriter, w.s3, engines)
 }

@@ -11,13 +11,8 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/runtime/cluster"
+	"github.com/mulgadc/spinifex/runtime/drain"
 )
-
-// drainRecord is stored for as long as a node is drained, so that the drain survives restarts.
-type drainRecord struct {
-	Node  string    `json:"node"`
-	Since time.Time `json:"since"`
-}
 
 // Moved is a lease that a drained node has released.
 type Moved struct {
@@ -30,6 +25,11 @@ type Moved struct {
 // returns when other nodes hold them all or ctx ends. Unless force is set, it fails without changing anything if a
 // lease has no other candidate, because that lease's work would stop.
 func (a *NodeAdmin) Drain(ctx context.Context, nodeName string, force bool, onMove func(Moved)) ([]Moved, error) {
+	return a.drain(ctx, drain.Record{Node: nodeName}, force, onMove)
+}
+
+func (a *NodeAdmin) drain(ctx context.Context, request drain.Record, force bool, onMove func(Moved)) ([]Moved, error) {
+	nodeName := request.Node
 	processes, err := surveyLocks(ctx, a.locks.conn)
 	if err != nil {
 		return nil, err
@@ -48,7 +48,8 @@ func (a *NodeAdmin) Drain(ctx context.Context, nodeName string, force bool, onMo
 	if err != nil {
 		return nil, err
 	}
-	record, err := json.Marshal(drainRecord{Node: nodeName, Since: time.Now().UTC()})
+	request.Since = time.Now().UTC()
+	record, err := json.Marshal(request)
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +78,7 @@ func (a *NodeAdmin) strandedLeases(ctx context.Context, nodeName string, process
 		if err != nil {
 			return nil, fmt.Errorf("list the drained nodes: %w", err)
 		}
-		var record drainRecord
+		var record drain.Record
 		if json.Unmarshal(entry.Value, &record) == nil && record.Node != nodeName {
 			drained[record.Node] = true
 		}

@@ -1,4 +1,4 @@
-package daemon
+package drain
 
 import (
 	"context"
@@ -13,9 +13,9 @@ import (
 
 func TestElectionsRunOnlyWhileTheNodeIsNotDrained(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDrainWatch(nil, "n1", slog.New(slog.DiscardHandler))
+		d := NewWatch(nil, "n1", slog.New(slog.DiscardHandler))
 		running, terms := false, 0
-		elect := d.guard(func(ctx context.Context) error {
+		elect := d.Guard(func(ctx context.Context) error {
 			running, terms = true, terms+1
 			<-ctx.Done()
 			running = false
@@ -40,7 +40,7 @@ func TestElectionsRunOnlyWhileTheNodeIsNotDrained(t *testing.T) {
 		require.ErrorIs(t, <-ended, end)
 
 		broken := errors.New("broken")
-		fails := d.guard(func(context.Context) error { return broken })
+		fails := d.Guard(func(context.Context) error { return broken })
 		require.ErrorIs(t, fails(t.Context()), broken)
 	})
 }

@@ -1,10 +1,12 @@
-package daemon
+package drain
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
@@ -17,12 +19,22 @@ const rewatchDelay = time.Second
 // errDrained is the cause with which an election is cancelled on a drained node.
 var errDrained = errors.New("the node is drained")
 
-// drainWatch suspends a process's elections while its node is drained, and until the node's state is first known.
+// Record is stored for as long as a node is drained, so that the drain survives restarts.
+type Record struct {
+	Node  string    `json:"node"`
+	Since time.Time `json:"since"`
+	// RestartInstances asks for machines with replicated volumes to be restarted on other nodes.
+	RestartInstances bool `json:"restart_instances,omitzero"`
+}
+
+// Watch suspends a process's elections while its node is drained, and until the node's state is first known.
 // While the store is unavailable, the last known state applies.
-type drainWatch struct {
+type Watch struct {
 	nodes *kvstore.Bucket
 	key   string
 	log   *slog.Logger
+
+	evacuating atomic.Bool
 
 	mu      sync.Mutex // protects the fields below
 	known   bool
@@ -30,34 +42,41 @@ type drainWatch struct {
 	changed chan struct{} // closed and replaced on each change
 }
 
-func newDrainWatch(nodes *kvstore.Bucket, nodeName string, log *slog.Logger) *drainWatch {
-	return &drainWatch{nodes: nodes, key: cluster.DrainedKey(nodeName), log: log, changed: make(chan struct{})}
+// NewWatch returns the watch of a node. It does no I/O.
+func NewWatch(nodes *kvstore.Bucket, nodeName string, log *slog.Logger) *Watch {
+	return &Watch{nodes: nodes, key: cluster.DrainedKey(nodeName), log: log, changed: make(chan struct{})}
 }
 
-// run follows the node's drain record until ctx is done, and returns the cause.
-func (d *drainWatch) run(ctx context.Context) error {
+// Run follows the node's drain record until ctx is done, and returns the cause.
+func (d *Watch) Run(ctx context.Context) error {
 	for {
 		changes, err := d.nodes.Follow(ctx, d.key)
 		if err == nil { // otherwise other users of the store report the problem
 			var exists, caughtUp bool
+			var record Record
 			for change := range changes {
 				if change.Ready {
 					caughtUp = true
 				} else {
 					exists = !change.Deleted
+					record = Record{}
+					_ = json.Unmarshal(change.Value, &record) // the key alone means drained
 				}
 				if caughtUp {
+					d.evacuating.Store(exists && record.RestartInstances)
 					d.set(exists)
 				}
 			}
 		}
-		if err := sleep(ctx, rewatchDelay); err != nil {
-			return err
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(rewatchDelay):
 		}
 	}
 }
 
-func (d *drainWatch) set(drained bool) {
+func (d *Watch) set(drained bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.known && d.drained == drained {
@@ -74,15 +93,18 @@ func (d *drainWatch) set(drained bool) {
 	d.changed = make(chan struct{})
 }
 
-// isDrained returns false while the state is unknown.
-func (d *drainWatch) isDrained() bool {
+// IsDrained returns false while the state is unknown.
+func (d *Watch) IsDrained() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.drained
 }
 
-// await waits until the node is known to be in the given state.
-func (d *drainWatch) await(ctx context.Context, drained bool) error {
+// IsEvacuating reports whether the node is drained with Record.RestartInstances.
+func (d *Watch) IsEvacuating() bool { return d.evacuating.Load() }
+
+// Await waits until the node is known to be in the given state.
+func (d *Watch) Await(ctx context.Context, drained bool) error {
 	for {
 		d.mu.Lock()
 		reached := d.known && d.drained == drained
@@ -99,12 +121,12 @@ func (d *drainWatch) await(ctx context.Context, drained bool) error {
 	}
 }
 
-// guard wraps an election loop so that it runs only while the node is not drained. A drain cancels the loop as a
+// Guard wraps an election loop so that it runs only while the node is not drained. A drain cancels the loop as a
 // shutdown does: the loop stops its work and then releases its lease.
-func (d *drainWatch) guard(elect func(context.Context) error) func(context.Context) error {
+func (d *Watch) Guard(elect func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		for {
-			if err := d.await(ctx, false); err != nil {
+			if err := d.Await(ctx, false); err != nil {
 				return err
 			}
 			err := d.runUntilDrained(ctx, elect)
@@ -115,13 +137,13 @@ func (d *drainWatch) guard(elect func(context.Context) error) func(context.Conte
 	}
 }
 
-func (d *drainWatch) runUntilDrained(ctx context.Context, elect func(context.Context) error) error {
+func (d *Watch) runUntilDrained(ctx context.Context, elect func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
 	defer cancel(nil)
 	watcher.Go(func() {
-		if d.await(ctx, true) == nil {
+		if d.Await(ctx, true) == nil {
 			cancel(errDrained)
 		}
 	})

@@ -77,7 +77,7 @@ func newDaemonLocks(store kvsync.KVStore, nodeName string, roles []node.Role, tt
 		if !slices.Contains(roles, role) {
 			return nil
 		}
-		lease := election.NewLeaderLease(store, key, holderName(nodeName, role), election.WithTTL(ttl))
+		lease := election.NewLeaderLease(store, key, holderName(nodeName, role), election.WithTTL(leaseTTL(key, ttl)))
 		l.leases = append(l.leases, lease)
 		return lease
 	}
@@ -106,6 +106,16 @@ func newDaemonLocks(store kvsync.KVStore, nodeName string, roles []node.Role, tt
 		l.eks = kvsync.NewLeaseGroup(store, eks.LeasePrefix, holderName(nodeName, node.RoleDaemon), ttl)
 	}
 	return l
+}
+
+// leaseTTL halves the configured time to live, down to minFailoverTTL, for the leases that a database's failover waits
+// for: one promotes the standby, and the other moves the name.
+func leaseTTL(key string, configured time.Duration) time.Duration {
+	const minFailoverTTL = 10 * time.Second
+	if key == rds.LeaseKey || key == dns.ReconcileLeaseKey {
+		return max(configured/2, min(configured, minFailoverTTL))
+	}
+	return configured
 }
 
 func holderName(nodeName string, role node.Role) string { return nodeName + "/" + string(role) }

@@ -21,7 +21,11 @@ func TestEveryRoleAtOnceBuildsItsLeasesWithoutACollision(t *testing.T) {
 		var keys []string
 		for _, lease := range locks.leases {
 			keys = append(keys, lease.Key())
-			assert.Equal(t, 20*time.Second, lease.TTL())
+			want := 20 * time.Second
+			if lease == locks.rds || lease == locks.dns {
+				want = 10 * time.Second
+			}
+			assert.Equal(t, want, lease.TTL(), lease.Key())
 		}
 		assert.ElementsMatch(t, []string{"dns.reconcile", "route53.realize", "route53.verify", "s3.expire", "iam.accounts",
 			"machines.monitor", "gc.sweep", "ec2.instances", "acm.issue", "appscaling.track", "cloudmap.publish",

@@ -115,6 +115,17 @@ func (p *Port) On(host netip.Addr) bool { return p.Everywhere || p.Host == host 
 // Placed reports whether any host has the port.
 func (p *Port) Placed() bool { return p.Everywhere || p.Host.IsValid() }
 
+// StandbyOf returns a port's standby, nil if it has none or that is on no host.
+func (v *VPC) StandbyOf(p *Port) *Port {
+	if p.Standby == "" {
+		return nil
+	}
+	if i := slices.IndexFunc(v.Ports, func(other *Port) bool { return other.ID == p.Standby }); i >= 0 {
+		return v.Ports[i]
+	}
+	return nil
+}
+
 // Protocol numbers of rules; others are IANA's.
 const (
 	ProtocolAny  = -1

@@ -47,6 +47,7 @@ func Kinds() records.Kinds {
 		records.Of[NodeZone](Version),
 		records.Of[Volume](Version),
 		records.Of[Snapshot](Version),
+		records.Of[Pool](Version),
 		records.Loose[Report](Version),
 		records.Loose[Heartbeat](Version),
 	)

@@ -13,6 +13,7 @@ const StorageScope = "storage"
 const (
 	KindVolume   = "volume"
 	KindSnapshot = "snapshot"
+	KindPool     = "pool"
 )
 
 // BackupService is the Service of the snapshots that backups of the cloud take. They need the format CompleteBackups.
@@ -175,3 +176,20 @@ func (*Snapshot) Kind() string { return KindSnapshot }
 
 // Owner implements records.Record.
 func (s *Snapshot) Owner() (scope, id string) { return StorageScope, s.Name }
+
+// PoolID is the id of the one Pool record.
+const PoolID = "ceph"
+
+// Pool tells the cloud's images from others in a shared Ceph pool. It is written with the first replicated volume. A
+// cloud that is restored from a complete backup gets a new one, and so never touches the images of the original.
+type Pool struct {
+	Version int `json:"version"`
+	// Prefix begins the names of the images.
+	Prefix string `json:"prefix"`
+}
+
+// Kind implements records.Record.
+func (*Pool) Kind() string { return KindPool }
+
+// Owner implements records.Record.
+func (*Pool) Owner() (scope, id string) { return StorageScope, PoolID }

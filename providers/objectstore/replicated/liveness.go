@@ -11,8 +11,8 @@ import (
 const (
 	// probeAfter is how long a node may be silent during a call before it is probed, and silentAfter how long before a
 	// call that can do without it ends. A node with a slow disk still responds to the probe.
-	probeAfter  = 250 * time.Millisecond
-	silentAfter = time.Second
+	probeAfter  = 125 * time.Millisecond
+	silentAfter = 750 * time.Millisecond
 	// recheckAfter is how old a node's failure may get before it is probed again, so that no write has to find out.
 	recheckAfter = avoidFor / 6
 )

@@ -76,6 +76,7 @@ func (w *wiring) wireAgent(context.Context) (domainapi.Domains, error) {
 		Network:      p.network,
 		Drained:      p.drain.IsDrained,
 		AwaitDrained: p.drain.Await,
+		Evacuating:   p.drain.IsEvacuating,
 	})
 	p.domains.agent = a
 	return domainapi.Domains{domain}, err

@@ -58,10 +58,10 @@ func (a Access) Keyring() string { return fmt.Sprintf("[client.%s]\nkey = %s\n",
 func AccessCall() rpc.Method[rpc.None, *Access] {
 	return rpc.Method[rpc.None, *Access]{
 		Subject:  "spinifex.ceph.access",
-		Route:    rpc.FromNode,
+		Route:    rpc.AllDaemons, // a lost node must not delay a recovery
 		From:     []rpc.Role{rpc.Agent},
 		Request:  rpc.Empty{},
-		Response: rpc.Envelope[*Access]{Field: "access"},
+		Response: rpc.ValueOnly[*Access]{Codec: rpc.JSON[*Access]{}},
 		Parallel: 16,
 		Timeout:  accessTimeout,
 	}

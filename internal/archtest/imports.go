@@ -49,7 +49,7 @@ var importRules = []importRule{
 	},
 	{
 		From: "providers/...", Allow: []string{"foundation/...", "providers/..."},
-		AllowTests: []string{"internal/testkit/..."},
+		AllowTests: []string{"internal/testkit/...", "internal/cephlab"},
 		Why:        "the outside world stands behind small interfaces that know no service",
 	},
 	{
@@ -90,7 +90,7 @@ var importRules = []importRule{
 	},
 	{
 		From: "runtime/...", Allow: []string{"foundation/...", "providers/...", "domains/...", "ingress/...", "runtime/...", "console/..."},
-		AllowTests: []string{"internal/testkit/..."},
+		AllowTests: []string{"internal/testkit/...", "internal/cephlab"},
 		Why:        "the composition root builds everything",
 	},
 	{
@@ -120,6 +120,7 @@ var importRules = []importRule{
 		From: "internal/cloud", Allow: []string{"internal/process", "internal/testkit", "foundation/aws/models", "foundation/aws/modelcheck"},
 		Why: "it uses the product from outside, and holds its answers against AWS's models",
 	},
+	{From: "internal/cephlab", Allow: []string{"internal/testkit", "domains/ceph/cephapi"}, Why: "it runs only Ceph"},
 	{From: "internal/hostlab", Why: "it changes files of the host and knows no program"},
 	{From: "internal/terraformlab", Allow: []string{"internal/..."}, Why: "it uses the product from outside"},
 	{From: "internal/ociimage", Why: "it packs a binary and no more"},

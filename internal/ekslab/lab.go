@@ -1,6 +1,7 @@
 package ekslab
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -27,7 +28,13 @@ import (
 // Version is that of the clusters, unless a test asks for Previous.
 const Version, Previous = "1.34", "1.33"
 
-func flagValue(name string) string { return flag.Lookup(name).Value.String() }
+// flagValue returns "" for a flag that the test program lacks.
+func flagValue(name string) string {
+	if f := flag.Lookup(name); f != nil {
+		return f.Value.String()
+	}
+	return ""
+}
 
 // Lab is a cloud with a VPC of two public subnets, and the roles that clusters need.
 type Lab struct {
@@ -49,7 +56,7 @@ type Lab struct {
 // Main is machinelab.Main after the installation of tools, which the tests' namespaces have no network for.
 // With a flag -full it adds those of the long tests of EKS.
 func Main(m *testing.M, binary *string, tools ...string) {
-	if ParseFlags(); flag.Lookup("full") != nil && flagValue("full") == "true" {
+	if ParseFlags(); flagValue("full") == "true" {
 		tools = append(tools, "kubernetes-"+Previous, "terraform", "coredns")
 	}
 	Run(m, binary, tools...)
@@ -65,24 +72,35 @@ func ParseFlags() {
 // Run installs the tools and Kubernetes of Version only, and runs the tests. Call ParseFlags first.
 func Run(m *testing.M, binary *string, tools ...string) {
 	if flagValue("programs") == "" {
-		tools = append(tools, "kubernetes-"+Version, "spinifex-kine")
+		tools = append(tools, Tools()...)
 	}
 	machinelab.MainWithTools(m, binary, tools)
+}
+
+// Tools returns the tools that machinelab.MainWithTools must install for a cluster.
+func Tools() []string { return []string{"kubernetes-" + Version, "spinifex-kine"} }
+
+func programsDir(t testing.TB) string {
+	root := elblab.Try(process.Root()).Must(t)
+	return cmp.Or(flagValue("programs"), filepath.Join(root, ".tools", "programs"))
+}
+
+// WithKubernetes adds the images and settings that control planes and nodes need. Settings in o.Env take precedence.
+// A public endpoint also needs the image of load balancers.
+func WithKubernetes(t testing.TB, o machinelab.Options) machinelab.Options {
+	o.Appliances = append(o.Appliances, controlplane.Packages(), worker.Packages())
+	o.Env = append([]string{
+		"SPINIFEX_MACHINES_PROGRAMS_DIR=" + programsDir(t), "SPINIFEX_MACHINES_KUBERNETES_MIRROR=http://127.0.0.1:1",
+		"SPINIFEX_MACHINES_MEMORY_OVERCOMMIT=10", "SPINIFEX_MACHINES_CPUS=8", // the machines use little of their sizes
+	}, o.Env...)
+	return o
 }
 
 // Start starts the cloud.
 func Start(t testing.TB, o machinelab.Options) *Lab {
 	root := elblab.Try(process.Root()).Must(t)
-	l := &Lab{binary: o.Binary, Programs: filepath.Join(root, ".tools", "programs")}
-	if flagValue("programs") != "" {
-		l.Programs = flagValue("programs")
-	}
-	o.Appliances = append(o.Appliances, controlplane.Packages(), worker.Packages())
-	o.Env = append([]string{
-		"SPINIFEX_MACHINES_PROGRAMS_DIR=" + l.Programs, "SPINIFEX_MACHINES_KUBERNETES_MIRROR=http://127.0.0.1:1",
-		"SPINIFEX_MACHINES_MEMORY_OVERCOMMIT=10", "SPINIFEX_MACHINES_CPUS=8", // the machines use little of their sizes
-	}, o.Env...)
-	l.Lab = elblab.Start(t, o)
+	l := &Lab{binary: o.Binary, Programs: programsDir(t)}
+	l.Lab = elblab.Start(t, WithKubernetes(t, o))
 	l.Use(l.Node)
 	l.ClusterRole = l.Role(t, "cluster", "eks.amazonaws.com", "AmazonEKSClusterPolicy")
 	l.NodeRole = l.Role(t, "node", "ec2.amazonaws.com", "AmazonEKSWorkerNodePolicy", "AmazonEC2ContainerRegistryReadOnly")

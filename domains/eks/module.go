@@ -139,6 +139,7 @@ func (s *Service) Domain() domainapi.Domain {
 		},
 		Health:  s.healthChecks(),
 		Ignored: []domainapi.IgnoredFinder{domainapi.FindIgnored(api.Service, s.records, ignoredSettings)},
+		Drain:   s.reportDrain,
 		Loops: []domainapi.Loop{
 			{Name: "eks.records", Run: s.records.Run},
 			{Name: ClustersLoop, Run: s.dispatch},

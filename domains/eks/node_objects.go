@@ -32,8 +32,8 @@ func podPath(pod kube.Pod, subresource ...string) string {
 
 func nodePath(name string) string { return kube.Path("v1", "", "nodes", name) }
 
-// forgetNode deletes the object of a node whose machine is gone, and its pods, which Kubernetes would take a minute over.
-// No finalizer holds it: the machine is gone already, and the object would keep its address and its place in the group.
+// forgetNode deletes the object of a node whose machine is gone or given up, and its pods, which Kubernetes would take
+// a minute over. No finalizer holds it: the object would keep the node's address and its place in the group.
 func (r *keeper) forgetNode(ctx context.Context, object kube.Node) error {
 	ctx, cancel := r.bounded(ctx)
 	defer cancel()

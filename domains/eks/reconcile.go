@@ -234,7 +234,7 @@ func (r *keeper) report(ctx context.Context, seen *cluster, obstacle error) erro
 	var issues []issue
 	var waited time.Duration
 	if obstacle != nil {
-		if waited = r.await("cluster"); waited > settling || seen.Status == active {
+		if waited = r.await("cluster"); waited > settling || seen.Status == active && !r.movingPlanes() {
 			issues = issuesOf(api.ClusterIssueCodeClusterUnreachable, obstacle)
 		}
 		if seen.Status == creating && errors.Is(obstacle, appliance.ErrPreparing) {

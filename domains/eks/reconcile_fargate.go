@@ -37,6 +37,8 @@ func (r *keeper) keepFargate(ctx context.Context, nodes []*nodeState) error {
 				_ = r.kube.Delete(ctx, podPath(pods[i])) // the next pass tries again, and the teardown does not wait for long
 				cancel()
 			}
+		case !n.Draining.IsZero() || r.fargateDisplaced(ctx, n, nodes):
+			err = cmp.Or(err, r.evictFargate(ctx, n, pods[i]))
 		case pods[i].Spec.NodeName == "":
 			r.explain(ctx, pods[i], r.bind(ctx, pods[i], n))
 		}

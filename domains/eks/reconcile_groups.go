@@ -20,26 +20,30 @@ func (g *nodegroup) target() shape { return valueOr(g.Next, g.Shape) }
 func (g *nodegroup) stale(n *nodeState) bool { return n.Shape.Roll != g.target().Roll }
 
 // plan says how many nodes a group is to start and which it is to drain. nodes are the oldest first. A version update
-// starts new nodes before it drains old ones, unless its strategy is MINIMAL.
+// starts new nodes before it drains old ones, unless its strategy is MINIMAL. Displaced nodes are replaced in the same
+// way.
 func (g *nodegroup) plan(nodes []*nodeState) (launch int, drain []*nodeState) {
 	staying := filtered(nodes, func(n *nodeState) bool { return !n.doomed() && n.Draining.IsZero() })
-	worth := func(n *nodeState) int { return slices.Index([]bool{n.obstacle != nil, g.stale(n), true}, true) }
+	worth := func(n *nodeState) int {
+		return slices.Index([]bool{n.obstacle != nil, n.displaced, g.stale(n), true}, true)
+	}
 	crowd := map[string]int{} // a load balancer needs a node in each of its zones
 	for _, n := range staying {
 		crowd[n.Subnet] += min(1, worth(n))
 	}
 	slices.SortStableFunc(staying, func(a, b *nodeState) int { return cmp.Or(worth(a)-worth(b), crowd[b.Subnet]-crowd[a.Subnet]) })
-	desired, stale := int(g.Desired), filtered(staying, g.stale)
+	desired := int(g.Desired)
+	stale := filtered(staying, func(n *nodeState) bool { return n.displaced || g.Next != nil && g.stale(n) })
 	switch {
 	case g.doomed():
 		return 0, staying
 	case g.Status == createFailed:
 		return 0, nil
-	case g.Next == nil:
+	case g.Next == nil && len(stale) == 0:
 		return max(0, desired-len(staying)), staying[:max(0, len(staying)-desired)]
 	}
 	most, least := desired+g.unavailable(), desired
-	if value(g.UpdateConfig.UpdateStrategy) == api.NodegroupUpdateStrategiesMinimal {
+	if g.Next != nil && value(g.UpdateConfig.UpdateStrategy) == api.NodegroupUpdateStrategiesMinimal {
 		most, least = desired, desired-g.unavailable()
 	}
 	ready := len(filtered(staying, func(n *nodeState) bool { return n.obstacle == nil }))
@@ -71,10 +75,14 @@ func (p *progress) wait(code string, obstacle error, waited time.Duration) {
 }
 
 func (r *keeper) keepGroup(ctx context.Context, g *nodegroup, nodes []*nodeState) error {
+	r.markDisplaced(ctx, g, nodes)
 	launch, drain := g.plan(nodes)
 	var p progress
 	var lacking error
 	for _, n := range drain {
+		if n.displaced && r.awaitPlanes() {
+			continue
+		}
 		if err := r.amendNode(ctx, n, func(n *node) { n.Draining = timestamp() }); err != nil {
 			return err
 		}
@@ -118,7 +126,8 @@ func (r *keeper) drain(ctx context.Context, g *nodegroup, n *nodeState) error {
 	if n.obstacle == nil && time.Since(n.Draining) < handOver { // load balancers still send to its node ports
 		return err
 	}
-	if err == nil || (g.Next == nil || g.Force) && time.Since(n.Draining) > patience-settling {
+	overdue := (g.Next == nil || g.Force) && time.Since(n.Draining) > patience-settling
+	if err == nil || overdue || n.hostDrainOverdue() {
 		return r.endNode(ctx, n)
 	}
 	return err

@@ -28,8 +28,6 @@ const (
 	// syncBudget bounds the time that a pass spends on supervisors, which a cluster's users can make slow.
 	syncBudget = 10 * time.Second
 	resync     = 5 * time.Minute
-	// hostGrace lets a host restart its agent without losing its nodes.
-	hostGrace = 20 * time.Second
 	// relistGrace is how long the list of nodes may be unavailable before the waits for nodes start over.
 	relistGrace = 15 * time.Second
 )
@@ -44,6 +42,8 @@ type nodeState struct {
 	object *kube.Node
 	// obstacle is nil for a node that is Ready.
 	obstacle error
+	// displaced is set if its host is drained and it can be replaced on another.
+	displaced bool
 }
 
 type syncResult struct {
@@ -67,9 +67,10 @@ func (r *keeper) keepNodes(ctx context.Context) error {
 		state := &nodeState{node: n, machine: r.machines[n.ID]}
 		if n.doomed() {
 			r.await("end " + n.ID)
-			state.obstacle = r.fleet().Retire(ctx, state.machine, false)
+			state.obstacle = r.retireNode(ctx, state.machine)
 		} else {
 			state.obstacle = r.runNode(ctx, state)
+			r.unreachableFor(state.machine) // this clock also runs while the API server is down
 		}
 		return state
 	})
@@ -111,9 +112,10 @@ func (r *keeper) judgeNodes(ctx context.Context, all []*nodeState, strays []kube
 	}
 	byGroup := map[string][]*nodeState{}
 	for _, n := range all {
-		if err := r.judgeNode(ctx, n); err != nil {
+		if err := r.judgeNode(ctx, n, all); err != nil {
 			return err
 		}
+		r.labelHostZone(ctx, n)
 		byGroup[n.Group] = append(byGroup[n.Group], n)
 	}
 	for _, g := range within[nodegroup](r.Snapshot, r.cluster.ID) {
@@ -124,7 +126,7 @@ func (r *keeper) judgeNodes(ctx context.Context, all []*nodeState, strays []kube
 	return r.keepFargate(ctx, filtered(all, func(n *nodeState) bool { return n.Pod != "" }))
 }
 
-// matchObjects gives nodes their objects, and returns the objects of managed nodes whose machine is gone.
+// matchObjects gives nodes their objects, and returns the objects of managed nodes whose machine is gone or given up.
 func matchObjects(all []*nodeState, objects []kube.Node) (strays []kube.Node) {
 	byID := map[string]*nodeState{}
 	for _, n := range all {
@@ -136,7 +138,7 @@ func matchObjects(all []*nodeState, objects []kube.Node) (strays []kube.Node) {
 			n.object = &o
 		}
 		managed := o.Labels[groupLabel] != "" || o.Labels[computeLabel] != ""
-		if n != nil && n.doomed() && appliance.Gone(n.machine) || n == nil && managed {
+		if n != nil && n.givenUp() || n == nil && managed {
 			strays = append(strays, o)
 		}
 	}
@@ -162,7 +164,8 @@ func (r *keeper) addNodes(ctx context.Context, pool record, draft node, count in
 			return
 		}
 		siblings := filtered(within[node](c.now(), c.cluster.ID), func(n *node) bool {
-			return n.Group == group && !n.doomed() && n.Shape.Roll == draft.Shape.Roll
+			staying := !n.doomed() && !onDrainedHost(r.machines[n.ID])
+			return n.Group == group && staying && n.Shape.Roll == draft.Shape.Roll
 		})
 		n := draft
 		n.Head, n.Cluster, n.Group, n.Status = resource.NewHead(c.call, "i-", nil), c.cluster.ID, group, creating
@@ -213,6 +216,7 @@ func (r *keeper) runNode(ctx context.Context, n *nodeState) (err error) {
 	spec.Volumes = n.Volumes
 	spec.Revision = r.term.Token.Generation
 	spec.Placement = machinesapi.Placement{Strategy: machinesapi.Spread, Group: "eks-" + n.Group}
+	spec.Placement.Zone = r.nodeZone(n)
 	wanted := appliance.Spec{Account: n.Account, Machine: spec, Interfaces: []*ec2api.Interface{nic}}
 	n.machine, err = r.fleet().Ensure(ctx, n.machine, wanted)
 	return cmp.Or(err, appliance.CheckRunning(n.machine))
@@ -271,7 +275,7 @@ func (r *keeper) syncNode(ctx context.Context, n *node, config worker.Config) sy
 }
 
 // judgeNode moves a node on in its life: it has joined, it is beyond help, or nothing is left of it.
-func (r *keeper) judgeNode(ctx context.Context, n *nodeState) error {
+func (r *keeper) judgeNode(ctx context.Context, n *nodeState, all []*nodeState) error {
 	switch {
 	case n.doomed() && appliance.Gone(n.machine) && n.object == nil:
 		// Only now may another node get its address, and so its name.
@@ -283,10 +287,12 @@ func (r *keeper) judgeNode(ctx context.Context, n *nodeState) error {
 		return nil
 	case n.obstacle == nil:
 		return r.amendNode(ctx, n, func(n *node) { n.Status = active })
+	case restoring(n.machine): // a replacement would wait for the same room, image and volumes
+		return nil
 	}
 	waited := r.await("node " + n.ID)
 	repairs := value(value(value(records.Find[nodegroup](r.Snapshot, n.Group)).Repair).Enabled)
-	if n.machine != nil && r.lost(ctx, n.machine, hostGrace) || waited > patience && (repairs || n.Status == creating) ||
+	if r.nodeLost(ctx, n, all) || waited > patience && (repairs || n.Status == creating) ||
 		waited > settling && n.Status == active && n.object == nil {
 		r.term.Log.Warn("replacing node", "machine", n.ID, "reason", n.obstacle)
 		return r.endNode(ctx, n)

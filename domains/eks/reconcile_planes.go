@@ -49,12 +49,12 @@ func leastUsed(subnets, used []string) string {
 	return slices.MinFunc(subnets, func(a, b string) int { return count[a] - count[b] })
 }
 
-// rotate returns the control planes after the next step towards those that are wanted. An outdated one that serves
+// rotate returns the control planes after the next step towards those that are wanted. An outgoing one that serves
 // leaves only when one more has come and all current ones are steady, so the API stays available.
-func (c *cluster) rotate(steady bool) []plane {
+func (c *cluster) rotate(steady bool, outgoing func(plane) bool) []plane {
 	planes := slices.Clone(c.Planes)
 	staying := filtered(planes, func(p plane) bool { return p.Leaving.IsZero() })
-	outdated := func(p plane) bool { return p.Leaving.IsZero() && c.outdated(p) }
+	outdated := func(p plane) bool { return p.Leaving.IsZero() && outgoing(p) }
 	old := slices.IndexFunc(planes, outdated)
 	if broken := slices.IndexFunc(planes, func(p plane) bool { return outdated(p) && !p.Ready }); broken >= 0 {
 		old = broken
@@ -83,12 +83,13 @@ func (r *keeper) setPlanes(ctx context.Context, planes []plane) error {
 func (r *keeper) keepPlanes(ctx context.Context) (obstacle error) {
 	var planes []plane
 	steady := true
+	outgoing := r.outgoingPlanes(ctx)
 	for _, p := range r.cluster.Planes {
 		var err error
 		if p.Leaving.IsZero() {
 			// A new configuration restarts an API server, so they get it one at a time.
 			err = r.keepPlane(ctx, &p, obstacle == nil || !p.Ready || r.lasted("turn "+p.Machine) > settling)
-			steady = (r.cluster.outdated(p) || err == nil && r.lasted("ready "+p.Machine) > handOver) && steady
+			steady = (outgoing(p) || err == nil && r.lasted("ready "+p.Machine) > handOver) && steady
 		} else if err = r.removePlane(ctx, p); err == nil {
 			continue
 		}
@@ -99,7 +100,7 @@ func (r *keeper) keepPlanes(ctx context.Context) (obstacle error) {
 	if err := r.setPlanes(ctx, planes); err != nil {
 		return err
 	}
-	next := r.cluster.rotate(steady)
+	next := r.cluster.rotate(steady, outgoing)
 	if len(planes) != r.cluster.Replicas || len(next) != len(planes) {
 		obstacle = cmp.Or(obstacle, errRotating)
 	}
@@ -135,17 +136,18 @@ func (r *keeper) leaderless(ctx context.Context, since time.Time) bool {
 // restarts the machine; when neither helps it gets a new machine, which restores its state from the store.
 func (r *keeper) keepPlane(ctx context.Context, p *plane, reconfigure bool) error {
 	p.Ready = false
-	if old := r.machines[p.Retired]; !appliance.Gone(old) {
-		return cmp.Or(r.fleet().Retire(ctx, old, true), errRotating)
+	if err := r.retirePredecessor(ctx, p); err != nil {
+		return err
 	}
 	nics, err := r.plugPlane(ctx, *p)
 	if err != nil {
 		return err
 	}
-	p.Retired, p.Address = "", nics[0].Addresses[0].Private
+	p.Address = nics[0].Addresses[0].Private
 	spec := controlplane.Spec(p.Kubernetes, r.keys)
 	spec.Name, spec.Revision = p.Machine, r.term.Token.Generation
 	spec.Placement = machinesapi.Placement{Strategy: machinesapi.Spread, Group: "eks-" + r.cluster.ID}
+	spec.Placement.Zone = r.planeZone(*p)
 	wanted := appliance.Spec{Account: r.cluster.Account, Machine: spec, Interfaces: nics}
 	m, err := r.fleet().Ensure(ctx, r.machines[p.Machine], wanted)
 	if err != nil {
@@ -168,15 +170,29 @@ func (r *keeper) keepPlane(ctx context.Context, p *plane, reconfigure bool) erro
 	return err
 }
 
+// retirePredecessor kills the machine that a control plane had before, and returns nil once the next may start. That
+// does not wait for an unreachable host: the interfaces move away from it, and the store orders all writers anyway.
+func (r *keeper) retirePredecessor(ctx context.Context, p *plane) error {
+	old := r.machines[p.Retired]
+	if appliance.Gone(old) {
+		p.Retired = ""
+		return nil
+	}
+	if err := r.fleet().Retire(ctx, old, true); err != nil {
+		return err
+	}
+	if !old.Unreachable && r.machines[p.Machine] == nil {
+		return errRotating
+	}
+	return nil
+}
+
 // lost reports whether a machine has ended for good, or has been out of reach for so long and another host has room.
 func (r *keeper) lost(ctx context.Context, m *machinesapi.Machine, grace time.Duration) bool {
 	if !m.Unreachable || m.State.AtRest() {
 		return m.State.AtRest() && time.Since(m.Created) > relaunchPause
 	}
-	spec := m.Spec
-	spec.Name, spec.Ports, spec.Volumes = "", nil, nil
-	_, err := r.Machines.Fits(ctx, spec, 1)
-	return r.await("unreachable "+m.Spec.Name) >= grace && err == nil
+	return r.unreachableFor(m) >= grace && r.roomToReplace(ctx, m, 1) == nil
 }
 
 // plugPlane returns a control plane's interface in the cluster's VPC, and that in the edge if there is one.

@@ -195,7 +195,7 @@ type plane struct {
 	Name    string     `json:"name"`
 	Subnet  string     `json:"subnet"`
 	Address netip.Addr `json:"address,omitzero"`
-	// Machine runs version Kubernetes. It starts once Retired, the one before it, is gone.
+	// Machine runs version Kubernetes. It starts once Retired, the one before it, is gone or unreachable.
 	Machine    string `json:"machine"`
 	Kubernetes string `json:"kubernetes"`
 	Retired    string `json:"retired,omitzero"`

@@ -86,6 +86,7 @@ func withRig(t *testing.T, test func(*testing.T, *rig)) {
 			room: 100, pipes: pipes{make(chan net.Conn), make(chan none)}, machines: map[string]machinesapi.Machine{},
 			applied: map[string]string{}, nodes: map[string]kube.Node{}, stores: map[string]bool{},
 			deleted: map[string]bool{}, secretsKeys: map[string][]byte{}, bootstraps: map[string]worker.Bootstrap{},
+			hosts: []machinesapi.Node{{Name: "n1"}}, volumes: map[string]machinesapi.Volume{},
 		}
 		server := &http.Server{Handler: w, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, 0)}
 		go func() { _ = server.Serve(w.pipes) }()

@@ -61,6 +61,12 @@ type world struct {
 	secretsRewritten int
 	// oldSupervisor is a control plane that does not know data keys.
 	oldSupervisor string
+	// hosts run the machines. The first runs all of them unless a test adds more.
+	hosts []machinesapi.Node
+	// volumes are those of claims, besides the ones in policies.
+	volumes map[string]machinesapi.Volume
+	// evictions counts the requests, which are all refused.
+	evictions int
 }
 
 func (w *world) with(do func()) {
@@ -79,25 +85,71 @@ func (w *world) Nodes(context.Context) ([]machinesapi.Node, error) {
 	return []machinesapi.Node{{Offer: machinesapi.Offer{Drivers: []string{"container"}, Arch: "amd64", Largest: size}}}, nil
 }
 
-func (w *world) Fits(_ context.Context, _ machinesapi.Spec, limit int) (n int, err error) {
-	if w.with(func() { n = min(limit, w.room-len(w.machines)) }); n <= 0 {
+func (w *world) Fits(_ context.Context, spec machinesapi.Spec, limit int) (int, error) {
+	w.Lock()
+	defer w.Unlock()
+	n := min(limit, w.room-len(w.machines))
+	if _, found := w.choose(spec); !found || n <= 0 {
 		return 0, machinesapi.ErrNoCapacity
 	}
 	return n, nil
 }
 
+// choose prefers the host in a machine's zone, and then that with the fewest of its group.
+func (w *world) choose(spec machinesapi.Spec) (machinesapi.Node, bool) {
+	usable := filtered(w.hosts, func(h machinesapi.Node) bool { return !h.Draining && !h.Unreachable })
+	if len(usable) == 0 {
+		return machinesapi.Node{}, false
+	}
+	cost := map[string]int{}
+	for _, m := range w.machines {
+		if m.Spec.Placement.Group == spec.Placement.Group {
+			cost[m.Node]++
+		}
+	}
+	for _, h := range usable {
+		if h.Zone != "" && h.Zone == spec.Placement.Zone {
+			return h, true
+		}
+	}
+	return slices.MinFunc(usable, func(a, b machinesapi.Node) int { return cost[a.Name] - cost[b.Name] }), true
+}
+
 func (w *world) Ensure(_ context.Context, account string, spec machinesapi.Spec) (*machinesapi.Machine, error) {
-	m := machinesapi.Machine{Account: account, Spec: spec, Node: "n1", Created: time.Now()}
-	if m.State = machinesapi.Running; !spec.Force {
-		w.with(func() { w.machines[spec.Name] = m })
-		w.machinesChanged()
+	defer w.machinesChanged()
+	w.Lock()
+	defer w.Unlock()
+	m, exists := w.machines[spec.Name]
+	switch {
+	case spec.Force:
+		m.Spec.Force = true
+	case exists:
+		m.Spec = spec
+	default:
+		host, found := w.choose(spec)
+		if !found {
+			return nil, machinesapi.ErrNoCapacity
+		}
+		m = machinesapi.Machine{Account: account, Spec: spec, Node: host.Name, Zone: host.Zone, Created: time.Now()}
+		m.State = machinesapi.Running
+	}
+	if exists || !spec.Force {
+		w.machines[spec.Name] = m
 	}
 	return &m, nil
 }
 
+// Retire leaves a machine on an unreachable host shutting down.
 func (w *world) Retire(_ context.Context, _, name string) error {
-	w.with(func() { delete(w.machines, name) })
-	w.machinesChanged()
+	defer w.machinesChanged()
+	w.Lock()
+	defer w.Unlock()
+	if m := w.machines[name]; m.Unreachable {
+		m.State = machinesapi.ShuttingDown
+		w.machines[name] = m
+	} else {
+		delete(w.machines, name)
+	}
 	return nil
 }
 
@@ -155,7 +207,7 @@ func (p pipes) Accept() (net.Conn, error) {
 
 func (w *world) Dial(_ context.Context, _, name, network, _ string) (net.Conn, error) {
 	var m machinesapi.Machine
-	if w.with(func() { m = w.machines[name] }); m.State != machinesapi.Running {
+	if w.with(func() { m = w.machines[name] }); m.State != machinesapi.Running || m.Unreachable {
 		return nil, machinesapi.ErrNotRunning
 	}
 	near, far := net.Pipe()
@@ -190,6 +242,7 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if path.Base(r.URL.Path) == "eviction" {
+		w.with(func() { w.evictions++ })
 		out.WriteHeader(http.StatusTooManyRequests)
 	}
 	w.with(func() {
@@ -339,6 +392,9 @@ func (v fakeVolumes) Disks(context.Context) (machinesapi.Disks, error) {
 	v.w.with(func() {
 		for name := range v.w.policies {
 			disks.Volumes[name] = &machinesapi.Volume{VolumeSpec: machinesapi.VolumeSpec{Name: name, Service: "eks", Size: 1 << 30}}
+		}
+		for name, volume := range v.w.volumes {
+			disks.Volumes[name] = &volume
 		}
 	})
 	return disks, nil

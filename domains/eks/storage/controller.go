@@ -31,6 +31,8 @@ type Volumes interface {
 // ErrQuota means that the account has no room for more volumes.
 var ErrQuota = errors.New("quota exceeded")
 
+var errLost = errors.New("the volume cannot be attached: " + machinesapi.LostFault + "; delete the claim")
+
 // Usage counts a cluster's volumes against the quota of its account.
 type Usage interface {
 	// Record sets the size of all volumes that exist, whatever the quota says.
@@ -96,8 +98,10 @@ func (c Controller) pass(ctx context.Context, v view) (err error) {
 	}
 	v.sizes = sizesIn(disks, c.Cluster)
 	v.keys = map[string]machinesapi.VolumeKey{}
+	v.lost = map[string]bool{}
 	for name := range v.sizes {
 		v.keys[name] = disks.Volumes[name].Key
+		v.lost[name] = disks.Volumes[name].Lost
 	}
 	for _, p := range v.persistent {
 		err = errors.Join(err, c.reclaim(ctx, v, p))
@@ -110,6 +114,8 @@ func (c Controller) pass(ctx context.Context, v view) (err error) {
 	for _, one := range v.claims {
 		if _, made := v.persistent["pvc-"+one.UID]; one.waiting() && !made {
 			err = errors.Join(err, c.provision(ctx, v, one))
+		} else if v.lost[v.bound(one)] {
+			err = errors.Join(err, c.warn(ctx, one, "VolumeLost", errLost))
 		} else if v.bound(one) != "" {
 			err = errors.Join(err, c.grow(ctx, v, one))
 		}

@@ -32,6 +32,7 @@ type view struct {
 	persistent map[string]persistentVolume      // by name
 	sizes      map[string]int64                 // of the cluster's volumes, by name
 	keys       map[string]machinesapi.VolumeKey // of those that are encrypted
+	lost       map[string]bool                  // volumes that a restore of the cloud has left without data
 }
 
 // bound returns the name of the cluster's volume that a claim has, "" for none.
@@ -70,7 +71,7 @@ func (v view) mounts(now Mounts) Mounts {
 	}
 	for _, p := range v.pods {
 		for _, key := range p.claims() {
-			if _, known := now[p.Spec.NodeName]; known && volumes[key] != "" {
+			if _, known := now[p.Spec.NodeName]; known && volumes[key] != "" && !v.lost[volumes[key]] {
 				users[volumes[key]] = append(users[volumes[key]], p.Spec.NodeName)
 			}
 		}

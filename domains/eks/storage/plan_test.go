@@ -37,6 +37,8 @@ func TestMounts(t *testing.T) {
 	v.use(t, "shared", "a", "b")
 	v.use(t, "moved", "lost", "a")
 	v.use(t, "idle")
+	v.use(t, "not-restored", "a")
+	v.lost = map[string]bool{"not-restored": true}
 	v.use(t, "foreign", "a")
 	delete(v.sizes, "foreign")
 	v.use(t, "claimed-by-another", "a")

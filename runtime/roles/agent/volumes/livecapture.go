@@ -1,0 +1,124 @@
+package volumes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+	"github.com/mulgadc/spinifex/providers/volume"
+)
+
+const (
+	// pauseAttempts is how often a capture tries to keep within its limit. Between two attempts the guest has
+	// pauseGap to renew its leases.
+	pauseAttempts = 3
+	pauseGap      = 3 * time.Second
+)
+
+var errPauseTooLong = errors.New("copying the volume would pause its machine for too long")
+
+// fileCopies are the copies of volumes' files that show one moment.
+type fileCopies map[*capture]*volume.LiveCopy
+
+// copyFiles sets the draft or the error of each capture. It copies the files while their machine runs, and pauses it
+// only to catch up. It returns an error if the captures should be tried again.
+func (m *Manager) copyFiles(ctx context.Context, due []*capture, pause func(do func() error) error) error {
+	copies := fileCopies{}
+	for _, c := range due {
+		live, err := m.captures.BeginCopy(c.snapshot, m.files.Path(fileName(c.volume)))
+		if err != nil {
+			c.err = err
+			continue
+		}
+		defer live.Close()
+		c.draft = live.Draft
+		copies[c] = live
+	}
+	if err := copies.prepare(ctx); err != nil {
+		return err
+	}
+	limit := m.pauseLimit(due)
+	if limit == 0 {
+		return pause(func() error { return copies.each(ctx, (*volume.LiveCopy).Update) })
+	}
+	for attempt := 1; ; attempt++ {
+		err := copies.updateWithin(ctx, limit, pause)
+		if !errors.Is(err, errPauseTooLong) {
+			return err
+		}
+		if attempt == pauseAttempts {
+			for c := range copies {
+				c.err = fmt.Errorf("%w (over %v): keep volumes on XFS or Btrfs, or raise --max-pause", err, limit)
+			}
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(pauseGap):
+		}
+	}
+}
+
+// pauseLimit returns the lowest MaxPause of the captures, or 0 if one of them has none.
+func (m *Manager) pauseLimit(due []*capture) (limit time.Duration) {
+	state := m.opts.Records.Snapshot(machinesapi.StorageScope)
+	for _, c := range due {
+		s := records.Find[machinesapi.Snapshot](state, c.snapshot)
+		if s == nil {
+			continue
+		}
+		if s.MaxPause == 0 || c.volume.Holder == "" {
+			return 0
+		}
+		if limit == 0 || s.MaxPause < limit {
+			limit = s.MaxPause
+		}
+	}
+	return limit
+}
+
+// each calls do for the copies that have not failed, and records its errors in their captures.
+func (copies fileCopies) each(ctx context.Context, do func(*volume.LiveCopy, context.Context) error) error {
+	for c, live := range copies {
+		err := do(live, ctx)
+		if ctx.Err() != nil && err != nil {
+			return context.Cause(ctx)
+		}
+		if err != nil {
+			c.err = err
+			delete(copies, c)
+		}
+	}
+	return nil
+}
+
+// prepare makes the first pass over the files that a guest may be writing to.
+func (copies fileCopies) prepare(ctx context.Context) error {
+	for c := range copies {
+		if c.volume.Holder != "" {
+			return copies.each(ctx, (*volume.LiveCopy).Prepare)
+		}
+	}
+	return nil
+}
+
+// updateWithin completes the copies in a pause of at most limit. It pauses only if a trial pass is fast enough.
+func (copies fileCopies) updateWithin(ctx context.Context, limit time.Duration, pause func(func() error) error) error {
+	update := func() error {
+		ctx, cancel := context.WithTimeoutCause(ctx, limit, errPauseTooLong)
+		defer cancel()
+		return copies.each(ctx, (*volume.LiveCopy).Update)
+	}
+	began := time.Now()
+	if err := copies.prepare(ctx); err != nil {
+		return err
+	}
+	if time.Since(began) > limit {
+		return errPauseTooLong
+	}
+	return pause(update)
+}

@@ -1,0 +1,44 @@
+package volumes
+
+import (
+	"context"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+)
+
+func TestCapture_IncludesWritesUntilThePause(t *testing.T) {
+	inCloud(t, func(t *testing.T, c *cloud) {
+		path, err := c.try(c.a, "vol", "m1")
+		require.NoError(t, err)
+		c.a.opts.Pause = func(_ context.Context, _ string, do func() error) error {
+			assert.NoError(t, os.WriteFile(path, append([]byte{7}, make([]byte, size-1)...), 0o600))
+			return do()
+		}
+		spec := machinesapi.SnapshotSpec{Name: "snap", Service: "test", Volume: "vol", MaxPause: time.Second}
+		require.NoError(t, c.TakeSnapshots(t.Context(), spec))
+		assert.EqualValues(t, 7, c.contentOf("snap"))
+	})
+}
+
+func TestCapture_GivesUpAtThePauseLimit(t *testing.T) {
+	inCloud(t, func(t *testing.T, c *cloud) {
+		c.swap(c.a, "vol", "m1", 1)
+		c.a.opts.Pause = func(context.Context, string, func() error) error {
+			c.a.pauses.Add(1)
+			return errPauseTooLong // as from a pass that is cut off
+		}
+		spec := machinesapi.SnapshotSpec{Name: "snap", Service: "test", Volume: "vol", MaxPause: time.Second}
+		require.NoError(t, c.TakeSnapshots(t.Context(), spec))
+		assert.Contains(t, c.ended("snap").Error, "too long (over 1s)")
+		assert.EqualValues(t, pauseAttempts, c.a.pauses.Load())
+		left, err := c.a.captures.List()
+		require.NoError(t, err)
+		assert.Empty(t, left)
+	})
+}

@@ -8,6 +8,9 @@ func Status(r *machinesapi.Record, report *machinesapi.Report) machinesapi.Statu
 	if report != nil && report.UID == r.UID && report.Run == r.Run {
 		s = report.Status
 	}
+	if r.Unplaced() {
+		return unplacedStatus(r)
+	}
 	if r.Spec.Task != nil {
 		s = taskStatus(r, s)
 	}
@@ -27,6 +30,18 @@ func Status(r *machinesapi.Record, report *machinesapi.Report) machinesapi.Statu
 		}
 	default:
 		s.State, s.Health = leaving, ""
+	}
+	return s
+}
+
+// unplacedStatus is the status of a restored machine that has no node, and so no agent to wait for.
+func unplacedStatus(r *machinesapi.Record) machinesapi.Status {
+	s := machinesapi.Status{State: machinesapi.Stopped, Reason: machinesapi.ReasonRequested, Booted: r.Booted}
+	switch {
+	case r.Wanted():
+		return machinesapi.Status{State: machinesapi.Pending, Message: "waiting for a node with room", Booted: r.Booted}
+	case !r.Retired.IsZero():
+		s.State = machinesapi.Terminated
 	}
 	return s
 }

@@ -2,6 +2,7 @@ package machines
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
 	"slices"
@@ -71,6 +72,7 @@ func (m *monitor) pass(ctx context.Context) (time.Duration, error) {
 			}
 		}
 		events = append(events, m.checkMachines(tx, v)...)
+		events = append(events, m.placeRestored(tx)...)
 		return append(events, m.moveHolds(tx, v)...), nil
 	}, machinesapi.Cloud)
 	if err != nil {
@@ -80,7 +82,7 @@ func (m *monitor) pass(ctx context.Context) (time.Duration, error) {
 	for _, e := range events {
 		m.log.Log(ctx, e.level, e.message, e.attrs...)
 	}
-	return revisit, m.forgetNodes(ctx)
+	return revisit, errors.Join(m.forgetNodes(ctx), m.service.pruneBackupSnapshots(ctx, m.fence))
 }
 
 // checkNode moves a node's outage one step on and says when the next may be due.

@@ -5,6 +5,7 @@
 // A snapshot is a manifest blob that lists compressed chunks of 4 MiB with their SHA-256. Holes and chunks of zeros
 // are left out, and a chunk that the parent snapshot has is named instead of stored again. Each manifest is complete,
 // so any snapshot can be deleted: a chunk stays for as long as some manifest names it (Blobs).
+// With UploadOptions.Patch, a chunk that has changed little is the parent's blobs and a patch to them.
 //
 // # Encryption
 //

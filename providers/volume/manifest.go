@@ -8,13 +8,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/mulgadc/spinifex/providers/objectstore"
 )
 
 const (
 	manifestVersion = 1
-	chunkSize       = 4 << 20
+	// patchedVersion is the version of a manifest with patches, which earlier releases must refuse.
+	patchedVersion = 2
+	chunkSize      = 4 << 20
 )
 
 // ErrCorrupt is a snapshot whose blobs are not what was stored.
@@ -33,9 +36,14 @@ type chunk struct {
 	Offset int64  `json:"offset"`
 	SHA256 string `json:"sha256"` // of the uncompressed bytes
 	Blob   string `json:"blob"`
+	// Patches are the blobs that turn the content of Blob into the chunk's, in order.
+	Patches []string `json:"patches,omitzero"`
 }
 
 func (m *manifest) write(ctx context.Context, blobs objectstore.Store, key string) error {
+	if slices.ContainsFunc(m.Chunks, func(c chunk) bool { return len(c.Patches) > 0 }) {
+		m.Version = patchedVersion
+	}
 	var buf bytes.Buffer
 	w := gzip.NewWriter(&buf)
 	if err := errors.Join(json.NewEncoder(w).Encode(m), w.Close()); err != nil {
@@ -65,8 +73,8 @@ func readManifest(ctx context.Context, blobs objectstore.Store, key string) (*ma
 	if err != nil {
 		return nil, fmt.Errorf("%w: manifest %s: %w", ErrCorrupt, key, err)
 	}
-	if m.Version != manifestVersion {
-		return nil, fmt.Errorf("manifest %s has version %d, and this release reads %d", key, m.Version, manifestVersion)
+	if m.Version != manifestVersion && m.Version != patchedVersion {
+		return nil, fmt.Errorf("manifest %s has version %d, and this release reads %d", key, m.Version, patchedVersion)
 	}
 	return m, nil
 }
@@ -92,7 +100,9 @@ func Blobs(ctx context.Context, blobs objectstore.Store, key string, keep func(k
 		return err
 	}
 	for _, c := range m.Chunks {
-		keep(c.Blob)
+		for _, blob := range c.blobs() {
+			keep(blob)
+		}
 	}
 	return nil
 }

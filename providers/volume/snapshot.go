@@ -35,6 +35,9 @@ type UploadOptions struct {
 	Progress func(percent int)
 	// Encrypted must be set for a LUKS file.
 	Encrypted bool
+	// Patch stores a chunk that differs little from the parent's as a patch to it. If nothing differs, the result is
+	// the parent itself.
+	Patch bool
 }
 
 func (o UploadOptions) report(percent int) {
@@ -63,13 +66,14 @@ func (s *Store) Upload(ctx context.Context, blobs objectstore.Store, name string
 		return "", err
 	}
 	u := uploader{file: f, size: size, blobs: blobs, prefix: o.Prefix}
-	if u.known, err = chunksOf(ctx, blobs, o.Parent); err != nil {
-		return "", err
-	}
 	if u.encoder, err = newEncoder(); err != nil {
 		return "", err
 	}
 	defer u.encoder.Close()
+	if u.parent, err = openParent(ctx, blobs, o, u.encoder); err != nil {
+		return "", err
+	}
+	defer u.parent.close()
 	var done atomic.Int64
 	err = eachChunk(ctx, m.Chunks, func(ctx context.Context, c *chunk, buf []byte) error {
 		err := u.upload(ctx, c, buf)
@@ -82,6 +86,9 @@ func (s *Store) Upload(ctx context.Context, blobs objectstore.Store, name string
 		return "", err
 	}
 	m.Chunks = slices.DeleteFunc(m.Chunks, func(c chunk) bool { return c.Blob == "" })
+	if u.parent.standsFor(m) {
+		return o.Parent, nil
+	}
 	key := objectstore.NewKey(o.Prefix)
 	if err := m.write(ctx, blobs, key); err != nil {
 		return "", err
@@ -102,22 +109,6 @@ func allocatedChunks(f *os.File) (chunks []chunk, err error) {
 		at -= at % chunkSize
 		chunks = append(chunks, chunk{Offset: at})
 	}
-}
-
-// chunksOf returns the blobs of a snapshot by checksum. A damaged snapshot has none: it must not prevent a good one.
-func chunksOf(ctx context.Context, blobs objectstore.Store, key string) (map[string]string, error) {
-	m, err := readManifest(ctx, blobs, key)
-	if objectstore.IsLoss(err) || errors.Is(err, ErrCorrupt) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	known := make(map[string]string, len(m.Chunks))
-	for _, c := range m.Chunks {
-		known[c.SHA256] = c.Blob
-	}
-	return known, nil
 }
 
 // eachChunk calls do for all chunks, a few at a time, with a buffer of chunkSize.
@@ -147,7 +138,7 @@ type uploader struct {
 	size    int64
 	blobs   objectstore.Store
 	prefix  string
-	known   map[string]string
+	parent  parent
 	encoder *zstd.Encoder
 }
 
@@ -163,15 +154,22 @@ func (u *uploader) upload(ctx context.Context, c *chunk, buf []byte) error {
 // store fills in a chunk with the given content.
 func (u *uploader) store(ctx context.Context, c *chunk, buf []byte) error {
 	c.SHA256 = checksum(buf)
-	if c.Blob = u.known[c.SHA256]; c.Blob != "" {
-		// A chunk that the parent has lost is stored again, so that the loss is not inherited.
-		if _, err := u.blobs.Stat(ctx, c.Blob); !errors.Is(err, objectstore.ErrNotFound) {
-			return err
-		}
+	if shared, err := u.parent.share(ctx, c); shared || err != nil {
+		return err
 	}
-	c.Blob = objectstore.NewKey(u.prefix)
 	packed := u.encoder.EncodeAll(buf, nil)
-	_, err := u.blobs.Put(ctx, c.Blob, bytes.NewReader(packed), int64(len(packed)))
+	base, patch, err := u.parent.diff(ctx, c.Offset, buf, len(packed))
+	if err != nil {
+		return err
+	}
+	key := objectstore.NewKey(u.prefix)
+	c.Blob = key
+	if patch != nil {
+		c.Blob = base.Blob
+		c.Patches = append(slices.Clone(base.Patches), key)
+		packed = patch
+	}
+	_, err = u.blobs.Put(ctx, key, bytes.NewReader(packed), int64(len(packed)))
 	return err
 }
 
@@ -214,6 +212,11 @@ func readChunk(
 		return nil, err
 	}
 	data, err := decoder.DecodeAll(packed, buf[:0])
+	if err == nil {
+		if _, err := applyPatches(ctx, blobs, decoder, c.Patches, data); err != nil {
+			return nil, err
+		}
+	}
 	if err != nil || checksum(data) != c.SHA256 {
 		return nil, fmt.Errorf("%w: chunk %s does not match its checksum", ErrCorrupt, c.Blob)
 	}

@@ -76,13 +76,7 @@ func (m *Manager) captureAll(ctx context.Context, due []*capture, pause func(do 
 			}
 		}
 	}()
-	err := pause(func() error {
-		for _, c := range due {
-			c.draft, c.err = m.captures.Clone(ctx, c.snapshot, m.files.Path(fileName(c.volume)))
-		}
-		return context.Cause(ctx)
-	})
-	if err != nil {
+	if err := m.copyFiles(ctx, due, pause); err != nil {
 		return err
 	}
 	for _, c := range due {
@@ -151,6 +145,7 @@ func (m *Manager) uploadWithProgress(ctx context.Context, s *machinesapi.Snapsho
 		manifest, err = m.upload(ctx, m.captures, s.Name, volume.UploadOptions{
 			Prefix: machinesapi.UploadPrefix(s.Name), Parent: s.Parent, Encrypted: !s.Key.IsZero(),
 			Progress: func(p int) { percent.Store(int64(p)) },
+			Patch:    s.Service == machinesapi.BackupService,
 		})
 	}()
 	for {

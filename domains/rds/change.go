@@ -34,6 +34,7 @@ type change struct {
 	network *records.Snapshot
 	// noRoom is why no node takes the requested class.
 	noRoom error
+	nodes  nodeList
 	// needsSecret is the database whose password this call has put under Secrets Manager's management.
 	needsSecret *database
 	// secretKey is the grant for MasterUserSecretKmsKeyId. usesSecretKey is set if the database takes it.
@@ -104,6 +105,10 @@ func configure[T any](ctx context.Context, s *Service, call *aws.Call, message a
 	if errors.Is(noRoom, machinesapi.ErrNoCapacity) {
 		noRoom = aws.Errorf(api.CodeInsufficientDBInstanceCapacityFault, "No node can run a %s: %v", class, noRoom)
 	}
+	nodes, err := s.Machines.Nodes(ctx)
+	if err != nil {
+		return out, resource.StoreError(signingName, err)
+	}
 	secretKey, err := s.grantSecretKey(ctx, call, r)
 	if err != nil {
 		return out, err
@@ -113,6 +118,7 @@ func configure[T any](ctx context.Context, s *Service, call *aws.Call, message a
 		c.request = r
 		c.network = network
 		c.noRoom = noRoom
+		c.nodes = nodes
 		c.secretKey = secretKey
 		last = c
 		return decide(c)

@@ -78,7 +78,7 @@ func (c *change) restoredDatabase(from origin, data *seed) (*database, error) {
 	return d, nil
 }
 
-// place chooses the subnet group, and returns its subnets.
+// place chooses the subnet group, and returns its subnets, best first.
 func (c *change) place(d *database) ([]subnet, error) {
 	d.SubnetGroup = cmp.Or(subnetGroups.name(c.call, c.DBSubnetGroupName), d.SubnetGroup, defaultName)
 	if d.SubnetGroup == defaultName && d.Source == "" {
@@ -100,7 +100,7 @@ func (c *change) place(d *database) ([]subnet, error) {
 		}
 	}
 	d.VPC = g.VPC
-	return g.Subnets, nil
+	return c.nodes.rankSubnets(g.Subnets, d.related(c.account())), nil
 }
 
 // createInstance completes a database with its one instance.

@@ -109,6 +109,7 @@ type database struct {
 	settings
 	progress // of the whole, which for a cluster is shown
 	topology
+	cloudRestore
 	// Serial counts the changes of the record.
 	Serial uint64 `json:"serial"`
 
@@ -211,6 +212,8 @@ type server struct {
 	Release  catalog.Release `json:"release"`
 	Subnet   subnet          `json:"subnet"`
 	port
+	// NodeZone is the zone of its node, if that is not the zone of Subnet.
+	NodeZone string `json:"node_zone,omitzero"`
 	// Retired servers are being removed.
 	Retired bool `json:"retired,omitzero"`
 }
@@ -314,11 +317,11 @@ func (d *database) serversOf(i *instance) (all []*server) {
 	return all
 }
 
-// addServer puts one into the preferred zone that has the fewest.
+// addServer puts one into the preferred zone that has the fewest. Among equals the first subnet wins.
 func (d *database) addServer(instance string, subnets []subnet, preferred ...string) *server {
 	cost := func(n subnet) (cost int) {
 		for _, s := range d.live() {
-			if s.Subnet.Zone == n.Zone {
+			if s.zone() == n.Zone {
 				cost++
 			}
 		}

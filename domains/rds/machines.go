@@ -49,15 +49,17 @@ type machineAction struct {
 	restart bool
 	// rebootToGrow reboots it so that its file system grows.
 	rebootToGrow bool
+	// move starts it on another node.
+	move bool
 }
 
-// applianceSpec describes a server without its network interface. current is nil until the machine exists.
+// applianceSpec describes a server without its placement and its network interface. current is nil until the
+// machine exists.
 func (d *database) applianceSpec(s *server, current *machinesapi.Machine, action machineAction) appliance.Spec {
 	spec := machineSpec(d.releaseOf(s), d.instanceOf(s).Class)
 	spec.Name = s.Name
 	spec.Revision = d.Serial
 	spec.Stopped = !action.run
-	spec.Placement = machinesapi.Placement{Strategy: machinesapi.Spread, Group: "rds-" + d.Lineage}
 	spec.Volumes = []machinesapi.VolumeMount{
 		{Name: s.Name, MountPoint: supervisor.Volume, Size: d.storageBytes(), Encrypted: d.encrypted()},
 	}
@@ -71,10 +73,13 @@ func (d *database) applianceSpec(s *server, current *machinesapi.Machine, action
 	if action.rebootToGrow {
 		spec.Reboots = uint64(d.Storage) // once for each size, whoever leads
 	}
+	if action.move {
+		spec.Moves = current.Spec.Moves + 1
+	}
 	return appliance.Spec{
 		Account: d.Account,
 		Machine: spec,
-		Volume:  &machinesapi.VolumeSpec{Size: d.storageBytes(), Key: d.Key},
+		Volume:  &machinesapi.VolumeSpec{Size: d.storageBytes(), Key: d.Key, Local: d.replicatesItself()},
 		Resize:  true,
 	}
 }

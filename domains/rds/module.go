@@ -88,6 +88,7 @@ func (s *Service) Domain() domainapi.Domain {
 		Garbage:    []machinesapi.Collector{s.strayServers()},
 		Health:     append(s.healthChecks(), domainapi.CheckEventRelay("rds.events", s.records)),
 		Ignored:    []domainapi.IgnoredFinder{domainapi.FindIgnored(signingName, s.records, ignoredSettings)},
+		Drain:      s.reportDrain,
 		Loops: []domainapi.Loop{
 			{Name: "rds.records", Run: s.records.Run},
 			{Name: LeaseKey, Run: s.reconcile},

@@ -28,6 +28,7 @@ type plan struct {
 	seen     observations
 	now      time.Time
 	releases catalog.Releases
+	nodes    nodeList
 }
 
 func (p *plan) account() *records.Snapshot { return p.tx.Snapshot(p.Account) }
@@ -57,6 +58,7 @@ func (p *plan) decide() error {
 			return nil
 		}
 	} else {
+		p.continueRestore()
 		p.arrange()
 		p.maintain()
 		p.upgrade()
@@ -93,6 +95,7 @@ func (p *plan) learn() {
 	for _, s := range p.live() {
 		seen, i := p.seen[s.Name], p.instanceOf(s)
 		s.port = cmp.Or(seen.port, s.port)
+		p.learnZone(s)
 		if errors.Is(seen.obstacle, machinesapi.ErrNoCapacity) && seen.machine != nil && i.FormerClass != "" {
 			p.note(i, "failure", "The instance class remains %s: %v", i.FormerClass, seen.obstacle)
 			i.Class, i.FormerClass = i.FormerClass, ""
@@ -143,6 +146,7 @@ func (p *plan) arrange() {
 			p.staff(i)
 		}
 	}
+	p.switchOverForDrain()
 	switch p.elect(p.seen, p.candidates()) {
 	case failoverBegun:
 		p.announce(nil, failoverStarted, "Multi-AZ failover started")
@@ -158,6 +162,8 @@ func (p *plan) arrange() {
 		}
 	case standbyLost:
 		p.note(nil, "availability", "The standby is not responding; commits no longer wait for it")
+	case standbyReleased:
+		p.note(nil, "maintenance", "The standby is down for maintenance of its host; commits no longer wait for it")
 	case standbyReady:
 		p.note(nil, "availability", "The standby is in sync")
 	case noTransition:
@@ -167,13 +173,18 @@ func (p *plan) arrange() {
 // candidates are the servers that may take over, best first.
 func (p *plan) candidates() (names []string) {
 	rank := func(s *server) int32 {
+		const afterAllTiers = 100
+		tier := p.instanceOf(s).Tier
+		if p.seen[s.Name].leavingNode() {
+			tier += afterAllTiers
+		}
 		switch s.Name {
 		case p.SwitchTo:
 			return -1
 		case p.Sync: // among equals nothing changes
-			return 2 * p.instanceOf(s).Tier
+			return 2 * tier
 		}
-		return 2*p.instanceOf(s).Tier + 1
+		return 2*tier + 1
 	}
 	servers := p.live()
 	slices.SortStableFunc(servers, func(a, b *server) int { return cmp.Compare(rank(a), rank(b)) })
@@ -209,12 +220,14 @@ func (p *plan) staff(i *instance) {
 	switch {
 	case len(servers) < wanted && primary.Instance == "":
 		primary.Instance = i.ID
+	case len(servers) < wanted && p.Restoring:
 	case len(servers) < wanted:
 		zones := p.Zones
 		if i.Zone != "" && len(servers) == 0 {
 			zones = []string{i.Zone}
 		}
-		p.addServer(i.ID, findGroup(p.account(), subnetGroups, p.SubnetGroup).Subnets, zones...)
+		subnets := findGroup(p.account(), subnetGroups, p.SubnetGroup).Subnets
+		p.addServer(i.ID, p.nodes.rankSubnets(subnets, p.related(p.account())), zones...)
 	case wanted > 0:
 	case primary.Instance != i.ID:
 		if first(p.Servers, func(s *server) bool { return s.Instance == i.ID }) == nil {
@@ -261,6 +274,7 @@ func (p *plan) delete() {
 
 func (d *database) commitDeletion(tx *records.Tx) {
 	d.Deletion.Committed, d.Managed, d.Seed = true, false, nil
+	d.Spares = nil
 	for _, s := range d.Servers {
 		s.Retired = true
 	}

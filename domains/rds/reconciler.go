@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"sync/atomic"
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/lifecycle/controller"
@@ -28,6 +29,9 @@ type leader struct {
 	fence *kvstore.Fence
 	// versions caches inputVersions by account, because most changes leave most accounts as they were.
 	versions map[*records.Snapshot]map[workerKey]uint64
+	// hosts is nil until the first listing. hostsChanged is set when it makes versions outdated.
+	hosts        atomic.Pointer[hosts]
+	hostsChanged atomic.Bool
 }
 
 // workerKey names a database, or a snapshot that is being copied.
@@ -56,6 +60,7 @@ func (s *Service) reconcile(ctx context.Context) error {
 		l := &leader{Service: s, fence: fence}
 		t.Watch(ctx, "databases", s.records.Watch)
 		t.Go(ctx, l.runRetention)
+		t.Go(ctx, func(ctx context.Context) { l.followHosts(ctx, t) })
 		workers := controller.WorkerOptions{Resync: workerResync, PassTimeout: transferTimeout}
 		return controller.Each(ctx, t, workers, l.listWorkers, l.startWorker), nil
 	})
@@ -63,6 +68,13 @@ func (s *Service) reconcile(ctx context.Context) error {
 
 // listWorkers returns the version of each worker's inputs.
 func (l *leader) listWorkers(ctx context.Context) (map[workerKey]uint64, error) {
+	if l.hostsChanged.Swap(false) {
+		l.versions = nil
+	}
+	known := l.hosts.Load()
+	if known == nil {
+		return nil, nil // a worker must know whether its servers were restored before it configures them
+	}
 	accounts, err := l.records.ReadAll(ctx)
 	if err != nil {
 		return nil, err
@@ -74,6 +86,7 @@ func (l *leader) listWorkers(ctx context.Context) (map[workerKey]uint64, error) 
 		versions := l.versions[account]
 		if versions == nil {
 			versions = inputVersions(account)
+			known.addVersions(account, versions)
 			pendingCopies(account, versions)
 		}
 		cache[account] = versions

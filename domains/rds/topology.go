@@ -31,7 +31,7 @@ type topology struct {
 	Promotable bool   `json:"promotable,omitzero"`
 	// Former is the old primary until the new one serves.
 	Former string `json:"former,omitzero"`
-	// SwitchTo is the server that a user wants as the primary.
+	// SwitchTo is the server that should become the primary, for a user or a drain.
 	SwitchTo string `json:"switch_to,omitzero"`
 }
 
@@ -74,6 +74,7 @@ const (
 	failoverBegun
 	failoverDone
 	standbyLost
+	standbyReleased
 	standbyReady
 )
 
@@ -106,6 +107,10 @@ func (t *topology) elect(seen observations, candidates []string) transition {
 	case t.Sync != "" && standbyIsSilent(primary.Status):
 		t.setSync("")
 		return standbyLost
+	case t.Sync != "" && standby.leavingNode() && !standby.Serving:
+		// Its shutdown is expected, so commits do not wait out standbyPatience.
+		t.setSync("")
+		return standbyReleased
 	case t.Sync != "" && !slices.Contains(candidates, t.Sync):
 		t.setSync("")
 	case best >= 0 && (t.Sync == "" || best < slices.Index(candidates, t.Sync)):

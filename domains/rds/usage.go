@@ -24,7 +24,7 @@ func (s *Service) MachinesOf(ctx context.Context, account, instance string) ([]m
 		if server.Name == d.Primary {
 			role = "Primary"
 		}
-		members = append(members, machinesapi.Member{Name: server.Name, Label: role + " in " + server.Subnet.Zone})
+		members = append(members, machinesapi.Member{Name: server.Name, Label: role + " in " + server.zone()})
 	}
 	return members, nil
 }

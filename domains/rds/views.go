@@ -114,8 +114,9 @@ func (v viewer) instance(d *database, i *instance) *api.DBInstance {
 		PerformanceInsightsRetentionPeriod: resource.Optional(i.Monitoring.InsightsRetention),
 	}
 	if servers := d.serversOf(i); len(servers) > 0 {
-		if out.AvailabilityZone = &servers[0].Subnet.Zone; d.MultiAZ && len(servers) > 1 {
-			out.SecondaryAvailabilityZone = &servers[1].Subnet.Zone
+		out.AvailabilityZone = new(d.shownZone(servers[0]))
+		if d.MultiAZ && len(servers) > 1 {
+			out.SecondaryAvailabilityZone = new(d.shownZone(servers[1]))
 		}
 	}
 	if i.Status == creating { // as in AWS; a name that is asked for too early stays unknown in caches

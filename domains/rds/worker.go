@@ -75,6 +75,10 @@ func (l *leader) startWorker(ctx context.Context, key workerKey, loops *controll
 	start("key", (&keyMonitor{worker: w}).monitor)
 	start("logs", w.exportLogs)
 	reconcile := func(passCtx context.Context, account *records.Snapshot, d *database) (time.Duration, error) {
+		known := w.hosts.Load()
+		if at := d.unhandledRestore(known); !at.IsZero() {
+			return fastHeartbeat, w.handleRestore(passCtx, known, at)
+		}
 		// A server that cannot be configured counts as silent, so that error must not prevent the decision.
 		configErr := w.configureServers(ctx, account, d)
 		next, err := w.decide(passCtx, account, d)
@@ -129,6 +133,7 @@ func (w *worker) decide(ctx context.Context, account *records.Snapshot, d *datab
 			return nil // the report, or the failure of its request, wakes the worker
 		}
 		p := &plan{database: current, tx: tx, seen: seen, now: time.Now().UTC(), releases: w.releases()}
+		p.nodes = w.hosts.Load().nodes
 		return p.decide()
 	})
 	if err != nil {

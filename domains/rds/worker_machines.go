@@ -29,11 +29,16 @@ type provision struct {
 	serial uint64
 	runs   bool
 	peers  []netip.Addr
-	at     time.Time
+	// location is where its machine was, and so where its network interface is.
+	location  location
+	placement machinesapi.Placement
+	move      bool
+	at        time.Time
 }
 
 func (p provision) equal(other provision) bool {
-	return p.serial == other.serial && p.runs == other.runs && slices.Equal(p.peers, other.peers)
+	samePlace := p.location == other.location && p.placement == other.placement && p.move == other.move
+	return samePlace && p.serial == other.serial && p.runs == other.runs && slices.Equal(p.peers, other.peers)
 }
 
 func newProvisioner(w *worker) *provisioner {
@@ -51,7 +56,7 @@ func (p *provisioner) provision(ctx context.Context, account *records.Snapshot, 
 		}
 		var err error
 		wait := restartPause
-		if s.Retired {
+		if s.Retired && d.spare(s.Name) == nil {
 			err = p.remove(ctx, s.Name)
 		} else {
 			wait, err = p.ensure(ctx, account, d, s)
@@ -64,21 +69,32 @@ func (p *provisioner) provision(ctx context.Context, account *records.Snapshot, 
 	return next, errors.Join(errs...)
 }
 
-func (d *database) wantedProvision(account *records.Snapshot, s *server) provision {
-	return provision{serial: d.Serial, runs: d.runs(account), peers: d.peerAddresses(account, s), at: time.Now()}
+func (p *provisioner) wanted(account *records.Snapshot, d *database, s *server) provision {
+	seen := p.observations()
+	return provision{
+		serial:    d.Serial,
+		runs:      d.runs(account) && !s.Retired,
+		peers:     d.peerAddresses(account, s),
+		location:  locationOf(seen[s.Name].machine),
+		placement: d.placementOf(s, seen),
+		move:      d.shouldMove(s, seen, p.hosts.Load().nodes),
+		at:        time.Now(),
+	}
 }
 
 // upToDate reports whether a server is known to be as desired, so that its machine need not be read.
 func (p *provisioner) upToDate(account *records.Snapshot, d *database, s *server) bool {
 	seen := p.observations()[s.Name]
-	want := d.wantedProvision(account, s)
+	want := p.wanted(account, d, s)
 	growing := p.growing[s.Name].update(d, seen, want.at)
 	p.growing[s.Name] = growing
 	atRest := seen.Serving
 	if !want.runs {
 		atRest = d.Status != stopping
 	}
-	return atRest && seen.obstacle == nil && growing == growth{} && want.equal(p.applied[s.Name])
+	// The machine of a move that is blocked or under way changes without changing its location.
+	inPlace := want.location == p.hosts.Load().locations[s.Name] && !value(seen.machine).Moving
+	return atRest && inPlace && seen.obstacle == nil && growing == growth{} && want.equal(p.applied[s.Name])
 }
 
 // ensure brings a server to its desired state, and returns when to check it again if its machine does not change.
@@ -91,7 +107,7 @@ func (p *provisioner) ensure(
 	}
 	p.observe(s.Name, func(seen *observation) { seen.machine = m })
 
-	want := d.wantedProvision(account, s)
+	want := p.wanted(account, d, s)
 	last := p.applied[s.Name]
 	untilRestart := restartPause - want.at.Sub(last.at)
 	hasFailed := m != nil && want.runs && m.State.AtRest()
@@ -99,6 +115,7 @@ func (p *provisioner) ensure(
 		run:          want.runs,
 		restart:      hasFailed && untilRestart <= 0,
 		rebootToGrow: p.growing[s.Name].stalled(want.at),
+		move:         want.move,
 	}
 	switch {
 	case action.restart || action.rebootToGrow || !want.equal(last):
@@ -119,6 +136,7 @@ func (p *provisioner) apply(ctx context.Context, account *records.Snapshot, d *d
 		return err
 	}
 	spec := d.applianceSpec(s, current, action)
+	spec.Machine.Placement = want.placement
 	spec.Interfaces = []*ec2api.Interface{nic}
 	if current == nil {
 		spec.Machine.Image.Packages, err = p.packagesFor(ctx, account, d, s)
@@ -136,6 +154,7 @@ func (p *provisioner) apply(ctx context.Context, account *records.Snapshot, d *d
 	if m.Spec.Resources != spec.Machine.Resources {
 		return nil // it is stopping, and a later pass starts it with the new size
 	}
+	want.location = locationOf(m)
 	p.applied[s.Name] = want
 	p.observe(s.Name, func(seen *observation) {
 		seen.machine = m

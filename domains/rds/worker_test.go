@@ -47,6 +47,8 @@ type fakeEngines struct {
 	// seeds has the backup that a server was restored from.
 	seeds       map[string]string
 	hangBackups bool
+	// lost are the volumes that a restore of the cloud has not brought back.
+	lost []string
 }
 
 func (f *fakeEngines) locked(do func()) {
@@ -176,7 +178,7 @@ func newLiveWorld(t *testing.T) *liveWorld {
 		},
 		Lease:         election.NewLeaderLease(kvstore.OpenSyncBucket(js), LeaseKey, "n1/daemon"),
 		Machines:      w.cloud,
-		Storage:       w.cloud,
+		Storage:       lostVolumes{w.cloud, w.engines},
 		Networks:      defaultVPC{w.cloud},
 		Secrets:       &fakeSecrets{},
 		Logs:          &fakeLogs{groups: map[string][]string{}},
@@ -307,6 +309,8 @@ func TestWorker_MachineSpecIsStable(t *testing.T) {
 		w.do(createInstance+onA, "available")
 		d := w.databases()[0]
 		got := w.machine(d.Primary).Spec
+		// Zone and Recover restart nothing.
+		placement := machinesapi.Placement{Strategy: machinesapi.Spread, Group: "rds-" + d.ID, Zone: "a", Recover: true}
 		assert.Equal(t, machinesapi.Spec{
 			Name:        d.Primary,
 			Owner:       "rds",
@@ -316,7 +320,7 @@ func TestWorker_MachineSpecIsStable(t *testing.T) {
 			Command:     []string{machinesapi.HelperPath, "rds-supervisor"},
 			Image:       machinesapi.Image{Packages: []string{"postgresql-15", "tcc"}, Suite: "bookworm"},
 			Resources:   machinesapi.Resources{MilliCPU: 2000, Memory: 1 << 30},
-			Placement:   machinesapi.Placement{Strategy: machinesapi.Spread, Group: "rds-" + d.ID},
+			Placement:   placement,
 			Ports:       []machinesapi.Port{{Interface: d.Servers[0].Interface, Device: "eth0"}},
 			Volumes:     []machinesapi.VolumeMount{{Name: d.Primary, MountPoint: "/rdsdbdata", Size: 20 << 30}},
 			Restart:     machinesapi.RestartAlways,

@@ -48,6 +48,10 @@ func (roomy) Get(context.Context, string, string) (*machinesapi.Machine, error) 
 	return nil, machinesapi.ErrNotFound
 }
 
+func (roomy) List(context.Context, string) ([]*machinesapi.Machine, error) { return nil, nil }
+
+func (roomy) Nodes(context.Context) ([]machinesapi.Node, error) { return nil, nil }
+
 func (roomy) Resources(_ context.Context, account string) (*records.Snapshot, error) {
 	stored, err := ec2api.Kinds().Encode(ec2api.KindSubnet, nil, &ec2api.Subnet{
 		Head: resource.Head{Account: account, ID: "subnet-1"}, VPC: "vpc-1", Zone: "a", Default: true})
@@ -195,7 +199,7 @@ func (w *world) reconcile(rounds int) bool {
 				d, at := records.Edit[database](tx, old.Account, old.ID), time.Now().UTC().Add(w.ahead)
 				w.backUp(tx, d, at)
 				expireBackups(tx, d.Account, at)
-				return none{}, (&plan{d, tx, w.observations(d), at, w.releases()}).decide()
+				return none{}, (&plan{d, tx, w.observations(d), at, w.releases(), nil}).decide()
 			}, old.Account)
 			w.known = nil
 			require.NoError(w.t, err)

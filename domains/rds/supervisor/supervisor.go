@@ -18,6 +18,9 @@ const (
 	// staleAfter is how long an observation counts; hungAfter is when an engine that has stopped answering is killed.
 	staleAfter = 6 * time.Second
 	hungAfter  = 3 * time.Minute
+	// demotedAfter bounds the shutdown of a primary that is replaced. Its standby has every acknowledged commit, so
+	// clients need not wait for a long checkpoint.
+	demotedAfter = 3 * time.Second
 )
 
 type supervisor struct {
@@ -186,7 +189,7 @@ func (s *supervisor) watchdog(context.Context) {
 	defer s.mu.Unlock()
 	fenced, patience := s.writable && s.fence.expired(time.Now()), hungAfter
 	if s.writable && s.fence.config.Upstream != nil { // its successor is waiting
-		patience = staleAfter
+		patience = demotedAfter
 	}
 	hung := !s.seenAt.IsZero() && time.Since(s.seenAt) > patience
 	if (fenced || hung) && s.server.running() && !s.killed {

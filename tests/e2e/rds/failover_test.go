@@ -155,7 +155,7 @@ func threeNodes(t *testing.T) {
 	survives := func(what string) {
 		outage := l.progress()
 		t.Logf("%s: no commits for %s", what, outage)
-		assert.Less(t, outage, 30*time.Second, what)
+		assert.Less(t, outage, 20*time.Second, what)
 	}
 	powerCycle := func(what string, n int) {
 		powerOff(t, lab.Nodes[n])

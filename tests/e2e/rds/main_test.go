@@ -58,6 +58,7 @@ func TestRDS(t *testing.T) {
 	if testkit.IncludeFull(t, *full, "LargeDataFaultsAndUpgrades") {
 		t.Run("Gigabyte", gigabyte)
 		t.Run("ThreeNodes", threeNodes)
+		t.Run("Drain", drainInTurn)
 		t.Run("LeaderDies", leaderDies)
 		t.Run("Upgrades", upgrades)
 	}

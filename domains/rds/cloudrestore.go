@@ -1,0 +1,147 @@
+package rds
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+)
+
+// cloudRestore brings a database back after the whole cloud was restored from a backup.
+//
+// Each server's volume is then a snapshot of a different moment, older than the records. A standby, a replica or the
+// archive may have a part of the log that the primary lacks and will write differently. So only one copy is kept, and
+// the others are built again from it.
+type cloudRestore struct {
+	// Restored is the latest Machine.Restored that has been handled.
+	Restored time.Time `json:"restored,omitzero"`
+	// Restoring is set from then until the primary serves. Meanwhile no other server competes with it for room.
+	Restoring bool `json:"restoring,omitzero"`
+	// Spares are retired servers, best first, that are kept stopped in case the primary turns out to have no data.
+	Spares []string `json:"spares,omitzero"`
+}
+
+// unhandledRestore returns the time of a restore that the record does not reflect yet, or the zero time.
+func (d *database) unhandledRestore(h *hosts) time.Time {
+	for _, s := range d.Servers {
+		if at := h.locations[s.Name].Restored; at.After(d.Restored) {
+			return at
+		}
+	}
+	return time.Time{}
+}
+
+// handleRestore must succeed before any supervisor is configured.
+func (w *worker) handleRestore(ctx context.Context, h *hosts, at time.Time) error {
+	disks, err := w.Storage.Disks(ctx)
+	if err != nil {
+		return err
+	}
+	return w.edit(ctx, func(tx *records.Tx, d *database) error {
+		if at.After(d.Restored) {
+			p := &plan{database: d, tx: tx, now: time.Now().UTC(), nodes: h.nodes}
+			p.beginRestore(at, disks.Volumes)
+			d.save(tx)
+		}
+		return nil
+	})
+}
+
+func (p *plan) beginRestore(at time.Time, volumes map[string]*machinesapi.Volume) {
+	p.Restored = at
+	if value(p.Deletion).Committed {
+		return
+	}
+	hasData := func(name string) bool { return volumes[name] != nil && !volumes[name].Lost }
+	p.note(nil, "recovery", "The cloud was restored from a backup. Later commits are lost")
+	if p.Upgrade != nil {
+		p.abandonUpgrade("the cloud was restored from a backup")
+	}
+	endArchive(p.tx, p.database)
+	for _, name := range append([]string{p.Sync, p.Former}, p.serverNames()...) {
+		if s := p.server(name); s != nil && name != p.Primary {
+			s.Retired = true
+			p.Spares = append(p.Spares, name)
+		}
+	}
+	p.Restoring = true
+	p.Former = ""
+	p.SwitchTo = ""
+	p.setSync("")
+	if p.Source != "" {
+		p.Spares = append(p.Spares, p.Primary)
+		p.replacePrimary() // it copies the source
+	}
+	p.Spares = slices.DeleteFunc(p.Spares, func(name string) bool { return !hasData(name) })
+	if p.Source == "" && !hasData(p.Primary) {
+		p.useNextCopy()
+	}
+	if p.Status.settled() {
+		p.enterAll(rebooting, p.now)
+	}
+}
+
+func (t *topology) serverNames() (names []string) {
+	for _, s := range t.Servers {
+		names = append(names, s.Name)
+	}
+	return names
+}
+
+// continueRestore lets the spares go once the primary serves, and falls back on them if it has no data.
+func (p *plan) continueRestore() {
+	if !p.Restoring {
+		return
+	}
+	switch primary := p.seen[p.Primary]; {
+	case primary.Serving:
+		p.Restoring = false
+		p.Spares = nil
+	case primary.Empty && p.Initialized && p.Source == "":
+		p.useNextCopy()
+	}
+	p.Spares = slices.DeleteFunc(p.Spares, func(name string) bool {
+		i := p.instance(p.spare(name).Instance)
+		return i != nil && i.Status == deleting && p.Deletion == nil
+	})
+}
+
+// spare returns the server of that name if it is one of the spares, or else nil.
+func (d *database) spare(name string) *server {
+	return first(d.Servers, func(s *server) bool { return s.Name == name && slices.Contains(d.Spares, name) })
+}
+
+// useNextCopy replaces a primary without data by a spare, or else by a restore of the automated backups. Without
+// either the primary stays, and fails.
+func (p *plan) useNextCopy() {
+	if len(p.Spares) > 0 {
+		p.server(p.Primary).Retired = true
+		p.Primary = p.Spares[0]
+		p.spare(p.Primary).Retired = false
+		p.Spares = p.Spares[1:]
+		p.setSync("")
+		p.note(nil, "recovery", "The backup lacks the primary's data; another server's copy is used")
+		return
+	}
+	if p.Initialized {
+		data, from := seedAt(p.account(), p.ID, time.Time{})
+		if data == nil || from.Release != p.Release {
+			return
+		}
+		data.Key = from.Key
+		p.Seed = data
+		p.Initialized = false
+		p.note(nil, "recovery", "The backup lacks the database's volume; it is rebuilt from its automated backups")
+	}
+	p.replacePrimary()
+}
+
+// replacePrimary retires the primary, and gives its role to a new, empty server.
+func (p *plan) replacePrimary() {
+	old := p.server(p.Primary)
+	old.Retired = true
+	p.Primary = p.addServer(old.Instance, []subnet{old.Subnet}).Name
+	p.setSync("")
+}

@@ -195,6 +195,7 @@ func (r *runRequest) place(now *records.Snapshot, nodes []node, refs []string) (
 	}
 	var tasks []*task
 	all, failures := c.instances(nodes, slices.Values(live)), []api.Failure{}
+	p.zonal = spansZones(all)
 	for i, ref := range refs {
 		candidates := all
 		if ref != "" {

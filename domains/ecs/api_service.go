@@ -88,7 +88,6 @@ func (s *service) configure(in *api.UpdateServiceRequest) error {
 	assign(&s.Exec, in.EnableExecuteCommand)
 	assign(&s.ManagedTags, in.EnableECSManagedTags)
 	assign(&s.Propagate, in.PropagateTags)
-	assign(&s.Rebalancing, in.AvailabilityZoneRebalancing)
 	if in.PlacementConstraints != nil {
 		s.Constraints = in.PlacementConstraints
 	}
@@ -108,6 +107,9 @@ func (s *service) configure(in *api.UpdateServiceRequest) error {
 		return invalid("healthCheckGracePeriodSeconds cannot be negative.")
 	case controller != "CODE_DEPLOY" && !matches(&controller, s.controller()):
 		return invalid("The deployment controller of a service cannot be changed. Create another service.")
+	}
+	if err := s.setRebalancing(in.AvailabilityZoneRebalancing); err != nil {
+		return err
 	}
 	if err := s.DeploymentStrategy.update(config); err != nil {
 		return err
@@ -138,7 +140,7 @@ func newService(call *aws.Call, in *api.CreateServiceRequest) (*service, error) 
 	cluster := clusterName(call, in.Cluster)
 	s := &service{
 		head: newHead(call, serviceID(cluster, *in.ServiceName), tags), Cluster: cluster, Name: *in.ServiceName,
-		Status: active, CreatedBy: callerIdentity(call), MinPercent: 100, MaxPercent: 200, Rebalancing: "DISABLED",
+		Status: active, CreatedBy: callerIdentity(call), MinPercent: 100, MaxPercent: 200,
 		Daemon: value(in.SchedulingStrategy) == "DAEMON", External: value(value(in.DeploymentController).Type) == "EXTERNAL",
 	}
 	switch {

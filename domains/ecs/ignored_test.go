@@ -34,7 +34,8 @@ func TestIgnoredSettings(t *testing.T) {
 		r.do("PutAccountSetting", `"name":"fargateTaskRetirementWaitPeriod","value":"14"`)
 		r.do("RegisterTaskDefinition", `"family":"f","memory":"64","containerDefinitions":[{"name":"a","image":"i",
 			"logConfiguration":{"logDriver":"json-file","options":{"max-size":"1m","mode":"non-blocking"}}}]`)
-		r.serve(0, `"availabilityZoneRebalancing":"ENABLED","deploymentConfiguration":{"bakeTimeInMinutes":5}`)
+		r.serve(0, `"availabilityZoneRebalancing":"ENABLED","placementStrategy":[{"type":"random"}],
+			"deploymentConfiguration":{"bakeTimeInMinutes":5}`)
 		assert.ElementsMatch(t, []string{
 			"containerInsights=enabled",
 			"serviceConnectDefaults=arn:aws:servicediscovery:r:000000000001:namespace/ns-a",

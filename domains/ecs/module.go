@@ -61,6 +61,7 @@ func (s *Service) Domain() domainapi.Domain {
 		Garbage:    []machinesapi.Collector{{Name: "ecs.tasks", Find: s.findGarbage}},
 		Health:     s.healthChecks(),
 		Ignored:    []domainapi.IgnoredFinder{domainapi.FindIgnored(signingName, s.records, ignoredSettings)},
+		Drain:      s.reportDrain,
 		Loops: []domainapi.Loop{
 			{Name: "ecs.records", Run: s.records.Run},
 			{Name: SchedulerLeaseKey, Run: s.schedule},

@@ -93,6 +93,9 @@ func (c *cluster) instances(nodes []node, tasks iter.Seq[*task]) []*placement.In
 			"ecs.os-type": "linux", "ecs.os-family": "LINUX",
 			placement.ArchitectureAttribute: strings.Replace(n.Arch, "amd64", "x86_64", 1),
 		}
+		if n.Zone != "" {
+			attributes[placement.ZoneAttribute] = n.Zone
+		}
 		maps.Copy(attributes, c.Attributes[n.Name])
 		byName[n.Name] = &placement.Instance{
 			Name: n.Name, Disconnected: n.Unreachable, Draining: n.Draining || slices.Contains(c.Drained, n.Name),
@@ -132,6 +135,8 @@ type placer struct {
 	request  *placement.Request
 	// used counts the peers by zone, subnet and provider.
 	used map[string]int32
+	// zonal means that the nodes are in several zones. Set it before the first task is placed.
+	zonal bool
 }
 
 // newPlacer takes a task with its head, cluster, group, starter and overrides, and tasks among which its peers are.
@@ -142,6 +147,7 @@ func newPlacer(model task, from *template, d *definition, o options, others iter
 		return nil, err
 	}
 	request.Group, request.Peers = model.Group, model.peers()
+	request.Zones = from.requiredZones()
 	model.Definition, model.Size, model.Exec, model.Changes = d.ID, sizeOf(spec), o.Exec, 1
 	model.LaunchType = cmp.Or(from.LaunchType, api.LaunchTypeFargate)
 	model.Network, model.Balancers = value(from.Network).AwsvpcConfiguration, from.Balancers
@@ -156,7 +162,7 @@ func newPlacer(model task, from *template, d *definition, o options, others iter
 			model.Tags = append(model.Tags, resource.Tag{Key: "aws:ecs:serviceName", Value: model.Service})
 		}
 	}
-	p := &placer{model, from, request, map[string]int32{}}
+	p := &placer{model: model, template: from, request: request, used: map[string]int32{}}
 	for t := range others {
 		if t.wanted() && t.Cluster == model.Cluster && t.peers() == request.Peers {
 			p.count(t)
@@ -177,17 +183,28 @@ func (p *placer) place(id string, instances []*placement.Instance) *task {
 	if len(ranked) == 0 {
 		return nil
 	}
+	return p.placeOn(id, ranked)
+}
+
+// placeOn returns a new task on the first of the instances, with a subnet in its zone if possible.
+func (p *placer) placeOn(id string, ranked []*placement.Instance) *task {
 	ranked[0].Take(p.request)
 	t := new(p.model)
 	t.ID, t.Node, t.Provider, t.Distinct = id, ranked[0].Name, p.provider(), p.request.Distinct
-	for _, i := range ranked[1:min(len(ranked), 1+maxAlternatives)] {
-		t.Alternatives = append(t.Alternatives, i.Name)
+	zone := ranked[0].Zone()
+	var near, far []string
+	for _, i := range ranked[1:] {
+		if i.Zone() == zone {
+			near = append(near, i.Name)
+		} else {
+			far = append(far, i.Name)
+		}
 	}
-	if len(p.template.Subnets) > 0 {
-		t.Subnet = slices.MinFunc(p.template.Subnets, func(a, b subnet) int {
-			return int(cmp.Or(p.used[a.Zone]-p.used[b.Zone], p.used[a.ID]-p.used[b.ID]))
-		})
+	t.Alternatives = slices.Concat(near, far)[:min(len(ranked)-1, maxAlternatives)]
+	if !p.zonal {
+		zone = ""
 	}
+	t.Subnet = p.subnetFor(zone)
 	p.count(t)
 	return t
 }

@@ -119,12 +119,8 @@ type step struct {
 }
 
 func (s *scene) plan(t *testing.T) step {
-	all := []resource.Record{s.cluster, s.service, testDefinition()}
-	for _, one := range s.tasks {
-		all = append(all, one)
-	}
 	result := step{service: s.service}
-	for _, u := range s.world.plan(snapshotOf(t, all...)) {
+	for _, u := range s.world.plan(snapshotOf(t, s.records()...)) {
 		for _, record := range u.put {
 			switch record := record.(type) {
 			case *service:

@@ -210,6 +210,8 @@ type task struct {
 	Node string `json:"node"`
 	// Alternatives are tried in order if Node refuses the reservation.
 	Alternatives []string `json:"alternatives,omitzero"`
+	// Replaces is the task that stops once this one is healthy, to rebalance the service.
+	Replaces string `json:"replaces,omitzero"`
 	// LaunchAfter keeps the scheduler from launching the task while a handler does, or soon after a failed attempt.
 	LaunchAfter time.Time `json:"launch_after,omitzero"`
 	// Refusal is why no node took the task. Such a task is not listed: users get a failure or an event.

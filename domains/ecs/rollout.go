@@ -46,9 +46,11 @@ type member struct {
 	fault   string
 	// displaced means that it must leave its node.
 	displaced bool
+	// rebalanced means that another task has been started in its place, to spread the service evenly.
+	rebalanced bool
 }
 
-func (m *member) sound() bool { return m.wanted() && m.fault == "" && !m.displaced }
+func (m *member) sound() bool { return m.wanted() && m.fault == "" && !m.displaced && !m.rebalanced }
 
 // planService returns the records to write.
 func (p *planner) planService(stored *service, tasks []*task) (put []resource.Record) {
@@ -65,7 +67,9 @@ func (p *planner) planService(stored *service, tasks []*task) (put []resource.Re
 
 // step moves r.svc on, and returns the tasks that have changed.
 func (r *rollout) step(tasks []*task) (put []resource.Record) {
-	steps := []func(){r.judge, r.countFailures, r.shiftTraffic, r.stopSuperseded, r.scale, r.settle}
+	steps := []func(){
+		r.judge, r.markRebalanced, r.countFailures, r.shiftTraffic, r.stopSuperseded, r.scale, r.settle, r.rebalance,
+	}
 	if r.svc.Status == draining {
 		steps = []func(){r.drain}
 	}
@@ -354,6 +358,7 @@ func (r *rollout) placerOf(d *deployment) *placer {
 		return nil
 	}
 	p.model.Balancers = d.taskBalancers()
+	p.zonal = spansZones(r.instancesOf(s.Cluster))
 	p.request.Distinct = p.request.Distinct || s.Daemon
 	return p
 }
@@ -395,6 +400,8 @@ func (r *rollout) stop(members []*member) {
 			r.svc.note(r.now, "(task %s) %s.", m.ID, strings.TrimPrefix(m.fault, "Task "))
 		} else if m.displaced {
 			reason = "Service " + r.svc.Name + ": Container instance is in DRAINING state or no longer eligible"
+		} else if m.rebalanced {
+			reason = "Availability Zone rebalancing initiated by (deployment " + m.StartedBy + ")"
 		}
 		m.stop(r.now, byScheduler, reason)
 		if m.serving = false; m.Phase == deactivating {

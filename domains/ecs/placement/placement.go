@@ -37,12 +37,25 @@ type Request struct {
 	// Architecture is the required ecs.cpu-architecture, "" for any.
 	Architecture string
 	MemberOf     []Query
+	// Zones, unless empty, are preferred to all others.
+	Zones []string
 	// Strategies apply in order; each breaks the ties of the one before.
 	Strategies []Strategy
 }
 
 // ArchitectureAttribute is x86_64 or arm64.
 const ArchitectureAttribute = "ecs.cpu-architecture"
+
+// ZoneAttribute is the availability zone. A node that has none yet lacks it.
+const ZoneAttribute = "ecs.availability-zone"
+
+// Zone returns the instance's availability zone, or "".
+func (i *Instance) Zone() string { return i.Attributes[ZoneAttribute] }
+
+// InZones reports whether an instance is in one of the preferred zones.
+func (r *Request) InZones(i *Instance) bool {
+	return len(r.Zones) == 0 || slices.Contains(r.Zones, i.Zone())
+}
 
 // Matches reports whether the instance has the attributes that a request demands, whatever its state and load.
 func (i *Instance) Matches(r *Request) bool { return i.mismatch(r) == "" }
@@ -89,11 +102,19 @@ func (i *Instance) Take(r *Request) {
 	i.Peers[r.Peers]++
 }
 
-// Rank returns the instances that can take a task, best first. Ties go to the fewest peers, then the most free memory.
+// Rank returns the instances that can take a task, best first: those in the request's zones, then by its strategies.
+// Ties go to the fewest peers in the zone, then on the instance, then to the most free memory.
 func Rank(instances []*Instance, r *Request) []*Instance {
 	fit := slices.DeleteFunc(slices.Clone(instances), func(i *Instance) bool { return i.Refusal(r) != "" })
 	costs := make(map[*Instance][]int64, len(fit))
-	for _, s := range r.Strategies {
+	for _, i := range fit {
+		costs[i] = []int64{1}
+		if r.InZones(i) {
+			costs[i] = []int64{0}
+		}
+	}
+	overZones := Strategy{Type: "spread", Field: "attribute:" + ZoneAttribute}
+	for _, s := range append(slices.Clone(r.Strategies), overZones) {
 		cost := s.cost(instances, r)
 		for _, i := range fit {
 			costs[i] = append(costs[i], cost(i))
@@ -120,7 +141,9 @@ func (s Strategy) cost(instances []*Instance, r *Request) func(*Instance) int64 
 	}
 	peers := map[string]int64{}
 	for _, i := range instances {
-		peers[i.Attributes[attribute]] += int64(i.Peers[r.Peers])
+		if !i.Draining && !i.Disconnected { // their tasks are about to be replaced
+			peers[i.Attributes[attribute]] += int64(i.Peers[r.Peers])
+		}
 	}
 	return func(i *Instance) int64 { return peers[i.Attributes[attribute]] }
 }

@@ -1,6 +1,7 @@
 package ecs
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -89,13 +90,28 @@ func (r *rig) loseNode(t *testing.T, how string, begin, end func(node int)) {
 		r.oracle.of(lost[0]).last.Sub(began).Round(time.Second), took.Round(time.Second))
 	assert.Less(t, took, replaceWithin)
 	assert.Subset(t, slices.Concat(after, lost), before, "the tasks of the other nodes run on")
+	require.Equal(t, replicas, r.oracle.peak(began), "no task overlaps with its replacement")
 	end(victim)
 	r.whole(t)
-	r.oracle.hears(t, after...)
+	r.awaitBalance(t)
 	for _, id := range lost {
 		require.Less(t, r.oracle.of(id).last, *r.task(t, id, "STOPPED").StoppedAt, "it ran after it was called stopped")
 	}
-	require.Equal(t, replicas, r.oracle.peak(began), "no task overlaps with its replacement")
+	require.Equal(t, replicas+1, r.oracle.peak(began), "tasks return one at a time, the new one first")
+}
+
+// awaitBalance waits until every node runs its share of the service, and nothing else.
+func (r *rig) awaitBalance(t *testing.T) {
+	machinelab.Await(t, func() (bool, string) {
+		var counts [3]int
+		for _, m := range machinelab.Machines(t, r.node) {
+			if !m.State.AtRest() {
+				counts[r.nodeIndex(m.Node)]++
+			}
+		}
+		return counts == [3]int{replicas / 3, replicas / 3, replicas / 3}, fmt.Sprint(counts)
+	})
+	r.stable(t)
 }
 
 // killScheduler kills the holder's node in a rolling deployment, which another node completes. It returns the tasks.
@@ -113,6 +129,7 @@ func (r *rig) killScheduler(t *testing.T) []string {
 	require.Equal(t, definition, service.Deployments[0].TaskDefinition)
 	r.Nodes[holder].Start()
 	r.whole(t)
+	r.awaitBalance(t)
 	service, ids := r.stable(t, old...)
 	require.LessOrEqual(t, r.oracle.peak(began), replicas+1, "maximumPercent")
 	require.Len(t, machinelab.Machines(t, r.node), startsInEvents(service))

@@ -41,9 +41,13 @@ func startRig(t *testing.T, o machinelab.Options) *rig {
 	r.use(r.Nodes[0])
 	machinelab.Await(t, func() (bool, string) {
 		out, err := r.ec2.DescribeSubnets(nil)
-		if len(out.Subnets) > 0 {
+		var subnets []*string
+		for _, s := range out.Subnets {
+			subnets = append(subnets, s.SubnetId)
+		}
+		if len(subnets) > 0 {
 			r.network = &ecs.NetworkConfiguration{AwsvpcConfiguration: &ecs.AwsVpcConfiguration{
-				Subnets: []*string{out.Subnets[0].SubnetId}, AssignPublicIp: new("ENABLED"),
+				Subnets: subnets, AssignPublicIp: new("ENABLED"),
 			}}
 		}
 		return r.network != nil, fmt.Sprint("no default subnet: ", err)

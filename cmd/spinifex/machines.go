@@ -77,10 +77,14 @@ func writeMachines(w io.Writer, list ...*operator.Machine) {
 		if m.Unreachable {
 			health = "unreachable"
 		}
+		message := cmp.Or(m.Message, string(m.Reason))
+		if m.Blocked != "" {
+			message = "cannot leave its node: " + m.Blocked
+		}
 		rows = append(rows, []string{
 			m.Spec.Name, m.Account, m.Spec.Owner, m.Node, string(m.State), dash(health),
 			fmt.Sprint(float64(size.MilliCPU) / 1000), fmt.Sprint(size.Memory >> 20), strconv.Itoa(m.Restarts),
-			dash(cmp.Or(strings.ReplaceAll(m.Message, "\n", " "), string(m.Reason))),
+			dash(strings.ReplaceAll(message, "\n", " ")),
 		})
 	}
 	listing(w, rows, "no machines")
@@ -89,7 +93,7 @@ func writeMachines(w io.Writer, list ...*operator.Machine) {
 func newMachinesNodes(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "nodes",
-		Short: "List the nodes with their reserved and total capacity",
+		Short: "List the nodes with their zones, and their reserved and total capacity",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withFleet(cmd, func(fleet *operator.Fleet) error {
@@ -97,7 +101,7 @@ func newMachinesNodes(a *app) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				rows := [][]string{{"NODE", "STATE", "DRIVERS", "MACHINES", "VCPUS", "MIB", "PROBLEM"}}
+				rows := [][]string{{"NODE", "STATE", "DRIVERS", "MACHINES", "VCPUS", "MIB", "ZONE", "PROBLEM"}}
 				for _, n := range nodes {
 					state := "ready"
 					switch {
@@ -111,7 +115,8 @@ func newMachinesNodes(a *app) *cobra.Command {
 					rows = append(rows, []string{
 						n.Name, state, dash(strings.Join(n.Drivers, ",")), strconv.Itoa(n.Machines),
 						fmt.Sprintf("%g/%d", float64(n.Reserved.MilliCPU)/1000, n.Capacity.MilliCPU/1000),
-						fmt.Sprintf("%d/%d", n.Reserved.Memory>>20, n.Capacity.Memory>>20), dash(n.Fault),
+						fmt.Sprintf("%d/%d", n.Reserved.Memory>>20, n.Capacity.Memory>>20),
+						dash(n.Zone), dash(n.Fault),
 					})
 				}
 				return a.print(nodes, func(w io.Writer) { listing(w, rows, "no node runs an agent") })

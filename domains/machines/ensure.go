@@ -64,6 +64,7 @@ func (s *Service) create(v view, r *machinesapi.Record, spec machinesapi.Spec) e
 	if len(spec.Image.Packages) > 0 {
 		spec.Image.Suite = cmp.Or(spec.Image.Suite, machinesapi.DefaultSuite)
 	}
+	s.keepUnsupported(&spec, machinesapi.Spec{})
 	if r.Spec = spec; spec.Task != nil {
 		r.Driver = machinesapi.TaskDriver
 	}
@@ -83,11 +84,25 @@ func (s *Service) update(v view, r *machinesapi.Record, spec machinesapi.Spec) e
 	}
 	spec.Image.Suite = cmp.Or(spec.Image.Suite, old.Image.Suite)
 	spec.ScratchKey = old.ScratchKey // the disk exists
+	s.keepUnsupported(&spec, old)
 	r.Spec = spec
+	v.requestMove(r, old.Moves)
+	if spec.Stopped {
+		r.MovingTo = ""
+	}
 	if starts {
 		return v.place(r, s.deps.Strategy)
 	}
 	return nil
+}
+
+// keepUnsupported undoes the changes to fields that older nodes would misread, until there are no such nodes.
+func (s *Service) keepUnsupported(spec *machinesapi.Spec, old machinesapi.Spec) {
+	if !s.zonesEnabled() {
+		spec.Moves = old.Moves
+		spec.Placement.Zone = old.Placement.Zone
+		spec.Placement.Recover = old.Placement.Recover
+	}
 }
 
 func sameImage(a, b machinesapi.Image) bool {
@@ -105,6 +120,7 @@ func (s *Service) Retire(ctx context.Context, account, name string) error {
 		r := records.Edit[machinesapi.Record](tx, machinesapi.Cloud, name)
 		if r != nil && r.Account == account && r.Retired.IsZero() {
 			r.Retired, r.Sealed, r.Abandoned = time.Now().UTC(), "", r.Abandoned && r.Spec.Task != nil
+			r.MovingTo = ""
 			tx.Put(r)
 		}
 		return struct{}{}, nil

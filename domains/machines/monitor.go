@@ -21,8 +21,8 @@ const (
 	monitorDebounce = 100 * time.Millisecond
 )
 
-// RunMonitor handles silent and drained nodes, prunes terminated machines and encrypts copies of snapshots, while this
-// process leads.
+// RunMonitor handles silent and drained nodes, assigns zones, moves and prunes machines, and encrypts copies of
+// snapshots, while this process leads.
 func (s *Service) RunMonitor(ctx context.Context) error {
 	o := controller.Options{
 		Lease: s.deps.MonitorLease, Log: s.host.Log, Observe: s.host.Observe, Woken: s.monitorWoken,
@@ -71,6 +71,7 @@ func (m *monitor) pass(ctx context.Context) (time.Duration, error) {
 				revisit = min(revisit, due)
 			}
 		}
+		events = append(events, m.assignZones(tx, v)...)
 		events = append(events, m.checkMachines(tx, v)...)
 		events = append(events, m.placeRestored(tx)...)
 		return append(events, m.moveHolds(tx, v)...), nil
@@ -92,7 +93,7 @@ func (m *monitor) pass(ctx context.Context) (time.Duration, error) {
 func (m *monitor) checkNode(tx *records.Tx, v view, node string) (time.Duration, []event) {
 	beat, rev := v.heartbeat(node)
 	if m.heard[node].rev != rev {
-		m.heard[node] = sighting{rev, time.Now()}
+		m.heard[node] = sighting{rev, time.Now().Add(-m.service.clock.silence(node, rev))}
 	}
 	silent := time.Since(m.heard[node].at)
 	outage := records.Edit[machinesapi.Outage](tx, machinesapi.Cloud, node)
@@ -109,22 +110,35 @@ func (m *monitor) checkNode(tx *records.Tx, v view, node string) (time.Duration,
 		}
 		tx.Put(&machinesapi.Outage{Node: node, Heartbeat: rev})
 		return 0, []event{{slog.LevelWarn, "node is unreachable: its agent sends no heartbeat", attrs}}
-	case !outage.Fenced:
-		if due := machinesapi.RelocateAfter*beat.Interval - silent; due > 0 {
-			return due, nil
-		}
-		outage.Fenced = true
-		tx.Put(outage)
 	default:
-		return lifecycle.TaskLostAfter*beat.Interval - silent, nil
+		return m.escalate(tx, outage, beat.Interval, silent), nil
 	}
 	return 0, nil
+}
+
+// escalate marks a committed outage as recovering and as fenced when each is due, and returns the time until the next
+// step. A recovery counts only the time in which other nodes were heard, so it never follows from a general failure.
+func (m *monitor) escalate(tx *records.Tx, outage *machinesapi.Outage, interval, silent time.Duration) time.Duration {
+	next := machinesapi.RelocateAfter*interval - silent
+	if next <= 0 || outage.Fenced {
+		outage.Fenced = true
+		next = lifecycle.TaskLostAfter*interval - silent
+	}
+	if !outage.Recovering && m.service.zonesEnabled() {
+		due := machinesapi.RecoverAfter*interval - m.service.clock.silence(outage.Node, outage.Heartbeat)
+		outage.Recovering = due <= 0
+		if due > 0 && (next <= 0 || due < next) {
+			next = due
+		}
+	}
+	tx.Put(outage)
+	return next
 }
 
 func (m *monitor) checkMachines(tx *records.Tx, v view) (events []event) {
 	agents := slices.Collect(maps.Values(v.agents))
 	for _, stored := range slices.Collect(records.Each[machinesapi.Record](v.cloud)) {
-		if tx.Room() == 0 {
+		if tx.Room() < writesPerMove {
 			break // the commit wakes the next pass
 		}
 		state, lost := v.status(stored).State, v.fenced(stored.Node)
@@ -133,7 +147,12 @@ func (m *monitor) checkMachines(tx *records.Tx, v view) (events []event) {
 		switch {
 		case state == machinesapi.Terminated && time.Since(stored.Retired) > keepTerminated:
 			tx.Delete(stored)
-		case state.AtRest():
+		case stored.MoveForDrain && !v.offer(stored.Node).Draining:
+			r := *stored
+			r.MoveRequested = false
+			r.MoveForDrain = false
+			tx.Put(&r)
+		case state.AtRest(), stored.Unplaced():
 		case spec.Task != nil:
 			lost = lost && beat != nil && time.Since(m.heard[stored.Node].at) >= lifecycle.TaskLostAfter*beat.Interval
 			if lost && (!stored.Wanted() || lifecycle.TasksReplaceable(agents, stored.Node)) {
@@ -141,7 +160,8 @@ func (m *monitor) checkMachines(tx *records.Tx, v view) (events []event) {
 				r.Abandoned, r.Spec.Stopped = true, true
 				tx.Put(&r)
 			}
-		case lost && !stored.Wanted() && (state == machinesapi.ShuttingDown || spec.Force || spec.Placement.Relocate):
+		case lost && !stored.Wanted() && (state == machinesapi.ShuttingDown || spec.Force || spec.Placement.Relocate),
+			!stored.Wanted() && v.needsRecovery(stored):
 			r := *stored
 			r.Abandoned = true
 			tx.Put(&r)
@@ -151,6 +171,8 @@ func (m *monitor) checkMachines(tx *records.Tx, v view) (events []event) {
 				attrs := []any{"machine", spec.Name, "from", stored.Node, "to", r.Node}
 				events = append(events, event{slog.LevelInfo, "machine relocated", attrs})
 			}
+		case v.leaving(stored):
+			events = append(events, m.advanceMove(tx, v, stored)...)
 		}
 	}
 	return events

@@ -48,11 +48,7 @@ func HeldBy(ctx context.Context, bucket *kvstore.Bucket, node string) (names []s
 func (m *monitor) forgetNodes(ctx context.Context) error {
 	v := newView(m.service.records.Snapshots())
 	for node, last := range m.heard {
-		// A relocatable machine that has yet to start may need the outage, to take over the node's claim.
-		needs := func(r *machinesapi.Record) bool {
-			return r.Node == node || r.Spec.Placement.Relocate && v.status(r).State != machinesapi.Running
-		}
-		if !v.fenced(node) || records.First(v.cloud, needs) != nil {
+		if !v.fenced(node) || v.needsOutage(node) {
 			continue
 		}
 		if time.Since(last.at) < forgetNodeAfter && m.expected(ctx, node) {
@@ -65,6 +61,19 @@ func (m *monitor) forgetNodes(ctx context.Context) error {
 		delete(m.heard, node)
 	}
 	return nil
+}
+
+// needsOutage reports whether a lost node has machines, or claims that can only be taken over while its outage exists.
+func (v view) needsOutage(node string) bool {
+	machineNeeds := func(r *machinesapi.Record) bool {
+		report := records.Find[machinesapi.Report](v.agent(node), r.Spec.Name)
+		leftClaim := r.Displaced && r.Retired.IsZero() && report != nil && report.Claimed
+		return r.Node == node || (r.Spec.Placement.Relocate || leftClaim) && v.status(r).State != machinesapi.Running
+	}
+	volumeNeeds := func(volume *machinesapi.Volume) bool {
+		return volume.Replicated && volume.Node == node && volume.Holder != ""
+	}
+	return records.First(v.cloud, machineNeeds) != nil || records.First(v.storage, volumeNeeds) != nil
 }
 
 // expected reports whether a lost node may come back. One that was renamed, taken out of the cluster or left behind by

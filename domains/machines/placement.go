@@ -23,14 +23,18 @@ const (
 // candidate is a node that a machine may be placed on.
 type candidate struct {
 	machinesapi.Node
-	// peers counts the machines of the same placement group.
-	peers int
+	// peers counts the machines of the same placement group on the node, and zonePeers those in its zone.
+	peers, zonePeers int
 	// excluded is set if one of them is in another partition.
 	excluded bool
 	// slots counts the free slots of the machine's hold. Reserved does not include them.
 	slots int
 	// ports are the fixed host ports of its tasks.
 	ports []string
+	// needsRBD is set if the machine has a replicated volume, and mayNeedRBD if it has one that does not exist yet.
+	needsRBD, mayNeedRBD bool
+	// freeToLeave is set on the machine's own node if starting elsewhere neither loses nor copies any data.
+	freeToLeave bool
 }
 
 func (c *candidate) reserve(spec *machinesapi.Spec) {
@@ -62,6 +66,8 @@ func (c *candidate) refusal(r *machinesapi.Record) (code, why string) {
 		return lacksAttribute, strings.TrimSuffix("lacks the driver "+r.Driver+": "+c.Fault, ": ")
 	case r.Spec.Encrypted() && c.Encryption == "":
 		return lacksAttribute, "cannot open encrypted volumes: " + cmp.Or(c.EncryptionFault, "upgrade it")
+	case c.needsRBD && c.RBD == "":
+		return lacksAttribute, "cannot attach replicated volumes: " + cmp.Or(c.RBDFault, "upgrade it")
 	case c.excluded:
 		return "PLACEMENT", "runs an instance that the placement group keeps apart from this one"
 	case need.Memory > memory:
@@ -77,7 +83,7 @@ func (c *candidate) refusal(r *machinesapi.Record) (code, why string) {
 	return "", ""
 }
 
-// choose returns the best node for a machine. A free slot of its hold comes first, then the node that it is on already.
+// choose returns the best node for a machine.
 func choose(nodes []*candidate, r *machinesapi.Record, strategy machinesapi.Strategy) (*candidate, error) {
 	var fit []*candidate
 	var refusals []string
@@ -96,50 +102,104 @@ func choose(nodes []*candidate, r *machinesapi.Record, strategy machinesapi.Stra
 		why := cmp.Or(strings.Join(refusals, "; "), "no eligible node runs an agent")
 		return nil, &machinesapi.CapacityError{Lacks: lacks, Detail: why}
 	}
-	if slices.ContainsFunc(fit, func(c *candidate) bool { return c.slots > 0 }) {
-		fit = slices.DeleteFunc(fit, func(c *candidate) bool { return c.slots == 0 })
-	}
-	if at := slices.IndexFunc(fit, func(c *candidate) bool { return c.Name == r.Node }); at >= 0 {
-		return fit[at], nil
-	}
+	placement := r.Spec.Placement
+	fit = prefer(fit, func(c *candidate) bool { return c.slots > 0 })
+	fit = prefer(fit, func(c *candidate) bool { return c.Name == r.Node && !c.freeToLeave })
+	fit = prefer(fit, func(c *candidate) bool { return c.mayNeedRBD && c.RBD != "" })
 	// A partition fills its own nodes first, to leave the rest to the other partitions.
-	if r.Spec.Placement.Partition != "" && slices.ContainsFunc(fit, func(c *candidate) bool { return c.peers > 0 }) {
-		fit = slices.DeleteFunc(fit, func(c *candidate) bool { return c.peers == 0 })
-	}
+	fit = prefer(fit, func(c *candidate) bool { return placement.Partition != "" && c.peers > 0 })
+	fit = prefer(fit, func(c *candidate) bool { return placement.Zone != "" && c.Zone == placement.Zone })
+	fit = prefer(fit, func(c *candidate) bool { return c.Name == r.Node })
 	byLoad := func(a, b *candidate) int { return cmp.Or(a.peers-b.peers, cmp.Compare(a.load(), b.load())) }
-	if cmp.Or(r.Spec.Placement.Strategy, strategy) == machinesapi.Pack {
+	if cmp.Or(placement.Strategy, strategy) == machinesapi.Pack {
 		return slices.MaxFunc(fit, byLoad), nil
 	}
-	return slices.MinFunc(fit, byLoad), nil
+	byZone := func(a, b *candidate) int { return cmp.Or(a.zonePeers-b.zonePeers, byLoad(a, b)) }
+	return slices.MinFunc(fit, byZone), nil
+}
+
+// prefer returns the nodes that match, or all of them if none does.
+func prefer(nodes []*candidate, matches func(*candidate) bool) []*candidate {
+	if !slices.ContainsFunc(nodes, matches) {
+		return nodes
+	}
+	return slices.DeleteFunc(nodes, func(c *candidate) bool { return !matches(c) })
+}
+
+// compatible returns the nodes that Placement.Node allows, and whose processors can run what is on the machine's disks.
+func (v view) compatible(r *machinesapi.Record) []*candidate {
+	only := r.Spec.Placement.Node
+	arch := ""
+	if len(r.Spec.Volumes) > 0 {
+		arch = v.offer(r.Node).Arch
+	}
+	return slices.DeleteFunc(v.candidates(r), func(c *candidate) bool {
+		return only != "" && c.Name != only || arch != "" && c.Arch != arch
+	})
 }
 
 // eligible are the nodes on which a machine may start its next run.
 func (v view) eligible(r *machinesapi.Record) []*candidate {
-	only := r.Spec.Placement.Node
 	if r.Node != "" && !v.movable(r.Spec.Name) {
-		only = r.Node
+		return slices.DeleteFunc(v.candidates(r), func(c *candidate) bool { return c.Name != r.Node })
 	}
-	return slices.DeleteFunc(v.candidates(r), func(c *candidate) bool { return only != "" && c.Name != only })
+	nodes := v.compatible(r)
+	for _, c := range nodes {
+		c.freeToLeave = c.Name == r.Node && hasRootVolume(&r.Spec) && v.replicated(&r.Spec)
+	}
+	return nodes
 }
 
-// movable reports whether a machine loses nothing by starting on another node: it is stateless, or it is at rest with
-// all its data in volumes, which its node can hand over.
+func hasRootVolume(spec *machinesapi.Spec) bool {
+	return slices.ContainsFunc(spec.Volumes, func(m machinesapi.VolumeMount) bool { return m.Root })
+}
+
+// movable reports whether a machine may start on another node: it is stateless, or it is at rest and its data is in
+// volumes that are replicated or that its node can hand over.
 func (v view) movable(name string) bool {
 	r := records.Find[machinesapi.Record](v.cloud, name)
-	onVolumes := slices.ContainsFunc(r.Spec.Volumes, func(m machinesapi.VolumeMount) bool { return m.Root })
-	return r.Spec.Placement.Relocate || onVolumes && v.outage(r.Node) == nil && v.status(r).State.AtRest()
+	if r.Spec.Placement.Relocate {
+		return true
+	}
+	keepsScratch := !hasRootVolume(&r.Spec) && !r.MoveRequested && !v.recoverable(r)
+	volumesAvailable := v.outage(r.Node) == nil || v.replicated(&r.Spec)
+	return !keepsScratch && volumesAvailable && v.status(r).State.AtRest()
 }
 
 // place begins the next run of a machine on a node with room.
 func (v view) place(r *machinesapi.Record, strategy machinesapi.Strategy) error {
-	node, err := choose(v.eligible(r), r, strategy)
+	nodes := v.eligible(r)
+	if r.MoveRequested {
+		nodes = prefer(nodes, func(c *candidate) bool {
+			_, why := c.refusal(r)
+			return c.Name != r.Node && why == ""
+		})
+	}
+	node, err := choose(nodes, r, strategy)
 	if err != nil {
 		return err
 	}
-	r.Booted = v.status(r).Booted
-	r.Node, r.Driver, r.Abandoned = node.Name, cmp.Or(r.Driver, node.Drivers[0]), false
-	r.Run++
+	r.Driver = cmp.Or(r.Driver, node.Drivers[0])
+	v.beginRun(r, node.Name)
 	return nil
+}
+
+// beginRun changes a record so that the machine starts on a node.
+func (v view) beginRun(r *machinesapi.Record, node string) {
+	r.Booted = v.status(r).Booted
+	if node != r.Node {
+		r.MoveRequested = false
+		r.MoveForDrain = false
+		// The previous run had the volumes of the stored record.
+		if stored := records.Find[machinesapi.Record](v.cloud, r.Spec.Name); stored != nil && r.Node != "" {
+			r.Displaced = r.Displaced || v.replicated(&stored.Spec)
+		}
+	}
+	r.Node = node
+	r.Abandoned = false
+	r.MovingTo = ""
+	r.From = ""
+	r.Run++
 }
 
 // Fits implements machinesapi.Machines.

@@ -74,6 +74,9 @@ func (s *Service) Dial(ctx context.Context, account, name, network, address stri
 // reach returns the record of a machine whose node is not known to be lost.
 func (s *Service) reach(ctx context.Context, account, name string) (*machinesapi.Record, error) {
 	v, r, err := s.find(ctx, account, name)
+	if err == nil && r.Unplaced() {
+		err = fmt.Errorf("%s: %w", name, machinesapi.ErrNotRunning)
+	}
 	if err == nil && v.outage(r.Node) != nil {
 		err = fmt.Errorf("%s on %s: %w", name, r.Node, machinesapi.ErrUnreachable)
 	}

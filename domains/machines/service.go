@@ -27,6 +27,8 @@ type Deps struct {
 	MonitorLease, SweepLease *kvsync.Lease
 	// Strategy places machines whose Spec has none; "" is Spread.
 	Strategy machinesapi.Strategy
+	// Zones are the names of the region's availability zones. They default to those of Host.
+	Zones []string
 	// Ask sends a request to a process of a node, as messaging.Conn.AskOwner does.
 	Ask func(ctx context.Context, subject, node string, request []byte) ([]byte, error)
 	// Streams reach the machines of a node.
@@ -47,6 +49,7 @@ type Service struct {
 	host    domainapi.Host
 	deps    Deps
 	records *records.Records
+	clock   silenceClock
 
 	wakeMonitor  func()
 	monitorWoken <-chan struct{}
@@ -56,19 +59,29 @@ var _ machinesapi.Machines = (*Service)(nil)
 
 // New makes a Service. It does no I/O.
 func New(deps Deps) *Service {
-	s := &Service{host: deps.Host, deps: deps}
+	if deps.Zones == nil && deps.Host.Config != nil {
+		deps.Zones = deps.Host.ZoneNames()
+	}
+	s := &Service{host: deps.Host, deps: deps, clock: silenceClock{heard: map[string]sighting{}}}
 	s.wakeMonitor, s.monitorWoken = reconciler.NewWake()
 	s.records = records.New(records.Options{
 		Bucket: s.host.Bucket(machinesapi.Bucket), Kinds: machinesapi.Kinds(), Log: s.host.Log,
 	})
-	s.records.OnChange(func(string) { s.wakeMonitor() })
+	s.records.OnChange(func(scope string) {
+		if node, ok := machinesapi.ScopeNode(scope); ok {
+			beat, rev := heartbeatIn(s.records.Snapshot(scope))
+			s.clock.note(node, beat, rev)
+		}
+		s.wakeMonitor()
+	})
 	return s
 }
 
 // RunRecords keeps the copy of the records until ctx ends.
 func (s *Service) RunRecords(ctx context.Context) error { return s.records.Run(ctx) }
 
-// Watch implements machinesapi.Machines. It ignores heartbeats, which would keep the loops of an idle cloud busy.
+// Watch implements machinesapi.Machines. It ignores heartbeats, which would keep the loops of an idle cloud busy,
+// unless they begin, change or end a drain.
 func (s *Service) Watch(ctx context.Context, changed func()) error {
 	seen := map[string]*records.Snapshot{} // by scope
 	for _, now := range s.records.Snapshots() {
@@ -77,6 +90,10 @@ func (s *Service) Watch(ctx context.Context, changed func()) error {
 	stop := s.records.OnChange(func(scope string) {
 		before, now := seen[scope], s.records.Snapshot(scope)
 		seen[scope] = now
+		if before != nil && drainOf(before) != drainOf(now) {
+			changed()
+			return
+		}
 		for kind := range machinesapi.Kinds() {
 			if kind != machinesapi.KindHeartbeat && !now.Same(before, kind) {
 				changed()
@@ -88,6 +105,16 @@ func (s *Service) Watch(ctx context.Context, changed func()) error {
 	changed() // for changes before the watch began
 	<-ctx.Done()
 	return context.Cause(ctx)
+}
+
+// drain is the part of an Offer that the operator's drain sets.
+type drain struct{ draining, evacuating bool }
+
+func drainOf(agent *records.Snapshot) drain {
+	if beat, _ := heartbeatIn(agent); beat != nil {
+		return drain{beat.Offer.Draining, beat.Offer.Evacuating}
+	}
+	return drain{}
 }
 
 // removeAccount retires the machines of an account and counts those that are still shutting down.

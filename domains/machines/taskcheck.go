@@ -45,6 +45,8 @@ func checkTask(s machinesapi.Spec) error {
 		len(s.Command)+len(s.Env)+len(s.Files)+len(s.Volumes) > 0 || s.Restart == machinesapi.RestartAlways:
 		return errors.New(
 			"a task cannot have a driver, image, command, env, files, volumes, probe, helper, restart or relocation")
+	case s.Placement.Recover:
+		return errors.New("a task runs once and cannot recover")
 	case hasExtras(s):
 		return errors.New("a task cannot have programs, nested containers or relays")
 	case len(s.Name) > maxTaskName:

@@ -62,6 +62,8 @@ func checkSpec(s machinesapi.Spec) error {
 		return fmt.Errorf("threads_per_core %d: expected a divisor of the number of processors", s.ThreadsPerCore)
 	case s.Placement.Relocate && (len(s.Volumes) > 0 || s.Placement.Node != ""):
 		return errors.New("a machine with volumes or a fixed node cannot relocate")
+	case s.Placement.Relocate && s.Placement.Recover:
+		return errors.New("expected at most one of relocate and recover")
 	}
 	return cmp.Or(checkImage(s.Image), checkBoot(s), checkDevices(s), checkProbe(s.Probe), checkExtras(s))
 }

@@ -14,17 +14,20 @@ import (
 
 // view joins the control plane's records with the agents' reports.
 type view struct {
-	cloud  *records.Snapshot
-	agents map[string]*records.Snapshot // by node
+	cloud   *records.Snapshot
+	storage *records.Snapshot
+	agents  map[string]*records.Snapshot // by node
 }
 
 func newView(scopes []*records.Snapshot) view {
-	v := view{cloud: &records.Snapshot{}, agents: map[string]*records.Snapshot{}}
+	v := view{cloud: &records.Snapshot{}, storage: &records.Snapshot{}, agents: map[string]*records.Snapshot{}}
 	for _, s := range scopes {
 		if node, ok := machinesapi.ScopeNode(s.Account); ok {
 			v.agents[node] = s
 		} else if s.Account == machinesapi.Cloud {
 			v.cloud = s
+		} else if s.Account == machinesapi.StorageScope {
+			v.storage = s
 		}
 	}
 	return v
@@ -56,8 +59,20 @@ func (v view) agent(node string) *records.Snapshot {
 
 // heartbeat returns a node's last heartbeat and its revision; nil and 0 if there is none.
 func (v view) heartbeat(node string) (*machinesapi.Heartbeat, uint64) {
-	s, id := v.agent(node), machinesapi.HeartbeatID
-	return records.Find[machinesapi.Heartbeat](s, id), s.Rev(machinesapi.KindHeartbeat, id)
+	return heartbeatIn(v.agent(node))
+}
+
+func heartbeatIn(agent *records.Snapshot) (*machinesapi.Heartbeat, uint64) {
+	const id = machinesapi.HeartbeatID
+	return records.Find[machinesapi.Heartbeat](agent, id), agent.Rev(machinesapi.KindHeartbeat, id)
+}
+
+// offer returns what a node last offered. It is zero for an unknown node.
+func (v view) offer(node string) machinesapi.Offer {
+	if beat, _ := v.heartbeat(node); beat != nil {
+		return beat.Offer
+	}
+	return machinesapi.Offer{}
 }
 
 // outage returns the outage of a node that is still silent, else nil.
@@ -74,44 +89,88 @@ func (v view) fenced(node string) bool {
 	return o != nil && o.Fenced
 }
 
+// status returns the status that owners see. The shutdown for a move is part of the next start, not a stop.
 func (v view) status(r *machinesapi.Record) machinesapi.Status {
+	s := v.reported(r)
+	restedByItself := s.State.AtRest() && s.Reason != machinesapi.ReasonRequested
+	if r.MovingTo != "" && r.Wanted() && !restedByItself {
+		s.State = machinesapi.Pending
+		s.Reason = ""
+		s.Health = ""
+		s.Message = "moving to node " + r.MovingTo
+	}
+	return s
+}
+
+func (v view) reported(r *machinesapi.Record) machinesapi.Status {
 	return lifecycle.Status(r, records.Find[machinesapi.Report](v.agent(r.Node), r.Spec.Name))
 }
 
 func (v view) machine(r *machinesapi.Record) *machinesapi.Machine {
-	return &machinesapi.Machine{
-		Account: r.Account, Spec: r.Spec, Node: r.Node, Status: v.status(r), Unreachable: v.outage(r.Node) != nil,
-		Driver: r.Driver, Created: r.Created,
+	m := &machinesapi.Machine{
+		Account:     r.Account,
+		Spec:        r.Spec,
+		Node:        r.Node,
+		Driver:      r.Driver,
+		Status:      v.status(r),
+		Unreachable: v.outage(r.Node) != nil,
+		Created:     r.Created,
+		Restored:    r.Restored,
+		Zone:        v.zone(r.Node),
+		Draining:    v.offer(r.Node).Draining,
+		Recoverable: v.recoverable(r),
 	}
+	if !m.State.AtRest() && v.leaving(r) {
+		m.Moving = true
+		m.Blocked = v.blocked(r)
+	}
+	if m.State == machinesapi.Pending {
+		m.From = r.From
+	}
+	return m
 }
 
 // candidates are all nodes with their load, ordered by name. The machine that is being placed, if any, is left out.
 func (v view) candidates(placing *machinesapi.Record) []*candidate {
 	nodes := map[string]*candidate{}
+	var replicated, unknown int
+	if placing != nil {
+		replicated, unknown = v.countVolumes(&placing.Spec)
+	}
 	for name := range v.agents {
 		if beat, _ := v.heartbeat(name); beat != nil {
-			node := machinesapi.Node{Name: name, Offer: beat.Offer, Unreachable: v.outage(name) != nil}
-			nodes[name] = &candidate{Node: node}
+			node := machinesapi.Node{
+				Name:        name,
+				Zone:        v.zone(name),
+				Offer:       beat.Offer,
+				Unreachable: v.outage(name) != nil,
+			}
+			nodes[name] = &candidate{Node: node, needsRBD: replicated > 0, mayNeedRBD: unknown > 0}
 		}
 	}
 	free := v.slotCounts()
 	for r := range records.Each[machinesapi.Record](v.cloud) {
-		c := nodes[r.Node]
-		if c == nil || placing != nil && r.Spec.Name == placing.Spec.Name || v.status(r).State.AtRest() {
+		if placing != nil && r.Spec.Name == placing.Spec.Name || v.status(r).State.AtRest() {
 			continue
 		}
-		c.reserve(&r.Spec)
-		if hold := v.holdOf(r); hold != nil && free[slot{hold.Name, r.Node}] > 0 {
-			free[slot{hold.Name, r.Node}]--
-			// The machine may be smaller than its slot, and the next one may need all of it.
-			c.Reserved.MilliCPU += hold.Size.MilliCPU - r.Spec.Resources.MilliCPU
-			c.Reserved.Memory += hold.Size.Memory - r.Spec.Resources.Memory
-		}
-		if placing != nil && sameGroup(r, placing) {
-			c.peers++
-			c.excluded = c.excluded || r.Spec.Placement.Partition != placing.Spec.Placement.Partition
+		for _, c := range [...]*candidate{nodes[r.Node], nodes[r.MovingTo]} {
+			if c == nil {
+				continue
+			}
+			c.reserve(&r.Spec)
+			if hold := v.holdOf(r); hold != nil && free[slot{hold.Name, c.Name}] > 0 {
+				free[slot{hold.Name, c.Name}]--
+				// The machine may be smaller than its slot, and the next one may need all of it.
+				c.Reserved.MilliCPU += hold.Size.MilliCPU - r.Spec.Resources.MilliCPU
+				c.Reserved.Memory += hold.Size.Memory - r.Spec.Resources.Memory
+			}
+			if placing != nil && sameGroup(r, placing) {
+				c.peers++
+				c.excluded = c.excluded || r.Spec.Placement.Partition != placing.Spec.Placement.Partition
+			}
 		}
 	}
+	countZonePeers(nodes)
 	own := v.holdOf(placing)
 	for s, count := range free {
 		c := nodes[s.node]
@@ -127,6 +186,20 @@ func (v view) candidates(placing *machinesapi.Record) []*candidate {
 		c.Reserved.Memory += int64(count) * hold.Size.Memory
 	}
 	return slices.SortedFunc(maps.Values(nodes), func(a, b *candidate) int { return strings.Compare(a.Name, b.Name) })
+}
+
+// countZonePeers sets zonePeers from peers. A node without a zone counts as a zone of its own.
+func countZonePeers(nodes map[string]*candidate) {
+	byZone := map[string]int{}
+	for _, c := range nodes {
+		byZone[c.Zone] += c.peers
+	}
+	for _, c := range nodes {
+		c.zonePeers = c.peers
+		if c.Zone != "" {
+			c.zonePeers = byZone[c.Zone]
+		}
+	}
 }
 
 // sameGroup reports whether two machines are in one placement group. The record that Fits places may lack an account.

@@ -16,6 +16,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 )
 
@@ -36,6 +37,8 @@ const (
 // Fleet gives a command access to the cloud's machines.
 type Fleet struct {
 	machinesapi.Machines
+	service *machines.Service
+	conn    *messaging.Conn
 	// keyErr is the error from loading the sealing key, which only machines with secrets need.
 	keyErr error
 }
@@ -43,13 +46,20 @@ type Fleet struct {
 // WithFleet calls do with the machines of the cloud at conn.
 func WithFleet(ctx context.Context, cfg *config.Config, conn *messaging.Conn, do func(*Fleet) error) error {
 	sealer, keyErr := cfg.KeyFile().Load()
+	enabled, err := formats.Read(ctx, kvstore.Open(conn.JetStream(), messaging.NodesBucket))
+	if err != nil {
+		return err
+	}
 	service := machines.New(machines.Deps{
 		Strategy: machinesapi.Strategy(cfg.Machines.Placement),
 		Ask:      conn.AskOwner,
 		Host: domainapi.Host{
-			Bucket: func(name string) *kvstore.Bucket { return kvstore.Open(conn.JetStream(), name) },
-			Sealer: sealer,
-			Log:    slog.New(slog.DiscardHandler),
+			Config:        cfg,
+			Region:        cfg.AWS.Region,
+			Bucket:        func(name string) *kvstore.Bucket { return kvstore.Open(conn.JetStream(), name) },
+			FormatEnabled: func(feature formats.Feature) bool { return slices.Contains(enabled, feature) },
+			Sealer:        sealer,
+			Log:           slog.New(slog.DiscardHandler),
 		},
 	})
 	var running sync.WaitGroup
@@ -57,7 +67,25 @@ func WithFleet(ctx context.Context, cfg *config.Config, conn *messaging.Conn, do
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	running.Go(func() { _ = service.RunRecords(ctx) }) // returns only the cause of ctx
-	return do(&Fleet{Machines: service, keyErr: keyErr})
+	return do(&Fleet{Machines: service, service: service, conn: conn, keyErr: keyErr})
+}
+
+// SetZone assigns a known node to an availability zone, given by its name or letter, and returns the zone's name.
+func (f *Fleet) SetZone(ctx context.Context, node, zone string) (string, error) {
+	agents, err := f.Nodes(ctx)
+	if err != nil {
+		return "", err
+	}
+	if !slices.ContainsFunc(agents, func(n machinesapi.Node) bool { return n.Name == node }) {
+		processes, err := surveyLocks(ctx, f.conn)
+		if err != nil {
+			return "", err
+		}
+		if err := NewNodeAdmin(f.conn).checkNodeExists(ctx, node, processes); err != nil {
+			return "", err
+		}
+	}
+	return f.service.SetZone(ctx, node, zone)
 }
 
 // Find returns a machine of any account.

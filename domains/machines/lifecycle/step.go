@@ -61,6 +61,11 @@ func Step(r *machinesapi.Record, report machinesapi.Report, seen machine.Status,
 			Status: machinesapi.Status{State: machinesapi.Pending, Booted: r.Booted},
 		}
 	}
+	if r.MovingTo != "" { // for this node, a move is a stop
+		leaving := *r
+		leaving.Spec.Stopped = true
+		r = &leaving
+	}
 	observe(r, &report, seen, b, now)
 	action := next(r, &report, seen, b, now)
 	return report, action
@@ -194,6 +199,8 @@ type Failure struct {
 	Message string
 	// Transient failures may pass by themselves, as when the store is unavailable.
 	Transient bool
+	// Patient retries a transient failure without limit, even if the machine has not run yet.
+	Patient bool
 }
 
 // BootFailed fails the machine or schedules the next try. One that has been running never fails for a transient reason.
@@ -202,7 +209,7 @@ func BootFailed(report machinesapi.Report, f Failure, now time.Time) machinesapi
 		report.Blocked = now
 	}
 	waited := now.Sub(report.Blocked)
-	if !f.Transient || report.Status.State == machinesapi.Pending && waited > StartPatience {
+	if !f.Transient || !f.Patient && report.Status.State == machinesapi.Pending && waited > StartPatience {
 		rest(&report, machinesapi.Failed, f.Reason, f.Message)
 		return report
 	}

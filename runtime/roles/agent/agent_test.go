@@ -18,6 +18,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/machines"
 	api "github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/records"
@@ -33,6 +34,8 @@ type cluster struct {
 	t     *testing.T
 	js    jetstream.JetStream
 	nodes []*testNode
+	// stopMonitor stops the first daemon's monitor.
+	stopMonitor func()
 }
 
 type testNode struct {
@@ -40,17 +43,15 @@ type testNode struct {
 	agent            *Agent
 	stop             func()
 	drained, starved atomic.Bool
+	evacuating       atomic.Bool
 }
 
 func inCluster(t *testing.T, nodes int, test func(*testing.T, *cluster)) {
 	testkit.Bubble(t, func(t *testing.T) {
 		_, _, js := testkit.StartTestJetStream(t)
-		bucket, locks := kvstore.Open(js, api.Bucket), kvstore.OpenSyncBucket(js)
-		lease := kvsync.NewLease(locks, machines.MonitorLeaseKey, "daemon", time.Minute)
-		c := &cluster{t: t, js: js, Service: machines.New(machines.Deps{MonitorLease: lease, Host: domainapi.Host{
-			Bucket: func(string) *kvstore.Bucket { return bucket }, Log: slog.New(slog.DiscardHandler),
-		}})}
-		c.run(c.RunRecords, c.RunMonitor)
+		c := &cluster{t: t, js: js, Service: newDaemon(js, "daemon")}
+		c.run(c.RunRecords)
+		c.stopMonitor = c.run(c.RunMonitor)
 		hosts := &fakeHosts{t: t, running: map[string]string{}, boots: map[string]int{}}
 		for i := range nodes {
 			c.nodes = append(c.nodes, &testNode{stop: func() {}, fakeHost: &fakeHost{
@@ -61,6 +62,18 @@ func inCluster(t *testing.T, nodes int, test func(*testing.T, *cluster)) {
 		}
 		c.pass(time.Second)
 		test(t, c)
+	})
+}
+
+func newDaemon(js jetstream.JetStream, name string) *machines.Service {
+	bucket := kvstore.Open(js, api.Bucket)
+	return machines.New(machines.Deps{
+		MonitorLease: kvsync.NewLease(kvstore.OpenSyncBucket(js), machines.MonitorLeaseKey, name, time.Minute),
+		Host: domainapi.Host{
+			Bucket:        func(string) *kvstore.Bucket { return bucket },
+			FormatEnabled: func(formats.Feature) bool { return true },
+			Log:           slog.New(slog.DiscardHandler),
+		},
 	})
 }
 
@@ -90,7 +103,7 @@ func (c *cluster) restart(n *testNode) {
 		Offer: func() api.Offer {
 			return api.Offer{
 				Drivers: []string{"container"}, Capacity: size, Largest: size, Draining: n.drained.Load(),
-				Encryption: "dm-crypt",
+				Evacuating: n.evacuating.Load(), Encryption: "dm-crypt", RBD: "krbd",
 			}
 		},
 		FreeMemory: func() (int64, error) { return map[bool]int64{false: 1 << 30}[n.starved.Load()], nil },

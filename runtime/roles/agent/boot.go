@@ -50,9 +50,21 @@ func (w *worker) boot(ctx, intent context.Context, r *machinesapi.Record, seen m
 	case err == nil:
 		w.agent.metrics.startTime.Record(ctx, time.Since(began).Seconds())
 	case intent.Err() == nil && !errors.Is(err, machine.ErrRunning):
-		w.update(ctx, lifecycle.BootFailed(w.report, classify(reason, err), time.Now().UTC()))
+		failure := classify(reason, err)
+		if r.From != "" && r.Displaced && w.report.Status.State == machinesapi.Pending {
+			failure = duringRecovery(failure)
+		}
+		w.update(ctx, lifecycle.BootFailed(w.report, failure, time.Now().UTC()))
 	}
 	return nil
+}
+
+// duringRecovery keeps a recovery from giving up. Nobody is watching it, and the loss of a node is when storage is slow
+// and memory is short.
+func duringRecovery(f lifecycle.Failure) lifecycle.Failure {
+	f.Patient = true
+	f.Transient = f.Transient || f.Reason == machinesapi.ReasonVolume || f.Reason == machinesapi.ReasonHostMemory
+	return f
 }
 
 func classify(reason machinesapi.Reason, err error) lifecycle.Failure {

@@ -26,7 +26,7 @@ func (w *worker) takeClaim(ctx context.Context, r *machinesapi.Record) (deadline
 			return deadline, errors.New("the node's heartbeat is not confirmed")
 		}
 		deadline = *d
-	} else if w.claim != (kvsync.Token{}) {
+	} else if w.claim != (kvsync.Token{}) && w.claimRun == r.Run { // an earlier run's may have been taken over
 		return deadline, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
@@ -48,11 +48,13 @@ func (w *worker) takeClaim(ctx context.Context, r *machinesapi.Record) (deadline
 	}
 	if err == nil {
 		w.claim = token
+		w.claimRun = r.Run
 	}
 	return deadline, err
 }
 
-// mayTakeOver checks that the holder of the claim does not run the machine. Of this node the driver has just said so.
+// mayTakeOver checks that the holder of the claim does not run the machine, or that the machine was recovered from it.
+// Of this node the driver has just said so.
 func (w *worker) mayTakeOver(ctx context.Context, r *machinesapi.Record, current kvsync.Token) error {
 	holder := strings.TrimSuffix(current.Holder, holderSuffix)
 	if holder == w.agent.opts.Node {
@@ -63,7 +65,7 @@ func (w *worker) mayTakeOver(ctx context.Context, r *machinesapi.Record, current
 		return err
 	}
 	outage := records.Find[machinesapi.Outage](cloud, holder)
-	if !r.Spec.Placement.Relocate || outage == nil || !outage.Fenced || w.agent.assigned(cloud, w.name) == nil {
+	if !r.MayTakeOver(outage) || w.agent.assigned(cloud, w.name) == nil {
 		return fmt.Errorf("node %s may still run the machine", holder)
 	}
 	return nil
@@ -79,7 +81,9 @@ func (w *worker) releasedElsewhere(r *machinesapi.Record) error {
 			continue
 		}
 		forgotten := scope.Len(machinesapi.KindHeartbeat) == 0
-		if outage := records.Find[machinesapi.Outage](cloud, node); !forgotten && (outage == nil || !outage.Fenced) {
+		outage := records.Find[machinesapi.Outage](cloud, node)
+		fenced := outage != nil && outage.Fenced
+		if !forgotten && !fenced && !r.MayTakeOver(outage) {
 			return fmt.Errorf("node %s may still run the machine", node)
 		}
 	}

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -16,7 +18,7 @@ import (
 	"github.com/mulgadc/spinifex/providers/machine"
 )
 
-// fakeHosts are the hosts of a test. They fail it when a machine runs on two at once.
+// fakeHosts are the hosts of a test. They fail it when a machine runs on two at once, unless the first is fenced.
 type fakeHosts struct {
 	t       assert.TestingT
 	mu      sync.Mutex // protects all hosts
@@ -34,6 +36,8 @@ type fakeHost struct {
 	// scratch has the state of each encrypted scratch disk: "open", "broken" or "closed".
 	scratch     map[string]string
 	keyDisabled bool
+	// storageDown makes Acquire fail.
+	storageDown atomic.Bool
 }
 
 type fakeGuest struct {
@@ -78,7 +82,9 @@ func (h *fakeHost) end(id string, reason machine.Reason) error {
 			return
 		}
 		g.State, g.Exit = machine.Exited, machine.Exit{Reason: reason, Code: 1}
-		delete(h.running, id)
+		if h.running[id] == h.name {
+			delete(h.running, id)
+		}
 		close(g.ended)
 		if g.expiry != nil {
 			g.expiry.Stop()
@@ -158,6 +164,9 @@ func (h *fakeHost) Get(ctx context.Context, image api.Image, progress func(strin
 }
 
 func (h *fakeHost) Acquire(ctx context.Context, _, volume, machine string, patience time.Duration) (string, error) {
+	if h.storageDown.Load() {
+		return "", errors.New("the pool does not respond")
+	}
 	if volume == "lost" {
 		if patience > 0 {
 			var cancel context.CancelFunc
@@ -169,6 +178,9 @@ func (h *fakeHost) Acquire(ctx context.Context, _, volume, machine string, patie
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if strings.HasPrefix(volume, "replicated-") && h.running[machine] != h.name {
+		delete(h.running, machine) // the fence: a copy on another host no longer counts
+	}
 	h.held[volume] = machine
 	return "/" + volume, nil
 }

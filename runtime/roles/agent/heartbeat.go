@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
@@ -11,6 +13,8 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 	"github.com/mulgadc/spinifex/providers/machine"
 )
+
+const evacuationPoll = 500 * time.Millisecond
 
 // Announce asks for a heartbeat at once. It does not block.
 func (a *Agent) Announce() { a.announce() }
@@ -20,14 +24,30 @@ func (a *Agent) Announced() bool { return a.beaten.Load() }
 
 // RunHeartbeat tells the cloud what the node offers, and extends the deadlines of its relocatable machines.
 func (a *Agent) RunHeartbeat(ctx context.Context) error {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var offered atomic.Pointer[machinesapi.Offer]
+	watching.Go(func() { a.announceEvacuation(ctx, &offered) })
 	return heartbeat.Beat(ctx, heartbeat.Options{
 		Store: leaseStore{a}, Key: records.Key(a.scope, machinesapi.KindHeartbeat, machinesapi.HeartbeatID),
 		Every: a.opts.Heartbeat, News: a.announced, Log: a.opts.Log,
 		Say: func() ([]byte, error) {
 			beat := &machinesapi.Heartbeat{Offer: a.opts.Offer(), Interval: a.opts.Heartbeat}
+			offered.Store(&beat.Offer)
 			return machinesapi.Kinds().Encode(machinesapi.KindHeartbeat, nil, beat)
 		},
 	})
+}
+
+// announceEvacuation asks for a heartbeat when a node that is already drained begins or ends an evacuation.
+func (a *Agent) announceEvacuation(ctx context.Context, offered *atomic.Pointer[machinesapi.Offer]) {
+	for pause(ctx, evacuationPoll, nil) {
+		if last := offered.Load(); last != nil && last.Draining && last.Evacuating != a.opts.Offer().Evacuating {
+			a.Announce()
+		}
+	}
 }
 
 // leaseStore makes each heartbeat the renewal of the node's lease on its relocatable machines.

@@ -55,6 +55,7 @@ type worker struct {
 	report    machinesapi.Report
 	published []byte
 	claim     kvsync.Token     // as this process took it
+	claimRun  uint64           // the run for which it did
 	sizes     map[string]int64 // of the volumes, as the guest has them
 	probe     probeState
 	forgotten bool
@@ -87,7 +88,7 @@ func (w *worker) assign(r *machinesapi.Record) {
 
 func sameIntent(a, b *machinesapi.Record) bool {
 	return a.UID == b.UID && a.Run == b.Run && a.Wanted() == b.Wanted() && a.Spec.Force == b.Spec.Force &&
-		a.Abandoned == b.Abandoned && slices.Equal(a.Spec.Volumes, b.Spec.Volumes)
+		a.Abandoned == b.Abandoned && a.MovingTo == b.MovingTo && slices.Equal(a.Spec.Volumes, b.Spec.Volumes)
 }
 
 // run takes steps until nothing of the machine is left here, or ctx ends.
@@ -215,6 +216,9 @@ func (w *worker) grace(r *machinesapi.Record, action lifecycle.Action) time.Dura
 	}
 	if r == nil { // it may have moved to another node
 		r = records.Find[machinesapi.Record](w.agent.opts.Records.Snapshot(machinesapi.Cloud), w.name)
+		if r != nil && r.Displaced && r.Node != w.agent.opts.Node {
+			return 0 // a stale copy, which uses the addresses of the recovered one
+		}
 	}
 	if r != nil && r.Spec.StopTimeout > 0 {
 		return r.Spec.StopTimeout

@@ -175,8 +175,8 @@ func maintenanceOptions(o ec2api.InstanceOptions) *api.InstanceMaintenanceOption
 	return out
 }
 
-// ModifyInstanceMaintenanceOptions stores maintenance options. They have no effect, because a running instance never
-// moves to another node.
+// ModifyInstanceMaintenanceOptions turns the recovery of an instance on or off. RebootMigration is only stored, because
+// a reboot never moves an instance.
 func (s *Service) ModifyInstanceMaintenanceOptions(ctx context.Context, call *aws.Call,
 	in *api.ModifyInstanceMaintenanceOptionsRequest) (*api.ModifyInstanceMaintenanceOptionsResult, error) {
 	i, err := s.modifyInstance(ctx, call, in.InstanceId, func(_ *change, i *ec2api.Instance) error {

@@ -27,7 +27,7 @@ func statusChecks(i *ec2api.Instance, m *machinesapi.Machine) (system, instance 
 	case i.State != ec2api.InstanceRunning:
 		skipped := &api.InstanceStatusSummary{Status: new("not-applicable")}
 		return skipped, skipped
-	case m == nil || m.Unreachable:
+	case m == nil || m.Unreachable || m.State == machinesapi.Pending: // Pending is a move or a recovery
 		return failed, failed
 	case m.Health == machinesapi.Healthy:
 		return passed, passed

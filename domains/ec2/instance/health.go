@@ -1,6 +1,7 @@
 package instance
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -35,8 +36,13 @@ func (s *Service) findImpairedInstances(ctx context.Context) ([]domainapi.Proble
 			switch m := machines[i.ID]; {
 			case m == nil:
 				p.Detail = "is impaired: it has no machine"
+			case m.Unreachable && m.Blocked != "":
+				p.Detail = "is impaired: its node " + m.Node + " is unreachable, and it cannot recover: " + m.Blocked
 			case m.Unreachable:
 				p.Detail = "is impaired: its node " + m.Node + " is unreachable"
+			case m.State == machinesapi.Pending:
+				p.Detail = "is impaired: " + cmp.Or(m.Message, "it is starting on another node")
+				p.Grace = guestGrace
 			case m.Health != machinesapi.Healthy && m.Health != machinesapi.Initializing:
 				p.Detail = "fails its instance status check"
 				p.Severity = domainapi.Warning

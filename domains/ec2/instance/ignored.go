@@ -25,7 +25,6 @@ func IgnoredSettings(b *records.Snapshot) []domainapi.IgnoredSetting {
 		found.AddIf(typeOf(i).hasInstanceStore(), name, "InstanceType", "the instance store of "+i.Type)
 		found.AddIf(o.Monitoring, name, "Monitoring.Enabled", true)
 		found.AddIf(o.Hibernation, name, "HibernationOptions.Configured", true)
-		found.AddIf(o.NoAutoRecovery, name, "MaintenanceOptions.AutoRecovery", optionDisabled)
 		found.AddIf(o.ENA, name, "EnaSupport", true)
 		found.AddIf(o.SRIOV, name, "SriovNetSupport", sriovSimple)
 		found.AddIf(o.BandwidthWeighting != "", name, "NetworkPerformanceOptions.BandwidthWeighting",

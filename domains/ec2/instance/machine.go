@@ -27,7 +27,7 @@ func (v *view) machineSpec(i *ec2api.Instance) machinesapi.Spec {
 		Starts:    i.Starts,
 		Reboots:   i.Reboots,
 		Resources: machinesapi.Resources{MilliCPU: int64(activeVCPUs(i)) * 1000, Memory: i.MemoryMiB << 20},
-		Placement: machinePlacement(i),
+		Placement: v.s.machinePlacement(i),
 
 		ThreadsPerCore: int(i.Options.ThreadsPerCore),
 	}

@@ -98,7 +98,7 @@ func TestStoredOptions_AreReturnedAndReported(t *testing.T) {
 		assert.Equal(t, "true",
 			r.get("AutoEnableIO.Value", "DescribeVolumeAttribute", `'VolumeId':'%s','Attribute':'autoEnableIO'`, root))
 		assert.Equal(t, []string{
-			"AutoEnableIO=true", "MaintenanceOptions.AutoRecovery=disabled",
+			"AutoEnableIO=true",
 			"Monitoring.Enabled=true", "NetworkPerformanceOptions.BandwidthWeighting=ebs-1", "Throughput=200",
 			"VolumeInitializationRate=100",
 		}, r.ignored())

@@ -88,9 +88,14 @@ func emptiestPartition(g *ec2api.PlacementGroup, members []*ec2api.Instance) int
 }
 
 // machinePlacement returns the scheduling rules of an instance. In a spread group, each instance is its own partition.
-func machinePlacement(i *ec2api.Instance) machinesapi.Placement {
+func (s *Service) machinePlacement(i *ec2api.Instance) machinesapi.Placement {
 	group := i.Options.Group
 	placement := machinesapi.Placement{Group: group.ID, Hold: i.Options.CapacityReservation}
+	// Ensure would drop these until then. Adding them afterwards changes the spec, so that existing machines get them.
+	if s.deps.ZonesEnabled != nil && s.deps.ZonesEnabled() {
+		placement.Zone = i.Zone
+		placement.Recover = !i.Options.NoAutoRecovery
+	}
 	switch group.Strategy {
 	case api.PlacementStrategyCluster:
 		placement.Strategy = machinesapi.Pack
@@ -120,7 +125,7 @@ func (s *Service) newGroupPlan(ctx context.Context, b *records.Snapshot, group s
 	p := &groupPlan{machines: s.deps.Machines, nodes: nodes, partitions: map[string]string{}, planned: map[string]int{}}
 	for _, m := range groupMembers(b, group) {
 		if m.Host != "" {
-			p.partitions[m.Host] = machinePlacement(m).Partition
+			p.partitions[m.Host] = s.machinePlacement(m).Partition
 		}
 	}
 	return p, nil
@@ -159,7 +164,7 @@ func (s *Service) roomInGroup(ctx context.Context, account string, spec machines
 		return 0, err
 	}
 	for n, i := range instances {
-		spec.Placement = machinePlacement(i)
+		spec.Placement = s.machinePlacement(i)
 		if fits, err := plan.add(ctx, spec); !fits {
 			return n, err
 		}

@@ -2,6 +2,7 @@ package instance
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -116,7 +117,7 @@ func (f *fakeMachines) Ensure(ctx context.Context, account string,
 	}
 	m.Account = account
 	m.Spec = spec
-	m.Node = "n1"
+	m.Node = cmp.Or(m.Node, "n1")
 	f.all[spec.Name] = m
 	return &m, nil
 }

@@ -28,7 +28,8 @@ type Deps struct {
 	Profiles Profiles
 	Sessions stsapi.Sessions
 
-	SealFields func() bool
+	SealFields   func() bool
+	ZonesEnabled func() bool
 
 	// These serve the instance loop, which fences its writes to Bucket.
 	Bucket  *kvstore.Bucket

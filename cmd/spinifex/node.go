@@ -21,7 +21,7 @@ func newNode(a *app) *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	node.AddCommand(newNodeDrain(a), newNodeUncordon(a), newNodeForget(a))
+	node.AddCommand(newNodeDrain(a), newNodeUncordon(a), newNodeForget(a), newNodeZone(a))
 	return node
 }
 

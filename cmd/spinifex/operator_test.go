@@ -41,6 +41,7 @@ func TestEveryCommandThatChangesSomethingIsAudited(t *testing.T) {
 		"keys unprotect",
 		"images prepare", "objects encrypt",
 		"images build", "images import", "images rm", "objects move", "objects scrub", "models add", "models rm", "models set",
+		"node zone",
 		"account create", "account delete", "account resume", "account root-key", "account suspend", "backup",
 		"bucket salvage",
 		"cluster address", "cluster certificate", "cluster init", "cluster join", "cluster leave", "cluster revoke", "cluster token",

@@ -18,6 +18,7 @@ func (s *Service) Domain() domainapi.Domain {
 		Garbage:    s.StorageGarbage(),
 		Health:     []domainapi.HealthCheck{s.InstanceHealth(), s.VolumeHealth(), s.eventHealth()},
 		Ignored:    s.ignoredFinders(),
+		Drain:      s.RemainingInstances,
 		Loops: []domainapi.Loop{
 			{Name: "ec2.records", Run: s.Run},
 			{Name: InstanceLeaseKey, Run: s.RunInstanceLoop},

@@ -36,6 +36,8 @@ type Deps struct {
 	SealFields func() bool
 	// ExtendedSettings reports whether that format is enabled. Without it, requests that need it are rejected.
 	ExtendedSettings func() bool
+	// ZonesEnabled reports whether machines can have a zone and recover. Without it, instances do neither.
+	ZonesEnabled func() bool
 	// Storage holds the data of volumes. Without it, volumes stay empty.
 	Storage machinesapi.Storage
 	// Keys wraps the passphrases of encrypted volumes.
@@ -140,7 +142,8 @@ func New(d Deps) *Service {
 		Observe:  d.Observe,
 		Log:      d.Log,
 
-		SealFields: d.SealFields,
+		SealFields:   d.SealFields,
+		ZonesEnabled: d.ZonesEnabled,
 	})
 	return s
 }

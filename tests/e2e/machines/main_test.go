@@ -37,6 +37,7 @@ type site struct {
 	oracle *oracle
 	ami    string
 	image  api.Image // known after the first launch
+	zone   string    // of the next launch; "" is any
 }
 
 func start(t *testing.T, o machinelab.Options) *site {
@@ -64,8 +65,10 @@ func (s *site) ec2() *ec2.EC2 { return ec2.New(s.node.Session(), aws.NewConfig()
 func (s *site) subnet() (id *string) {
 	machinelab.Await(s.t, func() (bool, string) {
 		out, err := s.ec2().DescribeSubnets(nil)
-		if len(out.Subnets) > 0 {
-			id = out.Subnets[0].SubnetId
+		for _, subnet := range out.Subnets {
+			if id == nil && (s.zone == "" || *subnet.AvailabilityZone == s.zone) {
+				id = subnet.SubnetId
+			}
 		}
 		return id != nil, fmt.Sprint("no default subnet: ", err)
 	})

@@ -38,11 +38,16 @@ func (s *site) moved(name, from string) {
 
 func threeNodes(t *testing.T) {
 	s := start(t, machinelab.Options{Nodes: 3, Env: []string{"SPINIFEX_MACHINES_HEARTBEAT=5s"}})
-	ids, on := s.launch(3), map[string]string{}
+	var ids []string
+	for _, letter := range []string{"a", "b", "c"} {
+		s.zone = *s.node.Session().Config.Region + letter
+		ids = append(ids, s.launch(1)...)
+	}
+	on := map[string]string{}
 	for id, m := range machinelab.Machines(t, s.node) {
 		on[m.Node] = id
 	}
-	require.Len(t, on, 3, "one instance on each node")
+	require.Len(t, on, 3, "each node is a zone")
 	mobile := s.writer("mobile")
 	mobile.Placement.Relocate, mobile.Restart = true, api.RestartAlways
 	s.apply(mobile)

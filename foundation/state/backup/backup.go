@@ -42,14 +42,15 @@ func Write(ctx context.Context, js jetstream.JetStream, w io.Writer, h Header, p
 }
 
 func writeStream(ctx context.Context, js jetstream.JetStream, f *frameWriter, stream string) error {
-	snapshot, content, err := kvstore.SnapshotStream(ctx, js, stream)
+	snapshot, err := TakeSnapshot(ctx, js, stream)
 	if err != nil {
 		return err
 	}
-	if err := f.json(kindStream, snapshot); err != nil {
+	defer snapshot.Close()
+	if err := f.json(kindStream, snapshot.StreamSnapshot); err != nil {
 		return err
 	}
-	for chunk, err := range content {
+	for chunk, err := range compress(snapshot) {
 		if err == nil {
 			err = f.frame(kindData, chunk)
 		}

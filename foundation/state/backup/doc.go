@@ -1,4 +1,4 @@
-// Package backup writes the streams of a cloud into one file, and makes them anew from it.
+// Package backup takes consistent snapshots of streams, writes those of a cloud into one file, and restores them.
 //
 // # Consistency
 //

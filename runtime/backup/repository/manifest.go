@@ -1,0 +1,117 @@
+package repository
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// maxListed bounds the lists of missing and damaged items.
+const maxListed = 1000
+
+// Backup describes a backup.
+type Backup struct {
+	ID string `json:"id"`
+	// Created is when the copy of the state began.
+	Created time.Time `json:"created"`
+	// Version is the release that wrote the backup.
+	Version string `json:"version"`
+	// SealingKey is the ID of the key that sealed the secrets in the state.
+	SealingKey string `json:"sealing_key"`
+	// Generation is the highest that any lease had.
+	Generation uint64 `json:"generation"`
+	// StateBytes is the size of the streams, and Bytes that of the blobs, before deduplication.
+	StateBytes int64 `json:"state_bytes"`
+	Blobs      int64 `json:"blobs"`
+	Bytes      int64 `json:"bytes"`
+	// Missing describes what the backup lacks, because it could not be read from the cloud.
+	Missing []string `json:"missing"`
+	// Unreadable says that the manifest is damaged. Only ID is set then.
+	Unreadable bool `json:"unreadable,omitempty"`
+}
+
+// manifest is the file that makes a backup exist.
+type manifest struct {
+	Backup
+	Streams []storedStream `json:"streams"`
+	Catalog tree           `json:"catalog"`
+}
+
+type storedStream struct {
+	Name     string          `json:"name"`
+	Metadata json.RawMessage `json:"metadata"`
+	Content  tree            `json:"content"`
+}
+
+// idLayout is the time at the beginning of a backup's ID.
+const idLayout = "20060102-150405.000"
+
+// newBackupID returns an ID that sorts by time.
+func newBackupID(created time.Time) string {
+	return strings.Replace(created.UTC().Format(idLayout), ".", "-", 1) + randomName()[:4]
+}
+
+// backupIDs returns the IDs of the backups, oldest first.
+func (r *Repository) backupIDs(ctx context.Context) ([]string, error) {
+	listed, err := r.list(ctx, backupsFolder)
+	var ids []string
+	for _, info := range listed {
+		ids = append(ids, strings.TrimPrefix(info.Key, backupsFolder))
+	}
+	slices.Sort(ids)
+	return ids, err
+}
+
+func (r *Repository) readManifest(ctx context.Context, id string) (*manifest, error) {
+	data, err := r.getSealed(ctx, backupsFolder+id)
+	if err != nil {
+		return nil, err
+	}
+	m := &manifest{}
+	if err := json.Unmarshal(data, m); err != nil {
+		return nil, fmt.Errorf("decode backup %s: %w", id, err)
+	}
+	return m, nil
+}
+
+// manifests reads all manifests, oldest first. Call it before loadIndex, which then sees all their packs.
+func (r *Repository) manifests(ctx context.Context) ([]*manifest, error) {
+	ids, err := r.backupIDs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var all []*manifest
+	err = readEach(ctx, ids, r.readManifest, func(id string, m *manifest, err error) error {
+		switch _, pruned := errors.AsType[errAbsent](err); {
+		case pruned:
+		case errors.Is(err, ErrDamaged):
+			all = append(all, &manifest{Backup: Backup{ID: id, Unreadable: true}})
+		case err != nil:
+			return err
+		default:
+			all = append(all, m)
+		}
+		return nil
+	})
+	slices.SortFunc(all, func(a, b *manifest) int { return cmp.Compare(a.ID, b.ID) })
+	return all, err
+}
+
+// Backups returns the backups, oldest first.
+func (r *Repository) Backups(ctx context.Context) ([]Backup, error) {
+	all, err := r.manifests(ctx)
+	backups := []Backup{}
+	for _, m := range all {
+		backups = append(backups, m.Backup)
+	}
+	return backups, err
+}
+
+func (r *Repository) errNoBackup(id string) error {
+	return fmt.Errorf("%s has no backup %q: see spinifex backups ls", r, id)
+}

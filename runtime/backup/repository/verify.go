@@ -1,0 +1,200 @@
+package repository
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// Damage lists what a backup has lost.
+type Damage struct {
+	// State says that the manifest or a stream is lost, so the backup cannot be restored.
+	State bool `json:"state"`
+	// Count is the number of damaged items, and Items describes the first thousand.
+	Count int      `json:"count"`
+	Items []string `json:"items"`
+}
+
+func (d *Damage) add(format string, args ...any) {
+	d.Count++
+	if len(d.Items) < maxListed {
+		d.Items = append(d.Items, fmt.Sprintf(format, args...))
+	}
+}
+
+// usage is the result of walking a backup.
+type usage struct {
+	Damage
+	// partial says that some of the backup's chunks are unknown, because what lists them is damaged.
+	partial bool
+}
+
+// walk calls use with the chunks of a backup, and reports those that the index lacks. It reads only the lists.
+func (x *index) walk(ctx context.Context, m *manifest, use func([]chunkID)) (usage, error) {
+	u := usage{Damage: Damage{Items: []string{}}}
+	if m.Unreadable {
+		u.add("the manifest")
+		u.State = true
+		u.partial = true
+		return u, nil
+	}
+	for _, stream := range m.Streams {
+		ids, err := x.treeChunks(ctx, stream.Content)
+		if err != nil && !errors.Is(err, ErrDamaged) {
+			return u, err
+		}
+		use(ids)
+		if err != nil || !x.hasAll(ids) {
+			u.add("stream %s", stream.Name)
+			u.State = true
+			u.partial = u.partial || err != nil
+		}
+	}
+	ids, err := x.treeChunks(ctx, m.Catalog)
+	use(ids)
+	if err == nil {
+		err = x.eachSegment(ctx, m.Catalog, func(s *segment, entries []blobEntry) error {
+			use([]chunkID{s.id})
+			if entries == nil {
+				u.add(lostSegment, s.count())
+				u.partial = true
+			}
+			for i, e := range entries {
+				if !s.includes(i) {
+					continue
+				}
+				use(e.chunks)
+				if !x.hasAll(e.chunks) {
+					u.add("blob %s", e.name)
+				}
+			}
+			return nil
+		})
+	}
+	if errors.Is(err, ErrDamaged) {
+		u.add(lostCatalog, m.Blobs)
+		u.partial = true
+		return u, nil
+	}
+	return u, err
+}
+
+// Descriptions of damage to the catalog.
+const (
+	lostSegment = "%d blobs, whose part of the catalog is damaged"
+	lostCatalog = "all %d blobs, because the catalog is damaged"
+)
+
+// Verified is a backup with the result of its verification.
+type Verified struct {
+	Backup
+	Damage Damage `json:"damage"`
+}
+
+// Report is the result of Verify.
+type Report struct {
+	Backups []Verified `json:"backups"`
+	// DamagedFiles also has the files whose damage affects no backup.
+	DamagedFiles []string `json:"damaged_files"`
+	BytesRead    int64    `json:"bytes_read"`
+}
+
+// Verify reads and authenticates everything, and reports what each backup has lost. It marks the damaged chunks, so
+// that the next backup stores them again, which also repairs the earlier backups that share them.
+func (r *Repository) Verify(ctx context.Context) (Report, error) {
+	defer r.lockForReading(ctx)()
+	report := Report{Backups: []Verified{}, DamagedFiles: []string{}}
+	manifests, err := r.manifests(ctx)
+	if err != nil {
+		return report, err
+	}
+	x, err := r.loadCompleteIndex(ctx)
+	if err != nil {
+		return report, err
+	}
+	x.damage = damageMarks{}
+	err = readEach(ctx, slices.Collect(maps.Keys(x.packs)), x.checkPack, func(name string, bad []uint32, err error) error {
+		if len(bad) > 0 {
+			x.damage[name] = bad
+		}
+		return err
+	})
+	if err != nil {
+		return report, err
+	}
+	if err := x.saveDamage(ctx); err != nil {
+		r.notify("cannot record the result in the repository, so the next backup will not repair damage: %v", err)
+	}
+	x.locateChunks()
+	for _, m := range manifests {
+		u, err := x.walk(ctx, m, func([]chunkID) {})
+		if err != nil {
+			return report, err
+		}
+		report.Backups = append(report.Backups, Verified{Backup: m.Backup, Damage: u.Damage})
+	}
+	report.DamagedFiles = x.damagedFiles()
+	_, report.BytesRead = r.Transferred()
+	return report, nil
+}
+
+// checkPack returns the offsets of a pack's damaged chunks. The offset after the last chunk stands for the trailer.
+func (x *index) checkPack(ctx context.Context, name string) (bad []uint32, _ error) {
+	p := x.packs[name]
+	data, err := x.repo.get(ctx, name, 0, p.size)
+	if err != nil && !errors.Is(err, ErrDamaged) {
+		return nil, err
+	}
+	aead := newCipher(p.key)
+	var end uint32
+	for id, at := range p.chunks() {
+		end = at.end()
+		if int(end) > len(data) {
+			bad = append(bad, at.offset)
+		} else if _, err := x.repo.openChunk(aead, id, at, data[at.offset:end]); err != nil {
+			bad = append(bad, at.offset)
+		}
+	}
+	_, err = x.repo.readTrailer(ctx, name, p.size)
+	if errors.Is(err, ErrDamaged) {
+		return append(bad, end), nil
+	}
+	return bad, err
+}
+
+// saveDamage replaces the marks in the repository with those of the index.
+func (x *index) saveDamage(ctx context.Context) error {
+	if len(x.damage) > 0 {
+		data, err := json.Marshal(x.damage)
+		if err != nil {
+			return err
+		}
+		if err := x.repo.putSealed(ctx, damageFolder+randomName(), data); err != nil {
+			return err
+		}
+	}
+	for name := range x.damageFiles {
+		if err := x.repo.target.Delete(ctx, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (x *index) damagedFiles() []string {
+	names := slices.AppendSeq([]string{}, maps.Keys(x.damage))
+	names = slices.AppendSeq(names, maps.Keys(x.unreadable))
+	for name, packs := range x.files {
+		if packs < 0 {
+			names = append(names, name)
+		}
+	}
+	if x.repo.ID == "" {
+		names = append(names, markerFile)
+	}
+	slices.Sort(names)
+	return names
+}

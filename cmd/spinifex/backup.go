@@ -30,7 +30,8 @@ is spinifex-DATE-TIME.backup, in DIRECTORY or the current directory.
 Each bucket is a point-in-time snapshot. Secrets stay encrypted and cannot be restored without the
 sealing key, so keep a copy of that key in a separate place, and renew the copy after each rotation.
 It is keys/sealing.key in the data directory, unless node.sealing_key is set. A backup does not contain
-locks, cluster membership, or the data of S3 objects, images and snapshots.
+locks, cluster membership, or the data of S3 objects, images and snapshots. For a complete backup, use
+"spinifex backups create".
 
 --stopped backs up this node's local copy of the state. Use it when most nodes of a cluster are
 permanently lost and the rest cannot serve. The most recent changes may be missing.` + s3BackupHelp,
@@ -68,7 +69,8 @@ func (a *app) backup(
 		if err := deliver(result.Size); err != nil {
 			return failed(err)
 		}
-		a.say("a backup does not contain the data of S3 objects, images and snapshots")
+		a.say("a backup does not contain the data of S3 objects, images and snapshots; " +
+			"spinifex backups create takes a complete one")
 		summary := map[string]any{
 			"file": destination, "bytes": result.Size, "as_of": result.Created, "sealing_key": result.SealingKey,
 		}
@@ -121,58 +123,6 @@ func newestBackup(path string) (string, error) {
 		return "", err
 	}
 	return slices.Max(files), nil
-}
-
-func newRestore(a *app) *cobra.Command {
-	var endpoint string
-	cmd := &cobra.Command{
-		Use:   "restore FILE | DIRECTORY",
-		Short: "Restore a backup into a new cloud",
-		Args:  cobra.ExactArgs(1),
-		Long: `Restore a backup into a new cloud: either this node, which must never have been started, or the
-empty NATS server at nats.url. Given a directory, it restores the newest spinifex-DATE-TIME.backup.
-
-First copy the old cloud's sealing key to keys/sealing.key in the data directory, or to the path in
-node.sealing_key. The newest copy of that file opens every backup.
-
-Afterwards, start the node. It can then become the first node of a cluster: see "spinifex cluster
-init".` + s3BackupHelp,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if inS3(args[0]) {
-				return a.withS3Backup(args[0], endpoint, func(b *operator.S3Backup, file string) error {
-					if err := b.Download(cmd.Context(), file); err != nil {
-						return failed(err)
-					}
-					return a.restore(cmd.Context(), file, b.String())
-				})
-			}
-			if endpoint != "" {
-				return errEndpointWithoutS3
-			}
-			file, err := newestBackup(args[0])
-			if err != nil {
-				return failed(err)
-			}
-			return a.restore(cmd.Context(), file, file)
-		},
-	}
-	cmd.Flags().StringVar(&endpoint, "endpoint-url", "", endpointUsage)
-	return cmd
-}
-
-// restore restores a local file. source is the name shown to the user.
-func (a *app) restore(ctx context.Context, file, source string) error {
-	cfg, err := a.load()
-	if err != nil {
-		return err
-	}
-	h, err := operator.Restore(ctx, cfg, file, a.logger(cfg), a.streamDone)
-	if err != nil {
-		return failed(err)
-	}
-	return a.print(h, func(w io.Writer) {
-		fmt.Fprintf(w, "restored %d streams from %s as of %s\n", len(h.Streams), source, h.Created.Format(time.RFC3339))
-	})
 }
 
 // streamDone shows progress.

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mulgadc/spinifex/domains/ceph/cephapi"
 	"github.com/mulgadc/spinifex/domains/dns/dnsapi"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
@@ -23,11 +24,15 @@ import (
 // backupTempPattern names the temporary files and directories that are created next to a backup.
 const backupTempPattern = ".spinifex-backup-*"
 
-// excludedStreams returns the streams that a backup omits: the locks, the cluster's nodes with their keys, and the
-// status of running servers. Restored elsewhere, they would describe things that do not exist.
+// excludedStreams returns the streams that a backup omits: the locks, the cluster's nodes with their keys, the status
+// of running servers, the nodes' Ceph cluster and the schedule of backups. Restored elsewhere, they would describe
+// things that do not exist, or that belong to the original cloud.
 func excludedStreams() []string {
+	buckets := []string{
+		kvstore.SyncBucket, messaging.NodesBucket, cluster.Bucket, dnsapi.ServersBucket, cephapi.Bucket, BackupsBucket,
+	}
 	var streams []string
-	for _, bucket := range []string{kvstore.SyncBucket, messaging.NodesBucket, cluster.Bucket, dnsapi.ServersBucket} {
+	for _, bucket := range buckets {
 		streams = append(streams, kvstore.BucketStream(bucket))
 	}
 	return streams
@@ -52,10 +57,28 @@ func writeBackup(
 	ctx context.Context, cfg *config.Config, conn *messaging.Conn,
 	header backup.Header, path string, progress backup.Progress,
 ) (BackupResult, error) {
+	header, err := completeHeader(ctx, cfg, conn, header)
+	if err != nil {
+		return BackupResult{}, err
+	}
+	size, err := writeNewFile(path, func(w io.Writer) (int64, error) {
+		size, err := backup.Write(ctx, conn.JetStream(), w, header, progress)
+		if err != nil {
+			return size, err
+		}
+		return size, checkKeyUnchanged(ctx, cfg, conn, header)
+	})
+	return BackupResult{Header: header, Size: size}, err
+}
+
+// completeHeader adds the streams, the sealing key and the generation to a header.
+func completeHeader(
+	ctx context.Context, cfg *config.Config, conn *messaging.Conn, header backup.Header,
+) (backup.Header, error) {
 	js := conn.JetStream()
 	streams, err := kvstore.StreamNames(ctx, js)
 	if err != nil {
-		return BackupResult{}, err
+		return header, err
 	}
 	for _, stream := range streams {
 		if !slices.Contains(excludedStreams(), stream) {
@@ -64,25 +87,23 @@ func writeBackup(
 	}
 	slices.Sort(header.Streams)
 	if header.SealingKey, err = currentKeyID(ctx, cfg, conn); err != nil {
-		return BackupResult{}, err
+		return header, err
 	}
 	lockBucket, err := kvstore.Inspect(ctx, js, kvstore.SyncBucket, clustersize.Size{})
 	if err != nil {
-		return BackupResult{}, err
+		return header, err
 	}
 	header.Generation = lockBucket.LastSeq
-	size, err := writeNewFile(path, func(w io.Writer) (int64, error) {
-		size, err := backup.Write(ctx, js, w, header, progress)
-		if err != nil {
-			return size, err
-		}
-		current, err := currentKeyID(ctx, cfg, conn)
-		if err == nil && current != header.SealingKey {
-			err = errors.New("the sealing key was rotated during the backup: run the backup again")
-		}
-		return size, err
-	})
-	return BackupResult{Header: header, Size: size}, err
+	return header, nil
+}
+
+// checkKeyUnchanged fails if the copied streams may have secrets under a newer key than the header names.
+func checkKeyUnchanged(ctx context.Context, cfg *config.Config, conn *messaging.Conn, header backup.Header) error {
+	current, err := currentKeyID(ctx, cfg, conn)
+	if err == nil && current != header.SealingKey {
+		err = errors.New("the sealing key was rotated during the backup: run the backup again")
+	}
+	return err
 }
 
 // writeNewFile creates a file atomically. It never replaces an existing file.

@@ -23,6 +23,7 @@ const S3Scheme = "s3://"
 // S3Backup is a backup in an S3 bucket. It may refer to a folder until Reserve or Download has chosen an object.
 type S3Backup struct {
 	bucket    *s3.Bucket
+	options   s3.Options
 	name, key string
 }
 
@@ -43,6 +44,7 @@ func OpenS3Backup(location, endpoint string, environ []string) (*S3Backup, error
 		return nil, err
 	}
 	opts.URL = strings.TrimRight(endpoint, "/") + "/" + url.PathEscape(b.name)
+	b.options = opts
 	b.bucket, err = s3.New(opts)
 	return b, err
 }

@@ -8,10 +8,12 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/privatefile"
 	"github.com/mulgadc/spinifex/foundation/seal"
 	"github.com/mulgadc/spinifex/foundation/state/backup"
 	"github.com/mulgadc/spinifex/foundation/state/clustersize"
@@ -36,11 +38,20 @@ func CheckRestored(ctx context.Context, conn *messaging.Conn) error {
 	return err
 }
 
+// RestoreOptions apply to both kinds of backups.
+type RestoreOptions struct {
+	// Key is the old cloud's key file. It is copied to node.sealing_key unless it is that file.
+	Key *seal.File
+	// Done, unless nil, is called with the connection to the store once the restore has succeeded.
+	Done func(*messaging.Conn)
+}
+
 // Restore loads a backup into an empty store: the NATS server at nats.url, or else this node, which must be stopped.
 // It verifies the whole file before it changes anything. An interrupted restore leaves a store that is not served,
 // and can be run again.
 func Restore(
-	ctx context.Context, cfg *config.Config, path string, log *slog.Logger, progress backup.Progress,
+	ctx context.Context, cfg *config.Config, path string, log *slog.Logger, opts RestoreOptions,
+	progress backup.Progress,
 ) (backup.Header, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -51,48 +62,108 @@ func Restore(
 	if err != nil {
 		return header, fmt.Errorf("%s: %w", path, err)
 	}
-	sealer, err := backupSealer(cfg, header)
-	if err != nil {
-		return header, err
-	}
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return header, err
 	}
-	size, err := DeclaredSize(cfg)
-	if err != nil {
-		return header, err
-	}
-	return header, withRestoreTarget(ctx, cfg, log, func(conn *messaging.Conn) error {
-		if err := beginRestore(ctx, conn, size, path); err != nil {
-			return err
-		}
-		if err := backup.Restore(ctx, conn.JetStream(), file, max(1, size.Replicas()), progress); err != nil {
+	load := func(conn *messaging.Conn, size clustersize.Size) error {
+		err := backup.Restore(ctx, conn.JetStream(), file, max(1, size.Replicas()), progress)
+		if err != nil {
 			return errors.Join(err, abortRestore(context.WithoutCancel(ctx), conn))
 		}
-		if err := dropClusterRecords(ctx, conn, size, header, log); err != nil {
+		return nil
+	}
+	return header, restoreStore(ctx, cfg, log, restoration{RestoreOptions: opts, source: path, header: header, load: load})
+}
+
+// restoration is what differs between the restores of the two kinds of backups.
+type restoration struct {
+	RestoreOptions
+	source string
+	header backup.Header
+	// prepare, unless nil, runs before the store is changed, and load creates the streams.
+	prepare, load func(*messaging.Conn, clustersize.Size) error
+}
+
+func restoreStore(ctx context.Context, cfg *config.Config, log *slog.Logger, r restoration) error {
+	sealer, err := backupSealer(cfg, r.Key, r.header)
+	if err != nil {
+		return err
+	}
+	size, err := DeclaredSize(cfg)
+	if err != nil {
+		return err
+	}
+	return withRestoreTarget(ctx, cfg, log, func(conn *messaging.Conn) error {
+		leftovers, err := checkEmpty(ctx, conn)
+		if err == nil {
+			err = installKey(cfg, r.Key, sealer)
+		}
+		if err == nil && r.prepare != nil {
+			err = r.prepare(conn, size)
+		}
+		if err != nil {
+			return err
+		}
+		if err := beginRestore(ctx, conn, size, r.source, leftovers); err != nil {
+			return err
+		}
+		if err := r.load(conn, size); err != nil {
+			return err
+		}
+		if err := dropClusterRecords(ctx, conn, size, r.header, log); err != nil {
 			return err
 		}
 		// The backup may be older than the last rotation.
 		if _, err := resealStore(ctx, conn, size, sealer); err != nil {
 			return err
 		}
-		return finishRestore(ctx, conn, size, header)
+		if err := finishRestore(ctx, conn, size, r.header); err != nil {
+			return err
+		}
+		if r.Done != nil {
+			r.Done(conn)
+		}
+		return nil
 	})
 }
 
-// beginRestore creates RestoreBucket. The store must be empty or contain only the remains of an interrupted restore,
-// which are deleted.
-func beginRestore(ctx context.Context, conn *messaging.Conn, size clustersize.Size, path string) error {
-	js := conn.JetStream()
-	streams, err := kvstore.StreamNames(ctx, js)
-	if err != nil {
-		return err
-	}
-	marker := kvstore.BucketStream(RestoreBucket)
-	if len(streams) > 0 && !slices.Contains(streams, marker) {
-		return fmt.Errorf("the cloud is not empty (it has %d streams, including %s): "+
+// checkEmpty fails unless the store is empty or contains only the remains of an interrupted restore, whose streams it
+// returns.
+func checkEmpty(ctx context.Context, conn *messaging.Conn) ([]string, error) {
+	streams, err := kvstore.StreamNames(ctx, conn.JetStream())
+	if err == nil && len(streams) > 0 && !slices.Contains(streams, kvstore.BucketStream(RestoreBucket)) {
+		err = fmt.Errorf("the cloud is not empty (it has %d streams, including %s): "+
 			"restore into a new data directory, before the first start", len(streams), slices.Min(streams))
 	}
+	return streams, err
+}
+
+// installKey copies a key file to node.sealing_key, with its passphrase if it has one. If a file is there, it adds the
+// keys to that.
+func installKey(cfg *config.Config, key *seal.File, sealer *seal.Sealer) error {
+	path := cfg.Node.SealingKey
+	if key.Path == path {
+		return nil
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	_, err := privatefile.ReadOrCreate(path, func() ([]byte, error) { return privatefile.Read(key.Path) })
+	if err == nil {
+		err = cfg.KeyFile().Import(sealer)
+	}
+	if err != nil {
+		return fmt.Errorf("node.sealing_key = %q: %w", path, err)
+	}
+	return nil
+}
+
+// beginRestore creates RestoreBucket, and deletes the streams that an interrupted restore has left.
+func beginRestore(
+	ctx context.Context, conn *messaging.Conn, size clustersize.Size, path string, streams []string,
+) error {
+	js := conn.JetStream()
+	marker := kvstore.BucketStream(RestoreBucket)
 	if _, err := kvstore.Open(js, RestoreBucket, kvstore.WithSize(size)).Put(ctx, "file", []byte(path)); err != nil {
 		return err
 	}
@@ -146,21 +217,24 @@ func dropClusterRecords(
 	return cluster.DeletePrivateRecords(ctx, legacy)
 }
 
-// backupSealer loads the configured key file, which must contain the key that sealed the backup's secrets.
-func backupSealer(cfg *config.Config, header backup.Header) (*seal.Sealer, error) {
-	path := cfg.Node.SealingKey
-	sealer, err := cfg.KeyFile().Load()
+// backupSealer loads a key file, which must contain the key that sealed the backup's secrets.
+func backupSealer(cfg *config.Config, key *seal.File, header backup.Header) (*seal.Sealer, error) {
+	setting := "--key"
+	if key.Path == cfg.Node.SealingKey {
+		setting = "node.sealing_key"
+	}
+	sealer, err := key.Load()
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, fmt.Errorf("node.sealing_key = %q: no such file: "+
+		return nil, fmt.Errorf("%s = %q: no such file: "+
 			"copy the original cloud's sealing key (key %s) to this path; backups do not contain it",
-			path, header.SealingKey)
+			setting, key.Path, header.SealingKey)
 	case err != nil:
-		return nil, fmt.Errorf("node.sealing_key = %q: %w", path, err)
+		return nil, fmt.Errorf("%s = %q: %w", setting, key.Path, err)
 	case !sealer.Has(header.SealingKey):
-		return nil, fmt.Errorf("node.sealing_key = %q: the file contains key %s, "+
+		return nil, fmt.Errorf("%s = %q: the file contains key %s, "+
 			"but the secrets of the backup are sealed with key %s: use a copy of the key file that has that key, "+
-			"such as the newest", path, sealer.CurrentKeyID(), header.SealingKey)
+			"such as the newest", setting, key.Path, sealer.CurrentKeyID(), header.SealingKey)
 	}
 	return sealer, nil
 }

@@ -1,0 +1,104 @@
+package objects
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/providers/objectstore"
+)
+
+const (
+	// holdKey, in the bucket of the nodes, postpones the deletion of blobs while a backup runs.
+	holdKey = "objects-hold"
+	// A hold is written for holdTerm and relied on for half of that, which allows for differences between clocks.
+	holdTerm  = 2 * time.Minute
+	holdRenew = 5 * time.Second
+)
+
+var (
+	errHeld     = errors.New("a backup is running, so no blob is deleted until it ends")
+	errHoldLost = errors.New("the deletion of blobs could not be postponed any longer")
+)
+
+type hold struct {
+	Until time.Time `json:"until"`
+}
+
+// holdReading is a hold with the time before it was read.
+type holdReading struct {
+	hold
+	at time.Time
+}
+
+// held reports whether deletions are postponed, as of at most maxAge ago.
+func (s *Store) held(ctx context.Context, maxAge time.Duration) (bool, error) {
+	last := s.lastHold.Load()
+	if now := time.Now(); last == nil || now.Sub(last.at) >= maxAge {
+		current, _, err := load[hold](ctx, s.holders.Bucket(), holdKey)
+		if err != nil {
+			return false, fmt.Errorf("%w: %w", objectstore.ErrUnavailable, err)
+		}
+		last = &holdReading{hold: *current, at: now}
+		s.lastHold.Store(last)
+	}
+	return time.Now().Before(last.Until), nil
+}
+
+// checkNotHeld fails while deletions are postponed.
+func (s *Store) checkNotHeld(ctx context.Context) error {
+	held, err := s.held(ctx, 0)
+	if held {
+		return errHeld
+	}
+	return err
+}
+
+// HoldDeletions calls run while Delete does nothing in any process; the sweep deletes those blobs afterwards. So a blob
+// that a record names at any time during run exists until run returns. If the hold lapses, HoldDeletions ends run's
+// context and fails. The caller must hold a lease against other holds.
+func (s *Store) HoldDeletions(ctx context.Context, run func(context.Context) error) error {
+	bucket := s.holders.Bucket()
+	renewed := time.Now()
+	if err := save(ctx, bucket, bucket, holdKey, &hold{Until: renewed.Add(holdTerm)}); err != nil {
+		return fmt.Errorf("postpone the deletion of blobs: %w", err)
+	}
+	lapsed := func() bool { return time.Since(renewed.Round(0)) > holdTerm/2 }
+	holding, stop := context.WithCancelCause(ctx)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		for pause(holding, holdRenew) == nil {
+			now := time.Now()
+			err := save(holding, bucket, bucket, holdKey, &hold{Until: now.Add(holdTerm)})
+			if lapsed() {
+				stop(errHoldLost)
+			} else if err == nil {
+				renewed = now
+			}
+		}
+	}()
+	err := pause(holding, viewTTL) // until every process has seen the hold
+	if err == nil {
+		err = run(holding)
+	}
+	stop(nil)
+	<-done
+	if lapsed() {
+		return errHoldLost
+	}
+	endHold(ctx, bucket, renewed)
+	return err
+}
+
+// endHold deletes the hold, unless a later backup has taken over after this one had lost its lease.
+func endHold(ctx context.Context, bucket *kvstore.Bucket, renewed time.Time) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), holdRenew)
+	defer cancel()
+	current, revision, err := load[hold](ctx, bucket, holdKey)
+	if err == nil && current.Until.Equal(renewed.Add(holdTerm)) {
+		_ = bucket.DeleteAt(ctx, holdKey, revision) // or else it expires
+	}
+}

@@ -1,0 +1,224 @@
+package operator
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/state/backup"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/runtime/backup/repository"
+	"github.com/mulgadc/spinifex/runtime/objects"
+)
+
+const (
+	// createLeaseKey ensures that a cloud takes one complete backup at a time.
+	createLeaseKey = "backups.create"
+	// progressInterval is how often a backup or a restore reports how many blobs it has copied.
+	progressInterval = 10 * time.Second
+	// copyAttempts bounds how often the blobs are copied because a node has returned meanwhile.
+	copyAttempts = 3
+)
+
+// CompleteBackupOptions say how a complete backup is taken.
+type CompleteBackupOptions struct {
+	// Version is that of this program.
+	Version string
+	// MaxPause, unless 0, limits how long a machine is paused for the snapshots of its volumes.
+	MaxPause time.Duration
+	// Progress receives a message for each step. It must be safe for concurrent use.
+	Progress func(message string)
+}
+
+// CompleteBackup describes a complete backup that has been written.
+type CompleteBackup struct {
+	repository.Backup
+	Volumes int `json:"volumes"`
+	// BytesWritten and BytesRead are what was transferred to and from the target.
+	BytesWritten int64 `json:"bytes_written"`
+	BytesRead    int64 `json:"bytes_read"`
+}
+
+// backupRun is one complete backup.
+type backupRun struct {
+	CompleteBackupOptions
+	cfg   *config.Config
+	conn  *messaging.Conn
+	blobs *objects.Store
+}
+
+// CheckCompleteBackups returns an error unless all nodes take part in complete backups.
+func CheckCompleteBackups(ctx context.Context, conn *messaging.Conn) error {
+	enabled, err := formats.Read(ctx, kvstore.Open(conn.JetStream(), messaging.NodesBucket))
+	if err == nil && !slices.Contains(enabled, formats.CompleteBackups) {
+		err = errors.New("complete backups are not available until every node is upgraded: " +
+			"see spinifex cluster status, and use spinifex backup meanwhile")
+	}
+	return err
+}
+
+// CreateBackup copies the state, all blobs and a snapshot of every volume of a running cloud to a repository. What it
+// cannot read from the cloud is listed in the result.
+func CreateBackup(
+	ctx context.Context, cfg *config.Config, conn *messaging.Conn, repo *repository.Repository,
+	opts CompleteBackupOptions,
+) (result CompleteBackup, err error) {
+	if err := CheckCompleteBackups(ctx, conn); err != nil {
+		return result, err
+	}
+	run := backupRun{CompleteBackupOptions: opts, cfg: cfg, conn: conn}
+	if run.blobs, err = OpenBlobs(ctx, cfg, conn); err != nil {
+		return result, err
+	}
+	defer run.blobs.Close()
+	err = withCommandLease(ctx, cfg, conn, createLeaseKey, "backups", opts.Progress, func(ctx context.Context) error {
+		result, err = run.create(ctx, repo)
+		return err
+	})
+	result.BytesWritten, result.BytesRead = repo.Transferred()
+	return result, err
+}
+
+func (r backupRun) create(ctx context.Context, repo *repository.Repository) (result CompleteBackup, err error) {
+	if err := CheckBackupSource(ctx, r.cfg, r.conn); err != nil {
+		return result, err
+	}
+	writer, err := repo.NewBackup(ctx)
+	if err != nil {
+		return result, err
+	}
+	defer writer.Close(ctx)
+	volumes, err := snapshotVolumes(ctx, r.conn, VolumeSnapshotOptions{
+		MaxPause: r.MaxPause,
+		Progress: func(done, all int) { r.Progress(fmt.Sprintf("snapshots of volumes: %d of %d", done, all)) },
+	})
+	if err != nil {
+		return result, err
+	}
+	result.Volumes = volumes.Volumes
+	for _, missing := range volumes.Missing {
+		writer.AddMissing(missing)
+	}
+	// Owners write a blob before its record, and nothing is deleted during the hold. So a listing after the copy of the
+	// state has every blob that the copy refers to.
+	var header backup.Header
+	err = r.blobs.HoldDeletions(ctx, func(ctx context.Context) error {
+		if header, err = r.copyState(ctx, writer); err != nil {
+			return err
+		}
+		return r.copyBlobs(ctx, writer)
+	})
+	if err != nil {
+		return result, err
+	}
+	result.Backup, err = writer.Commit(ctx, repository.Backup{
+		Created: header.Created, Version: r.Version, SealingKey: header.SealingKey, Generation: header.Generation,
+	})
+	return result, err
+}
+
+func (r backupRun) copyState(ctx context.Context, writer *repository.Writer) (backup.Header, error) {
+	header, err := completeHeader(ctx, r.cfg, r.conn, backup.Header{Created: time.Now().UTC()})
+	if err != nil {
+		return header, err
+	}
+	r.Progress(fmt.Sprintf("copying the state: %d streams", len(header.Streams)))
+	for _, stream := range header.Streams {
+		err := writer.AddStream(stream, func(w io.Writer) (json.RawMessage, error) {
+			snapshot, err := backup.TakeSnapshot(ctx, r.conn.JetStream(), stream)
+			if err != nil {
+				return nil, err
+			}
+			defer snapshot.Close()
+			if _, err := io.Copy(w, snapshot); err != nil {
+				return nil, err
+			}
+			return json.Marshal(snapshot.StreamSnapshot)
+		})
+		if err != nil && !r.wasDeleted(ctx, stream) {
+			return header, err
+		}
+	}
+	return header, checkKeyUnchanged(ctx, r.cfg, r.conn, header)
+}
+
+// wasDeleted reports whether a stream that is no bucket, such as the log of a Kubernetes cluster, no longer exists.
+func (r backupRun) wasDeleted(ctx context.Context, stream string) bool {
+	if _, isBucket := kvstore.StreamBucket(stream); isBucket {
+		return false
+	}
+	streams, err := kvstore.StreamNames(ctx, r.conn.JetStream())
+	return err == nil && !slices.Contains(streams, stream)
+}
+
+// copyBlobs copies the blobs, and then has a daemon compare the cloud's records with them.
+func (r backupRun) copyBlobs(ctx context.Context, writer *repository.Writer) error {
+	r.Progress("copying blobs")
+	defer reportBlobs(r.Progress, writer.Progress)()
+	source := r.blobs.Stored()
+	for range copyAttempts {
+		if err := writer.AddBlobs(ctx, source); err != nil {
+			return err
+		}
+		inventory, fresh, err := currentInventory(ctx, r.conn, r.blobs, inventoryTimeout)
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if err != nil || !fresh {
+			inventory = &objects.Inventory{Errors: []string{"no daemon responded"}, Down: source.Down}
+		}
+		// The inventory vouches for the copy only if it has seen no more nodes than the copy.
+		returned := func(node string) bool { return !slices.Contains(inventory.Down, node) }
+		if len(inventory.Errors) > 0 || !slices.ContainsFunc(source.Down, returned) {
+			addMissingBlobs(writer, inventory)
+			return nil
+		}
+	}
+	writer.AddMissing(fmt.Sprintf("any blobs that only the nodes %v have, which did not respond", source.Down))
+	return nil
+}
+
+func addMissingBlobs(writer *repository.Writer, inventory *objects.Inventory) {
+	for _, blob := range inventory.MissingBlobs {
+		writer.AddMissing(fmt.Sprintf("blob %s of %q: no responding node has it",
+			blob.Key, cmp.Or(blob.Resource, "a record")))
+	}
+	if more := inventory.Missing - int64(len(inventory.MissingBlobs)); more > 0 {
+		writer.AddMissing(fmt.Sprintf("%d more blobs that no responding node has", more))
+	}
+	for _, failure := range inventory.Errors {
+		writer.AddMissing("possibly blobs, because they could not be compared with the records: " + failure)
+	}
+}
+
+// reportBlobs reports the number of copied blobs periodically, until the returned function is called.
+func reportBlobs(report func(string), progress func() (blobs, bytes int64)) (stop func()) {
+	stopped := make(chan struct{})
+	var reporter sync.WaitGroup
+	reporter.Go(func() {
+		ticker := time.NewTicker(progressInterval)
+		defer ticker.Stop()
+		for {
+			select {
+			case <-stopped:
+				return
+			case <-ticker.C:
+				blobs, bytes := progress()
+				report(fmt.Sprintf("%d blobs, %d MiB", blobs, bytes>>20))
+			}
+		}
+	})
+	return func() {
+		close(stopped)
+		reporter.Wait()
+	}
+}

@@ -44,6 +44,7 @@ func TestEveryCommandThatChangesSomethingIsAudited(t *testing.T) {
 		"node zone",
 		"account create", "account delete", "account resume", "account root-key", "account suspend", "backup",
 		"bucket salvage",
+		"backups create", "backups prune", "backups schedule",
 		"cluster address", "cluster certificate", "cluster init", "cluster join", "cluster leave", "cluster revoke", "cluster token",
 		"locks break", "locks rebuild", "locks transfer", "network clean", "network plug", "network unplug", "node drain", "node forget", "node uncordon",
 		"quota approve", "quota deny", "quota set", "quota unset", "restore", "dns import",
@@ -54,6 +55,7 @@ func TestEveryCommandThatChangesSomethingIsAudited(t *testing.T) {
 		"account list", "audit", "awsgw", "bucket audit", "ca", "cluster nats-accounts", "cluster status", "daemon", "doctor", "env",
 		"locks doctor", "locks ls", "locks show", "locks watch", "man", "network flows", "network hosts", "network trace",
 		"quota ls", "quota requests", "up", "version", "vpcd", "console",
+		"backups ls", "backups status", "backups verify",
 		"host check", "host setup", "host undo",
 	}, looks)
 }

@@ -256,6 +256,7 @@ type Lease struct {
 func LeaseKeys() map[string]string {
 	return map[string]string{
 		"acm.issue":     "daemon",
+		"backup":        "daemon",
 		"s3.expire":     "daemon",
 		"dns.reconcile": "daemon", "route53.realize": "daemon", "route53.verify": "daemon", "iam.accounts": "daemon", "quota.reconcile": "awsgw",
 		"machines.monitor": "daemon", "gc.sweep": "daemon", "ec2.instances": "daemon", "ecs.scheduler": "daemon",

@@ -41,6 +41,7 @@ type daemonLocks struct {
 	// The daemon role.
 	acm             *kvsync.Lease
 	appScaling      *kvsync.Lease
+	backup          *kvsync.Lease
 	cloudMap        *kvsync.Lease
 	dns             *kvsync.Lease
 	ec2             *kvsync.Lease
@@ -83,6 +84,7 @@ func newDaemonLocks(store kvsync.KVStore, nodeName string, roles []node.Role, tt
 	}
 	l.acm = newLease(node.RoleDaemon, acm.LeaseKey)
 	l.appScaling = newLease(node.RoleDaemon, appscaling.LeaseKey)
+	l.backup = newLease(node.RoleDaemon, operator.BackupLeaseKey)
 	l.cloudMap = newLease(node.RoleDaemon, cloudmap.LeaseKey)
 	l.dns = newLease(node.RoleDaemon, dns.ReconcileLeaseKey)
 	l.ec2 = newLease(node.RoleDaemon, ec2.InstanceLeaseKey)

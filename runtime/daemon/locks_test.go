@@ -30,7 +30,7 @@ func TestEveryRoleAtOnceBuildsItsLeasesWithoutACollision(t *testing.T) {
 		assert.ElementsMatch(t, []string{"dns.reconcile", "route53.realize", "route53.verify", "s3.expire", "iam.accounts",
 			"machines.monitor", "gc.sweep", "ec2.instances", "acm.issue", "appscaling.track", "cloudmap.publish",
 			"ecs.scheduler", "ecr.maintain", "elbv2.datapath", "logs.maintain", "ochre.reaper", "rds.reconciler",
-			"markers.retire", "objects.scrub", "quota.reconcile", "vpcd.reconcile"}, keys)
+			"backup", "markers.retire", "objects.scrub", "quota.reconcile", "vpcd.reconcile"}, keys)
 
 		assert.Empty(t, newDaemonLocks(kvstore.OpenSyncBucket(js), "n1", []node.Role{node.RoleNATS, node.RoleDNS}, time.Second).leases)
 		assert.Panics(t, func() {

@@ -315,5 +315,6 @@ func (w *wiring) wireAggregates() {
 		Trace:      operator.NewNetworks(p.conn, p.log).Trace,
 	}.Domain())
 	w.add(p.blobSweep(w.locks.objectsScrub, w.list.BlobOwners()))
+	w.add(operator.ScheduledBackups(host, p.conn, w.locks.backup, p.opts.Version))
 	w.add(tagging.New(tagging.Deps{Kinds: w.list.Taggable(), Sealer: host.Sealer}).Domain())
 }

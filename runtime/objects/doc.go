@@ -5,6 +5,7 @@
 //	spinifex-objects   layout           the engine that is written to, and those that may still have blobs
 //	spinifex-objects   keys             the sealed master keys that rotations of the sealing key have added
 //	spinifex-nodes     objects.<node>   where a node serves its disk
+//	spinifex-nodes     objects-hold     until when a running backup postpones deletions
 //	spinifex-nodes     scrub.progress   the scrub that is running, or the last one
 //	spinifex-nodes     scrub.request    an operator's request for a scrub
 //	spinifex-nodes     scrub.inventory  the last comparison of records with blobs

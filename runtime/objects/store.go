@@ -34,6 +34,8 @@ type Store struct {
 	keys    atomic.Pointer[keys]
 	last    atomic.Pointer[reading]
 	reading *semaphore.Weighted
+	// lastHold is the last reading of the hold on deletions.
+	lastHold atomic.Pointer[holdReading]
 	// unshared has the URLs at which no other cloud was found.
 	unshared sync.Map
 }
@@ -204,9 +206,13 @@ func (r *resumingReader) Read(p []byte) (int, error) {
 func (r *resumingReader) Close() error { return r.body.Close() }
 
 // Delete implements objectstore.Store. A move may copy the blob at that moment; the sweep removes that copy.
-// A blob in another cloud's bucket is left to the sweep too: that cloud may still name it.
+// A blob in another cloud's bucket is left to the sweep too: that cloud may still name it. So is every blob
+// while a backup runs.
 func (s *Store) Delete(ctx context.Context, key string) error {
 	if err := objectstore.CheckKey(key); err != nil {
+		return err
+	}
+	if held, err := s.held(ctx, viewTTL); held || err != nil {
 		return err
 	}
 	v, err := s.view(ctx, viewTTL)

@@ -41,6 +41,11 @@ func (s *Store) findOrphans(ctx context.Context, owner objectstore.Owner) ([]mac
 		return nil, err
 	}
 	orphans, err := objectstore.Orphans(ctx, s, owner, time.Now().Add(-s.cfg.Objects.SweepAfter), sweepLimit)
+	if len(orphans) > 0 {
+		if err := s.checkNotHeld(ctx); err != nil {
+			return nil, err
+		}
+	}
 	var found []machinesapi.Garbage
 	for _, blob := range orphans {
 		found = append(found, machinesapi.Garbage{

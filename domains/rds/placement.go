@@ -116,7 +116,8 @@ func (d *database) placementOf(s *server, seen observations) machinesapi.Placeme
 	}
 	// An evacuation must not shut down a primary that a switchover can move in less time.
 	switchesOver := s.Name == d.Primary && d.Promotable || s.Name == d.Former
-	placement.Recover = !switchesOver || value(seen[s.Name].machine).Unreachable
+	bothDown := value(seen[s.Name].machine).Unreachable && !seen[d.Sync].Serving
+	placement.Recover = !switchesOver || bothDown
 	return placement
 }
 

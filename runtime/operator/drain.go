@@ -113,9 +113,12 @@ func (a *NodeAdmin) waitForDrain(
 	ctx context.Context, nodeName string, before []Lock, stranded []string, onMove func(Moved),
 ) ([]Moved, error) {
 	pending := map[string]string{} // previous holders by key
+	// The leases of a group have no known contenders, and may end without a successor. Its session never has one.
+	contended := map[string]bool{}
 	for _, lock := range before {
-		if lock.TTLMS > 0 && isOnNode(lock.Holder, nodeName) {
+		if lock.TTLMS > 0 && isOnNode(lock.Holder, nodeName) && !strings.Contains(lock.Key, ".=session.") {
 			pending[lock.Key] = lock.Holder
+			contended[lock.Key] = len(lock.Contenders) > 0
 		}
 	}
 	moves := []Moved{}
@@ -131,7 +134,7 @@ func (a *NodeAdmin) waitForDrain(
 		}
 		for key, from := range pending {
 			to := holders[key]
-			awaitsSuccessor := to == "" && !slices.Contains(stranded, key)
+			awaitsSuccessor := to == "" && contended[key] && !slices.Contains(stranded, key)
 			if err != nil || isOnNode(to, nodeName) || awaitsSuccessor {
 				continue
 			}

@@ -60,6 +60,8 @@ type holder struct {
 	SeaweedFS netip.AddrPort `json:"seaweedfs"`
 	// NoWeed says why the node cannot run SeaweedFS.
 	NoWeed string `json:"no_weed,omitempty"`
+	// Zone repeats the node's availability zone for the processes that may not read the records of machines.
+	Zone string `json:"zone,omitempty"`
 }
 
 // configuredS3 reads the endpoint of the settings.

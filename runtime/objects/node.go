@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/providers/objectstore/files"
@@ -34,6 +35,8 @@ const defaultPort = 6224
 type Node struct {
 	*Store
 	log *slog.Logger
+	// machines has the zones of the nodes.
+	machines *kvstore.Bucket
 
 	listener   net.Listener
 	weed       *seaweed.Server
@@ -50,6 +53,7 @@ type Node struct {
 // NewNode returns the store of a process that runs the daemon. It does no I/O.
 func NewNode(cfg *config.Config, nodeID string, bucket func(name string) *kvstore.Bucket, log *slog.Logger) *Node {
 	n := &Node{Store: New(cfg, bucket), log: log, self: holder{Node: cfg.Node.Name, NodeID: nodeID}}
+	n.machines = bucket(machinesapi.Bucket)
 	n.limiter = newLimiter(cfg.Objects.ScrubMiB)
 	n.downSince = map[string]time.Time{}
 	n.local = files.New(filepath.Join(cfg.Node.DataDir, "objects", "files"), node.BlobReserve)
@@ -112,15 +116,21 @@ func (n *Node) Serve(ctx context.Context) error {
 }
 
 // Register publishes the node's addresses, and in a new cloud the layout of its settings. It writes once for each
-// start, which makes the other nodes look for copies that this one has lost, and when weed appears or disappears.
+// start, which makes the other nodes look for copies that this one has lost, when weed appears or disappears, and
+// when the node's zone changes.
 func (n *Node) Register(ctx context.Context) error {
 	noWeed := ""
 	if _, err := exec.LookPath(n.cfg.Objects.Weed); err != nil {
 		noWeed = err.Error()
 	}
-	if n.registered && noWeed == n.self.NoWeed {
+	zone := n.self.Zone
+	if zones, err := machinesapi.ReadZones(ctx, n.machines); err == nil { // blobs must not depend on that bucket
+		zone = zones[n.self.Node]
+	}
+	if n.registered && noWeed == n.self.NoWeed && zone == n.self.Zone {
 		return nil
 	}
+	n.self.Zone = zone
 	n.registered, n.self.NoWeed, n.self.Joined = false, noWeed, time.Now().UTC()
 	if err := n.ensureLayout(ctx); err != nil {
 		return err

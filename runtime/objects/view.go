@@ -155,6 +155,7 @@ func (s *Store) connect(v *view) error {
 			local = s.local
 		}
 		node := replicated.NewNode(k.identity, h.Node, h.Addr.String(), local)
+		node.Zone = h.Zone
 		v.nodes, v.closers = append(v.nodes, node), append(v.closers, node.Close)
 		members = append(members, seaweed.Member{Addr: h.SeaweedFS, Node: node})
 	}

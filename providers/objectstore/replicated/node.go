@@ -37,6 +37,9 @@ func (f *failure) recent() bool {
 
 // Node is the client of one node's Server.
 type Node struct {
+	// Zone is the node's failure domain, or "" if it has none. Set it before the first use.
+	Zone string
+
 	name, addr string
 	transport  *http.Transport
 	store      objectstore.Store

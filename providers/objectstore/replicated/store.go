@@ -20,8 +20,9 @@ const copies = 2
 type Store []*Node
 
 // placement orders the nodes for a key: the preferred ones, then the local one, then the rest by hash. Nodes that have
-// failed come last.
-func (s Store) placement(key string, preferred ...string) []*Node {
+// failed come last. The nodes in taken have a copy and are left out. Others in their zones, or without taken in the
+// zone of the first node, come after those of other zones.
+func (s Store) placement(key string, preferred, taken []string) []*Node {
 	rank := map[*Node]int{}
 	for _, n := range s {
 		if !n.local {
@@ -36,7 +37,19 @@ func (s Store) placement(key string, preferred ...string) []*Node {
 			rank[n] += 1 << 20
 		}
 	}
-	return slices.SortedFunc(slices.Values(s), func(a, b *Node) int { return cmp.Compare(rank[a], rank[b]) })
+	byRank := func(a, b *Node) int { return cmp.Compare(rank[a], rank[b]) }
+	holds := func(n *Node) bool { return slices.Contains(taken, n.name) }
+	if len(taken) == 0 && len(s) > 0 {
+		first := slices.MinFunc(s, byRank)
+		holds = func(n *Node) bool { return n == first }
+	}
+	for _, n := range s {
+		sharesZone := func(other *Node) bool { return other != n && holds(other) && other.Zone == n.Zone }
+		if n.Zone != "" && slices.ContainsFunc(s, sharesZone) {
+			rank[n] += 1 << 17
+		}
+	}
+	return slices.SortedFunc(slices.Values(s.without(taken)), byRank)
 }
 
 // Put implements objectstore.Store. With three nodes or more it succeeds only once two have the blob. Of two nodes one
@@ -53,7 +66,7 @@ func (s Store) PutAt(ctx context.Context, places []string, key string, body io.R
 	if err := objectstore.CheckName(key); err != nil {
 		return 0, err
 	}
-	order := s.placement(key, places...)
+	order := s.placement(key, places, nil)
 	first := min(copies, len(order))
 	checked := objectstore.NewBody(ctx, body, size)
 	stored, err := stream(ctx, order[:first], key, checked, size, len(order) > first)
@@ -205,7 +218,7 @@ func (s Store) Vacancies(name string, taken []string) []objectstore.Replica {
 		return nil
 	}
 	var vacancies []objectstore.Replica
-	for _, n := range s.without(taken).placement(name) {
+	for _, n := range s.placement(name, nil, taken) {
 		vacancies = append(vacancies, objectstore.ReplicaIn(n.store, n.name, objectstore.Info{Key: name}))
 	}
 	return vacancies

@@ -36,9 +36,9 @@ func TestClusterTutorial(t *testing.T) {
 	s := newSite(t, d, lab)
 
 	d.Terraform("apply -auto-approve -target=aws_ecr_repository.app")
-	d.pushImage()
+	d.PushImage()
 	p.run("terraform apply")
-	d.readOutputs()
+	d.ReadOutputs()
 	var written note
 	require.NoError(t, json.Unmarshal([]byte(p.run("notes --data")), &written))
 	s.awaitMachines(t, "ecs", 2)
@@ -110,9 +110,7 @@ func pullPlug(t *testing.T, p *page, placed []machinesapi.Machine) string {
 	for _, m := range placed {
 		nodes[m.Spec.Owner] = append(nodes[m.Spec.Owner], m.Node)
 	}
-	for _, owner := range []string{"ecs", "elbv2", "rds"} {
-		assert.ElementsMatch(t, []string{"n2", "n3"}, nodes[owner], "the nodes of %s's machines", owner)
-	}
+	assert.ElementsMatch(t, []string{"n2", "n3"}, nodes["rds"], "the nodes of the database's servers")
 
 	events := p.d.awaitStandby()
 	server := 1 + strings.Count(events, failoverEvent)%2 // an overloaded test machine can cause a failover

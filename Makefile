@@ -171,6 +171,7 @@ e2e: go-present ## Run the long forms of the end-to-end tests (hours, as root)
 	$(GO) test -count=1 -timeout 20m -tags debian -p 1 -run Debian ./tests/e2e/instances ./tests/e2e/guestapi -args -debian $(CURDIR)/.tools/debian.tar.zst
 	$(GO) test -count=1 -timeout 60m ./tests/e2e/terraform -args -full -debian $(CURDIR)/.tools/debian.tar.zst
 	$(GO) test -count=1 -timeout 60m ./tests/e2e/notes -args -full -debian $(CURDIR)/.tools/debian.tar.zst
+	$(GO) test -count=1 -timeout 60m -v ./tests/e2e/faults -args -full
 	$(GO) test -count=1 -timeout 25m ./tests/e2e/health -args -full
 	$(GO) test -count=1 -timeout 20m ./tests/e2e/s3 -args -full
 	$(GO) test -count=1 -timeout 40m ./tests/e2e/eks -args -full

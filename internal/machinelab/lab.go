@@ -104,6 +104,8 @@ type Lab struct {
 
 	t     testing.TB
 	nodes []cloud.Options
+	// appliances are the images that the nodes were given.
+	appliances [][]string
 }
 
 // newLab creates the hosts and the options of their nodes.
@@ -174,40 +176,45 @@ func Start(t testing.TB, o Options) *Lab {
 // ProvideImages gives each node the images of Options.Appliances.
 func (l *Lab) ProvideImages(appliances ...[]string) {
 	l.t.Helper()
+	l.appliances = append(l.appliances, appliances...)
+	for node := range l.Nodes {
+		l.provideTo(node, appliances)
+	}
+}
+
+func (l *Lab) provideTo(node int, appliances [][]string) {
+	l.t.Helper()
 	if file := os.Getenv(PreparedImages); file != "" {
-		l.load(file)
+		l.load(node, file)
 		return
 	}
 	for _, packages := range appliances {
-		l.provide(packages)
+		l.provide(node, packages)
 	}
 }
 
-// load loads a file of prepared images on each node. It may take longer than cloud.Node allows a command.
-func (l *Lab) load(file string) {
+// load loads a file of prepared images on a node. It may take longer than cloud.Node allows a command.
+func (l *Lab) load(i int, file string) {
 	l.t.Helper()
-	for i, node := range l.nodes {
-		args := []string{node.Binary, "images", "prepare", "--from", file, "--config", l.Nodes[i].ConfigFile()}
-		line := slices.Concat(node.Command, args)
-		cmd := exec.CommandContext(l.t.Context(), line[0], line[1:]...)
-		cmd.Env = slices.Concat(process.CleanEnv(), node.Env)
-		out, err := cmd.CombinedOutput()
-		require.NoError(l.t, err, "%s", out)
-	}
+	node := l.nodes[i]
+	args := []string{node.Binary, "images", "prepare", "--from", file, "--config", l.Nodes[i].ConfigFile()}
+	line := slices.Concat(node.Command, args)
+	cmd := exec.CommandContext(l.t.Context(), line[0], line[1:]...)
+	cmd.Env = slices.Concat(process.CleanEnv(), node.Env)
+	out, err := cmd.CombinedOutput()
+	require.NoError(l.t, err, "%s", out)
 }
 
-// provide puts the image of a list of packages into the cache of each node, as if apt had built it for every suite.
-func (l *Lab) provide(packages []string) {
+// provide puts the image of a list of packages into the cache of a node, as if apt had built it for every suite.
+func (l *Lab) provide(node int, packages []string) {
 	l.t.Helper()
 	dir, err := hostimage.Build(l.t.Context(), packages)
 	require.NoError(l.t, err)
-	for _, n := range l.Nodes {
-		cache := filepath.Join(n.Dir, "machines", "images")
-		require.NoError(l.t, os.MkdirAll(cache, 0o700))
-		for _, suite := range []string{"", "bookworm", "trixie"} {
-			key := appliance.SuiteKey(suite, packages)
-			require.NoError(l.t, os.Symlink(dir, filepath.Join(cache, key+".image")))
-		}
+	cache := filepath.Join(l.Nodes[node].Dir, "machines", "images")
+	require.NoError(l.t, os.MkdirAll(cache, 0o700))
+	for _, suite := range []string{"", "bookworm", "trixie"} {
+		key := appliance.SuiteKey(suite, packages)
+		require.NoError(l.t, os.Symlink(dir, filepath.Join(cache, key+".image")))
 	}
 }
 

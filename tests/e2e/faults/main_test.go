@@ -4,7 +4,9 @@ import (
 	"flag"
 	"testing"
 
+	"github.com/mulgadc/spinifex/internal/ekslab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
+	"github.com/mulgadc/spinifex/internal/noteslab"
 )
 
 var (
@@ -13,5 +15,9 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	machinelab.Main(m, &binary)
+	var tools []string
+	if flag.Parse(); *full {
+		tools = append(noteslab.Tools(), ekslab.Tools()...)
+	}
+	machinelab.MainWithTools(m, &binary, tools)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/mulgadc/spinifex/internal/ekslab"
 	"github.com/mulgadc/spinifex/internal/elblab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
+	"github.com/mulgadc/spinifex/internal/noteslab"
 )
 
 // expand writes a copy of one of the example's files with its ${...} values, and returns the path.
@@ -81,7 +82,7 @@ func (d *deployment) runOnInstance(t *testing.T) {
 	require.Zero(t, imported.Status, imported.Stderr)
 	d.admit(t, "notes-app", 8080, machinelab.Router+"/32")
 	d.createRole("notes-instance", "ec2.amazonaws.com")
-	bundle := pack(t, "app.tar.gz", applicationFiles(d.Root)...)
+	bundle := noteslab.Pack(t, "app.tar.gz", noteslab.ApplicationFiles(d.Root)...)
 	d.Run(fmt.Sprintf(`aws s3 cp %s s3://%s/notes/app.tar.gz
 		aws iam create-instance-profile --instance-profile-name notes
 		aws iam add-role-to-instance-profile --instance-profile-name notes --role-name notes-instance`,

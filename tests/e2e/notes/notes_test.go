@@ -22,6 +22,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/rds/catalog"
 	"github.com/mulgadc/spinifex/internal/ekslab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
+	"github.com/mulgadc/spinifex/internal/noteslab"
 	"github.com/mulgadc/spinifex/internal/rdslab"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
@@ -34,7 +35,17 @@ var (
 
 func TestMain(m *testing.M) {
 	ekslab.ParseFlags()
-	ekslab.Run(m, &binary, "terraform", "terraform-provider-aws", "notes-libraries", "aws2")
+	ekslab.Run(m, &binary, noteslab.Tools()...)
+}
+
+// deployment has the steps that these tests share.
+type deployment struct {
+	*noteslab.Deployment
+	t *testing.T
+}
+
+func newDeployment(t *testing.T, lab *machinelab.Lab) *deployment {
+	return &deployment{noteslab.New(t, lab, binary), t}
 }
 
 func TestNotes(t *testing.T) {
@@ -55,9 +66,9 @@ func TestNotes(t *testing.T) {
 	d.Run("spinifex host setup --config " + d.Node.ConfigFile())
 	d.Terraform("fmt -check -diff")
 	d.Terraform("apply -auto-approve -target=aws_ecr_repository.app")
-	d.pushImage()
+	d.PushImage()
 	d.Terraform("apply -auto-approve")
-	d.readOutputs()
+	d.ReadOutputs()
 
 	t.Run("Fargate", func(t *testing.T) {
 		assert.ElementsMatch(t, d.Node.Dig(d.LoadBalancer.Value), d.Node.Dig("notes.example.com"))

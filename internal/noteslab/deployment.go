@@ -1,4 +1,4 @@
-package notes
+package noteslab
 
 import (
 	"encoding/json"
@@ -18,39 +18,45 @@ type output[T any] struct {
 	Value T `json:"value"`
 }
 
-// outputs are the outputs of the example's Terraform configuration.
-type outputs struct {
+// Outputs are the outputs of the example's Terraform configuration.
+type Outputs struct {
 	URL          output[string]            `json:"url"`
 	LoadBalancer output[string]            `json:"load_balancer"`
 	Repository   output[string]            `json:"repository"`
 	Environment  output[map[string]string] `json:"environment"`
 }
 
-// deployment is a user's shell in a copy of the example's Terraform directory.
-type deployment struct {
-	outputs
+// Deployment is a user's shell in a copy of the example's Terraform directory.
+type Deployment struct {
+	Outputs
 	*terraformlab.Shell
 	t *testing.T
 }
 
-func newDeployment(t *testing.T, lab *machinelab.Lab) *deployment {
+// Tools returns the tools that machinelab.MainWithTools must install for a Deployment.
+func Tools() []string { return []string{"terraform", "terraform-provider-aws", "notes-libraries", "aws2"} }
+
+// New returns a Deployment whose shell uses the first node. It deploys nothing yet.
+func New(t *testing.T, lab *machinelab.Lab, binary string) *Deployment {
 	example := filepath.Join(elblab.Try(process.Root()).Must(t), "examples", "notes", "terraform")
-	d := &deployment{t: t, Shell: terraformlab.New(t, lab.Nodes[0], binary, example)}
+	d := &Deployment{t: t, Shell: terraformlab.New(t, lab.Nodes[0], binary, example)}
 	t.Cleanup(d.explainFailure)
 	return d
 }
 
-func (d *deployment) readOutputs() {
-	require.NoError(d.t, json.Unmarshal([]byte(d.Run("terraform output -json")), &d.outputs))
+// ReadOutputs updates Outputs.
+func (d *Deployment) ReadOutputs() {
+	require.NoError(d.t, json.Unmarshal([]byte(d.Run("terraform output -json")), &d.Outputs))
 }
 
-func (d *deployment) pushImage() {
-	d.readOutputs()
+// PushImage builds the application's image and pushes it to the repository, which must exist.
+func (d *Deployment) PushImage() {
+	d.ReadOutputs()
 	d.Run(fmt.Sprintf(`skopeo copy --dest-creds "AWS:$(aws ecr get-login-password)" docker-archive:%s docker://%s:v1`,
 		buildImage(d.t, d.Root), d.Repository.Value))
 }
 
-func (d *deployment) explainFailure() {
+func (d *Deployment) explainFailure() {
 	if !d.t.Failed() {
 		return
 	}

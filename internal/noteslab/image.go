@@ -1,4 +1,4 @@
-package notes
+package noteslab
 
 import (
 	"compress/gzip"
@@ -19,8 +19,8 @@ import (
 	"github.com/mulgadc/spinifex/providers/machine/image"
 )
 
-// pack writes a tar file with the given arguments of tar, and returns its path.
-func pack(t *testing.T, file string, args ...string) string {
+// Pack writes a tar file with the given arguments of tar, and returns its path.
+func Pack(t *testing.T, file string, args ...string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), file)
 	out, err := exec.CommandContext(t.Context(), "tar", append([]string{"-caf", path}, args...)...).CombinedOutput()
@@ -28,8 +28,8 @@ func pack(t *testing.T, file string, args ...string) string {
 	return path
 }
 
-// applicationFiles are the arguments of tar for app.py and its libraries.
-func applicationFiles(root string) []string {
+// ApplicationFiles are the arguments of tar for app.py and its libraries.
+func ApplicationFiles(root string) []string {
 	return []string{
 		"--mode=a+rX",
 		"-C", filepath.Join(root, ".tools", "notes-libraries"), ".",
@@ -53,8 +53,8 @@ func buildImage(t *testing.T, root string) string {
 		},
 	})).Must(t)
 	for _, file := range []string{
-		pack(t, "python.tar", "-C", filepath.Join(python, image.FormatRootFS), "."),
-		pack(t, "app.tar", append([]string{`--transform=s,^\.,app,`}, applicationFiles(root)...)...),
+		Pack(t, "python.tar", "-C", filepath.Join(python, image.FormatRootFS), "."),
+		Pack(t, "app.tar", append([]string{`--transform=s,^\.,app,`}, ApplicationFiles(root)...)...),
 	} {
 		layer := elblab.Try(tarball.LayerFromFile(file, tarball.WithCompressionLevel(gzip.NoCompression))).Must(t)
 		built = elblab.Try(mutate.AppendLayers(built, layer)).Must(t)

@@ -1,0 +1,2 @@
+// Package noteslab deploys the example application, examples/notes, in tests.
+package noteslab

@@ -6,15 +6,30 @@ import (
 	"encoding/binary"
 	"net"
 	"net/netip"
+	"strings"
 
 	"golang.org/x/net/icmp"
 	ipv6icmp "golang.org/x/net/ipv6"
 	"golang.org/x/sys/unix"
 )
 
-// announce tells the neighbours of a device that an address is here now: those who knew it elsewhere send to the old
+// Announce implements netdriver.Announcer.
+func (d *Driver) Announce() error {
+	var addresses []netip.Addr
+	for k := range d.have {
+		if text, ok := strings.CutPrefix(k.name, d.opts.Uplink+" proxy "); ok && k.vpc == "" && k.kind == kindNeigh {
+			addresses = append(addresses, netip.MustParseAddr(text)) // neigh.name has written it
+		}
+	}
+	if len(addresses) == 0 {
+		return nil
+	}
+	return d.host.announce(d.opts.Uplink, addresses...)
+}
+
+// announce tells the neighbours of a device that addresses are here now: those who knew them elsewhere send to the old
 // host otherwise until their entry expires.
-func (s *space) announce(device string, a netip.Addr) error {
+func (s *space) announce(device string, addresses ...netip.Addr) error {
 	l, err := s.nl.LinkByName(device)
 	if err != nil {
 		return err
@@ -29,13 +44,18 @@ func (s *space) announce(device string, a netip.Addr) error {
 			return err
 		}
 		defer unix.Close(fd)
-		frame, err := announcement(mac, a)
-		if err != nil {
-			return err
+		for _, a := range addresses {
+			frame, err := announcement(mac, a)
+			if err != nil {
+				return err
+			}
+			to := unix.SockaddrLinklayer{Ifindex: l.Attrs().Index, Halen: 6}
+			copy(to.Addr[:], frame[:6])
+			if err := unix.Sendto(fd, frame, 0, &to); err != nil {
+				return err
+			}
 		}
-		to := unix.SockaddrLinklayer{Ifindex: l.Attrs().Index, Halen: 6}
-		copy(to.Addr[:], frame[:6])
-		return unix.Sendto(fd, frame, 0, &to)
+		return nil
 	})
 }
 

@@ -158,6 +158,7 @@ type vpcCompiler struct {
 	ways     map[string]string
 	// balancers are the ports with Balances.
 	balancers []*netdriver.Port
+	failovers []failoverPair
 }
 
 func newVPCCompiler(cfg *Options, host *netdriver.Host, v *netdriver.VPC, all map[string]*netdriver.VPC) *vpcCompiler {
@@ -190,7 +191,9 @@ func newVPCCompiler(cfg *Options, host *netdriver.Host, v *netdriver.VPC, all ma
 	}
 	delete(hosts, netip.Addr{})
 	vc.hosts = slices.SortedFunc(maps.Keys(hosts), netip.Addr.Compare)
-	vc.tables = tableNumbers(slices.Concat(ids, slices.Sorted(maps.Keys(targets)), vc.detourIDs()), vc.hosts)
+	vc.failovers = failoverPairs(v)
+	ids = slices.Concat(ids, slices.Sorted(maps.Keys(targets)), vc.detourIDs(), vc.handoverIDs())
+	vc.tables = tableNumbers(ids, vc.hosts)
 	if vc.families = cfg.families(v); vc.six() {
 		vc.ways = waysIn(v)
 	}
@@ -277,6 +280,7 @@ func (c *vpcCompiler) compile() {
 	c.compileAPI()
 	c.compileRoutes()
 	c.compileBalancers()
+	c.compileFailovers()
 	for _, p := range v.Peerings {
 		if other := c.peers[p.VPC]; other != nil {
 			c.compilePeering(p, other)
@@ -490,8 +494,13 @@ func (c *vpcCompiler) localPortItems(o portObject) []item {
 			items = append(items, c.localPortRules(f, o, dev)...)
 		}
 	}
-	for _, a := range p.Addrs {
-		if public, ok := p.Public[a]; ok && c.vpc.InternetGateway != "" {
+	for i, a := range p.Addrs {
+		public, ok := p.Public[a]
+		switch {
+		case !ok || c.vpc.InternetGateway == "":
+		case i == 0 && p.Standby != "": // compileFailovers has the way in
+			items = append(items, c.outboundElement(a, public))
+		default:
 			items = append(items, c.elasticItems(a, public)...)
 		}
 	}

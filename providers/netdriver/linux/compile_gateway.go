@@ -4,6 +4,7 @@ package linux
 
 import (
 	"net/netip"
+	"slices"
 
 	"github.com/google/nftables"
 
@@ -56,10 +57,14 @@ func nodeItems(f family, nodes []netip.Addr) []item {
 			items = append(items, hostItem(netdriver.StepVPC, kindElement, e.name(), e.spec(), "", e))
 		}
 	}
-	for name, ch := range map[string]*chain{
-		chainHost:  guestsMayNot(nftables.ChainHookInput),
-		chainNodes: guestsMayNot(nftables.ChainHookForward, member(true, set)),
-	} {
+	toNodes := guestsMayNot(nftables.ChainHookForward, member(true, set))
+	if f == ipv4 {
+		// Once an address has moved, this host sees only the replies of its older connections, and finds them invalid.
+		// The VPC's namespace sees both directions, and has dropped what is really invalid.
+		replies := newRule(from(uplinkPrefix+"*"), tracked("invalid", stateInvalid), midstream(), accept())
+		toNodes.rules = slices.Insert(toNodes.rules, 1, replies)
+	}
+	for name, ch := range map[string]*chain{chainHost: guestsMayNot(nftables.ChainHookInput), chainNodes: toNodes} {
 		items = append(items, hostItem(netdriver.StepVPC, kindChain, f.name(name), ch.spec(), "", ch))
 	}
 	return items
@@ -102,8 +107,14 @@ func (c *vpcCompiler) elasticItems(private, public netip.Addr) []item {
 	typ := setType{dataAddr, dataAddr}
 	return append([]item{
 		c.element(netdriver.StepElasticIP, element{setPublic, typ, elem(addrKey(public), addrKey(private))}),
-		c.element(netdriver.StepElasticIP, element{setPrivate, typ, elem(addrKey(private), addrKey(public))}),
+		c.outboundElement(private, public),
 	}, c.publicAddr(netdriver.StepElasticIP, public, device(uplinkPrefix, c.vpc.ID))...)
+}
+
+// outboundElement gives the flows that a port opens its public address.
+func (c *vpcCompiler) outboundElement(private, public netip.Addr) item {
+	e := element{setPrivate, setType{dataAddr, dataAddr}, elem(addrKey(private), addrKey(public))}
+	return c.element(netdriver.StepElasticIP, e)
 }
 
 // publicAddr leads the host's packets for a public address to a gateway, and answers for it on the uplink.

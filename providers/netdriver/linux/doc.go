@@ -20,6 +20,8 @@
 //	  - Elastic IPs are translated on the host that has the port. A NAT gateway is a namespace of its own on one host, plugged into the
 //	    VPC as a guest is: the kernel follows each flow there once more, as that of the gateway's address. What guests send to IPv4
 //	    hosts by IPv6 goes through a TUN device there, behind which somebody has to run a nat64.Translator.
+//	  - The public address of a port with a standby is translated on both their hosts and announced by one. Each passes
+//	    the connections that it does not know to the other.
 //
 // # How it converges
 //

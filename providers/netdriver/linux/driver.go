@@ -106,6 +106,7 @@ var (
 
 	_ netdriver.FlowCounter = (*Driver)(nil)
 	_ netdriver.HostKeeper  = (*Driver)(nil)
+	_ netdriver.Announcer   = (*Driver)(nil)
 )
 
 // New opens the host's network.
@@ -124,7 +125,10 @@ func (d *Driver) Name() string { return "linux" }
 
 // Capabilities are those of the driver on this machine, which has IPv6 or not.
 func Capabilities() netdriver.Capabilities {
-	can := netdriver.Capabilities{netdriver.CapForwarding, netdriver.CapInternet, netdriver.CapPeering, netdriver.CapGuestServices, netdriver.CapFlowLogs, netdriver.CapInnerRoutes, netdriver.CapPrivateNAT}
+	can := netdriver.Capabilities{
+		netdriver.CapForwarding, netdriver.CapInternet, netdriver.CapPeering, netdriver.CapGuestServices,
+		netdriver.CapFlowLogs, netdriver.CapInnerRoutes, netdriver.CapPrivateNAT, netdriver.CapAddressFailover,
+	}
 	if _, err := os.Stat("/proc/sys/net/ipv6"); err == nil {
 		can = append(can, netdriver.CapIPv6)
 		if nat64.Supported() {

@@ -33,7 +33,7 @@ func mayEndFlows(c change) bool {
 type forbidden struct {
 	// check is made for the first flow: most of a large VPC's flows are on other hosts.
 	check func() *netdriver.Checker
-	// public has the pairs of a private and its public address.
+	// public has the pairs of a private address and an address that stands for it.
 	public map[[2]netip.Addr]bool
 	// balancers are the ports with Balances by the mark of their flows.
 	balancers map[uint32]*netdriver.Port
@@ -48,6 +48,13 @@ func newForbidden(v *netdriver.VPC, all map[string]*netdriver.VPC, compiled *vpc
 		}
 		for private, public := range p.Public {
 			f.public[[2]netip.Addr{private, public}] = true
+		}
+	}
+	for _, pair := range failoverPairs(v) {
+		if pair.standby != nil { // its flows stay when the addresses return
+			private := pair.port.Addrs[0]
+			f.public[[2]netip.Addr{pair.standby.Addrs[0], private}] = true
+			f.public[[2]netip.Addr{pair.standby.Addrs[0], pair.port.Public[private]}] = true
 		}
 	}
 	for _, n := range v.NATGateways {

@@ -4,6 +4,9 @@
 //	view.go       View: EC2's records and where things are, complete or not at all
 //	model.go      records → model of the network drivers (pure)
 //	host.go       convergence of this host, on every node, without a lease
+//	liveness.go   heartbeats between hosts: who is silent or starting
+//	failover.go   which of a port and its standby serves, on every node, without a lease
+//	drain.go      the NAT gateways that a drained node still has
 //	reconcile.go  what is the same for all hosts, on one node: the startup pass and the drift loop
 //	plan.go       NAT gateways × hosts → where each translates, and what its owner is told (pure)
 //	restore.go    what this host had last, on its disk, for a start without the store

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/network/networkapi"
@@ -50,6 +51,8 @@ type Deps struct {
 	Lease *kvsync.Lease
 	// GuestAPI decides whether this host's guests get access to the cloud's APIs; nil means never.
 	GuestAPI func(networkapi.Defaults) bool
+	// Drained reports whether the node is drained; nil means never.
+	Drained func() bool
 	// Log receives what the loops do; nil discards it.
 	Log *slog.Logger
 	// Observe is told of each pass by the loop's name, for metrics; nil is fine. It must not block.
@@ -67,12 +70,24 @@ type Service struct {
 	hostWake, leaderWake   func()
 	hostWoken, leaderWoken <-chan struct{}
 
-	// turn has one element; who has taken it uses the driver and looked.
+	// turn has one element. Who has taken it may run a pass, and use the three fields that follow.
 	turn   chan struct{}
 	looked time.Time // when the host was last looked at
 	fault  string    // as it was said last
 	// gateways are the NAT gateways on this host after the last pass, as they were said last; nil before the first one.
 	gateways []string
+
+	// driving guards the driver and the fields that follow. Unlike turn, it is never held while waiting for the store.
+	driving sync.Mutex
+	// wanted and prune are those of the last pass, and diverted the ports that were last diverted.
+	wanted    *netdriver.Host
+	prune     bool
+	diverted  []string
+	announced time.Time
+
+	live          *liveness
+	watched       atomic.Pointer[map[string]netip.Addr]
+	announceUntil atomic.Pointer[time.Time]
 
 	// sharedLooked is when the leader last looked at what all hosts share. Only the reconcile uses it.
 	sharedLooked time.Time
@@ -96,7 +111,11 @@ func New(deps Deps) (*Service, error) {
 	if deps.Applied == nil {
 		deps.Applied = func(*netdriver.Host, *Snapshot) {}
 	}
+	if deps.Drained == nil {
+		deps.Drained = func() bool { return false }
+	}
 	s := &Service{deps: deps, turn: make(chan struct{}, 1)}
+	s.live = &liveness{bucket: deps.Network, node: deps.Node, started: time.Now()}
 	s.hostWake, s.hostWoken = reconciler.NewWake()
 	s.leaderWake, s.leaderWoken = reconciler.NewWake()
 	s.view = NewView(deps.EC2, deps.Network, func() { s.hostWake(); s.leaderWake() }, deps.Log)
@@ -126,7 +145,10 @@ func (s *Service) RunHost(ctx context.Context) error {
 // keepHost calls the driver's KeepHost until ctx ends. It is no part of a pass, because it must work without the store.
 func (s *Service) keepHost(ctx context.Context, keeper netdriver.HostKeeper) {
 	for s.take(ctx) == nil {
-		if keeper.KeepHost(ctx) && !s.looked.IsZero() {
+		s.driving.Lock()
+		damaged := keeper.KeepHost(ctx)
+		s.driving.Unlock()
+		if damaged && !s.looked.IsZero() {
 			s.looked = time.Time{}
 			s.hostWake()
 		}
@@ -146,8 +168,13 @@ func (s *Service) pass(ctx context.Context) (reconciler.Result, error) {
 	}
 	defer s.give()
 	now, err := s.converge(ctx, false)
-	if err != nil || now.Complete {
+	switch {
+	case err != nil:
 		return reconciler.Result{}, err
+	case s.announce():
+		return reconciler.Result{Revisit: announceEvery}, nil
+	case now.Complete:
+		return reconciler.Result{}, nil
 	}
 	return reconciler.Result{Revisit: deadAfter}, nil
 }
@@ -184,22 +211,13 @@ func (s *Service) converge(ctx context.Context, look bool) (*Snapshot, error) {
 	look = look || time.Since(s.looked) >= lookEvery
 	host := netdriver.ForHost(now.VPCs, s.deps.Underlay, now.nodes())
 	host.GuestAPI = s.deps.GuestAPI != nil && s.deps.GuestAPI(now.Defaults())
-	begin := time.Now()
+	s.watchHosts(ctx, now)
+	s.driving.Lock()
+	s.wanted = host
 	// Without this host's own record no port is on it: the places were lost, or are yet to be written.
-	prune := now.Complete && now.places().underlay[s.deps.Node].IsValid()
-	actions, err := s.deps.Driver.Plan(ctx, host, netdriver.PlanOptions{Observe: look, Prune: prune})
-	if err != nil {
-		return nil, fmt.Errorf("plan the host's network: %w", err)
-	}
-	planned := time.Since(begin)
-	if err = s.deps.Driver.Apply(ctx, actions); err != nil {
-		err = fmt.Errorf("apply %d changes to the host's network: %w", len(actions), err)
-	}
-	if len(actions) > 0 {
-		s.deps.Log.Info("host network changed", "actions", len(actions), "first", actions[0].String(), "looked", look,
-			"plan_ms", planned.Milliseconds(), "apply_ms", (time.Since(begin) - planned).Milliseconds(), "failed",
-			err != nil)
-	}
+	s.prune = now.Complete && now.places().underlay[s.deps.Node].IsValid()
+	err = s.applyWanted(ctx, look)
+	s.driving.Unlock()
 	if err != nil {
 		s.looked = time.Time{}
 		s.say(ctx, err.Error(), s.gateways)
@@ -211,6 +229,32 @@ func (s *Service) converge(ctx context.Context, look bool) (*Snapshot, error) {
 	s.say(ctx, "", gatewaysOn(host))
 	s.deps.Applied(host, now)
 	return now, nil
+}
+
+// applyWanted gives the driver the network of the last pass, with the addresses of unfit ports diverted. The caller
+// holds driving.
+func (s *Service) applyWanted(ctx context.Context, look bool) error {
+	host, diverted := divert(s.wanted, s.live.current())
+	begin := time.Now()
+	actions, err := s.deps.Driver.Plan(ctx, host, netdriver.PlanOptions{Observe: look, Prune: s.prune})
+	if err != nil {
+		return fmt.Errorf("plan the host's network: %w", err)
+	}
+	planned := time.Since(begin)
+	if err = s.deps.Driver.Apply(ctx, actions); err != nil {
+		err = fmt.Errorf("apply %d changes to the host's network: %w", len(actions), err)
+	}
+	if len(actions) > 0 {
+		s.deps.Log.Info("host network changed", "actions", len(actions), "first", actions[0].String(), "looked", look,
+			"plan_ms", planned.Milliseconds(), "apply_ms", (time.Since(begin) - planned).Milliseconds(), "failed",
+			err != nil)
+	}
+	if !slices.Equal(diverted, s.diverted) {
+		s.diverted = diverted
+		s.deps.Log.Info("diverted interfaces changed", "interfaces", diverted)
+		s.startAnnouncing()
+	}
+	return err
 }
 
 // restore writes anew where things of this host are, when the bucket has lost it.
@@ -279,7 +323,7 @@ func (s *Service) RunBeat(ctx context.Context) error {
 // beat writes the host's record. Its revision is the sign of life.
 func (s *Service) beat(ctx context.Context, fault string, gateways []string) error {
 	host := &networkapi.Host{Node: s.deps.Node, Underlay: s.deps.Underlay, IPv6: s.deps.IPv6(),
-		Driver: s.deps.Driver.Name(), Fault: fault, Gateways: gateways}
+		Driver: s.deps.Driver.Name(), Fault: fault, Gateways: gateways, Draining: s.deps.Drained()}
 	for _, c := range s.deps.Driver.Capabilities() {
 		host.Capabilities = append(host.Capabilities, string(c))
 	}
@@ -339,7 +383,9 @@ func (s *Service) plug(ctx context.Context, id, namespace, device string) error 
 		if port == nil {
 			return fmt.Errorf("plug %s: the interface was deleted", id)
 		}
+		s.driving.Lock()
 		err = s.deps.Driver.Plug(ctx, vpc, port, namespace, device)
+		s.driving.Unlock()
 		if !errors.Is(err, netdriver.ErrNotApplied) || look {
 			return err
 		}

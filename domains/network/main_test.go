@@ -143,7 +143,7 @@ func (c *cloud) host(name string, n byte, capabilities ...netdriver.Capability) 
 	})
 	require.NoError(c.t, err)
 	var stops []func()
-	for _, run := range []func(context.Context) error{s.RunView, s.RunHost, s.RunBeat, s.RunReconcile} {
+	for _, run := range []func(context.Context) error{s.RunView, s.RunHost, s.RunBeat, s.RunReconcile, s.RunFailover} {
 		stops = append(stops, c.background(run))
 	}
 	return d, s, func() {
@@ -161,6 +161,8 @@ type fakeDriver struct {
 	host  *netdriver.Host
 	opts  []netdriver.PlanOptions
 	fault error
+	// announcements counts the calls of Announce.
+	announcements atomic.Int32
 
 	shared *sharedNetworks
 }

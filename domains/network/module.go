@@ -28,6 +28,7 @@ func vpcdRights(r *rpc.Rights) {
 	r.AllowWrite(networkapi.Bucket, kvstore.FenceKeys(ReconcileLeaseKey)...)
 	r.AllowWrite(networkapi.Bucket,
 		networkapi.Key(networkapi.KindHost, r.Node),
+		networkapi.Key(networkapi.KindLive, r.Node),
 		networkapi.Key(networkapi.KindPort, "*"),
 		networkapi.Key(networkapi.KindGateway, "*"),
 	)

@@ -55,14 +55,12 @@ func (s step) String() string {
 	return fmt.Sprintf("status of %s: %s %s", s.id, s.status.State, s.status.Reason)
 }
 
-// plan says what is to be written. A gateway stays where it is while that host lives: its flows would break. Without
-// prune nothing is removed.
+// plan says what is to be written. A gateway stays where it is while that host lives and is not drained: its flows
+// would break. Without prune nothing is removed.
 func plan(o observed, prune bool, now time.Time) []step {
 	load := map[string]int{}
-	for _, h := range o.hosts {
-		if slices.Contains(h.Capabilities, string(netdriver.CapInternet)) {
-			load[h.Node] = 0
-		}
+	for _, node := range o.gatewayNodes() {
+		load[node] = 0
 	}
 	wanted := map[string]bool{}
 	for _, g := range o.gateways {
@@ -112,6 +110,24 @@ func plan(o observed, prune bool, now time.Time) []step {
 		}
 	}
 	return steps
+}
+
+// gatewayNodes are the nodes that may run NAT gateways. Drained ones count only if there are no others.
+func (o observed) gatewayNodes() []string {
+	var able, undrained []string
+	for _, h := range o.hosts {
+		if !slices.Contains(h.Capabilities, string(netdriver.CapInternet)) {
+			continue
+		}
+		able = append(able, h.Node)
+		if !h.Draining {
+			undrained = append(undrained, h.Node)
+		}
+	}
+	if len(undrained) > 0 {
+		return undrained
+	}
+	return able
 }
 
 func leastLoaded(load map[string]int) string {

@@ -46,7 +46,8 @@ func (s *Service) RunReconcile(ctx context.Context) error {
 			if err != nil {
 				s.deps.Log.Warn("network reconciliation is incomplete", "error", err)
 			}
-			return cmp.Or(revisit, deadAfter), nil // nobody wakes the loop when a host falls silent
+			// Nobody wakes the loop when a host falls silent.
+			return min(cmp.Or(revisit, deadAfter), s.view.untilNextDeath(time.Now())), nil
 		}, nil
 	})
 }

@@ -86,7 +86,7 @@ func (v *View) begin() {
 
 // step takes in one entry, and reports whether it says anything new.
 func (v *View) step(c kvstore.Change) bool {
-	if c.Reserved {
+	if kind, _ := networkapi.SplitKey(c.Key); c.Reserved || kind == networkapi.KindLive {
 		return false
 	}
 	v.mu.Lock()
@@ -242,6 +242,19 @@ func (v *View) located(entries map[string]located, at places, now time.Time) boo
 	}
 	v.unseen = unseen
 	return complete
+}
+
+// untilNextDeath returns the earliest time at which a host that is alive could have been silent for deadAfter.
+func (v *View) untilNextDeath(now time.Time) time.Duration {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	wait := deadAfter
+	for _, e := range v.entries {
+		if _, isHost := e.record.(networkapi.Host); isHost && now.Sub(e.since) < deadAfter {
+			wait = min(wait, deadAfter-now.Sub(e.since))
+		}
+	}
+	return wait
 }
 
 // nodeOf is where a record says that something is.

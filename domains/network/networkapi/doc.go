@@ -2,7 +2,7 @@
 // networks are.
 //
 //	host.<node>       Host: what a node's vpcd says of itself, written by it alone, again every few seconds
-//	live.<node>       Live: its heartbeat, every second while the cloud has several hosts
+//	live.<node>       Live: its heartbeat, twice a second while a load balancer spans several hosts
 //	port.<interface>  Port: a network interface that was plugged in on a node by hand
 //	gateway.<id>      Gateway: the node that has a NAT gateway, written by the leader of vpcd.reconcile, fenced
 //

@@ -33,6 +33,9 @@ const (
 // Role is the vpcd of a process. It starts in two steps, so that guests are served while the store is unavailable:
 // OpenRole and RestoreGuests use only this host, and Wire connects the role to the cloud.
 type Role struct {
+	// Drained reports whether the node is drained. Set it before Wire.
+	Drained func() bool
+
 	cfg      *config.Config
 	log      *slog.Logger
 	driver   netdriver.Driver
@@ -165,6 +168,7 @@ func (r *Role) Wire(host domainapi.Host, lease *kvsync.Lease, hasAgent bool) (do
 		Network:  host.Bucket(networkapi.Bucket),
 		Lease:    lease,
 		GuestAPI: r.guestAPIEnabled,
+		Drained:  r.Drained,
 		Log:      host.Log,
 		Observe:  host.Observe,
 		Applied: func(applied *netdriver.Host, snapshot *network.Snapshot) {
@@ -185,6 +189,7 @@ func (r *Role) Wire(host domainapi.Host, lease *kvsync.Lease, hasAgent bool) (do
 	loops := []domainapi.Loop{
 		{Name: "network.view", Run: service.RunView},
 		{Name: network.HostLoop, Run: service.RunHost},
+		{Name: network.FailoverLoop, Run: service.RunFailover},
 		{Name: "network.beat", Run: service.RunBeat},
 		{Name: network.ReconcileLeaseKey, Run: service.RunReconcile},
 	}

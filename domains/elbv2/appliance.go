@@ -26,7 +26,15 @@ type sighting struct {
 	report *dataplane.Report
 	// outdated says that its supervisor does not know a part of what it is to serve.
 	outdated bool
+	// ready says that it serves its configuration and has checked its targets.
+	ready bool
+	// eni and machine are nil if the pass has not got that far.
+	eni     *ec2api.Interface
+	machine *machinesapi.Machine
 }
+
+// nodeUnreachable is the reason of an appliance whose node is lost.
+const nodeUnreachable = "the appliance's node is unreachable"
 
 func (s sighting) inSync() bool { return s.report != nil && s.report.Config == s.want.digest }
 
@@ -51,11 +59,12 @@ func (p *pass) runAppliance(ctx context.Context, z zone, a *applianceRecord) (se
 	if err != nil {
 		return seen, err
 	}
+	seen.eni = eni
 	a.setAddresses(b, z, eni, p.now)
 	if stored.Machine == "" || stored.Starts != a.Starts || !p.s.deps.NetworksCan(netdriver.CapForwarding) {
 		return seen, nil
 	}
-	m, err := p.ensureMachine(ctx, eni, stored)
+	m, err := p.ensureMachine(ctx, z, eni, stored)
 	if errors.Is(err, machinesapi.ErrNoCapacity) {
 		seen.failure = err.Error()
 		return seen, nil
@@ -63,6 +72,11 @@ func (p *pass) runAppliance(ctx context.Context, z zone, a *applianceRecord) (se
 	if err != nil || m == nil {
 		return seen, err
 	}
+	if m.Restored.After(a.Since) { // the record is from before the backup, and the machine starts from nothing
+		a.State = provisioning
+		a.Since = m.Restored
+	}
+	seen.machine = m
 	seen.finding = machineFinding(m)
 	if seen.failure == "" {
 		err = p.configure(z, a, m, &seen)
@@ -79,7 +93,7 @@ func machineFinding(m *machinesapi.Machine) finding {
 		preparing: m.Preparing() && !m.Unreachable,
 	}
 	if m.Unreachable {
-		f.failure = "the appliance's node is unreachable"
+		f.failure = nodeUnreachable
 	} else if m.State != machinesapi.Running {
 		f.failure = "the appliance is " + string(m.State)
 		if detail := cmp.Or(m.Message, string(m.Reason)); detail != "" {
@@ -107,6 +121,10 @@ func (a *applianceRecord) setAddresses(b *balancer, z zone, eni *ec2api.Interfac
 // configure gives a running appliance's link its configuration, and completes the sighting from the latest report.
 func (p *pass) configure(z zone, a *applianceRecord, m *machinesapi.Machine, seen *sighting) error {
 	config := p.config.forZone(z, a.Own, int(m.Spec.Resources.MilliCPU/1000))
+	level := config.Level()
+	if !a.Leaving.IsZero() {
+		config.Leave()
+	}
 	encoded, err := json.Marshal(config)
 	if err != nil {
 		return err
@@ -126,7 +144,7 @@ func (p *pass) configure(z zone, a *applianceRecord, m *machinesapi.Machine, see
 	}
 	seen.report = report
 	seen.serves = report.Serving
-	if report.Level < config.Level() && seen.failure == "" {
+	if report.Level < level && seen.failure == "" {
 		seen.outdated = true
 		seen.failure = outdatedReason
 	}
@@ -135,6 +153,7 @@ func (p *pass) configure(z zone, a *applianceRecord, m *machinesapi.Machine, see
 		seen.failure = fmt.Sprintf("the last change has not been applied: %.600s", report.Fault)
 	}
 	if seen.inSync() {
+		seen.ready = seen.serves && p.knowsTargets(seen)
 		a.Starved = slices.ContainsFunc(config.Groups, func(built dataplane.Group) bool {
 			g := records.Find[group](p.config.Snapshot, built.ID)
 			return len(g.Targets) > 0 && !g.attributes().minimum(dnsFailover).Met(built.Count(report.Health))

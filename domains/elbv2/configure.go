@@ -136,13 +136,17 @@ func instanceState(vpcs *records.Snapshot, g *group, t target) string {
 	return ec2api.InstanceTerminated
 }
 
-// nearest returns the address of a balancer that is a target: an active one if possible, then one in the same zone.
+// nearest returns the address of a balancer that is a target: one that takes connections if possible, then one in the
+// same zone.
 func (c configuration) nearest(arn string, from zone) (address netip.Addr) {
 	b := records.Find[balancer](c.Snapshot, idOf(arn))
 	best := -1
 	for _, z := range resource.Value(b).Zones {
 		a, score := c.appliances(b)[z.ID], 0
 		if a.State == active {
+			score += 2
+		}
+		if a.accepts() {
 			score += 2
 		}
 		if z.Name == from.Name {

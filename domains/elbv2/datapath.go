@@ -11,6 +11,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/controller"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 	"github.com/mulgadc/spinifex/providers/netdriver"
@@ -103,6 +104,10 @@ func (l *leader) listWorkers(ctx context.Context) (map[workerKey]uint64, error) 
 	if err != nil {
 		return nil, err
 	}
+	nodes, err := l.s.deps.Machines.Nodes(ctx)
+	if err != nil {
+		return nil, err
+	}
 	byGroup := map[string][]*machinesapi.Machine{}
 	for _, m := range machines {
 		if !appliance.Gone(m) {
@@ -117,8 +122,23 @@ func (l *leader) listWorkers(ctx context.Context) (map[workerKey]uint64, error) 
 			errs = append(errs, l.listAccount(ctx, newView(account), byGroup, versions))
 		}
 	}
+	offered := offersVersion(nodes)
+	for key, version := range versions {
+		if key.balancer != "" {
+			versions[key] = controller.Version(version, offered)
+		}
+	}
 	l.idle.Store(len(byGroup) == 0 && len(errs) == 0)
 	return versions, errors.Join(errs...)
+}
+
+// offersVersion changes when a node may have become a better place for an appliance.
+func offersVersion(nodes []machinesapi.Node) uint64 {
+	var inputs []any
+	for _, n := range nodes {
+		inputs = append(inputs, n.Name, n.Zone, n.Draining, n.Unreachable)
+	}
+	return controller.Version(inputs...)
 }
 
 // listAccount adds an account's workers to versions. machines are by placement group.
@@ -149,6 +169,7 @@ func (l *leader) balancerVersion(v *view, vpcs *records.Snapshot, b *balancer, m
 	inputs := []any{
 		v.Rev(kindBalancer, b.ID), v.Rev(kindStatus, b.ID), vpcs.Rev(ec2api.KindVPC, b.VPC), machines,
 		l.s.deps.NetworksCan(netdriver.CapForwarding), l.s.deps.Sealer.State().Serial,
+		l.s.deps.FormatEnabled(formats.AddressFailover),
 	}
 	if len(machines) < len(b.Zones) { // any machine that stops may make room
 		inputs = append(inputs, l.machineChanges.Load())

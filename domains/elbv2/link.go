@@ -72,7 +72,7 @@ func (w *balancerWorker) assign(z zone, machine string, want *assignment) applia
 // sameReport ignores the counters and the logs, which no pass reads.
 func sameReport(a, b dataplane.Report) bool {
 	return a.Config == b.Config && a.Fault == b.Fault && a.Serving == b.Serving && a.Level == b.Level &&
-		maps.Equal(a.Health, b.Health)
+		a.Idle == b.Idle && maps.Equal(a.Health, b.Health)
 }
 
 func (l *link) run(ctx context.Context) {

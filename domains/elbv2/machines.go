@@ -1,10 +1,8 @@
 package elbv2
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
@@ -27,7 +25,7 @@ func newMachineName() string { return "elb-" + newID() }
 
 func (b *balancer) placementGroup() string { return "elb-" + b.ID }
 
-func (s *Service) machineSpec(b *balancer, a applianceRecord) machinesapi.Spec {
+func (s *Service) machineSpec(b *balancer, z zone, a applianceRecord) machinesapi.Spec {
 	cpus := int64(s.deps.CPUs)
 	return machinesapi.Spec{
 		Name:        a.Machine,
@@ -42,18 +40,18 @@ func (s *Service) machineSpec(b *balancer, a applianceRecord) machinesapi.Spec {
 		ScratchSize: 512 << 20,
 		StopTimeout: 5 * time.Second,
 		// It is not relocatable, because such a machine is killed when its node loses the store.
-		Placement: machinesapi.Placement{Strategy: machinesapi.Spread, Group: b.placementGroup()},
+		Placement: machinesapi.Placement{Strategy: machinesapi.Spread, Group: b.placementGroup(), Zone: z.Name},
 	}
 }
 
 // ensureMachine creates or restarts the machine that a stored appliance calls for. It returns nil while an earlier
 // machine still has the zone's interface.
 func (p *pass) ensureMachine(
-	ctx context.Context, eni *ec2api.Interface, a applianceRecord,
+	ctx context.Context, z zone, eni *ec2api.Interface, a applianceRecord,
 ) (*machinesapi.Machine, error) {
 	spec := appliance.Spec{
 		Account:    p.key.account,
-		Machine:    p.s.machineSpec(p.config.balancer, a),
+		Machine:    p.s.machineSpec(p.config.balancer, z, a),
 		Interfaces: []*ec2api.Interface{eni},
 	}
 	current := p.machines[a.Machine]
@@ -61,7 +59,13 @@ func (p *pass) ensureMachine(
 		return nil, nil
 	}
 	if current == nil && a.Avoid != "" {
-		spec.Machine.Placement.Node = p.otherNode(ctx, spec.Machine, a.Avoid)
+		node, err := p.s.bestNode(ctx, newNodeRanking(p.machines, spec.Machine, z), a.Avoid)
+		if err != nil {
+			return nil, err
+		}
+		if node != nil { // otherwise placement is free to choose
+			spec.Machine.Placement.Node = node.Name
+		}
 	}
 	m, err := p.s.fleet().Ensure(ctx, current, spec)
 	if current != nil && errors.Is(err, machinesapi.ErrNoCapacity) {
@@ -78,26 +82,4 @@ func (p *pass) plugged(eni *ec2api.Interface) bool {
 		}
 	}
 	return false
-}
-
-// otherNode returns a node with room for a replacement, if possible one without an appliance of the same balancer. With
-// "" placement is free to choose.
-func (p *pass) otherNode(ctx context.Context, spec machinesapi.Spec, avoid string) string {
-	siblings := map[string]int{}
-	for _, m := range p.machines {
-		if m.Spec.Placement.Group == spec.Placement.Group && !m.State.AtRest() {
-			siblings[m.Node]++
-		}
-	}
-	nodes, _ := p.s.deps.Machines.Nodes(ctx) // Ensure reports a store that fails
-	byPreference := func(a, b machinesapi.Node) int {
-		return cmp.Or(siblings[a.Name]-siblings[b.Name], a.Machines-b.Machines)
-	}
-	for _, n := range slices.SortedStableFunc(slices.Values(nodes), byPreference) {
-		spec.Placement.Node = n.Name
-		if _, err := p.s.deps.Machines.Fits(ctx, spec, 1); err == nil && n.Name != avoid {
-			return n.Name
-		}
-	}
-	return ""
 }

@@ -51,6 +51,7 @@ func (s *Service) Domain() domainapi.Domain {
 		Account:    accountapi.Part{Name: owner, Remove: s.removeAccount},
 		Names:      names{s},
 		Health:     s.healthChecks(),
+		Drain:      s.remainingOn,
 		Ignored:    []domainapi.IgnoredFinder{domainapi.FindIgnored(api.Service, s.records, ignoredSettings)},
 		Loops: []domainapi.Loop{
 			{Name: "elbv2.records", Run: s.records.Run},

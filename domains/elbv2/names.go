@@ -37,7 +37,7 @@ func (v *view) endpoint(b *balancer) elbv2api.Endpoint {
 	for _, z := range b.Zones {
 		a := v.appliances(b)[z.ID]
 		if all = append(all, a.Published...); a.State == active {
-			if up = append(up, a.Published...); !a.Starved {
+			if up = append(up, a.Published...); !a.Starved && !a.Diverted {
 				best = append(best, a.Published...)
 			}
 		}

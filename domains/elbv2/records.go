@@ -245,6 +245,14 @@ type applianceRecord struct {
 	Repaired time.Time `json:"repaired,omitzero"`
 	// Upgraded is when it was last restarted because its supervisor was too old.
 	Upgraded time.Time `json:"upgraded,omitzero"`
+
+	// The fields that follow need the format AddressFailover.
+	// Diverted keeps it out of DNS, and sends the new connections for its addresses to another zone's appliance.
+	Diverted bool `json:"diverted,omitzero"`
+	// Leaving is since when it has been finishing its connections in order to move.
+	Leaving time.Time `json:"leaving,omitzero"`
+	// Emptied is set if it has done so, and waits for a node with room.
+	Emptied bool `json:"emptied,omitzero"`
 }
 
 // repair is the event of one.

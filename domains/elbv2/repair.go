@@ -49,6 +49,8 @@ type finding struct {
 	refused bool
 	// node is that of its machine, "" if it has none.
 	node string
+	// alone says that its balancer has no other zone.
+	alone bool
 }
 
 // observe moves an appliance to the state that a finding calls for.
@@ -80,11 +82,15 @@ func (a *applianceRecord) observe(f finding, now time.Time, interval time.Durati
 // repairTime returns the earliest time at which to repair an appliance, or false if it is not to be repaired. It takes
 // a finding of the current pass, since the record may be older than the appliance's recovery.
 func (a *applianceRecord) repairTime(f finding, interval time.Duration) (time.Time, bool) {
-	if a.State != failed || f.failure == "" || f.node == "" || f.refused {
+	if a.State != failed || f.failure == "" || f.node == "" || f.refused || f.preparing {
 		return time.Time{}, false
 	}
 	backoff := min(time.Duration(1)<<min(a.Attempts, 30), maxBackoff) * interval
-	times := []time.Time{a.Since.Add(failedFor * interval), a.Repaired.Add(backoff)}
+	patience := failedFor * interval
+	if f.lost && f.alone { // no standby serves meanwhile
+		patience = interval / 2
+	}
+	times := []time.Time{a.Since.Add(patience), a.Repaired.Add(backoff)}
 	if !f.lost {
 		times = append(times, a.Created.Add(minAge*interval))
 	}
@@ -137,10 +143,7 @@ func (a *applianceRecord) repair(f finding, now time.Time) repair {
 	}
 	if a.Attempts > 0 || f.lost {
 		event.Action = "replace"
-		a.Machine = newMachineName()
-		a.Created = now
-		a.Avoid = f.node
-		a.Starts = 0
+		a.replace(f.node, now)
 	} else {
 		a.Starts++ // unlike a reboot, this also works if the machine comes to rest meanwhile
 	}
@@ -149,6 +152,16 @@ func (a *applianceRecord) repair(f finding, now time.Time) repair {
 	a.Repaired = now
 	a.Attempts = event.Attempt
 	return event
+}
+
+// replace names a new machine for another node than avoid. The old one becomes a stray.
+func (a *applianceRecord) replace(avoid string, now time.Time) {
+	a.Machine = newMachineName()
+	a.Created = now
+	a.Avoid = avoid
+	a.Starts = 0
+	a.State = provisioning
+	a.Since = now
 }
 
 // summarize sets the balancer's state from those of its appliances.

@@ -12,7 +12,8 @@ func (p *pass) restartOutdated(st *status, sightings []sighting) {
 		seen := sightings[i]
 		// The last report may still come from the supervisor before the restart.
 		recovered := seen.serves && !seen.outdated
-		if a.State == provisioning || !recovered && !p.due(a.Upgraded.Add(provisionTime)) {
+		underWay := a.State == provisioning || !a.Leaving.IsZero()
+		if underWay || !recovered && !p.due(a.Upgraded.Add(provisionTime)) {
 			return
 		}
 		if seen.outdated && (chosen == "" || a.Upgraded.Before(st.Appliances[chosen].Upgraded)) {

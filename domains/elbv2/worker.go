@@ -124,6 +124,17 @@ func (p *pass) reconcileAppliances(ctx context.Context) ([]sighting, error) {
 	}
 	p.stopUnusedLinks(sightings)
 	p.restartOutdated(next, sightings)
+	members := make([]*member, len(b.Zones))
+	for i, z := range b.Zones {
+		members[i] = &member{applianceRecord: new(next.Appliances[z.ID]), zone: z, seen: sightings[i]}
+		members[i].wasActive = old.Appliances[z.ID].State == active
+	}
+	if err := p.coordinate(ctx, old, members); err != nil {
+		return nil, fmt.Errorf("%s: %w", b.ARN, err)
+	}
+	for _, m := range members {
+		next.Appliances[m.zone.ID] = *m.applianceRecord
+	}
 	if event != nil {
 		kept := next.Repairs[max(0, len(next.Repairs)+1-keptRepairs):]
 		next.Repairs = append(slices.Clone(kept), *event)
@@ -157,8 +168,12 @@ func (p *pass) advance(z zone, a *applianceRecord, f finding) *repair {
 	if f.node == "" { // what it lacks, such as a free address or a network driver, may come without a notification
 		p.due(p.now.Add(interval))
 	}
+	f.alone = len(p.config.balancer.Zones) == 1
 	at, repairable := a.repairTime(f, interval)
-	if !repairable || !p.due(at) || !p.turns.take(p.schedule, a.turn(interval)) {
+	if !repairable || !p.due(at) {
+		return nil
+	}
+	if urgent := f.lost && f.alone; !urgent && !p.turns.take(p.schedule, a.turn(interval)) {
 		return nil
 	}
 	event := a.repair(f, p.now)

@@ -73,7 +73,7 @@ func TestWorker_MachineSpecIsUnchanged(t *testing.T) {
 			"resources": {"milli_cpu": 1000, "memory": 536870912}, "helper": true,
 			"command": ["/run/spinifex-helper/spinifex", "elbv2-supervisor"],
 			"ports": [{"interface": %q, "device": "eth0"}], "scratch_size": 536870912, "stop_timeout": 5000000000,
-			"placement": {"strategy": "spread", "group": "elb-%s"}}`,
+			"placement": {"strategy": "spread", "group": "elb-%s", "zone": "r-1a"}}`,
 			r.appliancesOf("nlb")[0].Machine, r.interfaces()[0].ID, idOf(r.vars["nlb"])), string(encoded))
 	})
 }

@@ -3,6 +3,7 @@ package dataplane
 import (
 	"fmt"
 	"hash/crc32"
+	"maps"
 
 	"github.com/mulgadc/spinifex/domains/elbv2/elbv2api"
 )
@@ -42,6 +43,8 @@ func (r *renderer) backend(g *Group, health Health) {
 		r.stickiness(g)
 	}
 	serving, taken := g.serving(health), map[uint32]bool{0: true}
+	reachable := maps.Clone(serving)
+	outages := g.withoutOutages(reachable, r.outages)
 	for _, t := range g.Targets {
 		// The consistent hash goes by this number, so it must not depend on the target's place in the list.
 		number := crc32.ChecksumIEEE([]byte(t.ID)) >> 2
@@ -49,7 +52,10 @@ func (r *renderer) backend(g *Group, health Health) {
 			number++
 		}
 		taken[number] = true
-		s := server{enabled: serving[t.ID], closed: g.closes(t, serving, health), closeRemoved: g.CloseRemoved}
+		s := server{enabled: reachable[t.ID], closed: g.closes(t, serving, health), closeRemoved: g.CloseRemoved}
+		if outages[t.Address] == Stalled && !r.config.Network {
+			s.closed = true // its requests fail now instead of at the idle timeout, and are not repeated
+		}
 		options := func(id uint32) string {
 			return fmt.Sprintf("%s:%d id %d %s", t.Address.Addr(), t.Address.Port(), id, r.serverOptions(g))
 		}
@@ -58,7 +64,7 @@ func (r *renderer) backend(g *Group, health Health) {
 			spare := s
 			spare.options = options(number+spareIDs) + " backup"
 			r.server(g, t.ID+spareSuffix, spare)
-			s.options += fmt.Sprintf(" check port %d %s", g.probePort(t), sidelineOptions)
+			s.options += fmt.Sprintf(" check port %d %s", g.ProbePort(t), sidelineOptions)
 			s.checked = true
 		}
 		r.server(g, t.ID, s)
@@ -86,9 +92,9 @@ func (g *Group) sidelines() bool {
 		g.Algorithm == "weighted_random"
 }
 
-// probePort is where HAProxy checks a sidelined target. If targets see the clients' addresses, their security groups
+// ProbePort is where a target that has failed is probed. If targets see the clients' addresses, their security groups
 // need to admit the balancer only on the port of the health check.
-func (g *Group) probePort(t Target) uint16 {
+func (g *Group) ProbePort(t Target) uint16 {
 	if g.KeepClient && g.Check.Port != 0 {
 		return g.Check.Port
 	}

@@ -25,6 +25,17 @@ type Config struct {
 	ClientKeepAlive int `json:"client_keep_alive,omitzero"`
 	// Authentication is set if a rule authenticates requests.
 	Authentication *Authentication `json:"authentication,omitzero"`
+	// Leaving asks for Report.Idle. Supervisors of earlier releases ignore it.
+	Leaving bool `json:"leaving,omitzero"`
+}
+
+// Leave makes the appliance end each HTTP connection after its next response. The change takes a reload, and the
+// replaced worker does that to the connections that are open, with GOAWAY for HTTP/2.
+func (c *Config) Leave() {
+	c.Leaving = true
+	if !c.Network {
+		c.ClientKeepAlive = 1
+	}
 }
 
 // HTTPOptions are the routing attributes of an application load balancer.

@@ -1,6 +1,7 @@
 package dataplane
 
 import (
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -33,6 +34,31 @@ func (g *Group) serving(health Health) map[string]bool {
 		serving[t.ID] = !t.Draining && (state == elbv2api.Healthy || open && state == elbv2api.Unhealthy)
 	}
 	return serving
+}
+
+// Outage is a target's failure to answer any packet.
+type Outage int
+
+const (
+	// Unreachable means that new connections time out.
+	Unreachable Outage = iota + 1
+	// Stalled means that open connections do so too.
+	Stalled
+)
+
+// Outages are by the address of the target.
+type Outages = map[netip.AddrPort]Outage
+
+// withoutOutages removes the targets that are out from serving, and returns the outages that it has applied. It
+// applies none if that would leave no target, because the fault may then be the appliance's own.
+func (g *Group) withoutOutages(serving map[string]bool, outages Outages) Outages {
+	if !slices.ContainsFunc(g.Targets, func(t Target) bool { return serving[t.ID] && outages[t.Address] == 0 }) {
+		return nil
+	}
+	for _, t := range g.Targets {
+		serving[t.ID] = serving[t.ID] && outages[t.Address] == 0
+	}
+	return outages
 }
 
 // Codes are inclusive ranges of status codes.

@@ -75,6 +75,8 @@ type Report struct {
 	Fault  string `json:"fault,omitzero"`
 	// Serving says that this configuration or an earlier one is in force.
 	Serving bool `json:"serving,omitzero"`
+	// Idle is set if Config.Leaving is, and no client is connected.
+	Idle bool `json:"idle,omitzero"`
 	// Health is by Target.ID.
 	Health map[string]elbv2api.Health `json:"health,omitzero"`
 	// Log names the oldest access log that awaits delivery.

@@ -49,17 +49,20 @@ type Environment struct {
 	Connections int
 	// AuthSocket is the abstract unix socket at which the supervisor authenticates requests.
 	AuthSocket string
+	// Outages are the targets that get no new traffic whatever their health.
+	Outages Outages
 }
 
 type renderer struct {
 	*Rendering
 	config      *Config
+	outages     Outages
 	text, fixed strings.Builder // the main file, and the same without servers
 }
 
 // Render is a pure function. Texts of users are escaped, so none can add a directive or an expression.
 func Render(c *Config, health Health, env Environment) *Rendering {
-	r := &renderer{config: c, Rendering: &Rendering{
+	r := &renderer{config: c, outages: env.Outages, Rendering: &Rendering{
 		Files: map[string]string{}, servers: map[string]server{}, weights: map[string]string{},
 		certificates: map[string]string{},
 	}}
@@ -136,6 +139,11 @@ func (r *renderer) global(env Environment) {
 	}
 	r.line("mode http")
 	r.line("option idle-close-on-response")
+	// A connection to a target that has lost its host ends after 8 seconds, before it is reused or waited on for long.
+	r.line("option srvtcpka")
+	r.line("srvtcpka-idle 4s")
+	r.line("srvtcpka-intvl 1s")
+	r.line("srvtcpka-cnt 4")
 	r.Files[failureFile] = "HTTP/1.1 502 Bad Gateway\r\nContent-Type: text/plain\r\nContent-Length: 16\r\n\r\n502 Bad Gateway\n"
 }
 

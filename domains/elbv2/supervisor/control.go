@@ -77,6 +77,10 @@ func (s *Supervisor) getReport(w http.ResponseWriter, r *http.Request) {
 		report, _ = s.current()
 	}
 	report.Level = dataplane.LevelPipelines
+	if c := s.inForce.Load(); c != nil && c.Leaving {
+		sockets, err := readSockets()
+		report.Idle = err == nil && !hasClients(c, sockets)
+	}
 	s.logs.announce(&report)
 	_ = json.NewEncoder(w).Encode(report) // a reader that has gone asks again
 }

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -34,12 +35,16 @@ type Supervisor struct {
 	dir     string
 	log     *slog.Logger
 	checks  *checks
+	outages *outages
 	logs    *logs
 	updates chan update
 	fence   guest.Fence
 	auth    *auth.Handler
 	// authSocket is abstract, because HAProxy's workers run as a user that cannot enter dir.
 	authSocket string
+
+	// inForce is config for other goroutines.
+	inForce atomic.Pointer[dataplane.Config]
 
 	// Only the goroutine of keep uses these.
 	proxy   *haproxy
@@ -66,7 +71,7 @@ func New(dir string, log *slog.Logger) *Supervisor {
 	checks.record = logs.addHealthCheck
 	return &Supervisor{
 		dir: dir, log: log, checks: checks, logs: logs, updates: make(chan update), changed: make(chan struct{}),
-		auth: auth.NewHandler(log), authSocket: "elbv2-auth-" + rand.Text(),
+		outages: newOutages(log), auth: auth.NewHandler(log), authSocket: "elbv2-auth-" + rand.Text(),
 		proxy: &haproxy{dir: filepath.Join(dir, "haproxy"), log: log, output: logs.read, earlier: map[string]int64{}},
 	}
 }
@@ -98,6 +103,10 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	}
 	group.Go(func() error { return s.keep(ctx) })
 	group.Go(func() error { return s.serve(ctx) })
+	group.Go(func() error {
+		s.outages.run(ctx, s.inForce.Load)
+		return nil
+	})
 	return group.Wait()
 }
 
@@ -132,6 +141,8 @@ func (s *Supervisor) keep(ctx context.Context) error {
 			close(u.done)
 		case <-s.checks.changed:
 			err = s.converge(ctx)
+		case <-s.outages.changed:
+			err = s.converge(ctx)
 		case <-tick.C:
 			err = s.measure(ctx)
 		}
@@ -156,6 +167,7 @@ func (s *Supervisor) configure(ctx context.Context, encoded []byte) {
 	}
 	if err == nil {
 		s.config = next
+		s.inForce.Store(next)
 		err = writeFile(filepath.Join(s.dir, configFile), encoded)
 	}
 	if err != nil {
@@ -198,6 +210,7 @@ func (s *Supervisor) converge(ctx context.Context) error {
 func (s *Supervisor) apply(ctx context.Context, c *dataplane.Config, health dataplane.Health) error {
 	want := dataplane.Render(c, health, dataplane.Environment{
 		Dir: s.proxy.dir, Root: os.Geteuid() == 0, Connections: maxConnections(c), AuthSocket: s.authSocket,
+		Outages: s.outages.current(),
 	})
 	if want.Nftables != s.ruleSet {
 		if err := loadRuleSet(ctx, want.Nftables); err != nil {

@@ -1,0 +1,120 @@
+package elbv2
+
+import (
+	"context"
+	"slices"
+
+	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
+	"github.com/mulgadc/spinifex/domains/elbv2/elbv2api"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
+)
+
+// member is the appliance of one zone during a pass.
+type member struct {
+	*applianceRecord
+	zone zone
+	seen sighting
+	// wasActive is set if it was active before the pass.
+	wasActive bool
+}
+
+// accepts reports whether an appliance takes new connections.
+func (a *applianceRecord) accepts() bool { return a.State == active && !a.Diverted }
+
+func (m *member) draining() bool { return m.seen.machine != nil && m.seen.machine.Draining }
+
+// updateDiverted diverts an appliance that has stopped serving or is about to, until it is ready again. A new zone is
+// not diverted, because no client has its address yet.
+func (m *member) updateDiverted() {
+	switch {
+	case m.State != active:
+		m.Diverted = m.Diverted || m.wasActive || m.State == failed
+	case !m.Leaving.IsZero():
+		m.Diverted = true
+	case m.seen.ready:
+		m.Diverted = false
+	}
+}
+
+// chooseStandby returns the member that is to serve m's addresses in its place, or nil. Among equals it keeps the
+// current one, because a change ends the connections that the old standby has for m.
+func chooseStandby(m *member, members []*member, current string) *member {
+	merits := func(other *member) []bool {
+		isCurrent := other.zone.Interface == current
+		return []bool{
+			other.accepts(),
+			isCurrent && m.Diverted,
+			other.seen.node != m.seen.node,
+			!other.draining(),
+			!other.Starved,
+			isCurrent,
+		}
+	}
+	var best *member
+	for _, other := range members {
+		// One that is leaving still serves, so it is better than none.
+		if other == m || !other.accepts() && other.Leaving.IsZero() {
+			continue
+		}
+		if best == nil || outranks(merits(other), merits(best)) {
+			best = other
+		}
+	}
+	return best
+}
+
+// outranks compares two lists of merits, of which the first that differs decides.
+func outranks(a, b []bool) bool {
+	for i := range a {
+		if a[i] != b[i] {
+			return a[i]
+		}
+	}
+	return false
+}
+
+// coordinate moves appliances between nodes, and records on each interface who serves its addresses if the appliance
+// cannot. The hosts act on that by themselves, so the loss of a node needs no leader.
+func (p *pass) coordinate(ctx context.Context, st *status, members []*member) error {
+	if !p.s.deps.FormatEnabled(formats.AddressFailover) {
+		return nil
+	}
+	for _, m := range members {
+		m.updateDiverted()
+	}
+	if err := p.moveAppliances(ctx, st, members); err != nil {
+		return err
+	}
+	for _, m := range members {
+		eni := m.seen.eni
+		if eni == nil {
+			continue
+		}
+		var want ec2api.Failover
+		if standby := chooseStandby(m, members, eni.Failover.Standby); standby != nil {
+			want.Standby = standby.zone.Interface
+		}
+		want.Diverted = m.Diverted && len(members) > 1
+		if want == eni.Failover {
+			continue
+		}
+		// Users cannot see this change, so it is not audited.
+		change := ec2api.InterfaceChange{Failover: &want}
+		if _, err := p.s.deps.Networks.Reconfigure(ctx, p.key.account, eni.ID, change); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// knowsTargets reports whether an appliance has checked every target that is known to be healthy.
+func (p *pass) knowsTargets(seen *sighting) bool {
+	return !slices.ContainsFunc(p.config.groupsOf(p.config.balancer), func(g *group) bool {
+		for id, recorded := range p.config.recordedHealth(g) {
+			if recorded.State == elbv2api.Healthy && seen.report.Health[id].State == elbv2api.Initial {
+				return true
+			}
+		}
+		return false
+	})
+}

@@ -37,7 +37,7 @@ type View struct {
 	good  map[string]*records.Snapshot // the last snapshot of each account that could be read; only Read uses it
 	// unseen has since when the nodes that are named and have no record are missed; only Read uses it.
 	unseen map[string]time.Time
-	turn   sync.Mutex // of Read
+	turn   chan struct{} // has one element, which Read holds
 }
 
 // located is a record of spinifex-network.
@@ -60,6 +60,7 @@ func NewView(ec2, network *kvstore.Bucket, changed func(), log *slog.Logger) *Vi
 		changed = func() {}
 	}
 	v := &View{log: log, good: map[string]*records.Snapshot{}, unseen: map[string]time.Time{}}
+	v.turn = make(chan struct{}, 1)
 	v.records = records.New(records.Options{Bucket: ec2, Kinds: ec2api.Kinds(), Log: log})
 	v.records.OnChange(func(string) { changed() })
 	v.trail = kvstore.NewTrail(network, v.begin, func(c kvstore.Change) {
@@ -182,8 +183,12 @@ type Snapshot struct {
 // Read returns everything that was acknowledged before the call, or kvsync.ErrUnavailable. An account with a record
 // that cannot be read is shown as it was before; without that, it is left out and the snapshot is not complete.
 func (v *View) Read(ctx context.Context) (*Snapshot, error) {
-	v.turn.Lock()
-	defer v.turn.Unlock()
+	select {
+	case v.turn <- struct{}{}:
+		defer func() { <-v.turn }()
+	case <-ctx.Done():
+		return nil, fmt.Errorf("wait for another read of the networks: %w", context.Cause(ctx))
+	}
 	accounts, err := v.records.ReadAll(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("read the accounts' networks: %w", err)

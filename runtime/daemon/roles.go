@@ -55,6 +55,7 @@ func (p *process) startNetwork(ctx context.Context) error {
 
 func (w *wiring) wireVPCD(context.Context) (domainapi.Domains, error) {
 	p := w.p
+	p.network.Drained = p.drain.IsDrained
 	domain, err := p.network.Wire(w.host, w.locks.vpcd, p.runs(node.RoleAgent))
 	if err != nil {
 		return nil, err

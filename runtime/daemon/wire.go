@@ -22,6 +22,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/kms"
 	"github.com/mulgadc/spinifex/domains/logs"
 	"github.com/mulgadc/spinifex/domains/machines"
+	"github.com/mulgadc/spinifex/domains/network"
 	"github.com/mulgadc/spinifex/domains/ochre"
 	"github.com/mulgadc/spinifex/domains/rds"
 	"github.com/mulgadc/spinifex/domains/route53"
@@ -212,7 +213,7 @@ func (w *wiring) wireCompute() (err error) {
 	if err != nil {
 		return err
 	}
-	w.add(w.balancers.Domain())
+	w.add(w.balancers.Domain(), network.DaemonDomain(host))
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -14,6 +15,30 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
+
+func TestDrain_LeaseGroup(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		srv, _, _ := testkit.StartTestJetStream(t)
+		conn := connectInProcess(t, srv)
+		locks := kvstore.OpenSyncBucket(conn.JetStream())
+		for _, key := range []string{"group.member", "group.=session.abc"} {
+			_, err := locks.Put(t.Context(), key, []byte(`{"holder":"n1/daemon","ttl_ms":20000}`))
+			require.NoError(t, err)
+		}
+		admin := NewNodeAdmin(conn)
+		before, err := admin.locks.List(t.Context())
+		require.NoError(t, err)
+		for _, lock := range before {
+			require.NoError(t, locks.Delete(t.Context(), lock.Key))
+		}
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		moved, err := admin.waitForDrain(ctx, "n1", before, nil, func(Moved) {})
+		require.NoError(t, err)
+		require.Equal(t, []Moved{{Key: "group.member", From: "n1/daemon"}}, moved)
+	})
+}
 
 // Either of two nodes may be drained, but not both, even if the drains are concurrent.
 func TestDrain_Concurrent(t *testing.T) {

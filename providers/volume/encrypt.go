@@ -18,7 +18,7 @@ type Passphrase func() ([]byte, error)
 
 // RestoreEncrypted is Restore for a LUKS file, whose size includes luks.HeaderSize. A snapshot that is not encrypted,
 // or the empty one, gets a new header and is encrypted in memory.
-func (d *Draft) RestoreEncrypted(
+func (d Target) RestoreEncrypted(
 	ctx context.Context, blobs objectstore.Store, key string, passphrase Passphrase,
 ) error {
 	m, err := readManifest(ctx, blobs, key)
@@ -28,11 +28,11 @@ func (d *Draft) RestoreEncrypted(
 	if m.Encrypted {
 		return d.restore(ctx, blobs, m)
 	}
-	if room := d.size - luks.HeaderSize; m.Size > room {
+	if room := d.Size - luks.HeaderSize; m.Size > room {
 		return fmt.Errorf("a snapshot of %d bytes does not fit a volume of %d", m.Size, room)
 	}
 	e := encryption{blobs: blobs, source: m, progress: func(int) {}}
-	e.write = func(_ context.Context, data []byte, offset int64) error { return writeSparse(d.file, data, offset) }
+	e.write = func(_ context.Context, data []byte, offset int64) error { return writeSparse(d.Disk, data, offset) }
 	return e.run(ctx, passphrase)
 }
 

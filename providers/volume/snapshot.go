@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"sync/atomic"
@@ -61,10 +62,18 @@ func (s *Store) Upload(ctx context.Context, blobs objectstore.Store, name string
 		return "", err
 	}
 	defer f.Close()
-	m := &manifest{Version: manifestVersion, Size: size, Encrypted: o.Encrypted}
-	if m.Chunks, err = allocatedChunks(f); err != nil {
+	chunks, err := allocatedChunks(f)
+	if err != nil {
 		return "", err
 	}
+	return uploadChunks(ctx, blobs, f, size, chunks, o)
+}
+
+// uploadChunks stores the given chunks of a disk, and their manifest.
+func uploadChunks(
+	ctx context.Context, blobs objectstore.Store, f io.ReaderAt, size int64, chunks []chunk, o UploadOptions,
+) (_ string, err error) {
+	m := &manifest{Version: manifestVersion, Size: size, Encrypted: o.Encrypted, Chunks: chunks}
 	u := uploader{file: f, size: size, blobs: blobs, prefix: o.Prefix}
 	if u.encoder, err = newEncoder(); err != nil {
 		return "", err
@@ -134,7 +143,7 @@ func eachChunk(ctx context.Context, chunks []chunk, do func(context.Context, *ch
 }
 
 type uploader struct {
-	file    *os.File
+	file    io.ReaderAt
 	size    int64
 	blobs   objectstore.Store
 	prefix  string
@@ -173,8 +182,8 @@ func (u *uploader) store(ctx context.Context, c *chunk, buf []byte) error {
 	return err
 }
 
-// Restore writes the snapshot with a manifest into a new draft, and verifies every chunk. The key "" writes nothing.
-func (d *Draft) Restore(ctx context.Context, blobs objectstore.Store, key string) error {
+// Restore writes the snapshot with a manifest into the target, and verifies every chunk. The key "" writes nothing.
+func (d Target) Restore(ctx context.Context, blobs objectstore.Store, key string) error {
 	m, err := readManifest(ctx, blobs, key)
 	if err != nil || key == "" {
 		return err
@@ -185,9 +194,9 @@ func (d *Draft) Restore(ctx context.Context, blobs objectstore.Store, key string
 	return d.restore(ctx, blobs, m)
 }
 
-func (d *Draft) restore(ctx context.Context, blobs objectstore.Store, m *manifest) error {
-	if m.Size > d.size {
-		return fmt.Errorf("a snapshot of %d bytes does not fit a volume of %d", m.Size, d.size)
+func (d Target) restore(ctx context.Context, blobs objectstore.Store, m *manifest) error {
+	if m.Size > d.Size {
+		return fmt.Errorf("a snapshot of %d bytes does not fit a volume of %d", m.Size, d.Size)
 	}
 	decoder, err := newDecoder()
 	if err != nil {
@@ -199,7 +208,7 @@ func (d *Draft) restore(ctx context.Context, blobs objectstore.Store, m *manifes
 		if err != nil {
 			return err
 		}
-		return writeSparse(d.file, data, c.Offset)
+		return writeSparse(d.Disk, data, c.Offset)
 	})
 }
 
@@ -223,14 +232,21 @@ func readChunk(
 	return data, nil
 }
 
-func writeSparse(f *os.File, data []byte, at int64) error {
-	for block := range slices.Chunk(data, holeSize) {
-		if !allZero(block) {
-			if _, err := f.WriteAt(block, at); err != nil {
-				return err
-			}
+// writeSparse writes each run of blocks that are not all zeros.
+func writeSparse(f io.WriterAt, data []byte, at int64) error {
+	isHole := func(i int) bool { return allZero(data[i:min(i+holeSize, len(data))]) }
+	for start := 0; start < len(data); start += holeSize {
+		end := start
+		for end < len(data) && !isHole(end) {
+			end = min(end+holeSize, len(data))
 		}
-		at += int64(len(block))
+		if end == start {
+			continue
+		}
+		if _, err := f.WriteAt(data[start:end], at+int64(start)); err != nil {
+			return err
+		}
+		start = end
 	}
 	return nil
 }

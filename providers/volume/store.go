@@ -93,9 +93,9 @@ func (s *Store) withSuffix(suffix string) (names []string, err error) {
 
 // Draft is a file that is being filled. Commit gives it its name; Close must be called in any case.
 type Draft struct {
+	Target
 	file *os.File
 	path string
-	size int64
 }
 
 // Create begins a file of size bytes, all zeros.
@@ -110,7 +110,7 @@ func (s *Store) Create(name string, size int64) (*Draft, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &Draft{file: f, path: s.Path(name), size: size}
+	d := &Draft{Target: Target{Disk: f, Size: size}, file: f, path: s.Path(name)}
 	if err := f.Truncate(size); err != nil {
 		d.Close()
 		return nil, err

@@ -14,6 +14,7 @@ import (
 
 	"github.com/mulgadc/spinifex/providers/machine"
 	"github.com/mulgadc/spinifex/providers/volume/luks"
+	"github.com/mulgadc/spinifex/providers/volume/rbd"
 )
 
 const (
@@ -92,7 +93,10 @@ func hostIsFull(disk string) bool {
 		disk = luks.EncryptedFile(disk)
 	}
 	var host unix.Statfs_t
-	return unix.Statfs(disk, &host) == nil && host.Bavail < 256
+	if unix.Statfs(disk, &host) != nil {
+		return false
+	}
+	return host.Blocks > 0 && host.Bavail < 256 // a replicated disk has no such file system
 }
 
 // prepare formats a blank disk, and grows a file system that this process could not grow once it is mounted.
@@ -106,6 +110,9 @@ func prepare(disk *os.File) error {
 	kind := Kind(disk)
 	if kind == "" && encrypted {
 		return fmt.Errorf("%w, and is not blank", errNoFileSystem)
+	}
+	if kind == "" && rbd.IsPlain(disk.Name()) {
+		return formatStaged(disk)
 	}
 	if kind == "" {
 		return format(disk)

@@ -54,13 +54,14 @@ func lock(ctx context.Context, path string, readOnly bool) (*os.File, error) {
 // Released waits briefly until nothing has a disk mounted for writing, and is machine.ErrBusy otherwise.
 func Released(ctx context.Context, path string) error {
 	f, err := lock(ctx, path, true)
-	if errors.Is(err, os.ErrNotExist) || errors.Is(err, unix.ENOTCONN) { // the process behind an encrypted disk is dead
+	if errors.Is(err, os.ErrNotExist) || errors.Is(err, unix.ENOTCONN) { // the disk's storage daemon is dead
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	return errors.Join(unix.Flock(int(f.Fd()), unix.LOCK_UN), f.Close())
+	defer func() { _ = f.Close() }() // this flushes a replicated disk, which fails once it is fenced
+	return unix.Flock(int(f.Fd()), unix.LOCK_UN)
 }
 
 // attach gives a file a loop device, from an offset on. The device is read-only if the file is.

@@ -15,8 +15,10 @@ import (
 // unfinishedMark is an attribute of a file whose initialization has begun. No guest has had such a file.
 const unfinishedMark = "user.spinifex.initializing"
 
-// IsMapped reports whether a path came from Mapper.Open.
-func IsMapped(disk string) bool { return strings.HasPrefix(disk, runDir+"/") }
+// IsMapped reports whether a path is the plaintext of an encrypted disk.
+func IsMapped(disk string) bool {
+	return strings.HasPrefix(disk, runDir+"/") && filepath.Base(disk) == diskName
+}
 
 // EncryptedFile returns a path of the file below an open disk.
 func EncryptedFile(disk string) string { return filepath.Join(filepath.Dir(disk), fileLink) }
@@ -24,6 +26,9 @@ func EncryptedFile(disk string) string { return filepath.Join(filepath.Dir(disk)
 // Initialize calls write if an open disk has never been written to, or if an earlier write did not finish. write must
 // sync the disk. The caller must have the disk to itself.
 func Initialize(disk string, write func() error) error {
+	if isRemote(disk) {
+		return initializeRemote(disk, write)
+	}
 	file, err := os.Open(EncryptedFile(disk))
 	if err != nil {
 		return err

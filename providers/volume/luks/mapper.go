@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"sync"
 	"time"
+
+	"github.com/mulgadc/spinifex/providers/volume/storagedaemon"
 )
 
 // Engine is a way to open encrypted files.
@@ -20,7 +22,7 @@ type Engine string
 // The engines.
 const (
 	DMCrypt       Engine = "dm-crypt"
-	StorageDaemon Engine = "qemu-storage-daemon"
+	StorageDaemon Engine = storagedaemon.Program
 )
 
 const (
@@ -28,16 +30,15 @@ const (
 	// backup programs would read the plaintext.
 	runDir = "/run/spinifex-volumes"
 	// diskName is the plaintext in a disk's directory, and fileLink a link to the encrypted file.
-	diskName = "disk"
-	fileLink = "encrypted"
+	diskName = storagedaemon.DiskName
+	fileLink = storagedaemon.BackingName
 
 	// engineTimeout bounds starting, resizing and stopping.
 	engineTimeout = time.Minute
-	pollInterval  = 10 * time.Millisecond
 )
 
 // ErrBusy is a disk that cannot be closed because it is still in use.
-var ErrBusy = errors.New("the encrypted disk is in use")
+var ErrBusy = storagedaemon.ErrBusy
 
 // mapping is one disk under one engine.
 type mapping interface {
@@ -65,6 +66,10 @@ func NewMapper(owner string, engine Engine) *Mapper {
 	return m
 }
 
+// Dir returns the directory that has one for each open disk. CloseAll also stops storage daemons that others start
+// there.
+func (m *Mapper) Dir() string { return m.dir }
+
 // Engine returns the engine for new disks, or what the host lacks. The first call probes the host.
 func (m *Mapper) Engine() (Engine, error) { return m.engine() }
 
@@ -78,13 +83,13 @@ func (m *Mapper) detect(wanted Engine) (Engine, error) {
 	case DMCrypt:
 		return wanted, m.checkDMCrypt(ctx)
 	case StorageDaemon:
-		return wanted, checkStorageDaemon(ctx)
+		return wanted, storagedaemon.Check(ctx)
 	}
 	kernelErr := m.checkDMCrypt(ctx)
 	if kernelErr == nil {
 		return DMCrypt, nil
 	}
-	if err := checkStorageDaemon(ctx); err != nil {
+	if err := storagedaemon.Check(ctx); err != nil {
 		return "", fmt.Errorf("%w, and %w", kernelErr, err)
 	}
 	return StorageDaemon, nil
@@ -99,7 +104,7 @@ func (m *Mapper) existing(name string) mapping {
 	if _, err := os.Readlink(filepath.Join(dir, diskName)); err == nil {
 		return cryptDevice{dir: dir}
 	}
-	return storageDaemon{dir: dir}
+	return newExport(dir)
 }
 
 // Open returns the path of a file's plaintext. If the disk is open already, it only grows to the size of the file, and
@@ -130,7 +135,7 @@ func (m *Mapper) Open(ctx context.Context, name, file string, passphrase func() 
 	if err := errors.Join(os.MkdirAll(dir, 0o700), os.Symlink(file, filepath.Join(dir, fileLink))); err != nil {
 		return "", err
 	}
-	var next mapping = storageDaemon{dir: dir}
+	var next mapping = newExport(dir)
 	if engine == DMCrypt {
 		next = cryptDevice{dir: dir}
 	}
@@ -214,16 +219,4 @@ func findProgram(name, debianPackage string) (string, error) {
 		}
 	}
 	return "", fmt.Errorf("%s is not installed (apt-get install %s)", name, debianPackage)
-}
-
-// poll waits until done returns true.
-func poll(ctx context.Context, done func() bool) error {
-	for !done() {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(pollInterval):
-		}
-	}
-	return nil
 }

@@ -20,6 +20,7 @@ var ErrForbidden = errors.New("the agent may not write this record")
 type AgentRights struct {
 	node           string
 	cloud, storage *records.Snapshot
+	nodes          NodeView
 }
 
 // AgentRights returns the rights of a node's agent, based on every change acknowledged before the call.
@@ -28,8 +29,9 @@ func (s *Service) AgentRights(ctx context.Context, node string) (AgentRights, er
 	if err != nil {
 		return AgentRights{}, err
 	}
-	cloud := s.records.Snapshot(machinesapi.Cloud)
-	return AgentRights{node: node, cloud: cloud, storage: storage}, errors.Join(cloud.Fault(), storage.Fault())
+	nodes := NewNodeView(s.records.Snapshots())
+	cloud := nodes.view.cloud
+	return AgentRights{node: node, cloud: cloud, storage: storage, nodes: nodes}, errors.Join(cloud.Fault(), storage.Fault())
 }
 
 // holderOf returns the two parts of a claim's holder: "<node>/agent" or "<node>/<machine>".
@@ -72,7 +74,7 @@ func (a AgentRights) mayClaimMachine(name string, held bool, holder string) bool
 		return false
 	}
 	outage := records.Find[machinesapi.Outage](a.cloud, holder)
-	return !held || r.Spec.Placement.Relocate && outage != nil && outage.Fenced
+	return !held || r.MayTakeOver(outage)
 }
 
 // mayClaimVolume allows a volume on the node, and one on no node that the node needs and the holder no longer does.
@@ -126,12 +128,19 @@ func (a AgentRights) CheckStorage(key string, value []byte) error {
 
 func (a AgentRights) mayChangeVolume(current, next *machinesapi.Volume) bool {
 	if next == nil {
-		return current.Node == a.node && current.Deleted
+		return current.Deleted && (current.Node == a.node || current.Replicated && current.Node == "")
 	}
 	spec := next.VolumeSpec
 	spec.Source = current.Source // the one field of the spec that follows the volume's moves
-	if spec != current.VolumeSpec || next.Deleted != current.Deleted {
+	if spec != current.VolumeSpec || next.Deleted != current.Deleted || next.Lost != current.Lost {
 		return false
+	}
+	// Only the operator requests a move between local and replicated storage.
+	if !current.Convert && (next.Convert || next.Replicated != current.Replicated) {
+		return false
+	}
+	if current.Replicated {
+		return a.mayChangeReplicated(current, next)
 	}
 	if current.Node == a.node {
 		return next.Node == a.node || next.Node == ""
@@ -149,6 +158,24 @@ func (a AgentRights) mayChangeVolume(current, next *machinesapi.Volume) bool {
 	return *next == allowed || current.Node == "" && next.Node == a.node
 }
 
+// mayChangeReplicated allows the holder's node everything. Others may free a volume that is forfeited, attach one that
+// they need, and end a requested move.
+func (a AgentRights) mayChangeReplicated(current, next *machinesapi.Volume) bool {
+	switch {
+	case current.Node == a.node:
+		return next.Node == a.node || next.Node == ""
+	case current.Node != "":
+		return a.nodes.IsForfeited(current) && next.Node == "" && isSameContent(current, next)
+	case next.Node == a.node:
+		return a.needs(current) && isSameContent(current, next)
+	}
+	return current.Convert && next.Node == ""
+}
+
+func isSameContent(a, b *machinesapi.Volume) bool {
+	return a.Replicated == b.Replicated && a.Image == b.Image && a.Source == b.Source
+}
+
 func (a AgentRights) mayChangeSnapshot(current, next *machinesapi.Snapshot) bool {
 	if next.SnapshotSpec != current.SnapshotSpec || next.Driver != current.Driver || !current.Ended.IsZero() {
 		return false
@@ -157,8 +184,10 @@ func (a AgentRights) mayChangeSnapshot(current, next *machinesapi.Snapshot) bool
 		return false
 	}
 	if current.Node != "" {
-		return current.Node == a.node && next.Node == a.node
+		takesOver := current.Capture != "" && a.nodes.IsLost(current.Node)
+		return (current.Node == a.node || takesOver) && next.Node == a.node && next.Capture == current.Capture
 	}
 	v := records.Find[machinesapi.Volume](a.storage, current.Volume)
-	return v != nil && v.Node == a.node && (next.Node == "" || next.Node == a.node)
+	reachable := v != nil && (v.Node == a.node || v.Replicated && v.Node == "")
+	return reachable && (next.Node == "" || next.Node == a.node)
 }

@@ -46,6 +46,10 @@ func changeStorage[T any](ctx context.Context, s *Service, items []T, decide fun
 
 // EnsureVolumes implements machinesapi.Storage.
 func (s *Service) EnsureVolumes(ctx context.Context, specs ...machinesapi.VolumeSpec) error {
+	replicate, err := s.replicatesNew(ctx, specs)
+	if err != nil {
+		return err
+	}
 	return changeStorage(ctx, s, specs, func(tx *records.Tx, spec machinesapi.VolumeSpec) error {
 		if err := checkDiskName(spec.Name); err != nil {
 			return err
@@ -56,7 +60,11 @@ func (s *Service) EnsureVolumes(ctx context.Context, specs ...machinesapi.Volume
 		case !spec.Key.IsZero() && spec.Key.Account != spec.Account:
 			return fmt.Errorf("%w: the key of volume %s belongs to another account", machinesapi.ErrInvalid, spec.Name)
 		case v == nil:
-			tx.Put(&machinesapi.Volume{VolumeSpec: spec})
+			v = &machinesapi.Volume{VolumeSpec: spec, Replicated: replicate && !spec.Local}
+			if v.Replicated {
+				ensurePool(tx)
+			}
+			tx.Put(v)
 		case v.Account != spec.Account || v.Service != spec.Service:
 			return fmt.Errorf("%w: volume name %s is already in use", machinesapi.ErrInvalid, spec.Name)
 		case v.Key.IsZero() && !spec.Key.IsZero():
@@ -74,9 +82,9 @@ func (s *Service) DeleteVolume(ctx context.Context, name string) error {
 	return changeStorage(ctx, s, []string{name}, func(tx *records.Tx, name string) error {
 		switch v := records.Edit[machinesapi.Volume](tx, machinesapi.StorageScope, name); {
 		case v == nil || v.Deleted:
-		case v.Node == "":
+		case v.Node == "" && v.Image == "":
 			tx.Delete(v)
-		default: // its agent deletes the file, and then the record
+		default: // an agent deletes the file or image, and then the record
 			v.Deleted = true
 			tx.Put(v)
 		}
@@ -102,9 +110,11 @@ func (s *Service) TakeSnapshots(ctx context.Context, specs ...machinesapi.Snapsh
 		case spec.Source != "": // see encryptSnapshots
 		case v == nil || v.Deleted:
 			snap.Ended, snap.Error = time.Now().UTC(), "the volume does not exist"
-		case v.Node == "" && v.Moves == 0 && v.Source != "" && !v.Key.IsZero(): // its source may not be encrypted
+		case v.Lost:
+			snap.Ended, snap.Error = time.Now().UTC(), machinesapi.LostFault
+		case !v.Placed() && v.Moves == 0 && v.Source != "" && !v.Key.IsZero(): // its source may not be encrypted
 			snap.Source = v.Source
-		case v.Node == "": // its content is in the object store already
+		case !v.Placed(): // its content is in the object store already
 			snap.Ended, snap.Manifest = time.Now().UTC(), v.Source
 		}
 		tx.Put(snap)
@@ -137,6 +147,9 @@ func (s *Service) Disks(ctx context.Context) (machinesapi.Disks, error) {
 	}
 	for snap := range records.Each[machinesapi.Snapshot](state) {
 		disks.Snapshots[snap.Name] = snap
+	}
+	if state.Len(machinesapi.KindPool) > 0 {
+		disks.PoolFault = s.poolFault(ctx)
 	}
 	nodes := newView(s.records.Snapshots())
 	for node := range nodes.agents {

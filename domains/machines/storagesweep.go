@@ -55,7 +55,7 @@ func (s storageSweep) ownReferences(ctx context.Context, refs machinesapi.Refere
 	}
 	disks, err := s.Disks(ctx)
 	for _, v := range disks.Volumes {
-		if refs.Manifests[v.Source] = true; v.Moving {
+		if refs.Manifests[v.Source] = true; v.Moving || v.Convert {
 			uploads[machinesapi.UploadPrefix(v.Name)] = true
 		}
 	}

@@ -127,7 +127,7 @@ func (c *LiveCopy) updateChunk(offset int64, buf []byte) error {
 	if err != nil {
 		return fmt.Errorf("read %s: %w", c.source.Name(), err)
 	}
-	if int64(n) != min(chunkSize, c.Draft.size-offset) {
+	if int64(n) != min(chunkSize, c.Draft.Size-offset) {
 		return fmt.Errorf("read %s: %w", c.source.Name(), io.ErrUnexpectedEOF)
 	}
 	sums := c.sumsOf(offset)

@@ -48,6 +48,9 @@ func volumeFault(r *ec2api.Volume, disks machinesapi.Disks) string {
 	if has.Node != "" && !disks.Reachable[has.Node] {
 		return "its host is unreachable"
 	}
+	if has.Image != "" && disks.PoolFault != "" {
+		return disks.PoolFault
+	}
 	return has.Fault
 }
 

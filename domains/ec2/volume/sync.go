@@ -248,7 +248,7 @@ func storageProgress(account *records.Snapshot, disks machinesapi.Disks, now tim
 			continue
 		}
 		v := *old
-		if has.Node != "" {
+		if has.Placed() {
 			v.Placed, v.Source.Manifest = true, ""
 		}
 		size := int64(v.Size) * gibibyte

@@ -2,6 +2,7 @@ package rbd
 
 import (
 	"context"
+	"errors"
 	"slices"
 )
 
@@ -64,6 +65,9 @@ func (p *Pool) breakLocks(ctx context.Context, image string, locks []lock) error
 	defer cancel()
 	for _, l := range locks {
 		err := p.call(ctx, "rbd", "lock", "rm", "--rbd_blocklist_on_break_lock=false", image, l.ID, l.Locker)
+		if errors.Is(err, ErrFull) { // librbd breaks the lock later, and the image must remain deletable
+			return nil
+		}
 		if err := ignoreMissing(err); err != nil {
 			return err
 		}

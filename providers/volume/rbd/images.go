@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"strings"
 
 	"github.com/mulgadc/spinifex/providers/volume"
@@ -101,7 +100,7 @@ func (p *Pool) Remove(ctx context.Context, name string) error {
 		return err
 	}
 	// Only "rm" is sure to work in a full pool, so it comes first.
-	if err := remove(); err == nil || errors.Is(err, fs.ErrNotExist) {
+	if err := remove(); err == nil || errors.Is(err, ErrNotFound) {
 		return nil
 	}
 	if _, err := p.output(ctx, "rbd", "snap", "purge", "--no-progress", name); err != nil {

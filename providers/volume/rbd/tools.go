@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"strings"
@@ -48,6 +47,8 @@ rbd_cache = false
 var (
 	// ErrUnavailable means that the pool does not respond. Another attempt may succeed.
 	ErrUnavailable = errors.New("the pool of replicated volumes is unavailable")
+	// ErrNotFound means that an image, a snapshot or a lock does not exist.
+	ErrNotFound = errors.New("the data is missing from the pool of replicated volumes")
 	// ErrFull means that the pool accepts no writes.
 	ErrFull = errors.New("the pool of replicated volumes is full: delete volumes, or ask the operator to add a disk")
 )
@@ -76,6 +77,9 @@ type Pool struct{ opts Options }
 
 // New returns a Pool. It does no I/O.
 func New(opts Options) *Pool { return &Pool{opts: opts} }
+
+// Full reports whether writes wait for free space.
+func (p *Pool) Full(ctx context.Context) bool { return p.opts.Full(ctx) }
 
 func (p *Pool) access(ctx context.Context) (Access, error) {
 	access, err := p.opts.Access(ctx)
@@ -167,7 +171,7 @@ func (t *tool) start(ctx context.Context) error {
 	return nil
 }
 
-// wait returns fs.ErrNotExist for a missing image, snapshot or lock. The exit status of the tools is an errno.
+// wait returns one of the package's errors. The exit status of the tools is an errno.
 func (t *tool) wait(ctx context.Context) error {
 	err := t.Wait()
 	if err == nil {
@@ -182,7 +186,7 @@ func (t *tool) wait(ctx context.Context) error {
 	switch errno := syscall.Errno(t.ProcessState.ExitCode()); {
 	case strings.Contains(output, "error opening pool"), strings.Contains(output, "couldn't connect"):
 	case errno == unix.ENOENT:
-		kind = fs.ErrNotExist
+		kind = ErrNotFound
 	case errno == unix.ENOSPC, errno == unix.EDQUOT:
 		kind = ErrFull
 	}
@@ -232,7 +236,7 @@ func (p *Pool) query(ctx context.Context, result any, args ...string) error {
 }
 
 func ignoreMissing(err error) error {
-	if errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, ErrNotFound) {
 		return nil
 	}
 	return err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/providers/machine"
+	"github.com/mulgadc/spinifex/providers/volume/rbd"
 )
 
 const (
@@ -23,7 +24,7 @@ var errPlug = errors.New("network interface unavailable")
 // supervise keeps the devices and the health of a running machine up to date.
 func (w *worker) supervise(ctx, intent context.Context, r *machinesapi.Record,
 	seen machine.Status) (time.Duration, error) {
-	if r.Spec.Encrypted() {
+	if w.hasStorageDaemons(r, seen) {
 		if restarting, err := w.restartIfDiskBroken(intent, r, seen); restarting {
 			return atOnce, err
 		}
@@ -34,7 +35,7 @@ func (w *worker) supervise(ctx, intent context.Context, r *machinesapi.Record,
 		w.report.Status.Message = err.Error()
 	}
 	wait := w.checkHealth(intent, r.Spec.Probe, seen.Token)
-	if r.Spec.Encrypted() && (wait == 0 || wait > diskCheckInterval) {
+	if w.hasStorageDaemons(r, seen) && (wait == 0 || wait > diskCheckInterval) {
 		wait = diskCheckInterval
 	}
 	return wait, errors.Join(err, w.publish(ctx))
@@ -106,7 +107,7 @@ func (w *worker) syncVolumes(ctx, intent context.Context, r *machinesapi.Record,
 		if slices.Contains(attached, mount.Name) && w.sizes[mount.Name] == mount.Size {
 			continue
 		}
-		err := w.attachVolume(ctx, intent, r, mount)
+		err := w.attachVolume(ctx, intent, r, mount, slices.Contains(attached, mount.Name))
 		growsAtNextBoot := errors.Is(err, machine.ErrUnsupported) && slices.Contains(attached, mount.Name)
 		if err != nil && !growsAtNextBoot {
 			errs = append(errs, err)
@@ -120,7 +121,8 @@ func (w *worker) syncVolumes(ctx, intent context.Context, r *machinesapi.Record,
 }
 
 // attachVolume adds a volume to the running machine, or gives the guest its new size.
-func (w *worker) attachVolume(ctx, intent context.Context, r *machinesapi.Record, mount machinesapi.VolumeMount) error {
+func (w *worker) attachVolume(ctx, intent context.Context, r *machinesapi.Record, mount machinesapi.VolumeMount,
+	inUse bool) error {
 	// The volume may be on a lost node. Waiting for it must not keep a crashed machine from restarting.
 	running, cancel := context.WithCancel(intent)
 	defer cancel()
@@ -134,16 +136,34 @@ func (w *worker) attachVolume(ctx, intent context.Context, r *machinesapi.Record
 	if r.Spec.Nested {
 		patience = nestedPatience
 	}
-	volume, err := w.acquireVolume(running, mount, patience)
+	acquire := w.acquireVolume
+	if inUse {
+		acquire = w.openVolume
+	}
+	volume, err := acquire(running, mount, patience)
 	if err != nil {
 		return err
 	}
 	return driver.AttachVolume(ctx, w.name, volume)
 }
 
+// acquireVolume returns a volume that the guest does not have yet. A broken attachment of it is replaced.
 func (w *worker) acquireVolume(ctx context.Context, mount machinesapi.VolumeMount,
 	patience time.Duration) (machine.Volume, error) {
+	if disks := w.agent.opts.Volumes; disks.Broken(w.name, mount.Name) {
+		if err := disks.Release(ctx, w.report.Account, mount.Name, w.name); err != nil {
+			return machine.Volume{}, fmt.Errorf("%w for a broken attachment to close: %w", errWait, err)
+		}
+	}
+	return w.openVolume(ctx, mount, patience)
+}
+
+func (w *worker) openVolume(ctx context.Context, mount machinesapi.VolumeMount,
+	patience time.Duration) (machine.Volume, error) {
 	path, err := w.agent.opts.Volumes.Acquire(ctx, w.report.Account, mount.Name, w.name, patience)
+	if errors.Is(err, rbd.ErrUnavailable) || errors.Is(err, rbd.ErrFull) {
+		err = fmt.Errorf("%w: %w", errWait, err)
+	}
 	return machine.Volume{ID: mount.Name, Path: path, Device: mount.Device, MountPoint: mount.MountPoint}, err
 }
 

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// diskCheckInterval is how often the encrypted disks of a running machine are checked.
+	// diskCheckInterval is how often the encrypted and replicated disks of a running machine are checked.
 	diskCheckInterval = 3 * time.Second
 	// scratchDisk stands for a machine's scratch disk among the names of volumes.
 	scratchDisk = ""
@@ -74,8 +74,8 @@ func rootVolume(spec *machinesapi.Spec) string {
 	return ""
 }
 
-// restartIfDiskBroken stops a machine that has lost an encrypted disk, and reports whether it did. The guest's open
-// files cannot be repaired. The life cycle treats the stop as a reboot, which opens the disk again.
+// restartIfDiskBroken stops a machine that has lost an encrypted or replicated disk, and reports whether it did. The
+// guest's open files cannot be repaired. The life cycle treats the stop as a reboot, which opens the disk again.
 func (w *worker) restartIfDiskBroken(ctx context.Context, r *machinesapi.Record, seen machine.Status) (bool, error) {
 	disks := w.agent.opts.Volumes
 	var broken string
@@ -92,7 +92,7 @@ func (w *worker) restartIfDiskBroken(ctx context.Context, r *machinesapi.Record,
 	if broken == "" {
 		return false, nil
 	}
-	w.log.Warn("the process of an encrypted disk has died; restarting the machine", "disk", broken)
+	w.log.Warn("a disk's process has died or was blocklisted; restarting the machine", "disk", broken)
 	if _, err := w.driver.Stop(ctx, w.name, grace); err != nil {
 		return true, fmt.Errorf("stop the machine: %w", err)
 	}

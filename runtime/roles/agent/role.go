@@ -84,9 +84,11 @@ func Wire(host domainapi.Host, process Process) (*Agent, domainapi.Domain, error
 		},
 		Mapper:     drivers.Mapper,
 		Passphrase: fetchPassphrase(host),
+		Pool:       newPool(host, drivers.Mapper),
 	})
 	drivers.ConnectTasks(newTaskServices(host, process.Logs, plug))
 	images := NewImageCache(dir, cfg.Machines.DebianMirror, host.Blobs)
+	var support rbdSupport
 	a, err := New(Options{
 		Node:     cfg.Node.Name,
 		Bucket:   host.Bucket(machinesapi.Bucket),
@@ -104,6 +106,7 @@ func Wire(host domainapi.Host, process Process) (*Agent, domainapi.Domain, error
 		},
 		Offer: func() machinesapi.Offer {
 			offer := drivers.Offer
+			support.addTo(&offer)
 			offer.Draining = process.Drained()
 			offer.Evacuating = offer.Draining && process.Evacuating != nil && process.Evacuating()
 			return offer
@@ -122,6 +125,7 @@ func Wire(host domainapi.Host, process Process) (*Agent, domainapi.Domain, error
 			{Name: "agent.machines", Local: true, Find: a.FindOrphans},
 			images.Collector(a),
 			disks.Collector(),
+			disks.PoolCollector(),
 			{Name: "agent.tasks", Local: true, Find: a.FindTaskGarbage},
 		},
 		Loops: a.loops(host.RPC.Conn, process, disks),

@@ -90,8 +90,13 @@ func (m *Manager) closeEncrypted(ctx context.Context, name, machine string) erro
 	return m.opts.Mapper.Close(ctx, mappingName(volumekeys.Disk{Machine: machine, Volume: name}))
 }
 
-// Broken reports whether an encrypted disk of a machine has stopped working. volume is "" for its scratch disk.
+// Broken reports whether an encrypted or replicated disk of a machine has stopped working. volume is "" for its scratch
+// disk.
 func (m *Manager) Broken(machine, volume string) bool {
+	if at := (attachment{volume: volume, machine: machine}); m.isReplicated(at) {
+		v := records.Find[machinesapi.Volume](m.opts.Records.Snapshot(machinesapi.StorageScope), volume)
+		return m.attachments.client(at) != "" && !m.works(at, v)
+	}
 	return m.opts.Mapper.Broken(mappingName(volumekeys.Disk{Machine: machine, Volume: volume}))
 }
 

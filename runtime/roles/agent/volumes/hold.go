@@ -77,6 +77,12 @@ func (a *acquisition) try(ctx context.Context) (string, error) {
 		return "", errWait
 	case v == nil || v.Account != a.account || v.Deleted && v.Holder != a.machine:
 		return "", errors.New("it does not exist")
+	case v.Lost:
+		return "", errors.New(machinesapi.LostFault)
+	case v.Convert && v.Holder == "":
+		return "", fmt.Errorf("%w: it is being moved between local and replicated storage", errWait)
+	case v.Replicated:
+		return a.tryReplicated(ctx, state, v)
 	case v.Holder != "" && v.Holder != a.machine:
 		return "", fmt.Errorf("%w: in use by %s", errWait, v.Holder)
 	case v.Node != "" && v.Node != a.opts.Node:
@@ -152,7 +158,7 @@ func (a *acquisition) hold(ctx context.Context, state *records.Snapshot, seen *m
 	}
 	err := a.change(ctx, func(tx *records.Tx) error {
 		v := records.Edit[machinesapi.Volume](tx, machinesapi.StorageScope, a.name)
-		if v == nil || v.Node != seen.Node || v.Moves != seen.Moves || v.Holder != seen.Holder {
+		if v == nil || v.Node != seen.Node || v.Moves != seen.Moves || v.Holder != seen.Holder || v.Replicated {
 			return errWait
 		}
 		v.Node, v.Holder, v.FileSize = a.opts.Node, a.machine, seen.Size
@@ -207,6 +213,12 @@ func (a *acquisition) provide(ctx context.Context, v *machinesapi.Volume) error 
 // Release takes a volume from a machine whose guest can no longer write to it. One that the machine does not hold is no
 // error.
 func (m *Manager) Release(ctx context.Context, _, name, machine string) error {
+	if at := (attachment{volume: name, machine: machine}); m.isReplicated(at) {
+		if err := m.releaseReplicated(ctx, at); err != nil {
+			return fmt.Errorf("release volume %s: %w", name, err)
+		}
+		return nil
+	}
 	if err := m.closeEncrypted(ctx, name, machine); err != nil {
 		return fmt.Errorf("release volume %s: %w", name, err)
 	}
@@ -218,7 +230,7 @@ func (m *Manager) Release(ctx context.Context, _, name, machine string) error {
 	}
 	if err == nil {
 		err = m.editVolume(ctx, name, func(v *machinesapi.Volume) {
-			if v.Node == m.opts.Node && v.Holder == machine {
+			if m.hasFile(v) && v.Holder == machine {
 				v.Holder = ""
 			}
 		})
@@ -229,13 +241,19 @@ func (m *Manager) Release(ctx context.Context, _, name, machine string) error {
 	return nil
 }
 
-// Held returns the names of the volumes that a machine holds on this node. It may include some that were just released.
+// Held returns the names of the volumes that a machine holds on this node. It may include some that were just released,
+// and includes replicated ones that were taken from the machine but are still attached.
 func (m *Manager) Held(machine string) (names []string) {
 	for v := range records.Each[machinesapi.Volume](m.opts.Records.Snapshot(machinesapi.StorageScope)) {
 		if v.Node == m.opts.Node && v.Holder == machine {
 			names = append(names, v.Name)
 		}
 	}
+	for at := range m.attachments.all() {
+		if at.machine == machine {
+			names = append(names, at.volume)
+		}
+	}
 	slices.Sort(names)
-	return names
+	return slices.Compact(names)
 }

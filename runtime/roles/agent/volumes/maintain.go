@@ -7,10 +7,12 @@ import (
 	"io/fs"
 	"syscall"
 
+	"github.com/mulgadc/spinifex/domains/machines"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 	"github.com/mulgadc/spinifex/providers/objectstore"
 	"github.com/mulgadc/spinifex/providers/volume"
+	"github.com/mulgadc/spinifex/providers/volume/rbd"
 )
 
 // maintain does what the record of a volume on this node asks for.
@@ -25,7 +27,7 @@ func (m *Manager) maintain(ctx context.Context, name string) error {
 		return err
 	}
 	v := records.Find[machinesapi.Volume](state, name)
-	if v == nil || v.Node != m.opts.Node {
+	if v == nil || !m.hasFile(v) {
 		return nil
 	}
 	if err := m.captureIdle(ctx, state, v); err != nil {
@@ -37,7 +39,7 @@ func (m *Manager) maintain(ctx context.Context, name string) error {
 			return err
 		}
 		return m.change(ctx, func(tx *records.Tx) error { tx.Delete(v); return nil })
-	case v.Moving && v.Holder == "":
+	case (v.Moving || v.Convert) && v.Holder == "":
 		return m.handOver(ctx, v)
 	case v.FileSize < v.Size:
 		if err := m.files.Grow(fileName(v), fileSize(v)); err != nil {
@@ -53,16 +55,26 @@ func (m *Manager) handOver(ctx context.Context, seen *machinesapi.Volume) error 
 	manifest, err := m.upload(ctx, m.files, fileName(seen),
 		volume.UploadOptions{Prefix: machinesapi.UploadPrefix(seen.Name), Encrypted: !seen.Key.IsZero()})
 	if permanent(err) {
-		fault := "it cannot be moved to another node: " + describe(err)
-		return m.editVolume(ctx, seen.Name, func(v *machinesapi.Volume) { v.Moving, v.Fault = false, fault })
+		fault := machines.MoveFault + " to another node: " + describe(err)
+		if seen.Convert {
+			fault = machines.MoveFault + " to replicated storage: " + describe(err)
+		}
+		return m.editVolume(ctx, seen.Name, func(v *machinesapi.Volume) {
+			v.Moving = false
+			v.Convert = false
+			v.Fault = fault
+		})
 	}
 	if err != nil {
 		return err
 	}
 	err = m.change(ctx, func(tx *records.Tx) error {
 		v := records.Edit[machinesapi.Volume](tx, machinesapi.StorageScope, seen.Name)
-		if v == nil || v.Node != m.opts.Node || v.Moves != seen.Moves || v.Holder != "" || !v.Moving || v.Deleted {
+		if v == nil || v.Node != m.opts.Node || v.Moves != seen.Moves || v.Holder != "" || v.Deleted {
 			return fmt.Errorf("volume %s changed during the upload", seen.Name)
+		}
+		if !v.Moving && !v.Convert {
+			return fmt.Errorf("the move of volume %s was cancelled", seen.Name)
 		}
 		for _, c := range m.dueCaptures(tx.Snapshot(machinesapi.StorageScope)) {
 			if c.volume.Name == v.Name { // requested during the upload
@@ -71,6 +83,8 @@ func (m *Manager) handOver(ctx context.Context, seen *machinesapi.Volume) error 
 		}
 		v.Node, v.Source, v.FileSize, v.Moving, v.Fault = "", manifest, 0, false, ""
 		v.Moves++
+		v.Replicated = v.Convert
+		v.Convert = false
 		tx.Put(v)
 		return nil
 	})
@@ -98,13 +112,19 @@ func (m *Manager) noteFault(ctx context.Context, name string, err error) error {
 
 // permanent reports whether trying an upload again would not help.
 func permanent(err error) bool {
-	return !errors.Is(err, objectstore.ErrUnavailable) &&
-		(errors.Is(err, objectstore.ErrFull) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.EIO))
+	if errors.Is(err, objectstore.ErrUnavailable) || errors.Is(err, rbd.ErrUnavailable) {
+		return false
+	}
+	return errors.Is(err, objectstore.ErrFull) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.EIO) ||
+		errors.Is(err, rbd.ErrNotFound)
 }
 
 // describe words an error for the owner of a volume, without the node's paths.
 func describe(err error) string {
-	for _, known := range []error{objectstore.ErrFull, objectstore.ErrUnavailable, volume.ErrCorrupt} {
+	for _, known := range []error{
+		objectstore.ErrFull, objectstore.ErrUnavailable, volume.ErrCorrupt,
+		rbd.ErrFull, rbd.ErrUnavailable, rbd.ErrNotFound,
+	} {
 		if errors.Is(err, known) {
 			return known.Error()
 		}

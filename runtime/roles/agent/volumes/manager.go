@@ -42,7 +42,9 @@ type Options struct {
 	// Mapper opens encrypted disks, with passphrases from Passphrase.
 	Mapper     *luks.Mapper
 	Passphrase func(context.Context, volumekeys.Disk) ([]byte, error)
-	Log        *slog.Logger
+	// Pool has the images of replicated volumes.
+	Pool Pool
+	Log  *slog.Logger
 }
 
 // Manager keeps the volumes of one node. It is safe for concurrent use.
@@ -51,6 +53,7 @@ type Manager struct {
 	// captures are the copies of volumes that wait for their upload, by the name of the snapshot.
 	files, captures *volume.Store
 	scratch         *volume.Store
+	attachments     *attachments
 	// turns serializes the work on each volume.
 	turns             *kvstore.Turns
 	uploads, restores *semaphore.Weighted
@@ -69,6 +72,7 @@ func New(opts Options) *Manager {
 		scratch: volume.NewStore(filepath.Join(opts.Dir, scratchDir)), passphrases: map[volumekeys.Disk][]byte{},
 		turns: kvstore.NewTurns(), changed: make(chan struct{}),
 		uploads: semaphore.NewWeighted(maxTransfers), restores: semaphore.NewWeighted(maxTransfers),
+		attachments: newAttachments(filepath.Join(opts.Dir, attachmentsDir), opts.Log),
 	}
 	m.clean = sync.OnceFunc(func() {
 		if err := errors.Join(m.files.Clean(), m.captures.Clean(), m.scratch.Clean()); err != nil {
@@ -122,6 +126,7 @@ func (m *Manager) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-changed:
+		case <-m.nextOfferCheck():
 		case t := <-done:
 			delete(running, t)
 		}
@@ -133,17 +138,22 @@ func (m *Manager) tasks() map[task]func(context.Context, string) error {
 	tasks := map[task]func(context.Context, string) error{}
 	state := m.opts.Records.Snapshot(machinesapi.StorageScope)
 	for v := range records.Each[machinesapi.Volume](state) {
-		if v.Node == m.opts.Node && (v.FileSize < v.Size || v.Holder == "" && (v.Deleted || v.Moving)) {
+		if !m.hasFile(v) {
+			continue
+		}
+		if v.FileSize < v.Size || v.Holder == "" && (v.Deleted || v.Moving || v.Convert) {
 			tasks[task{"maintain", v.Name}] = m.maintain
 		}
 	}
 	for _, c := range m.dueCaptures(state) {
-		if c.volume.Holder == "" {
-			tasks[task{"maintain", c.volume.Name}] = m.maintain
-		} else {
+		switch {
+		case c.volume.Holder != "":
 			tasks[task{"capture", c.volume.Holder}] = m.captureMachine
+		case !c.volume.Replicated:
+			tasks[task{"maintain", c.volume.Name}] = m.maintain
 		}
 	}
+	m.addReplicatedTasks(tasks, state)
 	for s := range records.Each[machinesapi.Snapshot](state) {
 		if s.Node == m.opts.Node && s.Ended.IsZero() {
 			tasks[task{"upload", s.Name}] = m.uploadSnapshot
@@ -194,5 +204,8 @@ func (m *Manager) editVolume(ctx context.Context, name string, edit func(*machin
 		return nil
 	})
 }
+
+// hasFile reports whether a volume is a file on this node.
+func (m *Manager) hasFile(v *machinesapi.Volume) bool { return !v.Replicated && v.Node == m.opts.Node }
 
 func fileName(v *machinesapi.Volume) string { return fmt.Sprint(v.Name, ".", v.Moves) }

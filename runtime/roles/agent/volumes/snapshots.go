@@ -20,14 +20,21 @@ type capture struct {
 	snapshot string
 	volume   *machinesapi.Volume
 	draft    *volume.Draft
-	err      error
+	// poolSnapshot, in place of draft, is "image@snapshot" for a replicated volume.
+	poolSnapshot string
+	err          error
 }
 
 // dueCaptures returns those that this node can make now.
 func (m *Manager) dueCaptures(state *records.Snapshot) (due []*capture) {
 	for s := range records.Each[machinesapi.Snapshot](state) {
 		v := records.Find[machinesapi.Volume](state, s.Volume)
-		if !s.Captured() && v != nil && v.Node == m.opts.Node && (v.Holder == "" || !s.Offline) {
+		if s.Captured() || v == nil || !v.Placed() {
+			continue
+		}
+		// Any node can capture a replicated volume that is not attached.
+		reachable := v.Node == m.opts.Node || v.Replicated && v.Node == ""
+		if reachable && (v.Holder == "" || !s.Offline) {
 			due = append(due, &capture{snapshot: s.Name, volume: v})
 		}
 	}
@@ -76,10 +83,11 @@ func (m *Manager) captureAll(ctx context.Context, due []*capture, pause func(do 
 			}
 		}
 	}()
-	if err := m.copyFiles(ctx, due, pause); err != nil {
+	files, images := splitCaptures(due)
+	if err := m.captureTogether(ctx, files, images, pause); err != nil {
 		return err
 	}
-	for _, c := range due {
+	for _, c := range files {
 		if c.err == nil {
 			c.err = c.draft.Commit()
 		}
@@ -89,17 +97,18 @@ func (m *Manager) captureAll(ctx context.Context, due []*capture, pause func(do 
 
 // recordCaptures writes in one change, so that after a crash all of a moment's snapshots are captured again or none.
 func (m *Manager) recordCaptures(ctx context.Context, due []*capture) error {
-	var cancelled []string
+	var cancelled []*capture
 	err := m.change(ctx, func(tx *records.Tx) error {
 		cancelled = nil
 		for _, c := range due[:min(len(due), tx.Room())] {
 			switch s := records.Edit[machinesapi.Snapshot](tx, machinesapi.StorageScope, c.snapshot); {
-			case s == nil:
-				cancelled = append(cancelled, c.snapshot)
+			case s == nil, c.volume.Replicated && isOutdated(tx, s, c):
+				cancelled = append(cancelled, c)
 			case c.err != nil:
 				endSnapshot(tx, c.snapshot, "", c.err)
 			default:
 				s.Node = m.opts.Node
+				s.Capture = c.poolSnapshot
 				tx.Put(s)
 			}
 		}
@@ -108,10 +117,17 @@ func (m *Manager) recordCaptures(ctx context.Context, due []*capture) error {
 	if err != nil {
 		return err
 	}
-	for _, name := range cancelled {
-		err = errors.Join(err, m.captures.Remove(name))
+	for _, c := range cancelled {
+		err = errors.Join(err, m.removeCapture(ctx, c.snapshot, c.poolSnapshot))
 	}
 	return err
+}
+
+func (m *Manager) removeCapture(ctx context.Context, snapshot, poolSnapshot string) error {
+	if poolSnapshot != "" {
+		return m.removePoolSnapshot(ctx, poolSnapshot)
+	}
+	return m.captures.Remove(snapshot)
 }
 
 // uploadSnapshot moves a captured copy to the object store.
@@ -120,17 +136,33 @@ func (m *Manager) uploadSnapshot(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	if s := records.Find[machinesapi.Snapshot](state, name); s != nil && s.Ended.IsZero() {
+	s := records.Find[machinesapi.Snapshot](state, name)
+	if s == nil {
+		return m.captures.Remove(name)
+	}
+	if s.Ended.IsZero() && s.Node == m.opts.Node {
 		manifest, failed := m.uploadWithProgress(ctx, s)
 		if failed != nil && !permanent(failed) && !errors.Is(failed, errCancelled) {
 			return failed
 		}
-		err := m.change(ctx, func(tx *records.Tx) error { endSnapshot(tx, name, manifest, failed); return nil })
+		err = m.change(ctx, func(tx *records.Tx) error {
+			s := records.Find[machinesapi.Snapshot](tx.Snapshot(machinesapi.StorageScope), name)
+			if s != nil && s.Node == m.opts.Node {
+				endSnapshot(tx, name, manifest, failed)
+			}
+			return nil
+		})
+		if err == nil {
+			state, err = m.read(ctx)
+		}
 		if err != nil {
 			return err
 		}
 	}
-	return m.captures.Remove(name)
+	if now := records.Find[machinesapi.Snapshot](state, name); now != nil && now.Ended.IsZero() {
+		return nil // another node has taken over
+	}
+	return m.removeCapture(ctx, name, s.Capture)
 }
 
 var errCancelled = errors.New("the snapshot was cancelled")
@@ -142,7 +174,7 @@ func (m *Manager) uploadWithProgress(ctx context.Context, s *machinesapi.Snapsho
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		manifest, err = m.upload(ctx, m.captures, s.Name, volume.UploadOptions{
+		manifest, err = m.uploadCapture(ctx, s, volume.UploadOptions{
 			Prefix: machinesapi.UploadPrefix(s.Name), Parent: s.Parent, Encrypted: !s.Key.IsZero(),
 			Progress: func(p int) { percent.Store(int64(p)) },
 			Patch:    s.Service == machinesapi.BackupService,
@@ -163,10 +195,17 @@ func (m *Manager) uploadWithProgress(ctx context.Context, s *machinesapi.Snapsho
 	}
 }
 
+func (m *Manager) uploadCapture(ctx context.Context, s *machinesapi.Snapshot, o volume.UploadOptions) (string, error) {
+	if s.Capture != "" {
+		return m.uploadImage(ctx, s.Capture, o)
+	}
+	return m.upload(ctx, m.captures, s.Name, o)
+}
+
 func (m *Manager) reportProgress(ctx context.Context, name string, percent int) error {
 	return m.change(ctx, func(tx *records.Tx) error {
 		s := records.Edit[machinesapi.Snapshot](tx, machinesapi.StorageScope, name)
-		if s == nil {
+		if s == nil || s.Node != m.opts.Node {
 			return errCancelled
 		}
 		if percent > s.Progress {

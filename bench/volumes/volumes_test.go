@@ -46,10 +46,7 @@ type target struct {
 }
 
 func BenchmarkEncryption(b *testing.B) {
-	plain := filepath.Join(b.TempDir(), "plain")
-	require.NoError(b, os.WriteFile(plain, nil, 0o600))
-	require.NoError(b, os.Truncate(plain, diskSize))
-	targets := []target{newTarget(b, "plain", plain)}
+	targets := []target{newLocalTarget(b, "plain")}
 	r := &report.Report{
 		Name:    "volumes",
 		Columns: []string{"workload", "volume", "operations/s", "ratio to plain"},
@@ -69,6 +66,14 @@ func BenchmarkEncryption(b *testing.B) {
 	}
 	require.Greater(b, len(targets), 1, r.Setup)
 
+	compare(b, targets, func(w workload, i int, rates []float64) {
+		r.Rows = append(r.Rows, []string{w.name, targets[i].name, whole(rates[i]), ratio(rates[i], rates[0])})
+	})
+	require.NoError(b, r.Publish(*out))
+}
+
+// compare calls row for each workload and target, with the median rates of all targets.
+func compare(b *testing.B, targets []target, row func(w workload, target int, rates []float64)) {
 	for _, w := range []workload{
 		{name: "write 1 MiB", size: 1 << 20, depth: 1, write: true},
 		{name: "read 1 MiB", size: 1 << 20, depth: 1},
@@ -76,19 +81,32 @@ func BenchmarkEncryption(b *testing.B) {
 		{name: "write 4 KiB, fdatasync", size: 4 << 10, depth: 1, write: true, sync: true},
 		{name: "write 4 KiB, depth 16", size: 4 << 10, depth: 16, write: true},
 	} {
-		rates := make([][]float64, len(targets))
-		for range rounds {
-			for i, t := range targets {
-				rates[i] = append(rates[i], w.measure(b, t.file))
+		samples := make([][]float64, len(targets))
+		for round := range rounds {
+			for turn := range targets {
+				i := (round + turn) % len(targets) // no target always follows the same one's background work
+				samples[i] = append(samples[i], w.measure(b, targets[i].file))
 			}
 		}
-		for i, t := range targets {
-			rate := median(rates[i])
-			ratio := fmt.Sprintf("%.2f", rate/median(rates[0]))
-			r.Rows = append(r.Rows, []string{w.name, t.name, fmt.Sprintf("%.0f", rate), ratio})
+		var rates []float64
+		for _, values := range samples {
+			rates = append(rates, median(values))
+		}
+		for i := range targets {
+			row(w, i, rates)
 		}
 	}
-	require.NoError(b, r.Publish(*out))
+}
+
+func whole(rate float64) string { return fmt.Sprintf("%.0f", rate) }
+
+func ratio(rate, base float64) string { return fmt.Sprintf("%.2f", rate/base) }
+
+func newLocalTarget(b *testing.B, name string) target {
+	file := filepath.Join(b.TempDir(), "plain")
+	require.NoError(b, os.WriteFile(file, nil, 0o600))
+	require.NoError(b, os.Truncate(file, diskSize))
+	return newTarget(b, name, file)
 }
 
 func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
@@ -135,7 +153,9 @@ func (w workload) measure(b *testing.B, file *os.File) float64 {
 		})
 	}
 	require.NoError(b, group.Wait())
-	return float64(count.Load()) / time.Since(began).Seconds()
+	rate := float64(count.Load()) / time.Since(began).Seconds()
+	require.NoError(b, file.Sync()) // cached writes must not slow the next round down
+	return rate
 }
 
 func (w workload) once(file *os.File, buffer []byte) error {

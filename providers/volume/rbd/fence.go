@@ -35,17 +35,13 @@ func (p *Pool) Retire(ctx context.Context, image, client string) error {
 	if err != nil || len(locks) == 0 && !slices.Contains(watchers, client) {
 		return err
 	}
-	if err := p.Expire(ctx, client); err != nil {
+	if err := p.blocklist(ctx, client, retireSeconds); err != nil {
 		return err
 	}
 	return p.breakLocks(ctx, image, locks)
 }
 
-// Expire blocklists a client whose process has exited for an hour, which replaces the entry of a Fence.
-func (p *Pool) Expire(ctx context.Context, client string) error {
-	return p.blocklist(ctx, client, retireSeconds)
-}
-
+// blocklist adds an entry. Ceph 16 keeps the expiry of one that exists.
 func (p *Pool) blocklist(ctx context.Context, client, seconds string) error {
 	return p.call(ctx, "ceph", "osd", "blocklist", "add", client, seconds)
 }

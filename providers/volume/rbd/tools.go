@@ -29,7 +29,7 @@ const (
 )
 
 // commonSettings follow Access.Config. When librbd breaks a lock, it blocklists the owner, by default for an hour,
-// which would shorten a fence.
+// which a later Fence could not extend.
 const commonSettings = `
 [client]
 log_to_stderr = false

@@ -75,19 +75,7 @@ func (m *Manager) detach(ctx context.Context, at attachment, v *machinesapi.Volu
 			return err
 		}
 	}
-	if client != "" && !recorded {
-		m.expire(ctx, client)
-	}
 	return m.attachments.remove(at)
-}
-
-// expire lets the blocklist entry of a client that has exited lapse, so that the list does not grow for ever.
-func (m *Manager) expire(ctx context.Context, client string) {
-	ctx, cancel := context.WithTimeout(ctx, discardTimeout)
-	defer cancel()
-	if err := m.opts.Pool.Expire(ctx, client); err != nil {
-		m.opts.Log.Warn("cannot shorten the blocklist entry of an exited client", "client", client, "error", err)
-	}
 }
 
 // free records that a volume has no holder. The client that was seen can no longer write.

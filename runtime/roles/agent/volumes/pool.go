@@ -33,7 +33,6 @@ type Pool interface {
 
 	Fence(ctx context.Context, image, client string) error
 	Retire(ctx context.Context, image, client string) error
-	Expire(ctx context.Context, client string) error
 }
 
 func (m *Manager) nodes() machines.NodeView { return machines.NewNodeView(m.opts.Records.Snapshots()) }

@@ -18,6 +18,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/machines"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/records"
@@ -54,11 +55,13 @@ type cloud struct {
 	js    jetstream.JetStream
 	locks *kvstore.Bucket
 	blobs *flakyStore
+	ceph  *fakeCeph
 	a, b  *node
 }
 
 type node struct {
 	*Manager
+	pool   *fakePool
 	stop   func()
 	pauses atomic.Int64
 }
@@ -69,7 +72,9 @@ func inCloud(t *testing.T, test func(*testing.T, *cloud)) {
 		c := &cloud{t: t, js: js, locks: kvstore.OpenSyncBucket(js), blobs: &flakyStore{Store: files.New(t.TempDir(), nil)}}
 		c.Service = machines.New(machines.Deps{Locks: c.locks, Host: domainapi.Host{
 			Bucket: func(name string) *kvstore.Bucket { return kvstore.Open(js, name) }, Blobs: c.blobs,
+			FormatEnabled: func(formats.Feature) bool { return true },
 		}})
+		c.ceph = newFakeCeph(t)
 		c.run(c.RunRecords)
 		c.create("vol", "")
 		c.a, c.b = c.start("a", t.TempDir()), c.start("b", t.TempDir())
@@ -93,13 +98,14 @@ func (c *cloud) claim(key, holder string) *kvsync.Claim {
 }
 
 func (c *cloud) start(name, dir string) *node {
-	n := &node{}
+	n := &node{pool: &fakePool{fakeCeph: c.ceph, node: name}}
 	view := records.New(records.Options{
 		Bucket: kvstore.Open(c.js, machinesapi.Bucket), Kinds: machinesapi.Kinds(),
 	})
 	view.OnChange(func(string) { n.Changed() })
 	n.Manager = New(Options{
 		Node: name, Dir: dir, Records: view, Claim: c.claim, Blobs: c.blobs, Log: slog.New(slog.DiscardHandler),
+		Pool:  n.pool,
 		Pause: func(_ context.Context, _ string, do func() error) error { n.pauses.Add(1); return do() },
 	})
 	n.stop = c.run(view.Run, n.Run)

@@ -27,7 +27,7 @@ func skipsAudit(command string) bool {
 		"account list", "audit", "bucket audit", "ca", "cluster nats-accounts", "cluster status", "doctor", "env",
 		"locks doctor", "locks ls", "locks show", "locks watch", "man",
 		"network flows", "network hosts", "network trace",
-		"images ls", "keys status", "objects status", "quota ls", "quota requests", "version",
+		"images ls", "volumes ls", "keys status", "objects status", "quota ls", "quota requests", "version",
 		"backups ls", "backups status", "backups verify",
 		"console", // the gateway audits it
 

@@ -6,6 +6,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/kms/kmsapi"
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/domains/machines/volumekeys"
 	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
@@ -31,6 +32,7 @@ func Module() domainapi.Module {
 // Wire creates the daemon's Service. deps names the other services; Wire adds the rest from the host.
 func Wire(host domainapi.Host, lease *kvsync.Lease, deps Deps) *Service {
 	deps.Lease = lease
+	deps.PackMachines = machinesapi.Strategy(host.Config.Machines.Placement) == machinesapi.Pack
 	deps.Bucket = host.Bucket(ec2api.Bucket)
 	deps.Sealer = host.Sealer
 	deps.SealFields = func() bool { return host.FormatEnabled(formats.SealedFields) }

@@ -38,6 +38,8 @@ type Deps struct {
 	ExtendedSettings func() bool
 	// ZonesEnabled reports whether machines can have a zone and recover. Without it, instances do neither.
 	ZonesEnabled func() bool
+	// PackMachines is set if the scheduler fills one node after another. Launches are then not spread over zones.
+	PackMachines bool
 	// Storage holds the data of volumes. Without it, volumes stay empty.
 	Storage machinesapi.Storage
 	// Keys wraps the passphrases of encrypted volumes.
@@ -144,6 +146,7 @@ func New(d Deps) *Service {
 
 		SealFields:   d.SealFields,
 		ZonesEnabled: d.ZonesEnabled,
+		PackMachines: d.PackMachines,
 	})
 	return s
 }

@@ -128,6 +128,10 @@ func (q *resolver) spot(in *api.RequestSpotInstancesRequest) {
 		return
 	}
 	q.launch(run)
+	if zone := resource.Value(run.Placement).AvailabilityZone; zone != nil { // launch may have chosen it
+		in.LaunchSpecification.Placement = cmp.Or(in.LaunchSpecification.Placement, &api.SpotPlacement{})
+		in.LaunchSpecification.Placement.AvailabilityZone = zone
+	}
 	q.Resources = slices.DeleteFunc(q.Resources, func(arn string) bool {
 		return strings.HasSuffix(arn, ":instance/*") || strings.HasSuffix(arn, ":volume/*")
 	})

@@ -27,6 +27,14 @@ func (q *resolver) launch(in *api.RunInstancesRequest) {
 	if q.err != nil {
 		return
 	}
+	var earlier []api.Instance
+	if in.ClientToken != nil {
+		sameToken := filterBy("reservation-id", reservationID(q.call, in.ClientToken))
+		earlier = q.instances(api.DescribeInstancesRequest{Filters: []api.Filter{sameToken}})
+	}
+	if leavesZoneOpen(in, specs) {
+		q.completeZone(in, typ, earlier)
+	}
 	var zone string
 	var interfaces int64
 	for _, spec := range specs {
@@ -65,11 +73,8 @@ func (q *resolver) launch(in *api.RunInstancesRequest) {
 		q.set(arn, "ec2:LaunchTemplate", template)
 	}
 
-	count := int64(min(*in.MaxCount, maxLaunch))
-	if in.ClientToken != nil { // a retry must not be charged for the quota that the first call used
-		count -= int64(len(q.instances(api.DescribeInstancesRequest{
-			Filters: []api.Filter{filterBy("reservation-id", reservationID(q.call, in.ClientToken))}})))
-	}
+	// A retry must not be charged for the quota that the first call used.
+	count := int64(min(*in.MaxCount, maxLaunch)) - int64(len(earlier))
 	q.QuotaUse = []aws.Use{{Dimension: DimensionVCPUs, Amount: count * int64(typ.vcpus)},
 		{Dimension: vpc.DimensionInterfaces, Amount: count * interfaces},
 		{Dimension: volume.DimensionGiB, Amount: count * gib}}

@@ -30,6 +30,7 @@ type Deps struct {
 
 	SealFields   func() bool
 	ZonesEnabled func() bool
+	PackMachines bool
 
 	// These serve the instance loop, which fences its writes to Bucket.
 	Bucket  *kvstore.Bucket

@@ -174,6 +174,9 @@ func (s *Service) DescribeInstanceTypeOfferings(ctx context.Context, call *aws.C
 	if err != nil {
 		return nil, machineError(err)
 	}
+	if isLaunchZoneQuery(in.Filters) {
+		return s.describeLaunchZone(ctx, call, in.Filters[0].Values[0], nodes)
+	}
 	kind := cmp.Or(resource.Value(in.LocationType), api.LocationTypeRegion)
 	var locations []string
 	switch kind {

@@ -90,8 +90,17 @@ func (s *Service) update(v view, r *machinesapi.Record, spec machinesapi.Spec) e
 	if spec.Stopped {
 		r.MovingTo = ""
 	}
-	if starts {
-		return v.place(r, s.deps.Strategy)
+	if !starts {
+		return nil
+	}
+	from := r.Node
+	if err := v.place(r, s.deps.Strategy); err != nil {
+		return err
+	}
+	// The new node copies local volumes from the old one, so the old one's drain must wait for this start.
+	copies := r.Node != from && len(spec.Volumes) > 0 && !v.replicated(&spec)
+	if copies && v.offer(from).Draining && s.zonesEnabled() {
+		r.From = from
 	}
 	return nil
 }

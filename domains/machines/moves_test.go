@@ -88,6 +88,41 @@ func TestMove_StoppedHalfWay(t *testing.T) {
 	})
 }
 
+func TestMove_StartReportsTheDrainedNodeItCopiesFrom(t *testing.T) {
+	onPlane(t, 2, func(t *testing.T, p *plane) {
+		p.enableZones()
+		spec := p.onVolume("a", false)
+		p.ensure(spec)
+		p.report("a", api.Stopped)
+		p.beat("n1", drained)
+		spec.Starts++
+		m := p.ensure(spec)
+		require.Equal(t, "n2", m.Node)
+		require.Equal(t, "n1", m.From)
+		p.report("a", api.Running)
+		require.Empty(t, p.get("a").From)
+	})
+}
+
+func TestRecovery_ByDaemonThatStartedAfterTheLoss(t *testing.T) {
+	onPlane(t, 0, func(t *testing.T, p *plane) {
+		p.beat("n1", withRBD)
+		p.enableZones()
+		spec := p.onVolume("a", true)
+		spec.Placement.Recover = true
+		p.ensure(spec)
+
+		later := newPlane(t, p.js)
+		pass := later.enableZones()
+		for range api.RecoverAfter + 2 {
+			<-time.After(time.Second) // virtual time
+			later.beat("n2", withRBD)
+			pass()
+		}
+		require.Equal(t, "n2", later.get("a").Node)
+	})
+}
+
 func TestRecovery_KeepsPartitionsAndHolds(t *testing.T) {
 	onPlane(t, 0, func(t *testing.T, p *plane) {
 		p.beat("n1", withRBD)

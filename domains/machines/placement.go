@@ -50,6 +50,11 @@ func (c *candidate) load() float64 {
 		float64(c.Reserved.Memory)/float64(c.Capacity.Memory))
 }
 
+// overcommits reports whether one more machine would reserve more memory than the host has.
+func (c *candidate) overcommits(need machinesapi.Resources) bool {
+	return c.Reserved.Memory+need.Memory > c.Largest.Memory
+}
+
 // refusal says why the node cannot take a machine, as a code of CapacityError and in words; "" if it can.
 func (c *candidate) refusal(r *machinesapi.Record) (code, why string) {
 	need := r.Spec.Resources
@@ -108,10 +113,16 @@ func choose(nodes []*candidate, r *machinesapi.Record, strategy machinesapi.Stra
 	fit = prefer(fit, func(c *candidate) bool { return c.mayNeedRBD && c.RBD != "" })
 	// A partition fills its own nodes first, to leave the rest to the other partitions.
 	fit = prefer(fit, func(c *candidate) bool { return placement.Partition != "" && c.peers > 0 })
+	strategy = cmp.Or(placement.Strategy, strategy)
+	// A machine leaves its zone before it overcommits memory there. Members of a group stay, because their
+	// zones keep them apart.
+	if placement.Zone != "" && placement.Group == "" && strategy != machinesapi.Pack {
+		fit = prefer(fit, func(c *candidate) bool { return !c.overcommits(r.Spec.Resources) })
+	}
 	fit = prefer(fit, func(c *candidate) bool { return placement.Zone != "" && c.Zone == placement.Zone })
 	fit = prefer(fit, func(c *candidate) bool { return c.Name == r.Node })
 	byLoad := func(a, b *candidate) int { return cmp.Or(a.peers-b.peers, cmp.Compare(a.load(), b.load())) }
-	if cmp.Or(placement.Strategy, strategy) == machinesapi.Pack {
+	if strategy == machinesapi.Pack {
 		return slices.MaxFunc(fit, byLoad), nil
 	}
 	byZone := func(a, b *candidate) int { return cmp.Or(a.zonePeers-b.zonePeers, byLoad(a, b)) }

@@ -84,6 +84,47 @@ func TestPlacement_PrefersZone(t *testing.T) {
 	})
 }
 
+func TestPlacement_LeavesZoneBeforeOvercommit(t *testing.T) {
+	for _, c := range []struct {
+		placement api.Placement
+		want      string
+	}{
+		{api.Placement{}, "bbaabb"},
+		{api.Placement{Group: "g"}, "bbbbbb"},
+		{api.Placement{Strategy: api.Pack}, "bbbbbb"},
+	} {
+		onPlane(t, 0, func(t *testing.T, p *plane) {
+			for _, node := range []string{"n1", "n2"} {
+				p.beat(node, func(o *api.Offer) {
+					o.Largest.Memory = 2 << 30
+					o.Capacity.Memory = 6 << 30
+				})
+			}
+			p.enableZones()
+			zones := ""
+			for i := range 6 {
+				spec := small("m", i)
+				spec.Placement = c.placement
+				spec.Placement.Zone = "eu-1b"
+				zones += p.ensure(spec).Zone[4:]
+			}
+			require.Equal(t, c.want, zones)
+		})
+	}
+}
+
+func TestZones_AssignedTogetherAfterUpgrade(t *testing.T) {
+	onPlane(t, 0, func(t *testing.T, p *plane) {
+		for _, node := range []string{"ash", "birch", "cedar"} {
+			p.beat(node, withRBD)
+		}
+		p.enableZones()
+		zones, err := api.ReadZones(t.Context(), p.bucket)
+		require.NoError(t, err)
+		require.Equal(t, map[string]string{"ash": "eu-1a", "birch": "eu-1b", "cedar": "eu-1c"}, zones)
+	})
+}
+
 func TestPlacement_SpreadsGroupOverZonesFirst(t *testing.T) {
 	onPlane(t, 3, func(t *testing.T, p *plane) {
 		p.enableZones()

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/mulgadc/spinifex/providers/volume/storagedaemon"
 )
 
 // unfinishedMark is an attribute of a file whose initialization has begun. No guest has had such a file.
@@ -17,7 +19,7 @@ const unfinishedMark = "user.spinifex.initializing"
 
 // IsMapped reports whether a path is the plaintext of an encrypted disk.
 func IsMapped(disk string) bool {
-	return strings.HasPrefix(disk, runDir+"/") && filepath.Base(disk) == diskName
+	return strings.HasPrefix(disk, runDir+"/") && filepath.Base(disk) != storagedaemon.PlainName
 }
 
 // EncryptedFile returns a path of the file below an open disk.

@@ -20,8 +20,6 @@ import (
 // Files of an attachment's directory, besides the daemon's.
 const (
 	configName = "ceph.conf"
-	// plainName links to the export of an image that is not encrypted, so that the path tells the two kinds apart.
-	plainName = "rbd-image"
 	// openedName appears once the disk may have a user.
 	openedName = "opened"
 )
@@ -41,7 +39,7 @@ rbd_cache_writethrough_until_flush = false
 `
 
 // IsPlain reports whether a path is that of an attached image that is not encrypted.
-func IsPlain(disk string) bool { return filepath.Base(disk) == plainName }
+func IsPlain(disk string) bool { return filepath.Base(disk) == storagedaemon.PlainName }
 
 // Check returns what the host lacks to use a Pool.
 func Check(ctx context.Context) error {
@@ -126,7 +124,7 @@ func (p *Pool) startDaemon(ctx context.Context, daemon storagedaemon.Daemon, ima
 	if passphrase != nil {
 		err = luks.DecryptRemote(&config, daemon.Dir, image, passphrase)
 	} else {
-		err = os.Symlink(storagedaemon.DiskName, filepath.Join(daemon.Dir, plainName))
+		err = os.Symlink(storagedaemon.DiskName, filepath.Join(daemon.Dir, storagedaemon.PlainName))
 	}
 	if err != nil {
 		return err
@@ -174,7 +172,7 @@ func isOpened(daemon storagedaemon.Daemon) bool {
 }
 
 func open(ctx context.Context, daemon storagedaemon.Daemon, size int64) (string, error) {
-	path := filepath.Join(daemon.Dir, plainName)
+	path := filepath.Join(daemon.Dir, storagedaemon.PlainName)
 	if _, err := os.Lstat(path); err != nil {
 		path = filepath.Join(daemon.Dir, storagedaemon.DiskName)
 	}

@@ -29,6 +29,8 @@ const Program = "qemu-storage-daemon"
 const (
 	// DiskName is the export of the block node "disk".
 	DiskName = "disk"
+	// PlainName is for a link to the export of a disk that is not encrypted, so that a path tells the two kinds apart.
+	PlainName = "unencrypted"
 	// BackingName is the export of Config.Backing.
 	BackingName = "encrypted"
 

@@ -34,7 +34,7 @@ overrides:
   deb:
     depends: [debconf | debconf-2.0, passwd]
     recommends: [ca-certificates, cryptsetup-bin, debian-archive-keyring, e2fsprogs, iproute2, mmdebstrap, runc]
-    suggests: [awscli, qemu-system-common, qemu-system-x86, qemu-utils]
+    suggests: [awscli, ceph-mgr, ceph-mon, ceph-osd, qemu-block-extra, qemu-system-common, qemu-system-x86, qemu-utils]
   rpm:
     depends: [/usr/sbin/groupadd]
     recommends: [ca-certificates, cryptsetup, e2fsprogs, runc]

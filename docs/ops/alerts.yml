@@ -141,13 +141,20 @@ groups:
   - name: spinifex-resources
     rules:
       - alert: SpinifexResourcesDown
-        expr: max by (check) (spinifex_health_problems{check!="machines.nodes",severity="critical"}) > 0
+        expr: max by (check) (spinifex_health_problems{check!~"machines.nodes|ceph.cluster",severity="critical"}) > 0
         for: 1m
         labels:
           severity: critical
         annotations:
           summary: "{{ $labels.check }}: {{ $value }} resources are not serving"
           action: "spinifex doctor names them"
+      - alert: SpinifexCephNotServing
+        expr: max(spinifex_health_problems{check="ceph.cluster",severity="critical"}) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "the Ceph pool is full or unavailable: guests wait for their replicated volumes"
+          action: "spinifex ceph status names the cause and the remedy"
       - alert: SpinifexResourcesDegraded
         expr: max by (check) (spinifex_health_problems{severity="warning"}) > 0
         for: 1m

@@ -1,0 +1,27 @@
+# Relays requests to a Ceph cluster, one JSON line each. The first line has the user and the settings.
+import base64
+import json
+import sys
+
+import rados
+
+
+def handle(cluster, request):
+    if "probe" in request:
+        with cluster.open_ioctx(request["probe"]) as pool:
+            pool.write_full("spinifex.probe", b"probe")
+        return 0, b"", ""
+    send = cluster.mgr_command if request.get("manager") else cluster.mon_command
+    return send(json.dumps(request["command"]), b"")
+
+
+login = json.loads(sys.stdin.readline())
+cluster = rados.Rados(rados_id=login["user"], conf=login["settings"])
+for line in sys.stdin:
+    try:
+        if cluster.state != "connected":
+            cluster.connect()
+        code, output, message = handle(cluster, json.loads(line))
+    except rados.Error as error:
+        sys.exit(str(error))
+    print(json.dumps({"code": code, "output": base64.b64encode(output).decode(), "message": message}), flush=True)

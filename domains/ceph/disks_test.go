@@ -1,0 +1,52 @@
+package ceph
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestReleaseDisk_DeletesOnlyItsOwnFile(t *testing.T) {
+	uuid := newUUID()
+	for content, deleted := range map[string]bool{
+		labelPrefix + uuid + "\n":      true,
+		"\x00\x00":                     true, // allocated, but not formatted
+		labelPrefix + newUUID() + "\n": false,
+		"precious":                     false,
+	} {
+		dir, file := filepath.Join(t.TempDir(), "osd"), filepath.Join(t.TempDir(), "file")
+		require.NoError(t, os.WriteFile(file, []byte(content), 0o600))
+		require.NoError(t, linkDisk(dir, file))
+		require.NoError(t, releaseDisk(dir, uuid))
+		assert.NoDirExists(t, dir)
+		assert.Equal(t, deleted, !exists(file), "%q", content)
+	}
+}
+
+func TestCheckBlank_Refusals(t *testing.T) {
+	dir := t.TempDir()
+	for message, spec := range map[string]DiskSpec{
+		"not a block device": {Path: dir},
+		"it exists":          {Path: dir, FileSize: minDiskSize},
+		"no such file":       {Path: dir + "/unmounted/osd", FileSize: minDiskSize},
+		"leave the size out": {Path: "/dev/null", FileSize: minDiskSize},
+	} {
+		assert.ErrorContains(t, checkBlank(t.Context(), spec), message)
+	}
+}
+
+func TestCheckPackages_NamesThem(t *testing.T) {
+	t.Setenv("PATH", t.TempDir())
+	assert.ErrorContains(t, checkPackages(), "apt-get install ceph-common ceph-base ceph-mon ceph-mgr ceph-osd")
+}
+
+func TestParseKey(t *testing.T) {
+	key := newKey()
+	assert.Equal(t, key, parseKey(key+"\n", "cloud"))
+	keyring := "[client.cloud]\n\tkey = " + key + "\n[client.admin]\n\tkey = " + newKey() + "\n"
+	assert.Equal(t, key, parseKey(keyring, "cloud"))
+	assert.Empty(t, parseKey(keyring, "other"))
+}

@@ -1,0 +1,158 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/ceph"
+	"github.com/mulgadc/spinifex/domains/ceph/cephapi"
+	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+)
+
+const (
+	cephPollInterval = 500 * time.Millisecond
+	// cephProblemDelay is how long a problem must last before a waiting command mentions it.
+	cephProblemDelay = 30 * time.Second
+)
+
+type (
+	// CephDisk names a block device, or a file to create.
+	CephDisk = ceph.DiskSpec
+	// CephStatus describes the pool of replicated volumes.
+	CephStatus = ceph.Status
+)
+
+// CephAdmin manages the pool of replicated volumes through the daemon of one node.
+type CephAdmin struct {
+	from rpc.Endpoint
+}
+
+// NewCephAdmin returns a CephAdmin that uses the daemon of the node that cfg describes.
+func NewCephAdmin(cfg *config.Config, conn *messaging.Conn) CephAdmin {
+	return CephAdmin{from: rpc.Endpoint{Conn: conn, Node: cfg.Node.Name}}
+}
+
+func callCeph[In, Out any](ctx context.Context, from rpc.Endpoint, method rpc.Method[In, Out], in In) (Out, error) {
+	ctx, cancel := context.WithTimeout(ctx, ceph.CallTimeout+time.Second)
+	defer cancel()
+	out, err := method.CallNode(ctx, from, from.Node, in)
+	if ceph.IsUnanswered(err) {
+		err = fmt.Errorf("no daemon of this release responds on %s; start or upgrade it: %w", from.Node, err)
+	}
+	return out, err
+}
+
+// Status returns the pool's health and capacity.
+func (c CephAdmin) Status(ctx context.Context) (CephStatus, error) {
+	return callCeph(ctx, c.from, ceph.StatusCall(), rpc.None{})
+}
+
+// AddDisks adds disks, and waits until they run and volumes can be replicated. With create, it first creates the
+// cluster if there is none. The daemons finish the work even if ctx ends.
+func (c CephAdmin) AddDisks(
+	ctx context.Context, disks []CephDisk, create bool, progress func(string),
+) (CephStatus, error) {
+	disks, err := callCeph(ctx, c.from, ceph.AddCall(), ceph.AddRequest{Disks: disks, Create: create})
+	if err != nil {
+		return CephStatus{}, err
+	}
+	return c.await(ctx, progress, func(status CephStatus) string {
+		if !slices.ContainsFunc(status.Monitors, func(m ceph.MonitorStatus) bool { return m.InQuorum }) {
+			return "the monitors' quorum"
+		}
+		var starting []string
+		for _, want := range disks {
+			isUp := func(d ceph.DiskStatus) bool {
+				return d.Node == want.Node && d.Path == want.Path && d.State == ceph.DiskUp
+			}
+			if !slices.ContainsFunc(status.Disks, isUp) {
+				starting = append(starting, want.Node+"="+want.Path)
+			}
+		}
+		switch {
+		case len(starting) > 0:
+			return strings.Join(starting, ", ")
+		case create && (!status.Enabled || !status.Groups.AllActive()):
+			return "the pool"
+		}
+		return ""
+	})
+}
+
+// RemoveDisk removes a disk, and waits until its data is safe on the others. The daemons finish even if ctx ends.
+func (c CephAdmin) RemoveDisk(ctx context.Context, disk CephDisk, progress func(string)) (CephStatus, error) {
+	if _, err := callCeph(ctx, c.from, ceph.RemoveCall(), disk); err != nil {
+		return CephStatus{}, err
+	}
+	return c.await(ctx, progress, func(status CephStatus) string {
+		isRemoving := func(d ceph.DiskStatus) bool {
+			return d.Node == disk.Node && d.Path == filepath.Clean(disk.Path) && d.State == ceph.DiskRemoving
+		}
+		if !slices.ContainsFunc(status.Disks, isRemoving) {
+			return ""
+		}
+		return fmt.Sprintf("the other disks: %d of %d placement groups are in place",
+			status.Groups.Clean, status.Groups.Total)
+	})
+}
+
+// await polls the status until waitingFor returns "". It reports each step, and each problem that lasts, once.
+func (c CephAdmin) await(
+	ctx context.Context, progress func(string), waitingFor func(CephStatus) string,
+) (CephStatus, error) {
+	since := map[string]time.Time{}
+	reported := map[string]bool{}
+	reportOnce := func(key, message string) {
+		if !reported[key] {
+			reported[key] = true
+			progress(message)
+		}
+	}
+	for {
+		status, err := c.Status(ctx) // it fails while the store elects a leader
+		if err == nil {
+			step := waitingFor(status)
+			if step == "" {
+				return status, nil
+			}
+			reportOnce(step, "waiting for "+step)
+		}
+		for _, p := range status.Problems {
+			if first, ok := since[p.Resource]; !ok {
+				since[p.Resource] = time.Now()
+			} else if time.Since(first) > cephProblemDelay {
+				reportOnce(p.Resource, p.Resource+" "+p.Detail)
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return status, errors.Join(context.Cause(ctx), err)
+		case <-time.After(cephPollInterval):
+		}
+	}
+}
+
+// checkVolumesSurvive returns an error if replicated volumes would lose data or pause without a node.
+func checkVolumesSurvive(ctx context.Context, cfg *config.Config, conn *messaging.Conn, name string) error {
+	// A cloud without the bucket has no Ceph, and its daemons may be of a release that would not respond.
+	exists, err := kvstore.Exists(ctx, conn.JetStream(), cephapi.Bucket)
+	if err != nil || !exists {
+		return err
+	}
+	reason, err := callCeph(ctx, NewCephAdmin(cfg, conn).from, ceph.LeaveCall(), name)
+	if err != nil {
+		return fmt.Errorf("cannot check that replicated volumes survive without %s: %w", name, err)
+	}
+	if reason != "" {
+		return fmt.Errorf("replicated volumes need %s: %s; see spinifex ceph status", name, reason)
+	}
+	return nil
+}

@@ -1,0 +1,264 @@
+package ceph
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/mulgadc/spinifex/domains/ceph"
+	"github.com/mulgadc/spinifex/internal/cloud"
+	"github.com/mulgadc/spinifex/internal/testkit"
+	"github.com/mulgadc/spinifex/internal/testnet"
+)
+
+// lab is a cloud whose nodes n1, n2, … run on hosts of their own.
+type lab struct {
+	// t is the test that owns the nodes.
+	t     *testing.T
+	hosts []*testnet.Host
+	nodes []*cloud.Node
+	disks string
+	// data is the content of the image "kept".
+	data []byte
+}
+
+func (l *lab) options(i int) cloud.Options {
+	return cloud.Options{
+		Binary: binary, Name: fmt.Sprint("n", i+1), Addr: l.hosts[i].Addr, Command: l.hosts[i].Command(),
+	}
+}
+
+func (l *lab) disk(node string) string { return filepath.Join(l.disks, node+".osd") }
+
+// join starts a new node on a host.
+func (l *lab) join(t *testing.T, i int, tokenFlags ...string) *cloud.Node {
+	token := await(t, l.nodes[0], append([]string{"cluster", "token"}, tokenFlags...)...)
+	n := cloud.New(l.t, l.options(i))
+	testkit.Eventually(t, patience, func() (bool, string) {
+		result := n.JoinWith(strings.TrimSpace(token), l.nodes[0])
+		return result.Status == 0, result.Stderr
+	})
+	n.Start()
+	n.WaitFormed()
+	return n
+}
+
+func (l *lab) checkData(t *testing.T) {
+	t.Helper()
+	exported := tool(t, l.nodes[0], nil, "rbd", "export", "--no-progress", "spinifex/kept", "-")
+	require.True(t, bytes.Equal(l.data, exported), "the image has changed")
+}
+
+func TestManagedCluster(t *testing.T) {
+	l := &lab{t: t, hosts: testnet.New(t, 4), disks: t.TempDir(), data: make([]byte, 16<<20)}
+	l.nodes = cloud.FormOf(t, []cloud.Options{l.options(0), l.options(1), l.options(2)})
+	steps := []struct {
+		name string
+		long bool
+		run  func(*testing.T)
+	}{
+		{"refusals", false, l.refusals},
+		{"enable", false, l.enable},
+		{"drained reboot", true, l.drainedReboot},
+		{"lose and replace a node", true, l.loseAndReplace},
+		{"lose all power", true, l.loseAllPower},
+		{"fill the pool", true, l.fillPool},
+		{"add a device and remove a file", true, l.swapDisk},
+		{"join and leave", true, l.joinAndLeave},
+	}
+	for _, step := range steps {
+		if step.long && !testkit.IncludeFull(t, *full, step.name) {
+			continue
+		}
+		if !t.Run(step.name, step.run) {
+			return
+		}
+	}
+}
+
+func (l *lab) refusals(t *testing.T) {
+	n := l.nodes[0]
+	all := l.disk("{node}") + ":1G"
+	fails(t, n, "at least 3 nodes", "ceph", "enable", "--osd", "n1="+all, "--osd", "n2="+all)
+	fails(t, n, `no node "n9"`, "ceph", "enable", "--osd", "n9="+all)
+	fails(t, n, "runs no Ceph cluster", "ceph", "add-disk", "--osd", all)
+
+	require.NoError(t, os.WriteFile(l.disk("n3"), []byte("precious"), 0o600))
+	testkit.Eventually(t, patience, func() (bool, string) { // a new cluster first enables its storage formats
+		result := n.Spinifex("ceph", "enable", "--osd", all)
+		return strings.Contains(result.Stderr, "n3: "+l.disk("n3")+": it exists"), result.Stderr
+	})
+	assert.NoFileExists(t, l.disk("n1"))
+	assert.Contains(t, succeeds(t, n, "ceph", "status"), "volumes are not replicated")
+	require.NoError(t, os.Remove(l.disk("n3")))
+}
+
+func (l *lab) enable(t *testing.T) {
+	n := l.nodes[0]
+	enable := []string{"ceph", "enable", "--osd", l.disk("{node}") + ":1G"}
+	fails(t, n, "timed out", append(enable, "--timeout", "2s")...)
+	t.Log(await(t, n, enable...))
+
+	status := awaitHealthy(t, n)
+	assert.Len(t, status.Monitors, 3)
+	assert.Len(t, status.Disks, 3)
+	assert.Equal(t, "zone", status.FailureDomain)
+	info, err := os.Stat(l.disk("n2"))
+	require.NoError(t, err)
+	assert.GreaterOrEqual(t, info.Sys().(*syscall.Stat_t).Blocks*512, int64(1<<30), "the file is allocated")
+	assert.Regexp(t, `size 3 min_size 2`, string(tool(t, n, nil, "ceph", "osd", "pool", "ls", "detail")))
+
+	_, _ = rand.Read(l.data) // it never fails
+	tool(t, n, l.data, "rbd", "import", "--no-progress", "--object-size", "256K", "-", "spinifex/kept")
+	l.checkData(t)
+	fails(t, n, "fewer than 3 nodes", "ceph", "remove-disk", "n2="+l.disk("n2"))
+}
+
+func (l *lab) drainedReboot(t *testing.T) {
+	n, rebooted := l.nodes[0], l.nodes[1]
+	stopWriter := startWriter(t, n)
+	assert.Contains(t, succeeds(t, n, "node", "drain", "n2"), "at least two copies")
+	assert.Contains(t, string(tool(t, n, nil, "ceph", "osd", "dump")), "noout")
+	rebooted.Stop()
+	awaitStatus(t, n, func(s ceph.Status) bool { return s.Groups.Degraded == s.Groups.Total && s.Groups.Total > 0 })
+	rebooted.Start()
+	rebooted.WaitReady()
+	succeeds(t, n, "node", "uncordon", "n2")
+	awaitHealthy(t, n)
+	pause := stopWriter()
+	t.Log("longest write:", pause)
+	assert.Less(t, pause, 8*time.Second, "less than the grace period of a lost OSD")
+}
+
+func (l *lab) loseAndReplace(t *testing.T) {
+	n := l.nodes[0]
+	stopWriter := startWriter(t, n)
+	l.hosts[2].Unplug()
+	l.nodes[2].Kill()
+	awaitStatus(t, n, func(s ceph.Status) bool {
+		return s.Groups.AllActive() && s.Groups.Degraded > 0 && s.Disks[2].State == ceph.DiskDown
+	})
+	pause := stopWriter()
+	t.Log("longest write:", pause)
+	assert.Less(t, pause, 40*time.Second)
+	assert.Contains(t, n.Spinifex("doctor").Stdout, "on n3 (osd.2) is down")
+
+	require.NoError(t, os.RemoveAll(l.nodes[2].Dir))
+	require.NoError(t, os.Remove(l.disk("n3")))
+	l.hosts[2].Heal()
+	l.nodes[2] = l.join(t, 2, "--replace", "n3")
+	status := awaitHealthy(t, n)
+	require.Len(t, status.Disks, 3)
+	assert.Equal(t, 3, status.Disks[2].OSD)
+	assert.Equal(t, "0\n1\n3\n", string(tool(t, n, nil, "ceph", "osd", "ls")))
+	l.checkData(t)
+	await(t, n, "bucket", "audit")
+}
+
+// loseAllPower also loses n2's directory of Ceph, but not its disk.
+func (l *lab) loseAllPower(t *testing.T) {
+	for _, n := range l.nodes {
+		n.Kill()
+	}
+	monitorListens := func(want bool) {
+		testkit.Eventually(t, patience, func() (bool, string) {
+			conn, err := net.DialTimeout("tcp", l.hosts[0].Addr+":3300", time.Second)
+			if err == nil {
+				_ = conn.Close()
+			}
+			return (err == nil) == want, fmt.Sprint(err)
+		})
+	}
+	monitorListens(false)
+	require.NoError(t, os.RemoveAll(filepath.Join(l.nodes[1].Dir, "ceph")))
+	l.nodes[0].Start()
+	monitorListens(true) // the store has no quorum
+	l.nodes[1].Start()
+	l.nodes[2].Start()
+	for _, n := range l.nodes {
+		n.WaitReady()
+	}
+	status := awaitHealthy(t, l.nodes[0])
+	assert.Equal(t, 1, status.Disks[1].OSD, "the disk is reused")
+	l.checkData(t)
+}
+
+func (l *lab) fillPool(t *testing.T) {
+	n := l.nodes[0]
+	tool(t, n, nil, "rbd", "create", "--size", "2G", "spinifex/filler")
+	ctx, stopFilling := context.WithCancel(t.Context())
+	defer stopFilling()
+	fill := exec.CommandContext(ctx, "rbd", "-c", cephConfig(n), "bench", "spinifex/filler",
+		"--io-type", "write", "--io-size", "1M", "--io-threads", "1", "--io-total", "2G")
+	require.NoError(t, fill.Start())
+	awaitStatus(t, n, func(s ceph.Status) bool { return s.Full })
+	assert.Contains(t, n.Spinifex("doctor").Stdout, "is full")
+	stopFilling()
+	require.Error(t, fill.Wait())
+	l.checkData(t)
+
+	testkit.Eventually(t, patience, func() (bool, string) { // the killed client watches the image for a while
+		output, err := exec.CommandContext(t.Context(), "rbd", "-c", cephConfig(n), "rm", "spinifex/filler").CombinedOutput()
+		return err == nil, string(output)
+	})
+	assert.False(t, awaitHealthy(t, n).Full)
+}
+
+func (l *lab) swapDisk(t *testing.T) {
+	n := l.nodes[0]
+	shell := func(script string) string {
+		output, err := exec.Command("sh", "-ec", script).CombinedOutput()
+		require.NoError(t, err, "%s: %s", script, output)
+		return strings.TrimSpace(string(output))
+	}
+	device := shell(fmt.Sprintf("truncate -s 1G %[1]s; losetup --find --show %[1]s", l.disk("loop")))
+	l.t.Cleanup(func() { _ = exec.Command("losetup", "--detach", device).Run() }) // the kernel waits for its OSD
+	add := []string{"ceph", "add-disk", "--osd", "n2=" + device}
+	shell("mkfs.ext4 -q " + device)
+	fails(t, n, "holds data", add...)
+	holder, err := os.OpenFile(device, os.O_RDONLY|os.O_EXCL, 0) // as a mount does
+	require.NoError(t, err)
+	fails(t, n, "mounted or in use", add...)
+	require.NoError(t, holder.Close())
+	shell(fmt.Sprintf("wipefs --all %[1]s && dd if=/dev/zero of=%[1]s bs=1M count=1 conv=fsync", device))
+	succeeds(t, n, add...)
+
+	succeeds(t, n, "ceph", "remove-disk", "n2="+l.disk("n2"))
+	assert.Len(t, awaitHealthy(t, n).Disks, 3)
+	assert.NoFileExists(t, l.disk("n2"))
+	l.checkData(t)
+}
+
+func (l *lab) joinAndLeave(t *testing.T) {
+	n := l.nodes[0]
+	l.nodes = append(l.nodes, l.join(t, 3))
+	await(t, n, "bucket", "audit")
+
+	// With one disk out of service, another node's copies are needed.
+	tool(t, n, nil, "ceph", "osd", "set", "noup")
+	tool(t, n, nil, "ceph", "osd", "down", "0")
+	fails(t, n, "replicated volumes need n3", "cluster", "leave", "n3")
+	tool(t, n, nil, "ceph", "osd", "unset", "noup")
+
+	succeeds(t, n, "ceph", "add-disk", "--osd", "n4="+l.disk("n4")+":1G")
+	awaitHealthy(t, n)
+	succeeds(t, n, "cluster", "leave", "n3")
+	status := awaitHealthy(t, n)
+	assert.Len(t, status.Disks, 3)
+	assert.True(t, slices.ContainsFunc(status.Monitors, func(m ceph.MonitorStatus) bool { return m.Node == "n4" }))
+	assert.Len(t, status.Monitors, 3)
+	l.checkData(t)
+}

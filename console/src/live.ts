@@ -27,6 +27,14 @@ export interface Cluster {
     drivers: string[] | null
     fault?: string
   }[]
+  ceph?: {
+    healthy: boolean
+    stored_bytes: number
+    available_bytes: number
+    placement_groups: { total: number; clean: number }
+    disks: { node: string; path: string; state: string; size_bytes: number; used_bytes: number }[]
+    problems: { severity: string }[]
+  }
   leases?: {
     key: string
     holder: string

@@ -161,7 +161,8 @@ func (c *client) queryManager(ctx context.Context, prefix string, osds []int, re
 	return json.Unmarshal(output, result)
 }
 
-// probe writes a small object to the pool.
+// probe proves that the pool accepts writes, by creating RBD's empty list of trashed images unless it exists. Deleting
+// an image needs that object, which a full pool would refuse to create.
 func (c *client) probe(ctx context.Context) error {
 	if _, err := c.send(ctx, map[string]any{"probe": c.access.Pool}); err != nil {
 		return fmt.Errorf("write to pool %s: %w", c.access.Pool, err)

@@ -8,8 +8,9 @@ import rados
 
 def handle(cluster, request):
     if "probe" in request:
-        with cluster.open_ioctx(request["probe"]) as pool:
-            pool.write_full("spinifex.probe", b"probe")
+        with cluster.open_ioctx(request["probe"]) as pool, rados.WriteOpCtx() as operation:
+            operation.new(rados.LIBRADOS_CREATE_IDEMPOTENT)
+            pool.operate_write_op(operation, "rbd_trash")
         return 0, b"", ""
     send = cluster.mgr_command if request.get("manager") else cluster.mon_command
     return send(json.dumps(request["command"]), b"")

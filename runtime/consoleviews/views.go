@@ -84,6 +84,10 @@ func (v Views) describeCluster(ctx context.Context) (map[string]any, error) {
 	if err != nil {
 		return nil, err
 	}
+	// The findings report a pool that cannot be inspected, so that does not fail the view.
+	if pool, err := operator.NewCephAdmin(cfg, conn).Status(ctx); err == nil && pool.FSID != "" {
+		view["ceph"] = pool
+	}
 	view["now"] = time.Now()
 	view["load"], err = v.Machines.Nodes(ctx)
 	return view, err

@@ -6,6 +6,7 @@ import Header from '@cloudscape-design/components/header'
 import Link from '@cloudscape-design/components/link'
 import ProgressBar from '@cloudscape-design/components/progress-bar'
 import SpaceBetween from '@cloudscape-design/components/space-between'
+import StatusIndicator from '@cloudscape-design/components/status-indicator'
 import { call } from '../aws/client'
 import { Await } from '../components/Problem'
 import { SmallTable } from '../components/SmallTable'
@@ -96,6 +97,34 @@ function Nodes({ cluster }: { cluster: Cluster }) {
   )
 }
 
+function ReplicatedVolumes({ ceph }: { ceph: NonNullable<Cluster['ceph']> }) {
+  const { healthy, problems, placement_groups: groups, stored_bytes: stored, available_bytes: available } = ceph
+  const critical = problems.some(problem => problem.severity === 'critical')
+  return (
+    <Container header={<Header>Replicated volumes</Header>}>
+      <SpaceBetween size="s">
+        <StatusIndicator type={healthy ? 'success' : critical ? 'error' : 'warning'}>
+          {healthy ? 'Healthy' : critical ? 'Not serving' : 'Needs attention'}: {groups.clean} of {groups.total}{' '}
+          placement groups have all their copies in place
+        </StatusIndicator>
+        {meter('Pool', stored, stored + available, bytes)}
+        {ceph.disks.length > 0 && (
+          <SmallTable
+            title="Disks of the pool"
+            items={ceph.disks}
+            columns={[
+              ['Node', 'node'],
+              ['Disk', 'path'],
+              ['State', 'state'],
+              ['Used', '', disk => meter('Used', disk.used_bytes, disk.size_bytes, bytes)],
+            ]}
+          />
+        )}
+      </SpaceBetween>
+    </Container>
+  )
+}
+
 function LastChanges() {
   const input = { MaxResults: 8, LookupAttributes: [{ AttributeKey: 'ReadOnly', AttributeValue: 'false' }] }
   const loaded = useLoad<Data>(() => call('cloudtrail', 'LookupEvents', input), [], 60_000)
@@ -137,6 +166,7 @@ export function Home() {
         </div>
       </Container>
       {cluster && <Nodes cluster={cluster} />}
+      {cluster && cluster.ceph && <ReplicatedVolumes ceph={cluster.ceph} />}
       <div key="history" className="halves">
         <LastChanges />
         {cluster && (

@@ -157,6 +157,7 @@ e2e: go-present ## Run the long forms of the end-to-end tests (hours, as root)
 	$(GO) test -count=1 -timeout 9m -run ThreeHosts ./tests/e2e/network -args -outage=5m
 	$(GO) test -count=1 -timeout 9m ./tests/e2e/route53 -args -full
 	$(GO) test -count=1 -timeout 15m ./tests/e2e/keys -args -full
+	$(GO) test -count=1 -timeout 20m ./tests/e2e/ceph -args -full
 	$(GO) test -count=1 -timeout 9m ./tests/e2e/instances -args -apart
 	$(GO) test -count=1 -timeout 9m ./tests/e2e/instances -run TestStorage -args -storage-nodes 3
 	$(GO) test -count=1 -timeout 9m -run InstanceStateMachine ./domains/ec2/instance -args -rapid.checks=500

@@ -25,7 +25,7 @@ func skipsAudit(command string) bool {
 		"up", "daemon", "awsgw", "dns", "vpcd", "agent",
 		"machines ls", "machines nodes", "models list", "usage", "events", "metrics", "ignored",
 		"account list", "audit", "bucket audit", "ca", "cluster nats-accounts", "cluster status", "doctor", "env",
-		"locks doctor", "locks ls", "locks show", "locks watch", "man",
+		"ceph status", "locks doctor", "locks ls", "locks show", "locks watch", "man",
 		"network flows", "network hosts", "network trace",
 		"images ls", "volumes ls", "keys status", "objects status", "quota ls", "quota requests", "version",
 		"backups ls", "backups status", "backups verify",

@@ -45,12 +45,13 @@ func TestEveryCommandThatChangesSomethingIsAudited(t *testing.T) {
 		"account create", "account delete", "account resume", "account root-key", "account suspend", "backup",
 		"bucket salvage",
 		"backups create", "backups prune", "backups schedule",
+		"ceph add-disk", "ceph enable", "ceph remove-disk",
 		"cluster address", "cluster certificate", "cluster init", "cluster join", "cluster leave", "cluster revoke", "cluster token",
 		"locks break", "locks rebuild", "locks transfer", "network clean", "network plug", "network unplug", "node drain", "node forget", "node uncordon",
 		"quota approve", "quota deny", "quota set", "quota unset", "restore", "dns import",
 	}, audited)
 	assert.ElementsMatch(t, []string{
-		"agent", "machines ls", "machines nodes", "images ls", "volumes ls", "keys status", "objects status",
+		"agent", "machines ls", "machines nodes", "images ls", "volumes ls", "keys status", "objects status", "ceph status",
 		"models list", "usage", "events", "metrics", "ignored",
 		"account list", "audit", "awsgw", "bucket audit", "ca", "cluster nats-accounts", "cluster status", "daemon", "doctor", "env",
 		"locks doctor", "locks ls", "locks show", "locks watch", "man", "network flows", "network hosts", "network trace",

@@ -5,6 +5,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/admission/quota"
 	"github.com/mulgadc/spinifex/domains/admission/quotaapi"
 	"github.com/mulgadc/spinifex/domains/appscaling"
+	"github.com/mulgadc/spinifex/domains/ceph"
 	"github.com/mulgadc/spinifex/domains/cloudmap"
 	"github.com/mulgadc/spinifex/domains/cloudtrail"
 	"github.com/mulgadc/spinifex/domains/dns"
@@ -36,6 +37,7 @@ func Modules() domainapi.Modules {
 	modules := domainapi.Modules{
 		acm.Module(),
 		appscaling.Module(),
+		ceph.Module(),
 		cloudmap.Module(),
 		cloudtrail.Module(),
 		dns.Module(),

@@ -255,10 +255,11 @@ type Lease struct {
 // LeaseKeys are the keys that a cloud's nodes contend for, each with the role that does.
 func LeaseKeys() map[string]string {
 	return map[string]string{
-		"acm.issue":     "daemon",
-		"backup":        "daemon",
-		"s3.expire":     "daemon",
-		"dns.reconcile": "daemon", "route53.realize": "daemon", "route53.verify": "daemon", "iam.accounts": "daemon", "quota.reconcile": "awsgw",
+		"ceph.reconcile": "daemon",
+		"acm.issue":      "daemon",
+		"backup":         "daemon",
+		"s3.expire":      "daemon",
+		"dns.reconcile":  "daemon", "route53.realize": "daemon", "route53.verify": "daemon", "iam.accounts": "daemon", "quota.reconcile": "awsgw",
 		"machines.monitor": "daemon", "gc.sweep": "daemon", "ec2.instances": "daemon", "ecs.scheduler": "daemon",
 		"elbv2.datapath": "daemon",
 		"vpcd.reconcile": "vpcd", "appscaling.track": "daemon", "cloudmap.publish": "daemon",

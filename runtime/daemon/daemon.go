@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/mulgadc/spinifex/domains/ceph"
 	"github.com/mulgadc/spinifex/domains/iam"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
@@ -83,7 +84,8 @@ type process struct {
 	formats   *formats.Gate
 	keys      keyFollower
 
-	network       *hostNetwork // set in a process with vpcd
+	network       *hostNetwork   // set in a process with vpcd
+	ceph          *ceph.Children // set in a daemon
 	domains       *domains
 	disks         *disks
 	objects       blobStore
@@ -154,6 +156,7 @@ func (p *process) start(ctx context.Context) error {
 		{"unlock the sealing key", noTimeout, p.unlockKeys},
 		{"start telemetry", 10 * time.Second, p.startTelemetry},
 		{"serve this host's guests", time.Minute, p.startNetwork},
+		{"start Ceph", 10 * time.Second, p.startCeph},
 		{"find the cluster", noTimeout, p.findCluster},
 		{"verify the store", noTimeout, p.verifyStore},
 		{"start NATS", time.Minute, p.startNATS},

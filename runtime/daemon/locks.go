@@ -10,6 +10,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/acm"
 	"github.com/mulgadc/spinifex/domains/admission/quota"
 	"github.com/mulgadc/spinifex/domains/appscaling"
+	"github.com/mulgadc/spinifex/domains/ceph"
 	"github.com/mulgadc/spinifex/domains/cloudmap"
 	"github.com/mulgadc/spinifex/domains/dns"
 	"github.com/mulgadc/spinifex/domains/ec2"
@@ -42,6 +43,7 @@ type daemonLocks struct {
 	acm             *kvsync.Lease
 	appScaling      *kvsync.Lease
 	backup          *kvsync.Lease
+	ceph            *kvsync.Lease
 	cloudMap        *kvsync.Lease
 	dns             *kvsync.Lease
 	ec2             *kvsync.Lease
@@ -85,6 +87,7 @@ func newDaemonLocks(store kvsync.KVStore, nodeName string, roles []node.Role, tt
 	l.acm = newLease(node.RoleDaemon, acm.LeaseKey)
 	l.appScaling = newLease(node.RoleDaemon, appscaling.LeaseKey)
 	l.backup = newLease(node.RoleDaemon, operator.BackupLeaseKey)
+	l.ceph = newLease(node.RoleDaemon, ceph.LeaseKey)
 	l.cloudMap = newLease(node.RoleDaemon, cloudmap.LeaseKey)
 	l.dns = newLease(node.RoleDaemon, dns.ReconcileLeaseKey)
 	l.ec2 = newLease(node.RoleDaemon, ec2.InstanceLeaseKey)

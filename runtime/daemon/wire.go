@@ -127,7 +127,7 @@ func (w *wiring) wireServices(ctx context.Context) (domainapi.Domains, error) {
 	if err := w.p.ensureAdministrator(ctx, w.identities); err != nil {
 		return nil, err
 	}
-	for _, stage := range []func() error{w.wireBase, w.wireCompute, w.wireWorkloads, w.wireNames} {
+	for _, stage := range []func() error{w.wireBase, w.wireCeph, w.wireCompute, w.wireWorkloads, w.wireNames} {
 		if err := stage(); err != nil {
 			return nil, err
 		}

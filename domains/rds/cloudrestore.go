@@ -42,19 +42,19 @@ func (w *worker) handleRestore(ctx context.Context, h *hosts, at time.Time) erro
 	return w.edit(ctx, func(tx *records.Tx, d *database) error {
 		if at.After(d.Restored) {
 			p := &plan{database: d, tx: tx, now: time.Now().UTC(), nodes: h.nodes}
-			p.beginRestore(at, disks.Volumes)
+			p.beginRestore(at, disks)
 			d.save(tx)
 		}
 		return nil
 	})
 }
 
-func (p *plan) beginRestore(at time.Time, volumes map[string]*machinesapi.Volume) {
+func (p *plan) beginRestore(at time.Time, disks machinesapi.Disks) {
 	p.Restored = at
 	if value(p.Deletion).Committed {
 		return
 	}
-	hasData := func(name string) bool { return volumes[name] != nil && !volumes[name].Lost }
+	hasData := func(name string) bool { return disks.Volumes[name] != nil && !disks.Volumes[name].Lost }
 	p.note(nil, "recovery", "The cloud was restored from a backup. Later commits are lost")
 	if p.Upgrade != nil {
 		p.abandonUpgrade("the cloud was restored from a backup")
@@ -66,6 +66,7 @@ func (p *plan) beginRestore(at time.Time, volumes map[string]*machinesapi.Volume
 			p.Spares = append(p.Spares, name)
 		}
 	}
+	standbyIsCurrent := p.Promotable && hasData(p.Sync) && outdatedSnapshot(disks, p.Sync).IsZero()
 	p.Restoring = true
 	p.Former = ""
 	p.SwitchTo = ""
@@ -74,12 +75,45 @@ func (p *plan) beginRestore(at time.Time, volumes map[string]*machinesapi.Volume
 		p.Spares = append(p.Spares, p.Primary)
 		p.replacePrimary() // it copies the source
 	}
-	p.Spares = slices.DeleteFunc(p.Spares, func(name string) bool { return !hasData(name) })
-	if p.Source == "" && !hasData(p.Primary) {
-		p.useNextCopy()
+	p.Spares = slices.DeleteFunc(p.Spares, func(name string) bool { return !hasData(name) || !p.Initialized })
+	if p.Source == "" {
+		if !hasData(p.Primary) || standbyIsCurrent && !outdatedSnapshot(disks, p.Primary).IsZero() {
+			p.useNextCopy()
+		}
+		p.preferArchive(disks)
 	}
 	if p.Status.settled() {
 		p.enterAll(rebooting, p.now)
+	}
+}
+
+// outdatedSnapshot returns the time of a volume's snapshot if the backup failed to take a newer one, or the zero time.
+func outdatedSnapshot(disks machinesapi.Disks, volume string) time.Time {
+	var used, latest time.Time
+	for _, s := range disks.Snapshots {
+		if s.Service != machinesapi.BackupService || s.Volume != volume {
+			continue
+		}
+		if s.Requested.After(latest) {
+			latest = s.Requested
+		}
+		if s.Error == "" && s.Requested.After(used) {
+			used = s.Requested
+		}
+	}
+	if used.Equal(latest) {
+		return time.Time{}
+	}
+	return used
+}
+
+// preferArchive rebuilds a primary whose volume is from an earlier backup, if the automated backups are newer.
+func (p *plan) preferArchive(disks machinesapi.Disks) {
+	old := p.Primary
+	taken := outdatedSnapshot(disks, old)
+	_, restorable := restoreWindow(p.account(), p.ID)
+	if p.Initialized && !taken.IsZero() && restorable.After(taken) && p.rebuildFromBackups() {
+		p.Spares = slices.Insert(p.Spares, 0, old)
 	}
 }
 
@@ -92,7 +126,7 @@ func (t *topology) serverNames() (names []string) {
 
 // continueRestore lets the spares go once the primary serves, and falls back on them if it has no data.
 func (p *plan) continueRestore() {
-	if !p.Restoring {
+	if !p.Restoring || value(p.Deletion).Committed {
 		return
 	}
 	switch primary := p.seen[p.Primary]; {
@@ -100,6 +134,11 @@ func (p *plan) continueRestore() {
 		p.Restoring = false
 		p.Spares = nil
 	case primary.Empty && p.Initialized && p.Source == "":
+		p.useNextCopy()
+	case value(p.Seed).Failures >= attempts && len(p.Spares) > 0:
+		p.note(nil, "recovery", "The automated backups cannot be restored: %s", p.Seed.Fault)
+		p.Seed = nil
+		p.Initialized = true
 		p.useNextCopy()
 	}
 	p.Spares = slices.DeleteFunc(p.Spares, func(name string) bool {
@@ -116,26 +155,33 @@ func (d *database) spare(name string) *server {
 // useNextCopy replaces a primary without data by a spare, or else by a restore of the automated backups. Without
 // either the primary stays, and fails.
 func (p *plan) useNextCopy() {
-	if len(p.Spares) > 0 {
+	switch {
+	case len(p.Spares) > 0:
 		p.server(p.Primary).Retired = true
 		p.Primary = p.Spares[0]
 		p.spare(p.Primary).Retired = false
 		p.Spares = p.Spares[1:]
 		p.setSync("")
-		p.note(nil, "recovery", "The backup lacks the primary's data; another server's copy is used")
-		return
+		p.note(nil, "recovery", "The backup lacks the primary's current data; another server's copy is used")
+	case p.Initialized:
+		p.rebuildFromBackups()
+	default:
+		p.replacePrimary()
 	}
-	if p.Initialized {
-		data, from := seedAt(p.account(), p.ID, time.Time{})
-		if data == nil || from.Release != p.Release {
-			return
-		}
-		data.Key = from.Key
-		p.Seed = data
-		p.Initialized = false
-		p.note(nil, "recovery", "The backup lacks the database's volume; it is rebuilt from its automated backups")
+}
+
+// rebuildFromBackups replaces the primary by a restore to the latest time. It reports whether there is such a time.
+func (p *plan) rebuildFromBackups() bool {
+	data, from := seedAt(p.account(), p.ID, time.Time{})
+	if data == nil || from.Release != p.Release {
+		return false
 	}
+	data.Key = from.Key
+	p.Seed = data
+	p.Initialized = false
 	p.replacePrimary()
+	p.note(nil, "recovery", "The backup has no current copy of the volume; it is rebuilt from its automated backups")
+	return true
 }
 
 // replacePrimary retires the primary, and gives its role to a new, empty server.

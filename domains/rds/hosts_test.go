@@ -162,6 +162,13 @@ func (l lostVolumes) Disks(ctx context.Context) (machinesapi.Disks, error) {
 		for _, name := range l.engines.lost {
 			disks.Volumes[name] = &machinesapi.Volume{Lost: true}
 		}
+		disks.Snapshots = map[string]*machinesapi.Snapshot{}
+		for _, name := range l.engines.outdated {
+			spec := machinesapi.SnapshotSpec{Service: machinesapi.BackupService, Volume: name, Requested: time.Now()}
+			disks.Snapshots[name+"-failed"] = &machinesapi.Snapshot{SnapshotSpec: spec, Error: "too slow"}
+			spec.Requested = spec.Requested.Add(-day)
+			disks.Snapshots[name] = &machinesapi.Snapshot{SnapshotSpec: spec}
+		}
 	})
 	return disks, err
 }
@@ -220,6 +227,27 @@ func TestCloudRestore_LostVolumes(t *testing.T) {
 		w.restoreCloud(w.databases()[0].Primary, w.databases()[0].Sync)
 		w.awaitSummary("available servers=4,5 primary=4 standby=5")
 		w.engines.locked(func() { assert.Contains(t, w.engines.seeds[w.databases()[0].Primary], fakeBackup) })
+	})
+}
+
+func TestCloudRestore_OutdatedVolumes(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		w := newLiveWorld(t)
+		restoreWith := func(outdated ...string) {
+			w.engines.locked(func() { w.engines.outdated = outdated })
+			w.restoreCloud()
+		}
+		w.do(createMultiAZ, "available servers=1,2 primary=1 standby=2")
+		restoreWith(w.databases()[0].Primary)
+		w.awaitSummary("available servers=2,3 primary=2 standby=3")
+		restoreWith(w.databases()[0].Primary, w.databases()[0].Sync)
+		w.awaitSummary("available servers=4,5 primary=4 standby=5")
+
+		for key := range holdingsOf(w.now()).backups {
+			require.NoError(t, w.Blobs.Delete(t.Context(), key))
+		}
+		restoreWith(w.databases()[0].Primary, w.databases()[0].Sync)
+		w.awaitSummary("available servers=4,7 primary=4 standby=7")
 	})
 }
 

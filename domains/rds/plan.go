@@ -49,6 +49,7 @@ func (p *plan) decide() error {
 	if err := p.catchUp(); err != nil {
 		return err
 	}
+	p.continueRestore()
 	p.learn()
 	if p.Deletion != nil && p.Deletion.Committed {
 		if len(p.Servers) == 0 && !p.hasSecret() && p.Key.Grant == "" {
@@ -58,7 +59,6 @@ func (p *plan) decide() error {
 			return nil
 		}
 	} else {
-		p.continueRestore()
 		p.arrange()
 		p.maintain()
 		p.upgrade()

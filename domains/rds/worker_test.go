@@ -47,8 +47,8 @@ type fakeEngines struct {
 	// seeds has the backup that a server was restored from.
 	seeds       map[string]string
 	hangBackups bool
-	// lost are the volumes that a restore of the cloud has not brought back.
-	lost []string
+	// lost are the volumes that a restore of the cloud has not brought back. outdated ones are a day old.
+	lost, outdated []string
 }
 
 func (f *fakeEngines) locked(do func()) {

@@ -59,6 +59,7 @@ func TestRDS(t *testing.T) {
 		t.Run("Gigabyte", gigabyte)
 		t.Run("ThreeNodes", threeNodes)
 		t.Run("Drain", drainInTurn)
+		t.Run("RestoreWithoutVolumes", restoreWithoutVolumes)
 		t.Run("LeaderDies", leaderDies)
 		t.Run("Upgrades", upgrades)
 	}

@@ -148,7 +148,8 @@ func (a *app) printBackupStatus(
 			rows = append(rows, []string{"last backup:", text})
 		}
 		if run := status.Runs.Running; run != nil {
-			rows = append(rows, []string{"running:", "on node " + run.Node + " since " + run.Started.Format(time.RFC3339)})
+			text := fmt.Sprintf("on node %s since %s", run.Node, run.Started.Format(time.RFC3339))
+			rows = append(rows, []string{"running:", text})
 		} else {
 			rows = append(rows, []string{"next:", status.Next.Format(time.RFC3339)})
 		}

@@ -25,7 +25,7 @@ const (
 	createLeaseKey = "backups.create"
 	// progressInterval is how often a backup or a restore reports how many blobs it has copied.
 	progressInterval = 10 * time.Second
-	// copyAttempts bounds how often the blobs are copied because a node has returned meanwhile.
+	// copyAttempts bounds how often new blobs are copied and compared with the records.
 	copyAttempts = 3
 )
 
@@ -133,7 +133,7 @@ func (r backupRun) copyState(ctx context.Context, writer *repository.Writer) (ba
 	}
 	r.Progress(fmt.Sprintf("copying the state: %d streams", len(header.Streams)))
 	for _, stream := range header.Streams {
-		err := writer.AddStream(stream, func(w io.Writer) (json.RawMessage, error) {
+		err := writer.AddState(stream, func(w io.Writer) (json.RawMessage, error) {
 			snapshot, err := backup.TakeSnapshot(ctx, r.conn.JetStream(), stream)
 			if err != nil {
 				return nil, err
@@ -165,7 +165,7 @@ func (r backupRun) copyBlobs(ctx context.Context, writer *repository.Writer) err
 	r.Progress("copying blobs")
 	defer reportBlobs(r.Progress, writer.Progress)()
 	source := r.blobs.Stored()
-	for range copyAttempts {
+	for attempt := 1; ; attempt++ {
 		if err := writer.AddBlobs(ctx, source); err != nil {
 			return err
 		}
@@ -177,14 +177,18 @@ func (r backupRun) copyBlobs(ctx context.Context, writer *repository.Writer) err
 			inventory = &objects.Inventory{Errors: []string{"no daemon responded"}, Down: source.Down}
 		}
 		// The inventory vouches for the copy only if it has seen no more nodes than the copy.
-		returned := func(node string) bool { return !slices.Contains(inventory.Down, node) }
-		if len(inventory.Errors) > 0 || !slices.ContainsFunc(source.Down, returned) {
-			addMissingBlobs(writer, inventory)
-			return nil
+		returned := slices.ContainsFunc(source.Down, func(node string) bool {
+			return !slices.Contains(inventory.Down, node)
+		})
+		if (returned || len(inventory.Errors) > 0) && attempt < copyAttempts {
+			continue
 		}
+		if returned {
+			writer.AddMissing(fmt.Sprintf("any blobs that only the nodes %v have, which did not respond", source.Down))
+		}
+		addMissingBlobs(writer, inventory)
+		return nil
 	}
-	writer.AddMissing(fmt.Sprintf("any blobs that only the nodes %v have, which did not respond", source.Down))
-	return nil
 }
 
 func addMissingBlobs(writer *repository.Writer, inventory *objects.Inventory) {

@@ -52,7 +52,7 @@ type completeRestore struct {
 }
 
 // RestoreComplete is Restore for a backup in a repository. It also writes the blobs to the engine of this node's
-// settings, and prepares the volumes and machines for new nodes. A repeated restore keeps the blobs that it has written.
+// settings, and prepares the volumes and machines for new nodes. A repeated restore keeps the blobs that are in place.
 func RestoreComplete(
 	ctx context.Context, cfg *config.Config, repo *repository.Repository, log *slog.Logger, opts CompleteRestoreOptions,
 ) (Restored, error) {

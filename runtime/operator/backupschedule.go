@@ -150,7 +150,8 @@ func (s *BackupStatus) problems(now time.Time) []domainapi.Problem {
 		return nil
 	}
 	return []domainapi.Problem{{
-		Resource: "the scheduled backup", Severity: domainapi.Warning, Detail: detail, Remedy: "spinifex backups status",
+		Resource: "the scheduled backup", Severity: domainapi.Warning, Detail: detail,
+		Remedy: "spinifex backups status",
 	}}
 }
 

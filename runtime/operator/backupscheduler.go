@@ -39,9 +39,10 @@ func ScheduledBackups(host domainapi.Host, conn *messaging.Conn, lease *kvsync.L
 	if err := s.measure(host.Meter("runtime/backup")); err != nil {
 		host.Log.Warn("cannot register the metrics of backups", "error", err)
 	}
+	run := func(ctx context.Context) error { return s.run(ctx, lease) }
 	return domainapi.Domain{
 		Health: []domainapi.HealthCheck{{Name: "backups.schedule", Find: s.findProblems}},
-		Loops:  []domainapi.Loop{{Name: BackupLeaseKey, Run: func(ctx context.Context) error { return s.run(ctx, lease) }}},
+		Loops:  []domainapi.Loop{{Name: BackupLeaseKey, Run: run}},
 	}
 }
 
@@ -131,7 +132,8 @@ func (s *backupScheduler) attempt(ctx context.Context, schedule *scheduleRecord,
 	run.Backup = created.ID
 	run.BytesWritten = created.BytesWritten
 	run.Missing = len(created.Missing)
-	log.Info("took the scheduled backup", "backup", run.Backup, "bytes_written", run.BytesWritten, "missing", run.Missing)
+	log.Info("took the scheduled backup",
+		"backup", run.Backup, "bytes_written", run.BytesWritten, "missing", run.Missing)
 	pruned, err := repo.Prune(ctx, repository.PruneOptions{Retention: schedule.Retention})
 	if len(pruned.Removed) > 0 {
 		log.Info("removed old backups", "backups", pruned.Removed, "bytes_freed", pruned.BytesFreed)

@@ -72,7 +72,8 @@ func Restore(
 		}
 		return nil
 	}
-	return header, restoreStore(ctx, cfg, log, restoration{RestoreOptions: opts, source: path, header: header, load: load})
+	r := restoration{RestoreOptions: opts, source: path, header: header, load: load}
+	return header, restoreStore(ctx, cfg, log, r)
 }
 
 // restoration is what differs between the restores of the two kinds of backups.

@@ -149,9 +149,10 @@ func (r *Repository) openChunk(aead cipher.AEAD, id chunkID, at location, stored
 // index at once, so after an error the index describes chunks that were never stored.
 type packer struct {
 	index *index
-	// ctx ends with the first failed upload.
-	ctx     context.Context
+	// put uploads a pack. After fail, the uploads end and err returns its first argument.
+	put     func(name string, data []byte) error
 	fail    context.CancelCauseFunc
+	err     func() error
 	uploads errgroup.Group
 
 	mu      sync.Mutex // also guards the index
@@ -161,8 +162,10 @@ type packer struct {
 }
 
 func newPacker(ctx context.Context, x *index) *packer {
-	p := &packer{index: x}
-	p.ctx, p.fail = context.WithCancelCause(ctx)
+	ctx, fail := context.WithCancelCause(ctx)
+	p := &packer{index: x, fail: fail}
+	p.put = func(name string, data []byte) error { return x.repo.put(ctx, name, data) }
+	p.err = func() error { return context.Cause(ctx) }
 	p.uploads.SetLimit(parallelTransfers)
 	return p
 }
@@ -173,7 +176,7 @@ func (p *packer) add(data []byte, compress bool) (chunkID, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.index.has(id) {
-		return id, context.Cause(p.ctx)
+		return id, p.err()
 	}
 	return id, p.store(id, data, compress)
 }
@@ -202,16 +205,15 @@ func (p *packer) store(id chunkID, data []byte, compress bool) error {
 	p.buffer = p.aead.Seal(p.buffer[:at.offset], nonce(at.offset), p.buffer[at.offset:], id[:])
 	p.current.entries = append(p.current.entries, packEntry{id: id, length: at.length})
 	p.index.chunks[id] = at
-	return context.Cause(p.ctx)
+	return p.err()
 }
 
 // upload starts writing the current pack. It blocks while too many uploads are running.
 func (p *packer) upload() {
-	repo := p.index.repo
 	full, data := p.current, p.buffer
 	p.current = nil
 	p.buffer = nil
-	trailer, err := repo.seal(full.name, full.appendTo(nil))
+	trailer, err := p.index.repo.seal(full.name, full.appendTo(nil))
 	if err != nil {
 		p.fail(err)
 		return
@@ -220,7 +222,7 @@ func (p *packer) upload() {
 	full.size = int64(len(data))
 	p.index.packs[full.name] = full
 	p.uploads.Go(func() error {
-		if err := repo.put(p.ctx, full.name, data); err != nil {
+		if err := p.put(full.name, data); err != nil {
 			p.fail(err)
 		}
 		return nil
@@ -234,8 +236,8 @@ func (p *packer) flush() error {
 	if p.current != nil {
 		p.upload()
 	}
-	_ = p.uploads.Wait() // failures end the context
-	return context.Cause(p.ctx)
+	_ = p.uploads.Wait() // err has the failures
+	return p.err()
 }
 
 // close stops the uploads.

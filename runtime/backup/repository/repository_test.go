@@ -115,7 +115,7 @@ func (s *site) tryBackup(repo *Repository, state []byte, source Source) (Backup,
 		return Backup{}, err
 	}
 	defer w.Close(ctx)
-	err = w.AddStream("KV_customers", func(content io.Writer) (json.RawMessage, error) {
+	err = w.AddState("KV_customers", func(content io.Writer) (json.RawMessage, error) {
 		_, err := content.Write(state)
 		return json.RawMessage(`"metadata"`), err
 	})

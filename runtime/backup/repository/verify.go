@@ -116,7 +116,8 @@ func (r *Repository) Verify(ctx context.Context) (Report, error) {
 		return report, err
 	}
 	x.damage = damageMarks{}
-	err = readEach(ctx, slices.Collect(maps.Keys(x.packs)), x.checkPack, func(name string, bad []uint32, err error) error {
+	packs := slices.Collect(maps.Keys(x.packs))
+	err = readEach(ctx, packs, x.checkPack, func(name string, bad []uint32, err error) error {
 		if len(bad) > 0 {
 			x.damage[name] = bad
 		}

@@ -121,8 +121,8 @@ func (w *Writer) reuseSegment(old *segment, entries []blobEntry) error {
 	return nil
 }
 
-// AddStream stores a stream of the state. write produces its content and returns its metadata.
-func (w *Writer) AddStream(name string, write func(io.Writer) (json.RawMessage, error)) error {
+// AddState stores a stream of the state. write produces its content and returns its metadata.
+func (w *Writer) AddState(name string, write func(io.Writer) (json.RawMessage, error)) error {
 	content := &countingWriter{tree: w.packer.newTree()}
 	metadata, err := write(content)
 	if err != nil {
@@ -149,7 +149,7 @@ func (c *countingWriter) Write(data []byte) (int, error) {
 
 // cause returns the failure of the target, if there is one, in place of an error that may be its consequence.
 func (w *Writer) cause(err error) error {
-	if failure := context.Cause(w.packer.ctx); failure != nil {
+	if failure := w.packer.err(); failure != nil {
 		return failure
 	}
 	return err
@@ -158,9 +158,6 @@ func (w *Writer) cause(err error) error {
 // AddBlobs stores the blobs of a source that the backup does not have yet. It lists them until two passes have
 // succeeded, because one listing can miss a blob that is converted or moved meanwhile.
 func (w *Writer) AddBlobs(ctx context.Context, source Source) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(w.packer.ctx, cancel)()
 	for passes, failures := 0, 0; passes < 2; {
 		err := w.copyBlobs(ctx, source)
 		if err == nil {
@@ -168,7 +165,7 @@ func (w *Writer) AddBlobs(ctx context.Context, source Source) error {
 			continue
 		}
 		failures++
-		if ctx.Err() != nil || w.packer.ctx.Err() != nil || failures == maxFailedPasses {
+		if ctx.Err() != nil || w.packer.err() != nil || failures == maxFailedPasses {
 			return w.cause(err)
 		}
 		w.repo.notify("cannot read all blobs yet; retrying: %v", err)
@@ -204,7 +201,7 @@ func (w *Writer) copyBlobs(ctx context.Context, source Source) error {
 				return err
 			})
 		}
-		return context.Cause(ctx)
+		return w.cause(context.Cause(ctx))
 	}
 	listErr := source.List(ctx, objectstore.Unique(visit))
 	if err := workers.Wait(); err != nil {

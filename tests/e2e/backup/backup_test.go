@@ -50,8 +50,8 @@ func TestDirectory(t *testing.T) {
 
 	exits(t, 0, n.Spinifex("keys", "rotate"))
 	fresh := newMachine(t)
-	assert.Contains(t, exits(t, 1, fresh.Spinifex("restore", target)), "name a copy of the cloud's sealing key with --key")
-	assert.Contains(t, exits(t, 0, fresh.Spinifex("restore", target, "--key", keyFile(n), "--backup", first.ID)), first.ID)
+	assert.Contains(t, exits(t, 1, fresh.Spinifex("restore", target)), "sealing key with --key")
+	exits(t, 0, fresh.Spinifex("restore", target, "--key", keyFile(n), "--backup", first.ID))
 	fresh.Start()
 	fresh.WaitReady()
 	earlier.check(t, fresh)

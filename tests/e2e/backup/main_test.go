@@ -47,7 +47,7 @@ func client(n *cloud.Node) *s3.S3 {
 	return s3.New(n.Session(), &aws.Config{S3ForcePathStyle: new(true), S3DisableContentMD5Validation: new(true)})
 }
 
-// startCloud starts a cloud with an empty bucket. Its leases are short, because a backup waits for that of a killed one.
+// startCloud starts a cloud with an empty bucket. Leases are short, because a backup waits for a killed one's.
 func startCloud(t *testing.T) *cloud.Node {
 	n := cloud.Start(t, cloud.Options{Binary: binary, TTL: "6s"})
 	_, err := client(n).CreateBucket(&s3.CreateBucketInput{Bucket: new(bucket)})

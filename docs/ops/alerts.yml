@@ -171,6 +171,22 @@ groups:
         annotations:
           summary: "no daemon can run the health check {{ $labels.check }}: failed resources go unreported"
           action: "spinifex doctor says why"
+  - name: spinifex-backups
+    rules:
+      - alert: SpinifexBackupFailed
+        expr: max(spinifex_backup_failed) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "the last scheduled backup failed, lacks something, or could not prune old backups"
+          action: "spinifex backups status says why"
+      - alert: SpinifexBackupOverdue
+        expr: max(spinifex_backup_overdue) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "no scheduled backup has been written for two intervals"
+          action: "spinifex backups status shows the last attempt; spinifex locks show backup shows who runs them"
   - name: spinifex-store
     rules:
       - alert: SpinifexStoreDamaged

@@ -205,6 +205,7 @@ func TestRestore_MachinesOnFewerNodes(t *testing.T) {
 			machines, err := p.List(t.Context(), "")
 			require.NoError(t, err)
 			for _, m := range machines {
+				assert.NotZero(t, m.Restored)
 				all = append(all, string(m.State)+"@"+m.Node)
 			}
 			return all
@@ -227,6 +228,8 @@ func TestRestore_MachinesOnFewerNodes(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, problems, 1)
 		assert.Equal(t, "machine a-copy2", problems[0].Resource)
+		_, err = p.Console(t.Context(), tenant, "a-copy2")
+		assert.ErrorIs(t, err, api.ErrNotRunning)
 
 		p.beat("n4", func(*api.Offer) {})
 		p.placeAllRestored()

@@ -49,6 +49,8 @@ type Inventory struct {
 	Volumes int
 	// Missing has a sentence on each thing that is absent or outdated, sorted.
 	Missing []string
+	// Notes are losses that a restore always has, and that therefore do not make it incomplete.
+	Notes []string
 }
 
 // SnapshotVolumes takes a snapshot of every volume for a backup, and waits for them. One that fails is listed in the

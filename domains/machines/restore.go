@@ -27,6 +27,11 @@ func (s *Service) Restore(ctx context.Context) (Inventory, error) {
 	}
 	inventory := volumeInventory(storage)
 	inventory.Missing = append(inventory.Missing, v.lostWithNodes()...)
+	isKubernetesNode := func(r *machinesapi.Record) bool { return r.Spec.Nested && r.Wanted() }
+	if records.First(v.cloud, isKubernetesNode) != nil {
+		inventory.Notes = append(inventory.Notes,
+			"Kubernetes nodes start with empty disks, so emptyDir and hostPath volumes are lost. Claims are restored.")
+	}
 
 	now := time.Now().UTC()
 	if err := s.rewrite(ctx, machinesapi.StorageScope, restoreStorage(storage, now)); err != nil {
@@ -179,7 +184,6 @@ func restoredMachine(old *machinesapi.Record, status machinesapi.Status, now tim
 func (v view) lostWithNodes() (missing []string) {
 	for r := range records.Each[machinesapi.Record](v.cloud) {
 		spec := &r.Spec
-		hasRoot := slices.ContainsFunc(spec.Volumes, func(m machinesapi.VolumeMount) bool { return m.Root })
 		var what string
 		switch {
 		case !r.Retired.IsZero():
@@ -188,9 +192,7 @@ func (v view) lostWithNodes() (missing []string) {
 			if r.Wanted() && !v.status(r).State.AtRest() && !strings.Contains(spec.Placement.Group, "/service:") {
 				what = "task %s (account %s) belongs to no service and is stopped: run it again"
 			}
-		case spec.Nested:
-			what = "Kubernetes node %s (account %s) has an empty disk: its emptyDir and hostPath volumes are lost"
-		case !hasRoot && !spec.Helper: // appliances keep nothing of value there
+		case !hasRootVolume(spec) && !spec.Helper: // appliances keep nothing of value there
 			what = "machine %s (account %s) has no root volume and starts from its image"
 		}
 		if what != "" {

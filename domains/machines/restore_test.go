@@ -255,3 +255,30 @@ func TestPauseLimit(t *testing.T) {
 		}
 	})
 }
+
+func TestRestore_ListsWhatNoBackupHas(t *testing.T) {
+	onPlane(t, 1, func(t *testing.T, p *plane) {
+		task := &api.Task{Containers: []api.Container{{Name: "app"}}}
+		for _, spec := range []api.Spec{
+			{Name: "appliance", Helper: true},
+			{Name: "instance", Volumes: []api.VolumeMount{{Name: "vol", Root: true}}},
+			{Name: "kubernetes", Helper: true, Nested: true},
+			{Name: "scratch"},
+			{Name: "served", Task: task, Placement: api.Placement{Group: "cluster/service:web"}},
+			{Name: "standalone", Task: task, Placement: api.Placement{Group: "cluster/family:job"}},
+		} {
+			p.storeRecords(api.Cloud, &api.Record{Account: tenant, Spec: spec, Node: "n1"})
+		}
+		inventory, err := p.Restore(t.Context())
+		require.NoError(t, err)
+		require.Len(t, inventory.Missing, 2)
+		assert.Contains(t, inventory.Missing[0], "machine scratch")
+		assert.Contains(t, inventory.Missing[1], "task standalone")
+		assert.Len(t, inventory.Notes, 1)
+
+		served, err := p.Get(t.Context(), tenant, "served")
+		require.NoError(t, err)
+		assert.Equal(t, api.Failed, served.State)
+		assert.Equal(t, api.ReasonNodeLost, served.Reason)
+	})
+}

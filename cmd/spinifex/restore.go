@@ -134,6 +134,7 @@ func (r *restoreCommand) restoreComplete(
 				restored.ID, restored.Created.Format(time.RFC3339), restored.Streams, restored.Blobs,
 				binarySize(restored.Bytes), restored.Volumes)
 			printItems(w, "Not restored:", restored.Missing)
+			printItems(w, "Note:", restored.Notes)
 			fmt.Fprintln(w, "Start the node. It has no schedule of backups until you set one.")
 		})
 		if err == nil && len(restored.Missing) > 0 {

@@ -1,24 +1,18 @@
 package volume
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
-
-	"golang.org/x/sys/unix"
 )
 
 const (
 	suffix      = ".raw"
 	draftSuffix = ".draft"
-	// copyStep is how much Clone copies between two checks of its context.
-	copyStep = 64 << 20
 )
 
 var validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,199}$`)
@@ -139,28 +133,6 @@ func (d *Draft) Close() {
 	_ = os.Remove(d.file.Name()) // gone after Commit; otherwise Clean tries again
 }
 
-// Clone begins a file as a copy of the one at path. It shares blocks where the file system can (XFS, Btrfs), and else
-// copies everything but holes. The source may change again as soon as Clone returns: the slow sync is left to Commit.
-func (s *Store) Clone(ctx context.Context, name, path string) (*Draft, error) {
-	src, size, err := open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer src.Close()
-	d, err := s.Create(name, size)
-	if err != nil {
-		return nil, err
-	}
-	if unix.IoctlFileClone(int(d.file.Fd()), int(src.Fd())) == nil {
-		return d, nil
-	}
-	if err := copyData(ctx, d.file, src); err != nil {
-		d.Close()
-		return nil, err
-	}
-	return d, nil
-}
-
 func open(path string) (*os.File, int64, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -171,30 +143,4 @@ func open(path string) (*os.File, int64, error) {
 		return nil, 0, errors.Join(err, f.Close())
 	}
 	return f, info.Size(), nil
-}
-
-func copyData(ctx context.Context, dst, src *os.File) error {
-	for at := int64(0); ctx.Err() == nil; {
-		start, err := src.Seek(at, unix.SEEK_DATA)
-		if errors.Is(err, unix.ENXIO) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		end, err := src.Seek(start, unix.SEEK_HOLE)
-		if err != nil {
-			return err
-		}
-		for _, f := range []*os.File{src, dst} {
-			if _, err := f.Seek(start, io.SeekStart); err != nil {
-				return err
-			}
-		}
-		at = min(end, start+copyStep)
-		if _, err := io.CopyN(dst, src, at-start); err != nil {
-			return err
-		}
-	}
-	return context.Cause(ctx)
 }

@@ -142,21 +142,6 @@ func TestDamageIsDetectedAndNotInherited(t *testing.T) {
 	s.has("b", 0, "some data")
 }
 
-func TestCloneKeepsItsMomentAndTheHoles(t *testing.T) {
-	s := newSite(t)
-	require.NoError(t, s.restore("a", 1<<36, ""))
-	s.write("a", 5, "first")
-	s.write("a", 1<<35, "before")
-	d, err := s.Clone(t.Context(), "b", s.Path("a"))
-	require.NoError(t, err)
-	defer d.Close()
-	s.write("a", 1<<35, "after!")
-	require.NoError(t, d.Commit())
-	s.has("b", 5, "first")
-	s.has("b", 1<<35, "before")
-	assert.Less(t, s.allocated("b"), int64(1<<20))
-}
-
 func TestFilesGrowAndAppearOnlyWhole(t *testing.T) {
 	s := newSite(t)
 	require.NoError(t, s.restore("a", 4096, ""))

@@ -41,6 +41,8 @@ type Restored struct {
 	Volumes int       `json:"volumes"`
 	// Missing describes what could not be restored.
 	Missing []string `json:"missing"`
+	// Notes describe losses that every restore has.
+	Notes []string `json:"notes,omitzero"`
 }
 
 // completeRestore is one run of RestoreComplete.
@@ -152,6 +154,7 @@ func (r *completeRestore) load(ctx context.Context, conn *messaging.Conn, size c
 		return err
 	}
 	r.result.Volumes = volumes.Volumes
+	r.result.Notes = volumes.Notes
 	for _, missing := range slices.Concat(volumes.Missing, r.reader.Missing) {
 		if !slices.Contains(r.result.Missing, missing) {
 			r.result.Missing = append(r.result.Missing, missing)

@@ -241,7 +241,10 @@ func TestSnapshot_EncryptedCopyKeepsZerosAndStaysSparse(t *testing.T) {
 			_, err = f.Write(content)
 			require.NoError(t, errors.Join(err, f.Sync(), f.Close())) // this commits the journal, and writes no bitmap
 		}
-		commit(store.Clone(ctx, "captured", store.Path("plain")))
+		captured, err := store.BeginCopy("captured", store.Path("plain"))
+		require.NoError(t, err)
+		defer captured.Close()
+		commit(captured.Draft, captured.Update(ctx))
 	})
 	plain, err := store.Upload(ctx, blobs, "captured", volume.UploadOptions{Prefix: "snapshots/plain/"})
 	require.NoError(t, err)

@@ -71,6 +71,7 @@ func TestReplicated(t *testing.T) {
 	run("format", formatOnlyIfBlank, "plain", "encrypted")
 	run("fence", fencedWriterFails, "plain")
 	run("killed", killedDaemonLosesNoFlushedWrite, "plain")
+	run("lock", abandonedLockIsBroken, "plain")
 	run("holes", punchedHolesAreZerosAndFree, "plain")
 	run("full", fullPoolIsAnError, "plain")
 }
@@ -312,6 +313,17 @@ func killedDaemonLosesNoFlushedWrite(t *testing.T, i image) {
 	mounted(t, path, func(root string) { assert.Equal(t, marker, string(readFile(t, root+"/note"))) })
 	assert.Less(t, time.Since(began), 25*time.Second, "the new daemon does not wait for the old lock")
 	assert.InDelta(t, 1, i.blocklistedFor(client).Hours(), 0.1)
+}
+
+// A killed tool leaves a lock that nobody has on record, and so does any client in a full pool.
+func abandonedLockIsBroken(t *testing.T, i image) {
+	for range 2 {
+		path, client := i.attach("a")
+		require.NoError(t, writeSynced(path, marker))
+		require.NoError(t, i.Kill(t.Context(), "a"))
+		i.lab.Admin(t, "ceph", "osd", "blocklist", "add", client) // ends its watch, which would take 30 s
+	}
+	require.NoError(t, i.Remove(t.Context(), i.name))
 }
 
 func punchedHolesAreZerosAndFree(t *testing.T, i image) {

@@ -60,7 +60,7 @@ func (p *Pool) breakLocks(ctx context.Context, image string, locks []lock) error
 	ctx, cancel := p.whileNotFull(ctx)
 	defer cancel()
 	for _, l := range locks {
-		err := p.call(ctx, "rbd", "lock", "rm", "--rbd_blocklist_on_break_lock=false", image, l.ID, l.Locker)
+		err := p.call(ctx, "rbd", "lock", "rm", image, l.ID, l.Locker)
 		if errors.Is(err, ErrFull) { // librbd breaks the lock later, and the image must remain deletable
 			return nil
 		}

@@ -28,20 +28,24 @@ const (
 	retireSeconds = "3600"
 )
 
-// commonSettings follow Access.Config. When librbd breaks a lock, it blocklists the owner, by default for an hour,
-// which a later Fence could not extend.
+// commonSettings follow Access.Config.
 const commonSettings = `
 [client]
 log_to_stderr = false
 err_to_stderr = true
 client_mount_timeout = 20
-rbd_blocklist_expire_seconds = ` + fenceSeconds + "\n"
+`
 
 // toolSettings make a tool fail where it would wait for ever.
+//
+// When librbd breaks the lock of a silent client, it blocklists it for an hour, which a later Fence could not extend.
+// So only attachments may do that: the locks that they find belong to tools, or to clients that are fenced already.
+// Ceph 16 cannot break any lock if rbd_blocklist_expire_seconds is set.
 const toolSettings = `keyring = /dev/fd/4
 rados_mon_op_timeout = 30
 rados_osd_op_timeout = 60
 rbd_cache = false
+rbd_blocklist_on_break_lock = false
 `
 
 var (

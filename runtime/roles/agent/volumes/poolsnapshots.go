@@ -70,8 +70,8 @@ func isOutdated(tx *records.Tx, s *machinesapi.Snapshot, c *capture) bool {
 	return s.Captured() || v == nil || v.Epoch != c.volume.Epoch
 }
 
-// removePoolSnapshot removes "image@snapshot", unless that would break the lock of a silent holder and so blocklist it.
-// The sweep removes it later then.
+// removePoolSnapshot removes "image@snapshot". If that would break the lock of a silent holder, it leaves the snapshot
+// for the sweep.
 func (m *Manager) removePoolSnapshot(ctx context.Context, name string) error {
 	image, _, _ := strings.Cut(name, "@")
 	state := m.opts.Records.Snapshot(machinesapi.StorageScope)

@@ -74,6 +74,8 @@ func (d drainReport) ofZone(
 	switch {
 	case !d.s.deps.FormatEnabled(formats.AddressFailover):
 		return result(domainapi.DrainStays, "appliances move only once every node has been upgraded")
+	case d.s.tiedToNodes(b):
+		return result(domainapi.DrainStays, "its public address cannot move without the setting network.uplink")
 	case !usable && len(b.Zones) > 1:
 		return result(domainapi.DrainStays, "no other appliance of the load balancer works")
 	case a.Emptied:

@@ -10,6 +10,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/elbv2/supervisor"
 	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/elbv2"
+	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
@@ -40,6 +41,7 @@ func Wire(host domainapi.Host, lease *kvsync.Lease, deps Deps) (*Service, error)
 	deps.Node = host.Config.Node.Name
 	deps.RepairInterval = host.Config.ELBv2.RepairInterval
 	deps.CPUs = host.Config.ELBv2.CPUs
+	deps.RoutedByHand = host.Config.Network.Uplink == "" && host.Config.Network.Driver != config.NetworkOVN
 	s := New(deps)
 	return s, s.Measure(host.Meter("domains/elbv2"))
 }

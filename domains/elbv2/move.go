@@ -28,7 +28,7 @@ const (
 // moveAppliances takes appliances off drained nodes, and back to their zones, one at a time.
 func (p *pass) moveAppliances(ctx context.Context, st *status, members []*member) error {
 	for _, m := range members {
-		if m.State != active {
+		if m.State != active || p.s.tiedToNodes(p.config.balancer) {
 			m.stopLeaving()
 			continue
 		}
@@ -61,6 +61,9 @@ func (p *pass) moveAppliances(ctx context.Context, st *status, members []*member
 	}
 	return nil
 }
+
+// tiedToNodes reports whether moving a balancer's appliances would cut its clients off until they change their routes.
+func (s *Service) tiedToNodes(b *balancer) bool { return s.deps.RoutedByHand && !b.internal() }
 
 func (a *applianceRecord) stopLeaving() {
 	a.Leaving = time.Time{}

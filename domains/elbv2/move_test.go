@@ -197,6 +197,22 @@ func TestMove_OneSubnet(t *testing.T) {
 	})
 }
 
+func TestMove_PublicAddressNeedsUplink(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.step("CreateInternetGateway  => igw=InternetGatewayId")
+		r.step("AttachInternetGateway InternetGatewayId: $igw, VpcId: $vpc")
+		r.step("CreateLoadBalancer Name: public, Subnets: [$a, $b] => public=LoadBalancerArn")
+		fleet := &zonedFleet{fakeFleet: r.cloud, nodes: []machinesapi.Node{{Name: "a"}, {Name: "b"}, {Name: "c"}}}
+		r.deps.Machines = fleet
+		r.deps.RoutedByHand = true
+		r.runLeader()
+		(&moveRig{r, fleet}).setDraining("a", true)
+		assert.Equal(r.t, "a>b b>a", r.layout("public"))
+		assert.Contains(r.t, r.remaining("a", "public"), "stays r-1a: its public address cannot move")
+		assert.Equal(r.t, "a>b! b>a", r.layout("alb"))
+	})
+}
+
 func TestFailover_FailedApplianceIsDiverted(t *testing.T) {
 	withNodes(t, "a b c", func(r *moveRig) {
 		r.step("SetSubnets LoadBalancerArn: $alb, Subnets: [$a, $b, $c]")

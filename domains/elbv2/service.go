@@ -41,6 +41,8 @@ type Deps struct {
 	RepairInterval time.Duration
 	// CPUs are those of a new appliance.
 	CPUs int
+	// RoutedByHand is set if clients reach a public address only through a route of their own to its node.
+	RoutedByHand bool
 }
 
 // Service carries out the operations. It is safe for concurrent use, and of use while its loops run.

@@ -80,6 +80,7 @@ func (p *pass) coordinate(ctx context.Context, st *status, members []*member) er
 		return nil
 	}
 	for _, m := range members {
+		m.Zoned = m.Zoned || m.State == provisioning
 		m.updateDiverted()
 	}
 	if err := p.moveAppliances(ctx, st, members); err != nil {

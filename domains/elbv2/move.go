@@ -91,7 +91,7 @@ func (p *pass) mayLeave(st *status, m *member, members []*member) bool {
 			settled = slices.MaxFunc([]time.Time{settled, until}, time.Time.Compare)
 		}
 	}
-	return misplaced && len(members) > 1 && p.due(settled)
+	return misplaced && m.Zoned && len(members) > 1 && p.due(settled)
 }
 
 // canLeave reports whether diverting an appliance is both safe and useful. Without another node, it is useful only

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -230,6 +231,20 @@ func TestFailover_NeedsFormat(t *testing.T) {
 		r.runLeader()
 		assert.Equal(r.t, "node-1 node-1", r.layout("alb"))
 		assert.Contains(r.t, r.remaining("node-1", "nlb"), "stays")
+	})
+}
+
+func TestMove_UpgradeMovesNothing(t *testing.T) {
+	withRig(t, func(r *rig) {
+		var upgraded atomic.Bool
+		r.deps.FormatEnabled = func(f formats.Feature) bool { return f != formats.AddressFailover || upgraded.Load() }
+		r.runLeader()
+		upgraded.Store(true)
+		for _, m := range r.machines() {
+			r.cloud.Update(m.Spec.Name, func(m *machinesapi.Machine) { m.Zone = "r-1c" })
+		}
+		elapse(2 * interval)
+		assert.Equal(r.t, "node-1>node-1 node-1>node-1", r.layout("alb"))
 	})
 }
 

@@ -249,6 +249,9 @@ type applianceRecord struct {
 	// The fields that follow need the format AddressFailover.
 	// Diverted keeps it out of DNS, and sends the new connections for its addresses to another zone's appliance.
 	Diverted bool `json:"diverted,omitzero"`
+	// Zoned is set if it has started since that format was enabled.
+	// Only such an appliance moves to its zone, so an upgrade moves none.
+	Zoned bool `json:"zoned,omitzero"`
 	// Leaving is since when it has been finishing its connections in order to move.
 	Leaving time.Time `json:"leaving,omitzero"`
 	// Emptied is set if it has done so, and waits for a node with room.

@@ -35,7 +35,11 @@ func startCluster(t *testing.T, o machinelab.Options, diskSize string) *cluster 
 	c.Lab = machinelab.Start(t, o)
 	c.via = c.Nodes[0]
 	start := time.Now()
-	spinifex(t, c.via, "ceph", "enable", "--osd", filepath.Join(c.disks, "{node}")+":"+diskSize)
+	machinelab.Await(t, func() (bool, string) { // a new cluster needs a moment to enable its formats
+		r := c.via.Spinifex("ceph", "enable", "--osd", filepath.Join(c.disks, "{node}")+":"+diskSize)
+		require.True(t, r.Status == 0 || strings.Contains(r.Stderr, "storage format"), r.Stderr)
+		return r.Status == 0, r.Stderr
+	})
 	t.Log("ceph enable:", time.Since(start).Round(time.Second))
 	return c
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/providers/machine"
 	"github.com/mulgadc/spinifex/providers/volume/luks"
+	"github.com/mulgadc/spinifex/providers/volume/rbd"
 	"github.com/mulgadc/spinifex/runtime/roles/agent/volumes"
 )
 
@@ -103,9 +104,17 @@ func (h *Host) offerTasks(hostAccounts []string, log *slog.Logger) {
 	h.Offer.Fault = strings.TrimPrefix(h.Offer.Fault+"; "+prefix+fault.Error(), "; ")
 }
 
+// After a guest's own time to shut down, its replicated volumes get as long again to be flushed, within these bounds.
+const minFlushTime, maxFlushTime = 5 * time.Second, 30 * time.Second
+
 // Halt shuts down the host's machines and closes their encrypted disks while no agent runs, and returns their names.
 // The next agent starts them again.
 func (h Host) Halt(ctx context.Context, grace time.Duration, remove bool) ([]string, error) {
+	// Without the pool, as when all nodes stop, a guest could never finish its writes, and not even be killed.
+	giveUp := time.AfterFunc(grace+min(max(grace, minFlushTime), maxFlushTime), func() {
+		_ = rbd.KillAll(ctx, h.Mapper.Dir()) // closing the disks reports what is left
+	})
+	defer giveUp.Stop()
 	names := []string{}
 	var halting errgroup.Group
 	for _, d := range h.Drivers {

@@ -55,15 +55,12 @@ func Serve(at rpc.Endpoint, services domainapi.Domains) domainapi.Loop {
 	return domainapi.Serve("drain.remaining", at, reportMethod(), handle)
 }
 
-// Ask returns a reporter for all services, which calls a daemon. Daemons of earlier releases report nothing.
+// Ask returns a reporter for all services, which calls a daemon.
 func Ask(conn *messaging.Conn) domainapi.DrainReporter {
 	return func(ctx context.Context, node string) ([]domainapi.Remaining, error) {
 		ctx, cancel := context.WithTimeout(ctx, reportTimeout+time.Second)
 		defer cancel()
 		r, err := reportMethod().Call(ctx, rpc.Endpoint{Conn: conn}, node)
-		if errors.Is(err, messaging.ErrNoResponders) {
-			return nil, nil
-		}
 		if err == nil && r.Error != "" {
 			err = errors.New(r.Error)
 		}
@@ -139,7 +136,8 @@ func (w Waiter) list(ctx context.Context) ([]domainapi.Remaining, error) {
 		}
 	}
 	remaining, err := w.Services(ctx, w.Record.Node)
-	if err != nil {
+	onlyOldDaemons := w.Upgrading && errors.Is(err, messaging.ErrNoResponders)
+	if err != nil && !onlyOldDaemons {
 		return nil, err
 	}
 	others, err := w.unreported(ctx, remaining)
@@ -175,7 +173,7 @@ func (w Waiter) unreported(ctx context.Context, report []domainapi.Remaining) ([
 	}
 	others := []domainapi.Remaining{}
 	for _, m := range machines {
-		if m.Node != w.Record.Node || m.State.AtRest() || reported[m.Spec.Name] {
+		if m.Node != w.Record.Node && m.From != w.Record.Node || m.State.AtRest() || reported[m.Spec.Name] {
 			continue
 		}
 		r := domainapi.Remaining{Kind: "machine", ID: m.Spec.Name, Account: m.Account, Machine: m.Spec.Name}
@@ -183,6 +181,10 @@ func (w Waiter) unreported(ctx context.Context, report []domainapi.Remaining) ([
 		switch {
 		case m.State == machinesapi.Stopping || m.State == machinesapi.ShuttingDown:
 			r.State, r.Detail = domainapi.DrainMoving, "it is shutting down"
+		case m.Blocked != "":
+			r.Detail = m.Blocked
+		case m.Moving || m.From == w.Record.Node:
+			r.State, r.Detail = domainapi.DrainMoving, "it is moving to another node"
 		case m.Spec.Placement.Relocate:
 			r.State, r.Detail = domainapi.DrainMoving, "it is being relocated"
 			if _, err := w.Fleet.Fits(ctx, m.Spec, 1); errors.Is(err, machinesapi.ErrNoCapacity) {

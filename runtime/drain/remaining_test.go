@@ -52,6 +52,8 @@ func TestWait_ListsWhatIsLeftOnceNothingMoves(t *testing.T) {
 		fleet.add("rds-1", "n1", machinesapi.Running)
 		fleet.add("own", "n1", machinesapi.Running)
 		fleet.add("stuck", "n1", machinesapi.Running).Spec.Placement.Relocate = true
+		blocked := fleet.add("blocked", "n1", machinesapi.Running)
+		blocked.Moving, blocked.Blocked = true, "no node has room"
 		fleet.add("stopped", "n1", machinesapi.Stopped)
 		fleet.add("elsewhere", "n2", machinesapi.Running)
 		var progress []domainapi.Remaining
@@ -76,7 +78,8 @@ func TestWait_ListsWhatIsLeftOnceNothingMoves(t *testing.T) {
 		for _, r := range left {
 			states[r.ID] = r.State
 		}
-		assert.Equal(t, map[string]domainapi.DrainState{"db": "redundant", "own": "stays", "stuck": "stays"}, states)
+		want := map[string]domainapi.DrainState{"db": "redundant", "own": "stays", "stuck": "stays", "blocked": "stays"}
+		assert.Equal(t, want, states)
 	})
 }
 

@@ -91,6 +91,16 @@ func (s *system) podClient() *client {
 func (s *system) settle(t *testing.T) {
 	t.Helper()
 	s.awaitHealthy(t)
+	machinelab.Await(t, func() (bool, string) {
+		for name, m := range machinelab.Machines(t, s.via) {
+			returns := m.Account == s.via.Account && (m.Spec.Owner == "elbv2" || m.Spec.Owner == "ecs")
+			if returns && !m.State.AtRest() && (m.State != machinesapi.Running || m.Zone != m.Spec.Placement.Zone) {
+				return false, name + " is not back in its zone:\n" + s.layout(t)
+			}
+		}
+		addresses := s.via.Dig(s.app.LoadBalancer.Value)
+		return len(addresses) == len(s.app.balancer), fmt.Sprint(addresses)
+	})
 	s.awaitServed(t)
 }
 

@@ -28,16 +28,16 @@ type Elections struct{ terms *terms }
 
 // terms is separate from Elections, because the subscription must not keep that reachable.
 type terms struct {
-	mu      sync.Mutex
-	current context.Context // protected by mu
-	end     context.CancelFunc
+	mu sync.Mutex
+	// Everything below is protected by mu.
+	ended    chan struct{} // closed and replaced by each election
+	requests map[*context.CancelCauseFunc]bool
 }
 
 // FollowElections follows the elections of a stream for as long as the result is in use. It does not wait for the
 // server. A server that is in no cluster has no elections.
 func FollowElections(conn *nats.Conn, stream string) *Elections {
-	t := &terms{}
-	t.current, t.end = context.WithCancel(context.Background())
+	t := &terms{ended: make(chan struct{}), requests: map[*context.CancelCauseFunc]bool{}}
 	e := &Elections{t}
 	if conn.IsConnected() && conn.ConnectedClusterName() == "" {
 		return e
@@ -51,29 +51,37 @@ func FollowElections(conn *nats.Conn, stream string) *Elections {
 func (t *terms) elected(*nats.Msg) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.end()
-	t.current, t.end = context.WithCancel(context.Background())
+	close(t.ended)
+	t.ended = make(chan struct{})
+	for cancel := range t.requests {
+		time.AfterFunc(electionGrace, func() { (*cancel)(ErrLeaderChanged) })
+	}
 }
 
-// term returns a context that ends with the next election.
-func (e *Elections) term() context.Context {
+// term returns a channel that the next election closes.
+func (e *Elections) term() <-chan struct{} {
 	e.terms.mu.Lock()
 	defer e.terms.mu.Unlock()
-	return e.terms.current
+	return e.terms.ended
+}
+
+// track has elections cancel a request until the returned function is called.
+func (e *Elections) track(cancel context.CancelCauseFunc) (done func()) {
+	e.terms.mu.Lock()
+	defer e.terms.mu.Unlock()
+	e.terms.requests[&cancel] = true
+	return func() {
+		e.terms.mu.Lock()
+		defer e.terms.mu.Unlock()
+		delete(e.terms.requests, &cancel)
+	}
 }
 
 // Request calls send with a context that ends shortly after the next election. It then returns ErrLeaderChanged.
 func (e *Elections) Request(ctx context.Context, send func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	stop := context.AfterFunc(e.term(), func() {
-		select {
-		case <-time.After(electionGrace):
-			cancel(ErrLeaderChanged)
-		case <-ctx.Done():
-		}
-	})
-	defer stop()
+	defer e.track(cancel)()
 	err := send(ctx)
 	if err != nil && context.Cause(ctx) == ErrLeaderChanged {
 		return ErrLeaderChanged

@@ -125,8 +125,8 @@ type watch struct {
 
 	// created identifies the stream.
 	created time.Time
-	// term ends when another leader is elected. Only the start and run use it.
-	term context.Context
+	// term is closed when another leader is elected. Only the start and run use it.
+	term <-chan struct{}
 
 	ahead ahead
 
@@ -235,7 +235,7 @@ func (w *watch) run(ctx context.Context, cancel context.CancelCauseFunc) {
 		// connection is lost: the watch ends with the connection.
 		case <-w.status:
 			err = nats.ErrDisconnected
-		case <-w.term.Done():
+		case <-w.term:
 			err = w.move(ctx)
 		case <-tick.C:
 			err = w.silent()

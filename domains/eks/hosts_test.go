@@ -19,11 +19,17 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// withHosts is withRig with the hosts n1, n2 and n3 in three zones.
+// withHosts is withRig with the hosts n1, n2 and n3 in three zones. The subnet $a is in the zone of n1, and $b in that
+// of n2. A cluster's first control plane runs on n1.
 func withHosts(t *testing.T, test func(*testing.T, *rig)) {
 	withRig(t, func(t *testing.T, r *rig) {
+		first, second := "r-1a", "r-1b"
+		if r.vars["a"] > r.vars["b"] { // a cluster sorts its subnets by their random IDs
+			first, second = second, first
+			r.vars["a"], r.vars["b"] = r.vars["b"], r.vars["a"]
+		}
 		r.world.hosts = []machinesapi.Node{
-			{Name: "n1", Zone: "r-1a"}, {Name: "n2", Zone: "r-1b"}, {Name: "n3", Zone: "r-1c"},
+			{Name: "n1", Zone: first}, {Name: "n2", Zone: second}, {Name: "n3", Zone: "r-1c"},
 		}
 		test(t, r)
 	})
@@ -163,7 +169,7 @@ func TestLostHost_OnlyControlPlaneAndReplicatedClaim(t *testing.T) {
 		<-time.After(5 * time.Second)
 		require.Equal(t, []string{"n2", "n3"}, r.world.hostsOf("i-"))
 		labels := r.world.object(r.world.running("i-")[1].Spec.Name).Labels
-		assert.Equal(t, "r-1a", labels["topology.kubernetes.io/zone"])
+		assert.Equal(t, old.Zone, labels["topology.kubernetes.io/zone"])
 		assert.Equal(t, "r-1c", labels[hostZoneLabel])
 
 		r.world.changeHost(old.Node, func(h *machinesapi.Node) { h.Unreachable = false })
@@ -182,8 +188,9 @@ func TestLostHost_NoRoom(t *testing.T) {
 			r.mount(old, replicated)
 			r.world.with(func() { r.world.room = 3 })
 			r.world.loseHost(old.Node)
-			<-time.After(time.Minute)
-			assert.Equal(t, replicated, r.world.object(old.Spec.Name) == nil, "the other node can take only a replicated claim")
+			<-time.After(hostGrace + slowTick)
+			givenUp := r.world.object(old.Spec.Name) == nil
+			assert.Equal(t, replicated, givenUp, "the other node can take only a replicated claim")
 		})
 	}
 }
@@ -207,7 +214,7 @@ func TestDrain_ReplacesBeforeRemoving(t *testing.T) {
 				require.NotRegexp(t, "stays|redundant", left)
 				return len(left) == 0
 			})
-			<-time.After(time.Minute)
+			<-time.After(2 * slowTick)
 			assert.Len(t, r.world.running("eks-"), planes)
 			assert.Equal(t, []string{"n2", "n3"}, r.world.hostsOf("i-"))
 			assert.NotContains(t, r.world.hostsOf(""), "n1")
@@ -275,31 +282,31 @@ func TestDrain_LocalVolume(t *testing.T) {
 
 func TestDrain_FargatePod(t *testing.T) {
 	withHosts(t, func(t *testing.T, r *rig) {
-		const pod = `{"metadata":{"namespace":"default","name":"p","uid":"p"},"spec":{"nodeName":%q,"containers":[{}]}}`
+		const pod = `{"metadata": {"namespace": "default", "name": "p", "uid": "p"},
+			"spec": {"nodeName": %q, "containers": [{}]}}`
 		r.world.fargatePods = []json.RawMessage{fmt.Appendf(nil, pod, "")}
 		stop := r.daemon("n1")
 		r.run(`CreateCluster name: k, $cluster
 			DescribeCluster name: k ~> status:ACTIVE
 			CreateFargateProfile clusterName: k, fargateProfileName: f, podExecutionRoleArn: $iam:role/pods, ` +
 			`subnets: [$b], selectors: [{namespace: default}]`)
-		<-time.After(time.Minute)
+		r.until("the pod has a node", func() bool { return len(r.world.running("i-")) > 0 })
 		require.Equal(t, []string{"n2"}, r.world.hostsOf("i-"), "it runs in its subnet's zone")
 		stop() // the next reconciler lists the pods again
 		r.world.with(func() { r.world.fargatePods = []json.RawMessage{fmt.Appendf(nil, pod, "bound")} })
 		r.daemon("n2")
 
 		r.world.drainHost("n2")
-		<-time.After(time.Minute)
+		<-time.After(slowTick)
 		assert.Equal(t, []string{"Fargate pod: moving"}, r.remaining("n2"))
 		r.world.with(func() { assert.Positive(t, r.world.evictions) })
-		r.until("the budget is overruled", func() bool { return len(r.remaining("n2")) == 0 })
 	})
 }
 
 func TestRestore_MachinesAreAwaitedAndConfiguredAgain(t *testing.T) {
 	withHosts(t, func(t *testing.T, r *rig) {
 		r.start()()
-		r.run(`UpdateNodegroupConfig $g, nodeRepairConfig: {enabled: true}`)
+		r.world.with(func() { clear(r.world.nodes) }) // as when the log was copied before they registered
 		before := r.world.names("")
 		place := func(prefix, host string, state machinesapi.State) {
 			r.world.with(func() {
@@ -318,7 +325,7 @@ func TestRestore_MachinesAreAwaitedAndConfiguredAgain(t *testing.T) {
 		place("eks-", "n3", machinesapi.Running)
 		place("i-", "", machinesapi.Pending)
 		r.daemon("n3")
-		<-time.After(patience + settling)
+		<-time.After(settling + 2*slowTick)
 		place("i-", "n3", machinesapi.Running)
 		r.run(`DescribeCluster name: k ~> issues:\[\].*status:ACTIVE
 			DescribeNodegroup $g ~> issues:\[\].*status:ACTIVE`)

@@ -138,6 +138,7 @@ var importRules = []importRule{
 	},
 	{From: "internal/firstuse", Allow: []string{"internal/...", "domains/eks/..."}, Why: "it drives the other labs"},
 	{From: "internal/elblab", Allow: []string{"internal/...", "domains/*/*api"}, Why: "it uses the product from outside"},
+	{From: "internal/noteslab", Allow: []string{"internal/...", "providers/machine/image"}, Why: "it drives other labs"},
 	{From: "internal/debianimage", Allow: []string{"providers/machine/image"}, Why: "it builds an image and no more"},
 	{From: "internal/natsd", Allow: []string{"foundation/rafttimers", "foundation/testfast"}, Why: "a NATS server is no part of the product"},
 	{
@@ -225,7 +226,7 @@ var externalRules = []externalRule{
 		Path: "github.com/stretchr/testify", Tests: true,
 		Only: []string{"providers/objectstore/storetest", "internal/testkit/...", "internal/testnet", "internal/cloud", "internal/machinelab",
 			"internal/rdslab", "internal/elblab", "internal/ekslab", "internal/firstuse", "internal/hostlab",
-			"internal/terraformlab",
+			"internal/terraformlab", "internal/cephlab", "internal/noteslab",
 			"foundation/state/kvsync/kvsynctest", "providers/container/containertest", "providers/machine/machinetest", "tests/..."},
 		Why: "assertions are for tests",
 	},
@@ -257,7 +258,8 @@ var externalRules = []externalRule{
 		Why: "the kernel's network is the network driver's",
 	},
 	{
-		Path: "github.com/google/go-containerregistry", Tests: true, Only: []string{"providers/container/images", "providers/container/containertest", "internal/ociimage"},
+		Path: "github.com/google/go-containerregistry", Tests: true, Only: []string{"providers/container/images", "providers/container/containertest", "internal/ociimage",
+			"internal/noteslab"},
 		Why: "images come from one place",
 	},
 	{

@@ -21,7 +21,9 @@ import (
 
 const (
 	// CallTimeout bounds an operator's request.
-	CallTimeout    = time.Minute
+	CallTimeout = 3 * time.Minute
+	// formatWait allows for a cluster that has just formed or been upgraded to enable its formats.
+	formatWait     = time.Minute
 	inspectTimeout = 20 * time.Second
 	// nodePlaceholder in a path stands for the node's name.
 	nodePlaceholder = "{node}"
@@ -72,6 +74,15 @@ func (s *Service) checkFormat() error {
 			formats.ReplicatedVolumes)
 	}
 	return nil
+}
+
+func (s *Service) awaitFormat(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, formatWait)
+	defer cancel()
+	for s.checkFormat() != nil && ctx.Err() == nil {
+		time.Sleep(100 * time.Millisecond)
+	}
+	return s.checkFormat()
 }
 
 func (s *Service) serveInspect(ctx context.Context, _ string, specs []DiskSpec) (netip.Addr, error) {
@@ -159,7 +170,7 @@ func (s *Service) serveAdd(ctx context.Context, _ string, request AddRequest) ([
 	if record == nil && len(fresh) < copies {
 		return nil, fmt.Errorf("replication needs disks on at least %d nodes, not %d", copies, len(fresh))
 	}
-	if err := s.checkFormat(); err != nil {
+	if err := s.awaitFormat(ctx); err != nil {
 		return nil, err
 	}
 	addresses, err := s.inspectNodes(ctx, fresh)
@@ -181,7 +192,7 @@ func (s *Service) inspectNodes(ctx context.Context, disks map[string][]DiskSpec)
 		callCtx, cancel := context.WithTimeout(ctx, inspectTimeout)
 		address, err := inspectCall().CallNode(callCtx, s.host.RPC, node, disks[node])
 		cancel()
-		if IsUnanswered(err) {
+		if errors.Is(err, messaging.ErrNoResponders) || errors.Is(err, context.DeadlineExceeded) {
 			err = errors.New("its daemon does not respond")
 		}
 		if err != nil {
@@ -190,11 +201,6 @@ func (s *Service) inspectNodes(ctx context.Context, disks map[string][]DiskSpec)
 		addresses[node] = address
 	}
 	return addresses, failures
-}
-
-// IsUnanswered reports whether a call failed because no daemon responded.
-func IsUnanswered(err error) bool {
-	return errors.Is(err, messaging.ErrNoResponders) || errors.Is(err, context.DeadlineExceeded)
 }
 
 // addDisks adds the disks that are new, and cancels the removal of the others.

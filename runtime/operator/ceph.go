@@ -15,10 +15,12 @@ import (
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/runtime/cluster"
 )
 
 const (
-	cephPollInterval = 500 * time.Millisecond
+	cephStatusTimeout = 10 * time.Second
+	cephPollInterval  = 500 * time.Millisecond
 	// cephProblemDelay is how long a problem must last before a waiting command mentions it.
 	cephProblemDelay = 30 * time.Second
 )
@@ -44,7 +46,7 @@ func callCeph[In, Out any](ctx context.Context, from rpc.Endpoint, method rpc.Me
 	ctx, cancel := context.WithTimeout(ctx, ceph.CallTimeout+time.Second)
 	defer cancel()
 	out, err := method.CallNode(ctx, from, from.Node, in)
-	if ceph.IsUnanswered(err) {
+	if errors.Is(err, messaging.ErrNoResponders) {
 		err = fmt.Errorf("no daemon of this release responds on %s; start or upgrade it: %w", from.Node, err)
 	}
 	return out, err
@@ -52,6 +54,8 @@ func callCeph[In, Out any](ctx context.Context, from rpc.Endpoint, method rpc.Me
 
 // Status returns the pool's health and capacity.
 func (c CephAdmin) Status(ctx context.Context) (CephStatus, error) {
+	ctx, cancel := context.WithTimeout(ctx, cephStatusTimeout)
+	defer cancel()
 	return callCeph(ctx, c.from, ceph.StatusCall(), rpc.None{})
 }
 
@@ -155,4 +159,28 @@ func checkVolumesSurvive(ctx context.Context, cfg *config.Config, conn *messagin
 		return fmt.Errorf("replicated volumes need %s: %s; see spinifex ceph status", name, reason)
 	}
 	return nil
+}
+
+// CephNodes returns ceph.Deps.Nodes for the daemon of the node self.
+func CephNodes(bucket *kvstore.Bucket, self string) func(context.Context) ([]ceph.Node, error) {
+	return func(ctx context.Context) ([]ceph.Node, error) {
+		names, err := cluster.NodeNames(ctx, bucket)
+		if err != nil {
+			return nil, err
+		}
+		drained := map[string]bool{}
+		for entry, err := range bucket.List(ctx, cluster.DrainedPrefix) {
+			if err != nil {
+				return nil, err
+			}
+			drained[entry.Key] = true
+		}
+		names = append(names, self) // a node outside a cluster is not registered
+		slices.Sort(names)
+		var nodes []ceph.Node
+		for _, name := range slices.Compact(names) {
+			nodes = append(nodes, ceph.Node{Name: name, Drained: drained[cluster.DrainedKey(name)]})
+		}
+		return nodes, nil
+	}
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/mulgadc/spinifex/internal/testnet"
 )
 
-const patience = 3 * time.Minute
+const patience = 2 * time.Minute
 
 var (
 	binary string

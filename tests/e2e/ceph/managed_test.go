@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -77,6 +78,7 @@ func TestManagedCluster(t *testing.T) {
 		{"lose all power", true, l.loseAllPower},
 		{"fill the pool", true, l.fillPool},
 		{"add a device and remove a file", true, l.swapDisk},
+		{"change an address", true, l.changeAddress},
 		{"join and leave", true, l.joinAndLeave},
 	}
 	for _, step := range steps {
@@ -97,10 +99,7 @@ func (l *lab) refusals(t *testing.T) {
 	fails(t, n, "runs no Ceph cluster", "ceph", "add-disk", "--osd", all)
 
 	require.NoError(t, os.WriteFile(l.disk("n3"), []byte("precious"), 0o600))
-	testkit.Eventually(t, patience, func() (bool, string) { // a new cluster first enables its storage formats
-		result := n.Spinifex("ceph", "enable", "--osd", all)
-		return strings.Contains(result.Stderr, "n3: "+l.disk("n3")+": it exists"), result.Stderr
-	})
+	fails(t, n, "n3: "+l.disk("n3")+": it exists", "ceph", "enable", "--osd", all)
 	assert.NoFileExists(t, l.disk("n1"))
 	assert.Contains(t, succeeds(t, n, "ceph", "status"), "volumes are not replicated")
 	require.NoError(t, os.Remove(l.disk("n3")))
@@ -109,8 +108,8 @@ func (l *lab) refusals(t *testing.T) {
 func (l *lab) enable(t *testing.T) {
 	n := l.nodes[0]
 	enable := []string{"ceph", "enable", "--osd", l.disk("{node}") + ":1G"}
-	fails(t, n, "timed out", append(enable, "--timeout", "2s")...)
-	t.Log(await(t, n, enable...))
+	fails(t, n, "timed out", append(enable, "--timeout", "3s")...)
+	t.Log(succeeds(t, n, enable...))
 
 	status := awaitHealthy(t, n)
 	assert.Len(t, status.Monitors, 3)
@@ -211,7 +210,8 @@ func (l *lab) fillPool(t *testing.T) {
 	l.checkData(t)
 
 	testkit.Eventually(t, patience, func() (bool, string) { // the killed client watches the image for a while
-		output, err := exec.CommandContext(t.Context(), "rbd", "-c", cephConfig(n), "rm", "spinifex/filler").CombinedOutput()
+		remove := exec.CommandContext(t.Context(), "rbd", "-c", cephConfig(n), "rm", "spinifex/filler")
+		output, err := remove.CombinedOutput()
 		return err == nil, string(output)
 	})
 	assert.False(t, awaitHealthy(t, n).Full)
@@ -240,6 +240,21 @@ func (l *lab) swapDisk(t *testing.T) {
 	assert.Len(t, awaitHealthy(t, n).Disks, 3)
 	assert.NoFileExists(t, l.disk("n2"))
 	l.checkData(t)
+}
+
+func (l *lab) changeAddress(t *testing.T) {
+	address := netip.MustParseAddr(l.hosts[3].Addr).Next().String()
+	line := append(l.hosts[1].Command(), "ip", "address", "add", address+"/32", "dev", "lo")
+	output, err := exec.Command(line[0], line[1:]...).CombinedOutput()
+	require.NoError(t, err, "%s", output)
+	l.nodes[1].Stop()
+	l.nodes[1].Start("SPINIFEX_CEPH_ADDRESS=" + address)
+	l.nodes[1].WaitReady()
+	hasMoved := func(m ceph.MonitorStatus) bool { return m.Address == address+":3300" }
+	awaitStatus(t, l.nodes[0], func(s ceph.Status) bool {
+		return s.Healthy && slices.ContainsFunc(s.Monitors, hasMoved)
+	})
+	assert.Contains(t, string(tool(t, l.nodes[0], nil, "ceph", "osd", "dump")), address)
 }
 
 func (l *lab) joinAndLeave(t *testing.T) {

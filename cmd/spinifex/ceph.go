@@ -17,10 +17,10 @@ import (
 	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
-const cephDiskHelp = `Each --osd is [NODE=]DEVICE for a blank block device, or [NODE=]FILE:SIZE for a file to create, with
-a size such as 100G or 2T. Without NODE it applies to every node. {node} in a path stands for the
-node's name. The command checks all disks before it changes anything. If it is interrupted, the
-daemons finish the work; run it again to wait for them.`
+const cephDiskHelp = `Each --osd is [NODE=]DEVICE for a blank block device,
+or [NODE=]FILE:SIZE for a file to create, with a size such as 100G or 2T. Without NODE it applies to
+every node. {node} in a path stands for the node's name. The command checks all disks before it
+changes anything. If it is interrupted, the daemons finish the work; run it again to wait for them.`
 
 var cephSizePattern = regexp.MustCompile(`^([1-9][0-9]{0,5})([MGT])(iB)?$`)
 
@@ -183,7 +183,9 @@ func writeCephStatus(w io.Writer, status operator.CephStatus) {
 	if len(status.Disks) > 0 {
 		rows := [][]string{{"NODE", "DISK", "OSD", "STATE", "USED", "SIZE"}}
 		for _, d := range status.Disks {
-			rows = append(rows, []string{d.Node, d.Path, fmt.Sprint(d.OSD), d.State, gib(d.UsedBytes), gib(d.SizeBytes)})
+			rows = append(rows, []string{
+				d.Node, d.Path, fmt.Sprint(d.OSD), d.State, gib(d.UsedBytes), gib(d.SizeBytes),
+			})
 		}
 		fmt.Fprintln(w)
 		table(w, rows)

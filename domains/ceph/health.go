@@ -116,7 +116,8 @@ func (l *problemList) addDaemons(record *cluster, seen *report, status Status) {
 		}
 	}
 	if !seen.Manager {
-		l.add(domainapi.Warning, failoverGrace, "Ceph's manager", "is not running, so usage is out of date", remedyStatus)
+		l.add(domainapi.Warning, failoverGrace, "Ceph's manager", "is not running, so usage is out of date",
+			remedyStatus)
 	}
 	for _, d := range status.Disks {
 		name := fmt.Sprintf("Ceph disk %s on %s (%s)", d.Path, d.Node, osdName(d.OSD))

@@ -146,8 +146,9 @@ func newStatus(record *cluster, seen *report, state cephapi.State, faults []node
 		status.AvailableBytes = seen.Pool.Available
 	}
 	for _, m := range record.Monitors {
-		inQuorum := slices.Contains(seen.Quorum, m.Name)
-		status.Monitors = append(status.Monitors, MonitorStatus{Node: m.Node, Address: m.endpoint(), InQuorum: inQuorum})
+		status.Monitors = append(status.Monitors, MonitorStatus{
+			Node: m.Node, Address: m.endpoint(), InQuorum: slices.Contains(seen.Quorum, m.Name),
+		})
 	}
 	for _, d := range record.Disks {
 		o := seen.OSDs[d.OSD]

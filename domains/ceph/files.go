@@ -39,6 +39,7 @@ paxos_propose_interval = 0.2
 mon_osd_nearfull_ratio = 0.8
 mon_osd_backfillfull_ratio = 0.87
 mon_osd_full_ratio = 0.9
+osd_failsafe_full_ratio = 0.93
 # The monitor shares the data directory's disk, which the daemon watches.
 mon_data_avail_warn = 2
 mon_data_avail_crit = 1

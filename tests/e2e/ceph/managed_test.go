@@ -200,7 +200,9 @@ func (l *lab) fillPool(t *testing.T) {
 	tool(t, n, nil, "rbd", "create", "--size", "2G", "spinifex/filler")
 	ctx, stopFilling := context.WithCancel(t.Context())
 	defer stopFilling()
+	// Ceph notices within seconds, and the last tenth of such a small disk must last that long.
 	fill := exec.CommandContext(ctx, "rbd", "-c", cephConfig(n), "bench", "spinifex/filler",
+		"--rbd-qos-write-bps-limit", fmt.Sprint(12<<20),
 		"--io-type", "write", "--io-size", "1M", "--io-threads", "1", "--io-total", "2G")
 	require.NoError(t, fill.Start())
 	awaitStatus(t, n, func(s ceph.Status) bool { return s.Full })

@@ -7,6 +7,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/admission/quota"
 	"github.com/mulgadc/spinifex/domains/all"
 	"github.com/mulgadc/spinifex/domains/appscaling"
+	"github.com/mulgadc/spinifex/domains/ceph"
 	"github.com/mulgadc/spinifex/domains/cloudmap"
 	"github.com/mulgadc/spinifex/domains/cloudtrail"
 	"github.com/mulgadc/spinifex/domains/dns"
@@ -169,6 +170,21 @@ func (w *wiring) wireBase() (err error) {
 
 	w.secrets = secretsmanager.New(host)
 	w.add(w.secrets.Domain())
+	return nil
+}
+
+// wireCeph adds the pool of replicated volumes.
+func (w *wiring) wireCeph() error {
+	p := w.p
+	pool, err := ceph.Wire(w.host, w.locks.ceph, ceph.Deps{
+		Children: p.ceph,
+		Address:  p.advertisedAddr(),
+		Nodes:    operator.CephNodes(p.domains.nodes, p.cfg.Node.Name),
+	})
+	if err != nil {
+		return err
+	}
+	w.add(pool.Domain())
 	return nil
 }
 

@@ -75,7 +75,7 @@ func TestRestore_OnAnotherNode(t *testing.T) {
 	}
 	before := u.Call(ec2.New(u.Node.Session()), describe, instance).Get(identity)
 	require.Contains(t, before, "running")
-	machinelab.Shell(t, old, instance, "echo late >/mnt/sdf/late && sync")
+	machinelab.Shell(t, old, instance, "echo late | dd of=/mnt/sdf/late conv=fsync")
 	lab.PowerOff(0)
 
 	restored := fresh.Spinifex("restore", target, "--key", filepath.Join(old.Dir, "keys", "sealing.key"))

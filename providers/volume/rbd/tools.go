@@ -189,10 +189,10 @@ func (t *tool) wait(ctx context.Context) error {
 	kind := ErrUnavailable
 	switch errno := syscall.Errno(t.ProcessState.ExitCode()); {
 	case strings.Contains(output, "error opening pool"), strings.Contains(output, "couldn't connect"):
+	case strings.Contains(output, "No space left on device"), strings.Contains(output, "Disk quota exceeded"):
+		kind = ErrFull // "rbd rm" may exit with ENOENT after these, although the image exists
 	case errno == unix.ENOENT:
 		kind = ErrNotFound
-	case errno == unix.ENOSPC, errno == unix.EDQUOT:
-		kind = ErrFull
 	}
 	return fmt.Errorf("%w: %s: %w: %.300s", kind, t.name, err, message)
 }

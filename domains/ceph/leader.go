@@ -67,7 +67,9 @@ func (l *leader) pass(ctx context.Context) (time.Duration, error) {
 	seen, err := s.observeWith(ctx, &l.ceph, record)
 	if err != nil {
 		// Back-off would delay the news that Ceph is back.
-		return idleInterval, l.publish(ctx, &report{Time: time.Now().UTC(), Error: err.Error()})
+		seen = &report{Time: time.Now().UTC(), Error: err.Error()}
+		_, err := l.updateState(ctx, record, seen)
+		return idleInterval, errors.Join(err, l.publish(ctx, seen))
 	}
 	var busy bool
 	var failure error
@@ -157,11 +159,11 @@ func (l *leader) judgeDrained(ctx context.Context, record *cluster, seen *report
 	}
 }
 
-// updateState enables replication once the volumes' user has written to the pool, and says whether the pool is full.
+// updateState enables replication once the volumes' user has written to the pool, and says whether writes wait.
 func (l *leader) updateState(ctx context.Context, record *cluster, seen *report) (enabled bool, err error) {
 	s := l.service
 	old, err := cephapi.ReadState(ctx, s.bucket)
-	if err != nil || seen.Pool == nil {
+	if err != nil || seen.Pool == nil && !old.Enabled {
 		return old.Enabled, err
 	}
 	if !old.Enabled && record.managed() {
@@ -175,7 +177,11 @@ func (l *leader) updateState(ctx context.Context, record *cluster, seen *report)
 			return false, err
 		}
 	}
-	state := cephapi.State{Enabled: true, Full: seen.Pool.Full}
+	state := cephapi.State{Enabled: true, Unavailable: true}
+	if seen.Pool != nil {
+		state.Full = seen.Pool.Full
+		state.Unavailable = seen.Manager && !seen.Groups.AllActive()
+	}
 	if state == old {
 		return true, nil
 	}

@@ -43,7 +43,11 @@ func (s *Service) poolFault(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, poolStateTimeout)
 	defer cancel()
 	state, err := cephapi.ReadState(ctx, s.host.Bucket(cephapi.Bucket))
-	if err == nil && state.Full {
+	switch {
+	case err != nil:
+	case state.Unavailable:
+		return "the pool of replicated volumes is unavailable, so reads and writes may wait"
+	case state.Full:
 		return "the pool of replicated volumes is full, so writes wait"
 	}
 	return ""

@@ -33,8 +33,8 @@ const settings = `keyring = DIR/keyring
 run_dir = DIR
 crash_dir = DIR
 ms_bind_msgr1 = false
-public_addr = 127.0.0.1
-cluster_addr = 127.0.0.1
+public_addr = ADDRESS
+cluster_addr = ADDRESS
 mon_cluster_log_to_file = false
 mon_data_avail_crit = 1
 paxos_propose_interval = 0.05
@@ -57,12 +57,18 @@ type Lab struct {
 // Start creates a cluster, and returns when its pool has accepted a write. The cluster is removed when the test ends.
 func Start(t testing.TB) *Lab {
 	t.Helper()
+	return StartAt(t, "127.0.0.1")
+}
+
+// StartAt is Start with another address of the test's network namespace.
+func StartAt(t testing.TB, address string) *Lab {
+	t.Helper()
 	l := &Lab{dir: t.TempDir()}
 	l.KeyFile = l.path("user.key")
 	l.AdminConfig = l.path("ceph.conf")
-	monitor := fmt.Sprint("127.0.0.1:", testkit.FreePorts(t, 1)[0])
+	monitor := fmt.Sprint(address, ":", testkit.FreePorts(t, 1)[0])
 	l.Access = cephapi.Access{FSID: fsid, Monitors: []string{monitor}, Pool: "spinifex", User: "spinifex"}
-	l.write(t, "ceph.conf", l.Access.Config()+strings.ReplaceAll(settings, "DIR", l.dir))
+	l.write(t, "ceph.conf", l.Access.Config()+strings.NewReplacer("DIR", l.dir, "ADDRESS", address).Replace(settings))
 	l.Access.Key = l.newKey(t)
 	l.write(t, "user.key", l.Access.Key+"\n")
 

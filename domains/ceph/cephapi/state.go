@@ -16,12 +16,8 @@ const (
 	StateKey = "state"
 )
 
-var (
-	// ErrDisabled means that the cloud has no Ceph pool.
-	ErrDisabled = errors.New("replicated volumes are not enabled")
-	// ErrFull is the error for a new volume while State.Full is set.
-	ErrFull = errors.New("the pool of replicated volumes is full: delete volumes, or ask the operator to add a disk")
-)
+// ErrDisabled means that the cloud has no Ceph pool.
+var ErrDisabled = errors.New("replicated volumes are not enabled")
 
 // State says whether new volumes can be replicated.
 type State struct {
@@ -30,6 +26,8 @@ type State struct {
 	Enabled bool `json:"enabled"`
 	// Full is set while Ceph blocks writes for lack of space. It lags by a few seconds. Images can still be deleted.
 	Full bool `json:"full,omitzero"`
+	// Unavailable is set while the monitors do not respond, or part of the pool serves no reads or writes. It lags too.
+	Unavailable bool `json:"unavailable,omitzero"`
 }
 
 // ReadState reads the State from Bucket with one consistent read. Daemons and agents may call it.

@@ -90,7 +90,7 @@ func ListVolumes(ctx context.Context, conn *messaging.Conn) ([]Volume, error) {
 	return describeVolumes(disks, func(string) bool { return true }), nil
 }
 
-// MoveVolumes requests that volumes move to a kind of storage, and returns them. Without IDs it takes all that can move.
+// MoveVolumes requests that volumes move to a kind of storage, and returns them. No IDs means all that can move.
 func MoveVolumes(ctx context.Context, conn *messaging.Conn, storage string, ids []string) ([]Volume, error) {
 	service, stop := startMachineRecords(ctx, conn)
 	defer stop()

@@ -335,7 +335,8 @@ func punchedHolesAreZerosAndFree(t *testing.T, i image) {
 	_, err = disk.Write(want)
 	require.NoError(t, err)
 	for at, length := range map[int64]int64{512: 1024, 4<<20 - 512: 4<<20 + 1024} {
-		require.NoError(t, unix.Fallocate(int(disk.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, at, length))
+		const punch = unix.FALLOC_FL_PUNCH_HOLE | unix.FALLOC_FL_KEEP_SIZE
+		require.NoError(t, unix.Fallocate(int(disk.Fd()), punch, at, length))
 		clear(want[at : at+length])
 	}
 	require.NoError(t, disk.Sync())

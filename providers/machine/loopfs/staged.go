@@ -16,7 +16,7 @@ const (
 	formattingHead = "spinifex: this disk is being formatted\n"
 )
 
-// formatStaged formats a blank disk that cannot have attributes, such as a replicated one. It creates the file system in
+// formatStaged formats a blank disk that cannot have attributes, such as a replicated one. It builds the file system in
 // memory and copies the first block last, so that a disk whose formatting was interrupted is recognized.
 func formatStaged(disk *os.File) error {
 	size, err := disk.Seek(0, io.SeekEnd)

@@ -11,7 +11,7 @@ type lock struct{ ID, Locker, Address string }
 
 // Fence makes sure that a client that may still run never writes again, and frees the image for the next one.
 //
-// It need not wait for the OSDs. A client that connects afterwards sends the new epoch of the OSD map with each request,
+// It need not wait for the OSDs. A client that connects afterwards sends the OSD map's new epoch with each request,
 // and an OSD catches up before it responds. So no write of the old client follows a read or write of the new one.
 func (p *Pool) Fence(ctx context.Context, image, client string) error {
 	if err := p.blocklist(ctx, client, fenceSeconds); err != nil {
@@ -24,7 +24,7 @@ func (p *Pool) Fence(ctx context.Context, image, client string) error {
 	return p.breakLocks(ctx, image, locks)
 }
 
-// Retire frees an image from a client whose process has exited. After a clean exit it changes nothing. A client that was
+// Retire frees an image from a client whose process has exited. After a clean exit it changes nothing. One that was
 // killed may have writes under way, and is blocklisted for an hour.
 func (p *Pool) Retire(ctx context.Context, image, client string) error {
 	watchers, err := p.watchers(ctx, image)

@@ -350,7 +350,7 @@ func (d Daemon) awaitExit(ctx context.Context) error {
 	return poll(ctx, func() bool { return !d.Running() })
 }
 
-// child returns the ID of a process that may not be ready, or 0. Its working directory shows that the ID was not reused.
+// child returns the ID of a process that may not be ready, or 0. Its working directory rules out a reused ID.
 func (d Daemon) child() int {
 	text, _ := os.ReadFile(d.file(childName)) // without it, the ID is invalid
 	pid, err := strconv.Atoi(string(text))

@@ -12,7 +12,7 @@ import (
 	"github.com/mulgadc/spinifex/providers/volume"
 )
 
-// offerCheckInterval is how often the work on replicated volumes is reconsidered. It depends on the nodes' offers, whose
+// offerCheckInterval is how often the work on replicated volumes is reconsidered. It depends on nodes' offers, whose
 // changes do not wake the manager.
 const offerCheckInterval = 10 * time.Second
 

@@ -1,6 +1,7 @@
 package ceph
 
 import (
+	"encoding/json"
 	"maps"
 	"math/bits"
 	"net/netip"
@@ -98,10 +99,10 @@ func (p *planner) isDispensable(d disk) bool {
 func (p *planner) planOSD(d disk, o osd) {
 	name := osdName(d.OSD)
 	if d.Removing && o.Weight > 0 {
-		p.add(command{"prefix": "osd crush reweight", "name": name, "weight": 0.0})
+		p.add(reweight(name, 0))
 	}
 	if !d.Removing && o.Weight == 0 && o.Size > 0 { // its removal was cancelled
-		p.add(command{"prefix": "osd crush reweight", "name": name, "weight": float64(o.Size) / weightUnit})
+		p.add(reweight(name, float64(o.Size)/weightUnit))
 	}
 	// A drained node is expected back, so its data stays where it is.
 	if drained := p.nodes[d.Node].Drained; drained != o.NoOut {
@@ -111,6 +112,12 @@ func (p *planner) planOSD(d disk, o osd) {
 		}
 		p.add(command{"prefix": prefix, "flags": "noout", "who": []string{name}})
 	}
+}
+
+// reweight writes the weight with a decimal point, without which Ceph rejects it.
+func reweight(name string, weight float64) command {
+	number := json.Number(strconv.FormatFloat(weight, 'f', 6, 64))
+	return command{"prefix": "osd crush reweight", "name": name, "weight": number}
 }
 
 func (p *planner) purgeRetired() {

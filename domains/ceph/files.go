@@ -40,9 +40,9 @@ mon_osd_nearfull_ratio = 0.8
 mon_osd_backfillfull_ratio = 0.87
 mon_osd_full_ratio = 0.9
 osd_failsafe_full_ratio = 0.93
-# The monitor shares the data directory's disk, which the daemon watches.
+# The daemon watches this disk. A monitor would stop below a percentage, which can be many GiB.
 mon_data_avail_warn = 2
-mon_data_avail_crit = 1
+mon_data_avail_crit = -1
 
 # The manager runs without its Python modules, which take 260 MiB.
 mgr_initial_modules =

@@ -226,12 +226,7 @@ var externalRules = []externalRule{
 		Path: "github.com/stretchr/testify", Tests: true,
 		Only: []string{"providers/objectstore/storetest", "internal/testkit/...", "internal/testnet", "internal/cloud", "internal/machinelab",
 			"internal/rdslab", "internal/elblab", "internal/ekslab", "internal/firstuse", "internal/hostlab",
-<<<<<<< Updated upstream
 			"internal/terraformlab", "internal/cephlab", "internal/noteslab",
-=======
-			"internal/cephlab",
-			"internal/terraformlab",
->>>>>>> Stashed changes
 			"foundation/state/kvsync/kvsynctest", "providers/container/containertest", "providers/machine/machinetest", "tests/..."},
 		Why: "assertions are for tests",
 	},

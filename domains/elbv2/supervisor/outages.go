@@ -26,7 +26,7 @@ const (
 
 // outages finds the targets whose host has vanished, long before their health checks do. A target is suspect when
 // packets to it go unanswered, and out when a new connection is neither accepted nor refused. So targets that work
-// get no extra traffic, and a slow application is never out: its kernel still answers.
+// get no extra traffic. A slow application is out only while its listen queue is full, and keeps its open connections.
 type outages struct {
 	log     *slog.Logger
 	changed chan struct{}
@@ -84,11 +84,14 @@ func (o *outages) scan(ctx context.Context, c *dataplane.Config) {
 	before := o.current()
 	suspects := dataplane.Outages{}
 	maps.Copy(suspects, before)
+	answering := answeringPeers(sockets)
 	for _, s := range sockets {
-		if s.state == tcpSynSent && s.retransmits > 0 {
-			suspects[s.remote] = max(suspects[s.remote], dataplane.Unreachable)
-		} else if s.retransmits >= stalledAfter {
+		stalled := s.state != tcpSynSent && s.retransmits >= stalledAfter
+		switch {
+		case stalled && !answering[s.remote]:
 			suspects[s.remote] = dataplane.Stalled
+		case stalled || s.state == tcpSynSent && s.retransmits > 0:
+			suspects[s.remote] = max(suspects[s.remote], dataplane.Unreachable)
 		}
 	}
 	after := o.probe(ctx, c, suspects)
@@ -103,6 +106,19 @@ func (o *outages) scan(ctx context.Context, c *dataplane.Config) {
 	case o.changed <- struct{}{}:
 	default:
 	}
+}
+
+// answeringPeers returns the peers of the open connections that wait for no acknowledgement. A target with a full
+// listen queue drops new connections as a lost host does, but still has these. Those of a lost host send a keepalive
+// probe within seconds.
+func answeringPeers(sockets []socket) map[netip.AddrPort]bool {
+	answering := map[netip.AddrPort]bool{}
+	for _, s := range sockets {
+		if s.state == tcpEstablished && s.retransmits == 0 && s.probes == 0 {
+			answering[s.remote] = true
+		}
+	}
+	return answering
 }
 
 // probe returns the suspects that are targets and cannot be reached.

@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -23,13 +24,12 @@ func TestOutages_Scan(t *testing.T) {
 		group.Targets = append(group.Targets, dataplane.Target{Address: address(n)})
 	}
 	config := &dataplane.Config{Groups: []dataplane.Group{group}}
-	const established = 1
 	sockets := []socket{
 		{remote: address(0), state: tcpSynSent, retransmits: 1},
-		{remote: address(1), state: established, retransmits: stalledAfter},
-		{remote: address(2), state: established, retransmits: stalledAfter}, // it answers the probe
-		{remote: address(3), state: established, retransmits: 1},
-		{remote: address(9), state: established, retransmits: 9}, // a client
+		{remote: address(1), state: tcpEstablished, retransmits: stalledAfter},
+		{remote: address(2), state: tcpEstablished, retransmits: stalledAfter}, // it answers the probe
+		{remote: address(3), state: tcpEstablished, retransmits: 1},
+		{remote: address(9), state: tcpEstablished, retransmits: 9}, // a client
 	}
 	alive := address(2)
 	o := newOutages(slog.New(slog.DiscardHandler))
@@ -43,6 +43,24 @@ func TestOutages_Scan(t *testing.T) {
 	alive = address(1)
 	o.scan(t.Context(), config)
 	assert.Equal(t, dataplane.Outages{address(0): dataplane.Unreachable}, o.current())
+}
+
+func TestOutages_FullListenQueueKeepsConnections(t *testing.T) {
+	const table = `sl local_address rem_address st tx_queue rx_queue tr tm->when retrnsmt uid timeout inode
+		0: 0100007F:A001 01000001:0050 01 00000040:00000000 01:00000010 00000003 0 0 101
+		1: 0100007F:A002 01000001:0050 01 00000000:00000000 02:00000010 00000000 0 %d 102`
+	target := netip.MustParseAddrPort("1.0.0.1:80")
+	config := &dataplane.Config{Groups: []dataplane.Group{{Targets: []dataplane.Target{{Address: target}}}}}
+	unansweredProbes := 0
+	o := newOutages(slog.New(slog.DiscardHandler))
+	o.sockets = func() ([]socket, error) { return parseSockets(fmt.Sprintf(table, unansweredProbes)), nil }
+	o.reaches = func(context.Context, netip.AddrPort) bool { return false }
+	o.scan(t.Context(), config)
+	assert.Equal(t, dataplane.Outages{target: dataplane.Unreachable}, o.current(), "it still works on a request")
+
+	unansweredProbes = 1
+	o.scan(t.Context(), config)
+	assert.Equal(t, dataplane.Outages{target: dataplane.Stalled}, o.current())
 }
 
 func TestOutages_TargetGetsNoRequests(t *testing.T) {

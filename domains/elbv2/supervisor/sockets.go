@@ -16,11 +16,12 @@ import (
 
 // The kernel's states of TCP sockets.
 const (
-	tcpSynSent  = 2
-	tcpFinWait2 = 5
-	tcpTimeWait = 6
-	tcpClose    = 7
-	tcpListen   = 10
+	tcpEstablished = 1
+	tcpSynSent     = 2
+	tcpFinWait2    = 5
+	tcpTimeWait    = 6
+	tcpClose       = 7
+	tcpListen      = 10
 )
 
 // socket is a TCP socket of the appliance, whichever HAProxy worker has it.
@@ -29,6 +30,8 @@ type socket struct {
 	state         uint64
 	// retransmits counts the timeouts since the peer last acknowledged anything.
 	retransmits uint64
+	// probes counts the keepalive and window probes that the peer has not answered.
+	probes uint64
 }
 
 func readSockets() ([]socket, error) {
@@ -47,14 +50,19 @@ func parseSockets(text string) []socket {
 	var sockets []socket
 	for line := range strings.Lines(text) {
 		fields := strings.Fields(line)
-		if len(fields) < 7 {
+		if len(fields) < 9 {
 			continue
 		}
 		state, stateErr := strconv.ParseUint(fields[3], 16, 8)
 		retransmits, countErr := strconv.ParseUint(fields[6], 16, 32)
-		if stateErr == nil && countErr == nil { // not the heading
-			sockets = append(sockets, socket{parseEndpoint(fields[1]), parseEndpoint(fields[2]), state, retransmits})
+		probes, probesErr := strconv.ParseUint(fields[8], 10, 32)
+		if stateErr != nil || countErr != nil || probesErr != nil { // the heading
+			continue
 		}
+		sockets = append(sockets, socket{
+			local: parseEndpoint(fields[1]), remote: parseEndpoint(fields[2]),
+			state: state, retransmits: retransmits, probes: probes,
+		})
 	}
 	return sockets
 }

@@ -110,7 +110,7 @@ func (c configuration) group(g *group, z zone, balancerCrosses bool) dataplane.G
 		out.Stickiness, out.AppCookie = a.get(stickinessType), a.get(appCookie)
 		out.StickFor = a.number("stickiness." + out.Stickiness + ".duration_seconds")
 	}
-	crosses := a.on(crossZone) || balancerCrosses && a.get(crossZone) != "false"
+	crosses := g.crossesZones(balancerCrosses)
 	for _, t := range g.Targets {
 		address := t.Address
 		if g.Type == api.TargetTypeEnumAlb {
@@ -123,6 +123,12 @@ func (c configuration) group(g *group, z zone, balancerCrosses bool) dataplane.G
 		}
 	}
 	return out
+}
+
+// crossesZones reports whether each appliance uses the group's targets in all zones.
+func (g *group) crossesZones(balancerCrosses bool) bool {
+	a := g.attributes()
+	return a.on(crossZone) || balancerCrosses && a.get(crossZone) != "false"
 }
 
 // instanceState takes a target that is no instance for a running one.

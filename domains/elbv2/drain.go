@@ -37,7 +37,7 @@ func (s *Service) remainingOn(ctx context.Context, node string) ([]domainapi.Rem
 		v := newView(account)
 		for b := range records.Each[balancer](account) {
 			for _, z := range b.Zones {
-				r, err := report.ofZone(ctx, b, z, v.appliances(b))
+				r, err := report.ofZone(ctx, v, b, z)
 				if err != nil {
 					return nil, err
 				}
@@ -51,9 +51,8 @@ func (s *Service) remainingOn(ctx context.Context, node string) ([]domainapi.Rem
 }
 
 // ofZone reports on one appliance. The result has no State if the node does not matter to it.
-func (d drainReport) ofZone(
-	ctx context.Context, b *balancer, z zone, appliances map[string]applianceRecord,
-) (domainapi.Remaining, error) {
+func (d drainReport) ofZone(ctx context.Context, v *view, b *balancer, z zone) (domainapi.Remaining, error) {
+	appliances := v.appliances(b)
 	a := appliances[z.ID]
 	r := domainapi.Remaining{Kind: "load balancer", ID: b.Name, Account: b.Account}
 	result := func(state domainapi.DrainState, detail string) (domainapi.Remaining, error) {
@@ -70,12 +69,15 @@ func (d drainReport) ofZone(
 		return result(domainapi.DrainMoving, "waiting for the new appliance to serve")
 	}
 	r.Machine = a.Machine
-	usable, elsewhere := d.others(z, appliances)
+	zonal := v.zonal(b)
+	usable, elsewhere := d.others(z, appliances, zonal)
 	switch {
 	case !d.s.deps.FormatEnabled(formats.AddressFailover):
 		return result(domainapi.DrainStays, "appliances move only once every node has been upgraded")
 	case d.s.tiedToNodes(b):
 		return result(domainapi.DrainStays, "its public address cannot move without the setting network.uplink")
+	case !usable && len(b.Zones) > 1 && zonal:
+		return result(domainapi.DrainStays, "no other zone serves healthy targets, and cross-zone balancing is off")
 	case !usable && len(b.Zones) > 1:
 		return result(domainapi.DrainStays, "no other appliance of the load balancer works")
 	case a.Emptied:
@@ -102,9 +104,10 @@ func (d drainReport) ofZone(
 
 // others reports whether another zone's appliance serves or soon will, and whether one does so on a node that is not
 // drained.
-func (d drainReport) others(z zone, appliances map[string]applianceRecord) (usable, elsewhere bool) {
+func (d drainReport) others(z zone, appliances map[string]applianceRecord, zonal bool) (usable, elsewhere bool) {
+	own := appliances[z.ID]
 	for id, a := range appliances {
-		if id == z.ID || a.State == failed || a.Emptied {
+		if id == z.ID || a.State == failed || a.Emptied || a.accepts() && a.lacksTargetsOf(&own, zonal) {
 			continue
 		}
 		usable = true

@@ -16,10 +16,24 @@ type member struct {
 	seen sighting
 	// wasActive is set if it was active before the pass.
 	wasActive bool
+	// zonal is set if the balancer's appliances have different targets.
+	zonal bool
 }
 
 // accepts reports whether an appliance takes new connections.
 func (a *applianceRecord) accepts() bool { return a.State == active && !a.Diverted }
+
+// zonal reports whether cross-zone load balancing is off for any of a balancer's groups.
+func (v *view) zonal(b *balancer) bool {
+	crosses := b.attributes().on(crossZone)
+	return slices.ContainsFunc(v.groupsOf(b), func(g *group) bool { return !g.crossesZones(crosses) })
+}
+
+// lacksTargetsOf reports whether a would fail clients that other serves, because its zone has too few healthy targets.
+// It must not get other's addresses then: they also move while other works, as during a restart of its node's daemon.
+func (a *applianceRecord) lacksTargetsOf(other *applianceRecord, zonal bool) bool {
+	return zonal && a.Starved && other.State == active && !other.Starved
+}
 
 func (m *member) draining() bool { return m.seen.machine != nil && m.seen.machine.Draining }
 
@@ -52,8 +66,8 @@ func chooseStandby(m *member, members []*member, current string) *member {
 	}
 	var best *member
 	for _, other := range members {
-		// One that is leaving still serves, so it is better than none.
-		if other == m || !other.accepts() && other.Leaving.IsZero() {
+		serves := other.accepts() || !other.Leaving.IsZero() // one that is leaving is better than none
+		if other == m || !serves || other.lacksTargetsOf(m.applianceRecord, m.zonal) {
 			continue
 		}
 		if best == nil || outranks(merits(other), merits(best)) {

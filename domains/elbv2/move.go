@@ -98,7 +98,8 @@ func (p *pass) mayLeave(st *status, m *member, members []*member) bool {
 // if its own node is drained and the standby's is not.
 func canLeave(m *member, members []*member, hasNode bool) bool {
 	return slices.ContainsFunc(members, func(other *member) bool {
-		return other != m && other.accepts() && (hasNode || m.draining() && !other.draining())
+		safe := other != m && other.accepts() && !other.lacksTargetsOf(m.applianceRecord, m.zonal)
+		return safe && (hasNode || m.draining() && !other.draining())
 	})
 }
 

@@ -225,6 +225,25 @@ func TestFailover_FailedApplianceIsDiverted(t *testing.T) {
 	})
 }
 
+func TestFailover_StandbyNeedsTargets(t *testing.T) {
+	withNodes(t, "a b c", func(r *moveRig) {
+		r.verdicts(elbv2api.Healthy, elbv2api.Unhealthy)
+		require.Equal(r.t, "a>b b>a", r.layout("alb"), "both zones have the same targets")
+
+		const setCrossZone = `ModifyTargetGroupAttributes TargetGroupArn: $http, Attributes: [{Key: %s, Value: "%t"}]`
+		r.step(setCrossZone, crossZone, false)
+		elapse(time.Second)
+		require.Equal(r.t, "a b>a", r.layout("alb"), "the only target is in zone a")
+		r.setDraining("a", true)
+		assert.Equal(r.t, "a b>a", r.layout("alb"))
+		assert.Contains(r.t, r.remaining("a", "alb"), "stays r-1a: no other zone serves healthy targets")
+
+		r.step(setCrossZone, crossZone, true)
+		r.verdicts(elbv2api.Healthy, elbv2api.Healthy)
+		assert.Equal(r.t, "a>b! b>a", r.layout("alb"))
+	})
+}
+
 func TestFailover_NeedsFormat(t *testing.T) {
 	withRig(t, func(r *rig) {
 		r.deps.FormatEnabled = func(f formats.Feature) bool { return f != formats.AddressFailover }

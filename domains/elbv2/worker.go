@@ -125,8 +125,9 @@ func (p *pass) reconcileAppliances(ctx context.Context) ([]sighting, error) {
 	p.stopUnusedLinks(sightings)
 	p.restartOutdated(next, sightings)
 	members := make([]*member, len(b.Zones))
+	zonal := p.config.zonal(b)
 	for i, z := range b.Zones {
-		members[i] = &member{applianceRecord: new(next.Appliances[z.ID]), zone: z, seen: sightings[i]}
+		members[i] = &member{applianceRecord: new(next.Appliances[z.ID]), zone: z, seen: sightings[i], zonal: zonal}
 		members[i].wasActive = old.Appliances[z.ID].State == active
 	}
 	if err := p.coordinate(ctx, old, members); err != nil {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/mulgadc/spinifex/domains/network/networkapi"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/reconciler"
 	"github.com/mulgadc/spinifex/providers/netdriver"
 )
@@ -19,6 +20,12 @@ const (
 	// overridden by a host that learns of the change later.
 	announceEvery = 2 * time.Second
 	announceFor   = 10 * time.Second
+	// A host that is cut off from the store keeps answering ARP requests for the addresses that have since moved. So
+	// the others announce theirs every remindEvery, from shortly before anything can move until remindFor has passed.
+	// That limit is there because a node that was removed keeps its record.
+	remindEvery = 10 * time.Second
+	remindAfter = deadAfter - beatEvery
+	remindFor   = time.Hour
 )
 
 // divert decides for each port with a standby which of the two serves: the fitter one, and else the port itself. It
@@ -57,11 +64,11 @@ func divert(host *netdriver.Host, hosts hostFitness) (*netdriver.Host, []string)
 	return &decided, moved
 }
 
-// watchedNodes returns the nodes whose heartbeats matter, with their addresses: those with a standby or a port that has
-// one, and this one. It is nil if no address could change hosts. Standbys imply the format AddressFailover.
-func (s *Snapshot) watchedNodes(self string) map[string]netip.Addr {
+// watchedNodes returns the nodes whose heartbeats matter in some VPCs, with their addresses: both nodes of each port
+// with a standby, and self. It is nil if no address could change hosts. Standbys imply the format AddressFailover.
+func (s *Snapshot) watchedNodes(self string, vpcs []*netdriver.VPC) map[string]netip.Addr {
 	involved := map[netip.Addr]bool{}
-	for _, v := range s.VPCs {
+	for _, v := range vpcs {
 		for _, p := range v.Ports {
 			if standby := v.StandbyOf(p); standby != nil && standby.Host != p.Host {
 				involved[p.Host] = true
@@ -134,11 +141,11 @@ func (s *Service) runRounds(ctx context.Context, changed func()) {
 
 // watchHosts tells the rounds whose heartbeats to read. It runs the first round itself, so that a host that has just
 // booted does not claim addresses for guests that do not run yet.
-func (s *Service) watchHosts(ctx context.Context, now *Snapshot) {
+func (s *Service) watchHosts(ctx context.Context, now *Snapshot, host *netdriver.Host) {
 	if !s.deps.Driver.Capabilities().Has(netdriver.CapAddressFailover) {
 		return
 	}
-	nodes := now.watchedNodes(s.deps.Node)
+	nodes := now.watchedNodes(s.deps.Node, host.VPCs)
 	if previous := s.watched.Load(); nodes != nil && (previous == nil || *previous == nil) {
 		if _, err := s.live.round(ctx, nodes); err != nil {
 			s.deps.Log.Warn("cannot read the heartbeats of the hosts", "error", err)
@@ -155,12 +162,24 @@ func (s *Service) startAnnouncing() {
 	s.hostWake()
 }
 
-// announce repeats the announcement of the host's public addresses if that is due, and reports whether more are. It
-// follows a pass that has read the records, so a host that is cut off or out of date claims nothing.
-func (s *Service) announce() (more bool) {
+// hasMissingHost reports whether a host other than self may be cut off, and still claim addresses that it has lost.
+func (s *Snapshot) hasMissingHost(self string, now time.Time) bool {
+	for _, e := range s.entries {
+		host, isHost := e.record.(networkapi.Host)
+		silence := now.Sub(e.since)
+		if isHost && host.Node != self && silence >= remindAfter && silence < remindFor {
+			return true
+		}
+	}
+	return false
+}
+
+// announce repeats the announcement of the host's public addresses if that is due, and returns when the next one is,
+// or 0. It follows a pass that has read the records, so a host that is cut off or out of date claims nothing.
+func (s *Service) announce(snapshot *Snapshot) (next time.Duration) {
 	announcer, ok := s.deps.Driver.(netdriver.Announcer)
 	if !ok {
-		return false
+		return 0
 	}
 	s.driving.Lock()
 	defer s.driving.Unlock()
@@ -172,14 +191,19 @@ func (s *Service) announce() (more bool) {
 			return standby != nil && standby.Host == s.deps.Underlay && s.live.current().of(p.Host) == silent
 		})
 	})
-	if !contested && (until == nil || time.Now().After(*until)) {
-		return false
+	switch {
+	case contested || until != nil && !time.Now().After(*until):
+		next = announceEvery
+	case snapshot.hasMissingHost(s.deps.Node, time.Now()):
+		next = remindEvery
+	default:
+		return 0
 	}
-	if time.Since(s.announced) >= announceEvery/2 {
+	if time.Since(s.announced) >= next/2 {
 		s.announced = time.Now()
 		if err := announcer.Announce(); err != nil {
 			s.deps.Log.Warn("cannot announce the host's public addresses", "error", err)
 		}
 	}
-	return true
+	return next
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/network/networkapi"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/internal/testkit"
 	"github.com/mulgadc/spinifex/providers/netdriver"
 )
@@ -23,7 +24,7 @@ func (d *fakeDriver) Announce() error {
 	return nil
 }
 
-// divertedPorts returns those of the last plan.
+// divertedPorts returns the diverted ports of the last plan.
 func (d *fakeDriver) divertedPorts() string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -74,6 +75,7 @@ func TestFailover_FollowsHeartbeats(t *testing.T) {
 		_, _, stop := c.host("n1", 1, can...)
 		time.Sleep(time.Second) // n1 holds the lease
 		two, _, _ := c.host("n2", 2, can...)
+		c.host("n3", 3, netdriver.CapForwarding, netdriver.CapAddressFailover)
 		all := vpcRecords()
 		for _, r := range all {
 			if i, ok := r.(*ec2api.Interface); ok {
@@ -83,6 +85,9 @@ func TestFailover_FollowsHeartbeats(t *testing.T) {
 		c.change(all)
 		time.Sleep(startingFor + announceFor + 5*time.Second)
 		require.Empty(t, two.divertedPorts())
+
+		_, err := c.bucket(networkapi.Bucket).Get(t.Context(), networkapi.Key(networkapi.KindLive, "n3"))
+		require.ErrorIs(t, err, kvstore.ErrNotFound, "a host without the VPC writes no heartbeats")
 
 		two.announcements.Store(0)
 		plans := len(two.asked())
@@ -117,6 +122,30 @@ func TestFailover_FollowsHeartbeats(t *testing.T) {
 		require.Empty(t, one.divertedPorts())
 		require.Empty(t, two.divertedPorts())
 		require.Positive(t, one.announcements.Load())
+	})
+}
+
+func TestAnnounce_RepeatsWhileHostIsMissing(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		c := newCloud(t)
+		_, _, stop := c.host("n1", 1, netdriver.CapForwarding, netdriver.CapInternet)
+		two, _, _ := c.host("n2", 2, netdriver.CapForwarding, netdriver.CapInternet)
+		time.Sleep(time.Second)
+		c.change(vpcRecords()) // the NAT gateway goes to n1
+		announcements := func() int32 {
+			two.announcements.Store(0)
+			time.Sleep(2 * remindEvery)
+			return two.announcements.Load()
+		}
+		require.Zero(t, announcements())
+
+		stop()
+		time.Sleep(2 * deadAfter)
+		require.Positive(t, announcements(), "n1 may still answer for the gateway's address")
+
+		c.host("n1", 1, netdriver.CapForwarding, netdriver.CapInternet)
+		time.Sleep(time.Second)
+		require.Zero(t, announcements())
 	})
 }
 

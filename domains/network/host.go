@@ -168,13 +168,11 @@ func (s *Service) pass(ctx context.Context) (reconciler.Result, error) {
 	}
 	defer s.give()
 	now, err := s.converge(ctx, false)
-	switch {
-	case err != nil:
+	if err != nil {
 		return reconciler.Result{}, err
-	case s.announce():
-		return reconciler.Result{Revisit: announceEvery}, nil
-	case now.Complete:
-		return reconciler.Result{}, nil
+	}
+	if next := s.announce(now); next > 0 || now.Complete {
+		return reconciler.Result{Revisit: next}, nil
 	}
 	return reconciler.Result{Revisit: deadAfter}, nil
 }
@@ -211,7 +209,7 @@ func (s *Service) converge(ctx context.Context, look bool) (*Snapshot, error) {
 	look = look || time.Since(s.looked) >= lookEvery
 	host := netdriver.ForHost(now.VPCs, s.deps.Underlay, now.nodes())
 	host.GuestAPI = s.deps.GuestAPI != nil && s.deps.GuestAPI(now.Defaults())
-	s.watchHosts(ctx, now)
+	s.watchHosts(ctx, now, host)
 	s.driving.Lock()
 	s.wanted = host
 	// Without this host's own record no port is on it: the places were lost, or are yet to be written.

@@ -9,7 +9,7 @@
 //	packs/XX/NAME   up to 8 MiB of chunks, then a trailer that lists them
 //	index/NAME      copies of many trailers; a pack that no index file covers is read directly
 //	backups/ID      a manifest. It is written last, and the backup exists once it does
-//	damage/NAME     the chunks that Verify found damaged, which the next backup stores again
+//	damage/NAME     the copies of chunks that were found damaged; the next backup stores those chunks again
 //	locks/NAME      empty files, so that a full target can still be pruned
 //
 // # Chunks

@@ -272,12 +272,71 @@ func TestBackup_TransfersOnlyChanges(t *testing.T) {
 	s.requireRestores(second.ID, c)
 }
 
-func TestBackup_ListsCorruptBlobs(t *testing.T) {
+// deletingCloud deletes a blob just after it has first listed it.
+type deletingCloud struct {
+	*memoryCloud
+	doomed string
+	listed bool
+}
+
+func (c *deletingCloud) List(ctx context.Context, visit func(objectstore.Info) error) error {
+	if !c.listed {
+		c.listed = true
+		if err := visit(objectstore.Info{Key: c.doomed}); err != nil {
+			return err
+		}
+	}
+	return c.memoryCloud.List(ctx, visit)
+}
+
+func TestBackup_ListsLostBlobs(t *testing.T) {
 	s, c := newSite(t), newCloud(3, 100)
-	c.failures = map[string]error{"s3/blob-0": objectstore.ErrCorrupt, "s3/blob-1": objectstore.ErrNotFound}
-	b, _ := s.backup(c)
-	assert.Equal(t, []string{"blob s3/blob-0: the cloud has no intact copy"}, b.Missing)
+	c.failures = map[string]error{
+		"s3/blob-0":  objectstore.ErrCorrupt,
+		"s3/blob-1":  objectstore.ErrNotFound,
+		"s3/deleted": objectstore.ErrNotFound,
+	}
+	b, err := s.tryBackup(s.open(), c.state, &deletingCloud{memoryCloud: c, doomed: "s3/deleted"})
+	require.NoError(t, err)
+	assert.Equal(t, []string{
+		"blob s3/blob-0: the cloud has no intact copy", "blob s3/blob-1: the cloud has no intact copy",
+	}, b.Missing)
 	assert.EqualValues(t, 1, b.Blobs)
+}
+
+func TestCommit_PackDeletedDuringTheBackup(t *testing.T) {
+	ctx := t.Context()
+	s, c := newSite(t), newCloud(3, 100)
+	s.backup(c)
+	w, err := s.open().NewBackup(ctx)
+	require.NoError(t, err)
+	defer w.Close(ctx)
+	require.NoError(t, w.AddBlobs(ctx, c))
+	packs, _ := s.files(packsFolder)
+	require.NoError(t, os.Remove(packs[0]))
+	_, err = w.Commit(ctx, Backup{Created: time.Now()})
+	require.ErrorContains(t, err, "during the backup")
+	manifests, _ := s.files(backupsFolder)
+	assert.Len(t, manifests, 1)
+}
+
+func TestBackup_ReplacesDamagedCatalogWithoutVerify(t *testing.T) {
+	ctx := t.Context()
+	s, c := newSite(t), newCloud(1, 100)
+	first, _ := s.backup(c)
+	repo := s.open()
+	m, err := repo.readManifest(ctx, first.ID)
+	require.NoError(t, err)
+	x, err := repo.loadIndex(ctx)
+	require.NoError(t, err)
+	damaged := x.chunks[chunkID(m.Catalog.Root)]
+	s.flipByte(filepath.Join(s.dir, Folder, damaged.pack.name), int(damaged.offset))
+
+	second, _ := s.backup(c)
+	x, err = repo.loadIndex(ctx)
+	require.NoError(t, err)
+	assert.True(t, x.damage.has(damaged), "a restore may choose the damaged copy")
+	s.requireRestores(second.ID, c)
 }
 
 // limitedTarget is full once it has taken a number of bytes.

@@ -168,14 +168,8 @@ func (x *index) checkPack(ctx context.Context, name string) (bad []uint32, _ err
 
 // saveDamage replaces the marks in the repository with those of the index.
 func (x *index) saveDamage(ctx context.Context) error {
-	if len(x.damage) > 0 {
-		data, err := json.Marshal(x.damage)
-		if err != nil {
-			return err
-		}
-		if err := x.repo.putSealed(ctx, damageFolder+randomName(), data); err != nil {
-			return err
-		}
+	if err := x.repo.putDamage(ctx, x.damage); err != nil {
+		return err
 	}
 	for name := range x.damageFiles {
 		if err := x.repo.target.Delete(ctx, name); err != nil {
@@ -183,6 +177,18 @@ func (x *index) saveDamage(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// putDamage adds marks to those in the repository.
+func (r *Repository) putDamage(ctx context.Context, marks damageMarks) error {
+	if len(marks) == 0 {
+		return nil
+	}
+	data, err := json.Marshal(marks)
+	if err != nil {
+		return err
+	}
+	return r.putSealed(ctx, damageFolder+randomName(), data)
 }
 
 func (x *index) damagedFiles() []string {

@@ -45,9 +45,12 @@ type Writer struct {
 
 	// reusable has the blobs of the previous backup whose chunks are all intact.
 	reusable map[fingerprint]entryRef
+	// suspect has the copies of chunks that could not be read, and that this backup therefore stores again.
+	suspect map[chunkID]location
 
 	mu       sync.Mutex // guards the fields below, and the counters of the manifest
 	seen     objectstore.KeySet
+	vanished objectstore.KeySet // listed, but not found when read
 	segments []*segment
 	pending  []byte // the entries of the next segment
 	entries  int
@@ -64,7 +67,10 @@ func (r *Repository) NewBackup(ctx context.Context) (*Writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &Writer{repo: r, lock: l, reusable: map[fingerprint]entryRef{}, seen: objectstore.KeySet{}}
+	w := &Writer{
+		repo: r, lock: l, reusable: map[fingerprint]entryRef{}, suspect: map[chunkID]location{},
+		seen: objectstore.KeySet{}, vanished: objectstore.KeySet{},
+	}
 	w.manifest.Missing = []string{}
 	w.buffers.New = func() any { return new([blobChunkSize]byte) }
 	if err := w.loadPrevious(ctx); err != nil {
@@ -97,14 +103,33 @@ func (w *Writer) loadPrevious(ctx context.Context) error {
 	// The new catalog may have the same chunks, and must not rely on the copies that could not be read.
 	chunks, _ := w.index.treeChunks(ctx, previous.Catalog)
 	for _, id := range chunks {
-		delete(w.index.chunks, id)
+		w.distrust(id)
 	}
 	return nil
 }
 
+// distrust makes the backup store a chunk again if it needs it.
+func (w *Writer) distrust(id chunkID) {
+	if at, found := w.index.chunks[id]; found {
+		w.suspect[id] = at
+		delete(w.index.chunks, id)
+	}
+}
+
+// markReplaced marks the suspect copies that now have a replacement as damaged, so that a restore does not choose them.
+func (w *Writer) markReplaced(ctx context.Context) error {
+	marks := damageMarks{}
+	for id, at := range w.suspect {
+		if w.index.has(id) {
+			marks[at.pack.name] = append(marks[at.pack.name], at.offset)
+		}
+	}
+	return w.repo.putDamage(ctx, marks)
+}
+
 func (w *Writer) reuseSegment(old *segment, entries []blobEntry) error {
 	if entries == nil {
-		delete(w.index.chunks, old.id)
+		w.distrust(old.id)
 		return nil
 	}
 	// The blobs of a mostly deleted segment are read again and get new entries, so the catalog does not grow forever.
@@ -231,9 +256,10 @@ func (w *Writer) copyBlob(ctx context.Context, source Source, e blobEntry) error
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
-	case errors.Is(err, objectstore.ErrNotFound):
-		return nil // it was deleted before the backup began, or has a new name, which the next pass finds
-	case errors.Is(err, objectstore.ErrCorrupt):
+	case errors.Is(err, objectstore.ErrNotFound) && w.vanished.Add(e.name):
+		// It was deleted before the backup began, or has a new name. If the next pass lists it again, it is lost.
+		return nil
+	case objectstore.IsLoss(err):
 		w.seen.Add(e.name)
 		w.AddMissing(fmt.Sprintf("blob %s: the cloud has no intact copy", e.name))
 		return nil
@@ -330,9 +356,34 @@ func (w *Writer) Commit(ctx context.Context, about Backup) (Backup, error) {
 		err = w.index.save(ctx)
 	}
 	if err == nil {
+		err = w.markReplaced(ctx)
+	}
+	if err == nil {
+		err = w.checkPacks(ctx)
+	}
+	if err == nil {
 		err = w.writeManifest(ctx)
 	}
 	return m.Backup, err
+}
+
+// checkPacks fails if a pack has been deleted since the backup began. The lock alone does not rule that out: it depends
+// on the target's timestamps, and means nothing to an operator or to a bucket's lifecycle rule.
+func (w *Writer) checkPacks(ctx context.Context) error {
+	listed, err := w.repo.list(ctx, packsFolder)
+	if err != nil {
+		return err
+	}
+	exists := make(map[string]bool, len(listed))
+	for _, info := range listed {
+		exists[info.Key] = true
+	}
+	for name := range w.index.packs {
+		if !exists[name] {
+			return fmt.Errorf("%s was deleted from %s during the backup: run the backup again", name, w.repo)
+		}
+	}
+	return nil
 }
 
 func (w *Writer) writeManifest(ctx context.Context) error {

@@ -2,6 +2,7 @@ package objects
 
 import (
 	"context"
+	"errors"
 	"os"
 	"testing"
 
@@ -18,7 +19,11 @@ func TestHoldDeletions_KeepsBlobsForTheSweep(t *testing.T) {
 	l.fill(l.client, 2)
 	require.NoError(t, l.client.Delete(t.Context(), "test/absent")) // it remembers that there is no hold
 	nobody := objectstore.Owner{Prefix: "test/", Named: func(context.Context, func(string)) error { return nil }}
+	orphans, err := l.client.findOrphans(t.Context(), nobody)
+	require.NoError(t, err)
+	require.Len(t, orphans, 2)
 	require.NoError(t, l.nodes[0].HoldDeletions(t.Context(), func(ctx context.Context) error {
+		require.ErrorIs(t, orphans[0].Remove(ctx), errHeld)
 		for key := range l.blobs {
 			require.NoError(t, l.client.Delete(ctx, key))
 		}
@@ -27,7 +32,7 @@ func TestHoldDeletions_KeepsBlobsForTheSweep(t *testing.T) {
 		l.check(l.client)
 		return nil
 	}))
-	_, err := l.sweep(nobody)
+	_, err = l.sweep(nobody)
 	require.NoError(t, err)
 	for key := range l.blobs {
 		_, err := l.client.Stat(t.Context(), key)
@@ -75,4 +80,19 @@ func TestStoredBlobs_CopiesEveryFormWithANodeDown(t *testing.T) {
 	require.NoError(t, err)
 	assert.Empty(t, left)
 	l.check(fresh.start(cfg))
+}
+
+// degradedEngine counts its blobs as SeaweedFS does while a server is down.
+type degradedEngine struct{ objectstore.Engine }
+
+func (degradedEngine) Usage(context.Context) (objectstore.Usage, error) {
+	return objectstore.Usage{MissingCopy: 1}, errors.New("a server does not respond")
+}
+
+func TestInventory_ComparisonErrorsOmitCounting(t *testing.T) {
+	var inventory Inventory
+	inventory.addUsage(t.Context(), engine{raw: degradedEngine{}})
+	inventory.note(errors.New("the records are unavailable"))
+	assert.Len(t, inventory.Errors, 2)
+	assert.Equal(t, []string{"the records are unavailable"}, inventory.ComparisonErrors())
 }

@@ -47,9 +47,9 @@ func (s *Store) held(ctx context.Context, maxAge time.Duration) (bool, error) {
 	return time.Now().Before(last.Until), nil
 }
 
-// checkNotHeld fails while deletions are postponed.
-func (s *Store) checkNotHeld(ctx context.Context) error {
-	held, err := s.held(ctx, 0)
+// checkNotHeld fails while deletions are postponed, as of at most maxAge ago.
+func (s *Store) checkNotHeld(ctx context.Context, maxAge time.Duration) error {
+	held, err := s.held(ctx, maxAge)
 	if held {
 		return errHeld
 	}

@@ -40,6 +40,15 @@ type Inventory struct {
 	Down []string `json:"down,omitempty"`
 	// Errors say what could not be compared.
 	Errors []string `json:"errors,omitempty"`
+	// CountErrors are the Errors that affect only the counts of copies and forms, as when a SeaweedFS server is down.
+	CountErrors []string `json:"count_errors,omitempty"`
+}
+
+// ComparisonErrors returns the errors because of which Missing may be too low.
+func (i *Inventory) ComparisonErrors() []string {
+	return slices.DeleteFunc(slices.Clone(i.Errors), func(text string) bool {
+		return slices.Contains(i.CountErrors, text)
+	})
 }
 
 // CorruptBlob is a blob with a bad copy.
@@ -114,10 +123,12 @@ func (i *Inventory) note(err error) {
 	if err == nil {
 		return
 	}
-	if text := fmt.Sprintf("%.300s", err); !slices.Contains(i.Errors, text) {
+	if text := errorText(err); !slices.Contains(i.Errors, text) {
 		i.Errors = append(i.Errors, text)
 	}
 }
+
+func errorText(err error) string { return fmt.Sprintf("%.300s", err) }
 
 func (i *Inventory) addUsage(ctx context.Context, e engine) {
 	count := e.raw.Usage
@@ -125,7 +136,10 @@ func (i *Inventory) addUsage(ctx context.Context, e engine) {
 		count = nodes.SettledUsage
 	}
 	usage, err := count(ctx)
-	i.note(err)
+	if err != nil {
+		i.note(err)
+		i.CountErrors = append(i.CountErrors, errorText(err))
+	}
 	i.MissingCopy += usage.MissingCopy
 	i.Unverified += usage.Unverified
 	i.Unencrypted += usage.Unencrypted

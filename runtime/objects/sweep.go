@@ -42,7 +42,7 @@ func (s *Store) findOrphans(ctx context.Context, owner objectstore.Owner) ([]mac
 	}
 	orphans, err := objectstore.Orphans(ctx, s, owner, time.Now().Add(-s.cfg.Objects.SweepAfter), sweepLimit)
 	if len(orphans) > 0 {
-		if err := s.checkNotHeld(ctx); err != nil {
+		if err := s.checkNotHeld(ctx, 0); err != nil {
 			return nil, err
 		}
 	}
@@ -50,10 +50,18 @@ func (s *Store) findOrphans(ctx context.Context, owner objectstore.Owner) ([]mac
 	for _, blob := range orphans {
 		found = append(found, machinesapi.Garbage{
 			Kind: "blob", ID: blob.Key, Reason: "no record references it", Bytes: blob.Size, Written: blob.Written,
-			Remove: func(ctx context.Context) error { return s.Delete(ctx, blob.Key) },
+			Remove: func(ctx context.Context) error { return s.deleteOrphan(ctx, blob.Key) },
 		})
 	}
 	return found, err
+}
+
+// deleteOrphan fails if a backup has begun since the blob was found. Delete would keep the blob and report success.
+func (s *Store) deleteOrphan(ctx context.Context, key string) error {
+	if err := s.checkNotHeld(ctx, viewTTL); err != nil {
+		return err
+	}
+	return s.Delete(ctx, key)
 }
 
 func (s *Store) findLeftovers(ctx context.Context) ([]machinesapi.Garbage, error) {

@@ -23,8 +23,8 @@ const (
 	// backupRounds bounds the passes for volumes that come into use during the previous pass.
 	backupRounds = 3
 	backupPoll   = 100 * time.Millisecond
-	// A snapshot is given up when its record has not changed for stallTime, plus the time to read the volume at
-	// stallRate bytes a second.
+	// A snapshot is given up when no upload of its node has advanced for stallTime, plus the time to read the volumes
+	// at stallRate bytes a second.
 	stallTime = 5 * time.Minute
 	stallRate = 50 << 20
 	// takeoverTime is how long the snapshot of a replicated volume waits for another node after its own is lost.
@@ -35,7 +35,7 @@ const (
 	kubernetesPause = 30 * time.Second
 )
 
-// BackupOptions are those of SnapshotVolumes.
+// BackupOptions configure SnapshotVolumes.
 type BackupOptions struct {
 	// MaxPause, unless 0, replaces the limits for pausing machines.
 	MaxPause time.Duration
@@ -62,6 +62,11 @@ func (s *Service) SnapshotVolumes(ctx context.Context, o BackupOptions) (Invento
 			return Inventory{}, fmt.Errorf("take snapshots of the volumes: %w", err)
 		}
 	}
+	return s.VolumeInventory(ctx)
+}
+
+// VolumeInventory returns what a restore of the current records would have of the volumes.
+func (s *Service) VolumeInventory(ctx context.Context) (Inventory, error) {
 	storage, err := s.records.Read(ctx, machinesapi.StorageScope)
 	if err != nil {
 		return Inventory{}, err
@@ -157,7 +162,8 @@ func (b *volumeBackup) recordSource(tx *records.Tx, name string) error {
 	if history := b.histories[name]; history.shortfall() == "" && history[0].Manifest == v.Source {
 		return nil
 	}
-	snap := &machinesapi.Snapshot{SnapshotSpec: b.newSpec(name), Ended: time.Now().UTC(), Manifest: v.Source}
+	spec := newBackupSpec(name, b.histories[name])
+	snap := &machinesapi.Snapshot{SnapshotSpec: spec, Ended: time.Now().UTC(), Manifest: v.Source}
 	if v.Moves > 0 { // before the first move, the source of an encrypted volume may be plaintext
 		snap.Key = v.Key
 	}
@@ -167,14 +173,13 @@ func (b *volumeBackup) recordSource(tx *records.Tx, name string) error {
 
 func newBackupSnapshotName() string { return "backup-" + strings.ToLower(rand.Text()) }
 
-func (b *volumeBackup) newSpec(volume string) machinesapi.SnapshotSpec {
+func newBackupSpec(volume string, history backupHistory) machinesapi.SnapshotSpec {
 	spec := machinesapi.SnapshotSpec{
 		Name:      newBackupSnapshotName(),
 		Service:   machinesapi.BackupService,
 		Volume:    volume,
 		Requested: time.Now().UTC(),
 	}
-	history := b.histories[volume]
 	if len(history) > 0 && !spec.Requested.After(history[0].Requested) { // the clocks of nodes differ
 		spec.Requested = history[0].Requested.Add(time.Nanosecond)
 	}
@@ -193,8 +198,10 @@ func (b *volumeBackup) snapshotWith(ctx context.Context, name string) error {
 	limit := cmp.Or(b.opts.MaxPause, pauseLimit(b.records.Snapshot(machinesapi.Cloud), volumes[0].Holder))
 	var specs []machinesapi.SnapshotSpec
 	var size int64
+	// A snapshot of an interrupted backup may have replaced the parent during the round, and released it to the sweep.
+	histories := backupHistories(b.records.Snapshot(machinesapi.StorageScope))
 	for _, v := range volumes {
-		spec := b.newSpec(v.Name)
+		spec := newBackupSpec(v.Name, histories[v.Name])
 		spec.MaxPause = limit
 		specs = append(specs, spec)
 		size += v.Size
@@ -205,9 +212,8 @@ func (b *volumeBackup) snapshotWith(ctx context.Context, name string) error {
 	if _, err := b.records.Read(ctx, machinesapi.StorageScope); err != nil { // so that await finds the records
 		return err
 	}
-	patience := stallTime + time.Duration(size/stallRate)*time.Second
 	for _, spec := range specs {
-		if err := b.await(ctx, spec.Name, patience); err != nil {
+		if err := b.await(ctx, spec.Name, size); err != nil {
 			return err
 		}
 		b.countDone()
@@ -259,20 +265,28 @@ func pauseLimit(cloud *records.Snapshot, machine string) time.Duration {
 	return 0
 }
 
-// await waits until a snapshot has ended, and ends one that makes no progress.
-func (b *volumeBackup) await(ctx context.Context, name string, patience time.Duration) error {
+// await waits until a snapshot has ended, and ends one that makes no progress. size is the total of its machine's
+// volumes.
+func (b *volumeBackup) await(ctx context.Context, name string, size int64) error {
 	var seen uint64
 	var changed time.Time
+	var examined *records.Snapshot
 	for {
 		storage := b.records.Snapshot(machinesapi.StorageScope)
 		snap := records.Find[machinesapi.Snapshot](storage, name)
 		if snap == nil || !snap.Ended.IsZero() {
 			return nil
 		}
-		if rev := storage.Rev(machinesapi.KindSnapshot, name); rev != seen {
-			seen = rev
-			changed = time.Now()
+		if storage != examined {
+			examined = storage
+			revisions, uploadSize := nodeUploads(storage, snap)
+			size = max(size, uploadSize)
+			if revisions != seen {
+				seen = revisions
+				changed = time.Now()
+			}
 		}
+		patience := stallTime + time.Duration(size/stallRate)*time.Second
 		obstacle := b.obstacle(storage, snap, time.Since(changed))
 		if obstacle == nil && time.Since(changed) > patience {
 			obstacle = fmt.Errorf("the snapshot made no progress for %v", patience)
@@ -286,6 +300,27 @@ func (b *volumeBackup) await(ctx context.Context, name string, patience time.Dur
 		case <-time.After(backupPoll):
 		}
 	}
+}
+
+// nodeUploads describes a snapshot together with the other uploads of its node, behind which it may be queued. It
+// returns a number that changes when any of them advances, and the size of the largest volume.
+func nodeUploads(storage *records.Snapshot, snap *machinesapi.Snapshot) (revisions uint64, size int64) {
+	revisions = storage.Rev(machinesapi.KindSnapshot, snap.Name)
+	if snap.Node == "" {
+		return revisions, 0
+	}
+	for other := range records.Each[machinesapi.Snapshot](storage) {
+		if other.Name == snap.Name || other.Node != snap.Node || !other.Ended.IsZero() {
+			continue
+		}
+		if other.Progress > 0 { // a capture alone says nothing about the uploads
+			revisions += storage.Rev(machinesapi.KindSnapshot, other.Name)
+		}
+		if v := records.Find[machinesapi.Volume](storage, other.Volume); v != nil {
+			size = max(size, v.Size)
+		}
+	}
+	return revisions, size
 }
 
 // obstacle returns why waiting for a snapshot that has been idle for some time is pointless, or nil.

@@ -151,6 +151,53 @@ func TestSnapshotVolumes_FailuresKeepThePreviousSnapshot(t *testing.T) {
 	})
 }
 
+func TestSnapshotVolumes_QueuedBehindAnotherUpload(t *testing.T) {
+	onPlane(t, 1, func(t *testing.T, p *plane) {
+		p.storeRecords(api.StorageScope, fileOn("n1", "large", "m1"), fileOn("n1", "queued", "m2"))
+		began := time.Now()
+		inventory := p.backUp(func(pending []*api.Snapshot) {
+			minutes := int(time.Since(began) / time.Minute)
+			for _, snap := range pending {
+				next := *snap
+				next.Node = "n1"
+				if snap.Volume == "large" {
+					next.Progress = minutes
+				}
+				if time.Since(began) > stallTime+time.Minute {
+					p.endSnapshot(snap, "first/"+snap.Volume, "")
+				} else if next.Node != snap.Node || next.Progress != snap.Progress {
+					p.storeRecords(api.StorageScope, &next)
+				}
+			}
+		})
+		assert.Equal(t, Inventory{Volumes: 2}, inventory)
+	})
+}
+
+func TestSnapshotVolumes_ParentReplacedDuringTheRound(t *testing.T) {
+	onPlane(t, 1, func(t *testing.T, p *plane) {
+		p.storeRecords(api.StorageScope, fileOn("n1", "a", ""), fileOn("n1", "b", ""), fileOn("n1", "last", ""))
+		p.backUp(p.completeAs("first/"))
+		interrupted := newBackupSpec("last", backupHistories(p.storage())["last"])
+		require.NoError(t, p.TakeSnapshots(t.Context(), interrupted))
+
+		var parent string
+		p.backUp(func(pending []*api.Snapshot) {
+			p.endSnapshot(&api.Snapshot{SnapshotSpec: interrupted}, "interrupted/last", "")
+			for _, snap := range pending {
+				if snap.Name == interrupted.Name {
+					continue
+				}
+				if snap.Volume == "last" {
+					parent = snap.Parent
+				}
+				p.endSnapshot(snap, "second/"+snap.Volume, "")
+			}
+		})
+		assert.Equal(t, "interrupted/last", parent)
+	})
+}
+
 func TestRestore_VolumesThatChangedAfterTheSnapshots(t *testing.T) {
 	onPlane(t, 1, func(t *testing.T, p *plane) {
 		taken := fileOn("", "taken", "")

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/mulgadc/spinifex/domains/machines"
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/backup"
@@ -31,7 +33,7 @@ const (
 
 // CompleteBackupOptions say how a complete backup is taken.
 type CompleteBackupOptions struct {
-	// Version is that of this program.
+	// Version is this program's version.
 	Version string
 	// MaxPause, unless 0, limits how long a machine is paused for the snapshots of its volumes.
 	MaxPause time.Duration
@@ -54,6 +56,10 @@ type backupRun struct {
 	cfg   *config.Config
 	conn  *messaging.Conn
 	blobs *objects.Store
+	// machines reads and writes the records of volumes.
+	machines *machines.Service
+	// volumes is what the copy of the state has of the volumes.
+	volumes machines.Inventory
 }
 
 // CheckCompleteBackups returns an error unless all nodes take part in complete backups.
@@ -75,11 +81,14 @@ func CreateBackup(
 	if err := CheckCompleteBackups(ctx, conn); err != nil {
 		return result, err
 	}
-	run := backupRun{CompleteBackupOptions: opts, cfg: cfg, conn: conn}
+	run := &backupRun{CompleteBackupOptions: opts, cfg: cfg, conn: conn}
 	if run.blobs, err = OpenBlobs(ctx, cfg, conn); err != nil {
 		return result, err
 	}
 	defer run.blobs.Close()
+	service, stop := startMachineRecords(ctx, conn)
+	defer stop()
+	run.machines = service
 	err = withCommandLease(ctx, cfg, conn, createLeaseKey, "backups", opts.Progress, func(ctx context.Context) error {
 		result, err = run.create(ctx, repo)
 		return err
@@ -88,7 +97,7 @@ func CreateBackup(
 	return result, err
 }
 
-func (r backupRun) create(ctx context.Context, repo *repository.Repository) (result CompleteBackup, err error) {
+func (r *backupRun) create(ctx context.Context, repo *repository.Repository) (result CompleteBackup, err error) {
 	if err := CheckBackupSource(ctx, r.cfg, r.conn); err != nil {
 		return result, err
 	}
@@ -97,16 +106,12 @@ func (r backupRun) create(ctx context.Context, repo *repository.Repository) (res
 		return result, err
 	}
 	defer writer.Close(ctx)
-	volumes, err := snapshotVolumes(ctx, r.conn, VolumeSnapshotOptions{
+	r.volumes, err = r.machines.SnapshotVolumes(ctx, machines.BackupOptions{
 		MaxPause: r.MaxPause,
 		Progress: func(done, all int) { r.Progress(fmt.Sprintf("snapshots of volumes: %d of %d", done, all)) },
 	})
 	if err != nil {
 		return result, err
-	}
-	result.Volumes = volumes.Volumes
-	for _, missing := range volumes.Missing {
-		writer.AddMissing(missing)
 	}
 	// Owners write a blob before its record, and nothing is deleted during the hold. So a listing after the copy of the
 	// state has every blob that the copy refers to.
@@ -120,13 +125,14 @@ func (r backupRun) create(ctx context.Context, repo *repository.Repository) (res
 	if err != nil {
 		return result, err
 	}
+	result.Volumes = r.volumes.Volumes
 	result.Backup, err = writer.Commit(ctx, repository.Backup{
 		Created: header.Created, Version: r.Version, SealingKey: header.SealingKey, Generation: header.Generation,
 	})
 	return result, err
 }
 
-func (r backupRun) copyState(ctx context.Context, writer *repository.Writer) (backup.Header, error) {
+func (r *backupRun) copyState(ctx context.Context, writer *repository.Writer) (backup.Header, error) {
 	header, err := completeHeader(ctx, r.cfg, r.conn, backup.Header{Created: time.Now().UTC()})
 	if err != nil {
 		return header, err
@@ -147,12 +153,21 @@ func (r backupRun) copyState(ctx context.Context, writer *repository.Writer) (ba
 		if err != nil && !r.wasDeleted(ctx, stream) {
 			return header, err
 		}
+		// A volume that has come into use since the snapshots is in the copy without one, and a restore loses it.
+		if stream == kvstore.BucketStream(machinesapi.Bucket) {
+			if r.volumes, err = r.machines.VolumeInventory(ctx); err != nil {
+				return header, err
+			}
+		}
+	}
+	for _, missing := range r.volumes.Missing {
+		writer.AddMissing(missing)
 	}
 	return header, checkKeyUnchanged(ctx, r.cfg, r.conn, header)
 }
 
 // wasDeleted reports whether a stream that is no bucket, such as the log of a Kubernetes cluster, no longer exists.
-func (r backupRun) wasDeleted(ctx context.Context, stream string) bool {
+func (r *backupRun) wasDeleted(ctx context.Context, stream string) bool {
 	if _, isBucket := kvstore.StreamBucket(stream); isBucket {
 		return false
 	}
@@ -161,7 +176,7 @@ func (r backupRun) wasDeleted(ctx context.Context, stream string) bool {
 }
 
 // copyBlobs copies the blobs, and then has a daemon compare the cloud's records with them.
-func (r backupRun) copyBlobs(ctx context.Context, writer *repository.Writer) error {
+func (r *backupRun) copyBlobs(ctx context.Context, writer *repository.Writer) error {
 	r.Progress("copying blobs")
 	defer reportBlobs(r.Progress, writer.Progress)()
 	source := r.blobs.Stored()
@@ -180,7 +195,7 @@ func (r backupRun) copyBlobs(ctx context.Context, writer *repository.Writer) err
 		returned := slices.ContainsFunc(source.Down, func(node string) bool {
 			return !slices.Contains(inventory.Down, node)
 		})
-		if (returned || len(inventory.Errors) > 0) && attempt < copyAttempts {
+		if (returned || len(inventory.ComparisonErrors()) > 0) && attempt < copyAttempts {
 			continue
 		}
 		if returned {
@@ -199,7 +214,7 @@ func addMissingBlobs(writer *repository.Writer, inventory *objects.Inventory) {
 	if more := inventory.Missing - int64(len(inventory.MissingBlobs)); more > 0 {
 		writer.AddMissing(fmt.Sprintf("%d more blobs that no responding node has", more))
 	}
-	for _, failure := range inventory.Errors {
+	for _, failure := range inventory.ComparisonErrors() {
 		writer.AddMissing("possibly blobs, because they could not be compared with the records: " + failure)
 	}
 }

@@ -229,7 +229,7 @@ func SetBackupSchedule(
 	return err
 }
 
-// DeleteBackupSchedule deletes the schedule with its credentials. A backup that is running is completed.
+// DeleteBackupSchedule deletes the schedule with its credentials. A running backup finishes, but does not prune.
 func DeleteBackupSchedule(ctx context.Context, cfg *config.Config, conn *messaging.Conn) error {
 	bucket, err := openBackupsBucket(cfg, conn)
 	if err != nil {

@@ -33,7 +33,7 @@ type backupScheduler struct {
 	checked atomic.Pointer[BackupStatus]
 }
 
-// ScheduledBackups returns a daemon's part in scheduled backups. version is that of this program.
+// ScheduledBackups returns a daemon's part in scheduled backups. version is this program's version.
 func ScheduledBackups(host domainapi.Host, conn *messaging.Conn, lease *kvsync.Lease, version string) domainapi.Domain {
 	s := &backupScheduler{host: host, conn: conn, version: version, bucket: host.Bucket(BackupsBucket)}
 	if err := s.measure(host.Meter("runtime/backup")); err != nil {
@@ -134,9 +134,19 @@ func (s *backupScheduler) attempt(ctx context.Context, schedule *scheduleRecord,
 	run.Missing = len(created.Missing)
 	log.Info("took the scheduled backup",
 		"backup", run.Backup, "bytes_written", run.BytesWritten, "missing", run.Missing)
+	return s.prune(ctx, repo, &schedule.BackupSchedule)
+}
+
+// prune applies a schedule's retention, unless the operator has replaced or removed the schedule during its backup.
+func (s *backupScheduler) prune(ctx context.Context, repo *repository.Repository, schedule *BackupSchedule) error {
+	current, err := readBackupStatus(ctx, s.bucket)
+	if err != nil || current.Schedule == nil || !current.Schedule.Set.Equal(schedule.Set) {
+		return err
+	}
 	pruned, err := repo.Prune(ctx, repository.PruneOptions{Retention: schedule.Retention})
 	if len(pruned.Removed) > 0 {
-		log.Info("removed old backups", "backups", pruned.Removed, "bytes_freed", pruned.BytesFreed)
+		s.host.Log.Info("removed old backups",
+			"target", schedule.Target, "backups", pruned.Removed, "bytes_freed", pruned.BytesFreed)
 	}
 	return err
 }

@@ -139,8 +139,8 @@ func checkEmpty(ctx context.Context, conn *messaging.Conn) ([]string, error) {
 	return streams, err
 }
 
-// installKey copies a key file to node.sealing_key, with its passphrase if it has one. If a file is there, it adds the
-// keys to that.
+// installKey copies a key file to node.sealing_key. The copy keeps the file's passphrase, or else gets the node's if
+// one is configured. If a file is already there, installKey adds the keys to it.
 func installKey(cfg *config.Config, key *seal.File, sealer *seal.Sealer) error {
 	path := cfg.Node.SealingKey
 	if key.Path == path {
@@ -149,7 +149,10 @@ func installKey(cfg *config.Config, key *seal.File, sealer *seal.Sealer) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
-	_, err := privatefile.ReadOrCreate(path, func() ([]byte, error) { return privatefile.Read(key.Path) })
+	protected, err := key.Protected()
+	if err == nil && protected {
+		_, err = privatefile.ReadOrCreate(path, func() ([]byte, error) { return privatefile.Read(key.Path) })
+	}
 	if err == nil {
 		err = cfg.KeyFile().Import(sealer)
 	}

@@ -14,16 +14,6 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 )
 
-// VolumeSnapshotOptions say how a backup takes the snapshots of volumes.
-type VolumeSnapshotOptions = machines.BackupOptions
-
-// snapshotVolumes takes a snapshot of every volume. A backup calls it before it copies the state.
-func snapshotVolumes(ctx context.Context, conn *messaging.Conn, o VolumeSnapshotOptions) (machines.Inventory, error) {
-	service, stop := startMachineRecords(ctx, conn)
-	defer stop()
-	return service.SnapshotVolumes(ctx, o)
-}
-
 // restoreVolumes prepares the volumes, machines and networks of a complete backup for new nodes. The store must not
 // be served yet.
 func restoreVolumes(ctx context.Context, conn *messaging.Conn, size clustersize.Size) (machines.Inventory, error) {

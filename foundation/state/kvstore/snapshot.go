@@ -38,9 +38,10 @@ type apiFault struct {
 	Error *jetstream.APIError `json:"error"`
 }
 
-// SnapshotStream takes a point-in-time snapshot of a stream, and returns its metadata and its content in chunks. The
-// content is in the server's own format and includes all sequences and times, but no consumers. The caller must iterate
-// over the content exactly once. An error ends the iteration and invalidates the chunks before it.
+// SnapshotStream returns the metadata of a stream and its content in chunks. The content is in the server's own format
+// and includes all sequences and times, but no consumers. It is not from one moment: a key that is overwritten
+// meanwhile is missing, so package backup appends the later messages. The caller must iterate over the content exactly
+// once. An error ends the iteration and invalidates the chunks before it.
 func SnapshotStream(ctx context.Context, js jetstream.JetStream, stream string) (*StreamSnapshot, iter.Seq2[[]byte, error], error) {
 	conn := js.Conn()
 	inbox := conn.NewInbox()

@@ -5,10 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/nats-io/nuid"
+
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
 // CreateWatchConsumer creates the consumer of a watch, from a [WatchConfig].
@@ -50,11 +53,14 @@ func CreateWatchConsumer(
 	return &response.ConsumerInfo, nil
 }
 
-// errNotReady ends a watch whose leader changes before it has sent the initial entries.
-var errNotReady = errors.New("natskv: the leader changed while the watch was starting")
+// moveRetry is the pause before a watch tries again to move to the leader.
+const moveRetry = time.Second
 
-// subscribe gives the watch a new consumer. The caller holds w.mu, so messages wait until it has seen the response.
-func (w *watch) subscribe(ctx context.Context) (*jetstream.ConsumerInfo, error) {
+// subscribe creates a consumer on the current leader. Its messages wait until adopt, which runs under w.mu, has made it
+// the watch's. The result is closed by the next election.
+func (w *watch) subscribe(
+	ctx context.Context, cfg jetstream.ConsumerConfig, adopt func(*jetstream.ConsumerInfo) error,
+) (<-chan struct{}, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	for {
@@ -64,62 +70,95 @@ func (w *watch) subscribe(ctx context.Context) (*jetstream.ConsumerInfo, error) 
 				return nil, err
 			}
 		}
-		w.term = w.s.elections.term()
-		var info *jetstream.ConsumerInfo
-		err := w.s.elections.Request(ctx, func(ctx context.Context) (err error) {
-			info, err = w.createConsumer(ctx)
-			return err
-		})
+		term := w.s.elections.term()
+		err := w.s.elections.Request(ctx, func(ctx context.Context) error { return w.createConsumer(ctx, cfg, adopt) })
 		if !errors.Is(err, ErrLeaderChanged) {
-			return info, err
+			return term, err
 		}
 	}
 }
 
-// createConsumer subscribes first, so that nothing is pushed to nobody. The server deletes the previous consumer once
-// its subscription has ended.
-func (w *watch) createConsumer(ctx context.Context) (*jetstream.ConsumerInfo, error) {
-	if w.sub != nil {
-		_ = w.sub.Unsubscribe()
-	}
-	w.config.DeliverSubject = w.s.conn.NewInbox() + deliveries
-	sub, err := w.s.conn.Subscribe(w.config.DeliverSubject, w.take)
+// createConsumer subscribes first, so that nothing is pushed to nobody. The server deletes a consumer once its
+// subscription has ended.
+func (w *watch) createConsumer(
+	ctx context.Context, cfg jetstream.ConsumerConfig, adopt func(*jetstream.ConsumerInfo) error,
+) error {
+	decided := make(chan struct{})
+	defer close(decided)
+	cfg.DeliverSubject = w.s.conn.NewInbox() + deliveries
+	unused, err := w.s.conn.Subscribe(cfg.DeliverSubject, func(msg *nats.Msg) {
+		<-decided
+		w.take(msg)
+	})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	w.sub = sub
-	if w.config.FlowControl {
-		if err := sub.SetPendingLimits(-1, -1); err != nil {
-			return nil, err
+	defer func() { _ = unused.Unsubscribe() }() // fails for nil, or when the connection is closed
+	if cfg.FlowControl {
+		if err := unused.SetPendingLimits(-1, -1); err != nil {
+			return err
 		}
 	}
-	return CreateWatchConsumer(ctx, w.s.js, StreamName(w.s.bucket), w.config)
-}
-
-// move continues the watch on the stream's new leader, after the last revision that it has passed. The receiver does
-// not notice, so a cache of a large bucket is not rebuilt.
-func (w *watch) move(ctx context.Context) error {
+	info, err := CreateWatchConsumer(ctx, w.s.js, StreamName(w.s.bucket), cfg)
+	if err != nil {
+		return err
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	switch {
-	case w.over:
-		return errEnded
-	case !w.ready:
-		return errNotReady
-	case w.s.conn.Status() != nats.CONNECTED:
-		return nats.ErrDisconnected
+	if err := adopt(info); err != nil {
+		return err
 	}
-	if w.movedAt = w.ahead.position(); w.movedAt > 0 {
-		w.config.DeliverPolicy = jetstream.DeliverByStartSequencePolicy
-		w.config.OptStartSeq = w.movedAt + 1
+	w.sub, unused = unused, w.sub
+	return nil
+}
+
+// followLeader moves the watch to each new leader of the stream until ctx ends. The old consumer keeps serving until
+// the new one exists, so elections on an overloaded cluster do not break the watch.
+func (w *watch) followLeader(ctx context.Context) {
+	for term := w.firstTerm; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-term:
+		}
+		next, err := w.move(ctx)
+		if err == nil {
+			term = next
+			continue
+		}
+		if errors.Is(err, errReplaced) || errors.Is(err, kvsync.ErrStoreRegressed) {
+			w.breaks(err)
+			return
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(moveRetry):
+		}
 	}
-	w.consumer = 0
-	w.quiet = 0
-	w.stalled = ""
-	_, err := w.subscribe(ctx)
-	if err == nil && !w.s.seen.seen().Created.Equal(w.created) {
-		err = errReplaced
+}
+
+// move continues the watch on the leader, after the last revision that it has passed. The receiver does not notice,
+// so a cache of a large bucket is not rebuilt.
+func (w *watch) move(ctx context.Context) (<-chan struct{}, error) {
+	w.mu.Lock()
+	ready := w.ready
+	w.mu.Unlock()
+	if !ready {
+		return nil, errors.New("natskv: the watch has not sent its initial entries")
 	}
-	w.over = err != nil
-	return err
+	cfg := w.config
+	if passed := w.ahead.position(); passed > 0 {
+		cfg.DeliverPolicy, cfg.OptStartSeq = jetstream.DeliverByStartSequencePolicy, passed+1
+	}
+	return w.subscribe(ctx, cfg, func(*jetstream.ConsumerInfo) error {
+		if !w.s.seen.seen().Created.Equal(w.created) {
+			return errReplaced
+		}
+		w.movedAt = w.ahead.position()
+		w.consumer = 0
+		w.quiet = 0
+		w.stalled = ""
+		return nil
+	})
 }

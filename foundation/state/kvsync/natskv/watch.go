@@ -125,15 +125,15 @@ type watch struct {
 
 	// created identifies the stream.
 	created time.Time
-	// term is closed when another leader is elected. Only the start and run use it.
-	term <-chan struct{}
+	// config is that of the first consumer. firstTerm is closed by the first election after its creation.
+	config    jetstream.ConsumerConfig
+	firstTerm <-chan struct{}
 
 	ahead ahead
 
 	mu sync.Mutex // held while a message is taken in
 	// Everything below is protected by mu.
 	sub      *nats.Subscription
-	config   jetstream.ConsumerConfig
 	movedAt  uint64 // the revision after which the current consumer continues an earlier one
 	over     bool
 	ready    bool
@@ -186,8 +186,6 @@ func (s *Store) startWatch(
 		w.newest = func() (uint64, error) { return s.newestRev(ctx, filter) }
 	}
 	w.ahead.begin(time.Now(), s.seen.mark())
-	w.mu.Lock() // what comes before the answer waits for what the answer says
-	defer w.mu.Unlock()
 	w.status = s.conn.StatusChanged(nats.RECONNECTING, nats.DISCONNECTED, nats.CLOSED)
 	w.config = WatchConfig("", filter)
 	w.config.HeadersOnly = opts.headersOnly
@@ -195,21 +193,22 @@ func (s *Store) startWatch(
 	if opts.from > 0 {
 		w.config.DeliverPolicy, w.config.OptStartSeq = jetstream.DeliverByStartSequencePolicy, opts.from
 	}
-	info, err := w.subscribe(ctx)
+	w.firstTerm, err = w.subscribe(ctx, w.config, func(info *jetstream.ConsumerInfo) error {
+		w.created = s.seen.seen().Created
+		w.pending = info.NumPending + info.Delivered.Consumer
+		if w.pending == 0 {
+			// The first change always finds room, but a scan ends with it.
+			w.ready = true
+			if !send(Change{Ready: true}) {
+				w.over = true
+				w.breaks(errEnded)
+			}
+		}
+		return nil
+	})
 	if err != nil {
-		w.over = true
 		w.leave()
 		return nil, s.opError("watch", keyOrPrefix, err, false)
-	}
-	w.created = s.seen.seen().Created
-	w.pending = info.NumPending + info.Delivered.Consumer
-	if w.pending == 0 {
-		// The first change always finds room, but a scan ends with it.
-		w.ready = true
-		if !send(Change{Ready: true}) {
-			w.over = true
-			w.breaks(errEnded)
-		}
 	}
 	return w, nil
 }
@@ -225,6 +224,8 @@ func (w *watch) run(ctx context.Context, cancel context.CancelCauseFunc) {
 	tick := time.NewTicker(heartbeat)
 	defer tick.Stop()
 	go w.lookAhead(ctx)
+	var moving sync.WaitGroup
+	moving.Go(func() { w.followLeader(ctx) })
 	var err error
 	for err == nil {
 		select {
@@ -235,14 +236,13 @@ func (w *watch) run(ctx context.Context, cancel context.CancelCauseFunc) {
 		// connection is lost: the watch ends with the connection.
 		case <-w.status:
 			err = nats.ErrDisconnected
-		case <-w.term:
-			err = w.move(ctx)
 		case <-tick.C:
 			err = w.silent()
 		}
 	}
-	w.leave()
 	cancel(err) // who takes a message in stops waiting for the receiver
+	moving.Wait()
+	w.leave()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.over = true
@@ -304,7 +304,7 @@ func (w *watch) entry(msg *nats.Msg) error {
 	}
 	w.consumer++
 	w.idle = false
-	if place.stream <= w.movedAt { // the broker of an earlier release starts every consumer at the beginning
+	if place.stream <= w.movedAt { // the previous consumer has delivered it
 		return nil
 	}
 	e := Entry{

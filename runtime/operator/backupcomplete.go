@@ -29,6 +29,9 @@ const (
 	progressInterval = 10 * time.Second
 	// copyAttempts bounds how often new blobs are copied and compared with the records.
 	copyAttempts = 3
+	// A stream whose copy fails after the target has blocked for streamStall is tried up to streamAttempts times.
+	streamStall    = 2 * time.Second
+	streamAttempts = 200
 )
 
 // CompleteBackupOptions say how a complete backup is taken.
@@ -139,18 +142,7 @@ func (r *backupRun) copyState(ctx context.Context, writer *repository.Writer) (b
 	}
 	r.Progress(fmt.Sprintf("copying the state: %d streams", len(header.Streams)))
 	for _, stream := range header.Streams {
-		err := writer.AddState(stream, func(w io.Writer) (json.RawMessage, error) {
-			snapshot, err := backup.TakeSnapshot(ctx, r.conn.JetStream(), stream)
-			if err != nil {
-				return nil, err
-			}
-			defer snapshot.Close()
-			if _, err := io.Copy(w, snapshot); err != nil {
-				return nil, err
-			}
-			return json.Marshal(snapshot.StreamSnapshot)
-		})
-		if err != nil && !r.wasDeleted(ctx, stream) {
+		if err := r.copyStream(ctx, writer, stream); err != nil && !r.wasDeleted(ctx, stream) {
 			return header, err
 		}
 		// A volume that has come into use since the snapshots is in the copy without one, and a restore loses it.
@@ -164,6 +156,43 @@ func (r *backupRun) copyState(ctx context.Context, writer *repository.Writer) (b
 		writer.AddMissing(missing)
 	}
 	return header, checkKeyUnchanged(ctx, r.cfg, r.conn, header)
+}
+
+// copyStream adds a stream to the backup. NATS aborts a snapshot that is not read for 5 seconds, which a slow target
+// causes. The next attempt gets further, because it does not transfer the stored chunks again.
+func (r *backupRun) copyStream(ctx context.Context, writer *repository.Writer, stream string) error {
+	for attempt := 1; ; attempt++ {
+		var target stallDetector
+		err := writer.AddState(stream, func(w io.Writer) (json.RawMessage, error) {
+			snapshot, err := backup.TakeSnapshot(ctx, r.conn.JetStream(), stream)
+			if err != nil {
+				return nil, err
+			}
+			defer snapshot.Close()
+			target.to = w
+			if _, err := io.Copy(&target, snapshot); err != nil {
+				return nil, err
+			}
+			return json.Marshal(snapshot.StreamSnapshot)
+		})
+		if err == nil || !target.stalled || attempt == streamAttempts {
+			return err
+		}
+		r.Progress(fmt.Sprintf("the target is slow; continuing stream %s with a new snapshot", stream))
+	}
+}
+
+// stallDetector notes whether a write has blocked for streamStall and then succeeded, and no later one has failed.
+type stallDetector struct {
+	to      io.Writer
+	stalled bool
+}
+
+func (d *stallDetector) Write(data []byte) (int, error) {
+	began := time.Now()
+	n, err := d.to.Write(data)
+	d.stalled = err == nil && (d.stalled || time.Since(began) >= streamStall)
+	return n, err
 }
 
 // wasDeleted reports whether a stream that is no bucket, such as the log of a Kubernetes cluster, no longer exists.

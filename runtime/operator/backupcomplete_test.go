@@ -2,8 +2,11 @@ package operator
 
 import (
 	"context"
+	"crypto/rand"
+	"fmt"
 	"log/slog"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -27,6 +30,8 @@ type backupLab struct {
 	cfg  *config.Config
 	conn *messaging.Conn
 	repo *repository.Repository
+
+	progress func(string)
 }
 
 func newBackupLab(t *testing.T) backupLab {
@@ -40,7 +45,7 @@ func newBackupLab(t *testing.T) backupLab {
 	require.NoError(t, err)
 	repo, err := repository.Init(t.Context(), repository.InDirectory(t.TempDir()), sealer)
 	require.NoError(t, err)
-	return backupLab{cfg: cfg, conn: conn, repo: repo}
+	return backupLab{cfg: cfg, conn: conn, repo: repo, progress: func(string) {}}
 }
 
 func (l backupLab) put(t *testing.T, volume *machinesapi.Volume) {
@@ -67,7 +72,7 @@ func (l backupLab) backUpState(t *testing.T) repository.Backup {
 	service, stop := startMachineRecords(ctx, l.conn)
 	defer stop()
 	run := &backupRun{cfg: l.cfg, conn: l.conn, machines: service}
-	run.Progress = func(string) {}
+	run.Progress = l.progress
 	writer, err := l.repo.NewBackup(ctx)
 	require.NoError(t, err)
 	defer writer.Close(ctx)
@@ -79,7 +84,7 @@ func (l backupLab) backUpState(t *testing.T) repository.Backup {
 }
 
 func (l backupLab) restore(t *testing.T, cfg *config.Config, key *seal.File) Restored {
-	opts := CompleteRestoreOptions{RestoreOptions: RestoreOptions{Key: key}, Progress: func(string) {}}
+	opts := CompleteRestoreOptions{RestoreOptions: RestoreOptions{Key: key}, Progress: l.progress}
 	restored, err := RestoreComplete(t.Context(), cfg, l.repo, slog.New(slog.DiscardHandler), opts)
 	require.NoError(t, err)
 	return restored
@@ -92,6 +97,38 @@ func TestCopyState_ListsVolumeThatCameIntoUse(t *testing.T) {
 	require.Len(t, created.Missing, 1)
 	assert.Contains(t, created.Missing[0], "volume late")
 	assert.Equal(t, created.Missing, l.restore(t, newNodeConfig(t, "n1"), l.cfg.KeyFile()).Missing)
+}
+
+// slowTarget takes 10 seconds for each pack.
+type slowTarget struct{ repository.Target }
+
+func (s slowTarget) Put(ctx context.Context, name string, data []byte) error {
+	if strings.HasPrefix(name, "packs/") {
+		<-time.After(10 * time.Second)
+	}
+	return s.Target.Put(ctx, name, data)
+}
+
+// The bucket is larger than the packs in flight and what the server sends ahead.
+func TestCopyState_SlowTarget(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		l := newBackupLab(t)
+		sealer, err := l.cfg.KeyFile().Load()
+		require.NoError(t, err)
+		l.repo, err = repository.Init(t.Context(), slowTarget{repository.InDirectory(t.TempDir())}, sealer)
+		require.NoError(t, err)
+		bucket := kvstore.Open(l.conn.JetStream(), "large")
+		value := make([]byte, 512<<10)
+		for i := range 128 {
+			_, _ = rand.Read(value)
+			_, err := bucket.Put(t.Context(), fmt.Sprint("key.", i), value)
+			require.NoError(t, err)
+		}
+		var retried bool
+		l.progress = func(message string) { retried = retried || strings.Contains(message, "is slow") }
+		assert.Greater(t, l.backUpState(t).StateBytes, int64(64<<20))
+		assert.True(t, retried)
+	})
 }
 
 func TestRestoreComplete_InstallsProtectedKey(t *testing.T) {

@@ -108,9 +108,7 @@ func (s *service) configure(in *api.UpdateServiceRequest) error {
 	case controller != "CODE_DEPLOY" && !matches(&controller, s.controller()):
 		return invalid("The deployment controller of a service cannot be changed. Create another service.")
 	}
-	if err := s.setRebalancing(in.AvailabilityZoneRebalancing); err != nil {
-		return err
-	}
+	s.setRebalancing(in.AvailabilityZoneRebalancing)
 	if err := s.DeploymentStrategy.update(config); err != nil {
 		return err
 	}

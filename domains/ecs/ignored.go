@@ -24,7 +24,7 @@ func ignoredSettings(now *records.Snapshot) (all []domainapi.IgnoredSetting) {
 			continue
 		}
 		name := "service " + s.Cluster + "/" + s.Name
-		if s.Rebalancing == api.AvailabilityZoneRebalancingEnabled && s.rebalancingConflict() != "" {
+		if s.Rebalancing == api.AvailabilityZoneRebalancingEnabled && !s.canRebalance() {
 			add(name, "availabilityZoneRebalancing", s.Rebalancing)
 		}
 		if strategy := s.DeploymentStrategy; strategy.rolling() && strategy.bakeMinutes() > 0 {

@@ -51,37 +51,25 @@ func (p *placer) subnetFor(zone string) subnet {
 	})
 }
 
-// rebalancingConflict returns the setting that keeps a service from being rebalanced, or "".
-func (s *service) rebalancingConflict() string {
-	switch {
-	case s.Daemon:
-		return "DAEMON services"
-	case s.External:
-		return "the deployment controller EXTERNAL"
-	case s.MaxPercent <= 100:
-		return "maximumPercent <= 100 % as deployment configuration"
-	case len(s.Strategies) > 0 && value(s.Strategies[0].Field) != "attribute:"+placement.ZoneAttribute:
-		return "a first placement strategy other than a spread over Availability Zones"
-	}
-	return ""
+// canRebalance reports whether the service's other settings allow rebalancing.
+func (s *service) canRebalance() bool {
+	spreadsOverZones := len(s.Strategies) == 0 || value(s.Strategies[0].Field) == "attribute:"+placement.ZoneAttribute
+	return !s.Daemon && !s.External && s.MaxPercent > 100 && spreadsOverZones
 }
 
 // setRebalancing applies availabilityZoneRebalancing after the other settings. As in AWS, a new service has it unless
-// they conflict with it.
-func (s *service) setRebalancing(requested *string) error {
-	conflict := s.rebalancingConflict()
+// they conflict with it. A request with such a conflict is accepted, because earlier releases accepted it, and the
+// setting is reported as ignored.
+func (s *service) setRebalancing(requested *string) {
 	switch {
-	case value(requested) == api.AvailabilityZoneRebalancingEnabled && (s.Daemon || s.MaxPercent <= 100):
-		return invalid("Availability Zone Rebalancing does not support %s.", conflict)
 	case requested != nil:
 		s.Rebalancing = *requested
 	case s.Rebalancing != "":
-	case conflict == "":
+	case s.canRebalance():
 		s.Rebalancing = api.AvailabilityZoneRebalancingEnabled
 	default:
 		s.Rebalancing = api.AvailabilityZoneRebalancingDisabled
 	}
-	return nil
 }
 
 // markRebalanced marks the tasks whose replacement in another place is under way. If that fails, the task stays.
@@ -100,7 +88,7 @@ func (r *rollout) markRebalanced() {
 // rebalance starts one task in the place of another, if a steady service is spread unevenly.
 func (r *rollout) rebalance() {
 	s, d := r.svc, r.svc.primary()
-	if s.Rebalancing != api.AvailabilityZoneRebalancingEnabled || s.rebalancingConflict() != "" {
+	if s.Rebalancing != api.AvailabilityZoneRebalancingEnabled || !s.canRebalance() {
 		return
 	}
 	_, most := s.bounds()

@@ -153,6 +153,25 @@ func TestRebalance(t *testing.T) {
 	}
 }
 
+func TestRebalance_OneSubnetWhoseZoneIsUnavailable(t *testing.T) {
+	for name, disable := range map[string]func(*node){
+		"lost": func(n *node) { n.Unreachable = true },
+		"full": func(n *node) { n.free.Memory = 0 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := zonalScene("abc", "a", "")
+			s.service.Desired = 2
+			healthy := s.world.nodes[0]
+			disable(&s.world.nodes[0])
+			assert.Equal(t, "+n2 +n3", s.converge(t))
+
+			s.world.nodes[0] = healthy
+			assert.ElementsMatch(t, []string{"+n1", "-n2", "+n1", "-n3"}, strings.Fields(s.converge(t)))
+			assert.Empty(t, s.converge(t))
+		})
+	}
+}
+
 func TestRebalance_FailedReplacement(t *testing.T) {
 	s := zonalScene("ab", "ab", "11")
 	started, _ := s.advance(t)
@@ -177,11 +196,12 @@ func TestSetRebalancing(t *testing.T) {
 		{service{MaxPercent: 100}, nil, "DISABLED"},
 		{service{MaxPercent: 200, Rebalancing: "DISABLED"}, nil, "DISABLED"},
 		{service{MaxPercent: 200, Rebalancing: "DISABLED"}, enabled, "ENABLED"},
+		{service{MaxPercent: 100}, enabled, "ENABLED"},
+		{service{MaxPercent: 100, Daemon: true}, enabled, "ENABLED"},
 	} {
-		require.NoError(t, c.svc.setRebalancing(c.requested))
+		require.NoError(t, c.svc.configure(&api.UpdateServiceRequest{AvailabilityZoneRebalancing: c.requested}))
 		assert.Equal(t, c.want, c.svc.Rebalancing)
 	}
-	assert.ErrorContains(t, (&service{MaxPercent: 100}).setRebalancing(enabled), "maximumPercent <= 100")
 }
 
 func TestDrain_ReportFollowsTheReplacement(t *testing.T) {

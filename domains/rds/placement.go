@@ -75,10 +75,10 @@ func (nodes nodeList) hasRoomElsewhere(m *machinesapi.Machine) bool {
 // zone returns the zone in which a server runs.
 func (s *server) zone() string { return cmp.Or(s.NodeZone, s.Subnet.Zone) }
 
-// shownZone is a server's zone in the API. A requested zone is always shown, because Terraform would replace the
-// database if it differed.
+// shownZone is the AvailabilityZone of a server's instance. A requested zone is always shown, also after a change to
+// Multi-AZ, because Terraform would replace the database if it differed.
 func (d *database) shownZone(s *server) string {
-	if d.inRequestedZone(s) {
+	if d.instanceOf(s).Zone == s.Subnet.Zone {
 		return s.Subnet.Zone
 	}
 	return s.zone()

@@ -116,7 +116,7 @@ func (v viewer) instance(d *database, i *instance) *api.DBInstance {
 	if servers := d.serversOf(i); len(servers) > 0 {
 		out.AvailabilityZone = new(d.shownZone(servers[0]))
 		if d.MultiAZ && len(servers) > 1 {
-			out.SecondaryAvailabilityZone = new(d.shownZone(servers[1]))
+			out.SecondaryAvailabilityZone = new(servers[1].zone())
 		}
 	}
 	if i.Status == creating { // as in AWS; a name that is asked for too early stays unknown in caches

@@ -17,6 +17,8 @@ import (
 const (
 	// replaceAfter is how long a replica may be out of reach before a new one is built.
 	replaceAfter = 10 * time.Minute
+	// replaceBrokenAfter applies instead if its node responds but cannot provide its volume, as with a new disk.
+	replaceBrokenAfter = 30 * time.Second
 	// attempts is how often a backup or a restore is tried.
 	attempts = 3
 )
@@ -196,6 +198,16 @@ func (p *plan) candidates() (names []string) {
 	return names
 }
 
+// needsReplacement reports whether building a new replica is better than waiting for this one.
+func (s observation) needsReplacement() bool {
+	m := s.machine
+	if m == nil {
+		return false
+	}
+	lacksVolume := m.State == machinesapi.Failed && m.Reason == machinesapi.ReasonVolume
+	return s.absent > replaceAfter || lacksVolume && s.absent > replaceBrokenAfter
+}
+
 // staff adds and retires the servers of an instance.
 func (p *plan) staff(i *instance) {
 	primary, servers, wanted := p.server(p.Primary), p.serversOf(i), 1
@@ -206,7 +218,7 @@ func (p *plan) staff(i *instance) {
 		wanted = 2
 	}
 	for n, s := range servers {
-		lost := p.seen[s.Name].absent > replaceAfter && p.seen[s.Name].machine != nil && p.seen[p.Primary].Serving
+		lost := p.seen[s.Name].needsReplacement() && p.seen[p.Primary].Serving
 		// With no candidate left, a standby's deletion does not wait for a primary that may never return.
 		needed := s == primary || len(p.candidates()) > 0 && s.Name == p.Sync || s.Name == p.Former && wanted > 0
 		mayRetire := p.seen[p.Primary].Serving || p.Status == failed || p.Status.halted()

@@ -21,6 +21,8 @@ type cloudRestore struct {
 	Restoring bool `json:"restoring,omitzero"`
 	// Spares are retired servers, best first, that are kept stopped in case the primary turns out to have no data.
 	Spares []string `json:"spares,omitzero"`
+	// Outdated has the time of the snapshot for each server whose volume is from an earlier backup.
+	Outdated map[string]time.Time `json:"outdated,omitzero"`
 }
 
 // unhandledRestore returns the time of a restore that the record does not reflect yet, or the zero time.
@@ -66,7 +68,13 @@ func (p *plan) beginRestore(at time.Time, disks machinesapi.Disks) {
 			p.Spares = append(p.Spares, name)
 		}
 	}
-	standbyIsCurrent := p.Promotable && hasData(p.Sync) && outdatedSnapshot(disks, p.Sync).IsZero()
+	p.Outdated = map[string]time.Time{}
+	for _, s := range p.Servers {
+		if taken := outdatedSnapshot(disks, s.Name); !taken.IsZero() {
+			p.Outdated[s.Name] = taken
+		}
+	}
+	standbyIsCurrent := p.Promotable && hasData(p.Sync) && p.Outdated[p.Sync].IsZero()
 	p.Restoring = true
 	p.Former = ""
 	p.SwitchTo = ""
@@ -77,10 +85,15 @@ func (p *plan) beginRestore(at time.Time, disks machinesapi.Disks) {
 	}
 	p.Spares = slices.DeleteFunc(p.Spares, func(name string) bool { return !hasData(name) || !p.Initialized })
 	if p.Source == "" {
-		if !hasData(p.Primary) || standbyIsCurrent && !outdatedSnapshot(disks, p.Primary).IsZero() {
+		switch old := p.Primary; {
+		case !hasData(old):
 			p.useNextCopy()
+		case standbyIsCurrent && !p.Outdated[old].IsZero():
+			p.useNextCopy()
+			// The standby's snapshot is older than the record, and may be of an unfinished copy.
+			p.Spares = append(p.Spares, old)
 		}
-		p.preferArchive(disks)
+		p.preferArchive()
 	}
 	if p.Status.settled() {
 		p.enterAll(rebooting, p.now)
@@ -108,11 +121,14 @@ func outdatedSnapshot(disks machinesapi.Disks, volume string) time.Time {
 }
 
 // preferArchive rebuilds a primary whose volume is from an earlier backup, if the automated backups are newer.
-func (p *plan) preferArchive(disks machinesapi.Disks) {
+func (p *plan) preferArchive() {
 	old := p.Primary
-	taken := outdatedSnapshot(disks, old)
+	taken := p.Outdated[old]
+	if !p.Initialized || taken.IsZero() {
+		return
+	}
 	_, restorable := restoreWindow(p.account(), p.ID)
-	if p.Initialized && !taken.IsZero() && restorable.After(taken) && p.rebuildFromBackups() {
+	if restorable.After(taken) && p.rebuildFromBackups() {
 		p.Spares = slices.Insert(p.Spares, 0, old)
 	}
 }
@@ -133,8 +149,10 @@ func (p *plan) continueRestore() {
 	case primary.Serving:
 		p.Restoring = false
 		p.Spares = nil
+		p.Outdated = nil
 	case primary.Empty && p.Initialized && p.Source == "":
 		p.useNextCopy()
+		p.preferArchive()
 	case value(p.Seed).Failures >= attempts && len(p.Spares) > 0:
 		p.note(nil, "recovery", "The automated backups cannot be restored: %s", p.Seed.Fault)
 		p.Seed = nil

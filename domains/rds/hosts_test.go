@@ -108,6 +108,29 @@ func TestWorker_InterfaceFollowsARecoveredMachine(t *testing.T) {
 	})
 }
 
+func TestWorker_NodeReturnsWithAnEmptyDisk(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		w := newLiveWorld(t)
+		w.do(createMultiAZ, "available servers=1,2 primary=1 standby=2")
+		lost := w.databases()[0].Primary
+		w.engines.locked(func() { w.engines.frozen[lost] = time.Now() })
+		w.awaitSummary("available servers=1,2 primary=2")
+		<-time.After(time.Minute)
+		w.awaitSummary("available servers=1,2 primary=2")
+
+		took := w.await("a new standby", func() bool {
+			w.cloud.Update(lost, func(m *machinesapi.Machine) {
+				if m.State == machinesapi.Running {
+					m.State = machinesapi.Failed
+					m.Reason = machinesapi.ReasonVolume
+				}
+			})
+			return strings.HasPrefix(w.summary(), "available servers=2,3 primary=2 standby=3")
+		})
+		assert.Less(t, took, 2*restartPause)
+	})
+}
+
 func zonalNodes(zones ...string) (nodes nodeList) {
 	room := machinesapi.Resources{MilliCPU: 1000, Memory: 100}
 	for _, zone := range zones {
@@ -148,6 +171,8 @@ func TestPlacement_KeepsAPairApart(t *testing.T) {
 	p.nodes = zonalNodes("b", "c")
 	p.learnZone(primary)
 	assert.Equal(t, "b", d.shownZone(primary))
+	d.Instances[0].Zone = "a"
+	assert.Equal(t, "a", d.shownZone(primary), "the zone was requested before the change to Multi-AZ")
 }
 
 // lostVolumes is storage in which some volumes were not in the backup.
@@ -249,6 +274,29 @@ func TestCloudRestore_OutdatedVolumes(t *testing.T) {
 		restoreWith(w.databases()[0].Primary, w.databases()[0].Sync)
 		w.awaitSummary("available servers=4,7 primary=4 standby=7")
 	})
+}
+
+func TestCloudRestore_OutdatedPrimaryAndEmptyStandby(t *testing.T) {
+	for retention, want := range map[string]string{
+		"0": "available servers=1,3 primary=1 standby=3",
+		"1": "available servers=3,4 primary=3 standby=4", // from the automated backups
+	} {
+		testkit.Bubble(t, func(t *testing.T) {
+			w := newLiveWorld(t)
+			w.do(createMultiAZ+`,"BackupRetentionPeriod":`+retention, "available servers=1,2 primary=1 standby=2")
+			d := w.databases()[0]
+			w.engines.locked(func() {
+				w.engines.outdated = []string{d.Primary}
+				w.engines.empty = []string{d.Sync}
+				w.engines.frozen[d.Sync] = time.Now()
+			})
+			<-time.After(statusTimeout + heartbeat) // its last report expires
+			w.restoreCloud()
+			w.awaitSummary("rebooting servers=2 primary=2")
+			w.engines.locked(func() { delete(w.engines.frozen, d.Sync) })
+			w.awaitSummary(want)
+		})
+	}
 }
 
 func TestCloudRestore_PrimaryWithoutData(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -49,6 +50,8 @@ type fakeEngines struct {
 	hangBackups bool
 	// lost are the volumes that a restore of the cloud has not brought back. outdated ones are a day old.
 	lost, outdated []string
+	// empty are the servers whose volumes have no complete database.
+	empty []string
 }
 
 func (f *fakeEngines) locked(do func()) {
@@ -86,7 +89,7 @@ func (f *fakeEngines) configure(ctx context.Context, c supervisor.Config) (super
 	}
 	defer f.mu.Unlock()
 	f.configs[c.Name] = c
-	if c.Origin == supervisor.FromSeed && f.seeds[c.Name] == "" {
+	if c.Origin == supervisor.FromSeed && f.seeds[c.Name] == "" || slices.Contains(f.empty, c.Name) {
 		return supervisor.Status{Epoch: c.Epoch, Empty: true}, nil
 	}
 	if f.awaitsLease(c) {

@@ -80,7 +80,7 @@ func (r *keeper) fargateDisplaced(ctx context.Context, n *nodeState, nodes []*no
 	return r.roomToReplace(ctx, n.machine, len(leaving)+1) == nil
 }
 
-// evictFargate evicts a Fargate pod, whose node then ends like that of any deleted pod. A pod that is not bound yet
+// evictFargate evicts a Fargate pod. Its node is then terminated, as for any deleted pod. A pod that is not bound yet
 // gets another node. It returns only errors of the store.
 func (r *keeper) evictFargate(ctx context.Context, n *nodeState, pod kube.Pod) error {
 	switch {

@@ -9,7 +9,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// hostZoneLabel has the zone of a node's host. Kubernetes' own zone label has that of the node's subnet, so that pods
+// hostZoneLabel has the zone of a node's host. Kubernetes' own zone label has the subnet's zone, so that pods
 // which select a zone can still run on a replacement while the zone has no host.
 const hostZoneLabel = "topology.spinifex/host-zone"
 

@@ -44,7 +44,7 @@ type system struct {
 func TestFaults(t *testing.T) {
 	testkit.RequireFull(t, *full)
 	appliances := [][]string{rdslab.Release(catalog.Postgres).Packages(), elbv2api.Packages()}
-	s := &system{cluster: startCluster(t, ekslab.WithKubernetes(t, machinelab.Options{Appliances: appliances}), "4G")}
+	s := &system{cluster: startCluster(t, ekslab.WithKubernetes(t, machinelab.Options{Appliances: appliances}), "3G")}
 	s.app = deployApplication(t, s.cluster)
 	s.instance = launchInstance(t, s.via)
 	s.claim = ekslab.StartClaim(t, s.Lab)

@@ -30,7 +30,7 @@ DRIVER_PATTERN := /providers/(container|machine|netdriver)|/runtime/roles/(agent
 UNIT      = $$($(GO) list ./... | grep -Ev '/tests/(e2e/|conformance$$)|$(DRIVER_PATTERN)')
 DRIVERS   = $$($(GO) list ./... | grep -E '$(DRIVER_PATTERN)')
 ONE_NODE  = ./tests/conformance ./tests/e2e/onenode
-SERVICES  = $$($(GO) list ./tests/e2e/... | grep -Ev '/e2e/(onenode|kvquorum|eks|locks|notes|terraform)$$')
+SERVICES  = $$($(GO) list ./tests/e2e/... | grep -Ev '/e2e/(onenode|kvquorum|eks|faults|locks|notes|terraform)$$')
 # archtest parses and searches the whole tree, which the race detector only slows down.
 UNIT_RACE = $$(echo $(UNIT) | tr ' ' '\n' | grep -Ev '/archtest|/bench/')
 # The tests of "make e2e" that are behind build tags.
@@ -93,6 +93,8 @@ integration: go-present $(GOTESTSUM) ## Test real data planes and the console, a
 	@$(MAKE) --no-print-directory -j2 --output-sync test-services test-example
 	@# Alone: the machines of a Kubernetes cluster take the processors from whatever runs beside them.
 	$(call run-tests,eks) ./tests/e2e/eks
+	@# Alone: while its Ceph pool pauses, sync(2) waits in every other test.
+	$(call run-tests,faults) ./tests/e2e/faults
 	@# Alone: its leases live for seconds, and guests that boot beside it stall the disk for as long.
 	$(call run-tests,locks) ./tests/e2e/locks
 	$(call run-tests,elections) -run 'OneLeader(Dies|Stays)' ./tests/e2e/kvquorum

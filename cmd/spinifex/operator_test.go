@@ -41,7 +41,7 @@ func TestEveryCommandThatChangesSomethingIsAudited(t *testing.T) {
 		"keys unprotect",
 		"images prepare", "objects encrypt",
 		"images build", "images import", "images rm", "objects move", "objects scrub", "models add", "models rm", "models set",
-		"node zone",
+		"node zone", "volumes move",
 		"account create", "account delete", "account resume", "account root-key", "account suspend", "backup",
 		"bucket salvage",
 		"backups create", "backups prune", "backups schedule",

@@ -114,8 +114,22 @@ func (c *cluster) destroy(t *testing.T, node int) {
 func (c *cluster) awaitHealthy(t *testing.T) {
 	t.Helper()
 	awaitReplicas(t, c.via)
-	machinelab.Await(t, func() (bool, string) {
+	awaitSlowly(t, func() (bool, string) {
 		r := c.via.Spinifex("doctor")
 		return r.Status == 0, r.Stdout + r.Stderr
+	})
+}
+
+// awaitSlowly is machinelab.Await for a check whose cost would disturb the clients' times.
+func awaitSlowly(t *testing.T, check func() (done bool, state string)) {
+	t.Helper()
+	ticker := time.NewTicker(3 * time.Second)
+	defer ticker.Stop()
+	machinelab.Await(t, func() (bool, string) {
+		done, state := check()
+		if !done {
+			<-ticker.C
+		}
+		return done, state
 	})
 }

@@ -91,12 +91,19 @@ func (s *system) podClient() *client {
 func (s *system) settle(t *testing.T) {
 	t.Helper()
 	s.awaitHealthy(t)
-	machinelab.Await(t, func() (bool, string) {
-		for name, m := range machinelab.Machines(t, s.via) {
+	awaitSlowly(t, func() (bool, string) {
+		var placed []string
+		for _, m := range machinelab.Machines(t, s.via) {
 			returns := m.Account == s.via.Account && (m.Spec.Owner == "elbv2" || m.Spec.Owner == "ecs")
-			if returns && !m.State.AtRest() && (m.State != machinesapi.Running || m.Zone != m.Spec.Placement.Zone) {
-				return false, name + " is not back in its zone:\n" + s.layout(t)
+			if returns && !m.State.AtRest() {
+				placed = append(placed, fmt.Sprintf("%s %s %s", m.Spec.Owner, m.Zone, m.State))
 			}
+		}
+		slices.Sort(placed)
+		if !slices.Equal(placed, []string{
+			"ecs us-east-1a running", "ecs us-east-1b running", "elbv2 us-east-1a running", "elbv2 us-east-1b running",
+		}) {
+			return false, "tasks and appliances are not back in their zones: " + strings.Join(placed, ", ")
 		}
 		addresses := s.via.Dig(s.app.LoadBalancer.Value)
 		return len(addresses) == len(s.app.balancer), fmt.Sprint(addresses)
@@ -120,7 +127,7 @@ func (s *system) report(t *testing.T, start time.Time) {
 // awaitTakeover waits until the other nodes have taken over from a lost one, and checks how long clients waited.
 func (s *system) awaitTakeover(t *testing.T, node int, loss time.Time) {
 	defer s.report(t, loss)
-	machinelab.Await(t, func() (bool, string) {
+	awaitSlowly(t, func() (bool, string) {
 		for name, m := range machinelab.Machines(t, s.via) {
 			// The lost server of the database waits for its node, since the other one serves.
 			waits := m.Spec.Owner == "rds" || m.State.AtRest() || m.State == machinesapi.ShuttingDown

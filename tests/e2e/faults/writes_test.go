@@ -176,7 +176,7 @@ func observeWrites(ctx context.Context, writes map[string]write, loss time.Time)
 // awaitReplicas waits until every bucket has all its replicas.
 func awaitReplicas(t *testing.T, n *cloud.Node) {
 	t.Helper()
-	machinelab.Await(t, func() (bool, string) {
+	awaitSlowly(t, func() (bool, string) {
 		r := n.Spinifex("bucket", "audit")
 		return r.Status == 0, r.Stdout + r.Stderr
 	})

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -43,6 +44,7 @@ type application struct {
 
 func deployApplication(t *testing.T, c *cluster) *application {
 	d := noteslab.New(t, c.Lab, binary)
+	require.NoError(t, os.CopyFS(d.Dir, os.DirFS("testdata")))
 	d.Run("spinifex host setup --config " + d.Node.ConfigFile())
 	d.Terraform("apply -auto-approve -target=aws_ecr_repository.app")
 	d.PushImage()

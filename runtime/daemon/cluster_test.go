@@ -14,6 +14,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/internal/testkit"
+	"github.com/mulgadc/spinifex/runtime/drain"
 	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
@@ -31,7 +32,8 @@ func TestClusterStatus_ClockSkew(t *testing.T) {
 		defer cancel()
 		for name, offset := range offsets {
 			p := &process{cfg: testConfig(t, name), name: name + "/daemon", conn: conn}
-			p.drain = drain.NewWatch(kvstore.Open(conn.JetStream(), messaging.NodesBucket), name, slog.New(slog.DiscardHandler))
+			nodes := kvstore.Open(conn.JetStream(), messaging.NodesBucket)
+			p.drain = drain.NewWatch(nodes, name, slog.New(slog.DiscardHandler))
 			p.clock = func() time.Time { return time.Now().Add(offset) }
 			answering.Go(func() { _ = p.serveClusterStatus(ctx) })
 		}

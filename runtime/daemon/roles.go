@@ -77,6 +77,7 @@ func (w *wiring) wireAgent(context.Context) (domainapi.Domains, error) {
 		Network:      p.network,
 		Drained:      p.drain.IsDrained,
 		AwaitDrained: p.drain.Await,
+		DrainKnown:   p.drain.AwaitKnown,
 		Evacuating:   p.drain.IsEvacuating,
 	})
 	p.domains.agent = a

@@ -105,9 +105,18 @@ func (d *Watch) IsEvacuating() bool { return d.evacuating.Load() }
 
 // Await waits until the node is known to be in the given state.
 func (d *Watch) Await(ctx context.Context, drained bool) error {
+	return d.await(ctx, func(state bool) bool { return state == drained })
+}
+
+// AwaitKnown waits until IsDrained and IsEvacuating tell the stored state.
+func (d *Watch) AwaitKnown(ctx context.Context) error {
+	return d.await(ctx, func(bool) bool { return true })
+}
+
+func (d *Watch) await(ctx context.Context, wanted func(drained bool) bool) error {
 	for {
 		d.mu.Lock()
-		reached := d.known && d.drained == drained
+		reached := d.known && wanted(d.drained)
 		changed := d.changed
 		d.mu.Unlock()
 		if reached {

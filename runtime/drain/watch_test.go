@@ -44,3 +44,15 @@ func TestElectionsRunOnlyWhileTheNodeIsNotDrained(t *testing.T) {
 		require.ErrorIs(t, fails(t.Context()), broken)
 	})
 }
+
+func TestAwaitKnown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := NewWatch(nil, "n1", slog.New(slog.DiscardHandler))
+		drained := make(chan bool, 1)
+		go func() { drained <- d.AwaitKnown(t.Context()) == nil && d.IsDrained() }()
+		synctest.Wait()
+		require.Empty(t, drained)
+		d.set(true)
+		assert.True(t, <-drained)
+	})
+}

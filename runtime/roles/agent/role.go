@@ -48,6 +48,8 @@ type Process struct {
 	// Drained reports whether the node is drained. AwaitDrained blocks until it is known to be in the given state.
 	Drained      func() bool
 	AwaitDrained func(ctx context.Context, drained bool) error
+	// DrainKnown blocks until Drained tells the stored state.
+	DrainKnown func(ctx context.Context) error
 	// Evacuating reports whether the drain also restarts recoverable machines on other nodes. It may be nil.
 	Evacuating func() bool
 }
@@ -142,6 +144,13 @@ func (a *Agent) loops(conn *messaging.Conn, process Process, disks *volumes.Mana
 			a.Announce()
 		}
 	}
+	// A drained node that restarts must not offer room, even in its first heartbeat.
+	heartbeat := func(ctx context.Context) error {
+		if err := process.DrainKnown(ctx); err != nil {
+			return err
+		}
+		return a.RunHeartbeat(ctx)
+	}
 	serveStreams := func(ctx context.Context) error {
 		return streams.Serve(ctx, conn, streams.AgentAddress(node), a.Streams())
 	}
@@ -154,7 +163,7 @@ func (a *Agent) loops(conn *messaging.Conn, process Process, disks *volumes.Mana
 	return []domainapi.Loop{
 		{Name: "agent.records", Run: a.opts.Records.Run},
 		{Name: "agent.machines", Run: a.Run},
-		{Name: "agent.heartbeat", Run: a.RunHeartbeat},
+		{Name: "agent.heartbeat", Run: heartbeat},
 		{Name: "agent.drain", Run: announceDrain},
 		{Name: "agent.volumes", Run: disks.Run},
 		{Name: "agent.streams", Run: serveStreams},

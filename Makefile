@@ -131,11 +131,13 @@ lint-modules: go-present
 		$(RELEASED) -C $$module vet ./... tool || { echo "$$module: after a change of dependencies: $(GO) -C $$module mod tidy"; exit 1; }; \
 	done
 
-lint-python: ## ruff and mypy for the example application, and ruff for the scripts of tests
+lint-python: ## ruff and mypy for the example application and the Ceph client, and ruff for the scripts of tests
 	@scripts/tool-install python-lint
 	cd examples/notes && $(PYTHON_LINT)/ruff check --no-cache . && $(PYTHON_LINT)/ruff format --no-cache --check .
 	cd examples/notes && $(PYTHON_LINT)/mypy --cache-dir $(CURDIR)/.tools/mypy .
+	$(PYTHON_LINT)/mypy --cache-dir $(CURDIR)/.tools/mypy --strict --ignore-missing-imports domains/ceph/client.py
 	$(PYTHON_LINT)/ruff check --no-cache --config examples/notes/pyproject.toml --target-version py310 tests/e2e/guestapi/testdata \
+		domains/ceph/client.py tests/e2e/ceph/testdata \
 		$(addprefix tests/conformance/testdata/releases/,clients.py reads.py services.py)
 
 lint-console: console/node_modules console/lint/node_modules ## The console's type check, unit tests and ESLint

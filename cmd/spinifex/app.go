@@ -103,7 +103,8 @@ degraded (cluster status), 130 a second signal interrupted the shutdown.`,
 	addGroup("Manage accounts and clients:",
 		newAccount(a), newQuota(a), newAudit(a), newEvents(a), newMetrics(a), newIgnored(a),
 		newEnv(a), newHost(a), newConsole(a), newCA(a))
-	addGroup("Manage machines and storage:", newMachines(a), newVolumes(a), newImages(a), newObjects(a), newCeph(a), newGC(a))
+	addGroup("Manage machines and storage:",
+		newMachines(a), newVolumes(a), newImages(a), newObjects(a), newCeph(a), newGC(a))
 	addGroup("Serve models:", newModels(a), newModelUsage(a))
 	addGroup("Operate the cloud:",
 		newDoctor(a), newCluster(a), newNode(a), newLocks(a), newBucket(a), newNetwork(a), newBackup(a), newRestore(a),

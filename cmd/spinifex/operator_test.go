@@ -51,7 +51,8 @@ func TestEveryCommandThatChangesSomethingIsAudited(t *testing.T) {
 		"quota approve", "quota deny", "quota set", "quota unset", "restore", "dns import",
 	}, audited)
 	assert.ElementsMatch(t, []string{
-		"agent", "machines ls", "machines nodes", "images ls", "volumes ls", "keys status", "objects status", "ceph status",
+		"agent", "machines ls", "machines nodes", "images ls", "volumes ls", "keys status", "objects status",
+		"ceph status",
 		"models list", "usage", "events", "metrics", "ignored",
 		"account list", "audit", "awsgw", "bucket audit", "ca", "cluster nats-accounts", "cluster status", "daemon", "doctor", "env",
 		"locks doctor", "locks ls", "locks show", "locks watch", "man", "network flows", "network hosts", "network trace",

@@ -2,18 +2,20 @@
 import base64
 import json
 import sys
+from typing import Any
 
 import rados
 
 
-def handle(cluster, request):
+def handle(cluster: rados.Rados, request: dict[str, Any]) -> tuple[int, bytes, str]:
     if "probe" in request:
         with cluster.open_ioctx(request["probe"]) as pool, rados.WriteOpCtx() as operation:
             operation.new(rados.LIBRADOS_CREATE_IDEMPOTENT)
             pool.operate_write_op(operation, "rbd_trash")
         return 0, b"", ""
     send = cluster.mgr_command if request.get("manager") else cluster.mon_command
-    return send(json.dumps(request["command"]), b"")
+    code, output, message = send(json.dumps(request["command"]), b"")
+    return code, output, message
 
 
 login = json.loads(sys.stdin.readline())

@@ -31,7 +31,8 @@ func (s *Service) AgentRights(ctx context.Context, node string) (AgentRights, er
 	}
 	nodes := NewNodeView(s.records.Snapshots())
 	cloud := nodes.view.cloud
-	return AgentRights{node: node, cloud: cloud, storage: storage, nodes: nodes}, errors.Join(cloud.Fault(), storage.Fault())
+	rights := AgentRights{node: node, cloud: cloud, storage: storage, nodes: nodes}
+	return rights, errors.Join(cloud.Fault(), storage.Fault())
 }
 
 // holderOf returns the two parts of a claim's holder: "<node>/agent" or "<node>/<machine>".

@@ -211,7 +211,8 @@ func TestRestore_VolumesThatChangedAfterTheSnapshots(t *testing.T) {
 		grown := fileOn("n1", "grown", "m")
 		grown.Size *= 2
 		p.storeRecords(api.StorageScope, fileOn("n1", "taken", "m"), fileOn("n1", "blank", "m"), moved, grown)
-		require.NoError(t, p.TakeSnapshots(t.Context(), api.SnapshotSpec{Name: "snap", Service: "ec2", Volume: "grown"}))
+		snapshot := api.SnapshotSpec{Name: "snap", Service: "ec2", Volume: "grown"}
+		require.NoError(t, p.TakeSnapshots(t.Context(), snapshot))
 
 		inventory, err := p.Restore(t.Context())
 		require.NoError(t, err)

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// In each round a host writes its heartbeat and reads those of the others. It polls, because a watch that was
-	// served by the lost node takes ten seconds to notice.
+	// In each round a host writes its heartbeat and reads those of the others. It polls, because only a read that
+	// succeeds shows that another host is silent, and not the store.
 	roundEvery = 500 * time.Millisecond
 	// roundTimeout bounds the write of a round, and then its reads.
 	roundTimeout = time.Second

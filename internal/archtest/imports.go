@@ -138,7 +138,7 @@ var importRules = []importRule{
 	},
 	{From: "internal/firstuse", Allow: []string{"internal/...", "domains/eks/..."}, Why: "it drives the other labs"},
 	{From: "internal/elblab", Allow: []string{"internal/...", "domains/*/*api"}, Why: "it uses the product from outside"},
-	{From: "internal/noteslab", Allow: []string{"internal/...", "providers/machine/image"}, Why: "it drives other labs"},
+	{From: "internal/noteslab", Allow: []string{"internal/...", "providers/machine/image"}, Why: "it drives labs"},
 	{From: "internal/debianimage", Allow: []string{"providers/machine/image"}, Why: "it builds an image and no more"},
 	{From: "internal/natsd", Allow: []string{"foundation/rafttimers", "foundation/testfast"}, Why: "a NATS server is no part of the product"},
 	{
@@ -258,7 +258,8 @@ var externalRules = []externalRule{
 		Why: "the kernel's network is the network driver's",
 	},
 	{
-		Path: "github.com/google/go-containerregistry", Tests: true, Only: []string{"providers/container/images", "providers/container/containertest", "internal/ociimage",
+		Path: "github.com/google/go-containerregistry", Tests: true,
+		Only: []string{"providers/container/images", "providers/container/containertest", "internal/ociimage",
 			"internal/noteslab"},
 		Why: "images come from one place",
 	},

@@ -11,7 +11,7 @@ import (
 
 var (
 	binary string
-	full   = flag.Bool("full", false, "run every fault, with the example application and Kubernetes, and check the times")
+	full   = flag.Bool("full", false, "run every fault with every kind of workload, and check the times")
 )
 
 func TestMain(m *testing.M) {

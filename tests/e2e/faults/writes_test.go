@@ -53,12 +53,14 @@ func writesOf(t *testing.T, n *cloud.Node, prefix string) map[string]write {
 	require.NoError(t, failure(logs.CreateLogStream(stream)))
 	key, err := keys.CreateKey(nil)
 	require.NoError(t, err)
-	zone, err := zones.CreateHostedZone(&route53.CreateHostedZoneInput{Name: new(prefix + ".test"), CallerReference: &prefix})
+	creation := &route53.CreateHostedZoneInput{Name: new(prefix + ".test"), CallerReference: &prefix}
+	zone, err := zones.CreateHostedZone(creation)
 	require.NoError(t, err)
 	put := func(size int) write {
 		return func(ctx context.Context, name string) error {
 			body := strings.NewReader(strings.Repeat("x", size))
-			return failure(objects.PutObjectWithContext(ctx, &s3.PutObjectInput{Bucket: &prefix, Key: &name, Body: body}))
+			in := &s3.PutObjectInput{Bucket: &prefix, Key: &name, Body: body}
+			return failure(objects.PutObjectWithContext(ctx, in))
 		}
 	}
 	return map[string]write{
@@ -89,7 +91,8 @@ func writesOf(t *testing.T, n *cloud.Node, prefix string) map[string]write {
 			return failure(ecs.New(session).CreateClusterWithContext(ctx, &ecs.CreateClusterInput{ClusterName: &name}))
 		},
 		"kms:TagResource": func(ctx context.Context, name string) error {
-			in := &kms.TagResourceInput{KeyId: key.KeyMetadata.KeyId, Tags: []*kms.Tag{{TagKey: &prefix, TagValue: &name}}}
+			tags := []*kms.Tag{{TagKey: &prefix, TagValue: &name}}
+			in := &kms.TagResourceInput{KeyId: key.KeyMetadata.KeyId, Tags: tags}
 			return failure(keys.TagResourceWithContext(ctx, in))
 		},
 		"logs:PutLogEvents": func(ctx context.Context, name string) error {

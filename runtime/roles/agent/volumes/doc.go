@@ -21,8 +21,8 @@
 // its process has exited or it has been blocklisted. Images and their snapshots get names that are never reused, and
 // count only once a record names them, so the late steps of a frozen node leave nothing but garbage.
 //
-// Work on a volume that is not attached falls to one of the reachable nodes, chosen by a hash of its name. It is safe if
-// two nodes do it at once.
+// Work on a volume that is not attached falls to one of the reachable nodes, chosen by a hash of its name. It is safe
+// if two nodes do it at once.
 //
 // # Encryption
 //

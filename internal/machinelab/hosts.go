@@ -88,6 +88,7 @@ func (l *Lab) EraseDisk(node int) {
 	l.t.Helper()
 	l.clean(l.nodes[node])
 	require.NoError(l.t, os.RemoveAll(l.nodes[node].Dir))
+	require.NoError(l.t, os.Mkdir(l.nodes[node].Dir, 0o700))
 }
 
 // Replace joins a host whose disk was erased to the cluster under its old name, and waits until it is ready.

@@ -3,6 +3,7 @@ package faults
 import (
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -179,7 +180,7 @@ func (s *system) reboot(t *testing.T, node int) {
 func (s *system) cutOff(t *testing.T) {
 	node := s.hostOf(t, s.instance.id)
 	s.avoid(node)
-	stale := s.staleWrite(t, node)
+	stale := s.staleWrite(t)
 	loss := time.Now()
 	s.Hosts[node].Partition(slices.Delete(slices.Clone(s.Hosts), node, node+1)...)
 	s.awaitTakeover(t, node, loss)
@@ -190,7 +191,7 @@ func (s *system) cutOff(t *testing.T) {
 func (s *system) freeze(t *testing.T) {
 	node := s.hostOf(t, s.instance.id)
 	s.avoid(node)
-	stale := s.staleWrite(t, node)
+	stale := s.staleWrite(t)
 	loss := time.Now()
 	s.Freeze(node)
 	thaw := func() { s.Thaw(node) }
@@ -199,14 +200,33 @@ func (s *system) freeze(t *testing.T) {
 	stale(thaw)
 }
 
-// staleWrite prepares a write to the instance's data volume through its mount on a node. The returned function starts
-// that write, lets the node return, and checks that the write fails.
-func (s *system) staleWrite(t *testing.T, node int) func(comeBack func()) {
-	found, _ := exec.Command("find", filepath.Join(s.Nodes[node].Dir, "machines"), "-name", "ledger",
-		"-path", "*"+s.instance.id+"*", "-not", "-path", "*/etc/*").Output()
-	file, _, _ := strings.Cut(string(found), "\n")
-	require.NotEmpty(t, file, "the ledger is not mounted on the instance's node")
-	writer := exec.Command("sh", "-c", `exec 3>>"$0"; echo; read -r _; echo stale >&3 && sync /dev/fd/3`, file)
+// ledgerOnHost returns the path of the instance's ledger through the root directory of one of its processes.
+func (s *system) ledgerOnHost(t *testing.T) string {
+	groups, err := filepath.Glob("/proc/[0-9]*/cgroup")
+	require.NoError(t, err)
+	for _, file := range groups {
+		if text, _ := os.ReadFile(file); !strings.Contains(string(text), s.instance.id) { // the process may have ended
+			continue
+		}
+		ledger := filepath.Join(filepath.Dir(file), "root/mnt/sdf/ledger")
+		command, _ := os.ReadFile(filepath.Join(filepath.Dir(file), "comm"))
+		if _, err := os.Stat(ledger); err == nil && string(command) == "dropbear\n" { // one that keeps running
+			return ledger
+		}
+	}
+	require.FailNow(t, "no process of the instance has the ledger")
+	return ""
+}
+
+// staleWrite opens the instance's ledger on its current node, and checks that a write works. The returned function
+// starts another write there, lets the node return, and checks that this one fails.
+func (s *system) staleWrite(t *testing.T) func(comeBack func()) {
+	const script = `exec 3>>"$0"
+		append() { echo "$1" | dd conv=fsync status=none >&3; }
+		append fresh && echo || exit
+		read -r _
+		append stale`
+	writer := exec.Command("sh", "-c", script, s.ledgerOnHost(t))
 	trigger, err := writer.StdinPipe()
 	require.NoError(t, err)
 	opened, err := writer.StdoutPipe()

@@ -167,12 +167,10 @@ func TestPlacement_KeepsAPairApart(t *testing.T) {
 
 	p := &plan{database: d, seen: seen, nodes: zonalNodes("b")}
 	p.learnZone(primary)
-	assert.Equal(t, "a", d.shownZone(primary))
+	assert.Equal(t, "a", primary.zone())
 	p.nodes = zonalNodes("b", "c")
 	p.learnZone(primary)
-	assert.Equal(t, "b", d.shownZone(primary))
-	d.Instances[0].Zone = "a"
-	assert.Equal(t, "a", d.shownZone(primary), "the zone was requested before the change to Multi-AZ")
+	assert.Equal(t, "b", primary.zone())
 }
 
 // lostVolumes is storage in which some volumes were not in the backup.

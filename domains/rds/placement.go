@@ -75,15 +75,6 @@ func (nodes nodeList) hasRoomElsewhere(m *machinesapi.Machine) bool {
 // zone returns the zone in which a server runs.
 func (s *server) zone() string { return cmp.Or(s.NodeZone, s.Subnet.Zone) }
 
-// shownZone is the AvailabilityZone of a server's instance. A requested zone is always shown, also after a change to
-// Multi-AZ, because Terraform would replace the database if it differed.
-func (d *database) shownZone(s *server) string {
-	if d.instanceOf(s).Zone == s.Subnet.Zone {
-		return s.Subnet.Zone
-	}
-	return s.zone()
-}
-
 func (d *database) inRequestedZone(s *server) bool {
 	return !d.MultiAZ && d.instanceOf(s).Zone == s.Subnet.Zone
 }

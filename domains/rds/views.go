@@ -114,9 +114,10 @@ func (v viewer) instance(d *database, i *instance) *api.DBInstance {
 		PerformanceInsightsRetentionPeriod: resource.Optional(i.Monitoring.InsightsRetention),
 	}
 	if servers := d.serversOf(i); len(servers) > 0 {
-		out.AvailabilityZone = new(d.shownZone(servers[0]))
+		// Not the node's zone: Terraform replaces what depends on this value when it changes.
+		out.AvailabilityZone = &servers[0].Subnet.Zone
 		if d.MultiAZ && len(servers) > 1 {
-			out.SecondaryAvailabilityZone = new(servers[1].zone())
+			out.SecondaryAvailabilityZone = &servers[1].Subnet.Zone
 		}
 	}
 	if i.Status == creating { // as in AWS; a name that is asked for too early stays unknown in caches

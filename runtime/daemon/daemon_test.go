@@ -191,7 +191,11 @@ func TestUp(t *testing.T) {
 		assert.Equal(t, "n1/"+role(lock.Key), lock.Holder)
 		assert.Empty(t, lock.Contenders)
 		assert.True(t, lock.Answered, lock.Key)
-		assert.Equal(t, (20 * time.Second).Milliseconds(), lock.TTLMS)
+		ttl := 20 * time.Second
+		if lock.Key == "rds.reconciler" || lock.Key == "dns.reconcile" {
+			ttl = 10 * time.Second
+		}
+		assert.Equal(t, ttl.Milliseconds(), lock.TTLMS, lock.Key)
 	}
 	stopping := time.Now()
 	r.stopped()

@@ -34,15 +34,39 @@ type Part struct {
 func Records(buckets ...*kvstore.Bucket) func(ctx context.Context, account string) (int, error) {
 	return func(ctx context.Context, account string) (int, error) {
 		for _, b := range buckets {
-			for e, err := range b.List(ctx, account+".") {
-				if err != nil {
-					return 0, fmt.Errorf("remove account %s: list %s: %w", account, b.Name(), err)
-				}
-				if err := b.Delete(ctx, e.Key); err != nil && !errors.Is(err, kvstore.ErrNotFound) {
-					return 0, fmt.Errorf("remove account %s: %s %s: %w", account, b.Name(), e.Key, err)
-				}
+			if err := deleteKeys(ctx, b, account); err != nil {
+				return 0, fmt.Errorf("remove account %s from %s: %w", account, b.Name(), err)
 			}
 		}
 		return 0, nil
 	}
+}
+
+// deleteKeys deletes the account's mark last, because package records applies the changes of an account to its copies
+// in memory only when the mark changes.
+func deleteKeys(ctx context.Context, b *kvstore.Bucket, account string) error {
+	remove := func(key string) error {
+		if err := b.Delete(ctx, key); err != nil && !errors.Is(err, kvstore.ErrNotFound) {
+			return fmt.Errorf("delete %s: %w", key, err)
+		}
+		return nil
+	}
+	mark := account + ".mark"
+	hasMark := false
+	for e, err := range b.List(ctx, account+".") {
+		if err != nil {
+			return fmt.Errorf("list the keys: %w", err)
+		}
+		if e.Key == mark {
+			hasMark = true
+			continue
+		}
+		if err := remove(e.Key); err != nil {
+			return err
+		}
+	}
+	if !hasMark {
+		return nil
+	}
+	return remove(mark)
 }

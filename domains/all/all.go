@@ -15,6 +15,8 @@ import (
 	"github.com/mulgadc/spinifex/domains/ecs"
 	"github.com/mulgadc/spinifex/domains/eks"
 	"github.com/mulgadc/spinifex/domains/elbv2"
+	"github.com/mulgadc/spinifex/domains/eventbridge"
+	"github.com/mulgadc/spinifex/domains/eventbridge/scheduler"
 	"github.com/mulgadc/spinifex/domains/iam"
 	"github.com/mulgadc/spinifex/domains/kms"
 	"github.com/mulgadc/spinifex/domains/logs"
@@ -25,6 +27,8 @@ import (
 	"github.com/mulgadc/spinifex/domains/route53"
 	"github.com/mulgadc/spinifex/domains/s3"
 	"github.com/mulgadc/spinifex/domains/secretsmanager"
+	"github.com/mulgadc/spinifex/domains/sns"
+	"github.com/mulgadc/spinifex/domains/sqs"
 	"github.com/mulgadc/spinifex/domains/ssm"
 	"github.com/mulgadc/spinifex/domains/sts"
 	"github.com/mulgadc/spinifex/domains/tagging"
@@ -46,6 +50,7 @@ func Modules() domainapi.Modules {
 		ecr.Module(),
 		eks.Module(),
 		elbv2.Module(),
+		eventbridge.Module(),
 		iam.Module(),
 		kms.Module(),
 		logs.Module(),
@@ -56,7 +61,10 @@ func Modules() domainapi.Modules {
 		rds.Module(),
 		route53.Module(),
 		s3.Module(),
+		scheduler.Module(),
 		secretsmanager.Module(),
+		sns.Module(),
+		sqs.Module(),
 		ssm.Module(),
 		sts.Module(),
 	}

@@ -117,6 +117,7 @@ type Config struct {
 	Objects   Objects
 	Ceph      Ceph
 	Logs      Logs
+	SNS       SNS
 	RDS       RDS
 	Telemetry struct {
 		Listen string

@@ -269,6 +269,7 @@ func LeaseKeys() map[string]string {
 		"markers.retire": "daemon",
 
 		"logs.maintain": "daemon", "ecr.maintain": "daemon", "objects.scrub": "daemon",
+		"eventbridge.route": "daemon", "scheduler.fire": "daemon",
 	}
 }
 

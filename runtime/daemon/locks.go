@@ -18,6 +18,8 @@ import (
 	"github.com/mulgadc/spinifex/domains/ecs"
 	"github.com/mulgadc/spinifex/domains/eks"
 	"github.com/mulgadc/spinifex/domains/elbv2"
+	"github.com/mulgadc/spinifex/domains/eventbridge"
+	"github.com/mulgadc/spinifex/domains/eventbridge/scheduler"
 	"github.com/mulgadc/spinifex/domains/iam"
 	"github.com/mulgadc/spinifex/domains/logs"
 	"github.com/mulgadc/spinifex/domains/machines"
@@ -26,6 +28,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/rds"
 	"github.com/mulgadc/spinifex/domains/route53"
 	"github.com/mulgadc/spinifex/domains/s3"
+	"github.com/mulgadc/spinifex/domains/sqs"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/election"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
@@ -51,6 +54,7 @@ type daemonLocks struct {
 	ecs             *kvsync.Lease
 	eks             *kvsync.LeaseGroup // with leases for each Kubernetes cluster
 	elbv2           *kvsync.Lease
+	eventBridge     *kvsync.Lease
 	iamAccounts     *kvsync.Lease
 	logs            *kvsync.Lease
 	machinesMonitor *kvsync.Lease
@@ -62,6 +66,8 @@ type daemonLocks struct {
 	route53Realize  *kvsync.Lease
 	route53Verify   *kvsync.Lease
 	s3              *kvsync.Lease
+	scheduler       *kvsync.Lease
+	sqs             *kvsync.LeaseGroup // with a lease for each log of messages
 
 	// The gateway role.
 	quota *kvsync.Lease
@@ -94,6 +100,7 @@ func newDaemonLocks(store kvsync.KVStore, nodeName string, roles []node.Role, tt
 	l.ecr = newLease(node.RoleDaemon, ecr.LeaseKey)
 	l.ecs = newLease(node.RoleDaemon, ecs.SchedulerLeaseKey)
 	l.elbv2 = newLease(node.RoleDaemon, elbv2.LeaseKey)
+	l.eventBridge = newLease(node.RoleDaemon, eventbridge.LeaseKey)
 	l.iamAccounts = newLease(node.RoleDaemon, iam.AccountsLeaseKey)
 	l.logs = newLease(node.RoleDaemon, logs.LeaseKey)
 	l.machinesMonitor = newLease(node.RoleDaemon, machines.MonitorLeaseKey)
@@ -105,10 +112,12 @@ func newDaemonLocks(store kvsync.KVStore, nodeName string, roles []node.Role, tt
 	l.route53Realize = newLease(node.RoleDaemon, route53.RealizeLeaseKey)
 	l.route53Verify = newLease(node.RoleDaemon, route53.VerifyLeaseKey)
 	l.s3 = newLease(node.RoleDaemon, s3.LeaseKey)
+	l.scheduler = newLease(node.RoleDaemon, scheduler.LeaseKey)
 	l.quota = newLease(node.RoleAWSGW, quota.ReconcileLeaseKey)
 	l.vpcd = newLease(node.RoleVPCD, network.ReconcileLeaseKey)
 	if slices.Contains(roles, node.RoleDaemon) {
 		l.eks = kvsync.NewLeaseGroup(store, eks.LeasePrefix, holderName(nodeName, node.RoleDaemon), ttl)
+		l.sqs = kvsync.NewLeaseGroup(store, sqs.LeasePrefix, holderName(nodeName, node.RoleDaemon), ttl)
 	}
 	return l
 }
@@ -128,7 +137,7 @@ func holderName(nodeName string, role node.Role) string { return nodeName + "/" 
 // has reports whether the named loop campaigns for a lease, and so must not run while the node is drained.
 func (l *daemonLocks) has(loop string) bool {
 	namedAfter := func(lease *kvsync.Lease) bool { return lease.Key() == loop }
-	return loop == eks.ClustersLoop || slices.ContainsFunc(l.leases, namedAfter)
+	return loop == eks.ClustersLoop || loop == sqs.LogsLoop || slices.ContainsFunc(l.leases, namedAfter)
 }
 
 // release unlocks the leases that are still held. Call it only after their loops have stopped; normally each loop has

@@ -19,6 +19,8 @@ import (
 	"github.com/mulgadc/spinifex/domains/ecs/ecsapi"
 	"github.com/mulgadc/spinifex/domains/eks"
 	"github.com/mulgadc/spinifex/domains/elbv2"
+	"github.com/mulgadc/spinifex/domains/eventbridge"
+	"github.com/mulgadc/spinifex/domains/eventbridge/scheduler"
 	"github.com/mulgadc/spinifex/domains/iam"
 	"github.com/mulgadc/spinifex/domains/kms"
 	"github.com/mulgadc/spinifex/domains/logs"
@@ -29,6 +31,8 @@ import (
 	"github.com/mulgadc/spinifex/domains/route53"
 	"github.com/mulgadc/spinifex/domains/s3"
 	"github.com/mulgadc/spinifex/domains/secretsmanager"
+	"github.com/mulgadc/spinifex/domains/sns"
+	"github.com/mulgadc/spinifex/domains/sqs"
 	"github.com/mulgadc/spinifex/domains/ssm"
 	"github.com/mulgadc/spinifex/domains/ssm/sessionapi"
 	"github.com/mulgadc/spinifex/domains/sts"
@@ -128,7 +132,8 @@ func (w *wiring) wireServices(ctx context.Context) (domainapi.Domains, error) {
 	if err := w.p.ensureAdministrator(ctx, w.identities); err != nil {
 		return nil, err
 	}
-	for _, stage := range []func() error{w.wireBase, w.wireCeph, w.wireCompute, w.wireWorkloads, w.wireNames} {
+	stages := []func() error{w.wireBase, w.wireCeph, w.wireCompute, w.wireWorkloads, w.wireMessaging, w.wireNames}
+	for _, stage := range stages {
 		if err := stage(); err != nil {
 			return nil, err
 		}
@@ -275,6 +280,20 @@ func (w *wiring) wireWorkloads() (err error) {
 	w.add(w.clusters.Domain(), w.clusters.ServeClusters(w.p.size, w.directory.SigningKey, w.logs))
 
 	w.add(w.ochre.Domain())
+	return nil
+}
+
+// wireMessaging adds queues and the services that deliver through them.
+func (w *wiring) wireMessaging() error {
+	p, host := w.p, w.host
+	queues, err := sqs.Wire(host, w.locks.sqs, sqs.Deps{JetStream: p.conn.JetStream(), Size: p.size})
+	if err != nil {
+		return err
+	}
+	work := queues.Work()
+	w.add(queues.Domain(), sns.Wire(host, work).Domain())
+	w.add(eventbridge.Wire(host, w.locks.eventBridge, work, w.logs).Domain())
+	w.add(scheduler.Wire(host, w.locks.scheduler, work, all.Operations()).Domain(), w.s3.DeliverThrough(work))
 	return nil
 }
 

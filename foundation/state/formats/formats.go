@@ -33,6 +33,8 @@ const (
 	EncryptedBlobs Feature = "encrypted-blobs"
 	// EncryptedVolumes lets volumes and their snapshots use LUKS.
 	EncryptedVolumes Feature = "encrypted-volumes"
+	// EventBridge stores event buses, rules and schedules.
+	EventBridge Feature = "eventbridge"
 	// EventOutbox writes events in the transactions of their changes.
 	EventOutbox Feature = "event-outbox"
 	// ExtendedSettings adds resource types and settings that older nodes would drop from a record or ignore.
@@ -43,8 +45,12 @@ const (
 	KeyRotation Feature = "key-rotation"
 	// KMS stores KMS keys, and lets other services' records be encrypted with them.
 	KMS Feature = "kms"
+	// Notifications stores SNS topics, and lets S3 buckets send notifications, which older nodes would omit.
+	Notifications Feature = "notifications"
 	// ObjectLock lets object versions have retention periods and legal holds, which older nodes would not enforce.
 	ObjectLock Feature = "object-lock"
+	// Queues stores SQS queues and the logs of their messages.
+	Queues Feature = "queues"
 	// ReplicatedVolumes lets volumes be images in a Ceph pool.
 	ReplicatedVolumes Feature = "replicated-volumes"
 	// ResourcePolicies lets secrets and other resources have policies, which older nodes would not enforce.
@@ -69,12 +75,15 @@ func Supported() []Feature {
 		EKSNetworkPolicy,
 		EncryptedBlobs,
 		EncryptedVolumes,
+		EventBridge,
 		EventOutbox,
 		ExtendedSettings,
 		FramedBlobs,
 		KeyRotation,
 		KMS,
+		Notifications,
 		ObjectLock,
+		Queues,
 		ReplicatedVolumes,
 		ResourcePolicies,
 		RetireMarkers,

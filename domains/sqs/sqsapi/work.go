@@ -1,0 +1,49 @@
+// Package sqsapi is what other services use of SQS: durable queues for their own background work.
+package sqsapi
+
+import (
+	"context"
+	"time"
+)
+
+// MaxItemBytes limits an Item's Body.
+const MaxItemBytes = 1 << 20
+
+// Done is the result of a Handler that is finished with an item, whether or not it succeeded.
+const Done time.Duration = -1
+
+// WorkQueues holds work that must survive the loss of a node. A queue is named by a constant of its service, such as
+// "sns", needs no creation, and is invisible to accounts. Items are sealed, and expire after 14 days.
+type WorkQueues interface {
+	// Enqueue returns once all items are stored. After an error, any of them may have been stored.
+	Enqueue(ctx context.Context, queue string, items ...Item) error
+	// Consume passes items to handle until ctx ends, concurrently and at least once each. Every daemon runs it, without
+	// a lease. An account whose items are slow does not hold up other accounts.
+	Consume(ctx context.Context, queue string, handle Handler) error
+}
+
+// Item is one piece of work.
+type Item struct {
+	// Account is the account that the work is done for. Its items are deleted with it.
+	Account string
+	Body    []byte
+	// Delay postpones the first attempt.
+	Delay time.Duration
+	// Group, if set, orders the item: the next one of the same account and group waits until this one is Done.
+	Group string
+	// DeduplicationID, if set, drops the item if the account enqueued one with the same ID in the last five minutes.
+	DeduplicationID string
+}
+
+// Delivery is one attempt at an item.
+type Delivery struct {
+	Account string
+	Body    []byte
+	// Attempt starts at 1.
+	Attempt    int
+	EnqueuedAt time.Time
+}
+
+// Handler processes an item within 45 seconds, after which its context ends. It returns Done, or the time to wait
+// before the next attempt.
+type Handler func(ctx context.Context, delivery Delivery) time.Duration

@@ -21,8 +21,6 @@ func Module() domainapi.Module { return domainapi.Module{Name: "scheduler"} }
 func Wire(host domainapi.Host, lease *kvsync.Lease, work sqsapi.WorkQueues, ops []aws.Operation) *Service {
 	return &Service{}
 }
-	return &Service{}
-}
 
 // Domain returns what the daemon runs.
 func (s *Service) Domain() domainapi.Domain { return domainapi.Domain{} }

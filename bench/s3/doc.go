@@ -6,5 +6,5 @@
 // bare AES-GCM.
 //
 //	scripts/tool-install weed versitygw
-//	go test -run '^$' -bench . -benchtime 1x ./bench/s3 [-args -out DIR -older BINARY]
+//	go test -run '^$' -bench . -benchtime 1x ./bench/s3 [-args -out DIR -older BINARY -profiles DIR]
 package s3

@@ -133,7 +133,8 @@ func addRow(r *report.Report, title string, results map[string]result, value fun
 func BenchmarkSmallObjects(b *testing.B) {
 	load := report.Load()
 	secret := rand.Text()
-	servers := []*server{startSpinifex(b, onFiles), startSeaweedFS(b, secret), startVersity(b, secret)}
+	env, profiler := profilerSettings(b)
+	servers := []*server{startSpinifex(b, onFiles, env...), startSeaweedFS(b, secret), startVersity(b, secret)}
 	put := workload{method: http.MethodPut, size: 4 << 10, clients: 16}
 	get := workload{method: http.MethodGet, size: put.size, clients: put.clients}
 	puts := put.run(b, servers)
@@ -158,6 +159,10 @@ func BenchmarkSmallObjects(b *testing.B) {
 		goal("4 KiB puts/s", puts, seaweed, 1.5),
 	}
 	require.NoError(b, r.Publish(*out))
+	if profiler != "" {
+		put.profile(b, servers[0], profiler)
+		get.profile(b, servers[0], profiler)
+	}
 }
 
 func BenchmarkLargeObjects(b *testing.B) {

@@ -80,18 +80,24 @@ func bucketKey(name string) string { return kindBucket + "." + kvstore.EscapeTok
 func entryKey(account, name string) string { return account + "." + bucketKey(name) }
 
 // bucket reads a bucket at the store's leader, so that a policy holds on every gateway once it is acknowledged.
+// The caller may set the fields of the result, but must not modify the maps, slices and structs that they point to.
 func (s *Service) bucket(ctx context.Context, name string) (*bucket, error) {
 	if name == "" || len(name) > longestBucketName {
 		return nil, index.ErrNoBucket
 	}
-	b, _, err := s.buckets.Get(ctx, bucketKey(name))
+	entry, err := s.buckets.Bucket().GetShared(ctx, bucketKey(name))
 	if errors.Is(err, kvstore.ErrNotFound) {
 		return nil, index.ErrNoBucket
 	}
-	if err == nil {
-		b.read = time.Now()
+	if err != nil {
+		return nil, err
 	}
-	return b, err
+	b, err := s.decoded.decode(name, entry.Value, s.buckets.Decode)
+	if err != nil {
+		return nil, fmt.Errorf("read bucket %s: %w", name, err)
+	}
+	b.read = time.Now()
+	return b, nil
 }
 
 // update changes the record of b, and not that of a later bucket of its name. change may be called several times.

@@ -20,6 +20,7 @@ type Service struct {
 	pins    *kvstore.Store[pin]
 	keys    kmsapi.Keys
 	reads   openReads
+	decoded bucketCache
 
 	accountBlocks *kvstore.Store[accountBlock]
 	accessLogs    *logQueue

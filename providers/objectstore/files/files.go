@@ -2,6 +2,7 @@ package files
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -97,23 +98,50 @@ func (s *Store) replaceSynced(path string, write func(*os.File) error) error {
 // replace creates or replaces a file. Readers never see a part of it.
 func (s *Store) replace(path string, write func(*os.File) error) error {
 	tmp := filepath.Join(s.dir, tmpDir)
-	for _, dir := range []string{tmp, filepath.Dir(path)} {
-		s.forgetIfRemoved(dir)
-	}
-	if err := errors.Join(s.makeDir(tmp), s.makeDir(filepath.Dir(path))); err != nil {
+	var file *os.File
+	err := s.inDir(tmp, func() (err error) {
+		file, err = open(filepath.Join(tmp, rand.Text()), unix.O_WRONLY|unix.O_CREAT|unix.O_EXCL)
 		return err
-	}
-	file, err := os.CreateTemp(tmp, "")
+	})
 	if err != nil {
 		return err
 	}
 	if err = errors.Join(write(file), file.Close()); err == nil {
-		err = os.Rename(file.Name(), path)
+		err = s.inDir(filepath.Dir(path), func() error { return os.Rename(file.Name(), path) })
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(file.Name()))
 	}
 	return nil
+}
+
+// inDir runs an operation that needs a directory. It creates the directory first, and again if it has been removed.
+func (s *Store) inDir(dir string, operation func() error) error {
+	try := func() error {
+		if err := s.makeDir(dir); err != nil {
+			return err
+		}
+		return operation()
+	}
+	err := try()
+	if errors.Is(err, fs.ErrNotExist) {
+		s.durable.Clear()
+		err = try()
+	}
+	return err
+}
+
+// open is os.OpenFile without the five system calls with which that tries to add a regular file to the poller.
+func open(path string, flags int) (*os.File, error) {
+	for {
+		fd, err := unix.Open(path, flags|unix.O_CLOEXEC, 0o600)
+		if err == nil {
+			return os.NewFile(uintptr(fd), path), nil
+		}
+		if !errors.Is(err, unix.EINTR) {
+			return nil, &fs.PathError{Op: "open", Path: path, Err: err}
+		}
+	}
 }
 
 func (s *Store) write(file *os.File, body *objectstore.Body) error {
@@ -136,19 +164,6 @@ func (s *Store) write(file *os.File, body *objectstore.Body) error {
 		if body.Len()%writeback == 0 { // a hint: Sync reports what fails
 			_ = unix.SyncFileRange(int(file.Fd()), body.Len()-writeback, writeback, unix.SYNC_FILE_RANGE_WRITE)
 		}
-	}
-}
-
-// forgetIfRemoved lets makeDir create directories again that were removed or moved while the store was open.
-func (s *Store) forgetIfRemoved(dir string) {
-	if _, known := s.durable.Load(dir); !known {
-		dir = filepath.Dir(dir)
-		if _, known = s.durable.Load(dir); !known {
-			return
-		}
-	}
-	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
-		s.durable.Clear()
 	}
 }
 
@@ -175,7 +190,7 @@ func (s *Store) makeDir(dir string) error {
 
 // Sync flushes a file or directory to disk, whoever wrote it.
 func Sync(path string) error {
-	file, err := os.Open(path)
+	file, err := open(path, unix.O_RDONLY)
 	if err != nil {
 		return err
 	}
@@ -184,12 +199,8 @@ func Sync(path string) error {
 
 // Space returns the size of the disk and how many more bytes blobs may take of it.
 func (s *Store) Space() (size, free int64, err error) {
-	s.forgetIfRemoved(s.dir)
-	if err := s.makeDir(s.dir); err != nil {
-		return 0, 0, err
-	}
 	var stat unix.Statfs_t
-	if err := unix.Statfs(s.dir, &stat); err != nil {
+	if err := s.inDir(s.dir, func() error { return unix.Statfs(s.dir, &stat) }); err != nil {
 		return 0, 0, fmt.Errorf("statfs %s: %w", s.dir, err)
 	}
 	free = int64(stat.Bavail) * int64(stat.Bsize)
@@ -215,7 +226,7 @@ func (s *Store) Get(_ context.Context, key string, offset, length int64) (io.Rea
 	if err != nil {
 		return nil, err
 	}
-	file, err := os.Open(path)
+	file, err := open(path, unix.O_RDONLY)
 	if err != nil {
 		return nil, readError(key, err)
 	}

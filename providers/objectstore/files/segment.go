@@ -79,12 +79,12 @@ type segment struct {
 // because operators merge the directories of several nodes for a restore.
 func (s *Store) createSegment() (*segment, error) {
 	dir := filepath.Join(s.dir, journalDir)
-	s.forgetIfRemoved(dir)
-	if err := s.makeDir(dir); err != nil {
-		return nil, err
-	}
 	path := filepath.Join(dir, fmt.Sprintf("%016x-%s", time.Now().UnixNano(), rand.Text()))
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	var file *os.File
+	err := s.inDir(dir, func() (err error) {
+		file, err = open(path, unix.O_WRONLY|unix.O_CREAT|unix.O_EXCL)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -160,7 +160,7 @@ func checkpoint(segmentPath string, paths []string) error {
 
 // startWriteback lets the disk work on many files at once, so that the first sync commits the metadata of all.
 func startWriteback(path string) {
-	if file, err := os.Open(path); err == nil { // a hint: Sync reports what fails
+	if file, err := open(path, unix.O_RDONLY); err == nil { // a hint: Sync reports what fails
 		_ = unix.SyncFileRange(int(file.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WRITE)
 		_ = file.Close()
 	}

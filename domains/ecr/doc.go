@@ -10,6 +10,7 @@
 //	b/<repository id>/<digest>   a blob of a repository with a KMS key, which shares none
 //	g/<account>                  the registry's policy and scanning configuration
 //	n/<account>                  how many repositories it has
+//	e/<time>/<id>                an event, written with its change and deleted once it is published
 //	x/<repository id>            a deleted repository whose rows are still to be removed
 //
 // A repository gets a link only by an upload of the content, or by a mount that the caller may pull from, so a digest
@@ -17,5 +18,5 @@
 //
 // An image can have more layers than a transaction can read. So a push checks them first, and commits only if nothing
 // was removed from the repository since; a removal commits only if nothing was pushed since it saw what is unused.
-// The holder of ecr.maintain applies lifecycle policies and removes what is unused.
+// The holder of ecr.maintain applies lifecycle policies, removes what is unused, and publishes leftover events.
 package ecr

@@ -93,6 +93,7 @@ func (s store) putImage(ctx context.Context, r *repository, id imageID, content 
 		return nil, false, err
 	}
 	var kept string
+	var event outboxEntry
 	err = s.untilSettled(ctx, r, func(seen *repository) (err error) {
 		if i.Size, err = s.measure(ctx, r, i); err != nil {
 			return err
@@ -103,9 +104,15 @@ func (s store) putImage(ctx context.Context, r *repository, id imageID, content 
 			}
 			kept = addLink(tx, r, b)
 			existed, err = addImage(tx, r, *i, id.tag)
+			if err == nil && !existed {
+				event, err = s.emit(tx, r, actionPush, i, id.tag)
+			}
 			return err
 		})
 	})
+	if err == nil && !existed {
+		s.publish(ctx, event)
+	}
 	if err == nil && kept != b.Key || codeOf(err) != "" {
 		s.discard(ctx, b)
 	}
@@ -200,6 +207,7 @@ type deletion struct {
 
 // delete removes a tag, or an image that no index has. It returns the image with the tags that are gone.
 func (d *deletion) delete(ctx context.Context, id imageID) (gone image, err error) {
+	var event outboxEntry
 	err = d.untilSettled(ctx, d.seen, func(seen *repository) error {
 		if d.parents == nil || seen != d.seen {
 			images, err := d.images(ctx, seen)
@@ -208,8 +216,9 @@ func (d *deletion) delete(ctx context.Context, id imageID) (gone image, err erro
 			}
 			d.seen, d.parents = seen, indexed(images)
 		}
-		return d.edit(ctx, seen, func(tx *btree.Tx, r *repository) error {
-			switch i := id.find(tx, r); {
+		return d.edit(ctx, seen, func(tx *btree.Tx, r *repository) (err error) {
+			i := id.find(tx, r)
+			switch {
 			case i == nil:
 				return id.missing(r)
 			case r.Pushes != seen.Pushes:
@@ -223,9 +232,13 @@ func (d *deletion) delete(ctx context.Context, id imageID) (gone image, err erro
 				i.remove(tx, r)
 				gone = *i
 			}
-			return nil
+			event, err = d.emit(tx, r, actionDelete, i, gone.firstTag())
+			return err
 		})
 	})
+	if err == nil {
+		d.publish(ctx, event)
+	}
 	for i := 0; err == nil && i < len(gone.Children); i++ {
 		d.parents[gone.Children[i]]--
 	}

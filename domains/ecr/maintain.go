@@ -28,7 +28,7 @@ func (s *Service) maintain(ctx context.Context) error {
 		if err != nil {
 			return nil, err
 		}
-		m := &maintenance{store: store{s.table.Fenced(fence), s.blobs, s.keys}}
+		m := &maintenance{store: store{s.table.Fenced(fence), s.blobs, s.keys, s.events}}
 		return func(ctx context.Context) (time.Duration, error) { return passEvery, m.pass(ctx, time.Now()) }, nil
 	})
 }
@@ -47,6 +47,7 @@ type revision struct {
 
 // pass goes on after one repository's error.
 func (m *maintenance) pass(ctx context.Context, now time.Time) (failed error) {
+	failed = m.relayOutbox(ctx)
 	for r, err := range btree.Each[repository](ctx, m.table, deletedRows) {
 		if err != nil {
 			return err
@@ -114,17 +115,20 @@ func (m *maintenance) expire(ctx context.Context, seen *repository, images []*im
 		return nil, err
 	}
 	for digest := range expired {
-		err := m.edit(ctx, seen, func(tx *btree.Tx, r *repository) error {
+		var event outboxEntry
+		err := m.edit(ctx, seen, func(tx *btree.Tx, r *repository) (err error) {
 			i := imageID{digest: digest}.find(tx, r)
 			if i == nil || r.Pushes != seen.Pushes || r.Lifecycle != seen.Lifecycle {
 				return errRaced
 			}
 			i.remove(tx, r)
-			return nil
+			event, err = m.emit(tx, r, actionDelete, i, i.firstTag())
+			return err
 		})
 		if err != nil {
 			return nil, err
 		}
+		m.publish(ctx, event)
 	}
 	images = slices.DeleteFunc(images, func(i *image) bool { return expired[i.Digest] > 0 })
 	return images, m.set(ctx, seen, func(r *repository) { r.Evaluated = now.UTC() })

@@ -38,6 +38,7 @@ func (s *Service) Domain() domainapi.Domain {
 		Account:    accountapi.Part{Name: signingName, Remove: s.removeAccount},
 		BlobOwners: []objectstore.Owner{{Prefix: blobPrefix, Named: s.named}},
 		Ignored:    []domainapi.IgnoredFinder{s.findIgnored},
+		Health:     []domainapi.HealthCheck{{Name: "ecr.events", Find: s.findEventBacklog}},
 		Loops:      []domainapi.Loop{{Name: LeaseKey, Run: s.maintain}},
 	}
 }

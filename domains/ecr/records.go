@@ -13,6 +13,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ecr"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/events"
 	"github.com/mulgadc/spinifex/foundation/state/btree"
 	"github.com/mulgadc/spinifex/providers/objectstore"
 )
@@ -31,9 +32,10 @@ const (
 
 // store is the records and the blobs that they name.
 type store struct {
-	table *btree.Table
-	blobs objectstore.Store
-	keys  kmsapi.Keys
+	table  *btree.Table
+	blobs  objectstore.Store
+	keys   kmsapi.Keys
+	events *events.Bus
 }
 
 type repository struct {

@@ -25,9 +25,10 @@ type Service struct {
 // New creates the Service that a process's daemon and gateway share. lease is nil without a daemon.
 func New(host domainapi.Host, lease *kvsync.Lease) *Service {
 	return &Service{host: host, lease: lease, store: store{
-		table: btree.NewTable(host.Bucket(Bucket)),
-		blobs: host.Blobs,
-		keys:  kmsapi.NewRemote(host.RPC, host.Sealer),
+		table:  btree.NewTable(host.Bucket(Bucket)),
+		blobs:  host.Blobs,
+		keys:   kmsapi.NewRemote(host.RPC, host.Sealer),
+		events: host.Events,
 	}}
 }
 

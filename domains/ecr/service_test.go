@@ -47,8 +47,9 @@ func newRig(t *testing.T) *rig {
 	other := kv.Client()
 	host := domainapi.Host{Region: "us-east-1", Sealer: sealer}
 	host.FormatEnabled = func(formats.Feature) bool { return true }
-	service := &Service{host: host, store: store{btree.NewTable(kv), blobs, keys}}
-	return &rig{service, t, kv, other, &maintenance{store: store{btree.NewTable(other), blobs, keys}}, time.Now()}
+	service := &Service{host: host, store: store{btree.NewTable(kv), blobs, keys, nil}}
+	leader := &maintenance{store: store{btree.NewTable(other), blobs, keys, nil}}
+	return &rig{service, t, kv, other, leader, time.Now()}
 }
 
 func (g *rig) create(account string) *repository {

@@ -61,9 +61,15 @@ func (s *Service) runIssuer(ctx context.Context) error {
 		if err != nil {
 			return nil, err
 		}
-		t.Watch(ctx, "certificates", s.Watch)
+		t.Watch(ctx, "certificates", s.records.WatchIf(affectsIssuer))
 		return func(ctx context.Context) (time.Duration, error) { return s.issueAll(ctx, fence, time.Now()) }, nil
 	})
+}
+
+// affectsIssuer is a records.Filter. The issuer has no work for imported or deleted certificates.
+func affectsIssuer(_ *records.Snapshot, _, after any) bool {
+	c, ok := after.(*certificate)
+	return ok && !c.Imported
 }
 
 // due reports whether a certificate waits for its first issue or for renewal.

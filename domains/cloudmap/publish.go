@@ -29,6 +29,12 @@ type publisher struct {
 	since     time.Time
 }
 
+// affectsZones is a records.Filter. A new service has no DNS records until an instance or a task is registered.
+func affectsZones(_ *records.Snapshot, before, after any) bool {
+	_, isService := after.(*registry)
+	return before != nil || !isService
+}
+
 func (s *Service) publish(ctx context.Context) error {
 	host := s.deps.Host
 	o := controller.Options{

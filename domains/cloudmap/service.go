@@ -48,7 +48,7 @@ type Service struct {
 func New(deps Deps) *Service {
 	wake, woken := reconciler.NewWake()
 	store := records.New(records.Options{Bucket: deps.Host.Bucket(Bucket), Kinds: kinds(), Log: deps.Host.Log})
-	store.OnChange(func(string) { wake() })
+	store.OnChangeIf(affectsZones, wake)
 	return &Service{deps: deps, woken: woken, records: store}
 }
 

@@ -212,7 +212,7 @@ type ZonePatcher interface {
 	Sweep(ctx context.Context) error
 }
 
-// ServerStatus is what a DNS server reports about itself every 2 s and at each reload.
+// ServerStatus is what a DNS server reports about itself every 2 s and after reloads, several of which may share one.
 type ServerStatus struct {
 	Version int    `json:"version"`
 	Node    string `json:"node"`

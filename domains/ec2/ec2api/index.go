@@ -185,6 +185,8 @@ func AffectsHosts(_ *records.Snapshot, before, after any) bool {
 	switch r := after.(type) {
 	case *KeyPair, *LaunchTemplate, *TemplateVersion, *PlacementGroup, *DHCPOptions, *SecurityGroup:
 		return false
+	case *Volume:
+		return r.Used || r.Attachment != nil || r.Deleting
 	case *Interface:
 		isPublic := func(a Address) bool { return a.Public.IsValid() }
 		return r.Type != "interface" || r.Attachment != nil || r.Requester != "" ||

@@ -29,6 +29,7 @@ func (d *Directory) authorizeService(a *aws.Authorization) error {
 
 // decideService allows a service principal the resources of the account that it acts for, unless a resource's policy
 // denies it. Another account's resource, and one whose policy is required, needs a policy or grant that allows it.
+// So does every resource in a call with NeedsPolicy.
 func (d *Directory) decideService(a *aws.Authorization, need aws.Permission) error {
 	on := a.Policies[need.Resource]
 	arn, _ := aws.ParseARN(need.Resource) // "*" has no account
@@ -61,7 +62,7 @@ func (d *Directory) decideService(a *aws.Authorization, need aws.Permission) err
 	}
 	decision := policy.Evaluate(request, &set)
 	// STS is excluded because a service must go through a role's trust policy, with aws.Identity.Role.
-	own := owner == a.Call.Account && a.Operation.Service != "sts" && !on.Required
+	own := owner == a.Call.Account && a.Operation.Service != "sts" && !on.Required && !a.Call.NeedsPolicy
 	if decision.Allowed || own && !decision.Explicit {
 		return nil
 	}

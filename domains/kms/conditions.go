@@ -109,6 +109,9 @@ func keyConditions(call *aws.Call, k *key, aliases []*alias) conditions {
 		"kms:KeyOrigin":              {k.origin()},
 		"kms:MultiRegion":            {strconv.FormatBool(k.MultiRegion)},
 	}
+	if call.NeedsPolicy { // the service is not a principal of the account, so AWS managed keys refuse it
+		delete(c, "kms:CallerAccount")
+	}
 	if k.MultiRegion {
 		c["kms:MultiRegionKeyType"] = []string{api.MultiRegionKeyTypePrimary}
 	}

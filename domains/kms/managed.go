@@ -29,6 +29,8 @@ func managedKeys() []managedKey {
 		{kmsapi.AliasRDS, "rds", "RDS database volumes"},
 		{kmsapi.AliasS3, "s3", "S3 objects"},
 		{kmsapi.AliasSecretsManager, "secretsmanager", "Secrets Manager data"},
+		{kmsapi.AliasSNS, "sns", "SNS data"},
+		{kmsapi.AliasSQS, "sqs", "SQS messages"},
 		{kmsapi.AliasSSM, "ssm", "SSM parameters"},
 	}
 }
@@ -63,6 +65,7 @@ func serviceEndpoint(service, region string) string { return service + "." + reg
 func (k *key) allowsThroughService(call *aws.Call, operation string) bool {
 	return k.ManagedFor != "" &&
 		call.Account == k.Account &&
+		!call.NeedsPolicy &&
 		viaService(call) == serviceEndpoint(k.ManagedFor, call.Region) &&
 		slices.Contains(managedOperations(), operation)
 }

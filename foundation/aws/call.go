@@ -14,6 +14,9 @@ type Call struct {
 	RequestID string
 	SourceIP  string
 	Deadline  time.Time
+	// Endpoint is the scheme, host and port under which the client reached the gateway, or "" for a call between
+	// services. The client chooses the host, so it does not belong in links that are sent to others.
+	Endpoint string `json:",omitzero"`
 	// Session is the kind of the caller's session: "user" (GetSessionToken), "role" or "federated". It is empty for a
 	// long-lived key.
 	Session string
@@ -27,6 +30,8 @@ type Call struct {
 	Via []string
 	// SourceARN is the resource that the calling service acts for.
 	SourceARN string
+	// NeedsPolicy is Identity.NeedsPolicy of the service principal that began the call.
+	NeedsPolicy bool `json:",omitzero"`
 	// Key lets a Client make further calls as this caller. It is set only for an Operation with CallsAsCaller.
 	Key *CallerKey `json:"-"`
 }

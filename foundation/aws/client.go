@@ -12,6 +12,7 @@ import (
 //   - With neither, as the service principal. It may use the resources of Account unless a resource policy denies it,
 //     and another account's resource only if that resource's policy allows it. No user has authorized such a call, so
 //     use it only for the resources that the service manages.
+//   - With NeedsPolicy, as a service principal that may use a resource only if the resource's policy allows it.
 type Identity struct {
 	// Service is the calling service's principal, such as "rds.amazonaws.com". Required.
 	Service string
@@ -19,6 +20,9 @@ type Identity struct {
 	Account string
 	// SourceARN is the resource that the service acts for. Role requires it.
 	SourceARN string
+	// NeedsPolicy is for deliveries to a resource that a user has named, such as from a topic to a queue. It also applies
+	// to the calls that the callee makes as its caller, such as those to KMS. Role and Caller ignore it.
+	NeedsPolicy bool `json:",omitzero"`
 
 	// Role is a role's ARN. The service must have checked iam:PassRole when it accepted the role.
 	Role        string

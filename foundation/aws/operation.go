@@ -41,6 +41,9 @@ type Operation struct {
 	Guard Guard
 	// Unsigned is true if AWS accepts the operation without a signature, because its input identifies the caller.
 	Unsigned bool
+	// SignatureOptional is true if a call without a signature is treated as Unsigned, and a signed one is authorized as
+	// usual. The handler must check the input of an Anonymous caller itself.
+	SignatureOptional bool
 	// CallsAsCaller is true if the handler calls other services as its caller. The gateway then sets Call.Key.
 	CallsAsCaller bool
 
@@ -59,6 +62,10 @@ type Operation struct {
 	InGateway bool
 	// Transfers is true if the operation streams any amount of data. It has no deadline while it makes progress.
 	Transfers bool
+	// LongPoll is true if the handler may wait for up to 20 seconds. Such calls are limited separately from the others.
+	// The handler's context ends when the client leaves or a process drains. If the handler then fails, the caller gets
+	// an empty output.
+	LongPoll bool
 
 	// NewInput and NewOutput return a pointer to a zero value of the operation's input and output type.
 	NewInput, NewOutput func() any

@@ -119,6 +119,11 @@ func (c *Client) Call(ctx context.Context, call *aws.Call, op aws.Operation, in 
 			return nil, noAnswer(op, err)
 		}
 	}
+	if op.LongPoll {
+		var stop func()
+		ctx, stop = c.forwardCancel(ctx, signed.RequestID)
+		defer stop()
+	}
 	ctx, cancel := context.WithDeadline(ctx, signed.Deadline)
 	defer cancel()
 	answer, err := c.send(ctx, &signed, op, body)

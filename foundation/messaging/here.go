@@ -44,12 +44,18 @@ func (s *Service) callHere(ctx, handlers context.Context, call *aws.Call, op aws
 	if !ok {
 		return nil, ErrNoResponder
 	}
-	leave, refused := s.admit()
+	leave, refused := s.admit(served)
 	if refused != nil {
 		return nil, refused.WithCause(ErrNoResponder)
 	}
 	defer leave()
 	traced := trace.ContextWithRemoteSpanContext(handlers, trace.SpanContextFromContext(ctx))
+	if served.LongPoll {
+		var end context.CancelCauseFunc
+		traced, end = context.WithCancelCause(traced)
+		defer end(nil)
+		defer context.AfterFunc(ctx, func() { end(errPollEnded) })()
+	}
 	out, kind, failed := s.perform(traced, served, call, body)
 	switch {
 	case kind == kindRefused:

@@ -44,6 +44,8 @@ const (
 	// on its own: a client looks it up, and requires that it belongs to the signed principal.
 	headerCallerKey   = "Spinifex-Caller-Key"
 	headerCallerToken = "Spinifex-Caller-Token"
+	// headerEndpoint is left out of the signature for the same reason. The client chooses its value anyway.
+	headerEndpoint = "Spinifex-Endpoint"
 )
 
 // signedHeaders is the fixed order in which the signature covers the headers. A change of the list
@@ -131,6 +133,7 @@ func (s *Signer) sign(subject string, body []byte, call *aws.Call, attempt int, 
 		set(headerCallerKey, call.Key.ID)
 		set(headerCallerToken, call.Key.SessionToken)
 	}
+	set(headerEndpoint, call.Endpoint)
 	set(headerDeadline, strconv.FormatInt(call.Deadline.UnixMilli(), 10))
 	set(headerAttempt, strconv.Itoa(attempt))
 	set(headerGateway, s.gateway)
@@ -242,6 +245,7 @@ func (v *Verifier) Verify(ctx context.Context, subject string, header nats.Heade
 		RequestID: requestID,
 		SourceIP:  first(header, headerSourceIP),
 		Deadline:  deadline,
+		Endpoint:  first(header, headerEndpoint),
 		Session:   first(header, headerSession),
 
 		SourceIdentity: first(header, headerSourceID),

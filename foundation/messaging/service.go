@@ -68,6 +68,8 @@ type ServiceOptions struct {
 	MaxConcurrent int
 	// MaxQueued is how many more calls may wait for a handler; 1024. Further ones are refused at once.
 	MaxQueued int
+	// MaxPolls is how many long polls may be in progress, in addition to the other calls; 8192.
+	MaxPolls int
 	// DrainTimeout is how long the running handlers have when the service stops, before their
 	// context ends; 20 s. They then have one more second.
 	DrainTimeout time.Duration
@@ -84,6 +86,9 @@ func (o ServiceOptions) withDefaults() (ServiceOptions, error) {
 	}
 	if o.MaxQueued == 0 {
 		o.MaxQueued = 1024
+	}
+	if o.MaxPolls <= 0 {
+		o.MaxPolls = 8192
 	}
 	if o.DrainTimeout == 0 {
 		o.DrainTimeout = 20 * time.Second
@@ -108,6 +113,9 @@ type Service struct {
 
 	// slots has room for the handlers that run, admitted for these and the waiting ones.
 	slots, admitted chan struct{}
+	// polling has room for the long polls, which use neither of the above.
+	polling chan struct{}
+	polls   polls
 
 	mu      sync.Mutex
 	stopped bool
@@ -135,6 +143,7 @@ func NewService(conn *nats.Conn, ops []aws.Operation, verifier *Verifier, opts S
 		conn: conn, ops: ops, table: table, verifier: verifier, opts: opts,
 		slots:    make(chan struct{}, opts.MaxConcurrent),
 		admitted: make(chan struct{}, opts.MaxConcurrent+opts.MaxQueued),
+		polling:  make(chan struct{}, opts.MaxPolls),
 	}, nil
 }
 
@@ -148,6 +157,11 @@ func (s *Service) Run(ctx context.Context) error {
 
 	closed := s.conn.StatusChanged(nats.CLOSED)
 	defer s.conn.RemoveStatusListener(closed)
+	unsubscribe, err := s.subscribeCancels()
+	if err != nil {
+		return err
+	}
+	defer unsubscribe()
 	services, err := s.addServices(handlers)
 	if err != nil {
 		return errors.Join(err, stopServices(services))
@@ -213,6 +227,7 @@ func (s *Service) drain(ctx context.Context, services map[string]micro.Service, 
 	s.mu.Lock()
 	s.stopped = true
 	s.mu.Unlock()
+	s.polls.endAll()
 
 	done := make(chan struct{})
 	go func() { s.calls.Wait(); close(done) }()
@@ -258,7 +273,7 @@ func (s *Service) take(handlers context.Context, op aws.Operation, req micro.Req
 		s.opts.Log.Warn("dropped a call without a reply subject", "service", op.Service, "operation", op.Name)
 		return
 	}
-	leave, refused := s.admit()
+	leave, refused := s.admit(op)
 	if refused != nil {
 		s.answerError(msg, kindRefused, refused)
 		return
@@ -270,19 +285,23 @@ func (s *Service) take(handlers context.Context, op aws.Operation, req micro.Req
 }
 
 // admit takes a place for a call until leave, or says why there is none.
-func (s *Service) admit() (leave func(), refused *aws.Error) {
+func (s *Service) admit(op aws.Operation) (leave func(), refused *aws.Error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.stopped {
 		return nil, aws.Unavailable("The daemon is stopping.")
 	}
+	places := s.admitted
+	if op.LongPoll {
+		places = s.polling
+	}
 	select {
-	case s.admitted <- struct{}{}:
+	case places <- struct{}{}:
 	default:
 		return nil, aws.Unavailable("The daemon has too many calls in progress; try again.")
 	}
 	s.calls.Add(1)
-	return func() { <-s.admitted; s.calls.Done() }, nil
+	return func() { <-places; s.calls.Done() }, nil
 }
 
 // incoming is one message of a caller.
@@ -321,6 +340,9 @@ func (s *Service) carryOut(handlers context.Context, msg incoming) {
 func (s *Service) perform(ctx context.Context, op aws.Operation, call *aws.Call, body []byte) (out any, kind string, failed *aws.Error) {
 	ctx, cancel := context.WithDeadlineCause(ctx, call.Deadline, errDeadline)
 	defer cancel()
+	if op.LongPoll {
+		return s.performPoll(ctx, op, call, body)
+	}
 	select {
 	case s.slots <- struct{}{}:
 		defer func() { <-s.slots }()

@@ -34,8 +34,10 @@ type pools struct {
 	daemon, gateway pool
 	// bodies and oversized have the requests with large bodies in memory, from before these arrive.
 	bodies, oversized pool
-	// transfers has uploads, downloads, long polls and streams, which last as long as their clients like.
+	// transfers has uploads, downloads and streams, which last as long as their clients like.
 	transfers pool
+	// polls has the calls of operations with LongPoll, once they are authorized.
+	polls pool
 }
 
 func newPools(maxRequests int) pools {
@@ -51,10 +53,14 @@ func newPools(maxRequests int) pools {
 		bodies:    newPool("bodies", half, 3, 0),
 		oversized: newPool("oversized", oversizedSlots, 3, 0),
 		transfers: newPool("transfers", transferSlots(maxRequests), 1, 0),
+		// With the transfers, the polls must not be able to occupy all Connections.
+		polls: newPool("polls", transferSlots(maxRequests)*3/4, 7, 0),
 	}
 }
 
-func (p *pools) all() []pool { return []pool{p.daemon, p.gateway, p.bodies, p.oversized, p.transfers} }
+func (p *pools) all() []pool {
+	return []pool{p.daemon, p.gateway, p.bodies, p.oversized, p.transfers, p.polls}
+}
 
 func transferSlots(maxRequests int) int { return 2 * max(maxRequests, defaultMaxRequests) }
 

@@ -17,7 +17,7 @@
 //	decode        the input, bound to the operation's type
 //	authorise     may the caller do this with these resources; their service supplies tags and policies (resolve.go)
 //	dryRun        ends a call that asks only whether it would be carried out
-//	dispatch      over NATS to a daemon
+//	dispatch      over NATS to a daemon; a long poll trades its slot for one among the polls (longpoll.go)
 //	record        the event of a mutating call, in the audit log
 //	encode        the answer in the protocol of the service
 //

@@ -46,6 +46,7 @@ type Invoker struct {
 	opts     InvokerOptions
 	pipeline func() (*Pipeline, error)
 	refusals recentRefusals
+	sessions sessionCache
 }
 
 // NewInvoker returns an Invoker. It does no I/O.

@@ -27,6 +27,8 @@ func (i *Invoker) worthAuditing(as aws.Identity, x *exchange, wrote bool, failed
 	switch {
 	case !aws.IsAccount(x.call.Account): // a service's hidden account
 		return false
+	case x.op.DataEvent:
+		return false
 	case as.Caller != nil, wrote:
 		return true
 	case failed == nil:

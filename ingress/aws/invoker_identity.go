@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/mulgadc/spinifex/domains/sts/stsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/sigv4"
 )
@@ -37,7 +36,7 @@ func (i *Invoker) begin(ctx context.Context, as aws.Identity, callee *service, o
 	case as.Account == "":
 		err = fmt.Errorf("ingress: a call as %s needs an account", as.Service)
 	default:
-		x.call = &aws.Call{Account: as.Account, Principal: as.Service}
+		x.call = &aws.Call{Account: as.Account, Principal: as.Service, NeedsPolicy: as.NeedsPolicy}
 	}
 	if err != nil {
 		return nil, err
@@ -51,6 +50,7 @@ func (i *Invoker) begin(ctx context.Context, as aws.Identity, callee *service, o
 		call.SourceARN = as.SourceARN
 	}
 	call.Region = i.opts.Region
+	call.Endpoint = ""
 	call.RequestID = x.id
 	call.SourceIP = as.Service // as in CloudTrail
 	call.Deadline = x.received.Add(invokeTimeout)
@@ -99,23 +99,18 @@ func (i *Invoker) asRole(ctx context.Context, x *exchange, as aws.Identity) erro
 	if i.opts.Sessions == nil {
 		return fmt.Errorf("ingress: this process cannot assume the role %s", as.Role)
 	}
-	session, token, err := i.opts.Sessions.AssumeForService(ctx, stsapi.ServiceRequest{
-		Service:  as.Service,
-		Role:     as.Role,
-		Name:     as.SessionName,
-		Source:   as.SourceARN,
-		Lifetime: roleSessionLifetime,
-	})
+	assumed, err := i.assume(ctx, x, as)
 	if err != nil {
 		return err
 	}
+	session := assumed.session
 	x.session = session
 	x.call = &aws.Call{
 		Account:   session.Account,
 		Principal: session.Principal,
 		UserID:    session.UserID,
 		Session:   session.Kind,
-		Key:       &aws.CallerKey{ID: session.AccessKeyID, SessionToken: token},
+		Key:       &aws.CallerKey{ID: session.AccessKeyID, SessionToken: assumed.token},
 	}
 	x.assumedRole = true
 	return nil
@@ -134,6 +129,9 @@ func (x *exchange) internalConditions() map[string][]string {
 	switch {
 	case x.call.IsService():
 		keys["aws:SourceAccount"] = []string{x.call.Account}
+		if x.call.NeedsPolicy {
+			keys["aws:SourceOwner"] = []string{x.call.Account} // older policies of topics test this key
+		}
 		if x.call.SourceARN != "" {
 			keys["aws:SourceArn"] = []string{x.call.SourceARN}
 		}

@@ -87,7 +87,7 @@ func (all *services) serve(op aws.Operation) (err error) {
 			s.describers[op.Describe.Type] = op
 			s.describedKeys = append(s.describedKeys, op.Describe.Keys...)
 		}
-		if op.Unsigned && !slices.Contains(all.open, s) {
+		if (op.Unsigned || op.SignatureOptional) && !slices.Contains(all.open, s) {
 			if s.wire, err = s.load(); err != nil {
 				return fmt.Errorf("ingress: %w", err)
 			}
@@ -112,7 +112,19 @@ func (all *services) find(signing string, r *http.Request) (*service, error) {
 			s = all.byModel["bedrock-runtime"]
 		}
 	}
-	return s.loaded()
+	s, err := s.loaded()
+	if err != nil {
+		return nil, err
+	}
+	codec, err := s.wire.For(r)
+	if err != nil {
+		return nil, fmt.Errorf("ingress: %w", err)
+	}
+	if codec != s.wire {
+		s = new(*s)
+		s.wire = codec
+	}
+	return s, nil
 }
 
 // operation returns a served operation, and the service whose model has it.
@@ -156,7 +168,7 @@ func (all *services) unsigned(r *http.Request, body []byte) *service {
 			continue
 		}
 		op, served := s.ops[matched.Operation.Name]
-		if op.Unsigned || !served && matched.Operation.AuthType == "none" {
+		if op.Unsigned || op.SignatureOptional || !served && matched.Operation.AuthType == "none" {
 			return s
 		}
 	}

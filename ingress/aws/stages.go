@@ -171,6 +171,9 @@ func (x *exchange) match(r *http.Request) error {
 	if !ok {
 		return x.service.wire.NotServed(matched.Operation.Name)
 	}
+	if op.SignatureOptional && x.call.Principal == aws.Anonymous {
+		op.Unsigned = true
+	}
 	x.op = &op
 	return nil
 }
@@ -203,11 +206,18 @@ func (p *Pipeline) decode(_ context.Context, x *exchange) error {
 
 // concerned is the account that an unsigned call is about: that of the resource that it names.
 func (p *Pipeline) concerned(x *exchange) string {
+	var names []string
 	if x.inputFault == nil && x.op.Resources != nil {
-		for _, text := range x.op.Resources(x.call, x.in) {
-			if arn, err := aws.ParseARN(text); err == nil && aws.IsAccount(arn.Account) {
-				return arn.Account
-			}
+		names = x.op.Resources(x.call, x.in)
+	}
+	if x.inputFault == nil && x.op.Refs != nil {
+		for _, ref := range x.op.Refs(x.call, x.in) {
+			names = append(names, ref.Name)
+		}
+	}
+	for _, text := range names {
+		if arn, err := aws.ParseARN(text); err == nil && aws.IsAccount(arn.Account) {
+			return arn.Account
 		}
 	}
 	return "000000000000" // the system's: whoever carries it out refuses it
@@ -246,6 +256,9 @@ func (p *Pipeline) dispatch(ctx context.Context, x *exchange) error {
 		key := x.caller().Key
 		x.call.Key = &aws.CallerKey{ID: key.ID, SessionToken: key.SessionToken}
 	}
+	if !x.internal() && !x.op.InGateway {
+		x.call.Endpoint = x.endpointURL()
+	}
 	if x.needsDeadline() {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, x.call.Deadline)
@@ -256,9 +269,26 @@ func (p *Pipeline) dispatch(ctx context.Context, x *exchange) error {
 		seat.Busy()
 		defer seat.Idle()
 	}
+	if x.op.LongPoll && !x.internal() {
+		return p.dispatchPoll(ctx, x)
+	}
 	out, err := p.opts.Dispatcher.Call(ctx, x.call, *x.op, x.in)
 	x.out = out
 	return err
+}
+
+// maxHostLength is the length of the longest host name with a port.
+const maxHostLength = 253 + len(":65535")
+
+// endpointURL returns the value of aws.Call.Endpoint, or "" if the request names no usable host.
+func (x *exchange) endpointURL() string {
+	switch {
+	case x.r.Host == "" || len(x.r.Host) > maxHostLength:
+		return ""
+	case x.r.TLS != nil || x.r.Header.Get("X-Forwarded-Proto") == "https":
+		return "https://" + x.r.Host
+	}
+	return "http://" + x.r.Host
 }
 
 // needsDeadline reports whether the dispatcher's context must end at the call's deadline. A call that only goes to a

@@ -23,9 +23,15 @@ import (
 //go:embed awscli.py
 var cliServer string
 
-// cliClient is the program "aws" of Shell's scripts.
+// cliClient is the program "aws" of Shell's scripts. For some services, version 1 of the CLI prefers Amazon's legacy host
+// names to every configured endpoint, so it gets the endpoint as an argument.
 const cliClient = `#!%s -IS
 import json, os, socket, sys
+legacy = {"docdb", "emr", "health", "neptune", "rds", "sqs"}
+if legacy.intersection(sys.argv) and not any(arg.startswith("--endpoint-url") for arg in sys.argv):
+    if not os.environ.get("AWS_ENDPOINT_URL"):
+        sys.exit("aws: this command needs AWS_ENDPOINT_URL or --endpoint-url, or it would contact Amazon")
+    sys.argv[1:1] = ["--endpoint-url", os.environ["AWS_ENDPOINT_URL"]]
 if "s3" in sys.argv:
     os.execv(%q, sys.argv)
 s = socket.socket(socket.AF_UNIX)

@@ -14,6 +14,8 @@ const (
 	AliasRDS            = "alias/aws/rds"
 	AliasS3             = "alias/aws/s3"
 	AliasSecretsManager = "alias/aws/secretsmanager"
+	AliasSNS            = "alias/aws/sns"
+	AliasSQS            = "alias/aws/sqs"
 	AliasSSM            = "alias/aws/ssm"
 )
 

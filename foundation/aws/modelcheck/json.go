@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/json"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -181,6 +182,24 @@ func (c *check) jsonFailure(status int, body []byte) {
 	}
 	if !slices.ContainsFunc([]string{"message", "Message"}, func(n string) bool { text, _ := object[n].(string); return text != "" }) {
 		c.add(Required, "message")
+	}
+	if c.model.Metadata.ServiceID == "SQS" {
+		c.queryCompatibleError(code, status)
+		return
+	}
+	c.errorCode(code, status)
+}
+
+// queryCompatibleError judges an error of SQS, whose JSON model lacks the statuses and the query protocol's own codes.
+func (c *check) queryCompatibleError(code string, status int) {
+	if c.header.Get("x-amzn-query-error") == "" {
+		c.add(Required, "header x-amzn-query-error")
+	}
+	if code == "InvalidParameterValue" || code == "MissingParameter" {
+		return
+	}
+	if status < http.StatusInternalServerError {
+		status = http.StatusBadRequest
 	}
 	c.errorCode(code, status)
 }

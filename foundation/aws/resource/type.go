@@ -18,6 +18,8 @@ type Type[R Record] struct {
 	Service, Name string
 	// Separator follows Name in ARNs. The default is "/".
 	Separator string
+	// BareARN leaves Name and Separator out of ARNs, as for queues and topics.
+	BareARN bool
 	// Kind is the kind of the records. The default is Name.
 	Kind    string
 	Region  string
@@ -73,7 +75,12 @@ func (t Type[R]) ARN(account, id string) string {
 	return aws.ARN{Service: t.Service, Region: t.Region, Account: account, Resource: t.prefix() + id}.String()
 }
 
-func (t Type[R]) prefix() string { return t.Name + cmp.Or(t.Separator, "/") }
+func (t Type[R]) prefix() string {
+	if t.BareARN {
+		return ""
+	}
+	return t.Name + cmp.Or(t.Separator, "/")
+}
 
 func (t Type[R]) kind() string { return cmp.Or(t.Kind, t.Name) }
 

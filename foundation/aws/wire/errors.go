@@ -80,6 +80,8 @@ func (s *Service) clientError(err error) error {
 type failure struct {
 	code, message string
 	status        int
+	// queryCode is the error's code in the query protocol, for a service that has moved from there to JSON.
+	queryCode string
 	// shape and detail are set for a modelled exception; detail may be empty.
 	shape  *models.Shape
 	detail map[string]any

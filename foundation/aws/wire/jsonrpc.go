@@ -99,6 +99,9 @@ func (jsonCodec) encode(s *Service, op *models.Operation, out reflect.Value, _ s
 func (jsonCodec) encodeError(s *Service, f *failure, _ string) *answer {
 	h := jsonHeader(s)
 	h.Set("X-Amzn-Errortype", f.code)
+	if f.queryCode != "" {
+		h.Set("X-Amzn-Query-Error", f.queryCode+";"+f.sender())
+	}
 	return &answer{status: f.status, header: h, body: jsonError(s, f)}
 }
 

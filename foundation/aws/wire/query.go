@@ -18,10 +18,14 @@ import (
 // queryCodec is the protocol of IAM, STS, RDS and ELB: parameters in, XML out.
 type queryCodec struct{}
 
-func (queryCodec) faults(*models.Service) faults {
+func (queryCodec) faults(m *models.Service) faults {
+	var renamed map[string]common
+	if m.Metadata.ServiceID == snsID {
+		renamed = map[string]common{"AccessDenied": {"AuthorizationError", http.StatusForbidden}}
+	}
 	return faults{
 		malformed: "MalformedQueryString", malformedStatus: http.StatusNotFound, validation: "ValidationError",
-		unknown: "InvalidAction", unknownStatus: http.StatusBadRequest,
+		unknown: "InvalidAction", unknownStatus: http.StatusBadRequest, common: renamed,
 	}
 }
 
@@ -52,6 +56,9 @@ func matchQuery(s *Service, r *http.Request, body []byte) (*Request, error) {
 	version, ok := p.get("Version")
 	if !ok || version == "" {
 		version = "NO_VERSION_SPECIFIED"
+		if id := s.model.Metadata.ServiceID; id == snsID || id == sqsID { // as in the links that SNS sends
+			version = s.model.Metadata.APIVersion
+		}
 	}
 	op := s.model.Operations[action]
 	if op == nil || version != s.model.Metadata.APIVersion {

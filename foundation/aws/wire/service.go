@@ -45,6 +45,8 @@ type Service struct {
 	codec  codec
 	limits Limits
 	faults faults
+	// overQuery returns the Service that speaks the query protocol for a JSON model. It is nil for most services.
+	overQuery func() (*Service, error)
 	// index finds a structure's members by their names in the body.
 	index      map[*models.Shape]map[string]string
 	headerKeys map[*models.Ref]string
@@ -96,6 +98,9 @@ func New(m *models.Service, limits Limits) (*Service, error) {
 	if m.Metadata.ServiceID == "S3" {
 		c = newS3Codec(m)
 	}
+	if m.Metadata.ServiceID == sqsID && m.Metadata.Protocol == "query" {
+		c = sqsQueryCodec{}
+	}
 	limits, err := limits.withDefaults()
 	if err != nil {
 		return nil, err
@@ -103,6 +108,13 @@ func New(m *models.Service, limits Limits) (*Service, error) {
 	s := &Service{
 		model: m, codec: c, limits: limits, faults: c.faults(m),
 		index: indexMembers(m), headerKeys: indexHeaders(m),
+	}
+	if m.Metadata.ServiceID == sqsID {
+		s.faults.validation = "InvalidParameterValue"
+		s.faults.missing = "MissingParameter"
+	}
+	if m.Metadata.ServiceID == sqsID && m.Metadata.Protocol == "json" {
+		s.overQuery = sync.OnceValues(func() (*Service, error) { return newSQSQuery(m, limits) })
 	}
 	if s.routes, err = newRoutes(m); err != nil {
 		return nil, fmt.Errorf("wire: %s: %w", m.Metadata.ServiceID, err)
@@ -128,6 +140,14 @@ func codecOf(protocol string) codec {
 
 // Model returns the service's model.
 func (s *Service) Model() *models.Service { return s.model }
+
+// For returns the Service that speaks the protocol of a request. That is s, except for old clients of SQS.
+func (s *Service) For(r *http.Request) (*Service, error) {
+	if s.overQuery == nil || r.Header.Get("X-Amz-Target") != "" || !isForm(r) {
+		return s, nil
+	}
+	return s.overQuery()
+}
 
 // Request is an HTTP request whose operation is known.
 type Request struct {
@@ -225,6 +245,7 @@ func (s *Service) Encode(w http.ResponseWriter, op string, out any, requestID st
 // the error's, else the model's for its code, else the customary one of the code, else 400.
 func (s *Service) EncodeError(w http.ResponseWriter, op string, e *aws.Error, requestID string) error {
 	f := s.failure(op, e)
+	s.addQueryCode(f)
 	return s.codec.encodeError(s, f, requestID).send(w, requestID)
 }
 

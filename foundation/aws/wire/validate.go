@@ -33,7 +33,8 @@ type validator struct {
 // names every fault, as AWS does, in one error.
 func (s *Service) validate(sh *models.Shape, in map[string]any) error {
 	// DescribeInstanceTypes has its own error code for an unknown instance type.
-	v := &validator{s: s, openEnums: sh.Name == "DescribeInstanceTypesRequest"}
+	// SQS has one for an unknown attribute, and accepts names that its model lacks.
+	v := &validator{s: s, openEnums: sh.Name == "DescribeInstanceTypesRequest" || s.model.Metadata.ServiceID == sqsID}
 	v.structure(sh, in, "")
 	if v.count == 0 {
 		return nil

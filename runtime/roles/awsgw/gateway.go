@@ -308,6 +308,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 
 func (g *Gateway) serve(ctx context.Context, listener net.Listener) error {
 	server := g.server()
+	server.BaseContext = func(l net.Listener) context.Context { return awsingress.EndPollsWith(listenerContext(l), ctx) }
 	served := make(chan error, 5)
 	addr := listener.Addr()
 	listener = g.room.Listener(listener)
@@ -366,7 +367,6 @@ func (g *Gateway) server() *http.Server {
 		WriteTimeout:      answerTime,
 		IdleTimeout:       idleTime,
 		MaxHeaderBytes:    maxHeaderBytes,
-		BaseContext:       listenerContext,
 		ConnContext: func(ctx context.Context, conn net.Conn) context.Context {
 			return withOrigin(seats.With(ctx, seats.Of(conn)), conn)
 		},

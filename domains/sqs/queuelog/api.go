@@ -19,6 +19,9 @@ const (
 	MaxBatch = 1000
 	// MaxInFlight limits the messages of a queue that are received and neither deleted nor visible again.
 	MaxInFlight = 120_000
+	// MaxAccountMessages and MaxAccountBytes limit what the queues of one account store together.
+	MaxAccountMessages = 2_000_000
+	MaxAccountBytes    = 16 << 30
 	// MaxVisibility is how long after a receive ChangeVisibility can keep a message hidden.
 	MaxVisibility = 12 * time.Hour
 	// DedupWindow is how long a FIFO queue remembers deduplication IDs and receive attempts.
@@ -67,7 +70,7 @@ type Queue struct {
 	FIFO bool
 	// Retention is how long a message is kept. It must be positive.
 	Retention time.Duration
-	// Delay hides the new messages of a FIFO queue, including those already sent. Standard queues use Outgoing.Delay.
+	// Delay hides the messages of a FIFO queue, including those already sent, and overrides Outgoing.Delay.
 	Delay time.Duration
 	// DedupPerGroup limits the scope of a deduplication ID to its message group.
 	DedupPerGroup bool
@@ -77,7 +80,7 @@ type Queue struct {
 type Outgoing struct {
 	// Payload is opaque. The engine encrypts it under the cloud's sealing key.
 	Payload []byte
-	// Delay hides a message of a standard queue.
+	// Delay hides the message. In a FIFO queue, the later messages of its group wait too.
 	Delay time.Duration
 	// Group orders the messages of a FIFO queue. A standard queue only stores it.
 	Group string
@@ -96,8 +99,14 @@ type Sent struct {
 
 // ReceiveOptions are the parameters of Receive.
 type ReceiveOptions struct {
-	// Max is the most messages to return. Fewer are returned if their payloads exceed 4 MiB.
+	// Max is the most messages to return.
 	Max int
+	// MaxBytes limits their total size, but never holds back the first. The default and maximum is 4 MiB.
+	MaxBytes int
+	// OnePerGroup takes at most one message from each group of a FIFO queue.
+	OnePerGroup bool
+	// Unlimited ignores MaxInFlight.
+	Unlimited bool
 	// Visibility is how long the messages stay hidden.
 	Visibility time.Duration
 	// Wait is how long to wait for the first message.

@@ -1,0 +1,117 @@
+package queuelog
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+)
+
+const (
+	maintainInterval = time.Second
+	// sweepLimit is how many expired messages one command deletes.
+	sweepLimit = 10_000
+	// recordCost is what a record counts beside its bytes. It makes the cleaner merge small records, which replay slowly.
+	recordCost = 512
+	// garbageSlack is how far a log may exceed twice its live size before old messages are copied forward.
+	garbageSlack = 4 << 20
+	// passBytes bounds the live records of one cleaning pass, and so the extra disk space that cleaning needs.
+	passBytes = 4 << 20
+)
+
+// firstLive returns the number of the oldest record that is still needed. The last record always stays.
+func (s *state) firstLive() uint64 {
+	i := slices.IndexFunc(s.records, func(use recordUse) bool { return use.live > 0 })
+	if i < 0 {
+		return s.lastRecord()
+	}
+	return s.firstRecord + uint64(i)
+}
+
+// recordsToClean returns the oldest records with live content, up to number last, if the log has too much garbage.
+func (s *state) recordsToClean(last uint64) (numbers []uint64) {
+	excess := s.logBytes + recordCost*int64(len(s.records)) - 2*s.liveBytes - garbageSlack
+	budget := int64(passBytes)
+	for number := s.firstRecord; number < last && excess > 0 && budget > 0; number++ {
+		use := s.use(number)
+		cost := int64(use.bytes) + recordCost
+		excess -= cost
+		if use.live > 0 {
+			numbers = append(numbers, number)
+			budget -= cost
+		}
+	}
+	return numbers
+}
+
+// maintain expires messages and shrinks the log until ctx ends. A pass with nothing to do does no I/O.
+func (o *owner) maintain(ctx context.Context) {
+	failing := false
+	for again := false; again || pause(ctx, maintainInterval); {
+		var err error
+		again, err = o.maintainOnce(ctx)
+		// A backup blocks trimming with ErrConflict. The owner's loop reports failed appends.
+		expected := errors.Is(err, kvstore.ErrConflict) || errors.Is(err, errNotOwner) || errors.Is(err, ErrOverloaded)
+		if err != nil && !expected && !failing && ctx.Err() == nil {
+			o.logger.Warn("cannot shrink the queue log; retrying", "error", err)
+		}
+		failing = err != nil
+		again = again && !failing
+	}
+}
+
+// maintainOnce reports whether more work may be waiting.
+func (o *owner) maintainOnce(ctx context.Context) (again bool, err error) {
+	var first, before uint64
+	// The deletes and copies that make a record obsolete are durable when do returns.
+	err = o.do(ctx, func(s *state) error {
+		logBytes := s.logBytes
+		again = s.sweep(sweepLimit)
+		if s.logBytes != logBytes {
+			for key := range o.polls {
+				o.servePolls(key) // an expired message may have blocked its group
+			}
+		}
+		first = s.firstRecord
+		before = s.firstLive()
+		for record := range o.reading {
+			before = min(before, record)
+		}
+		return nil
+	})
+	if err != nil {
+		return false, err
+	}
+	if before > first {
+		if err := o.store.trim(ctx, before); err != nil {
+			return false, err
+		}
+	}
+	var numbers []uint64
+	o.inspect(func(s *state) {
+		if before > first {
+			s.dropRecords(before)
+		}
+		numbers = s.recordsToClean(o.committed)
+	})
+	if len(numbers) == 0 {
+		return again, nil
+	}
+	// If a slow receive holds the trim back, copying more immediately would only grow the log.
+	return again || numbers[0] == before, o.copyForward(ctx, numbers)
+}
+
+func (o *owner) copyForward(ctx context.Context, numbers []uint64) error {
+	var last *commit
+	for record, err := range o.store.fetchAll(ctx, slices.Values(numbers)) {
+		if err == nil {
+			last, err = o.change(func(s *state) error { return s.copyForward(record.number, record.data) })
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return last.wait(ctx)
+}

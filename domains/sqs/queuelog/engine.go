@@ -1,0 +1,287 @@
+package queuelog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"log/slog"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
+	"github.com/mulgadc/spinifex/foundation/seal"
+	"github.com/mulgadc/spinifex/foundation/state/clustersize"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+)
+
+// logCount is part of the stored format: it decides which log has an account's messages.
+const logCount = 4
+
+// reloadPause separates the attempts to load a log.
+const reloadPause = 500 * time.Millisecond
+
+func logOf(account string) int { return int(crc32.ChecksumIEEE([]byte(account)) % logCount) }
+
+// Engine is a daemon's access to the messages of all queues. It is safe for concurrent use.
+type Engine struct {
+	sealer *seal.Sealer
+	tokens tokens
+	logger *slog.Logger
+	logs   [logCount]*logSlot
+
+	// These are unset in a standalone engine.
+	streams *kvstore.Logs
+	leases  *kvsync.LeaseGroup
+	rpc     rpc.Endpoint
+
+	followersMu sync.RWMutex
+	followers   map[*func(string)]string
+}
+
+// logSlot is what a daemon knows about one log.
+type logSlot struct {
+	id string
+	// used is closed once the log is known to exist.
+	used     chan struct{}
+	markUsed func()
+	creating chan struct{} // holds a value while this daemon creates the log
+
+	mu    sync.Mutex // guards everything below
+	owner *owner     // nil unless this daemon serves the log
+	// failure is why this daemon last failed to load or append, until it serves the log again.
+	failure error
+	// changed is closed and replaced when the log gets a new owner.
+	changed chan struct{}
+}
+
+// New returns a daemon's engine. It does no I/O.
+func New(host domainapi.Host, leases *kvsync.LeaseGroup, size clustersize.Size) (*Engine, error) {
+	e, err := NewStandalone(host.Sealer, host.Log)
+	if err != nil {
+		return nil, err
+	}
+	// The streams have no size limit, because a full stream would also refuse the deletes that free it.
+	e.streams = kvstore.NewLogs(host.RPC.Conn.JetStream(), size, "sqs", -1)
+	e.leases = leases
+	e.rpc = host.RPC
+	return e, nil
+}
+
+// NewStandalone returns an engine without NATS, which serves calls while RunStandalone runs. See queuelogtest.
+func NewStandalone(sealer *seal.Sealer, logger *slog.Logger) (*Engine, error) {
+	tokens, err := newTokens(sealer)
+	if err != nil {
+		return nil, fmt.Errorf("derive the keys of the queue logs: %w", err)
+	}
+	e := &Engine{sealer: sealer, tokens: tokens, logger: logger, followers: map[*func(string)]string{}}
+	for i := range e.logs {
+		l := &logSlot{
+			id:       strconv.Itoa(i),
+			used:     make(chan struct{}),
+			creating: make(chan struct{}, 1),
+			changed:  make(chan struct{}),
+		}
+		l.markUsed = sync.OnceFunc(func() { close(l.used) })
+		e.logs[i] = l
+	}
+	return e, nil
+}
+
+// RunStandalone owns all logs without leases until ctx ends. open returns the log with an ID.
+func (e *Engine) RunStandalone(ctx context.Context, open func(id string) Log) {
+	var owners sync.WaitGroup
+	for _, l := range e.logs {
+		owners.Go(func() {
+			for log := open(l.id); ctx.Err() == nil; pause(ctx, reloadPause) {
+				l.setFailure(e.own(ctx, l, log, func() bool { return true }))
+			}
+		})
+	}
+	owners.Wait()
+}
+
+// Loops returns the loops that a daemon must run.
+func (e *Engine) Loops() []domainapi.Loop {
+	return []domainapi.Loop{
+		domainapi.Serve("sqs.notices", e.rpc, noticeMethod(), e.handleNotice),
+		{Name: OwnerLoop, Run: e.campaign},
+	}
+}
+
+// campaign competes for the lease of each log, from the moment that the log exists.
+func (e *Engine) campaign(ctx context.Context) error {
+	if err := e.findLogs(ctx); err != nil {
+		return err
+	}
+	var campaigns sync.WaitGroup
+	for _, l := range e.logs {
+		campaigns.Go(func() {
+			select {
+			case <-l.used:
+			case <-ctx.Done():
+				return
+			}
+			lease := e.leases.Get(l.id)
+			kvsync.RunElection(ctx, lease, func(term context.Context) error { return e.lead(term, l, lease) }, nil)
+		})
+	}
+	campaigns.Wait()
+	return context.Cause(ctx)
+}
+
+// findLogs marks the logs that exist.
+func (e *Engine) findLogs(ctx context.Context) error {
+	ids, err := e.streams.List(ctx)
+	for _, l := range e.logs {
+		if slices.Contains(ids, l.id) {
+			l.markUsed()
+		}
+	}
+	return err
+}
+
+// lead serves a log for one term of its lease, and loads it again after each failure.
+func (e *Engine) lead(ctx context.Context, l *logSlot, lease *kvsync.Lease) error {
+	defer l.setFailure(nil)
+	for {
+		log, err := e.streams.Open(ctx, l.id, e.rpc.Node)
+		if err == nil {
+			err = e.own(ctx, l, log, lease.Held)
+			log.Close()
+		}
+		if ctx.Err() != nil {
+			return nil
+		}
+		if l.setFailure(err) {
+			e.logger.Warn("cannot serve the queue log; retrying", "log", l.id, "error", err)
+		}
+		if !pause(ctx, reloadPause) {
+			return nil
+		}
+	}
+}
+
+// own takes a log over and serves it until ctx ends or an append fails.
+func (e *Engine) own(ctx context.Context, l *logSlot, log Log, held func() bool) error {
+	store := newStore(log, LeasePrefix+l.id, e.sealer)
+	loaded, err := store.takeOver(ctx)
+	if err != nil {
+		return err
+	}
+	o := newOwner(store, loaded, e.tokens, held, e.logger.With("log", l.id))
+	l.setOwner(o)
+	defer l.setOwner(nil)
+	e.announceQueues(l)
+	if e.streams == nil {
+		return o.run(ctx)
+	}
+	// The server outlives the owner, so that forwarded calls learn how they ended.
+	serving, stop := context.WithCancel(context.WithoutCancel(ctx))
+	var server sync.WaitGroup
+	defer server.Wait()
+	defer stop()
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	server.Go(func() { fail(e.serve(serving, l, o)) })
+	return o.run(ctx)
+}
+
+func (l *logSlot) isUsed() bool {
+	select {
+	case <-l.used:
+		return true
+	default:
+		return false
+	}
+}
+
+func (l *logSlot) setOwner(o *owner) {
+	l.mu.Lock()
+	l.owner = o
+	l.failure = nil
+	l.mu.Unlock()
+	if o != nil {
+		l.ownerChanged()
+	}
+}
+
+func (l *logSlot) ownerChanged() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	close(l.changed)
+	l.changed = make(chan struct{})
+}
+
+// setFailure reports whether the log was healthy before.
+func (l *logSlot) setFailure(err error) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	healthy := l.failure == nil
+	l.failure = err
+	return healthy
+}
+
+func (l *logSlot) current() (o *owner, changed <-chan struct{}, failure error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.owner, l.changed, l.failure
+}
+
+// inspect calls read with the log's state if this daemon owns the log.
+func (l *logSlot) inspect(read func(*state)) {
+	if o, _, _ := l.current(); o != nil {
+		o.inspect(read)
+	}
+}
+
+// Health returns the check that reports logs which their owner cannot serve, and accounts near their limit.
+func (e *Engine) Health() []domainapi.HealthCheck {
+	return []domainapi.HealthCheck{{Name: "sqs.logs", Find: e.findProblems}}
+}
+
+func (e *Engine) findProblems(ctx context.Context) (problems []domainapi.Problem, _ error) {
+	for _, l := range e.logs {
+		if err := e.probe(ctx, l); err != nil {
+			problems = append(problems, domainapi.Problem{
+				Resource: "queue log " + l.id,
+				Severity: domainapi.Critical,
+				Detail:   "does not serve its queues: " + err.Error(),
+				Remedy:   "spinifex locks ls",
+				Grace:    time.Minute,
+			})
+		}
+		l.inspect(func(s *state) {
+			for account, used := range s.accounts {
+				if used.messages > MaxAccountMessages*8/10 || used.bytes > MaxAccountBytes*8/10 {
+					problems = append(problems, domainapi.Problem{
+						Account:  account,
+						Resource: "message storage",
+						Severity: domainapi.Warning,
+						Detail:   "is more than 80% full; sends fail at the limit",
+						Remedy:   "aws sqs purge-queue --queue-url URL",
+					})
+				}
+			}
+		})
+	}
+	return problems, nil
+}
+
+// probe checks that a log which is in use has an owner that responds.
+func (e *Engine) probe(ctx context.Context, l *logSlot) error {
+	o, changed, failure := l.current()
+	if o != nil || failure != nil || e.streams == nil || !l.isUsed() {
+		return failure
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	if _, err := e.forward(ctx, l, changed, &request{Call: callStats}); err != nil {
+		return errors.New("no owner responds")
+	}
+	return nil
+}

@@ -1,0 +1,304 @@
+package queuelog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+)
+
+const (
+	// maxDrafts bounds the memory of the changes that wait for the disk.
+	maxDrafts = 32
+	// maxLogItems and maxLogBytes limit what all accounts of one log store. Items are messages and memos.
+	maxLogItems = 5_000_000
+	maxLogBytes = 64 << 30
+)
+
+// errNotOwner means that a call was not executed, so it can be sent again.
+var errNotOwner = errors.New("this daemon does not own the log")
+
+// commit tells the calls that depend on a record whether it reached the log.
+type commit struct {
+	done chan struct{}
+	err  error
+}
+
+// wait returns once the record is durable. A nil commit already is.
+func (c *commit) wait(ctx context.Context) error {
+	if c == nil {
+		return nil
+	}
+	select {
+	case <-c.done:
+		return c.err
+	case <-ctx.Done():
+		return fmt.Errorf("%w: %w", ErrUnavailable, context.Cause(ctx))
+	}
+}
+
+// owner serves one log from a takeover until the first failure. Calls change the state immediately and then wait for
+// their record. The state is never rolled back: after a failed append, a new owner value is loaded from the log.
+type owner struct {
+	store  *store
+	tokens tokens
+	logger *slog.Logger
+	// held reports whether the lease is still valid.
+	held func() bool
+	// work is signalled when there are drafts.
+	work chan struct{}
+
+	mu    sync.Mutex // guards everything below
+	state *state     // nil once the owner has stopped
+	// committed is the number of the last durable record. commits has the later ones that a call waits for.
+	committed uint64
+	commits   map[uint64]*commit
+	polls     map[queueKey]*pollList
+	// reading counts the receives that still have to read a body, by their oldest record.
+	reading map[uint64]int
+}
+
+func newOwner(store *store, loaded *state, tokens tokens, held func() bool, logger *slog.Logger) *owner {
+	return &owner{
+		store:     store,
+		tokens:    tokens,
+		logger:    logger,
+		held:      held,
+		work:      make(chan struct{}, 1),
+		state:     loaded,
+		committed: loaded.lastRecord(),
+		commits:   map[uint64]*commit{},
+		polls:     map[queueKey]*pollList{},
+		reading:   map[uint64]int{},
+	}
+}
+
+// run appends drafts and cleans the log until ctx ends or an append fails.
+func (o *owner) run(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	var cleaner sync.WaitGroup
+	cleaner.Go(func() { o.maintain(ctx) })
+	err := o.appendDrafts(ctx)
+	o.stop(err)
+	cancel()
+	cleaner.Wait()
+	return err
+}
+
+func (o *owner) appendDrafts(ctx context.Context) error {
+	for ctx.Err() == nil {
+		d := o.takeDraft()
+		if d == nil {
+			select {
+			case <-o.work:
+			case <-ctx.Done():
+			}
+			continue
+		}
+		if err := o.store.append(ctx, d.number, d.data); err != nil {
+			return err
+		}
+		o.mu.Lock()
+		o.committed = d.number
+		if c := o.commits[d.number]; c != nil {
+			delete(o.commits, d.number)
+			close(c.done)
+		}
+		o.mu.Unlock()
+	}
+	return context.Cause(ctx)
+}
+
+func (o *owner) takeDraft() *draft {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if len(o.state.drafts) == 0 {
+		return nil
+	}
+	d := o.state.drafts[0]
+	o.state.drafts[0] = nil
+	o.state.drafts = o.state.drafts[1:]
+	return d
+}
+
+// stop fails the calls that wait.
+func (o *owner) stop(cause error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	neverSent := o.state.lastRecord() + 1 - uint64(len(o.state.drafts))
+	for number, c := range o.commits {
+		switch {
+		case errors.Is(cause, ErrFull), errors.Is(cause, ErrTooLarge):
+			c.err = cause
+		case number >= neverSent:
+			c.err = errNotOwner
+		default:
+			// Even errFenced leaves a doubt: the record may have been written, and trimmed by the next owner.
+			c.err = fmt.Errorf("%w: %w", ErrUnavailable, cause)
+		}
+		close(c.done)
+	}
+	for _, polls := range o.polls {
+		polls.fail(errNotOwner)
+	}
+	o.state = nil
+	o.commits = nil
+	o.polls = nil
+}
+
+// change runs a command on the state, and returns the commit that its result depends on.
+func (o *owner) change(command func(*state) error) (*commit, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.state == nil || !o.held() {
+		return nil, errNotOwner
+	}
+	if len(o.state.drafts) > 2*maxDrafts {
+		return nil, ErrOverloaded
+	}
+	o.state.begin(time.Now())
+	err := command(o.state)
+	return o.pendingLocked(), err
+}
+
+// pendingLocked returns the commit of everything that the state contains now.
+func (o *owner) pendingLocked() *commit {
+	number := o.state.lastRecord()
+	if number == o.committed {
+		return nil
+	}
+	if o.commits[number] == nil {
+		o.commits[number] = &commit{done: make(chan struct{})}
+		select {
+		case o.work <- struct{}{}:
+		default:
+		}
+	}
+	return o.commits[number]
+}
+
+// do runs a command and waits until its result is durable.
+func (o *owner) do(ctx context.Context, command func(*state) error) error {
+	c, err := o.change(command)
+	if err != nil {
+		return err
+	}
+	return c.wait(ctx)
+}
+
+// execute serves a request.
+func (o *owner) execute(ctx context.Context, r *request) (response, error) {
+	var out response
+	var err error
+	switch r.Call {
+	case callSend:
+		out.Sent, err = o.send(ctx, r.Queue, r.Messages)
+	case callReceive:
+		out.Messages, err = o.receive(ctx, r.Queue, r.Receive)
+	case callDelete, callChangeVisibility:
+		out.Results, err = o.settle(ctx, r)
+	case callStats:
+		err = o.do(ctx, func(s *state) error {
+			if q := s.lookup(r.Queue); q != nil {
+				out.Stats = s.stats(q)
+			}
+			return nil
+		})
+	default:
+		err = o.do(ctx, func(s *state) error { return o.administer(s, r) })
+	}
+	return out, err
+}
+
+func (o *owner) administer(s *state, r *request) error {
+	s.openDraft() // even without a change, only an append proves that no other owner has newer messages
+	switch r.Call {
+	case callConfigure:
+		s.lookup(r.Queue)
+	case callPurge:
+		s.purgeQueue(r.Queue.key())
+	case callDrop:
+		s.dropQueue(r.Queue.key())
+	case callDropAccount:
+		s.dropAccount(r.Queue.Account)
+	default:
+		return fmt.Errorf("unknown call %q", r.Call)
+	}
+	o.servePolls(r.Queue.key())
+	return nil
+}
+
+// admit rejects a send that exceeds a limit. Other calls have no such limits, so consumers can always free space.
+func admit(s *state, account string) error {
+	used := s.accounts[account]
+	switch {
+	case len(s.drafts) > maxDrafts:
+		return ErrOverloaded
+	case used.messages >= MaxAccountMessages, used.bytes >= MaxAccountBytes:
+		return fmt.Errorf("%w: the queues of an account can store %d messages and %d GiB",
+			ErrFull, MaxAccountMessages, MaxAccountBytes>>30)
+	case len(s.messages)+len(s.memos) >= maxLogItems, s.liveBytes >= maxLogBytes:
+		return fmt.Errorf("%w: the log that this account shares with others has reached its limit", ErrFull)
+	}
+	return nil
+}
+
+func (o *owner) send(ctx context.Context, q Queue, messages []Outgoing) ([]Sent, error) {
+	var results []stored
+	err := o.do(ctx, func(s *state) (err error) {
+		if err := admit(s, q.Account); err != nil {
+			return err
+		}
+		results, err = s.send(q, messages)
+		o.servePolls(q.key())
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	sent := make([]Sent, len(results))
+	for i, r := range results {
+		sent[i] = Sent{ID: o.tokens.messageID(q.Account, r.number), Sequence: r.number, Duplicate: r.duplicate}
+	}
+	return sent, nil
+}
+
+// settle deletes messages or changes their visibility.
+func (o *owner) settle(ctx context.Context, r *request) ([]errorCode, error) {
+	key := r.Queue.key()
+	results := make([]errorCode, len(r.Changes))
+	receipts := make([]receipt, len(r.Changes))
+	for i, change := range r.Changes {
+		var err error
+		receipts[i], err = o.tokens.parseHandle(key, change.Receipt)
+		results[i] = codeOf(err)
+	}
+	err := o.do(ctx, func(s *state) error {
+		for i, change := range r.Changes {
+			if results[i] != "" {
+				continue
+			}
+			s.openDraft() // a message that is unknown here may exist at a newer owner
+			if r.Call == callDelete {
+				results[i] = codeOf(s.delete(r.Queue, receipts[i]))
+			} else {
+				results[i] = codeOf(s.changeVisibility(r.Queue, receipts[i], change.Timeout))
+			}
+		}
+		o.servePolls(key)
+		return nil
+	})
+	return results, err
+}
+
+// inspect calls read with the state, unless the owner has stopped.
+func (o *owner) inspect(read func(*state)) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.state != nil {
+		o.state.now = time.Now().UnixMilli()
+		read(o.state)
+	}
+}

@@ -1,0 +1,204 @@
+package queuelog
+
+import (
+	"container/list"
+	"context"
+	"fmt"
+	"time"
+)
+
+// poll is a receive. A long poll waits in a pollList, and the call that makes a message visible serves it, so the send
+// and the receive share one record.
+type poll struct {
+	gone  func() error // not nil once the caller has gone
+	queue Queue
+	opts  ReceiveOptions
+	entry *list.Element // nil unless the poll waits
+	// served is closed once the fields below are final.
+	served     chan struct{}
+	deliveries []delivery
+	commit     *commit
+	err        error
+}
+
+// pollList has the waiting polls of a queue, oldest first.
+type pollList struct {
+	waiting list.List
+	// timer fires when the next hidden message becomes visible.
+	timer *time.Timer
+}
+
+func (l *pollList) finish(p *poll) {
+	l.waiting.Remove(p.entry)
+	p.entry = nil
+	close(p.served)
+}
+
+// canServe reports whether a queue, which may be nil, has a message for the first poll.
+func (l *pollList) canServe(q *queue) bool {
+	first := l.waiting.Front()
+	return q != nil && first != nil && q.next(nil) != nil && !q.atLimit(first.Value.(*poll).opts)
+}
+
+func (l *pollList) fail(err error) {
+	l.timer.Stop()
+	for l.waiting.Len() > 0 {
+		p := l.waiting.Front().Value.(*poll)
+		p.err = err
+		l.finish(p)
+	}
+}
+
+func (o *owner) receive(ctx context.Context, q Queue, opts ReceiveOptions) ([]Message, error) {
+	p := &poll{gone: ctx.Err, queue: q, opts: opts, served: make(chan struct{})}
+	waits := false
+	_, err := o.change(func(*state) error {
+		waits = !o.try(p) && opts.Wait > 0
+		if waits {
+			o.enqueue(p)
+		}
+		o.servePolls(q.key())
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	if waits {
+		o.await(ctx, p)
+	}
+	if len(p.deliveries) == 0 {
+		return nil, p.err
+	}
+	defer o.doneReading(oldestRecord(p.deliveries))
+	if err := p.commit.wait(ctx); err != nil {
+		return nil, err
+	}
+	return o.readMessages(ctx, q, p.deliveries)
+}
+
+// try runs a receive, and reports whether it has a result. The caller holds o.mu.
+func (o *owner) try(p *poll) bool {
+	p.deliveries, p.err = o.state.receive(p.queue, p.opts)
+	if len(p.deliveries) > 0 {
+		p.commit = o.pendingLocked()
+		o.reading[oldestRecord(p.deliveries)]++
+	}
+	if redrive := p.opts.Redrive; redrive != nil {
+		// The receive may have moved messages. The target's polls are served later, because queues can form a cycle.
+		target := redrive.Target.key()
+		if polls := o.polls[target]; polls != nil && polls.canServe(o.state.queues[target]) {
+			polls.timer.Reset(0)
+		}
+	}
+	return len(p.deliveries) > 0 || p.err != nil
+}
+
+func (o *owner) enqueue(p *poll) {
+	key := p.queue.key()
+	polls := o.polls[key]
+	if polls == nil {
+		polls = &pollList{}
+		polls.timer = time.AfterFunc(time.Hour, func() { o.wake(key) })
+		o.polls[key] = polls
+	}
+	p.entry = polls.waiting.PushBack(p)
+}
+
+// wake serves the polls of a queue without a call.
+func (o *owner) wake(key queueKey) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.state != nil && o.held() {
+		o.state.begin(time.Now())
+		o.servePolls(key)
+		o.pendingLocked()
+	}
+}
+
+// servePolls gives the visible messages of a queue to its waiting polls. The caller holds o.mu.
+func (o *owner) servePolls(key queueKey) {
+	polls := o.polls[key]
+	if polls == nil {
+		return
+	}
+	for polls.waiting.Len() > 0 {
+		p := polls.waiting.Front().Value.(*poll)
+		if p.gone() == nil && !o.try(p) {
+			break
+		}
+		polls.finish(p)
+	}
+	q := o.state.queues[key]
+	switch {
+	case polls.waiting.Len() == 0:
+		polls.timer.Stop()
+		delete(o.polls, key)
+	case polls.canServe(q):
+		polls.timer.Reset(time.Millisecond) // the receive stopped at maxSkipped
+	case q != nil && q.hidden.len() > 0:
+		polls.timer.Reset(max(time.Until(time.UnixMilli(q.hidden.first().hiddenUntil())), time.Millisecond))
+	}
+}
+
+// await returns when a poll has been served, or has left its list.
+func (o *owner) await(ctx context.Context, p *poll) {
+	timeout := time.NewTimer(p.opts.Wait)
+	defer timeout.Stop()
+	select {
+	case <-p.served:
+		return
+	case <-timeout.C:
+	case <-ctx.Done():
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if p.entry == nil {
+		return
+	}
+	polls := o.polls[p.queue.key()]
+	polls.finish(p)
+	if polls.waiting.Len() == 0 {
+		polls.timer.Stop()
+		delete(o.polls, p.queue.key())
+	}
+}
+
+func oldestRecord(deliveries []delivery) uint64 {
+	oldest := deliveries[0].body.record
+	for _, d := range deliveries {
+		oldest = min(oldest, d.body.record)
+	}
+	return oldest
+}
+
+func (o *owner) doneReading(record uint64) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.reading[record]--
+	if o.reading[record] == 0 {
+		delete(o.reading, record)
+	}
+}
+
+func (o *owner) readMessages(ctx context.Context, q Queue, deliveries []delivery) ([]Message, error) {
+	messages := make([]Message, len(deliveries))
+	for i, d := range deliveries {
+		messages[i] = Message{
+			ID:               o.tokens.messageID(q.Account, d.number),
+			Sequence:         d.progress.sequence,
+			Receipt:          o.tokens.handle(q.key(), d.receipt),
+			Receives:         int(d.receives),
+			SentAt:           time.UnixMilli(d.progress.sent),
+			FirstReceivedAt:  time.UnixMilli(d.progress.firstReceive),
+			DeadLetterSource: d.source,
+		}
+		record, err := o.store.read(ctx, d.body.record)
+		if err == nil {
+			err = decodeBody(record[d.body.offset:d.body.offset+d.body.size], &messages[i])
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
+		}
+	}
+	return messages, nil
+}

@@ -1,0 +1,151 @@
+package workqueue
+
+import (
+	"context"
+	"errors"
+	"runtime/debug"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/sqs/queuelog"
+	"github.com/mulgadc/spinifex/domains/sqs/sqsapi"
+)
+
+const (
+	handlerTimeout = 45 * time.Second
+	// visibility is how long an item waits for its next attempt if its daemon dies.
+	visibility = time.Minute
+	// maxRetryDelay is the longest wait that the engine accepts after a handler has used all its time.
+	maxRetryDelay = queuelog.MaxVisibility - visibility
+	pollWait      = 20 * time.Second
+	failurePause  = time.Second
+	// shutdownGrace is how long a finished item may take to be deleted while the daemon stops.
+	shutdownGrace = 2 * time.Second
+
+	// The accounts that have items share totalHandlers evenly, within the limits for one account.
+	totalHandlers      = 1024
+	minAccountHandlers = 2
+	maxAccountHandlers = 64
+)
+
+// consumer runs one queue's items on one daemon.
+type consumer struct {
+	*Queues
+	name    string
+	handle  sqsapi.Handler
+	running sync.WaitGroup
+
+	mu sync.Mutex // guards accounts
+	// accounts has the accounts whose items a goroutine receives.
+	accounts map[string]bool
+}
+
+// Consume implements sqsapi.WorkQueues.
+func (w *Queues) Consume(ctx context.Context, queue string, handle sqsapi.Handler) error {
+	c := &consumer{Queues: w, name: queue, handle: handle, accounts: map[string]bool{}}
+	stop := w.engine.Follow(IDPrefix+queue, func(account string) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if !c.accounts[account] {
+			c.accounts[account] = true
+			c.running.Go(func() { c.serveAccount(ctx, queueOf(queue, account)) })
+		}
+	})
+	<-ctx.Done()
+	stop()
+	c.running.Wait()
+	return context.Cause(ctx)
+}
+
+// share returns how many handlers an account may run. It returns 0, and forgets the account, if it has no items here.
+func (c *consumer) share(q queuelog.Queue) int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.engine.HasLocal(q) {
+		delete(c.accounts, q.Account)
+		return 0
+	}
+	return min(max(totalHandlers/len(c.accounts), minAccountHandlers), maxAccountHandlers)
+}
+
+func (c *consumer) serveAccount(ctx context.Context, q queuelog.Queue) {
+	var busy atomic.Int64
+	freed := make(chan struct{}, 1)
+	for ctx.Err() == nil {
+		share := c.share(q)
+		if share == 0 {
+			return
+		}
+		free := share - int(busy.Load())
+		if free <= 0 {
+			select {
+			case <-freed:
+			case <-ctx.Done():
+			}
+			continue
+		}
+		messages, err := c.engine.Receive(ctx, q, queuelog.ReceiveOptions{
+			Max:         free,
+			Visibility:  visibility,
+			Wait:        pollWait,
+			OnePerGroup: true,
+			Unlimited:   true, // items that wait for a retry count as in flight
+		})
+		if err != nil && ctx.Err() == nil {
+			c.log.Warn("cannot receive work items; retrying", "queue", c.name, "account", q.Account, "error", err)
+			select {
+			case <-time.After(failurePause):
+			case <-ctx.Done():
+			}
+		}
+		for _, m := range messages {
+			busy.Add(1)
+			c.running.Go(func() {
+				c.settle(ctx, q, m, c.attempt(ctx, q, m))
+				busy.Add(-1)
+				select {
+				case freed <- struct{}{}:
+				default:
+				}
+			})
+		}
+	}
+}
+
+// attempt calls the handler. An item that makes it panic is retried later, and does not stop the daemon.
+func (c *consumer) attempt(ctx context.Context, q queuelog.Queue, m queuelog.Message) (wait time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, handlerTimeout)
+	defer cancel()
+	defer func() {
+		if value := recover(); value != nil {
+			c.log.Error("work item handler panicked", "queue", c.name, "account", q.Account,
+				"panic", value, "stack", string(debug.Stack()))
+			wait = time.Duration(m.Receives) * visibility
+		}
+	}()
+	return c.handle(ctx, sqsapi.Delivery{Account: q.Account, Body: m.Payload, Attempt: m.Receives, EnqueuedAt: m.SentAt})
+}
+
+// settle deletes an item or schedules its next attempt. If that fails, the item is delivered again.
+func (c *consumer) settle(daemon context.Context, q queuelog.Queue, m queuelog.Message, wait time.Duration) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(daemon))
+	defer cancel()
+	defer context.AfterFunc(daemon, func() { time.AfterFunc(shutdownGrace, cancel) })()
+
+	var results []error
+	var err error
+	if wait < 0 {
+		results, err = c.engine.Delete(ctx, q, []string{m.Receipt})
+	} else {
+		change := queuelog.VisibilityChange{Receipt: m.Receipt, Timeout: min(wait, maxRetryDelay)}
+		results, err = c.engine.ChangeVisibility(ctx, q, []queuelog.VisibilityChange{change})
+	}
+	if err == nil {
+		err = results[0]
+	}
+	if err != nil && !errors.Is(err, queuelog.ErrMessageGone) && daemon.Err() == nil {
+		c.log.Warn("cannot record the result of a work item; it will be delivered again",
+			"queue", c.name, "account", q.Account, "error", err)
+	}
+}

@@ -1,0 +1,95 @@
+// Package workqueue implements sqsapi.WorkQueues on the message engine.
+//
+// A work queue is one FIFO queue for each account, with the ID "work/<name>". An item without a group gets a group of
+// its own. The daemon that owns an account's log runs that account's items, so an idle queue needs no polling, and each
+// account has its own share of the handlers.
+package workqueue
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/domains/sqs/queuelog"
+	"github.com/mulgadc/spinifex/domains/sqs/sqsapi"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
+)
+
+// IDPrefix starts the engine's IDs of all work queues.
+const IDPrefix = "work/"
+
+const retention = 14 * 24 * time.Hour
+
+// ErrNotEnabled means that some node still runs a release without queues.
+var ErrNotEnabled = errors.New("work queues are unavailable until every node has been upgraded")
+
+// Queues implements sqsapi.WorkQueues.
+type Queues struct {
+	engine        *queuelog.Engine
+	formatEnabled func(formats.Feature) bool
+	log           *slog.Logger
+}
+
+var _ sqsapi.WorkQueues = (*Queues)(nil)
+
+// New returns the work queues of a daemon. It does no I/O.
+func New(host domainapi.Host, engine *queuelog.Engine) *Queues {
+	return &Queues{engine: engine, formatEnabled: host.FormatEnabled, log: host.Log}
+}
+
+func queueOf(name, account string) queuelog.Queue {
+	return queuelog.Queue{Account: account, ID: IDPrefix + name, FIFO: true, Retention: retention}
+}
+
+// Enqueue implements sqsapi.WorkQueues.
+func (w *Queues) Enqueue(ctx context.Context, queue string, items ...sqsapi.Item) error {
+	if len(items) > 0 && !w.formatEnabled(formats.Queues) {
+		return ErrNotEnabled
+	}
+	var accounts []string
+	messages := map[string][]queuelog.Outgoing{}
+	for _, item := range items {
+		if len(item.Body) > sqsapi.MaxItemBytes {
+			return fmt.Errorf("enqueue to %s: %w: an item has %d bytes, and the limit is %d",
+				queue, queuelog.ErrTooLarge, len(item.Body), sqsapi.MaxItemBytes)
+		}
+		if messages[item.Account] == nil {
+			accounts = append(accounts, item.Account)
+		}
+		messages[item.Account] = append(messages[item.Account], outgoing(item))
+	}
+	for _, account := range accounts {
+		for rest := messages[account]; len(rest) > 0; {
+			n := batchSize(rest)
+			if _, err := w.engine.Send(ctx, queueOf(queue, account), rest[:n]); err != nil {
+				return fmt.Errorf("enqueue to %s: %w", queue, err)
+			}
+			rest = rest[n:]
+		}
+	}
+	return nil
+}
+
+func outgoing(item sqsapi.Item) queuelog.Outgoing {
+	group := "named/" + item.Group
+	if item.Group == "" {
+		group = rand.Text()
+	}
+	return queuelog.Outgoing{Payload: item.Body, Delay: item.Delay, Group: group, DedupID: item.DeduplicationID}
+}
+
+// batchSize returns how many of the messages fit into one send.
+func batchSize(messages []queuelog.Outgoing) int {
+	bytes := 0
+	for i, m := range messages {
+		bytes += len(m.Payload)
+		if i == queuelog.MaxBatch || bytes > queuelog.MaxSendBytes {
+			return i
+		}
+	}
+	return len(messages)
+}

@@ -89,7 +89,7 @@ func (s *Service) describeForAuthorization(
 		describeRetirement(call, query, snap, k, facts)
 		return
 	}
-	if k.allowsThroughService(call, operation) {
+	if k.allowsThroughService(call, operation) || deliversForTopic(call, operation, query.Conditions) {
 		facts.Policy.Grants = []aws.Grant{grantToCaller(call)}
 		return
 	}
@@ -98,6 +98,17 @@ func (s *Service) describeForAuthorization(
 			g.addTo(facts, call, g.Grantee)
 		}
 	}
+}
+
+// deliversForTopic reports whether SNS is decrypting a topic's data key to deliver its messages. As in AWS, that needs no
+// statement in the key policy: the publisher was authorized when it generated the data key.
+func deliversForTopic(call *aws.Call, operation string, request conditions) bool {
+	return operation == api.OpDecrypt &&
+		call.IsService() &&
+		!call.NeedsPolicy &&
+		call.Principal == "sns.amazonaws.com" &&
+		call.SourceARN != "" &&
+		contextOf(request)["aws:sns:topicArn"] == call.SourceARN
 }
 
 // describeRetirement lets a grant's retiring principal, its issuing account and possibly its grantee retire it.

@@ -48,6 +48,8 @@ func correctS3Model(m *models.Service) {
 	m.Shapes["BucketLocationConstraint"].Enum = nil // the operator names the region
 	m.Shapes["BucketCannedACL"].Enum = append([]string{"log-delivery-write"}, m.Shapes["ObjectCannedACL"].Enum...)
 	m.Shapes["Tagging"].Required = nil // no TagSet means no tags
+	// S3 responds with "Prefix", and accepts any case.
+	m.Shapes["FilterRuleName"].Enum = nil
 	for name, op := range m.Operations {
 		if root := models.S3Root(name); root != "" {
 			op.Output.LocationName = root

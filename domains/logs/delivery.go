@@ -29,7 +29,7 @@ func (s *Service) MayDeliver(ctx context.Context, to logsapi.Target) (bool, erro
 }
 
 // checkDelivery stops a running delivery only for an explicit Deny. It may have been set up without a policy, and a
-// later policy for another group must not end it.
+// later policy for another group must not end it. A target with NeedsPolicy must be allowed each time.
 func (s *Service) checkDelivery(ctx context.Context, to logsapi.Target) error {
 	if to.Service == "" {
 		return nil
@@ -37,6 +37,9 @@ func (s *Service) checkDelivery(ctx context.Context, to logsapi.Target) error {
 	decision, err := s.decideDelivery(ctx, to)
 	if err == nil && decision.denied {
 		return aws.Errorf("AccessDeniedException", "A resource policy denies %s access to the log group.", to.Service)
+	}
+	if err == nil && to.NeedsPolicy && !decision.allowed {
+		return aws.Errorf("AccessDeniedException", "No resource policy allows %s to write to the log group.", to.Service)
 	}
 	return answer(err)
 }

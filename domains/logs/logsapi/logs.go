@@ -39,6 +39,8 @@ type Target struct {
 	// resource policies can then deny the delivery. SourceARN is the resource that the events are about.
 	Service   string `json:"service,omitzero"`
 	SourceARN string `json:"source_arn,omitzero"`
+	// NeedsPolicy also rejects the delivery unless a resource policy allows Service.
+	NeedsPolicy bool `json:"needs_policy,omitzero"`
 }
 
 // Batch is events for one stream, of any number and in any order. Empty messages are dropped, those above MaxMessage

@@ -56,6 +56,11 @@ func queryKinds() []kind {
 		describe: ec2("DescribeNetworkInterfaces&NetworkInterfaceId.1={id}"),
 		id:       `<networkInterfaceId>(.*?)<`,
 	}, {
+		name:     "volume",
+		create:   ec2("CreateVolume&AvailabilityZone=us-east-1a&Size=1&ClientToken={name}"),
+		describe: ec2("DescribeVolumes&VolumeId.1={id}"),
+		id:       `<volumeId>(.*?)<`,
+	}, {
 		name:     "key-pair",
 		create:   ec2("ImportKeyPair&KeyName={name}&PublicKeyMaterial=" + material),
 		describe: ec2("DescribeKeyPairs&KeyName.1={id}"),

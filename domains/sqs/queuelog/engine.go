@@ -275,7 +275,10 @@ func (e *Engine) findProblems(ctx context.Context) (problems []domainapi.Problem
 // probe checks that a log which is in use has an owner that responds.
 func (e *Engine) probe(ctx context.Context, l *logSlot) error {
 	o, changed, failure := l.current()
-	if o != nil || failure != nil || e.streams == nil || !l.isUsed() {
+	if o != nil {
+		return o.stalled()
+	}
+	if failure != nil || e.streams == nil || !l.isUsed() {
 		return failure
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -49,6 +50,8 @@ type owner struct {
 	held func() bool
 	// work is signalled when there are drafts.
 	work chan struct{}
+	// appending is when the append in progress began, or nil.
+	appending atomic.Pointer[time.Time]
 
 	mu    sync.Mutex // guards everything below
 	state *state     // nil once the owner has stopped
@@ -97,9 +100,11 @@ func (o *owner) appendDrafts(ctx context.Context) error {
 			}
 			continue
 		}
+		o.appending.Store(new(time.Now()))
 		if err := o.store.append(ctx, d.number, d.data); err != nil {
 			return err
 		}
+		o.appending.Store(nil)
 		o.mu.Lock()
 		o.committed = d.number
 		if c := o.commits[d.number]; c != nil {
@@ -109,6 +114,14 @@ func (o *owner) appendDrafts(ctx context.Context) error {
 		o.mu.Unlock()
 	}
 	return context.Cause(ctx)
+}
+
+// stalled returns an error if the current append has outlasted the calls that waited for it.
+func (o *owner) stalled() error {
+	if since := o.appending.Load(); since != nil && time.Since(*since) > callTimeout {
+		return errors.New("its stream does not accept writes")
+	}
+	return nil
 }
 
 func (o *owner) takeDraft() *draft {

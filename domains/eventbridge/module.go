@@ -1,25 +1,123 @@
-// Package eventbridge serves Amazon EventBridge.
 package eventbridge
 
 import (
+	"context"
+	"sync/atomic"
+
 	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/domains/eventbridge/targets"
+	"github.com/mulgadc/spinifex/domains/iam/accountapi"
+	"github.com/mulgadc/spinifex/domains/logs/logsapi"
 	"github.com/mulgadc/spinifex/domains/sqs/sqsapi"
+	"github.com/mulgadc/spinifex/foundation/aws/hosted"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// LeaseKey is the lease of the loop that routes the services' events and fires scheduled rules.
-const LeaseKey = "eventbridge.route"
+const (
+	// LeaseKey is the lease of the loop that routes the services' events and fires scheduled rules.
+	LeaseKey = "eventbridge.route"
+	// Bucket has all records of the service.
+	Bucket = "spinifex-eventbridge"
 
-// Service is the running service.
-type Service struct{}
+	signingName      = "events"
+	servicePrincipal = "events.amazonaws.com"
+	workQueue        = "eventbridge"
+	// bodyLimit fits a full PutEvents in which JSON escapes every byte.
+	bodyLimit = 7 * maxRequestSize
+)
+
+// Service runs the operations. It is safe for concurrent use, and works while its loops run.
+type Service struct {
+	host       domainapi.Host
+	lease      *kvsync.Lease
+	records    *records.Records
+	dispatcher *targets.Dispatcher
+	// routeFailure is why this node, as the leader, cannot route the stream of events. It is nil otherwise.
+	routeFailure atomic.Pointer[error]
+}
 
 // Module describes the service to every process.
-func Module() domainapi.Module { return domainapi.Module{Name: "eventbridge"} }
+func Module() domainapi.Module {
+	var s Service
+	return domainapi.Module{
+		Name:       "eventbridge",
+		Operations: s.operations(),
+		Gateway: func(domainapi.Host) hosted.Service {
+			return hosted.Service{BodyLimits: map[string]int64{signingName: bodyLimit}}
+		},
+		RetireMarkers: []string{Bucket},
+	}.WithResources(s.descriptors()...)
+}
 
-// Wire creates the daemon's Service.
-func Wire(host domainapi.Host, lease *kvsync.Lease, work sqsapi.WorkQueues, logs any) *Service {
-	return &Service{}
+// Wire creates the daemon's Service. lease has the key LeaseKey.
+func Wire(host domainapi.Host, lease *kvsync.Lease, work sqsapi.WorkQueues, logs logsapi.Writer) *Service {
+	s := &Service{
+		host:    host,
+		lease:   lease,
+		records: records.New(records.Options{Bucket: host.Bucket(Bucket), Kinds: kinds(), Log: host.Log}),
+	}
+	s.dispatcher = targets.New(targets.Options{
+		Host:    host,
+		Queues:  work,
+		Queue:   workQueue,
+		Service: servicePrincipal,
+		Logs:    logs,
+		Forward: s.forward,
+		Observe: s.observe,
+	})
+	return s
 }
 
 // Domain returns what the daemon runs.
-func (s *Service) Domain() domainapi.Domain { return domainapi.Domain{} }
+func (s *Service) Domain() domainapi.Domain {
+	return domainapi.Domain{
+		Operations: s.operations(),
+		Account:    accountapi.Part{Name: signingName, Remove: s.removeAccount},
+		Health: []domainapi.HealthCheck{
+			{Name: "eventbridge.rules", Find: s.findProblems},
+			s.dispatcher.Health("eventbridge.deliveries"),
+		},
+		Loops: []domainapi.Loop{
+			{Name: "eventbridge.records", Run: s.records.Run},
+			{Name: "eventbridge.deliver", Run: s.dispatcher.Run},
+			{Name: LeaseKey, Run: s.runRouter},
+		},
+	}.WithResources(s.descriptors()...)
+}
+
+// read returns the current records of an account, or an error if any of them is unreadable.
+func (s *Service) read(ctx context.Context, account string) (*records.Snapshot, error) {
+	now, err := s.records.Read(ctx, account)
+	if err != nil {
+		return nil, err
+	}
+	return now, now.Fault()
+}
+
+// change changes the records of an account, once every node knows them.
+func (s *Service) change(ctx context.Context, account string, decide func(*records.Tx) error) error {
+	if !s.host.FormatEnabled(formats.EventBridge) {
+		return invalid("EventBridge is not available until every node of the cloud is upgraded.")
+	}
+	_, err := records.Change(ctx, s.records, func(tx *records.Tx) (none, error) { return none{}, decide(tx) }, account)
+	return err
+}
+
+// removeAccount deletes an account's rules in changes, so that the router sees them go, and then its other keys.
+func (s *Service) removeAccount(ctx context.Context, account string) (left int, err error) {
+	left, err = records.Change(ctx, s.records, func(tx *records.Tx) (int, error) {
+		count := tx.Snapshot(account).Len(kindRule)
+		for r := range records.Each[rule](tx.Snapshot(account)) {
+			if tx.Room() > 0 {
+				tx.Delete(r)
+			}
+		}
+		return count, nil
+	}, account)
+	if left > 0 || err != nil {
+		return left, err
+	}
+	return accountapi.Records(s.host.Bucket(Bucket))(ctx, account)
+}

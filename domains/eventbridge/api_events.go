@@ -1,0 +1,294 @@
+package eventbridge
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/mulgadc/spinifex/domains/eventbridge/targets"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/events"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/events"
+	"github.com/mulgadc/spinifex/foundation/events/pattern"
+	"github.com/mulgadc/spinifex/foundation/metrics"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+)
+
+const (
+	// maxRequestSize bounds the entries of one PutEvents, as entrySize counts them.
+	maxRequestSize = 256 << 10
+	maxDetailType  = 128
+	maxSource      = 256
+)
+
+// entrySize is the size of an entry by AWS's formula.
+func entrySize(entry *api.PutEventsRequestEntry) int {
+	const timeSize = 14
+	size := len(resource.Value(entry.Source)) + len(resource.Value(entry.DetailType)) + len(resource.Value(entry.Detail))
+	if entry.Time != nil {
+		size += timeSize
+	}
+	for _, arn := range entry.Resources {
+		size += max(len(arn), 1)
+	}
+	return size
+}
+
+// missingField returns the name of a required field that an entry lacks, or "".
+func missingField(entry *api.PutEventsRequestEntry) string {
+	switch {
+	case resource.Value(entry.Source) == "":
+		return "Source"
+	case resource.Value(entry.DetailType) == "":
+		return "DetailType"
+	case resource.Value(entry.Detail) == "":
+		return "Detail"
+	}
+	return ""
+}
+
+func checkPutEvents(in *api.PutEventsRequest) error {
+	if in.EndpointId != nil {
+		return invalid("EndpointId is not supported: there are no global endpoints.")
+	}
+	size, complete := 0, false
+	for i := range in.Entries {
+		size += entrySize(&in.Entries[i])
+		complete = complete || missingField(&in.Entries[i]) == ""
+	}
+	if size > maxRequestSize {
+		return invalid("Total size of the entries in the request is over the limit of %d bytes.", maxRequestSize)
+	}
+	if !complete {
+		return invalid("At least one entry must have a Source, a DetailType and a Detail.")
+	}
+	return nil
+}
+
+// newEvent validates an entry and returns its event.
+func newEvent(call *aws.Call, entry *api.PutEventsRequestEntry, now time.Time) (*events.Envelope, *aws.Error) {
+	badArgument := func(name, reason string) *aws.Error {
+		return aws.Errorf("InvalidArgument", "Parameter %s is not valid. Reason: %s %s.", name, name, reason)
+	}
+	if name := missingField(entry); name != "" {
+		return nil, badArgument(name, "is a required argument")
+	}
+	at := now
+	if entry.Time != nil {
+		at = entry.Time.UTC()
+	}
+	switch {
+	case utf8.RuneCountInString(*entry.DetailType) > maxDetailType:
+		return nil, badArgument("DetailType", "can have at most 128 characters")
+	case utf8.RuneCountInString(*entry.Source) > maxSource:
+		return nil, badArgument("Source", "can have at most 256 characters")
+	case at.Year() < 0 || at.Year() > 9999:
+		return nil, badArgument("Time", "must have a year of four digits")
+	case strings.HasPrefix(*entry.Source, "aws."):
+		return nil, aws.Errorf("NotAuthorizedForSourceException", "Not authorized for the source.")
+	}
+	if _, err := pattern.ParseEvent([]byte(*entry.Detail)); err != nil || !json.Valid([]byte(*entry.Detail)) {
+		return nil, aws.Errorf("MalformedDetail", "Detail is malformed.")
+	}
+	return &events.Envelope{
+		Version:    "0",
+		ID:         resource.NewUUID(),
+		DetailType: *entry.DetailType,
+		Source:     *entry.Source,
+		Account:    call.Account,
+		Time:       at.Truncate(time.Second),
+		Region:     call.Region,
+		Resources:  append([]string{}, entry.Resources...), // never null
+		Detail:     json.RawMessage(*entry.Detail),
+	}, nil
+}
+
+// PutEvents matches events against the rules of their buses, and returns once the deliveries are durable.
+func (s *Service) PutEvents(
+	ctx context.Context, call *aws.Call, in *api.PutEventsRequest,
+) (*api.PutEventsResponse, error) {
+	if err := checkPutEvents(in); err != nil {
+		return nil, err
+	}
+	if _, err := s.records.Read(ctx, call.Account); err != nil { // brings every account's snapshot up to date
+		return nil, err
+	}
+	now := time.Now().UTC()
+	out := &api.PutEventsResponse{FailedEntryCount: new(int32(0))}
+	var batch routed
+	for i := range in.Entries {
+		entry := &in.Entries[i]
+		arn := requestedBusARN(call, resource.Value(entry.EventBusName))
+		owner := s.buses().Owner(call, arn)
+		event, refusal := newEvent(call, entry, now)
+		if refusal == nil && !strings.HasPrefix(arn, s.busARN(owner, "")) {
+			refusal = aws.Errorf("InvalidArgument", "The event bus must be in the region %s.", s.host.Region)
+		}
+		if refusal != nil {
+			*out.FailedEntryCount++
+			result := api.PutEventsResultEntry{ErrorCode: &refusal.Code, ErrorMessage: &refusal.Message}
+			out.Entries = append(out.Entries, result)
+			continue
+		}
+		// As on AWS, an event for a bus that does not exist matches no rule and is no error.
+		name := strings.TrimPrefix(arn, s.busARN(owner, ""))
+		arrived := arrival{id: event.ID, payload: string(targets.Marshal(event)), time: now}
+		if err := s.match(&batch, s.records.Snapshot(owner), byBus.Is(name), arrived); err != nil {
+			return nil, err
+		}
+		out.Entries = append(out.Entries, api.PutEventsResultEntry{EventId: &event.ID})
+	}
+	if err := s.enqueue(ctx, &batch); err != nil {
+		return nil, err
+	}
+	s.host.Metrics.Put(call.Account, metricsNamespace,
+		metrics.Point{Name: "PutEventsEntriesCount", Value: float64(len(in.Entries)), Unit: "Count"},
+		metrics.Point{Name: "PutEventsFailedEntriesCount", Value: float64(*out.FailedEntryCount), Unit: "Count"})
+	return out, nil
+}
+
+// forward puts an event on the bus that is a rule's target. The event keeps its ID, account and source.
+func (s *Service) forward(ctx context.Context, client aws.Client, d *targets.Delivery) error {
+	var event events.Envelope
+	if err := json.Unmarshal([]byte(d.Payload), &event); err != nil {
+		return aws.Errorf("InvalidArgument", "The payload is not an event.").WithCause(err)
+	}
+	arn, _ := aws.ParseARN(d.Target.ARN) // PutTargets has accepted it
+	now, err := s.read(ctx, arn.Account)
+	if err != nil {
+		return err
+	}
+	permit, err := client.Permit(ctx)
+	if err != nil {
+		return err
+	}
+	need := aws.Permission{
+		Action:     signingName + ":" + api.OpPutEvents,
+		Resource:   d.Target.ARN,
+		Conditions: eventKeys(event.Source, event.DetailType, true),
+	}
+	on := aws.ResourcePolicy{Account: arn.Account}
+	b, missing := s.findBus(now, d.Target.ARN)
+	if missing == nil {
+		on.Document = b.Policy.Document
+		on.PrincipalIDs = b.Policy.PrincipalIDs
+		for _, tag := range b.Tags {
+			key := "aws:ResourceTag/" + strings.ToLower(tag.Key)
+			need.Conditions[key] = append(need.Conditions[key], tag.Value)
+		}
+	}
+	denied := permit(ctx, need, on)
+	if err := cmp.Or(denied, missing); err != nil {
+		return err
+	}
+	var batch routed
+	arrived := arrival{id: d.ID, payload: d.Payload, time: time.Now().UTC(), forwarded: true}
+	if err := s.match(&batch, now, byBus.Is(b.Name), arrived); err != nil {
+		return err
+	}
+	return s.enqueue(ctx, &batch)
+}
+
+// arrival is an event on a bus.
+type arrival struct {
+	// id is the same whenever this event arrives again by the same way.
+	id      string
+	payload string
+	time    time.Time
+	// forwarded is true for an event from another bus.
+	forwarded bool
+	// stored is true for an event from the stream, which may be older than a rule.
+	stored bool
+}
+
+// routed collects the deliveries of some events.
+type routed struct {
+	deliveries []targets.Delivery
+	triggered  []*rule
+}
+
+// match adds the deliveries of an event for the rules that have a term.
+func (s *Service) match(batch *routed, now *records.Snapshot, rules records.Term, event arrival) error {
+	if err := now.Fault(); err != nil {
+		return err
+	}
+	var parsed *pattern.Event
+	for r := range records.Where[rule](now, rules) {
+		if !r.Enabled || r.Pattern == "" || event.stored && event.time.Before(r.ActiveSince.Truncate(time.Second)) {
+			continue
+		}
+		compiled, err := s.compile(r)
+		if err != nil {
+			return err
+		}
+		if parsed == nil {
+			parsed, _ = pattern.ParseEvent([]byte(event.payload)) // nil matches no pattern
+		}
+		if compiled.pattern.Matches(parsed) {
+			s.trigger(batch, r, compiled, event)
+		}
+	}
+	return nil
+}
+
+// trigger adds a delivery for each target of a rule.
+func (s *Service) trigger(batch *routed, r *rule, compiled *compiledRule, event arrival) {
+	arn := s.ruleARN(r)
+	batch.triggered = append(batch.triggered, r)
+	for i := range compiled.targets {
+		t := &compiled.targets[i]
+		batch.deliveries = append(batch.deliveries, targets.Delivery{
+			ID:         targets.StableID(event.id, arn, *t.Id),
+			Account:    r.Account,
+			SourceARN:  arn,
+			Target:     targetOf(r, t),
+			Time:       event.time,
+			Forwarded:  event.forwarded,
+			Attributes: map[string]string{"RULE_ARN": arn},
+			Payload:    event.payload,
+		})
+	}
+}
+
+func (s *Service) enqueue(ctx context.Context, batch *routed) error {
+	if err := s.dispatcher.Enqueue(ctx, batch.deliveries); err != nil {
+		return err
+	}
+	for _, r := range batch.triggered {
+		s.count(r.Account, s.ruleARN(r), "MatchedEvents", "TriggeredRules")
+	}
+	return nil
+}
+
+func compilePattern(text string) (*pattern.Pattern, error) {
+	compiled, err := pattern.Compile(text, pattern.EventBridge)
+	if err != nil {
+		return nil, aws.Errorf(api.CodeInvalidEventPatternException, "Event pattern is not valid. Reason: %v", err)
+	}
+	return compiled, nil
+}
+
+// TestEventPattern reports whether an event matches a pattern.
+func (s *Service) TestEventPattern(
+	_ context.Context, _ *aws.Call, in *api.TestEventPatternRequest,
+) (*api.TestEventPatternResponse, error) {
+	compiled, err := compilePattern(*in.EventPattern)
+	if err != nil {
+		return nil, err
+	}
+	var fields map[string]json.RawMessage
+	event, err := pattern.ParseEvent([]byte(*in.Event))
+	if err != nil || json.Unmarshal([]byte(*in.Event), &fields) != nil {
+		return nil, invalid("Parameter Event is not valid. Reason: it must be a JSON object.")
+	}
+	for _, name := range []string{"id", "account", "source", "time", "region", "detail-type"} {
+		if fields[name] == nil {
+			return nil, invalid("Parameter Event is not valid. Reason: the field %s is missing.", name)
+		}
+	}
+	return &api.TestEventPatternResponse{Result: new(compiled.Matches(event))}, nil
+}

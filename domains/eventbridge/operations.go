@@ -1,0 +1,221 @@
+package eventbridge
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/events"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+)
+
+// none is the output of an operation that has none.
+type none struct{}
+
+const (
+	reads  = false
+	writes = true
+)
+
+func (s *Service) operations() []aws.Operation {
+	createBus := onBus("Name", operation(api.OpCreateEventBus, writes, s.CreateEventBus)).WithQuota(s.buses().Use())
+	createBus = aws.WithPermissions(createBus, func(call *aws.Call, in *api.CreateEventBusRequest) []aws.Permission {
+		return taggingNeeds(in.Tags, createBus.Resources(call, in)[0])
+	})
+
+	putRule := onRule("Name", operation(api.OpPutRule, writes, s.PutRule)).WithQuota(s.rules().Use())
+	putRule = aws.WithPermissions(putRule, func(call *aws.Call, in *api.PutRuleRequest) []aws.Permission {
+		return taggingNeeds(in.Tags, putRule.Resources(call, in)[0])
+	})
+	putRule = aws.WithPassedRoles(aws.WithConditions(putRule, patternKeys), ruleRole)
+	putRule.Prepare = exemptUpdateFromQuota
+
+	putTargets := onRule("Rule", operation(api.OpPutTargets, writes, s.PutTargets))
+	putTargets = aws.WithPassedRoles(aws.WithConditions(putTargets, targetKeys), targetRoles)
+
+	putEvents := aws.WithRefs(operation(api.OpPutEvents, writes, s.PutEvents), entryRefs)
+	putEvents.DataEvent = true
+
+	return []aws.Operation{
+		createBus,
+		onBus("Name", operation(api.OpDescribeEventBus, reads, s.DescribeEventBus)),
+		onBus("Name", operation(api.OpUpdateEventBus, writes, s.UpdateEventBus)),
+		onBus("Name", operation(api.OpDeleteEventBus, writes, s.DeleteEventBus)),
+		operation(api.OpListEventBuses, reads, s.ListEventBuses),
+		onBus("EventBusName", operation(api.OpPutPermission, writes, s.PutPermission)),
+		onBus("EventBusName", operation(api.OpRemovePermission, writes, s.RemovePermission)),
+		putRule,
+		onRule("Name", operation(api.OpDescribeRule, reads, s.DescribeRule)),
+		onRule("Name", operation(api.OpEnableRule, writes, s.EnableRule)),
+		onRule("Name", operation(api.OpDisableRule, writes, s.DisableRule)),
+		onRule("Name", operation(api.OpDeleteRule, writes, s.DeleteRule)),
+		operation(api.OpListRules, reads, s.ListRules),
+		operation(api.OpListRuleNamesByTarget, reads, s.ListRuleNamesByTarget),
+		putTargets,
+		onRule("Rule", operation(api.OpRemoveTargets, writes, s.RemoveTargets)),
+		onRule("Rule", operation(api.OpListTargetsByRule, reads, s.ListTargetsByRule)),
+		putEvents,
+		operation(api.OpTestEventPattern, reads, s.TestEventPattern),
+		onARN(operation(api.OpTagResource, writes, s.TagResource)),
+		onARN(operation(api.OpUntagResource, writes, s.UntagResource)),
+		onARN(operation(api.OpListTagsForResource, reads, s.ListTagsForResource)),
+	}
+}
+
+func operation[In, Out any](
+	name string, mutating bool, handler func(context.Context, *aws.Call, In) (Out, error),
+) aws.Operation {
+	run := func(ctx context.Context, call *aws.Call, in In) (Out, error) {
+		out, err := handler(ctx, call, in)
+		return out, resource.StoreError(signingName, err)
+	}
+	return aws.NewOperation(signingName, name, mutating, nil, run)
+}
+
+// onBus authorizes an operation on the bus that a member of its input names.
+func onBus(member string, op aws.Operation) aws.Operation {
+	op.Resources = func(call *aws.Call, in any) []string {
+		return []string{requestedBusARN(call, resource.Member(in, member))}
+	}
+	return op
+}
+
+func requestedBusARN(call *aws.Call, nameOrARN string) string {
+	if _, err := aws.ParseARN(nameOrARN); err == nil {
+		return nameOrARN
+	}
+	return call.ARN(signingName, typeBus+"/"+cmp.Or(nameOrARN, defaultBus))
+}
+
+// onRule authorizes an operation on the rule that a member of its input names.
+func onRule(member string, op aws.Operation) aws.Operation {
+	op.Resources = func(call *aws.Call, in any) []string { return []string{requestedRuleARN(call, in, member)} }
+	return op
+}
+
+func requestedRuleARN(call *aws.Call, in any, member string) string {
+	name := busName(call, new(resource.Member(in, "EventBusName")))
+	return ruleARN(call.Region, call.Account, name, resource.Member(in, member))
+}
+
+func onARN(op aws.Operation) aws.Operation {
+	op.Resources = func(_ *aws.Call, in any) []string { return []string{resource.Member(in, "ResourceARN")} }
+	return op
+}
+
+func taggingNeeds(tags []api.Tag, arn string) []aws.Permission {
+	if len(tags) == 0 {
+		return nil
+	}
+	return []aws.Permission{{Action: signingName + ":" + api.OpTagResource, Resource: arn}}
+}
+
+// exemptUpdateFromQuota lets an account at its limit still change its rules.
+func exemptUpdateFromQuota(_ *aws.Call, input any, lookup aws.Lookup) (aws.Implied, error) {
+	in := input.(*api.PutRuleRequest)
+	_, err := lookup(signingName, api.OpDescribeRule, &api.DescribeRuleRequest{Name: in.Name, EventBusName: in.EventBusName})
+	if err == nil {
+		return aws.Implied{QuotaUse: []aws.Use{}}, nil
+	}
+	if refusal, ok := errors.AsType[*aws.Error](err); ok && refusal.Code == api.CodeResourceNotFoundException {
+		return aws.Implied{}, nil
+	}
+	return aws.Implied{}, err
+}
+
+// patternKeys returns the condition keys for the literal values in a rule's pattern. An operator such as prefix
+// appears as its JSON text, so that it cannot satisfy a condition that lists exact values.
+func patternKeys(call *aws.Call, in *api.PutRuleRequest) map[string][]string {
+	keys := map[string][]string{"events:creatorAccount": {call.Account}}
+	var fields map[string]any
+	_ = json.Unmarshal([]byte(resource.Value(in.EventPattern)), &fields) // the handler rejects an invalid pattern
+	var collect func(path string, value any)
+	collect = func(path string, value any) {
+		switch value := value.(type) {
+		case map[string]any:
+			for name, child := range value {
+				collect(path+"."+name, child)
+			}
+		case []any:
+			for _, item := range value {
+				text, isString := item.(string)
+				if !isString {
+					encoded, _ := json.Marshal(item)
+					text = string(encoded)
+				}
+				keys["events:"+path] = append(keys["events:"+path], text)
+			}
+		}
+	}
+	for _, name := range []string{"source", "detail-type", "detail"} {
+		collect(name, fields[name])
+	}
+	return keys
+}
+
+func ruleRole(call *aws.Call, in *api.PutRuleRequest) []aws.PassedRole {
+	if in.RoleArn == nil {
+		return nil
+	}
+	return []aws.PassedRole{{ARN: *in.RoleArn, Service: servicePrincipal, Resource: requestedRuleARN(call, in, "Name")}}
+}
+
+func targetKeys(_ *aws.Call, in *api.PutTargetsRequest) map[string][]string {
+	var arns []string
+	for _, t := range in.Targets {
+		arns = append(arns, *t.Arn)
+	}
+	return map[string][]string{"events:TargetArn": arns}
+}
+
+func targetRoles(call *aws.Call, in *api.PutTargetsRequest) []aws.PassedRole {
+	var roles []aws.PassedRole
+	for _, t := range in.Targets {
+		if t.RoleArn != nil {
+			arn := requestedRuleARN(call, in, "Rule")
+			roles = append(roles, aws.PassedRole{ARN: *t.RoleArn, Service: servicePrincipal, Resource: arn})
+		}
+	}
+	return roles
+}
+
+// entryRefs authorizes each distinct combination of bus, source and detail type.
+func entryRefs(call *aws.Call, in *api.PutEventsRequest) []aws.Ref {
+	var refs []aws.Ref
+	var seen [][3]string
+	for _, entry := range in.Entries {
+		arn := requestedBusARN(call, resource.Value(entry.EventBusName))
+		key := [3]string{arn, resource.Value(entry.Source), resource.Value(entry.DetailType)}
+		if slices.Contains(seen, key) {
+			continue
+		}
+		seen = append(seen, key)
+		refs = append(refs, aws.Ref{Type: typeBus, Name: arn, Optional: true, Conditions: eventKeys(key[1], key[2], false)})
+	}
+	return refs
+}
+
+func eventKeys(source, detailType string, forwarded bool) map[string][]string {
+	keys := map[string][]string{
+		"events:source":             {source},
+		"events:detail-type":        {detailType},
+		"events:eventBusInvocation": {"false"},
+	}
+	if forwarded {
+		keys["events:eventBusInvocation"] = []string{"true"}
+	}
+	return keys
+}
+
+// page returns one page of a listing, in the order of names.
+func page[T any](
+	s *Service, request resource.PageRequest, limit *int32, items []T, name func(T) string,
+) ([]T, *string, error) {
+	request.Operation = signingName + " " + request.Operation
+	request.Size = int(cmp.Or(resource.Value(limit), 100))
+	request.Code = "InvalidToken"
+	return resource.Page(s.host.Sealer, request, items, name)
+}

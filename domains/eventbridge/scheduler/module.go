@@ -1,26 +1,60 @@
-// Package scheduler serves Amazon EventBridge Scheduler.
 package scheduler
 
 import (
 	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/domains/eventbridge/targets"
+	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/domains/sqs/sqsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
-// LeaseKey is the lease of the loop that fires schedules.
-const LeaseKey = "scheduler.fire"
+const (
+	// LeaseKey elects the node that fires schedules.
+	LeaseKey = "scheduler.fire"
 
-// Service is the running service.
-type Service struct{}
+	signingName      = "scheduler"
+	servicePrincipal = "scheduler.amazonaws.com"
+)
 
-// Module describes the service to every process.
-func Module() domainapi.Module { return domainapi.Module{Name: "scheduler"} }
+// Module describes EventBridge Scheduler.
+func Module() domainapi.Module {
+	var s Service
+	return domainapi.Module{
+		Name:          "scheduler",
+		Operations:    s.operations(),
+		RetireMarkers: []string{Bucket},
+	}.WithResources(s.groups().Descriptor(), s.schedules().Descriptor())
+}
 
-// Wire creates the daemon's Service.
-func Wire(host domainapi.Host, lease *kvsync.Lease, work sqsapi.WorkQueues, ops []aws.Operation) *Service {
-	return &Service{}
+// Wire creates the daemon's Service. operations describe the APIs that universal targets can call.
+func Wire(host domainapi.Host, lease *kvsync.Lease, queues sqsapi.WorkQueues, operations []aws.Operation) *Service {
+	s := newService(host, lease, operations)
+	s.deliveries = targets.New(targets.Options{
+		Host:             host,
+		Queues:           queues,
+		Queue:            signingName,
+		Service:          servicePrincipal,
+		DeadLetterAsRole: true,
+		Prepare:          s.prepare,
+		Observe:          s.observe,
+	})
+	return s
 }
 
 // Domain returns what the daemon runs.
-func (s *Service) Domain() domainapi.Domain { return domainapi.Domain{} }
+func (s *Service) Domain() domainapi.Domain {
+	return domainapi.Domain{
+		Operations: s.operations(),
+		Account:    accountapi.Part{Name: signingName, Remove: accountapi.Records(s.host.Bucket(Bucket))},
+		Health: []domainapi.HealthCheck{
+			domainapi.CheckAccounts("scheduler.schedules", s.records, findOverdue),
+			s.deliveries.Health("scheduler.deliveries"),
+		},
+		Loops: []domainapi.Loop{
+			{Name: "scheduler.records", Run: s.records.Run},
+			{Name: "scheduler.deliver", Run: s.deliveries.Run},
+			{Name: LeaseKey, Run: s.runFiring},
+		},
+	}.WithResources(s.groups().Descriptor(), s.schedules().Descriptor())
+}

@@ -21,6 +21,8 @@ import (
 const (
 	// maxRequestSize bounds the entries of one PutEvents, as entrySize counts them.
 	maxRequestSize = 256 << 10
+	// maxEncodedSize bounds an event in JSON, where escapes can multiply its size. It must fit a work item.
+	maxEncodedSize = 2 * maxRequestSize
 	maxDetailType  = 128
 	maxSource      = 256
 )
@@ -28,7 +30,8 @@ const (
 // entrySize is the size of an entry by AWS's formula.
 func entrySize(entry *api.PutEventsRequestEntry) int {
 	const timeSize = 14
-	size := len(resource.Value(entry.Source)) + len(resource.Value(entry.DetailType)) + len(resource.Value(entry.Detail))
+	size := len(resource.Value(entry.Source)) + len(resource.Value(entry.DetailType))
+	size += len(resource.Value(entry.Detail))
 	if entry.Time != nil {
 		size += timeSize
 	}
@@ -70,7 +73,7 @@ func checkPutEvents(in *api.PutEventsRequest) error {
 }
 
 // newEvent validates an entry and returns its event.
-func newEvent(call *aws.Call, entry *api.PutEventsRequestEntry, now time.Time) (*events.Envelope, *aws.Error) {
+func newEvent(call *aws.Call, entry *api.PutEventsRequestEntry, now time.Time) (*arrival, *aws.Error) {
 	badArgument := func(name, reason string) *aws.Error {
 		return aws.Errorf("InvalidArgument", "Parameter %s is not valid. Reason: %s %s.", name, name, reason)
 	}
@@ -91,10 +94,7 @@ func newEvent(call *aws.Call, entry *api.PutEventsRequestEntry, now time.Time) (
 	case strings.HasPrefix(*entry.Source, "aws."):
 		return nil, aws.Errorf("NotAuthorizedForSourceException", "Not authorized for the source.")
 	}
-	if _, err := pattern.ParseEvent([]byte(*entry.Detail)); err != nil || !json.Valid([]byte(*entry.Detail)) {
-		return nil, aws.Errorf("MalformedDetail", "Detail is malformed.")
-	}
-	return &events.Envelope{
+	event := events.Envelope{
 		Version:    "0",
 		ID:         resource.NewUUID(),
 		DetailType: *entry.DetailType,
@@ -104,7 +104,16 @@ func newEvent(call *aws.Call, entry *api.PutEventsRequestEntry, now time.Time) (
 		Region:     call.Region,
 		Resources:  append([]string{}, entry.Resources...), // never null
 		Detail:     json.RawMessage(*entry.Detail),
-	}, nil
+	}
+	payload := targets.Marshal(event) // empty if the detail is not JSON
+	if len(payload) > maxEncodedSize {
+		return nil, badArgument("Resources", "makes the event too large")
+	}
+	parsed, err := pattern.ParseEvent(payload)
+	if err != nil || !strings.HasPrefix(strings.TrimSpace(*entry.Detail), "{") {
+		return nil, aws.Errorf("MalformedDetail", "Detail is malformed.")
+	}
+	return &arrival{id: event.ID, payload: string(payload), parsed: parsed, time: now}, nil
 }
 
 // PutEvents matches events against the rules of their buses, and returns once the deliveries are durable.
@@ -136,11 +145,10 @@ func (s *Service) PutEvents(
 		}
 		// As on AWS, an event for a bus that does not exist matches no rule and is no error.
 		name := strings.TrimPrefix(arn, s.busARN(owner, ""))
-		arrived := arrival{id: event.ID, payload: string(targets.Marshal(event)), time: now}
-		if err := s.match(&batch, s.records.Snapshot(owner), byBus.Is(name), arrived); err != nil {
+		if err := s.match(&batch, s.records.Snapshot(owner), byBus.Is(name), *event); err != nil {
 			return nil, err
 		}
-		out.Entries = append(out.Entries, api.PutEventsResultEntry{EventId: &event.ID})
+		out.Entries = append(out.Entries, api.PutEventsResultEntry{EventId: &event.id})
 	}
 	if err := s.enqueue(ctx, &batch); err != nil {
 		return nil, err
@@ -198,7 +206,9 @@ type arrival struct {
 	// id is the same whenever this event arrives again by the same way.
 	id      string
 	payload string
-	time    time.Time
+	// parsed is the payload for matching. It may be nil until a rule needs it.
+	parsed *pattern.Event
+	time   time.Time
 	// forwarded is true for an event from another bus.
 	forwarded bool
 	// stored is true for an event from the stream, which may be older than a rule.
@@ -216,7 +226,6 @@ func (s *Service) match(batch *routed, now *records.Snapshot, rules records.Term
 	if err := now.Fault(); err != nil {
 		return err
 	}
-	var parsed *pattern.Event
 	for r := range records.Where[rule](now, rules) {
 		if !r.Enabled || r.Pattern == "" || event.stored && event.time.Before(r.ActiveSince.Truncate(time.Second)) {
 			continue
@@ -225,10 +234,10 @@ func (s *Service) match(batch *routed, now *records.Snapshot, rules records.Term
 		if err != nil {
 			return err
 		}
-		if parsed == nil {
-			parsed, _ = pattern.ParseEvent([]byte(event.payload)) // nil matches no pattern
+		if event.parsed == nil {
+			event.parsed, _ = pattern.ParseEvent([]byte(event.payload)) // nil matches no pattern
 		}
-		if compiled.pattern.Matches(parsed) {
+		if compiled.pattern.Matches(event.parsed) {
 			s.trigger(batch, r, compiled, event)
 		}
 	}

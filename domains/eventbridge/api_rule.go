@@ -226,7 +226,8 @@ func (s *Service) ListRules(
 	if err != nil {
 		return nil, err
 	}
-	all = slices.DeleteFunc(all, func(r *rule) bool { return !strings.HasPrefix(r.Name, resource.Value(in.NamePrefix)) })
+	prefix := resource.Value(in.NamePrefix)
+	all = slices.DeleteFunc(all, func(r *rule) bool { return !strings.HasPrefix(r.Name, prefix) })
 	request := resource.PageRequest{
 		Call: call, Operation: api.OpListRules, Filters: []*string{in.EventBusName, in.NamePrefix}, Token: in.NextToken,
 	}

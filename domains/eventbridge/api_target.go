@@ -98,8 +98,8 @@ func (s *Service) checkTarget(call *aws.Call, busName string, t *api.Target) err
 
 func checkInput(t *api.Target) error {
 	input := inputOf(t)
-	forms := slices.DeleteFunc([]string{input.Constant, input.Path, input.Template}, func(s string) bool { return s == "" })
-	if len(forms) > 1 {
+	forms := []string{input.Constant, input.Path, input.Template}
+	if len(slices.DeleteFunc(forms, func(s string) bool { return s == "" })) > 1 {
 		return errors.New("only one of Input, InputPath and InputTransformer may be specified")
 	}
 	return input.Check()
@@ -127,7 +127,8 @@ func checkKind(call *aws.Call, kind targets.Kind, t *api.Target) error {
 	case resource.Value(t.EcsParameters.TaskCount) > maxTaskCount:
 		return fmt.Errorf("TaskCount can be at most %d", maxTaskCount)
 	}
-	if constant := resource.Value(t.Input); constant != "" && json.Unmarshal([]byte(constant), &ecs.TaskOverride{}) != nil {
+	constant := resource.Value(t.Input)
+	if constant != "" && json.Unmarshal([]byte(constant), &ecs.TaskOverride{}) != nil {
 		return errors.New("the Input of an ECS target must be a TaskOverride")
 	}
 	return nil
@@ -216,7 +217,8 @@ func (s *Service) RemoveTargets(
 		if err != nil {
 			return err
 		}
-		return s.sealTargets(r, slices.DeleteFunc(list, func(t api.Target) bool { return slices.Contains(in.Ids, *t.Id) }))
+		list = slices.DeleteFunc(list, func(t api.Target) bool { return slices.Contains(in.Ids, *t.Id) })
+		return s.sealTargets(r, list)
 	})
 	out := &api.RemoveTargetsResponse{FailedEntryCount: new(int32(0)), FailedEntries: []api.RemoveTargetsResultEntry{}}
 	return out, err

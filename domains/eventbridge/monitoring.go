@@ -65,7 +65,11 @@ func (s *Service) overdueRules(account *records.Snapshot) []domainapi.Problem {
 	var problems []domainapi.Problem
 	for r := range records.Where[rule](account, byRole.Is(roleScheduled)) {
 		next, err := s.nextFiring(r)
-		problem := domainapi.Problem{Resource: "rule " + r.Name, Severity: domainapi.Critical, Remedy: "spinifex locks ls"}
+		problem := domainapi.Problem{
+			Resource: "rule " + r.Name,
+			Severity: domainapi.Critical,
+			Remedy:   "spinifex locks ls",
+		}
 		switch {
 		case err != nil:
 			problem.Detail = fmt.Sprintf("cannot be read: %v", err)

@@ -6,7 +6,9 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"strings"
 
+	"github.com/mulgadc/spinifex/domains/eventbridge/targets"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/events"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
@@ -116,7 +118,8 @@ func taggingNeeds(tags []api.Tag, arn string) []aws.Permission {
 // exemptUpdateFromQuota lets an account at its limit still change its rules.
 func exemptUpdateFromQuota(_ *aws.Call, input any, lookup aws.Lookup) (aws.Implied, error) {
 	in := input.(*api.PutRuleRequest)
-	_, err := lookup(signingName, api.OpDescribeRule, &api.DescribeRuleRequest{Name: in.Name, EventBusName: in.EventBusName})
+	describe := &api.DescribeRuleRequest{Name: in.Name, EventBusName: in.EventBusName}
+	_, err := lookup(signingName, api.OpDescribeRule, describe)
 	if err == nil {
 		return aws.Implied{QuotaUse: []aws.Use{}}, nil
 	}
@@ -132,28 +135,37 @@ func patternKeys(call *aws.Call, in *api.PutRuleRequest) map[string][]string {
 	keys := map[string][]string{"events:creatorAccount": {call.Account}}
 	var fields map[string]any
 	_ = json.Unmarshal([]byte(resource.Value(in.EventPattern)), &fields) // the handler rejects an invalid pattern
-	var collect func(path string, value any)
-	collect = func(path string, value any) {
-		switch value := value.(type) {
-		case map[string]any:
-			for name, child := range value {
-				collect(path+"."+name, child)
-			}
-		case []any:
-			for _, item := range value {
-				text, isString := item.(string)
-				if !isString {
-					encoded, _ := json.Marshal(item)
-					text = string(encoded)
-				}
-				keys["events:"+path] = append(keys["events:"+path], text)
+	collectPatternKeys(keys, "events:", fields)
+	// A field that only some alternatives of $or name does not restrict the rule, so it must not satisfy a condition.
+	for _, name := range []string{"source", "detail-type"} {
+		if fields[name] == nil {
+			delete(keys, "events:"+name)
+		}
+	}
+	return keys
+}
+
+func collectPatternKeys(keys map[string][]string, prefix string, fields map[string]any) {
+	for name, value := range fields {
+		key := prefix + name
+		if nested, isObject := value.(map[string]any); isObject {
+			collectPatternKeys(keys, key+".", nested)
+		}
+		items, _ := value.([]any)
+		isKey := key == "events:source" || key == "events:detail-type" || strings.HasPrefix(key, "events:detail.")
+		for _, item := range items {
+			alternative, isObject := item.(map[string]any)
+			text, isString := item.(string)
+			switch {
+			case name == "$or" && isObject:
+				collectPatternKeys(keys, prefix, alternative)
+			case isKey && isString:
+				keys[key] = append(keys[key], text)
+			case isKey:
+				keys[key] = append(keys[key], string(targets.Marshal(item)))
 			}
 		}
 	}
-	for _, name := range []string{"source", "detail-type", "detail"} {
-		collect(name, fields[name])
-	}
-	return keys
 }
 
 func ruleRole(call *aws.Call, in *api.PutRuleRequest) []aws.PassedRole {
@@ -193,7 +205,8 @@ func entryRefs(call *aws.Call, in *api.PutEventsRequest) []aws.Ref {
 			continue
 		}
 		seen = append(seen, key)
-		refs = append(refs, aws.Ref{Type: typeBus, Name: arn, Optional: true, Conditions: eventKeys(key[1], key[2], false)})
+		conditions := eventKeys(key[1], key[2], false)
+		refs = append(refs, aws.Ref{Type: typeBus, Name: arn, Optional: true, Conditions: conditions})
 	}
 	return refs
 }

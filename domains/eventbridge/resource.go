@@ -84,7 +84,9 @@ func newQuota(dimension, title, noun string, limit int64) *resource.Quota {
 func (s *Service) descriptors() []resource.Descriptor {
 	buses := s.buses().Descriptor()
 	// The generic version needs a stored record, which the default bus may not have.
-	buses.ChangeTags = func(ctx context.Context, call *aws.Call, arn string, add []resource.Tag, remove []string) error {
+	buses.ChangeTags = func(
+		ctx context.Context, call *aws.Call, arn string, add []resource.Tag, remove []string,
+	) error {
 		if s.buses().Owner(call, arn) != call.Account {
 			return busNotFound(arn)
 		}
@@ -94,7 +96,8 @@ func (s *Service) descriptors() []resource.Descriptor {
 }
 
 func (s *Service) busARN(account, name string) string {
-	return aws.ARN{Service: signingName, Region: s.host.Region, Account: account, Resource: typeBus + "/" + name}.String()
+	arn := aws.ARN{Service: signingName, Region: s.host.Region, Account: account, Resource: typeBus + "/" + name}
+	return arn.String()
 }
 
 func (s *Service) ruleARN(r *rule) string { return ruleARN(s.host.Region, r.Account, r.Bus, r.Name) }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"log/slog"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -94,7 +95,8 @@ func (r *rig) putTargets(list ...api.Target) error {
 }
 
 func (r *rig) publish(account, name string) {
-	event, err := r.host.Events.Wrap(events.Event{Account: account, Source: "aws.ec2", DetailType: name, Detail: none{}})
+	emitted := events.Event{Account: account, Source: "aws.ec2", DetailType: name, Detail: none{}}
+	event, err := r.host.Events.Wrap(emitted)
 	require.NoError(r.t, err)
 	require.NoError(r.t, r.host.Events.Publish(r.t.Context(), event))
 	<-time.After(2 * time.Second)
@@ -207,15 +209,16 @@ func TestPutTargets_Invalid(t *testing.T) {
 		r.putRule(api.PutRuleRequest{EventPattern: new(`{"source":["app"]}`)})
 		role := new("arn:aws:iam::111111111111:role/r")
 		queue := new(testQueue)
+		fifo := new(testQueue + ".fifo")
 		for reason, target := range map[string]api.Target{
 			"is not supported":      {Arn: new("arn:aws:lambda:r-1:111111111111:function:f")},
 			"in the region":         {Arn: new("arn:aws:sqs:r-2:111111111111:q")},
-			"MessageGroupId":        {Arn: new(testQueue + ".fifo")},
+			"MessageGroupId":        {Arn: fifo},
 			"RoleArn is required":   {Arn: new("arn:aws:ecs:r-1:111111111111:cluster/c")},
 			"must differ":           {Arn: new("arn:aws:events:r-1:111111111111:event-bus/default"), RoleArn: role},
 			"a role in the account": {Arn: queue, RoleArn: new("arn:aws:iam::222222222222:role/r")},
 			"only one of":           {Arn: queue, Input: new("{}"), InputPath: new("$")},
-			"standard SQS queue":    {Arn: queue, DeadLetterConfig: &api.DeadLetterConfig{Arn: new(testQueue + ".fifo")}},
+			"standard SQS queue":    {Arn: queue, DeadLetterConfig: &api.DeadLetterConfig{Arn: fifo}},
 		} {
 			target.Id = new("bad")
 			assert.ErrorContains(t, r.putTargets(api.Target{Id: new("good"), Arn: queue}, target), reason)
@@ -233,7 +236,8 @@ func TestPutTargets_Invalid(t *testing.T) {
 
 func TestCreateEventBus_Rejected(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
-		_, err := r.CreateEventBus(t.Context(), r.call, &api.CreateEventBusRequest{Name: new("b"), KmsKeyIdentifier: new("k")})
+		withKey := &api.CreateEventBusRequest{Name: new("b"), KmsKeyIdentifier: new("k")}
+		_, err := r.CreateEventBus(t.Context(), r.call, withKey)
 		assert.ErrorContains(t, err, "KmsKeyIdentifier")
 		r.host.FormatEnabled = func(formats.Feature) bool { return false }
 		_, err = r.CreateEventBus(t.Context(), r.call, &api.CreateEventBusRequest{Name: new("b")})
@@ -255,4 +259,22 @@ func TestRemoveAccount_StopsItsRules(t *testing.T) {
 		r.lead("n1")
 		assert.Empty(t, r.queued())
 	})
+}
+
+func TestNewEvent_Rejected(t *testing.T) {
+	deep := strings.Repeat(`{"a":`, 20_000) + "1" + strings.Repeat("}", 20_000)
+	for _, detail := range []string{"[]", "null", "{", "{}{}", `{}, "source": "aws.ec2"`, deep} {
+		entry := &api.PutEventsRequestEntry{Source: new("app"), DetailType: new("t"), Detail: &detail}
+		_, refusal := newEvent(&aws.Call{}, entry, time.Now())
+		require.NotNil(t, refusal, detail[:min(len(detail), 30)])
+		assert.Equal(t, "MalformedDetail", refusal.Code)
+	}
+}
+
+func TestPatternKeys(t *testing.T) {
+	text := `{"source":["a",{"prefix":"b"}],"detail":{"x":[1]},"$or":[{"source":["c"]},{"detail-type":["d"]}]}`
+	keys := patternKeys(&aws.Call{}, &api.PutRuleRequest{EventPattern: &text})
+	assert.ElementsMatch(t, []string{"a", `{"prefix":"b"}`, "c"}, keys["events:source"])
+	assert.Equal(t, []string{"1"}, keys["events:detail.x"])
+	assert.NotContains(t, keys, "events:detail-type")
 }

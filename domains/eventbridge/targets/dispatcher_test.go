@@ -93,10 +93,11 @@ func TestDispatcher_Failures(t *testing.T) {
 		minAttempts, maxAttempts int
 		code, exhausted          string
 	}{
-		"denied":  {aws.Errorf("AccessDeniedException", "no"), 9, 1, 1, "NO_PERMISSIONS", ""},
-		"missing": {aws.Errorf("QueueDoesNotExist", "no"), 9, 1, 1, "NO_RESOURCE", ""},
-		"retries": {unavailable, 2, 3, 3, "ERROR_FROM_TARGET", "MaximumRetryAttempts"},
-		"age":     {unavailable, 185, 5, 6, "EVENT_AGE_EXCEEDED", "MaximumEventAgeInSeconds"},
+		"denied":    {aws.Errorf("AccessDeniedException", "no"), 9, 1, 1, "NO_PERMISSIONS", ""},
+		"missing":   {aws.Errorf("QueueDoesNotExist", "no"), 9, 1, 1, "NO_RESOURCE", ""},
+		"retries":   {unavailable, 2, 3, 3, "ERROR_FROM_TARGET", "MaximumRetryAttempts"},
+		"disk full": {aws.Errorf("InsufficientCapacity", "no"), 1, 2, 2, "ERROR_FROM_TARGET", "MaximumRetryAttempts"},
+		"age":       {unavailable, 185, 5, 6, "EVENT_AGE_EXCEEDED", "MaximumEventAgeInSeconds"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -209,7 +209,7 @@ func children(value json.RawMessage, step string) []json.RawMessage {
 	return nil
 }
 
-// Marshal encodes a value that cannot fail to encode. Unlike json.Marshal, it leaves <, > and & as they are.
+// Marshal is json.Marshal that leaves <, > and & as they are. The result is empty if the value cannot be encoded.
 func Marshal(value any) json.RawMessage {
 	var out bytes.Buffer
 	encoder := json.NewEncoder(&out)

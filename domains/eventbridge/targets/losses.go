@@ -62,7 +62,7 @@ func (p *Dispatcher) Health(name string) domainapi.HealthCheck {
 				Account:  lost.account,
 				Resource: source,
 				Severity: domainapi.Notice,
-				Detail:   fmt.Sprintf("dropped %d deliveries, the last to %s: %s", lost.count, lost.target, lost.reason),
+				Detail:   fmt.Sprintf("dropped %d deliveries, last to %s: %s", lost.count, lost.target, lost.reason),
 				Remedy:   "correct the target's permissions, and give it a dead-letter queue",
 			})
 		}

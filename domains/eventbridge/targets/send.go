@@ -40,7 +40,7 @@ func classify(err error) *failure {
 		return known
 	}
 	if errors.Is(err, stsapi.ErrNotTrusted) {
-		return &failure{code: "FAILED_TO_ASSUME_ROLE", message: "The role does not exist or does not trust the service."}
+		return &failure{code: "FAILED_TO_ASSUME_ROLE", message: "The role is missing or does not trust the service."}
 	}
 	refusal, ok := errors.AsType[*aws.Error](err)
 	if !ok {
@@ -52,7 +52,9 @@ func classify(err error) *failure {
 	case has("Throttl") || has("LimitExceeded") || has("OverLimit") || refusal.Status == http.StatusTooManyRequests:
 		f.code = "THROTTLING"
 		f.temporary = true
-	case refusal.Status >= http.StatusInternalServerError || has("Internal"):
+	case refusal.Status >= http.StatusInternalServerError || has("Internal") || has("Unavailable"):
+		f.temporary = true
+	case has("InsufficientCapacity") || has("ServerException"): // as when the cloud's disk is full
 		f.temporary = true
 	case has("AccessDenied") || has("Authorization") || refusal.Status == http.StatusForbidden:
 		f.code = "NO_PERMISSIONS"
@@ -157,7 +159,7 @@ func runTask(ctx context.Context, client aws.Client, d *Delivery, input string) 
 func (p *Dispatcher) putEvent(ctx context.Context, client aws.Client, d *Delivery, input string) error {
 	t := &d.Target
 	if d.Forwarded {
-		return &failure{code: "THIRD_ACCOUNT_HOP_DETECTED", message: "An event from another bus cannot be sent to a bus."}
+		return &failure{code: "THIRD_ACCOUNT_HOP_DETECTED", message: "A forwarded event cannot be forwarded again."}
 	}
 	if t.Source == "" && p.opts.Forward != nil {
 		return p.opts.Forward(ctx, client, d)

@@ -1,0 +1,129 @@
+package sns
+
+import (
+	"cmp"
+
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/sns"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+)
+
+const (
+	reads  = false
+	writes = true
+)
+
+// none is the output of an operation that returns nothing.
+type none = struct{}
+
+func (s *Service) operations() []aws.Operation {
+	const service = signingName
+	return []aws.Operation{
+		s.createOperation(),
+		aws.NewOperation(service, api.OpListTopics, reads, s.allTopics, s.ListTopics),
+		s.deleteOperation(),
+		onTopic(aws.NewOperation(service, api.OpGetTopicAttributes, reads, nil, s.GetTopicAttributes)),
+		onTopic(aws.NewOperation(service, api.OpSetTopicAttributes, writes, nil, s.SetTopicAttributes)),
+		onTopic(aws.NewOperation(service, api.OpAddPermission, writes, nil, s.AddPermission)),
+		onTopic(aws.NewOperation(service, api.OpRemovePermission, writes, nil, s.RemovePermission)),
+
+		onTagged(aws.NewOperation(service, api.OpTagResource, writes, nil, s.TagResource)),
+		onTagged(aws.NewOperation(service, api.OpUntagResource, writes, nil, s.UntagResource)),
+		onTagged(aws.NewOperation(service, api.OpListTagsForResource, reads, nil, s.ListTagsForResource)),
+
+		aws.WithRefs(aws.NewOperation(service, api.OpSubscribe, writes, nil, s.Subscribe), subscribeRefs),
+		asLink(onTopic(aws.NewOperation(service, api.OpConfirmSubscription, writes, nil, s.ConfirmSubscription))),
+		asLink(onSubscription(aws.NewOperation(service, api.OpUnsubscribe, writes, nil, s.Unsubscribe))),
+		aws.NewOperation(service, api.OpListSubscriptions, reads, nil, s.ListSubscriptions),
+		onTopic(aws.NewOperation(service, api.OpListSubscriptionsByTopic, reads, nil, s.ListSubscriptionsByTopic)),
+		onSubscription(
+			aws.NewOperation(service, api.OpGetSubscriptionAttributes, reads, nil, s.GetSubscriptionAttributes)),
+		onSubscription(
+			aws.NewOperation(service, api.OpSetSubscriptionAttributes, writes, nil, s.SetSubscriptionAttributes)),
+
+		publishing(aws.WithRefs(aws.NewOperation(service, api.OpPublish, writes, nil, s.Publish), publishRefs)),
+		publishing(aws.WithRefs(aws.NewOperation(service, api.OpPublishBatch, writes, nil, s.PublishBatch), batchRefs)),
+	}
+}
+
+func (s *Service) allTopics(call *aws.Call, _ *api.ListTopicsInput) []string {
+	return []string{call.ARN(signingName, "*")}
+}
+
+func (s *Service) createOperation() aws.Operation {
+	newTopic := func(call *aws.Call, in *api.CreateTopicInput) []string {
+		return []string{call.ARN(signingName, resource.Value(in.Name))}
+	}
+	op := aws.NewOperation(signingName, api.OpCreateTopic, writes, newTopic, s.CreateTopic)
+	return aws.WithPermissions(op, func(call *aws.Call, in *api.CreateTopicInput) []aws.Permission {
+		if len(in.Tags) == 0 {
+			return nil
+		}
+		return []aws.Permission{{Action: action(api.OpTagResource), Resource: newTopic(call, in)[0]}}
+	})
+}
+
+// deleteOperation runs its handler for a missing topic too, because DeleteTopic is idempotent.
+func (s *Service) deleteOperation() aws.Operation {
+	op := aws.NewOperation(signingName, api.OpDeleteTopic, writes, nil, s.DeleteTopic)
+	return aws.WithRefs(op, func(_ *aws.Call, in *api.DeleteTopicInput) []aws.Ref {
+		return []aws.Ref{{Type: kindTopic, Name: resource.Value(in.TopicArn), Optional: true}}
+	})
+}
+
+// onMember authorizes an operation on the resource whose ARN is in a member of its input. Only a resource's exact ARN
+// finds it, so the member needs no pinning.
+func onMember(op aws.Operation, refType, member string, optional bool) aws.Operation {
+	op.Refs = func(_ *aws.Call, in any) []aws.Ref {
+		return []aws.Ref{{Type: refType, Name: resource.Member(in, member), Optional: optional}}
+	}
+	return op
+}
+
+func onTopic(op aws.Operation) aws.Operation { return onMember(op, kindTopic, "TopicArn", false) }
+
+// onTagged leaves a missing topic to the handler, because the operations on tags have their own error for it.
+func onTagged(op aws.Operation) aws.Operation { return onMember(op, kindTopic, "ResourceArn", true) }
+
+func onSubscription(op aws.Operation) aws.Operation {
+	return onMember(op, kindSubscription, "SubscriptionArn", false)
+}
+
+// asLink lets a subscriber call an operation by opening a URL.
+func asLink(op aws.Operation) aws.Operation {
+	op.SignatureOptional = true
+	return op
+}
+
+func publishing(op aws.Operation) aws.Operation {
+	op.DataEvent = true
+	op.CallsAsCaller = true // for the topic's KMS key
+	return op
+}
+
+func subscribeRefs(_ *aws.Call, in *api.SubscribeInput) []aws.Ref {
+	return []aws.Ref{{
+		Type: kindTopic,
+		Name: resource.Value(in.TopicArn),
+		Conditions: map[string][]string{
+			"sns:Protocol": {resource.Value(in.Protocol)},
+			"sns:Endpoint": {resource.Value(in.Endpoint)},
+		},
+	}}
+}
+
+// publishTarget returns the ARN that Publish names. TargetArn may name a topic too.
+func publishTarget(in *api.PublishInput) string {
+	return cmp.Or(resource.Value(in.TopicArn), resource.Value(in.TargetArn))
+}
+
+func publishRefs(_ *aws.Call, in *api.PublishInput) []aws.Ref {
+	if checkPublishTarget(in) != nil {
+		return nil // the handler rejects the call with the reason
+	}
+	return []aws.Ref{{Type: kindTopic, Name: publishTarget(in)}}
+}
+
+func batchRefs(_ *aws.Call, in *api.PublishBatchInput) []aws.Ref {
+	return []aws.Ref{{Type: kindTopic, Name: resource.Value(in.TopicArn), Action: action(api.OpPublish)}}
+}

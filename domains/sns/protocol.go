@@ -1,0 +1,79 @@
+package sns
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+)
+
+const (
+	protocolSQS       = "sqs"
+	protocolHTTP      = "http"
+	protocolHTTPS     = "https"
+	protocolEmail     = "email"
+	protocolEmailJSON = "email-json"
+)
+
+// protocol is one way to reach subscribers. To add one, such as Lambda, write its two functions, list it in
+// newProtocols, and remove it from protocolFor's unsupported ones.
+type protocol struct {
+	// accept validates a new subscription's endpoint, and may rewrite it. It returns the account that owns the endpoint,
+	// if any does. That account's own subscriptions need no confirmation.
+	accept func(t *topic, sub *subscription) (account string, err error)
+	// send makes one attempt. A failure of the endpoint is an *endpointError.
+	send func(ctx context.Context, m *message, sub *subscription) error
+	// queue is the work queue of its deliveries.
+	queue string
+	// retries applies unless customPolicy is set, which lets topics and subscriptions have a DeliveryPolicy.
+	retries      retryPolicy
+	customPolicy bool
+	// raw allows RawMessageDelivery, and fifo allows FIFO topics.
+	raw, fifo bool
+}
+
+func (s *Service) newProtocols() map[string]protocol {
+	web := protocol{accept: s.acceptURL, send: s.sendHTTP, queue: externalQueue, customPolicy: true, raw: true}
+	email := protocol{accept: s.acceptAddress, send: s.sendEmail, queue: externalQueue, retries: emailRetries()}
+	return map[string]protocol{
+		protocolSQS: {
+			accept: s.acceptQueue, send: s.sendSQS, queue: mainQueue, retries: internalRetries(), raw: true, fifo: true,
+		},
+		protocolHTTP:      web,
+		protocolHTTPS:     web,
+		protocolEmail:     email,
+		protocolEmailJSON: email,
+	}
+}
+
+// protocolFor returns the protocol with a name, if a topic can use it.
+func (s *Service) protocolFor(t *topic, name string) (protocol, error) {
+	const supported = "The protocols are sqs, http, https, email and email-json."
+	unsupported := map[string]string{
+		"sms": "SMS", "application": "Mobile push", "lambda": "Lambda", "firehose": "Firehose",
+	}
+	p, known := s.protocols[name]
+	switch {
+	case unsupported[name] != "":
+		return p, invalid("Protocol Reason: %s is not supported. %s", unsupported[name], supported)
+	case !known:
+		return p, invalid("Amazon SNS does not support this protocol string: %s. %s", resource.Clip(name), supported)
+	case t.FIFO && !p.fifo:
+		return p, invalid("Invalid protocol type: %s. A FIFO topic delivers only to SQS.", name)
+	}
+	return p, nil
+}
+
+// endpointError is a delivery that the endpoint did not accept.
+type endpointError struct {
+	// reason is shown to the operator, so it never quotes the message or a password.
+	reason string
+	// permanent means that a retry would fail in the same way.
+	permanent bool
+}
+
+func (e *endpointError) Error() string { return e.reason }
+
+func endpointFailure(permanent bool, format string, args ...any) *endpointError {
+	return &endpointError{reason: resource.Clip(fmt.Sprintf(format, args...)), permanent: permanent}
+}

@@ -1,20 +1,33 @@
-// Package sqs serves Amazon SQS.
 package sqs
 
 import (
+	"slices"
+
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
-	"github.com/mulgadc/spinifex/domains/sqs/sqsapi"
+	"github.com/mulgadc/spinifex/domains/iam/accountapi"
+	"github.com/mulgadc/spinifex/domains/kms/kmsapi"
+	"github.com/mulgadc/spinifex/domains/sqs/queuelog"
+	"github.com/mulgadc/spinifex/domains/sqs/workqueue"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	"github.com/mulgadc/spinifex/foundation/aws/hosted"
 	"github.com/mulgadc/spinifex/foundation/state/clustersize"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
 const (
 	// LeasePrefix starts the key of each log's lease.
-	LeasePrefix = "sqs.log."
+	LeasePrefix = queuelog.LeasePrefix
 	// LogsLoop names the loop that campaigns for those leases. It does not run on a drained node.
-	LogsLoop = "sqs.logs"
+	LogsLoop = queuelog.OwnerLoop
+	// MaintainLoop names the loop that runs move tasks and removes deleted queues. It does not run on a drained node.
+	MaintainLoop = "sqs.maintain"
+
+	// maintainLease is that loop's member of the lease group.
+	maintainLease = "maintain"
+	// bodyLimit fits a message of 1 MiB in which JSON escapes every character.
+	bodyLimit = 7 << 20
 )
 
 // Deps are what the service needs besides the Host.
@@ -23,19 +36,45 @@ type Deps struct {
 	Size      clustersize.Size
 }
 
-// Service is the running service.
-type Service struct{}
-
 // Module describes the service to every process.
-func Module() domainapi.Module { return domainapi.Module{Name: "sqs"} }
+func Module() domainapi.Module {
+	var s Service
+	return domainapi.Module{
+		Name:       signingName,
+		Operations: s.operations(),
+		Gateway: func(domainapi.Host) hosted.Service {
+			return hosted.Service{BodyLimits: map[string]int64{signingName: bodyLimit}}
+		},
+		RetireMarkers: []string{Bucket},
+	}.WithResources(s.queues().Descriptor())
+}
 
 // Wire creates the daemon's Service.
 func Wire(host domainapi.Host, leases *kvsync.LeaseGroup, deps Deps) (*Service, error) {
-	return &Service{}, nil
+	engine, err := queuelog.New(host, leases, deps.Size)
+	if err != nil {
+		return nil, err
+	}
+	s := newService(host, leases.Get(maintainLease), engine, kmsapi.New(host.Calls))
+	s.work = workqueue.New(host, engine)
+	s.engineLoops = engine.Loops()
+	s.engineHealth = engine.Health()
+	return s, nil
 }
 
-// Work returns the queues of other services' background work.
-func (s *Service) Work() sqsapi.WorkQueues { return nil }
-
 // Domain returns what the daemon runs.
-func (s *Service) Domain() domainapi.Domain { return domainapi.Domain{} }
+func (s *Service) Domain() domainapi.Domain {
+	redrives := domainapi.CheckAccounts("sqs.queues", s.records, s.brokenRedrives)
+	domain := domainapi.Domain{
+		Account: accountapi.Part{Name: signingName, Remove: s.removeAccount},
+		Health:  append(slices.Clone(s.engineHealth), redrives),
+		Loops: append(slices.Clone(s.engineLoops),
+			domainapi.Loop{Name: "sqs.records", Run: s.records.Run},
+			domainapi.Loop{Name: "sqs.metrics", Run: s.runMetrics},
+			domainapi.Loop{Name: MaintainLoop, Run: s.runMaintenance},
+		),
+	}.WithResources(s.queues().Descriptor())
+	// The operations come last, because WithResources would add its own resolver for them.
+	domain.Operations = append(s.operations(), aws.NewResolveOperation(signingName, s.resolve))
+	return domain
+}

@@ -48,7 +48,7 @@ var (
 var (
 	// ErrInvalidReceipt means that the queue did not issue the receipt handle.
 	ErrInvalidReceipt = errors.New("the receipt handle is not valid for this queue")
-	// ErrReceiptExpired means that the message was received again, or that its visibility timeout in a FIFO queue ended.
+	// ErrReceiptExpired means that the message was received again, or is visible again in a FIFO queue.
 	ErrReceiptExpired = errors.New("the receipt handle has expired")
 	// ErrMessageGone means that ChangeVisibility did not find the message. Delete succeeds in that case.
 	ErrMessageGone = errors.New("the message does not exist")

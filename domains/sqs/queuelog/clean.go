@@ -13,7 +13,7 @@ const (
 	maintainInterval = time.Second
 	// sweepLimit is how many expired messages one command deletes.
 	sweepLimit = 10_000
-	// recordCost is what a record counts beside its bytes. It makes the cleaner merge small records, which replay slowly.
+	// recordCost is what a record counts beside its bytes. Small records replay slowly, so they are merged.
 	recordCost = 512
 	// garbageSlack is how far a log may exceed twice its live size before old messages are copied forward.
 	garbageSlack = 4 << 20
@@ -105,7 +105,7 @@ func (o *owner) maintainOnce(ctx context.Context) (again bool, err error) {
 
 func (o *owner) copyForward(ctx context.Context, numbers []uint64) error {
 	var last *commit
-	for record, err := range o.store.fetchAll(ctx, slices.Values(numbers)) {
+	for record, err := range readAll(ctx, slices.Values(numbers), o.store.fetch) {
 		if err == nil {
 			last, err = o.change(func(s *state) error { return s.copyForward(record.number, record.data) })
 		}

@@ -8,8 +8,11 @@ import (
 )
 
 const (
-	// draftBytes is the size at which a draft is closed. A body is read with its whole record, so records are small.
-	draftBytes = 256 << 10
+	// A body is read with its whole record, so records are small. A draft is closed at largeRecord bytes, or already at
+	// smallRecord bytes if that many messages share its sync.
+	largeRecord     = 256 << 10
+	smallRecord     = 32 << 10
+	smallRecordPuts = 64
 	// maxReceiveBytes keeps the response of a receive within one NATS message.
 	maxReceiveBytes = 4 << 20
 	// maxSkipped bounds the expired and dead messages that one receive removes before it finds one to deliver.
@@ -64,7 +67,11 @@ func (s *state) addDraft() {
 // begin starts a command at a time.
 func (s *state) begin(now time.Time) {
 	s.now = now.UnixMilli()
-	if len(s.drafts) > 0 && len(s.openDraft().data) >= draftBytes {
+	if len(s.drafts) == 0 {
+		return
+	}
+	use := s.use(s.lastRecord())
+	if use.bytes >= largeRecord || use.bytes >= smallRecord && use.live >= smallRecordPuts {
 		s.addDraft()
 	}
 }
@@ -72,7 +79,9 @@ func (s *state) begin(now time.Time) {
 // emit writes an operation and applies it.
 func (s *state) emit(o op) {
 	d := s.openDraft()
+	before := len(d.data)
 	d.data = o.appendTo(d.data)
+	s.draftBytes += len(d.data) - before
 	s.apply(&o, len(d.data))
 }
 
@@ -179,8 +188,6 @@ func (q *queue) atLimit(opts ReceiveOptions) bool {
 // next returns the message to deliver next. current is the group that this receive has taken its last message from.
 func (q *queue) next(current *group) *message {
 	switch {
-	case !q.fifo:
-		return q.visible.first()
 	case current != nil && current.visible.len() > 0:
 		return current.visible.first()
 	case q.ready.len() > 0:
@@ -237,7 +244,7 @@ func (s *state) take(q *queue, opts ReceiveOptions) (taken []*message) {
 		if bytes > maxBytes && len(taken) > 0 {
 			break
 		}
-		next := m.progress
+		next := m.progress()
 		next.receives++
 		next.visibleAt = now + opts.Visibility.Milliseconds()
 		if next.firstReceive == 0 {
@@ -256,20 +263,20 @@ func (s *state) take(q *queue, opts ReceiveOptions) (taken []*message) {
 func deliveryOf(m *message, receivedAt int64) delivery {
 	return delivery{
 		receipt:  receipt{number: m.number, receives: m.receives, receivedAt: receivedAt},
-		progress: m.progress,
+		progress: m.progress(),
 		body:     m.body,
 		source:   m.sourceName(),
 	}
 }
 
 func (s *state) emitUpdate(m *message, next progress) {
-	s.selectQueue(m.queue.key, m.queue.settings)
+	s.selectQueue(m.queue().key, m.queue().settings)
 	s.emit(op{kind: opUpdate, number: m.number, progress: next, source: m.sourceName()})
 }
 
 // expire deletes a message that is older than its queue's retention, and reports whether it did.
 func (s *state) expire(m *message) bool {
-	if m.sent+m.queue.retention > s.now {
+	if m.sent+m.queue().retention > s.now {
 		return false
 	}
 	s.emit(op{kind: opDelete, number: m.number})
@@ -281,13 +288,13 @@ func (s *state) moveIfDead(m *message, redrive *Redrive) bool {
 	if redrive == nil || int(m.receives) < max(redrive.MaxReceives, 1) {
 		return false
 	}
-	source := m.queue
+	source := m.queue()
 	target := redrive.Target.key()
 	usable := target != source.key && target.account == source.key.account && redrive.Target.FIFO == source.fifo
 	if !usable || s.dropped(target) {
 		return false
 	}
-	next := m.progress
+	next := m.progress()
 	next.sequence = s.lastNumber + 1
 	next.visibleAt = 0
 	if source.fifo {
@@ -315,11 +322,14 @@ func (s *state) repeatAttempt(q *queue, opts ReceiveOptions) []delivery {
 	}
 	var deliveries []delivery
 	for d := (decoder{rest: []byte(attempt.value)}); len(d.rest) > 0 && !d.failed; {
-		m := s.messages[d.number()]
+		m := s.messages.get(d.number())
 		receives := uint32(d.number())
 		receivedAt := int64(d.number())
 		visibleAt := int64(d.number())
-		if m == nil || m.queue != q || m.place != placeInFlight || m.receives != receives || m.visibleAt != visibleAt {
+		if m == nil || m.queue() != q || m.place != placeInFlight {
+			return nil
+		}
+		if m.receives != receives || m.visibleAt != visibleAt {
 			return nil
 		}
 		deliveries = append(deliveries, deliveryOf(m, receivedAt))
@@ -327,7 +337,7 @@ func (s *state) repeatAttempt(q *queue, opts ReceiveOptions) []delivery {
 	for i := range deliveries {
 		d := &deliveries[i]
 		d.progress.visibleAt = s.now + opts.Visibility.Milliseconds()
-		s.emitUpdate(s.messages[d.number], d.progress)
+		s.emitUpdate(s.messages.get(d.number), d.progress)
 	}
 	s.rememberAttempt(q, opts.AttemptID, deliveries)
 	return deliveries
@@ -336,7 +346,7 @@ func (s *state) repeatAttempt(q *queue, opts ReceiveOptions) []delivery {
 // find returns the message of a receipt, or nil if it has left the queue.
 func (s *state) find(spec Queue, r receipt) *message {
 	q := s.lookup(spec)
-	if m := s.messages[r.number]; m != nil && m.queue == q {
+	if m := s.messages.get(r.number); m != nil && m.queue() == q {
 		return m
 	}
 	return nil
@@ -367,7 +377,7 @@ func (s *state) changeVisibility(spec Queue, r receipt, timeout time.Duration) e
 	case visibleAt > r.receivedAt+MaxVisibility.Milliseconds():
 		return ErrVisibilityTooLong
 	}
-	next := m.progress
+	next := m.progress()
 	next.visibleAt = visibleAt
 	s.emitUpdate(m, next)
 	return nil
@@ -428,11 +438,15 @@ func (s *state) copyForward(number uint64, record []byte) error {
 		if err != nil {
 			return err
 		}
-		if m := s.messages[o.number]; o.kind == opPut && m != nil && m.body.record == number {
-			s.selectQueue(m.queue.key, m.queue.settings)
+		if m := s.messages.get(o.number); o.kind == opPut && m != nil && m.body.record == number {
+			s.selectQueue(m.queue().key, m.queue().settings)
 			s.emit(op{
-				kind: opPut, number: m.number, progress: m.progress, source: m.sourceName(), group: m.groupName(),
-				data: o.data,
+				kind:     opPut,
+				number:   m.number,
+				progress: m.progress(),
+				source:   m.sourceName(),
+				group:    m.group.name,
+				data:     o.data,
 			})
 		}
 		if m := s.memos[o.key]; o.kind == opMemo && m != nil && m.record == number {

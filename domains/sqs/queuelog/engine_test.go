@@ -72,7 +72,7 @@ func advance(d time.Duration) {
 type faultyLog struct {
 	queuelogtest.Log
 	full, offline, loseResponses, backup atomic.Bool
-	appends                     atomic.Int64
+	appends                              atomic.Int64
 }
 
 func (l *faultyLog) Append(ctx context.Context, after uint64, record []byte) error {
@@ -157,7 +157,8 @@ func TestReceive_MaxBytes(t *testing.T) {
 		send(t, e, standard("q"), "first")
 		send(t, e, standard("q"), "second")
 		assert.Len(t, receive(t, e, standard("q"), queuelog.ReceiveOptions{Max: 10, MaxBytes: 1}), 1)
-		_, err := e.Send(t.Context(), standard("q"), []queuelog.Outgoing{{Payload: make([]byte, queuelog.MaxSendBytes+1)}})
+		tooLarge := []queuelog.Outgoing{{Payload: make([]byte, queuelog.MaxSendBytes+1)}}
+		_, err := e.Send(t.Context(), standard("q"), tooLarge)
 		assert.ErrorIs(t, err, queuelog.ErrTooLarge)
 	})
 }
@@ -200,7 +201,8 @@ func TestReceipts(t *testing.T) {
 		assert.ErrorIs(t, remove(t, e, standard("other"), handle), queuelog.ErrInvalidReceipt)
 
 		change := func(timeout time.Duration) error {
-			results, err := e.ChangeVisibility(t.Context(), q, []queuelog.VisibilityChange{{Receipt: handle, Timeout: timeout}})
+			changes := []queuelog.VisibilityChange{{Receipt: handle, Timeout: timeout}}
+			results, err := e.ChangeVisibility(t.Context(), q, changes)
 			require.NoError(t, err)
 			return results[0]
 		}
@@ -283,7 +285,8 @@ func TestSend_FullStoreLosesNothing(t *testing.T) {
 		send(t, e, q, "before")
 		log.full.Store(true)
 		for range 3 {
-			_, err := e.Send(t.Context(), q, []queuelog.Outgoing{{Payload: []byte("refused"), Group: "g", DedupID: "after"}})
+			refused := []queuelog.Outgoing{{Payload: []byte("refused"), Group: "g", DedupID: "after"}}
+			_, err := e.Send(t.Context(), q, refused)
 			require.ErrorIs(t, err, queuelog.ErrFull)
 			advance(time.Second)
 		}
@@ -328,7 +331,8 @@ func TestClean_OldMessageDoesNotPinLog(t *testing.T) {
 		for range 8 {
 			_, err := e.Send(t.Context(), standard("busy"), big)
 			require.NoError(t, err)
-			require.NoError(t, remove(t, e, standard("busy"), receive(t, e, standard("busy"), upToTen(0, 0))[0].Receipt))
+			received := receive(t, e, standard("busy"), upToTen(0, 0))
+			require.NoError(t, remove(t, e, standard("busy"), received[0].Receipt))
 		}
 		advance(5 * time.Second)
 		assert.Greater(t, len(log.Content()), 8<<20, "a backup blocks trimming")

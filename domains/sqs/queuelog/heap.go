@@ -68,7 +68,7 @@ func (h *heap[T, O]) set(i int, item T) {
 
 type bySequence struct{}
 
-func (bySequence) less(a, b *message) bool { return a.sequence < b.sequence }
+func (bySequence) less(a, b *message) bool { return a.sequence() < b.sequence() }
 func (bySequence) index(m *message) *int32 { return &m.slot }
 
 type byVisibility struct{}
@@ -84,7 +84,7 @@ func (byAge) index(m *message) *int32 { return &m.ageSlot }
 type byFirstMessage struct{}
 
 func (byFirstMessage) less(a, b *group) bool {
-	return a.visible.first().sequence < b.visible.first().sequence
+	return a.visible.first().sequence() < b.visible.first().sequence()
 }
 func (byFirstMessage) index(g *group) *int32 { return &g.slot }
 

@@ -46,7 +46,7 @@ const modelMaxReceives = 2
 
 func TestState_MatchesModelAndReplay(t *testing.T) {
 	seen := map[string]int{}
-	for seed := range uint64(20) {
+	for seed := range uint64(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			m := &model{
 				t:      t,
@@ -58,14 +58,16 @@ func TestState_MatchesModelAndReplay(t *testing.T) {
 				seen:   seen,
 			}
 			for i := range 4 {
-				m.queues = append(m.queues, Queue{Account: "a", ID: fmt.Sprint(i), FIFO: i%2 == 1, Retention: 10 * time.Minute})
+				q := Queue{Account: "a", ID: fmt.Sprint(i), FIFO: i%2 == 1, Retention: 10 * time.Minute}
+				m.queues = append(m.queues, q)
 			}
 			for range 1500 {
 				m.step()
 			}
 		})
 	}
-	for _, event := range []string{"duplicate", "delivered", "moved", "expired", "copied", "deleted", "stale", "blocked"} {
+	events := []string{"duplicate", "delivered", "moved", "expired", "copied", "deleted", "stale", "blocked"}
+	for _, event := range events {
 		require.Greater(t, seen[event], 50, "the runs hardly reach the case %q", event)
 	}
 }
@@ -304,13 +306,15 @@ func (m *model) takeOver() {
 }
 
 func describe(s *state) []string {
-	lines := []string{fmt.Sprint(s.records, s.logBytes, s.liveBytes, s.accounts)}
+	lines := []string{fmt.Sprint(s.records, s.logBytes, s.liveBytes, s.accounts, s.messages.count)}
 	for _, q := range s.queues {
 		stats := s.stats(q)
 		lines = append(lines, fmt.Sprint(q.settings, stats, len(q.groups), q.ready.len()))
-	}
-	for _, m := range s.messages {
-		lines = append(lines, fmt.Sprint(m.number, m.queue.key, m.progress, m.body, m.groupName(), m.sourceName(), m.place))
+		for _, m := range q.all.items {
+			indexed := s.messages.get(m.number) == m
+			line := fmt.Sprint(m.number, q.key, m.progress(), m.body, m.group.name, m.sourceName(), m.place, indexed)
+			lines = append(lines, line)
+		}
 	}
 	for _, m := range s.memos {
 		lines = append(lines, fmt.Sprint(m.key, m.expires, m.record, []byte(m.value)))

@@ -110,7 +110,7 @@ func TestEngine_ForwardsAcrossHandovers(t *testing.T) {
 		}
 	})
 	for i := range total {
-		opts := queuelog.ReceiveOptions{Max: 1, Visibility: time.Minute, Wait: 20 * time.Second, AttemptID: fmt.Sprint(i)}
+		opts := queuelog.ReceiveOptions{Visibility: time.Minute, Wait: 20 * time.Second, AttemptID: fmt.Sprint(i)}
 		var handover sync.WaitGroup
 		if i%15 == 14 {
 			handover.Go(func() {

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// maxDrafts bounds the memory of the changes that wait for the disk.
-	maxDrafts = 32
+	// maxDraftBytes bounds the memory of the changes that wait for the disk.
+	maxDraftBytes = 16 << 20
 	// maxLogItems and maxLogBytes limit what all accounts of one log store. Items are messages and memos.
 	maxLogItems = 5_000_000
 	maxLogBytes = 64 << 30
@@ -131,6 +131,7 @@ func (o *owner) takeDraft() *draft {
 		return nil
 	}
 	d := o.state.drafts[0]
+	o.state.draftBytes -= len(d.data)
 	o.state.drafts[0] = nil
 	o.state.drafts = o.state.drafts[1:]
 	return d
@@ -168,7 +169,7 @@ func (o *owner) change(command func(*state) error) (*commit, error) {
 	if o.state == nil || !o.held() {
 		return nil, errNotOwner
 	}
-	if len(o.state.drafts) > 2*maxDrafts {
+	if o.state.draftBytes > 2*maxDraftBytes {
 		return nil, ErrOverloaded
 	}
 	o.state.begin(time.Now())
@@ -247,12 +248,12 @@ func (o *owner) administer(s *state, r *request) error {
 func admit(s *state, account string) error {
 	used := s.accounts[account]
 	switch {
-	case len(s.drafts) > maxDrafts:
+	case s.draftBytes > maxDraftBytes:
 		return ErrOverloaded
 	case used.messages >= MaxAccountMessages, used.bytes >= MaxAccountBytes:
 		return fmt.Errorf("%w: the queues of an account can store %d messages and %d GiB",
 			ErrFull, MaxAccountMessages, MaxAccountBytes>>30)
-	case len(s.messages)+len(s.memos) >= maxLogItems, s.liveBytes >= maxLogBytes:
+	case s.messages.count+len(s.memos) >= maxLogItems, s.liveBytes >= maxLogBytes:
 		return fmt.Errorf("%w: the log that this account shares with others has reached its limit", ErrFull)
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"container/list"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -19,6 +20,8 @@ type poll struct {
 	deliveries []delivery
 	commit     *commit
 	err        error
+	// committed is the last record that was durable when the poll was served.
+	committed uint64
 }
 
 // pollList has the waiting polls of a queue, oldest first.
@@ -70,10 +73,15 @@ func (o *owner) receive(ctx context.Context, q Queue, opts ReceiveOptions) ([]Me
 		return nil, p.err
 	}
 	defer o.doneReading(oldestRecord(p.deliveries))
+	// Old records are read while the receive is being committed.
+	records, err := o.readRecords(ctx, p)
+	if err != nil {
+		return nil, err
+	}
 	if err := p.commit.wait(ctx); err != nil {
 		return nil, err
 	}
-	return o.readMessages(ctx, q, p.deliveries)
+	return o.assemble(q, p.deliveries, records)
 }
 
 // try runs a receive, and reports whether it has a result. The caller holds o.mu.
@@ -81,6 +89,7 @@ func (o *owner) try(p *poll) bool {
 	p.deliveries, p.err = o.state.receive(p.queue, p.opts)
 	if len(p.deliveries) > 0 {
 		p.commit = o.pendingLocked()
+		p.committed = o.committed
 		o.reading[oldestRecord(p.deliveries)]++
 	}
 	if redrive := p.opts.Redrive; redrive != nil {
@@ -180,7 +189,35 @@ func (o *owner) doneReading(record uint64) {
 	}
 }
 
-func (o *owner) readMessages(ctx context.Context, q Queue, deliveries []delivery) ([]Message, error) {
+// readRecords returns the records that have the bodies of a poll's messages, by their numbers.
+func (o *owner) readRecords(ctx context.Context, p *poll) (map[uint64][]byte, error) {
+	records := map[uint64][]byte{}
+	var missing []uint64
+	for _, d := range p.deliveries {
+		number := d.body.record
+		if _, seen := records[number]; seen {
+			continue
+		}
+		if number > p.committed {
+			if err := p.commit.wait(ctx); err != nil {
+				return nil, err
+			}
+		}
+		records[number] = o.store.lookup(number)
+		if records[number] == nil {
+			missing = append(missing, number)
+		}
+	}
+	for record, err := range readAll(ctx, slices.Values(missing), o.store.read) {
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
+		}
+		records[record.number] = record.data
+	}
+	return records, nil
+}
+
+func (o *owner) assemble(q Queue, deliveries []delivery, records map[uint64][]byte) ([]Message, error) {
 	messages := make([]Message, len(deliveries))
 	for i, d := range deliveries {
 		messages[i] = Message{
@@ -192,12 +229,9 @@ func (o *owner) readMessages(ctx context.Context, q Queue, deliveries []delivery
 			FirstReceivedAt:  time.UnixMilli(d.progress.firstReceive),
 			DeadLetterSource: d.source,
 		}
-		record, err := o.store.read(ctx, d.body.record)
-		if err == nil {
-			err = decodeBody(record[d.body.offset:d.body.offset+d.body.size], &messages[i])
-		}
-		if err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
+		body := records[d.body.record][d.body.offset:][:d.body.size]
+		if err := decodeBody(body, &messages[i]); err != nil {
+			return nil, fmt.Errorf("read a message of record %d: %w", d.body.record, err)
 		}
 	}
 	return messages, nil

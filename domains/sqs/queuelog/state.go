@@ -3,63 +3,14 @@ package queuelog
 import (
 	"fmt"
 	"slices"
-	"unique"
 )
 
 // itemOverhead estimates the bytes that a message or memo takes in a record beside its data.
 const itemOverhead = 96
 
-// place says which heap has a message.
-type place uint8
-
-const (
-	placeVisible place = iota
-	placeDelayed
-	placeInFlight
-)
-
-// location is where the body of a message is in the log.
-type location struct {
-	record       uint64
-	offset, size uint32
-}
-
-// message is the part of a message that is kept in memory. There can be millions, so it is small.
-type message struct {
-	progress
-	body          location
-	number        uint64
-	queue         *queue
-	group         *group // nil in a standard queue
-	source        unique.Handle[string]
-	slot, ageSlot int32
-	place         place
-}
-
-// hiddenUntil returns when the message becomes visible.
-func (m *message) hiddenUntil() int64 {
-	if q := m.queue; q.fifo && m.receives == 0 && q.delay > 0 {
-		return m.sent + q.delay
-	}
-	return m.visibleAt
-}
-
-func (m *message) sourceName() string {
-	if m.source == (unique.Handle[string]{}) {
-		return ""
-	}
-	return m.source.Value()
-}
-
-func (m *message) groupName() string {
-	if m.group == nil {
-		return ""
-	}
-	return m.group.name
-}
-
-// group is a message group of a FIFO queue.
+// group is a message group of a FIFO queue. A standard queue has one group, which is never blocked.
 type group struct {
+	queue   *queue
 	name    string
 	visible heap[*message, bySequence]
 	// delayedUntil is when the last Outgoing.Delay in the group ends.
@@ -67,18 +18,19 @@ type group struct {
 	messages, inFlight, slot int32
 }
 
+func (g *group) blocked() bool { return g.queue.fifo && g.inFlight > 0 }
+
 // ready reports whether a receive may take the group's first message.
-func (g *group) ready() bool { return g.inFlight == 0 && g.visible.len() > 0 }
+func (g *group) ready() bool { return !g.blocked() && g.visible.len() > 0 }
 
 // queue indexes the messages of a queue. It exists only while it has messages.
 type queue struct {
 	key queueKey
 	settings
-	all     heap[*message, byAge]
-	hidden  heap[*message, byVisibility]
-	visible heap[*message, bySequence] // of a standard queue
-	groups  map[string]*group
-	ready   heap[*group, byFirstMessage]
+	all    heap[*message, byAge]
+	hidden heap[*message, byVisibility]
+	groups map[string]*group
+	ready  heap[*group, byFirstMessage]
 
 	inFlight, busyGroups int
 	lastSent             int64
@@ -108,7 +60,7 @@ type state struct {
 	// now is the time of the current call, in Unix milliseconds.
 	now      int64
 	queues   map[queueKey]*queue
-	messages map[uint64]*message
+	messages messageIndex
 	memos    map[memoKey]*memo
 	expiry   heap[*memo, byExpiry]
 	// lastNumber is the highest message number or sequence so far.
@@ -125,12 +77,13 @@ type state struct {
 	selected op
 	// drafts are the records that wait to be appended. The last one takes further operations.
 	drafts []*draft
+	// draftBytes is their size.
+	draftBytes int
 }
 
 func newState(firstRecord uint64) *state {
 	return &state{
 		queues:      map[queueKey]*queue{},
-		messages:    map[uint64]*message{},
 		memos:       map[memoKey]*memo{},
 		accounts:    map[string]usage{},
 		firstRecord: firstRecord,
@@ -167,7 +120,7 @@ func (s *state) apply(o *op, end int) {
 	use.bytes = uint32(end)
 	s.lastNumber = max(s.lastNumber, o.number, o.progress.sequence)
 
-	m := s.messages[o.number]
+	m := s.messages.get(o.number)
 	switch o.kind {
 	case opQueue:
 		s.selected = *o
@@ -221,56 +174,45 @@ func (s *state) configure(q *queue, next settings) {
 func (s *state) add(m *message, o *op, groupName string) {
 	q := s.queues[s.selected.queue]
 	if q == nil {
-		q = &queue{key: s.selected.queue, settings: s.selected.settings}
+		q = &queue{key: s.selected.queue, settings: s.selected.settings, groups: map[string]*group{}}
 		s.queues[q.key] = q
 	}
-	m.progress = o.progress
-	m.queue = q
-	m.group = nil
-	if o.source != "" {
-		m.source = unique.Make(o.source)
+	m.assign(o)
+	m.group = q.groups[groupName]
+	if m.group == nil {
+		m.group = &group{name: groupName, queue: q}
+		q.groups[groupName] = m.group
 	}
-	if q.fifo {
-		if q.groups == nil {
-			q.groups = map[string]*group{}
-		}
-		if q.groups[groupName] == nil {
-			q.groups[groupName] = &group{name: groupName}
-		}
-		m.group = q.groups[groupName]
-		m.group.messages++
-		if m.receives == 0 {
-			m.group.delayedUntil = max(m.group.delayedUntil, m.visibleAt)
-		}
+	m.group.messages++
+	if m.receives == 0 {
+		m.group.delayedUntil = max(m.group.delayedUntil, m.visibleAt)
 	}
 	q.lastSent = max(q.lastSent, m.sent)
 	q.all.push(m)
 	q.place(m, s.now)
-	s.messages[m.number] = m
+	s.messages.add(m)
 	s.use(m.body.record).live++
 	s.charge(m, 1)
 }
 
 func (s *state) update(m *message, o *op) {
-	if q := m.queue; q.key == s.selected.queue && m.sent == o.progress.sent && m.sourceName() == o.source {
+	if q := m.queue(); q.key == s.selected.queue && m.sequence() == o.progress.sequence {
 		q.unplace(m)
-		m.progress = o.progress
+		m.assign(o)
 		q.place(m, s.now)
 		return
 	}
 	s.remove(m)
-	s.add(m, o, m.groupName())
+	s.add(m, o, m.group.name)
 }
 
 func (s *state) remove(m *message) {
-	q := m.queue
+	q := m.queue()
 	q.unplace(m)
 	q.all.remove(m)
-	if g := m.group; g != nil {
-		g.messages--
-		if g.messages == 0 {
-			delete(q.groups, g.name)
-		}
+	m.group.messages--
+	if m.group.messages == 0 {
+		delete(q.groups, m.group.name)
 	}
 	if q.all.len() == 0 {
 		delete(s.queues, q.key)
@@ -287,14 +229,14 @@ func (s *state) purge(q *queue) {
 
 // release removes a message from everything but its queue.
 func (s *state) release(m *message) {
-	delete(s.messages, m.number)
+	s.messages.remove(m)
 	s.use(m.body.record).live--
 	s.charge(m, -1)
 }
 
 func (s *state) charge(m *message, sign int64) {
-	key := m.queue.key
-	names := len(key.account) + len(key.id) + len(m.groupName()) + len(m.sourceName())
+	key := m.queue().key
+	names := len(key.account) + len(key.id) + len(m.group.name) + len(m.sourceName())
 	bytes := sign * (int64(m.body.size) + itemOverhead + int64(names))
 	s.liveBytes += bytes
 	used := s.accounts[key.account]
@@ -315,6 +257,9 @@ func (s *state) remember(m *memo) {
 
 func (s *state) forget(m *memo) {
 	delete(s.memos, m.key)
+	if len(s.memos) == 0 {
+		s.memos = map[memoKey]*memo{} // a map does not shrink
+	}
 	s.expiry.remove(m)
 	s.use(m.record).live--
 	s.liveBytes -= int64(len(m.value)) + itemOverhead
@@ -338,21 +283,17 @@ func (q *queue) unplace(m *message) { q.index(m, -1) }
 // index adds a message to the heap of its place (sign 1) or removes it (sign -1), and keeps its group's state current.
 func (q *queue) index(m *message, sign int) {
 	g := m.group
-	visible := &q.visible
-	if g != nil {
-		visible = &g.visible
-		if g.ready() {
-			q.ready.remove(g)
-		}
-		if g.inFlight > 0 {
-			q.busyGroups--
-		}
+	if g.ready() {
+		q.ready.remove(g)
+	}
+	if g.blocked() {
+		q.busyGroups--
 	}
 	switch {
 	case m.place == placeVisible && sign > 0:
-		visible.push(m)
+		g.visible.push(m)
 	case m.place == placeVisible:
-		visible.remove(m)
+		g.visible.remove(m)
 	case sign > 0:
 		q.hidden.push(m)
 	default:
@@ -360,14 +301,12 @@ func (q *queue) index(m *message, sign int) {
 	}
 	if m.place == placeInFlight {
 		q.inFlight += sign
-		if g != nil {
-			g.inFlight += int32(sign)
-		}
+		g.inFlight += int32(sign)
 	}
-	if g != nil && g.ready() {
+	if g.ready() {
 		q.ready.push(g)
 	}
-	if g != nil && g.inFlight > 0 {
+	if g.blocked() {
 		q.busyGroups++
 	}
 }

@@ -28,10 +28,10 @@ const (
 	// recordsPerKey stays far below the limit of AES-GCM with random nonces.
 	recordsPerKey = 1 << 24
 	// cacheBytes bounds the decrypted records that the owner of one log keeps.
-	cacheBytes = 16 << 20
+	cacheBytes = 8 << 20
 	// cacheEntryBytes is the memory that a cached record needs beside its data.
 	cacheEntryBytes = 128
-	// readAhead is how many records a replay or a cleaning pass reads at once.
+	// readAhead is how many records a replay, a receive or a cleaning pass reads at once.
 	readAhead = 16
 
 	attemptTimeout = 3 * time.Second
@@ -217,8 +217,10 @@ func (s *store) fetch(ctx context.Context, number uint64) ([]byte, error) {
 	return record, nil
 }
 
-// fetchAll yields records in the order of their numbers, and reads ahead. It stops after the first error.
-func (s *store) fetchAll(ctx context.Context, numbers iter.Seq[uint64]) iter.Seq2[cachedRecord, error] {
+// readAll yields records in the order of their numbers, and reads ahead. It stops after the first error.
+func readAll(
+	ctx context.Context, numbers iter.Seq[uint64], read func(context.Context, uint64) ([]byte, error),
+) iter.Seq2[cachedRecord, error] {
 	type result struct {
 		cachedRecord
 		err error
@@ -240,7 +242,7 @@ func (s *store) fetchAll(ctx context.Context, numbers iter.Seq[uint64]) iter.Seq
 			done := make(chan result, 1)
 			pending = append(pending, done)
 			go func() {
-				data, err := s.fetch(ctx, number)
+				data, err := read(ctx, number)
 				done <- result{cachedRecord{number, data}, err}
 			}()
 			if !deliver(readAhead) {
@@ -354,7 +356,7 @@ func (s *store) catchUp(ctx context.Context, loaded *state) error {
 		}
 	}
 	loaded.now = time.Now().UnixMilli()
-	for record, err := range s.fetchAll(ctx, numbers) {
+	for record, err := range readAll(ctx, numbers, s.fetch) {
 		if err == nil {
 			err = loaded.replay(record.data)
 		}

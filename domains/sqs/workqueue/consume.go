@@ -124,7 +124,8 @@ func (c *consumer) attempt(ctx context.Context, q queuelog.Queue, m queuelog.Mes
 			wait = time.Duration(m.Receives) * visibility
 		}
 	}()
-	return c.handle(ctx, sqsapi.Delivery{Account: q.Account, Body: m.Payload, Attempt: m.Receives, EnqueuedAt: m.SentAt})
+	delivery := sqsapi.Delivery{Account: q.Account, Body: m.Payload, Attempt: m.Receives, EnqueuedAt: m.SentAt}
+	return c.handle(ctx, delivery)
 }
 
 // settle deletes an item or schedules its next attempt. If that fails, the item is delivered again.

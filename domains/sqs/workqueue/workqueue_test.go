@@ -67,7 +67,8 @@ func TestConsume_OrderDelayRetryAndDeduplication(t *testing.T) {
 			return sqsapi.Done
 		})
 		assert.Equal(t, []string{
-			"once/1@0s", "retried/1@1s", "panics/1@2s", "panics/2@1m2s", "retried/2@2m1s", "second/1@2m1s", "late/1@5m0s",
+			"once/1@0s", "retried/1@1s", "panics/1@2s", "panics/2@1m2s",
+			"retried/2@2m1s", "second/1@2m1s", "late/1@5m0s",
 		}, seen)
 		assert.Len(t, w.engine.LocalStats(), 1, "only the other queue has an item left")
 	})

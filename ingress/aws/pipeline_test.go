@@ -188,7 +188,7 @@ func TestGoodRequest(t *testing.T) {
 	got.Deadline = time.Time{}
 	assert.Equal(t, aws.Call{
 		Account: "000000000001", Principal: "arn:aws:iam::000000000001:user/admin", UserID: "AIDAEXAMPLE",
-		Region: "eu-west-1", RequestID: id, SourceIP: "127.0.0.1",
+		Region: "eu-west-1", RequestID: id, SourceIP: "127.0.0.1", Endpoint: r.server.URL,
 	}, got)
 	assert.Equal(t, "0af7651916cd43dd8448eb211c80319c", span.TraceID().String())
 

@@ -25,6 +25,10 @@
 //   - PutResourcePolicy
 //   - DescribeResourcePolicies
 //   - DeleteResourcePolicy
+//   - PutDeliverySource
+//   - GetDeliverySource
+//   - DeleteDeliverySource
+//   - DescribeDeliverySources
 package logs
 
 // Service is the service's name in a SigV4 credential scope.
@@ -61,6 +65,10 @@ const (
 	OpPutResourcePolicy             = "PutResourcePolicy"
 	OpDescribeResourcePolicies      = "DescribeResourcePolicies"
 	OpDeleteResourcePolicy          = "DeleteResourcePolicy"
+	OpPutDeliverySource             = "PutDeliverySource"
+	OpGetDeliverySource             = "GetDeliverySource"
+	OpDeleteDeliverySource          = "DeleteDeliverySource"
+	OpDescribeDeliverySources       = "DescribeDeliverySources"
 )
 
 // Operations returns the names of the operations that have types here.
@@ -89,5 +97,9 @@ func Operations() []string {
 		OpPutResourcePolicy,
 		OpDescribeResourcePolicies,
 		OpDeleteResourcePolicy,
+		OpPutDeliverySource,
+		OpGetDeliverySource,
+		OpDeleteDeliverySource,
+		OpDescribeDeliverySources,
 	}
 }

@@ -20,6 +20,32 @@ func DataProtectionStatusValues() []string {
 	}
 }
 
+// Values of DeliverySourceStatus.
+const (
+	DeliverySourceStatusActive   = "ACTIVE"
+	DeliverySourceStatusInactive = "INACTIVE"
+)
+
+// DeliverySourceStatusValues returns the values of DeliverySourceStatus.
+func DeliverySourceStatusValues() []string {
+	return []string{
+		DeliverySourceStatusActive,
+		DeliverySourceStatusInactive,
+	}
+}
+
+// Values of DeliverySourceStatusReason.
+const (
+	DeliverySourceStatusReasonResourceDeleted = "RESOURCE_DELETED"
+)
+
+// DeliverySourceStatusReasonValues returns the values of DeliverySourceStatusReason.
+func DeliverySourceStatusReasonValues() []string {
+	return []string{
+		DeliverySourceStatusReasonResourceDeleted,
+	}
+}
+
 // Values of EntityRejectionErrorType.
 const (
 	EntityRejectionErrorTypeInvalidEntity           = "InvalidEntity"

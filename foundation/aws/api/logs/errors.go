@@ -5,6 +5,7 @@ package logs
 // Codes of the errors that the model has, as they stand on the wire.
 const (
 	CodeAccessDeniedException          = "AccessDeniedException"
+	CodeConflictException              = "ConflictException"
 	CodeDataAlreadyAcceptedException   = "DataAlreadyAcceptedException"
 	CodeInvalidOperationException      = "InvalidOperationException"
 	CodeInvalidParameterException      = "InvalidParameterException"
@@ -13,7 +14,9 @@ const (
 	CodeOperationAbortedException      = "OperationAbortedException"
 	CodeResourceAlreadyExistsException = "ResourceAlreadyExistsException"
 	CodeResourceNotFoundException      = "ResourceNotFoundException"
+	CodeServiceQuotaExceededException  = "ServiceQuotaExceededException"
 	CodeServiceUnavailableException    = "ServiceUnavailableException"
+	CodeThrottlingException            = "ThrottlingException"
 	CodeTooManyTagsException           = "TooManyTagsException"
 	CodeUnrecognizedClientException    = "UnrecognizedClientException"
 	CodeValidationException            = "ValidationException"
@@ -21,6 +24,10 @@ const (
 
 // AccessDeniedException is an error, code AccessDeniedException, HTTP status 400.
 type AccessDeniedException struct {
+}
+
+// ConflictException is an error, code ConflictException, HTTP status 400.
+type ConflictException struct {
 }
 
 // DataAlreadyAcceptedException is an error, code DataAlreadyAcceptedException, HTTP status 400.
@@ -59,8 +66,16 @@ type ResourceAlreadyExistsException struct {
 type ResourceNotFoundException struct {
 }
 
+// ServiceQuotaExceededException is an error, code ServiceQuotaExceededException, HTTP status 400.
+type ServiceQuotaExceededException struct {
+}
+
 // ServiceUnavailableException is an error, code ServiceUnavailableException, HTTP status 500.
 type ServiceUnavailableException struct {
+}
+
+// ThrottlingException is an error, code ThrottlingException, HTTP status 400.
+type ThrottlingException struct {
 }
 
 // TooManyTagsException is an error, code TooManyTagsException, HTTP status 400.

@@ -33,6 +33,12 @@ type CreateLogStreamRequest struct {
 	LogStreamName *string `json:"logStreamName,omitzero"`
 }
 
+// DeleteDeliverySourceRequest belongs to DeleteDeliverySource.
+type DeleteDeliverySourceRequest struct {
+	// required; length 1 to 60
+	Name *string `json:"name,omitzero"`
+}
+
 // DeleteLogGroupRequest belongs to DeleteLogGroup.
 type DeleteLogGroupRequest struct {
 	// required; length 1 to 512
@@ -59,6 +65,40 @@ type DeleteResourcePolicyRequest struct {
 type DeleteRetentionPolicyRequest struct {
 	// required; length 1 to 512
 	LogGroupName *string `json:"logGroupName,omitzero"`
+}
+
+// DeliverySource is part of DescribeDeliverySourcesResponse, GetDeliverySourceResponse, PutDeliverySourceResponse.
+type DeliverySource struct {
+	Arn                         *string           `json:"arn,omitzero"`
+	DeliverySourceConfiguration map[string]string `json:"deliverySourceConfiguration,omitzero"`
+	// length 1 to 255
+	LogType *string `json:"logType,omitzero"`
+	// length 1 to 60
+	Name         *string  `json:"name,omitzero"`
+	ResourceArns []string `json:"resourceArns,omitzero"`
+	// length 1 to 255
+	Service *string `json:"service,omitzero"`
+	// one of the values of DeliverySourceStatus
+	Status *string `json:"status,omitzero"`
+	// one of the values of DeliverySourceStatusReason
+	StatusReason *string `json:"statusReason,omitzero"`
+	// number 1 to 50
+	Tags map[string]string `json:"tags,omitzero"`
+}
+
+// DescribeDeliverySourcesRequest belongs to DescribeDeliverySources.
+type DescribeDeliverySourcesRequest struct {
+	// value 1 to 50
+	Limit *int32 `json:"limit,omitzero"`
+	// length at least 1
+	NextToken *string `json:"nextToken,omitzero"`
+}
+
+// DescribeDeliverySourcesResponse belongs to DescribeDeliverySources.
+type DescribeDeliverySourcesResponse struct {
+	DeliverySources []DeliverySource `json:"deliverySources,omitzero"`
+	// length at least 1
+	NextToken *string `json:"nextToken,omitzero"`
 }
 
 // DescribeLogGroupsRequest belongs to DescribeLogGroups.
@@ -190,6 +230,17 @@ type FilteredLogEvent struct {
 	Timestamp *int64 `json:"timestamp,omitzero"`
 }
 
+// GetDeliverySourceRequest belongs to GetDeliverySource.
+type GetDeliverySourceRequest struct {
+	// required; length 1 to 60
+	Name *string `json:"name,omitzero"`
+}
+
+// GetDeliverySourceResponse belongs to GetDeliverySource.
+type GetDeliverySourceResponse struct {
+	DeliverySource *DeliverySource `json:"deliverySource,omitzero"`
+}
+
 // GetLogEventsRequest belongs to GetLogEvents.
 type GetLogEventsRequest struct {
 	// value at least 0
@@ -301,6 +352,24 @@ type OutputLogEvent struct {
 	Message *string `json:"message,omitzero"`
 	// value at least 0
 	Timestamp *int64 `json:"timestamp,omitzero"`
+}
+
+// PutDeliverySourceRequest belongs to PutDeliverySource.
+type PutDeliverySourceRequest struct {
+	DeliverySourceConfiguration map[string]string `json:"deliverySourceConfiguration,omitzero"`
+	// required; length 1 to 255
+	LogType *string `json:"logType,omitzero"`
+	// required; length 1 to 60
+	Name *string `json:"name,omitzero"`
+	// required
+	ResourceArn *string `json:"resourceArn,omitzero"`
+	// number 1 to 50
+	Tags map[string]string `json:"tags,omitzero"`
+}
+
+// PutDeliverySourceResponse belongs to PutDeliverySource.
+type PutDeliverySourceResponse struct {
+	DeliverySource *DeliverySource `json:"deliverySource,omitzero"`
 }
 
 // PutLogEventsRequest belongs to PutLogEvents.

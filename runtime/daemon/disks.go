@@ -13,6 +13,7 @@ import (
 	iamapi "github.com/mulgadc/spinifex/foundation/aws/api/iam"
 	route53api "github.com/mulgadc/spinifex/foundation/aws/api/route53"
 	s3api "github.com/mulgadc/spinifex/foundation/aws/api/s3"
+	sqsapi "github.com/mulgadc/spinifex/foundation/aws/api/sqs"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/cadence"
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
 	"github.com/mulgadc/spinifex/runtime/cluster"
@@ -131,6 +132,9 @@ func allowedWhenFull(operation string, in any) bool {
 		return len(in.AddTags) == 0
 	case *iamapi.UpdateAccessKeyRequest, *s3api.AbortMultipartUploadRequest, *s3api.PutPublicAccessBlockRequest:
 		return true
+	case *sqsapi.ReceiveMessageRequest, *sqsapi.PurgeQueueRequest, *sqsapi.CancelMessageMoveTaskRequest,
+		*sqsapi.ChangeMessageVisibilityRequest, *sqsapi.ChangeMessageVisibilityBatchRequest:
+		return true // consumers must be able to empty a queue
 	}
 	return false
 }

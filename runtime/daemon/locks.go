@@ -137,7 +137,8 @@ func holderName(nodeName string, role node.Role) string { return nodeName + "/" 
 // has reports whether the named loop campaigns for a lease, and so must not run while the node is drained.
 func (l *daemonLocks) has(loop string) bool {
 	namedAfter := func(lease *kvsync.Lease) bool { return lease.Key() == loop }
-	return loop == eks.ClustersLoop || loop == sqs.LogsLoop || slices.ContainsFunc(l.leases, namedAfter)
+	usesGroup := loop == eks.ClustersLoop || loop == sqs.LogsLoop || loop == sqs.MaintainLoop
+	return usesGroup || slices.ContainsFunc(l.leases, namedAfter)
 }
 
 // release unlocks the leases that are still held. Call it only after their loops have stopped; normally each loop has

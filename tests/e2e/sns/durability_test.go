@@ -21,7 +21,7 @@ func TestPendingRetry_RestartAndRestore(t *testing.T) {
 	key := call(kms.New(node.Session()).CreateKey(&kms.CreateKeyInput{})).ok(t).KeyMetadata.Arn
 	topic := a.topic("durable", attributes{"KmsMasterKeyId": *key})
 	a.trySubscribe(topic, "email", "ops@example.test", nil).fails(t, "sns.smtp_url")
-	endpoint := a.confirmed(topic, attributes{"DeliveryPolicy": retryEverySecond(100)})
+	endpoint := a.confirmed(topic, attributes{"DeliveryPolicy": retryEvery(4, 100)})
 	endpoint.status.Store(http.StatusServiceUnavailable)
 	id := *a.publish(topic, "do not lose me").ok(t).MessageId
 	next(t, endpoint.requests)

@@ -144,9 +144,9 @@ func httpSubscription(t *testing.T, node *cloud.Node) {
 	assert.Equal(t, "subscribed again", parse(t, next(t, endpoint.requests).body).Message)
 }
 
-func retryEverySecond(retries int) string {
-	return fmt.Sprintf(`{"healthyRetryPolicy": {"minDelayTarget": 1, "maxDelayTarget": 1, "numRetries": %d},
-		"requestPolicy": {"headerContentType": "text/csv"}}`, retries)
+func retryEvery(seconds, retries int) string {
+	return fmt.Sprintf(`{"healthyRetryPolicy": {"minDelayTarget": %d, "maxDelayTarget": %d, "numRetries": %d},
+		"requestPolicy": {"headerContentType": "text/csv"}}`, seconds, seconds, retries)
 }
 
 func httpRetries(t *testing.T, node *cloud.Node) {
@@ -155,7 +155,7 @@ func httpRetries(t *testing.T, node *cloud.Node) {
 	deadLetters := a.queueFor("dead", topic)
 	endpoint := a.confirmed(topic, attributes{
 		"RawMessageDelivery": "true",
-		"DeliveryPolicy":     retryEverySecond(2),
+		"DeliveryPolicy":     retryEvery(1, 2),
 		"RedrivePolicy":      `{"deadLetterTargetArn": "` + deadLetters.arn + `"}`,
 	})
 	for status, attempts := range map[int32]int{http.StatusServiceUnavailable: 3, http.StatusGone: 1} {

@@ -16,8 +16,8 @@ import (
 	"github.com/mulgadc/spinifex/internal/process"
 )
 
-// patience bounds the wait for a delivery on a busy machine.
-const patience = time.Minute
+// patience bounds the wait for a delivery. One that a crash has interrupted is repeated after a minute.
+const patience = 2 * time.Minute
 
 // allowLoopback opens the outbound guard for the tests' own HTTP servers.
 const allowLoopback = "SPINIFEX_OUTBOUND_ALLOWED_NETWORKS=127.0.0.1/32"

@@ -124,6 +124,7 @@ func TestEngine_ForwardsAcrossHandovers(t *testing.T) {
 		require.NoError(t, remove(t, client.Engine, q, messages[0].Receipt))
 		handover.Wait()
 	}
+	producer.Wait() // its last send may still be retrying after the last handover
 	stats, err := client.Stats(t.Context(), q)
 	require.NoError(t, err)
 	assert.Equal(t, queuelog.Stats{Account: account, ID: "q"}, stats)
@@ -135,6 +136,20 @@ func TestEngine_ForwardsAcrossHandovers(t *testing.T) {
 	problems, err = client.Health()[0].Find(t.Context())
 	require.NoError(t, err)
 	assert.Len(t, problems, 1, "a log without an owner")
+}
+
+func TestEngine_ServerStorageLimit(t *testing.T) {
+	nats := testkit.StartTestServer(t, &server.Options{
+		DontListen: true, JetStream: true, StoreDir: t.TempDir(), JetStreamMaxStore: 1 << 20,
+	})
+	d := startDaemon(t, nats, kvsynctest.NewServer(), "a")
+	d.run(queuelog.OwnerLoop)
+	large := []queuelog.Outgoing{{Payload: make([]byte, 400<<10)}}
+	var err error
+	for sends := 0; err == nil && sends < 10; sends++ {
+		_, err = d.Send(t.Context(), standard("q"), large)
+	}
+	require.ErrorIs(t, err, queuelog.ErrFull)
 }
 
 // Standalone engines have no leases, so only the log keeps two of them apart.

@@ -12,10 +12,10 @@ import (
 	"fmt"
 	"iter"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
-	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/singleflight"
 
 	"github.com/mulgadc/spinifex/foundation/seal"
@@ -138,10 +138,12 @@ func (s *store) decrypt(number uint64, record []byte) ([]byte, error) {
 
 // noRoom reports whether the server refused an append for lack of storage.
 func noRoom(err error) bool {
-	const accountResources, insufficientResources = 10002, 10023
-	api, ok := errors.AsType[*jetstream.APIError](err)
-	return errors.Is(err, kvstore.ErrFull) ||
-		ok && (api.ErrorCode == accountResources || api.ErrorCode == insufficientResources)
+	if errors.Is(err, kvstore.ErrFull) {
+		return true
+	}
+	// kvstore has no errors for the storage limits of a NATS account and of a server.
+	const accountLimit, serverLimit = "err_code=10002 ", "err_code=10023 "
+	return strings.Contains(err.Error(), accountLimit) || strings.Contains(err.Error(), serverLimit)
 }
 
 // append writes a record with a given number. It repeats the same bytes until the log shows who got that number.

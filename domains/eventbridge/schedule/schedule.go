@@ -98,7 +98,7 @@ func parseAt(body string, zone *time.Location) (time.Time, error) {
 	const layout = "2006-01-02T15:04:05"
 	wall, err := time.Parse(layout, body)
 	if err != nil || len(body) != len(layout) || wall.Year() > lastYear {
-		return time.Time{}, fmt.Errorf("a one-time schedule must be at(yyyy-mm-ddThh:mm:ss), up to the year %d", lastYear)
+		return time.Time{}, fmt.Errorf("the time must be at(yyyy-mm-ddThh:mm:ss), up to the year %d", lastYear)
 	}
 	// A one-time schedule has no next day to resume on, so a skipped time fires after the clocks have moved.
 	instant, _ := resolve(wall, zone)

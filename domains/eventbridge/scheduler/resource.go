@@ -54,7 +54,8 @@ func (s *Service) schedules() resource.Type[*schedule] {
 		ARNOf:   func(sc *schedule) string { return scheduleARN(s.host.Region, sc.Account, sc.path()) },
 		Lookup: func(snap *records.Snapshot, path string) (*schedule, error) {
 			sc := &schedule{Head: resource.Head{Account: snap.Account}}
-			sc.Group, sc.Name, _ = strings.Cut(strings.TrimPrefix(path, scheduleARN(s.host.Region, snap.Account, "")), "/")
+			path = strings.TrimPrefix(path, scheduleARN(s.host.Region, snap.Account, ""))
+			sc.Group, sc.Name, _ = strings.Cut(path, "/")
 			if g, err := findGroup(snap, sc.Group); err == nil {
 				sc.Tags = g.Tags
 			}
@@ -72,7 +73,8 @@ func quota(dimension, title, plural string, limit int64) *resource.Quota {
 		Default:   limit,
 		Bucket:    Bucket,
 		Denied: func(limit int64) *aws.Error {
-			return aws.Errorf(api.CodeServiceQuotaExceededException, "The account can have at most %d %s.", limit, plural)
+			return aws.Errorf(api.CodeServiceQuotaExceededException,
+				"The account can have at most %d %s.", limit, plural)
 		},
 	}
 }

@@ -209,6 +209,8 @@ func TestFiringLoop_KeepsItsAgenda(t *testing.T) {
 
 func TestCreateSchedule_Rejected(t *testing.T) {
 	type input = api.CreateScheduleInput
+	target := func(arn string) func(*input) { return func(in *input) { in.Target.Arn = &arn } }
+	foreignRole := "arn:aws:iam::222222222222:role/r"
 	withRig(t, func(t *testing.T, r *rig) {
 		for message, change := range map[string]func(*input){
 			"Invalid Schedule Expression":    func(in *input) { in.ScheduleExpression = new("cron(* * * * *)") },
@@ -220,10 +222,10 @@ func TestCreateSchedule_Rejected(t *testing.T) {
 			"MessageGroupId":                 func(in *input) { *in.Target.Arn += ".fifo" },
 			"at most 262144 bytes":           func(in *input) { in.Target.Input = new(strings.Repeat("x", 1<<18+1)) },
 			"EcsParameters":                  func(in *input) { in.Target.EcsParameters = &api.EcsParameters{} },
-			"must belong to the account":     func(in *input) { in.Target.RoleArn = new("arn:aws:iam::222222222222:role/r") },
-			"function:f is not supported":    func(in *input) { in.Target.Arn = new("arn:aws:lambda:us-east-1:1:function:f") },
-			"listQueues is not supported":    func(in *input) { in.Target.Arn = new(universalPrefix + "sqs:listQueues") },
-			"Invalid RequestJson":            func(in *input) { in.Target.Arn = new(universalPrefix + "sqs:sendMessage") },
+			"must belong to the account":     func(in *input) { in.Target.RoleArn = &foreignRole },
+			"function:f is not supported":    target("arn:aws:lambda:us-east-1:1:function:f"),
+			"listQueues is not supported":    target(universalPrefix + "sqs:listQueues"),
+			"Invalid RequestJson":            target(universalPrefix + "sqs:sendMessage"),
 			"KMS key of the schedule cannot": func(in *input) { in.KmsKeyArn = new("alias/none") },
 		} {
 			in := request("q", "rate(1 minute)")
@@ -239,11 +241,12 @@ func TestCreateSchedule_Rejected(t *testing.T) {
 }
 
 func TestRunTaskRequest(t *testing.T) {
+	vpc := &api.AwsVpcConfiguration{Subnets: []string{"a"}}
 	request, err := runTaskRequest(api.EcsParameters{
 		TaskDefinitionArn:    new("job:1"),
 		TaskCount:            new(int32(2)),
 		LaunchType:           new("FARGATE"),
-		NetworkConfiguration: &api.NetworkConfiguration{AwsvpcConfiguration: &api.AwsVpcConfiguration{Subnets: []string{"a"}}},
+		NetworkConfiguration: &api.NetworkConfiguration{AwsvpcConfiguration: vpc},
 		Tags:                 []map[string]string{{"key": "team", "value": "web"}, {"stage": "test"}},
 	})
 	require.NoError(t, err)

@@ -51,8 +51,9 @@ func (s *Service) checkTarget(t *api.Target) error {
 		var err error
 		kind, err = targets.KindOf(*t.Arn, s.host.Region)
 		if err != nil || kind == targets.LogGroup {
-			return invalid("The target %s is not supported. Use an SQS queue, an SNS topic, an ECS cluster or an event "+
-				"bus in the region %s, or %sSERVICE:ACTION.", resource.Clip(*t.Arn), s.host.Region, universalPrefix)
+			return invalid("The target %s is not supported. Use an SQS queue, an SNS topic, an ECS cluster or "+
+				"an event bus in the region %s, or %sSERVICE:ACTION.",
+				resource.Clip(*t.Arn), s.host.Region, universalPrefix)
 		}
 	}
 	return checkParameters(t, kind, input)

@@ -88,7 +88,10 @@ func (s *Service) putObjectACL(ctx context.Context, r *request,
 		return fail(http.StatusConflict, "OperationAborted",
 			"A conflicting conditional operation is currently in progress against this resource. Try again.")
 	}
-	return &api.PutObjectAclOutput{}, s.index.SetACL(ctx, r.bucket.ID, o.Key, o.VersionID, string(a), unchanged)
+	err = s.notifying(s.index, r.bucket, o.Key, r.causes(api.EventS3ObjectAclPut), func(objects *index.Index) error {
+		return objects.SetACL(ctx, r.bucket.ID, o.Key, o.VersionID, string(a), unchanged)
+	})
+	return &api.PutObjectAclOutput{}, err
 }
 
 func (s *Service) getOwnershipControls(_ context.Context, r *request,

@@ -148,7 +148,7 @@ func (s *Service) headBucket(ctx context.Context, r *request, _ *api.HeadBucketR
 func (s *Service) deleteBucket(ctx context.Context, r *request, _ *api.DeleteBucketRequest) (*none, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lookupTime) // a client that leaves stops neither step
 	defer cancel()
-	if err := s.index.Drop(ctx, r.bucket.ID); err != nil {
+	if err := s.dropIndex(ctx, r.bucket); err != nil {
 		return nil, err
 	}
 	return &none{}, s.forget(ctx, r.bucket)

@@ -29,9 +29,12 @@ func (s *Service) remove(ctx context.Context, r *request, key, versionID string,
 		return index.Object{}, err
 	}
 	var result index.Result
-	err = s.withBypass(ctx, r, bypass, key, versionKey(versionID), func(objects *index.Index) (err error) {
-		result, err = objects.Delete(ctx, r.bucket.ID, r.bucket.Versioning, key, versionID, condition)
-		return err
+	c := r.causes(api.EventS3ObjectRemovedDelete).deletion(versionID)
+	err = s.withBypass(ctx, r, bypass, key, versionKey(versionID), func(objects *index.Index) error {
+		return s.notifying(objects, r.bucket, key, c, func(objects *index.Index) (err error) {
+			result, err = objects.Delete(ctx, r.bucket.ID, r.bucket.Versioning, key, versionID, condition)
+			return err
+		})
 	})
 	if err == nil {
 		s.free(ctx, result.Freed...)

@@ -250,12 +250,18 @@ func (s *Service) completeMultipartUpload(ctx context.Context, r *request,
 	if err := s.checkCompletionKey(ctx, r); err != nil {
 		return nil, err
 	}
-	result, err := s.index.Complete(ctx, r.bucket.ID, index.Completion{
+	completion := index.Completion{
 		Key: *in.Key, UploadID: *in.UploadId, Versioning: r.bucket.Versioning, Condition: condition,
 		Assemble: func(u index.Upload, parts []index.Part) (index.Object, error) {
 			u.Lock = r.bucket.withDefaultRetention(u.Lock)
 			return assemble(in, u, parts)
 		},
+	}
+	var result index.Result
+	c := r.causes(api.EventS3ObjectCreatedCompleteMultipartUpload)
+	err = s.notifying(s.index, r.bucket, *in.Key, c, func(objects *index.Index) (err error) {
+		result, err = objects.Complete(ctx, r.bucket.ID, completion)
+		return err
 	})
 	if err != nil {
 		return nil, err

@@ -45,7 +45,11 @@ func (s *Service) putObject(ctx context.Context, r *request, in *api.PutObjectRe
 	if err != nil {
 		return nil, err
 	}
-	o, err := s.commit(ctx, r.bucket, *in.Key, part, a, condition)
+	eventType := api.EventS3ObjectCreatedPut
+	if *in.ContentLength == objectstore.UnknownSize { // only a POST form has no length
+		eventType = api.EventS3ObjectCreatedPost
+	}
+	o, err := s.commit(ctx, r.bucket, *in.Key, part, a, condition, r.causes(eventType))
 	if err != nil {
 		return nil, err
 	}
@@ -143,7 +147,7 @@ func (s *Service) copyObject(ctx context.Context, r *request,
 	if err != nil {
 		return nil, err
 	}
-	o, err := s.commit(ctx, r.bucket, *in.Key, part, a, condition)
+	o, err := s.commit(ctx, r.bucket, *in.Key, part, a, condition, r.causes(api.EventS3ObjectCreatedCopy))
 	if err != nil {
 		return nil, err
 	}

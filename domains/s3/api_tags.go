@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/mulgadc/spinifex/domains/s3/index"
 	"github.com/mulgadc/spinifex/domains/tagging/taggingapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/s3"
@@ -98,14 +99,23 @@ func (s *Service) putObjectTagging(ctx context.Context, r *request,
 	if err != nil {
 		return nil, err
 	}
-	o, err := s.index.SetTags(ctx, r.bucket.ID, *in.Key, r.object.VersionID, tags)
+	o, err := s.setObjectTags(ctx, r, tags, api.EventS3ObjectTaggingPut)
 	return &api.PutObjectTaggingOutput{VersionId: versionOf(r.bucket, o)}, err
 }
 
 func (s *Service) deleteObjectTagging(ctx context.Context, r *request,
-	in *api.DeleteObjectTaggingRequest) (*api.DeleteObjectTaggingOutput, error) {
-	o, err := s.index.SetTags(ctx, r.bucket.ID, *in.Key, r.object.VersionID, nil)
+	_ *api.DeleteObjectTaggingRequest) (*api.DeleteObjectTaggingOutput, error) {
+	o, err := s.setObjectTags(ctx, r, nil, api.EventS3ObjectTaggingDelete)
 	return &api.DeleteObjectTaggingOutput{VersionId: versionOf(r.bucket, o)}, err
+}
+
+func (s *Service) setObjectTags(ctx context.Context, r *request, tags map[string]string,
+	eventType string) (o index.Object, err error) {
+	err = s.notifying(s.index, r.bucket, r.object.Key, r.causes(eventType), func(objects *index.Index) (err error) {
+		o, err = objects.SetTags(ctx, r.bucket.ID, r.object.Key, r.object.VersionID, tags)
+		return err
+	})
+	return o, err
 }
 
 // taggedBuckets lists an account's buckets for the Tagging API.

@@ -9,6 +9,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/s3/index"
 	"github.com/mulgadc/spinifex/domains/s3/s3api"
 	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/s3"
 )
 
 // CheckDelivery implements s3api.Buckets.
@@ -37,7 +38,7 @@ func (s *Service) storeDelivery(ctx context.Context, b *bucket, d s3api.Delivery
 	part, err := s.receive(ctx, key, body, size, expected{algorithm: defaultChecksum})
 	if err == nil {
 		a := index.Attributes{Owner: b.Account, Headers: d.Headers, Encryption: key.Encryption}
-		_, err = s.commit(ctx, b, d.Key, part, a, nil)
+		_, err = s.commit(ctx, b, d.Key, part, a, nil, serviceCauses(d.Service, api.EventS3ObjectCreatedPut))
 	}
 	return err
 }

@@ -15,5 +15,6 @@
 //
 // A write stores and verifies its blob first and names it in the index second; a delete goes the other way round. A
 // crash in between leaves a blob that nothing names, which the sweep removes. Access log records wait in the
-// gateway's memory, and a crash loses them.
+// gateway's memory, and a crash loses them. An event is stored in the index together with its change, and stays there
+// until the relay has handed it to the event stream and the work queue.
 package s3

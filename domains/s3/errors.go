@@ -129,6 +129,8 @@ func clientError(err error, bucket, key string) error {
 	case errors.Is(err, index.ErrNotEmpty):
 		return withElement(fail(http.StatusConflict, "BucketNotEmpty",
 			"The bucket you tried to delete is not empty. You must delete all versions in the bucket."), "BucketName", bucket)
+	case errors.Is(err, index.ErrEventsPending):
+		return aws.Unavailable("The bucket's last events are still being queued. Try again.").WithCause(err)
 	case errors.Is(err, index.ErrLocked):
 		return objectLocked()
 	case errors.Is(err, index.ErrNoKey):

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/mulgadc/spinifex/domains/s3/index"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/s3"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/controller"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 )
@@ -26,7 +27,8 @@ const (
 
 var errVersionChanged = errors.New("s3: the version has changed since it was listed")
 
-// runExpiry applies the lifecycle rules of all buckets, and binds the policies of earlier releases, on one node.
+// runExpiry applies the lifecycle rules of all buckets, relays their events, and binds the policies of earlier
+// releases, on one node.
 func (s *Service) runExpiry(ctx context.Context) error {
 	o := controller.Options{Lease: s.lease, Log: s.host.Log, Observe: s.host.Observe,
 		Debounce: 100 * time.Millisecond}
@@ -35,6 +37,7 @@ func (s *Service) runExpiry(ctx context.Context) error {
 		e := &expirer{Service: s, pageSize: expiryPage, fence: func(ctx context.Context) (*kvstore.Fence, error) {
 			return t.Fence(ctx, s.host.Bucket(index.Bucket))
 		}}
+		e.listed = s.startRelay(ctx, t).track
 		return func(ctx context.Context) (time.Duration, error) {
 			bindErr := s.bindPolicies(ctx)
 			revisit, err := e.pass(ctx, time.Now())
@@ -51,6 +54,8 @@ type expirer struct {
 	// fenced makes all deletions. It is made at the first scan: a cloud without rules does not open the index for it.
 	fenced *index.Index
 	fence  func(context.Context) (*kvstore.Fence, error)
+	// listed, unless nil, is given all buckets at the start of each pass.
+	listed func(context.Context, []*bucket) error
 }
 
 // expiryScan is how far the scan of a bucket has come: through the versions under each prefix, then the uploads.
@@ -72,6 +77,9 @@ type history struct {
 // pass takes each unfinished scan one page further, so that a large bucket does not hold up the others.
 func (e *expirer) pass(ctx context.Context, now time.Time) (revisit time.Duration, err error) {
 	buckets, err := e.allBuckets(ctx)
+	if err == nil && e.listed != nil {
+		err = e.listed(ctx, buckets)
+	}
 	if err != nil {
 		return 0, err
 	}
@@ -146,7 +154,7 @@ func (e *expirer) expireVersions(ctx context.Context, b *bucket, scan *expirySca
 	}
 	err = inParallel(versions, func(o index.Object) error { return e.expireVersion(ctx, b, o) })
 	if err == nil {
-		err = inParallel(markers, func(o index.Object) error { return e.fenced.DeleteLoneMarker(ctx, b.ID, o.Key) })
+		err = inParallel(markers, func(o index.Object) error { return e.expireMarker(ctx, b, o.Key) })
 	}
 	if err != nil {
 		return err
@@ -164,18 +172,32 @@ func (e *expirer) expireVersion(ctx context.Context, b *bucket, o index.Object) 
 	if o.Latest {
 		id = ""
 	}
-	result, err := e.fenced.Delete(ctx, b.ID, b.Versioning, o.Key, id, func(now *index.Object) error {
+	unchanged := func(now *index.Object) error {
 		if now == nil || now.VersionID != o.VersionID || now.Latest != o.Latest || now.ETag != o.ETag ||
 			!now.Modified.Equal(o.Modified) || !maps.Equal(now.Tags, o.Tags) {
 			return errVersionChanged
 		}
 		return nil
+	}
+	var result index.Result
+	c := serviceCauses(servicePrincipal, api.EventS3LifecycleExpirationDelete).deletion(id)
+	err := e.notifying(e.fenced, b, o.Key, c, func(objects *index.Index) (err error) {
+		result, err = objects.Delete(ctx, b.ID, b.Versioning, o.Key, id, unchanged)
+		return err
 	})
 	if errors.Is(err, errVersionChanged) || errors.Is(err, index.ErrLocked) {
 		return nil
 	}
 	e.free(ctx, result.Freed...)
 	return err
+}
+
+// expireMarker deletes a key's delete marker if it is the only version.
+func (e *expirer) expireMarker(ctx context.Context, b *bucket, key string) error {
+	c := serviceCauses(servicePrincipal, api.EventS3LifecycleExpirationDelete)
+	return e.notifying(e.fenced, b, key, c, func(objects *index.Index) error {
+		return objects.DeleteLoneMarker(ctx, b.ID, key)
+	})
 }
 
 func (e *expirer) abortUploads(ctx context.Context, b *bucket, scan *expiryScan, q index.Query) error {

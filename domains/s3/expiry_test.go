@@ -74,7 +74,7 @@ func (a *agingBucket) blob(body string) index.Part {
 func (a *agingBucket) put(key, body string, tags map[string]string) index.Object {
 	part := a.blob(body)
 	part.ETag = body
-	o, err := a.commit(a.t.Context(), a.b, key, part, index.Attributes{Tags: tags}, nil)
+	o, err := a.commit(a.t.Context(), a.b, key, part, index.Attributes{Tags: tags}, nil, cause{})
 	require.NoError(a.t, err)
 	return o
 }

@@ -56,7 +56,7 @@ func TestDefaultRetention_AppliesToEveryWrite(t *testing.T) {
 	g.do(api.OpCopyObject, "copy", &api.CopyObjectRequest{CopySource: new("vault/put")})
 	delivery := s3api.Delivery{Account: alice, Bucket: "vault", Key: "delivery"}
 	require.NoError(t, g.Deliver(t.Context(), delivery, strings.NewReader("x"), 1))
-	_, err = g.commit(t.Context(), stale, "slow", index.Part{Blob: "s3/slow"}, index.Attributes{}, nil)
+	_, err = g.commit(t.Context(), stale, "slow", index.Part{Blob: "s3/slow"}, index.Attributes{}, nil, cause{})
 	require.NoError(t, err)
 
 	for _, key := range []string{"put", "parts", "copy", "delivery", "slow"} {

@@ -15,7 +15,7 @@ import (
 	"github.com/mulgadc/spinifex/providers/objectstore"
 )
 
-// LeaseKey elects the node that applies lifecycle rules.
+// LeaseKey elects the node that applies lifecycle rules and relays events.
 const LeaseKey = "s3.expire"
 
 // Module describes S3.
@@ -33,6 +33,7 @@ func Module() domainapi.Module {
 					"You have attempted to create more buckets than allowed (%d).", limit)
 			},
 		}},
+		Calls:         []rpc.Declaration{outboxCall(), testDestinationsCall()},
 		Rights:        map[rpc.Role]func(*rpc.Rights){rpc.Gateway: gatewayRights},
 		RetireMarkers: []string{Bucket, index.Bucket},
 	}

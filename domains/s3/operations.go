@@ -65,7 +65,7 @@ func (s *Service) bucketOperations() []aws.Operation {
 		op(s, api.OpGetBucketAcl, "", reads, s.getBucketACL),
 		op(s, api.OpPutBucketAcl, "", writes, s.putBucketACL),
 		op(s, api.OpGetBucketNotificationConfiguration, "GetBucketNotification", reads, getNotifications),
-		op(s, api.OpPutBucketNotificationConfiguration, "PutBucketNotification", writes, putNotifications),
+		op(s, api.OpPutBucketNotificationConfiguration, "PutBucketNotification", writes, s.putNotifications),
 		op(s, api.OpGetBucketReplication, "GetReplicationConfiguration", reads, getReplication),
 	}
 }

@@ -153,11 +153,11 @@ func (v *verifier) Read(p []byte) (int, error) {
 
 // commit makes a blob the latest version of a key.
 func (s *Service) commit(ctx context.Context, b *bucket, key string, part index.Part, a index.Attributes,
-	condition index.Condition) (index.Object, error) {
+	condition index.Condition, c cause) (index.Object, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lookupTime)
 	defer cancel()
 	if time.Since(b.read) > time.Second {
-		// Versioning or a default retention may have been enabled while the body arrived.
+		// Versioning, a default retention or notifications may have been enabled while the body arrived.
 		now, err := s.bucket(ctx, b.Name)
 		if err != nil {
 			s.free(ctx, part.Blob)
@@ -166,13 +166,19 @@ func (s *Service) commit(ctx context.Context, b *bucket, key string, part index.
 		if now.ID == b.ID {
 			b.Versioning = now.Versioning
 			b.ObjectLock = now.ObjectLock
+			b.Notifications = now.Notifications
 		}
 	}
 	a.Lock = b.withDefaultRetention(a.Lock)
-	result, err := s.index.Put(ctx, b.ID, b.Versioning, index.Object{
+	o := index.Object{
 		Key: key, Size: part.Size, ETag: part.ETag, Checksum: part.Checksum, Attributes: a,
 		Parts: []index.Part{{Blob: part.Blob, Size: part.Size}},
-	}, condition)
+	}
+	var result index.Result
+	err := s.notifying(s.index, b, key, c, func(objects *index.Index) (err error) {
+		result, err = objects.Put(ctx, b.ID, b.Versioning, o, condition)
+		return err
+	})
 	if err == nil {
 		s.free(ctx, result.Freed...)
 	} else if !errors.Is(err, kvsync.ErrUnknownOutcome) {

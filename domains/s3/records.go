@@ -59,6 +59,8 @@ type bucket struct {
 	Website       *api.WebsiteConfiguration `json:"website,omitzero"`
 	Acceleration  string                    `json:"acceleration,omitzero"`
 	RequesterPays bool                      `json:"requester_pays,omitzero"`
+	// Notifications is never nil again once it was set, so that the relay finds the events that are still waiting.
+	Notifications *notificationConfig `json:"notifications,omitzero"`
 	// Stored has the configurations without effect, by storedKind.name and ID.
 	Stored map[string]map[string]json.RawMessage `json:"stored,omitempty"`
 

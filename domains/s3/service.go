@@ -4,6 +4,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/kms/kmsapi"
 	"github.com/mulgadc/spinifex/domains/s3/index"
+	"github.com/mulgadc/spinifex/domains/sqs/sqsapi"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
@@ -24,6 +25,10 @@ type Service struct {
 
 	accountBlocks *kvstore.Store[accountBlock]
 	accessLogs    *logQueue
+
+	outboxSignals outboxSignals
+	work          sqsapi.WorkQueues // set by DeliverThrough
+	failures      routeFailures
 }
 
 // New makes a Service. It does no I/O.
@@ -37,5 +42,6 @@ func New(host domainapi.Host, objects *index.Index) *Service {
 
 		accountBlocks: kvstore.NewStore[accountBlock](host.Bucket(Bucket), recordVersion),
 		accessLogs:    newLogQueue(),
+		outboxSignals: outboxSignals{endpoint: host.RPC},
 	}
 }

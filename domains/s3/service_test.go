@@ -173,7 +173,7 @@ func TestAnUploadDoesNotGuessTheVersioningState(t *testing.T) {
 	b := claimed(t, s, alice, "unreadable")
 	_, err := s.buckets.Bucket().Batch(ctx, []kvstore.Write{{Key: bucketKey(b.Name), Value: []byte("damaged")}})
 	require.NoError(t, err)
-	_, err = s.commit(ctx, b, "k", index.Part{Blob: "s3/late"}, index.Attributes{}, nil)
+	_, err = s.commit(ctx, b, "k", index.Part{Blob: "s3/late"}, index.Attributes{}, nil, cause{})
 	require.Error(t, err)
 	_, err = s.index.Get(ctx, b.ID, "k", "")
 	assert.ErrorIs(t, err, index.ErrNoKey)

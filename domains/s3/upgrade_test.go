@@ -11,6 +11,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/iam/iamapi"
 	"github.com/mulgadc/spinifex/domains/s3/index"
+	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/s3"
 )
 
@@ -23,7 +24,7 @@ func TestCompleteMultipartUpload_StartedByEarlierRelease(t *testing.T) {
 		Key: &u.Key, UploadId: &u.ID, PartNumber: new(int32(1)), ChecksumCRC32: new("y/Q5Jg=="),
 		Body: io.NopCloser(strings.NewReader("123456789")), ContentLength: new(int64(9)),
 	}
-	r := &request{bucket: b, params: paramsOf(put), upload: &u}
+	r := &request{call: &aws.Call{}, bucket: b, params: paramsOf(put), upload: &u}
 	part, err := s.uploadPart(ctx, r, put)
 	require.NoError(t, err)
 

@@ -39,7 +39,7 @@ func (x *Index) SetACL(ctx context.Context, bucket, key, versionID, encoded stri
 		}
 		v.SetACL(encoded)
 		tx.Put(v.rowKey(), v.encode())
-		return Result{}, nil
+		return Result{Object: *v.summary()}, nil
 	})
 	return err
 }

@@ -3,6 +3,8 @@
 //
 // Each bucket is one tree of package btree, in the KV bucket named Bucket. Its rows are:
 //
+//	e <sequence>                 an event in the outbox, written in the transaction of its change
+//	f                            the sequence of the last event
 //	o <key> <stamp>              a version or delete marker, a key's newest first
 //	m <manifest> <chunk>         the parts of an object that has too many for its own row
 //	u <key> <upload>             a multipart upload

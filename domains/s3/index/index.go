@@ -32,6 +32,8 @@ type Index struct {
 	opts  Options
 	// bypassGovernance is set by BypassingGovernance.
 	bypassGovernance bool
+	// emit is set by Emitting.
+	emit Emitter
 }
 
 // New makes an Index. It does no I/O.
@@ -55,10 +57,14 @@ func (x *Index) Exists(ctx context.Context, bucket string) (bool, error) {
 
 // Drop deletes the index of a bucket, with its unfinished uploads, or returns ErrNotEmpty if it has a version or a
 // delete marker. Of a Drop and a concurrent Put only one succeeds. An index that is gone is no error.
+// While the outbox has events, Drop returns ErrEventsPending.
 func (x *Index) Drop(ctx context.Context, bucket string) error {
 	err := x.trees.Update(ctx, bucket, versionRows, func(tx *btree.Tx) error {
 		if _, found := tx.First(versionRows, past(versionRows)); found {
 			return ErrNotEmpty
+		}
+		if _, found := tx.First(eventRows, past(eventRows)); found {
+			return ErrEventsPending
 		}
 		tx.Drop()
 		return nil

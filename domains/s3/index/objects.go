@@ -63,16 +63,18 @@ func (x *Index) Delete(ctx context.Context, bucket string, mode Versioning, key,
 // DeleteLoneMarker removes a key's delete marker if the key has no other version.
 func (x *Index) DeleteLoneMarker(ctx context.Context, bucket, key string) error {
 	rows := rowsOf(versionRows, key)
-	return x.trees.Update(ctx, bucket, rows, func(tx *btree.Tx) error {
+	_, err := x.write(ctx, bucket, rows, func(tx *btree.Tx) (Result, error) {
 		v, err := latestVersion(tx, key)
 		if err != nil || v == nil || !v.DeleteMarker {
-			return err
+			return Result{}, err
 		}
-		if _, older := tx.First(past(v.rowKey()), past(rows)); !older {
-			tx.Delete(v.rowKey())
+		if _, older := tx.First(past(v.rowKey()), past(rows)); older {
+			return Result{}, nil
 		}
-		return nil
+		tx.Delete(v.rowKey())
+		return Result{Object: *v.summary()}, nil
 	})
+	return err
 }
 
 // SetTags replaces the tags of a version, the latest for an empty versionID, and returns it without its parts. A delete
@@ -105,10 +107,16 @@ func (x *Index) changeVersion(ctx context.Context, bucket, key, versionID string
 
 // write runs a transaction. Its Result is zero after an error, so that nobody frees blobs that are still named.
 func (x *Index) write(ctx context.Context, bucket, near string, do func(*btree.Tx) (Result, error)) (Result, error) {
+	if x.emit != nil {
+		near = sequenceRow // writes with events would conflict on its leaf, so they share commits instead
+	}
 	var r Result
 	err := x.trees.Update(ctx, bucket, near, func(tx *btree.Tx) (err error) {
 		r, err = do(tx)
-		return err
+		if err != nil || x.emit == nil || r.Object.Key == "" {
+			return err
+		}
+		return x.addEvent(tx, r.Object)
 	})
 	if err != nil {
 		return Result{}, err

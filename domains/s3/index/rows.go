@@ -13,6 +13,8 @@ import (
 
 // The first byte of a row's key.
 const (
+	eventRows    = "e"
+	sequenceRow  = "f"
 	manifestRows = "m"
 	versionRows  = "o"
 	uploadRows   = "u"

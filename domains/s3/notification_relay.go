@@ -1,0 +1,246 @@
+package s3
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/mulgadc/spinifex/domains/s3/index"
+	"github.com/mulgadc/spinifex/domains/sqs/sqsapi"
+	"github.com/mulgadc/spinifex/foundation/events"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/controller"
+	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
+)
+
+const (
+	// outboxPoll is how long an event waits if its gateway died before it could signal the relay.
+	outboxPoll = 30 * time.Second
+	// signalTimeout bounds one signal to the relay. signalBatch is how many buckets it names.
+	signalTimeout = 2 * time.Second
+	signalBatch   = 1000
+	// relayParallel is how many events of one bucket are published at once.
+	relayParallel = 32
+	// relayBuckets is how many buckets relay a page of events at once.
+	relayBuckets = 32
+	relayTimeout = 30 * time.Second
+)
+
+// outboxCall tells the relay which buckets have new events. Only the holder of the lease serves it.
+func outboxCall() rpc.Method[[]string, rpc.None] {
+	return rpc.Method[[]string, rpc.None]{
+		Subject:  "spinifex.s3.outbox",
+		From:     []rpc.Role{rpc.Gateway},
+		Request:  rpc.JSON[[]string]{},
+		Response: rpc.ErrorText{},
+	}
+}
+
+// outboxSignals sends outboxCall in the background, one call at a time. A lost signal only delays events.
+type outboxSignals struct {
+	endpoint rpc.Endpoint
+
+	mu      sync.Mutex
+	pending map[string]bool
+	sending bool
+}
+
+// add signals that a bucket has a new event. It never blocks.
+func (o *outboxSignals) add(bucketName string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.pending == nil {
+		o.pending = map[string]bool{}
+	}
+	o.pending[bucketName] = true
+	if !o.sending {
+		o.sending = true
+		go o.send()
+	}
+}
+
+func (o *outboxSignals) take() []string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	names := slices.Collect(maps.Keys(o.pending))
+	clear(o.pending)
+	o.sending = len(names) > 0
+	return names
+}
+
+func (o *outboxSignals) send() {
+	for names := o.take(); len(names) > 0; names = o.take() {
+		for batch := range slices.Chunk(names, signalBatch) {
+			ctx, cancel := context.WithTimeout(context.Background(), signalTimeout)
+			_, _ = outboxCall().Call(ctx, o.endpoint, batch) // a new relay reads every outbox, and all relays poll
+			cancel()
+		}
+	}
+}
+
+// relay moves events from the outboxes of buckets to the event stream and the work queue, during one term of the
+// lease. Each bucket has its own worker. It needs no fence: it deletes only events that it has handed over.
+type relay struct {
+	*Service
+	// reconcile starts and stops workers to match buckets.
+	reconcile controller.Pass
+	buckets   map[string]uint64
+	slots     chan struct{}
+
+	mu      sync.Mutex
+	workers map[string]*controller.Worker // by bucket name
+}
+
+// startRelay starts the relay of a term. It has no workers until track is called.
+func (s *Service) startRelay(ctx context.Context, t *controller.Term) *relay {
+	r := &relay{Service: s, workers: map[string]*controller.Worker{}, slots: make(chan struct{}, relayBuckets)}
+	options := controller.WorkerOptions{Debounce: time.Millisecond, MaxBackoff: 10 * time.Second}
+	list := func(context.Context) (map[string]uint64, error) { return r.buckets, nil }
+	r.reconcile = controller.Each(ctx, t, options, list, r.startWorker)
+	t.Watch(ctx, "outbox signals", func(ctx context.Context, _ func()) error {
+		return outboxCall().Serve(ctx, s.host.RPC, r.wake)
+	})
+	return r
+}
+
+// track keeps a worker for each bucket that has or had notifications.
+func (r *relay) track(ctx context.Context, all []*bucket) error {
+	r.buckets = map[string]uint64{}
+	for _, b := range all {
+		if b.Notifications == nil {
+			continue
+		}
+		r.buckets[b.Name] = 0
+		if b.Notifications.enabled() {
+			r.buckets[b.Name] = 1 // a new version wakes the worker, which then starts to poll
+		}
+	}
+	_, err := r.reconcile(ctx)
+	return err
+}
+
+// wake ignores a bucket without a worker: a new worker starts with a pass.
+func (r *relay) wake(_ context.Context, _ string, names []string) (rpc.None, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, name := range names {
+		if worker := r.workers[name]; worker != nil {
+			worker.Wake()
+		}
+	}
+	return rpc.None{}, nil
+}
+
+func (r *relay) startWorker(ctx context.Context, name string, worker *controller.Worker) controller.Pass {
+	r.mu.Lock()
+	r.workers[name] = worker
+	r.mu.Unlock()
+	worker.Go(ctx, func(ctx context.Context) {
+		<-ctx.Done()
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if r.workers[name] == worker {
+			delete(r.workers, name)
+		}
+	})
+	return func(ctx context.Context) (time.Duration, error) {
+		select {
+		case r.slots <- struct{}{}:
+			defer func() { <-r.slots }()
+		case <-ctx.Done():
+			return 0, context.Cause(ctx)
+		}
+		b, err := r.bucket(ctx, name)
+		relayed := 0
+		if err == nil {
+			relayed, err = r.relayOldest(ctx, b)
+		}
+		switch {
+		case errors.Is(err, index.ErrNoBucket):
+			return 0, nil
+		case err != nil:
+			return 0, err
+		case relayed > 0:
+			worker.Wake()
+		case b.Notifications.enabled():
+			return outboxPoll, nil
+		}
+		return 0, nil
+	}
+}
+
+// relayOldest hands over one page of a bucket's outbox and then deletes it. It returns the number of events.
+func (s *Service) relayOldest(ctx context.Context, b *bucket) (int, error) {
+	ctx, cancel := context.WithTimeout(ctx, relayTimeout)
+	defer cancel()
+	stored, err := s.index.OldestEvents(ctx, b.ID)
+	if err != nil || len(stored) == 0 {
+		return 0, err
+	}
+	err = s.handOver(ctx, b, stored)
+	s.failures.note(route{account: b.Account, bucket: b.Name}, err)
+	if err != nil {
+		return 0, fmt.Errorf("relay the events of bucket %s: %w", b.Name, err)
+	}
+	return len(stored), s.index.RemoveEvents(ctx, b.ID, stored[len(stored)-1].Sequence)
+}
+
+// handOver returns once events are stored in the event stream and the work queue, as far as they are meant for them.
+// Both discard what they have recently been given, so repeating it rarely causes duplicates.
+func (s *Service) handOver(ctx context.Context, b *bucket, stored []index.Event) error {
+	var items []sqsapi.Item
+	var envelopes []events.Envelope
+	for _, entry := range stored {
+		e := relayedEvent{bucket: b, sequence: entry.Sequence}
+		if err := json.Unmarshal(entry.Payload, &e.objectEvent); err != nil {
+			return fmt.Errorf("decode event %d: %w", entry.Sequence, err)
+		}
+		if e.Destination.ARN != "" {
+			item, err := e.workItem(s.host.Region)
+			if err != nil {
+				return err
+			}
+			items = append(items, item)
+		}
+		if e.EventBridge {
+			envelope, err := e.envelope(s.host.Events)
+			if err != nil {
+				return err
+			}
+			envelopes = append(envelopes, envelope)
+		}
+	}
+	var writes errgroup.Group
+	writes.SetLimit(relayParallel)
+	if len(items) > 0 {
+		writes.Go(func() error { return s.work.Enqueue(ctx, workQueue, items...) })
+	}
+	for _, envelope := range envelopes {
+		writes.Go(func() error { return s.host.Events.Publish(ctx, envelope) })
+	}
+	return writes.Wait()
+}
+
+// dropIndex deletes the index of an empty bucket. It waits for the relay to take the bucket's last events.
+func (s *Service) dropIndex(ctx context.Context, b *bucket) error {
+	const patience, interval = 10 * time.Second, 100 * time.Millisecond
+	deadline := time.Now().Add(patience)
+	for {
+		err := s.index.Drop(ctx, b.ID)
+		if !errors.Is(err, index.ErrEventsPending) || time.Now().After(deadline) {
+			return err
+		}
+		s.outboxSignals.add(b.Name)
+		select {
+		case <-time.After(interval):
+		case <-ctx.Done():
+			return err
+		}
+	}
+}

@@ -13,7 +13,11 @@ func EndPollsWith(base, serving context.Context) context.Context {
 // dispatchPoll runs a long poll. It trades the call's slot for one among the polls, so that waiting calls do not
 // keep others out.
 func (p *Pipeline) dispatchPoll(ctx context.Context, x *exchange) (err error) {
-	x.leavePool(&p.pools.daemon)
+	if len(x.body) <= smallBody {
+		x.leave() // a body of unknown length has taken a slot too
+	} else {
+		x.leavePool(&p.pools.daemon)
+	}
 	if err := p.reserve(x, &p.pools.polls, x.owner()); err != nil {
 		return err
 	}

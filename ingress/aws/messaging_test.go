@@ -227,3 +227,19 @@ func TestInvoker_ReusesSessionsForDataOperations(t *testing.T) {
 	assert.Equal(t, 3, assume("a", false, time.Second))
 	assert.Equal(t, 4, assume("a", true, sessionReuse))
 }
+
+func TestLongPoll_ReturnsTheSlotOfASmallChunkedBody(t *testing.T) {
+	r := newRig(t, messagingOperations)
+	r.handle = func(context.Context, *aws.Call, aws.Operation, any) (any, error) {
+		held, _ := r.pools.oversized.Counts()
+		return held, nil
+	}
+	for size, want := range map[int]int{100: 0, smallBody + 1: 1} {
+		call := &aws.Call{Account: ownAccount}
+		x := &exchange{call: call, op: &aws.Operation{}, body: make([]byte, size)}
+		require.NoError(t, r.reserve(x, &r.pools.oversized, ownAccount))
+		require.NoError(t, r.dispatchPoll(t.Context(), x))
+		assert.Equal(t, want, x.out, "a body of %d bytes", size)
+		x.leave()
+	}
+}

@@ -10,6 +10,7 @@ import (
 )
 
 func TestShellCLI_SendsSQSToTheConfiguredEndpoint(t *testing.T) {
+	t.Chdir("..") // Python would take awscli.py in this directory for the CLI
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, "<ErrorResponse><Error><Code>Reached</Code></Error></ErrorResponse>", http.StatusTeapot)
 	}))

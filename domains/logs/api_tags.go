@@ -59,6 +59,9 @@ func (s *Service) nameInARN(call *aws.Call, arn string) (string, error) {
 }
 
 func (s *Service) retag(ctx context.Context, call *aws.Call, arn string, add map[string]string, remove []string) error {
+	if name, isSource := sourceInARN(call, arn); isSource {
+		return s.retagSource(ctx, call.Account, name, add, remove)
+	}
 	name, err := s.nameInARN(call, arn)
 	if err != nil {
 		return err
@@ -82,6 +85,9 @@ func (s *Service) UntagResource(ctx context.Context, call *aws.Call, in *api.Unt
 // ListTagsForResource returns the tags of a log group.
 func (s *Service) ListTagsForResource(ctx context.Context, call *aws.Call,
 	in *api.ListTagsForResourceRequest) (*api.ListTagsForResourceResponse, error) {
+	if name, isSource := sourceInARN(call, *in.ResourceArn); isSource {
+		return s.listSourceTags(ctx, call.Account, name)
+	}
 	name, err := s.nameInARN(call, *in.ResourceArn)
 	if err != nil {
 		return nil, err

@@ -22,7 +22,7 @@ func (s *Service) operations() []aws.Operation {
 	const reads, writes = false, true
 	put := operation(api.OpPutLogEvents, writes, s.PutLogEvents)
 	put.DataEvent = true
-	return []aws.Operation{
+	return append(s.sourceOperations(),
 		aws.WithPermissions(operation(api.OpCreateLogGroup, writes, s.CreateLogGroup), taggingNeeds),
 		operation(api.OpDeleteLogGroup, writes, s.DeleteLogGroup),
 		operation(api.OpDescribeLogGroups, reads, s.DescribeLogGroups),
@@ -46,7 +46,7 @@ func (s *Service) operations() []aws.Operation {
 		operation(api.OpTagLogGroup, writes, s.TagLogGroup),
 		aws.WithConditions(operation(api.OpUntagLogGroup, writes, s.UntagLogGroup), untaggedKeys),
 		operation(api.OpListTagsLogGroup, reads, s.ListTagsLogGroup),
-	}
+	)
 }
 
 func operation[In, Out any](name string, mutating bool, h func(context.Context, *aws.Call, In) (Out, error)) aws.Operation {
@@ -79,6 +79,9 @@ func resourceOf(call *aws.Call, in any) string {
 
 // groupTags gives the ARN of a stream the tags of its group, for policies.
 func groupTags(call *aws.Call, in any, lookup aws.Lookup) (aws.Implied, error) {
+	if _, isSource := sourceInARN(call, resource.Member(in, "ResourceArn")); isSource {
+		return sourceTags(call, in, lookup)
+	}
 	name := groupOf(call, in)
 	if name == "" {
 		return aws.Implied{}, nil

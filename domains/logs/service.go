@@ -60,6 +60,9 @@ func (s *Service) requireExtendedSettings(what string) error {
 }
 
 func (s *Service) removeAccount(ctx context.Context, account string) (int, error) {
+	if err := s.removeSources(ctx, account); err != nil {
+		return 0, err
+	}
 	policies, err := s.store.AccountPolicies(ctx, account)
 	if err != nil {
 		return 0, err

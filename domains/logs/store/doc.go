@@ -4,6 +4,7 @@
 // store, or if it is small a part of its row until it is merged with its neighbors. The rows of the table are:
 //
 //	a/<group id>/<inverted seq>                 a row of the journal
+//	d/<account>/<name>                          a delivery source; n/d/<account> counts them
 //	g/<account>/<name>                          a group
 //	s/<group id>/<name>                         a stream
 //	c/<group id>/<stream id>/<last time><seq>   a chunk

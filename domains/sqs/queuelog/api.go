@@ -3,6 +3,7 @@ package queuelog
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 )
 
@@ -11,6 +12,10 @@ const LeasePrefix = "sqs.log."
 
 // OwnerLoop names the loop that campaigns for those leases. It must not run while the node is drained.
 const OwnerLoop = "sqs.logs"
+
+// InternalPrefix starts the IDs of the queues that hold other services' work. They have limits of their own, so that
+// a backlog of deliveries cannot block the sends that drain it, and full queues cannot block an account's events.
+const InternalPrefix = "work/"
 
 const (
 	// MaxSendBytes limits the payloads of one Send together.
@@ -36,6 +41,9 @@ var (
 	ErrOverloaded = errors.New("the message store has too many waiting requests")
 	// ErrFull means that there is no room for the call's changes. Nothing was changed.
 	ErrFull = errors.New("the message store is full")
+	// ErrAccountFull is the ErrFull of an account that has reached MaxAccountMessages or MaxAccountBytes.
+	ErrAccountFull = fmt.Errorf("%w: the queues of an account can store %d messages and %d GiB",
+		ErrFull, MaxAccountMessages, MaxAccountBytes>>30)
 	// ErrTooLarge means that a call exceeds MaxSendBytes or MaxBatch.
 	ErrTooLarge = errors.New("the request is too large")
 	// ErrInFlightLimit is the result of a Receive without Wait on a standard queue that has reached MaxInFlight.

@@ -67,6 +67,10 @@ func (s *state) addDraft() {
 // begin starts a command at a time.
 func (s *state) begin(now time.Time) {
 	s.now = now.UnixMilli()
+	s.closeFullDraft()
+}
+
+func (s *state) closeFullDraft() {
 	if len(s.drafts) == 0 {
 		return
 	}
@@ -95,7 +99,7 @@ func (s *state) selectQueue(key queueKey, with settings) {
 
 // settingsOf returns the newer of a call's settings and the stored ones.
 func (s *state) settingsOf(spec Queue) settings {
-	if q := s.queues[spec.key()]; q != nil && q.revision > spec.Revision {
+	if q := s.queues[spec.key()]; q != nil && (q.revision > spec.Revision || spec.Retention <= 0) {
 		return q.settings
 	}
 	with := settings{revision: spec.Revision, retention: spec.Retention.Milliseconds(), fifo: spec.FIFO}
@@ -439,6 +443,7 @@ func (s *state) copyForward(number uint64, record []byte) error {
 			return err
 		}
 		if m := s.messages.get(o.number); o.kind == opPut && m != nil && m.body.record == number {
+			s.closeFullDraft() // copies need not be atomic, and records must not grow with each round
 			s.selectQueue(m.queue().key, m.queue().settings)
 			s.emit(op{
 				kind:     opPut,
@@ -450,6 +455,7 @@ func (s *state) copyForward(number uint64, record []byte) error {
 			})
 		}
 		if m := s.memos[o.key]; o.kind == opMemo && m != nil && m.record == number {
+			s.closeFullDraft()
 			s.emit(op{kind: opMemo, key: m.key, expires: m.expires, data: []byte(m.value)})
 		}
 	}

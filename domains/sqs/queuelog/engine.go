@@ -33,6 +33,8 @@ type Engine struct {
 	tokens tokens
 	logger *slog.Logger
 	logs   [logCount]*logSlot
+	// diskFull may be nil.
+	diskFull func() bool
 
 	// These are unset in a standalone engine.
 	streams *kvstore.Logs
@@ -91,6 +93,9 @@ func NewStandalone(sealer *seal.Sealer, logger *slog.Logger) (*Engine, error) {
 	}
 	return e, nil
 }
+
+// RefuseSendsWhile makes Send fail with ErrFull while diskFull returns true. Call it before the engine is used.
+func (e *Engine) RefuseSendsWhile(diskFull func() bool) { e.diskFull = diskFull }
 
 // RunStandalone owns all logs without leases until ctx ends. open returns the log with an ID.
 func (e *Engine) RunStandalone(ctx context.Context, open func(id string) Log) {
@@ -256,16 +261,22 @@ func (e *Engine) findProblems(ctx context.Context) (problems []domainapi.Problem
 			})
 		}
 		l.inspect(func(s *state) {
-			for account, used := range s.accounts {
-				if used.messages > MaxAccountMessages*8/10 || used.bytes > MaxAccountBytes*8/10 {
-					problems = append(problems, domainapi.Problem{
-						Account:  account,
-						Resource: "message storage",
-						Severity: domainapi.Warning,
-						Detail:   "is more than 80% full; sends fail at the limit",
-						Remedy:   "aws sqs purge-queue --queue-url URL",
-					})
+			for b, used := range s.usage {
+				if b.all || used.messages <= MaxAccountMessages*8/10 && used.bytes <= MaxAccountBytes*8/10 {
+					continue
 				}
+				problem := domainapi.Problem{
+					Account:  b.account,
+					Resource: "message storage",
+					Severity: domainapi.Warning,
+					Detail:   "is more than 80% full; sends fail at the limit",
+					Remedy:   "aws sqs purge-queue --queue-url URL",
+				}
+				if b.internal {
+					problem.Resource = "storage for pending deliveries"
+					problem.Remedy = "aws sns list-subscriptions"
+				}
+				problems = append(problems, problem)
 			}
 		})
 	}

@@ -71,8 +71,8 @@ func advance(d time.Duration) {
 // faultyLog is a log whose appends can fail.
 type faultyLog struct {
 	queuelogtest.Log
-	full, offline, loseResponses, backup atomic.Bool
-	appends                              atomic.Int64
+	full, offline, unreadable, loseResponses, backup atomic.Bool
+	appends                                          atomic.Int64
 }
 
 func (l *faultyLog) Append(ctx context.Context, after uint64, record []byte) error {
@@ -91,6 +91,13 @@ func (l *faultyLog) Append(ctx context.Context, after uint64, record []byte) err
 		return context.DeadlineExceeded
 	}
 	return err
+}
+
+func (l *faultyLog) Next(ctx context.Context, after uint64) (uint64, []byte, error) {
+	if l.unreadable.Load() {
+		return 0, nil, context.DeadlineExceeded
+	}
+	return l.Log.Next(ctx, after)
 }
 
 func (l *faultyLog) Trim(ctx context.Context, before uint64) error {
@@ -148,6 +155,47 @@ func TestReceive_CanceledPollTakesNothing(t *testing.T) {
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		send(t, e, standard("q"), "one")
 		assert.Len(t, receive(t, e, standard("q"), upToTen(time.Minute, 0)), 1)
+	})
+}
+
+func TestReceive_CanceledDuringCommitReturnsMessages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, _ := startOn(t, &faultyLog{})
+		send(t, e, standard("q"), "one")
+		ctx, cancel := context.WithTimeout(t.Context(), time.Microsecond)
+		defer cancel()
+		messages, err := e.Receive(ctx, standard("q"), upToTen(time.Hour, 0))
+		require.NoError(t, err)
+		assert.Len(t, messages, 1)
+	})
+}
+
+func TestReceive_UnreadableBodyHidesOneBatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := &faultyLog{}
+		e, stop := startOn(t, log)
+		send(t, e, standard("q"), "one")
+		send(t, e, standard("q"), "two")
+		stop()
+		e, _ = startOn(t, log)
+		log.unreadable.Store(true)
+		opts := queuelog.ReceiveOptions{Visibility: time.Hour, Wait: 20 * time.Second}
+		_, err := e.Receive(t.Context(), standard("q"), opts)
+		require.ErrorIs(t, err, queuelog.ErrUnavailable)
+		time.AfterFunc(2*time.Second, func() { log.unreadable.Store(false) })
+		assert.Equal(t, []string{"two"}, payloads(receive(t, e, standard("q"), opts)))
+	})
+}
+
+func TestSend_RefusedWhileDiskIsFull(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := queuelogtest.New(t)
+		q := standard("q")
+		send(t, e, q, "one")
+		e.RefuseSendsWhile(func() bool { return true })
+		_, err := e.Send(t.Context(), q, []queuelog.Outgoing{{}})
+		require.ErrorIs(t, err, queuelog.ErrFull)
+		assert.NoError(t, remove(t, e, q, receive(t, e, q, upToTen(time.Minute, 0))[0].Receipt))
 	})
 }
 
@@ -247,6 +295,8 @@ func TestConfigure_IgnoresOlderRevision(t *testing.T) {
 		require.NoError(t, e.Configure(t.Context(), current))
 		advance(2 * time.Minute)
 		assert.Len(t, receive(t, e, stale, upToTen(0, 0)), 1)
+		current.Retention = 0
+		assert.Len(t, receive(t, e, current, upToTen(0, 0)), 1, "a missing retention deletes nothing")
 	})
 }
 

@@ -306,7 +306,7 @@ func (m *model) takeOver() {
 }
 
 func describe(s *state) []string {
-	lines := []string{fmt.Sprint(s.records, s.logBytes, s.liveBytes, s.accounts, s.messages.count)}
+	lines := []string{fmt.Sprint(s.records, s.logBytes, s.liveBytes, s.usage, s.messages.count)}
 	for _, q := range s.queues {
 		stats := s.stats(q)
 		lines = append(lines, fmt.Sprint(q.settings, stats, len(q.groups), q.ready.len()))
@@ -356,9 +356,25 @@ func TestReceive_InFlightLimit(t *testing.T) {
 	require.Len(t, deliveries, 1)
 }
 
-func TestAdmit_AccountLimit(t *testing.T) {
+func TestAdmit_SeparateBudgets(t *testing.T) {
 	s := newState(1)
-	s.accounts["full"] = usage{messages: MaxAccountMessages}
-	require.ErrorIs(t, admit(s, "full"), ErrFull)
-	require.NoError(t, admit(s, "other"))
+	queue, work := queueKey{"full", "q"}, queueKey{"full", InternalPrefix + "sns"}
+	s.usage[queue.budget()] = usage{messages: MaxAccountMessages}
+	require.ErrorIs(t, codeOf(admit(s, queue)).err(), ErrAccountFull)
+	require.NoError(t, admit(s, work))
+	require.NoError(t, admit(s, queueKey{"other", "q"}))
+
+	s.usage[work.budget().shared()] = usage{bytes: maxLogBytes}
+	require.ErrorIs(t, admit(s, work), ErrFull)
+	require.NoError(t, admit(s, queueKey{"other", "q"}))
+}
+
+func TestCopyForward_SplitsRecords(t *testing.T) {
+	s := newState(1)
+	s.begin(time.Unix(1_800_000_000, 0))
+	messages := slices.Repeat([]Outgoing{{Payload: make([]byte, largeRecord/2)}}, 8)
+	_, err := s.send(Queue{Account: "a", ID: "q", Retention: time.Hour}, messages)
+	require.NoError(t, err)
+	require.NoError(t, s.copyForward(1, s.drafts[0].data))
+	require.Len(t, s.drafts, 5)
 }

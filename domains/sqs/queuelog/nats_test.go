@@ -125,6 +125,13 @@ func TestEngine_ForwardsAcrossHandovers(t *testing.T) {
 		handover.Wait()
 	}
 	producer.Wait() // its last send may still be retrying after the last handover
+	canceled, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	_, err := client.Receive(canceled, standard("idle"), upToTen(time.Hour, 20*time.Second))
+	require.ErrorIs(t, err, context.DeadlineExceeded)
+	send(t, client.Engine, standard("idle"), "one")
+	assert.Len(t, receive(t, client.Engine, standard("idle"), upToTen(0, 0)), 1, "the canceled poll took nothing")
+
 	stats, err := client.Stats(t.Context(), q)
 	require.NoError(t, err)
 	assert.Equal(t, queuelog.Stats{Account: account, ID: "q"}, stats)

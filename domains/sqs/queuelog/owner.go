@@ -13,13 +13,16 @@ import (
 const (
 	// maxDraftBytes bounds the memory of the changes that wait for the disk.
 	maxDraftBytes = 16 << 20
-	// maxLogItems and maxLogBytes limit what all accounts of one log store. Items are messages and memos.
+	// maxLogItems and maxLogBytes limit a budget of all accounts of one log. Items are messages and memos.
 	maxLogItems = 5_000_000
 	maxLogBytes = 64 << 30
 )
 
 // errNotOwner means that a call was not executed, so it can be sent again.
 var errNotOwner = errors.New("this daemon does not own the log")
+
+// errUnreadable fails a receive that has already hidden its messages. Repeating it would hide more.
+var errUnreadable = fmt.Errorf("%w: cannot read the received messages", ErrUnavailable)
 
 // commit tells the calls that depend on a record whether it reached the log.
 type commit struct {
@@ -245,15 +248,15 @@ func (o *owner) administer(s *state, r *request) error {
 }
 
 // admit rejects a send that exceeds a limit. Other calls have no such limits, so consumers can always free space.
-func admit(s *state, account string) error {
-	used := s.accounts[account]
+func admit(s *state, key queueKey) error {
+	used := s.usage[key.budget()]
+	shared := s.usage[key.budget().shared()]
 	switch {
 	case s.draftBytes > maxDraftBytes:
 		return ErrOverloaded
 	case used.messages >= MaxAccountMessages, used.bytes >= MaxAccountBytes:
-		return fmt.Errorf("%w: the queues of an account can store %d messages and %d GiB",
-			ErrFull, MaxAccountMessages, MaxAccountBytes>>30)
-	case s.messages.count+len(s.memos) >= maxLogItems, s.liveBytes >= maxLogBytes:
+		return ErrAccountFull
+	case shared.messages+int64(len(s.memos)) >= maxLogItems, shared.bytes >= maxLogBytes:
 		return fmt.Errorf("%w: the log that this account shares with others has reached its limit", ErrFull)
 	}
 	return nil
@@ -262,7 +265,7 @@ func admit(s *state, account string) error {
 func (o *owner) send(ctx context.Context, q Queue, messages []Outgoing) ([]Sent, error) {
 	var results []stored
 	err := o.do(ctx, func(s *state) (err error) {
-		if err := admit(s, q.Account); err != nil {
+		if err := admit(s, q.key()); err != nil {
 			return err
 		}
 		results, err = s.send(q, messages)

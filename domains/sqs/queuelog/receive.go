@@ -73,6 +73,9 @@ func (o *owner) receive(ctx context.Context, q Queue, opts ReceiveOptions) ([]Me
 		return nil, p.err
 	}
 	defer o.doneReading(oldestRecord(p.deliveries))
+	// The messages are hidden now. A caller that is only being drained still passes them on to its client.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
+	defer cancel()
 	// Old records are read while the receive is being committed.
 	records, err := o.readRecords(ctx, p)
 	if err != nil {
@@ -208,9 +211,9 @@ func (o *owner) readRecords(ctx context.Context, p *poll) (map[uint64][]byte, er
 			missing = append(missing, number)
 		}
 	}
-	for record, err := range readAll(ctx, slices.Values(missing), o.store.read) {
+	for record, err := range readAll(ctx, slices.Values(missing), o.store.readPatiently) {
 		if err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
+			return nil, fmt.Errorf("%w: %w", errUnreadable, err)
 		}
 		records[record.number] = record.data
 	}

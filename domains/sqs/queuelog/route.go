@@ -14,6 +14,8 @@ import (
 const (
 	// callTimeout bounds a call, including the wait for an owner. A long poll adds its wait.
 	callTimeout = 8 * time.Second
+	// abandonGrace is how long a response is still awaited after a cancellation or a change of owner.
+	abandonGrace = 500 * time.Millisecond
 	// maxForwardedPolls and maxForwarded bound the calls from other daemons that one log serves at once. Long polls
 	// cannot take all the slots.
 	maxForwardedPolls = 16_384
@@ -102,7 +104,7 @@ func (e *Engine) call(caller context.Context, r *request) (response, error) {
 		case e.streams != nil:
 			out, err = e.forward(ctx, l, changed, r)
 		}
-		if !errors.Is(err, errNotOwner) && !(errors.Is(err, ErrUnavailable) && r.repeatable()) {
+		if !r.shouldRepeat(err) {
 			return out, err
 		}
 		select {
@@ -158,22 +160,27 @@ func (e *Engine) create(ctx context.Context, l *logSlot) error {
 	return nil
 }
 
-// forward sends a request to the owner on another daemon. It gives up when changed is closed, because the former
-// owner may never respond.
+// forward sends a request to the owner on another daemon. It gives up shortly after changed is closed, because the
+// former owner may never respond.
 func (e *Engine) forward(ctx context.Context, l *logSlot, changed <-chan struct{}, r *request) (response, error) {
 	if err := e.create(ctx, l); err != nil {
 		return response{}, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
-	attempt, cancel := context.WithCancel(ctx)
+	attempt, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
+	pollID := r.PollID
 	go func() {
 		select {
-		case <-changed:
-			// The new owner may have this very request, and so gets a moment to respond.
-			pause(attempt, 10*retryPause)
-			cancel()
+		case <-changed: // the new owner may have this very request
+		case <-ctx.Done(): // the owner may have hidden messages for it
+			if pollID != "" {
+				e.cancelPoll(ctx, l, pollID)
+			}
 		case <-attempt.Done():
+			return
 		}
+		pause(attempt, abandonGrace)
+		cancel()
 	}()
 	out, err := ownerMethod(l).Call(attempt, e.rpc, r)
 	switch {

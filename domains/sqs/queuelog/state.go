@@ -3,6 +3,7 @@ package queuelog
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // itemOverhead estimates the bytes that a message or memo takes in a record beside its data.
@@ -52,6 +53,18 @@ type recordUse struct {
 	live uint32
 }
 
+// budget is what a storage limit applies to: the SQS queues or the internal queues, of one account or of all.
+type budget struct {
+	account       string
+	internal, all bool
+}
+
+func (k queueKey) budget() budget {
+	return budget{account: k.account, internal: strings.HasPrefix(k.id, InternalPrefix)}
+}
+
+func (b budget) shared() budget { return budget{internal: b.internal, all: true} }
+
 // usage is an amount of stored messages.
 type usage struct{ messages, bytes int64 }
 
@@ -71,7 +84,7 @@ type state struct {
 	firstRecord uint64
 	// logBytes is the size of those records. liveBytes estimates their size without garbage.
 	logBytes, liveBytes int64
-	accounts            map[string]usage
+	usage               map[budget]usage
 
 	// selected is the last opQueue of the current record.
 	selected op
@@ -85,7 +98,7 @@ func newState(firstRecord uint64) *state {
 	return &state{
 		queues:      map[queueKey]*queue{},
 		memos:       map[memoKey]*memo{},
-		accounts:    map[string]usage{},
+		usage:       map[budget]usage{},
 		firstRecord: firstRecord,
 	}
 }
@@ -239,12 +252,14 @@ func (s *state) charge(m *message, sign int64) {
 	names := len(key.account) + len(key.id) + len(m.group.name) + len(m.sourceName())
 	bytes := sign * (int64(m.body.size) + itemOverhead + int64(names))
 	s.liveBytes += bytes
-	used := s.accounts[key.account]
-	used.bytes += bytes
-	used.messages += sign
-	s.accounts[key.account] = used
-	if used.messages == 0 {
-		delete(s.accounts, key.account)
+	for _, b := range []budget{key.budget(), key.budget().shared()} {
+		used := s.usage[b]
+		used.bytes += bytes
+		used.messages += sign
+		s.usage[b] = used
+		if used.messages == 0 {
+			delete(s.usage, b)
+		}
 	}
 }
 

@@ -41,6 +41,7 @@ const (
 
 var (
 	errFenced  = errors.New("another owner has appended to the log")
+	errRead    = errors.New("the stream does not respond")
 	errTrimmed = errors.New("the record is not in the log")
 )
 
@@ -207,10 +208,12 @@ func (s *store) next(ctx context.Context, after uint64) (uint64, []byte, error) 
 // fetch reads and decrypts a record, without the cache.
 func (s *store) fetch(ctx context.Context, number uint64) ([]byte, error) {
 	found, record, err := s.next(ctx, number-1)
-	if err == nil && found != number {
+	switch {
+	case err != nil:
+		err = fmt.Errorf("%w: %w", errRead, err)
+	case found != number:
 		err = errTrimmed
-	}
-	if err == nil {
+	default:
 		record, err = s.decrypt(number, record)
 	}
 	if err != nil {
@@ -270,6 +273,16 @@ func (s *store) read(ctx context.Context, number uint64) ([]byte, error) {
 	return data.([]byte), err
 }
 
+// readPatiently is read that retries until ctx ends.
+func (s *store) readPatiently(ctx context.Context, number uint64) ([]byte, error) {
+	for {
+		data, err := s.read(ctx, number)
+		if !errors.Is(err, errRead) || !pause(ctx, retryPause) {
+			return data, err
+		}
+	}
+}
+
 func (s *store) lookup(number uint64) []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -325,12 +338,20 @@ func (s *store) takeOver(ctx context.Context) (*state, error) {
 	}
 	loaded := newState(max(first, 1))
 	for {
-		if err := s.catchUp(ctx, loaded); err != nil {
+		before := loaded.lastRecord()
+		err := s.catchUp(ctx, loaded)
+		if errors.Is(err, errRead) && loaded.lastRecord() > before && pause(ctx, 2*time.Second) {
+			continue // an election of the stream's leader must not discard a long replay
+		}
+		if err != nil {
 			return nil, err
 		}
-		err := s.append(ctx, loaded.lastRecord()+1, nil)
+		err = s.append(ctx, loaded.lastRecord()+1, nil)
 		if errors.Is(err, errFenced) {
 			continue
+		}
+		if errors.Is(err, ErrFull) && len(loaded.records) > 0 {
+			err = errors.Join(err, s.trim(ctx, loaded.firstLive())) // may make room for the next attempt
 		}
 		if err != nil {
 			return nil, err

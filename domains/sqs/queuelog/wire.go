@@ -31,6 +31,14 @@ type request struct {
 	PollID   string             `json:"pollId,omitzero"`
 }
 
+// shouldRepeat reports whether to send a request again after an error.
+func (r *request) shouldRepeat(err error) bool {
+	if errors.Is(err, errUnreadable) {
+		return false
+	}
+	return errors.Is(err, errNotOwner) || errors.Is(err, ErrUnavailable) && r.repeatable()
+}
+
 // repeatable reports whether a request may be sent again after an unknown outcome.
 func (r *request) repeatable() bool {
 	switch r.Call {
@@ -66,6 +74,8 @@ type codedError struct {
 
 func codedErrors() []codedError {
 	return []codedError{
+		{"unreadable", errUnreadable}, // an error comes before the one that it wraps
+		{"account-full", ErrAccountFull},
 		{"unavailable", ErrUnavailable},
 		{"overloaded", ErrOverloaded},
 		{"full", ErrFull},

@@ -3,6 +3,7 @@ package sqsapi
 
 import (
 	"context"
+	"strings"
 	"time"
 )
 
@@ -15,11 +16,19 @@ const Done time.Duration = -1
 // WorkQueues holds work that must survive the loss of a node. A queue is named by a constant of its service, such as
 // "sns", needs no creation, and is invisible to accounts. Items are sealed, and expire after 14 days.
 type WorkQueues interface {
-	// Enqueue returns once all items are stored. After an error, any of them may have been stored.
+	// Enqueue returns once all items are stored. After an error, any of them may have been stored; see FullError.
 	Enqueue(ctx context.Context, queue string, items ...Item) error
 	// Consume passes items to handle until ctx ends, concurrently and at least once each. Every daemon runs it, without
 	// a lease. An account whose items are slow does not hold up other accounts.
 	Consume(ctx context.Context, queue string, handle Handler) error
+}
+
+// FullError is the error of an Enqueue that stored all items except those of accounts with too much pending work.
+type FullError struct{ Accounts []string }
+
+// Error names the accounts.
+func (e *FullError) Error() string {
+	return "too many deliveries are pending for account " + strings.Join(e.Accounts, ", ")
 }
 
 // Item is one piece of work.
@@ -45,5 +54,5 @@ type Delivery struct {
 }
 
 // Handler processes an item within 45 seconds, after which its context ends. It returns Done, or the time to wait
-// before the next attempt.
+// before the next attempt, which is cut to 12 hours.
 type Handler func(ctx context.Context, delivery Delivery) time.Duration

@@ -15,7 +15,7 @@ import (
 )
 
 // IDPrefix starts the engine's IDs of all work queues.
-const IDPrefix = "work/"
+const IDPrefix = queuelog.InternalPrefix
 
 const retention = 14 * 24 * time.Hour
 
@@ -57,7 +57,7 @@ func (w *Queues) Enqueue(ctx context.Context, queue string, items ...sqsapi.Item
 		}
 		messages[item.Account] = append(messages[item.Account], outgoing(item))
 	}
-	for _, account := range accounts {
+	return sendAll(accounts, func(account string) error {
 		for rest := messages[account]; len(rest) > 0; {
 			n := batchSize(rest)
 			if _, err := w.engine.Send(ctx, queueOf(queue, account), rest[:n]); err != nil {
@@ -65,6 +65,23 @@ func (w *Queues) Enqueue(ctx context.Context, queue string, items ...sqsapi.Item
 			}
 			rest = rest[n:]
 		}
+		return nil
+	})
+}
+
+// sendAll calls send for each account. An account that is full does not keep the others from being served.
+func sendAll(accounts []string, send func(account string) error) error {
+	var full []string
+	for _, account := range accounts {
+		err := send(account)
+		if errors.Is(err, queuelog.ErrAccountFull) {
+			full = append(full, account)
+		} else if err != nil {
+			return err
+		}
+	}
+	if len(full) > 0 {
+		return &sqsapi.FullError{Accounts: full}
 	}
 	return nil
 }

@@ -109,3 +109,16 @@ func TestEnqueue_Rejects(t *testing.T) {
 		assert.NoError(t, w.Enqueue(t.Context(), "test", large, large, large))
 	})
 }
+
+func TestSendAll_ContinuesPastFullAccount(t *testing.T) {
+	var sent []string
+	err := sendAll([]string{"full", "other"}, func(account string) error {
+		if account == "full" {
+			return queuelog.ErrAccountFull
+		}
+		sent = append(sent, account)
+		return nil
+	})
+	assert.Equal(t, &sqsapi.FullError{Accounts: []string{"full"}}, err)
+	assert.Equal(t, []string{"other"}, sent)
+}

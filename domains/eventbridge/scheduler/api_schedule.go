@@ -123,6 +123,10 @@ func save(tx *records.Tx, snap *records.Snapshot, sc schedule, old *schedule) er
 	if err != nil {
 		return err
 	}
+	if old != nil && next.IsZero() && sc.DeleteWhenComplete && !sc.Disabled {
+		deleteSchedule(tx, old) // the update has completed it
+		return nil
+	}
 	if sc.Group == defaultGroup {
 		storeDefaultGroup(tx, snap)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"sync"
 	"time"
 
@@ -18,6 +19,8 @@ const (
 	tasksPerPass = 40
 	// retryDelay postpones the tasks that failed, so that they do not hold up the others.
 	retryDelay = 2 * time.Second
+	// accountTimeout bounds the time for which one account's unreachable queue can delay the other accounts.
+	accountTimeout = 5 * time.Second
 )
 
 // firingLoop is the state of one leader. It reads all cursors once, and afterwards only those that change or are due.
@@ -29,12 +32,20 @@ type firingLoop struct {
 	mu sync.Mutex
 	// changed are the tasks whose records have changed since the last pass.
 	changed map[task]bool
+	// pausedUntil has the accounts whose last attempt was slow and failed.
+	pausedUntil map[string]time.Time
 	// current is false if changes may have been missed, so that the agenda must be rebuilt.
 	current bool
 }
 
 func newFiringLoop(s *Service, log *slog.Logger) *firingLoop {
-	return &firingLoop{service: s, log: log, agenda: newAgenda(), changed: map[task]bool{}}
+	return &firingLoop{
+		service:     s,
+		log:         log,
+		agenda:      newAgenda(),
+		changed:     map[task]bool{},
+		pausedUntil: map[string]time.Time{},
+	}
 }
 
 func (s *Service) runFiring(ctx context.Context) error {
@@ -85,12 +96,7 @@ func (l *firingLoop) pass(ctx context.Context) (time.Duration, error) {
 		l.invalidate()
 		return 0, err
 	}
-	byAccount := map[string][]task{}
-	for _, t := range l.agenda.takeDue(time.Now(), tasksPerPass) {
-		byAccount[t.account] = append(byAccount[t.account], t)
-		// The task returns after the delay, unless its record changes first.
-		l.agenda.set(t, time.Now().Add(retryDelay))
-	}
+	byAccount := l.takeDue(time.Now())
 	errs := make(chan error, len(byAccount))
 	for account, tasks := range byAccount {
 		go func() { errs <- l.runTasks(ctx, account, tasks) }()
@@ -107,25 +113,50 @@ func (l *firingLoop) pass(ctx context.Context) (time.Duration, error) {
 	return min(max(time.Until(due), time.Nanosecond), time.Minute), nil
 }
 
+// takeDue returns the next tasks by account. Each comes back after retryDelay, unless its record changes first.
+func (l *firingLoop) takeDue(now time.Time) map[string][]task {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.pausedUntil, func(_ string, until time.Time) bool { return !until.After(now) })
+	byAccount := map[string][]task{}
+	for _, t := range l.agenda.takeDue(now, tasksPerPass) {
+		if until, paused := l.pausedUntil[t.account]; paused {
+			l.agenda.set(t, until)
+			continue
+		}
+		byAccount[t.account] = append(byAccount[t.account], t)
+		l.agenda.set(t, now.Add(retryDelay))
+	}
+	return byAccount
+}
+
 // runTasks returns only the errors that end the term. It logs the others, because the tasks will be retried.
 func (l *firingLoop) runTasks(ctx context.Context, account string, tasks []task) error {
+	began := time.Now()
+	attempt, cancel := context.WithTimeout(ctx, accountTimeout)
+	defer cancel()
 	var cursors []string
 	var err error
 	for _, t := range tasks {
 		if t.kind == kindCursor {
 			cursors = append(cursors, t.id)
 		} else {
-			err = errors.Join(err, l.service.continueDeletion(ctx, t))
+			err = errors.Join(err, l.service.continueDeletion(attempt, t))
 		}
 	}
 	if len(cursors) > 0 {
-		err = errors.Join(err, l.service.fire(ctx, account, cursors))
+		err = errors.Join(err, l.service.fire(attempt, account, cursors))
 	}
 	if ctx.Err() != nil || errors.Is(err, kvstore.ErrFenced) || errors.Is(err, kvsync.ErrLost) {
 		return err
 	}
 	if err != nil {
 		l.log.Warn("cannot fire schedules; retrying", "account", account, "error", err)
+		if took := time.Since(began); took >= retryDelay {
+			l.mu.Lock()
+			l.pausedUntil[account] = time.Now().Add(took)
+			l.mu.Unlock()
+		}
 	}
 	return nil
 }

@@ -46,7 +46,7 @@ func Wire(host domainapi.Host, lease *kvsync.Lease, queues sqsapi.WorkQueues, op
 func (s *Service) Domain() domainapi.Domain {
 	return domainapi.Domain{
 		Operations: s.operations(),
-		Account:    accountapi.Part{Name: signingName, Remove: accountapi.Records(s.host.Bucket(Bucket))},
+		Account:    accountapi.Part{Name: signingName, Remove: s.removeAccount},
 		Health: []domainapi.HealthCheck{
 			domainapi.CheckAccounts("scheduler.schedules", s.records, findOverdue),
 			s.deliveries.Health("scheduler.deliveries"),

@@ -27,8 +27,10 @@ import (
 )
 
 const (
-	account     = "111111111111"
-	queuePrefix = "arn:aws:sqs:us-east-1:" + account + ":"
+	account = "111111111111"
+	// stalledAccount cannot reach its work queue.
+	stalledAccount = "333333333333"
+	queuePrefix    = "arn:aws:sqs:us-east-1:" + account + ":"
 )
 
 func TestMain(m *testing.M) { testkit.Main(m) }
@@ -55,6 +57,10 @@ type uncertainWork struct {
 }
 
 func (w *uncertainWork) Enqueue(ctx context.Context, queue string, items ...sqsapi.Item) error {
+	if items[0].Account == stalledAccount {
+		<-ctx.Done()
+		return ctx.Err()
+	}
 	for i := range items {
 		items[i].DeduplicationID = "" // so that tests see the repeats
 	}

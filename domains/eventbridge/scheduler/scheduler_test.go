@@ -254,3 +254,43 @@ func TestRunTaskRequest(t *testing.T) {
 		"networkConfiguration":{"awsvpcConfiguration":{"subnets":["a"]}},
 		"tags":[{"key":"team","value":"web"},{"key":"stage","value":"test"}]}`, string(targets.Marshal(request)))
 }
+
+func TestFire_StalledAccountDoesNotBlockOthers(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.create(request("q", "at(2000-01-01T00:01:01)"))
+		r.call.Account = stalledAccount
+		for i := range 3 * tasksPerPass {
+			in := request(fmt.Sprint("s", i), "at(2000-01-01T00:01:00)")
+			in.Target.RoleArn = new("arn:aws:iam::" + stalledAccount + ":role/r")
+			r.create(in)
+		}
+		r.run(r.runFiring)
+		r.advanceTo("00:01:07")
+		assert.Len(t, r.messages("q"), 1)
+
+		_, err := r.removeAccount(t.Context(), stalledAccount)
+		require.NoError(t, err)
+		r.advanceTo("00:01:30")
+		assert.Zero(t, r.records.Snapshot(stalledAccount).Size())
+	})
+}
+
+func TestUpdateSchedule_Dates(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.run(r.runFiring)
+		in := request("q", "rate(2 minutes)")
+		in.StartDate = minute(30)
+		r.create(in)
+		r.advanceTo("00:01:00")
+		in.StartDate = nil
+		r.update(in)
+		r.advanceTo("00:03:30")
+		assert.Equal(t, minutes(1, 3), r.messages("q"))
+
+		in.EndDate = minute(4)
+		in.ActionAfterCompletion = new("DELETE")
+		r.update(in)
+		_, err := r.get("q")
+		assert.ErrorContains(t, err, api.CodeResourceNotFoundException)
+	})
+}

@@ -24,11 +24,6 @@ func (t timing) parse() (*expression.Expression, error) {
 	return expression.Parse(t.Expression, t.Zone)
 }
 
-func (t timing) equal(other timing) bool {
-	return t.Expression == other.Expression && t.Zone == other.Zone &&
-		t.Start.Equal(other.Start) && t.End.Equal(other.End)
-}
-
 func (t timing) check() error {
 	if _, err := expression.LoadZone(t.Zone); err != nil {
 		return invalid("Invalid ScheduleExpressionTimezone: %v.", err)
@@ -64,10 +59,11 @@ func (sc *schedule) start(old *schedule, progress *cursor) (time.Time, error) {
 		return time.Time{}, invalid("The StartDate you specify cannot be earlier than 5 minutes ago.")
 	}
 	from := now.Truncate(time.Second)
+	startRemoved := sc.Timing.Start.IsZero() && before.Start.After(now)
 	switch {
 	case !sc.Timing.Start.IsZero():
 		sc.Anchor = sc.Timing.Start.Truncate(time.Second)
-	case newExpression || old.Disabled:
+	case newExpression || old.Disabled || startRemoved:
 		sc.Anchor = from
 	default:
 		sc.Anchor = old.Anchor
@@ -77,11 +73,9 @@ func (sc *schedule) start(old *schedule, progress *cursor) (time.Time, error) {
 		return time.Time{}, nil
 	case e.OneTime() && (newExpression || progress != nil):
 		from = time.Time{} // a time in the past fires immediately
+	case startRemoved: // the schedule starts now
 	case progress != nil && !newExpression && !newStart:
 		from = progress.Next // keeps the times that are due but not yet enqueued
-		if !sc.Timing.equal(before) && now.Before(from) {
-			from = now // an earlier time may have become valid
-		}
 	case newStart && e.Period() > 0:
 		from = from.Add(-time.Minute + time.Second) // a StartDate of "now" is slightly old when it arrives
 	case old != nil && !old.Disabled && !newExpression:

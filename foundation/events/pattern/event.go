@@ -7,9 +7,14 @@ import (
 	"strings"
 )
 
+// maxDottedNodes bounds the memory of an event, because every dot in a key can cost a node and a map.
+const maxDottedNodes = 1 << 15
+
 // Event is a JSON object, or a set of message attributes, prepared for matching.
 type Event struct {
 	root eventNode
+	// dottedNodes counts the nodes that dots in keys have created.
+	dottedNodes int
 }
 
 // eventNode holds everything that an event has at one path, within one element of each enclosing array.
@@ -21,7 +26,8 @@ type eventNode struct {
 	elements []*eventNode
 }
 
-// ParseEvent prepares a JSON object for matching. It returns a nil Event and an error for any other input.
+// ParseEvent prepares a JSON object for matching. It returns a nil Event and an error for any other input,
+// and for an object with tens of thousands of dots in its keys.
 func ParseEvent(data []byte) (*Event, error) {
 	doc, err := parseJSON(data)
 	if err != nil {
@@ -31,7 +37,10 @@ func ParseEvent(data []byte) (*Event, error) {
 		return nil, errors.New("the event is not a JSON object")
 	}
 	event := &Event{}
-	event.root.add(doc)
+	event.add(&event.root, doc)
+	if event.dottedNodes > maxDottedNodes {
+		return nil, fmt.Errorf("the keys of the event contain more than %d dots", maxDottedNodes)
+	}
 	return event, nil
 }
 
@@ -52,7 +61,7 @@ func FromAttributes(attributes map[string]Attribute) *Event {
 	event := &Event{}
 	for name, attribute := range attributes {
 		if v, ok := attribute.parse(); ok {
-			event.root.member(name).add(v)
+			event.add(event.member(&event.root, name), v)
 		}
 	}
 	return event
@@ -73,19 +82,19 @@ func (a Attribute) parse() (value, bool) {
 	return value{}, false
 }
 
-func (n *eventNode) add(v value) {
+func (e *Event) add(n *eventNode, v value) {
 	switch v.kind {
 	case kindObject:
 		for _, item := range v.items {
-			n.member(item.key).add(item)
+			e.add(e.member(n, item.key), item)
 		}
 	case kindArray:
 		for _, item := range v.items {
 			if item.kind != kindObject {
-				n.add(item)
+				e.add(n, item)
 			} else if len(item.items) > 0 {
 				element := &eventNode{}
-				element.add(item)
+				e.add(element, item)
 				n.elements = append(n.elements, element)
 			}
 		}
@@ -95,11 +104,11 @@ func (n *eventNode) add(v value) {
 }
 
 // member returns the node for a key, which may contain dots, and creates it if necessary.
-func (n *eventNode) member(key string) *eventNode {
+func (e *Event) member(n *eventNode, key string) *eventNode {
 	// No pattern reaches below maxDepth, so the rest of a longer key stays in one piece.
 	for depth := 0; ; depth++ {
 		name, rest, more := key, "", false
-		if depth < maxDepth {
+		if depth < maxDepth && e.dottedNodes <= maxDottedNodes {
 			name, rest, more = strings.Cut(key, ".")
 		}
 		child := n.members[name]
@@ -109,6 +118,9 @@ func (n *eventNode) member(key string) *eventNode {
 			}
 			child = &eventNode{}
 			n.members[name] = child
+			if more {
+				e.dottedNodes++
+			}
 		}
 		if !more {
 			return child

@@ -302,3 +302,12 @@ func BenchmarkMatches(b *testing.B) {
 		p.Matches(event)
 	}
 }
+
+func TestParseEvent_DottedKeysAreBounded(t *testing.T) {
+	assert.True(t, matches(t, `{"k9999":{"b":[1]}}`, `{`+repeat(10_000, `"k%d.b":1`)+`}`))
+	data := []byte(`{` + repeat(2000, `"k%d`+strings.Repeat(".", 120)+`":1`) + `}`)
+	var err error
+	allocations := testing.AllocsPerRun(1, func() { _, err = ParseEvent(data) })
+	assert.ErrorContains(t, err, "dots")
+	assert.Less(t, allocations, float64(4*maxDottedNodes))
+}

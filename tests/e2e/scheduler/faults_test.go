@@ -58,7 +58,7 @@ func testLeaderFaults(t *testing.T) {
 			nodes[i].Kill()
 			repair = func() {
 				nodes[i].Start()
-				nodes[i].WaitFormed()
+				nodes[i].WaitReady()
 			}
 		case 1:
 			nodes[i].Freeze()

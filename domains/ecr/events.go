@@ -39,7 +39,7 @@ type outboxEntry struct {
 	envelope events.Envelope
 }
 
-// emit stores an event about an image in the transaction of its change. Pass the result to publish after the commit.
+// emit stores an event about an image in the transaction of its change. Publish the result after the commit.
 func (s store) emit(tx *btree.Tx, r *repository, action string, i *image, tag string) (outboxEntry, error) {
 	if !s.events.Enabled() {
 		return outboxEntry{}, nil
@@ -74,14 +74,17 @@ func (i *image) firstTag() string {
 	return i.Tags[0]
 }
 
-// publish relays the event of a committed change. If that fails, the next maintenance pass relays it.
-func (s store) publish(ctx context.Context, entry outboxEntry) {
-	if entry.key == "" {
+// publisher relays the events of one call's committed changes. After a failure it leaves them all to the next
+// maintenance pass, so that an unavailable stream delays the call only once.
+type publisher struct{ failed bool }
+
+func (p *publisher) publish(ctx context.Context, s store, entry outboxEntry) {
+	if entry.key == "" || p.failed {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), publishTimeout)
 	defer cancel()
-	_ = s.relay(ctx, entry) // the change has succeeded, and the event is stored
+	p.failed = s.relay(ctx, entry) != nil
 }
 
 func (s store) relay(ctx context.Context, entry outboxEntry) error {
@@ -94,21 +97,23 @@ func (s store) relay(ctx context.Context, entry outboxEntry) error {
 	})
 }
 
-// relayOutbox publishes the events that a crash or an unavailable stream has left behind, oldest first.
-func (s store) relayOutbox(ctx context.Context) error {
+// relayOutbox publishes the events that a crash or an unavailable stream has left behind, oldest first. An
+// unreadable event is reported, and does not hold up later ones.
+func (s store) relayOutbox(ctx context.Context) (unreadable error) {
 	for row, err := range s.table.Rows(ctx, eventRows, btree.End(eventRows)) {
-		entry := outboxEntry{key: row.Key}
-		if err == nil {
-			err = json.Unmarshal([]byte(row.Value), &entry.envelope)
-		}
-		if err == nil {
-			err = s.relay(ctx, entry)
-		}
 		if err != nil {
-			return fmt.Errorf("relay image events: %w", err)
+			return fmt.Errorf("list image events: %w", err)
+		}
+		entry := outboxEntry{key: row.Key}
+		if err := json.Unmarshal([]byte(row.Value), &entry.envelope); err != nil {
+			unreadable = fmt.Errorf("decode image event %s: %w", row.Key, err)
+			continue
+		}
+		if err := s.relay(ctx, entry); err != nil {
+			return fmt.Errorf("relay image event %s: %w", row.Key, err)
 		}
 	}
-	return nil
+	return unreadable
 }
 
 // findEventBacklog is the health check of the outbox. It reads only the oldest event.

@@ -86,3 +86,17 @@ func TestImageEvents_WaitForAnUnavailableStream(t *testing.T) {
 		assert.Empty(t, problems)
 	})
 }
+
+func TestRelayOutbox_SkipsAnUnreadableEvent(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		g, _ := newEventRig(t)
+		r := g.create(alice)
+		require.NoError(t, g.table.Update(t.Context(), eventRows, func(tx *btree.Tx) error {
+			tx.Put(eventRows+"0", "damaged")
+			_, err := g.emit(tx, r, actionPush, &image{}, "later")
+			return err
+		}))
+		require.ErrorContains(t, g.relayOutbox(t.Context()), "decode image event")
+		assert.Equal(t, []string{"PUSH later"}, g.actions())
+	})
+}

@@ -111,7 +111,7 @@ func (s store) putImage(ctx context.Context, r *repository, id imageID, content 
 		})
 	})
 	if err == nil && !existed {
-		s.publish(ctx, event)
+		new(publisher).publish(ctx, s, event)
 	}
 	if err == nil && kept != b.Key || codeOf(err) != "" {
 		s.discard(ctx, b)
@@ -203,6 +203,7 @@ type deletion struct {
 	// keepUntagged keeps an image that loses its last tag, as the distribution protocol does and ECR's API does not.
 	keepUntagged bool
 	parents      map[string]int
+	publisher    publisher
 }
 
 // delete removes a tag, or an image that no index has. It returns the image with the tags that are gone.
@@ -237,7 +238,7 @@ func (d *deletion) delete(ctx context.Context, id imageID) (gone image, err erro
 		})
 	})
 	if err == nil {
-		d.publish(ctx, event)
+		d.publisher.publish(ctx, d.store, event)
 	}
 	for i := 0; err == nil && i < len(gone.Children); i++ {
 		d.parents[gone.Children[i]]--

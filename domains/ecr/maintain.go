@@ -36,7 +36,8 @@ func (s *Service) maintain(ctx context.Context) error {
 // maintenance applies lifecycle policies and frees space.
 type maintenance struct {
 	store
-	tended map[revision]time.Time
+	tended    map[revision]time.Time
+	publisher publisher // of the current pass
 }
 
 // revision is what of a repository decides whether there can be something to do.
@@ -47,6 +48,7 @@ type revision struct {
 
 // pass goes on after one repository's error.
 func (m *maintenance) pass(ctx context.Context, now time.Time) (failed error) {
+	m.publisher = publisher{}
 	failed = m.relayOutbox(ctx)
 	for r, err := range btree.Each[repository](ctx, m.table, deletedRows) {
 		if err != nil {
@@ -128,7 +130,7 @@ func (m *maintenance) expire(ctx context.Context, seen *repository, images []*im
 		if err != nil {
 			return nil, err
 		}
-		m.publish(ctx, event)
+		m.publisher.publish(ctx, m.store, event)
 	}
 	images = slices.DeleteFunc(images, func(i *image) bool { return expired[i.Digest] > 0 })
 	return images, m.set(ctx, seen, func(r *repository) { r.Evaluated = now.UTC() })

@@ -3,6 +3,8 @@ package s3events
 import (
 	"context"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -48,16 +50,39 @@ func TestEvents(t *testing.T) {
 	})
 	t.Run("crash", func(t *testing.T) {
 		runScenario(t, n, "before_crash")
-		killDuringWrites(t, n, "stuck")
+		killDuringWrites(t, n, "busy")
 		n.Start()
 		n.WaitReady()
 		runScenario(t, n, "after_crash")
+		requireEventForEachObject(t, n, "busy")
+	})
+}
+
+func newClient(n *cloud.Node) *s3.S3 {
+	return s3.New(n.Session(), aws.NewConfig().WithS3ForcePathStyle(true).WithMaxRetries(0))
+}
+
+// requireEventForEachObject waits until the event stream names exactly the objects that killDuringWrites has stored. It
+// reads the stream, because a work item that was being delivered at the kill is retried only after a minute.
+func requireEventForEachObject(t *testing.T, n *cloud.Node, bucket string) {
+	listing, err := newClient(n).ListObjectsV2(&s3.ListObjectsV2Input{Bucket: &bucket})
+	require.NoError(t, err)
+	require.NotEmpty(t, listing.Contents)
+	var stored []string
+	for _, object := range listing.Contents {
+		stored = append(stored, *object.Key)
+	}
+	testkit.Eventually(t, time.Minute, func() (bool, string) {
+		result := n.Spinifex("events", "--source", "aws.s3", "--since", "1h", "--output", "json")
+		keys := regexp.MustCompile(`burst-\d+`).FindAllString(result.Stdout, -1)
+		reported := slices.Compact(slices.Sorted(slices.Values(keys)))
+		return slices.Equal(stored, reported), fmt.Sprintf("stored %v, reported %v %s", stored, reported, result.Stderr)
 	})
 }
 
 // killDuringWrites kills the node while clients write, so that some events are still in the bucket's outbox.
 func killDuringWrites(t *testing.T, n *cloud.Node, bucket string) {
-	client := s3.New(n.Session(), aws.NewConfig().WithS3ForcePathStyle(true).WithMaxRetries(0))
+	client := newClient(n)
 	var started atomic.Int64
 	var writers errgroup.Group
 	for range 4 {

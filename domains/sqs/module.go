@@ -34,6 +34,8 @@ const (
 type Deps struct {
 	JetStream jetstream.JetStream
 	Size      clustersize.Size
+	// DiskFull reports whether new data must be rejected. It may be nil.
+	DiskFull func() bool
 }
 
 // Module describes the service to every process.
@@ -55,6 +57,7 @@ func Wire(host domainapi.Host, leases *kvsync.LeaseGroup, deps Deps) (*Service, 
 	if err != nil {
 		return nil, err
 	}
+	engine.RefuseSendsWhile(deps.DiskFull)
 	s := newService(host, leases.Get(maintainLease), engine, kmsapi.New(host.Calls))
 	s.work = workqueue.New(host, engine)
 	s.engineLoops = engine.Loops()

@@ -286,7 +286,8 @@ func (w *wiring) wireWorkloads() (err error) {
 // wireMessaging adds queues and the services that deliver through them.
 func (w *wiring) wireMessaging() error {
 	p, host := w.p, w.host
-	queues, err := sqs.Wire(host, w.locks.sqs, sqs.Deps{JetStream: p.conn.JetStream(), Size: p.size})
+	deps := sqs.Deps{JetStream: p.conn.JetStream(), Size: p.size, DiskFull: p.disks.refuse}
+	queues, err := sqs.Wire(host, w.locks.sqs, deps)
 	if err != nil {
 		return err
 	}

@@ -223,7 +223,9 @@ type routed struct {
 
 // match adds the deliveries of an event for the rules that have a term.
 func (s *Service) match(batch *routed, now *records.Snapshot, rules records.Term, event arrival) error {
-	if err := now.Fault(); err != nil {
+	// A stored event has no sender who could retry, and waiting for one account would hold up all others. Doctor
+	// reports the unreadable rules that such an event skips.
+	if err := now.Fault(); err != nil && !event.stored {
 		return err
 	}
 	for r := range records.Where[rule](now, rules) {
@@ -231,6 +233,10 @@ func (s *Service) match(batch *routed, now *records.Snapshot, rules records.Term
 			continue
 		}
 		compiled, err := s.compile(r)
+		if err != nil && event.stored {
+			s.count(r.Account, s.ruleARN(r), "FailedInvocations")
+			continue
+		}
 		if err != nil {
 			return err
 		}
@@ -281,6 +287,30 @@ func compilePattern(text string) (*pattern.Pattern, error) {
 	return compiled, nil
 }
 
+// repeatsBranch reports whether the next JSON value has an object with two "$or"s, or with two objects under one key.
+// A pattern applies both, but patternKeys sees only the last, so policies could not restrict such a rule.
+func repeatsBranch(decoder *json.Decoder) (isObject, repeats bool) {
+	token, _ := decoder.Token() // the pattern has compiled
+	if token != json.Delim('{') && token != json.Delim('[') {
+		return false, false
+	}
+	isObject = token == json.Delim('{')
+	branches := map[json.Token]bool{}
+	for decoder.More() {
+		var key json.Token
+		if isObject {
+			key, _ = decoder.Token()
+		}
+		childIsObject, repeats := repeatsBranch(decoder)
+		if repeats || isObject && branches[key] {
+			return isObject, true
+		}
+		branches[key] = childIsObject || key == "$or"
+	}
+	_, _ = decoder.Token()
+	return isObject, false
+}
+
 // TestEventPattern reports whether an event matches a pattern.
 func (s *Service) TestEventPattern(
 	_ context.Context, _ *aws.Call, in *api.TestEventPatternRequest,
@@ -288,6 +318,9 @@ func (s *Service) TestEventPattern(
 	compiled, err := compilePattern(*in.EventPattern)
 	if err != nil {
 		return nil, err
+	}
+	if len(*in.Event) > maxRequestSize {
+		return nil, invalid("Parameter Event is not valid. Reason: it exceeds %d bytes.", maxRequestSize)
 	}
 	var fields map[string]json.RawMessage
 	event, err := pattern.ParseEvent([]byte(*in.Event))

@@ -2,6 +2,7 @@ package eventbridge
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +17,9 @@ import (
 const (
 	stateEnabled  = "ENABLED"
 	stateDisabled = "DISABLED"
+
+	// maxRulesPerBus bounds the deliveries of one event.
+	maxRulesPerBus = 300
 )
 
 func checkRule(call *aws.Call, in *api.PutRuleRequest) error {
@@ -29,6 +33,10 @@ func checkRule(call *aws.Call, in *api.PutRuleRequest) error {
 	if text != "" {
 		if _, err := compilePattern(text); err != nil {
 			return err
+		}
+		if _, repeats := repeatsBranch(json.NewDecoder(strings.NewReader(text))); repeats {
+			return aws.Errorf(api.CodeInvalidEventPatternException,
+				"Event pattern is not valid. Reason: $or and keys with an object as their value cannot be repeated.")
 		}
 	}
 	if expression != "" {
@@ -67,6 +75,9 @@ func (s *Service) PutRule(ctx context.Context, call *aws.Call, in *api.PutRuleRe
 		now := time.Now().UTC()
 		r := records.Edit[rule](tx, call.Account, id)
 		if r == nil {
+			if records.Count[rule](tx.Snapshot(call.Account), byBus.Is(name)) >= maxRulesPerBus {
+				return aws.Errorf(api.CodeLimitExceededException, "A bus can have at most %d rules.", maxRulesPerBus)
+			}
 			head := resource.Head{Account: call.Account, ID: id, Created: now, Tags: tags}
 			r = &rule{Head: head, Bus: name, Name: *in.Name}
 		}

@@ -110,10 +110,11 @@ func checkKind(call *aws.Call, kind targets.Kind, t *api.Target) error {
 	arn, _ := aws.ParseARN(*t.Arn) // KindOf has accepted it
 	fifo := strings.HasSuffix(arn.Resource, ".fifo")
 	switch {
-	case t.RoleArn == nil && (kind == targets.Task || kind == targets.Bus):
-		return fmt.Errorf("RoleArn is required for the %s %s", kind, *t.Arn)
 	case arn.Account != call.Account && (kind == targets.Task || kind == targets.LogGroup):
 		return fmt.Errorf("the %s must belong to the account %s", kind, call.Account)
+	// Many policies allow the service principal without a condition, which must not admit other accounts' rules.
+	case t.RoleArn == nil && (kind == targets.Task || kind == targets.Bus || arn.Account != call.Account):
+		return fmt.Errorf("RoleArn is required for the %s %s", kind, *t.Arn)
 	case kind == targets.Queue && fifo && resource.Value(resource.Value(t.SqsParameters).MessageGroupId) == "":
 		return errors.New("a FIFO queue needs SqsParameters with a MessageGroupId")
 	case kind == targets.Topic && fifo:

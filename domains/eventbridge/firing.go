@@ -9,6 +9,8 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/eventbridge/targets"
 	"github.com/mulgadc/spinifex/foundation/events"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
@@ -17,6 +19,8 @@ const (
 	rulesPerChange = 32
 	// firingsPerPass bounds how far one rule catches up in a pass, so that it does not hold up the others.
 	firingsPerPass = 32
+
+	firingRetryDelay = 5 * time.Second
 )
 
 // fireSchedules fires every scheduled time up to now, and returns how long it is until the next one.
@@ -25,7 +29,6 @@ func (s *Service) fireSchedules(
 ) (revisit time.Duration, err error) {
 	var soonest time.Time
 	for _, account := range accounts {
-		err = errors.Join(err, account.Fault())
 		var due []*rule
 		for r := range records.Where[rule](account, byRole.Is(roleScheduled)) {
 			next, nextErr := s.nextFiring(r)
@@ -42,10 +45,20 @@ func (s *Service) fireSchedules(
 			err = errors.Join(err, s.fire(ctx, some, now))
 		}
 	}
-	if soonest.IsZero() {
+	if ctx.Err() != nil || errors.Is(err, kvstore.ErrFenced) || errors.Is(err, kvsync.ErrLost) {
 		return 0, err
 	}
-	return max(time.Until(soonest), time.Millisecond), err
+	// Returning one account's error would make the whole loop back off, and delay the rules of all others.
+	if retry := time.Now().Add(firingRetryDelay); err != nil {
+		s.host.Log.Warn("cannot fire scheduled rules; retrying", "error", err)
+		if soonest.IsZero() || retry.Before(soonest) {
+			soonest = retry
+		}
+	}
+	if soonest.IsZero() {
+		return 0, nil
+	}
+	return max(time.Until(soonest), time.Millisecond), nil
 }
 
 // nextFiring returns the first time that a scheduled rule has not fired, or the zero time if there is none.
@@ -54,10 +67,7 @@ func (s *Service) nextFiring(r *rule) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, err
 	}
-	if next, found := compiled.schedule.Next(r.ScheduleStart, r.FiredUntil); found {
-		return next, nil
-	}
-	return time.Time{}, nil
+	return compiled.next, nil
 }
 
 // fire queues the due firings of some rules of one account, and then stores their progress. A crash between the two

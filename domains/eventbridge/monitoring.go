@@ -46,9 +46,9 @@ func (s *Service) observe(d *targets.Delivery, outcome targets.Outcome) {
 	}
 }
 
-// findProblems reports overdue schedules and, on the leader, a stream of events that cannot be routed.
+// findProblems reports unreadable and overdue rules and, on the leader, a stream of events that cannot be routed.
 func (s *Service) findProblems(ctx context.Context) ([]domainapi.Problem, error) {
-	problems, err := domainapi.FindInAccounts(ctx, s.records, s.overdueRules)
+	problems, err := domainapi.FindInAccounts(ctx, s.records, s.brokenRules)
 	if failure := s.routeFailure.Load(); failure != nil {
 		problems = append(problems, domainapi.Problem{
 			Resource: "event router",
@@ -61,9 +61,12 @@ func (s *Service) findProblems(ctx context.Context) ([]domainapi.Problem, error)
 	return problems, err
 }
 
-func (s *Service) overdueRules(account *records.Snapshot) []domainapi.Problem {
+func (s *Service) brokenRules(account *records.Snapshot) []domainapi.Problem {
 	var problems []domainapi.Problem
-	for r := range records.Where[rule](account, byRole.Is(roleScheduled)) {
+	for r := range records.Where[rule](account, byBus.Is(defaultBus)) {
+		if !r.active() {
+			continue
+		}
 		next, err := s.nextFiring(r)
 		problem := domainapi.Problem{
 			Resource: "rule " + r.Name,

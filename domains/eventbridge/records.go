@@ -101,7 +101,9 @@ type compiledRule struct {
 	pattern *pattern.Pattern
 	// schedule is nil for a rule that has only a pattern.
 	schedule *schedule.Expression
-	targets  []api.Target
+	// next is the first time that has not fired. It is zero if there is none.
+	next    time.Time
+	targets []api.Target
 }
 
 func (s *Service) compile(r *rule) (*compiledRule, error) {
@@ -123,6 +125,9 @@ func (s *Service) compile(r *rule) (*compiledRule, error) {
 		compiled.schedule, err = schedule.ParseRule(r.Schedule)
 		if err != nil {
 			return nil, fmt.Errorf("parse the schedule of %s: %w", s.ruleARN(r), err)
+		}
+		if next, found := compiled.schedule.Next(r.ScheduleStart, r.FiredUntil); found {
+			compiled.next = next
 		}
 	}
 	r.compiled.Store(compiled)

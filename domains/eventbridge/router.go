@@ -3,9 +3,11 @@ package eventbridge
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/eventbridge/targets"
+	"github.com/mulgadc/spinifex/domains/sqs/sqsapi"
 	"github.com/mulgadc/spinifex/foundation/events"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/controller"
 	"github.com/mulgadc/spinifex/foundation/state/records"
@@ -15,6 +17,8 @@ import (
 const (
 	// routeBatch is the most events between two writes of the position.
 	routeBatch = 64
+	// routeDeliveries is the number of deliveries at which the router queues them before it matches more events.
+	routeDeliveries = 1000
 	// clockSkew allows for the difference between the clocks of a rule's node and of the stream's leader.
 	clockSkew = time.Minute
 
@@ -152,9 +156,6 @@ func (s *Service) resumeQuery(ctx context.Context) (streamlog.Query, error) {
 	}
 	earliest := time.Now()
 	for _, account := range accounts {
-		if err := account.Fault(); err != nil {
-			return streamlog.Query{}, err
-		}
 		for r := range records.Where[rule](account, byRole.Is(roleListens)) {
 			if r.ActiveSince.Before(earliest) {
 				earliest = r.ActiveSince
@@ -184,19 +185,38 @@ func (s *Service) route(ctx context.Context, messages []storedEvent) error {
 		return err
 	}
 	var batch routed
-	for _, message := range messages {
+	for i, message := range messages {
 		event := message.Value
 		arrived := arrival{id: event.ID, payload: string(targets.Marshal(event)), time: event.Time, stored: true}
 		if err := s.match(&batch, s.records.Snapshot(message.Account), byRole.Is(roleListens), arrived); err != nil {
 			return err
 		}
-	}
-	if err := s.enqueue(ctx, &batch); err != nil {
-		return err
+		if len(batch.deliveries) < routeDeliveries && i < len(messages)-1 {
+			continue
+		}
+		if err := s.enqueueOrDrop(ctx, &batch); err != nil {
+			return err
+		}
+		batch = routed{}
 	}
 	last := messages[len(messages)-1]
 	return s.change(ctx, routerAccount, func(tx *records.Tx) error {
 		tx.Put(&position{Sequence: last.Sequence, EventID: last.Value.ID, Time: last.Value.Time})
 		return nil
 	})
+}
+
+// enqueueOrDrop drops the deliveries of accounts that have too many waiting, because all accounts share the position.
+func (s *Service) enqueueOrDrop(ctx context.Context, batch *routed) error {
+	err := s.enqueue(ctx, batch)
+	full, isFull := errors.AsType[*sqsapi.FullError](err)
+	if !isFull {
+		return err
+	}
+	for i := range batch.deliveries {
+		if d := &batch.deliveries[i]; slices.Contains(full.Accounts, d.Account) {
+			s.dispatcher.Drop(d, "The account has too many waiting deliveries.")
+		}
+	}
+	return nil
 }

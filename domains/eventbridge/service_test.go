@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"log/slog"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -16,9 +17,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/domains/sqs/sqsapi"
 	"github.com/mulgadc/spinifex/domains/sqs/sqstest"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/events"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/events"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/election"
 	"github.com/mulgadc/spinifex/foundation/seal"
@@ -215,6 +218,7 @@ func TestPutTargets_Invalid(t *testing.T) {
 			"in the region":         {Arn: new("arn:aws:sqs:r-2:111111111111:q")},
 			"MessageGroupId":        {Arn: fifo},
 			"RoleArn is required":   {Arn: new("arn:aws:ecs:r-1:111111111111:cluster/c")},
+			"required for the SQS":  {Arn: new("arn:aws:sqs:r-1:222222222222:q")},
 			"must differ":           {Arn: new("arn:aws:events:r-1:111111111111:event-bus/default"), RoleArn: role},
 			"a role in the account": {Arn: queue, RoleArn: new("arn:aws:iam::222222222222:role/r")},
 			"only one of":           {Arn: queue, Input: new("{}"), InputPath: new("$")},
@@ -277,4 +281,55 @@ func TestPatternKeys(t *testing.T) {
 	assert.ElementsMatch(t, []string{"a", `{"prefix":"b"}`, "c"}, keys["events:source"])
 	assert.Equal(t, []string{"1"}, keys["events:detail.x"])
 	assert.NotContains(t, keys, "events:detail-type")
+}
+
+func TestRouter_OneAccountDoesNotBlockOthers(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		const broken = "222222222222"
+		r.putRule(api.PutRuleRequest{EventPattern: new(`{"source":["aws.ec2"]}`)})
+		require.NoError(t, r.change(t.Context(), broken, func(tx *records.Tx) error {
+			head := resource.Head{Account: broken, ID: "r"}
+			tx.Put(&rule{Head: head, Bus: defaultBus, Pattern: `{"id":["1"]}`, Enabled: true, SealedTargets: "?"})
+			return nil
+		}))
+		r.lead("n1")
+		r.publish(broken, "skipped")
+		r.work.Fail(&sqsapi.FullError{Accounts: []string{testAccount}})
+		r.publish(testAccount, "dropped")
+		r.work.Fail(nil)
+		r.publish(testAccount, "delivered")
+		assert.Equal(t, []string{"delivered"}, r.queuedTypes())
+		for _, check := range r.Domain().Health {
+			problems, err := check.Find(t.Context())
+			require.NoError(t, err)
+			assert.Len(t, problems, 1, check.Name)
+		}
+	})
+}
+
+func TestCheckRule_RepeatedKeys(t *testing.T) {
+	const or = `"$or":[{"a":[1]},{"b":[1]}]`
+	for text, valid := range map[string]bool{
+		`{"a":[1],"a":[2],"detail":{` + or + `},` + or + `}`: true,
+		`{` + or + `,` + or + `}`:                            false,
+		`{"detail":{"x":{"a":[1]},"x":{"b":[1]}}}`:           false,
+	} {
+		err := checkRule(&aws.Call{}, &api.PutRuleRequest{EventPattern: &text})
+		assert.Equal(t, valid, err == nil, "%s: %v", text, err)
+	}
+}
+
+func TestPutRule_LimitOfABus(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		put := func(n int) error {
+			in := &api.PutRuleRequest{Name: new(strconv.Itoa(n)), EventPattern: new(`{"a":[1]}`)}
+			_, err := r.PutRule(t.Context(), r.call, in)
+			return err
+		}
+		for n := range maxRulesPerBus {
+			require.NoError(t, put(n))
+		}
+		assert.ErrorContains(t, put(maxRulesPerBus), "LimitExceededException")
+		assert.NoError(t, put(0), "an update adds no rule")
+	})
 }

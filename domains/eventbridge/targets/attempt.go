@@ -48,18 +48,19 @@ func (p *Dispatcher) attempt(ctx context.Context, d *Delivery, n int) (retryAfte
 	} else {
 		p.opts.Observe(d, AttemptFailed)
 	}
+	delay := retryDelay(n)
 	switch {
 	case !f.temporary:
-	case expired:
+	case expired || retries < d.Target.MaxRetries && delay >= time.Until(expires): // keeps the target's last error
 		f.exhausted = "MaximumEventAgeInSeconds"
 	case retries >= d.Target.MaxRetries:
 		f.exhausted = "MaximumRetryAttempts"
 	default:
 		p.opts.Host.Log.Debug("delivery failed; retrying", "source", d.SourceARN, "target", d.Target.ARN, "error", err)
-		return max(min(retryDelay(n), time.Until(expires)), firstRetryDelay)
+		return delay
 	}
 	if !p.giveUp(ctx, d, f, retries) {
-		return retryDelay(n)
+		return delay
 	}
 	return 0
 }
@@ -84,8 +85,7 @@ func (p *Dispatcher) try(ctx context.Context, d *Delivery, n int, expired bool) 
 // giveUp ends a failed delivery. It returns false if the dead-letter queue is unavailable, so that the event waits.
 func (p *Dispatcher) giveUp(ctx context.Context, d *Delivery, f *failure, retries int) bool {
 	if d.Target.DeadLetterARN == "" {
-		p.opts.Observe(d, Failed)
-		p.losses.add(d, f.Error())
+		p.Drop(d, f.Error())
 		return true
 	}
 	sendCtx, cancel := context.WithTimeout(ctx, attemptTimeout)

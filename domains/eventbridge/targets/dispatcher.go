@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
@@ -52,9 +53,11 @@ func New(opts Options) *Dispatcher {
 	return &Dispatcher{opts: opts}
 }
 
-// Enqueue returns once all deliveries are durable. After an error, any of them may still be made.
+// Enqueue returns once all deliveries are durable. After an error, any of them may still be made. If the
+// error wraps a sqsapi.FullError, the deliveries of all other accounts are durable.
 func (p *Dispatcher) Enqueue(ctx context.Context, deliveries []Delivery) error {
 	var items []sqsapi.Item
+	var full sqsapi.FullError
 	size := 0
 	for i := range deliveries {
 		d := &deliveries[i]
@@ -65,14 +68,26 @@ func (p *Dispatcher) Enqueue(ctx context.Context, deliveries []Delivery) error {
 		if size < enqueueBytes && i < len(deliveries)-1 {
 			continue
 		}
-		if err := p.opts.Queues.Enqueue(ctx, p.opts.Queue, items...); err != nil {
+		err := p.opts.Queues.Enqueue(ctx, p.opts.Queue, items...)
+		if some, isFull := errors.AsType[*sqsapi.FullError](err); isFull {
+			full.Accounts = append(full.Accounts, some.Accounts...)
+		} else if err != nil {
 			return aws.Unavailable("The deliveries cannot be stored now. Please try again shortly.").
 				WithCause(fmt.Errorf("enqueue in %s: %w", p.opts.Queue, err))
 		}
 		items = nil
 		size = 0
 	}
+	if len(full.Accounts) > 0 {
+		return aws.Errorf("ThrottlingException", "The account has too many waiting deliveries.").WithCause(&full)
+	}
 	return nil
+}
+
+// Drop reports a delivery that is given up without a dead letter, in the metrics and to Health.
+func (p *Dispatcher) Drop(d *Delivery, reason string) {
+	p.opts.Observe(d, Failed)
+	p.losses.add(d, reason)
 }
 
 // Run makes deliveries until ctx ends. Every daemon runs it.

@@ -97,7 +97,7 @@ func TestDispatcher_Failures(t *testing.T) {
 		"missing":   {aws.Errorf("QueueDoesNotExist", "no"), 9, 1, 1, "NO_RESOURCE", ""},
 		"retries":   {unavailable, 2, 3, 3, "ERROR_FROM_TARGET", "MaximumRetryAttempts"},
 		"disk full": {aws.Errorf("InsufficientCapacity", "no"), 1, 2, 2, "ERROR_FROM_TARGET", "MaximumRetryAttempts"},
-		"age":       {unavailable, 185, 5, 6, "EVENT_AGE_EXCEEDED", "MaximumEventAgeInSeconds"},
+		"age":       {unavailable, 185, 5, 6, "ERROR_FROM_TARGET", "MaximumEventAgeInSeconds"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

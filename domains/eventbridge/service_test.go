@@ -326,9 +326,15 @@ func TestPutRule_LimitOfABus(t *testing.T) {
 			_, err := r.PutRule(t.Context(), r.call, in)
 			return err
 		}
-		for n := range maxRulesPerBus {
-			require.NoError(t, put(n))
+		for n := 1; n < maxRulesPerBus; n += 50 { // in batches, which is much faster
+			require.NoError(t, r.change(t.Context(), testAccount, func(tx *records.Tx) error {
+				for i := n; i < min(n+50, maxRulesPerBus); i++ {
+					tx.Put(&rule{Head: resource.Head{Account: testAccount, ID: strconv.Itoa(i)}, Bus: defaultBus})
+				}
+				return nil
+			}))
 		}
+		require.NoError(t, put(0))
 		assert.ErrorContains(t, put(maxRulesPerBus), "LimitExceededException")
 		assert.NoError(t, put(0), "an update adds no rule")
 	})

@@ -94,6 +94,8 @@ type Outgoing struct {
 	Group string
 	// DedupID makes a FIFO queue drop repetitions within DedupWindow. Empty means no deduplication.
 	DedupID string
+	// Continuation doubles the storage limits for the send that has this message.
+	Continuation bool
 }
 
 // Sent is the result for one Outgoing. A duplicate has the ID and Sequence of the original.

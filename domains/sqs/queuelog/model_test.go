@@ -366,6 +366,7 @@ func TestAdmit_SeparateBudgets(t *testing.T) {
 
 	s.usage[work.budget().shared()] = usage{bytes: maxLogBytes}
 	require.ErrorIs(t, admit(s, work), ErrFull)
+	require.NoError(t, admit(s, work, Outgoing{Continuation: true}))
 	require.NoError(t, admit(s, queueKey{"other", "q"}))
 }
 

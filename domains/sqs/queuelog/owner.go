@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -248,15 +249,19 @@ func (o *owner) administer(s *state, r *request) error {
 }
 
 // admit rejects a send that exceeds a limit. Other calls have no such limits, so consumers can always free space.
-func admit(s *state, key queueKey) error {
+func admit(s *state, key queueKey, messages ...Outgoing) error {
+	factor := int64(1)
+	if slices.ContainsFunc(messages, func(m Outgoing) bool { return m.Continuation }) {
+		factor = 2
+	}
 	used := s.usage[key.budget()]
 	shared := s.usage[key.budget().shared()]
 	switch {
 	case s.draftBytes > maxDraftBytes:
 		return ErrOverloaded
-	case used.messages >= MaxAccountMessages, used.bytes >= MaxAccountBytes:
+	case used.messages >= factor*MaxAccountMessages, used.bytes >= factor*MaxAccountBytes:
 		return ErrAccountFull
-	case shared.messages+int64(len(s.memos)) >= maxLogItems, shared.bytes >= maxLogBytes:
+	case shared.messages+int64(len(s.memos)) >= factor*maxLogItems, shared.bytes >= factor*maxLogBytes:
 		return fmt.Errorf("%w: the log that this account shares with others has reached its limit", ErrFull)
 	}
 	return nil
@@ -265,7 +270,7 @@ func admit(s *state, key queueKey) error {
 func (o *owner) send(ctx context.Context, q Queue, messages []Outgoing) ([]Sent, error) {
 	var results []stored
 	err := o.do(ctx, func(s *state) (err error) {
-		if err := admit(s, q.key()); err != nil {
+		if err := admit(s, q.key(), messages...); err != nil {
 			return err
 		}
 		results, err = s.send(q, messages)

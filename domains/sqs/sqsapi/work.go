@@ -42,6 +42,9 @@ type Item struct {
 	Group string
 	// DeduplicationID, if set, drops the item if the account enqueued one with the same ID in the last five minutes.
 	DeduplicationID string
+	// Continuation marks an item that a Handler enqueues in order to finish another. It is accepted up to twice the
+	// storage limits, so that a backlog at the limit can still drain.
+	Continuation bool
 }
 
 // Delivery is one attempt at an item.

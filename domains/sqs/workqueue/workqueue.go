@@ -91,7 +91,13 @@ func outgoing(item sqsapi.Item) queuelog.Outgoing {
 	if item.Group == "" {
 		group = rand.Text()
 	}
-	return queuelog.Outgoing{Payload: item.Body, Delay: item.Delay, Group: group, DedupID: item.DeduplicationID}
+	return queuelog.Outgoing{
+		Payload:      item.Body,
+		Delay:        item.Delay,
+		Group:        group,
+		DedupID:      item.DeduplicationID,
+		Continuation: item.Continuation,
+	}
 }
 
 // batchSize returns how many of the messages fit into one send.

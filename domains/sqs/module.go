@@ -3,8 +3,6 @@ package sqs
 import (
 	"slices"
 
-	"github.com/nats-io/nats.go/jetstream"
-
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/domains/kms/kmsapi"
@@ -32,8 +30,7 @@ const (
 
 // Deps are what the service needs besides the Host.
 type Deps struct {
-	JetStream jetstream.JetStream
-	Size      clustersize.Size
+	Size clustersize.Size
 	// DiskFull reports whether new data must be rejected. It may be nil.
 	DiskFull func() bool
 }

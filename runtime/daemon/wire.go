@@ -286,8 +286,7 @@ func (w *wiring) wireWorkloads() (err error) {
 // wireMessaging adds queues and the services that deliver through them.
 func (w *wiring) wireMessaging() error {
 	p, host := w.p, w.host
-	deps := sqs.Deps{JetStream: p.conn.JetStream(), Size: p.size, DiskFull: p.disks.refuse}
-	queues, err := sqs.Wire(host, w.locks.sqs, deps)
+	queues, err := sqs.Wire(host, w.locks.sqs, sqs.Deps{Size: p.size, DiskFull: p.disks.refuse})
 	if err != nil {
 		return err
 	}

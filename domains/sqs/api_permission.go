@@ -68,7 +68,9 @@ func (d *policyDocument) find(label string) int {
 }
 
 // editPolicy changes the statements of a queue's policy. The users and roles that it names stay bound as they were.
-func (s *Service) editPolicy(ctx context.Context, call *aws.Call, arn string, change func(*policyDocument) error) error {
+func (s *Service) editPolicy(
+	ctx context.Context, call *aws.Call, arn string, change func(*policyDocument) error,
+) error {
 	return s.editQueue(ctx, call, arn, func(_ *records.Snapshot, q *queue) (err error) {
 		document := &policyDocument{Version: policy.Version2012, ID: arn + "/SQSDefaultPolicy"}
 		if q.Policy.Document != "" {

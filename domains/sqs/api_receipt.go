@@ -131,8 +131,9 @@ func (s *Service) changeVisibility(
 	results := make([]error, len(entries))
 	var changes []queuelog.VisibilityChange
 	var positions []int // of the changes in entries
+	fallback := q.Settings.Visibility
 	for i, entry := range entries {
-		timeout, err := boundedParameter(attrVisibility, entry.VisibilityTimeout, q.Settings.Visibility, 0, maxVisibility)
+		timeout, err := boundedParameter(attrVisibility, entry.VisibilityTimeout, fallback, 0, maxVisibility)
 		if err != nil {
 			results[i] = err
 			continue

@@ -126,7 +126,9 @@ func systemAttributes(q *queue, m *queuelog.Message, c *content, names []string)
 		traceHeaderName:                    c.TraceHeader,
 	}
 	all := slices.Contains(names, attrAll)
-	maps.DeleteFunc(shown, func(name, value string) bool { return value == "" || !all && !slices.Contains(names, name) })
+	maps.DeleteFunc(shown, func(name, value string) bool {
+		return value == "" || !all && !slices.Contains(names, name)
+	})
 	if len(shown) == 0 {
 		return nil
 	}

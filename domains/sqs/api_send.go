@@ -97,7 +97,8 @@ func batchSize(entries []api.SendMessageBatchRequestEntry) int {
 	for i := range entries {
 		size += len(resource.Value(entries[i].MessageBody))
 		for name, a := range entries[i].MessageAttributes {
-			size += len(name) + len(resource.Value(a.DataType)) + len(resource.Value(a.StringValue)) + len(a.BinaryValue)
+			size += len(name) + len(resource.Value(a.DataType))
+			size += len(resource.Value(a.StringValue)) + len(a.BinaryValue)
 		}
 	}
 	return size

@@ -5,5 +5,5 @@
 // and asks the store at most once a second whether that is current.
 //
 // Every acknowledged call survives a crash. Only the metrics of the last minute and the cached data keys are lost. A
-// move task that is interrupted continues on the next leader, and may then move some messages of a standard queue twice.
+// move task that is interrupted continues on the next leader, and may then move some messages twice.
 package sqs

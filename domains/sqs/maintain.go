@@ -148,7 +148,7 @@ func (s *Service) brokenRedrives(snap *records.Snapshot) []domainapi.Problem {
 			problems = append(problems, domainapi.Problem{
 				Resource: "queue " + q.Name,
 				Severity: domainapi.Warning,
-				Detail:   "has a dead-letter queue that does not exist, so failing messages are delivered until they expire",
+				Detail:   "has a dead-letter queue that does not exist, so failing messages stay in the queue",
 				Remedy:   "aws sqs get-queue-attributes --attribute-names RedrivePolicy --queue-url " + q.Name,
 				Grace:    2 * nameReservation, // as while the dead-letter queue is replaced
 			})

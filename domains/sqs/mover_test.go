@@ -67,7 +67,8 @@ func TestMoveTask_FailsWithoutLosingMessages(t *testing.T) {
 		key := r.kms.CreateKey(testAccount)
 		encrypted := r.create("encrypted", attrKMSKey, key)
 		run := func(destination *string) *moveTask {
-			require.NoError(t, r.startTask(api.StartMessageMoveTaskRequest{SourceArn: dead, DestinationArn: destination}))
+			in := api.StartMessageMoveTaskRequest{SourceArn: dead, DestinationArn: destination}
+			require.NoError(t, r.startTask(in))
 			advance(10 * time.Second)
 			return r.newestTask("dead")
 		}

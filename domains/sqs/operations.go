@@ -18,6 +18,9 @@ const (
 func (s *Service) operations() []aws.Operation {
 	receive := usingKeys(onMessages(api.OpReceiveMessage, s.ReceiveMessage))
 	receive.LongPoll = true
+	startTask := aws.NewOperation(signingName, api.OpStartMessageMoveTask, writes, nil, s.StartMessageMoveTask)
+	cancelTask := aws.NewOperation(signingName, api.OpCancelMessageMoveTask, writes, nil, s.CancelMessageMoveTask)
+	listTasks := aws.NewOperation(signingName, api.OpListMessageMoveTasks, reads, nil, s.ListMessageMoveTasks)
 	return []aws.Operation{
 		s.createOperation(),
 		aws.NewOperation(signingName, api.OpListQueues, reads, allQueues, s.ListQueues),
@@ -42,12 +45,9 @@ func (s *Service) operations() []aws.Operation {
 		onMessages(api.OpChangeMessageVisibility, s.ChangeMessageVisibility),
 		onMessages(api.OpChangeMessageVisibilityBatch, s.ChangeMessageVisibilityBatch),
 
-		usingKeys(aws.WithRefs(
-			aws.NewOperation(signingName, api.OpStartMessageMoveTask, writes, nil, s.StartMessageMoveTask), startRefs)),
-		aws.WithRefs(
-			aws.NewOperation(signingName, api.OpCancelMessageMoveTask, writes, nil, s.CancelMessageMoveTask), cancelRefs),
-		aws.WithRefs(
-			aws.NewOperation(signingName, api.OpListMessageMoveTasks, reads, nil, s.ListMessageMoveTasks), listTaskRefs),
+		usingKeys(aws.WithRefs(startTask, startRefs)),
+		aws.WithRefs(cancelTask, cancelRefs),
+		aws.WithRefs(listTasks, listTaskRefs),
 	}
 }
 
@@ -146,7 +146,8 @@ func namedQueue(call *aws.Call, in *api.GetQueueUrlRequest) []aws.Ref {
 func taskRefs(arn string, operations ...string) []aws.Ref {
 	var refs []aws.Ref
 	for _, operation := range operations {
-		refs = append(refs, aws.Ref{Type: kindQueue, Name: resource.Clip(arn), Action: action(operation), Optional: true})
+		ref := aws.Ref{Type: kindQueue, Name: resource.Clip(arn), Action: action(operation), Optional: true}
+		refs = append(refs, ref)
 	}
 	return refs
 }

@@ -135,7 +135,9 @@ func (r *rig) put(arn *string, bodies ...string) {
 
 // tryPeek receives up to ten messages and leaves them visible.
 func (r *rig) tryPeek(arn *string) ([]string, error) {
-	in := &api.ReceiveMessageRequest{QueueUrl: arn, MaxNumberOfMessages: new(int32(10)), VisibilityTimeout: new(int32(0))}
+	in := &api.ReceiveMessageRequest{
+		QueueUrl: arn, MaxNumberOfMessages: new(int32(10)), VisibilityTimeout: new(int32(0)),
+	}
 	out, err := r.ReceiveMessage(r.t.Context(), r.call, in)
 	if err != nil {
 		return nil, err

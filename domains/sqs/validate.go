@@ -24,6 +24,7 @@ const (
 	maxTraceHeaderLength = 4096
 	traceHeaderName      = "AWSTraceHeader"
 
+	wrongQueueType    = "The request includes a parameter that is not valid for this queue type."
 	allowedCharacters = "#x9 | #xA | #xD | #x20 to #xD7FF | #xE000 to #xFFFD | #x10000 to #x10FFFF"
 )
 
@@ -75,7 +76,7 @@ func messageDelay(q *settings, given *int32) (time.Duration, error) {
 	case given == nil || q.FIFO && *given == 0:
 		return seconds(q.Delay), nil
 	case q.FIFO:
-		return 0, invalidValue(attrDelay, *given, "The request include parameter that is not valid for this queue type.")
+		return 0, invalidValue(attrDelay, *given, wrongQueueType)
 	case *given < 0 || *given > maxDelay:
 		return 0, invalidValue(attrDelay, *given, "DelaySeconds must be >= 0 and <= 900.")
 	}
@@ -94,8 +95,7 @@ func (m *outgoing) setOrdering(q *settings, in *api.SendMessageBatchRequestEntry
 	m.DeduplicationID = resource.Value(in.MessageDeduplicationId)
 	switch {
 	case !q.FIFO && m.DeduplicationID != "":
-		return invalidValue("MessageDeduplicationId", m.DeduplicationID,
-			"The request include parameter that is not valid for this queue type.")
+		return invalidValue("MessageDeduplicationId", m.DeduplicationID, wrongQueueType)
 	case !q.FIFO:
 	case m.Group == "":
 		return missingParameter("MessageGroupId")

@@ -44,7 +44,9 @@ func acrossAccounts(t *testing.T, node *cloud.Node) {
 		QueueUrl: url, Label: new("partner"), AWSAccountIds: []*string{&partnerKey.Account},
 		Actions: []*string{new("SendMessage"), new("GetQueueUrl")},
 	})))
-	found, err := partner.GetQueueUrl(&sqs.GetQueueUrlInput{QueueName: new("shared"), QueueOwnerAWSAccountId: &node.Account})
+	found, err := partner.GetQueueUrl(&sqs.GetQueueUrlInput{
+		QueueName: new("shared"), QueueOwnerAWSAccountId: &node.Account,
+	})
 	require.NoError(t, err)
 	partner.send(found.QueueUrl, "single")
 	entries := []*sqs.SendMessageBatchRequestEntry{{Id: new("1"), MessageBody: new("batch")}}
@@ -55,7 +57,8 @@ func acrossAccounts(t *testing.T, node *cloud.Node) {
 	owner.set(url, "Policy", policyOf(`{"Effect":"Allow","Principal":"*","Action":"sqs:*","Resource":"*"}`))
 	assert.ElementsMatch(t, []string{"single", "batch"}, partner.drain(url))
 	assert.ErrorContains(t, errorOf(partner.DeleteQueue(&sqs.DeleteQueueInput{QueueUrl: url})), "AccessDenied")
-	assert.ErrorContains(t, errorOf(partner.TagQueue(&sqs.TagQueueInput{QueueUrl: url, Tags: pairs("a", "b")})), "AccessDenied")
+	_, err = partner.TagQueue(&sqs.TagQueueInput{QueueUrl: url, Tags: pairs("a", "b")})
+	assert.ErrorContains(t, err, "AccessDenied")
 
 	owner.set(url, "Policy", "")
 	assert.ErrorContains(t, partner.trySend(url, "denied"), "AccessDenied")

@@ -39,7 +39,9 @@ func badRequests(t *testing.T, node *cloud.Node) {
 	assertCode(t, sqs.ErrCodeBatchEntryIdsNotDistinct, sendBatch("x", "a", "a"))
 	assertCode(t, sqs.ErrCodeInvalidBatchEntryId, sendBatch("x", "a b"))
 	assertCode(t, sqs.ErrCodeBatchRequestTooLong, sendBatch(strings.Repeat("x", 600_000), "a", "b"))
-	_, err := c.CreateQueue(&sqs.CreateQueueInput{QueueName: new("small"), Attributes: pairs("MaximumMessageSize", "2048")})
+	_, err := c.CreateQueue(&sqs.CreateQueueInput{
+		QueueName: new("small"), Attributes: pairs("MaximumMessageSize", "2048"),
+	})
 	assertCode(t, sqs.ErrCodeQueueNameExists, err)
 	_, err = c.GetQueueAttributes(&sqs.GetQueueAttributesInput{QueueUrl: url, AttributeNames: []*string{new("Colour")}})
 	assertCode(t, sqs.ErrCodeInvalidAttributeName, err)

@@ -44,7 +44,8 @@ func tour(t *testing.T, node *cloud.Node) {
 	assertCode(t, sqs.ErrCodePurgeQueueInProgress, errorOf(c.PurgeQueue(&sqs.PurgeQueueInput{QueueUrl: url})))
 	require.NoError(t, errorOf(c.DeleteQueue(&sqs.DeleteQueueInput{QueueUrl: url})))
 	assertCode(t, sqs.ErrCodeQueueDoesNotExist, c.trySend(url, "late"))
-	assertCode(t, sqs.ErrCodeQueueDeletedRecently, errorOf(c.CreateQueue(&sqs.CreateQueueInput{QueueName: new("orders")})))
+	_, err := c.CreateQueue(&sqs.CreateQueueInput{QueueName: new("orders")})
+	assertCode(t, sqs.ErrCodeQueueDeletedRecently, err)
 
 	testkit.Eventually(t, 10*time.Second, func() (bool, string) {
 		out, err := cloudtrail.New(node.Session()).LookupEvents(&cloudtrail.LookupEventsInput{})
@@ -64,7 +65,8 @@ func tourListings(c client, url, dead *string) {
 	found, err := c.GetQueueUrl(&sqs.GetQueueUrlInput{QueueName: new("orders")})
 	require.NoError(t, err)
 	assert.Equal(t, url, found.QueueUrl)
-	assert.Equal(t, "45", c.attribute(new(strings.Replace(*url, "127.0.0.1", "elsewhere.test", 1)), "VisibilityTimeout"))
+	otherHost := strings.Replace(*url, "127.0.0.1", "localhost", 1)
+	assert.Equal(t, "45", c.attribute(&otherHost, "VisibilityTimeout"))
 	c.set(url, "VisibilityTimeout", "50")
 	assert.Equal(t, "50", c.attribute(url, "VisibilityTimeout"))
 
@@ -113,7 +115,9 @@ func tourMessages(c client, url *string) {
 		"image": {DataType: new("Binary.png"), BinaryValue: []byte{0, 1, 255}},
 	}
 	const body = "<ünïcode & \"quotes\">\r\n😀"
-	sent, err := c.SendMessage(&sqs.SendMessageInput{QueueUrl: url, MessageBody: new(body), MessageAttributes: attributes})
+	sent, err := c.SendMessage(&sqs.SendMessageInput{
+		QueueUrl: url, MessageBody: new(body), MessageAttributes: attributes,
+	})
 	require.NoError(t, err)
 	messages := c.receive(url, 60)
 	require.Equal(t, []string{body}, bodiesOf(messages))
@@ -127,10 +131,11 @@ func tourMessages(c client, url *string) {
 	assert.Equal(t, "1", c.attribute(url, "ApproximateNumberOfMessagesNotVisible"))
 	c.remove(url, messages...)
 
-	batch, err := c.SendMessageBatch(&sqs.SendMessageBatchInput{QueueUrl: url, Entries: []*sqs.SendMessageBatchRequestEntry{
+	entries := []*sqs.SendMessageBatchRequestEntry{
 		{Id: new("bad"), MessageBody: new("\x00")},
 		{Id: new("later"), MessageBody: new("delayed"), DelaySeconds: aws.Int64(1)},
-	}})
+	}
+	batch, err := c.SendMessageBatch(&sqs.SendMessageBatchInput{QueueUrl: url, Entries: entries})
 	require.NoError(t, err)
 	require.Len(t, batch.Failed, 1)
 	assert.Equal(t, sqs.ErrCodeInvalidMessageContents, *batch.Failed[0].Code)
@@ -193,7 +198,8 @@ func tourMoveTasks(c client, url, dead *string) {
 	slow := &sqs.StartMessageMoveTaskInput{SourceArn: &arn, MaxNumberOfMessagesPerSecond: aws.Int64(1)}
 	started, err := c.StartMessageMoveTask(slow)
 	require.NoError(t, err)
-	require.NoError(t, errorOf(c.CancelMessageMoveTask(&sqs.CancelMessageMoveTaskInput{TaskHandle: started.TaskHandle})))
+	_, err = c.CancelMessageMoveTask(&sqs.CancelMessageMoveTaskInput{TaskHandle: started.TaskHandle})
+	require.NoError(t, err)
 	moved := *c.awaitTask(arn, "CANCELLED").ApproximateNumberOfMessagesMoved
 
 	require.NoError(t, errorOf(c.StartMessageMoveTask(&sqs.StartMessageMoveTaskInput{SourceArn: &arn})))

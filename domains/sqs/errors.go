@@ -15,6 +15,7 @@ import (
 const (
 	codeInvalidParameter = "InvalidParameterValue"
 	codeMissingParameter = "MissingParameter"
+	codeNoCapacity       = "InsufficientCapacity"
 	codeAccessDenied     = "AccessDeniedException"
 )
 
@@ -60,7 +61,7 @@ func engineError(err error) error {
 		return aws.Errorf(api.CodeOverLimit,
 			"The queue has %d messages in flight. Delete some, or wait for their timeout.", queuelog.MaxInFlight)
 	case errors.Is(err, queuelog.ErrFull):
-		return aws.Errorf("InsufficientCapacity",
+		return aws.Errorf(codeNoCapacity,
 			"The cloud has no space for more messages. Delete messages, or ask the operator for space.").WithCause(err)
 	case errors.Is(err, queuelog.ErrOverloaded):
 		return aws.Errorf(api.CodeRequestThrottled, "Too many requests are waiting. Try again shortly.").WithCause(err)

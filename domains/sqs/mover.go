@@ -19,6 +19,8 @@ const (
 	moveBatch = 500
 	// moveVisibility hides messages during a step. After a crash they reappear, and are moved again.
 	moveVisibility = 30 * time.Second
+	// moveStepLimit ends a slow step while its receipt handles are still valid.
+	moveStepLimit = 20 * time.Second
 	// moveInterval is the time between the steps of a task that has a rate or has to wait.
 	moveInterval = time.Second
 	// maxTaskAge is AWS's limit.
@@ -79,8 +81,8 @@ func (m *mover) step(ctx context.Context) (revisit time.Duration, err error) {
 	}
 	began := time.Now()
 	moved, err := m.moveBatch(ctx, snap, task, source, min(remaining, cmp.Or(task.Rate, moveBatch)))
-	if fault := clientFault(err); fault != nil && fault.Code != api.CodeRequestThrottled {
-		return 0, m.record(ctx, taskFailed, failureReason(fault))
+	if reason := failureReason(err); reason != "" {
+		return 0, m.record(ctx, taskFailed, reason)
 	}
 	if err != nil {
 		m.hiddenUntil = time.Now().Add(moveVisibility + moveInterval)
@@ -101,8 +103,18 @@ func (m *mover) step(ctx context.Context) (revisit time.Duration, err error) {
 // codeUnknownSource is AWS's FailureReason for a message that was sent directly to the dead-letter queue.
 const codeUnknownSource = "CouldNotDetermineMessageSource"
 
-func failureReason(fault *aws.Error) string {
+// failureReason returns why an error ends the task, or "" if the step should be retried.
+func failureReason(err error) string {
+	if errors.Is(err, errDamagedMessage) {
+		return "A message of the dead-letter queue is damaged."
+	}
+	fault := clientFault(err)
+	if fault == nil {
+		return ""
+	}
 	switch fault.Code {
+	case api.CodeRequestThrottled, codeNoCapacity:
+		return ""
 	case codeUnknownSource:
 		return fault.Code
 	case api.CodeQueueDoesNotExist:
@@ -155,20 +167,32 @@ func (m *mover) moveBatch(
 	if err != nil {
 		return 0, engineError(err)
 	}
-	for moved < len(received) {
-		run := leadingRun(received[moved:], task)
+	deadline := time.Now().Add(moveStepLimit)
+	for len(received) > 0 {
+		if time.Now().After(deadline) {
+			return moved, m.release(ctx, source, received)
+		}
+		run := leadingRun(received, task)
 		if err := m.forward(ctx, snap, source, destinationOf(task, &run[0]), run); err != nil {
-			return moved, errors.Join(err, m.release(ctx, source, received[moved:]))
+			return moved, errors.Join(err, m.release(ctx, source, received))
 		}
 		receipts := make([]string, len(run))
 		for i := range run {
 			receipts[i] = run[i].Receipt
 		}
-		if _, err := store.Delete(ctx, source.stored(), receipts); err != nil {
+		results, err := store.Delete(ctx, source.stored(), receipts)
+		if err != nil {
 			return moved, engineError(err)
 		}
-		moved += len(run)
-		m.unrecorded += len(run)
+		for _, result := range results {
+			if result != nil { // the message is still in the queue, and counts when a later step moves it
+				m.hiddenUntil = time.Now().Add(moveVisibility + moveInterval)
+				continue
+			}
+			moved++
+			m.unrecorded++
+		}
+		received = received[len(run):]
 	}
 	return moved, nil
 }

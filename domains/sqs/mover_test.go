@@ -1,6 +1,7 @@
 package sqs
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/mulgadc/spinifex/domains/sqs/queuelog"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/sqs"
 )
 
@@ -81,11 +83,53 @@ func TestMoveTask_FailsWithoutLosingMessages(t *testing.T) {
 		assert.Equal(t, taskCompleted, run(encrypted).Status)
 		assert.Equal(t, []string{"direct"}, r.peek(encrypted))
 
+		q, err := r.currentQueue(t.Context(), *dead)
+		require.NoError(t, err)
+		_, err = r.messages.Send(t.Context(), q.stored(), []queuelog.Outgoing{{Payload: []byte{0}}})
+		require.NoError(t, err)
+		assert.Contains(t, run(encrypted).Failure, "damaged")
+
 		for range keptTasks {
 			run(nil)
 		}
 		assert.Equal(t, keptTasks, r.records.Snapshot(testAccount).Len(kindMoveTask))
 		r.remove(dead)
 		assert.Zero(t, r.records.Snapshot(testAccount).Len(kindMoveTask))
+	})
+}
+
+// troubledEngine refuses its first send for lack of space, and outlasts the receipt handles with its second.
+type troubledEngine struct {
+	queuelog.Messages
+	sends int
+}
+
+func (e *troubledEngine) Send(ctx context.Context, q queuelog.Queue, m []queuelog.Outgoing) ([]queuelog.Sent, error) {
+	e.sends++
+	switch e.sends {
+	case 1:
+		return nil, queuelog.ErrFull
+	case 2:
+		advance(moveVisibility + time.Second)
+	}
+	return e.Messages.Send(ctx, q, m)
+}
+
+func TestMoveTask_FullStoreAndExpiredReceipts(t *testing.T) {
+	onRig(t, func(t *testing.T, r *rig) {
+		dead := r.create("dead.fifo", attrFIFO, "true")
+		source := r.create("source.fifo", attrFIFO, "true", attrRedrive, redriveTo(dead))
+		_, err := r.SendMessage(t.Context(), r.call, &api.SendMessageRequest{
+			QueueUrl: dead, MessageBody: new("m"), MessageGroupId: new("g"), MessageDeduplicationId: new("1"),
+		})
+		require.NoError(t, err)
+		r.messages = &troubledEngine{Messages: r.messages}
+		r.start(r.runMaintenance)
+		require.NoError(t, r.startTask(api.StartMessageMoveTaskRequest{SourceArn: dead, DestinationArn: source}))
+		advance(2 * time.Minute)
+
+		assert.Equal(t, taskCompleted, r.newestTask("dead.fifo").Status)
+		assert.Empty(t, r.peek(dead))
+		assert.Equal(t, []string{"m"}, r.peek(source))
 	})
 }

@@ -34,8 +34,13 @@ resource "aws_sqs_queue" "jobs" {
   max_message_size                  = 2048
   kms_master_key_id                 = "alias/aws/sqs"
   kms_data_key_reuse_period_seconds = 600
-  redrive_policy                    = jsonencode({ deadLetterTargetArn = aws_sqs_queue.dead.arn, maxReceiveCount = 4 })
   tags                              = { Team = "web" }
+}
+
+# A separate resource lets the provider delete both queues in parallel. It waits two minutes for each.
+resource "aws_sqs_queue_redrive_policy" "jobs" {
+  queue_url      = aws_sqs_queue.jobs.url
+  redrive_policy = jsonencode({ deadLetterTargetArn = aws_sqs_queue.dead.arn, maxReceiveCount = 4 })
 }
 
 resource "aws_sqs_queue_policy" "dead" {

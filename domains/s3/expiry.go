@@ -54,8 +54,8 @@ type expirer struct {
 	// fenced makes all deletions. It is made at the first scan: a cloud without rules does not open the index for it.
 	fenced *index.Index
 	fence  func(context.Context) (*kvstore.Fence, error)
-	// listed, unless nil, is given all buckets at the start of each pass.
-	listed func(context.Context, []*bucket) error
+	// listed, unless nil, is given the result of allBuckets at the start of each pass, and returns its error.
+	listed func(context.Context, []*bucket, error) error
 }
 
 // expiryScan is how far the scan of a bucket has come: through the versions under each prefix, then the uploads.
@@ -77,8 +77,8 @@ type history struct {
 // pass takes each unfinished scan one page further, so that a large bucket does not hold up the others.
 func (e *expirer) pass(ctx context.Context, now time.Time) (revisit time.Duration, err error) {
 	buckets, err := e.allBuckets(ctx)
-	if err == nil && e.listed != nil {
-		err = e.listed(ctx, buckets)
+	if e.listed != nil {
+		err = e.listed(ctx, buckets, err)
 	}
 	if err != nil {
 		return 0, err

@@ -27,9 +27,10 @@ const (
 	signalBatch   = 1000
 	// relayParallel is how many events of one bucket are published at once.
 	relayParallel = 32
-	// relayBuckets is how many buckets relay a page of events at once.
-	relayBuckets = 32
-	relayTimeout = 30 * time.Second
+	// relayBuckets is how many buckets relay a page of events at once, and accountBuckets how many of one account.
+	relayBuckets   = 64
+	accountBuckets = 4
+	relayTimeout   = 30 * time.Second
 )
 
 // outboxCall tells the relay which buckets have new events. Only the holder of the lease serves it.
@@ -91,17 +92,24 @@ type relay struct {
 	// reconcile starts and stops workers to match buckets.
 	reconcile controller.Pass
 	buckets   map[string]uint64
+	listErr   error
 	slots     chan struct{}
 
-	mu      sync.Mutex
-	workers map[string]*controller.Worker // by bucket name
+	mu           sync.Mutex
+	workers      map[string]*controller.Worker // by bucket name
+	accountSlots map[string]chan struct{}
 }
 
 // startRelay starts the relay of a term. It has no workers until track is called.
 func (s *Service) startRelay(ctx context.Context, t *controller.Term) *relay {
-	r := &relay{Service: s, workers: map[string]*controller.Worker{}, slots: make(chan struct{}, relayBuckets)}
+	r := &relay{
+		Service:      s,
+		slots:        make(chan struct{}, relayBuckets),
+		workers:      map[string]*controller.Worker{},
+		accountSlots: map[string]chan struct{}{},
+	}
 	options := controller.WorkerOptions{Debounce: time.Millisecond, MaxBackoff: 10 * time.Second}
-	list := func(context.Context) (map[string]uint64, error) { return r.buckets, nil }
+	list := func(context.Context) (map[string]uint64, error) { return r.buckets, r.listErr }
 	r.reconcile = controller.Each(ctx, t, options, list, r.startWorker)
 	t.Watch(ctx, "outbox signals", func(ctx context.Context, _ func()) error {
 		return outboxCall().Serve(ctx, s.host.RPC, r.wake)
@@ -109,8 +117,9 @@ func (s *Service) startRelay(ctx context.Context, t *controller.Term) *relay {
 	return r
 }
 
-// track keeps a worker for each bucket that has or had notifications.
-func (r *relay) track(ctx context.Context, all []*bucket) error {
+// track keeps a worker for each bucket that has or had notifications. After a listErr it stops no worker.
+func (r *relay) track(ctx context.Context, all []*bucket, listErr error) error {
+	r.listErr = listErr
 	r.buckets = map[string]uint64{}
 	for _, b := range all {
 		if b.Notifications == nil {
@@ -149,17 +158,12 @@ func (r *relay) startWorker(ctx context.Context, name string, worker *controller
 			delete(r.workers, name)
 		}
 	})
+	var progress relayProgress
 	return func(ctx context.Context) (time.Duration, error) {
-		select {
-		case r.slots <- struct{}{}:
-			defer func() { <-r.slots }()
-		case <-ctx.Done():
-			return 0, context.Cause(ctx)
-		}
 		b, err := r.bucket(ctx, name)
 		relayed := 0
 		if err == nil {
-			relayed, err = r.relayOldest(ctx, b)
+			relayed, err = r.relayInTurn(ctx, b, &progress)
 		}
 		switch {
 		case errors.Is(err, index.ErrNoBucket):
@@ -175,15 +179,44 @@ func (r *relay) startWorker(ctx context.Context, name string, worker *controller
 	}
 }
 
+// relayInTurn is relayOldest within the limits on concurrency.
+func (r *relay) relayInTurn(ctx context.Context, b *bucket, progress *relayProgress) (int, error) {
+	r.mu.Lock()
+	if r.accountSlots[b.Account] == nil {
+		r.accountSlots[b.Account] = make(chan struct{}, accountBuckets)
+	}
+	limits := []chan struct{}{r.accountSlots[b.Account], r.slots}
+	r.mu.Unlock()
+	for _, slots := range limits {
+		select {
+		case slots <- struct{}{}:
+			defer func() { <-slots }()
+		case <-ctx.Done():
+			return 0, context.Cause(ctx)
+		}
+	}
+	return r.relayOldest(ctx, b, progress)
+}
+
+// relayProgress has the last sequences of one bucket that the work queue and the event stream have stored. While one
+// of them fails, it keeps the other from getting the same page again and again.
+type relayProgress struct {
+	bucketID          string
+	queued, published uint64
+}
+
 // relayOldest hands over one page of a bucket's outbox and then deletes it. It returns the number of events.
-func (s *Service) relayOldest(ctx context.Context, b *bucket) (int, error) {
+func (s *Service) relayOldest(ctx context.Context, b *bucket, progress *relayProgress) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, relayTimeout)
 	defer cancel()
 	stored, err := s.index.OldestEvents(ctx, b.ID)
 	if err != nil || len(stored) == 0 {
 		return 0, err
 	}
-	err = s.handOver(ctx, b, stored)
+	if progress.bucketID != b.ID {
+		*progress = relayProgress{bucketID: b.ID}
+	}
+	err = s.handOver(ctx, b, stored, progress)
 	s.failures.note(route{account: b.Account, bucket: b.Name}, err)
 	if err != nil {
 		return 0, fmt.Errorf("relay the events of bucket %s: %w", b.Name, err)
@@ -193,22 +226,23 @@ func (s *Service) relayOldest(ctx context.Context, b *bucket) (int, error) {
 
 // handOver returns once events are stored in the event stream and the work queue, as far as they are meant for them.
 // Both discard what they have recently been given, so repeating it rarely causes duplicates.
-func (s *Service) handOver(ctx context.Context, b *bucket, stored []index.Event) error {
+func (s *Service) handOver(ctx context.Context, b *bucket, stored []index.Event, progress *relayProgress) error {
 	var items []sqsapi.Item
 	var envelopes []events.Envelope
 	for _, entry := range stored {
 		e := relayedEvent{bucket: b, sequence: entry.Sequence}
 		if err := json.Unmarshal(entry.Payload, &e.objectEvent); err != nil {
-			return fmt.Errorf("decode event %d: %w", entry.Sequence, err)
+			s.host.Log.Error("dropping an unreadable S3 event", "account", b.Account, "bucket", b.Name, "error", err)
+			continue
 		}
-		if e.Destination.ARN != "" {
+		if e.Destination.ARN != "" && e.sequence > progress.queued {
 			item, err := e.workItem(s.host.Region)
 			if err != nil {
 				return err
 			}
 			items = append(items, item)
 		}
-		if e.EventBridge {
+		if e.EventBridge && e.sequence > progress.published {
 			envelope, err := e.envelope(s.host.Events)
 			if err != nil {
 				return err
@@ -216,15 +250,24 @@ func (s *Service) handOver(ctx context.Context, b *bucket, stored []index.Event)
 			envelopes = append(envelopes, envelope)
 		}
 	}
-	var writes errgroup.Group
-	writes.SetLimit(relayParallel)
+	var enqueue, publish errgroup.Group
 	if len(items) > 0 {
-		writes.Go(func() error { return s.work.Enqueue(ctx, workQueue, items...) })
+		enqueue.Go(func() error { return s.work.Enqueue(ctx, workQueue, items...) })
 	}
+	publish.SetLimit(relayParallel)
 	for _, envelope := range envelopes {
-		writes.Go(func() error { return s.host.Events.Publish(ctx, envelope) })
+		publish.Go(func() error { return s.host.Events.Publish(ctx, envelope) })
 	}
-	return writes.Wait()
+	last := stored[len(stored)-1].Sequence
+	enqueueErr := enqueue.Wait()
+	if enqueueErr == nil {
+		progress.queued = last
+	}
+	publishErr := publish.Wait()
+	if publishErr == nil {
+		progress.published = last
+	}
+	return errors.Join(enqueueErr, publishErr)
 }
 
 // dropIndex deletes the index of an empty bucket. It waits for the relay to take the bucket's last events.

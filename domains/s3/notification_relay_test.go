@@ -240,6 +240,36 @@ func TestNotifications_UnavailableWorkQueue(t *testing.T) {
 	})
 }
 
+func TestNotifications_FailingWorkQueueDoesNotRepeatEvents(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		c := newNotifyingCloud(t)
+		c.work.Fail(errors.New("no quorum"))
+		require.NoError(t, c.configure("photos", `{"EventBridgeConfiguration":{},"QueueConfigurations":[`+
+			queueRule(testQueue, "ObjectCreated:*")+`]}`, true))
+		c.put("photos", "k")
+		c.startDaemon()
+		assert.Empty(t, c.queues.after(5*time.Minute)) // longer than the stream remembers an ID
+		c.work.Fail(nil)
+		assert.Len(t, c.queues.after(time.Minute), 1)
+		assert.Len(t, eventstest.Stored(t, c.daemon.host.Events, alice), 1)
+	})
+}
+
+func TestNotifications_DamageHoldsUpNothingElse(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		c := newNotifyingCloud(t)
+		require.NoError(t, c.configure("photos", queueRules(queueRule(testQueue, "ObjectCreated:*")), true))
+		_, err := c.gateway.buckets.Bucket().Put(t.Context(), bucketKey("another"), []byte("damaged"))
+		require.NoError(t, err)
+		damaging := c.gateway.index.Emitting(func(index.Object) ([]byte, error) { return []byte("damaged"), nil })
+		_, err = damaging.Put(t.Context(), c.request("photos").bucket.ID, "", index.Object{Key: "a"}, nil)
+		require.NoError(t, err)
+		c.put("photos", "b")
+		c.startDaemon()
+		assert.Len(t, c.queues.after(time.Second), 1)
+	})
+}
+
 func TestNotifications_LifecycleExpiration(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		c := newNotifyingCloud(t)

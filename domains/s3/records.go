@@ -158,16 +158,18 @@ func (s *Service) forget(ctx context.Context, b *bucket) error {
 	return kvstore.ErrConflict
 }
 
-// allBuckets returns the buckets of all accounts, or an error if it has not seen them all. They must not be changed.
+// allBuckets returns the buckets of all accounts. With an error, the list is incomplete. They must not be changed.
 func (s *Service) allBuckets(ctx context.Context) ([]*bucket, error) {
 	var all []*bucket
+	var incomplete error
 	for record, err := range s.buckets.ListShared(ctx, kindBucket+".") {
 		if err != nil {
-			return nil, fmt.Errorf("list buckets: %w", err)
+			incomplete = fmt.Errorf("list buckets: %w", err)
+			continue
 		}
 		all = append(all, record.Value)
 	}
-	return all, nil
+	return all, incomplete
 }
 
 func (s *Service) bucketsOf(ctx context.Context, account string) ([]*bucket, error) {

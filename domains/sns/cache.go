@@ -41,18 +41,13 @@ func (c *cache[K, V]) get(key K) (value V, ok bool) {
 func (c *cache[K, V]) put(key K, value V) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.removeLocked(key)
+	c.remove(key)
 	c.entries[key] = c.order.PushBack(cacheEntry[K, V]{key: key, value: value, expires: time.Now().Add(c.lifetime)})
 	c.evict()
 }
 
+// remove deletes a value. c.mu is held.
 func (c *cache[K, V]) remove(key K) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.removeLocked(key)
-}
-
-func (c *cache[K, V]) removeLocked(key K) {
 	if element, ok := c.entries[key]; ok {
 		c.order.Remove(element)
 		delete(c.entries, key)
@@ -67,6 +62,6 @@ func (c *cache[K, V]) evict() {
 		if c.order.Len() <= c.limit && now.Before(oldest.expires) {
 			return
 		}
-		c.removeLocked(oldest.key)
+		c.remove(oldest.key)
 	}
 }

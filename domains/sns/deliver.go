@@ -58,11 +58,13 @@ func (s *Service) process(ctx context.Context, account string, j job, attempt in
 	}
 	if m.content, err = s.contentOf(ctx, m.topic, j); err != nil {
 		if refusal, refused := kmsapi.AsError(err); refused {
-			s.failures.put(m.topic.ID, refusal.Code)
+			s.noteFault(ctx, m.topic, fault{Reason: refusal.Code})
 		}
 		return 0, err
 	}
-	s.failures.remove(m.topic.ID)
+	if j.Ciphertext != nil {
+		s.clearFault(ctx, m.topic)
+	}
 	if sub == nil {
 		return sqsapi.Done, s.fanOut(ctx, snap, m)
 	}
@@ -129,10 +131,10 @@ func (s *Service) postpone(ctx context.Context, j job, sub *subscription, delay 
 func (s *Service) attempt(ctx context.Context, m *message, sub *subscription) error {
 	err := s.protocols[sub.Protocol].send(ctx, m, sub)
 	if failure, ok := errors.AsType[*endpointError](err); ok {
-		s.failures.put(sub.ID, failure.reason)
+		s.noteFault(ctx, sub, fault{Reason: failure.reason})
 	}
 	if err == nil {
-		s.failures.remove(sub.ID)
+		s.clearFault(ctx, sub)
 		if m.Type == typeNotification {
 			s.count(m.topic, metricDelivered)
 		}
@@ -153,7 +155,7 @@ func (s *Service) giveUp(ctx context.Context, m *message, sub *subscription, cau
 			s.count(m.topic, metricRedriven)
 		case ofEndpoint && failure.permanent:
 			s.count(m.topic, metricRedriveFailed)
-			s.failures.put(sub.ID, cause.reason+"; its dead-letter queue: "+failure.reason)
+			s.noteFault(ctx, sub, fault{Reason: cause.reason, DeadLetter: failure.reason})
 		default:
 			return fmt.Errorf("send to the dead-letter queue: %w", err)
 		}

@@ -62,12 +62,12 @@ func TestDeliver_FIFORetryKeepsItsPlace(t *testing.T) {
 	assert.NotEmpty(t, r.items[0].Group)
 	assert.NotEqual(t, sqsapi.Done, r.step())
 	assert.Len(t, r.items, 1)
-	assert.Len(t, r.findProblems(r.snapshot()), 1)
+	assert.Len(t, findProblems(r.snapshot()), 1)
 
 	clear(r.failing)
 	r.drain()
 	assert.Equal(t, []string{"first"}, r.sent["q.fifo"])
-	assert.Empty(t, r.findProblems(r.snapshot()))
+	assert.Empty(t, findProblems(r.snapshot()))
 }
 
 func TestDeliver_WaitsForUnavailableDeadLetterQueue(t *testing.T) {
@@ -104,7 +104,7 @@ func TestDeliver_DisabledKeyStopsWaitingMessage(t *testing.T) {
 	r.decryptionKeys = newCache[string, []byte](1, dataKeyReuse)
 	assert.NotEqual(t, sqsapi.Done, r.step())
 	assert.Empty(t, r.sent)
-	assert.Contains(t, r.findProblems(r.snapshot())[0].Detail, "KMS key")
+	assert.Contains(t, findProblems(r.snapshot())[0].Detail, "KMS key")
 
 	r.kms.Enable(key)
 	r.drain()
@@ -126,7 +126,7 @@ func TestSendHTTP_GuardPasswordAndRedirect(t *testing.T) {
 	r.subscribeTo(topic, protocolHTTPS, endpoint, nil)
 	r.drain()
 	assert.Zero(t, requests.Load())
-	assert.Contains(t, r.findProblems(r.snapshot())[0].Detail, outbound.Setting)
+	assert.Contains(t, findProblems(r.snapshot())[0].Detail, outbound.Setting)
 
 	guard := outbound.Guard{Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
 	r.http.Transport = guard.Transport(server.Client().Transport.(*http.Transport).TLSClientConfig)

@@ -44,7 +44,7 @@ func (s *Service) Domain() domainapi.Domain {
 	return domainapi.Domain{
 		Operations: s.operations(),
 		Account:    accountapi.Part{Name: signingName, Remove: s.removeAccount},
-		Health:     []domainapi.HealthCheck{domainapi.CheckAccounts("sns.subscriptions", s.records, s.findProblems)},
+		Health:     []domainapi.HealthCheck{domainapi.CheckAccounts("sns.subscriptions", s.records, findProblems)},
 		Ignored:    []domainapi.IgnoredFinder{domainapi.FindIgnored(signingName, s.records, findIgnored)},
 		Loops: []domainapi.Loop{
 			{Name: "sns.records", Run: s.records.Run},

@@ -51,6 +51,8 @@ type topic struct {
 	// Activations counts the confirmations of subscriptions. A message notes it, and so goes only to the subscriptions
 	// that were confirmed before it was published, whatever the nodes' clocks say.
 	Activations uint64 `json:"activations,omitzero"`
+	// Fault is set while KMS refuses to decrypt the topic's messages.
+	Fault fault `json:"fault,omitzero"`
 }
 
 // Kind implements records.Record.
@@ -91,6 +93,8 @@ type subscription struct {
 	Nonce string `json:"nonce,omitzero"`
 	// Expires is when a subscription that is not confirmed disappears.
 	Expires time.Time `json:"expires,omitzero"`
+	// Fault is set while deliveries fail.
+	Fault fault `json:"fault,omitzero"`
 }
 
 // Kind implements records.Record.

@@ -44,8 +44,8 @@ type Service struct {
 	decryptionKeys *cache[string, []byte]
 	// published has the results of recent FIFO publications, by deduplication key.
 	published *cache[string, receipt]
-	// failures has the reason for which the latest delivery on this node failed, by subscription ID.
-	failures *cache[string, string]
+	// recentFaults has the faults that this node has just stored.
+	recentFaults *cache[faultKey, none]
 }
 
 // New creates a Service. It does no I/O.
@@ -62,7 +62,7 @@ func New(host domainapi.Host, work sqsapi.WorkQueues, keys kmsapi.Keys) *Service
 		publisherKeys:  newCache[publisher, kmsapi.DataKey](10_000, dataKeyReuse),
 		decryptionKeys: newCache[string, []byte](10_000, dataKeyReuse),
 		published:      newCache[string, receipt](50_000, deduplicationWindow),
-		failures:       newCache[string, string](10_000, failureMemory),
+		recentFaults:   newCache[faultKey, none](maxSubscriptions, faultWriteInterval),
 	}
 	s.protocols = s.newProtocols()
 	return s

@@ -62,6 +62,12 @@ func otherAccounts(t *testing.T, node *cloud.Node) {
 	call(partner.ConfirmSubscription(&sns.ConfirmSubscriptionInput{TopicArn: topic, Token: &request.Token})).ok(t)
 	owner.publish(topic, "confirmed").ok(t)
 	assert.Equal(t, "confirmed", parse(t, partner.receive(q)).Message)
+
+	// A deleted account leaves no subscription on another account's topic.
+	subscription = partner.subscribe(topic, "sqs", q.arn+"-2", nil)
+	owner.describe(subscription).ok(t)
+	operate(t, node, "account", "delete", partnerKey.Account, "--yes")
+	owner.describe(subscription).fails(t, "NotFound")
 }
 
 func encryption(t *testing.T, node *cloud.Node) {

@@ -31,6 +31,7 @@ func TestSNS(t *testing.T) {
 	mailbox := startMailServer(t)
 	node := cloud.Start(t, cloud.Options{Binary: binary, Env: []string{
 		allowLoopback,
+		"SPINIFEX_QUOTA_MODE=enforce",
 		"SPINIFEX_SNS_SMTP_URL=smtp://" + mailbox.addr,
 		"SPINIFEX_SNS_MAIL_FROM=cloud@example.test",
 	}})
@@ -42,6 +43,7 @@ func TestSNS(t *testing.T) {
 		"Email":         func(t *testing.T, node *cloud.Node) { email(t, node, mailbox) },
 		"OtherAccounts": otherAccounts,
 		"Encryption":    encryption,
+		"Operator":      operator,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -133,7 +133,8 @@ func checkBatch(entries []api.PublishBatchRequestEntry) error {
 	for _, entry := range entries {
 		id := resource.Value(entry.Id)
 		if id == "" || len(id) > maxBatchEntryID || !consistsOf(id, "-_") {
-			return clientError("InvalidBatchEntryId", "An entry's ID has 1 to 80 letters, digits, hyphens and underscores.")
+			return clientError("InvalidBatchEntryId",
+				"An entry's ID has 1 to 80 letters, digits, hyphens and underscores.")
 		}
 		if seen[id] {
 			return clientError("BatchEntryIdsNotDistinct", "Two entries of the batch have the ID %s.", id)

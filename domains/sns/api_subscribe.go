@@ -18,14 +18,17 @@ const (
 	// confirmationPeriod is how long a confirmation token, and a subscription that waits for it, last.
 	confirmationPeriod = 48 * time.Hour
 
-	maxSubscriptions     = 10_000
-	maxFIFOSubscriptions = 100
-	maxPendingPerAccount = 5_000
+	maxSubscriptions        = 10_000
+	maxFIFOSubscriptions    = 100
+	maxPendingPerAccount    = 5_000
+	maxAccountSubscriptions = 100_000
 )
 
 // Subscribe creates a subscription, or returns the existing one. Unless the endpoint is the caller's own queue, it is
 // sent a request for confirmation.
-func (s *Service) Subscribe(ctx context.Context, call *aws.Call, in *api.SubscribeInput) (*api.SubscribeResponse, error) {
+func (s *Service) Subscribe(
+	ctx context.Context, call *aws.Call, in *api.SubscribeInput,
+) (*api.SubscribeResponse, error) {
 	arn := resource.Value(in.TopicArn)
 	var t *topic
 	var sub *subscription
@@ -126,10 +129,10 @@ func checkSubscriptionLimits(snap *records.Snapshot, t *topic, sub *subscription
 	if pending && records.CountUnder[subscription](snap, byState.Is(statePending)) >= maxPendingPerAccount {
 		return forbidden(code, "An account's topics can have at most %d pending subscriptions.", maxPendingPerAccount)
 	}
-	if sub.Attributes[attrFilterPolicy] != "" {
-		return checkFilterLimits(snap, t)
+	if snap.Len(kindSubscription) >= maxAccountSubscriptions {
+		return forbidden(code, "An account's topics can have at most %d subscriptions.", maxAccountSubscriptions)
 	}
-	return nil
+	return checkFilterLimits(snap, sub)
 }
 
 // activate confirms a subscription, which the caller then writes.

@@ -70,8 +70,8 @@ func (s *Service) SetSubscriptionAttributes(
 		if err := s.setAttributes(t, sub, attribute); err != nil {
 			return err
 		}
-		if before.Attributes[attrFilterPolicy] == "" && sub.Attributes[attrFilterPolicy] != "" {
-			if err := checkFilterLimits(snap, t); err != nil {
+		if before.Attributes[attrFilterPolicy] != sub.Attributes[attrFilterPolicy] {
+			if err := checkFilterLimits(snap, sub); err != nil {
 				return err
 			}
 		}

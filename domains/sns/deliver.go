@@ -66,7 +66,7 @@ func (s *Service) process(ctx context.Context, account string, j job, attempt in
 		s.clearFault(ctx, m.topic)
 	}
 	if sub == nil {
-		return sqsapi.Done, s.fanOut(ctx, snap, m)
+		return sqsapi.Done, s.fanOut(ctx, snap, m, attempt)
 	}
 	return s.deliver(ctx, m, sub, attempt)
 }
@@ -91,6 +91,9 @@ func (s *Service) deliver(ctx context.Context, m *message, sub *subscription, at
 	if !known {
 		return 0, fmt.Errorf("this release does not know the protocol %q", sub.Protocol)
 	}
+	if m.GaveUp != "" {
+		return sqsapi.Done, s.giveUp(ctx, m, sub, m.GaveUp)
+	}
 	retries := protocol.retries
 	if protocol.customPolicy {
 		policy := effectivePolicy(m.topic, sub)
@@ -104,18 +107,38 @@ func (s *Service) deliver(ctx context.Context, m *message, sub *subscription, at
 	if !ofEndpoint || ctx.Err() != nil {
 		return sqsapi.Done, err
 	}
-	if delay, more := retries.delay(m.Attempts + 1); more && !failure.permanent {
-		if m.topic.FIFO { // the job must keep its place in its group
-			delay, _ = retries.delay(attempt)
-			return delay, nil
+	if !failure.permanent {
+		if retryAfter, more := s.scheduleRetry(ctx, m, sub, retries, attempt); more {
+			return retryAfter, nil
 		}
-		// A new job carries the count, so that only the endpoint's own failures use up its retries.
-		next := m.job
-		next.Attempts++
-		next.Throttled = false
-		return sqsapi.Done, s.postpone(ctx, next, sub, delay)
 	}
-	return sqsapi.Done, s.giveUp(ctx, m, sub, failure)
+	err = s.giveUp(ctx, m, sub, failure.reason)
+	if err == nil || m.topic.FIFO {
+		return sqsapi.Done, err
+	}
+	// A new job waits for the dead-letter queue, so that the endpoint is not called again.
+	next := m.job
+	next.GaveUp = failure.reason
+	return sqsapi.Done, s.postpone(ctx, next, sub, time.Second)
+}
+
+// scheduleRetry arranges the next attempt and returns the handler's result, or false if the retries are used up.
+func (s *Service) scheduleRetry(
+	ctx context.Context, m *message, sub *subscription, retries retryPolicy, attempt int,
+) (time.Duration, bool) {
+	delay, more := retries.delay(m.Attempts + 1)
+	if !more {
+		return 0, false
+	}
+	// A new job carries the count, so that only the endpoint's own failures use up its retries.
+	next := m.job
+	next.Attempts++
+	next.Throttled = false
+	if !m.topic.FIFO && s.postpone(ctx, next, sub, delay) == nil {
+		return sqsapi.Done, true
+	}
+	// This job is repeated instead: it must keep its place in a FIFO group, or there is no room for a new one.
+	return retries.delay(m.Attempts + attempt)
 }
 
 func (s *Service) postpone(ctx context.Context, j job, sub *subscription, delay time.Duration) error {
@@ -143,7 +166,7 @@ func (s *Service) attempt(ctx context.Context, m *message, sub *subscription) er
 }
 
 // giveUp moves a notification to the subscription's dead-letter queue, or drops it if there is none that accepts it.
-func (s *Service) giveUp(ctx context.Context, m *message, sub *subscription, cause *endpointError) error {
+func (s *Service) giveUp(ctx context.Context, m *message, sub *subscription, reason string) error {
 	if m.Type != typeNotification {
 		return nil
 	}
@@ -155,7 +178,7 @@ func (s *Service) giveUp(ctx context.Context, m *message, sub *subscription, cau
 			s.count(m.topic, metricRedriven)
 		case ofEndpoint && failure.permanent:
 			s.count(m.topic, metricRedriveFailed)
-			s.noteFault(ctx, sub, fault{Reason: cause.reason, DeadLetter: failure.reason})
+			s.noteFault(ctx, sub, fault{Reason: reason, DeadLetter: failure.reason})
 		default:
 			return fmt.Errorf("send to the dead-letter queue: %w", err)
 		}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -78,11 +79,13 @@ func TestDeliver_WaitsForUnavailableDeadLetterQueue(t *testing.T) {
 		attrRedrivePolicy: `{"deadLetterTargetArn":"` + queuePrefix + `dead"}`,
 	})
 	r.failing["q"] = aws.Errorf("AccessDeniedException", "no")
-	r.failing["dead"] = aws.Unavailable("later")
+	r.failing["dead"] = aws.Errorf("InsufficientCapacity", "the disk is full")
 	r.publishText(topic, "keep")
-	require.Equal(t, sqsapi.Done, r.step())
+	for range 2 { // the publication and the subscription's job
+		require.Equal(t, sqsapi.Done, r.step())
+	}
 	require.NotEqual(t, sqsapi.Done, r.step())
-	delete(r.failing, "dead")
+	clear(r.failing) // the endpoint would accept the message now, but is not asked again
 	r.drain()
 	assert.Equal(t, map[string][]string{"dead": {"keep"}}, r.sent)
 }
@@ -147,6 +150,34 @@ func TestPublish_FailsUnlessStored(t *testing.T) {
 	r.work = work
 	_, err := r.Publish(t.Context(), r.call, &api.PublishInput{TopicArn: topic, Message: new("x")})
 	assert.ErrorContains(t, err, "ServiceUnavailable")
+}
+
+func TestDeliver_RetriesInPlaceWhileTheWorkQueueIsFull(t *testing.T) {
+	r := newRig(t)
+	topic := r.createTopic("t", nil)
+	r.subscribeQueue(topic, "q")
+	r.failing["q"] = aws.Errorf("InsufficientCapacity", "the disk is full")
+	r.publishText(topic, "keep")
+	require.Equal(t, sqsapi.Done, r.step())
+	full := sqstest.NewWork()
+	full.Fail(errors.New("full"))
+	r.work = full
+	require.NotEqual(t, sqsapi.Done, r.step())
+	clear(r.failing)
+	r.drain()
+	assert.Equal(t, []string{"keep"}, r.sent["q"])
+}
+
+func TestCheckFiltersFit_Bytes(t *testing.T) {
+	largest := map[string]string{attrFilterPolicy: strings.Repeat("x", maxFilterBytes)}
+	var stored []*subscription
+	for i := range maxAccountFilterBytes / maxFilterBytes {
+		sub := &subscription{Attributes: largest}
+		sub.ID = fmt.Sprint(i)
+		stored = append(stored, sub)
+	}
+	assert.NoError(t, checkFiltersFit(slices.Values(stored), stored[0]), "a policy can be replaced at the limit")
+	assert.ErrorContains(t, checkFiltersFit(slices.Values(stored), &subscription{Attributes: largest}), "16 MiB")
 }
 
 func TestCreateTopic_BeforeTheUpgradeIsComplete(t *testing.T) {

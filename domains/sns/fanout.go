@@ -17,15 +17,21 @@ const (
 	// maxDirect is how many queues a standard topic's job sends to itself, which saves storing a job for each.
 	maxDirect     = 16
 	directTimeout = 5 * time.Second
+	// maxCachedFilterBytes bounds the memory of the cache of compiled filter policies.
+	maxCachedFilterBytes = 4 << 10
 )
 
 // fanOut gives each subscription that wants a message its own job, so that it has its own retries and its own order.
-func (s *Service) fanOut(ctx context.Context, snap *records.Snapshot, m *message) error {
+func (s *Service) fanOut(ctx context.Context, snap *records.Snapshot, m *message, attempt int) error {
 	recipients, last, err := s.selectRecipients(snap, m)
 	if err != nil {
 		return err
 	}
-	delivered := s.deliverDirectly(ctx, m, recipients)
+	delivered := make([]bool, len(recipients))
+	// In a FIFO topic an earlier message may be waiting for a retry. A job that keeps failing must not keep sending.
+	if !m.topic.FIFO && attempt == 1 {
+		delivered = s.deliverDirectly(ctx, m, recipients)
+	}
 	items := map[string][]sqsapi.Item{}
 	for i, sub := range recipients {
 		if delivered[i] {
@@ -91,9 +97,6 @@ func (s *Service) selectRecipients(snap *records.Snapshot, m *message) (to []*su
 // deliverDirectly tries the first few deliveries to SQS, and reports which recipients have the message.
 func (s *Service) deliverDirectly(ctx context.Context, m *message, recipients []*subscription) []bool {
 	delivered := make([]bool, len(recipients))
-	if m.topic.FIFO {
-		return delivered // an earlier message of the group may still be waiting for a retry
-	}
 	ctx, cancel := context.WithTimeout(ctx, directTimeout)
 	defer cancel()
 	var attempts sync.WaitGroup
@@ -127,7 +130,9 @@ func (s *Service) applyFilter(sub *subscription, in *filterInput) (string, error
 		if filter, err = key.compile(); err != nil {
 			return "", err
 		}
-		s.filters.put(key, filter)
+		if len(key.policy) <= maxCachedFilterBytes {
+			s.filters.put(key, filter)
+		}
 	}
 	var event *pattern.Event
 	var mismatch, missing string

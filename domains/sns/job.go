@@ -47,6 +47,8 @@ type job struct {
 	Attempts int
 	// Throttled means that the job was delayed until its turn under the subscription's throttle policy.
 	Throttled bool
+	// GaveUp is why the endpoint has failed for good. If it is set, only the dead-letter queue is left to try.
+	GaveUp string
 }
 
 func (j job) item(account string) (sqsapi.Item, error) {
@@ -81,6 +83,8 @@ func (s *Service) sendConfirmation(ctx context.Context, sub *subscription, messa
 	if err != nil {
 		return err
 	}
+	// Repeating Subscribe sends the same request at most once a minute, so that it cannot flood a stranger.
+	item.DeduplicationID = digest(sub.ID, sub.Nonce, time.Now().UTC().Format("15:04"))
 	if err := s.enqueue(ctx, s.protocols[sub.Protocol].queue, item); err != nil {
 		return unavailable(err)
 	}

@@ -72,7 +72,7 @@ func parseContent(entry *api.PublishBatchRequestEntry) (*content, error) {
 	case !utf8.ValidString(c.Text):
 		return nil, invalid("Message Reason: the message must be UTF-8")
 	case entry.Subject != nil && !validSubject(c.Subject):
-		return nil, invalid("Subject Reason: a subject has 1 to 100 characters, and no line breaks or control characters")
+		return nil, invalid("Subject Reason: a subject has 1 to 100 characters, and no control characters")
 	case len(entry.MessageAttributes) > maxAttributes:
 		return nil, invalidValue("A message can have at most %d attributes.", maxAttributes)
 	}

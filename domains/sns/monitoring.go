@@ -36,7 +36,8 @@ func findIgnored(snap *records.Snapshot) []domainapi.IgnoredSetting {
 		for _, name := range slices.Sorted(maps.Keys(t.Attributes)) {
 			value := t.Attributes[name]
 			if feedbackSetting(name) != "" && value != "0" || name == attrTracing && value == "Active" {
-				settings = append(settings, domainapi.IgnoredSetting{Resource: "topic " + t.Name, Name: name, Value: value})
+				setting := domainapi.IgnoredSetting{Resource: "topic " + t.Name, Name: name, Value: value}
+				settings = append(settings, setting)
 			}
 		}
 	}

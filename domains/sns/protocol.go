@@ -18,8 +18,8 @@ const (
 // protocol is one way to reach subscribers. To add one, such as Lambda, write its two functions, list it in
 // newProtocols, and remove it from protocolFor's unsupported ones.
 type protocol struct {
-	// accept validates a new subscription's endpoint, and may rewrite it. It returns the account that owns the endpoint,
-	// if any does. That account's own subscriptions need no confirmation.
+	// accept validates a new subscription's endpoint, and may rewrite it. It returns the account that owns the
+	// endpoint, if any does. That account's own subscriptions need no confirmation.
 	accept func(t *topic, sub *subscription) (account string, err error)
 	// send makes one attempt. A failure of the endpoint is an *endpointError.
 	send func(ctx context.Context, m *message, sub *subscription) error

@@ -32,7 +32,8 @@ func (s *Service) acceptAddress(_ *topic, sub *subscription) (string, error) {
 	}
 	// Only a bare address is accepted, so the endpoint cannot add recipients, headers or SMTP parameters.
 	parsed, err := mail.ParseAddress(sub.Endpoint)
-	if err != nil || parsed.Address != sub.Endpoint || len(sub.Endpoint) > maxAddress || !isPrintableASCII(sub.Endpoint) {
+	bare := err == nil && parsed.Address == sub.Endpoint
+	if !bare || len(sub.Endpoint) > maxAddress || !isPrintableASCII(sub.Endpoint) {
 		return "", invalid("Email address. Expected one address in ASCII, such as ops@example.com")
 	}
 	return "", nil

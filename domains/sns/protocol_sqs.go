@@ -68,7 +68,7 @@ func (s *Service) sendToQueue(ctx context.Context, m *message, sub *subscription
 		return err
 	}
 	temporary := failure.Status >= http.StatusInternalServerError || failure.Status == http.StatusTooManyRequests ||
-		strings.Contains(failure.Code, "Throttl")
+		strings.Contains(failure.Code, "Throttl") || failure.Code == "InsufficientCapacity" // a full disk or account
 	return endpointFailure(!temporary, "SQS responded with %s", failure.Code)
 }
 

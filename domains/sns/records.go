@@ -34,9 +34,9 @@ const (
 	byTopic    records.Field = "topic"
 	byOwner    records.Field = "owner"
 	byEndpoint records.Field = "endpoint"
-	// byState and byFilter are compound: a state or a topic's ID follows a fixed first part.
-	byState  records.Field = "state"
-	byFilter records.Field = "filter"
+	// byState has a state and a topic's ID.
+	byState   records.Field = "state"
+	hasFilter records.Field = "filter"
 )
 
 // topic has a random ID, so a topic that is created again does not inherit subscriptions or waiting messages.
@@ -109,7 +109,7 @@ func (sub *subscription) IndexTerms() []records.Term {
 		byState.Is(sub.State, sub.TopicID),
 	}
 	if sub.Attributes[attrFilterPolicy] != "" {
-		terms = append(terms, byFilter.Is(attrFilterPolicy, sub.TopicID))
+		terms = append(terms, hasFilter.Is(attrFilterPolicy))
 	}
 	return terms
 }

@@ -113,7 +113,8 @@ func (r *rig) createTopic(name string, attributes map[string]string) *string {
 
 func (r *rig) subscribeTo(topic *string, protocol, endpoint string, attributes map[string]string) *string {
 	out, err := r.Subscribe(r.t.Context(), r.call, &api.SubscribeInput{
-		TopicArn: topic, Protocol: &protocol, Endpoint: &endpoint, Attributes: attributes, ReturnSubscriptionArn: new(true),
+		TopicArn: topic, Protocol: &protocol, Endpoint: &endpoint, Attributes: attributes,
+		ReturnSubscriptionArn: new(true),
 	})
 	require.NoError(r.t, err)
 	return out.SubscriptionArn

@@ -3,6 +3,7 @@ package sns
 import (
 	"cmp"
 	"encoding/json"
+	"iter"
 	"maps"
 	"slices"
 	"strconv"
@@ -31,6 +32,8 @@ const (
 	maxRedriveBytes      = 1 << 10
 	maxFiltersPerTopic   = 200
 	maxFiltersPerAccount = 10_000
+	// maxAccountFilterBytes is not AWS's. Every daemon has all records in memory.
+	maxAccountFilterBytes = 16 << 20
 )
 
 // setAttributes validates and sets attributes. An empty value removes one.
@@ -104,12 +107,12 @@ func (s *Service) checkRedrivePolicy(t *topic, sub *subscription, value string) 
 	}
 	queue, ok := s.parseQueueARN(policy.Target)
 	if !ok || queue.Account != sub.Subscriber {
-		return invalid("RedrivePolicy: deadLetterTargetArn must be an SQS queue in the subscription's account and region")
+		return invalid("RedrivePolicy: deadLetterTargetArn must be a queue in the subscription's account and region")
 	}
 	// A dead-letter queue has the type of the subscribed queue. Only FIFO topics have FIFO subscribers.
 	fifo := isFIFOQueue(policy.Target)
 	if fifo && !t.FIFO || !fifo && t.FIFO && isFIFOQueue(sub.Endpoint) {
-		return invalid("RedrivePolicy: a FIFO queue needs a FIFO dead-letter queue, and a standard topic a standard one")
+		return invalid("RedrivePolicy: the dead-letter queue must have the subscriber's type, FIFO or standard")
 	}
 	return nil
 }
@@ -142,13 +145,31 @@ func (k filterKey) compile() (*pattern.Pattern, error) {
 	return pattern.Compile(k.policy, pattern.SNSAttributes)
 }
 
-// checkFilterLimits checks that there is room for one more filter policy on a topic.
-func checkFilterLimits(snap *records.Snapshot, t *topic) error {
-	onTopic := records.Count[subscription](snap, byFilter.Is(attrFilterPolicy, t.ID))
-	inAccount := records.CountUnder[subscription](snap, byFilter.Is(attrFilterPolicy))
-	if onTopic >= maxFiltersPerTopic || inAccount >= maxFiltersPerAccount {
-		return forbidden("FilterPolicyLimitExceeded", "A topic can have at most %d filter policies, and an account %d.",
-			maxFiltersPerTopic, maxFiltersPerAccount)
+// checkFilterLimits checks that there is room for a subscription's new or changed filter policy.
+func checkFilterLimits(snap *records.Snapshot, sub *subscription) error {
+	return checkFiltersFit(records.Where[subscription](snap, hasFilter.Is(attrFilterPolicy)), sub)
+}
+
+func checkFiltersFit(filtered iter.Seq[*subscription], sub *subscription) error {
+	size := len(sub.Attributes[attrFilterPolicy])
+	if size == 0 {
+		return nil
+	}
+	onTopic, inAccount := 1, 1
+	for other := range filtered {
+		if other.ID == sub.ID {
+			continue
+		}
+		size += len(other.Attributes[attrFilterPolicy])
+		inAccount++
+		if other.TopicID == sub.TopicID {
+			onTopic++
+		}
+	}
+	if onTopic > maxFiltersPerTopic || inAccount > maxFiltersPerAccount || size > maxAccountFilterBytes {
+		return forbidden("FilterPolicyLimitExceeded",
+			"A topic can have at most %d filter policies, and an account %d with %d MiB in all.",
+			maxFiltersPerTopic, maxFiltersPerAccount, maxAccountFilterBytes>>20)
 	}
 	return nil
 }

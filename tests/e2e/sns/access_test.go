@@ -17,9 +17,11 @@ const denied = "AuthorizationError"
 // user returns the clients of a new user who may do only some actions.
 func user(t *testing.T, node *cloud.Node, name, actions string) account {
 	users := iam.New(node.Session())
-	policy := `{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": ` + actions + `, "Resource": "*"}]}`
+	policy := `{"Version": "2012-10-17", "Statement": [
+		{"Effect": "Allow", "Action": ` + actions + `, "Resource": "*"}]}`
 	call(users.CreateUser(&iam.CreateUserInput{UserName: &name})).ok(t)
-	call(users.PutUserPolicy(&iam.PutUserPolicyInput{UserName: &name, PolicyName: &name, PolicyDocument: &policy})).ok(t)
+	attach := &iam.PutUserPolicyInput{UserName: &name, PolicyName: &name, PolicyDocument: &policy}
+	call(users.PutUserPolicy(attach)).ok(t)
 	key := call(users.CreateAccessKey(&iam.CreateAccessKeyInput{UserName: &name})).ok(t).AccessKey
 	return clients(t, node.As(t, cloud.Key{ID: *key.AccessKeyId, Secret: *key.SecretAccessKey}))
 }
@@ -63,6 +65,9 @@ func otherAccounts(t *testing.T, node *cloud.Node) {
 	owner.publish(topic, "confirmed").ok(t)
 	assert.Equal(t, "confirmed", parse(t, partner.receive(q)).Message)
 
+	if !*full { // deleting an account takes most of a minute
+		return
+	}
 	// A deleted account leaves no subscription on another account's topic.
 	subscription = partner.subscribe(topic, "sqs", q.arn+"-2", nil)
 	owner.describe(subscription).ok(t)

@@ -91,7 +91,9 @@ func email(t *testing.T, node *cloud.Node, server *mailServer) {
 	link := regexp.MustCompile(`http://\S+`)
 	a := clients(t, node)
 	topic := a.topic("alarms", attributes{"DisplayName": `Ops "A", <b@example.test>`})
-	for _, bad := range []string{address + "\r\nBcc: b@example.test", address + ",b@example.test", "Ops <" + address + ">"} {
+	for _, bad := range []string{
+		address + "\r\nBcc: b@example.test", address + ",b@example.test", "Ops <" + address + ">",
+	} {
 		a.trySubscribe(topic, "email", bad, nil).fails(t, "Email address")
 	}
 	a.setTopic(topic, "DisplayName", "x\r\nBcc: b@example.test").fails(t, "control characters")

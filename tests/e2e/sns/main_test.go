@@ -2,6 +2,7 @@ package sns
 
 import (
 	"encoding/json"
+	"flag"
 	"fmt"
 	"os/exec"
 	"testing"
@@ -23,6 +24,8 @@ const patience = 2 * time.Minute
 const allowLoopback = "SPINIFEX_OUTBOUND_ALLOWED_NETWORKS=127.0.0.1/32"
 
 var binary string
+
+var full = flag.Bool("full", false, "also delete an account")
 
 func TestMain(m *testing.M) { cloud.Main(m, cloud.BuildInto(&binary)) }
 

@@ -133,7 +133,8 @@ func tourPublishing(t *testing.T, a account, topic *string) {
 	a.publish(topic, largest).ok(t)
 	assert.True(t, a.receive(q) == largest, "the largest message must arrive unchanged")
 	a.publish(topic, largest+"x").fails(t, "Message too long")
-	call(a.Publish(&sns.PublishInput{PhoneNumber: new("+15550100"), Message: new("x")})).fails(t, "SMS is not supported")
+	sms := &sns.PublishInput{PhoneNumber: new("+15550100"), Message: new("x")}
+	call(a.Publish(sms)).fails(t, "SMS is not supported")
 
 	batch := func(texts ...string) result[*sns.PublishBatchOutput] {
 		in := &sns.PublishBatchInput{TopicArn: topic}

@@ -125,10 +125,10 @@ func TestEngine_ForwardsAcrossHandovers(t *testing.T) {
 		handover.Wait()
 	}
 	producer.Wait() // its last send may still be retrying after the last handover
-	canceled, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
+	canceled, cancel := context.WithCancel(t.Context())
+	time.AfterFunc(50*time.Millisecond, cancel) // before or after the poll has reached the owner
 	_, err := client.Receive(canceled, standard("idle"), upToTen(time.Hour, 20*time.Second))
-	require.ErrorIs(t, err, context.DeadlineExceeded)
+	require.ErrorIs(t, err, context.Canceled)
 	send(t, client.Engine, standard("idle"), "one")
 	assert.Len(t, receive(t, client.Engine, standard("idle"), upToTen(0, 0)), 1, "the canceled poll took nothing")
 

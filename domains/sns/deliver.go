@@ -142,7 +142,7 @@ func (s *Service) scheduleRetry(
 }
 
 func (s *Service) postpone(ctx context.Context, j job, sub *subscription, delay time.Duration) error {
-	item, err := j.item(sub.Account)
+	item, err := j.continuation(sub.Account)
 	if err != nil {
 		return err
 	}

@@ -61,6 +61,7 @@ func TestDeliver_FIFORetryKeepsItsPlace(t *testing.T) {
 	r.publishText(topic, "first")
 	require.Equal(t, sqsapi.Done, r.step())
 	assert.NotEmpty(t, r.items[0].Group)
+	assert.True(t, r.items[0].Continuation)
 	assert.NotEqual(t, sqsapi.Done, r.step())
 	assert.Len(t, r.items, 1)
 	assert.Len(t, findProblems(r.snapshot()), 1)

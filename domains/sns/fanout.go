@@ -39,7 +39,7 @@ func (s *Service) fanOut(ctx context.Context, snap *records.Snapshot, m *message
 		}
 		next := m.job
 		next.SubscriptionID = sub.ID
-		item, err := next.item(sub.Account)
+		item, err := next.continuation(sub.Account)
 		if err != nil {
 			return err
 		}
@@ -53,7 +53,7 @@ func (s *Service) fanOut(ctx context.Context, snap *records.Snapshot, m *message
 	if last != "" {
 		rest := m.job
 		rest.After = last
-		item, err := rest.item(m.topic.Account)
+		item, err := rest.continuation(m.topic.Account)
 		if err != nil {
 			return err
 		}

@@ -59,6 +59,14 @@ func (j job) item(account string) (sqsapi.Item, error) {
 	return sqsapi.Item{Account: account, Body: body}, nil
 }
 
+// continuation is item for a job that replaces a running one. The work queue keeps room for those, so that a full
+// queue can drain.
+func (j job) continuation(account string) (sqsapi.Item, error) {
+	item, err := j.item(account)
+	item.Continuation = true
+	return item, err
+}
+
 func decodeJob(body []byte) (job, error) { return rpc.Gob[job]{}.Decode(body) }
 
 func (s *Service) enqueue(ctx context.Context, queue string, items ...sqsapi.Item) error {

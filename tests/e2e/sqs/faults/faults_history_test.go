@@ -160,14 +160,16 @@ func TestChecker(t *testing.T) {
 		change func(*history)
 		want   []string
 	}{
-		"good":                       {func(*history) {}, nil},
-		"a receive during a delete":  {delivers(29, 40, message{"a2", "2"}), nil},
-		"never delivered":            {func(h *history) { h.sends[3].acked = true }, []string{"lost: b2"}},
-		"vanished in flight":         {func(h *history) { h.deletes = h.deletes[:3] }, []string{"lost: a2"}},
-		"delivered after the delete": {delivers(40, 41, message{"b1", "3"}), []string{"delivered after its deletion: b1"}},
-		"a duplicate":                {delivers(40, 41, message{"b1", "4"}), []string{"stored twice: b1"}},
-		"a foreign message":          {delivers(40, 41, message{"c1", "4"}), []string{"never sent: c1"}},
-		"overtaking":                 {delivers(5, 6, message{"a2", "2"}), []string{"out of order: a2 before a1"}},
+		"good":                      {func(*history) {}, nil},
+		"a receive during a delete": {delivers(29, 40, message{"a2", "2"}), nil},
+		"never delivered":           {func(h *history) { h.sends[3].acked = true }, []string{"lost: b2"}},
+		"vanished in flight":        {func(h *history) { h.deletes = h.deletes[:3] }, []string{"lost: a2"}},
+		"delivered after the delete": {
+			delivers(40, 41, message{"b1", "3"}), []string{"delivered after its deletion: b1"},
+		},
+		"a duplicate":       {delivers(40, 41, message{"b1", "4"}), []string{"stored twice: b1"}},
+		"a foreign message": {delivers(40, 41, message{"c1", "4"}), []string{"never sent: c1"}},
+		"overtaking":        {delivers(5, 6, message{"a2", "2"}), []string{"out of order: a2 before a1"}},
 		"swapped in a response": {
 			func(h *history) { slices.Reverse(h.receives[0].messages) }, []string{"out of order: a2 before a1"},
 		},

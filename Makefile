@@ -185,6 +185,7 @@ e2e: go-present ## Run the long forms of the end-to-end tests (hours, as root)
 	$(GO) test -count=1 -timeout 15m ./tests/e2e/restore -args -full
 	$(GO) test -count=1 -timeout 20m ./tests/e2e/s3 -args -full
 	$(GO) test -count=1 -timeout 20m ./tests/e2e/sqs -args -full
+	$(GO) test -count=1 -timeout 20m ./tests/e2e/sqs/faults -args -full
 	$(GO) test -count=1 -timeout 40m ./tests/e2e/eks -args -full
 	$(GO) test -count=1 -run LargeAnnotations ./domains/eks/worker/netpolicy -args -full
 	$(GO) test -count=1 -timeout 25m ./tests/e2e/rds -args -full
@@ -231,6 +232,7 @@ bench: go-present ## Measure locks against a raw CAS and etcd, DNS against nsd, 
 	$(GO) run ./bench/store -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(GO) run ./bench/markers -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(GO) test -run '^$$' -bench . -benchtime 1x ./bench/dns -args -out "$(if $(OUT),$(abspath $(OUT)))"
+	$(GO) test -run '^$$' -bench . -benchtime 1x ./bench/sqs -args -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(GO) test -run '^$$' -bench . -benchtime 1x ./bench/sqs/backlog
 	$(GO) test -run '^$$' -bench . -benchtime 1x ./bench/gateway -args -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(GO) test -run '^$$' -bench . -benchtime 1x -timeout 30m ./bench/scale -args -out "$(if $(OUT),$(abspath $(OUT)))"

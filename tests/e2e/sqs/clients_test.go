@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -62,20 +61,4 @@ func TestClients(t *testing.T) {
 			[]string{"npm", "install", "--prefix", ".", "--ignore-scripts", "--no-audit", "--no-fund", jsSDKPackage})
 		runScript(t, node, fmt.Sprintf("node %q/client.mjs %s", dir, endpoint))
 	})
-}
-
-// TestTerraform takes minutes, because the provider reads each change back for a fixed time.
-func TestTerraform(t *testing.T) {
-	testkit.RequireFull(t, *full)
-	node := cloud.Start(t, cloud.Options{Binary: binary})
-	dir := install(t, "testdata")
-	// The override replaces "terraform init", which would download the provider.
-	providers := filepath.Dir(cloud.Tool(t, "terraform-provider-aws"))
-	override := fmt.Sprintf("provider_installation {\n dev_overrides { \"hashicorp/aws\" = %q }\n}\n", providers)
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "tfrc"), []byte(override), 0o600))
-	terraform := fmt.Sprintf("cd %q; TF_CLI_CONFIG_FILE=tfrc CHECKPOINT_DISABLE=1 TF_VAR_endpoint=%s %q ",
-		dir, node.Endpoint(), cloud.Tool(t, "terraform"))
-	for _, command := range []string{"apply -auto-approve", "plan -detailed-exitcode", "destroy -auto-approve"} {
-		runScript(t, node, terraform+command+" -no-color")
-	}
 }

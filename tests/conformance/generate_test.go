@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"encoding/xml"
@@ -242,8 +243,8 @@ func encodeQuery(ec2 bool, form url.Values, prefix string, r *models.Ref, v any)
 		if r.Shape.Type == "map" {
 			for i, k := range slices.Sorted(maps.Keys(v)) {
 				at := fmt.Sprintf("%s.entry.%d.", prefix, i+1)
-				form.Set(at+"key", k)
-				encodeQuery(ec2, form, at+"value", r.Shape.Value, v[k])
+				form.Set(at+cmp.Or(r.Shape.Key.LocationName, "key"), k)
+				encodeQuery(ec2, form, at+cmp.Or(r.Shape.Value.LocationName, "value"), r.Shape.Value, v[k])
 			}
 			return
 		}

@@ -41,6 +41,9 @@ func forbiddenInputs(t *testing.T, node *cloud.Node) {
 				if s.name == "elbv2" && strings.HasSuffix(f.what, "RedirectConfig without StatusCode") {
 					continue // nor can it say a structure without members
 				}
+				if s.name == "sqs" && strings.HasSuffix(f.what, "AttributeNames [] another value") {
+					continue // clients send names that the model lacks, so the handler checks them, after the queue
+				}
 				if op.Service == "s3" && (c.header["Content-Length"] != "" || !sameOperation(t, s, o.Name, c)) {
 					continue // net/http sends the true length; without its key, a request is another operation's
 				}

@@ -51,6 +51,10 @@ func (p policyRig) makeTagged() (cases [][]string) {
 			`ListTagsForResource {"ResourceARN":"ARN"}`,
 		},
 		{"servicediscovery", `CreatePrivateDnsNamespace {"Name":"web.test","Vpc":"$vpc",TAGS}`, `ListNamespaces {}`, `GetNamespace {"Id":"ARN"}`},
+		{"sqs", `CreateQueue {"QueueName":"web","tags":{"team":"web"}}`, `ListQueueTags {"QueueUrl":"/$account/web"}`},
+		{"sns", `CreateTopic {"Name":"web",TAGS}`, `GetTopicAttributes {"TopicArn":"ARN"}`},
+		{"events", `CreateEventBus {"Name":"web",TAGS}`, `DescribeEventBus {"Name":"web"}`},
+		{"scheduler", `CreateScheduleGroup {"Name":"web",TAGS}`, `GetScheduleGroup {"Name":"web"}`},
 		{
 			"bedrock", `CreateGuardrail {"name":"web","blockedInputMessaging":"no","blockedOutputsMessaging":"no",
 			"wordPolicyConfig":{"wordsConfig":[{"text":"bad"}]},LOWER}`, `ListTagsForResource {"resourceARN":"ARN"}`,

@@ -9,6 +9,7 @@ import "github.com/mulgadc/spinifex/tests/fixture"
 // the operation is the command line, such as "cluster status".
 func releaseExemptions() []fixture.Exemption {
 	const trust, linked = ".AssumeRolePolicyDocument.Statement.", "a string, not a list, in service-linked roles"
+	const managed = "AWS's managed policies gain statements for new services"
 	rows := [][4]string{
 		{"acm", "DescribeCertificate", "Certificate.DomainValidationOptions", "imported certificates have them too"},
 		{"acm", "DescribeCertificate", "Certificate.KeyAlgorithm", "AWS spells it with a hyphen"},
@@ -17,6 +18,7 @@ func releaseExemptions() []fixture.Exemption {
 
 		{"iam", "GetAccountAuthorizationDetails", "RoleDetailList" + trust + "Action", linked},
 		{"iam", "GetAccountAuthorizationDetails", "RoleDetailList" + trust + "Principal.Service", linked},
+		{"iam", "GetAccountAuthorizationDetails", "Policies.PolicyVersionList.Document.Statement+", managed},
 		{"iam", "GetRole", "Role" + trust + "Action", linked},
 		{"iam", "GetRole", "Role" + trust + "Principal.Service", linked},
 		{"iam", "ListRoles", "Roles" + trust + "Action", linked},

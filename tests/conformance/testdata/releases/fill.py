@@ -12,6 +12,7 @@ import subprocess
 import sys
 import tempfile
 
+import messaging
 import reads
 import services
 from clients import client
@@ -232,12 +233,14 @@ def main(task):
         client("service-quotas").request_service_quota_increase(
             ServiceCode="route53", QuotaCode="L-4EA4796A", DesiredValue=600)
         services.create()
+        messaging.create()
     elif task == "change":
         change_vpcs()
         change_people()
         change_zones()
         if client("s3").list_buckets()["Buckets"]:  # release e1e116e had none of these services
             services.change()
+            messaging.change()
     else:
         json.dump({"discover": reads.discover, "repeat": reads.repeat}[task](json.load(sys.stdin)), sys.stdout)
 

@@ -41,9 +41,11 @@ SELECTORS = {
     "ec2": ["LaunchTemplateId"],
     "ecs": ["cluster", "clusters"],
     "elbv2": ["LoadBalancerArn", "ListenerArn"],
+    "events": ["EventBusName"],
     "iam": ["UserName"],
     "logs": ["logGroupName"],
     "s3": ["VersionId"],
+    "scheduler": ["GroupName"],
     "secretsmanager": ["VersionId"],
 }
 
@@ -60,6 +62,7 @@ CONSTANTS = {
     "route53": {"ResourceType": ["hostedzone", "healthcheck"]},
     "s3": {"ObjectAttributes": [["ETag", "Checksum", "ObjectParts", "ObjectSize"]], "ChecksumMode": ["ENABLED"]},
     "secretsmanager": {"IncludePlannedDeletion": [True]},
+    "sqs": {"AttributeNames": [["All"]]},
     "ssm": {"Path": ["/"], "Recursive": [True], "WithDecryption": [True], "ResourceType": ["Parameter"]},
 }
 
@@ -68,6 +71,7 @@ ALIASES = {
     "bedrock": {"modelidentifier": "modelid", "provisionedmodelid": "provisionedmodelarn"},
     "ecr": {"imageids": "imageids", "layerdigest": "digest", "layerdigests": "digest"},
     "eks": {"name": "cluster", "principalarn": "accessentry", "identityproviderconfig": "identityproviderconfigs"},
+    "events": {"rule": "rulename"},
     "iam": {"policysourcearn": "userarn", "openidconnectproviderarn": "arn", "samlproviderarn": "arn"},
     "logs": {"resourcearn": "loggrouparn"},
     "resourcegroupstaggingapi": {"key": "tagkey"},
@@ -117,6 +121,8 @@ def call(service, operation, arguments):
     """Makes one call. The result has either its output or its error."""
     c = client(service)
     result = {"service": service, "operation": operation, "input": arguments}
+    if "QueueUrl" in arguments:
+        arguments = arguments | {"QueueUrl": arguments["QueueUrl"].replace("ENDPOINT", ENDPOINT)}
     try:
         return result | {"output": plain(getattr(c, botocore.xform_name(operation))(**arguments))}
     except (botocore.exceptions.ClientError, botocore.exceptions.BotoCoreError, OSError) as error:

@@ -1,0 +1,72 @@
+"""Creates and changes queues, topics, event buses and schedules."""
+import json
+import time
+
+from clients import client, until
+from services import ACCOUNT, TAG_MAP, TAGS, policy, role
+
+RETENTION = 14 * 24 * 3600
+
+
+def queue_arn(name):
+    return f"arn:aws:sqs:us-east-1:{ACCOUNT}:{name}"
+
+
+def queue_url(name):
+    return client("sqs").get_queue_url(QueueName=name)["QueueUrl"]
+
+
+def create():
+    sqs = client("sqs")
+    senders = {"Service": ["sns.amazonaws.com", "events.amazonaws.com"]}
+    allowed = policy("sqs:SendMessage", Principal=senders, Resource=queue_arn("inbox"))
+    sqs.create_queue(QueueName="inbox", Attributes={"Policy": allowed}, tags=TAG_MAP)
+    ordered = {"FifoQueue": "true", "MessageRetentionPeriod": str(RETENTION)}
+    orders = sqs.create_queue(QueueName="orders.fifo", Attributes=ordered)["QueueUrl"]
+    for body in "first", "second ü":
+        sqs.send_message(QueueUrl=orders, MessageBody=body, MessageGroupId="one", MessageDeduplicationId=body[:5])
+
+    topic = client("sns").create_topic(Name="news", Tags=TAGS)["TopicArn"]
+    client("sns").subscribe(TopicArn=topic, Protocol="sqs", Endpoint=queue_arn("inbox"),
+                            Attributes={"RawMessageDelivery": "true"})
+
+    events = client("events")
+    events.create_event_bus(Name="shop", Tags=TAGS)
+    events.put_rule(Name="sold", EventBusName="shop", EventPattern=json.dumps({"source": ["shop"]}), Tags=TAGS)
+    target = {"Id": "inbox", "Arn": queue_arn("inbox"), "InputPath": "$.detail"}
+    events.put_targets(Rule="sold", EventBusName="shop", Targets=[target])
+
+    scheduler = client("scheduler")
+    scheduler.create_schedule_group(Name="yearly", Tags=TAGS)
+    scheduler.create_schedule(
+        Name="later", GroupName="yearly", ScheduleExpression="at(2150-01-01T00:00:00)",
+        FlexibleTimeWindow={"Mode": "OFF"},
+        Target={"Arn": queue_arn("inbox"), "RoleArn": role("schedules", "scheduler"), "Input": "sealed ü"})
+
+
+def receive(name, count):
+    """Returns the bodies of the next messages of a queue."""
+    bodies = []
+
+    def complete():
+        answer = client("sqs").receive_message(QueueUrl=queue_url(name), MaxNumberOfMessages=10, WaitTimeSeconds=1)
+        bodies.extend(message["Body"] for message in answer.get("Messages", []))
+        return len(bodies) >= count
+
+    until(f"{name} has delivered {count} messages", complete)
+    return bodies
+
+
+def change():
+    sqs = client("sqs")
+    if not sqs.list_queues().get("QueueUrls"):  # the data of a release without queues
+        return
+    attributes = sqs.get_queue_attributes(QueueUrl=queue_url("orders.fifo"), AttributeNames=["CreatedTimestamp"])
+    if time.time() < int(attributes["Attributes"]["CreatedTimestamp"]) + RETENTION:
+        assert receive("orders.fifo", 2) == ["first", "second ü"]
+    client("sns").publish(TopicArn=f"arn:aws:sns:us-east-1:{ACCOUNT}:news", Message="published")
+    sold = {"EventBusName": "shop", "Source": "shop", "DetailType": "Sold", "Detail": "{}"}
+    client("events").put_events(Entries=[sold])
+    assert sorted(receive("inbox", 2)) == ["published", "{}"]
+    assert client("scheduler").get_schedule(Name="later", GroupName="yearly")["Target"]["Input"] == "sealed ü"
+    client("scheduler").delete_schedule_group(Name="yearly")

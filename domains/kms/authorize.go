@@ -100,8 +100,8 @@ func (s *Service) describeForAuthorization(
 	}
 }
 
-// deliversForTopic reports whether SNS is decrypting a topic's data key to deliver its messages. As in AWS, that needs no
-// statement in the key policy: the publisher was authorized when it generated the data key.
+// deliversForTopic reports whether SNS is decrypting a topic's data key to deliver its messages. As in AWS, that needs
+// no statement in the key policy: the publisher was authorized when it generated the data key.
 func deliversForTopic(call *aws.Call, operation string, request conditions) bool {
 	return operation == api.OpDecrypt &&
 		call.IsService() &&

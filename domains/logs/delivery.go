@@ -39,7 +39,7 @@ func (s *Service) checkDelivery(ctx context.Context, to logsapi.Target) error {
 		return aws.Errorf("AccessDeniedException", "A resource policy denies %s access to the log group.", to.Service)
 	}
 	if err == nil && to.NeedsPolicy && !decision.allowed {
-		return aws.Errorf("AccessDeniedException", "No resource policy allows %s to write to the log group.", to.Service)
+		return aws.Errorf("AccessDeniedException", "No resource policy allows %s to write to the group.", to.Service)
 	}
 	return answer(err)
 }

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// cancelSubject carries the request ID of a long poll that should end, to all daemons. The message needs no signature:
-	// the ID is random, and the poll only returns early.
+	// cancelSubject carries the request ID of a long poll that should end, to all daemons. The message needs no
+	// signature: the ID is random, and the poll only returns early.
 	cancelSubject = "aws.cancel"
 	// A cancellation may overtake its call, so the client repeats it until the daemon responds.
 	cancelAttempts = 4
@@ -49,7 +49,7 @@ func (p *polls) begin(ctx context.Context, requestID string) (context.Context, f
 		end(nil)
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		rest := slices.DeleteFunc(p.byRequest[requestID], func(other *context.CancelCauseFunc) bool { return other == &end })
+		rest := slices.DeleteFunc(p.byRequest[requestID], func(f *context.CancelCauseFunc) bool { return f == &end })
 		p.byRequest[requestID] = rest
 		if len(rest) == 0 {
 			delete(p.byRequest, requestID)
@@ -105,8 +105,8 @@ func (s *Service) performPoll(
 	return nil, kindError, s.visible(ctx, s.logOf(op, call), err)
 }
 
-// forwardCancel returns the context for sending a long poll to another process. When ctx ends, the daemon is told to end
-// the poll. The returned context lasts a little longer, because the response may contain what the handler has taken.
+// forwardCancel returns the context for sending a long poll to another process. When ctx ends, the daemon is told to
+// end the poll. The returned context lasts a little longer, because the response may contain what the handler took.
 func (c *Client) forwardCancel(ctx context.Context, requestID string) (waiting context.Context, stop func()) {
 	waiting, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	forget := context.AfterFunc(ctx, func() {

@@ -23,8 +23,8 @@ import (
 //go:embed awscli.py
 var cliServer string
 
-// cliClient is the program "aws" of Shell's scripts. For some services, version 1 of the CLI prefers Amazon's legacy host
-// names to every configured endpoint, so it gets the endpoint as an argument.
+// cliClient is the program "aws" of Shell's scripts. For some services, version 1 of the CLI prefers Amazon's legacy
+// host names to every configured endpoint, so it gets the endpoint as an argument.
 const cliClient = `#!%s -IS
 import json, os, socket, sys
 legacy = {"docdb", "emr", "health", "neptune", "rds", "sqs"}

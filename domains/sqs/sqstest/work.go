@@ -84,8 +84,8 @@ func (w *Work) Consume(ctx context.Context, queue string, handle sqsapi.Handler)
 		ready, wait, changed := w.claim(queue)
 		for _, e := range ready {
 			handlers.Go(func() {
-				delivery := sqsapi.Delivery{Account: e.Account, Body: e.Body, Attempt: e.attempts, EnqueuedAt: e.enqueued}
-				w.finish(e, handle(ctx, delivery))
+				d := sqsapi.Delivery{Account: e.Account, Body: e.Body, Attempt: e.attempts, EnqueuedAt: e.enqueued}
+				w.finish(e, handle(ctx, d))
 			})
 		}
 		select {

@@ -80,7 +80,7 @@ func sqsQueryShape(original *models.Shape) *models.Shape {
 	return &shape
 }
 
-// sqsElementName returns the name of each element of a list or map: a structure's name, or the member's in the singular.
+// sqsElementName names each element of a list or map: a structure's name, or the member's in the singular.
 func sqsElementName(member string, shape *models.Shape) string {
 	switch {
 	case shape.Type == "list" && shape.Member.Shape.Type == "structure":

@@ -308,7 +308,9 @@ func (g *Gateway) Run(ctx context.Context) error {
 
 func (g *Gateway) serve(ctx context.Context, listener net.Listener) error {
 	server := g.server()
-	server.BaseContext = func(l net.Listener) context.Context { return awsingress.EndPollsWith(listenerContext(l), ctx) }
+	server.BaseContext = func(l net.Listener) context.Context {
+		return awsingress.EndPollsWith(listenerContext(l), ctx)
+	}
 	served := make(chan error, 5)
 	addr := listener.Addr()
 	listener = g.room.Listener(listener)

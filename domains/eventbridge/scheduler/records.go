@@ -56,7 +56,8 @@ type schedule struct {
 	// Target has no Input, and always has a complete RetryPolicy.
 	Target api.Target `json:"target"`
 	// Input is sealed, or empty if the target has none. With a KMSKey, the sealed text is a kmsapi envelope.
-	Input  string `json:"input,omitzero"`
+	// Key rotation finds it by the prefix of its stored name.
+	Input  string `json:"sealed_input,omitzero"`
 	KMSKey string `json:"kms_key,omitzero"`
 }
 

@@ -12,6 +12,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -96,11 +97,18 @@ type note struct {
 // useApplication adds a note, finds it in the list, and reads it through its presigned link as a browser would.
 // It connects to address, whichever host the URL has.
 func (d *deployment) useApplication(t *testing.T, url, address string) {
+	// Requests stay with the appliance that passed the health check: another may learn of the targets later.
+	var appliance atomic.Pointer[string]
 	balancer := clientThatTrusts(t, d.Node.Spinifex("ca", "--acm").Stdout)
 	balancer.Transport.(*http.Transport).DialContext = func(ctx context.Context, network, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, network, address)
+		conn, err := new(net.Dialer).DialContext(ctx, network, *appliance.Load())
+		if err == nil {
+			appliance.Store(new(conn.RemoteAddr().String()))
+		}
+		return conn, err
 	}
 	machinelab.Await(t, func() (bool, string) {
+		appliance.Store(&address)
 		status, body := send(balancer, http.MethodGet, url+"health", "")
 		return status == http.StatusOK, fmt.Sprint(status, " ", body)
 	})

@@ -256,12 +256,16 @@ func TestRefusedRequests(t *testing.T) {
 		{"Bedrock's control", func(q *request) { q.service, q.method, q.path, q.body = "bedrock", "GET", "/foundation-models", "" }, 404, []string{"The operation ListFoundationModels of Bedrock is not supported"}},
 		{"Bedrock's guardrails", func(q *request) { q.service, q.method, q.path, q.body = "bedrock", "GET", "/guardrails/x", "" }, 404, []string{"The operation GetGuardrail of Bedrock is not supported"}},
 		{"EC2", func(q *request) { q.service, q.body = "ec2", "Action=DescribeVpcs&Version=2016-11-15" }, 400, []string{"<Response><Errors><Error><Code>InvalidAction</Code>", "DescribeVpcs of EC2 is not supported", "<RequestID>"}},
-		{"a service without a model", func(q *request) { q.service = "ses" }, 400, []string{"<?xml", "<ErrorResponse>", "<Code>InvalidAction</Code>", "The service 'ses' is not supported"}},
+		{"a service without a model", func(q *request) { q.service = "ses" }, 400, []string{
+			"<?xml", "<ErrorResponse>", "<Code>InvalidAction</Code>", "The service 'ses' is not supported",
+		}},
 		{"a JSON service without a model", func(q *request) {
 			q.service = "kinesis"
 			q.contentType = "application/x-amz-json-1.1"
 			q.header = map[string]string{"X-Amz-Target": "Kinesis_20131202.ListStreams"}
-		}, 400, []string{`"__type":"UnknownOperationException"`, `The service 'kinesis' is not supported by this cloud.`}},
+		}, 400, []string{
+			`"__type":"UnknownOperationException"`, `The service 'kinesis' is not supported by this cloud.`,
+		}},
 		{"S3", func(q *request) { q.service, q.method, q.body = "s3express", "GET", "" }, 400, []string{"<Error><Code>NotImplemented</Code>", "'s3express'"}},
 		{"a service nobody has", func(q *request) { q.service, q.contentType = "no\"such<", "" }, 400, []string{`not supported by this cloud`}},
 	} {

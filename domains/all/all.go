@@ -6,6 +6,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/acm"
 	"github.com/mulgadc/spinifex/domains/admission/quota"
 	"github.com/mulgadc/spinifex/domains/admission/quotaapi"
+	"github.com/mulgadc/spinifex/domains/apigateway"
 	"github.com/mulgadc/spinifex/domains/appscaling"
 	"github.com/mulgadc/spinifex/domains/autoscaling"
 	"github.com/mulgadc/spinifex/domains/autoscaling/policies"
@@ -26,6 +27,12 @@ import (
 	"github.com/mulgadc/spinifex/domains/eventbridge/scheduler"
 	"github.com/mulgadc/spinifex/domains/iam"
 	"github.com/mulgadc/spinifex/domains/kms"
+	"github.com/mulgadc/spinifex/domains/lambda"
+	"github.com/mulgadc/spinifex/domains/lambda/async"
+	"github.com/mulgadc/spinifex/domains/lambda/invoke"
+	"github.com/mulgadc/spinifex/domains/lambda/mappings"
+	"github.com/mulgadc/spinifex/domains/lambda/networks"
+	"github.com/mulgadc/spinifex/domains/lambda/urls"
 	"github.com/mulgadc/spinifex/domains/logs"
 	"github.com/mulgadc/spinifex/domains/machines"
 	"github.com/mulgadc/spinifex/domains/network"
@@ -48,7 +55,9 @@ func Modules() domainapi.Modules {
 	modules := domainapi.Modules{
 		acm.Module(),
 		alarms.Module(),
+		apigateway.Module(),
 		appscaling.Module(),
+		async.Module(),
 		autoscaling.Module(),
 		ceph.Module(),
 		cloudmap.Module(),
@@ -62,10 +71,14 @@ func Modules() domainapi.Modules {
 		elbv2.Module(),
 		eventbridge.Module(),
 		iam.Module(),
+		invoke.Module(),
 		kms.Module(),
+		lambda.Module(),
 		logs.Module(),
 		machines.Module(),
+		mappings.Module(),
 		network.Module(),
+		networks.Module(),
 		ochre.Module(),
 		quota.Module(),
 		policies.Module(),
@@ -79,6 +92,7 @@ func Modules() domainapi.Modules {
 		sqs.Module(),
 		ssm.Module(),
 		sts.Module(),
+		urls.Module(),
 	}
 	return append(modules, tagging.Module(modules.Taggable()))
 }

@@ -120,6 +120,7 @@ type Config struct {
 	SNS     SNS
 
 	CloudWatch CloudWatch
+	Lambda     Lambda
 	RDS        RDS
 	Telemetry  struct {
 		Listen string

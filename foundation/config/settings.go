@@ -43,7 +43,8 @@ type setting struct {
 // for us-east-1 whatever their region is: with this default, one region serves everything.
 func settings() []setting {
 	return slices.Concat(nodeSettings(), objectsSettings(), rdsSettings(), taskSettings(), machineSettings(),
-		eksSettings(), elbv2Settings(), ochreSettings(), cephSettings(), snsSettings(), cloudWatchSettings())
+		eksSettings(), elbv2Settings(), ochreSettings(), cephSettings(), snsSettings(), cloudWatchSettings(),
+		lambdaSettings())
 }
 
 func nodeSettings() []setting {

@@ -25,6 +25,10 @@ import (
 	"github.com/mulgadc/spinifex/domains/eventbridge"
 	"github.com/mulgadc/spinifex/domains/eventbridge/scheduler"
 	"github.com/mulgadc/spinifex/domains/iam"
+	"github.com/mulgadc/spinifex/domains/lambda"
+	"github.com/mulgadc/spinifex/domains/lambda/invoke"
+	"github.com/mulgadc/spinifex/domains/lambda/mappings"
+	"github.com/mulgadc/spinifex/domains/lambda/networks"
 	"github.com/mulgadc/spinifex/domains/logs"
 	"github.com/mulgadc/spinifex/domains/machines"
 	"github.com/mulgadc/spinifex/domains/network"
@@ -32,6 +36,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/rds"
 	"github.com/mulgadc/spinifex/domains/route53"
 	"github.com/mulgadc/spinifex/domains/s3"
+	"github.com/mulgadc/spinifex/domains/secretsmanager"
 	"github.com/mulgadc/spinifex/domains/sqs"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/election"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
@@ -47,35 +52,40 @@ import (
 // its role. ARCHITECTURE.md shows this struct.
 type daemonLocks struct {
 	// The daemon role.
-	acm             *kvsync.Lease
-	alarms          *kvsync.Lease
-	appScaling      *kvsync.Lease
-	backup          *kvsync.Lease
-	ceph            *kvsync.Lease
-	cloudMap        *kvsync.Lease
-	dns             *kvsync.Lease
-	ec2             *kvsync.Lease
-	ecr             *kvsync.Lease
-	ecs             *kvsync.Lease
-	eks             *kvsync.LeaseGroup // with leases for each Kubernetes cluster
-	elbv2           *kvsync.Lease
-	eventBridge     *kvsync.Lease
-	iamAccounts     *kvsync.Lease
-	logs            *kvsync.Lease
-	machinesMonitor *kvsync.Lease
-	machinesSweep   *kvsync.Lease
-	markers         *kvsync.Lease
-	objectsScrub    *kvsync.Lease
-	ochre           *kvsync.Lease
-	rds             *kvsync.Lease
-	route53Realize  *kvsync.Lease
-	route53Verify   *kvsync.Lease
-	s3              *kvsync.Lease
-	scalingGroups   *kvsync.Lease
-	scalingPolicies *kvsync.Lease
-	scheduler       *kvsync.Lease
-	series          *kvsync.Lease
-	sqs             *kvsync.LeaseGroup // with a lease for each log of messages
+	acm               *kvsync.Lease
+	alarms            *kvsync.Lease
+	appScaling        *kvsync.Lease
+	backup            *kvsync.Lease
+	ceph              *kvsync.Lease
+	cloudMap          *kvsync.Lease
+	dns               *kvsync.Lease
+	ec2               *kvsync.Lease
+	ecr               *kvsync.Lease
+	ecs               *kvsync.Lease
+	eks               *kvsync.LeaseGroup // with leases for each Kubernetes cluster
+	elbv2             *kvsync.Lease
+	eventBridge       *kvsync.Lease
+	iamAccounts       *kvsync.Lease
+	lambdaConcurrency *kvsync.Lease
+	lambdaFunctions   *kvsync.Lease
+	lambdaMappings    *kvsync.Lease
+	lambdaNetworks    *kvsync.Lease
+	logs              *kvsync.Lease
+	machinesMonitor   *kvsync.Lease
+	machinesSweep     *kvsync.Lease
+	markers           *kvsync.Lease
+	objectsScrub      *kvsync.Lease
+	ochre             *kvsync.Lease
+	rds               *kvsync.Lease
+	route53Realize    *kvsync.Lease
+	route53Verify     *kvsync.Lease
+	s3                *kvsync.Lease
+	scalingGroups     *kvsync.Lease
+	scalingPolicies   *kvsync.Lease
+	scheduler         *kvsync.Lease
+	secretRotation    *kvsync.Lease
+	series            *kvsync.Lease
+	sqs               *kvsync.LeaseGroup // with a lease for each log of messages
 
 	// The gateway role.
 	quota *kvsync.Lease
@@ -111,6 +121,10 @@ func newDaemonLocks(store kvsync.KVStore, nodeName string, roles []node.Role, tt
 	l.elbv2 = newLease(node.RoleDaemon, elbv2.LeaseKey)
 	l.eventBridge = newLease(node.RoleDaemon, eventbridge.LeaseKey)
 	l.iamAccounts = newLease(node.RoleDaemon, iam.AccountsLeaseKey)
+	l.lambdaConcurrency = newLease(node.RoleDaemon, invoke.LeaseKey)
+	l.lambdaFunctions = newLease(node.RoleDaemon, lambda.LeaseKey)
+	l.lambdaMappings = newLease(node.RoleDaemon, mappings.LeaseKey)
+	l.lambdaNetworks = newLease(node.RoleDaemon, networks.LeaseKey)
 	l.logs = newLease(node.RoleDaemon, logs.LeaseKey)
 	l.machinesMonitor = newLease(node.RoleDaemon, machines.MonitorLeaseKey)
 	l.machinesSweep = newLease(node.RoleDaemon, machines.SweepLeaseKey)
@@ -124,6 +138,7 @@ func newDaemonLocks(store kvsync.KVStore, nodeName string, roles []node.Role, tt
 	l.scalingGroups = newLease(node.RoleDaemon, autoscaling.LeaseKey)
 	l.scalingPolicies = newLease(node.RoleDaemon, policies.LeaseKey)
 	l.scheduler = newLease(node.RoleDaemon, scheduler.LeaseKey)
+	l.secretRotation = newLease(node.RoleDaemon, secretsmanager.LeaseKey)
 	l.series = newLease(node.RoleDaemon, series.LeaseKey)
 	l.quota = newLease(node.RoleAWSGW, quota.ReconcileLeaseKey)
 	l.vpcd = newLease(node.RoleVPCD, network.ReconcileLeaseKey)

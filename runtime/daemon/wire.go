@@ -93,6 +93,7 @@ type sharedServices struct {
 	ecr       *ecr.Service
 	ochre     *ochre.Service
 	logs      *logs.Service // nil without a daemon
+	functionServices
 }
 
 // wireShared builds the shared services of a process with a daemon or a gateway.
@@ -116,6 +117,7 @@ func (w *wiring) wireShared() {
 		engines.Local.Drained = p.drain.IsDrained
 	}
 	w.ochre = ochre.Wire(host, w.locks.ochre, p.domains.logWriter, w.s3, engines)
+	w.wireSharedFunctions()
 }
 
 // hostedServices returns the parts of services that run in the gateway.
@@ -127,6 +129,7 @@ func (w *wiring) hostedServices() []hosted.Service {
 		w.ochre.Hosted(),
 		w.s3.Hosted(),
 	}
+	parts = append(parts, w.hostedFunctions()...)
 	for _, module := range w.p.domains.modules {
 		if module.Gateway != nil {
 			parts = append(parts, module.Gateway(w.host))
@@ -143,7 +146,7 @@ func (w *wiring) wireServices(ctx context.Context) (domainapi.Domains, error) {
 	}
 	stages := []func() error{
 		w.wireBase, w.wireMetrics, w.wireCeph, w.wireCompute, w.wireWorkloads, w.wireMessaging, w.wireScaling,
-		w.wireNames,
+		w.wireFunctions, w.wireNames,
 	}
 	for _, stage := range stages {
 		if err := stage(); err != nil {

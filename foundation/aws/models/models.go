@@ -265,6 +265,7 @@ type Entry struct {
 func Catalogue() []Entry {
 	return []Entry{
 		{"acm", "acm"},
+		{"apigatewayv2", "apigateway"},
 		{"application-autoscaling", "application-autoscaling"},
 		{"autoscaling", "autoscaling"},
 		{"bedrock", "bedrock"},
@@ -280,6 +281,7 @@ func Catalogue() []Entry {
 		{"events", "events"},
 		{"iam", "iam"},
 		{"kms", "kms"},
+		{"lambda", "lambda"},
 		{"logs", "logs"},
 		{"rds", "rds"},
 		{"resourcegroupstaggingapi", "tagging"},

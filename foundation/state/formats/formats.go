@@ -41,6 +41,8 @@ const (
 	ExtendedSettings Feature = "extended-settings"
 	// FramedBlobs stores blobs in chunks with checksums.
 	FramedBlobs Feature = "framed-blobs"
+	// Functions stores Lambda functions and HTTP APIs, and lets other services' records name functions.
+	Functions Feature = "functions"
 	// KeyRotation lets the cloud have several sealing keys and certificate authorities.
 	KeyRotation Feature = "key-rotation"
 	// KMS stores KMS keys, and lets other services' records be encrypted with them.
@@ -83,6 +85,7 @@ func Supported() []Feature {
 		EventOutbox,
 		ExtendedSettings,
 		FramedBlobs,
+		Functions,
 		KeyRotation,
 		KMS,
 		Monitoring,

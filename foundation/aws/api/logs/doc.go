@@ -42,6 +42,9 @@
 //   - PutQueryDefinition
 //   - DescribeQueryDefinitions
 //   - DeleteQueryDefinition
+//   - PutSubscriptionFilter
+//   - DescribeSubscriptionFilters
+//   - DeleteSubscriptionFilter
 package logs
 
 // Service is the service's name in a SigV4 credential scope.
@@ -95,6 +98,9 @@ const (
 	OpPutQueryDefinition            = "PutQueryDefinition"
 	OpDescribeQueryDefinitions      = "DescribeQueryDefinitions"
 	OpDeleteQueryDefinition         = "DeleteQueryDefinition"
+	OpPutSubscriptionFilter         = "PutSubscriptionFilter"
+	OpDescribeSubscriptionFilters   = "DescribeSubscriptionFilters"
+	OpDeleteSubscriptionFilter      = "DeleteSubscriptionFilter"
 )
 
 // Operations returns the names of the operations that have types here.
@@ -140,5 +146,8 @@ func Operations() []string {
 		OpPutQueryDefinition,
 		OpDescribeQueryDefinitions,
 		OpDeleteQueryDefinition,
+		OpPutSubscriptionFilter,
+		OpDescribeSubscriptionFilters,
+		OpDeleteSubscriptionFilter,
 	}
 }

@@ -46,6 +46,20 @@ func DeliverySourceStatusReasonValues() []string {
 	}
 }
 
+// Values of Distribution.
+const (
+	DistributionRandom      = "Random"
+	DistributionByLogStream = "ByLogStream"
+)
+
+// DistributionValues returns the values of Distribution.
+func DistributionValues() []string {
+	return []string{
+		DistributionRandom,
+		DistributionByLogStream,
+	}
+}
+
 // Values of EntityRejectionErrorType.
 const (
 	EntityRejectionErrorTypeInvalidEntity           = "InvalidEntity"

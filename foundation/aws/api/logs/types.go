@@ -86,6 +86,14 @@ type DeleteRetentionPolicyRequest struct {
 	LogGroupName *string `json:"logGroupName,omitzero"`
 }
 
+// DeleteSubscriptionFilterRequest belongs to DeleteSubscriptionFilter.
+type DeleteSubscriptionFilterRequest struct {
+	// required; length 1 to 512
+	FilterName *string `json:"filterName,omitzero"`
+	// required; length 1 to 512
+	LogGroupName *string `json:"logGroupName,omitzero"`
+}
+
 // DeliverySource is part of DescribeDeliverySourcesResponse, GetDeliverySourceResponse, PutDeliverySourceResponse.
 type DeliverySource struct {
 	Arn                         *string           `json:"arn,omitzero"`
@@ -249,6 +257,25 @@ type DescribeResourcePoliciesResponse struct {
 	// length at least 1
 	NextToken        *string          `json:"nextToken,omitzero"`
 	ResourcePolicies []ResourcePolicy `json:"resourcePolicies,omitzero"`
+}
+
+// DescribeSubscriptionFiltersRequest belongs to DescribeSubscriptionFilters.
+type DescribeSubscriptionFiltersRequest struct {
+	// length 1 to 512
+	FilterNamePrefix *string `json:"filterNamePrefix,omitzero"`
+	// value 1 to 50
+	Limit *int32 `json:"limit,omitzero"`
+	// required; length 1 to 512
+	LogGroupName *string `json:"logGroupName,omitzero"`
+	// length at least 1
+	NextToken *string `json:"nextToken,omitzero"`
+}
+
+// DescribeSubscriptionFiltersResponse belongs to DescribeSubscriptionFilters.
+type DescribeSubscriptionFiltersResponse struct {
+	// length at least 1
+	NextToken           *string              `json:"nextToken,omitzero"`
+	SubscriptionFilters []SubscriptionFilter `json:"subscriptionFilters,omitzero"`
 }
 
 // DisassociateKmsKeyRequest belongs to DisassociateKmsKey.
@@ -645,6 +672,26 @@ type PutRetentionPolicyRequest struct {
 	RetentionInDays *int32 `json:"retentionInDays,omitzero"`
 }
 
+// PutSubscriptionFilterRequest belongs to PutSubscriptionFilter.
+type PutSubscriptionFilterRequest struct {
+	ApplyOnTransformedLogs *bool `json:"applyOnTransformedLogs,omitzero"`
+	// required; length at least 1
+	DestinationArn *string `json:"destinationArn,omitzero"`
+	// one of the values of Distribution
+	Distribution     *string  `json:"distribution,omitzero"`
+	EmitSystemFields []string `json:"emitSystemFields,omitzero"`
+	// length 0 to 2000
+	FieldSelectionCriteria *string `json:"fieldSelectionCriteria,omitzero"`
+	// required; length 1 to 512
+	FilterName *string `json:"filterName,omitzero"`
+	// required; length 0 to 1024
+	FilterPattern *string `json:"filterPattern,omitzero"`
+	// required; length 1 to 512
+	LogGroupName *string `json:"logGroupName,omitzero"`
+	// length at least 1
+	RoleArn *string `json:"roleArn,omitzero"`
+}
+
 // QueryCompileError is part of MalformedQueryException.
 type QueryCompileError struct {
 	Location *QueryCompileErrorLocation `json:"location,omitzero"`
@@ -787,6 +834,28 @@ type StopQueryRequest struct {
 // StopQueryResponse belongs to StopQuery.
 type StopQueryResponse struct {
 	Success *bool `json:"success,omitzero"`
+}
+
+// SubscriptionFilter is part of DescribeSubscriptionFiltersResponse.
+type SubscriptionFilter struct {
+	ApplyOnTransformedLogs *bool `json:"applyOnTransformedLogs,omitzero"`
+	// value at least 0
+	CreationTime *int64 `json:"creationTime,omitzero"`
+	// length at least 1
+	DestinationArn *string `json:"destinationArn,omitzero"`
+	// one of the values of Distribution
+	Distribution     *string  `json:"distribution,omitzero"`
+	EmitSystemFields []string `json:"emitSystemFields,omitzero"`
+	// length 0 to 2000
+	FieldSelectionCriteria *string `json:"fieldSelectionCriteria,omitzero"`
+	// length 1 to 512
+	FilterName *string `json:"filterName,omitzero"`
+	// length 0 to 1024
+	FilterPattern *string `json:"filterPattern,omitzero"`
+	// length 1 to 512
+	LogGroupName *string `json:"logGroupName,omitzero"`
+	// length at least 1
+	RoleArn *string `json:"roleArn,omitzero"`
 }
 
 // TagLogGroupRequest belongs to TagLogGroup.

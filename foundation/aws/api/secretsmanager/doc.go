@@ -20,6 +20,8 @@
 //   - GetRandomPassword
 //   - TagResource
 //   - UntagResource
+//   - RotateSecret
+//   - CancelRotateSecret
 package secretsmanager
 
 // Service is the service's name in a SigV4 credential scope.
@@ -51,6 +53,8 @@ const (
 	OpGetRandomPassword        = "GetRandomPassword"
 	OpTagResource              = "TagResource"
 	OpUntagResource            = "UntagResource"
+	OpRotateSecret             = "RotateSecret"
+	OpCancelRotateSecret       = "CancelRotateSecret"
 )
 
 // Operations returns the names of the operations that have types here.
@@ -74,5 +78,7 @@ func Operations() []string {
 		OpGetRandomPassword,
 		OpTagResource,
 		OpUntagResource,
+		OpRotateSecret,
+		OpCancelRotateSecret,
 	}
 }

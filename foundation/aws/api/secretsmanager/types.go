@@ -32,6 +32,22 @@ type BatchGetSecretValueResponse struct {
 	SecretValues []SecretValueEntry `json:"SecretValues,omitzero"`
 }
 
+// CancelRotateSecretRequest belongs to CancelRotateSecret.
+type CancelRotateSecretRequest struct {
+	// required; length 1 to 2048
+	SecretId *string `json:"SecretId,omitzero"`
+}
+
+// CancelRotateSecretResponse belongs to CancelRotateSecret.
+type CancelRotateSecretResponse struct {
+	// length 20 to 2048
+	ARN *string `json:"ARN,omitzero"`
+	// length 1 to 256
+	Name *string `json:"Name,omitzero"`
+	// length 32 to 64
+	VersionId *string `json:"VersionId,omitzero"`
+}
+
 // CreateSecretRequest belongs to CreateSecret.
 type CreateSecretRequest struct {
 	// number at least 1
@@ -136,7 +152,7 @@ type DescribeSecretResponse struct {
 	VersionIdsToStages map[string][]string `json:"VersionIdsToStages,omitzero"`
 }
 
-// ExternalSecretRotationMetadataItem is part of DescribeSecretResponse, SecretListEntry.
+// ExternalSecretRotationMetadataItem is part of DescribeSecretResponse, RotateSecretRequest, SecretListEntry.
 type ExternalSecretRotationMetadataItem struct {
 	// length 1 to 256
 	Key *string `json:"Key,omitzero"`
@@ -339,7 +355,32 @@ type RestoreSecretResponse struct {
 	Name *string `json:"Name,omitzero"`
 }
 
-// RotationRulesType is part of DescribeSecretResponse, SecretListEntry.
+// RotateSecretRequest belongs to RotateSecret.
+type RotateSecretRequest struct {
+	// length 32 to 64
+	ClientRequestToken             *string                              `json:"ClientRequestToken,omitzero"`
+	ExternalSecretRotationMetadata []ExternalSecretRotationMetadataItem `json:"ExternalSecretRotationMetadata,omitzero"`
+	// length 20 to 2048
+	ExternalSecretRotationRoleArn *string `json:"ExternalSecretRotationRoleArn,omitzero"`
+	RotateImmediately             *bool   `json:"RotateImmediately,omitzero"`
+	// length 0 to 2048
+	RotationLambdaARN *string            `json:"RotationLambdaARN,omitzero"`
+	RotationRules     *RotationRulesType `json:"RotationRules,omitzero"`
+	// required; length 1 to 2048
+	SecretId *string `json:"SecretId,omitzero"`
+}
+
+// RotateSecretResponse belongs to RotateSecret.
+type RotateSecretResponse struct {
+	// length 20 to 2048
+	ARN *string `json:"ARN,omitzero"`
+	// length 1 to 256
+	Name *string `json:"Name,omitzero"`
+	// length 32 to 64
+	VersionId *string `json:"VersionId,omitzero"`
+}
+
+// RotationRulesType is part of DescribeSecretResponse, RotateSecretRequest, SecretListEntry.
 type RotationRulesType struct {
 	// value 1 to 1000
 	AutomaticallyAfterDays *int64 `json:"AutomaticallyAfterDays,omitzero"`

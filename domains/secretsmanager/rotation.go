@@ -1,0 +1,4 @@
+package secretsmanager
+
+// LeaseKey elects the node that rotates secrets.
+const LeaseKey = "secrets.rotate"

@@ -1,0 +1,44 @@
+package daemon
+
+import (
+	"github.com/mulgadc/spinifex/domains/apigateway"
+	"github.com/mulgadc/spinifex/domains/lambda"
+	"github.com/mulgadc/spinifex/domains/lambda/async"
+	"github.com/mulgadc/spinifex/domains/lambda/invoke"
+	"github.com/mulgadc/spinifex/domains/lambda/mappings"
+	"github.com/mulgadc/spinifex/domains/lambda/networks"
+	"github.com/mulgadc/spinifex/domains/lambda/urls"
+	"github.com/mulgadc/spinifex/foundation/aws/hosted"
+)
+
+// functionServices are the parts of Lambda and API Gateway that run in both the daemon and the gateway.
+type functionServices struct {
+	functions    *lambda.Service
+	asyncEvents  *async.Service
+	invocations  *invoke.Service
+	functionURLs *urls.Service
+	httpAPIs     *apigateway.Service
+}
+
+func (w *wiring) wireSharedFunctions() {
+	host := w.host
+	w.functions = lambda.New(host, w.locks.lambdaFunctions)
+	w.asyncEvents = async.New(host, w.functions.Catalog())
+	w.invocations = invoke.New(host, w.locks.lambdaConcurrency, w.functions, w.asyncEvents.Queue())
+	w.functionURLs = urls.New(host, w.functions, w.invocations.Invoker())
+	w.httpAPIs = apigateway.New(host)
+}
+
+func (w *wiring) hostedFunctions() []hosted.Service {
+	return []hosted.Service{w.functions.Hosted(), w.invocations.Hosted(), w.functionURLs.Hosted(), w.httpAPIs.Hosted()}
+}
+
+// wireFunctions adds Lambda and API Gateway.
+func (w *wiring) wireFunctions() error {
+	host, catalog, invoker := w.host, w.functions.Catalog(), w.invocations.Invoker()
+	interfaces := networks.Wire(host, w.locks.lambdaNetworks, networks.Deps{Functions: w.functions})
+	w.add(interfaces.Domain(), w.functions.Domain(), w.invocations.Domain())
+	w.add(w.asyncEvents.Domain(w.work, invoker), mappings.Wire(host, w.locks.lambdaMappings, catalog, invoker).Domain())
+	w.add(w.functionURLs.Domain(), w.httpAPIs.Domain())
+	return nil
+}

@@ -1,0 +1,2 @@
+// Package network gives each sandbox of a function a network namespace of its own.
+package network

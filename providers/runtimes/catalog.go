@@ -1,0 +1,36 @@
+package runtimes
+
+import "slices"
+
+// Provided is the runtime of functions that bring their own bootstrap program.
+const Provided = "provided.al2023"
+
+// Bootstrap starts every runtime. AWS's own images have it at the same path.
+const Bootstrap = "/var/runtime/bootstrap"
+
+// Names returns the names of the built-in runtimes.
+func Names() []string {
+	return []string{"nodejs22.x", "nodejs24.x", Provided, "python3.12", "python3.13", "python3.14"}
+}
+
+// Has reports whether a runtime is built in.
+func Has(name string) bool { return slices.Contains(Names(), name) }
+
+// BasePackages returns the Debian packages of the layer that all runtimes share.
+func BasePackages() []string { return []string{"ca-certificates", "libstdc++6", "netbase", "tzdata"} }
+
+// environment returns the variables that AWS sets for a runtime, whatever the function is.
+func environment(name string) []string {
+	env := []string{
+		"LANG=en_US.UTF-8",
+		"TZ=:UTC",
+		"PATH=/var/lang/bin:/usr/local/bin:/usr/bin/:/bin:/opt/bin",
+		"LD_LIBRARY_PATH=/var/lang/lib:/lib64:/usr/lib64:/var/runtime:/var/runtime/lib:/var/task:/var/task/lib:/opt/lib",
+		"LAMBDA_TASK_ROOT=/var/task",
+		"LAMBDA_RUNTIME_DIR=/var/runtime",
+	}
+	if name != Provided {
+		env = append(env, "AWS_EXECUTION_ENV=AWS_Lambda_"+name)
+	}
+	return env
+}

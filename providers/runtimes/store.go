@@ -1,0 +1,95 @@
+package runtimes
+
+import (
+	"context"
+	"crypto/sha256"
+	"embed"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/providers/machine"
+	"github.com/mulgadc/spinifex/providers/machine/image"
+)
+
+//go:embed files
+var embedded embed.FS
+
+// Runtime is what a sandbox runs. Its directories must not be changed.
+type Runtime struct {
+	// Key identifies the content of Layers.
+	Key string
+	// Layers are at least two directories of an overlay, lowest first. Their files belong to root. They contain the
+	// mount points /var/task, /opt, /tmp, /proc, /sys and /dev.
+	Layers []string
+	// Command reads _HANDLER and AWS_LAMBDA_RUNTIME_API, and starts in /var/task.
+	Command []string
+	// Env has entries such as "PATH=...". The function's own variables override them.
+	Env []string
+}
+
+// Options are the dependencies of a Store.
+type Options struct {
+	Cache *image.Cache
+	// Base returns the root file system of BasePackages.
+	Base func(ctx context.Context, tell func(step string)) (machine.Image, error)
+	// Used is called with a key of Cache before each use, so that the garbage collector keeps the entry.
+	Used func(key string)
+	// Settings name the mirrors.
+	Settings config.Lambda
+}
+
+// Store finds and builds runtimes. It is safe for concurrent use, also by several processes.
+type Store struct{ opts Options }
+
+// NewStore returns a Store. It does no I/O.
+func NewStore(opts Options) *Store { return &Store{opts} }
+
+// Get returns a built-in runtime. It is cheap if the runtime is in the cache, so call it for each new sandbox.
+// Otherwise one caller builds the runtime, which can take minutes and ends with that caller's ctx. A build that fails
+// leaves nothing behind. tell receives its steps, and may be nil.
+func (s *Store) Get(ctx context.Context, name string, tell func(step string)) (*Runtime, error) {
+	if !Has(name) {
+		return nil, fmt.Errorf("unknown runtime %.80q: expected one of %s", name, strings.Join(Names(), ", "))
+	}
+	if tell == nil {
+		tell = func(string) {}
+	}
+	base, err := s.opts.Base(ctx, tell)
+	if err != nil {
+		return nil, fmt.Errorf("build runtime %s: %w", name, err)
+	}
+	key := Key(name)
+	s.opts.Used(key)
+	own, err := s.opts.Cache.Install(ctx, key, func(root string) error { return build(root, name) })
+	if err != nil {
+		return nil, fmt.Errorf("build runtime %s: %w", name, err)
+	}
+	layers := []string{base.Root, own.Root}
+	return &Runtime{Key: key, Layers: layers, Command: []string{Bootstrap}, Env: environment(name)}, nil
+}
+
+// Key returns the cache key of a runtime's own layer.
+func Key(name string) string {
+	sum := sha256.Sum256([]byte(name))
+	return fmt.Sprintf("runtime-%s-%x", name, sum[:8])
+}
+
+func build(root, name string) error {
+	if name != Provided {
+		return errors.New("no packages are pinned for it")
+	}
+	for _, dir := range []string{"var/task", "var/runtime", "opt", "tmp", "proc", "sys", "dev"} {
+		if err := os.MkdirAll(filepath.Join(root, dir), 0o755); err != nil {
+			return err
+		}
+	}
+	script, err := embedded.ReadFile("files/provided.sh")
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(root, Bootstrap), script, 0o755)
+}

@@ -29,6 +29,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/kms"
 	"github.com/mulgadc/spinifex/domains/lambda"
 	"github.com/mulgadc/spinifex/domains/lambda/async"
+	"github.com/mulgadc/spinifex/domains/lambda/execution"
 	"github.com/mulgadc/spinifex/domains/lambda/invoke"
 	"github.com/mulgadc/spinifex/domains/lambda/mappings"
 	"github.com/mulgadc/spinifex/domains/lambda/networks"
@@ -70,6 +71,7 @@ func Modules() domainapi.Modules {
 		eks.Module(),
 		elbv2.Module(),
 		eventbridge.Module(),
+		execution.Module(),
 		iam.Module(),
 		invoke.Module(),
 		kms.Module(),

@@ -4,6 +4,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/apigateway"
 	"github.com/mulgadc/spinifex/domains/lambda"
 	"github.com/mulgadc/spinifex/domains/lambda/async"
+	"github.com/mulgadc/spinifex/domains/lambda/execution"
 	"github.com/mulgadc/spinifex/domains/lambda/invoke"
 	"github.com/mulgadc/spinifex/domains/lambda/mappings"
 	"github.com/mulgadc/spinifex/domains/lambda/networks"
@@ -38,6 +39,14 @@ func (w *wiring) wireFunctions() error {
 	host, catalog, invoker := w.host, w.functions.Catalog(), w.invocations.Invoker()
 	interfaces := networks.Wire(host, w.locks.lambdaNetworks, networks.Deps{Functions: w.functions})
 	w.add(interfaces.Domain(), w.functions.Domain(), w.invocations.Domain())
+	launches := execution.New(host, execution.Deps{
+		Catalog:  catalog,
+		Networks: interfaces.Networks(),
+		Sessions: w.sessions,
+		Images:   w.ecr,
+		Logs:     w.logs,
+	})
+	w.add(launches.Domain())
 	w.add(w.asyncEvents.Domain(w.work, invoker), mappings.Wire(host, w.locks.lambdaMappings, catalog, invoker).Domain())
 	w.add(w.functionURLs.Domain(), w.httpAPIs.Domain())
 	return nil

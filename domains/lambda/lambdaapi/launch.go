@@ -3,6 +3,8 @@ package lambdaapi
 import (
 	"context"
 	"time"
+
+	"github.com/mulgadc/spinifex/domains/ecr/ecrapi"
 )
 
 // Cloud is what a node's sandboxes need from the daemons.
@@ -11,7 +13,7 @@ type Cloud interface {
 	// or a temporary failure. Sandboxes of one revision may share a Launch for a minute.
 	Launch(ctx context.Context, ref VersionRef) (*Launch, error)
 	// PutLogs stores at most MaxLogBytes as the execution role, and creates the group and the stream. It drops lines that
-	// the role may not write, as AWS does. After an error, the caller may try again.
+	// the role may not write, as AWS does. After an error, the caller may send the same Logs again.
 	PutLogs(ctx context.Context, logs Logs) error
 }
 
@@ -30,16 +32,10 @@ type Launch struct {
 	Expires time.Time `json:"expires"`
 	// LogTicket goes into Logs.
 	LogTicket string `json:"log_ticket"`
-	// Registry is set for a container image.
-	Registry *Registry `json:"registry,omitzero"`
+	// Image is set for a container image. The node reads it from the object store.
+	Image *ecrapi.Image `json:"image,omitzero"`
 	// Network is how the node attaches the sandbox.
 	Network Network `json:"network,omitzero"`
-}
-
-// Registry has the credentials with which a node pulls a function's image.
-type Registry struct {
-	User     string `json:"user"`
-	Password string `json:"password"`
 }
 
 // Logs are lines of one sandbox.

@@ -59,6 +59,8 @@ type Options struct {
 	// Mounts are served beside the operations, and BodyLimits raise the body limit of services by signing name.
 	Mounts     []hosted.Mount
 	BodyLimits map[string]int64
+	// Sites are served under their own host names.
+	Sites Sites
 	// Lookup finds access keys, as for sigv4.Options; required with Mounts.
 	Lookup func(ctx context.Context, accessKeyID, sessionToken string) (*sigv4.Credentials, error)
 	// StallTimeout is how long an upload or a download may make no progress; 1 minute.
@@ -177,6 +179,10 @@ func newPipeline(opts Options) (*Pipeline, error) {
 func (p *Pipeline) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if bucket, ok := p.websiteOf(r); ok {
 		p.serveWebsite(w, r, bucket)
+		return
+	}
+	if visit, ok := p.siteOf(r); ok {
+		p.serveSite(w, r, visit)
 		return
 	}
 	p.sandbox(w, r)

@@ -5,6 +5,8 @@ import (
 	"strings"
 )
 
+const sandboxPolicy = "sandbox allow-downloads allow-forms allow-modals allow-popups allow-scripts"
+
 // sandbox gives what a browser loads from the gateway's own host an origin of its own. Otherwise a page that somebody
 // has stored in a bucket would share the console's, and could act as whoever is signed in. A bucket's host needs none.
 func (p *Pipeline) sandbox(w http.ResponseWriter, r *http.Request) {
@@ -12,6 +14,6 @@ func (p *Pipeline) sandbox(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if _, s3 := p.s3Host(r.Host); !s3 {
-		w.Header().Set("Content-Security-Policy", "sandbox allow-downloads allow-forms allow-modals allow-popups allow-scripts")
+		w.Header().Set("Content-Security-Policy", sandboxPolicy)
 	}
 }

@@ -12,6 +12,7 @@ type Service struct {
 	// Operations may be all of the service's: the gateway takes those with InGateway.
 	Operations []aws.Operation
 	Mounts     []Mount
+	Sites      []Site
 	// BodyLimits raise the most bytes that the body of an operation may have, by signing name.
 	BodyLimits map[string]int64
 	// Loops run as long as the gateway, by name.

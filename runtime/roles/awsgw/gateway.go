@@ -87,6 +87,8 @@ type Options struct {
 	// Mounts are served beside the operations, and BodyLimits raise the body limit of services by signing name.
 	Mounts     []hosted.Mount
 	BodyLimits map[string]int64
+	// Sites are served under their own host names.
+	Sites awsingress.Sites
 	// AuditData also keeps the events of calls that change objects.
 	AuditData bool
 	// Endpoint finds the VPC endpoint that a call has come through; nil serves none.
@@ -178,7 +180,7 @@ func New(opts Options) (*Gateway, error) {
 		Operations: opts.Operations, Verifier: verifier, Authorize: opts.Authorize, Dispatcher: dispatcher,
 		Region: opts.Region, Endpoint: opts.Endpoint, Throttle: opts.Throttle, Audit: opts.Audit, Meter: opts.Meter, Log: opts.Log,
 		Mounts: opts.Mounts, BodyLimits: opts.BodyLimits, Lookup: opts.Lookup, MaxRequests: opts.MaxRequests,
-		S3: opts.S3, AuditData: opts.AuditData, Ready: func() error { return g.ready(client) },
+		Sites: opts.Sites, S3: opts.S3, AuditData: opts.AuditData, Ready: func() error { return g.ready(client) },
 	})
 	if err != nil {
 		return nil, fmt.Errorf("awsgw: %w", err)
@@ -315,7 +317,7 @@ func (g *Gateway) serve(ctx context.Context, listener net.Listener) error {
 	addr := listener.Addr()
 	listener = g.room.Listener(listener)
 	if secure(addr) {
-		listener = newCertificates(g.opts.CA, g.opts.Node, g.opts.Names).listener(listener)
+		listener = g.withTLS(listener, g.opts.Names)
 	}
 	listeners := append([]net.Listener{listener}, g.takeHTTPS()...)
 	if websites := g.listenWebsites(ctx); websites != nil {
@@ -330,7 +332,7 @@ func (g *Gateway) serve(ctx context.Context, listener net.Listener) error {
 			}
 			endpoints = g.room.Listener(endpoints)
 			if https {
-				endpoints = newCertificates(g.opts.CA, g.opts.Node, g.opts.EndpointNames).listener(endpoints)
+				endpoints = g.withTLS(endpoints, g.opts.EndpointNames)
 			}
 			listeners = append(listeners, endpoints)
 		}

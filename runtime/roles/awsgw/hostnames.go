@@ -8,7 +8,9 @@ import (
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/eks/issuer"
 	"github.com/mulgadc/spinifex/foundation/apinames"
+	"github.com/mulgadc/spinifex/foundation/aws/hosted"
 	"github.com/mulgadc/spinifex/foundation/config"
+	awsingress "github.com/mulgadc/spinifex/ingress/aws"
 )
 
 // ServiceLabels returns the names below REGION.BASE_DOMAIN that lead to the gateway's own port.
@@ -17,12 +19,13 @@ func ServiceLabels(signingNames []string) []string {
 }
 
 // HTTPSLabels returns the names below REGION.BASE_DOMAIN that clients use on port 443: the API with its buckets and
-// account IDs, the registries, the issuer of the Kubernetes clusters, and S3's websites.
+// account IDs, the registries, the issuer of the Kubernetes clusters, S3's websites, function URLs and HTTP APIs.
 func HTTPSLabels() []string {
 	const api = apinames.Label
 	// SDKs add the prefixes for Cloud Map's DiscoverInstances and for the live tail of logs.
 	return []string{
 		api, "*." + api, "data-" + api, "stream-" + api, "*.dkr.ecr", issuer.Label, websiteLabel, "*." + websiteLabel,
+		"*." + hosted.FunctionURLLabel, "*." + hosted.ExecuteAPILabel,
 	}
 }
 
@@ -78,4 +81,14 @@ func withBucketNames(names, domains []string) []string {
 		}
 	}
 	return names
+}
+
+// sites returns the sites with the domains that they have and the domains that no tenant may claim.
+func sites(cfg *config.Config, all []hosted.Site) awsingress.Sites {
+	region := cfg.AWS.Region
+	return awsingress.Sites{
+		All:      all,
+		Zones:    []string{apinames.Zone(region, cfg.DNS.BaseDomain), "localhost", region + ".localhost"},
+		Reserved: slices.Concat(ownDomains(cfg), apinames.AmazonDomains(), []string{"vpce." + cfg.DNS.BaseDomain}),
+	}
 }

@@ -69,6 +69,5 @@ func (g *Gateway) takeHTTPS() []net.Listener {
 		return nil
 	}
 	g.https.listener = nil
-	certificates := newCertificates(g.opts.CA, g.opts.Node, g.opts.Names)
-	return []net.Listener{certificates.listener(g.room.Listener(listener))}
+	return []net.Listener{g.withTLS(g.room.Listener(listener), g.opts.Names)}
 }

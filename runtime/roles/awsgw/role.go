@@ -50,6 +50,7 @@ func Wire(
 	opts.Nodes = host.Bucket(messaging.NodesBucket)
 	opts.Operations = merged.Operations
 	opts.Mounts = merged.Mounts
+	opts.Sites = sites(cfg, merged.Sites)
 	opts.BodyLimits = merged.BodyLimits
 	opts.AuditData = cfg.AWSGW.Audit == config.AuditData
 	opts.MaxRequests = cfg.AWSGW.MaxRequests
@@ -86,6 +87,7 @@ func mergeHosted(operations []aws.Operation, parts []hosted.Service) (hosted.Ser
 			working[operationKey{op.Service, op.Name}] = op
 		}
 		merged.Mounts = append(merged.Mounts, part.Mounts...)
+		merged.Sites = append(merged.Sites, part.Sites...)
 		maps.Copy(merged.BodyLimits, part.BodyLimits)
 		maps.Copy(merged.Loops, part.Loops)
 	}

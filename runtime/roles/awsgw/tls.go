@@ -11,6 +11,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/eks/issuer"
 	"github.com/mulgadc/spinifex/foundation/pki"
+	awsingress "github.com/mulgadc/spinifex/ingress/aws"
 )
 
 // certificates issues the gateway's server certificates. A client that asks for one of the gateway's names gets a
@@ -21,6 +22,8 @@ type certificates struct {
 	node  string
 	names []string // "*.example.com" stands for any number of labels
 	now   func() time.Time
+	// sites have the certificates of tenants' custom domains.
+	sites awsingress.Sites
 
 	mu sync.Mutex
 	// made are the certificates by name or address. Protected by mu.
@@ -31,6 +34,13 @@ func newCertificates(ca *pki.CA, node string, names []string) *certificates {
 	return &certificates{ca: ca, node: node, names: names, now: time.Now, made: map[string]*tls.Certificate{}}
 }
 
+// withTLS speaks TLS on a listener, for the given names and the sites' custom domains.
+func (g *Gateway) withTLS(l net.Listener, names []string) net.Listener {
+	c := newCertificates(g.opts.CA, g.opts.Node, names)
+	c.sites = g.opts.Sites
+	return c.listener(l)
+}
+
 // listener speaks TLS on what another listener accepts. The server bounds the handshake as it bounds a request's header. HTTP/2 is
 // not offered, as AWS does not: the bounds are those of connections with one request at a time.
 func (c *certificates) listener(l net.Listener) net.Listener {
@@ -39,6 +49,9 @@ func (c *certificates) listener(l net.Listener) net.Listener {
 		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 			if name := strings.ToLower(hello.ServerName); c.serves(name) {
 				return c.issue(name, []string{name})
+			}
+			if custom := c.sites.Certificate(hello.Context(), hello.ServerName); custom != nil {
+				return custom, nil
 			}
 			return c.get(hello.Conn.LocalAddr())
 		},

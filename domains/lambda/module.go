@@ -2,29 +2,36 @@
 package lambda
 
 import (
+	"context"
+
 	"github.com/mulgadc/spinifex/domains/domainapi"
-	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	"github.com/mulgadc/spinifex/foundation/aws/hosted"
-	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
 )
 
 // LeaseKey elects the node that completes changes to functions.
 const LeaseKey = "lambda.functions"
 
-// Service is the running service.
-type Service struct{}
+const recordsLoop = "lambda.records"
 
 // Module describes the service to every process.
-func Module() domainapi.Module { return domainapi.Module{Name: "lambda"} }
-
-// New creates the Service that a gateway and a daemon share. lease is nil without a daemon.
-func New(host domainapi.Host, lease *kvsync.Lease) *Service { return &Service{} }
-
-// Catalog returns the reader of functions.
-func (s *Service) Catalog() lambdaapi.Catalog { return nil }
+func Module() domainapi.Module {
+	return domainapi.Module{
+		Name:   "lambda",
+		Rights: map[rpc.Role]func(*rpc.Rights){rpc.Gateway: func(r *rpc.Rights) { r.AllowRead(Bucket) }},
+	}
+}
 
 // Hosted returns what the gateway runs.
-func (s *Service) Hosted() hosted.Service { return hosted.Service{} }
+func (s *Service) Hosted() hosted.Service {
+	var service hosted.Service
+	if !s.inDaemon {
+		service.Loops = map[string]func(context.Context) error{recordsLoop: s.records.Run}
+	}
+	return service
+}
 
 // Domain returns what the daemon runs.
-func (s *Service) Domain() domainapi.Domain { return domainapi.Domain{} }
+func (s *Service) Domain() domainapi.Domain {
+	return domainapi.Domain{Loops: []domainapi.Loop{{Name: recordsLoop, Run: s.records.Run}}}
+}

@@ -1,0 +1,131 @@
+package lambda
+
+import (
+	"context"
+	"math"
+
+	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/lambda"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+)
+
+// Watch calls changed immediately and after every change to any function, until ctx ends. changed must not block. It
+// has the signature that controller.Term.Watch expects.
+func (s *Service) Watch(ctx context.Context, changed func()) error {
+	return s.records.Watch(ctx, changed)
+}
+
+// URL is a function URL, resolved for one request. It must not be modified.
+type URL struct {
+	Name lambdaapi.Name
+	// AuthType is "NONE" or "AWS_IAM", and InvokeMode is "BUFFERED" or "RESPONSE_STREAM".
+	AuthType, InvokeMode string
+	// CORS may be nil.
+	CORS   *api.Cors
+	Access Access
+	Target *lambdaapi.Target
+}
+
+// FindURL resolves the first label of a function URL's host name. It returns nil if there is no such URL.
+func (s *Service) FindURL(ctx context.Context, id string) (*URL, error) {
+	snaps, err := s.records.ReadAll(ctx)
+	if err != nil {
+		return nil, resource.StoreError(lambdaapi.SigningName, err)
+	}
+	for _, snap := range snaps {
+		stored := records.FindBy[settings](snap, byURL.Is(id))
+		if stored == nil {
+			continue
+		}
+		q, err := lookup(snap, s.nameOf(&stored.part))
+		if err != nil {
+			return nil, err
+		}
+		return &URL{
+			Name:       q.name,
+			AuthType:   stored.URL.AuthType,
+			InvokeMode: stored.URL.InvokeMode,
+			CORS:       stored.URL.CORS,
+			Access:     q.access(),
+			Target:     q.target(),
+		}, nil
+	}
+	return nil, nil
+}
+
+// Concurrency has the concurrency settings of all accounts.
+type Concurrency struct {
+	// Reserved is by unqualified name.
+	Reserved    map[lambdaapi.Name]int
+	Provisioned []ProvisionedConfig
+}
+
+// ProvisionedConfig is the provisioned concurrency of a version or an alias.
+type ProvisionedConfig struct {
+	Name      lambdaapi.Name
+	Requested int
+	// Sandboxes divides Requested among the versions of a weighted alias. No two configurations share a version.
+	Sandboxes map[lambdaapi.VersionRef]int
+}
+
+// Concurrency lists the concurrency settings. It leaves out records that cannot be read.
+func (s *Service) Concurrency(ctx context.Context) (Concurrency, error) {
+	snaps, err := s.records.ReadAll(ctx)
+	all := Concurrency{Reserved: map[lambdaapi.Name]int{}}
+	for _, snap := range snaps {
+		for f := range records.Each[function](snap) {
+			if f.Reserved != nil {
+				all.Reserved[lambdaapi.Name{Region: s.host.Region, Account: f.Account, Function: f.Name}] = *f.Reserved
+			}
+		}
+		all.Provisioned = append(all.Provisioned, s.provisionedIn(snap)...)
+	}
+	return all, err
+}
+
+func (s *Service) provisionedIn(snap *records.Snapshot) []ProvisionedConfig {
+	var all []ProvisionedConfig
+	for stored := range records.Each[settings](snap) {
+		if stored.Provisioned == nil {
+			continue
+		}
+		if q, err := lookup(snap, s.nameOf(&stored.part)); err == nil {
+			all = append(all, q.provision(stored.Provisioned.Requested))
+		}
+	}
+	return all
+}
+
+func (q qualified) provision(requested int) ProvisionedConfig {
+	sandboxes := map[lambdaapi.VersionRef]int{}
+	share := 0
+	if q.alias != nil && q.alias.Secondary != "" {
+		if secondary := q.version(q.alias.Secondary); secondary != nil {
+			share = int(math.Round(float64(requested) * q.alias.Weight))
+			sandboxes[secondary.Spec.VersionRef] = share
+		}
+	}
+	sandboxes[q.config.Spec.VersionRef] = requested - share
+	return ProvisionedConfig{Name: q.name, Requested: requested, Sandboxes: sandboxes}
+}
+
+// ProvisionedStatus returns the provisioned sandboxes of each revision, summed over all nodes. Any daemon may call it.
+type ProvisionedStatus func(ctx context.Context) (map[lambdaapi.VersionRef]lambdaapi.Provisioned, error)
+
+// SetProvisionedStatus sets the source of the status that the API reports. Call it before the service runs.
+func (s *Service) SetProvisionedStatus(status ProvisionedStatus) { s.provisionedStatus = status }
+
+// VersionsInVPCs lists $LATEST and the published versions of all functions that have joined a VPC. After an error, the
+// list may be incomplete.
+func (s *Service) VersionsInVPCs(ctx context.Context) ([]*lambdaapi.Version, error) {
+	var all []*lambdaapi.Version
+	err := s.eachSnapshot(ctx, func(snap *records.Snapshot) {
+		for c := range configsIn(snap) {
+			if c.Spec.VPC != nil {
+				all = append(all, &c.Spec)
+			}
+		}
+	})
+	return all, err
+}

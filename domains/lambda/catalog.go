@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"math/rand/v2"
-	"strings"
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
 const (
@@ -78,56 +78,45 @@ func (q qualified) target() *lambdaapi.Target {
 	}
 }
 
-// Access is what the authorization of a call on a function's qualifier needs. It must not be modified.
-type Access struct {
-	// ARN has the qualifier, if the name had one.
-	ARN string
-	// Policy is the qualifier's. Its Account is always set.
-	Policy aws.ResourcePolicy
-	Tags   []resource.Tag
+// ResolveInvocation returns the facts that authorize an invocation, and the version to run. It reads the store once and
+// calls no daemon, which suits an aws.Guard. For an unknown function it returns Facts.Missing and no Target.
+func (s *Service) ResolveInvocation(
+	ctx context.Context, call *aws.Call, functionName, qualifier string,
+) (*aws.Facts, *lambdaapi.Target, error) {
+	name, err := lambdaapi.ParseName(s.host.Region, call.Account, functionName, qualifier)
+	if err != nil {
+		return nil, nil, err
+	}
+	q, err := s.find(ctx, name)
+	facts, err := q.facts(err)
+	if err != nil || facts.Missing != nil {
+		return facts, nil, err
+	}
+	return facts, q.target(), nil
 }
 
-// Permission returns an action on the function, with its tags and the given keys as condition keys.
-func (a Access) Permission(action string, keys map[string][]string) aws.Permission {
-	conditions := make(map[string][]string, len(keys)+len(a.Tags))
-	for key, values := range keys {
-		conditions[key] = values
+// facts describes the result of a lookup, given the lookup's error.
+func (q qualified) facts(lookupErr error) (*aws.Facts, error) {
+	facts := &aws.Facts{ARN: q.name.ARN(), Policy: aws.ResourcePolicy{Account: q.name.Account}}
+	if isNotFound(lookupErr) {
+		facts.Missing = q.name.NotFound()
+	} else if lookupErr != nil {
+		return nil, lookupErr
 	}
-	for _, tag := range a.Tags {
-		key := strings.ToLower("aws:ResourceTag/" + tag.Key) // tags may differ in case only
-		conditions[key] = append(conditions[key], tag.Value)
-	}
-	return aws.Permission{Action: action, Resource: a.ARN, Conditions: conditions}
-}
-
-func (q qualified) access() Access {
-	stored := q.settings(q.name.Qualifier).Policy
-	return Access{
-		ARN:    q.name.ARN(),
-		Policy: aws.ResourcePolicy{Account: q.name.Account, Document: stored.Document, PrincipalIDs: stored.PrincipalIDs},
-		Tags:   q.function.Tags,
-	}
-}
-
-// Authorize checks an action such as "lambda:InvokeFunction" against a qualifier's policy and the function's tags, and
-// returns the version to run. It reads the store once and calls no daemon, which suits an aws.Guard. Only an
-// authorized caller learns that the function does not exist.
-func (s *Service) Authorize(
-	ctx context.Context, name lambdaapi.Name, action string, may aws.Permit,
-) (*lambdaapi.Target, error) {
-	q, missing := s.find(ctx, name)
-	if missing != nil && !isNotFound(missing) {
-		return nil, missing
-	}
-	access := Access{ARN: name.ARN(), Policy: aws.ResourcePolicy{Account: name.Account}}
 	if q.function != nil {
-		access = q.access()
+		stored := q.settings(q.name.Qualifier).Policy
+		facts.Policy.Document = stored.Document
+		facts.Policy.PrincipalIDs = stored.PrincipalIDs
+		facts.Tags = resource.TagMap(q.function.Tags)
 	}
-	if err := may(ctx, access.Permission(action, nil), access.Policy); err != nil {
-		return nil, err
+	return facts, nil
+}
+
+// reservedIn returns the sum of an account's reserved concurrency.
+func reservedIn(snap *records.Snapshot) int {
+	sum := 0
+	for f := range records.Where[function](snap, byFeature.Is(reserves)) {
+		sum += *f.Reserved
 	}
-	if missing != nil {
-		return nil, missing
-	}
-	return q.target(), nil
+	return sum
 }

@@ -25,6 +25,10 @@ const (
 	byFunction records.Field = "function"
 	byURL      records.Field = "url"
 	byLayer    records.Field = "layer"
+	byFeature  records.Field = "feature"
+
+	// reserves is the feature of a function that has reserved concurrency.
+	reserves = "reserves"
 )
 
 func kinds() records.Kinds {
@@ -80,6 +84,14 @@ type function struct {
 
 // Kind implements records.Record.
 func (*function) Kind() string { return kindFunction }
+
+// IndexTerms implements records.Indexed.
+func (f *function) IndexTerms() []records.Term {
+	if resource.Value(f.Reserved) == 0 {
+		return nil
+	}
+	return []records.Term{byFeature.Is(reserves)}
+}
 
 // part begins the records that belong to a function. Their ID is the partID of these two fields.
 type part struct {

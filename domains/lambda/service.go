@@ -21,7 +21,13 @@ type Service struct {
 	records  *records.Records
 
 	provisionedStatus ProvisionedStatus
+	// otherTypes are the resource types of Lambda's other packages.
+	otherTypes []resource.Descriptor
 }
+
+// AddResourceType includes another package's resource type in the authorization of calls and in the operations on tags.
+// Call it before Domain.
+func (s *Service) AddResourceType(d resource.Descriptor) { s.otherTypes = append(s.otherTypes, d) }
 
 // New creates the Service that a gateway and a daemon share. lease is nil without a daemon.
 func New(host domainapi.Host, lease *kvsync.Lease) *Service {
@@ -33,7 +39,7 @@ func New(host domainapi.Host, lease *kvsync.Lease) *Service {
 func (s *Service) find(ctx context.Context, name lambdaapi.Name) (qualified, error) {
 	snap, err := s.records.Read(ctx, name.Account)
 	if err != nil {
-		return qualified{}, resource.StoreError(lambdaapi.SigningName, err)
+		return qualified{name: name}, resource.StoreError(lambdaapi.SigningName, err)
 	}
 	return lookup(snap, name)
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
+	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/lambda"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/state/records"
@@ -22,8 +23,9 @@ type URL struct {
 	// AuthType is "NONE" or "AWS_IAM", and InvokeMode is "BUFFERED" or "RESPONSE_STREAM".
 	AuthType, InvokeMode string
 	// CORS may be nil.
-	CORS   *api.Cors
-	Access Access
+	CORS *api.Cors
+	// Facts and Target are those of ResolveInvocation.
+	Facts  *aws.Facts
 	Target *lambdaapi.Target
 }
 
@@ -42,14 +44,15 @@ func (s *Service) FindURL(ctx context.Context, id string) (*URL, error) {
 		if err != nil {
 			return nil, err
 		}
+		facts, err := q.facts(nil)
 		return &URL{
 			Name:       q.name,
 			AuthType:   stored.URL.AuthType,
 			InvokeMode: stored.URL.InvokeMode,
 			CORS:       stored.URL.CORS,
-			Access:     q.access(),
+			Facts:      facts,
 			Target:     q.target(),
-		}, nil
+		}, err
 	}
 	return nil, nil
 }

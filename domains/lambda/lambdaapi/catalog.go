@@ -92,7 +92,9 @@ type Target struct {
 	Qualifier string
 	// Reserved is the function's reserved concurrency, or nil.
 	Reserved *int
-	Async    AsyncConfig
+	// AccountReserved is the sum of the reserved concurrency of all functions in the account.
+	AccountReserved int
+	Async           AsyncConfig
 }
 
 // ARN returns the ARN that was invoked.

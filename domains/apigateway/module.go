@@ -1,22 +1,80 @@
-// Package apigateway serves the HTTP APIs of Amazon API Gateway.
 package apigateway
 
 import (
+	"context"
+
+	"github.com/mulgadc/spinifex/domains/acm/acmapi"
+	"github.com/mulgadc/spinifex/domains/apigateway/proxy"
 	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/domains/iam/accountapi"
+	"github.com/mulgadc/spinifex/domains/logs/logsapi"
+	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/hosted"
+	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
+	"github.com/mulgadc/spinifex/foundation/oidc"
 )
 
-// Service is the running service.
-type Service struct{}
+const (
+	signingName      = "apigateway"
+	servicePrincipal = "apigateway.amazonaws.com"
+)
 
 // Module describes the service to every process.
-func Module() domainapi.Module { return domainapi.Module{Name: "apigateway"} }
+func Module() domainapi.Module {
+	var s Service
+	return domainapi.Module{
+		Name:       "apigateway",
+		Operations: s.operations(),
+		Taggable:   s.taggable(),
+		Calls:      []rpc.Declaration{invokeCall(), keyPairCall()},
+		Rights: map[rpc.Role]func(*rpc.Rights){
+			rpc.Gateway: func(r *rpc.Rights) { r.AllowRead(Bucket) },
+		},
+		RetireMarkers: []string{Bucket},
+	}.WithResources(quotas()...)
+}
 
-// New creates the Service that a gateway and a daemon share.
-func New(host domainapi.Host) *Service { return &Service{} }
-
-// Hosted returns what the gateway runs.
-func (s *Service) Hosted() hosted.Service { return hosted.Service{} }
+// UseCertificates supplies the certificates of custom domains. Call it in a daemon, before Domain.
+func (s *Service) UseCertificates(certificates acmapi.Certificates) { s.certificates = certificates }
 
 // Domain returns what the daemon runs.
-func (s *Service) Domain() domainapi.Domain { return domainapi.Domain{} }
+func (s *Service) Domain() domainapi.Domain {
+	s.hasDaemon.Store(true)
+	return domainapi.Domain{
+		Operations: append(s.operations(), aws.NewResolveOperation(signingName, s.resolveResource)),
+		Taggable:   s.taggable(),
+		Account:    accountapi.Part{Name: signingName, Remove: accountapi.Records(s.host.Bucket(Bucket))},
+		Health:     []domainapi.HealthCheck{{Name: "apigateway.domains", Find: s.findUnservedDomains}},
+		Loops: []domainapi.Loop{
+			{Name: "apigateway.records", Run: s.followRecords},
+			domainapi.Serve("apigateway.invoke", s.host.RPC, invokeCall(), s.serveInvoke),
+			domainapi.Serve("apigateway.certificates", s.host.RPC, keyPairCall(), s.serveKeyPair),
+		},
+	}
+}
+
+// Hosted returns what the gateway runs.
+func (s *Service) Hosted() hosted.Service {
+	accessLogs := logsapi.NewBuffer(logsapi.RemoteWriter{RPC: s.host.RPC}, s.host.Log)
+	dataPlane := proxy.New(proxy.Options{
+		Region:    s.host.Region,
+		Resolve:   s.resolveTarget,
+		Invoke:    s.invoke,
+		Transport: s.host.Outbound.Transport(nil),
+		Tokens:    oidc.New(oidc.Options{Guard: s.host.Outbound}),
+		AccessLog: accessLogs.Add,
+		Metrics:   s.host.Metrics,
+	})
+	return hosted.Service{
+		Sites: []hosted.Site{{
+			Label:       hosted.ExecuteAPILabel,
+			Service:     proxy.SigningName,
+			Certificate: s.domainCertificate,
+			Serve:       dataPlane.Serve,
+		}},
+		Loops: map[string]func(context.Context) error{
+			"apigateway.routes":     s.followRecords,
+			"apigateway.accesslogs": accessLogs.Run,
+		},
+	}
+}

@@ -1,0 +1,46 @@
+package apigateway
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/acm/acmapi"
+	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+)
+
+// findUnservedDomains reports the custom domain names whose certificate is missing or has expired.
+func (s *Service) findUnservedDomains(ctx context.Context) ([]domainapi.Problem, error) {
+	var failures error
+	problems, err := domainapi.FindInAccounts(ctx, s.records, func(snap *records.Snapshot) []domainapi.Problem {
+		var problems []domainapi.Problem
+		for d := range records.Each[domain](snap) {
+			valid, err := s.hasValidCertificate(ctx, d)
+			if err != nil {
+				failures = err
+			} else if !valid {
+				problems = append(problems, domainapi.Problem{
+					Resource: "API Gateway domain name " + d.Name,
+					Severity: domainapi.Critical,
+					Detail:   "has a certificate that is missing or has expired",
+					Remedy:   "aws acm describe-certificate --certificate-arn " + *d.Configuration.CertificateArn,
+				})
+			}
+		}
+		return problems
+	})
+	return problems, errors.Join(err, failures)
+}
+
+func (s *Service) hasValidCertificate(ctx context.Context, d *domain) (bool, error) {
+	pair, err := s.certificates.KeyPair(ctx, d.Account, *d.Configuration.CertificateArn)
+	if errors.Is(err, acmapi.ErrNotFound) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	certificate, err := parseKeyPair(pair)
+	return err == nil && time.Now().Before(certificate.Leaf.NotAfter), nil
+}

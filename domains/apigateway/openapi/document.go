@@ -1,0 +1,191 @@
+// Package openapi converts an OpenAPI 3 document with API Gateway's extensions to the definition of an HTTP API.
+package openapi
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/mulgadc/spinifex/domains/apigateway/spec"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+)
+
+const maxDocumentBytes = 1 << 20
+
+// document has the parts of OpenAPI that an HTTP API uses.
+type document struct {
+	OpenAPI string `yaml:"openapi"`
+	Info    struct {
+		Title       string `yaml:"title"`
+		Description string `yaml:"description"`
+		Version     string `yaml:"version"`
+	} `yaml:"info"`
+	Servers    []server              `yaml:"servers"`
+	Paths      map[string]pathItem   `yaml:"paths"`
+	Security   []map[string][]string `yaml:"security"`
+	Components struct {
+		SecuritySchemes map[string]securityScheme `yaml:"securitySchemes"`
+		Integrations    map[string]integration    `yaml:"x-amazon-apigateway-integrations"`
+		Schemas         map[string]yaml.Node      `yaml:"schemas"`
+	} `yaml:"components"`
+	Tags []struct {
+		Name  string  `yaml:"name"`
+		Value *string `yaml:"x-amazon-apigateway-tag-value"`
+	} `yaml:"tags"`
+	CORS     *cors                  `yaml:"x-amazon-apigateway-cors"`
+	Endpoint *endpointConfiguration `yaml:"x-amazon-apigateway-endpoint-configuration"`
+	Other    map[string]yaml.Node   `yaml:",inline"`
+}
+
+type server struct {
+	URL       string `yaml:"url"`
+	Variables map[string]struct {
+		Default string `yaml:"default"`
+	} `yaml:"variables"`
+	Endpoint *endpointConfiguration `yaml:"x-amazon-apigateway-endpoint-configuration"`
+}
+
+type endpointConfiguration struct {
+	Disable *bool `yaml:"disableExecuteApiEndpoint"`
+}
+
+type cors struct {
+	AllowCredentials *bool    `yaml:"allowCredentials"`
+	AllowHeaders     []string `yaml:"allowHeaders"`
+	AllowMethods     []string `yaml:"allowMethods"`
+	AllowOrigins     []string `yaml:"allowOrigins"`
+	ExposeHeaders    []string `yaml:"exposeHeaders"`
+	MaxAge           *int32   `yaml:"maxAge"`
+}
+
+type pathItem struct {
+	Ref     string     `yaml:"$ref"`
+	Any     *operation `yaml:"x-amazon-apigateway-any-method"`
+	Get     *operation `yaml:"get"`
+	Post    *operation `yaml:"post"`
+	Put     *operation `yaml:"put"`
+	Patch   *operation `yaml:"patch"`
+	Delete  *operation `yaml:"delete"`
+	Head    *operation `yaml:"head"`
+	Options *operation `yaml:"options"`
+}
+
+type operation struct {
+	ID             string `yaml:"operationId"`
+	IsDefaultRoute bool   `yaml:"isDefaultRoute"`
+	// Security is nil if the document's applies.
+	Security    *[]map[string][]string `yaml:"security"`
+	Integration *integration           `yaml:"x-amazon-apigateway-integration"`
+	Auth        struct {
+		Type string `yaml:"type"`
+	} `yaml:"x-amazon-apigateway-auth"`
+}
+
+type integration struct {
+	Ref                  string                       `yaml:"$ref"`
+	Type                 string                       `yaml:"type"`
+	Subtype              string                       `yaml:"integrationSubtype"`
+	Description          string                       `yaml:"description"`
+	URI                  string                       `yaml:"uri"`
+	Method               string                       `yaml:"httpMethod"`
+	Credentials          string                       `yaml:"credentials"`
+	ConnectionType       string                       `yaml:"connectionType"`
+	ConnectionID         string                       `yaml:"connectionId"`
+	PayloadFormatVersion string                       `yaml:"payloadFormatVersion"`
+	Timeout              *int32                       `yaml:"timeoutInMillis"`
+	RequestParameters    map[string]string            `yaml:"requestParameters"`
+	RequestTemplates     map[string]string            `yaml:"requestTemplates"`
+	ResponseParameters   map[string]map[string]string `yaml:"responseParameters"`
+	TLS                  struct {
+		ServerName string `yaml:"serverNameToVerify"`
+	} `yaml:"tlsConfig"`
+}
+
+type securityScheme struct {
+	AuthType   string      `yaml:"x-amazon-apigateway-authtype"`
+	ConnectURL string      `yaml:"openIdConnectUrl"`
+	Authorizer *authorizer `yaml:"x-amazon-apigateway-authorizer"`
+}
+
+type authorizer struct {
+	Type                 string     `yaml:"type"`
+	IdentitySource       sourceList `yaml:"identitySource"`
+	URI                  string     `yaml:"authorizerUri"`
+	Credentials          string     `yaml:"authorizerCredentials"`
+	PayloadFormatVersion string     `yaml:"authorizerPayloadFormatVersion"`
+	TTL                  *int32     `yaml:"authorizerResultTtlInSeconds"`
+	SimpleResponses      *bool      `yaml:"enableSimpleResponses"`
+	JWT                  *struct {
+		Issuer   string   `yaml:"issuer"`
+		Audience []string `yaml:"audience"`
+	} `yaml:"jwtConfiguration"`
+}
+
+// sourceList is a text with commas or, as SAM writes it, a list.
+type sourceList []string
+
+// UnmarshalYAML implements yaml.Unmarshaler.
+func (l *sourceList) UnmarshalYAML(node *yaml.Node) error {
+	if node.Kind != yaml.ScalarNode {
+		return node.Decode((*[]string)(l))
+	}
+	*l = strings.FieldsFunc(node.Value, func(r rune) bool { return r == ',' || r == ' ' })
+	return nil
+}
+
+func decode(body string) (*document, error) {
+	if len(body) > maxDocumentBytes {
+		return nil, spec.Invalid("The OpenAPI document is larger than %d MiB.", maxDocumentBytes>>20)
+	}
+	text := []byte(strings.TrimPrefix(body, "\ufeff"))
+	var root yaml.Node
+	var err error
+	if json.Valid(text) { // YAML rejects some JSON, such as the escapes \/ and \ud83d
+		decoder := json.NewDecoder(bytes.NewReader(text))
+		decoder.UseNumber()
+		var value any
+		err = decoder.Decode(&value)
+		root = *nodeOf(value)
+	} else {
+		err = yaml.Unmarshal(text, &root)
+	}
+	var d document
+	if err == nil {
+		err = root.Decode(&d)
+	}
+	if err != nil {
+		return nil, spec.Invalid("Invalid OpenAPI input: %s", resource.Clip(err.Error()))
+	}
+	if !strings.HasPrefix(d.OpenAPI, "3.") {
+		return nil, spec.Invalid("Invalid OpenAPI input: HTTP APIs require an OpenAPI 3 document.")
+	}
+	return &d, nil
+}
+
+// nodeOf converts a JSON value.
+func nodeOf(value any) *yaml.Node {
+	node := &yaml.Node{Kind: yaml.ScalarNode}
+	switch value := value.(type) {
+	case map[string]any:
+		node.Kind = yaml.MappingNode
+		for name, member := range value {
+			node.Content = append(node.Content, nodeOf(name), nodeOf(member))
+		}
+	case []any:
+		node.Kind = yaml.SequenceNode
+		for _, item := range value {
+			node.Content = append(node.Content, nodeOf(item))
+		}
+	case string:
+		node.Tag = "!!str"
+		node.Value = value
+	case nil:
+		node.Value = "null"
+	default:
+		node.Value = fmt.Sprint(value)
+	}
+	return node
+}

@@ -1,0 +1,100 @@
+package proxy
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"strings"
+
+	"github.com/mulgadc/spinifex/domains/apigateway/spec"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/apigatewayv2"
+	"github.com/mulgadc/spinifex/foundation/aws/sigv4"
+)
+
+const invokeAction = SigningName + ":Invoke"
+
+// identity is what an authorizer has established about the client.
+type identity struct {
+	// iam has the members of $context.identity for a signed request.
+	iam map[string]string
+	// claims and scopes come from a JWT.
+	claims map[string]string
+	scopes []string
+	// context is not nil after a Lambda authorizer.
+	context     map[string]json.RawMessage
+	principalID string
+}
+
+// eventMember returns requestContext.authorizer, or nil.
+func (id identity) eventMember(version string) any {
+	switch {
+	case id.claims != nil && version == spec.PayloadV1:
+		return map[string]any{"claims": id.claims, "scopes": id.scopes}
+	case id.claims != nil:
+		return map[string]any{"jwt": map[string]any{"claims": id.claims, "scopes": id.scopes}}
+	case id.context != nil && version == spec.PayloadV1:
+		member := map[string]any{"principalId": id.principalID}
+		for name, value := range id.context {
+			member[name] = value
+		}
+		return member
+	case id.context != nil:
+		return map[string]any{"lambda": id.context}
+	case id.iam != nil && version == spec.PayloadV2:
+		return map[string]any{"iam": map[string]any{
+			"accessKey": id.iam["accessKey"], "accountId": id.iam["accountId"], "callerId": id.iam["caller"],
+			"userArn": id.iam["userArn"], "userId": id.iam["user"], "cognitoIdentity": nil, "principalOrgId": nil,
+		}}
+	}
+	return nil
+}
+
+func (p *Proxy) authorize(ctx context.Context, x *exchange) error {
+	kind := *x.route.AuthorizationType
+	if kind == api.AuthorizationTypeAwsIam {
+		return x.authorizeIAM(ctx)
+	}
+	if _, err := x.visit.Gate.Anonymous(x.target.Account); err != nil || kind == api.AuthorizationTypeNONE {
+		return err
+	}
+	authorizer, err := x.target.Definition.Authorizer(*x.route.AuthorizerId)
+	if err != nil {
+		return err
+	}
+	if kind == api.AuthorizationTypeJWT {
+		return p.authorizeJWT(ctx, x, authorizer)
+	}
+	return p.authorizeByFunction(ctx, x, authorizer)
+}
+
+// authorizeIAM admits only the API's own account, because HTTP APIs have no resource policies.
+func (x *exchange) authorizeIAM(ctx context.Context) error {
+	scope, signed := sigv4.ScopeOf(x.request)
+	if !signed {
+		x.authorizerError = "The request is not signed."
+		return forbidden()
+	}
+	call, err := x.visit.Gate.Signed(ctx, x.body)
+	if err == nil {
+		need := aws.Permission{Action: invokeAction, Resource: x.requestARN()}
+		err = x.visit.Gate.Permit(ctx, need, aws.ResourcePolicy{Account: x.target.Account})
+	}
+	refusal, ok := errors.AsType[*aws.Error](err)
+	if ok && (refusal.Status == http.StatusUnauthorized || refusal.Status == http.StatusForbidden) {
+		x.authorizerError, _, _ = strings.Cut(refusal.Message, "\n") // further lines repeat the signed request
+		return forbidden()
+	}
+	if err != nil {
+		return err
+	}
+	x.identity.iam = map[string]string{
+		"accessKey": scope.AccessKeyID,
+		"accountId": call.Account,
+		"caller":    call.UserID,
+		"user":      call.UserID,
+		"userArn":   call.Principal,
+	}
+	return nil
+}

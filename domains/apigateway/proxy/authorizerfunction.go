@@ -1,0 +1,161 @@
+package proxy
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/apigateway/spec"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/apigatewayv2"
+	"github.com/mulgadc/spinifex/foundation/aws/httpevent"
+	"github.com/mulgadc/spinifex/foundation/aws/policy"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+)
+
+const (
+	authorizerTimeout = 10 * time.Second
+	maxDecisionBytes  = 64 << 10
+)
+
+// decision is a Lambda authorizer's response. It is not modified, because requests share it.
+type decision struct {
+	// policy is evaluated for each request. A simple response has none, and sets allowed.
+	policy      *policy.Policy
+	allowed     bool
+	principalID string
+	context     map[string]json.RawMessage
+	// size is the length of the response.
+	size int
+}
+
+func (p *Proxy) authorizeByFunction(ctx context.Context, x *exchange, a *api.Authorizer) error {
+	sources := []string{}
+	for _, source := range a.IdentitySource {
+		value := x.variable(strings.TrimPrefix(source, "$"))
+		if value == "" {
+			x.authorizerError = "The request lacks the identity source " + source + "."
+			return unauthorized()
+		}
+		sources = append(sources, value)
+	}
+	t := x.target
+	key := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %d %q %q",
+		t.APIID, x.stageName(), resource.Value(t.Stage.DeploymentId), t.CacheEpoch, *a.AuthorizerId, sources))
+	d := p.decisions.get(key, x.start)
+	if d == nil {
+		var err error
+		if d, err = p.callAuthorizer(ctx, x, a, sources); err != nil {
+			return err
+		}
+		if ttl := resource.Value(a.AuthorizerResultTtlInSeconds); ttl > 0 {
+			p.decisions.put(key, d, x.start.Add(time.Duration(ttl)*time.Second))
+		}
+	}
+	x.identity = identity{context: d.context, principalID: d.principalID}
+	if !d.allows(x) {
+		return forbidden()
+	}
+	return nil
+}
+
+func (p *Proxy) callAuthorizer(
+	ctx context.Context, x *exchange, a *api.Authorizer, sources []string,
+) (*decision, error) {
+	ctx, cancel := context.WithTimeout(ctx, authorizerTimeout)
+	defer cancel()
+	event := x.authorizerEvent(*a.AuthorizerPayloadFormatVersion, sources)
+	sourceARN := x.arn("authorizers/" + *a.AuthorizerId)
+	result, err := p.invoke(ctx, x, *a.AuthorizerUri, a.AuthorizerCredentialsArn, sourceARN, event)
+	message := selectJSON(result.Payload, "errorMessage")
+	switch {
+	case err != nil:
+		x.authorizerError = "The Lambda authorizer did not respond."
+	case result.Status != http.StatusOK:
+		x.authorizerError = result.Message
+	case message == "Unauthorized":
+		return nil, unauthorized()
+	case result.Failed:
+		x.authorizerError = "The Lambda authorizer returned the following error: " + resource.Clip(message)
+	default:
+		d, err := parseDecision(result.Payload, resource.Value(a.EnableSimpleResponses))
+		if err == nil {
+			return d, nil
+		}
+		x.authorizerError = "The response from the Lambda authorizer doesn't match the format that API Gateway " +
+			"expects: " + err.Error()
+	}
+	return nil, fail(http.StatusInternalServerError, "AUTHORIZER_FAILURE")
+}
+
+func (x *exchange) authorizerEvent(version string, sources []string) any {
+	request := x.event(x.request, x.escapedPath(), version)
+	if version == spec.PayloadV1 {
+		joined := strings.Join(sources, ",")
+		return struct {
+			*httpevent.EventV1
+			Type               string `json:"type"`
+			MethodARN          string `json:"methodArn"`
+			IdentitySource     string `json:"identitySource"`
+			AuthorizationToken string `json:"authorizationToken"`
+		}{request.V1(), "REQUEST", x.requestARN(), joined, joined}
+	}
+	return struct {
+		*httpevent.EventV2
+		Type           string   `json:"type"`
+		RouteARN       string   `json:"routeArn"`
+		IdentitySource []string `json:"identitySource"`
+	}{request.V2(), "REQUEST", x.requestARN(), sources}
+}
+
+func parseDecision(payload []byte, simple bool) (*decision, error) {
+	var response struct {
+		IsAuthorized   *bool                      `json:"isAuthorized"`
+		PrincipalID    json.RawMessage            `json:"principalId"`
+		PolicyDocument json.RawMessage            `json:"policyDocument"`
+		Context        map[string]json.RawMessage `json:"context"`
+	}
+	if len(payload) > maxDecisionBytes || json.Unmarshal(payload, &response) != nil {
+		return nil, errors.New("it must be a JSON object of at most 64 KiB")
+	}
+	d := &decision{principalID: jsonText(response.PrincipalID), context: response.Context, size: len(payload)}
+	if d.context == nil {
+		d.context = map[string]json.RawMessage{}
+	}
+	if simple {
+		if response.IsAuthorized == nil {
+			return nil, errors.New("isAuthorized is missing")
+		}
+		d.allowed = *response.IsAuthorized
+		return d, nil
+	}
+	var err error
+	if d.policy, err = policy.Parse(string(response.PolicyDocument), policy.Identity); err != nil {
+		return nil, fmt.Errorf("policyDocument: %w", err)
+	}
+	return d, nil
+}
+
+func (d *decision) allows(x *exchange) bool {
+	if d.policy == nil {
+		return d.allowed
+	}
+	request := &policy.Request{
+		Principal: policy.Principal{Type: policy.User, Account: x.target.Account},
+		Action:    invokeAction,
+		Resource:  x.requestARN(),
+		Context: policy.NewContext(map[string][]string{
+			"aws:SourceIp":        {httpevent.SourceIP(x.request)},
+			"aws:UserAgent":       {x.request.UserAgent()},
+			"aws:CurrentTime":     {x.start.UTC().Format(time.RFC3339)},
+			"aws:EpochTime":       {strconv.FormatInt(x.start.Unix(), 10)},
+			"aws:SecureTransport": {strconv.FormatBool(x.request.TLS != nil)},
+		}),
+	}
+	return policy.Evaluate(request, &policy.Set{Identity: []policy.Source{{Policy: d.policy}}}).Allowed
+}

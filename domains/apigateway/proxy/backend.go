@@ -1,0 +1,83 @@
+package proxy
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/mulgadc/spinifex/domains/apigateway/spec"
+	"github.com/mulgadc/spinifex/foundation/aws/httpevent"
+	"github.com/mulgadc/spinifex/foundation/outbound"
+)
+
+// callHTTP forwards a request to an HTTP integration. It does not follow redirects.
+func (p *Proxy) callHTTP(ctx context.Context, x *exchange, r *http.Request, path string) (*httpevent.Response, error) {
+	method := *x.integration.IntegrationMethod
+	if method == "ANY" {
+		method = r.Method
+	}
+	request, err := http.NewRequestWithContext(ctx, method, x.backendURL(), bytes.NewReader(x.body))
+	if err != nil || request.URL.Hostname() == "" {
+		return nil, x.integrationFailed(http.StatusInternalServerError,
+			"With the stage's variables, the URI is not a valid URL.")
+	}
+	u := request.URL
+	if path == "" && x.routeKey() == spec.Default {
+		path = strings.TrimSuffix(u.EscapedPath(), "/") + x.escapedPath()
+	}
+	if path != "" {
+		u.Path = unescape(path)
+		u.RawPath = path
+	}
+	u.RawQuery = strings.Trim(u.RawQuery+"&"+r.URL.RawQuery, "&")
+	request.Host = r.Header.Get("Host") // only a mapping puts Host among the headers
+	request.Header = backendHeader(r)
+
+	response, err := p.opts.Transport.RoundTrip(request)
+	if errors.Is(err, outbound.ErrDenied) {
+		return nil, x.integrationFailed(http.StatusInternalServerError, "%v", outbound.ErrDenied)
+	}
+	if err != nil { // its text can have the addresses of nodes and proxies
+		return nil, x.integrationFailed(http.StatusServiceUnavailable,
+			"The request to the integration failed. Check its name, its port and its certificate.")
+	}
+	defer response.Body.Close()
+	x.integrationStatus = response.StatusCode
+	if response.StatusCode < http.StatusOK || response.StatusCode > 599 {
+		return nil, x.integrationFailed(http.StatusBadGateway, "The integration responded with an invalid status.")
+	}
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxBodyBytes+1))
+	if err != nil {
+		return nil, x.integrationFailed(http.StatusBadGateway, "The integration's response is incomplete.")
+	}
+	if len(body) > maxBodyBytes {
+		return nil, x.integrationFailed(http.StatusInternalServerError, "The response is larger than 10 MiB.")
+	}
+	return &httpevent.Response{Status: response.StatusCode, Header: response.Header, Body: body}, nil
+}
+
+// backendURL returns the integration's URI with its stage variables and path variables.
+func (x *exchange) backendURL() string {
+	base, query, hasQuery := strings.Cut(x.expand(*x.integration.IntegrationUri), "?")
+	base = spec.ExpandPath(base, x.escapedVariable)
+	if !hasQuery {
+		return base
+	}
+	return base + "?" + spec.ExpandPath(query, func(name string) string {
+		return url.QueryEscape(unescape(x.escapedVariable(name)))
+	})
+}
+
+func backendHeader(r *http.Request) http.Header {
+	header := httpevent.ForwardedHeader(r)
+	header.Del("Host")
+	header.Set("Forwarded",
+		fmt.Sprintf("for=%q;host=%q;proto=%s", httpevent.SourceIP(r), r.Host, header.Get("X-Forwarded-Proto")))
+	header.Set("User-Agent", r.UserAgent()) // an empty one keeps Go from sending its own
+	return header
+}

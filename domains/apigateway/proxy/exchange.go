@@ -1,0 +1,131 @@
+package proxy
+
+import (
+	"cmp"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/apigateway/spec"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/apigatewayv2"
+	"github.com/mulgadc/spinifex/foundation/aws/hosted"
+	"github.com/mulgadc/spinifex/foundation/aws/httpevent"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+)
+
+// exchange is the state of one request. Each stage fills in more of it.
+type exchange struct {
+	request *http.Request
+	visit   hosted.Visit
+	region  string
+	start   time.Time
+	// header is the response's.
+	header http.Header
+
+	target *Target
+	// segments are the escaped parts of the path after Target.BasePath. There is at least one.
+	segments    []string
+	route       *api.Route
+	variables   map[string]spec.Span
+	integration *api.Integration
+	body        []byte
+
+	identity        identity
+	authorizerError string
+
+	integrationStatus  int
+	integrationError   string
+	integrationLatency time.Duration
+
+	response *httpevent.Response
+	failure  *failure
+	latency  time.Duration
+}
+
+func unescapeAll(escaped []string) []string {
+	segments := make([]string, len(escaped))
+	for i, segment := range escaped {
+		segments[i] = unescape(segment)
+	}
+	return segments
+}
+
+func unescape(escaped string) string {
+	text, _ := url.PathUnescape(escaped) // it is a part of URL.EscapedPath
+	return text
+}
+
+func (x *exchange) stageName() string { return *x.target.Stage.StageName }
+
+func (x *exchange) routeKey() string {
+	if x.route == nil {
+		return ""
+	}
+	return *x.route.RouteKey
+}
+
+// escapedPath returns the path that the route has matched.
+func (x *exchange) escapedPath() string { return "/" + strings.Join(x.segments, "/") }
+
+func (x *exchange) escapedVariable(name string) string {
+	span := x.variables[name]
+	return strings.Join(x.segments[span.From:span.To], "/")
+}
+
+// routeSettings returns the stage's settings for the route, with the stage's defaults for those that it lacks.
+func (x *exchange) routeSettings() api.RouteSettings {
+	own := x.target.Stage.RouteSettings[x.routeKey()]
+	defaults := resource.Value(x.target.Stage.DefaultRouteSettings)
+	return api.RouteSettings{
+		DetailedMetricsEnabled: cmp.Or(own.DetailedMetricsEnabled, defaults.DetailedMetricsEnabled),
+		ThrottlingBurstLimit:   cmp.Or(own.ThrottlingBurstLimit, defaults.ThrottlingBurstLimit),
+		ThrottlingRateLimit:    cmp.Or(own.ThrottlingRateLimit, defaults.ThrottlingRateLimit),
+	}
+}
+
+// arn returns an execute-api ARN below the API.
+func (x *exchange) arn(rest string) string {
+	t := x.target
+	return aws.ARN{Service: SigningName, Region: x.region, Account: t.Account, Resource: t.APIID + "/" + rest}.String()
+}
+
+// requestARN is the resource of execute-api:Invoke.
+func (x *exchange) requestARN() string {
+	return x.arn(x.stageName() + "/" + x.request.Method + unescape(x.escapedPath()))
+}
+
+// sourceARN is aws:SourceArn in the function's policy. It has the route's path, with the names of its variables.
+func (x *exchange) sourceARN() string {
+	if _, path, found := strings.Cut(x.routeKey(), " "); found {
+		return x.arn(x.stageName() + "/" + x.request.Method + path)
+	}
+	return x.arn(x.stageName() + "/" + spec.Default)
+}
+
+// event describes a request for a function. As on AWS, its path has the stage's name and no API mapping key.
+func (x *exchange) event(r *http.Request, escapedPath, version string) httpevent.Request {
+	if x.stageName() != spec.Default {
+		escapedPath = "/" + x.stageName() + escapedPath
+	}
+	seen := *r
+	seen.URL = &url.URL{Path: unescape(escapedPath), RawPath: escapedPath, RawQuery: r.URL.RawQuery}
+	parameters := map[string]string{}
+	for name := range x.variables {
+		parameters[name] = unescape(x.escapedVariable(name))
+	}
+	return httpevent.Request{
+		HTTP:           &seen,
+		Time:           x.start,
+		Account:        x.target.Account,
+		APIID:          x.target.APIID,
+		RequestID:      x.visit.RequestID,
+		RouteKey:       x.routeKey(),
+		Stage:          x.stageName(),
+		PathParameters: parameters,
+		StageVariables: x.target.Stage.StageVariables,
+		Authorizer:     x.identity.eventMember(version),
+		Identity:       x.identity.iam,
+	}
+}

@@ -1,0 +1,176 @@
+// Package proxy is the data plane of HTTP APIs. It takes a request through route selection, throttling and
+// authorization to its integration, and reports it in metrics and access logs. It stores nothing.
+package proxy
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/apigateway/spec"
+	"github.com/mulgadc/spinifex/domains/logs/logsapi"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/apigatewayv2"
+	"github.com/mulgadc/spinifex/foundation/aws/hosted"
+	"github.com/mulgadc/spinifex/foundation/aws/httpevent"
+	"github.com/mulgadc/spinifex/foundation/metrics"
+	"github.com/mulgadc/spinifex/foundation/metrics/periodic"
+	"github.com/mulgadc/spinifex/foundation/oidc"
+)
+
+const (
+	// SigningName is the service in the signatures and policies of calls to an API.
+	SigningName = "execute-api"
+
+	maxBodyBytes = 10 << 20
+)
+
+// Target is the deployed stage that serves a request. Nothing in it is modified.
+type Target struct {
+	Account, APIID string
+	CORS           *api.Cors
+	Stage          *api.Stage
+	Definition     *spec.Definition
+	// CacheEpoch changes when the stage's cached authorizer results become invalid.
+	CacheEpoch int
+	// BasePath is the stage name or API mapping key that precedes the route's path, or "".
+	BasePath string
+}
+
+// Options are the dependencies of a Proxy.
+type Options struct {
+	Region string
+	// Resolve returns the target for a host and the decoded segments of a path, or nil if there is none.
+	Resolve func(ctx context.Context, visit hosted.Visit, segments []string) (*Target, error)
+	// Invoke calls a Lambda function.
+	Invoke func(ctx context.Context, in Invocation) (InvocationResult, error)
+	// Transport carries the requests of HTTP integrations. It must guard their addresses.
+	Transport http.RoundTripper
+	Tokens    *oidc.Verifier
+	// AccessLog queues a line, and must not block.
+	AccessLog func(to logsapi.Target, at time.Time, line string)
+	Metrics   *metrics.Reporter
+}
+
+// Proxy serves the requests of all APIs. It is safe for concurrent use.
+type Proxy struct {
+	opts      Options
+	limiter   limiter
+	decisions decisionCache
+	tally     periodic.Tally
+}
+
+// New returns a Proxy.
+func New(opts Options) *Proxy { return &Proxy{opts: opts} }
+
+// failure is a response that API Gateway itself generates.
+type failure struct {
+	status int
+	// kind is $context.error.responseType.
+	kind string
+}
+
+func (f *failure) Error() string { return http.StatusText(f.status) }
+
+func fail(status int, kind string) error { return &failure{status: status, kind: kind} }
+
+func notFound() error     { return fail(http.StatusNotFound, "RESOURCE_NOT_FOUND") }
+func forbidden() error    { return fail(http.StatusForbidden, "ACCESS_DENIED") }
+func unauthorized() error { return fail(http.StatusUnauthorized, "UNAUTHORIZED") }
+func badRequest() error   { return fail(http.StatusBadRequest, "BAD_REQUEST_PARAMETERS") }
+
+// Serve answers one request.
+func (p *Proxy) Serve(w http.ResponseWriter, r *http.Request, visit hosted.Visit) {
+	visit.Gate.Name("Invoke")
+	w.Header().Set("Apigw-Requestid", visit.RequestID)
+	x := &exchange{request: r, visit: visit, region: p.opts.Region, start: time.Now(), header: w.Header()}
+	response, err := p.handle(r.Context(), x)
+	if err != nil {
+		response = x.errorResponse(err)
+	}
+	if x.target != nil && x.target.CORS != nil {
+		applyCORS(x.target.CORS, r, response.Header)
+	}
+	response.Write(w)
+	if x.target != nil {
+		x.response = response
+		x.latency = time.Since(x.start)
+		p.reportMetrics(x)
+		p.writeAccessLog(x)
+	}
+}
+
+func (p *Proxy) handle(ctx context.Context, x *exchange) (*httpevent.Response, error) {
+	if err := p.selectRoute(x); err != nil {
+		return nil, err
+	}
+	if x.integration == nil {
+		if x.target.CORS != nil && isPreflight(x.request) {
+			return &httpevent.Response{Status: http.StatusNoContent, Header: http.Header{}}, nil
+		}
+		return nil, notFound()
+	}
+	if !p.limiter.allow(x.target.APIID+" "+x.stageName()+" "+x.routeKey(), x.routeSettings(), x.start) {
+		return nil, fail(http.StatusTooManyRequests, "THROTTLED")
+	}
+	var err error
+	if x.body, err = x.visit.Gate.ReadBody(maxBodyBytes); err != nil {
+		return nil, err
+	}
+	if err := p.authorize(ctx, x); err != nil {
+		return nil, err
+	}
+	return p.integrate(ctx, x)
+}
+
+// selectRoute sets the target and, if a route matches, the route and its integration.
+func (p *Proxy) selectRoute(x *exchange) (err error) {
+	// A backend would resolve dot segments, and so serve a path of a route with another authorizer.
+	if hasDotSegment(x.request.URL.Path) {
+		return badRequest()
+	}
+	escaped := strings.Split(strings.TrimPrefix(x.request.URL.EscapedPath(), "/"), "/")
+	if x.target, err = p.opts.Resolve(x.request.Context(), x.visit, unescapeAll(escaped)); err != nil {
+		return err
+	}
+	if x.target == nil {
+		return notFound()
+	}
+	if base := x.target.BasePath; base != "" {
+		escaped = escaped[strings.Count(base, "/")+1:]
+	}
+	if len(escaped) == 0 {
+		escaped = []string{""}
+	}
+	x.segments = escaped
+	x.route, x.variables = x.target.Definition.Match(x.request.Method, unescapeAll(escaped))
+	if x.route != nil && x.route.Target != nil {
+		x.integration, err = x.target.Definition.Integration(strings.TrimPrefix(*x.route.Target, spec.TargetPrefix))
+	}
+	return err
+}
+
+func hasDotSegment(path string) bool {
+	for segment := range strings.FieldsFuncSeq(path, func(r rune) bool { return r == '/' || r == '\\' }) {
+		if name, _, _ := strings.Cut(segment, ";"); name == "." || name == ".." {
+			return true
+		}
+	}
+	return false
+}
+
+// errorResponse returns AWS's body for an error. The client never sees more than the status.
+func (x *exchange) errorResponse(err error) *httpevent.Response {
+	x.failure = &failure{status: http.StatusServiceUnavailable, kind: "DEFAULT_5XX"}
+	if f, ok := errors.AsType[*failure](err); ok {
+		x.failure = f
+	} else if refusal, ok := errors.AsType[*aws.Error](err); ok && refusal.Status/100 == 4 {
+		x.failure = &failure{status: refusal.Status, kind: "DEFAULT_4XX"}
+	}
+	body, _ := json.Marshal(map[string]string{"message": x.failure.Error()}) // strings always encode
+	header := http.Header{"Content-Type": {"application/json"}}
+	return &httpevent.Response{Status: x.failure.status, Header: header, Body: body}
+}

@@ -1,0 +1,92 @@
+package apigateway
+
+import (
+	"context"
+	"maps"
+	"net/url"
+	"strings"
+
+	"github.com/mulgadc/spinifex/domains/apigateway/spec"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+)
+
+// pathType is the type of every Ref. Its name is the path of a request, such as "/apis/a1b2c3/routes".
+const pathType = "path"
+
+// arnOf returns the ARN of a path. API Gateway's ARNs have no account.
+func arnOf(region, path string) string {
+	return aws.ARN{Service: signingName, Region: region, Resource: path}.String()
+}
+
+// tagsPath returns the path that authorizes access to the tags of a resource.
+func tagsPath(arn string) string {
+	return "/tags/" + strings.ReplaceAll(url.QueryEscape(arn), "%2A", "*")
+}
+
+// resolveResource describes a path for authorization. A path has the tags of its API, stage or domain name, and a stage
+// inherits the API's. The handlers report missing resources.
+func (s *Service) resolveResource(ctx context.Context, call *aws.Call, query *aws.ResolveInput) (*aws.Facts, error) {
+	snap, err := s.read(ctx, call)
+	if err != nil {
+		return nil, err
+	}
+	prefix := arnOf(s.host.Region, "")
+	facts := &aws.Facts{ARN: query.Name, Tags: map[string]string{}}
+	if query.Type == pathType {
+		facts.ARN = prefix + query.Name
+	}
+	path := strings.TrimPrefix(facts.ARN, prefix)
+	if escaped, ok := strings.CutPrefix(path, "/tags/"); ok {
+		arn, _ := url.QueryUnescape(escaped) // an invalid escape names no resource
+		path = strings.TrimPrefix(arn, prefix)
+	}
+	for _, r := range recordsOnPath(snap, path) {
+		maps.Copy(facts.Tags, resource.TagMap(r.Meta().Tags))
+	}
+	return facts, nil
+}
+
+// taggedRecord is a record that has tags and an ARN.
+type taggedRecord interface {
+	resource.Record
+	path() string
+}
+
+// recordsOnPath returns the tagged records that a path passes through, the outermost first.
+func recordsOnPath(snap *records.Snapshot, path string) []taggedRecord {
+	parts := strings.SplitN(path, "/", 6)
+	if len(parts) < 3 {
+		return nil
+	}
+	if d, err := findDomain(snap, parts[2]); err == nil && parts[1] == "domainnames" {
+		return []taggedRecord{d}
+	}
+	a, err := findAPI(snap, parts[2])
+	if err != nil || parts[1] != "apis" {
+		return nil
+	}
+	if len(parts) >= 5 && parts[3] == "stages" {
+		if st, err := findStage(snap, a.ID, parts[4]); err == nil {
+			return []taggedRecord{a, st}
+		}
+	}
+	return []taggedRecord{a}
+}
+
+func quotas() []resource.Descriptor {
+	quota := func(kind, dimension, title, plural string, limit int64) resource.Descriptor {
+		return resource.Descriptor{Service: signingName, Name: kind, Kind: kind, Quota: &resource.Quota{
+			Dimension: dimension,
+			Title:     title,
+			Default:   limit,
+			Bucket:    Bucket,
+			Denied:    func(limit int64) *aws.Error { return spec.LimitExceeded(plural, int(limit)) },
+		}}
+	}
+	return []resource.Descriptor{
+		quota(kindAPI, apiQuota, "Regional APIs", "APIs", 600),
+		quota(kindDomain, domainQuota, "Custom domain names", "custom domain names", 120),
+	}
+}

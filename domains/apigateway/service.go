@@ -1,0 +1,113 @@
+package apigateway
+
+import (
+	"context"
+	"reflect"
+	"strconv"
+	"sync"
+	"sync/atomic"
+
+	"github.com/mulgadc/spinifex/domains/acm/acmapi"
+	"github.com/mulgadc/spinifex/domains/apigateway/spec"
+	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/apigatewayv2"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+)
+
+const (
+	// maxAccountBytes bounds an account's records, which every daemon and gateway keeps in memory.
+	maxAccountBytes = 64 << 20
+	maxPageSize     = 500
+)
+
+// Service runs the operations and resolves the APIs' requests. It is safe for concurrent use.
+type Service struct {
+	host         domainapi.Host
+	records      *records.Records
+	certificates acmapi.Certificates
+
+	// following has a value while a loop runs the records. loaded is set once they are complete.
+	following chan struct{}
+	loaded    atomic.Bool
+	hasDaemon atomic.Bool
+	// owners caches the account of each API ID that has had a request.
+	owners   sync.Map
+	keyPairs keyPairCache
+}
+
+// New creates the Service that a gateway and a daemon share.
+func New(host domainapi.Host) *Service {
+	return &Service{
+		host:      host,
+		records:   records.New(records.Options{Bucket: host.Bucket(Bucket), Kinds: kinds(), Log: host.Log}),
+		following: make(chan struct{}, 1),
+	}
+}
+
+// followRecords keeps the records current. In a process with both roles, the second caller only waits.
+func (s *Service) followRecords(ctx context.Context) error {
+	select {
+	case s.following <- struct{}{}:
+		defer func() { <-s.following }()
+		return s.records.Run(ctx)
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// change runs a transaction on the caller's account.
+func (s *Service) change(ctx context.Context, call *aws.Call, decide func(*records.Tx, *records.Snapshot) error) error {
+	if !s.host.FormatEnabled(formats.Functions) {
+		return spec.Invalid("API Gateway is not available until every node of the cloud is upgraded.")
+	}
+	_, err := records.Change(ctx, s.records, func(tx *records.Tx) (any, error) {
+		snap := tx.Snapshot(call.Account)
+		if err := snap.Fault(); err != nil {
+			return nil, err
+		}
+		return nil, decide(tx, snap)
+	}, call.Account)
+	return resource.StoreError(signingName, err)
+}
+
+// checkRoom rejects new data in an account that is full.
+func checkRoom(snap *records.Snapshot) error {
+	if snap.Size() > maxAccountBytes {
+		return spec.Conflict("The account's APIs and deployments exceed %d MiB. Delete some first.", maxAccountBytes>>20)
+	}
+	return nil
+}
+
+// read returns all records of the caller's account.
+func (s *Service) read(ctx context.Context, call *aws.Call) (*records.Snapshot, error) {
+	snap, err := s.records.Read(ctx, call.Account)
+	if err == nil {
+		err = snap.Fault()
+	}
+	return snap, resource.StoreError(signingName, err)
+}
+
+// page returns the page of items that an input with MaxResults and NextToken selects. The result is never nil.
+func page[T any](s *Service, call *aws.Call, in any, items []T, id func(T) *string) ([]T, *string, error) {
+	size := maxPageSize
+	if text := resource.Member(in, "MaxResults"); text != "" {
+		requested, err := strconv.Atoi(text)
+		if err != nil || requested < 1 {
+			return nil, nil, spec.Invalid("MaxResults must be a positive integer.")
+		}
+		size = min(requested, maxPageSize)
+	}
+	request := resource.PageRequest{
+		Call:      call,
+		Operation: signingName + " " + reflect.TypeOf(in).Elem().Name(),
+		Filters:   []string{resource.Member(in, "ApiId"), resource.Member(in, "DomainName")},
+		Token:     new(resource.Member(in, "NextToken")),
+		Size:      size,
+		Code:      api.CodeBadRequestException,
+	}
+	found, next, err := resource.Page(s.host.Sealer, request, items, func(item T) string { return *id(item) })
+	return append([]T{}, found...), next, err
+}

@@ -1,0 +1,124 @@
+package apigateway
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/apigateway/proxy"
+	"github.com/mulgadc/spinifex/domains/apigateway/spec"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/apigatewayv2"
+	"github.com/mulgadc/spinifex/foundation/aws/hosted"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+)
+
+const loadTimeout = 5 * time.Second
+
+// resolveTarget finds the stage for a request in memory, so APIs keep serving while the store is unavailable.
+func (s *Service) resolveTarget(ctx context.Context, visit hosted.Visit, segments []string) (*proxy.Target, error) {
+	if !s.loaded.Load() { // an incomplete copy must not turn into a 404
+		ctx, cancel := context.WithTimeout(ctx, loadTimeout)
+		defer cancel()
+		if _, err := s.records.ReadAll(ctx); err != nil {
+			return nil, err
+		}
+		s.loaded.Store(true)
+	}
+	if visit.ID == "" {
+		return s.mappedTarget(visit.Host, segments), nil
+	}
+	a, snap := s.apiOf(visit.ID)
+	if a == nil || *a.Settings.DisableExecuteApiEndpoint {
+		return nil, nil
+	}
+	if name := segments[0]; name != spec.Default {
+		if st := records.Find[stage](snap, stageID(a.ID, name)); st != nil {
+			return newTarget(snap, st, name), nil
+		}
+	}
+	return newTarget(snap, records.Find[stage](snap, stageID(a.ID, spec.Default)), ""), nil
+}
+
+// mappedTarget selects the API mapping with the longest key that begins the path.
+func (s *Service) mappedTarget(host string, segments []string) *proxy.Target {
+	d, snap := s.domainOf(host)
+	if d == nil {
+		return nil
+	}
+	var best *api.ApiMapping
+	for i, m := range d.Mappings {
+		key := *m.ApiMappingKey
+		parts := strings.Split(key, "/")
+		matches := key == "" || len(parts) <= len(segments) && slices.Equal(parts, segments[:len(parts)])
+		if matches && (best == nil || len(key) > len(*best.ApiMappingKey)) {
+			best = &d.Mappings[i]
+		}
+	}
+	if best == nil {
+		return nil
+	}
+	return newTarget(snap, records.Find[stage](snap, stageID(*best.ApiId, *best.Stage)), *best.ApiMappingKey)
+}
+
+// newTarget returns nil unless the stage exists and is deployed.
+func newTarget(snap *records.Snapshot, st *stage, basePath string) *proxy.Target {
+	if st == nil {
+		return nil
+	}
+	a := records.Find[httpAPI](snap, st.API)
+	d := records.Find[deployment](snap, resource.Value(st.Settings.DeploymentId))
+	if a == nil || d == nil {
+		return nil
+	}
+	return &proxy.Target{
+		Account:    a.Account,
+		APIID:      a.ID,
+		CORS:       a.Settings.CorsConfiguration,
+		Stage:      &st.Settings,
+		Definition: &d.Definition,
+		CacheEpoch: st.CacheEpoch,
+		BasePath:   basePath,
+	}
+}
+
+// apiOf finds an API in any account.
+func (s *Service) apiOf(id string) (*httpAPI, *records.Snapshot) {
+	if account, known := s.owners.Load(id); known {
+		snap := s.records.Snapshot(account.(string))
+		if a := records.Find[httpAPI](snap, id); a != nil {
+			return a, snap
+		}
+		s.owners.Delete(id)
+	}
+	for _, snap := range s.records.Snapshots() {
+		if a := records.Find[httpAPI](snap, id); a != nil {
+			s.owners.Store(a.ID, a.Account)
+			return a, snap
+		}
+	}
+	return nil, nil
+}
+
+// domainOf finds the domain name, or else the wildcard, that serves a host. If two accounts have created one name at
+// the same moment, every gateway picks the same record.
+func (s *Service) domainOf(host string) (*domain, *records.Snapshot) {
+	accounts := s.records.Snapshots()
+	for _, name := range []string{host, wildcardOf(host)} {
+		id := domainID(name)
+		var found *domain
+		var owner *records.Snapshot
+		for _, snap := range accounts {
+			d := records.Find[domain](snap, id)
+			if d != nil && (found == nil || d.Label < found.Label) {
+				found = d
+				owner = snap
+			}
+		}
+		if found != nil {
+			return found, owner
+		}
+	}
+	return nil, nil
+}

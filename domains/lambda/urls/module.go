@@ -1,26 +1,38 @@
-// Package urls serves function URLs.
+// Package urls serves function URLs. It runs in the gateway and stores nothing: package lambda has the configurations.
 package urls
 
 import (
+	"context"
+	"log/slog"
+
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/lambda"
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	"github.com/mulgadc/spinifex/foundation/aws/hosted"
+	"github.com/mulgadc/spinifex/foundation/metrics"
 )
 
-// Service is the running service.
-type Service struct{}
+// Service answers the requests for function URLs.
+type Service struct {
+	find    func(ctx context.Context, id string) (*lambda.URL, error)
+	invoker lambdaapi.Invoker
+	metrics *metrics.Reporter
+	log     *slog.Logger
+}
 
 // Module describes the service to every process.
 func Module() domainapi.Module { return domainapi.Module{Name: "urls"} }
 
 // New creates the Service that a gateway and a daemon share.
 func New(host domainapi.Host, functions *lambda.Service, invoker lambdaapi.Invoker) *Service {
-	return &Service{}
+	return &Service{find: functions.FindURL, invoker: invoker, metrics: host.Metrics, log: host.Log}
 }
 
 // Hosted returns what the gateway runs.
-func (s *Service) Hosted() hosted.Service { return hosted.Service{} }
+func (s *Service) Hosted() hosted.Service {
+	site := hosted.Site{Label: hosted.FunctionURLLabel, Service: lambdaapi.SigningName, Serve: s.serve}
+	return hosted.Service{Sites: []hosted.Site{site}}
+}
 
-// Domain returns what the daemon runs.
+// Domain returns what the daemon runs, which is nothing.
 func (s *Service) Domain() domainapi.Domain { return domainapi.Domain{} }

@@ -30,6 +30,13 @@ func (c *secret) entry() api.SecretListEntry {
 	if c.Tags != nil { // absent until the secret is first tagged
 		e.Tags = resource.TagsAs[api.Tag](c.Tags)
 	}
+	if r := c.Rotation; r != (rotation{}) {
+		e.RotationEnabled = &r.Enabled
+		e.RotationLambdaARN = resource.Optional(r.Function)
+		e.RotationRules = r.Rules.view()
+		e.LastRotatedDate = resource.Optional(r.Last)
+		e.NextRotationDate = resource.Optional(r.Next)
+	}
 	if len(c.Stages) > 0 {
 		e.SecretVersionsToStages = c.stagesByVersion()
 	}

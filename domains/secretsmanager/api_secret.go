@@ -127,7 +127,8 @@ func (s *Service) DescribeSecret(ctx context.Context, call *aws.Call, in *api.De
 	return &api.DescribeSecretResponse{
 		ARN: e.ARN, Name: e.Name, Description: e.Description, CreatedDate: e.CreatedDate, LastChangedDate: e.LastChangedDate,
 		DeletedDate: e.DeletedDate, OwningService: e.OwningService, Tags: e.Tags, VersionIdsToStages: e.SecretVersionsToStages,
-		KmsKeyId: e.KmsKeyId,
+		KmsKeyId: e.KmsKeyId, RotationEnabled: e.RotationEnabled, RotationLambdaARN: e.RotationLambdaARN,
+		RotationRules: e.RotationRules, LastRotatedDate: e.LastRotatedDate, NextRotationDate: e.NextRotationDate,
 	}, nil
 }
 

@@ -1,6 +1,7 @@
 package secretsmanager
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/secretsmanager/secretsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
@@ -39,15 +41,24 @@ func (s *Service) putManaged(ctx context.Context, managed secretsapi.Managed) (*
 	}
 	wanted := *seen
 	wanted.KeyID = managed.KeyARN
-	d, err := s.newDraft(ctx, call, &wanted, &value{id: resource.NewUUID(), plain: []byte(managed.Value)})
+	id := cmp.Or(seen.Rotation.Run.Token, resource.NewUUID())
+	d, err := s.newDraft(ctx, call, &wanted, &value{id: id, plain: []byte(managed.Value)})
 	if err != nil {
 		return nil, err
 	}
 	return s.write(ctx, seen.Account, func(tx *records.Tx) (*secret, error) {
+		now := time.Now().UTC()
 		c := records.Edit[secret](tx, seen.Account, seen.ID)
 		if c == nil {
 			c = s.newSecret(seen.Account, seen.Name, managed.Description)
 			c.ARN = seen.ARN
+			if s.rotators[c.manager()] != nil && s.host.FormatEnabled(formats.Functions) {
+				c.enableRotation("", rotationRules{Days: managedRotationDays}, now)
+			}
+		} else if c.Rotation.Run.Token != seen.Rotation.Run.Token {
+			return nil, errStale
+		} else if c.Rotation != (rotation{}) {
+			c.finishRotation(now)
 		}
 		c.KeyID = managed.KeyARN
 		return c, c.add(d, nil)

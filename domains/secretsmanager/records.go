@@ -50,7 +50,8 @@ type secret struct {
 	// KeyID is the KMS key for new versions, as the user named it. It is empty for the default key.
 	KeyID string `json:"key_id,omitzero"`
 	// Policy is written only behind formats.ResourcePolicies.
-	Policy resource.Policy `json:"policy,omitzero"`
+	Policy   resource.Policy `json:"policy,omitzero"`
+	Rotation rotation        `json:"rotation,omitzero"`
 }
 
 type version struct {

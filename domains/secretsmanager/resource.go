@@ -57,8 +57,14 @@ func missingARN(region, account, name string) string {
 	return arnPrefix(region, account) + name + anySuffix
 }
 
-func describe(call *aws.Call, _ *aws.ResolveInput, _ *records.Snapshot, c *secret, facts *aws.Facts) {
+func describe(call *aws.Call, query *aws.ResolveInput, _ *records.Snapshot, c *secret, facts *aws.Facts) {
 	facts.Conditions["secretsmanager:SecretId"] = []string{c.ARN}
+	if _, stated := query.Conditions["secretsmanager:RotationLambdaARN"]; !stated && c.Rotation.Function != "" {
+		facts.Conditions["secretsmanager:RotationLambdaARN"] = []string{c.Rotation.Function}
+	}
+	if c.Rotation.Function != "" {
+		facts.Conditions["secretsmanager:resource/AllowRotationLambdaArn"] = []string{c.Rotation.Function}
+	}
 	if call.IsService() && call.Principal == c.manager()+".amazonaws.com" {
 		facts.Policy.Document = "" // a user's policy must not keep a service from updating the secret that it manages
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/kms/kmsapi"
+	"github.com/mulgadc/spinifex/domains/secretsmanager/secretsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/secretsmanager"
 	"github.com/mulgadc/spinifex/foundation/state/records"
@@ -24,6 +25,8 @@ type Service struct {
 	host    domainapi.Host
 	records *records.Records
 	keys    kmsapi.Keys
+	// rotators are by the name of the service that manages a secret.
+	rotators map[string]secretsapi.Rotator
 }
 
 // New makes a Service.

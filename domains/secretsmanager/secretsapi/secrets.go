@@ -22,3 +22,10 @@ type Secrets interface {
 	// DeleteManaged deletes such a secret immediately. It succeeds if the secret does not exist.
 	DeleteManaged(ctx context.Context, account, name string) error
 }
+
+// Rotator is a service that rotates its managed secrets.
+type Rotator interface {
+	// RotateManaged starts to replace a secret's value, unless that is in progress. The service calls PutManaged once
+	// the new value works.
+	RotateManaged(ctx context.Context, account, name string) error
+}

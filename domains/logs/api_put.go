@@ -44,6 +44,7 @@ func (s *Service) PutLogEvents(ctx context.Context, call *aws.Call,
 		return nil, err
 	}
 	s.observe(ctx, w)
+	s.forward(ctx, w)
 	out.NextSequenceToken = sequenceToken(w.Next)
 	return out, nil
 }

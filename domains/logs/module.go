@@ -48,6 +48,7 @@ func (s *Service) Domain() domainapi.Domain {
 		Loops: []domainapi.Loop{
 			{Name: LeaseKey, Run: s.maintain},
 			{Name: "logs.metrics", Run: s.reportMetrics},
+			{Name: "logs.subscriptions", Run: s.retryForwardings},
 			{Name: "logs.queries", Run: s.queries.Run},
 			domainapi.Serve("logs.writes", s.host.RPC, logsapi.WriteCall, s.serveWrite),
 		},

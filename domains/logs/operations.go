@@ -23,7 +23,8 @@ func (s *Service) operations() []aws.Operation {
 	const reads, writes = false, true
 	put := operation(api.OpPutLogEvents, writes, s.PutLogEvents)
 	put.DataEvent = true
-	return append(slices.Concat(s.sourceOperations(), s.filterOperations(), s.queryOperations()),
+	grouped := slices.Concat(s.sourceOperations(), s.filterOperations(), s.subscriptionOperations(), s.queryOperations())
+	return append(grouped,
 		aws.WithPermissions(operation(api.OpCreateLogGroup, writes, s.CreateLogGroup), taggingNeeds),
 		operation(api.OpDeleteLogGroup, writes, s.DeleteLogGroup),
 		operation(api.OpDescribeLogGroups, reads, s.DescribeLogGroups),

@@ -40,6 +40,9 @@ type Service struct {
 	queries *runner
 	// warnedMinute limits the warnings about dropped metrics to one a minute.
 	warnedMinute atomic.Int64
+	// backlog has the undelivered events of subscriptions. forwardWarned is warnedMinute for those that are dropped.
+	backlog       backlog
+	forwardWarned atomic.Int64
 	// resultReads has an element for each result that is being read.
 	resultReads chan struct{}
 }

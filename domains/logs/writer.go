@@ -41,6 +41,7 @@ func (s *Service) writePart(ctx context.Context, part logsapi.Batch) error {
 		switch {
 		case err == nil:
 			s.observe(ctx, w)
+			s.forward(ctx, w)
 			return nil
 		case errors.Is(err, store.ErrNoGroup) && t.CreateGroup:
 			err = s.store.InsertGroup(ctx, &store.Group{Account: t.Account, Name: t.Group})

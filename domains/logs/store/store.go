@@ -56,6 +56,8 @@ type Group struct {
 	// Filters counts the metric filters. FilterRevision grows with every change to them.
 	Filters        int32 `json:"filters,omitzero"`
 	FilterRevision int64 `json:"filter_revision,omitzero"`
+	// Subscriptions are written only behind formats.Functions.
+	Subscriptions []Subscription `json:"subscriptions,omitempty"`
 }
 
 func groupKey(account, name string) string { return groupRows + account + "/" + name }

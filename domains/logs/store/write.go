@@ -45,6 +45,8 @@ type Write struct {
 	// Stored are the events that a successful write has added, and StoredIn is their group. Neither may be changed.
 	Stored   []logsapi.Event
 	StoredIn *Group
+	// StreamID is set with Stored.
+	StreamID uint64
 	// flush is set if this write has to flush the group's journal.
 	flush *Group
 }
@@ -93,6 +95,7 @@ func (s *Store) Write(ctx context.Context, w *Write) error {
 	w.Next, err = s.appendChunk(ctx, streams[0], w.ID, events)
 	if w.Next > 0 {
 		w.Stored, w.StoredIn = events, g
+		w.StreamID = streams[0].ID
 	}
 	return err
 }
@@ -180,6 +183,7 @@ func (r *journalRow) collect(g *Group, streams []*Stream, calls []*groupcommit.C
 		}
 		r.Batches = append(r.Batches, b)
 		w.Stored, w.StoredIn = accepted, g
+		w.StreamID = st.ID
 		writes = append(writes, w)
 	}
 	return events, writes

@@ -156,13 +156,15 @@ func (v *view) checkAction(l *listener, a action) error {
 	for _, share := range a.Forward {
 		g := records.Find[group](v.Snapshot, share.Group)
 		switch user := v.user(g.ID); {
-		case !slices.Contains(targetProtocols(l.Protocol), g.Protocol),
+		case g.forFunction() && b.network(),
+			!g.forFunction() && !slices.Contains(targetProtocols(l.Protocol), g.Protocol),
 			g.Type == api.TargetTypeEnumAlb && l.Protocol != dataplane.TCP:
 			return aws.Errorf("IncompatibleProtocols",
 				"The listener and the following target groups have incompatible protocols: %s", g.ARN)
 		case user != nil && user.ID != b.ID:
 			return aws.Errorf("TargetGroupAssociationLimit",
 				"The following target groups cannot be associated with more than one load balancer: %s", g.ARN)
+		case g.forFunction(): // it has no VPC, protocol version or stickiness
 		case g.VPC != b.VPC:
 			return misconfigured("The following target groups are in a different VPC than load balancer '%s': %s", b.ARN, g.ARN)
 		case l.Protocol == dataplane.HTTP && g.HTTPVersion != dataplane.HTTP1:

@@ -14,6 +14,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/elbv2"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
@@ -22,12 +23,17 @@ const trafficPort = "traffic-port"
 func (v *view) describeGroup(g *group) api.TargetGroup {
 	c := g.Check
 	out := api.TargetGroup{
-		TargetGroupArn: &g.ARN, TargetGroupName: &g.Name, TargetType: &g.Type, VpcId: &g.VPC, Protocol: &g.Protocol,
-		ProtocolVersion: resource.Optional(g.HTTPVersion), Port: &g.Port, IpAddressType: &g.AddressType,
+		TargetGroupArn: &g.ARN, TargetGroupName: &g.Name, TargetType: &g.Type,
+		VpcId: resource.Optional(g.VPC), Protocol: resource.Optional(g.Protocol),
+		ProtocolVersion: resource.Optional(g.HTTPVersion), Port: resource.Optional(g.Port), IpAddressType: &g.AddressType,
 		LoadBalancerArns:   v.userARNs(g),
 		HealthCheckEnabled: new(true), HealthCheckProtocol: &c.Protocol, HealthCheckPort: new(trafficPort),
 		HealthCheckPath: resource.Optional(c.Path), HealthCheckIntervalSeconds: &c.Interval,
 		HealthCheckTimeoutSeconds: &c.Timeout, HealthyThresholdCount: &c.Healthy, UnhealthyThresholdCount: &c.Unhealthy,
+	}
+	if g.forFunction() {
+		out.HealthCheckEnabled = new(!c.Disabled)
+		out.HealthCheckProtocol, out.HealthCheckPort = nil, nil
 	}
 	if c.Port != 0 {
 		out.HealthCheckPort = new(fmt.Sprint(c.Port))
@@ -57,8 +63,9 @@ func groupSettingsOf(in *api.CreateTargetGroupInput) (groupSettings, error) {
 	switch err := checkName("target group", g.Name); {
 	case err != nil:
 		return g, err
-	case g.Type == api.TargetTypeEnumLambda:
-		return g, unsupported("Lambda functions as targets")
+	case g.forFunction():
+		err := g.setUpForFunction(in)
+		return g, err
 	case in.TargetControlPort != nil:
 		return g, unsupported("TargetControlPort")
 	case g.Protocol == "":
@@ -84,17 +91,24 @@ func groupSettingsOf(in *api.CreateTargetGroupInput) (groupSettings, error) {
 	if isHTTP(g.Protocol) || g.Type == api.TargetTypeEnumAlb {
 		g.Check.Protocol = dataplane.HTTP
 	}
-	err := g.setCheck(&api.ModifyTargetGroupInput{
+	err := g.setCheck(checkOf(in))
+	return g, err
+}
+
+func checkOf(in *api.CreateTargetGroupInput) *api.ModifyTargetGroupInput {
+	return &api.ModifyTargetGroupInput{
 		HealthCheckEnabled: in.HealthCheckEnabled, HealthCheckProtocol: in.HealthCheckProtocol,
 		HealthCheckPort: in.HealthCheckPort, HealthCheckPath: in.HealthCheckPath, Matcher: in.Matcher,
 		HealthCheckIntervalSeconds: in.HealthCheckIntervalSeconds, HealthCheckTimeoutSeconds: in.HealthCheckTimeoutSeconds,
 		HealthyThresholdCount: in.HealthyThresholdCount, UnhealthyThresholdCount: in.UnhealthyThresholdCount,
-	})
-	return g, err
+	}
 }
 
 // setCheck changes what the input has, and fills in AWS's defaults.
 func (g *groupSettings) setCheck(in *api.ModifyTargetGroupInput) error {
+	if g.forFunction() {
+		return g.setFunctionCheck(in)
+	}
 	c := &g.Check
 	c.Protocol, c.Interval = valueOr(in.HealthCheckProtocol, c.Protocol), valueOr(in.HealthCheckIntervalSeconds, c.Interval)
 	c.Healthy, c.Unhealthy = valueOr(in.HealthyThresholdCount, c.Healthy), valueOr(in.UnhealthyThresholdCount, c.Unhealthy)
@@ -143,7 +157,7 @@ func (g *groupSettings) setRequest(path string, matcher api.Matcher) error {
 	if g.HTTPVersion == dataplane.GRPC {
 		given, other = other, given
 		defaultPath, defaultCodes, low, high = "/AWS.ALB/healthcheck", "12", 0, 99
-	} else if !isHTTP(g.Protocol) {
+	} else if !isHTTP(g.Protocol) && !g.forFunction() {
 		defaultCodes, high = "200-399", 599
 	}
 	c := &g.Check
@@ -168,6 +182,9 @@ func (s *Service) CreateTargetGroup(ctx context.Context, call *aws.Call,
 	if err != nil {
 		return nil, err
 	}
+	if settings.forFunction() && !s.deps.FormatEnabled(formats.Functions) {
+		return nil, invalid("The target type 'lambda' is not available until every node of this cloud has been upgraded")
+	}
 	g := &group{groupSettings: settings}
 	if g.entity, err = newEntity(call, kindGroup, g.Name, in.Tags); err != nil {
 		return nil, err
@@ -183,7 +200,7 @@ func (s *Service) CreateTargetGroup(ctx context.Context, call *aws.Call,
 	if err != nil {
 		return nil, err
 	}
-	if records.Find[ec2api.VPC](vpcs, g.VPC) == nil {
+	if !g.forFunction() && records.Find[ec2api.VPC](vpcs, g.VPC) == nil {
 		return nil, invalid("The VPC ID '%.100s' is not found", g.VPC)
 	}
 	return change(ctx, s, call.Account, func(tx *records.Tx, v *view) (*api.CreateTargetGroupOutput, error) {

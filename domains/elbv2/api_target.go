@@ -37,6 +37,10 @@ func (g *group) keysOf(given []api.TargetDescription) (keys []elbv2api.Target, e
 				return nil, invalid("The IP address '%.100s' is not a valid %s address", key.ID, g.AddressType)
 			}
 			key.ID = a.String()
+		case api.TargetTypeEnumLambda:
+			if err := g.checkFunctionKey(key); err != nil {
+				return nil, err
+			}
 		case api.TargetTypeEnumInstance:
 			if !resource.IsID("i-", key.ID) {
 				return nil, invalid("Instance ID '%.100s' is not valid", key.ID)
@@ -71,6 +75,8 @@ func (t *target) locate(v *view, vpcs *records.Snapshot, g *group) error {
 	switch {
 	case g.Type == api.TargetTypeEnumIp:
 		return t.locateAddress(vpcs, g)
+	case g.forFunction():
+		return t.locateFunction(g)
 	case t.Zone != "":
 		return invalid("An Availability Zone cannot be specified for targets of the type '%s'", g.Type)
 	case g.Type == api.TargetTypeEnumInstance:
@@ -159,6 +165,9 @@ func (s *Service) changeTargets(ctx context.Context, account string, arn *string
 // RegisterTargets adds targets, which get traffic after their first health check has passed.
 func (s *Service) RegisterTargets(ctx context.Context, call *aws.Call,
 	in *api.RegisterTargetsInput) (*api.RegisterTargetsOutput, error) {
+	if err := s.checkFunctionAccess(ctx, call.Account, in); err != nil {
+		return nil, err
+	}
 	vpcs, err := s.vpcs(ctx, call.Account)
 	if err != nil {
 		return nil, err
@@ -197,7 +206,7 @@ func (s *Service) DeregisterTargets(ctx context.Context, call *aws.Call,
 				t.Drained = drained
 			}
 		}
-		if v.user(g.ID) == nil {
+		if v.user(g.ID) == nil || g.forFunction() { // a function has no connections to drain
 			g.Targets = slices.DeleteFunc(g.Targets, func(t target) bool { return t.draining() })
 		}
 		return nil
@@ -217,6 +226,8 @@ func (v *view) healthOf(g *group, t *target) elbv2api.Health {
 		return is(elbv2api.Draining, "Target.DeregistrationInProgress", "Target deregistration is in progress")
 	case b == nil:
 		return is(elbv2api.Unused, "Target.NotInUse", "Target group is not configured to receive traffic from the load balancer")
+	case g.Check.Disabled:
+		return is(api.TargetHealthStateEnumUnavailable, "Target.HealthCheckDisabled", "Health checks are disabled")
 	case !b.serves(t.Zone):
 		return is(elbv2api.Unused, "Target.NotInUse", "Target is in an Availability Zone that is not enabled for the load balancer")
 	}
@@ -251,7 +262,10 @@ func (s *Service) DescribeTargetHealth(ctx context.Context, call *aws.Call,
 			TargetHealth: &api.TargetHealth{State: &h.State, Reason: resource.Optional(h.Reason),
 				Description: resource.Optional(h.Description)},
 		}
-		if t != nil && g.Type == api.TargetTypeEnumIp {
+		if g.forFunction() {
+			out.Target.Port, out.HealthCheckPort = nil, nil
+		}
+		if t != nil && (g.Type == api.TargetTypeEnumIp || g.forFunction()) {
 			out.Target.AvailabilityZone = &t.Zone
 		}
 		return out

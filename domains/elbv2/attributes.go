@@ -188,6 +188,9 @@ func (l *listener) attributes() attributes {
 const week = 7 * 24 * 3600
 
 func (g *group) attributes() attributes {
+	if g.forFunction() {
+		return attributes{&g.entity, map[string]setting{multiValueHeaders: toggle(false)}}
+	}
 	settings := map[string]setting{
 		deregistrationDelay: number("300", 0, 3600), stickiness: toggle(false),
 		crossZone:             choice("use_load_balancer_configuration", "true", "false"),

@@ -99,6 +99,9 @@ func (c configuration) rule(r *rule) dataplane.Rule {
 }
 
 func (c configuration) group(g *group, z zone, balancerCrosses bool) dataplane.Group {
+	if g.forFunction() {
+		return dataplane.Group{ID: g.ID, ARN: g.ARN, Protocol: dataplane.HTTP, Check: g.Check, Function: g.function()}
+	}
 	a := g.attributes()
 	out := dataplane.Group{
 		ID: g.ID, ARN: g.ARN, Protocol: g.Protocol, Version: g.HTTPVersion, Check: g.Check, Algorithm: a.get(algorithm),

@@ -39,7 +39,7 @@ func judgeTargets(clock *schedule, v *view, vpcs *records.Snapshot, g *group, si
 		switch {
 		case drained || state == ec2api.InstanceTerminated:
 			verdict.gone[id] = t.Drained
-		case t.draining() || !inUse:
+		case t.draining() || !inUse || g.Check.Disabled:
 		case state != ec2api.InstanceRunning:
 			verdict.health[id] = elbv2api.Health{
 				State:       elbv2api.Unused,
@@ -117,7 +117,7 @@ func reportedHealth(group string, sightings []sighting) dataplane.Health {
 		}
 		groups := s.want.config.Groups
 		i := slices.IndexFunc(groups, func(g dataplane.Group) bool { return g.ID == group })
-		for _, t := range groups[i].Targets {
+		for _, t := range groups[i].CheckedTargets() {
 			h := cmp.Or(s.report.Health[t.ID], elbv2api.Health{State: elbv2api.Initial})
 			// An appliance faces the internet, so what it says is bounded before it is stored.
 			if rank[h.State] > rank[merged[t.ID].State] && len(h.Reason)+len(h.Description) <= 128 {

@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.opentelemetry.io/otel/metric"
@@ -41,6 +43,10 @@ type link struct {
 	log        *slog.Logger
 	stop       context.CancelFunc
 
+	// assigned is the latest assignment. functionsWanted receives a value if it has functions.
+	assigned        atomic.Pointer[assignment]
+	functionsWanted chan struct{}
+
 	// Only exchange uses these: when a configuration was last sent, and when each log last could not be delivered.
 	sent      time.Time
 	logFailed map[dataplane.LogKind]time.Time
@@ -49,11 +55,14 @@ type link struct {
 // assign gives a machine's link a configuration, and starts the link if necessary. It returns the link's observation.
 func (w *balancerWorker) assign(z zone, machine string, want *assignment) appliance.Observation[dataplane.Report] {
 	if l := w.links[machine]; l != nil {
+		l.noteAssignment(want)
 		l.Set(want)
 		return l.Observation()
 	}
 	l := &link{s: w.s, generation: w.generation, labels: labelsOf(want.balancer, z), log: w.log}
 	l.logFailed = map[dataplane.LogKind]time.Time{}
+	l.functionsWanted = make(chan struct{}, 1)
+	l.noteAssignment(want)
 	l.client = w.s.supervisorClient(w.key.account, machine)
 	l.Link = appliance.NewLink(appliance.LinkOptions[*assignment, dataplane.Report]{
 		Exchange:   l.exchange,
@@ -78,6 +87,9 @@ func sameReport(a, b dataplane.Report) bool {
 func (l *link) run(ctx context.Context) {
 	defer l.client.Close()
 	defer l.s.counters.Delete(l)
+	var functions sync.WaitGroup
+	defer functions.Wait()
+	functions.Go(func() { l.serveFunctions(ctx) })
 	l.Run(ctx)
 }
 

@@ -49,7 +49,7 @@ func (v *view) endpoint(b *balancer) elbv2api.Endpoint {
 		e.Addresses = up
 	}
 	e.Healthy = len(up) > 0 && !slices.ContainsFunc(v.groupsOf(b), func(g *group) bool {
-		return len(g.Targets) > 0 &&
+		return len(g.Targets) > 0 && !g.Check.Disabled &&
 			!slices.ContainsFunc(g.Targets, func(t target) bool { return v.healthOf(g, &t).State == elbv2api.Healthy })
 	})
 	return e

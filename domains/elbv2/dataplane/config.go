@@ -173,6 +173,8 @@ type Group struct {
 	FailOpen Minimum  `json:"fail_open"`
 	Check    Check    `json:"check"`
 	Targets  []Target `json:"targets,omitzero"`
+	// Function takes the place of Targets. Supervisors below LevelFunctions see a group without targets.
+	Function *Function `json:"function,omitzero"`
 }
 
 // Minimum is a bound on the healthy targets of a group.
@@ -188,6 +190,8 @@ func (m Minimum) Met(healthy, all int) bool {
 
 // Check is a health check.
 type Check struct {
+	// Disabled is possible only for a function.
+	Disabled bool   `json:"disabled,omitzero"`
 	Protocol string `json:"protocol"`
 	// Port 0 is that of the traffic.
 	Port uint16 `json:"port,omitzero"`

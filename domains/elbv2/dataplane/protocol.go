@@ -58,6 +58,9 @@ const DefaultClientKeepAlive = 3600
 
 // Level returns the Report.Level that a supervisor needs to apply all that the user has configured.
 func (c *Config) Level() int {
+	if c.HasFunctions() {
+		return LevelFunctions
+	}
 	keepAliveSet := c.ClientKeepAlive != 0 && c.ClientKeepAlive != DefaultClientKeepAlive
 	if keepAliveSet || c.ConnectionLogs || c.HealthCheckLogs || c.hasRule(Rule.hasPipeline) {
 		return LevelPipelines

@@ -49,6 +49,8 @@ type Environment struct {
 	Connections int
 	// AuthSocket is the abstract unix socket at which the supervisor authenticates requests.
 	AuthSocket string
+	// FunctionSocket is the one at which it takes the requests for functions.
+	FunctionSocket string
 	// Outages are the targets that get no new traffic whatever their health.
 	Outages Outages
 }
@@ -73,7 +75,9 @@ func Render(c *Config, health Health, env Environment) *Rendering {
 		}
 	}
 	for _, g := range c.Groups {
-		if g.Protocol != UDP {
+		if g.Function != nil {
+			r.functionBackend(&g, env.FunctionSocket)
+		} else if g.Protocol != UDP {
 			r.backend(&g, health)
 		}
 		if c.hasTwin(&g) {

@@ -22,6 +22,8 @@ type checks struct {
 	running sync.WaitGroup
 	watches map[string]watch // by target
 	run     func(probe, context.Context) elbv2api.Health
+	// functionSocket is where the checks of functions go.
+	functionSocket string
 	// record gets the result of every check.
 	record func(dataplane.HealthCheckResult)
 
@@ -37,6 +39,7 @@ type watch struct {
 func newChecks() *checks {
 	c := &checks{changed: make(chan struct{}, 1), watches: map[string]watch{}, states: dataplane.Health{}}
 	c.run = func(p probe, ctx context.Context) elbv2api.Health {
+		p.functionSocket = c.functionSocket
 		health, result := p.run(ctx)
 		if ctx.Err() == nil {
 			c.record(result)
@@ -63,11 +66,15 @@ func (c *checks) health() dataplane.Health {
 func probesOf(config *dataplane.Config) map[string]probe {
 	probes := map[string]probe{}
 	for _, g := range config.Groups {
-		for _, t := range g.Targets {
+		var function dataplane.Function
+		if g.Function != nil {
+			function = *g.Function
+		}
+		for _, t := range g.CheckedTargets() {
 			if !t.Draining {
 				probes[t.ID] = probe{
 					Check: g.Check, target: t.Address, version: g.Version, proxyProtocol: g.ProxyProtocol,
-					group: path.Base(path.Dir(g.ARN)),
+					group: path.Base(path.Dir(g.ARN)), groupID: g.ID, function: function.ARN,
 				}
 			}
 		}

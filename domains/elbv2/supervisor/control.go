@@ -24,6 +24,8 @@ func (s *Supervisor) serve(ctx context.Context) error {
 	mux := http.NewServeMux()
 	mux.Handle("PUT "+dataplane.ConfigPath, guest.Handler(s.putConfig))
 	mux.HandleFunc("GET "+dataplane.ReportPath, s.getReport)
+	mux.HandleFunc("GET "+dataplane.InvocationsPath, s.functions.fetch)
+	mux.HandleFunc("POST "+dataplane.InvocationsPath+"{id}", s.functions.respond)
 	mux.HandleFunc("GET "+dataplane.LogsPath+"{name}", func(w http.ResponseWriter, r *http.Request) {
 		http.ServeFile(w, r, logFile(r))
 	})
@@ -77,7 +79,7 @@ func (s *Supervisor) getReport(w http.ResponseWriter, r *http.Request) {
 		}
 		report, _ = s.current()
 	}
-	report.Level = dataplane.LevelPipelines
+	report.Level = dataplane.LevelFunctions
 	if c := s.inForce.Load(); c != nil && c.Leaving {
 		sockets, err := readSockets()
 		report.Idle = err == nil && !hasClients(c, sockets)

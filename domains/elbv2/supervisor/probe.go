@@ -33,6 +33,8 @@ type probe struct {
 	group         string // its name
 	version       string
 	proxyProtocol bool
+	// function is the ARN of a target that is reached through functionSocket, with the groupID.
+	function, functionSocket, groupID string
 }
 
 // run checks once.
@@ -68,6 +70,9 @@ func timedOut(err error) bool {
 }
 
 func (p probe) address() string {
+	if p.function != "" {
+		return p.function
+	}
 	return netip.AddrPortFrom(p.target.Addr(), cmp.Or(p.Port, p.target.Port())).String()
 }
 
@@ -104,7 +109,12 @@ func (p probe) logReason(code int, err error) string {
 // ask returns the target's HTTP or gRPC status. It follows no redirect.
 func (p probe) ask(ctx context.Context) (code int, err error) {
 	address := p.address()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	network, dialed := "tcp", address
+	if p.function != "" {
+		address = "localhost"
+		network, dialed = "unix", abstractAddress(p.functionSocket)
+	}
+	conn, err := new(net.Dialer).DialContext(ctx, network, dialed)
 	if err != nil {
 		return 0, err
 	}
@@ -120,6 +130,9 @@ func (p probe) ask(ctx context.Context) (code int, err error) {
 		return 0, err
 	}
 	request.Header.Set("User-Agent", "ELB-HealthChecker/2.0")
+	if p.function != "" {
+		request.Header.Set(dataplane.GroupHeader, p.groupID)
+	}
 	if p.version == dataplane.GRPC {
 		request.Method, request.Body = http.MethodPost, io.NopCloser(bytes.NewReader(make([]byte, 5))) // an empty message
 		request.Header.Set("Content-Type", "application/grpc")

@@ -42,6 +42,7 @@ type Supervisor struct {
 	auth    *auth.Handler
 	// authSocket is abstract, because HAProxy's workers run as a user that cannot enter dir.
 	authSocket string
+	functions  *functions
 
 	// inForce is config for other goroutines.
 	inForce atomic.Pointer[dataplane.Config]
@@ -69,8 +70,12 @@ func New(dir string, log *slog.Logger) *Supervisor {
 	logs := newLogs(dir, log)
 	checks := newChecks()
 	checks.record = logs.addHealthCheck
+	// The logs have a configuration from just before HAProxy does, and from before its first health check.
+	functions := newFunctions(logs.config.Load)
+	checks.functionSocket = functions.socket
 	return &Supervisor{
-		dir: dir, log: log, checks: checks, logs: logs, updates: make(chan update), changed: make(chan struct{}),
+		functions: functions,
+		dir:       dir, log: log, checks: checks, logs: logs, updates: make(chan update), changed: make(chan struct{}),
 		outages: newOutages(log), auth: auth.NewHandler(log), authSocket: "elbv2-auth-" + rand.Text(),
 		proxy: &haproxy{dir: filepath.Join(dir, "haproxy"), log: log, output: logs.read, earlier: map[string]int64{}},
 	}
@@ -94,7 +99,12 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	functionListener, err := listenAbstract(s.functions.socket)
+	if err != nil {
+		return errors.Join(err, authListener.Close())
+	}
 	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return guest.Serve(ctx, functionListener, s.functions) })
 	group.Go(func() error { return guest.Serve(ctx, authListener, s.auth) })
 	defer s.checks.running.Wait()
 	defer s.proxy.stop()
@@ -210,7 +220,7 @@ func (s *Supervisor) converge(ctx context.Context) error {
 func (s *Supervisor) apply(ctx context.Context, c *dataplane.Config, health dataplane.Health) error {
 	want := dataplane.Render(c, health, dataplane.Environment{
 		Dir: s.proxy.dir, Root: os.Geteuid() == 0, Connections: maxConnections(c), AuthSocket: s.authSocket,
-		Outages: s.outages.current(),
+		FunctionSocket: s.functions.socket, Outages: s.outages.current(),
 	})
 	if want.Nftables != s.ruleSet {
 		if err := loadRuleSet(ctx, want.Nftables); err != nil {
@@ -237,10 +247,14 @@ func (s *Supervisor) measure(ctx context.Context) error {
 	return err
 }
 
-// listenAbstract listens at HAProxy's address "abns@name", which is padded with zeros to the longest path.
 func listenAbstract(name string) (net.Listener, error) {
+	return net.Listen("unix", abstractAddress(name))
+}
+
+// abstractAddress returns HAProxy's address "abns@name", which is padded with zeros to the longest path.
+func abstractAddress(name string) string {
 	const length = 107
-	return net.Listen("unix", "@"+name+strings.Repeat("\x00", length-len(name)))
+	return "@" + name + strings.Repeat("\x00", length-len(name))
 }
 
 // writeFile replaces a file at once. It does not sync: the control plane sends again what a power cut loses.

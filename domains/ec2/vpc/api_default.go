@@ -43,14 +43,9 @@ func (c *Change) newDefaultVPC() (*ec2api.VPC, error) {
 	vpc.Default, vpc.DNSHostnames = true, true
 	c.Put(vpc)
 	if c.s.hasInternet() {
-		gateway := &ec2api.InternetGateway{Head: c.NewHead(ec2api.KindInternetGateway, nil), VPC: vpc.ID}
-		c.Put(gateway)
-		table, err := core.Edit[ec2api.RouteTable](c.Change, &vpc.MainRouteTable)
-		if err != nil {
+		if err := c.addDefaultGateway(vpc); err != nil {
 			return nil, err
 		}
-		table.Routes = []ec2api.Route{{CIDR: netip.PrefixFrom(netip.IPv4Unspecified(), 0), Target: gateway.ID}}
-		c.Put(table)
 	}
 	for _, zone := range c.s.region.Zones() {
 		if _, err := c.newDefaultSubnet(vpc, zone); err != nil {
@@ -58,6 +53,19 @@ func (c *Change) newDefaultVPC() (*ec2api.VPC, error) {
 		}
 	}
 	return vpc, nil
+}
+
+// addDefaultGateway gives a new VPC an internet gateway, and its main route table a default route to it.
+func (c *Change) addDefaultGateway(vpc *ec2api.VPC) error {
+	gateway := &ec2api.InternetGateway{Head: c.NewHead(ec2api.KindInternetGateway, nil), VPC: vpc.ID}
+	c.Put(gateway)
+	table, err := core.Edit[ec2api.RouteTable](c.Change, &vpc.MainRouteTable)
+	if err != nil {
+		return err
+	}
+	table.Routes = []ec2api.Route{{CIDR: netip.PrefixFrom(netip.IPv4Unspecified(), 0), Target: gateway.ID}}
+	c.Put(table)
+	return nil
 }
 
 // newDefaultSubnet stores the default subnet of a zone in the first free range.

@@ -122,7 +122,7 @@ func attachment(r *ec2api.Interface) *api.NetworkInterfaceAttachment {
 	if a == nil {
 		return nil
 	}
-	return &api.NetworkInterfaceAttachment{
+	out := &api.NetworkInterfaceAttachment{
 		AttachTime:          new(a.Attached),
 		AttachmentId:        new(a.ID),
 		DeleteOnTermination: new(a.DeleteOnTermination),
@@ -132,6 +132,11 @@ func attachment(r *ec2api.Interface) *api.NetworkInterfaceAttachment {
 		NetworkCardIndex:    new(int32(0)),
 		Status:              new(api.AttachmentStatusAttached),
 	}
+	if r.Type == api.NetworkInterfaceTypeLambda { // Terraform waits for this owner's interfaces, and detaches others
+		out.InstanceId = nil
+		out.InstanceOwnerId = new("amazon-aws")
+	}
+	return out
 }
 
 func interfaceListing() resource.Listing[api.NetworkInterface] {

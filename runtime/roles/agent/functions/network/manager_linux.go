@@ -2,24 +2,153 @@ package network
 
 import (
 	"context"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/singleflight"
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
+	"github.com/mulgadc/spinifex/foundation/apica"
+	"github.com/mulgadc/spinifex/foundation/apinames"
 	"github.com/mulgadc/spinifex/providers/container"
 	"github.com/mulgadc/spinifex/providers/machine/sandbox"
 	"github.com/mulgadc/spinifex/runtime/roles/vpcd"
 )
 
+const (
+	// filesDir is in the data directory.
+	filesDir = "function-networks"
+	// checkEvery is how often routers are checked for their interface, while there are any.
+	checkEvery = 2 * time.Second
+	plugTime   = 30 * time.Second
+)
+
 // Manager connects the sandboxes of one node. It is safe for concurrent use.
-type Manager struct{}
+type Manager struct {
+	plug  vpcd.PlugFunc
+	files *files
+	log   *slog.Logger
+
+	opening singleflight.Group
+	// opened tells Run that there is a router.
+	opened chan struct{}
+
+	mu sync.Mutex
+	// routers are by interface. Each stays as long as its interface.
+	routers map[string]*router
+}
 
 // New creates a Manager. It does no I/O.
-func New(host domainapi.Host, plug vpcd.PlugFunc) *Manager { return &Manager{} }
+func New(host domainapi.Host, plug vpcd.PlugFunc) *Manager {
+	cfg := host.Config
+	return newManager(plug, host.Log, &files{
+		dir:     filepath.Join(cfg.Node.DataDir, filesDir),
+		url:     apinames.URL(host.Region, host.BaseDomain),
+		enabled: func() (bool, error) { return vpcd.HasGuestAPI(cfg.Node.DataDir) },
+		loadCA:  func() ([]byte, error) { return apica.ForGuests(cfg.KeyFile(), host.BaseDomain) },
+	})
+}
 
-// Run removes unused networks until ctx ends.
+func newManager(plug vpcd.PlugFunc, log *slog.Logger, files *files) *Manager {
+	return &Manager{plug: plug, files: files, log: log, opened: make(chan struct{}, 1), routers: map[string]*router{}}
+}
+
+// Run removes the routers whose interfaces are gone, and unused files, until ctx ends.
 func (m *Manager) Run(ctx context.Context) error {
-	<-ctx.Done()
-	return context.Cause(ctx)
+	for {
+		var tick <-chan time.Time
+		if m.dropUnplugged() > 0 {
+			tick = time.After(checkEvery)
+		}
+		if err := m.files.removeUnused(time.Now()); err != nil {
+			m.log.Warn("cannot remove unused files of function networks", "error", err)
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-m.opened:
+		case <-tick:
+		}
+	}
+}
+
+// dropUnplugged returns how many routers are left.
+func (m *Manager) dropUnplugged() int {
+	m.mu.Lock()
+	ids := make([]string, 0, len(m.routers))
+	for id := range m.routers {
+		ids = append(ids, id)
+	}
+	m.mu.Unlock()
+	left := 0
+	for _, id := range ids {
+		if m.pluggedRouter(id) != nil {
+			left++
+		}
+	}
+	return left
+}
+
+// pluggedRouter returns the router of an interface, or nil. It closes a router that has lost its interface.
+func (m *Manager) pluggedRouter(id string) *router {
+	m.mu.Lock()
+	r := m.routers[id]
+	m.mu.Unlock()
+	if r == nil || r.plugged() {
+		return r
+	}
+	m.mu.Lock()
+	if m.routers[id] == r {
+		delete(m.routers, id)
+	}
+	m.mu.Unlock()
+	r.close()
+	return nil
+}
+
+// routerOf returns the router of an interface, and creates it if necessary.
+func (m *Manager) routerOf(ctx context.Context, id string) (*router, error) {
+	if r := m.pluggedRouter(id); r != nil {
+		return r, nil
+	}
+	opened := m.opening.DoChan(id, func() (any, error) {
+		if r := m.pluggedRouter(id); r != nil {
+			return r, nil
+		}
+		// Other sandboxes may wait for this one's router.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), plugTime)
+		defer cancel()
+		return m.openRouter(ctx, id)
+	})
+	select {
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	case result := <-opened:
+		r, _ := result.Val.(*router)
+		return r, result.Err
+	}
+}
+
+func (m *Manager) openRouter(ctx context.Context, id string) (*router, error) {
+	r, err := newRouter(func(namespace string) error { return m.plug(ctx, id, namespace, uplinkDevice) })
+	if err != nil {
+		return nil, err
+	}
+	if served, _ := m.files.enabled(); served { // Attach reports the error
+		r.awaitResolver(ctx)
+	}
+	m.mu.Lock()
+	m.routers[id] = r
+	m.mu.Unlock()
+	select {
+	case m.opened <- struct{}{}:
+	default:
+	}
+	return r, nil
 }
 
 // Guest describes the container that will use an Attachment. All fields are optional.
@@ -40,8 +169,11 @@ type Attachment struct {
 	Namespace *sandbox.Namespace
 	// Env has further variables, as NAME=value.
 	Env []string
-	// Mounts are read-only files that everybody may read.
+	// Mounts are read-only files and directories that everybody may read.
 	Mounts []container.Mount
+
+	// router is nil for a sandbox without an interface.
+	router *router
 }
 
 // Attach creates the network of a new sandbox.
@@ -50,11 +182,30 @@ func (m *Manager) Attach(ctx context.Context, launch *lambdaapi.Launch, guest Gu
 	if err != nil {
 		return nil, err
 	}
-	return &Attachment{Namespace: namespace}, nil
+	a := &Attachment{Namespace: namespace}
+	if id := launch.Network.Interface; id != "" {
+		if err := m.connect(ctx, a, id, guest); err != nil {
+			a.Close()
+			return nil, fmt.Errorf("connect the sandbox to network interface %s: %w", id, err)
+		}
+	}
+	return a, nil
+}
+
+func (m *Manager) connect(ctx context.Context, a *Attachment, id string, guest Guest) (err error) {
+	if a.router, err = m.routerOf(ctx, id); err != nil {
+		return err
+	}
+	if err := a.router.connect(a.Namespace); err != nil {
+		return err
+	}
+	a.Env, a.Mounts, err = m.files.prepare(guest) // after the plug, which brings the API marker up to date
+	return err
 }
 
 // Broken reports whether the sandbox has lost its network, and must get no further invocation. It does no I/O.
-func (a *Attachment) Broken() bool { return false }
+func (a *Attachment) Broken() bool { return a.router != nil && a.router.closed.Load() }
 
-// Close releases the network. Call it once, after the sandbox's processes have ended.
+// Close releases the network. Call it once, after the sandbox's processes have ended. The kernel removes the link to
+// the router together with the namespace.
 func (a *Attachment) Close() { a.Namespace.Close() }

@@ -124,6 +124,9 @@ func allowedWhenFull(operation string, in any) bool {
 			return true
 		}
 	}
+	if operation == "Invoke" || operation == "InvokeWithResponseStream" {
+		return true // a synchronous invocation stores nothing, and the queue of the others checks the disks itself
+	}
 	switch in := in.(type) {
 	case *route53api.ChangeResourceRecordSetsRequest:
 		adds := func(c route53api.Change) bool { return c.Action == nil || *c.Action != route53api.ChangeActionDelete }

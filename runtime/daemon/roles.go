@@ -14,6 +14,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/dns/dnsapi"
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/iam"
+	"github.com/mulgadc/spinifex/domains/lambda/invoke"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/domains/machines/streams"
 	"github.com/mulgadc/spinifex/foundation/apica"
@@ -71,6 +72,10 @@ func (w *wiring) wireVPCD(context.Context) (domainapi.Domains, error) {
 
 func (w *wiring) wireAgent(context.Context) (domainapi.Domains, error) {
 	p := w.p
+	sandboxes := invoke.NewNode(w.host, p.drain.IsDrained)
+	if p.runs(node.RoleDaemon) {
+		w.invocations.Attach(sandboxes)
+	}
 	a, domain, err := agent.Wire(w.host, agent.Process{
 		Locks:        p.sync,
 		Logs:         p.domains.logWriter,

@@ -3,6 +3,8 @@ package daemon
 import (
 	"context"
 
+	"github.com/mulgadc/spinifex/domains/iam"
+	"github.com/mulgadc/spinifex/domains/sts"
 	"github.com/mulgadc/spinifex/domains/sts/stsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
@@ -11,7 +13,7 @@ import (
 )
 
 // newInvoker returns what runs the calls between services. The services are built with it, so it reaches them through
-// w at the first call. In a gateway without a daemon it only evaluates the permissions of service principals.
+// w at the first call. In a gateway without a daemon it only evaluates permissions and invokes functions.
 func (w *wiring) newInvoker() aws.Invoker {
 	options := awsingress.InvokerOptions{
 		Region:    w.host.Region,
@@ -28,6 +30,9 @@ func (w *wiring) newInvoker() aws.Invoker {
 		options.BucketPolicy = func(ctx context.Context, arn string) (aws.ResourcePolicy, error) {
 			return w.s3.Policy(ctx, arn)
 		}
+	} else {
+		options.Operations = func() []aws.Operation { return w.invocations.Hosted().Operations }
+		options.Sessions = sts.Wire(w.host, iam.Wire(w.host), nil)
 	}
 	return awsingress.NewInvoker(options)
 }

@@ -1,25 +1,158 @@
 package invoke
 
 import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
+	"github.com/mulgadc/spinifex/foundation/aws"
 )
 
-// Node offers the sandboxes of one node to the cloud. It runs in the agent's process.
+// Node offers the sandboxes of one node to the cloud, and admits the invocations that run in them. It runs in the
+// agent's process.
 type Node struct {
 	host    domainapi.Host
 	drained func() bool
 	runner  lambdaapi.Runner
+	ledger  shareLedger
+	// process tells this run of the agent from earlier ones.
+	process  string
+	stopping atomic.Bool
+	// renewing lets one goroutine at a time renew the session.
+	renewing sync.Mutex
+
+	mu        sync.Mutex
+	functions map[functionKey]*function
+	accounts  map[string]load
+	session   session
+	sequence  uint64
 }
 
 // NewNode creates a Node that runs no functions until Offer is called.
 func NewNode(host domainapi.Host, drained func() bool) *Node {
-	return &Node{host: host, drained: drained}
+	return &Node{
+		host:      host,
+		drained:   drained,
+		ledger:    remoteLedger{host.RPC},
+		process:   rand.Text(),
+		functions: map[functionKey]*function{},
+		accounts:  map[string]load{},
+	}
 }
 
 // Offer makes the node run functions, and returns the loops for the agent's role. It must be called before any loop of
 // the process starts. A node that cannot run functions does not call it.
 func (n *Node) Offer(runner lambdaapi.Runner) []domainapi.Loop {
 	n.runner = runner
-	return nil
+	serveJobs := func(ctx context.Context) error {
+		return serve(ctx, n.host.RPC.Conn, nodeAddress(n.host.RPC.Node), n)
+	}
+	return []domainapi.Loop{
+		{Name: "lambda.node.invocations", Run: serveJobs},
+		{Name: "lambda.node.reports", Run: n.runReports},
+		{Name: "lambda.node.session", Run: n.runSession},
+		{Name: "lambda.node.shares", Run: n.runShares},
+	}
+}
+
+func (n *Node) accepting() bool { return n.runner != nil && !n.stopping.Load() && !n.drained() }
+
+func (n *Node) run(ctx context.Context, j *job) (*outcome, error) {
+	if !n.accepting() {
+		n.returnUnused(ctx, j)
+		return nil, &refusal{Reason: refusedDraining, Detail: "the node is drained or stopping"}
+	}
+	slot, err := n.admit(ctx, j)
+	if err != nil {
+		return nil, err
+	}
+	running := ctx
+	if slot.session != nil {
+		var stop func()
+		running, stop = fence(ctx, slot.session, j.Timeout)
+		defer stop()
+	}
+	result, err := n.runner.Invoke(running, &j.Invocation)
+	n.release(j)
+
+	_, forCaller := errors.AsType[*aws.Error](err)
+	switch {
+	case err == nil:
+		return &outcome{Result: *result, Usage: slot.usage.plus(j.Elsewhere)}, nil
+	case running.Err() != nil:
+		return nil, interrupted(context.Cause(running))
+	case forCaller, errors.Is(err, lambdaapi.ErrStale):
+		return nil, err
+	}
+	n.returnUnused(ctx, j)
+	if errors.Is(err, lambdaapi.ErrNoCapacity) {
+		return nil, &refusal{Reason: refusedNoMemory, Detail: err.Error()}
+	}
+	return nil, &refusal{Reason: refusedFailed, Detail: fmt.Sprintf("node %s: %v", n.host.RPC.Node, err)}
+}
+
+// runReports tells the daemons about this node, and follows their plans for provisioned concurrency.
+func (n *Node) runReports(ctx context.Context) error {
+	conn := n.host.RPC.Conn.Raw()
+	subscription, err := conn.Subscribe(planPrefix+n.host.RPC.Node, n.applyPlan)
+	if err != nil {
+		return fmt.Errorf("subscribe to plans for provisioned concurrency: %w", err)
+	}
+	defer func() { _ = subscription.Unsubscribe() }() // fails only if the connection is closed
+	ticker := time.NewTicker(reportInterval)
+	defer ticker.Stop()
+	for {
+		r := n.report()
+		stopped := ctx.Err() != nil
+		r.Draining = r.Draining || stopped
+		encoded, err := json.Marshal(r)
+		if err != nil {
+			return err
+		}
+		_ = conn.Publish(reportPrefix+n.host.RPC.Node, encoded) // the daemons notice the silence
+		if stopped {
+			return context.Cause(ctx)
+		}
+		select {
+		case <-ctx.Done():
+		case <-ticker.C:
+		}
+	}
+}
+
+func (n *Node) report() report {
+	r := report{Draining: !n.accepting()}
+	for ref, state := range n.runner.Provisioned() {
+		r.Provisioned = append(r.Provisioned, provisionedLoad{Ref: ref, Provisioned: state})
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for key, f := range n.functions {
+		if f.Running > 0 {
+			r.Functions = append(r.Functions, functionLoad{key, f.load})
+		}
+	}
+	return r
+}
+
+func (n *Node) applyPlan(message *nats.Msg) {
+	var plan []planned
+	if err := json.Unmarshal(message.Data, &plan); err != nil {
+		n.host.Log.Warn("cannot decode a plan for provisioned concurrency", "error", err)
+		return
+	}
+	wanted := map[lambdaapi.VersionRef]int{}
+	for _, p := range plan {
+		wanted[p.Ref] += p.Count
+	}
+	n.runner.Provision(wanted)
 }

@@ -1,0 +1,110 @@
+package invoke
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/lambda"
+	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/controller"
+)
+
+const (
+	// planPrefix and a node's name are the subject of its plans for provisioned concurrency.
+	planPrefix = "spinifex.lambda.plan."
+	// passInterval is how often the leader repeats its plans and inspects the shares.
+	passInterval = 2 * time.Second
+	// idlePassInterval applies while no function has reserved or provisioned concurrency.
+	idlePassInterval = 30 * time.Second
+)
+
+// planned is a number of sandboxes that a node keeps initialized.
+type planned struct {
+	Ref   lambdaapi.VersionRef `json:"ref"`
+	Count int                  `json:"count"`
+}
+
+// lead runs the leader's work. Invocations do not depend on it, so they continue during an election.
+func (s *Service) lead(ctx context.Context) error {
+	options := controller.Options{Lease: s.lease, Log: s.host.Log, Observe: s.host.Observe}
+	return controller.Run(ctx, options, func(ctx context.Context, term *controller.Term) (controller.Pass, error) {
+		term.Watch(ctx, "functions", s.functions.Watch)
+		context.AfterFunc(ctx, func() { s.withheld.Store(nil) })
+		shares := &reclaimer{ledger: s.ledger, now: time.Now}
+		return func(ctx context.Context) (time.Duration, error) { return s.pass(ctx, shares) }, nil
+	})
+}
+
+func (s *Service) pass(ctx context.Context, shares *reclaimer) (time.Duration, error) {
+	select {
+	case <-ctx.Done():
+		return 0, context.Cause(ctx)
+	case <-s.router.nodes.settled:
+	}
+	settings, err := s.functions.Concurrency(ctx)
+	if err != nil {
+		return 0, fmt.Errorf("read the concurrency settings: %w", err)
+	}
+	members := s.router.nodes.members()
+	for node, plan := range planProvisioned(settings.Provisioned, members) {
+		encoded, err := json.Marshal(plan)
+		if err != nil {
+			return 0, err
+		}
+		if err := s.host.RPC.Conn.Raw().Publish(planPrefix+node, encoded); err != nil {
+			return 0, fmt.Errorf("send the provisioned concurrency of node %s: %w", node, err)
+		}
+	}
+	waiting, err := shares.pass(ctx)
+	if err != nil {
+		return 0, fmt.Errorf("inspect the shares of reserved concurrency: %w", err)
+	}
+	s.withheld.Store(&waiting)
+	if len(settings.Reserved)+len(settings.Provisioned)+len(shares.seen) == 0 {
+		return idlePassInterval, nil
+	}
+	return passInterval, nil
+}
+
+// planProvisioned spreads each revision's sandboxes evenly over the nodes that are not drained. Every member gets a
+// plan, even an empty one.
+func planProvisioned(configs []lambda.ProvisionedConfig, members []*member) map[string][]planned {
+	plans := map[string][]planned{}
+	var nodes []string
+	for _, m := range members {
+		plans[m.name] = nil
+		if !m.draining {
+			nodes = append(nodes, m.name)
+		}
+	}
+	for _, config := range configs {
+		key := functionKey{config.Name.Account, config.Name.Function}
+		slices.SortFunc(nodes, func(a, b string) int { return cmp.Compare(affinity(key, a), affinity(key, b)) })
+		for ref, total := range config.Sandboxes {
+			for i, node := range nodes {
+				if count := (total + len(nodes) - 1 - i) / len(nodes); count > 0 {
+					plans[node] = append(plans[node], planned{Ref: ref, Count: count})
+				}
+			}
+		}
+	}
+	return plans
+}
+
+// provisionedStatus sums the nodes' last reports.
+func (s *Service) provisionedStatus(context.Context) (map[lambdaapi.VersionRef]lambdaapi.Provisioned, error) {
+	total := map[lambdaapi.VersionRef]lambdaapi.Provisioned{}
+	for _, m := range s.router.nodes.members() {
+		for ref, state := range m.provisioned {
+			sum := total[ref]
+			sum.Ready += state.Ready
+			sum.Failure = cmp.Or(sum.Failure, state.Failure)
+			total[ref] = sum
+		}
+	}
+	return total, nil
+}

@@ -1,0 +1,166 @@
+package invoke
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	api "github.com/mulgadc/spinifex/foundation/aws/api/lambda"
+)
+
+// router picks the node for each job. It runs in the daemons.
+type router struct {
+	self  string
+	nodes *directory
+	// local is the Node of this process, if it has one.
+	local *Node
+	// dial returns the executor of a node in another process.
+	dial func(node string) executor
+
+	// lastNoNode and lastNoMemory are the times of the latest such failures, for the health check.
+	lastNoNode, lastNoMemory atomic.Pointer[time.Time]
+}
+
+// candidate is a node that may get a job.
+type candidate struct {
+	name string
+	// member is nil for the Node of this process until its first report.
+	member *member
+	rank   int
+}
+
+// The ranks of candidates, best first.
+const (
+	rankProvisionedOrigin = iota
+	rankProvisioned
+	rankOrigin
+	rankOther
+	rankSuspect
+)
+
+func (r *router) run(ctx context.Context, j *job) (*outcome, error) {
+	if !r.hasLocal() {
+		select {
+		case <-r.nodes.settled:
+		case <-ctx.Done():
+			return nil, interrupted(context.Cause(ctx))
+		}
+	}
+	out, refusals, err := r.tryNodes(ctx, j)
+	if refusals[refusedNoShare] != nil && (refusals[refusedNoMemory] != nil || refusals[refusedDraining] != nil) {
+		// A node that could not use its share has returned it, so a node that had none may get it now.
+		out, refusals, err = r.tryNodes(ctx, j)
+	}
+	if refusals == nil {
+		return out, err
+	}
+	return nil, r.explain(refusals)
+}
+
+func (r *router) hasLocal() bool { return r.local != nil && r.local.accepting() }
+
+// tryNodes offers a job to one node after another. If none has started it, it returns a refusal of each reason, in a
+// map that is not nil.
+func (r *router) tryNodes(ctx context.Context, j *job) (*outcome, map[refusalReason]*refusal, error) {
+	members := r.nodes.members()
+	refusals := map[refusalReason]*refusal{}
+	for _, c := range r.candidates(members, j) {
+		if full := refusals[refusedNoShare]; full != nil && !mayHaveShare(c, full, j) {
+			continue
+		}
+		j.Elsewhere = usage{}
+		for _, m := range members {
+			if m.name != c.name {
+				j.Elsewhere = j.Elsewhere.plus(m.usage(j.key()))
+			}
+		}
+		out, err := r.runOn(ctx, c, j)
+		refused, ok := err.(*refusal)
+		if !ok {
+			return out, nil, err
+		}
+		refusals[refused.Reason] = refused
+	}
+	return nil, refusals, nil
+}
+
+// mayHaveShare reports whether a node is worth trying after another has found the reservation taken.
+func mayHaveShare(c candidate, full *refusal, j *job) bool {
+	return slices.Contains(full.Holders, c.name) || c.member != nil && c.member.functions[j.key()].Unreserved > 0
+}
+
+func (r *router) candidates(members []*member, j *job) []candidate {
+	var list []candidate
+	local := r.hasLocal()
+	var own *member
+	for _, m := range members {
+		switch {
+		case local && m.name == r.self:
+			own = m
+		case !m.draining:
+			list = append(list, candidate{name: m.name, member: m, rank: rank(m.name, m, j)})
+		}
+	}
+	if local {
+		c := candidate{name: r.self, member: own, rank: rank(r.self, own, j)}
+		c.rank = min(c.rank, rankOther)
+		list = append(list, c)
+	}
+	slices.SortFunc(list, func(a, b candidate) int {
+		if a.rank != b.rank {
+			return cmp.Compare(a.rank, b.rank)
+		}
+		return cmp.Compare(affinity(j.key(), a.name), affinity(j.key(), b.name))
+	})
+	return list
+}
+
+func rank(node string, m *member, j *job) int {
+	provisioned := m != nil && m.provisioned[j.Ref].Ready > m.functions[j.key()].Running
+	switch {
+	case m != nil && time.Since(m.heard) > suspectAfter:
+		return rankSuspect
+	case provisioned && node == j.Origin:
+		return rankProvisionedOrigin
+	case provisioned:
+		return rankProvisioned
+	case node == j.Origin:
+		return rankOrigin
+	}
+	return rankOther
+}
+
+func (r *router) runOn(ctx context.Context, c candidate, j *job) (*outcome, error) {
+	if c.name == r.self && r.local != nil {
+		return r.local.run(ctx, j)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(c.member.alive, func() { cancel(errNodeSilent) })()
+	return r.dial(c.name).run(ctx, j)
+}
+
+// explain returns the caller's error for a job that no node has started.
+func (r *router) explain(refusals map[refusalReason]*refusal) error {
+	switch {
+	case refusals[refusedNoMemory] != nil:
+		r.lastNoMemory.Store(new(time.Now()))
+		return throttle(api.ThrottleReasonConcurrentInvocationLimitExceeded,
+			"Rate Exceeded. No node has memory for another instance of the function.")
+	case refusals[refusedNoShare] != nil:
+		return reservedThrottle()
+	case refusals[refusedFailed] != nil:
+		return serviceFailure("The function could not be started. Try again; the cloud's log has the cause.").
+			WithCause(errors.New(refusals[refusedFailed].Detail))
+	case refusals[refusedUnreachable] != nil:
+		return serviceFailure("No node that runs functions responds. Try again.").
+			WithCause(fmt.Errorf("last node: %s", refusals[refusedUnreachable].Detail))
+	}
+	r.lastNoNode.Store(new(time.Now()))
+	return serviceFailure("No node of this cloud can run functions. " +
+		"A node needs the agent role, root and runc, and must not be drained.")
+}

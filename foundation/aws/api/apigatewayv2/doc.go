@@ -48,11 +48,6 @@
 //   - GetApiMappings
 //   - UpdateApiMapping
 //   - DeleteApiMapping
-//   - CreateVpcLink
-//   - GetVpcLink
-//   - GetVpcLinks
-//   - UpdateVpcLink
-//   - DeleteVpcLink
 //   - GetTags
 //   - TagResource
 //   - UntagResource
@@ -115,11 +110,6 @@ const (
 	OpGetApiMappings          = "GetApiMappings"
 	OpUpdateApiMapping        = "UpdateApiMapping"
 	OpDeleteApiMapping        = "DeleteApiMapping"
-	OpCreateVpcLink           = "CreateVpcLink"
-	OpGetVpcLink              = "GetVpcLink"
-	OpGetVpcLinks             = "GetVpcLinks"
-	OpUpdateVpcLink           = "UpdateVpcLink"
-	OpDeleteVpcLink           = "DeleteVpcLink"
 	OpGetTags                 = "GetTags"
 	OpTagResource             = "TagResource"
 	OpUntagResource           = "UntagResource"
@@ -174,11 +164,6 @@ func Operations() []string {
 		OpGetApiMappings,
 		OpUpdateApiMapping,
 		OpDeleteApiMapping,
-		OpCreateVpcLink,
-		OpGetVpcLink,
-		OpGetVpcLinks,
-		OpUpdateVpcLink,
-		OpDeleteVpcLink,
 		OpGetTags,
 		OpTagResource,
 		OpUntagResource,

@@ -14,7 +14,7 @@ import (
 
 const (
 	apiQuota    = "apigateway.apis"
-	domainQuota = "apigateway.domain_names"
+	domainQuota = "apigateway.domains"
 
 	apiPath         = "/apis/{ApiId}"
 	routePath       = apiPath + "/routes/{RouteId}"

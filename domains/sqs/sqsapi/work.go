@@ -8,8 +8,11 @@ import (
 	"time"
 )
 
-// MaxItemBytes limits an Item's Body.
-const MaxItemBytes = 1 << 20
+// MaxItemBytes limits an Item's Body. It fits a payload of 1 MiB together with its metadata.
+const MaxItemBytes = 3 << 19
+
+// LongHandlerTimeout is how long a Handler of ConsumeLong may take.
+const LongHandlerTimeout = 30 * time.Minute
 
 // Done is the result of a Handler that is finished with an item, whether or not it succeeded.
 const Done time.Duration = -1
@@ -26,6 +29,9 @@ type WorkQueues interface {
 	// Consume passes items to handle until ctx ends, concurrently and at least once each. Every daemon runs it, without
 	// a lease. An account whose items are slow does not hold up other accounts.
 	Consume(ctx context.Context, queue string, handle Handler) error
+	// ConsumeLong is Consume for handlers that take up to LongHandlerTimeout. A heartbeat keeps their items hidden, so
+	// the items of a daemon that dies are due again within 20 seconds.
+	ConsumeLong(ctx context.Context, queue string, handle Handler) error
 }
 
 // FullError is the error of an Enqueue that stored all items except those of accounts with too much pending work.
@@ -59,8 +65,10 @@ type Delivery struct {
 	// Attempt starts at 1.
 	Attempt    int
 	EnqueuedAt time.Time
+	// Share is how many of the account's items this daemon runs at once.
+	Share int
 }
 
-// Handler processes an item within 45 seconds, after which its context ends. It returns Done, or the time to wait
+// Handler processes an item. With Consume its context ends after 45 seconds. It returns Done, or the time to wait
 // before the next attempt, which is cut to 12 hours.
 type Handler func(ctx context.Context, delivery Delivery) time.Duration

@@ -10,7 +10,11 @@ import (
 	"github.com/mulgadc/spinifex/domains/sqs/sqsapi"
 )
 
-const deduplicationWindow = 5 * time.Minute
+const (
+	deduplicationWindow = 5 * time.Minute
+	// Share is the Share of every delivery. Work does not enforce it.
+	Share = 64
+)
 
 // Work implements sqsapi.WorkQueues. It uses only timers and channels, so it runs in virtual time.
 type Work struct {
@@ -85,6 +89,7 @@ func (w *Work) Consume(ctx context.Context, queue string, handle sqsapi.Handler)
 		for _, e := range ready {
 			handlers.Go(func() {
 				d := sqsapi.Delivery{Account: e.Account, Body: e.Body, Attempt: e.attempts, EnqueuedAt: e.enqueued}
+				d.Share = Share
 				w.finish(e, handle(ctx, d))
 			})
 		}
@@ -95,6 +100,11 @@ func (w *Work) Consume(ctx context.Context, queue string, handle sqsapi.Handler)
 		}
 	}
 	return context.Cause(ctx)
+}
+
+// ConsumeLong implements sqsapi.WorkQueues.
+func (w *Work) ConsumeLong(ctx context.Context, queue string, handle sqsapi.Handler) error {
+	return w.Consume(ctx, queue, handle)
 }
 
 // claim returns the items that are due, and how long it is until the next one.

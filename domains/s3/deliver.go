@@ -44,7 +44,13 @@ func (s *Service) storeDelivery(ctx context.Context, b *bucket, d s3api.Delivery
 }
 
 func deliverer(d s3api.Delivery) aws.Identity {
-	return aws.Identity{Service: d.Service, Account: d.Account, SourceARN: d.SourceARN}
+	return aws.Identity{
+		Service:     d.Service,
+		Account:     d.Account,
+		SourceARN:   d.SourceARN,
+		Role:        d.Role,
+		SessionName: d.SessionName,
+	}
 }
 
 // deliveryKey applies the bucket's default encryption. The policy of a KMS key must allow the delivering service.

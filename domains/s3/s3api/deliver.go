@@ -12,7 +12,9 @@ type Delivery struct {
 	Service string
 	// Account and SourceARN are the condition keys aws:SourceAccount and aws:SourceArn.
 	Account, SourceARN string
-	Bucket, Key        string
+	// Role, if set, is assumed by Service, and its policies decide instead. SessionName goes with it.
+	Role, SessionName string
+	Bucket, Key       string
 	// Headers are returned with the object, such as Content-Type, by canonical name.
 	Headers map[string]string
 }

@@ -1,25 +1,61 @@
-// Package mappings invokes functions with the messages of SQS queues.
 package mappings
 
 import (
 	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/metrics/periodic"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
 // LeaseKey elects the node that polls the queues.
 const LeaseKey = "lambda.mappings"
 
-// Service is the running service.
-type Service struct{}
+// Service is the running service. It is safe for concurrent use, and works while its loops run.
+type Service struct {
+	host    domainapi.Host
+	lease   *kvsync.Lease
+	records *records.Records
+	catalog lambdaapi.Catalog
+	invoker lambdaapi.Invoker
+	tally   periodic.Tally
+	faults  faults
+}
 
 // Module describes the service to every process.
-func Module() domainapi.Module { return domainapi.Module{Name: "mappings"} }
+func Module() domainapi.Module {
+	var s Service
+	module := domainapi.Module{Name: "mappings", Operations: s.operations(), RetireMarkers: []string{Bucket}}
+	return module.WithResources(s.ResourceType())
+}
 
 // Wire creates the Service of a daemon.
 func Wire(host domainapi.Host, lease *kvsync.Lease, catalog lambdaapi.Catalog, invoker lambdaapi.Invoker) *Service {
-	return &Service{}
+	return &Service{
+		host:    host,
+		lease:   lease,
+		records: records.New(records.Options{Bucket: host.Bucket(Bucket), Kinds: kinds(), Log: host.Log}),
+		catalog: catalog,
+		invoker: invoker,
+	}
 }
 
+// ResourceType describes mappings to the service that resolves Lambda's resources and serves its operations on tags.
+func (s *Service) ResourceType() resource.Descriptor { return s.mappings().Descriptor() }
+
 // Domain returns what the daemon runs.
-func (s *Service) Domain() domainapi.Domain { return domainapi.Domain{} }
+func (s *Service) Domain() domainapi.Domain {
+	domain := domainapi.Domain{
+		Account: accountapi.Part{Name: "lambda-mappings", Remove: accountapi.Records(s.host.Bucket(Bucket))},
+		Health:  []domainapi.HealthCheck{domainapi.CheckAccounts("lambda.mappings", s.records, s.findProblems)},
+		Loops: []domainapi.Loop{
+			{Name: "lambda.mapping-records", Run: s.records.Run},
+			{Name: LeaseKey, Run: s.runPollers},
+		},
+	}.WithResources(s.ResourceType())
+	// The operations come last, because WithResources would add a second resolver for Lambda.
+	domain.Operations = s.operations()
+	return domain
+}

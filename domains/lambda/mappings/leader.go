@@ -1,0 +1,108 @@
+package mappings
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/mulgadc/spinifex/foundation/lifecycle/controller"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+)
+
+type mappingKey struct{ account, id string }
+
+// leader runs the pollers during one term of the lease.
+type leader struct {
+	*Service
+	fence *kvstore.Fence
+	// spawn runs work until the term ends, so that an invocation outlives a change of its mapping.
+	spawn func(work func(ctx context.Context))
+}
+
+func (s *Service) runPollers(ctx context.Context) error {
+	options := controller.Options{Lease: s.lease, Log: s.host.Log, Observe: s.host.Observe}
+	return controller.Run(ctx, options, func(ctx context.Context, t *controller.Term) (controller.Pass, error) {
+		fence, err := t.Fence(ctx, s.host.Bucket(Bucket))
+		if err != nil {
+			return nil, err
+		}
+		l := &leader{Service: s, fence: fence, spawn: func(work func(context.Context)) { t.Go(ctx, work) }}
+		t.Watch(ctx, "records", s.records.Watch)
+		workers := controller.WorkerOptions{Debounce: 10 * time.Millisecond}
+		return controller.Each(ctx, t, workers, s.listMappings, l.startWorker), nil
+	})
+}
+
+func (s *Service) listMappings(ctx context.Context) (map[mappingKey]uint64, error) {
+	accounts, err := s.records.ReadAll(ctx)
+	generations := map[mappingKey]uint64{}
+	for _, snap := range accounts {
+		err = errors.Join(err, snap.Fault())
+		for m := range records.Each[mapping](snap) {
+			generations[mappingKey{m.Account, m.ID}] = m.Generation
+		}
+	}
+	return generations, err
+}
+
+// startWorker returns the pass that keeps one mapping's poller in line with its record.
+func (l *leader) startWorker(life context.Context, key mappingKey, worker *controller.Worker) controller.Pass {
+	// The scaler is kept across changes, so that MaximumConcurrency also counts the invocations of earlier settings.
+	slots := newScaler()
+	var generation uint64
+	stop := func() {}
+	return func(ctx context.Context) (time.Duration, error) {
+		m := records.Find[mapping](l.records.Snapshot(key.account), key.id)
+		if m == nil {
+			return 0, nil
+		}
+		if m.Generation != generation {
+			compiled, err := compileFilters(m.Filters)
+			if err != nil {
+				return 0, err
+			}
+			stop()
+			stop = func() {}
+			generation = m.Generation
+			if m.Enabled {
+				stop = startPoller(life, worker, &poller{leader: l, mapping: m, filters: compiled, slots: slots})
+			}
+		}
+		if m.State == m.settledState() {
+			return 0, nil
+		}
+		return 0, l.settle(ctx, key, generation)
+	}
+}
+
+// startPoller returns a function that stops the poller and waits until it receives no more.
+func startPoller(life context.Context, worker *controller.Worker, p *poller) (stop func()) {
+	ctx, cancel := context.WithCancel(life)
+	stopped := make(chan struct{})
+	worker.Go(ctx, func(ctx context.Context) {
+		defer close(stopped)
+		p.run(ctx)
+	})
+	return func() {
+		cancel()
+		select {
+		case <-stopped:
+		case <-life.Done():
+		}
+	}
+}
+
+// settle ends a mapping's transitional state, unless it has changed again.
+func (l *leader) settle(ctx context.Context, key mappingKey, generation uint64) error {
+	_, err := records.Change(ctx, l.records, func(tx *records.Tx) (any, error) {
+		tx.Guard(l.fence)
+		m := records.Edit[mapping](tx, key.account, key.id)
+		if m != nil && m.Generation == generation && m.State != m.settledState() {
+			m.State = m.settledState()
+			tx.Put(m)
+		}
+		return nil, nil
+	}, key.account)
+	return err
+}

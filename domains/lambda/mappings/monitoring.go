@@ -1,0 +1,105 @@
+package mappings
+
+import (
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/foundation/metrics/periodic"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+)
+
+// metricGroup is the value of MetricsConfig that turns the metrics on.
+const metricGroup = "EventCount"
+
+// AWS's metrics of a mapping.
+const (
+	metricPolled   = "PolledEventCount"
+	metricFiltered = "FilteredOutEventCount"
+	metricInvoked  = "InvokedEventCount"
+	metricFailed   = "FailedInvokeEventCount"
+	metricDeleted  = "DeletedEventCount"
+)
+
+const (
+	faultGrace = time.Minute
+	// batchMemory is how long the failure of a mapping's last batch is reported.
+	batchMemory = 10 * time.Minute
+)
+
+func (p *poller) count(name string, messages int) {
+	if !p.mapping.Metrics || messages == 0 {
+		return
+	}
+	series := periodic.Series{Account: p.mapping.Account, Namespace: "AWS/Lambda", Name: name, Unit: periodic.Count}
+	series.Dimensions[0] = periodic.Dimension{Name: "EventSourceMappingUUID", Value: p.mapping.ID}
+	p.tally.Add(p.host.Metrics, series, float64(messages))
+}
+
+// faults has the failures of this process's pollers, by mapping ID.
+type faults struct {
+	polls   sync.Map // of error
+	batches sync.Map // of batchFault
+}
+
+type batchFault struct {
+	err error
+	at  time.Time
+	// ofFunction is true if the function's own code is at fault.
+	ofFunction bool
+}
+
+// note records the outcome of a poll.
+func (f *faults) note(m *mapping, err error) {
+	if err == nil {
+		f.polls.Delete(m.ID)
+	} else {
+		f.polls.Store(m.ID, err)
+	}
+}
+
+// noteBatch records the outcome of a batch.
+func (f *faults) noteBatch(m *mapping, err error, ofFunction bool) {
+	if err == nil {
+		f.batches.Delete(m.ID)
+	} else {
+		f.batches.Store(m.ID, batchFault{err: err, at: time.Now(), ofFunction: ofFunction})
+	}
+}
+
+// findProblems is the health check for one account.
+func (s *Service) findProblems(snap *records.Snapshot) []domainapi.Problem {
+	for id, found := range s.faults.batches.Range {
+		if time.Since(found.(batchFault).at) > batchMemory {
+			s.faults.batches.Delete(id)
+		}
+	}
+	var problems []domainapi.Problem
+	for m := range records.Each[mapping](snap) {
+		problem := domainapi.Problem{
+			Resource: "event source mapping " + m.ID,
+			Severity: domainapi.Warning,
+			Remedy:   "aws lambda get-event-source-mapping --uuid " + m.ID,
+			Grace:    faultGrace,
+		}
+		if err, failed := s.faults.polls.Load(m.ID); failed {
+			problem.Detail = "cannot poll: " + err.(error).Error()
+			if errors.Is(err.(error), errNoConcurrency) {
+				problem.Severity = domainapi.Notice
+			}
+		} else if found, failed := s.faults.batches.Load(m.ID); failed && m.Enabled {
+			problem.Detail = "could not process its last batch: " + found.(batchFault).err.Error()
+			if found.(batchFault).ofFunction {
+				problem.Severity = domainapi.Notice
+			}
+		} else if m.State != m.settledState() {
+			problem.Detail = "is still in the state " + m.State
+			problem.Remedy = "spinifex locks ls"
+		} else {
+			continue
+		}
+		problems = append(problems, problem)
+	}
+	return problems
+}

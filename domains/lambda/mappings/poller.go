@@ -1,0 +1,223 @@
+package mappings
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/lambda"
+)
+
+const (
+	// The pause after a failure to poll doubles from minPause up to maxPause.
+	minPause = 250 * time.Millisecond
+	maxPause = 10 * time.Second
+	// deleteAttempts is how often a poller tries to delete processed messages, a second apart.
+	deleteAttempts = 5
+)
+
+var errNoConcurrency = errors.New("the function's reserved concurrency is 0")
+
+// poller receives the messages of one mapping, with one generation of its settings. One goroutine receives, and each
+// batch gets another for its invocation. SQS itself keeps the order of a FIFO queue: it returns no message of a group
+// while an earlier one is in flight.
+type poller struct {
+	*leader
+	mapping *mapping
+	filters filters
+	slots   *scaler
+}
+
+func (p *poller) run(ctx context.Context) {
+	defer p.faults.note(p.mapping, nil)
+	pause := minPause
+	for ctx.Err() == nil {
+		err := p.poll(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		p.faults.note(p.mapping, err)
+		if err == nil {
+			pause = minPause
+			continue
+		}
+		sleep(ctx, pause)
+		pause = min(2*pause, maxPause)
+	}
+}
+
+func (p *poller) resolve(ctx context.Context) (*lambdaapi.Target, error) {
+	return p.catalog.Resolve(ctx, p.mapping.Account, p.mapping.Function, p.mapping.Qualifier)
+}
+
+// poll waits until another invocation may start, and starts it with the next batch. It takes no messages for a function
+// that cannot run, because each receive brings them closer to their dead-letter queue.
+func (p *poller) poll(ctx context.Context) error {
+	target, err := p.resolve(ctx)
+	if err != nil {
+		return err
+	}
+	ceiling := cmp.Or(int(p.mapping.MaxConcurrency), maxConcurrency)
+	if target.Reserved != nil {
+		ceiling = min(ceiling, *target.Reserved)
+	}
+	if ceiling == 0 {
+		return errNoConcurrency
+	}
+	if !p.slots.acquire(ctx, ceiling) {
+		return nil
+	}
+	q := p.sourceOf(p.mapping, target.Version)
+	messages, err := p.gather(ctx, q)
+	if len(messages) == 0 {
+		p.slots.release(verdictIdle)
+		return err
+	}
+	p.spawn(func(ctx context.Context) {
+		// The last receive may have exceeded the limit of a payload. The rest follows in the same slot.
+		var outcome verdict
+		for len(messages) > 0 && ctx.Err() == nil {
+			n := fitting(messages)
+			outcome = p.process(ctx, q, messages[:n])
+			messages = messages[n:]
+			if outcome != verdictSuccess && p.mapping.fifo() {
+				break
+			}
+		}
+		p.slots.release(outcome)
+	})
+	return err
+}
+
+// gather receives until the batch is full or its window has ended. The window starts with the first message that
+// passes the filters. The messages are valid even with an error.
+func (p *poller) gather(ctx context.Context, q source) ([]message, error) {
+	var batch []message
+	var windowEnd time.Time
+	positions := map[string]int{}
+	size := 0
+	for wait := maxWaitSeconds; ; {
+		messages, err := p.receive(ctx, q, min(int(p.mapping.BatchSize)-len(batch), receiveSize), wait)
+		for _, m := range messages {
+			// A message returns if its visibility timeout is shorter than the window. Only its last receipt counts.
+			if i, repeated := positions[m.id]; repeated {
+				batch[i] = m
+				continue
+			}
+			positions[m.id] = len(batch)
+			batch = append(batch, m)
+			size += len(m.record)
+		}
+		if windowEnd.IsZero() {
+			windowEnd = time.Now().Add(time.Duration(p.mapping.WindowSeconds) * time.Second)
+		}
+		left := time.Until(windowEnd)
+		full := len(batch) >= int(p.mapping.BatchSize) || size >= maxPayload
+		if err != nil || ctx.Err() != nil || len(batch) == 0 || full || left <= 0 {
+			return batch, err
+		}
+		wait = min(int(math.Ceil(left.Seconds())), maxWaitSeconds)
+	}
+}
+
+// receive makes one call, and deletes the messages that the filters reject.
+func (p *poller) receive(ctx context.Context, q source, count, waitSeconds int) ([]message, error) {
+	received, err := q.receive(ctx, count, waitSeconds)
+	if err != nil {
+		return nil, fmt.Errorf("receive from %s: %w", q.arn, err)
+	}
+	var passed, rejected []message
+	for _, raw := range received {
+		r := newRecord(raw, q.arn, p.host.Region)
+		m := message{id: r.MessageID, receipt: r.ReceiptHandle, received: time.Now()}
+		if p.filters.pass(r) {
+			m.record = r.encode()
+			passed = append(passed, m)
+		} else {
+			rejected = append(rejected, m)
+		}
+	}
+	p.count(metricPolled, len(received))
+	p.count(metricFiltered, len(rejected))
+	if _, err := q.delete(ctx, rejected); err != nil {
+		return passed, fmt.Errorf("delete filtered messages from %s: %w", q.arn, err)
+	}
+	return passed, nil
+}
+
+// process invokes the function with a batch, and deletes the messages that it has processed.
+func (p *poller) process(ctx context.Context, q source, batch []message) verdict {
+	result, err := p.invoke(ctx, q, batch)
+	p.count(metricInvoked, len(batch))
+	var done []message
+	switch {
+	case err != nil:
+	case result.FunctionError != "":
+		err = errors.New("the function returned an error")
+	case p.mapping.PartialFailures:
+		done, err = succeeded(batch, result.Payload)
+	default:
+		done = batch
+	}
+	p.count(metricFailed, len(batch)-len(done))
+	if err != nil {
+		if ctx.Err() == nil {
+			p.faults.noteBatch(p.mapping, err, result != nil)
+		}
+		return verdictFailure
+	}
+	p.faults.noteBatch(p.mapping, p.acknowledge(ctx, q, done), false)
+	return verdictSuccess
+}
+
+// invoke repeats a throttled invocation as long as the function can finish before the messages are visible again.
+func (p *poller) invoke(ctx context.Context, q source, batch []message) (*lambdaapi.Result, error) {
+	payload := payloadOf(batch)
+	var visibleAt time.Time
+	for pause := minPause; ; pause = min(2*pause, maxPause) {
+		target, err := p.resolve(ctx)
+		if err != nil {
+			return nil, err
+		}
+		result, err := p.invoker.Invoke(ctx, lambdaapi.Request{Target: target, Payload: payload})
+		if !hasCode(err, api.CodeTooManyRequestsException) {
+			return result, err
+		}
+		p.slots.throttled()
+		if visibleAt.IsZero() {
+			visibility, _ := q.visibility(ctx) // if it is unknown, the batch is given up
+			visibleAt = batch[0].received.Add(visibility)
+		}
+		if time.Until(visibleAt) < pause+target.Version.Timeout || !sleep(ctx, pause) {
+			return nil, err
+		}
+	}
+}
+
+// acknowledge deletes processed messages. If it fails, the function gets them again.
+func (p *poller) acknowledge(ctx context.Context, q source, done []message) error {
+	for attempt := 1; ; attempt++ {
+		deleted, err := q.delete(ctx, done)
+		if err == nil {
+			p.count(metricDeleted, deleted)
+			return nil
+		}
+		if attempt == deleteAttempts || !sleep(ctx, time.Second) {
+			return fmt.Errorf("delete processed messages from %s: %w", q.arn, err)
+		}
+	}
+}
+
+// sleep returns false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

@@ -1,0 +1,107 @@
+package mappings
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// As in AWS, a mapping starts with 5 concurrent invocations, and adds up to 300 a minute while messages wait.
+const (
+	initialConcurrency = 5
+	maxConcurrency     = 1250
+	growthInterval     = time.Minute / 300
+
+	// The pause after failed batches doubles from firstBackoff up to maxBackoff.
+	firstBackoff = 50 * time.Millisecond
+	maxBackoff   = 5 * time.Second
+)
+
+// verdict is what became of a slot.
+type verdict int
+
+const (
+	verdictIdle verdict = iota
+	verdictSuccess
+	verdictFailure
+)
+
+// scaler decides how many batches of a mapping are processed at once.
+type scaler struct {
+	freed chan struct{}
+
+	mu             sync.Mutex
+	running, limit int
+	// backoff is zero unless the last batch has failed.
+	backoff time.Duration
+	// growAt is the earliest time at which the limit grows again.
+	growAt time.Time
+}
+
+func newScaler() *scaler { return &scaler{freed: make(chan struct{}, 1), limit: initialConcurrency} }
+
+// acquire waits for a slot, of which there are at most ceiling. It returns false if ctx ends first. Only one goroutine
+// may call it at a time.
+func (s *scaler) acquire(ctx context.Context, ceiling int) bool {
+	s.mu.Lock()
+	backoff := s.backoff
+	s.mu.Unlock()
+	if backoff > 0 && !sleep(ctx, backoff) {
+		return false
+	}
+	for !s.take(ceiling) {
+		select {
+		case <-s.freed:
+		case <-time.After(growthInterval):
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return true
+}
+
+func (s *scaler) take(ceiling int) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.limit = min(s.limit, ceiling)
+	if s.running >= s.limit && s.limit < ceiling && !time.Now().Before(s.growAt) {
+		s.limit++
+		s.growAt = time.Now().Add(growthInterval)
+	}
+	if s.running >= s.limit {
+		return false
+	}
+	s.running++
+	return true
+}
+
+func (s *scaler) release(v verdict) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.running--
+	switch v {
+	case verdictIdle:
+		s.limit = min(s.limit, max(s.running+1, initialConcurrency))
+	case verdictSuccess:
+		s.backoff = 0
+	case verdictFailure:
+		s.backoff = min(max(2*s.backoff, firstBackoff), maxBackoff)
+		s.shrink()
+	}
+	select {
+	case s.freed <- struct{}{}:
+	default:
+	}
+}
+
+// throttled lowers the limit for a batch that keeps its slot.
+func (s *scaler) throttled() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.shrink()
+}
+
+func (s *scaler) shrink() {
+	s.limit = max(s.limit/2, 1)
+	s.growAt = time.Now().Add(time.Second)
+}

@@ -14,6 +14,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/api/ecs"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/events"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 )
 
 const (
@@ -59,6 +60,9 @@ func (s *Service) checkTarget(call *aws.Call, busName string, t *api.Target) err
 	kind, err := targets.KindOf(*t.Arn, s.host.Region)
 	if err != nil {
 		return err
+	}
+	if kind == targets.Function && !s.host.FormatEnabled(formats.Functions) {
+		return errors.New("functions cannot be targets until every node of the cloud is upgraded")
 	}
 	if len(targets.Marshal(t)) > maxTargetBytes {
 		return fmt.Errorf("its settings exceed %d bytes", maxTargetBytes)
@@ -121,6 +125,8 @@ func checkKind(call *aws.Call, kind targets.Kind, t *api.Target) error {
 		return errors.New("FIFO topics are not supported as targets")
 	case kind == targets.Bus && !inputOf(t).IsZero():
 		return errors.New("an event bus cannot have Input, InputPath or InputTransformer")
+	case kind == targets.Function && resource.Value(t.Input) != "" && !json.Valid([]byte(*t.Input)):
+		return errors.New("the Input of a function must be JSON")
 	case kind != targets.Task:
 		return nil
 	case t.EcsParameters == nil:

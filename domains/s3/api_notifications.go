@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/s3"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
@@ -36,6 +37,10 @@ func getNotifications(_ context.Context, r *request,
 			out.TopicConfigurations = append(out.TopicConfigurations, api.TopicConfiguration{
 				Id: &rule.ID, TopicArn: &rule.ARN, Events: rule.Events, Filter: rule.describeFilter(),
 			})
+		case functionService:
+			out.LambdaFunctionConfigurations = append(out.LambdaFunctionConfigurations, api.LambdaFunctionConfiguration{
+				Id: &rule.ID, LambdaFunctionArn: &rule.ARN, Events: rule.Events, Filter: rule.describeFilter(),
+			})
 		}
 	}
 	return out, nil
@@ -64,6 +69,9 @@ func (s *Service) putNotifications(ctx context.Context, r *request,
 	if config.enabled() && !s.formatEnabled(formats.Notifications) {
 		return nil, upgradePending("Event notification")
 	}
+	if len(in.NotificationConfiguration.LambdaFunctionConfigurations) > 0 && !s.formatEnabled(formats.Functions) {
+		return nil, upgradePending("Event notification to Lambda")
+	}
 	if !resource.Value(in.SkipDestinationValidation) {
 		if err := s.validateDestinations(ctx, r, config); err != nil {
 			return nil, err
@@ -78,10 +86,8 @@ func (s *Service) putNotifications(ctx context.Context, r *request,
 
 // parseNotifications validates a configuration, but not that its destinations exist.
 func parseNotifications(in *api.NotificationConfiguration, region string) (*notificationConfig, error) {
-	if len(in.LambdaFunctionConfigurations) > 0 {
-		return nil, notImplemented("event notifications to Lambda (LambdaFunctionConfiguration)")
-	}
-	if count := len(in.QueueConfigurations) + len(in.TopicConfigurations); count > maxNotificationRules {
+	count := len(in.QueueConfigurations) + len(in.TopicConfigurations) + len(in.LambdaFunctionConfigurations)
+	if count > maxNotificationRules {
 		return nil, invalidArgument("A bucket can have at most %d notification configurations, not %d.",
 			maxNotificationRules, count)
 	}
@@ -106,6 +112,12 @@ func parseNotifications(in *api.NotificationConfiguration, region string) (*noti
 	}
 	for _, c := range in.TopicConfigurations {
 		if err := add(destination{Service: topicService, ARN: *c.TopicArn}, c.Id, c.Events, c.Filter); err != nil {
+			return nil, err
+		}
+	}
+	for _, c := range in.LambdaFunctionConfigurations {
+		to := destination{Service: functionService, ARN: resource.Value(c.LambdaFunctionArn)}
+		if err := add(to, c.Id, c.Events, c.Filter); err != nil {
 			return nil, err
 		}
 	}
@@ -159,6 +171,9 @@ func (rule *notificationRule) validate(region string) error {
 	case err != nil || len(rule.ARN) > maxDestinationARN || arn.Service != rule.Service || !aws.IsAccount(arn.Account):
 		return badArgument(argument, resource.Clip(rule.ARN),
 			"The ARN could not be parsed. It must have the form arn:aws:%s:REGION:ACCOUNT:NAME.", rule.Service)
+	case rule.Service == functionService && !lambdaapi.NamesFunction(arn):
+		return badArgument(argument, rule.ARN,
+			"The ARN could not be parsed. It must have the form arn:aws:lambda:REGION:ACCOUNT:function:NAME.")
 	case arn.Region != region:
 		return badArgument(argument, rule.ARN,
 			"The notification destination service region is not valid for the bucket location constraint")
@@ -185,7 +200,7 @@ func (c *notificationConfig) add(rule notificationRule) error {
 	return nil
 }
 
-// validateDestinations has a daemon send s3:TestEvent to each destination that the bucket does not have yet.
+// validateDestinations has a daemon test each destination that the bucket does not have yet.
 func (s *Service) validateDestinations(ctx context.Context, r *request, config *notificationConfig) error {
 	known := map[string]bool{}
 	for _, rule := range resource.Value(r.bucket.Notifications).Rules {

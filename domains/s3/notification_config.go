@@ -25,7 +25,7 @@ type notificationRule struct {
 	Suffix *string `json:"suffix,omitzero"`
 }
 
-// destination is a queue or a topic.
+// destination is a queue, a topic or a function.
 type destination struct {
 	// Service is a key of destinationKinds.
 	Service string `json:"service"`

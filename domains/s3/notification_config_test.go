@@ -57,7 +57,8 @@ func TestParseNotifications_Validation(t *testing.T) {
 		"malformed ARN":     {queueRules(queueRule("uploads", "ObjectCreated:*")), "could not be parsed"},
 		"FIFO queue":        {queueRules(queueRule(testQueue+".fifo", "ObjectCreated:*")), "FIFO"},
 		"too many":          {queueRules(tooMany...), "at most 100"},
-		"Lambda":            {`{"LambdaFunctionConfigurations":[{}]}`, "Lambda"},
+		"Lambda": {`{"LambdaFunctionConfigurations":[{"Events":["s3:ObjectCreated:*"],
+			"LambdaFunctionArn":"arn:aws:lambda:us-east-1:111111111111:layer:l"}]}`, "function:NAME"},
 		"queue as a topic": {
 			`{"TopicConfigurations":[{"TopicArn":"` + testQueue + `","Events":["s3:ObjectCreated:*"]}]}`,
 			"arn:aws:sns:",

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	"github.com/mulgadc/spinifex/domains/sqs/sqsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	snsapi "github.com/mulgadc/spinifex/foundation/aws/api/sns"
@@ -20,8 +21,9 @@ import (
 )
 
 const (
-	queueService = "sqs"
-	topicService = "sns"
+	queueService    = "sqs"
+	topicService    = "sns"
+	functionService = lambdaapi.SigningName
 
 	// workQueue holds the notifications that wait for delivery.
 	workQueue   = "s3"
@@ -38,14 +40,17 @@ type destinationKind struct {
 	// argument is the element of a configuration that has the ARN.
 	argument string
 	send     func(ctx context.Context, client aws.Client, arn, body string) error
+	// check validates a destination. Without it, the destination is sent s3:TestEvent.
+	check func(ctx context.Context, client aws.Client, arn string) error
 }
 
 // destinationKinds returns the kinds by the service in their ARNs. A new kind needs an entry here, and its list in
 // parseNotifications and getNotifications.
 func destinationKinds() map[string]destinationKind {
 	return map[string]destinationKind{
-		queueService: {argument: "Queue", send: sendToQueue},
-		topicService: {argument: "Topic", send: sendToTopic},
+		queueService:    {argument: "Queue", send: sendToQueue},
+		topicService:    {argument: "Topic", send: sendToTopic},
+		functionService: {argument: "CloudFunction", send: sendToFunction, check: lambdaapi.CheckTrigger},
 	}
 }
 
@@ -59,6 +64,10 @@ func sendToTopic(ctx context.Context, client aws.Client, arn, body string) error
 	in := &snsapi.PublishInput{TopicArn: &arn, Subject: new("Amazon S3 Notification"), Message: &body}
 	_, err := client.Call(ctx, snsapi.Service, snsapi.OpPublish, in)
 	return err
+}
+
+func sendToFunction(ctx context.Context, client aws.Client, arn, body string) error {
+	return lambdaapi.SendEvent(ctx, client, arn, []byte(body))
 }
 
 // notification is an item of the work queue.
@@ -119,8 +128,21 @@ func (s *Service) send(ctx context.Context, account string, n notification) erro
 	}
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
-	as := aws.Identity{Service: servicePrincipal, Account: account, SourceARN: arnOf(n.Bucket, ""), NeedsPolicy: true}
-	return kind.send(ctx, s.host.Client(as), n.Destination.ARN, string(n.Message))
+	return kind.send(ctx, s.bucketClient(account, n.Bucket), n.Destination.ARN, string(n.Message))
+}
+
+// bucketClient has only the rights that a destination's policy gives to a bucket.
+func (s *Service) bucketClient(account, bucketName string) aws.Client {
+	as := aws.Identity{Service: servicePrincipal, Account: account, SourceARN: arnOf(bucketName, ""), NeedsPolicy: true}
+	return s.host.Client(as)
+}
+
+// testDestination sends the test event n, unless its kind of destination has a check of its own.
+func (s *Service) testDestination(ctx context.Context, account string, n notification) error {
+	if check := destinationKinds()[n.Destination.Service].check; check != nil {
+		return check(ctx, s.bucketClient(account, n.Bucket), n.Destination.ARN)
+	}
+	return s.send(ctx, account, n)
 }
 
 // refusalOf returns the error of a destination that only its owner can fix, or nil if err may be temporary.
@@ -129,7 +151,7 @@ func refusalOf(err error) *aws.Error {
 	if !ok || e.Status >= http.StatusInternalServerError || e.Status == http.StatusTooManyRequests {
 		return nil
 	}
-	temporary := []string{"Throttl", "Unavailable", "Internal", "InsufficientCapacity"}
+	temporary := []string{"Throttl", "Unavailable", "Internal", "InsufficientCapacity", "TooMany", "ServiceException"}
 	if slices.ContainsFunc(temporary, func(part string) bool { return strings.Contains(e.Code, part) }) {
 		return nil
 	}
@@ -172,7 +194,8 @@ func (s *Service) testDestinations(ctx context.Context, _ string, test destinati
 	sends.SetLimit(8)
 	for i, to := range test.Destinations {
 		sends.Go(func() error {
-			err := s.send(ctx, test.Account, notification{Bucket: test.Bucket, Destination: to, Message: message})
+			n := notification{Bucket: test.Bucket, Destination: to, Message: message}
+			err := s.testDestination(ctx, test.Account, n)
 			if refusal := refusalOf(err); refusal != nil {
 				refused[i] = refusedDestination{ARN: to.ARN, Reason: refusal.Code}
 				return nil

@@ -120,7 +120,7 @@ func (e relayedEvent) object(key, etagName, versionName string) jsonObject {
 	return object
 }
 
-// notification returns the message for a queue or a topic.
+// notification returns the message for a queue, a topic or a function.
 func (e relayedEvent) notification(region string) jsonObject {
 	record := jsonObject{
 		"eventVersion":      formatOf(e.Type).version,

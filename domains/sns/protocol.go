@@ -9,14 +9,15 @@ import (
 
 const (
 	protocolSQS       = "sqs"
+	protocolLambda    = "lambda"
 	protocolHTTP      = "http"
 	protocolHTTPS     = "https"
 	protocolEmail     = "email"
 	protocolEmailJSON = "email-json"
 )
 
-// protocol is one way to reach subscribers. To add one, such as Lambda, write its two functions, list it in
-// newProtocols, and remove it from protocolFor's unsupported ones.
+// protocol is one way to reach subscribers. To add one, write its two functions, list it in newProtocols,
+// and remove it from protocolFor's unsupported ones.
 type protocol struct {
 	// accept validates a new subscription's endpoint, and may rewrite it. It returns the account that owns the
 	// endpoint, if any does. That account's own subscriptions need no confirmation.
@@ -39,6 +40,7 @@ func (s *Service) newProtocols() map[string]protocol {
 		protocolSQS: {
 			accept: s.acceptQueue, send: s.sendSQS, queue: mainQueue, retries: internalRetries(), raw: true, fifo: true,
 		},
+		protocolLambda:    {accept: s.acceptFunction, send: s.sendLambda, queue: mainQueue, retries: internalRetries()},
 		protocolHTTP:      web,
 		protocolHTTPS:     web,
 		protocolEmail:     email,
@@ -48,9 +50,9 @@ func (s *Service) newProtocols() map[string]protocol {
 
 // protocolFor returns the protocol with a name, if a topic can use it.
 func (s *Service) protocolFor(t *topic, name string) (protocol, error) {
-	const supported = "The protocols are sqs, http, https, email and email-json."
+	const supported = "The protocols are sqs, lambda, http, https, email and email-json."
 	unsupported := map[string]string{
-		"sms": "SMS", "application": "Mobile push", "lambda": "Lambda", "firehose": "Firehose",
+		"sms": "SMS", "application": "Mobile push", "firehose": "Firehose",
 	}
 	p, known := s.protocols[name]
 	switch {

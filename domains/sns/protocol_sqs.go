@@ -56,20 +56,26 @@ func (s *Service) sendToQueue(ctx context.Context, m *message, sub *subscription
 	if m.rawFor(sub) {
 		in.MessageAttributes = queueAttributes(m.content.Attributes)
 	}
-	client := s.host.Client(aws.Identity{
-		Service: servicePrincipal, Account: m.topic.Account, SourceARN: m.topic.ARN, NeedsPolicy: true,
-	})
-	_, err = client.Call(ctx, sqs.Service, sqs.OpSendMessage, in)
-	if err == nil {
-		return nil
-	}
+	_, err = s.topicClient(m.topic).Call(ctx, sqs.Service, sqs.OpSendMessage, in)
+	return serviceFailure("SQS", err)
+}
+
+// topicClient has only the rights that an endpoint's policy gives to a topic.
+func (s *Service) topicClient(t *topic) aws.Client {
+	as := aws.Identity{Service: servicePrincipal, Account: t.Account, SourceARN: t.ARN, NeedsPolicy: true}
+	return s.host.Client(as)
+}
+
+// serviceFailure turns another service's refusal into an *endpointError. Any other error, and nil, stay as they are.
+func serviceFailure(service string, err error) error {
 	failure, ok := errors.AsType[*aws.Error](err)
 	if !ok {
 		return err
 	}
 	temporary := failure.Status >= http.StatusInternalServerError || failure.Status == http.StatusTooManyRequests ||
-		strings.Contains(failure.Code, "Throttl") || failure.Code == "InsufficientCapacity" // a full disk or account
-	return endpointFailure(!temporary, "SQS responded with %s", failure.Code)
+		strings.Contains(failure.Code, "Throttl") || failure.Code == "TooManyRequestsException" ||
+		failure.Code == "ServiceException" || failure.Code == "InsufficientCapacity" // a full disk or account
+	return endpointFailure(!temporary, "%s responded with %s", service, failure.Code)
 }
 
 func queueAttributes(attributes map[string]attribute) map[string]sqs.MessageAttributeValue {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/cloudwatch/cloudwatchapi"
+	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/api/sns"
 	"github.com/mulgadc/spinifex/foundation/state/records"
@@ -22,6 +23,9 @@ const (
 	// actionsPerPass bounds the actions that a crash can repeat, and keeps their outcomes within one batch.
 	actionsPerPass = 32
 	maxFailure     = 500
+
+	// functionPrincipal is the principal that a function's policy must allow.
+	functionPrincipal = "lambda.alarms.cloudwatch.amazonaws.com"
 
 	// codeCancelled is the outcome of a withdrawn action, which is no fault of its alarm.
 	codeCancelled = "ActionCancelled"
@@ -121,7 +125,7 @@ func (l *actionLoop) try(ctx context.Context, snap *records.Snapshot, action *pe
 // isWithdrawn reports whether an action would now act on a false alarm. a is nil if the alarm was deleted. Messages
 // are never withdrawn, because they report what has happened.
 func isWithdrawn(a *alarm, action *pendingAction) bool {
-	if t, _ := parseTarget(action.Target); t.kind == targetTopic {
+	if t, _ := parseTarget(action.Target); t.notifies() {
 		return false
 	}
 	return a == nil || !a.ActionsEnabled || a.State.Value != action.State ||
@@ -158,6 +162,10 @@ func (s *Service) execute(ctx context.Context, action *pendingAction) error {
 		}
 		_, err := s.host.Client(identity).Call(ctx, sns.Service, sns.OpPublish, in)
 		return err
+	case targetFunction:
+		identity.Service = functionPrincipal
+		identity.NeedsPolicy = true
+		return lambdaapi.SendEvent(ctx, s.host.Client(identity), action.Target, []byte(action.Message))
 	case targetInstance:
 		return actOnInstance(ctx, s.host.Client(identity), t.verb, action.Instance)
 	case targetGroupPolicy:
@@ -197,7 +205,8 @@ func isTemporary(err error) bool {
 	if refusal.Status >= http.StatusInternalServerError || refusal.Status == http.StatusTooManyRequests {
 		return true
 	}
-	return slices.ContainsFunc([]string{"Throttl", "LimitExceeded", "Unavailable", "Internal"}, func(part string) bool {
+	temporary := []string{"Throttl", "LimitExceeded", "TooManyRequests", "Unavailable", "Internal", "ServiceException"}
+	return slices.ContainsFunc(temporary, func(part string) bool {
 		return strings.Contains(refusal.Code, part)
 	})
 }

@@ -3,12 +3,14 @@ package alarms
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"strings"
 	"unicode"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/cloudwatch"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
@@ -82,6 +84,9 @@ func (s *Service) putAlarm(
 	}
 	if err := validateActions(call, &config); err != nil {
 		return err
+	}
+	if slices.ContainsFunc(config.allActions(), isFunctionAction) && !s.host.FormatEnabled(formats.Functions) {
+		return invalid("Functions cannot be actions until every node of the cloud is upgraded.")
 	}
 	if err := s.authorizeInstanceActions(ctx, call, &config); err != nil {
 		return err

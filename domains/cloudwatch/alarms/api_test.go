@@ -33,7 +33,7 @@ func TestPutMetricAlarm_Invalid(t *testing.T) {
 			"cannot be combined":   func(in *input) { in.Metrics = []api.MetricDataQuery{{Id: new("e")}} },
 			"control characters":   func(in *input) { in.AlarmName = new("a\nb") },
 			"at most 64 KiB":       func(in *input) { in.Namespace = new(strings.Repeat("<", 11_000)) },
-			"service lambda":       action("arn:aws:lambda:us-east-1:" + account + ":function:f"),
+			"service ssm":          action("arn:aws:ssm:us-east-1:" + account + ":opsitem:3"),
 			"Invalid region":       action("arn:aws:sns:eu-west-1:" + account + ":t"),
 			"Invalid arn":          action("topic"),
 			"dimension InstanceId": action("arn:aws:automate:us-east-1:ec2:stop"),

@@ -115,12 +115,23 @@ func (c *change) releaseActions(a *alarm, transitioned bool, why cause) {
 		action := newAction(a, arn, why)
 		action.ID = fmt.Sprintf("%013d-%s-%d", a.State.Since.UnixMilli(), a.ID, i)
 		action.Created = slices.MaxFunc([]time.Time{c.now, a.State.Since}, time.Time.Compare)
-		if t, _ := parseTarget(arn); t.kind == targetTopic {
+		switch t, _ := parseTarget(arn); t.kind {
+		case targetFunction:
+			action.Message = functionEvent(a, c.previousState(a, previous), c.region)
+		case targetTopic:
 			action.Subject = subjectOf(a, c.region)
 			action.Message = notificationOf(a, previous, c.region)
 		}
 		c.tx.Put(action)
 	}
+}
+
+// previousState describes the state that a has left. Only the value is known of one whose actions were suppressed.
+func (c *change) previousState(a *alarm, value string) object {
+	if stored := findAlarm(c.snapshot(), a.Name); stored != nil && stored.State.Value == value {
+		return stateDetail(stored)
+	}
+	return object{"value": value}
 }
 
 func newAction(a *alarm, arn string, why cause) *pendingAction {

@@ -34,6 +34,23 @@ func stateEvent(before, a *alarm) events.Event {
 	})
 }
 
+// functionEvent returns the payload for an action that invokes a function.
+func functionEvent(a *alarm, previous object, region string) string {
+	return encode(object{
+		"source":    "aws.cloudwatch",
+		"alarmArn":  a.ARN,
+		"accountId": a.Account,
+		"time":      timestamp(a.State.Since),
+		"region":    region,
+		"alarmData": object{
+			"alarmName":     a.Name,
+			"state":         stateDetail(a),
+			"previousState": previous,
+			"configuration": inputDetail(a),
+		},
+	})
+}
+
 // configurationEvent describes a. before is set only for an update.
 func configurationEvent(operation string, before, a *alarm) events.Event {
 	state := compact(object{

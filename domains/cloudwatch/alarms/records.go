@@ -168,7 +168,7 @@ type pendingAction struct {
 	Target string `json:"target"`
 	State  string `json:"state"`
 
-	// Subject and Message are for a topic, and Instance for an EC2 action.
+	// Subject and Message are for a topic, Message also for a function, and Instance for an EC2 action.
 	Subject  string `json:"subject,omitzero"`
 	Message  string `json:"message,omitzero"`
 	Instance string `json:"instance,omitzero"`

@@ -3,6 +3,7 @@ package alarms
 import (
 	"strings"
 
+	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/cloudwatch"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
@@ -15,6 +16,7 @@ const (
 	targetInstance
 	targetGroupPolicy
 	targetApplicationPolicy
+	targetFunction
 )
 
 // The verbs of EC2 actions.
@@ -37,6 +39,16 @@ func (t target) scales() bool {
 	return t.kind == targetGroupPolicy || t.kind == targetApplicationPolicy
 }
 
+// notifies reports whether the action only tells somebody about a change of state.
+func (t target) notifies() bool {
+	return t.kind == targetTopic || t.kind == targetFunction
+}
+
+func isFunctionAction(text string) bool {
+	t, _ := parseTarget(text) // an invalid action has no kind
+	return t.kind == targetFunction
+}
+
 func parseTarget(text string) (target, error) {
 	arn, err := aws.ParseARN(text)
 	if err != nil {
@@ -47,6 +59,10 @@ func parseTarget(text string) (target, error) {
 	case "sns":
 		if aws.IsAccount(arn.Account) && arn.Resource != "" && !strings.Contains(arn.Resource, ":") {
 			t.kind = targetTopic
+		}
+	case lambdaapi.SigningName:
+		if lambdaapi.NamesFunction(arn) {
+			t.kind = targetFunction
 		}
 	case "autoscaling":
 		parts := strings.SplitN(arn.Resource, ":", 3)
@@ -69,10 +85,10 @@ func parseTarget(text string) (target, error) {
 		}
 	default:
 		return target{}, invalid("Actions of the service %s are not supported. An action must be an SNS topic, "+
-			"a scaling policy or an EC2 action.", resource.Clip(arn.Service))
+			"a function, a scaling policy or an EC2 action.", resource.Clip(arn.Service))
 	}
 	if t.kind == 0 {
-		return target{}, invalid("The action %s is not an SNS topic, a scaling policy or an EC2 action.",
+		return target{}, invalid("The action %s is not an SNS topic, a function, a scaling policy or an EC2 action.",
 			resource.Clip(text))
 	}
 	return t, nil
@@ -87,12 +103,13 @@ func validateActions(call *aws.Call, c *configuration) error {
 			return err
 		case t.Region != call.Region:
 			return invalid("Invalid region %s specified. Only %s is supported.", resource.Clip(t.Region), call.Region)
-		case t.kind == targetTopic:
+		case t.notifies():
 			continue
 		case c.Composite != nil:
-			return invalid("The actions of a composite alarm must be SNS topics.")
+			return invalid("The actions of a composite alarm must be SNS topics or functions.")
 		case t.Service != "automate" && t.Account != call.Account:
-			return invalid("The action %s belongs to another account. Only SNS topics may.", resource.Clip(arn))
+			return invalid("The action %s belongs to another account. Only SNS topics and functions may.",
+				resource.Clip(arn))
 		case t.kind == targetInstance && !resource.IsID("i-", instanceOf(c.Metric.Dimensions)):
 			return invalid("An EC2 action needs a single metric whose dimension InstanceId is an instance's ID.")
 		case t.verb == verbRecover && resource.Value(c.Metric.MetricName) != "StatusCheckFailed_System":

@@ -98,7 +98,7 @@ func (s *Service) prepare(ctx context.Context, client aws.Client, d *targets.Del
 	return false, nil
 }
 
-// defaultNotification is what a queue or a topic receives from a schedule without an input.
+// defaultNotification is what a queue, a topic or a function receives from a schedule without an input.
 func (s *Service) defaultNotification(d *targets.Delivery) string {
 	return string(targets.Marshal(map[string]any{
 		"version":     "0",

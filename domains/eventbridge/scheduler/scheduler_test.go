@@ -223,7 +223,7 @@ func TestCreateSchedule_Rejected(t *testing.T) {
 			"at most 262144 bytes":           func(in *input) { in.Target.Input = new(strings.Repeat("x", 1<<18+1)) },
 			"EcsParameters":                  func(in *input) { in.Target.EcsParameters = &api.EcsParameters{} },
 			"must belong to the account":     func(in *input) { in.Target.RoleArn = &foreignRole },
-			"function:f is not supported":    target("arn:aws:lambda:us-east-1:1:function:f"),
+			"stream/s is not supported":      target("arn:aws:kinesis:us-east-1:1:stream/s"),
 			"listQueues is not supported":    target(universalPrefix + "sqs:listQueues"),
 			"Invalid RequestJson":            target(universalPrefix + "sqs:sendMessage"),
 			"KMS key of the schedule cannot": func(in *input) { in.KmsKeyArn = new("alias/none") },

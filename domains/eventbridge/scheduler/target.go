@@ -16,6 +16,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/api/ecs"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/scheduler"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 )
 
 const maxInputSize = 256 << 10
@@ -51,10 +52,14 @@ func (s *Service) checkTarget(t *api.Target) error {
 		var err error
 		kind, err = targets.KindOf(*t.Arn, s.host.Region)
 		if err != nil || kind == targets.LogGroup {
-			return invalid("The target %s is not supported. Use an SQS queue, an SNS topic, an ECS cluster or "+
-				"an event bus in the region %s, or %sSERVICE:ACTION.",
+			return invalid("The target %s is not supported. Use an SQS queue, an SNS topic, a Lambda function, "+
+				"an ECS cluster or an event bus in the region %s, or %sSERVICE:ACTION.",
 				resource.Clip(*t.Arn), s.host.Region, universalPrefix)
 		}
+	}
+	isLambda := kind == targets.Function || strings.HasPrefix(*t.Arn, universalPrefix+"lambda:")
+	if isLambda && !s.host.FormatEnabled(formats.Functions) {
+		return invalid("Lambda cannot be a target until every node of the cloud is upgraded.")
 	}
 	return checkParameters(t, kind, input)
 }
@@ -77,8 +82,15 @@ func checkParameters(t *api.Target, kind targets.Kind, input string) error {
 		return invalid(`The Source of an event must not start with "aws.".`)
 	case (kind == targets.Task || kind == targets.Bus) && input != "" && json.Unmarshal([]byte(input), &object) != nil:
 		return invalid("The Input for an %s must be a JSON object.", kind)
+	case kind == targets.Function && input != "" && !json.Valid([]byte(withSampleContext(input))):
+		return invalid("The Input for a Lambda function must be JSON.")
 	}
 	return nil
+}
+
+// withSampleContext replaces the one context attribute that can stand in JSON without quotes.
+func withSampleContext(input string) string {
+	return strings.ReplaceAll(input, "<aws.scheduler.attempt-number>", "1")
 }
 
 func messageGroup(t *api.Target) string {

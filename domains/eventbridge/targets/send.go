@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	"github.com/mulgadc/spinifex/domains/logs/logsapi"
 	"github.com/mulgadc/spinifex/domains/sts/stsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
@@ -49,12 +50,13 @@ func classify(err error) *failure {
 	f := &failure{code: "ERROR_FROM_TARGET", message: refusal.Code + ": " + refusal.Message, targetCode: refusal.Code}
 	has := func(part string) bool { return strings.Contains(refusal.Code, part) }
 	switch {
-	case has("Throttl") || has("LimitExceeded") || has("OverLimit") || refusal.Status == http.StatusTooManyRequests:
+	case has("Throttl") || has("LimitExceeded") || has("OverLimit") || has("TooManyRequests") ||
+		refusal.Status == http.StatusTooManyRequests:
 		f.code = "THROTTLING"
 		f.temporary = true
 	case refusal.Status >= http.StatusInternalServerError || has("Internal") || has("Unavailable"):
 		f.temporary = true
-	case has("InsufficientCapacity") || has("ServerException"): // as when the cloud's disk is full
+	case has("InsufficientCapacity") || has("ServerException") || has("ServiceException"): // as when the cloud's disk is full
 		f.temporary = true
 	case has("AccessDenied") || has("Authorization") || refusal.Status == http.StatusForbidden:
 		f.code = "NO_PERMISSIONS"
@@ -100,6 +102,8 @@ func (p *Dispatcher) send(ctx context.Context, d *Delivery) error {
 		_, err = client.Call(ctx, sqs.Service, sqs.OpSendMessage, in)
 	case Topic:
 		_, err = client.Call(ctx, sns.Service, sns.OpPublish, &sns.PublishInput{TopicArn: new(t.ARN), Message: &input})
+	case Function:
+		err = lambdaapi.SendEvent(ctx, client, t.ARN, []byte(input))
 	case LogGroup:
 		err = p.writeLog(ctx, d, input)
 	case Task:

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/api/ecs"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
@@ -28,6 +29,7 @@ const (
 	LogGroup Kind = "log group"
 	Task     Kind = "ECS cluster"
 	Bus      Kind = "event bus"
+	Function Kind = "Lambda function"
 )
 
 // Target says where and how to deliver.
@@ -102,9 +104,11 @@ func KindOf(text, region string) (Kind, error) {
 		kind = Task
 	case arn.Service == "events" && strings.HasPrefix(arn.Resource, "event-bus/"):
 		kind = Bus
+	case lambdaapi.NamesFunction(arn):
+		kind = Function
 	default:
 		return "", fmt.Errorf("the target %s is not supported; use an SQS queue, an SNS topic, a log group, "+
-			"an ECS cluster or an event bus", resource.Clip(text))
+			"a Lambda function, an ECS cluster or an event bus", resource.Clip(text))
 	}
 	if arn.Partition != "aws" || arn.Region != region || !aws.IsAccount(arn.Account) {
 		return "", fmt.Errorf("the target %s must belong to an account in the region %s", resource.Clip(text), region)

@@ -90,7 +90,7 @@ func tourTags(t *testing.T, a account, node *cloud.Node, topic *string) {
 
 func tourSubscriptions(t *testing.T, a account, topic *string) *string {
 	for protocol, name := range (attributes{
-		"sms": "SMS", "application": "Mobile push", "lambda": "Lambda", "firehose": "Firehose",
+		"sms": "SMS", "application": "Mobile push", "firehose": "Firehose",
 	}) {
 		a.trySubscribe(topic, protocol, "x", nil).fails(t, name+" is not supported")
 	}

@@ -23,7 +23,7 @@ func (s *Service) findProblems(context.Context) ([]domainapi.Problem, error) {
 			Resource: "Lambda",
 			Severity: domainapi.Critical,
 			Detail:   "fails invocations, because no node can run functions",
-			Remedy:   "spinifex node ls",
+			Remedy:   "spinifex cluster status",
 		})
 	}
 	if recent(s.router.lastNoMemory.Load()) {
@@ -42,7 +42,7 @@ func (s *Service) findProblems(context.Context) ([]domainapi.Problem, error) {
 				Severity: domainapi.Warning,
 				Detail: fmt.Sprintf("cannot use %d of its reserved concurrency until %s, because node %s is silent",
 					share.count, share.until.UTC().Format(time.RFC3339), share.node),
-				Remedy: "spinifex node ls",
+				Remedy: "spinifex cluster status",
 			})
 		}
 	}

@@ -32,6 +32,8 @@ func (n *Node) beginSync(key functionKey, f *function) (end func()) {
 func (n *Node) sync(ctx context.Context, key functionKey, f *function, request shareRequest) error {
 	// The ledger may give everything above Keep to other nodes as soon as it has the request.
 	f.share = min(f.share, request.Keep)
+	request.Force = f.unsure
+	f.unsure = f.listed // until the ledger has answered
 	if time.Since(n.session.failedAt) < retryPause {
 		return n.session.failure // otherwise each of many waiting calls would wait for a timeout in turn
 	}
@@ -50,7 +52,6 @@ func (n *Node) sync(ctx context.Context, key functionKey, f *function, request s
 	request.Session = n.sessionID()
 	request.Sequence = n.sequence
 	request.Timeout = max(request.Timeout, f.timeout)
-	request.Force = f.unsure
 	f.listed = true
 
 	n.mu.Unlock()

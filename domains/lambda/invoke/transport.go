@@ -24,7 +24,9 @@ func nodeAddress(node string) string { return "spinifex.stream.lambda." + node }
 
 // relayAddress is where the daemon of a node takes invocations from the gateway of a host. A gateway in a process of
 // its own needs a relay, because NATS passes no message between the accounts of two roles.
-func relayAddress(node, host string) string { return "spinifex.stream.lambdarelay." + node + "." + host }
+func relayAddress(node, host string) string {
+	return "spinifex.stream.lambdarelay." + node + "." + host
+}
 
 // remote is the executor at an address.
 type remote struct {

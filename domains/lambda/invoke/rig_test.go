@@ -1,0 +1,179 @@
+package invoke
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/stretchr/testify/require"
+
+	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/domains/lambda"
+	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+	"github.com/mulgadc/spinifex/internal/testkit"
+)
+
+const (
+	testAccount = "000000000001"
+	patience    = time.Minute
+)
+
+func newTarget(reserved *int) *lambdaapi.Target {
+	ref := lambdaapi.VersionRef{Account: testAccount, Function: "f", Version: lambdaapi.Latest, Revision: "r1"}
+	version := &lambdaapi.Version{VersionRef: ref, ARN: "arn:f", Timeout: 3 * time.Second}
+	return &lambdaapi.Target{Version: version, Reserved: reserved}
+}
+
+type handler func(ctx context.Context, node string, in *lambdaapi.Invocation) (*lambdaapi.Result, error)
+
+// fakeRunner runs a handler in place of sandboxes.
+type fakeRunner struct {
+	node   string
+	handle handler
+}
+
+func (r fakeRunner) Invoke(ctx context.Context, in *lambdaapi.Invocation) (*lambdaapi.Result, error) {
+	return r.handle(ctx, r.node, in)
+}
+
+func (fakeRunner) Provision(map[lambdaapi.VersionRef]int) {}
+
+func (fakeRunner) Provisioned() map[lambdaapi.VersionRef]lambdaapi.Provisioned { return nil }
+
+// respondWithNode is the handler that tells where it ran.
+func respondWithNode(_ context.Context, node string, _ *lambdaapi.Invocation) (*lambdaapi.Result, error) {
+	return &lambdaapi.Result{Payload: []byte(node)}, nil
+}
+
+// fakeFunctions has one function, whose current revision is "r2".
+type fakeFunctions struct{ Functions }
+
+func (f fakeFunctions) Catalog() lambdaapi.Catalog { return f }
+
+func (fakeFunctions) SetProvisionedStatus(lambda.ProvisionedStatus) {}
+
+func (fakeFunctions) Resolve(context.Context, string, string, string) (*lambdaapi.Target, error) {
+	target := newTarget(nil)
+	target.Version.Revision = "r2"
+	return target, nil
+}
+
+func (fakeFunctions) Open(context.Context, lambdaapi.VersionRef) (*lambdaapi.Version, map[string]string, error) {
+	return nil, nil, lambdaapi.ErrStale
+}
+
+// rig is a cloud on one NATS server. n1 has a daemon and an agent in one process, the other nodes have only an agent,
+// and the gateway has a process of its own.
+type rig struct {
+	t       *testing.T
+	server  nats.InProcessConnProvider
+	bucket  *kvstore.Bucket
+	daemon  *Service
+	gateway *Service
+	drained map[string]*atomic.Bool
+	stop    map[string]func()
+}
+
+func startRig(t *testing.T, nodes int, handle handler) *rig {
+	server, _, js := testkit.StartTestJetStream(t)
+	r := &rig{
+		t:       t,
+		server:  server,
+		bucket:  kvstore.Open(js, Bucket),
+		drained: map[string]*atomic.Bool{},
+		stop:    map[string]func(){},
+	}
+	first := r.host("n1")
+	r.daemon = New(first, kvsync.NewLease(r.bucket, LeaseKey, "n1", time.Minute), fakeFunctions{}, nil)
+	r.gateway = New(r.host("edge"), nil, fakeFunctions{}, nil)
+	for i := range nodes {
+		name := fmt.Sprintf("n%d", i+1)
+		r.drained[name] = new(atomic.Bool)
+		node := NewNode(r.host(name), r.drained[name].Load)
+		if i == 0 {
+			r.daemon.Attach(node)
+		}
+		r.stop[name] = r.run(node.Offer(fakeRunner{name, handle}))
+	}
+	r.run(r.daemon.Domain().Loops[1:]) // all but the leader's
+	testkit.Eventually(t, patience, func() (bool, string) {
+		found := len(r.daemon.router.nodes.members())
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, err := findRelayCall.Call(ctx, first.RPC, rpc.None{})
+		return found == nodes && err == nil, fmt.Sprint(found, " nodes, ", err)
+	})
+	return r
+}
+
+func (r *rig) host(node string) domainapi.Host {
+	conn, err := messaging.Connect(r.t.Context(), messaging.Options{InProcess: r.server, Name: node})
+	require.NoError(r.t, err)
+	r.t.Cleanup(conn.Close)
+	log := slog.New(slog.DiscardHandler)
+	return domainapi.Host{
+		Config:        &config.Config{Lambda: config.Lambda{IdleTimeout: time.Hour}},
+		Bucket:        func(string) *kvstore.Bucket { return r.bucket },
+		FormatEnabled: func(formats.Feature) bool { return true },
+		RPC:           rpc.Endpoint{Conn: conn, Node: node, Log: log},
+		Log:           log,
+	}
+}
+
+func (r *rig) run(loops []domainapi.Loop) (stop func()) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(r.t.Context()))
+	var running sync.WaitGroup
+	for _, loop := range loops {
+		running.Go(func() { _ = loop.Run(ctx) })
+	}
+	stop = func() {
+		cancel()
+		running.Wait()
+	}
+	r.t.Cleanup(stop)
+	return stop
+}
+
+// invokeFrom runs a job as if it had arrived at a node.
+func (r *rig) invokeFrom(node string, target *lambdaapi.Target) (*outcome, error) {
+	j := r.daemon.invoker.newJob(lambdaapi.Request{}, target)
+	j.Origin = node
+	return r.daemon.invoker.execute(r.t.Context(), j)
+}
+
+func requireThrottle(t *testing.T, err error, reason string) {
+	t.Helper()
+	var failure *aws.Error
+	require.ErrorAs(t, err, &failure)
+	require.Equal(t, reason, throttleReason(failure), "%v", err)
+}
+
+// gate is a handler whose invocations run until they are let go.
+type gate struct {
+	started chan string
+	finish  chan struct{}
+}
+
+func newGate() *gate { return &gate{started: make(chan string, 100), finish: make(chan struct{})} }
+
+func (g *gate) handle(ctx context.Context, node string, in *lambdaapi.Invocation) (*lambdaapi.Result, error) {
+	g.started <- node
+	select {
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	case <-g.finish:
+		return respondWithNode(ctx, node, in)
+	}
+}

@@ -296,7 +296,9 @@ func TestMeter_Sums(t *testing.T) {
 	m.invoked(target, &outcome{Result: lambdaapi.Result{Duration: time.Millisecond, FunctionError: "Unhandled"}})
 	m.throttled(target)
 	m.flush()
-	want := map[string]float64{"Invocations": 2, "Errors": 1, "Throttles": 1, "Duration": 1001, "ConcurrentExecutions": 3}
+	want := map[string]float64{
+		"Invocations": 2, "Errors": 1, "Throttles": 1, "Duration": 1001, "ConcurrentExecutions": 3,
+	}
 	for name, sum := range want {
 		assert.Equal(t, sum, sums[name+" f:live "], name)
 		assert.Equal(t, sum, sums[name+" f:live 7"], name)

@@ -25,7 +25,7 @@ const (
 	reportInterval = time.Second
 	// suspectAfter is the silence after which a node is tried last.
 	suspectAfter = 3 * time.Second
-	// deadAfter is the silence after which a node gets no invocations, and the callers of its running ones get an error.
+	// deadAfter is the silence after which a node gets no invocations, and its running ones count as lost.
 	deadAfter = 8 * time.Second
 )
 
@@ -135,7 +135,8 @@ func (d *directory) record(node string, r report, now time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	nodes := slices.Clone(d.nodes)
-	i, known := slices.BinarySearchFunc(nodes, node, func(m *member, name string) int { return cmp.Compare(m.name, name) })
+	byName := func(m *member, name string) int { return cmp.Compare(m.name, name) }
+	i, known := slices.BinarySearchFunc(nodes, node, byName)
 	if known {
 		m.alive = nodes[i].alive
 		m.bury = nodes[i].bury

@@ -131,7 +131,8 @@ func (s series) dimensions() []map[string]string {
 	}
 	_, notNumber := strconv.ParseUint(s.qualifier, 10, 64)
 	if isAlias := s.qualifier != "" && s.qualifier != lambdaapi.Latest && notNumber != nil; isAlias {
-		sets = append(sets, map[string]string{"FunctionName": s.Function, "Resource": resource, "ExecutedVersion": s.version})
+		executed := map[string]string{"FunctionName": s.Function, "Resource": resource, "ExecutedVersion": s.version}
+		sets = append(sets, executed)
 	}
 	return sets
 }
@@ -140,7 +141,8 @@ func (t *tally) points(dimensions map[string]string, concurrent int) []metrics.P
 	var points []metrics.Point
 	add := func(name, unit string, value, count float64) {
 		if count > 0 {
-			points = append(points, metrics.Point{Name: name, Dimensions: dimensions, Unit: unit, Value: value, Count: count})
+			point := metrics.Point{Name: name, Dimensions: dimensions, Unit: unit, Value: value, Count: count}
+			points = append(points, point)
 		}
 	}
 	// The zeros make an average the rate of errors or throttles, and give alarms data while all is well.

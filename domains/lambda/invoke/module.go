@@ -22,7 +22,9 @@ const metricsLoop = "lambda.metrics"
 // Functions reads the stored functions. *lambda.Service implements it.
 type Functions interface {
 	Catalog() lambdaapi.Catalog
-	ResolveInvocation(ctx context.Context, call *aws.Call, name, qualifier string) (*aws.Facts, *lambdaapi.Target, error)
+	ResolveInvocation(
+		ctx context.Context, call *aws.Call, name, qualifier string,
+	) (*aws.Facts, *lambdaapi.Target, error)
 	Concurrency(ctx context.Context) (lambda.Concurrency, error)
 	Watch(ctx context.Context, changed func()) error
 	SetProvisionedStatus(lambda.ProvisionedStatus)

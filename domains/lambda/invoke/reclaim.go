@@ -51,8 +51,8 @@ func (r *reclaimer) pass(ctx context.Context) ([]withheld, error) {
 	if messages, _, err := r.ledger.bucket.Size(ctx); err != nil || messages == 0 {
 		return nil, err // Size does not create the bucket, which most clouds never need
 	}
-	// The shares are read before the heartbeats. A node that returns stores a heartbeat and then rewrites its shares, so
-	// either this pass sees the heartbeat, or its write conflicts, or the node finds its share gone.
+	// The shares are read before the heartbeats. A node that returns stores a heartbeat and then rewrites its shares,
+	// so either this pass sees the heartbeat, or its write conflicts, or the node finds its share gone.
 	began := r.now()
 	var entries []kvstore.Entry
 	for entry, err := range r.ledger.bucket.List(ctx, sharesPrefix) {
@@ -87,7 +87,8 @@ func (r *reclaimer) pass(ctx context.Context) ([]withheld, error) {
 			}
 		}
 		if len(current) < before {
-			if writeErr := r.ledger.write(ctx, entry.Key, current, entry.Rev); !errors.Is(writeErr, kvstore.ErrConflict) {
+			writeErr := r.ledger.write(ctx, entry.Key, current, entry.Rev)
+			if !errors.Is(writeErr, kvstore.ErrConflict) {
 				err = errors.Join(err, writeErr)
 			}
 		}

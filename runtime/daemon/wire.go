@@ -36,6 +36,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/route53"
 	"github.com/mulgadc/spinifex/domains/s3"
 	"github.com/mulgadc/spinifex/domains/secretsmanager"
+	"github.com/mulgadc/spinifex/domains/secretsmanager/secretsapi"
 	"github.com/mulgadc/spinifex/domains/sns"
 	"github.com/mulgadc/spinifex/domains/sqs"
 	"github.com/mulgadc/spinifex/domains/sqs/sqsapi"
@@ -295,6 +296,7 @@ func (w *wiring) wireWorkloads() (err error) {
 		return err
 	}
 	w.add(w.databases.Domain())
+	w.add(w.secrets.Rotation(w.locks.secretRotation, map[string]secretsapi.Rotator{"rds": w.databases}))
 
 	w.clusters, err = eks.Wire(host, w.locks.eks, w.p.size, eks.Deps{
 		Machines: w.machines,

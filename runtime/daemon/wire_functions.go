@@ -37,7 +37,12 @@ func (w *wiring) hostedFunctions() []hosted.Service {
 // wireFunctions adds Lambda and API Gateway.
 func (w *wiring) wireFunctions() error {
 	host, catalog, invoker := w.host, w.functions.Catalog(), w.invocations.Invoker()
-	interfaces := networks.Wire(host, w.locks.lambdaNetworks, networks.Deps{Functions: w.functions})
+	interfaces := networks.Wire(host, w.locks.lambdaNetworks, networks.Deps{
+		Functions:  w.functions,
+		EC2:        w.ec2,
+		Nodes:      w.machines.Nodes,
+		Registered: w.p.nodeRegistered,
+	})
 	w.add(interfaces.Domain(), w.functions.Domain(), w.invocations.Domain())
 	launches := execution.New(host, execution.Deps{
 		Catalog:  catalog,

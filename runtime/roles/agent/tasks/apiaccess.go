@@ -10,6 +10,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/apiaccess"
 	"github.com/mulgadc/spinifex/providers/container"
 	"github.com/mulgadc/spinifex/providers/container/images"
+	"github.com/mulgadc/spinifex/providers/container/layerfiles"
 )
 
 const noticeFile = "notice"
@@ -24,8 +25,8 @@ func (s *supervisor) addAPIAccess(spec *container.Spec, image *images.Image) err
 	if url == "" || err != nil {
 		return err
 	}
-	root := newImageFiles(s.runtime.Images().LayerDir(), image.Layers)
-	access := apiaccess.Plan(url, ca, slices.Concat(image.Config.Env, spec.Env), root.read)
+	root := layerfiles.New(s.runtime.Images().LayerDir(), image.Layers)
+	access := apiaccess.Plan(url, ca, slices.Concat(image.Config.Env, spec.Env), root.Read)
 	spec.Env = append(spec.Env, access.Env...)
 	for _, name := range slices.Sorted(maps.Keys(access.Files)) {
 		source := s.file(spec.ID + "." + name)

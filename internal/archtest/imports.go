@@ -138,6 +138,11 @@ var importRules = []importRule{
 	},
 	{From: "internal/firstuse", Allow: []string{"internal/...", "domains/eks/..."}, Why: "it drives the other labs"},
 	{From: "internal/elblab", Allow: []string{"internal/...", "domains/*/*api"}, Why: "it uses the product from outside"},
+	{
+		From:  "internal/lambdalab/...",
+		Allow: []string{"internal/...", "foundation/config", "providers/machine/...", "providers/runtimes"},
+		Why:   "it builds the runtimes, and then uses the product from outside",
+	},
 	{From: "internal/metricslab", Allow: []string{"internal/..."}, Why: "it uses the product from outside"},
 	{From: "internal/noteslab", Allow: []string{"internal/...", "providers/machine/image"}, Why: "it drives labs"},
 	{From: "internal/debianimage", Allow: []string{"providers/machine/image"}, Why: "it builds an image and no more"},

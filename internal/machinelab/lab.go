@@ -44,10 +44,7 @@ func Main(m *testing.M, binary *string, tags ...string) { MainWithTools(m, binar
 
 // MainWithTools is Main after scripts/tool-install, for which the namespaces have no network.
 func MainWithTools(m *testing.M, binary *string, tools []string, tags ...string) {
-	if flag.Parse(); !selected() {
-		os.Exit(m.Run())
-	}
-	testnet.Main(m, func(ctx context.Context, dir string) error {
+	MainWithSetup(m, binary, func(ctx context.Context, _ string) error {
 		root, err := process.Root()
 		if err != nil {
 			return err
@@ -57,9 +54,8 @@ func MainWithTools(m *testing.M, binary *string, tools []string, tags ...string)
 				return fmt.Errorf("install %s: %w: %s", tool, err, out)
 			}
 		}
-		_, err = process.Build(ctx, dir, "./cmd/spinifex", tags...)
-		return err
-	}, func(dir string) { *binary = filepath.Join(dir, "spinifex") })
+		return nil
+	}, tags...)
 }
 
 // selected reports whether anything may run. Package testing tells that only by the output of -test.list.

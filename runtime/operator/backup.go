@@ -13,6 +13,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/ceph/cephapi"
 	"github.com/mulgadc/spinifex/domains/dns/dnsapi"
+	"github.com/mulgadc/spinifex/domains/lambda/invoke"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/backup"
@@ -25,11 +26,12 @@ import (
 const backupTempPattern = ".spinifex-backup-*"
 
 // excludedStreams returns the streams that a backup omits: the locks, the cluster's nodes with their keys, the status
-// of running servers, the nodes' Ceph cluster and the schedule of backups. Restored elsewhere, they would describe
-// things that do not exist, or that belong to the original cloud.
+// of running servers, the nodes' Ceph cluster and shares of concurrency, and the schedule of backups. Restored
+// elsewhere, they would describe things that do not exist, or that belong to the original cloud.
 func excludedStreams() []string {
 	buckets := []string{
 		kvstore.SyncBucket, messaging.NodesBucket, cluster.Bucket, dnsapi.ServersBucket, cephapi.Bucket, BackupsBucket,
+		invoke.Bucket,
 	}
 	var streams []string
 	for _, bucket := range buckets {

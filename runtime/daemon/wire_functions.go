@@ -43,6 +43,8 @@ func (w *wiring) wireFunctions() error {
 		Nodes:      w.machines.Nodes,
 		Registered: w.p.nodeRegistered,
 	})
+	eventSources := mappings.Wire(host, w.locks.lambdaMappings, catalog, invoker)
+	w.functions.AddResourceType(eventSources.ResourceType())
 	w.add(interfaces.Domain(), w.functions.Domain(), w.invocations.Domain())
 	launches := execution.New(host, execution.Deps{
 		Catalog:  catalog,
@@ -52,7 +54,7 @@ func (w *wiring) wireFunctions() error {
 		Logs:     w.logs,
 	})
 	w.add(launches.Domain())
-	w.add(w.asyncEvents.Domain(w.work, invoker), mappings.Wire(host, w.locks.lambdaMappings, catalog, invoker).Domain())
+	w.add(w.asyncEvents.WithBuckets(w.s3).Domain(w.work, invoker), eventSources.Domain())
 	w.add(w.functionURLs.Domain(), w.httpAPIs.Domain())
 	return nil
 }

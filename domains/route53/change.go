@@ -221,7 +221,13 @@ func (e *evaluation) checkAlone(c *change) {
 	permit(!e.zone.private || s.Type != typeNS || apex, "as a delegation from a private zone")
 	permit(!e.zone.private || s.Routing.CIDR.Collection == "", "with IP-based routing for VPCs")
 	permit(!s.Alias.toBalancer() || s.Type == typeA || s.Type == typeAAAA, "as an alias of a load balancer")
-	permit(s.Alias == nil || s.Alias.Website == "" || s.Type == typeA, "as an alias of an S3 website endpoint")
+	if s.Alias != nil && s.Alias.Website != "" {
+		if s.Alias.toAPIGateway() {
+			permit(s.Type == typeA || s.Type == typeAAAA, "as an alias of an API Gateway domain name")
+		} else {
+			permit(s.Type == typeA, "as an alias of an S3 website endpoint")
+		}
+	}
 	if s.Routing.Failover == dnsapi.Primary && s.Alias == nil && s.Routing.HealthCheck == "" {
 		e.faults.addf("A non-alias primary ResourceRecordSet must have an associated health check. No changes made.")
 	}

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/http"
 	"reflect"
+	"strings"
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
@@ -159,7 +160,14 @@ func (p *Pipeline) noteFailure(ctx context.Context, x *exchange, err error) {
 }
 
 // find finds the operation.
-func (p *Pipeline) find(_ context.Context, x *exchange) error { return x.match(x.r) }
+func (p *Pipeline) find(_ context.Context, x *exchange) error {
+	// Both versions of API Gateway have one signing name, and only the second has a model here.
+	if x.service.name == "apigateway" && !strings.HasPrefix(x.r.URL.Path, "/v2/") {
+		return &aws.Error{Code: "UnknownOperationException", Status: http.StatusNotFound,
+			Message: "API Gateway's REST APIs are not supported by this cloud. Use HTTP APIs (apigatewayv2)."}
+	}
+	return x.match(x.r)
+}
 
 func (x *exchange) match(r *http.Request) error {
 	matched, err := x.service.wire.Match(r, x.body)

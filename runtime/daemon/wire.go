@@ -244,11 +244,17 @@ func (w *wiring) wireCompute() (err error) {
 	})
 	w.add(w.parameters.Domain())
 
-	// Certificate Manager and the load balancers need each other.
+	// Certificate Manager and the services that serve its certificates need each other.
 	certificateUsers := func(ctx context.Context, account, arn string) ([]string, error) {
-		return w.balancers.CertificateUsers(ctx, account, arn)
+		balancers, err := w.balancers.CertificateUsers(ctx, account, arn)
+		if err != nil {
+			return nil, err
+		}
+		domains, err := w.httpAPIs.CertificateUsers(ctx, account, arn)
+		return append(balancers, domains...), err
 	}
 	certificates := acm.Wire(host, w.locks.acm, p.localDNS(), certificateUsers)
+	w.httpAPIs.UseCertificates(certificates)
 	w.add(certificates.Domain(), w.s3.Domain(), w.logs.Domain(), w.ecr.Domain())
 	w.add(w.ec2.Domain(), ec2.ServeHosts(host, w.ec2), w.machines.StorageSweep(w.ec2))
 

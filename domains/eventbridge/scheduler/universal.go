@@ -46,8 +46,8 @@ func (s *Service) universalCall(arn, input string) (aws.Operation, any, error) {
 		return op, in, nil
 	}
 	return aws.Operation{}, nil, invalid("The universal target %s is not supported. It must name a served operation "+
-		"that changes state, in camel case, such as ec2:stopInstances. S3 and model inference cannot be targets.",
-		resource.Clip(arn))
+		"that changes state, in camel case, such as ec2:stopInstances. S3, model inference and lambda:invoke cannot "+
+		"be universal targets; to invoke a function, use its ARN.", resource.Clip(arn))
 }
 
 // callUniversal calls the operation of a universal target.

@@ -84,6 +84,8 @@ func (w *wiring) wireAgent(context.Context) (domainapi.Domains, error) {
 		AwaitDrained: p.drain.Await,
 		DrainKnown:   p.drain.AwaitKnown,
 		Evacuating:   p.drain.IsEvacuating,
+
+		OfferFunctions: sandboxes.Offer,
 	})
 	p.domains.agent = a
 	return domainapi.Domains{domain}, err

@@ -47,13 +47,17 @@ func (d *Driver) config(spec container.Spec, image *images.Image, root string) (
 		},
 		Linux: &specs.Linux{
 			CgroupsPath: d.cgroupOf(spec), Namespaces: namespaces(spec), Resources: Resources(spec.Limits), Seccomp: Seccomp(),
-			MaskedPaths: []string{
-				"/proc/acpi", "/proc/asound", "/proc/kcore", "/proc/keys", "/proc/latency_stats", "/proc/sched_debug", "/proc/scsi",
-				"/proc/timer_list", "/proc/timer_stats", "/sys/firmware", "/sys/devices/virtual/powercap",
-			},
+			MaskedPaths:   maskedPaths(),
 			ReadonlyPaths: []string{"/proc/bus", "/proc/fs", "/proc/irq", "/proc/sys", "/proc/sysrq-trigger"},
 		},
 	}, nil
+}
+
+func maskedPaths() []string {
+	return []string{
+		"/proc/acpi", "/proc/asound", "/proc/kcore", "/proc/keys", "/proc/latency_stats", "/proc/sched_debug",
+		"/proc/scsi", "/proc/timer_list", "/proc/timer_stats", "/sys/firmware", "/sys/devices/virtual/powercap",
+	}
 }
 
 // Environment is that of the image with further variables, each name once.

@@ -6,8 +6,11 @@ import (
 	"errors"
 	"log/slog"
 
+	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/providers/machine"
+	"github.com/mulgadc/spinifex/runtime/roles/vpcd"
 )
 
 // RunShim does nothing: only Linux has machines.
@@ -18,4 +21,9 @@ func (Host) ConnectTasks(TaskServices) {}
 
 func openDriver(string, string, config.Machines, *slog.Logger) (machine.Driver, error) {
 	return nil, errors.New("machines need Linux")
+}
+
+func wireFunctions(host domainapi.Host, _ Process, _ machinesapi.Offer, _ *ImageCache, _ vpcd.PlugFunc) domainapi.Domain {
+	host.Log.Info("this node runs no Lambda functions", "reason", "functions need Linux")
+	return domainapi.Domain{}
 }

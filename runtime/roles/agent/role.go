@@ -11,6 +11,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/ecs/ecsapi"
+	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	"github.com/mulgadc/spinifex/domains/logs/logsapi"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/domains/machines/streams"
@@ -52,6 +53,9 @@ type Process struct {
 	DrainKnown func(ctx context.Context) error
 	// Evacuating reports whether the drain also restarts recoverable machines on other nodes. It may be nil.
 	Evacuating func() bool
+	// OfferFunctions returns the loops that bring invocations to a Runner. It is called only if the node can run
+	// functions, and may be nil.
+	OfferFunctions func(lambdaapi.Runner) []domainapi.Loop
 }
 
 // Wire creates the Agent of a process, and the loops that run the host's machines and keep their volumes.
@@ -122,16 +126,20 @@ func Wire(host domainapi.Host, process Process) (*Agent, domainapi.Domain, error
 	if err != nil {
 		return nil, domainapi.Domain{}, err
 	}
-	return a, domainapi.Domain{
-		Garbage: []machinesapi.Collector{
-			{Name: "agent.machines", Local: true, Find: a.FindOrphans},
-			images.Collector(a),
-			disks.Collector(),
-			disks.PoolCollector(),
-			{Name: "agent.tasks", Local: true, Find: a.FindTaskGarbage},
-		},
-		Loops: a.loops(host.RPC.Conn, process, disks),
-	}, nil
+	domain := wireFunctions(host, process, drivers.Offer, images, plug)
+	domain.Garbage = append(a.collectors(images, disks), domain.Garbage...)
+	domain.Loops = append(a.loops(host.RPC.Conn, process, disks), domain.Loops...)
+	return a, domain, nil
+}
+
+func (a *Agent) collectors(images *ImageCache, disks *volumes.Manager) []machinesapi.Collector {
+	return []machinesapi.Collector{
+		{Name: "agent.machines", Local: true, Find: a.FindOrphans},
+		images.Collector(a),
+		disks.Collector(),
+		disks.PoolCollector(),
+		{Name: "agent.tasks", Local: true, Find: a.FindTaskGarbage},
+	}
 }
 
 func (a *Agent) loops(conn *messaging.Conn, process Process, disks *volumes.Manager) []domainapi.Loop {

@@ -5,9 +5,13 @@
 // shim imports nothing that comes late; a test checks that. The program's main must still call shim.Main or MainWith.
 package early
 
-import "github.com/mulgadc/spinifex/providers/container/shim"
+import (
+	"github.com/mulgadc/spinifex/providers/container/holder"
+	"github.com/mulgadc/spinifex/providers/container/shim"
+)
 
 func init() {
+	holder.Main()
 	if !shim.ForTask() { // containerd's client needs net/http
 		shim.Main()
 	}

@@ -1,0 +1,203 @@
+// Package holder is the first process of a sandbox's PID namespace. It mounts the sandbox's file systems, starts its
+// processes through runc, and reports how they end.
+//
+// A holder exits when its standard input closes, and the kernel then kills the whole namespace. So a sandbox cannot
+// outlive the process that started it, and its mounts vanish with it. The package imports little, so that it can run
+// before the program's other packages are initialized (see shim/early).
+package holder
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"runtime"
+	"strconv"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// Name is the first argument of a program that is started as a holder.
+const Name = "spinifex-sandbox"
+
+// The files that a holder inherits. It reads a Plan from its standard input.
+const (
+	// EventsFD receives Events as JSON.
+	EventsFD = 3 + iota
+	// OutputFD becomes the standard output and error of the sandbox's processes.
+	OutputFD
+	// UsersFD and NetworkFD are namespaces.
+	UsersFD
+	NetworkFD
+	// DiskFD is an optional block device.
+	DiskFD
+)
+
+// Plan is what a holder does.
+type Plan struct {
+	Steps []Step
+	// OpenFiles limits each process.
+	OpenFiles uint64
+	// Commands run in order, each to its end.
+	Commands []Command
+	// ErrorFile is where a failed Command leaves its reason.
+	ErrorFile string
+}
+
+// Step creates a directory or a file, and may mount something on it.
+type Step struct {
+	Path string
+	// File makes Path a file with this Content.
+	File    bool   `json:",omitzero"`
+	Content []byte `json:",omitzero"`
+	// Source, Type, Flags and Options are the arguments of mount, which is skipped without a Source. A bind mount is
+	// read-only. Relative paths in Options start at Dir.
+	Source, Type, Options, Dir string  `json:",omitzero"`
+	Flags                      uintptr `json:",omitzero"`
+}
+
+// Command is a call of runc.
+type Command struct {
+	Args []string
+	// PIDFile, if set, is where the command leaves the ID of a process whose end also ends the sandbox.
+	PIDFile string
+	// Paused makes the holder send Ready, and wait for another JSON value on its input, before it runs the command.
+	Paused bool
+}
+
+// Event is a holder's report. It is the last one, unless Ready is set.
+type Event struct {
+	// Ready is sent before a paused command, and after the last command.
+	Ready bool `json:",omitzero"`
+	// Command is the index of the command that failed, or whose process ended. It is -1 if a Step failed.
+	Command int
+	// Failure is why a Step or a Command failed. Without it, Status is how the process ended.
+	Failure string `json:",omitzero"`
+	Status  syscall.WaitStatus
+}
+
+// Main does not return in a holder, and does nothing in other processes.
+func Main() {
+	if len(os.Args) == 0 || os.Args[0] != Name || os.Getpid() != 1 {
+		return
+	}
+	runtime.LockOSThread() // runc inherits the network namespace from this thread
+	for fd := EventsFD; fd <= DiskFD; fd++ {
+		syscall.CloseOnExec(fd)
+	}
+	events := json.NewEncoder(os.NewFile(EventsFD, "events"))
+	_ = events.Encode(run(events))
+	os.Exit(0)
+}
+
+func run(events *json.Encoder) Event {
+	input := json.NewDecoder(os.Stdin)
+	var plan Plan
+	if input.Decode(&plan) != nil {
+		os.Exit(0)
+	}
+	resume := make(chan struct{}, 1)
+	go func() {
+		for input.Decode(new(bool)) == nil {
+			resume <- struct{}{}
+		}
+		os.Exit(0)
+	}()
+	if err := prepare(&plan); err != nil {
+		return Event{Command: -1, Failure: err.Error()}
+	}
+	output := os.NewFile(OutputFD, "output")
+	commandByPID := map[int]int{}
+	for i, command := range plan.Commands {
+		if command.Paused {
+			_ = events.Encode(Event{Ready: true})
+			<-resume
+		}
+		pid, err := command.run(output, plan.ErrorFile)
+		if err != nil {
+			return Event{Command: i, Failure: err.Error()}
+		}
+		commandByPID[pid] = i
+	}
+	_ = events.Encode(Event{Ready: true})
+	for {
+		var status syscall.WaitStatus
+		pid, err := syscall.Wait4(-1, &status, 0, nil)
+		if err != nil && !errors.Is(err, syscall.EINTR) {
+			return Event{Command: -1, Failure: "wait for the sandbox: " + err.Error()}
+		}
+		if i, watched := commandByPID[pid]; watched {
+			return Event{Command: i, Status: status}
+		}
+	}
+}
+
+func prepare(plan *Plan) error {
+	unix.Umask(0o022)
+	if err := unix.Setns(NetworkFD, unix.CLONE_NEWNET); err != nil {
+		return fmt.Errorf("enter the network namespace: %w", err)
+	}
+	// As a slave, the namespace does not keep what the host unmounts.
+	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, ""); err != nil {
+		return fmt.Errorf("detach the mounts from the host's: %w", err)
+	}
+	for _, step := range plan.Steps {
+		if err := step.apply(); err != nil {
+			return fmt.Errorf("prepare %s: %w", step.Path, err)
+		}
+	}
+	return errors.Join(
+		syscall.Setrlimit(unix.RLIMIT_NOFILE, &syscall.Rlimit{Cur: plan.OpenFiles, Max: plan.OpenFiles}),
+		syscall.Setrlimit(unix.RLIMIT_CORE, &syscall.Rlimit{}),
+		os.Chdir("/"))
+}
+
+func (s Step) apply() error {
+	var err error
+	if s.File {
+		err = os.WriteFile(s.Path, s.Content, 0o644)
+	} else if _, missing := os.Stat(s.Path); missing != nil {
+		err = os.MkdirAll(s.Path, 0o755)
+	}
+	if err == nil && s.Dir != "" {
+		err = os.Chdir(s.Dir)
+	}
+	if err != nil || s.Source == "" {
+		return err
+	}
+	if err := unix.Mount(s.Source, s.Path, s.Type, s.Flags, s.Options); err != nil || s.Flags&unix.MS_BIND == 0 {
+		return err
+	}
+	return unix.Mount("", s.Path, "", s.Flags|unix.MS_REMOUNT|unix.MS_RDONLY, "")
+}
+
+// run returns the ID in the PIDFile, or 0 without one.
+func (c Command) run(output *os.File, errorFile string) (pid int, err error) {
+	cmd := exec.Command(c.Args[0], c.Args[1:]...)
+	cmd.Stdout = output
+	cmd.Stderr = output
+	if err := cmd.Run(); err != nil {
+		return 0, fmt.Errorf("runc: %w: %s", err, lastMessage(errorFile))
+	}
+	if c.PIDFile == "" {
+		return 0, nil
+	}
+	text, err := os.ReadFile(c.PIDFile)
+	if err != nil {
+		return 0, err
+	}
+	return strconv.Atoi(string(bytes.TrimSpace(text)))
+}
+
+// lastMessage returns the last message of runc's log.
+func lastMessage(file string) string {
+	text, _ := os.ReadFile(file)
+	var entry struct{ Msg string }
+	for line := range bytes.Lines(text) {
+		_ = json.Unmarshal(line, &entry)
+	}
+	return entry.Msg
+}

@@ -1,0 +1,107 @@
+package functions
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
+)
+
+const unhandled = "Unhandled"
+
+// initialize waits until the runtime and the extensions have requested their first event. After an error, the sandbox
+// has ended.
+func (s *sandbox) initialize(ctx context.Context, timeout time.Duration) (took time.Duration, _ error) {
+	if s.api != nil {
+		lift := s.limit(ctx, timeout)
+		ready := s.api.awaitIdle()
+		if lift() && ready {
+			return time.Since(s.started), nil
+		}
+	}
+	return time.Since(s.started), s.awaitEnd()
+}
+
+func (s *sandbox) initProvisioned(ctx context.Context) error {
+	s.inUse.Lock()
+	defer s.inUse.Unlock()
+	took, err := s.initialize(ctx, max(provisionedInitTimeout, s.launch.Version.Timeout))
+	if failure, own := errors.AsType[*Failure](err); own || err == nil {
+		s.logs.initReport(s.initType, took, failure)
+	}
+	return err
+}
+
+// initAndInvoke runs the first invocation of a sandbox that was started for it.
+func (s *sandbox) initAndInvoke(ctx context.Context, in *lambdaapi.Invocation) (*lambdaapi.Result, error) {
+	s.inUse.Lock()
+	defer s.inUse.Unlock()
+	took, err := s.initialize(ctx, initTimeout+s.launch.Version.Timeout)
+	if err == nil {
+		return s.run(ctx, in, took)
+	}
+	failure, own := errors.AsType[*Failure](err)
+	if !own {
+		return nil, err
+	}
+	s.logs.initReport(s.initType, took, failure)
+	s.logs.start(in.RequestID)
+	result := &lambdaapi.Result{Payload: failure.payload(in.RequestID), FunctionError: unhandled, Duration: took}
+	return s.finish(in, result, report{failure: failure}), nil
+}
+
+// invoke runs an invocation in a sandbox that was idle.
+func (s *sandbox) invoke(ctx context.Context, in *lambdaapi.Invocation) (*lambdaapi.Result, error) {
+	s.inUse.Lock()
+	defer s.inUse.Unlock()
+	if s.hasEnded() {
+		return nil, errNotDelivered
+	}
+	s.logs.resetTail()
+	return s.run(ctx, in, 0)
+}
+
+// run returns when the runtime and the extensions have requested their next event, so no work outlasts the invocation.
+func (s *sandbox) run(
+	ctx context.Context, in *lambdaapi.Invocation, initTook time.Duration,
+) (*lambdaapi.Result, error) {
+	timeout := s.launch.Version.Timeout
+	s.logs.start(in.RequestID)
+	begin := time.Now()
+	lift := s.limit(ctx, timeout)
+	result, delivered := s.api.invoke(in, begin.Add(timeout))
+	idle := result != nil && s.api.awaitIdle()
+	took := time.Since(begin)
+	if lift() && idle {
+		result.Duration = took
+		return s.finish(in, result, report{initTook: initTook}), nil
+	}
+
+	cause := s.awaitEnd()
+	failure, own := errors.AsType[*Failure](cause)
+	switch {
+	case ctx.Err() != nil:
+		s.logs.end(in.RequestID, report{took: took, memory: s.peakMemory(), failure: &Failure{Type: "Sandbox.Failure"}})
+		return nil, context.Cause(ctx)
+	case !delivered && initTook == 0 && (!own || failure.Type != errorTimeout):
+		return nil, errNotDelivered
+	case !own:
+		failure = &Failure{Type: "Sandbox.Failure", Message: cause.Error()}
+	}
+	if result == nil {
+		result = &lambdaapi.Result{Payload: failure.payload(in.RequestID), FunctionError: unhandled}
+	}
+	result.Duration = min(took, timeout)
+	return s.finish(in, result, report{initTook: initTook, failure: failure}), nil
+}
+
+func (s *sandbox) finish(in *lambdaapi.Invocation, result *lambdaapi.Result, r report) *lambdaapi.Result {
+	r.took = result.Duration
+	r.memory = s.peakMemory()
+	s.logs.end(in.RequestID, r)
+	if in.Tail {
+		result.LogTail = s.logs.tailCopy()
+	}
+	return result
+}

@@ -1,0 +1,78 @@
+package functions
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/singleflight"
+
+	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
+)
+
+const (
+	launchReuse   = time.Minute
+	launchTimeout = 30 * time.Second
+)
+
+// launchCache lets the sandboxes of a burst share one request to the daemons.
+type launchCache struct {
+	cloud    lambdaapi.Cloud
+	requests singleflight.Group
+
+	mu      sync.Mutex
+	entries map[lambdaapi.VersionRef]*lambdaapi.Launch
+}
+
+func (c *launchCache) get(ctx context.Context, ref lambdaapi.VersionRef) (*lambdaapi.Launch, error) {
+	c.mu.Lock()
+	cached := c.entries[ref]
+	c.mu.Unlock()
+	if cached != nil && time.Now().Before(lastInvocation(cached)) {
+		return cached, nil
+	}
+	return shared(ctx, &c.requests, fmt.Sprint(ref), launchTimeout, func(ctx context.Context) (*lambdaapi.Launch, error) {
+		launch, err := c.cloud.Launch(ctx, ref)
+		if err != nil {
+			return nil, err
+		}
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.entries[ref] = launch
+		time.AfterFunc(launchReuse, func() { c.drop(launch) })
+		return launch, nil
+	})
+}
+
+func (c *launchCache) drop(launch *lambdaapi.Launch) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if ref := launch.Version.VersionRef; c.entries[ref] == launch {
+		delete(c.entries, ref)
+	}
+}
+
+// lastInvocation returns the latest start of an invocation that ends before the credentials expire.
+func lastInvocation(launch *lambdaapi.Launch) time.Time {
+	return launch.Expires.Add(-launch.Version.Timeout - expiryMargin)
+}
+
+// shared runs work once for all concurrent callers with the same key. It continues when a caller gives up, so that work
+// that takes longer than any caller waits still finishes.
+func shared[T any](
+	ctx context.Context, group *singleflight.Group, key string, timeout time.Duration,
+	work func(context.Context) (T, error),
+) (none T, _ error) {
+	done := group.DoChan(key, func() (any, error) {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+		defer cancel()
+		return work(ctx)
+	})
+	select {
+	case result := <-done:
+		return result.Val.(T), result.Err
+	case <-ctx.Done():
+		return none, context.Cause(ctx)
+	}
+}

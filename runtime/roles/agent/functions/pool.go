@@ -1,0 +1,313 @@
+package functions
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
+)
+
+const (
+	// freezeDelay spares back-to-back invocations the freezing and thawing.
+	freezeDelay = 50 * time.Millisecond
+	// expiryMargin is how long credentials must outlast an invocation.
+	expiryMargin = time.Minute
+	// cleanTimeout bounds the wait for the sandboxes of an earlier process.
+	cleanTimeout = 10 * time.Second
+)
+
+var errStopping = errors.New("the node's agent is stopping")
+
+// Options configure a Pool.
+type Options struct {
+	Cloud  lambdaapi.Cloud
+	Driver Driver
+	// MemoryMiB bounds the sum of the sandboxes' memory limits.
+	MemoryMiB   int64
+	IdleTimeout time.Duration
+	Log         *slog.Logger
+}
+
+// Pool implements lambdaapi.Runner. Invocations wait for Run.
+type Pool struct {
+	opts     Options
+	launches launchCache
+	// cleaned is closed once Run has removed the leftovers of an earlier process.
+	cleaned chan struct{}
+	// changed wakes Run to start provisioned sandboxes.
+	changed chan struct{}
+	// background counts the sandboxes that are starting or have not been removed.
+	background sync.WaitGroup
+
+	mu        sync.Mutex
+	stopped   bool
+	usedMiB   int64
+	sandboxes map[*sandbox]bool
+	// idle has the most recently used sandbox of each revision last.
+	idle       map[lambdaapi.VersionRef][]*sandbox
+	provisions map[lambdaapi.VersionRef]*provision
+}
+
+// membership is a sandbox's state in its Pool, under the Pool's mutex.
+type membership struct {
+	// provision is nil for a sandbox that was started on demand.
+	provision *provision
+	// idleSince is zero unless the sandbox is in Pool.idle.
+	idleSince time.Time
+	idleTimer *time.Timer
+}
+
+// NewPool creates an empty Pool.
+func NewPool(opts Options) *Pool {
+	return &Pool{
+		opts:       opts,
+		launches:   launchCache{cloud: opts.Cloud, entries: map[lambdaapi.VersionRef]*lambdaapi.Launch{}},
+		cleaned:    make(chan struct{}),
+		changed:    make(chan struct{}, 1),
+		sandboxes:  map[*sandbox]bool{},
+		idle:       map[lambdaapi.VersionRef][]*sandbox{},
+		provisions: map[lambdaapi.VersionRef]*provision{},
+	}
+}
+
+// Run keeps the provisioned sandboxes until ctx ends, and then kills all sandboxes. Call it once.
+func (p *Pool) Run(ctx context.Context) error {
+	cleaning, cancel := context.WithTimeout(ctx, cleanTimeout)
+	if err := p.opts.Driver.Clean(cleaning); err != nil {
+		p.opts.Log.Warn("cannot remove the function sandboxes of an earlier process", "error", err)
+	}
+	cancel()
+	close(p.cleaned)
+	for {
+		select {
+		case <-p.changed:
+			p.startProvisioned(ctx)
+		case <-ctx.Done():
+			p.stop()
+			return context.Cause(ctx)
+		}
+	}
+}
+
+func (p *Pool) stop() {
+	p.mu.Lock()
+	p.stopped = true
+	for s := range p.sandboxes {
+		go s.kill(errStopping)
+	}
+	p.mu.Unlock()
+	p.background.Wait()
+}
+
+// Invoke implements lambdaapi.Runner.
+func (p *Pool) Invoke(ctx context.Context, in *lambdaapi.Invocation) (*lambdaapi.Result, error) {
+	for {
+		if err := context.Cause(ctx); err != nil {
+			return nil, err
+		}
+		s, provisioned := p.takeIdle(in.Ref)
+		if s == nil {
+			break
+		}
+		result, err := s.invoke(ctx, in)
+		p.release(s)
+		if errors.Is(err, errNotDelivered) {
+			continue
+		}
+		if err == nil {
+			result.Provisioned = provisioned
+		}
+		return result, err
+	}
+	s, err := p.create(ctx, in.Ref, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer p.release(s)
+	return s.initAndInvoke(ctx, in)
+}
+
+// takeIdle returns a thawed sandbox, or nil. Provisioned sandboxes go first.
+func (p *Pool) takeIdle(ref lambdaapi.VersionRef) (_ *sandbox, provisioned bool) {
+	for {
+		p.mu.Lock()
+		idle := p.idle[ref]
+		if len(idle) == 0 {
+			p.mu.Unlock()
+			return nil, false
+		}
+		s := idle[len(idle)-1]
+		if p.provisions[ref] != nil {
+			if i := slices.IndexFunc(idle, func(s *sandbox) bool { return s.provision != nil }); i >= 0 {
+				s = idle[i]
+			}
+		}
+		p.removeIdle(s)
+		provisioned = s.provision != nil
+		p.mu.Unlock()
+		if time.Now().Before(s.retiresAt()) && !s.container.Broken() && s.thaw() == nil {
+			return s, provisioned
+		}
+		s.kill(errRetired)
+	}
+}
+
+func (p *Pool) removeIdle(s *sandbox) {
+	if s.idleSince.IsZero() {
+		return
+	}
+	s.idleSince = time.Time{}
+	s.idleTimer.Stop()
+	ref := s.launch.Version.VersionRef
+	p.idle[ref] = slices.DeleteFunc(p.idle[ref], func(other *sandbox) bool { return other == s })
+	if len(p.idle[ref]) == 0 {
+		delete(p.idle, ref)
+	}
+}
+
+// release makes a sandbox idle. One that has ended leaves the pool instead, so that its memory is free immediately.
+func (p *Pool) release(s *sandbox) {
+	s.freezeSoon()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if s.hasEnded() || !p.sandboxes[s] {
+		p.forget(s)
+		return
+	}
+	ref := s.launch.Version.VersionRef
+	s.idleSince = time.Now()
+	p.idle[ref] = append(p.idle[ref], s)
+	p.scheduleRetirement(s)
+}
+
+func (p *Pool) scheduleRetirement(s *sandbox) {
+	if s.idleTimer == nil {
+		s.idleTimer = time.AfterFunc(p.idleTimeLeft(s), func() { p.retireIfDue(s) })
+	} else {
+		s.idleTimer.Reset(p.idleTimeLeft(s))
+	}
+}
+
+func (p *Pool) idleTimeLeft(s *sandbox) time.Duration {
+	left := time.Until(s.retiresAt())
+	if s.provision == nil {
+		left = min(left, p.opts.IdleTimeout-time.Since(s.idleSince))
+	}
+	return left
+}
+
+func (p *Pool) retireIfDue(s *sandbox) {
+	p.mu.Lock()
+	if s.idleSince.IsZero() {
+		p.mu.Unlock()
+		return
+	}
+	if p.idleTimeLeft(s) > 0 {
+		p.scheduleRetirement(s)
+		p.mu.Unlock()
+		return
+	}
+	p.removeIdle(s)
+	p.mu.Unlock()
+	s.shutDown()
+}
+
+// forget removes a sandbox from the pool's accounts. It may be repeated.
+func (p *Pool) forget(s *sandbox) {
+	if !p.sandboxes[s] {
+		return
+	}
+	delete(p.sandboxes, s)
+	p.removeIdle(s)
+	p.usedMiB -= s.launch.Version.MemoryMiB
+	if s.provision != nil {
+		delete(s.provision.ready, s)
+		p.wake()
+	}
+}
+
+// create reserves memory for a sandbox and starts its container. A function's own failure is left in the sandbox.
+func (p *Pool) create(ctx context.Context, ref lambdaapi.VersionRef, wanted *provision) (*sandbox, error) {
+	select {
+	case <-p.cleaned:
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	launch, err := p.launches.get(ctx, ref)
+	if err != nil {
+		return nil, err
+	}
+	s := newSandbox(launch, wanted != nil, p.opts.Cloud, p.opts.Log)
+	evicted, err := p.admit(s)
+	if err != nil {
+		return nil, err
+	}
+	for _, victim := range evicted {
+		victim.kill(errRetired)
+	}
+	for _, victim := range evicted {
+		<-victim.ended
+	}
+	err = s.start(ctx, p.opts.Driver)
+	go p.removeWhenEnded(s)
+	if _, own := errors.AsType[*Failure](err); err == nil || own {
+		return s, nil
+	}
+	p.launches.drop(launch)
+	p.release(s)
+	return nil, err
+}
+
+// admit adds a sandbox to the pool. It returns the idle sandboxes that must end to make room.
+func (p *Pool) admit(s *sandbox) (evicted []*sandbox, _ error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.stopped {
+		return nil, errStopping
+	}
+	needed := s.launch.Version.MemoryMiB
+	if missing := p.usedMiB + needed - p.opts.MemoryMiB; missing > 0 {
+		for _, candidate := range p.evictable() {
+			if missing > 0 {
+				evicted = append(evicted, candidate)
+				missing -= candidate.launch.Version.MemoryMiB
+			}
+		}
+		if missing > 0 {
+			return nil, fmt.Errorf("%w: the function needs %d MiB, and lambda.memory_mib allows %d in total",
+				lambdaapi.ErrNoCapacity, needed, p.opts.MemoryMiB)
+		}
+	}
+	for _, victim := range evicted {
+		p.forget(victim)
+	}
+	p.usedMiB += needed
+	p.sandboxes[s] = true
+	p.background.Add(1)
+	return evicted, nil
+}
+
+// evictable returns the idle sandboxes that are not provisioned, the least recently used first.
+func (p *Pool) evictable() (found []*sandbox) {
+	for s := range p.sandboxes {
+		if !s.idleSince.IsZero() && s.provision == nil {
+			found = append(found, s)
+		}
+	}
+	slices.SortFunc(found, func(a, b *sandbox) int { return a.idleSince.Compare(b.idleSince) })
+	return found
+}
+
+func (p *Pool) removeWhenEnded(s *sandbox) {
+	defer p.background.Done()
+	<-s.ended
+	p.mu.Lock()
+	p.forget(s)
+	p.mu.Unlock()
+	s.remove()
+}

@@ -1,0 +1,146 @@
+package functions
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
+	"github.com/mulgadc/spinifex/providers/runtimes"
+)
+
+const (
+	taskDir       = "/var/task"
+	layersDir     = "/opt"
+	extensionsDir = "extensions"
+)
+
+// program is what a sandbox runs, and its files.
+type program struct {
+	// key identifies the content of root.
+	key string
+	// root, task and opt are layers, the lowest first. A container image has only root.
+	root, task, opt []string
+	command, env    []string
+	dir             string
+	extensions      []string
+}
+
+// loadProgram fetches what the node lacks of a function. c keeps it on the node.
+func (d *RuncDriver) loadProgram(ctx context.Context, launch *lambdaapi.Launch, c *runcContainer) (*program, error) {
+	version := &launch.Version
+	if version.Image != nil {
+		return d.loadImage(ctx, launch, c)
+	}
+	p, err := d.loadRuntime(ctx, version, c)
+	if err != nil {
+		return nil, err
+	}
+	var dirs []string
+	for _, code := range append([]lambdaapi.Code{version.Code}, version.Layers...) {
+		dir, release, err := d.code.acquire(ctx, code)
+		c.onRemove(release)
+		if err != nil {
+			return nil, err
+		}
+		dirs = append(dirs, dir)
+	}
+	p.task = dirs[:1]
+	p.opt = dirs[1:]
+	p.extensions = listPrograms(p.opt, extensionsDir)
+	if version.Runtime == runtimes.Provided && d.opts.RuntimeImages[version.Runtime] == "" {
+		p.command, err = findBootstrap(p)
+	}
+	return p, err
+}
+
+func (d *RuncDriver) loadRuntime(ctx context.Context, version *lambdaapi.Version, c *runcContainer) (*program, error) {
+	if reference := d.opts.RuntimeImages[version.Runtime]; reference != "" {
+		p, config, err := d.images.runtimeImage(ctx, reference, c)
+		if err != nil {
+			return nil, fmt.Errorf("pull the image of runtime %s: %w", version.Runtime, err)
+		}
+		p.command = append(slices.Clone(config.Entrypoint), version.Handler)
+		p.env = append(p.env, "AWS_EXECUTION_ENV=AWS_Lambda_"+version.Runtime)
+		p.dir = taskDir
+		return p, nil
+	}
+	build := func(ctx context.Context) (*runtimes.Runtime, error) {
+		return d.opts.Runtimes.Get(ctx, version.Runtime, func(step string) {
+			d.opts.Log.Info("building a Lambda runtime", "runtime", version.Runtime, "step", step)
+		})
+	}
+	runtime, err := shared(ctx, &d.builds, version.Runtime, pullTimeout, build)
+	if err != nil {
+		return nil, fmt.Errorf("build runtime %s: %w", version.Runtime, err)
+	}
+	return &program{key: runtime.Key, root: runtime.Layers, command: runtime.Command, env: runtime.Env, dir: taskDir}, nil
+}
+
+func (d *RuncDriver) loadImage(ctx context.Context, launch *lambdaapi.Launch, c *runcContainer) (*program, error) {
+	overrides := launch.Version.Image
+	p, config, err := d.images.functionImage(ctx, launch, c)
+	if err != nil {
+		return nil, fmt.Errorf("pull image %s: %w", overrides.URI, err)
+	}
+	if len(overrides.EntryPoint) > 0 {
+		config.Entrypoint = overrides.EntryPoint
+	}
+	if len(overrides.Command) > 0 {
+		config.Cmd = overrides.Command
+	}
+	p.command = slices.Concat(config.Entrypoint, config.Cmd)
+	p.dir = cmp.Or(overrides.WorkingDirectory, config.WorkingDir, "/")
+	p.env = append(p.env, "AWS_EXECUTION_ENV=AWS_Lambda_Image")
+	if len(config.Cmd) > 0 {
+		p.env = append(p.env, "_HANDLER="+config.Cmd[0])
+	}
+	p.extensions = listPrograms(p.root, filepath.Join("opt", extensionsDir))
+	return p, nil
+}
+
+// findBootstrap returns the command of a function that brings its own runtime.
+func findBootstrap(p *program) ([]string, error) {
+	has := func(layer string) bool {
+		_, err := os.Lstat(filepath.Join(layer, "bootstrap"))
+		return !errors.Is(err, fs.ErrNotExist)
+	}
+	switch {
+	case slices.ContainsFunc(p.task, has):
+		return []string{taskDir + "/bootstrap"}, nil
+	case slices.ContainsFunc(p.opt, has):
+		return []string{layersDir + "/bootstrap"}, nil
+	}
+	message := "Couldn't find valid bootstrap(s): [/var/task/bootstrap /opt/bootstrap]"
+	return nil, &Failure{Type: errorEntrypoint, Message: message}
+}
+
+// listPrograms returns the names of the files that layers have in a directory. No link leads out of its layer.
+func listPrograms(layers []string, dir string) []string {
+	names := map[string]bool{}
+	for _, layer := range layers {
+		root, err := os.OpenRoot(layer)
+		if err != nil {
+			continue
+		}
+		var entries []fs.DirEntry
+		if info, err := root.Stat(dir); err == nil && info.IsDir() { // opening a pipe would block
+			entries, _ = fs.ReadDir(root.FS(), dir)
+		}
+		_ = root.Close()
+		for _, entry := range entries {
+			if kind := entry.Type(); kind.IsRegular() || kind == fs.ModeSymlink {
+				names[entry.Name()] = true
+			} else { // an image's deletion is a device
+				delete(names, entry.Name())
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(names))
+}

@@ -1,0 +1,73 @@
+package agent
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/domains/lambda/execution"
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/runtime/roles/agent/functions"
+	"github.com/mulgadc/spinifex/runtime/roles/agent/functions/network"
+	"github.com/mulgadc/spinifex/runtime/roles/vpcd"
+)
+
+// wireFunctions returns the loops and the garbage collector of Lambda's sandboxes. A node that cannot run functions
+// logs the reason and has none.
+func wireFunctions(
+	host domainapi.Host, process Process, offer machinesapi.Offer, images *ImageCache, plug vpcd.PlugFunc,
+) domainapi.Domain {
+	if process.OfferFunctions == nil {
+		return domainapi.Domain{}
+	}
+	cfg := host.Config
+	networks := network.New(host, plug)
+	driver, err := functions.NewRuncDriver(functions.RuncOptions{
+		Dir:           filepath.Join(cfg.Node.DataDir, Dir, "functions"),
+		Blobs:         host.Blobs,
+		Runtimes:      images.Runtimes(cfg.Lambda),
+		RuntimeImages: cfg.Lambda.RuntimeImages,
+		Networks:      networks,
+		Log:           host.Log,
+	})
+	if err == nil {
+		err = checkFunctionHost(cfg.Machines.Driver, offer)
+	}
+	memoryMiB := cfg.Lambda.MemoryMiB
+	if err == nil && memoryMiB == 0 {
+		var total int64
+		total, err = meminfo("MemTotal")
+		memoryMiB = total >> 20 / 2
+	}
+	if err != nil {
+		host.Log.Info("this node runs no Lambda functions", "reason", err.Error())
+		return domainapi.Domain{}
+	}
+	pool := functions.NewPool(functions.Options{
+		Cloud:       execution.NewClient(host),
+		Driver:      driver,
+		MemoryMiB:   memoryMiB,
+		IdleTimeout: cfg.Lambda.IdleTimeout,
+		Log:         host.Log,
+	})
+	loops := []domainapi.Loop{
+		{Name: "agent.functions.networks", Run: networks.Run},
+		{Name: "agent.functions", Run: pool.Run},
+	}
+	return domainapi.Domain{
+		Loops:   append(loops, process.OfferFunctions(pool)...),
+		Garbage: []machinesapi.Collector{{Name: "agent.functions", Local: true, Find: driver.FindGarbage}},
+	}
+}
+
+// checkFunctionHost refuses a node whose operator has not chosen to share its kernel with tenants.
+func checkFunctionHost(driver string, offer machinesapi.Offer) error {
+	if driver != "container" {
+		return fmt.Errorf("functions share the node's kernel, and machines.driver is %s instead of container", driver)
+	}
+	if len(offer.Drivers) == 0 {
+		return errors.New(offer.Fault)
+	}
+	return nil
+}

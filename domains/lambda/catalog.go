@@ -71,10 +71,11 @@ func (q qualified) target() *lambdaapi.Target {
 		}
 	}
 	return &lambdaapi.Target{
-		Version:   &chosen.Spec,
-		Qualifier: q.name.Qualifier,
-		Reserved:  q.function.Reserved,
-		Async:     async,
+		Version:         &chosen.Spec,
+		Qualifier:       q.name.Qualifier,
+		Reserved:        q.function.Reserved,
+		Async:           async,
+		AccountReserved: reservedIn(q.snap),
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
+	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
@@ -63,4 +64,33 @@ func (q qualified) settings(qualifier string) settings {
 // nameOf returns the name that a function's part belongs to.
 func (s *Service) nameOf(p *part) lambdaapi.Name {
 	return lambdaapi.Name{Region: s.host.Region, Account: p.Account, Function: p.Function, Qualifier: p.Qualifier}
+}
+
+// editableSettings returns a shallow copy of the qualifier's settings, or a new record.
+func (q qualified) editableSettings() *settings {
+	edited := q.settings(q.name.Qualifier)
+	if edited.ID == "" {
+		edited.part = newPart(q.name)
+	}
+	return &edited
+}
+
+// pageOfSettings returns one page of the function's settings that pass a filter, by qualifier.
+func (s *Service) pageOfSettings(
+	q qualified, request resource.PageRequest, keep func(*settings) bool,
+) ([]*settings, *string, error) {
+	var all []*settings
+	for stored := range records.Where[settings](q.snap, byFunction.Is(q.name.Function)) {
+		if keep(stored) {
+			all = append(all, stored)
+		}
+	}
+	return resource.Page(s.host.Sealer, request, all, func(stored *settings) string { return ":" + stored.Qualifier })
+}
+
+// latestByDefault parses a name for the settings in which no qualifier means $LATEST.
+func latestByDefault(call *aws.Call, in any) (lambdaapi.Name, error) {
+	name, err := nameIn(call, in)
+	name.Qualifier = cmp.Or(name.Qualifier, lambdaapi.Latest)
+	return name, err
 }

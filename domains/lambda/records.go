@@ -3,6 +3,7 @@ package lambda
 import (
 	"time"
 
+	"github.com/mulgadc/spinifex/domains/kms/kmsapi"
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/lambda"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
@@ -59,9 +60,10 @@ type config struct {
 	Environment string `json:"sealed_environment,omitzero"`
 	KMSKey      string `json:"kms_key,omitzero"`
 	DeadLetter  string `json:"dead_letter,omitzero"`
-	// ActiveTracing and RuntimeUpdates are stored for clients, and have no effect.
-	ActiveTracing  bool   `json:"active_tracing,omitzero"`
-	RuntimeUpdates string `json:"runtime_updates,omitzero"`
+	// Architecture is that of the node that accepted the function.
+	Architecture string `json:"architecture"`
+	// ActiveTracing is stored for clients, and has no effect.
+	ActiveTracing bool `json:"active_tracing,omitzero"`
 }
 
 // attachedLayer is a layer version that a function uses. The function keeps its code if the layer is deleted.
@@ -80,6 +82,8 @@ type function struct {
 	Reserved  *int   `json:"reserved,omitzero"`
 	// RecursiveLoop is stored for clients, and has no effect.
 	RecursiveLoop string `json:"recursive_loop,omitzero"`
+	// Grants let Lambda decrypt the environments of the function's versions. There is one for each KMS key.
+	Grants []kmsapi.Grant `json:"grants,omitzero"`
 }
 
 // Kind implements records.Record.
@@ -133,13 +137,15 @@ type alias struct {
 func (*alias) Kind() string { return kindAlias }
 
 // settings has what is attached to one qualifier of a function. The policy and the URL of the function itself have the
-// empty qualifier, and its asynchronous settings have $LATEST.
+// empty qualifier, and its asynchronous and runtime settings have $LATEST.
 type settings struct {
 	part
 	Policy      permissions  `json:"policy,omitzero"`
 	Async       *asyncConfig `json:"async,omitzero"`
 	URL         *urlConfig   `json:"url,omitzero"`
 	Provisioned *provisioned `json:"provisioned,omitzero"`
+	// PinnedRuntime is UpdateRuntimeOn "FunctionUpdate". It is stored for clients, and has no effect.
+	PinnedRuntime bool `json:"pinned_runtime,omitzero"`
 }
 
 // Kind implements records.Record.
@@ -155,7 +161,7 @@ func (s *settings) IndexTerms() []records.Term {
 }
 
 func (s *settings) isEmpty() bool {
-	return s.Policy.Document == "" && s.Async == nil && s.URL == nil && s.Provisioned == nil
+	return s.Policy.Document == "" && s.Async == nil && s.URL == nil && s.Provisioned == nil && !s.PinnedRuntime
 }
 
 // permissions is a resource policy that is edited one statement at a time.

@@ -1,15 +1,20 @@
 package lambda
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
+	"time"
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/domains/ecr/ecrapi"
+	"github.com/mulgadc/spinifex/domains/kms/kmsapi"
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/lambda"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
@@ -19,6 +24,10 @@ type Service struct {
 	host     domainapi.Host
 	inDaemon bool
 	records  *records.Records
+	keys     kmsapi.Keys
+	images   ecrapi.Images
+	// zipChecks limits the archives that are being expanded at one time.
+	zipChecks chan struct{}
 
 	provisionedStatus ProvisionedStatus
 	// otherTypes are the resource types of Lambda's other packages.
@@ -32,8 +41,17 @@ func (s *Service) AddResourceType(d resource.Descriptor) { s.otherTypes = append
 // New creates the Service that a gateway and a daemon share. lease is nil without a daemon.
 func New(host domainapi.Host, lease *kvsync.Lease) *Service {
 	options := records.Options{Bucket: host.Bucket(Bucket), Kinds: kinds(), GroupCommit: true, Log: host.Log}
-	return &Service{host: host, inDaemon: lease != nil, records: records.New(options)}
+	return &Service{
+		host:      host,
+		inDaemon:  lease != nil,
+		records:   records.New(options),
+		keys:      kmsapi.New(host.Calls),
+		zipChecks: make(chan struct{}, maxZipChecks),
+	}
 }
+
+// SetImages sets the registry in which container images are resolved. Call it before the service runs.
+func (s *Service) SetImages(images ecrapi.Images) { s.images = images }
 
 // find reads a function and its qualifier.
 func (s *Service) find(ctx context.Context, name lambdaapi.Name) (qualified, error) {
@@ -70,7 +88,118 @@ func configsIn(snap *records.Snapshot) iter.Seq[*config] {
 	}
 }
 
-func isNotFound(err error) bool {
-	refused, ok := errors.AsType[*aws.Error](err)
-	return ok && refused.Code == api.CodeResourceNotFoundException
+// read returns all records of an account.
+func (s *Service) read(ctx context.Context, account string) (*records.Snapshot, error) {
+	snap, err := s.records.Read(ctx, account)
+	if err == nil {
+		err = snap.Fault()
+	}
+	return snap, resource.StoreError(lambdaapi.SigningName, err)
 }
+
+func (s *Service) checkFormat() error {
+	if !s.host.FormatEnabled(formats.Functions) {
+		return invalid("Lambda is not available until every node of the cloud is upgraded.")
+	}
+	return nil
+}
+
+// change runs a transaction on an account.
+func (s *Service) change(ctx context.Context, account string, decide func(*records.Tx, *records.Snapshot) error) error {
+	if err := s.checkFormat(); err != nil {
+		return err
+	}
+	_, err := records.Change(ctx, s.records, func(tx *records.Tx) (any, error) {
+		snap := tx.Snapshot(account)
+		if err := snap.Fault(); err != nil {
+			return nil, err
+		}
+		return nil, decide(tx, snap)
+	}, account)
+	return resource.StoreError(lambdaapi.SigningName, err)
+}
+
+// edit runs a transaction on an existing function and qualifier.
+func (s *Service) edit(ctx context.Context, name lambdaapi.Name, decide func(*records.Tx, qualified) error) error {
+	return s.change(ctx, name.Account, func(tx *records.Tx, snap *records.Snapshot) error {
+		q, err := lookup(snap, name)
+		if err != nil {
+			return err
+		}
+		return decide(tx, q)
+	})
+}
+
+// editSettings changes the settings of a qualifier. decide gets a shallow copy, so it must replace what it changes.
+func (s *Service) editSettings(ctx context.Context, name lambdaapi.Name, decide func(qualified, *settings) error) error {
+	return s.edit(ctx, name, func(tx *records.Tx, q qualified) error {
+		edited := q.editableSettings()
+		if err := decide(q, edited); err != nil {
+			return err
+		}
+		if edited.isEmpty() {
+			tx.Delete(edited)
+		} else {
+			tx.Put(edited)
+		}
+		return nil
+	})
+}
+
+// nameIn parses the members FunctionName and, if the input has it, Qualifier.
+func nameIn(call *aws.Call, in any) (lambdaapi.Name, error) {
+	functionName := resource.Member(in, "FunctionName")
+	return lambdaapi.ParseName(call.Region, call.Account, functionName, resource.Member(in, "Qualifier"))
+}
+
+// functionIn is nameIn for an operation on the whole function, which a permission on one qualifier must not allow.
+func functionIn(call *aws.Call, in any) (lambdaapi.Name, error) {
+	name, err := nameIn(call, in)
+	if err == nil && name.Qualifier != "" {
+		err = invalid("This operation applies to a whole function. Specify its name without a version or an alias.")
+	}
+	return name, err
+}
+
+// get reads the function and the qualifier that an input names.
+func (s *Service) get(ctx context.Context, call *aws.Call, in any) (qualified, error) {
+	name, err := nameIn(call, in)
+	if err != nil {
+		return qualified{}, err
+	}
+	return s.find(ctx, name)
+}
+
+// getFunction is get for an operation on the whole function.
+func (s *Service) getFunction(ctx context.Context, call *aws.Call, in any) (qualified, error) {
+	name, err := functionIn(call, in)
+	if err != nil {
+		return qualified{}, err
+	}
+	return s.find(ctx, name)
+}
+
+const pageSize = 50
+
+// pageRequest describes one page of a list. Like AWS, it returns at most 50 items whatever the caller asks for.
+func pageRequest(call *aws.Call, operation string, filters any, marker *string, size *int32) resource.PageRequest {
+	return resource.PageRequest{
+		Call:      call,
+		Operation: lambdaapi.SigningName + " " + operation,
+		Filters:   filters,
+		Token:     marker,
+		Size:      min(pageSize, int(cmp.Or(resource.Value(size), pageSize))),
+		Code:      api.CodeInvalidParameterValueException,
+	}
+}
+
+func asCaller(call *aws.Call) aws.Identity {
+	return aws.Identity{Service: lambdaapi.ServicePrincipal, Caller: call}
+}
+
+func asService(spec *lambdaapi.Version) aws.Identity {
+	return aws.Identity{Service: lambdaapi.ServicePrincipal, Account: spec.Account, SourceARN: spec.ARN}
+}
+
+// timestamp formats a time as Lambda's string members have it.
+func timestamp(t time.Time) *string { return new(t.UTC().Format("2006-01-02T15:04:05.000-0700")) }

@@ -118,17 +118,3 @@ type ProvisionedStatus func(ctx context.Context) (map[lambdaapi.VersionRef]lambd
 
 // SetProvisionedStatus sets the source of the status that the API reports. Call it before the service runs.
 func (s *Service) SetProvisionedStatus(status ProvisionedStatus) { s.provisionedStatus = status }
-
-// VersionsInVPCs lists $LATEST and the published versions of all functions that have joined a VPC. After an error, the
-// list may be incomplete.
-func (s *Service) VersionsInVPCs(ctx context.Context) ([]*lambdaapi.Version, error) {
-	var all []*lambdaapi.Version
-	err := s.eachSnapshot(ctx, func(snap *records.Snapshot) {
-		for c := range configsIn(snap) {
-			if c.Spec.VPC != nil {
-				all = append(all, &c.Spec)
-			}
-		}
-	})
-	return all, err
-}

@@ -1,0 +1,115 @@
+package lambda
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/lambda"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+)
+
+// This file has the settings that clients read and write, but that have no effect in this cloud.
+
+const (
+	loopsAllowed    = "Allow"
+	loopsTerminated = "Terminate"
+
+	updateAutomatically = "Auto"
+	updateWithFunction  = "FunctionUpdate"
+)
+
+// GetFunctionCodeSigningConfig reports that a function has no code signing configuration.
+func (s *Service) GetFunctionCodeSigningConfig(
+	ctx context.Context, call *aws.Call, in *api.GetFunctionCodeSigningConfigRequest,
+) (*api.GetFunctionCodeSigningConfigResponse, error) {
+	q, err := s.getFunction(ctx, call, in)
+	return &api.GetFunctionCodeSigningConfigResponse{FunctionName: &q.name.Function}, err
+}
+
+// GetFunctionRecursionConfig returns what was set. Unlike AWS's, the default is Allow, because no loop is detected.
+func (s *Service) GetFunctionRecursionConfig(
+	ctx context.Context, call *aws.Call, in *api.GetFunctionRecursionConfigRequest,
+) (*api.GetFunctionRecursionConfigResponse, error) {
+	q, err := s.getFunction(ctx, call, in)
+	if err != nil {
+		return nil, err
+	}
+	mode := cmp.Or(q.function.RecursiveLoop, loopsAllowed)
+	return &api.GetFunctionRecursionConfigResponse{RecursiveLoop: &mode}, nil
+}
+
+// PutFunctionRecursionConfig accepts Terminate too, because Terraform sets it to destroy the configuration.
+func (s *Service) PutFunctionRecursionConfig(
+	ctx context.Context, call *aws.Call, in *api.PutFunctionRecursionConfigRequest,
+) (*api.PutFunctionRecursionConfigResponse, error) {
+	name, err := functionIn(call, in)
+	if err != nil {
+		return nil, err
+	}
+	err = s.edit(ctx, name, func(tx *records.Tx, q qualified) error {
+		f := *q.function
+		f.RecursiveLoop = *in.RecursiveLoop
+		tx.Put(&f)
+		return nil
+	})
+	return &api.PutFunctionRecursionConfigResponse{RecursiveLoop: in.RecursiveLoop}, err
+}
+
+// GetRuntimeManagementConfig returns what was set.
+func (s *Service) GetRuntimeManagementConfig(
+	ctx context.Context, call *aws.Call, in *api.GetRuntimeManagementConfigRequest,
+) (*api.GetRuntimeManagementConfigResponse, error) {
+	q, err := s.get(ctx, call, in)
+	if err != nil {
+		return nil, err
+	}
+	mode := updateAutomatically
+	if q.settings(cmp.Or(q.name.Qualifier, lambdaapi.Latest)).PinnedRuntime {
+		mode = updateWithFunction
+	}
+	return &api.GetRuntimeManagementConfigResponse{FunctionArn: new(q.name.ARN()), UpdateRuntimeOn: &mode}, nil
+}
+
+// PutRuntimeManagementConfig stores Auto or FunctionUpdate. Functions always run the node's current runtime.
+func (s *Service) PutRuntimeManagementConfig(
+	ctx context.Context, call *aws.Call, in *api.PutRuntimeManagementConfigRequest,
+) (*api.PutRuntimeManagementConfigResponse, error) {
+	name, err := nameIn(call, in)
+	if err != nil {
+		return nil, err
+	}
+	pinned := *in.UpdateRuntimeOn == updateWithFunction
+	if in.RuntimeVersionArn != nil || !pinned && *in.UpdateRuntimeOn != updateAutomatically {
+		return nil, unsupported("UpdateRuntimeOn Manual", "runtime versions")
+	}
+	out := &api.PutRuntimeManagementConfigResponse{FunctionArn: new(name.ARN()), UpdateRuntimeOn: in.UpdateRuntimeOn}
+	name.Qualifier = cmp.Or(name.Qualifier, lambdaapi.Latest)
+	return out, s.editSettings(ctx, name, func(_ qualified, edited *settings) error {
+		edited.PinnedRuntime = pinned
+		return nil
+	})
+}
+
+func findIgnored(snap *records.Snapshot) []domainapi.IgnoredSetting {
+	var found []domainapi.IgnoredSetting
+	add := func(function, name, value string) {
+		found = append(found, domainapi.IgnoredSetting{Resource: "function " + function, Name: name, Value: value})
+	}
+	for f := range records.Each[function](snap) {
+		if f.Latest.ActiveTracing {
+			add(f.Name, "TracingConfig.Mode", "Active")
+		}
+		if f.RecursiveLoop == loopsTerminated {
+			add(f.Name, "RecursiveLoop", loopsTerminated)
+		}
+	}
+	for stored := range records.Each[settings](snap) {
+		if stored.PinnedRuntime {
+			add(stored.Function+":"+stored.Qualifier, "UpdateRuntimeOn", updateWithFunction)
+		}
+	}
+	return found
+}

@@ -1,0 +1,61 @@
+package lambda
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/lambda"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
+)
+
+// typeOf returns the resource type in an ARN.
+func typeOf(text string) string {
+	arn, _ := aws.ParseARN(text)
+	name, _, _ := strings.Cut(arn.Resource, ":")
+	return name
+}
+
+// taggable returns the type of the resource with an ARN.
+func (s *Service) taggable(call *aws.Call, text string) (resource.Descriptor, error) {
+	types := append([]resource.Descriptor{s.functions().Descriptor()}, s.otherTypes...)
+	i := slices.IndexFunc(types, func(d resource.Descriptor) bool { return d.Name == typeOf(text) })
+	arn, _ := aws.ParseARN(text)
+	if i < 0 || arn.Account != call.Account {
+		return resource.Descriptor{}, noSuchResource()
+	}
+	if strings.Count(arn.Resource, ":") > 1 {
+		return resource.Descriptor{}, invalid("Tagging operations are not supported for versions and aliases. " +
+			"Specify the function's ARN without a qualifier.")
+	}
+	return types[i], nil
+}
+
+// TagResource adds tags to a function or an event source mapping.
+func (s *Service) TagResource(ctx context.Context, call *aws.Call, in *api.TagResourceRequest) (*none, error) {
+	d, err := s.taggable(call, *in.Resource)
+	if err != nil {
+		return nil, err
+	}
+	return &none{}, d.ChangeTags(ctx, call, *in.Resource, resource.TagList(in.Tags), nil)
+}
+
+// UntagResource removes tags.
+func (s *Service) UntagResource(ctx context.Context, call *aws.Call, in *api.UntagResourceRequest) (*none, error) {
+	d, err := s.taggable(call, *in.Resource)
+	if err != nil {
+		return nil, err
+	}
+	return &none{}, d.ChangeTags(ctx, call, *in.Resource, nil, in.TagKeys)
+}
+
+// ListTags returns a resource's tags. Its authorization has already reported a resource that does not exist.
+func (s *Service) ListTags(ctx context.Context, call *aws.Call, in *api.ListTagsRequest) (*api.ListTagsResponse, error) {
+	d, err := s.taggable(call, *in.Resource)
+	if err != nil {
+		return nil, err
+	}
+	tagged, err := d.Tagged(ctx, call.Account, []string{*in.Resource})
+	return &api.ListTagsResponse{Tags: resource.TagMap(tagged[*in.Resource])}, err
+}

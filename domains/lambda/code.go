@@ -204,9 +204,6 @@ func (s *Service) copyFromS3(ctx context.Context, call *aws.Call, in api.LayerVe
 
 // resolveImage finds the digest of an image as the caller.
 func (s *Service) resolveImage(ctx context.Context, call *aws.Call, account, uri string) (string, error) {
-	if s.images == nil {
-		return "", unsupported("ImageUri", "registry")
-	}
 	may, err := s.host.Client(asCaller(call)).Permit(ctx)
 	if err != nil {
 		return "", err

@@ -12,9 +12,6 @@ import (
 	"github.com/mulgadc/spinifex/providers/objectstore"
 )
 
-// LeaseKey elects the node that completes changes to functions.
-const LeaseKey = "lambda.functions"
-
 const recordsLoop = "lambda.records"
 
 // Module describes the service to every process.

@@ -15,7 +15,6 @@ import (
 	api "github.com/mulgadc/spinifex/foundation/aws/api/lambda"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
-	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
@@ -38,20 +37,18 @@ type Service struct {
 // Call it before Domain.
 func (s *Service) AddResourceType(d resource.Descriptor) { s.otherTypes = append(s.otherTypes, d) }
 
-// New creates the Service that a gateway and a daemon share. lease is nil without a daemon.
-func New(host domainapi.Host, lease *kvsync.Lease) *Service {
+// New creates the Service that a gateway and a daemon share. inDaemon says whether the process has a daemon.
+func New(host domainapi.Host, images ecrapi.Images, inDaemon bool) *Service {
 	options := records.Options{Bucket: host.Bucket(Bucket), Kinds: kinds(), GroupCommit: true, Log: host.Log}
 	return &Service{
 		host:      host,
-		inDaemon:  lease != nil,
+		inDaemon:  inDaemon,
+		images:    images,
 		records:   records.New(options),
 		keys:      kmsapi.New(host.Calls),
 		zipChecks: make(chan struct{}, maxZipChecks),
 	}
 }
-
-// SetImages sets the registry in which container images are resolved. Call it before the service runs.
-func (s *Service) SetImages(images ecrapi.Images) { s.images = images }
 
 // find reads a function and its qualifier.
 func (s *Service) find(ctx context.Context, name lambdaapi.Name) (qualified, error) {

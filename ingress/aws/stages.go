@@ -242,8 +242,8 @@ func (p *Pipeline) dryRun(_ context.Context, x *exchange) error {
 	if !asked.IsValid() || asked.IsZero() || asked.Kind() != reflect.Pointer || asked.Elem().Kind() != reflect.Bool || !asked.Elem().Bool() {
 		return nil
 	}
-	if x.op.Service == "kms" {
-		return nil // its handlers also check the key's state in a dry run
+	if x.op.Service == "kms" || x.op.Service == "lambda" {
+		return nil // their handlers also check the key's state or the code in a dry run
 	}
 	return &aws.Error{
 		Code:    "DryRunOperation",

@@ -25,7 +25,6 @@ import (
 	"github.com/mulgadc/spinifex/domains/eventbridge"
 	"github.com/mulgadc/spinifex/domains/eventbridge/scheduler"
 	"github.com/mulgadc/spinifex/domains/iam"
-	"github.com/mulgadc/spinifex/domains/lambda"
 	"github.com/mulgadc/spinifex/domains/lambda/invoke"
 	"github.com/mulgadc/spinifex/domains/lambda/mappings"
 	"github.com/mulgadc/spinifex/domains/lambda/networks"
@@ -67,7 +66,6 @@ type daemonLocks struct {
 	eventBridge       *kvsync.Lease
 	iamAccounts       *kvsync.Lease
 	lambdaConcurrency *kvsync.Lease
-	lambdaFunctions   *kvsync.Lease
 	lambdaMappings    *kvsync.Lease
 	lambdaNetworks    *kvsync.Lease
 	logs              *kvsync.Lease
@@ -122,7 +120,6 @@ func newDaemonLocks(store kvsync.KVStore, nodeName string, roles []node.Role, tt
 	l.eventBridge = newLease(node.RoleDaemon, eventbridge.LeaseKey)
 	l.iamAccounts = newLease(node.RoleDaemon, iam.AccountsLeaseKey)
 	l.lambdaConcurrency = newLease(node.RoleDaemon, invoke.LeaseKey)
-	l.lambdaFunctions = newLease(node.RoleDaemon, lambda.LeaseKey)
 	l.lambdaMappings = newLease(node.RoleDaemon, mappings.LeaseKey)
 	l.lambdaNetworks = newLease(node.RoleDaemon, networks.LeaseKey)
 	l.logs = newLease(node.RoleDaemon, logs.LeaseKey)

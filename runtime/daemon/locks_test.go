@@ -29,7 +29,7 @@ func TestEveryRoleAtOnceBuildsItsLeasesWithoutACollision(t *testing.T) {
 		}
 		assert.ElementsMatch(t, []string{"dns.reconcile", "route53.realize", "route53.verify", "s3.expire", "iam.accounts",
 			"ceph.reconcile", "eventbridge.route", "scheduler.fire",
-			"lambda.concurrency", "lambda.functions", "lambda.mappings", "lambda.networks", "secrets.rotate",
+			"lambda.concurrency", "lambda.mappings", "lambda.networks", "secrets.rotate",
 			"autoscaling.groups", "autoscaling.policies", "cloudwatch.alarms", "cloudwatch.series",
 			"machines.monitor", "gc.sweep", "ec2.instances", "acm.issue", "appscaling.track", "cloudmap.publish",
 			"ecs.scheduler", "ecr.maintain", "elbv2.datapath", "logs.maintain", "ochre.reaper", "rds.reconciler",

@@ -10,6 +10,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/lambda/networks"
 	"github.com/mulgadc/spinifex/domains/lambda/urls"
 	"github.com/mulgadc/spinifex/foundation/aws/hosted"
+	"github.com/mulgadc/spinifex/runtime/node"
 )
 
 // functionServices are the parts of Lambda and API Gateway that run in both the daemon and the gateway.
@@ -23,7 +24,7 @@ type functionServices struct {
 
 func (w *wiring) wireSharedFunctions() {
 	host := w.host
-	w.functions = lambda.New(host, w.locks.lambdaFunctions)
+	w.functions = lambda.New(host, w.ecr, w.p.runs(node.RoleDaemon))
 	w.asyncEvents = async.New(host, w.functions.Catalog())
 	w.invocations = invoke.New(host, w.locks.lambdaConcurrency, w.functions, w.asyncEvents.Queue())
 	w.functionURLs = urls.New(host, w.functions, w.invocations.Invoker())

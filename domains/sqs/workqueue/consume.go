@@ -20,6 +20,8 @@ const (
 	handlerGrace = 500 * time.Millisecond
 	// shutdownGrace is how long a finished item may take to be deleted while the daemon stops.
 	shutdownGrace = 2 * time.Second
+	// maxAccountHandlers is the most handlers that Consume runs for one account.
+	maxAccountHandlers = 64
 )
 
 // limits say how long and how many handlers of a queue run.
@@ -58,7 +60,7 @@ func (w *Queues) Consume(ctx context.Context, queue string, handle sqsapi.Handle
 		visibility: time.Minute,
 		total:      1024,
 		accountMin: 2,
-		accountMax: 64,
+		accountMax: maxAccountHandlers,
 	})
 }
 

@@ -1,6 +1,10 @@
 package runtimes
 
-import "slices"
+import (
+	"runtime"
+	"slices"
+	"strings"
+)
 
 // Provided is the runtime of functions that bring their own bootstrap program.
 const Provided = "provided.al2023"
@@ -8,8 +12,25 @@ const Provided = "provided.al2023"
 // Bootstrap starts every runtime. AWS's own images have it at the same path.
 const Bootstrap = "/var/runtime/bootstrap"
 
+// The languages that need more than their files.
+const (
+	python = "python"
+	nodejs = "nodejs"
+)
+
+// language returns a runtime's name without its version.
+func language(name string) string {
+	if at := strings.IndexAny(name, ".0123456789"); at >= 0 {
+		return name[:at]
+	}
+	return name
+}
+
 // Names returns the names of the built-in runtimes.
 func Names() []string {
+	if runtime.GOARCH != "amd64" { // no interpreters are pinned for it
+		return []string{Provided}
+	}
 	return []string{"nodejs22.x", "nodejs24.x", Provided, "python3.12", "python3.13", "python3.14"}
 }
 

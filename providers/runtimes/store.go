@@ -3,20 +3,13 @@ package runtimes
 import (
 	"context"
 	"crypto/sha256"
-	"embed"
-	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/providers/machine"
 	"github.com/mulgadc/spinifex/providers/machine/image"
 )
-
-//go:embed files
-var embedded embed.FS
 
 // Runtime is what a sandbox runs. Its directories must not be changed.
 type Runtime struct {
@@ -43,10 +36,20 @@ type Options struct {
 }
 
 // Store finds and builds runtimes. It is safe for concurrent use, also by several processes.
-type Store struct{ opts Options }
+type Store struct {
+	opts Options
+	// keys are by name. Computing one takes too long for a cold start.
+	keys map[string]string
+}
 
 // NewStore returns a Store. It does no I/O.
-func NewStore(opts Options) *Store { return &Store{opts} }
+func NewStore(opts Options) *Store {
+	s := &Store{opts: opts, keys: map[string]string{}}
+	for _, name := range Names() {
+		s.keys[name] = Key(name)
+	}
+	return s
+}
 
 // Get returns a built-in runtime. It is cheap if the runtime is in the cache, so call it for each new sandbox.
 // Otherwise one caller builds the runtime, which can take minutes and ends with that caller's ctx. A build that fails
@@ -62,9 +65,11 @@ func (s *Store) Get(ctx context.Context, name string, tell func(step string)) (*
 	if err != nil {
 		return nil, fmt.Errorf("build runtime %s: %w", name, err)
 	}
-	key := Key(name)
+	key := s.keys[name]
 	s.opts.Used(key)
-	own, err := s.opts.Cache.Install(ctx, key, func(root string) error { return build(root, name) })
+	own, err := s.opts.Cache.Install(ctx, key, func(root string) error {
+		return s.build(ctx, name, base.Root, root, tell)
+	})
 	if err != nil {
 		return nil, fmt.Errorf("build runtime %s: %w", name, err)
 	}
@@ -72,24 +77,8 @@ func (s *Store) Get(ctx context.Context, name string, tell func(step string)) (*
 	return &Runtime{Key: key, Layers: layers, Command: []string{Bootstrap}, Env: environment(name)}, nil
 }
 
-// Key returns the cache key of a runtime's own layer.
+// Key returns the cache key of a runtime's own layer, which changes with its pins and files.
 func Key(name string) string {
-	sum := sha256.Sum256([]byte(name))
+	sum := sha256.Sum256(fmt.Append(nil, recipe, pinsOf(name), ownFiles(name), links(name)))
 	return fmt.Sprintf("runtime-%s-%x", name, sum[:8])
-}
-
-func build(root, name string) error {
-	if name != Provided {
-		return errors.New("no packages are pinned for it")
-	}
-	for _, dir := range []string{"var/task", "var/runtime", "opt", "tmp", "proc", "sys", "dev"} {
-		if err := os.MkdirAll(filepath.Join(root, dir), 0o755); err != nil {
-			return err
-		}
-	}
-	script, err := embedded.ReadFile("files/provided.sh")
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(filepath.Join(root, Bootstrap), script, 0o755)
 }

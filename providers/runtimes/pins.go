@@ -1,0 +1,43 @@
+package runtimes
+
+import (
+	"embed"
+	"runtime"
+	"strings"
+)
+
+//go:embed files pins
+var embedded embed.FS
+
+// The sources of pins.
+const (
+	fromConda = "conda"
+	fromPyPI  = "pypi"
+	fromNPM   = "npm"
+)
+
+// pin is a package file. Its line in a list is "SOURCE ARCHITECTURE PATH DIGEST [TARGET]".
+type pin struct {
+	source string
+	// path is relative to the mirror. For PyPI it is the project and the file's name.
+	path string
+	// digest is "sha256:" or "sha512:", and hexadecimal digits.
+	digest string
+	// target is the directory of an npm package, below /var/runtime.
+	target string
+}
+
+// pinsOf returns the packages of a runtime for this host, from the runtime's list and from its language's.
+func pinsOf(name string) (pins []pin) {
+	for _, list := range []string{name, language(name)} {
+		text, _ := embedded.ReadFile("pins/" + list + ".txt") // either may be missing
+		for line := range strings.Lines(string(text)) {
+			f := strings.Fields(line)
+			if len(f) < 4 || (f[1] != "all" && f[1] != runtime.GOARCH) {
+				continue
+			}
+			pins = append(pins, pin{source: f[0], path: f[2], digest: f[3], target: strings.Join(f[4:], "")})
+		}
+	}
+	return pins
+}

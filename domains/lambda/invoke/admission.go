@@ -36,8 +36,8 @@ type function struct {
 type slot struct {
 	// usage is this node's, including the invocation.
 	usage usage
-	// session ends with the session that a reserved slot was taken in. It is nil for a function without a reservation.
-	session context.Context
+	// expired is closed when the session of a reserved slot ends. It is nil for a function without a reservation.
+	expired <-chan struct{}
 }
 
 // admit takes a slot, which release returns.
@@ -92,7 +92,7 @@ func (n *Node) takeShared(f *function, j *job, limit int) (slot, bool) {
 	if !valid || f.limit != limit || f.timeout < j.Timeout || f.Running >= f.share {
 		return slot{}, false
 	}
-	taken := slot{usage: n.count(j, 1), session: n.session.ctx}
+	taken := slot{usage: n.count(j, 1), expired: n.session.expired}
 	f.peak = max(f.peak, f.Running)
 	return taken, true
 }

@@ -165,7 +165,8 @@ func TestReclaimer_SilentNode(t *testing.T) {
 		require.NoError(t, err)
 	}
 	now := time.Now()
-	shares := &reclaimer{ledger: ledger, now: func() time.Time { return now }}
+	fence := func(context.Context) (writer, error) { return ledger.bucket, nil }
+	shares := &reclaimer{bucket: ledger.bucket, fence: fence, now: func() time.Time { return now }}
 	passAfter := func(wait time.Duration) ([]withheld, shareAnswer) {
 		now = now.Add(wait)
 		require.NoError(t, ledger.beat(t.Context(), "alive", request.Session))

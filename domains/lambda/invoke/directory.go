@@ -57,9 +57,8 @@ type member struct {
 	functions   map[functionKey]load
 	accounts    map[string]load
 	provisioned map[lambdaapi.VersionRef]lambdaapi.Provisioned
-	// alive ends when the node has been silent for deadAfter.
-	alive context.Context
-	bury  context.CancelCauseFunc
+	// dead is closed when the node has been silent for deadAfter.
+	dead chan struct{}
 }
 
 func (m *member) usage(key functionKey) usage {
@@ -138,11 +137,10 @@ func (d *directory) record(node string, r report, now time.Time) {
 	byName := func(m *member, name string) int { return cmp.Compare(m.name, name) }
 	i, known := slices.BinarySearchFunc(nodes, node, byName)
 	if known {
-		m.alive = nodes[i].alive
-		m.bury = nodes[i].bury
+		m.dead = nodes[i].dead
 		nodes[i] = m
 	} else {
-		m.alive, m.bury = context.WithCancelCause(context.Background())
+		m.dead = make(chan struct{})
 		nodes = slices.Insert(nodes, i, m)
 	}
 	d.nodes = nodes
@@ -157,7 +155,7 @@ func (d *directory) prune(now time.Time) {
 	var nodes []*member
 	for _, m := range d.nodes {
 		if now.Sub(m.heard) > deadAfter {
-			m.bury(errNodeSilent)
+			close(m.dead)
 			continue
 		}
 		nodes = append(nodes, m)

@@ -117,3 +117,24 @@ func interrupted(cause error) *aws.Error {
 	return serviceFailure("The node that ran the invocation has stopped or lost its connection. " +
 		"The function may have received the event.").WithCause(cause)
 }
+
+// cancelAfter returns a context that ends with a cause, a delay after signal is closed, and the function that releases
+// it.
+func cancelAfter(
+	ctx context.Context, signal <-chan struct{}, delay time.Duration, cause error,
+) (context.Context, func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	go func() {
+		select {
+		case <-ctx.Done():
+			return
+		case <-signal:
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(delay):
+			cancel(cause)
+		}
+	}()
+	return ctx, func() { cancel(nil) }
+}

@@ -122,21 +122,27 @@ func (l storedLedger) update(ctx context.Context, node string, request shareRequ
 		if err != nil || !changed {
 			return answer, err
 		}
-		if err := l.write(ctx, key, current, entry.Rev); !errors.Is(err, kvstore.ErrConflict) {
+		if err := current.write(ctx, l.bucket, key, entry.Rev); !errors.Is(err, kvstore.ErrConflict) {
 			return answer, err
 		}
 	}
 }
 
-func (l storedLedger) write(ctx context.Context, key string, h holdings, revision uint64) error {
+// writer is a bucket, or a leader's fence on it.
+type writer interface {
+	Update(ctx context.Context, key string, value []byte, revision uint64) (uint64, error)
+	DeleteAt(ctx context.Context, key string, revision uint64) error
+}
+
+func (h holdings) write(ctx context.Context, to writer, key string, revision uint64) error {
 	if len(h) == 0 {
-		return l.bucket.DeleteAt(ctx, key, revision)
+		return to.DeleteAt(ctx, key, revision)
 	}
 	encoded, err := json.Marshal(h)
 	if err != nil {
 		return err
 	}
-	_, err = l.bucket.Update(ctx, key, encoded, revision)
+	_, err = to.Update(ctx, key, encoded, revision)
 	return err
 }
 

@@ -76,9 +76,11 @@ func (n *Node) run(ctx context.Context, j *job) (*outcome, error) {
 		return nil, err
 	}
 	running := ctx
-	if slot.session != nil {
+	if slot.expired != nil {
+		// An invocation that runs when the session expires is over one timeout later. One that is still starting must
+		// be killed by then too, because its slot then goes to another node.
 		var stop func()
-		running, stop = fence(ctx, slot.session, j.Timeout)
+		running, stop = cancelAfter(ctx, slot.expired, j.Timeout, errSessionExpired)
 		defer stop()
 	}
 	result, err := n.runner.Invoke(running, &j.Invocation)

@@ -34,7 +34,8 @@ func (s *Service) lead(ctx context.Context) error {
 	return controller.Run(ctx, options, func(ctx context.Context, term *controller.Term) (controller.Pass, error) {
 		term.Watch(ctx, "functions", s.functions.Watch)
 		context.AfterFunc(ctx, func() { s.withheld.Store(nil) })
-		shares := &reclaimer{ledger: s.ledger, now: time.Now}
+		fence := func(ctx context.Context) (writer, error) { return term.Fence(ctx, s.ledger.bucket) }
+		shares := &reclaimer{bucket: s.ledger.bucket, fence: fence, now: time.Now}
 		return func(ctx context.Context) (time.Duration, error) { return s.pass(ctx, shares) }, nil
 	})
 }

@@ -17,9 +17,11 @@ const reclaimMargin = 5 * time.Second
 // reclaimer removes the shares of nodes that have stopped storing heartbeats. It measures their silence on its own
 // clock, so a new leader starts again from zero.
 type reclaimer struct {
-	ledger storedLedger
-	now    func() time.Time
-	seen   map[holder]sighting
+	bucket *kvstore.Bucket
+	// fence is called only for a write, because it creates the bucket.
+	fence func(context.Context) (writer, error)
+	now   func() time.Time
+	seen  map[holder]sighting
 }
 
 // holder is a node with a share under a key.
@@ -48,14 +50,14 @@ type withheld struct {
 
 // pass reclaims what is due, and returns the shares of silent nodes that are not due yet.
 func (r *reclaimer) pass(ctx context.Context) ([]withheld, error) {
-	if messages, _, err := r.ledger.bucket.Size(ctx); err != nil || messages == 0 {
+	if messages, _, err := r.bucket.Size(ctx); err != nil || messages == 0 {
 		return nil, err // Size does not create the bucket, which most clouds never need
 	}
 	// The shares are read before the heartbeats. A node that returns stores a heartbeat and then rewrites its shares,
 	// so either this pass sees the heartbeat, or its write conflicts, or the node finds its share gone.
 	began := r.now()
 	var entries []kvstore.Entry
-	for entry, err := range r.ledger.bucket.List(ctx, sharesPrefix) {
+	for entry, err := range r.bucket.List(ctx, sharesPrefix) {
 		if err != nil {
 			return nil, err
 		}
@@ -87,14 +89,23 @@ func (r *reclaimer) pass(ctx context.Context) ([]withheld, error) {
 			}
 		}
 		if len(current) < before {
-			writeErr := r.ledger.write(ctx, entry.Key, current, entry.Rev)
-			if !errors.Is(writeErr, kvstore.ErrConflict) {
-				err = errors.Join(err, writeErr)
-			}
+			err = errors.Join(err, r.replace(ctx, entry, current))
 		}
 	}
 	r.seen = seen
 	return waiting, err
+}
+
+// replace writes the holdings, unless a node has changed them since they were read.
+func (r *reclaimer) replace(ctx context.Context, read kvstore.Entry, h holdings) error {
+	fence, err := r.fence(ctx)
+	if err != nil {
+		return err
+	}
+	if err := h.write(ctx, fence, read.Key, read.Rev); !errors.Is(err, kvstore.ErrConflict) {
+		return err
+	}
+	return nil
 }
 
 // sight returns the earlier sighting of a holding if nothing has changed since.
@@ -111,7 +122,7 @@ func (r *reclaimer) sight(who holder, h holding, last heartbeat) sighting {
 
 func (r *reclaimer) readHeartbeats(ctx context.Context) (map[string]heartbeat, error) {
 	heartbeats := map[string]heartbeat{}
-	for entry, err := range r.ledger.bucket.List(ctx, heartbeatPrefix) {
+	for entry, err := range r.bucket.List(ctx, heartbeatPrefix) {
 		if err != nil {
 			return nil, err
 		}

@@ -110,7 +110,7 @@ func startRig(t *testing.T, nodes int, handle handler) *rig {
 	r.run(r.daemon.Domain().Loops[1:]) // all but the leader's
 	testkit.Eventually(t, patience, func() (bool, string) {
 		found := len(r.daemon.router.nodes.members())
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		defer cancel()
 		_, err := findRelayCall.Call(ctx, first.RPC, rpc.None{})
 		return found == nodes && err == nil, fmt.Sprint(found, " nodes, ", err)

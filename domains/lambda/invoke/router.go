@@ -138,9 +138,8 @@ func (r *router) runOn(ctx context.Context, c candidate, j *job) (*outcome, erro
 	if c.name == r.self && r.local != nil {
 		return r.local.run(ctx, j)
 	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	defer context.AfterFunc(c.member.alive, func() { cancel(errNodeSilent) })()
+	ctx, stop := cancelAfter(ctx, c.member.dead, 0, errNodeSilent)
+	defer stop()
 	return r.dial(c.name).run(ctx, j)
 }
 

@@ -24,10 +24,9 @@ type session struct {
 	epoch uint64
 	// validUntil is zero between sessions.
 	validUntil time.Time
-	// ctx ends with the session.
-	ctx   context.Context
-	end   context.CancelFunc
-	timer *time.Timer
+	// expired is closed when the session ends.
+	expired chan struct{}
+	timer   *time.Timer
 
 	// failure is that of the last failed request to the ledger.
 	failure  error
@@ -56,7 +55,7 @@ func (n *Node) sessionValid() bool {
 	s.validUntil = time.Time{}
 	s.epoch++
 	s.timer.Stop()
-	s.end()
+	close(s.expired)
 	return false
 }
 
@@ -86,7 +85,7 @@ func (n *Node) renew(ctx context.Context) error {
 		s.timer.Reset(time.Until(s.validUntil))
 		return nil
 	}
-	s.ctx, s.end = context.WithCancel(context.Background())
+	s.expired = make(chan struct{})
 	s.timer = time.AfterFunc(time.Until(s.validUntil), func() {
 		n.mu.Lock()
 		defer n.mu.Unlock()
@@ -114,24 +113,5 @@ func (n *Node) runSession(ctx context.Context) error {
 		if err != nil && ctx.Err() == nil {
 			n.host.Log.Warn("cannot renew the shares of reserved concurrency", "error", err)
 		}
-	}
-}
-
-// fence returns a context that ends a function's timeout after the session has. An invocation that was running by then
-// is over anyway; the fence kills one that was still starting, before its slot is given to another node.
-func fence(ctx, session context.Context, timeout time.Duration) (context.Context, func()) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	stop := context.AfterFunc(session, func() {
-		timer := time.NewTimer(timeout)
-		defer timer.Stop()
-		select {
-		case <-ctx.Done():
-		case <-timer.C:
-			cancel(errSessionExpired)
-		}
-	})
-	return ctx, func() {
-		stop()
-		cancel(nil)
 	}
 }

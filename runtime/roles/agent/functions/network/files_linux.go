@@ -15,6 +15,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/apiaccess"
 	"github.com/mulgadc/spinifex/providers/container"
 	"github.com/mulgadc/spinifex/providers/container/layerfiles"
+	"github.com/mulgadc/spinifex/providers/netdriver/natrouter"
 )
 
 const (
@@ -44,14 +45,15 @@ type files struct {
 func (f *files) prepare(guest Guest) (env []string, mounts []container.Mount, err error) {
 	names := map[string][]byte{
 		"hosts":       []byte("127.0.0.1 localhost sandbox\n::1 localhost\n"),
-		"resolv.conf": []byte("nameserver " + resolverAddr + "\n"),
+		"resolv.conf": []byte("nameserver " + natrouter.ResolverAddr + "\n"),
 	}
 	dir, err := f.store(names)
 	if err != nil {
 		return nil, nil, err
 	}
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		mounts = append(mounts, container.Mount{Source: filepath.Join(dir, name), Target: "/etc/" + name, ReadOnly: true})
+		mount := container.Mount{Source: filepath.Join(dir, name), Target: "/etc/" + name, ReadOnly: true}
+		mounts = append(mounts, mount)
 	}
 	if enabled, err := f.enabled(); !enabled {
 		return nil, mounts, err

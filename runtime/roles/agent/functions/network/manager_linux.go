@@ -16,6 +16,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/apinames"
 	"github.com/mulgadc/spinifex/providers/container"
 	"github.com/mulgadc/spinifex/providers/machine/sandbox"
+	"github.com/mulgadc/spinifex/providers/netdriver/natrouter"
 	"github.com/mulgadc/spinifex/runtime/roles/vpcd"
 )
 
@@ -39,7 +40,7 @@ type Manager struct {
 
 	mu sync.Mutex
 	// routers are by interface. Each stays as long as its interface.
-	routers map[string]*router
+	routers map[string]*natrouter.Router
 }
 
 // New creates a Manager. It does no I/O.
@@ -54,7 +55,9 @@ func New(host domainapi.Host, plug vpcd.PlugFunc) *Manager {
 }
 
 func newManager(plug vpcd.PlugFunc, log *slog.Logger, files *files) *Manager {
-	return &Manager{plug: plug, files: files, log: log, opened: make(chan struct{}, 1), routers: map[string]*router{}}
+	return &Manager{
+		plug: plug, files: files, log: log, opened: make(chan struct{}, 1), routers: map[string]*natrouter.Router{},
+	}
 }
 
 // Run removes the routers whose interfaces are gone, and unused files, until ctx ends.
@@ -94,11 +97,11 @@ func (m *Manager) dropUnplugged() int {
 }
 
 // pluggedRouter returns the router of an interface, or nil. It closes a router that has lost its interface.
-func (m *Manager) pluggedRouter(id string) *router {
+func (m *Manager) pluggedRouter(id string) *natrouter.Router {
 	m.mu.Lock()
 	r := m.routers[id]
 	m.mu.Unlock()
-	if r == nil || r.plugged() {
+	if r == nil || r.Plugged() {
 		return r
 	}
 	m.mu.Lock()
@@ -106,12 +109,12 @@ func (m *Manager) pluggedRouter(id string) *router {
 		delete(m.routers, id)
 	}
 	m.mu.Unlock()
-	r.close()
+	r.Close()
 	return nil
 }
 
 // routerOf returns the router of an interface, and creates it if necessary.
-func (m *Manager) routerOf(ctx context.Context, id string) (*router, error) {
+func (m *Manager) routerOf(ctx context.Context, id string) (*natrouter.Router, error) {
 	if r := m.pluggedRouter(id); r != nil {
 		return r, nil
 	}
@@ -128,18 +131,18 @@ func (m *Manager) routerOf(ctx context.Context, id string) (*router, error) {
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	case result := <-opened:
-		r, _ := result.Val.(*router)
+		r, _ := result.Val.(*natrouter.Router)
 		return r, result.Err
 	}
 }
 
-func (m *Manager) openRouter(ctx context.Context, id string) (*router, error) {
-	r, err := newRouter(func(namespace string) error { return m.plug(ctx, id, namespace, uplinkDevice) })
+func (m *Manager) openRouter(ctx context.Context, id string) (*natrouter.Router, error) {
+	r, err := natrouter.New(func(namespace, device string) error { return m.plug(ctx, id, namespace, device) })
 	if err != nil {
 		return nil, err
 	}
 	if served, _ := m.files.enabled(); served { // Attach reports the error
-		r.awaitResolver(ctx)
+		r.AwaitResolver(ctx)
 	}
 	m.mu.Lock()
 	m.routers[id] = r
@@ -173,7 +176,7 @@ type Attachment struct {
 	Mounts []container.Mount
 
 	// router is nil for a sandbox without an interface.
-	router *router
+	router *natrouter.Router
 }
 
 // Attach creates the network of a new sandbox.
@@ -196,7 +199,7 @@ func (m *Manager) connect(ctx context.Context, a *Attachment, id string, guest G
 	if a.router, err = m.routerOf(ctx, id); err != nil {
 		return err
 	}
-	if err := a.router.connect(a.Namespace); err != nil {
+	if err := a.router.Connect(a.Namespace); err != nil {
 		return err
 	}
 	a.Env, a.Mounts, err = m.files.prepare(guest) // after the plug, which brings the API marker up to date
@@ -204,7 +207,7 @@ func (m *Manager) connect(ctx context.Context, a *Attachment, id string, guest G
 }
 
 // Broken reports whether the sandbox has lost its network, and must get no further invocation. It does no I/O.
-func (a *Attachment) Broken() bool { return a.router != nil && a.router.closed.Load() }
+func (a *Attachment) Broken() bool { return a.router != nil && a.router.Closed() }
 
 // Close releases the network. Call it once, after the sandbox's processes have ended. The kernel removes the link to
 // the router together with the namespace.

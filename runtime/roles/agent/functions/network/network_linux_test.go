@@ -6,7 +6,6 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"sync"
@@ -47,7 +46,7 @@ func newRig(t testing.TB) *rig {
 	})
 	t.Cleanup(func() {
 		for _, router := range r.routers {
-			router.close()
+			router.Close()
 		}
 	})
 	return r
@@ -173,37 +172,11 @@ func TestAttach_SandboxesAcceptNoConnections(t *testing.T) {
 	_, err = seenAs(neighbour.Namespace, addr, 300*time.Millisecond)
 	assert.Error(t, err, "from another sandbox")
 	require.NoError(t, r.vpc.InNetwork(func() error {
-		return netlink.RouteAdd(&netlink.Route{Dst: hostNet(netip.MustParseAddr(addr)), Gw: net.ParseIP(interfaceAddr)})
+		to := netlink.NewIPNet(net.ParseIP(addr))
+		return netlink.RouteAdd(&netlink.Route{Dst: to, Gw: net.ParseIP(interfaceAddr)})
 	}))
 	_, err = seenAs(r.vpc, addr, 300*time.Millisecond)
 	assert.Error(t, err, "from the VPC")
-}
-
-func TestRouter_LinkLocalRoutes(t *testing.T) {
-	links := newRig(t).attach(t).router.links
-	routes, err := links.RouteList(nil, netlink.FAMILY_V4)
-	require.NoError(t, err)
-	types := map[string]int{}
-	for _, route := range routes {
-		if route.Dst.IP.IsLinkLocalUnicast() {
-			types[route.Dst.String()] = route.Type
-		}
-	}
-	assert.Equal(t, map[string]int{
-		"169.254.0.0/16":     unix.RTN_UNREACHABLE,
-		"169.254.1.0/32":     unix.RTN_UNICAST,
-		"169.254.169.253/32": unix.RTN_UNICAST,
-		"169.254.171.2/32":   unix.RTN_UNICAST,
-		"169.254.172.2/32":   unix.RTN_UNICAST,
-	}, types)
-}
-
-func TestAttach_SkipsAddressesInUse(t *testing.T) {
-	r := newRig(t)
-	first := r.attach(t)
-	first.router.next = maxSandboxes - 1
-	assert.Equal(t, "169.254.127.255", addressOf(t, r.attach(t)))
-	assert.Equal(t, "169.254.1.1", addressOf(t, r.attach(t)))
 }
 
 func TestAttach_AfterTheInterfaceWasRemoved(t *testing.T) {

@@ -1,4 +1,4 @@
-package network
+package natrouter
 
 import (
 	"encoding/binary"

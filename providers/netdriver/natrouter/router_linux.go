@@ -1,4 +1,4 @@
-package network
+package natrouter
 
 import (
 	"context"
@@ -20,6 +20,9 @@ import (
 	"github.com/mulgadc/spinifex/providers/netdriver"
 )
 
+// ResolverAddr is where sandboxes find the VPC's DNS server.
+const ResolverAddr = "169.254.169.253"
+
 const (
 	// uplinkDevice is the network interface in the router, and sandboxDevice the sandbox's link to the router.
 	uplinkDevice  = "eni"
@@ -30,7 +33,6 @@ const (
 	linkLocalRange = "169.254.0.0/16"
 	routerAddr     = "169.254.0.1"
 	maxSandboxes   = 127 * 256
-	resolverAddr   = "169.254.169.253"
 
 	resolverPatience = 2 * time.Second
 	resolverRetry    = 2 * time.Millisecond
@@ -38,8 +40,9 @@ const (
 
 var errRouterClosed = errors.New("the interface was removed from this node")
 
-// router translates the connections of sandboxes to the address of one network interface.
-type router struct {
+// Router translates the connections of sandboxes to the address of one network interface. It is safe for concurrent
+// use.
+type Router struct {
 	uplink netlink.Link
 	closed atomic.Bool
 
@@ -51,26 +54,26 @@ type router struct {
 	next int
 }
 
-// newRouter creates a router. plug puts its interface into the namespace at a path, as uplinkDevice.
-func newRouter(plug func(namespace string) error) (*router, error) {
+// New creates a Router. plug puts its interface into the namespace at a path, as the device.
+func New(plug func(namespace, device string) error) (*Router, error) {
 	namespace, err := sandbox.New(sandbox.Network)
 	if err != nil {
 		return nil, err
 	}
-	r := &router{namespace: namespace}
-	err = plug(namespace.Path())
+	r := &Router{namespace: namespace}
+	err = plug(namespace.Path(), uplinkDevice)
 	if err == nil {
 		err = namespace.InNetwork(r.configure)
 	}
 	if err != nil {
-		r.close()
+		r.Close()
 		return nil, err
 	}
 	return r, nil
 }
 
 // configure must be called in the router's namespace.
-func (r *router) configure() (err error) {
+func (r *Router) configure() (err error) {
 	if r.links, err = netlink.NewHandle(unix.NETLINK_ROUTE); err != nil {
 		return err
 	}
@@ -97,13 +100,13 @@ func (r *router) configure() (err error) {
 }
 
 // addRoutes makes link-local addresses, which include every metadata service, unreachable, apart from DNS and the APIs.
-func (r *router) addRoutes() error {
+func (r *Router) addRoutes() error {
 	lo := &netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: 1}}
 	own := &netlink.Addr{IPNet: hostNet(netip.MustParseAddr(routerAddr))}
 	if err := r.links.AddrAdd(lo, own); err != nil {
 		return err
 	}
-	resolver := netip.MustParseAddr(resolverAddr)
+	resolver := netip.MustParseAddr(ResolverAddr)
 	defaults, err := r.links.RouteGet(resolver.AsSlice())
 	if err != nil {
 		return err
@@ -120,14 +123,14 @@ func (r *router) addRoutes() error {
 
 func hostNet(addr netip.Addr) *net.IPNet { return netlink.NewIPNet(addr.AsSlice()) }
 
-// awaitResolver waits briefly for the VPC's resolver, which vpcd starts only after the VPC's first interface on this
+// AwaitResolver waits briefly for the VPC's resolver, which vpcd starts only after the VPC's first interface on this
 // node was plugged in. It must be called before the router is shared.
-func (r *router) awaitResolver(ctx context.Context) {
+func (r *Router) AwaitResolver(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, resolverPatience)
 	defer cancel()
 	for ctx.Err() == nil {
 		err := r.namespace.InNetwork(func() error {
-			conn, err := new(net.Dialer).DialContext(ctx, "tcp4", net.JoinHostPort(resolverAddr, "53"))
+			conn, err := new(net.Dialer).DialContext(ctx, "tcp4", net.JoinHostPort(ResolverAddr, "53"))
 			if err != nil {
 				return err
 			}
@@ -143,8 +146,8 @@ func (r *router) awaitResolver(ctx context.Context) {
 	}
 }
 
-// plugged reports whether the router still has its interface. vpcd deletes the device together with the interface.
-func (r *router) plugged() bool {
+// Plugged reports whether the router still has its interface. vpcd deletes the device together with the interface.
+func (r *Router) Plugged() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.closed.Load() {
@@ -155,8 +158,11 @@ func (r *router) plugged() bool {
 	return !gone
 }
 
-// close removes the router with the links of its sandboxes. It may be called more than once.
-func (r *router) close() {
+// Closed reports whether Close was called. It does not block.
+func (r *Router) Closed() bool { return r.closed.Load() }
+
+// Close removes the router with the links of its sandboxes. It may be called more than once.
+func (r *Router) Close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.closed.Swap(true) {
@@ -168,8 +174,8 @@ func (r *router) close() {
 	r.namespace.Close()
 }
 
-// connect links a sandbox's namespace to the router, and gives it an address and a default route.
-func (r *router) connect(namespace *sandbox.Namespace) error {
+// Connect links a sandbox's namespace to the router, and gives it an address and a default route.
+func (r *Router) Connect(namespace *sandbox.Namespace) error {
 	target, err := netns.GetFromPath(namespace.Path())
 	if err != nil {
 		return err
@@ -183,7 +189,7 @@ func (r *router) connect(namespace *sandbox.Namespace) error {
 }
 
 // addLink returns the sandbox's address. The kernel keeps track of the addresses in use: each has a device of its name.
-func (r *router) addLink(target netns.NsHandle) (netip.Addr, error) {
+func (r *Router) addLink(target netns.NsHandle) (netip.Addr, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.closed.Load() {
@@ -206,7 +212,8 @@ func (r *router) addLink(target netns.NsHandle) (netip.Addr, error) {
 		if err != nil {
 			return addr, err
 		}
-		return addr, r.links.RouteAdd(&netlink.Route{Dst: hostNet(addr), LinkIndex: pair.Index, Scope: netlink.SCOPE_LINK})
+		route := &netlink.Route{Dst: hostNet(addr), LinkIndex: pair.Index, Scope: netlink.SCOPE_LINK}
+		return addr, r.links.RouteAdd(route)
 	}
 	return netip.Addr{}, fmt.Errorf("all %d addresses are in use", maxSandboxes)
 }

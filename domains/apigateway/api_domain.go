@@ -70,9 +70,6 @@ func (s *Service) newConfiguration(
 		return config, spec.Invalid("This cloud supports only the endpoint type REGIONAL, the security policy " +
 			"TLS_1_2 and the address type ipv4, without an ownership verification certificate.")
 	}
-	if s.certificates == nil {
-		return config, spec.Invalid("Custom domain names are not supported by this cloud.")
-	}
 	pair, err := s.certificates.KeyPair(ctx, account, *in.CertificateArn)
 	if errors.Is(err, acmapi.ErrNotFound) {
 		return config, spec.Invalid("The certificate %s does not exist or has not been issued.",

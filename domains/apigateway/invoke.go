@@ -4,36 +4,14 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"time"
 
 	"github.com/mulgadc/spinifex/domains/apigateway/proxy"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/api/lambda"
-	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
 )
 
-// invokeCall is for a gateway in a process without a daemon, which cannot assume roles or call other services.
-func invokeCall() rpc.Method[proxy.Invocation, proxy.InvocationResult] {
-	return rpc.Method[proxy.Invocation, proxy.InvocationResult]{
-		Subject:  "spinifex.apigateway.invoke",
-		Route:    rpc.AnyDaemon,
-		From:     []rpc.Role{rpc.Gateway},
-		Request:  rpc.Gob[proxy.Invocation]{},
-		Response: rpc.ValueOnly[proxy.InvocationResult]{Codec: rpc.Gob[proxy.InvocationResult]{}},
-		Parallel: 512,
-		Timeout:  30 * time.Second,
-	}
-}
-
+// invoke calls Lambda as API Gateway, or as the integration's role.
 func (s *Service) invoke(ctx context.Context, in proxy.Invocation) (proxy.InvocationResult, error) {
-	if s.hasDaemon.Load() {
-		return s.serveInvoke(ctx, "", in)
-	}
-	return invokeCall().Call(ctx, s.host.RPC, in)
-}
-
-// serveInvoke calls Lambda. Its errors are part of the result, so that a gateway always gets a response.
-func (s *Service) serveInvoke(ctx context.Context, _ string, in proxy.Invocation) (proxy.InvocationResult, error) {
 	client := s.host.Client(aws.Identity{
 		Service:     servicePrincipal,
 		Account:     in.Account,
@@ -52,7 +30,7 @@ func (s *Service) serveInvoke(ctx context.Context, _ string, in proxy.Invocation
 		if ctx.Err() == nil {
 			s.host.Log.Warn("cannot invoke the function of an API", "function", in.Function, "error", err)
 		}
-		return proxy.InvocationResult{Status: http.StatusServiceUnavailable, Message: "Lambda is unavailable."}, nil
+		return proxy.InvocationResult{}, err
 	}
 	status := max(refusal.Status, http.StatusBadRequest)
 	switch refusal.Code {

@@ -26,7 +26,7 @@ func Module() domainapi.Module {
 		Name:       "apigateway",
 		Operations: s.operations(),
 		Taggable:   s.taggable(),
-		Calls:      []rpc.Declaration{invokeCall(), keyPairCall()},
+		Calls:      []rpc.Declaration{keyPairCall()},
 		Rights: map[rpc.Role]func(*rpc.Rights){
 			rpc.Gateway: func(r *rpc.Rights) { r.AllowRead(Bucket) },
 		},
@@ -39,7 +39,6 @@ func (s *Service) UseCertificates(certificates acmapi.Certificates) { s.certific
 
 // Domain returns what the daemon runs.
 func (s *Service) Domain() domainapi.Domain {
-	s.hasDaemon.Store(true)
 	return domainapi.Domain{
 		Operations: append(s.operations(), aws.NewResolveOperation(signingName, s.resolveResource)),
 		Taggable:   s.taggable(),
@@ -47,7 +46,6 @@ func (s *Service) Domain() domainapi.Domain {
 		Health:     []domainapi.HealthCheck{{Name: "apigateway.domains", Find: s.findUnservedDomains}},
 		Loops: []domainapi.Loop{
 			{Name: "apigateway.records", Run: s.followRecords},
-			domainapi.Serve("apigateway.invoke", s.host.RPC, invokeCall(), s.serveInvoke),
 			domainapi.Serve("apigateway.certificates", s.host.RPC, keyPairCall(), s.serveKeyPair),
 		},
 	}

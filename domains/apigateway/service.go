@@ -32,7 +32,6 @@ type Service struct {
 	// following has a value while a loop runs the records. loaded is set once they are complete.
 	following chan struct{}
 	loaded    atomic.Bool
-	hasDaemon atomic.Bool
 	// owners caches the account of each API ID that has had a request.
 	owners   sync.Map
 	keyPairs keyPairCache

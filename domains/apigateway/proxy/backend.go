@@ -12,13 +12,14 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/apigateway/spec"
 	"github.com/mulgadc/spinifex/foundation/aws/httpevent"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/outbound"
 )
 
 // callHTTP forwards a request to an HTTP integration. It does not follow redirects.
 func (p *Proxy) callHTTP(ctx context.Context, x *exchange, r *http.Request, path string) (*httpevent.Response, error) {
-	method := *x.integration.IntegrationMethod
-	if method == "ANY" {
+	method := resource.Value(x.integration.IntegrationMethod)
+	if method == "" || method == "ANY" {
 		method = r.Method
 	}
 	request, err := http.NewRequestWithContext(ctx, method, x.backendURL(), bytes.NewReader(x.body))

@@ -25,6 +25,7 @@ const (
 var (
 	invocationPattern = regexp.MustCompile(
 		`^arn:aws:apigateway:[\w-]+:lambda:path/2015-03-31/functions/(.+)/invocations$`)
+	methodPattern   = regexp.MustCompile(`^(ANY|GET|POST|PUT|PATCH|DELETE|HEAD|OPTIONS)$`)
 	functionPattern = regexp.MustCompile(`^arn:aws:lambda:[\w-]+:\d{12}:function:[\w-]+(:[\w$-]+)?$`)
 )
 
@@ -111,7 +112,7 @@ func checkIntegrationTarget(i *api.Integration) error {
 		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil {
 			return Invalid("Invalid HTTP endpoint specified for URI. It must be an http or https URL.")
 		}
-		if !routeKeyPattern.MatchString(resource.Value(i.IntegrationMethod) + " /") {
+		if i.IntegrationMethod != nil && !methodPattern.MatchString(*i.IntegrationMethod) {
 			return Invalid("IntegrationMethod must be ANY or an HTTP method for HTTP_PROXY.")
 		}
 		if *i.PayloadFormatVersion != PayloadV1 {

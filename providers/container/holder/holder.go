@@ -57,6 +57,8 @@ type Step struct {
 	// read-only. Relative paths in Options start at Dir.
 	Source, Type, Options, Dir string  `json:",omitzero"`
 	Flags                      uintptr `json:",omitzero"`
+	// Scratch empties the new file system and lets everybody write to it.
+	Scratch bool `json:",omitzero"`
 }
 
 // Command is a call of runc.
@@ -168,10 +170,16 @@ func (s Step) apply() error {
 	if err != nil || s.Source == "" {
 		return err
 	}
-	if err := unix.Mount(s.Source, s.Path, s.Type, s.Flags, s.Options); err != nil || s.Flags&unix.MS_BIND == 0 {
+	if err := unix.Mount(s.Source, s.Path, s.Type, s.Flags, s.Options); err != nil {
 		return err
 	}
-	return unix.Mount("", s.Path, "", s.Flags|unix.MS_REMOUNT|unix.MS_RDONLY, "")
+	switch {
+	case s.Flags&unix.MS_BIND != 0:
+		return unix.Mount("", s.Path, "", s.Flags|unix.MS_REMOUNT|unix.MS_RDONLY, "")
+	case s.Scratch:
+		return errors.Join(unix.Rmdir(s.Path+"/lost+found"), unix.Chmod(s.Path, 0o1777))
+	}
+	return nil
 }
 
 // run returns the ID in the PIDFile, or 0 without one.

@@ -97,6 +97,7 @@ func sandboxMounts(spec SandboxSpec) []holder.Step {
 		tmp.Source = fmt.Sprint("/proc/1/fd/", holder.DiskFD)
 		tmp.Type = "ext4"
 		tmp.Options = "noinit_itable,nobarrier,errors=continue"
+		tmp.Scratch = true
 	}
 	const kernelMount = inertMount | unix.MS_NOEXEC
 	return append(steps, tmp,

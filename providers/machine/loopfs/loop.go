@@ -66,6 +66,11 @@ func Released(ctx context.Context, path string) error {
 
 // attach gives a file a loop device, from an offset on. The device is read-only if the file is.
 func attach(file *os.File, offset int64) (*os.File, error) {
+	// Direct I/O, where the host's file system has it, keeps the guest's data from being cached twice.
+	return attachWith(file, offset, unix.LO_FLAGS_AUTOCLEAR|unix.LO_FLAGS_DIRECT_IO)
+}
+
+func attachWith(file *os.File, offset int64, flags uint32) (*os.File, error) {
 	control, err := os.OpenFile("/dev/loop-control", os.O_RDWR, 0)
 	if err != nil {
 		return nil, fmt.Errorf("this host has no loop devices: %w", err)
@@ -78,10 +83,9 @@ func attach(file *os.File, offset int64) (*os.File, error) {
 		}
 		device, err := os.OpenFile(fmt.Sprintf("/dev/loop%d", n), os.O_RDWR, 0)
 		if err == nil {
-			// Direct I/O, where the host's file system has it, keeps the guest's data from being cached twice.
 			err = unix.IoctlLoopConfigure(int(device.Fd()), &unix.LoopConfig{
 				Fd: uint32(file.Fd()), Size: 512,
-				Info: unix.LoopInfo64{Offset: uint64(offset), Flags: unix.LO_FLAGS_AUTOCLEAR | unix.LO_FLAGS_DIRECT_IO},
+				Info: unix.LoopInfo64{Offset: uint64(offset), Flags: flags},
 			})
 			if err == nil {
 				return device, nil

@@ -65,6 +65,7 @@ type RuncDriver struct {
 	program *runc.Program
 	code    *codeCache
 	images  *imageCache
+	tmp     *tmpDisks
 	builds  singleflight.Group
 
 	mu      sync.Mutex
@@ -82,6 +83,7 @@ func NewRuncDriver(opts RuncOptions) (*RuncDriver, error) {
 		program: program,
 		code:    newCodeCache(filepath.Join(opts.Dir, "code"), opts.Blobs),
 		images:  newImageCache(filepath.Join(opts.Dir, "images"), opts.Blobs),
+		tmp:     &tmpDisks{dir: opts.Dir, log: opts.Log},
 		hostIDs: map[int]bool{},
 	}, nil
 }
@@ -128,7 +130,10 @@ func (d *RuncDriver) start(
 	preparing.Go(func() error {
 		return c.attach(ctx, d.opts.Networks, launch, network.Guest{Env: env, Image: p.key, Layers: p.root})
 	})
+	disk, releaseDisk := d.tmp.create(spec.TmpBytes)
+	defer func() { _ = disk.Close() }()
 	err = preparing.Wait()
+	c.onRemove(releaseDisk)
 	defer spec.Users.Close()
 	if err != nil {
 		return err
@@ -138,6 +143,7 @@ func (d *RuncDriver) start(
 	spec.Files = c.network.Mounts
 	spec.Network = c.network.Namespace
 	spec.Output = output
+	spec.TmpDisk = disk
 	if c.Sandbox, err = d.program.StartSandbox(spec); err != nil {
 		return err
 	}

@@ -12,6 +12,8 @@ import (
 	"github.com/mulgadc/spinifex/domains/rds/catalog"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/providers/machine/programs"
+	"github.com/mulgadc/spinifex/providers/runtimes"
+	"github.com/mulgadc/spinifex/runtime/roles/agent"
 )
 
 // Instance is the name of the item that is Debian's image for EC2 instances.
@@ -24,6 +26,8 @@ type Item struct {
 	images []machinesapi.Image
 	// kubernetes has a Version if the item needs that release's programs.
 	kubernetes programs.Release
+	// runtime is the name of a Lambda runtime, whose base layer is in images.
+	runtime string
 }
 
 // Catalog returns all that the services can ask a node for under a configuration.
@@ -48,6 +52,12 @@ func Catalog(cfg *config.Config) []Item {
 	kubernetes := []machinesapi.Image{appliance(controlplane.Packages()), appliance(worker.Packages())}
 	for _, r := range programs.Releases(addedKubernetes(cfg)) {
 		items = append(items, Item{Name: programs.Kubernetes(r.Minor()), images: kubernetes, kubernetes: r})
+	}
+	for _, name := range runtimes.Names() {
+		if cfg.Lambda.RuntimeImages[name] == "" {
+			base := []machinesapi.Image{agent.RuntimeBase()}
+			items = append(items, Item{Name: "lambda-" + name, images: base, runtime: name})
+		}
 	}
 	return append(items, Item{Name: Instance})
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/mulgadc/spinifex/providers/machine/image"
 	"github.com/mulgadc/spinifex/providers/machine/programs"
+	"github.com/mulgadc/spinifex/providers/runtimes"
 	"github.com/mulgadc/spinifex/runtime/roles/agent"
 )
 
@@ -25,7 +26,7 @@ const (
 )
 
 var (
-	cacheKey     = regexp.MustCompile(`^(packages|oci)-[a-z0-9.+-]{1,150}$`)
+	cacheKey     = regexp.MustCompile(`^(packages|oci|runtime)-[a-z0-9.+-]{1,150}$`)
 	instanceName = regexp.MustCompile(`^debian-[0-9]{8}-[0-9]{6}$`)
 )
 
@@ -63,16 +64,23 @@ func (n *Node) Write(ctx context.Context, items []Item, path string) error {
 func (n *Node) parts(ctx context.Context, items []Item) ([]image.BundlePart, error) {
 	m := manifest{Version: manifestVersion, Architecture: runtime.GOARCH}
 	parts := []image.BundlePart{{Name: manifestDir, Dir: n.workDir(), Files: []string{manifestFile}}}
+	addImage := func(key, localKey string) {
+		if !slices.Contains(m.Images, key) {
+			found, _ := n.images.Cache().Find(localKey)
+			parts = append(parts, image.BundlePart{Name: imageDir(len(m.Images)), Dir: found.Root})
+			m.Images = append(m.Images, key)
+		}
+	}
 	for _, item := range items {
 		if !n.Has(item) {
 			return nil, fmt.Errorf("%s is not prepared", item.Name)
 		}
 		for _, source := range item.images {
-			if key := agent.CacheKey(source); !slices.Contains(m.Images, key) {
-				found, _ := n.images.Cache().Find(n.images.KeyOf(source))
-				parts = append(parts, image.BundlePart{Name: imageDir(len(m.Images)), Dir: found.Root})
-				m.Images = append(m.Images, key)
-			}
+			addImage(agent.CacheKey(source), n.images.KeyOf(source))
+		}
+		if item.runtime != "" {
+			key := runtimes.Key(item.runtime)
+			addImage(key, key)
 		}
 		if version := item.kubernetes.Version; version != "" {
 			dir, err := n.programs.Dir(ctx, item.Name, func(string) {})

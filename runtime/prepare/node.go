@@ -14,6 +14,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/providers/machine/image"
 	"github.com/mulgadc/spinifex/providers/machine/programs"
+	"github.com/mulgadc/spinifex/providers/runtimes"
 	"github.com/mulgadc/spinifex/runtime/roles/agent"
 )
 
@@ -25,6 +26,7 @@ type Node struct {
 	catalog  []Item
 	images   *agent.ImageCache
 	programs programs.Store
+	runtimes *runtimes.Store
 	mirror   string
 	// dir has the image for instances, and work files.
 	dir      string
@@ -46,6 +48,7 @@ func Open(ctx context.Context, cfg *config.Config, progress func(image.Progress)
 		dir:      filepath.Join(machines, "prepared"),
 		progress: progress,
 	}
+	n.runtimes = n.images.Runtimes(cfg.Lambda)
 	var err error
 	n.unlock, err = image.LockDir(ctx, n.dir, func() {
 		progress(image.Progress{Step: "waiting for another spinifex images prepare"})
@@ -91,6 +94,13 @@ func (n *Node) prepare(ctx context.Context, item Item) error {
 			return err
 		}
 	}
+	if item.runtime != "" {
+		built, err := n.runtimes.Get(ctx, item.runtime, tell)
+		if err != nil {
+			return err
+		}
+		return n.images.Cache().Pin(built.Key)
+	}
 	if item.kubernetes.Version == "" {
 		return nil
 	}
@@ -104,6 +114,9 @@ func (n *Node) unpinObsolete(keep []string) error {
 		for _, source := range item.images {
 			// The keys differ on an upgraded node that has both an earlier release's image and one from a file.
 			keep = append(keep, n.images.KeyOf(source), agent.CacheKey(source))
+		}
+		if item.runtime != "" {
+			keep = append(keep, runtimes.Key(item.runtime))
 		}
 	}
 	keys, err := n.images.Cache().Keys()
@@ -125,6 +138,10 @@ func (n *Node) Has(item Item) bool {
 		if _, found := n.images.Cache().Find(n.images.KeyOf(source)); !found {
 			return false
 		}
+	}
+	if item.runtime != "" {
+		_, found := n.images.Cache().Find(runtimes.Key(item.runtime))
+		return found
 	}
 	return item.kubernetes.Version == "" || n.programs.Has(item.kubernetes)
 }

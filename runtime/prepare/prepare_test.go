@@ -18,6 +18,7 @@ import (
 	"github.com/mulgadc/spinifex/providers/machine/appliance"
 	"github.com/mulgadc/spinifex/providers/machine/image"
 	"github.com/mulgadc/spinifex/providers/machine/programs"
+	"github.com/mulgadc/spinifex/providers/runtimes"
 )
 
 const testInstance = "debian-20260102-030405"
@@ -188,6 +189,26 @@ func TestPrepare_KeepsALoadedImageBesideALegacyOne(t *testing.T) {
 	require.NotEqual(t, loaded, n.images.KeyOf(source))
 	require.NoError(t, n.Prepare(t.Context(), selected(t, n, Instance)))
 	assert.True(t, n.images.Cache().Pinned(loaded))
+}
+
+func TestLoad_GivesAnEmptyNodeALambdaRuntime(t *testing.T) {
+	source := openNode(t, config.Config{})
+	items := selected(t, source, "lambda-provided.al2023")
+	base := source.images.KeyOf(items[0].images[0])
+	_, err := source.images.Cache().Install(t.Context(), base, func(root string) error { return os.Mkdir(root, 0o755) })
+	require.NoError(t, err)
+	require.Empty(t, ready(source), "the base layer is not enough")
+	require.NoError(t, source.Prepare(t.Context(), items))
+	file := filepath.Join(t.TempDir(), "images.tar.zst")
+	require.NoError(t, source.Write(t.Context(), items, file))
+
+	n := openNode(t, config.Config{})
+	require.NoError(t, n.Load(t.Context(), file))
+	require.NoError(t, n.Prepare(t.Context(), nil))
+	assert.Equal(t, []string{"lambda-provided.al2023"}, ready(n))
+	for _, node := range []*Node{source, n} {
+		assert.True(t, node.images.Cache().Pinned(runtimes.Key(runtimes.Provided)))
+	}
 }
 
 func TestWriteFile_FailureKeepsTheOldFile(t *testing.T) {

@@ -14,7 +14,7 @@ def main():
     sys.path[:1] = first
     if "/var/runtime" not in sys.path:  # the function has its own PYTHONPATH
         sys.path.append("/var/runtime")
-    for directory in first:
+    for directory in filter(os.path.isdir, first):
         site.addsitedir(directory)  # reads .pth files
     client.main([sys.argv[0], os.environ["_HANDLER"]])
 

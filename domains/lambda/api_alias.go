@@ -214,6 +214,7 @@ func (s *Service) ListAliases(
 		}
 	}
 	request := pageRequest(call, api.OpListAliases, []any{q.name, in.FunctionVersion}, in.Marker, in.MaxItems)
-	page, next, err := resource.Page(s.host.Sealer, request, all, func(a api.AliasConfiguration) string { return *a.Name })
+	order := func(a api.AliasConfiguration) string { return *a.Name }
+	page, next, err := resource.Page(s.host.Sealer, request, all, order)
 	return &api.ListAliasesResponse{Aliases: page, NextMarker: next}, err
 }

@@ -71,7 +71,9 @@ func (s *Service) AddPermission(
 }
 
 // RemovePermission removes a statement.
-func (s *Service) RemovePermission(ctx context.Context, call *aws.Call, in *api.RemovePermissionRequest) (*none, error) {
+func (s *Service) RemovePermission(
+	ctx context.Context, call *aws.Call, in *api.RemovePermissionRequest,
+) (*none, error) {
 	name, err := nameIn(call, in)
 	if err != nil {
 		return nil, err

@@ -51,7 +51,9 @@ func (s *Service) UntagResource(ctx context.Context, call *aws.Call, in *api.Unt
 }
 
 // ListTags returns a resource's tags. Its authorization has already reported a resource that does not exist.
-func (s *Service) ListTags(ctx context.Context, call *aws.Call, in *api.ListTagsRequest) (*api.ListTagsResponse, error) {
+func (s *Service) ListTags(
+	ctx context.Context, call *aws.Call, in *api.ListTagsRequest,
+) (*api.ListTagsResponse, error) {
 	d, err := s.taggable(call, *in.Resource)
 	if err != nil {
 		return nil, err

@@ -71,7 +71,7 @@ func (s *Service) storeZip(ctx context.Context, source io.ReaderAt, size int64) 
 
 func (s *Service) storeUpload(ctx context.Context, zipFile []byte) (archive, error) {
 	if len(zipFile) > maxDirectUpload {
-		message := fmt.Sprintf("A direct upload must be smaller than %d bytes. Upload larger code to S3.", maxDirectUpload)
+		message := fmt.Sprintf("ZipFile must be smaller than %d bytes. Upload larger code to S3.", maxDirectUpload)
 		return archive{}, &aws.Error{
 			Code:    "RequestEntityTooLargeException",
 			Message: message,
@@ -175,7 +175,8 @@ func (s *Service) discardIfUnused(ctx context.Context, account, blob string) {
 // copyFromS3 reads an object as the caller. A zip file is read from its end, so it passes through a temporary file.
 func (s *Service) copyFromS3(ctx context.Context, call *aws.Call, in api.LayerVersionContentInput) (archive, error) {
 	request := &s3.GetObjectRequest{Bucket: in.S3Bucket, Key: in.S3Key, VersionId: in.S3ObjectVersion}
-	object, err := aws.Invoke[s3.GetObjectOutput](ctx, s.host.Client(asCaller(call)), s3.Service, s3.OpGetObject, request)
+	client := s.host.Client(asCaller(call))
+	object, err := aws.Invoke[s3.GetObjectOutput](ctx, client, s3.Service, s3.OpGetObject, request)
 	if refused := refusal(err); refused != nil {
 		return archive{}, invalid("Error occurred while GetObject. S3 Error Code: %s. S3 Error Message: %s",
 			refused.Code, refused.Message)

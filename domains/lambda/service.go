@@ -128,7 +128,9 @@ func (s *Service) edit(ctx context.Context, name lambdaapi.Name, decide func(*re
 }
 
 // editSettings changes the settings of a qualifier. decide gets a shallow copy, so it must replace what it changes.
-func (s *Service) editSettings(ctx context.Context, name lambdaapi.Name, decide func(qualified, *settings) error) error {
+func (s *Service) editSettings(
+	ctx context.Context, name lambdaapi.Name, decide func(qualified, *settings) error,
+) error {
 	return s.edit(ctx, name, func(tx *records.Tx, q qualified) error {
 		edited := q.editableSettings()
 		if err := decide(q, edited); err != nil {

@@ -2,7 +2,6 @@ package lambda
 
 import (
 	"context"
-	"net/http"
 	"slices"
 
 	"github.com/mulgadc/spinifex/domains/kms/kmsapi"
@@ -326,7 +325,7 @@ func (s *Service) DeleteFunction(
 	if err != nil {
 		return nil, err
 	}
-	out := &api.DeleteFunctionResponse{StatusCode: new(int32(http.StatusNoContent))}
+	out := &api.DeleteFunctionResponse{}
 	if name.Qualifier != "" {
 		return out, s.edit(ctx, name, deleteVersion)
 	}

@@ -26,7 +26,8 @@ func (s *Service) GetFunctionCodeSigningConfig(
 	ctx context.Context, call *aws.Call, in *api.GetFunctionCodeSigningConfigRequest,
 ) (*api.GetFunctionCodeSigningConfigResponse, error) {
 	q, err := s.getFunction(ctx, call, in)
-	return &api.GetFunctionCodeSigningConfigResponse{FunctionName: &q.name.Function}, err
+	// The model requires the ARN, and clients take an empty one for none.
+	return &api.GetFunctionCodeSigningConfigResponse{FunctionName: &q.name.Function, CodeSigningConfigArn: new("")}, err
 }
 
 // GetFunctionRecursionConfig returns what was set. Unlike AWS's, the default is Allow, because no loop is detected.

@@ -95,7 +95,9 @@ func putAPI(tx *records.Tx, a *httpAPI) error {
 }
 
 // editAPI changes an API or its definition. edit gets a copy, and may run more than once.
-func (s *Service) editAPI(ctx context.Context, call *aws.Call, id *string, edit func(*httpAPI) error) (*httpAPI, error) {
+func (s *Service) editAPI(
+	ctx context.Context, call *aws.Call, id *string, edit func(*httpAPI) error,
+) (*httpAPI, error) {
 	var a *httpAPI
 	err := s.change(ctx, call, func(tx *records.Tx, _ *records.Snapshot) error {
 		if a = records.Edit[httpAPI](tx, call.Account, *id); a == nil {

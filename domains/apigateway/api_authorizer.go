@@ -66,7 +66,9 @@ func (s *Service) GetAuthorizers(
 }
 
 // DeleteAuthorizer removes an authorizer from an API.
-func (s *Service) DeleteAuthorizer(ctx context.Context, call *aws.Call, in *api.DeleteAuthorizerRequest) (*none, error) {
+func (s *Service) DeleteAuthorizer(
+	ctx context.Context, call *aws.Call, in *api.DeleteAuthorizerRequest,
+) (*none, error) {
 	_, err := s.editAPI(ctx, call, in.ApiId, func(a *httpAPI) error {
 		return a.Definition.DeleteAuthorizer(*in.AuthorizerId)
 	})

@@ -180,7 +180,9 @@ func (s *Service) UpdateDeployment(
 }
 
 // DeleteDeployment deletes a deployment that no stage uses.
-func (s *Service) DeleteDeployment(ctx context.Context, call *aws.Call, in *api.DeleteDeploymentRequest) (*none, error) {
+func (s *Service) DeleteDeployment(
+	ctx context.Context, call *aws.Call, in *api.DeleteDeploymentRequest,
+) (*none, error) {
 	return &none{}, s.change(ctx, call, func(tx *records.Tx, snap *records.Snapshot) error {
 		d, err := findDeployment(snap, *in.ApiId, *in.DeploymentId)
 		if err != nil {

@@ -233,7 +233,9 @@ func (s *Service) UpdateDomainName(
 }
 
 // DeleteDomainName deletes a domain name with its mappings.
-func (s *Service) DeleteDomainName(ctx context.Context, call *aws.Call, in *api.DeleteDomainNameRequest) (*none, error) {
+func (s *Service) DeleteDomainName(
+	ctx context.Context, call *aws.Call, in *api.DeleteDomainNameRequest,
+) (*none, error) {
 	return &none{}, s.change(ctx, call, func(tx *records.Tx, snap *records.Snapshot) error {
 		d, err := findDomain(snap, *in.DomainName)
 		if err == nil {

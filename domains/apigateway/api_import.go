@@ -5,7 +5,7 @@ import (
 	"context"
 	"strings"
 
-	"github.com/mulgadc/spinifex/domains/apigateway/openapi"
+	"github.com/mulgadc/spinifex/domains/apigateway/imports"
 	"github.com/mulgadc/spinifex/domains/apigateway/spec"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/apigatewayv2"
@@ -15,7 +15,7 @@ import (
 
 // importInto replaces an API's definition and CORS configuration with a document's, and adds its tags.
 func importInto(a *httpAPI, body string, basePath *string, failOnWarnings *bool) error {
-	document, err := openapi.Parse(body, resource.Value(basePath))
+	document, err := imports.Parse(body, resource.Value(basePath))
 	if err != nil {
 		return err
 	}

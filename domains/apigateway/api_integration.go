@@ -74,7 +74,9 @@ func (s *Service) GetIntegrations(
 }
 
 // DeleteIntegration removes an integration from an API.
-func (s *Service) DeleteIntegration(ctx context.Context, call *aws.Call, in *api.DeleteIntegrationRequest) (*none, error) {
+func (s *Service) DeleteIntegration(
+	ctx context.Context, call *aws.Call, in *api.DeleteIntegrationRequest,
+) (*none, error) {
 	_, err := s.editAPI(ctx, call, in.ApiId, func(a *httpAPI) error {
 		return a.Definition.DeleteIntegration(*in.IntegrationId)
 	})

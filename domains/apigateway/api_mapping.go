@@ -114,7 +114,9 @@ func (s *Service) GetAPIMappings(
 }
 
 // DeleteAPIMapping removes a mapping.
-func (s *Service) DeleteAPIMapping(ctx context.Context, call *aws.Call, in *api.DeleteApiMappingRequest) (*none, error) {
+func (s *Service) DeleteAPIMapping(
+	ctx context.Context, call *aws.Call, in *api.DeleteApiMappingRequest,
+) (*none, error) {
 	_, err := s.editDomain(ctx, call, in.DomainName, func(_ *records.Snapshot, d *domain) error {
 		i, err := d.mappingIndex(*in.ApiMappingId)
 		if err == nil {

@@ -141,7 +141,9 @@ func (s *Service) UpdateStage(
 }
 
 // GetStage describes a stage.
-func (s *Service) GetStage(ctx context.Context, call *aws.Call, in *api.GetStageRequest) (*api.GetStageResponse, error) {
+func (s *Service) GetStage(
+	ctx context.Context, call *aws.Call, in *api.GetStageRequest,
+) (*api.GetStageResponse, error) {
 	snap, err := s.read(ctx, call)
 	if err != nil {
 		return nil, err

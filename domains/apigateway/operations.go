@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/mulgadc/spinifex/domains/apigateway/openapi"
+	"github.com/mulgadc/spinifex/domains/apigateway/imports"
 	"github.com/mulgadc/spinifex/domains/apigateway/spec"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/apigatewayv2"
@@ -136,7 +136,7 @@ func passedRoles(_ *aws.Call, in any) []aws.PassedRole {
 	arns := []string{resource.Member(in, "CredentialsArn"), resource.Member(in, "AuthorizerCredentialsArn")}
 	if body := resource.Member(in, "Body"); body != "" {
 		// The handler rejects a document that cannot be parsed here.
-		if document, err := openapi.Parse(body, resource.Member(in, "Basepath")); err == nil {
+		if document, err := imports.Parse(body, resource.Member(in, "Basepath")); err == nil {
 			arns = document.Definition.Roles()
 		}
 	}

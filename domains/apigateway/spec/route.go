@@ -91,8 +91,9 @@ func (d *Definition) checkAuthorization(r *api.Route) error {
 	if kind != api.AuthorizationTypeJWT && len(r.AuthorizationScopes) > 0 {
 		return Invalid("Authorization scopes are only valid for the JWT authorization type.")
 	}
-	if kind == api.AuthorizationTypeNONE || kind == api.AuthorizationTypeAwsIam {
-		r.AuthorizerId = nil
+	// A route keeps an authorizer that its type does not use, because Terraform compares it with the configuration.
+	unused := kind == api.AuthorizationTypeNONE || kind == api.AuthorizationTypeAwsIam
+	if unused && r.AuthorizerId == nil {
 		return nil
 	}
 	authorizer, err := d.Authorizer(resource.Value(r.AuthorizerId))
@@ -100,7 +101,7 @@ func (d *Definition) checkAuthorization(r *api.Route) error {
 		return Invalid("Invalid authorizer ID specified. Setting the authorization type to CUSTOM or JWT requires " +
 			"a valid authorizer.")
 	}
-	if (kind == api.AuthorizationTypeJWT) != (*authorizer.AuthorizerType == api.AuthorizerTypeJWT) {
+	if !unused && (kind == api.AuthorizationTypeJWT) != (*authorizer.AuthorizerType == api.AuthorizerTypeJWT) {
 		return Invalid("The authorization type %s does not match the authorizer's type %s.",
 			kind, *authorizer.AuthorizerType)
 	}

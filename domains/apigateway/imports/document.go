@@ -1,5 +1,4 @@
-// Package openapi converts an OpenAPI 3 document with API Gateway's extensions to the definition of an HTTP API.
-package openapi
+package imports
 
 import (
 	"bytes"

@@ -10,7 +10,8 @@ import (
 type Lambda struct {
 	// RuntimeImages replace built-in runtimes with images from a registry, by runtime name.
 	RuntimeImages map[string]string
-	// CondaMirror, PyPIMirror and NPMMirror are the sources that the built-in runtimes are built from.
+	// CondaMirror, PyPIMirror and NPMMirror are the sources that the built-in runtimes are built from. An empty
+	// NPMMirror selects the registry of the host's npm.
 	CondaMirror, PyPIMirror, NPMMirror string
 	// MemoryMiB bounds the sandboxes of this node; 0 is half of the host's memory.
 	MemoryMiB int64
@@ -27,7 +28,7 @@ func lambdaSettings() []setting {
 			set: func(c *Config, v string) error { return setOptionalURL(&c.Lambda.CondaMirror, v, "http", "https") }},
 		{key: "lambda.pypi_mirror", def: "https://pypi.org/simple", secret: RedactURL,
 			set: func(c *Config, v string) error { return setOptionalURL(&c.Lambda.PyPIMirror, v, "http", "https") }},
-		{key: "lambda.npm_mirror", def: "https://registry.npmjs.org", secret: RedactURL,
+		{key: "lambda.npm_mirror", secret: RedactURL,
 			set: func(c *Config, v string) error { return setOptionalURL(&c.Lambda.NPMMirror, v, "http", "https") }},
 		{key: "lambda.memory_mib", def: "0", number: true, set: func(c *Config, v string) error {
 			return setHostShare(&c.Lambda.MemoryMiB, v, "MiB", 1<<27)

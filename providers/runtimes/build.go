@@ -60,6 +60,10 @@ func (s *Store) build(ctx context.Context, name, base, root string, tell func(st
 }
 
 func (s *Store) install(ctx context.Context, l layer, pins []pin, tell func(string)) error {
+	mirrors, err := findMirrors(ctx, s.opts.Settings, pins)
+	if err != nil {
+		return err
+	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(parallelDownloads)
 	// One package is unpacked at a time, so that a build takes one processor from the host's machines.
@@ -67,7 +71,7 @@ func (s *Store) install(ctx context.Context, l layer, pins []pin, tell func(stri
 	done := 0
 	for _, p := range pins {
 		group.Go(func() error {
-			content, err := download(ctx, s.opts.Settings, p)
+			content, err := download(ctx, mirrors[p.source], p)
 			if err != nil {
 				return err
 			}

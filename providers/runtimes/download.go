@@ -14,8 +14,6 @@ import (
 	"regexp"
 	"strings"
 	"time"
-
-	"github.com/mulgadc/spinifex/foundation/config"
 )
 
 const (
@@ -28,11 +26,8 @@ const (
 var indexLink = regexp.MustCompile(`href=["']([^"'#]+)`)
 
 // download returns a pinned file, after checking its digest.
-func download(ctx context.Context, settings config.Lambda, p pin) ([]byte, error) {
-	mirrors := map[string]string{
-		fromConda: settings.CondaMirror, fromPyPI: settings.PyPIMirror, fromNPM: settings.NPMMirror,
-	}
-	content, err := fetchPin(ctx, strings.TrimSuffix(mirrors[p.source], "/"), p)
+func download(ctx context.Context, mirror string, p pin) ([]byte, error) {
+	content, err := fetchPin(ctx, strings.TrimSuffix(mirror, "/"), p)
 	if err == nil {
 		err = verify(content, p.digest)
 	}

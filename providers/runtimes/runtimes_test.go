@@ -183,3 +183,20 @@ func TestGet_UnknownRuntime(t *testing.T) {
 	_, err := newStore(t, nil).Get(t.Context(), "java21", nil)
 	assert.ErrorContains(t, err, `unknown runtime "java21": expected one of`)
 }
+
+func TestFindMirrors_DefaultsToTheHostsNPM(t *testing.T) {
+	bin := t.TempDir()
+	t.Setenv("PATH", bin)
+	pins := []pin{{source: fromNPM}}
+	_, err := findMirrors(t.Context(), config.Lambda{}, pins)
+	assert.ErrorContains(t, err, "install npm, or set lambda.npm_mirror")
+	_, err = findMirrors(t.Context(), config.Lambda{}, []pin{{source: fromPyPI}})
+	assert.NoError(t, err, "Python needs no npm")
+
+	require.NoError(t, os.WriteFile(filepath.Join(bin, "npm"), []byte("#!/bin/sh\necho https://host.test/\n"), 0o755))
+	for setting, want := range map[string]string{"": "https://host.test/", "https://set.test": "https://set.test"} {
+		mirrors, err := findMirrors(t.Context(), config.Lambda{NPMMirror: setting}, pins)
+		require.NoError(t, err)
+		assert.Equal(t, want, mirrors[fromNPM])
+	}
+}

@@ -175,6 +175,7 @@ e2e: go-present ## Run the long forms of the end-to-end tests (hours, as root)
 	$(GO) test -count=1 -timeout 20m ./tests/e2e/alarms -args -full
 	$(GO) test -count=1 -timeout 9m ./tests/e2e/eventbridge -args -full
 	$(GO) test -count=1 -timeout 9m ./tests/e2e/sns -args -full
+	$(GO) test -count=1 -timeout 40m -p 1 ./tests/e2e/lambda/... ./tests/e2e/apigateway -args -full
 	$(GO) test -count=1 -timeout 15m ./tests/e2e/lambda/vpc -args -full
 	$(GO) test -count=1 -timeout 20m ./tests/e2e/lambda/concurrency -args -full
 	$(GO) test -count=1 -timeout 15m ./tests/e2e/keys -args -full
@@ -265,6 +266,7 @@ bench: go-present ## Measure locks against a raw CAS and etcd, DNS against nsd, 
 	$(GO) test -run '^$$' -bench . -benchtime 1x ./bench/network -args -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(RELEASED) test -trimpath -run '^$$' -bench . -benchtime 1x ./bench/machines -args -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(RELEASED) test -trimpath -run '^$$' -bench . -benchtime 1x -timeout 30m ./bench/ecs -args -out "$(if $(OUT),$(abspath $(OUT)))"
+	$(RELEASED) test -trimpath -run '^$$' -bench . -benchtime 1x -timeout 30m ./bench/lambda -args -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(RELEASED) test -trimpath -run '^$$' -bench . -benchtime 1x ./bench/volumes -args -out "$(if $(OUT),$(abspath $(OUT)))"
 	$(GO) test -run '^$$' -bench . -benchmem ./domains/network ./providers/netdriver/linux
 

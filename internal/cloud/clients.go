@@ -273,6 +273,9 @@ func LeaseKeys() map[string]string {
 
 		"autoscaling.groups": "daemon", "autoscaling.policies": "daemon",
 		"cloudwatch.alarms": "daemon", "cloudwatch.series": "daemon",
+
+		"lambda.concurrency": "daemon", "lambda.mappings": "daemon", "lambda.networks": "daemon",
+		"secrets.rotate": "daemon",
 	}
 }
 

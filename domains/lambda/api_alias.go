@@ -192,7 +192,8 @@ func (s *Service) DeleteAlias(ctx context.Context, call *aws.Call, in *api.Delet
 	if err != nil {
 		return nil, err
 	}
-	return &none{}, s.edit(ctx, name.Unqualified(), func(tx *records.Tx, _ qualified) error {
+	// AWS's model has no error for a missing alias or function.
+	return &none{}, s.change(ctx, name.Account, func(tx *records.Tx, _ *records.Snapshot) error {
 		tx.Delete(&settings{part: newPart(name)})
 		tx.Delete(&alias{part: newPart(name)})
 		return nil

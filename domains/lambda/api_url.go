@@ -15,11 +15,13 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
+const urlIDLength = 32
+
 // maxCORSBytes bounds the text of a CORS configuration, so that a page of them fits into a message.
 const maxCORSBytes = 12 << 10
 
 // newURLID returns 32 random lower-case letters and digits.
-func newURLID() string { return strings.ToLower(rand.Text() + rand.Text())[:32] }
+func newURLID() string { return strings.ToLower(rand.Text() + rand.Text())[:urlIDLength] }
 
 // describeURL builds the URL for the address at which the caller has reached the gateway.
 func (s *Service) describeURL(call *aws.Call, name lambdaapi.Name, c *urlConfig) api.FunctionUrlConfig {

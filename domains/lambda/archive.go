@@ -20,6 +20,10 @@ const (
 	maxZipDirectory = 48 << 20
 	maxLinkTarget   = 4096
 	maxZipChecks    = 4
+	// These bound an entry's path, so that every node can create it, and with few system calls.
+	maxPath        = 1024
+	maxPathDepth   = 100
+	maxPathSegment = 255
 )
 
 func notZip() error {
@@ -79,6 +83,12 @@ func checkEntry(file *zip.File) error {
 	if segments[0] == "" || slices.Contains(segments, "..") || strings.ContainsRune(file.Name, 0) {
 		return invalid("Could not unzip uploaded file. The path %q is outside the archive's root.",
 			resource.Clip(file.Name))
+	}
+	isTooLong := func(segment string) bool { return len(segment) > maxPathSegment }
+	if len(file.Name) > maxPath || len(segments) > maxPathDepth ||
+		slices.ContainsFunc(strings.Split(file.Name, "/"), isTooLong) {
+		return invalid("Could not unzip uploaded file. The path %q is too long: a path can have %d bytes and %d "+
+			"parts, and each part %d bytes.", resource.Clip(file.Name), maxPath, maxPathDepth, maxPathSegment)
 	}
 	kind := file.Mode().Type()
 	isLink := kind == fs.ModeSymlink && file.UncompressedSize64 <= maxLinkTarget

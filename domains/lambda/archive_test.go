@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"io/fs"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -45,6 +46,9 @@ func TestCheckZip_Invalid(t *testing.T) {
 		"parent":     {zipOf(t, &zip.FileHeader{Name: "a/../../b"}), "outside the archive's root"},
 		"backslash":  {zipOf(t, &zip.FileHeader{Name: `..\b`}), "outside the archive's root"},
 		"absolute":   {zipOf(t, &zip.FileHeader{Name: "/etc/b"}), "outside the archive's root"},
+		"deep":       {zipOf(t, &zip.FileHeader{Name: strings.Repeat("a/", 100) + "b"}), "is too long"},
+		"long path":  {zipOf(t, &zip.FileHeader{Name: strings.Repeat("abcdefghijklmno/", 65)}), "is too long"},
+		"long name":  {zipOf(t, &zip.FileHeader{Name: strings.Repeat("a", 256)}), "is too long"},
 		"pipe":       {zipOf(t, pipe), "is not a file"},
 		"too large":  {deflated(t, 1, maxUnzipped+1), "Unzipped size must be smaller than 262144000 bytes"},
 		"false size": {deflated(t, 1<<20, 1), "Could not unzip uploaded file"},

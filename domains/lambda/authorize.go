@@ -6,6 +6,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
+	"github.com/mulgadc/spinifex/foundation/aws/api/ec2"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/lambda"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
@@ -31,6 +32,32 @@ func onFunction(op aws.Operation) aws.Operation {
 		var refs []aws.Ref
 		for _, arn := range functionARNs(call, in) {
 			refs = append(refs, aws.Ref{Type: lambdaapi.FunctionType, Name: arn})
+		}
+		return refs
+	}
+	return op
+}
+
+// onLatest authorizes an update of $LATEST against the function's own ARN, however the input names it. Otherwise the
+// name NAME:$LATEST would get around a policy that denies updates of the function.
+func onLatest(op aws.Operation) aws.Operation {
+	op.Refs = func(call *aws.Call, in any) []aws.Ref {
+		name, err := nameIn(call, in)
+		if err != nil {
+			return nil
+		}
+		return []aws.Ref{{Type: lambdaapi.FunctionType, Name: name.Unqualified().ARN()}}
+	}
+	return op
+}
+
+// onOptionalFunction is onFunction for an operation that succeeds if the function does not exist.
+func onOptionalFunction(op aws.Operation) aws.Operation {
+	required := onFunction(op).Refs
+	op.Refs = func(call *aws.Call, in any) []aws.Ref {
+		refs := required(call, in)
+		for i := range refs {
+			refs[i].Optional = true
 		}
 		return refs
 	}
@@ -97,6 +124,7 @@ func configures(op aws.Operation) aws.Operation {
 	op.Passes = passedRoles
 	op.Needs = configurationNeeds
 	op.Conditions = configurationKeys
+	op.Prepare = vpcKey
 	return callsAsCaller(op)
 }
 
@@ -134,4 +162,23 @@ func configurationKeys(_ *aws.Call, in any) map[string][]string {
 	}
 	maps.DeleteFunc(keys, func(_ string, values []string) bool { return len(values) == 0 })
 	return keys
+}
+
+// vpcKey sets lambda:VpcIds, which the input only implies. The handler refuses subnets of more than one VPC.
+func vpcKey(call *aws.Call, in any, lookup aws.Lookup) (aws.Implied, error) {
+	subnets := resource.Value(changesIn(in).VpcConfig).SubnetIds
+	name, err := nameIn(call, in)
+	if len(subnets) == 0 || err != nil {
+		return aws.Implied{}, nil
+	}
+	out, err := lookup(ec2.Service, ec2.OpDescribeSubnets, &ec2.DescribeSubnetsRequest{SubnetIds: distinct(subnets)})
+	if err != nil {
+		return aws.Implied{}, explainEC2Error(ec2.OpDescribeSubnets, err)
+	}
+	var vpcs []string
+	for _, subnet := range out.(*ec2.DescribeSubnetsResult).Subnets {
+		vpcs = append(vpcs, resource.Value(subnet.VpcId))
+	}
+	keys := map[string][]string{"lambda:VpcIds": distinct(vpcs)}
+	return aws.Implied{Conditions: map[string]map[string][]string{name.Unqualified().ARN(): keys}}, nil
 }

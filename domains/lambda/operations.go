@@ -31,7 +31,7 @@ func (s *Service) functionOperations() []aws.Operation {
 	return []aws.Operation{
 		s.createOperation(),
 		s.updateCodeOperation(),
-		onFunction(configures(operation(api.OpUpdateFunctionConfiguration, writes, s.UpdateFunctionConfiguration))),
+		onLatest(configures(operation(api.OpUpdateFunctionConfiguration, writes, s.UpdateFunctionConfiguration))),
 		onFunction(callsAsCaller(operation(api.OpGetFunction, reads, s.GetFunction))),
 		onFunction(callsAsCaller(operation(api.OpGetFunctionConfiguration, reads, s.GetFunctionConfiguration))),
 		onFunction(callsAsCaller(operation(api.OpPublishVersion, writes, s.PublishVersion))),
@@ -43,7 +43,7 @@ func (s *Service) functionOperations() []aws.Operation {
 		onFunction(operation(api.OpCreateAlias, writes, s.CreateAlias)),
 		onFunction(operation(api.OpGetAlias, reads, s.GetAlias)),
 		onFunction(operation(api.OpUpdateAlias, writes, s.UpdateAlias)),
-		onFunction(operation(api.OpDeleteAlias, writes, s.DeleteAlias)),
+		onOptionalFunction(operation(api.OpDeleteAlias, writes, s.DeleteAlias)),
 		onFunction(operation(api.OpListAliases, reads, s.ListAliases)),
 
 		onTagged(operation(api.OpTagResource, writes, s.TagResource)),
@@ -107,7 +107,7 @@ func (s *Service) createOperation() aws.Operation {
 }
 
 func (s *Service) updateCodeOperation() aws.Operation {
-	return onFunction(callsAsCaller(operation(api.OpUpdateFunctionCode, writes, s.UpdateFunctionCode)))
+	return onLatest(callsAsCaller(operation(api.OpUpdateFunctionCode, writes, s.UpdateFunctionCode)))
 }
 
 func (s *Service) publishLayerOperation() aws.Operation {

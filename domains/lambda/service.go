@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"sync"
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
@@ -18,6 +19,13 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
+const (
+	// maxAccountBytes bounds an account's records, which every daemon and gateway keeps in memory.
+	maxAccountBytes = 128 << 20
+	// maxURLSearches bounds the searches of all accounts that unauthenticated requests cause at one time.
+	maxURLSearches = 2
+)
+
 // Service runs the operations. It is safe for concurrent use, and works while its loops run.
 type Service struct {
 	host     domainapi.Host
@@ -27,6 +35,11 @@ type Service struct {
 	images   ecrapi.Images
 	// zipChecks limits the archives that are being expanded at one time.
 	zipChecks chan struct{}
+	// accountBytes is maxAccountBytes, except in tests.
+	accountBytes int
+	// urlOwners has the account of each URL ID that was requested.
+	urlOwners   sync.Map
+	urlSearches chan struct{}
 
 	provisionedStatus ProvisionedStatus
 	// otherTypes are the resource types of Lambda's other packages.
@@ -47,6 +60,9 @@ func New(host domainapi.Host, images ecrapi.Images, inDaemon bool) *Service {
 		records:   records.New(options),
 		keys:      kmsapi.New(host.Calls),
 		zipChecks: make(chan struct{}, maxZipChecks),
+
+		accountBytes: maxAccountBytes,
+		urlSearches:  make(chan struct{}, maxURLSearches),
 	}
 }
 
@@ -111,7 +127,15 @@ func (s *Service) change(ctx context.Context, account string, decide func(*recor
 		if err := snap.Fault(); err != nil {
 			return nil, err
 		}
-		return nil, decide(tx, snap)
+		before := snap.Size()
+		if err := decide(tx, snap); err != nil {
+			return nil, err
+		}
+		if after := tx.Snapshot(account).Size(); after > before && after > s.accountBytes {
+			return nil, aws.Errorf(api.CodeCodeStorageExceededException, "The configurations of the account's "+
+				"functions and layers exceed %d MiB. Delete some versions or aliases.", s.accountBytes>>20)
+		}
+		return nil, nil
 	}, account)
 	return resource.StoreError(lambdaapi.SigningName, err)
 }

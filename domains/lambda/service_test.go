@@ -179,3 +179,43 @@ func TestPermissions_RecreatedPrincipal(t *testing.T) {
 	_, err = p.with(st, map[string]string{role: "AROANEW"})
 	assert.ErrorContains(t, err, "Remove that statement first")
 }
+
+func TestChange_FullAccount(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.create(r.request())
+		r.publishChange()
+		r.accountBytes = 1
+		alias := &api.CreateAliasRequest{FunctionName: new("web"), Name: new("live"), FunctionVersion: new("1")}
+		_, err := r.CreateAlias(t.Context(), r.call, alias)
+		assert.ErrorContains(t, err, api.CodeCodeStorageExceededException)
+		_, err = r.DeleteFunction(t.Context(), r.call, &api.DeleteFunctionRequest{FunctionName: new("web:1")})
+		assert.NoError(t, err)
+	})
+}
+
+func TestFindURL_FollowsChanges(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.create(r.request())
+		create := &api.CreateFunctionUrlConfigRequest{FunctionName: new("web"), AuthType: new("NONE")}
+		_, err := r.CreateFunctionUrlConfig(t.Context(), r.call, create)
+		require.NoError(t, err)
+		q, err := r.get(t.Context(), r.call, create)
+		require.NoError(t, err)
+		find := func() *URL {
+			url, err := r.FindURL(t.Context(), q.settings("").URL.ID)
+			require.NoError(t, err)
+			return url
+		}
+		assert.Equal(t, "NONE", find().AuthType)
+
+		update := &api.UpdateFunctionUrlConfigRequest{FunctionName: new("web"), AuthType: new("AWS_IAM")}
+		_, err = r.UpdateFunctionUrlConfig(t.Context(), r.call, update)
+		require.NoError(t, err)
+		assert.Equal(t, "AWS_IAM", find().AuthType)
+
+		_, err = r.DeleteFunction(t.Context(), r.call, &api.DeleteFunctionRequest{FunctionName: new("web")})
+		require.NoError(t, err)
+		assert.Nil(t, find(), "with the owner known")
+		assert.Nil(t, find(), "after a search")
+	})
+}

@@ -31,30 +31,56 @@ type URL struct {
 
 // FindURL resolves the first label of a function URL's host name. It returns nil if there is no such URL.
 func (s *Service) FindURL(ctx context.Context, id string) (*URL, error) {
-	snaps, err := s.records.ReadAll(ctx)
-	if err != nil {
+	snap, stored, err := s.findURLSettings(ctx, id)
+	if stored == nil {
 		return nil, resource.StoreError(lambdaapi.SigningName, err)
 	}
-	for _, snap := range snaps {
+	q, err := lookup(snap, s.nameOf(&stored.part))
+	if err != nil {
+		return nil, err
+	}
+	facts, err := q.facts(nil)
+	return &URL{
+		Name:       q.name,
+		AuthType:   stored.URL.AuthType,
+		InvokeMode: stored.URL.InvokeMode,
+		CORS:       stored.URL.CORS,
+		Facts:      facts,
+		Target:     q.target(),
+	}, err
+}
+
+// findURLSettings reads one account for a URL that it has found before. Anybody can request unknown IDs, so the
+// searches for them take turns.
+func (s *Service) findURLSettings(ctx context.Context, id string) (*records.Snapshot, *settings, error) {
+	if len(id) != urlIDLength {
+		return nil, nil, nil
+	}
+	if account, known := s.urlOwners.Load(id); known {
+		snap, err := s.records.Read(ctx, account.(string))
+		if err != nil {
+			return nil, nil, err
+		}
 		stored := records.FindBy[settings](snap, byURL.Is(id))
 		if stored == nil {
-			continue
+			s.urlOwners.Delete(id)
 		}
-		q, err := lookup(snap, s.nameOf(&stored.part))
-		if err != nil {
-			return nil, err
-		}
-		facts, err := q.facts(nil)
-		return &URL{
-			Name:       q.name,
-			AuthType:   stored.URL.AuthType,
-			InvokeMode: stored.URL.InvokeMode,
-			CORS:       stored.URL.CORS,
-			Facts:      facts,
-			Target:     q.target(),
-		}, err
+		return snap, stored, nil
 	}
-	return nil, nil
+	select {
+	case s.urlSearches <- struct{}{}:
+		defer func() { <-s.urlSearches }()
+	case <-ctx.Done():
+		return nil, nil, ctx.Err()
+	}
+	snaps, err := s.records.ReadAll(ctx)
+	for _, snap := range snaps {
+		if stored := records.FindBy[settings](snap, byURL.Is(id)); stored != nil {
+			s.urlOwners.Store(stored.URL.ID, snap.Account)
+			return snap, stored, nil
+		}
+	}
+	return nil, nil, err
 }
 
 // Concurrency has the concurrency settings of all accounts.

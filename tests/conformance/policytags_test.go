@@ -13,12 +13,20 @@ import (
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
+// tinyZip is a zip file with one small file, in base64.
+const tinyZip = "UEsDBBQAAAAAAAAAIQC379yDAQAAAAEAAAAJAAAAYm9vdHN0cmFwMVBLAQIUAxQAAAAAAAAAIQC379yDAQAAAAEAAAAJAAAA" +
+	"AAAAAAAAAACAAQAAAABib290c3RyYXBQSwUGAAAAAAEAAQA3AAAAKAAAAAAA"
+
 // makeTagged makes a resource with the tag team=web in further services, and returns a case of conditionKeys for each.
 func (p policyRig) makeTagged() (cases [][]string) {
 	tags := strings.NewReplacer("TAGS", `"Tags":[{"Key":"team","Value":"web"}]`, "LOWER", `"tags":[{"key":"team","value":"web"}]`)
 	arn := regexp.MustCompile(`arn:aws:[^"<]+`)
+	apiID := regexp.MustCompile(`"apiId":"(\w+)"`)
 	p.send(p.node, `iam CreateRole {"RoleName":"eks","AssumeRolePolicyDocument":`+strconv.Quote(
 		`{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":{"Service":"eks.amazonaws.com"},"Action":"sts:AssumeRole"}}`)+"}")
+	p.send(p.node, `iam CreateRole {"RoleName":"lambda","AssumeRolePolicyDocument":`+strconv.Quote(
+		`{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":{"Service":"lambda.amazonaws.com"},
+		"Action":"sts:AssumeRole"}}`)+"}")
 	// The model, the calls that make the resource, and a call about it. ARN is the first one in the last answer.
 	for _, c := range [][]string{
 		{"acm", `RequestCertificate {"DomainName":"a.test","ValidationMethod":"DNS",TAGS}`, `DescribeCertificate {"CertificateArn":"ARN"}`},
@@ -56,6 +64,12 @@ func (p policyRig) makeTagged() (cases [][]string) {
 		{"events", `CreateEventBus {"Name":"web",TAGS}`, `DescribeEventBus {"Name":"web"}`},
 		{"scheduler", `CreateScheduleGroup {"Name":"web",TAGS}`, `GetScheduleGroup {"Name":"web"}`},
 		{
+			"lambda", `CreateFunction {"FunctionName":"web","Role":"arn:aws:iam::$account:role/lambda",
+			"Runtime":"provided.al2023","Handler":"bootstrap","Code":{"ZipFile":"` + tinyZip + `"},"Tags":{"team":"web"}}`,
+			`GetFunctionConfiguration {"FunctionName":"web"}`,
+		},
+		{"apigatewayv2", `CreateApi {"Name":"web","ProtocolType":"HTTP","Tags":{"team":"web"}}`, `GetApi {"ApiId":"API"}`},
+		{
 			"cloudwatch", `PutCompositeAlarm {"AlarmName":"web","AlarmRule":"FALSE",TAGS}`,
 			`EnableAlarmActions {"AlarmNames":["web"]}`,
 		},
@@ -73,6 +87,9 @@ func (p policyRig) makeTagged() (cases [][]string) {
 			assert.Less(p.t, made.Status, 300, "%s: %s", call, made.Body)
 		}
 		about := strings.Replace(c[len(c)-1], `"ARN"`, `"`+arn.FindString(made.Body)+`"`, 1)
+		if id := apiID.FindStringSubmatch(made.Body); id != nil {
+			about = strings.Replace(about, `"API"`, `"`+id[1]+`"`, 1)
+		}
 		cases = append(cases, []string{"aws:ResourceTag/team", "web", "db", c[0] + " " + about})
 	}
 	return cases

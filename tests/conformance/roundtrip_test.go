@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -349,6 +350,11 @@ func sameJSON(t *testing.T, want, got any, what string) bool {
 
 func answerArrives(t *testing.T, s *wire.Service, checker *modelcheck.Checker, o *models.Operation, typed aws.Operation, out map[string]any) bool {
 	what := fmt.Sprintf("%s of %s: %v", o.Name, s.Model().Metadata.ServiceID, out)
+	for name, m := range o.Output.Shape.Members {
+		if m.Location == "statusCode" && out[name] != nil {
+			out[name] = int64(cmp.Or(o.HTTP.ResponseCode, http.StatusOK))
+		}
+	}
 	var sent any = out
 	if typed.NewOutput != nil {
 		sent = typed.NewOutput()
@@ -361,6 +367,9 @@ func answerArrives(t *testing.T, s *wire.Service, checker *modelcheck.Checker, o
 		return false
 	}
 	what += " as " + w.Body.String()
+	if w.Code == http.StatusNoContent && len(o.Output.Shape.Members) == 0 {
+		return assert.Empty(t, w.Body.String(), what)
+	}
 	for _, m := range o.Output.Shape.Members {
 		if m.Shape.EventStream {
 			return true

@@ -86,6 +86,14 @@ func putAPI(tx *records.Tx, a *httpAPI) error {
 	if err := checkRoom(snap); err != nil {
 		return err
 	}
+	if err := a.Definition.CheckPrivateAccount(a.Account); err != nil {
+		return err
+	}
+	for _, id := range a.Definition.Links() {
+		if records.Find[vpcLink](snap, id) == nil {
+			return spec.Invalid("The VPC link %s does not exist.", resource.Clip(id))
+		}
+	}
 	before := records.Find[httpAPI](snap, a.ID)
 	tx.Put(a)
 	if before != nil && !reflect.DeepEqual(before.Definition, a.Definition) {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/apigatewayv2"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
 // CreateIntegration adds an integration to an API.
@@ -39,7 +40,13 @@ func (s *Service) UpdateIntegration(
 		integration.RequestParameters = patchMap(existing.RequestParameters, in.RequestParameters)
 		integration.ResponseParameters = patchMap(existing.ResponseParameters, in.ResponseParameters)
 		integration.RequestTemplates = in.RequestTemplates
-		integration.TlsConfig = (*api.TlsConfig)(in.TlsConfig)
+		if resource.Value(in.ConnectionType) == api.ConnectionTypeInternet {
+			integration.ConnectionId = in.ConnectionId
+			integration.TlsConfig = nil
+		}
+		if in.TlsConfig != nil {
+			integration.TlsConfig = (*api.TlsConfig)(in.TlsConfig)
+		}
 		return a.Definition.PutIntegration(&integration)
 	})
 	return new(api.UpdateIntegrationResult(integration)), err

@@ -20,7 +20,7 @@ func newTags(given map[string]string) ([]resource.Tag, error) {
 	return tagRules().Add(nil, resource.TagList(given))
 }
 
-// findTagged returns the API, stage or domain name with exactly this ARN.
+// findTagged returns the API, stage, domain name or VPC link with exactly this ARN.
 func (s *Service) findTagged(snap *records.Snapshot, arn string) (taggedRecord, error) {
 	for _, r := range recordsOnPath(snap, strings.TrimPrefix(arn, arnOf(s.host.Region, ""))) {
 		if arnOf(s.host.Region, r.path()) == arn {
@@ -47,7 +47,7 @@ func (s *Service) changeTags(
 	})
 }
 
-// GetTags returns the tags of an API, a stage or a domain name.
+// GetTags returns the tags of an API, a stage, a domain name or a VPC link.
 func (s *Service) GetTags(ctx context.Context, call *aws.Call, in *api.GetTagsRequest) (*api.GetTagsResponse, error) {
 	snap, err := s.read(ctx, call)
 	if err != nil {
@@ -82,7 +82,9 @@ func (s *Service) taggable() []taggingapi.Kind {
 			Type: signingName + ":" + collection, Tag: action, Untag: action, List: list, Change: s.changeTags,
 		}
 	}
-	return []taggingapi.Kind{kind("/apis", kindAPI, kindStage), kind("/domainnames", kindDomain)}
+	return []taggingapi.Kind{
+		kind("/apis", kindAPI, kindStage), kind("/domainnames", kindDomain), kind("/vpclinks", kindLink),
+	}
 }
 
 func (s *Service) listTagged(ctx context.Context, account string, recordKinds []string) ([]taggingapi.Resource, error) {

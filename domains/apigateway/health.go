@@ -3,10 +3,12 @@ package apigateway
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/acm/acmapi"
 	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
@@ -25,6 +27,33 @@ func (s *Service) findUnservedDomains(ctx context.Context) ([]domainapi.Problem,
 					Severity: domainapi.Critical,
 					Detail:   "has a certificate that is missing or has expired",
 					Remedy:   "aws acm describe-certificate --certificate-arn " + *d.Configuration.CertificateArn,
+				})
+			}
+		}
+		return problems
+	})
+	return problems, errors.Join(err, failures)
+}
+
+// findBrokenLinks reports the VPC links that cannot get a network interface. Until a link has one, nothing keeps its
+// subnets and security groups from being deleted.
+func (s *Service) findBrokenLinks(ctx context.Context) ([]domainapi.Problem, error) {
+	var failures error
+	problems, err := domainapi.FindInAccounts(ctx, s.records, func(snap *records.Snapshot) []domainapi.Problem {
+		var problems []domainapi.Problem
+		for l := range records.Each[vpcLink](snap) {
+			network, err := s.networks.EC2.Resources(ctx, l.Account)
+			if err != nil {
+				failures = err
+				continue
+			}
+			deleted := func(id string) bool { return records.Find[ec2api.SecurityGroup](network, id) == nil }
+			if len(nearestSubnets(l, network, "")) == 0 || slices.ContainsFunc(l.SecurityGroups, deleted) {
+				problems = append(problems, domainapi.Problem{
+					Resource: "VPC link " + l.ID,
+					Severity: domainapi.Warning,
+					Detail:   "cannot connect because its subnets or one of its security groups were deleted",
+					Remedy:   "aws apigatewayv2 delete-vpc-link --vpc-link-id " + l.ID,
 				})
 			}
 		}

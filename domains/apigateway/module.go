@@ -5,9 +5,11 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/acm/acmapi"
 	"github.com/mulgadc/spinifex/domains/apigateway/proxy"
+	"github.com/mulgadc/spinifex/domains/apigateway/vpclink"
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/domains/logs/logsapi"
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/hosted"
 	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
@@ -26,9 +28,13 @@ func Module() domainapi.Module {
 		Name:       "apigateway",
 		Operations: s.operations(),
 		Taggable:   s.taggable(),
-		Calls:      []rpc.Declaration{keyPairCall()},
+		Calls:      []rpc.Declaration{keyPairCall(), endpointsCall()},
 		Rights: map[rpc.Role]func(*rpc.Rights){
-			rpc.Gateway: func(r *rpc.Rights) { r.AllowRead(Bucket) },
+			rpc.Gateway: func(r *rpc.Rights) {
+				r.AllowRead(Bucket)
+				r.AllowOpenStreams(vpclink.RelayAddress("*", r.Node))
+			},
+			rpc.Agent: func(r *rpc.Rights) { r.AllowServeStreams(vpclink.AgentAddress(r.Node)) },
 		},
 		RetireMarkers: []string{Bucket},
 	}.WithResources(quotas()...)
@@ -37,16 +43,25 @@ func Module() domainapi.Module {
 // UseCertificates supplies the certificates of custom domains. Call it in a daemon, before Domain.
 func (s *Service) UseCertificates(certificates acmapi.Certificates) { s.certificates = certificates }
 
+// UseNetworks supplies what VPC links need. Call it in a daemon, before its loops run.
+func (s *Service) UseNetworks(networks Networks) { s.networks = &networks }
+
 // Domain returns what the daemon runs.
 func (s *Service) Domain() domainapi.Domain {
 	return domainapi.Domain{
 		Operations: append(s.operations(), aws.NewResolveOperation(signingName, s.resolveResource)),
 		Taggable:   s.taggable(),
 		Account:    accountapi.Part{Name: signingName, Remove: accountapi.Records(s.host.Bucket(Bucket))},
-		Health:     []domainapi.HealthCheck{{Name: "apigateway.domains", Find: s.findUnservedDomains}},
+		Health: []domainapi.HealthCheck{
+			{Name: "apigateway.domains", Find: s.findUnservedDomains},
+			{Name: "apigateway.vpclinks", Find: s.findBrokenLinks},
+		},
+		Garbage: []machinesapi.Collector{{Name: "apigateway.interfaces", Find: s.findStrayInterfaces}},
 		Loops: []domainapi.Loop{
 			{Name: "apigateway.records", Run: s.followRecords},
 			domainapi.Serve("apigateway.certificates", s.host.RPC, keyPairCall(), s.serveKeyPair),
+			domainapi.Serve("apigateway.endpoints", s.host.RPC, endpointsCall(), s.serveEndpoints),
+			{Name: "apigateway.relay", Run: s.relayLinks},
 		},
 	}
 }
@@ -59,6 +74,7 @@ func (s *Service) Hosted() hosted.Service {
 		Resolve:   s.resolveTarget,
 		Invoke:    s.invoke,
 		Transport: s.host.Outbound.Transport(nil),
+		Links:     s.newLinkTransport().RoundTrip,
 		Tokens:    oidc.New(oidc.Options{Guard: s.host.Outbound}),
 		AccessLog: accessLogs.Add,
 		Metrics:   s.host.Metrics,

@@ -15,6 +15,7 @@ import (
 const (
 	apiQuota    = "apigateway.apis"
 	domainQuota = "apigateway.domains"
+	linkQuota   = "apigateway.vpclinks"
 
 	apiPath         = "/apis/{ApiId}"
 	routePath       = apiPath + "/routes/{RouteId}"
@@ -24,12 +25,14 @@ const (
 	deploymentPath  = apiPath + "/deployments/{DeploymentId}"
 	domainPath      = "/domainnames/{DomainName}"
 	mappingPath     = domainPath + "/apimappings/{ApiMappingId}"
+	linkPath        = "/vpclinks/{VpcLinkId}"
 )
 
 //archtest:flat the table of operations
 func (s *Service) operations() []aws.Operation {
 	newAPI := aws.Use{Dimension: apiQuota, Amount: 1}
 	newDomain := aws.Use{Dimension: domainQuota, Amount: 1}
+	newLink := aws.Use{Dimension: linkQuota, Amount: 1}
 	return []aws.Operation{
 		operation(api.OpCreateApi, "POST /apis", s.CreateAPI).WithQuota(newAPI),
 		operation(api.OpImportApi, "PUT /apis", s.ImportAPI).WithQuota(newAPI),
@@ -85,6 +88,12 @@ func (s *Service) operations() []aws.Operation {
 		operation(api.OpUpdateApiMapping, "PATCH "+mappingPath, s.UpdateAPIMapping),
 		operation(api.OpDeleteApiMapping, "DELETE "+mappingPath, s.DeleteAPIMapping),
 
+		operation(api.OpCreateVpcLink, "POST /vpclinks", s.CreateVPCLink).WithQuota(newLink),
+		operation(api.OpGetVpcLinks, "GET /vpclinks", s.GetVPCLinks),
+		operation(api.OpGetVpcLink, "GET "+linkPath, s.GetVPCLink),
+		operation(api.OpUpdateVpcLink, "PATCH "+linkPath, s.UpdateVPCLink),
+		operation(api.OpDeleteVpcLink, "DELETE "+linkPath, s.DeleteVPCLink),
+
 		operation(api.OpGetTags, "GET /tags", s.GetTags),
 		operation(api.OpTagResource, "POST /tags", s.TagResource),
 		operation(api.OpUntagResource, "DELETE /tags", s.UntagResource),
@@ -125,6 +134,8 @@ func createsTags(in any) bool {
 	case *api.CreateApiRequest:
 		return len(in.Tags) > 0
 	case *api.CreateStageRequest:
+		return len(in.Tags) > 0
+	case *api.CreateVpcLinkRequest:
 		return len(in.Tags) > 0
 	case *api.CreateDomainNameRequest:
 		return len(in.Tags) > 0

@@ -21,6 +21,7 @@ const (
 	kindStage      = "stage"
 	kindDeployment = "deployment"
 	kindDomain     = "domain"
+	kindLink       = "vpclink"
 
 	byAPI records.Field = "api"
 )
@@ -28,7 +29,7 @@ const (
 func kinds() records.Kinds {
 	return records.NewKinds(
 		records.Of[httpAPI](version), records.Of[stage](version), records.Of[deployment](version),
-		records.Of[domain](version))
+		records.Of[domain](version), records.Of[vpcLink](version))
 }
 
 func newHead(call *aws.Call, id string, tags []resource.Tag) resource.Head {
@@ -104,6 +105,27 @@ func (*domain) Kind() string { return kindDomain }
 func (d *domain) path() string { return "/domainnames/" + d.Name }
 
 func domainID(name string) string { return resource.NameID(strings.ToLower(name)) }
+
+// vpcLink is a way into a VPC. Its network interfaces are EC2's records.
+type vpcLink struct {
+	resource.Head
+	Name           string   `json:"name"`
+	VPC            string   `json:"vpc"`
+	Subnets        []string `json:"subnets"`
+	SecurityGroups []string `json:"security_groups,omitzero"`
+}
+
+// Kind implements records.Record.
+func (*vpcLink) Kind() string { return kindLink }
+
+func (l *vpcLink) path() string { return "/vpclinks/" + l.ID }
+
+func findLink(snap *records.Snapshot, id string) (*vpcLink, error) {
+	if l := records.Find[vpcLink](snap, id); l != nil {
+		return l, nil
+	}
+	return nil, spec.NotFound("VpcLink", id)
+}
 
 func findAPI(snap *records.Snapshot, id string) (*httpAPI, error) {
 	if a := records.Find[httpAPI](snap, id); a != nil {

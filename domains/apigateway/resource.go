@@ -25,8 +25,8 @@ func tagsPath(arn string) string {
 	return "/tags/" + strings.ReplaceAll(url.QueryEscape(arn), "%2A", "*")
 }
 
-// resolveResource describes a path for authorization. A path has the tags of its API, stage or domain name, and a stage
-// inherits the API's. The handlers report missing resources.
+// resolveResource describes a path for authorization. A path has the tags of its API, stage, domain name or VPC link,
+// and a stage inherits the API's. The handlers report missing resources.
 func (s *Service) resolveResource(ctx context.Context, call *aws.Call, query *aws.ResolveInput) (*aws.Facts, error) {
 	snap, err := s.read(ctx, call)
 	if err != nil {
@@ -63,6 +63,9 @@ func recordsOnPath(snap *records.Snapshot, path string) []taggedRecord {
 	if d, err := findDomain(snap, parts[2]); err == nil && parts[1] == "domainnames" {
 		return []taggedRecord{d}
 	}
+	if l, err := findLink(snap, parts[2]); err == nil && parts[1] == "vpclinks" {
+		return []taggedRecord{l}
+	}
 	a, err := findAPI(snap, parts[2])
 	if err != nil || parts[1] != "apis" {
 		return nil
@@ -88,5 +91,6 @@ func quotas() []resource.Descriptor {
 	return []resource.Descriptor{
 		quota(kindAPI, apiQuota, "Regional APIs", "APIs", 600),
 		quota(kindDomain, domainQuota, "Custom domain names", "custom domain names", 120),
+		quota(kindLink, linkQuota, "VPC links", "VPC links", 10),
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/apigatewayv2"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/pki"
+	"github.com/mulgadc/spinifex/foundation/seal"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
@@ -28,6 +30,9 @@ type Service struct {
 	host         domainapi.Host
 	records      *records.Records
 	certificates acmapi.Certificates
+	authority    func(*seal.Sealer) (*pki.CA, error)
+	// networks is nil in a process without a daemon.
+	networks *Networks
 
 	// following has a value while a loop runs the records. loaded is set once they are complete.
 	following chan struct{}
@@ -44,6 +49,11 @@ func New(host domainapi.Host) *Service {
 		records:   records.New(records.Options{Bucket: host.Bucket(Bucket), Kinds: kinds(), Log: host.Log}),
 		following: make(chan struct{}, 1),
 	}
+}
+
+// UseAuthority supplies the CA of ACM's certificates, which private integrations trust. Call it before Hosted.
+func (s *Service) UseAuthority(authority func(*seal.Sealer) (*pki.CA, error)) {
+	s.authority = authority
 }
 
 // followRecords keeps the records current. In a process with both roles, the second caller only waits.

@@ -28,6 +28,30 @@ func (s *Service) Endpoints(ctx context.Context) (all []elbv2api.Endpoint, err e
 	return all, err
 }
 
+// Listener implements elbv2api.Listeners.
+func (s *Service) Listener(ctx context.Context, account, arn string) (elbv2api.Listener, error) {
+	v, err := s.read(ctx, account)
+	if err != nil {
+		return elbv2api.Listener{}, err
+	}
+	l, err := find[*listener](v, &arn)
+	if err != nil {
+		return elbv2api.Listener{}, elbv2api.ErrNotFound
+	}
+	b := records.Find[balancer](v.Snapshot, l.Balancer)
+	if b == nil {
+		return elbv2api.Listener{}, elbv2api.ErrNotFound
+	}
+	found := elbv2api.Listener{VPC: b.VPC}
+	published := v.endpoint(b).Addresses
+	for _, z := range b.Zones {
+		if a := v.appliances(b)[z.ID]; len(a.Published) > 0 && slices.Contains(published, a.Published[0]) {
+			found.Addresses = append(found.Addresses, netip.AddrPortFrom(a.Own[0], uint16(l.Port)))
+		}
+	}
+	return found, nil
+}
+
 func (v *view) appliances(b *balancer) map[string]applianceRecord {
 	return resource.Value(records.Find[status](v.Snapshot, b.ID)).Appliances
 }

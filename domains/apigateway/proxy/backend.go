@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/mulgadc/spinifex/domains/apigateway/spec"
+	"github.com/mulgadc/spinifex/domains/apigateway/vpclink"
 	"github.com/mulgadc/spinifex/foundation/aws/httpevent"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/outbound"
@@ -22,13 +24,18 @@ func (p *Proxy) callHTTP(ctx context.Context, x *exchange, r *http.Request, path
 	if method == "" || method == "ANY" {
 		method = r.Method
 	}
-	request, err := http.NewRequestWithContext(ctx, method, x.backendURL(), bytes.NewReader(x.body))
+	private := spec.IsPrivate(x.integration)
+	address := "http://private" + x.stagePath(x.escapedPath()) // the VPC link supplies the host
+	if !private {
+		address = x.backendURL()
+	}
+	request, err := http.NewRequestWithContext(ctx, method, address, bytes.NewReader(x.body))
 	if err != nil || request.URL.Hostname() == "" {
 		return nil, x.integrationFailed(http.StatusInternalServerError,
 			"With the stage's variables, the URI is not a valid URL.")
 	}
 	u := request.URL
-	if path == "" && x.routeKey() == spec.Default {
+	if path == "" && x.routeKey() == spec.Default && !private {
 		path = strings.TrimSuffix(u.EscapedPath(), "/") + x.escapedPath()
 	}
 	if path != "" {
@@ -39,13 +46,9 @@ func (p *Proxy) callHTTP(ctx context.Context, x *exchange, r *http.Request, path
 	request.Host = r.Header.Get("Host") // only a mapping puts Host among the headers
 	request.Header = backendHeader(r)
 
-	response, err := p.opts.Transport.RoundTrip(request)
-	if errors.Is(err, outbound.ErrDenied) {
-		return nil, x.integrationFailed(http.StatusInternalServerError, "%v", outbound.ErrDenied)
-	}
-	if err != nil { // its text can have the addresses of nodes and proxies
-		return nil, x.integrationFailed(http.StatusServiceUnavailable,
-			"The request to the integration failed. Check its name, its port and its certificate.")
+	response, err := p.send(x, request)
+	if err != nil {
+		return nil, x.sendFailed(err)
 	}
 	defer response.Body.Close()
 	x.integrationStatus = response.StatusCode
@@ -60,6 +63,31 @@ func (p *Proxy) callHTTP(ctx context.Context, x *exchange, r *http.Request, path
 		return nil, x.integrationFailed(http.StatusInternalServerError, "The response is larger than 10 MiB.")
 	}
 	return &httpevent.Response{Status: response.StatusCode, Header: response.Header, Body: body}, nil
+}
+
+func (p *Proxy) send(x *exchange, request *http.Request) (*http.Response, error) {
+	i := x.integration
+	if !spec.IsPrivate(i) {
+		return p.opts.Transport.RoundTrip(request)
+	}
+	request.Host = cmp.Or(request.Host, x.request.Host)
+	target := vpclink.Target{Account: x.target.Account, Link: x.expand(*i.ConnectionId), URI: x.expand(*i.IntegrationUri)}
+	return p.opts.Links(request, target, resource.Value(resource.Value(i.TlsConfig).ServerNameToVerify))
+}
+
+// sendFailed hides the text of most errors, which can have the addresses of nodes and proxies.
+func (x *exchange) sendFailed(err error) error {
+	problem, visible := errors.AsType[vpclink.Problem](err)
+	switch {
+	case errors.Is(err, outbound.ErrDenied):
+		return x.integrationFailed(http.StatusInternalServerError, "%v", outbound.ErrDenied)
+	case errors.Is(err, vpclink.ErrNoEndpoints):
+		return x.integrationFailed(http.StatusInternalServerError, "%s", problem)
+	case visible:
+		return x.integrationFailed(http.StatusServiceUnavailable, "%s", problem)
+	}
+	return x.integrationFailed(http.StatusServiceUnavailable,
+		"The request to the integration failed. Check its name, its port and its certificate.")
 }
 
 // backendURL returns the integration's URI with its stage variables and path variables.

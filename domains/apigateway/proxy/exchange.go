@@ -69,6 +69,14 @@ func (x *exchange) routeKey() string {
 // escapedPath returns the path that the route has matched.
 func (x *exchange) escapedPath() string { return "/" + strings.Join(x.segments, "/") }
 
+// stagePath puts the stage's name before a path, unless the stage is $default.
+func (x *exchange) stagePath(path string) string {
+	if x.stageName() == spec.Default {
+		return path
+	}
+	return "/" + x.stageName() + path
+}
+
 func (x *exchange) escapedVariable(name string) string {
 	span := x.variables[name]
 	return strings.Join(x.segments[span.From:span.To], "/")
@@ -106,9 +114,7 @@ func (x *exchange) sourceARN() string {
 
 // event describes a request for a function. As on AWS, its path has the stage's name and no API mapping key.
 func (x *exchange) event(r *http.Request, escapedPath, version string) httpevent.Request {
-	if x.stageName() != spec.Default {
-		escapedPath = "/" + x.stageName() + escapedPath
-	}
+	escapedPath = x.stagePath(escapedPath)
 	seen := *r
 	seen.URL = &url.URL{Path: unescape(escapedPath), RawPath: escapedPath, RawQuery: r.URL.RawQuery}
 	parameters := map[string]string{}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/apigateway/spec"
+	"github.com/mulgadc/spinifex/domains/apigateway/vpclink"
 	"github.com/mulgadc/spinifex/domains/logs/logsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/apigatewayv2"
@@ -47,7 +48,9 @@ type Options struct {
 	Invoke func(ctx context.Context, in Invocation) (InvocationResult, error)
 	// Transport carries the requests of HTTP integrations. It must guard their addresses.
 	Transport http.RoundTripper
-	Tokens    *oidc.Verifier
+	// Links carries the requests of private integrations. See vpclink.Transport.
+	Links  func(request *http.Request, target vpclink.Target, serverName string) (*http.Response, error)
+	Tokens *oidc.Verifier
 	// AccessLog queues a line, and must not block.
 	AccessLog func(to logsapi.Target, at time.Time, line string)
 	Metrics   *metrics.Reporter

@@ -68,7 +68,9 @@ func (d *Definition) PutIntegration(i *api.Integration) error {
 	if i.TlsConfig != nil && resource.Value(i.TlsConfig.ServerNameToVerify) == "" {
 		i.TlsConfig = nil
 	}
-	checks := []func(*api.Integration) error{checkIntegrationFeatures, checkIntegrationTarget, checkIntegrationOptions}
+	checks := []func(*api.Integration) error{
+		checkIntegrationFeatures, checkConnection, checkIntegrationTarget, checkIntegrationOptions,
+	}
 	for _, check := range checks {
 		if err := check(i); err != nil {
 			return err
@@ -80,8 +82,6 @@ func (d *Definition) PutIntegration(i *api.Integration) error {
 
 func checkIntegrationFeatures(i *api.Integration) error {
 	switch {
-	case *i.ConnectionType != api.ConnectionTypeInternet || i.ConnectionId != nil || i.TlsConfig != nil:
-		return Invalid("VPC links and TlsConfig are not supported by this cloud. Use the connection type INTERNET.")
 	case i.IntegrationSubtype != nil:
 		return Invalid("AWS service integrations (IntegrationSubtype) are not supported by this cloud. " +
 			"Use a Lambda function.")
@@ -96,11 +96,10 @@ func checkIntegrationTarget(i *api.Integration) error {
 	if err := checkExpression(uri, "stageVariables"); err != nil {
 		return err
 	}
-	sample := sampleURI(uri)
 	switch resource.Value(i.IntegrationType) {
 	case api.IntegrationTypeAwsProxy:
 		i.IntegrationMethod = new("POST") // the method of Invoke, whatever the client has sent
-		if FunctionARN(sample) == "" {
+		if FunctionARN(sampleURI(uri)) == "" {
 			return Invalid("Invalid function ARN or invalid uri. IntegrationUri must be the ARN of a Lambda function.")
 		}
 		if version := resource.Value(i.PayloadFormatVersion); version != PayloadV1 && version != PayloadV2 {
@@ -108,9 +107,12 @@ func checkIntegrationTarget(i *api.Integration) error {
 		}
 	case api.IntegrationTypeHttpProxy:
 		i.PayloadFormatVersion = cmp.Or(i.PayloadFormatVersion, new(PayloadV1))
-		u, err := url.Parse(ExpandPath(sample, func(string) string { return "%20" })) // not valid in a host
-		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil {
-			return Invalid("Invalid HTTP endpoint specified for URI. It must be an http or https URL.")
+		checkURI := checkPublicURI
+		if IsPrivate(i) {
+			checkURI = checkPrivateURI
+		}
+		if err := checkURI(uri); err != nil {
+			return err
 		}
 		if i.IntegrationMethod != nil && !methodPattern.MatchString(*i.IntegrationMethod) {
 			return Invalid("IntegrationMethod must be ANY or an HTTP method for HTTP_PROXY.")
@@ -124,6 +126,14 @@ func checkIntegrationTarget(i *api.Integration) error {
 	default:
 		return Invalid("Currently, an API with a protocol type of HTTP may only be associated with proxy " +
 			"integrations (AWS_PROXY, HTTP_PROXY).")
+	}
+	return nil
+}
+
+func checkPublicURI(uri string) error {
+	u, err := url.Parse(ExpandPath(sampleURI(uri), func(string) string { return "%20" })) // not valid in a host
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil {
+		return Invalid("Invalid HTTP endpoint specified for URI. It must be an http or https URL.")
 	}
 	return nil
 }

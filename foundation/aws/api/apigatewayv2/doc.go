@@ -51,6 +51,11 @@
 //   - GetTags
 //   - TagResource
 //   - UntagResource
+//   - CreateVpcLink
+//   - GetVpcLink
+//   - GetVpcLinks
+//   - UpdateVpcLink
+//   - DeleteVpcLink
 package apigatewayv2
 
 // Service is the service's name in a SigV4 credential scope.
@@ -113,6 +118,11 @@ const (
 	OpGetTags                 = "GetTags"
 	OpTagResource             = "TagResource"
 	OpUntagResource           = "UntagResource"
+	OpCreateVpcLink           = "CreateVpcLink"
+	OpGetVpcLink              = "GetVpcLink"
+	OpGetVpcLinks             = "GetVpcLinks"
+	OpUpdateVpcLink           = "UpdateVpcLink"
+	OpDeleteVpcLink           = "DeleteVpcLink"
 )
 
 // Operations returns the names of the operations that have types here.
@@ -167,5 +177,10 @@ func Operations() []string {
 		OpGetTags,
 		OpTagResource,
 		OpUntagResource,
+		OpCreateVpcLink,
+		OpGetVpcLink,
+		OpGetVpcLinks,
+		OpUpdateVpcLink,
+		OpDeleteVpcLink,
 	}
 }

@@ -219,3 +219,35 @@ func SecurityPolicyValues() []string {
 		SecurityPolicyTls12,
 	}
 }
+
+// Values of VpcLinkStatus.
+const (
+	VpcLinkStatusPending   = "PENDING"
+	VpcLinkStatusAvailable = "AVAILABLE"
+	VpcLinkStatusDeleting  = "DELETING"
+	VpcLinkStatusFailed    = "FAILED"
+	VpcLinkStatusInactive  = "INACTIVE"
+)
+
+// VpcLinkStatusValues returns the values of VpcLinkStatus.
+func VpcLinkStatusValues() []string {
+	return []string{
+		VpcLinkStatusPending,
+		VpcLinkStatusAvailable,
+		VpcLinkStatusDeleting,
+		VpcLinkStatusFailed,
+		VpcLinkStatusInactive,
+	}
+}
+
+// Values of VpcLinkVersion.
+const (
+	VpcLinkVersionV2 = "V2"
+)
+
+// VpcLinkVersionValues returns the values of VpcLinkVersion.
+func VpcLinkVersionValues() []string {
+	return []string{
+		VpcLinkVersionV2,
+	}
+}

@@ -345,6 +345,31 @@ type CreateStageResponse struct {
 	Tags                        map[string]string        `json:"Tags,omitzero"`
 }
 
+// CreateVpcLinkRequest belongs to CreateVpcLink.
+type CreateVpcLinkRequest struct {
+	// required
+	Name             *string  `json:"Name,omitzero"`
+	SecurityGroupIds []string `json:"SecurityGroupIds,omitzero"`
+	// required
+	SubnetIds []string          `json:"SubnetIds,omitzero"`
+	Tags      map[string]string `json:"Tags,omitzero"`
+}
+
+// CreateVpcLinkResponse belongs to CreateVpcLink.
+type CreateVpcLinkResponse struct {
+	CreatedDate      *time.Time        `json:"CreatedDate,omitzero"`
+	Name             *string           `json:"Name,omitzero"`
+	SecurityGroupIds []string          `json:"SecurityGroupIds,omitzero"`
+	SubnetIds        []string          `json:"SubnetIds,omitzero"`
+	Tags             map[string]string `json:"Tags,omitzero"`
+	VpcLinkId        *string           `json:"VpcLinkId,omitzero"`
+	// one of the values of VpcLinkStatus
+	VpcLinkStatus        *string `json:"VpcLinkStatus,omitzero"`
+	VpcLinkStatusMessage *string `json:"VpcLinkStatusMessage,omitzero"`
+	// one of the values of VpcLinkVersion
+	VpcLinkVersion *string `json:"VpcLinkVersion,omitzero"`
+}
+
 // DeleteAccessLogSettingsRequest belongs to DeleteAccessLogSettings.
 type DeleteAccessLogSettingsRequest struct {
 	// required; uri apiId
@@ -427,6 +452,16 @@ type DeleteStageRequest struct {
 	ApiId *string `json:"ApiId,omitzero"`
 	// required; uri stageName
 	StageName *string `json:"StageName,omitzero"`
+}
+
+// DeleteVpcLinkRequest belongs to DeleteVpcLink.
+type DeleteVpcLinkRequest struct {
+	// required; uri vpcLinkId
+	VpcLinkId *string `json:"VpcLinkId,omitzero"`
+}
+
+// DeleteVpcLinkResponse belongs to DeleteVpcLink.
+type DeleteVpcLinkResponse struct {
 }
 
 // Deployment is part of GetDeploymentsResponse.
@@ -801,6 +836,41 @@ type GetTagsRequest struct {
 // GetTagsResponse belongs to GetTags.
 type GetTagsResponse struct {
 	Tags map[string]string `json:"Tags,omitzero"`
+}
+
+// GetVpcLinkRequest belongs to GetVpcLink.
+type GetVpcLinkRequest struct {
+	// required; uri vpcLinkId
+	VpcLinkId *string `json:"VpcLinkId,omitzero"`
+}
+
+// GetVpcLinkResponse belongs to GetVpcLink.
+type GetVpcLinkResponse struct {
+	CreatedDate      *time.Time        `json:"CreatedDate,omitzero"`
+	Name             *string           `json:"Name,omitzero"`
+	SecurityGroupIds []string          `json:"SecurityGroupIds,omitzero"`
+	SubnetIds        []string          `json:"SubnetIds,omitzero"`
+	Tags             map[string]string `json:"Tags,omitzero"`
+	VpcLinkId        *string           `json:"VpcLinkId,omitzero"`
+	// one of the values of VpcLinkStatus
+	VpcLinkStatus        *string `json:"VpcLinkStatus,omitzero"`
+	VpcLinkStatusMessage *string `json:"VpcLinkStatusMessage,omitzero"`
+	// one of the values of VpcLinkVersion
+	VpcLinkVersion *string `json:"VpcLinkVersion,omitzero"`
+}
+
+// GetVpcLinksRequest belongs to GetVpcLinks.
+type GetVpcLinksRequest struct {
+	// querystring maxResults
+	MaxResults *string `json:"MaxResults,omitzero"`
+	// querystring nextToken
+	NextToken *string `json:"NextToken,omitzero"`
+}
+
+// GetVpcLinksResponse belongs to GetVpcLinks.
+type GetVpcLinksResponse struct {
+	Items     []VpcLink `json:"Items,omitzero"`
+	NextToken *string   `json:"NextToken,omitzero"`
 }
 
 // ImportApiRequest belongs to ImportApi.
@@ -1279,4 +1349,45 @@ type UpdateStageResponse struct {
 	StageName                   *string                  `json:"StageName,omitzero"`
 	StageVariables              map[string]string        `json:"StageVariables,omitzero"`
 	Tags                        map[string]string        `json:"Tags,omitzero"`
+}
+
+// UpdateVpcLinkRequest belongs to UpdateVpcLink.
+type UpdateVpcLinkRequest struct {
+	Name *string `json:"Name,omitzero"`
+	// required; uri vpcLinkId
+	VpcLinkId *string `json:"VpcLinkId,omitzero"`
+}
+
+// UpdateVpcLinkResponse belongs to UpdateVpcLink.
+type UpdateVpcLinkResponse struct {
+	CreatedDate      *time.Time        `json:"CreatedDate,omitzero"`
+	Name             *string           `json:"Name,omitzero"`
+	SecurityGroupIds []string          `json:"SecurityGroupIds,omitzero"`
+	SubnetIds        []string          `json:"SubnetIds,omitzero"`
+	Tags             map[string]string `json:"Tags,omitzero"`
+	VpcLinkId        *string           `json:"VpcLinkId,omitzero"`
+	// one of the values of VpcLinkStatus
+	VpcLinkStatus        *string `json:"VpcLinkStatus,omitzero"`
+	VpcLinkStatusMessage *string `json:"VpcLinkStatusMessage,omitzero"`
+	// one of the values of VpcLinkVersion
+	VpcLinkVersion *string `json:"VpcLinkVersion,omitzero"`
+}
+
+// VpcLink is part of GetVpcLinksResponse.
+type VpcLink struct {
+	CreatedDate *time.Time `json:"CreatedDate,omitzero"`
+	// required
+	Name *string `json:"Name,omitzero"`
+	// required
+	SecurityGroupIds []string `json:"SecurityGroupIds,omitzero"`
+	// required
+	SubnetIds []string          `json:"SubnetIds,omitzero"`
+	Tags      map[string]string `json:"Tags,omitzero"`
+	// required
+	VpcLinkId *string `json:"VpcLinkId,omitzero"`
+	// one of the values of VpcLinkStatus
+	VpcLinkStatus        *string `json:"VpcLinkStatus,omitzero"`
+	VpcLinkStatusMessage *string `json:"VpcLinkStatusMessage,omitzero"`
+	// one of the values of VpcLinkVersion
+	VpcLinkVersion *string `json:"VpcLinkVersion,omitzero"`
 }

@@ -92,7 +92,9 @@ func (s *Service) checkDomainName(name string) error {
 	if len(name) > 253 || !domainNamePattern.MatchString(name) {
 		return spec.Invalid("DomainName must be a fully qualified domain name in lower case, which may begin with *.")
 	}
-	for _, reserved := range []string{s.host.BaseDomain, "amazonaws.com", "localhost"} {
+	own := []string{s.host.BaseDomain, "amazonaws.com", "localhost"}
+	for _, reserved := range slices.Concat(own, apinames.AmazonDomains(), s.host.Config.AWSGW.Names) {
+		reserved = strings.ToLower(strings.TrimPrefix(reserved, "*."))
 		if apinames.Within(strings.TrimPrefix(name, "*."), reserved) {
 			return spec.Invalid("A custom domain name cannot be in %s.", reserved)
 		}

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/mulgadc/spinifex/domains/apigateway/proxy"
+	"github.com/mulgadc/spinifex/domains/sts/stsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/api/lambda"
 )
@@ -24,6 +25,10 @@ func (s *Service) invoke(ctx context.Context, in proxy.Invocation) (proxy.Invoca
 	out, err := aws.Invoke[lambda.InvocationResponse](ctx, client, lambda.Service, lambda.OpInvoke, request)
 	if err == nil {
 		return proxy.InvocationResult{Status: http.StatusOK, Failed: out.FunctionError != nil, Payload: out.Payload}, nil
+	}
+	if errors.Is(err, stsapi.ErrNotTrusted) {
+		message := "API Gateway cannot assume the role " + in.Role + ". Check its trust policy."
+		return proxy.InvocationResult{Status: http.StatusForbidden, Message: message}, nil
 	}
 	refusal, ok := errors.AsType[*aws.Error](err)
 	if !ok {

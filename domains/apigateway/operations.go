@@ -117,12 +117,16 @@ func authorizedByPath(op aws.Operation, method, template string) aws.Operation {
 		}
 		refs := []aws.Ref{{Type: pathType, Name: path, Action: signingName + ":" + method}}
 		if createsTags(in) {
-			tags := tagsPath(arnOf(call.Region, path+"/*"))
+			if _, existing := in.(*api.ReimportApiRequest); !existing {
+				path += "/*"
+			}
+			tags := tagsPath(arnOf(call.Region, path))
 			refs = append(refs, aws.Ref{Type: pathType, Name: tags, Action: signingName + ":POST"})
 		}
 		return refs
 	}
 	if op.Mutating {
+		op.Conditions = importedTagKeys
 		op.Passes = passedRoles
 		op.Needs = logDeliveryPermission
 	}
@@ -140,7 +144,27 @@ func createsTags(in any) bool {
 	case *api.CreateDomainNameRequest:
 		return len(in.Tags) > 0
 	}
-	return false
+	return len(importedTags(in)) > 0
+}
+
+// importedTags returns the tags in an input's OpenAPI document. The handler rejects a document that cannot be parsed.
+func importedTags(in any) map[string]string {
+	if body := resource.Member(in, "Body"); body != "" {
+		if document, err := imports.Parse(body, resource.Member(in, "Basepath")); err == nil {
+			return document.Tags
+		}
+	}
+	return nil
+}
+
+func importedTagKeys(_ *aws.Call, in any) map[string][]string {
+	keys := map[string][]string{}
+	for name, value := range importedTags(in) {
+		key := "aws:RequestTag/" + strings.ToLower(name)
+		keys[key] = append(keys[key], value)
+		keys["aws:TagKeys"] = append(keys["aws:TagKeys"], name)
+	}
+	return keys
 }
 
 func passedRoles(_ *aws.Call, in any) []aws.PassedRole {

@@ -18,6 +18,8 @@ const (
 	daemonSlots = 64
 	// oversizedSlots bounds the requests whose bodies may exceed BodyLimit (Options.BodyLimits).
 	oversizedSlots = 16
+	// uploadSlots bounds such requests for sites, which anybody can send and which last as long as their functions.
+	uploadSlots = 48
 	// maxQueueWait is short enough for a call to end within the 60 s that the SDKs wait for a response.
 	maxQueueWait = 15 * time.Second
 )
@@ -33,7 +35,8 @@ type pools struct {
 	// daemon and gateway have the calls, by where their handlers run. Only these two let requests wait.
 	daemon, gateway pool
 	// bodies and oversized have the requests with large bodies in memory, from before these arrive.
-	bodies, oversized pool
+	// uploads takes the place of oversized for sites.
+	bodies, oversized, uploads pool
 	// transfers has uploads, downloads and streams, which last as long as their clients like.
 	transfers pool
 	// polls has the calls of operations with LongPoll, once they are authorized.
@@ -52,6 +55,7 @@ func newPools(maxRequests int) pools {
 		gateway:   newPool("gateway", half, 3, maxRequests-half),
 		bodies:    newPool("bodies", half, 3, 0),
 		oversized: newPool("oversized", oversizedSlots, 3, 0),
+		uploads:   newPool("uploads", uploadSlots, 3, 0),
 		transfers: newPool("transfers", transferSlots(maxRequests), 1, 0),
 		// With the transfers, the polls must not be able to occupy all Connections.
 		polls: newPool("polls", transferSlots(maxRequests)*3/4, 7, 0),
@@ -59,7 +63,7 @@ func newPools(maxRequests int) pools {
 }
 
 func (p *pools) all() []pool {
-	return []pool{p.daemon, p.gateway, p.bodies, p.oversized, p.transfers, p.polls}
+	return []pool{p.daemon, p.gateway, p.bodies, p.oversized, p.uploads, p.transfers, p.polls}
 }
 
 func transferSlots(maxRequests int) int { return 2 * max(maxRequests, defaultMaxRequests) }

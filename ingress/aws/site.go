@@ -214,7 +214,7 @@ func (g siteGate) ReadBody(limit int64) ([]byte, error) {
 	if size < 0 || size > smallBody {
 		bodies := &p.pools.bodies
 		if limit > p.opts.BodyLimit && (size < 0 || size > p.opts.BodyLimit) {
-			bodies = &p.pools.oversized
+			bodies = &p.pools.uploads
 		}
 		if err := p.reserve(x, bodies, origin(x.client()).String()+" "+hostName(x.r.Host)); err != nil {
 			if !expectsContinue(x.r) {

@@ -1,6 +1,7 @@
 package imports
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -89,4 +90,23 @@ func TestKeepAuthorizerIDs_UpdatesRoutes(t *testing.T) {
 	assert.Equal(t, first.Definition.Authorizers, second.Definition.Authorizers)
 	const key = "POST /pets"
 	assert.Equal(t, first.Definition.RouteByKey(key).AuthorizerId, second.Definition.RouteByKey(key).AuthorizerId)
+}
+
+func TestParse_ExpensiveDocuments(t *testing.T) {
+	keys := func(count int) string {
+		var text strings.Builder
+		for i := range count {
+			fmt.Fprintf(&text, "k%d: 1, ", i)
+		}
+		return "{" + text.String() + "}"
+	}
+	for body, want := range map[string]string{
+		strings.Repeat("a: 1\n", 1000): "is repeated",
+		keys(5000):                     "too many keys",
+		"a: &a " + keys(1000) + "\nb: [" + strings.Repeat("*a, ", 50) + "]": "too many keys",
+		"a: &a [*a]": "Invalid OpenAPI input",
+	} {
+		_, err := Parse(body, "")
+		assert.ErrorContains(t, err, want)
+	}
 }

@@ -55,7 +55,10 @@ func (p *Proxy) callHTTP(ctx context.Context, x *exchange, r *http.Request, path
 	if response.StatusCode < http.StatusOK || response.StatusCode > 599 {
 		return nil, x.integrationFailed(http.StatusBadGateway, "The integration responded with an invalid status.")
 	}
-	body, err := io.ReadAll(io.LimitReader(response.Body, maxBodyBytes+1))
+	body, err := io.ReadAll(&chargedReader{body: io.LimitReader(response.Body, maxBodyBytes+1), budget: &p.buffers, x: x})
+	if errors.Is(err, errBudgetSpent) {
+		return nil, x.integrationFailed(http.StatusServiceUnavailable, "Too many large responses are in progress.")
+	}
 	if err != nil {
 		return nil, x.integrationFailed(http.StatusBadGateway, "The integration's response is incomplete.")
 	}

@@ -38,6 +38,8 @@ type exchange struct {
 	integrationStatus  int
 	integrationError   string
 	integrationLatency time.Duration
+	// buffered is what the response has taken from Proxy.buffers.
+	buffered int
 
 	response *httpevent.Response
 	failure  *failure
@@ -112,9 +114,14 @@ func (x *exchange) sourceARN() string {
 	return x.arn(x.stageName() + "/" + spec.Default)
 }
 
-// event describes a request for a function. As on AWS, its path has the stage's name and no API mapping key.
+// event describes a request for a function. As on AWS, its path has the stage's name and no API mapping key, except
+// in format 1.0 on a custom domain.
 func (x *exchange) event(r *http.Request, escapedPath, version string) httpevent.Request {
-	escapedPath = x.stagePath(escapedPath)
+	if version != spec.PayloadV1 || x.visit.ID != "" {
+		escapedPath = x.stagePath(escapedPath)
+	} else if key := x.target.BasePath; key != "" {
+		escapedPath = "/" + key + escapedPath
+	}
 	seen := *r
 	seen.URL = &url.URL{Path: unescape(escapedPath), RawPath: escapedPath, RawQuery: r.URL.RawQuery}
 	parameters := map[string]string{}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	api "github.com/mulgadc/spinifex/foundation/aws/api/apigatewayv2"
 	"github.com/mulgadc/spinifex/foundation/aws/hosted"
 	"github.com/mulgadc/spinifex/foundation/aws/httpevent"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/metrics"
 	"github.com/mulgadc/spinifex/foundation/metrics/periodic"
 	"github.com/mulgadc/spinifex/foundation/oidc"
@@ -60,6 +62,7 @@ type Options struct {
 type Proxy struct {
 	opts      Options
 	limiter   limiter
+	buffers   budget
 	decisions decisionCache
 	tally     periodic.Tally
 }
@@ -88,6 +91,11 @@ func (p *Proxy) Serve(w http.ResponseWriter, r *http.Request, visit hosted.Visit
 	visit.Gate.Name("Invoke")
 	w.Header().Set("Apigw-Requestid", visit.RequestID)
 	x := &exchange{request: r, visit: visit, region: p.opts.Region, start: time.Now(), header: w.Header()}
+	defer func() {
+		if x.buffered > 0 {
+			p.buffers.release(x.target.Account, x.buffered)
+		}
+	}()
 	response, err := p.handle(r.Context(), x)
 	if err != nil {
 		response = x.errorResponse(err)
@@ -148,14 +156,38 @@ func (p *Proxy) selectRoute(x *exchange) (err error) {
 	}
 	x.segments = escaped
 	x.route, x.variables = x.target.Definition.Match(x.request.Method, unescapeAll(escaped))
+	if x.route != nil && x.evadesAuthorizer() {
+		return badRequest()
+	}
 	if x.route != nil && x.route.Target != nil {
 		x.integration, err = x.target.Definition.Integration(strings.TrimPrefix(*x.route.Target, spec.TargetPrefix))
 	}
 	return err
 }
 
+// evadesAuthorizer reports whether the path belongs to a differently protected route once its escaped slashes are decoded
+// and its empty segments removed, as many backends do.
+func (x *exchange) evadesAuthorizer() bool {
+	plain := strings.FieldsFunc(unescape(x.escapedPath()), isSeparator)
+	if len(plain) == 0 {
+		plain = []string{""}
+	}
+	if slices.Equal(plain, unescapeAll(x.segments)) {
+		return false
+	}
+	other, _ := x.target.Definition.Match(x.request.Method, plain)
+	if other == nil || resource.Value(other.AuthorizationType) == api.AuthorizationTypeNONE {
+		return false
+	}
+	return resource.Value(other.AuthorizationType) != resource.Value(x.route.AuthorizationType) ||
+		resource.Value(other.AuthorizerId) != resource.Value(x.route.AuthorizerId) ||
+		!slices.Equal(other.AuthorizationScopes, x.route.AuthorizationScopes)
+}
+
+func isSeparator(r rune) bool { return r == '/' || r == '\\' }
+
 func hasDotSegment(path string) bool {
-	for segment := range strings.FieldsFuncSeq(path, func(r rune) bool { return r == '/' || r == '\\' }) {
+	for segment := range strings.FieldsFuncSeq(path, isSeparator) {
 		if name, _, _ := strings.Cut(segment, ";"); name == "." || name == ".." {
 			return true
 		}

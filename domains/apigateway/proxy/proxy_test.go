@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/domains/apigateway/spec"
+	"github.com/mulgadc/spinifex/domains/apigateway/vpclink"
 	"github.com/mulgadc/spinifex/domains/logs/logsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/apigatewayv2"
@@ -180,4 +181,33 @@ func TestDecisionCache_Bounded(t *testing.T) {
 		c.put(cacheKey{byte(i), byte(i >> 8)}, &decision{size: maxDecisionBytes}, time.Now().Add(time.Hour))
 	}
 	assert.Len(t, c.entries, maxCacheBytes/(maxDecisionBytes+entryOverhead))
+}
+
+func TestServe_OtherSpellingOfProtectedPath(t *testing.T) {
+	r := newRig(t, lambdaAuthorizer(true))
+	d := r.target.Definition
+	d.Routes[0].RouteKey = new("GET /admin/{name}")
+	require.NoError(t, d.PutRoute(&api.Route{RouteKey: new(spec.Default), Target: d.Routes[0].Target}))
+	for path, status := range map[string]int{
+		"/admin/a": 401, "/admin%2Fa": 400, "//admin/a": 400, "/admin/a/": 400, "/open%2Fa": 200, "/open/": 200,
+	} {
+		assert.Equal(t, status, r.get(path, ""), path)
+	}
+}
+
+func TestServe_BoundsBufferedResponses(t *testing.T) {
+	r := newRig(t, nil)
+	integration := &r.target.Definition.Integrations[0]
+	integration.IntegrationType = new(api.IntegrationTypeHttpProxy)
+	integration.ConnectionType = new(api.ConnectionTypeVpcLink)
+	integration.ConnectionId = new("link")
+	size := 2 * freeBytes
+	r.opts.Links = func(*http.Request, vpclink.Target, string) (*http.Response, error) {
+		return &http.Response{StatusCode: 200, Body: io.NopCloser(strings.NewReader(strings.Repeat("x", size)))}, nil
+	}
+	assert.Equal(t, 200, r.get("/a", ""))
+	require.True(t, r.buffers.take(r.target.Account, maxAccountBufferedBytes), "the response has released its bytes")
+	assert.Equal(t, 503, r.get("/a", ""))
+	size = freeBytes
+	assert.Equal(t, 200, r.get("/a", ""))
 }

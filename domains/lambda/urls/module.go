@@ -1,4 +1,3 @@
-// Package urls serves function URLs. It runs in the gateway and stores nothing: package lambda has the configurations.
 package urls
 
 import (

@@ -104,9 +104,19 @@ func testRejections(t *testing.T, n *cloud.Node) {
 	socket := &sdk.CreateApiInput{Name: new("chat"), ProtocolType: new("WEBSOCKET")}
 	assert.ErrorContains(t, errOf(f.CreateApi(socket)), "WebSocket APIs are not supported")
 	assert.ErrorContains(t, errOf(apigateway.New(n.Session()).GetRestApis(nil)), "REST APIs are not supported")
-	assert.ErrorContains(t, errOf(f.unchecked.GetVpcLinks(nil)), "GetVpcLinks of ApiGatewayV2 is not supported")
+	assert.ErrorContains(t, errOf(f.unchecked.GetModels(&sdk.GetModelsInput{ApiId: f.id})), "GetModels of ApiGatewayV2 is not supported")
 	private := f.integration("/").SetConnectionType("VPC_LINK")
-	assert.ErrorContains(t, errOf(f.CreateIntegration(private)), "VPC links")
+	assert.ErrorContains(t, errOf(f.CreateIntegration(private)), "ConnectionId must be")
+	listener := "arn:aws:elasticloadbalancing:us-east-1:%s:listener/app/a/1/2"
+	assert.ErrorContains(t, errOf(f.CreateIntegration(private.SetConnectionId("none"))), "valid ELB listener ARN")
+	private.SetIntegrationUri(fmt.Sprintf(listener, "999999999999"))
+	assert.ErrorContains(t, errOf(f.CreateIntegration(private)), "must belong to the API's account")
+	private.SetIntegrationUri(fmt.Sprintf(listener, n.Account))
+	assert.ErrorContains(t, errOf(f.CreateIntegration(private)), "VPC link none does not exist")
+	link := &sdk.CreateVpcLinkInput{Name: new("a"), SubnetIds: []*string{new("subnet-1")}}
+	assert.ErrorContains(t, errOf(f.CreateVpcLink(link)), "subnet-1 does not exist")
+	assert.ErrorContains(t, errOf(f.CreateDomainName(&sdk.CreateDomainNameInput{DomainName: new("a.api.aws")})),
+		"cannot be in")
 	logs := &sdk.AccessLogSettings{
 		DestinationArn: new("arn:aws:logs:us-east-1:" + n.Account + ":log-group:missing"),
 		Format:         new("$context.requestId"),
@@ -141,6 +151,8 @@ func testAccess(t *testing.T, n *cloud.Node) {
 	assert.ErrorContains(t, errOf(user.DeleteApi(&sdk.DeleteApiInput{ApiId: f.id})), "apigateway:DELETE")
 	tagged := &sdk.CreateApiInput{Name: new("a"), ProtocolType: new("HTTP"), Tags: map[string]*string{"a": new("1")}}
 	assert.ErrorContains(t, errOf(user.CreateApi(tagged)), "/tags/")
+	withTags := `{"openapi":"3.0.1","info":{"title":"a"},"tags":[{"name":"a","x-amazon-apigateway-tag-value":"1"}]}`
+	assert.ErrorContains(t, errOf(user.ImportApi(&sdk.ImportApiInput{Body: &withTags})), "/tags/")
 
 	role := "arn:aws:iam::" + n.Account + ":role/admin"
 	function := "arn:aws:lambda:us-east-1:" + n.Account + ":function:f"

@@ -78,7 +78,12 @@ func (p *Pipeline) authorizeRefs(
 			*ref.Pin = new(facts.ARN)
 		}
 		x.resolved = append(x.resolved, facts.ARN)
-		a := withFacts(common, facts, ref.Conditions)
+		stated := map[string][]string{}
+		if common.ResourceKeys != nil {
+			maps.Copy(stated, common.ResourceKeys(facts.ARN))
+		}
+		maps.Copy(stated, ref.Conditions)
+		a := withFacts(common, facts, stated)
 		a.Action = action
 		a.Resources = []string{facts.ARN}
 		if err := p.opts.Authorize(ctx, a); err != nil {

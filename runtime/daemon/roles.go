@@ -10,6 +10,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/admission/quota"
 	"github.com/mulgadc/spinifex/domains/all"
+	"github.com/mulgadc/spinifex/domains/apigateway/vpclink"
 	"github.com/mulgadc/spinifex/domains/dns"
 	"github.com/mulgadc/spinifex/domains/dns/dnsapi"
 	"github.com/mulgadc/spinifex/domains/domainapi"
@@ -88,6 +89,11 @@ func (w *wiring) wireAgent(context.Context) (domainapi.Domains, error) {
 		OfferFunctions: sandboxes.Offer,
 	})
 	p.domains.agent = a
+	plug := vpcd.RemotePlug(p.cfg.Node.DataDir)
+	if p.network != nil {
+		plug = p.network.Service().Plug
+	}
+	domain.Loops = append(domain.Loops, vpclink.AgentLoops(w.host, plug)...)
 	return domainapi.Domains{domain}, err
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/acm"
 	"github.com/mulgadc/spinifex/domains/admission/quota"
 	"github.com/mulgadc/spinifex/domains/all"
+	"github.com/mulgadc/spinifex/domains/apigateway"
 	"github.com/mulgadc/spinifex/domains/appscaling"
 	"github.com/mulgadc/spinifex/domains/autoscaling"
 	"github.com/mulgadc/spinifex/domains/autoscaling/policies"
@@ -380,6 +381,13 @@ func (w *wiring) wireNames() error {
 	}
 	discovery := cloudmap.Wire(host, w.locks.cloudMap, w.containers, hostedZones)
 	w.registries.Registries = discovery
+	w.httpAPIs.UseNetworks(apigateway.Networks{
+		EC2:        w.ec2,
+		Listeners:  w.balancers,
+		Instances:  discovery.FindInstances,
+		Nodes:      w.machines.Nodes,
+		Registered: p.nodeRegistered,
+	})
 	w.add(discovery.Domain())
 	w.add(platform.Domain(), hostedZones.Domain(), route53.ServeProbes(host, local))
 	return nil

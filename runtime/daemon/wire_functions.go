@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"github.com/mulgadc/spinifex/domains/acm"
 	"github.com/mulgadc/spinifex/domains/apigateway"
 	"github.com/mulgadc/spinifex/domains/lambda"
 	"github.com/mulgadc/spinifex/domains/lambda/async"
@@ -29,6 +30,7 @@ func (w *wiring) wireSharedFunctions() {
 	w.invocations = invoke.New(host, w.locks.lambdaConcurrency, w.functions, w.asyncEvents.Queue())
 	w.functionURLs = urls.New(host, w.functions, w.invocations.Invoker())
 	w.httpAPIs = apigateway.New(host)
+	w.httpAPIs.UseAuthority(acm.Authority)
 }
 
 func (w *wiring) hostedFunctions() []hosted.Service {

@@ -42,6 +42,17 @@ func logins(u *user) {
 	u.Do("ModifyDBInstance DBInstanceIdentifier=shop RotateMasterUserPassword=true ApplyImmediately=true")
 	u.Await("shop", "available")
 	old.Refused("password authentication failed", "SELECT 1")
+	old = managed()
+	old.SQL("SELECT 1")
+
+	secrets := secretsmanager.New(u.Node.Session())
+	version := u.Call(secrets, "RotateSecret SecretId=%s", secret).Get("VersionId")
+	machinelab.Await(t, func() (bool, string) {
+		current := u.Call(secrets, "GetSecretValue SecretId=%s", secret).Get("VersionId")
+		return current == version, "the current version is " + current
+	})
+	u.Await("shop", "available")
+	old.Refused("password authentication failed", "SELECT 1")
 	managed().SQL("SELECT 1")
 
 	token := u.Node.AWS("rds", "generate-db-auth-token", "--hostname", db.Host, "--port", db.Port, "--username", "writer")

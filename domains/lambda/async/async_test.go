@@ -105,6 +105,24 @@ func TestEvent_WaitsForReservedConcurrency(t *testing.T) {
 	})
 }
 
+func TestEvent_WaitingEventsObeyANewReservation(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.reserved = new(1)
+		r.respond = func(string, int) (*lambdaapi.Result, error) {
+			<-time.After(2 * time.Second)
+			return &lambdaapi.Result{}, nil
+		}
+		for i := range 3 {
+			r.sendEvent("f", fmt.Sprint(i))
+		}
+		r.advance(time.Second)
+		r.set(func() { r.reserved = new(0) })
+		r.advance(time.Minute)
+		assert.Len(t, r.invocations(), 1)
+		assert.Len(t, r.messages("dead"), 2)
+	})
+}
+
 func TestEvent_SlowFunctionLeavesHandlers(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
 		r.respond = func(function string, _ int) (*lambdaapi.Result, error) {

@@ -32,27 +32,28 @@ type lane struct {
 // instead of being throttled, so that a short backlog drains without pauses.
 func (g *gate) enter(
 	ctx context.Context, f invoked, share int, reserved *int, expires time.Time,
-) (leave func(), err error) {
+) (leave func(), waited bool, err error) {
 	f.Qualifier = ""
 	l := g.hold(f, share)
 	if l == nil {
-		return nil, errBusy
+		return nil, false, errBusy
 	}
 	patience := time.NewTimer(min(maxGateWait, time.Until(expires)))
 	defer patience.Stop()
 	for {
 		freed := g.start(l, reserved)
 		if freed == nil {
-			return func() { g.release(f, l, true) }, nil
+			return func() { g.release(f, l, true) }, waited, nil
 		}
 		select {
 		case <-freed:
+			waited = true
 			continue
 		case <-patience.C:
 		case <-ctx.Done():
 		}
 		g.release(f, l, false)
-		return nil, errBusy
+		return nil, true, errBusy
 	}
 }
 

@@ -92,6 +92,9 @@ func (r *rig) Open(context.Context, lambdaapi.VersionRef) (*lambdaapi.Version, m
 }
 
 func (r *rig) Invoke(_ context.Context, request lambdaapi.Request) (*lambdaapi.Result, error) {
+	if reserved := request.Target.Reserved; reserved != nil && *reserved == 0 {
+		return nil, aws.Errorf(api.CodeTooManyRequestsException, "Rate Exceeded.")
+	}
 	r.mu.Lock()
 	r.calls = append(r.calls, fmt.Sprint(request.RequestID, "@", time.Since(r.start)))
 	call := len(r.calls)

@@ -43,6 +43,8 @@ func (s *Service) handleEvent(ctx context.Context, d sqsapi.Delivery) time.Durat
 		return sqsapi.Done
 	case ctx.Err() != nil: // the daemon is stopping, which says nothing about the function
 		return firstBackoff
+	case hasCode(err, api.CodeResourceNotFoundException): // the next attempt drops the event
+		return firstBackoff
 	case !errors.Is(err, errBusy) && !hasCode(err, api.CodeTooManyRequestsException):
 		s.faults.note(e.invoked, faultWaiting, err.Error())
 	}
@@ -60,11 +62,17 @@ func (s *Service) run(ctx context.Context, e event, target *lambdaapi.Target, sh
 	if target.Reserved != nil && *target.Reserved == 0 {
 		return s.finish(ctx, e, target, conditionNoConcurrency, nil)
 	}
-	leave, err := s.gate.enter(ctx, e.invoked, share, target.Reserved, expires)
+	leave, waited, err := s.gate.enter(ctx, e.invoked, share, target.Reserved, expires)
 	if err != nil {
 		return err
 	}
 	defer leave()
+	if waited {
+		// The reservation may have been lowered meanwhile, or the alias moved.
+		if target, err = s.catalog.Resolve(ctx, e.Account, e.Function, e.Qualifier); err != nil {
+			return err
+		}
+	}
 
 	s.report(e.invoked, metricAge, periodic.Milliseconds, float64(time.Since(e.Received).Milliseconds()))
 	request := lambdaapi.Request{Target: target, RequestID: e.RequestID, TraceID: e.TraceID, Payload: e.payload}

@@ -52,93 +52,97 @@ func occupy(r *rig, g *gate, target *lambdaapi.Target, origins ...string) (finis
 }
 
 func TestReserved_UsableThroughOneNode(t *testing.T) {
-	t.Parallel()
-	g := newGate()
-	r := startRig(t, 3, g.handle)
-	three := newTarget(new(3))
-	occupy(r, g, three, "n1", "n2", "n3")()
-	before, err := r.bucket.Get(t.Context(), sharesPrefix+testAccount+".f")
-	require.NoError(t, err)
+	testkit.Bubble(t, func(t *testing.T) {
+		g := newGate()
+		r := startRig(t, 3, g.handle)
+		three := newTarget(new(3))
+		occupy(r, g, three, "n1", "n2", "n3")()
+		before, err := r.bucket.Get(t.Context(), sharesPrefix+testAccount+".f")
+		require.NoError(t, err)
 
-	finish := occupy(r, g, three, "n1", "n1", "n1")
-	_, err = r.invokeFrom("n1", three)
-	requireThrottle(t, err, reservedReason)
-	finish()
-	after, err := r.bucket.Get(t.Context(), before.Key)
-	require.NoError(t, err)
-	assert.Equal(t, before.Rev, after.Rev, "warm calls and throttled calls store nothing")
-
-	// A lower reservation applies to the next call, although every node has a free slot.
-	one := newTarget(new(1))
-	finish = occupy(r, g, one, "n1")
-	for _, origin := range []string{"n1", "n2", "n3"} {
-		_, err = r.invokeFrom(origin, one)
+		finish := occupy(r, g, three, "n1", "n1", "n1")
+		_, err = r.invokeFrom("n1", three)
 		requireThrottle(t, err, reservedReason)
-	}
-	finish()
-	_, err = r.invokeFrom("n1", newTarget(new(0)))
-	requireThrottle(t, err, reservedReason)
+		finish()
+		after, err := r.bucket.Get(t.Context(), before.Key)
+		require.NoError(t, err)
+		assert.Equal(t, before.Rev, after.Rev, "warm calls and throttled calls store nothing")
+
+		// A lower reservation applies to the next call, although every node has a free slot.
+		one := newTarget(new(1))
+		finish = occupy(r, g, one, "n1")
+		for _, origin := range []string{"n1", "n2", "n3"} {
+			_, err = r.invokeFrom(origin, one)
+			requireThrottle(t, err, reservedReason)
+		}
+		finish()
+		_, err = r.invokeFrom("n1", newTarget(new(0)))
+		requireThrottle(t, err, reservedReason)
+	})
 }
 
 func TestReserved_CountsEarlierInvocations(t *testing.T) {
-	t.Parallel()
-	g := newGate()
-	r := startRig(t, 1, g.handle)
-	finish := occupy(r, g, newTarget(nil), "n1", "n1")
-	_, err := r.invokeFrom("n1", newTarget(new(2)))
-	requireThrottle(t, err, reservedReason)
-	finish()
-	occupy(r, g, newTarget(new(2)), "n1", "n1")()
+	testkit.Bubble(t, func(t *testing.T) {
+		g := newGate()
+		r := startRig(t, 1, g.handle)
+		finish := occupy(r, g, newTarget(nil), "n1", "n1")
+		_, err := r.invokeFrom("n1", newTarget(new(2)))
+		requireThrottle(t, err, reservedReason)
+		finish()
+		occupy(r, g, newTarget(new(2)), "n1", "n1")()
+	})
 }
 
 func TestReserved_NeverExceededUnderLoad(t *testing.T) {
-	t.Parallel()
-	const reserved = 4
-	var running, calls atomic.Int64
-	r := startRig(t, 3, func(context.Context, string, *lambdaapi.Invocation) (*lambdaapi.Result, error) {
-		assert.LessOrEqual(t, running.Add(1), int64(reserved))
-		defer running.Add(-1)
-		for range 20 {
-			runtime.Gosched()
-		}
-		if calls.Add(1)%5 == 0 {
-			return nil, lambdaapi.ErrNoCapacity // so that shares keep moving
-		}
-		return &lambdaapi.Result{}, nil
-	})
-	var callers sync.WaitGroup
-	for i := range 12 {
-		callers.Go(func() {
-			for range 25 {
-				_, _ = r.invokeFrom(fmt.Sprintf("n%d", i%3+1), newTarget(new(reserved)))
+	testkit.Bubble(t, func(t *testing.T) {
+		const reserved = 4
+		var running, calls atomic.Int64
+		r := startRig(t, 3, func(context.Context, string, *lambdaapi.Invocation) (*lambdaapi.Result, error) {
+			assert.LessOrEqual(t, running.Add(1), int64(reserved))
+			defer running.Add(-1)
+			for range 20 {
+				runtime.Gosched()
 			}
+			if calls.Add(1)%5 == 0 {
+				return nil, lambdaapi.ErrNoCapacity // so that shares keep moving
+			}
+			return &lambdaapi.Result{}, nil
 		})
-	}
-	callers.Wait()
-	assert.Greater(t, calls.Load(), int64(reserved))
+		var callers sync.WaitGroup
+		for i := range 12 {
+			callers.Go(func() {
+				for range 25 {
+					_, _ = r.invokeFrom(fmt.Sprintf("n%d", i%3+1), newTarget(new(reserved)))
+				}
+			})
+		}
+		callers.Wait()
+		assert.Greater(t, calls.Load(), int64(reserved))
 
-	for _, stop := range r.stop {
-		stop()
-	}
-	_, err := r.bucket.Get(t.Context(), sharesPrefix+testAccount+".f")
-	assert.ErrorIs(t, err, kvstore.ErrNotFound, "nodes that stop return their shares")
+		for _, stop := range r.stop {
+			stop()
+		}
+		_, err := r.bucket.Get(t.Context(), sharesPrefix+testAccount+".f")
+		assert.ErrorIs(t, err, kvstore.ErrNotFound, "nodes that stop return their shares")
+	})
 }
 
 func TestUnreserved_AccountLimit(t *testing.T) {
-	t.Parallel()
-	g := newGate()
-	r := startRig(t, 2, g.handle)
-	target := newTarget(nil)
-	target.AccountReserved = accountLimit - 2
-	finish := occupy(r, g, target, "n2", "n2")
-	testkit.Eventually(t, patience, func() (bool, string) {
-		remaining, err := r.daemon.remaining(t.Context(), "n2")
-		require.NoError(t, err)
-		return len(remaining) == 1 && remaining[0].Detail[0] == '2', fmt.Sprint(remaining)
+	testkit.Bubble(t, func(t *testing.T) {
+		g := newGate()
+		r := startRig(t, 2, g.handle)
+		target := newTarget(nil)
+		target.AccountReserved = accountLimit - 2
+		finish := occupy(r, g, target, "n2", "n2")
+		testkit.Eventually(t, patience, func() (bool, string) {
+			remaining, err := r.daemon.remaining(t.Context(), "n2")
+			require.NoError(t, err)
+			return len(remaining) == 1 && remaining[0].Detail[0] == '2', fmt.Sprint(remaining)
+		})
+		_, err := r.invokeFrom("n1", target)
+		requireThrottle(t, err, api.ThrottleReasonConcurrentInvocationLimitExceeded)
+		finish()
 	})
-	_, err := r.invokeFrom("n1", target)
-	requireThrottle(t, err, api.ThrottleReasonConcurrentInvocationLimitExceeded)
-	finish()
 }
 
 func TestHoldings_LateRequest(t *testing.T) {

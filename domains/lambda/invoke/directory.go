@@ -3,16 +3,12 @@ package invoke
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"hash/fnv"
 	"slices"
-	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
-
-	"github.com/nats-io/nats.go"
 
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	"github.com/mulgadc/spinifex/foundation/messaging"
@@ -67,51 +63,59 @@ func (m *member) usage(key functionKey) usage {
 
 // directory is a daemon's view of the nodes that run functions.
 type directory struct {
-	conn *messaging.Conn
-	// settled is closed once a node has reported, or every node has had the time to.
-	settled chan struct{}
-	settle  func()
+	conn      *messaging.Conn
+	functions Functions
+	// needed starts a survey. hasFunctions is also true if the functions cannot be read.
+	needed       signal
+	hasFunctions atomic.Bool
 
 	mu sync.RWMutex
 	// nodes is sorted by name, and is replaced with each change.
 	nodes []*member
+	// settled is closed once a node has reported, or every node has had the time to. It is replaced after a survey.
+	settled chan struct{}
 }
 
-func newDirectory(conn *messaging.Conn) *directory {
-	d := &directory{conn: conn, settled: make(chan struct{})}
-	d.settle = sync.OnceFunc(func() { close(d.settled) })
-	return d
+func newDirectory(conn *messaging.Conn, functions Functions) *directory {
+	return &directory{conn: conn, functions: functions, needed: newSignal(), settled: make(chan struct{})}
 }
 
-// Run follows the reports until ctx ends.
-func (d *directory) Run(ctx context.Context) error {
-	subscription, err := d.conn.Raw().Subscribe(reportPrefix+"*", func(message *nats.Msg) {
-		var r report
-		if json.Unmarshal(message.Data, &r) == nil {
-			d.record(strings.TrimPrefix(message.Subject, reportPrefix), r, time.Now())
-		}
-	})
-	if err != nil {
-		return fmt.Errorf("subscribe to the nodes' reports: %w", err)
+// await returns once members is meaningful.
+func (d *directory) await(ctx context.Context) error {
+	d.mu.RLock()
+	settled := d.settled
+	d.mu.RUnlock()
+	select {
+	case <-settled:
+		return nil
+	default:
 	}
-	defer func() { _ = subscription.Unsubscribe() }() // fails only if the connection is closed
-	ticker := time.NewTicker(reportInterval)
-	defer ticker.Stop()
-	started := time.Now()
-	for last := started; ; last = time.Now() {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-ticker.C:
-		}
-		if time.Since(last) > suspectAfter {
-			started = time.Now() // this process was paused, so the silence may be its own
-		}
-		if time.Since(started) > suspectAfter {
-			d.settle()
-			d.prune(time.Now())
-		}
+	d.needed.send()
+	select {
+	case <-settled:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
 	}
+}
+
+// settle is called with d.mu.
+func (d *directory) settle() {
+	select {
+	case <-d.settled:
+	default:
+		close(d.settled)
+	}
+}
+
+func (d *directory) unsettleIfEmpty() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if len(d.nodes) > 0 {
+		return false
+	}
+	d.settled = make(chan struct{})
+	return true
 }
 
 func (d *directory) record(node string, r report, now time.Time) {
@@ -161,6 +165,7 @@ func (d *directory) prune(now time.Time) {
 		nodes = append(nodes, m)
 	}
 	d.nodes = nodes
+	d.settle()
 }
 
 // members returns the live nodes by name. The caller must not modify the slice.

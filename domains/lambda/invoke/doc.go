@@ -7,8 +7,8 @@
 //
 // # State
 //
-// Nodes publish a report every second, from which each daemon keeps a directory in memory. Only reserved concurrency
-// is stored, in Bucket, which backups leave out:
+// While the cloud has functions, nodes publish a report every second, from which each daemon keeps a directory in
+// memory. Only reserved concurrency is stored, in Bucket, which backups leave out:
 //
 //	shares.<account>.<function>  how many invocations each node may run
 //	heartbeat.<node>             the node's session, rewritten every 2 s while it holds a share

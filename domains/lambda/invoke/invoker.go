@@ -94,6 +94,7 @@ func (i *invoker) run(ctx context.Context, request lambdaapi.Request, running *i
 	if request.RequestID == "" {
 		request.RequestID = resource.NewUUID()
 	}
+	request.TraceID = traceID(request.TraceID)
 	for range maxResolves {
 		target := running.target
 		j := i.newJob(request, target)

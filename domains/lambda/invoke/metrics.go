@@ -39,6 +39,8 @@ type durationBucket struct{ count, sum float64 }
 // meter aggregates the metrics of invocations in the process that received them.
 type meter struct {
 	put func(account, namespace string, points ...metrics.Point)
+	// pending is sent for the first tally after a flush.
+	pending signal
 
 	mu      sync.Mutex
 	tallies map[series]*tally
@@ -52,6 +54,7 @@ func (m *meter) tally(target *lambdaapi.Target) *tally {
 	if t == nil {
 		if m.tallies == nil {
 			m.tallies = map[series]*tally{}
+			m.pending.send()
 		}
 		t = &tally{durations: map[int]durationBucket{}}
 		m.tallies[key] = t
@@ -88,17 +91,18 @@ func (m *meter) invoked(target *lambdaapi.Target, out *outcome) {
 
 // Run reports the sums until ctx ends.
 func (m *meter) Run(ctx context.Context) error {
-	ticker := time.NewTicker(metricsInterval)
-	defer ticker.Stop()
-	for {
+	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
-			m.flush()
-			return context.Cause(ctx)
-		case <-ticker.C:
-			m.flush()
+		case <-m.pending:
 		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(metricsInterval):
+		}
+		m.flush()
 	}
+	return context.Cause(ctx)
 }
 
 func (m *meter) flush() {

@@ -26,6 +26,7 @@ type Functions interface {
 		ctx context.Context, call *aws.Call, name, qualifier string,
 	) (*aws.Facts, *lambdaapi.Target, error)
 	Concurrency(ctx context.Context) (lambda.Concurrency, error)
+	Versions(ctx context.Context) ([]*lambdaapi.Version, error)
 	Watch(ctx context.Context, changed func()) error
 	SetProvisionedStatus(lambda.ProvisionedStatus)
 }
@@ -56,7 +57,7 @@ func Module() domainapi.Module {
 			rpc.Agent: func(r *rpc.Rights) {
 				r.AllowServeStreams(nodeAddress(r.Node))
 				r.AllowPublish(reportPrefix + r.Node)
-				r.AllowSubscribe(planPrefix + r.Node)
+				r.AllowSubscribe(planPrefix+r.Node, surveySubject)
 			},
 		},
 		KeepMarkers: []string{Bucket}, // a heartbeat's revision must change only when its node writes it
@@ -70,14 +71,14 @@ func New(host domainapi.Host, lease *kvsync.Lease, functions Functions, events l
 		node:     host.RPC.Node,
 		catalog:  functions.Catalog(),
 		executor: &relayClient{endpoint: host.RPC},
-		meter:    &meter{put: host.Metrics.Put},
+		meter:    &meter{put: host.Metrics.Put, pending: newSignal()},
 	}
 	if lease == nil {
 		return s
 	}
 	s.router = &router{
 		self:  host.RPC.Node,
-		nodes: newDirectory(host.RPC.Conn),
+		nodes: newDirectory(host.RPC.Conn, functions),
 		dial:  func(node string) executor { return remote{host.RPC.Conn, nodeAddress(node)} },
 	}
 	s.ledger = storedLedger{

@@ -29,6 +29,8 @@ type Node struct {
 	stopping atomic.Bool
 	// renewing lets one goroutine at a time renew the session.
 	renewing sync.Mutex
+	// wakeSession and wakeShares are sent when the node takes a share.
+	wakeSession, wakeShares signal
 
 	mu        sync.Mutex
 	functions map[functionKey]*function
@@ -40,12 +42,14 @@ type Node struct {
 // NewNode creates a Node that runs no functions until Offer is called.
 func NewNode(host domainapi.Host, drained func() bool) *Node {
 	return &Node{
-		host:      host,
-		drained:   drained,
-		ledger:    remoteLedger{host.RPC},
-		process:   rand.Text(),
-		functions: map[functionKey]*function{},
-		accounts:  map[string]load{},
+		host:        host,
+		drained:     drained,
+		ledger:      remoteLedger{host.RPC},
+		process:     rand.Text(),
+		wakeSession: newSignal(),
+		wakeShares:  newSignal(),
+		functions:   map[functionKey]*function{},
+		accounts:    map[string]load{},
 	}
 }
 
@@ -110,8 +114,29 @@ func (n *Node) runReports(ctx context.Context) error {
 		return fmt.Errorf("subscribe to plans for provisioned concurrency: %w", err)
 	}
 	defer func() { _ = subscription.Unsubscribe() }() // fails only if the connection is closed
+	surveyed := newSignal()
+	survey, err := conn.Subscribe(surveySubject, func(*nats.Msg) { surveyed.send() })
+	if err != nil {
+		return fmt.Errorf("subscribe to requests for reports: %w", err)
+	}
+	defer func() { _ = survey.Unsubscribe() }()
+	for {
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-surveyed:
+		}
+		if err := n.reportUntilIdle(ctx, surveyed); err != nil {
+			return err
+		}
+	}
+}
+
+// reportUntilIdle returns when the node runs nothing and the daemons have stopped requesting reports, or ctx ends.
+func (n *Node) reportUntilIdle(ctx context.Context, surveyed signal) error {
 	ticker := time.NewTicker(reportInterval)
 	defer ticker.Stop()
+	requested := time.Now()
 	for {
 		r := n.report()
 		stopped := ctx.Err() != nil
@@ -120,9 +145,14 @@ func (n *Node) runReports(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		_ = conn.Publish(reportPrefix+n.host.RPC.Node, encoded) // the daemons notice the silence
-		if stopped {
-			return context.Cause(ctx)
+		_ = n.host.RPC.Conn.Raw().Publish(reportPrefix+n.host.RPC.Node, encoded) // the daemons notice the silence
+		select {
+		case <-surveyed:
+			requested = time.Now()
+		default:
+		}
+		if stopped || len(r.Functions)+len(r.Provisioned) == 0 && time.Since(requested) > surveyLife {
+			return nil
 		}
 		select {
 		case <-ctx.Done():

@@ -18,8 +18,6 @@ const (
 	planPrefix = "spinifex.lambda.plan."
 	// passInterval is how often the leader repeats its plans and inspects the shares.
 	passInterval = 2 * time.Second
-	// idlePassInterval applies while no function has reserved or provisioned concurrency.
-	idlePassInterval = 30 * time.Second
 )
 
 // planned is a number of sandboxes that a node keeps initialized.
@@ -41,14 +39,14 @@ func (s *Service) lead(ctx context.Context) error {
 }
 
 func (s *Service) pass(ctx context.Context, shares *reclaimer) (time.Duration, error) {
-	select {
-	case <-ctx.Done():
-		return 0, context.Cause(ctx)
-	case <-s.router.nodes.settled:
-	}
 	settings, err := s.functions.Concurrency(ctx)
 	if err != nil {
 		return 0, fmt.Errorf("read the concurrency settings: %w", err)
+	}
+	if len(settings.Provisioned) > 0 {
+		if err := s.router.nodes.await(ctx); err != nil {
+			return 0, err
+		}
 	}
 	members := s.router.nodes.members()
 	for node, plan := range planProvisioned(settings.Provisioned, members) {
@@ -65,8 +63,9 @@ func (s *Service) pass(ctx context.Context, shares *reclaimer) (time.Duration, e
 		return 0, fmt.Errorf("inspect the shares of reserved concurrency: %w", err)
 	}
 	s.withheld.Store(&waiting)
-	if len(settings.Reserved)+len(settings.Provisioned)+len(shares.seen) == 0 {
-		return idlePassInterval, nil
+	provisioned := slices.ContainsFunc(members, func(m *member) bool { return len(m.provisioned) > 0 })
+	if !provisioned && len(settings.Reserved)+len(settings.Provisioned)+len(shares.seen) == 0 {
+		return 0, nil
 	}
 	return passInterval, nil
 }

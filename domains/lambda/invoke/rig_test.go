@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -58,46 +59,76 @@ func respondWithNode(_ context.Context, node string, _ *lambdaapi.Invocation) (*
 }
 
 // fakeFunctions has one function, whose current revision is "r2".
-type fakeFunctions struct{ Functions }
+type fakeFunctions struct {
+	Functions
+	unlisted atomic.Bool
+	changed  signal
+}
 
-func (f fakeFunctions) Catalog() lambdaapi.Catalog { return f }
+// set adds the function to the list of versions, or removes it.
+func (f *fakeFunctions) set(listed bool) {
+	f.unlisted.Store(!listed)
+	f.changed.send()
+}
 
-func (fakeFunctions) SetProvisionedStatus(lambda.ProvisionedStatus) {}
+func (f *fakeFunctions) Catalog() lambdaapi.Catalog { return f }
 
-func (fakeFunctions) Resolve(context.Context, string, string, string) (*lambdaapi.Target, error) {
+func (*fakeFunctions) SetProvisionedStatus(lambda.ProvisionedStatus) {}
+
+func (f *fakeFunctions) Versions(context.Context) ([]*lambdaapi.Version, error) {
+	if f.unlisted.Load() {
+		return nil, nil
+	}
+	return []*lambdaapi.Version{newTarget(nil).Version}, nil
+}
+
+func (f *fakeFunctions) Watch(ctx context.Context, changed func()) error {
+	for {
+		changed()
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-f.changed:
+		}
+	}
+}
+
+func (*fakeFunctions) Resolve(context.Context, string, string, string) (*lambdaapi.Target, error) {
 	target := newTarget(nil)
 	target.Version.Revision = "r2"
 	return target, nil
 }
 
-func (fakeFunctions) Open(context.Context, lambdaapi.VersionRef) (*lambdaapi.Version, map[string]string, error) {
+func (*fakeFunctions) Open(context.Context, lambdaapi.VersionRef) (*lambdaapi.Version, map[string]string, error) {
 	return nil, nil, lambdaapi.ErrStale
 }
 
-// rig is a cloud on one NATS server. n1 has a daemon and an agent in one process, the other nodes have only an agent,
+// rig is a cloud in virtual time. n1 has a daemon and an agent in one process, the other nodes have only an agent,
 // and the gateway has a process of its own.
 type rig struct {
-	t       *testing.T
-	server  nats.InProcessConnProvider
-	bucket  *kvstore.Bucket
-	daemon  *Service
-	gateway *Service
-	drained map[string]*atomic.Bool
-	stop    map[string]func()
+	t         *testing.T
+	server    nats.InProcessConnProvider
+	bucket    *kvstore.Bucket
+	daemon    *Service
+	gateway   *Service
+	functions *fakeFunctions
+	drained   map[string]*atomic.Bool
+	stop      map[string]func()
 }
 
 func startRig(t *testing.T, nodes int, handle handler) *rig {
 	server, _, js := testkit.StartTestJetStream(t)
 	r := &rig{
-		t:       t,
-		server:  server,
-		bucket:  kvstore.Open(js, Bucket),
-		drained: map[string]*atomic.Bool{},
-		stop:    map[string]func(){},
+		t:         t,
+		server:    server,
+		functions: &fakeFunctions{changed: newSignal()},
+		bucket:    kvstore.Open(js, Bucket),
+		drained:   map[string]*atomic.Bool{},
+		stop:      map[string]func(){},
 	}
 	first := r.host("n1")
-	r.daemon = New(first, kvsync.NewLease(r.bucket, LeaseKey, "n1", time.Minute), fakeFunctions{}, nil)
-	r.gateway = New(r.host("edge"), nil, fakeFunctions{}, nil)
+	r.daemon = New(first, kvsync.NewLease(r.bucket, LeaseKey, "n1", time.Minute), r.functions, nil)
+	r.gateway = New(r.host("edge"), nil, r.functions, nil)
 	for i := range nodes {
 		name := fmt.Sprintf("n%d", i+1)
 		r.drained[name] = new(atomic.Bool)
@@ -115,6 +146,7 @@ func startRig(t *testing.T, nodes int, handle handler) *rig {
 		_, err := findRelayCall.Call(ctx, first.RPC, rpc.None{})
 		return found == nodes && err == nil, fmt.Sprint(found, " nodes, ", err)
 	})
+	synctest.Wait()
 	return r
 }
 

@@ -44,10 +44,8 @@ const (
 
 func (r *router) run(ctx context.Context, j *job) (*outcome, error) {
 	if !r.hasLocal() {
-		select {
-		case <-r.nodes.settled:
-		case <-ctx.Done():
-			return nil, interrupted(context.Cause(ctx))
+		if err := r.nodes.await(ctx); err != nil {
+			return nil, interrupted(err)
 		}
 	}
 	out, refusals, err := r.tryNodes(ctx, j)

@@ -98,15 +98,7 @@ func (n *Node) renew(ctx context.Context) error {
 func (n *Node) runSession(ctx context.Context) error {
 	ticker := time.NewTicker(renewInterval)
 	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-ticker.C:
-		}
-		if !n.holdsShares() {
-			continue
-		}
+	for n.nextTick(ctx, ticker, renewInterval, n.wakeSession) {
 		attempt, cancel := context.WithTimeout(ctx, renewInterval)
 		err := n.renew(attempt)
 		cancel()
@@ -114,4 +106,5 @@ func (n *Node) runSession(ctx context.Context) error {
 			n.host.Log.Warn("cannot renew the shares of reserved concurrency", "error", err)
 		}
 	}
+	return context.Cause(ctx)
 }

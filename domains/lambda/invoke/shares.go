@@ -53,6 +53,8 @@ func (n *Node) sync(ctx context.Context, key functionKey, f *function, request s
 	request.Sequence = n.sequence
 	request.Timeout = max(request.Timeout, f.timeout)
 	f.listed = true
+	n.wakeSession.send()
+	n.wakeShares.send()
 
 	n.mu.Unlock()
 	answer, err := n.ledger.update(ctx, n.host.RPC.Node, request)
@@ -143,16 +145,30 @@ func (n *Node) holdsShares() bool {
 	return false
 }
 
+// nextTick waits until the node holds a share, and then for a tick. It returns false if ctx ends first.
+func (n *Node) nextTick(ctx context.Context, ticker *time.Ticker, interval time.Duration, wake signal) bool {
+	for !n.holdsShares() {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-wake:
+			ticker.Reset(interval)
+		}
+	}
+	select {
+	case <-ctx.Done():
+		return false
+	case <-ticker.C:
+		return true
+	}
+}
+
 // runShares returns the shares that the node no longer needs, and all of them when it stops.
 func (n *Node) runShares(ctx context.Context) error {
 	ticker := time.NewTicker(reportInterval)
 	defer ticker.Stop()
-	for ctx.Err() == nil {
-		select {
-		case <-ctx.Done():
-		case <-ticker.C:
-			n.trimAll(ctx, n.drained())
-		}
+	for n.nextTick(ctx, ticker, reportInterval, n.wakeShares) {
+		n.trimAll(ctx, n.drained())
 	}
 	n.stopping.Store(true)
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownWait)

@@ -117,6 +117,13 @@ func (all filters) pass(r record) bool {
 	return slices.ContainsFunc(all, func(p *pattern.Pattern) bool { return p.Matches(event) })
 }
 
+func sizeOf(messages []message) (bytes int) {
+	for _, m := range messages {
+		bytes += len(m.record)
+	}
+	return bytes
+}
+
 // fitting returns how many of the first messages fit into one invocation. It is at least one.
 func fitting(messages []message) int {
 	size := len(payloadStart) + len(payloadEnd)

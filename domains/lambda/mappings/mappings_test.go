@@ -126,6 +126,49 @@ func TestPoller_SplitsAtThePayloadLimit(t *testing.T) {
 	})
 }
 
+func TestPoller_SplitFIFOBatchStopsAtAFailure(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.respond = func(context.Context, int) (*lambdaapi.Result, error) {
+			return &lambdaapi.Result{Payload: []byte(`{"batchItemFailures":[{"itemIdentifier":"5"}]}`)}, nil
+		}
+		partial := []string{"ReportBatchItemFailures"}
+		r.create(creation{EventSourceArn: new(queueARN + ".fifo"), FunctionResponseTypes: partial})
+		r.send(slices.Repeat([]string{strings.Repeat("x", 1<<20)}, 7)...)
+		r.advance(time.Second)
+		assert.Len(t, r.invocations(), 1)
+		assert.Equal(t, 3, r.left())
+	})
+}
+
+func TestPoller_WaitsForTheBudget(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.respond = slowly(10 * time.Second)
+		r.create(creation{BatchSize: new(int32(1))})
+		const room = 1500
+		r.budget.add(account, accountBudget-room)
+		r.send(slices.Repeat([]string{strings.Repeat("x", 1000)}, 5)...)
+		r.advance(5 * time.Second)
+		assert.Len(t, r.invocations(), 2)
+		r.advance(time.Minute)
+		assert.Zero(t, r.left())
+		r.stopLeader()
+		assert.Equal(t, accountBudget-room, r.budget.total, "the poller has returned all that it took")
+	})
+}
+
+func TestBudget_LeavesSomethingForEveryAccount(t *testing.T) {
+	var b budget
+	b.add("large", totalBudget)
+	taken, _ := b.tryTake("small", 1)
+	assert.True(t, taken)
+	taken, freed := b.tryTake("small", 1)
+	require.False(t, taken)
+	b.add("large", -totalBudget)
+	<-freed
+	taken, _ = b.tryTake("small", 1)
+	assert.True(t, taken)
+}
+
 func TestPoller_FailuresKeepMessages(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
 		results := []*lambdaapi.Result{

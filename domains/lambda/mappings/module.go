@@ -22,6 +22,7 @@ type Service struct {
 	invoker lambdaapi.Invoker
 	tally   periodic.Tally
 	faults  faults
+	budget  budget
 }
 
 // Module describes the service to every process.

@@ -18,6 +18,8 @@ const (
 	maxPause = 10 * time.Second
 	// deleteAttempts is how often a poller tries to delete processed messages, a second apart.
 	deleteAttempts = 5
+	// maxIdleBytes is the most that a poller takes from the budget during a long poll.
+	maxIdleBytes = 64 << 10
 )
 
 var errNoConcurrency = errors.New("the function's reserved concurrency is 0")
@@ -30,10 +32,13 @@ type poller struct {
 	mapping *mapping
 	filters filters
 	slots   *scaler
+	// expected is the size of the last receive, which the next one takes from the budget in advance.
+	expected int
 }
 
 func (p *poller) run(ctx context.Context) {
 	defer p.faults.note(p.mapping, nil)
+	p.expected = maxReceiveBytes
 	pause := minPause
 	for ctx.Err() == nil {
 		err := p.poll(ctx)
@@ -78,40 +83,58 @@ func (p *poller) poll(ctx context.Context) error {
 		return err
 	}
 	p.spawn(func(ctx context.Context) {
-		// The last receive may have exceeded the limit of a payload. The rest follows in the same slot.
-		var outcome verdict
-		for len(messages) > 0 && ctx.Err() == nil {
-			n := fitting(messages)
-			outcome = p.process(ctx, q, messages[:n])
-			messages = messages[n:]
-			if outcome != verdictSuccess && p.mapping.fifo() {
-				break
-			}
-		}
-		p.slots.release(outcome)
+		defer p.budget.add(p.mapping.Account, -sizeOf(messages))
+		p.slots.release(p.processAll(ctx, q, messages))
 	})
 	return err
 }
 
-// gather receives until the batch is full or its window has ended. The window starts with the first message that
-// passes the filters. The messages are valid even with an error.
+// processAll makes several invocations if the last receive has exceeded the limit of a payload.
+func (p *poller) processAll(ctx context.Context, q source, messages []message) (outcome verdict) {
+	for len(messages) > 0 && ctx.Err() == nil {
+		n := fitting(messages)
+		var complete bool
+		outcome, complete = p.process(ctx, q, messages[:n])
+		if !complete && p.mapping.fifo() {
+			break // the rest must not overtake a message that has failed
+		}
+		messages = messages[n:]
+	}
+	return outcome
+}
+
+// gather receives until the batch is full, its window has ended or the budget is used up. The window starts with the
+// first message that passes the filters. The messages are valid even with an error, and the caller returns their size
+// to the budget.
 func (p *poller) gather(ctx context.Context, q source) ([]message, error) {
+	account := p.mapping.Account
+	advance, err := p.budget.take(ctx, account, p.expected)
+	if err != nil {
+		return nil, err
+	}
 	var batch []message
 	var windowEnd time.Time
 	positions := map[string]int{}
 	size := 0
 	for wait := maxWaitSeconds; ; {
+		if advance > maxIdleBytes {
+			wait = 0
+		}
 		messages, err := p.receive(ctx, q, min(int(p.mapping.BatchSize)-len(batch), receiveSize), wait)
+		p.expected = sizeOf(messages)
+		before := size
 		for _, m := range messages {
+			size += len(m.record)
 			// A message returns if its visibility timeout is shorter than the window. Only its last receipt counts.
 			if i, repeated := positions[m.id]; repeated {
+				size -= len(batch[i].record)
 				batch[i] = m
 				continue
 			}
 			positions[m.id] = len(batch)
 			batch = append(batch, m)
-			size += len(m.record)
 		}
+		p.budget.add(account, size-before-advance)
 		if windowEnd.IsZero() {
 			windowEnd = time.Now().Add(time.Duration(p.mapping.WindowSeconds) * time.Second)
 		}
@@ -119,6 +142,10 @@ func (p *poller) gather(ctx context.Context, q source) ([]message, error) {
 		full := len(batch) >= int(p.mapping.BatchSize) || size >= maxPayload
 		if err != nil || ctx.Err() != nil || len(batch) == 0 || full || left <= 0 {
 			return batch, err
+		}
+		advance = p.expected
+		if taken, _ := p.budget.tryTake(account, advance); !taken {
+			return batch, nil
 		}
 		wait = min(int(math.Ceil(left.Seconds())), maxWaitSeconds)
 	}
@@ -149,8 +176,9 @@ func (p *poller) receive(ctx context.Context, q source, count, waitSeconds int) 
 	return passed, nil
 }
 
-// process invokes the function with a batch, and deletes the messages that it has processed.
-func (p *poller) process(ctx context.Context, q source, batch []message) verdict {
+// process invokes the function with a batch, and deletes the messages that it has processed. complete is true if it
+// has deleted all.
+func (p *poller) process(ctx context.Context, q source, batch []message) (outcome verdict, complete bool) {
 	result, err := p.invoke(ctx, q, batch)
 	p.count(metricInvoked, len(batch))
 	var done []message
@@ -168,10 +196,11 @@ func (p *poller) process(ctx context.Context, q source, batch []message) verdict
 		if ctx.Err() == nil {
 			p.faults.noteBatch(p.mapping, err, result != nil)
 		}
-		return verdictFailure
+		return verdictFailure, false
 	}
-	p.faults.noteBatch(p.mapping, p.acknowledge(ctx, q, done), false)
-	return verdictSuccess
+	err = p.acknowledge(ctx, q, done)
+	p.faults.noteBatch(p.mapping, err, false)
+	return verdictSuccess, err == nil && len(done) == len(batch)
 }
 
 // invoke repeats a throttled invocation as long as the function can finish before the messages are visible again.

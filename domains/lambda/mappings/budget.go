@@ -1,0 +1,78 @@
+package mappings
+
+import (
+	"context"
+	"sync"
+)
+
+const (
+	// Pollers stop receiving while they hold accountBudget bytes of an account's messages, or totalBudget bytes in all.
+	accountBudget = 128 << 20
+	totalBudget   = 512 << 20
+	// maxReceiveBytes is the size of the largest messages that one receive can return.
+	maxReceiveBytes = receiveSize << 20
+)
+
+// budget limits the memory for messages, because one node polls for all accounts.
+type budget struct {
+	mu       sync.Mutex
+	total    int
+	accounts map[string]int
+	// freed is closed when bytes are returned. It is nil while nobody waits.
+	freed chan struct{}
+}
+
+// tryTake takes bytes unless the budget is used up. It then returns the channel to wait for. An account that holds
+// nothing always gets its bytes, so that other accounts cannot stop its mappings.
+func (b *budget) tryTake(account string, bytes int) (taken bool, freed <-chan struct{}) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	held := b.accounts[account]
+	if held == 0 || held < accountBudget && b.total < totalBudget {
+		b.addLocked(account, bytes)
+		return true, nil
+	}
+	if b.freed == nil {
+		b.freed = make(chan struct{})
+	}
+	return false, b.freed
+}
+
+// take waits for the budget and returns what it has taken. After a wait it takes enough for the largest messages,
+// because all pollers that have waited would otherwise receive at once.
+func (b *budget) take(ctx context.Context, account string, bytes int) (int, error) {
+	for {
+		taken, freed := b.tryTake(account, bytes)
+		if taken {
+			return bytes, nil
+		}
+		bytes = maxReceiveBytes
+		select {
+		case <-freed:
+		case <-ctx.Done():
+			return 0, context.Cause(ctx)
+		}
+	}
+}
+
+// add corrects what an account holds, even beyond the budget.
+func (b *budget) add(account string, bytes int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.addLocked(account, bytes)
+}
+
+func (b *budget) addLocked(account string, bytes int) {
+	if b.accounts == nil {
+		b.accounts = map[string]int{}
+	}
+	b.total += bytes
+	b.accounts[account] += bytes
+	if b.accounts[account] == 0 {
+		delete(b.accounts, account)
+	}
+	if bytes < 0 && b.freed != nil {
+		close(b.freed)
+		b.freed = nil
+	}
+}

@@ -232,7 +232,7 @@ var externalRules = []externalRule{
 		Path: "github.com/stretchr/testify", Tests: true,
 		Only: []string{"providers/objectstore/storetest", "internal/testkit/...", "internal/testnet", "internal/cloud", "internal/machinelab",
 			"internal/rdslab", "internal/elblab", "internal/ekslab", "internal/firstuse", "internal/hostlab",
-			"internal/metricslab",
+			"internal/metricslab", "internal/lambdalab",
 			"internal/terraformlab", "internal/cephlab", "internal/noteslab",
 			"foundation/state/kvsync/kvsynctest", "providers/container/containertest", "providers/machine/machinetest", "tests/..."},
 		Why: "assertions are for tests",
@@ -247,7 +247,7 @@ var externalRules = []externalRule{
 	{
 		Path: "github.com/aws/aws-sdk-go", Tests: true,
 		Only: []string{"providers/objectstore/...", "internal/cloud", "internal/elblab", "internal/ekslab",
-			"internal/rdslab", "internal/firstuse", "internal/metricslab", "bench/...", "tests/..."},
+			"internal/rdslab", "internal/firstuse", "internal/metricslab", "internal/lambdalab", "bench/...", "tests/..."},
 		Why: "we answer AWS's clients; only the S3 driver is one",
 	},
 	{Path: "github.com/spf13/cobra", Only: []string{"cmd/..."}, Why: "commands are built in cmd"},

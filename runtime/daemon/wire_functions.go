@@ -41,6 +41,7 @@ func (w *wiring) hostedFunctions() []hosted.Service {
 func (w *wiring) wireFunctions() error {
 	host, catalog, invoker := w.host, w.functions.Catalog(), w.invocations.Invoker()
 	interfaces := networks.Wire(host, w.locks.lambdaNetworks, networks.Deps{
+		Home:       host.Bucket(lambda.Bucket),
 		Functions:  w.functions,
 		EC2:        w.ec2,
 		Nodes:      w.machines.Nodes,

@@ -8,6 +8,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
@@ -31,6 +32,8 @@ type EC2 interface {
 
 // Deps are the services that networks need.
 type Deps struct {
+	// Home is the bucket of the functions. It holds the sweeper's fence.
+	Home      *kvstore.Bucket
 	Functions Functions
 	EC2       EC2
 	// Nodes returns the nodes that run agents, with their zones.

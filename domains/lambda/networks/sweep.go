@@ -24,7 +24,12 @@ const (
 
 func (s *Service) runSweeper(ctx context.Context) error {
 	options := controller.Options{
-		Lease: s.lease, Log: s.host.Log, Observe: s.host.Observe, Debounce: sweepDebounce, Resync: sweepResync,
+		Lease:    s.lease,
+		Home:     s.deps.Home, // extends the fence to the records of EC2
+		Log:      s.host.Log,
+		Observe:  s.host.Observe,
+		Debounce: sweepDebounce,
+		Resync:   sweepResync,
 	}
 	return controller.Run(ctx, options, func(ctx context.Context, t *controller.Term) (controller.Pass, error) {
 		t.Watch(ctx, "functions", s.deps.Functions.Watch)

@@ -9,7 +9,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"log"
 	"net/http"
 	"os"
 	"strconv"
@@ -55,7 +54,7 @@ func fromVariable(name string) (b behavior.Behavior) {
 
 func check(err error) {
 	if err != nil {
-		log.Fatal(err)
+		fatal(err)
 	}
 }
 
@@ -76,7 +75,7 @@ func (f *function) next() *behavior.Echo {
 	check(err)
 	check(response.Body.Close())
 	if response.StatusCode != http.StatusOK {
-		log.Fatalf("next invocation: %s: %s", response.Status, event)
+		fatal(fmt.Errorf("next invocation: %s: %s", response.Status, event))
 	}
 	deadline, err := strconv.ParseInt(response.Header.Get("Lambda-Runtime-Deadline-Ms"), 10, 64)
 	check(err)
@@ -125,13 +124,13 @@ func (f *function) post(path string, body []byte) {
 // finish logs a refusal, such as that of an oversized response, and continues as AWS's clients do.
 func (f *function) finish(response *http.Response, err error) {
 	if err != nil {
-		log.Print(err)
+		fmt.Fprintln(os.Stderr, err)
 		return
 	}
 	text, _ := io.ReadAll(response.Body) // only for the log
 	check(response.Body.Close())
 	if response.StatusCode != http.StatusAccepted {
-		log.Printf("runtime API: %s: %s", response.Status, text)
+		fmt.Fprintf(os.Stderr, "runtime API: %s: %s\n", response.Status, text)
 	}
 }
 
@@ -158,4 +157,9 @@ func (f *function) stream(path string, b behavior.Behavior) {
 		_ = w.Close()
 	}()
 	f.finish(f.client.Do(request))
+}
+
+func fatal(err error) {
+	fmt.Fprintln(os.Stderr, err)
+	os.Exit(1)
 }

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"golang.org/x/sync/singleflight"
 
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
@@ -53,16 +52,16 @@ func (c *imageCache) open() (store *images.Store, err error) {
 
 func (c *imageCache) functionImage(
 	ctx context.Context, launch *lambdaapi.Launch, user *runcContainer,
-) (*program, v1.Config, error) {
+) (*program, *images.Image, error) {
 	stored := launch.Image
 	if stored == nil {
-		return nil, v1.Config{}, errors.New("the daemon sent no image")
+		return nil, nil, errors.New("the daemon sent no image")
 	}
 	blobs := c.blobs
 	if stored.DataKey != nil {
 		var err error
 		if blobs, err = objectstore.Encrypting(blobs, stored.DataKey); err != nil {
-			return nil, v1.Config{}, err
+			return nil, nil, err
 		}
 	}
 	key, err := c.pull(ctx, images.Request{
@@ -72,19 +71,21 @@ func (c *imageCache) functionImage(
 		Transport:  stored.Transport(blobs),
 	})
 	if err != nil {
-		return nil, v1.Config{}, err
+		return nil, nil, err
 	}
 	return c.use(key, user)
 }
 
-func (c *imageCache) runtimeImage(ctx context.Context, reference string, user *runcContainer) (*program, v1.Config, error) {
+func (c *imageCache) runtimeImage(
+	ctx context.Context, reference string, user *runcContainer,
+) (*program, *images.Image, error) {
 	c.mu.Lock()
 	key := c.runtimeKeys[reference]
 	c.mu.Unlock()
 	if key == "" {
 		var err error
 		if key, err = c.pull(ctx, images.Request{Tenant: "runtimes", Reference: reference}); err != nil {
-			return nil, v1.Config{}, err
+			return nil, nil, err
 		}
 		c.mu.Lock()
 		c.runtimeKeys[reference] = key
@@ -126,7 +127,7 @@ func awaitLowSpace(ctx context.Context, dir string) error {
 }
 
 // use keeps a pulled image until user is removed.
-func (c *imageCache) use(key string, user *runcContainer) (*program, v1.Config, error) {
+func (c *imageCache) use(key string, user *runcContainer) (*program, *images.Image, error) {
 	c.mu.Lock()
 	c.users[key]++
 	store := c.store
@@ -140,7 +141,7 @@ func (c *imageCache) use(key string, user *runcContainer) (*program, v1.Config, 
 	})
 	image, err := store.Get(key)
 	if err != nil {
-		return nil, v1.Config{}, err
+		return nil, nil, err
 	}
 	p := &program{key: key}
 	p.env = append(p.env, "LAMBDA_TASK_ROOT="+taskDir, "LAMBDA_RUNTIME_DIR=/var/runtime", "TZ=:UTC")
@@ -148,7 +149,7 @@ func (c *imageCache) use(key string, user *runcContainer) (*program, v1.Config, 
 	for _, layer := range image.Layers {
 		p.root = append(p.root, filepath.Join(store.LayerDir(), layer))
 	}
-	return p, image.Config, nil
+	return p, image, nil
 }
 
 func (c *imageCache) inUse() map[string]bool {

@@ -62,11 +62,11 @@ func (d *RuncDriver) loadProgram(ctx context.Context, launch *lambdaapi.Launch, 
 
 func (d *RuncDriver) loadRuntime(ctx context.Context, version *lambdaapi.Version, c *runcContainer) (*program, error) {
 	if reference := d.opts.RuntimeImages[version.Runtime]; reference != "" {
-		p, config, err := d.images.runtimeImage(ctx, reference, c)
+		p, image, err := d.images.runtimeImage(ctx, reference, c)
 		if err != nil {
 			return nil, fmt.Errorf("pull the image of runtime %s: %w", version.Runtime, err)
 		}
-		p.command = append(slices.Clone(config.Entrypoint), version.Handler)
+		p.command = append(slices.Clone(image.Config.Entrypoint), version.Handler)
 		p.env = append(p.env, "AWS_EXECUTION_ENV=AWS_Lambda_"+version.Runtime)
 		p.dir = taskDir
 		return p, nil
@@ -85,10 +85,11 @@ func (d *RuncDriver) loadRuntime(ctx context.Context, version *lambdaapi.Version
 
 func (d *RuncDriver) loadImage(ctx context.Context, launch *lambdaapi.Launch, c *runcContainer) (*program, error) {
 	overrides := launch.Version.Image
-	p, config, err := d.images.functionImage(ctx, launch, c)
+	p, image, err := d.images.functionImage(ctx, launch, c)
 	if err != nil {
 		return nil, fmt.Errorf("pull image %s: %w", overrides.URI, err)
 	}
+	config := image.Config
 	if len(overrides.EntryPoint) > 0 {
 		config.Entrypoint = overrides.EntryPoint
 	}

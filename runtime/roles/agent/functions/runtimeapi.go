@@ -3,7 +3,7 @@ package functions
 import (
 	"cmp"
 	"io"
-	"log"
+	"log/slog"
 	"net/http"
 	"strconv"
 	"strings"
@@ -83,7 +83,11 @@ func serveRuntimeAPI(container Container, version *lambdaapi.Version, kill func(
 	mux.HandleFunc("POST "+runtimePrefix+"/invocation/{id}/error", a.respond)
 	mux.HandleFunc("POST "+runtimePrefix+"/init/error", a.initError)
 	a.routeExtensions(mux)
-	a.server = &http.Server{Handler: mux, MaxHeaderBytes: maxHeaderBytes, ErrorLog: log.New(io.Discard, "", 0)}
+	a.server = &http.Server{
+		Handler:        mux,
+		MaxHeaderBytes: maxHeaderBytes,
+		ErrorLog:       slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug),
+	}
 	go func() { _ = a.server.Serve(netutil.LimitListener(container.Listener(), maxConnections)) }()
 	return a
 }

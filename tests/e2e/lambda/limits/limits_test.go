@@ -123,9 +123,9 @@ func testEntrypoint(t *testing.T, lab *lambdalab.Lab) {
 
 func testForks(t *testing.T, lab *lambdalab.Lab) {
 	// Threads count too, so a Go program could not report that it has reached the limit.
-	const forks = `(n=0; while [ $n -lt 1500 ]; do sleep 900 >/dev/null 2>&1 & n=$((n+1)); echo $n >/tmp/n; done)`
+	const forks = `cd /tmp; (n=0; while [ $n -lt 1500 ]; do sleep 900 >/dev/null 2>&1 & n=$((n+1)); echo $n >n; done)`
 	lab.Deploy("forks", behavior{}, size(1024, 120))
-	output := shell(lab, "forks", forks+`; read n </tmp/n; echo $n; trap '' TERM; cd /proc
+	output := shell(lab, "forks", forks+`; read n <n; echo $n; trap '' TERM; cd /proc
 		for pid in [0-9]*; do [ $pid = $PPID ] || kill $pid; done 2>/dev/null`)
 	require.Regexp(t, `(?i)cannot fork\n(99\d|10[012]\d)$`, output)
 
@@ -158,7 +158,7 @@ func testIsolation(t *testing.T, lab *lambdalab.Lab) {
 	for _, dir := range []string{"", "/var/task", "/opt"} {
 		assert.Contains(t, shell(lab, "curious", "touch "+dir+"/file"), "Read-only file system")
 	}
-	shell(lab, "curious", "echo kept >/tmp/note")
-	assert.Equal(t, "kept", shell(lab, "curious", "cat /tmp/note"))
+	shell(lab, "curious", "cd /tmp; echo kept >note")
+	assert.Equal(t, "kept", shell(lab, "curious", "cd /tmp; cat note"))
 	assert.Empty(t, shell(lab, "neighbour", "ls -A /tmp"))
 }

@@ -3,12 +3,12 @@ package invoke
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"strings"
 	"time"
 
-	"github.com/nats-io/nats.go"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/mulgadc/spinifex/foundation/messaging/broadcast"
 )
 
 const (
@@ -32,17 +32,17 @@ func (s signal) send() {
 
 // Run follows the reports until ctx ends. It does nothing while the cloud has no functions and no node reports.
 func (d *directory) Run(ctx context.Context) error {
-	subscription, err := d.conn.Raw().Subscribe(reportPrefix+"*", func(message *nats.Msg) {
+	stop, err := broadcast.Listen(d.conn, reportPrefix+"*", func(subject string, data []byte) {
 		var r report
-		if json.Unmarshal(message.Data, &r) == nil {
-			d.record(strings.TrimPrefix(message.Subject, reportPrefix), r, time.Now())
+		if json.Unmarshal(data, &r) == nil {
+			d.record(strings.TrimPrefix(subject, reportPrefix), r, time.Now())
 			d.needed.send()
 		}
 	})
 	if err != nil {
-		return fmt.Errorf("subscribe to the nodes' reports: %w", err)
+		return err
 	}
-	defer func() { _ = subscription.Unsubscribe() }() // fails only if the connection is closed
+	defer stop()
 	group, ctx := errgroup.WithContext(ctx)
 	changed := newSignal()
 	group.Go(func() error { return d.functions.Watch(ctx, changed.send) })
@@ -72,9 +72,13 @@ func (d *directory) trackFunctions(ctx context.Context, changed signal) error {
 		if err != nil {
 			changed.send()
 		}
-		d.hasFunctions.Store(err != nil || len(versions) > 0)
-		if !d.hasFunctions.Load() {
+		has := err != nil || len(versions) > 0
+		had := d.hasFunctions.Swap(has)
+		if !has {
 			continue
+		}
+		if !had {
+			d.requestReports() // an invocation may have started the survey already, and must not wait for its next round
 		}
 		d.needed.send()
 		select {
@@ -84,6 +88,10 @@ func (d *directory) trackFunctions(ctx context.Context, changed signal) error {
 	}
 }
 
+func (d *directory) requestReports() {
+	_ = d.conn.Raw().Publish(surveySubject, nil) // it is repeated in a second
+}
+
 // survey requests reports and drops silent nodes, until there are neither functions nor nodes that report.
 func (d *directory) survey(ctx context.Context) {
 	ticker := time.NewTicker(reportInterval)
@@ -91,7 +99,7 @@ func (d *directory) survey(ctx context.Context) {
 	started := time.Now()
 	for last := started; ; last = time.Now() {
 		if d.hasFunctions.Load() {
-			_ = d.conn.Raw().Publish(surveySubject, nil) // it is repeated in a second
+			d.requestReports()
 		}
 		select {
 		case <-ctx.Done():

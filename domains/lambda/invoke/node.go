@@ -10,11 +10,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
+	"github.com/mulgadc/spinifex/foundation/messaging/broadcast"
 )
 
 // Node offers the sandboxes of one node to the cloud, and admits the invocations that run in them. It runs in the
@@ -108,18 +107,18 @@ func (n *Node) run(ctx context.Context, j *job) (*outcome, error) {
 
 // runReports tells the daemons about this node, and follows their plans for provisioned concurrency.
 func (n *Node) runReports(ctx context.Context) error {
-	conn := n.host.RPC.Conn.Raw()
-	subscription, err := conn.Subscribe(planPrefix+n.host.RPC.Node, n.applyPlan)
+	conn := n.host.RPC.Conn
+	stopPlans, err := broadcast.Listen(conn, planPrefix+n.host.RPC.Node, n.applyPlan)
 	if err != nil {
-		return fmt.Errorf("subscribe to plans for provisioned concurrency: %w", err)
+		return err
 	}
-	defer func() { _ = subscription.Unsubscribe() }() // fails only if the connection is closed
+	defer stopPlans()
 	surveyed := newSignal()
-	survey, err := conn.Subscribe(surveySubject, func(*nats.Msg) { surveyed.send() })
+	stopSurveys, err := broadcast.Listen(conn, surveySubject, func(string, []byte) { surveyed.send() })
 	if err != nil {
-		return fmt.Errorf("subscribe to requests for reports: %w", err)
+		return err
 	}
-	defer func() { _ = survey.Unsubscribe() }()
+	defer stopSurveys()
 	for {
 		select {
 		case <-ctx.Done():
@@ -176,9 +175,9 @@ func (n *Node) report() report {
 	return r
 }
 
-func (n *Node) applyPlan(message *nats.Msg) {
+func (n *Node) applyPlan(_ string, data []byte) {
 	var plan []planned
-	if err := json.Unmarshal(message.Data, &plan); err != nil {
+	if err := json.Unmarshal(data, &plan); err != nil {
 		n.host.Log.Warn("cannot decode a plan for provisioned concurrency", "error", err)
 		return
 	}

@@ -228,6 +228,9 @@ func holder(lock operator.Lock) string {
 
 func age(lock operator.Lock) string {
 	if lock.AgeMS == nil {
+		if lock.Answered {
+			return "-" // a group's session, whose age its holder does not report
+		}
 		return "unconfirmed"
 	}
 	return millis(*lock.AgeMS)

@@ -48,6 +48,9 @@ func Module() domainapi.Module {
 	}.WithResources(s.queues().Descriptor())
 }
 
+// LogLeases returns the lease of each log. Daemons campaign for one from the moment that its log exists.
+func LogLeases(group *kvsync.LeaseGroup) []*kvsync.Lease { return queuelog.Leases(group) }
+
 // Wire creates the daemon's Service.
 func Wire(host domainapi.Host, leases *kvsync.LeaseGroup, deps Deps) (*Service, error) {
 	engine, err := queuelog.New(host, leases, deps.Size)

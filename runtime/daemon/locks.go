@@ -158,6 +158,14 @@ func leaseTTL(key string, configured time.Duration) time.Duration {
 
 func holderName(nodeName string, role node.Role) string { return nodeName + "/" + string(role) }
 
+// onDemand returns the members of groups that operators can inspect and transfer like the single leases.
+func (l *daemonLocks) onDemand() []*kvsync.Lease {
+	if l.sqs == nil {
+		return nil
+	}
+	return sqs.LogLeases(l.sqs)
+}
+
 // has reports whether the named loop campaigns for a lease, and so must not run while the node is drained.
 func (l *daemonLocks) has(loop string) bool {
 	namedAfter := func(lease *kvsync.Lease) bool { return lease.Key() == loop }

@@ -85,6 +85,7 @@ func (p *process) startLoops(ctx context.Context) {
 		Process:     p.name,
 		Incarnation: p.data.Incarnation(),
 		Leases:      p.locks.leases,
+		OnDemand:    p.locks.onDemand(),
 		Sync:        p.sync,
 		SyncAlways:  p.embedded != nil,
 		Leaders:     p.leaders,
@@ -96,7 +97,7 @@ func (p *process) startLoops(ctx context.Context) {
 	g.run("sync connection", func(ctx context.Context) error { return p.syncConn.KeepAnswered(ctx, jetStreamTimeout) })
 	g.run("locks status", func(ctx context.Context) error { return lockStatus.Run(ctx, p.conn) })
 	g.run("locks transfer", func(ctx context.Context) error {
-		return operator.ServeTransfers(ctx, p.conn, p.locks.leases, p.log)
+		return operator.ServeTransfers(ctx, p.conn, slices.Concat(p.locks.leases, p.locks.onDemand()), p.log)
 	})
 }
 

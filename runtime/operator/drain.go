@@ -89,6 +89,9 @@ func (a *NodeAdmin) strandedLeases(ctx context.Context, nodeName string, process
 			continue
 		}
 		for _, lease := range p.Locks {
+			if lease.OnDemand {
+				continue
+			}
 			hasOtherCandidate[lease.Key] = hasOtherCandidate[lease.Key] || !isOnNode(p.holderOf(lease), nodeName)
 		}
 	}
@@ -113,7 +116,7 @@ func (a *NodeAdmin) waitForDrain(
 	ctx context.Context, nodeName string, before []Lock, stranded []string, onMove func(Moved),
 ) ([]Moved, error) {
 	pending := map[string]string{} // previous holders by key
-	// The leases of a group have no known contenders, and may end without a successor. Its session never has one.
+	// Most leases of a group have no known contenders, and may end without a successor. Its session never has one.
 	contended := map[string]bool{}
 	for _, lock := range before {
 		if lock.TTLMS > 0 && isOnNode(lock.Holder, nodeName) && !strings.Contains(lock.Key, ".=session.") {

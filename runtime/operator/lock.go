@@ -37,6 +37,8 @@ type lockRecord struct {
 	Generation uint64 `json:"generation"`
 	TTLMillis  int64  `json:"ttl_ms"`
 	Reason     string `json:"reason"`
+	// Session is the key of the record that a group renews for all its members.
+	Session string `json:"session"`
 }
 
 func decodeLockRecord(value []byte) (lockRecord, bool) {
@@ -77,6 +79,23 @@ func newLock(entry kvstore.Entry, processes []ProcessLocks, now time.Time) Lock 
 	}
 	slices.Sort(lock.Contenders)
 	return lock
+}
+
+// confirmSessions marks the session of each confirmed member of a group as confirmed, because a member is valid
+// exactly as long as its session. sessions has the session's key for each member's key.
+func confirmSessions(locks []Lock, sessions map[string]string) {
+	validFor := map[string]int64{}
+	for _, lock := range locks {
+		if session := sessions[lock.Key]; session != "" && lock.Answered {
+			validFor[session] = lock.ValidForMS
+		}
+	}
+	for i, lock := range locks {
+		if ms, confirmed := validFor[lock.Key]; confirmed {
+			locks[i].Answered = true
+			locks[i].ValidForMS = ms
+		}
+	}
 }
 
 func millis(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }

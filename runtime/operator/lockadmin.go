@@ -43,12 +43,17 @@ func (a *LockAdmin) List(ctx context.Context) ([]Lock, error) {
 	}
 	now := time.Now()
 	locks := []Lock{}
+	sessions := map[string]string{}
 	for entry, err := range a.bucket.List(ctx, "") {
 		if err != nil {
 			return nil, fmt.Errorf("list locks: %w", err)
 		}
 		locks = append(locks, newLock(entry, processes, now))
+		if record, ok := decodeLockRecord(entry.Value); ok {
+			sessions[entry.Key] = record.Session
+		}
 	}
+	confirmSessions(locks, sessions)
 	slices.SortFunc(locks, func(x, y Lock) int { return strings.Compare(x.Key, y.Key) })
 	return locks, nil
 }

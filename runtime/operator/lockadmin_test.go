@@ -3,6 +3,7 @@ package operator
 import (
 	"context"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -189,5 +190,44 @@ func TestLocks_InvalidRecordsAndResponses(t *testing.T) {
 		assert.Empty(t, processes)
 		cancel()
 		<-stopped
+	})
+}
+
+func TestLockAdminList_OnDemandLeases(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		srv, _, _ := testkit.StartTestJetStream(t)
+		ctx, cancel := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		defer running.Wait()
+		defer cancel()
+		for _, name := range []string{"n1/daemon", "n2/daemon"} {
+			conn := connectInProcess(t, srv)
+			bucket := kvstore.OpenSyncBucket(conn.JetStream())
+			group := kvsync.NewLeaseGroup(bucket, "logs.", name, 20*time.Second)
+			used := group.Get("used")
+			unused := group.Get("unused")
+			reporter := LockReporter{Process: name, OnDemand: []*kvsync.Lease{used, unused}, Sync: bucket}
+			running.Go(func() { _ = reporter.Run(ctx, conn) })
+			running.Go(func() {
+				lead := func(term context.Context) error {
+					<-term.Done()
+					return nil
+				}
+				kvsync.RunElection(ctx, used, lead, nil)
+			})
+			<-time.After(time.Second)
+			views := reporter.report().Locks
+			require.Len(t, views, 1)
+			assert.Equal(t, "logs.used", views[0].Key)
+		}
+		list, err := newLockAdmin(t, srv).List(t.Context())
+		require.NoError(t, err)
+		require.Len(t, list, 2, "the session and its member")
+		for _, lock := range list {
+			assert.Equal(t, "n1/daemon", lock.Holder)
+			assert.True(t, lock.Answered, lock.Key)
+			assert.Positive(t, lock.ValidForMS, lock.Key)
+		}
+		assert.Equal(t, []string{"n2/daemon"}, list[1].Contenders)
 	})
 }

@@ -219,7 +219,7 @@ func (s *lockSnapshot) findProcess(holder string) *ProcessLocks {
 }
 
 // deniesHolding reports whether the process lists the lock's key but does not hold it as recorded. An unlisted key
-// proves nothing, because processes do not list the keys that they hold in groups. A record that is being
+// proves nothing, because processes do not list every key that they hold in groups. A record that is being
 // transferred does not belong to its new holder yet.
 func (p *ProcessLocks) deniesHolding(lock Lock) bool {
 	listed := slices.ContainsFunc(p.Locks, func(lease LeaseView) bool { return lease.Key == lock.Key })

@@ -51,6 +51,8 @@ type LeaseView struct {
 	TTLMS      int64 `json:"ttl_ms"`
 	// WithoutLeaderMS is how long the process has seen the lease without a holder.
 	WithoutLeaderMS int64 `json:"without_leader_ms"`
+	// OnDemand is true for a lease that may have candidates which do not list it.
+	OnDemand bool `json:"on_demand,omitempty"`
 }
 
 // holderOf returns the name under which the process campaigns for a lease. Releases that do not report it use the
@@ -73,6 +75,7 @@ func (p *ProcessLocks) validFrom(sender string) bool {
 type LockReporter struct {
 	Process, Incarnation string
 	Leases               []*kvsync.Lease
+	OnDemand             []*kvsync.Lease // listed only while the process holds them or campaigns for them
 	Sync                 *kvstore.Bucket
 	SyncAlways           bool
 	Leaders              *LeaderWatch             // nil if the process does not watch leaders
@@ -101,8 +104,9 @@ func (l *LockReporter) report() ProcessLocks {
 	if l.Refused != nil {
 		report.Refused = l.Refused()
 	}
-	for _, lease := range l.Leases {
+	for _, lease := range slices.Concat(l.Leases, l.OnDemand) {
 		view := LeaseView{
+			OnDemand:   slices.Contains(l.OnDemand, lease),
 			Key:        lease.Key(),
 			Holder:     lease.Holder(),
 			ValidForMS: lease.ValidFor().Milliseconds(),
@@ -114,6 +118,9 @@ func (l *LockReporter) report() ProcessLocks {
 		}
 		if report.Drained && !view.Held {
 			continue // a drained process is not a candidate
+		}
+		if _, campaigns := lease.LastTry(); view.OnDemand && !campaigns && !view.Held {
+			continue
 		}
 		if since, held := lease.Since(); held {
 			view.HeldForMS = time.Since(since).Milliseconds()

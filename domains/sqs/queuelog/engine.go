@@ -27,6 +27,15 @@ const reloadPause = 500 * time.Millisecond
 
 func logOf(account string) int { return int(crc32.ChecksumIEEE([]byte(account)) % logCount) }
 
+// Leases returns the members of group that elect the owners of the logs.
+func Leases(group *kvsync.LeaseGroup) []*kvsync.Lease {
+	leases := make([]*kvsync.Lease, logCount)
+	for i := range leases {
+		leases[i] = group.Get(strconv.Itoa(i))
+	}
+	return leases
+}
+
 // Engine is a daemon's access to the messages of all queues. It is safe for concurrent use.
 type Engine struct {
 	sealer *seal.Sealer

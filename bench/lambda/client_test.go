@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net"
@@ -44,6 +45,14 @@ func dial(b *testing.B, server *lambda.Lambda, function string) *client {
 	require.NoError(b, request.Write(&text))
 	conn, err := net.Dial("tcp", request.URL.Host)
 	require.NoError(b, err)
+	if request.URL.Scheme == "https" {
+		settings := server.Config.HTTPClient.Transport.(*http.Transport).TLSClientConfig.Clone()
+		settings.ServerName = request.URL.Hostname()
+		settings.NextProtos = nil // the request is HTTP/1.1
+		secure := tls.Client(conn, settings)
+		require.NoError(b, secure.HandshakeContext(b.Context()))
+		conn = secure
+	}
 	b.Cleanup(func() { _ = conn.Close() })
 	return &client{conn: conn, responses: bufio.NewReader(conn), request: text.Bytes()}
 }

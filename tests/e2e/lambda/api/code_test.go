@@ -131,5 +131,8 @@ func testVPC(t *testing.T, n *cloud.Node) {
 	in.FunctionName = new("second")
 	assert.ErrorContains(t, errOf(outsider.CreateFunction(in)), denied)
 	must(insider.CreateFunction(in))(t)
+	join := &sdk.UpdateFunctionConfigurationInput{FunctionName: in.FunctionName, VpcConfig: in.VpcConfig}
+	assert.ErrorContains(t, errOf(outsider.UpdateFunctionConfiguration(join)), denied)
+	must(insider.UpdateFunctionConfiguration(join))(t)
 	assert.ErrorContains(t, errOf(insider.CreateFunction(f.input("public"))), denied)
 }

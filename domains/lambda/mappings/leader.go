@@ -3,7 +3,6 @@ package mappings
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/lifecycle/controller"
@@ -17,22 +16,16 @@ type mappingKey struct{ account, id string }
 type leader struct {
 	*Service
 	fence *kvstore.Fence
-	// spawn runs work until the daemon stops. A batch outlives a change of its mapping and the end of the term, because
-	// its function runs on and its messages would otherwise be delivered again.
-	spawn func(work func(ctx context.Context))
 }
 
 func (s *Service) runPollers(ctx context.Context) error {
-	var batches sync.WaitGroup
-	defer batches.Wait()
-	spawn := func(work func(context.Context)) { batches.Go(func() { work(ctx) }) }
 	options := controller.Options{Lease: s.lease, Log: s.host.Log, Observe: s.host.Observe}
 	return controller.Run(ctx, options, func(ctx context.Context, t *controller.Term) (controller.Pass, error) {
 		fence, err := t.Fence(ctx, s.host.Bucket(Bucket))
 		if err != nil {
 			return nil, err
 		}
-		l := &leader{Service: s, fence: fence, spawn: spawn}
+		l := &leader{Service: s, fence: fence}
 		t.Watch(ctx, "records", s.records.Watch)
 		workers := controller.WorkerOptions{Debounce: 10 * time.Millisecond}
 		return controller.Each(ctx, t, workers, s.listMappings, l.startWorker), nil

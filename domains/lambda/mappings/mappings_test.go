@@ -284,10 +284,26 @@ func TestLeader_SuccessorRepeatsAnInterruptedBatch(t *testing.T) {
 		r.send("a")
 		r.advance(time.Second)
 		r.stopLeader()
+		r.stopRunner()
 		assert.Equal(t, 1, r.left())
+		r.runner = newRunner()
+		r.run(r.runner.Run)
 		r.run(r.runPollers)
 		r.advance(2 * visibility)
 		assert.Equal(t, []string{"a", "a"}, r.invocations())
+		assert.Zero(t, r.left())
+	})
+}
+
+func TestLeader_DrainLetsABatchFinish(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.respond = slowly(10 * time.Second)
+		r.create(creation{})
+		r.send("a")
+		r.advance(time.Second)
+		r.stopLeader()
+		r.advance(2 * visibility)
+		assert.Equal(t, []string{"a"}, r.invocations())
 		assert.Zero(t, r.left())
 	})
 }

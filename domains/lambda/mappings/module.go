@@ -23,6 +23,7 @@ type Service struct {
 	tally   periodic.Tally
 	faults  faults
 	budget  budget
+	runner  *runner
 }
 
 // Module describes the service to every process.
@@ -40,6 +41,7 @@ func Wire(host domainapi.Host, lease *kvsync.Lease, catalog lambdaapi.Catalog, i
 		records: records.New(records.Options{Bucket: host.Bucket(Bucket), Kinds: kinds(), Log: host.Log}),
 		catalog: catalog,
 		invoker: invoker,
+		runner:  newRunner(),
 	}
 }
 
@@ -53,6 +55,7 @@ func (s *Service) Domain() domainapi.Domain {
 		Health:  []domainapi.HealthCheck{domainapi.CheckAccounts("lambda.mappings", s.records, s.findProblems)},
 		Loops: []domainapi.Loop{
 			{Name: "lambda.mapping-records", Run: s.records.Run},
+			{Name: "lambda.mapping-batches", Run: s.runner.Run},
 			{Name: LeaseKey, Run: s.runPollers},
 		},
 	}.WithResources(s.ResourceType())

@@ -82,7 +82,7 @@ func (p *poller) poll(ctx context.Context) error {
 		p.slots.release(verdictIdle)
 		return err
 	}
-	p.spawn(func(ctx context.Context) {
+	p.runner.start(func(ctx context.Context) {
 		defer p.budget.add(p.mapping.Account, -sizeOf(messages))
 		p.slots.release(p.processAll(ctx, q, messages))
 	})

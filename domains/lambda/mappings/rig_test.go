@@ -41,6 +41,7 @@ type rig struct {
 	t          *testing.T
 	call       *aws.Call
 	stopLeader func()
+	stopRunner func()
 	// respond is what the functions do. call counts from 1.
 	respond func(ctx context.Context, call int) (*lambdaapi.Result, error)
 
@@ -79,6 +80,7 @@ func withRig(t *testing.T, test func(t *testing.T, r *rig)) {
 		lease := kvsync.NewLease(kvstore.OpenSyncBucket(js), LeaseKey, "n1/daemon", time.Minute)
 		r.Service = Wire(host, lease, r, r)
 		r.run(r.records.Run)
+		r.stopRunner = r.run(r.runner.Run)
 		r.stopLeader = r.run(r.runPollers)
 		test(t, r)
 	})

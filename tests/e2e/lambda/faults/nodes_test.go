@@ -140,6 +140,7 @@ func TestNodes_DrainUpdateAndDelete(t *testing.T) {
 	testkit.RequireFull(t, *full)
 	c := startCluster(t)
 	c.drain()
+	c.transferQueues()
 	c.updateCode()
 	failed := c.find(func(op operation) bool {
 		return op.failure != nil && (op.function != "limited" || !throttled(op.failure))
@@ -161,6 +162,24 @@ func (c *cluster) drain() {
 		uncordoned := node.Spinifex("node", "uncordon", node.Name())
 		require.Zero(c.t, uncordoned.Status, uncordoned.Stderr)
 	}
+}
+
+func (c *cluster) transferQueues() {
+	next := (c.holder(leaseQueues) + 1) % len(c.lab.Nodes)
+	node := c.lab.Nodes[next]
+	isLog := func(lease cloud.Lease) bool {
+		return strings.HasPrefix(lease.Key, leaseQueues) && !strings.Contains(lease.Key, "=session")
+	}
+	leases := node.Leases()
+	at := slices.IndexFunc(leases, isLog)
+	require.GreaterOrEqual(c.t, at, 0, leases)
+	key := leases[at].Key
+	machinelab.Await(c.t, func() (bool, string) { // a node that was drained may not be a candidate yet
+		moved := node.Spinifex("locks", "transfer", key, "--to", node.Name())
+		return moved.Status == 0, moved.Stdout + moved.Stderr
+	})
+	c.awaitService("transfer of " + key)
+	assert.Equal(c.t, next, c.holder(key))
 }
 
 // updateCode verifies that no call that is sent after an update runs older code.

@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"runtime"
 	"strconv"
 	"syscall"
@@ -116,7 +117,9 @@ func run(events *json.Encoder) Event {
 	for i, command := range plan.Commands {
 		if command.Paused {
 			_ = events.Encode(Event{Ready: true})
-			<-resume
+			if event, ended := awaitResume(resume, commandByPID); ended {
+				return event
+			}
 		}
 		pid, err := command.run(output, plan.ErrorFile)
 		if err != nil {
@@ -133,6 +136,27 @@ func run(events *json.Encoder) Event {
 		}
 		if i, watched := commandByPID[pid]; watched {
 			return Event{Command: i, Status: status}
+		}
+	}
+}
+
+// awaitResume returns early, with its Event, if a watched process has ended. No Command may be running.
+func awaitResume(resume <-chan struct{}, commandByPID map[int]int) (_ Event, ended bool) {
+	exits := make(chan os.Signal, 1)
+	signal.Notify(exits, syscall.SIGCHLD)
+	defer signal.Stop(exits)
+	for {
+		var status syscall.WaitStatus
+		if pid, _ := syscall.Wait4(-1, &status, syscall.WNOHANG, nil); pid > 0 {
+			if i, watched := commandByPID[pid]; watched {
+				return Event{Command: i, Status: status}, true
+			}
+			continue
+		}
+		select {
+		case <-resume:
+			return Event{}, false
+		case <-exits:
 		}
 	}
 }

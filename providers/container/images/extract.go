@@ -28,18 +28,20 @@ const (
 
 // extract writes the files of a layer below a directory. Names and links of the archive lead nowhere else: every step is
 // taken below the directory by os.Root.
-func extract(archive io.Reader, dir string) error { return extractTar(archive, dir, true) }
+func extract(archive io.Reader, dir string, space *budget) error {
+	return extractTar(archive, dir, true, space)
+}
 
 // ExtractTree unpacks a whole file system as safely as a layer. No name in it means a deletion.
-func ExtractTree(archive io.Reader, dir string) error { return extractTar(archive, dir, false) }
+func ExtractTree(archive io.Reader, dir string) error { return extractTar(archive, dir, false, nil) }
 
-func extractTar(archive io.Reader, dir string, layer bool) error {
+func extractTar(archive io.Reader, dir string, layer bool, space *budget) error {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = root.Close() }()
-	x := extractor{root: root, owner: os.Geteuid() == 0, layer: layer, buffer: make([]byte, 128<<10)}
+	x := extractor{root: root, owner: os.Geteuid() == 0, layer: layer, space: space, buffer: make([]byte, 128<<10)}
 	defer x.leave()
 	in := tar.NewReader(archive)
 	size := int64(0)
@@ -49,6 +51,9 @@ func extractTar(archive io.Reader, dir string, layer bool) error {
 			return x.finish()
 		}
 		if err != nil {
+			return err
+		}
+		if err := space.charge(h.Size); err != nil {
 			return err
 		}
 		if size += min(h.Size, MaxBytes+1); size > MaxBytes {
@@ -68,6 +73,7 @@ type extractor struct {
 	dir     *os.Root
 	dirName string
 	buffer  []byte
+	space   *budget
 	// owner is set when files can have the owners that the archive says.
 	owner bool
 	// layer is set when whiteouts count.
@@ -142,6 +148,9 @@ func (x *extractor) enter(name string) (err error) {
 	for dir := name; dir != "."; dir = path.Dir(dir) {
 		if _, err := x.root.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {
 			break
+		}
+		if err := x.space.charge(0); err != nil {
+			return err
 		}
 		missing = append(missing, dir)
 	}

@@ -41,7 +41,7 @@ func TestArchivesStayBelowTheirDirectory(t *testing.T) {
 		"a whiteout up there": {{Name: "../.wh.there", Typeflag: tar.TypeReg, Mode: 0o644}},
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(outside, "there"), nil, 0o600))
-		_ = extract(archive(t, entries...), t.TempDir()) // whether it is refused or kept below
+		_ = extract(archive(t, entries...), t.TempDir(), nil) // whether it is refused or kept below
 		left, err := os.ReadDir(outside)
 		require.NoError(t, err)
 		assert.Len(t, left, 1, name)
@@ -56,5 +56,11 @@ func TestACutArchiveIsAnError(t *testing.T) {
 	text := make([]byte, 1300)
 	_, err := whole.Read(text)
 	require.NoError(t, err)
-	require.Error(t, extract(bytes.NewReader(text), t.TempDir()))
+	require.Error(t, extract(bytes.NewReader(text), t.TempDir(), nil))
+}
+
+func TestExtract_DirectoriesCountAgainstTheBudget(t *testing.T) {
+	entry := tar.Header{Name: "a/b/c/file", Typeflag: tar.TypeReg, Mode: 0o644}
+	assert.ErrorIs(t, extract(archive(t, entry), t.TempDir(), &budget{left: 3 * blockBytes}), ErrTooLarge)
+	assert.NoError(t, extract(archive(t, entry), t.TempDir(), &budget{left: 4 * blockBytes}))
 }

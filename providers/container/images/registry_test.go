@@ -86,5 +86,5 @@ func TestALayerMustBeWhatItsImageClaims(t *testing.T) {
 	layer, err := random.Layer(100, "")
 	require.NoError(t, err)
 	other := v1.Hash{Algorithm: "sha256", Hex: strings.Repeat("0", 64)}
-	require.ErrorContains(t, unpackLayer(t.Context(), layer, other, t.TempDir()), "has the digest")
+	require.ErrorContains(t, unpackLayer(t.Context(), layer, other, t.TempDir(), nil), "has the digest")
 }

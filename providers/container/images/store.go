@@ -26,6 +26,7 @@ type Store struct {
 	dir       string
 	transport http.RoundTripper
 	tenant    string       // of the view that PullFor writes through
+	space     *budget      // of the same view
 	pulling   sync.RWMutex // read-locked by PullFor, so that Prune takes no layer from under it
 }
 
@@ -165,7 +166,15 @@ func (s *Store) addLayer(ctx context.Context, layer v1.Layer, count *counter) (s
 	if err != nil {
 		return "", err
 	}
-	if err := Install(ctx, dir, func(dir string) error { return unpackLayer(ctx, layer, id, dir) }); err != nil {
+	unpacked := false
+	err = Install(ctx, dir, func(dir string) error {
+		unpacked = true
+		return unpackLayer(ctx, layer, id, dir, s.space)
+	})
+	if err == nil && !unpacked { // or each attempt would add layers until the image is complete
+		err = s.space.chargeTree(dir)
+	}
+	if err != nil {
 		if ctx.Err() != nil {
 			err = context.Cause(ctx)
 		}
@@ -176,7 +185,7 @@ func (s *Store) addLayer(ctx context.Context, layer v1.Layer, count *counter) (s
 }
 
 // unpackLayer checks the content against the id, which is only the image's claim: other images will share the directory.
-func unpackLayer(ctx context.Context, layer v1.Layer, id v1.Hash, dir string) error {
+func unpackLayer(ctx context.Context, layer v1.Layer, id v1.Hash, dir string, space *budget) error {
 	files, err := layer.Uncompressed()
 	if err != nil {
 		return err
@@ -187,7 +196,7 @@ func unpackLayer(ctx context.Context, layer v1.Layer, id v1.Hash, dir string) er
 		return err
 	}
 	content := io.TeeReader(Interruptible(ctx, files), sum)
-	if err := extract(content, dir); err != nil {
+	if err := extract(content, dir, space); err != nil {
 		return err
 	}
 	if _, err := io.Copy(io.Discard, io.LimitReader(content, MaxBytes)); err != nil {

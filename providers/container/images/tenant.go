@@ -28,6 +28,8 @@ type Request struct {
 	Transport      http.RoundTripper
 	// Authorized is the image's digest if the caller has checked access to it. A cached copy then needs no request.
 	Authorized string
+	// MaxBytes, if set, bounds the unpacked layers together. A download that exceeds it fails with ErrTooLarge.
+	MaxBytes int64
 }
 
 func (r Request) auth() remote.Option {
@@ -44,6 +46,9 @@ func (s *Store) PullFor(ctx context.Context, r Request) (key string, err error) 
 	s.pulling.RLock()
 	defer s.pulling.RUnlock()
 	own := &Store{dir: s.dir, tenant: r.Tenant}
+	if r.MaxBytes > 0 {
+		own.space = &budget{left: r.MaxBytes}
+	}
 	if authorized, err := own.keyOf(r.Authorized); err == nil && s.touch(authorized) == nil {
 		return authorized, nil
 	}

@@ -138,3 +138,21 @@ func TestPullFor_RateLimitAfterTheTagMoved(t *testing.T) {
 		assert.Equal(t, cached, m.pull())
 	})
 }
+
+func TestPullFor_MaxBytes(t *testing.T) {
+	const layerBytes = 100_000
+	m := newMeteredRegistry(t)
+	image, err := random.Image(layerBytes, 3)
+	require.NoError(t, err)
+	ref, err := name.ParseReference(m.request.Reference)
+	require.NoError(t, err)
+	require.NoError(t, remote.Write(ref, image, remote.WithTransport(m.request.Transport)))
+
+	m.request.MaxBytes = 3*layerBytes - 1
+	for range 2 { // the layers of the first attempt count in the second
+		_, err = m.store.PullFor(t.Context(), m.request)
+		require.ErrorIs(t, err, ErrTooLarge)
+	}
+	m.request.MaxBytes++
+	assert.NotEmpty(t, m.pull())
+}

@@ -46,7 +46,8 @@ type SandboxSpec struct {
 	// Output receives the standard output and error.
 	Output *os.File
 
-	Limits    container.Limits
+	Limits container.Limits
+	// CPUShares is the weight among the Program's sandboxes.
 	CPUShares int64
 	OpenFiles uint64
 }
@@ -89,7 +90,7 @@ func (p *Program) StartSandbox(spec SandboxSpec) (*Sandbox, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Sandbox{done: make(chan struct{}), cgroup: sandboxCgroup{root: cgroups, group: p.Cgroup(spec.ID)}}
+	s := &Sandbox{done: make(chan struct{}), cgroup: sandboxCgroup{root: cgroups, group: p.sandboxGroup(spec.ID)}}
 	events, err := s.startHolder(spec)
 	if err != nil {
 		return nil, fmt.Errorf("start sandbox %s: %w", spec.ID, err)
@@ -212,15 +213,17 @@ func (s *Sandbox) Remove() error {
 	return removeCgroup(s.cgroup.group)
 }
 
-// RemoveSandboxes removes the cgroups that the sandboxes of an earlier process have left. The Program must have neither
-// running sandboxes nor other containers.
+// RemoveSandboxes removes the cgroups that ended sandboxes have left, and their parent. No sandbox of the Program may be
+// starting or running.
 func (p *Program) RemoveSandboxes(ctx context.Context) error {
-	version1, _ := filepath.Glob(cgroups + "/*" + p.Cgroup("*"))
-	version2, _ := filepath.Glob(cgroups + p.Cgroup("*"))
+	version1, _ := filepath.Glob(cgroups + "/*" + p.sandboxGroup("*"))
+	version2, _ := filepath.Glob(cgroups + p.sandboxGroup("*"))
 	var failed error
-	for _, dir := range append(version1, version2...) {
-		leftover := sandboxCgroup{root: cgroups, group: "/" + filepath.Base(dir)}
-		failed = errors.Join(failed, leftover.remove(ctx))
+	for _, path := range append(version1, version2...) {
+		if info, err := os.Stat(path); err == nil && info.IsDir() {
+			leftover := sandboxCgroup{root: cgroups, group: p.sandboxGroup(filepath.Base(path))}
+			failed = errors.Join(failed, leftover.remove(ctx))
+		}
 	}
-	return failed
+	return errors.Join(failed, removeCgroup(p.sandboxParent()))
 }

@@ -10,6 +10,14 @@ import (
 	"time"
 )
 
+// sandboxParent is the cgroup above all sandboxes. runc creates it with the kernel's default CPU weight, which is also
+// the weight of systemd's system.slice. So busy sandboxes together get no more of a contended processor than the node's
+// services, however many there are, and no quota keeps them from an idle one.
+func (p *Program) sandboxParent() string { return p.Cgroup("sandboxes") }
+
+// sandboxGroup is the path of a sandbox's cgroup in every hierarchy.
+func (p *Program) sandboxGroup(id string) string { return p.sandboxParent() + "/" + id }
+
 // sandboxCgroup controls the cgroup of a sandbox, in either version.
 type sandboxCgroup struct {
 	root, group string

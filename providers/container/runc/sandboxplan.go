@@ -156,7 +156,7 @@ func (p *Program) sandboxConfig(spec SandboxSpec) *specs.Spec {
 			OOMScoreAdj:     new(1000),
 		},
 		Linux: &specs.Linux{
-			CgroupsPath: p.Cgroup(spec.ID),
+			CgroupsPath: p.sandboxGroup(spec.ID),
 			Resources:   resources,
 			Seccomp:     seccomp,
 			UIDMappings: ids,

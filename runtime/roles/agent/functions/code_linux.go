@@ -17,8 +17,6 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sync/singleflight"
-
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/providers/container/images"
@@ -36,7 +34,7 @@ type codeCache struct {
 	dir       string
 	blobs     objectstore.Store
 	maxBytes  int64
-	unpacking singleflight.Group
+	unpacking jobs
 
 	mu    sync.Mutex
 	users map[string]int
@@ -109,7 +107,7 @@ func (c *codeCache) unpack(ctx context.Context, code lambdaapi.Code, dir string)
 	if hex.EncodeToString(hash.Sum(nil)) != code.SHA256 {
 		return fmt.Errorf("package %s does not have the hash %s", code.Blob, code.SHA256)
 	}
-	return unzip(archive, code.Size, dir)
+	return unzip(ctx, archive, code.Size, dir)
 }
 
 // surplus returns the unused packages that were last used before a time, or that exceed the cache's size.

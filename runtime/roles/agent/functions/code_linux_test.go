@@ -53,6 +53,7 @@ func TestCodeCache_ModesAndLinks(t *testing.T) {
 	dir, _, err := newCodeCache(t.TempDir(), keyBlobs{}).acquire(t.Context(), codeOf(t,
 		zipEntry{"lib", fs.ModeSymlink, "/opt/lib"},
 		zipEntry{"bin/tool", fs.ModeSetuid | 0o700, "x"},
+		zipEntry{strings.Repeat("a/", maxPathDepth-1) + "deepest", 0o644, "x"},
 		zipEntry{"data", 0o666, "x"}))
 	require.NoError(t, err)
 	for name, want := range map[string]string{
@@ -70,6 +71,8 @@ func TestCodeCache_RejectsBadPackages(t *testing.T) {
 	cache := newCodeCache(t.TempDir(), keyBlobs{})
 	for name, entries := range map[string][]zipEntry{
 		"parent":          {{"../file", 0o644, "x"}},
+		"deep":            {{strings.Repeat("a/", maxPathDepth) + "file", 0o644, "x"}},
+		"long":            {{strings.Repeat(strings.Repeat("a", 200)+"/", 6) + "file", 0o644, "x"}},
 		"file below link": {link, {"out/file", 0o644, "x"}},
 		"link below link": {link, {"out/link", fs.ModeSymlink, "x"}},
 	} {
@@ -93,7 +96,15 @@ func TestUnzip_DeclaredSizeTooLarge(t *testing.T) {
 	_, err := w.CreateRaw(&zip.FileHeader{Name: "large", UncompressedSize64: maxUnzippedBytes + 1})
 	require.NoError(t, err)
 	require.NoError(t, w.Close())
-	assert.ErrorContains(t, unzip(bytes.NewReader(archive.Bytes()), int64(archive.Len()), t.TempDir()), "expands")
+	err = unzip(t.Context(), bytes.NewReader(archive.Bytes()), int64(archive.Len()), t.TempDir())
+	assert.ErrorContains(t, err, "expands")
+}
+
+func TestUnzip_Cancelled(t *testing.T) {
+	code := codeOf(t, zipEntry{"file", 0o644, "x"})
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	assert.ErrorIs(t, unzip(ctx, strings.NewReader(code.Blob), code.Size, t.TempDir()), context.Canceled)
 }
 
 func TestCodeCache_PrunesOnlyUnusedPackages(t *testing.T) {

@@ -17,6 +17,8 @@ type Driver interface {
 	Start(ctx context.Context, launch *lambdaapi.Launch, env []string, output *os.File) (Container, error)
 	// Clean removes what an earlier process has left. It is called before the first Start.
 	Clean(ctx context.Context) error
+	// Stop ends the driver's builds and downloads. It is called after the last Container has been removed.
+	Stop(ctx context.Context) error
 }
 
 // Container is the isolated part of a sandbox. It is safe for concurrent use.

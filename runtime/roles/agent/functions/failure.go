@@ -21,6 +21,9 @@ const (
 	errorExtensionCount   = "Extension.TooManyExtensions"
 )
 
+// errorImageTooLarge has no counterpart on AWS, which checks the size when it creates the function.
+const errorImageTooLarge = "Sandbox.ImageTooLarge"
+
 // Failure is a fault of a function that ends its sandbox.
 type Failure struct {
 	Type, Message string

@@ -31,6 +31,11 @@ type rig struct {
 	version    lambdaapi.Version
 	lifetime   time.Duration
 	launchErr  error
+	// build, if set, is shared work that each start waits for.
+	build  func(context.Context) (bool, error)
+	builds jobs
+	// stopPool returns when Run has.
+	stopPool func()
 
 	mu         sync.Mutex
 	containers []*fakeContainer
@@ -46,8 +51,13 @@ func newRig(t *testing.T, run func(*fakeContainer), changes ...func(*Options)) *
 	}
 	r.Pool = NewPool(opts)
 	var running sync.WaitGroup
-	running.Go(func() { _ = r.Run(t.Context()) })
-	t.Cleanup(running.Wait)
+	ctx, cancel := context.WithCancel(t.Context())
+	running.Go(func() { _ = r.Run(ctx) })
+	r.stopPool = func() {
+		cancel()
+		running.Wait()
+	}
+	t.Cleanup(r.stopPool)
 	return r
 }
 
@@ -78,6 +88,12 @@ func (r *rig) stored() string {
 	return strings.Join(r.lines, "")
 }
 
+func (r *rig) usedMemory() int64 {
+	r.Pool.mu.Lock()
+	defer r.Pool.mu.Unlock()
+	return r.usedMiB
+}
+
 func (r *rig) await(condition func() bool) {
 	r.t.Helper()
 	require.Eventually(r.t, condition, patience, 5*time.Millisecond)
@@ -100,7 +116,14 @@ func (r *rig) PutLogs(_ context.Context, logs lambdaapi.Logs) error {
 
 func (r *rig) Clean(context.Context) error { return nil }
 
-func (r *rig) Start(_ context.Context, _ *lambdaapi.Launch, _ []string, output *os.File) (Container, error) {
+func (r *rig) Stop(ctx context.Context) error { return r.builds.stop(ctx) }
+
+func (r *rig) Start(ctx context.Context, _ *lambdaapi.Launch, _ []string, output *os.File) (Container, error) {
+	if r.build != nil {
+		if _, err := shared(ctx, &r.builds, "runtime", patience, r.build); err != nil {
+			return nil, err
+		}
+	}
 	listener, err := net.Listen("tcp4", "127.0.0.1:0")
 	if err != nil {
 		return nil, err

@@ -3,13 +3,12 @@ package functions
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"sync"
 	"time"
-
-	"golang.org/x/sync/singleflight"
 
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
@@ -19,25 +18,37 @@ import (
 
 const (
 	pullTimeout = time.Hour
+	// maxImageBytes is AWS's limit for an unpacked image.
+	maxImageBytes = 10 << 30
 	// keepUnused is how long code and images stay on a node after their last use.
 	keepUnused = 24 * time.Hour
 )
 
 // imageCache keeps the container images of functions and of configured runtimes.
 type imageCache struct {
-	dir   string
-	blobs objectstore.Store
-	pulls singleflight.Group
+	dir      string
+	blobs    objectstore.Store
+	maxBytes int64
+	pulls    jobs
 
 	mu    sync.Mutex
 	store *images.Store
 	users map[string]int
 	// runtimeKeys has the images of configured runtimes by reference. Each is resolved once in a process.
 	runtimeKeys map[string]string
+	// tooLarge has the recently refused images, so that not every invocation unpacks them again.
+	tooLarge map[string]bool
 }
 
 func newImageCache(dir string, blobs objectstore.Store) *imageCache {
-	return &imageCache{dir: dir, blobs: blobs, users: map[string]int{}, runtimeKeys: map[string]string{}}
+	return &imageCache{
+		dir:         dir,
+		blobs:       blobs,
+		maxBytes:    maxImageBytes,
+		users:       map[string]int{},
+		runtimeKeys: map[string]string{},
+		tooLarge:    map[string]bool{},
+	}
 }
 
 // open creates the store at its first use.
@@ -69,6 +80,7 @@ func (c *imageCache) functionImage(
 		Reference:  stored.Reference,
 		Authorized: stored.Digest,
 		Transport:  stored.Transport(blobs),
+		MaxBytes:   c.maxBytes,
 	})
 	if err != nil {
 		return nil, nil, err
@@ -99,16 +111,45 @@ func (c *imageCache) pull(ctx context.Context, request images.Request) (key stri
 	if err != nil {
 		return "", err
 	}
-	name := request.Tenant + " " + request.Reference
+	name := request.Tenant + " " + request.Reference + " " + request.Authorized
 	return shared(ctx, &c.pulls, name, pullTimeout, func(ctx context.Context) (string, error) {
+		if c.isTooLarge(name) {
+			return "", c.sizeFailure()
+		}
 		ctx, abort := context.WithCancelCause(ctx)
 		defer abort(nil)
 		go func() { abort(awaitLowSpace(ctx, c.dir)) }()
 		key, err := store.PullFor(ctx, request)
+		if errors.Is(err, images.ErrTooLarge) {
+			c.rememberTooLarge(name)
+			return "", c.sizeFailure()
+		}
 		if err != nil && ctx.Err() != nil {
 			return "", context.Cause(ctx)
 		}
 		return key, err
+	})
+}
+
+func (c *imageCache) sizeFailure() *Failure {
+	message := fmt.Sprintf("The unpacked image exceeds the limit of %d bytes", c.maxBytes)
+	return &Failure{Type: errorImageTooLarge, Message: message}
+}
+
+func (c *imageCache) isTooLarge(name string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.tooLarge[name]
+}
+
+func (c *imageCache) rememberTooLarge(name string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.tooLarge[name] = true
+	time.AfterFunc(keepUnused, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.tooLarge, name)
 	})
 }
 

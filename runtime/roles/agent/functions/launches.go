@@ -6,8 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/singleflight"
-
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 )
 
@@ -19,7 +17,7 @@ const (
 // launchCache lets the sandboxes of a burst share one request to the daemons.
 type launchCache struct {
 	cloud    lambdaapi.Cloud
-	requests singleflight.Group
+	requests jobs
 
 	mu      sync.Mutex
 	entries map[lambdaapi.VersionRef]*lambdaapi.Launch
@@ -56,23 +54,4 @@ func (c *launchCache) drop(launch *lambdaapi.Launch) {
 // lastInvocation returns the latest start of an invocation that ends before the credentials expire.
 func lastInvocation(launch *lambdaapi.Launch) time.Time {
 	return launch.Expires.Add(-launch.Version.Timeout - expiryMargin)
-}
-
-// shared runs work once for all concurrent callers with the same key. It continues when a caller gives up, so that work
-// that takes longer than any caller waits still finishes.
-func shared[T any](
-	ctx context.Context, group *singleflight.Group, key string, timeout time.Duration,
-	work func(context.Context) (T, error),
-) (none T, _ error) {
-	done := group.DoChan(key, func() (any, error) {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
-		defer cancel()
-		return work(ctx)
-	})
-	select {
-	case result := <-done:
-		return result.Val.(T), result.Err
-	case <-ctx.Done():
-		return none, context.Cause(ctx)
-	}
 }

@@ -17,7 +17,7 @@ const (
 	freezeDelay = 50 * time.Millisecond
 	// expiryMargin is how long credentials must outlast an invocation.
 	expiryMargin = time.Minute
-	// cleanTimeout bounds the wait for the sandboxes of an earlier process.
+	// cleanTimeout bounds the wait for the sandboxes of an earlier process, and for the driver's stop.
 	cleanTimeout = 10 * time.Second
 )
 
@@ -37,6 +37,9 @@ type Options struct {
 type Pool struct {
 	opts     Options
 	launches launchCache
+	// life is cancelled when the pool stops.
+	life context.Context
+	end  context.CancelCauseFunc
 	// cleaned is closed once Run has removed the leftovers of an earlier process.
 	cleaned chan struct{}
 	// changed wakes Run to start provisioned sandboxes.
@@ -45,7 +48,6 @@ type Pool struct {
 	background sync.WaitGroup
 
 	mu        sync.Mutex
-	stopped   bool
 	usedMiB   int64
 	sandboxes map[*sandbox]bool
 	// idle has the most recently used sandbox of each revision last.
@@ -57,6 +59,10 @@ type Pool struct {
 type membership struct {
 	// provision is nil for a sandbox that was started on demand.
 	provision *provision
+	// provisioning is set while the sandbox starts for a provision.
+	provisioning bool
+	// reused is set once an invocation has taken the sandbox from Pool.idle.
+	reused bool
 	// idleSince is zero unless the sandbox is in Pool.idle.
 	idleSince time.Time
 	idleTimer *time.Timer
@@ -64,8 +70,11 @@ type membership struct {
 
 // NewPool creates an empty Pool.
 func NewPool(opts Options) *Pool {
+	life, end := context.WithCancelCause(context.Background())
 	return &Pool{
 		opts:       opts,
+		life:       life,
+		end:        end,
 		launches:   launchCache{cloud: opts.Cloud, entries: map[lambdaapi.VersionRef]*lambdaapi.Launch{}},
 		cleaned:    make(chan struct{}),
 		changed:    make(chan struct{}, 1),
@@ -88,20 +97,25 @@ func (p *Pool) Run(ctx context.Context) error {
 		case <-p.changed:
 			p.startProvisioned(ctx)
 		case <-ctx.Done():
-			p.stop()
+			p.stop(ctx)
 			return context.Cause(ctx)
 		}
 	}
 }
 
-func (p *Pool) stop() {
+func (p *Pool) stop(ctx context.Context) {
 	p.mu.Lock()
-	p.stopped = true
+	p.end(errStopping)
 	for s := range p.sandboxes {
 		go s.kill(errStopping)
 	}
 	p.mu.Unlock()
 	p.background.Wait()
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTimeout)
+	defer cancel()
+	if err := errors.Join(p.launches.requests.stop(ctx), p.opts.Driver.Stop(ctx)); err != nil {
+		p.opts.Log.Warn("cannot clean up after the function sandboxes", "error", err)
+	}
 }
 
 // Invoke implements lambdaapi.Runner.
@@ -124,7 +138,7 @@ func (p *Pool) Invoke(ctx context.Context, in *lambdaapi.Invocation) (*lambdaapi
 		}
 		return result, err
 	}
-	s, err := p.create(ctx, in.Ref, nil)
+	s, err := p.create(ctx, in.Ref, false)
 	if err != nil {
 		return nil, err
 	}
@@ -148,6 +162,7 @@ func (p *Pool) takeIdle(ref lambdaapi.VersionRef) (_ *sandbox, provisioned bool)
 			}
 		}
 		p.removeIdle(s)
+		s.reused = true
 		provisioned = s.provision != nil
 		p.mu.Unlock()
 		if time.Now().Before(s.retiresAt()) && !s.container.Broken() && s.thaw() == nil {
@@ -227,12 +242,16 @@ func (p *Pool) forget(s *sandbox) {
 	p.usedMiB -= s.launch.Version.MemoryMiB
 	if s.provision != nil {
 		delete(s.provision.ready, s)
-		p.wake()
+		p.replace(s, s.provision)
 	}
 }
 
 // create reserves memory for a sandbox and starts its container. A function's own failure is left in the sandbox.
-func (p *Pool) create(ctx context.Context, ref lambdaapi.VersionRef, wanted *provision) (*sandbox, error) {
+func (p *Pool) create(ctx context.Context, ref lambdaapi.VersionRef, provisioned bool) (*sandbox, error) {
+	// A start can wait minutes for a build or a pull, and killing the sandbox does not interrupt it.
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(p.life, func() { cancel(errStopping) })()
 	select {
 	case <-p.cleaned:
 	case <-ctx.Done():
@@ -242,7 +261,8 @@ func (p *Pool) create(ctx context.Context, ref lambdaapi.VersionRef, wanted *pro
 	if err != nil {
 		return nil, err
 	}
-	s := newSandbox(launch, wanted != nil, p.opts.Cloud, p.opts.Log)
+	s := newSandbox(launch, provisioned, p.opts.Cloud, p.opts.Log)
+	s.provisioning = provisioned
 	evicted, err := p.admit(s)
 	if err != nil {
 		return nil, err
@@ -267,10 +287,15 @@ func (p *Pool) create(ctx context.Context, ref lambdaapi.VersionRef, wanted *pro
 func (p *Pool) admit(s *sandbox) (evicted []*sandbox, _ error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.stopped {
+	if p.life.Err() != nil {
 		return nil, errStopping
 	}
 	needed := s.launch.Version.MemoryMiB
+	if s.provisioning {
+		if err := p.checkProvisionedShare(needed); err != nil {
+			return nil, err
+		}
+	}
 	if missing := p.usedMiB + needed - p.opts.MemoryMiB; missing > 0 {
 		for _, candidate := range p.evictable() {
 			if missing > 0 {

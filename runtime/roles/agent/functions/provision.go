@@ -2,6 +2,7 @@ package functions
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
@@ -86,7 +87,7 @@ func (p *Pool) startProvisioned(ctx context.Context) {
 }
 
 func (p *Pool) provisionOne(ctx context.Context, ref lambdaapi.VersionRef, state *provision) {
-	s, err := p.create(ctx, ref, state)
+	s, err := p.create(ctx, ref, true)
 	if err == nil {
 		defer p.release(s)
 		err = s.initProvisioned(ctx)
@@ -94,16 +95,53 @@ func (p *Pool) provisionOne(ctx context.Context, ref lambdaapi.VersionRef, state
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	state.starting--
+	if err == nil {
+		s.provisioning = false
+		err = s.endCause()
+	}
 	if err != nil {
-		state.failure = err.Error()
-		state.retryAt = time.Now().Add(provisionRetry)
-		time.AfterFunc(provisionRetry, p.wake)
+		p.backOff(state, err)
 		return
 	}
-	state.failure = ""
-	if p.sandboxes[s] && len(state.ready) < state.wanted {
+	if time.Now().After(state.retryAt) { // otherwise another sandbox has just failed
+		state.failure = ""
+	}
+	if len(state.ready) < state.wanted {
 		state.ready[s] = true
 		s.provision = state
 	}
 	p.wake()
+}
+
+// replace schedules the successor of a provisioned sandbox that has ended. It needs the mutex.
+func (p *Pool) replace(s *sandbox, state *provision) {
+	if cause := s.endCause(); cause != nil && !s.reused && time.Since(s.started) < provisionRetry {
+		p.backOff(state, cause) // the successor would probably end as early
+		return
+	}
+	p.wake()
+}
+
+// backOff records a failure and delays the next start. It needs the mutex.
+func (p *Pool) backOff(state *provision, err error) {
+	state.failure = err.Error()
+	state.retryAt = time.Now().Add(provisionRetry)
+	time.AfterFunc(provisionRetry, p.wake)
+}
+
+// checkProvisionedShare keeps half of the pool for on-demand sandboxes, because provisioned ones are never evicted. It
+// needs the mutex.
+func (p *Pool) checkProvisionedShare(neededMiB int64) error {
+	limit := p.opts.MemoryMiB / 2
+	var used int64
+	for s := range p.sandboxes {
+		if s.provisioning || s.provision != nil {
+			used += s.launch.Version.MemoryMiB
+		}
+	}
+	if used+neededMiB > limit {
+		return fmt.Errorf("%w: the function needs %d MiB, and provisioned concurrency may use %d MiB of a node in total, "+
+			"half of lambda.memory_mib", lambdaapi.ErrNoCapacity, neededMiB, limit)
+	}
+	return nil
 }

@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-	"golang.org/x/sync/singleflight"
 
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
@@ -36,7 +35,7 @@ const (
 	sandboxGID        = 990
 	maxProcesses      = 1024
 	maxOpenFiles      = 1024
-	// mibPerCPU is the memory size that has the weight of one processor.
+	// mibPerCPU is the memory size that has 1,024 CPU shares among the sandboxes.
 	mibPerCPU = 1769
 )
 
@@ -66,7 +65,7 @@ type RuncDriver struct {
 	code    *codeCache
 	images  *imageCache
 	tmp     *tmpDisks
-	builds  singleflight.Group
+	builds  jobs
 
 	mu      sync.Mutex
 	hostIDs map[int]bool
@@ -90,6 +89,11 @@ func NewRuncDriver(opts RuncOptions) (*RuncDriver, error) {
 
 // Clean implements Driver.
 func (d *RuncDriver) Clean(ctx context.Context) error { return d.program.RemoveSandboxes(ctx) }
+
+// Stop implements Driver.
+func (d *RuncDriver) Stop(ctx context.Context) error {
+	return errors.Join(d.builds.stop(ctx), d.images.pulls.stop(ctx), d.code.unpacking.stop(ctx), d.Clean(ctx))
+}
 
 // Start implements Driver.
 func (d *RuncDriver) Start(

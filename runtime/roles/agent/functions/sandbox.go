@@ -107,10 +107,13 @@ func (s *sandbox) kill(cause error) {
 	}
 }
 
-func (s *sandbox) hasEnded() bool {
+func (s *sandbox) hasEnded() bool { return s.endCause() != nil }
+
+// endCause returns nil while the sandbox is running.
+func (s *sandbox) endCause() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.cause != nil
+	return s.cause
 }
 
 // awaitEnd returns why the sandbox has ended.

@@ -2,6 +2,7 @@ package functions
 
 import (
 	"archive/zip"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +18,9 @@ const (
 	maxUnzippedBytes = 250 << 20
 	maxZipEntries    = 250_000
 	maxLinkBytes     = 4096
+	// Every operation walks its whole path, so the time for a path grows with the square of its depth.
+	maxPathBytes = 1024
+	maxPathDepth = 100
 	// These are the systems whose zip files have permissions.
 	creatorUnix, creatorMacOS = 3, 19
 )
@@ -25,7 +29,7 @@ var errBadZip = errors.New("invalid zip file")
 
 // unzip unpacks an archive into an empty directory. Everybody may read the result, and only its owner write it. Links
 // are created last and never followed out of dir, so they can point anywhere in the sandbox.
-func unzip(archive io.ReaderAt, size int64, dir string) error {
+func unzip(ctx context.Context, archive io.ReaderAt, size int64, dir string) error {
 	reader, err := zip.NewReader(archive, size)
 	if err != nil {
 		return fmt.Errorf("%w: %w", errBadZip, err)
@@ -43,6 +47,9 @@ func unzip(archive io.ReaderAt, size int64, dir string) error {
 		for _, entry := range reader.File {
 			if (entry.Mode()&fs.ModeSymlink != 0) != links {
 				continue
+			}
+			if err := context.Cause(ctx); err != nil {
+				return err
 			}
 			if err := u.add(entry); err != nil {
 				return fmt.Errorf("unzip %.200q: %w", entry.Name, err)
@@ -62,6 +69,9 @@ func (u *unzipper) add(entry *zip.File) error {
 	name := path.Clean(strings.TrimLeft(entry.Name, "/"))
 	if !filepath.IsLocal(name) {
 		return fmt.Errorf("%w: the path leaves the archive", errBadZip)
+	}
+	if len(name) > maxPathBytes || strings.Count(name, "/") >= maxPathDepth {
+		return fmt.Errorf("%w: a path can have %d bytes and %d parts", errBadZip, maxPathBytes, maxPathDepth)
 	}
 	if entry.Mode().IsDir() {
 		return u.mkdirAll(name)

@@ -64,6 +64,7 @@ func TestSandbox_Limits(t *testing.T) {
 		{"Exit", testExit},
 		{"InitFailure", testInitFailure},
 		{"Entrypoint", testEntrypoint},
+		{"Extensions", testExtensions},
 		{"Forks", testForks},
 		{"LargeResponse", testLargeResponse},
 		{"Isolation", testIsolation},
@@ -119,6 +120,39 @@ func testEntrypoint(t *testing.T, lab *lambdalab.Lab) {
 
 	lab.Deploy("folder", behavior{}, lab.Source("provided.al2023", "main", map[string]string{"bootstrap/main": ""}))
 	requireFailure(lab, "folder", behavior{}, "Runtime.InvalidEntrypoint")
+}
+
+// extension registers with its sandbox's Extensions API, and logs the type of each event.
+const extension = `#!/bin/bash
+call() {
+	exec 3<>/dev/tcp/${AWS_LAMBDA_RUNTIME_API/://}
+	printf '%s /2020-01-01/extension/%s HTTP/1.0\r\n%s\r\nContent-Length: %d\r\n\r\n%s' $1 $2 "$3" ${#4} "$4" >&3
+	cat <&3
+}
+id=$(call POST register 'Lambda-Extension-Name: agent' '{"events":["INVOKE"]}' | grep -i identifier | tr -d '\r')
+while call GET event/next "$id" | grep -o '"eventType":"[A-Z]*"'; do :; done
+`
+
+func testExtensions(t *testing.T, lab *lambdalab.Lab) {
+	deploy := func(function, script string) {
+		code := lambdalab.Zip(t, map[string]string{"extensions/agent": script})
+		layer, err := lab.Lambda.PublishLayerVersion(&lambda.PublishLayerVersionInput{
+			LayerName: &function, Content: &lambda.LayerVersionContentInput{ZipFile: code},
+		})
+		require.NoError(t, err)
+		lab.Deploy(function, behavior{}, size(128, 30), func(in *lambda.CreateFunctionInput) {
+			in.Layers = []*string{layer.LayerVersionArn}
+		})
+	}
+	deploy("extended", extension)
+	lab.Echo("extended", "{}")
+	assert.Equal(t, 2, lab.Echo("extended", "{}").Count)
+	lab.AwaitLog("extended", `"eventType":"INVOKE"`)
+
+	deploy("unregistered", "#!/bin/sh\necho no licence key; exit 4")
+	message, log := requireFailure(lab, "unregistered", behavior{}, "Extension.Crash")
+	assert.Contains(t, message, "extension agent: exit status 4")
+	assert.Contains(t, log, "no licence key")
 }
 
 func testForks(t *testing.T, lab *lambdalab.Lab) {

@@ -37,7 +37,7 @@ func plugDeadEnd(namespace, device string) error {
 	return errors.Join(links.AddrAdd(pair, addr), links.RouteAdd(&netlink.Route{Gw: net.ParseIP("10.0.0.1")}))
 }
 
-func connect(t *testing.T, r *Router) error {
+func connectSandbox(t *testing.T, r *Router) error {
 	namespace, err := sandbox.New(sandbox.Network)
 	require.NoError(t, err)
 	t.Cleanup(namespace.Close)
@@ -48,10 +48,10 @@ func TestRouter_LinkLocalRoutes(t *testing.T) {
 	r, err := New(plugDeadEnd)
 	require.NoError(t, err)
 	defer r.Close()
-	require.NoError(t, connect(t, r))
+	require.NoError(t, connectSandbox(t, r))
 	r.next = maxSandboxes - 1
-	require.NoError(t, connect(t, r))
-	require.NoError(t, connect(t, r), "the numbers wrap around, and skip the first sandbox's")
+	require.NoError(t, connectSandbox(t, r))
+	require.NoError(t, connectSandbox(t, r), "the numbers wrap around, and skip the first sandbox's")
 
 	routes, err := r.links.RouteList(nil, netlink.FAMILY_V4)
 	require.NoError(t, err)
@@ -78,5 +78,5 @@ func TestConnect_AfterClose(t *testing.T) {
 	require.True(t, r.Plugged())
 	r.Close()
 	assert.False(t, r.Plugged())
-	assert.ErrorIs(t, connect(t, r), errRouterClosed)
+	assert.ErrorIs(t, connectSandbox(t, r), errRouterClosed)
 }

@@ -92,6 +92,9 @@ func TestRuntimes_RunFunctions(t *testing.T) {
 	t.Run("Go with the AWS CLI", func(t *testing.T) { checkGo(t, lab.For(t)) })
 	for _, runtime := range interpreters() {
 		t.Run(runtime, func(t *testing.T) { checkInterpreter(t, lab.For(t), objects, runtime, layer.LayerVersionArn) })
+		if *full {
+			t.Run(runtime+" cfn-response", func(t *testing.T) { checkCustomResource(t, lab.For(t), runtime) })
+		}
 	}
 	t.Run("Node.js streams", func(t *testing.T) { checkStreaming(t, lab.For(t)) })
 	t.Run("image from ECR", func(t *testing.T) { checkImage(t, lab.For(t)) })

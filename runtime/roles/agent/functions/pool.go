@@ -37,9 +37,8 @@ type Options struct {
 type Pool struct {
 	opts     Options
 	launches launchCache
-	// life is cancelled when the pool stops.
-	life context.Context
-	end  context.CancelCauseFunc
+	// stopping is closed, under the mutex, when the pool stops.
+	stopping chan struct{}
 	// cleaned is closed once Run has removed the leftovers of an earlier process.
 	cleaned chan struct{}
 	// changed wakes Run to start provisioned sandboxes.
@@ -70,11 +69,9 @@ type membership struct {
 
 // NewPool creates an empty Pool.
 func NewPool(opts Options) *Pool {
-	life, end := context.WithCancelCause(context.Background())
 	return &Pool{
 		opts:       opts,
-		life:       life,
-		end:        end,
+		stopping:   make(chan struct{}),
 		launches:   launchCache{cloud: opts.Cloud, entries: map[lambdaapi.VersionRef]*lambdaapi.Launch{}},
 		cleaned:    make(chan struct{}),
 		changed:    make(chan struct{}, 1),
@@ -105,7 +102,7 @@ func (p *Pool) Run(ctx context.Context) error {
 
 func (p *Pool) stop(ctx context.Context) {
 	p.mu.Lock()
-	p.end(errStopping)
+	close(p.stopping)
 	for s := range p.sandboxes {
 		go s.kill(errStopping)
 	}
@@ -251,7 +248,13 @@ func (p *Pool) create(ctx context.Context, ref lambdaapi.VersionRef, provisioned
 	// A start can wait minutes for a build or a pull, and killing the sandbox does not interrupt it.
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer context.AfterFunc(p.life, func() { cancel(errStopping) })()
+	go func() {
+		select {
+		case <-p.stopping:
+			cancel(errStopping)
+		case <-ctx.Done():
+		}
+	}()
 	select {
 	case <-p.cleaned:
 	case <-ctx.Done():
@@ -287,8 +290,10 @@ func (p *Pool) create(ctx context.Context, ref lambdaapi.VersionRef, provisioned
 func (p *Pool) admit(s *sandbox) (evicted []*sandbox, _ error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.life.Err() != nil {
+	select {
+	case <-p.stopping:
 		return nil, errStopping
+	default:
 	}
 	needed := s.launch.Version.MemoryMiB
 	if s.provisioning {

@@ -83,7 +83,7 @@ func (s *Service) taggable() []taggingapi.Kind {
 		}
 	}
 	return []taggingapi.Kind{
-		kind("/apis", kindAPI, kindStage), kind("/domainnames", kindDomain), kind("/vpclinks", kindLink),
+		kind("apis", kindAPI, kindStage), kind("domainnames", kindDomain), kind("vpclinks", kindLink),
 	}
 }
 

@@ -60,6 +60,7 @@ func (k Kind) Has(arn aws.ARN) bool {
 	if k.Bare {
 		return arn.Service == service && !strings.ContainsAny(arn.Resource, "/:")
 	}
-	rest, ok := strings.CutPrefix(arn.Resource, typ)
+	// The resources of API Gateway are paths, such as /apis/ID.
+	rest, ok := strings.CutPrefix(strings.TrimPrefix(arn.Resource, "/"), typ)
 	return ok && arn.Service == service && len(rest) > 1 && (rest[0] == '/' || rest[0] == ':')
 }

@@ -39,33 +39,44 @@ type Users struct {
 // NewUsers creates a user namespace as a user of the host. That user has all capabilities in it, and the kernel also
 // counts the namespace's inotify instances and processes against that user's limits.
 func NewUsers(ids []syscall.SysProcIDMap, creator int) (*Users, error) {
-	u := &Users{IDs: ids}
-	err := onThread(func() (err error) {
-		if err := setThreadUser(creator); err != nil {
-			return err
-		}
-		u.Namespace, err = newUserNamespace(ids)
-		return err
-	})
+	namespace, err := newUserNamespace(ids, creator)
 	if err != nil {
 		return nil, fmt.Errorf("create a user namespace (is the sysctl user.max_user_namespaces too low?): %w", err)
 	}
-	return u, nil
+	return &Users{Namespace: namespace, IDs: ids}, nil
 }
 
-func newUserNamespace(ids []syscall.SysProcIDMap) (*Namespace, error) {
-	cat := exec.Command("/bin/cat")
-	cat.SysProcAttr = &syscall.SysProcAttr{
-		Cloneflags:                 unix.CLONE_NEWUSER,
-		UidMappings:                ids,
-		GidMappings:                ids,
-		GidMappingsEnableSetgroups: true,
+// newUserNamespace leaves the creation to unshare. With CLONE_NEWUSER, Go forks without sharing memory, which stalls
+// this process while the kernel copies its page tables.
+func newUserNamespace(ids []syscall.SysProcIDMap, creator int) (*Namespace, error) {
+	unshare := exec.Command("unshare", "--user", "cat")
+	unshare.SysProcAttr = &syscall.SysProcAttr{
+		Credential:  &syscall.Credential{Uid: uint32(creator), Gid: uint32(creator)},
+		AmbientCaps: []uintptr{unix.CAP_SYS_ADMIN}, // a host may forbid unprivileged user namespaces
 	}
-	return capture(cat, userKind)
+	return capture(unshare, func(pid int) (*Namespace, error) {
+		if err := writeIDMaps(pid, ids); err != nil {
+			return nil, err
+		}
+		return Of(pid, userKind)
+	})
+}
+
+func writeIDMaps(pid int, ids []syscall.SysProcIDMap) error {
+	var text []byte
+	for _, m := range ids {
+		text = fmt.Appendf(text, "%d %d %d\n", m.ContainerID, m.HostID, m.Size)
+	}
+	for _, name := range []string{"uid_map", "gid_map"} {
+		if err := os.WriteFile(fmt.Sprintf("/proc/%d/%s", pid, name), text, 0); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // capture runs a command that ends by executing cat, and opens one of its namespaces.
-func capture(cmd *exec.Cmd, kind Kind) (*Namespace, error) {
+func capture(cmd *exec.Cmd, open func(pid int) (*Namespace, error)) (*Namespace, error) {
 	var stderr strings.Builder
 	cmd.Env = []string{"PATH=/usr/bin:/bin"}
 	cmd.Stderr = &stderr
@@ -83,7 +94,7 @@ func capture(cmd *exec.Cmd, kind Kind) (*Namespace, error) {
 	var namespace *Namespace
 	_, _ = input.Write([]byte{0}) // the echo proves that cat runs, and so that the namespace exists
 	if _, err = io.ReadFull(output, make([]byte, 1)); err == nil {
-		namespace, err = Of(cmd.Process.Pid, kind)
+		namespace, err = open(cmd.Process.Pid)
 	}
 	_ = cmd.Process.Kill()
 	_ = cmd.Wait()
@@ -122,7 +133,8 @@ func (u *Users) New(kind Kind) (*Namespace, error) {
 		return New(kind)
 	}
 	// A process with several threads cannot enter a user namespace.
-	n, err := capture(exec.Command("nsenter", "--user="+u.Path(), "unshare", "--"+string(kind), "cat"), kind)
+	nsenter := exec.Command("nsenter", "--user="+u.Path(), "unshare", "--"+string(kind), "cat")
+	n, err := capture(nsenter, func(pid int) (*Namespace, error) { return Of(pid, kind) })
 	if err == nil && kind == Network {
 		err = n.InNetwork(loopbackUp)
 	}
@@ -152,7 +164,7 @@ func (u *Users) MapMount(mount int) error {
 	if u.forMounts == nil {
 		// overlayfs works in the upper layer as the host's root. Without an ID for it the overlay is read-only.
 		hostRoot := syscall.SysProcIDMap{ContainerID: ReservedID, HostID: 0, Size: 1}
-		namespace, err := newUserNamespace(append(slices.Clone(u.IDs), hostRoot))
+		namespace, err := newUserNamespace(append(slices.Clone(u.IDs), hostRoot), 0)
 		if err != nil {
 			return err
 		}

@@ -25,6 +25,10 @@ func secretVersions(t *testing.T, node *cloud.Node) {
 	call(c.CreateSecret(&secretsmanager.CreateSecretInput{Name: new("rds!mine")})).fails(t, "Invalid name")
 	call(c.PutSecretValue(&secretsmanager.PutSecretValueInput{SecretId: id, SecretString: new("x"), ClientRequestToken: first.VersionId})).
 		fails(t, "ResourceExistsException")
+	// The tests of Lambda rotate a secret with a function.
+	call(c.RotateSecret(&secretsmanager.RotateSecretInput{SecretId: id})).fails(t, "InvalidRequestException")
+	cancelled := call(c.CancelRotateSecret(&secretsmanager.CancelRotateSecretInput{SecretId: id})).ok(t)
+	assert.Equal(t, first.ARN, cancelled.ARN)
 
 	next := call(c.PutSecretValue(&secretsmanager.PutSecretValueInput{SecretId: id, SecretBinary: []byte{0, 255}, VersionStages: list("AWSPENDING")})).ok(t)
 	assert.Equal(t, first.VersionId, get("AWSCURRENT").ok(t).VersionId)

@@ -148,7 +148,7 @@ lint-python: ## ruff and mypy for the example application and the Ceph client, a
 	$(PYTHON_LINT)/mypy --cache-dir $(CURDIR)/.tools/mypy --strict --ignore-missing-imports domains/ceph/client.py
 	$(PYTHON_LINT)/ruff check --no-cache --config examples/notes/pyproject.toml --target-version py310 tests/e2e/guestapi/testdata \
 		domains/ceph/client.py tests/e2e/ceph/testdata \
-		$(addprefix tests/conformance/testdata/releases/,clients.py messaging.py monitoring.py reads.py services.py)
+		$(addprefix tests/conformance/testdata/releases/,clients.py functions.py messaging.py monitoring.py reads.py services.py)
 
 lint-console: console/node_modules console/lint/node_modules ## The console's type check, unit tests and ESLint
 	cd console && npm run --silent check

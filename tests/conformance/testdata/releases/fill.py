@@ -12,6 +12,7 @@ import subprocess
 import sys
 import tempfile
 
+import functions
 import messaging
 import monitoring
 import reads
@@ -236,6 +237,7 @@ def main(task):
         services.create()
         messaging.create()
         monitoring.create()
+        functions.create()
     elif task == "change":
         change_vpcs()
         change_people()
@@ -244,6 +246,7 @@ def main(task):
             services.change()
             messaging.change()
             monitoring.change()
+            functions.change()
     else:
         json.dump({"discover": reads.discover, "repeat": reads.repeat}[task](json.load(sys.stdin)), sys.stdout)
 

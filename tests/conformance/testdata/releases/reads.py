@@ -32,6 +32,7 @@ SKIPPED = {
     "kms": "Encrypt Decrypt ReEncrypt GenerateDataKey GenerateDataKeyWithoutPlaintext GenerateDataKeyPair Sign Verify "
            "GenerateDataKeyPairWithoutPlaintext GenerateRandom GenerateMac VerifyMac DeriveSharedSecret "
            "GetParametersForImport",
+    "lambda": "Invoke InvokeWithResponseStream",
     "logs": "StartQuery GetQueryResults StopQuery DescribeQueries GetLogGroupFields GetLogRecord TestMetricFilter",
     "rds": "DescribeEvents DescribeDBEngineVersions DescribeOrderableDBInstanceOptions DescribeEngineDefaultParameters",
     "route53": "TestDNSAnswer",
@@ -91,6 +92,7 @@ ALIASES = {
 ANY_ARN = {"resourcearn", "resourcearns", "resourcename"}
 
 ADDRESS = urllib.parse.urlsplit(ENDPOINT).netloc
+PORT = urllib.parse.urlsplit(ENDPOINT).port
 
 
 def digest(data):
@@ -115,10 +117,11 @@ def plain(value, name=""):
         return digest(value.read())
     if isinstance(value, bytes):
         return base64.b64encode(value).decode()
-    if name == "downloadUrl":
+    if name in ("downloadUrl", "Location") and str(value).startswith("http"):
         return digest(download(value))
     if isinstance(value, str):
-        return value.replace(ENDPOINT, "ENDPOINT").replace(ADDRESS, "ADDRESS")
+        value = value.replace(ENDPOINT, "ENDPOINT").replace(ADDRESS, "ADDRESS")
+        return value.replace(f".localhost:{PORT}", ".localhost:PORT")
     return value
 
 

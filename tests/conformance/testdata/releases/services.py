@@ -222,7 +222,8 @@ def parameters():
 def certificate():
     with tempfile.TemporaryDirectory() as directory:
         subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key -out cert "
-                       "-days 36500 -subj /CN=www.full.test".split(), cwd=directory, check=True, capture_output=True)
+                       "-days 36500 -subj /CN=www.full.test -addext subjectAltName=DNS:www.full.test".split(),
+                       cwd=directory, check=True, capture_output=True)
         with open(f"{directory}/cert", "rb") as cert, open(f"{directory}/key", "rb") as key:
             imported = client("acm").import_certificate(Certificate=cert.read(), PrivateKey=key.read(), Tags=TAGS)
     return imported["CertificateArn"]

@@ -13,9 +13,7 @@ import (
 )
 
 func TestNewUsers_OwnerAndMapping(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("needs root")
-	}
+	require.Zero(t, os.Geteuid(), "this test needs root")
 	const creator = 900_000
 	users, err := NewUsers([]syscall.SysProcIDMap{
 		{ContainerID: 0, HostID: 700_000, Size: 10},

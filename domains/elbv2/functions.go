@@ -23,11 +23,14 @@ func (g *groupSettings) forFunction() bool { return g.Type == api.TargetTypeEnum
 
 // setUpForFunction completes the settings of a new group of the type lambda.
 func (g *groupSettings) setUpForFunction(in *api.CreateTargetGroupInput) error {
-	if g.Protocol != "" || g.Port != 0 || g.VPC != "" || g.HTTPVersion != "" || g.ipv6() || in.TargetControlPort != nil {
+	if g.Protocol != "" || g.Port != 0 || g.VPC != "" || g.HTTPVersion != "" || g.ipv6() ||
+		in.TargetControlPort != nil {
 		return invalid("A protocol, protocol version, port, VPC or IPv6 cannot be specified for target groups with " +
 			"target type 'lambda'")
 	}
-	g.Check = dataplane.Check{Disabled: true, Protocol: dataplane.HTTP, Interval: 35, Timeout: 30, Healthy: 5, Unhealthy: 2}
+	g.Check = dataplane.Check{
+		Disabled: true, Protocol: dataplane.HTTP, Interval: 35, Timeout: 30, Healthy: 5, Unhealthy: 2,
+	}
 	return g.setCheck(checkOf(in))
 }
 

@@ -149,7 +149,7 @@ func (t *tally) points(dimensions map[string]string, concurrent int) []metrics.P
 			points = append(points, point)
 		}
 	}
-	// The zeros make an average the rate of errors or throttles, and give alarms data while all is well.
+	// With the zeros, the average is the rate of errors or throttles, and alarms have data without failures.
 	add("Invocations", "Count", 1, t.invocations)
 	add("Errors", "Count", 1, t.errors)
 	add("Errors", "Count", 0, t.invocations-t.errors)

@@ -121,7 +121,7 @@ func (f *function) post(path string, body []byte) {
 	f.finish(f.client.Post(f.api+path, "application/json", bytes.NewReader(body)))
 }
 
-// finish logs a refusal, such as that of an oversized response, and continues as AWS's clients do.
+// finish logs a rejected response, such as an oversized one, and continues as AWS's clients do.
 func (f *function) finish(response *http.Response, err error) {
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

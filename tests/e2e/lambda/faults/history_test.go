@@ -35,7 +35,7 @@ type operation struct {
 	// accepted is true once the cloud has responded with success, and failure is its error.
 	accepted bool
 	failure  error
-	// response is that of a call.
+	// response is set for a synchronous call.
 	response string
 	// begun and ended count the function's reports. An invocation that is killed does not end.
 	begun, ended int

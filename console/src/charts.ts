@@ -25,6 +25,8 @@ export interface Charts {
   hint?: string
   /** The seconds that one point covers, if that must not follow from the time range. */
   period?: number
+  /** Metric math. With it, each chart's metric is the ID of one of these queries. */
+  queries?: Data[]
 }
 
 export type Point = [seconds: number, value: number]
@@ -52,7 +54,7 @@ export const throughput: Maker = (title, metric) => ({
 })
 
 /** Returns the input of GetMetricData. now is in milliseconds. */
-export function request({ namespace, dimensions, charts }: Charts, { seconds, period }: Range, now: number) {
+export function request({ namespace, dimensions, charts, queries }: Charts, { seconds, period }: Range, now: number) {
   const end = (Math.floor(now / 1000 / period) + 1) * period
   const dimensionsOf = (chart: Chart) =>
     Object.entries({ ...dimensions, ...chart.dimensions }).map(([Name, Value]) => ({ Name, Value }))
@@ -60,21 +62,24 @@ export function request({ namespace, dimensions, charts }: Charts, { seconds, pe
     StartTime: new Date((end - seconds) * 1000).toISOString(),
     EndTime: new Date(end * 1000).toISOString(),
     ScanBy: 'TimestampAscending',
-    MetricDataQueries: charts.map((chart, i) => ({
-      Id: `m${i}`,
-      MetricStat: {
-        Metric: { Namespace: namespace, MetricName: chart.metric, Dimensions: dimensionsOf(chart) },
-        Period: period,
-        Stat: chart.statistic ?? 'Average',
-      },
-    })),
+    MetricDataQueries:
+      queries ??
+      charts.map((chart, i) => ({
+        Id: `m${i}`,
+        MetricStat: {
+          Metric: { Namespace: namespace, MetricName: chart.metric, Dimensions: dimensionsOf(chart) },
+          Period: period,
+          Stat: chart.statistic ?? 'Average',
+        },
+      })),
   }
 }
 
 /** Returns each chart's points. A rate leaves out the period that is still under way, which would look like a drop. */
-export function series({ charts }: Charts, { period }: Range, now: number, results: Data[]): Point[][] {
-  return charts.map(({ statistic, perPeriod }, i) => {
-    const { Timestamps = [], Values = [] } = results.find(result => result.Id === `m${i}`) ?? {}
+export function series({ charts, queries }: Charts, { period }: Range, now: number, results: Data[]): Point[][] {
+  return charts.map(({ metric, statistic, perPeriod }, i) => {
+    const id = queries ? metric : `m${i}`
+    const { Timestamps = [], Values = [] } = results.find(result => result.Id === id) ?? {}
     const points: Point[] = Timestamps.map((time: string, j: number) => [Date.parse(time) / 1000, Values[j]])
     if (statistic !== 'Sum' || perPeriod) return points
     return points.filter(([at]) => at + period <= now / 1000).map(([at, sum]) => [at, sum / period])
@@ -112,3 +117,18 @@ export const chartOf = (
   ],
   hint: 'There is no data in this time range.',
 })
+
+/** The chart of an alarm on metric math. */
+export function chartOfMath({ Metrics, Threshold }: { Metrics: Data[]; Threshold: number }): Charts {
+  const watched = Metrics.find(query => query.ReturnData !== false)
+  const inputs = Metrics.flatMap(query => query.MetricStat ?? [])
+  const title = watched.Label ?? watched.Expression ?? watched.MetricStat.Metric.MetricName
+  return {
+    namespace: [...new Set(inputs.map(input => input.Metric.Namespace))].join(', ') || 'an expression',
+    dimensions: {},
+    period: watched.Period ?? inputs[0]?.Period,
+    queries: Metrics,
+    charts: [{ title, metric: watched.Id, threshold: Threshold, format: value => inUnit(value) }],
+    hint: 'There is no data in this time range.',
+  }
+}

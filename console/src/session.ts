@@ -16,6 +16,9 @@ export interface Session {
 }
 
 export class ApiError extends Error {
+  /** The HTTP status of an AWS error response, or 0. */
+  status = 0
+
   constructor(
     readonly code: string,
     message: string,

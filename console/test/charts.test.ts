@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { percent, type Point, ranges, rate, request, runs, series } from '../src/charts'
+import { chartOfMath, percent, type Point, ranges, rate, request, runs, series } from '../src/charts'
 
 const charts = {
   namespace: 'AWS/EC2',
@@ -35,4 +35,16 @@ test('a sum becomes a rate, without the period under way', () => {
 
 test('a line ends at a gap', () => {
   expect(runs(points('0:1 60:2 180:3'), 60)).toEqual([points('0:1 60:2'), points('180:3')])
+})
+
+test("an alarm on metric math charts the expression's result", () => {
+  const Metrics = [
+    { Id: 'm0', ReturnData: false, MetricStat: { Metric: { Namespace: 'Shop' }, Period: 300 } },
+    { Id: 'double', Expression: 'm0 * 2' },
+  ]
+  const wanted = chartOfMath({ Metrics, Threshold: 5 })
+  expect(wanted).toMatchObject({ namespace: 'Shop', period: 300, charts: [{ title: 'm0 * 2', threshold: 5 }] })
+  expect(request(wanted, hour, now).MetricDataQueries).toBe(Metrics)
+  const results = [{ Id: 'double', Timestamps: ['1970-01-01T02:00:00Z'], Values: [8] }]
+  expect(series(wanted, hour, now, results)).toEqual([points('7200:8')])
 })

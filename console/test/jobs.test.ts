@@ -11,6 +11,7 @@ import { securityGroup } from '../src/jobs/parts'
 import { Runner } from '../src/jobs/run'
 import { deployImage } from '../src/jobs/service'
 import { zip } from '../src/jobs/zip'
+import { ApiError } from '../src/session'
 import { modelOf } from './models'
 
 function planOf(job: Job, Routes = [{ GatewayId: 'igw-1' }], existing = {}) {
@@ -54,31 +55,86 @@ test('a script passes results to later commands', () => {
   expect(calls).toContain('"targetGroupArn":"<create-target-group>"')
 })
 
-test('a second run continues after the last step that succeeded', async () => {
-  const call = vi
-    .fn()
-    .mockResolvedValueOnce({ GroupId: 'sg-1' })
-    .mockRejectedValueOnce(new Error('Denied'))
-    .mockResolvedValue({})
-  const steps = securityGroup('web', { name: 'shop' }, { port: 80, from: '10.0.0.0/8' })
-  const runner = new Runner(call)
-  await expect(runner.run(steps, () => {})).rejects.toThrow('Denied')
-  await runner.run(steps, () => {})
-  expect(call.mock.calls.map(([, , input]) => input.GroupId)).toEqual([undefined, 'sg-1', 'sg-1'])
+test.each(jobs)(
+  '$key: every step but the last can be undone',
+  job => {
+    for (const { service, input, undo } of planOf(job).slice(0, -1)) {
+      const { operations, shapes } = modelOf(service)
+      const { required = [] } = shapes[operations[undo!.op].input!.shape]
+      expect(Object.keys(undo!.input ?? input)).toEqual(expect.arrayContaining(required))
+    }
+  },
+  60_000,
+)
+
+const apiError = (code: string, status = 400) => Object.assign(new ApiError(code, code), { status })
+
+/** A runner whose calls succeed, except that an operation first fails with each of its given errors. */
+function runnerWith(errors: Record<string, Error[]>, output = {}) {
+  const call = vi.fn(async (...[, op]: [string, string, Record<string, unknown>]) => {
+    if (errors[op]?.length) throw errors[op].shift()
+    return { GroupId: 'sg-1', ...output }
+  })
+  return { runner: new Runner(call), call, ops: () => call.mock.calls.map(([, op]) => op).join(' ') }
+}
+
+test('a rejected step undoes the earlier ones, last first', async () => {
+  const { runner, ops } = runnerWith({ CreateFunction: [apiError('Invalid')] })
+  await expect(runner.run(planOf(createFunction))).rejects.toThrow('Invalid')
+  expect(ops()).toBe('CreateRole AttachRolePolicy CreateFunction DetachRolePolicy DeleteRole')
+  expect(runner.created()).toEqual([])
+})
+
+test.each([new TypeError('Failed to fetch'), apiError('Unavailable', 503)])(
+  'after %s, nothing is undone and the step is retried',
+  async error => {
+    const { runner, call, ops } = runnerWith({ CreateFunction: [error, apiError('Conflict', 409)] })
+    await expect(runner.run(planOf(createFunction))).rejects.toBe(error)
+    await expect(runner.run(planOf(createFunction))).rejects.toThrow('Conflict')
+    expect(ops()).toBe('CreateRole AttachRolePolicy CreateFunction CreateFunction')
+    expect(call.mock.calls[3][2].ClientToken).toBe(call.mock.calls[2][2].ClientToken)
+  },
+)
+
+test('what a rollback cannot delete is reported and reused', async () => {
+  const { runner, ops } = runnerWith({ CreateFunction: [apiError('Invalid')], DeleteRole: [apiError('Denied')] })
+  await expect(runner.run(planOf(createFunction))).rejects.toThrow('Invalid')
+  expect(runner.created()).toEqual(['Role shop-function'])
+  await runner.run(planOf(createFunction))
+  expect(ops()).toMatch(/DeleteRole AttachRolePolicy CreateFunction$/)
+})
+
+test('a rollback waits for a security group that is still in use', async () => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const { runner } = runnerWith({
+    CreateService: [apiError('Invalid')],
+    DeleteSecurityGroup: [apiError('DependencyViolation')],
+  })
+  await Promise.all([expect(runner.run(planOf(deployImage))).rejects.toThrow('Invalid'), vi.runAllTimersAsync()])
+  expect(runner.created()).toEqual([])
+})
+
+test.each([
+  ['TargetGroup', { TargetGroups: [{}] }],
+  ['Cluster', { clusters: [{ status: 'ACTIVE' }] }],
+])('a %s that appears after the form has opened is neither used nor deleted', async (type, existing) => {
+  const { runner, ops } = runnerWith({}, existing)
+  await expect(runner.run(planOf(deployImage))).rejects.toThrow('already exists')
+  expect(ops()).not.toMatch(new RegExp(`(Create|Delete)${type}`))
+  expect(runner.created()).toEqual([])
 })
 
 test('a rule that changes between runs replaces the earlier one', async () => {
   const call = vi.fn().mockResolvedValue({ GroupId: 'sg-1' })
   const runner = new Runner(call)
-  for (const from of ['0.0.0.0/0', '10.0.0.0/8', '10.0.0.0/8', '0.0.0.0/0'])
-    await runner.run(securityGroup('web', { name: 'shop' }, { port: 22, from }), () => {})
+  for (const from of ['0.0.0.0/0', '10.0.0.0/8', '10.0.0.0/8'])
+    await runner.run(securityGroup('web', { name: 'shop' }, { port: 22, from }))
   expect(call.mock.calls.slice(1).map(([, op, input]) => `${op} ${input.IpPermissions[0].IpRanges[0].CidrIp}`)).toEqual(
     [
       'AuthorizeSecurityGroupIngress 0.0.0.0/0',
       'RevokeSecurityGroupIngress 0.0.0.0/0',
       'AuthorizeSecurityGroupIngress 10.0.0.0/8',
-      'RevokeSecurityGroupIngress 10.0.0.0/8',
-      'AuthorizeSecurityGroupIngress 0.0.0.0/0',
     ],
   )
 })
@@ -101,7 +157,7 @@ test("packing a function leaves the user's source file alone", () => {
   const cwd = mkdtempSync(`${tmpdir()}/function-`)
   onTestFinished(() => rmSync(cwd, { recursive: true }))
   const { command } = planOf(createFunction).at(-1)!.prepare!
-  const script = `export TMPDIR=.; echo mine >index.py\n${command}\ncat index.py; python3 -m zipfile -l function.zip`
+  const script = `export TMPDIR=.; echo mine >index.py\n${command}\ncat index.py; python3 -m zipfile -l shop-*.zip`
   expect(execFileSync('sh', ['-ec', script], { cwd }).toString()).toMatch(/^mine\n.*\nindex\.py /)
 }, 60_000)
 

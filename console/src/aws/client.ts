@@ -44,6 +44,7 @@ export async function send(service: string, name: string, input: Data, signal?: 
     const response = await fetch(url, { ...request, signal, cache: 'no-store' })
     if (response.ok) return response
     const error = await decodeError(response)
+    error.status = response.status
     const passing =
       /Throttl|RequestLimitExceeded|SlowDown/.test(error.code) ||
       (response.status === 503 && (reads.test(name) || beforeAuthentication.test(error.message)))

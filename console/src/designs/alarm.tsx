@@ -1,6 +1,7 @@
 import { list } from '../aws/client'
 import { unitOf } from '../aws/metrics'
-import { MetricChart } from '../components/Charts'
+import { chartOfMath } from '../charts'
+import { ChartGroup, MetricChart } from '../components/Charts'
 import { LiveTable } from '../components/LiveTable'
 import { type Data, label } from '../data'
 import { inUnit, plural, span } from '../format'
@@ -64,6 +65,7 @@ export const alarm: Design = {
   }),
   parts: [
     ({ item }) => item.MetricName && <MetricChart metric={item} statistic={item.Statistic ?? item.ExtendedStatistic} />,
+    ({ item }) => item.Metrics?.length > 0 && <ChartGroup wanted={chartOfMath(item)} />,
   ],
   tabs: { Events: History },
 }

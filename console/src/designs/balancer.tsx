@@ -6,6 +6,7 @@ import { plural, sentence, span } from '../format'
 import { destinations } from '../kinds/balancers'
 import type { Resource } from '../kinds/kind'
 import { targetsOf } from '../kinds/related'
+import { AccessLog } from '../panels/AccessLog'
 import { AuditEvents } from '../panels/AuditEvents'
 import type { Design } from './design'
 
@@ -64,7 +65,7 @@ export const balancer: Design = {
     }
   },
   parts: [Targets],
-  tabs: { Events: AuditEvents },
+  tabs: { Logs: AccessLog, Events: AuditEvents },
 }
 
 export const targetGroup: Design = {

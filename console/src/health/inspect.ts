@@ -7,6 +7,7 @@ import { listChildren, type Resource } from '../kinds/kind'
 import { databaseEvents, stackEvents, targetsOf } from '../kinds/related'
 import { fromStatus, type Health, health, needsAttention } from './health'
 import * as rules from './rules'
+import { maxInspected, suspectsAmong } from './suspects'
 
 const explain = async (status: string, load: () => Promise<Data[]>) =>
   needsAttention(fromStatus(status)) ? ((await optional(load())) ?? []) : []
@@ -20,7 +21,11 @@ const inspectors: Record<string, (resource: Resource) => Health | Promise<Health
   },
   async clusters(cluster) {
     const services = await listChildren(cluster, 'services')
-    const healths = await mapLimited(services, inspect)
+    const suspects = services.length > maxInspected ? await suspectsAmong(services) : services
+    const inspected = new Set(suspects.slice(0, maxInspected))
+    const healths = await mapLimited(services, async service =>
+      inspected.has(service) ? inspect(service) : rules.serviceHealth(service.item, [], []),
+    )
     return rules.clusterHealth(
       cluster.item,
       services.map(({ item }, i) => [item.serviceName, healths[i]]),

@@ -1,10 +1,9 @@
 // Finds what needs attention in the account, with the user's own permissions.
 import { Gaps, mapLimited } from '../aws/several'
-import type { Resource } from '../kinds/kind'
 import { listAll, titleOf } from '../kinds/related'
-import { fromStatus, needsAttention, worstFirst } from './health'
+import { needsAttention, worstFirst } from './health'
 import { inspect, unknown } from './inspect'
-import { isSteady } from './rules'
+import { maxInspected, suspectsAmong } from './suspects'
 
 const surveyed = [
   'instances',
@@ -19,22 +18,12 @@ const surveyed = [
   'stacks',
 ]
 
-/** Inspecting a resource takes calls, so only so many of each kind are inspected. */
-const maxInspected = 50
-
-/** Whether a resource may be unwell. For some kinds the listed record rules that out. */
-function isSuspect({ kind, item }: Resource) {
-  if (kind.key === 'services') return !isSteady(item) // unhealthy targets are reported with their load balancer
-  const status = item.StateValue ?? item.StackStatus
-  return status ? needsAttention(fromStatus(status)) : kind.key !== 'buckets'
-}
-
 export async function survey() {
   const gaps = new Gaps()
   const kinds = await mapLimited(surveyed, async key => {
     const title = titleOf(key)
     const all = (await gaps.load(title, listAll(key))).filter(({ item }) => item.State?.Name !== 'terminated')
-    const suspects = all.filter(isSuspect)
+    const suspects = await suspectsAmong(all).catch(() => all)
     const inspected = await mapLimited(suspects.slice(0, maxInspected), async resource => ({
       resource,
       health: await inspect(resource),

@@ -3,7 +3,7 @@ import Container from '@cloudscape-design/components/container'
 import Header from '@cloudscape-design/components/header'
 import StatusIndicator from '@cloudscape-design/components/status-indicator'
 import Tabs from '@cloudscape-design/components/tabs'
-import { type FormEvent, useState } from 'react'
+import { type FormEvent, useEffect, useState } from 'react'
 import { call } from '../aws/client'
 import { loadModel } from '../aws/model'
 import { Gaps, mapLimited } from '../aws/several'
@@ -40,7 +40,7 @@ function Script({ steps }: { steps: Step[] }) {
 function Progress({ steps, results, busy }: { steps: Step[]; results?: Values; busy?: boolean }) {
   const current = results && steps.find(step => !(step.id in results))
   function stateOf(step: Step) {
-    if (step === current) return busy ? 'loading' : 'error'
+    if (step === current && busy) return 'loading'
     return results && step.id in results ? 'success' : 'pending'
   }
   return (
@@ -81,21 +81,42 @@ function Plan({ plan, ...progress }: { plan: Step[] | string; results?: Values; 
   return <Tabs variant="container" tabs={tabs} />
 }
 
+function Leftovers({ titles, onDelete }: { titles: string[]; onDelete(): void }) {
+  if (!titles.length) return <p>No earlier step has left anything behind.</p>
+  return (
+    <>
+      <p>These were created and still exist: {titles.join('; ')}. Choose Create to continue from there.</p>
+      <div>
+        <Button formAction="none" onClick={onDelete}>
+          Delete what was created
+        </Button>
+      </div>
+    </>
+  )
+}
+
 function JobForm({ job, context, gaps }: { job: Job; context: Context; gaps: string[] }) {
   const cluster = useRoute().query.get('cluster')
   const [given, setGiven] = useState<Values>(cluster ? { cluster } : {})
   const [submitted, setSubmitted] = useState(false)
   const [results, setResults] = useState<Values>()
-  const [runner] = useState(() => new Runner(call))
+  const [runner] = useState(() => new Runner(call, setResults))
   const task = useTask()
   const values = withDefaults(job, given, context)
+  useEffect(() => {
+    if (!task.busy) return
+    // The browser runs the steps, so closing the tab would leave the plan half done.
+    const warn = (event: Event) => event.preventDefault()
+    addEventListener('beforeunload', warn)
+    return () => removeEventListener('beforeunload', warn)
+  }, [task.busy])
   async function create() {
     const faulty = job.questions.filter(question => faultOf(question, values[question.name]))
     if (faulty.length) throw new Error(`Check these fields: ${faulty.map(question => question.label).join(', ')}.`)
     const page = location.hash
-    const made = await runner.run(job.plan(values, context), setResults)
+    const created = await runner.run(job.plan(values, context))
     announce(`${values.name} is created.`)
-    if (location.hash === page) location.hash = hrefOf(made[job.opens])!
+    if (location.hash === page) location.hash = hrefOf(created[job.opens])!
   }
   function submit(event: FormEvent) {
     event.preventDefault()
@@ -125,8 +146,8 @@ function JobForm({ job, context, gaps }: { job: Job; context: Context; gaps: str
           )}
           <Incomplete gaps={gaps} />
           <Problem error={task.error} />
-          {task.error && Object.keys(results ?? {}).length > 0 && (
-            <p>What the finished steps have created stays. Choose Create to continue from there.</p>
+          {task.error && results && (
+            <Leftovers titles={runner.created()} onDelete={() => task.run(() => runner.rollBack())} />
           )}
           <div className="buttons">
             <Button variant="primary" loading={task.busy}>

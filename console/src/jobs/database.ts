@@ -48,6 +48,7 @@ export const createDatabase: Job = {
         title: `Subnet group ${name}`,
         service: 'rds',
         op: 'CreateDBSubnetGroup',
+        undo: { op: 'DeleteDBSubnetGroup' },
         input: {
           DBSubnetGroupName: name,
           DBSubnetGroupDescription: `The subnets of ${name}`,

@@ -1,4 +1,5 @@
 import { quote } from '../code/cli'
+import { utf8 } from '../data'
 import { type Job, resultOf, type Values } from './job'
 import {
   applicationQuestion,
@@ -10,7 +11,7 @@ import {
   tagMap,
   variablesIn,
 } from './parts'
-import { zip } from './zip'
+import { crc32, zip } from './zip'
 
 const python = {
   file: 'index.py',
@@ -55,6 +56,8 @@ export const createFunction: Job = {
   plan(values) {
     const { name, code } = values
     const { file } = languageOf(values)
+    // The checksum keeps the script from overwriting another archive, and tells Terraform when the code changes.
+    const archive = `${name}-${crc32(utf8(code)).toString(16)}.zip`
     const variables = variablesIn(values.environment).map(({ name, value }) => [name, value])
     return [
       ...serviceRole(`${name}-function`, 'lambda', 'AWSLambdaBasicExecutionRole', values),
@@ -78,15 +81,15 @@ export const createFunction: Job = {
           command: [
             'code=$(mktemp -d)', // the current directory may have the user's own file of this name
             `printf %s ${quote(code)} > "$code/${file}"`,
-            `python3 -m zipfile -c function.zip "$code/${file}"`,
+            `python3 -m zipfile -c ${archive} "$code/${file}"`,
           ].join('\n'),
-          flag: '--zip-file fileb://function.zip',
+          flag: `--zip-file fileb://${archive}`,
         },
         result: ['FunctionArn', 'arn'],
         terraform: {
           type: 'aws_lambda_function',
           args: 'FunctionName Runtime Handler Role MemorySize Timeout environment.variables=Environment.Variables',
-          extra: { filename: '"function.zip"' },
+          extra: { filename: `"${archive}"` },
         },
       },
     ]

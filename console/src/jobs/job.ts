@@ -38,8 +38,10 @@ export interface Step {
   service: string
   op: string
   input: Data
-  /** The operation that takes the step back, with the same input, before a later run changes the step. */
-  undo?: string
+  /** Reverses the step, by default with the step's input. Every step but the last needs one. */
+  undo?: { op: string; input?: Data }
+  /** Finds a resource of the same name, if op would return it instead of failing. A rollback must not delete it. */
+  lookup?: { op: string; input: Data; found(output: Data): boolean }
   /** Where the result is in the output, and in Terraform's resource. */
   result?: [path: string, attribute: string]
   terraform: Terraform

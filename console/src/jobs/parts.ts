@@ -104,6 +104,7 @@ export function securityGroup(role: string, values: Values, { port, from }: Open
       title: `Security group ${name}`,
       service: 'ec2',
       op: 'CreateSecurityGroup',
+      undo: { op: 'DeleteSecurityGroup', input: { GroupId: resultOf(id) } },
       input: {
         GroupName: name,
         Description: `The ${role} of ${values.name}`,
@@ -123,7 +124,7 @@ export function securityGroup(role: string, values: Values, { port, from }: Open
       title: `Rule: port ${port} from ${isRange ? from : 'the load balancer'}`,
       service: 'ec2',
       op: 'AuthorizeSecurityGroupIngress',
-      undo: 'RevokeSecurityGroupIngress',
+      undo: { op: 'RevokeSecurityGroupIngress' },
       input: { GroupId: resultOf(id), IpPermissions: [{ IpProtocol: 'tcp', FromPort: port, ToPort: port, ...peer }] },
       terraform: {
         type: 'aws_vpc_security_group_ingress_rule',
@@ -143,6 +144,7 @@ export function serviceRole(RoleName: string, service: string, policy: string, v
       title: `Role ${RoleName}`,
       service: 'iam',
       op: 'CreateRole',
+      undo: { op: 'DeleteRole' },
       input: {
         RoleName,
         AssumeRolePolicyDocument: JSON.stringify({ Version: '2012-10-17', Statement }),
@@ -156,6 +158,7 @@ export function serviceRole(RoleName: string, service: string, policy: string, v
       title: `Permissions: ${policy}`,
       service: 'iam',
       op: 'AttachRolePolicy',
+      undo: { op: 'DetachRolePolicy' },
       input: { RoleName, PolicyArn: `arn:aws:iam::aws:policy/service-role/${policy}` },
       terraform: {
         type: 'aws_iam_role_policy_attachment',

@@ -1,44 +1,100 @@
 import { type Data, get } from '../data'
+import { ApiError } from '../session'
 import { replaceResults, type Step, type Values } from './job'
 
 type Call = (service: string, op: string, input: Data) => Promise<Data>
 
-/** Runs plans. After a failure, the next run skips the calls that have already succeeded with the same input. */
+/** A deleted load balancer takes a while to release its security group. */
+const inUse = { code: /DependencyViolation|ResourceInUse/, pauseMs: 2000, attempts: 30 }
+
+const isNotFound = (error: unknown) => error instanceof ApiError && /NotFound|NoSuch/.test(error.code)
+
+/** After any other error, such as a lost response, the call may have taken effect. */
+const isRejection = (error: unknown) => error instanceof ApiError && error.status >= 400 && error.status < 500
+
+/**
+ * Runs plans. If a step is rejected, it undoes the earlier ones. If a step's outcome is unknown, it keeps them,
+ * because the step's resource may exist and need them. The next run then continues from there.
+ */
 export class Runner {
-  private readonly calls = new Map<string, { token: string; output?: Data }>()
-  /** The last input of each step that can be undone, by the step's ID. */
-  private readonly undoable = new Map<string, string>()
+  private readonly finished: { step: Step; request: string; result: string }[] = []
+  /** The client tokens of requests that may have taken effect. With the same token, a retry creates nothing twice. */
+  private readonly unconfirmed = new Map<string, string>()
 
-  constructor(private readonly call: Call) {}
+  constructor(
+    private readonly call: Call,
+    private readonly onProgress: (results: Values) => void = () => {},
+  ) {}
 
-  /** Returns the steps' results, and reports those so far after each step. */
-  async run(steps: Step[], onProgress: (results: Values) => void) {
-    let results: Values = {}
-    onProgress(results)
-    for (const step of steps) {
-      const { id, service, op, input, wire, result } = step
-      const text = replaceResults(JSON.stringify(input), earlier => results[earlier])
-      if (step.undo) await this.undoIfChanged(step, text)
-      const attempt = this.calls.get(op + text) ?? { token: crypto.randomUUID() }
-      this.calls.set(op + text, attempt)
-      // Where an operation takes a token, a call whose response was lost creates nothing twice.
-      const tokens = { ClientToken: attempt.token, clientToken: attempt.token }
-      attempt.output ??= await this.call(service, op, { ...JSON.parse(text), ...wire, ...tokens })
-      if (step.undo) this.undoable.set(id, text)
-      results = { ...results, [id]: result ? get(attempt.output, result[0]) : '' }
-      onProgress(results)
+  /** The titles of the steps that have succeeded and have not been undone. */
+  created = (): string[] => this.finished.map(({ step }) => step.title)
+
+  /** Returns the steps' results. */
+  async run(steps: Step[]): Promise<Values> {
+    this.onProgress(this.results())
+    for (const [i, step] of steps.entries()) {
+      const request = step.op + JSON.stringify(this.resolve(step.input))
+      if (this.finished[i]?.request === request) continue
+      // If the user has changed the plan, the rest of the old plan must not stay beside the new one.
+      await this.rollBack(i)
+      try {
+        await this.create(step, request)
+      } catch (error) {
+        // The step's error matters more than the rollback's. created() reports what is left.
+        if (!this.unconfirmed.has(request)) await this.rollBack().catch(() => {})
+        throw error
+      }
     }
-    return results
+    return this.results()
   }
 
-  /** Without this, a rule that the user narrows between runs would stay open beside the new one. */
-  private async undoIfChanged({ id, service, op, undo }: Step, text: string) {
-    const previous = this.undoable.get(id)
-    if (!previous || previous === text) return
-    await this.call(service, undo!, JSON.parse(previous)).catch(error => {
-      if (!/NotFound/.test(error.code)) throw error
+  /** Undoes the finished steps, last first, until only the given number remains. */
+  async rollBack(keep = 0): Promise<void> {
+    while (this.finished.length > keep) {
+      await this.undo(this.finished.at(-1)!.step)
+      this.finished.pop()
+      this.onProgress(this.results())
+    }
+  }
+
+  private results = (): Values => Object.fromEntries(this.finished.map(({ step, result }) => [step.id, result]))
+
+  private resolve = (input: Data): Data => JSON.parse(replaceResults(JSON.stringify(input), id => this.results()[id]))
+
+  private async create(step: Step, request: string) {
+    const { service, op, input, wire, result } = step
+    const earlierToken = this.unconfirmed.get(request)
+    if (!earlierToken && (await this.exists(step)))
+      throw new Error(`${step.title} already exists. Choose another name.`)
+    const token = earlierToken ?? crypto.randomUUID()
+    const members = { ...this.resolve(input), ...wire, ClientToken: token, clientToken: token }
+    const output = await this.call(service, op, members).catch(error => {
+      if (!isRejection(error)) this.unconfirmed.set(request, token)
+      throw error
     })
-    this.undoable.delete(id)
-    this.calls.delete(op + previous)
+    this.unconfirmed.delete(request)
+    this.finished.push({ step, request, result: result ? get(output, result[0]) : '' })
+    this.onProgress(this.results())
+  }
+
+  private async exists({ service, lookup }: Step): Promise<boolean> {
+    if (!lookup) return false
+    return this.call(service, lookup.op, lookup.input).then(lookup.found, error =>
+      isNotFound(error) ? false : Promise.reject(error),
+    )
+  }
+
+  private async undo({ service, input, undo }: Step) {
+    if (!undo) throw new Error('A finished plan cannot be undone.')
+    for (let attempt = 1; ; attempt++) {
+      try {
+        await this.call(service, undo.op, this.resolve(undo.input ?? input))
+        return
+      } catch (error) {
+        if (isNotFound(error)) return
+        if (attempt === inUse.attempts || !inUse.code.test((error as ApiError).code)) throw error
+      }
+      await new Promise(resolve => setTimeout(resolve, inUse.pauseMs))
+    }
   }
 }

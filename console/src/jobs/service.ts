@@ -21,6 +21,7 @@ function secretAccess({ name, secrets }: Values): Step[] {
       title: 'Permissions: read these secrets',
       service: 'iam',
       op: 'PutRolePolicy',
+      undo: { op: 'DeleteRolePolicy' },
       input: {
         RoleName: `${name}-execution`,
         PolicyName: 'secrets',
@@ -59,6 +60,7 @@ function definitionSteps(values: Values, { region }: Context): Step[] {
       title: `Log group ${logGroupName}`,
       service: 'logs',
       op: 'CreateLogGroup',
+      undo: { op: 'DeleteLogGroup' },
       input: { logGroupName, tags: parts.tagMap(values) },
       terraform: kindOf('log-groups').terraform!,
     },
@@ -67,6 +69,7 @@ function definitionSteps(values: Values, { region }: Context): Step[] {
       title: `Task definition ${name}`,
       service: 'ecs',
       op: 'RegisterTaskDefinition',
+      undo: { op: 'DeregisterTaskDefinition', input: { taskDefinition: resultOf('definition') } },
       input: {
         family: name,
         requiresCompatibilities: ['FARGATE'],
@@ -98,6 +101,12 @@ function balancerSteps(values: Values, context: Context, Subnets: string[]): Ste
       title: `Target group ${Name}`,
       service: 'elbv2',
       op: 'CreateTargetGroup',
+      undo: { op: 'DeleteTargetGroup', input: { TargetGroupArn: resultOf('targets') } },
+      lookup: {
+        op: 'DescribeTargetGroups',
+        input: { Names: [Name] },
+        found: output => output.TargetGroups?.length > 0,
+      },
       input: {
         Name,
         VpcId: vpc,
@@ -115,6 +124,7 @@ function balancerSteps(values: Values, context: Context, Subnets: string[]): Ste
       title: `Load balancer ${Name}`,
       service: 'elbv2',
       op: 'CreateLoadBalancer',
+      undo: { op: 'DeleteLoadBalancer', input: { LoadBalancerArn: resultOf('balancer') } },
       input: { Name, Scheme, Subnets, SecurityGroups: [resultOf('balancer_group')], Tags },
       result: ['LoadBalancers.0.LoadBalancerArn', 'arn'],
       terraform: kindOf('balancers').terraform!,
@@ -124,6 +134,8 @@ function balancerSteps(values: Values, context: Context, Subnets: string[]): Ste
       title: `Listener for ${Protocol}`,
       service: 'elbv2',
       op: 'CreateListener',
+      undo: { op: 'DeleteListener', input: { ListenerArn: resultOf('listener') } },
+      result: ['Listeners.0.ListenerArn', 'arn'],
       input: {
         LoadBalancerArn: resultOf('balancer'),
         Protocol,
@@ -146,6 +158,12 @@ function serviceSteps(values: Values, context: Context, zones: string[]): Step[]
     title: `Cluster ${name}`,
     service: 'ecs',
     op: 'CreateCluster',
+    undo: { op: 'DeleteCluster', input: { cluster: resultOf('cluster') } },
+    lookup: {
+      op: 'DescribeClusters',
+      input: { clusters: [name] },
+      found: output => output.clusters?.[0]?.status === 'ACTIVE',
+    },
     input: { clusterName: name, tags: ecsTags(values) },
     result: ['cluster.clusterArn', 'arn'],
     terraform: kindOf('clusters').terraform!,

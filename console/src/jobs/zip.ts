@@ -1,12 +1,12 @@
 import { utf8 } from '../data'
 
-function crc32(data: Uint8Array) {
+export function crc32(data: Uint8Array) {
   let crc = ~0
   for (const byte of data) {
     crc ^= byte
     for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? 0xedb88320 : 0)
   }
-  return ~crc
+  return ~crc >>> 0
 }
 
 const u16 = (...numbers: number[]) => numbers.flatMap(n => [n & 0xff, (n >>> 8) & 0xff])

@@ -13,7 +13,7 @@ const triggers: Kind = {
   name: trigger => shortName(trigger.EventSourceArn),
   list: { op: 'ListEventSourceMappings', items: 'EventSourceMappings' },
   columns: ['State', 'Queue=EventSourceArn', 'BatchSize', 'Last result=LastProcessingResult'],
-  // The trigger may be that of an alias, which an update must keep.
+  // The trigger may belong to an alias, which an update must keep.
   scope: ({ UUID, FunctionArn }) => ({ UUID, FunctionName: FunctionArn }),
   create: { op: 'CreateEventSourceMapping', label: 'Add trigger', fields: ['Queue ARN=EventSourceArn', 'BatchSize'] },
   actions: [{ op: 'UpdateEventSourceMapping', label: 'Edit trigger', fields: ['Enabled', 'BatchSize'] }],

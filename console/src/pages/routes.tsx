@@ -12,7 +12,7 @@ import { Operator } from './Operator'
 import { crumbsOf, ResourcePage } from './ResourcePage'
 import { Services } from './Services'
 
-/** The pages that are not those of a kind of resource. */
+/** The pages that no Kind describes. */
 const pages = new Map(
   Object.entries<ComponentType<{ path: string[] }>>({
     applications: Applications,

@@ -1,0 +1,39 @@
+import { beforeEach, expect, test, vi } from 'vitest'
+import { list } from '../src/aws/client'
+import type { Data } from '../src/data'
+import { suspectsAmong } from '../src/health/suspects'
+import { kindOf } from '../src/kinds/all'
+import { resourceOf } from '../src/kinds/kind'
+
+vi.mock('../src/aws/client')
+vi.mock('../src/session', () => ({ serverNow: () => 0 }))
+beforeEach(() => void vi.resetAllMocks())
+
+const many = (key: string, length: number, item: (name: string) => object) =>
+  Array.from({ length }, (_, i) => resourceOf(kindOf(key), item(`n${i}`)))
+
+test.each([
+  ['functions', 'FunctionName'],
+  ['queues', 'QueueName'],
+])('the last of 10,000 %s is found in 20 calls', async (key, member) => {
+  vi.mocked(list).mockImplementation(async (...[, , , input]) =>
+    input.MetricDataQueries.map(({ Id, MetricStat }: Data) => ({
+      Id,
+      Values: [MetricStat.Metric.Dimensions[0].Value === 'n9999' ? 3 : 0],
+    })),
+  )
+  const all = many(key, 10_000, name => ({ [member]: name }))
+  expect(await suspectsAmong(all)).toEqual(all.slice(-1))
+  expect(list).toHaveBeenCalledTimes(20)
+})
+
+test('the last of 10,000 instances is found by its status check', async () => {
+  vi.mocked(list).mockResolvedValue([{ InstanceId: 'n9999', SystemStatus: { Status: 'impaired' } }])
+  const all = many('instances', 10_000, InstanceId => ({ InstanceId, State: { Name: 'running' } }))
+  expect(await suspectsAmong(all)).toEqual(all.slice(-1))
+})
+
+test('a few queues are all inspected, without waiting for metrics', async () => {
+  expect(await suspectsAmong(many('queues', 3, QueueName => ({ QueueName })))).toHaveLength(3)
+  expect(list).not.toHaveBeenCalled()
+})

@@ -1,5 +1,6 @@
 // Finds the page of an ID or an ARN. A page's address is also how the console tells that two names mean one resource.
 import type { Data } from './data'
+import { session } from './session'
 
 export const pageOf = (...path: string[]) => `#/${path.map(encodeURIComponent).join('/')}`
 
@@ -80,9 +81,20 @@ const arnPages: [RegExp, string][] = [
   [/^ssm:parameter\/(.+)/, 'parameters $1'],
 ]
 
-function hrefOfARN(arn: string) {
-  const [, , service, , , ...rest] = arn.split(':')
+/** A page of this account and region would show another resource of the same name. */
+function isForeign(account = '', region = '') {
+  const own = session.get()
+  if (!own) return false
+  return !['', 'aws', own.account].includes(account) || !['', own.region].includes(region)
+}
+
+function hrefOfARN(arn: string): string | undefined {
+  const [, , service, region, account, ...rest] = arn.split(':')
   const name = `${service}:${rest.join(':')}`
+  const isPattern = service !== 'cloudwatch' && name.replace(/^(logs:log-group:.+):\*$/, '$1').includes('*')
+  if (isPattern || isForeign(account, region)) return undefined
+  if (/^elasticloadbalancing:listener-rule\/.+\/\w+$/.test(name))
+    return `${hrefOfARN(arn.replace(/:listener-rule(.+)\/\w+$/, ':listener$1'))}/rules/${encodeURIComponent(arn)}`
   if (name.startsWith('elasticloadbalancing:listener/'))
     return pageOf('balancers', arn.replace(/:listener(.+)\/\w+$/, ':loadbalancer$1'), 'listeners', arn)
   for (const [pattern, page] of arnPages) {
@@ -98,8 +110,8 @@ export function hrefOf(text: string): string | undefined {
   const [, id, prefix] = text.match(/^(?:arn:aws:ec2:.*\/)?(([a-z]+)-[0-9a-f]{8,17})$/) ?? []
   if (keysByPrefix.has(prefix)) return pageOf(keysByPrefix.get(prefix)!, id)
   if (text.startsWith('arn:')) return hrefOfARN(text)
-  const queue = text.match(/^https?:\/\/[^/]+\/\d{12}\/([\w.-]+)$/)?.[1]
-  return queue && pageOf('queues', queue)
+  const [, account, queue] = text.match(/^https?:\/\/[^/]+\/(\d{12})\/([\w.-]+)$/) ?? []
+  return queue && !isForeign(account) ? pageOf('queues', queue) : undefined
 }
 
 /** The resource types whose physical ID is a bare name. */
@@ -107,6 +119,7 @@ const keysByType: Record<string, string> = {
   'AWS::ApiGatewayV2::Api': 'http-apis',
   'AWS::AutoScaling::AutoScalingGroup': 'scaling-groups',
   'AWS::CloudWatch::Alarm': 'alarms',
+  'AWS::CloudWatch::CompositeAlarm': 'alarms',
   'AWS::ECR::Repository': 'repositories',
   'AWS::ECS::Cluster': 'clusters',
   'AWS::EKS::Cluster': 'kubernetes',
@@ -115,6 +128,7 @@ const keysByType: Record<string, string> = {
   'AWS::IAM::InstanceProfile': 'instance-profiles',
   'AWS::IAM::Role': 'roles',
   'AWS::IAM::User': 'users',
+  'AWS::KMS::Alias': 'kms-keys',
   'AWS::KMS::Key': 'kms-keys',
   'AWS::Lambda::Function': 'functions',
   'AWS::Logs::LogGroup': 'log-groups',

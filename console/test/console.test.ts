@@ -55,3 +55,9 @@ test('a key that the browser would turn into another is refused', () => {
   expect(() => path('a/../c')).toThrow('cannot address')
   expect(() => path('')).toThrow('required')
 })
+
+test.each([{ EMPTY: '' }, {}])('a form keeps the variables %j', Variables => {
+  const lambda = modelOf('lambda')
+  const values = { Environment: { Variables } }
+  expect(fromForm(lambda, lambda.operations.UpdateFunctionConfiguration, values)).toEqual(values)
+})

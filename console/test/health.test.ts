@@ -1,8 +1,18 @@
 import { expect, test } from 'vitest'
 import { levelOf } from '../src/health/health'
-import { queueHealth, serviceHealth, stackHealth, targetsHealth, taskHealth } from '../src/health/rules'
+import {
+  balancerHealth,
+  instanceHealth,
+  queueHealth,
+  scalingGroupHealth,
+  stackHealth,
+  targetsHealth,
+  taskHealth,
+} from '../src/health/rules'
+import { isTroubled, serviceHealth } from '../src/health/service'
 
 const at = (minute: number) => new Date(minute * 60_000).toISOString()
+const now = Date.parse(at(20))
 const deployment = { status: 'PRIMARY', rolloutState: 'IN_PROGRESS', createdAt: at(10) }
 const service = { status: 'ACTIVE', desiredCount: 1, runningCount: 0, deployments: [deployment] }
 const exited = (exitCode: number, minute = 0) => ({
@@ -14,7 +24,7 @@ const exited = (exitCode: number, minute = 0) => ({
 const target = (State: string) => ({
   Target: { Id: '10.0.0.5', Port: 80 },
   TargetHealth: { State, Description: 'Timed out' },
-  group: { TargetGroupName: 'web' },
+  group: { TargetGroupName: 'web', LoadBalancerArns: ['arn'] },
 })
 
 test.each(
@@ -24,20 +34,23 @@ test.each(
     ROLLBACK_COMPLETE: 'error',
     DELETE_COMPLETE: 'stopped',
     'backing-up': 'in-progress',
+    'failing-over': 'in-progress',
     unavailable: 'info',
   }),
 )('%s counts as %s', (status, level) => expect(levelOf(status)).toBe(level))
 
 test('a deployment fails by its own tasks, not by earlier ones', () => {
-  expect(serviceHealth(service, [exited(3, 9)], []).level).toBe('in-progress')
-  expect(serviceHealth(service, [exited(3, 11)], [])).toMatchObject({
+  expect(serviceHealth(service, [exited(3, 9)], [], now).level).toBe('in-progress')
+  expect(serviceHealth(service, [exited(3, 11)], [], now)).toMatchObject({
     level: 'error',
     reasons: ['Container app exited with code 3.'],
   })
 })
 
 test('old tasks that still serve do not hide a failing deployment', () => {
-  expect(serviceHealth({ ...service, runningCount: 1 }, [exited(3, 11)], [target('healthy')]).level).toBe('warning')
+  expect(serviceHealth({ ...service, runningCount: 1 }, [exited(3, 11)], [target('healthy')], now).level).toBe(
+    'warning',
+  )
 })
 
 test('a task that has finished is no fault', () => expect(taskHealth(exited(0)).level).toBe('stopped'))
@@ -69,3 +82,51 @@ test("a stack's reason is the failure of its last operation", () => {
   ]
   expect(stackHealth({ StackId: 's', StackStatus: 'UPDATE_ROLLBACK_COMPLETE' }, events).reasons).toEqual(['A: Denied'])
 })
+
+const steadyAfter = (message: string, ...minutes: number[]) => ({
+  ...service,
+  runningCount: 1,
+  deployments: [{ ...deployment, rolloutState: 'COMPLETED' }],
+  events: minutes.map(minute => ({ createdAt: at(minute), message })),
+})
+
+test('a rollback is reported for a day, or until the next deployment', () => {
+  const failedAt = (minute: number) => steadyAfter('(deployment 7) deployment failed: tasks failed to start.', minute)
+  expect(isTroubled(failedAt(12), now)).toBe(true)
+  expect(serviceHealth(failedAt(12), [exited(3, 11)], [], now)).toMatchObject({
+    level: 'warning',
+    reasons: ['The deployment failed: tasks failed to start.', 'Container app exited with code 3.'],
+  })
+  expect(serviceHealth(failedAt(12), [], [], now + 86_400_000).level).toBe('success')
+  expect(serviceHealth(failedAt(9), [], [], now).level).toBe('success')
+})
+
+test('a crash loop is reported between the crashes too', () => {
+  const restarted = steadyAfter('has started 1 tasks', 15, 13, 11)
+  const crashes = [15, 13, 11].map(minute => exited(1, minute))
+  expect(isTroubled(restarted, now)).toBe(true)
+  expect(serviceHealth(restarted, crashes, [], now).level).toBe('warning')
+  expect(serviceHealth(restarted, crashes.slice(1), [], now).level).toBe('success')
+})
+
+test.each([
+  [[], 'warning'],
+  [['unused'], 'error'],
+  [['unhealthy.draining'], 'error'],
+  [['unused', 'healthy'], 'success'],
+])('a load balancer with the targets %j is at level %s', (states, level) =>
+  expect(balancerHealth({ State: { Code: 'active' } }, [{}], states.map(target)).level).toBe(level),
+)
+
+test.each([
+  ['Client.UserInitiatedShutdown', 'stopped'],
+  ['Client.InstanceInitiatedShutdown', 'stopped'],
+  ['Server.InternalError', 'error'],
+])('an instance that %s stopped is at level %s', (Code, level) =>
+  expect(instanceHealth({ State: { Name: 'stopped' }, StateReason: { Code } }).level).toBe(level),
+)
+
+test('an Auto Scaling group that cannot launch says why', () =>
+  expect(
+    scalingGroupHealth({ DesiredCapacity: 2 }, { StatusCode: 'Failed', StatusMessage: 'No capacity' }),
+  ).toMatchObject({ level: 'error', reasons: ['No capacity'] }))

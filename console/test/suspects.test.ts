@@ -1,6 +1,7 @@
 import { beforeEach, expect, test, vi } from 'vitest'
-import { list } from '../src/aws/client'
+import { call, list } from '../src/aws/client'
 import type { Data } from '../src/data'
+import { inspect } from '../src/health/inspect'
 import { suspectsAmong } from '../src/health/suspects'
 import { kindOf } from '../src/kinds/all'
 import { resourceOf } from '../src/kinds/kind'
@@ -36,4 +37,11 @@ test('the last of 10,000 instances is found by its status check', async () => {
 test('a few queues are all inspected, without waiting for metrics', async () => {
   expect(await suspectsAmong(many('queues', 3, QueueName => ({ QueueName })))).toHaveLength(3)
   expect(list).not.toHaveBeenCalled()
+})
+
+test('a denied read is not taken for good health, and hides no known fault', async () => {
+  vi.mocked(call).mockRejectedValue(Object.assign(new Error('Denied'), { code: 'AccessDenied' }))
+  const inState = (State: string) => inspect(resourceOf(kindOf('functions'), { FunctionName: 'f', State }))
+  expect(await inState('Active')).toMatchObject({ level: 'info', unchecked: true })
+  expect(await inState('Failed')).toMatchObject({ level: 'error' })
 })

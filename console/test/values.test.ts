@@ -1,8 +1,11 @@
 import { expect, test } from 'vitest'
-import { databaseAccess } from '../src/code/connect'
+import { databaseAccess, listenerAddress } from '../src/code/connect'
 import { ago, indented, inUnit, span } from '../src/format'
 import { destinations } from '../src/kinds/balancers'
 import { hrefInStack, hrefOf, pageOf } from '../src/links'
+import { type Session, session } from '../src/session'
+
+session.set({ account: '123456789012', region: 'us-east-1' } as Session)
 
 const arn = (service: string, resource: string) => `arn:aws:${service}:us-east-1:123456789012:${resource}`
 
@@ -17,9 +20,16 @@ test.each([
   ['https://cloud.test/123456789012/jobs.fifo', ['queues', 'jobs.fifo']],
 ])('%s has a page', (text, path) => expect(hrefOf(text)).toBe(pageOf(...path)))
 
-test.each(['javascript:alert(1)', 'arn:', 'arn:aws:s3:::b/*', 'constructor-0123abcd'])('%s has no page', text =>
-  expect(hrefOf(text)).toBeUndefined(),
-)
+test.each([
+  'javascript:alert(1)',
+  'arn:',
+  'arn:aws:s3:::b/*',
+  'constructor-0123abcd',
+  arn('iam', 'role/*'),
+  'arn:aws:sqs:us-east-1:999999999999:jobs',
+  'arn:aws:sqs:eu-west-1:123456789012:jobs',
+  'https://cloud.test/999999999999/jobs',
+])('%s has no page', text => expect(hrefOf(text)).toBeUndefined())
 
 test('a stack and a tag lead to the same page', () => {
   expect(hrefInStack({ ResourceType: 'AWS::RDS::DBInstance', PhysicalResourceId: 'shop' })).toBe(
@@ -48,4 +58,15 @@ test("a connection string has the endpoint's port", () => {
   expect(databaseAccess({ ...database, Endpoint: { Address: 'db', Port: 3307 } })['Connection string']).toBe(
     'mysql://app@db:3307/shop',
   )
+})
+
+test("an address follows a rule's host and path", () => {
+  const conditions = [
+    { Field: 'host-header', HostHeaderConfig: { Values: ['shop.test'] } },
+    { Field: 'path-pattern', Values: ['/api/*'] },
+  ]
+  expect(listenerAddress({ DNSName: 'lb' }, { Protocol: 'HTTPS', Port: 443 }, conditions)[1]).toBe(
+    'https://shop.test/api/',
+  )
+  expect(listenerAddress({ DNSName: 'lb' }, { Protocol: 'HTTP', Port: 8080 })[1]).toBe('http://lb:8080/')
 })

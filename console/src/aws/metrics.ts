@@ -1,7 +1,6 @@
 import type { Data } from '../data'
 import { serverNow } from '../session'
 import { call, list } from './client'
-import { optional } from './several'
 
 const last = (seconds: number) => ({
   StartTime: new Date(serverNow() - seconds * 1000).toISOString(),
@@ -12,7 +11,7 @@ const last = (seconds: number) => ({
 export async function recent({ Namespace, MetricName, Dimensions }: Data, seconds: number) {
   const input = { Namespace, MetricName, Dimensions, Statistics: ['Sum'], Period: seconds, ...last(seconds) }
   const points: { Sum: number; Unit?: string }[] =
-    (await optional(call('cloudwatch', 'GetMetricStatistics', input)))?.Datapoints ?? []
+    (await call('cloudwatch', 'GetMetricStatistics', input)).Datapoints ?? []
   return points.length ? { sum: points.reduce((sum, point) => sum + point.Sum, 0), unit: points[0].Unit } : undefined
 }
 

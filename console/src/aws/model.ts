@@ -1,5 +1,5 @@
 // AWS's API models, as the gateway serves them. Requests, forms and CLI commands are all made from them.
-import { type Data, isEmpty } from '../data'
+import { type Data, isEmpty, isNested } from '../data'
 
 export interface Ref {
   shape: string
@@ -86,20 +86,23 @@ export function mapScalars(
   return Object.fromEntries(entries.filter(([, part]) => part !== undefined))
 }
 
-function withoutEmpty(value: Data): Data {
-  if (Array.isArray(value)) return value.filter(part => !isEmpty(part)).map(withoutEmpty)
-  if (typeof value !== 'object') return value
-  return Object.fromEntries(
-    Object.entries(value)
-      .filter(([, part]) => !isEmpty(part))
-      .map(([key, part]) => [key, withoutEmpty(part)]),
-  )
+/** Drops the fields that were left blank. A map's entries are added and removed explicitly, so they may be empty. */
+function withoutEmpty(model: Model, ref: Ref | undefined, value: Data): Data {
+  if (!ref || value == null) return undefined
+  const shape = model.shapes[ref.shape]
+  if (shape.value && model.shapes[shape.value.shape].type === 'string') return value
+  if (shape.document || !isNested(value)) return isEmpty(value) ? undefined : value
+  const entries = Object.entries(value)
+    .map(([key, part]) => [key, withoutEmpty(model, shape.member ?? shape.value ?? shape.members?.[key], part)])
+    .filter(([, part]) => part !== undefined)
+  if (!entries.length) return undefined
+  return shape.member ? entries.map(([, part]) => part) : Object.fromEntries(entries)
 }
 
 /** Turns what was typed into a form into an input. */
 export function fromForm(model: Model, operation: Operation, values: Data): Data {
   return (
-    mapScalars(model, operation.input, withoutEmpty(values), (value, shape) =>
+    mapScalars(model, operation.input, withoutEmpty(model, operation.input, values), (value, shape) =>
       isNumber(shape) ? Number(value) : value,
     ) ?? {}
   )

@@ -1,4 +1,5 @@
 // Helps views that are put together from several calls.
+import type { ApiError } from '../session'
 
 const parallelCalls = 4
 
@@ -13,10 +14,12 @@ export async function mapLimited<T, R>(items: T[], convert: (item: T) => Promise
   return results
 }
 
+export const isNotFound = (error: unknown): boolean => /NotFound|NoSuch|NotExist/.test((error as ApiError).code)
+
 /** The result of a call that a view can do without: undefined if it is denied, or if what it asks for is absent. */
 export const optional = <T>(call: Promise<T>) =>
   call.catch(error =>
-    /Denied|Unauthorized|Authorization|NotFound|NoSuch|NotExist/.test(error.code) ? undefined : Promise.reject(error),
+    isNotFound(error) || /Denied|Unauthorized|Authorization/.test(error.code) ? undefined : Promise.reject(error),
   )
 
 /** Collects what could not be loaded, so that a view shows the rest and says what it lacks. */

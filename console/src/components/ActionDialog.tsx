@@ -6,10 +6,21 @@ import SpaceBetween from '@cloudscape-design/components/space-between'
 import { useMemo, useState } from 'react'
 import { call } from '../aws/client'
 import { fromForm, loadModel, membersOf, type Model, refAt } from '../aws/model'
+import { optional } from '../aws/several'
 import { cliCommand } from '../code/cli'
 import { type Data, get, set } from '../data'
 import { useLoad, useTask } from '../hooks'
-import { type Action, labelled, labelOf, memberOf, nameOf, type Resource } from '../kinds/kind'
+import {
+  type Action,
+  idOf,
+  type Kind,
+  labelled,
+  labelOf,
+  listItems,
+  memberOf,
+  nameOf,
+  type Resource,
+} from '../kinds/kind'
 import { refresh } from '../live'
 import { Field, Members } from './Field'
 import { announce } from './notice'
@@ -21,6 +32,8 @@ export interface Intent {
   action: Action
   /** What is acted on, or created in. */
   on?: Resource
+  /** The kind of the resource that the action creates. */
+  creates?: Kind
   warning?: string
   terraform?(input: Data): string
   onDone?(): void
@@ -46,6 +59,13 @@ async function prepare({ service, action: { op, from, initial }, on }: Intent) {
   }
 }
 
+/** Operations such as PutMetricAlarm replace a resource of the same name without a word. */
+async function checkNameIsFree(kind: Kind, input: Data, parent?: Resource) {
+  const name = idOf(kind, input)
+  const existing = await optional(listItems(kind, parent?.scope))
+  if (existing?.some(item => idOf(kind, item) === name)) throw new Error(`${name} already exists. Choose another name.`)
+}
+
 export function ActionDialog(props: Props) {
   const loaded = useLoad(() => prepare(props), [], 0)
   return (
@@ -65,6 +85,7 @@ function ActionForm({
   service,
   action,
   on,
+  creates,
   warning,
   terraform,
   onDone,
@@ -92,7 +113,9 @@ function ActionForm({
     ...(action.finish?.(values) ?? values),
   })
 
-  const fixed = Object.keys({ ...on?.scope, ...tokens })
+  const fixed = Object.entries({ ...on?.scope, ...tokens }).flatMap(([name, value]) =>
+    value === undefined ? [] : name,
+  )
   const chosen = (action.fields ?? []).map(labelled)
   const required = (operation.input && model.shapes[operation.input.shape].required) ?? []
   const lacking = required.filter(name => !(name in initial) && !chosen.some(([, path]) => path.split('.')[0] === name))
@@ -100,6 +123,7 @@ function ActionForm({
   const shown = [...fixed, ...fields.map(([, path]) => path)]
 
   async function submit() {
+    if (creates && action.op.startsWith('Put')) await checkNameIsFree(creates, input, on)
     const answer = await call(service, action.op, { ...tokens, ...(action.onWire?.(input) ?? input) })
     refresh()
     const failure = answer.failures?.[0] ?? answer.Unsuccessful?.[0]?.Error

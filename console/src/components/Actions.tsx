@@ -18,6 +18,7 @@ export function Actions({ kind, resource, onRemoved }: { kind: Kind; resource?: 
       action,
       on: resource,
       terraform: kind.terraform && (() => importOf(resource!)!),
+      warning: action.warning?.(resource!.item),
       ...removal,
     })
   }
@@ -27,7 +28,11 @@ export function Actions({ kind, resource, onRemoved }: { kind: Kind; resource?: 
         <ButtonDropdown
           expandToViewport
           disabled={!resource}
-          items={actions.map((action, i) => ({ id: String(i), text: labelOf(action) }))}
+          items={actions.map((action, i) => ({
+            id: String(i),
+            text: labelOf(action),
+            disabled: resource && action.when?.(resource.item) === false,
+          }))}
           onItemClick={({ detail }) => start(+detail.id)}
         >
           Actions

@@ -111,6 +111,7 @@ function Items({ value = [], onChange, ...props }: Editing) {
 
 function Entries({ value = {}, onChange, ...props }: Editing) {
   const [key, setKey] = useState('')
+  const remove = (name: string) => onChange(Object.fromEntries(Object.entries(value).filter(([key]) => key !== name)))
   function add() {
     onChange({ ...value, [key]: value[key] })
     setKey('')
@@ -118,14 +119,16 @@ function Entries({ value = {}, onChange, ...props }: Editing) {
   return (
     <SpaceBetween size="s">
       {Object.keys(value).map(name => (
-        <Field
-          {...props}
-          key={name}
-          member=""
-          title={name}
-          value={value[name]}
-          onChange={part => onChange({ ...value, [name]: part })}
-        />
+        <div key={name} className="controls">
+          <Field
+            {...props}
+            member=""
+            title={name}
+            value={value[name]}
+            onChange={part => onChange({ ...value, [name]: part })}
+          />
+          <Button formAction="none" iconName="remove" ariaLabel={`Remove ${name}`} onClick={() => remove(name)} />
+        </div>
       ))}
       <div className="controls">
         <Input ariaLabel="Key" placeholder="Key" value={key} onChange={({ detail }) => setKey(detail.value)} />

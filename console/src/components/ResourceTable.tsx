@@ -38,6 +38,7 @@ export function ResourceTable({ kind, parent }: { kind: Kind; parent?: Resource 
             open({
               service,
               action: create,
+              creates: kind,
               on: parent,
               terraform: terraform && (input => resourceBlock(terraform, input)),
             })

@@ -4,19 +4,12 @@ import { type Data, isEmpty, shortName } from '../data'
 import { sentence } from '../format'
 import { levelOf } from '../health/health'
 import { hrefOf, Reference } from '../links'
-import { session } from '../session'
 
 export function Time({ at }: { at: string | number }) {
   const date = new Date(at)
   return (
     <time title={date.toJSON()}>{date.toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'medium' })}</time>
   )
-}
-
-/** A page of this account would show another resource of the same name. */
-function isForeign(text: string) {
-  const account = text.match(/[:/](\d{12})[:/]/)?.[1]
-  return account !== undefined && account !== session.get()?.account
 }
 
 /** Shows a value, or a list of values, as what it is: a status, a time, a link or a text. name is its label. */
@@ -42,7 +35,7 @@ export function Scalar({ name = '', value }: { name?: string; value: Data }): Re
   // CloudWatch Logs counts milliseconds.
   if (/(time|timestamp)$/i.test(name) && /^\d{13}$/.test(text)) return <Time at={+text} />
   const href = hrefOf(text)
-  if (!href || href === location.hash.split('?')[0] || isForeign(text)) return text
+  if (!href || href === location.hash.split('?')[0]) return text
   return (
     <a className="link" href={href} title={text}>
       {/arns?$/i.test(name) ? text : shortName(text)}

@@ -28,11 +28,11 @@ async function conditionOf(alarm: Data) {
     Metric:
       alarm.MetricName ??
       alarm.Metrics?.map((query: Data) => `${query.Id} = ${query.Expression ?? query.MetricStat.Metric.MetricName}`),
-    Of: alarm.Dimensions?.map(watched),
+    Dimensions: alarm.Dimensions?.map(watched),
     'Alarms when': label(alarm.ComparisonOperator).replace('threshold', threshold),
     For: `${alarm.DatapointsToAlarm ?? alarm.EvaluationPeriods} of ${plural(alarm.EvaluationPeriods, 'period')}`,
     Period: alarm.Period && span(alarm.Period),
-    'Gaps count as': label(alarm.TreatMissingData ?? 'missing'),
+    'Treat missing data as': label(alarm.TreatMissingData ?? 'missing'),
   }
 }
 
@@ -58,7 +58,7 @@ export const alarm: Design = {
         Enabled: item.ActionsEnabled,
         'In alarm': item.AlarmActions?.length ? item.AlarmActions : 'Nobody is notified',
         'When OK': item.OKActions,
-        'Without data': item.InsufficientDataActions,
+        'Insufficient data': item.InsufficientDataActions,
         'Last change': item.StateUpdatedTimestamp,
       },
     },

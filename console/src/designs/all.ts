@@ -5,7 +5,7 @@ import { alarm } from './alarm'
 import { balancer, targetGroup } from './balancer'
 import { bucket } from './bucket'
 import { cluster, kubernetes, repository } from './cluster'
-import { database } from './database'
+import { database, databaseCluster } from './database'
 import type { Design } from './design'
 import { lambdaFunction } from './function'
 import { instance } from './instance'
@@ -20,6 +20,7 @@ const designs: Record<string, Design> = {
   buckets: bucket,
   clusters: cluster,
   databases: database,
+  'db-clusters': databaseCluster,
   functions: lambdaFunction,
   instances: instance,
   'kms-keys': encryptionKey,

@@ -1,5 +1,6 @@
 import { list } from '../aws/client'
-import { optional } from '../aws/several'
+import { mapLimited, optional } from '../aws/several'
+import { listenerAddress } from '../code/connect'
 import { LiveTable } from '../components/LiveTable'
 import type { Data } from '../data'
 import { plural, sentence, span } from '../format'
@@ -13,13 +14,16 @@ import type { Design } from './design'
 const listenersOf = async (balancer: Data) =>
   (await optional(list('elbv2', 'DescribeListeners', 'Listeners', balancer))) ?? []
 
-/** The addresses of a load balancer, by labels that name their listeners. */
-export async function addressesOf(balancer: Data): Promise<Record<string, string>> {
-  const entries = (await listenersOf(balancer)).map(({ Protocol, Port }) => {
-    const address = `${balancer.DNSName}:${Port}`
-    return [`${Protocol} ${Port}`, Protocol.startsWith('HTTP') ? new URL(`${Protocol}://${address}`).href : address]
+/** The addresses at which a load balancer forwards to one of the target groups, as pairs of a label and an address. */
+export async function routesTo(groups: string[], balancer: Data): Promise<[string, string][]> {
+  const routes = await mapLimited(await listenersOf(balancer), async listener => {
+    const rules = (await optional(list('elbv2', 'DescribeRules', 'Rules', listener))) ?? []
+    const rule = [{ Actions: listener.DefaultActions }, ...rules].find(({ Actions }) =>
+      destinations(Actions).some(to => groups.includes(to)),
+    )
+    return rule ? [listenerAddress(balancer, listener, rule.Conditions)] : []
   })
-  return Object.fromEntries(entries)
+  return routes.flat()
 }
 
 export function Targets({ item }: Resource) {
@@ -40,14 +44,15 @@ export function Targets({ item }: Resource) {
 
 export const balancer: Design = {
   async overview({ item }) {
-    const [addresses, listeners] = await Promise.all([addressesOf(item), listenersOf(item)])
+    const listeners = await listenersOf(item)
+    const addresses = Object.fromEntries(listeners.map(listener => listenerAddress(item, listener)))
     const routes = listeners.map(({ Protocol, Port, DefaultActions }) => [
       `${Protocol} ${Port} to`,
       destinations(DefaultActions),
     ])
     return {
       connect: { 'DNS name': item.DNSName, ...addresses },
-      note: item.Scheme === 'internal' ? 'It is reachable only from within its VPC.' : undefined,
+      note: item.Scheme === 'internal' ? 'The load balancer is private to its VPC.' : undefined,
       facts: {
         Routing: {
           Type: sentence(item.Type),

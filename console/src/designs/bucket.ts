@@ -19,7 +19,7 @@ export const bucket: Design = {
       facts: {
         Settings: {
           Versioning: versioning && (versioning.Status ?? 'Off'),
-          'Public access': blocks.length === 4 ? 'Blocked' : "As the bucket's policy and settings allow",
+          'Public access': blocks.length === 4 ? 'Blocked' : access && 'Not fully blocked',
           Notifies: notified,
           Created: item.CreationDate,
         },

@@ -44,7 +44,10 @@ export const kubernetes: Design = {
     }
   },
   listed: 'node-groups',
-  tabs: { Logs: ({ item }) => <LogTail scope={{ logGroupName: `/aws/eks/${item.name}/cluster` }} /> },
+  tabs: {
+    Logs: ({ item }) => <LogTail scope={{ logGroupName: `/aws/eks/${item.name}/cluster` }} />,
+    Events: AuditEvents,
+  },
 }
 
 export const repository: Design = {

@@ -11,6 +11,7 @@ import { plural } from '../format'
 import { useLoad } from '../hooks'
 import type { Resource } from '../kinds/kind'
 import { databaseEvents } from '../kinds/related'
+import { pendingChanges } from '../kinds/storage'
 import { refer } from '../links'
 import type { Design } from './design'
 
@@ -55,16 +56,26 @@ const Events = ({ item }: Resource) => (
   />
 )
 
+const accessFacts = (item: Data) => ({
+  'Security groups': item.VpcSecurityGroups?.map((group: Data) => group.VpcSecurityGroupId),
+  User: item.MasterUsername,
+  Password: refer('secrets', item.MasterUserSecret?.SecretArn, 'In Secrets Manager'),
+})
+
+const caNote = 'ca.pem is the output of "spinifex ca".'
+
 export const database: Design = {
   overview: ({ item }) => ({
     connect: databaseAccess(item),
-    note: `${item.PubliclyAccessible ? 'It has a public address.' : 'It is reachable only from within its VPC.'} ca.pem is the output of "spinifex ca".`,
+    note: `The database ${item.PubliclyAccessible ? 'has a public address' : 'is private to its VPC'}. ${caNote}`,
     facts: {
       Server: {
         Engine: `${item.Engine} ${item.EngineVersion}`,
         Class: item.DBInstanceClass,
-        Standby: item.MultiAZ,
+        'Multi-AZ': item.MultiAZ,
         Parameters: refer('db-parameter-groups', item.DBParameterGroups?.[0]?.DBParameterGroupName),
+        'Pending changes': pendingChanges(item),
+        'Reboot needed': item.DBParameterGroups?.[0]?.ParameterApplyStatus === 'pending-reboot' || undefined,
         Cluster: refer('db-clusters', item.DBClusterIdentifier),
         'Replica of': refer('databases', item.ReadReplicaSourceDBInstanceIdentifier),
         Replicas: item.ReadReplicaDBInstanceIdentifiers?.map((name: string) => refer('databases', name)),
@@ -72,7 +83,7 @@ export const database: Design = {
       },
       'Storage and backups': {
         Storage: `${item.AllocatedStorage} GiB`,
-        'Grows up to': item.MaxAllocatedStorage ? `${item.MaxAllocatedStorage} GiB` : undefined,
+        'Maximum storage': item.MaxAllocatedStorage ? `${item.MaxAllocatedStorage} GiB` : undefined,
         Encrypted: item.KmsKeyId ?? item.StorageEncrypted,
         Backups: item.BackupRetentionPeriod ? `Kept for ${plural(item.BackupRetentionPeriod, 'day')}` : 'Off',
         'Restorable to': item.LatestRestorableTime,
@@ -81,11 +92,36 @@ export const database: Design = {
       'Network and access': {
         VPC: item.DBSubnetGroup?.VpcId,
         'Subnet group': refer('db-subnet-groups', item.DBSubnetGroup?.DBSubnetGroupName),
-        'Security groups': item.VpcSecurityGroups?.map((group: Data) => group.VpcSecurityGroupId),
-        User: item.MasterUsername,
-        Password: refer('secrets', item.MasterUserSecret?.SecretArn, 'In Secrets Manager'),
+        ...accessFacts(item),
       },
     },
   }),
   tabs: { Logs, Events },
+}
+
+const membersOf = ({ DBClusterMembers = [] }: Data, writer: boolean) =>
+  DBClusterMembers.filter((member: Data) => member.IsClusterWriter === writer).map((member: Data) =>
+    refer('databases', member.DBInstanceIdentifier),
+  )
+
+export const databaseCluster: Design = {
+  overview: ({ item }) => ({
+    connect: {
+      ...databaseAccess({ ...item, Endpoint: { Address: item.Endpoint, Port: item.Port }, DBName: item.DatabaseName }),
+      'Reader endpoint': item.ReaderEndpoint && `${item.ReaderEndpoint}:${item.Port}`,
+    },
+    note: caNote,
+    facts: {
+      Cluster: {
+        Engine: `${item.Engine} ${item.EngineVersion}`,
+        Writer: membersOf(item, true)[0] ?? 'None. Choose Actions, then Add instance.',
+        Readers: membersOf(item, false),
+        Backups: `Kept for ${plural(item.BackupRetentionPeriod, 'day')}`,
+        'Deletion protection': item.DeletionProtection,
+        Created: item.ClusterCreateTime,
+      },
+      'Network and access': { 'Subnet group': refer('db-subnet-groups', item.DBSubnetGroup), ...accessFacts(item) },
+    },
+  }),
+  tabs: { Events },
 }

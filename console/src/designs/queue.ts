@@ -29,7 +29,7 @@ export const queue: Design = {
           'Visibility timeout': span(+item.VisibilityTimeout),
           Retention: span(+item.MessageRetentionPeriod),
           Delay: span(+item.DelaySeconds),
-          'Largest message': bytes(+item.MaximumMessageSize),
+          'Maximum message size': bytes(+item.MaximumMessageSize),
           'Encryption key': refer('kms-keys', item.KmsMasterKeyId),
         },
       },

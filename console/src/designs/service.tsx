@@ -5,20 +5,31 @@ import { Card } from '../components/Card'
 import { SmallTable } from '../components/SmallTable'
 import { type Data, lastPart } from '../data'
 import { mebibytes, plural } from '../format'
-import type { Resource } from '../kinds/kind'
+import { listChildren, type Resource } from '../kinds/kind'
 import { attached, definitionOf, targetGroupsOf } from '../kinds/related'
 import { pageOf, Reference } from '../links'
 import Deployments from '../panels/Deployments'
 import TaskLogs from '../panels/TaskLogs'
-import { addressesOf, Targets } from './balancer'
+import { routesTo, Targets } from './balancer'
 import type { Design } from './design'
 
 const sizeOf = ({ cpu, memory }: Data = {}) =>
   [+cpu && plural(cpu / 1024, 'vCPU'), +memory && mebibytes(memory)].filter(Boolean).join(', ')
 
-async function balancersOf(service: Data) {
-  const LoadBalancerArns = (await targetGroupsOf(service)).flatMap(group => group.LoadBalancerArns ?? [])
+async function balancersOf(groups: Data[]) {
+  const LoadBalancerArns = [...new Set(groups.flatMap(group => group.LoadBalancerArns ?? []))]
   return LoadBalancerArns.length ? list('elbv2', 'DescribeLoadBalancers', 'LoadBalancers', { LoadBalancerArns }) : []
+}
+
+const addressesShown = 3
+
+/** Without a load balancer, clients in the VPC connect to the tasks. */
+async function taskAddresses(service: Resource) {
+  const tasks = (await optional(listChildren(service, 'tasks'))) ?? []
+  return tasks
+    .filter(({ item }) => item.lastStatus === 'RUNNING')
+    .slice(0, addressesShown)
+    .map(({ item }) => [`Task ${lastPart(item.taskArn).slice(0, 6)}`, attached(item, 'privateIPv4Address')])
 }
 
 const Events = ({ events }: { events: Data[] }) => (
@@ -35,14 +46,17 @@ const Events = ({ events }: { events: Data[] }) => (
 )
 
 export const service: Design = {
-  async overview({ item }) {
+  async overview(resource) {
+    const { item } = resource
+    const groups = (await optional(targetGroupsOf(item))) ?? []
+    const groupARNs = groups.map(group => group.TargetGroupArn)
     const [definition, balancers = []] = await Promise.all([
       item.taskDefinition && optional(definitionOf(item)),
-      optional(balancersOf(item)),
+      optional(balancersOf(groups)),
     ])
     const network = item.networkConfiguration?.awsvpcConfiguration
     return {
-      connect: balancers[0] && (await addressesOf(balancers[0])),
+      connect: Object.fromEntries(await (balancers[0] ? routesTo(groupARNs, balancers[0]) : taskAddresses(resource))),
       facts: {
         Tasks: {
           Definition: item.taskDefinition,
@@ -67,10 +81,10 @@ export const service: Design = {
 
 const milestones = {
   stoppedAt: 'Stopped',
-  stoppingAt: 'Began to stop',
+  stoppingAt: 'Stopping',
   startedAt: 'Started',
   pullStoppedAt: 'Finished pulling images',
-  pullStartedAt: 'Began to pull images',
+  pullStartedAt: 'Started pulling images',
   createdAt: 'Created',
 }
 

@@ -7,15 +7,17 @@ export type Level = (typeof levels)[number]
 export interface Health {
   level: Level
   summary: string
-  /** Why it is not well, in the service's own words where there are any. */
+  /** Why it is unhealthy, in the service's own words where there are any. */
   reasons: string[]
   remedy?: string
+  /** A read failed, so a fault may have been missed. */
+  unchecked?: boolean
 }
 
 const patterns: [Level, RegExp][] = [
   [
     'error',
-    /fail|error|unhealthy|blackhole|expired|rejected|incompatible|inaccessible|^(down|alarm|storage-full|rollback_complete)$/i,
+    /fail(?!ing-over)|error|unhealthy|blackhole|expired|rejected|incompatible|inaccessible|^(down|alarm|storage-full|rollback_complete)$/i,
   ],
   ['warning', /rollback|impaired|degraded|drifted/i],
   ['stopped', /^(stopped|terminated|deleted|delete_complete|inactive|unused|drained|disabled)$/i],

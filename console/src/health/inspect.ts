@@ -4,28 +4,37 @@ import { recent, unitOf } from '../aws/metrics'
 import { mapLimited, optional } from '../aws/several'
 import { type Data, lastPart } from '../data'
 import { listChildren, type Resource } from '../kinds/kind'
-import { databaseEvents, stackEvents, targetsOf } from '../kinds/related'
+import { databaseEvents, stackEvents, targetGroupsOf, targetsOf } from '../kinds/related'
+import { serverNow } from '../session'
 import { fromStatus, type Health, health, needsAttention } from './health'
 import * as rules from './rules'
+import { isTroubled, serviceHealth } from './service'
 import { maxInspected, suspectsAmong } from './suspects'
 
 const explain = async (status: string, load: () => Promise<Data[]>) =>
   needsAttention(fromStatus(status)) ? ((await optional(load())) ?? []) : []
 
+/** Applies a rule to evidence. Without the evidence, the rule can still find a fault, but cannot confirm good health. */
+const judge = <T>(evidence: Promise<T>, rule: (evidence?: T) => Health): Promise<Health> =>
+  evidence.then(rule, error => {
+    const known = rule()
+    if (needsAttention(known)) return known
+    return { ...health('info', `${known.summary}, not fully checked`, [error.message]), unchecked: true }
+  })
+
 const inspectors: Record<string, (resource: Resource) => Health | Promise<Health>> = {
   alarms: async ({ item }) => rules.alarmHealth(item, item.MetricName && (await unitOf(item))),
-  balancers: async ({ item }) => rules.balancerHealth(item, await targetsOf(item)),
+  async balancers({ item }) {
+    const groups = await targetGroupsOf(item)
+    return rules.balancerHealth(item, groups, (await mapLimited(groups, targetsOf)).flat())
+  },
   async buckets({ scope }) {
     await call('s3', 'ListObjectsV2', { ...scope, MaxKeys: 1 })
     return fromStatus('available')
   },
   async clusters(cluster) {
     const services = await listChildren(cluster, 'services')
-    const suspects = services.length > maxInspected ? await suspectsAmong(services) : services
-    const inspected = new Set(suspects.slice(0, maxInspected))
-    const healths = await mapLimited(services, async service =>
-      inspected.has(service) ? inspect(service) : rules.serviceHealth(service.item, [], []),
-    )
+    const healths = await inspectServices(services)
     return rules.clusterHealth(
       cluster.item,
       services.map(({ item }, i) => [item.serviceName, healths[i]]),
@@ -33,36 +42,38 @@ const inspectors: Record<string, (resource: Resource) => Health | Promise<Health
   },
   databases: async ({ item }) =>
     rules.databaseHealth(item, await explain(item.DBInstanceStatus, () => databaseEvents(item))),
-  'db-clusters': ({ item }) => fromStatus(item.Status),
-  async functions({ item }) {
+  'db-clusters': async ({ item }) =>
+    rules.databaseHealth(
+      { ...item, DBInstanceStatus: item.Status },
+      await explain(item.Status, () => databaseEvents(item)),
+    ),
+  functions({ item }) {
     const Dimensions = [{ Name: 'FunctionName', Value: item.FunctionName }]
-    const errors = await recent({ Namespace: 'AWS/Lambda', MetricName: 'Errors', Dimensions }, 15 * 60)
-    return rules.functionHealth(item, errors?.sum ?? 0)
+    const errors = recent({ Namespace: 'AWS/Lambda', MetricName: 'Errors', Dimensions }, 15 * 60)
+    return judge(errors, found => rules.functionHealth(item, found?.sum ?? 0))
   },
-  async instances({ item, scope }) {
-    const checks =
-      item.State.Name === 'running' ? await optional(call('ec2', 'DescribeInstanceStatus', scope)) : undefined
-    return rules.instanceHealth(item, checks?.InstanceStatuses?.[0])
+  instances({ item, scope }) {
+    if (item.State.Name !== 'running') return rules.instanceHealth(item)
+    const checks = call('ec2', 'DescribeInstanceStatus', scope)
+    return judge(checks, found => rules.instanceHealth(item, found?.InstanceStatuses?.[0]))
   },
   'kms-keys': ({ item }) => rules.keyHealth(item),
   kubernetes: ({ item }) => rules.kubernetesHealth(item),
   async queues({ kind, item, scope }) {
     const queue = item.QueueArn ? item : await kind.find!(item.QueueName)
-    const sources = +queue.ApproximateNumberOfMessages
-      ? await optional(list('sqs', 'ListDeadLetterSourceQueues', 'queueUrls', scope))
-      : []
-    return rules.queueHealth(queue, sources?.map(lastPart) ?? [])
+    if (!+queue.ApproximateNumberOfMessages) return rules.queueHealth(queue, [])
+    const sources = list('sqs', 'ListDeadLetterSourceQueues', 'queueUrls', scope)
+    return judge(sources, (urls = []) => rules.queueHealth(queue, urls.map(lastPart)))
+  },
+  'scaling-groups'({ item, scope }) {
+    const activities = call('autoscaling', 'DescribeScalingActivities', { ...scope, MaxRecords: 1 })
+    return judge(activities, found => rules.scalingGroupHealth(item, found?.Activities?.[0]))
   },
   async services(service) {
-    const [tasks = [], targets = []] = await Promise.all([
-      rules.isSteady(service.item) ? [] : optional(listChildren(service, 'tasks')),
-      optional(targetsOf(service.item)),
-    ])
-    return rules.serviceHealth(
-      service.item,
-      tasks.map(task => task.item),
-      targets,
-    )
+    const { item } = service
+    const tasks = isTroubled(item, serverNow()) ? await optional(listChildren(service, 'tasks')) : []
+    const records = tasks?.map(task => task.item) ?? []
+    return judge(targetsOf(item), (targets = []) => serviceHealth(item, records, targets, serverNow()))
   },
   stacks: async ({ item }) => rules.stackHealth(item, await explain(item.StackStatus, () => stackEvents(item))),
   'target-groups': async ({ item }) => rules.targetsHealth(await targetsOf(item)),
@@ -71,13 +82,20 @@ const inspectors: Record<string, (resource: Resource) => Health | Promise<Health
 
 export const hasHealth = ({ kind }: Resource) => kind.key in inspectors
 
-export const unknown = 'Health unknown'
-
 /** The health of a resource that has one. It does not fail: what cannot be read is the reason for an unknown health. */
 export async function inspect(resource: Resource): Promise<Health> {
   try {
     return await inspectors[resource.kind.key](resource)
   } catch (error) {
-    return health('info', unknown, [(error as Error).message])
+    return { ...health('info', 'Health unknown', [(error as Error).message]), unchecked: true }
   }
+}
+
+/** The health of each service. In a long list, the services whose records look fine take no further calls. */
+export async function inspectServices(services: Resource[]): Promise<Health[]> {
+  const suspects = services.length > maxInspected ? await suspectsAmong(services) : services
+  const inspected = new Set(suspects.slice(0, maxInspected))
+  return mapLimited(services, async service =>
+    inspected.has(service) ? inspect(service) : serviceHealth(service.item, [], [], serverNow()),
+  )
 }

@@ -1,6 +1,6 @@
 // Judges resources by their records. inspect.ts loads those.
 import type { Data } from '../data'
-import { inUnit, plural } from '../format'
+import { inUnit, plural, sentence } from '../format'
 import { fromStatus, type Health, health, needsAttention } from './health'
 
 export function instanceHealth(instance: Data, checks?: Data): Health {
@@ -13,7 +13,10 @@ export function instanceHealth(instance: Data, checks?: Data): Health {
       ['The instance does not respond.'],
       'Read its system log, or reboot it.',
     )
-  return fromStatus(instance.State.Name, [instance.StateReason?.Message])
+  const { Code, Message } = instance.StateReason ?? {}
+  if (Code && !Code.endsWith('InitiatedShutdown') && ['stopped', 'terminated'].includes(instance.State.Name))
+    return health('error', `${sentence(instance.State.Name)} by a failure`, [Message])
+  return fromStatus(instance.State.Name, [Message])
 }
 
 function exitReason({ name, reason, exitCode }: Data): string | undefined {
@@ -33,66 +36,48 @@ export function taskHealth(task: Data): Health {
 
 const targetName = ({ Target }: Data): string => (Target.Port ? `${Target.Id}:${Target.Port}` : Target.Id)
 
+const targetReason = ({ group, TargetHealth, ...target }: Data): string =>
+  `Target ${targetName(target)} in ${group.TargetGroupName}: ${TargetHealth.Description ?? TargetHealth.Reason}`
+
 export function targetsHealth(targets: Data[]): Health {
-  const having = (state: string) => targets.filter(target => target.TargetHealth.State === state)
+  const having = (state: string) => targets.filter(target => target.TargetHealth.State.startsWith(state))
   const [healthy, unhealthy] = [having('healthy'), having('unhealthy')]
   const summary = `${healthy.length} of ${plural(targets.length, 'target')} healthy`
   if (unhealthy.length) {
-    const reasons = unhealthy.map(
-      t =>
-        `Target ${targetName(t)} in ${t.group.TargetGroupName}: ${t.TargetHealth.Description ?? t.TargetHealth.Reason}`,
-    )
     const path = unhealthy[0].group.HealthCheckPath
-    const remedy = `Check that the target answers${path ? ` GET ${path}` : ''} on its health check port, and that its security group admits the load balancer.`
-    return health(healthy.length ? 'warning' : 'error', summary, reasons, remedy)
+    const remedy =
+      `Check that the target responds${path ? ` to GET ${path}` : ''} on its health check port, ` +
+      'and that its security group allows traffic from the load balancer.'
+    return health(healthy.length ? 'warning' : 'error', summary, unhealthy.map(targetReason), remedy)
   }
   if (healthy.length) return health('success', summary)
   if (having('initial').length) return health('in-progress', 'Checking targets')
+  // In a group that a load balancer uses, these are stopped instances or targets in other zones.
+  const unused = having('unused').filter(target => target.group.LoadBalancerArns?.length)
+  if (unused.length) return health('error', summary, unused.map(targetReason))
   return health('info', targets.length ? `${plural(targets.length, 'target')}, not checked` : 'No targets')
 }
 
-export function balancerHealth({ State }: Data, targets: Data[]): Health {
-  return State.Code === 'active' && targets.length ? targetsHealth(targets) : fromStatus(State.Code, [State.Reason])
+export function balancerHealth({ State }: Data, groups: Data[], targets: Data[]): Health {
+  if (State.Code !== 'active' || !groups.length) return fromStatus(State.Code, [State.Reason])
+  if (targets.length) return targetsHealth(targets)
+  const names = groups.map(group => group.TargetGroupName).join(', ')
+  return health('warning', 'No targets', [`No target is registered in ${names}, so requests fail.`])
 }
 
-export const isSteady = ({ runningCount, desiredCount, deployments = [] }: Data): boolean =>
-  runningCount >= desiredCount && deployments.every((d: Data) => (d.rolloutState ?? 'COMPLETED') === 'COMPLETED')
-
-/** Why tasks have failed since the service was last steady or was last deployed. */
-function serviceFailures({ events = [], deployments = [] }: Data, tasks: Data[]): string[] {
-  const steady = events.find((event: Data) => event.message.includes('steady state'))
-  const primary = deployments.find((deployment: Data) => deployment.status === 'PRIMARY')
-  const since = Math.max(Date.parse(steady?.createdAt) || 0, Date.parse(primary?.createdAt) || 0)
-  const stopped = tasks
-    .filter(task => task.stopCode === 'EssentialContainerExited' || /fail/i.test(task.stopCode + task.stoppedReason))
-    .filter(task => Date.parse(task.stoppedAt) >= since)
-    .sort((a, b) => Date.parse(b.stoppedAt) - Date.parse(a.stoppedAt))
-  if (stopped.length) return taskHealth(stopped[0]).reasons
-  const complaint = events.find((event: Data) => Date.parse(event.createdAt) >= since && /unable/.test(event.message))
-  return complaint ? [complaint.message] : []
-}
-
-export function serviceHealth(service: Data, tasks: Data[], targets: Data[]): Health {
-  const { status, runningCount, desiredCount, deployments = [] } = service
-  if (status !== 'ACTIVE') return fromStatus(status)
-  if (!desiredCount && !runningCount) return health('stopped', 'Scaled to zero')
-  const running = `${runningCount} of ${plural(desiredCount, 'task')} running`
-  const failed = deployments.find((deployment: Data) => deployment.rolloutState === 'FAILED')
-  const deploying = deployments.some((deployment: Data) => deployment.rolloutState === 'IN_PROGRESS')
-  const failures = isSteady(service) ? [] : serviceFailures(service, tasks)
-  const level = runningCount ? 'warning' : 'error'
-  if (failed) return health(level, `Deployment failed, ${running}`, [...failures, failed.rolloutStateReason])
-  if (failures.length) return health(level, deploying ? `Deployment failing, ${running}` : running, failures)
-  const behindBalancer = targetsHealth(targets)
-  if (needsAttention(behindBalancer)) return behindBalancer
-  return health(isSteady(service) ? 'success' : 'in-progress', deploying ? `Deploying, ${running}` : running)
+export function scalingGroupHealth({ Instances = [], DesiredCapacity }: Data, lastActivity?: Data): Health {
+  const ready = Instances.filter((i: Data) => i.LifecycleState === 'InService' && i.HealthStatus === 'Healthy').length
+  const summary = `${ready} of ${plural(DesiredCapacity, 'instance')} in service`
+  if (ready >= DesiredCapacity) return health(ready ? 'success' : 'stopped', summary)
+  if (lastActivity?.StatusCode !== 'Failed') return health('in-progress', summary)
+  return health(ready ? 'warning' : 'error', summary, [lastActivity.StatusMessage])
 }
 
 export function clusterHealth(cluster: Data, services: [name: string, health: Health][]): Health {
-  const unwell = services.filter(([, service]) => needsAttention(service))
-  if (!unwell.length) return fromStatus(cluster.status)
-  const reasons = unwell.map(([name, service]) => `${name}: ${service.reasons[0] ?? service.summary}`)
-  return health('warning', `${unwell.length} of ${plural(services.length, 'service')} unhealthy`, reasons)
+  const unhealthy = services.filter(([, service]) => needsAttention(service))
+  if (!unhealthy.length) return fromStatus(cluster.status)
+  const reasons = unhealthy.map(([name, service]) => `${name}: ${service.reasons[0] ?? service.summary}`)
+  return health('warning', `${unhealthy.length} of ${plural(services.length, 'service')} unhealthy`, reasons)
 }
 
 export function kubernetesHealth(cluster: Data): Health {
@@ -133,7 +118,7 @@ export function queueHealth(queue: Data, deadLetterSources: string[]): Health {
     'warning',
     plural(waiting, 'dead letter'),
     [reason],
-    'Fix the consumer. Then choose Actions, Return dead letters.',
+    'Fix the consumer. Then choose Actions, Redrive messages.',
   )
 }
 
@@ -150,7 +135,7 @@ export function keyHealth({ KeyState, DeletionDate }: Data): Health {
   if (KeyState === 'PendingImport') return health('info', 'Awaiting key material')
   if (KeyState !== 'PendingDeletion') return fromStatus(KeyState)
   return health('warning', 'Pending deletion', [
-    `What it has encrypted is lost on ${new Date(DeletionDate).toLocaleString()}.`,
+    `Data encrypted with this key becomes unrecoverable on ${new Date(DeletionDate).toLocaleString()}.`,
   ])
 }
 

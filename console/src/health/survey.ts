@@ -2,7 +2,7 @@
 import { Gaps, mapLimited } from '../aws/several'
 import { listAll, titleOf } from '../kinds/related'
 import { needsAttention, worstFirst } from './health'
-import { inspect, unknown } from './inspect'
+import { inspect } from './inspect'
 import { maxInspected, suspectsAmong } from './suspects'
 
 const surveyed = [
@@ -29,13 +29,12 @@ export async function survey() {
       health: await inspect(resource),
     }))
     const listed = !gaps.titles().includes(title)
-    const complete =
-      listed && suspects.length <= maxInspected && inspected.every(({ health }) => health.summary !== unknown)
+    const complete = listed && suspects.length <= maxInspected && inspected.every(({ health }) => !health.unchecked)
     return { key, title, count: listed ? all.length : undefined, complete, inspected }
   })
   return {
     kinds,
-    unwell: kinds
+    unhealthy: kinds
       .flatMap(kind => kind.inspected)
       .filter(({ health }) => needsAttention(health))
       .sort((a, b) => worstFirst(a.health, b.health)),

@@ -3,8 +3,10 @@ import { list } from '../aws/client'
 import { withPositive } from '../aws/metrics'
 import type { Data } from '../data'
 import type { Resource } from '../kinds/kind'
+import { serverNow } from '../session'
 import { fromStatus, needsAttention } from './health'
 import * as rules from './rules'
+import { isTroubled } from './service'
 
 /** Inspecting a resource takes calls, so a view inspects only this many of a kind. */
 export const maxInspected = 50
@@ -17,7 +19,7 @@ const byRecord: Record<string, Test> = {
   databases: database => needsAttention(rules.databaseHealth(database, [])),
   kubernetes: cluster => needsAttention(rules.kubernetesHealth(cluster)),
   // Unhealthy targets are reported with their load balancer.
-  services: service => !rules.isSteady(service),
+  services: service => isTroubled(service, serverNow()),
   stacks: stack => needsAttention(fromStatus(stack.StackStatus)),
 }
 

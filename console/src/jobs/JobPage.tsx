@@ -115,7 +115,7 @@ function JobForm({ job, context, gaps }: { job: Job; context: Context; gaps: str
     if (faulty.length) throw new Error(`Check these fields: ${faulty.map(question => question.label).join(', ')}.`)
     const page = location.hash
     const created = await runner.run(job.plan(values, context))
-    announce(`${values.name} is created.`)
+    announce(`Created ${values.name}.`)
     if (location.hash === page) location.hash = hrefOf(created[job.opens])!
   }
   function submit(event: FormEvent) {

@@ -1,3 +1,4 @@
+import { isNotFound } from '../aws/several'
 import { type Data, get } from '../data'
 import { ApiError } from '../session'
 import { replaceResults, type Step, type Values } from './job'
@@ -6,8 +7,6 @@ type Call = (service: string, op: string, input: Data) => Promise<Data>
 
 /** A deleted load balancer takes a while to release its security group. */
 const inUse = { code: /DependencyViolation|ResourceInUse/, pauseMs: 2000, attempts: 30 }
-
-const isNotFound = (error: unknown) => error instanceof ApiError && /NotFound|NoSuch/.test(error.code)
 
 /** After any other error, such as a lost response, the call may have taken effect. */
 const isRejection = (error: unknown) => error instanceof ApiError && error.status >= 400 && error.status < 500

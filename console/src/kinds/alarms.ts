@@ -1,26 +1,25 @@
 import type { Action, Kind } from './kind'
 import { tagging } from './tagging'
 
-const condition = [
-  'Statistic',
-  'Comparison=ComparisonOperator',
-  'Threshold',
-  'Period in seconds=Period',
-  'EvaluationPeriods',
-]
+const condition = ['Comparison=ComparisonOperator', 'Threshold', 'EvaluationPeriods']
+
+const period = 'Period in seconds=Period'
+const statisticMember = (statistic: string) => (/^p\d/.test(statistic) ? 'ExtendedStatistic' : 'Statistic')
 
 /** The form for a new alarm, on a given metric or on one that the user names. */
-export const createAlarm = (metric?: object): Action => ({
+export const createAlarm = (metric?: object, statistic = 'Average'): Action => ({
   op: 'PutMetricAlarm',
   label: 'Create alarm',
   fields: [
     'Name=AlarmName',
     ...(metric ? [] : ['Namespace', 'MetricName', 'Dimensions']),
+    statisticMember(statistic),
+    period,
     ...condition,
     'Notify=AlarmActions',
   ],
   initial: {
-    Statistic: 'Average',
+    [statisticMember(statistic)]: statistic,
     ComparisonOperator: 'GreaterThanThreshold',
     Period: 60,
     EvaluationPeriods: 3,
@@ -42,7 +41,13 @@ export const alarms: Kind = {
   scope: ({ AlarmName, AlarmArn }) => ({ AlarmName, AlarmNames: [AlarmName], ResourceARN: AlarmArn }),
   create: createAlarm(),
   actions: [
-    { op: 'PutMetricAlarm', label: 'Edit condition', fields: condition, initial: alarm => alarm },
+    {
+      op: 'PutMetricAlarm',
+      label: 'Edit condition',
+      fields: ['Statistic', period, ...condition],
+      initial: alarm => alarm,
+      when: alarm => !alarm.AlarmRule,
+    },
     { op: 'SetAlarmState', label: 'Set state' },
     { op: 'DisableAlarmActions', label: 'Disable actions' },
     { op: 'EnableAlarmActions', label: 'Enable actions' },
@@ -51,6 +56,7 @@ export const alarms: Kind = {
   tags: tagging({ list: 'ListTagsForResource' }),
   terraform: {
     type: 'aws_cloudwatch_metric_alarm',
-    args: 'AlarmName Namespace MetricName Statistic ComparisonOperator Threshold Period EvaluationPeriods AlarmActions',
+    args: `AlarmName Namespace MetricName Statistic ExtendedStatistic ComparisonOperator Threshold Period
+      EvaluationPeriods AlarmActions`,
   },
 }

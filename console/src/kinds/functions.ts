@@ -12,7 +12,7 @@ const triggers: Kind = {
   id: 'UUID',
   name: trigger => shortName(trigger.EventSourceArn),
   list: { op: 'ListEventSourceMappings', items: 'EventSourceMappings' },
-  columns: ['State', 'Queue=EventSourceArn', 'BatchSize', 'Last result=LastProcessingResult'],
+  columns: ['State', 'Queue=EventSourceArn', 'BatchSize'],
   // The trigger may belong to an alias, which an update must keep.
   scope: ({ UUID, FunctionArn }) => ({ UUID, FunctionName: FunctionArn }),
   create: { op: 'CreateEventSourceMapping', label: 'Add trigger', fields: ['Queue ARN=EventSourceArn', 'BatchSize'] },
@@ -43,12 +43,16 @@ export const functions: Kind = {
     {
       op: 'UpdateFunctionConfiguration',
       label: 'Edit settings',
-      fields: ['Memory in MiB=MemorySize', 'Timeout in seconds=Timeout', 'Environment.Variables'],
-      initial: ({ MemorySize, Timeout, Environment }) => ({
-        MemorySize,
-        Timeout,
-        Environment: { Variables: Environment?.Variables },
-      }),
+      fields: ['Memory in MiB=MemorySize', 'Timeout in seconds=Timeout'],
+      initial: ({ MemorySize, Timeout }) => ({ MemorySize, Timeout }),
+    },
+    {
+      op: 'UpdateFunctionConfiguration',
+      label: 'Edit variables',
+      fields: ['Environment.Variables'],
+      // The call replaces all variables, so it must start from the current ones.
+      when: ({ Environment }) => !Environment?.Error,
+      initial: ({ Environment, RevisionId }) => ({ Environment, RevisionId }),
     },
     { op: 'UpdateFunctionCode', label: 'Update code', fields: ['S3Bucket', 'S3Key', 'Or image URI=ImageUri'] },
     { op: 'PublishVersion' },

@@ -6,8 +6,11 @@ import { tagging } from './tagging'
 
 async function withAliases(keys: Data[], filter: object) {
   const found = (await optional(list('kms', 'ListAliases', 'Aliases', filter))) ?? []
-  const names = new Map(found.map(alias => [alias.TargetKeyId, alias.AliasName]))
-  return keys.map(key => ({ ...key, Alias: names.get(key.KeyId) }))
+  const byKey = Map.groupBy(found, alias => alias.TargetKeyId)
+  return keys.map(key => {
+    const Aliases = byKey.get(key.KeyId)?.map(alias => alias.AliasName) ?? []
+    return { ...key, Alias: Aliases[0], Aliases }
+  })
 }
 
 const aliases: Kind = {

@@ -19,6 +19,10 @@ export interface Action {
   fields?: string[]
   /** Values besides the scope: an object, or a function of the resource. */
   initial?: Record<string, unknown> | ((item: Data) => object)
+  /** Whether the action applies to a resource. By default it does. */
+  when?: (item: Data) => boolean
+  /** A consequence that the user may not expect. */
+  warning?: (item: Data) => string | undefined
   /** An operation whose output has the present values. */
   from?: [op: string, path?: string]
   /** Turns the values of the form into those that are sent. */

@@ -88,9 +88,13 @@ export function balancerMetrics({ Type, LoadBalancerArn }: Data): Charts {
   }
 }
 
-export const databaseMetrics = ({ DBInstanceIdentifier, ReadReplicaSourceDBInstanceIdentifier }: Data): Charts => ({
+export const databaseMetrics = ({
+  DBInstanceIdentifier,
+  DBClusterIdentifier,
+  ReadReplicaSourceDBInstanceIdentifier,
+}: Data): Charts => ({
   namespace: 'AWS/RDS',
-  dimensions: { DBInstanceIdentifier },
+  dimensions: DBInstanceIdentifier ? { DBInstanceIdentifier } : { DBClusterIdentifier },
   charts: [
     cpu,
     count('Connections', 'DatabaseConnections'),
@@ -119,7 +123,8 @@ export const bucketMetrics = ({ Name }: Data): Charts => ({
     { ...size('Size in the standard class', 'BucketSizeBytes'), dimensions: { StorageType: 'StandardStorage' } },
     { ...count('Objects', 'NumberOfObjects'), dimensions: { StorageType: 'AllStorageTypes' } },
   ],
-  hint: 'A bucket is measured once a day. Choose a longer time range.',
+  period: 86_400,
+  hint: 'A bucket is measured once a day.',
 })
 
 export const functionMetrics = ({ FunctionName }: Data): Charts => ({

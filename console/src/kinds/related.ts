@@ -19,7 +19,10 @@ export const definitionOf = async (item: Data): Promise<Data> =>
 
 /** The target groups of a load balancer or a service. */
 export async function targetGroupsOf({ LoadBalancerArn, loadBalancers }: Data) {
-  const TargetGroupArns = loadBalancers?.map((entry: Data) => entry.targetGroupArn)
+  // Blue/green deployments alternate between two groups.
+  const TargetGroupArns = loadBalancers
+    ?.flatMap((entry: Data) => [entry.targetGroupArn, entry.advancedConfiguration?.alternateTargetGroupArn])
+    .filter(Boolean)
   if (!LoadBalancerArn && !TargetGroupArns?.length) return []
   return list('elbv2', 'DescribeTargetGroups', 'TargetGroups', { LoadBalancerArn, TargetGroupArns })
 }
@@ -33,9 +36,13 @@ export async function targetsOf(item: Data): Promise<Data[]> {
   return groups.flatMap((group, i) => targets[i].map(target => ({ ...target, group })))
 }
 
-/** The last two weeks of a database's events, newest first. */
-export async function databaseEvents({ DBInstanceIdentifier }: Data) {
-  const input = { SourceType: 'db-instance', SourceIdentifier: DBInstanceIdentifier, Duration: 14 * 24 * 60 }
+/** The last two weeks of a database's or a DB cluster's events, newest first. */
+export async function databaseEvents({ DBInstanceIdentifier, DBClusterIdentifier }: Data) {
+  const input = {
+    SourceType: DBInstanceIdentifier ? 'db-instance' : 'db-cluster',
+    SourceIdentifier: DBInstanceIdentifier ?? DBClusterIdentifier,
+    Duration: 14 * 24 * 60,
+  }
   return (await list('rds', 'DescribeEvents', 'Events', input)).reverse()
 }
 
@@ -48,6 +55,13 @@ export const stackResources = (StackName: string) =>
 
 export const taggedResources = (TagFilters?: object[]) =>
   list('resourcegroupstaggingapi', 'GetResources', 'ResourceTagMappingList', { TagFilters, ResourcesPerPage: 100 })
+
+/** The tagging API does not list users and roles. */
+export async function taggedIdentities() {
+  const identities = (page: Data) => [...(page.UserDetailList ?? []), ...(page.RoleDetailList ?? [])]
+  const all = await list('iam', 'GetAccountAuthorizationDetails', identities, { Filter: ['User', 'Role'] })
+  return all.map(({ Arn, Tags }) => ({ ResourceARN: Arn, Tags }))
+}
 
 export const eventSources = (filter: { FunctionName?: string; EventSourceArn?: string }) =>
   list('lambda', 'ListEventSourceMappings', 'EventSourceMappings', filter)

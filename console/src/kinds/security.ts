@@ -1,3 +1,4 @@
+import { call } from '../aws/client'
 import type { Data } from '../data'
 import type { Kind } from './kind'
 import { tagging } from './tagging'
@@ -177,6 +178,7 @@ export const security: Kind[] = [
     id: 'ARN',
     name: 'Name',
     list: { op: 'ListSecrets', items: 'SecretList', input: () => ({ IncludePlannedDeletion: true }) },
+    find: SecretId => call('secretsmanager', 'DescribeSecret', { SecretId }),
     columns: ['Description', 'Changed=LastChangedDate', 'Deleted=DeletedDate'],
     scope: ({ ARN }) => ({ SecretId: ARN }),
     create: { op: 'CreateSecret', fields: ['Name', 'Value=SecretString', 'Description'] },

@@ -25,7 +25,8 @@ export const stacks: Kind = {
   list: { op: 'DescribeStacks', items: 'Stacks' },
   find: async StackName => (await call('cloudformation', 'DescribeStacks', { StackName })).Stacks[0],
   columns: ['Status=StackStatus', ['Changed', stack => stack.LastUpdatedTime ?? stack.CreationTime], 'Description'],
-  scope: ({ StackId }) => ({ StackName: StackId }),
+  // An update from the processed template would lose the user's transforms.
+  scope: ({ StackId }) => ({ StackName: StackId, TemplateStage: 'Original' }),
   create: { op: 'CreateStack', fields: ['Name=StackName', ...template] },
   actions: [
     {
@@ -35,6 +36,12 @@ export const stacks: Kind = {
       initial: ({ Parameters, Capabilities }) => ({
         Capabilities,
         Parameters: Parameters?.map(({ ParameterKey }: Data) => ({ ParameterKey, UsePreviousValue: true })),
+      }),
+      finish: values => ({
+        ...values,
+        Parameters: values.Parameters?.map((given: Data) =>
+          given.ParameterValue ? { ...given, UsePreviousValue: undefined } : given,
+        ),
       }),
     },
     { op: 'CancelUpdateStack', label: 'Cancel update' },

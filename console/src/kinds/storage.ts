@@ -1,4 +1,4 @@
-import type { Data } from '../data'
+import { type Data, isEmpty, isNested, label } from '../data'
 import type { Kind } from './kind'
 import { bucketMetrics, databaseMetrics } from './metrics'
 import { bucketTags, tagging } from './tagging'
@@ -23,13 +23,38 @@ function rds(noun: string, id: string) {
 const access = ['MasterUsername', 'MasterUserPassword', 'DBSubnetGroupName', 'VpcSecurityGroupIds']
 const finalSnapshot = ['FinalDBSnapshotIdentifier', 'SkipFinalSnapshot']
 
+/** The changes that wait for a database's maintenance window. */
+export const pendingChanges = ({ PendingModifiedValues = {} }: Data): string[] =>
+  Object.entries(PendingModifiedValues)
+    .filter(([, value]) => !isEmpty(value))
+    .map(([name, value]) => (isNested(value) ? label(name) : `${label(name)}: ${value}`))
+
+function pendingWarning(database: Data) {
+  const changes = pendingChanges(database).join('; ')
+  return (
+    changes && `Applying immediately also applies these pending changes, which can restart the database. ${changes}.`
+  )
+}
+
 const snapshots: Kind = {
   ...rds('DBSnapshot', 'DBSnapshotIdentifier'),
+  // A restore names a new database, not the one whose page lists the snapshot.
+  scope: ({ DBSnapshotIdentifier, DBSnapshotArn }) => ({
+    DBSnapshotIdentifier,
+    ResourceName: DBSnapshotArn,
+    DBInstanceIdentifier: undefined,
+  }),
   key: 'db-snapshots',
   title: 'DB snapshots',
   columns: ['Status', 'Database=DBInstanceIdentifier', 'SnapshotType', 'Created=SnapshotCreateTime'],
   create: { op: 'CreateDBSnapshot' },
-  actions: [{ op: 'RestoreDBInstanceFromDBSnapshot', label: 'Restore' }],
+  actions: [
+    {
+      op: 'RestoreDBInstanceFromDBSnapshot',
+      label: 'Restore',
+      fields: ['New name=DBInstanceIdentifier', 'DBSubnetGroupName', 'VpcSecurityGroupIds'],
+    },
+  ],
   terraform: { type: 'aws_db_snapshot', args: 'DBInstanceIdentifier DBSnapshotIdentifier' },
 }
 
@@ -99,11 +124,13 @@ export const storage: Kind[] = [
       {
         op: 'ModifyDBInstance',
         fields: ['DBInstanceClass', 'AllocatedStorage', 'MasterUserPassword', 'ApplyImmediately'],
+        warning: pendingWarning,
       },
       {
         op: 'ModifyDBInstance',
         label: 'Add storage',
-        fields: ['Storage in GiB=AllocatedStorage'],
+        fields: ['Storage in GiB=AllocatedStorage', 'ApplyImmediately'],
+        warning: pendingWarning,
         initial: database => ({ AllocatedStorage: Math.ceil(database.AllocatedStorage * 1.5), ApplyImmediately: true }),
       },
       { op: 'StartDBInstance', label: 'Start' },
@@ -113,7 +140,7 @@ export const storage: Kind[] = [
     ],
     remove: { op: 'DeleteDBInstance', fields: finalSnapshot },
     metrics: databaseMetrics,
-    children: [{ ...snapshots, title: 'Snapshots', actions: [] }],
+    children: [{ ...snapshots, title: 'Snapshots' }],
     terraform: {
       type: 'aws_db_instance',
       args: `identifier=DBInstanceIdentifier Engine EngineVersion instance_class=DBInstanceClass AllocatedStorage
@@ -136,6 +163,7 @@ export const storage: Kind[] = [
       { op: 'FailoverDBCluster' },
     ],
     remove: { op: 'DeleteDBCluster', fields: finalSnapshot },
+    metrics: databaseMetrics,
     terraform: {
       type: 'aws_rds_cluster',
       args: `cluster_identifier=DBClusterIdentifier Engine MasterUsername master_password=MasterUserPassword

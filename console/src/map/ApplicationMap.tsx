@@ -8,7 +8,7 @@ import { useLoad } from '../hooks'
 import { nameOf, nounOf } from '../kinds/kind'
 import { Arrows } from './Arrows'
 import { tiers } from './graph'
-import { type Application, loadApplication, maxNodes, type Node, type Source } from './load'
+import { type Application, loadApplication, maxNodes, type Node, type Source, targetsOf } from './load'
 import './map.css'
 
 const tasksShown = 6
@@ -33,7 +33,9 @@ function NodeBox({ node, targets }: { node: Node; targets: Node[] }) {
   } = node
   return (
     <li className={outside ? 'node outside' : 'node'} data-node={href} data-level={health?.level}>
-      <small>{[nounOf(kind), details[kind.key]?.(item), outside && 'not a member'].filter(Boolean).join(' · ')}</small>
+      <small>
+        {[nounOf(kind), details[kind.key]?.(item), outside && 'outside this application'].filter(Boolean).join(' · ')}
+      </small>
       <a className="link name" href={href}>
         {titleOf(node)}
       </a>
@@ -62,10 +64,6 @@ function NodeBox({ node, targets }: { node: Node; targets: Node[] }) {
 }
 
 function Picture({ nodes, edges }: Application) {
-  const targetsOf = ({ resource }: Node) => {
-    const hrefs = new Set(edges.filter(edge => edge.from === resource.href).map(edge => edge.to))
-    return nodes.filter(node => hrefs.has(node.resource.href))
-  }
   return (
     <div className="application" role="group" aria-label="Map of the application">
       <Arrows edges={edges} />
@@ -78,7 +76,7 @@ function Picture({ nodes, edges }: Application) {
                 <h3>{title}</h3>
                 <ul>
                   {own.map(node => (
-                    <NodeBox key={node.resource.href} node={node} targets={targetsOf(node)} />
+                    <NodeBox key={node.resource.href} node={node} targets={targetsOf(node, nodes, edges)} />
                   ))}
                 </ul>
               </div>
@@ -92,8 +90,8 @@ function Picture({ nodes, edges }: Application) {
 
 function overall(nodes: Node[]) {
   const healths = nodes.flatMap(node => node.health ?? []).sort(worstFirst)
-  const well = healths.filter(({ level }) => level === 'success')
-  return healths[0] && <Status health={health(healths[0].level, `${well.length} of ${healths.length} healthy`)} />
+  const healthy = healths.filter(({ level }) => level === 'success')
+  return healths[0] && <Status health={health(healths[0].level, `${healthy.length} of ${healths.length} healthy`)} />
 }
 
 export function ApplicationMap({ source }: { source: Source }) {
@@ -107,7 +105,7 @@ export function ApplicationMap({ source }: { source: Source }) {
               <Picture {...application} />
             ) : (
               <p className="muted">
-                It has no load balancers, services, instances, functions, databases, buckets or queues.
+                This application has no load balancers, services, instances, functions, databases, buckets or queues.
               </p>
             )}
             {application.cut && <p className="muted">The map shows the first {maxNodes} resources.</p>}

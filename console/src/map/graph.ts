@@ -21,7 +21,7 @@ export interface Edge {
 export const tiers = {
   Names: ['records'],
   Entry: ['balancers', 'http-apis'],
-  Compute: ['services', 'kubernetes', 'instances', 'functions'],
+  Compute: ['services', 'kubernetes', 'scaling-groups', 'instances', 'functions'],
   'Data and messages': ['db-clusters', 'databases', 'buckets', 'topics', 'queues'],
 }
 

@@ -2,13 +2,13 @@
 import { list } from '../aws/client'
 import { Gaps, mapLimited } from '../aws/several'
 import { type Data, get } from '../data'
-import { type Health, worstFirst } from '../health/health'
+import { type Health, health, needsAttention, worstFirst } from '../health/health'
 import { hasHealth, inspect } from '../health/inspect'
 import { taskHealth } from '../health/rules'
 import { listChildren, type Resource } from '../kinds/kind'
 import * as related from '../kinds/related'
 import { hrefInStack, hrefOf } from '../links'
-import { type Part, select, tiers } from './graph'
+import { type Edge, type Part, select, tiers } from './graph'
 
 export type Source = { stack: string } | { key: string; value: string }
 
@@ -62,6 +62,7 @@ const sendsTo: Connections = {
   queues: async ({ kind, item }) => [related.redriveOf(await kind.find!(item.QueueName)).deadLetterTargetArn ?? ''],
   records: async ({ item }) =>
     item.AliasTarget ? [item.AliasTarget.DNSName] : item.ResourceRecords.map((record: Data) => record.Value),
+  'scaling-groups': async ({ item }) => item.Instances?.map((instance: Data) => instance.InstanceId) ?? [],
   async services({ item }) {
     const { containerDefinitions } = await related.definitionOf(item)
     return containerDefinitions
@@ -105,6 +106,18 @@ async function nodeOf(resource: Resource, outside: boolean, gaps: Gaps): Promise
   }
 }
 
+export function targetsOf({ resource }: Node, nodes: Node[], edges: Edge[]): Node[] {
+  const hrefs = new Set(edges.filter(edge => edge.from === resource.href).map(edge => edge.to))
+  return nodes.filter(node => hrefs.has(node.resource.href))
+}
+
+/** DNS names, APIs and topics only pass traffic on, so they are as healthy as their destinations. */
+function healthOfTargets(targets: Node[]): Health | undefined {
+  const [worst] = targets.flatMap(target => target.health ?? []).sort(worstFirst)
+  if (worst?.level === 'success') return health('success', 'Destination healthy')
+  return worst && health(worst.level, needsAttention(worst) ? 'Destination unhealthy' : 'Destination not confirmed')
+}
+
 async function candidates(key: string, gaps: Gaps) {
   if (key !== 'records') return gaps.load(related.titleOf(key), related.listAll(key))
   const records = await gaps.load('DNS records', related.listAcross('zones', key))
@@ -124,9 +137,11 @@ export async function loadApplication(source: Source) {
     await mapLimited(resources, r => partOf(r, drawn.has(r.href) || isRecord(r), gaps)),
     drawn,
   )
-  const nodes = await mapLimited(parts.slice(0, maxNodes), ({ resource }) =>
+  const membersFirst = parts.toSorted((a, b) => +drawn.has(b.href) - +drawn.has(a.href))
+  const nodes = await mapLimited(membersFirst.slice(0, maxNodes), ({ resource }) =>
     nodeOf(resource, !members.has(resource.href) && !isRecord(resource), gaps),
   )
+  for (const node of nodes) node.health ??= healthOfTargets(targetsOf(node, nodes, edges))
   return { nodes, edges, cut: Math.max(drawable.length, parts.length) > maxNodes, gaps: gaps.titles() }
 }
 

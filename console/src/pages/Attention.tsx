@@ -31,11 +31,11 @@ const kindsByCheck: Record<string, string> = {
 }
 
 /** Leaves out the findings about resources that the survey reports, with links and reasons. */
-const besides = (findings: Findings, { unwell }: Survey) =>
+const besides = (findings: Findings, { unhealthy }: Survey) =>
   findings.filter(
     ({ check = '', account, resource = '' }) =>
       account !== session.get()!.account ||
-      !unwell.some(
+      !unhealthy.some(
         ({ resource: { kind, item } }) =>
           kind.key === kindsByCheck[check] && resource.split(/[ /]/).includes(nameOf(kind, item)),
       ),
@@ -44,11 +44,11 @@ const besides = (findings: Findings, { unwell }: Survey) =>
 export function Attention({ loaded, findings }: { loaded: Loaded<Survey>; findings: Findings }) {
   // Findings do not wait for the survey, which is slow when the cloud is in trouble.
   const others = loaded.data ? besides(findings, loaded.data) : findings
-  const unwell = loaded.data?.unwell ?? []
+  const unhealthy = loaded.data?.unhealthy ?? []
   return (
     <Card title="Needs attention">
       <ul className="entries" aria-label="Needs attention">
-        {unwell.map(({ resource: { kind, item, href }, health }) => (
+        {unhealthy.map(({ resource: { kind, item, href }, health }) => (
           <li key={href} className="concern">
             <div className="text">
               <a className="link" href={href}>
@@ -69,7 +69,7 @@ export function Attention({ loaded, findings }: { loaded: Loaded<Survey>; findin
           gaps.length ? (
             <Incomplete gaps={gaps} />
           ) : (
-            unwell.length + others.length === 0 && <StatusIndicator>Nothing needs attention.</StatusIndicator>
+            unhealthy.length + others.length === 0 && <StatusIndicator>Nothing needs attention.</StatusIndicator>
           )
         }
       </Await>

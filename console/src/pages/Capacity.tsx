@@ -66,6 +66,7 @@ export function Backups({ backups: { scheduled, last, next, problem } }: { backu
   if (!scheduled)
     return (
       <Card title="Last backup">
+        {last && <p className="figure">{ago(last, serverNow())}</p>}
         <StatusIndicator type="warning">No backups are scheduled</StatusIndicator>
         <Copy label="the command that schedules backups" text="spinifex backups schedule /var/backups --every 24h" />
       </Card>

@@ -35,7 +35,7 @@ const Counts = ({ kinds }: Survey) => (
 const FirstSteps = () => (
   <Card
     title="Start here"
-    description="Nothing runs in this account yet. Each form also shows its CLI commands and its Terraform."
+    description="Nothing is running in this account yet. Each form also shows its CLI commands and its Terraform."
   >
     <div className="choices large">
       {jobs.map(({ key, title, description }) => (
@@ -61,11 +61,11 @@ const routine = /^(ConsoleLog|GetSigninToken|GetSessionToken|AssumeRole|CreateLo
 const isChange = (event: Data) =>
   !routine.test(event.EventName) && JSON.parse(event.CloudTrailEvent).userIdentity?.type !== 'AWSService'
 
-function LastChanges() {
-  const loaded = useLoad(() => lookupEvents('ReadOnly', 'false'), [], 60_000)
+function RecentChanges() {
+  const loaded = useLoad(() => lookupEvents('ReadOnly', 'false', isChange, changesShown), [], 60_000)
   return (
     <Card
-      title="Last changes"
+      title="Recent changes"
       actions={
         <a className="link" href="#/events">
           All events
@@ -75,9 +75,9 @@ function LastChanges() {
       <Await loaded={loaded}>
         {events => (
           <SmallTable
-            title="Last changes"
+            title="Recent changes"
             empty="There are no recent changes."
-            items={events.filter(isChange).slice(0, changesShown)}
+            items={events}
             columns={auditColumns.toSpliced(2, 0, ['Resource', subjectOf])}
           />
         )}
@@ -124,7 +124,7 @@ export function Home() {
         {cluster?.backups && <Backups backups={cluster.backups} />}
       </div>
       {loaded.data && !empty && <Counts {...loaded.data} />}
-      <LastChanges />
+      <RecentChanges />
     </div>
   )
 }

@@ -86,7 +86,7 @@ export function Insights() {
                 onChange={({ detail }) => setGroups(detail.selectedOptions.map(option => option.value!))}
               />
             </FormField>
-            <FormField label="Go back">
+            <FormField label="Time range">
               <Choice values={Object.keys(ranges)} value={range} onChange={setRange} />
             </FormField>
           </div>

@@ -35,7 +35,8 @@ function Graph({ metric }: { metric: Data }) {
           onClick={() =>
             open({
               service: alarms.service,
-              action: createAlarm(metric),
+              action: createAlarm(metric, statistic),
+              creates: alarms,
               terraform: input => resourceBlock(alarms.terraform!, input),
             })
           }

@@ -58,12 +58,12 @@ function ReplicatedVolumes({ ceph }: { ceph: NonNullable<Cluster['ceph']> }) {
       <SpaceBetween size="s">
         <StatusIndicator type={healthy ? 'success' : critical ? 'error' : 'warning'}>
           {healthy ? 'Healthy' : critical ? 'Not serving' : 'Needs attention'}: {groups.clean} of {groups.total}{' '}
-          placement groups have all their copies in place
+          placement groups are fully replicated
         </StatusIndicator>
         {meter('Pool', stored, stored + available, bytes)}
         {ceph.disks.length > 0 && (
           <SmallTable
-            title="Disks of the pool"
+            title="Pool disks"
             items={ceph.disks}
             columns={[
               ['Node', 'node'],
@@ -100,7 +100,7 @@ export function Operator() {
               )}
               <Nodes cluster={cluster} />
               {cluster.ceph && <ReplicatedVolumes ceph={cluster.ceph} />}
-              <Card title="Who leads what">
+              <Card title="Lease holders">
                 <Timeline terms={Object.values(terms).sort((a, b) => a.row.localeCompare(b.row))} />
               </Card>
             </>

@@ -6,6 +6,7 @@ import Tabs from '@cloudscape-design/components/tabs'
 import { type ReactNode } from 'react'
 import { call } from '../aws/client'
 import { loadModel } from '../aws/model'
+import { isNotFound } from '../aws/several'
 import { cliCommand } from '../code/cli'
 import { Actions, importOf } from '../components/Actions'
 import { ChartGroup } from '../components/Charts'
@@ -51,7 +52,7 @@ export function ResourcePage({ path: [key, id, ...rest], parent }: { path: strin
 }
 
 async function findItem(kind: Kind, id: string, parent?: Resource) {
-  if (kind.find) return kind.find(id)
+  if (kind.find) return kind.find(id).catch(error => (isNotFound(error) ? undefined : Promise.reject(error)))
   // A parameter's ARN does not tell whether its name starts with a slash.
   return (await listItems(kind, parent?.scope)).find(item => [id, `/${id}`].includes(idOf(kind, item)))
 }

@@ -2,15 +2,21 @@ import Button from '@cloudscape-design/components/button'
 import { DataTable } from '../components/DataTable'
 import { Scalar } from '../components/Scalar'
 import { Status } from '../components/Health'
-import { serviceHealth } from '../health/rules'
+import { inspectServices } from '../health/inspect'
 import { useLoad } from '../hooks'
 import { deployImage } from '../jobs/service'
 import { listAll } from '../kinds/related'
 import { pageOf } from '../links'
 
+async function loadRows() {
+  const services = await listAll('services')
+  const healths = await inspectServices(services)
+  return services.map(({ item }, i) => ({ ...item, health: healths[i] }))
+}
+
 /** The services of all clusters. */
 export function Services() {
-  const loaded = useLoad(async () => (await listAll('services')).map(({ item }) => item), [])
+  const loaded = useLoad(loadRows, [])
   return (
     <DataTable
       main
@@ -24,7 +30,7 @@ export function Services() {
       }
       columns={[
         ['Name', 'serviceName', service => <Scalar value={service.serviceArn} />],
-        ['Tasks', 'runningCount', service => <Status health={serviceHealth(service, [], [])} />],
+        ['Health', 'health.level', service => <Status health={service.health} />],
         ['Cluster', 'clusterArn'],
         ['Definition', 'taskDefinition'],
       ]}

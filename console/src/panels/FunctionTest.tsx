@@ -25,7 +25,7 @@ export function FunctionTest({ scope }: Resource) {
     <div className="stack">
       <Card
         title="Test"
-        description="This runs the function, with all its effects. A runtime's first use on a node can take minutes."
+        description="This runs the function, including its side effects. A runtime's first use on a node can take minutes."
       >
         <FormField label="Event" constraintText="JSON" stretch>
           <div className="source">
@@ -55,7 +55,7 @@ export function FunctionTest({ scope }: Resource) {
           <Card title="Response">
             <Code text={indented(result.Payload ?? '')} />
           </Card>
-          <Card title="End of the log">
+          <Card title="Log tail">
             <Code text={withLineBreaks(fromUtf8(fromBase64(result.LogResult ?? '')))} />
           </Card>
         </div>

@@ -67,7 +67,7 @@ export default function LogTail({ scope }: { scope: Data }) {
               onDelayedChange={({ detail }) => setPattern(detail.filteringText)}
             />
           </FormField>
-          <FormField label="Go back">
+          <FormField label="Time range">
             <Choice values={Object.keys(minutes)} value={span} onChange={setSpan} />
           </FormField>
           <Toggle checked={following} onChange={({ detail }) => setFollowing(detail.checked)}>

@@ -26,7 +26,7 @@ function Send({ item, scope }: Resource) {
       MessageBody,
       ...(fifo && { MessageGroupId, MessageDeduplicationId: crypto.randomUUID() }),
     })
-    announce('The message is sent.')
+    announce('Message sent.')
     refresh()
   }
   return (
@@ -106,7 +106,7 @@ function Inspect(queue: Resource) {
   return (
     <Card
       title="Inspect"
-      description={`Shows up to 10 messages and leaves them in the queue${hidden}. Each look counts toward the dead-letter limit.`}
+      description={`Shows up to 10 messages and leaves them in the queue${hidden}. This counts toward the dead-letter limit.`}
       actions={
         <Button loading={task.busy} onClick={() => task.run(receive)}>
           Receive messages
@@ -115,7 +115,7 @@ function Inspect(queue: Resource) {
     >
       <Problem error={task.error} />
       <p role="status" className="muted">
-        {messages ? `${plural(messages.length, 'message')} received.` : 'Nothing is received until you ask.'}
+        {messages ? `${plural(messages.length, 'message')} received.` : 'Choose Receive messages to poll the queue.'}
       </p>
       <ul className="entries">
         {messages?.map(message => (

@@ -3,7 +3,7 @@ import { Gaps, mapLimited } from '../aws/several'
 import type { Data } from '../data'
 import { kinds } from '../kinds/all'
 import { idOf, listResources, nameOf, nounOf, type Resource } from '../kinds/kind'
-import { listAcross, taggedResources } from '../kinds/related'
+import { listAcross, taggedIdentities, taggedResources } from '../kinds/related'
 import { hrefOf } from '../links'
 import { daily } from '../navigation'
 import { store } from '../store'
@@ -54,7 +54,9 @@ export async function reloadCatalogue() {
   update({ loading: true })
   const gaps = new Gaps()
   async function loadTags() {
-    const tagged = await gaps.load('Tags', taggedResources())
+    const tagged = (
+      await Promise.all([gaps.load('Tags', taggedResources()), gaps.load('IAM tags', taggedIdentities())])
+    ).flat()
     update({
       tags: new Map(
         tagged.map(({ ResourceARN, Tags = [] }) => [

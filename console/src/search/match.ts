@@ -16,6 +16,7 @@ const confidential = /^(environment|overrides|parameters)$/i
 /** The addresses and the ARN in a resource's record. */
 export function termsIn(value: Data, href: string, member = ''): string[] {
   if (confidential.test(member)) return []
+  if (member === 'Aliases') return value
   if (member === 'ResourceRecords') return value.map((record: Data) => record.Value)
   if (isNested(value)) return Object.entries(value).flatMap(([key, part]) => termsIn(part, href, key))
   return typeof value === 'string' && (identifying.test(member) || (/arn$/i.test(member) && hrefOf(value) === href))

@@ -1,6 +1,7 @@
 package cloudformation
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -126,6 +127,11 @@ func TestNoEcho_IsMaskedAndSealed(t *testing.T) {
 		require.NotContains(t, string(shown), secret)
 		for key, stored := range r.snapshot().Stored() {
 			require.NotContains(t, string(stored), secret, key)
+			// JSON stores bytes in base64, where a text has one spelling for each of three alignments.
+			for offset := range 3 {
+				encoded := base64.StdEncoding.EncodeToString([]byte(secret[offset : offset+9]))
+				require.NotContains(t, string(stored), encoded, key)
+			}
 		}
 	})
 }

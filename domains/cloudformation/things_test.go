@@ -103,6 +103,9 @@ func (f *things) Create(ctx context.Context, r *provider.Request) error {
 }
 
 func (f *things) Update(ctx context.Context, r *provider.Request) error {
+	if r.Properties["Value"] == "replaced" { // as a custom resource can, without notice
+		return f.Create(ctx, r)
+	}
 	err := f.call(ctx, "update", r, func() error {
 		if f.live[r.State.PhysicalID] == nil {
 			return provider.ErrNotFound

@@ -15,9 +15,10 @@ func (s *Service) imageProgress(ctx context.Context, d *database, i *instance) [
 	defer cancel()
 	for _, server := range d.serversOf(i) {
 		// The machine may not exist yet, and the description is correct without its progress.
-		if m, err := s.Machines.Get(ctx, d.Account, server.Name); err == nil && m.Preparing() {
+		if m, err := s.Machines.Get(ctx, d.Account, server.Name); err == nil && (m.Preparing() || m.ImageFailed()) {
 			return []api.DBInstanceStatusInfo{{
-				StatusType: new("provisioning"), Status: new("preparing"), Normal: new(true), Message: new(m.Message),
+				StatusType: new("provisioning"), Status: new("preparing"), Normal: new(!m.ImageFailed()),
+				Message: new(m.Message),
 			}}
 		}
 	}

@@ -151,7 +151,8 @@ func (r *router) explain(refusals map[refusalReason]*refusal) error {
 	case refusals[refusedNoShare] != nil:
 		return reservedThrottle()
 	case refusals[refusedFailed] != nil:
-		return serviceFailure("The function could not be started. Try again; the cloud's log has the cause.").
+		return serviceFailure("The function could not be started. Try again. The node's log has the cause; " +
+			"if a runtime cannot be built, an operator can provide it with spinifex images prepare.").
 			WithCause(errors.New(refusals[refusedFailed].Detail))
 	case refusals[refusedUnreachable] != nil:
 		return serviceFailure("No node that runs functions responds. Try again.").

@@ -269,6 +269,21 @@ func TestAFailedStartSaysWhyAndLeavesNothing(t *testing.T) {
 	})
 }
 
+func TestBoot_RetryReportsEarlierImageFailure(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		s := spec("a")
+		s.Image.Blob = "times-out"
+		require.False(t, c.apply(s).ImageFailed())
+		require.Equal(t, api.Failed, c.after(time.Minute, "a").State)
+		s.Starts++
+		retry := c.apply(s)
+		require.Equal(t, "preparing the image; the previous attempt failed: no response", retry.Message)
+		require.True(t, retry.ImageFailed())
+		c.pass(time.Minute)
+		c.retireAll()
+	})
+}
+
 func TestALostVolumeKeepsOneContainerOfANestedMachineDown(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
 		s := spec("a")

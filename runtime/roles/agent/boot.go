@@ -46,11 +46,15 @@ func (w *worker) boot(ctx, intent context.Context, r *machinesapi.Record, seen m
 	}
 	began := time.Now()
 	reason, err := w.start(ctx, intent, r, seen)
+	w.imageFailure = ""
 	switch {
 	case err == nil:
 		w.agent.metrics.startTime.Record(ctx, time.Since(began).Seconds())
 	case intent.Err() == nil && !errors.Is(err, machine.ErrRunning):
 		failure := classify(reason, err)
+		if reason == machinesapi.ReasonImage {
+			w.imageFailure = failure.Message
+		}
 		if r.From != "" && r.Displaced && w.report.Status.State == machinesapi.Pending {
 			failure = duringRecovery(failure)
 		}
@@ -194,6 +198,9 @@ func (w *worker) describe(r *machinesapi.Record) (machine.Boot, error) {
 
 func (w *worker) fetchImage(ctx context.Context, source machinesapi.Image) (image machine.Image, err error) {
 	w.prepare(ctx, func(ctx context.Context, tell func(string)) { image, err = w.agent.opts.Images.Get(ctx, source, tell) })
+	if err != nil && len(source.Packages) > 0 {
+		err = fmt.Errorf("%w; an operator can provide the image with spinifex images prepare", err)
+	}
 	return image, err
 }
 
@@ -230,6 +237,9 @@ func (w *worker) prepare(ctx context.Context, fetch func(ctx context.Context, te
 			w.report.Status.Message = machinesapi.PreparingMessage
 			if text := progress.Load(); text != nil {
 				w.report.Status.Message += ": " + *text
+			}
+			if w.imageFailure != "" {
+				w.report.Status.Message += machinesapi.RetryingMessage + w.imageFailure
 			}
 			_ = w.publish(ctx) // the next one repeats it
 		}

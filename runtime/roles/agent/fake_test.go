@@ -154,6 +154,10 @@ func (h *fakeHost) DetachVolume(_ context.Context, id, _ string, force bool) err
 }
 
 func (h *fakeHost) Get(ctx context.Context, image api.Image, progress func(string)) (machine.Image, error) {
+	if image.Blob == "times-out" {
+		<-time.After(time.Minute)
+		return machine.Image{}, errors.New("no response")
+	}
 	if image.Blob == "hangs" {
 		progress("download 1%")
 		<-ctx.Done()

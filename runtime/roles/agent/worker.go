@@ -59,6 +59,8 @@ type worker struct {
 	sizes     map[string]int64 // of the volumes, as the guest has them
 	probe     probeState
 	forgotten bool
+	// imageFailure is why the last boot could not get its image. Without it, a retry would look like a first attempt.
+	imageFailure string
 }
 
 func newWorker(a *Agent, name string, last *machinesapi.Report) *worker {

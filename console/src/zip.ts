@@ -1,28 +1,33 @@
-import { utf8 } from '../data'
+// Packs and unpacks the code of functions that consist of one file.
+import { unzipSync, zipSync } from 'fflate'
+import { utf8 } from './data'
 
-export function crc32(data: Uint8Array) {
-  let crc = ~0
-  for (const byte of data) {
-    crc ^= byte
-    for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? 0xedb88320 : 0)
-  }
-  return ~crc >>> 0
+export interface SourceFile {
+  name: string
+  text: string
 }
 
-const u16 = (...numbers: number[]) => numbers.flatMap(n => [n & 0xff, (n >>> 8) & 0xff])
-const u32 = (...numbers: number[]) => numbers.flatMap(n => u16(n, n >>> 16))
+export const maxSourceBytes = 256 << 10
+const unix = 3
+/** Executable, because a custom runtime runs its file directly. */
+const mode = 0o100755
 
-/** A zip archive of one uncompressed file that everybody may read. */
-export function zip(fileName: string, text: string) {
-  const [name, data] = [utf8(fileName), utf8(text)]
-  const [version, madeOnUnix, firstDayOf1980, mode] = [20, 0x0314, 0x21, 0o100644]
-  const header = [
-    ...u16(version, 0, 0, 0, firstDayOf1980),
-    ...u32(crc32(data), data.length, data.length),
-    ...u16(name.length, 0),
-  ]
-  const file = [...u32(0x04034b50), ...header, ...name, ...data]
-  const directory = [...u32(0x02014b50), ...u16(madeOnUnix), ...header, ...u16(0, 0, 0), ...u32(mode << 16, 0), ...name]
-  const end = [...u32(0x06054b50), ...u16(0, 0, 1, 1), ...u32(directory.length, file.length), ...u16(0)]
-  return new Uint8Array([...file, ...directory, ...end])
+export const zip = (name: string, text: string): Uint8Array =>
+  zipSync({ [name]: utf8(text) }, { os: unix, attrs: mode << 16 })
+
+const checksumOffset = 14
+
+/** The CRC-32 of an archive's first file. */
+export const checksumOf = (archive: Uint8Array): string =>
+  new DataView(archive.buffer, archive.byteOffset).getUint32(checksumOffset, true).toString(16)
+
+/** Returns undefined unless the archive is one small text file, because saving any other would lose something. */
+export function onlyTextFile(archive: Uint8Array): SourceFile | undefined {
+  let count = 0
+  const [entry] = Object.entries(
+    unzipSync(archive, { filter: file => ++count === 1 && file.originalSize <= maxSourceBytes }),
+  )
+  if (count !== 1 || !entry) return undefined
+  const text = new TextDecoder('utf-8', { ignoreBOM: true }).decode(entry[1])
+  return text.includes('\uFFFD') || text.includes('\0') ? undefined : { name: entry[0], text }
 }

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
+import { decode } from '../src/aws/decode'
 import { encode } from '../src/aws/encode'
 import { fromForm, refAt } from '../src/aws/model'
 import { cliCommand } from '../src/code/cli'
@@ -60,4 +61,12 @@ test.each([{ EMPTY: '' }, {}])('a form keeps the variables %j', Variables => {
   const lambda = modelOf('lambda')
   const values = { Environment: { Variables } }
   expect(fromForm(lambda, lambda.operations.UpdateFunctionConfiguration, values)).toEqual(values)
+})
+
+test("API Gateway's members have other names in JSON, and map keys do not", async () => {
+  const model = modelOf('apigatewayv2')
+  const api = { Name: 'hooks', Tags: { Name: 'x' } }
+  const body = encode(model, model.operations.CreateApi, api).body as string
+  expect(JSON.parse(body)).toEqual({ name: 'hooks', tags: { Name: 'x' } })
+  expect(await decode(model, model.operations.GetApis, new Response(`{"items":[${body}]}`))).toEqual({ Items: [api] })
 })

@@ -2,7 +2,9 @@ import { expect, test } from 'vitest'
 import { levelOf } from '../src/health/health'
 import {
   balancerHealth,
+  databaseHealth,
   instanceHealth,
+  lacksCompute,
   queueHealth,
   scalingGroupHealth,
   stackHealth,
@@ -130,3 +132,23 @@ test('an Auto Scaling group that cannot launch says why', () =>
   expect(
     scalingGroupHealth({ DesiredCapacity: 2 }, { StatusCode: 'Failed', StatusMessage: 'No capacity' }),
   ).toMatchObject({ level: 'error', reasons: ['No capacity'] }))
+
+test('a database whose image cannot be built says why', () => {
+  const StatusInfos = [{ StatusType: 'provisioning', Normal: false, Message: 'no mirror' }]
+  expect(databaseHealth({ DBInstanceStatus: 'creating', StatusInfos }, [])).toMatchObject({
+    level: 'warning',
+    reasons: ['no mirror'],
+  })
+})
+
+test('a failure in every zone is reported once', () => {
+  const State = { Code: 'failed', Reason: 'us-east-1a: no mirror; retry; us-east-1b: no mirror; retry' }
+  expect(balancerHealth({ State }, [], []).reasons).toEqual(['no mirror; retry'])
+})
+
+test('a cloud lacks compute if none of its nodes has a driver', () =>
+  expect([[], [{ drivers: null }], [{ drivers: null }, { drivers: ['container'] }]].map(lacksCompute)).toEqual([
+    false,
+    true,
+    false,
+  ]))

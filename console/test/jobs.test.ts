@@ -10,7 +10,6 @@ import { type Job, withDefaults } from '../src/jobs/job'
 import { securityGroup } from '../src/jobs/parts'
 import { Runner } from '../src/jobs/run'
 import { deployImage } from '../src/jobs/service'
-import { zip } from '../src/jobs/zip'
 import { ApiError } from '../src/session'
 import { modelOf } from './models'
 
@@ -159,10 +158,4 @@ test("packing a function leaves the user's source file alone", () => {
   const { command } = planOf(createFunction).at(-1)!.prepare!
   const script = `export TMPDIR=.; echo mine >index.py\n${command}\ncat index.py; python3 -m zipfile -l shop-*.zip`
   expect(execFileSync('sh', ['-ec', script], { cwd }).toString()).toMatch(/^mine\n.*\nindex\.py /)
-}, 60_000)
-
-test('Python reads the zip file', () => {
-  const read =
-    'import io, sys, zipfile; sys.stdout.buffer.write(zipfile.ZipFile(io.BytesIO(sys.stdin.buffer.read())).read("a.py"))'
-  expect(execFileSync('python3', ['-c', read], { input: zip('a.py', 'größe') }).toString()).toBe('größe')
 }, 60_000)

@@ -1,7 +1,7 @@
 // Reads answers into the form that the AWS CLI prints.
 import { type Data, fromUtf8 } from '../data'
 import { ApiError } from '../session'
-import { isNumber, mapScalars, membersOf, type Model, type Operation, type Ref } from './model'
+import { isNumber, mapScalars, membersOf, type Model, type Operation, type Ref, renameMembers } from './model'
 
 const parseXML = (text: string) => new DOMParser().parseFromString(text, 'text/xml').documentElement
 const childrenNamed = (parent: Element, name: string) => [...parent.children].filter(child => child.localName === name)
@@ -34,7 +34,7 @@ function fromBody(model: Model, ref: Ref, text: string): Data {
   if (ref.payload) return { [ref.payload]: fromBody(model, shape.members![ref.payload], text) }
   if (shape.type !== 'structure' || shape.eventstream) return text
   if (model.metadata.protocol.endsWith('json')) {
-    return mapScalars(model, ref, JSON.parse(text), (value, { type }) =>
+    return mapScalars(model, ref, renameMembers(model, ref, JSON.parse(text), 'model'), (value, { type }) =>
       type === 'timestamp' && typeof value === 'number' ? new Date(value * 1000).toISOString() : value,
     )
   }

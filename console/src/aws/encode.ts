@@ -1,6 +1,6 @@
 // Writes requests in AWS's five protocols. Timestamps are ISO 8601 texts, and blobs are texts or a Blob.
 import { base64, type Data, utf8 } from '../data'
-import { mapScalars, membersOf, type Model, type Operation, type Ref } from './model'
+import { mapScalars, membersOf, type Model, type Operation, type Ref, renameMembers } from './model'
 
 export interface Encoded {
   method: string
@@ -35,7 +35,7 @@ function json(model: Model, ref: Ref | undefined, input: Data) {
     if (shape.type !== 'blob') return value
     return base64(value instanceof Uint8Array ? value : utf8(value))
   })
-  return JSON.stringify(converted ?? {})
+  return JSON.stringify(renameMembers(model, ref, converted, 'json') ?? {})
 }
 
 function query(model: Model, ref: Ref | undefined, value: Data, path: (string | number)[]): string[][] {
@@ -85,7 +85,8 @@ const escape = (text: string) =>
   encodeURIComponent(text).replace(/[!'()*]/g, character => `%${character.charCodeAt(0).toString(16).toUpperCase()}`)
 
 function rest(model: Model, { http, input: ref }: Operation, input: Data): Encoded {
-  let [path, ...parameters] = http.requestUri.split('?')
+  const [template, ...parameters] = http.requestUri.split('?')
+  let path = template
   const headers: Record<string, string> = {}
   const inBody: Data = {}
   for (const [name, { location, locationName = name }] of membersOf(model, ref)) {

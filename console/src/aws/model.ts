@@ -86,6 +86,21 @@ export function mapScalars(
   return Object.fromEntries(entries.filter(([, part]) => part !== undefined))
 }
 
+/** Converts between the members' names and their names in JSON, which differ in services such as API Gateway. */
+export function renameMembers(model: Model, ref: Ref | undefined, value: Data, to: 'json' | 'model'): Data {
+  if (!ref || !isNested(value) || model.metadata.protocol !== 'rest-json') return value
+  const shape = model.shapes[ref.shape]
+  const below = (ref: Ref | undefined, part: Data) => renameMembers(model, ref, part, to)
+  if (shape.document) return value
+  if (shape.member) return value.map((part: Data) => below(shape.member, part))
+  if (shape.value) return Object.fromEntries(Object.keys(value).map(key => [key, below(shape.value, value[key])]))
+  const entries = membersOf(model, ref).map(([name, member]) => {
+    const inJSON = member.locationName ?? name
+    return to === 'json' ? [inJSON, below(member, value[name])] : [name, below(member, value[inJSON])]
+  })
+  return Object.fromEntries(entries)
+}
+
 /** Drops the fields that were left blank. A map's entries are added and removed explicitly, so they may be empty. */
 function withoutEmpty(model: Model, ref: Ref | undefined, value: Data): Data {
   if (!ref || value == null) return undefined

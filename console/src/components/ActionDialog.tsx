@@ -81,6 +81,12 @@ export function ActionDialog(props: Props) {
   )
 }
 
+function focusFirstField(form: HTMLFormElement | null) {
+  // A combo box would open its list over the other fields.
+  const first = form?.querySelector<HTMLElement>('input, textarea, button')
+  if (first?.matches('input:not([role=combobox]), textarea')) first.focus()
+}
+
 function ActionForm({
   service,
   action,
@@ -147,6 +153,7 @@ function ActionForm({
     )
   return (
     <form
+      ref={focusFirstField}
       onSubmit={event => {
         event.preventDefault()
         task.run(submit)

@@ -12,14 +12,14 @@ export function Actions({ kind, resource, onRemoved }: { kind: Kind; resource?: 
   const actions = [...(kind.actions ?? []), ...(kind.remove ? [kind.remove] : [])]
   function start(index: number) {
     const action = actions[index]
-    const removal = action === kind.remove && { warning: 'Anything that uses it will stop working.', onDone: onRemoved }
+    const removes = action === kind.remove
     open({
       service: kind.service,
       action,
       on: resource,
       terraform: kind.terraform && (() => importOf(resource!)!),
-      warning: action.warning?.(resource!.item),
-      ...removal,
+      warning: action.warning?.(resource!.item) ?? (removes ? 'Anything that uses it will stop working.' : undefined),
+      onDone: removes ? onRemoved : undefined,
     })
   }
   return (

@@ -25,4 +25,8 @@ export function HealthBanner({ health }: { health?: Health }) {
 
 /** Names what a view lacks, so that silence is not taken for good news. */
 export const Incomplete = ({ gaps }: { gaps: string[] }) =>
-  gaps.length > 0 && <p className="muted">Not fully checked: {gaps.join(', ')}.</p>
+  gaps.length > 0 && (
+    <p className="muted">
+      Not fully checked: {gaps.join(', ')}. You may lack a permission, or a service may be unavailable.
+    </p>
+  )

@@ -26,6 +26,11 @@ export async function routesTo(groups: string[], balancer: Data): Promise<[strin
   return routes.flat()
 }
 
+export const reachNote = ({ Scheme }: Data): string =>
+  Scheme === 'internal'
+    ? 'The load balancer is private to its VPC.'
+    : `Clients must use the cloud's DNS. On the cloud's host, "spinifex host setup" configures that.`
+
 export function Targets({ item }: Resource) {
   return (
     <LiveTable
@@ -52,7 +57,7 @@ export const balancer: Design = {
     ])
     return {
       connect: { 'DNS name': item.DNSName, ...addresses },
-      note: item.Scheme === 'internal' ? 'The load balancer is private to its VPC.' : undefined,
+      note: reachNote(item),
       facts: {
         Routing: {
           Type: sentence(item.Type),

@@ -5,6 +5,7 @@ import { mebibytes, span } from '../format'
 import { eventSources } from '../kinds/related'
 import { refer } from '../links'
 import { AuditEvents } from '../panels/AuditEvents'
+import { FunctionSource } from '../panels/FunctionSource'
 import { FunctionTest } from '../panels/FunctionTest'
 import LogTail from '../panels/LogTail'
 import type { Design } from './design'
@@ -45,6 +46,7 @@ export const lambdaFunction: Design = {
     }
   },
   tabs: {
+    Source: FunctionSource,
     Test: FunctionTest,
     Logs: ({ item }) => <LogTail scope={{ logGroupName: logGroupOf(item) }} />,
     Events: AuditEvents,

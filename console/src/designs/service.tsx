@@ -2,6 +2,7 @@ import { lazy } from 'react'
 import { list } from '../aws/client'
 import { optional } from '../aws/several'
 import { Card } from '../components/Card'
+import { Scalar } from '../components/Scalar'
 import { SmallTable } from '../components/SmallTable'
 import { type Data, lastPart } from '../data'
 import { mebibytes, plural } from '../format'
@@ -10,7 +11,7 @@ import { attached, definitionOf, targetGroupsOf } from '../kinds/related'
 import { pageOf, Reference } from '../links'
 import Deployments from '../panels/Deployments'
 import TaskLogs from '../panels/TaskLogs'
-import { routesTo, Targets } from './balancer'
+import { reachNote, routesTo, Targets } from './balancer'
 import type { Design } from './design'
 
 const sizeOf = ({ cpu, memory }: Data = {}) =>
@@ -32,14 +33,22 @@ async function taskAddresses(service: Resource) {
     .map(({ item }) => [`Task ${lastPart(item.taskArn).slice(0, 6)}`, attached(item, 'privateIPv4Address')])
 }
 
-const Events = ({ events }: { events: Data[] }) => (
+/** Shows an event with links to the tasks and target groups that it names. */
+function EventText({ message, cluster }: { message: string; cluster: string }) {
+  const parts = message.replace(/^\(service \S+\) /, 'Service ').split(/(arn:[^\s)]+|(?<=task )[0-9a-f]{32})/)
+  const linked = (id: string) =>
+    id.startsWith('arn:') ? id : new Reference(id.slice(0, 6), pageOf('clusters', cluster, 'tasks', id))
+  return parts.map((part, i) => (i % 2 ? <Scalar key={i} value={linked(part)} /> : part))
+}
+
+const Events = ({ events, item }: { events: Data[]; item: Data }) => (
   <Card title="Events">
     <SmallTable
       title="Events"
       items={events}
       columns={[
         ['Time', 'createdAt'],
-        ['Event', 'message'],
+        ['Event', 'message', event => <EventText message={event.message} cluster={lastPart(item.clusterArn)} />],
       ]}
     />
   </Card>
@@ -57,6 +66,7 @@ export const service: Design = {
     const network = item.networkConfiguration?.awsvpcConfiguration
     return {
       connect: Object.fromEntries(await (balancers[0] ? routesTo(groupARNs, balancers[0]) : taskAddresses(resource))),
+      note: balancers[0] && reachNote(balancers[0]),
       facts: {
         Tasks: {
           Definition: item.taskDefinition,
@@ -76,7 +86,7 @@ export const service: Design = {
     }
   },
   parts: [resource => resource.item.loadBalancers?.length > 0 && <Targets {...resource} />],
-  tabs: { Deployments, Logs: TaskLogs, Events: ({ item }) => <Events events={item.events ?? []} /> },
+  tabs: { Deployments, Logs: TaskLogs, Events: ({ item }) => <Events item={item} events={item.events ?? []} /> },
 }
 
 const milestones = {
@@ -90,7 +100,7 @@ const milestones = {
 
 function TaskEvents({ item }: Resource) {
   const events = Object.entries(milestones).map(([member, message]) => ({ createdAt: item[member], message }))
-  return <Events events={events.filter(event => event.createdAt)} />
+  return <Events item={item} events={events.filter(event => event.createdAt)} />
 }
 
 const Containers = ({ item }: Resource) => (

@@ -59,7 +59,10 @@ export function targetsHealth(targets: Data[]): Health {
 }
 
 export function balancerHealth({ State }: Data, groups: Data[], targets: Data[]): Health {
-  if (State.Code !== 'active' || !groups.length) return fromStatus(State.Code, [State.Reason])
+  // The reason has a part for each zone, and those are usually the same.
+  const causes: string[] = State.Reason?.split(/(?:^|; )[a-z-]+-\d[a-z]: /).filter(Boolean) ?? []
+  const reasons = causes.length > 1 && new Set(causes).size === 1 ? causes : [State.Reason]
+  if (State.Code !== 'active' || !groups.length) return fromStatus(State.Code, reasons)
   if (targets.length) return targetsHealth(targets)
   const names = groups.map(group => group.TargetGroupName).join(', ')
   return health('warning', 'No targets', [`No target is registered in ${names}, so requests fail.`])
@@ -94,6 +97,9 @@ export function databaseHealth({ DBInstanceStatus, AllocatedStorage, StatusInfos
       [`All ${AllocatedStorage} GiB of storage are used, so writes fail.`],
       'Choose Actions, then Add storage.',
     )
+  const provisioning = StatusInfos?.find((info: Data) => info.StatusType === 'provisioning')
+  if (provisioning?.Normal) return fromStatus(DBInstanceStatus, [provisioning.Message])
+  if (provisioning) return health('warning', 'Creation is failing', [provisioning.Message])
   const replication = StatusInfos?.find((info: Data) => info.Normal === false)
   if (replication && DBInstanceStatus === 'available')
     return health('warning', 'Not replicating', [replication.Message])
@@ -149,3 +155,5 @@ export function stackHealth({ StackId, StackStatus, StackStatusReason }: Data, e
     .map(event => `${event.LogicalResourceId}: ${event.ResourceStatusReason}`)
   return fromStatus(StackStatus, failures.length ? failures.reverse() : [StackStatusReason])
 }
+
+export const lacksCompute = (nodes: Data[]): boolean => nodes.length > 0 && nodes.every(node => !node.drivers?.length)

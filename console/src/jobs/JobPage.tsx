@@ -4,10 +4,12 @@ import Header from '@cloudscape-design/components/header'
 import StatusIndicator from '@cloudscape-design/components/status-indicator'
 import Tabs from '@cloudscape-design/components/tabs'
 import { type FormEvent, useEffect, useState } from 'react'
+import { flushSync } from 'react-dom'
 import { call } from '../aws/client'
 import { loadModel } from '../aws/model'
 import { Gaps, mapLimited } from '../aws/several'
 import { Incomplete } from '../components/Health'
+import { NoCompute } from '../components/NoCompute'
 import { announce } from '../components/notice'
 import { Await, Problem } from '../components/Problem'
 import { Code, Section } from '../components/Value'
@@ -82,7 +84,7 @@ function Plan({ plan, ...progress }: { plan: Step[] | string; results?: Values; 
 }
 
 function Leftovers({ titles, onDelete }: { titles: string[]; onDelete(): void }) {
-  if (!titles.length) return <p>No earlier step has left anything behind.</p>
+  if (!titles.length) return <p>The earlier steps were rolled back.</p>
   return (
     <>
       <p>These were created and still exist: {titles.join('; ')}. Choose Create to continue from there.</p>
@@ -100,7 +102,12 @@ function JobForm({ job, context, gaps }: { job: Job; context: Context; gaps: str
   const [given, setGiven] = useState<Values>(cluster ? { cluster } : {})
   const [submitted, setSubmitted] = useState(false)
   const [results, setResults] = useState<Values>()
-  const [runner] = useState(() => new Runner(call, setResults))
+  const [started, setStarted] = useState(false)
+  function onProgress(finished: Values) {
+    setResults(finished)
+    if (Object.keys(finished).length) setStarted(true)
+  }
+  const [runner] = useState(() => new Runner(call, onProgress))
   const task = useTask()
   const values = withDefaults(job, given, context)
   useEffect(() => {
@@ -120,7 +127,8 @@ function JobForm({ job, context, gaps }: { job: Job; context: Context; gaps: str
   }
   function submit(event: FormEvent) {
     event.preventDefault()
-    setSubmitted(true)
+    flushSync(() => setSubmitted(true))
+    event.currentTarget.querySelector<HTMLElement>('[aria-invalid=true]')?.focus()
     task.run(create)
   }
   const field = (question: Question) => (
@@ -146,7 +154,7 @@ function JobForm({ job, context, gaps }: { job: Job; context: Context; gaps: str
           )}
           <Incomplete gaps={gaps} />
           <Problem error={task.error} />
-          {task.error && results && (
+          {task.error && started && (
             <Leftovers titles={runner.created()} onDelete={() => task.run(() => runner.rollBack())} />
           )}
           <div className="buttons">
@@ -170,6 +178,7 @@ export function JobPage({ job }: { job: Job }) {
       <Header variant="h1" description={job.description}>
         {job.title}
       </Header>
+      <NoCompute />
       <Await loaded={useLoad(() => prepare(job), [job.key], 0)}>
         {prepared => <JobForm job={job} {...prepared} />}
       </Await>

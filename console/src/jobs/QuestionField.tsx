@@ -42,13 +42,13 @@ function Control({ question: { options, type }, context, value, onChange }: Prop
 }
 
 export function QuestionField(props: Props) {
-  const { label, help, optional, options, type } = props.question
+  const { label, help, optional, options, ifNone, type } = props.question
   return (
     <div className={type === 'number' ? 'half' : undefined}>
       <FormField
         stretch
         label={label}
-        errorText={props.fault}
+        errorText={ifNone && !options!(props.context).length ? ifNone : props.fault}
         constraintText={optional && !options ? `Optional. ${help ?? ''}` : help}
       >
         <Control {...props} />

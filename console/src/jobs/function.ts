@@ -1,5 +1,5 @@
 import { quote } from '../code/cli'
-import { utf8 } from '../data'
+import { checksumOf, zip } from '../zip'
 import { type Job, resultOf, type Values } from './job'
 import {
   applicationQuestion,
@@ -11,7 +11,6 @@ import {
   tagMap,
   variablesIn,
 } from './parts'
-import { crc32, zip } from './zip'
 
 const python = {
   file: 'index.py',
@@ -22,6 +21,11 @@ const node = {
   code: "export async function handler(event) {\n  console.log(event)\n  return { hello: 'world' }\n}\n",
 }
 const languageOf = ({ runtime }: Values) => (runtime.startsWith('python') ? python : node)
+
+function checkVariableNames(text: string) {
+  const invalid = variablesIn(text).find(({ name }) => !/^[a-z]\w+$/i.test(name))
+  return invalid && `${invalid.name}: a name starts with a letter and has at least two characters.`
+}
 
 export const createFunction: Job = {
   key: 'function',
@@ -50,14 +54,15 @@ export const createFunction: Job = {
     },
     { name: 'memory', label: 'Memory in MiB', type: 'number', initial: '128', check: between(128, 10_240) },
     { name: 'timeout', label: 'Timeout in seconds', type: 'number', initial: '30', check: between(1, 900) },
-    environmentQuestion,
+    { ...environmentQuestion, check: text => environmentQuestion.check!(text) ?? checkVariableNames(text) },
     applicationQuestion,
   ],
   plan(values) {
     const { name, code } = values
     const { file } = languageOf(values)
+    const ZipFile = zip(file, code)
     // The checksum keeps the script from overwriting another archive, and tells Terraform when the code changes.
-    const archive = `${name}-${crc32(utf8(code)).toString(16)}.zip`
+    const archive = `${name}-${checksumOf(ZipFile)}.zip`
     const variables = variablesIn(values.environment).map(({ name, value }) => [name, value])
     return [
       ...serviceRole(`${name}-function`, 'lambda', 'AWSLambdaBasicExecutionRole', values),
@@ -76,7 +81,7 @@ export const createFunction: Job = {
           Environment: variables.length ? { Variables: Object.fromEntries(variables) } : undefined,
           Tags: tagMap(values),
         },
-        wire: { Code: { ZipFile: zip(file, code) } },
+        wire: { Code: { ZipFile } },
         prepare: {
           command: [
             'code=$(mktemp -d)', // the current directory may have the user's own file of this name

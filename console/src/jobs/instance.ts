@@ -16,7 +16,7 @@ export const launchInstance: Job = {
     {
       name: 'image',
       label: 'Image',
-      help: 'An operator adds images with "spinifex images import".',
+      ifNone: 'There are no images yet. An operator adds one with "spinifex images build debian".',
       options: ({ lists }) => lists.images.map(image => ({ value: image.ImageId, label: image.Name ?? image.ImageId })),
     },
     {

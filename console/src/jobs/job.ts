@@ -27,6 +27,8 @@ export interface Question {
   /** The value until the user gives one. By default it is the first option. */
   initial?: string | ((values: Values) => string)
   options?: (context: Context) => Option[]
+  /** What to do if there are no options. */
+  ifNone?: string
   /** Returns what is wrong with a value. */
   check?: (value: string) => string | undefined
 }
@@ -40,7 +42,7 @@ export interface Step {
   input: Data
   /** Reverses the step, by default with the step's input. Every step but the last needs one. */
   undo?: { op: string; input?: Data }
-  /** Finds a resource of the same name, if op would return it instead of failing. A rollback must not delete it. */
+  /** Finds a resource of the same name, if op would return it or fail obscurely. A rollback must not delete it. */
   lookup?: { op: string; input: Data; found(output: Data): boolean }
   /** Where the result is in the output, and in Terraform's resource. */
   result?: [path: string, attribute: string]

@@ -176,6 +176,11 @@ function serviceSteps(values: Values, context: Context, zones: string[]): Step[]
       title: `Service ${name}`,
       service: 'ecs',
       op: 'CreateService',
+      lookup: {
+        op: 'DescribeServices',
+        input: { cluster: values.cluster || name, services: [name] },
+        found: output => output.services?.[0]?.status === 'ACTIVE',
+      },
       input: {
         serviceName: name,
         cluster: values.cluster || resultOf('cluster'),
@@ -228,7 +233,7 @@ export const deployImage: Job = {
   needs: ['vpcs', 'subnets', 'route-tables', 'clusters', 'certificates', 'roles', 'balancers', 'target-groups'],
   questions: [
     parts.nameQuestion,
-    { name: 'image', label: 'Image', help: "A repository's URI and a tag." },
+    { name: 'image', label: 'Image', help: "A repository's URI with a tag, or a public image such as nginx:1.29." },
     { name: 'port', label: 'Container port', type: 'number', initial: '80', check: parts.between(1, 65_535) },
     { name: 'count', label: 'Tasks', type: 'number', initial: '2', check: parts.between(1, 100) },
     {

@@ -34,7 +34,11 @@ export const compute: Kind[] = [
       { op: 'ModifyInstanceAttribute', fields: ['Instance type=InstanceType.Value', 'Security groups=Groups'] },
       { op: 'CreateImage' },
     ],
-    remove: { op: 'TerminateInstances', label: 'Terminate' },
+    remove: {
+      op: 'TerminateInstances',
+      label: 'Terminate',
+      warning: () => 'This deletes the instance and, by default, its root volume.',
+    },
     metrics: instanceMetrics,
     terraform: {
       type: 'aws_instance',
@@ -44,6 +48,7 @@ export const compute: Kind[] = [
   ec2Kind('Image', {
     key: 'images',
     title: 'Images',
+    hint: 'An operator adds images with "spinifex images build debian" or "spinifex images import".',
     name: 'Name',
     columns: ['State', 'Architecture', 'OwnerId', 'CreationDate'],
     actions: [{ op: 'ModifyImageAttribute', fields: ['Description=Description.Value'] }],
@@ -55,6 +60,7 @@ export const compute: Kind[] = [
     title: 'Volumes',
     columns: ['State', ['Size', volume => `${volume.Size} GiB`], 'VolumeType', 'Attachments.0.InstanceId'],
     metrics: volumeMetrics,
+    remove: { op: 'DeleteVolume', warning: () => "This deletes the volume's data. Its snapshots are kept." },
     create: named('CreateVolume', 'volume', ['Size in GiB=Size', 'AvailabilityZone', 'SnapshotId'], { Size: 8 }),
     actions: [
       { op: 'AttachVolume', fields: ['InstanceId', 'Device'], initial: { Device: '/dev/sdf' } },

@@ -64,6 +64,7 @@ export const keys: Kind = {
   remove: {
     op: 'ScheduleKeyDeletion',
     label: 'Schedule deletion',
+    warning: () => 'The key stops working now. After the wait, data encrypted with it cannot be recovered.',
     fields: ['Days to wait=PendingWindowInDays'],
     initial: { PendingWindowInDays: 30 },
   },

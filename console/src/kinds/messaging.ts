@@ -42,7 +42,7 @@ const queues: Kind = {
     { op: 'StartMessageMoveTask', label: 'Redrive messages', initial: queue => ({ SourceArn: queue.QueueArn }) },
     { op: 'PurgeQueue', label: 'Delete all messages', warning: () => 'Deleted messages cannot be recovered.' },
   ],
-  remove: { op: 'DeleteQueue' },
+  remove: { op: 'DeleteQueue', warning: () => 'This deletes the queue and its messages.' },
   metrics: queueMetrics,
   tags: tagging({ list: 'ListQueueTags', add: 'TagQueue', remove: 'UntagQueue', added: Tags => ({ Tags }) }),
   terraform: { type: 'aws_sqs_queue', args: 'name=QueueName Attributes.FifoQueue', id: queue => queue.QueueUrl },

@@ -49,7 +49,10 @@ export const stacks: Kind = {
     { op: 'DetectStackDrift', label: 'Detect drift' },
     { op: 'UpdateTerminationProtection', label: 'Set termination protection' },
   ],
-  remove: { op: 'DeleteStack' },
+  remove: {
+    op: 'DeleteStack',
+    warning: () => "This deletes the stack's resources and their data, unless the template retains them.",
+  },
   children: [changeSets],
   views: { Template: 'GetTemplate' },
   terraform: {

@@ -21,7 +21,10 @@ function rds(noun: string, id: string) {
 }
 
 const access = ['MasterUsername', 'MasterUserPassword', 'DBSubnetGroupName', 'VpcSecurityGroupIds']
-const finalSnapshot = ['FinalDBSnapshotIdentifier', 'SkipFinalSnapshot']
+const deletion = {
+  fields: ['FinalDBSnapshotIdentifier', 'SkipFinalSnapshot'],
+  warning: () => "This deletes the database's data. Name a final snapshot to keep a copy.",
+}
 
 /** The changes that wait for a database's maintenance window. */
 export const pendingChanges = ({ PendingModifiedValues = {} }: Data): string[] =>
@@ -138,7 +141,7 @@ export const storage: Kind[] = [
       { op: 'RebootDBInstance', label: 'Reboot', fields: ['ForceFailover'] },
       { op: 'CreateDBSnapshot' },
     ],
-    remove: { op: 'DeleteDBInstance', fields: finalSnapshot },
+    remove: { op: 'DeleteDBInstance', ...deletion },
     metrics: databaseMetrics,
     children: [{ ...snapshots, title: 'Snapshots' }],
     terraform: {
@@ -162,7 +165,7 @@ export const storage: Kind[] = [
       { op: 'ModifyDBCluster', fields: ['BackupRetentionPeriod', 'MasterUserPassword', 'ApplyImmediately'] },
       { op: 'FailoverDBCluster' },
     ],
-    remove: { op: 'DeleteDBCluster', fields: finalSnapshot },
+    remove: { op: 'DeleteDBCluster', ...deletion },
     metrics: databaseMetrics,
     terraform: {
       type: 'aws_rds_cluster',

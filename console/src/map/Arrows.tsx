@@ -5,9 +5,13 @@ const middle = (box: DOMRect) => box.top + box.height / 2
 /** Boxes of one column that are closer than this have no other between them. */
 const neighbourGap = 40
 const detour = 24
+const backwardShift = 16
 
 function curve(from: DOMRect, to: DOMRect) {
-  const [y1, y2] = [middle(from), middle(to)]
+  // Arrows that point left run lower, so that they do not merge with arrows that point right.
+  const shift = from.left - to.left >= 1 ? backwardShift : 0
+  const y1 = middle(from) + shift
+  const y2 = middle(to) + shift
   if (Math.abs(from.left - to.left) >= 1) {
     const [x1, x2] = from.left < to.left ? [from.right, to.left] : [from.left, to.right]
     return `M${x1} ${y1}C${(x1 + x2) / 2} ${y1} ${(2 * x1 + x2) / 3} ${y2} ${x2 - 8 * Math.sign(x2 - x1)} ${y2}H${x2}`

@@ -12,7 +12,9 @@ const sum = (items: Data[], path: string): number => items.reduce((total, item) 
 
 export function Capacity({ cluster: { nodes, load, ceph } }: { cluster: Cluster }) {
   const up = nodes.filter(node => node.up)
-  const usable = load?.filter(({ name }) => up.some(({ node, drained }) => node === name && !drained)) ?? []
+  const usable =
+    load?.filter(({ name, drivers }) => drivers?.length && up.some(({ node, drained }) => node === name && !drained)) ??
+    []
   const meters = [
     {
       label: 'Reserved vCPUs',
@@ -41,7 +43,7 @@ export function Capacity({ cluster: { nodes, load, ceph } }: { cluster: Cluster 
   return (
     <Card
       title="Capacity"
-      description={`${up.length} of ${plural(nodes.length, 'node')} up`}
+      description={`${up.length} of ${plural(nodes.length, 'node')} up. Totals include overcommit.`}
       actions={
         <a className="link" href="#/operator">
           Nodes and leases
@@ -49,14 +51,16 @@ export function Capacity({ cluster: { nodes, load, ceph } }: { cluster: Cluster 
       }
     >
       <dl className="facts">
-        {meters.map(meter => (
-          <div key={meter.label}>
-            <dt>{meter.label}</dt>
-            <dd>
-              <Meter {...meter} />
-            </dd>
-          </div>
-        ))}
+        {meters
+          .filter(meter => meter.total > 0)
+          .map(meter => (
+            <div key={meter.label}>
+              <dt>{meter.label}</dt>
+              <dd>
+                <Meter {...meter} />
+              </dd>
+            </div>
+          ))}
       </dl>
     </Card>
   )

@@ -2,6 +2,7 @@ import ButtonDropdown from '@cloudscape-design/components/button-dropdown'
 import Container from '@cloudscape-design/components/container'
 import Header from '@cloudscape-design/components/header'
 import { Card } from '../components/Card'
+import { NoCompute, useNoCompute } from '../components/NoCompute'
 import { Await } from '../components/Problem'
 import { SmallTable } from '../components/SmallTable'
 import type { Data } from '../data'
@@ -32,14 +33,22 @@ const Counts = ({ kinds }: Survey) => (
   </Container>
 )
 
+const withCompute = jobs.map(({ key, title, description }) => ({ title, description, href: pageOf('new', key) }))
+const withoutCompute = [
+  { title: 'Create a bucket', description: 'Store and share files.', href: pageOf('buckets') },
+  { title: 'Create a queue', description: 'Send and receive messages.', href: pageOf('queues') },
+  { title: 'Create a secret', description: 'Store a password or a key.', href: pageOf('secrets') },
+  { title: 'Create a stack', description: 'Deploy a CloudFormation template.', href: pageOf('stacks') },
+]
+
 const FirstSteps = () => (
   <Card
     title="Start here"
     description="Nothing is running in this account yet. Each form also shows its CLI commands and its Terraform."
   >
     <div className="choices large">
-      {jobs.map(({ key, title, description }) => (
-        <a key={key} href={pageOf('new', key)}>
+      {(useNoCompute() ? withoutCompute : withCompute).map(({ href, title, description }) => (
+        <a key={href} href={href}>
           <b>{title}</b>
           <small>{description}</small>
         </a>
@@ -107,6 +116,7 @@ export function Home() {
       >
         Your cloud
       </Header>
+      <NoCompute />
       {empty && <FirstSteps />}
       <Attention loaded={loaded} findings={cluster?.findings ?? []} />
       <div className="cards">

@@ -82,7 +82,7 @@ export function Operator() {
   const { operator, cluster, terms = {} } = live.use()
   return (
     <div className="stack">
-      <Header variant="h1" description={operator && cluster?.summary}>
+      <Header variant="h1" description={operator && cluster && `State store: ${cluster.summary}`}>
         Nodes and leases
       </Header>
       {operator === false ? (

@@ -70,6 +70,8 @@ function Lookup({ kind, id, parent, rest }: { kind: Kind; id: string; parent?: R
   )
 }
 
+const viewsOf = ({ kind, item }: Resource) => (kind.hasViews?.(item) === false ? {} : (kind.views ?? {}))
+
 function tabsOf(resource: Resource) {
   const { kind, item } = resource
   const design = designOf(kind)
@@ -88,7 +90,7 @@ function tabsOf(resource: Resource) {
   }
   for (const child of kind.children ?? [])
     if (child.key !== design.listed) tabs[child.title] = <ResourceTable kind={child} parent={resource} />
-  for (const [title, op] of Object.entries(kind.views ?? {})) tabs[title] = <View {...resource} op={op} />
+  for (const [title, op] of Object.entries(viewsOf(resource))) tabs[title] = <View {...resource} op={op} />
   if (details) tabs.Details = details
   if (kind.tags) tabs.Tags = <TagsPanel {...resource} />
   if (design.overview)
@@ -160,7 +162,7 @@ function View({ kind, scope, op }: Resource & { op: string }) {
 function AsCode(resource: Resource) {
   const { kind, scope } = resource
   const terraform = importOf(resource)
-  const reads = [kind.list.op, ...Object.values(kind.views ?? {})]
+  const reads = [kind.list.op, ...Object.values(viewsOf(resource))]
   return (
     <SpaceBetween size="m">
       <Container header={<Header>CLI</Header>}>

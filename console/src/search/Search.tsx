@@ -4,6 +4,8 @@ import { type KeyboardEvent, useEffect, useMemo, useRef, useState } from 'react'
 import { Incomplete } from '../components/Health'
 import { plural } from '../format'
 import { jobs } from '../jobs/all'
+import { kinds } from '../kinds/all'
+import { labelOf } from '../kinds/kind'
 import { pageOf } from '../links'
 import { pageTitles } from '../navigation'
 import { catalogue, entriesIn, reloadCatalogue } from './catalogue'
@@ -12,9 +14,15 @@ import './search.css'
 
 const maxResults = 50
 
+/** A list is also found by the name of its AWS service, and by its Create button. */
+function termsOfPage(key: string): string[] {
+  const kind = kinds.find(kind => kind.key === key)
+  return kind ? [kind.service, ...(kind.create ? [labelOf(kind.create)] : [])] : []
+}
+
 const places: Entry[] = [
   ...jobs.map(job => ({ name: job.title, noun: 'Form', href: pageOf('new', job.key), terms: [] })),
-  ...[...pageTitles].map(([key, name]) => ({ name, noun: 'Page', href: pageOf(key), terms: [] })),
+  ...[...pageTitles].map(([key, name]) => ({ name, noun: 'Page', href: pageOf(key), terms: termsOfPage(key) })),
 ]
 
 /** Whether a key opens the search. Fields and terminals keep their own keys. */

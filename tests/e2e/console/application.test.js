@@ -1,6 +1,8 @@
 // Run by TestApplication, against the example application and the additions in testdata.
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
+import { crawl } from './crawl.js'
+import { sampled } from './kinds.js'
 import { admin, step } from './steps.js'
 import { clash, reports } from './templates.js'
 import { html } from './visitor.js'
@@ -23,7 +25,7 @@ step('map: a tag shows the parts, their connections and their health', async () 
   await admin.open('')
   await page.getByRole('link', { name: 'notes Tag Application' }).click()
   for (const [noun, name, hasText] of [
-    ['Record', 'notes.example.com', 'Leads to notes (Load balancer)'],
+    ['Record', 'notes.example.com', /Destination healthy.*Leads to notes \(Load balancer\)/],
     ['Load balancer', 'notes', /2 of 2 targets healthy.*Leads to notes \(Service\)/],
     ['Service', 'notes', /2 of 2 tasks running.*Task.*Task.*Leads to notes \(Database\), notes-\d+ \(Bucket\)/],
     ['Database', 'notes', 'Available'],
@@ -103,6 +105,13 @@ step('pages: database', async () => {
   }
 })
 
+step('pages: DB cluster, and an alarm on metric math', async () => {
+  await admin.open('db-clusters', 'archive')
+  await tabsShow('db-cluster', { Overview: /^postgresql:\/\/archive@/ })
+  await admin.open('alarms', 'notes-memory')
+  await tabsShow('alarm', { Overview: /peak [\d,.]+; threshold 16/, Events: /created/ })
+})
+
 step('pages: load balancer, bucket, queue, repository and VPC', async () => {
   await admin.open('balancers', 'notes')
   await tabsShow('balancer', { Events: 'CreateLoadBalancer', Overview: /^healthy$/ })
@@ -132,6 +141,7 @@ step('search: by name, ID, ARN, address and tag', async () => {
     [arn, 'notes-uploads'],
     [address, 'storefront'],
     ['Application=shop database', 'orders'],
+    ['Application=notes role indexer', 'notes-indexer'],
   ])
     await admin.searches(query, name)
   await admin.keys('Control+k')
@@ -209,6 +219,36 @@ step('form: an image behind a load balancer', async () => {
   })
 })
 
+step('form: a rejected last step leaves nothing behind', async () => {
+  await admin.open('new/service?cluster=notes')
+  await admin.fill({ Name: 'checkout', Image: IMAGE })
+  await admin.press('Create')
+  await admin.isRefused('Service checkout already exists')
+  await admin.text('The earlier steps were rolled back.').waitFor()
+  await admin.shot('form-failed')
+  for (const key of ['roles', 'log-groups', 'security-groups', 'target-groups', 'balancers']) {
+    await admin.open(key)
+    await page.getByPlaceholder('Filter').fill('checkout')
+    await admin.sees('Nothing matches.')
+  }
+})
+
+step('function: its last variable is removed, and its source is edited', async () => {
+  await admin.open('functions', 'greeter')
+  await admin.sees('WORD')
+  await admin.choose('Edit variables')
+  await admin.press('Remove WORD')
+  await admin.submit('Edit variables')
+  await admin.text('WORD').waitFor({ state: 'hidden' })
+  await tabsShow('function', { Source: 'import os' })
+  await admin.fill({ 'index.py': 'def handler(event, context):\n    return 6 * 7\n' })
+  await admin.press('Deploy')
+  await admin.sees('Code deployed.')
+  await admin.tab('Test')
+  await admin.press('Invoke')
+  await admin.sees(/^42$/)
+})
+
 step('form: a database', () => create('database', 'ledger', { VPC: /notes/, 'Storage in GiB': '6' }))
 
 step('form: an instance', () =>
@@ -239,6 +279,11 @@ step('metrics: any metric is graphed in its unit', async () => {
   await admin.sees(/[MG]iB, peak/)
   await admin.shot('metrics')
   await admin.create('Create alarm', { Name: 'memory', Comparison: /^LessThanThreshold/, Threshold: '1048576' })
+  await admin.press('Create alarm')
+  await admin.fill({ Name: 'memory', Threshold: '1' }, admin.dialog)
+  await admin.press('Create alarm', admin.dialog)
+  await admin.isRefused('memory already exists')
+  await admin.press('Cancel')
   await admin.open('alarms', 'memory')
   await admin.sees('Less than 1 MiB')
 })
@@ -285,3 +330,5 @@ step('repair: the remedy for a full database works', async () => {
   await admin.act('Add storage')
   await admin.hasHealth('Available')
 })
+
+step('audit: every page passes axe and works with the Tab key', () => crawl(admin, [...sampled, 'models']))

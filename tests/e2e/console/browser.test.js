@@ -247,18 +247,11 @@ step('a missing file of the console counts as an error, and a refused call does 
 })
 
 step('every page loads', async () => {
-  const links = await page.locator('nav[aria-label=Services] a').evaluateAll(all => all.map(a => a.hash.slice(2)))
-  assert.ok(links.length > 30)
-  const texts = {
-    '': 'Reserved memory',
-    applications: 'Map any tag',
-    insights: 'Run query',
-    operator: 'Who leads what',
-  }
-  for (const key of new Set(links)) {
+  const texts = { '': 'Reserved memory', applications: 'Map any tag', insights: 'Run query', operator: 'Lease holders' }
+  for (const key of await admin.navigation()) {
     await admin.open(key)
     await admin.sees(texts[key] ?? /^ ?\([\d,]+\+?\)$/)
-    if (full) await admin.shot(`page-${key || 'home'}`)
+    if (full) await admin.shot(`page-${key || 'home'}`, { audit: key in texts }) // crawl.js audits the lists
   }
 })
 

@@ -42,6 +42,8 @@ const samples = [
   ['log-groups', 'Create log group', { 'Log group name': name }],
 ]
 
+export const sampled = samples.map(([key]) => key)
+
 export function everyKind(step, admin) {
   const { page } = admin
 
@@ -66,10 +68,11 @@ export function everyKind(step, admin) {
   }
 
   async function visitTabs(key) {
-    for (const [i, tab] of (await page.getByRole('tab').allInnerTexts()).entries()) {
+    for (const [i, tab] of (await admin.tabs()).entries()) {
       await admin.tab(tab)
       await admin.finds(admin.main)
-      if (i === 0 || tab === 'Details') await admin.shot(`detail-${key}${i ? '-details' : ''}`)
+      if (i === 0) await admin.shot(`detail-${key}`)
+      else await admin.check(`${key}, ${tab}`)
       if (tab === 'Tags') await changeTags()
     }
   }
@@ -82,6 +85,9 @@ export function everyKind(step, admin) {
       const address = (await admin.main.innerText()).match(/internal-sample-\S+/)[0]
       await admin.tab('Listeners')
       await admin.create('Create listener', { 'Target group ARN': /idle/ })
+      await admin.hasHealth('No target is registered in idle')
+      await admin.tab('Logs')
+      await admin.create('Turn on access logs', { 'Bucket name': 'site' })
       const client = new Visitor(await page.context().newPage())
       await client.open('instances', 'web')
       await client.tab('Terminal')
@@ -89,6 +95,9 @@ export function everyKind(step, admin) {
       await admin.seesCharts('[\\d.]+ ms')
       await client.page.close()
       await admin.shot('balancer-metrics')
+      await admin.tab('Logs')
+      await admin.finds(page.getByRole('row', { name: /GET http:.* 503 / }))
+      await admin.shot('balancer-logs')
     },
     async databases() {
       await admin.seesCharts('[\\d.]+%', '[1-9][\\d.]* GiB')
@@ -105,7 +114,9 @@ export function everyKind(step, admin) {
     step(`${key}: create, look, tag, delete`, async () => {
       await admin.open(key)
       await admin.press(key === 'databases' ? 'Advanced form' : button)
-      await admin.submit(button, fields)
+      await admin.fill(fields, admin.dialog)
+      await admin.check(button)
+      await admin.submit(button)
       if (link === name) await page.getByPlaceholder('Filter').fill(name)
       await admin.follow(link)
       await running[key]?.()
@@ -117,7 +128,9 @@ export function everyKind(step, admin) {
     })
   }
 
-  step('an instance and a task show their tabs', async () => {
+  step('a model, an instance and a task show their tabs', async () => {
+    await admin.open('models', 'test.echo')
+    await visitTabs('models')
     await admin.open('instances', 'web')
     await visitTabs('instances')
     await admin.open('clusters', 'shop')

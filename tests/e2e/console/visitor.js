@@ -16,6 +16,8 @@ const isRefusedCall = message =>
   /responded with a status of (4\d\d|503)/.test(message.text()) &&
   !/^\/console\/(?!api\/)/.test(new URL(message.location().url).pathname)
 
+const setOpacity = (elements, opacity) => elements.forEach(element => (element.style.opacity = opacity))
+
 /** A person at one tab of a browser. */
 export class Visitor {
   /** What all browsers have logged as errors, but for refused calls, and what the audits of pages have found. */
@@ -85,6 +87,18 @@ export class Visitor {
   async tab(name) {
     await this.page.getByRole('tab', { name, ...exact }).click()
     await this.settles()
+  }
+
+  async tabs() {
+    await this.finds(this.page.getByRole('tab', { name: 'Code' }))
+    return this.page.getByRole('tab').allInnerTexts()
+  }
+
+  /** The keys of the navigation's pages. */
+  async navigation() {
+    const keys = await this.page.locator('nav[aria-label=Services] a').evaluateAll(all => all.map(a => a.hash.slice(2)))
+    assert.ok(keys.length > 30)
+    return new Set(keys)
   }
 
   /** Types texts into fields, by label. Regular expressions choose options. */
@@ -170,6 +184,14 @@ export class Visitor {
     await this.finds(this.page.getByRole('heading', { level: 1, name, ...exact }))
   }
 
+  /** Checks the layout, axe's rules and the Tab key in the current size and theme. The page must show no error. */
+  async check(name) {
+    await this.settles()
+    const faults = await this.alert.allInnerTexts()
+    for (const find of [layoutFaults, axeFaults, keyboardFaults]) faults.push(...(await find(this.page)))
+    Visitor.errors.push(...faults.map(fault => `${name}: ${fault}`))
+  }
+
   /** Takes screenshots and checks the layout. An audit adds axe's checks and a walk with the Tab key. */
   async shot(name, { audit = full } = {}) {
     const { page } = this
@@ -185,11 +207,13 @@ export class Visitor {
       await page.emulateMedia({ colorScheme })
       await page.evaluate(() => scrollTo(0, 0))
       await this.settles()
+      await page.locator('.notices').evaluateAll(setOpacity, '0') // they would cover a part of the page
       await page.screenshot({
         path: `${process.env.ARTIFACTS}/${name}-${colorScheme}-${size.width}.png`,
         caret: 'initial',
         fullPage: full,
       })
+      await page.locator('.notices').evaluateAll(setOpacity, '')
       faults.push(...(await layoutFaults(page)))
       // Two looks cover both sizes and both themes.
       if (audit && (size === wide) === (colorScheme === 'light')) faults.push(...(await axeFaults(page)))

@@ -47,7 +47,8 @@ export const lastPart = (arn: string) => arn.slice(arn.lastIndexOf('/') + 1)
 export function shortName(id: string) {
   if (!id.startsWith('arn:')) return id
   return (
-    id.match(/:(?:log-group|alarm):(.+?)(?::\*)?$/)?.[1] ??
+    id.match(/:alarm:(.+)/)?.[1] ??
+    id.match(/:log-group:([^:]+)/)?.[1] ??
     id.match(/:(?:loadbalancer\/\w+|targetgroup|stack)\/([^/]+)/)?.[1] ??
     lastPart(id.split(':').slice(5).join(':').replace(/^\w+:/, ''))
   )

@@ -1,6 +1,9 @@
 import { useEffect, useState } from 'react'
 import { changes } from './live'
 
+const maxRetryMs = 30_000
+const maxPauseMs = 60_000
+
 export interface Loaded<T> {
   data?: T
   error?: Error
@@ -31,7 +34,9 @@ export function useLoad<T>(load: () => Promise<T>, inputs: unknown[], everyMs = 
       busy = false
       if (ended) return
       setState(last => ({ data: last.key === key ? last.data : undefined, ...result, key }))
-      const pause = Math.max(everyMs * (result.error ? 6 : 1), 5 * (performance.now() - began))
+      const pause = result.error
+        ? Math.min(6 * everyMs, maxRetryMs)
+        : Math.max(everyMs, Math.min(5 * (performance.now() - began), maxPauseMs))
       if (everyMs) timer = window.setTimeout(poll, seen === changes.get() ? pause : 0)
     }
     run()

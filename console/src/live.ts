@@ -63,6 +63,8 @@ interface Live {
 }
 
 const retryMs = 3000
+/** Events arrive every two seconds. A gateway that loses power falls silent without closing the stream. */
+const silenceMs = 15_000
 const maxTerms = 500
 
 export const live = store<Live>({})
@@ -73,7 +75,8 @@ export const refresh = () => changes.set(changes.get() + 1)
 
 function show(next: Live) {
   const before = live.get().change
-  if (before !== undefined && next.change && next.change !== before) refresh()
+  const recovered = live.get().stale && !next.stale
+  if (recovered || (before !== undefined && next.change && next.change !== before)) refresh()
   live.set(next)
 }
 
@@ -89,8 +92,8 @@ function merge(state: Live, event: Live): Live {
   return { ...state, stale: false, ...event, terms: Object.fromEntries(newest) }
 }
 
-async function read(onEvent: (event: Live) => void) {
-  const reader = (await post('Watch')).body!.pipeThrough(new TextDecoderStream()).getReader()
+async function read(signal: AbortSignal, onEvent: (event: Live) => void) {
+  const reader = (await post('Watch', {}, { signal })).body!.pipeThrough(new TextDecoderStream()).getReader()
   let rest = ''
   for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
     const lines = (rest + chunk.value).split('\n')
@@ -100,6 +103,18 @@ async function read(onEvent: (event: Live) => void) {
       .filter(Boolean)
       .forEach(onEvent)
   }
+}
+
+/** Reads one stream of events, and fails if it falls silent. */
+export async function readUntilSilent(onEvent: (event: Live) => void): Promise<void> {
+  const stream = new AbortController()
+  const startTimer = () => setTimeout(() => stream.abort(), silenceMs)
+  let timer = startTimer()
+  await read(stream.signal, event => {
+    clearTimeout(timer)
+    timer = startTimer()
+    onEvent(event)
+  }).finally(() => clearTimeout(timer))
 }
 
 /** Follows events as long as the tab lives. The tab that holds the lock reads the stream and tells the others. */
@@ -113,7 +128,7 @@ export function followEvents() {
   navigator.locks.request('events', async () => {
     for (;;) {
       const pause = new Promise(resolve => setTimeout(resolve, retryMs))
-      await read(publish).catch(() => publish({ stale: true }))
+      await readUntilSilent(publish).catch(() => publish({ stale: true }))
       await pause
     }
   })

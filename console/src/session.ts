@@ -30,14 +30,20 @@ export class ApiError extends Error {
 export const session = store<Session | undefined>(undefined)
 
 const bindingKey = 'binding'
+const timeoutMs = 60_000
 const renewAfterMs = 10 * 60_000
 
 /** Sends a request to the console's own API. */
-export async function post(action: string, input: object = {}, binding = localStorage.getItem(bindingKey) ?? '') {
+export async function post(
+  action: string,
+  input: object = {},
+  { binding = localStorage.getItem(bindingKey) ?? '', signal = AbortSignal.timeout(timeoutMs) } = {},
+) {
   const response = await fetch(`/console/api/${action}`, {
     method: 'POST',
     headers: { 'X-Console-Binding': binding },
     body: JSON.stringify(input),
+    signal,
   })
   if (response.ok) return response
   if (response.status === 401 && action !== 'SignIn' && session.get()) forget()
@@ -51,7 +57,7 @@ const accept = async (response: Response) => session.set({ ...(await response.js
 
 export async function signIn(proof: object) {
   const binding = crypto.randomUUID()
-  const response = await post('SignIn', proof, binding)
+  const response = await post('SignIn', proof, { binding })
   localStorage.setItem(bindingKey, binding)
   await accept(response)
 }

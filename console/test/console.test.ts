@@ -6,7 +6,8 @@ import { encode } from '../src/aws/encode'
 import { fromForm, refAt } from '../src/aws/model'
 import { cliCommand } from '../src/code/cli'
 import { resourceBlock } from '../src/code/terraform'
-import { kinds } from '../src/kinds/all'
+import { set } from '../src/data'
+import { kindOf, kinds } from '../src/kinds/all'
 import { type Kind, labelled } from '../src/kinds/kind'
 import { modelOf } from './models'
 
@@ -69,4 +70,28 @@ test("API Gateway's members have other names in JSON, and map keys do not", asyn
   const body = encode(model, model.operations.CreateApi, api).body as string
   expect(JSON.parse(body)).toEqual({ name: 'hooks', tags: { Name: 'x' } })
   expect(await decode(model, model.operations.GetApis, new Response(`{"items":[${body}]}`))).toEqual({ Items: [api] })
+})
+
+test('an edit keeps empty arguments and variables, and can clear a list', () => {
+  const ecs = modelOf('ecs')
+  const initial = {
+    containerDefinitions: [{ image: 'a', command: ['--save', ''], environment: [{ name: 'A', value: '' }] }],
+  }
+  for (const [member, value] of Object.entries({ image: 'b', command: ['--save', '', '-v'], environment: [] })) {
+    const edited = set(initial, `containerDefinitions.0.${member}`, value)
+    expect(fromForm(ecs, ecs.operations.RegisterTaskDefinition, edited, initial)).toEqual(edited)
+  }
+})
+
+test("a stack's update sends empty parameters, and never the mask of a hidden one", () => {
+  const model = modelOf('cloudformation')
+  const Parameters = [
+    { ParameterKey: 'Suffix', ParameterValue: '' },
+    { ParameterKey: 'Password', ParameterValue: '****' },
+  ]
+  const values = kindOf('stacks').actions![0].finish!({ Parameters })
+  expect(fromForm(model, model.operations.UpdateStack, values, { Parameters }).Parameters).toEqual([
+    Parameters[0],
+    { ParameterKey: 'Password', UsePreviousValue: true },
+  ])
 })

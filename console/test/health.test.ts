@@ -152,3 +152,19 @@ test('a cloud lacks compute if none of its nodes has a driver', () =>
     true,
     false,
   ]))
+
+test('a task that is draining after failed health checks explains its deployment', () => {
+  const task = { lastStatus: 'DEACTIVATING', stoppedReason: 'Task failed ELB health checks' }
+  expect(serviceHealth(service, [task], [target('draining')], now)).toMatchObject({
+    level: 'error',
+    reasons: [task.stoppedReason],
+  })
+})
+
+test('an outage of a database differs from a requested reboot', () => {
+  const after = (Message: string) => databaseHealth({ DBInstanceStatus: 'rebooting' }, [{ Message }]).level
+  expect(['The database is not responding: its node is unreachable', 'Rebooting'].map(after)).toEqual([
+    'error',
+    'in-progress',
+  ])
+})

@@ -13,6 +13,14 @@ const reads = /^(Describe|Filter|Get|List|Lookup)/
 /** A busy gateway says this when it cannot check a signature, so the call has not run. */
 const beforeAuthentication = /^The access keys are temporarily unavailable/
 
+/** Their duration depends on the user's data or code. */
+const unbounded = /^(Invoke|Converse|Retrieve|(Get|Put|Copy)Object$|UploadPart|CompleteMultipartUpload)/
+const readTimeoutMs = 30_000
+const writeTimeoutMs = 60_000
+
+const noResponse = (name: string, cause: unknown) =>
+  new Error(`The cloud did not respond to ${name}.${reads.test(name) ? '' : ' It may have taken effect.'}`, { cause })
+
 async function sign(service: string, name: string, input: Data, signQuery = false) {
   const model = await loadModel(service)
   if (!model.operations[name]) throw new Error(`This cloud does not serve ${service} ${name}.`)
@@ -41,7 +49,9 @@ export const presign = async (service: string, name: string, input: Data) =>
 export async function send(service: string, name: string, input: Data, signal?: AbortSignal) {
   for (let attempt = 1; ; attempt++) {
     const { url, ...request } = await sign(service, name, input)
-    const response = await fetch(url, { ...request, signal, cache: 'no-store' })
+    const response = await fetch(url, { ...request, signal, cache: 'no-store' }).catch(cause =>
+      Promise.reject(signal?.aborted ? cause : noResponse(name, cause)),
+    )
     if (response.ok) return response
     const error = await decodeError(response)
     error.status = response.status
@@ -61,7 +71,14 @@ export async function send(service: string, name: string, input: Data, signal?: 
 /** Calls an operation. Members that its input does not have are left out. */
 export async function call(service: string, name: string, input: Data = {}): Promise<Data> {
   const model = await loadModel(service)
-  return decode(model, model.operations[name], await send(service, name, input))
+  const signal = unbounded.test(name)
+    ? undefined
+    : AbortSignal.timeout(reads.test(name) ? readTimeoutMs : writeTimeoutMs)
+  try {
+    return await decode(model, model.operations[name], await send(service, name, input, signal))
+  } catch (cause) {
+    throw signal?.aborted ? noResponse(name, cause) : cause
+  }
 }
 
 /** Collects the items of all pages, until there are so many. */

@@ -101,23 +101,34 @@ export function renameMembers(model: Model, ref: Ref | undefined, value: Data, t
   return Object.fromEntries(entries)
 }
 
-/** Drops the fields that were left blank. A map's entries are added and removed explicitly, so they may be empty. */
-function withoutEmpty(model: Model, ref: Ref | undefined, value: Data): Data {
+/**
+ * Drops the fields that were left blank. Some empty values are meant: a map's entries, which are added and removed
+ * explicitly, a list that the user has cleared, and empty strings within what the form started with.
+ */
+function withoutEmpty(model: Model, ref: Ref | undefined, value: Data, initial: Data): Data {
   if (!ref || value == null) return undefined
   const shape = model.shapes[ref.shape]
   if (shape.value && model.shapes[shape.value.shape].type === 'string') return value
+  if (ref.shape === 'ParameterValue') return value // without it, a stack would use the parameter's default
   if (shape.document || !isNested(value)) return isEmpty(value) ? undefined : value
+  if (shape.member && !isEmpty(initial)) {
+    if (isEmpty(value)) return []
+    if (value === initial || initial.includes('')) return value
+  }
   const entries = Object.entries(value)
-    .map(([key, part]) => [key, withoutEmpty(model, shape.member ?? shape.value ?? shape.members?.[key], part)])
+    .map(([key, part]) => [
+      key,
+      withoutEmpty(model, shape.member ?? shape.value ?? shape.members?.[key], part, initial?.[key]),
+    ])
     .filter(([, part]) => part !== undefined)
   if (!entries.length) return undefined
   return shape.member ? entries.map(([, part]) => part) : Object.fromEntries(entries)
 }
 
 /** Turns what was typed into a form into an input. */
-export function fromForm(model: Model, operation: Operation, values: Data): Data {
+export function fromForm(model: Model, operation: Operation, values: Data, initial?: Data): Data {
   return (
-    mapScalars(model, operation.input, withoutEmpty(model, operation.input, values), (value, shape) =>
+    mapScalars(model, operation.input, withoutEmpty(model, operation.input, values, initial), (value, shape) =>
       isNumber(shape) ? Number(value) : value,
     ) ?? {}
   )

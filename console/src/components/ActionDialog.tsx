@@ -114,10 +114,8 @@ function ActionForm({
       ),
     [values],
   )
-  const input = fromForm(model, operation, {
-    CallerReference: tokens.CallerReference,
-    ...(action.finish?.(values) ?? values),
-  })
+  const finished = { CallerReference: tokens.CallerReference, ...(action.finish?.(values) ?? values) }
+  const input = fromForm(model, operation, finished, initial)
 
   const fixed = Object.entries({ ...on?.scope, ...tokens }).flatMap(([name, value]) =>
     value === undefined ? [] : name,

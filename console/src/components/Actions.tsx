@@ -19,7 +19,7 @@ export function Actions({ kind, resource, onRemoved }: { kind: Kind; resource?: 
       on: resource,
       terraform: kind.terraform && (() => importOf(resource!)!),
       warning: action.warning?.(resource!.item) ?? (removes ? 'Anything that uses it will stop working.' : undefined),
-      onDone: removes ? onRemoved : undefined,
+      onDone: removes || action.consumes ? onRemoved : undefined,
     })
   }
   return (

@@ -17,6 +17,7 @@ interface Props {
   description?: ReactNode
   loaded: Loaded<Data[]>
   limit?: number
+  empty?: string
   id(item: Data): string
   columns: Column[]
   actions?(selected?: Data): ReactNode
@@ -36,6 +37,7 @@ export function DataTable({
   description,
   loaded: { data, error },
   limit = maxItems,
+  empty = 'There are none yet.',
   id,
   columns,
   actions,
@@ -51,7 +53,7 @@ export function DataTable({
           .toLowerCase()
           .split(' ')
           .every(word => texts.get(item)!.includes(word)),
-      empty: error ? '' : 'There are none yet.',
+      empty: error ? '' : empty,
       noMatch: 'Nothing matches.',
     },
     pagination: { pageSize },

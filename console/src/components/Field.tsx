@@ -145,6 +145,8 @@ function Control(props: Props) {
   const shape = model.shapes[of.shape]
   const kind = suggestedFor(member)
   const describe = (text: string) => text || 'Not set'
+  // A single-line input would drop line breaks.
+  const [hasLines] = useState(of.shape === 'PSParameterValue' || String(value).includes('\n'))
   if (kind) return <Suggesting {...props} kind={kind} />
   if (shape.member) return <Lines value={value} onChange={onChange} />
   if (shape.enum)
@@ -159,7 +161,7 @@ function Control(props: Props) {
       />
     )
   const text = String(value ?? '')
-  if (shape.document || multiline.test(member))
+  if (shape.document || hasLines || multiline.test(member))
     return (
       <Textarea
         rows={Math.min(14, text.split('\n').length + 2)}

@@ -12,12 +12,13 @@ import { instance } from './instance'
 import { encryptionKey } from './key'
 import { queue } from './queue'
 import { service, task } from './service'
-import { stack } from './stack'
+import { changeSet, stack } from './stack'
 
 const designs: Record<string, Design> = {
   alarms: alarm,
   balancers: balancer,
   buckets: bucket,
+  'change-sets': changeSet,
   clusters: cluster,
   databases: database,
   'db-clusters': databaseCluster,

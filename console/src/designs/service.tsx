@@ -38,7 +38,7 @@ function EventText({ message, cluster }: { message: string; cluster: string }) {
   const parts = message.replace(/^\(service \S+\) /, 'Service ').split(/(arn:[^\s)]+|(?<=task )[0-9a-f]{32})/)
   const linked = (id: string) =>
     id.startsWith('arn:') ? id : new Reference(id.slice(0, 6), pageOf('clusters', cluster, 'tasks', id))
-  return parts.map((part, i) => (i % 2 ? <Scalar key={i} value={linked(part)} /> : part))
+  return <p>{parts.map((part, i) => (i % 2 ? <Scalar key={i} value={linked(part)} /> : part))}</p>
 }
 
 const Events = ({ events, item }: { events: Data[]; item: Data }) => (

@@ -1,3 +1,4 @@
+import { list } from '../aws/client'
 import { LiveTable } from '../components/LiveTable'
 import { type Data, shortName } from '../data'
 import { sentence } from '../format'
@@ -64,3 +65,25 @@ export const stack: Design = {
   parts: [Resources],
   tabs: { Map: ({ item }) => <ApplicationMap source={{ stack: item.StackId }} />, Events },
 }
+
+function changedProperties({ ResourceChange }: Data): string {
+  const names = ResourceChange.Details?.map(({ Target }: Data) => Target.Name ?? Target.Attribute)
+  return [...new Set(names)].join(', ')
+}
+
+const Changes = ({ scope }: Resource) => (
+  <LiveTable
+    title="Changes"
+    load={() => list('cloudformation', 'DescribeChangeSet', 'Changes', scope)}
+    empty="No resource changes."
+    columns={[
+      ['Action', 'ResourceChange.Action'],
+      ['Resource', 'ResourceChange.LogicalResourceId'],
+      ['Type', 'ResourceChange.ResourceType'],
+      ['Replacement', 'ResourceChange.Replacement'],
+      ['Properties', changedProperties],
+    ]}
+  />
+)
+
+export const changeSet: Design = { tabs: { Changes } }

@@ -12,7 +12,7 @@ import { isTroubled, serviceHealth } from './service'
 import { maxInspected, suspectsAmong } from './suspects'
 
 const explain = async (status: string, load: () => Promise<Data[]>) =>
-  needsAttention(fromStatus(status)) ? ((await optional(load())) ?? []) : []
+  status === 'rebooting' || needsAttention(fromStatus(status)) ? ((await optional(load())) ?? []) : []
 
 /** Applies a rule to evidence. Without the evidence, the rule can still find a fault, but cannot confirm good health. */
 const judge = <T>(evidence: Promise<T>, rule: (evidence?: T) => Health): Promise<Health> =>

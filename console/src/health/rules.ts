@@ -42,7 +42,7 @@ const targetReason = ({ group, TargetHealth, ...target }: Data): string =>
 export function targetsHealth(targets: Data[]): Health {
   const having = (state: string) => targets.filter(target => target.TargetHealth.State.startsWith(state))
   const [healthy, unhealthy] = [having('healthy'), having('unhealthy')]
-  const summary = `${healthy.length} of ${plural(targets.length, 'target')} healthy`
+  const summary = `${healthy.length} of ${plural(targets.length - having('draining').length, 'target')} healthy`
   if (unhealthy.length) {
     const path = unhealthy[0].group.HealthCheckPath
     const remedy =
@@ -63,7 +63,7 @@ export function balancerHealth({ State }: Data, groups: Data[], targets: Data[])
   const causes: string[] = State.Reason?.split(/(?:^|; )[a-z-]+-\d[a-z]: /).filter(Boolean) ?? []
   const reasons = causes.length > 1 && new Set(causes).size === 1 ? causes : [State.Reason]
   if (State.Code !== 'active' || !groups.length) return fromStatus(State.Code, reasons)
-  if (targets.length) return targetsHealth(targets)
+  if (targets.some(target => target.TargetHealth.State !== 'draining')) return targetsHealth(targets)
   const names = groups.map(group => group.TargetGroupName).join(', ')
   return health('warning', 'No targets', [`No target is registered in ${names}, so requests fail.`])
 }
@@ -103,7 +103,11 @@ export function databaseHealth({ DBInstanceStatus, AllocatedStorage, StatusInfos
   const replication = StatusInfos?.find((info: Data) => info.Normal === false)
   if (replication && DBInstanceStatus === 'available')
     return health('warning', 'Not replicating', [replication.Message])
-  return fromStatus(DBInstanceStatus, [events.find(event => !event.EventCategories?.includes('backup'))?.Message])
+  const reason: string = events.find(event => !event.EventCategories?.includes('backup'))?.Message ?? ''
+  // RDS reports an outage as a reboot.
+  if (DBInstanceStatus === 'rebooting' && reason.includes('not responding'))
+    return health('error', 'Not responding', [reason])
+  return fromStatus(DBInstanceStatus, [reason])
 }
 
 export function functionHealth({ State = 'Active', StateReason }: Data, recentErrors: number): Health {

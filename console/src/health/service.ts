@@ -22,14 +22,17 @@ function eventsOf(service: Data, pattern: RegExp, since = 0): Data[] {
   )
 }
 
+/** A task that is still draining has its reason, but no time yet. */
+const stoppedAt = (task: Data): number => Date.parse(task.stoppedAt ?? task.stoppingAt) || Number.MAX_SAFE_INTEGER
+
 /** The tasks that have failed in the primary deployment's time, newest first. */
 const failedTasks = (service: Data, tasks: Data[], since = 0): Data[] =>
   tasks
     .filter(task => task.stopCode === 'EssentialContainerExited' || /fail/i.test(task.stopCode + task.stoppedReason))
-    .filter(task => Date.parse(task.stoppedAt) >= Math.max(since, deployedAt(service)))
-    .sort((a, b) => Date.parse(b.stoppedAt) - Date.parse(a.stoppedAt))
+    .filter(task => stoppedAt(task) >= Math.max(since, deployedAt(service)))
+    .sort((a, b) => stoppedAt(b) - stoppedAt(a))
 
-const reasonsOf = ([task]: Data[]): string[] => (task ? taskHealth(task).reasons : [])
+const reasonsOf = ([task]: Data[]): string[] => (task ? taskHealth({ ...task, lastStatus: 'STOPPED' }).reasons : [])
 
 const rollbackOf = (service: Data, now: number): Data =>
   eventsOf(service, /deployment failed/, now - rollbackShownMs)[0]

@@ -16,7 +16,8 @@ type Test = (item: Data) => boolean
 const byRecord: Record<string, Test> = {
   alarms: alarm => alarm.StateValue === 'ALARM',
   buckets: () => false,
-  databases: database => needsAttention(rules.databaseHealth(database, [])),
+  databases: database =>
+    database.DBInstanceStatus === 'rebooting' || needsAttention(rules.databaseHealth(database, [])),
   kubernetes: cluster => needsAttention(rules.kubernetesHealth(cluster)),
   // Unhealthy targets are reported with their load balancer.
   services: service => isTroubled(service, serverNow()),

@@ -60,7 +60,8 @@ export const launchInstance: Job = {
     applicationQuestion,
   ],
   plan(values, { lists }) {
-    const { name, ssh, script } = values
+    const { name, script } = values
+    const ssh = values.ssh.trim()
     const vpc = lists.subnets.find(subnet => subnet.SubnetId === values.subnet).VpcId
     return [
       ...(ssh ? securityGroup('instance', { ...values, vpc }, { port: 22, from: ssh }) : []),

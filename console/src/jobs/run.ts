@@ -68,6 +68,8 @@ export class Runner {
     const token = earlierToken ?? crypto.randomUUID()
     const members = { ...this.resolve(input), ...wire, ClientToken: token, clientToken: token }
     const output = await this.call(service, op, members).catch(error => {
+      if (earlierToken && /Duplicate|AlreadyExists|Conflict/.test(error.code))
+        error.message += ' The attempt without a response probably created it. Delete it, or choose another name.'
       if (!isRejection(error)) this.unconfirmed.set(request, token)
       throw error
     })

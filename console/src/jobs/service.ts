@@ -232,7 +232,13 @@ export const deployImage: Job = {
   kind: 'services',
   needs: ['vpcs', 'subnets', 'route-tables', 'clusters', 'certificates', 'roles', 'balancers', 'target-groups'],
   questions: [
-    parts.nameQuestion,
+    {
+      ...parts.nameQuestion,
+      check: name =>
+        name.startsWith('internal-')
+          ? 'Load balancers reserve the prefix "internal-".'
+          : parts.nameQuestion.check!(name),
+    },
     { name: 'image', label: 'Image', help: "A repository's URI with a tag, or a public image such as nginx:1.29." },
     { name: 'port', label: 'Container port', type: 'number', initial: '80', check: parts.between(1, 65_535) },
     { name: 'count', label: 'Tasks', type: 'number', initial: '2', check: parts.between(1, 100) },

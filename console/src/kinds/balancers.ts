@@ -96,8 +96,12 @@ export const balancers: Kind[] = [
     create: { op: 'CreateLoadBalancer', fields: ['Name', 'Type', 'Scheme', 'Subnets', 'SecurityGroups'] },
     actions: [
       { op: 'ModifyLoadBalancerAttributes' },
-      { op: 'SetSecurityGroups' },
-      { op: 'SetSubnets', fields: ['Subnets'] },
+      { op: 'SetSecurityGroups', fields: ['SecurityGroups'], initial: ({ SecurityGroups }) => ({ SecurityGroups }) },
+      {
+        op: 'SetSubnets',
+        fields: ['Subnets'],
+        initial: ({ AvailabilityZones }) => ({ Subnets: AvailabilityZones.map((zone: Data) => zone.SubnetId) }),
+      },
     ],
     metrics: balancerMetrics,
     children: [listeners],

@@ -1,5 +1,5 @@
 import { base64, type Data, utf8 } from '../data'
-import { ec2Kind, named } from './ec2'
+import { ec2Kind, named, setSecurityGroups } from './ec2'
 import type { Kind } from './kind'
 import { instanceMetrics, volumeMetrics } from './metrics'
 
@@ -31,7 +31,8 @@ export const compute: Kind[] = [
       { op: 'StartInstances', label: 'Start' },
       { op: 'StopInstances', label: 'Stop' },
       { op: 'RebootInstances', label: 'Reboot' },
-      { op: 'ModifyInstanceAttribute', fields: ['Instance type=InstanceType.Value', 'Security groups=Groups'] },
+      { op: 'ModifyInstanceAttribute', label: 'Change type', fields: ['Instance type=InstanceType.Value'] },
+      setSecurityGroups('ModifyInstanceAttribute', 'SecurityGroups'),
       { op: 'CreateImage' },
     ],
     remove: {

@@ -121,7 +121,7 @@ export const containers: Kind[] = [
       return { arn: taskDefinition.taskDefinitionArn }
     },
     columns: ['arn'],
-    scope: ({ arn }) => ({ taskDefinition: arn, resourceArn: arn }),
+    scope: ({ arn }) => ({ taskDefinition: arn, resourceArn: arn, include: ['TAGS'] }),
     suggest: [/^taskDefinition$/],
     create: {
       op: 'RegisterTaskDefinition',
@@ -144,7 +144,13 @@ export const containers: Kind[] = [
         op: 'RegisterTaskDefinition',
         label: 'Create revision',
         fields: [`${container}.image`, `${container}.command`],
-        from: ['DescribeTaskDefinition', 'taskDefinition'],
+        from: [
+          'DescribeTaskDefinition',
+          ({ taskDefinition, tags }) => ({
+            ...taskDefinition,
+            tags: tags?.filter(({ key }: Data) => !key.startsWith('aws:')),
+          }),
+        ],
       },
     ],
     remove: { op: 'DeregisterTaskDefinition' },

@@ -44,3 +44,11 @@ export function named(op: string, ResourceType: string, fields: string[], initia
     },
   }
 }
+
+/** The call replaces all groups, so the form starts with the current ones, which are in the given member. */
+export const setSecurityGroups = (op: string, member: string): Action => ({
+  op,
+  label: 'Set security groups',
+  fields: ['Security groups=Groups'],
+  initial: item => ({ Groups: item[member]?.map((group: Data) => group.GroupId) }),
+})

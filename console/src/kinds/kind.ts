@@ -1,5 +1,6 @@
 // A Kind describes one type of resource. Its list, details, forms, tags and code all follow from that.
 import { list } from '../aws/client'
+import { isNotFound } from '../aws/several'
 import type { Terraform } from '../code/terraform'
 import type { Charts } from '../charts'
 import { type Data, get, type Getter, label } from '../data'
@@ -24,11 +25,13 @@ export interface Action {
   /** A consequence that the user may not expect. */
   warning?: (item: Data) => string | undefined
   /** An operation whose output has the present values. */
-  from?: [op: string, path?: string]
+  from?: [op: string, path?: Getter]
   /** Turns the values of the form into those that are sent. */
   finish?: (values: Data) => Data
   /** Encodes what the CLI and Terraform encode by themselves. */
   onWire?: (input: Data) => Data
+  /** The resource no longer exists afterwards. */
+  consumes?: boolean
   /** Shows the output, such as a secret that is told only once. */
   showOutput?: boolean
 }
@@ -118,6 +121,14 @@ export async function listItems(kind: Kind, scope: Data = {}) {
   const { op, items, limit, expand } = kind.list
   const found = await list(kind.service, op, items, listInput(kind, scope), limit)
   return expand ? expand(found, scope) : found
+}
+
+export async function findItem(kind: Kind, id: string, parent?: Resource): Promise<Data> {
+  if (kind.find) return kind.find(id).catch(error => (isNotFound(error) ? undefined : Promise.reject(error)))
+  const items = await listItems(kind, parent?.scope)
+  const named = (name: string) => items.find(item => idOf(kind, item) === name)
+  // A parameter's ARN does not show whether its name starts with a slash.
+  return named(id) ?? (kind.service === 'ssm' ? named(`/${id}`) : undefined)
 }
 
 export const listResources = async (kind: Kind, parent?: Resource) =>

@@ -1,5 +1,5 @@
 import type { Data, Getter } from '../data'
-import { ec2Kind, filter, named } from './ec2'
+import { ec2Kind, filter, named, setSecurityGroups } from './ec2'
 import type { Action, Kind } from './kind'
 import { natGatewayMetrics } from './metrics'
 
@@ -158,7 +158,7 @@ export const network: Kind[] = [
     columns: ['Status', 'PrivateIpAddress', 'SubnetId', 'Description'],
     create: named('CreateNetworkInterface', 'network-interface', ['SubnetId', 'Security groups=Groups']),
     actions: [
-      { op: 'ModifyNetworkInterfaceAttribute', fields: ['Security groups=Groups'] },
+      setSecurityGroups('ModifyNetworkInterfaceAttribute', 'Groups'),
       { op: 'AttachNetworkInterface' },
       { op: 'DetachNetworkInterface', initial: eni => ({ ...eni.Attachment }) },
     ],

@@ -207,7 +207,11 @@ export const security: Kind[] = [
     },
     actions: [
       { op: 'GetParameter', label: 'Show value', initial: { WithDecryption: true }, showOutput: true },
-      { op: 'PutParameter', label: 'Set value', initial: { Overwrite: true } },
+      {
+        op: 'PutParameter',
+        label: 'Set value',
+        initial: ({ Type, KeyId, Tier, DataType }) => ({ Overwrite: true, Type, KeyId, Tier, DataType }),
+      },
     ],
     remove: { op: 'DeleteParameter' },
     tags: tagging({

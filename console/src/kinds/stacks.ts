@@ -1,8 +1,23 @@
 import { call } from '../aws/client'
 import type { Data } from '../data'
-import type { Kind } from './kind'
+import type { Action, Kind } from './kind'
 
 const template = ['Template=TemplateBody', 'Parameters', 'Capabilities']
+
+/** DescribeStacks masks NoEcho parameters. They keep their values unless the user replaces the mask. */
+const mask = '****'
+const givenParameter = ({ ParameterKey, ParameterValue, UsePreviousValue }: Data) =>
+  ParameterValue === mask || UsePreviousValue
+    ? { ParameterKey, UsePreviousValue: true }
+    : { ParameterKey, ParameterValue }
+
+const update: Action = {
+  op: 'UpdateStack',
+  fields: template,
+  from: ['GetTemplate'],
+  initial: ({ Parameters, Capabilities }) => ({ Parameters, Capabilities }),
+  finish: values => ({ ...values, Parameters: values.Parameters?.map(givenParameter) }),
+}
 
 const changeSets: Kind = {
   key: 'change-sets',
@@ -11,9 +26,9 @@ const changeSets: Kind = {
   id: 'ChangeSetName',
   list: { op: 'ListChangeSets', items: 'Summaries' },
   columns: ['Status', 'Reason=StatusReason', 'Created=CreationTime'],
-  actions: [{ op: 'ExecuteChangeSet' }],
+  create: { ...update, op: 'CreateChangeSet', fields: ['Name=ChangeSetName', ...template] },
+  actions: [{ op: 'ExecuteChangeSet', consumes: true }],
   remove: { op: 'DeleteChangeSet' },
-  views: { Changes: 'DescribeChangeSet' },
 }
 
 export const stacks: Kind = {
@@ -29,21 +44,7 @@ export const stacks: Kind = {
   scope: ({ StackId }) => ({ StackName: StackId, TemplateStage: 'Original' }),
   create: { op: 'CreateStack', fields: ['Name=StackName', ...template] },
   actions: [
-    {
-      op: 'UpdateStack',
-      fields: template,
-      from: ['GetTemplate'],
-      initial: ({ Parameters, Capabilities }) => ({
-        Capabilities,
-        Parameters: Parameters?.map(({ ParameterKey }: Data) => ({ ParameterKey, UsePreviousValue: true })),
-      }),
-      finish: values => ({
-        ...values,
-        Parameters: values.Parameters?.map((given: Data) =>
-          given.ParameterValue ? { ...given, UsePreviousValue: undefined } : given,
-        ),
-      }),
-    },
+    update,
     { op: 'CancelUpdateStack', label: 'Cancel update' },
     { op: 'ContinueUpdateRollback', label: 'Continue rollback', fields: ['ResourcesToSkip'] },
     { op: 'DetectStackDrift', label: 'Detect drift' },

@@ -5,7 +5,7 @@ import { Incomplete, Reasons, Status } from '../components/Health'
 import { Await } from '../components/Problem'
 import type { Survey } from '../health/survey'
 import type { Loaded } from '../hooks'
-import { nameOf, nounOf } from '../kinds/kind'
+import { idOf, nameOf, nounOf } from '../kinds/kind'
 import type { Cluster } from '../live'
 import { session } from '../session'
 
@@ -37,7 +37,8 @@ const besides = (findings: Findings, { unhealthy }: Survey) =>
       account !== session.get()!.account ||
       !unhealthy.some(
         ({ resource: { kind, item } }) =>
-          kind.key === kindsByCheck[check] && resource.split(/[ /]/).includes(nameOf(kind, item)),
+          kind.key === kindsByCheck[check] &&
+          resource.split(/[ /]/).some(word => [nameOf(kind, item), idOf(kind, item)].includes(word)),
       ),
   )
 

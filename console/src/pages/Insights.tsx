@@ -40,6 +40,7 @@ function Results({ queryId }: { queryId: string }) {
   return (
     <DataTable
       title="Results"
+      empty="No events match."
       description={data?.summary}
       loaded={{ data: data?.rows, error }}
       id={row => String(row.id)}

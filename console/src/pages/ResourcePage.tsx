@@ -6,7 +6,6 @@ import Tabs from '@cloudscape-design/components/tabs'
 import { type ReactNode } from 'react'
 import { call } from '../aws/client'
 import { loadModel } from '../aws/model'
-import { isNotFound } from '../aws/several'
 import { cliCommand } from '../code/cli'
 import { Actions, importOf } from '../components/Actions'
 import { ChartGroup } from '../components/Charts'
@@ -20,17 +19,7 @@ import { OverviewTab } from '../designs/OverviewTab'
 import { hasHealth, inspect } from '../health/inspect'
 import { useLoad } from '../hooks'
 import { kinds } from '../kinds/all'
-import {
-  columnsOf,
-  idOf,
-  type Kind,
-  listInput,
-  listItems,
-  nameOf,
-  nounOf,
-  type Resource,
-  resourceOf,
-} from '../kinds/kind'
+import { columnsOf, findItem, type Kind, listInput, nameOf, nounOf, type Resource, resourceOf } from '../kinds/kind'
 import { withQuery } from '../links'
 import { TagsPanel } from '../panels/TagsPanel'
 import { useRoute } from '../route'
@@ -49,12 +38,6 @@ export function ResourcePage({ path: [key, id, ...rest], parent }: { path: strin
   const kind = (parent ? parent.kind.children : kinds)?.find(kind => kind.key === key)
   if (!kind) return <Problem error={new Error('There is no such page.')} />
   return id ? <Lookup kind={kind} id={id} parent={parent} rest={rest} /> : <ResourceTable kind={kind} parent={parent} />
-}
-
-async function findItem(kind: Kind, id: string, parent?: Resource) {
-  if (kind.find) return kind.find(id).catch(error => (isNotFound(error) ? undefined : Promise.reject(error)))
-  // A parameter's ARN does not tell whether its name starts with a slash.
-  return (await listItems(kind, parent?.scope)).find(item => [id, `/${id}`].includes(idOf(kind, item)))
 }
 
 function Lookup({ kind, id, parent, rest }: { kind: Kind; id: string; parent?: Resource; rest: string[] }) {

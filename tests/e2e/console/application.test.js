@@ -318,6 +318,16 @@ step('stacks: events are followed, a stack has a map, and a failure has its reas
   await admin.shot('fault-stack')
 })
 
+step('stacks: a change set shows what a parameter changes, and is executed', async () => {
+  await admin.open('stacks', 'reports')
+  await admin.tab('Change sets')
+  await admin.create('Create change set', { Name: 'slower', 'Parameter value': '7' })
+  await admin.follow('slower')
+  await tabsShow('change-set', { Changes: 'DelaySeconds' })
+  await admin.act('Execute change set')
+  await admin.hasHealth('Update complete')
+})
+
 step('created: the service and the database become healthy', async () => {
   await admin.open('applications/Application/site')
   await admin.sees('1 of 1 target healthy')

@@ -23,6 +23,31 @@ export function lightServices(step, admin) {
     await admin.hasHealth('0 messages waiting')
   })
 
+  step('the log groups "/twin" and "twin" have separate pages', async () => {
+    await admin.open('log-groups')
+    for (const name of ['/twin', 'twin']) await admin.create('Create log group', { 'Log group name': name })
+    await admin.follow('twin')
+    assert.equal(await page.getByRole('heading', { level: 1 }).innerText(), 'twin')
+  })
+
+  step('a parameter keeps its key and its line breaks when its value is set', async () => {
+    await admin.open('kms-keys')
+    await admin.create('Create key', { Description: 'For parameters' })
+    const key = await page.getByRole('row', { name: 'For parameters' }).getByRole('link').innerText()
+    await admin.open('parameters')
+    await admin.press('Create parameter')
+    await admin.press('All parameters')
+    await admin.submit('Create parameter', { Name: 'token', Type: /SecureString/, Value: 'old', 'Key ID': key })
+    await admin.follow('token')
+    await admin.act('Set value', { Value: 'one\ntwo' })
+    await admin.sees(/^2$/)
+    assert.ok((await admin.main.innerText()).includes(key))
+    await admin.choose('Show value')
+    await admin.press('Show value', admin.dialog)
+    assert.equal(await admin.dialog.locator('pre').innerText(), 'one\ntwo')
+    await admin.press('Done')
+  })
+
   step('Home shows an alarm, and the keyboard alone finds it and silences it', async () => {
     await admin.open('alarms')
     // Without data, this alarm stays in whichever state it is given.

@@ -3,8 +3,9 @@ const arnOf = name => ({ 'Fn::GetAtt': [name, 'Arn'] })
 
 export const reports = JSON.stringify({
   Description: 'Builds reports from a queue',
+  Parameters: { Delay: { Type: 'Number', Default: 0 } },
   Resources: {
-    Failed: { Type: 'AWS::SQS::Queue' },
+    Failed: { Type: 'AWS::SQS::Queue', Properties: { DelaySeconds: { Ref: 'Delay' } } },
     Requests: {
       Type: 'AWS::SQS::Queue',
       Properties: { RedrivePolicy: { deadLetterTargetArn: arnOf('Failed'), maxReceiveCount: 3 } },

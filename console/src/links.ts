@@ -108,7 +108,8 @@ function hrefOfARN(arn: string): string | undefined {
 /** The page of an ARN, an ID of EC2 or a queue's URL. */
 export function hrefOf(text: string): string | undefined {
   const [, id, prefix] = text.match(/^(?:arn:aws:ec2:.*\/)?(([a-z]+)-[0-9a-f]{8,17})$/) ?? []
-  if (keysByPrefix.has(prefix)) return pageOf(keysByPrefix.get(prefix)!, id)
+  const [region, owner] = text.split(':').slice(3)
+  if (keysByPrefix.has(prefix) && !isForeign(owner, region)) return pageOf(keysByPrefix.get(prefix)!, id)
   if (text.startsWith('arn:')) return hrefOfARN(text)
   const [, account, queue] = text.match(/^https?:\/\/[^/]+\/(\d{12})\/([\w.-]+)$/) ?? []
   return queue && !isForeign(account) ? pageOf('queues', queue) : undefined

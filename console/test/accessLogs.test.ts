@@ -15,7 +15,12 @@ test("after midnight, the log is the end of yesterday's last file", async () => 
   vi.mocked(send).mockResolvedValue(new Response(gzipSync(`${lines.join('\n')}\n`)))
   const arn = 'arn:aws:elasticloadbalancing:r:1:loadbalancer/app/web/ab'
   expect(await readAccessLog(arn, { bucket: 'logs', prefix: 'lb' })).toEqual(lines.slice(-2000))
-  expect(send).toHaveBeenCalledExactlyOnceWith('s3', 'GetObject', { Bucket: 'logs', Key: 'new' })
+  expect(send).toHaveBeenCalledExactlyOnceWith(
+    's3',
+    'GetObject',
+    { Bucket: 'logs', Key: 'new' },
+    expect.any(AbortSignal),
+  )
 })
 
 test('a request that reached no target has no duration', () => {

@@ -95,6 +95,25 @@ test.each([new TypeError('Failed to fetch'), apiError('Unavailable', 503)])(
   },
 )
 
+test.each([0, 2])('after a lost response, changing step %i deletes nothing', async index => {
+  const { runner, ops } = runnerWith({ CreateFunction: [new TypeError('lost'), apiError('Conflict', 409)] })
+  await expect(runner.run(planOf(createFunction))).rejects.toThrow('lost')
+  const changed = planOf(createFunction)
+  changed[index].input.Description = 'changed'
+  await expect(runner.run(changed)).rejects.toThrow('Function shop may exist')
+  expect(ops()).toBe('CreateRole AttachRolePolicy CreateFunction')
+})
+
+test('a step that may have been undone is not skipped', async () => {
+  const { runner, ops } = runnerWith({
+    CreateFunction: [apiError('Invalid')],
+    DetachRolePolicy: [new TypeError('lost')],
+  })
+  await expect(runner.run(planOf(createFunction))).rejects.toThrow('Invalid')
+  await runner.run(planOf(createFunction))
+  expect(ops()).toMatch(/DetachRolePolicy AttachRolePolicy CreateFunction$/)
+})
+
 test('what a rollback cannot delete is reported and reused', async () => {
   const { runner, ops } = runnerWith({ CreateFunction: [apiError('Invalid')], DeleteRole: [apiError('Denied')] })
   await expect(runner.run(planOf(createFunction))).rejects.toThrow('Invalid')

@@ -65,8 +65,6 @@ test("an address follows a rule's host and path", () => {
     { Field: 'host-header', HostHeaderConfig: { Values: ['shop.test'] } },
     { Field: 'path-pattern', Values: ['/api/*'] },
   ]
-  expect(listenerAddress({ DNSName: 'lb' }, { Protocol: 'HTTPS', Port: 443 }, conditions)[1]).toBe(
-    'https://shop.test/api/',
-  )
-  expect(listenerAddress({ DNSName: 'lb' }, { Protocol: 'HTTP', Port: 8080 })[1]).toBe('http://lb:8080/')
+  expect(listenerAddress('lb', { Protocol: 'HTTPS', Port: 443 }, conditions)[1]).toBe('https://shop.test/api/')
+  expect(listenerAddress('lb', { Protocol: 'HTTP', Port: 8080 })[1]).toBe('http://lb:8080/')
 })

@@ -2,6 +2,7 @@
 import type { Data } from '../data'
 import { serverNow } from '../session'
 import { list, send } from './client'
+import { readTimeoutMs } from './model'
 
 const dayMs = 86_400_000
 export const maxFiles = 10
@@ -29,7 +30,7 @@ function keyPrefix(arn: string, prefix: string, time: number) {
 
 /** A busy load balancer's file is large, so this keeps only its end in memory. */
 async function lastLines(Bucket: string, Key: string) {
-  const { body } = await send('s3', 'GetObject', { Bucket, Key })
+  const { body } = await send('s3', 'GetObject', { Bucket, Key }, AbortSignal.timeout(readTimeoutMs))
   const reader = body!.pipeThrough(new DecompressionStream('gzip')).pipeThrough(new TextDecoderStream()).getReader()
   let lines = ['']
   for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {

@@ -4,7 +4,7 @@ import { base64, type Data, get, type Getter } from '../data'
 import { currentKeys, renew, serverNow } from '../session'
 import { decode, decodeError } from './decode'
 import { encode } from './encode'
-import { loadModel } from './model'
+import { loadModel, readTimeoutMs } from './model'
 
 /** The most items that a list loads. */
 export const maxItems = 20_000
@@ -15,7 +15,6 @@ const beforeAuthentication = /^The access keys are temporarily unavailable/
 
 /** Their duration depends on the user's data or code. */
 const unbounded = /^(Invoke|Converse|Retrieve|(Get|Put|Copy)Object$|UploadPart|CompleteMultipartUpload)/
-const readTimeoutMs = 30_000
 const writeTimeoutMs = 60_000
 
 const noResponse = (name: string, cause: unknown) =>

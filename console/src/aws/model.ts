@@ -45,11 +45,15 @@ export interface Model {
   paginators?: Record<string, { input_token: string[]; output_token: string[] }>
 }
 
+export const readTimeoutMs = 30_000
+
 const loaded = new Map<string, Promise<Model>>()
 
 export function loadModel(service: string) {
   if (!loaded.has(service)) {
-    const model = fetch(`/console/models/${service}.json`).then(response => response.json())
+    const model = fetch(`/console/models/${service}.json`, { signal: AbortSignal.timeout(readTimeoutMs) }).then(
+      response => response.json(),
+    )
     model.catch(() => loaded.delete(service))
     loaded.set(service, model)
   }
@@ -103,18 +107,20 @@ export function renameMembers(model: Model, ref: Ref | undefined, value: Data, t
 
 /**
  * Drops the fields that were left blank. Some empty values are meant: a map's entries, which are added and removed
- * explicitly, a list that the user has cleared, and empty strings within what the form started with.
+ * explicitly, a list or description that the user has cleared, and empty strings in parts that are unchanged.
  */
 function withoutEmpty(model: Model, ref: Ref | undefined, value: Data, initial: Data): Data {
   if (!ref || value == null) return undefined
   const shape = model.shapes[ref.shape]
   if (shape.value && model.shapes[shape.value.shape].type === 'string') return value
+  if (value === '' && typeof initial === 'string' && /description/i.test(ref.shape)) return value
   if (ref.shape === 'ParameterValue') return value // without it, a stack would use the parameter's default
   if (shape.document || !isNested(value)) return isEmpty(value) ? undefined : value
   if (shape.member && !isEmpty(initial)) {
     if (isEmpty(value)) return []
-    if (value === initial || initial.includes('')) return value
+    if (initial.includes('')) return value
   }
+  if (value === initial && !isEmpty(value)) return value
   const entries = Object.entries(value)
     .map(([key, part]) => [
       key,

@@ -27,18 +27,14 @@ export function databaseAccess({
 }
 
 /** A listener's label, and an address that meets a rule's host and path conditions. */
-export function listenerAddress(
-  { DNSName }: Data,
-  { Protocol, Port }: Data,
-  conditions: Data[] = [],
-): [string, string] {
+export function listenerAddress(name: string, { Protocol, Port }: Data, conditions: Data[] = []): [string, string] {
   const label = `${Protocol} ${Port}`
-  if (!Protocol.startsWith('HTTP')) return [label, `${DNSName}:${Port}`]
+  if (!Protocol.startsWith('HTTP')) return [label, `${name}:${Port}`]
   function first(field: string, config: string): string | undefined {
     const condition = conditions.find(({ Field }) => Field === field)
     return (condition?.[config] ?? condition)?.Values?.[0]
   }
-  const host = first('host-header', 'HostHeaderConfig') ?? DNSName
+  const host = first('host-header', 'HostHeaderConfig') ?? name
   const port = ['HTTP 80', 'HTTPS 443'].includes(label) ? '' : `:${Port}`
   const path = first('path-pattern', 'PathPatternConfig')?.replace(/^\/|\*$/g, '') ?? ''
   return [label, `${Protocol.toLowerCase()}://${host}${port}/${path}`]

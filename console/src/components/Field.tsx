@@ -113,7 +113,7 @@ function Entries({ value = {}, onChange, ...props }: Editing) {
   const [key, setKey] = useState('')
   const remove = (name: string) => onChange(Object.fromEntries(Object.entries(value).filter(([key]) => key !== name)))
   function add() {
-    onChange({ ...value, [key]: value[key] })
+    onChange({ ...value, [key]: value[key] ?? (props.model.shapes[props.of.shape].type === 'string' ? '' : undefined) })
     setKey('')
   }
   return (

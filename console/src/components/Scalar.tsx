@@ -7,9 +7,8 @@ import { hrefOf, Reference } from '../links'
 
 export function Time({ at }: { at: string | number }) {
   const date = new Date(at)
-  return (
-    <time title={date.toJSON()}>{date.toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'medium' })}</time>
-  )
+  const text = date.toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'medium' })
+  return <time title={date.toJSON()}>{text.replace(/ (?=[AP]M$)/, '\u00A0')}</time>
 }
 
 /** Shows a value, or a list of values, as what it is: a status, a time, a link or a text. name is its label. */

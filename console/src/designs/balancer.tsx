@@ -1,4 +1,4 @@
-import { list } from '../aws/client'
+import { call, list } from '../aws/client'
 import { mapLimited, optional } from '../aws/several'
 import { listenerAddress } from '../code/connect'
 import { LiveTable } from '../components/LiveTable'
@@ -14,6 +14,15 @@ import type { Design } from './design'
 const listenersOf = async (balancer: Data) =>
   (await optional(list('elbv2', 'DescribeListeners', 'Listeners', balancer))) ?? []
 
+/** Clients reject an HTTPS listener under any name but its certificate's. */
+async function addressOf(balancer: Data, listener: Data, conditions?: Data[]) {
+  const certificate = listener.Certificates?.[0]
+  const found =
+    certificate?.CertificateArn.includes(':acm:') && (await optional(call('acm', 'DescribeCertificate', certificate)))
+  const name = found?.Certificate?.DomainName
+  return listenerAddress(name && !name.startsWith('*') ? name : balancer.DNSName, listener, conditions)
+}
+
 /** The addresses at which a load balancer forwards to one of the target groups, as pairs of a label and an address. */
 export async function routesTo(groups: string[], balancer: Data): Promise<[string, string][]> {
   const routes = await mapLimited(await listenersOf(balancer), async listener => {
@@ -21,7 +30,7 @@ export async function routesTo(groups: string[], balancer: Data): Promise<[strin
     const rule = [{ Actions: listener.DefaultActions }, ...rules].find(({ Actions }) =>
       destinations(Actions).some(to => groups.includes(to)),
     )
-    return rule ? [listenerAddress(balancer, listener, rule.Conditions)] : []
+    return rule ? [await addressOf(balancer, listener, rule.Conditions)] : []
   })
   return routes.flat()
 }
@@ -50,7 +59,7 @@ export function Targets({ item }: Resource) {
 export const balancer: Design = {
   async overview({ item }) {
     const listeners = await listenersOf(item)
-    const addresses = Object.fromEntries(listeners.map(listener => listenerAddress(item, listener)))
+    const addresses = Object.fromEntries(await mapLimited(listeners, listener => addressOf(item, listener)))
     const routes = listeners.map(({ Protocol, Port, DefaultActions }) => [
       `${Protocol} ${Port} to`,
       destinations(DefaultActions),

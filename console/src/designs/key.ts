@@ -14,7 +14,7 @@ export const encryptionKey: Design = {
         Key: {
           Description: item.Description,
           Type: item.KeySpec,
-          Usage: sentence(item.KeyUsage),
+          Usage: sentence(item.KeyUsage.replace(/_(?=DECRYPT|VERIFY)/, '_AND_')),
           'Managed by': item.KeyManager === 'AWS' ? 'A service' : 'You',
           Created: item.CreationDate,
         },

@@ -1,7 +1,7 @@
 // Loads what the rules need to judge a resource. Explanations are loaded only if there is something to explain.
 import { call, list } from '../aws/client'
 import { recent, unitOf } from '../aws/metrics'
-import { mapLimited, optional } from '../aws/several'
+import { mapLimited } from '../aws/several'
 import { type Data, lastPart } from '../data'
 import { listChildren, type Resource } from '../kinds/kind'
 import { databaseEvents, stackEvents, targetGroupsOf, targetsOf } from '../kinds/related'
@@ -11,16 +11,22 @@ import * as rules from './rules'
 import { isTroubled, serviceHealth } from './service'
 import { maxInspected, suspectsAmong } from './suspects'
 
-const explain = async (status: string, load: () => Promise<Data[]>) =>
-  status === 'rebooting' || needsAttention(fromStatus(status)) ? ((await optional(load())) ?? []) : []
-
 /** Applies a rule to evidence. Without the evidence, the rule can still find a fault, but cannot confirm good health. */
-const judge = <T>(evidence: Promise<T>, rule: (evidence?: T) => Health): Promise<Health> =>
-  evidence.then(rule, error => {
-    const known = rule()
-    if (needsAttention(known)) return known
+const judge = <T>(evidence: Promise<T>, rule: (evidence?: T) => Health | Promise<Health>): Promise<Health> =>
+  evidence.then(rule, async error => {
+    const known = await rule()
+    if (needsAttention(known) || known.unchecked) return known
     return { ...health('info', `${known.summary}, not fully checked`, [error.message]), unchecked: true }
   })
+
+const eventsIfNeeded = async (status: string, load: () => Promise<Data[]>) =>
+  status === 'rebooting' || needsAttention(fromStatus(status)) ? load() : []
+
+function inspectDatabase({ item }: Resource) {
+  const DBInstanceStatus = item.DBInstanceStatus ?? item.Status
+  const events = eventsIfNeeded(DBInstanceStatus, () => databaseEvents(item))
+  return judge(events, (found = []) => rules.databaseHealth({ ...item, DBInstanceStatus }, found))
+}
 
 const inspectors: Record<string, (resource: Resource) => Health | Promise<Health>> = {
   alarms: async ({ item }) => rules.alarmHealth(item, item.MetricName && (await unitOf(item))),
@@ -40,13 +46,8 @@ const inspectors: Record<string, (resource: Resource) => Health | Promise<Health
       services.map(({ item }, i) => [item.serviceName, healths[i]]),
     )
   },
-  databases: async ({ item }) =>
-    rules.databaseHealth(item, await explain(item.DBInstanceStatus, () => databaseEvents(item))),
-  'db-clusters': async ({ item }) =>
-    rules.databaseHealth(
-      { ...item, DBInstanceStatus: item.Status },
-      await explain(item.Status, () => databaseEvents(item)),
-    ),
+  databases: inspectDatabase,
+  'db-clusters': inspectDatabase,
   functions({ item }) {
     const Dimensions = [{ Name: 'FunctionName', Value: item.FunctionName }]
     const errors = recent({ Namespace: 'AWS/Lambda', MetricName: 'Errors', Dimensions }, 15 * 60)
@@ -69,13 +70,18 @@ const inspectors: Record<string, (resource: Resource) => Health | Promise<Health
     const activities = call('autoscaling', 'DescribeScalingActivities', { ...scope, MaxRecords: 1 })
     return judge(activities, found => rules.scalingGroupHealth(item, found?.Activities?.[0]))
   },
-  async services(service) {
+  services(service) {
     const { item } = service
-    const tasks = isTroubled(item, serverNow()) ? await optional(listChildren(service, 'tasks')) : []
-    const records = tasks?.map(task => task.item) ?? []
-    return judge(targetsOf(item), (targets = []) => serviceHealth(item, records, targets, serverNow()))
+    const tasks = isTroubled(item, serverNow()) ? listChildren(service, 'tasks') : Promise.resolve([])
+    return judge(tasks, (found = []) => {
+      const records = found.map(task => task.item)
+      return judge(targetsOf(item), (targets = []) => serviceHealth(item, records, targets, serverNow()))
+    })
   },
-  stacks: async ({ item }) => rules.stackHealth(item, await explain(item.StackStatus, () => stackEvents(item))),
+  stacks({ item }) {
+    const events = eventsIfNeeded(item.StackStatus, () => stackEvents(item))
+    return judge(events, (found = []) => rules.stackHealth(item, found))
+  },
   'target-groups': async ({ item }) => rules.targetsHealth(await targetsOf(item)),
   tasks: ({ item }) => rules.taskHealth(item),
 }

@@ -5,7 +5,7 @@ import { needsAttention, worstFirst } from './health'
 import { inspect } from './inspect'
 import { maxInspected, suspectsAmong } from './suspects'
 
-const surveyed = [
+const counted = [
   'instances',
   'services',
   'kubernetes',
@@ -18,11 +18,14 @@ const surveyed = [
   'stacks',
 ]
 
+const surveyed = [...counted, 'scaling-groups']
+
 export async function survey() {
   const gaps = new Gaps()
   const kinds = await mapLimited(surveyed, async key => {
     const title = titleOf(key)
-    const all = (await gaps.load(title, listAll(key))).filter(({ item }) => item.State?.Name !== 'terminated')
+    const all = await gaps.load(title, listAll(key))
+    const existing = all.filter(({ item }) => item.State?.Name !== 'terminated')
     const suspects = await suspectsAmong(all).catch(() => all)
     const inspected = await mapLimited(suspects.slice(0, maxInspected), async resource => ({
       resource,
@@ -30,10 +33,10 @@ export async function survey() {
     }))
     const listed = !gaps.titles().includes(title)
     const complete = listed && suspects.length <= maxInspected && inspected.every(({ health }) => !health.unchecked)
-    return { key, title, count: listed ? all.length : undefined, complete, inspected }
+    return { key, title, count: listed ? existing.length : undefined, complete, inspected }
   })
   return {
-    kinds,
+    kinds: kinds.filter(({ key }) => counted.includes(key)),
     unhealthy: kinds
       .flatMap(kind => kind.inspected)
       .filter(({ health }) => needsAttention(health))

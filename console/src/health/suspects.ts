@@ -19,6 +19,7 @@ const byRecord: Record<string, Test> = {
   databases: database =>
     database.DBInstanceStatus === 'rebooting' || needsAttention(rules.databaseHealth(database, [])),
   kubernetes: cluster => needsAttention(rules.kubernetesHealth(cluster)),
+  'scaling-groups': group => rules.scalingGroupHealth(group).level === 'in-progress',
   // Unhealthy targets are reported with their load balancer.
   services: service => isTroubled(service, serverNow()),
   stacks: stack => needsAttention(fromStatus(stack.StackStatus)),

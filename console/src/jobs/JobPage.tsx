@@ -1,3 +1,4 @@
+import Alert from '@cloudscape-design/components/alert'
 import Button from '@cloudscape-design/components/button'
 import Container from '@cloudscape-design/components/container'
 import Header from '@cloudscape-design/components/header'
@@ -83,14 +84,22 @@ function Plan({ plan, ...progress }: { plan: Step[] | string; results?: Values; 
   return <Tabs variant="container" tabs={tabs} />
 }
 
-function Leftovers({ titles, onDelete }: { titles: string[]; onDelete(): void }) {
-  if (!titles.length) return <p>The earlier steps were rolled back.</p>
+function Leftovers({ runner, onRollBack }: { runner: Runner; onRollBack(): void }) {
+  const created = runner.created().join('; ')
+  const uncertain = runner.uncertain()
+  if (!created && !uncertain) return <p>The earlier steps were rolled back.</p>
   return (
     <>
-      <p>These were created and still exist: {titles.join('; ')}. Choose Create to continue from there.</p>
-      <div>
-        <Button formAction="none" onClick={onDelete}>
-          Delete what was created
+      {created && <p>These were created and still exist: {created}.</p>}
+      {uncertain && (
+        <Alert type="warning" header={`This may exist: ${uncertain}`}>
+          Check before you roll back. If it exists, a rollback keeps it but deletes what it depends on.
+        </Alert>
+      )}
+      <div className="buttons">
+        Choose Create to continue, or
+        <Button formAction="none" onClick={onRollBack}>
+          Roll back
         </Button>
       </div>
     </>
@@ -154,8 +163,8 @@ function JobForm({ job, context, gaps }: { job: Job; context: Context; gaps: str
           )}
           <Incomplete gaps={gaps} />
           <Problem error={task.error} />
-          {task.error && started && (
-            <Leftovers titles={runner.created()} onDelete={() => task.run(() => runner.rollBack())} />
+          {task.error && (started || runner.uncertain()) && (
+            <Leftovers runner={runner} onRollBack={() => task.run(() => runner.rollBack())} />
           )}
           <div className="buttons">
             <Button variant="primary" loading={task.busy}>

@@ -16,9 +16,9 @@ const isRejection = (error: unknown) => error instanceof ApiError && error.statu
  * because the step's resource may exist and need them. The next run then continues from there.
  */
 export class Runner {
-  private readonly finished: { step: Step; request: string; result: string }[] = []
-  /** The client tokens of requests that may have taken effect. With the same token, a retry creates nothing twice. */
-  private readonly unconfirmed = new Map<string, string>()
+  private readonly finished: { step: Step; request?: string; result: string }[] = []
+  /** The request that may have taken effect. With the same token, a retry creates nothing twice. */
+  private unconfirmed?: { title: string; request: string; token: string }
 
   constructor(
     private readonly call: Call,
@@ -28,29 +28,43 @@ export class Runner {
   /** The titles of the steps that have succeeded and have not been undone. */
   created = (): string[] => this.finished.map(({ step }) => step.title)
 
+  /** The title of the step whose outcome is unknown. */
+  uncertain = (): string | undefined => this.unconfirmed?.title
+
   /** Returns the steps' results. */
   async run(steps: Step[]): Promise<Values> {
     this.onProgress(this.results())
     for (const [i, step] of steps.entries()) {
       const request = step.op + JSON.stringify(this.resolve(step.input))
       if (this.finished[i]?.request === request) continue
+      if (this.unconfirmed && this.unconfirmed.request !== request)
+        throw new Error(`${this.unconfirmed.title} may exist with the earlier settings. Restore those to continue.`)
       // If the user has changed the plan, the rest of the old plan must not stay beside the new one.
-      await this.rollBack(i)
+      await this.undoAfter(i)
       try {
         await this.create(step, request)
       } catch (error) {
         // The step's error matters more than the rollback's. created() reports what is left.
-        if (!this.unconfirmed.has(request)) await this.rollBack().catch(() => {})
+        if (!this.unconfirmed) await this.rollBack().catch(() => {})
         throw error
       }
     }
     return this.results()
   }
 
-  /** Undoes the finished steps, last first, until only the given number remains. */
-  async rollBack(keep = 0): Promise<void> {
+  /** Undoes all finished steps. If a step's outcome is unknown, only the user can decide to do that. */
+  rollBack(): Promise<void> {
+    this.unconfirmed = undefined
+    return this.undoAfter(0)
+  }
+
+  private async undoAfter(keep: number) {
     while (this.finished.length > keep) {
-      await this.undo(this.finished.at(-1)!.step)
+      const last = this.finished.at(-1)!
+      await this.undo(last.step).catch(error => {
+        if (!isRejection(error)) last.request = undefined // it may be gone, so the next run must not skip it
+        throw error
+      })
       this.finished.pop()
       this.onProgress(this.results())
     }
@@ -62,18 +76,18 @@ export class Runner {
 
   private async create(step: Step, request: string) {
     const { service, op, input, wire, result } = step
-    const earlierToken = this.unconfirmed.get(request)
+    const earlierToken = this.unconfirmed?.token
     if (!earlierToken && (await this.exists(step)))
       throw new Error(`${step.title} already exists. Choose another name.`)
     const token = earlierToken ?? crypto.randomUUID()
     const members = { ...this.resolve(input), ...wire, ClientToken: token, clientToken: token }
     const output = await this.call(service, op, members).catch(error => {
       if (earlierToken && /Duplicate|AlreadyExists|Conflict/.test(error.code))
-        error.message += ' The attempt without a response probably created it. Delete it, or choose another name.'
-      if (!isRejection(error)) this.unconfirmed.set(request, token)
+        error.message += ' The attempt without a response probably created it.'
+      if (!isRejection(error)) this.unconfirmed = { title: step.title, request, token }
       throw error
     })
-    this.unconfirmed.delete(request)
+    this.unconfirmed = undefined
     this.finished.push({ step, request, result: result ? get(output, result[0]) : '' })
     this.onProgress(this.results())
   }

@@ -44,7 +44,7 @@ export const alarms: Kind = {
     {
       op: 'PutMetricAlarm',
       label: 'Edit condition',
-      fields: ['Statistic', period, ...condition],
+      fields: condition,
       initial: alarm => alarm,
       when: alarm => !alarm.AlarmRule,
     },

@@ -98,7 +98,7 @@ export const dns: Kind[] = [
     actions: [{ op: 'UpdateHealthCheck', fields: ['IPAddress', 'Port', 'ResourcePath', 'Disabled'] }],
     remove: { op: 'DeleteHealthCheck' },
     views: { Status: 'GetHealthCheckStatus' },
-    hasViews: check => check.HealthCheckConfig.Type !== 'CALCULATED',
+    hasTab: (title, check) => title !== 'Status' || check.HealthCheckConfig.Type !== 'CALCULATED',
     tags,
     terraform: { type: 'aws_route53_health_check', args: probe.join(' ') },
   },

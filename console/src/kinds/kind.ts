@@ -69,8 +69,8 @@ export interface Kind {
   /** Tabs of the detail page: kinds within this one, and the outputs of operations. A Design adds others. */
   children?: Kind[]
   views?: Record<string, string>
-  /** Whether the views apply to a resource. By default they do. */
-  hasViews?: (item: Data) => boolean
+  /** Whether a view, or the Tags tab, applies to a resource. By default it does. */
+  hasTab?: (title: string, item: Data) => boolean
   /** The charts of the Metrics tab. */
   metrics?: (item: Data) => Charts
   tags?: Tagging

@@ -157,6 +157,7 @@ export const security: Kind[] = [
   {
     key: 'policies',
     title: 'Policies',
+    hasTab: (title, policy) => title !== 'Tags' || !policy.Arn.startsWith('arn:aws:iam::aws:'),
     service: 'iam',
     id: 'Arn',
     name: 'PolicyName',

@@ -141,7 +141,9 @@ export async function loadApplication(source: Source) {
   const nodes = await mapLimited(membersFirst.slice(0, maxNodes), ({ resource }) =>
     nodeOf(resource, !members.has(resource.href) && !isRecord(resource), gaps),
   )
-  for (const node of nodes) node.health ??= healthOfTargets(targetsOf(node, nodes, edges))
+  // Names come last, because they can point to an API.
+  const namesLast = nodes.toSorted((a, b) => +isRecord(a.resource) - +isRecord(b.resource))
+  for (const node of namesLast) node.health ??= healthOfTargets(targetsOf(node, nodes, edges))
   return { nodes, edges, cut: Math.max(drawable.length, parts.length) > maxNodes, gaps: gaps.titles() }
 }
 

@@ -53,7 +53,8 @@ function Lookup({ kind, id, parent, rest }: { kind: Kind; id: string; parent?: R
   )
 }
 
-const viewsOf = ({ kind, item }: Resource) => (kind.hasViews?.(item) === false ? {} : (kind.views ?? {}))
+const viewsOf = ({ kind, item }: Resource) =>
+  Object.entries(kind.views ?? {}).filter(([title]) => kind.hasTab?.(title, item) ?? true)
 
 function tabsOf(resource: Resource) {
   const { kind, item } = resource
@@ -73,9 +74,9 @@ function tabsOf(resource: Resource) {
   }
   for (const child of kind.children ?? [])
     if (child.key !== design.listed) tabs[child.title] = <ResourceTable kind={child} parent={resource} />
-  for (const [title, op] of Object.entries(viewsOf(resource))) tabs[title] = <View {...resource} op={op} />
+  for (const [title, op] of viewsOf(resource)) tabs[title] = <View {...resource} op={op} />
   if (details) tabs.Details = details
-  if (kind.tags) tabs.Tags = <TagsPanel {...resource} />
+  if (kind.tags && (kind.hasTab?.('Tags', item) ?? true)) tabs.Tags = <TagsPanel {...resource} />
   if (design.overview)
     tabs.Raw = (
       <Container>
@@ -145,7 +146,7 @@ function View({ kind, scope, op }: Resource & { op: string }) {
 function AsCode(resource: Resource) {
   const { kind, scope } = resource
   const terraform = importOf(resource)
-  const reads = [kind.list.op, ...Object.values(viewsOf(resource))]
+  const reads = [kind.list.op, ...viewsOf(resource).map(([, op]) => op)]
   return (
     <SpaceBetween size="m">
       <Container header={<Header>CLI</Header>}>

@@ -3,6 +3,7 @@ import FormField from '@cloudscape-design/components/form-field'
 import Textarea from '@cloudscape-design/components/textarea'
 import { useState } from 'react'
 import { call } from '../aws/client'
+import { readTimeoutMs } from '../aws/model'
 import { Card } from '../components/Card'
 import { Copy } from '../components/Copy'
 import { announce } from '../components/notice'
@@ -17,7 +18,7 @@ async function loadSource(FunctionName: string): Promise<{ file?: SourceFile; di
   if (!Code.Location || Configuration.CodeSize > maxSourceBytes) return { digest }
   // Every gateway serves the link, and the page may connect only to its own.
   const { pathname, search } = new URL(Code.Location)
-  const response = await fetch(pathname + search, { cache: 'no-store' })
+  const response = await fetch(pathname + search, { cache: 'no-store', signal: AbortSignal.timeout(readTimeoutMs) })
   if (!response.ok) throw new Error(await response.text())
   return { file: onlyTextFile(new Uint8Array(await response.arrayBuffer())), digest }
 }

@@ -67,7 +67,7 @@ step('pages: service, task and cluster', async () => {
   await page.getByRole('row', { name: 'notes:1' }).getByRole('link').first().click()
   await admin.hasHealth('2 of 2 tasks running')
   await tabsShow('service', {
-    Overview: /^https:\/\/notes-/,
+    Overview: 'https://notes.example.com/',
     Deployments: 'Successful',
     Logs: 'GET /health',
     Events: 'steady state',

@@ -70,6 +70,7 @@ func runShownCode(t *testing.T, d *noteslab.Deployment) {
 		fmt.Fprintf(&modules, "module %q { source = %q }\n", form, "./"+form)
 	}
 	require.NoError(t, os.WriteFile(filepath.Join(d.Dir, "main.tf"), []byte(modules.String()), 0o600))
+	d.Run(`sed -n "/^# First run:/d; s/^# //p" function/function.tf | sh -e`)
 	d.Terraform("get")
 	d.Terraform("apply -auto-approve")
 }

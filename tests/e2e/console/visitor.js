@@ -184,11 +184,15 @@ export class Visitor {
     await this.finds(this.page.getByRole('heading', { level: 1, name, ...exact }))
   }
 
-  /** Checks the layout, axe's rules and the Tab key in the current size and theme. The page must show no error. */
+  /** Checks axe's rules, the Tab key, and the layout at both widths. The page must show no error. */
   async check(name) {
     await this.settles()
     const faults = await this.alert.allInnerTexts()
     for (const find of [layoutFaults, axeFaults, keyboardFaults]) faults.push(...(await find(this.page)))
+    await this.page.setViewportSize(narrow)
+    await this.settles()
+    faults.push(...(await layoutFaults(this.page)))
+    await this.page.setViewportSize(wide)
     Visitor.errors.push(...faults.map(fault => `${name}: ${fault}`))
   }
 

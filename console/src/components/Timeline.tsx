@@ -12,16 +12,16 @@ export function Timeline({ terms }: { terms: Term[] }) {
       {[...Map.groupBy(terms, term => term.row)].map(([row, own]) => (
         <Fragment key={row}>
           <div>{row}</div>
+          <div className="muted">{own.at(-1)!.name}</div>
           <div className="track">
             {own.map(({ name, from, to }, i) => (
               <div
                 key={i}
                 className="term"
+                role="img"
                 title={`${name}: ${time(from)} to ${time(to)}`}
                 style={{ left: share(from - start), width: share(to - from) }}
-              >
-                {name}
-              </div>
+              />
             ))}
           </div>
         </Fragment>

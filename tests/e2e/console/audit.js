@@ -17,7 +17,7 @@ export const layoutFaults = page =>
     const faults = document.documentElement.scrollWidth > innerWidth ? ['the page is too wide'] : []
     for (const element of document.querySelectorAll('#page *, dialog *, [role=dialog] *, nav *')) {
       const cut = element.clientWidth > 1 && element.scrollWidth > element.clientWidth + 1
-      if (!cut || !element.innerText?.trim() || element.closest('.xterm, .term, [aria-hidden=true]')) continue
+      if (!cut || !element.innerText?.trim() || element.closest('.xterm, [aria-hidden=true]')) continue
       if (/hidden|clip/.test(getComputedStyle(element).overflowX))
         faults.push(`cut off: ${element.innerText.slice(0, 80)}`)
     }

@@ -92,7 +92,7 @@ export function everyKind(step, admin) {
       await client.open('instances', 'web')
       await client.tab('Terminal')
       await client.enters(`while sleep 0.1; do wget -qO- http://${address}; done`)
-      await admin.seesCharts('[\\d.]+ ms')
+      await admin.seesCharts('[1-9][\\d.]* (Ki)?B/s') // without targets, there is traffic but no response time
       await client.page.close()
       await admin.shot('balancer-metrics')
       await admin.tab('Logs')

@@ -2,7 +2,8 @@ import { useEffect, useState } from 'react'
 import { changes } from './live'
 
 const maxRetryMs = 30_000
-const maxPauseMs = 60_000
+/** Loads are also slow during an outage, which is when a page must be current. */
+const maxPauseMs = 15_000
 
 export interface Loaded<T> {
   data?: T

@@ -154,7 +154,11 @@ test('a cloud lacks compute if none of its nodes has a driver', () =>
   ]))
 
 test('a task that is draining after failed health checks explains its deployment', () => {
-  const task = { lastStatus: 'DEACTIVATING', stoppedReason: 'Task failed ELB health checks' }
+  const task = {
+    lastStatus: 'DEACTIVATING',
+    stoppedReason: 'Task failed ELB health checks',
+    containers: [{ reason: 'The image has no CA store' }],
+  }
   expect(serviceHealth(service, [task], [target('draining')], now)).toMatchObject({
     level: 'error',
     reasons: [task.stoppedReason],

@@ -5,7 +5,7 @@ import { checksumOf, maxSourceBytes, onlyTextFile, zip } from '../src/zip'
 
 test('Python reads the zip file', () => {
   const read =
-    'import io, sys, zipfile; sys.stdout.buffer.write(zipfile.ZipFile(io.BytesIO(sys.stdin.buffer.read())).read("a.py"))'
+    'import io, sys, zipfile as z; sys.stdout.buffer.write(z.ZipFile(io.BytesIO(sys.stdin.buffer.read())).read("a.py"))'
   expect(execFileSync('python3', ['-c', read], { input: zip('a.py', 'größe') }).toString()).toBe('größe')
 }, 60_000)
 

@@ -3,6 +3,8 @@ package rds
 import (
 	"cmp"
 	"time"
+
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 )
 
 const (
@@ -120,6 +122,8 @@ func (s observation) trouble() string {
 		return "its machine does not exist"
 	case s.machine.Unreachable:
 		return "its node is unreachable"
+	case s.machine.State == machinesapi.Running: // a lost node is noticed later than its silent server
+		return cmp.Or(s.Fault, s.machine.Message, "its machine was last seen running; check its log and its node")
 	}
 	return cmp.Or(s.Fault, s.machine.Message, "its machine is "+string(s.machine.State))
 }

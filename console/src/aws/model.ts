@@ -51,10 +51,12 @@ const loaded = new Map<string, Promise<Model>>()
 
 export function loadModel(service: string) {
   if (!loaded.has(service)) {
-    const model = fetch(`/console/models/${service}.json`, { signal: AbortSignal.timeout(readTimeoutMs) }).then(
-      response => response.json(),
-    )
-    model.catch(() => loaded.delete(service))
+    const model = fetch(`/console/models/${service}.json`, { signal: AbortSignal.timeout(readTimeoutMs) })
+      .then(response => response.json())
+      .catch(cause => {
+        loaded.delete(service)
+        throw new Error('The cloud did not respond. Try again.', { cause })
+      })
     loaded.set(service, model)
   }
   return loaded.get(service)!

@@ -15,10 +15,8 @@ export interface Health {
 }
 
 const patterns: [Level, RegExp][] = [
-  [
-    'error',
-    /fail(?!ing-over)|error|unhealthy|blackhole|expired|rejected|incompatible|inaccessible|^(down|alarm|storage-full|rollback_complete)$/i,
-  ],
+  ['error', /fail(?!ing-over)|error|unhealthy|blackhole|expired|rejected|incompatible|inaccessible/i],
+  ['error', /^(down|alarm|storage-full|rollback_complete)$/i],
   ['warning', /rollback|impaired|degraded|drifted/i],
   ['stopped', /^(stopped|terminated|deleted|delete_complete|inactive|unused|drained|disabled)$/i],
   [

@@ -11,7 +11,7 @@ import * as rules from './rules'
 import { isTroubled, serviceHealth } from './service'
 import { maxInspected, suspectsAmong } from './suspects'
 
-/** Applies a rule to evidence. Without the evidence, the rule can still find a fault, but cannot confirm good health. */
+/** Applies a rule to evidence. Without it, the rule can still find a fault, but cannot confirm good health. */
 const judge = <T>(evidence: Promise<T>, rule: (evidence?: T) => Health | Promise<Health>): Promise<Health> =>
   evidence.then(rule, async error => {
     const known = await rule()

@@ -20,7 +20,7 @@ export function instanceHealth(instance: Data, checks?: Data): Health {
 }
 
 function exitReason({ name, reason, exitCode }: Data): string | undefined {
-  if (reason) return reason
+  if (reason?.includes('Error')) return reason // other reasons are advice, such as about a missing CA store
   return exitCode ? `Container ${name} exited with code ${exitCode}.` : undefined
 }
 

@@ -34,6 +34,11 @@ const failedTasks = (service: Data, tasks: Data[], since = 0): Data[] =>
 
 const reasonsOf = ([task]: Data[]): string[] => (task ? taskHealth({ ...task, lastStatus: 'STOPPED' }).reasons : [])
 
+const remedyFor = ([reason]: string[]): string | undefined =>
+  reason.includes('ELB health checks')
+    ? "Check the container port, the health check path and the tasks' security group."
+    : undefined
+
 const rollbackOf = (service: Data, now: number): Data =>
   eventsOf(service, /deployment failed/, now - rollbackShownMs)[0]
 
@@ -64,7 +69,8 @@ export function serviceHealth(service: Data, tasks: Data[], targets: Data[], now
   const failures = isSteady(service) ? [] : currentFailures(service, tasks)
   const level = runningCount ? 'warning' : 'error'
   if (failed) return health(level, `Deployment failed, ${running}`, [...failures, failed.rolloutStateReason])
-  if (failures.length) return health(level, deploying ? `Deployment failing, ${running}` : running, failures)
+  if (failures.length)
+    return health(level, deploying ? `Deployment failing, ${running}` : running, failures, remedyFor(failures))
   const behindBalancer = targetsHealth(targets)
   if (needsAttention(behindBalancer)) return behindBalancer
   const current = tasks.filter(task => task.taskDefinitionArn === taskDefinition)

@@ -40,7 +40,16 @@ const records: Kind = {
     fields: [`${record}.Name`, `${record}.Type`, ...content],
     initial: zone => change('CREATE')({ Name: `www.${zone.Name}`, Type: 'A', TTL: 300 }),
   },
-  actions: [{ op, label: 'Edit record', fields: content, initial: change('UPSERT') }],
+  actions: [
+    { op, label: 'Edit record', fields: content, initial: change('UPSERT'), when: set => !set.AliasTarget },
+    {
+      op,
+      label: 'Edit alias',
+      fields: [`${record}.AliasTarget`],
+      initial: change('UPSERT'),
+      when: set => !!set.AliasTarget,
+    },
+  ],
   remove: { op, label: 'Delete record', initial: change('DELETE') },
   views: { Answer: 'TestDNSAnswer' },
   terraform: {

@@ -55,6 +55,7 @@ const snapshots: Kind = {
     {
       op: 'RestoreDBInstanceFromDBSnapshot',
       label: 'Restore',
+      warning: () => 'Unless you choose others, the new database gets the default subnet group and security group.',
       fields: ['New name=DBInstanceIdentifier', 'DBSubnetGroupName', 'VpcSecurityGroupIds'],
     },
   ],

@@ -130,6 +130,8 @@ export async function loadApplication(source: Source) {
   const resources = (await mapLimited(Object.values(tiers).flat(), key => candidates(key, gaps)))
     .flat()
     .filter(({ item }) => item.State?.Name !== 'terminated')
+  for (const { item } of resources.filter(({ kind, href }) => kind.key === 'scaling-groups' && members.has(href)))
+    for (const { InstanceId } of item.Instances ?? []) members.add(hrefOf(InstanceId)!)
   const drawable = resources.map(resource => resource.href).filter(href => members.has(href))
   const drawn = new Set(drawable.slice(0, maxNodes))
   const isRecord = (resource: Resource) => resource.kind.key === 'records'

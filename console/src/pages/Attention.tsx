@@ -30,6 +30,9 @@ const kindsByCheck: Record<string, string> = {
   'rds.databases': 'databases',
 }
 
+/** Doctor also notes resources that are still starting. "Nodes and leases" lists those notes. */
+const isRoutine = ({ fault, check = '' }: Findings[number]) => !fault && check in kindsByCheck
+
 /** Leaves out the findings about resources that the survey reports, with links and reasons. */
 const besides = (findings: Findings, { unhealthy }: Survey) =>
   findings.filter(
@@ -44,7 +47,8 @@ const besides = (findings: Findings, { unhealthy }: Survey) =>
 
 export function Attention({ loaded, findings }: { loaded: Loaded<Survey>; findings: Findings }) {
   // Findings do not wait for the survey, which is slow when the cloud is in trouble.
-  const others = loaded.data ? besides(findings, loaded.data) : findings
+  const relevant = findings.filter(finding => !isRoutine(finding))
+  const others = loaded.data ? besides(relevant, loaded.data) : relevant
   const unhealthy = loaded.data?.unhealthy ?? []
   return (
     <Card title="Needs attention">

@@ -101,7 +101,7 @@ export function Operator() {
               <Nodes cluster={cluster} />
               {cluster.ceph && <ReplicatedVolumes ceph={cluster.ceph} />}
               <Card title="Lease holders">
-                <Timeline terms={Object.values(terms).sort((a, b) => a.row.localeCompare(b.row))} />
+                <Timeline terms={Object.values(terms).sort((a, b) => a.row.localeCompare(b.row) || a.to - b.to)} />
               </Card>
             </>
           )}

@@ -25,7 +25,7 @@ export function FunctionTest({ scope }: Resource) {
     <div className="stack">
       <Card
         title="Test"
-        description="This runs the function, including its side effects. A runtime's first use on a node can take minutes."
+        description="This runs the function, with its side effects. A runtime's first use on a node can take minutes."
       >
         <FormField label="Event" constraintText="JSON" stretch>
           <div className="source">

@@ -106,7 +106,7 @@ function Inspect(queue: Resource) {
   return (
     <Card
       title="Inspect"
-      description={`Shows up to 10 messages and leaves them in the queue${hidden}. This counts toward the dead-letter limit.`}
+      description={`Shows up to 10 messages, which stay queued${hidden}. This counts toward the dead-letter limit.`}
       actions={
         <Button loading={task.busy} onClick={() => task.run(receive)}>
           Receive messages

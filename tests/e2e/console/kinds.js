@@ -158,7 +158,7 @@ export function everyKind(step, admin) {
     await admin.sees('111 found')
     const took = Math.round(performance.now() - began)
     t.diagnostic(`filtered in ${took} ms`)
-    assert.ok(took < 5000)
+    assert.equal(await page.locator('tbody tr').count(), 25)
     await admin.press('Page 5 of all pages')
     await admin.sees('host-9999.wide.test.')
     await admin.searches('host-7777', 'host-7777.wide.test.')

@@ -24,6 +24,8 @@ func releaseExemptions() []fixture.Exemption {
 		{"iam", "ListRoles", "Roles" + trust + "Action", linked},
 		{"iam", "ListRoles", "Roles" + trust + "Principal.Service", linked},
 
+		{"sqs", "GetQueueAttributes", "Attributes.ApproximateNumberOfMessages", "messages expire after 14 days"},
+
 		{"secretsmanager", "ListSecretVersionIds", "Versions.KmsKeyIds", "it was missing"},
 
 		{"ec2", "DescribeAvailabilityZones", "AvailabilityZones.GroupLongName", "it was missing"},

@@ -75,7 +75,7 @@ func TestDataOfReleases(t *testing.T) {
 func recordRelease(t *testing.T, to string) {
 	require.NoError(t, os.MkdirAll(to, 0o755))
 	node := cloud.Start(t, cloud.Options{Binary: binary, Env: fixture.Env()})
-	fixture.Fill(t, node)
+	fixture.FillSmall(t, node)
 	node.Stop()
 	pack(t, node.Dir, filepath.Join(to, "data.tar.gz"))
 	node.Start()
@@ -85,7 +85,7 @@ func recordRelease(t *testing.T, to string) {
 	require.NoError(t, err)
 	writePacked(t, filepath.Join(to, "reads.json.gz"), text)
 	var commands []printed
-	known := namesIn(reads)
+	known := namesIn(t, reads)
 	for _, command := range commandLines() {
 		commands = append(commands, runCommand(t, node, command, known))
 	}
@@ -155,6 +155,20 @@ machines ls --all
 machines nodes
 models list
 objects status
+ca --acm
+check testdata/releases/template.yaml
+ignored
+usage
+keys status
+volumes ls
+ceph status
+objects scrub
+backups status
+backups create $REPOSITORY
+backups ls $REPOSITORY
+backups verify $REPOSITORY
+backups prune $REPOSITORY --keep-last 1 --dry-run
+node zone n1 us-east-1a
 `), "\n")
 }
 
@@ -178,8 +192,8 @@ func runCommand(t *testing.T, node *cloud.Node, command string, known map[string
 	return out
 }
 
-func namesIn(reads []fixture.Read) map[string]string {
-	known := map[string]string{}
+func namesIn(t *testing.T, reads []fixture.Read) map[string]string {
+	known := map[string]string{"REPOSITORY": filepath.Join(t.TempDir(), "backups")}
 	for _, r := range reads {
 		learnNames(r.Output, known)
 	}
@@ -204,7 +218,7 @@ func learnNames(v any, known map[string]string) {
 
 // sameCommands runs the commands that were run on a release, and wants all that was printed then; there may be more.
 func sameCommands(t *testing.T, node *cloud.Node, reads []fixture.Read, commands []printed) {
-	known := namesIn(reads)
+	known := namesIn(t, reads)
 	for _, c := range commands {
 		out := runCommand(t, node, c.Command, known)
 		if c.Command == "locks ls" {
@@ -254,7 +268,7 @@ func exemptInCommand(finding string) bool {
 func newEachTime(path string) bool {
 	member := path[strings.LastIndex(path, ".")+1:]
 	for _, live := range []string{
-		"cluster status.nodes[].disk", "machines ", "models list[].endpoints", "objects status",
+		"cluster status.nodes[].disk", "machines ", "models list[].endpoints", "objects ", "backups ",
 	} {
 		if strings.HasPrefix(path, live) { // depends on the host, or on a loop that is running
 			return true
@@ -267,7 +281,7 @@ func newEachTime(path string) bool {
 // isProse reports whether a member is text for people. It must stay present, but its wording may change.
 func isProse(path string) bool {
 	member := path[strings.LastIndex(path, ".")+1:]
-	return slices.Contains([]string{"summary", "what", "mend", "why", "error", "fault"}, member)
+	return slices.Contains([]string{"summary", "what", "mend", "why", "error", "fault", "message"}, member)
 }
 
 // missing says which members of one value another one lacks, or has as something else. An element of a list may stand elsewhere in

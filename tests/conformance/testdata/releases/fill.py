@@ -1,6 +1,6 @@
 """Usage: fill.py TASK, with the variables that a node prints for AWS clients.
 
-fill      creates something of everything in an empty cloud
+fill      creates something of everything in an empty cloud; takes {"small": BOOLEAN} on standard input
 change    changes or deletes something of each kind
 discover  takes reading operations by service on standard input, and prints the calls about all that exists
 repeat    takes such calls on standard input, and prints them with today's answers
@@ -236,6 +236,7 @@ def main(task):
         client("service-quotas").request_service_quota_increase(
             ServiceCode="route53", QuotaCode="L-4EA4796A", DesiredValue=600)
         services.create()
+        services.multipart_object(**json.load(sys.stdin))
         messaging.create()
         monitoring.create()
         functions.create()

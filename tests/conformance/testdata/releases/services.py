@@ -100,8 +100,6 @@ def buckets():
                  CacheControl="no-cache", Metadata={"origin": "fixture"}, Tagging="Team=red")
     c.put_object(Bucket="plain", Key="noise", Body=noise(70_000), ChecksumAlgorithm="SHA256")
     c.copy_object(Bucket="plain", Key="copy", CopySource="plain/noise")
-    # The first part compresses, because the release's data directory is kept in the repository.
-    upload("plain", "multipart", [noise(251) * 21_000, noise(3_000)], complete=True)
     upload("plain", "unfinished", [noise(20_000)], complete=False)
 
     c.create_bucket(Bucket="versions")
@@ -115,6 +113,12 @@ def buckets():
     c.create_bucket(Bucket="index")  # long keys split the index into several pages
     for n in range(18):
         c.put_object(Bucket="index", Key=f"{n:02}/" + "k" * 1000, Body=str(n).encode())
+
+
+def multipart_object(small):
+    """Every part but the last has at least 5 MiB, which do not compress once they are encrypted."""
+    parts = [noise(251) * 600 + noise(3_000)] if small else [noise(251) * 21_000, noise(3_000)]
+    upload("plain", "multipart", parts, complete=True)
 
 
 def upload(bucket, key, bodies, complete):
@@ -191,6 +195,17 @@ def keys():
     c.disable_key(KeyId=c.create_key()["KeyMetadata"]["Arn"])
 
 
+def protected_bucket():
+    """Creates a website whose object is under a legal hold and encrypted with a KMS key."""
+    c = client("s3")
+    c.create_bucket(Bucket="protected")
+    c.put_bucket_versioning(Bucket="protected", VersioningConfiguration={"Status": "Enabled"})
+    c.put_object_lock_configuration(Bucket="protected", ObjectLockConfiguration={"ObjectLockEnabled": "Enabled"})
+    c.put_bucket_website(Bucket="protected", WebsiteConfiguration={"IndexDocument": {"Suffix": "index.html"}})
+    c.put_object(Bucket="protected", Key="index.html", Body=noise(9_001), ObjectLockLegalHoldStatus="ON",
+                 ServerSideEncryption="aws:kms", SSEKMSKeyId="alias/app")
+
+
 def change_keys():
     c = client("kms")
     if not any(alias["AliasName"] == "alias/app" for alias in c.list_aliases()["Aliases"]):
@@ -204,6 +219,8 @@ def secrets():
     c = client("secretsmanager")
     c.create_secret(Name="app/password", Description="two versions", SecretString="first ü", Tags=TAGS)
     c.put_secret_value(SecretId="app/password", SecretString="second")
+    c.put_resource_policy(SecretId="app/password", ResourcePolicy=policy(
+        "secretsmanager:GetSecretValue", Principal={"AWS": f"arn:aws:iam::{ACCOUNT}:root"}, Resource="*"))
     c.create_secret(Name="binary", SecretBinary=noise(64))
     key = client("iam").create_access_key(UserName="bob")["AccessKey"]
     c.create_secret(Name="bob", SecretString=json.dumps(
@@ -454,6 +471,6 @@ def change_zones():
 
 
 def create():
-    for step in (storage, placement, buckets, registry, logs, keys, secrets, parameters, balancers, discovery,
-                 containers, databases, kubernetes, models, zones):
+    for step in (storage, placement, buckets, registry, logs, keys, protected_bucket, secrets, parameters, balancers,
+                 discovery, containers, databases, kubernetes, models, zones):
         step()

@@ -1,0 +1,6 @@
+# The input of the recorded "spinifex check".
+Resources:
+  Queue:
+    Type: AWS::SQS::Queue
+  Antenna:
+    Type: AWS::GroundStation::Config

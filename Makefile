@@ -240,6 +240,7 @@ e2e: go-present ## Run the long forms of the end-to-end tests (hours, as root)
 	@scripts/guest-kernel .tools/kernel
 	$(GO) test -count=1 -timeout 30m -tags vm ./providers/machine/qemu -args -kernel $(CURDIR)/.tools/kernel
 	$(GO) test -count=1 -timeout 30m -tags vm -run Virtual ./tests/e2e/machines -args -kernel $(CURDIR)/.tools/kernel
+	$(GO) test -count=1 -timeout 20m ./tests/e2e/selftest -args -full -kernel $(CURDIR)/.tools/kernel
 	@scripts/debian-mirror .tools/mirror hello
 	$(GO) test -count=1 -timeout 20m -tags debian -run FromApt ./tests/e2e/machines -args -mirror $(CURDIR)/.tools/mirror
 

@@ -41,7 +41,7 @@ func TestEveryCommandThatChangesSomethingIsAudited(t *testing.T) {
 		"keys unprotect",
 		"images prepare", "objects encrypt",
 		"images build", "images import", "images rm", "objects move", "objects scrub", "models add", "models rm", "models set",
-		"node zone", "volumes move",
+		"node zone", "volumes move", "selftest",
 		"account create", "account delete", "account resume", "account root-key", "account suspend", "backup",
 		"bucket salvage",
 		"backups create", "backups prune", "backups schedule",

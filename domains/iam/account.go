@@ -38,6 +38,8 @@ type accountRecord struct {
 	Parts []string `json:"parts,omitzero"`
 	// Progress is how far the deletion is.
 	Progress *accountProgress `json:"progress,omitzero"`
+	// Expires is when a temporary account is deleted. Earlier releases keep the field and ignore it.
+	Expires time.Time `json:"expires,omitzero"`
 }
 
 // accountProgress is what a deletion does at present.
@@ -60,10 +62,13 @@ type Account struct {
 	Parts []string `json:"parts,omitzero"`
 	// Doing says what a deletion is at, with what went wrong last.
 	Doing string `json:"doing,omitzero"`
+	// Expires is set only for an account of CreateTemporaryAccount.
+	Expires time.Time `json:"expires,omitzero"`
 }
 
 func (r *accountRecord) public() Account {
 	a := Account{ID: r.ID, Name: r.Name, Email: r.Email, State: r.State, Created: r.Created, Parts: r.Parts}
+	a.Expires = r.Expires
 	if p := r.Progress; p != nil && r.State == AccountSuspended {
 		a.Doing = "deletion stopped: " + p.Fault
 	}
@@ -97,6 +102,10 @@ const accountTries = 8
 // CreateAccount makes an account: its root user and an administrator, whose access key is returned. email may
 // be empty. What other domains give a new account follows by itself (AccountKeeper).
 func (s *Service) CreateAccount(ctx context.Context, name, email string) (Administrator, error) {
+	return s.createAccount(ctx, name, email, time.Time{})
+}
+
+func (s *Service) createAccount(ctx context.Context, name, email string, expires time.Time) (Administrator, error) {
 	switch {
 	case s.sealer == nil:
 		return Administrator{}, ErrNoSealingKey
@@ -111,7 +120,8 @@ func (s *Service) CreateAccount(ctx context.Context, name, email string) (Admini
 			return Administrator{}, fmt.Errorf("generate account ID: %w", err)
 		}
 		id := n.Add(n, big.NewInt(100_000_000_000)).String()
-		_, err = s.accounts.Create(ctx, accountKey(id), &accountRecord{ID: id, Name: name, Email: email, State: AccountActive, Created: now()})
+		record := accountRecord{ID: id, Name: name, Email: email, State: AccountActive, Created: now(), Expires: expires}
+		_, err = s.accounts.Create(ctx, accountKey(id), &record)
 		if errors.Is(err, kvstore.ErrConflict) {
 			continue
 		}

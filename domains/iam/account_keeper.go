@@ -97,7 +97,7 @@ func (w *accountWork) pass(ctx context.Context) (revisit time.Duration, err erro
 		again := time.Duration(0)
 		switch r.Value.State {
 		case AccountActive:
-			err = w.make(ctx, r)
+			again, err = w.maintain(ctx, r)
 		case AccountDeleting:
 			again, err = w.remove(ctx, r)
 		}
@@ -168,7 +168,7 @@ func (w *accountWork) remove(ctx context.Context, r kvstore.Record[accountRecord
 		return lookAgain, errors.Join(err, w.save(ctx, r))
 	}
 	if !quiet {
-		a.Progress = &accountProgress{Part: "waiting for in-flight requests to finish"}
+		a.Progress = &accountProgress{Part: awaitingCalls}
 		return max(callsEnd-time.Since(w.asked[a.ID]), lookAgain), w.save(ctx, r)
 	}
 	a.State, a.Changed, a.Progress, a.Root, a.Parts = AccountDeleted, now(), nil, nil, nil

@@ -222,6 +222,12 @@ func (p *process) processInfo() operator.ProcessInfo {
 	for _, role := range p.opts.Roles {
 		info.Roles = append(info.Roles, string(role))
 	}
+	if p.runs(node.RoleAWSGW) {
+		info.Gateway = p.cfg.AWSGW.Listen
+	}
+	if p.runs(node.RoleDNS) {
+		info.DNS = p.cfg.DNS.Listen
+	}
 	return info
 }
 

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -45,6 +46,9 @@ type NodeStatus struct {
 	Disk *node.Disk `json:"disk,omitempty"`
 	// Damage lists the node's copies of streams that are or were damaged.
 	Damage []storecheck.Report `json:"damage,omitempty"`
+	// Gateway and DNS are the listen addresses of those roles.
+	Gateway string `json:"-"`
+	DNS     string `json:"-"`
 
 	copying []string // streams that the node has not finished copying
 }
@@ -264,6 +268,8 @@ func (s *ClusterStatus) addProcess(info ProcessInfo, clockOffset time.Duration) 
 		n.Version = strings.TrimPrefix(n.Version+" "+info.Version, " ")
 	}
 	n.copying = append(n.copying, info.Copying...)
+	n.Gateway = cmp.Or(info.Gateway, n.Gateway)
+	n.DNS = cmp.Or(info.DNS, n.DNS)
 	n.Stuck += info.Stuck
 	n.Damage = append(n.Damage, info.Damage...)
 	if info.ChecksHealth {

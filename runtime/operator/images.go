@@ -46,6 +46,8 @@ type ImageRequest struct {
 	// Source is a file, a directory or an OCI reference. It is ignored if Debian is set.
 	Source string
 	Debian *Debian
+	// AnyDriver lets a root file system without a kernel also boot as a virtual machine, on the host's kernel.
+	AnyDriver bool
 	// Options must have a Progress.
 	image.Options
 }
@@ -162,7 +164,7 @@ func (r *ImageRequest) applyImageInfo(info image.Info) error {
 	}
 	if info.Format == image.FormatDisk {
 		r.Driver = "qemu"
-	} else if !info.Kernel {
+	} else if !info.Kernel && !r.AnyDriver {
 		r.Driver = "container"
 	}
 	minBytes := info.Size

@@ -47,6 +47,9 @@ type ProcessInfo struct {
 	ChecksHealth bool `json:"checks_health,omitempty"`
 	// Keys is set by a process that holds the sealing keys.
 	Keys *ProcessKeys `json:"keys,omitempty"`
+	// Gateway and DNS are the listen addresses of those roles, if the process runs them. Earlier releases set neither.
+	Gateway string `json:"gateway,omitempty"`
+	DNS     string `json:"dns,omitempty"`
 }
 
 // validFrom reports whether sender, as authenticated by the NATS server, may send this report: it must describe only
@@ -59,7 +62,8 @@ func (p *ProcessInfo) validFrom(sender string) bool {
 	describesSender := p.Process == sender && p.Node == nodeName && slices.Equal(p.Roles, []string{role})
 	hasDaemonFields := len(p.Copying) > 0 || p.Stuck != "" || p.Disk != nil || !p.CertificateExpires.IsZero() ||
 		p.ChecksHealth || len(p.Damage) > 0
-	return describesSender && !hasDaemonFields
+	hasOthersAddress := p.Gateway != "" && role != string(node.RoleAWSGW) || p.DNS != "" && role != string(node.RoleDNS)
+	return describesSender && !hasDaemonFields && !hasOthersAddress
 }
 
 // processReport is the response of one process.

@@ -1,0 +1,44 @@
+package selftest
+
+import "context"
+
+// check is one thing that must work on every node that is set up for it.
+type check struct {
+	name string
+	// run returns nil, an error of skip, or the cause of a failure.
+	run func(*session, context.Context, *target) error
+	// remedy is the advice for a failure that has none from withRemedy.
+	remedy string
+}
+
+const (
+	seeLog         = "run spinifex doctor, and read the node's log (journalctl -u spinifex)"
+	instanceRemedy = "check spinifex machines nodes and docs/ops/machines.md; " + seeLog
+)
+
+func allChecks() []check {
+	return []check{
+		{"object", (*session).checkObject, "check spinifex objects status and the free disk space; " + seeLog},
+		{"message", (*session).checkMessage, "check spinifex cluster status; " + seeLog},
+		{"name", (*session).checkName, "allow UDP and TCP to the node's dns.listen; " + seeLog},
+		{"function", (*session).checkFunction, "compare the host with docs/ops/functions.md; " + seeLog},
+		{"task", (*session).checkTask, "compare the host with docs/ops/tasks.md; " + seeLog},
+		{"instance", (*session).checkInstance, instanceRemedy},
+		{"volume", (*session).checkLocalVolume, "check the node's free disk space and loop devices; " + seeLog},
+		{"encrypted-volume", (*session).checkEncryptedVolume,
+			"compare the host with docs/ops/encrypted-volumes.md; " + seeLog},
+		{"replicated-volume", (*session).checkReplicatedVolume,
+			"check spinifex ceph status and the packages in docs/ops/ceph.md; " + seeLog},
+		{"network", (*session).checkNetwork,
+			"check spinifex network hosts, and the firewall and the MTU between the nodes (docs/ops/network.md)"},
+	}
+}
+
+// Names returns the names of the checks, in the order of a report.
+func Names() []string {
+	var names []string
+	for _, c := range allChecks() {
+		names = append(names, c.name)
+	}
+	return names
+}

@@ -100,6 +100,11 @@ func (s *Service) serveInspect(ctx context.Context, _ string, specs []DiskSpec) 
 	if err != nil {
 		return address, err
 	}
+	if record.managed() {
+		if err := s.checkKeyType(ctx, record); err != nil {
+			return address, err
+		}
+	}
 	if dir := s.deps.Children.dir; record == nil && exists(string(dir)) {
 		return address, fmt.Errorf("%s belongs to another Ceph cluster: stop the node and move it away", dir)
 	}
@@ -173,12 +178,12 @@ func (s *Service) serveAdd(ctx context.Context, _ string, request AddRequest) ([
 	if err := s.awaitFormat(ctx); err != nil {
 		return nil, err
 	}
+	if record == nil {
+		return specs, s.createCluster(ctx, specs, fresh)
+	}
 	addresses, err := s.inspectNodes(ctx, fresh)
 	if err != nil {
 		return nil, err
-	}
-	if record == nil {
-		return specs, s.createCluster(ctx, specs, addresses)
 	}
 	_, _, err = s.clusters.Update(ctx, clusterKey, func(c *cluster) error { return c.addDisks(specs, addresses) })
 	return specs, err
@@ -229,7 +234,16 @@ func (c *cluster) addDisks(specs []DiskSpec, addresses map[string]netip.Addr) er
 	return nil
 }
 
-func (s *Service) createCluster(ctx context.Context, specs []DiskSpec, addresses map[string]netip.Addr) error {
+// createCluster checks all nodes, including those without a disk, and then records a new cluster.
+func (s *Service) createCluster(ctx context.Context, specs []DiskSpec, byNode map[string][]DiskSpec) error {
+	nodes, err := s.surveyNodes(ctx)
+	if err != nil {
+		return err
+	}
+	addresses, err := s.inspectNodes(ctx, byNode)
+	if err := errors.Join(err, nodes.checkEnable(slices.Collect(maps.Keys(byNode)))); err != nil {
+		return err
+	}
 	record := &cluster{FSID: newUUID(), Pool: poolName, User: clientName}
 	if err := record.addDisks(specs, addresses); err != nil {
 		return err
@@ -241,14 +255,14 @@ func (s *Service) createCluster(ctx context.Context, specs []DiskSpec, addresses
 	for range copies {
 		record.addMonitor(record.nextMonitorNode(record.storageNodes(), zones), true)
 	}
-	for user, field := range map[string]*string{
+	kind, _ := nodes.commonKeyType(record, false) // Ceph's health checks report a weak type
+	err = s.generateSealedKeys(ctx, record.FSID, kind, map[string]*string{
 		clientName:   &record.SealedClientKey,
 		adminName:    &record.SealedAdminKey,
 		monitorsName: &record.SealedMonitorKey,
-	} {
-		if *field, err = s.sealKey(record.FSID, user, newKey()); err != nil {
-			return err
-		}
+	})
+	if err != nil {
+		return err
 	}
 	_, err = s.clusters.Create(ctx, clusterKey, record)
 	if errors.Is(err, kvstore.ErrConflict) {

@@ -44,9 +44,9 @@ func TestCheckPackages_NamesThem(t *testing.T) {
 }
 
 func TestParseKey(t *testing.T) {
-	key := newKey()
+	key := "b3VyIGtleQ=="
 	assert.Equal(t, key, parseKey(key+"\n", "cloud"))
-	keyring := "[client.cloud]\n\tkey = " + key + "\n[client.admin]\n\tkey = " + newKey() + "\n"
+	keyring := "[client.cloud]\n\tkey = " + key + "\n[client.admin]\n\tkey = b3RoZXI=\n"
 	assert.Equal(t, key, parseKey(keyring, "cloud"))
 	assert.Empty(t, parseKey(keyring, "other"))
 }

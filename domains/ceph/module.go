@@ -51,6 +51,7 @@ func (s *Service) Domain() domainapi.Domain {
 			{Name: nodeLoop, Run: s.runNode},
 			domainapi.Serve("ceph.access", at, cephapi.AccessCall(), s.serveAccess),
 			domainapi.Serve("ceph.inspect", at, inspectCall(), s.serveInspect),
+			domainapi.Serve("ceph.software", at, softwareCall(), s.serveSoftware),
 			domainapi.Serve("ceph.add", at, AddCall(), s.serveAdd),
 			domainapi.Serve("ceph.remove", at, RemoveCall(), s.serveRemove),
 			domainapi.Serve("ceph.status", at, StatusCall(), s.serveStatus),

@@ -177,7 +177,11 @@ func (n *nodePass) writeMonitorMap(ctx context.Context, path string) error {
 		}
 	}
 	if founders == copies && n.record.monitorOn(n.name).Founder {
-		return runProgram(ctx, "monmaptool", append(args, path)...)
+		ciphers, err := n.cipherArgs(ctx)
+		if err != nil {
+			return err
+		}
+		return runProgram(ctx, "monmaptool", slices.Concat(args, ciphers, []string{path})...)
 	}
 	monmap, err := n.admin.run(ctx, command{"prefix": "mon getmap"})
 	if err != nil {
@@ -186,13 +190,26 @@ func (n *nodePass) writeMonitorMap(ctx context.Context, path string) error {
 	return privatefile.Write(path, monmap)
 }
 
+// cipherArgs makes the first monitor map accept keys of an older type than this node's Ceph prefers.
+func (n *nodePass) cipherArgs(ctx context.Context) ([]string, error) {
+	used := typeOfKey(n.admin.access.Key)
+	installed, err := installedKeyType(ctx)
+	if err != nil || installed <= used {
+		return nil, err
+	}
+	return []string{
+		"--auth-allowed-ciphers", used.String() + "," + installed.String(),
+		"--auth-preferred-cipher", used.String(),
+		"--auth-service-cipher", used.String(),
+	}, nil
+}
+
 func (n *nodePass) createManager(ctx context.Context) error {
 	m := n.record.monitorOn(n.name)
 	if m == nil || !m.Created || m.Obsolete || exists(n.dir.managerKeyring(m.Name)) {
 		return nil
 	}
-	caps := []string{"mon", "allow profile mgr", "osd", "allow *"}
-	return n.createKeyring(ctx, n.dir.managerKeyring(m.Name), "mgr."+m.Name, caps)
+	return n.createKeyring(ctx, n.dir.managerKeyring(m.Name), "mgr."+m.Name, managerCaps())
 }
 
 func (n *nodePass) createKeyring(ctx context.Context, path, entity string, caps []string) error {
@@ -243,8 +260,7 @@ func (n *nodePass) createOSD(ctx context.Context, d disk) error {
 	if _, err := n.admin.run(ctx, command{"prefix": "osd new", "uuid": d.UUID, "id": d.OSD}); err != nil {
 		return err
 	}
-	caps := []string{"mon", "allow profile osd", "mgr", "allow profile osd", "osd", "allow *"}
-	return n.createKeyring(ctx, n.osdKeyring(d), osdName(d.OSD), caps)
+	return n.createKeyring(ctx, n.osdKeyring(d), osdName(d.OSD), osdCaps())
 }
 
 // format creates an OSD on a blank disk, after undoing an interrupted attempt.

@@ -3,10 +3,13 @@ package ceph
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
 	"runtime"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -59,6 +62,34 @@ func runProgram(ctx context.Context, program string, args ...string) error {
 		return fmt.Errorf("%s: %w: %s", program, err, output.reason())
 	}
 	return nil
+}
+
+// authtool returns the output of ceph-authtool.
+func authtool(ctx context.Context, args ...string) (string, error) {
+	stderr := &outputTail{}
+	cmd := exec.CommandContext(ctx, "ceph-authtool", args...)
+	cmd.Env = childEnviron()
+	cmd.Stderr = stderr
+	output, err := cmd.Output()
+	if errors.Is(err, exec.ErrNotFound) {
+		return "", errors.New("ceph-authtool is not installed (apt-get install ceph-common)")
+	}
+	if err != nil {
+		return "", fmt.Errorf("ceph-authtool: %w: %s", err, stderr.reason())
+	}
+	return strings.TrimSpace(string(output)), nil
+}
+
+var versionPattern = regexp.MustCompile(`^ceph version (\d+)\.\S+ \(.*?\) (\w+)`)
+
+// parseRelease returns 18 and "reef" for "ceph version 18.2.7 (COMMIT) reef (stable)", and zeros for other texts.
+func parseRelease(version string) (major int, name string) {
+	match := versionPattern.FindStringSubmatch(version)
+	if match == nil {
+		return 0, ""
+	}
+	major, _ = strconv.Atoi(match[1]) // the pattern allows only digits
+	return major, match[2]
 }
 
 // outputTail keeps what explains a program's exit. Read it only after the program has been waited for.

@@ -2,13 +2,10 @@ package ceph
 
 import (
 	"crypto/rand"
-	"encoding/base64"
-	"encoding/binary"
 	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
-	"time"
 )
 
 const (
@@ -161,16 +158,4 @@ func newUUID() string {
 	b[6] = b[6]&0x0f | 0x40
 	b[8] = b[8]&0x3f | 0x80
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
-}
-
-// newKey returns a cephx key, as ceph-authtool would.
-func newKey() string {
-	const typeAES, length = 1, 16
-	key := binary.LittleEndian.AppendUint16(nil, typeAES)
-	key = binary.LittleEndian.AppendUint32(key, uint32(time.Now().Unix()))
-	key = binary.LittleEndian.AppendUint32(key, 0) // nanoseconds
-	key = binary.LittleEndian.AppendUint16(key, length)
-	secret := make([]byte, length)
-	_, _ = rand.Read(secret) // it never fails
-	return base64.StdEncoding.EncodeToString(append(key, secret...))
 }

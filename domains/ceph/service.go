@@ -11,6 +11,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/ceph/cephapi"
 	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/reconciler"
 	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
@@ -30,7 +31,13 @@ type Deps struct {
 	// Address is where other nodes reach this one.
 	Address netip.Addr
 	// Nodes lists all nodes of the cloud, running or not. The disks of a node that is missing are removed.
-	Nodes func(ctx context.Context) ([]Node, error)
+	Nodes    func(ctx context.Context) ([]Node, error)
+	Machines Machines
+}
+
+// Machines is the part of the machines service that knows the pool's users.
+type Machines interface {
+	Nodes(ctx context.Context) ([]machinesapi.Node, error)
 }
 
 // Service is a daemon's part of the domain.
@@ -45,6 +52,8 @@ type Service struct {
 	faults   *kvstore.Store[nodeFault]
 	// latest is the last report while this daemon leads.
 	latest atomic.Pointer[report]
+	// supportedKeys caches installedKeyType.
+	supportedKeys atomic.Int64
 }
 
 // readCluster returns nil if the cloud has no Ceph cluster.
@@ -98,32 +107,6 @@ func (s *Service) adminAccess(record *cluster) (cephapi.Access, error) {
 	return s.access(record, adminName, record.SealedAdminKey)
 }
 
-// initialKeyring returns the keys with which a monitor is created.
-func (s *Service) initialKeyring(record *cluster) (string, error) {
-	monitors, err := s.access(record, monitorsName, record.SealedMonitorKey)
-	if err != nil {
-		return "", err
-	}
-	admin, err := s.adminAccess(record)
-	if err != nil {
-		return "", err
-	}
-	volumes, err := s.clientAccess(record)
-	if err != nil {
-		return "", err
-	}
-	return strings.Join([]string{
-		"[mon.]\nkey = " + monitors.Key,
-		`caps mon = "allow *"`,
-		admin.Keyring() + `caps mon = "allow *"`,
-		`caps mgr = "allow *"`,
-		`caps osd = "allow *"`,
-		volumes.Keyring() + `caps mon = "profile rbd"`,
-		`caps osd = "profile rbd pool=` + record.Pool + `"`,
-		"",
-	}, "\n"), nil
-}
-
 func (s *Service) serveAccess(ctx context.Context, _ string, _ rpc.None) (*cephapi.Access, error) {
 	record, err := s.readCluster(ctx)
 	if record == nil {
@@ -165,6 +148,7 @@ func (s *Service) runNode(ctx context.Context) error {
 			needsExternal = failure != nil
 		}
 		if record.managed() {
+			failure = errors.Join(failure, s.checkKeyType(ctx, record))
 			failure = errors.Join(failure, s.reconcileNode(ctx, record), s.deps.Children.fault())
 		}
 		var result reconciler.Result

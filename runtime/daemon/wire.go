@@ -214,6 +214,7 @@ func (w *wiring) wireCeph() error {
 	p := w.p
 	pool, err := ceph.Wire(w.host, w.locks.ceph, ceph.Deps{
 		Children: p.ceph,
+		Machines: w.machines,
 		Address:  p.advertisedAddr(),
 		Nodes:    operator.CephNodes(p.domains.nodes, p.cfg.Node.Name),
 	})

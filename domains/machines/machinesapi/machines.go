@@ -194,6 +194,9 @@ type Offer struct {
 	// RBD is how the node attaches replicated volumes. If it cannot, RBD is "" and RBDFault says why.
 	RBD      string `json:"rbd,omitzero"`
 	RBDFault string `json:"rbd_fault,omitzero"`
+	// Checks are the results of trying each kind of work. Drivers and Tasks stay set while a check is broken, because
+	// running guests still depend on them.
+	Checks []Check `json:"checks,omitzero"`
 }
 
 // Bounds of Console and Exec.

@@ -188,9 +188,7 @@ func TestFindMirrors_DefaultsToTheHostsNPM(t *testing.T) {
 	bin := t.TempDir()
 	t.Setenv("PATH", bin)
 	pins := []pin{{source: fromNPM}}
-	_, err := findMirrors(t.Context(), config.Lambda{}, pins)
-	assert.ErrorContains(t, err, "install npm, or set lambda.npm_mirror")
-	_, err = findMirrors(t.Context(), config.Lambda{}, []pin{{source: fromPyPI}})
+	_, err := findMirrors(t.Context(), config.Lambda{}, []pin{{source: fromPyPI}})
 	assert.NoError(t, err, "Python needs no npm")
 
 	require.NoError(t, os.WriteFile(filepath.Join(bin, "npm"), []byte("#!/bin/sh\necho https://host.test/\n"), 0o755))
@@ -199,4 +197,16 @@ func TestFindMirrors_DefaultsToTheHostsNPM(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, want, mirrors[fromNPM])
 	}
+}
+
+func TestFindMirrors_HostWithoutNPM(t *testing.T) {
+	t.Setenv("PATH", t.TempDir())
+	const definitions = "registry: new Definition('registry', {\n    default: 'https://bundled.test/',"
+	node := zipOf(t, "pkg-nodejs-1.tar.zst", tarOf(t, withZstd, npmDefinitions, definitions))
+	settings := newStore(t, map[string]string{"/conda/noarch/nodejs-1.conda": node}).opts.Settings
+	settings.NPMMirror = ""
+	pins := []pin{{source: fromNPM}, {source: fromConda, path: "noarch/nodejs-1.conda", digest: digestOf(node)}}
+	mirrors, err := findMirrors(t.Context(), settings, pins)
+	require.NoError(t, err)
+	assert.Equal(t, "https://bundled.test/", mirrors[fromNPM])
 }

@@ -26,9 +26,12 @@ func language(name string) string {
 	return name
 }
 
+// HasInterpreters reports whether Python and Node.js are pinned for this host's architecture.
+func HasInterpreters() bool { return runtime.GOARCH == "amd64" || runtime.GOARCH == "arm64" }
+
 // Names returns the names of the built-in runtimes.
 func Names() []string {
-	if runtime.GOARCH != "amd64" { // no interpreters are pinned for it
+	if !HasInterpreters() {
 		return []string{Provided}
 	}
 	return []string{"nodejs22.x", "nodejs24.x", Provided, "python3.11", "python3.12", "python3.13", "python3.14"}

@@ -38,7 +38,9 @@ func findMirrors(ctx context.Context, settings config.Lambda, pins []pin) (map[s
 	}
 	registry, err := hostNPMRegistry(ctx)
 	if err != nil {
-		registry, err = bundledNPMRegistry(ctx, settings.CondaMirror, pins)
+		// arm64's Node.js has no npm. The package is only read, so amd64's serves as well.
+		candidates := slices.Concat(pins, readPinsFor("amd64", "nodejs24.x"))
+		registry, err = bundledNPMRegistry(ctx, settings.CondaMirror, candidates)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("find the default of lambda.npm_mirror: %w", err)

@@ -23,7 +23,7 @@ type pin struct {
 	path string
 	// digest is "sha256:" or "sha512:", and hexadecimal digits.
 	digest string
-	// target is the directory of an npm package, below /var/runtime.
+	// target is the directory of an npm package, relative to /var/runtime.
 	target string
 }
 
@@ -35,12 +35,14 @@ func pinsOf(name string) []pin {
 	return readPins(name, language(name))
 }
 
-func readPins(lists ...string) (pins []pin) {
+func readPins(lists ...string) []pin { return readPinsFor(runtime.GOARCH, lists...) }
+
+func readPinsFor(architecture string, lists ...string) (pins []pin) {
 	for _, list := range lists {
 		text, _ := embedded.ReadFile("pins/" + list + ".txt") // a list may be missing
 		for line := range strings.Lines(string(text)) {
 			f := strings.Fields(line)
-			if len(f) < 4 || (f[1] != "all" && f[1] != runtime.GOARCH) {
+			if len(f) < 4 || (f[1] != "all" && f[1] != architecture) {
 				continue
 			}
 			pins = append(pins, pin{source: f[0], path: f[2], digest: f[3], target: strings.Join(f[4:], "")})

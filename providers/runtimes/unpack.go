@@ -30,8 +30,8 @@ var (
 		`lib/(cmake|icu|node_modules|pkgconfig|terminfo)|` +
 		`lib/python[0-9.]+/(ensurepip|idlelib|lib2to3/tests|test|tkinter|turtledemo))(/|$)|` +
 		`\.a$|^bin/(corepack|npm|npx)$`)
-	// unusedInNPM are the files for TypeScript and bundlers.
-	unusedInNPM = regexp.MustCompile(`/dist-types/|\.(d\.ts|map)$|/@aws-sdk/client-[^/]+/dist-es/`)
+	// unusedInNPM are the files for TypeScript, bundlers and compilers.
+	unusedInNPM = regexp.MustCompile(`/dist-types/|\.(d\.ts|map)$|/@aws-sdk/client-[^/]+/dist-es/|^var/lang/(include|share)/`)
 )
 
 // layer is a root file system that is being filled. No name or link leads out of it.
@@ -108,7 +108,7 @@ func (l layer) unpackNPM(content []byte, dir string) error {
 		if h.Typeflag != tar.TypeReg || unusedInNPM.MatchString(name) || strings.HasPrefix(inside, "deps/") {
 			return nil
 		}
-		return l.write(name, content, false, time.Time{})
+		return l.write(name, content, path.Dir(name) == langDir+"/bin", time.Time{})
 	})
 }
 

@@ -2,7 +2,6 @@ package preflight
 
 import (
 	"fmt"
-	"runtime"
 	"slices"
 	"strings"
 
@@ -20,8 +19,8 @@ type functionHandler struct {
 }
 
 func withRuntimeCheck(handlers provider.Handlers, cfg *config.Config) provider.Handlers {
-	// A build for another architecture does not know the runtimes of the x86-64 cloud that it may deploy to.
-	if runtime.GOARCH == "amd64" {
+	// A build for another architecture does not know the runtimes of the cloud that it may deploy to.
+	if runtimes.HasInterpreters() {
 		served := slices.Concat(runtimes.Names(), sortedKeys(cfg.Lambda.RuntimeImages))
 		slices.Sort(served)
 		handlers[functionType] = functionHandler{Handler: handlers[functionType], served: slices.Compact(served)}

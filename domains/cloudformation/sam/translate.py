@@ -4,6 +4,7 @@ import ctypes
 import errno
 import json
 import logging
+import os
 import resource
 import struct
 import sys
@@ -17,33 +18,33 @@ CPU_SECONDS = 60
 PR_SET_SECCOMP = 22
 PR_SET_NO_NEW_PRIVS = 38
 SECCOMP_MODE_FILTER = 2
-# The translator is pinned only for x86-64. On another architecture the filter denies every call.
-AUDIT_ARCH_X86_64 = 0xC000003E
+AUDIT_ARCH = {"x86_64": 0xC000003E, "aarch64": 0xC00000B7}
 FIRST_X32_CALL = 0x40000000
 DENIED_CALLS = {
-    "socket": 41,
-    "socketpair": 53,
-    "clone": 56,
-    "fork": 57,
-    "vfork": 58,
-    "execve": 59,
-    "kill": 62,
-    "ptrace": 101,
-    "execveat": 322,
-    "io_uring_setup": 425,
-    "clone3": 435,
+    "socket": {"x86_64": 41, "aarch64": 198},
+    "socketpair": {"x86_64": 53, "aarch64": 199},
+    "clone": {"x86_64": 56, "aarch64": 220},
+    "fork": {"x86_64": 57},
+    "vfork": {"x86_64": 58},
+    "execve": {"x86_64": 59, "aarch64": 221},
+    "kill": {"x86_64": 62, "aarch64": 129},
+    "ptrace": {"x86_64": 101, "aarch64": 117},
+    "execveat": {"x86_64": 322, "aarch64": 281},
+    "io_uring_setup": {"x86_64": 425, "aarch64": 425},
+    "clone3": {"x86_64": 435, "aarch64": 435},
 }
 
 
-def seccomp_filter() -> list[tuple[int, int, int, int]]:
+def seccomp_filter(machine: str) -> list[tuple[int, int, int, int]]:
     """Returns BPF instructions: the operation, how many to skip if true and if false, and the operand."""
     load, if_equal, if_at_least, finish = 0x20, 0x15, 0x35, 0x06
     deny = (finish, 0, 0, 0x00050000 | errno.EPERM)
     allow = (finish, 0, 0, 0x7FFF0000)
-    program = [(load, 0, 0, 4), (if_equal, 1, 0, AUDIT_ARCH_X86_64), deny]
+    program = [(load, 0, 0, 4), (if_equal, 1, 0, AUDIT_ARCH[machine]), deny]
     program += [(load, 0, 0, 0), (if_at_least, 0, 1, FIRST_X32_CALL), deny]
-    for number in DENIED_CALLS.values():
-        program += [(if_equal, 0, 1, number), deny]
+    for numbers in DENIED_CALLS.values():
+        if machine in numbers:
+            program += [(if_equal, 0, 1, numbers[machine]), deny]
     return [*program, allow]
 
 
@@ -59,7 +60,7 @@ def confine() -> None:
     resource.setrlimit(resource.RLIMIT_CPU, (CPU_SECONDS, CPU_SECONDS))
     resource.setrlimit(resource.RLIMIT_FSIZE, (0, 0))
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
-    program = seccomp_filter()
+    program = seccomp_filter(os.uname().machine)
     code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *instruction) for instruction in program))
     header = ctypes.create_string_buffer(struct.pack("HP", len(program), ctypes.addressof(code)))
     prctl(PR_SET_NO_NEW_PRIVS, 1)

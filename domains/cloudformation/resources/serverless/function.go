@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"runtime"
 	"strings"
 	"time"
 
@@ -48,7 +49,7 @@ func function() mapping.Type {
 		Create:  awaitingPolicies(mapping.Call{In: lambda.CreateFunctionRequest{}, Edit: packageInlineCode}),
 		Updates: functionUpdates(),
 		Defaults: mapping.Args{
-			"Architectures":           []any{"x86_64"},
+			"Architectures":           []any{defaultArchitecture()},
 			"DeadLetterConfig":        mapping.Args{"TargetArn": ""},
 			"Description":             "",
 			"Environment.Variables":   mapping.Args{},
@@ -83,6 +84,14 @@ func function() mapping.Type {
 		Delete: mapping.Call{In: lambda.DeleteFunctionRequest{}},
 		Tags:   lambdaTags(),
 	}
+}
+
+// defaultArchitecture is what Lambda gives a function that declares none.
+func defaultArchitecture() string {
+	if runtime.GOARCH == "arm64" {
+		return "arm64"
+	}
+	return "x86_64"
 }
 
 func functionUpdates() []mapping.Call {

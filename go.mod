@@ -2,6 +2,8 @@ module github.com/mulgadc/spinifex
 
 go 1.26.0
 
+toolchain go1.26.8
+
 ignore node_modules
 
 require (

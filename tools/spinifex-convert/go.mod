@@ -2,6 +2,8 @@ module github.com/mulgadc/spinifex/tools/spinifex-convert
 
 go 1.26.0
 
+toolchain go1.26.8
+
 require github.com/ollama/ollama v0.17.4
 
 require (

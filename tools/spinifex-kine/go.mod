@@ -2,6 +2,8 @@ module github.com/mulgadc/spinifex/tools/spinifex-kine
 
 go 1.26.5
 
+toolchain go1.26.8
+
 require (
 	github.com/k3s-io/kine v0.17.8
 	github.com/mulgadc/spinifex v0.0.0

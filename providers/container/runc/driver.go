@@ -2,7 +2,6 @@ package runc
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -143,7 +142,7 @@ func (d *Driver) writeBundle(id string, member *Membership) error {
 	if member != nil {
 		member.join(config)
 	}
-	text, err := json.Marshal(config)
+	text, err := d.program.Encode(config)
 	if err != nil {
 		return err
 	}

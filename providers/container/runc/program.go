@@ -21,6 +21,8 @@ type Program struct {
 	state string
 	// group begins the names of cgroups: several clouds on a host have containers of the same id.
 	group string
+
+	version versionCache
 }
 
 // NewProgram finds runc for the driver of a directory.

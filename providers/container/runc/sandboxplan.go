@@ -1,7 +1,6 @@
 package runc
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
@@ -36,7 +35,7 @@ func (p *Program) planSandbox(spec SandboxSpec) (holder.Plan, error) {
 	if len(spec.Command) == 0 || !filepath.IsAbs(spec.Dir) {
 		return holder.Plan{}, fmt.Errorf("%w: expected a command and an absolute working directory", ErrBadCommand)
 	}
-	config, err := json.Marshal(p.sandboxConfig(spec))
+	config, err := p.Encode(p.sandboxConfig(spec))
 	if err != nil {
 		return holder.Plan{}, err
 	}

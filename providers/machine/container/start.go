@@ -2,7 +2,6 @@ package container
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -79,7 +78,7 @@ func (d *Driver) start(ctx context.Context, g *guest) error {
 	if err := group.delegate(g.HostID); err != nil {
 		return err
 	}
-	text, err := json.Marshal(g.config(spaces, group, terminal))
+	text, err := d.runc.Encode(g.config(spaces, group, terminal))
 	if err != nil {
 		return err
 	}

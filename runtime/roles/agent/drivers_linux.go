@@ -7,6 +7,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/providers/container/containerd"
+	"github.com/mulgadc/spinifex/providers/container/runc"
 	_ "github.com/mulgadc/spinifex/providers/container/shim/early" // most shims never get as far as main
 	"github.com/mulgadc/spinifex/providers/machine"
 	"github.com/mulgadc/spinifex/providers/machine/container"
@@ -32,6 +33,9 @@ func (h Host) ConnectTasks(services TaskServices) {
 func openDriver(name, dir string, cfg config.Machines, log *slog.Logger) (machine.Driver, error) {
 	switch name {
 	case "container":
+		if err := runc.LoadAppArmorProfile(); err != nil {
+			log.Warn("the host's AppArmor profiles will apply to the programs of guests", "error", err)
+		}
 		if cfg.Containerd != "" {
 			return container.NewWithContainerd(dir, cfg.Containerd)
 		}

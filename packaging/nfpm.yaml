@@ -15,6 +15,7 @@ contents:
   - {src: bin/spinifex, dst: /usr/bin/spinifex}
   - {src: bin/spinifex-kine, dst: /usr/bin/spinifex-kine}
   - {src: lib/systemd/system/spinifex.service, dst: /usr/lib/systemd/system/spinifex.service}
+  - {src: lib/systemd/system/spinifex-halt.service, dst: /usr/lib/systemd/system/spinifex-halt.service}
   - {src: share/doc/spinifex/spinifex.toml, dst: /etc/spinifex/spinifex.toml, type: config|noreplace, file_info: {mode: 0600}}
   - {src: share/doc/spinifex/*, dst: /usr/share/doc/spinifex/}
   - {src: share/man/man1/*, dst: /usr/share/man/man1/}
@@ -23,6 +24,7 @@ contents:
   - {src: share/zsh/site-functions/_spinifex, dst: /usr/share/zsh/vendor-completions/_spinifex, packager: deb}
   - {src: share/zsh/site-functions/_spinifex, dst: /usr/share/zsh/site-functions/_spinifex, packager: rpm}
   - {src: packaging/ufw-profile, dst: /etc/ufw/applications.d/spinifex, type: config|noreplace, packager: deb}
+  - {src: packaging/needrestart.conf, dst: /etc/needrestart/conf.d/spinifex.conf, type: config|noreplace, packager: deb}
 scripts:
   postinstall: packaging/postinstall
   preremove: packaging/preremove

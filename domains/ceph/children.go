@@ -81,11 +81,7 @@ func NewChildren(dataDir string, log *slog.Logger) *Children {
 
 // Run runs the children and restarts those that exit. When ctx ends, it stops them.
 func (c *Children) Run(ctx context.Context) error {
-	var saved manifest
-	text, err := os.ReadFile(c.dir.path(manifestFile))
-	if err == nil {
-		err = json.Unmarshal(text, &saved)
-	}
+	saved, err := c.readManifest()
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		c.log.Error("cannot read the list of Ceph's daemons; waiting for the store", "error", err)
 	}
@@ -101,6 +97,21 @@ func (c *Children) Run(ctx context.Context) error {
 			return context.Cause(ctx)
 		}
 	}
+}
+
+// Configured reports whether the node has a monitor or a disk.
+func (c *Children) Configured() bool {
+	saved, _ := c.readManifest() // Run reports an error
+	return saved.Monitor != nil || len(saved.Disks) > 0
+}
+
+func (c *Children) readManifest() (manifest, error) {
+	var saved manifest
+	text, err := os.ReadFile(c.dir.path(manifestFile))
+	if err == nil {
+		err = json.Unmarshal(text, &saved)
+	}
+	return saved, err
 }
 
 // apply saves a manifest, and returns when the children that it does not list have stopped.

@@ -161,6 +161,7 @@ func (p *process) start(ctx context.Context) error {
 		{"verify the store", noTimeout, p.verifyStore},
 		{"start NATS", time.Minute, p.startNATS},
 		{"connect to NATS", noTimeout, p.connect},
+		{"prepare for the host's shutdown", time.Second, p.prepareHostShutdown},
 		{"check for an interrupted restore", noTimeout, p.checkRestored},
 		{"form the cluster", noTimeout, p.formCluster},
 		{"remove obsolete buckets", noTimeout, p.removeObsolete},

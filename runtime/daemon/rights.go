@@ -69,6 +69,7 @@ func grantRuntime(r *rpc.Rights) {
 		r.AllowAppend(metrics.StreamConfig())
 		grantBlobs(r)
 	case rpc.Agent:
+		r.AllowSubscribe(haltingSubject)
 		grantBlobs(r)
 	case rpc.VPCD:
 		r.AllowSubscribe(operator.PlugSubject, operator.FlowsSubject)

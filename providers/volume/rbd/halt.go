@@ -17,3 +17,9 @@ func KillAll(ctx context.Context, dir string) error {
 	}
 	return err
 }
+
+// AnyAttached reports whether an Options.Dir has an attachment.
+func AnyAttached(dir string) bool {
+	configs, _ := filepath.Glob(filepath.Join(dir, "*", configName))
+	return len(configs) > 0
+}

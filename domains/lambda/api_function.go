@@ -91,7 +91,7 @@ func (s *Service) withCode(
 	return commit()
 }
 
-// CreateFunction creates a function, which can be invoked immediately.
+// CreateFunction creates a function. Invocations wait while its runtime is being built.
 func (s *Service) CreateFunction(
 	ctx context.Context, call *aws.Call, in *api.CreateFunctionRequest,
 ) (*api.FunctionConfiguration, error) {
@@ -243,6 +243,7 @@ func (s *Service) UpdateFunctionConfiguration(
 	if err != nil {
 		return nil, err
 	}
+	c.RuntimeChanged = c.RuntimeChanged || c.Spec.Runtime != base.config.Spec.Runtime
 	c.revise()
 	err = s.update(ctx, base, func(tx *records.Tx, f *function) error {
 		if grant != nil && !slices.Contains(f.Grants, *grant) {

@@ -23,8 +23,7 @@ func (c *config) codeDigest() string {
 	return codeDigest(c.Spec.Code)
 }
 
-// describe returns a version as the API shows it, with a qualifier in its ARN unless that is empty. Changes take effect
-// with their commit, so a function is always Active.
+// describe returns a version as the API shows it, with a qualifier in its ARN unless that is empty.
 func (s *Service) describe(
 	ctx context.Context, call *aws.Call, c *config, qualifier string,
 ) (*api.FunctionConfiguration, error) {
@@ -41,8 +40,6 @@ func (s *Service) describe(
 		RevisionId:       &spec.Revision,
 		Description:      new(c.Description),
 		LastModified:     timestamp(c.Modified),
-		State:            new("Active"),
-		LastUpdateStatus: new("Successful"),
 		Role:             &spec.Role,
 		PackageType:      new(packageZip),
 		Runtime:          resource.Optional(spec.Runtime),
@@ -64,6 +61,7 @@ func (s *Service) describe(
 			SystemLogLevel:      resource.Optional(spec.Logging.SystemLevel),
 		},
 	}
+	s.describeState(ctx, c, out)
 	describeOptions(c, out)
 	return out, nil
 }

@@ -62,6 +62,8 @@ type config struct {
 	DeadLetter  string `json:"dead_letter,omitzero"`
 	// Architecture is the declared one. The function runs on the nodes' own.
 	Architecture string `json:"architecture"`
+	// RuntimeChanged makes the API show a build of the runtime as an update, and not as the creation.
+	RuntimeChanged bool `json:"runtime_changed,omitzero"`
 	// ActiveTracing is stored for clients, and has no effect.
 	ActiveTracing bool `json:"active_tracing,omitzero"`
 }

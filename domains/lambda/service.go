@@ -42,6 +42,7 @@ type Service struct {
 	urlSearches chan struct{}
 
 	provisionedStatus ProvisionedStatus
+	runtimeStatus     RuntimeStatus
 	// otherTypes are the resource types of Lambda's other packages.
 	otherTypes []resource.Descriptor
 }

@@ -103,3 +103,14 @@ func ProvideRuntimes(t testing.TB, n *cloud.Node) {
 		}
 	}
 }
+
+// ProvideBase gives all nodes the layer that runtimes share. Functions of provided.al2023 need no more to be Active.
+func ProvideBase(lab *machinelab.Lab) { lab.ProvideImages(runtimes.BasePackages()) }
+
+// WithdrawRuntime undoes ProvideRuntimes for one runtime.
+func WithdrawRuntime(t testing.TB, n *cloud.Node, name string) {
+	t.Helper()
+	entry, found := image.NewCache(filepath.Join(n.Dir, "machines", "images")).Find(runtimes.Key(name))
+	require.True(t, found, name)
+	require.NoError(t, os.Remove(filepath.Dir(entry.Root)))
+}

@@ -20,7 +20,6 @@ import (
 	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/lambdalab/behavior"
 	"github.com/mulgadc/spinifex/internal/machinelab"
-	"github.com/mulgadc/spinifex/providers/runtimes"
 )
 
 type (
@@ -56,7 +55,7 @@ func Start(t testing.TB, o machinelab.Options) *Lab {
 // Attach adds the runtimes and the role to a running cloud, such as that of another lab.
 func Attach(t testing.TB, cloud *machinelab.Lab, binary string) *Lab {
 	t.Helper()
-	cloud.ProvideImages(runtimes.BasePackages())
+	ProvideBase(cloud)
 	for _, node := range cloud.Nodes {
 		ProvideRuntimes(t, node)
 	}

@@ -29,6 +29,8 @@ type Options struct {
 	Cache *image.Cache
 	// Base returns the root file system of BasePackages.
 	Base func(ctx context.Context, tell func(step string)) (machine.Image, error)
+	// HasBase reports whether Base needs no build. Only Built uses it.
+	HasBase func() bool
 	// Used is called with a key of Cache before each use, so that the garbage collector keeps the entry.
 	Used func(key string)
 	// Settings name the mirrors.
@@ -75,6 +77,19 @@ func (s *Store) Get(ctx context.Context, name string, tell func(step string)) (*
 	}
 	layers := []string{base.Root, own.Root}
 	return &Runtime{Key: key, Layers: layers, Command: []string{Bootstrap}, Env: environment(name)}, nil
+}
+
+// Built returns the names of the runtimes for which Get downloads nothing.
+func (s *Store) Built() (names []string) {
+	if !s.opts.HasBase() {
+		return nil
+	}
+	for name, key := range s.keys {
+		if _, found := s.opts.Cache.Find(key); found || name == Provided {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // Key returns the cache key of a runtime's own layer, which changes with its pins and files.

@@ -33,6 +33,7 @@ type report struct {
 	Draining    bool              `json:"draining,omitzero"`
 	Functions   []functionLoad    `json:"functions,omitzero"`
 	Provisioned []provisionedLoad `json:"provisioned,omitzero"`
+	Runtimes    nodeRuntimes      `json:"runtimes,omitzero"`
 }
 
 type functionLoad struct {
@@ -53,6 +54,7 @@ type member struct {
 	functions   map[functionKey]load
 	accounts    map[string]load
 	provisioned map[lambdaapi.VersionRef]lambdaapi.Provisioned
+	runtimes    nodeRuntimes
 	// dead is closed when the node has been silent for deadAfter.
 	dead chan struct{}
 }
@@ -74,6 +76,10 @@ type directory struct {
 	nodes []*member
 	// settled is closed once a node has reported, or every node has had the time to. It is replaced after a survey.
 	settled chan struct{}
+	// briefDeadline ends awaitBriefly. It is reset with settled.
+	briefDeadline time.Time
+	// demand is replaced with each change.
+	demand lambdaapi.RuntimeDemand
 }
 
 func newDirectory(conn *messaging.Conn, functions Functions) *directory {
@@ -115,6 +121,7 @@ func (d *directory) unsettleIfEmpty() bool {
 		return false
 	}
 	d.settled = make(chan struct{})
+	d.briefDeadline = time.Time{}
 	return true
 }
 
@@ -126,6 +133,7 @@ func (d *directory) record(node string, r report, now time.Time) {
 		functions:   map[functionKey]load{},
 		accounts:    map[string]load{},
 		provisioned: map[lambdaapi.VersionRef]lambdaapi.Provisioned{},
+		runtimes:    r.Runtimes,
 	}
 	for _, f := range r.Functions {
 		m.functions[f.functionKey] = f.load

@@ -3,6 +3,7 @@ package invoke
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"strings"
 	"time"
 
@@ -60,7 +61,7 @@ func (d *directory) Run(ctx context.Context) error {
 	return group.Wait()
 }
 
-// trackFunctions keeps hasFunctions up to date.
+// trackFunctions keeps hasFunctions and demand up to date.
 func (d *directory) trackFunctions(ctx context.Context, changed signal) error {
 	for {
 		select {
@@ -69,9 +70,14 @@ func (d *directory) trackFunctions(ctx context.Context, changed signal) error {
 		case <-changed:
 		}
 		versions, err := d.functions.Versions(ctx)
+		demand, demandErr := d.functions.RuntimeDemand(ctx)
+		err = errors.Join(err, demandErr)
 		if err != nil {
 			changed.send()
 		}
+		d.mu.Lock()
+		d.demand = demand
+		d.mu.Unlock()
 		has := err != nil || len(versions) > 0
 		had := d.hasFunctions.Swap(has)
 		if !has {
@@ -89,7 +95,8 @@ func (d *directory) trackFunctions(ctx context.Context, changed signal) error {
 }
 
 func (d *directory) requestReports() {
-	_ = d.conn.Raw().Publish(surveySubject, nil) // it is repeated in a second
+	body, _ := json.Marshal(surveyRequest{Runtimes: d.runtimeDemand()}) // its times were read from JSON
+	_ = d.conn.Raw().Publish(surveySubject, body)                       // it is repeated in a second
 }
 
 // survey requests reports and drops silent nodes, until there are neither functions nor nodes that report.

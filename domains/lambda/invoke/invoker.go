@@ -147,6 +147,7 @@ func (i *invoker) newJob(request lambdaapi.Request, target *lambdaapi.Target) *j
 		Timeout:         target.Version.Timeout,
 		Reserved:        target.Reserved,
 		UnreservedLimit: accountLimit - target.AccountReserved,
+		Runtime:         target.Version.Runtime,
 		Origin:          i.node,
 	}
 }

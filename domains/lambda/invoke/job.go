@@ -27,6 +27,8 @@ type job struct {
 	Reserved *int `json:"reserved,omitzero"`
 	// UnreservedLimit is what the account's functions without a reservation may use together.
 	UnreservedLimit int `json:"unreserved_limit"`
+	// Runtime is empty for a container image.
+	Runtime string `json:"runtime,omitzero"`
 	// Origin is the node that received the call.
 	Origin string `json:"origin"`
 	// Elsewhere is what the nodes other than the job's have last reported.
@@ -82,6 +84,8 @@ const (
 type refusal struct {
 	Reason refusalReason `json:"reason"`
 	Detail string        `json:"detail,omitzero"`
+	// NoRuntime means that Detail is the failure of a runtime's build, which the caller may see.
+	NoRuntime bool `json:"no_runtime,omitzero"`
 	// Holders are the other nodes with a share of the function's reserved concurrency.
 	Holders []string `json:"holders,omitzero"`
 }

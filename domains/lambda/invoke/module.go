@@ -29,6 +29,8 @@ type Functions interface {
 	Versions(ctx context.Context) ([]*lambdaapi.Version, error)
 	Watch(ctx context.Context, changed func()) error
 	SetProvisionedStatus(lambda.ProvisionedStatus)
+	RuntimeDemand(ctx context.Context) (lambdaapi.RuntimeDemand, error)
+	SetRuntimeStatus(lambda.RuntimeStatus)
 }
 
 // Service is the running service.
@@ -87,6 +89,7 @@ func New(host domainapi.Host, lease *kvsync.Lease, functions Functions, events l
 	}
 	s.invoker.executor = s.router
 	functions.SetProvisionedStatus(s.provisionedStatus)
+	functions.SetRuntimeStatus(s.router.runtimeStatus)
 	return s
 }
 
@@ -119,8 +122,11 @@ func (s *Service) Domain() domainapi.Domain {
 	}
 	return domainapi.Domain{
 		Operations: Operations(s),
-		Health:     []domainapi.HealthCheck{{Name: "lambda.invocations", Find: s.findProblems}},
-		Drain:      s.remaining,
+		Health: []domainapi.HealthCheck{
+			{Name: "lambda.invocations", Find: s.findProblems},
+			{Name: "lambda.runtimes", Find: s.router.findFailedBuilds},
+		},
+		Drain: s.remaining,
 		Loops: []domainapi.Loop{
 			{Name: LeaseKey, Run: s.lead},
 			{Name: metricsLoop, Run: s.invoker.meter.Run},

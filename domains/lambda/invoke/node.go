@@ -23,6 +23,8 @@ type Node struct {
 	drained func() bool
 	runner  lambdaapi.Runner
 	ledger  shareLedger
+	// runtimes is set together with runner.
+	runtimes lambdaapi.Runtimes
 	// process tells this run of the agent from earlier ones.
 	process  string
 	stopping atomic.Bool
@@ -54,8 +56,9 @@ func NewNode(host domainapi.Host, drained func() bool) *Node {
 
 // Offer makes the node run functions, and returns the loops for the agent's role. It must be called before any loop of
 // the process starts. A node that cannot run functions does not call it.
-func (n *Node) Offer(runner lambdaapi.Runner) []domainapi.Loop {
+func (n *Node) Offer(runner lambdaapi.Runner, runtimes lambdaapi.Runtimes) []domainapi.Loop {
 	n.runner = runner
+	n.runtimes = runtimes
 	serveJobs := func(ctx context.Context) error {
 		return serve(ctx, n.host.RPC.Conn, nodeAddress(n.host.RPC.Node), n)
 	}
@@ -99,6 +102,9 @@ func (n *Node) run(ctx context.Context, j *job) (*outcome, error) {
 		return nil, err
 	}
 	n.returnUnused(ctx, j)
+	if build, ok := errors.AsType[*lambdaapi.RuntimeError](err); ok {
+		return nil, &refusal{Reason: refusedFailed, Detail: build.Reason, NoRuntime: true}
+	}
 	if errors.Is(err, lambdaapi.ErrNoCapacity) {
 		return nil, &refusal{Reason: refusedNoMemory, Detail: err.Error()}
 	}
@@ -114,7 +120,10 @@ func (n *Node) runReports(ctx context.Context) error {
 	}
 	defer stopPlans()
 	surveyed := newSignal()
-	stopSurveys, err := broadcast.Listen(conn, surveySubject, func(string, []byte) { surveyed.send() })
+	stopSurveys, err := broadcast.Listen(conn, surveySubject, func(_ string, body []byte) {
+		n.prepareRuntimes(ctx, body)
+		surveyed.send()
+	})
 	if err != nil {
 		return err
 	}
@@ -162,6 +171,7 @@ func (n *Node) reportUntilIdle(ctx context.Context, surveyed signal) error {
 
 func (n *Node) report() report {
 	r := report{Draining: !n.accepting()}
+	r.Runtimes = n.runtimes.States()
 	for ref, state := range n.runner.Provisioned() {
 		r.Provisioned = append(r.Provisioned, provisionedLoad{Ref: ref, Provisioned: state})
 	}

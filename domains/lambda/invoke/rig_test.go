@@ -53,6 +53,12 @@ func (fakeRunner) Provision(map[lambdaapi.VersionRef]int) {}
 
 func (fakeRunner) Provisioned() map[lambdaapi.VersionRef]lambdaapi.Provisioned { return nil }
 
+type noRuntimes struct{}
+
+func (noRuntimes) Prepare(context.Context, lambdaapi.RuntimeDemand) {}
+
+func (noRuntimes) States() map[string]lambdaapi.RuntimeState { return nodeRuntimes{} }
+
 // respondWithNode is the handler that tells where it ran.
 func respondWithNode(_ context.Context, node string, _ *lambdaapi.Invocation) (*lambdaapi.Result, error) {
 	return &lambdaapi.Result{Payload: []byte(node)}, nil
@@ -74,6 +80,12 @@ func (f *fakeFunctions) set(listed bool) {
 func (f *fakeFunctions) Catalog() lambdaapi.Catalog { return f }
 
 func (*fakeFunctions) SetProvisionedStatus(lambda.ProvisionedStatus) {}
+
+func (*fakeFunctions) SetRuntimeStatus(lambda.RuntimeStatus) {}
+
+func (*fakeFunctions) RuntimeDemand(context.Context) (lambdaapi.RuntimeDemand, error) {
+	return nil, nil
+}
 
 func (f *fakeFunctions) Versions(context.Context) ([]*lambdaapi.Version, error) {
 	if f.unlisted.Load() {
@@ -136,7 +148,7 @@ func startRig(t *testing.T, nodes int, handle handler) *rig {
 		if i == 0 {
 			r.daemon.Attach(node)
 		}
-		r.stop[name] = r.run(node.Offer(fakeRunner{name, handle}))
+		r.stop[name] = r.run(node.Offer(fakeRunner{name, handle}, noRuntimes{}))
 	}
 	r.run(r.daemon.Domain().Loops[1:]) // all but the leader's
 	testkit.Eventually(t, patience, func() (bool, string) {

@@ -114,6 +114,7 @@ func (r *router) candidates(members []*member, j *job) []candidate {
 		}
 		return cmp.Compare(affinity(j.key(), a.name), affinity(j.key(), b.name))
 	})
+	preferBuilt(list, j.Runtime)
 	return list
 }
 
@@ -150,6 +151,8 @@ func (r *router) explain(refusals map[refusalReason]*refusal) error {
 			"Rate Exceeded. No node has memory for another instance of the function.")
 	case refusals[refusedNoShare] != nil:
 		return reservedThrottle()
+	case refusals[refusedFailed] != nil && refusals[refusedFailed].NoRuntime:
+		return serviceFailure(explainBuild(refusals[refusedFailed].Detail))
 	case refusals[refusedFailed] != nil:
 		return serviceFailure("The function could not be started. Try again. The node's log has the cause; " +
 			"if a runtime cannot be built, an operator can provide it with spinifex images prepare.").

@@ -67,10 +67,16 @@ func (l *leader) startWorker(life context.Context, key mappingKey, worker *contr
 				stop = startPoller(life, worker, &poller{leader: l, mapping: m, filters: compiled, slots: slots})
 			}
 		}
-		if m.State == m.settledState() {
-			return 0, nil
+		var again time.Duration
+		var problem string
+		if m.Enabled {
+			again = problemInterval
+			problem = l.faults.describe(m)
 		}
-		return 0, l.settle(ctx, key, generation)
+		if m.State == m.settledState() && m.Problem == problem {
+			return again, nil
+		}
+		return again, l.settle(ctx, key, generation, problem)
 	}
 }
 
@@ -91,12 +97,13 @@ func startPoller(life context.Context, worker *controller.Worker, p *poller) (st
 	}
 }
 
-// settle ends a mapping's transitional state, unless it has changed again.
-func (l *leader) settle(ctx context.Context, key mappingKey, generation uint64) error {
+// settle ends a mapping's transitional state and stores its problem, unless it has changed again.
+func (l *leader) settle(ctx context.Context, key mappingKey, generation uint64, problem string) error {
 	_, err := records.Change(ctx, l.records, func(tx *records.Tx) (any, error) {
 		tx.Guard(l.fence)
 		m := records.Edit[mapping](tx, key.account, key.id)
-		if m != nil && m.Generation == generation && m.State != m.settledState() {
+		if m != nil && m.Generation == generation {
+			m.Problem = problem
 			m.State = m.settledState()
 			tx.Put(m)
 		}

@@ -307,3 +307,22 @@ func TestLeader_DrainLetsABatchFinish(t *testing.T) {
 		assert.Zero(t, r.left())
 	})
 }
+
+func TestMapping_LastProcessingResultShowsFault(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.respond = func(context.Context, int) (*lambdaapi.Result, error) {
+			return &lambdaapi.Result{FunctionError: "Unhandled"}, nil
+		}
+		id := r.create(creation{})
+		result := func() *string {
+			r.advance(time.Minute)
+			return r.get(id).LastProcessingResult
+		}
+		r.locked(func() { r.denied = "ReceiveMessage" })
+		assert.Equal(t, new("PROBLEM: Cannot poll the queue: AccessDenied: denied"), result())
+		r.locked(func() { r.denied = "" })
+		assert.Nil(t, result())
+		r.send("a")
+		assert.Equal(t, new("PROBLEM: Function call failed"), result())
+	})
+}

@@ -2,10 +2,12 @@ package mappings
 
 import (
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/metrics/periodic"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
@@ -24,6 +26,8 @@ const (
 
 const (
 	faultGrace = time.Minute
+	// problemInterval is how often a changed fault is stored, so that a flapping one causes few writes.
+	problemInterval = 5 * time.Second
 	// batchMemory is how long the failure of a mapping's last batch is reported.
 	batchMemory = 10 * time.Minute
 )
@@ -66,6 +70,33 @@ func (f *faults) noteBatch(m *mapping, err error, ofFunction bool) {
 	} else {
 		f.batches.Store(m.ID, batchFault{err: err, at: time.Now(), ofFunction: ofFunction})
 	}
+}
+
+// describe returns a mapping's fault for its owner, or the empty string.
+func (f *faults) describe(m *mapping) string {
+	if err, failed := f.polls.Load(m.ID); failed {
+		return "Cannot poll the queue: " + publicReason(err.(error))
+	}
+	found, _ := f.batches.Load(m.ID)
+	batch, failed := found.(batchFault)
+	switch {
+	case !failed || time.Since(batch.at) > batchMemory:
+		return ""
+	case batch.ofFunction:
+		return "Function call failed"
+	}
+	return "Cannot process the last batch: " + publicReason(batch.err)
+}
+
+// publicReason leaves out internal causes, which only the health check shows.
+func publicReason(err error) string {
+	if failure, ok := errors.AsType[*aws.Error](err); ok {
+		return fmt.Sprintf("%s: %.1000s", failure.Code, failure.Message)
+	}
+	if errors.Is(err, errNoConcurrency) {
+		return errNoConcurrency.Error()
+	}
+	return "internal error"
 }
 
 // findProblems is the health check for one account.

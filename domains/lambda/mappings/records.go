@@ -58,6 +58,8 @@ type mapping struct {
 	Generation uint64    `json:"generation"`
 	State      string    `json:"state"`
 	Modified   time.Time `json:"modified"`
+	// Problem is the poller's current fault, which the leader stores for the other daemons.
+	Problem string `json:"problem,omitzero"`
 }
 
 // Kind implements records.Record.
@@ -119,6 +121,9 @@ func (s *Service) describe(m *mapping) *api.EventSourceMappingConfiguration {
 		LastModified:                   new(m.Modified),
 		State:                          new(m.State),
 		StateTransitionReason:          new("USER_INITIATED"),
+	}
+	if m.Problem != "" && m.Enabled {
+		out.LastProcessingResult = new("PROBLEM: " + m.Problem)
 	}
 	if m.PartialFailures {
 		out.FunctionResponseTypes = []string{api.FunctionResponseTypeReportBatchItemFailures}

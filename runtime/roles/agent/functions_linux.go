@@ -56,7 +56,7 @@ func wireFunctions(
 		{Name: "agent.functions", Run: pool.Run},
 	}
 	return domainapi.Domain{
-		Loops:   append(loops, process.OfferFunctions(pool)...),
+		Loops:   append(loops, process.OfferFunctions(pool, functions.NewRuntimes(driver, host.Log))...),
 		Garbage: []machinesapi.Collector{{Name: "agent.functions", Local: true, Find: driver.FindGarbage}},
 	}
 }

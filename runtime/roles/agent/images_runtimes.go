@@ -23,6 +23,10 @@ func (c *ImageCache) Runtimes(settings config.Lambda) *runtimes.Store {
 		Base: func(ctx context.Context, tell func(string)) (machine.Image, error) {
 			return c.Get(ctx, RuntimeBase(), tell)
 		},
+		HasBase: func() bool {
+			_, found := c.cache.Find(c.KeyOf(RuntimeBase()))
+			return found
+		},
 		Used: func(key string) {
 			c.mu.Lock()
 			defer c.mu.Unlock()

@@ -55,7 +55,7 @@ type Process struct {
 	Evacuating func() bool
 	// OfferFunctions returns the loops that bring invocations to a Runner. It is called only if the node can run
 	// functions, and may be nil.
-	OfferFunctions func(lambdaapi.Runner) []domainapi.Loop
+	OfferFunctions func(lambdaapi.Runner, lambdaapi.Runtimes) []domainapi.Loop
 }
 
 // Wire creates the Agent of a process, and the loops that run the host's machines and keep their volumes.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/rds/catalog"
 	"github.com/mulgadc/spinifex/internal/ekslab"
+	"github.com/mulgadc/spinifex/internal/lambdalab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
 	"github.com/mulgadc/spinifex/internal/rdslab"
 	"github.com/mulgadc/spinifex/internal/terraformlab"
@@ -99,6 +100,7 @@ func newShell(t *testing.T, withMachines bool) *terraformlab.Shell {
 	} else {
 		lab = machinelab.Start(t, options)
 	}
+	lambdalab.ProvideBase(lab) // the provider waits until a function is Active
 	if *configuration != "" {
 		return terraformlab.New(t, lab.Nodes[0], binary, *configuration)
 	}

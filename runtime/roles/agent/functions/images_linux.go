@@ -88,12 +88,17 @@ func (c *imageCache) functionImage(
 	return c.use(key, user)
 }
 
+// runtimeKey is empty until the image has been pulled.
+func (c *imageCache) runtimeKey(reference string) string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.runtimeKeys[reference]
+}
+
 func (c *imageCache) runtimeImage(
 	ctx context.Context, reference string, user *runcContainer,
 ) (*program, *images.Image, error) {
-	c.mu.Lock()
-	key := c.runtimeKeys[reference]
-	c.mu.Unlock()
+	key := c.runtimeKey(reference)
 	if key == "" {
 		var err error
 		if key, err = c.pull(ctx, images.Request{Tenant: "runtimes", Reference: reference}); err != nil {

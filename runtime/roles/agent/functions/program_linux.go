@@ -39,6 +39,9 @@ func (d *RuncDriver) loadProgram(ctx context.Context, launch *lambdaapi.Launch, 
 		return d.loadImage(ctx, launch, c)
 	}
 	p, err := d.loadRuntime(ctx, version, c)
+	if err != nil && ctx.Err() == nil {
+		return nil, runtimeError(err)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +81,7 @@ func (d *RuncDriver) loadRuntime(ctx context.Context, version *lambdaapi.Version
 	}
 	runtime, err := shared(ctx, &d.builds, version.Runtime, pullTimeout, build)
 	if err != nil {
-		return nil, fmt.Errorf("build runtime %s: %w", version.Runtime, err)
+		return nil, err
 	}
 	return &program{key: runtime.Key, root: runtime.Layers, command: runtime.Command, env: runtime.Env, dir: taskDir}, nil
 }

@@ -3,6 +3,7 @@ package selftest
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -11,6 +12,8 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/lambda/invoke"
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
@@ -25,7 +28,7 @@ type function struct{ FunctionARN, RevisionID string }
 // checkFunction invokes a function on the node, and then through the API. The API alone would hide a broken node,
 // because it tries the others.
 func (s *session) checkFunction(ctx context.Context, t *target) error {
-	if err := t.runsFunctions(); err != nil {
+	if err := t.runsContainers(machinesapi.WorkFunctions); err != nil {
 		return err
 	}
 	f, err := s.function()
@@ -41,11 +44,17 @@ func (s *session) checkFunction(ctx context.Context, t *target) error {
 		ARN:       f.FunctionARN,
 		Payload:   event,
 	}
-	result, err := invoke.RunOnNode(ctx, s.conn, t.Node, invocation, s.functionTimeout())
+	err = await(ctx, func() error {
+		result, err := invoke.RunOnNode(ctx, s.conn, t.Node, invocation, s.functionTimeout())
+		if failure, ok := errors.AsType[*aws.Error](err); ok && failure.Status == http.StatusServiceUnavailable {
+			return pendingError{err}
+		}
+		if err != nil {
+			return err
+		}
+		return checkResponse(event, result.Payload)
+	})
 	if err != nil {
-		return err
-	}
-	if err := checkResponse(event, result.Payload); err != nil {
 		return err
 	}
 	path := functionsPath + "/" + resourceName + "/invocations"

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 )
 
 const (
@@ -49,7 +50,7 @@ func (s *session) checkInstance(ctx context.Context, t *target) error {
 
 // instanceOn returns the node's instance once it has booted.
 func (s *session) instanceOn(ctx context.Context, t *target) (*instance, error) {
-	if err := t.runsInstances(); err != nil {
+	if err := t.runsInstances(s.hasCeph); err != nil {
 		return nil, err
 	}
 	instances, err := s.instances()
@@ -100,6 +101,7 @@ func (s *session) launchInstances(ctx context.Context) (map[string]*instance, er
 		"CpuOptions.ThreadsPerCore": "1",
 		"SubnetId":                  subnet.ID,
 		"Placement.GroupName":       resourceName,
+		"ClientToken":               resourceName,
 		"MinCount":                  "1",
 		"MaxCount":                  strconv.Itoa(len(s.targets)),
 	}, &out)
@@ -184,9 +186,17 @@ func (s *session) awaitBoot(ctx context.Context, id string) error {
 
 // inGuest runs a command of guest.pl in an instance.
 func (s *session) inGuest(ctx context.Context, i *instance, args ...string) error {
-	out, err := s.machines.Exec(ctx, s.account, i.ID, machinesapi.Command{
+	command := machinesapi.Command{
 		Args:    append([]string{guestPath}, args...),
 		Timeout: min(s.Timeout, machinesapi.MaxExecTime),
+	}
+	var out *machinesapi.Output
+	err := await(ctx, func() (err error) {
+		out, err = s.machines.Exec(ctx, s.account, i.ID, command)
+		if errors.Is(err, machinesapi.ErrUnreachable) || kvstore.Away(err) {
+			return pendingError{err}
+		}
+		return err
 	})
 	if err != nil {
 		return during("run "+args[0]+" in the guest", err)

@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 )
 
 // taskExitCode is one that no runtime produces, so it proves that the guest's program ran to its end.
@@ -44,7 +46,7 @@ func (o *tasksOutput) outcome() error {
 
 // checkTask runs a task in the VPC on the node.
 func (s *session) checkTask(ctx context.Context, t *target) error {
-	if err := t.runsTasks(); err != nil {
+	if err := t.runsContainers(machinesapi.WorkTasks); err != nil {
 		return err
 	}
 	instances, err := s.ecsInstances()

@@ -28,7 +28,7 @@ func (s *session) checkLocalVolume(ctx context.Context, t *target) error {
 
 // checkEncryptedVolume checks each kind of storage, because they are opened by different programs.
 func (s *session) checkEncryptedVolume(ctx context.Context, t *target) error {
-	if err := t.opensEncryptedVolumes(); err != nil {
+	if err := t.opensEncryptedVolumes(s.hasCeph); err != nil {
 		return err
 	}
 	err := s.checkVolume(ctx, t, volume{device: "sdg", encrypted: true, storage: operator.LocalStorage})
@@ -128,7 +128,7 @@ func (s *session) awaitStorage(ctx context.Context, v volume) error {
 	return await(ctx, func() error {
 		all, err := operator.ListVolumes(ctx, s.conn)
 		if err != nil {
-			return err
+			return pendingError{err}
 		}
 		i := slices.IndexFunc(all, func(listed operator.Volume) bool { return listed.ID == v.id })
 		switch {

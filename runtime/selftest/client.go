@@ -31,6 +31,8 @@ var (
 	errorCode    = regexp.MustCompile(`(?:<Code>|"__type":\s*")([^<"]*)`)
 	errorMessage = regexp.MustCompile(`<Message>([^<]*)|"[Mm]essage":\s*"((?:[^"\\]|\\.)*)`)
 	throttleCode = regexp.MustCompile(`Throttl|RequestLimitExceeded|SlowDown|TooManyRequests`)
+	// awaitsFormat matches the refusal of a feature whose storage format is not enabled. A new cloud may take a minute.
+	awaitsFormat = regexp.MustCompile(`every node .*upgraded`)
 )
 
 // protocols has what requests need of the services' models, which take long to load.
@@ -49,6 +51,8 @@ type client struct {
 	endpoint string
 	region   string
 	keys     sigv4.Credentials
+	// upgrading is true if the nodes run different releases.
+	upgrading bool
 }
 
 type (
@@ -95,6 +99,7 @@ func (s *session) gatewayOf(ctx context.Context, t *target) (*client, error) {
 // connect returns a client once the gateway knows the account's new key.
 func (s *session) connect(ctx context.Context, endpoint string) (*client, error) {
 	c := &client{http: s.http, endpoint: endpoint, region: s.cfg.AWS.Region, keys: s.keys}
+	c.upgrading = hasMixedReleases(s.targets)
 	err := s.settle(ctx, func(ctx context.Context) error { return c.query(ctx, "sts", "GetCallerIdentity", nil, nil) })
 	if err != nil {
 		return nil, withRemedy(fmt.Errorf("gateway %s: %w", endpoint, err),
@@ -103,7 +108,7 @@ func (s *session) connect(ctx context.Context, endpoint string) (*client, error)
 	return c, nil
 }
 
-// send returns the body of a successful response. It repeats a request that was throttled.
+// send returns the body of a successful response. It repeats a request that failed for a transient reason.
 func (c *client) send(
 	ctx context.Context, service, method, path string, header params, body []byte,
 ) (response []byte, err error) {
@@ -125,12 +130,12 @@ func (c *client) send(
 		if err != nil || resp.StatusCode < http.StatusMultipleChoices {
 			return err
 		}
-		return responseError(resp, response)
+		return c.responseError(resp, response)
 	})
 	return response, err
 }
 
-func responseError(resp *http.Response, body []byte) error {
+func (c *client) responseError(resp *http.Response, body []byte) error {
 	code := resp.Status
 	if match := errorCode.FindSubmatch(body); match != nil {
 		code = string(match[1])
@@ -140,7 +145,11 @@ func responseError(resp *http.Response, body []byte) error {
 		message = html.UnescapeString(string(match[1])) + string(match[2])
 	}
 	err := fmt.Errorf("%s: %.1000s", code, message)
-	if resp.StatusCode == http.StatusTooManyRequests || throttleCode.MatchString(code) {
+	switch {
+	case awaitsFormat.MatchString(message) && c.upgrading:
+		return skipError{err}
+	case resp.StatusCode == http.StatusTooManyRequests, resp.StatusCode == http.StatusServiceUnavailable,
+		throttleCode.MatchString(code), awaitsFormat.MatchString(message):
 		return pendingError{err}
 	}
 	return err

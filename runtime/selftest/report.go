@@ -58,7 +58,8 @@ func newResult(node string, c check, took time.Duration, err error) Result {
 	if err == nil {
 		return result
 	}
-	result.Cause = strings.Join(strings.Fields(err.Error()), " ")
+	lines := strings.FieldsFunc(err.Error(), func(r rune) bool { return r == '\n' || r == '\r' })
+	result.Cause = strings.TrimSpace(strings.Join(lines, "; "))
 	if isSkip(err) {
 		result.Status = Skipped
 		return result

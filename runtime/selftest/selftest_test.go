@@ -47,7 +47,7 @@ func TestRunChecks(t *testing.T) {
 				"general; on a slow host, raise --timeout", 60_000},
 			{"n1", "works", Passed, "", "", 0},
 			{"n1", "absent", Skipped, "no runc", "", 0},
-			{"n1", "broken", Failed, "step: two lines", "specific", 0},
+			{"n1", "broken", Failed, "step: two; lines", "specific", 0},
 			{"n2", "hangs", Skipped, "the node is drained", "", 0},
 		}, results[:5])
 		assert.Equal(t, Failed, results[9].Status, "a node that is known only by its silent agent")
@@ -89,11 +89,13 @@ func TestDialAddress(t *testing.T) {
 	}
 }
 
-func TestClient_RepeatsOnlyThrottledRequests(t *testing.T) {
+func TestClient_RepeatsOnlyTransientFailures(t *testing.T) {
 	responses := []string{
 		`<Error><Code>RequestLimitExceeded</Code></Error>`,
+		`<Error><Message>Not available until every node is upgraded.</Message></Error>`,
 		`<Error><Code>Invalid</Code><Message>no &#39;x&#39;</Message></Error>`,
 		`{"__type":"Denied","message":"not you"}`,
+		`{"message":"Queues can be created once every node of the cloud has been upgraded."}`,
 	}
 	var calls atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -104,6 +106,9 @@ func TestClient_RepeatsOnlyThrottledRequests(t *testing.T) {
 	c := client{http: server.Client(), endpoint: server.URL}
 	assert.EqualError(t, c.query(t.Context(), "ec2", "CreateVpc", nil, nil), "CreateVpc: Invalid: no 'x'")
 	assert.EqualError(t, c.call(t.Context(), "ecs", "StartTask", nil, nil), "StartTask: Denied: not you")
+	c.upgrading = true
+	assert.True(t, isSkip(c.call(t.Context(), "sqs", "CreateQueue", nil, nil)))
+	assert.IsType(t, pendingError{}, c.responseError(&http.Response{StatusCode: http.StatusServiceUnavailable}, nil))
 }
 
 func TestGuestProgram_IsStrict(t *testing.T) {

@@ -6,10 +6,11 @@ import (
 	"runtime"
 	"slices"
 
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/runtime/node"
 )
 
-// The methods here return nil if a check should be tried on the node, an error of skip if the node is not set up for
+// The functions here return nil if a check should be tried on the node, an error of skip if the node is not set up for
 // it, and any other error if it is set up but known to be broken.
 
 func (t *target) hasAgent() error {
@@ -24,18 +25,49 @@ func (t *target) hasAgent() error {
 	return nil
 }
 
-func (t *target) runsInstances() error {
-	if err := t.hasAgent(); err != nil {
-		return err
+// verdict interprets what the node's agent has found out about its host.
+func (t *target) verdict(checks ...machinesapi.Check) error {
+	for _, c := range checks {
+		switch c.State {
+		case machinesapi.CheckNotSetUp:
+			return skip("%s", c.Cause)
+		case machinesapi.CheckBroken:
+			return hostFault(c)
+		}
 	}
-	if len(t.agent.Drivers) == 0 {
+	if len(t.agent.Drivers) == 0 { // an earlier release reports no checks
 		return skip("%s", t.agent.Fault)
 	}
 	return nil
 }
 
-func (t *target) runsFunctions() error {
-	if err := t.runsInstances(); err != nil {
+func hostFault(c machinesapi.Check) error {
+	return withRemedy(errors.New("the node "+c.Failure()), cmp.Or(c.Remedy, seeLog))
+}
+
+func (t *target) runsInstances(hasCeph bool) error {
+	if err := t.hasAgent(); err != nil {
+		return err
+	}
+	if len(t.agent.Drivers) == 0 {
+		return t.verdict(t.agent.Check(machinesapi.WorkInstances))
+	}
+	if err := t.verdict(t.agent.MachineChecks("")...); err != nil {
+		return err
+	}
+	// With Ceph every root volume is replicated, so a missing package is a fault too.
+	if replicated := t.agent.Check(machinesapi.WorkReplicated); hasCeph && t.verdict(replicated) != nil {
+		return hostFault(replicated)
+	}
+	return nil
+}
+
+// runsContainers is for tasks and functions.
+func (t *target) runsContainers(work machinesapi.Work) error {
+	if err := t.hasAgent(); err != nil {
+		return err
+	}
+	if err := t.verdict(t.agent.Check(work)); err != nil {
 		return err
 	}
 	if driver := t.agent.Drivers[0]; driver != "container" {
@@ -44,10 +76,11 @@ func (t *target) runsFunctions() error {
 	return nil
 }
 
-func (t *target) runsTasks() error { return t.runsFunctions() }
-
-func (t *target) opensEncryptedVolumes() error {
-	if err := t.runsInstances(); err != nil {
+func (t *target) opensEncryptedVolumes(hasCeph bool) error {
+	if err := t.runsInstances(hasCeph); err != nil {
+		return err
+	}
+	if err := t.verdict(t.agent.Check(machinesapi.WorkEncrypted)); err != nil {
 		return err
 	}
 	if t.agent.Encryption == "" {

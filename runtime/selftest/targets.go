@@ -70,6 +70,16 @@ func mergeTargets(nodes []operator.NodeStatus, agents []machinesapi.Node, self s
 	return targets
 }
 
+func hasMixedReleases(targets []*target) bool {
+	versions := map[string]bool{}
+	for _, t := range targets {
+		if t.Up {
+			versions[t.Version] = true
+		}
+	}
+	return len(versions) > 1
+}
+
 // inService returns an error if no check can run on the node.
 func (t *target) inService() error {
 	switch {

@@ -2,9 +2,11 @@ package invoke
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
+	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 )
 
@@ -15,6 +17,9 @@ func RunOnNode(
 ) (*lambdaapi.Result, error) {
 	j := &job{Invocation: invocation, Timeout: timeout, UnreservedLimit: accountLimit, Origin: node}
 	out, err := remote{conn, nodeAddress(node)}.run(ctx, j)
+	if refused, ok := errors.AsType[*refusal](err); ok && refused.Reason == refusedUnreachable {
+		return nil, aws.Unavailable("The node accepts no invocations: " + refused.Detail)
+	}
 	if err != nil {
 		return nil, err
 	}

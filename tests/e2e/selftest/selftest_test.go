@@ -194,7 +194,7 @@ func TestThreeNodes(t *testing.T) {
 	})
 	t.Run("runc breaks on one node", func(t *testing.T) {
 		breakRunc(t, lab.Nodes[1])
-		r := selftest(t, n, "--only", "function,task,instance", "--timeout", "45s")
+		r := selftest(t, n, "--only", "function,task,instance")
 		assert.Equal(t, "n2/function n2/task n2/instance", r.with("failed"))
 		assert.Empty(t, r.with("skipped"))
 	})

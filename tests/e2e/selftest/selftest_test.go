@@ -1,5 +1,5 @@
-// Package selftest_test runs "spinifex selftest" on healthy and broken clouds.
-package selftest_test
+// Package selftest runs "spinifex selftest" on healthy and broken clouds.
+package selftest
 
 import (
 	"encoding/json"

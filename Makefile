@@ -93,6 +93,7 @@ integration: go-present $(GOTESTSUM) ## Test real data planes and the console, a
 	@# Now, so that no download counts against a test's time limit.
 	@scripts/tool-install rclone terraform aws2 oci-conformance session-manager-plugin helm kubernetes-1.34 spinifex-kine
 	@scripts/tool-install terraform-provider-aws notes-libraries
+	@scripts/host-root node-trixie .tools/host-node-trixie
 	@scripts/boto3-python >/dev/null
 	@$(MAKE) --no-print-directory lint-modules lint-python lint-cdk
 	$(RELEASED) vet -tags fault,testfast ./foundation/... ./cmd/...
@@ -236,7 +237,9 @@ e2e: go-present ## Run the long forms of the end-to-end tests (hours, as root)
 	@scripts/apt-install vm
 	@$(MAKE) --no-print-directory package
 	$(RELEASED) test -count=1 -timeout 45m -v ./tests/e2e/tutorial -args -full
-	$(RELEASED) test -count=1 -timeout 90m -v -tags hosts ./tests/e2e/install -args -deb $(CURDIR)/dist/spinifex_*.deb
+	$(RELEASED) test -count=1 -timeout 30m -v -tags hosts ./tests/e2e/install
+	$(RELEASED) test -count=1 -timeout 40m -v ./tests/e2e/hostmatrix -args -full
+	$(RELEASED) test -count=1 -timeout 90m -v -run StockHost ./tests/e2e/hostmatrix -args -deb $(CURDIR)/dist/spinifex_*.deb
 	@scripts/guest-kernel .tools/kernel
 	$(GO) test -count=1 -timeout 30m -tags vm ./providers/machine/qemu -args -kernel $(CURDIR)/.tools/kernel
 	$(GO) test -count=1 -timeout 30m -tags vm -run Virtual ./tests/e2e/machines -args -kernel $(CURDIR)/.tools/kernel

@@ -1,6 +1,7 @@
 package machinelab
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"flag"
@@ -33,6 +34,8 @@ const (
 	// PreparedImages names a variable with the absolute path of a file from "spinifex images prepare --to". If it is
 	// set, labs run those real images in place of Options.Appliances.
 	PreparedImages = "PREPARED_IMAGES"
+	// HostRoot names a variable with an absolute path for Options.Root, to run any suite with another system's programs.
+	HostRoot = "HOST_ROOT"
 
 	publicPool = "198.18.0.0/16"
 	pollEvery  = 250 * time.Millisecond
@@ -88,6 +91,9 @@ type Options struct {
 	BuildImages bool
 	// OwnBinaries gives each node a copy of Binary, which Lab.Install replaces.
 	OwnBinaries bool
+	// Root is a directory of scripts/host-root in which the nodes run. The default is the variable HostRoot, and then
+	// the root of this host.
+	Root string
 }
 
 // Lab is a running cloud. Its machines are removed at the end of the test.
@@ -120,6 +126,9 @@ func newLab(t testing.TB, o Options) *Lab {
 				"SPINIFEX_NETWORK_RESOLVERS=" + Router,
 				"SPINIFEX_OUTBOUND_ALLOWED_NETWORKS=" + Router + "/32", // the tests' registries
 			}, o.Env...),
+		}
+		if root := cmp.Or(o.Root, os.Getenv(HostRoot)); root != "" {
+			node.Command = append(node.Command, "--mount="+enterRoot(t, root))
 		}
 		if o.OwnBinaries {
 			node.Binary = filepath.Join(t.TempDir(), "spinifex")

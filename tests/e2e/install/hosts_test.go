@@ -15,15 +15,11 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/internal/process"
-	"github.com/mulgadc/spinifex/internal/testkit/tinyimage"
 	"github.com/mulgadc/spinifex/providers/machine/appliance"
 	"github.com/mulgadc/spinifex/providers/machine/image"
 )
 
-var (
-	deb    = flag.String("deb", "", "the Debian package of Spinifex, from make package")
-	inRoot = flag.Bool("in-root", false, "internal: this process was started by testdata/chroot.sh")
-)
+var inRoot = flag.Bool("in-root", false, "internal: this process was started by testdata/chroot.sh")
 
 func run(t *testing.T, args ...string) {
 	t.Helper()
@@ -41,34 +37,6 @@ func hostRoot(t *testing.T, kind string) string {
 	dir := filepath.Join(repository, ".tools", "host-"+kind)
 	run(t, filepath.Join(repository, "scripts/host-root"), kind, dir)
 	return dir
-}
-
-// TestStockHost runs testdata/stock-host.sh in an emulated Debian 13, which has no network device.
-func TestStockHost(t *testing.T) {
-	require.FileExists(t, *deb, "-deb")
-	vm := hostRoot(t, "vm")
-	files := t.TempDir()
-	for name, source := range map[string]string{
-		"run.sh": "testdata/stock-host.sh", "spinifex.deb": *deb, "image.tar": tinyimage.Archive(t),
-	} {
-		run(t, "cp", source, filepath.Join(files, name))
-	}
-	disk := filepath.Join(t.TempDir(), "files.img")
-	run(t, "mkfs.ext4", "-q", "-d", files, disk, "1G")
-
-	// With -icount the guest's clock follows its instructions, so its leases and timeouts survive a busy machine.
-	run(t, "qemu-system-x86_64", "-accel", "tcg", "-icount", "shift=0", "-m", "3072",
-		"-nodefaults", "-display", "none", "-no-reboot",
-		"-serial", "stdio", "-device", "virtio-rng-pci",
-		"-drive", "if=virtio,format=raw,snapshot=on,file="+filepath.Join(vm, "root.img"),
-		"-drive", "if=virtio,format=raw,cache=unsafe,file="+disk,
-		"-kernel", filepath.Join(vm, "kernel"), "-initrd", filepath.Join(vm, "initrd"),
-		"-append", "root=/dev/vda rw console=ttyS0 quiet panic=-1 no_timer_check mitigations=off "+
-			"systemd.unit=test.service systemd.default_timeout_start_sec=1800 systemd.default_device_timeout_sec=1800")
-
-	result, err := exec.CommandContext(t.Context(), "debugfs", "-R", "cat result", disk).Output()
-	require.NoError(t, err)
-	assert.Equal(t, "passed\n", string(result))
 }
 
 // TestApplianceBuild builds an appliance with default settings on other hosts, by running itself in their roots.

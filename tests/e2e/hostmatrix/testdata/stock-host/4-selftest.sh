@@ -1,0 +1,2 @@
+# The last command of the installation.
+selftest

@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"bytes"
 	"compress/gzip"
+	"debug/buildinfo"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -12,6 +13,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -221,10 +223,19 @@ func sameCommands(t *testing.T, node *cloud.Node, reads []fixture.Read, commands
 	known := namesIn(t, reads)
 	for _, c := range commands {
 		out := runCommand(t, node, c.Command, known)
-		if c.Command == "locks ls" {
-			c.Output = slices.DeleteFunc(c.Output.([]any), isClusterLease)
+		if c.Command == "version" && !hasRevision(t) {
+			delete(c.Output.(map[string]any), "revision")
 		}
-		assert.Empty(t, slices.DeleteFunc(missing(c.Command, c.Output, out.Output), exemptInCommand))
+		var found []string
+		switch {
+		case c.Command == "locks ls":
+			found = missing(c.Command, slices.DeleteFunc(c.Output.([]any), isOnDemandLease), out.Output)
+		case strings.HasPrefix(c.Command, "audit "):
+			found = missingEvents(t, c, out, time.Now())
+		default:
+			found = missing(c.Command, c.Output, out.Output)
+		}
+		assert.Empty(t, slices.DeleteFunc(found, exemptInCommand))
 		if c.Command == "doctor" {
 			c.Status = doctorStatus(t, out)
 		}
@@ -234,10 +245,19 @@ func sameCommands(t *testing.T, node *cloud.Node, reads []fixture.Read, commands
 	}
 }
 
-// isClusterLease reports whether a lock belongs to a Kubernetes cluster. It is held only while there is work to do,
-// and the recorded cluster fails for lack of a node.
-func isClusterLease(lock any) bool {
-	return strings.HasPrefix(lock.(map[string]any)["key"].(string), "eks.cluster.")
+// hasRevision reports whether the binary was built with a commit's hash, which -buildvcs=false and archives leave out.
+func hasRevision(t *testing.T) bool {
+	info, err := buildinfo.ReadFile(binary)
+	require.NoError(t, err)
+	return slices.ContainsFunc(info.Settings, func(s debug.BuildSetting) bool { return s.Key == "vcs.revision" })
+}
+
+// isOnDemandLease reports whether a lock need not exist in another run. The session of a lease group has a random key.
+// The lease of a Kubernetes cluster is held only while there is work to do, and the recorded cluster fails for lack of
+// a node.
+func isOnDemandLease(lock any) bool {
+	key := lock.(map[string]any)["key"].(string)
+	return strings.Contains(key, ".=session.") || strings.HasPrefix(key, "eks.cluster.")
 }
 
 // doctorStatus returns the exit status that doctor must have. Until 6b93e6c it ignored failed resources, and the
@@ -264,7 +284,7 @@ func exemptInCommand(finding string) bool {
 }
 
 // newEachTime reports whether a value is another one whenever a command runs: a time, a size, what a new account has, and all of
-// the audit log, which has the commands themselves.
+// the audit events of repeated calls and commands.
 func newEachTime(path string) bool {
 	member := path[strings.LastIndex(path, ".")+1:]
 	for _, live := range []string{
@@ -291,10 +311,6 @@ func missing(path string, was, is any) (out []string) {
 	case nil:
 		return nil
 	case map[string]any:
-		// The recorded Kubernetes cluster fails for lack of machines after a while, and then has no lease.
-		if key, _ := was["key"].(string); path == "locks ls[]" && strings.HasPrefix(key, "eks.cluster.") {
-			return nil
-		}
 		its, ok := is.(map[string]any)
 		if !ok {
 			break

@@ -33,7 +33,7 @@ func forwardedPlain(header http.Header) bool {
 	return false
 }
 
-// addTLSVersion sets s3:TlsVersion. A request that is secure without TLS gets the version of the gateway's HTTPS.
+// addTLSVersion sets s3:TlsVersion. A request that is secure without TLS gets the newest version.
 func (x *exchange) addTLSVersion(keys map[string][]string) {
 	if !x.secureTransport() {
 		return

@@ -14,8 +14,8 @@
 //
 // # HTTPS
 //
-// On every address but loopback the gateway speaks TLS 1.3, with certificates that it makes itself, in memory, from the authority in
-// Options.CA: one for each address that clients connect to, anew a month before it ends. Plain HTTP is answered 400.
+// On every address but loopback the gateway speaks TLS 1.2 and 1.3, with certificates that it issues in memory from
+// Options.CA: one for each address that clients connect to, renewed a month before it expires. Plain HTTP gets a 400.
 //
 // Options.HTTPS adds port 443, for the cloud's names, with TLS on loopback too (https.go).
 //

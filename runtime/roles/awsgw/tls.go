@@ -45,7 +45,9 @@ func (g *Gateway) withTLS(l net.Listener, names []string) net.Listener {
 // not offered, as AWS does not: the bounds are those of connections with one request at a time.
 func (c *certificates) listener(l net.Listener) net.Listener {
 	return tls.NewListener(l, &tls.Config{
-		MinVersion: tls.VersionTLS13, NextProtos: []string{"http/1.1"},
+		MinVersion:   tls.VersionTLS12, // as at AWS: OpenSSL 1.0.2 and Windows 10 have nothing newer
+		CipherSuites: tls12Suites(),
+		NextProtos:   []string{"http/1.1"},
 		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 			if name := strings.ToLower(hello.ServerName); c.serves(name) {
 				return c.issue(name, []string{name})
@@ -56,6 +58,19 @@ func (c *certificates) listener(l net.Listener) net.Listener {
 			return c.get(hello.Conn.LocalAddr())
 		},
 	})
+}
+
+// tls12Suites returns the suites of TLS 1.2 that have forward secrecy and authenticated encryption. Those with RSA are
+// for the certificates of custom domains.
+func tls12Suites() []uint16 {
+	return []uint16{
+		tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,
+		tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,
+		tls.TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256,
+		tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
+		tls.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384,
+		tls.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256,
+	}
 }
 
 var hostName = regexp.MustCompile(`^([a-z0-9-]{1,63}\.)*[a-z][a-z0-9-]{0,62}$`)

@@ -7,6 +7,10 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,7 +22,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/pki"
 )
 
-// Beyond loopback the gateway speaks TLS 1.3 and nothing else, under all of its names.
+// Beyond loopback the gateway speaks only TLS, under all of its names.
 func TestHTTPS(t *testing.T) {
 	c := prepare(t)
 	c.opts.Listen = "0.0.0.0:0"
@@ -41,10 +45,6 @@ func TestHTTPS(t *testing.T) {
 		assert.Equal(t, "http/1.1", conn.ConnectionState().NegotiatedProtocol)
 		require.NoError(t, conn.Close())
 	}
-	settings := c.opts.CA.Client()
-	settings.MinVersion, settings.MaxVersion = tls.VersionTLS12, tls.VersionTLS12
-	_, err = tls.Dial("tcp", "127.0.0.1:"+port, settings)
-	require.ErrorContains(t, err, "protocol version")
 
 	resp, err := http.Get(strings.Replace(c.gateway.Endpoint(), "https:", "http:", 1))
 	require.NoError(t, err)
@@ -53,6 +53,46 @@ func TestHTTPS(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, http.StatusBadRequest, resp.StatusCode)
 	assert.Contains(t, string(text), "HTTP request to an HTTPS server")
+}
+
+func TestHTTPS_VersionsAndSuites(t *testing.T) {
+	c := prepare(t)
+	c.opts.Listen = "0.0.0.0:0"
+	c.start(t)
+	_, port, err := net.SplitHostPort(c.gateway.Addr().String())
+	require.NoError(t, err)
+	handshake := func(version uint16, suites ...uint16) error {
+		settings := c.opts.CA.Client()
+		settings.MinVersion = version
+		settings.MaxVersion = version
+		settings.CipherSuites = suites
+		conn, err := tls.Dial("tcp", "127.0.0.1:"+port, settings)
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	}
+
+	assert.NoError(t, handshake(tls.VersionTLS13))
+	assert.ErrorContains(t, handshake(tls.VersionTLS11), "protocol version")
+	for _, suite := range slices.Concat(tls.CipherSuites(), tls.InsecureCipherSuites()) {
+		if !strings.HasPrefix(suite.Name, "TLS_ECDHE_ECDSA_") {
+			continue // the gateway's own certificates have ECDSA keys
+		}
+		err := handshake(tls.VersionTLS12, suite.ID)
+		if strings.Contains(suite.Name, "_GCM_") || strings.Contains(suite.Name, "_POLY1305_") {
+			assert.NoError(t, err, suite.Name)
+		} else {
+			assert.ErrorContains(t, err, "handshake failure", suite.Name)
+		}
+	}
+
+	caFile := filepath.Join(t.TempDir(), "ca.pem")
+	require.NoError(t, os.WriteFile(caFile, c.opts.CA.Certificate(), 0o600))
+	curl := exec.CommandContext(t.Context(), "curl", "--silent", "--show-error", "--fail", "--noproxy", "*",
+		"--tls-max", "1.2", "--cacert", caFile, "https://127.0.0.1:"+port+"/health")
+	output, err := curl.CombinedOutput()
+	assert.NoError(t, err, "%s", output)
 }
 
 func TestCertificatesAreMadeAnewBeforeTheyEnd(t *testing.T) {

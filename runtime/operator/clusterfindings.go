@@ -26,6 +26,7 @@ func (s *ClusterStatus) Findings() []Finding {
 		switch {
 		case n.Up:
 			found = append(found, n.findings()...)
+			found = append(found, n.neighborFindings()...)
 		case s.Stage == string(cluster.Alone):
 			found = append(found, faultf(remedyStart,
 				"%s has joined, but is not running or is waiting for all %d nodes to start", n.Node, s.Declared))

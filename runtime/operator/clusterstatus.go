@@ -14,6 +14,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/clustersize"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/providers/netdriver/neighbor"
 	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/node"
 	"github.com/mulgadc/spinifex/runtime/storecheck"
@@ -50,7 +51,8 @@ type NodeStatus struct {
 	Gateway string `json:"-"`
 	DNS     string `json:"-"`
 
-	copying []string // streams that the node has not finished copying
+	copying        []string // streams that the node has not finished copying
+	neighborLimits neighbor.Limits
 }
 
 // ClusterStatus is the status of a cloud's nodes and streams.
@@ -274,6 +276,9 @@ func (s *ClusterStatus) addProcess(info ProcessInfo, clockOffset time.Duration) 
 	n.Damage = append(n.Damage, info.Damage...)
 	if info.ChecksHealth {
 		s.healthCheckers = append(s.healthCheckers, info)
+	}
+	if info.NeighborLimits != nil {
+		n.neighborLimits = info.NeighborLimits
 	}
 	if info.Disk != nil {
 		n.Disk = info.Disk

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
+	"github.com/mulgadc/spinifex/providers/netdriver/neighbor"
 	"github.com/mulgadc/spinifex/runtime/node"
 	"github.com/mulgadc/spinifex/runtime/storecheck"
 )
@@ -50,6 +51,8 @@ type ProcessInfo struct {
 	// Gateway and DNS are the listen addresses of those roles, if the process runs them. Earlier releases set neither.
 	Gateway string `json:"gateway,omitempty"`
 	DNS     string `json:"dns,omitempty"`
+	// NeighborLimits is set by a vpcd that carries guests' traffic.
+	NeighborLimits neighbor.Limits `json:"neighbor_limits,omitempty"`
 }
 
 // validFrom reports whether sender, as authenticated by the NATS server, may send this report: it must describe only

@@ -50,7 +50,7 @@ type Role struct {
 	endpoint rpc.Endpoint
 }
 
-// OpenRole opens the host's network driver.
+// OpenRole opens the host's network driver, and prepares the kernel for guests.
 func OpenRole(cfg *config.Config, log *slog.Logger) (*Role, error) {
 	underlay, err := Underlay(cfg)
 	if err != nil {
@@ -60,14 +60,16 @@ func OpenRole(cfg *config.Config, log *slog.Logger) (*Role, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Role{
+	r := &Role{
 		cfg:      cfg,
 		log:      log,
 		driver:   driver,
 		underlay: underlay,
 		snapshot: network.NewSnapshotFile(filepath.Join(cfg.Node.DataDir, SnapshotFileName), log),
 		wired:    make(chan struct{}),
-	}, nil
+	}
+	r.raiseNeighborLimits()
+	return r, nil
 }
 
 // Close closes the driver. The networks stay.

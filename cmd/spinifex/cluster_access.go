@@ -44,7 +44,7 @@ you then move to that host.
 On that host, set nats.certificate to the directory, nats.url to the addresses of the nodes' NATS
 servers, such as tls://10.0.0.1:4222,tls://10.0.0.2:4222, and nats.servers to their number. On the
 nodes, nats.listen must be reachable from the host. The certificate is valid for 90 days and allows
-only what the role needs.`,
+only what the role needs. The process that uses it renews it, so the directory must be writable.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
 				expires, err := operator.IssueCertificate(cmd.Context(), cfg, conn, node.Role(role), host, args[0])

@@ -137,6 +137,14 @@ groups:
         annotations:
           summary: "{{ $value }} nodes are lost, with machines that should be running"
           action: "spinifex doctor names the nodes and their machines"
+      - alert: SpinifexCertificateOverdue
+        expr: max by (instance) (spinifex_certificate_overdue) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "the certificate of {{ $labels.instance }} expires within 20 days and was not renewed: it will then be unable to connect to the nodes"
+          action: "spinifex doctor names the host; its log has the cause"
   # Every daemon checks the whole cloud, and counts a problem only after its grace period.
   - name: spinifex-resources
     rules:

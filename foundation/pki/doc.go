@@ -8,6 +8,8 @@
 // of the request only the key is used. Who the certificate is for, a Name, is decided by whoever signs, and
 // stands in the certificate as its common name (the node) and organizational unit (what it is for).
 //
+// A node renews its own certificate. A role on another host sends a Renewal to a node, and installs the response.
+//
 // Whoever has the authority's key can be every node: it is stored only wrapped for a node's own Unwrapper.
 //
 // The authority for the clients of a cloud's API is another one (DeriveCA): its key is derived from a secret that all

@@ -39,6 +39,10 @@ func Request(dir string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	return signingRequest(key)
+}
+
+func signingRequest(key *ecdsa.PrivateKey) ([]byte, error) {
 	der, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, key)
 	if err != nil {
 		return nil, fmt.Errorf("pki: request a certificate: %w", err)
@@ -188,8 +192,12 @@ func (id *Identity) notRevoked(state tls.ConnectionState) error {
 	if revoked == nil || len(state.VerifiedChains) == 0 {
 		return nil
 	}
-	cert := state.VerifiedChains[0][0]
-	if until, ok := (*revoked)[cert.Subject.CommonName]; ok && !cert.NotBefore.Add(skew).After(until.Truncate(time.Second)) {
+	return checkRevoked(state.VerifiedChains[0][0], *revoked)
+}
+
+func checkRevoked(cert *x509.Certificate, revoked map[string]time.Time) error {
+	until, ok := revoked[cert.Subject.CommonName]
+	if ok && !cert.NotBefore.Add(skew).After(until.Truncate(time.Second)) {
 		return fmt.Errorf("%w: certificate of %s", ErrRevoked, cert.Subject.CommonName)
 	}
 	return nil
@@ -250,7 +258,11 @@ func Peer(state *tls.ConnectionState) (name Name, ok bool) {
 	if state == nil || len(state.VerifiedChains) == 0 {
 		return Name{}, false
 	}
-	subject := state.VerifiedChains[0][0].Subject
+	return nameOf(state.VerifiedChains[0][0])
+}
+
+func nameOf(cert *x509.Certificate) (name Name, ok bool) {
+	subject := cert.Subject
 	if len(subject.OrganizationalUnit) != 1 {
 		return Name{}, false
 	}

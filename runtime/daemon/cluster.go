@@ -251,6 +251,9 @@ func (p *process) serveClusterStatus(ctx context.Context) error {
 		info.Clock = p.clock().UTC()
 		info.Drained = p.drain.IsDrained()
 		info.Keys = p.keyStatus()
+		if p.renewer != nil {
+			info.RoleCertificate = new(p.renewer.Status())
+		}
 		if p.network != nil {
 			info.NeighborLimits = p.network.NeighborLimits()
 		}

@@ -61,6 +61,9 @@ func (p *process) constructDomains(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := p.wireCertificates(w.host.RPC); err != nil {
+		return err
+	}
 	var wired domainapi.Domains
 	for _, role := range []struct {
 		role node.Role

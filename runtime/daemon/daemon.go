@@ -73,6 +73,8 @@ type process struct {
 	// adminConn may also change and delete the stream of the sync bucket. It is set only if embedded is.
 	adminConn *messaging.Conn
 	here      messaging.Here // lets the gateway call a daemon in the same process directly
+	// renewer is set in a process that connects with nats.certificate.
+	renewer *cluster.Renewer
 
 	obsolete  *obsoleteRemover
 	sync      *kvstore.Bucket

@@ -12,6 +12,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
 	"github.com/mulgadc/spinifex/runtime/audit"
+	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/node"
 	"github.com/mulgadc/spinifex/runtime/operator"
 )
@@ -119,7 +120,11 @@ func (p *process) dialNATS(ctx context.Context, name string, opts messaging.Opti
 // natsOptions locates NATS: at nats.url, in this process, or in another process of this node, for which it waits.
 func (p *process) natsOptions(ctx context.Context) (messaging.Options, error) {
 	if p.cfg.NATS.URL != "" {
-		return operator.ExternalNATS(p.cfg)
+		opts, id, err := operator.ExternalNATS(p.cfg)
+		if id != nil {
+			p.renewer = &cluster.Renewer{Identity: id}
+		}
+		return opts, err
 	}
 	if p.embedded != nil {
 		client := p.embedded.Client(p.clientRoles()...)

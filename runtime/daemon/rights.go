@@ -58,6 +58,7 @@ func grantRuntime(r *rpc.Rights) {
 	r.AllowLinks(rpc.Link{Own: messaging.AnswerSubject, Cloud: messaging.VouchedSubject(r.Node, string(r.Role))})
 
 	keyring.FetchCall.Grant(r)
+	cluster.RenewCall.Grant(r)
 
 	switch r.Role {
 	case rpc.Gateway:

@@ -11,13 +11,9 @@ import (
 	"github.com/mulgadc/spinifex/runtime/cluster"
 )
 
-const (
-	// maxClockOffset is the largest clock difference that the doctor accepts. Signed calls between nodes tolerate a
-	// few seconds and clients' signatures minutes; leases do not depend on it.
-	maxClockOffset = time.Second
-	// minCertificateLife is the remaining validity below which a node's certificate should have been renewed.
-	minCertificateLife = 20 * 24 * time.Hour
-)
+// maxClockOffset is the largest clock difference that the doctor accepts. Signed calls between nodes tolerate a few
+// seconds and clients' signatures minutes; leases do not depend on it.
+const maxClockOffset = time.Second
 
 // Findings returns the doctor's findings about the nodes and the streams.
 func (s *ClusterStatus) Findings() []Finding {
@@ -27,6 +23,7 @@ func (s *ClusterStatus) Findings() []Finding {
 		case n.Up:
 			found = append(found, n.findings()...)
 			found = append(found, n.neighborFindings()...)
+			found = append(found, n.roleCertificateFindings()...)
 		case s.Stage == string(cluster.Alone):
 			found = append(found, faultf(remedyStart,
 				"%s has joined, but is not running or is waiting for all %d nodes to start", n.Node, s.Declared))
@@ -47,7 +44,7 @@ func (n *NodeStatus) findings() []Finding {
 		found = append(found, warningf("chronyc makestep",
 			"the clock of %s differs from the other nodes by %s", n.Node, offset))
 	}
-	if !n.CertificateExpires.IsZero() && time.Until(n.CertificateExpires) < minCertificateLife {
+	if !n.CertificateExpires.IsZero() && CertificateOverdue(n.CertificateExpires) {
 		found = append(found, faultf(remedyStart, "the certificate of %s expires at %s and has not been renewed",
 			n.Node, n.CertificateExpires.Format(time.RFC3339)))
 	}

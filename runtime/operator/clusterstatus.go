@@ -53,6 +53,8 @@ type NodeStatus struct {
 
 	copying        []string // streams that the node has not finished copying
 	neighborLimits neighbor.Limits
+	// roleCertificates are those of a host without a NATS server, by role.
+	roleCertificates map[string]cluster.RoleCertificateStatus
 }
 
 // ClusterStatus is the status of a cloud's nodes and streams.
@@ -276,6 +278,13 @@ func (s *ClusterStatus) addProcess(info ProcessInfo, clockOffset time.Duration) 
 	n.Damage = append(n.Damage, info.Damage...)
 	if info.ChecksHealth {
 		s.healthCheckers = append(s.healthCheckers, info)
+	}
+	if info.RoleCertificate != nil {
+		if n.roleCertificates == nil {
+			n.roleCertificates = map[string]cluster.RoleCertificateStatus{}
+		}
+		_, role, _ := strings.Cut(info.Process, "/")
+		n.roleCertificates[role] = *info.RoleCertificate
 	}
 	if info.NeighborLimits != nil {
 		n.neighborLimits = info.NeighborLimits

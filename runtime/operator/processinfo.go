@@ -10,6 +10,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/providers/netdriver/neighbor"
+	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/node"
 	"github.com/mulgadc/spinifex/runtime/storecheck"
 )
@@ -34,6 +35,8 @@ type ProcessInfo struct {
 	// CertificateExpires is when the node's certificate expires. Only a process that runs a cluster's NATS server
 	// sets it.
 	CertificateExpires time.Time `json:"certificate_expires,omitzero"`
+	// RoleCertificate is set by a process that connects with nats.certificate.
+	RoleCertificate *cluster.RoleCertificateStatus `json:"role_certificate,omitempty"`
 	// Copying lists the requested streams that the node has not finished copying.
 	Copying []string `json:"copying,omitempty"`
 	// Stuck is the reason why the node's NATS server rejects writes.

@@ -248,7 +248,7 @@ func backupSealer(cfg *config.Config, key *seal.File, header backup.Header) (*se
 func withRestoreTarget(
 	ctx context.Context, cfg *config.Config, log *slog.Logger, do func(*messaging.Conn) error,
 ) error {
-	opts, err := ExternalNATS(cfg)
+	opts, _, err := ExternalNATS(cfg)
 	if err != nil {
 		return err
 	}

@@ -32,23 +32,24 @@ func DeclaredSize(cfg *config.Config) (clustersize.Size, error) {
 	return clustersize.Size{}, nil
 }
 
-// ExternalNATS returns the options for connecting to the servers at nats.url.
-func ExternalNATS(cfg *config.Config) (messaging.Options, error) {
+// ExternalNATS returns the options for connecting to the servers at nats.url, and the identity of nats.certificate that
+// they use, if that is set.
+func ExternalNATS(cfg *config.Config) (messaging.Options, *pki.Identity, error) {
 	opts := messaging.Options{URL: cfg.NATS.URL}
 	if cfg.NATS.Certificate == "" {
-		return opts, nil
+		return opts, nil, nil
 	}
 	id, err := pki.Load(cfg.NATS.Certificate)
 	if err != nil {
-		return opts, fmt.Errorf("nats.certificate = %q: %w", cfg.NATS.Certificate, err)
+		return opts, nil, fmt.Errorf("nats.certificate = %q: %w", cfg.NATS.Certificate, err)
 	}
 	if time.Now().After(id.Expires()) {
-		return opts, fmt.Errorf("nats.certificate = %q: the certificate expired at %s: "+
+		return opts, nil, fmt.Errorf("nats.certificate = %q: the certificate expired at %s: "+
 			"issue a new one with spinifex cluster certificate",
 			cfg.NATS.Certificate, id.Expires().Format(time.RFC3339))
 	}
 	opts.TLS = id.Client()
-	return opts, nil
+	return opts, id, nil
 }
 
 // OpenMembership returns the records of the cluster of a connection, for commands.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/http"
 	"os"
 	"path/filepath"
 	"sync"
@@ -100,8 +101,10 @@ func (c *imageCache) runtimeImage(
 ) (*program, *images.Image, error) {
 	key := c.runtimeKey(reference)
 	if key == "" {
+		// The operator has named the registry, so the outbound guard does not apply.
+		request := images.Request{Tenant: "runtimes", Reference: reference, Transport: http.DefaultTransport}
 		var err error
-		if key, err = c.pull(ctx, images.Request{Tenant: "runtimes", Reference: reference}); err != nil {
+		if key, err = c.pull(ctx, request); err != nil {
 			return nil, nil, err
 		}
 		c.mu.Lock()

@@ -243,7 +243,7 @@ func start(dir string, c Config) (process, error) {
 	pid := command.Pid
 	if c.PIDFile != "" {
 		if status := r.wait(pid); status.ExitStatus() != 0 {
-			return process{}, fmt.Errorf("%s", failure(c, status))
+			return process{}, fmt.Errorf("%s", failure(dir, c, status))
 		}
 		text, err := os.ReadFile(c.PIDFile)
 		if err != nil {
@@ -261,12 +261,29 @@ func start(dir string, c Config) (process, error) {
 }
 
 // failure is why a command that starts containers has failed.
-func failure(c Config, status unix.WaitStatus) string {
+func failure(dir string, c Config, status unix.WaitStatus) string {
 	text, err := os.ReadFile(c.ErrorFile)
 	if reason := lastMessage(string(text)); err == nil && reason != "" {
 		return reason
 	}
-	return fmt.Sprintf("%s exited with status %d", c.Command[0], status.ExitStatus())
+	reason := fmt.Sprintf("%s exited with status %d", c.Command[0], status.ExitStatus())
+	// A program that cannot even be loaded writes no log.
+	if message := lastMessage(pendingOutput(filepath.Join(dir, "stderr"))); message != "" {
+		reason += ": " + message
+	}
+	return reason
+}
+
+// pendingOutput returns the start of what is waiting in a named pipe.
+func pendingOutput(pipe string) string {
+	fd, err := unix.Open(pipe, unix.O_RDONLY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return ""
+	}
+	defer func() { _ = unix.Close(fd) }()
+	text := make([]byte, 1024)
+	n, _ := unix.Read(fd, text)
+	return string(text[:max(n, 0)])
 }
 
 // lastMessage is that of the last line of a log of JSON objects, and the text itself when it is none.

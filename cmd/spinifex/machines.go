@@ -104,6 +104,11 @@ func newMachinesNodes(a *app) *cobra.Command {
 				rows := [][]string{{"NODE", "STATE", "DRIVERS", "MACHINES", "VCPUS", "MIB", "ZONE", "PROBLEM"}}
 				for _, n := range nodes {
 					state := "ready"
+					problem := n.Fault
+					failures := n.Failures()
+					if len(failures) > 0 {
+						problem = strings.Join(failures, "; ")
+					}
 					switch {
 					case n.Unreachable:
 						state = "unreachable"
@@ -111,12 +116,14 @@ func newMachinesNodes(a *app) *cobra.Command {
 						state = "drained"
 					case len(n.Drivers) == 0:
 						state = "disabled"
+					case len(failures) > 0:
+						state = "impaired"
 					}
 					rows = append(rows, []string{
 						n.Name, state, dash(strings.Join(n.Drivers, ",")), strconv.Itoa(n.Machines),
 						fmt.Sprintf("%g/%d", float64(n.Reserved.MilliCPU)/1000, n.Capacity.MilliCPU/1000),
 						fmt.Sprintf("%d/%d", n.Reserved.Memory>>20, n.Capacity.Memory>>20),
-						dash(n.Zone), dash(n.Fault),
+						dash(n.Zone), dash(problem),
 					})
 				}
 				return a.print(nodes, func(w io.Writer) { listing(w, rows, "no node runs an agent") })

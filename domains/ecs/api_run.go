@@ -209,8 +209,12 @@ func (r *runRequest) place(now *records.Snapshot, nodes []node, refs []string) (
 		if t := p.place(r.taskID(i), candidates); t != nil {
 			tasks = append(tasks, t)
 		} else {
-			node, reason := p.closest(candidates)
-			failures = append(failures, api.Failure{Arn: c.instanceARN(c.ID, node), Reason: &reason})
+			node, reason, detail := p.closest(candidates)
+			failure := api.Failure{Arn: c.instanceARN(c.ID, node), Reason: &reason}
+			if detail != "" {
+				failure.Detail = &detail
+			}
+			failures = append(failures, failure)
 		}
 	}
 	return tasks, failures, nil

@@ -102,6 +102,9 @@ func (c *cluster) instances(nodes []node, tasks iter.Seq[*task]) []*placement.In
 			Free: &nodes[i].free, Largest: placement.Resources{MilliCPU: n.Largest.MilliCPU, Memory: n.Largest.Memory},
 			Attributes: attributes, Groups: map[string]int{}, Peers: map[string]int{},
 		}
+		check := n.Check(machinesapi.WorkTasks)
+		byName[n.Name].Failure = machinesapi.FirstFailure(check)
+		byName[n.Name].Suspect = check.State == machinesapi.CheckSuspect
 		all = append(all, byName[n.Name])
 	}
 	for t := range tasks {
@@ -224,13 +227,18 @@ func (p *placer) provider() (best string) {
 	return best
 }
 
-// closest returns the node that came closest to taking a task, if there is any, and ECS's reason for its refusal.
-func (p *placer) closest(instances []*placement.Instance) (node, reason string) {
+// closest returns the node that came closest to taking a task, if there is any, and ECS's reason for its refusal. If
+// that node is broken, detail has the cause.
+func (p *placer) closest(instances []*placement.Instance) (node, reason, detail string) {
 	reason = "No Container Instances were found in your cluster."
 	for _, i := range instances {
-		if why := i.Refusal(p.request); node == "" || strings.HasPrefix(why, "RESOURCE:") {
-			node, reason = i.Name, why
+		why := i.Refusal(p.request)
+		switch broken := why == "ATTRIBUTE" && i.Matches(p.request); {
+		case broken && !strings.HasPrefix(reason, "RESOURCE:"):
+			node, reason, detail = i.Name, why, "node "+i.Name+" "+i.Failure
+		case node == "" || strings.HasPrefix(why, "RESOURCE:"):
+			node, reason, detail = i.Name, why, ""
 		}
 	}
-	return node, reason
+	return node, reason, detail
 }

@@ -236,7 +236,7 @@ func (r *rollout) countFailures() {
 		r.backOff(d)
 		if m.Refusal != "" {
 			r.blocked++
-			r.noteUnplaced(m.Node, m.Refusal, " Reason: "+m.StopReason+".")
+			r.noteUnplaced(m.Node, m.Refusal, m.StopReason)
 			continue
 		}
 		d.Failed++
@@ -316,8 +316,7 @@ func (r *rollout) startAmong(counted func(*member) bool, d *deployment, n int) (
 		if t == nil {
 			blocked = n - len(started)
 			if r.count(leaving) == 0 {
-				node, reason := p.closest(r.instancesOf(r.svc.Cluster))
-				r.noteUnplaced(node, reason, "")
+				r.noteUnplaced(p.closest(r.instancesOf(r.svc.Cluster)))
 			}
 			break
 		}
@@ -372,14 +371,17 @@ var refusalPhrases = map[string]string{
 	"AGENT":           "doesn't have the agent connected",
 }
 
-func (r *rollout) noteUnplaced(node, reason, more string) {
+func (r *rollout) noteUnplaced(node, reason, cause string) {
 	detail := "Reason: " + reason
 	if node != "" {
 		detail = fmt.Sprintf("The closest matching (container-instance %s) %s.", r.svc.instanceID(r.svc.Cluster, node),
 			cmp.Or(refusalPhrases[reason], "encountered error "+strconv.Quote(reason)))
 	}
+	if cause != "" {
+		detail += " Reason: " + cause + "."
+	}
 	r.svc.noteOnce(r.now, "was unable to place a task because no container instance met all of its requirements. %s",
-		detail+more)
+		detail)
 }
 
 func taskList(members []*member) string {

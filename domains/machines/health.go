@@ -17,6 +17,7 @@ const namedMachines = 5
 func (s *Service) healthChecks() []domainapi.HealthCheck {
 	return []domainapi.HealthCheck{
 		{Name: "machines.nodes", Find: s.findLostNodes},
+		{Name: "machines.hosts", Find: s.findBrokenHosts},
 		{Name: "machines.restored", Find: s.findUnrestored},
 		{Name: "machines.tasks", Find: s.findTaskFaults},
 		{Name: "machines.encryption", Find: s.findNodesWithoutEncryption},

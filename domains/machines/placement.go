@@ -55,11 +55,34 @@ func (c *candidate) overcommits(need machinesapi.Resources) bool {
 	return c.Reserved.Memory+need.Memory > c.Largest.Memory
 }
 
+// checks returns the node's results for the kinds of work that a machine needs.
+func (c *candidate) checks(r *machinesapi.Record) []machinesapi.Check {
+	driver := r.Driver
+	if r.Spec.Task != nil {
+		driver = machinesapi.TaskDriver
+	}
+	checks := c.MachineChecks(driver)
+	if r.Spec.Encrypted() {
+		checks = append(checks, c.Check(machinesapi.WorkEncrypted))
+	}
+	// This check has a result only while Ceph is enabled, and then all new volumes are replicated.
+	if c.needsRBD || c.mayNeedRBD {
+		checks = append(checks, c.Check(machinesapi.WorkReplicated))
+	}
+	return checks
+}
+
+func (c *candidate) isSuspect(r *machinesapi.Record) bool {
+	suspect := func(check machinesapi.Check) bool { return check.State == machinesapi.CheckSuspect }
+	return slices.ContainsFunc(c.checks(r), suspect)
+}
+
 // refusal says why the node cannot take a machine, as a code of CapacityError and in words; "" if it can.
 func (c *candidate) refusal(r *machinesapi.Record) (code, why string) {
 	need := r.Spec.Resources
 	cpu := min(c.Largest.MilliCPU, c.Capacity.MilliCPU-c.Reserved.MilliCPU)
 	memory := min(c.Largest.Memory, c.Capacity.Memory-c.Reserved.Memory)
+	failure := machinesapi.FirstFailure(c.checks(r)...)
 	switch {
 	case c.Unreachable:
 		return "AGENT", "is unreachable"
@@ -73,6 +96,8 @@ func (c *candidate) refusal(r *machinesapi.Record) (code, why string) {
 		return lacksAttribute, "cannot open encrypted volumes: " + cmp.Or(c.EncryptionFault, "upgrade it")
 	case c.needsRBD && c.RBD == "":
 		return lacksAttribute, "cannot attach replicated volumes: " + cmp.Or(c.RBDFault, "upgrade it")
+	case failure != "":
+		return lacksAttribute, failure
 	case c.excluded:
 		return "PLACEMENT", "runs an instance that the placement group keeps apart from this one"
 	case need.Memory > memory:
@@ -111,6 +136,7 @@ func choose(nodes []*candidate, r *machinesapi.Record, strategy machinesapi.Stra
 	fit = prefer(fit, func(c *candidate) bool { return c.slots > 0 })
 	fit = prefer(fit, func(c *candidate) bool { return c.Name == r.Node && !c.freeToLeave })
 	fit = prefer(fit, func(c *candidate) bool { return c.mayNeedRBD && c.RBD != "" })
+	fit = prefer(fit, func(c *candidate) bool { return !c.isSuspect(r) })
 	// A partition fills its own nodes first, to leave the rest to the other partitions.
 	fit = prefer(fit, func(c *candidate) bool { return placement.Partition != "" && c.peers > 0 })
 	strategy = cmp.Or(placement.Strategy, strategy)

@@ -131,7 +131,7 @@ func (n NodeView) IsForfeited(v *machinesapi.Volume) bool {
 }
 
 // Responsible returns the node that does the work on a volume or snapshot that is tied to none, or "" if no node can.
-// The choice changes for few names when a node comes or goes. Drained nodes come last.
+// The choice changes for few names when a node comes or goes. Drained and then broken nodes come last.
 func (n NodeView) Responsible(name string) string {
 	var best string
 	var bestRank []byte
@@ -141,8 +141,11 @@ func (n NodeView) Responsible(name string) string {
 			continue
 		}
 		sum := sha256.Sum256([]byte(node + "/" + name))
-		rank := append([]byte{1}, sum[:]...)
+		rank := append([]byte{2}, sum[:]...)
 		if beat.Offer.Draining {
+			rank[0] = 1
+		}
+		if beat.Offer.Check(machinesapi.WorkReplicated).State == machinesapi.CheckBroken {
 			rank[0] = 0
 		}
 		if bytes.Compare(rank, bestRank) > 0 {

@@ -53,7 +53,7 @@ func node(t *testing.T, js jetstream.JetStream) *Service {
 		BaseDomain: "cloud.test",
 		PublicPool: []netip.Prefix{netip.MustParsePrefix("203.0.113.0/28")},
 	})
-	volumes := volume.New(store, region, volume.Deps{Sealer: sealer})
+	volumes := volume.New(store, region, volume.Deps{Sealer: sealer, Machines: newFakeMachines()})
 	sealFields := func() bool { return true }
 	return New(store, region, Deps{VPC: network, Volumes: volumes, Sealer: sealer, SealFields: sealFields})
 }

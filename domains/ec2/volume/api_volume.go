@@ -213,6 +213,9 @@ func (s *Service) AttachVolume(ctx context.Context, call *aws.Call,
 	if err := s.checkEncryptedAttachment(ctx, call, in); err != nil {
 		return nil, err
 	}
+	if err := s.checkAttachingHost(ctx, call, in); err != nil {
+		return nil, err
+	}
 	device := resource.Value(in.Device)
 	out, err := update(ctx, s, call, func(c *Change) (*api.VolumeAttachment, error) {
 		vol, err := c.liveVolume(in.VolumeId)

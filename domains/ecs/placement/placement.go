@@ -23,6 +23,10 @@ type Instance struct {
 	// Groups counts the cluster's tasks here by task group, Peers by Request.Peers.
 	Groups, Peers map[string]int
 	Running       int
+	// Failure is why the node cannot start tasks. Those that run there are not affected.
+	Failure string
+	// Suspect instances are ranked last.
+	Suspect bool
 }
 
 // Strategy has the type spread, binpack or random.
@@ -79,6 +83,8 @@ func (i *Instance) Refusal(r *Request) string {
 		return "INACTIVE"
 	case mismatch != "":
 		return mismatch
+	case i.Failure != "":
+		return "ATTRIBUTE"
 	case r.Distinct && i.Groups[r.Group] > 0:
 		return "DistinctInstance"
 	case r.Memory > min(i.Free.Memory, i.Largest.Memory):
@@ -102,8 +108,9 @@ func (i *Instance) Take(r *Request) {
 	i.Peers[r.Peers]++
 }
 
-// Rank returns the instances that can take a task, best first: those in the request's zones, then by its strategies.
-// Ties go to the fewest peers in the zone, then on the instance, then to the most free memory.
+// Rank returns the instances that can take a task, best first: those that are not suspect, then those in the request's
+// zones, then by its strategies. Ties go to the fewest peers in the zone, then on the instance, then to the most free
+// memory.
 func Rank(instances []*Instance, r *Request) []*Instance {
 	fit := slices.DeleteFunc(slices.Clone(instances), func(i *Instance) bool { return i.Refusal(r) != "" })
 	costs := make(map[*Instance][]int64, len(fit))
@@ -111,6 +118,9 @@ func Rank(instances []*Instance, r *Request) []*Instance {
 		costs[i] = []int64{1}
 		if r.InZones(i) {
 			costs[i] = []int64{0}
+		}
+		if i.Suspect {
+			costs[i][0] += 2
 		}
 	}
 	overZones := Strategy{Type: "spread", Field: "attribute:" + ZoneAttribute}

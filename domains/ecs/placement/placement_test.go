@@ -70,3 +70,12 @@ func TestQueries(t *testing.T) {
 		assert.ErrorContains(t, err, "expected", bad)
 	}
 }
+
+func TestRank_BrokenAndSuspectInstances(t *testing.T) {
+	all := threeInstances()
+	all[1].Failure = "cannot start tasks"
+	all[2].Suspect = true
+	r := &Request{Resources: Resources{1, 1}}
+	assert.Equal(t, []*Instance{all[0], all[2]}, Rank(all, r))
+	assert.True(t, all[1].Matches(r), "a daemon's running task stays")
+}

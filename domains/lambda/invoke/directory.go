@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 )
 
@@ -34,6 +35,8 @@ type report struct {
 	Functions   []functionLoad    `json:"functions,omitzero"`
 	Provisioned []provisionedLoad `json:"provisioned,omitzero"`
 	Runtimes    nodeRuntimes      `json:"runtimes,omitzero"`
+	// Host is the outcome of the node's attempt to start a sandbox.
+	Host machinesapi.CheckState `json:"host,omitzero"`
 }
 
 type functionLoad struct {
@@ -51,6 +54,7 @@ type member struct {
 	name        string
 	heard       time.Time
 	draining    bool
+	host        machinesapi.CheckState
 	functions   map[functionKey]load
 	accounts    map[string]load
 	provisioned map[lambdaapi.VersionRef]lambdaapi.Provisioned
@@ -130,6 +134,7 @@ func (d *directory) record(node string, r report, now time.Time) {
 		name:        node,
 		heard:       now,
 		draining:    r.Draining,
+		host:        r.Host,
 		functions:   map[functionKey]load{},
 		accounts:    map[string]load{},
 		provisioned: map[lambdaapi.VersionRef]lambdaapi.Provisioned{},

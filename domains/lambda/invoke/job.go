@@ -86,6 +86,8 @@ type refusal struct {
 	Detail string        `json:"detail,omitzero"`
 	// NoRuntime means that Detail is the failure of a runtime's build, which the caller may see.
 	NoRuntime bool `json:"no_runtime,omitzero"`
+	// BrokenHost means that Detail is the failure of the node's check of its host, which the caller may see too.
+	BrokenHost bool `json:"broken_host,omitzero"`
 	// Holders are the other nodes with a share of the function's reserved concurrency.
 	Holders []string `json:"holders,omitzero"`
 }

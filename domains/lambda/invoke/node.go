@@ -12,6 +12,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/messaging/broadcast"
 )
@@ -23,8 +24,9 @@ type Node struct {
 	drained func() bool
 	runner  lambdaapi.Runner
 	ledger  shareLedger
-	// runtimes is set together with runner.
+	// runtimes and check are set together with runner.
 	runtimes lambdaapi.Runtimes
+	check    func() machinesapi.Check
 	// process tells this run of the agent from earlier ones.
 	process  string
 	stopping atomic.Bool
@@ -55,8 +57,12 @@ func NewNode(host domainapi.Host, drained func() bool) *Node {
 }
 
 // Offer makes the node run functions, and returns the loops for the agent's role. It must be called before any loop of
-// the process starts. A node that cannot run functions does not call it.
-func (n *Node) Offer(runner lambdaapi.Runner, runtimes lambdaapi.Runtimes) []domainapi.Loop {
+// the process starts. A node that cannot run functions does not call it. check tells whether the host can start
+// sandboxes at present.
+func (n *Node) Offer(
+	runner lambdaapi.Runner, runtimes lambdaapi.Runtimes, check func() machinesapi.Check,
+) []domainapi.Loop {
+	n.check = check
 	n.runner = runner
 	n.runtimes = runtimes
 	serveJobs := func(ctx context.Context) error {
@@ -107,6 +113,9 @@ func (n *Node) run(ctx context.Context, j *job) (*outcome, error) {
 	}
 	if errors.Is(err, lambdaapi.ErrNoCapacity) {
 		return nil, &refusal{Reason: refusedNoMemory, Detail: err.Error()}
+	}
+	if failure := machinesapi.FirstFailure(n.check()); failure != "" {
+		return nil, &refusal{Reason: refusedFailed, Detail: "node " + n.host.RPC.Node + " " + failure, BrokenHost: true}
 	}
 	return nil, &refusal{Reason: refusedFailed, Detail: fmt.Sprintf("node %s: %v", n.host.RPC.Node, err)}
 }
@@ -170,7 +179,7 @@ func (n *Node) reportUntilIdle(ctx context.Context, surveyed signal) error {
 }
 
 func (n *Node) report() report {
-	r := report{Draining: !n.accepting()}
+	r := report{Draining: !n.accepting(), Host: n.check().State}
 	r.Runtimes = n.runtimes.States()
 	for ref, state := range n.runner.Provisioned() {
 		r.Provisioned = append(r.Provisioned, provisionedLoad{Ref: ref, Provisioned: state})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/lambda"
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/controller"
 )
 
@@ -70,16 +71,23 @@ func (s *Service) pass(ctx context.Context, shares *reclaimer) (time.Duration, e
 	return passInterval, nil
 }
 
-// planProvisioned spreads each revision's sandboxes evenly over the nodes that are not drained. Every member gets a
-// plan, even an empty one.
+// planProvisioned spreads each revision's sandboxes evenly over the nodes that are not drained. Broken nodes get
+// some only if there are no others. Every member gets a plan, even an empty one.
 func planProvisioned(configs []lambda.ProvisionedConfig, members []*member) map[string][]planned {
 	plans := map[string][]planned{}
-	var nodes []string
+	var nodes, broken []string
 	for _, m := range members {
 		plans[m.name] = nil
-		if !m.draining {
+		switch {
+		case m.draining:
+		case m.host == machinesapi.CheckBroken:
+			broken = append(broken, m.name)
+		default:
 			nodes = append(nodes, m.name)
 		}
+	}
+	if len(nodes) == 0 {
+		nodes = broken
 	}
 	for _, config := range configs {
 		key := functionKey{config.Name.Account, config.Name.Function}

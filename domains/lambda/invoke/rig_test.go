@@ -16,6 +16,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/lambda"
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
@@ -126,6 +127,8 @@ type rig struct {
 	functions *fakeFunctions
 	drained   map[string]*atomic.Bool
 	stop      map[string]func()
+	// broken has the names of the nodes whose hosts fail their check.
+	broken sync.Map
 }
 
 func startRig(t *testing.T, nodes int, handle handler) *rig {
@@ -148,7 +151,13 @@ func startRig(t *testing.T, nodes int, handle handler) *rig {
 		if i == 0 {
 			r.daemon.Attach(node)
 		}
-		r.stop[name] = r.run(node.Offer(fakeRunner{name, handle}, noRuntimes{}))
+		check := func() machinesapi.Check {
+			if _, broken := r.broken.Load(name); broken {
+				return machinesapi.Check{Work: machinesapi.WorkFunctions, State: machinesapi.CheckBroken, Cause: "bad runc"}
+			}
+			return machinesapi.Check{State: machinesapi.CheckOK}
+		}
+		r.stop[name] = r.run(node.Offer(fakeRunner{name, handle}, noRuntimes{}, check))
 	}
 	r.run(r.daemon.Domain().Loops[1:]) // all but the leader's
 	testkit.Eventually(t, patience, func() (bool, string) {

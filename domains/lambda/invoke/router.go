@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/lambda"
 )
 
@@ -40,7 +41,20 @@ const (
 	rankOrigin
 	rankOther
 	rankSuspect
+	// rankBroken is still tried, because the node's warm sandboxes work, and its refusal has the cause.
+	rankBroken
 )
+
+// demote lowers the rank of a node whose host has failed to start a sandbox.
+func demote(rank int, host machinesapi.CheckState) int {
+	switch host {
+	case machinesapi.CheckBroken:
+		return rankBroken
+	case machinesapi.CheckSuspect:
+		return rankSuspect
+	}
+	return rank
+}
 
 func (r *router) run(ctx context.Context, j *job) (*outcome, error) {
 	if !r.hasLocal() {
@@ -81,7 +95,9 @@ func (r *router) tryNodes(ctx context.Context, j *job) (*outcome, map[refusalRea
 		if !ok {
 			return out, nil, err
 		}
-		refusals[refused.Reason] = refused
+		if !refused.BrokenHost || refusals[refused.Reason] == nil { // a healthy node's failure says more
+			refusals[refused.Reason] = refused
+		}
 	}
 	return nil, refusals, nil
 }
@@ -100,12 +116,12 @@ func (r *router) candidates(members []*member, j *job) []candidate {
 		case local && m.name == r.self:
 			own = m
 		case !m.draining:
-			list = append(list, candidate{name: m.name, member: m, rank: rank(m.name, m, j)})
+			list = append(list, candidate{name: m.name, member: m, rank: demote(rank(m.name, m, j), m.host)})
 		}
 	}
 	if local {
 		c := candidate{name: r.self, member: own, rank: rank(r.self, own, j)}
-		c.rank = min(c.rank, rankOther)
+		c.rank = demote(min(c.rank, rankOther), r.local.check().State)
 		list = append(list, c)
 	}
 	slices.SortFunc(list, func(a, b candidate) int {
@@ -153,6 +169,9 @@ func (r *router) explain(refusals map[refusalReason]*refusal) error {
 		return reservedThrottle()
 	case refusals[refusedFailed] != nil && refusals[refusedFailed].NoRuntime:
 		return serviceFailure(explainBuild(refusals[refusedFailed].Detail))
+	case refusals[refusedFailed] != nil && refusals[refusedFailed].BrokenHost:
+		return serviceFailure("The function could not be started: " + refusals[refusedFailed].Detail +
+			". An operator can find the remedy with spinifex doctor.")
 	case refusals[refusedFailed] != nil:
 		return serviceFailure("The function could not be started. Try again. The node's log has the cause; " +
 			"if a runtime cannot be built, an operator can provide it with spinifex images prepare.").

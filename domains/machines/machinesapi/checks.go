@@ -38,8 +38,9 @@ const (
 	CheckNotSetUp CheckState = "not-set-up"
 	// CheckBroken means that everything is installed, and repeated attempts failed.
 	CheckBroken CheckState = "broken"
-	// CheckSlow means that the last attempt timed out. The node gets such work only if no other node can take it.
-	CheckSlow CheckState = "slow"
+	// CheckSuspect means that the last attempt failed or timed out, perhaps for a passing reason. The node gets such
+	// work only if no other node can take it.
+	CheckSuspect CheckState = "suspect"
 	// CheckUnknown means that the node has not tried yet, or could not try. It still gets such work.
 	CheckUnknown CheckState = "unknown"
 )
@@ -79,12 +80,23 @@ func (o Offer) MachineChecks(driver string) []Check {
 	return nil
 }
 
-// StartFailure returns the Failure of the first broken check among MachineChecks, or "".
-func (o Offer) StartFailure(driver string) string {
-	for _, check := range o.MachineChecks(driver) {
+// FirstFailure returns the Failure of the first broken check, or "".
+func FirstFailure(checks ...Check) string {
+	for _, check := range checks {
 		if check.State == CheckBroken {
 			return check.Failure()
 		}
 	}
 	return ""
+}
+
+// Failures returns the Failure of each broken check.
+func (o Offer) Failures() []string {
+	var failures []string
+	for _, check := range o.Checks {
+		if check.State == CheckBroken {
+			failures = append(failures, check.Failure())
+		}
+	}
+	return failures
 }

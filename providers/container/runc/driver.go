@@ -31,6 +31,13 @@ func New(dir string) (*Driver, error) {
 	if err != nil {
 		return nil, err
 	}
+	return open(dir, program)
+}
+
+// In creates the driver of another directory, which uses the same runc.
+func (d *Driver) In(dir string) (*Driver, error) { return open(dir, d.program.In(dir)) }
+
+func open(dir string, program *Program) (*Driver, error) {
 	store, err := images.Open(filepath.Join(dir, "images"))
 	if err != nil {
 		return nil, err

@@ -34,9 +34,14 @@ func NewProgram(dir string) (*Program, error) {
 	if err != nil {
 		return nil, errors.New("runc is not installed: apt-get install runc")
 	}
+	return (&Program{runc: program}).In(dir), nil
+}
+
+// In returns the same runc for the driver of another directory, with its own state and cgroups.
+func (p *Program) In(dir string) *Program {
 	sum := sha256.Sum256([]byte(dir))
 	group := "/spinifex-" + hex.EncodeToString(sum[:4])
-	return &Program{runc: program, state: filepath.Join(dir, "runc"), group: group}, nil
+	return &Program{runc: p.runc, state: filepath.Join(dir, "runc"), group: group}
 }
 
 // Paths are those of runc and of its state directory.

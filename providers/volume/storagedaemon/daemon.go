@@ -55,6 +55,9 @@ const (
 // ErrBusy is a disk that cannot be closed because it is still in use.
 var ErrBusy = errors.New("the disk is in use")
 
+// ErrExited means that the process has exited before its disk worked.
+var ErrExited = errors.New(Program + " exited")
+
 // Daemon is the process of one disk. Calls for one directory must not run concurrently, except those that only inspect.
 type Daemon struct{ Dir string }
 
@@ -172,7 +175,7 @@ func (d Daemon) Start(ctx context.Context, c Config) error {
 		return err
 	}
 	if d.pid() == 0 {
-		return fmt.Errorf("%s exited: %.500s", Program, d.failure(args))
+		return fmt.Errorf("%w: %.500s", ErrExited, d.failure(args))
 	}
 	return nil
 }

@@ -77,6 +77,8 @@ type Options struct {
 
 	// Offer is what the node has; call Announce when it changes.
 	Offer func() machinesapi.Offer
+	// Recheck is called with the kinds of work that a failure may be due to. It must not block.
+	Recheck func(...machinesapi.Work)
 	// FreeMemory is how many bytes the host can still give.
 	FreeMemory             func() (int64, error)
 	Heartbeat, StopTimeout time.Duration

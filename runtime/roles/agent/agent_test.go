@@ -106,6 +106,7 @@ func (c *cluster) restart(n *testNode) {
 				Evacuating: n.evacuating.Load(), Encryption: "dm-crypt", RBD: "krbd",
 			}
 		},
+		Recheck:    func(...api.Work) {},
 		FreeMemory: func() (int64, error) { return map[bool]int64{false: 1 << 30}[n.starved.Load()], nil },
 		Heartbeat:  beat, StopTimeout: time.Minute, Log: slog.New(slog.DiscardHandler), Meter: noop.Meter{},
 	})

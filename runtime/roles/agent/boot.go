@@ -52,6 +52,9 @@ func (w *worker) boot(ctx, intent context.Context, r *machinesapi.Record, seen m
 		w.agent.metrics.startTime.Record(ctx, time.Since(began).Seconds())
 	case intent.Err() == nil && !errors.Is(err, machine.ErrRunning):
 		failure := classify(reason, err)
+		if reason == machinesapi.ReasonStartFailed || reason == machinesapi.ReasonVolume {
+			w.agent.opts.Recheck(append(volumeWork(), machinesapi.WorkInstances)...)
+		}
 		if reason == machinesapi.ReasonImage {
 			w.imageFailure = failure.Message
 		}

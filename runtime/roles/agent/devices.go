@@ -110,6 +110,7 @@ func (w *worker) syncVolumes(ctx, intent context.Context, r *machinesapi.Record,
 		err := w.attachVolume(ctx, intent, r, mount, slices.Contains(attached, mount.Name))
 		growsAtNextBoot := errors.Is(err, machine.ErrUnsupported) && slices.Contains(attached, mount.Name)
 		if err != nil && !growsAtNextBoot {
+			w.agent.opts.Recheck(volumeWork()...)
 			errs = append(errs, err)
 			continue
 		}
@@ -118,6 +119,11 @@ func (w *worker) syncVolumes(ctx, intent context.Context, r *machinesapi.Record,
 	slices.Sort(attached)
 	w.report.Status.Volumes = slices.Compact(attached)
 	return errors.Join(errs...)
+}
+
+// volumeWork returns the kinds of work that an attachment may depend on.
+func volumeWork() []machinesapi.Work {
+	return []machinesapi.Work{machinesapi.WorkVolumes, machinesapi.WorkEncrypted, machinesapi.WorkReplicated}
 }
 
 // attachVolume adds a volume to the running machine, or gives the guest its new size.

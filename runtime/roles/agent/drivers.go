@@ -33,7 +33,7 @@ type Host struct {
 	// Mapper opens encrypted disks.
 	Mapper *luks.Mapper
 
-	volumesDir string
+	volumesDir, checksDir string
 }
 
 // OpenHost opens every driver that works, so that machines are adopted whatever the default is by now. A host whose
@@ -44,6 +44,7 @@ func OpenHost(cfg *config.Config, log *slog.Logger) Host {
 		Offer:      machinesapi.Offer{Arch: runtime.GOARCH},
 		Mapper:     newMapper(cfg),
 		volumesDir: volumesDir(cfg),
+		checksDir:  filepath.Join(cfg.Node.DataDir, Dir, "checks"),
 	}
 	var faults []string
 	for _, name := range []string{"container", "qemu", machinesapi.TaskDriver} {
@@ -142,7 +143,7 @@ func (h Host) Halt(ctx context.Context, grace time.Duration, remove bool) ([]str
 	if err := halting.Wait(); err != nil {
 		return names, err
 	}
-	if err := h.Mapper.CloseAll(ctx); err != nil || !remove {
+	if err := errors.Join(h.removeCheckLeftovers(ctx), h.Mapper.CloseAll(ctx)); err != nil || !remove {
 		return names, err
 	}
 	return names, volumes.RemoveScratchDisks(h.volumesDir)

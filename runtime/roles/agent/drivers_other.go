@@ -3,6 +3,7 @@
 package agent
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 
@@ -10,6 +11,8 @@ import (
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/providers/machine"
+	"github.com/mulgadc/spinifex/providers/volume/rbd"
+	"github.com/mulgadc/spinifex/runtime/roles/agent/checks"
 	"github.com/mulgadc/spinifex/runtime/roles/vpcd"
 )
 
@@ -23,7 +26,15 @@ func openDriver(string, string, config.Machines, *slog.Logger) (machine.Driver, 
 	return nil, errors.New("machines need Linux")
 }
 
-func wireFunctions(host domainapi.Host, _ Process, _ machinesapi.Offer, _ *ImageCache, _ vpcd.PlugFunc) domainapi.Domain {
+func (Host) probes(domainapi.Host, *rbd.Pool) []checks.Probe { return nil }
+
+func (Host) removeCheckLeftovers(context.Context) error { return nil }
+
+func (Host) exhausted() bool { return false }
+
+func wireFunctions(
+	host domainapi.Host, _ Process, _ machinesapi.Offer, _ *ImageCache, _ vpcd.PlugFunc, _ *checks.Checker,
+) domainapi.Domain {
 	host.Log.Info("this node runs no Lambda functions", "reason", "functions need Linux")
 	return domainapi.Domain{}
 }

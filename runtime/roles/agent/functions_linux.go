@@ -8,6 +8,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/lambda/execution"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/runtime/roles/agent/checks"
 	"github.com/mulgadc/spinifex/runtime/roles/agent/functions"
 	"github.com/mulgadc/spinifex/runtime/roles/agent/functions/network"
 	"github.com/mulgadc/spinifex/runtime/roles/vpcd"
@@ -17,6 +18,7 @@ import (
 // logs the reason and has none.
 func wireFunctions(
 	host domainapi.Host, process Process, offer machinesapi.Offer, images *ImageCache, plug vpcd.PlugFunc,
+	checker *checks.Checker,
 ) domainapi.Domain {
 	if process.OfferFunctions == nil {
 		return domainapi.Domain{}
@@ -29,6 +31,7 @@ func wireFunctions(
 		Runtimes:      images.Runtimes(cfg.Lambda),
 		RuntimeImages: cfg.Lambda.RuntimeImages,
 		Networks:      networks,
+		StartFailed:   func() { checker.Recheck(machinesapi.WorkFunctions) },
 		Log:           host.Log,
 	})
 	if err == nil {
@@ -51,12 +54,14 @@ func wireFunctions(
 		IdleTimeout: cfg.Lambda.IdleTimeout,
 		Log:         host.Log,
 	})
+	checker.Add(functionProbe(driver))
+	check := func() machinesapi.Check { return checker.Result(machinesapi.WorkFunctions) }
 	loops := []domainapi.Loop{
 		{Name: "agent.functions.networks", Run: networks.Run},
 		{Name: "agent.functions", Run: pool.Run},
 	}
 	return domainapi.Domain{
-		Loops:   append(loops, process.OfferFunctions(pool, functions.NewRuntimes(driver, host.Log))...),
+		Loops:   append(loops, process.OfferFunctions(pool, functions.NewRuntimes(driver, host.Log), check)...),
 		Garbage: []machinesapi.Collector{{Name: "agent.functions", Local: true, Find: driver.FindGarbage}},
 	}
 }

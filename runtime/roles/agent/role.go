@@ -27,6 +27,8 @@ import (
 	awsingress "github.com/mulgadc/spinifex/ingress/aws"
 	"github.com/mulgadc/spinifex/providers/machine/programs"
 	"github.com/mulgadc/spinifex/providers/netdriver"
+	"github.com/mulgadc/spinifex/providers/volume/rbd"
+	"github.com/mulgadc/spinifex/runtime/roles/agent/checks"
 	"github.com/mulgadc/spinifex/runtime/roles/agent/volumes"
 	"github.com/mulgadc/spinifex/runtime/roles/awsgw"
 	"github.com/mulgadc/spinifex/runtime/roles/vpcd"
@@ -55,7 +57,7 @@ type Process struct {
 	Evacuating func() bool
 	// OfferFunctions returns the loops that bring invocations to a Runner. It is called only if the node can run
 	// functions, and may be nil.
-	OfferFunctions func(lambdaapi.Runner, lambdaapi.Runtimes) []domainapi.Loop
+	OfferFunctions func(lambdaapi.Runner, lambdaapi.Runtimes, func() machinesapi.Check) []domainapi.Loop
 }
 
 // Wire creates the Agent of a process, and the loops that run the host's machines and keep their volumes.
@@ -78,6 +80,8 @@ func Wire(host domainapi.Host, process Process) (*Agent, domainapi.Domain, error
 		}
 	})
 	drivers, plug := openDrivers(host, process.Network)
+	pool := newPool(host, drivers.Mapper)
+	checker := newChecker(host, drivers, pool, func() { a.Announce() })
 	disks = volumes.New(volumes.Options{
 		Node:    cfg.Node.Name,
 		Dir:     drivers.volumesDir,
@@ -90,11 +94,10 @@ func Wire(host domainapi.Host, process Process) (*Agent, domainapi.Domain, error
 		},
 		Mapper:     drivers.Mapper,
 		Passphrase: fetchPassphrase(host),
-		Pool:       newPool(host, drivers.Mapper),
+		Pool:       pool,
 	})
-	drivers.ConnectTasks(newTaskServices(host, process.Logs, plug))
+	drivers.ConnectTasks(newTaskServices(host, process.Logs, plug, checker))
 	images := NewImageCache(dir, cfg.Machines.DebianMirror, host.Blobs)
-	var support rbdSupport
 	a, err := New(Options{
 		Node:     cfg.Node.Name,
 		Bucket:   host.Bucket(machinesapi.Bucket),
@@ -110,13 +113,8 @@ func Wire(host domainapi.Host, process Process) (*Agent, domainapi.Domain, error
 			machinesapi.RelayHTTP:  relayToGateway(host, false),
 			machinesapi.RelayHTTPS: relayToGateway(host, true),
 		},
-		Offer: func() machinesapi.Offer {
-			offer := drivers.Offer
-			support.addTo(&offer)
-			offer.Draining = process.Drained()
-			offer.Evacuating = offer.Draining && process.Evacuating != nil && process.Evacuating()
-			return offer
-		},
+		Offer:       process.currentOffer(drivers.Offer, checker),
+		Recheck:     checker.Recheck,
 		FreeMemory:  FreeMemory,
 		Heartbeat:   cfg.Machines.Heartbeat,
 		StopTimeout: cfg.Machines.StopTimeout,
@@ -126,10 +124,35 @@ func Wire(host domainapi.Host, process Process) (*Agent, domainapi.Domain, error
 	if err != nil {
 		return nil, domainapi.Domain{}, err
 	}
-	domain := wireFunctions(host, process, drivers.Offer, images, plug)
+	domain := wireFunctions(host, process, drivers.Offer, images, plug, checker)
 	domain.Garbage = append(a.collectors(images, disks), domain.Garbage...)
 	domain.Loops = append(a.loops(host.RPC.Conn, process, disks), domain.Loops...)
+	domain.Loops = append(domain.Loops, domainapi.Loop{Name: "agent.checks", Run: checker.Run})
 	return a, domain, nil
+}
+
+func newChecker(host domainapi.Host, drivers Host, pool *rbd.Pool, changed func()) *checks.Checker {
+	checker := checks.New(checks.Options{
+		Dir:       drivers.checksDir,
+		Exhausted: drivers.exhausted,
+		Changed:   changed,
+		Log:       host.Log,
+	})
+	checker.Add(drivers.probes(host, pool)...)
+	return checker
+}
+
+// currentOffer returns a function that adds what changes while the agent runs to the offer of its start.
+func (p Process) currentOffer(initial machinesapi.Offer, checker *checks.Checker) func() machinesapi.Offer {
+	var support rbdSupport
+	return func() machinesapi.Offer {
+		offer := initial
+		support.addTo(&offer)
+		offer.Checks = checker.Results()
+		offer.Draining = p.Drained()
+		offer.Evacuating = offer.Draining && p.Evacuating != nil && p.Evacuating()
+		return offer
+	}
 }
 
 func (a *Agent) collectors(images *ImageCache, disks *volumes.Manager) []machinesapi.Collector {
@@ -206,15 +229,18 @@ func openDrivers(host domainapi.Host, network *vpcd.Role) (Host, vpcd.PlugFunc) 
 	return drivers, plug
 }
 
-func newTaskServices(host domainapi.Host, logs logsapi.Writer, plug vpcd.PlugFunc) TaskServices {
+func newTaskServices(
+	host domainapi.Host, logs logsapi.Writer, plug vpcd.PlugFunc, checker *checks.Checker,
+) TaskServices {
 	cfg := host.Config
 	return TaskServices{
-		Sealer:     cfg.KeyFile().Load,
-		Plug:       plug,
-		Blobs:      host.Blobs,
-		Logs:       logs,
-		Registries: host.Outbound.Transport(nil),
-		SealFields: func() bool { return host.FormatEnabled(formats.SealedFields) },
+		Sealer:      cfg.KeyFile().Load,
+		Plug:        plug,
+		Blobs:       host.Blobs,
+		Logs:        logs,
+		Registries:  host.Outbound.Transport(nil),
+		SealFields:  func() bool { return host.FormatEnabled(formats.SealedFields) },
+		StartFailed: func() { checker.Recheck(machinesapi.WorkTasks) },
 		Credentials: func(ctx context.Context, account, task string) (*ec2api.Credentials, error) {
 			request := ec2api.CredentialRequest{Account: account, Instance: task}
 			return ecsapi.CredentialsCall.Call(ctx, host.RPC, request)

@@ -34,6 +34,7 @@ type TaskServices struct {
 	API         func() (url string, ca []byte, err error)
 	Tags        func(ctx context.Context, account, task string) (map[string]string, error)
 	SealFields  func() bool
+	StartFailed func()
 }
 
 // taskDriver is what tasks.Driver has beyond machine.Driver.

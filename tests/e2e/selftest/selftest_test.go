@@ -103,6 +103,7 @@ func TestOneNode(t *testing.T) {
 	assert.Equal(t, 2, activeAccounts(t, n), "the operator's account of the same name stays")
 	assert.Zero(t, liveMachines(t, n))
 	assert.NotContains(t, operate(t, n, "images", "ls"), r.Account)
+	awaitChecks(t, n, machinesapi.CheckOK, localWork)
 
 	assert.Regexp(t, `\nn1 +message +passed .*\nn1 +network +skipped .* one node\n1 passed, 0 failed, 1 skipped\n$`,
 		operate(t, n, "selftest", "--only", "network,message"))
@@ -134,10 +135,7 @@ func TestOtherSettings(t *testing.T) {
 
 func TestCeph(t *testing.T) {
 	testkit.RequireFull(t, *full)
-	const address = "10.77.1.1" // in the test's own network namespace, which is the hosts' router
-	output, err := exec.Command("ip", "address", "replace", address+"/32", "dev", "lo").CombinedOutput()
-	require.NoError(t, err, "%s", output)
-	ceph := cephlab.StartAt(t, address)
+	ceph := cephlab.StartAt(t, addRouterAddress(t))
 	n := machinelab.Start(t, machinelab.Options{Binary: binary, Env: ceph.Environ()}).Nodes[0]
 	machinelab.Await(t, func() (bool, string) {
 		r := n.Spinifex("volumes", "move", "--all", "--to", "replicated")
@@ -146,9 +144,10 @@ func TestCeph(t *testing.T) {
 	r := selftest(t, n)
 	assert.True(t, r.Passed)
 	assert.Equal(t, "n1/network", r.with("skipped"))
+	awaitChecks(t, n, machinesapi.CheckOK, "encrypted-volumes functions instances replicated-volumes tasks volumes")
 	machinelab.Await(t, func() (bool, string) {
 		images := ceph.Admin(t, "rbd", "ls", ceph.Access.Pool)
-		return !strings.Contains(images, "vol-"), images
+		return !strings.Contains(images, "vol-") && !strings.Contains(images, "check"), images
 	})
 }
 
@@ -213,15 +212,10 @@ func TestThreeNodes(t *testing.T) {
 
 // breakRunc restarts a node with a runc that is installed but starts no container.
 func breakRunc(t *testing.T, n *cloud.Node) {
-	runc, err := exec.LookPath("runc")
-	require.NoError(t, err)
 	dir := filepath.Dir(n.Dir)
-	script := `#!/bin/sh
-case " $* " in *" create "* | *" run "*) echo "runc is broken" >&2; exit 1 ;; esac
-exec ` + runc + ` "$@"`
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "runc"), []byte(script), 0o755))
+	installRunc(t, dir, refuseContainers)
 	n.Stop()
-	n.Start("PATH=" + dir + ":" + os.Getenv("PATH"))
+	n.Start(pathWith(dir))
 	n.WaitReady()
 }
 

@@ -55,7 +55,9 @@ type RuncOptions struct {
 	// RuntimeImages replace or add runtimes, by name.
 	RuntimeImages map[string]string
 	Networks      *network.Manager
-	Log           *slog.Logger
+	// StartFailed is called when a sandbox does not start, which may be the host's fault. It must not block.
+	StartFailed func()
+	Log         *slog.Logger
 }
 
 // RuncDriver is the Driver that runs sandboxes with runc.
@@ -99,8 +101,9 @@ func (d *RuncDriver) Stop(ctx context.Context) error {
 func (d *RuncDriver) Start(
 	ctx context.Context, launch *lambdaapi.Launch, env []string, output *os.File,
 ) (Container, error) {
-	c := &runcContainer{}
+	c := &runcContainer{startFailed: d.opts.StartFailed}
 	if err := d.start(ctx, c, launch, env, output); err != nil {
+		d.opts.StartFailed()
 		c.Remove()
 		return nil, blameCommand(err, "")
 	}
@@ -114,6 +117,12 @@ func (d *RuncDriver) start(
 	if err != nil {
 		return err
 	}
+	return d.startProgram(ctx, c, launch, p, env, output)
+}
+
+func (d *RuncDriver) startProgram(
+	ctx context.Context, c *runcContainer, launch *lambdaapi.Launch, p *program, env []string, output *os.File,
+) error {
 	if len(p.extensions) > maxExtensions {
 		return &Failure{Type: errorExtensionCount, Message: "A function can have at most 10 extensions"}
 	}
@@ -136,7 +145,7 @@ func (d *RuncDriver) start(
 	})
 	disk, releaseDisk := d.tmp.create(spec.TmpBytes)
 	defer func() { _ = disk.Close() }()
-	err = preparing.Wait()
+	err := preparing.Wait()
 	c.onRemove(releaseDisk)
 	defer spec.Users.Close()
 	if err != nil {
@@ -219,6 +228,8 @@ type runcContainer struct {
 	listener   net.Listener
 	extensions []string
 	cleanups   []func()
+	// startFailed is RuncOptions.StartFailed.
+	startFailed func()
 }
 
 func (c *runcContainer) onRemove(cleanup func()) { c.cleanups = append(c.cleanups, cleanup) }
@@ -249,6 +260,9 @@ func (c *runcContainer) Broken() bool { return c.network.Broken() }
 
 func (c *runcContainer) Wait() Exit {
 	exit := c.Exit()
+	if exit.Err != nil {
+		c.startFailed()
+	}
 	extension := strings.TrimPrefix(exit.Sidecar, path.Join(layersDir, extensionsDir)+"/")
 	return Exit{Extension: extension, Status: exit.Status, Err: blameCommand(exit.Err, extension), OOM: exit.OOM}
 }

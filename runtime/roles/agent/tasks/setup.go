@@ -29,6 +29,9 @@ type failure struct {
 
 func (t *task) failure(reason machinesapi.Reason, code string, err error) failure {
 	text := code + ": " + strings.NewReplacer(t.driver.dir, "", "\n", "; ").Replace(err.Error())
+	if notify := t.driver.cloud.StartFailed; notify != nil && reason == machinesapi.ReasonStartFailed {
+		notify()
+	}
 	if strings.Contains(text, syscall.ENOSPC.Error()) { // runc can only say it in words
 		reason = machinesapi.ReasonDiskFull
 	}

@@ -79,8 +79,10 @@ func (s *session) checkVolume(ctx context.Context, t *target, v volume) (err err
 // makeLocal moves a new volume out of the Ceph pool. Only a volume that has been used can move.
 func (s *session) makeLocal(ctx context.Context, v volume) error {
 	err := s.whileAttached(ctx, v, func() error {
-		_, err := operator.MoveVolumes(ctx, s.conn, operator.LocalStorage, []string{v.id})
-		return err
+		return retryUnavailable(ctx, func() error {
+			_, err := operator.MoveVolumes(ctx, s.conn, operator.LocalStorage, []string{v.id})
+			return err
+		})
 	})
 	if err != nil {
 		return err

@@ -3,6 +3,7 @@ package selftest
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -36,16 +37,24 @@ func (s *session) importImage(ctx context.Context) (string, error) {
 		return "", err
 	}
 	request := operator.ImageRequest{Source: fmt.Sprint("/proc/self/fd/", file.Fd()), AnyDriver: true}
-	request.Name = resourceName
 	request.Account = s.account
 	request.RootSize = 1
 	request.TempDir = s.TempDir
 	request.Progress = func(operator.ImageProgress) {}
-	image, err := operator.AddImage(ctx, s.cfg, s.conn, request)
+	var id string
+	err = retryUnavailable(ctx, func() error {
+		// An attempt whose outcome is unknown may have taken its name.
+		request.Name = resourceName + "-" + rand.Text()
+		image, err := operator.AddImage(ctx, s.cfg, s.conn, request)
+		if err == nil {
+			id = image.ID
+		}
+		return err
+	})
 	if err != nil {
 		return "", during("import the image for instances", err)
 	}
-	return image.ID, nil
+	return id, nil
 }
 
 // pushImage stores the root file system in ECR as a container image, and returns its URI.

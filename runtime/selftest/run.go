@@ -116,14 +116,21 @@ func (s *session) run(ctx context.Context) (*Report, error) {
 func (s *session) setUp(ctx context.Context) error {
 	ctx, cancel := withTimeout(ctx, s.Timeout)
 	defer cancel()
-	if err := s.deleteAbandonedAccounts(ctx); err != nil {
-		return fmt.Errorf("delete the accounts of earlier runs: %w", err)
-	}
-	if err := s.findTargets(ctx); err != nil {
+	if err := retryUnavailable(ctx, func() error { return s.findTargets(ctx) }); err != nil {
 		return fmt.Errorf("list the nodes: %w", err)
 	}
-	if err := s.createAccount(ctx); err != nil {
-		return fmt.Errorf("create the temporary account: %w", err)
+	// Both are repeated together, because a creation whose outcome is unknown may have left an account.
+	err := retryUnavailable(ctx, func() error {
+		if err := s.deleteAbandonedAccounts(ctx); err != nil {
+			return fmt.Errorf("delete the accounts of earlier runs: %w", err)
+		}
+		if err := s.createAccount(ctx); err != nil {
+			return fmt.Errorf("create the temporary account: %w", err)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
 	}
 	return s.connectOwnGateway(ctx)
 }

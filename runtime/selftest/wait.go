@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 )
 
 var errTimeout = errors.New("timed out")
@@ -37,6 +39,17 @@ func await(ctx context.Context, try func() error) error {
 		case <-time.After(pause):
 		}
 	}
+}
+
+// retryUnavailable repeats a direct use of the store while the store is unavailable, as during an election.
+func retryUnavailable(ctx context.Context, try func() error) error {
+	return await(ctx, func() error {
+		err := try()
+		if kvstore.Away(err) {
+			return pendingError{err}
+		}
+		return err
+	})
 }
 
 // settle repeats something that should work almost immediately, for a third of the run's timeout.

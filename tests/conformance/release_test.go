@@ -62,8 +62,8 @@ func TestDataOfReleases(t *testing.T) {
 			// An older botocore recorded e1e116e, and dropped the members that it did not know.
 			comparison := fixture.Comparison{
 				Exemptions: releaseExemptions(), NewMembers: filepath.Base(from) == "e1e116e",
-				Expired: expiredPeerings(t, reads),
 			}
+			allowExpiry(t, &comparison, reads)
 			comparison.Check(t, node, slices.DeleteFunc(slices.Clone(reads), leftOut))
 			var commands []printed
 			readPacked(t, filepath.Join(from, "commands.json.gz"), &commands)
@@ -95,26 +95,6 @@ func recordRelease(t *testing.T, to string) {
 	require.NoError(t, err)
 	writePacked(t, filepath.Join(to, "commands.json.gz"), text)
 	node.Stop()
-}
-
-// expiredPeerings returns the recorded requests for a peering connection whose week is over, or nearly so.
-func expiredPeerings(t *testing.T, reads []fixture.Read) (expired []string) {
-	var answer struct {
-		VpcPeeringConnections []struct {
-			ID             string `json:"VpcPeeringConnectionId"`
-			ExpirationTime time.Time
-		}
-	}
-	at := slices.IndexFunc(reads, func(r fixture.Read) bool { return r.Operation == "DescribeVpcPeeringConnections" })
-	text, err := json.Marshal(reads[at].Output)
-	require.NoError(t, err)
-	require.NoError(t, json.Unmarshal(text, &answer))
-	for _, peering := range answer.VpcPeeringConnections {
-		if !peering.ExpirationTime.IsZero() && time.Until(peering.ExpirationTime) < time.Hour {
-			expired = append(expired, peering.ID)
-		}
-	}
-	return expired
 }
 
 // leftOut are operations whose answers may differ: TestDNSAnswer picks one of the weighted records by chance, and has said the

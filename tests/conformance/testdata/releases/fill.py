@@ -159,7 +159,10 @@ def change_vpcs():
     c = client("ec2")
     vpc = c.describe_vpcs(Filters=[{"Name": "tag:Name", "Values": ["full"]}])["Vpcs"][0]["VpcId"]
     here = [{"Name": "vpc-id", "Values": [vpc]}]
-    everything = sorted({t["ResourceId"] for t in c.describe_tags()["Tags"]})
+    # A request for a peering connection expires after a week, and the next change then removes it.
+    peerings = c.describe_vpc_peering_connections()["VpcPeeringConnections"]
+    requests = {p["VpcPeeringConnectionId"] for p in peerings if p["Status"]["Code"] != "active"}
+    everything = sorted({t["ResourceId"] for t in c.describe_tags()["Tags"]} - requests)
     c.create_tags(Resources=everything, Tags=[{"Key": "Since", "Value": "today"}])
     assert {t["ResourceId"] for t in c.describe_tags(Filters=[{"Name": "key", "Values": ["Since"]}])["Tags"]} == set(everything)
     c.modify_vpc_attribute(VpcId=vpc, EnableDnsHostnames={"Value": False})

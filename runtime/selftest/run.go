@@ -14,6 +14,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/sigv4"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
@@ -88,6 +89,9 @@ func Run(ctx context.Context, cfg *config.Config, conn *messaging.Conn, opts Opt
 			return err
 		})
 	})
+	if errors.Is(err, kvsync.ErrLost) {
+		return nil, fmt.Errorf("the store did not respond in time; run spinifex doctor, and try again: %w", err)
+	}
 	return report, err
 }
 

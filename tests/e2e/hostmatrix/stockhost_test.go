@@ -3,7 +3,6 @@ package hostmatrix
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -66,17 +65,14 @@ func TestStockHost(t *testing.T) {
 func collectFiles(t *testing.T) string {
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS("tests/e2e/hostmatrix/testdata/stock-host")))
-	script, err := os.ReadFile("scripts/tool-install")
-	require.NoError(t, err)
-	version := regexp.MustCompile(`provider_version=([0-9.]+)`).FindSubmatch(script)[1]
-	provider := fmt.Sprintf("providers/registry.opentofu.org/hashicorp/aws/%s/linux_amd64/terraform-provider-aws", version)
 	sources := map[string]string{
 		"spinifex.deb":  *deb,
 		"image.tar":     tinyimage.Archive(t),
 		"notes.tar":     noteslab.BuildImage(t, repository),
 		imagesFile:      cmp.Or(os.Getenv(machinelab.PreparedImages), filepath.Join(filepath.Dir(binary), imagesFile)),
 		"bin/terraform": ".tools/bin/terraform",
-		provider:        ".tools/bin/terraform-provider-aws",
+
+		"provider/terraform-provider-aws": ".tools/bin/terraform-provider-aws",
 	}
 	configuration, err := filepath.Glob("examples/notes/terraform/*.tf")
 	require.NoError(t, err)
@@ -86,8 +82,7 @@ func collectFiles(t *testing.T) string {
 	for name, source := range sources {
 		require.NoError(t, run(t.Context(), "install", "-D", source, filepath.Join(dir, name)))
 	}
-	// Terraform and OpenTofu look for the provider under different names.
-	require.NoError(t, os.Symlink("registry.opentofu.org", filepath.Join(dir, "providers/registry.terraform.io")))
+	linkProvider(t, dir)
 
 	texts := tutorialScripts(t)
 	texts["terraformrc"] = "provider_installation {\n  filesystem_mirror { path = \"/srv/providers\" }\n}\n"
@@ -98,6 +93,18 @@ func collectFiles(t *testing.T) string {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
 	}
 	return dir
+}
+
+// linkProvider creates a mirror in which both Terraform and OpenTofu find the provider.
+func linkProvider(t *testing.T, dir string) {
+	script, err := os.ReadFile("scripts/tool-install")
+	require.NoError(t, err)
+	version := regexp.MustCompile(`provider_version=([0-9.]+)`).FindStringSubmatch(string(script))[1]
+	for _, registry := range []string{"registry.terraform.io", "registry.opentofu.org"} {
+		release := filepath.Join(dir, "providers", registry, "hashicorp/aws", version)
+		require.NoError(t, os.MkdirAll(release, 0o755))
+		require.NoError(t, os.Symlink("/srv/provider", filepath.Join(release, "linux_amd64")))
+	}
 }
 
 // tutorialScripts returns the tutorial's commands that deploy the application, and the one that stores a note. The
@@ -136,7 +143,6 @@ func boot(t *testing.T, root, files string) {
 	}
 	if *shell != "" {
 		args = append(args, "-serial", "unix:"+*shell+",server=on,wait=off")
-		kernelOptions += " systemd.debug_shell=ttyS1"
 	}
 	cmd := exec.CommandContext(t.Context(), "qemu-system-x86_64", append(args, "-append", kernelOptions)...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}

@@ -2,12 +2,15 @@
 set -Eeuo pipefail
 source lib.sh
 
-# The file "hold" keeps a failed host running, for its debugging shell.
+# The file "hold" requests a shell for debugging, and keeps a failed host running.
+if [ -e hold ] && ! systemctl is-active --quiet shell; then
+  systemd-run --unit shell -p TTYPath=/dev/ttyS1 -p StandardInput=tty -p Restart=always bash
+fi
+
 report_failure() {
-  journalctl -u spinifex -n 80 --no-pager
+  journalctl -u spinifex | grep -v msg=request | tail -n 60
   spinifex machines ls
   spinifex doctor
-  iptables -S
   echo "step $step failed"
   [ ! -e hold ] || sleep infinity
 }

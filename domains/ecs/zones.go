@@ -147,7 +147,7 @@ func newSpread(instances []*placement.Instance, request *placement.Request) spre
 	}
 	// A node has a zone once every node knows task.Replaces.
 	s.ranked = slices.DeleteFunc(placement.Rank(instances, request), func(i *placement.Instance) bool {
-		return i.Zone() == "" || s.misplaced(i)
+		return i.Zone() == "" || i.Suspect || s.misplaced(i)
 	})
 	return s
 }

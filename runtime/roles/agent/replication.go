@@ -75,6 +75,9 @@ func (s *rbdSupport) addTo(offer *machinesapi.Offer) {
 	s.first.Do(s.probe)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if offer.Check(machinesapi.WorkReplicated).State == machinesapi.CheckOK {
+		s.fault = nil // or a repaired node would accept an instance, and then refuse its volume
+	}
 	if s.fault == nil {
 		offer.RBD = storagedaemon.Program
 		return

@@ -147,8 +147,8 @@ func (p Process) currentOffer(initial machinesapi.Offer, checker *checks.Checker
 	var support rbdSupport
 	return func() machinesapi.Offer {
 		offer := initial
-		support.addTo(&offer)
 		offer.Checks = checker.Results()
+		support.addTo(&offer)
 		offer.Draining = p.Drained()
 		offer.Evacuating = offer.Draining && p.Evacuating != nil && p.Evacuating()
 		return offer

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -43,7 +44,10 @@ func TestReplicatedVolumes(t *testing.T) {
 	image := importImage(t, node, tinyimage.Archive(t, tinyimage.File{Path: "/etc/offline"}), "base")
 	u := &user{t: t, node: node.As(t, node.CreateAccount("replicated")), image: image}
 	u.await("<isDefault>true", "ec2 DescribeVpcs")
-	images := func() []string { return strings.Fields(ceph.Admin(t, "rbd", "ls", ceph.Access.Pool)) }
+	images := func() []string {
+		isHostCheck := func(image string) bool { return strings.HasPrefix(image, "spinifex-check.") }
+		return slices.DeleteFunc(strings.Fields(ceph.Admin(t, "rbd", "ls", ceph.Access.Pool)), isHostCheck)
+	}
 	ceph.Admin(t, "rbd", "create", "--size", "1", ceph.Access.Pool+"/not-ours")
 	machinelab.Await(t, func() (bool, string) {
 		r := node.Spinifex("volumes", "move", "--all", "--to", "replicated")

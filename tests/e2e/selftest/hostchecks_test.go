@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/internal/cephlab"
 	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/machinelab"
 	"github.com/mulgadc/spinifex/internal/testkit"
@@ -31,18 +32,23 @@ const (
 	// containerWork is what a broken runc breaks.
 	containerWork = "functions instances tasks"
 	localWork     = "encrypted-volumes functions instances tasks volumes"
+	allWork       = "encrypted-volumes functions instances replicated-volumes tasks volumes"
 )
 
-// installRunc replaces the runc in a directory with one that runs a script, and then the real one as $runc.
-func installRunc(t *testing.T, dir, script string) {
+// install replaces a program in a directory with one that runs a script, and then the real one, which is $real.
+func install(t *testing.T, dir, name, script string) {
 	t.Helper()
-	runc, err := exec.LookPath("runc")
-	require.NoError(t, err)
-	next := filepath.Join(dir, "runc.new")
-	text := "#!/bin/sh\nrunc=" + runc + "\n" + script + "\nexec $runc \"$@\"\n"
+	program, err := exec.LookPath(name)
+	if err != nil {
+		program = "/usr/sbin/" + name
+	}
+	next := filepath.Join(dir, "next")
+	text := "#!/bin/sh\nreal=" + program + "\n" + script + "\nexec $real \"$@\"\n"
 	require.NoError(t, os.WriteFile(next, []byte(text), 0o755))
-	require.NoError(t, os.Rename(next, filepath.Join(dir, "runc")))
+	require.NoError(t, os.Rename(next, filepath.Join(dir, name)))
 }
+
+func installRunc(t *testing.T, dir, script string) { install(t, dir, "runc", script) }
 
 func pathWith(dir string) string { return "PATH=" + dir + ":" + os.Getenv("PATH") }
 
@@ -258,7 +264,7 @@ func TestHostChecks_FailedWorkAndKill(t *testing.T) {
 	// kill kills the node right after a check has started its container, and returns that container's cgroup.
 	kill := func(work string) string {
 		script(`case "$*" in *" run "*/checks/` + work + `/*)
-			$runc "$@"; touch ` + dir + `/started; while [ -e ` + dir + `/started ]; do sleep 0.1; done; exit ;; esac`)
+			$real "$@"; touch ` + dir + `/started; while [ -e ` + dir + `/started ]; do sleep 0.1; done; exit ;; esac`)
 		machinelab.Await(t, func() (bool, string) {
 			_, err := os.Stat(dir + "/started")
 			return err == nil, "the check has not started"
@@ -286,6 +292,47 @@ func TestHostChecks_FailedWorkAndKill(t *testing.T) {
 	group = kill("instances")
 	operate(t, n, "machines", "halt")
 	assert.Empty(t, cgroups(t, group))
+}
+
+func TestHostChecks_BrokenStorage(t *testing.T) {
+	testkit.RequireFull(t, *full)
+	const daemon = "qemu-storage-daemon"
+	dir := t.TempDir()
+	install(t, dir, daemon, `case "$*" in *driver=rbd*) echo "Unknown driver 'rbd'" >&2; exit 1 ;; esac`)
+	ceph := cephlab.StartAt(t, addRouterAddress(t))
+	n := machinelab.Start(t, machinelab.Options{Binary: binary, Env: append(ceph.Environ(), pathWith(dir))}).Nodes[0]
+	w := &workloads{ec2: ec2.New(n.Session())}
+	w.image = strings.TrimSpace(operate(t, n, "images", "import", tinyimage.Archive(t), "--name", "tiny"))
+
+	t.Log("a package is missing")
+	awaitChecks(t, n, machinesapi.CheckBroken, "replicated-volumes")
+	assert.Regexp(t, "fault: .* cannot attach replicated volumes: .*qemu-block-extra", n.Spinifex("doctor").Stdout)
+	assert.Regexp(t, "^InsufficientInstanceCapacity: .*qemu-block-extra", w.runInstances(1))
+
+	t.Log("everything is installed, but the attachment fails")
+	install(t, dir, daemon, `case "$*" in *--export*) echo "no FUSE for you" >&2; exit 1 ;; esac`)
+	machinelab.Await(t, func() (bool, string) {
+		out := n.Spinifex("doctor").Stdout
+		return strings.Contains(out, "cannot attach replicated volumes") && !strings.Contains(out, "driver is not"), out
+	})
+	install(t, dir, daemon, "")
+	awaitChecks(t, n, machinesapi.CheckOK, allWork)
+	assert.NotContains(t, ceph.Admin(t, "rbd", "ls", ceph.Access.Pool), "check")
+	require.NoError(t, w.runInstances(1))
+	machines := awaitRunning(t, n, 1)
+
+	t.Log("disks cannot be formatted")
+	install(t, dir, "mkfs.ext4", `echo "mkfs is broken" >&2; exit 1`)
+	awaitChecks(t, n, machinesapi.CheckBroken, "encrypted-volumes instances volumes")
+	for id, m := range machines {
+		volume, err := w.ec2.CreateVolume(&ec2.CreateVolumeInput{AvailabilityZone: &m.Zone, Size: new(int64(1))})
+		require.NoError(t, err)
+		_, err = w.ec2.AttachVolume(&ec2.AttachVolumeInput{
+			InstanceId: &id, VolumeId: volume.VolumeId, Device: new("/dev/sdf"),
+		})
+		assert.Regexp(t, "^IncorrectState: .*cannot attach volumes: .*mkfs is broken", err)
+		assert.Equal(t, m.Booted, awaitRunning(t, n, 1)[id].Booted)
+	}
 }
 
 func glob(t *testing.T, pattern string) []string {

@@ -144,7 +144,7 @@ func TestCeph(t *testing.T) {
 	r := selftest(t, n)
 	assert.True(t, r.Passed)
 	assert.Equal(t, "n1/network", r.with("skipped"))
-	awaitChecks(t, n, machinesapi.CheckOK, "encrypted-volumes functions instances replicated-volumes tasks volumes")
+	awaitChecks(t, n, machinesapi.CheckOK, allWork)
 	machinelab.Await(t, func() (bool, string) {
 		images := ceph.Admin(t, "rbd", "ls", ceph.Access.Pool)
 		return !strings.Contains(images, "vol-") && !strings.Contains(images, "check"), images

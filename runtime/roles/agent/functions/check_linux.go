@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	"github.com/mulgadc/spinifex/providers/container/runc"
@@ -46,12 +47,21 @@ func (d *RuncDriver) Check(ctx context.Context, dir string) error {
 	switch {
 	case exit.Err != nil:
 		_ = output.Close()
-		text, _ := io.ReadAll(io.LimitReader(reader, 1024)) // a runc that cannot even be loaded writes no log
-		return fmt.Errorf("%w %s", exit.Err, text)
+		return withOutput(exit.Err, reader)
 	case exit.Status.Signaled():
 		return checks.Verify(128 + int(exit.Status.Signal()))
 	}
 	return checks.Verify(exit.Status.ExitStatus())
+}
+
+// withOutput adds what runc has printed, unless err has it from runc's log. A runc that cannot be loaded writes no log.
+func withOutput(err error, output io.Reader) error {
+	text, _ := io.ReadAll(io.LimitReader(output, 1024)) // what was read is enough
+	printed := strings.TrimSpace(string(text))
+	if strings.Contains(err.Error(), printed) {
+		return err
+	}
+	return fmt.Errorf("%w %s", err, printed)
 }
 
 // CleanCheck removes the cgroups of Check, whose processes end with the agent's. It is the Clean of a checks.Probe.

@@ -196,7 +196,7 @@ e2e: go-present ## Run the long forms of the end-to-end tests (hours, as root)
 	$(GO) test -count=1 -timeout 20m ./tests/e2e/ceph -args -full
 	$(GO) test -count=1 -timeout 9m ./tests/e2e/instances -args -apart
 	$(GO) test -count=1 -timeout 9m ./tests/e2e/instances -run TestStorage -args -storage-nodes 3
-	$(GO) test -count=1 -timeout 9m ./tests/e2e/instances -run TestReplicatedVolumes -args -full
+	$(GO) test -count=1 -timeout 20m ./tests/e2e/instances -run 'ReplicatedVolumes|HostShutdown' -args -full
 	$(GO) test -count=1 -timeout 9m -run InstanceStateMachine ./domains/ec2/instance -args -rapid.checks=500
 	@scripts/tool-install weed
 	$(GO) test -count=1 -timeout 20m -p 1 -tags seaweedfs -run 'SeaweedFS|NodeLost' ./runtime/objects ./tests/e2e/objects

@@ -96,6 +96,8 @@ type process struct {
 	info       Info
 	loopsStuck bool   // a loop did not stop in time
 	stopSteps  []step // run in reverse order
+
+	endHaltAnnouncement context.CancelFunc // set while the process stops because its host shuts down
 }
 
 // Run starts the process, waits until ctx is done, and stops it. A failed start is undone. Run returns nil after a

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// haltingSubject gets a response from every process that is shutting its host's machines down.
+	// haltingSubject gets a response from every process that has yet to halt its host's machines for a shutdown.
 	haltingSubject = "spinifex.halting"
 	// haltMargin is the time, beyond machines.stop_timeout, for flushing and closing the machines' disks.
 	haltMargin = time.Minute
@@ -30,12 +30,28 @@ func (p *process) prepareHostShutdown(context.Context) error {
 	return nil
 }
 
+// announceHostShutdown finds out whether the host is shutting down, and then tells the other nodes until the machines
+// have halted. It runs before all stop steps: draining calls can take longer than the others would keep Ceph running.
+func (p *process) announceHostShutdown(ctx context.Context) {
+	if p.conn == nil || !p.hasMachines() && !p.hasCeph() || !hostIsShuttingDown(ctx) {
+		return
+	}
+	ctx, p.endHaltAnnouncement = context.WithCancel(ctx)
+	if p.hasMachines() {
+		go func() {
+			_ = p.conn.Answer(ctx, haltingSubject, func([]byte) ([]byte, error) { return []byte(p.name), nil })
+		}()
+	}
+}
+
+func (p *process) hasMachines() bool { return p.domains != nil && p.domains.agent != nil }
+
+func (p *process) hasCeph() bool { return p.ceph != nil && p.ceph.Configured() }
+
 // haltWithHost shuts the machines down if the host is shutting down. They are in no systemd unit, so that they outlive
 // a restart of the service, and systemd would only kill them after the network and Ceph have stopped.
 func (p *process) haltWithHost(ctx context.Context) error {
-	hasMachines := p.domains != nil && p.domains.agent != nil
-	hasCeph := p.ceph != nil && p.ceph.Configured()
-	if !hasMachines && !hasCeph || !hostIsShuttingDown(ctx) {
+	if p.endHaltAnnouncement == nil {
 		return nil
 	}
 	limit := p.cfg.Machines.StopTimeout + haltMargin
@@ -43,10 +59,11 @@ func (p *process) haltWithHost(ctx context.Context) error {
 	defer cancel()
 	p.notifier.Send(fmt.Sprintf("STATUS=shutting the machines down\nEXTEND_TIMEOUT_USEC=%d",
 		(limit + remainingStopTime).Microseconds()))
-	if hasMachines {
+	if p.hasMachines() {
 		p.haltMachines(ctx)
 	}
-	if hasCeph {
+	p.endHaltAnnouncement()
+	if p.hasCeph() {
 		p.awaitOtherHalts(ctx)
 	}
 	return nil
@@ -70,9 +87,6 @@ func (p *process) haltMachines(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	background.Go(func() { p.domains.agent.DelayRecovery(ctx, host) })
-	background.Go(func() {
-		_ = p.conn.Answer(ctx, haltingSubject, func([]byte) ([]byte, error) { return []byte(p.name), nil })
-	})
 
 	names, err := host.Halt(ctx, p.cfg.Machines.StopTimeout, false)
 	if err != nil {

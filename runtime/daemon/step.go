@@ -66,6 +66,7 @@ func (p *process) newGroup(ctx context.Context, stopStep string, timeout time.Du
 }
 
 func (p *process) stop(ctx context.Context) error {
+	p.announceHostShutdown(ctx)
 	storeResponds := func() bool { return p.conn == nil || p.conn.Answered(ctx, jetStreamTimeout) }
 	return runStopSteps(ctx, p.stopSteps, p.log, storeResponds)
 }

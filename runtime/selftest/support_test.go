@@ -21,7 +21,7 @@ func TestSupport_SkipsWhatIsMissingAndFailsWhatIsBroken(t *testing.T) {
 		"earlier release":          {"container", true, "", "", "ppp"},
 		"earlier release, no root": {"", true, "", "", "sss"},
 		"virtual machines":         {"qemu", false, api.WorkInstances, api.CheckBroken, "spp"},
-		"slow":                     {"container", false, api.WorkTasks, api.CheckSlow, "ppp"},
+		"suspect":                  {"container", false, api.WorkTasks, api.CheckSuspect, "ppp"},
 		"broken tasks":             {"container", false, api.WorkTasks, api.CheckBroken, "fpp"},
 		"broken driver":            {"", false, api.WorkInstances, api.CheckBroken, "sff"},
 		"broken volumes":           {"container", false, api.WorkVolumes, api.CheckBroken, "pff"},

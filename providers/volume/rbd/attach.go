@@ -57,7 +57,10 @@ func Check(ctx context.Context) error {
 	// Only the driver itself complains about the missing file, and it contacts nothing before.
 	const missing = "/proc/self/no-such-file"
 	probe := "driver=rbd,node-name=probe,pool=none,image=none,conf=" + missing
-	output, _ := exec.CommandContext(ctx, storagedaemon.Program, "--blockdev", probe).CombinedOutput() // it must fail
+	output, err := exec.CommandContext(ctx, storagedaemon.Program, "--blockdev", probe).CombinedOutput()
+	if exit, ran := errors.AsType[*exec.ExitError](err); err != nil && (!ran || !exit.Exited()) {
+		return causeOr(ctx, fmt.Errorf("run %s: %w", storagedaemon.Program, err))
+	}
 	if !bytes.Contains(output, []byte("conf file "+missing)) {
 		return causeOr(ctx, errors.New("QEMU's rbd driver is not installed (apt-get install qemu-block-extra)"))
 	}

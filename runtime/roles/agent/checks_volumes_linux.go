@@ -102,7 +102,7 @@ func checkPool(ctx context.Context, host domainapi.Host) error {
 		return checks.Inconclusive(err)
 	}
 	if !state.Enabled {
-		return checks.Inconclusive(errors.New("the cloud has no replicated volumes"))
+		return checks.Unneeded(errors.New("the cloud has no replicated volumes"))
 	}
 	if err := rbd.Check(ctx); err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 func (a *Agent) DelayRecovery(ctx context.Context, host Host) {
 	key := records.Key(a.scope, machinesapi.KindHeartbeat, machinesapi.HeartbeatID)
 	beat := &machinesapi.Heartbeat{Offer: a.opts.Offer(), Interval: a.opts.Heartbeat}
+	beat.Offer.Draining = true // the agent takes no more work
 	value, err := machinesapi.Kinds().Encode(machinesapi.KindHeartbeat, nil, beat)
 	if err != nil || !a.Announced() {
 		return

@@ -72,7 +72,7 @@ func collectFiles(t *testing.T) string {
 		imagesFile:      cmp.Or(os.Getenv(machinelab.PreparedImages), filepath.Join(filepath.Dir(binary), imagesFile)),
 		"bin/terraform": ".tools/bin/terraform",
 
-		"provider/terraform-provider-aws": ".tools/bin/terraform-provider-aws",
+		"bin/terraform-provider-aws": ".tools/bin/terraform-provider-aws",
 	}
 	configuration, err := filepath.Glob("examples/notes/terraform/*.tf")
 	require.NoError(t, err)
@@ -82,10 +82,8 @@ func collectFiles(t *testing.T) string {
 	for name, source := range sources {
 		require.NoError(t, run(t.Context(), "install", "-D", source, filepath.Join(dir, name)))
 	}
-	linkProvider(t, dir)
 
 	texts := tutorialScripts(t)
-	texts["terraformrc"] = "provider_installation {\n  filesystem_mirror { path = \"/srv/providers\" }\n}\n"
 	if *shell != "" {
 		texts["hold"] = ""
 	}
@@ -93,18 +91,6 @@ func collectFiles(t *testing.T) string {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
 	}
 	return dir
-}
-
-// linkProvider creates a mirror in which both Terraform and OpenTofu find the provider.
-func linkProvider(t *testing.T, dir string) {
-	script, err := os.ReadFile("scripts/tool-install")
-	require.NoError(t, err)
-	version := regexp.MustCompile(`provider_version=([0-9.]+)`).FindStringSubmatch(string(script))[1]
-	for _, registry := range []string{"registry.terraform.io", "registry.opentofu.org"} {
-		release := filepath.Join(dir, "providers", registry, "hashicorp/aws", version)
-		require.NoError(t, os.MkdirAll(release, 0o755))
-		require.NoError(t, os.Symlink("/srv/provider", filepath.Join(release, "linux_amd64")))
-	}
 }
 
 // tutorialScripts returns the tutorial's commands that deploy the application, and the one that stores a note. The

@@ -36,6 +36,7 @@ func TestHistory_States(t *testing.T) {
 		"another's fault":         {[]error{Suspect(bad), Suspect(bad), Suspect(bad)}, api.CheckSuspect},
 		"inconclusive":            {[]error{bad, bad, Inconclusive(bad)}, api.CheckUnknown},
 		"inconclusive but broken": {[]error{bad, bad, bad, Inconclusive(bad)}, api.CheckBroken},
+		"broken but unneeded":     {[]error{bad, bad, bad, Unneeded(bad)}, api.CheckUnknown},
 	} {
 		var h history
 		for _, err := range c.results {

@@ -30,6 +30,11 @@ type qualified struct {
 // Inconclusive marks an error that says nothing about the host. It returns nil for nil.
 func Inconclusive(err error) error { return qualify(err, machinesapi.CheckUnknown) }
 
+// Unneeded marks the reason why the cloud has no such work. Unlike Inconclusive, it cancels earlier results.
+func Unneeded(reason error) error { return unneeded{reason} }
+
+type unneeded struct{ error }
+
 // Suspect marks an error whose cause may lie outside the host, however often it recurs. It returns nil for nil.
 func Suspect(err error) error { return qualify(err, machinesapi.CheckSuspect) }
 
@@ -67,7 +72,10 @@ func (h history) after(err error) history {
 	}
 	next := history{state: machinesapi.CheckSuspect, cause: oneLine(err), pause: min(max(2*h.pause, minPause), maxPause)}
 	q, isQualified := errors.AsType[qualified](err)
+	_, isUnneeded := errors.AsType[unneeded](err)
 	switch {
+	case isUnneeded:
+		next.state = machinesapi.CheckUnknown
 	case isQualified && q.state == machinesapi.CheckUnknown:
 		if h.state == machinesapi.CheckBroken { // only a conclusive attempt overrules that
 			h.pause = next.pause

@@ -1,5 +1,5 @@
 # After a plain reboot, everything returns with its data and without a command.
-journalctl --boot -1 -u spinifex | grep 'machines halted'
+journalctl --boot -1 -u spinifex | grep 'machines halted.* count=[1-9]'
 
 await application '' -o /run/notes.json
 test "$(curl -fsS "$(jq -r '.[0].link' /run/notes.json)")" = 'Buy milk'

@@ -66,6 +66,7 @@ func findProblems(record *cluster, seen *report, status Status) []domainapi.Prob
 	}
 	if record.managed() {
 		problems.addDaemons(record, seen, status)
+		problems.addChecks(seen)
 	}
 	return problems
 }
@@ -130,15 +131,6 @@ func (l *problemList) addDaemons(record *cluster, seen *report, status Status) {
 			l.add(domainapi.Warning, restartGrace, name, "has not started yet", remedyStatus)
 		case DiskRemoving:
 			l.add(domainapi.Notice, 0, name, "is being removed", remedyStatus)
-		}
-	}
-	for _, check := range []struct{ code, resource, remedy string }{
-		{"PG_DAMAGED", "Ceph's data", "repair it: see docs/ops/ceph.md#failures"},
-		{"MON_CLOCK_SKEW", "Ceph's time", "synchronize the clocks of the nodes"},
-		{"MON_DISK_LOW", "Ceph's monitor store", "free space in the nodes' data directories"},
-	} {
-		if message, ok := seen.Checks[check.code]; ok {
-			l.add(domainapi.Warning, failoverGrace, check.resource, "has a problem: "+message, check.remedy)
 		}
 	}
 }

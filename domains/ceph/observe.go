@@ -31,6 +31,11 @@ type report struct {
 	Parents map[string]string `json:"parents,omitzero"`
 	// Rules are the names of the CRUSH rules.
 	Rules []string `json:"rules,omitzero"`
+	// RequiredRelease is the oldest release that an OSD may run, and MonitorRelease the one that all monitors have
+	// reached. If the monitors are ahead, OSDRelease is the release of the running OSDs, or "" if they differ.
+	RequiredRelease string `json:"required_release,omitzero"`
+	MonitorRelease  string `json:"monitor_release,omitzero"`
+	OSDRelease      string `json:"osd_release,omitzero"`
 	// StopBlockers has an entry for each drained node: why it must keep running, or "".
 	StopBlockers map[string]string `json:"stop_blockers,omitzero"`
 }
@@ -119,6 +124,11 @@ func observe(ctx context.Context, ceph *client, record *cluster) (*report, error
 	if err := r.readCRUSH(ctx, ceph); err != nil {
 		return nil, err
 	}
+	if r.MonitorRelease != r.RequiredRelease {
+		if err := r.readOSDRelease(ctx, ceph); err != nil {
+			return nil, err
+		}
+	}
 	if r.Manager && r.readDiskUsage(ctx, ceph, record) != nil {
 		r.Manager = false // the monitors have not noticed its loss yet
 	}
@@ -188,11 +198,13 @@ func (r *report) readOSDMap(ctx context.Context, ceph *client, record *cluster, 
 			State []string
 		}
 		Blocklist map[string]string
+		Release   string `json:"require_osd_release"`
 	}
 	if err := ceph.query(ctx, "osd dump", &dump); err != nil {
 		return err
 	}
 	r.Blocklist = len(dump.Blocklist)
+	r.RequiredRelease = dump.Release
 	for _, p := range dump.Pools {
 		if p.Name == record.Pool {
 			flags := strings.Split(p.Flags, ",")
@@ -243,10 +255,28 @@ func (r *report) readPoolUsage(ctx context.Context, ceph *client, name string) e
 }
 
 func (r *report) readMonitorMap(ctx context.Context, ceph *client) error {
-	var dump struct{ Mons []struct{ Name string } }
+	var dump struct {
+		Mons    []struct{ Name string }
+		Release string `json:"min_mon_release_name"`
+	}
 	err := ceph.query(ctx, "mon dump", &dump)
+	r.MonitorRelease = dump.Release
 	for _, m := range dump.Mons {
 		r.Monitors = append(r.Monitors, m.Name)
+	}
+	return err
+}
+
+func (r *report) readOSDRelease(ctx context.Context, ceph *client) error {
+	var counts map[string]int
+	err := ceph.query(ctx, "osd versions", &counts)
+	var names []string
+	for version := range counts {
+		_, name := parseRelease(version)
+		names = append(names, name)
+	}
+	if names = slices.Compact(names); len(names) == 1 {
+		r.OSDRelease = names[0]
 	}
 	return err
 }

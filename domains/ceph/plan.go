@@ -53,6 +53,7 @@ func plan(record *cluster, seen *report, nodes []Node, zones map[string]string) 
 	p.removeMonitors()
 	p.addMonitor()
 	p.planPool()
+	p.finishUpgrade()
 	return p.commands
 }
 
@@ -224,6 +225,18 @@ func failureDomains(nodes []string, zones map[string]string) (kind string, bucke
 		}
 	}
 	return kind, buckets
+}
+
+// finishUpgrade requires the release that all daemons run. Without that, the OSDs of a later release refuse to start.
+// It cannot be undone, so it waits for disks that are down, whose nodes may still have the older release.
+func (p *planner) finishUpgrade() {
+	release := p.seen.OSDRelease
+	if release == "" || release != p.seen.MonitorRelease || release == p.seen.RequiredRelease {
+		return
+	}
+	if !slices.ContainsFunc(p.record.Disks, func(d disk) bool { return !p.seen.OSDs[d.OSD].Up }) {
+		p.add(command{"prefix": "osd require-osd-release", "release": release})
+	}
 }
 
 const rulePrefix = "by-"

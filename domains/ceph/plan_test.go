@@ -237,3 +237,25 @@ func TestGroups_States(t *testing.T) {
 	}
 	assert.Equal(t, Groups{Total: 7, Active: 3, Degraded: 3, Clean: 1}, groups)
 }
+
+func TestPlan_FinishUpgrade(t *testing.T) {
+	upgraded := func() *world {
+		w := healthy(3)
+		w.seen.RequiredRelease = "pacific"
+		w.seen.MonitorRelease = "reef"
+		w.seen.OSDRelease = "reef"
+		return w
+	}
+	assert.Equal(t, []command{{"prefix": "osd require-osd-release", "release": "reef"}}, upgraded().plan())
+
+	for name, change := range map[string]func(*world){
+		"a disk is down":    func(w *world) { w.lose(3) },
+		"the OSDs differ":   func(w *world) { w.seen.OSDRelease = "" },
+		"an older monitor":  func(w *world) { w.seen.MonitorRelease = "quincy" },
+		"it is already set": func(w *world) { w.seen.RequiredRelease = "reef" },
+	} {
+		w := upgraded()
+		change(w)
+		assert.Empty(t, w.plan(), name)
+	}
+}

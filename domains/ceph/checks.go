@@ -1,0 +1,60 @@
+package ceph
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/mulgadc/spinifex/domains/domainapi"
+)
+
+const remedyHealth = "ceph -c DATA_DIR/ceph/ceph.conf health detail, on a node with a disk"
+
+// addChecks passes on Ceph's own health checks, including those of releases that do not exist yet.
+func (l *problemList) addChecks(seen *report) {
+	for _, code := range slices.Sorted(maps.Keys(seen.Checks)) {
+		if isRedundantCheck(code, seen) {
+			continue
+		}
+		severity := domainapi.Warning
+		grace := restartGrace
+		resource := "Ceph's check " + code
+		remedy := remedyHealth
+		switch code {
+		case "PG_DAMAGED":
+			grace = failoverGrace
+			resource = "Ceph's data"
+			remedy = "repair it: see docs/ops/ceph.md#failures"
+		case "MON_CLOCK_SKEW":
+			grace = failoverGrace
+			resource = "Ceph's time"
+			remedy = "synchronize the clocks of the nodes"
+		case "MON_DISK_LOW":
+			grace = failoverGrace
+			resource = "Ceph's monitor store"
+			remedy = "free space in the nodes' data directories"
+		case "OSD_UPGRADE_FINISHED", "DAEMON_OLD_VERSION":
+			remedy = "upgrade Ceph on all nodes, and start or remove the disks that are down: " +
+				"see docs/ops/ceph.md#upgrade-ceph"
+		case "BLUESTORE_SLOW_OP_ALERT": // it stays for a day after one slow write; SLOW_OPS reports current ones
+			severity = domainapi.Notice
+		}
+		l.add(severity, grace, resource, "has a problem: "+seen.Checks[code], remedy)
+	}
+}
+
+// isRedundantCheck reports whether a check is about a condition that Spinifex intends, or reports in its own words.
+func isRedundantCheck(code string, seen *report) bool {
+	switch code {
+	case modulesCheck, "MGR_MODULE_DEPENDENCY": // the manager runs without modules
+		return true
+	case "MON_DOWN", "MGR_DOWN", "TOO_FEW_OSDS", "PG_AVAILABILITY", "PG_DEGRADED", "OBJECT_MISPLACED":
+		return true
+	case "OSD_NEARFULL", "OSD_BACKFILLFULL", "OSD_FULL", "POOL_NEARFULL", "POOL_BACKFILLFULL", "POOL_FULL":
+		return seen.Pool != nil && (seen.Pool.NearFull || seen.Pool.Full)
+	case "OSD_FLAGS": // a drain sets noout
+		return slices.ContainsFunc(slices.Collect(maps.Values(seen.OSDs)), func(o osd) bool { return o.NoOut })
+	}
+	// OSD_DOWN has a variant for each CRUSH type, such as OSD_HOST_DOWN.
+	return strings.HasPrefix(code, "OSD_") && strings.HasSuffix(code, "_DOWN")
+}

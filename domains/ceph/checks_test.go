@@ -1,0 +1,30 @@
+package ceph
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/mulgadc/spinifex/domains/ceph/cephapi"
+)
+
+func TestStatus_CephChecks(t *testing.T) {
+	w := healthy(3)
+	w.seen.Checks = map[string]string{}
+	for _, code := range []string{
+		"SLOW_OPS", "OF_A_LATER_RELEASE", "PG_DAMAGED", "OSD_FLAGS", "OSD_HOST_DOWN", "PG_DEGRADED", modulesCheck,
+	} {
+		w.seen.Checks[code] = "text"
+	}
+	resources := func() (names []string) {
+		for _, p := range newStatus(w.record, w.seen, cephapi.State{Enabled: true}, nil).Problems {
+			names = append(names, p.Resource)
+		}
+		return names
+	}
+	always := []string{"Ceph's check OF_A_LATER_RELEASE", "Ceph's data", "Ceph's check SLOW_OPS"}
+	assert.ElementsMatch(t, append(always, "Ceph's check OSD_FLAGS"), resources())
+
+	w.changeOSD(0, func(o *osd) { o.NoOut = true })
+	assert.ElementsMatch(t, always, resources(), "a drain sets the flag")
+}

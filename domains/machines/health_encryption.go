@@ -29,7 +29,8 @@ func (s *Service) findNodesWithoutEncryption(ctx context.Context) ([]domainapi.P
 			Resource: "node " + node.Name,
 			Severity: domainapi.Notice,
 			Detail:   "cannot open encrypted volumes: " + cmp.Or(node.EncryptionFault, "it runs an older release"),
-			Remedy:   "apt-get install cryptsetup-bin qemu-system-common, then restart spinifex on the node",
+			Remedy: "apt-get install cryptsetup-bin qemu-utils (on Debian 12, qemu-system-common), " +
+				"then restart spinifex on the node",
 		})
 	}
 	return problems, nil

@@ -75,7 +75,8 @@ type Config struct {
 func Find() (string, error) {
 	path, err := exec.LookPath(Program)
 	if err != nil {
-		return "", fmt.Errorf("%s is not installed (apt-get install qemu-system-common)", Program)
+		return "", fmt.Errorf("%s is not installed (apt-get install qemu-utils; on Debian 12, qemu-system-common)",
+			Program)
 	}
 	return path, nil
 }

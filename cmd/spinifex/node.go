@@ -113,18 +113,19 @@ func newNodeUncordon(a *app) *cobra.Command {
 }
 
 func newNodeForget(a *app) *cobra.Command {
-	return &cobra.Command{
+	var force bool
+	cmd := &cobra.Command{
 		Use:   "forget NODE",
 		Short: "Free the name of a node that is permanently gone",
 		Args:  cobra.ExactArgs(1),
 		Long: `Free the name of a node that is permanently gone, so that another machine can use it. This applies
 to nodes that used external NATS servers (nats.url). The node must be stopped and must never start
-again.
+again. If it has a part of Ceph, the other nodes must have a quorum and two current copies of all data.
 
 To replace a member of a cluster of embedded NATS servers, use "spinifex cluster token --replace".`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withNodes(cmd.Context(), func(nodes *operator.NodeAdmin) error {
-				if err := nodes.Forget(cmd.Context(), args[0]); err != nil {
+				if err := nodes.Forget(cmd.Context(), args[0], force); err != nil {
 					return failed(err)
 				}
 				return a.print(map[string]any{"node": args[0], "forgotten": true}, func(w io.Writer) {
@@ -133,6 +134,8 @@ To replace a member of a cluster of embedded NATS servers, use "spinifex cluster
 			})
 		},
 	}
+	cmd.Flags().BoolVar(&force, "force", false, "forget the node even if replicated volumes need it")
+	return cmd
 }
 
 // withNodes runs a command on the nodes.

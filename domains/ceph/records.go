@@ -116,6 +116,19 @@ func (c *cluster) runsOn(node string) bool {
 	return c.monitorOn(node) != nil || len(c.disksOn(node)) > 0
 }
 
+// nodes returns the sorted names of the nodes that have a monitor or a disk.
+func (c *cluster) nodes() []string {
+	var nodes []string
+	for _, m := range c.Monitors {
+		nodes = append(nodes, m.Node)
+	}
+	for _, d := range c.Disks {
+		nodes = append(nodes, d.Node)
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
+}
+
 func (c *cluster) disksOn(node string) []disk {
 	return slices.DeleteFunc(slices.Clone(c.Disks), func(d disk) bool { return d.Node != node })
 }

@@ -68,6 +68,16 @@ func (s *Service) readCluster(ctx context.Context) (*cluster, error) {
 	return record, nil
 }
 
+// ReadNodes returns the sorted names of the nodes that have a monitor or a disk, from cephapi.Bucket.
+func ReadNodes(ctx context.Context, bucket *kvstore.Bucket) ([]string, error) {
+	s := &Service{clusters: kvstore.NewStore[cluster](bucket, recordVersion)}
+	record, err := s.readCluster(ctx)
+	if record == nil {
+		return nil, err
+	}
+	return record.nodes(), nil
+}
+
 func (s *Service) address() (netip.Addr, error) {
 	if configured := s.host.Config.Ceph.Address; configured.IsValid() {
 		return configured, nil

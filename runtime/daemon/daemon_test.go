@@ -349,10 +349,10 @@ func TestASecondMachineWithANodesNameIsRefused(t *testing.T) {
 	}
 	assert.Equal(t, 2, refused)
 
-	require.ErrorContains(t, operator.NewNodeAdmin(cli).Forget(t.Context(), "n1"), "n1 is running")
+	require.ErrorContains(t, operator.NewNodeAdmin(cli).Forget(t.Context(), "n1", false), "n1 is running")
 	first.stopped()
 	start(t, cfg, node.RoleDaemon).stopped() // the same machine again
-	require.NoError(t, operator.NewNodeAdmin(cli).Forget(t.Context(), "n1"))
+	require.NoError(t, operator.NewNodeAdmin(cli).Forget(t.Context(), "n1", false))
 	start(t, other, node.RoleDaemon).stopped()
 	gone, _ := launch(t, cfg, node.RoleDaemon)
 	require.ErrorIs(t, <-gone.ended, cluster.ErrNameTaken, "the machine that was replaced")

@@ -145,20 +145,33 @@ func (c CephAdmin) await(
 }
 
 // checkVolumesSurvive returns an error if replicated volumes would lose data or pause without a node.
-func checkVolumesSurvive(ctx context.Context, cfg *config.Config, conn *messaging.Conn, name string) error {
-	// A cloud without the bucket has no Ceph, and its daemons may be of a release that would not respond.
+func checkVolumesSurvive(ctx context.Context, conn *messaging.Conn, name string) error {
 	exists, err := kvstore.Exists(ctx, conn.JetStream(), cephapi.Bucket)
 	if err != nil || !exists {
 		return err
 	}
-	reason, err := callCeph(ctx, NewCephAdmin(cfg, conn).from, ceph.LeaveCall(), name)
-	if err != nil {
-		return fmt.Errorf("cannot check that replicated volumes survive without %s: %w", name, err)
+	nodes, err := ceph.ReadNodes(ctx, kvstore.Open(conn.JetStream(), cephapi.Bucket))
+	if err != nil || !slices.Contains(nodes, name) {
+		return err
 	}
-	if reason != "" {
-		return fmt.Errorf("replicated volumes need %s: %s; see spinifex ceph status", name, reason)
+	// The operator's own node may have neither a running daemon nor Ceph's packages.
+	failure := errors.New("no other node with a part of Ceph is running")
+	for _, node := range nodes {
+		if node == name {
+			continue
+		}
+		reason, err := callCeph(ctx, rpc.Endpoint{Conn: conn, Node: node}, ceph.LeaveCall(), name)
+		switch {
+		case errors.Is(err, messaging.ErrNoResponders):
+		case err != nil:
+			failure = err
+		case reason != "":
+			return fmt.Errorf("replicated volumes need %s: %s; see spinifex ceph status", name, reason)
+		default:
+			return nil
+		}
 	}
-	return nil
+	return fmt.Errorf("cannot check that replicated volumes survive without %s: %w", name, failure)
 }
 
 // CephNodes returns ceph.Deps.Nodes for the daemon of the node self.

@@ -73,7 +73,7 @@ func Leave(ctx context.Context, cfg *config.Config, conn *messaging.Conn, name s
 		if err := checkBlobsSurvive(ctx, cfg, conn, name); err != nil {
 			return err
 		}
-		if err := checkVolumesSurvive(ctx, cfg, conn, name); err != nil {
+		if err := checkVolumesSurvive(ctx, conn, name); err != nil {
 			return err
 		}
 		return removeNode(ctx, cfg, conn, name, progress)

@@ -48,14 +48,20 @@ func (a *NodeAdmin) checkNodeExists(ctx context.Context, nodeName string, proces
 }
 
 // Forget releases the name of a permanently removed node, so that another machine can use it. It rejects a running
-// node, and a cluster member with a NATS server, which must use Leave. An unknown node is not an error.
-func (a *NodeAdmin) Forget(ctx context.Context, nodeName string) error {
+// node, and a cluster member with a NATS server, which must use Leave. Unless force is set, it also rejects a node that
+// replicated volumes need. An unknown node is not an error.
+func (a *NodeAdmin) Forget(ctx context.Context, nodeName string, force bool) error {
 	running, err := IsNodeRunning(ctx, a.locks.conn, nodeName)
 	if err != nil {
 		return err
 	}
 	if running {
 		return fmt.Errorf("%s is running: stop it first, and never start it again", nodeName)
+	}
+	if !force {
+		if err := checkVolumesSurvive(ctx, a.locks.conn, nodeName); err != nil {
+			return err
+		}
 	}
 	return cluster.FreeName(ctx, a.nodes, nodeName)
 }

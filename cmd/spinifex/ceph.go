@@ -43,7 +43,7 @@ func newCeph(a *app) *cobra.Command {
 	for _, cmd := range []*cobra.Command{enable, add} {
 		cmd.Long = cmd.Short + ".\n\n" + cephDiskHelp
 	}
-	group.AddCommand(enable, add, newCephRemove(a), newCephStatus(a))
+	group.AddCommand(enable, add, newCephRemove(a), newCephDisable(a), newCephStatus(a))
 	return group
 }
 
@@ -135,6 +135,29 @@ disk is removed as soon as all data has two copies on others.`,
 		},
 	}
 	cmd.Flags().DurationVar(&timeout, "timeout", 24*time.Hour, "stop waiting after this long")
+	return cmd
+}
+
+func newCephDisable(a *app) *cobra.Command {
+	var force bool
+	var timeout time.Duration
+	cmd := &cobra.Command{
+		Use:   "disable",
+		Short: "Stop replicating volumes, and remove the Ceph cluster that the cloud runs",
+		Long: `Stop replicating volumes, and remove the Ceph cluster that the cloud runs: its files are deleted, and
+its devices lose their labels. An existing cluster is only disconnected. The command refuses while
+the pool has a volume or an image. It also undoes an enable that cannot finish. A node that is down
+releases its disks when it starts.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			disable := func(ctx context.Context, admin operator.CephAdmin) (operator.CephStatus, error) {
+				return admin.Disable(ctx, force, a.say)
+			}
+			return a.changeCeph(cmd.Context(), timeout, disable)
+		},
+	}
+	cmd.Flags().BoolVar(&force, "force", false, "give up images that belong to no volume, also if Ceph does not respond")
+	cmd.Flags().DurationVar(&timeout, "timeout", 10*time.Minute, "stop waiting after this long")
 	return cmd
 }
 

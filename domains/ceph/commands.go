@@ -68,21 +68,20 @@ func newCall[In, Out any](name string) rpc.Method[In, Out] {
 	}
 }
 
-func (s *Service) checkFormat() error {
-	if !s.host.FormatEnabled(formats.ReplicatedVolumes) {
-		return fmt.Errorf("the storage format %s is not enabled yet: upgrade and start all nodes",
-			formats.ReplicatedVolumes)
+func (s *Service) checkFormat(format formats.Feature) error {
+	if !s.host.FormatEnabled(format) {
+		return fmt.Errorf("the storage format %s is not enabled yet: upgrade and start all nodes", format)
 	}
 	return nil
 }
 
-func (s *Service) awaitFormat(ctx context.Context) error {
+func (s *Service) awaitFormat(ctx context.Context, format formats.Feature) error {
 	ctx, cancel := context.WithTimeout(ctx, formatWait)
 	defer cancel()
-	for s.checkFormat() != nil && ctx.Err() == nil {
+	for s.checkFormat(format) != nil && ctx.Err() == nil {
 		time.Sleep(100 * time.Millisecond)
 	}
-	return s.checkFormat()
+	return s.checkFormat(format)
 }
 
 func (s *Service) serveInspect(ctx context.Context, _ string, specs []DiskSpec) (netip.Addr, error) {
@@ -175,7 +174,7 @@ func (s *Service) serveAdd(ctx context.Context, _ string, request AddRequest) ([
 	if record == nil && len(fresh) < copies {
 		return nil, fmt.Errorf("replication needs disks on at least %d nodes, not %d", copies, len(fresh))
 	}
-	if err := s.awaitFormat(ctx); err != nil {
+	if err := s.awaitFormat(ctx, formats.ReplicatedVolumes); err != nil {
 		return nil, err
 	}
 	if record == nil {
@@ -184,6 +183,13 @@ func (s *Service) serveAdd(ctx context.Context, _ string, request AddRequest) ([
 	addresses, err := s.inspectNodes(ctx, fresh)
 	if err != nil {
 		return nil, err
+	}
+	closed, err := s.isClosed(ctx, record)
+	if err != nil {
+		return nil, err
+	}
+	if closed {
+		return nil, errDisabling
 	}
 	_, _, err = s.clusters.Update(ctx, clusterKey, func(c *cluster) error { return c.addDisks(specs, addresses) })
 	return specs, err
@@ -245,6 +251,9 @@ func (s *Service) createCluster(ctx context.Context, specs []DiskSpec, byNode ma
 		return err
 	}
 	record := &cluster{FSID: newUUID(), Pool: poolName, User: clientName}
+	if record.Generation, err = s.deps.Machines.ClosedPools(ctx); err != nil {
+		return err
+	}
 	if err := record.addDisks(specs, addresses); err != nil {
 		return err
 	}

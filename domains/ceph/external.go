@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/mulgadc/spinifex/domains/ceph/cephapi"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 )
 
 // useExternal checks the existing cluster that this node's settings name, and records it for the whole cloud. The
@@ -18,7 +19,7 @@ func (s *Service) useExternal(ctx context.Context, old *cluster) error {
 	if old.managed() {
 		return errors.New("ceph.monitors is set, but the cloud runs its own Ceph cluster: remove the setting")
 	}
-	if err := s.checkFormat(); err != nil {
+	if err := s.checkFormat(formats.ReplicatedVolumes); err != nil {
 		return err
 	}
 	text, err := os.ReadFile(cfg.KeyFile)
@@ -44,6 +45,9 @@ func (s *Service) useExternal(ctx context.Context, old *cluster) error {
 		if err := ceph.probe(ctx); err != nil {
 			return fmt.Errorf("check ceph.pool and the capabilities of client.%s: %w", cfg.User, err)
 		}
+		if record.Generation, err = s.deps.Machines.ClosedPools(ctx); err != nil {
+			return err
+		}
 		_, err := s.clusters.Create(ctx, clusterKey, &record)
 		return err
 	}
@@ -52,6 +56,10 @@ func (s *Service) useExternal(ctx context.Context, old *cluster) error {
 			record.Pool, record.FSID, old.Pool, old.FSID)
 	}
 	_, _, err = s.clusters.Update(ctx, clusterKey, func(c *cluster) error {
+		if c.Generation != old.Generation {
+			return errDisabling
+		}
+		record.Generation = c.Generation
 		*c = record
 		return nil
 	})

@@ -50,6 +50,9 @@ mgr_stats_period = 2
 mon_mgr_beacon_grace = 10
 `
 
+// fsidFile names the cluster to which a directory belongs.
+const fsidFile = "fsid"
+
 // directory is where a node keeps Ceph's files.
 type directory string
 

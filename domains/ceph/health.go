@@ -76,7 +76,8 @@ func (l *problemList) addPool(record *cluster, seen *report, status Status) {
 	groups := seen.Groups
 	switch {
 	case !status.Enabled:
-		l.add(domainapi.Warning, restartGrace, name, "is still being created", remedyStatus)
+		l.add(domainapi.Warning, restartGrace, name, "is still being created",
+			remedyStatus+"; to start over, spinifex ceph disable")
 		return
 	case seen.Pool == nil:
 		l.add(domainapi.Critical, 0, name, "does not exist", "restore a backup")

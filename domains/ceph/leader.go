@@ -64,6 +64,13 @@ func (l *leader) pass(ctx context.Context) (time.Duration, error) {
 	if record == nil {
 		return 0, err
 	}
+	closed, err := s.isClosed(ctx, record)
+	if err != nil {
+		return 0, err
+	}
+	if closed {
+		return busyInterval, l.dropCluster(ctx)
+	}
 	seen, err := s.observeWith(ctx, &l.ceph, record)
 	if err != nil {
 		// Back-off would delay the news that Ceph is back.
@@ -177,7 +184,7 @@ func (l *leader) updateState(ctx context.Context, record *cluster, seen *report)
 			return false, err
 		}
 	}
-	state := cephapi.State{Enabled: true, Unavailable: true}
+	state := cephapi.State{Enabled: true, Generation: record.Generation, Unavailable: true}
 	if seen.Pool != nil {
 		state.Full = seen.Pool.Full
 		state.Unavailable = seen.Manager && !seen.Groups.AllActive()

@@ -35,6 +35,7 @@ func Wire(host domainapi.Host, lease *kvsync.Lease, deps Deps) (*Service, error)
 		bucket:   bucket,
 		clusters: kvstore.NewStore[cluster](bucket, recordVersion),
 		reports:  kvstore.NewStore[report](bucket, recordVersion),
+		disabled: kvstore.NewStore[disabledClusters](bucket, recordVersion),
 		faults:   kvstore.NewStore[nodeFault](bucket, recordVersion),
 	}
 	return s, s.measure(host.Meter("domains/ceph"))
@@ -54,6 +55,7 @@ func (s *Service) Domain() domainapi.Domain {
 			domainapi.Serve("ceph.software", at, softwareCall(), s.serveSoftware),
 			domainapi.Serve("ceph.add", at, AddCall(), s.serveAdd),
 			domainapi.Serve("ceph.remove", at, RemoveCall(), s.serveRemove),
+			domainapi.Serve("ceph.disable", at, DisableCall(), s.serveDisable),
 			domainapi.Serve("ceph.status", at, StatusCall(), s.serveStatus),
 			domainapi.Serve("ceph.leave", at, LeaveCall(), s.serveLeave),
 		},

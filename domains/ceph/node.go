@@ -67,7 +67,7 @@ func (s *Service) reconcileNode(ctx context.Context, record *cluster) error {
 // claimDirectory refuses a directory with the files of another cluster, which removeUnwanted would delete.
 func (n *nodePass) claimDirectory() error {
 	create := func() ([]byte, error) { return []byte(n.record.FSID), nil }
-	fsid, err := privatefile.ReadOrCreate(n.dir.path("fsid"), create)
+	fsid, err := privatefile.ReadOrCreate(n.dir.path(fsidFile), create)
 	if err == nil && string(fsid) != n.record.FSID {
 		err = fmt.Errorf("%s belongs to the Ceph cluster %s: stop the node and move it away", n.dir, fsid)
 	}
@@ -77,6 +77,9 @@ func (n *nodePass) claimDirectory() error {
 // update changes the record, and continues with the result.
 func (n *nodePass) update(ctx context.Context, change func(*cluster)) error {
 	record, _, err := n.service.clusters.Update(ctx, clusterKey, func(c *cluster) error {
+		if c.FSID != n.record.FSID {
+			return errDisabling
+		}
 		change(c)
 		return nil
 	})

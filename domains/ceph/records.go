@@ -12,6 +12,7 @@ const (
 	recordVersion = 1
 	clusterKey    = "cluster"
 	reportKey     = "report"
+	disabledKey   = "disabled"
 	faultPrefix   = "fault."
 
 	// The pool and the users of a cluster that the cloud runs.
@@ -31,6 +32,8 @@ type cluster struct {
 	FSID string `json:"fsid"`
 	Pool string `json:"pool"`
 	User string `json:"user"`
+	// Generation is cephapi.State.Generation.
+	Generation int `json:"generation,omitzero"`
 	// External lists the monitors of an existing cluster. If it is set, only SealedClientKey of the following is.
 	External []string `json:"external,omitzero"`
 

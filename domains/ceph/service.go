@@ -38,6 +38,8 @@ type Deps struct {
 // Machines is the part of the machines service that knows the pool's users.
 type Machines interface {
 	Nodes(ctx context.Context) ([]machinesapi.Node, error)
+	ClosedPools(ctx context.Context) (int, error)
+	ClosePool(ctx context.Context, generation int, checkImages func(prefix string) error) error
 }
 
 // Service is a daemon's part of the domain.
@@ -49,6 +51,7 @@ type Service struct {
 	bucket   *kvstore.Bucket
 	clusters *kvstore.Store[cluster]
 	reports  *kvstore.Store[report]
+	disabled *kvstore.Store[disabledClusters]
 	faults   *kvstore.Store[nodeFault]
 	// latest is the last report while this daemon leads.
 	latest atomic.Pointer[report]
@@ -152,10 +155,20 @@ func (s *Service) runNode(ctx context.Context) error {
 		if err != nil {
 			return reconciler.Result{}, err
 		}
-		var failure error
+		disabled, _, err := s.readDisabled(ctx)
+		if err != nil {
+			return reconciler.Result{}, err
+		}
+		if record.managed() {
+			if _, ok := disabled.Nodes[record.FSID]; ok { // it was disabled between the two reads
+				record = nil
+			}
+		}
+		failure := s.releaseDisabled(ctx, disabled)
 		if needsExternal {
-			failure = s.useExternal(ctx, record)
-			needsExternal = failure != nil
+			err := s.useExternal(ctx, record)
+			needsExternal = err != nil
+			failure = errors.Join(failure, err)
 		}
 		if record.managed() {
 			failure = errors.Join(failure, s.checkKeyType(ctx, record))

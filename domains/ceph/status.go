@@ -31,6 +31,10 @@ type Status struct {
 	Healthy bool   `json:"healthy"`
 	FSID    string `json:"fsid,omitzero"`
 	Pool    string `json:"pool,omitzero"`
+	// Generation is the number of pools that the cloud had before this one.
+	Generation int `json:"generation,omitzero"`
+	// Releasing lists the nodes that still have disks of a disabled cluster.
+	Releasing []string `json:"releasing,omitzero"`
 	// Checked is when the following was observed.
 	Checked time.Time `json:"checked,omitzero"`
 	// FailureDomain is "zone" or "host".
@@ -104,6 +108,33 @@ func (s *Service) readFaults(ctx context.Context) ([]nodeFault, error) {
 }
 
 func (s *Service) serveStatus(ctx context.Context, _ string, _ rpc.None) (Status, error) {
+	status, err := s.readStatus(ctx)
+	if err != nil {
+		return status, err
+	}
+	// Read after the cluster, which is deleted in the write that lists its nodes here.
+	disabled, _, err := s.readDisabled(ctx)
+	if err != nil || len(disabled.releasing()) == 0 {
+		return status, err
+	}
+	nodes, err := s.deps.Nodes(ctx)
+	for _, node := range nodes {
+		if !slices.Contains(disabled.releasing(), node.Name) {
+			continue
+		}
+		status.Releasing = append(status.Releasing, node.Name)
+		status.Healthy = false
+		status.Problems = append(status.Problems, domainapi.Problem{
+			Resource: "the disabled Ceph cluster on " + node.Name,
+			Severity: domainapi.Notice,
+			Detail:   "has not released its disks yet",
+			Remedy:   "start " + node.Name,
+		})
+	}
+	return status, err
+}
+
+func (s *Service) readStatus(ctx context.Context) (Status, error) {
 	record, err := s.readCluster(ctx)
 	if err != nil {
 		return Status{}, err
@@ -137,6 +168,7 @@ func newStatus(record *cluster, seen *report, state cephapi.State, faults []node
 	status.Enabled = state.Enabled
 	status.Full = state.Full
 	status.FSID = record.FSID
+	status.Generation = record.Generation
 	status.Pool = record.Pool
 	status.Checked = seen.Time
 	status.Groups = seen.Groups

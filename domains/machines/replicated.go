@@ -19,18 +19,17 @@ import (
 // poolStateTimeout bounds reading the pool's state for Disks, which works without it.
 const poolStateTimeout = 2 * time.Second
 
-// replicatesNew reports whether new volumes are replicated.
-func (s *Service) replicatesNew(ctx context.Context, specs []machinesapi.VolumeSpec) (bool, error) {
+// poolForNew returns the state of the pool if one of the volumes is new, and otherwise that of no pool.
+func (s *Service) poolForNew(ctx context.Context, specs []machinesapi.VolumeSpec) (cephapi.State, error) {
 	known := s.records.Snapshot(machinesapi.StorageScope)
 	isNew := func(spec machinesapi.VolumeSpec) bool { return known.Get(machinesapi.KindVolume, spec.Name) == nil }
 	if s.host.FormatEnabled == nil || !s.host.FormatEnabled(formats.ReplicatedVolumes) {
-		return false, nil
+		return cephapi.State{}, nil
 	}
 	if !slices.ContainsFunc(specs, isNew) {
-		return false, nil
+		return cephapi.State{}, nil
 	}
-	state, err := cephapi.ReadState(ctx, s.host.Bucket(cephapi.Bucket))
-	return state.Enabled, err
+	return cephapi.ReadState(ctx, s.host.Bucket(cephapi.Bucket))
 }
 
 func ensurePool(tx *records.Tx) {
@@ -56,13 +55,15 @@ func (s *Service) poolFault(ctx context.Context) string {
 // MoveVolumes requests that volumes become replicated or local, or withdraws the opposite request. A volume moves as
 // soon as no machine holds it. Nothing changes if one of the names is invalid.
 func (s *Service) MoveVolumes(ctx context.Context, replicated bool, names ...string) error {
+	errNoPool := fmt.Errorf("%w: run spinifex ceph enable first", cephapi.ErrDisabled)
+	var pool cephapi.State
 	if replicated {
-		state, err := cephapi.ReadState(ctx, s.host.Bucket(cephapi.Bucket))
-		if err != nil {
+		var err error
+		if pool, err = cephapi.ReadState(ctx, s.host.Bucket(cephapi.Bucket)); err != nil {
 			return err
 		}
-		if !state.Enabled {
-			return fmt.Errorf("%w: run spinifex ceph enable first", cephapi.ErrDisabled)
+		if !pool.Enabled {
+			return errNoPool
 		}
 	}
 	disks, err := s.Disks(ctx)
@@ -83,6 +84,9 @@ func (s *Service) MoveVolumes(ctx context.Context, replicated bool, names ...str
 		v := records.Edit[machinesapi.Volume](tx, machinesapi.StorageScope, name)
 		if v == nil || v.Deleted {
 			return nil
+		}
+		if replicated && !acceptsVolumes(tx, pool) {
+			return errNoPool
 		}
 		before := *v
 		if v.Node == "" && v.Image == "" { // its content is in the object store

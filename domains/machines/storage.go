@@ -46,7 +46,7 @@ func changeStorage[T any](ctx context.Context, s *Service, items []T, decide fun
 
 // EnsureVolumes implements machinesapi.Storage.
 func (s *Service) EnsureVolumes(ctx context.Context, specs ...machinesapi.VolumeSpec) error {
-	replicate, err := s.replicatesNew(ctx, specs)
+	pool, err := s.poolForNew(ctx, specs)
 	if err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func (s *Service) EnsureVolumes(ctx context.Context, specs ...machinesapi.Volume
 		case !spec.Key.IsZero() && spec.Key.Account != spec.Account:
 			return fmt.Errorf("%w: the key of volume %s belongs to another account", machinesapi.ErrInvalid, spec.Name)
 		case v == nil:
-			v = &machinesapi.Volume{VolumeSpec: spec, Replicated: replicate && !spec.Local}
+			v = &machinesapi.Volume{VolumeSpec: spec, Replicated: !spec.Local && acceptsVolumes(tx, pool)}
 			if v.Replicated {
 				ensurePool(tx)
 			}

@@ -68,7 +68,10 @@ func (c CephAdmin) AddDisks(
 	if err != nil {
 		return CephStatus{}, err
 	}
-	return c.await(ctx, progress, func(status CephStatus) string {
+	status, err := c.await(ctx, progress, func(status CephStatus) string {
+		if status.Mode == ceph.ModeOff {
+			return ""
+		}
 		if !slices.ContainsFunc(status.Monitors, func(m ceph.MonitorStatus) bool { return m.InQuorum }) {
 			return "the monitors' quorum"
 		}
@@ -89,6 +92,10 @@ func (c CephAdmin) AddDisks(
 		}
 		return ""
 	})
+	if err == nil && status.Mode == ceph.ModeOff {
+		err = errors.New("another command has disabled Ceph")
+	}
+	return status, err
 }
 
 // RemoveDisk removes a disk, and waits until its data is safe on the others. The daemons finish even if ctx ends.
@@ -105,6 +112,25 @@ func (c CephAdmin) RemoveDisk(ctx context.Context, disk CephDisk, progress func(
 		}
 		return fmt.Sprintf("the other disks: %d of %d placement groups are in place",
 			status.Groups.Clean, status.Groups.Total)
+	})
+}
+
+// Disable ends replication, and waits until the running nodes have released their disks. The daemons finish even if ctx
+// ends, and a node that is down does its part when it starts.
+func (c CephAdmin) Disable(ctx context.Context, force bool, progress func(string)) (CephStatus, error) {
+	begun, err := callCeph(ctx, c.from, ceph.DisableCall(), ceph.DisableRequest{Force: force})
+	if err != nil {
+		return CephStatus{}, err
+	}
+	return c.await(ctx, progress, func(status CephStatus) string {
+		if status.Mode != ceph.ModeOff && status.Generation == begun.Generation {
+			return "the removal of the cluster"
+		}
+		isDown := func(node string) bool { return !slices.Contains(begun.Running, node) }
+		if running := slices.DeleteFunc(slices.Clone(status.Releasing), isDown); len(running) > 0 {
+			return "the release of the disks on " + strings.Join(running, ", ")
+		}
+		return ""
 	})
 }
 

@@ -24,6 +24,8 @@ type State struct {
 	// Enabled is set once the pool has accepted a write and the format ReplicatedVolumes is enabled. It stays set
 	// while Ceph is unavailable.
 	Enabled bool `json:"enabled"`
+	// Generation is the number of pools that the cloud has closed before this one.
+	Generation int `json:"generation,omitzero"`
 	// Full is set while Ceph blocks writes for lack of space. It lags by a few seconds. Images can still be deleted.
 	Full bool `json:"full,omitzero"`
 	// Unavailable is set while the monitors do not respond, or part of the pool serves no reads or writes. It lags too.

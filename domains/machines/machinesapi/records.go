@@ -48,6 +48,7 @@ func Kinds() records.Kinds {
 		records.Of[Volume](Version),
 		records.Of[Snapshot](Version),
 		records.Of[Pool](Version),
+		records.Of[ClosedPools](Version),
 		records.Loose[Report](Version),
 		records.Loose[Heartbeat](Version),
 	)

@@ -14,6 +14,8 @@ const (
 	KindVolume   = "volume"
 	KindSnapshot = "snapshot"
 	KindPool     = "pool"
+
+	KindClosedPools = "closedpools"
 )
 
 // BackupService is the Service of the snapshots that backups of the cloud take. They need the format CompleteBackups.
@@ -193,3 +195,16 @@ func (*Pool) Kind() string { return KindPool }
 
 // Owner implements records.Record.
 func (*Pool) Owner() (scope, id string) { return StorageScope, PoolID }
+
+// ClosedPools counts how often Ceph has been disabled. It is in the scope of the volumes, so that a pool is closed
+// either before a volume is put into it, or not at all. It needs the format CephLifecycle.
+type ClosedPools struct {
+	Version int `json:"version"`
+	Count   int `json:"count"`
+}
+
+// Kind implements records.Record.
+func (*ClosedPools) Kind() string { return KindClosedPools }
+
+// Owner implements records.Record.
+func (*ClosedPools) Owner() (scope, id string) { return StorageScope, PoolID }

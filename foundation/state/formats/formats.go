@@ -21,6 +21,8 @@ const (
 	ApplianceSuites Feature = "appliance-suites"
 	// AvailabilityZones assigns nodes to zones, and lets machines name a zone, move and recover.
 	AvailabilityZones Feature = "availability-zones"
+	// CephLifecycle lets Ceph be disabled and its keys be rotated, which older nodes would ignore.
+	CephLifecycle Feature = "ceph-lifecycle"
 	// ClusterBucket keeps the cluster's tokens, keys and revocations in their own bucket.
 	ClusterBucket Feature = "cluster-bucket"
 	// CombinedWrites lets one stored record carry the writes of several calls.
@@ -77,6 +79,7 @@ func Supported() []Feature {
 		AddressFailover,
 		ApplianceSuites,
 		AvailabilityZones,
+		CephLifecycle,
 		ClusterBucket,
 		CombinedWrites,
 		CompleteBackups,

@@ -20,7 +20,9 @@ func TestExistingCluster(t *testing.T) {
 	wrong := lab.Admin(t, "ceph-authtool", "--gen-print-key")
 	require.NoError(t, os.WriteFile(keyFile, []byte(wrong), 0o600))
 	env := append(lab.Environ(), "SPINIFEX_CEPH_KEY_FILE="+keyFile)
-	n := cloud.Start(t, cloud.Options{Binary: binary, Env: env})
+	n := cloud.New(t, cloud.Options{Binary: binary})
+	n.Start(env...)
+	n.WaitReady()
 
 	status := awaitStatus(t, n, func(s ceph.Status) bool {
 		return len(s.Problems) == 1 && strings.Contains(s.Problems[0].Detail, "ceph.key_file")
@@ -33,4 +35,17 @@ func TestExistingCluster(t *testing.T) {
 	assert.Equal(t, lab.Access.FSID, status.FSID)
 	assert.NotContains(t, n.Log(), lab.Access.Key)
 	fails(t, n, "uses an existing Ceph cluster", "ceph", "enable", "--osd", "/dev/sdb")
+
+	fails(t, n, "remove ceph.monitors", "ceph", "disable")
+	n.Stop()
+	n.Start()
+	n.WaitReady()
+	lab.Admin(t, "rbd", "create", "--size", "1", lab.Access.Pool+"/not-ours")
+	assert.Contains(t, succeeds(t, n, "ceph", "disable"), "volumes are not replicated")
+	assert.Equal(t, "not-ours\n", lab.Admin(t, "rbd", "ls", lab.Access.Pool))
+
+	n.Stop()
+	n.Start(env...)
+	n.WaitReady()
+	assert.Equal(t, 1, awaitStatus(t, n, func(s ceph.Status) bool { return s.Healthy }).Generation)
 }

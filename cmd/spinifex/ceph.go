@@ -43,7 +43,7 @@ func newCeph(a *app) *cobra.Command {
 	for _, cmd := range []*cobra.Command{enable, add} {
 		cmd.Long = cmd.Short + ".\n\n" + cephDiskHelp
 	}
-	group.AddCommand(enable, add, newCephRemove(a), newCephDisable(a), newCephStatus(a))
+	group.AddCommand(enable, add, newCephRemove(a), newCephRotate(a), newCephDisable(a), newCephStatus(a))
 	return group
 }
 
@@ -138,6 +138,30 @@ disk is removed as soon as all data has two copies on others.`,
 	return cmd
 }
 
+func newCephRotate(a *app) *cobra.Command {
+	var assumeUpgraded bool
+	var timeout time.Duration
+	cmd := &cobra.Command{
+		Use:   "rotate-keys",
+		Short: "Replace all keys of the Ceph cluster, with the best cipher that all nodes support",
+		Long: `Replace all keys of the Ceph cluster, with the best cipher that all nodes support. The monitors
+restart together, and the disks one node at a time. Attached volumes keep working, and their old
+key stays valid until each has been attached again; spinifex ceph status lists them. If the command
+is interrupted, the daemons finish the work; run it again to wait for them.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			rotate := func(ctx context.Context, admin operator.CephAdmin) (operator.CephStatus, error) {
+				return admin.RotateKeys(ctx, assumeUpgraded, a.say)
+			}
+			return a.changeCeph(cmd.Context(), timeout, rotate)
+		},
+	}
+	cmd.Flags().BoolVar(&assumeUpgraded, "assume-upgraded", false,
+		"assume that hosts with machines but no running daemon have the new Ceph packages too")
+	cmd.Flags().DurationVar(&timeout, "timeout", time.Hour, "stop waiting after this long")
+	return cmd
+}
+
 func newCephDisable(a *app) *cobra.Command {
 	var force bool
 	var timeout time.Duration
@@ -193,6 +217,9 @@ func writeCephStatus(w io.Writer, status operator.CephStatus) {
 		}
 		if status.FailureDomain != "" {
 			rows = append(rows, []string{"copies:", "3, each in another " + status.FailureDomain})
+		}
+		if status.KeyType != "" {
+			rows = append(rows, []string{"keys:", status.KeyType})
 		}
 		for _, m := range status.Monitors {
 			state := "not in the quorum"

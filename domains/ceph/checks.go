@@ -36,6 +36,12 @@ func (l *problemList) addChecks(seen *report) {
 		case "OSD_UPGRADE_FINISHED", "DAEMON_OLD_VERSION":
 			remedy = "upgrade Ceph on all nodes, and start or remove the disks that are down: " +
 				"see docs/ops/ceph.md#upgrade-ceph"
+		case "AUTH_INSECURE_KEYS_ALLOWED", "AUTH_INSECURE_KEYS_CREATABLE", "AUTH_INSECURE_CLIENT_KEY_TYPE",
+			"AUTH_INSECURE_SERVICE_KEY_TYPE", "AUTH_INSECURE_SERVICE_TICKETS":
+			remedy = "upgrade Ceph on all nodes, then run spinifex ceph rotate-keys: see docs/ops/ceph.md#rotate-the-keys"
+		case "AUTH_INSECURE_ROTATING_SERVICE_KEY_TYPE":
+			severity = domainapi.Notice
+			remedy = "wait: these keys expire within three hours of spinifex ceph rotate-keys"
 		case "BLUESTORE_SLOW_OP_ALERT": // it stays for a day after one slow write; SLOW_OPS reports current ones
 			severity = domainapi.Notice
 		}

@@ -28,8 +28,9 @@ const (
 	// maxRestartPause is the longest pause before a child is restarted.
 	maxRestartPause = 10 * time.Second
 
-	manifestFile = "children.json"
-	osdProgram   = "ceph-osd"
+	manifestFile   = "children.json"
+	monitorProgram = "ceph-mon"
+	osdProgram     = "ceph-osd"
 )
 
 // manifest lists what a node runs.
@@ -53,8 +54,11 @@ type Children struct {
 }
 
 type update struct {
-	manifest manifest
-	done     chan struct{}
+	// manifest replaces the current one unless it is nil.
+	manifest *manifest
+	// restart names children to restart.
+	restart []string
+	done    chan struct{}
 }
 
 type childFault struct {
@@ -90,7 +94,10 @@ func (c *Children) Run(ctx context.Context) error {
 	for {
 		select {
 		case next := <-c.updates:
-			c.converge(ctx, running, next.manifest)
+			if next.manifest != nil {
+				saved = *next.manifest
+			}
+			c.converge(ctx, running, saved, next.restart...)
 			close(next.done)
 		case <-ctx.Done():
 			c.converge(ctx, running, manifest{})
@@ -123,7 +130,16 @@ func (c *Children) apply(ctx context.Context, m manifest) error {
 	if err := writeIfChanged(c.dir.path(manifestFile), text); err != nil {
 		return err
 	}
-	next := update{manifest: m, done: make(chan struct{})}
+	return c.send(ctx, update{manifest: &m})
+}
+
+// restart returns when the old processes of the named children have exited, or ctx has ended.
+func (c *Children) restart(ctx context.Context, names ...string) error {
+	return c.send(ctx, update{restart: names})
+}
+
+func (c *Children) send(ctx context.Context, next update) error {
+	next.done = make(chan struct{})
 	select {
 	case c.updates <- next:
 		<-next.done
@@ -137,7 +153,9 @@ func (c *Children) apply(ctx context.Context, m manifest) error {
 func (c *Children) commandLines(m manifest) map[string][]string {
 	lines := map[string][]string{}
 	if m.Monitor != nil {
-		lines["mon."+m.Monitor.Name] = append([]string{"ceph-mon", "-f"}, c.dir.monitorArgs(*m.Monitor)...)
+		// Without the socket, a monitor does not list its sessions. An absolute path could be too long for one.
+		program := []string{monitorProgram, "-f", "--admin-socket", "mon.asok"}
+		lines["mon."+m.Monitor.Name] = append(program, c.dir.monitorArgs(*m.Monitor)...)
 		if m.Manager {
 			lines["mgr."+m.Monitor.Name] = append([]string{"ceph-mgr", "-f"}, c.dir.managerArgs(*m.Monitor)...)
 		}
@@ -148,11 +166,11 @@ func (c *Children) commandLines(m manifest) map[string][]string {
 	return lines
 }
 
-func (c *Children) converge(ctx context.Context, running map[string]child, m manifest) {
+func (c *Children) converge(ctx context.Context, running map[string]child, m manifest, restart ...string) {
 	wanted := c.commandLines(m)
 	var osds, others []child
 	for name, old := range running {
-		if slices.Equal(old.commandLine, wanted[name]) {
+		if slices.Equal(old.commandLine, wanted[name]) && !slices.Contains(restart, name) {
 			continue
 		}
 		delete(running, name)
@@ -194,10 +212,15 @@ func (c *Children) start(ctx context.Context, name string, line []string) child 
 		defer c.mu.Unlock()
 		c.faults[name] = childFault{err: err, at: time.Now()}
 	}
+	// Debian's Ceph 20 has a relative osd_class_dir, and its OSDs serve no images from any other directory.
+	dir := "/"
+	if line[0] == monitorProgram {
+		dir = string(c.dir) // for its socket
+	}
 	c.log.Info("starting a Ceph daemon", "name", name)
 	go func() {
 		defer close(started.stopped)
-		run := func(ctx context.Context) error { return runProgram(ctx, line[0], line[1:]...) }
+		run := func(ctx context.Context) error { return runProgramIn(ctx, dir, line[0], line[1:]...) }
 		_ = supervise.Run(ctx, options, run) // it returns the cause of ctx
 		c.mu.Lock()
 		defer c.mu.Unlock()

@@ -148,6 +148,23 @@ func (c *client) query(ctx context.Context, prefix string, result any) error {
 	return json.Unmarshal(output, result)
 }
 
+// queryMonitor decodes the JSON output of a command that concerns only one monitor.
+func (c *client) queryMonitor(ctx context.Context, name, prefix string, result any) error {
+	output, err := c.send(ctx, map[string]any{"command": command{"prefix": prefix, "format": "json"}, "monitor": name})
+	if err != nil {
+		return fmt.Errorf("%s of mon.%s: %w", prefix, name, err)
+	}
+	return json.Unmarshal(output, result)
+}
+
+// importKeys creates or replaces all entities of a keyring together.
+func (c *client) importKeys(ctx context.Context, keyring string) error {
+	if _, err := c.send(ctx, map[string]any{"command": command{"prefix": "auth import"}, "input": keyring}); err != nil {
+		return fmt.Errorf("auth import: %w", err)
+	}
+	return nil
+}
+
 // queryManager decodes the JSON output of a command of the manager, for the given OSDs if there are any.
 func (c *client) queryManager(ctx context.Context, prefix string, osds []int, result any) error {
 	cmd := command{"prefix": prefix, "format": "json"}

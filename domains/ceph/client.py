@@ -13,8 +13,12 @@ def handle(cluster: rados.Rados, request: dict[str, Any]) -> tuple[int, bytes, s
             operation.new(rados.LIBRADOS_CREATE_IDEMPOTENT)
             pool.operate_write_op(operation, "rbd_trash")
         return 0, b"", ""
-    send = cluster.mgr_command if request.get("manager") else cluster.mon_command
-    code, output, message = send(json.dumps(request["command"]), b"")
+    command = json.dumps(request["command"])
+    if request.get("manager"):
+        code, output, message = cluster.mgr_command(command, b"")
+    else:
+        data = request.get("input", "").encode()
+        code, output, message = cluster.mon_command(command, data, target=request.get("monitor"))
     return code, output, message
 
 

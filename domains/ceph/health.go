@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"go.opentelemetry.io/otel/attribute"
@@ -17,6 +18,8 @@ const (
 	// failoverGrace covers an election and the peering after it, and restartGrace the restart of a node.
 	failoverGrace = time.Minute
 	restartGrace  = 2 * time.Minute
+	// rotationGrace covers the restarts of all nodes' disks in turn.
+	rotationGrace = 30 * time.Minute
 	// maxBlocklist is the number of fenced clients from which Ceph's maps become needlessly large.
 	maxBlocklist = 1000
 
@@ -66,6 +69,7 @@ func findProblems(record *cluster, seen *report, status Status) []domainapi.Prob
 	}
 	if record.managed() {
 		problems.addDaemons(record, seen, status)
+		problems.addRotation(status.Rotation)
 		problems.addChecks(seen)
 	}
 	return problems
@@ -133,6 +137,22 @@ func (l *problemList) addDaemons(record *cluster, seen *report, status Status) {
 		case DiskRemoving:
 			l.add(domainapi.Notice, 0, name, "is being removed", remedyStatus)
 		}
+	}
+}
+
+func (l *problemList) addRotation(r *RotationStatus) {
+	const name = "the rotation of Ceph's keys"
+	switch {
+	case r == nil:
+	case len(r.OldKeyHolders) > 0:
+		l.add(domainapi.Notice, 0, "Ceph's old key", "stays valid for "+strings.Join(r.OldKeyHolders, ", "),
+			"stop and start their instances or databases, or detach the volumes")
+	case len(r.Nodes) > 0:
+		l.add(domainapi.Warning, rotationGrace, name, "waits for "+strings.Join(r.Nodes, ", "),
+			"start all monitors and disks: "+remedyStatus)
+	default:
+		l.add(domainapi.Warning, rotationGrace, name, "has not removed the old keys yet",
+			"start all monitors and disks: "+remedyStatus)
 	}
 }
 

@@ -32,6 +32,8 @@ type leader struct {
 	mu     sync.Mutex // held during a pass; protects the fields below
 	ceph   client
 	stored report
+	// holdersChecked is when finishRotation last looked for clients with the old key.
+	holdersChecked time.Time
 }
 
 func (s *Service) runLeader(ctx context.Context) error {
@@ -71,6 +73,13 @@ func (l *leader) pass(ctx context.Context) (time.Duration, error) {
 	if closed {
 		return busyInterval, l.dropCluster(ctx)
 	}
+	if record.Rotation != nil && record.Rotation.Next != nil {
+		err := l.installKeys(ctx, record)
+		if err == nil {
+			return busyInterval, nil
+		}
+		s.host.Log.Warn("cannot install Ceph's new keys", "error", err) // the reports must continue
+	}
 	seen, err := s.observeWith(ctx, &l.ceph, record)
 	if err != nil {
 		// Back-off would delay the news that Ceph is back.
@@ -82,6 +91,9 @@ func (l *leader) pass(ctx context.Context) (time.Duration, error) {
 	var failure error
 	if record.managed() {
 		busy, failure = l.reconcile(ctx, seen)
+		if err := l.finishRotation(ctx, record, seen); err != nil {
+			s.host.Log.Warn("cannot finish the rotation of Ceph's keys", "error", err)
+		}
 	}
 	// The report comes first, so that whoever sees replication enabled also sees the pool.
 	if err := errors.Join(failure, l.publish(ctx, seen)); err != nil {

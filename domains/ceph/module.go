@@ -56,6 +56,7 @@ func (s *Service) Domain() domainapi.Domain {
 			domainapi.Serve("ceph.add", at, AddCall(), s.serveAdd),
 			domainapi.Serve("ceph.remove", at, RemoveCall(), s.serveRemove),
 			domainapi.Serve("ceph.disable", at, DisableCall(), s.serveDisable),
+			domainapi.Serve("ceph.rotate", at, RotateCall(), s.serveRotate),
 			domainapi.Serve("ceph.status", at, StatusCall(), s.serveStatus),
 			domainapi.Serve("ceph.leave", at, LeaveCall(), s.serveLeave),
 		},

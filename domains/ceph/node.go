@@ -53,7 +53,7 @@ func (s *Service) reconcileNode(ctx context.Context, record *cluster) error {
 	if err := n.apply(ctx); err != nil {
 		return err
 	}
-	failures := n.removeUnwanted()
+	failures := errors.Join(n.removeUnwanted(), n.updateMonitorKey(ctx))
 	// The monitor starts first, because the other steps need a quorum.
 	for _, step := range []func(context.Context) error{n.createMonitor, n.createOSDs, n.createManager} {
 		failures = errors.Join(failures, step(ctx))
@@ -61,7 +61,7 @@ func (s *Service) reconcileNode(ctx context.Context, record *cluster) error {
 			return err
 		}
 	}
-	return failures
+	return errors.Join(failures, n.rotateDaemonKeys(ctx))
 }
 
 // claimDirectory refuses a directory with the files of another cluster, which removeUnwanted would delete.
@@ -158,7 +158,7 @@ func (n *nodePass) createMonitor(ctx context.Context) error {
 		return err
 	}
 	args := append(n.dir.monitorArgs(*m), "--mkfs", "--monmap", monmap, "--keyring", keyring)
-	if err := runProgram(ctx, "ceph-mon", args...); err != nil {
+	if err := runProgram(ctx, monitorProgram, args...); err != nil {
 		return err
 	}
 	return n.update(ctx, func(c *cluster) {

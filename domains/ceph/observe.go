@@ -36,6 +36,8 @@ type report struct {
 	RequiredRelease string `json:"required_release,omitzero"`
 	MonitorRelease  string `json:"monitor_release,omitzero"`
 	OSDRelease      string `json:"osd_release,omitzero"`
+	// OldKeyHolders is RotationStatus.OldKeyHolders.
+	OldKeyHolders []string `json:"old_key_holders,omitzero"`
 	// StopBlockers has an entry for each drained node: why it must keep running, or "".
 	StopBlockers map[string]string `json:"stop_blockers,omitzero"`
 }

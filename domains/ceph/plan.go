@@ -53,6 +53,9 @@ func plan(record *cluster, seen *report, nodes []Node, zones map[string]string) 
 	p.removeMonitors()
 	p.addMonitor()
 	p.planPool()
+	if r := record.Rotation; r != nil {
+		r.Nodes = slices.DeleteFunc(r.Nodes, func(node string) bool { return p.hasLeft(node) || !record.runsOn(node) })
+	}
 	p.finishUpgrade()
 	return p.commands
 }

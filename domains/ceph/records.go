@@ -40,6 +40,9 @@ type cluster struct {
 	SealedClientKey  string `json:"sealed_client_key"`
 	SealedAdminKey   string `json:"sealed_admin_key,omitzero"`
 	SealedMonitorKey string `json:"sealed_monitor_key,omitzero"`
+	// Rotations counts how often these keys have been replaced.
+	Rotations int       `json:"rotations,omitzero"`
+	Rotation  *rotation `json:"rotation,omitzero"`
 
 	Monitors []monitor `json:"monitors,omitzero"`
 	Disks    []disk    `json:"disks,omitzero"`

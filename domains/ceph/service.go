@@ -38,6 +38,7 @@ type Deps struct {
 // Machines is the part of the machines service that knows the pool's users.
 type Machines interface {
 	Nodes(ctx context.Context) ([]machinesapi.Node, error)
+	Disks(ctx context.Context) (machinesapi.Disks, error)
 	ClosedPools(ctx context.Context) (int, error)
 	ClosePool(ctx context.Context, generation int, checkImages func(prefix string) error) error
 }

@@ -33,6 +33,9 @@ type Status struct {
 	Pool    string `json:"pool,omitzero"`
 	// Generation is the number of pools that the cloud had before this one.
 	Generation int `json:"generation,omitzero"`
+	// KeyType is the cipher of the keys of a cluster that the cloud runs.
+	KeyType  string          `json:"key_type,omitzero"`
+	Rotation *RotationStatus `json:"key_rotation,omitzero"`
 	// Releasing lists the nodes that still have disks of a disabled cluster.
 	Releasing []string `json:"releasing,omitzero"`
 	// Checked is when the following was observed.
@@ -151,7 +154,13 @@ func (s *Service) readStatus(ctx context.Context) (Status, error) {
 	if err != nil {
 		return Status{}, err
 	}
-	return newStatus(record, seen, state, faults), nil
+	status := newStatus(record, seen, state, faults)
+	if record.managed() {
+		if kind, err := s.keyTypeOf(record); err == nil { // the nodes report a key that does not open
+			status.KeyType = kind.String()
+		}
+	}
+	return status, nil
 }
 
 func newStatus(record *cluster, seen *report, state cephapi.State, faults []nodeFault) Status {
@@ -171,6 +180,7 @@ func newStatus(record *cluster, seen *report, state cephapi.State, faults []node
 	status.Generation = record.Generation
 	status.Pool = record.Pool
 	status.Checked = seen.Time
+	status.Rotation = newRotationStatus(record, seen)
 	status.Groups = seen.Groups
 	if seen.Pool != nil {
 		status.FailureDomain = strings.TrimPrefix(seen.Pool.Rule, rulePrefix)

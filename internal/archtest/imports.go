@@ -120,7 +120,11 @@ var importRules = []importRule{
 		From: "internal/cloud", Allow: []string{"internal/process", "internal/testkit", "foundation/aws/models", "foundation/aws/modelcheck"},
 		Why: "it uses the product from outside, and holds its answers against AWS's models",
 	},
-	{From: "internal/cephlab", Allow: []string{"internal/testkit", "domains/ceph/cephapi"}, Why: "it runs only Ceph"},
+	{
+		From:  "internal/cephlab",
+		Allow: []string{"internal/testkit", "domains/ceph/cephapi", "providers/volume/..."},
+		Why:   "it runs only Ceph and its clients",
+	},
 	{From: "internal/hostlab", Why: "it changes files of the host and knows no program"},
 	{From: "internal/terraformlab", Allow: []string{"internal/..."}, Why: "it uses the product from outside"},
 	{From: "internal/ociimage", Why: "it packs a binary and no more"},

@@ -134,6 +134,27 @@ func (c CephAdmin) Disable(ctx context.Context, force bool, progress func(string
 	})
 }
 
+// RotateKeys replaces Ceph's keys, or continues to. It waits until that has finished, or only attached volumes keep
+// their old key. The daemons finish even if ctx ends.
+func (c CephAdmin) RotateKeys(ctx context.Context, assumeUpgraded bool, progress func(string)) (CephStatus, error) {
+	remark, err := callCeph(ctx, c.from, ceph.RotateCall(), ceph.RotateRequest{AssumeUpgraded: assumeUpgraded})
+	if err != nil {
+		return CephStatus{}, err
+	}
+	if remark != "" {
+		progress(remark)
+	}
+	return c.await(ctx, progress, func(status CephStatus) string {
+		switch r := status.Rotation; {
+		case r == nil || len(r.OldKeyHolders) > 0:
+			return ""
+		case len(r.Nodes) > 0:
+			return "the daemons on " + r.Nodes[0]
+		}
+		return "the removal of the old keys"
+	})
+}
+
 // await polls the status until waitingFor returns "". It reports each step, and each problem that lasts, once.
 func (c CephAdmin) await(
 	ctx context.Context, progress func(string), waitingFor func(CephStatus) string,

@@ -25,11 +25,20 @@ const patience = 2 * time.Minute
 
 var (
 	binary string
-	full   = flag.Bool("full", false, "also reboot, lose, replace and remove nodes, and fill the pool")
+	full   = flag.Bool("full", false, "also reboot, lose, replace and remove nodes, fill the pool, and upgrade Ceph")
 )
 
 func TestMain(m *testing.M) {
-	testnet.Main(m, cloud.BuildReleased(&binary), func(dir string) { binary = filepath.Join(dir, "spinifex") })
+	flag.Parse()
+	build := func(ctx context.Context, dir string) error {
+		if *full {
+			if err := buildRoots(ctx); err != nil {
+				return err
+			}
+		}
+		return cloud.BuildReleased(&binary)(ctx, dir)
+	}
+	testnet.Main(m, build, func(dir string) { binary = filepath.Join(dir, "spinifex") })
 }
 
 // await repeats a command until it succeeds, and returns its output.

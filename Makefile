@@ -193,7 +193,7 @@ e2e: go-present ## Run the long forms of the end-to-end tests (hours, as root)
 	$(GO) test -count=1 -timeout 40m -p 1 ./tests/e2e/lambda/... ./tests/e2e/apigateway -args -full
 	$(GO) test -count=1 -timeout 60m -p 1 ./tests/e2e/stacks/... -args -full
 	$(GO) test -count=1 -timeout 15m -p 1 ./tests/e2e/keys ./tests/e2e/certificates -args -full
-	$(GO) test -count=1 -timeout 20m ./tests/e2e/ceph -args -full
+	$(GO) test -count=1 -timeout 45m ./tests/e2e/ceph -args -full
 	$(GO) test -count=1 -timeout 9m ./tests/e2e/instances -args -apart
 	$(GO) test -count=1 -timeout 9m ./tests/e2e/instances -run TestStorage -args -storage-nodes 3
 	$(GO) test -count=1 -timeout 20m ./tests/e2e/instances -run 'ReplicatedVolumes|HostShutdown' -args -full

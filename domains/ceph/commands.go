@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mulgadc/spinifex/domains/ceph/cephapi"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
@@ -338,6 +339,10 @@ func (c *cluster) removeDisk(spec DiskSpec, seen *report, zones map[string]strin
 func (s *Service) serveLeave(ctx context.Context, _ string, node string) (string, error) {
 	record, err := s.readCluster(ctx)
 	if !record.managed() || !record.runsOn(node) {
+		return "", err
+	}
+	// A pool that never accepted a write has no data, and its monitors may never respond.
+	if state, err := cephapi.ReadState(ctx, s.bucket); err != nil || !state.Enabled {
 		return "", err
 	}
 	ceph := &client{}

@@ -84,6 +84,7 @@ func TestDisable(t *testing.T) {
 	t.Log("a node that the volumes do not need")
 	succeeds(t, n, enable...)
 	assert.Empty(t, tool(t, n, nil, "rbd", "ls", "spinifex"))
+	awaitStatus(t, n, isRedundant)
 	l.nodes[2].Stop()
 	await(t, n, "node", "forget", "n3")
 }

@@ -120,7 +120,7 @@ func newNodeForget(a *app) *cobra.Command {
 		Args:  cobra.ExactArgs(1),
 		Long: `Free the name of a node that is permanently gone, so that another machine can use it. This applies
 to nodes that used external NATS servers (nats.url). The node must be stopped and must never start
-again. If it has a part of Ceph, the other nodes must have a quorum and two current copies of all data.
+again. If it has a part of Ceph, the other nodes must have a current copy of all replicated volumes.
 
 To replace a member of a cluster of embedded NATS servers, use "spinifex cluster token --replace".`,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -11,7 +11,7 @@ import (
 const remedyHealth = "ceph -c DATA_DIR/ceph/ceph.conf health detail, on a node with a disk"
 
 // addChecks passes on Ceph's own health checks, including those of releases that do not exist yet.
-func (l *problemList) addChecks(seen *report) {
+func (l *problemList) addChecks(seen *report, rotation *RotationStatus) {
 	for _, code := range slices.Sorted(maps.Keys(seen.Checks)) {
 		if isRedundantCheck(code, seen) {
 			continue
@@ -39,6 +39,11 @@ func (l *problemList) addChecks(seen *report) {
 		case "AUTH_INSECURE_KEYS_ALLOWED", "AUTH_INSECURE_KEYS_CREATABLE", "AUTH_INSECURE_CLIENT_KEY_TYPE",
 			"AUTH_INSECURE_SERVICE_KEY_TYPE", "AUTH_INSECURE_SERVICE_TICKETS":
 			remedy = "upgrade Ceph on all nodes, then run spinifex ceph rotate-keys: see docs/ops/ceph.md#rotate-the-keys"
+			if rotation != nil && len(rotation.OldKeyHolders) > 0 {
+				remedy = "stop and start the instances or databases of " + strings.Join(rotation.OldKeyHolders, ", ")
+			} else if rotation != nil {
+				remedy = "wait for the rotation of the keys: " + remedyStatus
+			}
 		case "AUTH_INSECURE_ROTATING_SERVICE_KEY_TYPE":
 			severity = domainapi.Notice
 			remedy = "wait: these keys expire within three hours of spinifex ceph rotate-keys"

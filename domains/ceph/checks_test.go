@@ -28,3 +28,12 @@ func TestStatus_CephChecks(t *testing.T) {
 	w.changeOSD(0, func(o *osd) { o.NoOut = true })
 	assert.ElementsMatch(t, always, resources(), "a drain sets the flag")
 }
+
+func TestAddChecks_OldKeyHolders(t *testing.T) {
+	seen := &report{Checks: map[string]string{"AUTH_INSECURE_CLIENT_KEY_TYPE": "text"}}
+	var problems problemList
+	problems.addChecks(seen, nil)
+	problems.addChecks(seen, &RotationStatus{OldKeyHolders: []string{"vol-1"}})
+	assert.Contains(t, problems[0].Remedy, "rotate-keys")
+	assert.Equal(t, "stop and start the instances or databases of vol-1", problems[1].Remedy)
+}

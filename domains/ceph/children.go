@@ -30,6 +30,7 @@ const (
 
 	manifestFile   = "children.json"
 	monitorProgram = "ceph-mon"
+	managerProgram = "ceph-mgr"
 	osdProgram     = "ceph-osd"
 )
 
@@ -89,6 +90,7 @@ func (c *Children) Run(ctx context.Context) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		c.log.Error("cannot read the list of Ceph's daemons; waiting for the store", "error", err)
 	}
+	c.dir.killOrphanedManagers()
 	running := map[string]child{}
 	c.converge(ctx, running, saved)
 	for {
@@ -157,7 +159,7 @@ func (c *Children) commandLines(m manifest) map[string][]string {
 		program := []string{monitorProgram, "-f", "--admin-socket", "mon.asok"}
 		lines["mon."+m.Monitor.Name] = append(program, c.dir.monitorArgs(*m.Monitor)...)
 		if m.Manager {
-			lines["mgr."+m.Monitor.Name] = append([]string{"ceph-mgr", "-f"}, c.dir.managerArgs(*m.Monitor)...)
+			lines["mgr."+m.Monitor.Name] = append([]string{managerProgram, "-f"}, c.dir.managerArgs(*m.Monitor)...)
 		}
 	}
 	for _, d := range m.Disks {

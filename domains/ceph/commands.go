@@ -265,7 +265,7 @@ func (s *Service) createCluster(ctx context.Context, specs []DiskSpec, byNode ma
 	for range copies {
 		record.addMonitor(record.nextMonitorNode(record.storageNodes(), zones), true)
 	}
-	kind, _ := nodes.commonKeyType(record, false) // Ceph's health checks report a weak type
+	kind, _ := nodes.commonKeyType(record, false) // KeyWarningCall reports a weak type
 	err = s.generateSealedKeys(ctx, record.FSID, kind, map[string]*string{
 		clientName:   &record.SealedClientKey,
 		adminName:    &record.SealedAdminKey,

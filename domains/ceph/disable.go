@@ -110,9 +110,16 @@ func (s *Service) checkNoImages(ctx context.Context, record *cluster, prefix str
 	if err != nil {
 		return fmt.Errorf("cannot check that the pool is empty; to disable Ceph anyway, add --force: %w", err)
 	}
-	if len(images) > 0 {
+	return checkNoStrays(images)
+}
+
+func checkNoStrays(images []string) error {
+	for _, image := range images {
+		if strings.HasPrefix(image, cephapi.CheckImagePrefix) {
+			continue
+		}
 		return fmt.Errorf("the pool has images that belong to no volume, such as %s: "+
-			"remove them, or add --force to give them up", images[0])
+			"remove them, or add --force to give them up", image)
 	}
 	return nil
 }

@@ -70,7 +70,7 @@ func findProblems(record *cluster, seen *report, status Status) []domainapi.Prob
 	if record.managed() {
 		problems.addDaemons(record, seen, status)
 		problems.addRotation(status.Rotation)
-		problems.addChecks(seen)
+		problems.addChecks(seen, status.Rotation)
 	}
 	return problems
 }
@@ -149,7 +149,7 @@ func (l *problemList) addRotation(r *RotationStatus) {
 			"stop and start their instances or databases, or detach the volumes")
 	case len(r.Nodes) > 0:
 		l.add(domainapi.Warning, rotationGrace, name, "waits for "+strings.Join(r.Nodes, ", "),
-			"start all monitors and disks: "+remedyStatus)
+			"start all monitors and disks, and uncordon drained nodes: "+remedyStatus)
 	default:
 		l.add(domainapi.Warning, rotationGrace, name, "has not removed the old keys yet",
 			"start all monitors and disks: "+remedyStatus)

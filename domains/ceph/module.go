@@ -57,6 +57,8 @@ func (s *Service) Domain() domainapi.Domain {
 			domainapi.Serve("ceph.remove", at, RemoveCall(), s.serveRemove),
 			domainapi.Serve("ceph.disable", at, DisableCall(), s.serveDisable),
 			domainapi.Serve("ceph.rotate", at, RotateCall(), s.serveRotate),
+			domainapi.Serve("ceph.keywarning", at, KeyWarningCall(), s.serveKeyWarning),
+			domainapi.Serve("ceph.forget", at, ForgetCall(), s.serveForget),
 			domainapi.Serve("ceph.status", at, StatusCall(), s.serveStatus),
 			domainapi.Serve("ceph.leave", at, LeaveCall(), s.serveLeave),
 		},

@@ -40,6 +40,9 @@ type report struct {
 	OldKeyHolders []string `json:"old_key_holders,omitzero"`
 	// StopBlockers has an entry for each drained node: why it must keep running, or "".
 	StopBlockers map[string]string `json:"stop_blockers,omitzero"`
+
+	// groupsWithoutCopy counts the placement groups of which no running OSD is known to have all data.
+	groupsWithoutCopy int
 }
 
 type osd struct {
@@ -96,6 +99,13 @@ func (g *Groups) add(state string, count int) {
 	if has("clean") && !has("remapped") {
 		g.Clean += count
 	}
+}
+
+// hasCopy reports whether a running OSD has all data of a group in a state. A peered group lacks only a second copy.
+func hasCopy(state string) bool {
+	words := strings.Split(state, "+")
+	hasPeered := slices.Contains(words, "active") || slices.Contains(words, "peered")
+	return hasPeered && !slices.Contains(words, "stale") && !strings.Contains(state, "unfound")
 }
 
 // observe inspects a cluster. Of an existing one it reads only what "profile rbd" allows.
@@ -166,6 +176,9 @@ func (r *report) readStatus(ctx context.Context, ceph *client) error {
 	}
 	for _, state := range status.PGMap.States {
 		r.Groups.add(state.Name, state.Count)
+		if !hasCopy(state.Name) {
+			r.groupsWithoutCopy += state.Count
+		}
 	}
 	return nil
 }

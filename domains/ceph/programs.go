@@ -64,7 +64,7 @@ func runProgramIn(ctx context.Context, dir, program string, args ...string) erro
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = stopTimeout
-	if err := cmd.Run(); err != nil {
+	if err := runTethered(cmd); err != nil {
 		return fmt.Errorf("%s: %w: %s", program, err, output.reason())
 	}
 	return nil

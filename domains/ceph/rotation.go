@@ -18,8 +18,7 @@ type rotation struct {
 	// Nodes have yet to replace the keys of their managers and OSDs. It is the first one's turn.
 	Nodes []string `json:"nodes,omitzero"`
 	// OldUser stays valid while attached volumes use it, because a running client cannot change its key.
-	OldUser      string `json:"old_user"`
-	SealedOldKey string `json:"sealed_old_key"`
+	OldUser string `json:"old_user"`
 }
 
 // nextKeys are the future values of the cluster's fields of the same names.
@@ -38,7 +37,7 @@ func (c *cluster) useNextKeys() {
 	c.SealedAdminKey = next.SealedAdminKey
 	c.SealedMonitorKey = next.SealedMonitorKey
 	c.Rotations++
-	c.Rotation = &rotation{Nodes: c.nodes(), OldUser: c.Rotation.OldUser, SealedOldKey: c.Rotation.SealedOldKey}
+	c.Rotation = &rotation{Nodes: c.nodes(), OldUser: c.Rotation.OldUser}
 }
 
 // RotateRequest replaces Ceph's keys.
@@ -87,7 +86,7 @@ func (s *Service) serveRotate(ctx context.Context, _ string, request RotateReque
 			return errDisabling
 		}
 		if c.Rotation == nil && c.Rotations == record.Rotations { // otherwise another command was faster
-			c.Rotation = &rotation{Next: next, OldUser: c.User, SealedOldKey: c.SealedClientKey}
+			c.Rotation = &rotation{Next: next, OldUser: c.User}
 		}
 		return nil
 	})
@@ -171,8 +170,7 @@ func isSettled(record *cluster, seen *report) bool {
 type RotationStatus struct {
 	// Nodes still run daemons with old keys.
 	Nodes []string `json:"nodes,omitzero"`
-	// OldKeyHolders are the attached volumes and other clients that keep the volumes' old key valid. They are listed
-	// once no Nodes are left.
+	// OldKeyHolders are the attached volumes that keep their old key valid. They are listed once no Nodes are left.
 	OldKeyHolders []string `json:"old_key_holders,omitzero"`
 }
 

@@ -143,32 +143,20 @@ func (l *leader) removeUnusedKeys(ctx context.Context, record *cluster) (map[str
 	return kept, nil
 }
 
-// removeOldUser removes the volumes' old user, or returns the clients that need it. A client can connect between the
-// search and the removal, so it searches again, and puts the user back if it must.
+// removeOldUser removes the volumes' old user, or returns the volumes that need it. It respects an operator's removal.
 func (l *leader) removeOldUser(
 	ctx context.Context, record *cluster, seen *report, keys map[string]keyType,
 ) ([]string, error) {
-	r := record.Rotation
-	entity := "client." + r.OldUser
-	_, isValid := keys[entity]
+	entity := "client." + record.Rotation.OldUser
+	if _, isValid := keys[entity]; !isValid {
+		return nil, nil
+	}
 	holders, err := l.findOldKeyHolders(ctx, record, seen)
-	if err != nil || isValid && len(holders) > 0 {
+	if err != nil || len(holders) > 0 {
 		return holders, err
 	}
-	if isValid {
-		if _, err := l.ceph.run(ctx, command{"prefix": "auth rm", "entity": entity}); err != nil {
-			return nil, err
-		}
-		holders, err = l.findOldKeyHolders(ctx, record, seen)
-	}
-	if err != nil || len(holders) == 0 {
-		return nil, err
-	}
-	old, err := l.service.access(record, r.OldUser, r.SealedOldKey)
-	if err != nil {
-		return nil, err
-	}
-	return holders, l.ceph.importKeys(ctx, keyringEntry(entity, old.Key, volumeCaps(record.Pool)))
+	_, err = l.ceph.run(ctx, command{"prefix": "auth rm", "entity": entity})
+	return nil, err
 }
 
 // session is a client's connection to a monitor.
@@ -196,8 +184,9 @@ func (l *leader) findOldKeyHolders(ctx context.Context, record *cluster, seen *r
 	return oldKeyHolders(record, all, disks.Volumes), nil
 }
 
-// oldKeyHolders returns the sorted clients of the old user. An attached volume counts unless it is seen to have the
-// new one: a client that is frozen or cut off has no session, and needs its key when it returns.
+// oldKeyHolders returns the sorted volumes that may need the old user. Other sessions do not count, because anybody
+// with a leaked key can open one. A held volume counts unless it is seen to have the new user: a frozen or cut-off
+// client has no session, and an agent records the holder before it requests the key, but the client only afterwards.
 func oldKeyHolders(record *cluster, sessions []session, volumes map[string]*machinesapi.Volume) []string {
 	entities := map[string]string{}
 	for _, s := range sessions {
@@ -205,14 +194,9 @@ func oldKeyHolders(record *cluster, sessions []session, volumes map[string]*mach
 	}
 	var holders []string
 	for _, v := range volumes {
-		if v.Client != "" && entities[v.Client] != "client."+record.User {
+		isHeld := v.Client != "" || v.Replicated && v.Holder != ""
+		if isHeld && entities[v.Client] != "client."+record.User {
 			holders = append(holders, v.Name)
-			delete(entities, v.Client)
-		}
-	}
-	for address, entity := range entities {
-		if entity == "client."+record.Rotation.OldUser {
-			holders = append(holders, "the client at "+address)
 		}
 	}
 	slices.Sort(holders)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -39,28 +40,23 @@ func (n *nodePass) rotateDaemonKeys(ctx context.Context) error {
 		return nil
 	}
 	seen, err := observe(ctx, &n.admin, n.record)
-	if err != nil || !n.mayRestart(ctx, seen) {
+	if err != nil {
 		return err
 	}
-	var daemons []string
-	replace := func(entity, path string, caps []string) error {
-		if !exists(path) {
-			return nil // Ceph will generate a key of the new type
-		}
-		daemons = append(daemons, entity)
-		return n.replaceKey(ctx, entity, path, caps)
+	nodes, err := n.service.deps.Nodes(ctx)
+	if err != nil {
+		return err
 	}
-	if m := n.record.monitorOn(n.name); m != nil {
-		if err := replace("mgr."+m.Name, n.dir.managerKeyring(m.Name), managerCaps()); err != nil {
-			return err
-		}
+	if !n.mayRestart(ctx, seen, nodes) {
+		return n.readmitOSDs(ctx, seen)
+	}
+	daemons, err := n.replaceKeys(ctx, seen)
+	if err != nil {
+		return err
 	}
 	var osds []int
 	for _, d := range n.record.disksOn(n.name) {
 		osds = append(osds, d.OSD)
-		if err := replace(osdName(d.OSD), n.osdKeyring(d), osdCaps()); err != nil {
-			return err
-		}
 	}
 	if err := n.service.deps.Children.restart(ctx, daemons...); err != nil {
 		return err
@@ -79,25 +75,78 @@ func (n *nodePass) rotateDaemonKeys(ctx context.Context) error {
 }
 
 // mayRestart reports whether volumes keep working while the node's manager and OSDs restart. It ignores the node's own
-// disks that are down, because an interrupted turn can have left them without a valid key.
-func (n *nodePass) mayRestart(ctx context.Context, seen *report) bool {
-	self := []string{n.name}
+// disks that are down, and takes drained nodes for stopped, since each may stop at any time.
+func (n *nodePass) mayRestart(ctx context.Context, seen *report, nodes []Node) bool {
+	stopped := []string{n.name}
 	if len(seen.Quorum) < len(seen.Monitors) {
 		return false
 	}
-	if slices.ContainsFunc(downElsewhere(n.record, seen, self), seen.holdsData) {
+	if slices.ContainsFunc(downElsewhere(n.record, seen, stopped), seen.holdsData) {
 		return false
 	}
-	return stopBlocker(ctx, &n.admin, n.record, seen, self) == ""
+	for _, node := range nodes {
+		if node.Drained {
+			stopped = append(stopped, node.Name)
+		}
+	}
+	return stopBlocker(ctx, &n.admin, n.record, seen, stopped) == ""
 }
 
+// readmitOSDs makes Ceph accept the keyrings of the node's OSDs that are down. A crash in replaceKeys can have locked
+// one out, and the pool may need it before the turn can be repeated.
+func (n *nodePass) readmitOSDs(ctx context.Context, seen *report) error {
+	var keyring strings.Builder
+	for _, d := range n.record.disksOn(n.name) {
+		if o, known := seen.OSDs[d.OSD]; !known || o.Up || !exists(n.osdKeyring(d)) {
+			continue
+		}
+		text, err := os.ReadFile(n.osdKeyring(d))
+		if err != nil {
+			return err
+		}
+		// A keyring that Ceph has written lacks the capabilities.
+		if match := keyPattern.FindSubmatch(text); match != nil {
+			keyring.WriteString(keyringEntry(osdName(d.OSD), string(match[1]), osdCaps()))
+		}
+	}
+	if keyring.Len() == 0 {
+		return nil
+	}
+	return n.admin.importKeys(ctx, keyring.String())
+}
+
+var keyPattern = regexp.MustCompile(`(?m)^\s*key = (\S+)`)
+
+// replaceKeys replaces the keys of the node's manager and OSDs, and returns their names.
+func (n *nodePass) replaceKeys(ctx context.Context, seen *report) ([]string, error) {
+	var daemons []string
+	if m := n.record.monitorOn(n.name); m != nil {
+		daemons = append(daemons, "mgr."+m.Name)
+		if err := n.replaceKey(ctx, "mgr."+m.Name, n.dir.managerKeyring(m.Name), managerCaps()); err != nil {
+			return nil, err
+		}
+	}
+	for _, d := range n.record.disksOn(n.name) {
+		if _, known := seen.OSDs[d.OSD]; !known {
+			continue // it has no key yet
+		}
+		daemons = append(daemons, osdName(d.OSD))
+		if err := n.replaceKey(ctx, osdName(d.OSD), n.osdKeyring(d), osdCaps()); err != nil {
+			return nil, err
+		}
+	}
+	return daemons, nil
+}
+
+// replaceKey also replaces the key of a daemon that has lost its keyring. It leaves that file to createKeyring, because
+// the file marks the daemon as ready to run.
 func (n *nodePass) replaceKey(ctx context.Context, entity, path string, caps []string) error {
 	key, err := generateKey(ctx, typeOfKey(n.admin.access.Key))
 	if err != nil {
 		return err
 	}
 	keyring := keyringEntry(entity, key, caps)
-	if err := n.admin.importKeys(ctx, keyring); err != nil {
+	if err := n.admin.importKeys(ctx, keyring); err != nil || !exists(path) {
 		return err
 	}
 	return privatefile.Write(path, []byte(keyring))

@@ -131,13 +131,14 @@ func (s survey) checkEnable(storage []string) error {
 	})
 }
 
-// commonKeyType returns the best type that all nodes with Ceph's daemons or with machines support, and a warning if
+// commonKeyType returns the best type that all nodes with Ceph's packages or with machines support, and a warning if
 // some of them rule out a better one. A node that did not respond supports only keyAES, unless assumeUpgraded is set.
 func (s survey) commonKeyType(record *cluster, assumeUpgraded bool) (kind keyType, warning string) {
 	byType := map[keyType][]string{}
 	for _, name := range slices.Sorted(maps.Keys(s)) {
 		node := s[name]
-		if record.runsOn(name) || node.runsMachines && (node.responded || !assumeUpgraded) {
+		mayLead := node.KeyType != 0 // any daemon can get the lease, and then connects to Ceph
+		if mayLead || record.runsOn(name) || node.runsMachines && (node.responded || !assumeUpgraded) {
 			supported := max(node.KeyType, keyAES)
 			byType[supported] = append(byType[supported], name)
 		}
@@ -151,4 +152,24 @@ func (s survey) commonKeyType(record *cluster, assumeUpgraded bool) (kind keyTyp
 			types[0], strings.Join(byType[types[0]], ", "), types[1])
 	}
 	return types[0], warning
+}
+
+// KeyWarningCall returns which nodes keep a new cluster from having a better type of keys, or "".
+func KeyWarningCall() rpc.Method[rpc.None, string] { return newCall[rpc.None, string]("keywarning") }
+
+func (s *Service) serveKeyWarning(ctx context.Context, _ string, _ rpc.None) (string, error) {
+	record, err := s.readCluster(ctx)
+	if !record.managed() {
+		return "", err
+	}
+	current, err := s.keyTypeOf(record)
+	if err != nil || current >= keyAES256K {
+		return "", err
+	}
+	nodes, err := s.surveyNodes(ctx)
+	if err != nil {
+		return "", err
+	}
+	_, warning := nodes.commonKeyType(record, false)
+	return warning, nil
 }

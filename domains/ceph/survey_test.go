@@ -37,6 +37,7 @@ func TestSurvey_CommonKeyType(t *testing.T) {
 	}{
 		"all upgraded":         {current, false, keyAES256K},
 		"older client":         {surveyed(18, keyAES), true, keyAES},
+		"older daemon":         {surveyedNode{software: software{KeyType: keyAES}, responded: true}, true, keyAES},
 		"no machines":          {surveyedNode{}, false, keyAES256K},
 		"only an agent":        {surveyedNode{runsMachines: true}, false, keyAES},
 		"agent is vouched for": {surveyedNode{runsMachines: true}, true, keyAES256K},

@@ -23,8 +23,6 @@ const blockSize = 4096
 // Attachment is an image of any cluster that the host's QEMU has attached, as an agent would.
 type Attachment struct {
 	Image string
-	// Client is the address that a volume's record would have.
-	Client string
 	// Data is what has been written.
 	Data []byte
 
@@ -50,8 +48,7 @@ func Attach(t testing.TB, access cephapi.Access, image string) *Attachment {
 		assert.NoError(t, a.pool.Kill(context.Background(), image))
 		assert.NoError(t, a.pool.Detach(context.Background(), image))
 	})
-	var err error
-	a.Client, err = a.pool.Attach(t.Context(), image, image, nil)
+	_, err := a.pool.Attach(t.Context(), image, image, nil)
 	require.NoError(t, err)
 	a.path, err = a.pool.Open(t.Context(), image, 0)
 	require.NoError(t, err)
@@ -77,10 +74,4 @@ func (a *Attachment) Write() {
 		require.FailNow(a.t, "the write hangs")
 	}
 	a.Data = append(a.Data, block...)
-}
-
-// Detach stops the client.
-func (a *Attachment) Detach() {
-	a.t.Helper()
-	require.NoError(a.t, a.pool.Detach(a.t.Context(), a.Image))
 }

@@ -68,6 +68,12 @@ func (c CephAdmin) AddDisks(
 	if err != nil {
 		return CephStatus{}, err
 	}
+	if create {
+		// An older daemon does not respond, and Ceph's health checks report weak keys too.
+		if warning, _ := callCeph(ctx, c.from, ceph.KeyWarningCall(), rpc.None{}); warning != "" {
+			progress(warning)
+		}
+	}
 	status, err := c.await(ctx, progress, func(status CephStatus) string {
 		if status.Mode == ceph.ModeOff {
 			return ""
@@ -191,8 +197,11 @@ func (c CephAdmin) await(
 	}
 }
 
-// checkVolumesSurvive returns an error if replicated volumes would lose data or pause without a node.
-func checkVolumesSurvive(ctx context.Context, conn *messaging.Conn, name string) error {
+// checkVolumesSurvive returns an error if replicated volumes need a node. The first of the checks that a
+// daemon's release has decides that.
+func checkVolumesSurvive(
+	ctx context.Context, conn *messaging.Conn, name string, checks ...rpc.Method[string, string],
+) error {
 	exists, err := kvstore.Exists(ctx, conn.JetStream(), cephapi.Bucket)
 	if err != nil || !exists {
 		return err
@@ -207,7 +216,13 @@ func checkVolumesSurvive(ctx context.Context, conn *messaging.Conn, name string)
 		if node == name {
 			continue
 		}
-		reason, err := callCeph(ctx, rpc.Endpoint{Conn: conn, Node: node}, ceph.LeaveCall(), name)
+		var reason string
+		for _, check := range checks {
+			reason, err = callCeph(ctx, rpc.Endpoint{Conn: conn, Node: node}, check, name)
+			if !errors.Is(err, messaging.ErrNoResponders) {
+				break
+			}
+		}
 		switch {
 		case errors.Is(err, messaging.ErrNoResponders):
 		case err != nil:

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mulgadc/spinifex/domains/ceph"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/fault"
 	"github.com/mulgadc/spinifex/foundation/messaging"
@@ -73,7 +74,7 @@ func Leave(ctx context.Context, cfg *config.Config, conn *messaging.Conn, name s
 		if err := checkBlobsSurvive(ctx, cfg, conn, name); err != nil {
 			return err
 		}
-		if err := checkVolumesSurvive(ctx, conn, name); err != nil {
+		if err := checkVolumesSurvive(ctx, conn, name, ceph.LeaveCall()); err != nil {
 			return err
 		}
 		return removeNode(ctx, cfg, conn, name, progress)

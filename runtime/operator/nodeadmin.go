@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mulgadc/spinifex/domains/ceph"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/runtime/cluster"
@@ -59,7 +60,7 @@ func (a *NodeAdmin) Forget(ctx context.Context, nodeName string, force bool) err
 		return fmt.Errorf("%s is running: stop it first, and never start it again", nodeName)
 	}
 	if !force {
-		if err := checkVolumesSurvive(ctx, a.locks.conn, nodeName); err != nil {
+		if err := checkVolumesSurvive(ctx, a.locks.conn, nodeName, ceph.ForgetCall(), ceph.LeaveCall()); err != nil {
 			return err
 		}
 	}

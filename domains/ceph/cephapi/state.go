@@ -14,6 +14,8 @@ const (
 	Bucket = "spinifex-ceph"
 	// StateKey is the key of State in Bucket.
 	StateKey = "state"
+	// CheckImagePrefix begins the names of the images with which agents test the pool. They hold no data.
+	CheckImagePrefix = "spinifex-check."
 )
 
 // ErrDisabled means that the cloud has no Ceph pool.

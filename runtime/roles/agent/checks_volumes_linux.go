@@ -76,7 +76,7 @@ func (h Host) encryptedProbe() checks.Probe {
 // replicatedProbe has no result until Ceph is enabled. Trouble with the pool itself never breaks a node.
 func replicatedProbe(host domainapi.Host, pool *rbd.Pool, mapper *luks.Mapper) checks.Probe {
 	// The name is the same in every attempt, so that none leaks an image. It lacks the prefix of the cloud's volumes.
-	image := "spinifex-check." + host.Config.Node.Name + "." + filepath.Base(mapper.Dir())
+	image := cephapi.CheckImagePrefix + host.Config.Node.Name + "." + filepath.Base(mapper.Dir())
 	return checks.Probe{
 		Work:     machinesapi.WorkReplicated,
 		Programs: []string{"rbd", "ceph", storagedaemon.Program},

@@ -50,7 +50,7 @@ func TestDisable(t *testing.T) {
 	for _, host := range l.hosts {
 		host.DropPort(3300)
 	}
-	fails(t, n, "timed out", append(enable, "--timeout", "8s")...)
+	l.interrupt(t, func(s ceph.Status) bool { return s.Mode == ceph.ModeManaged }, enable...)
 	testkit.Eventually(t, patience, func() (bool, string) {
 		_, err := os.Stat(l.disk("n2"))
 		return err == nil, fmt.Sprint(err)
@@ -68,11 +68,7 @@ func TestDisable(t *testing.T) {
 	assert.True(t, awaitStatus(t, n, isRedundant).Enabled)
 
 	t.Log("nodes that are down")
-	l.nodes[1].Stop()
 	l.nodes[2].Stop()
-	fails(t, n, "replicated volumes survive without n3", "node", "forget", "n3")
-	l.nodes[1].Start()
-	l.nodes[1].WaitReady()
 	awaitStatus(t, n, func(s ceph.Status) bool { return s.Groups.AllActive() && s.Groups.Degraded > 0 })
 	assert.Contains(t, succeeds(t, n, "ceph", "disable", "--force"), "on n3 has not released its disks")
 	l.assertReleased(t, l.nodes[1])
@@ -81,12 +77,12 @@ func TestDisable(t *testing.T) {
 	awaitStatus(t, n, func(s ceph.Status) bool { return len(s.Problems) == 0 })
 	l.assertReleased(t, l.nodes[2])
 
-	t.Log("a node that the volumes do not need")
+	t.Log("a node of a pool that has neither a quorum nor volumes")
 	succeeds(t, n, enable...)
-	assert.Empty(t, tool(t, n, nil, "rbd", "ls", "spinifex"))
-	awaitStatus(t, n, isRedundant)
+	assert.NotContains(t, string(tool(t, n, nil, "rbd", "ls", "spinifex")), "stray")
+	l.nodes[1].Stop()
 	l.nodes[2].Stop()
-	await(t, n, "node", "forget", "n3")
+	succeeds(t, n, "node", "forget", "n3")
 }
 
 // isRedundant reports whether all monitors and disks run, and no copy is missing.

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -64,6 +65,19 @@ func fails(t *testing.T, n *cloud.Node, message string, args ...string) {
 	result := n.Spinifex(args...)
 	require.NotZero(t, result.Status, result.Stdout)
 	require.Contains(t, result.Stderr, message)
+}
+
+// interrupt starts a command that cannot finish, and kills it once the daemons have reached a state.
+func (l *lab) interrupt(t *testing.T, reached func(ceph.Status) bool, args ...string) {
+	t.Helper()
+	n := l.nodes[0]
+	line := slices.Concat(l.hosts[0].Command(), []string{binary, "--config", n.ConfigFile()}, args)
+	cmd := exec.CommandContext(t.Context(), line[0], line[1:]...)
+	cmd.Stderr = os.Stderr
+	require.NoError(t, cmd.Start())
+	awaitStatus(t, n, reached)
+	require.NoError(t, cmd.Process.Kill())
+	require.ErrorContains(t, cmd.Wait(), "killed")
 }
 
 func awaitStatus(t *testing.T, n *cloud.Node, reached func(ceph.Status) bool) ceph.Status {

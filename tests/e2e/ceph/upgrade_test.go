@@ -158,13 +158,11 @@ func (l *upgradeLab) attach() *cephlab.Attachment {
 	return a
 }
 
-// rotateUnder rotates the keys while an image is attached, and detaches it to let the rotation end.
+// rotateUnder rotates the keys while an image is attached. No volume has that client, so it does not keep its user.
 func (l *upgradeLab) rotateUnder(a *cephlab.Attachment, old map[string]string) ceph.Status {
 	t := l.t
 	n := l.nodes[0]
-	assert.Contains(t, succeeds(t, n, "ceph", "rotate-keys", "--timeout", "5m"), "valid for the client at "+a.Client)
-	a.Write()
-	a.Detach()
+	succeeds(t, n, "ceph", "rotate-keys", "--timeout", "5m")
 	status := awaitStatus(t, n, func(s ceph.Status) bool { return s.Rotation == nil && isRedundant(s) })
 	l.assertReplaced(old)
 	assert.True(t, bytes.HasPrefix(l.tool("rbd", "export", "--no-progress", "spinifex/"+a.Image, "-"), a.Data))
@@ -190,8 +188,11 @@ func TestRotateKeys(t *testing.T) {
 	awaitStatus(t, n, isRedundant)
 
 	t.Log("a power cut during the rotation")
-	fails(t, n, "timed out", "ceph", "rotate-keys", "--timeout", "5s")
-	awaitStatus(t, n, func(s ceph.Status) bool { return s.Rotation != nil && len(s.Rotation.Nodes) < 3 })
+	succeeds(t, n, "node", "drain", "n1") // which holds up the turns of the others
+	isSecondTurn := func(s ceph.Status) bool {
+		return s.Rotation != nil && slices.Equal(s.Rotation.Nodes, []string{"n2", "n3"})
+	}
+	l.interrupt(t, isSecondTurn, "ceph", "rotate-keys")
 	for _, n := range l.nodes {
 		n.Kill()
 	}
@@ -201,7 +202,10 @@ func TestRotateKeys(t *testing.T) {
 	for _, n := range l.nodes {
 		n.WaitReady()
 	}
-	awaitStatus(t, n, func(s ceph.Status) bool { return s.Rotation != nil })
+	began := time.Now()
+	awaitStatus(t, n, func(s ceph.Status) bool { return isSecondTurn(s) && isRedundant(s) && s.Checked.After(began) })
+	a.Write()
+	succeeds(t, n, "node", "uncordon", "n1")
 	l.rotateUnder(a, old)
 }
 

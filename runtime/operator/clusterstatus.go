@@ -53,7 +53,7 @@ type NodeStatus struct {
 
 	copying        []string // streams that the node has not finished copying
 	neighborLimits neighbor.Limits
-	// roleCertificates are those of a host without a NATS server, by role.
+	// roleCertificates has each role's certificate on a host without a NATS server.
 	roleCertificates map[string]cluster.RoleCertificateStatus
 }
 

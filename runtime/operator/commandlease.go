@@ -3,12 +3,18 @@ package operator
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
+
+// isCommandLease reports whether a key is one that withCommandLease uses.
+func isCommandLease(key string) bool {
+	return slices.Contains([]string{createLeaseKey, leaveLeaseKey, moveLeaseKey, selftestLeaseKey}, key)
+}
 
 // withCommandLease calls run while holding the lease for key, so that only one such command runs at a time. The
 // context of run ends if the lease is lost.

@@ -187,6 +187,8 @@ func (s *lockSnapshot) holderFindings() []Finding {
 			found = append(found, faultf(remedyBreak, "%s does not contain a valid lock record", lock.Key))
 		case strings.HasPrefix(lock.Key, machines.ClaimPrefix), strings.HasPrefix(lock.Key, "volumes."):
 			// These are held for guests, which outlive every process. Agents and the sweep release them.
+		case holder == nil && lock.TTLMS > 0 && isCommandLease(lock.Key):
+			// Commands do not respond to surveys. If one was killed, the next takes its lease over.
 		case holder == nil && lock.TTLMS == 0:
 			f := faultf(remedyBreak, "%s is claimed by %s, which does not respond", lock.Key, lock.Holder)
 			found = append(found, f.causedBy(nodeOf(lock.Holder)))

@@ -54,6 +54,15 @@ func setRecord(s *lockSnapshot, value string, age time.Duration) {
 	s.bucket.Entries[0].Created = s.now.Add(-age)
 }
 
+func TestLockFindings_CommandLease(t *testing.T) {
+	for _, age := range []time.Duration{time.Second, time.Hour} {
+		s := healthySnapshot()
+		s.bucket.Entries[0].Key = selftestLeaseKey
+		setRecord(s, `{"holder":"n3/selftest","generation":1500,"ttl_ms":20000}`, age)
+		assert.Empty(t, s.holderFindings(), age)
+	}
+}
+
 func TestLockFindings_Faults(t *testing.T) {
 	require.Empty(t, healthySnapshot().findings())
 	for name, tc := range map[string]struct {

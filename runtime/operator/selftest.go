@@ -7,10 +7,12 @@ import (
 	"github.com/mulgadc/spinifex/foundation/messaging"
 )
 
+const selftestLeaseKey = "selftest.run"
+
 // WithSelftestLease calls run once no other self-test is running in the cloud.
 func WithSelftestLease(
 	ctx context.Context, cfg *config.Config, conn *messaging.Conn, progress func(string),
 	run func(context.Context) error,
 ) error {
-	return withCommandLease(ctx, cfg, conn, "selftest.run", "selftest", progress, run)
+	return withCommandLease(ctx, cfg, conn, selftestLeaseKey, "selftest", progress, run)
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
@@ -31,11 +33,15 @@ func (s *session) checkEncryptedVolume(ctx context.Context, t *target) error {
 	if err := t.opensEncryptedVolumes(s.hasCeph); err != nil {
 		return err
 	}
-	err := s.checkVolume(ctx, t, volume{device: "sdg", encrypted: true, storage: operator.LocalStorage})
-	if err != nil || !s.hasCeph {
-		return err
+	volumes := []volume{{device: "sdg", encrypted: true, storage: operator.LocalStorage}}
+	if s.hasCeph {
+		volumes = append(volumes, volume{device: "sdh", encrypted: true, storage: operator.ReplicatedStorage})
 	}
-	return s.checkVolume(ctx, t, volume{device: "sdh", encrypted: true, storage: operator.ReplicatedStorage})
+	var checks errgroup.Group
+	for _, v := range volumes {
+		checks.Go(func() error { return s.checkVolume(ctx, t, v) })
+	}
+	return checks.Wait()
 }
 
 func (s *session) checkReplicatedVolume(ctx context.Context, t *target) error {

@@ -180,7 +180,8 @@ releases its disks when it starts.`,
 			return a.changeCeph(cmd.Context(), timeout, disable)
 		},
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "give up images that belong to no volume, also if Ceph does not respond")
+	cmd.Flags().BoolVar(&force, "force", false,
+		"give up images that belong to no volume, also if Ceph does not respond")
 	cmd.Flags().DurationVar(&timeout, "timeout", 10*time.Minute, "stop waiting after this long")
 	return cmd
 }

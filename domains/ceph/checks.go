@@ -38,7 +38,8 @@ func (l *problemList) addChecks(seen *report, rotation *RotationStatus) {
 				"see docs/ops/ceph.md#upgrade-ceph"
 		case "AUTH_INSECURE_KEYS_ALLOWED", "AUTH_INSECURE_KEYS_CREATABLE", "AUTH_INSECURE_CLIENT_KEY_TYPE",
 			"AUTH_INSECURE_SERVICE_KEY_TYPE", "AUTH_INSECURE_SERVICE_TICKETS":
-			remedy = "upgrade Ceph on all nodes, then run spinifex ceph rotate-keys: see docs/ops/ceph.md#rotate-the-keys"
+			remedy = "upgrade Ceph on all nodes, then run spinifex ceph rotate-keys: " +
+				"see docs/ops/ceph.md#rotate-the-keys"
 			if rotation != nil && len(rotation.OldKeyHolders) > 0 {
 				remedy = "stop and start the instances or databases of " + strings.Join(rotation.OldKeyHolders, ", ")
 			} else if rotation != nil {

@@ -159,7 +159,8 @@ func (c *client) queryMonitor(ctx context.Context, name, prefix string, result a
 
 // importKeys creates or replaces all entities of a keyring together.
 func (c *client) importKeys(ctx context.Context, keyring string) error {
-	if _, err := c.send(ctx, map[string]any{"command": command{"prefix": "auth import"}, "input": keyring}); err != nil {
+	request := map[string]any{"command": command{"prefix": "auth import"}, "input": keyring}
+	if _, err := c.send(ctx, request); err != nil {
 		return fmt.Errorf("auth import: %w", err)
 	}
 	return nil

@@ -151,7 +151,7 @@ func (l *problemList) addRotation(r *RotationStatus) {
 		l.add(domainapi.Warning, rotationGrace, name, "waits for "+strings.Join(r.Nodes, ", "),
 			"start all monitors and disks, and uncordon drained nodes: "+remedyStatus)
 	default:
-		l.add(domainapi.Warning, rotationGrace, name, "has not removed the old keys yet",
+		l.add(domainapi.Warning, rotationGrace, name, "waits until it can remove the old keys",
 			"start all monitors and disks: "+remedyStatus)
 	}
 }

@@ -124,7 +124,8 @@ func (s survey) checkEnable(storage []string) error {
 			return errOutdated
 		case node.Release != 0 && node.Release < newest.Release:
 			// The first monitor map of the newer Ceph would shut its monitor out.
-			return fmt.Errorf("it has Ceph %d, and another node has %d: install the same release on all nodes with disks",
+			return fmt.Errorf(
+				"it has Ceph %d, and another node has %d: install the same release on all nodes with disks",
 				node.Release, newest.Release)
 		}
 		return nil

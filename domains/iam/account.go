@@ -120,7 +120,9 @@ func (s *Service) createAccount(ctx context.Context, name, email string, expires
 			return Administrator{}, fmt.Errorf("generate account ID: %w", err)
 		}
 		id := n.Add(n, big.NewInt(100_000_000_000)).String()
-		record := accountRecord{ID: id, Name: name, Email: email, State: AccountActive, Created: now(), Expires: expires}
+		record := accountRecord{
+			ID: id, Name: name, Email: email, State: AccountActive, Created: now(), Expires: expires,
+		}
 		_, err = s.accounts.Create(ctx, accountKey(id), &record)
 		if errors.Is(err, kvstore.ErrConflict) {
 			continue

@@ -34,7 +34,7 @@ const (
 	// PreparedImages names a variable with the absolute path of a file from "spinifex images prepare --to". If it is
 	// set, labs run those real images in place of Options.Appliances.
 	PreparedImages = "PREPARED_IMAGES"
-	// HostRoot names a variable with an absolute path for Options.Root, to run any suite with another system's programs.
+	// HostRoot names a variable with an absolute path for Options.Root, to run a suite on another system.
 	HostRoot = "HOST_ROOT"
 
 	publicPool = "198.18.0.0/16"

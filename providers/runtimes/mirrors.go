@@ -70,7 +70,9 @@ func hostNPMRegistry(ctx context.Context) (string, error) {
 
 // bundledNPMRegistry returns the default registry of the npm that comes with the pinned Node.js. It runs nothing.
 func bundledNPMRegistry(ctx context.Context, condaMirror string, pins []pin) (string, error) {
-	at := slices.IndexFunc(pins, func(p pin) bool { return p.source == fromConda && strings.Contains(p.path, "/nodejs-") })
+	at := slices.IndexFunc(pins, func(p pin) bool {
+		return p.source == fromConda && strings.Contains(p.path, "/nodejs-")
+	})
 	if at < 0 {
 		return "", errors.New("no pinned package contains npm")
 	}

@@ -31,7 +31,8 @@ var (
 		`lib/python[0-9.]+/(ensurepip|idlelib|lib2to3/tests|test|tkinter|turtledemo))(/|$)|` +
 		`\.a$|^bin/(corepack|npm|npx)$`)
 	// unusedInNPM are the files for TypeScript, bundlers and compilers.
-	unusedInNPM = regexp.MustCompile(`/dist-types/|\.(d\.ts|map)$|/@aws-sdk/client-[^/]+/dist-es/|^var/lang/(include|share)/`)
+	unusedInNPM = regexp.MustCompile(
+		`/dist-types/|\.(d\.ts|map)$|/@aws-sdk/client-[^/]+/dist-es/|^var/lang/(include|share)/`)
 )
 
 // layer is a root file system that is being filled. No name or link leads out of it.

@@ -19,7 +19,9 @@ import (
 func TestInvoke_BrokenHostsComeLast(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		var failing atomic.Bool
-		r := startRig(t, 3, func(ctx context.Context, node string, in *lambdaapi.Invocation) (*lambdaapi.Result, error) {
+		r := startRig(t, 3, func(
+			ctx context.Context, node string, in *lambdaapi.Invocation,
+		) (*lambdaapi.Result, error) {
 			if failing.Load() {
 				return nil, errors.New("runc run failed")
 			}

@@ -153,7 +153,9 @@ func startRig(t *testing.T, nodes int, handle handler) *rig {
 		}
 		check := func() machinesapi.Check {
 			if _, broken := r.broken.Load(name); broken {
-				return machinesapi.Check{Work: machinesapi.WorkFunctions, State: machinesapi.CheckBroken, Cause: "bad runc"}
+				return machinesapi.Check{
+					Work: machinesapi.WorkFunctions, State: machinesapi.CheckBroken, Cause: "bad runc",
+				}
 			}
 			return machinesapi.Check{State: machinesapi.CheckOK}
 		}

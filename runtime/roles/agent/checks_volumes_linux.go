@@ -48,7 +48,8 @@ func (h Host) encryptedProbe() checks.Probe {
 		Work:     machinesapi.WorkEncrypted,
 		NotSetUp: h.Offer.EncryptionFault,
 		Programs: []string{"cryptsetup", storagedaemon.Program, "mkfs.ext4"},
-		Remedy: "repair " + h.Offer.Encryption + " on the node (apt-get install --reinstall cryptsetup-bin qemu-utils), " +
+		Remedy: "repair " + h.Offer.Encryption +
+			" on the node (apt-get install --reinstall cryptsetup-bin qemu-utils), " +
 			"and look for denials in its kernel log (journalctl -k)",
 		Try: func(ctx context.Context, dir string) error {
 			passphrase := []byte(rand.Text())

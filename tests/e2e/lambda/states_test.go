@@ -52,7 +52,8 @@ func TestFunctionState_FollowsRuntimeBuild(t *testing.T) {
 	const python = "python3.13"
 	const mirror = "http://user:hunter2@" + mirrorAddress
 	l := lambdalab.Start(t, machinelab.Options{Binary: binary, Apart: true, Env: []string{
-		"SPINIFEX_LAMBDA_CONDA_MIRROR=" + mirror, "SPINIFEX_LAMBDA_PYPI_MIRROR=" + mirror, "no_proxy=" + machinelab.Router,
+		"SPINIFEX_LAMBDA_CONDA_MIRROR=" + mirror, "SPINIFEX_LAMBDA_PYPI_MIRROR=" + mirror,
+		"no_proxy=" + machinelab.Router,
 	}})
 	l.AwaitFormats()
 	failMirror := serveStalledMirror(t)

@@ -27,7 +27,8 @@ func TestMain(m *testing.M) {
 	}, func(dir string) { binary = filepath.Join(dir, "spinifex") })
 }
 
-// stockLimits mounts a directory with the kernel's defaults over a family's settings, and returns the hard limit's file.
+// stockLimits mounts a directory with the kernel's defaults over a family's settings.
+// It returns the hard limit's file.
 func stockLimits(t *testing.T, family string) string {
 	t.Helper()
 	dir := t.TempDir()

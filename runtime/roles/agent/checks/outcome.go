@@ -70,7 +70,8 @@ func (h history) after(err error) history {
 	if err == nil {
 		return history{state: machinesapi.CheckOK}
 	}
-	next := history{state: machinesapi.CheckSuspect, cause: oneLine(err), pause: min(max(2*h.pause, minPause), maxPause)}
+	pause := min(max(2*h.pause, minPause), maxPause)
+	next := history{state: machinesapi.CheckSuspect, cause: oneLine(err), pause: pause}
 	q, isQualified := errors.AsType[qualified](err)
 	_, isUnneeded := errors.AsType[unneeded](err)
 	switch {

@@ -51,7 +51,9 @@ func (d *Driver) newCheckSupervisor(ctx context.Context, dir string) (*superviso
 	if err != nil {
 		return nil, err
 	}
-	image, err := containers.Images().AddLocal(checks.Name, func(root string) error { return checks.WriteRoot(ctx, root) })
+	image, err := containers.Images().AddLocal(checks.Name, func(root string) error {
+		return checks.WriteRoot(ctx, root)
+	})
 	if err != nil {
 		return nil, err
 	}

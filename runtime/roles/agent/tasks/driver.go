@@ -48,7 +48,8 @@ type Services struct {
 	Tags func(ctx context.Context, account, task string) (map[string]string, error)
 	// SealFields reports whether new tasks keep their environment and output off the disk. It may be nil.
 	SealFields func() bool
-	// StartFailed is called when a task does not start, which may be the host's fault. It must not block, and may be nil.
+	// StartFailed is called when a task does not start, which may be the host's fault.
+	// It must not block, and may be nil.
 	StartFailed func()
 }
 

@@ -70,7 +70,7 @@ func newResult(node string, c check, took time.Duration, err error) Result {
 		result.Remedy = specific.remedy
 	}
 	if errors.Is(err, errTimeout) {
-		result.Remedy += "; on a slow host, raise --timeout"
+		result.Remedy = "on a slow host, raise --timeout; otherwise " + result.Remedy
 	}
 	return result
 }

@@ -44,7 +44,7 @@ func TestRunChecks(t *testing.T) {
 		require.Len(t, results, 12)
 		assert.Equal(t, []Result{
 			{"n1", "hangs", Failed, "timed out after 1m0s: still starting",
-				"general; on a slow host, raise --timeout", 60_000},
+				"on a slow host, raise --timeout; otherwise general", 60_000},
 			{"n1", "works", Passed, "", "", 0},
 			{"n1", "absent", Skipped, "no runc", "", 0},
 			{"n1", "broken", Failed, "step: two; lines", "specific", 0},

@@ -32,7 +32,7 @@ func NewProgram(dir string) (*Program, error) {
 	}
 	program, err := exec.LookPath("runc")
 	if err != nil {
-		return nil, errors.New("runc is not installed: apt-get install runc")
+		return nil, errors.New("runc is not installed: apt-get install runc, and restart spinifex")
 	}
 	return (&Program{runc: program}).In(dir), nil
 }

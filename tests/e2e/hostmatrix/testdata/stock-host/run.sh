@@ -4,7 +4,7 @@ source lib.sh
 
 # The file "hold" requests a shell for debugging, and keeps a failed host running.
 if [ -e hold ] && ! systemctl is-active --quiet shell; then
-  systemd-run --unit shell -p TTYPath=/dev/ttyS1 -p StandardInput=tty -p Restart=always bash
+  systemd-run --unit shell -p TTYPath=/dev/ttyS1 -p StandardInput=tty -p Restart=always -p KillSignal=SIGHUP bash
 fi
 
 report_failure() {

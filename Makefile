@@ -238,6 +238,7 @@ e2e: go-present ## Run the long forms of the end-to-end tests (hours, as root)
 	@$(MAKE) --no-print-directory package
 	$(RELEASED) test -count=1 -timeout 45m -v ./tests/e2e/tutorial -args -full
 	$(RELEASED) test -count=1 -timeout 30m -v -tags hosts ./tests/e2e/install
+	GOARCH=arm64 $(RELEASED) build -o /dev/null ./cmd/spinifex
 	$(RELEASED) test -count=1 -timeout 40m -v ./tests/e2e/hostmatrix -args -full
 	$(RELEASED) test -count=1 -timeout 90m -v -run StockHost ./tests/e2e/hostmatrix -args -deb $(CURDIR)/dist/spinifex_*.deb
 	@scripts/guest-kernel .tools/kernel

@@ -42,6 +42,8 @@ func (a Access) Config() string {
 		// Leave a lost monitor after 8 s instead of 30.
 		"mon_client_ping_interval = 2",
 		"mon_client_ping_timeout = 8",
+		// Recording the time of a read is a write. On a full pool it would keep an export from finishing.
+		"rbd_atime_update_interval = 0",
 		"log_to_file = false",
 		"admin_socket =",
 	}

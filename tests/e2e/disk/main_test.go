@@ -2,6 +2,7 @@ package disk
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -107,8 +108,13 @@ func (w *world) removeAllButNewest() {
 func (w *world) remove(arns []string) {
 	w.t.Helper()
 	for _, arn := range arns {
-		_, err := w.iam.DeleteSAMLProvider(&iam.DeleteSAMLProviderInput{SAMLProviderArn: aws.String(arn)})
-		require.NoError(w.t, err)
+		call, _ := w.iam.DeleteSAMLProviderRequest(&iam.DeleteSAMLProviderInput{SAMLProviderArn: aws.String(arn)})
+		err := call.Send()
+		// A full disk restarts the store, which can lose the response to a deletion. The retry then finds nothing.
+		failed, _ := errors.AsType[awserr.Error](err)
+		if call.RetryCount == 0 || failed == nil || failed.Code() != iam.ErrCodeNoSuchEntityException {
+			require.NoError(w.t, err)
+		}
 		delete(w.present, arn)
 	}
 }

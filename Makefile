@@ -45,7 +45,7 @@ LONG_TAGS := ovn,vm,debian,seaweedfs,packages,hosts
 TAGGED    := ./tests/e2e/install ./tests/e2e/images ./tests/e2e/objects ./tests/e2e/machines ./tests/e2e/instances ./tests/e2e/guestapi \
 	./providers/netdriver ./providers/machine/qemu ./runtime/objects
 # Lets all checkouts and the binary share the build cache.
-export GOFLAGS := $(filter-out -trimpath,$(GOFLAGS)) -trimpath
+export GOFLAGS := $(filter-out -trimpath,$(GOFLAGS)) -trimpath -gcflags=all=-dwarf=false
 # By default a program with the race detector sleeps a second as it ends, and the tests run hundreds of commands.
 export GORACE ?= atexit_sleep_ms=0
 # Compilers and linters spend less time collecting garbage. Not for tests, which bound the product's memory.

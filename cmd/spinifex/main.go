@@ -40,6 +40,7 @@ func failed(err error) error {
 type degraded struct{ error }
 
 func main() {
+	enableFaults()
 	agent.RunShim()
 	ctx, cancel := context.WithCancelCause(context.Background())
 	signals := make(chan os.Signal, 2)

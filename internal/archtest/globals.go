@@ -14,6 +14,9 @@ import (
 var globalExceptions = map[string]string{
 	"foundation/state/kvsync.wired": "finds two constructions of one key that do not know each other; holds stores weakly",
 
+	"foundation/fault.injector": "set once at the start of a test build; a constant would recompile every importer",
+	"internal/testkit.full":     "a flag of every test binary",
+
 	"foundation/rafttimers.minElectionTimeout": natsTimer,
 	"foundation/rafttimers.maxElectionTimeout": natsTimer,
 	"foundation/rafttimers.hbInterval":         natsTimer,

@@ -37,7 +37,7 @@ func Root() (string, error) {
 // and returns the path of the binary, named after the package. It is built as "make build" builds it, so that what that has
 // compiled is not compiled anew, and tests of processes meet what people run.
 func Build(ctx context.Context, dir, pkg string, tags ...string) (string, error) {
-	return build(ctx, dir, pkg, "CGO_ENABLED=0", "-trimpath", "-ldflags=-s -w", "-tags", strings.Join(tags, ","))
+	return build(ctx, dir, pkg, "CGO_ENABLED=0", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s -w", "-tags", strings.Join(tags, ","))
 }
 
 // BuildLikeCaller is Build with the race detector when the caller has it.

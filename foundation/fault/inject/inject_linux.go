@@ -1,6 +1,4 @@
-//go:build fault && linux
-
-package fault
+package inject
 
 import (
 	"context"
@@ -67,8 +65,11 @@ func parse(spec string) (*arm, error) {
 	return a, nil
 }
 
+// Injector implements fault.Injector.
+type Injector struct{}
+
 // On reports whether what has that name is switched on.
-func On(name string) bool {
+func (Injector) On(name string) bool {
 	a := armed()
 	return a.on && a.point == name
 }
@@ -76,7 +77,7 @@ func On(name string) bool {
 // Point stops or ends the process when it is the armed point and its turn has come. It returns the
 // context to go on with: where the process was stopped, one that does not end any more, since the step
 // that follows has by then passed every check.
-func Point(ctx context.Context, name string) context.Context {
+func (Injector) Point(ctx context.Context, name string) context.Context {
 	a := armed()
 	if a.on || a.point != name || a.hits.Add(1) != a.after {
 		return ctx

@@ -1,6 +1,4 @@
-//go:build fault && linux
-
-package fault
+package inject
 
 import (
 	"context"
@@ -15,6 +13,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/mulgadc/spinifex/foundation/fault"
 )
 
 // childVariable makes the test binary the process that the fault hits.
@@ -24,10 +24,11 @@ func TestMain(m *testing.M) {
 	if os.Getenv(childVariable) == "" {
 		os.Exit(m.Run())
 	}
+	fault.Install(Injector{})
 	for i := range 5 {
 		ctx, cancel := context.WithCancel(context.Background())
-		Point(ctx, "elsewhere")
-		after := Point(ctx, "here")
+		fault.Point(ctx, "elsewhere")
+		after := fault.Point(ctx, "here")
 		cancel()
 		fmt.Println("passed", i+1, after.Err())
 	}

@@ -158,7 +158,7 @@ func BenchmarkLargeStacks(b *testing.B) {
 		},
 		Columns: []string{"resources", "created by", "time", "server CPU"},
 	}
-	binary, err := process.CurrentBinary(b.Context(), b.TempDir())
+	binary, err := process.BuildSpinifex(b.Context(), b.TempDir(), false, nil)
 	require.NoError(b, err)
 	median := func(times []time.Duration) string { return report.Median(times).Round(time.Millisecond).String() }
 	for _, k := range kinds() {

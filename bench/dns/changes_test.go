@@ -57,7 +57,7 @@ func BenchmarkChanges(b *testing.B) {
 	current, release := cloud.StartCurrent(b, cloud.Options{}), cloud.StartRelease(b, cloud.Options{})
 	small := newChangedZone(b, "this tree", current, 100)
 	large := newChangedZone(b, "this tree", current, 10_000)
-	peer := newChangedZone(b, process.LastRelease, release, 100)
+	peer := newChangedZone(b, process.BaselineRelease, release, 100)
 	zones := []*changedZone{small, peer, large}
 	for range *changeSeconds {
 		for _, z := range zones {

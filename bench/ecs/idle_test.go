@@ -65,14 +65,14 @@ func BenchmarkIdle(b *testing.B) {
 				"Balancer in two zones, and %[1]d PostgreSQL instances with backups. The daemon's process alone, "+
 				"measured for %[3]s, beginning %[4]s after everything is healthy.",
 			*idleApps, tasksPerApp, *idleTime, *idleSettle)},
-		Columns: []string{"idle daemon", "spinifex", process.LastRelease, "ratio"},
+		Columns: []string{"idle daemon", "spinifex", process.BaselineRelease, "ratio"},
 		Rows: [][]string{
 			{"CPU, percent of one core", percent(current), percent(release), fmt.Sprintf("%.2f", cpu)},
 			{"mean resident memory, MiB", mebibytes(current), mebibytes(release), fmt.Sprintf("%.2f", memory)},
 		},
 		Goals: []report.Goal{
-			{What: "CPU of an idle daemon, beside " + process.LastRelease, Value: cpu, Limit: idleCPULimit},
-			{What: "memory of an idle daemon, beside " + process.LastRelease, Value: memory, Limit: idleMemoryLimit},
+			{What: "CPU of an idle daemon, beside " + process.BaselineRelease, Value: cpu, Limit: idleCPULimit},
+			{What: "memory of an idle daemon, beside " + process.BaselineRelease, Value: memory, Limit: idleMemoryLimit},
 		},
 	}
 	require.NoError(b, result.Publish(*out))
@@ -116,7 +116,7 @@ func startIdleClouds(b *testing.B) []*idleCloud {
 	lab := machinelab.New(b, machinelab.Options{
 		Binary: binary, Nodes: 2, OwnBinaries: true, Env: []string{"SPINIFEX_MACHINES_MEMORY_OVERCOMMIT=10"},
 	})
-	lab.Install(0, elblab.Try(process.ReleaseBinary(b.Context())).Must(b))
+	lab.Install(0, elblab.Try(process.BaselineBinary(b.Context())).Must(b))
 	for node := range lab.Nodes {
 		lab.PowerOn(node)
 	}

@@ -56,9 +56,9 @@ func BenchmarkLogClients(b *testing.B) {
 				"group, in %d alternating rounds of %s. Afterwards every line is read back.",
 			logClients, linesPerBatch, *logRounds, *logRoundTime)},
 		Columns: []string{"server", "lines a second", "server CPU for a call"},
-		Rows:    [][]string{current.row("spinifex"), release.row(process.LastRelease)},
+		Rows:    [][]string{current.row("spinifex"), release.row(process.BaselineRelease)},
 		Goals: []report.Goal{{
-			What: "log lines a second, beside " + process.LastRelease, Value: ratio,
+			What: "log lines a second, beside " + process.BaselineRelease, Value: ratio,
 			Limit: logRateTarget, AtLeast: true,
 		}},
 	}

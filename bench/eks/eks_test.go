@@ -11,6 +11,7 @@ import (
 	"github.com/mulgadc/spinifex/bench/report"
 	"github.com/mulgadc/spinifex/domains/eks/kube"
 	"github.com/mulgadc/spinifex/domains/eks/worker"
+	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/ekslab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
 )
@@ -21,7 +22,10 @@ var (
 	rounds = flag.Int("rounds", 10, "rounds for each side and workload")
 )
 
-func TestMain(m *testing.M) { ekslab.Main(m, &binary, "bench-etcd") }
+func TestMain(m *testing.M) {
+	ekslab.AddFlags()
+	cloud.Main(m, &binary)
+}
 
 // BenchmarkEKS times a new cluster up to its first pod.
 func BenchmarkEKS(b *testing.B) {

@@ -35,7 +35,7 @@ func BenchmarkCallCPU(b *testing.B) {
 	}
 	peers := []*peer{
 		nodePeer(b, "spinifex", cloud.StartCurrent(b, cloud.Options{})),
-		nodePeer(b, process.LastRelease, cloud.StartRelease(b, cloud.Options{})),
+		nodePeer(b, process.BaselineRelease, cloud.StartRelease(b, cloud.Options{})),
 	}
 	for _, p := range peers {
 		p.round(b, identity(), &measured{}) // warm-up
@@ -50,7 +50,7 @@ func BenchmarkCallCPU(b *testing.B) {
 		page.Rows = append(page.Rows, m.row(peers[i].name, identity()))
 	}
 	page.Goals = []report.Goal{{
-		What:  "server CPU for a signed GetCallerIdentity, of " + process.LastRelease + "'s",
+		What:  "server CPU for a signed GetCallerIdentity, of " + process.BaselineRelease + "'s",
 		Value: float64(seen[0].perCall(seen[0].server)) / float64(seen[1].perCall(seen[1].server)),
 		Limit: 0.6,
 	}}

@@ -135,7 +135,7 @@ func BenchmarkOverload(b *testing.B) {
 	}
 	nodes := []loadedNode{
 		newLoadedNode("spinifex", cloud.StartCurrent(b, cloud.Options{})),
-		newLoadedNode(process.LastRelease, cloud.StartRelease(b, cloud.Options{})),
+		newLoadedNode(process.BaselineRelease, cloud.StartRelease(b, cloud.Options{})),
 	}
 	var latency, memory []float64 // of this tree, for each load
 	var quietRefused int

@@ -21,6 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/bench/report"
+	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/ekslab"
 	"github.com/mulgadc/spinifex/internal/elblab"
 	"github.com/mulgadc/spinifex/internal/firstuse"
@@ -47,7 +48,8 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, "relay to the mirror:", relay(to))
 		os.Exit(1)
 	}
-	ekslab.Main(m, &binary)
+	ekslab.AddFlags()
+	cloud.Main(m, &binary)
 }
 
 func BenchmarkFirstUse(b *testing.B) {

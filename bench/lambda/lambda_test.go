@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/mulgadc/spinifex/bench/report"
+	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/lambdalab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
 	"github.com/mulgadc/spinifex/providers/runtimes"
@@ -29,7 +30,9 @@ var (
 	idleFunctions = flag.Int("idle-functions", 1000, "functions to create and leave idle")
 )
 
-func TestMain(m *testing.M) { lambdalab.Main(m, &binary, python().runtime, nodejs().runtime) }
+func TestMain(m *testing.M) {
+	cloud.Main(m, &binary, lambdalab.Runtimes(python().runtime, nodejs().runtime))
+}
 
 const (
 	handler = "index.handler"

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/bench/report"
-	"github.com/mulgadc/spinifex/internal/machinelab"
+	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/providers/container/shim"
 	_ "github.com/mulgadc/spinifex/runtime/daemon" // this program is the shim, and must cost as much to start as spinifex
 )
@@ -26,7 +26,7 @@ var binary string
 
 func TestMain(m *testing.M) {
 	shim.Main()
-	machinelab.Main(m, &binary)
+	cloud.Main(m, &binary)
 }
 
 // BenchmarkMachines measures all and prints the page.

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
-	"path/filepath"
 	"slices"
 	"syscall"
 	"testing"
@@ -26,7 +25,6 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 	"github.com/mulgadc/spinifex/internal/cloud"
-	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/internal/testkit"
 	"github.com/mulgadc/spinifex/internal/testkit/netlab"
 	"github.com/mulgadc/spinifex/internal/testnet"
@@ -38,12 +36,7 @@ var out = flag.String("out", "", "directory to keep the result in; empty keeps n
 
 var binary string
 
-func TestMain(m *testing.M) {
-	testnet.Main(m, func(ctx context.Context, dir string) error {
-		_, err := process.Build(ctx, dir, "./cmd/spinifex")
-		return err
-	}, func(dir string) { binary = filepath.Join(dir, "spinifex") })
-}
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 // site is a cluster of three nodes on hosts of their own, with a guest of one VPC on each of two.
 type site struct {

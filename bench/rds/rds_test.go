@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/bench/report"
+	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/machinelab"
 	"github.com/mulgadc/spinifex/internal/rdslab"
 )
@@ -20,7 +21,7 @@ var (
 	rounds = flag.Int("rounds", 10, "rounds for each side and workload")
 )
 
-func TestMain(m *testing.M) { machinelab.Main(m, &binary) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 // BenchmarkRDS times the operations on an instance.
 func BenchmarkRDS(b *testing.B) {

@@ -22,7 +22,7 @@ import (
 var out = flag.String("out", "", "directory to keep the result in; empty keeps nothing")
 
 func build(b *testing.B) string {
-	binary, err := process.CurrentBinary(b.Context(), b.TempDir())
+	binary, err := process.BuildSpinifex(b.Context(), b.TempDir(), false, nil)
 	require.NoError(b, err)
 	return binary
 }

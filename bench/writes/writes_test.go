@@ -146,7 +146,7 @@ func BenchmarkConcurrentWrites(b *testing.B) {
 	}
 	servers := []*server{
 		newServer(b, "spinifex", cloud.StartCurrent(b, cloud.Options{})),
-		newServer(b, process.LastRelease, cloud.StartRelease(b, cloud.Options{})),
+		newServer(b, process.BaselineRelease, cloud.StartRelease(b, cloud.Options{})),
 	}
 	micros := func(d time.Duration) string { return d.Round(time.Microsecond).String() }
 	for _, w := range []workload{{"parameters", writeParameter}, {"security group rules", writeRule}} {
@@ -163,7 +163,7 @@ func BenchmarkConcurrentWrites(b *testing.B) {
 			})
 		}
 		page.Goals = append(page.Goals, report.Goal{
-			What:  fmt.Sprintf("writes a second (%s), of %s's", w.name, process.LastRelease),
+			What:  fmt.Sprintf("writes a second (%s), of %s's", w.name, process.BaselineRelease),
 			Value: results[0].rate() / results[1].rate(), Limit: wanted, AtLeast: true,
 		})
 	}

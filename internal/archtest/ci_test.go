@@ -7,8 +7,9 @@ import (
 )
 
 // A script that runs nothing passes, too.
-func TestCI_RunsBothTestCommands(t *testing.T) {
+func TestCI_RunsLintAndBothTestCommands(t *testing.T) {
 	script := readPage(t, ".ci", "run")
+	assert.Contains(t, script, " make lint\n")
 	assert.Contains(t, script, " make test\n")
 	assert.Contains(t, script, " make integration\n")
 }

@@ -20,6 +20,9 @@ type importRule struct {
 // ownDomain in a rule stands for the packages of the importing package's domain.
 const ownDomain = "<own domain>"
 
+// suitePackage checks what tests need. Every test file may import it.
+const suitePackage = "internal/testkit/suite"
+
 // importRules are tried in order. A package that none of them fits is a finding: a new place in the
 // tree is a decision.
 var importRules = []importRule{
@@ -107,6 +110,11 @@ var importRules = []importRule{
 		From: "internal/testkit/hostimage", Allow: []string{"providers/container/images", "providers/machine/image"},
 		Why: "it makes images in the form that the drivers read",
 	},
+	{From: suitePackage, Allow: []string{"internal/process"}, Why: "every test may import it, so it stays small"},
+	{
+		From: "internal/testrun", Allow: []string{"internal/process", suitePackage},
+		Why: "the runner must build in seconds, so that the first results come early",
+	},
 	{
 		From: "internal/testkit/...", Allow: []string{"foundation/...", "internal/testkit/..."},
 		Why: "test helpers serve every layer, so they may know only the lowest",
@@ -117,7 +125,11 @@ var importRules = []importRule{
 	},
 	{From: "internal/testnet", AllowTests: []string{"internal/testkit"}, Why: "it knows hosts and links, and no program"},
 	{
-		From: "internal/cloud", Allow: []string{"internal/process", "internal/testkit", "foundation/aws/models", "foundation/aws/modelcheck"},
+		From: "internal/cloud",
+		Allow: []string{
+			"internal/process", "internal/testkit", "internal/testnet", suitePackage,
+			"foundation/aws/models", "foundation/aws/modelcheck",
+		},
 		Why: "it uses the product from outside, and holds its answers against AWS's models",
 	},
 	{
@@ -208,7 +220,7 @@ func (r importRule) allows(f *File, target string) bool {
 			return true
 		}
 	}
-	return f.Test && matchAny(r.AllowTests, target)
+	return f.Test && (target == suitePackage || matchAny(r.AllowTests, target))
 }
 
 // externalRule says where a package from outside this module may be imported.
@@ -259,8 +271,8 @@ var externalRules = []externalRule{
 	{Path: "github.com/spf13/cobra", Only: []string{"cmd/..."}, Why: "commands are built in cmd"},
 	{
 		Path: "github.com/pelletier/go-toml", Tests: true,
-		Only: []string{"foundation/config", "domains/eks/worker/userdata"},
-		Why:  "configuration is read in one place; Bottlerocket's user data is TOML too",
+		Only: []string{"foundation/config", "domains/eks/worker/userdata", suitePackage},
+		Why:  "configuration is read in one place; Bottlerocket's user data and test suites are TOML too",
 	},
 	{Path: "go.opentelemetry.io/otel/sdk", Only: []string{"foundation/telemetry"}, Tests: true, Why: "the SDK is set up in one place, the API used everywhere"},
 	{

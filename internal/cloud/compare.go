@@ -12,7 +12,7 @@ import (
 // default level, as a user's does.
 func StartRelease(t testing.TB, opts Options) *Node {
 	t.Helper()
-	binary, err := process.ReleaseBinary(t.Context())
+	binary, err := process.BaselineBinary(t.Context())
 	require.NoError(t, err)
 	return startMeasured(t, binary, opts)
 }
@@ -20,7 +20,7 @@ func StartRelease(t testing.TB, opts Options) *Node {
 // StartCurrent is StartRelease with the binary of this tree.
 func StartCurrent(t testing.TB, opts Options) *Node {
 	t.Helper()
-	binary, err := process.CurrentBinary(t.Context(), t.TempDir())
+	binary, err := process.BuildSpinifex(t.Context(), t.TempDir(), false, nil)
 	require.NoError(t, err)
 	return startMeasured(t, binary, opts)
 }

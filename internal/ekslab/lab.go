@@ -53,32 +53,11 @@ type Lab struct {
 	resolved sync.Map
 }
 
-// Main is machinelab.Main after the installation of tools, which the tests' namespaces have no network for.
-// With a flag -full it adds those of the long tests of EKS.
-func Main(m *testing.M, binary *string, tools ...string) {
-	if ParseFlags(); flagValue("full") == "true" {
-		tools = append(tools, "kubernetes-"+Previous, "terraform", "coredns")
-	}
-	Run(m, binary, tools...)
-}
-
-// ParseFlags adds this package's flags to the program's and parses them.
-func ParseFlags() {
-	flag.String("programs", "", "the `directory` with the programs of Kubernetes; by default they are installed")
+// AddFlags defines this package's flags. Call it before cloud.Main.
+func AddFlags() {
+	flag.String("programs", "", "the `directory` with the programs of Kubernetes, in place of .tools/programs")
 	flag.Bool("hold", false, "keep the cloud of a failed test for a look")
-	flag.Parse()
 }
-
-// Run installs the tools and Kubernetes of Version only, and runs the tests. Call ParseFlags first.
-func Run(m *testing.M, binary *string, tools ...string) {
-	if flagValue("programs") == "" {
-		tools = append(tools, Tools()...)
-	}
-	machinelab.MainWithTools(m, binary, tools)
-}
-
-// Tools returns the tools that machinelab.MainWithTools must install for a cluster.
-func Tools() []string { return []string{"kubernetes-" + Version, "spinifex-kine"} }
 
 func programsDir(t testing.TB) string {
 	root := elblab.Try(process.Root()).Must(t)

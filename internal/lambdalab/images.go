@@ -23,15 +23,13 @@ import (
 	"github.com/mulgadc/spinifex/providers/runtimes"
 )
 
-// Main is machinelab.Main that also builds the test function, provided.al2023 and the named runtimes. The labs have no
-// network, so the runtimes are built beforehand, by the product's own code, and kept for later tests.
-func Main(m *testing.M, binary *string, names ...string) {
-	machinelab.MainWithSetup(m, binary, func(ctx context.Context, dir string) error {
-		return Setup(ctx, dir, names...)
-	})
+// Runtimes is the step of cloud.Main that builds the test function, provided.al2023 and the named runtimes. The labs
+// have no network, so the runtimes are built beforehand, by the product's own code, and kept for later tests.
+func Runtimes(names ...string) cloud.Step {
+	return cloud.Setup(func(ctx context.Context, dir string) error { return Setup(ctx, dir, names...) })
 }
 
-// Setup is the step that Main passes to machinelab.MainWithSetup.
+// Setup is the work of Runtimes, for a step that does more.
 func Setup(ctx context.Context, dir string, names ...string) error {
 	for _, name := range append([]string{runtimes.Provided}, names...) {
 		if _, err := Runtime(ctx, name); err != nil {

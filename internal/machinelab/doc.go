@@ -1,6 +1,6 @@
 // Package machinelab starts clouds with real networks and machines for tests and benchmarks. It needs root.
 //
-//	func TestMain(m *testing.M) { machinelab.Main(m, &binary) }
+//	func TestMain(m *testing.M) { cloud.Main(m, &binary) } // suite.toml has "namespaces = true"
 //
 //	lab := machinelab.Start(t, machinelab.Options{Binary: binary, Nodes: 3})
 //	lab.Nodes[0].AWS("ec2", "run-instances", ...)

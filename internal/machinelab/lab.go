@@ -2,9 +2,7 @@ package machinelab
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -40,41 +38,6 @@ const (
 	publicPool = "198.18.0.0/16"
 	pollEvery  = 250 * time.Millisecond
 )
-
-// Main builds spinifex with those build tags, stores its path, and runs the tests in namespaces of their own. It
-// does neither if the flags select no test and no benchmark.
-func Main(m *testing.M, binary *string, tags ...string) { MainWithTools(m, binary, nil, tags...) }
-
-// MainWithTools is Main after scripts/tool-install, for which the namespaces have no network.
-func MainWithTools(m *testing.M, binary *string, tools []string, tags ...string) {
-	MainWithSetup(m, binary, func(ctx context.Context, _ string) error {
-		root, err := process.Root()
-		if err != nil {
-			return err
-		}
-		for _, tool := range tools {
-			if out, err := exec.CommandContext(ctx, filepath.Join(root, "scripts", "tool-install"), tool).CombinedOutput(); err != nil {
-				return fmt.Errorf("install %s: %w: %s", tool, err, out)
-			}
-		}
-		return nil
-	}, tags...)
-}
-
-// selected reports whether anything may run. Package testing tells that only by the output of -test.list.
-func selected() bool {
-	value := func(name string) string { return flag.Lookup("test." + name).Value.String() }
-	if value("list") != "" {
-		return false
-	}
-	if value("bench") != "" || strings.Contains(value("run"), "/") {
-		return true
-	}
-	names, err := exec.Command("/proc/self/exe", "-test.list=(?:"+value("run")+")").Output()
-	return err != nil || slices.ContainsFunc(strings.Fields(string(names)), func(name string) bool {
-		return !strings.HasPrefix(name, "Benchmark")
-	})
-}
 
 // Options describe a cloud.
 type Options struct {

@@ -33,11 +33,6 @@ type Deployment struct {
 	t *testing.T
 }
 
-// Tools returns the tools that machinelab.MainWithTools must install for a Deployment.
-func Tools() []string {
-	return []string{"terraform", "terraform-provider-aws", "notes-libraries", "aws2"}
-}
-
 // New returns a Deployment whose shell uses the first node. It deploys nothing yet.
 func New(t *testing.T, lab *machinelab.Lab, binary string) *Deployment {
 	example := filepath.Join(elblab.Try(process.Root()).Must(t), "examples", "notes", "terraform")

@@ -1,4 +1,4 @@
-package process
+package process_test
 
 import (
 	"context"
@@ -10,12 +10,13 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
-func start(t *testing.T, script string, env ...string) *Process {
+func start(t *testing.T, script string, env ...string) *process.Process {
 	t.Helper()
-	p, err := Start(Options{Path: "/bin/sh", Args: []string{"-c", script}, Env: env})
+	p, err := process.Start(process.Options{Path: "/bin/sh", Args: []string{"-c", script}, Env: env})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = p.Kill() })
 	return p
@@ -52,25 +53,25 @@ func TestStopKillsWhatDoesNotEnd(t *testing.T) {
 }
 
 func TestStartSaysWhatItCouldNotStart(t *testing.T) {
-	_, err := Start(Options{Path: "/does/not/exist"})
+	_, err := process.Start(process.Options{Path: "/does/not/exist"})
 	require.ErrorContains(t, err, "/does/not/exist")
 }
 
 func TestBuildNamesTheBinaryAndReportsCompilerErrors(t *testing.T) {
-	_, err := Build(t.Context(), t.TempDir(), "./internal/nothing")
+	_, err := process.Build(t.Context(), t.TempDir(), "./internal/nothing")
 	require.ErrorContains(t, err, "./internal/nothing")
 }
 
 func TestUsageOf(t *testing.T) {
 	p := start(t, `echo up; read x`)
 	testkit.Eventually(t, 10*time.Second, func() (bool, string) { return p.Output() == "up\n", p.Output() })
-	usage, err := UsageOf(p.PID())
+	usage, err := process.UsageOf(p.PID())
 	require.NoError(t, err)
 	assert.Positive(t, usage.CPU)
 	assert.Positive(t, usage.Memory)
 	assert.GreaterOrEqual(t, usage.PeakMemory, usage.Memory)
 
 	require.NoError(t, p.Kill())
-	_, err = UsageOf(p.PID())
+	_, err = process.UsageOf(p.PID())
 	require.Error(t, err)
 }

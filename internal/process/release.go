@@ -4,45 +4,46 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 )
 
-// LastRelease is the commit of the last release.
-const LastRelease = "6b93e6c"
+const (
+	// LastRelease is the commit of the last release.
+	LastRelease = "8aa7bf09"
+	// BaselineRelease is the commit of the release that benchmarks compare with, and the oldest that can upgrade
+	// node by node.
+	BaselineRelease = "6b93e6c"
+)
 
-// ReleaseBinary returns the path of the last release's binary: the file that RELEASE_BINARY names, or one that it
-// builds from the repository's history and keeps. Call it before entering namespaces that cannot download modules.
-func ReleaseBinary(ctx context.Context) (string, error) {
+// BaselineBinary returns the file that the variable RELEASE_BINARY names, or else the binary of BaselineRelease.
+func BaselineBinary(ctx context.Context) (string, error) {
 	if ready := os.Getenv("RELEASE_BINARY"); ready != "" {
 		return ready, nil
 	}
+	return ReleaseBinary(ctx, BaselineRelease)
+}
+
+// ReleaseBinary returns the path of a release's binary, which it builds from the repository's history and keeps.
+// Call it once before entering namespaces that cannot download modules.
+func ReleaseBinary(ctx context.Context, commit string) (string, error) {
 	root, err := Root()
 	if err != nil {
 		return "", err
 	}
-	binary := filepath.Join(root, ".tools", "built", "spinifex-"+LastRelease)
+	binary := filepath.Join(root, ".tools", "built", "spinifex-"+commit)
 	if _, err := os.Stat(binary); err == nil {
 		return binary, nil
 	}
 	const script = `dir=$(mktemp -d)
 		trap 'rm -rf "$dir"' EXIT
-		cd "$dir"
-		git -C "$1" archive "$2" | tar -x
-		CGO_ENABLED=0 go build -trimpath -buildvcs=false -o "$3.new" ./cmd/spinifex
-		mv "$3.new" "$3"`
-	build := exec.CommandContext(ctx, "bash", "-eo", "pipefail", "-c", script, "bash", root, LastRelease, binary)
-	if out, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build release %s: %w\n%s", LastRelease, err, out)
+		git cat-file -e "$1^{commit}" || git fetch --quiet --unshallow
+		git archive "$1" | tar -xC "$dir"
+		mkdir -p "$(dirname "$2")"
+		CGO_ENABLED=0 GOGC=300 go -C "$dir" build $3 -buildvcs=false -ldflags='-s -w' -o "$2.$$" ./cmd/spinifex
+		mv "$2.$$" "$2"`
+	err = runIn(ctx, root, nil, "bash", "-eo", "pipefail", "-c", script, "bash", commit, binary, CompileFlags)
+	if err != nil {
+		return "", fmt.Errorf("build release %s: %w", commit, err)
 	}
 	return binary, nil
-}
-
-// CurrentBinary returns the path of this tree's binary: the file that CURRENT_BINARY names, or one that it builds
-// into dir.
-func CurrentBinary(ctx context.Context, dir string) (string, error) {
-	if ready := os.Getenv("CURRENT_BINARY"); ready != "" {
-		return ready, nil
-	}
-	return Build(ctx, dir, "./cmd/spinifex")
 }

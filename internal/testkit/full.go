@@ -1,21 +1,39 @@
 package testkit
 
-import "testing"
+import (
+	"flag"
+	"testing"
+)
 
-// RequireFull skips a test that belongs to the long form, unless full is set. The test commands list what is skipped.
-func RequireFull(t testing.TB, full bool) {
+var full = flag.Bool("full", false, "run the long forms of the tests too")
+
+// Full reports whether the flag -full asks for the long forms. A TestMain must define its own flags first.
+func Full() bool {
+	if !flag.Parsed() {
+		flag.Parse()
+	}
+	return *full
+}
+
+// RequireFull skips a test that belongs to the long form, unless -full is given.
+func RequireFull(t testing.TB) {
 	t.Helper()
-	if !full {
-		t.Skip("runs only with -full (make e2e)")
+	RequireFlag(t, Full(), "-full")
+}
+
+// RequireFlag skips a test that runs only with a flag, unless that flag is given.
+func RequireFlag(t testing.TB, given bool, name string) {
+	t.Helper()
+	if !given {
+		t.Skipf("runs only with %s (make e2e)", name)
 	}
 }
 
-// IncludeFull returns full. It guards a part of a test that belongs to the long form: if that part is left out, it is
-// reported as a skipped subtest with the given name.
-func IncludeFull(tb testing.TB, full bool, name string) bool {
+// IncludeFull is Full for a part of a test. If that part is left out, it is reported as a skipped subtest.
+func IncludeFull(tb testing.TB, name string) bool {
 	tb.Helper()
-	if t, isTest := tb.(*testing.T); isTest && !full {
-		t.Run(name, func(t *testing.T) { RequireFull(t, false) })
+	if t, isTest := tb.(*testing.T); isTest && !Full() {
+		t.Run(name, func(t *testing.T) { RequireFull(t) })
 	}
-	return full
+	return Full()
 }

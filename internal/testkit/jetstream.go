@@ -12,6 +12,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/stretchr/testify/require"
+
+	"github.com/mulgadc/spinifex/internal/testkit/suite"
 )
 
 // startTimeout bounds the start of one server.
@@ -19,6 +21,7 @@ const startTimeout = 20 * time.Second
 
 // Main runs the tests of a package that starts servers. It ends the process.
 func Main(m *testing.M) {
+	suite.Require(false)
 	// Holding a reference of our own keeps the server library's clock goroutine outside of every
 	// bubble: one started inside would be missed at the bubble's end.
 	ats.Register()

@@ -1,49 +1,27 @@
 package testnet
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
 	"syscall"
-	"testing"
 )
 
 // inside tells a test program that it runs in its own namespaces, and where its programs were built.
 const inside = "SPINIFEX_TESTNET_DIR"
 
-// Main builds what the tests of a package start, then goes on with the tests in namespaces of their own.
-// built is told the directory of the programs before the tests run. Main ends the process.
-func Main(m *testing.M, build func(ctx context.Context, dir string) error, built func(dir string)) {
-	code, err := run(m, build, built)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "testnet:", err)
+// Entered reports whether Enter has started this process. If so, it sets the namespaces up and returns Enter's dir.
+func Entered() (dir string, entered bool, err error) {
+	dir = os.Getenv(inside)
+	if dir == "" {
+		return "", false, nil
 	}
-	os.Exit(code)
+	return dir, true, prepare()
 }
 
-func run(m *testing.M, build func(ctx context.Context, dir string) error, built func(dir string)) (code int, err error) {
-	if dir := os.Getenv(inside); dir != "" {
-		defer os.RemoveAll(dir)
-		if err := prepare(); err != nil {
-			return 1, err
-		}
-		built(dir)
-		return m.Run(), nil
-	}
-	dir, err := os.MkdirTemp("", "spinifex-test-")
-	if err != nil {
-		return 1, err
-	}
-	defer os.RemoveAll(dir) // not reached by the exec that succeeds
-	if err := build(context.Background(), dir); err != nil {
-		return 1, err
-	}
-	return 1, enter(dir)
-}
-
-// enter runs this program anew in namespaces of its own. The build came first: there is no way out.
-func enter(dir string) error {
+// Enter replaces this process with itself in new namespaces, from which there is no way out. It returns only on
+// failure. The new process must call Entered.
+func Enter(dir string) error {
 	unshare, err := exec.LookPath("unshare")
 	if err != nil {
 		return err

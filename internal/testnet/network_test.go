@@ -3,6 +3,7 @@ package testnet_test
 import (
 	"context"
 	"net"
+	"os"
 	"os/exec"
 	"testing"
 	"time"
@@ -11,11 +12,20 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/internal/testkit"
+	"github.com/mulgadc/spinifex/internal/testkit/suite"
 	"github.com/mulgadc/spinifex/internal/testnet"
 )
 
 func TestMain(m *testing.M) {
-	testnet.Main(m, func(context.Context, string) error { return nil }, func(string) {})
+	_, entered, err := testnet.Entered()
+	if err == nil && !entered {
+		suite.Require(false)
+		err = testnet.Enter(os.TempDir())
+	}
+	if err != nil {
+		panic(err)
+	}
+	m.Run()
 }
 
 // reaches says whether a host gets an answer from an address.

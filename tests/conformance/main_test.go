@@ -11,7 +11,7 @@ import (
 // binary is the path of spinifex, built once for the tests of this package.
 var binary string
 
-func TestMain(m *testing.M) { cloud.Main(m, cloud.BuildInto(&binary)) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 // TestConformance has each client and each reading of the models use one cloud, with an account of its own.
 func TestConformance(t *testing.T) {

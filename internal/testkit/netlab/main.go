@@ -12,6 +12,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/mulgadc/spinifex/internal/testkit/suite"
 )
 
 // insideEnv tells the second start from the first.
@@ -20,6 +22,7 @@ const insideEnv = "SPINIFEX_TEST_NETLAB"
 // Main runs the tests of a package in namespaces of their own, and ends the process.
 func Main(m *testing.M) {
 	if os.Getenv(insideEnv) == "" {
+		suite.Require(false)
 		os.Exit(again())
 	}
 	if err := settle(); err != nil {

@@ -14,9 +14,13 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/mulgadc/spinifex/domains/dns/dnsapi"
+	"github.com/mulgadc/spinifex/internal/testkit/suite"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	suite.Require(false)
+	goleak.VerifyTestMain(m)
+}
 
 var errAway = errors.New("zone store is away")
 

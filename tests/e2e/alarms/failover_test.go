@@ -21,7 +21,7 @@ import (
 // evaluating node dies. It uses the default leases and the worst timing: the service fails as a period begins, and the
 // node is killed just before it would evaluate that period.
 func TestFailover(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	var options []cloud.Options
 	for _, host := range testnet.New(t, 3) {
 		options = append(options, cloud.Options{Binary: binary, Addr: host.Addr, Command: host.Command()})

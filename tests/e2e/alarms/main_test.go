@@ -1,12 +1,8 @@
 package alarms
 
 import (
-	"context"
 	"encoding/json"
-	"flag"
 	"fmt"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -18,36 +14,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/internal/cloud"
-	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/internal/testkit"
-	"github.com/mulgadc/spinifex/internal/testnet"
 )
 
 const patience = 90 * time.Second
 
-var (
-	full   = flag.Bool("full", false, "also run Terraform, 5,000 alarms and three nodes")
-	binary string
-)
+var binary string
 
-func TestMain(m *testing.M) {
-	flag.Parse()
-	if !*full {
-		cloud.Main(m, cloud.BuildReleased(&binary))
-	}
-	testnet.Main(m, prepare, func(dir string) { binary = filepath.Join(dir, "spinifex") })
-}
-
-// prepare runs before the test enters its namespace, which has no network.
-func prepare(ctx context.Context, dir string) error {
-	for _, tool := range []string{"terraform", "terraform-provider-aws"} {
-		if out, err := exec.CommandContext(ctx, "../../../scripts/tool-install", tool).CombinedOutput(); err != nil {
-			return fmt.Errorf("install %s: %w\n%s", tool, err, out)
-		}
-	}
-	_, err := process.Build(ctx, dir, "./cmd/spinifex")
-	return err
-}
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 func TestAlarms(t *testing.T) {
 	n := cloud.Start(t, cloud.Options{Binary: binary, TTL: "3s", Env: []string{"SPINIFEX_QUOTA_MODE=enforce"}})

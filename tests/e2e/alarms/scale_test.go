@@ -18,7 +18,7 @@ import (
 // TestManyAlarms makes 5,000 alarms of one account change their state in the same period. All must do so before the
 // next evaluation, and another account's alarm must not wait for them.
 func TestManyAlarms(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	const total = 5000
 	n := cloud.Start(t, cloud.Options{Binary: binary})
 	large := sdk.New(n.Session())

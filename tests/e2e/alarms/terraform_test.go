@@ -23,7 +23,7 @@ var configuration = flag.String("configuration", "testdata", "the `directory` th
 
 // TestTerraform applies, updates and destroys a configuration. The provider speaks CBOR.
 func TestTerraform(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	n := cloud.Start(t, cloud.Options{Binary: binary})
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS(*configuration)))

@@ -32,7 +32,7 @@ const (
 
 var binary string
 
-func TestMain(m *testing.M) { cloud.Main(m, cloud.BuildReleased(&binary)) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 func TestHTTPAPIs(t *testing.T) {
 	idp := startIssuer(t)

@@ -58,7 +58,7 @@ func armLeader(t *testing.T, nodes []*cloud.Node, fault string) *cloud.Node {
 
 // TestLeaderFails kills or pauses the leader of three nodes around each call that launches or terminates an instance.
 func TestLeaderFails(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	lab := machinelab.Start(t, machinelab.Options{Binary: binary, Nodes: 3, Env: []string{"SPINIFEX_LOCKS_TTL=5s"}})
 	u := newUser(t, lab.Nodes[0], importImage(t, lab.Nodes[0]))
 	targets := u.targetGroup("web", "instance")
@@ -133,7 +133,7 @@ func failAt(u *user, nodes []*cloud.Node, how, point string, targets *string) {
 
 // TestRestartAndAccountDeletion checks that a group continues after a crash, is in backups, and goes with its account.
 func TestRestartAndAccountDeletion(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	node := machinelab.Start(t, machinelab.Options{Binary: binary, Env: []string{"SPINIFEX_LOCKS_TTL=5s"}}).Nodes[0]
 	image := importImage(t, node)
 	key := node.CreateAccount("shop")

@@ -1,7 +1,6 @@
 package autoscaling
 
 import (
-	"flag"
 	"fmt"
 	"strings"
 	"sync"
@@ -20,19 +19,9 @@ import (
 	"github.com/mulgadc/spinifex/internal/testkit/tinyimage"
 )
 
-var (
-	binary string
-	full   = flag.Bool("full", false, "also run Terraform, a restore, and three nodes whose leader fails at every call")
-)
+var binary string
 
-func TestMain(m *testing.M) {
-	var tools, tags []string
-	if flag.Parse(); *full {
-		tools = []string{"terraform", "terraform-provider-aws"}
-		tags = []string{"fault"}
-	}
-	machinelab.MainWithTools(m, &binary, tools, tags...)
-}
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 func TestGroups(t *testing.T) {
 	env := []string{"SPINIFEX_QUOTA_MODE=enforce", "SPINIFEX_CLOUDWATCH_REPORT_INTERVAL=1s"}

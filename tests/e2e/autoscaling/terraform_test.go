@@ -24,7 +24,7 @@ const providerVersion = "6.46.0"
 var configuration = flag.String("configuration", "testdata", "the `directory` that TestTerraform applies")
 
 func TestTerraform(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	node := machinelab.Start(t, machinelab.Options{Binary: binary}).Nodes[0]
 	u := newUser(t, node, importImage(t, node))
 

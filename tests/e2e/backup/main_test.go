@@ -26,14 +26,11 @@ import (
 
 	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/process"
-	"github.com/mulgadc/spinifex/internal/testnet"
 )
 
 var binary string
 
-func TestMain(m *testing.M) {
-	testnet.Main(m, cloud.BuildReleased(&binary), func(dir string) { binary = filepath.Join(dir, "spinifex") })
-}
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 const (
 	bucket   = "customer-data"

@@ -40,7 +40,7 @@ func (l *lab) assertReleased(t *testing.T, n *cloud.Node) {
 }
 
 func TestDisable(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	l := newLabOnNATS(t)
 	n := l.nodes[0]
 	enable := []string{"ceph", "enable", "--osd", l.disk("{node}") + ":1G"}

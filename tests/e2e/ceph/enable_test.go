@@ -14,7 +14,7 @@ import (
 )
 
 func TestEnable_NodeCannotAttach(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	l := &lab{t: t, hosts: testnet.New(t, 3), disks: t.TempDir()}
 	bin := t.TempDir()
 	require.NoError(t, os.Symlink("/bin/false", filepath.Join(bin, "qemu-storage-daemon")))

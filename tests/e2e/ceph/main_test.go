@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -19,27 +18,19 @@ import (
 	"github.com/mulgadc/spinifex/domains/ceph"
 	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/testkit"
-	"github.com/mulgadc/spinifex/internal/testnet"
 )
 
 const patience = 2 * time.Minute
 
-var (
-	binary string
-	full   = flag.Bool("full", false, "also reboot, lose, replace and remove nodes, fill the pool, and upgrade Ceph")
-)
+var binary string
 
 func TestMain(m *testing.M) {
-	flag.Parse()
-	build := func(ctx context.Context, dir string) error {
-		if *full {
-			if err := buildRoots(ctx); err != nil {
-				return err
-			}
+	cloud.Main(m, &binary, cloud.Setup(func(ctx context.Context, _ string) error {
+		if !testkit.Full() {
+			return nil
 		}
-		return cloud.BuildReleased(&binary)(ctx, dir)
-	}
-	testnet.Main(m, build, func(dir string) { binary = filepath.Join(dir, "spinifex") })
+		return buildRoots(ctx)
+	}))
 }
 
 // await repeats a command until it succeeds, and returns its output.

@@ -82,7 +82,7 @@ func TestManagedCluster(t *testing.T) {
 		{"join and leave", true, l.joinAndLeave},
 	}
 	for _, step := range steps {
-		if step.long && !testkit.IncludeFull(t, *full, step.name) {
+		if step.long && !testkit.IncludeFull(t, step.name) {
 			continue
 		}
 		if !t.Run(step.name, step.run) {

@@ -174,7 +174,7 @@ func hasCheck(s ceph.Status, code string) bool {
 }
 
 func TestRotateKeys(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	l := newUpgradeLab(t, "")
 	n := l.nodes[0]
 	old := l.keys()
@@ -211,7 +211,7 @@ func TestRotateKeys(t *testing.T) {
 
 // TestUpgrade keeps a client of the host's Ceph attached, while the cluster goes to a release with aes256k keys.
 func TestUpgrade(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	l := newUpgradeLab(t, "")
 	n := l.nodes[0]
 	a := l.attach()
@@ -240,7 +240,7 @@ func TestUpgrade(t *testing.T) {
 }
 
 func TestNewestRelease(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	l := newUpgradeLab(t, "sid")
 	n := l.nodes[0]
 	status := awaitStatus(t, n, isRedundant)

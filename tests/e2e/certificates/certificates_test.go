@@ -2,9 +2,7 @@
 package certificates
 
 import (
-	"context"
 	"encoding/json"
-	"flag"
 	"io"
 	"net/http"
 	"os"
@@ -25,17 +23,9 @@ import (
 
 const day = 24 * time.Hour
 
-var (
-	binary string
-	full   = flag.Bool("full", false, "also wait for a certificate to expire, and upgrade from the last release")
-)
+var binary string
 
-func TestMain(m *testing.M) {
-	cloud.Main(m, func(ctx context.Context, dir string) (err error) {
-		binary, err = process.CurrentBinary(ctx, dir)
-		return err
-	})
-}
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 func formCluster(t *testing.T, binary string) []*cloud.Node {
 	t.Helper()
@@ -215,7 +205,7 @@ func onlyOwnValidCertificate(t *testing.T, nodes []*cloud.Node) {
 }
 
 func reconnectAfterOldExpiry(t *testing.T, nodes []*cloud.Node) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	dir := issueAged(t, nodes[0], "brief", "dns", 20*time.Second)
 	oldExpiry := load(t, dir).Expires()
 	edge := startRole(t, nodes[1], "brief", "dns", dir)
@@ -230,8 +220,8 @@ func reconnectAfterOldExpiry(t *testing.T, nodes []*cloud.Node) {
 }
 
 func TestRenewal_NodesOfLastRelease(t *testing.T) {
-	testkit.RequireFull(t, *full)
-	release, err := process.ReleaseBinary(t.Context())
+	testkit.RequireFull(t)
+	release, err := process.BaselineBinary(t.Context())
 	require.NoError(t, err)
 	installed := filepath.Join(t.TempDir(), "spinifex")
 	require.NoError(t, os.Symlink(release, installed))

@@ -33,7 +33,7 @@ func install(t *testing.T, folder string, commands ...[]string) (dir string) {
 }
 
 func TestClients(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	node := cloud.Start(t, cloud.Options{Binary: binary})
 	run := func(t *testing.T, script string) {
 		ran := node.Shell("export AWS_EC2_METADATA_DISABLED=true; " + script + " " + node.Endpoint())

@@ -158,7 +158,7 @@ func durabilityAwaitFold(t *testing.T, node *cloud.Node) {
 
 // The leader is killed or paused while it folds, under load on all three nodes.
 func TestDurability(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	env := []string{"SPINIFEX_CLOUDWATCH_REPORT_INTERVAL=1s"} // folds every 30 s
 	nodes := cloud.Form(t, cloud.Options{Binary: binary, TTL: "6s", Env: env}, 3)
 	load := &durabilityLoad{start: time.Now().Add(-durabilitySpan).Truncate(time.Hour)}

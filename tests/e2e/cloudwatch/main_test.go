@@ -1,7 +1,6 @@
 package cloudwatch
 
 import (
-	"flag"
 	"testing"
 
 	"github.com/aws/aws-sdk-go/aws/awserr"
@@ -11,12 +10,9 @@ import (
 	"github.com/mulgadc/spinifex/internal/cloud"
 )
 
-var (
-	binary string
-	full   = flag.Bool("full", false, "also run the long tests, and the clients that have to be installed first")
-)
+var binary string
 
-func TestMain(m *testing.M) { cloud.Main(m, cloud.BuildReleased(&binary)) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 func TestMetrics(t *testing.T) {
 	const seriesLimit = "SPINIFEX_CLOUDWATCH_MAX_SERIES=600"

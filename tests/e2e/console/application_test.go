@@ -1,10 +1,8 @@
 package console
 
 import (
-	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -30,18 +28,8 @@ const indexer = `def handler(event, context):
 const fillOrders = `cd /rdsdbdata
 [ $(( $(stat -f -c '%b * %S' .) >> 30 )) -ge 6 ] || fallocate -l $(( $(stat -f -c '%a * %S' .) - (16 << 20) )) filler`
 
-// prepareApplication installs what TestApplication needs from the network.
-func prepareApplication(ctx context.Context, dir string) error {
-	install := exec.CommandContext(ctx, "../../../scripts/tool-install", noteslab.Tools()...)
-	if out, err := install.CombinedOutput(); err != nil {
-		return fmt.Errorf("install tools: %w\n%s", err, out)
-	}
-	return lambdalab.Setup(ctx, dir, "python3.13")
-}
-
 func TestApplication(t *testing.T) {
-	testkit.RequireFull(t, *full)
-	binary := filepath.Join(programs, "spinifex")
+	testkit.RequireFull(t)
 	lab := machinelab.Start(t, machinelab.Options{
 		Binary: binary,
 		Appliances: [][]string{

@@ -3,7 +3,6 @@ package console
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"net"
 	"net/http"
@@ -21,21 +20,19 @@ import (
 	"github.com/mulgadc/spinifex/domains/elbv2/elbv2api"
 	"github.com/mulgadc/spinifex/domains/rds/catalog"
 	"github.com/mulgadc/spinifex/internal/cloud"
+	"github.com/mulgadc/spinifex/internal/lambdalab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
 	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/internal/rdslab"
 	"github.com/mulgadc/spinifex/internal/testkit"
 	"github.com/mulgadc/spinifex/internal/testkit/tinyimage"
-	"github.com/mulgadc/spinifex/internal/testnet"
 	"github.com/mulgadc/spinifex/providers/container/containertest"
 )
 
-var (
-	programs string
-	full     = flag.Bool("full", false, "also the example application and every kind of resource, in every layout")
-)
+// binary is the path of spinifex. The program fakeengine is beside it.
+var binary string
 
-func TestMain(m *testing.M) { testnet.Main(m, prepare, func(dir string) { programs = dir }) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary, cloud.Setup(prepare)) }
 
 // prepare runs before the tests leave the host's network.
 func prepare(ctx context.Context, dir string) error {
@@ -44,23 +41,20 @@ func prepare(ctx context.Context, dir string) error {
 			return fmt.Errorf("npm ci: %w\n%s", err, out)
 		}
 	}
-	if flag.Parse(); *full {
-		if err := prepareApplication(ctx, dir); err != nil {
+	if testkit.Full() {
+		if err := lambdalab.Setup(ctx, dir, "python3.13"); err != nil {
 			return err
 		}
-	}
-	if _, err := process.Build(ctx, dir, "./cmd/spinifex"); err != nil {
-		return err
 	}
 	engine, err := process.Build(ctx, dir, "./internal/testkit/fakeengine")
 	return errors.Join(err, os.Chmod(dir, 0o755), os.Chmod(engine, 0o755)) // engines run as nobody
 }
 
 func TestConsole(t *testing.T) {
-	o := machinelab.Options{Binary: filepath.Join(programs, "spinifex"), Apart: true,
+	o := machinelab.Options{Binary: binary, Apart: true,
 		Env: []string{"SPINIFEX_MACHINES_KUBERNETES_MIRROR=http://127.0.0.1:1"}} // the sample cluster downloads nothing
 	o.Env = append(o.Env, "SPINIFEX_CLOUDWATCH_REPORT_INTERVAL=1s")
-	if testkit.IncludeFull(t, *full, "EveryKindOfResource") { // the sample balancer and database run, for their charts
+	if testkit.IncludeFull(t, "EveryKindOfResource") { // the sample balancer and database run, for their charts
 		o.Appliances = [][]string{elbv2api.Packages(), rdslab.Release(catalog.Postgres).Packages()}
 		o.Env = append(o.Env, "SPINIFEX_MACHINES_MEMORY_OVERCOMMIT=10")
 	}
@@ -68,7 +62,7 @@ func TestConsole(t *testing.T) {
 	lab.StartRole("dns")
 	node := lab.Nodes[0]
 	run(t, node, "models", "add", "--id", "test.echo", "--engine", "command", "--memory-mib", "1", "--",
-		filepath.Join(programs, "fakeengine"), "--uds", "{socket}")
+		filepath.Join(filepath.Dir(binary), "fakeengine"), "--uds", "{socket}")
 	tenant := node.CreateAccount("tenant")
 	run(t, node, "images", "import", tinyimage.Archive(t), "--name", "tiny")
 	seed(t, node, serveImage(t))
@@ -93,7 +87,7 @@ func browse(t *testing.T, node *cloud.Node, file string, env ...string) {
 	require.NoError(t, err, "run scripts/apt-install integration")
 	browser := exec.CommandContext(t.Context(), "node", "--test-reporter=spec", file)
 	browser.Env = slices.Concat(process.CleanEnv(), env, []string{
-		"CHROMIUM=" + chromium, "ARTIFACTS=" + t.ArtifactDir(), fmt.Sprint("FULL=", *full), "DNS=" + node.DNS,
+		"CHROMIUM=" + chromium, "ARTIFACTS=" + t.ArtifactDir(), fmt.Sprint("FULL=", testkit.Full()), "DNS=" + node.DNS,
 		"LINK=" + run(t, node, "console", "--no-browser"),
 	})
 	browser.Stdout = t.Output()

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/internal/cloud"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 func allow(statement string) *string {
@@ -54,7 +55,7 @@ func seed(t *testing.T, node *cloud.Node, image string) {
 	ok(objects.PutObject(&s3.PutObjectInput{
 		Bucket: site, Key: new("index.html"), ContentType: new("text/html"), Body: strings.NewReader("<h1>A stored page</h1>"),
 	}))
-	if *full {
+	if testkit.Full() {
 		ok(identities.CreateRole(&iam.CreateRoleInput{
 			RoleName: new("kubernetes"), AssumeRolePolicyDocument: allow(`"Principal":{"Service":"eks.amazonaws.com"},"Action":"sts:AssumeRole"`),
 		}))

@@ -29,7 +29,7 @@ import (
 // binary is the path of spinifex, built once for the tests of this package.
 var binary string
 
-func TestMain(m *testing.M) { cloud.Main(m, cloud.BuildReleased(&binary)) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 // smallDisk mounts a file system of 100 MB and returns where.
 func smallDisk(t *testing.T) string {

@@ -129,7 +129,7 @@ func lifecyclePoliciesAndTagsAreKept(t *testing.T, r *repository) {
 	require.Len(t, preview, 1)
 	assert.Equal(t, old, *preview[0].ImageDigest)
 	must(r.PutLifecyclePolicy(&sdk.PutLifecyclePolicyInput{RepositoryName: r.name, LifecyclePolicyText: policy}))(t)
-	if testkit.IncludeFull(t, *full, "ImageExpires") {
+	if testkit.IncludeFull(t, "ImageExpires") {
 		testkit.Eventually(t, 3*time.Minute, func() (bool, string) { return r.images()[old] == "", "v1 has not expired" })
 	}
 	assert.NoError(t, r.pull("v2"))

@@ -3,7 +3,6 @@ package ecr
 import (
 	"crypto/rand"
 	"encoding/base64"
-	"flag"
 	"strings"
 	"testing"
 
@@ -21,15 +20,12 @@ import (
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
-var (
-	full   = flag.Bool("full", false, "also run three nodes")
-	binary string
-)
+var binary string
 
-func TestMain(m *testing.M) { cloud.Main(m, cloud.BuildReleased(&binary)) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 func TestRegistry(t *testing.T) {
-	if testkit.IncludeFull(t, *full, "ThreeNodes") {
+	if testkit.IncludeFull(t, "ThreeNodes") {
 		t.Run("three-nodes", anImageSurvivesTheNodeThatTookIt)
 	}
 	n := cloud.Start(t, cloud.Options{Binary: binary})

@@ -59,7 +59,7 @@ func blueGreenDeployment(u *user) {
 	machinelab.Await(t, func() (bool, string) { return pageAt(url+"index.html") == "green", "no test traffic" })
 	u.awaitRollout()
 	assert.Equal(t, "green", pageAt(url))
-	if testkit.IncludeFull(t, *full, "Rollback") {
+	if testkit.IncludeFull(t, "Rollback") {
 		u.rollBackDuringBake(url)
 	}
 	stop()

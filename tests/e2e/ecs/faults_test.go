@@ -46,7 +46,7 @@ func TestFaults(t *testing.T) {
 			})
 		})
 	})
-	if testkit.IncludeFull(t, *full, "KilledProcessesAndThreeNodes") {
+	if testkit.IncludeFull(t, "KilledProcessesAndThreeNodes") {
 		t.Run("agent killed", func(t *testing.T) {
 			r := startRig(t, machinelab.Options{Apart: true, Env: roomy().Env})
 			r.survives(t, func() { require.NoError(t, r.Roles["agent"].Kill()) }, func() { r.StartRole("agent") })
@@ -96,7 +96,7 @@ func (r *rig) hangingRegistry(t *testing.T) {
 	id := r.run(t, r.define(t, image, "true", 2))
 	machinelab.Await(t, func() (bool, string) { return waiting.Load() == 1, "no pull" })
 	require.Equal(t, "UserInitiated", *r.stop(t, id).StopCode)
-	if testkit.IncludeFull(t, *full, "SilentRegistry") { // it takes 30 s
+	if testkit.IncludeFull(t, "SilentRegistry") { // it takes 30 s
 		r.failsToStart(t, image, "^CannotPullContainerError: .*no data from the registry")
 	}
 	machinelab.Await(t, func() (bool, string) { return waiting.Load() == 0, "the pull goes on" })
@@ -114,7 +114,7 @@ func (r *rig) ignoredSignal(t *testing.T) {
 // survives kills the process that runs a service's tasks. One of them exits meanwhile.
 func (r *rig) survives(t *testing.T, kill, restart func()) {
 	count := 3
-	if *full {
+	if testkit.Full() {
 		count = 20
 	}
 	before := r.serve(t, int64(count))
@@ -130,7 +130,7 @@ func (r *rig) survives(t *testing.T, kill, restart func()) {
 	ended := r.task(t, quitter, "STOPPED")
 	require.Equal(t, []any{"EssentialContainerExited", int64(42)}, []any{*ended.StopCode, *ended.Containers[0].ExitCode})
 	service, after := r.stable(t, quitter)
-	if *full { // not beside the other tests of CI
+	if testkit.Full() { // not beside the other tests of CI
 		require.Less(t, time.Since(restarted), recoverWithin)
 	}
 	require.Subset(t, after, others)

@@ -1,15 +1,11 @@
 package ecs
 
 import (
-	"flag"
 	"testing"
 
-	"github.com/mulgadc/spinifex/internal/machinelab"
+	"github.com/mulgadc/spinifex/internal/cloud"
 )
 
-var (
-	binary string
-	full   = flag.Bool("full", false, "also run the long tests and those on three nodes")
-)
+var binary string
 
-func TestMain(m *testing.M) { machinelab.Main(m, &binary) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/internal/cloud"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 // firstSession is a new user's, with the AWS CLI, skopeo and curl. The CLI's waiters poll every 6 or 15 seconds, so
@@ -33,7 +34,7 @@ func firstSession(u *user) {
 
 	task := u.shell(`aws ecs run-task --task-definition web --enable-execute-command %s --query 'tasks[0].taskArn'`, network)
 	waitTask := func(status string) {
-		if !*full {
+		if !testkit.Full() {
 			u.await("tasks[0].lastStatus", strings.ToUpper(status), "ecs DescribeTasks", `"tasks":[%q]`, task)
 		}
 		u.shell(`aws ecs wait tasks-%s --tasks %s`, status, task)
@@ -54,7 +55,7 @@ func firstSession(u *user) {
 		u.shell(`aws ecs describe-tasks --tasks %s --query 'tasks[0].[stopCode,stoppedReason,attachments[0].status]'`, task))
 
 	stable := func(text string) {
-		if !*full {
+		if !testkit.Full() {
 			u.await("services[0].deployments[].runningCount", "[5]", "ecs DescribeServices", `"services":["web"]`)
 		}
 		u.shell(`aws ecs wait services-stable --services web`)

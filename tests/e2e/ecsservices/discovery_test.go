@@ -78,7 +78,7 @@ func (s *site) testDiscovery(t *testing.T) {
 
 	d.followsTasks()
 	d.followsRegistrations()
-	if testkit.IncludeFull(t, *full, "FullService") {
+	if testkit.IncludeFull(t, "FullService") {
 		d.fillsAService()
 	}
 

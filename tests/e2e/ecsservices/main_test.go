@@ -1,7 +1,6 @@
 package ecsservices
 
 import (
-	"flag"
 	"fmt"
 	"net"
 	"net/http"
@@ -21,15 +20,13 @@ import (
 
 	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/machinelab"
+	"github.com/mulgadc/spinifex/internal/testkit"
 	"github.com/mulgadc/spinifex/providers/container/containertest"
 )
 
-var (
-	binary string
-	full   = flag.Bool("full", false, "three nodes")
-)
+var binary string
 
-func TestMain(m *testing.M) { machinelab.Main(m, &binary) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 // site is a cloud with the task definition "app", which is busy while /tmp has the file "busy".
 type site struct {
@@ -40,11 +37,11 @@ type site struct {
 
 func TestServices(t *testing.T) {
 	o := machinelab.Options{Binary: binary, Apart: true, Env: []string{"SPINIFEX_AUTOSCALING_PERIOD=500ms"}}
-	if *full {
+	if testkit.Full() {
 		o.Nodes = 3
 	}
 	lab := machinelab.Start(t, o)
-	if !*full {
+	if !testkit.Full() {
 		lab.StartRole("dns")
 	}
 	s := &site{node: lab.Nodes[0], ecs: ecs.New(lab.Nodes[0].CheckedSession(t, "ecs"))}

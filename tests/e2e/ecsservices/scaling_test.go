@@ -94,7 +94,7 @@ func (s *site) testScaling(t *testing.T) {
 		"not supported")
 	wantCauses := []string{"to 1. minimum.*", "to 2.*policy CPU"}
 	// Each decision waits about ten seconds for CloudWatch's data.
-	long := testkit.IncludeFull(t, *full, "ScaleInAndMemory")
+	long := testkit.IncludeFull(t, "ScaleInAndMemory")
 	if long {
 		task = s.running(t, "scaled", 1)[0]
 	}

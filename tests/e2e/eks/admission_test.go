@@ -29,7 +29,7 @@ func testStartupEvents(t *testing.T, c *cluster) {
 	const event = "involvedObject: {kind: Pod, namespace: $NS, name: any}, reason: InvalidDiskCapacity, count: "
 	s.refuses("Event", "first", event+"1", "is recorded if it persists")
 	s.create("Event", "second", event+"2")
-	if !testkit.IncludeFull(t, *full, "LastingFailedMount") {
+	if !testkit.IncludeFull(t, "LastingFailedMount") {
 		return
 	}
 	pod := podSpec("volumes: [{name: v, persistentVolumeClaim: {claimName: lost}}]",

@@ -35,7 +35,7 @@ func (s scenario) finds(name, path, query string) {
 
 func testConformance(t *testing.T, c *cluster) {
 	scenarios := map[string]func(scenario){"volumes": conformVolumes, "environment": conformEnvironment, "store": conformStore}
-	if testkit.IncludeFull(t, *full, "RemainingScenarios") {
+	if testkit.IncludeFull(t, "RemainingScenarios") {
 		for name, run := range map[string]func(scenario){
 			"resources": conformResources, "custom": conformCustomResources, "policies": conformPolicies, "webhooks": conformWebhooks,
 			"containers": conformContainers, "probes": conformProbes, "scheduler": conformScheduler, "kubectl": conformKubectl,

@@ -14,7 +14,7 @@ import (
 
 // lifeChanges come last on the shared cluster, since they add and remove nodes.
 func lifeChanges(t *testing.T) []part {
-	if !testkit.IncludeFull(t, *full, "UpdatesAndCrashes") {
+	if !testkit.IncludeFull(t, "UpdatesAndCrashes") {
 		return []part{
 			{"NetworkPolicy", testNetworkPolicy}, {"Fargate", testFargate},
 			{"EncryptedDisks", testEncryptedDisks}, {"DisabledKey", testDisabledKey},
@@ -30,7 +30,7 @@ func lifeChanges(t *testing.T) []part {
 // TestLife has what needs a cloud of its own.
 func TestLife(t *testing.T) {
 	t.Run("NoRoom", testNoRoom)
-	if !testkit.IncludeFull(t, *full, "UpgradesAndLostHosts") {
+	if !testkit.IncludeFull(t, "UpgradesAndLostHosts") {
 		return
 	}
 	t.Run("Replay", testTerraformReplay)

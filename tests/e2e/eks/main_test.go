@@ -1,7 +1,6 @@
 package eks
 
 import (
-	"flag"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,17 +12,18 @@ import (
 	"github.com/aws/aws-sdk-go/service/eks"
 	"github.com/stretchr/testify/assert"
 
+	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/ekslab"
 	"github.com/mulgadc/spinifex/internal/elblab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
 )
 
-var (
-	binary string
-	full   = flag.Bool("full", false, "also run the long tests and those on three nodes")
-)
+var binary string
 
-func TestMain(m *testing.M) { ekslab.Main(m, &binary, "helm") }
+func TestMain(m *testing.M) {
+	ekslab.AddFlags()
+	cloud.Main(m, &binary)
+}
 
 type cluster = ekslab.Cluster
 

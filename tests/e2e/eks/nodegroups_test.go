@@ -85,7 +85,7 @@ func testFargate(t *testing.T, c *cluster) {
 	assert.Regexp(t, "^fargate-ip-10-0-", node)
 	assert.Equal(t, "1vCPU 2GB", s.text(alone, "metadata.annotations.CapacityProvisioned"))
 	s.reads(alone+":8080/proxy/", "^alone")
-	if testkit.IncludeFull(t, *full, "SmallestPod") {
+	if testkit.IncludeFull(t, "SmallestPod") {
 		s.holds(s.create("Pod", "smallest, labels: {runs: alone}", podSpec("", "")), "Ready")
 	}
 	assert.Regexp(t, "^ip-10-0-", s.text(s.create("Pod", "other", podSpec("", "")), "spec.nodeName"))

@@ -119,7 +119,7 @@ func testVolumes(t *testing.T, c *cluster) {
 
 // nodeFaults are long, and disturb the cluster.
 func nodeFaults(t *testing.T) []part {
-	if !testkit.IncludeFull(t, *full, "NodeFaults") {
+	if !testkit.IncludeFull(t, "NodeFaults") {
 		return nil
 	}
 	return []part{

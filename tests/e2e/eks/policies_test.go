@@ -72,7 +72,7 @@ func testNetworkPolicy(t *testing.T, c *cluster) {
 	s.holds(s.create("Pod", "hooked, labels: {app: friend}", podSpec(onNode(a), hook)), "Ready")
 	s.holds(server, "Ready") // the kubelet's probes pass
 
-	if testkit.IncludeFull(t, *full, "NetworkPolicyAfterReboot") {
+	if testkit.IncludeFull(t, "NetworkPolicyAfterReboot") {
 		c.Node.Spinifex("machines", "exec", path.Base(b.Spec.ProviderID), "--", "/bin/sh", "-c", "kill 1")
 		s.await(s.path("pods/friend"), "status.containerStatuses[?ready && restartCount > `0`]")
 		s.reads(friend, "^server no-cloud$")

@@ -44,7 +44,7 @@ func testLoadBalancer(t *testing.T, c *cluster) {
 	service := s.path("services/web")
 	host := s.text(service, balancerName)
 	s.answersFrom(2, "http://"+host, "web-")
-	if !testkit.IncludeFull(t, *full, "LocalTrafficAndUDP") {
+	if !testkit.IncludeFull(t, "LocalTrafficAndUDP") {
 		return
 	}
 	s.patch(service, `spec: {externalTrafficPolicy: Local,
@@ -154,7 +154,7 @@ func testMetrics(t *testing.T, c *cluster) {
 			return regexp.MustCompile(want).MatchString(got), got
 		})
 	}
-	if testkit.IncludeFull(t, *full, "PodAutoscaler") {
+	if testkit.IncludeFull(t, "PodAutoscaler") {
 		s.create("autoscaling/HorizontalPodAutoscaler", "busy", `spec: {maxReplicas: 2, targetCPUUtilizationPercentage: 10,
 			scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: busy}}`)
 		s.await(busy, "status.readyReplicas == `2`")

@@ -24,7 +24,7 @@ const failoverURL = "http://web.test/"
 // TestNodeFailures has clients that never look the balancer's name up again, while the node of an appliance and of a
 // target is drained, restarted and switched off.
 func TestNodeFailures(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	s := site{Lab: *elblab.Start(t, machinelab.Options{Binary: binary, Nodes: 3, Env: []string{
 		"SPINIFEX_NETWORK_PUBLIC_POOL=" + machinelab.SitePool, "SPINIFEX_NETWORK_UPLINK=eth0",
 	}})}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/mulgadc/spinifex/internal/elblab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
+	"github.com/mulgadc/spinifex/internal/testkit"
 	"github.com/mulgadc/spinifex/internal/testkit/tinyimage"
 )
 
@@ -41,7 +42,7 @@ func health(s *site) {
 	s.AwaitHealth(group, "Target.FailedHealthChecks", dead.TargetDescription)
 	s.AwaitHealth(group, "Target.ResponseCodeMismatch", sick.TargetDescription)
 	slack := 20 * time.Second // beside the other tests of CI
-	if *full {
+	if testkit.Full() {
 		slack = 5 * time.Second // a heartbeat, which reports it
 	}
 	assert.Less(t, time.Since(began), 2*5*time.Second+slack, "two checks 5 s apart")

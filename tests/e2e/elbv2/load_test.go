@@ -21,6 +21,7 @@ import (
 
 	"github.com/mulgadc/spinifex/internal/elblab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 // strictClient speaks HTTP/1.1 on one connection until it is told to close it. Unlike net/http it never tries again.
@@ -127,7 +128,7 @@ func (s *site) startLoad() *load {
 func changesUnderLoad(s *site) {
 	t := s.T
 	requests, rounds := int64(3000), 16
-	if *full {
+	if testkit.Full() {
 		requests, rounds = 100_000, 100
 	}
 	a, b, c := s.target("a", 0), s.target("b", 1), s.target("c", 0)

@@ -10,7 +10,6 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
-	"flag"
 	"fmt"
 	"io"
 	"log/slog"
@@ -30,18 +29,16 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/elblab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
 	"github.com/mulgadc/spinifex/internal/metricslab"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
-var (
-	binary string
-	full   = flag.Bool("full", false, "three nodes, 100,000 requests, and 20 repairs while leaders die")
-)
+var binary string
 
-func TestMain(m *testing.M) { machinelab.Main(m, &binary) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 const repairInterval = 500 * time.Millisecond
 
@@ -61,14 +58,14 @@ func TestLoadBalancers(t *testing.T) {
 		"SPINIFEX_ELBV2_REPAIR_INTERVAL=" + repairInterval.String(), "SPINIFEX_QUOTA_MODE=enforce",
 		"SSL_CERT_FILE=" + rootsFile, metricslab.Fast,
 	}}
-	if *full {
+	if testkit.Full() {
 		o.Nodes = 3
 	}
 	s := site{Lab: *elblab.Start(t, o), providerCertificate: trusted}
 	s.guests = []*elblab.Guest{s.Guest(0, s.Behind), s.Guest(1, s.Behind)}
 	s.web = s.Balancer("web", "application")
 	require.Len(t, s.web.Addresses, 2)
-	if *full {
+	if testkit.Full() {
 		assert.NotEqual(t, s.web.Machines[0].Node, s.web.Machines[1].Node, "zones are spread over nodes")
 	}
 	run := func(name string, test func(*site)) {
@@ -100,7 +97,7 @@ func TestLoadBalancers(t *testing.T) {
 	run("Authentication", authentication)
 	run("ChangesUnderLoad", changesUnderLoad)
 	_, noIPv6 := os.Stat("/proc/net/if_inet6")
-	if noIPv6 == nil || testkit.IncludeFull(t, *full, "DualStack") {
+	if noIPv6 == nil || testkit.IncludeFull(t, "DualStack") {
 		run("DualStack", dualStack)
 	}
 	run("Repair", repairs)

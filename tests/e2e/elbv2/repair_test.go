@@ -145,7 +145,7 @@ func repairs(s *site) {
 	recovered()
 	kill(0, syscall.SIGTERM)
 	recovered()
-	for round := 0; *full && len(killed) < 20; round++ {
+	for round := 0; testkit.Full() && len(killed) < 20; round++ {
 		at := s.NodeNumber(s.leader())
 		leader := s.Nodes[at]
 		s.Use(s.Nodes[(at+1)%3])
@@ -165,12 +165,12 @@ func repairs(s *site) {
 		leader.WaitReady()
 		recovered()
 	}
-	if testkit.IncludeFull(s.T, *full, "FrozenAppliance") {
+	if testkit.IncludeFull(s.T, "FrozenAppliance") {
 		kill(0, syscall.SIGSTOP)
 		recovered()
 	}
 	checkRepairs(t, o.await(t, len(killed)), killed)
-	if testkit.IncludeFull(s.T, *full, "NodeLost") {
+	if testkit.IncludeFull(s.T, "NodeLost") {
 		nodeLost(s, o, len(killed), url)
 	}
 	crashed := s.web.Machines[1]

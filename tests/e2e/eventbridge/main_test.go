@@ -1,7 +1,6 @@
 package eventbridge
 
 import (
-	"flag"
 	"os/exec"
 	"strings"
 	"testing"
@@ -16,12 +15,9 @@ import (
 	"github.com/mulgadc/spinifex/providers/container/containertest"
 )
 
-var (
-	binary string
-	full   = flag.Bool("full", false, "also run a schedule on three nodes")
-)
+var binary string
 
-func TestMain(m *testing.M) { machinelab.Main(m, &binary) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 // scenario runs a function of testdata/scenarios.py, and returns what it prints.
 func scenario(t *testing.T, n *cloud.Node, name string, args ...string) string {
@@ -81,7 +77,7 @@ func TestRestore(t *testing.T) {
 }
 
 func TestSchedule_LeaderDies(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	t.Parallel()
 	nodes := cloud.Form(t, cloud.Options{Binary: binary}, 3)
 	key := nodes[0].CreateAccount("tenant")

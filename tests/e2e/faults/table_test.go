@@ -43,7 +43,7 @@ type system struct {
 
 // TestFaults puts one system through every fault, under load, with the default settings. It needs a quiet machine.
 func TestFaults(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	appliances := [][]string{rdslab.Release(catalog.Postgres).Packages(), elbv2api.Packages()}
 	s := &system{cluster: startCluster(t, ekslab.WithKubernetes(t, machinelab.Options{Appliances: appliances}), "3G")}
 	s.app = deployApplication(t, s.cluster)

@@ -121,7 +121,7 @@ type disturbance struct {
 // TestWritesResume loses each node in turn, so one of them leads most streams and holds the leases. The client does
 // not retry, and sends its requests without waiting for earlier ones.
 func TestWritesResume(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	lab := machinelab.Start(t, machinelab.Options{Binary: binary, Nodes: 3})
 	for lost := range lab.Nodes {
 		awaitReplicas(t, lab.Nodes[lost])

@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -29,7 +28,7 @@ type testCloud struct {
 }
 
 func startCloud(t *testing.T) *testCloud {
-	lab := machinelab.Start(t, machinelab.Options{Binary: filepath.Join(built, "spinifex")})
+	lab := machinelab.Start(t, machinelab.Options{Binary: binary})
 	c := &testCloud{lab: lab, node: lab.Nodes[0]}
 	conn := must(net.ListenPacket("udp", machinelab.Router+":53"))
 	t.Cleanup(func() { _ = conn.Close() })

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/process"
-	"github.com/mulgadc/spinifex/internal/testnet"
 )
 
 const (
@@ -18,20 +18,18 @@ const (
 	nodeSDK = "@aws-sdk/client-s3@3.864.0"
 )
 
-// built has the program spinifex, and the root file systems sdks.tar and go.tar.
-var built string
+// binary is the path of spinifex. The root file systems sdks.tar and go.tar are beside it.
+var binary string
 
-func TestMain(m *testing.M) { testnet.Main(m, build, func(dir string) { built = dir }) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary, cloud.Setup(build)) }
 
 func build(ctx context.Context, dir string) error {
 	root, err := process.Root()
 	if err != nil {
 		return err
 	}
-	for _, pkg := range []string{"./cmd/spinifex", "./tests/e2e/guestapi/goclient"} {
-		if _, err := process.Build(ctx, dir, pkg); err != nil {
-			return err
-		}
+	if _, err := process.Build(ctx, dir, "./tests/e2e/guestapi/goclient"); err != nil {
+		return err
 	}
 	python, err := exec.CommandContext(ctx, filepath.Join(root, "scripts", "boto3-python")).Output()
 	if err != nil {

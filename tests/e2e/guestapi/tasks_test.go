@@ -39,7 +39,7 @@ func (c *testCloud) prepareTasks(t *testing.T) {
 	t.Cleanup(func() { _ = server.Close() })
 	go func() { _ = server.Serve(listener) }()
 	push := func(repository string) string {
-		archive := must(os.ReadFile(filepath.Join(built, repository+".tar")))
+		archive := must(os.ReadFile(filepath.Join(filepath.Dir(binary), repository+".tar")))
 		image := must(mutate.ConfigFile(empty.Image, &v1.ConfigFile{OS: "linux", Architecture: runtime.GOARCH}))
 		image = must(mutate.AppendLayers(image, static.NewLayer(archive, types.DockerUncompressedLayer)))
 		reference := listener.Addr().String() + "/" + repository + ":1"

@@ -2,7 +2,6 @@ package health
 
 import (
 	"encoding/json"
-	"flag"
 	"io"
 	"net/http"
 	"testing"
@@ -26,12 +25,9 @@ const (
 	dataDir        = supervisor.Volume + "/db"
 )
 
-var (
-	binary string
-	full   = flag.Bool("full", false, "also wait until a database has the status failed")
-)
+var binary string
 
-func TestMain(m *testing.M) { machinelab.Main(m, &binary) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 func TestDoctor(t *testing.T) {
 	lab := rdslab.Start(t, machinelab.Options{Binary: binary})
@@ -62,7 +58,7 @@ func TestDoctor(t *testing.T) {
 		awaitNoFault(t, node)
 	})
 
-	if testkit.IncludeFull(t, *full, "FailedDatabase") {
+	if testkit.IncludeFull(t, "FailedDatabase") {
 		t.Run("FailedDatabase", func(t *testing.T) {
 			db.Shell(rdslab.SignalEngine("STOP"))
 			db.Shell("truncate -s 0 " + dataDir + "/global/pg_control")

@@ -2,20 +2,16 @@ package host
 
 import (
 	"fmt"
-	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/internal/cloud"
-	"github.com/mulgadc/spinifex/internal/testnet"
 )
 
 var binary string
 
-func TestMain(m *testing.M) {
-	testnet.Main(m, cloud.BuildReleased(&binary), func(dir string) { binary = filepath.Join(dir, "spinifex") })
-}
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 // shell runs a script in a shell that has evaluated spinifex env, and returns its output.
 func shell(t *testing.T, n *cloud.Node, script string) string {

@@ -8,9 +8,10 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/lambdalab"
-	"github.com/mulgadc/spinifex/internal/machinelab"
 	"github.com/mulgadc/spinifex/internal/process"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 const (
@@ -22,7 +23,6 @@ var (
 	binary     string
 	repository string
 
-	full  = flag.Bool("full", false, "also test Debian unstable, and Ceph")
 	deb   = flag.String("deb", "", "the absolute path of a package from make package, for TestStockHost")
 	shell = flag.String("shell", "", "a socket for a root shell on the stock host, which then stays up after a failure")
 )
@@ -32,13 +32,13 @@ func TestMain(m *testing.M) {
 	if repository, err = process.Root(); err != nil {
 		panic(err)
 	}
-	machinelab.MainWithSetup(m, &binary, download)
+	cloud.Main(m, &binary, cloud.Setup(download))
 }
 
 // download does everything that needs the network, which the tests lack.
 func download(ctx context.Context, dir string) error {
 	kinds := []string{"node-trixie"}
-	if *full {
+	if testkit.Full() {
 		kinds = append(kinds, "node-sid", "ceph-trixie", "ceph-sid")
 	}
 	if *deb != "" {

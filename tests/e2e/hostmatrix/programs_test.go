@@ -22,7 +22,9 @@ var suites = []string{"trixie", "sid"}
 func TestPrograms(t *testing.T) {
 	for _, suite := range suites {
 		t.Run(suite, func(t *testing.T) {
-			testkit.RequireFull(t, *full || suite == "trixie")
+			if suite != "trixie" {
+				testkit.RequireFull(t)
+			}
 			lab := machinelab.Start(t, machinelab.Options{Binary: binary, Root: hostRoot("node-" + suite)})
 			n := lab.Nodes[0]
 			requireSystem(t, lab, suite, "runc", "qemu-utils", "cryptsetup-bin")
@@ -35,7 +37,7 @@ func TestPrograms(t *testing.T) {
 }
 
 func TestReplicatedVolumes(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	for _, suite := range suites {
 		t.Run(suite, func(t *testing.T) {
 			disks := t.TempDir()

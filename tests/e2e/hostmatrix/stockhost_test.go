@@ -40,7 +40,7 @@ func downloadForStockHost(ctx context.Context, dir string) error {
 
 // TestStockHost runs the steps in testdata/stock-host on an emulated Debian 13, which has no network device.
 func TestStockHost(t *testing.T) {
-	testkit.RequireFull(t, *deb != "")
+	testkit.RequireFlag(t, *deb != "", "-deb")
 	t.Chdir(repository)
 	root := filepath.Join(t.TempDir(), "root.qcow2")
 	base := filepath.Join(hostRoot("vm"), "root.img")

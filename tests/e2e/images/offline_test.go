@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/ekslab"
 	"github.com/mulgadc/spinifex/internal/elblab"
 	"github.com/mulgadc/spinifex/internal/firstuse"
@@ -27,7 +28,10 @@ var (
 	within = flag.Duration("within", 30*time.Second, "how soon each resource must be ready")
 )
 
-func TestMain(m *testing.M) { ekslab.Main(m, &binary) }
+func TestMain(m *testing.M) {
+	ekslab.AddFlags()
+	cloud.Main(m, &binary)
+}
 
 // The lab's namespaces have no route to a package source, and its only supplied program is the one that comes with
 // Spinifex's package.

@@ -24,7 +24,7 @@ const slowShutdown = "::once:/etc/rc\n::shutdown:/bin/sh -c 'sleep 55; cp /run/n
 
 // TestHostShutdown stops nodes as systemd does in a shutdown, while an instance has its root volume in their Ceph.
 func TestHostShutdown(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "systemctl"), []byte("#!/bin/sh\necho stopping\n"), 0o755))
 	lab := machinelab.Start(t, machinelab.Options{

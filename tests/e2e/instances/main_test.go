@@ -24,7 +24,7 @@ var (
 	plugins = flag.String("terraform", "", "run Terraform with the AWS provider in this `directory`, and record its calls")
 )
 
-func TestMain(m *testing.M) { machinelab.MainWithTools(m, &binary, []string{"session-manager-plugin"}) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 // TestInstances shares one cloud among its subtests, each with an account of its own.
 func TestInstances(t *testing.T) {

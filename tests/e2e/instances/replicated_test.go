@@ -2,7 +2,6 @@ package instances
 
 import (
 	"encoding/json"
-	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,8 +20,6 @@ import (
 	"github.com/mulgadc/spinifex/internal/testkit/tinyimage"
 )
 
-var full = flag.Bool("full", false, "also test volumes in a Ceph pool")
-
 type listedVolume struct{ ID, Storage, Image, Machine string }
 
 func (u *user) listedVolume(id string) listedVolume {
@@ -38,7 +35,7 @@ func (u *user) listedVolume(id string) listedVolume {
 
 // TestReplicatedVolumes uses one node with an existing Ceph cluster. The loss of a node is tested elsewhere.
 func TestReplicatedVolumes(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	lab, ceph := startWithCeph(t)
 	node := lab.Nodes[0]
 	image := importImage(t, node, tinyimage.Archive(t, tinyimage.File{Path: "/etc/offline"}), "base")

@@ -41,7 +41,7 @@ func killCARotations(t *testing.T, n *cloud.Node, kind string, check func()) {
 }
 
 func TestRotateCA_APIKilledAtEachWrite(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	n := cloud.Start(t, cloud.Options{Binary: binary, Env: []string{"SPINIFEX_AWSGW_HTTPS_ADDRESS=" + httpsAddress}})
 	require.NoError(t, putSecrets(n.Session(), "kept"))
 	first := run(t, n, "ca")
@@ -55,7 +55,7 @@ func TestRotateCA_APIKilledAtEachWrite(t *testing.T) {
 }
 
 func TestRotateCA_ClusterKilledAtEachWrite(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	nodes := cloud.Form(t, cloud.Options{Binary: binary}, 3)
 	awaitHealthy(t, nodes[0])
 	require.NoError(t, putSecrets(nodes[0].Session(), "kept"))

@@ -106,7 +106,7 @@ func startGateway(t *testing.T, n *cloud.Node, certificate string) *cloud.Node {
 }
 
 func TestCluster_RotationsUnderLoad(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	nodes := cloud.Form(t, cloud.Options{Binary: binary}, 3)
 	awaitHealthy(t, nodes[0])
 	createBucket(t, nodes[0])

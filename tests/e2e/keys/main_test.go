@@ -1,9 +1,7 @@
 package keys
 
 import (
-	"context"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -25,24 +23,15 @@ import (
 	"github.com/mulgadc/spinifex/foundation/privatefile"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/internal/cloud"
-	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/runtime/node"
 )
 
 // killed is the exit status of a process that a fault point has ended.
 const killed = 86
 
-var (
-	binary string
-	full   = flag.Bool("full", false, "also run the test on three nodes, and kill the node at every step")
-)
+var binary string
 
-func TestMain(m *testing.M) {
-	cloud.Main(m, func(ctx context.Context, dir string) (err error) {
-		binary, err = process.Build(ctx, dir, "./cmd/spinifex", "fault", "testfast")
-		return err
-	})
-}
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 // run runs a command that must succeed, and returns its output.
 func run(t *testing.T, n *cloud.Node, args ...string) string {

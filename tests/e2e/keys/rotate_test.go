@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/internal/cloud"
+	"github.com/mulgadc/spinifex/internal/testkit"
 	"github.com/mulgadc/spinifex/tests/fixture"
 )
 
@@ -92,7 +93,7 @@ func TestRotate_KilledAtEachWrite(t *testing.T) {
 			t.Logf("killed before each of %d writes, and resumed %d times", write-1, resumed)
 			break
 		}
-		if *full || write%3 == 0 {
+		if testkit.Full() || write%3 == 0 {
 			restart(n)
 		}
 		require.NoError(t, checkSecrets(n.Session(), "kept"), "killed before write %d", write)

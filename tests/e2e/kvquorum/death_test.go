@@ -33,7 +33,7 @@ func TestWritesGoOnWhenOneLeaderDies(t *testing.T) {
 	}
 	c := s.client()
 	kills := 3
-	if *full {
+	if testkit.Full() {
 		kills = 20
 	}
 	var records, calls []time.Duration
@@ -49,7 +49,7 @@ func TestWritesGoOnWhenOneLeaderDies(t *testing.T) {
 	}
 	t.Logf("a record again after %s", spread(records))
 	t.Logf("a call again after %s", spread(calls))
-	if *full { // beside other tests nothing can be said of times
+	if testkit.Full() { // beside other tests nothing can be said of times
 		assert.LessOrEqual(t, slices.Max(records), writeAgain)
 		assert.LessOrEqual(t, slices.Max(calls), writeAgain)
 	}
@@ -81,7 +81,7 @@ func (s *site) leadStore(leader int) (streams int) {
 	s.t.Helper()
 	js := s.js(leader)
 	server := js.Conn().ConnectedServerName()
-	testkit.Eventually(s.t, patience, func() (bool, string) {
+	testkit.EventuallyPrecise(s.t, patience, func() (bool, string) {
 		streams = 0
 		list := js.ListStreams(s.t.Context())
 		for info := range list.Info() {
@@ -133,7 +133,7 @@ func (s *site) writeWithout(c *client, lost int, take func()) (record, call time
 
 // until returns how long after begin something has succeeded.
 func until(t *testing.T, begin time.Time, try func(context.Context) error) time.Duration {
-	testkit.Eventually(t, patience, func() (bool, string) {
+	testkit.EventuallyPrecise(t, patience, func() (bool, string) {
 		err := try(t.Context())
 		return err == nil, fmt.Sprint(err)
 	})
@@ -158,7 +158,7 @@ func TestOneLeaderStaysOnABusyMachine(t *testing.T) {
 		t.Cleanup(func() { _ = loop.Kill() })
 	}
 	lasts := 10 * time.Second
-	if *full {
+	if testkit.Full() {
 		lasts = 3 * time.Minute
 	}
 	stop := c.run(t.Context())

@@ -74,7 +74,7 @@ func (l loss) check(t *testing.T, led []term) {
 		longest = max(longest, after)
 	}
 	t.Logf("%s %s: others led everything after %.2f s (the machine was late by %.2f s)", l.node, l.what, longest.Seconds(), stalled.Seconds()/3)
-	if *full { // beside other tests nothing can be said of times
+	if testkit.Full() { // beside other tests nothing can be said of times
 		assert.LessOrEqualf(t, longest, l.within+stalled, "%s %s", l.node, l.what)
 	}
 }
@@ -92,7 +92,7 @@ func (l loss) gap(led []term, key string) time.Duration {
 func (s *site) othersLead(lost int) {
 	s.t.Helper()
 	asked := s.nodes[(lost+1)%len(s.nodes)]
-	testkit.Eventually(s.t, patience, func() (bool, string) {
+	testkit.EventuallyPrecise(s.t, patience, func() (bool, string) {
 		leases, fault := asked.TryLeases()
 		if fault != "" {
 			return false, fault
@@ -111,5 +111,5 @@ func (s *site) othersLead(lost int) {
 // waitFor waits until some time has gone by.
 func (s *site) waitFor(d time.Duration, since time.Time) {
 	s.t.Helper()
-	testkit.Eventually(s.t, d+patience, func() (bool, string) { return time.Since(since) >= d, "waiting" })
+	testkit.EventuallyPrecise(s.t, d+patience, func() (bool, string) { return time.Since(since) >= d, "waiting" })
 }

@@ -1,20 +1,15 @@
 package kvquorum
 
 import (
-	"context"
-	"errors"
 	"flag"
-	"path/filepath"
 	"testing"
 	"time"
 
-	"github.com/mulgadc/spinifex/internal/process"
-	"github.com/mulgadc/spinifex/internal/testnet"
+	"github.com/mulgadc/spinifex/internal/cloud"
 )
 
 var (
 	// full also needs file systems of the test's own, on loop devices, and a machine with nothing else to do.
-	full = flag.Bool("full", false, "cut the power of disks, not only of processes, and want things done in time")
 	// external gives each host a NATS server beside the node, which uses it with --nats.
 	external = flag.Bool("external", false, "use a NATS cluster that is not the nodes' own")
 	// slow takes the times of a release.
@@ -26,17 +21,13 @@ var binary, natsd string
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	testnet.Main(m, func(ctx context.Context, dir string) error {
-		tags := []string{"fault", "testfast"}
-		if *slow {
-			tags = tags[:1]
+	steps := []cloud.Step{cloud.Program(&natsd, "./internal/natsd", "fault", "testfast")}
+	if *slow {
+		steps = []cloud.Step{
+			cloud.Program(&natsd, "./internal/natsd"), cloud.Program(&binary, "./cmd/spinifex", "fault"),
 		}
-		_, err := process.Build(ctx, dir, "./cmd/spinifex", tags...)
-		_, natsErr := process.Build(ctx, dir, "./internal/natsd", tags...)
-		return errors.Join(err, natsErr)
-	}, func(dir string) {
-		binary, natsd = filepath.Join(dir, "spinifex"), filepath.Join(dir, "natsd")
-	})
+	}
+	cloud.Main(m, &binary, steps...)
 }
 
 // ttl is the time to live of the locks.

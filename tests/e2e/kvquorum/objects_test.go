@@ -20,7 +20,7 @@ import (
 
 // Concurrent puts are acknowledged before their own files are synced. One node has no second copy to fall back on.
 func TestPowerCut_ConcurrentSmallObjects(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	d := newDisk(t)
 	n := cloud.Start(t, cloud.Options{Binary: binary, Dir: filepath.Join(d.path, "data")})
 	client := s3.New(n.Session(), &aws.Config{S3ForcePathStyle: new(true), MaxRetries: new(0)})

@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 // TestNoAcknowledgedChangeIsLost changes records all the time, while the nodes are started anew one by one, and
@@ -15,7 +17,7 @@ import (
 func TestNoAcknowledgedChangeIsLost(t *testing.T) {
 	var disks []*disk
 	s := formOn(t, func(i int) string {
-		if !*full {
+		if !testkit.Full() {
 			return ""
 		}
 		disks = append(disks, newDisk(t))

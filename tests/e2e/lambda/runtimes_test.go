@@ -2,7 +2,6 @@ package lambda
 
 import (
 	"encoding/json"
-	"flag"
 	"io"
 	"os"
 	"path/filepath"
@@ -15,26 +14,22 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/lambdalab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
-var (
-	binary string
-	full   = flag.Bool("full", false, "test every version of Python and Node.js")
-)
+var binary string
 
 func interpreters() []string {
-	if *full {
+	if testkit.Full() {
 		return []string{"python3.11", "python3.12", "python3.13", "python3.14", "nodejs22.x", "nodejs24.x"}
 	}
 	return []string{"python3.13", "nodejs24.x"}
 }
 
-func TestMain(m *testing.M) {
-	flag.Parse()
-	lambdalab.Main(m, &binary, interpreters()...)
-}
+func TestMain(m *testing.M) { cloud.Main(m, &binary, lambdalab.Runtimes(interpreters()...)) }
 
 const (
 	bucket = "runtimes"
@@ -92,7 +87,7 @@ func TestRuntimes_RunFunctions(t *testing.T) {
 	t.Run("Go with the AWS CLI", func(t *testing.T) { checkGo(t, lab.For(t)) })
 	for _, runtime := range interpreters() {
 		t.Run(runtime, func(t *testing.T) { checkInterpreter(t, lab.For(t), objects, runtime, layer.LayerVersionArn) })
-		if *full {
+		if testkit.Full() {
 			t.Run(runtime+" cfn-response", func(t *testing.T) { checkCustomResource(t, lab.For(t), runtime) })
 		}
 	}

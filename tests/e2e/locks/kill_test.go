@@ -102,7 +102,7 @@ func TestLeasesOutliveTheLeadersOfTheirStream(t *testing.T) {
 	require.NoError(t, err)
 	var seen outages
 	bucket := kvstore.OpenSyncBucket(js, kvstore.WithSize(size), kvstore.WithRecorder(&seen))
-	testkit.Eventually(t, time.Minute, func() (bool, string) {
+	testkit.EventuallyPrecise(t, time.Minute, func() (bool, string) {
 		_, err := bucket.KV(t.Context())
 		return err == nil, fmt.Sprint(err)
 	})
@@ -110,7 +110,7 @@ func TestLeasesOutliveTheLeadersOfTheirStream(t *testing.T) {
 	short, long, lostShort, lostLong := 0, 0, 0, 0
 	for range *kills {
 		leader := -1
-		testkit.Eventually(t, 2*time.Minute, func() (bool, string) {
+		testkit.EventuallyPrecise(t, 2*time.Minute, func() (bool, string) {
 			at, ready, err := streamLeader(t.Context(), js, servers)
 			leader = at
 			held := 0
@@ -125,7 +125,7 @@ func TestLeasesOutliveTheLeadersOfTheirStream(t *testing.T) {
 		seen.begin()
 		killed := time.Now()
 		servers[leader].kill()
-		testkit.Eventually(t, 2*time.Minute, func() (bool, string) {
+		testkit.EventuallyPrecise(t, 2*time.Minute, func() (bool, string) {
 			at, _, err := streamLeader(t.Context(), js, servers)
 			return err == nil && at >= 0 && at != leader && seen.lastRenewal().Sub(killed) > time.Second, fmt.Sprint(at, err)
 		})
@@ -221,11 +221,11 @@ func TestAStoppedHolderKnowsAtOnceThatItHasLost(t *testing.T) {
 	require.NoError(t, err)
 	_, err = fence.Put(t.Context(), "last", []byte("test/e2e"))
 	require.NoError(t, err)
-	testkit.Eventually(t, 4*ttl, func() (bool, string) {
+	testkit.EventuallyPrecise(t, 4*ttl, func() (bool, string) {
 		return time.Since(stopped) >= 2*ttl, "waiting for twice T"
 	})
 	require.NoError(t, p.Signal(syscall.SIGCONT))
-	testkit.Eventually(t, 30*time.Second, func() (bool, string) {
+	testkit.EventuallyPrecise(t, 30*time.Second, func() (bool, string) {
 		return strings.Count(p.Output(), "\n") >= 3, p.Output()
 	})
 	t.Logf("after %v: %q", time.Since(stopped).Round(time.Millisecond), strings.Split(p.Output(), "\n"))

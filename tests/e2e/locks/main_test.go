@@ -2,7 +2,6 @@ package locks
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"net/http"
@@ -32,14 +31,9 @@ var (
 	handOvers  = flag.Int("handovers", 100, "how often a key is freed that others wait for")
 )
 
-func TestMain(m *testing.M) { cloud.Main(m, build) }
-
-func build(ctx context.Context, dir string) error {
-	var errs [3]error
-	binary, errs[0] = process.Build(ctx, dir, "./cmd/spinifex")
-	natsd, errs[1] = process.Build(ctx, dir, "./internal/natsd")
-	holder, errs[2] = process.Build(ctx, dir, "./tests/e2e/locks/holder")
-	return errors.Join(errs[:]...)
+func TestMain(m *testing.M) {
+	cloud.Main(m, &binary,
+		cloud.Program(&natsd, "./internal/natsd"), cloud.Program(&holder, "./tests/e2e/locks/holder"))
 }
 
 // natsServer is a NATS server as a process, which keeps its port and its directory over restarts.

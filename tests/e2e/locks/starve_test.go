@@ -57,7 +57,7 @@ func TestL26AStarvedHolderIsReplacedWithoutAnOverlap(t *testing.T) {
 	rev, err := fence.Put(t.Context(), "last", []byte(strconv.FormatUint(tok.Generation, 10)))
 	require.NoError(t, err)
 
-	testkit.Eventually(t, time.Minute, func() (bool, string) {
+	testkit.EventuallyPrecise(t, time.Minute, func() (bool, string) {
 		return strings.Contains(p.Output(), "\nrefused "), p.Output()
 	})
 	_, report, _ := strings.Cut(p.Output(), "\n")

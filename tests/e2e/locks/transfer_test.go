@@ -33,7 +33,7 @@ func TestALeaseMovesToAnotherNodeWithoutAPause(t *testing.T) {
 	require.Equal(t, 0, r.Status, r.Stderr)
 	assert.Contains(t, r.Stdout, "route53.realize is held by "+other+"/daemon")
 	assert.Less(t, time.Since(start), 15*time.Second)
-	testkit.Eventually(t, 10*time.Second, func() (bool, string) {
+	testkit.EventuallyPrecise(t, 10*time.Second, func() (bool, string) {
 		now := lease(first, "route53.realize")
 		return now.Answered && now.Holder == other+"/daemon" && now.Generation > before.Generation, fmt.Sprint(now)
 	})

@@ -28,7 +28,7 @@ func (g *group) putRequests(count int) {
 }
 
 func TestInsights_MillionEvents(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	n := cloud.Start(t, cloud.Options{Binary: binary})
 	g := newGroup(t, n)
 	g.putRequests(1_000_000)
@@ -60,7 +60,7 @@ func TestInsights_MillionEvents(t *testing.T) {
 }
 
 func TestInsights_NodeDies(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	nodes := cloud.Form(t, cloud.Options{Binary: binary}, 3)
 	g := newGroup(t, nodes[0])
 	g.putRequests(200_000)

@@ -2,7 +2,6 @@ package logs
 
 import (
 	"crypto/rand"
-	"flag"
 	"testing"
 	"time"
 
@@ -17,15 +16,12 @@ import (
 
 const patience = 2 * time.Minute
 
-var (
-	full   = flag.Bool("full", false, "also run three nodes, wait for a flow log, and query a million events")
-	binary string
-)
+var binary string
 
-func TestMain(m *testing.M) { cloud.Main(m, cloud.BuildReleased(&binary)) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 func TestLogs(t *testing.T) {
-	if testkit.IncludeFull(t, *full, "ThreeNodesAndFlowLogs") {
+	if testkit.IncludeFull(t, "ThreeNodesAndFlowLogs") {
 		t.Run("three-nodes", eventsSurviveTheNodeThatTookThem)
 		t.Run("flow-logs", flowsReachAGroup)
 	}

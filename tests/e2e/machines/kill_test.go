@@ -18,7 +18,7 @@ import (
 )
 
 func instances() int64 {
-	if *full {
+	if testkit.Full() {
 		return 20
 	}
 	return 2
@@ -69,7 +69,7 @@ func (s *site) outage(ids []string, task string, begin, end func()) {
 func TestNothingRunsTwice(t *testing.T) {
 	t.Run("killed node and shims", killedNodeAndShims)
 	t.Run("killed agent", killedAgent)
-	if testkit.IncludeFull(t, *full, "ThreeNodes") { // package agent has lost nodes in virtual time
+	if testkit.IncludeFull(t, "ThreeNodes") { // package agent has lost nodes in virtual time
 		t.Run("three nodes", threeNodes)
 	}
 }
@@ -127,7 +127,7 @@ func killedAgent(t *testing.T) {
 	ids = slices.Concat(ids, s.launch(1))
 	s.oracle.hears(ids...)
 	s.outage(ids, "task", kill("agent"), func() { s.StartRole("agent") })
-	if testkit.IncludeFull(t, *full, "KilledDaemon") {
+	if testkit.IncludeFull(t, "KilledDaemon") {
 		s.outage(ids, "other", kill("daemon"), func() { s.StartRole("daemon") })
 	}
 	s.finish()

@@ -3,7 +3,6 @@ package machines
 import (
 	"encoding/base64"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -22,12 +21,9 @@ import (
 	"github.com/mulgadc/spinifex/internal/testkit/tinyimage"
 )
 
-var (
-	binary string
-	full   = flag.Bool("full", false, "20 instances, and nodes that are killed, paused and cut off")
-)
+var binary string
 
-func TestMain(m *testing.M) { machinelab.Main(m, &binary) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 // site is a cloud with an image whose guests write to an oracle.
 type site struct {

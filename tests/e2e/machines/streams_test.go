@@ -66,7 +66,7 @@ type proxy struct {
 // TestStreams crosses NATS accounts and, with -full, nodes.
 func TestStreams(t *testing.T) {
 	o := machinelab.Options{Binary: binary, Apart: true, Appliances: [][]string{{"haproxy"}}}
-	if *full {
+	if testkit.Full() {
 		o.Nodes = 3
 	}
 	s := &site{Lab: machinelab.Start(t, o), t: t}
@@ -112,7 +112,7 @@ func (p proxy) run(t *testing.T, script string, process api.Process) (int, error
 
 func (p proxy) testBulk(t *testing.T) {
 	size := int64(16 << 20)
-	if *full {
+	if testkit.Full() {
 		size = 1 << 30
 	}
 	sent, received, began := sha256.New(), sha256.New(), time.Now()
@@ -205,7 +205,7 @@ func (p proxy) testAgentKilled(t *testing.T) {
 		ended <- err
 	}()
 	machinelab.Await(t, func() (bool, string) { return out.Count("begun") > 0, "no output" })
-	if last := p.Nodes[len(p.Nodes)-1]; *full {
+	if last := p.Nodes[len(p.Nodes)-1]; testkit.Full() {
 		last.Kill()
 		defer last.WaitReady()
 		defer last.Start()

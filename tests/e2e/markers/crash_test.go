@@ -22,7 +22,6 @@ import (
 )
 
 var (
-	full  = flag.Bool("full", false, "run the long crash tests")
 	keys  = flag.Int("keys", 100_000, "keys to create and delete in each test")
 	kills = flag.Int("kills", 200, "processes to kill in each test, at least")
 )
@@ -46,7 +45,7 @@ func TestKillDuringRetirement_OneReplica(t *testing.T)    { killDuringRetirement
 func TestKillDuringRetirement_ThreeReplicas(t *testing.T) { killDuringRetirement(t, 3) }
 
 func killDuringRetirement(t *testing.T, replicas int) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	s := startServers(t, replicas)
 	js := s.connect()
 	w := &workload{t: t, bucket: s.open(js), deleted: map[string]bool{}}

@@ -3,7 +3,6 @@
 package neighbors
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,18 +13,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/internal/cloud"
-	"github.com/mulgadc/spinifex/internal/process"
-	"github.com/mulgadc/spinifex/internal/testnet"
 )
 
 var binary string
 
-func TestMain(m *testing.M) {
-	testnet.Main(m, func(ctx context.Context, dir string) error {
-		_, err := process.Build(ctx, dir, "./cmd/spinifex")
-		return err
-	}, func(dir string) { binary = filepath.Join(dir, "spinifex") })
-}
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 // stockLimits mounts a directory with the kernel's defaults over a family's settings.
 // It returns the hard limit's file.

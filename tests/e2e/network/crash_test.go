@@ -174,7 +174,7 @@ func (h *hosts) startWith(fault string) *process.Process {
 // diesUntil starts the vpcd until the host's network is as it is to be. With -full each process but the last makes one change.
 func (h *hosts) diesUntil(want string) {
 	h.t.Helper()
-	for n := 0; *full; n++ {
+	for n := 0; testkit.Full(); n++ {
 		p := h.startWith("network.apply=exit:after=2")
 		testkit.Eventually(h.t, patience, func() (bool, string) { return !p.Running() || h.network() == want, p.Output() })
 		if p.Running() {

@@ -20,6 +20,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/records"
+	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/internal/testkit"
 	"github.com/mulgadc/spinifex/internal/testkit/netlab"
@@ -29,17 +30,9 @@ import (
 // binary is spinifex with fault points.
 var binary string
 
-var (
-	full   = flag.Bool("full", false, "kill vpcd before every single change to the kernel, not only at each step")
-	outage = flag.Duration("outage", 0, "how long the store is away at least")
-)
+var outage = flag.Duration("outage", 0, "how long the store is away at least")
 
-func TestMain(m *testing.M) {
-	testnet.Main(m, func(ctx context.Context, dir string) error {
-		_, err := process.Build(ctx, dir, "./cmd/spinifex", "fault", "testfast") // as other packages do
-		return err
-	}, func(dir string) { binary = filepath.Join(dir, "spinifex") })
-}
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 const (
 	account = "111122223333"

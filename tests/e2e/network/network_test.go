@@ -136,7 +136,7 @@ func TestChangesAreInForceSoon(t *testing.T) {
 		require.NoError(t, err)
 		slowest = max(slowest, time.Since(begin))
 		h.change(group("a"))
-		testkit.Eventually(t, patience, func() (bool, string) {
+		testkit.EventuallyPrecise(t, patience, func() (bool, string) {
 			return !h.guests["eni-a0"].Hears(tcp("10.1.1.12", 80)), "the port still answers"
 		})
 	}

@@ -27,7 +27,7 @@ const failoverEvent = "Multi-AZ failover completed"
 // TestClusterTutorial runs every command of docs/tutorial-cluster.md. Between its steps it checks that the tasks of
 // every node reach the APIs, and that the cloud's links work from another machine of the site.
 func TestClusterTutorial(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	lab := machinelab.New(t, machinelab.Options{Binary: binary, Nodes: 3})
 	d := newDeployment(t, lab)
 	d.Host = lab.Command(0)

@@ -21,6 +21,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/elbv2/elbv2api"
 	"github.com/mulgadc/spinifex/domains/rds/catalog"
+	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/ekslab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
 	"github.com/mulgadc/spinifex/internal/noteslab"
@@ -30,13 +31,12 @@ import (
 
 var (
 	binary string
-	full   = flag.Bool("full", false, "also run the application on EKS, on an instance and on three nodes")
 	debian = flag.String("debian", "", "with -full, the instance's image: a `file` from internal/debianimage")
 )
 
 func TestMain(m *testing.M) {
-	ekslab.ParseFlags()
-	ekslab.Run(m, &binary, noteslab.Tools()...)
+	ekslab.AddFlags()
+	cloud.Main(m, &binary)
 }
 
 // deployment has the steps that these tests share.
@@ -56,7 +56,7 @@ func TestNotes(t *testing.T) {
 	}
 	var kubernetes *ekslab.Lab
 	var lab *machinelab.Lab
-	if *full {
+	if testkit.Full() {
 		kubernetes = ekslab.Start(t, options)
 		lab = kubernetes.Lab.Lab
 	} else {
@@ -75,7 +75,7 @@ func TestNotes(t *testing.T) {
 		assert.ElementsMatch(t, d.Node.Dig(d.LoadBalancer.Value), d.Node.Dig("notes.example.com"))
 		d.useApplication(t, d.URL.Value, d.LoadBalancer.Value+":443")
 	})
-	if testkit.IncludeFull(t, *full, "EKSAndInstance") {
+	if testkit.IncludeFull(t, "EKSAndInstance") {
 		t.Run("EKS", func(t *testing.T) { d.runOnEKS(t, kubernetes) })
 		t.Run("Instance", d.runOnInstance)
 	}

@@ -5,13 +5,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"maps"
 	"net/http"
 	"net/url"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -28,23 +28,19 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/models"
 	"github.com/mulgadc/spinifex/foundation/aws/wire/eventstream"
 	"github.com/mulgadc/spinifex/internal/cloud"
-	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
-var (
-	full         = flag.Bool("full", false, "also three nodes, roles apart, and real models, which are downloaded")
-	binary, fake string
-)
+var binary, fake string
 
 const patience = 2 * time.Minute
 
 func TestMain(m *testing.M) {
-	cloud.Main(m, func(ctx context.Context, dir string) (err error) {
-		fake, err = process.Build(ctx, dir, "./internal/testkit/fakeengine")
+	const engine = "./internal/testkit/fakeengine"
+	cloud.Main(m, &binary, cloud.Program(&fake, engine), cloud.Setup(func(_ context.Context, dir string) error {
 		// Engines run as nobody.
-		return errors.Join(err, os.Chmod(dir, 0o755), os.Chmod(fake, 0o755), cloud.BuildReleased(&binary)(ctx, dir))
-	})
+		return errors.Join(os.Chmod(dir, 0o755), os.Chmod(filepath.Join(dir, filepath.Base(engine)), 0o755))
+	}))
 }
 
 func options(env ...string) cloud.Options {
@@ -68,7 +64,7 @@ func TestModels(t *testing.T) {
 		all.Wait()
 		n.Stop()
 	})
-	if testkit.IncludeFull(t, *full, "ApartThreeNodesAndRealModels") {
+	if testkit.IncludeFull(t, "ApartThreeNodesAndRealModels") {
 		t.Run("apart", apart)
 		t.Run("three nodes", threeNodes)
 		t.Run("real", realModels)

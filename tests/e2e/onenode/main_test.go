@@ -9,7 +9,7 @@ import (
 // binary is the path of spinifex, built once for the tests of this package.
 var binary string
 
-func TestMain(m *testing.M) { cloud.Main(m, cloud.BuildInto(&binary)) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 func start(t *testing.T) *cloud.Node {
 	t.Helper()

@@ -65,7 +65,7 @@ func cluster(u *user) {
 	u.Delete("two")
 	assert.Equal(t, "[one]", u.Do("DescribeDBClusters").Get(writers), "the reader takes over from a deleted writer")
 	one.SQL("INSERT INTO orders VALUES (0)")
-	if testkit.IncludeFull(u.T, *full, "Maintenance") {
+	if testkit.IncludeFull(u.T, "Maintenance") {
 		clusterMaintenance(u)
 	}
 

@@ -19,7 +19,7 @@ import (
 // TestRealImages runs PostgreSQL 17 and 15 from images that the real builder has made of Debian 13 and 12. The other
 // tests assemble theirs from the host's packages.
 func TestRealImages(t *testing.T) {
-	testkit.RequireFull(t, *realImages != "")
+	testkit.RequireFlag(t, *realImages != "", "-images")
 	env := []string{"SPINIFEX_MACHINES_MEMORY_OVERCOMMIT=10"}
 	lab := machinelab.Start(t, machinelab.Options{Binary: binary, Env: env})
 	built, _ := filepath.Glob(filepath.Join(*realImages, "machines", "images", "packages-*.image"))

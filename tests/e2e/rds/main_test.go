@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go/service/rds"
 	"github.com/stretchr/testify/require"
 
+	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/machinelab"
 	"github.com/mulgadc/spinifex/internal/metricslab"
 	"github.com/mulgadc/spinifex/internal/rdslab"
@@ -20,17 +21,11 @@ import (
 
 var (
 	binary     string
-	full       = flag.Bool("full", false, "also run the long tests")
 	newer      = flag.String("postgres", "", "with -full, upgrade to the PostgreSQL that is installed under this `prefix`")
 	realImages = flag.String("images", "", "the absolute data `directory` in which PostgreSQL's real images are prepared")
 )
 
-func TestMain(m *testing.M) {
-	if flag.Parse(); *full {
-		machinelab.Main(m, &binary, "fault", "testfast") // as other packages do
-	}
-	machinelab.Main(m, &binary)
-}
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 type user = rdslab.User
 
@@ -56,7 +51,7 @@ func TestRDS(t *testing.T) {
 			machinelab.NoGarbage(t, lab.Nodes[0])
 		}
 	})
-	if testkit.IncludeFull(t, *full, "LargeDataFaultsAndUpgrades") {
+	if testkit.IncludeFull(t, "LargeDataFaultsAndUpgrades") {
 		t.Run("Gigabyte", gigabyte)
 		t.Run("ThreeNodes", threeNodes)
 		t.Run("Drain", drainInTurn)

@@ -2,7 +2,6 @@ package restore
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -20,12 +19,9 @@ import (
 	"github.com/mulgadc/spinifex/internal/testkit/tinyimage"
 )
 
-var (
-	binary string
-	full   = flag.Bool("full", false, "add databases, and more data")
-)
+var binary string
 
-func TestMain(m *testing.M) { machinelab.Main(m, &binary) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 // identity selects what an instance must keep.
 const identity = "Reservations[0].Instances[0].[InstanceId, State.Name, PrivateIpAddress, PublicIpAddress, " +
@@ -37,7 +33,7 @@ func TestRestore_OnAnotherNode(t *testing.T) {
 		Nodes:  2,
 		Env:    []string{"SPINIFEX_MACHINES_MEMORY_OVERCOMMIT=10"},
 	})
-	withDatabase := testkit.IncludeFull(t, *full, "Database")
+	withDatabase := testkit.IncludeFull(t, "Database")
 	dataMiB := 100
 	if withDatabase {
 		lab.ProvideImages(rdslab.Release(catalog.Postgres).Packages())

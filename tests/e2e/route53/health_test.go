@@ -18,6 +18,7 @@ import (
 
 	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/machinelab"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 const (
@@ -66,7 +67,7 @@ func failover(u *user) {
 	await(t, spare, func() string { return lookup(u.node.DNS, "failover.test", dns.TypeA) })
 	took := time.Since(died)
 	t.Logf("the secondary answers %v after the death, with %d probes %v apart", took, threshold, interval)
-	if *full { // other tests share the machine otherwise
+	if testkit.Full() { // other tests share the machine otherwise
 		assert.Less(t, took, threshold*interval+ttl)
 		assert.Greater(t, took, (threshold-1)*interval)
 	}

@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -28,24 +27,21 @@ import (
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
-var (
-	binary string
-	full   = flag.Bool("full", false, "run three nodes, and kill some")
-)
+var binary string
 
 const secondary = machinelab.Router + ":5353"
 
-func TestMain(m *testing.M) { machinelab.Main(m, &binary) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 // TestRoute53 shares one cloud among its subtests. On one node each role is a process with its own rights.
 func TestRoute53(t *testing.T) {
 	locations := writeFile(t, "network,continent,country,region\n192.0.2.0/24,EU,DE,eu-central-1\n")
-	o := machinelab.Options{Binary: binary, Apart: !*full, Env: []string{
+	o := machinelab.Options{Binary: binary, Apart: !testkit.Full(), Env: []string{
 		"SPINIFEX_DNS_SECONDARIES=" + secondary, "SPINIFEX_DNS_LOCATIONS=" + locations,
 		"SPINIFEX_ROUTE53_HEALTH_CHECK_NETWORKS=" + machinelab.Router + "/32",
 		"SPINIFEX_OUTBOUND_ALLOWED_NETWORKS=192.0.2.255/32", // so that only the setting above opens the router
 	}}
-	if *full {
+	if testkit.Full() {
 		o.Nodes = 3
 	}
 	lab := machinelab.Start(t, o)
@@ -63,7 +59,7 @@ func TestRoute53(t *testing.T) {
 			})
 		}
 	})
-	if testkit.IncludeFull(t, *full, "NodesDie") {
+	if testkit.IncludeFull(t, "NodesDie") {
 		t.Run("NodesDie", func(t *testing.T) { nodesDie(t, lab) })
 	}
 }

@@ -4,25 +4,14 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/mulgadc/spinifex/internal/process"
+	"github.com/mulgadc/spinifex/internal/cloud"
 )
-
-// tool returns the path of a program, which is installed if it is missing.
-func tool(t *testing.T, name string) string {
-	root, err := process.Root()
-	require.NoError(t, err)
-	out, err := exec.CommandContext(t.Context(), filepath.Join(root, "scripts", "tool-install"), name).CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	return filepath.Join(root, ".tools", "bin", name)
-}
 
 // exportKeys gives a script the keys themselves, so that its client does not search for any.
 func (b *bucket) exportKeys() string {
@@ -68,7 +57,7 @@ func rcloneChecksATree(t *testing.T, b *bucket) {
 	b.writeTree(files - 1)
 	b.writeFile("tree/in parts", random(6<<20))
 	rclone := b.exportKeys() + fmt.Sprintf(`%q --config /dev/null --s3-provider Other --s3-env-auth \
-		--s3-endpoint "$ENDPOINT" --s3-upload-cutoff 5M --transfers 16 `, tool(t, "rclone"))
+		--s3-endpoint "$ENDPOINT" --s3-upload-cutoff 5M --transfers 16 `, cloud.Tool(t, "rclone"))
 	b.sh(rclone + `copy tree :s3:$BUCKET`)
 	assert.Contains(t, b.sh(rclone+`check tree :s3:$BUCKET`), fmt.Sprintf(": %d matching files", files))
 	b.sh(rclone + `check --download tree :s3:$BUCKET`)
@@ -103,7 +92,7 @@ func terraformLocksItsState(t *testing.T, b *bucket) {
 		"$TF" init >/dev/null
 		"$TF" apply -auto-approve >/dev/null
 		"$TF" plan -detailed-exitcode >/dev/null
-		cat second.log`, tool(t, "terraform")))
+		cat second.log`, cloud.Tool(t, "terraform")))
 	assert.Contains(t, second, "Error acquiring the state lock")
 	assert.Contains(t, second, "PreconditionFailed")
 	assert.Contains(t, b.get("prod/state"), `"hello"`)

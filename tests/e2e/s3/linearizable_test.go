@@ -49,7 +49,7 @@ func TestLinearizability(t *testing.T) {
 		nodes[victim].Start()
 		nodes[victim].WaitReady()
 		w.awaitProgress(-1)
-		if testkit.IncludeFull(t, *full, "Pause") {
+		if testkit.IncludeFull(t, "Pause") {
 			victim = leaderOf(t, nodes, bucket)
 			nodes[victim].Freeze()
 			w.awaitProgress(victim)

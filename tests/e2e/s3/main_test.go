@@ -2,10 +2,8 @@ package s3
 
 import (
 	"bytes"
-	"context"
 	"crypto/rand"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -20,34 +18,26 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/internal/cloud"
-	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 const patience = 2 * time.Minute
 
-var full = flag.Bool("full", false, "run at full size and with three nodes")
-
 // binary is the path of spinifex, built as it is released.
 var binary string
 
-func TestMain(m *testing.M) {
-	cloud.Main(m, func(ctx context.Context, dir string) (err error) {
-		binary, err = process.Build(ctx, dir, "./cmd/spinifex")
-		return err
-	})
-}
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 // sized chooses between the short and the long form.
 func sized[T any](short, long T) T {
-	if *full {
+	if testkit.Full() {
 		return long
 	}
 	return short
 }
 
 func TestClients(t *testing.T) {
-	if testkit.IncludeFull(t, *full, "ThreeNodes") {
+	if testkit.IncludeFull(t, "ThreeNodes") {
 		t.Run("three-nodes", threeNodes)
 	}
 	n := cloud.Start(t, cloud.Options{Binary: binary})

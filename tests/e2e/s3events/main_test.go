@@ -1,7 +1,6 @@
 package s3events
 
 import (
-	"context"
 	"fmt"
 	"regexp"
 	"slices"
@@ -16,19 +15,13 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/mulgadc/spinifex/internal/cloud"
-	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 // binary is the path of spinifex.
 var binary string
 
-func TestMain(m *testing.M) {
-	cloud.Main(m, func(ctx context.Context, dir string) (err error) {
-		binary, err = process.CurrentBinary(ctx, dir)
-		return err
-	})
-}
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 // runScenario runs a function of testdata/events.py.
 func runScenario(t *testing.T, n *cloud.Node, name string) {

@@ -72,7 +72,7 @@ func get(client *http.Client, address string) error {
 }
 
 func TestLoad_GroupGrowsAndShrinks(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	lab := elblab.Start(t, machinelab.Options{Binary: binary, Env: []string{"SPINIFEX_AUTOSCALING_PERIOD=2s"}})
 	s := newSite(t, lab.Node, "exec busybox httpd -f -h /www", lab.Behind)
 	targets := lab.Group(elbv2.CreateTargetGroupInput{TargetType: new("instance")})

@@ -1,7 +1,6 @@
 package scaling
 
 import (
-	"flag"
 	"fmt"
 	"regexp"
 	"testing"
@@ -17,19 +16,9 @@ import (
 	"github.com/mulgadc/spinifex/internal/testkit/tinyimage"
 )
 
-var (
-	binary string
-	full   = flag.Bool("full", false, "load behind a load balancer, and Terraform")
-)
+var binary string
 
-func TestMain(m *testing.M) {
-	flag.Parse()
-	var tools []string
-	if *full {
-		tools = []string{"terraform", "terraform-provider-aws", "aws2"}
-	}
-	machinelab.MainWithTools(m, &binary, tools)
-}
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 func TestPolicies(t *testing.T) {
 	lab := machinelab.Start(t, machinelab.Options{Binary: binary, Env: []string{"SPINIFEX_AUTOSCALING_PERIOD=1s"}})

@@ -9,7 +9,7 @@ import (
 )
 
 func TestTerraform_PlansNoChanges(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	node := machinelab.Start(t, machinelab.Options{Binary: binary}).Nodes[0]
 	newSite(t, node, "true")
 	shell := terraformlab.New(t, node, binary, "testdata")

@@ -1,11 +1,8 @@
 package scheduler
 
 import (
-	"context"
-	"flag"
 	"fmt"
 	"os/exec"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -18,29 +15,16 @@ import (
 	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/internal/testkit"
-	"github.com/mulgadc/spinifex/internal/testnet"
 )
 
 const patience = 90 * time.Second
 
-var (
-	full   = flag.Bool("full", false, "also run three nodes with faults")
-	binary string
-)
+var binary string
 
-func TestMain(m *testing.M) {
-	flag.Parse()
-	if !*full {
-		cloud.Main(m, cloud.BuildReleased(&binary))
-	}
-	testnet.Main(m, func(ctx context.Context, dir string) error {
-		_, err := process.Build(ctx, dir, "./cmd/spinifex")
-		return err
-	}, func(dir string) { binary = filepath.Join(dir, "spinifex") })
-}
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 func TestScheduler(t *testing.T) {
-	if testkit.IncludeFull(t, *full, "ThreeNodes") {
+	if testkit.IncludeFull(t, "ThreeNodes") {
 		t.Run("three-nodes", testLeaderFaults)
 	}
 	n := cloud.Start(t, cloud.Options{Binary: binary, TTL: "3s"})

@@ -1,7 +1,6 @@
 package secrets
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -15,10 +14,8 @@ import (
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
-var full = flag.Bool("full", false, "also run sops and Terraform, which have to be installed first")
-
 func TestKMSTools(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	node := cloud.Start(t, cloud.Options{Binary: binary})
 
 	t.Run("Sops", func(t *testing.T) {

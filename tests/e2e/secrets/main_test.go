@@ -19,7 +19,7 @@ import (
 
 var binary string
 
-func TestMain(m *testing.M) { cloud.Main(m, cloud.BuildInto(&binary)) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 func TestServices(t *testing.T) {
 	node := cloud.Start(t, cloud.Options{Binary: binary, Env: []string{"SPINIFEX_QUOTA_MODE=enforce"}})

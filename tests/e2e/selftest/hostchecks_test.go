@@ -172,7 +172,7 @@ func awaitRunning(t *testing.T, n *cloud.Node, count int) (machines map[string]m
 }
 
 func TestHostChecks_BrokenRunc(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	common, own := t.TempDir(), t.TempDir()
 	installRunc(t, common, "")
 	installRunc(t, own, refuseContainers)
@@ -244,7 +244,7 @@ func TestHostChecks_BrokenRunc(t *testing.T) {
 }
 
 func TestHostChecks_FailedWorkAndKill(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	dir := t.TempDir()
 	// The program stays the same, so only the failure of real work can reveal that the host has changed.
 	installRunc(t, dir, "[ -e "+dir+"/script ] && . "+dir+"/script")
@@ -295,7 +295,7 @@ func TestHostChecks_FailedWorkAndKill(t *testing.T) {
 }
 
 func TestHostChecks_BrokenStorage(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	const daemon = "qemu-storage-daemon"
 	dir := t.TempDir()
 	install(t, dir, daemon, `case "$*" in *driver=rbd*) echo "Unknown driver 'rbd'" >&2; exit 1 ;; esac`)

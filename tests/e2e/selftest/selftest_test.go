@@ -24,11 +24,10 @@ import (
 
 var (
 	binary string
-	full   = flag.Bool("full", false, "also test three nodes, Ceph, broken hosts and interrupted runs")
 	kernel = flag.String("kernel", "", "a directory of scripts/guest-kernel, to test virtual machines with -full")
 )
 
-func TestMain(m *testing.M) { machinelab.Main(m, &binary) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 type result struct{ Node, Check, Status, Cause, Remedy string }
 
@@ -120,7 +119,7 @@ func TestWithoutRoot(t *testing.T) {
 }
 
 func TestOtherSettings(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	n := machinelab.Start(t, machinelab.Options{Binary: binary, Apart: true}).Nodes[0]
 	r := selftest(t, n)
 	assert.True(t, r.Passed)
@@ -134,7 +133,7 @@ func TestOtherSettings(t *testing.T) {
 }
 
 func TestCeph(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	ceph := cephlab.StartAt(t, addRouterAddress(t))
 	n := machinelab.Start(t, machinelab.Options{Binary: binary, Env: ceph.Environ()}).Nodes[0]
 	machinelab.Await(t, func() (bool, string) {
@@ -152,7 +151,8 @@ func TestCeph(t *testing.T) {
 }
 
 func TestVirtualMachines(t *testing.T) {
-	testkit.RequireFull(t, *full && *kernel != "")
+	testkit.RequireFull(t)
+	testkit.RequireFlag(t, *kernel != "", "-kernel")
 	n := machinelab.Start(t, machinelab.Options{Binary: binary, Env: []string{
 		"SPINIFEX_MACHINES_DRIVER=qemu", "SPINIFEX_MACHINES_QEMU_ACCEL=tcg", "SPINIFEX_MACHINES_QEMU_KERNEL=" + *kernel,
 	}}).Nodes[0]
@@ -165,7 +165,7 @@ func TestVirtualMachines(t *testing.T) {
 }
 
 func TestThreeNodes(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	lab := machinelab.Start(t, machinelab.Options{Binary: binary, Nodes: 3})
 	n := lab.Nodes[0]
 
@@ -220,7 +220,7 @@ func breakRunc(t *testing.T, n *cloud.Node) {
 }
 
 func TestInterrupted(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	lab := machinelab.Start(t, machinelab.Options{Binary: binary})
 	n := lab.Nodes[0]
 	// start returns a run that has a machine.

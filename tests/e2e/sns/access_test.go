@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/mulgadc/spinifex/internal/cloud"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 const denied = "AuthorizationError"
@@ -65,7 +66,7 @@ func otherAccounts(t *testing.T, node *cloud.Node) {
 	owner.publish(topic, "confirmed").ok(t)
 	assert.Equal(t, "confirmed", parse(t, partner.receive(q)).Message)
 
-	if !*full { // deleting an account takes most of a minute
+	if !testkit.Full() { // deleting an account takes most of a minute
 		return
 	}
 	// A deleted account leaves no subscription on another account's topic.

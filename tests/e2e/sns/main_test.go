@@ -2,7 +2,6 @@ package sns
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"os/exec"
 	"testing"
@@ -25,9 +24,7 @@ const allowLoopback = "SPINIFEX_OUTBOUND_ALLOWED_NETWORKS=127.0.0.1/32"
 
 var binary string
 
-var full = flag.Bool("full", false, "also delete an account")
-
-func TestMain(m *testing.M) { cloud.Main(m, cloud.BuildInto(&binary)) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 func TestSNS(t *testing.T) {
 	t.Parallel()

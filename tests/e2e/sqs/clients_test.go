@@ -35,7 +35,7 @@ func install(t *testing.T, folder string, commands ...[]string) (dir string) {
 }
 
 func TestClients(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	node := cloud.Start(t, cloud.Options{Binary: binary})
 	endpoint := node.Endpoint()
 

@@ -69,7 +69,7 @@ func storedInClear(t *testing.T, dir, text string) (found bool) {
 }
 
 func TestMoveTask_SurvivesACrash(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	node := cloud.Start(t, cloud.Options{Binary: binary})
 	c := newClient(t, node.Session())
 	arn := c.attribute(c.create("dead"), "QueueArn")
@@ -92,7 +92,7 @@ func TestMoveTask_SurvivesACrash(t *testing.T) {
 }
 
 func TestFullDisk_RefusesOnlySends(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	image, disk := filepath.Join(t.TempDir(), "image"), t.TempDir()
 	require.NoError(t, os.WriteFile(image, nil, 0o600))
 	require.NoError(t, os.Truncate(image, 100e6))

@@ -1,7 +1,6 @@
 package sqs
 
 import (
-	"flag"
 	"testing"
 
 	"github.com/aws/aws-sdk-go/aws"
@@ -14,12 +13,9 @@ import (
 	"github.com/mulgadc/spinifex/internal/cloud"
 )
 
-var (
-	binary string
-	full   = flag.Bool("full", false, "also run the long tests, and the clients that have to be installed first")
-)
+var binary string
 
-func TestMain(m *testing.M) { cloud.Main(m, cloud.BuildReleased(&binary)) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 func TestSQS(t *testing.T) {
 	node := cloud.Start(t, cloud.Options{Binary: binary, Env: []string{"SPINIFEX_QUOTA_MODE=enforce"}})

@@ -1,8 +1,6 @@
 package stacks
 
 import (
-	"context"
-	"flag"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -16,15 +14,12 @@ import (
 
 var binary string
 
-var full = flag.Bool("full", false, "also deploy stacks that run machines, containers and functions")
-
 func TestMain(m *testing.M) {
-	machinelab.MainWithSetup(m, &binary, func(ctx context.Context, dir string) error {
-		if !*full {
-			return nil
-		}
-		return lambdalab.Setup(ctx, dir, "python3.11")
-	})
+	var steps []cloud.Step
+	if testkit.Full() {
+		steps = append(steps, lambdalab.Runtimes("python3.11"))
+	}
+	cloud.Main(m, &binary, steps...)
 }
 
 // startCloud starts a node that serves every API but has no networks or machines. Such tests may run in parallel.
@@ -38,7 +33,7 @@ func startCloud(t *testing.T, env ...string) (*stacklab.Lab, *cloud.Node) {
 // call t.Parallel. For functions, pass the second result to lambdalab.Attach.
 func startDataPlanes(t *testing.T, o machinelab.Options) (*stacklab.Lab, *machinelab.Lab) {
 	t.Helper()
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	o.Binary = binary
 	machines := machinelab.Start(t, o)
 	return stacklab.New(t, machines.Nodes[0].Session()), machines

@@ -24,7 +24,7 @@ const patience = 3 * cloud.StartTimeout
 
 var binary string
 
-func TestMain(m *testing.M) { cloud.Main(m, cloud.BuildReleased(&binary)) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 // TestEveryService takes one cloud through the procedures of docs/ops/backup.md, docs/cluster.md and
 // docs/ops/nodes.md, and compares all of its resources after each.

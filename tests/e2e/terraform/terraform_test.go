@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/domains/rds/catalog"
+	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/ekslab"
 	"github.com/mulgadc/spinifex/internal/lambdalab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
@@ -24,7 +25,6 @@ import (
 
 var (
 	binary        string
-	full          = flag.Bool("full", false, "also apply the configurations that boot machines")
 	debian        = flag.String("debian", "", "the image of instances: a `file` from internal/debianimage")
 	configuration = flag.String("configuration", "", "apply this `directory` in place of testdata")
 	before        = flag.String("before", "", "a shell `script` to run before the first Terraform command")
@@ -36,12 +36,12 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	ekslab.ParseFlags()
-	ekslab.Run(m, &binary, "terraform", "terraform-provider-aws", "aws2")
+	ekslab.AddFlags()
+	cloud.Main(m, &binary)
 }
 
 func TestConfigurations(t *testing.T) {
-	withMachines := *configuration != "" || testkit.IncludeFull(t, *full, "Machines")
+	withMachines := *configuration != "" || testkit.IncludeFull(t, "Machines")
 	shell := newShell(t, withMachines)
 	shell.Run("spinifex host setup --config " + shell.Node.ConfigFile())
 	if *debian != "" {

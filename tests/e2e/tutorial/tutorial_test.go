@@ -22,14 +22,13 @@ import (
 const timeToURL = 15 * time.Minute
 
 var (
-	full  = flag.Bool("full", false, "follow the README and the tutorial in a container")
 	built = flag.Bool("built", false, "use bin/spinifex and the package in dist without building them")
 
 	makeLine = regexp.MustCompile(`(?m)^make .*$`)
 )
 
 func TestTutorial(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	root, err := process.Root()
 	require.NoError(t, err)
 	t.Chdir(root)

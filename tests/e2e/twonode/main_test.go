@@ -1,8 +1,6 @@
 package twonode
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -22,14 +20,9 @@ import (
 // fault points and short waits, and a NATS server.
 var binary, faulty, natsd string
 
-func TestMain(m *testing.M) { cloud.Main(m, build) }
-
-func build(ctx context.Context, dir string) error {
-	var errs [3]error
-	binary, errs[0] = process.Build(ctx, dir, "./cmd/spinifex")
-	faulty, errs[1] = process.Build(ctx, filepath.Join(dir, "fault"), "./cmd/spinifex", "fault", "testfast")
-	natsd, errs[2] = process.Build(ctx, dir, "./internal/natsd")
-	return errors.Join(errs[:]...)
+func TestMain(m *testing.M) {
+	cloud.Main(m, &binary,
+		cloud.Program(&faulty, "./cmd/spinifex", "fault", "testfast"), cloud.Program(&natsd, "./internal/natsd"))
 }
 
 // ttl is the time to live of the locks in these tests, the shortest that a configuration may have.

@@ -1,7 +1,6 @@
 package twonode
 
 import (
-	"flag"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -19,8 +18,6 @@ import (
 	"github.com/mulgadc/spinifex/internal/stacklab"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
-
-var full = flag.Bool("full", false, "kill and pause the leader of stacks at every step, not only at two")
 
 // chain has a resource with a generated ID, one with a chosen name, one with a generated name and one that is updated
 // in place. Each depends on the one before, so the steps have a fixed order.
@@ -55,7 +52,7 @@ Resources:
 func TestStacks_LeaderFaults(t *testing.T) {
 	const lanes = 3
 	for mode, sample := range map[string]int{"killed": 3, "paused": 2} {
-		if !*full {
+		if !testkit.Full() {
 			t.Run(mode, func(t *testing.T) {
 				t.Parallel()
 				require.True(t, runChain(t, mode, sample))

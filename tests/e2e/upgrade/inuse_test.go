@@ -27,7 +27,8 @@ const (
 
 // TestRollingUpgrade_InUse upgrades three nodes while clients use their workloads, and then turns the guest API on.
 func TestRollingUpgrade_InUse(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
+	release := baseline(t)
 	postgres := rdslab.Release(catalog.Postgres)
 	lab := ekslab.Start(t, machinelab.Options{
 		Binary:      release,

@@ -3,34 +3,42 @@ package upgrade
 import (
 	"context"
 	"flag"
-	"fmt"
-	"os"
 	"testing"
 
+	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/ekslab"
 	"github.com/mulgadc/spinifex/internal/process"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 var (
-	// release and current are the paths of the two binaries.
-	release, current string
+	// current is the path of this tree's binary.
+	current, releaseFile string
 
-	full          = flag.Bool("full", false, "run the rolling upgrades")
 	controlPlanes = flag.Int("control-planes", 3, "control planes of the Kubernetes cluster; 0 leaves it out")
 )
 
 func TestMain(m *testing.M) {
-	flag.StringVar(&release, "release-binary", "", "use this `file` instead of building the last release")
-	ekslab.ParseFlags()
-	if !*full {
-		os.Exit(m.Run())
+	flag.StringVar(&releaseFile, "release-binary", "", "with -full, use this `file` as the baseline release")
+	ekslab.AddFlags()
+	cloud.Main(m, &current, cloud.Setup(buildReleases))
+}
+
+func buildReleases(ctx context.Context, _ string) error {
+	if _, err := process.ReleaseBinary(ctx, process.LastRelease); err != nil {
+		return err
 	}
-	if release == "" {
-		var err error
-		if release, err = process.ReleaseBinary(context.Background()); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
-		}
+	if !testkit.Full() || releaseFile != "" {
+		return nil
 	}
-	ekslab.Run(m, &current)
+	_, err := process.BaselineBinary(ctx)
+	return err
+}
+
+// baseline returns the binary of the oldest release that can upgrade node by node.
+func baseline(t *testing.T) string {
+	if releaseFile != "" {
+		return releaseFile
+	}
+	return testkit.Must(process.BaselineBinary(t.Context()))(t)
 }

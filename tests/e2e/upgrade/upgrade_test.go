@@ -98,7 +98,8 @@ func checkBackup(t *testing.T, from *cloud.Node, binary string, written ledger) 
 }
 
 func TestRollingUpgrade(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
+	release := baseline(t)
 	options := make([]cloud.Options, 3)
 	for i := range options {
 		options[i].Binary = filepath.Join(t.TempDir(), "spinifex")
@@ -150,7 +151,8 @@ func TestRollingUpgrade(t *testing.T) {
 // A cloud that this release has created has records that the last release cannot read, such as the network's
 // defaults. So it must refuse that release from its first start, before the cluster has formed.
 func TestNewCloud_RefusesLastRelease(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
+	release := baseline(t)
 	first := cloud.New(t, cloud.Options{Binary: current})
 	tokens := first.Init(3)
 	first.Start()

@@ -4,7 +4,6 @@ package netpolicy
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -25,8 +24,6 @@ import (
 	"github.com/mulgadc/spinifex/internal/testkit"
 	"github.com/mulgadc/spinifex/internal/testkit/netlab"
 )
-
-var full = flag.Bool("full", false, "also follow a cluster with 160 MiB of annotations")
 
 // apiServer serves lists in pages, and watches without events.
 type apiServer struct {
@@ -99,7 +96,7 @@ func (l *lab) awaitEnforcing(want bool) {
 func TestFollow_LargeAnnotations(t *testing.T) {
 	t.Parallel()
 	count := 1_600 // more annotations than a mirror can keep
-	if testkit.IncludeFull(t, *full, "TenTimesAsMany") {
+	if testkit.IncludeFull(t, "TenTimesAsMany") {
 		count *= 10
 	}
 	annotation := strings.Repeat("x", 11<<10)

@@ -22,6 +22,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/outbound"
 	"github.com/mulgadc/spinifex/foundation/seal"
 	"github.com/mulgadc/spinifex/internal/testkit"
+	"github.com/mulgadc/spinifex/internal/testkit/suite"
 	"github.com/mulgadc/spinifex/providers/container/containertest"
 	"github.com/mulgadc/spinifex/providers/container/shim"
 	"github.com/mulgadc/spinifex/providers/machine"
@@ -34,7 +35,7 @@ const (
 
 func TestMain(m *testing.M) {
 	shim.Main()
-	m.Run()
+	suite.Main(m)
 }
 
 // logStore knows a repeated batch by its id, as the real one does.

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/foundation/aws/httpevent"
+	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/lambdalab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
 	"github.com/mulgadc/spinifex/internal/testkit"
@@ -22,7 +23,7 @@ import (
 
 var binary string
 
-func TestMain(m *testing.M) { lambdalab.Main(m, &binary) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary, lambdalab.Runtimes()) }
 
 // fixture is an API whose default route leads to a function that echoes its event.
 type fixture struct {

@@ -15,14 +15,12 @@ import (
 	"github.com/mulgadc/spinifex/internal/cloud"
 )
 
-var (
-	binary string
-)
+var binary string
 
 // addedRuntime is served only through a setting. Nothing pulls its image, because no function of it runs.
 const addedRuntime = "ruby3.3"
 
-func TestMain(m *testing.M) { cloud.Main(m, cloud.BuildReleased(&binary)) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 func TestAPI(t *testing.T) {
 	env := []string{

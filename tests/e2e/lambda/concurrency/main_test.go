@@ -3,7 +3,6 @@ package concurrency
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"testing"
 
@@ -16,12 +15,9 @@ import (
 	"github.com/mulgadc/spinifex/internal/machinelab"
 )
 
-var (
-	binary string
-	full   = flag.Bool("full", false, "also run the roles in separate processes")
-)
+var binary string
 
-func TestMain(m *testing.M) { lambdalab.Main(m, &binary) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary, lambdalab.Runtimes()) }
 
 // client returns a client that does not retry, so that tests see every throttle.
 func client(n *cloud.Node) *lambda.Lambda {

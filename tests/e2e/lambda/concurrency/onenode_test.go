@@ -22,7 +22,7 @@ import (
 func TestInvoke_OneProcess(t *testing.T) { testOneNode(t, machinelab.Options{Binary: binary}) }
 
 func TestInvoke_SeparateRoles(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	testOneNode(t, machinelab.Options{Binary: binary, Apart: true})
 }
 

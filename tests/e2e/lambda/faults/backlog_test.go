@@ -17,7 +17,7 @@ import (
 // TestBacklog_ThrottledFunction gives a function far more events than its reservation lets it run, beside a function
 // with 100 mappings.
 func TestBacklog_ThrottledFunction(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	const (
 		events   = 10_000
 		senders  = 20

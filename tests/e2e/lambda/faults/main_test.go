@@ -1,7 +1,6 @@
 package faults
 
 import (
-	"flag"
 	"fmt"
 	"testing"
 
@@ -10,22 +9,20 @@ import (
 	"github.com/aws/aws-sdk-go/service/sqs"
 	"github.com/stretchr/testify/require"
 
+	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/lambdalab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
-var (
-	binary string
-	full   = flag.Bool("full", false, "run the tests, which take minutes")
-)
+var binary string
 
 func TestMain(m *testing.M) {
-	flag.Parse()
-	if !*full {
+	if !testkit.Full() {
 		m.Run() // every test skips itself, so nothing has to be built
 		return
 	}
-	lambdalab.Main(m, &binary)
+	cloud.Main(m, &binary, lambdalab.Runtimes())
 }
 
 // timeoutSeconds is the functions' timeout. It is short, because a dead node's slots are unusable for that long.

@@ -102,7 +102,7 @@ func (c *cluster) holder(prefix string) (node int) {
 }
 
 func TestNodes_LeaseHoldersFail(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	c := startCluster(t)
 	lab := c.lab
 	kill := func(node int) { lab.Nodes[node].Kill() }
@@ -137,7 +137,7 @@ func TestNodes_LeaseHoldersFail(t *testing.T) {
 }
 
 func TestNodes_DrainUpdateAndDelete(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	c := startCluster(t)
 	c.drain()
 	c.transferQueues()

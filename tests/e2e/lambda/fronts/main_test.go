@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/elblab"
 	"github.com/mulgadc/spinifex/internal/lambdalab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
@@ -19,7 +20,7 @@ import (
 
 var binary string
 
-func TestMain(m *testing.M) { lambdalab.Main(m, &binary) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary, lambdalab.Runtimes()) }
 
 // site is the cloud as one subtest sees it.
 type site struct {

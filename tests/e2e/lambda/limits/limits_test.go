@@ -13,13 +13,14 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/lambdalab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
 )
 
 var binary string
 
-func TestMain(m *testing.M) { lambdalab.Main(m, &binary) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary, lambdalab.Runtimes()) }
 
 type behavior = lambdalab.Behavior
 

@@ -2,7 +2,6 @@ package triggers
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"strings"
 	"testing"
@@ -12,17 +11,15 @@ import (
 	"github.com/aws/aws-sdk-go/service/sqs"
 	"github.com/stretchr/testify/require"
 
+	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/lambdalab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
-var (
-	binary string
-	full   = flag.Bool("full", false, "also run the roles in separate processes")
-)
+var binary string
 
-func TestMain(m *testing.M) { lambdalab.Main(m, &binary) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary, lambdalab.Runtimes()) }
 
 // site is the cloud as one subtest sees it.
 type site struct {
@@ -38,7 +35,7 @@ func TestTriggers_OneProcess(t *testing.T) { testTriggers(t, false) }
 
 // TestTriggers_SeparateRoles also sends events from a gateway to a daemon, and from there to an agent.
 func TestTriggers_SeparateRoles(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	testTriggers(t, true)
 }
 

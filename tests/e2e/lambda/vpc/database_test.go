@@ -19,7 +19,7 @@ import (
 )
 
 func TestUpload_IsImportedIntoPostgreSQL(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	postgres := rdslab.Release(catalog.Postgres).Packages()
 	lab := lambdalab.Start(t, machinelab.Options{Binary: binary, Appliances: [][]string{postgres}})
 	user := rdslab.NewUser(t, lab.Lab, "shop")

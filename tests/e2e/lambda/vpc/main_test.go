@@ -1,8 +1,6 @@
 package vpc
 
 import (
-	"context"
-	"flag"
 	"io"
 	"net"
 	"net/http"
@@ -11,33 +9,27 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/lambdalab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
-	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
-var (
-	full   = flag.Bool("full", false, "also run the long tests")
-	binary string
-)
+var binary string
 
 func TestMain(m *testing.M) {
-	machinelab.MainWithSetup(m, &binary, func(ctx context.Context, dir string) error {
-		if *full {
-			if _, err := process.Build(ctx, dir, "./tests/e2e/lambda/vpc/importer"); err != nil {
-				return err
-			}
-		}
-		return lambdalab.Setup(ctx, dir)
-	})
+	steps := []cloud.Step{lambdalab.Runtimes()}
+	if testkit.Full() {
+		steps = append(steps, cloud.Program(new(string), "./tests/e2e/lambda/vpc/importer"))
+	}
+	cloud.Main(m, &binary, steps...)
 }
 
 func TestFunctionNetworks(t *testing.T) {
 	lab := lambdalab.Start(t, machinelab.Options{Binary: binary})
 	t.Run("outside a VPC", func(t *testing.T) { testOutsideVPC(t, lab.For(t)) })
 	t.Run("in a VPC", func(t *testing.T) { testInVPC(t, lab.For(t)) })
-	if testkit.IncludeFull(t, *full, "after a crash") {
+	if testkit.IncludeFull(t, "after a crash") {
 		t.Run("after a crash", func(t *testing.T) { testAfterCrash(t, lab.For(t)) })
 	}
 }

@@ -102,7 +102,7 @@ func awaitRelays(t *testing.T, relays []*relay, when string) {
 }
 
 func TestHandover_HidesNoMessage(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	c := formCluster(t, "20s")
 	var relays []*relay
 	for i := range 12 {

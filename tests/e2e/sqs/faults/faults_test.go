@@ -3,7 +3,6 @@ package faults
 import (
 	"flag"
 	"fmt"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,16 +18,13 @@ import (
 
 var (
 	binary string
-	full   = flag.Bool("full", false, "also pause and cut off the log's owner, drain it and stop it gracefully")
 	rounds = flag.Int("rounds", 2, "how often -full repeats the faults")
 )
 
 // logLease matches the leases of the logs, and not the sessions of their group.
 var logLease = regexp.MustCompile(`^sqs\.log\.\d+$`)
 
-func TestMain(m *testing.M) {
-	testnet.Main(m, cloud.BuildReleased(&binary), func(dir string) { binary = filepath.Join(dir, "spinifex") })
-}
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 // cluster is three nodes on hosts of their own, with a standard and a FIFO queue under load.
 type cluster struct {
@@ -145,7 +141,7 @@ func (c *cluster) survive(t *testing.T, name string, inject fault) {
 func TestQueues_SurviveTheirOwner(t *testing.T) {
 	c := startCluster(t)
 	c.survive(t, "killed", kill)
-	if testkit.IncludeFull(t, *full, "pauses and partitions") {
+	if testkit.IncludeFull(t, "pauses and partitions") {
 		c.survive(t, "stopped", stop)
 		for range *rounds {
 			c.survive(t, "paused", freeze)

@@ -25,7 +25,7 @@ import (
 )
 
 func TestCDK_Fargate(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	w := startWorkstation(t, "examples/cdk", machinelab.Options{
 		Appliances: [][]string{elbv2api.Packages(), rdslab.Release(catalog.Postgres).Packages()},
 		Env:        []string{"SPINIFEX_MACHINES_MEMORY_OVERCOMMIT=10"}, // the machines use little of their sizes

@@ -15,7 +15,7 @@ import (
 )
 
 func TestCDK_Serverless(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	w := startWorkstation(t, "examples/cdk", machinelab.Options{})
 	const app = "serverless"
 	w.cdk(app, "bootstrap")

@@ -2,7 +2,6 @@ package clients
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -14,26 +13,26 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/lambdalab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
 	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/internal/stacklab"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 const commandTimeout = 15 * time.Minute
 
 var binary string
 
-var full = flag.Bool("full", false, "also deploy the examples with the CDK and the SAM CLI")
-
-func TestMain(m *testing.M) { machinelab.MainWithSetup(m, &binary, install) }
+func TestMain(m *testing.M) { cloud.Main(m, &binary, cloud.Setup(install)) }
 
 // install runs while the test program still has a network.
 func install(ctx context.Context, dir string) error {
 	if err := lambdalab.InstallTranslator(ctx); err != nil {
 		return err
 	}
-	if !*full {
+	if !testkit.Full() {
 		return lambdalab.Setup(ctx, dir, "python3.13")
 	}
 	root, err := process.Root()

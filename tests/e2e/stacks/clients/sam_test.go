@@ -27,7 +27,7 @@ func TestCustomResource_ProviderFromSAMTemplate(t *testing.T) {
 }
 
 func TestSAM_DeployAndDelete(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	w := startWorkstation(t, "examples/sam", machinelab.Options{})
 	const deploy = "sam deploy --stack-name greeter --resolve-s3 --capabilities CAPABILITY_IAM"
 	w.run(deploy)

@@ -1,7 +1,6 @@
 package kubernetes
 
 import (
-	"flag"
 	"testing"
 	"time"
 
@@ -9,6 +8,7 @@ import (
 	"github.com/aws/aws-sdk-go/service/eks"
 	"github.com/stretchr/testify/assert"
 
+	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/ekslab"
 	"github.com/mulgadc/spinifex/internal/elblab"
 	"github.com/mulgadc/spinifex/internal/machinelab"
@@ -18,19 +18,17 @@ import (
 
 var binary string
 
-var full = flag.Bool("full", false, "deploy a Kubernetes cluster")
-
 func TestMain(m *testing.M) {
-	ekslab.ParseFlags()
-	if !*full {
+	ekslab.AddFlags()
+	if !testkit.Full() {
 		m.Run() // the test skips itself, so nothing has to be built
 		return
 	}
-	ekslab.Run(m, &binary)
+	cloud.Main(m, &binary)
 }
 
 func TestEKS_Lifecycle(t *testing.T) {
-	testkit.RequireFull(t, *full)
+	testkit.RequireFull(t)
 	site := ekslab.Start(t, machinelab.Options{Binary: binary})
 	lab := stacklab.New(t, site.Node.Session())
 	lab.Patience = 10 * time.Minute

@@ -1,0 +1,108 @@
+package main
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// inputsDigestLength is in hexadecimal digits.
+const inputsDigestLength = 12
+
+// inputsOf digests the sources of the binary and of the tests, the suite's own files and what it covers. Sources
+// stand in for the binary, so that the digest needs no build and is the same on every machine.
+func (r *repository) inputsOf(u *unit) (string, error) {
+	files := map[string]bool{"go.mod": true, "go.sum": true}
+	compiled := r.dependencies(u.packages...)
+	if u.runsProduct() {
+		r.addImports(compiled, productDir)
+	}
+	for dir := range compiled {
+		p := r.packages[dir]
+		for _, name := range slices.Concat(p.GoFiles, p.IgnoredGoFiles, p.EmbedFiles) {
+			if !strings.HasSuffix(name, "_test.go") {
+				files[path.Join(dir, name)] = true
+			}
+		}
+	}
+	var trees []tree
+	for _, dir := range slices.Concat(u.packages, []string{u.dir}) {
+		trees = append(trees, tree{top: dir, own: true})
+	}
+	for _, covered := range slices.Concat(u.covers, []string{"scripts"}) {
+		trees = append(trees, tree{top: covered})
+	}
+	for _, t := range trees {
+		names, err := r.filesIn(t)
+		if err != nil {
+			return "", err
+		}
+		for _, name := range names {
+			files[name] = true
+		}
+	}
+	sum := sha256.New()
+	for _, file := range slices.Sorted(maps.Keys(files)) {
+		digest, err := r.digest(file)
+		if err != nil {
+			return "", err
+		}
+		fmt.Fprintf(sum, "%s %x\n", file, digest)
+	}
+	return hex.EncodeToString(sum.Sum(nil))[:inputsDigestLength], nil
+}
+
+// tree is a file, or a directory with everything below it. Tests belong to it only if they are the unit's own.
+type tree struct {
+	top string
+	own bool
+}
+
+func (r *repository) filesIn(t tree) ([]string, error) {
+	if known, ok := r.trees[t]; ok {
+		return known, nil
+	}
+	var files []string
+	err := fs.WalkDir(os.DirFS(r.root), t.top, func(name string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		base := entry.Name()
+		if entry.IsDir() && name != t.top {
+			_, otherSuite := r.suites[name]
+			generated := strings.HasPrefix(base, ".") || base == "node_modules" || base == "__pycache__"
+			if generated || (t.own && otherSuite) || (!t.own && base == "testdata") {
+				return fs.SkipDir
+			}
+		}
+		isTest := strings.HasSuffix(base, "_test.go") || base == "suite.toml"
+		isNotes := base == "README.md" && name != t.top
+		if entry.Type().IsRegular() && !isNotes && (t.own || !isTest) {
+			files = append(files, name)
+		}
+		return nil
+	})
+	r.trees[t] = files
+	return files, err
+}
+
+func (r *repository) digest(file string) ([]byte, error) {
+	if known, ok := r.digests[file]; ok {
+		return known, nil
+	}
+	content, err := os.ReadFile(filepath.Join(r.root, file))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	sum := sha256.Sum256(content)
+	r.digests[file] = sum[:]
+	return sum[:], nil
+}

@@ -1,4 +1,4 @@
-// Testrun runs the repository's tests as their suite.toml files declare them. The Make targets call it.
+// Command testrun runs the tests as their suite.toml files declare them. The Make targets call it.
 //
 // A unit is a suite and one of its variants, such as ceph:managed. The runner installs and builds what the units need
 // once, runs several at a time, and continues after a failure. It appends each result to .tools/results.jsonl, and

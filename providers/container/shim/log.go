@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
@@ -177,11 +178,16 @@ func (l *logger) write(stream string, text []byte) error {
 	return l.rotate()
 }
 
+// rotate starts a new file. If that cannot be created, as on a full disk, the old one stays in use, and the next write
+// tries again.
 func (l *logger) rotate() error {
 	path := filepath.Join(l.dir, "log")
-	if err := os.Rename(path, path+".1"); err != nil {
+	if err := os.Rename(path, path+".1"); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	_ = l.file.Close()
-	return l.open()
+	old := l.file
+	if err := l.open(); err != nil {
+		return err
+	}
+	return old.Close()
 }

@@ -93,3 +93,16 @@ func TestLogger_ReportsLostOutput(t *testing.T) {
 	const notice = "stderr: (5 bytes of output could not be written to the log)"
 	assert.Equal(t, []string{"before", notice, "after", "last"}, logOf(t, l.dir))
 }
+
+// A full disk refuses the new file, but may have room later.
+func TestLogger_RecoversFromAFailedRotation(t *testing.T) {
+	l := newTestLogger(t, t.TempDir(), 200)
+	long := strings.Repeat("x", 200)
+	var err error
+	withLimit(t, unix.RLIMIT_NOFILE, 0, func() { err = l.write("stdout", []byte(long+"\n")) })
+	require.Error(t, err)
+	require.NoError(t, l.write("stdout", []byte("next\n")))
+	require.NoError(t, l.write("stdout", []byte("last\n")))
+	assert.Equal(t, []string{long, "next", "last"}, logOf(t, l.dir))
+	assert.FileExists(t, filepath.Join(l.dir, "log"))
+}

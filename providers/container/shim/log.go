@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -55,7 +56,38 @@ func openLog(dir string, most int64, console *os.File) (*logger, error) {
 	if err := unix.Pipe2(l.end[:], unix.O_CLOEXEC); err != nil {
 		return nil, err
 	}
+	_ = dropTornLine(filepath.Join(dir, "log")) // a failure garbles one line, and must not stop the container
 	return l, l.open()
+}
+
+// dropTornLine removes what a power cut has left of a log's last line. The next line would otherwise continue it.
+func dropTornLine(path string) error {
+	file, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = file.Close() }()
+	size, err := file.Seek(0, io.SeekEnd)
+	if err != nil {
+		return err
+	}
+	buffer := make([]byte, 4<<10)
+	end := size
+	for end > 0 {
+		part := buffer[:min(end, int64(len(buffer)))]
+		end -= int64(len(part))
+		if _, err := file.ReadAt(part, end); err != nil {
+			return err
+		}
+		if last := bytes.LastIndexByte(part, '\n'); last >= 0 {
+			end += int64(last) + 1
+			break
+		}
+	}
+	if end == size {
+		return nil
+	}
+	return file.Truncate(end)
 }
 
 func (l *logger) openPipes() (err error) {

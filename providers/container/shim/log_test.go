@@ -106,3 +106,17 @@ func TestLogger_RecoversFromAFailedRotation(t *testing.T) {
 	assert.Equal(t, []string{long, "next", "last"}, logOf(t, l.dir))
 	assert.FileExists(t, filepath.Join(l.dir, "log"))
 }
+
+func TestLogger_ContinuesAfterATornLine(t *testing.T) {
+	const start = "2026-01-02T03:04:05Z stdout F "
+	for stored, want := range map[string][]string{
+		start + "whole\n" + start + "ha":                   {"whole", "stderr: restarted"},
+		start + "whole\n" + strings.Repeat("\x00", 10_000): {"whole", "stderr: restarted"},
+		start + "ha": {"stderr: restarted"},
+	} {
+		dir := t.TempDir()
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "log"), []byte(stored), 0o600))
+		require.NoError(t, newTestLogger(t, dir, 0).write("stderr", []byte("restarted\n")))
+		assert.Equal(t, want, logOf(t, dir))
+	}
+}

@@ -1,27 +1,21 @@
 package acm
 
 import (
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi/domaintest"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/acm"
-	"github.com/mulgadc/spinifex/foundation/state/kvstore"
-	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 func TestUpdateCertificateOptions(t *testing.T) {
-	_, _, js := testkit.StartTestJetStream(t)
 	ctx := t.Context()
 	call := &aws.Call{Account: "111111111111"}
-	s := New(Deps{Host: domainapi.Host{Bucket: func(name string) *kvstore.Bucket { return kvstore.Open(js, name) }}})
-	var running sync.WaitGroup
-	running.Go(func() { _ = s.records.Run(ctx) })
-	t.Cleanup(running.Wait)
+	s := New(Deps{Host: domaintest.Host(t)})
+	domaintest.Run(t, s.records.Run)
 	requested, err := s.RequestCertificate(ctx, call,
 		&api.RequestCertificateRequest{DomainName: new("www.example.test"), ValidationMethod: new("DNS")})
 	require.NoError(t, err)

@@ -5,20 +5,22 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"github.com/mulgadc/spinifex/domains/domainapi/domaintest"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/kms"
 )
 
 const (
 	snsPrincipal = "sns.amazonaws.com"
-	topicARN     = "arn:aws:sns:r-1:" + testAccount + ":orders"
+	topicARN     = "arn:aws:sns:" + domaintest.Region + ":" + testAccount + ":orders"
 )
 
 func TestManagedKey_RefusesDeliveries(t *testing.T) {
 	k := &key{ManagedFor: "sqs"}
 	k.Account = testAccount
 	call := &aws.Call{
-		Account: testAccount, Region: "r-1", Principal: snsPrincipal, Via: []string{snsPrincipal, "sqs.amazonaws.com"},
+		Account: testAccount, Region: domaintest.Region, Principal: snsPrincipal,
+		Via: []string{snsPrincipal, "sqs.amazonaws.com"},
 	}
 	assert.True(t, k.allowsThroughService(call, api.OpGenerateDataKey))
 	assert.Contains(t, keyConditions(call, k, nil), "kms:CallerAccount")

@@ -1,12 +1,10 @@
 package kms
 
 import (
-	"context"
 	"crypto/rand"
 	"crypto/rsa"
 	"crypto/sha256"
 	"crypto/x509"
-	"log/slog"
 	"sync"
 	"testing"
 	"time"
@@ -15,27 +13,16 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi/domaintest"
 	"github.com/mulgadc/spinifex/domains/kms/kmsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/kms"
 	"github.com/mulgadc/spinifex/foundation/aws/awstest"
 	"github.com/mulgadc/spinifex/foundation/seal"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
-	"github.com/mulgadc/spinifex/foundation/state/kvstore"
-	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 const testAccount = "111111111111"
-
-type noPrincipals struct{}
-
-func (noPrincipals) BindPolicy(context.Context, string) (map[string]string, error) {
-	return map[string]string{}, nil
-}
-
-func (noPrincipals) ShowPolicy(_ context.Context, document string, _ map[string]string) (string, error) {
-	return document, nil
-}
 
 // rig is a daemon's KMS on a real store. Its calls are not authorized.
 type rig struct {
@@ -46,28 +33,14 @@ type rig struct {
 	s3     aws.Identity
 }
 
-func newRig(t *testing.T) *rig {
-	_, _, js := testkit.StartTestJetStream(t)
-	sealer, err := seal.New(make([]byte, seal.KeySize), "")
-	require.NoError(t, err)
-	return startNode(t, domainapi.Host{
-		Region:        "r-1",
-		Sealer:        sealer,
-		Principals:    noPrincipals{},
-		Bucket:        func(name string) *kvstore.Bucket { return kvstore.Open(js, name) },
-		FormatEnabled: func(formats.Feature) bool { return true },
-		Log:           slog.New(slog.DiscardHandler),
-	})
-}
+func newRig(t *testing.T) *rig { return startNode(t, domaintest.Host(t)) }
 
 func startNode(t *testing.T, host domainapi.Host) *rig {
 	calls := &awstest.Invoker{Region: host.Region}
 	host.Calls = calls
 	s := New(host)
 	calls.Operations = s.Domain().Operations
-	var running sync.WaitGroup
-	running.Go(func() { _ = s.records.Run(t.Context()) })
-	t.Cleanup(running.Wait)
+	domaintest.Run(t, s.records.Run)
 	return &rig{
 		Service: s,
 		t:       t,

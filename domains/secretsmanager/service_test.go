@@ -1,31 +1,22 @@
 package secretsmanager
 
 import (
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi/domaintest"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/secretsmanager"
-	"github.com/mulgadc/spinifex/foundation/seal"
-	"github.com/mulgadc/spinifex/foundation/state/kvstore"
-	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 func TestASecretIsErasedWhenItsRecoveryWindowEnds(t *testing.T) {
-	_, _, js := testkit.StartTestJetStream(t)
-	ctx, bucket, call := t.Context(), kvstore.Open(js, Bucket), &aws.Call{Account: "111111111111"}
-	sealer, err := seal.New(make([]byte, seal.KeySize), "")
-	require.NoError(t, err)
-	host := domainapi.Host{Sealer: sealer, Bucket: func(string) *kvstore.Bucket { return bucket }}
+	host := domaintest.Host(t)
+	ctx, bucket, call := t.Context(), host.Bucket(Bucket), &aws.Call{Account: "111111111111"}
 	s := New(host)
-	var running sync.WaitGroup
-	running.Go(func() { _ = s.records.Run(ctx) })
-	t.Cleanup(running.Wait)
+	domaintest.Run(t, s.records.Run)
 	for name, days := range map[string]int64{"week": 7, "month": 30, "restored": 7} {
 		_, err := s.CreateSecret(ctx, call, &api.CreateSecretRequest{
 			Name: &name, SecretString: &name, ClientRequestToken: &name,
@@ -34,7 +25,7 @@ func TestASecretIsErasedWhenItsRecoveryWindowEnds(t *testing.T) {
 		_, err = s.DeleteSecret(ctx, call, &api.DeleteSecretRequest{SecretId: &name, RecoveryWindowInDays: &days})
 		require.NoError(t, err)
 	}
-	_, err = s.RestoreSecret(ctx, call, &api.RestoreSecretRequest{SecretId: new("restored")})
+	_, err := s.RestoreSecret(ctx, call, &api.RestoreSecretRequest{SecretId: new("restored")})
 	require.NoError(t, err)
 	for _, step := range []struct{ day, stored int }{{6, 3}, {8, 2}, {31, 1}} {
 		require.NoError(t, s.purge(ctx, time.Now().AddDate(0, 0, step.day)))

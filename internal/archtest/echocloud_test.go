@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"encoding/xml"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -22,6 +21,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/admission/quota"
 	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/domains/domainapi/domaintest"
 	"github.com/mulgadc/spinifex/domains/ec2"
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/iam"
@@ -33,20 +33,17 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/wire"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/election"
 	"github.com/mulgadc/spinifex/foundation/messaging"
-	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
 	"github.com/mulgadc/spinifex/foundation/metrics"
-	"github.com/mulgadc/spinifex/foundation/seal"
 	"github.com/mulgadc/spinifex/foundation/state/clustersize"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/streamlog"
 	awsingress "github.com/mulgadc/spinifex/ingress/aws"
 	"github.com/mulgadc/spinifex/internal/archtest/echo"
 	"github.com/mulgadc/spinifex/internal/testkit"
-	"github.com/mulgadc/spinifex/internal/testkit/eventstest"
 )
 
 const (
-	echoRegion = "eu-test-1"
+	echoRegion = domaintest.Region
 	// echoQuota replaces the default limit.
 	echoQuota = 3
 )
@@ -68,30 +65,13 @@ type echoCloud struct {
 // onEchoCloud runs a test in virtual time.
 func onEchoCloud(t *testing.T, test func(*testing.T, *echoCloud)) {
 	testkit.Bubble(t, func(t *testing.T) {
-		server, _, js := testkit.StartTestJetStream(t)
-		conn, err := messaging.Connect(t.Context(), messaging.Options{InProcess: server, Name: "test"})
-		require.NoError(t, err)
-		t.Cleanup(conn.Close)
-		sealer, err := seal.New(make([]byte, seal.KeySize), "test")
-		require.NoError(t, err)
-		log := slog.New(slog.DiscardHandler)
-
-		c := &echoCloud{t: t, machines: appliancetest.New()}
+		c := &echoCloud{t: t, host: domaintest.Host(t), machines: appliancetest.New()}
+		js := c.host.RPC.Conn.JetStream()
 		t.Cleanup(c.machines.Close)
 		c.machines.Boot = func(*machinesapi.Machine) http.Handler { return echo.Supervisor() }
 		c.metrics = streamlog.New(js, clustersize.Size{}, metrics.StreamConfig())
-		c.identities = iam.New(iam.Deps{Records: kvstore.Open(js, iam.Bucket), Sealer: sealer})
-		c.host = domainapi.Host{
-			Region:     echoRegion,
-			BaseDomain: "cloud.test",
-			Bucket:     func(name string) *kvstore.Bucket { return kvstore.Open(js, name) },
-			RPC:        rpc.Endpoint{Conn: conn, Node: "n1", Log: log},
-			Events:     eventstest.NewBus(js, echoRegion),
-			Metrics:    metrics.NewReporter(c.metrics, log),
-			Sealer:     sealer,
-			Principals: c.identities,
-			Log:        log,
-		}
+		c.identities = iam.New(iam.Deps{Records: c.host.Bucket(iam.Bucket), Sealer: c.host.Sealer})
+		c.host.Principals = c.identities
 		c.run(c.host.Metrics.Run)
 		directory := c.startIAM()
 		c.startEC2(directory)
@@ -106,18 +86,7 @@ func onEchoCloud(t *testing.T, test func(*testing.T, *echoCloud)) {
 }
 
 // run runs a loop until the test ends.
-func (c *echoCloud) run(loop func(context.Context) error) {
-	ctx, stop := context.WithCancel(context.WithoutCancel(c.t.Context()))
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		_ = loop(ctx)
-	}()
-	c.t.Cleanup(func() {
-		stop()
-		<-done
-	})
-}
+func (c *echoCloud) run(loop func(context.Context) error) { domaintest.Run(c.t, loop) }
 
 func (c *echoCloud) runLoops(domain domainapi.Domain) {
 	for _, loop := range domain.Loops {

@@ -65,6 +65,14 @@ var importRules = []importRule{
 		Why:        "it names what every domain gets of its process, the object store's interface among it",
 	},
 	{
+		From: "domains/domainapi/domaintest",
+		Allow: []string{
+			"foundation/...", "domains/domainapi", "providers/objectstore/...", "internal/testkit",
+			"internal/testkit/eventstest",
+		},
+		Why: "the tests of every domain use it, so it knows none of them",
+	},
+	{
 		From: "domains/*/*api", Allow: []string{"foundation/...", "domains/*/*api"},
 		AllowTests: []string{"internal/testkit"},
 		Why:        "a leaf package is what other domains may know of this one",

@@ -2,6 +2,7 @@ package apigateway
 
 import (
 	"context"
+	"math"
 	"regexp"
 	"strings"
 
@@ -52,8 +53,9 @@ func checkRouteSettings(r api.RouteSettings) error {
 	if resource.Value(r.DataTraceEnabled) || r.LoggingLevel != nil && *r.LoggingLevel != api.LoggingLevelOFF {
 		return spec.Invalid("Execution logs are not supported on protocolType HTTP")
 	}
-	if resource.Value(r.ThrottlingBurstLimit) < 0 || !(resource.Value(r.ThrottlingRateLimit) >= 0) {
-		return spec.Invalid("Throttling limits must not be negative.")
+	rate := resource.Value(r.ThrottlingRateLimit)
+	if resource.Value(r.ThrottlingBurstLimit) < 0 || rate < 0 || math.IsNaN(rate) || math.IsInf(rate, 0) {
+		return spec.Invalid("Throttling limits must be finite and must not be negative.")
 	}
 	return nil
 }

@@ -171,11 +171,12 @@ func (s *state) apply(o *op, end int) {
 }
 
 func (s *state) configure(q *queue, next settings) {
-	if next.delay == q.delay {
+	if next.delay == q.delay && next.fifo == q.fifo {
 		q.settings = next
 		return
 	}
-	// The delay is part of the order of q.hidden, so all messages leave their heaps before it changes.
+	// The delay is part of the order of q.hidden, and the type decides which groups are in q.ready. So all messages
+	// leave their heaps before either changes.
 	for _, r := range q.all.items {
 		q.unplace(s.messages.at(r))
 	}

@@ -66,9 +66,11 @@ func decodeRoot(stored []byte) (*root, error) {
 		if age := d.number(); age == 0 {
 			p.tail = d.bytes()
 			p.size = len(p.tail)
-		} else {
+		} else if age < r.nextChunk {
 			p.chunk = r.nextChunk - age
 			p.size = d.below(maxDecoded)
+		} else {
+			d.fail()
 		}
 		r.parts = append(r.parts, p)
 	}

@@ -29,6 +29,8 @@ const (
 	sequenceFlags = 3 << 62
 	// compressedMagic begins a block that an earlier release had the server compress.
 	compressedMagic = "cmp\x01"
+	// maxBlockSize bounds a decompressed block. The server's blocks have at most 8 MiB, and its records 32 MiB.
+	maxBlockSize = 64 << 20
 
 	sectorSize = 512
 	// fewestZeros is the shortest part of a sector that counts as unwritten when it has only zeros.
@@ -71,12 +73,12 @@ func parseBlock(stream string, index int, data []byte) *block {
 // decompress returns the records of a compressed block, and any other data unchanged.
 func decompress(data []byte) []byte {
 	rest, compressed := bytes.CutPrefix(data, []byte(compressedMagic))
-	size, n := binary.Uvarint(rest)
+	_, n := binary.Uvarint(rest) // the size has no checksum, and the server ignores it too
 	if !compressed || n <= 0 || len(rest) < n+checksumSize {
 		return data
 	}
 	body, checksum := rest[n:len(rest)-checksumSize], rest[len(rest)-checksumSize:]
-	records, err := io.ReadAll(io.LimitReader(s2.NewReader(bytes.NewReader(body)), int64(size)))
+	records, err := io.ReadAll(io.LimitReader(s2.NewReader(bytes.NewReader(body)), maxBlockSize))
 	if err != nil {
 		return data
 	}

@@ -136,6 +136,20 @@ func readReport(dir, stream string) *Report {
 	return r
 }
 
+// streamReport returns the report of a copy that is in place, or nil. The file has no checksum, so a wrong state or
+// name in it must neither hide the damage nor attribute it to another stream.
+func (s Store) streamReport(stream string) *Report {
+	r := readReport(s.streamDir(stream), stream)
+	if r == nil {
+		return nil
+	}
+	r.Stream = stream
+	if r.State != Salvaged {
+		r.State = Damaged
+	}
+	return r
+}
+
 func writeReport(r Report) error {
 	// privatefile would create the directory of a stream that the server has just deleted.
 	if _, err := os.Stat(r.Path); err != nil {
@@ -156,7 +170,7 @@ func (s Store) Reports() ([]Report, error) {
 	}
 	var reports []Report
 	for _, stream := range streams {
-		if r := readReport(s.streamDir(stream), stream); r != nil {
+		if r := s.streamReport(stream); r != nil {
 			reports = append(reports, *r)
 		}
 	}

@@ -45,7 +45,7 @@ func (s Store) Verify(ctx context.Context) ([]Report, error) {
 
 // reportOf combines a scan with the damage that was recorded earlier. It returns nil for an intact copy.
 func (s Store) reportOf(stream string, found scan) *Report {
-	recorded := readReport(s.streamDir(stream), stream)
+	recorded := s.streamReport(stream)
 	if len(found.faults) == 0 {
 		if recorded != nil {
 			recorded.LastSeq = max(recorded.LastSeq, found.lastSeq)

@@ -26,7 +26,7 @@ const (
 // fixture is a store that the real server has written, so these tests notice when its format changes.
 type fixture struct {
 	Store
-	t    *testing.T
+	t    testing.TB
 	js   jetstream.JetStream
 	stop func()
 }
@@ -35,7 +35,7 @@ func key(i int) string   { return fmt.Sprintf("account.thing.%d", i) }
 func value(i int) []byte { return fmt.Appendf(nil, `{"value":"number-%d"}`, i) }
 
 // newFixture returns a stopped server's store, whose records have headers or none.
-func newFixture(t *testing.T) *fixture {
+func newFixture(t testing.TB) *fixture {
 	f := &fixture{Store: Store{Dir: t.TempDir()}, t: t}
 	bucket := f.start()
 	for i := range keys {
@@ -136,6 +136,22 @@ func TestParseBlock_EveryInterruptedWriteIsTorn(t *testing.T) {
 	bad := parseBlock(stream, index, unwritten).bad
 	require.Len(t, bad, 1)
 	assert.True(t, bad[0].torn)
+}
+
+// The server ignores the size in a compressed block's header, and reads all records.
+func TestParseBlock_WrongSizeOfCompressedBlock(t *testing.T) {
+	index, records := newFixture(t).block()
+	for bit := range 7 {
+		data := compressed(t, records)
+		data[len(compressedMagic)+1] ^= 1 << bit
+		assert.Equal(t, records, parseBlock(stream, index, data).withoutBadSpans(), "bit %d", bit)
+	}
+}
+
+func TestCheckComplete_DamagedReport(t *testing.T) {
+	f := newFixture(t)
+	require.NoError(t, writeReport(Report{Stream: stream, State: "damagef", Path: f.streamDir(stream)}))
+	assert.ErrorContains(t, f.CheckComplete(t.Context()), "is damaged")
 }
 
 func TestVerify_RecordsOfEveryKind(t *testing.T) {

@@ -59,9 +59,52 @@ type Query struct {
 // List returns the page of all that a call asks for, and the token of the next page, nil on the last one. An error is
 // an *aws.Error.
 func List[A any](sealer Sealer, l Listing[A], q Query, all []A) (page []A, next *string, err error) {
-	if l.Param != "" && len(q.IDs) > 0 && q.Max != nil {
+	untyped := lister{
+		operation:       l.Operation,
+		param:           l.Param,
+		members:         l.Members,
+		invalid:         l.Invalid,
+		size:            l.Size,
+		maxFilterValues: l.MaxFilterValues,
+		missing:         l.Missing,
+		items:           all,
+		id:              func(i int) string { return l.ID(&all[i]) },
+		custom:          func(name string, i int) []string { return l.Filters[name](&all[i]) },
+		hasCustom:       func(name string) bool { return l.Filters[name] != nil },
+	}
+	if l.Tags != nil {
+		untyped.tags = func(i int) []Tag { return l.Tags(&all[i]) }
+	}
+	positions, next, err := untyped.list(sealer, q, len(all))
+	if err != nil {
+		return nil, nil, err
+	}
+	return pick(all, positions), next, nil
+}
+
+// lister is a Listing and its items without their type, so that it is compiled once. It refers to items by position.
+type lister struct {
+	operation, param, members, invalid string
+	size, maxFilterValues              int
+	missing                            func(id string) *aws.Error
+
+	items any // a slice
+	id    func(position int) string
+	tags  func(position int) []Tag // may be nil
+	// hasCustom and custom stand for Listing.Filters.
+	hasCustom func(name string) bool
+	custom    func(name string, position int) []string
+}
+
+// list returns the positions of the items of a page, out of count items.
+func (l lister) list(sealer Sealer, q Query, count int) (page []int, next *string, err error) {
+	if l.param != "" && len(q.IDs) > 0 && q.Max != nil {
 		return nil, nil, aws.Errorf("InvalidParameterCombination",
-			"The parameter %s cannot be used with the parameter maxResults", l.Param)
+			"The parameter %s cannot be used with the parameter maxResults", l.param)
+	}
+	all := make([]int, count)
+	for i := range all {
+		all[i] = i
 	}
 	if all, err = l.named(q.IDs, all); err != nil {
 		return nil, nil, err
@@ -70,24 +113,27 @@ func List[A any](sealer Sealer, l Listing[A], q Query, all []A) (page []A, next 
 		return nil, nil, err
 	}
 	r := PageRequest{
-		Call: q.Call, Operation: l.Operation, Filters: []any{q.IDs, q.Filters}, Token: q.Token, Size: l.Size,
-		Code: l.Invalid,
+		Call: q.Call, Operation: l.operation, Filters: []any{q.IDs, q.Filters}, Token: q.Token, Size: l.size,
+		Code: l.invalid,
 	}
 	if q.Max != nil {
 		r.Size = int(*q.Max)
 	}
-	id := func(a A) string { return l.ID(&a) }
-	if page, next, err = Page(sealer, r, all, id); err != nil {
+	ids := make([]string, count)
+	for _, i := range all {
+		ids[i] = l.id(i)
+	}
+	if page, next, err = pageOf(sealer, r, all, ids); err != nil {
 		return nil, nil, err
 	}
-	if r.Size = fitting(page); r.Size < len(page) {
-		return Page(sealer, r, all, id)
+	if r.Size = l.fitting(page); r.Size < len(page) {
+		return pageOf(sealer, r, all, ids)
 	}
 	return page, next, nil
 }
 
 // named returns those of some ids, all for none.
-func (l Listing[A]) named(ids []string, all []A) ([]A, error) {
+func (l lister) named(ids []string, all []int) ([]int, error) {
 	if len(ids) == 0 {
 		return all, nil
 	}
@@ -95,53 +141,53 @@ func (l Listing[A]) named(ids []string, all []A) ([]A, error) {
 	for _, id := range ids {
 		wanted[id] = false
 	}
-	all = slices.DeleteFunc(all, func(a A) bool {
-		_, ok := wanted[l.ID(&a)]
+	all = slices.DeleteFunc(all, func(i int) bool {
+		_, ok := wanted[l.id(i)]
 		if ok {
-			wanted[l.ID(&a)] = true
+			wanted[l.id(i)] = true
 		}
 		return !ok
 	})
 	for _, id := range ids {
 		if !wanted[id] {
-			return nil, l.Missing(id)
+			return nil, l.missing(id)
 		}
 	}
 	return all, nil
 }
 
 // filtered returns those that pass all filters.
-func (l Listing[A]) filtered(filters []Filter, all []A) ([]A, error) {
+func (l lister) filtered(filters []Filter, all []int) ([]int, error) {
 	for _, f := range filters {
 		values := l.filter(f.Name)
 		if values == nil {
-			return nil, aws.Errorf(l.Invalid, "The filter '%s' is invalid", Clip(f.Name))
+			return nil, aws.Errorf(l.invalid, "The filter '%s' is invalid", Clip(f.Name))
 		}
-		all = slices.DeleteFunc(all, func(a A) bool { return !matchesAny(f.Values, values(&a)) })
+		all = slices.DeleteFunc(all, func(i int) bool { return !matchesAny(f.Values, values(i)) })
 	}
 	given := 0
 	for _, f := range filters {
 		if len(f.Values) == 0 {
-			return nil, aws.Errorf(l.Invalid, "The filter '%s' must have at least one value", Clip(f.Name))
+			return nil, aws.Errorf(l.invalid, "The filter '%s' must have at least one value", Clip(f.Name))
 		}
 		given += len(f.Values)
 	}
-	if l.MaxFilterValues > 0 && given > l.MaxFilterValues {
+	if l.maxFilterValues > 0 && given > l.maxFilterValues {
 		return nil, aws.Errorf("FilterLimitExceeded",
-			"The maximum number of filter values specified on a single call is %d", l.MaxFilterValues)
+			"The maximum number of filter values specified on a single call is %d", l.maxFilterValues)
 	}
 	return all, nil
 }
 
 // filter finds a filter by its name, nil for none.
-func (l Listing[A]) filter(name string) func(*A) []string {
+func (l lister) filter(name string) func(position int) []string {
 	key, byTag := strings.CutPrefix(name, "tag:")
-	if l.Tags == nil || !byTag && name != "tag-key" {
+	if l.tags == nil || !byTag && name != "tag-key" {
 		return l.byMember(name)
 	}
-	return func(a *A) []string {
+	return func(i int) []string {
 		var out []string
-		for _, t := range l.Tags(a) {
+		for _, t := range l.tags(i) {
 			switch {
 			case !byTag:
 				out = append(out, t.Key)
@@ -154,19 +200,23 @@ func (l Listing[A]) filter(name string) func(*A) []string {
 }
 
 // byMember finds a filter in Members or Filters, nil for none.
-func (l Listing[A]) byMember(name string) func(*A) []string {
+func (l lister) byMember(name string) func(position int) []string {
+	items := reflect.ValueOf(l.items)
 	var members []func(reflect.Value) []string
-	for pair := range strings.FieldsSeq(l.Members) {
+	for pair := range strings.FieldsSeq(l.members) {
 		if filter, path, _ := strings.Cut(pair, "="); filter == name {
-			members = append(members, member(reflect.TypeFor[A](), strings.Split(path, ".")))
+			members = append(members, member(items.Type().Elem(), strings.Split(path, ".")))
 		}
 	}
 	if members == nil {
-		return l.Filters[name]
+		if !l.hasCustom(name) {
+			return nil
+		}
+		return func(i int) []string { return l.custom(name, i) }
 	}
-	return func(a *A) (all []string) {
+	return func(i int) (all []string) {
 		for _, read := range members {
-			all = append(all, read(reflect.ValueOf(a).Elem())...)
+			all = append(all, read(items.Index(i))...)
 		}
 		return all
 	}
@@ -207,10 +257,11 @@ func member(t reflect.Type, path []string) func(reflect.Value) []string {
 }
 
 // fitting is how many of the items fit into an answer, at least one.
-func fitting[A any](page []A) int {
+func (l lister) fitting(page []int) int {
+	items := reflect.ValueOf(l.items)
 	size := 0
-	for i := range page {
-		text, err := json.Marshal(&page[i])
+	for i, position := range page {
+		text, err := json.Marshal(items.Index(position).Addr().Interface())
 		if size += len(text); err == nil && size > maxPageBytes {
 			return max(1, i)
 		}

@@ -39,6 +39,32 @@ type PageRequest struct {
 // and the token of the next page, nil on the last one. items are those that pass the filters, in any
 // order; they are not changed. An error is an *aws.Error.
 func Page[T any](sealer Sealer, q PageRequest, items []T, name func(T) string) (page []T, next *string, err error) {
+	names := make([]string, len(items))
+	order := make([]int, len(items))
+	for i := range items {
+		names[i] = name(items[i])
+		order[i] = i
+	}
+	if order, next, err = pageOf(sealer, q, order, names); err != nil {
+		return nil, nil, err
+	}
+	return pick(items, order), next, nil
+}
+
+// pick returns the items at the given positions. It returns nil only for nil, which some protocols encode differently.
+func pick[T any](items []T, positions []int) []T {
+	if items == nil {
+		return nil
+	}
+	picked := make([]T, len(positions))
+	for i, position := range positions {
+		picked[i] = items[position]
+	}
+	return picked
+}
+
+// pageOf is Page for positions in names, so that it is compiled once and not for each type. It sorts the positions.
+func pageOf(sealer Sealer, q PageRequest, positions []int, names []string) (page []int, next *string, err error) {
 	if q.Size < 1 {
 		return nil, nil, aws.InternalFailure().WithCause(fmt.Errorf("%s: a page of %d items", q.Operation, q.Size))
 	}
@@ -46,8 +72,8 @@ func Page[T any](sealer Sealer, q PageRequest, items []T, name func(T) string) (
 	if err != nil {
 		return nil, nil, aws.InternalFailure().WithCause(err)
 	}
-	sorted := slices.Clone(items)
-	slices.SortFunc(sorted, func(a, b T) int { return strings.Compare(name(a), name(b)) })
+	sorted := positions
+	slices.SortFunc(sorted, func(a, b int) int { return strings.Compare(names[a], names[b]) })
 	if q.Token != nil && *q.Token != "" {
 		sealed, err := base64.StdEncoding.DecodeString(*q.Token)
 		var after []byte
@@ -60,7 +86,7 @@ func Page[T any](sealer Sealer, q PageRequest, items []T, name func(T) string) (
 					"the same parameters.")
 		}
 		first, found := slices.BinarySearchFunc(sorted, string(after),
-			func(item T, want string) int { return strings.Compare(name(item), want) })
+			func(position int, want string) int { return strings.Compare(names[position], want) })
 		if found {
 			first++
 		}
@@ -70,7 +96,7 @@ func Page[T any](sealer Sealer, q PageRequest, items []T, name func(T) string) (
 		return sorted, nil, nil
 	}
 	page = sorted[:q.Size:q.Size]
-	token, err := sealer.Seal([]byte(name(page[q.Size-1])), binding)
+	token, err := sealer.Seal([]byte(names[page[q.Size-1]]), binding)
 	if err != nil {
 		return nil, nil, aws.InternalFailure().WithCause(fmt.Errorf("page of %s: %w", q.Operation, err))
 	}

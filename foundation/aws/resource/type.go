@@ -13,6 +13,8 @@ import (
 // Type describes one type of resource that a service keeps in records. It provides the ARNs, tags, resource policy and
 // quota of such resources. R is a pointer to the record, or an interface that it implements. Service, Name and
 // NotFound are required; Region and Records may be empty in a value that only serves as metadata.
+//
+// Its helpers are functions, because the compiler generates four variants of each method for every R.
 type Type[R Record] struct {
 	// Service and Name are the service and the resource type in ARNs, such as "kms" and "key".
 	Service, Name string
@@ -72,19 +74,19 @@ type Quota struct {
 
 // ARN returns the ARN of the resource with an ID.
 func (t Type[R]) ARN(account, id string) string {
-	return aws.ARN{Service: t.Service, Region: t.Region, Account: account, Resource: t.prefix() + id}.String()
+	return aws.ARN{Service: t.Service, Region: t.Region, Account: account, Resource: arnPrefix(&t) + id}.String()
 }
 
-func (t Type[R]) prefix() string {
+func arnPrefix[R Record](t *Type[R]) string {
 	if t.BareARN {
 		return ""
 	}
 	return t.Name + cmp.Or(t.Separator, "/")
 }
 
-func (t Type[R]) kind() string { return cmp.Or(t.Kind, t.Name) }
+func kindOf[R Record](t *Type[R]) string { return cmp.Or(t.Kind, t.Name) }
 
-func (t Type[R]) arnOf(r R) string {
+func arnOf[R Record](t *Type[R], r R) string {
 	if t.ARNOf != nil {
 		return t.ARNOf(r)
 	}
@@ -94,7 +96,7 @@ func (t Type[R]) arnOf(r R) string {
 // Matches reports whether text is an ARN of this type, in any account and region.
 func (t Type[R]) Matches(text string) bool {
 	arn, err := aws.ParseARN(text)
-	return err == nil && arn.Service == t.Service && strings.HasPrefix(arn.Resource, t.prefix())
+	return err == nil && arn.Service == t.Service && strings.HasPrefix(arn.Resource, arnPrefix(&t))
 }
 
 // Ref returns the reference to the resource that a field of an input names.
@@ -129,18 +131,18 @@ func (t Type[R]) Owner(call *aws.Call, name string) string {
 
 // Find returns the resource with a name in one account. The record must not be modified.
 func (t Type[R]) Find(now *records.Snapshot, name string) (R, error) {
-	r, err := t.lookup(now, name)
+	r, err := lookup(&t, now, name)
 	if err != nil && now.Fault() != nil {
 		return r, now.Fault() // the unreadable record may be this one
 	}
 	return r, err
 }
 
-func (t Type[R]) lookup(now *records.Snapshot, name string) (R, error) {
+func lookup[R Record](t *Type[R], now *records.Snapshot, name string) (R, error) {
 	if t.Lookup != nil {
 		return t.Lookup(now, name)
 	}
-	r, found := now.Get(t.kind(), strings.TrimPrefix(name, t.ARN(now.Account, ""))).(R)
+	r, found := now.Get(kindOf(t), strings.TrimPrefix(name, t.ARN(now.Account, ""))).(R)
 	if !found {
 		return r, t.NotFound(name)
 	}
@@ -151,14 +153,14 @@ func (t Type[R]) lookup(now *records.Snapshot, name string) (R, error) {
 // spelling must not reach the resource.
 func (t Type[R]) FindARN(now *records.Snapshot, arn string) (R, error) {
 	r, err := t.Find(now, arn)
-	if err == nil && t.arnOf(r) != arn {
+	if err == nil && arnOf(&t, r) != arn {
 		var none R
 		return none, t.NotFound(arn)
 	}
 	return r, err
 }
 
-func (t Type[R]) findPinned(now *records.Snapshot, name string) (R, error) {
+func findPinned[R Record](t *Type[R], now *records.Snapshot, name string) (R, error) {
 	if t.Matches(name) {
 		return t.FindARN(now, name)
 	}
@@ -173,18 +175,19 @@ func (t Type[R]) Get(ctx context.Context, call *aws.Call, name string) (R, error
 		var none R
 		return none, StoreError(t.Service, err)
 	}
-	return t.findPinned(now, name)
+	return findPinned(&t, now, name)
 }
 
 // Edit changes a resource, which it finds as Get does. change gets a copy of the record and may run more than once.
 func (t Type[R]) Edit(
 	ctx context.Context, call *aws.Call, name string, change func(tx *records.Tx, r R) error,
 ) (R, error) {
-	return t.edit(ctx, t.Owner(call, name), name, t.findPinned, change)
+	find := func(now *records.Snapshot, name string) (R, error) { return findPinned(&t, now, name) }
+	return edit(ctx, &t, t.Owner(call, name), name, find, change)
 }
 
-func (t Type[R]) edit(
-	ctx context.Context, account, name string,
+func edit[R Record](
+	ctx context.Context, t *Type[R], account, name string,
 	find func(*records.Snapshot, string) (R, error), change func(*records.Tx, R) error,
 ) (R, error) {
 	edited, err := records.Change(ctx, t.Records, func(tx *records.Tx) (R, error) {
@@ -218,7 +221,7 @@ func (t Type[R]) ListTags(ctx context.Context, call *aws.Call, arn string) ([]Ta
 // ChangeTags removes, and then adds or replaces, tags of the resource with exactly this ARN.
 func (t Type[R]) ChangeTags(ctx context.Context, call *aws.Call, arn string, add []Tag, remove []string) error {
 	account := t.Owner(call, arn)
-	_, err := t.edit(ctx, account, arn, t.FindARN, func(tx *records.Tx, r R) (err error) {
+	_, err := edit(ctx, &t, account, arn, t.FindARN, func(tx *records.Tx, r R) (err error) {
 		if t.BeforeTagging != nil {
 			if err := t.BeforeTagging(tx.Snapshot(account), r, add, remove); err != nil {
 				return err

@@ -29,11 +29,15 @@ func (t Type[R]) Descriptor() Descriptor {
 	d := Descriptor{
 		Service: t.Service,
 		Name:    t.Name,
-		Kind:    t.kind(),
+		Kind:    kindOf(&t),
 		Quota:   t.Quota,
-		Tagged:  t.tagged,
 		matches: t.Matches,
-		resolve: t.resolve,
+	}
+	d.Tagged = func(ctx context.Context, account string, arns []string) (map[string][]Tag, error) {
+		return listTagged(ctx, &t, account, arns)
+	}
+	d.resolve = func(ctx context.Context, call *aws.Call, query *aws.ResolveInput) (*aws.Facts, error) {
+		return resolve(ctx, &t, call, query)
 	}
 	if t.Tags.Most > 0 {
 		d.TagAction = t.Service + ":" + cmp.Or(t.TagAction, "TagResource")
@@ -48,7 +52,7 @@ func (t Type[R]) Descriptor() Descriptor {
 	return d
 }
 
-func (t Type[R]) tagged(ctx context.Context, account string, arns []string) (map[string][]Tag, error) {
+func listTagged[R Record](ctx context.Context, t *Type[R], account string, arns []string) (map[string][]Tag, error) {
 	now, err := t.Records.Read(ctx, account)
 	if err != nil {
 		return nil, StoreError(t.Service, err)
@@ -56,11 +60,11 @@ func (t Type[R]) tagged(ctx context.Context, account string, arns []string) (map
 	tags := map[string][]Tag{}
 	add := func(r R) {
 		if len(r.Meta().Tags) > 0 && (t.Hidden == nil || !t.Hidden(now, r)) {
-			tags[t.arnOf(r)] = r.Meta().Tags
+			tags[arnOf(t, r)] = r.Meta().Tags
 		}
 	}
 	if len(arns) == 0 {
-		for _, r := range now.All(t.kind()) {
+		for _, r := range now.All(kindOf(t)) {
 			add(r.(R))
 		}
 		return tags, now.Fault()
@@ -78,7 +82,7 @@ func (t Type[R]) tagged(ctx context.Context, account string, arns []string) (map
 	return tags, nil
 }
 
-func (t Type[R]) resolve(ctx context.Context, call *aws.Call, query *aws.ResolveInput) (*aws.Facts, error) {
+func resolve[R Record](ctx context.Context, t *Type[R], call *aws.Call, query *aws.ResolveInput) (*aws.Facts, error) {
 	account := t.Owner(call, query.Name)
 	now, err := t.Records.Read(ctx, account)
 	if err != nil {
@@ -90,13 +94,13 @@ func (t Type[R]) resolve(ctx context.Context, call *aws.Call, query *aws.Resolve
 	}
 	r, err := find(now, query.Name)
 	if refused, ok := errors.AsType[*aws.Error](err); ok && refused.Status < http.StatusInternalServerError {
-		return &aws.Facts{ARN: t.missingARN(account, query.Name), Missing: refused}, nil
+		return &aws.Facts{ARN: missingARN(t, account, query.Name), Missing: refused}, nil
 	}
 	if err != nil {
 		return nil, err
 	}
 	facts := &aws.Facts{
-		ARN:        t.arnOf(r),
+		ARN:        arnOf(t, r),
 		Policy:     aws.ResourcePolicy{Account: account, Required: t.PolicyRequired},
 		Tags:       TagMap(r.Meta().Tags),
 		Conditions: map[string][]string{},
@@ -112,7 +116,7 @@ func (t Type[R]) resolve(ctx context.Context, call *aws.Call, query *aws.Resolve
 	return facts, nil
 }
 
-func (t Type[R]) missingARN(account, name string) string {
+func missingARN[R Record](t *Type[R], account, name string) string {
 	if t.MissingARN != nil {
 		return t.MissingARN(account, name)
 	}

@@ -58,14 +58,14 @@ type Store struct {
 	// contending does the same for the retries of transactions with several leaves. Those that wait for different
 	// leaves but share one, such as a counter's, would otherwise defeat each other until they give up.
 	contending *kvstore.Turns
-	updates    *groupcommit.Group[queue, *update]
+	updates    groupcommit.Queue[queue, *update]
 }
 
 // New makes a Store. A page is split when its rows exceed pageSize bytes; 0 is the default.
 func New(kv KV, pageSize int) *Store {
 	s := &Store{kv: kv, pageSize: cmp.Or(pageSize, defaultPageSize),
 		commits: make(chan struct{}, maxCommits), reshaping: kvstore.NewTurns(), contending: kvstore.NewTurns()}
-	s.updates = s.newUpdates()
+	s.updates = newUpdates(s).Do
 	return s
 }
 

@@ -20,7 +20,7 @@ type update struct {
 	misrouted bool
 }
 
-func (s *Store) newUpdates() *groupcommit.Group[queue, *update] {
+func newUpdates(s *Store) *groupcommit.Group[queue, *update] {
 	// Tx.full limits a commit, by what its updates have written.
 	return groupcommit.New(groupcommit.Options[queue, *update]{
 		Commit: s.commitUpdates, MaxBatch: maxWaiting, MaxQueue: maxWaiting,
@@ -36,7 +36,7 @@ func (s *Store) newUpdates() *groupcommit.Group[queue, *update] {
 func (s *Store) Update(ctx context.Context, tree, near string, change func(*Tx) error) error {
 	for {
 		u := &update{near: near, change: change}
-		err := s.updates.Do(ctx, s.route(tree, near), u)
+		err := s.updates(ctx, s.route(tree, near), u)
 		if !u.misrouted {
 			return err
 		}

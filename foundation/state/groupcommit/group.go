@@ -84,6 +84,10 @@ type Group[K comparable, T any] struct {
 	queues map[K]*queue[T] // protected by mu, as are the queues; a key is present while its goroutine runs
 }
 
+// Queue is the Do method of a Group. A widely imported type keeps a Queue in place of the Group, whose methods the
+// compiler would generate again in every package that uses that type.
+type Queue[K comparable, T any] func(ctx context.Context, key K, item T) error
+
 type queue[T any] struct {
 	calls []*Call[T]
 	size  int

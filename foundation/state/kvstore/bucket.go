@@ -38,12 +38,13 @@ type Bucket struct {
 	sync bool // the sync bucket
 
 	incarnation string
-	siblings    sync.Map // of *Bucket by name: the other buckets that this one's leaders have written to
 
 	mu sync.Mutex
 	// Everything below is protected by mu.
 	opened *opened
 	flight *flight
+	// siblings are the other buckets that this one's leaders have written to, by name.
+	siblings map[string]*Bucket
 }
 
 // opened is what an open yields.

@@ -35,7 +35,7 @@ const (
 type Leader struct {
 	bucket *Bucket
 	home   *Fence
-	queue  *groupcommit.Group[*Fence, *leaderWrite]
+	queue  groupcommit.Queue[*Fence, *leaderWrite]
 
 	mu      sync.Mutex
 	callees map[string]*Fence // by bucket name; nil until this term first writes to the bucket
@@ -186,10 +186,17 @@ func (l *Leader) writeList(ctx context.Context, remove bool) error {
 // sibling returns a handle of another bucket, with the connection and the settings of b. The handle never creates
 // the bucket, because running processes would accept the empty one in place of a bucket that was lost.
 func (b *Bucket) sibling(name string) *Bucket {
-	set := b.set
-	set.noCreate = true
-	handle, _ := b.siblings.LoadOrStore(name, &Bucket{js: b.js, name: name, set: set, incarnation: b.incarnation})
-	return handle.(*Bucket)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.siblings[name] == nil {
+		if b.siblings == nil {
+			b.siblings = map[string]*Bucket{}
+		}
+		set := b.set
+		set.noCreate = true
+		b.siblings[name] = &Bucket{js: b.js, name: name, set: set, incarnation: b.incarnation}
+	}
+	return b.siblings[name]
 }
 
 // commit sends writes through the fence of the context's Leader. Without one it calls unfenced.

@@ -29,20 +29,20 @@ func (w *leaderWrite) size() (bytes int) {
 	return bytes
 }
 
-func newLeaderQueue() *groupcommit.Group[*Fence, *leaderWrite] {
+func newLeaderQueue() groupcommit.Queue[*Fence, *leaderWrite] {
 	return groupcommit.New(groupcommit.Options[*Fence, *leaderWrite]{
 		Commit:       commitLeaderWrites,
 		MaxBatch:     MaxWrites,
 		MaxQueue:     maxWaitingWrites,
 		Size:         (*leaderWrite).size,
 		MaxBatchSize: maxSharedBatchSize,
-	})
+	}).Do
 }
 
 // send commits writes through one of the leader's fences, together with the others that are waiting for it.
 func (l *Leader) send(ctx context.Context, fence *Fence, writes []Write) (uint64, error) {
 	item := &leaderWrite{writes: writes}
-	err := l.queue.Do(ctx, fence, item)
+	err := l.queue(ctx, fence, item)
 	// Only the queue returns the bare cause, for a call that it never passed to a commit.
 	if err != nil && err == context.Cause(ctx) || errors.Is(err, groupcommit.ErrOverloaded) {
 		return 0, unavailable(fence.store.Bucket(), err)

@@ -19,7 +19,7 @@ func FuzzStampCompact(f *testing.F) {
 		if err != nil {
 			return
 		}
-		want, _ := (&records{version: 3}).stamped(compact)
+		want, _ := (&Codec{version: 3}).stamped(compact)
 		if got := stampCompact(compact, 3); got != nil {
 			require.Equal(t, string(want), string(got))
 		}

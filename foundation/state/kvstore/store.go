@@ -3,36 +3,28 @@ package kvstore
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
-	"reflect"
-	"strconv"
 	"time"
 )
 
 // updateTries bounds how often Update computes a record anew because another writer came first.
 const updateTries = 32
 
-// versionMember is the member of every record that holds its major version.
-const versionMember = "version"
-
 // Store keeps records of one type as JSON objects in a bucket.
 //
 // Updates preserve JSON fields that T does not know, such as those written by a newer release. This applies to the
 // record, to nested objects, and to list elements that the update leaves unchanged. Reads and writes fail with
 // [ErrNewerVersion] if the record's "version" field is higher than the store's version.
-type Store[T any] struct{ records }
+type Store[T any] struct{ records records }
 
-// records is a Store without its type. All that is more than a line is a method of it: the compiler makes the methods
-// of a generic type anew for each type of record, in each package that uses them.
+// records is a Store without its type, and has all of its logic. The compiler generates the methods of a generic type,
+// including promoted ones, for each type of record in each package that can reach it. So Store does not embed records.
 type records struct {
-	bucket  *Bucket
-	version int
-	of      reflect.Type
-	shared  shared
-	own     ownEncodings
+	bucket *Bucket
+	codec  *Codec
+	shared shared
 }
 
 // Record is one record of a list.
@@ -46,15 +38,15 @@ type Record[T any] struct {
 
 // NewStore returns a store for records of struct type T with the given major version. It does no I/O.
 func NewStore[T any](b *Bucket, version int) *Store[T] {
-	return &Store[T]{records{bucket: b, version: version, of: reflect.TypeFor[T]()}}
+	return &Store[T]{records{bucket: b, codec: NewCodec((*T)(nil), version)}}
 }
 
 // Bucket returns the bucket of the records.
-func (r *records) Bucket() *Bucket { return r.bucket }
+func (s *Store[T]) Bucket() *Bucket { return s.records.bucket }
 
 // Get returns the record for a key and its revision, or [ErrNotFound].
 func (s *Store[T]) Get(ctx context.Context, key string) (*T, uint64, error) {
-	v, rev, err := s.get(ctx, key)
+	v, rev, err := s.records.get(ctx, key)
 	record, _ := v.(*T)
 	return record, rev, err
 }
@@ -70,11 +62,11 @@ func (r *records) get(ctx context.Context, key string) (any, uint64, error) {
 
 // Create writes a new record. It returns [ErrConflict] if the key exists.
 func (s *Store[T]) Create(ctx context.Context, key string, v *T) (uint64, error) {
-	return s.create(ctx, key, v)
+	return s.records.create(ctx, key, v)
 }
 
 func (r *records) create(ctx context.Context, key string, v any) (uint64, error) {
-	value, err := r.encode(nil, v)
+	value, err := r.codec.EncodeOver(nil, v)
 	if err != nil {
 		return 0, fmt.Errorf("create %s %s: %w", r.bucket.name, key, err)
 	}
@@ -86,7 +78,7 @@ func (r *records) create(ctx context.Context, key string, v any) (uint64, error)
 // error unwrapped. It also writes nothing if the record is unchanged. change may be called several times and must have
 // no side effects.
 func (s *Store[T]) Update(ctx context.Context, key string, change func(*T) error) (*T, uint64, error) {
-	v, rev, err := s.update(ctx, key, func(v any) error { return change(v.(*T)) })
+	v, rev, err := s.records.update(ctx, key, func(v any) error { return change(v.(*T)) })
 	record, _ := v.(*T)
 	return record, rev, err
 }
@@ -105,7 +97,7 @@ func (r *records) update(ctx context.Context, key string, change func(any) error
 		if err := change(v); err != nil {
 			return nil, 0, err
 		}
-		value, eerr := r.encode(e.Value, v)
+		value, eerr := r.codec.EncodeOver(e.Value, v)
 		if eerr != nil {
 			return nil, 0, fmt.Errorf("update %s %s: %w", r.bucket.name, key, eerr)
 		}
@@ -127,63 +119,104 @@ func (r *records) update(ctx context.Context, key string, change func(any) error
 }
 
 // Delete deletes a record whatever it holds; one that is absent is no error.
-func (r *records) Delete(ctx context.Context, key string) error { return r.bucket.Delete(ctx, key) }
+func (s *Store[T]) Delete(ctx context.Context, key string) error {
+	return s.records.bucket.Delete(ctx, key)
+}
 
 // DeleteAt deletes a record that is at revision rev, else it is ErrConflict.
-func (r *records) DeleteAt(ctx context.Context, key string, rev uint64) error {
-	return r.bucket.DeleteAt(ctx, key, rev)
+func (s *Store[T]) DeleteAt(ctx context.Context, key string, rev uint64) error {
+	return s.records.bucket.DeleteAt(ctx, key, rev)
 }
 
 // List yields records in key order. prefix ends in a dot, or is "" for all records. A record that cannot be decoded is
 // yielded with its key and an error, and the list continues. An error without a key ends the list, which is then
 // incomplete.
 func (s *Store[T]) List(ctx context.Context, prefix string) iter.Seq2[Record[T], error] {
-	return func(yield func(Record[T], error) bool) { s.each(ctx, prefix, s.decodeEntry, typed(yield)) }
+	return typed[T](s.records.list(ctx, prefix, false))
 }
 
 // ListShared is like List, but caches decoded records and shares them between callers, who must not modify them. A
 // record is decoded again only if it has changed since it was last listed.
 func (s *Store[T]) ListShared(ctx context.Context, prefix string) iter.Seq2[Record[T], error] {
-	return func(yield func(Record[T], error) bool) { s.each(ctx, prefix, s.decodeOnce, typed(yield)) }
+	return typed[T](s.records.list(ctx, prefix, true))
 }
 
 // ListLight is like ListShared for large records. It reads only the records that have changed since they were last
 // listed, and calls lighten to strip each one before caching it. Do not use both ListShared and ListLight on one Store.
 func (s *Store[T]) ListLight(ctx context.Context, prefix string, lighten func(*T)) iter.Seq2[Record[T], error] {
-	light := func(e Entry) (any, error) {
-		if v := s.shared.get(e); v != nil {
-			return v, nil
-		}
-		v, rev, err := s.Get(ctx, e.Key)
-		if err == nil {
-			lighten(v)
-		}
-		if err == nil && rev == e.Rev {
-			s.shared.keep(e, v)
-		}
-		return v, err
-	}
+	return typed[T](s.records.listLight(ctx, prefix, func(v any) { lighten(v.(*T)) }))
+}
+
+// listing passes entries to yield, each with its decoded record or an error.
+type listing func(yield func(Entry, any, error) bool)
+
+// typed converts a listing to records of type T. Inlining would copy its closures into every caller.
+//
+//go:noinline
+func typed[T any](list listing) iter.Seq2[Record[T], error] {
 	return func(yield func(Record[T], error) bool) {
-		heads, err := s.bucket.Heads(ctx, prefix)
-		if err != nil {
-			yield(Record[T]{}, err)
-			return
+		list(func(e Entry, v any, err error) bool {
+			record, _ := v.(*T)
+			return yield(Record[T]{Key: e.Key, Value: record, Rev: e.Rev, Created: e.Created}, err)
+		})
+	}
+}
+
+// list implements List, and ListShared if cached is true. It is not inlined, for the same reason as typed.
+//
+//go:noinline
+func (r *records) list(ctx context.Context, prefix string, cached bool) listing {
+	return func(yield func(Entry, any, error) bool) {
+		decode := r.decodeEntry
+		if cached {
+			decode = r.decodeOnce
 		}
-		for _, e := range heads {
-			v, err := light(e)
-			if !errors.Is(err, ErrNotFound) && !typed(yield)(e, v, err) {
+		for e, err := range r.bucket.List(ctx, prefix) {
+			if err != nil {
+				yield(Entry{}, nil, err)
+				return
+			}
+			v, err := decode(e)
+			if !yield(e, v, err) {
 				return
 			}
 		}
 	}
 }
 
-// typed makes records of entries and their decoded values.
-func typed[T any](yield func(Record[T], error) bool) func(Entry, any, error) bool {
-	return func(e Entry, v any, err error) bool {
-		record, _ := v.(*T)
-		return yield(Record[T]{Key: e.Key, Value: record, Rev: e.Rev, Created: e.Created}, err)
+// listLight implements ListLight.
+//
+//go:noinline
+func (r *records) listLight(ctx context.Context, prefix string, lighten func(any)) listing {
+	return func(yield func(Entry, any, error) bool) {
+		heads, err := r.bucket.Heads(ctx, prefix)
+		if err != nil {
+			yield(Entry{}, nil, err)
+			return
+		}
+		for _, e := range heads {
+			v, err := r.getLight(ctx, e, lighten)
+			if !errors.Is(err, ErrNotFound) && !yield(e, v, err) {
+				return
+			}
+		}
 	}
+}
+
+// getLight returns the cached record for a head, or else reads, strips and caches it.
+func (r *records) getLight(ctx context.Context, head Entry, lighten func(any)) (any, error) {
+	if v := r.shared.get(head); v != nil {
+		return v, nil
+	}
+	v, rev, err := r.get(ctx, head.Key)
+	if err != nil {
+		return nil, err
+	}
+	lighten(v)
+	if rev == head.Rev {
+		r.shared.keep(head, v)
+	}
+	return v, nil
 }
 
 func (r *records) decodeEntry(e Entry) (any, error) { return r.decodeAt(e.Key, e.Value) }
@@ -199,131 +232,26 @@ func (r *records) decodeOnce(e Entry) (any, error) {
 	return v, err
 }
 
-func (r *records) each(ctx context.Context, prefix string, decode func(Entry) (any, error), yield func(Entry, any, error) bool) {
-	for e, err := range r.bucket.List(ctx, prefix) {
-		if err != nil {
-			yield(Entry{}, nil, err)
-			return
-		}
-		v, err := decode(e)
-		if !yield(e, v, err) {
-			return
-		}
-	}
-}
-
-// Encode returns the stored form of a new record, for writing through a [Fence] or a batch.
-func (s *Store[T]) Encode(v *T) ([]byte, error) { return s.encode(nil, v) }
-
-// EncodeOver returns the stored form of a record that replaces old, preserving the fields of old that T does not know.
-// old may be nil.
-func (s *Store[T]) EncodeOver(old []byte, v *T) ([]byte, error) { return s.encode(old, v) }
-
-func (r *records) encode(old []byte, v any) ([]byte, error) {
-	if old != nil && r.hasUnknown(old) {
-		value, err := json.Marshal(v)
-		if err != nil {
-			return nil, err
-		}
-		return r.stamped(mergeUnknown(old, value, r.of))
-	}
-	value, err := r.marshal(v)
-	if err == nil && old != nil {
-		r.own.add(value)
-	}
-	return value, err
-}
-
-// marshal returns the stored form of a record without unknown members.
-func (r *records) marshal(v any) ([]byte, error) {
-	value, err := json.Marshal(v)
-	if err != nil {
-		return nil, err
-	}
-	if stamped := stampCompact(value, r.version); stamped != nil {
-		return stamped, nil
-	}
-	return r.stamped(value)
-}
-
-// Decode decodes a stored record. It returns [ErrNewerVersion] if the record's version is too high.
-func (s *Store[T]) Decode(value []byte) (*T, error) {
-	v, err := s.decode(value)
-	record, _ := v.(*T)
-	return record, err
-}
-
-// decode returns a pointer to a record, nil with an error.
-func (r *records) decode(value []byte) (any, error) {
-	if mayExceed(value, r.version) {
-		var head struct {
-			Version int `json:"version"`
-		}
-		if err := json.Unmarshal(value, &head); err != nil {
-			return nil, fmt.Errorf("decode record: %w", err)
-		}
-		if head.Version > r.version {
-			return nil,
-				fmt.Errorf("%w: record version %d, this release supports %d", ErrNewerVersion, head.Version, r.version)
-		}
-	}
-	v := reflect.New(r.of).Interface()
-	if err := json.Unmarshal(value, v); err != nil {
-		return nil, fmt.Errorf("decode record: %w", err)
-	}
-	return v, nil
-}
-
-// mayExceed is false when a record certainly has no version above known: nothing in it, at whatever depth, is a member
-// "version" with more than that. It saves most records a second reading.
-func mayExceed(value []byte, known int) bool {
-	const space = " \t\r\n"
-	for {
-		_, rest, found := bytes.Cut(value, []byte(`"`+versionMember+`"`))
-		if !found {
-			return false
-		}
-		value = rest
-		number, isMember := bytes.CutPrefix(bytes.TrimLeft(rest, space), []byte(":"))
-		if !isMember {
-			continue
-		}
-		number = bytes.TrimLeft(number, space)
-		end := bytes.IndexAny(number, ",}"+space)
-		if n, err := strconv.Atoi(string(number[:max(end, 0)])); err != nil || n > known {
-			return true
-		}
-	}
-}
-
 func (r *records) decodeAt(key string, value []byte) (any, error) {
-	v, err := r.decode(value)
+	v, err := r.codec.Decode(value)
 	if err != nil {
 		return nil, fmt.Errorf("%s %s: %w", r.bucket.name, key, err)
 	}
 	return v, nil
 }
 
-// hasUnknown reports whether a stored record has anything that its type would drop: whatever was
-// stored from that alone is stored from it again in the same form.
-func (r *records) hasUnknown(old []byte) bool {
-	if r.own.has(old) {
-		return false
-	}
-	v := reflect.New(r.of).Interface()
-	if json.Unmarshal(old, v) != nil {
-		return true
-	}
-	same, err := r.marshal(v)
-	return err != nil || !bytes.Equal(same, old)
+// Encode returns the stored form of a new record, for writing through a [Fence] or a batch.
+func (s *Store[T]) Encode(v *T) ([]byte, error) { return s.records.codec.EncodeOver(nil, v) }
+
+// EncodeOver returns the stored form of a record that replaces old, preserving the fields of old that T does not know.
+// old may be nil.
+func (s *Store[T]) EncodeOver(old []byte, v *T) ([]byte, error) {
+	return s.records.codec.EncodeOver(old, v)
 }
 
-// stamped sets the version of an encoded record; its members come out sorted.
-func (r *records) stamped(value []byte) ([]byte, error) {
-	var members map[string]json.RawMessage
-	if err := json.Unmarshal(value, &members); err != nil || members == nil {
-		return nil, fmt.Errorf("record of type %s is not a JSON object", r.of)
-	}
-	members[versionMember] = json.RawMessage(fmt.Sprint(r.version))
-	return json.Marshal(members)
+// Decode decodes a stored record. It returns [ErrNewerVersion] if the record's version is too high.
+func (s *Store[T]) Decode(value []byte) (*T, error) {
+	v, err := s.records.codec.Decode(value)
+	record, _ := v.(*T)
+	return record, err
 }

@@ -24,16 +24,19 @@ type request struct {
 type call = groupcommit.Call[request]
 
 // newQueue returns the queue of changes, by their first account.
-func (r *Records) newQueue() *groupcommit.Group[string, request] {
-	opts := groupcommit.Options[string, request]{Commit: r.commitCalls, MaxBatch: 1}
+func newQueue(r *Records) groupcommit.Queue[string, request] {
+	commit := func(ctx context.Context, account string, calls []*call) (int, error) {
+		return commitCalls(ctx, r, account, calls)
+	}
+	opts := groupcommit.Options[string, request]{Commit: commit, MaxBatch: 1}
 	if r.opts.GroupCommit {
 		opts.MaxBatch = kvstore.MaxWrites
 	}
-	return groupcommit.New(opts)
+	return groupcommit.New(opts).Do
 }
 
 // commitCalls decides as many calls as fit into one batch, commits the batch, and returns their number.
-func (r *Records) commitCalls(ctx context.Context, account string, calls []*call) (int, error) {
+func commitCalls(ctx context.Context, r *Records, account string, calls []*call) (int, error) {
 	calls = compatible(calls)
 	ctx = kvstore.WithLeader(ctx, calls[0].Item.leader)
 	for try := range tries {
@@ -50,7 +53,7 @@ func (r *Records) commitCalls(ctx context.Context, account string, calls []*call
 		if err != nil {
 			return len(calls), err
 		}
-		b := r.decideBatch(calls)
+		b := decideBatch(r, calls)
 		if len(b.writers) == 0 {
 			if fresh {
 				return b.decided, nil
@@ -98,7 +101,7 @@ type batch struct {
 }
 
 // decideBatch decides calls in order, and stops before the first one that does not fit.
-func (r *Records) decideBatch(calls []*call) *batch {
+func decideBatch(r *Records, calls []*call) *batch {
 	b := &batch{}
 	base := r.committed(calls[0].Item.accounts)
 	for _, c := range calls {

@@ -55,7 +55,7 @@ func Change[T any](ctx context.Context, r *Records, decide func(*Tx) (T, error),
 }
 
 func (r *Records) change(ctx context.Context, accounts []string, decide func(*Tx) error) error {
-	err := r.queue.Do(ctx, accounts[0], request{accounts: accounts, leader: kvstore.LeaderOf(ctx), decide: decide})
+	err := r.queue(ctx, accounts[0], request{accounts: accounts, leader: kvstore.LeaderOf(ctx), decide: decide})
 	if errors.Is(err, groupcommit.ErrOverloaded) {
 		return fmt.Errorf("change %s: %w: %w", accounts[0], kvsync.ErrUnavailable, err)
 	}

@@ -30,18 +30,28 @@ type Indexed interface {
 // may write while it iterates, as with Snapshot.All.
 func Where[T any, P IndexedPointer[T]](s *Snapshot, term Term) iter.Seq[P] {
 	return func(yield func(P) bool) {
-		t := s.tables[P(nil).Kind()].freeze()
-		if t == nil {
-			return
-		}
-		t.index.Ascend(posting{Term: term}, func(p posting) bool {
-			if p.Term != term {
-				return false
-			}
-			record := Find[T, P](s, p.id)
-			return record == nil || yield(record)
+		s.where(P(nil).Kind(), term, func(r any) bool {
+			record, ok := r.(P)
+			return !ok || yield(record)
 		})
 	}
+}
+
+// where passes the records of a kind that have a term to yield. See table for why it is not inlined.
+//
+//go:noinline
+func (s *Snapshot) where(kind string, term Term, yield func(record any) bool) {
+	t := s.tables[kind].freeze()
+	if t == nil {
+		return
+	}
+	indexOf(t).Ascend(posting{Term: term}, func(p posting) bool {
+		if p.Term != term {
+			return false
+		}
+		record := s.Get(kind, p.id)
+		return record == nil || yield(record)
+	})
 }
 
 // IndexedPointer is a pointer to an Indexed record of type T.
@@ -52,10 +62,17 @@ type IndexedPointer[T any] interface {
 
 // FindBy returns the first record of type T that has a term, or nil. It must not be changed.
 func FindBy[T any, P IndexedPointer[T]](s *Snapshot, term Term) P {
-	for record := range Where[T, P](s, term) {
-		return record
-	}
-	return nil
+	record, _ := s.firstWhere(P(nil).Kind(), term).(P)
+	return record
+}
+
+//go:noinline
+func (s *Snapshot) firstWhere(kind string, term Term) (first any) {
+	s.where(kind, term, func(record any) bool {
+		first = record
+		return false
+	})
+	return first
 }
 
 // Count returns the number of records of type T that have a term, without visiting them.
@@ -73,10 +90,11 @@ func (t *table) count(field, from, to string) int {
 	if t == nil {
 		return 0
 	}
+	index := indexOf(t)
 	rank := func(value string) int {
 		bound := posting{Term: Term{field, value}}
-		return sort.Search(t.index.Len(), func(i int) bool {
-			p, _ := t.index.GetAt(i)
+		return sort.Search(index.Len(), func(i int) bool {
+			p, _ := index.GetAt(i)
 			return !p.less(bound)
 		})
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"reflect"
 	"strings"
 
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
@@ -43,23 +44,24 @@ func Of[T any, P interface {
 	Pointer[T]
 	Record
 }](version int) Kind {
-	return kind[T, P](version, false)
+	return kind(P(nil), version, false)
 }
 
 // Loose is a kind of records that are written one by one and not by Change, such as the reports of a loop: each is
 // shown at once.
-func Loose[T any, P Pointer[T]](version int) Kind { return kind[T, P](version, true) }
+func Loose[T any, P Pointer[T]](version int) Kind { return kind(P(nil), version, true) }
 
-func kind[T any, P Pointer[T]](version int, loose bool) Kind {
-	store := kvstore.NewStore[T](nil, version)
-	return Kind{
-		name: P(nil).Kind(), loose: loose,
-		decode: func(value []byte) (any, error) {
-			v, err := store.Decode(value)
-			return P(v), err
-		},
-		encode: func(old []byte, record any) ([]byte, error) { return store.EncodeOver(old, record.(P)) },
+// kind returns the Kind of the records that prototype, a nil pointer, points to.
+func kind(prototype interface{ Kind() string }, version int, loose bool) Kind {
+	codec := kvstore.NewCodec(prototype, version)
+	pointer := reflect.TypeOf(prototype)
+	encode := func(old []byte, record any) ([]byte, error) {
+		if reflect.TypeOf(record) != pointer {
+			panic(fmt.Sprintf("a record of kind %s is a %T, not a %s", prototype.Kind(), record, pointer))
+		}
+		return codec.EncodeOver(old, record)
 	}
+	return Kind{name: prototype.Kind(), loose: loose, decode: codec.Decode, encode: encode}
 }
 
 // NewKinds makes Kinds.
@@ -109,22 +111,20 @@ func Find[T any, P Pointer[T]](s *Snapshot, id string) P {
 // Each yields the records of type T, in no order. They must not be changed.
 func Each[T any, P Pointer[T]](s *Snapshot) iter.Seq[P] {
 	return func(yield func(P) bool) {
-		for _, r := range s.All(P(nil).Kind()) {
-			if !yield(r.(P)) {
-				return
-			}
-		}
+		s.each(P(nil).Kind(), func(_ string, r any) bool { return yield(r.(P)) })
 	}
 }
 
 // First returns a record of type T that matches, nil when none does. It must not be changed.
 func First[T any, P Pointer[T]](s *Snapshot, matches func(P) bool) P {
-	for r := range Each[T, P](s) {
-		if matches(r) {
-			return r
+	var first P
+	s.each(P(nil).Kind(), func(_ string, r any) bool {
+		if matches(r.(P)) {
+			first = r.(P)
 		}
-	}
-	return nil
+		return first == nil
+	})
+	return first
 }
 
 // Edit returns a copy of a record of type T that may be changed and put, nil when there is none.

@@ -42,7 +42,7 @@ type Options struct {
 type Records struct {
 	opts   Options
 	trail  *kvstore.Trail
-	queue  *groupcommit.Group[string, request]
+	queue  groupcommit.Queue[string, request]
 	outbox *outbox
 
 	landed atomic.Uint64 // revision of the last change of this process
@@ -63,7 +63,7 @@ func New(opts Options) *Records {
 		opts.Log = slog.New(slog.DiscardHandler)
 	}
 	r := &Records{opts: opts, outbox: newOutbox(), snapshots: map[string]*Snapshot{}}
-	r.queue = r.newQueue()
+	r.queue = newQueue(r)
 	r.trail = kvstore.NewTrail(opts.Bucket, r.begin, r.step, opts.Log)
 	return r
 }

@@ -50,27 +50,32 @@ func (s *Snapshot) Len(kind string) int { return s.tables[kind].len() }
 // All yields the records of a kind, in the order of their IDs. A change may write while it iterates: a record that it
 // deletes or adds meanwhile is not yielded.
 func (s *Snapshot) All(kind string) iter.Seq2[string, any] {
-	return func(yield func(string, any) bool) {
-		t := s.tables[kind].freeze()
-		for id, e := range t.all() {
-			if s.tables[kind] != t {
-				e, _ = s.lookup(kind, id)
-			}
-			if e.record != nil && !yield(id, e.record) {
-				return
-			}
-		}
+	return func(yield func(string, any) bool) { s.each(kind, yield) }
+}
+
+// each implements All. See table for why it is not inlined.
+//
+//go:noinline
+func (s *Snapshot) each(kind string, yield func(id string, record any) bool) {
+	t := s.tables[kind].freeze()
+	if t == nil {
+		return
 	}
+	rowsOf(t).Scan(func(id string, r *row) bool {
+		record := r.record
+		if s.tables[kind] != t {
+			record = s.Get(kind, id)
+		}
+		return record == nil || yield(id, record)
+	})
 }
 
 // Stored yields the stored forms of all records, by "<kind>.<id>" and in no order. They must not be changed.
 func (s *Snapshot) Stored() iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		for kind, t := range s.tables {
-			for id, e := range t.freeze().all() {
-				if !yield(kind+"."+id, e.raw) {
-					return
-				}
+			if !t.freeze().scan(func(id string, e entry) bool { return yield(kind+"."+id, e.raw) }) {
+				return
 			}
 		}
 	}

@@ -1,7 +1,6 @@
 package records
 
 import (
-	"iter"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -14,9 +13,11 @@ const treeDegree = 8
 
 // table holds the records of one kind and their index in copy-on-write B-trees, so that snapshots share all nodes but
 // those that a change writes. A nil table is empty.
+//
+// No field or method signature names a tree's type, and methods that use a tree are not inlined. Otherwise the compiler
+// would generate the hundreds of methods of the trees again in every package that uses a Snapshot.
 type table struct {
-	rows  *btree.Map[string, *row]
-	index *btree.BTreeG[posting]
+	rows, index any // see rowsOf and indexOf
 	// frozen is set once a second snapshot or an iterator uses the table. It never changes after that.
 	frozen atomic.Bool
 
@@ -25,6 +26,10 @@ type table struct {
 	// written lists the IDs that may differ from the base.
 	written []string
 }
+
+func rowsOf(t *table) *btree.Map[string, *row] { return t.rows.(*btree.Map[string, *row]) }
+
+func indexOf(t *table) *btree.BTreeG[posting] { return t.index.(*btree.BTreeG[posting]) }
 
 type row struct {
 	entry
@@ -73,34 +78,42 @@ func (t *table) writable() *table {
 		return t
 	}
 	// Copy writes to the tree's header, which other goroutines read, so it gets a private one.
-	rows, index := *t.rows, *t.index
+	rows, index := *rowsOf(t), *indexOf(t)
 	return &table{rows: rows.Copy(), index: index.Copy(), identity: new(byte), base: t.identity}
 }
 
+//go:noinline
 func (t *table) len() int {
 	if t == nil {
 		return 0
 	}
-	return t.rows.Len()
+	return rowsOf(t).Len()
 }
 
+//go:noinline
 func (t *table) get(id string) (entry, bool) {
 	if t == nil {
 		return entry{}, false
 	}
-	r, ok := t.rows.Get(id)
+	r, ok := rowsOf(t).Get(id)
 	if !ok {
 		return entry{}, false
 	}
 	return r.entry, true
 }
 
-func (t *table) all() iter.Seq2[string, entry] {
-	return func(yield func(string, entry) bool) {
-		if t != nil {
-			t.rows.Scan(func(id string, r *row) bool { return yield(id, r.entry) })
-		}
+// scan passes the entries to yield in the order of their IDs, and reports whether yield accepted them all.
+//
+//go:noinline
+func (t *table) scan(yield func(id string, e entry) bool) bool {
+	more := true
+	if t != nil {
+		rowsOf(t).Scan(func(id string, r *row) bool {
+			more = yield(id, r.entry)
+			return more
+		})
 	}
+	return more
 }
 
 // set stores an entry and returns the one that it replaces, or the zero entry.
@@ -111,7 +124,7 @@ func (t *table) set(id string, e entry) entry {
 		slices.SortFunc(terms, Term.compare)
 		next.terms = slices.Compact(terms)
 	}
-	old, replaced := t.rows.Set(id, next)
+	old, replaced := rowsOf(t).Set(id, next)
 	if !replaced {
 		old = &row{}
 	}
@@ -122,7 +135,7 @@ func (t *table) set(id string, e entry) entry {
 
 // remove deletes an entry and returns it, or the zero entry.
 func (t *table) remove(id string) entry {
-	old, ok := t.rows.Delete(id)
+	old, ok := rowsOf(t).Delete(id)
 	if !ok {
 		return entry{}
 	}
@@ -141,10 +154,10 @@ func (t *table) reindex(id string, before, after []Term) {
 	for len(before)+len(after) > 0 { // both are sorted
 		switch {
 		case len(after) == 0 || len(before) > 0 && before[0].compare(after[0]) < 0:
-			t.index.Delete(posting{before[0], id})
+			indexOf(t).Delete(posting{before[0], id})
 			before = before[1:]
 		case len(before) == 0 || before[0] != after[0]:
-			t.index.Set(posting{after[0], id})
+			indexOf(t).Set(posting{after[0], id})
 			after = after[1:]
 		default:
 			before, after = before[1:], after[1:]

@@ -39,7 +39,7 @@ type Log struct {
 	js     jetstream.JetStream
 	size   clustersize.Size
 	config Config
-	stream atomic.Pointer[jetstream.Stream] // nil until it has been opened
+	stream atomic.Value // of openStream
 	// elections starts following the stream's leaders when it is first called.
 	elections func() *natskv.Elections
 }
@@ -56,10 +56,14 @@ func (l *Log) Open(ctx context.Context) error {
 	return err
 }
 
+// openStream has the stream once it is open. Log keeps it in an atomic.Value, because for an atomic.Pointer the
+// compiler generates a wrapper of each of the stream's methods in every package that uses a Log.
+type openStream struct{ stream jetstream.Stream }
+
 // Stream returns the stream, and creates it if necessary.
 func (l *Log) Stream(ctx context.Context) (jetstream.Stream, error) {
-	if stream := l.stream.Load(); stream != nil {
-		return *stream, nil
+	if open, _ := l.stream.Load().(openStream); open.stream != nil {
+		return open.stream, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -72,7 +76,7 @@ func (l *Log) Stream(ctx context.Context) (jetstream.Stream, error) {
 			Bytes:    bytes,
 		})
 		if err == nil {
-			l.stream.Store(&stream)
+			l.stream.Store(openStream{stream})
 		}
 		if !kvstore.NoStorage(err) || bytes <= minBytes {
 			return stream, err
@@ -104,7 +108,7 @@ func (l *Log) Append(ctx context.Context, account, id string, data []byte) error
 		err = l.elections().Request(ctx, publish)
 	}
 	if errors.Is(err, jetstream.ErrNoStreamResponse) {
-		l.stream.Store(nil) // the stream may have been deleted
+		l.stream.Store(openStream{}) // the stream may have been deleted
 	}
 	if err != nil {
 		return fmt.Errorf("append to stream %s: %w", l.config.Stream, err)

@@ -76,7 +76,7 @@ func (l *Log) read(ctx context.Context, q Query, visit visitor) error {
 		return l.js.Stream(ctx, l.config.Stream)
 	})
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
-		l.stream.Store(nil)
+		l.stream.Store(openStream{})
 		if !q.Follow {
 			return nil
 		}

@@ -36,7 +36,7 @@ type head struct {
 
 // currentHead returns the result of a query that was sent after the call. Concurrent callers share the query.
 func (s *Store) currentHead(ctx context.Context) (*head, error) {
-	return s.headQueries.ask(ctx, "", s.queryHead)
+	return askShared(ctx, &s.headQueries, "", s.queryHead)
 }
 
 // queryHead sends one request for the stream's info. It decodes only what it needs, because most API calls wait for it.

@@ -301,7 +301,7 @@ func (s *Store) newestOf(ctx context.Context, filter string) (*jetstream.RawStre
 	if filter == ">" { // for that the server reads only its last sequence, whose marker may have expired
 		filter = s.subjects + ">"
 	}
-	return s.newest.ask(ctx, filter, func(ctx context.Context) (*jetstream.RawStreamMsg, error) {
+	return askShared(ctx, &s.newest, filter, func(ctx context.Context) (*jetstream.RawStreamMsg, error) {
 		return asked(ctx, func(ctx context.Context) (*jetstream.RawStreamMsg, error) {
 			return s.stream.GetLastMsgForSubject(ctx, filter)
 		})

@@ -58,7 +58,7 @@ func (s *Store) cachedListing(ctx context.Context, keyOrPrefix string) (*listing
 	if err := s.ready(ctx, "list", keyOrPrefix); err != nil {
 		return nil, err
 	}
-	l, err := s.catchUps.ask(ctx, keyOrPrefix, func(ctx context.Context) (*listing, error) {
+	l, err := askShared(ctx, &s.catchUps, keyOrPrefix, func(ctx context.Context) (*listing, error) {
 		return s.catchUp(ctx, keyOrPrefix)
 	})
 	if ctx.Err() != nil {

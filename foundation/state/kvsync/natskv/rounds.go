@@ -9,6 +9,7 @@ import (
 
 // rounds lets those who ask the same question at the same time share one answer. Who comes while the question is
 // under way waits for the next round: no answer is older than the one who gets it. The zero value is ready for use.
+// It has no methods, because the compiler would generate them in every package that uses a Store.
 type rounds[T any] struct {
 	// patience, unless it is 0, is how long a round waits for the previous one before it begins anyway.
 	patience time.Duration
@@ -23,9 +24,11 @@ type round[T any] struct {
 	err    error
 }
 
-// ask returns what do returns in a round that begins after the call, or the cause of ctx. do gets a context that does
-// not end with ctx, because others wait as well; it must come to an end by itself.
-func (r *rounds[T]) ask(ctx context.Context, question string, do func(context.Context) (T, error)) (T, error) {
+// askShared returns what do returns in a round that begins after the call, or the cause of ctx. do gets a context that
+// does not end with ctx, because others wait as well; it must come to an end by itself.
+func askShared[T any](
+	ctx context.Context, r *rounds[T], question string, do func(context.Context) (T, error),
+) (T, error) {
 	r.mu.Lock()
 	mine := r.next[question]
 	if mine == nil {
@@ -34,7 +37,7 @@ func (r *rounds[T]) ask(ctx context.Context, question string, do func(context.Co
 		}
 		mine = &round[T]{done: make(chan struct{})}
 		r.next[question] = mine
-		go r.run(context.WithoutCancel(ctx), question, r.now[question], mine, do)
+		go runRound(context.WithoutCancel(ctx), r, question, r.now[question], mine, do)
 	}
 	r.mu.Unlock()
 	select {
@@ -46,8 +49,10 @@ func (r *rounds[T]) ask(ctx context.Context, question string, do func(context.Co
 	}
 }
 
-// run carries out a round after the one before it, if there is one.
-func (r *rounds[T]) run(ctx context.Context, question string, before, mine *round[T], do func(context.Context) (T, error)) {
+// runRound carries out a round after the one before it, if there is one.
+func runRound[T any](
+	ctx context.Context, r *rounds[T], question string, before, mine *round[T], do func(context.Context) (T, error),
+) {
 	if before != nil {
 		var timeout <-chan time.Time
 		if r.patience > 0 {

@@ -30,7 +30,7 @@ func TestARoundBeginsAfterAllWhoShareIt(t *testing.T) {
 			}
 			wg.Go(func() {
 				var err error
-				got[i], err = r.ask(t.Context(), "q", do)
+				got[i], err = askShared(t.Context(), &r, "q", do)
 				assert.NoError(t, err)
 			})
 			synctest.Wait()
@@ -44,13 +44,13 @@ func TestARoundBeginsAfterAllWhoShareIt(t *testing.T) {
 		ctx, cancel := context.WithCancelCause(t.Context())
 		cause := errors.New("no time")
 		wg.Go(func() {
-			_, err := r.ask(ctx, "q", do)
+			_, err := askShared(ctx, &r, "q", do)
 			assert.ErrorIs(t, err, cause)
 		})
 		synctest.Wait()
 		cancel(cause)
 		wg.Wait()
-		n, err := r.ask(t.Context(), "q", do)
+		n, err := askShared(t.Context(), &r, "q", do)
 		require.NoError(t, err)
 		assert.Equal(t, 5, n)
 	})

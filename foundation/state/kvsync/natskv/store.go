@@ -286,7 +286,7 @@ func (s *Store) checkExpiring(ctx context.Context) (bool, error) {
 	if s.expiring.Load() {
 		return true, nil
 	}
-	info, err := s.infos.ask(ctx, "", s.leaderInfo)
+	info, err := askShared(ctx, &s.infos, "", s.leaderInfo)
 	if err != nil || !info.Config.AllowMsgTTL {
 		return false, err
 	}

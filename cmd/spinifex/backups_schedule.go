@@ -17,7 +17,7 @@ import (
 
 // scheduleCommand is one run of "spinifex backups schedule".
 type scheduleCommand struct {
-	*app
+	app *app
 	repositoryFlags
 	schedule operator.BackupSchedule
 	at       string
@@ -99,9 +99,9 @@ func (s *scheduleCommand) set(ctx context.Context, cfg *config.Config, conn *mes
 		return failed(err)
 	}
 	if size, err := operator.DeclaredSize(cfg); err == nil && size.Nodes() > 1 && !inS3(name) {
-		s.say("any node may take the backup: mount the same file system at " + location.Name + " on all of them")
+		s.app.say("any node may take the backup: mount the same file system at " + location.Name + " on all of them")
 	}
-	return s.withRepository(ctx, location, cfg.KeyFile(), repository.Init, func(repo *repository.Repository) error {
+	return s.app.withRepository(ctx, location, cfg.KeyFile(), repository.Init, func(repo *repository.Repository) error {
 		s.schedule.Repository = repo.ID
 		return failed(operator.SetBackupSchedule(ctx, cfg, conn, location, s.schedule))
 	})

@@ -18,7 +18,7 @@ import (
 
 // restoreCommand is one run of "spinifex restore".
 type restoreCommand struct {
-	*app
+	app *app
 	repositoryFlags
 	backup       string
 	allowDamaged bool
@@ -64,7 +64,7 @@ of a cluster: see "spinifex cluster init".` + s3BackupHelp,
 
 func (r *restoreCommand) run(ctx context.Context, cfg *config.Config, source string) error {
 	if inS3(source) {
-		return r.withS3Backup(source, r.endpoint, func(b *operator.S3Backup, file string) error {
+		return r.app.withS3Backup(source, r.endpoint, func(b *operator.S3Backup, file string) error {
 			if handled, err := r.restoreComplete(ctx, cfg, b.Location()); handled {
 				return err
 			}
@@ -92,8 +92,8 @@ func (r *restoreCommand) options(cfg *config.Config) operator.RestoreOptions {
 	opts := operator.RestoreOptions{Key: r.keyFile(cfg)}
 	if cfg.NATS.URL != "" { // no daemon may ever run on this machine to forward the event
 		opts.Done = func(conn *messaging.Conn) {
-			r.conn = conn
-			r.endEvent(nil)
+			r.app.conn = conn
+			r.app.endEvent(nil)
 		}
 	}
 	return opts
@@ -101,11 +101,11 @@ func (r *restoreCommand) options(cfg *config.Config) operator.RestoreOptions {
 
 // restoreState restores a local file. source is the name shown to the user.
 func (r *restoreCommand) restoreState(ctx context.Context, cfg *config.Config, file, source string) error {
-	h, err := operator.Restore(ctx, cfg, file, r.logger(cfg), r.options(cfg), r.streamDone)
+	h, err := operator.Restore(ctx, cfg, file, r.app.logger(cfg), r.options(cfg), r.app.streamDone)
 	if err != nil {
 		return failed(err)
 	}
-	return r.print(h, func(w io.Writer) {
+	return r.app.print(h, func(w io.Writer) {
 		fmt.Fprintf(w, "restored %d streams from %s as of %s\n", len(h.Streams), source, h.Created.Format(time.RFC3339))
 	})
 }
@@ -122,14 +122,14 @@ func (r *restoreCommand) restoreComplete(
 		return false, nil
 	}
 	opts := operator.CompleteRestoreOptions{
-		RestoreOptions: r.options(cfg), Backup: r.backup, AllowDamaged: r.allowDamaged, Progress: r.say,
+		RestoreOptions: r.options(cfg), Backup: r.backup, AllowDamaged: r.allowDamaged, Progress: r.app.say,
 	}
-	return true, r.withRepository(ctx, location, opts.Key, repository.Open, func(repo *repository.Repository) error {
-		restored, err := operator.RestoreComplete(ctx, cfg, repo, r.logger(cfg), opts)
+	return true, r.app.withRepository(ctx, location, opts.Key, repository.Open, func(repo *repository.Repository) error {
+		restored, err := operator.RestoreComplete(ctx, cfg, repo, r.app.logger(cfg), opts)
 		if err != nil {
 			return failed(err)
 		}
-		err = r.print(restored, func(w io.Writer) {
+		err = r.app.print(restored, func(w io.Writer) {
 			fmt.Fprintf(w, "restored backup %s as of %s: %d streams, %d blobs (%s), %d volumes\n",
 				restored.ID, restored.Created.Format(time.RFC3339), restored.Streams, restored.Blobs,
 				binarySize(restored.Bytes), restored.Volumes)

@@ -25,7 +25,7 @@ var routePattern = regexp.MustCompile(`^/v2/([a-z0-9._/-]{1,270})/(blobs/uploads
 
 // exchange is one request of the OCI distribution protocol, "/v2/<path>/<kind>/<reference>".
 type exchange struct {
-	*Service
+	service         *Service
 	w               http.ResponseWriter
 	r               *http.Request
 	gate            hosted.Gate
@@ -64,7 +64,7 @@ func (x *exchange) route(kind string) (action string, handler func(context.Conte
 func (s *Service) serveRegistry(w http.ResponseWriter, r *http.Request, gate hosted.Gate) {
 	w.Header().Set("Docker-Distribution-Api-Version", "registry/2.0")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
-	x := &exchange{Service: s, w: w, r: r, gate: gate}
+	x := &exchange{service: s, w: w, r: r, gate: gate}
 	if err := x.serve(r.Context()); err != nil {
 		x.fail(answer(err))
 	}
@@ -95,11 +95,11 @@ func (x *exchange) serve(ctx context.Context) error {
 			Status: http.StatusMethodNotAllowed}
 	}
 	account, name := x.locate(x.path)
-	if x.repo, err = x.open(ctx, account, name, x.gate.Permit, action); err == nil {
+	if x.repo, err = x.service.open(ctx, account, name, x.gate.Permit, action); err == nil {
 		err = handler(ctx)
 	}
 	if x.r.Method != http.MethodGet && x.r.Method != http.MethodHead {
-		arn := repositoryARN(x.host.Region, account, name)
+		arn := repositoryARN(x.service.host.Region, account, name)
 		x.gate.Audit(ctx, hosted.Event{Action: action, Resources: []string{arn}, Data: kind != "manifests"}, err)
 	}
 	return err
@@ -107,7 +107,7 @@ func (x *exchange) serve(ctx context.Context) error {
 
 func (x *exchange) authenticate(ctx context.Context) error {
 	_, password, _ := x.r.BasicAuth()
-	t, err := x.openToken(loginToken, password)
+	t, err := x.service.openToken(loginToken, password)
 	if err != nil {
 		return err
 	}
@@ -151,7 +151,7 @@ func (x *exchange) fail(err error) {
 	}
 	code, status := registryCode(told, x.r.Method)
 	if status >= http.StatusInternalServerError && x.r.Context().Err() == nil {
-		x.host.Log.Error("registry request failed", "method", x.r.Method, "repository", x.path, "error", err)
+		x.service.host.Log.Error("registry request failed", "method", x.r.Method, "repository", x.path, "error", err)
 	}
 	if status == http.StatusUnauthorized {
 		x.w.Header().Set("Www-Authenticate", `Basic realm="ecr"`)

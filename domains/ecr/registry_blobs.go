@@ -17,7 +17,7 @@ import (
 const octetStream = "application/octet-stream"
 
 func (x *exchange) getBlob(ctx context.Context) error {
-	l, err := x.reserve(ctx, x.repo, x.reference)
+	l, err := x.service.reserve(ctx, x.repo, x.reference)
 	if err != nil {
 		return err
 	}
@@ -27,7 +27,7 @@ func (x *exchange) getBlob(ctx context.Context) error {
 // download serves the URLs of GetDownloadUrlForLayer.
 func (x *exchange) download(ctx context.Context) error {
 	x.gate.Name(api.OpGetDownloadUrlForLayer)
-	t, err := x.openToken(downloadToken, x.r.URL.Query().Get("token"))
+	t, err := x.service.openToken(downloadToken, x.r.URL.Query().Get("token"))
 	if err == nil {
 		err = x.gate.Hold(t.Account)
 	}
@@ -67,7 +67,7 @@ func (x *exchange) sendBlob(ctx context.Context, b blob, mediaType string) (err 
 	body := io.ReadCloser(http.NoBody)
 	if x.r.Method != http.MethodHead {
 		var blobs objectstore.Store
-		if blobs, err = x.blobsOf(ctx, x.repo); err == nil {
+		if blobs, err = x.service.blobsOf(ctx, x.repo); err == nil {
 			body, err = blobs.Get(ctx, b.Key, from, to-from)
 		}
 	}
@@ -95,20 +95,21 @@ func (x *exchange) sendBlob(ctx context.Context, b blob, mediaType string) (err 
 func (x *exchange) postUpload(ctx context.Context) error {
 	query := x.r.URL.Query()
 	if query.Has("mount") || query.Has("digest") { // these do the work of all three steps
-		_, err := x.open(ctx, x.repo.Account, x.repo.Name, x.gate.Permit, api.OpUploadLayerPart, api.OpCompleteLayerUpload)
+		_, err := x.service.open(ctx, x.repo.Account, x.repo.Name, x.gate.Permit,
+			api.OpUploadLayerPart, api.OpCompleteLayerUpload)
 		if err != nil {
 			return err
 		}
 	}
 	if digest := query.Get("mount"); digest != "" && query.Has("from") {
 		account, name := x.locate(query.Get("from"))
-		from, err := x.open(ctx, account, name, x.gate.Permit, api.OpGetDownloadUrlForLayer)
-		if err == nil && x.mount(ctx, x.repo, from, digest) == nil { // or else the client uploads it
+		from, err := x.service.open(ctx, account, name, x.gate.Permit, api.OpGetDownloadUrlForLayer)
+		if err == nil && x.service.mount(ctx, x.repo, from, digest) == nil { // or else the client uploads it
 			x.created("blobs", digest)
 			return nil
 		}
 	}
-	u, err := x.beginUpload(ctx, x.repo)
+	u, err := x.service.beginUpload(ctx, x.repo)
 	if err != nil {
 		return err
 	}
@@ -120,7 +121,7 @@ func (x *exchange) postUpload(ctx context.Context) error {
 }
 
 func (x *exchange) continueUpload(ctx context.Context) error {
-	u, err := x.upload(ctx, x.repo, x.reference)
+	u, err := x.service.upload(ctx, x.repo, x.reference)
 	if err != nil {
 		return err
 	}
@@ -131,7 +132,7 @@ func (x *exchange) continueUpload(ctx context.Context) error {
 	case http.MethodPatch:
 		status, err = http.StatusAccepted, x.receive(ctx, u)
 	case http.MethodDelete:
-		err = x.cancelUpload(ctx, x.repo, u)
+		err = x.service.cancelUpload(ctx, x.repo, u)
 	}
 	if err == nil {
 		x.progress(u, status)
@@ -148,14 +149,14 @@ func (x *exchange) receive(ctx context.Context, u *upload) error {
 		}
 		size = last - first + 1
 	}
-	return x.addPart(ctx, x.repo, u, x.r.Body, size)
+	return x.service.addPart(ctx, x.repo, u, x.r.Body, size)
 }
 
 func (x *exchange) complete(ctx context.Context, u *upload) error {
 	digest := x.r.URL.Query().Get("digest")
 	err := x.receive(ctx, u)
 	if err == nil {
-		err = x.finishUpload(ctx, x.repo, u, digest)
+		err = x.service.finishUpload(ctx, x.repo, u, digest)
 	}
 	if err == nil {
 		x.created("blobs", digest)

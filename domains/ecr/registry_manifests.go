@@ -15,11 +15,11 @@ import (
 )
 
 func (x *exchange) getManifest(ctx context.Context) error {
-	i, err := x.image(ctx, x.repo, parseImageID(x.reference))
+	i, err := x.service.image(ctx, x.repo, parseImageID(x.reference))
 	if err != nil {
 		return err
 	}
-	l, err := x.link(ctx, x.repo, i.Digest)
+	l, err := x.service.link(ctx, x.repo, i.Digest)
 	if err != nil {
 		return err
 	}
@@ -32,7 +32,7 @@ func (x *exchange) putManifest(ctx context.Context) error {
 		return badManifest("Must be uploaded completely")
 	}
 	mediaType, _, _ := strings.Cut(x.r.Header.Get("Content-Type"), ";")
-	i, _, err := x.putImage(ctx, x.repo, parseImageID(x.reference), content, mediaType)
+	i, _, err := x.service.putImage(ctx, x.repo, parseImageID(x.reference), content, mediaType)
 	if err != nil {
 		return err
 	}
@@ -44,7 +44,7 @@ func (x *exchange) putManifest(ctx context.Context) error {
 }
 
 func (x *exchange) deleteManifest(ctx context.Context) error {
-	d := deletion{store: x.store, seen: x.repo, keepUntagged: true}
+	d := deletion{store: x.service.store, seen: x.repo, keepUntagged: true}
 	_, err := d.delete(ctx, parseImageID(x.reference))
 	if err == nil {
 		x.w.WriteHeader(http.StatusAccepted)
@@ -57,7 +57,7 @@ func (x *exchange) listReferrers(ctx context.Context) error {
 	if !digestPattern.MatchString(x.reference) {
 		return aws.Errorf("DIGEST_INVALID", "A digest must match %s", digestPattern)
 	}
-	images, err := x.images(ctx, x.repo)
+	images, err := x.service.images(ctx, x.repo)
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (x *exchange) listReferrers(ctx context.Context) error {
 			continue
 		}
 		var m manifest
-		content, err := x.manifest(ctx, x.repo, i)
+		content, err := x.service.manifest(ctx, x.repo, i)
 		if err == nil {
 			err = json.Unmarshal(content, &m)
 		}
@@ -90,7 +90,7 @@ func (x *exchange) listReferrers(ctx context.Context) error {
 }
 
 func (x *exchange) listTags(ctx context.Context) error {
-	images, err := x.images(ctx, x.repo)
+	images, err := x.service.images(ctx, x.repo)
 	if err != nil {
 		return err
 	}
@@ -98,7 +98,7 @@ func (x *exchange) listTags(ctx context.Context) error {
 }
 
 func (x *exchange) listRepositories(ctx context.Context) error {
-	all, err := x.openAll(ctx, x.caller, x.gate.Permit)
+	all, err := x.service.openAll(ctx, x.caller, x.gate.Permit)
 	if err != nil {
 		return err
 	}

@@ -38,7 +38,7 @@ func (s *scheduler) apply(ctx context.Context, w *world, accounts []*records.Sna
 			}
 		}
 	}
-	for _, g := range s.orphans(w, accounts) {
+	for _, g := range s.service.orphans(w, accounts) {
 		effects = append(effects, g.Remove)
 	}
 	if len(effects) == 0 {
@@ -63,16 +63,18 @@ func (s *scheduler) apply(ctx context.Context, w *world, accounts []*records.Sna
 func (s *scheduler) effectsOf(w *world, now *records.Snapshot, t *task) []effect {
 	switch m, eni := w.machines[t.ID], w.interfaces[t.ID]; {
 	case t.wanted() && m != nil && eni != nil && eni.Attachment.Host != m.Node: // it went to one of its alternatives
-		return []effect{func(ctx context.Context) error { return s.deps.Networks.Place(ctx, t.Account, eni.ID, m.Node) }}
+		return []effect{func(ctx context.Context) error {
+			return s.service.deps.Networks.Place(ctx, t.Account, eni.ID, m.Node)
+		}}
 	case t.Phase == provisioning && m == nil && w.reached(t.LaunchAfter):
 		return []effect{func(ctx context.Context) error { return s.launchTask(ctx, now, t) }}
 	case t.Phase >= activating && t.Phase <= deactivating:
 		return s.targetEffects(w, t)
 	case t.Phase == stopping && m != nil && !retired(m):
-		return []effect{func(ctx context.Context) error { return s.deps.Machines.Retire(ctx, t.Account, t.ID) }}
+		return []effect{func(ctx context.Context) error { return s.service.deps.Machines.Retire(ctx, t.Account, t.ID) }}
 	case t.Phase == deprovisioning && eni != nil:
 		return []effect{func(ctx context.Context) error {
-			err := s.interfaces().Withdraw(ctx, t.Account, eni.ID)
+			err := s.service.interfaces().Withdraw(ctx, t.Account, eni.ID)
 			if err == nil {
 				s.term.Wake() // EC2's records are not watched
 			}
@@ -88,7 +90,7 @@ func retired(m *machinesapi.Machine) bool {
 
 // launchTask records only a failure. The next pass sees the machine, and records it with the others in one batch.
 func (s *scheduler) launchTask(ctx context.Context, now *records.Snapshot, t *task) error {
-	result := s.launch(ctx, t, records.Find[definition](now, t.Definition))
+	result := s.service.launch(ctx, t, records.Find[definition](now, t.Definition))
 	if result.err == nil {
 		return nil
 	}
@@ -98,7 +100,7 @@ func (s *scheduler) launchTask(ctx context.Context, now *records.Snapshot, t *ta
 }
 
 func (s *scheduler) editTask(ctx context.Context, t *task, edit func(*task)) error {
-	_, err := records.Change(ctx, s.records, func(tx *records.Tx) (struct{}, error) {
+	_, err := records.Change(ctx, s.service.records, func(tx *records.Tx) (struct{}, error) {
 		tx.Guard(s.fence)
 		if t := records.Find[task](tx.Snapshot(t.Account), t.ID); t != nil {
 			t = t.next()
@@ -116,7 +118,7 @@ func (s *scheduler) targetEffects(w *world, t *task) (effects []effect) {
 		arn, state := *b.TargetGroupArn, w.targetHealth(t, b).State
 		switch registered := state != "" && state != elbv2api.Draining; {
 		case registered && !t.wanted():
-			effects = append(effects, func(ctx context.Context) error { return s.deregisterTarget(ctx, t, b) })
+			effects = append(effects, func(ctx context.Context) error { return s.service.deregisterTarget(ctx, t, b) })
 		case !registered && (t.Phase == activating || t.Phase == running && w.groups[arn] != nil):
 			effects = append(effects, func(ctx context.Context) error { return s.register(ctx, t, b) })
 		}
@@ -125,7 +127,7 @@ func (s *scheduler) targetEffects(w *world, t *task) (effects []effect) {
 }
 
 func (s *scheduler) register(ctx context.Context, t *task, b api.LoadBalancer) error {
-	err := s.registerTarget(ctx, t, b)
+	err := s.service.registerTarget(ctx, t, b)
 	why := "The target group does not exist."
 	if r := refusal(err); r != nil {
 		why = r.Message

@@ -169,7 +169,7 @@ func (s *scheduler) routeEffects(w *world, svc *service) []effect {
 		return nil
 	}
 	return []effect{func(ctx context.Context) error {
-		err := s.writeWeights(ctx, svc)
+		err := s.service.writeWeights(ctx, svc)
 		if err != nil && refusal(err) == nil {
 			return fmt.Errorf("shift the traffic of %s: %w", svc.arn(), err)
 		}
@@ -196,7 +196,7 @@ func (s *Service) writeWeights(ctx context.Context, svc *service) error {
 
 // recordWeights stores the outcome of writeWeights, unless other weights have been requested since.
 func (s *scheduler) recordWeights(ctx context.Context, written *service, rejected *aws.Error) error {
-	_, err := records.Change(ctx, s.records, func(tx *records.Tx) (struct{}, error) {
+	_, err := records.Change(ctx, s.service.records, func(tx *records.Tx) (struct{}, error) {
 		tx.Guard(s.fence)
 		svc := records.Edit[service](tx, written.Account, written.ID)
 		if svc == nil || svc.Shift.Pending != written.Shift.Pending {

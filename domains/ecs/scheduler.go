@@ -29,7 +29,7 @@ const (
 
 // scheduler is one term.
 type scheduler struct {
-	*Service
+	service  *Service
 	fence    *kvstore.Fence
 	term     *controller.Term
 	failures int
@@ -51,7 +51,7 @@ func (s *Service) schedule(ctx context.Context) error {
 			t.Watch(ctx, "target groups", s.deps.TargetGroups.Watch)
 		}
 		t.Go(ctx, s.publishMetrics)
-		return (&scheduler{Service: s, fence: fence, term: t}).passOrStandDown, nil
+		return (&scheduler{service: s, fence: fence, term: t}).passOrStandDown, nil
 	})
 }
 
@@ -66,16 +66,16 @@ func (s *scheduler) passOrStandDown(ctx context.Context) (time.Duration, error) 
 }
 
 func (s *scheduler) pass(ctx context.Context) (time.Duration, error) {
-	if len(s.records.Snapshots()) == 0 {
+	if len(s.service.records.Snapshots()) == 0 {
 		return 0, nil // the first record wakes the loop
 	}
 	reading, cancel := context.WithTimeout(ctx, observeTimeout)
 	defer cancel()
-	accounts, err := s.records.ReadAll(reading)
+	accounts, err := s.service.records.ReadAll(reading)
 	if err != nil {
 		return 0, err
 	}
-	w, err := s.observe(reading, accounts)
+	w, err := s.service.observe(reading, accounts)
 	if err != nil {
 		return 0, err
 	}
@@ -92,7 +92,7 @@ func (s *scheduler) pass(ctx context.Context) (time.Duration, error) {
 		}
 	}
 	// Read after the listings, the records have every task that those show.
-	if accounts, err = s.records.ReadAll(ctx); err != nil {
+	if accounts, err = s.service.records.ReadAll(ctx); err != nil {
 		return 0, err
 	}
 	s.apply(ctx, w, accounts)
@@ -102,7 +102,7 @@ func (s *scheduler) pass(ctx context.Context) (time.Duration, error) {
 // commit writes the updates that were planned on a snapshot. Whatever overtook one of them wakes another pass.
 func (s *scheduler) commit(ctx context.Context, planned *records.Snapshot, updates []update) error {
 	for i := 0; i < maxCommits && len(updates) > 0; i++ {
-		n, err := records.Change(ctx, s.records, func(tx *records.Tx) (int, error) {
+		n, err := records.Change(ctx, s.service.records, func(tx *records.Tx) (int, error) {
 			tx.Guard(s.fence)
 			return writeUpdates(tx, planned, updates), nil
 		}, planned.Account)

@@ -160,7 +160,7 @@ func TestWhatHasEndedIsKeptForAnHour(t *testing.T) {
 			now, err := r.daemons[0].records.Read(t.Context(), tenant)
 			require.NoError(t, err)
 			updates := (&world{now: time.Now().Add(d)}).plan(now)
-			require.NoError(t, (&scheduler{Service: r.daemons[0].Service}).commit(t.Context(), now, updates))
+			require.NoError(t, (&scheduler{service: r.daemons[0].Service}).commit(t.Context(), now, updates))
 			for _, u := range updates {
 				kinds = append(kinds, u.remove.Kind())
 			}

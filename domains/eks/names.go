@@ -17,24 +17,24 @@ import (
 const endpointTTL = 5
 
 // endpoints are the names of the clusters in the platform's zone.
-type endpoints struct{ *Service }
+type endpoints struct{ service *Service }
 
 // Class implements dnsapi.Source.
 func (endpoints) Class() string { return owner }
 
 // RRSets implements dnsapi.Source.
 func (e endpoints) RRSets(ctx context.Context) ([]dnsapi.RRSet, bool, error) {
-	all, err := e.readAll(ctx)
+	all, err := e.service.readAll(ctx)
 	return endpointSets(all), err == nil, err
 }
 
 // Watch implements dnsapi.WatchedSource. Most writes change no name.
 func (e endpoints) Watch(ctx context.Context, changed func()) error {
 	wake, woken := reconciler.NewWake()
-	stop := e.records.OnChange(func(string) { wake() })
+	stop := e.service.records.OnChange(func(string) { wake() })
 	defer stop()
 	for last := []dnsapi.RRSet(nil); ; {
-		if sets := endpointSets(e.records.Snapshots()); !reflect.DeepEqual(sets, last) {
+		if sets := endpointSets(e.service.records.Snapshots()); !reflect.DeepEqual(sets, last) {
 			last = sets
 			changed()
 		}

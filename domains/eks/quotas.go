@@ -72,22 +72,22 @@ func (l *leader) admit(ctx context.Context, write func(context.Context) error, u
 }
 
 // volumeUsage implements storage.Usage in the cluster's record, where the quota counts it.
-type volumeUsage struct{ *leader }
+type volumeUsage struct{ leader *leader }
 
 // Record implements storage.Usage.
 func (u volumeUsage) Record(ctx context.Context, gib int64) error {
-	if err := u.refresh(ctx); err != nil || u.cluster.VolumeGiB == gib {
+	if err := u.leader.refresh(ctx); err != nil || u.leader.cluster.VolumeGiB == gib {
 		return err
 	}
-	return amend(ctx, u.leader, u.cluster, func(c *cluster) { c.VolumeGiB = gib })
+	return amend(ctx, u.leader, u.leader.cluster, func(c *cluster) { c.VolumeGiB = gib })
 }
 
 // Reserve implements storage.Usage.
 func (u volumeUsage) Reserve(ctx context.Context, gib int64) error {
 	grow := func(ctx context.Context) error {
-		return amend(ctx, u.leader, u.cluster, func(c *cluster) { c.VolumeGiB += gib })
+		return amend(ctx, u.leader, u.leader.cluster, func(c *cluster) { c.VolumeGiB += gib })
 	}
-	err := u.admit(ctx, grow, aws.Use{Dimension: volumeQuota, Amount: gib})
+	err := u.leader.admit(ctx, grow, aws.Use{Dimension: volumeQuota, Amount: gib})
 	if denied, ok := errors.AsType[*aws.Error](err); ok && denied.Code == api.CodeResourceLimitExceededException {
 		return fmt.Errorf("%w: %s", storage.ErrQuota, denied.Message)
 	}

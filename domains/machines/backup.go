@@ -56,7 +56,7 @@ type Inventory struct {
 // SnapshotVolumes takes a snapshot of every volume for a backup, and waits for them. One that fails is listed in the
 // result, and the volume's previous snapshot stays. If the caller is killed, the snapshots under way are completed.
 func (s *Service) SnapshotVolumes(ctx context.Context, o BackupOptions) (Inventory, error) {
-	b := &volumeBackup{Service: s, opts: o, begun: map[string]bool{}}
+	b := &volumeBackup{service: s, opts: o, begun: map[string]bool{}}
 	for range backupRounds {
 		if err := b.round(ctx); err != nil {
 			return Inventory{}, fmt.Errorf("take snapshots of the volumes: %w", err)
@@ -101,8 +101,8 @@ func volumeInventory(storage *records.Snapshot) (inventory Inventory) {
 
 // volumeBackup is one call of SnapshotVolumes.
 type volumeBackup struct {
-	*Service
-	opts BackupOptions
+	service *Service
+	opts    BackupOptions
 	// histories and poolFault are as of the start of the round.
 	histories map[string]backupHistory
 	poolFault string
@@ -114,11 +114,11 @@ type volumeBackup struct {
 
 // round takes the snapshots of the volumes that have none from this backup.
 func (b *volumeBackup) round(ctx context.Context) error {
-	disks, err := b.Disks(ctx)
+	disks, err := b.service.Disks(ctx)
 	if err != nil {
 		return err
 	}
-	b.histories = backupHistories(b.records.Snapshot(machinesapi.StorageScope))
+	b.histories = backupHistories(b.service.records.Snapshot(machinesapi.StorageScope))
 	b.poolFault = disks.PoolFault
 	b.all = b.done
 	queues := map[string][]string{} // by node
@@ -133,7 +133,7 @@ func (b *volumeBackup) round(ctx context.Context) error {
 			unplaced = append(unplaced, name)
 		}
 	}
-	if err := changeStorage(ctx, b.Service, unplaced, b.recordSource); err != nil {
+	if err := changeStorage(ctx, b.service, unplaced, b.recordSource); err != nil {
 		return err
 	}
 	nodes, ctx := errgroup.WithContext(ctx)
@@ -195,21 +195,21 @@ func (b *volumeBackup) snapshotWith(ctx context.Context, name string) error {
 	if len(volumes) == 0 {
 		return context.Cause(ctx)
 	}
-	limit := cmp.Or(b.opts.MaxPause, pauseLimit(b.records.Snapshot(machinesapi.Cloud), volumes[0].Holder))
+	limit := cmp.Or(b.opts.MaxPause, pauseLimit(b.service.records.Snapshot(machinesapi.Cloud), volumes[0].Holder))
 	var specs []machinesapi.SnapshotSpec
 	var size int64
 	// A snapshot of an interrupted backup may have replaced the parent during the round, and released it to the sweep.
-	histories := backupHistories(b.records.Snapshot(machinesapi.StorageScope))
+	histories := backupHistories(b.service.records.Snapshot(machinesapi.StorageScope))
 	for _, v := range volumes {
 		spec := newBackupSpec(v.Name, histories[v.Name])
 		spec.MaxPause = limit
 		specs = append(specs, spec)
 		size += v.Size
 	}
-	if err := b.TakeSnapshots(ctx, specs...); err != nil {
+	if err := b.service.TakeSnapshots(ctx, specs...); err != nil {
 		return err
 	}
-	if _, err := b.records.Read(ctx, machinesapi.StorageScope); err != nil { // so that await finds the records
+	if _, err := b.service.records.Read(ctx, machinesapi.StorageScope); err != nil { // so that await finds the records
 		return err
 	}
 	for _, spec := range specs {
@@ -225,7 +225,7 @@ func (b *volumeBackup) snapshotWith(ctx context.Context, name string) error {
 func (b *volumeBackup) claimGroup(name string) (group []*machinesapi.Volume) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	storage := b.records.Snapshot(machinesapi.StorageScope)
+	storage := b.service.records.Snapshot(machinesapi.StorageScope)
 	first := records.Find[machinesapi.Volume](storage, name)
 	if first == nil || b.begun[name] {
 		return nil
@@ -272,7 +272,7 @@ func (b *volumeBackup) await(ctx context.Context, name string, size int64) error
 	var changed time.Time
 	var examined *records.Snapshot
 	for {
-		storage := b.records.Snapshot(machinesapi.StorageScope)
+		storage := b.service.records.Snapshot(machinesapi.StorageScope)
 		snap := records.Find[machinesapi.Snapshot](storage, name)
 		if snap == nil || !snap.Ended.IsZero() {
 			return nil
@@ -336,7 +336,7 @@ func (b *volumeBackup) obstacle(storage *records.Snapshot, snap *machinesapi.Sna
 	if node == "" || v.Replicated && idle < takeoverTime {
 		return nil
 	}
-	nodes := newView(b.records.Snapshots())
+	nodes := newView(b.service.records.Snapshots())
 	if beat, _ := nodes.heartbeat(node); beat == nil || nodes.outage(node) != nil {
 		return fmt.Errorf("node %s is unreachable", node)
 	}
@@ -346,7 +346,7 @@ func (b *volumeBackup) obstacle(storage *records.Snapshot, snap *machinesapi.Sna
 // giveUp replaces a pending snapshot with a failed one of another name, because only deleting a record cancels it.
 func (b *volumeBackup) giveUp(ctx context.Context, name string, reason error) error {
 	replacement := newBackupSnapshotName()
-	return changeStorage(ctx, b.Service, []string{name}, func(tx *records.Tx, name string) error {
+	return changeStorage(ctx, b.service, []string{name}, func(tx *records.Tx, name string) error {
 		snap := records.Find[machinesapi.Snapshot](tx.Snapshot(machinesapi.StorageScope), name)
 		if snap == nil || !snap.Ended.IsZero() {
 			return nil

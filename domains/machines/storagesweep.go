@@ -15,7 +15,7 @@ import (
 
 // storageSweep tells the sweep what volumes, snapshots and images still need.
 type storageSweep struct {
-	*Service
+	service   *Service
 	referrers []machinesapi.Referrer
 }
 
@@ -44,7 +44,7 @@ func (s storageSweep) references(ctx context.Context) (machinesapi.References, m
 }
 
 func (s storageSweep) ownReferences(ctx context.Context, refs machinesapi.References, uploads map[string]bool) error {
-	all, err := s.List(ctx, "")
+	all, err := s.service.List(ctx, "")
 	if err != nil {
 		return err
 	}
@@ -53,7 +53,7 @@ func (s storageSweep) ownReferences(ctx context.Context, refs machinesapi.Refere
 			refs.Images[m.Spec.Image.Blob] = true
 		}
 	}
-	disks, err := s.Disks(ctx)
+	disks, err := s.service.Disks(ctx)
 	for _, v := range disks.Volumes {
 		if refs.Manifests[v.Source] = true; v.Moving || v.Convert {
 			uploads[machinesapi.UploadPrefix(v.Name)] = true
@@ -85,7 +85,7 @@ func (s storageSweep) nameSnapshots(ctx context.Context, keep func(string)) erro
 	}
 	var lost error
 	for key := range refs.Manifests {
-		err := volume.Blobs(ctx, s.host.Blobs, key, keep)
+		err := volume.Blobs(ctx, s.service.host.Blobs, key, keep)
 		if objectstore.IsLoss(err) {
 			lost = err // the inventory needs the blobs of the other snapshots too
 		} else if err != nil {
@@ -94,7 +94,7 @@ func (s storageSweep) nameSnapshots(ctx context.Context, keep func(string)) erro
 	}
 	// An upload can take longer than the sweep spares new blobs.
 	for prefix := range uploads {
-		if err := s.host.Blobs.List(ctx, prefix, func(b objectstore.Info) error {
+		if err := s.service.host.Blobs.List(ctx, prefix, func(b objectstore.Info) error {
 			keep(b.Key)
 			return nil
 		}); err != nil {
@@ -108,13 +108,13 @@ func (s storageSweep) nameSnapshots(ctx context.Context, keep func(string)) erro
 // first, because a volume's record is written before its claim.
 func (s storageSweep) findClaims(ctx context.Context) (found []machinesapi.Garbage, _ error) {
 	var claims []kvstore.Entry
-	for e, err := range s.deps.Locks.List(ctx, machinesapi.VolumeClaims) {
+	for e, err := range s.service.deps.Locks.List(ctx, machinesapi.VolumeClaims) {
 		if err != nil {
 			return nil, err
 		}
 		claims = append(claims, e)
 	}
-	disks, err := s.Disks(ctx)
+	disks, err := s.service.Disks(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +125,7 @@ func (s storageSweep) findClaims(ctx context.Context) (found []machinesapi.Garba
 		found = append(found, machinesapi.Garbage{
 			Kind: "claim", ID: e.Key, Reason: "its volume does not exist",
 			Remove: func(ctx context.Context) error {
-				err := s.deps.Locks.DeleteAt(ctx, e.Key, e.Rev)
+				err := s.service.deps.Locks.DeleteAt(ctx, e.Key, e.Rev)
 				if errors.Is(err, kvsync.ErrRevisionMismatch) || errors.Is(err, kvsync.ErrNotFound) {
 					return nil
 				}

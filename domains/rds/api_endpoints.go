@@ -186,7 +186,7 @@ func (v viewer) endpoints(d *database) []api.DBClusterEndpoint {
 	for kind, label := range map[string]string{writerEndpoint: writerLabel, readerEndpoint: readerLabel} {
 		all = append(all, api.DBClusterEndpoint{
 			DBClusterIdentifier: &d.Cluster,
-			Endpoint:            new(v.host(d.Account, d.Cluster, label)),
+			Endpoint:            new(v.service.host(d.Account, d.Cluster, label)),
 			EndpointType:        &kind,
 			Status:              &state,
 		})
@@ -218,7 +218,7 @@ func (v viewer) customEndpoint(d *database, e *customEndpoint) *api.DBClusterEnd
 		DBClusterEndpointResourceIdentifier: new("cluster-endpoint-" + e.ID),
 		DBClusterEndpointArn:                new(clusterEndpoints.arn(v.call, e.Name)),
 		DBClusterIdentifier:                 &d.Cluster,
-		Endpoint:                            new(v.host(d.Account, e.Name, customLabel)),
+		Endpoint:                            new(v.service.host(d.Account, e.Name, customLabel)),
 		EndpointType:                        new(customType),
 		CustomEndpointType:                  &e.Type,
 		Status:                              &state,

@@ -69,7 +69,7 @@ func (c *change) keepDefaultSubnetGroup() error {
 	if old := findGroup(c.account(), subnetGroups, defaultName); old != nil {
 		g.Head = old.Head
 	}
-	err := c.setSubnets(g, c.network, ids)
+	err := c.service.setSubnets(g, c.network, ids)
 	c.tx.Put(g)
 	return err
 }

@@ -19,10 +19,10 @@ import (
 
 // change is one attempt at a call that writes.
 type change struct {
-	*Service
-	call *aws.Call
-	tx   *records.Tx
-	now  time.Time
+	service *Service
+	call    *aws.Call
+	tx      *records.Tx
+	now     time.Time
 	// id identifies the database or snapshot that the call creates. It is the same in each attempt.
 	id string
 	// keys are those that an earlier attempt lacked. missingKeys is set if this attempt lacks any.
@@ -51,7 +51,7 @@ func mutate[T any](ctx context.Context, s *Service, call *aws.Call, decide func(
 	for {
 		var c *change
 		out, err := records.Change(ctx, s.records, func(tx *records.Tx) (T, error) {
-			c = &change{Service: s, call: call, tx: tx, now: time.Now().UTC(), id: id, keys: keys}
+			c = &change{service: s, call: call, tx: tx, now: time.Now().UTC(), id: id, keys: keys}
 			out, err := decide(c)
 			if err == nil && c.missingKeys != (keyRequest{}) {
 				err = errMissingKeys
@@ -136,7 +136,7 @@ func configure[T any](ctx context.Context, s *Service, call *aws.Call, message a
 
 func (c *change) account() *records.Snapshot { return c.tx.Snapshot(c.call.Account) }
 
-func (c *change) viewer() viewer { return viewer{c.Service, c.call, c.account()} }
+func (c *change) viewer() viewer { return viewer{c.service, c.call, c.account()} }
 
 // onInstance returns the decision that edits an instance and shows the result.
 func onInstance(name *string, edit func(*change, *database, *instance) error) func(*change) (*api.DBInstance, error) {

@@ -86,7 +86,7 @@ func (c *change) place(d *database) ([]subnet, error) {
 			return nil, err
 		}
 	}
-	g, err := c.group(c.account(), subnetGroups, d.SubnetGroup)
+	g, err := c.service.group(c.account(), subnetGroups, d.SubnetGroup)
 	if err != nil {
 		return nil, err
 	}
@@ -224,8 +224,8 @@ func (c *change) createCluster(d *database) (*api.DBCluster, error) {
 		return nil, err
 	}
 	d.Zones, d.MaxStorage = slices.Compact(slices.Sorted(slices.Values(c.AvailabilityZones))), maxStorage
-	if slices.ContainsFunc(d.Zones, func(zone string) bool { return !slices.Contains(c.Zones, zone) }) {
-		return nil, invalid("The availability zones are %s.", strings.Join(c.Zones, ", "))
+	if slices.ContainsFunc(d.Zones, func(zone string) bool { return !slices.Contains(c.service.Zones, zone) }) {
+		return nil, invalid("The availability zones are %s.", strings.Join(c.service.Zones, ", "))
 	}
 	d.Tags, err = addTags(nil, c.Tags)
 	err = cmp.Or(err, c.nameCluster(d, c.DBClusterIdentifier), c.leaveToInstances(), c.setData(d),

@@ -146,7 +146,7 @@ func (c *change) setCredentials(d *database) error {
 		if d.SecretARN == "" {
 			c.needsSecret = d
 		}
-		return c.setPassword(d, rand.Text())
+		return c.service.setPassword(d, rand.Text())
 	case password == "" && !d.Managed && (wasManaged || c.MasterUsername != nil):
 		return invalid("The parameter MasterUserPassword must be provided and must not be blank.")
 	case password == "":
@@ -156,7 +156,7 @@ func (c *change) setCredentials(d *database) error {
 			"The parameter MasterUserPassword is not a valid password. It must have 8 to 128 printable ASCII " +
 				`characters besides '/', '@', '"', ' '.`)
 	}
-	return c.setPassword(d, password)
+	return c.service.setPassword(d, password)
 }
 
 func (c *change) setSecurityGroups(d *database) error {
@@ -227,7 +227,7 @@ func (c *change) chooseGroup(field *string, n noun, asked *string, r catalog.Rel
 	if *field == defaultGroup(n, r).Name {
 		return nil
 	}
-	g, err := c.group(c.account(), n, *field)
+	g, err := c.service.group(c.account(), n, *field)
 	switch {
 	case err != nil && n == clusterGroups:
 		return aws.Errorf(api.CodeDBClusterParameterGroupNotFoundFault, "%s", n.missing(*field).Message)

@@ -100,7 +100,7 @@ func (s *Service) createGroup(ctx context.Context, call *aws.Call, n noun, g *gr
 
 // ownGroup returns a copy of a group that the account has created.
 func (c *change) ownGroup(n noun, name *string) (*group, error) {
-	g, err := c.group(c.account(), n, n.name(c.call, name))
+	g, err := c.service.group(c.account(), n, n.name(c.call, name))
 	if err != nil {
 		return nil, err
 	}

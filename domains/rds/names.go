@@ -55,14 +55,14 @@ func (s *Service) customHosts(d *database) (hosts []string) {
 }
 
 // endpoints are the names in the platform's zone.
-type endpoints struct{ *Service }
+type endpoints struct{ service *Service }
 
 // Class implements dnsapi.Source.
 func (endpoints) Class() string { return signingName }
 
 // RRSets implements dnsapi.Source.
 func (e endpoints) RRSets(ctx context.Context) ([]dnsapi.RRSet, bool, error) {
-	all, err := e.records.ReadAll(ctx)
+	all, err := e.service.records.ReadAll(ctx)
 	for _, account := range all {
 		err = errors.Join(err, account.Fault())
 	}
@@ -71,11 +71,11 @@ func (e endpoints) RRSets(ctx context.Context) ([]dnsapi.RRSet, bool, error) {
 
 // Watch implements dnsapi.WatchedSource. Most writes are those of archives, which change no name.
 func (e endpoints) Watch(ctx context.Context, changed func()) error {
-	written, stop := e.watchRecords()
+	written, stop := e.service.watchRecords()
 	defer stop()
 	var last []dnsapi.RRSet
 	for {
-		if sets := e.of(e.records.Snapshots()); !reflect.DeepEqual(sets, last) {
+		if sets := e.of(e.service.records.Snapshots()); !reflect.DeepEqual(sets, last) {
 			last = sets
 			changed()
 		}
@@ -105,7 +105,7 @@ func (e endpoints) targets(d *database) map[string][]*server {
 	var readers []*server
 	for _, i := range d.Instances {
 		if servers := d.serversOf(i); len(servers) > 0 {
-			targets[e.host(d.Account, i.Name, "")] = servers[:1]
+			targets[e.service.host(d.Account, i.Name, "")] = servers[:1]
 			if servers[0].Name != d.Primary && i.Status.among(available, badParameters) {
 				readers = append(readers, servers[0])
 			}
@@ -115,11 +115,11 @@ func (e endpoints) targets(d *database) map[string][]*server {
 		if len(readers) == 0 {
 			readers = []*server{writer}
 		}
-		targets[e.host(d.Account, d.Cluster, writerLabel)] = []*server{writer}
-		targets[e.host(d.Account, d.Cluster, readerLabel)] = readers
+		targets[e.service.host(d.Account, d.Cluster, writerLabel)] = []*server{writer}
+		targets[e.service.host(d.Account, d.Cluster, readerLabel)] = readers
 	}
 	for _, custom := range d.Endpoints {
-		targets[e.host(d.Account, custom.Name, customLabel)] = d.serversBehind(custom)
+		targets[e.service.host(d.Account, custom.Name, customLabel)] = d.serversBehind(custom)
 	}
 	return targets
 }

@@ -70,9 +70,9 @@ func (c *change) setParameters(g *group, asked []api.Parameter) error {
 		var err error
 		switch p := catalog.Parameters(g.Family)[strings.ToLower(value(a.ParameterName))]; {
 		case p.Extended:
-			err = c.requireExtended("The parameter " + p.Name)
+			err = c.service.requireExtended("The parameter " + p.Name)
 		case p.Name == catalog.PreloadLibraries:
-			err = c.checkLibraries(g.Family, g.Values[p.Name].Value)
+			err = c.service.checkLibraries(g.Family, g.Values[p.Name].Value)
 		}
 		if err != nil {
 			return err

@@ -39,7 +39,7 @@ func (s settings) shownVersion() string {
 // pinnedVersion returns the request's version if the release serves it with a later minor version, or else "".
 func (c *change) pinnedVersion(r catalog.Release) string {
 	asked := value(c.EngineVersion)
-	if r.Supersedes(asked) && c.FormatEnabled(formats.ExtendedSettings) {
+	if r.Supersedes(asked) && c.service.FormatEnabled(formats.ExtendedSettings) {
 		return asked
 	}
 	return ""
@@ -47,22 +47,22 @@ func (c *change) pinnedVersion(r catalog.Release) string {
 
 // release finds what is asked for. Debian's packages also go by the exact version that a database has reported.
 func (c *change) release(engine, version string) (catalog.Release, error) {
-	if r, ok := c.findRelease(engine, version); ok {
+	if r, ok := c.service.findRelease(engine, version); ok {
 		return r, nil
 	}
-	if _, ok := c.findRelease(engine, ""); !ok {
+	if _, ok := c.service.findRelease(engine, ""); !ok {
 		return catalog.Release{}, invalid("Invalid DB engine %s. This cloud supports %s.",
-			resource.Clip(engine), c.releases())
+			resource.Clip(engine), c.service.releases())
 	}
-	if r, ok := c.reportedReleases(c.account())[catalog.Release{Engine: engine, Version: version}]; ok {
+	if r, ok := c.service.reportedReleases(c.account())[catalog.Release{Engine: engine, Version: version}]; ok {
 		return r, nil
 	}
-	if r, ok := c.releases().Superseding(engine, version); ok {
+	if r, ok := c.service.releases().Superseding(engine, version); ok {
 		return r, nil
 	}
 	return catalog.Release{}, conflicting("Cannot find version %s for %s. This cloud supports %s. "+
 		"Specify one of them, or a minor version that is not later than the one that this cloud runs.",
-		resource.Clip(version), engine, c.releases())
+		resource.Clip(version), engine, c.service.releases())
 }
 
 // sameVersion reports whether the request names no version, or one that the database already serves.
@@ -71,7 +71,7 @@ func (c *change) sameVersion(s settings) bool {
 	if slices.Contains([]string{"", s.Major(), s.Version, s.Running, s.Pinned}, asked) {
 		return true
 	}
-	if _, offered := c.releases().Find(s.Engine, asked); offered {
+	if _, offered := c.service.releases().Find(s.Engine, asked); offered {
 		return false // it has an image of its own
 	}
 	return s.Supersedes(asked) && (s.Running == "" || catalog.CompareVersions(asked, s.Running) < 0)

@@ -13,9 +13,9 @@ import (
 
 // viewer shows an account's records as the API has them.
 type viewer struct {
-	*Service
-	call *aws.Call
-	now  *records.Snapshot
+	service *Service
+	call    *aws.Call
+	now     *records.Snapshot
 }
 
 const inSync = "in-sync"
@@ -84,7 +84,7 @@ func (v viewer) instance(d *database, i *instance) *api.DBInstance {
 		DBInstanceStatus: v.status(d, i.Status), DBInstanceClass: &i.Class, InstanceCreateTime: &i.Created,
 		Engine: &d.Engine, EngineVersion: new(d.shownVersion()), LicenseModel: licenseOf(d.Release),
 		MasterUsername: &d.MasterUser, DBName: resource.Optional(d.DBName), IAMDatabaseAuthenticationEnabled: &d.IAM,
-		Endpoint:         &api.Endpoint{Address: new(v.host(d.Account, i.Name, "")), Port: &d.Port},
+		Endpoint:         &api.Endpoint{Address: new(v.service.host(d.Account, i.Name, "")), Port: &d.Port},
 		AllocatedStorage: &d.Storage, StorageType: &d.StorageType, MultiAZ: &d.MultiAZ, PubliclyAccessible: &i.Public,
 		DBSubnetGroup:     findGroup(v.now, subnetGroups, d.SubnetGroup).subnetView(v.call),
 		VpcSecurityGroups: d.securityGroups(), TagList: resource.TagsAs[api.Tag](i.Tags),
@@ -150,8 +150,9 @@ func (v viewer) cluster(d *database) *api.DBCluster {
 		DBClusterArn: new(clusters.arn(v.call, d.Cluster)), Status: v.status(d, d.Status), ClusterCreateTime: &d.Created,
 		Engine: &d.Engine, EngineVersion: new(d.shownVersion()), DBClusterParameterGroup: &d.ClusterGroup,
 		MasterUsername: &d.MasterUser, MasterUserSecret: d.secret(), DatabaseName: resource.Optional(d.DBName),
-		Endpoint: new(v.host(d.Account, d.Cluster, writerLabel)), ReaderEndpoint: new(v.host(d.Account, d.Cluster, readerLabel)),
-		Port: &d.Port, DBSubnetGroup: &d.SubnetGroup, VpcSecurityGroups: d.securityGroups(), AvailabilityZones: d.Zones,
+		Endpoint:       new(v.service.host(d.Account, d.Cluster, writerLabel)),
+		ReaderEndpoint: new(v.service.host(d.Account, d.Cluster, readerLabel)),
+		Port:           &d.Port, DBSubnetGroup: &d.SubnetGroup, VpcSecurityGroups: d.securityGroups(), AvailabilityZones: d.Zones,
 		MultiAZ: new(len(d.Instances) > 1), IAMDatabaseAuthenticationEnabled: &d.IAM, DeletionProtection: &d.Protected,
 		BackupRetentionPeriod: &d.Retention, PreferredBackupWindow: &d.BackupWindow, CopyTagsToSnapshot: &d.CopyTags,
 		EarliestRestorableTime: resource.Optional(earliest), LatestRestorableTime: resource.Optional(latest),
@@ -161,7 +162,7 @@ func (v viewer) cluster(d *database) *api.DBCluster {
 		AllocatedStorage: new(int32(1)), // Aurora's answer for storage that grows by itself
 		EngineMode:       new("provisioned"), NetworkType: new("IPV4"), EngineLifecycleSupport: d.lifecycleSupport(),
 		StorageEncrypted: new(d.encrypted()), KmsKeyId: d.kmsKeyID(), HttpEndpointEnabled: new(false),
-		CustomEndpoints: v.customHosts(d),
+		CustomEndpoints: v.service.customHosts(d),
 
 		MonitoringInterval:                 &d.Monitoring.Interval,
 		MonitoringRoleArn:                  resource.Optional(d.Monitoring.Role),

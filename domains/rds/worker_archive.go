@@ -21,7 +21,7 @@ var errOvertaken = errors.New("the database was modified concurrently")
 
 // archiver is the job that copies the primary's transaction log to the object store.
 type archiver struct {
-	*worker
+	worker *worker
 	// run names the blobs that are written until the next failure; see pieces.
 	run     string
 	shipped time.Time
@@ -39,7 +39,7 @@ func (d *database) canBackUp(seen observations) bool {
 func (d *database) canArchive(seen observations) bool { return d.Retention > 0 && d.canBackUp(seen) }
 
 func (a *archiver) archive(ctx context.Context, account *records.Snapshot, d *database) (time.Duration, error) {
-	if !d.canArchive(a.observations()) {
+	if !d.canArchive(a.worker.observations()) {
 		return 0, nil
 	}
 	interval := archiveInterval
@@ -63,12 +63,12 @@ func (a *archiver) archive(ctx context.Context, account *records.Snapshot, d *da
 func (a *archiver) catchUp(ctx context.Context) error {
 	for {
 		// The local copy may lack the last piece, whose key would then be written again.
-		account, err := a.records.Read(ctx, a.account)
+		account, err := a.worker.records.Read(ctx, a.worker.account)
 		if err != nil {
 			return err
 		}
-		d := records.Find[database](account, a.id)
-		if d == nil || !d.canArchive(a.observations()) {
+		d := records.Find[database](account, a.worker.id)
+		if d == nil || !d.canArchive(a.worker.observations()) {
 			return nil
 		}
 		if a.run == "" {
@@ -83,23 +83,23 @@ func (a *archiver) catchUp(ctx context.Context) error {
 
 // shipPiece adds a piece to the open archive, or opens one if that is zero. It reports whether the log has no more.
 func (a *archiver) shipPiece(ctx context.Context, d *database, open archive) (bool, error) {
-	piece, stored, err := a.client(d.Primary).Piece(ctx, open.Cursor)
+	piece, stored, err := a.worker.client(d.Primary).Piece(ctx, open.Cursor)
 	gap := errors.Is(err, supervisor.ErrGap)
 	if err != nil && !gap {
 		return false, err
 	}
 	if piece.File != "" && open.ID != "" {
-		secret, err := a.backupSecret(ctx, d)
+		secret, err := a.worker.backupSecret(ctx, d)
 		if err != nil {
 			return false, err
 		}
 		blob := open.Pieces.key(a.run, open.Pieces.Next)
-		if err := a.putBlob(ctx, secret, blob, bytes.NewReader(stored)); err != nil {
+		if err := a.worker.putBlob(ctx, secret, blob, bytes.NewReader(stored)); err != nil {
 			return false, err
 		}
 	}
 	record := func(tx *records.Tx, current *database) error {
-		latest := value(openArchive(tx.Snapshot(a.account), a.id))
+		latest := value(openArchive(tx.Snapshot(a.worker.account), a.worker.id))
 		samePrimary := current.Primary == d.Primary && current.server(d.Primary) != nil
 		if !samePrimary || current.Retention == 0 || latest.ID != open.ID || latest.Cursor != open.Cursor {
 			return errOvertaken
@@ -112,9 +112,9 @@ func (a *archiver) shipPiece(ctx context.Context, d *database, open archive) (bo
 		return nil
 	}
 	if gap || open.ID == "" {
-		err = a.edit(ctx, record)
+		err = a.worker.edit(ctx, record)
 	} else {
-		err = a.advances.Do(ctx, a.account, advance{database: a.id, record: record})
+		err = a.worker.advances.Do(ctx, a.worker.account, advance{database: a.worker.id, record: record})
 	}
 	return gap || !piece.Through.IsZero(), err
 }

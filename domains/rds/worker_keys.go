@@ -18,7 +18,7 @@ const (
 // keyMonitor is the job that stops a database whose KMS key has become inaccessible, and retires the grant of a
 // deleted one.
 type keyMonitor struct {
-	*worker
+	worker  *worker
 	checked time.Time
 }
 
@@ -50,7 +50,7 @@ func (m *keyMonitor) monitor(ctx context.Context, account *records.Snapshot, d *
 	if wait := interval - time.Since(m.checked); wait > 0 {
 		return wait, nil
 	}
-	err := m.volumeKeys().Check(ctx, d.Key)
+	err := m.worker.volumeKeys().Check(ctx, d.Key)
 	if err == nil {
 		m.checked = time.Now()
 		return interval, nil
@@ -60,7 +60,7 @@ func (m *keyMonitor) monitor(ctx context.Context, account *records.Snapshot, d *
 	if !refused || errors.Is(err, kmsapi.ErrNotEnabled) {
 		return 0, err
 	}
-	return 0, m.edit(ctx, func(tx *records.Tx, current *database) error {
+	return 0, m.worker.edit(ctx, func(tx *records.Tx, current *database) error {
 		if current.Serial != d.Serial { // the key may have been enabled for that change
 			return errOvertaken
 		}
@@ -91,10 +91,10 @@ func (p *plan) loseKey(reason string) {
 }
 
 func (m *keyMonitor) retireGrant(ctx context.Context, d *database) error {
-	if err := m.volumeKeys().Retire(ctx, d.Key); err != nil {
+	if err := m.worker.volumeKeys().Retire(ctx, d.Key); err != nil {
 		return err
 	}
-	return m.edit(ctx, func(tx *records.Tx, current *database) error {
+	return m.worker.edit(ctx, func(tx *records.Tx, current *database) error {
 		current.Key.Grant = ""
 		current.save(tx)
 		return nil

@@ -19,7 +19,7 @@ const restartPause = 15 * time.Second
 
 // provisioner is the job that manages the servers' machines, volumes and network interfaces.
 type provisioner struct {
-	*worker
+	worker  *worker
 	applied map[string]provision
 	growing map[string]growth
 }
@@ -61,8 +61,8 @@ func (p *provisioner) provision(ctx context.Context, account *records.Snapshot, 
 		} else {
 			wait, err = p.ensure(ctx, account, d, s)
 		}
-		p.observe(s.Name, func(seen *observation) { seen.obstacle = err })
-		p.loops.Wake()
+		p.worker.observe(s.Name, func(seen *observation) { seen.obstacle = err })
+		p.worker.loops.Wake()
 		next = sooner(next, wait)
 		errs = append(errs, err)
 	}
@@ -70,21 +70,21 @@ func (p *provisioner) provision(ctx context.Context, account *records.Snapshot, 
 }
 
 func (p *provisioner) wanted(account *records.Snapshot, d *database, s *server) provision {
-	seen := p.observations()
+	seen := p.worker.observations()
 	return provision{
 		serial:    d.Serial,
 		runs:      d.runs(account) && !s.Retired,
 		peers:     d.peerAddresses(account, s),
 		location:  locationOf(seen[s.Name].machine),
 		placement: d.placementOf(s, seen),
-		move:      d.shouldMove(s, seen, p.hosts.Load().nodes),
+		move:      d.shouldMove(s, seen, p.worker.hosts.Load().nodes),
 		at:        time.Now(),
 	}
 }
 
 // upToDate reports whether a server is known to be as desired, so that its machine need not be read.
 func (p *provisioner) upToDate(account *records.Snapshot, d *database, s *server) bool {
-	seen := p.observations()[s.Name]
+	seen := p.worker.observations()[s.Name]
 	want := p.wanted(account, d, s)
 	growing := p.growing[s.Name].update(d, seen, want.at)
 	p.growing[s.Name] = growing
@@ -93,7 +93,7 @@ func (p *provisioner) upToDate(account *records.Snapshot, d *database, s *server
 		atRest = d.Status != stopping
 	}
 	// The machine of a move that is blocked or under way changes without changing its location.
-	inPlace := want.location == p.hosts.Load().locations[s.Name] && !value(seen.machine).Moving
+	inPlace := want.location == p.worker.hosts.Load().locations[s.Name] && !value(seen.machine).Moving
 	return atRest && inPlace && seen.obstacle == nil && growing == growth{} && want.equal(p.applied[s.Name])
 }
 
@@ -101,11 +101,11 @@ func (p *provisioner) upToDate(account *records.Snapshot, d *database, s *server
 func (p *provisioner) ensure(
 	ctx context.Context, account *records.Snapshot, d *database, s *server,
 ) (time.Duration, error) {
-	m, err := p.fleet().Get(ctx, p.account, s.Name)
+	m, err := p.worker.fleet().Get(ctx, p.worker.account, s.Name)
 	if err != nil {
 		return 0, err
 	}
-	p.observe(s.Name, func(seen *observation) { seen.machine = m })
+	p.worker.observe(s.Name, func(seen *observation) { seen.machine = m })
 
 	want := p.wanted(account, d, s)
 	last := p.applied[s.Name]
@@ -139,12 +139,12 @@ func (p *provisioner) apply(ctx context.Context, account *records.Snapshot, d *d
 	spec.Machine.Placement = want.placement
 	spec.Interfaces = []*ec2api.Interface{nic}
 	if current == nil {
-		spec.Machine.Image.Packages, err = p.packagesFor(ctx, account, d, s)
+		spec.Machine.Image.Packages, err = p.worker.packagesFor(ctx, account, d, s)
 		if err != nil {
 			return err
 		}
 	}
-	m, err := p.fleet().Ensure(ctx, current, spec)
+	m, err := p.worker.fleet().Ensure(ctx, current, spec)
 	if err != nil {
 		return err
 	}
@@ -156,7 +156,7 @@ func (p *provisioner) apply(ctx context.Context, account *records.Snapshot, d *d
 	}
 	want.location = locationOf(m)
 	p.applied[s.Name] = want
-	p.observe(s.Name, func(seen *observation) {
+	p.worker.observe(s.Name, func(seen *observation) {
 		seen.machine = m
 		seen.provided = d.Serial
 	})
@@ -191,7 +191,7 @@ func (p *provisioner) ensureInterface(
 	id := s.Interface
 	public := d.instanceOf(s).Public
 	if id == "" {
-		nic, err := p.fleet().Plug(ctx, p.account, ec2api.InterfaceSpec{
+		nic, err := p.worker.fleet().Plug(ctx, p.worker.account, ec2api.InterfaceSpec{
 			Subnet:      s.Subnet.ID,
 			Groups:      d.SecurityGroups,
 			Description: "RDSNetworkInterface",
@@ -204,12 +204,12 @@ func (p *provisioner) ensureInterface(
 		id = nic.ID
 	}
 	change := ec2api.InterfaceChange{Groups: d.SecurityGroups, Public: &public, Peers: peers}
-	nic, err := p.interfaces().Reconfigure(ctx, p.account, id, change)
+	nic, err := p.worker.interfaces().Reconfigure(ctx, p.worker.account, id, change)
 	if err != nil {
 		return nil, err
 	}
 	address := nic.Addresses[0]
-	p.observe(s.Name, func(seen *observation) {
+	p.worker.observe(s.Name, func(seen *observation) {
 		seen.port = port{Interface: id, Private: address.Private, Public: address.Public}
 	})
 	return nic, nil
@@ -218,7 +218,7 @@ func (p *provisioner) ensureInterface(
 func (p *provisioner) remove(ctx context.Context, server string) error {
 	delete(p.applied, server)
 	delete(p.growing, server)
-	gone, err := p.fleet().Remove(ctx, p.account, server)
-	p.observe(server, func(seen *observation) { *seen = observation{removed: gone} })
+	gone, err := p.worker.fleet().Remove(ctx, p.worker.account, server)
+	p.worker.observe(server, func(seen *observation) { *seen = observation{removed: gone} })
 	return err
 }

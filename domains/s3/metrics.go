@@ -39,7 +39,7 @@ func storageType(class string) string {
 
 // sizeReporter publishes the storage metrics of all buckets during one term.
 type sizeReporter struct {
-	*Service
+	service  *Service
 	interval time.Duration
 	all      atomic.Pointer[[]*bucket]
 	changed  chan struct{}
@@ -48,7 +48,7 @@ type sizeReporter struct {
 }
 
 func (s *Service) newSizeReporter() *sizeReporter {
-	r := &sizeReporter{Service: s, changed: make(chan struct{}, 1), interval: time.Minute}
+	r := &sizeReporter{service: s, changed: make(chan struct{}, 1), interval: time.Minute}
 	if s.host.Config != nil {
 		r.interval = s.host.Config.ReportInterval()
 	}
@@ -67,7 +67,7 @@ func (r *sizeReporter) track(all []*bucket) {
 // run measures each bucket when it is due, until ctx ends. Without buckets it has no timer.
 func (r *sizeReporter) run(ctx context.Context) {
 	var timer <-chan time.Time
-	for r.host.Metrics != nil {
+	for r.service.host.Metrics != nil {
 		select {
 		case <-r.changed:
 		case <-timer:
@@ -111,7 +111,7 @@ func (r *sizeReporter) measure(ctx context.Context, b *bucket) time.Time {
 	}
 	defer pause()
 	rows := 0
-	size, err := r.index.Measure(ctx, b.ID, func() {
+	size, err := r.service.index.Measure(ctx, b.ID, func() {
 		if rows++; rows%sizePage == 0 {
 			pause()
 		}
@@ -120,13 +120,13 @@ func (r *sizeReporter) measure(ctx context.Context, b *bucket) time.Time {
 		return time.Now().Add(sizeRetry)
 	}
 	if err != nil {
-		r.host.Log.Warn("cannot measure a bucket for its metrics", "bucket", b.Name, "error", err)
+		r.service.host.Log.Warn("cannot measure a bucket for its metrics", "bucket", b.Name, "error", err)
 		return time.Now().Add(sizeRetry)
 	}
 	put := func(name, storage string, value int64, unit string) {
 		dimensions := map[string]string{"BucketName": b.Name, "StorageType": storage}
 		point := metrics.Point{Name: name, Dimensions: dimensions, Value: float64(value), Unit: unit}
-		r.host.Metrics.Put(b.Account, "AWS/S3", point)
+		r.service.host.Metrics.Put(b.Account, "AWS/S3", point)
 	}
 	put("NumberOfObjects", "AllStorageTypes", size.Objects, periodic.Count)
 	for class, bytes := range size.Bytes {

@@ -90,7 +90,7 @@ func (o *outboxSignals) send() {
 // relay moves events from the outboxes of buckets to the event stream and the work queue, during one term of the
 // lease. Each bucket has its own worker. It needs no fence: it deletes only events that it has handed over.
 type relay struct {
-	*Service
+	service *Service
 	// reconcile starts and stops workers to match buckets.
 	reconcile controller.Pass
 	buckets   map[string]uint64
@@ -105,7 +105,7 @@ type relay struct {
 // startRelay starts the relay of a term. It has no workers until track is called.
 func (s *Service) startRelay(ctx context.Context, t *controller.Term) *relay {
 	r := &relay{
-		Service:      s,
+		service:      s,
 		slots:        make(chan struct{}, relayBuckets),
 		workers:      map[string]*controller.Worker{},
 		accountSlots: map[string]chan struct{}{},
@@ -162,7 +162,7 @@ func (r *relay) startWorker(ctx context.Context, name string, worker *controller
 	})
 	var progress relayProgress
 	return func(ctx context.Context) (time.Duration, error) {
-		b, err := r.bucket(ctx, name)
+		b, err := r.service.bucket(ctx, name)
 		relayed := 0
 		if err == nil {
 			relayed, err = r.relayInTurn(ctx, b, &progress)
@@ -171,7 +171,7 @@ func (r *relay) startWorker(ctx context.Context, name string, worker *controller
 		case errors.Is(err, index.ErrNoBucket):
 			return 0, nil
 		case errors.Is(err, sqsapi.ErrUnavailable):
-			r.host.Log.Warn("cannot queue bucket notifications; retrying", "bucket", name, "error", err)
+			r.service.host.Log.Warn("cannot queue bucket notifications; retrying", "bucket", name, "error", err)
 			return failoverRetry, nil
 		case err != nil:
 			return 0, err
@@ -200,7 +200,7 @@ func (r *relay) relayInTurn(ctx context.Context, b *bucket, progress *relayProgr
 			return 0, context.Cause(ctx)
 		}
 	}
-	return r.relayOldest(ctx, b, progress)
+	return r.service.relayOldest(ctx, b, progress)
 }
 
 // relayProgress has the last sequences of one bucket that the work queue and the event stream have stored. While one

@@ -23,7 +23,7 @@ import (
 func (s *Service) ServeWebsite(w http.ResponseWriter, visit *http.Request, name string, call *aws.Call,
 	permit aws.Permit) (context.Context, error) {
 	r := &request{call: call, params: params{"Bucket": name}, permit: permit, keys: map[string][]string{}}
-	site := website{Service: s, request: r, w: w, visit: visit, key: strings.TrimPrefix(visit.URL.Path, "/")}
+	site := website{service: s, request: r, w: w, visit: visit, key: strings.TrimPrefix(visit.URL.Path, "/")}
 	if site.key != "" {
 		r.params["Key"] = site.key
 	}
@@ -33,7 +33,7 @@ func (s *Service) ServeWebsite(w http.ResponseWriter, visit *http.Request, name 
 
 // website is one request to a website endpoint.
 type website struct {
-	*Service
+	service *Service
 	request *request
 	w       http.ResponseWriter
 	visit   *http.Request
@@ -45,7 +45,7 @@ func (site website) serve(ctx context.Context) error {
 	r := site.request
 	bounded, cancel := context.WithTimeout(ctx, lookupTime)
 	defer cancel()
-	b, err := site.guardedBucket(bounded, r.params["Bucket"])
+	b, err := site.service.guardedBucket(bounded, r.params["Bucket"])
 	if err != nil {
 		return err
 	}
@@ -128,7 +128,7 @@ func (site website) find(ctx context.Context, key string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTime)
 	defer cancel()
-	o, err := site.lookup(ctx, r, "GetObject", r.bucket, key, "")
+	o, err := site.service.lookup(ctx, r, "GetObject", r.bucket, key, "")
 	if err == nil {
 		r.object = o
 	}
@@ -138,7 +138,7 @@ func (site website) find(ctx context.Context, key string) error {
 // send writes the request's object. It returns an error only before it has written anything.
 func (site website) send(ctx context.Context, in *api.GetObjectRequest, status int) error {
 	in.Key = new(site.request.object.Key)
-	out, err := site.getObject(ctx, site.request, in)
+	out, err := site.service.getObject(ctx, site.request, in)
 	if err != nil {
 		return err
 	}
@@ -174,7 +174,7 @@ func (site website) send(ctx context.Context, in *api.GetObjectRequest, status i
 	}
 	// After a failure the body is shorter than its stated length, which the client notices.
 	if _, err := io.Copy(site.w, out.Body); err != nil && ctx.Err() == nil {
-		site.host.Log.Info("website download ended early", "bucket", site.request.bucket.Name, "error", err)
+		site.service.host.Log.Info("website download ended early", "bucket", site.request.bucket.Name, "error", err)
 	}
 	return nil
 }

@@ -60,7 +60,7 @@ func (t *traffic) take() map[storeKey]*trafficCounts {
 
 // runMetrics reports at every interval, and also removes expired data keys. Inactive queues cause no I/O.
 func (s *Service) runMetrics(ctx context.Context) error {
-	r := &metricsReporter{Service: s, interval: time.Minute, lastUsed: map[storeKey]time.Time{}}
+	r := &metricsReporter{service: s, interval: time.Minute, lastUsed: map[storeKey]time.Time{}}
 	if s.host.Config != nil {
 		r.interval = s.host.Config.ReportInterval()
 	}
@@ -77,7 +77,7 @@ func (s *Service) runMetrics(ctx context.Context) error {
 
 // metricsReporter is the state of runMetrics.
 type metricsReporter struct {
-	*Service
+	service  *Service
 	interval time.Duration
 	// lastUsed is when this daemon last saw calls on a queue, or messages in it.
 	lastUsed map[storeKey]time.Time
@@ -85,17 +85,17 @@ type metricsReporter struct {
 
 // report publishes this daemon's traffic, and the backlogs of the active queues whose logs it owns.
 func (r *metricsReporter) report(ctx context.Context, now time.Time) {
-	calls := r.traffic.take()
+	calls := r.service.traffic.take()
 	for key := range calls {
 		r.lastUsed[key] = now
 	}
 	// Ownership is read first, so that a log that is taken over meanwhile does not look empty.
 	owned := map[string]bool{} // by account
 	for key := range r.lastUsed {
-		owned[key.account] = r.messages.Owns(key.account)
+		owned[key.account] = r.service.messages.Owns(key.account)
 	}
 	backlogs := map[storeKey]queuelog.Stats{}
-	for _, stats := range r.messages.LocalStats() {
+	for _, stats := range r.service.messages.LocalStats() {
 		key := storeKey{stats.Account, stats.ID}
 		backlogs[key] = stats
 		owned[key.account] = true
@@ -103,7 +103,7 @@ func (r *metricsReporter) report(ctx context.Context, now time.Time) {
 	}
 	published := 0
 	for key, used := range r.lastUsed {
-		q := records.FindBy[queue](r.records.Snapshot(key.account), byStoreID.Is(key.id))
+		q := records.FindBy[queue](r.service.records.Snapshot(key.account), byStoreID.Is(key.id))
 		if q == nil || now.Sub(used) > activeFor { // without a record it is deleted, or another service's work queue
 			delete(r.lastUsed, key)
 			continue
@@ -134,7 +134,7 @@ func (r *metricsReporter) put(q *queue, now time.Time, points []metrics.Point) {
 		point.Dimensions = dimensions
 		point.Time = now.Add(-r.interval)
 		point.HighResolution = r.interval < time.Minute
-		r.host.Metrics.Put(q.Account, metricsNamespace, point)
+		r.service.host.Metrics.Put(q.Account, metricsNamespace, point)
 	}
 }
 

@@ -22,7 +22,7 @@ func (s *Store) Scan(ctx context.Context, g *Group, start, end int64, visit func
 		return nil, err
 	}
 	sc := &scan{
-		Store: s, start: max(start, g.Horizon(time.Now())), end: end, visit: visit,
+		store: s, start: max(start, g.Horizon(time.Now())), end: end, visit: visit,
 		opened: map[string][]byte{}, seen: map[*Stream]seqSet{},
 	}
 	streams = slices.DeleteFunc(streams, func(st *Stream) bool { return st.Last < sc.start || st.First >= end })
@@ -39,7 +39,7 @@ func (s *Store) Scan(ctx context.Context, g *Group, start, end int64, visit func
 }
 
 type scan struct {
-	*Store
+	store      *Store
 	start, end int64
 	visit      func(Event) error
 
@@ -63,7 +63,7 @@ func (set seqSet) add(seq int64) bool {
 
 // readStreams reads the chunks of one stream after another, and returns the streams that it has not finished.
 func (sc *scan) readStreams(ctx context.Context, streams []*Stream) ([]*Stream, error) {
-	chunks, err := sc.chunks(ctx, streams, sc.start)
+	chunks, err := sc.store.chunks(ctx, streams, sc.start)
 	if err != nil {
 		return nil, err
 	}
@@ -81,14 +81,14 @@ func (sc *scan) read(ctx context.Context, chunks []*chunk) error {
 	chunks = slices.DeleteFunc(chunks, func(c *chunk) bool { return c.First >= sc.end || c.Last < sc.start })
 	for some := range slices.Chunk(chunks, parallelReads) {
 		// Not from the cache, so that disabling a key takes effect immediately.
-		if err := sc.openKeys(ctx, some, sc.opened, false); err != nil {
+		if err := sc.store.openKeys(ctx, some, sc.opened, false); err != nil {
 			return err
 		}
 		data := make([][]byte, len(some))
 		var readers errgroup.Group
 		for i, c := range some {
 			readers.Go(func() (err error) {
-				if data[i], err = sc.data(ctx, c); err != nil {
+				if data[i], err = sc.store.data(ctx, c); err != nil {
 					return fmt.Errorf("read chunk %s: %w", c.key, err)
 				}
 				return nil
@@ -116,7 +116,7 @@ func (sc *scan) decode(ctx context.Context, c *chunk, data []byte) error {
 		sc.done[sc.current] = true
 	}
 	sc.current = c.stream
-	return sc.codec.decode(data, pattern.Pattern{}, func(e Event, message []byte) error {
+	return sc.store.codec.decode(data, pattern.Pattern{}, func(e Event, message []byte) error {
 		e.Seq += c.Base
 		st := c.owner(e.Seq)
 		if st == nil || e.Time < sc.start || e.Time >= sc.end {

@@ -50,30 +50,30 @@ func (s *supervisor) publishPorts(ctx context.Context) (err error) {
 
 // proxy forwards one port.
 type proxy struct {
-	*supervisor
-	port  machinesapi.PortMapping
-	flows *semaphore.Weighted
+	supervisor *supervisor
+	port       machinesapi.PortMapping
+	flows      *semaphore.Weighted
 }
 
 func (p *proxy) listen(ctx context.Context) (port int, _ error) {
-	if !p.driver.ports.TryAcquire(1) {
+	if !p.supervisor.driver.ports.TryAcquire(1) {
 		return 0, fmt.Errorf("the container instance is at its limit of %d published ports", maxPublished)
 	}
-	context.AfterFunc(ctx, func() { p.driver.ports.Release(1) })
-	address := net.JoinHostPort(p.driver.address, fmt.Sprint(p.port.HostPort))
+	context.AfterFunc(ctx, func() { p.supervisor.driver.ports.Release(1) })
+	address := net.JoinHostPort(p.supervisor.driver.address, fmt.Sprint(p.port.HostPort))
 	if p.port.UDP {
 		conn, err := net.ListenPacket("udp", address)
 		if err != nil {
 			return 0, err
 		}
-		p.background.Go(func() { p.serveUDP(ctx, conn) })
+		p.supervisor.background.Go(func() { p.serveUDP(ctx, conn) })
 		return conn.LocalAddr().(*net.UDPAddr).Port, nil
 	}
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
 		return 0, err
 	}
-	p.background.Go(func() { p.serveTCP(ctx, listener) })
+	p.supervisor.background.Go(func() { p.serveTCP(ctx, listener) })
 	return listener.Addr().(*net.TCPAddr).Port, nil
 }
 
@@ -86,7 +86,7 @@ func closeWith(ctx context.Context, c io.Closer) func() {
 func (p *proxy) dial(ctx context.Context) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	return p.link.Dial(ctx, p.port.Protocol(), p.port.Port)
+	return p.supervisor.link.Dial(ctx, p.port.Protocol(), p.port.Port)
 }
 
 func (p *proxy) serveTCP(ctx context.Context, listener net.Listener) {
@@ -98,7 +98,7 @@ func (p *proxy) serveTCP(ctx context.Context, listener net.Listener) {
 		case !p.flows.TryAcquire(1):
 			_ = client.Close()
 		default:
-			p.background.Go(func() { p.relayTCP(ctx, client) })
+			p.supervisor.background.Go(func() { p.relayTCP(ctx, client) })
 		}
 	}
 }
@@ -146,7 +146,7 @@ func (p *proxy) serveUDP(ctx context.Context, public net.PacketConn) {
 				continue
 			}
 			servers.Store(client.String(), server)
-			p.background.Go(func() {
+			p.supervisor.background.Go(func() {
 				defer servers.Delete(client.String())
 				p.relayReplies(ctx, server, public, client)
 			})

@@ -17,10 +17,12 @@ RELEASED := CGO_ENABLED=0 $(GO)
 TESTRUN  := $(RELEASED) run ./internal/testrun
 # With the same flags, all checkouts, the binary and the tests share the build cache.
 export GOFLAGS := $(filter-out -trimpath -gcflags=all=-dwarf=false,$(GOFLAGS)) -trimpath -gcflags=all=-dwarf=false
+# Where each processor has 3 GB, the compiler and the linker save a tenth of their time by not collecting garbage.
+ifneq ($(shell awk -v cpus=$$(nproc) '/^MemTotal/ && $$2 / cpus > 3e6' /proc/meminfo 2>/dev/null),)
+GOFLAGS += $(if $(findstring -toolexec,$(GOFLAGS)),,'-toolexec=env GOGC=off GOMEMLIMIT=2GiB')
+endif
 export TEST_REQUIRE_NEEDS := 1
 export PATH := $(CURDIR)/.tools/aws/bin:$(CURDIR)/.tools/node/node_modules/node-bin/bin:$(PATH):/usr/sbin:/sbin
-# Compilers and linters spend less time collecting garbage. Not for tests, which bound the product's memory.
-build lint-%: export GOGC ?= 300
 
 help: ## List these commands
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -49,7 +51,7 @@ kine: go-present ## Build bin/spinifex-kine, the store of Kubernetes control pla
 	$(RELEASED) -C tools/spinifex-kine build -ldflags='-s -w' -o $(CURDIR)/bin/spinifex-kine .
 
 check: go-present .tools/staticcheck ## Lint and unit-test the changed packages and their importers
-	@packages=$$($(TESTRUN) -changed $(BASE) -packages); [ -z "$$packages" ] || GOGC=300 scripts/lint go $$packages
+	@packages=$$($(TESTRUN) -changed $(BASE) -packages); [ -z "$$packages" ] || scripts/lint go $$packages
 	@$(TESTRUN) -tier test -only '^unit:' -changed $(BASE) $(ARGS)
 
 test: go-present ## Run the unit, conformance, one-node and failover tests (needs no root)

@@ -39,7 +39,7 @@ func ReleaseBinary(ctx context.Context, commit string) (string, error) {
 		git cat-file -e "$1^{commit}" || git fetch --quiet --unshallow
 		git archive "$1" | tar -xC "$dir"
 		mkdir -p "$(dirname "$2")"
-		CGO_ENABLED=0 GOGC=300 go -C "$dir" build $3 -buildvcs=false -ldflags='-s -w' -o "$2.$$" ./cmd/spinifex
+		CGO_ENABLED=0 go -C "$dir" build $3 -buildvcs=false -ldflags='-s -w' -o "$2.$$" ./cmd/spinifex
 		mv "$2.$$" "$2"`
 	err = runIn(ctx, root, nil, "bash", "-eo", "pipefail", "-c", script, "bash", commit, binary, CompileFlags)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 )
 
 func TestAnAgentReportsForItsOwnNodeAndPlacesNothing(t *testing.T) {
+	t.Parallel()
 	r := start(t, testConfig(t, "n1"), node.RoleNATS, node.RoleDaemon)
 	conn := roleConn(t, r, node.RoleAgent)
 	bucket := kvstore.Open(testkit.NewJetStream(t, conn), machinesapi.Bucket)

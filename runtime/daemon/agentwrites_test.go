@@ -30,6 +30,7 @@ func followMachines(t *testing.T, bucket *kvstore.Bucket) *records.Records {
 }
 
 func TestAgentWrites_OwnNodeOnly(t *testing.T) {
+	t.Parallel()
 	r := start(t, testConfig(t, "n1"), node.RoleNATS, node.RoleDaemon)
 	ctx, trusted := t.Context(), r.cli().JetStream()
 	agent := testkit.NewJetStream(t, roleConn(t, r, node.RoleAgent))

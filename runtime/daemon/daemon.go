@@ -178,6 +178,7 @@ func (p *process) start(ctx context.Context) error {
 		{"start the object store", time.Minute, p.startBlobs},
 		{"start loops and endpoints", time.Minute, p.startServing},
 		{"wait for the first elections", time.Minute, p.waitElections},
+		{"wait for the cloud's defaults", time.Minute, p.waitDefaults},
 		{"wait for the copies of the state", time.Minute, p.waitCopies},
 	}
 	for _, s := range steps {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -139,7 +140,8 @@ func (r *running) locks() map[string]operator.Lock {
 	return locks
 }
 
-// seedBuckets leaves a store in the data directory as an earlier release did.
+// seedBuckets leaves a store in the data directory as an earlier release did. The buckets are empty: after a write
+// the start would wait for legacyTakeoverWindow, which the tests of obsoleteRemover cover in virtual time.
 func seedBuckets(t *testing.T, cfg *config.Config, names ...string) {
 	t.Helper()
 	data, err := node.OpenDataDir(cfg.Node.DataDir, node.RoleNATS)
@@ -152,20 +154,21 @@ func seedBuckets(t *testing.T, cfg *config.Config, names ...string) {
 	require.NoError(t, err)
 	defer conn.Close()
 	for _, name := range names {
-		kv, err := conn.JetStream().CreateKeyValue(t.Context(), jetstream.KeyValueConfig{Bucket: name})
+		_, err := conn.JetStream().CreateKeyValue(t.Context(), jetstream.KeyValueConfig{Bucket: name})
 		require.NoError(t, err)
-		_, err = kv.Put(t.Context(), "leader", []byte("old"))
-		require.NoError(t, err)
-		require.NoError(t, kv.Delete(t.Context(), "leader")) // released: nobody elects there
 	}
 }
 
+// TestUp is not parallel, because it looks for leaked goroutines.
 func TestUp(t *testing.T) {
 	leaks := goleak.IgnoreCurrent()
 	cfg := testConfig(t, "n1")
 	seedBuckets(t, cfg, append([]string{"somebody-elses"}, obsoleteBuckets...)...)
 	r := start(t, cfg, allRoles...)
 
+	beforeReady, _, _ := strings.Cut(r.log.String(), "msg=ready")
+	assert.Contains(t, beforeReady, "account prepared", "the default VPC exists when the node is ready")
+	assert.NotContains(t, beforeReady, "waited_ms", "no wait of the start gave up")
 	assert.NotEmpty(t, r.info.Client.Endpoint)
 	assert.FileExists(t, r.info.Client.ConfigFile)
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
@@ -235,6 +238,7 @@ func role(key string) string {
 }
 
 func TestRolesInProcessesOfTheirOwn(t *testing.T) {
+	t.Parallel()
 	cfg := testConfig(t, "n1")
 	dnsRole, dnsReady := launch(t, cfg, node.RoleDNS) // waits for the daemon's NATS server
 	gateway, gatewayReady := launch(t, cfg, node.RoleAWSGW)
@@ -262,6 +266,7 @@ func TestRolesInProcessesOfTheirOwn(t *testing.T) {
 
 // A role with rights of its own may not look for what a lost bucket of the locks has left. It waits for a daemon.
 func TestARoleWaitsForADaemonToMakeTheLocks(t *testing.T) {
+	t.Parallel()
 	cfg := testConfig(t, "n1")
 	data, err := node.OpenDataDir(cfg.Node.DataDir, node.RoleNATS)
 	require.NoError(t, err)
@@ -289,6 +294,7 @@ func externalNATS(t *testing.T) (url string) {
 }
 
 func TestTwoNodesOnOneNATS(t *testing.T) {
+	t.Parallel()
 	url := externalNATS(t)
 	cfg1 := testConfig(t, "n1", "NATS_URL="+url, "LOCKS_TTL=1m")
 	n1 := start(t, cfg1, allRoles...)
@@ -327,6 +333,7 @@ func TestTwoNodesOnOneNATS(t *testing.T) {
 
 // Two machines with one host name would overwrite what each other says of the node.
 func TestASecondMachineWithANodesNameIsRefused(t *testing.T) {
+	t.Parallel()
 	url := externalNATS(t)
 	cfg := testConfig(t, "n1", "NATS_URL="+url)
 	first := start(t, cfg, node.RoleDaemon)
@@ -360,6 +367,7 @@ func TestASecondMachineWithANodesNameIsRefused(t *testing.T) {
 
 // A daemon that finds the bucket of the locks lost waits for the operator's rebuild, with the node's NATS server.
 func TestLostLocksAreNotMadeAnewByAStart(t *testing.T) {
+	t.Parallel()
 	cfg := testConfig(t, "n1", "LOCKS_TTL=3s")
 	first := start(t, cfg, allRoles...)
 	testkit.Eventually(t, 10*time.Second, func() (bool, string) {
@@ -384,6 +392,7 @@ func TestLostLocksAreNotMadeAnewByAStart(t *testing.T) {
 }
 
 func TestStartThatFailsSaysWhereAndIsUndone(t *testing.T) {
+	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer taken.Close()
@@ -406,6 +415,7 @@ func TestStartThatFailsSaysWhereAndIsUndone(t *testing.T) {
 }
 
 func TestStopDuringTheStartIsNoFault(t *testing.T) {
+	t.Parallel()
 	r, _ := launch(t, testConfig(t, "n1", "NATS_URL=nats://127.0.0.1:1"), allRoles...)
 	testkit.Eventually(t, 10*time.Second, func() (bool, string) {
 		return r.log.count("start step done", "start NATS") > 0, r.log.String()
@@ -414,6 +424,7 @@ func TestStopDuringTheStartIsNoFault(t *testing.T) {
 }
 
 func TestUndeclaredClusterNamesTheSetting(t *testing.T) {
+	t.Parallel()
 	url := "nats://" + testkit.StartTestCluster(t, 3).Servers[0].Addr().String()
 	r, _ := launch(t, testConfig(t, "n1", "NATS_URL="+url), allRoles...)
 	err := <-r.ended

@@ -8,7 +8,7 @@
 //	locks.go     daemonLocks: every lease of the process, built once
 //	wire.go      the list of services; construct.go, roles.go and storage.go: what they and the other roles need
 //	rights.go    what each role may use of NATS
-//	serve.go     start of the loops and endpoints
+//	serve.go     start of the loops and endpoints; ready.go: what the process then waits for
 //	disks.go     no new data while the disks are full
 //
 // Package operator implements the operators' commands, and the handlers with which processes respond to them.

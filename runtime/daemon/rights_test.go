@@ -180,6 +180,7 @@ func (v *victims) withstand(t *testing.T, thief *nats.Conn, name string) {
 // A stolen credential of a role is worth no more than the role: NATS answers where the one who asks wants it, and
 // publishes for streams and consumers, without a look at what that one may publish.
 func TestARoleCannotMakeTheServerWriteForIt(t *testing.T) {
+	t.Parallel()
 	r := start(t, testConfig(t, "n1"), node.RoleNATS, node.RoleDaemon)
 	v := newVictims(t, r.cli().JetStream())
 	for _, role := range []node.Role{node.RoleAWSGW, node.RoleVPCD, node.RoleDNS} {
@@ -189,6 +190,7 @@ func TestARoleCannotMakeTheServerWriteForIt(t *testing.T) {
 
 // A stolen credential may answer for its process; with nonsense it keeps nobody from looking at the cluster.
 func TestARoleCannotBlindTheOperator(t *testing.T) {
+	t.Parallel()
 	r := start(t, testConfig(t, "n1"), node.RoleNATS, node.RoleDaemon)
 	thief := roleConn(t, r, node.RoleDNS)
 	_, err := thief.Subscribe(operator.ClusterSubject, func(m *nats.Msg) { _ = m.Respond([]byte("nonsense")) })
@@ -202,6 +204,7 @@ func TestARoleCannotBlindTheOperator(t *testing.T) {
 
 // A stolen credential answers for its own process and nobody else: the NATS server says whose the answer is.
 func TestARoleSpeaksForItselfOnly(t *testing.T) {
+	t.Parallel()
 	r := start(t, testConfig(t, "n1"), node.RoleNATS, node.RoleDaemon)
 	thief := roleConn(t, r, node.RoleDNS)
 	for subject, lies := range map[string][]any{
@@ -237,6 +240,7 @@ func TestARoleSpeaksForItselfOnly(t *testing.T) {
 
 // Who is asked to do something is not answered for by others.
 func TestOnlyTheOwnerAnswers(t *testing.T) {
+	t.Parallel()
 	r := start(t, testConfig(t, "n1"), node.RoleNATS, node.RoleDaemon)
 	thief := roleConn(t, r, node.RoleVPCD)
 	_, err := thief.Subscribe(operator.PlugSubject, func(m *nats.Msg) { _ = m.Respond([]byte("{}")) })
@@ -252,6 +256,7 @@ func TestOnlyTheOwnerAnswers(t *testing.T) {
 
 // With the accounts that a command prints, the same is true of the operator's own NATS servers.
 func TestRolesOnTheOperatorsNATS(t *testing.T) {
+	t.Parallel()
 	accounts, err := NATSAccounts([]string{"n1/awsgw", "n1/dns", "old/dns"})
 	require.NoError(t, err)
 	accounts = regexp.MustCompile(`.*spinifex-nodes\.host\.old.*\n`).ReplaceAllString(accounts, "") // as an earlier release printed it
@@ -296,6 +301,7 @@ OLD_DNS_PASSWORD: pw
 
 // From an account of its own a role watches, writes under conditions and fences as from that of the streams.
 func TestARoleUsesTheStoreFromItsAccount(t *testing.T) {
+	t.Parallel()
 	r := start(t, testConfig(t, "n1"), node.RoleNATS, node.RoleDaemon)
 	client, err := node.ReadClient(r.cfg.Node.DataDir, node.RoleVPCD)
 	require.NoError(t, err)

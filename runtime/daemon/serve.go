@@ -1,11 +1,13 @@
 package daemon
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -126,26 +128,28 @@ func (p *process) startOperations(ctx context.Context) error {
 		}
 		return service.Run(ctx)
 	})
-	return p.settle(ctx, "operations are not served yet", p.pingServices)
+	var wait time.Duration
+	return p.settle(ctx, "operations are not served yet", func(ctx context.Context) error {
+		wait += pollInterval // a busy host may need longer to respond
+		return p.checkOperationsServed(ctx, wait)
+	})
 }
 
-// pingServices checks that NATS service discovery finds every AWS service of this process.
-func (p *process) pingServices(ctx context.Context) error {
-	var names []string
-	for _, op := range p.domains.operations {
-		names = append(names, op.Service)
+// checkOperationsServed checks that NATS service discovery lists this node's endpoint of the last operation. The
+// endpoints are added in order, so all others are then served too.
+func (p *process) checkOperationsServed(ctx context.Context, wait time.Duration) error {
+	last := p.domains.operations[len(p.domains.operations)-1]
+	responses, err := p.conn.Survey(ctx, "$SRV.INFO.aws-"+last.Service, nil, wait)
+	if err != nil {
+		return err
 	}
-	slices.Sort(names)
-	for _, name := range slices.Compact(names) {
-		responses, err := p.conn.Survey(ctx, "$SRV.PING.aws-"+name, nil, pollInterval)
-		if err != nil {
-			return err
-		}
-		if len(responses) == 0 {
-			return fmt.Errorf("no daemon serves %s", name)
+	subject := strconv.Quote(messaging.LocalSubject(last.Service, last.Name, p.cfg.Node.Name))
+	for _, response := range responses {
+		if bytes.Contains(response.Data, []byte(subject)) {
+			return nil
 		}
 	}
-	return nil
+	return fmt.Errorf("this daemon does not serve %s", last.Service)
 }
 
 func (p *process) startDNS(ctx context.Context) error {
@@ -222,38 +226,5 @@ func (p *process) announceEndpoints(ctx context.Context) {
 	g := p.newGroup(ctx, "remove the endpoints from DNS", 5*time.Second)
 	g.run("dns.announce", func(ctx context.Context) error {
 		return dns.Announce(ctx, p.domains.dnsServers, dnsapi.LiveKey(p.cfg.Node.Name, role), listeners, p.log)
-	})
-}
-
-// waitElections waits until each lease of this process has a holder on some node, so that a request made right after
-// the start is carried out immediately.
-func (p *process) waitElections(ctx context.Context) error {
-	if p.drain.IsDrained() {
-		return nil // this node takes no part in elections
-	}
-	for _, lease := range p.locks.leases {
-		err := p.settle(ctx, "an election has no winner yet", func(ctx context.Context) error {
-			_, _, err := p.sync.Load(ctx, lease.Key())
-			return err
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// waitCopies waits until every running node has complete copies of its streams, so that any node may stop once this
-// one is ready. The process already serves requests meanwhile.
-func (p *process) waitCopies(ctx context.Context) error {
-	if p.embedded == nil || !p.member.state.Clustered() {
-		return nil
-	}
-	return p.settle(ctx, "the nodes are still copying the cluster's state", func(ctx context.Context) error {
-		status, err := operator.InspectCluster(ctx, p.cfg, p.conn)
-		if err != nil {
-			return err
-		}
-		return status.Copying()
 	})
 }

@@ -15,6 +15,7 @@ import (
 )
 
 func TestTenantStreams_OnlyTheGatewayAppends(t *testing.T) {
+	t.Parallel()
 	r := start(t, testConfig(t, "n1"), node.RoleNATS, node.RoleDaemon)
 	gateway := roleConn(t, r, node.RoleAWSGW)
 	gatewayJS, err := jetstream.New(gateway)

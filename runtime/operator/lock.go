@@ -47,6 +47,12 @@ func decodeLockRecord(value []byte) (lockRecord, bool) {
 	return record, err == nil && record.Holder != ""
 }
 
+// LockHolder returns the holder that a stored lock names, or "" if the value is not a lock record.
+func LockHolder(value []byte) string {
+	record, _ := decodeLockRecord(value)
+	return record.Holder
+}
+
 // newLock combines a stored record with the reports of the processes.
 func newLock(entry kvstore.Entry, processes []ProcessLocks, now time.Time) Lock {
 	lock := Lock{Key: entry.Key, Generation: entry.Rev, RenewedMS: max(0, now.Sub(entry.Created).Milliseconds())}

@@ -1,0 +1,78 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/mulgadc/spinifex/domains/dns/dnsapi"
+	"github.com/mulgadc/spinifex/domains/iam"
+	"github.com/mulgadc/spinifex/runtime/node"
+	"github.com/mulgadc/spinifex/runtime/operator"
+)
+
+// waitElections waits until each lease of this process has a holder on some node, so that a request made right after
+// the start is carried out immediately.
+func (p *process) waitElections(ctx context.Context) error {
+	if p.drain.IsDrained() {
+		return nil // this node takes no part in elections
+	}
+	for _, lease := range p.locks.leases {
+		err := p.settle(ctx, "an election has no winner yet", func(ctx context.Context) error {
+			_, _, err := p.sync.Load(ctx, lease.Key())
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return p.settle(ctx, "a lease from before the restart has not been acquired again yet", p.checkLeasesResumed)
+}
+
+// checkLeasesResumed fails while a lease is still recorded for a predecessor of this process that was killed.
+func (p *process) checkLeasesResumed(ctx context.Context) error {
+	for _, lease := range p.locks.leases {
+		if lease.Held() {
+			continue
+		}
+		value, _, err := p.sync.Load(ctx, lease.Key())
+		if err == nil && operator.LockHolder(value) == lease.Holder() {
+			return fmt.Errorf("lease %s is not held", lease.Key())
+		}
+	}
+	return nil
+}
+
+// waitDefaults waits until the elected loops have created what a new cloud starts with: the first account's default
+// VPC and the cloud's own DNS zone. It does not wait for a store that is unavailable.
+func (p *process) waitDefaults(ctx context.Context) error {
+	if !p.runs(node.RoleDaemon) || p.drain.IsDrained() {
+		return nil
+	}
+	identities := iam.New(iam.Deps{Records: p.bucket(iam.Bucket)})
+	return p.settle(ctx, "the cloud's defaults have not been created yet", func(ctx context.Context) error {
+		account, err := identities.Account(ctx, iam.AdministratorAccount)
+		if err == nil && account.State == iam.AccountActive && len(account.Parts) == 0 {
+			return errors.New("the first account has no default VPC")
+		}
+		for range p.domains.zones.Heads(ctx, dnsapi.Platform) {
+			return nil
+		}
+		return errors.New("the platform zone has not been written")
+	})
+}
+
+// waitCopies waits until every running node has complete copies of its streams, so that any node may stop once this
+// one is ready. The process already serves requests meanwhile.
+func (p *process) waitCopies(ctx context.Context) error {
+	if p.embedded == nil || !p.member.state.Clustered() {
+		return nil
+	}
+	return p.settle(ctx, "the nodes are still copying the cluster's state", func(ctx context.Context) error {
+		status, err := operator.InspectCluster(ctx, p.cfg, p.conn)
+		if err != nil {
+			return err
+		}
+		return status.Copying()
+	})
+}

@@ -4,8 +4,8 @@ import (
 	"go/ast"
 	"go/token"
 	"os"
-	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"testing/fstest"
 
@@ -13,19 +13,20 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// repository parses this repository.
+var loadRepository = sync.OnceValues(func() (*Tree, error) { return Load(os.DirFS("../..")) })
+
+// repository returns this repository, parsed. All tests share the result, and must not change it. They
+// call t.Parallel to run last: while the tree is in memory, each garbage collection of testkit.Bubble is slow.
 func repository(t *testing.T) *Tree {
 	t.Helper()
-	dir, err := os.Getwd()
-	require.NoError(t, err)
-	root := filepath.Dir(filepath.Dir(dir))
-	tree, err := Load(os.DirFS(root))
+	tree, err := loadRepository()
 	require.NoError(t, err)
 	require.Equal(t, "github.com/mulgadc/spinifex", tree.Module)
 	return tree
 }
 
 func TestRepositoryKeepsItsRules(t *testing.T) {
+	t.Parallel()
 	tree := repository(t)
 	require.NotEmpty(t, tree.Files)
 	for _, rule := range Rules() {
@@ -43,6 +44,7 @@ func TestRepositoryKeepsItsRules(t *testing.T) {
 
 // TestExceptionsAreStillNeeded keeps the lists of exceptions from outliving what they excuse.
 func TestExceptionsAreStillNeeded(t *testing.T) {
+	t.Parallel()
 	globals := map[string]bool{}
 	for _, f := range repository(t).Files {
 		for _, d := range f.AST.Decls {

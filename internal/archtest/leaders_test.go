@@ -8,6 +8,7 @@ import (
 
 // TestEveryLeaderWritesUnderAFence wants the leaders that there are to be seen.
 func TestEveryLeaderWritesUnderAFence(t *testing.T) {
+	t.Parallel()
 	found := map[string]bool{}
 	for _, l := range repository(t).leaders() {
 		found[l.file.Dir+"."+l.name] = l.fenced

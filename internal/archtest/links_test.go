@@ -29,7 +29,9 @@ func anchors(page string) []string {
 
 // TestLinksOfPages follows each link from one page of the repository to another file of it, and to its heading.
 func TestLinksOfPages(t *testing.T) {
+	t.Parallel()
 	followed := 0
+	anchorsOf := map[string][]string{}
 	for _, page := range repository(t).Texts {
 		if !strings.HasSuffix(page.Path, ".md") {
 			continue
@@ -47,9 +49,13 @@ func TestLinksOfPages(t *testing.T) {
 			if _, err := os.Stat(path.Join("../..", target)); !assert.NoError(t, err, "%s: %s", page.Path, link[1]) || heading == "" {
 				continue
 			}
-			text, err := os.ReadFile(path.Join("../..", target))
-			require.NoError(t, err)
-			assert.True(t, slices.Contains(anchors(string(text)), heading), "%s: %s has no heading #%s", page.Path, target, heading)
+			if anchorsOf[target] == nil {
+				text, err := os.ReadFile(path.Join("../..", target))
+				require.NoError(t, err)
+				anchorsOf[target] = anchors(string(text))
+			}
+			found := slices.Contains(anchorsOf[target], heading)
+			assert.True(t, found, "%s: %s has no heading #%s", page.Path, target, heading)
 		}
 	}
 	require.Greater(t, followed, 50)

@@ -3,7 +3,6 @@ package archtest
 import (
 	"encoding/json"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -24,7 +23,7 @@ var echoEntries = []struct{ file, after, line string }{
 	{"runtime/daemon/wire.go", "w.add(w.ochre.Domain())", "w.add(echo.New(host, w.locks.echo, w.machines).Domain())"},
 }
 
-// TestEcho_CompilesIntoTheDaemon builds the daemon with the echo service at domains/echo.
+// TestEcho_CompilesIntoTheDaemon type-checks the daemon with the echo service at domains/echo.
 func TestEcho_CompilesIntoTheDaemon(t *testing.T) {
 	root, err := filepath.Abs("../..")
 	require.NoError(t, err)
@@ -55,11 +54,7 @@ func TestEcho_CompilesIntoTheDaemon(t *testing.T) {
 	require.NoError(t, err)
 	overlayFile := filepath.Join(t.TempDir(), "overlay.json")
 	require.NoError(t, os.WriteFile(overlayFile, overlay, 0o600))
-	build := exec.CommandContext(t.Context(), "go", "build", "-overlay", overlayFile, "./runtime/daemon")
-	build.Dir = root
-	build.Env = append(build.Environ(), "CGO_ENABLED=0") // shares compiled packages with the binary
-	output, err := build.CombinedOutput()
-	require.NoError(t, err, "%s", output)
+	typeCheck(t, overlayFile, replace, "./domains/echo", "./domains/all", "./runtime/daemon")
 }
 
 // insertLine adds a line after the one line of source that ends with after.

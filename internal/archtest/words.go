@@ -13,17 +13,28 @@ type banned struct {
 	// goOnly limits it to Go files.
 	goOnly bool
 	why    string
+	// hints are texts in lower case, of which every match contains one. They spare most files a slow search.
+	hints []string
 }
 
 // The patterns are written in pieces, so that they do not find themselves.
 var bannedWords = []banned{
-	{regexp.MustCompile(`/(wor` + `k|far` + `m)/`), false, "a path of one machine"},
-	{regexp.MustCompile(`/tm` + `p/[a-z]`), true, "a fixed temporary path: use a directory of the test or the user"},
-	{regexp.MustCompile(`\.(librar` + `y)\b`), false, "a place outside the project"},
-	{regexp.MustCompile(`\.\./(share` + `d)\b`), false, "a place outside the project"},
-	{regexp.MustCompile(`https?://(prox` + `y|registr` + `y|deb)\.[a-z.]+`), false, "a mirror of one network"},
-	{regexp.MustCompile(`(?i)\bissu` + `e #?[0-9]+\b`), false, "a reference that only its author can follow"},
-	{regexp.MustCompile(`\b(TOD` + `O|FIXM` + `E|HAC` + `K)\b`), false, "work left undone"},
+	{re: regexp.MustCompile(`/(wor` + `k|far` + `m)/`), why: "a path of one machine"},
+	{
+		re: regexp.MustCompile(`/tm` + `p/[a-z]`), goOnly: true,
+		why: "a fixed temporary path: use a directory of the test or the user",
+	},
+	{re: regexp.MustCompile(`\.(librar` + `y)\b`), why: "a place outside the project"},
+	{re: regexp.MustCompile(`\.\./(share` + `d)\b`), why: "a place outside the project"},
+	{re: regexp.MustCompile(`https?://(prox` + `y|registr` + `y|deb)\.[a-z.]+`), why: "a mirror of one network"},
+	{
+		re: regexp.MustCompile(`(?i)\bissu` + `e #?[0-9]+\b`), hints: []string{"issue "},
+		why: "a reference that only its author can follow",
+	},
+	{
+		re: regexp.MustCompile(`\b(TOD` + `O|FIXM` + `E|HAC` + `K)\b`), hints: []string{"todo", "fixme", "hack"},
+		why: "work left undone",
+	},
 }
 
 // wordsExempt are files that others wrote.
@@ -35,7 +46,12 @@ func checkWords(t *Tree) []Finding {
 		if slices.Contains(wordsExempt, text.Path) {
 			continue
 		}
+		lower := bytes.ToLower(text.Content)
+		inText := func(hint string) bool { return bytes.Contains(lower, []byte(hint)) }
 		for _, b := range bannedWords {
+			if len(b.hints) > 0 && !slices.ContainsFunc(b.hints, inText) {
+				continue
+			}
 			if b.goOnly && !strings.HasSuffix(text.Path, ".go") {
 				continue
 			}

@@ -4,13 +4,15 @@ import (
 	_ "embed"
 	"encoding/json"
 	"fmt"
+	"io"
+	"math"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -32,22 +34,16 @@ if legacy.intersection(sys.argv) and not any(arg.startswith("--endpoint-url") fo
     if not os.environ.get("AWS_ENDPOINT_URL"):
         sys.exit("aws: this command needs AWS_ENDPOINT_URL or --endpoint-url, or it would contact Amazon")
     sys.argv[1:1] = ["--endpoint-url", os.environ["AWS_ENDPOINT_URL"]]
-if "s3" in sys.argv:
-    os.execv(%q, sys.argv)
 s = socket.socket(socket.AF_UNIX)
-s.connect("\0%s")
-with s.makefile("rw") as stream:
-    json.dump({"args": sys.argv[1:], "env": dict(os.environ), "dir": os.getcwd()}, stream)
-    stream.write("\n")
-    stream.flush()
-    answer = json.load(stream)
-sys.stdout.write(answer["stdout"])
-sys.stderr.write(answer["stderr"])
-sys.exit(answer["status"])
+if s.connect_ex("\0%s"):  # in another network namespace
+    os.execv(%q, sys.argv)
+socket.send_fds(s, [b" "], [0, 1, 2])
+s.sendall(json.dumps({"args": sys.argv[1:], "env": dict(os.environ), "dir": os.getcwd()}).encode() + b"\n")
+status = s.makefile().readline()
+sys.exit(int(status) if status else "aws: the command crashed or timed out")
 `
 
 // cli is the AWS CLI, loaded once for all the commands of a test process, because loading takes most of a command's time.
-// "aws s3" starts anew each time: it streams standard input and output, and may take long.
 type cli struct {
 	// path of the program that people run.
 	path string
@@ -105,7 +101,7 @@ func awsCLI(t testing.TB) *cli {
 // run runs a command.
 func (c *cli) run(t testing.TB, env []string, args ...string) Result {
 	t.Helper()
-	if c.python == "" || slices.Contains(args, "s3") {
+	if c.python == "" {
 		return run(t, env, c.path, args...)
 	}
 	request := struct {
@@ -117,14 +113,39 @@ func (c *cli) run(t testing.TB, env []string, args ...string) Result {
 		name, value, _ := strings.Cut(entry, "=")
 		request.Env[name] = value
 	}
-	conn, err := net.Dial("unix", "@"+c.address)
+	stdin, stdout, stderr := scratchFile(t), scratchFile(t), scratchFile(t)
+	defer stdin.Close()
+	defer stdout.Close()
+	defer stderr.Close()
+	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: "@" + c.address})
 	require.NoError(t, err)
 	defer conn.Close()
 	require.NoError(t, conn.SetDeadline(time.Now().Add(2*clientTimeout)))
+	files := syscall.UnixRights(int(stdin.Fd()), int(stdout.Fd()), int(stderr.Fd()))
+	_, _, err = conn.WriteMsgUnix([]byte(" "), files, nil)
+	require.NoError(t, err)
 	require.NoError(t, json.NewEncoder(conn).Encode(request))
 	var r Result
-	require.NoError(t, json.NewDecoder(conn).Decode(&r), "aws %s", strings.Join(args, " "))
+	_, err = fmt.Fscanln(conn, &r.Status)
+	r.Stdout, r.Stderr = contents(t, stdout), contents(t, stderr)
+	require.NoError(t, err, "aws %s\n%s", strings.Join(args, " "), r.Stderr)
 	return r
+}
+
+// scratchFile returns an empty file without a name.
+func scratchFile(t testing.TB) *os.File {
+	t.Helper()
+	file, err := os.CreateTemp("", "aws-")
+	require.NoError(t, err)
+	require.NoError(t, os.Remove(file.Name()))
+	return file
+}
+
+func contents(t testing.TB, file *os.File) string {
+	t.Helper()
+	text, err := io.ReadAll(io.NewSectionReader(file, 0, math.MaxInt64))
+	require.NoError(t, err)
+	return string(text)
 }
 
 // install puts a program "aws" into a directory of the test, which it returns.
@@ -134,6 +155,6 @@ func (c *cli) install(t testing.TB) string {
 		return filepath.Dir(c.path)
 	}
 	dir := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "aws"), fmt.Appendf(nil, cliClient, c.python, c.path, c.address), 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "aws"), fmt.Appendf(nil, cliClient, c.python, c.address, c.path), 0o700))
 	return dir
 }

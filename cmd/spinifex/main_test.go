@@ -137,6 +137,7 @@ func TestANodeThatWaits(t *testing.T) {
 }
 
 func TestNothingToConnectTo(t *testing.T) {
+	t.Parallel()
 	status, _, stderr := spinifex(t, "locks", "ls", "--data-dir", filepath.Join(t.TempDir(), "absent"))
 	assert.Equal(t, exitFailed, status)
 	assert.Contains(t, stderr, "start spinifex up")
@@ -231,6 +232,7 @@ func TestLocksOfACloud(t *testing.T) {
 }
 
 func TestLocksDoctorAndRebuild(t *testing.T) {
+	t.Parallel()
 	dir, conn := startStore(t)
 	status, stdout, stderr := spinifex(t, "locks", "doctor", "--data-dir", dir)
 	assert.Equal(t, exitFailed, status)

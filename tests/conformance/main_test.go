@@ -1,8 +1,12 @@
 package conformance
 
 import (
+	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/testkit"
@@ -15,23 +19,53 @@ func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 // TestConformance has each client and each reading of the models use one cloud, with an account of its own.
 func TestConformance(t *testing.T) {
+	t.Parallel()
 	env := []string{"SPINIFEX_OUTBOUND_ALLOWED_NETWORKS=127.0.0.1/32"} // the OIDC issuer of tourSTS
 	node := cloud.Start(t, cloud.Options{Binary: binary, Env: env})
-	for name, test := range map[string]func(*testing.T, *cloud.Node){
-		"Boto3": boto3, "ClientsAgree": clientsAgree, "CLIIdentity": cliIdentity, "ExampleOfEC2": exampleOfEC2, "ExamplesOfPages": examplesOfPages, "OtherRegions": otherRegions,
-		"EveryOperationThroughTheSDK": everyOperationThroughTheSDK, "InputsThatTheModelForbids": forbiddenInputs, "TheWholeAPIByItsModels": wholeAPI,
-		"Policies": policies, "TerraformEC2": replayEC2, "TerraformELB": replayELB, "TerraformIAM": replayIAM, "TerraformRoute53": replayRoute53, "TerraformUnserved": unservedCalls,
-		"S3Tour": tourS3, "S3Boto3": s3Boto3, "S3Names": s3Names, "RecreatedPrincipals": recreatedPrincipals,
-		"S3LockedAccount": s3LockedAccount,
+	// The subtests often wait for the node's disk, so more of them run at a time than -parallel would allow.
+	var running errgroup.Group
+	running.SetLimit(runtime.GOMAXPROCS(0) + 1)
+	for _, c := range []struct {
+		name string
+		test func(*testing.T, *cloud.Node)
+	}{ // the longest first
+		{"InputsThatTheModelForbids", forbiddenInputs},
+		{"EveryOperationThroughTheSDK", everyOperationThroughTheSDK},
+		{"TheWholeAPIByItsModels", wholeAPI},
+		{"ExamplesOfPages", examplesOfPages},
+		{"ExampleOfEC2", exampleOfEC2},
+		{"ClientsAgree", clientsAgree},
+		{"CLIIdentity", cliIdentity},
+		{"S3Boto3", s3Boto3},
+		{"Policies", policies},
+		{"TerraformEC2", replayEC2},
+		{"S3Names", s3Names},
+		{"OtherRegions", otherRegions},
+		{"S3Tour", tourS3},
+		{"Boto3", boto3},
+		{"TerraformELB", replayELB},
+		{"TerraformIAM", replayIAM},
+		{"TerraformRoute53", replayRoute53},
+		{"TerraformUnserved", unservedCalls},
+		{"RecreatedPrincipals", recreatedPrincipals},
+		{"S3LockedAccount", s3LockedAccount},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			n := node.As(t, node.CreateAccount(name))
-			testkit.Eventually(t, cloud.StartTimeout, func() (bool, string) { // what an account has from the beginning
-				got := n.Send("ec2", "POST", "/", "application/x-www-form-urlencoded; charset=utf-8", "Action=DescribeVpcs&Version=2016-11-15")
-				return strings.Contains(got.Body, "<isDefault>true"), got.Body
-			})
-			test(t, n)
+		running.Go(func() error {
+			t.Run(c.name, func(t *testing.T) { c.test(t, inNewAccount(t, node, c.name)) })
+			return nil
 		})
 	}
+	require.NoError(t, running.Wait())
+}
+
+// inNewAccount creates an account, waits for its default VPC, and returns the node as that account's clients see it.
+func inNewAccount(t *testing.T, node *cloud.Node, name string) *cloud.Node {
+	t.Helper()
+	n := node.As(t, node.CreateAccount(name))
+	testkit.Eventually(t, cloud.StartTimeout, func() (bool, string) {
+		const form = "application/x-www-form-urlencoded; charset=utf-8"
+		got := n.Send("ec2", "POST", "/", form, "Action=DescribeVpcs&Version=2016-11-15")
+		return strings.Contains(got.Body, "<isDefault>true"), got.Body
+	})
+	return n
 }

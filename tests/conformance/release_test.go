@@ -16,6 +16,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -43,34 +44,42 @@ type printed struct {
 // TestDataOfReleases opens the data directory of each earlier release, wants all of it to be there as that release has described
 // it, runs the commands that were run with it, and changes something of each kind.
 func TestDataOfReleases(t *testing.T) {
+	t.Parallel()
 	if *record != "" {
 		recordRelease(t, filepath.Join(releases, *record))
 	}
 	archives, err := filepath.Glob(releases + "/*/data.tar.gz")
 	require.NoError(t, err)
 	require.NotEmpty(t, archives)
+	// Each release spends most of its time waiting for "account delete", so -parallel must not limit them.
+	var running sync.WaitGroup
 	for _, archive := range archives {
 		from := filepath.Dir(archive)
-		t.Run(filepath.Base(from), func(t *testing.T) {
-			t.Parallel()
-			dir := filepath.Join(t.TempDir(), "data")
-			unpack(t, archive, dir)
-			node := cloud.Start(t, cloud.Options{Binary: binary, Dir: dir, Env: fixture.Env()})
-			var reads []fixture.Read
-			readPacked(t, filepath.Join(from, "reads.json.gz"), &reads)
-			require.Greater(t, len(reads), 200)
-			// An older botocore recorded e1e116e, and dropped the members that it did not know.
-			comparison := fixture.Comparison{
-				Exemptions: releaseExemptions(), NewMembers: filepath.Base(from) == "e1e116e",
-			}
-			allowExpiry(t, &comparison, reads)
-			comparison.Check(t, node, slices.DeleteFunc(slices.Clone(reads), leftOut))
-			var commands []printed
-			readPacked(t, filepath.Join(from, "commands.json.gz"), &commands)
-			sameCommands(t, node, reads, commands)
-			fixture.Change(t, node)
+		running.Go(func() {
+			t.Run(filepath.Base(from), func(t *testing.T) { checkRelease(t, from) })
 		})
 	}
+	running.Wait()
+}
+
+// checkRelease is TestDataOfReleases for the release that is recorded in a directory.
+func checkRelease(t *testing.T, from string) {
+	dir := filepath.Join(t.TempDir(), "data")
+	unpack(t, filepath.Join(from, "data.tar.gz"), dir)
+	node := cloud.Start(t, cloud.Options{Binary: binary, Dir: dir, Env: fixture.Env()})
+	var reads []fixture.Read
+	readPacked(t, filepath.Join(from, "reads.json.gz"), &reads)
+	require.Greater(t, len(reads), 200)
+	// An older botocore recorded e1e116e, and dropped the members that it did not know.
+	comparison := fixture.Comparison{
+		Exemptions: releaseExemptions(), NewMembers: filepath.Base(from) == "e1e116e",
+	}
+	allowExpiry(t, &comparison, reads)
+	comparison.Check(t, node, slices.DeleteFunc(slices.Clone(reads), leftOut))
+	var commands []printed
+	readPacked(t, filepath.Join(from, "commands.json.gz"), &commands)
+	sameCommands(t, node, reads, commands)
+	fixture.Change(t, node)
 }
 
 // recordRelease fills a cloud, packs its data directory and writes down what it says of it after a restart.

@@ -1,12 +1,12 @@
 package conformance
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"sync"
 	"testing"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/domains/all"
@@ -63,15 +63,19 @@ func (s *servedModel) input(operation string) *models.Shape {
 	return &models.Shape{Type: "structure"}
 }
 
-// servedModels returns the services of which something is served, in the order of their models' names.
-func servedModels(t *testing.T) []*servedModel {
-	t.Helper()
+// loadServed computes the result of servedModels, which tests call for each request that they watch.
+var loadServed = sync.OnceValues(func() ([]*servedModel, error) {
+	loaded, err := codecs()
+	if err != nil {
+		return nil, err
+	}
 	var out []*servedModel
-	left := len(all.Operations())
+	operations := all.Operations()
+	left := len(operations)
 	for _, name := range models.Names() {
-		model := codec(t, name).Model()
+		model := loaded[name].Model()
 		s := &servedModel{name: name, model: model}
-		for _, op := range all.Operations() {
+		for _, op := range operations {
 			if op.Service == model.Metadata.Signing() && model.Operations[op.Name] != nil {
 				s.ops = append(s.ops, op)
 			}
@@ -80,6 +84,17 @@ func servedModels(t *testing.T) []*servedModel {
 			out = append(out, s)
 		}
 	}
-	assert.Zero(t, left, "each operation is of one model")
+	if left != 0 {
+		return nil, fmt.Errorf("each operation must belong to one model, but the count is off by %d", left)
+	}
+	return out, nil
+})
+
+// servedModels returns the services of which something is served, in the order of their models' names. All tests share
+// the result, and must not change it.
+func servedModels(t *testing.T) []*servedModel {
+	t.Helper()
+	out, err := loadServed()
+	require.NoError(t, err)
 	return out
 }

@@ -36,6 +36,7 @@ func run(t *testing.T, n *cloud.Node, out any, args ...string) {
 
 // TestAccounts makes an account, works in it, suspends it and has it deleted with a node that dies meanwhile.
 func TestAccounts(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	var admin, root accountKey
 	run(t, n, &admin, "account", "create", "Example Ltd")

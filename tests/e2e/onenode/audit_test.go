@@ -15,6 +15,7 @@ import (
 
 // What was changed, and what was refused, is listed by spinifex audit, also after the node was killed.
 func TestAudit(t *testing.T) {
+	t.Parallel()
 	node := start(t)
 	client := route53.New(node.Session())
 	create := &route53.CreateHostedZoneInput{Name: aws.String("audit.test"), CallerReference: aws.String("s3cret-reference")}

@@ -14,6 +14,7 @@ import (
 // TestABackupIsRestoredIntoANewNode restores while the old node still runs: its clients find everything at the
 // new one, with the keys that they have, and its leases are below those of the new one.
 func TestABackupIsRestoredIntoANewNode(t *testing.T) {
+	t.Parallel()
 	old := start(t)
 	makeZone(t, old)
 	file := filepath.Join(t.TempDir(), "cloud.backup")

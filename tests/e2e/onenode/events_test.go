@@ -46,6 +46,7 @@ func eventNames(t *testing.T, n *cloud.Node, flags ...string) []string {
 
 // An event that is committed but not yet published must survive both a crash and a restore.
 func TestEvents_OutboxSurvivesACrashAndARestore(t *testing.T) {
+	t.Parallel()
 	n := start(t)
 	// While another stream has its subjects, the stream of events cannot be created, so the relay is stuck.
 	obstacle := jetstream.StreamConfig{

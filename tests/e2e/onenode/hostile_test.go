@@ -100,6 +100,7 @@ func (zeros) Read(b []byte) (int, error) { return len(b), nil }
 
 // Where a request's end could be read in two ways, what follows it is not taken for a request.
 func TestAmbiguousRequests(t *testing.T) {
+	t.Parallel()
 	node := start(t)
 	const smuggled = "GET /health HTTP/1.1\r\nHost: x\r\n\r\n"
 	for _, c := range []struct {
@@ -139,6 +140,7 @@ func TestAmbiguousRequests(t *testing.T) {
 
 // A signature holds for one request, in its time.
 func TestWrongSignatures(t *testing.T) {
+	t.Parallel()
 	node := start(t)
 	now := time.Now()
 	good := signedHead(t, node, now, "sts", "POST", "/", form, identityBody)
@@ -167,6 +169,7 @@ func TestWrongSignatures(t *testing.T) {
 
 // What is too large is refused at its limit: the memory of the node does not follow the request's size.
 func TestHugeRequests(t *testing.T) {
+	t.Parallel()
 	node := start(t)
 	node.Decode(nil, "sts", "get-caller-identity")
 	before := memory(t, node)
@@ -218,6 +221,7 @@ func TestHugeRequests(t *testing.T) {
 
 // Three thousand clients that never end what they began keep nobody out, and cost little.
 func TestThreeThousandSlowClients(t *testing.T) {
+	t.Parallel()
 	node := start(t)
 	node.Decode(nil, "sts", "get-caller-identity") // what the first call loads is not the clients'
 	before := memory(t, node)

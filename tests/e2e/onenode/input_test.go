@@ -9,6 +9,7 @@ import (
 )
 
 func TestBadCredentials(t *testing.T) {
+	t.Parallel()
 	node := start(t)
 	value, err := node.Session().Config.Credentials.Get()
 	require.NoError(t, err)
@@ -27,6 +28,7 @@ func TestBadCredentials(t *testing.T) {
 const form = "application/x-www-form-urlencoded; charset=utf-8"
 
 func TestBadRequests(t *testing.T) {
+	t.Parallel()
 	node := start(t)
 	const zones = "/2013-04-01/hostedzone"
 	for _, c := range []struct {
@@ -56,6 +58,7 @@ func TestBadRequests(t *testing.T) {
 
 // TestInvalidChangeBatchNamesEveryFault sends one good and three bad changes.
 func TestInvalidChangeBatchNamesEveryFault(t *testing.T) {
+	t.Parallel()
 	node := start(t)
 	zone := makeZone(t, node)
 	list := func() string {

@@ -26,6 +26,7 @@ func lease(t *testing.T, node *cloud.Node, key string) cloud.Lease {
 // TestABrokenLeaseIsWonAgainLater breaks a lease: only its own generation can be broken, and who wins
 // the key next has a greater one.
 func TestABrokenLeaseIsWonAgainLater(t *testing.T) {
+	t.Parallel()
 	node := start(t)
 	const key = "route53.realize"
 	before := lease(t, node, key)
@@ -48,6 +49,7 @@ func TestABrokenLeaseIsWonAgainLater(t *testing.T) {
 }
 
 func TestBucketsAreAudited(t *testing.T) {
+	t.Parallel()
 	node := start(t)
 	makeZone(t, node) // the first event makes the audit log
 	r := node.Spinifex("bucket", "audit", "--output", "json")
@@ -63,6 +65,7 @@ func TestBucketsAreAudited(t *testing.T) {
 
 // TestLocksAreShownWithTheirTimeLeft reads the table that people read.
 func TestLocksAreShownWithTheirTimeLeft(t *testing.T) {
+	t.Parallel()
 	node := start(t)
 	r := node.Spinifex("locks", "ls")
 	require.Equal(t, 0, r.Status, r.Stderr)

@@ -75,6 +75,7 @@ func alertQueries(t *testing.T) []string {
 
 // TestDashboardAndAlertsUseMetricsThatExist looks for each metric among those of a process.
 func TestDashboardAndAlertsUseMetricsThatExist(t *testing.T) {
+	t.Parallel()
 	var names []string
 	for _, query := range slices.Concat(dashboardQueries(t), alertQueries(t)) {
 		names = append(names, metricName.FindAllString(query, -1)...)

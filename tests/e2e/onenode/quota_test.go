@@ -43,6 +43,7 @@ func zonesQuota(t *testing.T, n *cloud.Node) quotaLine {
 
 // TestParallelCreatesComeToTheQuotaExactly makes 200 hosted zones at once against a quota of 50.
 func TestParallelCreatesComeToTheQuotaExactly(t *testing.T) {
+	t.Parallel()
 	n := cloud.New(t, cloud.Options{Binary: binary})
 	n.WriteConfig(n.Config() + "\n[quota]\nmode = \"enforce\"\nlimits = \"route53.hosted-zones=50\"\n")
 	n.Start()

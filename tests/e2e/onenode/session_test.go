@@ -62,6 +62,7 @@ func assertServed(t *testing.T, node *cloud.Node) {
 
 // TestFirstSession is the README's first session, with a power cut in the middle.
 func TestFirstSession(t *testing.T) {
+	t.Parallel()
 	node := start(t)
 
 	var who struct{ Account, Arn, UserId string }
@@ -98,6 +99,7 @@ func credentialsFile(t *testing.T, node *cloud.Node) string {
 }
 
 func TestLocksAreListed(t *testing.T) {
+	t.Parallel()
 	node := start(t)
 	leases := node.Leases()
 	assert.ElementsMatch(t, slices.Collect(maps.Keys(cloud.LeaseKeys())), slices.Collect(keys(leases)))
@@ -121,6 +123,7 @@ func keys(leases []cloud.Lease) func(func(string) bool) {
 }
 
 func TestVersionNeedsNoNode(t *testing.T) {
+	t.Parallel()
 	node := cloud.New(t, cloud.Options{Binary: binary})
 	text := node.Run("version")
 	require.Equal(t, 0, text.Status, text.Stderr)
@@ -132,6 +135,7 @@ func TestVersionNeedsNoNode(t *testing.T) {
 
 // TestReadmesFirstSession runs the commands that the README shows, as they stand there.
 func TestReadmesFirstSession(t *testing.T) {
+	t.Parallel()
 	root, err := process.Root()
 	require.NoError(t, err)
 	readme, err := os.ReadFile(filepath.Join(root, "README.md"))

@@ -29,6 +29,7 @@ func refuses(t *testing.T, node *cloud.Node) string {
 }
 
 func TestConfigurationFaultsAreNamed(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name, from, to string
 		want           []string
@@ -49,6 +50,7 @@ func TestConfigurationFaultsAreNamed(t *testing.T) {
 }
 
 func TestPortInUseIsNamed(t *testing.T) {
+	t.Parallel()
 	for _, key := range []string{"awsgw.listen", "dns.listen", "nats.listen", "telemetry.listen"} {
 		t.Run(key, func(t *testing.T) {
 			node := cloud.New(t, cloud.Options{Binary: binary})
@@ -66,6 +68,7 @@ func TestPortInUseIsNamed(t *testing.T) {
 }
 
 func TestOneDataDirectoryOneProcess(t *testing.T) {
+	t.Parallel()
 	node := start(t)
 	second := cloud.New(t, cloud.Options{Binary: binary})
 	second.WriteConfig(strings.Replace(second.Config(), second.Dir, node.Dir, 1))
@@ -75,6 +78,7 @@ func TestOneDataDirectoryOneProcess(t *testing.T) {
 }
 
 func TestMetrics(t *testing.T) {
+	t.Parallel()
 	node := start(t)
 	client := &http.Client{Timeout: 10 * time.Second}
 	testkit.Eventually(t, 20*time.Second, func() (bool, string) {

@@ -97,6 +97,7 @@ func plantSecrets(t *testing.T, node *cloud.Node) []string {
 }
 
 func TestSupportBundle(t *testing.T) {
+	t.Parallel()
 	node := cloud.Start(t, cloud.Options{Binary: binary, Env: []string{"SPINIFEX_TELEMETRY_PROFILER=on"}})
 	secrets := plantSecrets(t, node)
 	// The node's own debug log goes in, with lines such as a careless library might add.

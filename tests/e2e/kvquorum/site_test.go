@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -130,24 +131,36 @@ func (s *site) settled() {
 func (s *site) gather(leader int) {
 	s.t.Helper()
 	s.settled()
-	for _, verb := range []string{"drain", "uncordon"} {
-		for i, n := range s.nodes {
-			if i != leader {
-				testkit.Eventually(s.t, patience, func() (bool, string) {
-					r := s.nodes[leader].Spinifex("node", verb, n.Name())
-					return r.Status == 0, r.Stderr
-				})
-			}
-		}
-	}
+	s.onOthers(leader, "drain")
+	// A lease may have moved from one of the drained nodes to the other, which releases it too.
 	testkit.Eventually(s.t, patience, func() (bool, string) {
 		leases, fault := s.nodes[leader].TryLeases()
+		missing := cloud.LeaseKeys()
 		for _, lease := range leases {
 			if !strings.HasPrefix(lease.Holder, s.nodes[leader].Name()+"/") {
 				return false, fmt.Sprintf("%+v", lease)
 			}
+			delete(missing, lease.Key)
 		}
-		return fault == "", fault
+		return fault == "" && len(missing) == 0, fmt.Sprintf("%s; no leader: %v", fault, missing)
+	})
+	s.onOthers(leader, "uncordon")
+}
+
+// onOthers runs "spinifex node VERB" on one node for both other nodes at the same time, until it succeeds.
+func (s *site) onOthers(leader int, verb string) {
+	s.t.Helper()
+	testkit.Eventually(s.t, patience, func() (bool, string) {
+		results := make([]cloud.Result, len(s.nodes))
+		var running sync.WaitGroup
+		for i, n := range s.nodes {
+			if i != leader {
+				running.Go(func() { results[i] = s.nodes[leader].Spinifex("node", verb, n.Name()) })
+			}
+		}
+		running.Wait()
+		failed := slices.ContainsFunc(results, func(r cloud.Result) bool { return r.Status != 0 })
+		return !failed, fmt.Sprintf("%+v", results)
 	})
 }
 

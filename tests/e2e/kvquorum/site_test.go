@@ -106,11 +106,14 @@ func (s *site) js(i int) jetstream.JetStream {
 func (s *site) settled() {
 	s.t.Helper()
 	testkit.Eventually(s.t, patience, func() (bool, string) {
-		r := s.nodes[0].Spinifex("bucket", "audit")
+		var r cloud.Result
+		var audit sync.WaitGroup // each command waits half a second for responses
+		audit.Go(func() { r = s.nodes[0].Spinifex("bucket", "audit") })
+		leases, fault := s.nodes[0].TryLeases()
+		audit.Wait()
 		if r.Status != 0 {
 			return false, r.Stdout + r.Stderr
 		}
-		leases, fault := s.nodes[0].TryLeases()
 		if fault != "" {
 			return false, fault
 		}

@@ -18,7 +18,9 @@ TESTRUN  := $(RELEASED) run ./internal/testrun
 # With the same flags, all checkouts, the binary and the tests share the build cache.
 export GOFLAGS := $(filter-out -trimpath -gcflags=all=-dwarf=false,$(GOFLAGS)) -trimpath -gcflags=all=-dwarf=false
 # Where each processor has 3 GB, the compiler and the linker save a tenth of their time by not collecting garbage.
-ifneq ($(shell awk -v cpus=$$(nproc) '/^MemTotal/ && $$2 / cpus > 3e6' /proc/meminfo 2>/dev/null),)
+MEMORY_LIMIT := $(shell grep -shE '^[0-9]{1,15}$$' /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes)
+MEMORY := $(or $(MEMORY_LIMIT),$(shell awk '/^MemTotal/ { print $$2 "000" }' /proc/meminfo),0)
+ifeq ($(shell echo $$(($(MEMORY) / $$(nproc) > 3000000000))),1)
 GOFLAGS += $(if $(findstring -toolexec,$(GOFLAGS)),,'-toolexec=env GOGC=off GOMEMLIMIT=2GiB')
 endif
 export TEST_REQUIRE_NEEDS := 1

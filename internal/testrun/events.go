@@ -25,7 +25,7 @@ type testID struct{ dir, name string }
 type tally struct {
 	repo *repository
 	log  io.Writer
-	// onStart is told that a package is built and its tests begin, and onEnd gets its summary line.
+	// onStart is called when a package is built and its tests begin, and onEnd gets its summary line.
 	onStart func()
 	onEnd   func(summary string)
 

@@ -13,9 +13,6 @@ import (
 	"time"
 )
 
-// exitDelay is how long a process that a test has left behind may keep the test's output open.
-const exitDelay = 10 * time.Second
-
 // attempt is one run of a unit's tests.
 type attempt struct {
 	*tally
@@ -76,12 +73,12 @@ func (r *runner) attempt(
 			r.out.printf("  %s", summary)
 		}
 	}
-	cmd := exec.CommandContext(ctx, "go", u.testArgs(r.repo.root, packages, pattern, artifacts)...)
+	cmd := command(ctx, u.testCommand(r.repo.root, packages, pattern, artifacts)...)
 	cmd.Dir = r.repo.root
 	if len(u.Command) > 0 {
 		limited, cancel := context.WithTimeout(ctx, u.Timeout.Duration)
 		defer cancel()
-		cmd = exec.CommandContext(limited, u.Command[0], u.Command[1:]...)
+		cmd = command(limited, u.Command...)
 		cmd.Dir = filepath.Join(r.repo.root, u.dir)
 		built()
 	}
@@ -102,7 +99,6 @@ func runLines(cmd *exec.Cmd, handle func(line []byte)) error {
 	lines := &lineWriter{handle: handle}
 	cmd.Stdout = lines
 	cmd.Stderr = lines
-	cmd.WaitDelay = exitDelay
 	err := cmd.Run()
 	if len(lines.rest) > 0 {
 		_, _ = io.WriteString(lines, "\n")

@@ -37,7 +37,7 @@ func (r *repository) inputsOf(u *unit) (string, error) {
 	for _, dir := range slices.Concat(u.packages, []string{u.dir}) {
 		trees = append(trees, tree{top: dir, own: true})
 	}
-	for _, covered := range slices.Concat(u.covers, []string{"scripts"}) {
+	for _, covered := range slices.Concat(u.covers, supportFiles) {
 		trees = append(trees, tree{top: covered})
 	}
 	for _, t := range trees {
@@ -60,6 +60,32 @@ func (r *repository) inputsOf(u *unit) (string, error) {
 	return hex.EncodeToString(sum.Sum(nil))[:inputsDigestLength], nil
 }
 
+// overrides are the variables that make tests run something other than this repository's sources on this host.
+var overrides = []string{"CURRENT_BINARY", "RELEASE_BINARY", "HOST_ROOT", "PREPARED_IMAGES"}
+
+// checkInputs returns why the result of a unit that has just ended says nothing about its planned inputs.
+func (r *repository) checkInputs(u *unit) error {
+	for _, name := range overrides {
+		if os.Getenv(name) != "" {
+			return fmt.Errorf("%s is set", name)
+		}
+	}
+	for flag := range strings.FieldsSeq(os.Getenv("GOFLAGS")) {
+		name, _, _ := strings.Cut(flag, "=")
+		if slices.Contains([]string{"-short", "-run", "-skip", "-overlay"}, name) {
+			return fmt.Errorf("GOFLAGS has %s", name)
+		}
+	}
+	uncached := *r
+	uncached.digests = map[string][]byte{}
+	uncached.trees = map[tree][]string{}
+	inputs, err := uncached.inputsOf(u)
+	if err == nil && inputs != u.inputs {
+		return errors.New("its sources have changed during the run")
+	}
+	return err
+}
+
 // tree is a file, or a directory with everything below it. Tests belong to it only if they are the unit's own.
 type tree struct {
 	top string
@@ -72,6 +98,9 @@ func (r *repository) filesIn(t tree) ([]string, error) {
 	}
 	var files []string
 	err := fs.WalkDir(os.DirFS(r.root), t.top, func(name string, entry fs.DirEntry, err error) error {
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
 		if err != nil {
 			return err
 		}

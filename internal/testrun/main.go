@@ -31,6 +31,7 @@ type options struct {
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop) // a second signal ends the runner immediately
 	root, err := process.Root()
 	status := exitUsage
 	if err == nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,8 +13,12 @@ import (
 	"github.com/mulgadc/spinifex/internal/testkit/suite"
 )
 
-// reportAfter is the duration from which a preparation is worth a line.
-const reportAfter = 3 * time.Second
+const (
+	// reportAfter is the duration from which a preparation is worth a line.
+	reportAfter = 3 * time.Second
+	// scriptTimeout keeps a stalled download from blocking all later units.
+	scriptTimeout = 45 * time.Minute
+)
 
 // setEnvironment gives the runner's children what the tests expect, whether or not Make has started it.
 func setEnvironment(root string) error {
@@ -83,7 +86,10 @@ func (r *runner) prepare(ctx context.Context, u *unit) error {
 func (r *runner) runScript(ctx context.Context, script string, args ...string) error {
 	line := fmt.Sprintf("scripts/%s %s", script, strings.Join(args, " "))
 	return r.once(line, func() error {
-		out, err := exec.CommandContext(ctx, filepath.Join(r.repo.root, "scripts", script), args...).CombinedOutput()
+		ctx, cancel := context.WithTimeout(ctx, scriptTimeout)
+		defer cancel()
+		program := filepath.Join(r.repo.root, "scripts", script)
+		out, err := command(ctx, append([]string{program}, args...)...).CombinedOutput()
 		if err != nil {
 			return fmt.Errorf("%s: %w\n%s", line, err, out)
 		}

@@ -159,7 +159,7 @@ func (r *record) writeTable() error {
 	return os.Rename(temporary, target)
 }
 
-// loadAverage returns the five-minute average, or 0 where the system does not tell.
+// loadAverage returns the five-minute average, or 0 if it is unavailable.
 func loadAverage() float64 {
 	text, _ := os.ReadFile("/proc/loadavg")
 	var oneMinute, fiveMinutes float64

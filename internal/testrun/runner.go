@@ -131,6 +131,12 @@ func (r *runner) runAll(ctx context.Context, units []*unit) (passed bool, err er
 	}
 	start := time.Now()
 	commit := r.repo.commit(ctx)
+	if r.tier == suite.TierIntegration && r.budget == 0 {
+		// Builds would starve the clouds that run beside them. The other tiers put early results first.
+		for _, u := range units {
+			_ = r.prepare(ctx, u) // it returns the same error when the unit's turn comes
+		}
+	}
 	slots := make(chan struct{}, r.jobs)
 	var running sync.WaitGroup
 	var left []string
@@ -196,16 +202,9 @@ func (r *runner) finish(ctx context.Context, u *unit, commit string, a attempt, 
 	if ctx.Err() != nil && outcome != outcomePass {
 		return // an interruption says nothing about the unit
 	}
-	// A unit that could not start, or ran only some of its packages, has no result of its own.
-	if a.took > 0 && !(u.isGroup() && r.changed != "") {
-		err := r.record.add(u, result{
-			Unit: u.name, Outcome: outcome, Commit: commit, Inputs: u.inputs, Ended: time.Now().UTC(),
-			Seconds: int(a.took.Seconds()), CPUSeconds: int(a.cpu.Seconds()), Load: loadAverage(),
-		})
-		if err != nil {
-			outcome = outcomeFail
-			a.err = errors.Join(a.err, fmt.Errorf("record the result: %w", err))
-		}
+	if err := r.save(u, commit, a, outcome); err != nil {
+		outcome = outcomeFail
+		a.err = errors.Join(a.err, fmt.Errorf("record the result: %w", err))
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -223,6 +222,21 @@ func (r *runner) finish(ctx context.Context, u *unit, commit string, a attempt, 
 	}
 	r.failures = append(r.failures, failure{line, details})
 	r.out.printf("%s", line)
+}
+
+func (r *runner) save(u *unit, commit string, a attempt, outcome string) error {
+	// A unit that could not start, or ran only some of its packages, has no result of its own.
+	if a.took == 0 || (u.isGroup() && r.changed != "") {
+		return nil
+	}
+	if err := r.repo.checkInputs(u); err != nil {
+		r.out.printf("note   %s is not recorded: %v\n", u.name, err)
+		return nil
+	}
+	return r.record.add(u, result{
+		Unit: u.name, Outcome: outcome, Commit: commit, Inputs: u.inputs, Ended: time.Now().UTC(),
+		Seconds: int(a.took.Seconds()), CPUSeconds: int(a.cpu.Seconds()), Load: loadAverage(),
+	})
 }
 
 func (r *runner) printSummary(left []string, took time.Duration) {

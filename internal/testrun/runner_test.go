@@ -26,10 +26,12 @@ func newSandbox(t *testing.T, files map[string]string) sandbox {
 	for _, name := range []string{"GOFLAGS", "CGO_ENABLED", "PATH", "GORACE", suite.StrictVariable, process.RunVariable} {
 		t.Setenv(name, os.Getenv(name)) // the runner changes them
 	}
+	for _, name := range overrides {
+		t.Setenv(name, "")
+	}
 	s := sandbox{t, t.TempDir()}
 	s.write("go.mod", "module example.test\n\ngo 1.26\n")
 	s.write(".gitignore", ".tools\n")
-	s.write("scripts/README.md", "")
 	s.write("tests/doc.go", "package tests\n")
 	for name, text := range files {
 		s.write(name, text)
@@ -140,6 +142,29 @@ func TestRun_ResumesAfterInterruptionAndOnAnotherMachine(t *testing.T) {
 	s.write("docs/page.md", "changed")
 	assert.Equal(t, []string{"a:one"}, s.list("-resume"))
 	assert.Empty(t, s.list("-missing"))
+}
+
+func TestRun_DoesNotRecordResultsOfOtherInputs(t *testing.T) {
+	s := newSandbox(t, map[string]string{
+		"tests/e2e/a/suite.toml": shell("edits", "echo >>input"),
+		"tests/e2e/b/suite.toml": shell("plain", "true"),
+	})
+	assert.Contains(t, s.run(0, "-only", "edits"), "not recorded: its sources have changed")
+	t.Setenv("CURRENT_BINARY", "other")
+	assert.Contains(t, s.run(0, "-only", "plain"), "not recorded: CURRENT_BINARY is set")
+	assert.Equal(t, []string{"a:edits", "b:plain"}, s.list("-missing"))
+}
+
+func TestCommand_InterruptsDescendants(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	// The shell stands in for "go test", which waits for its child and does not pass the signal on.
+	cmd := command(ctx, "sh", "-c", `trap : INT; sh -c "echo started; exec sleep 600"; echo "child: $?"`)
+	var lines []string
+	_ = runLines(cmd, func(line []byte) {
+		lines = append(lines, string(line))
+		cancel()
+	})
+	assert.Equal(t, []string{"started\n", "child: 130\n"}, lines)
 }
 
 func TestRun_BudgetStartsWithStalestAndSkipsWhatDoesNotFit(t *testing.T) {

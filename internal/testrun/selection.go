@@ -12,7 +12,13 @@ import (
 )
 
 // sharedDirs have code that every node runs, so a change in them can affect any test that starts the product.
-var sharedDirs = []string{"cmd", "foundation", "ingress", "runtime", "scripts", "domains/all", "domains/domainapi"}
+var sharedDirs = []string{"cmd", "foundation", "ingress", "runtime", "domains/all", "domains/domainapi"}
+
+// supportFiles are the scripts and programs that tests run without importing them.
+var supportFiles = []string{
+	"Makefile", "scripts", "tools/spinifex-kine", "internal/debianimage", "internal/lambdalab/bootstrap",
+	"internal/natsd", "internal/testkit/fakeengine",
+}
 
 // selection has the flags that choose units.
 type selection struct{ tier, only, shard, changed string }
@@ -130,7 +136,10 @@ func (c *changes) affectTests(dir string) bool {
 }
 
 func (c *changes) affectSuite(u *unit) bool {
-	return c.affectTests(u.dir) || c.touch([]string{u.dir}) || (u.runsProduct() && c.touch(sharedDirs))
+	if u.runsProduct() && c.touch(slices.Concat(sharedDirs, supportFiles)) {
+		return true
+	}
+	return c.affectTests(u.dir) || c.touch([]string{u.dir})
 }
 
 // buildable returns the affected packages that exist without build tags.

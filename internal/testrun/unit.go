@@ -58,9 +58,9 @@ func (r *repository) setMembers(u *unit, dirs []string) {
 	}
 }
 
-// testArgs returns the arguments of "go" that run the tests which match a pattern in some of the unit's packages.
-func (u *unit) testArgs(root string, packages []string, pattern, artifacts string) []string {
-	args := []string{"test", "-json", "-vet=off", "-timeout", u.Timeout.String()}
+// testCommand returns the command that runs the tests which match a pattern in some of the unit's packages.
+func (u *unit) testCommand(root string, packages []string, pattern, artifacts string) []string {
+	args := []string{"go", "test", "-json", "-vet=off", "-timeout", u.Timeout.String()}
 	// Go's cache knows the inputs of unit tests, but not the programs and hosts on which the others depend.
 	if !u.isGroup() || u.Tier == suite.TierE2E {
 		args = append(args, "-count=1", "-artifacts", "-outputdir", artifacts)

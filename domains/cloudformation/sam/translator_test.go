@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,7 +27,7 @@ func realTranslator(t *testing.T) *Translator {
 	host := config.Host{Hostname: "n", Root: true}
 	cfg, err := config.Load(config.Source{File: os.DevNull, Environ: mirrors, Host: host})
 	require.NoError(t, err)
-	dir := filepath.Join(os.TempDir(), "spinifex-runtimes")
+	dir := filepath.Join(os.TempDir(), fmt.Sprint("spinifex-runtimes-", os.Geteuid()))
 	require.NoError(t, os.MkdirAll(dir, 0o700))
 	info, err := os.Lstat(dir)
 	require.NoError(t, err)

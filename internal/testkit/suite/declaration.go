@@ -33,7 +33,7 @@ const (
 // Needs are what must be there before tests start.
 type Needs struct {
 	Root bool `toml:"root"`
-	// Namespaces says that the tests run in network and mount namespaces without a way out.
+	// Namespaces says that the tests run in network and mount namespaces without outside connectivity.
 	Namespaces bool `toml:"namespaces"`
 	// Apt has arguments of scripts/apt-install.
 	Apt []string `toml:"apt"`

@@ -97,7 +97,9 @@ func (n Needs) CheckPrivileges(ctx context.Context) error {
 }
 
 func runScript(ctx context.Context, root, name string, args []string) error {
-	out, err := exec.CommandContext(ctx, filepath.Join(root, "scripts", name), args...).CombinedOutput()
+	cmd := exec.CommandContext(ctx, filepath.Join(root, "scripts", name), args...)
+	cmd.Env = append(os.Environ(), "APT_INSTALL_CHECK=yes") // some tools ask for Debian packages
+	out, err := cmd.CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("scripts/%s: %w: %s", name, err, strings.TrimSpace(string(out)))
 	}

@@ -100,6 +100,7 @@ func newLab(t testing.TB, o Options) *Lab {
 		if o.OwnBinaries {
 			l.Install(i, o.Binary)
 		}
+		l.haltIfAbandoned(node)
 		t.Cleanup(func() { l.clean(node) }) // after the nodes have been killed
 	}
 	l.Route(publicPool, 0)

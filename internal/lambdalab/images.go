@@ -40,7 +40,9 @@ func Setup(ctx context.Context, dir string, names ...string) error {
 	return err
 }
 
-func cacheDir() string { return filepath.Join(os.TempDir(), fmt.Sprint("spinifex-runtimes-", os.Geteuid())) }
+func cacheDir() string {
+	return filepath.Join(os.TempDir(), fmt.Sprint("spinifex-runtimes-", os.Geteuid()))
+}
 
 // Runtime returns a runtime whose base layer is assembled from the host's packages.
 func Runtime(ctx context.Context, name string) (*runtimes.Runtime, error) {

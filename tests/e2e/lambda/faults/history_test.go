@@ -2,6 +2,7 @@ package faults
 
 import (
 	"fmt"
+	"math"
 	"net"
 	"net/http"
 	"sync"
@@ -137,11 +138,16 @@ func (h *history) check(t testing.TB) {
 	t.Helper()
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
-	testkit.Eventually(t, drainPatience, func() (bool, string) {
-		<-ticker.C
-		lost := h.find(func(op operation) bool { return op.accepted && op.ended == 0 })
-		return len(lost) == 0, fmt.Sprintf("%d operations have not run: %+v", len(lost), lost[:min(len(lost), 5)])
-	})
+	// The patience starts again with each operation that ends, because the machine decides how long a backlog lasts.
+	for waiting := math.MaxInt; waiting > 0; {
+		before := waiting
+		testkit.Eventually(t, drainPatience, func() (bool, string) {
+			<-ticker.C
+			lost := h.find(func(op operation) bool { return op.accepted && op.ended == 0 })
+			waiting = len(lost)
+			return waiting < before, fmt.Sprintf("%d operations have not run: %+v", waiting, lost[:min(waiting, 5)])
+		})
+	}
 	assert.Empty(t, h.find(func(op operation) bool { return op.kind == kindCall && op.begun > 1 }), "ran twice")
 	assert.Empty(t, h.find(func(op operation) bool { return throttled(op.failure) && op.begun > 0 }), "throttled")
 	for _, k := range []kind{kindCall, kindEvent, kindMessage} {

@@ -174,7 +174,10 @@ func testBusyFlowsOfRemovedRulesEnd(t *testing.T, l *lab) {
 		}
 		testkit.Eventually(t, 10*time.Second, func() (bool, string) { return hears(), "no answer from " + to })
 		l.converge(build())
-		testkit.Eventually(t, 10*time.Second, func() (bool, string) { return !hears(), "the flow to " + to + " lives on" })
+		// Each poll takes one answer from the socket's full buffer, so the polls must not slow down.
+		testkit.EventuallyPrecise(t, 10*time.Second, func() (bool, string) {
+			return !hears(), "the flow to " + to + " lives on"
+		})
 		l.converge(open())
 		testkit.Eventually(t, 10*time.Second, func() (bool, string) { return hears(), "no answer from " + to + " although that is allowed again" })
 		require.NoError(t, flow.Close())

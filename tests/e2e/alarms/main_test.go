@@ -94,7 +94,7 @@ func (f *fixture) createTopic(name string) *string {
 // receive decodes the next message of a queue.
 func (f *fixture) receive(url *string, within time.Duration, into any) {
 	f.t.Helper()
-	testkit.Eventually(f.t, within, func() (bool, string) {
+	testkit.EventuallyPrecise(f.t, within, func() (bool, string) {
 		out, err := f.sqs.ReceiveMessage(&sqs.ReceiveMessageInput{
 			QueueUrl: url, WaitTimeSeconds: aws.Int64(1), VisibilityTimeout: aws.Int64(3600),
 		})

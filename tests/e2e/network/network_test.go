@@ -63,7 +63,7 @@ func TestThreeHosts(t *testing.T) {
 	h.store.Shutdown()
 	h.store.WaitForShutdown()
 	from, asked := time.Now(), 0
-	testkit.Eventually(t, *outage+patience, func() (bool, string) {
+	testkit.EventuallyPrecise(t, *outage+patience, func() (bool, string) {
 		_, err := lasting.Ask(patience)
 		require.NoError(t, err, "without the store packets flow")
 		_, err = h.guests["eni-a0"].Asks(tcp("10.1.1.11", 443))

@@ -213,7 +213,7 @@ func leaderDies(t *testing.T) {
 		before, armed := deaths, "SPINIFEX_FAULT="+point+"=exit"
 		node.Stop()
 		node.Start(armed)
-		testkit.Eventually(t, 3*machinelab.Patience, func() (bool, string) {
+		testkit.EventuallyPrecise(t, 3*machinelab.Patience, func() (bool, string) {
 			if <-time.After(time.Second / 4); !node.Process().Running() {
 				if deaths++; point != "rds.step" { // that work starts anew, and would never get past the point
 					armed = "SPINIFEX_FAULT="

@@ -127,7 +127,7 @@ func checkFirings(t *testing.T, f *fixture, q queue, want []string) {
 	ids := map[string]string{}
 	owners := map[string]string{}
 	repeats := 0
-	testkit.Eventually(t, 2*patience, func() (bool, string) {
+	testkit.EventuallyPrecise(t, 2*patience, func() (bool, string) {
 		messages, err := f.poll(q)
 		for _, message := range messages {
 			var got firing

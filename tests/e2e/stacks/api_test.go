@@ -143,7 +143,7 @@ func testAlarmsAndTopics(t *testing.T, lab *stacklab.Lab, support map[string]str
 	receive := &sqs.ReceiveMessageInput{QueueUrl: new(support["Inbox"]), MaxNumberOfMessages: new(int64(10))}
 	events := len(stack.Events())
 	var received string
-	testkit.Eventually(t, time.Minute, func() (bool, string) {
+	testkit.EventuallyPrecise(t, time.Minute, func() (bool, string) {
 		for _, message := range must(sqs.New(lab.Session).ReceiveMessage(receive))(t).Messages {
 			received += *message.Body
 		}

@@ -40,7 +40,7 @@ func TestAFollowerGetsEverythingHoweverSlow(t *testing.T) {
 	for name = range stream.ConsumerNames(t.Context()).Name() {
 	}
 	before, same := uint64(0), 0
-	testkit.Eventually(t, time.Minute, func() (bool, string) {
+	testkit.EventuallyPrecise(t, time.Minute, func() (bool, string) {
 		consumer, err := stream.PushConsumer(t.Context(), name)
 		require.NoError(t, err)
 		sent := consumer.CachedInfo().Delivered.Consumer

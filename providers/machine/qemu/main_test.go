@@ -1,0 +1,11 @@
+//go:build !vm
+
+package qemu
+
+import (
+	"testing"
+
+	"github.com/mulgadc/spinifex/internal/testkit/suite"
+)
+
+func TestMain(m *testing.M) { suite.Main(m) }

@@ -155,6 +155,7 @@ func (c *cli) install(t testing.TB) string {
 		return filepath.Dir(c.path)
 	}
 	dir := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "aws"), fmt.Appendf(nil, cliClient, c.python, c.address, c.path), 0o700))
+	client := fmt.Appendf(nil, cliClient, c.python, c.address, c.path)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "aws"), client, 0o700))
 	return dir
 }

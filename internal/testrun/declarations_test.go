@@ -24,7 +24,7 @@ var (
 // startedByOtherTests are never selected by a variant.
 var startedByOtherTests = []string{"TestEncrypted_UdevDoesNotReadTheContent"}
 
-// sources returns the Go files of a directory, each with the tags that it needs beyond those of a plain build.
+// sources returns the Go files of a directory, each with the build tags that it needs.
 func sources(t *testing.T, dir, pattern string) map[string][]string {
 	files, err := filepath.Glob(filepath.Join(dir, pattern))
 	require.NoError(t, err)

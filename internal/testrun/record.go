@@ -23,8 +23,10 @@ const (
 	tableFile = "tests/results.md"
 	tableTime = "2006-01-02 15:04:05"
 	tableHead = "# Latest results of `make e2e`\n\n" +
-		"The test runner generates this table; see [Tests](../docs/testing.md). A release needs a pass in every row.\n" +
-		"A plus after the commit means uncommitted changes. The load is the machine's five-minute average at the end.\n\n" +
+		"The test runner generates this table; see [Tests](../docs/testing.md). " +
+		"A release needs a pass in every row.\n" +
+		"A plus after the commit means uncommitted changes. " +
+		"The load is the machine's five-minute average at the end.\n\n" +
 		"| unit | result | commit | ended (UTC) | took | load | inputs |\n|---|---|---|---|---|---|---|\n"
 )
 

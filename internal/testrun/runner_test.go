@@ -23,7 +23,8 @@ type sandbox struct {
 }
 
 func newSandbox(t *testing.T, files map[string]string) sandbox {
-	for _, name := range []string{"GOFLAGS", "CGO_ENABLED", "PATH", "GORACE", suite.StrictVariable, process.RunVariable} {
+	changed := []string{"GOFLAGS", "CGO_ENABLED", "PATH", "GORACE", suite.StrictVariable, process.RunVariable}
+	for _, name := range changed {
 		t.Setenv(name, os.Getenv(name)) // the runner changes them
 	}
 	for _, name := range overrides {

@@ -30,7 +30,7 @@ import (
 // binary is spinifex with fault points.
 var binary string
 
-var outage = flag.Duration("outage", 0, "how long the store is away at least")
+var outage = flag.Duration("outage", 0, "the shortest time for which the store is unavailable")
 
 func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 

@@ -21,9 +21,6 @@ const (
 	keep = 90 * 24 * time.Hour
 	// MostBytes is the most that the log keeps.
 	MostBytes = 1 << 30
-	// idleTimeout bounds the wait for the next event of a listing.
-	idleTimeout = 10 * time.Second
-	batch       = 256
 )
 
 // Event is one mutating call.
@@ -59,13 +56,12 @@ type Event struct {
 
 // Log is the audit log of a cloud. It is safe for concurrent use.
 type Log struct {
-	js  jetstream.JetStream
 	log *streamlog.Log
 }
 
 // New returns a Log. It does no I/O; the stream is created on first use.
 func New(js jetstream.JetStream, size clustersize.Size) *Log {
-	return &Log{js: js, log: streamlog.New(js, size, streamlog.Config{
+	return &Log{log: streamlog.New(js, size, streamlog.Config{
 		Stream: Stream, Subject: Subject, MaxAge: keep, InitialBytes: MostBytes, MaxBytes: MostBytes,
 	})}
 }

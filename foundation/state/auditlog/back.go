@@ -2,13 +2,12 @@ package auditlog
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
-	"github.com/nats-io/nats.go/jetstream"
+	"github.com/mulgadc/spinifex/foundation/state/streamlog"
 )
 
 const (
@@ -88,41 +87,18 @@ type placed struct {
 
 // window returns an account's events between two sequences, both included.
 func (l *Log) window(ctx context.Context, account string, from, to uint64) ([]placed, error) {
-	consumer, err := l.js.OrderedConsumer(ctx, Stream, jetstream.OrderedConsumerConfig{
-		FilterSubjects: []string{Subject + account}, DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: from,
-	})
-	if err != nil {
-		return nil, err
+	if account == "" { // which would select the events of all accounts
+		return nil, errors.New("no account")
 	}
 	var out []placed
-	for left := consumer.CachedInfo().NumPending; left > 0; {
-		msgs, err := consumer.Fetch(int(min(left, batch)), jetstream.FetchMaxWait(idleTimeout))
+	for m, err := range streamlog.Read[Event](ctx, l.log, streamlog.Query{Account: account, After: from - 1}) {
+		if m.Sequence > to {
+			break
+		}
 		if err != nil {
 			return nil, err
 		}
-		got := uint64(0)
-		for m := range msgs.Messages() {
-			got++
-			meta, err := m.Metadata()
-			if err != nil {
-				return nil, err
-			}
-			if meta.Sequence.Stream > to {
-				return out, nil
-			}
-			e := placed{seq: meta.Sequence.Stream}
-			if err := json.Unmarshal(m.Data(), &e.event); err != nil {
-				return nil, fmt.Errorf("an event is unreadable: %w", err)
-			}
-			out = append(out, e)
-		}
-		if err := errors.Join(msgs.Error(), ctx.Err()); err != nil {
-			return nil, err
-		}
-		if got == 0 {
-			return nil, errors.New("the stream stopped responding")
-		}
-		left -= min(left, got)
+		out = append(out, placed{event: m.Value, seq: m.Sequence})
 	}
 	return out, nil
 }

@@ -67,6 +67,7 @@ type process struct {
 	audit         *audit.Backlog
 
 	embedded *node.NATSServer // nil in a process without the NATS server
+	newStore bool             // the embedded server of a single node has started without any state
 	size     clustersize.Size
 	conn     *messaging.Conn // for everything but the sync bucket
 	syncConn *messaging.Conn

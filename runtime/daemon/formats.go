@@ -29,7 +29,10 @@ func (p *process) loadFormats(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
 	var err error
-	if p.embedded != nil && !p.member.state.Clustered() {
+	switch {
+	case p.newStore:
+		err = p.formatUpgrader().EnableAll(ctx)
+	case p.embedded != nil && !p.member.state.Clustered():
 		err = p.formatUpgrader().EnableIfAlone(ctx, p.processInfo())
 	}
 	if err == nil && len(p.formats.Pending()) < len(formats.Supported()) {

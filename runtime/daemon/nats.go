@@ -40,6 +40,7 @@ func (p *process) verifyStore(ctx context.Context) error {
 	if !p.embedsNATS() {
 		return nil
 	}
+	p.newStore = p.clusterOptions() == nil && !node.HasStandaloneStore(p.data)
 	return node.PrepareStore(ctx, node.NATSOptions{Data: p.data, Log: p.log, Cluster: p.clusterOptions()})
 }
 

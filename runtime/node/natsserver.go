@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -191,6 +192,12 @@ func openQuiet(ctx context.Context, data *DataDir, store storecheck.Store, log *
 
 // RemoveAlone deletes that store.
 func RemoveAlone(data *DataDir) error { return os.RemoveAll(data.Path("nats", "jetstream")) }
+
+// HasStandaloneStore reports whether the node may have state from running alone.
+func HasStandaloneStore(data *DataDir) bool {
+	_, err := os.Stat(data.Path("nats", "jetstream"))
+	return !errors.Is(err, os.ErrNotExist)
+}
 
 // start makes a server and returns when it serves. It keeps the server also when that fails, for Stop.
 func (n *NATSServer) start(ctx context.Context) error {

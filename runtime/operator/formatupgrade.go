@@ -49,6 +49,11 @@ func (u *FormatUpgrader) EnableIfAlone(ctx context.Context, self ProcessInfo) er
 	return u.enable(ctx, support.Ready)
 }
 
+// EnableAll enables the pending formats without a survey. It is for a new cloud, in which no earlier release has run.
+func (u *FormatUpgrader) EnableAll(ctx context.Context) error {
+	return u.enable(ctx, u.Gate.Pending())
+}
+
 // Run surveys the nodes until no format is pending, and returns when ctx is done.
 func (u *FormatUpgrader) Run(ctx context.Context) error {
 	ticker := time.NewTicker(formatSurveyInterval)

@@ -67,6 +67,8 @@ func (l *lab) flipInVolumes(content []byte, limit int) (flipped int) {
 func (l *lab) checkSeaweedRepair() {
 	stop := l.runScrubber(l.nodes[0], l.owner())
 	defer stop()
+	l.unencrypted.Store(true) // so that the test finds the content in the volumes
+	defer l.unencrypted.Store(false)
 	for _, size := range []int{1000, 9 << 20} { // SeaweedFS checks its own CRC only for some reads
 		data := storetest.Random(size)
 		key := storetest.Put(l.t, l.client, data)

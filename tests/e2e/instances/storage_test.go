@@ -38,6 +38,11 @@ func TestStorage(t *testing.T) {
 	u.booted(first)
 
 	volume, snapshot := snapshotWhileAttached(u, first)
+	if *storageNodes > 1 { // a volume attaches only within its zone
+		for _, n := range lab.Nodes {
+			operate(t, node, "node", "zone", n.Name(), "us-east-1a")
+		}
+	}
 	second := launchFromInstance(u, first, snapshot)
 	if all := machinelab.Machines(t, node); *storageNodes > 1 {
 		require.NotEqual(t, all[first].Node, all[second].Node)

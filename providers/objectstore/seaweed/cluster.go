@@ -278,11 +278,31 @@ func (c *Cluster) delete(ctx context.Context, id string) error {
 		if suspect(m) {
 			return unavailable(fmt.Errorf("the node at %s is not responding", m.Addr.Addr()))
 		}
-		if err := c.call(ctx, http.MethodDelete, m.ownCopy(id), nil, nil); err != nil && !errors.Is(err, errNoChunk) {
+		if err := c.deleteFrom(ctx, m, id); err != nil {
 			return err
 		}
 	}
 	return err
+}
+
+// deleteFrom deletes a chunk on one server. SeaweedFS responds 404 for a chunk with a wrong CRC too, and keeps it. Such
+// a chunk can be deleted once it is overwritten.
+func (c *Cluster) deleteFrom(ctx context.Context, m Member, id string) error {
+	err := c.call(ctx, http.MethodDelete, m.ownCopy(id), nil, nil)
+	if !errors.Is(err, errNoChunk) {
+		return err
+	}
+	err = c.call(ctx, http.MethodHead, m.volumeServer()+"/"+id, nil, nil)
+	if errors.Is(err, errNoChunk) {
+		return nil
+	}
+	if err != nil && !errors.Is(err, errServer) {
+		return err
+	}
+	if err := c.call(ctx, http.MethodPut, m.ownCopy(id), []byte{0}, nil); err != nil {
+		return err
+	}
+	return c.call(ctx, http.MethodDelete, m.ownCopy(id), nil, nil)
 }
 
 // read opens a range of a chunk on any server that has it.

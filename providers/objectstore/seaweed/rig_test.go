@@ -31,6 +31,8 @@ type fakeServer struct {
 	chunks map[string][]byte
 	// unsynced has the volumes with writes that a power cut would lose.
 	unsynced map[uint32]bool
+	// corrupt has the chunks with a wrong CRC.
+	corrupt map[string]bool
 	// down fails all requests, and refusesWrites only those that store a chunk.
 	down, refusesWrites bool
 }
@@ -152,10 +154,13 @@ func (r *rig) serveVolumes(w *httptest.ResponseRecorder, request *http.Request, 
 			return nil, err
 		}
 		server.chunks[id] = chunk
+		delete(server.corrupt, id)
 		server.unsynced[volumeOf(id)] = true
 		return respond(w, map[string]int{"size": len(chunk)})
-	case !found:
+	case !found, server.corrupt[id] && request.Method == http.MethodDelete:
 		w.WriteHeader(http.StatusNotFound)
+	case server.corrupt[id]:
+		w.WriteHeader(http.StatusInternalServerError)
 	case request.Method == http.MethodDelete:
 		delete(server.chunks, id)
 	default:

@@ -96,6 +96,19 @@ func TestDelete_FinishesAfterAServerReturns(t *testing.T) {
 	assert.Zero(t, r.storedCopies())
 }
 
+func TestDelete_RemovesACorruptChunk(t *testing.T) {
+	r := newRig(t)
+	key := storetest.Put(t, r, []byte("data"))
+	r.change(func() {
+		for id := range r.servers[1].chunks {
+			r.servers[1].corrupt = map[string]bool{id: true}
+		}
+	})
+	require.Len(t, r.servers[1].corrupt, 1)
+	require.NoError(t, r.Delete(t.Context(), key))
+	assert.Zero(t, r.storedCopies())
+}
+
 func TestLocate_RepairsEachCopy(t *testing.T) {
 	r := newRig(t)
 	key := storetest.Put(t, r, []byte("data"))

@@ -139,7 +139,8 @@ func (h *hosts) keepAsking(guest string, p netlab.Probe) (stop func() error) {
 	done := make(chan error, 1)
 	go func() {
 		defer conn.Close()
-		for ctx.Err() == nil {
+		pace := time.Tick(5 * time.Millisecond)
+		for ; ctx.Err() == nil; <-pace {
 			if _, err := conn.Ask(patience); err != nil {
 				done <- err
 				return
@@ -174,14 +175,11 @@ func (h *hosts) startWith(fault string) *process.Process {
 // diesUntil starts the vpcd until the host's network is as it is to be. With -full each process but the last makes one change.
 func (h *hosts) diesUntil(want string) {
 	h.t.Helper()
-	for n := 0; testkit.Full(); n++ {
+	// A process may die with nothing left to change, because each start checks the flows of every VPC.
+	for testkit.Full() && h.network() != want {
 		p := h.startWith("network.apply=exit:after=2")
 		testkit.Eventually(h.t, patience, func() (bool, string) { return !p.Running() || h.network() == want, p.Output() })
-		if p.Running() {
-			h.t.Logf("killed %d times on the way", n)
-			require.NoError(h.t, p.Kill())
-			break
-		}
+		require.NoError(h.t, p.Kill())
 	}
 	h.startVPCD(0)
 	testkit.Eventually(h.t, patience, func() (bool, string) {

@@ -196,6 +196,10 @@ func (c *Cluster) replicas(ctx context.Context, volume uint32) ([]Member, error)
 	type server struct{ URL string }
 	var answer struct{ Locations []server }
 	if err := c.askMaster(ctx, fmt.Sprint("/dir/lookup?volumeId=", volume), &answer); err != nil {
+		// After a restart, a master that does not lead learns of the volumes later than the others.
+		if volumes, _ := c.volumes(ctx); len(volumes[volume]) >= copies {
+			return volumes[volume], nil
+		}
 		return nil, err
 	}
 	replicas := slices.DeleteFunc(slices.Clone(c.members), func(m Member) bool {

@@ -46,6 +46,8 @@ type rig struct {
 	mu       sync.Mutex
 	servers  [Masters]fakeServer
 	assigned int
+	// mastersRestarted makes the masters know no volume.
+	mastersRestarted bool
 }
 
 func newRig(t *testing.T) *rig {
@@ -129,6 +131,10 @@ func (r *rig) serveMaster(w *httptest.ResponseRecorder, request *http.Request) (
 	if request.URL.Path == "/dir/assign" {
 		r.assigned++
 		return respond(w, map[string]string{"fid": fmt.Sprintf("%d,%x", (r.assigned-1)%Masters+1, r.assigned)})
+	}
+	if r.mastersRestarted {
+		w.WriteHeader(http.StatusNotFound)
+		return w.Result(), nil
 	}
 	volume := volumeOf(request.URL.Query().Get("volumeId"))
 	var locations []map[string]string

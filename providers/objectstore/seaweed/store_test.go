@@ -109,6 +109,15 @@ func TestDelete_RemovesACorruptChunk(t *testing.T) {
 	assert.Zero(t, r.storedCopies())
 }
 
+func TestDelete_BeforeTheMastersKnowTheVolume(t *testing.T) {
+	r := newRig(t)
+	key := storetest.Put(t, r, []byte("data"))
+	r.cluster.locations.Clear()
+	r.change(func() { r.mastersRestarted = true })
+	require.NoError(t, r.Delete(t.Context(), key))
+	assert.Zero(t, r.storedCopies())
+}
+
 func TestLocate_RepairsEachCopy(t *testing.T) {
 	r := newRig(t)
 	key := storetest.Put(t, r, []byte("data"))

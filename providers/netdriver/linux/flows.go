@@ -20,6 +20,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"github.com/mulgadc/spinifex/foundation/fault"
 	"github.com/mulgadc/spinifex/providers/netdriver"
 )
 
@@ -107,7 +108,7 @@ func (d *Driver) endForbidden(ctx context.Context) error {
 		if d.judged[id] {
 			continue
 		}
-		mayDie(ctx, "flows")
+		fault.Point(ctx, "network.apply.flows") // not "network.apply": every start gets here, also with no change
 		s, err := d.space(id)
 		if err == nil && !s.hasFlows() {
 			d.judged[id] = true

@@ -172,11 +172,14 @@ func (h *hosts) startWith(fault string) *process.Process {
 	return p
 }
 
+// maxKills is well above the number of changes in any of the test's plans.
+const maxKills = 120
+
 // diesUntil starts the vpcd until the host's network is as it is to be. With -full each process but the last makes one change.
 func (h *hosts) diesUntil(want string) {
 	h.t.Helper()
-	// A process may die with nothing left to change, because each start checks the flows of every VPC.
-	for testkit.Full() && h.network() != want {
+	for kills := 0; testkit.Full() && h.network() != want; kills++ {
+		require.Less(h.t, kills, maxKills, "no progress: %s", difference(h.network(), want))
 		p := h.startWith("network.apply=exit:after=2")
 		testkit.Eventually(h.t, patience, func() (bool, string) { return !p.Running() || h.network() == want, p.Output() })
 		require.NoError(h.t, p.Kill())

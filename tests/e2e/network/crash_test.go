@@ -178,11 +178,17 @@ const maxKills = 120
 // diesUntil starts the vpcd until the host's network is as it is to be. With -full each process but the last makes one change.
 func (h *hosts) diesUntil(want string) {
 	h.t.Helper()
-	for kills := 0; testkit.Full() && h.network() != want; kills++ {
-		require.Less(h.t, kills, maxKills, "no progress: %s", difference(h.network(), want))
+	for kills := 0; testkit.Full(); kills++ {
+		if kills == maxKills {
+			h.t.Fatalf("no progress after %d kills:\n%s", kills, difference(h.network(), want))
+		}
 		p := h.startWith("network.apply=exit:after=2")
 		testkit.Eventually(h.t, patience, func() (bool, string) { return !p.Running() || h.network() == want, p.Output() })
-		require.NoError(h.t, p.Kill())
+		if p.Running() {
+			h.t.Logf("killed %d times on the way", kills)
+			require.NoError(h.t, p.Kill())
+			break
+		}
 	}
 	h.startVPCD(0)
 	testkit.Eventually(h.t, patience, func() (bool, string) {

@@ -2,8 +2,10 @@ package cloud
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -47,6 +49,9 @@ func Program(path *string, pkg string, tags ...string) Step {
 // the binary and stores its path, runs the steps, enters namespaces if the suite declares them, and runs the tests.
 func Main(m *testing.M, binary *string, steps ...Step) {
 	code, err := runTests(m, binary, steps)
+	if _, offline := errors.AsType[*net.OpError](err); offline {
+		suite.Unavailable(err)
+	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		code = 1

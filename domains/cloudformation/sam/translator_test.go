@@ -19,21 +19,39 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/cloudformation/provider"
 	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/internal/testkit/suite"
 )
 
-// realTranslator shares its installation with the end-to-end tests. The first run downloads it.
-func realTranslator(t *testing.T) *Translator {
+// installation is shared with the end-to-end tests.
+var installation Options
+
+func TestMain(m *testing.M) {
+	if err := install(); err != nil {
+		suite.Unavailable(err)
+	}
+	os.Exit(m.Run())
+}
+
+// install downloads the translator on the first run.
+func install() error {
 	mirrors := slices.DeleteFunc(os.Environ(), func(v string) bool { return !strings.HasPrefix(v, "SPINIFEX_LAMBDA_") })
 	host := config.Host{Hostname: "n", Root: true}
 	cfg, err := config.Load(config.Source{File: os.DevNull, Environ: mirrors, Host: host})
-	require.NoError(t, err)
+	if err != nil {
+		return err
+	}
 	dir := filepath.Join(os.TempDir(), fmt.Sprint("spinifex-runtimes-", os.Geteuid()))
-	require.NoError(t, os.MkdirAll(dir, 0o700))
+	created := os.MkdirAll(dir, 0o700)
 	info, err := os.Lstat(dir)
-	require.NoError(t, err)
-	require.EqualValues(t, os.Geteuid(), info.Sys().(*syscall.Stat_t).Uid, "the owner of %s", dir)
-	return NewStandalone(Options{Dir: dir, Region: "us-east-1", Mirrors: cfg.Lambda})
+	if err != nil || int(info.Sys().(*syscall.Stat_t).Uid) != os.Geteuid() {
+		return errors.Join(fmt.Errorf("%s is not this user's directory", dir), created)
+	}
+	installation = Options{Dir: dir, Region: "us-east-1", Mirrors: cfg.Lambda}
+	_, err = realTranslator().install(context.Background())
+	return err
 }
+
+func realTranslator() *Translator { return NewStandalone(installation) }
 
 func requireFailure(t *testing.T, err error, text string) {
 	t.Helper()
@@ -47,7 +65,7 @@ func TestTranslate_Function(t *testing.T) {
 		"Resources": {"F": {"Type": "AWS::Serverless::Function", "Properties": {"Description": "grüße",
 			"Runtime": "python3.13", "Handler": "a.b", "CodeUri": "s3://b/k", "AutoPublishAlias": {"Ref": "Alias"},
 			"Policies": ["AWSLambdaVPCAccessExecutionRole", "Newer"]}}}}`
-	translator := realTranslator(t).WithPolicies(func() map[string]string {
+	translator := realTranslator().WithPolicies(func() map[string]string {
 		return map[string]string{"Newer": "arn:aws:iam::aws:policy/Newer"}
 	})
 	out, err := translator.Translate(t.Context(), []byte(document), map[string]string{"Alias": "live"})
@@ -70,7 +88,7 @@ func TestTranslate_WithheldParameterKeepsItsReference(t *testing.T) {
 	const document = `{"Parameters": {"Secret": {"Type": "String", "NoEcho": true, "Default": "unused"}},
 		"Resources": {"L": {"Type": "AWS::Serverless::LayerVersion",
 			"Properties": {"ContentUri": "s3://b/k", "Description": {"Ref": "Secret"}}}}}`
-	out, err := realTranslator(t).Translate(t.Context(), []byte(document), nil)
+	out, err := realTranslator().Translate(t.Context(), []byte(document), nil)
 	require.NoError(t, err)
 	assert.Contains(t, string(out), `"Description":{"Ref":"Secret"}`)
 	assert.Contains(t, string(out), `"Default":"unused"`)
@@ -82,7 +100,7 @@ func TestTranslate_InvalidTemplates(t *testing.T) {
 		"Application Repository is not available": `{"Type": "AWS::Serverless::Application",
 			"Properties": {"Location": {"ApplicationId": "app", "SemanticVersion": "1.0.0"}}}`,
 	} {
-		_, err := realTranslator(t).Translate(t.Context(), []byte(`{"Resources": {"R": `+resource+`}}`), nil)
+		_, err := realTranslator().Translate(t.Context(), []byte(`{"Resources": {"R": `+resource+`}}`), nil)
 		requireFailure(t, err, want)
 	}
 }
@@ -99,13 +117,13 @@ for attempt in socket.socket, os.fork, lambda: bytearray(MEMORY_BYTES):
     except Exception as error:
         print(type(error).__name__)
 `
-	out, err := realTranslator(t).run(t.Context(), "__name__ = 'test'\n"+script+probe, nil)
+	out, err := realTranslator().run(t.Context(), "__name__ = 'test'\n"+script+probe, nil)
 	require.NoError(t, err)
 	assert.Equal(t, "False False\nPermissionError\nPermissionError\nMemoryError\n", string(out))
 }
 
 func TestRun_Limits(t *testing.T) {
-	translator := realTranslator(t)
+	translator := realTranslator()
 	_, err := translator.run(t.Context(), "while True: print('x' * 65536)", nil)
 	requireFailure(t, err, "larger than")
 	translator.timeout = 100 * time.Millisecond

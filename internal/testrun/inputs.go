@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -64,7 +65,7 @@ func (r *repository) inputsOf(u *unit) (string, error) {
 var overrides = []string{"CURRENT_BINARY", "RELEASE_BINARY", "HOST_ROOT", "PREPARED_IMAGES"}
 
 // checkInputs returns why the result of a unit that has just ended says nothing about its planned inputs.
-func (r *repository) checkInputs(u *unit) error {
+func (r *repository) checkInputs(ctx context.Context, u *unit) error {
 	for _, name := range overrides {
 		if os.Getenv(name) != "" {
 			return fmt.Errorf("%s is set", name)
@@ -77,6 +78,7 @@ func (r *repository) checkInputs(u *unit) error {
 		}
 	}
 	uncached := *r
+	uncached.ignored = r.listIgnored(ctx)
 	uncached.digests = map[string][]byte{}
 	uncached.trees = map[tree][]string{}
 	inputs, err := uncached.inputsOf(u)
@@ -108,13 +110,13 @@ func (r *repository) filesIn(t tree) ([]string, error) {
 		if entry.IsDir() && name != t.top {
 			_, otherSuite := r.suites[name]
 			generated := strings.HasPrefix(base, ".") || base == "node_modules" || base == "__pycache__"
-			if generated || (t.own && otherSuite) || (!t.own && base == "testdata") {
+			if generated || r.ignored[name] || (t.own && otherSuite) || (!t.own && base == "testdata") {
 				return fs.SkipDir
 			}
 		}
 		isTest := strings.HasSuffix(base, "_test.go") || base == "suite.toml"
 		isNotes := base == "README.md" && name != t.top
-		if entry.Type().IsRegular() && !isNotes && (t.own || !isTest) {
+		if entry.Type().IsRegular() && !r.ignored[name] && !isNotes && (t.own || !isTest) {
 			files = append(files, name)
 		}
 		return nil

@@ -35,6 +35,8 @@ type repository struct {
 	module   string
 	suites   map[string]suite.Declaration
 	packages map[string]*goPackage
+	// ignored has the files and directories that Git ignores, which tests and builds generate.
+	ignored map[string]bool
 	// digests and trees save reading files and directories again for each unit.
 	digests map[string][]byte
 	trees   map[tree][]string
@@ -45,6 +47,7 @@ func loadRepository(ctx context.Context, root string) (*repository, error) {
 		root: root, suites: map[string]suite.Declaration{}, packages: map[string]*goPackage{},
 		digests: map[string][]byte{}, trees: map[tree][]string{},
 	}
+	r.ignored = r.listIgnored(ctx)
 	declarations, err := suite.Find(root)
 	if err != nil {
 		return nil, err
@@ -63,6 +66,16 @@ func loadRepository(ctx context.Context, root string) (*repository, error) {
 		return nil, err
 	}
 	return r, r.listPackages(ctx, tags)
+}
+
+// listIgnored returns nothing outside a Git checkout.
+func (r *repository) listIgnored(ctx context.Context) map[string]bool {
+	listed, _ := r.output(ctx, "git", "ls-files", "-z", "--others", "--ignored", "--exclude-standard", "--directory")
+	ignored := map[string]bool{}
+	for name := range strings.SplitSeq(listed, "\x00") {
+		ignored[strings.TrimSuffix(name, "/")] = true
+	}
+	return ignored
 }
 
 // listPackages adds the packages and imports that exist with the tags.

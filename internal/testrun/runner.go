@@ -202,7 +202,7 @@ func (r *runner) finish(ctx context.Context, u *unit, commit string, a attempt, 
 	if ctx.Err() != nil && outcome != outcomePass {
 		return // an interruption says nothing about the unit
 	}
-	if err := r.save(u, commit, a, outcome); err != nil {
+	if err := r.save(context.WithoutCancel(ctx), u, commit, a, outcome); err != nil {
 		outcome = outcomeFail
 		a.err = errors.Join(a.err, fmt.Errorf("record the result: %w", err))
 	}
@@ -224,12 +224,12 @@ func (r *runner) finish(ctx context.Context, u *unit, commit string, a attempt, 
 	r.out.printf("%s", line)
 }
 
-func (r *runner) save(u *unit, commit string, a attempt, outcome string) error {
+func (r *runner) save(ctx context.Context, u *unit, commit string, a attempt, outcome string) error {
 	// A unit that could not start, or ran only some of its packages, has no result of its own.
 	if a.took == 0 || (u.isGroup() && r.changed != "") {
 		return nil
 	}
-	if err := r.repo.checkInputs(u); err != nil {
+	if err := r.repo.checkInputs(ctx, u); err != nil {
 		r.out.printf("note   %s is not recorded: %v\n", u.name, err)
 		return nil
 	}

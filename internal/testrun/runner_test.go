@@ -156,6 +156,15 @@ func TestRun_DoesNotRecordResultsOfOtherInputs(t *testing.T) {
 	assert.Equal(t, []string{"a:edits", "b:plain"}, s.list("-missing"))
 }
 
+func TestRun_GeneratedFilesAreNotInputs(t *testing.T) {
+	s := newSandbox(t, map[string]string{
+		"tests/e2e/a/suite.toml": shell("builds", "mkdir build; touch build/out out.log"),
+		"tests/e2e/a/.gitignore": "build/\n*.log\n",
+	})
+	assert.NotContains(t, s.run(0, "-only", "builds"), "not recorded")
+	assert.Empty(t, s.list("-resume"))
+}
+
 func TestCommand_InterruptsDescendants(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	// The shell stands in for "go test", which waits for its child and does not pass the signal on.

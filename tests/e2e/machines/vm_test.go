@@ -14,6 +14,7 @@ import (
 
 	api "github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/internal/machinelab"
+	"github.com/mulgadc/spinifex/internal/testkit/tinyimage"
 )
 
 var kernel = flag.String("kernel", "/", "directory with the guests' kernel, as scripts/guest-kernel makes it")
@@ -22,7 +23,11 @@ func TestInstancesAsVirtualMachines(t *testing.T) {
 	s := start(t, machinelab.Options{Env: []string{
 		"SPINIFEX_MACHINES_DRIVER=qemu", "SPINIFEX_MACHINES_QEMU_ACCEL=tcg", "SPINIFEX_MACHINES_QEMU_KERNEL=" + *kernel,
 	}})
+	// An image without a kernel is a container on every node. This one has no version, so the host's is booted.
+	s.ami = s.importImage("with-kernel", tinyimage.File{Path: oraclePath, Content: s.oracle.script()},
+		tinyimage.File{Path: "/boot/vmlinuz"})
 	id := s.launch(1)[0]
+	require.Equal(t, "qemu", s.machine(id, api.Running).Driver)
 	assert.Contains(t, s.spinifex("machines", "logs", id), "tiny: instance "+id, "from the metadata service")
 	assert.NotContains(t, s.spinifex("machines", "logs", id), "no DHCP")
 

@@ -44,7 +44,7 @@ func version17(u *user) {
 		u.Do(tune, parameter(name, value, "pending-reboot"))
 	}
 	db := u.Create("shop", "EngineVersion=17.2 DBParameterGroupName=tuned MultiAZ=true")
-	assert.Regexp(t, `^17\.\d+$`, u.Instance("shop", "EngineVersion"))
+	assert.Regexp(t, `^17\.2\.runs-17\.\d+$`, u.Instance("shop", "EngineVersion"))
 	assert.Contains(t, db.Shell("cat /etc/os-release"), "trixie")
 	checkMaster(u, db)
 	db.SQL("DROP PUBLICATION everything; CREATE EXTENSION postgis")

@@ -191,7 +191,8 @@ func upgradeTo17(u *user) {
 			who text GENERATED ALWAYS AS (owned.who(id)) STORED);
 		INSERT INTO owned.callers VALUES (1), (2)`)
 	u.Do(upgrade)
-	require.Regexp(t, `^17\.`, u.Available("shop").SQL("SHOW server_version"), events(u))
+	// The endpoint's name gets the new machine's address a moment after the status changes.
+	u.Available("shop").Until("17", "SELECT current_setting('server_version_num')::int / 10000")
 	assert.Equal(t, "owner,owner", other.SQL("SELECT string_agg(who, ',') FROM owned.callers"))
 
 	db.SQL("TRUNCATE ddl; CREATE EXTENSION vector")

@@ -38,6 +38,7 @@ func TestNodesOfAnEarlierReleaseKeepTheirTimers(t *testing.T) {
 		assert.LessOrEqual(t, s.elections()-before, 3, "%s and the others do not agree on who leads", n.Name())
 		for range 10 { // an operator asks once, so each answer must be right
 			r := n.Spinifex("bucket", "audit")
+			assert.Zero(t, r.Status, "%s%s", r.Stdout, r.Stderr)
 			assert.NotContains(t, r.Stdout, "copying")
 		}
 	}

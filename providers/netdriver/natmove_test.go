@@ -43,6 +43,9 @@ func TestMovedNATGatewayResetsOldConnections(t *testing.T) {
 				place(to)
 				_, err = conn.Ask(10 * time.Second)
 				require.ErrorIs(t, err, syscall.ECONNRESET)
+				counters, err := l.hosts[to-1].driver.(netdriver.NATMeter).MeasureNAT("nat-1")
+				require.NoError(t, err)
+				require.Zero(t, counters.Attempts, "an old connection is no attempt to open one")
 				for _, h := range l.hosts {
 					require.Empty(t, h.converge(t, l.vpcs, netdriver.PlanOptions{Observe: true, Prune: true}), h.Name)
 				}

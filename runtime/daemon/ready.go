@@ -30,7 +30,7 @@ func (p *process) waitElections(ctx context.Context) error {
 		})
 		if err != nil && ctx.Err() == nil {
 			p.log.Warn("starting before all elections have a winner", "lease", lease.Key(), "error", err)
-			return nil
+			break
 		}
 		if err != nil {
 			return err

@@ -16,7 +16,7 @@ const (
 	inFlight = 100
 )
 
-// Incomplete returns those of the streams whose copy on this server lacks something that the stream's leader had when
+// Incomplete returns the streams whose copy on this server lacks something that the stream's leader had when
 // the two last connected. The leader cannot tell: it counts what a server has received, not what it has stored.
 func (n *NATSServer) Incomplete(streams []string) []string {
 	behind := n.unhealthy(streams)
@@ -30,7 +30,7 @@ func (n *NATSServer) Incomplete(streams []string) []string {
 	return slices.DeleteFunc(n.unhealthy(behind), func(stream string) bool { return excused[stream] })
 }
 
-// unhealthy returns those of the streams that fail the server's health check.
+// unhealthy returns the streams that fail the server's health check.
 func (n *NATSServer) unhealthy(streams []string) []string {
 	failed := map[string]bool{}
 	options := &server.HealthzOptions{Account: server.DEFAULT_GLOBAL_ACCOUNT, Details: true}
@@ -73,14 +73,17 @@ func isExcused(meta, stream server.RaftzGroup, timers rafttimers.Timers) bool {
 		if group.WALError != nil || group.Overrun || group.Paused || group.CatchingUp || group.PTerm != group.Term {
 			return false
 		}
+		if group.Committed > group.Applied+inFlight {
+			return false
+		}
 		if group.State == server.Leader.String() {
 			continue
 		}
 		silence, err := time.ParseDuration(group.Peers[group.Leader].LastSeen)
-		if err != nil || silence >= timers.Min || group.Committed > group.Applied+inFlight {
+		if err != nil || silence >= timers.Min {
 			return false
 		}
-		// This server's own are at most two intervals apart, and the health check allows three.
+		// This server's heartbeats are at most two intervals apart, and the health check allows three.
 		slow = slow || silence > timers.Heartbeat*5/2
 	}
 	return slow

@@ -86,6 +86,7 @@ func TestIsExcused(t *testing.T) {
 		"cannot write":          func(g *server.RaftzGroup) { g.WALError = assert.AnError },
 		"no entry of this term": func(g *server.RaftzGroup) { g.Term++ },
 		"entries not applied":   func(g *server.RaftzGroup) { g.Committed += inFlight + 1 },
+		"leader with a backlog": func(g *server.RaftzGroup) { g.State, g.Committed = "LEADER", g.Applied+inFlight+1 },
 	} {
 		group := follower("1.9s")
 		change(&group)

@@ -18,11 +18,12 @@ const (
 	fetchSize = 256
 	// fetchTimeout bounds the wait for messages that are known to exist.
 	fetchTimeout = 10 * time.Second
-	// Each fetch creates a consumer, and has no responders if it overtakes the news of that consumer between the
-	// servers. It is then repeated.
+	// Each fetch creates a consumer, and has no responders if it arrives before the other servers know that
+	// consumer. It is then repeated.
 	maxUnanswered   = 20
 	unansweredPause = 50 * time.Millisecond
-	// maxConsumerAttempts ends a read whose store has become unavailable. The client ignores the context there.
+	// maxConsumerAttempts ends a read whose store has become unavailable, after 10 s for each attempt. The client
+	// ignores the context there.
 	maxConsumerAttempts = 3
 )
 

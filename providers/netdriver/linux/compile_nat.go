@@ -89,7 +89,7 @@ func (c *vpcCompiler) natItems(o natObject, dev string) []item {
 		items = append(items, gateway.nat64Items(near)...)
 		items = append(items, gateway.natCounterItems(ipv6)...)
 	}
-	// Such a connection began before the gateway moved here. Its client would otherwise wait for a timeout.
+	// A connection first seen in midstream began before the gateway moved here. Its client would wait for a timeout.
 	forward.rules = append(forward.rules, newRule(tracked("new,untracked", stateNew), midstream(), resetTCP()))
 	items = append(items, gateway.natCounterItems(ipv4)...)
 	for name, ch := range map[string]*chain{

@@ -37,14 +37,10 @@ func (c *vpcCompiler) natCounterItems(f family) []item {
 		}}
 	}
 	original, reply := direction("original", 0), direction("reply", 1)
-	tcp := part{"meta l4proto tcp", []expr.Any{
-		&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: 1},
-		&expr.Cmp{Op: expr.CmpOpEq, Register: 1, Data: []byte{unix.IPPROTO_TCP}},
-	}}
 	in := &chain{filter(nftables.ChainHookPrerouting, 0), []rule{
 		countOriginal: newRule(from(natSideDevice), original, count),
 		countReply:    newRule(from(natSideDevice), reply, count),
-		countAttempts: newRule(from(natSideDevice), tcp, tracked("new", stateNew), count),
+		countAttempts: newRule(from(natSideDevice), opening(), tracked("new", stateNew), count),
 	}}
 	out := &chain{filter(nftables.ChainHookPostrouting, 0), []rule{
 		countOriginal: newRule(to(natSideDevice), original, count),

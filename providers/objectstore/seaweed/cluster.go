@@ -310,7 +310,7 @@ func (c *Cluster) deleteFrom(ctx context.Context, m Member, id string) error {
 		return err
 	}
 	if err := c.call(ctx, http.MethodPut, m.ownCopy(id), []byte{0}, nil); err != nil {
-		return fmt.Errorf("%w: %w", errStuckChunk, err)
+		return fmt.Errorf("%w: %s on %s: %w", errStuckChunk, id, m.volumeServer(), err)
 	}
 	return c.call(ctx, http.MethodDelete, m.ownCopy(id), nil, nil)
 }

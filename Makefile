@@ -14,7 +14,8 @@ FUZZTIME ?= 30s
 # "make check" looks at the changes since this commit: by default the uncommitted ones, or else the last commit.
 BASE     ?= $(if $(shell git status --porcelain),HEAD,HEAD~1)
 RELEASED := CGO_ENABLED=0 $(GO)
-TESTRUN  := $(RELEASED) run ./internal/testrun
+# "go run" would not pass on the signal that stops Make.
+TESTRUN  := $(RELEASED) build -o .tools/testrun ./internal/testrun && CGO_ENABLED=0 exec .tools/testrun
 # With the same flags, all checkouts, the binary and the tests share the build cache.
 export GOFLAGS := $(filter-out -trimpath -gcflags=all=-dwarf=false,$(GOFLAGS)) -trimpath -gcflags=all=-dwarf=false
 # Where each processor has 3 GB, the compiler and the linker save a tenth of their time by not collecting garbage.

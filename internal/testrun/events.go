@@ -35,6 +35,14 @@ type tally struct {
 	// incomplete says that something other than a test has failed, such as a build, or that a package has crashed.
 	incomplete bool
 	failed     map[testID]bool
+	// running has the tests that have begun and not ended.
+	running map[testID]bool
+	// crash says why tests have not ended, if that is known.
+	crash string
+}
+
+func newTally(repo *repository) *tally {
+	return &tally{repo: repo, output: map[testID][]string{}, failed: map[testID]bool{}, running: map[testID]bool{}}
 }
 
 func (t *tally) add(line []byte) {
@@ -47,22 +55,49 @@ func (t *tally) add(line []byte) {
 	switch e.Action {
 	case "start":
 		t.onStart()
+	case "run":
+		if !isSubtest && !strings.HasPrefix(name, "Benchmark") { // a benchmark has no end of its own
+			t.running[id] = true
+		}
 	case "output", "build-output":
 		_, _ = io.WriteString(t.log, e.Output)
-		if !strings.HasPrefix(e.Output, "=== ") && !strings.Contains(e.Output, " level=DEBUG ") {
+		// The event "pass" proves nothing: Go also reports it for a test that ends its process with status 0.
+		if !isSubtest && strings.HasPrefix(e.Output, "--- ") && strings.Contains(e.Output, ": "+name+" (") {
+			delete(t.running, id)
+		}
+		if !isNoise(e.Output) {
 			t.output[id] = append(t.output[id], e.Output)
 		}
 		if strings.HasPrefix(e.Output, "panic: ") || e.Action == "build-output" {
 			t.incomplete = true
+		}
+		if strings.HasPrefix(e.Output, "panic: test timed out") {
+			t.crash = strings.TrimSpace(strings.TrimPrefix(e.Output, "panic: test "))
 		}
 	case "pass", "skip", "fail":
 		t.end(id, e, isSubtest)
 	}
 }
 
+func isNoise(line string) bool {
+	return strings.HasPrefix(line, "=== ") || strings.HasPrefix(strings.TrimSpace(line), "--- PASS: ") ||
+		strings.Contains(line, " level=DEBUG ")
+}
+
+// failUnfinished fails the tests that were running when their package's process ended, whatever its exit status.
+func (t *tally) failUnfinished() {
+	for id := range t.running {
+		t.failed[id] = true
+		t.incomplete = true
+	}
+}
+
 func (t *tally) end(id testID, e event, isSubtest bool) {
 	switch {
 	case id.name == "":
+		if e.FailedBuild != "" {
+			t.crash = "cannot build " + id.dir
+		}
 		if lines := t.output[id]; len(lines) > 0 {
 			t.onEnd(strings.Replace(lines[len(lines)-1], t.repo.module+"/", "", 1))
 		}
@@ -77,9 +112,9 @@ func (t *tally) end(id testID, e event, isSubtest bool) {
 		t.failed[id] = true
 	}
 	switch {
-	case e.Action == "fail" || isSubtest:
-	case id.name == "": // benchmarks and tests that exit have no end of their own
-		maps.DeleteFunc(t.output, func(other testID, _ []string) bool { return other.dir == id.dir })
+	case e.Action == "fail" || isSubtest || t.running[id]:
+	case id.name == "":
+		maps.DeleteFunc(t.output, func(of testID, _ []string) bool { return of.dir == id.dir && !t.failed[of] })
 	default:
 		delete(t.output, id)
 	}

@@ -64,8 +64,8 @@ func (r *repository) inputsOf(u *unit) (string, error) {
 // overrides are the variables that make tests run something other than this repository's sources on this host.
 var overrides = []string{"CURRENT_BINARY", "RELEASE_BINARY", "HOST_ROOT", "PREPARED_IMAGES"}
 
-// checkInputs returns why the result of a unit that has just ended says nothing about its planned inputs.
-func (r *repository) checkInputs(ctx context.Context, u *unit) error {
+// checkEnvironment returns why the results of this run and the recorded ones say nothing about each other.
+func checkEnvironment() error {
 	for _, name := range overrides {
 		if os.Getenv(name) != "" {
 			return fmt.Errorf("%s is set", name)
@@ -73,9 +73,18 @@ func (r *repository) checkInputs(ctx context.Context, u *unit) error {
 	}
 	for flag := range strings.FieldsSeq(os.Getenv("GOFLAGS")) {
 		name, _, _ := strings.Cut(flag, "=")
-		if slices.Contains([]string{"-short", "-run", "-skip", "-overlay"}, name) {
-			return fmt.Errorf("GOFLAGS has %s", name)
+		name = strings.TrimPrefix(strings.TrimLeft(name, "-"), "test.")
+		if slices.Contains([]string{"short", "run", "skip", "overlay"}, name) {
+			return fmt.Errorf("GOFLAGS has -%s", name)
 		}
+	}
+	return nil
+}
+
+// checkInputs returns why the result of a unit says nothing about its planned inputs.
+func (r *repository) checkInputs(ctx context.Context, u *unit) error {
+	if err := checkEnvironment(); err != nil {
+		return err
 	}
 	uncached := *r
 	uncached.ignored = r.listIgnored(ctx)

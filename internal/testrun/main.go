@@ -8,11 +8,14 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"regexp"
 	"runtime"
+	"slices"
 	"syscall"
 	"time"
 
 	"github.com/mulgadc/spinifex/internal/process"
+	"github.com/mulgadc/spinifex/internal/testkit/suite"
 )
 
 const (
@@ -48,12 +51,16 @@ func parseFlags(args []string) (options, error) {
 	var o options
 	flags := flag.NewFlagSet("testrun", flag.ContinueOnError)
 	flags.StringVar(&o.tier, "tier", "", "select the units of this `tier`: test, integration or e2e")
-	flags.StringVar(&o.only, "only", "", "select the units whose names match this `pattern`")
+	flags.Func("only", "select the units whose names match this regular `expression`", func(text string) error {
+		pattern, err := regexp.Compile(text)
+		o.only = append(o.only, pattern)
+		return err
+	})
 	flags.StringVar(&o.shard, "shard", "", "select part `I/N` of the units")
 	flags.StringVar(&o.changed, "changed", "", "select what the changes since this `commit` can affect")
 	flags.BoolVar(&o.resume, "resume", false, "skip units that have passed with the same inputs")
 	flags.BoolVar(&o.missing, "missing", false, "skip units whose latest result is a pass, with any inputs")
-	flags.DurationVar(&o.budget, "budget", 0, "start with the stalest units, and start none that would end later")
+	flags.DurationVar(&o.budget, "budget", 0, "run the stalest units that fit into a `time` such as 60m")
 	flags.IntVar(&o.jobs, "jobs", max(2, runtime.NumCPU()/2), "how many units run at a time")
 	flags.BoolVar(&o.rerun, "rerun", true, "run failed tests once more, to tell whether they are flaky")
 	flags.BoolVar(&o.list, "list", false, "print the selected units and their latest results instead")
@@ -67,9 +74,11 @@ func parseFlags(args []string) (options, error) {
 		return o, fmt.Errorf("unexpected argument %q; select units with -only", flags.Arg(0))
 	case o.jobs < 1 || o.budget < 0:
 		return o, errors.New("-jobs must be at least 1, and -budget cannot be negative")
+	case !slices.Contains([]string{"", suite.TierTest, suite.TierIntegration, suite.TierE2E}, o.tier):
+		return o, errors.New("-tier must be test, integration or e2e")
 	case o.packages && o.changed == "":
 		return o, errors.New("-packages needs -changed")
-	case o.tier == "" && o.only == "" && !o.list && !o.packages && !o.table:
+	case o.tier == "" && o.only == nil && !o.list && !o.packages && !o.table:
 		return o, errors.New("select units with -tier or -only; -list prints them all")
 	}
 	return o, nil

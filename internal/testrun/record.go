@@ -97,9 +97,12 @@ func parseHistoryLine(line []byte) (found result, err error) {
 }
 
 func parseRow(line []byte) (result, error) {
-	cells := strings.Split(strings.Trim(string(line), "| \r\n"), " | ")
+	cells := strings.Split(strings.Trim(string(line), "| \r\n"), "|")
 	if len(cells) != 7 {
 		return result{}, errors.New("not a result")
+	}
+	for i := range cells {
+		cells[i] = strings.TrimSpace(cells[i]) // a formatter may have aligned the columns
 	}
 	ended, timeErr := time.Parse(tableTime, cells[3])
 	took, tookErr := time.ParseDuration(cells[4])
@@ -121,6 +124,9 @@ func (r *record) latestOf(name string) result {
 }
 
 func (r *record) add(u *unit, res result) error {
+	if last := r.latestOf(u.name); last.Ended.After(res.Ended) { // from a machine whose clock is ahead
+		res.Ended = last.Ended.Add(time.Second)
+	}
 	line, err := json.Marshal(res)
 	if err != nil {
 		return err

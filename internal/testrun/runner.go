@@ -6,14 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
-	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/internal/testkit/suite"
 )
 
@@ -24,9 +21,12 @@ type runner struct {
 	out       *printer
 	installed map[string]error
 
-	mu       sync.Mutex
-	passed   int
-	failures []failure
+	cached int
+
+	mu          sync.Mutex
+	passed      int
+	failures    []failure
+	interrupted []string
 }
 
 type failure struct{ line, details string }
@@ -41,87 +41,6 @@ func (p *printer) printf(format string, args ...any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	fmt.Fprintf(p.w, format, args...)
-}
-
-// plan drops the units that need not run again, and orders the others.
-func (r *runner) plan(ctx context.Context, units []*unit) ([]*unit, error) {
-	cleared, err := r.cacheCleared(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var planned []*unit
-	for _, u := range units {
-		if u.inputs, err = r.repo.inputsOf(u); err != nil {
-			return nil, fmt.Errorf("%s: %w", u.name, err)
-		}
-		last := r.record.latestOf(u.name)
-		// Go caches the results of groups, package by package. Those of other short units expire with Go's.
-		current := last.Inputs == u.inputs && (u.Tier == suite.TierE2E || (!u.isGroup() && last.Ended.After(cleared)))
-		if last.Outcome != outcomePass || !(r.missing || (r.resume && current)) {
-			planned = append(planned, u)
-		} else if !r.list {
-			r.out.printf("cached %s passed on %s\n", u.name, last.Commit)
-		}
-	}
-	if r.budget > 0 {
-		slices.SortStableFunc(planned, func(a, b *unit) int { return r.lastPass(a).Compare(r.lastPass(b)) })
-	} else {
-		slices.SortStableFunc(planned, compareUnits)
-	}
-	return planned, nil
-}
-
-// compareUnits puts the groups first, and last the units that run alone. The others start longest first, so that no
-// long unit runs by itself at the end.
-func compareUnits(a, b *unit) int {
-	rank := func(u *unit) (int, time.Duration) {
-		switch {
-		case u.isGroup():
-			return 0, 0
-		case u.Alone:
-			return 2, 0
-		}
-		return 1, u.Timeout.Duration
-	}
-	rankA, timeoutA := rank(a)
-	rankB, timeoutB := rank(b)
-	return cmp.Or(rankA-rankB, cmp.Compare(timeoutB, timeoutA))
-}
-
-// lastPass returns when a unit passed, or the zero time if its latest result is not a pass.
-func (r *runner) lastPass(u *unit) time.Time {
-	if last := r.record.latestOf(u.name); last.Outcome == outcomePass {
-		return last.Ended
-	}
-	return time.Time{}
-}
-
-// cacheCleared returns the time before which Go reuses no test result: that of "go clean -testcache", or the future
-// with -count in GOFLAGS.
-func (r *runner) cacheCleared(ctx context.Context) (time.Time, error) {
-	if strings.Contains(os.Getenv("GOFLAGS"), "-count=") {
-		return time.Now().Add(time.Hour), nil
-	}
-	dir, err := r.repo.output(ctx, "go", "env", "GOCACHE")
-	if err != nil {
-		return time.Time{}, err
-	}
-	var cleared time.Time
-	if info, err := os.Stat(filepath.Join(dir, "README")); err == nil { // Go writes it into a new cache
-		cleared = info.ModTime()
-	}
-	text, _ := os.ReadFile(filepath.Join(dir, "testexpire.txt"))
-	if nanoseconds, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil {
-		cleared = slices.MaxFunc([]time.Time{cleared, time.Unix(0, nanoseconds)}, time.Time.Compare)
-	}
-	return cleared, nil
-}
-
-func (r *runner) printList(units []*unit) {
-	for _, u := range units {
-		last := r.record.latestOf(u.name)
-		r.out.printf("%-48s %-12s %s\n", u.name, u.Tier, strings.TrimSpace(last.Outcome+" "+last.Commit))
-	}
 }
 
 // runAll starts the units in order, and reports whether all that ran have passed.
@@ -175,6 +94,9 @@ func (r *runner) runAll(ctx context.Context, units []*unit) (passed bool, err er
 		}
 	}
 	running.Wait()
+	if killed := killLeftovers(ctx, process.RunID(), exitDelay); len(killed) > 0 {
+		r.out.printf("note   killed processes that tests left behind: %s\n", strings.Join(killed, ", "))
+	}
 	r.printSummary(left, time.Since(start))
 	if ctx.Err() != nil {
 		return false, errors.New("interrupted; -resume continues")
@@ -199,7 +121,10 @@ func acquire(slots chan struct{}, all bool) (release func()) {
 }
 
 func (r *runner) finish(ctx context.Context, u *unit, commit string, a attempt, outcome string) {
-	if ctx.Err() != nil && outcome != outcomePass {
+	if outcome != outcomePass && pause(ctx, signalDelay) != nil {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.interrupted = append(r.interrupted, u.name)
 		return // an interruption says nothing about the unit
 	}
 	if err := r.save(context.WithoutCancel(ctx), u, commit, a, outcome); err != nil {
@@ -211,11 +136,14 @@ func (r *runner) finish(ctx context.Context, u *unit, commit string, a attempt, 
 	took := a.took.Round(time.Second)
 	if outcome == outcomePass {
 		r.passed++
-		r.out.printf("ok     %s  %v, %d tests, %d skipped\n", u.name, took, a.passed, a.skipped)
+		counts := ""
+		if len(u.Command) == 0 {
+			counts = fmt.Sprintf(", %d tests, %d skipped", a.passed, a.skipped)
+		}
+		r.out.printf("ok     %s  %v%s\n", u.name, took, counts)
 		return
 	}
-	cause, _, _ := strings.Cut(cmp.Or(strings.Join(a.failedTests(), ", "), a.err.Error()), "\n")
-	line := fmt.Sprintf("%-6s %s  %v: %s\n", strings.ToUpper(outcome), u.name, took, cause)
+	line := fmt.Sprintf("%-6s %s  %v: %s\n", strings.ToUpper(outcome), u.name, took, a.cause())
 	details := fmt.Sprintf("%s%s: %v\n", a.details(), u.name, a.err)
 	if a.took > 0 {
 		details += fmt.Sprintf("Its whole output and its nodes' logs are in %s\n", u.artifactDir(r.repo.root))
@@ -229,7 +157,7 @@ func (r *runner) save(ctx context.Context, u *unit, commit string, a attempt, ou
 	if a.took == 0 || (u.isGroup() && r.changed != "") {
 		return nil
 	}
-	if err := r.repo.checkInputs(ctx, u); err != nil {
+	if err := cmp.Or(u.unrecorded, r.repo.checkInputs(ctx, u)); err != nil {
 		r.out.printf("note   %s is not recorded: %v\n", u.name, err)
 		return nil
 	}
@@ -247,9 +175,16 @@ func (r *runner) printSummary(left []string, took time.Duration) {
 	for _, f := range r.failures {
 		r.out.printf("%s", f.line)
 	}
-	if len(left) > 0 {
-		r.out.printf("not started: %s\n", strings.Join(left, " "))
+	if len(r.interrupted) > 0 {
+		r.out.printf("interrupted: %s\n", strings.Join(r.interrupted, " "))
 	}
-	r.out.printf("%d units passed, %d failed and %d were not started, in %v\n",
-		r.passed, len(r.failures), len(left), took.Round(time.Second))
+	if len(left) > 0 {
+		reason := ""
+		if r.budget > 0 {
+			reason = fmt.Sprint(" within the budget of ", r.budget)
+		}
+		r.out.printf("not started%s: %s\n", reason, strings.Join(left, " "))
+	}
+	r.out.printf("units: %d passed, %d failed, %d cached, %d not started, in %v\n",
+		r.passed, len(r.failures), r.cached, len(left), took.Round(time.Second))
 }

@@ -30,6 +30,7 @@ func newSandbox(t *testing.T, files map[string]string) sandbox {
 	for _, name := range overrides {
 		t.Setenv(name, "")
 	}
+	signalDelay = 0
 	s := sandbox{t, t.TempDir()}
 	s.write("go.mod", "module example.test\n\ngo 1.26\n")
 	s.write(".gitignore", ".tools\n")
@@ -100,7 +101,7 @@ func TestFlaky(t *testing.T) {
 	assert.Regexp(t, `(?m)^FAIL +a:empty .*: no test ran`, out)
 	assert.Contains(t, out, "seed 42")
 	assert.NotContains(t, out, "nothing to see")
-	assert.Contains(t, out, "1 units passed, 3 failed")
+	assert.Contains(t, out, "units: 1 passed, 3 failed")
 	assert.NotContains(t, s.read(".tools/artifacts/a-fails/rerun/output.log"), "TestGood")
 	kept, err := exec.Command("find", filepath.Join(s.root, ".tools/artifacts/a-flaky/_artifacts")).Output()
 	require.NoError(t, err)
@@ -109,15 +110,15 @@ func TestFlaky(t *testing.T) {
 	assert.Equal(t, []string{"a:fails", "a:flaky", "a:empty"}, s.list("-resume"))
 }
 
-// cancelOn interrupts a run when it prints a text.
-type cancelOn struct {
-	text   string
-	cancel context.CancelFunc
+// onOutput calls a function when a run prints a text.
+type onOutput struct {
+	text string
+	call func()
 }
 
-func (c cancelOn) Write(line []byte) (int, error) {
-	if strings.Contains(string(line), c.text) {
-		c.cancel()
+func (o onOutput) Write(line []byte) (int, error) {
+	if strings.Contains(string(line), o.text) {
+		o.call()
 	}
 	return len(line), nil
 }
@@ -129,7 +130,7 @@ func TestRun_ResumesAfterInterruptionAndOnAnotherMachine(t *testing.T) {
 		"docs/page.md":           "",
 	})
 	ctx, cancel := context.WithCancel(t.Context())
-	_, err := run(ctx, s.root, []string{"-tier", "e2e", "-jobs", "1"}, cancelOn{"run    b:two", cancel})
+	_, err := run(ctx, s.root, []string{"-tier", "e2e", "-jobs", "1"}, onOutput{"run    b:two", cancel})
 	require.ErrorContains(t, err, "interrupted")
 	assert.Contains(t, s.read(tableFile), "| b:two | not run |")
 
@@ -153,6 +154,7 @@ func TestRun_DoesNotRecordResultsOfOtherInputs(t *testing.T) {
 	assert.Contains(t, s.run(0, "-only", "edits"), "not recorded: its sources have changed")
 	t.Setenv("CURRENT_BINARY", "other")
 	assert.Contains(t, s.run(0, "-only", "plain"), "not recorded: CURRENT_BINARY is set")
+	t.Setenv("CURRENT_BINARY", "")
 	assert.Equal(t, []string{"a:edits", "b:plain"}, s.list("-missing"))
 }
 
@@ -188,7 +190,7 @@ func TestRun_BudgetStartsWithStalestAndSkipsWhatDoesNotFit(t *testing.T) {
 	out := s.run(0, "-tier", "e2e", "-budget", "1h")
 	started := regexp.MustCompile(`(?m)^run .*`).FindAllString(out, -1)
 	assert.Equal(t, []string{"run    a:new", "run    a:old", "run    a:recent"}, started)
-	assert.Contains(t, out, "not started: a:long\n")
+	assert.Contains(t, out, "not started within the budget of 1h0m0s: a:long\n")
 }
 
 func TestSelection_ChangesAndShards(t *testing.T) {
@@ -202,6 +204,8 @@ func TestSelection_ChangesAndShards(t *testing.T) {
 		"tests/e2e/b/suite.toml": "covers = ['domains/b']\n" + variant("full"),
 	})
 	assert.Equal(t, []string{"b:full"}, s.list("-shard", "2/2"))
+	assert.Equal(t, []string{"b:full"}, s.list("-shard", "2/9223372036854775807"))
+	assert.Equal(t, []string{"b:full"}, s.list("-only", "^b", "-only", "full"))
 	assert.Empty(t, s.list("-changed", "HEAD"))
 
 	s.write("domains/a/a_test.go", "package a\n")
@@ -220,6 +224,7 @@ func TestRun_RejectsBadInput(t *testing.T) {
 	s := newSandbox(t, map[string]string{"tests/e2e/a/suite.toml": shell("one", "true")})
 	assert.Contains(t, s.run(exitUsage), "select units")
 	assert.Contains(t, s.run(exitUsage, "-only", "typo"), "no unit matches")
+	assert.Contains(t, s.run(exitUsage, "-tier", "e2"), "test, integration or e2e")
 	assert.Contains(t, s.run(exitUsage, "-tier", "e2e", "-shard", "3/2"), "want I/N")
 	for text, want := range map[string]string{
 		"roots = true":                                     "unknown keys",

@@ -21,20 +21,22 @@ var supportFiles = []string{
 }
 
 // selection has the flags that choose units.
-type selection struct{ tier, only, shard, changed string }
+type selection struct {
+	tier, shard, changed string
+	// only has patterns that must all match, so that ARGS narrows what a Make target selects.
+	only []*regexp.Regexp
+}
 
 func (s selection) apply(ctx context.Context, repo *repository) ([]*unit, error) {
-	only, err := regexp.Compile(s.only)
-	if err != nil {
-		return nil, fmt.Errorf("-only: %w", err)
-	}
 	units := slices.DeleteFunc(repo.units(), func(u *unit) bool {
-		return (s.tier != "" && u.Tier != s.tier) || !only.MatchString(u.name)
+		excludes := func(only *regexp.Regexp) bool { return !only.MatchString(u.name) }
+		return (s.tier != "" && u.Tier != s.tier) || slices.ContainsFunc(s.only, excludes)
 	})
 	if len(units) == 0 {
 		return nil, errors.New("no unit matches -tier and -only; -list prints them all")
 	}
-	if units, err = shard(units, s.shard); err != nil {
+	units, err := shard(units, s.shard)
+	if err != nil {
 		return nil, err
 	}
 	affected := func(string) bool { return true }
@@ -65,8 +67,10 @@ func shard(units []*unit, spec string) ([]*unit, error) {
 		return nil, fmt.Errorf("-shard %s: want I/N with I from 1 to N, such as 2/3", spec)
 	}
 	var part []*unit
-	for i := index - 1; i < len(units); i += count {
-		part = append(part, units[i])
+	for i, u := range units {
+		if i%count == index-1 {
+			part = append(part, u)
+		}
 	}
 	return part, nil
 }

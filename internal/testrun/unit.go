@@ -23,6 +23,8 @@ type unit struct {
 	packages []string
 	// inputs is a digest of everything in the repository that the result depends on.
 	inputs string
+	// unrecorded says why the result will not be recorded, if that was known at the unit's start.
+	unrecorded error
 }
 
 func (u *unit) isGroup() bool { return len(u.Group) > 0 }

@@ -138,16 +138,33 @@ func Audit(ctx context.Context, js jetstream.JetStream, size clustersize.Size) (
 	for i := range reports {
 		looks.Go(func() {
 			r := &reports[i]
-			if stream, err := js.Stream(ctx, r.Stream()); err != nil {
+			if info, err := auditInfo(ctx, js, r.Stream()); err != nil {
 				r.Error = err.Error()
 			} else {
-				r.fill(stream.CachedInfo())
+				r.fill(info)
 			}
 		})
 	}
 	looks.Wait()
 	slices.SortFunc(reports, func(a, b BucketReport) int { return strings.Compare(a.Bucket, b.Bucket) })
 	return reports, nil
+}
+
+// auditInfo returns a stream's state. NATS gives the same last contact, zero, for a replica that has never responded and
+// for one that responds while the answer is put together. The request is repeated to tell them apart.
+func auditInfo(ctx context.Context, js jetstream.StreamManager, name string) (*jetstream.StreamInfo, error) {
+	const attempts = 5
+	ambiguous := func(peer *jetstream.PeerInfo) bool { return peer.Active == 0 && stateOf(peer) == Copying }
+	for attempt := 1; ; attempt++ {
+		stream, err := js.Stream(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		info := stream.CachedInfo()
+		if attempt == attempts || info.Cluster == nil || !slices.ContainsFunc(info.Cluster.Replicas, ambiguous) {
+			return info, nil
+		}
+	}
 }
 
 func (r *BucketReport) fill(info *jetstream.StreamInfo) {

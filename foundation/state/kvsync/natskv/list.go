@@ -43,10 +43,9 @@ func (s *Store) keys(ctx context.Context, keyOrPrefix string) (keys []string, in
 		return nil, nil, err
 	}
 	for mark := s.seen.mark(); ; mark = s.seen.mark() {
-		info, err = Subjects(ctx, s.js, StreamName(s.bucket), filter)
-		if err == nil && cutOff(info.Cluster) {
-			err = errCutOff
-		}
+		info, err = fromLeader(ctx, func() (*jetstream.StreamInfo, error) {
+			return Subjects(ctx, s.js, StreamName(s.bucket), filter)
+		})
 		if err != nil {
 			return nil, nil, s.opError("list", keyOrPrefix, err, false)
 		}
@@ -95,16 +94,26 @@ func ofNodes(cluster string) bool {
 var errCutOff = errors.New(
 	"natskv: the stream leader has lost contact with most replicas and may no longer be the leader")
 
-// leaderInfo asks the stream's leader about it. One that was stopped or cut off and may not know yet that there is
-// another is not believed.
+// leaderInfo returns the stream's state according to its leader.
 func (s *Store) leaderInfo(ctx context.Context) (*jetstream.StreamInfo, error) {
+	info, err := fromLeader(ctx, func() (*jetstream.StreamInfo, error) {
+		return asked(ctx, func(ctx context.Context) (*jetstream.StreamInfo, error) { return s.stream.Info(ctx) })
+	})
+	if err == nil {
+		s.messages.Store(info.State.Msgs)
+	}
+	return info, err
+}
+
+// fromLeader repeats a request while the response comes from a server that is not the leader, as during a handover, or
+// that was stopped or cut off and may not know its successor yet.
+func fromLeader(ctx context.Context, request func() (*jetstream.StreamInfo, error)) (*jetstream.StreamInfo, error) {
 	for looks := 1; ; looks++ {
-		info, err := asked(ctx, func(ctx context.Context) (*jetstream.StreamInfo, error) { return s.stream.Info(ctx) })
+		info, err := request()
 		if err != nil {
 			return nil, err
 		}
 		if !cutOff(info.Cluster) {
-			s.messages.Store(info.State.Msgs)
 			return info, nil
 		}
 		if looks == leaderLooks {

@@ -18,7 +18,7 @@ import (
 
 const (
 	// exitDelay is how long a command may take to react to an interrupt, or to close its output after it has exited.
-	exitDelay = 10 * time.Second
+	exitDelay    = 10 * time.Second
 	pollInterval = 200 * time.Millisecond
 )
 

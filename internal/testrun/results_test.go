@@ -46,9 +46,8 @@ func TestHangs(t *testing.T) { select {} }`,
 
 // The child of a process group can be gone before the runner has handled the same signal.
 func TestRun_InterruptionThatArrivesAfterTheChildsEndIsNoFailure(t *testing.T) {
-	s := newSandbox(t, map[string]string{
-		"tests/e2e/a/suite.toml": shell("one", "(tail -f --pid $$ /dev/null; kill -USR1 $PPID) >/dev/null 2>&1 & exit 1"),
-	})
+	const script = "(tail -f --pid $$ /dev/null; kill -USR1 $PPID) >/dev/null 2>&1 & exit 1"
+	s := newSandbox(t, map[string]string{"tests/e2e/a/suite.toml": shell("one", script)})
 	signalDelay = time.Minute
 	ctx, stop := signal.NotifyContext(t.Context(), syscall.SIGUSR1)
 	defer stop()

@@ -150,8 +150,8 @@ func Audit(ctx context.Context, js jetstream.JetStream, size clustersize.Size) (
 	return reports, nil
 }
 
-// auditInfo returns a stream's state. NATS gives the same last contact, zero, for a replica that has never responded and
-// for one that responds while the answer is put together. The request is repeated to tell them apart.
+// auditInfo returns a stream's state. NATS gives the same last contact, zero, for a replica that has never responded
+// and for one that responds during the request. The request is repeated to tell them apart.
 func auditInfo(ctx context.Context, js jetstream.StreamManager, name string) (*jetstream.StreamInfo, error) {
 	const attempts = 5
 	ambiguous := func(peer *jetstream.PeerInfo) bool { return peer.Active == 0 && stateOf(peer) == Copying }

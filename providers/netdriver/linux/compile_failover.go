@@ -177,11 +177,12 @@ const tcpSYN, tcpRST, tcpACK = 0x02, 0x04, 0x10
 
 // onlyTCPFlag matches the segments that have one of SYN, RST and ACK, and neither of the other two.
 func onlyTCPFlag(name string, flag byte) part {
+	const mask = tcpSYN | tcpRST | tcpACK
 	return part{"tcp flags " + name + " / syn,rst,ack", []expr.Any{
 		&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: 1},
 		&expr.Cmp{Op: expr.CmpOpEq, Register: 1, Data: []byte{unix.IPPROTO_TCP}},
 		&expr.Payload{DestRegister: 1, Base: expr.PayloadBaseTransportHeader, Offset: 13, Len: 1},
-		&expr.Bitwise{SourceRegister: 1, DestRegister: 1, Len: 1, Mask: []byte{tcpSYN | tcpRST | tcpACK}, Xor: []byte{0}},
+		&expr.Bitwise{SourceRegister: 1, DestRegister: 1, Len: 1, Mask: []byte{mask}, Xor: []byte{0}},
 		&expr.Cmp{Op: expr.CmpOpEq, Register: 1, Data: []byte{flag}},
 	}}
 }

@@ -103,6 +103,9 @@ func headerMember(m *models.Ref, text string) (any, error) {
 		}
 		return list, nil
 	}
+	if m.Shape.Type == "boolean" && (text == "True" || text == "False") {
+		text = strings.ToLower(text) // older versions of botocore, such as Debian 12's, send Python's spelling
+	}
 	return parseScalar(m.Shape, formatOr(m, "rfc822"), strings.TrimSpace(text)), nil
 }
 

@@ -64,6 +64,10 @@ func (tun *tunnel) echo(size int, patience time.Duration) error {
 		return err
 	}
 	defer conn.Close()
+	return exchange(conn, size, patience)
+}
+
+func exchange(conn net.Conn, size int, patience time.Duration) error {
 	_ = conn.SetDeadline(time.Now().Add(patience))
 	sent, received := make([]byte, size), make([]byte, size)
 	_, _ = rand.Read(sent)
@@ -95,9 +99,18 @@ func forwarding(u *user) {
 	require.Error(t, own.echo(1, machinelab.Patience))
 	u.awaitScreen(own.client, "Connection to destination port failed")
 	machinelab.Shell(t, u.node, bastion, listen)
-	var connections sync.WaitGroup
+	// They are opened in turn, because nc has a backlog of 2, beyond which the kernel may reset a connection.
+	var open []net.Conn
 	for range 8 {
-		connections.Go(func() { assert.NoError(t, own.echo(128<<10, machinelab.Patience)) })
+		conn, err := net.Dial("tcp", own.address)
+		require.NoError(t, err)
+		defer conn.Close()
+		require.NoError(t, exchange(conn, 1, machinelab.Patience))
+		open = append(open, conn)
+	}
+	var connections sync.WaitGroup
+	for _, conn := range open {
+		connections.Go(func() { assert.NoError(t, exchange(conn, 128<<10, machinelab.Patience)) })
 	}
 	connections.Wait()
 

@@ -76,7 +76,7 @@ func (s *site) testExec(t *testing.T) {
 	})
 	t.Run("all output arrives, and a token works once", func(t *testing.T) {
 		out := must(s.ecs.ExecuteCommand(request(`sh -c "busybox yes line | busybox head -n 100000"`)))(t)
-		for _, want := range []map[string]int{{"line\r\n": 100000}, {"line": 0, "used or expired": 1}} {
+		for _, want := range []map[string]int{{"line\r": 100000}, {"line": 0, "used or expired": 1}} {
 			c := s.plugin(t, out)
 			require.NoError(t, c.Wait())
 			for text, count := range want {

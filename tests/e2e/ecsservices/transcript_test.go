@@ -2,6 +2,7 @@ package ecsservices
 
 import (
 	"io"
+	"strings"
 	"testing"
 
 	"github.com/aws/aws-sdk-go/aws"
@@ -53,7 +54,9 @@ func (s *site) testTranscripts(t *testing.T, request *ecs.ExecuteCommandInput) {
 	assert.Equal(t, "answer 42", *events[1].Message)
 	object := must(buckets.GetObject(&s3.GetObjectInput{Bucket: name, Key: new("exec/" + id + ".log")}))(t)
 	defer object.Body.Close()
-	assert.Equal(t, *events[0].Message+"\r\nanswer 42\r\n", string(must(io.ReadAll(object.Body))(t)))
+	// runc configures the container's terminal while the command starts, so early lines can have a second CR.
+	transcript := strings.ReplaceAll(string(must(io.ReadAll(object.Body))(t)), "\r\r\n", "\r\n")
+	assert.Equal(t, *events[0].Message+"\r\nanswer 42\r\n", transcript)
 
 	to.CloudWatchEncryptionEnabled = new(true)
 	_, screen = run()

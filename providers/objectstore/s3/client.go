@@ -14,18 +14,20 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/time/rate"
 
 	"github.com/mulgadc/spinifex/foundation/aws/sigv4"
 	"github.com/mulgadc/spinifex/providers/objectstore"
 )
 
 const (
-	attempts   = 4
-	firstPause = 100 * time.Millisecond
-	maxAnswer  = 8 << 20
+	maxAnswer = 8 << 20
 	// stallTimeout is how long a connection may move no byte.
 	stallTimeout = time.Minute
 )
@@ -48,6 +50,12 @@ type Bucket struct {
 	url       url.URL // of the bucket
 	prefix    string
 	transport *http.Transport
+
+	// retryLimit and notify are the arguments of RetryFor.
+	retryLimit time.Duration
+	notify     func(error)
+	notices    rate.Sometimes
+	responded  atomic.Bool
 }
 
 // New checks the options. It does no I/O.
@@ -61,6 +69,7 @@ func New(opts Options) (*Bucket, error) {
 		DialContext: dial, Proxy: http.ProxyFromEnvironment, DisableCompression: true,
 		MaxIdleConnsPerHost: 64, IdleConnTimeout: 15 * time.Second,
 	}}
+	b.notices.Interval = time.Minute
 	name, prefix, _ := strings.Cut(strings.Trim(u.Path, "/")+"/", "/")
 	b.url, b.prefix = url.URL{Scheme: u.Scheme, Host: u.Host, Path: "/" + name}, prefix
 	if len(opts.CA) > 0 {
@@ -104,22 +113,18 @@ type request struct {
 	body        []byte
 }
 
+// describe adds the request to an error.
+func (b *Bucket) describe(r request, err error) error {
+	return fmt.Errorf("%s %s/%s%s: %w", r.method, &b.url, b.prefix, r.key, err)
+}
+
 // send repeats a request while the endpoint is unavailable.
-func (b *Bucket) send(ctx context.Context, r request) (*http.Response, error) {
-	for attempt := 1; ; attempt++ {
-		resp, err := b.sendOnce(ctx, r)
-		if err == nil {
-			return resp, nil
-		}
-		if attempt == attempts || !errors.Is(err, objectstore.ErrUnavailable) {
-			return nil, fmt.Errorf("%s %s/%s%s: %w", r.method, &b.url, b.prefix, r.key, err)
-		}
-		select {
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
-		case <-time.After(firstPause << attempt):
-		}
-	}
+func (b *Bucket) send(ctx context.Context, r request) (resp *http.Response, err error) {
+	err = b.retry(ctx, r, func() error {
+		resp, err = b.sendOnce(ctx, r)
+		return err
+	})
+	return resp, err
 }
 
 func (b *Bucket) sendOnce(ctx context.Context, r request) (*http.Response, error) {
@@ -146,39 +151,54 @@ func (b *Bucket) sendOnce(ctx context.Context, r request) (*http.Response, error
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", objectstore.ErrUnavailable, err)
 	}
+	b.responded.Store(true)
 	if resp.StatusCode/100 == 2 {
 		return resp, nil
 	}
 	defer resp.Body.Close()
 	refusal := &responseError{status: resp.StatusCode}
+	if region := resp.Header.Get("X-Amz-Bucket-Region"); region != b.opts.Region {
+		refusal.region = region
+	}
 	_ = xml.NewDecoder(io.LimitReader(resp.Body, 16<<10)).Decode(refusal) // the status is all that some answers have
 	return nil, refusal
 }
 
-// call sends a request and decodes its XML answer into out, unless that is nil.
-func (b *Bucket) call(ctx context.Context, r request, out any) (http.Header, error) {
-	resp, err := b.send(ctx, r)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
-	if err == nil && out != nil {
-		err = xml.Unmarshal(text, out)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%w: %s returned %.200q: %w", objectstore.ErrUnavailable, &b.url, text, err)
-	}
-	return resp.Header, nil
+// call sends a request and decodes its XML response into out, unless that is nil.
+func (b *Bucket) call(ctx context.Context, r request, out any) (header http.Header, _ error) {
+	err := b.retry(ctx, r, func() error {
+		resp, err := b.sendOnce(ctx, r)
+		if err != nil {
+			return err
+		}
+		defer resp.Body.Close()
+		header = resp.Header
+		text, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
+		if err == nil && out != nil {
+			reflect.ValueOf(out).Elem().SetZero() // a failed attempt may have decoded a part
+			err = xml.Unmarshal(text, out)
+		}
+		if err != nil {
+			return fmt.Errorf("%w: the response was %.200q: %w", objectstore.ErrUnavailable, text, err)
+		}
+		return nil
+	})
+	return header, err
 }
 
 type responseError struct {
 	status        int
 	Code, Message string
+	// region is the bucket's, if the response names another one than the request.
+	region string
 }
 
 func (e *responseError) Error() string {
-	return strings.TrimSpace(fmt.Sprintf("HTTP %d %s %s", e.status, e.Code, e.Message))
+	text := strings.TrimSpace(fmt.Sprintf("HTTP %d %s %s", e.status, e.Code, e.Message))
+	if e.region != "" {
+		text += fmt.Sprintf(" (the bucket is in region %q: use that region and its endpoint)", e.region)
+	}
+	return text
 }
 
 func (e *responseError) Unwrap() error {
@@ -190,7 +210,10 @@ func (e *responseError) Unwrap() error {
 	case e.status == http.StatusInsufficientStorage,
 		slices.Contains([]string{"QuotaExceeded", "InsufficientCapacity", "XMinioStorageFull"}, e.Code):
 		return objectstore.ErrFull
-	case e.status >= 500, e.status == http.StatusTooManyRequests, e.Code == "RequestTimeout":
+	case e.status == http.StatusNotImplemented:
+		return nil
+	case e.status >= 500, e.status == http.StatusTooManyRequests, e.status == http.StatusRequestTimeout,
+		e.Code == "RequestTimeout", e.Code == "BadDigest": // the body was damaged on its way
 		return objectstore.ErrUnavailable
 	}
 	return nil

@@ -2,7 +2,11 @@ package s3
 
 import (
 	"context"
+	"crypto/md5"
+	"encoding/hex"
 	"encoding/xml"
+	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/url"
@@ -86,7 +90,26 @@ func (b *Bucket) complete(ctx context.Context, key, id string, parts []completed
 	}
 	_, err = b.call(ctx, request{method: http.MethodPost, key: key, query: url.Values{"uploadId": {id}}, body: body},
 		&result)
+	// If only the response was lost, the repeated request finds the upload gone.
+	refusal, refused := errors.AsType[*responseError](err)
+	if refused && refusal.Code == "NoSuchUpload" && b.consistsOf(ctx, key, parts) {
+		return nil
+	}
 	return err
+}
+
+// consistsOf reports whether an object has the ETag that S3 computes from the parts.
+func (b *Bucket) consistsOf(ctx context.Context, key string, parts []completedPart) bool {
+	sums := md5.New()
+	for _, part := range parts {
+		sum, err := hex.DecodeString(strings.Trim(part.ETag, `"`))
+		if err != nil {
+			return false
+		}
+		sums.Write(sum)
+	}
+	header, err := b.call(ctx, request{method: http.MethodHead, key: key}, nil)
+	return err == nil && strings.Trim(header.Get("ETag"), `"`) == fmt.Sprintf("%x-%d", sums.Sum(nil), len(parts))
 }
 
 func (b *Bucket) abort(ctx context.Context, key, id string) error {

@@ -16,7 +16,6 @@ import (
 
 // Get implements objectstore.Store.
 func (b *Bucket) Get(ctx context.Context, key string, offset, length int64) (io.ReadCloser, error) {
-	r := request{method: http.MethodGet, key: key}
 	if whole := offset == 0 && length == objectstore.ToEnd; !whole && (length <= 0 || offset < 0) {
 		info, err := b.Stat(ctx, key) // HTTP has no empty range
 		if err == nil {
@@ -29,18 +28,11 @@ func (b *Bucket) Get(ctx context.Context, key string, offset, length int64) (io.
 	if length == 0 {
 		return http.NoBody, nil
 	}
-	if length > 0 {
-		r.byteRange = fmt.Sprintf("bytes=%d-%d", offset, offset+length-1)
-	}
-	resp, err := b.send(ctx, r)
-	if err != nil {
+	d := &download{ctx: ctx, bucket: b, key: key, offset: offset, left: length}
+	if err := d.open(); err != nil {
 		return nil, err
 	}
-	if length > 0 && (resp.ContentLength != length || offset > 0 && resp.StatusCode != http.StatusPartialContent) {
-		err := fmt.Errorf("%w: %s of %s has %d bytes", objectstore.ErrRange, r.byteRange, key, resp.ContentLength)
-		return nil, errors.Join(err, resp.Body.Close())
-	}
-	return resp.Body, nil
+	return d, nil
 }
 
 // Stat implements objectstore.Store.

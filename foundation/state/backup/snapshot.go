@@ -20,10 +20,8 @@ import (
 )
 
 const (
-	// archiveMagic begins the snapshots in which the server lists messages, and archiveEnd ends them. Older servers
-	// send a tar file of the store.
-	archiveMagic = "NATSARC1"
-	archiveEnd   = "\x00\x00\x00\x00\x00"
+	// archiveEnd ends the snapshots that begin with kvstore.ArchiveMagic.
+	archiveEnd = "\x00\x00\x00\x00\x00"
 
 	// blockSize keeps a compressed block within one NATS message.
 	blockSize = 256 << 10
@@ -58,9 +56,8 @@ func TakeSnapshot(ctx context.Context, js jetstream.JetStream, stream string) (*
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		next, stop := iter.Pull2(chunks)
-		defer stop()
-		content := s2.NewReader(&pullReader{next: next})
+		content := kvstore.OpenArchive(chunks)
+		defer content.Close()
 		writer.CloseWithError(copySnapshot(ctx, js, metadata, content, writer))
 	}()
 	stop := func() {
@@ -76,36 +73,15 @@ func (s *Snapshot) Close() error {
 	return s.PipeReader.Close()
 }
 
-type pullReader struct {
-	next func() ([]byte, error, bool)
-	rest []byte
-	err  error
-}
-
-func (r *pullReader) Read(p []byte) (int, error) {
-	for len(r.rest) == 0 {
-		if r.err != nil {
-			return 0, r.err
-		}
-		var more bool
-		if r.rest, r.err, more = r.next(); !more {
-			r.err = io.EOF
-		}
-	}
-	n := copy(p, r.rest)
-	r.rest = r.rest[n:]
-	return n, nil
-}
-
 func copySnapshot(
 	ctx context.Context, js jetstream.JetStream, metadata *kvstore.StreamSnapshot, content io.Reader, w io.Writer,
 ) error {
 	in := bufio.NewReaderSize(content, blockSize)
-	magic, err := in.Peek(len(archiveMagic))
+	magic, err := in.Peek(len(kvstore.ArchiveMagic))
 	if err != nil {
 		return fmt.Errorf("read the snapshot of stream %s: %w", metadata.Stream, err)
 	}
-	if _, isBucket := kvstore.StreamBucket(metadata.Stream); !isBucket || string(magic) != archiveMagic {
+	if _, isBucket := kvstore.StreamBucket(metadata.Stream); !isBucket || string(magic) != kvstore.ArchiveMagic {
 		_, err := in.WriteTo(w)
 		return err
 	}
@@ -223,7 +199,7 @@ func messageFrom(ctx context.Context, js jetstream.JetStream, stream string, seq
 func RestoreSnapshot(
 	ctx context.Context, js jetstream.JetStream, metadata *kvstore.StreamSnapshot, replicas int, content io.Reader,
 ) error {
-	return kvstore.RestoreStream(ctx, js, metadata, replicas, compress(content))
+	return kvstore.RestoreArchive(ctx, js, metadata, replicas, content)
 }
 
 // compress yields the content of a snapshot in the form that the server reads. A chunk is valid until the next one.

@@ -101,59 +101,6 @@ func nextChunk(ctx context.Context, chunks *nats.Subscription) ([]byte, error) {
 	return nil, nil
 }
 
-// RestoreStream creates a stream, which must not exist, from a snapshot with the given number of replicas. It preserves
-// sequences and times. If it fails, it leaves no stream behind.
-func RestoreStream(ctx context.Context, js jetstream.JetStream, snapshot *StreamSnapshot, replicas int, content iter.Seq2[[]byte, error]) error {
-	if err := restoreStream(ctx, js.Conn(), snapshot, replicas, content); err != nil {
-		return fmt.Errorf("restore stream %s: %w", snapshot.Stream, err)
-	}
-	return nil
-}
-
-func restoreStream(ctx context.Context, conn *nats.Conn, snapshot *StreamSnapshot, replicas int, content iter.Seq2[[]byte, error]) error {
-	var config map[string]any
-	if err := json.Unmarshal(snapshot.Config, &config); err != nil {
-		return err
-	}
-	config["num_replicas"] = replicas
-	delete(config, "compression") // see OpenEventStream
-	answer, err := call(ctx, conn, apiPrefix+"STREAM.RESTORE."+snapshot.Stream, map[string]any{"config": config, "state": snapshot.State})
-	if err != nil {
-		return err
-	}
-	var to struct {
-		Subject string `json:"deliver_subject"`
-	}
-	if err := json.Unmarshal(answer, &to); err != nil {
-		return err
-	}
-	for chunk, err := range content {
-		if err != nil {
-			return err // the server drops what it has when nothing more comes
-		}
-		if err := sendChunk(ctx, conn, to.Subject, chunk); err != nil {
-			return err
-		}
-	}
-	return sendChunk(ctx, conn, to.Subject, nil) // the end; the answer comes when all is restored
-}
-
-func sendChunk(ctx context.Context, conn *nats.Conn, subject string, data []byte) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, snapshotPause, fmt.Errorf("not accepted within %v", snapshotPause))
-	defer cancel()
-	m, err := conn.RequestWithContext(ctx, subject, data)
-	for errors.Is(err, nats.ErrNoResponders) { // this server does not know yet that another one listens
-		if perr := pause(ctx); perr != nil {
-			return err
-		}
-		m, err = conn.RequestWithContext(ctx, subject, data)
-	}
-	if err != nil {
-		return err
-	}
-	return faultOf(m.Data)
-}
-
 // call asks JetStream's API.
 func call(ctx context.Context, conn *nats.Conn, subject string, request any) ([]byte, error) {
 	body, err := json.Marshal(request)
@@ -228,16 +175,4 @@ func Exists(ctx context.Context, js jetstream.JetStream, bucket string) (bool, e
 		return false, nil
 	}
 	return err == nil, err
-}
-
-// CopyStream copies a stream from one JetStream to another, first deleting anything that an earlier copy left there.
-func CopyStream(ctx context.Context, from, to jetstream.JetStream, stream string, replicas int) error {
-	if err := to.DeleteStream(ctx, stream); err != nil && !errors.Is(err, jetstream.ErrStreamNotFound) {
-		return fmt.Errorf("copy stream %s: delete the existing stream: %w", stream, err)
-	}
-	snapshot, content, err := SnapshotStream(ctx, from, stream)
-	if err != nil {
-		return err
-	}
-	return RestoreStream(ctx, to, snapshot, replicas, content)
 }

@@ -109,7 +109,7 @@ func (a *app) withRepository(
 	if err != nil {
 		return failed(err)
 	}
-	target, done, err := location.Target()
+	target, done, err := location.Target(a.say)
 	if err != nil {
 		return err
 	}
@@ -195,6 +195,7 @@ func (a *app) printCreated(cfg *config.Config, b operator.CompleteBackup) error 
 	err := a.print(b, func(w io.Writer) {
 		fmt.Fprintf(w, "backup %s has the state (%s), %d blobs (%s) and %d volumes\n",
 			b.ID, binarySize(b.StateBytes), b.Blobs, binarySize(b.Bytes), b.Volumes)
+		printCompleteUpTo(w, b.Created, b.VolumesAsOf)
 		fmt.Fprintf(w, "transferred: %s written, %s read\n", binarySize(b.BytesWritten), binarySize(b.BytesRead))
 		fmt.Fprintf(w, "restoring it needs the key %s from %s\n", b.SealingKey, cfg.Node.SealingKey)
 		printItems(w, "Missing:", b.Missing)
@@ -203,6 +204,15 @@ func (a *app) printCreated(cfg *config.Config, b operator.CompleteBackup) error 
 		err = &degraded{errors.New("the backup was written, but lacks what is listed")}
 	}
 	return err
+}
+
+// printCompleteUpTo says before which time all writes are in a backup.
+func printCompleteUpTo(w io.Writer, state, volumes time.Time) {
+	fmt.Fprintf(w, "records, messages, logs and objects are complete up to %s\n", state.Format(time.RFC3339))
+	if !volumes.IsZero() {
+		fmt.Fprintf(w, "volumes and databases are complete up to %s (%v earlier)\n",
+			volumes.Format(time.RFC3339), max(0, state.Sub(volumes)).Round(time.Second))
+	}
 }
 
 // printItems prints a list under a heading, unless it is empty.

@@ -58,6 +58,7 @@ func (a *app) withS3Backup(location, endpoint string, do func(b *operator.S3Back
 		return err
 	}
 	defer backup.Close()
+	backup.Notify(a.say)
 	if endpoint == own.Endpoint {
 		a.say("this bucket is in the cloud itself and is lost with it: copy the backup out, or use --endpoint-url")
 	}

@@ -130,9 +130,9 @@ func (r *restoreCommand) restoreComplete(
 			return failed(err)
 		}
 		err = r.app.print(restored, func(w io.Writer) {
-			fmt.Fprintf(w, "restored backup %s as of %s: %d streams, %d blobs (%s), %d volumes\n",
-				restored.ID, restored.Created.Format(time.RFC3339), restored.Streams, restored.Blobs,
-				binarySize(restored.Bytes), restored.Volumes)
+			fmt.Fprintf(w, "restored backup %s: %d streams, %d blobs (%s), %d volumes\n",
+				restored.ID, restored.Streams, restored.Blobs, binarySize(restored.Bytes), restored.Volumes)
+			printCompleteUpTo(w, restored.Created, restored.VolumesAsOf)
 			printItems(w, "Not restored:", restored.Missing)
 			printItems(w, "Note:", restored.Notes)
 			fmt.Fprintln(w, "Start the node. It has no schedule of backups until you set one.")

@@ -47,6 +47,8 @@ type BackupOptions struct {
 type Inventory struct {
 	// Volumes counts the volumes that can be restored, even if from an older snapshot.
 	Volumes int
+	// AsOf is when the oldest of their snapshots was requested. It is zero if there is none.
+	AsOf time.Time
 	// Missing has a sentence on each thing that is absent or outdated, sorted.
 	Missing []string
 	// Notes are losses that a restore always has, and that therefore do not make it incomplete.
@@ -86,8 +88,11 @@ func volumeInventory(storage *records.Snapshot) (inventory Inventory) {
 			inventory.Volumes++
 		default:
 			problem = history.shortfall()
-			if history.usable() != nil {
+			if snap := history.usable(); snap != nil {
 				inventory.Volumes++
+				if inventory.AsOf.IsZero() || snap.Requested.Before(inventory.AsOf) {
+					inventory.AsOf = snap.Requested
+				}
 			}
 		}
 		if problem != "" {

@@ -87,6 +87,7 @@ func TestSnapshotVolumes_BoundedAndByMachine(t *testing.T) {
 			p.storeRecords(api.StorageScope, fileOn("n1", fmt.Sprint("vol-", i), fmt.Sprint("m", i%5)))
 		}
 		var batches []int
+		began := time.Now().UTC()
 		inventory := p.backUp(func(pending []*api.Snapshot) {
 			batches = append(batches, len(pending))
 			if len(batches) == 1 {
@@ -94,7 +95,7 @@ func TestSnapshotVolumes_BoundedAndByMachine(t *testing.T) {
 			}
 			p.completeAs("first/")(pending)
 		})
-		assert.Equal(t, Inventory{Volumes: 11}, inventory)
+		assert.Equal(t, Inventory{Volumes: 11, AsOf: began}, inventory, "the oldest snapshot counts")
 		assert.Equal(t, []int{4, 4, 2, 1}, batches)
 	})
 }
@@ -170,7 +171,7 @@ func TestSnapshotVolumes_QueuedBehindAnotherUpload(t *testing.T) {
 				}
 			}
 		})
-		assert.Equal(t, Inventory{Volumes: 2}, inventory)
+		assert.Equal(t, Inventory{Volumes: 2, AsOf: began.UTC()}, inventory)
 	})
 }
 

@@ -94,6 +94,8 @@ type NATSServer struct {
 	store storecheck.Store
 	// scrubber is nil for a server that only its own process uses.
 	scrubber *storecheck.Scrubber
+	// unsynced is set by OpenUnsynced, the one exception to durable writes.
+	unsynced bool
 
 	mu   sync.Mutex
 	srv  *server.Server // the running one, or the last
@@ -176,9 +178,28 @@ func OpenAlone(ctx context.Context, data *DataDir, log *slog.Logger) (*NATSServe
 	return openQuiet(ctx, data, store, log)
 }
 
+// OpenUnsynced is OpenAlone for loading many records: nothing is durable until the caller syncs the Store.
+func OpenUnsynced(ctx context.Context, data *DataDir, log *slog.Logger) (*NATSServer, error) {
+	store := Store(data, false)
+	if err := store.CheckComplete(ctx); err != nil {
+		return nil, err
+	}
+	n := newQuiet(data, store, log)
+	n.unsynced = true
+	return n.open(ctx)
+}
+
 // openQuiet opens a store for this process only.
 func openQuiet(ctx context.Context, data *DataDir, store storecheck.Store, log *slog.Logger) (*NATSServer, error) {
-	n := &NATSServer{opts: NATSOptions{Node: "alone", Data: data, Log: log}, store: store, port: noPort, endWatch: func() {}}
+	return newQuiet(data, store, log).open(ctx)
+}
+
+func newQuiet(data *DataDir, store storecheck.Store, log *slog.Logger) *NATSServer {
+	opts := NATSOptions{Node: "alone", Data: data, Log: log}
+	return &NATSServer{opts: opts, store: store, port: noPort, endWatch: func() {}}
+}
+
+func (n *NATSServer) open(ctx context.Context) (*NATSServer, error) {
 	var err error
 	if n.guard, err = newGuard(n.opts, n.running); err != nil {
 		return nil, err
@@ -213,7 +234,7 @@ func (n *NATSServer) start(ctx context.Context) error {
 		JetStream:                  true,
 		StoreDir:                   n.store.Dir,
 		JetStreamMaxStore:          storeLimit,
-		SyncAlways:                 true,
+		SyncAlways:                 !n.unsynced,
 		PingInterval:               pingInterval,
 		MaxPingsOut:                maxPings,
 		NoSigs:                     true,

@@ -91,6 +91,7 @@ func (s *Store) RestoreTarget() (*RestoreTarget, error) {
 	}
 	if configured.URL == "" {
 		t.local = files.New(filepath.Join(s.cfg.Node.DataDir, "objects", "files"), node.BlobReserve)
+		t.local.DeferSyncs() // a repeated restore compares the blobs that it finds
 		t.Store = t.local
 		return t, t.local.Recover()
 	}
@@ -130,8 +131,14 @@ func (t *RestoreTarget) CheckSpace(ctx context.Context, stateBytes, blobs, blobB
 	return err
 }
 
-// Adopt makes the target the only engine of the restored cloud, and deletes the records of the old cloud's SeaweedFS.
+// Adopt syncs the blobs, makes the target the only engine of the restored cloud, and deletes the records of the old
+// cloud's SeaweedFS.
 func (t *RestoreTarget) Adopt(ctx context.Context) error {
+	if t.local != nil {
+		if err := t.local.SyncAll(); err != nil {
+			return fmt.Errorf("sync the restored blobs: %w", err)
+		}
+	}
 	bucket := t.owner.layouts.Bucket()
 	for _, keys := range seaweed.RecordKeys() {
 		records, err := bucket.Heads(ctx, strings.TrimSuffix(keys, ">"))

@@ -131,6 +131,7 @@ func (r *backupRun) create(ctx context.Context, repo *repository.Repository) (re
 	result.Volumes = r.volumes.Volumes
 	result.Backup, err = writer.Commit(ctx, repository.Backup{
 		Created: header.Created, Version: r.Version, SealingKey: header.SealingKey, Generation: header.Generation,
+		VolumesAsOf: r.volumes.AsOf,
 	})
 	return result, err
 }

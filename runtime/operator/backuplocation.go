@@ -37,8 +37,9 @@ func (b *S3Backup) Location() BackupLocation {
 	return BackupLocation{Name: strings.TrimSuffix(b.String(), "/") + "/", s3: &b.options}
 }
 
-// Target returns the location's files. Call done when they are no longer used.
-func (l BackupLocation) Target() (_ repository.Target, done func(), _ error) {
+// Target returns the location's files. Call done when they are no longer used. notify, unless nil, is told why a
+// transfer waits.
+func (l BackupLocation) Target(notify func(message string)) (_ repository.Target, done func(), _ error) {
 	if l.s3 == nil {
 		return repository.InDirectory(l.Name), func() {}, nil
 	}
@@ -46,6 +47,7 @@ func (l BackupLocation) Target() (_ repository.Target, done func(), _ error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	waitOutOutages(bucket, notify)
 	_, folder, _ := strings.Cut(strings.TrimPrefix(l.Name, S3Scheme), "/")
 	return repository.InBucket(bucket, folder, l.Name), bucket.Close, nil
 }
@@ -53,7 +55,7 @@ func (l BackupLocation) Target() (_ repository.Target, done func(), _ error) {
 // HasRepository reports whether the location has a repository. If access is denied it reports none: credentials for
 // backup files need no right to anything else.
 func (l BackupLocation) HasRepository(ctx context.Context) (bool, error) {
-	target, done, err := l.Target()
+	target, done, err := l.Target(nil)
 	if err != nil {
 		return false, err
 	}

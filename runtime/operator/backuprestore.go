@@ -39,6 +39,8 @@ type Restored struct {
 	Blobs   int64     `json:"blobs"`
 	Bytes   int64     `json:"bytes"`
 	Volumes int       `json:"volumes"`
+	// VolumesAsOf is when the oldest restored snapshot was requested. Created is the same for all other data.
+	VolumesAsOf time.Time `json:"volumes_as_of,omitzero"`
 	// Missing describes what could not be restored.
 	Missing []string `json:"missing"`
 	// Notes describe losses that every restore has.
@@ -125,15 +127,18 @@ func (r *completeRestore) prepare(
 
 func (r *completeRestore) load(ctx context.Context, conn *messaging.Conn, size clustersize.Size) error {
 	r.Progress(fmt.Sprintf("restoring the state: %d streams", r.result.Streams))
-	err := r.reader.EachStream(ctx, func(encoded json.RawMessage, content io.Reader) error {
-		var metadata kvstore.StreamSnapshot
-		if err := json.Unmarshal(encoded, &metadata); err != nil {
+	for _, stream := range r.reader.Streams() {
+		restore := func(encoded json.RawMessage, content io.Reader) error {
+			var metadata kvstore.StreamSnapshot
+			if err := json.Unmarshal(encoded, &metadata); err != nil {
+				return err
+			}
+			return backup.RestoreSnapshot(ctx, conn.JetStream(), &metadata, max(1, size.Replicas()), content)
+		}
+		err := kvstore.RetryStalled(ctx, func() error { return r.reader.ReadStream(ctx, stream, restore) })
+		if err != nil {
 			return err
 		}
-		return backup.RestoreSnapshot(ctx, conn.JetStream(), &metadata, max(1, size.Replicas()), content)
-	})
-	if err != nil {
-		return err
 	}
 	r.Progress(fmt.Sprintf("restoring %d blobs, %d MiB", r.reader.Blobs, r.reader.Bytes>>20))
 	stop := reportBlobs(r.Progress, r.reader.Progress)
@@ -154,6 +159,7 @@ func (r *completeRestore) load(ctx context.Context, conn *messaging.Conn, size c
 		return err
 	}
 	r.result.Volumes = volumes.Volumes
+	r.result.VolumesAsOf = volumes.AsOf
 	r.result.Notes = volumes.Notes
 	for _, missing := range slices.Concat(volumes.Missing, r.reader.Missing) {
 		if !slices.Contains(r.result.Missing, missing) {

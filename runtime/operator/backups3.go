@@ -11,6 +11,7 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/providers/objectstore"
@@ -45,8 +46,24 @@ func OpenS3Backup(location, endpoint string, environ []string) (*S3Backup, error
 	}
 	opts.URL = strings.TrimRight(endpoint, "/") + "/" + url.PathEscape(b.name)
 	b.options = opts
-	b.bucket, err = s3.New(opts)
-	return b, err
+	if b.bucket, err = s3.New(opts); err != nil {
+		return nil, err
+	}
+	b.Notify(nil)
+	return b, nil
+}
+
+// Notify sets who is told why a transfer waits.
+func (b *S3Backup) Notify(notify func(message string)) { waitOutOutages(b.bucket, notify) }
+
+// waitOutOutages makes the requests of a backup or a restore outlast throttling and a restart of the endpoint.
+func waitOutOutages(bucket *s3.Bucket, notify func(message string)) {
+	const limit = 5 * time.Minute
+	bucket.RetryFor(limit, func(err error) {
+		if notify != nil {
+			notify(fmt.Sprintf("retrying for up to %v: %v", limit, err))
+		}
+	})
 }
 
 // isS3Endpoint reports whether endpoint is an HTTP(S) URL that has nothing but a host and an optional port.

@@ -105,7 +105,8 @@ func (s *backupScheduler) attempt(ctx context.Context, schedule *scheduleRecord,
 	if err != nil {
 		return err
 	}
-	target, done, err := location.Target()
+	notify := func(message string) { log.Warn("the scheduled backup is delayed", "detail", message) }
+	target, done, err := location.Target(notify)
 	if err != nil {
 		return err
 	}
@@ -119,7 +120,7 @@ func (s *backupScheduler) attempt(ctx context.Context, schedule *scheduleRecord,
 	if err != nil {
 		return err
 	}
-	repo.Notify = func(message string) { log.Warn("the scheduled backup is delayed", "detail", message) }
+	repo.Notify = notify
 	created, err := CreateBackup(ctx, s.host.Config, s.conn, repo, CompleteBackupOptions{
 		Version:  s.version,
 		MaxPause: schedule.MaxPause,

@@ -19,7 +19,6 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/clustersize"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/runtime/cluster"
-	"github.com/mulgadc/spinifex/runtime/node"
 )
 
 // RestoreBucket exists during a restore and after an interrupted one. No process serves a store that contains it.
@@ -62,11 +61,13 @@ func Restore(
 	if err != nil {
 		return header, fmt.Errorf("%s: %w", path, err)
 	}
-	if _, err := file.Seek(0, io.SeekStart); err != nil {
-		return header, err
-	}
 	load := func(conn *messaging.Conn, size clustersize.Size) error {
-		err := backup.Restore(ctx, conn.JetStream(), file, max(1, size.Replicas()), progress)
+		err := kvstore.RetryStalled(ctx, func() error {
+			if _, err := file.Seek(0, io.SeekStart); err != nil {
+				return err
+			}
+			return backup.Restore(ctx, conn.JetStream(), file, max(1, size.Replicas()), progress)
+		})
 		if err != nil {
 			return errors.Join(err, abortRestore(context.WithoutCancel(ctx), conn))
 		}
@@ -94,7 +95,12 @@ func restoreStore(ctx context.Context, cfg *config.Config, log *slog.Logger, r r
 	if err != nil {
 		return err
 	}
-	return withRestoreTarget(ctx, cfg, log, func(conn *messaging.Conn) error {
+	target, err := openRestoreTarget(cfg, log)
+	if err != nil {
+		return err
+	}
+	defer target.close()
+	err = target.load(ctx, func(conn *messaging.Conn) error {
 		leftovers, err := checkEmpty(ctx, conn)
 		if err == nil {
 			err = installKey(cfg, r.Key, sealer)
@@ -108,6 +114,9 @@ func restoreStore(ctx context.Context, cfg *config.Config, log *slog.Logger, r r
 		if err := beginRestore(ctx, conn, size, r.source, leftovers); err != nil {
 			return err
 		}
+		if err := target.sync(); err != nil { // no stream may survive a power cut without RestoreBucket
+			return err
+		}
 		if err := r.load(conn, size); err != nil {
 			return err
 		}
@@ -115,9 +124,13 @@ func restoreStore(ctx context.Context, cfg *config.Config, log *slog.Logger, r r
 			return err
 		}
 		// The backup may be older than the last rotation.
-		if _, err := resealStore(ctx, conn, size, sealer); err != nil {
-			return err
-		}
+		_, err = resealStore(ctx, conn, size, sealer)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return target.commit(ctx, func(conn *messaging.Conn) error {
 		if err := finishRestore(ctx, conn, size, r.header); err != nil {
 			return err
 		}
@@ -241,43 +254,4 @@ func backupSealer(cfg *config.Config, key *seal.File, header backup.Header) (*se
 			"such as the newest", setting, key.Path, sealer.CurrentKeyID(), header.SealingKey)
 	}
 	return sealer, nil
-}
-
-// withRestoreTarget calls do with a connection to the store to restore into. Without nats.url, it runs a NATS server
-// on this node's data directory for the duration of the call.
-func withRestoreTarget(
-	ctx context.Context, cfg *config.Config, log *slog.Logger, do func(*messaging.Conn) error,
-) error {
-	opts, _, err := ExternalNATS(cfg)
-	if err != nil {
-		return err
-	}
-	opts.Name = cfg.Node.Name + "/restore"
-	opts.Log = log
-	if cfg.NATS.URL == "" {
-		data, state, err := OpenStoppedNode(cfg, "restore")
-		if err != nil {
-			return err
-		}
-		defer data.Close()
-		if err := CheckClusterState(data, state); err != nil {
-			return err
-		}
-		if state != nil {
-			return fmt.Errorf("node.data_dir = %q: the directory belongs to a member of cluster %s: "+
-				"restore into a new directory", cfg.Node.DataDir, state.ID)
-		}
-		server, err := node.OpenAlone(ctx, data, log)
-		if err != nil {
-			return err
-		}
-		defer server.Stop()
-		opts = InProcessOptions(server, opts)
-	}
-	conn, err := messaging.Connect(ctx, opts)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	return do(conn)
 }

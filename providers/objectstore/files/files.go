@@ -33,6 +33,8 @@ type Store struct {
 	buffers sync.Pool
 	durable sync.Map // directories whose entries in their parents are synced
 	journal journal
+	// unsynced is set by DeferSyncs.
+	unsynced bool
 }
 
 // New returns the store in dir, which the first Put creates. reserve says how many bytes must stay free on a disk of
@@ -45,6 +47,22 @@ func New(dir string, reserve func(diskSize int64) int64) *Store {
 	s.buffers.New = func() any { return new([bufferSize]byte) }
 	s.initJournal()
 	return s
+}
+
+// DeferSyncs makes Put return before a blob is durable, until SyncAll. A power cut before that can leave blobs with
+// wrong content. Call it before the first Put.
+func (s *Store) DeferSyncs() { s.unsynced = true }
+
+// SyncAll makes all blobs durable.
+func (s *Store) SyncAll() error {
+	if err := s.makeDir(s.dir); err != nil {
+		return err
+	}
+	dir, err := open(s.dir, unix.O_RDONLY)
+	if err != nil {
+		return err
+	}
+	return errors.Join(os.NewSyscallError("syncfs", unix.Syncfs(int(dir.Fd()))), dir.Close())
 }
 
 func (s *Store) path(key string) (string, error) {
@@ -83,6 +101,9 @@ func (s *Store) put(path string, body *objectstore.Body, size int64) error {
 
 // replaceSynced is replace that returns once the file survives a power cut.
 func (s *Store) replaceSynced(path string, write func(*os.File) error) error {
+	if s.unsynced {
+		return s.replace(path, write)
+	}
 	err := s.replace(path, func(file *os.File) error {
 		if err := write(file); err != nil {
 			return err
@@ -181,8 +202,10 @@ func (s *Store) makeDir(dir string) error {
 	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	if err := Sync(parent); err != nil {
-		return err
+	if !s.unsynced {
+		if err := Sync(parent); err != nil {
+			return err
+		}
 	}
 	s.durable.Store(dir, true)
 	return nil

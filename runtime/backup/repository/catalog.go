@@ -108,10 +108,11 @@ func (x *index) eachSegment(ctx context.Context, catalog tree, visit func(*segme
 	if d.err != nil {
 		return d.err
 	}
-	chunks := x.fetch(ids)
+	chunks := x.fetch(ctx, ids)
+	defer chunks.close()
 	for _, s := range segments {
 		var entries []blobEntry
-		data, err := chunks.next(ctx)
+		data, err := chunks.next()
 		if err == nil {
 			entries, err = decodeSegment(data)
 		}

@@ -12,20 +12,34 @@ import (
 )
 
 const (
-	// A fetcher reads up to windowBytes or windowChunks ahead.
+	// A window has up to windowBytes or windowChunks.
 	windowBytes  = 4 << 20
 	windowChunks = 1024
+	// readAheadWindows is how many windows all fetchers together may read beyond their current one.
+	readAheadWindows = 12
 	// maxGap is how many unneeded bytes between two chunks are read to save a request.
 	maxGap = 8 << 10
 )
 
 var errChunkMissing = fmt.Errorf("a chunk has no intact copy: %w", ErrDamaged)
 
-// fetcher returns chunks in a given order. It reads neighboring chunks with one request.
+// fetcher returns chunks in a given order. It reads neighboring chunks with one request, and reads ahead so that a
+// distant target is not idle. Always call close.
 type fetcher struct {
-	index  *index
-	ids    []chunkID // not fetched yet
-	window []fetched
+	ctx     context.Context
+	cancel  context.CancelFunc
+	index   *index
+	ids     []chunkID // not requested yet
+	pending []*window
+	current []fetched
+}
+
+// window is a group of chunks that is read in the background.
+type window struct {
+	chunks []fetched
+	done   chan struct{}
+	// readAhead says that the window counts against readAheadWindows.
+	readAhead bool
 }
 
 type fetched struct {
@@ -35,35 +49,81 @@ type fetched struct {
 	err  error
 }
 
-func (x *index) fetch(ids []chunkID) *fetcher { return &fetcher{index: x, ids: ids} }
+func (x *index) fetch(ctx context.Context, ids []chunkID) *fetcher {
+	ctx, cancel := context.WithCancel(ctx)
+	return &fetcher{ctx: ctx, cancel: cancel, index: x, ids: ids}
+}
 
 // next returns the next chunk. After ErrDamaged it can be called again for the following chunk.
-func (f *fetcher) next(ctx context.Context) ([]byte, error) {
-	if len(f.window) == 0 {
-		if err := f.fill(ctx); err != nil {
-			return nil, err
+func (f *fetcher) next() ([]byte, error) {
+	if len(f.current) == 0 {
+		if len(f.pending) == 0 {
+			f.request(false)
 		}
+		for len(f.ids) > 0 && f.index.repo.readAhead.TryAcquire(1) {
+			f.request(true)
+		}
+		f.advance()
 	}
-	chunk := f.window[0]
-	f.window = f.window[1:]
+	chunk := f.current[0]
+	f.current = f.current[1:]
 	return chunk.data, chunk.err
+}
+
+// advance waits for the first pending window, and makes it the current one.
+func (f *fetcher) advance() {
+	w := f.pending[0]
+	f.pending = slices.Delete(f.pending, 0, 1)
+	<-w.done
+	if w.readAhead {
+		f.index.repo.readAhead.Release(1)
+	}
+	f.current = w.chunks
 }
 
 // skip drops the next n chunks.
 func (f *fetcher) skip(n int) {
-	buffered := min(n, len(f.window))
-	f.window = f.window[buffered:]
+	for n > len(f.current) && len(f.pending) > 0 {
+		n -= len(f.current)
+		f.advance()
+	}
+	buffered := min(n, len(f.current))
+	f.current = f.current[buffered:]
 	f.ids = f.ids[n-buffered:]
 }
 
-func (f *fetcher) fill(ctx context.Context) error {
-	var window []fetched
-	for size := 0; len(window) < min(len(f.ids), windowChunks) && size < windowBytes; {
-		id := f.ids[len(window)]
-		at := f.index.chunks[id]
-		window = append(window, fetched{id: id, at: at, err: errChunkMissing})
-		size += int(at.length)
+func (f *fetcher) close() {
+	f.cancel()
+	for len(f.pending) > 0 {
+		f.advance()
 	}
+}
+
+// request starts reading the next window.
+func (f *fetcher) request(readAhead bool) {
+	w := &window{done: make(chan struct{}), readAhead: readAhead}
+	for size := 0; len(w.chunks) < min(len(f.ids), windowChunks); {
+		id := f.ids[len(w.chunks)]
+		at := f.index.chunks[id]
+		if size += int(at.length); size > windowBytes && len(w.chunks) > 0 {
+			break
+		}
+		w.chunks = append(w.chunks, fetched{id: id, at: at, err: errChunkMissing})
+	}
+	f.ids = f.ids[len(w.chunks):]
+	f.pending = append(f.pending, w)
+	go func() {
+		defer close(w.done)
+		if err := f.index.repo.readWindow(f.ctx, w.chunks); err != nil {
+			for i := range w.chunks {
+				w.chunks[i] = fetched{err: err}
+			}
+		}
+	}()
+}
+
+// readWindow reads chunks of any packs. Damage is reported in the chunks.
+func (r *Repository) readWindow(ctx context.Context, window []fetched) error {
 	var stored []*fetched
 	for i := range window {
 		if window[i].at.pack != nil {
@@ -82,14 +142,9 @@ func (f *fetcher) fill(ctx context.Context) error {
 		}
 		run := stored[:n]
 		stored = stored[n:]
-		readers.Go(func() error { return f.index.repo.readRun(ctx, run) })
+		readers.Go(func() error { return r.readRun(ctx, run) })
 	}
-	if err := readers.Wait(); err != nil {
-		return err
-	}
-	f.window = window
-	f.ids = f.ids[len(window):]
-	return nil
+	return readers.Wait()
 }
 
 func isNear(first, second location) bool {
@@ -98,11 +153,26 @@ func isNear(first, second location) bool {
 
 // readRun reads sorted chunks of one pack with one request. Damage is reported in the chunks.
 func (r *Repository) readRun(ctx context.Context, run []*fetched) error {
-	first, last := run[0].at, run[len(run)-1].at
-	data, err := r.get(ctx, first.pack.name, int64(first.offset), int64(last.end()-first.offset))
+	run = slices.Clone(run)
+	err := confirmDamage(func() error {
+		if err := r.readRunOnce(ctx, run); err != nil {
+			return err
+		}
+		run = slices.DeleteFunc(run, func(chunk *fetched) bool { return !errors.Is(chunk.err, ErrDamaged) })
+		if len(run) > 0 {
+			return ErrDamaged
+		}
+		return nil
+	})
 	if errors.Is(err, ErrDamaged) {
 		return nil
 	}
+	return err
+}
+
+func (r *Repository) readRunOnce(ctx context.Context, run []*fetched) error {
+	first, last := run[0].at, run[len(run)-1].at
+	data, err := r.get(ctx, first.pack.name, int64(first.offset), int64(last.end()-first.offset))
 	if err != nil {
 		return err
 	}
@@ -126,8 +196,8 @@ type chunkReader struct {
 	err  error
 }
 
-func (f *fetcher) reader(ctx context.Context, chunks int) *chunkReader {
-	return &chunkReader{next: func() ([]byte, error) { return f.next(ctx) }, left: chunks}
+func (f *fetcher) reader(chunks int) *chunkReader {
+	return &chunkReader{next: f.next, left: chunks}
 }
 
 func (r *chunkReader) Read(p []byte) (int, error) {

@@ -19,6 +19,9 @@ type Backup struct {
 	ID string `json:"id"`
 	// Created is when the copy of the state began.
 	Created time.Time `json:"created"`
+	// VolumesAsOf is when the oldest snapshot of a volume was requested. It is zero without snapshots, and in backups
+	// of releases that did not record it.
+	VolumesAsOf time.Time `json:"volumes_as_of,omitzero"`
 	// Version is the release that wrote the backup.
 	Version string `json:"version"`
 	// SealingKey is the ID of the key that sealed the secrets in the state.

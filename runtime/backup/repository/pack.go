@@ -104,7 +104,15 @@ func decodePacks(data []byte) ([]*pack, error) {
 }
 
 // readTrailer reads a pack's description from the end of its file: the sealed description, then its length.
-func (r *Repository) readTrailer(ctx context.Context, name string, size int64) (*pack, error) {
+func (r *Repository) readTrailer(ctx context.Context, name string, size int64) (p *pack, err error) {
+	err = confirmDamage(func() error {
+		p, err = r.readTrailerOnce(ctx, name, size)
+		return err
+	})
+	return p, err
+}
+
+func (r *Repository) readTrailerOnce(ctx context.Context, name string, size int64) (*pack, error) {
 	damaged := fmt.Errorf("%s: %w", name, ErrDamaged)
 	end := size - 4
 	if end <= 0 {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 )
 
 const (
@@ -64,6 +65,9 @@ func (r *Repository) Prune(ctx context.Context, opts PruneOptions) (Pruned, erro
 	}
 	p := &pruner{lock: l, live: map[chunkID]bool{}}
 	if p.index, err = r.loadCompleteIndex(ctx); err != nil {
+		return result, err
+	}
+	if err := p.recheckDamage(ctx); err != nil {
 		return result, err
 	}
 	kept, err := p.choose(ctx, manifests, opts)
@@ -129,6 +133,10 @@ func (p *pruner) choose(ctx context.Context, manifests []*manifest, opts PruneOp
 			p.partial = m.ID
 		}
 	}
+	if len(opts.Remove) > 0 && !haveSound {
+		p.repo.notify("warning: without %s, %s has no complete and intact backup: run spinifex backups create",
+			strings.Join(opts.Remove, " and "), p.repo)
+	}
 	return kept, nil
 }
 
@@ -153,8 +161,8 @@ func (p *pruner) remove(ctx context.Context, name string, size int64) error {
 // collect frees unused space. It deletes before it writes, so that it also works on a full target.
 func (p *pruner) collect(ctx context.Context) error {
 	if p.partial != "" {
-		return fmt.Errorf("no space was freed, because backup %s is too damaged to tell which data it needs: "+
-			"remove it with spinifex backups prune --backup %[1]s", p.partial)
+		return fmt.Errorf("no space was freed, because the list of the data that backup %s needs cannot be read: "+
+			"run spinifex backups verify, and then spinifex backups create, which stores damaged data again", p.partial)
 	}
 	garbage := map[string]int64{}
 	if !p.incomplete { // otherwise they may have what is missing
@@ -246,9 +254,10 @@ func (p *pruner) repack(ctx context.Context, packs []*pack) error {
 
 // move stores chunks again.
 func (p *pruner) move(ctx context.Context, to *packer, ids []chunkID) error {
-	chunks := p.fetch(ids)
+	chunks := p.fetch(ctx, ids)
+	defer chunks.close()
 	for _, id := range ids {
-		content, err := chunks.next(ctx)
+		content, err := chunks.next()
 		if err != nil {
 			return err
 		}

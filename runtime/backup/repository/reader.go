@@ -54,6 +54,9 @@ func (r *Repository) OpenBackup(ctx context.Context, id string) (_ *Reader, err 
 	if reader.index, err = r.loadIndex(ctx); err != nil {
 		return nil, err
 	}
+	if err := reader.index.recheckDamage(ctx); err != nil {
+		return nil, err
+	}
 	return reader, nil
 }
 
@@ -79,19 +82,26 @@ func (r *Reader) Streams() []string {
 	return names
 }
 
-// EachStream calls read with the metadata and the content of each stream.
-func (r *Reader) EachStream(ctx context.Context, read func(metadata json.RawMessage, content io.Reader) error) error {
-	for _, stream := range r.manifest.Streams {
-		ids, _, err := r.index.resolve(ctx, stream.Content)
-		if err == nil {
-			content := r.index.fetch(ids).reader(ctx, len(ids))
-			if err = read(stream.Metadata, content); content.err != nil {
-				err = content.err
-			}
+// ReadStream calls read with the metadata and the content of one of the Streams.
+func (r *Reader) ReadStream(
+	ctx context.Context, name string, read func(metadata json.RawMessage, content io.Reader) error,
+) error {
+	i := slices.IndexFunc(r.manifest.Streams, func(s storedStream) bool { return s.Name == name })
+	if i < 0 {
+		return fmt.Errorf("backup %s has no stream %s", r.ID, name)
+	}
+	stream := r.manifest.Streams[i]
+	ids, _, err := r.index.resolve(ctx, stream.Content)
+	if err == nil {
+		chunks := r.index.fetch(ctx, ids)
+		defer chunks.close()
+		content := chunks.reader(len(ids))
+		if err = read(stream.Metadata, content); content.err != nil {
+			err = content.err
 		}
-		if err != nil {
-			return fmt.Errorf("stream %s: %w", stream.Name, err)
-		}
+	}
+	if err != nil {
+		return fmt.Errorf("stream %s: %w", name, err)
 	}
 	return nil
 }
@@ -158,9 +168,10 @@ func (r *Reader) restoreBatch(
 		absent = append(absent, e)
 		ids = append(ids, e.chunks...)
 	}
-	chunks := r.index.fetch(ids)
+	chunks := r.index.fetch(ctx, ids)
+	defer chunks.close()
 	for _, e := range absent {
-		content := chunks.reader(ctx, len(e.chunks))
+		content := chunks.reader(len(e.chunks))
 		_, err := to.Put(ctx, e.name, content, e.size)
 		switch {
 		case errors.Is(content.err, ErrDamaged):

@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 
 	"github.com/klauspost/compress/zstd"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/mulgadc/spinifex/foundation/seal"
 	"github.com/mulgadc/spinifex/providers/objectstore"
@@ -37,6 +38,8 @@ const (
 	tagSize   = 16
 	// parallelTransfers is how many files are read or written at a time.
 	parallelTransfers = 4
+	// confirmations is how often a read must fail before the data counts as damaged.
+	confirmations = 5
 )
 
 var (
@@ -63,6 +66,7 @@ type Repository struct {
 	encoder *zstd.Encoder
 	decoder *zstd.Decoder
 
+	readAhead     *semaphore.Weighted
 	written, read atomic.Int64
 }
 
@@ -107,7 +111,7 @@ func Init(ctx context.Context, target Target, sealer *seal.Sealer) (*Repository,
 }
 
 func open(ctx context.Context, target Target, sealer *seal.Sealer) (*Repository, error) {
-	r := &Repository{target: target, sealer: sealer}
+	r := &Repository{target: target, sealer: sealer, readAhead: semaphore.NewWeighted(readAheadWindows)}
 	var err error
 	if r.idKey, err = sealer.Derive("backup chunk id"); err != nil {
 		return nil, err
@@ -160,19 +164,46 @@ func (r *Repository) put(ctx context.Context, name string, data []byte) error {
 	return nil
 }
 
-// get reads from the target. It returns ErrDamaged only if the data is certainly lost, and not for an outage.
+// get reads from the target. It returns ErrDamaged if the target reports the data as lost, and not for an outage.
+// A range always lies within the size that the target has listed, so objectstore.ErrRange is no proof of damage.
 func (r *Repository) get(ctx context.Context, name string, offset, length int64) ([]byte, error) {
 	data, err := r.target.Get(ctx, name, offset, length)
 	switch {
 	case errors.Is(err, objectstore.ErrNotFound):
+		if err := r.checkPresent(ctx); err != nil {
+			return nil, err
+		}
 		return nil, errAbsent{name}
-	case errors.Is(err, objectstore.ErrCorrupt), errors.Is(err, objectstore.ErrRange):
+	case errors.Is(err, objectstore.ErrCorrupt):
 		return nil, fmt.Errorf("%s: %w", name, ErrDamaged)
 	case err != nil:
 		return nil, fmt.Errorf("read %s in %s: %w", name, r, err)
 	}
 	r.read.Add(int64(len(data)))
 	return data, nil
+}
+
+// checkPresent fails if the whole repository has disappeared since it was opened.
+func (r *Repository) checkPresent(ctx context.Context) error {
+	if r.ID == "" {
+		return nil
+	}
+	exists, err := Exists(ctx, r.target)
+	if err == nil && !exists {
+		return fmt.Errorf("the repository in %s has disappeared: check that its file system is still mounted", r)
+	}
+	return err
+}
+
+// confirmDamage repeats a read that finds damage, because a proxy or a network file system may have returned other
+// bytes than the target has.
+func confirmDamage(read func() error) error {
+	for try := 1; ; try++ {
+		err := read()
+		if try == confirmations || !errors.Is(err, ErrDamaged) && !errors.Is(err, objectstore.ErrRange) {
+			return err
+		}
+	}
 }
 
 // errAbsent is ErrDamaged for a file that does not exist.
@@ -204,12 +235,15 @@ func (r *Repository) putSealed(ctx context.Context, name string, plain []byte) e
 	return r.put(ctx, name, data)
 }
 
-func (r *Repository) getSealed(ctx context.Context, name string) ([]byte, error) {
-	data, err := r.get(ctx, name, 0, objectstore.ToEnd)
-	if err != nil {
-		return nil, err
-	}
-	return r.unseal(name, data)
+func (r *Repository) getSealed(ctx context.Context, name string) (plain []byte, _ error) {
+	err := confirmDamage(func() error {
+		data, err := r.get(ctx, name, 0, objectstore.ToEnd)
+		if err == nil {
+			plain, err = r.unseal(name, data)
+		}
+		return err
+	})
+	return plain, err
 }
 
 // seal returns a sealed key, a newline, the ciphertext and a CRC. The CRC tells a damaged key ID from an unknown one.

@@ -144,11 +144,14 @@ func (s *site) restoreInto(c *memoryCloud, id string) Damage {
 	reader, err := s.open().OpenBackup(ctx, id)
 	require.NoError(s.t, err)
 	defer reader.Close()
-	require.NoError(s.t, reader.EachStream(ctx, func(metadata json.RawMessage, content io.Reader) (err error) {
+	readState := func(metadata json.RawMessage, content io.Reader) (err error) {
 		assert.JSONEq(s.t, `"metadata"`, string(metadata))
 		c.state, err = io.ReadAll(content)
 		return err
-	}))
+	}
+	for _, stream := range reader.Streams() {
+		require.NoError(s.t, reader.ReadStream(ctx, stream, readState))
+	}
 	damage, err := reader.RestoreBlobs(ctx, engine{cloud: c})
 	require.NoError(s.t, err)
 	return damage
@@ -447,7 +450,8 @@ func TestPrune_KeepsDataOfUnreadableBackup(t *testing.T) {
 	s.flipByte(manifest, 150)
 	assert.True(t, s.verify().Backups[0].Damage.State)
 	_, err := s.open().Prune(t.Context(), PruneOptions{Retention: Retention{Last: 1}})
-	require.ErrorContains(t, err, "prune --backup "+first.ID)
+	require.ErrorContains(t, err, first.ID+" needs cannot be read")
+	assert.NotContains(t, err.Error(), "--backup", "the advice could remove the only backup")
 	s.flipByte(manifest, 150)
 	s.requireRestores(first.ID, c)
 }

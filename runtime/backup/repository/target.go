@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/mulgadc/spinifex/providers/objectstore"
 	"github.com/mulgadc/spinifex/providers/objectstore/files"
@@ -94,10 +95,7 @@ type directory struct{ root string }
 func (d directory) String() string { return filepath.Dir(d.root) }
 
 func (d directory) Put(ctx context.Context, name string, data []byte) error {
-	if err := context.Cause(ctx); err != nil {
-		return err
-	}
-	err := d.put(name, data)
+	err := retryIO(ctx, func() error { return d.put(name, data) })
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		return fmt.Errorf("%w: %w", objectstore.ErrFull, err)
 	}
@@ -163,10 +161,11 @@ func makeDir(dir string) error {
 }
 
 func (d directory) Get(ctx context.Context, name string, offset, length int64) ([]byte, error) {
-	if err := context.Cause(ctx); err != nil {
-		return nil, err
-	}
-	data, err := readRange(filepath.Join(d.root, name), offset, length)
+	var data []byte
+	err := retryIO(ctx, func() (err error) {
+		data, err = readRange(filepath.Join(d.root, name), offset, length)
+		return err
+	})
 	switch {
 	case isAbsent(err):
 		err = fmt.Errorf("%w: %w", objectstore.ErrNotFound, err)
@@ -199,7 +198,11 @@ func readRange(path string, offset, length int64) ([]byte, error) {
 }
 
 func (d directory) List(ctx context.Context, folder string, visit func(objectstore.Info) error) error {
-	entries, err := os.ReadDir(filepath.Join(d.root, folder))
+	var entries []fs.DirEntry
+	err := retryIO(ctx, func() (err error) {
+		entries, err = os.ReadDir(filepath.Join(d.root, folder))
+		return err
+	})
 	if isAbsent(err) {
 		return nil
 	}
@@ -208,7 +211,11 @@ func (d directory) List(ctx context.Context, folder string, visit func(objectsto
 	}
 	for _, entry := range entries {
 		name := folder + entry.Name()
-		info, err := entry.Info()
+		var info fs.FileInfo
+		err := retryIO(ctx, func() (err error) {
+			info, err = entry.Info()
+			return err
+		})
 		switch {
 		case isAbsent(err):
 			continue
@@ -225,9 +232,9 @@ func (d directory) List(ctx context.Context, folder string, visit func(objectsto
 	return nil
 }
 
-func (d directory) Delete(_ context.Context, name string) error {
+func (d directory) Delete(ctx context.Context, name string) error {
 	path := filepath.Join(d.root, name)
-	err := os.Remove(path)
+	err := retryIO(ctx, func() error { return os.Remove(path) })
 	if isAbsent(err) {
 		return nil
 	}
@@ -235,5 +242,22 @@ func (d directory) Delete(_ context.Context, name string) error {
 		return err
 	}
 	// A power cut must not bring back a manifest whose packs were deleted after it.
-	return files.Sync(filepath.Dir(path))
+	return retryIO(ctx, func() error { return files.Sync(filepath.Dir(path)) })
+}
+
+// retryIO repeats an operation that fails in one of the ways in which a network file system reports a lost request.
+func retryIO(ctx context.Context, operation func() error) error {
+	const tries, firstPause = 7, 10 * time.Millisecond
+	for try := 1; ctx.Err() == nil; try++ {
+		err := operation()
+		transient := errors.Is(err, syscall.EIO) || errors.Is(err, syscall.ESTALE) || errors.Is(err, syscall.ETIMEDOUT)
+		if try == tries || !transient {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(firstPause << try):
+		}
+	}
+	return context.Cause(ctx)
 }

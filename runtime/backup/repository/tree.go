@@ -103,7 +103,9 @@ func (x *index) resolve(ctx context.Context, t tree) (leaves, inner []chunkID, e
 }
 
 func (x *index) readAll(ctx context.Context, ids []chunkID) ([]byte, error) {
-	return io.ReadAll(x.fetch(ids).reader(ctx, len(ids)))
+	chunks := x.fetch(ctx, ids)
+	defer chunks.close()
+	return io.ReadAll(chunks.reader(len(ids)))
 }
 
 // treeChunks returns the IDs of all chunks of a tree. With an error, it returns those that it could find.

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/mulgadc/spinifex/providers/objectstore"
 )
 
 // Damage lists what a backup has lost.
@@ -146,17 +148,30 @@ func (r *Repository) Verify(ctx context.Context) (Report, error) {
 func (x *index) checkPack(ctx context.Context, name string) (bad []uint32, _ error) {
 	p := x.packs[name]
 	data, err := x.repo.get(ctx, name, 0, p.size)
-	if err != nil && !errors.Is(err, ErrDamaged) {
+	if err != nil && !errors.Is(err, ErrDamaged) && !errors.Is(err, objectstore.ErrRange) {
 		return nil, err
 	}
 	aead := newCipher(p.key)
+	var suspects []fetched
 	var end uint32
 	for id, at := range p.chunks() {
 		end = at.end()
-		if int(end) > len(data) {
-			bad = append(bad, at.offset)
-		} else if _, err := x.repo.openChunk(aead, id, at, data[at.offset:end]); err != nil {
-			bad = append(bad, at.offset)
+		if int(end) <= len(data) {
+			if _, err := x.repo.openChunk(aead, id, at, data[at.offset:end]); err == nil {
+				continue
+			}
+		}
+		if int64(end) > p.size {
+			at.pack = nil // cut off, so there is nothing to read again
+		}
+		suspects = append(suspects, fetched{id: id, at: at, err: errChunkMissing})
+	}
+	if err := x.repo.readWindow(ctx, suspects); err != nil {
+		return nil, err
+	}
+	for _, chunk := range suspects {
+		if chunk.err != nil {
+			bad = append(bad, chunk.at.offset)
 		}
 	}
 	_, err = x.repo.readTrailer(ctx, name, p.size)
@@ -164,6 +179,37 @@ func (x *index) checkPack(ctx context.Context, name string) (bad []uint32, _ err
 		return append(bad, end), nil
 	}
 	return bad, err
+}
+
+// recheckDamage reads the marked chunks that have no other copy, and uses those that are intact after all. A mark may
+// come from a faulty disk controller or endpoint, and must not make a good backup unusable.
+func (x *index) recheckDamage(ctx context.Context) error {
+	var marked []string
+	for name := range x.damage {
+		if x.packs[name] != nil {
+			marked = append(marked, name)
+		}
+	}
+	read := func(ctx context.Context, name string) ([]fetched, error) {
+		var chunks []fetched
+		for id, at := range x.packs[name].chunks() {
+			if int64(at.end()) <= at.pack.size && !x.has(id) {
+				chunks = append(chunks, fetched{id: id, at: at, err: errChunkMissing})
+			}
+		}
+		return chunks, x.repo.readWindow(ctx, chunks)
+	}
+	intact := map[chunkID]location{}
+	err := readEach(ctx, marked, read, func(_ string, chunks []fetched, err error) error {
+		for _, chunk := range chunks {
+			if chunk.err == nil {
+				intact[chunk.id] = chunk.at
+			}
+		}
+		return err
+	})
+	maps.Copy(x.chunks, intact)
+	return err
 }
 
 // saveDamage replaces the marks in the repository with those of the index.

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -146,6 +147,11 @@ func TestS3(t *testing.T) {
 	require.NoError(t, killed.Kill())
 	resume()
 	assert.Contains(t, exits(t, 1, fresh.Spinifex("up")), "a restore of this cloud was interrupted")
+	for _, path := range files(t, filepath.Join(fresh.Dir, "nats", "jetstream")) {
+		if !strings.Contains(path, "spinifex-restore") { // a power cut leaves unsynced files empty
+			require.NoError(t, os.Truncate(path, 0))
+		}
+	}
 	exits(t, 0, fresh.SpinifexWith(site.env, restore...))
 	fresh.Start()
 	fresh.WaitReady()

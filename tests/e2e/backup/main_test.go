@@ -145,13 +145,18 @@ type endpoint struct {
 }
 
 func startEndpoint(t *testing.T) *endpoint {
+	return startEndpointBehind(t, func(next http.Handler) http.Handler { return next })
+}
+
+// startEndpointBehind is startEndpoint with a handler that stands for the network.
+func startEndpointBehind(t *testing.T, network func(next http.Handler) http.Handler) *endpoint {
 	site := startCloud(t)
 	address, err := url.Parse(site.Endpoint())
 	require.NoError(t, err)
 	proxy := httputil.NewSingleHostReverseProxy(address)
 	proxy.Transport = &http.Transport{TLSClientConfig: site.TLS()}
 	proxy.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
-	e := &endpoint{}
+	e, handler := &endpoint{}, network(proxy)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if gate := e.gateFor(r); gate != nil {
 			select {
@@ -159,7 +164,7 @@ func startEndpoint(t *testing.T) *endpoint {
 			case <-t.Context().Done():
 			}
 		}
-		proxy.ServeHTTP(w, r)
+		handler.ServeHTTP(w, r)
 	}))
 	t.Cleanup(server.Close)
 	isEndpoint := func(setting string) bool { return strings.HasPrefix(setting, "AWS_ENDPOINT_URL=") }

@@ -307,8 +307,7 @@ func (r *rollout) startAmong(counted func(*member) bool, d *deployment, n int) (
 	if r.live >= maxTasks {
 		r.svc.noteOnce(r.now, "was unable to place a task. Reason: %s", tooManyTasks)
 	}
-	_, most := r.svc.bounds()
-	room := max(0, most-r.count(func(m *member) bool { return counted(m) && m.Phase <= stopping }))
+	room := r.room(counted)
 	blocked = max(0, n-room)
 	var started []*member
 	for range min(n, room, maxStarts, maxTaskWrites-r.writes, maxTasks-r.live) {
@@ -327,6 +326,26 @@ func (r *rollout) startAmong(counted func(*member) bool, d *deployment, n int) (
 		r.svc.note(r.now, "has started %d tasks: %s.", len(started), taskList(started))
 	}
 	return blocked
+}
+
+// room returns how many more tasks maximumPercent allows. Tasks that drain or stop count toward it, but do not keep a
+// service below its desired count. The exception is a service that runs within a maximum of 100 %, which is how users
+// keep tasks from overlapping.
+func (r *rollout) room(counted func(*member) bool) int {
+	count := func(test func(*member) bool) int {
+		return r.count(func(m *member) bool { return counted(m) && test(m) })
+	}
+	desired := int(r.svc.Desired)
+	_, most := r.svc.bounds()
+	room := most - count(func(m *member) bool { return m.Phase <= stopping })
+	lacking := min(desired-count((*member).sound), most-count((*member).wanted))
+	if most > desired || room < 0 {
+		return max(0, room, lacking)
+	}
+	if lacking > room {
+		r.svc.noteOnce(r.now, "is waiting for tasks to stop before it starts more, because its maximumPercent is 100.")
+	}
+	return room
 }
 
 // leaving tasks are about to make room. One that stopped in this step may still be counted on its node.

@@ -102,6 +102,32 @@ func TestTargetsDrainBeforeTasksStop(t *testing.T) {
 	})
 }
 
+func TestStart_DrainingTasksDoNotBlockAReplacement(t *testing.T) {
+	for _, maximum := range []int{100, 200} {
+		onRig(t, 2, func(t *testing.T, r *rig) {
+			r.serve(5, withBalancer,
+				fmt.Sprintf(`"deploymentConfiguration":{"minimumHealthyPercent":0,"maximumPercent":%d}`, maximum))
+			r.update(`"desiredCount":1`)
+			r.pass(time.Second)
+			r.do("StopTask", `"task":%q`, r.tasks("RUNNING")[0])
+			r.pass(drainDelay / 4)
+			assert.Len(t, r.tasks("RUNNING"), 1, "at %d %%", maximum)
+			r.awaitSteady(1)
+		})
+	}
+}
+
+func TestStart_SingleTaskNeverOverlaps(t *testing.T) {
+	onRig(t, 2, func(t *testing.T, r *rig) {
+		r.serve(1, withBalancer, `"deploymentConfiguration":{"minimumHealthyPercent":0,"maximumPercent":100}`)
+		r.do("StopTask", `"task":%q`, r.tasks("RUNNING")[0])
+		r.pass(drainDelay / 4)
+		assert.Empty(t, r.tasks("RUNNING"))
+		assert.Contains(t, r.service("events[].message"), "is waiting for tasks to stop")
+		r.awaitSteady(1)
+	})
+}
+
 func TestTasksAreReplacedBeforeTheyStop(t *testing.T) {
 	onRig(t, 2, func(t *testing.T, r *rig) {
 		r.serve(2)

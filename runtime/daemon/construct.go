@@ -100,7 +100,7 @@ func (p *process) constructDomains(ctx context.Context) error {
 
 // newWiring builds what several roles of the process share.
 func (p *process) newWiring() (*wiring, error) {
-	endpoint := rpc.Endpoint{Conn: p.conn, Node: p.cfg.Node.Name, Log: p.log}
+	endpoint := rpc.Endpoint{Conn: p.conn, Node: p.cfg.Node.Name, Log: p.log, Daemon: p.runs(node.RoleDaemon)}
 	d := &domains{
 		modules:    all.Modules(),
 		nodes:      p.bucket(messaging.NodesBucket),

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
+	types "github.com/mulgadc/spinifex/foundation/aws/api/kms"
 	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
 	"github.com/mulgadc/spinifex/foundation/seal"
 )
@@ -72,7 +73,12 @@ func (r remote) call(ctx context.Context, as aws.Identity, operation string, in,
 	}
 	ctx, cancel := context.WithTimeout(ctx, remoteTimeout)
 	defer cancel()
-	reply, err := RemoteMethod().Call(ctx, r.endpoint, sealed)
+	method := RemoteMethod()
+	switch operation {
+	case types.OpDecrypt, types.OpDescribeKey, types.OpEncrypt, types.OpGenerateDataKey:
+		method.Resend = time.Second // they change nothing, and the daemon that NATS picks may be lost
+	}
+	reply, err := method.Call(ctx, r.endpoint, sealed)
 	if err != nil {
 		return nil, aws.Unavailable("KMS is unavailable; try again.").WithCause(err)
 	}

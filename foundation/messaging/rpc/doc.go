@@ -5,5 +5,6 @@
 // Rights collects those permissions, together with the buckets that a role reads and writes.
 //
 // Nodes of different releases call each other during an upgrade, so a Method's subject and encoding never change.
-// A call is sent once and is not stored: the caller retries, and bounds the wait with its context.
+// A call is not stored, and is sent once unless it has Resend. The caller retries, and bounds the wait with its
+// context.
 package rpc

@@ -20,13 +20,16 @@ type Endpoint struct {
 	Node string
 	// Log receives the failures that a caller is not told about.
 	Log *slog.Logger
+	// Daemon says that the process is the node's daemon. It then serves its own calls to any daemon, because NATS goes
+	// on choosing a lost node for several seconds.
+	Daemon bool
 }
 
 // Route says which daemon receives a call.
 type Route int
 
 const (
-	// AnyDaemon delivers a call to one daemon, which NATS picks.
+	// AnyDaemon delivers a call to one daemon: that of the caller's process, or else one that NATS picks.
 	AnyDaemon Route = iota
 	// FromNode is AnyDaemon with the caller's node appended to the subject. A role may publish only under its own
 	// node's name, so the handler can trust that name.
@@ -54,6 +57,9 @@ type Method[In, Out any] struct {
 	// Drain passes the calls that have arrived when Serve's context ends to the handler, with that ended context.
 	// Otherwise they are dropped, and their callers cannot tell whether they were executed.
 	Drain bool
+	// Resend, unless 0, is how long a caller without a daemon waits before it also asks another. The first response
+	// counts. Set it only if the handler may run more than once.
+	Resend time.Duration
 }
 
 // Handler serves a Method. caller is the calling node for the route FromNode, and empty otherwise.
@@ -78,12 +84,12 @@ func (m Method[In, Out]) Call(ctx context.Context, from Endpoint, in In) (Out, e
 // CallNode is Call for the route ToNode.
 func (m Method[In, Out]) CallNode(ctx context.Context, from Endpoint, node string, in In) (Out, error) {
 	var zero Out
-	subject := address{m.Subject, m.Route}.subject(node)
+	to := address{m.Subject, m.Route}
 	body, err := m.Request.Encode(in)
 	if err != nil {
-		return zero, fmt.Errorf("encode request to %s: %w", subject, err)
+		return zero, fmt.Errorf("encode request to %s: %w", to.subject(node), err)
 	}
-	response, err := call(ctx, from, subject, body)
+	response, err := to.call(ctx, from, node, body, m.Resend)
 	if err != nil {
 		return zero, err
 	}

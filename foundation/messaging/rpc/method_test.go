@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -195,4 +196,54 @@ func TestMethod_DrainHandlesWaitingCalls(t *testing.T) {
 	stop()
 	require.ErrorIs(t, <-ended, context.Canceled)
 	assert.EqualValues(t, 5, handled.Load())
+}
+
+// loseDaemon subscribes like a daemon whose node is lost, which NATS has not noticed yet.
+func loseDaemon(t *testing.T, at Endpoint, subject string) {
+	testkit.Must(at.Conn.Raw().QueueSubscribeSync(subject, queueGroup))(t)
+}
+
+func TestCall_DaemonServesItself(t *testing.T) {
+	for route, want := range map[Route]string{AnyDaemon: "hello ", FromNode: "hello n1"} {
+		testkit.Bubble(t, func(t *testing.T) {
+			n1, n2 := connect(t)
+			n1.Daemon, n2.Daemon = true, true
+			m := greeting(route)
+			serve(t, m, n1, func(_ context.Context, caller, in string) (string, error) { return in + " " + caller, nil })
+			synctest.Wait()
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			_, err := m.Call(ctx, n2, "hello")
+			require.NoError(t, err, "a daemon that does not serve the method asks another")
+
+			loseDaemon(t, n2, address{m.Subject, route}.subject("*"))
+			for range 30 {
+				assert.Equal(t, want, testkit.Must(m.Call(ctx, n1, "hello"))(t))
+			}
+		})
+	}
+}
+
+func TestCall_ResendPassesALostDaemon(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		n1, n2 := connect(t)
+		m := greeting(AnyDaemon)
+		m.Resend = time.Second
+		lost := testkit.Must(n2.Conn.Raw().QueueSubscribeSync(m.Subject, queueGroup))(t)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		_, err := m.Call(ctx, n2, "hello")
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		pending, _, err := lost.Pending()
+		require.NoError(t, err)
+		assert.Equal(t, maxSends, pending)
+
+		began := time.Now()
+		time.AfterFunc(m.Resend/2, func() {
+			assert.NoError(t, lost.Unsubscribe())
+			serve(t, m, n1, func(_ context.Context, _, in string) (string, error) { return in, nil })
+		})
+		assert.Equal(t, "hello", testkit.Must(m.Call(t.Context(), n2, "hello"))(t))
+		assert.Equal(t, m.Resend, time.Since(began))
+	})
 }

@@ -17,6 +17,9 @@ import (
 // maxBacklog is how many requests may wait for a handler. NATS drops further ones, and their callers time out.
 const maxBacklog = 4096
 
+// maxSends bounds the load that Resend adds to daemons that are merely slow.
+const maxSends = 6
+
 // queueGroup makes NATS deliver a request to only one daemon.
 const queueGroup = "daemons"
 
@@ -47,20 +50,61 @@ func (a address) grant(r *Rights, callers []Role) {
 	r.AllowPublish(a.subject(r.Node))
 }
 
-func (a address) subscribe(at Endpoint) (*nats.Subscription, error) {
-	if a.route == AnyDaemon || a.route == FromNode {
-		return at.Conn.Raw().QueueSubscribeSync(a.subject("*"), queueGroup)
-	}
-	return at.Conn.Raw().SubscribeSync(a.subject(at.Node))
-}
+// shared reports whether any daemon may serve a call.
+func (a address) shared() bool { return a.route == AnyDaemon || a.route == FromNode }
+
+// ownSubject carries the calls that a daemon makes to itself. No other role may publish on it.
+func (a address) ownSubject(node string) string { return "spinifex.own." + node + "." + a.prefix }
 
 // call sends an encoded request and returns the body of the response.
-func call(ctx context.Context, from Endpoint, subject string, body []byte) ([]byte, error) {
-	response, err := from.Conn.Raw().RequestWithContext(ctx, subject, body)
+func (a address) call(
+	ctx context.Context, from Endpoint, node string, body []byte, resend time.Duration,
+) ([]byte, error) {
+	conn, subject := from.Conn.Raw(), a.subject(node)
+	var response *nats.Msg
+	err := nats.ErrNoResponders
+	if a.shared() && from.Daemon && node == from.Node {
+		response, err = conn.RequestWithContext(ctx, a.ownSubject(node), body)
+	}
+	switch {
+	case !errors.Is(err, nats.ErrNoResponders):
+	case a.shared() && resend > 0:
+		response, err = requestRepeatedly(ctx, conn, subject, body, resend)
+	default:
+		response, err = conn.RequestWithContext(ctx, subject, body)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("call %s: %w", subject, err)
 	}
 	return response.Data, nil
+}
+
+// requestRepeatedly sends a request at each interval, and returns the first result.
+func requestRepeatedly(
+	ctx context.Context, conn *nats.Conn, subject string, body []byte, interval time.Duration,
+) (*nats.Msg, error) {
+	type result struct {
+		response *nats.Msg
+		err      error
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results := make(chan result, maxSends)
+	for sends := 1; ; sends++ {
+		go func() {
+			response, err := conn.RequestWithContext(ctx, subject, body)
+			results <- result{response, err}
+		}()
+		var again <-chan time.Time
+		if sends < maxSends {
+			again = time.After(interval)
+		}
+		select {
+		case first := <-results:
+			return first.response, first.err
+		case <-again:
+		}
+	}
 }
 
 // server serves one Method.
@@ -78,7 +122,20 @@ func (s server) serve(ctx context.Context, at Endpoint) error {
 	handlers.SetLimit(max(s.parallel, 1))
 	defer func() { _ = handlers.Wait() }() // they return no errors
 
-	sub, err := s.address.subscribe(at)
+	if !s.address.shared() {
+		return s.receive(ctx, at, &handlers, s.address.subject(at.Node), "")
+	}
+	receivers, receiving := errgroup.WithContext(ctx)
+	receivers.Go(func() error { return s.receive(receiving, at, &handlers, s.address.subject("*"), queueGroup) })
+	if at.Daemon {
+		receivers.Go(func() error { return s.receive(receiving, at, &handlers, s.address.ownSubject(at.Node), "") })
+	}
+	return receivers.Wait()
+}
+
+// receive passes the requests on a subject to handlers. queue may be empty.
+func (s server) receive(ctx context.Context, at Endpoint, handlers *errgroup.Group, subject, queue string) error {
+	sub, err := at.Conn.Raw().QueueSubscribeSync(subject, queue)
 	if err != nil {
 		return fmt.Errorf("subscribe to %s: %w", s.address.prefix, err)
 	}
@@ -109,7 +166,7 @@ func (s server) serve(ctx context.Context, at Endpoint) error {
 			return fmt.Errorf("serve %s: %w", s.address.prefix, err)
 		}
 		handlers.Go(func() error {
-			err := s.respond(ctx, request)
+			err := s.respond(ctx, at, request)
 			if err != nil && !errors.Is(err, ErrNoResponse) {
 				at.Log.Warn("cannot respond to a call", "subject", s.address.prefix, "error", err)
 			}
@@ -118,14 +175,18 @@ func (s server) serve(ctx context.Context, at Endpoint) error {
 	}
 }
 
-func (s server) respond(ctx context.Context, request *nats.Msg) error {
+func (s server) respond(ctx context.Context, at Endpoint, request *nats.Msg) error {
 	if s.timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, s.timeout)
 		defer cancel()
 	}
 	var caller string
-	if s.address.route == FromNode {
+	switch {
+	case s.address.route != FromNode:
+	case request.Subject == s.address.ownSubject(at.Node):
+		caller = at.Node
+	default:
 		caller = strings.TrimPrefix(request.Subject, s.address.prefix+".")
 	}
 	body, err := s.handle(ctx, caller, request.Data)

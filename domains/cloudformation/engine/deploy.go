@@ -38,6 +38,11 @@ func (p *phase) deploy(ctx context.Context) (outcome, error) {
 	if err != nil {
 		return nil, err
 	}
+	if p.failures() == "" && !p.stopped.isSet() {
+		if err := p.failDisagreements(ctx, order); err != nil {
+			return nil, err
+		}
+	}
 	reason := p.failures()
 	if reason == "" {
 		alarms.await(ctx)
@@ -148,8 +153,10 @@ func (p *phase) deployResource(ctx context.Context, values *evaluator, r store.R
 
 	var step store.Step
 	failure := p.retry(ctx, r.LogicalID, func() (err error) {
-		step, err = p.chooseStep(ctx, values, r)
-		return err
+		if step, err = p.chooseStep(ctx, values, r); err != nil || step.Action == "" {
+			return err
+		}
+		return p.checkForeignParts(ctx, r, step)
 	})
 	switch {
 	case ctx.Err() != nil:

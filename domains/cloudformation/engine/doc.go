@@ -7,4 +7,7 @@
 //
 // An update deletes nothing until it can no longer be rolled back. Replaced and removed resources wait for the cleanup
 // phase, and a rollback returns to the original physical resources.
+//
+// Several resources can declare one provider.Part, for example while an update moves it from one to another. It is
+// removed only with its last owner in the account. An earlier removal returns it to the content of a remaining owner.
 package engine

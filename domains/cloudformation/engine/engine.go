@@ -30,7 +30,7 @@ type Finisher interface {
 	Finish(ctx context.Context, r *provider.Request) error
 }
 
-// Engine runs stacks. All fields are required.
+// Engine runs stacks. All exported fields are required.
 type Engine struct {
 	Host  domainapi.Host
 	Store *store.Store
@@ -38,6 +38,8 @@ type Engine struct {
 	Handlers func() provider.Handlers
 	// API returns a client for an identity.
 	API func(aws.Identity) provider.API
+
+	parts partIndex
 }
 
 func isCustom(typeName string) bool {
@@ -98,6 +100,7 @@ func (e *Engine) runningStacks(ctx context.Context) (map[stackKey]uint64, error)
 }
 
 func (e *Engine) sweep(ctx context.Context) (time.Duration, error) {
+	e.parts.clear()
 	var err error
 	for _, snap := range e.Store.Records.Snapshots() {
 		err = errors.Join(err, e.Store.Sweep(ctx, snap.Account, time.Now()))

@@ -40,6 +40,7 @@ type phase struct {
 	// size is the total size of the evaluated definitions.
 	size     atomic.Int64
 	notified int
+	parts    partCache
 }
 
 // latch is a channel that is closed once, with a reason.

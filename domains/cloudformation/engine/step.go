@@ -62,6 +62,7 @@ func (p *phase) reportStep(r store.Resource, step store.Step, status, reason str
 func (p *phase) execute(ctx context.Context, r store.Resource, resumed bool) error {
 	step := *r.Step
 	secrets := &references{api: p.apiFor(step)}
+	p.awaitRemovals(r)
 	failure := p.retry(ctx, r.LogicalID, func() error {
 		request := p.request(r, step)
 		request.Resumed = resumed
@@ -214,7 +215,8 @@ func (p *phase) request(r store.Resource, step store.Step) *provider.Request {
 	request.API = p.apiFor(step)
 	request.Token = step.Token
 	request.Started = step.Started
-	request.RollingBack = step.Reverts
+	request.RollingBack = step.Reverts || step.Action == store.Delete && UndoesCreation(p.stack)
+	request.Owners = stepOwners{phase: p, step: step}
 	request.Snapshot = step.Snapshot
 	request.Signals = func(ctx context.Context) (map[string]bool, error) { return p.signals(ctx, r.LogicalID) }
 	request.Save = func(ctx context.Context) error {

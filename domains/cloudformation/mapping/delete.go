@@ -12,8 +12,12 @@ func (h *Handler) Delete(ctx context.Context, r *provider.Request) error {
 	if r.State.PhysicalID == "" {
 		return nil // the predicted ID could belong to another resource
 	}
-	t := &h.t
 	s := h.Step(r)
+	return s.Release(ctx, s.Evaluate(h.t.Part), func() error { return s.delete(ctx) })
+}
+
+func (s *Step) delete(ctx context.Context) error {
+	t := &s.h.t
 	if t.Gone != "" {
 		// Services refuse to delete a resource again that they still list.
 		if out, err := s.describe(ctx, t.Read); out == nil {
@@ -21,6 +25,9 @@ func (h *Handler) Delete(ctx context.Context, r *provider.Request) error {
 		}
 	}
 	for _, c := range slices.Backward(t.Updates) {
+		if t.Delete.declared() {
+			c.Part = Part{} // a link cannot outlive one of its ends
+		}
 		if err := s.detach(ctx, c); err != nil {
 			return err
 		}

@@ -38,6 +38,11 @@
 // Outputs are generic values whose keys are the Go field names, with nil for absent members. Queries are JMESPath, in
 // which "${X}" becomes a literal: "Aliases[?AliasName==${id}] | [0]". The pages of a listing are merged.
 //
+// # Parts
+//
+// Declare a Part for everything that another resource can set too: a policy, a membership, or a property that also
+// exists as a type. Otherwise removing one of the two resources removes it for both.
+//
 // # Crashes
 //
 // Every type needs one way to repeat its creation safely:

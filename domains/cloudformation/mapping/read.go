@@ -177,3 +177,32 @@ func Document(value any) map[string]any {
 	}
 	return document
 }
+
+// FindNothing is the Find of a type whose creation is only its update calls, and which has a Read for drift alone.
+func FindNothing(context.Context, *Step) (any, error) { return nil, nil }
+
+// ReadCopies reads a document that a resource sets on each item of a list. In actual, it sets the list to the items
+// that have one, and the document to a copy that differs from the declared one, if there is any.
+func (s *Step) ReadCopies(ctx context.Context, actual Args, list, property string, get Call) error {
+	declared := s.Properties[property]
+	if document := Document(declared); document != nil {
+		declared = document
+	}
+	present := []any{}
+	for _, item := range List(s.Properties[list]) {
+		text, err := s.withItem(list, item).Run(ctx, get.tolerating(s.h.t.NotFound))
+		if err != nil {
+			return err
+		}
+		document := Document(text)
+		if document == nil {
+			continue
+		}
+		present = append(present, item)
+		if Text(document) != Text(declared) {
+			actual[property] = document
+		}
+	}
+	actual[list] = present
+	return nil
+}

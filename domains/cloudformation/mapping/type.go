@@ -48,6 +48,10 @@ type Type struct {
 	Delete       Call
 	Tags         Tags
 
+	// Part is set if the whole resource is a part. Parts are further ones that no Call.Part describes.
+	Part  Part
+	Parts Parts
+
 	// Unique makes a creation fail if Find finds a resource that existed before.
 	Unique bool
 	// Repeatable states that calling Create twice is harmless.
@@ -160,6 +164,9 @@ type Call struct {
 	By string
 	// Detach also runs Remove before the resource is deleted.
 	Detach bool
+
+	// Part is set if other resources can declare what the update call sets, or each of its items.
+	Part Part
 
 	// Tolerate are the error codes that count as success, with a nil result.
 	Tolerate []string

@@ -45,7 +45,8 @@ func (s *Step) checkUpdate() error {
 	used.add(accepted)
 	if paths := sortedSet(used.missed("", s.Previous, s.Properties)); len(paths) > 0 {
 		return provider.Failf("Changing %s of an existing %s is not supported. "+
-			"To replace the resource, give it another logical ID.", strings.Join(paths, ", "), s.h.typeName)
+			"Giving it another logical ID creates a new resource, and deletes this one with its data unless its "+
+			"DeletionPolicy is Retain.", strings.Join(paths, ", "), s.h.typeName)
 	}
 	for _, c := range t.Updates {
 		if c.Put || c.Remove != nil || c.Func != nil || c.When != nil && !c.When(s) {
@@ -106,7 +107,7 @@ func (s *Step) apply(ctx context.Context, c Call) error {
 	case c.Each != "":
 		err = s.applyEach(ctx, c)
 	case c.Remove != nil && s.Previous != nil && !s.anySet(s.triggers(c)):
-		_, err = s.with(s.Previous).Run(ctx, c.Remove.tolerating(s.h.t.NotFound))
+		err = s.with(s.Previous).runRemoval(ctx, c.Part, c.Remove.tolerating(s.h.t.NotFound))
 	default:
 		_, err = s.withDefaults(c).Run(ctx, c)
 	}
@@ -142,7 +143,7 @@ func (s *Step) removeEach(ctx context.Context, c Call, items []any) error {
 	remove := c.Remove.tolerating(s.h.t.NotFound)
 	remove.Each = c.Each
 	for _, item := range items {
-		if _, err := s.withItem(c.Each, item).Run(ctx, remove); err != nil {
+		if err := s.withItem(c.Each, item).runRemoval(ctx, c.Part, remove); err != nil {
 			return err
 		}
 	}

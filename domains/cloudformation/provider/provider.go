@@ -62,7 +62,8 @@ type Request struct {
 	Token string
 	// Resumed means that an earlier attempt of this step may have made calls.
 	Resumed bool
-	// RollingBack means that an Update reverts another, which may have applied any part of Previous.
+	// RollingBack means that an Update reverts another, which may have applied any part of Previous, or that a Delete
+	// reverts a creation.
 	RollingBack bool
 
 	// Properties have the schema's types. Previous is set for Update. The handler may modify both. For Delete and
@@ -80,6 +81,8 @@ type Request struct {
 	State State
 	// Save stores State now, which costs a round trip.
 	Save func(ctx context.Context) error
+	// Owners is set for the steps of a stack.
+	Owners Owners
 	// Signals returns the success of each SignalResource call during this step, by its unique ID.
 	Signals func(ctx context.Context) (map[string]bool, error)
 	// Started is when the first attempt began.

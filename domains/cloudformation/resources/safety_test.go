@@ -1,6 +1,7 @@
 package resources_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -55,4 +56,35 @@ func TestSecret_RollbackRestoresGeneratedValue(t *testing.T) {
 	assert.Equal(t, "old", mapping.Get(api.inputs, "UpdateSecretVersionStage.MoveToVersionId"))
 	assert.NotContains(t, api.inputs, "UpdateSecret")
 	assert.Equal(t, "{}", r.State.Private["generator"])
+}
+
+func TestSecretAttachment_RollbackRemovesTheReplacementsDatabaseName(t *testing.T) {
+	const target = `{"SecretId":"arn","TargetType":"AWS::RDS::DBInstance","TargetId":%q}`
+	for initial, want := range map[string]any{`{}`: nil, `{"dbname":"own"}`: "own"} {
+		value := initial
+		r := newRequest(fmt.Sprintf(target, "old"), func(operation string, in any) (any, error) {
+			input := mapping.Generic(in)
+			switch operation {
+			case "PutSecretValue":
+				value = mapping.Text(mapping.Get(input, "SecretString"))
+			case "DescribeDBInstances":
+				instance := mapping.Args{"DBInstanceIdentifier": mapping.Get(input, "DBInstanceIdentifier")}
+				if instance["DBInstanceIdentifier"] == "new" {
+					instance["DBName"] = "other"
+				}
+				return mapping.Args{"DBInstances": []any{instance}}, nil
+			}
+			return mapping.Args{"ARN": "arn", "SecretString": value}, nil
+		})
+		handler := resources.Handlers()["AWS::SecretsManager::SecretTargetAttachment"]
+		require.NoError(t, handler.Create(t.Context(), r))
+		r.Previous, r.Properties = r.Properties, mapping.Document(fmt.Sprintf(target, "new"))
+		require.NoError(t, handler.Update(t.Context(), r))
+		require.Equal(t, "other", mapping.Document(value)["dbname"])
+
+		r.Previous, r.Properties = r.Properties, r.Previous
+		r.RollingBack = true
+		require.NoError(t, handler.Update(t.Context(), r))
+		assert.Equal(t, want, mapping.Document(value)["dbname"])
+	}
 }

@@ -12,7 +12,8 @@ import (
 type Difference struct{ Path, Expected, Actual, Kind string }
 
 // Differences compares the properties that expected sets and that actual has a key for. It ignores write-only
-// properties, dynamic references, extra members of objects, and the order of tags and of unordered lists.
+// properties, dynamic references, and the order of tags and of unordered lists. An extra member counts in a document or
+// a map, but not in a structure, where it is a default of the service.
 func (t *Type) Differences(expected, actual map[string]any) []Difference {
 	expected = t.Coerce(expected)
 	maps.DeleteFunc(expected, func(name string, _ any) bool {
@@ -26,6 +27,7 @@ func (t *Type) Differences(expected, actual map[string]any) []Difference {
 type place struct {
 	node          node
 	path, pattern string
+	inDocument    bool
 }
 
 func (t *Type) compare(at place, expected, actual any) []Difference {
@@ -34,6 +36,7 @@ func (t *Type) compare(at place, expected, actual any) []Difference {
 		return nil
 	}
 	if at.node.isDocument() {
+		at.inDocument = at.inDocument || at.node.Properties == nil
 		expected = normalizeDocument(expected)
 		actual = normalizeDocument(actual)
 	}
@@ -63,15 +66,23 @@ func (t *Type) compare(at place, expected, actual any) []Difference {
 func (t *Type) compareMembers(at place, expected, actual map[string]any) []Difference {
 	var found []Difference
 	for _, name := range slices.Sorted(maps.Keys(expected)) {
-		member := place{t.member(at.node, name), at.path + "/" + name, at.pattern + "/" + name}
+		member := place{t.member(at.node, name), at.path + "/" + name, at.pattern + "/" + name, at.inDocument}
 		found = append(found, t.compare(member, expected[name], actual[name])...)
+	}
+	if !at.inDocument && at.node.Values == nil {
+		return found
+	}
+	for _, name := range slices.Sorted(maps.Keys(actual)) {
+		if _, declared := expected[name]; !declared && actual[name] != nil {
+			found = append(found, difference(place{path: at.path + "/" + name}, nil, actual[name], "ADD")...)
+		}
 	}
 	return found
 }
 
 func (t *Type) compareItems(at place, expected, actual []any) []Difference {
 	item := func(i int) place {
-		return place{t.resolve(at.node.Items), at.path + "/" + strconv.Itoa(i), at.pattern + "/*"}
+		return place{t.resolve(at.node.Items), at.path + "/" + strconv.Itoa(i), at.pattern + "/*", at.inDocument}
 	}
 	matched := make([]bool, len(expected))
 	if at.node.Unordered || strings.HasSuffix(at.path, "Tags") {

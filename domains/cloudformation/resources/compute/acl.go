@@ -62,6 +62,7 @@ func networkACLAssociation() association {
 	return association{overwrites: "SubnetId", Type: mapping.Type{
 		ID:      "${out.NewAssociationId || AssociationId}",
 		Replace: []string{"NetworkAclId", "SubnetId"},
+		Part:    mapping.Part{Name: "network ACL of subnet ${SubnetId}", Content: "${NetworkAclId}"},
 		Create:  mapping.Call{Props: []string{"NetworkAclId", "SubnetId"}, Func: associate},
 		// The default ACL applies without a link, so there is none to find or delete.
 		Read: mapping.Call{

@@ -31,10 +31,19 @@ func elasticIP() mapping.Type {
 			RetryFor: attachWait,
 			Remove:   &mapping.Call{Func: disassociate},
 			Detach:   true,
+			Part:     addressPart("${attr.AllocationId}", "${id}"),
 		}},
 		Read:   read,
 		Delete: mapping.Call{In: ec2.ReleaseAddressRequest{}, Retry: []string{"InvalidIPAddress.InUse"}},
 	})
+}
+
+func addressPart(allocation, address string) mapping.Part {
+	const prefix = "association of address "
+	return mapping.Part{
+		Name:    []any{prefix + allocation, prefix + address},
+		Content: []any{"${InstanceId}", "${NetworkInterfaceId}", "${PrivateIpAddress}"},
+	}
 }
 
 func addressAssociation() association {
@@ -49,6 +58,7 @@ func addressAssociation() association {
 		NotFound: []string{noAllocation, noAssociation, "InvalidAddress.NotFound"},
 		Rename:   map[string]string{"EIP": "PublicIp"},
 		Check:    needsOneOf("AllocationId", "EIP"),
+		Part:     addressPart("${AllocationId}", "${EIP}"),
 		Create:   mapping.Call{In: ec2.AssociateAddressRequest{}, Retry: []string{notAttached}, RetryFor: attachWait},
 		Read: mapping.Call{
 			In: ec2.DescribeAddressesRequest{},

@@ -78,8 +78,17 @@ func (h associationHandler) Update(ctx context.Context, r *provider.Request) err
 }
 
 // Delete implements provider.Handler. It leaves alone a link that has taken this one's place.
-func (h associationHandler) Delete(ctx context.Context, r *provider.Request) (err error) {
+func (h associationHandler) Delete(ctx context.Context, r *provider.Request) error {
 	s := h.Step(r)
+	return s.Release(ctx, s.Evaluate(h.declared.Part), func() error { return h.unlink(ctx, s) })
+}
+
+// Reapply implements provider.Sharer.
+func (h associationHandler) Reapply(ctx context.Context, r *provider.Request, _ string) error {
+	return h.adopting.Create(ctx, freshRequest(r))
+}
+
+func (h associationHandler) unlink(ctx context.Context, s *mapping.Step) (err error) {
 	if s.Out, err = s.Run(ctx, h.declared.Read); s.Out == nil {
 		return err
 	}

@@ -2,7 +2,9 @@ package compute
 
 import (
 	"context"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/mulgadc/spinifex/domains/cloudformation/mapping"
 )
@@ -43,6 +45,20 @@ func revokeDefaults(ctx context.Context, s *mapping.Step, group string) error {
 		}
 	}
 	return nil
+}
+
+// replaceDefaults is revokeDefaults for a rule that is a resource. It first records what a rollback must restore.
+func replaceDefaults(ctx context.Context, s *mapping.Step, group string) error {
+	ids, err := defaultRules(ctx, s, group)
+	if err != nil || len(ids) == 0 {
+		return err
+	}
+	blocks := slices.AppendSeq(strings.Fields(s.State.Private[revokedKey]), maps.Keys(ids))
+	s.State.Private[revokedKey] = strings.Join(blocks, " ")
+	if err := s.Save(ctx); err != nil {
+		return err
+	}
+	return revokeDefaults(ctx, s, group)
 }
 
 func restoreDefaults(ctx context.Context, s *mapping.Step, group string, blocks []string) error {

@@ -102,6 +102,7 @@ func groupUpdates() []mapping.Call {
 			In:     defaultHook(),
 			Each:   "LifecycleHookSpecificationList",
 			By:     "LifecycleHookName",
+			Part:   hookPart("${id}", "item."),
 			Remove: &mapping.Call{In: autoscaling.DeleteLifecycleHookType{}, Tolerate: []string{noHook}},
 		},
 		{

@@ -37,6 +37,7 @@ func instance() mapping.Type {
 		Updates:  append(instanceUpdates(), setDeleteOnTermination()),
 		Defaults: instanceDefaults(),
 		Replaces: deviceReplacements,
+		Parts:    mapping.Parts{List: attachedVolumes},
 		Accept:   []string{"PropagateTagsToVolumeOnCreation"},
 		Fixed:    mapping.Args{"EnclaveOptions.Enabled": false, "Tenancy": "default", "Affinity": "default"},
 		Refuse: []string{

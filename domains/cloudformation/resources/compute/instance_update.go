@@ -147,6 +147,13 @@ func changeProfile(ctx context.Context, s *mapping.Step) (any, error) {
 	return s.Send(ctx, ec2.ReplaceIamInstanceProfileAssociationRequest{AssociationId: &id, IamInstanceProfile: profile})
 }
 
+func attachedVolumes(s *mapping.Step) (parts []provider.Part) {
+	for _, s.Item = range mapping.List(s.Properties["Volumes"]) {
+		parts = append(parts, s.Evaluate(volumePart("${item.VolumeId}", "${id}", "${item.Device}"))...)
+	}
+	return parts
+}
+
 // changeVolumes treats each item of Volumes as an attachment.
 func changeVolumes(ctx context.Context, s *mapping.Step) (any, error) {
 	attachments := volumeAttachment().handler("AWS::EC2::VolumeAttachment")

@@ -87,12 +87,20 @@ func (d direction) standaloneRule() mapping.Type {
 			}
 			return actual, nil
 		}},
-		Delete: mapping.Call{In: d.revoke},
+		Part: mapping.Part{
+			Name: func(s *mapping.Step) any {
+				group := cmp.Or(s.State.Private["Group"], s.Text("${GroupId}"), s.Text("${GroupName}"))
+				return d.part(group, s.Properties).Name
+			},
+			Content: func(s *mapping.Step) any { return s.Text("${Description}") },
+			Reapply: &mapping.Call{Func: describe},
+		},
+		Delete: mapping.Call{Func: d.deleteStandalone},
 		After: func(ctx context.Context, s *mapping.Step) error {
 			if !d.outbound || s.Previous != nil {
 				return nil
 			}
-			return revokeDefaults(ctx, s, s.Text("${private.Group}"))
+			return replaceDefaults(ctx, s, s.Text("${private.Group}"))
 		},
 	}
 }
@@ -105,10 +113,29 @@ func (d direction) createStandalone(ctx context.Context, s *mapping.Step) (any, 
 		return out, err
 	}
 	// The rule may equal a default one, which it then replaces.
-	if err := revokeDefaults(ctx, s, group); err != nil {
+	if err := replaceDefaults(ctx, s, group); err != nil {
 		return nil, err
 	}
 	return s.Run(ctx, call)
+}
+
+// deleteStandalone also restores the default rules if it reverts the creation that revoked them.
+func (d direction) deleteStandalone(ctx context.Context, s *mapping.Step) (any, error) {
+	group := s.Text("${private.Group}")
+	if _, err := s.Run(ctx, d.revokeCall(group, s.State.PhysicalID)); err != nil || !s.RollingBack {
+		return nil, err
+	}
+	return nil, restoreDefaults(ctx, s, group, strings.Fields(s.State.Private[revokedKey]))
+}
+
+// part describes a rule, which a group's property and a resource of its own can both declare.
+func (d direction) part(group string, rule any) provider.Part {
+	kind := "inbound"
+	if d.outbound {
+		kind = "outbound"
+	}
+	name := kind + " rule " + d.key(rule) + textAt(rule, peerName) + " of security group " + group
+	return provider.Part{Name: name, Content: textAt(rule, "Description")}
 }
 
 // groupMember returns the member for the Ref of a group, which is an ID or a name.

@@ -55,11 +55,24 @@ func lifecycleHook() mapping.Type {
 			"LifecycleHookNames": "${id}",
 		},
 		NotFound: []string{noScalingResource, noHook},
+		Part:     hookPart("${AutoScalingGroupName}", ""),
 		Create:   mapping.Call{In: autoscaling.PutLifecycleHookType{}},
 		Updates:  []mapping.Call{{In: defaultHook(), Props: []string{"*"}, Put: true}},
 		Read:     mapping.Call{In: autoscaling.DescribeLifecycleHooksType{}, Result: "LifecycleHooks[0]"},
 		Delete:   mapping.Call{In: autoscaling.DeleteLifecycleHookType{}},
 	}
+}
+
+// hookPart describes the hook whose members have a prefix in templates.
+func hookPart(group, prefix string) mapping.Part {
+	content := mapping.Args{}
+	for _, name := range []string{
+		"DefaultResult", "HeartbeatTimeout", "LifecycleTransition", "NotificationMetadata", "NotificationTargetARN",
+		"RoleARN",
+	} {
+		content[name] = "${" + prefix + name + "}"
+	}
+	return mapping.Part{Name: "lifecycle hook ${" + prefix + "LifecycleHookName} of group " + group, Content: content}
 }
 
 // defaultHook resets what an update omits. The API has no way to remove NotificationMetadata.

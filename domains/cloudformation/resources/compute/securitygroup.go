@@ -32,8 +32,31 @@ func securityGroup() mapping.Type {
 			"SecurityGroupIngress": {Func: ingress().readInline},
 			"SecurityGroupEgress":  {Func: egress().readInline},
 		},
+		Parts:  mapping.Parts{List: inlineParts, Reapply: reapplyInline},
 		Delete: mapping.Call{In: ec2.DeleteSecurityGroupRequest{}},
 	})
+}
+
+func inlineParts(s *mapping.Step) (parts []provider.Part) {
+	group := s.Text("${attr.GroupId}")
+	if group == "" {
+		return nil
+	}
+	for _, d := range []direction{ingress(), egress()} {
+		for _, rule := range mapping.List(s.Properties[d.property]) {
+			parts = append(parts, d.part(group, rule))
+		}
+	}
+	return parts
+}
+
+func reapplyInline(ctx context.Context, s *mapping.Step, _ string) error {
+	_, inbound := ingress().updateInline(ctx, s)
+	if inbound != nil {
+		return inbound
+	}
+	_, err := egress().updateInline(ctx, s)
+	return err
 }
 
 // avoidIDPrefix lets a stack have a name such as sg-demo, with which no group's name may begin.
@@ -60,12 +83,17 @@ func (d direction) updateInline(ctx context.Context, s *mapping.Step) (any, erro
 		return nil, err
 	}
 	// Removals come first, because a group has a limit of rules.
-	var calls []mapping.Call
 	for _, key := range slices.Sorted(maps.Keys(live)) {
-		if previous[key] != nil && wanted[key] == nil && !live[key].standalone() {
-			calls = append(calls, d.revokeCall(group, live[key].id))
+		if previous[key] == nil || wanted[key] != nil {
+			continue
+		}
+		revoke := func() error { return runAll(ctx, s, d.revokeCall(group, live[key].id)) }
+		names := []provider.Part{d.part(group, previous[key]), d.part(group, live[key].properties)}
+		if err := s.Release(ctx, names, revoke); err != nil {
+			return nil, err
 		}
 	}
+	var calls []mapping.Call
 	for _, key := range slices.Sorted(maps.Keys(wanted)) {
 		description := textAt(wanted[key], "Description")
 		if rule, exists := live[key]; !exists {

@@ -18,7 +18,7 @@ func subnet() mapping.Type {
 		NotFound: []string{noSubnet},
 		Create:   mapping.Call{In: ec2.CreateSubnetRequest{}, Result: "Subnet"},
 		Updates: []mapping.Call{
-			{Props: []string{"Ipv6CidrBlock"}, Func: changeSubnetBlock},
+			{Props: []string{"Ipv6CidrBlock"}, Func: changeSubnetBlock, Part: blockPart("${id}", "${Ipv6CidrBlock}")},
 			setAttribute(modify, "MapPublicIpOnLaunch.Value", "MapPublicIpOnLaunch"),
 			setAttribute(modify, "AssignIpv6AddressOnCreation.Value", "AssignIpv6AddressOnCreation"),
 			setAttribute(modify, "EnableDns64.Value", "EnableDns64"),
@@ -48,6 +48,10 @@ func subnet() mapping.Type {
 	})
 }
 
+func blockPart(subnet, block string) mapping.Part {
+	return mapping.Part{Name: "block " + block + " of subnet " + subnet}
+}
+
 func changeSubnetBlock(ctx context.Context, s *mapping.Step) (any, error) {
 	if err := s.Refresh(ctx); err != nil {
 		return nil, err
@@ -57,7 +61,11 @@ func changeSubnetBlock(ctx context.Context, s *mapping.Step) (any, error) {
 	var calls []mapping.Call
 	if textAt(current, "Ipv6CidrBlock") != wanted {
 		if id := textAt(current, "AssociationId"); id != "" {
-			calls = append(calls, mapping.Call{In: ec2.DisassociateSubnetCidrBlockRequest{AssociationId: &id}})
+			remove := mapping.Call{In: ec2.DisassociateSubnetCidrBlockRequest{AssociationId: &id}}
+			block := s.Evaluate(blockPart("${id}", textAt(current, "Ipv6CidrBlock")))
+			if err := s.Release(ctx, block, func() error { return runAll(ctx, s, remove) }); err != nil {
+				return nil, err
+			}
 		}
 		if wanted != "" {
 			calls = append(calls, mapping.Call{In: ec2.AssociateSubnetCidrBlockRequest{Ipv6CidrBlock: &wanted}})
@@ -78,6 +86,7 @@ func subnetBlock() association {
 		NotFound:  []string{noSubnet, "InvalidSubnetCidrBlockAssociationID.NotFound"},
 		Refuse:    []string{"Ipv6IpamPoolId", "Ipv6NetmaskLength"},
 		Normalize: canonicalBlocks("Ipv6CidrBlock"),
+		Part:      blockPart("${SubnetId}", "${Ipv6CidrBlock}"),
 		Create:    mapping.Call{In: ec2.AssociateSubnetCidrBlockRequest{}, Result: "Ipv6CidrBlockAssociation"},
 		Read: mapping.Call{
 			In:     ec2.DescribeSubnetsRequest{},

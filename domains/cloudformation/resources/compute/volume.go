@@ -68,6 +68,10 @@ func finalSnapshot(ctx context.Context, s *mapping.Step) (any, error) {
 	})
 }
 
+func volumePart(volume, instance, device string) mapping.Part {
+	return mapping.Part{Name: "attachment of volume " + volume + " to instance " + instance + " as " + device}
+}
+
 func volumeAttachment() association {
 	return association{Type: mapping.Type{
 		ID:       "${VolumeId}|${InstanceId}",
@@ -75,6 +79,7 @@ func volumeAttachment() association {
 		Replace:  []string{"Device", "InstanceId", "VolumeId"},
 		NotFound: []string{noVolume, "InvalidAttachment.NotFound", "IncorrectState: 'available'"},
 		Fixed:    mapping.Args{"EbsCardIndex": 0},
+		Part:     volumePart("${VolumeId}", "${InstanceId}", "${Device}"),
 		Create:   mapping.Call{In: ec2.AttachVolumeRequest{}},
 		Read: mapping.Call{
 			In:     ec2.DescribeVolumesRequest{},

@@ -162,6 +162,7 @@ func dhcpAssociation() association {
 		Key:      mapping.Args{"VpcId": "${VpcId}", "VpcIds": "${VpcId}"},
 		Replace:  []string{"DhcpOptionsId", "VpcId"},
 		NotFound: []string{noVPC},
+		Part:     mapping.Part{Name: "choice of DHCP options of VPC ${VpcId}", Content: "${DhcpOptionsId}"},
 		Create:   mapping.Call{In: ec2.AssociateDhcpOptionsRequest{}},
 		// "default" means no options, so there is no link to find or delete.
 		Read: mapping.Call{

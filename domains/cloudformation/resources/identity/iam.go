@@ -2,6 +2,7 @@ package identity
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/mulgadc/spinifex/domains/cloudformation/mapping"
@@ -21,6 +22,23 @@ func undo(in any, args mapping.Args) *mapping.Call {
 func membership(property, member string, add, remove any) mapping.Call {
 	args := mapping.Args{member: "${item}"}
 	return mapping.Call{In: add, Each: property, Args: args, Remove: undo(remove, args), Detach: true}
+}
+
+// partName returns the name of a part in lower case, because IAM ignores the case of names.
+func partName(pattern string) func(*mapping.Step) any {
+	return func(s *mapping.Step) any {
+		if name := s.Text(pattern); name != "" {
+			return strings.ToLower(name)
+		}
+		return nil
+	}
+}
+
+// groupMembership is membership for users in groups. Its item is either of them.
+func groupMembership(property, member, user, group string) mapping.Call {
+	c := membership(property, member, iam.AddUserToGroupRequest{}, iam.RemoveUserFromGroupRequest{})
+	c.Part.Name = partName("membership of user " + user + " in group " + group)
+	return c
 }
 
 func tagCalls(add, remove any) mapping.Tags {
@@ -78,7 +96,7 @@ func user() mapping.Type {
 				Remove: &mapping.Call{In: iam.DeleteLoginProfileRequest{}},
 				Detach: true,
 			},
-			membership("Groups", "GroupName", iam.AddUserToGroupRequest{}, iam.RemoveUserFromGroupRequest{}),
+			groupMembership("Groups", "GroupName", "${id}", "${item}"),
 		},
 		Defaults:  mapping.Args{"Path": "/", "LoginProfile.PasswordResetRequired": false},
 		Normalize: dropEmptyBoundary,
@@ -118,11 +136,24 @@ func userToGroupAddition() mapping.Type {
 		Name:     mapping.Name{Property: "Id"},
 		Key:      mapping.Args{"GroupName": "${GroupName}"},
 		NotFound: []string{noSuchEntity},
-		Updates: []mapping.Call{
-			membership("Users", "UserName", iam.AddUserToGroupRequest{}, iam.RemoveUserFromGroupRequest{}),
-		},
-		Replace: []string{"GroupName"},
+		Updates:  []mapping.Call{groupMembership("Users", "UserName", "${item}", "${GroupName}")},
+		Replace:  []string{"GroupName"},
+		Find:     mapping.Call{Func: mapping.FindNothing},
+		Read:     mapping.Call{Func: readMembers},
 	}
+}
+
+// readMembers returns only the declared users, because other resources may add more.
+func readMembers(ctx context.Context, s *mapping.Step) (any, error) {
+	names, err := s.Run(ctx, mapping.Call{In: iam.GetGroupRequest{}, Result: "Users[].UserName"})
+	members := []any{}
+	for _, user := range mapping.List(s.Properties["Users"]) {
+		isUser := func(name any) bool { return strings.EqualFold(mapping.Text(name), mapping.Text(user)) }
+		if slices.ContainsFunc(mapping.List(names), isUser) {
+			members = append(members, user)
+		}
+	}
+	return mapping.Args{"Users": members}, err
 }
 
 func instanceProfile() mapping.Type {

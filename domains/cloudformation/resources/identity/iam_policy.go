@@ -3,6 +3,7 @@ package identity
 import (
 	"context"
 	"maps"
+	"strings"
 
 	"github.com/mulgadc/spinifex/domains/cloudformation/mapping"
 	"github.com/mulgadc/spinifex/domains/cloudformation/provider"
@@ -58,13 +59,27 @@ func groups() holder {
 	}
 }
 
+func (h holder) noun() string { return strings.ToLower(strings.TrimSuffix(h.member, "Name")) }
+
+// policyPart describes an inline policy. The arguments are templates.
+func (h holder) policyPart(holderName, policyName, document string) mapping.Part {
+	return mapping.Part{Name: partName("policy " + policyName + " of " + h.noun() + " " + holderName), Content: document}
+}
+
+// attachment is membership for managed policies. The templates holderName and arn say which is the item.
+func (h holder) attachment(property, member, holderName, arn string) mapping.Call {
+	c := membership(property, member, h.attach, h.detach)
+	c.Part.Name = partName("attachment of " + arn + " to " + h.noun() + " " + holderName)
+	return c
+}
+
 // withPolicies adds what roles, users and groups have in common.
 func (h holder) withPolicies(t mapping.Type) mapping.Type {
 	t.Key = mapping.Args{h.member: "${id}"}
 	t.NotFound = []string{noSuchEntity}
-	t.Updates = append(t.Updates,
-		mapping.Call{In: h.put, Each: "Policies", By: "PolicyName", Remove: undo(h.remove, nil), Detach: true},
-		membership("ManagedPolicyArns", "PolicyArn", h.attach, h.detach))
+	inline := mapping.Call{In: h.put, Each: "Policies", By: "PolicyName", Remove: undo(h.remove, nil), Detach: true}
+	inline.Part = h.policyPart("${id}", "${item.PolicyName}", "${item.PolicyDocument}")
+	t.Updates = append(t.Updates, inline, h.attachment("ManagedPolicyArns", "PolicyArn", "${id}", "${item}"))
 	drift := map[string]mapping.Call{
 		"Policies":          {Func: h.readPolicies},
 		"ManagedPolicyArns": {In: h.listAttached, Result: "AttachedPolicies[].PolicyArn"},
@@ -94,6 +109,7 @@ func (h holder) inlinePolicy() mapping.Type {
 		Key:      mapping.Args{"PolicyName": "${PolicyName}", h.member: "${" + h.member + "}"},
 		NotFound: []string{noSuchEntity},
 		Unique:   true,
+		Part:     h.policyPart("${"+h.member+"}", "${PolicyName}", "${PolicyDocument}"),
 		Create:   mapping.Call{In: h.put},
 		Updates:  []mapping.Call{{In: h.put, Props: []string{"PolicyDocument"}}},
 		Read:     mapping.Call{In: h.get},
@@ -107,6 +123,8 @@ func sharedInlinePolicy() mapping.Type {
 		Key:      mapping.Args{"PolicyName": "${PolicyName}"},
 		NotFound: []string{noSuchEntity},
 		Replace:  []string{"PolicyName"},
+		Find:     mapping.Call{Func: mapping.FindNothing},
+		Read:     mapping.Call{Func: readSharedPolicy},
 		Check: func(p provider.Properties) []string {
 			if len(mapping.List(p["Groups"]))+len(mapping.List(p["Roles"]))+len(mapping.List(p["Users"])) == 0 {
 				return []string{"At least one of [Groups,Roles,Users] must be non-empty."}
@@ -117,9 +135,21 @@ func sharedInlinePolicy() mapping.Type {
 	for _, h := range []holder{roles(), users(), groups()} {
 		put := membership(h.property, h.member, h.put, h.remove)
 		put.Props = []string{"PolicyDocument"}
+		put.Part = h.policyPart("${item}", "${PolicyName}", "${PolicyDocument}")
 		t.Updates = append(t.Updates, put)
 	}
 	return t
+}
+
+func readSharedPolicy(ctx context.Context, s *mapping.Step) (any, error) {
+	actual := mapping.Args{}
+	for _, h := range []holder{roles(), users(), groups()} {
+		get := mapping.Call{In: h.get, Args: mapping.Args{h.member: "${item}"}, Result: "PolicyDocument"}
+		if err := s.ReadCopies(ctx, actual, h.property, "PolicyDocument", get); err != nil {
+			return nil, err
+		}
+	}
+	return actual, nil
 }
 
 func managedPolicy() mapping.Type {
@@ -155,7 +185,7 @@ func managedPolicy() mapping.Type {
 		},
 	}
 	for _, h := range []holder{roles(), users(), groups()} {
-		t.Updates = append(t.Updates, membership(h.property, h.member, h.attach, h.detach))
+		t.Updates = append(t.Updates, h.attachment(h.property, h.member, "${item}", "${id}"))
 		names := "Policy" + h.property + "[]." + h.member
 		list := iam.ListEntitiesForPolicyRequest{PolicyUsageFilter: new("PermissionsPolicy")}
 		t.Drift[h.property] = mapping.Call{In: list, Result: names}

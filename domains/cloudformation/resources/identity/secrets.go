@@ -1,21 +1,16 @@
 package identity
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/mulgadc/spinifex/domains/cloudformation/mapping"
 	"github.com/mulgadc/spinifex/domains/cloudformation/provider"
-	"github.com/mulgadc/spinifex/foundation/aws/api/rds"
 	"github.com/mulgadc/spinifex/foundation/aws/api/secretsmanager"
 )
 
 // appliedGenerator is the key in State.Private of the GenerateSecretString that produced the current value.
 const appliedGenerator = "generator"
-
-const (
-	instanceTarget = "AWS::RDS::DBInstance"
-	clusterTarget  = "AWS::RDS::DBCluster"
-)
 
 // ofSecret completes a type whose physical ID is a secret's ARN.
 func ofSecret(t mapping.Type, secretID string) mapping.Type {
@@ -24,6 +19,11 @@ func ofSecret(t mapping.Type, secretID string) mapping.Type {
 	t.Key = mapping.Args{"SecretId": secretID}
 	t.NotFound = []string{secretsmanager.CodeResourceNotFoundException, "InvalidRequestException: marked for deletion"}
 	return t
+}
+
+// secretPart names a part of a secret. The property may be a name, but the physical ID is the ARN.
+func secretPart(prefix string) func(*mapping.Step) any {
+	return func(s *mapping.Step) any { return prefix + cmp.Or(s.State.PhysicalID, s.Text("${SecretId}")) }
 }
 
 func secret() mapping.Type {
@@ -43,7 +43,7 @@ func secret() mapping.Type {
 		},
 		Updates: []mapping.Call{
 			{In: secretsmanager.UpdateSecretRequest{}, Props: []string{"Description", "KmsKeyId"}, OnlyChanged: true},
-			{Props: value, Func: updateSecretValue},
+			{Props: value, Func: updateValueAndConnection},
 		},
 		Private:  mapping.Args{appliedGenerator: "${GenerateSecretString}"},
 		Defaults: mapping.Args{"Description": "", "KmsKeyId": ""},
@@ -89,6 +89,13 @@ func secretValue(ctx context.Context, s *mapping.Step) (*string, error) {
 	return new(mapping.Text(document)), nil
 }
 
+func updateValueAndConnection(ctx context.Context, s *mapping.Step) (any, error) {
+	if _, err := updateSecretValue(ctx, s); err != nil {
+		return nil, err
+	}
+	return nil, s.ReapplyOthers(ctx, connectionPart+s.State.PhysicalID)
+}
+
 func updateSecretValue(ctx context.Context, s *mapping.Step) (any, error) {
 	generator := s.Text("${GenerateSecretString}")
 	if generator != "" && generator == s.State.Private[appliedGenerator] {
@@ -129,80 +136,20 @@ func secretPolicy() mapping.Type {
 func rotationSchedule() mapping.Type {
 	rotate := mapping.Call{In: secretsmanager.RotateSecretRequest{}, Props: []string{"*"}}
 	return ofSecret(mapping.Type{
-		Rename:   map[string]string{"RotateImmediatelyOnUpdate": "RotateImmediately"},
-		Refuse:   []string{"ExternalSecretRotationMetadata", "ExternalSecretRotationRoleArn"},
+		Rename: map[string]string{"RotateImmediatelyOnUpdate": "RotateImmediately"},
+		Refuse: []string{"ExternalSecretRotationMetadata", "ExternalSecretRotationRoleArn"},
+		Part: mapping.Part{
+			Name:    secretPart("rotation of secret "),
+			Content: []any{"${RotationLambdaARN}", "${RotationRules}"},
+			Reapply: &mapping.Call{
+				In:    secretsmanager.RotateSecretRequest{RotateImmediately: new(false)},
+				Props: []string{"RotationLambdaARN", "RotationRules"},
+			},
+		},
 		Create:   rotate,
 		Updates:  []mapping.Call{rotate},
 		Defaults: mapping.Args{"RotateImmediatelyOnUpdate": true},
 		Read:     mapping.Call{In: secretsmanager.DescribeSecretRequest{}, Result: "[@][?RotationEnabled] | [0]"},
 		Delete:   mapping.Call{In: secretsmanager.CancelRotateSecretRequest{}},
 	}, "${SecretId}")
-}
-
-func attachTarget(ctx context.Context, s *mapping.Step) (any, error) {
-	describe := mapping.Call{
-		In: rds.DescribeDBInstancesMessage{DBInstanceIdentifier: new(s.Text("${TargetId}"))},
-		Result: "DBInstances[0].{engine: Engine, host: Endpoint.Address, port: Endpoint.Port, dbname: DBName, " +
-			"dbInstanceIdentifier: DBInstanceIdentifier}",
-	}
-	if s.Properties["TargetType"] == clusterTarget {
-		describe = mapping.Call{
-			In: rds.DescribeDBClustersMessage{DBClusterIdentifier: new(s.Text("${TargetId}"))},
-			Result: "DBClusters[0].{engine: Engine, host: Endpoint, port: Port, dbname: DatabaseName, " +
-				"dbClusterIdentifier: DBClusterIdentifier}",
-		}
-	}
-	out, err := s.Run(ctx, describe)
-	if err != nil {
-		return nil, err
-	}
-	connection := mapping.Object(out)
-	if connection["engine"] == "aurora-postgresql" {
-		connection["engine"] = "postgres"
-	}
-	return setConnection(ctx, s, connection)
-}
-
-func targetAttachment() mapping.Type {
-	attach := mapping.Call{Props: []string{"TargetId", "TargetType"}, Func: attachTarget}
-	return ofSecret(mapping.Type{
-		Repeatable: true,
-		Check: func(p provider.Properties) []string {
-			if target, known := p["TargetType"].(string); known && target != instanceTarget && target != clusterTarget {
-				return []string{"Property TargetType must be " + instanceTarget + " or " + clusterTarget + "."}
-			}
-			return nil
-		},
-		Create:  attach,
-		Updates: []mapping.Call{attach},
-		Delete: mapping.Call{Func: func(ctx context.Context, s *mapping.Step) (any, error) {
-			return setConnection(ctx, s, nil)
-		}},
-	}, "${SecretId}")
-}
-
-// setConnection adds a database's address to a secret, or removes it if connection is nil.
-func setConnection(ctx context.Context, s *mapping.Step, connection map[string]any) (any, error) {
-	current, err := s.Run(ctx, mapping.Call{In: secretsmanager.GetSecretValueRequest{}})
-	if err != nil {
-		return nil, err
-	}
-	document := mapping.Document(mapping.Get(current, "SecretString"))
-	if document == nil && connection != nil {
-		return nil, provider.Failf("The value of the secret must be a JSON object.")
-	}
-	before := mapping.Text(document)
-	for _, name := range []string{"engine", "host", "port", "dbInstanceIdentifier", "dbClusterIdentifier"} {
-		delete(document, name)
-	}
-	for name, value := range connection {
-		if value != nil {
-			document[name] = value
-		}
-	}
-	after := mapping.Text(document)
-	if after == before {
-		return current, nil
-	}
-	return s.Run(ctx, mapping.Call{In: secretsmanager.PutSecretValueRequest{SecretString: &after}})
 }

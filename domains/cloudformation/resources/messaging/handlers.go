@@ -1,6 +1,8 @@
 package messaging
 
 import (
+	"context"
+
 	"github.com/mulgadc/spinifex/domains/cloudformation/mapping"
 	"github.com/mulgadc/spinifex/domains/cloudformation/provider"
 )
@@ -30,10 +32,20 @@ func fifoName(property, flag string, limit int) mapping.Name {
 	return mapping.Name{Property: property, Max: limit - len(suffix), Format: format}
 }
 
-// sharedPolicy declares a policy that is set on each resource of a list.
-func sharedPolicy(list, notFound string, set, reset mapping.Call) mapping.Type {
+// sharedPolicy declares a policy that is set on each resource of a list. get returns the policy of an item.
+func sharedPolicy(list, notFound string, get, set, reset mapping.Call) mapping.Type {
 	set.Each = list
 	set.Remove = &reset
 	set.Detach = true
-	return mapping.Type{Name: mapping.Name{Property: "Id"}, NotFound: []string{notFound}, Updates: []mapping.Call{set}}
+	read := func(ctx context.Context, s *mapping.Step) (any, error) {
+		actual := mapping.Args{}
+		return actual, s.ReadCopies(ctx, actual, list, "PolicyDocument", get)
+	}
+	return mapping.Type{
+		Name:     mapping.Name{Property: "Id"},
+		NotFound: []string{notFound},
+		Updates:  []mapping.Call{set},
+		Find:     mapping.Call{Func: mapping.FindNothing},
+		Read:     mapping.Call{Func: read},
+	}
 }

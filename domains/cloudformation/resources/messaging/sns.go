@@ -50,7 +50,7 @@ func topic() mapping.Type {
 			Into:  "Attributes",
 		},
 		Updates: append(setAttributes(sns.SetTopicAttributesInput{}, attributes...),
-			mapping.Call{In: sns.SubscribeInput{}, Each: "Subscription", Remove: &mapping.Call{Func: unsubscribe}},
+			inlineSubscriptions(),
 			mapping.Call{
 				Each:   "DeliveryStatusLogging",
 				Func:   setLogging(true),
@@ -132,8 +132,54 @@ func unsubscribe(ctx context.Context, s *mapping.Step) (any, error) {
 	return s.Send(ctx, sns.UnsubscribeInput{SubscriptionArn: new(subscriptionARN(found))})
 }
 
+func subscriptionAttributes() []string {
+	return []string{"DeliveryPolicy", "FilterPolicy", "FilterPolicyScope", "RawMessageDelivery", "RedrivePolicy"}
+}
+
+// subscriptionPart describes the subscription in a topic's item or in a resource's properties.
+func subscriptionPart(topic string, declared func(*mapping.Step) any) mapping.Part {
+	name := func(s *mapping.Step) any {
+		return "subscription of " + target(declared(s)) + " to topic " + s.Text(topic)
+	}
+	attributes := func(s *mapping.Step) any {
+		set := mapping.Args{}
+		for _, name := range subscriptionAttributes() {
+			if value := mapping.Get(declared(s), name); value != nil && value != false {
+				set[name] = value
+			}
+		}
+		return set
+	}
+	return mapping.Part{Name: name, Content: attributes}
+}
+
+func inlineSubscriptions() mapping.Call {
+	part := subscriptionPart("${id}", func(s *mapping.Step) any { return s.Item })
+	part.Reapply = &mapping.Call{Func: resetSubscription}
+	remove := &mapping.Call{Func: unsubscribe}
+	return mapping.Call{In: sns.SubscribeInput{}, Each: "Subscription", Remove: remove, Part: part}
+}
+
+// resetSubscription removes the attributes that an inline subscription cannot have.
+func resetSubscription(ctx context.Context, s *mapping.Step) (any, error) {
+	found, err := findSubscription(ctx, s, s.Item)
+	if found == nil {
+		return nil, err
+	}
+	arn := new(subscriptionARN(found))
+	current, err := s.Send(ctx, sns.GetSubscriptionAttributesInput{SubscriptionArn: arn})
+	for _, name := range subscriptionAttributes() {
+		if value := mapping.Get(current, "Attributes."+name); err == nil && value != nil && value != "false" {
+			_, err = s.Send(ctx, sns.SetSubscriptionAttributesInput{
+				SubscriptionArn: arn, AttributeName: &name, AttributeValue: new(""),
+			})
+		}
+	}
+	return nil, err
+}
+
 func subscription() mapping.Type {
-	attributes := []string{"DeliveryPolicy", "FilterPolicy", "FilterPolicyScope", "RawMessageDelivery", "RedrivePolicy"}
+	attributes := subscriptionAttributes()
 	// A nested filter policy is valid only for bodies, so that scope is set before the policy and left after it.
 	scopeFirst := setAttributes(sns.SetSubscriptionAttributesInput{}, "FilterPolicyScope")[0]
 	scopeFirst.Remove = nil
@@ -151,6 +197,7 @@ func subscription() mapping.Type {
 		Accept:     []string{"Region"},
 		Unique:     true,
 		Find:       find,
+		Part:       subscriptionPart("${TopicArn}", func(s *mapping.Step) any { return s.Properties }),
 		Create: mapping.Call{
 			In:    sns.SubscribeInput{ReturnSubscriptionArn: new(true)},
 			Props: attributes,
@@ -177,9 +224,17 @@ func resetTopicPolicy(arn string) mapping.Call {
 	return reset
 }
 
+func topicPolicyPart(arn string) mapping.Part {
+	return mapping.Part{Name: "policy of topic " + arn, Content: "${PolicyDocument}"}
+}
+
 func topicPolicy() mapping.Type {
 	set := setTopicPolicy("${item}", "${PolicyDocument}")
-	return sharedPolicy("Topics", sns.CodeNotFoundException, set, resetTopicPolicy("${item}"))
+	set.Part = topicPolicyPart("${item}")
+	get := mapping.Call{
+		In: sns.GetTopicAttributesInput{}, Args: mapping.Args{"TopicArn": "${item}"}, Result: "Attributes.Policy",
+	}
+	return sharedPolicy("Topics", sns.CodeNotFoundException, get, set, resetTopicPolicy("${item}"))
 }
 
 func topicInlinePolicy() mapping.Type {
@@ -192,6 +247,7 @@ func topicInlinePolicy() mapping.Type {
 			In:     sns.GetTopicAttributesInput{},
 			Result: "[Attributes][?!contains(Policy, '__default_statement_ID')] | [0]",
 		},
+		Part:    topicPolicyPart("${TopicArn}"),
 		Create:  set,
 		Updates: []mapping.Call{set},
 		Read:    mapping.Call{In: sns.GetTopicAttributesInput{}, Result: "{PolicyDocument: Attributes.Policy}"},

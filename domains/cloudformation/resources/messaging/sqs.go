@@ -2,6 +2,7 @@ package messaging
 
 import (
 	"maps"
+	"path"
 	"slices"
 
 	"github.com/mulgadc/spinifex/domains/cloudformation/mapping"
@@ -58,9 +59,27 @@ func setQueuePolicy(url, policy string) mapping.Call {
 	return mapping.Call{In: sqs.SetQueueAttributesRequest{}, Args: args}
 }
 
+// queuePolicyPart names a queue by account and name, because its URL may have any host.
+func queuePolicyPart(url string) mapping.Part {
+	name := func(s *mapping.Step) any {
+		folder, queue := path.Split(s.Text(url))
+		if folder == "" {
+			folder = s.Stack.Account
+		}
+		return "policy of queue " + path.Base(folder) + "/" + queue
+	}
+	return mapping.Part{Name: name, Content: "${PolicyDocument}"}
+}
+
 func queuePolicy() mapping.Type {
 	set := setQueuePolicy("${item}", "${PolicyDocument}")
-	return sharedPolicy("Queues", sqs.CodeQueueDoesNotExist, set, setQueuePolicy("${item}", ""))
+	set.Part = queuePolicyPart("${item}")
+	get := mapping.Call{
+		In:     sqs.GetQueueAttributesRequest{AttributeNames: []string{"Policy"}},
+		Args:   mapping.Args{"QueueUrl": "${item}"},
+		Result: "Attributes.Policy",
+	}
+	return sharedPolicy("Queues", sqs.CodeQueueDoesNotExist, get, set, setQueuePolicy("${item}", ""))
 }
 
 func queueInlinePolicy() mapping.Type {
@@ -69,6 +88,7 @@ func queueInlinePolicy() mapping.Type {
 		Key:      mapping.Args{"QueueUrl": "${Queue}"},
 		NotFound: []string{sqs.CodeQueueDoesNotExist},
 		Unique:   true,
+		Part:     queuePolicyPart("${Queue}"),
 		Create:   set,
 		Updates:  []mapping.Call{set},
 		Read: mapping.Call{

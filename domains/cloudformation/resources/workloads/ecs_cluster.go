@@ -1,6 +1,8 @@
 package workloads
 
 import (
+	"path"
+
 	"github.com/mulgadc/spinifex/domains/cloudformation/mapping"
 	"github.com/mulgadc/spinifex/foundation/aws/api/ecs"
 )
@@ -28,6 +30,23 @@ func putProviders() mapping.Call {
 	return mapping.Call{In: noProviders(), Props: []string{"CapacityProviders", "DefaultCapacityProviderStrategy"}}
 }
 
+func providersPart() mapping.Part {
+	return mapping.Part{
+		Name: func(s *mapping.Step) any {
+			return "choice of capacity providers of cluster " + path.Base(s.Text("${id}")) // a name or an ARN
+		},
+		Content: []any{"${CapacityProviders}", "${DefaultCapacityProviderStrategy}"},
+	}
+}
+
+func inlineProviders() mapping.Call {
+	c := putProviders()
+	c.Remove = &mapping.Call{In: noProviders()}
+	c.Put = true
+	c.Part = providersPart()
+	return c
+}
+
 func cluster() mapping.Type {
 	return mapping.Type{
 		Name:       mapping.Name{Property: "ClusterName"},
@@ -41,7 +60,7 @@ func cluster() mapping.Type {
 			"Configuration.ManagedStorageConfiguration.FargateEphemeralStorageKmsKeyId",
 		},
 		Create:  mapping.Call{In: ecs.CreateClusterRequest{}, Result: "Cluster"},
-		Updates: []mapping.Call{{In: ecs.UpdateClusterRequest{}, Props: []string{"*"}}, putProviders()},
+		Updates: []mapping.Call{{In: ecs.UpdateClusterRequest{}, Props: []string{"*"}}, inlineProviders()},
 		Defaults: mapping.Args{
 			"ClusterSettings":        []any{mapping.Args{"Name": "containerInsights", "Value": "disabled"}},
 			"Configuration":          mapping.Args{},
@@ -66,6 +85,7 @@ func providerAssociations() mapping.Type {
 		NotFound: []string{ecs.CodeClusterNotFoundException},
 		Unique:   true,
 		Find:     mapping.Call{In: describe, Result: "Clusters[?Status == 'ACTIVE' && CapacityProviders] | [0]"},
+		Part:     providersPart(),
 		Create:   putProviders(),
 		Updates:  []mapping.Call{putProviders()},
 		Read:     mapping.Call{In: describe, Result: "Clusters[?Status == 'ACTIVE'] | [0]"},

@@ -40,6 +40,7 @@ func primaryTaskSet() mapping.Type {
 		Key:        mapping.Args{"Cluster": "${Cluster}", "Service": "${Service}"},
 		NotFound:   taskSetNotFound(),
 		Repeatable: true,
+		Part:       mapping.Part{Name: "primary task set of service ${Cluster}/${Service}", Content: "${TaskSetId}"},
 		Create:     choose,
 		Updates:    []mapping.Call{choose},
 		Read:       mapping.Call{In: ecs.DescribeTaskSetsRequest{}, Result: "TaskSets[?Status == 'PRIMARY'] | [0]"},

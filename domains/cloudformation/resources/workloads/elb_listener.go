@@ -96,7 +96,10 @@ func listenerCertificate() mapping.Type {
 		Repeatable: true,
 		Create:     add,
 		// The new certificates are added first, so that no handshake fails during the change.
-		Updates: []mapping.Call{add, {In: add.In, Each: "Certificates", Args: one, Remove: &remove, Detach: true}},
+		Updates: []mapping.Call{add, {
+			In: add.In, Each: "Certificates", Args: one, Remove: &remove, Detach: true,
+			Part: mapping.Part{Name: "certificate ${item.CertificateArn} of listener ${ListenerArn}"},
+		}},
 		Read: mapping.Call{
 			In: elbv2.DescribeListenerCertificatesInput{},
 			Result: "{Certificates: Certificates[?!IsDefault && " +

@@ -1,0 +1,128 @@
+package identity
+
+import (
+	"context"
+
+	"github.com/mulgadc/spinifex/domains/cloudformation/mapping"
+	"github.com/mulgadc/spinifex/domains/cloudformation/provider"
+	"github.com/mulgadc/spinifex/foundation/aws/api/rds"
+	"github.com/mulgadc/spinifex/foundation/aws/api/secretsmanager"
+)
+
+const (
+	instanceTarget = "AWS::RDS::DBInstance"
+	clusterTarget  = "AWS::RDS::DBCluster"
+
+	connectionPart = "database connection in secret "
+	// ownDatabase is the key in State.Private of the dbname that the secret had before it was attached.
+	ownDatabase = "own dbname"
+)
+
+func targetAttachment() mapping.Type {
+	attach := mapping.Call{Props: []string{"TargetId", "TargetType"}, Func: attachTarget}
+	return ofSecret(mapping.Type{
+		Repeatable: true,
+		Check: func(p provider.Properties) []string {
+			if target, known := p["TargetType"].(string); known && target != instanceTarget && target != clusterTarget {
+				return []string{"Property TargetType must be " + instanceTarget + " or " + clusterTarget + "."}
+			}
+			return nil
+		},
+		Part:    mapping.Part{Name: secretPart(connectionPart), Content: "${TargetType} ${TargetId}"},
+		Create:  attach,
+		Updates: []mapping.Call{attach},
+		Delete: mapping.Call{Func: func(ctx context.Context, s *mapping.Step) (any, error) {
+			return setConnection(ctx, s, nil)
+		}},
+	}, "${SecretId}")
+}
+
+func describeInstance(id string) mapping.Call {
+	return mapping.Call{
+		In: rds.DescribeDBInstancesMessage{DBInstanceIdentifier: &id},
+		Result: "DBInstances[0].{engine: Engine, host: Endpoint.Address, port: Endpoint.Port, dbname: DBName, " +
+			"dbInstanceIdentifier: DBInstanceIdentifier}",
+	}
+}
+
+func describeCluster(id string) mapping.Call {
+	return mapping.Call{
+		In: rds.DescribeDBClustersMessage{DBClusterIdentifier: &id},
+		Result: "DBClusters[0].{engine: Engine, host: Endpoint, port: Port, dbname: DatabaseName, " +
+			"dbClusterIdentifier: DBClusterIdentifier}",
+	}
+}
+
+func attachTarget(ctx context.Context, s *mapping.Step) (any, error) {
+	describe := describeInstance(s.Text("${TargetId}"))
+	if s.Properties["TargetType"] == clusterTarget {
+		describe = describeCluster(s.Text("${TargetId}"))
+	}
+	out, err := s.Run(ctx, describe)
+	if err != nil {
+		return nil, err
+	}
+	connection := mapping.Object(out)
+	if connection["engine"] == "aurora-postgresql" {
+		connection["engine"] = "postgres"
+	}
+	return setConnection(ctx, s, connection)
+}
+
+// setConnection adds a database's address to a secret, or removes it if connection is nil.
+func setConnection(ctx context.Context, s *mapping.Step, connection map[string]any) (any, error) {
+	current, err := s.Run(ctx, mapping.Call{In: secretsmanager.GetSecretValueRequest{}})
+	if err != nil {
+		return nil, err
+	}
+	document := mapping.Document(mapping.Get(current, "SecretString"))
+	if document == nil && connection != nil {
+		return nil, provider.Failf("The value of the secret must be a JSON object.")
+	}
+	before := mapping.Text(document)
+	if connection != nil || s.RollingBack {
+		if err := resetDatabaseName(ctx, s, document); err != nil {
+			return nil, err
+		}
+	}
+	for _, name := range []string{"engine", "host", "port", "dbInstanceIdentifier", "dbClusterIdentifier"} {
+		delete(document, name)
+	}
+	for name, value := range connection {
+		if value != nil {
+			document[name] = value
+		}
+	}
+	after := mapping.Text(document)
+	if after == before {
+		return current, nil
+	}
+	return s.Run(ctx, mapping.Call{In: secretsmanager.PutSecretValueRequest{SecretString: &after}})
+}
+
+// resetDatabaseName removes a dbname that came from the attached database, because the next one may have none.
+func resetDatabaseName(ctx context.Context, s *mapping.Step, document map[string]any) error {
+	name := mapping.Text(document["dbname"])
+	var describe mapping.Call
+	switch {
+	case name == "":
+		return nil
+	case document["dbInstanceIdentifier"] != nil:
+		describe = describeInstance(mapping.Text(document["dbInstanceIdentifier"]))
+	case document["dbClusterIdentifier"] != nil:
+		describe = describeCluster(mapping.Text(document["dbClusterIdentifier"]))
+	default:
+		s.State.Private[ownDatabase] = name
+		return nil
+	}
+	describe.Tolerate = []string{"DBInstanceNotFound", "DBClusterNotFoundFault", "AccessDenied"}
+	attached, err := s.Run(ctx, describe)
+	if err != nil || mapping.Get(attached, "dbname") != name {
+		return err
+	}
+	delete(document, "dbname")
+	if own := s.State.Private[ownDatabase]; own != "" {
+		document["dbname"] = own
+	}
+	return nil
+}

@@ -1,0 +1,143 @@
+package stacks
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/aws/aws-sdk-go/service/ec2"
+	"github.com/aws/aws-sdk-go/service/iam"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/mulgadc/spinifex/internal/stacklab"
+)
+
+func TestParts(t *testing.T) {
+	t.Parallel()
+	shared, _ := startCloud(t)
+	run := func(name string, test func(*testing.T, *stacklab.Lab)) {
+		t.Run(name, func(t *testing.T) { test(t, stacklab.New(t, shared.Session)) })
+	}
+	for name, pair := range decode(t, shared.File("testdata/parts.yaml"))["Pairs"].(map[string]any) {
+		run(name, func(t *testing.T, lab *stacklab.Lab) { movesBetweenResources(t, lab, name, pair.(map[string]any)) })
+	}
+	run("two stacks", sharedByTwoStacks)
+	run("disagreement", disagreementFails)
+	run("default outbound rule", defaultRuleReturns)
+	run("added member", addedMemberIsDrift)
+}
+
+func movesBetweenResources(t *testing.T, lab *stacklab.Lab, name string, pair map[string]any) {
+	side := func(name string) document {
+		all := maps.Clone(pair[name].(map[string]any))
+		common, _ := pair["Common"].(map[string]any)
+		maps.Copy(all, common)
+		return document{"Resources": all}
+	}
+	stack := lab.Create(name, side("One").String())
+	update := func(status string, d document) {
+		stack.UpdateExpecting(status, d.String())
+		drifts := stack.Drifts()
+		expected, _ := pair["Drifts"].(string)
+		delete(drifts, expected)
+		require.Empty(t, drifts, "after %s with %s", status, d)
+	}
+	for _, next := range []document{side("Two"), side("One")} {
+		update("UPDATE_ROLLBACK_COMPLETE", next.failingAfter(slices.Collect(maps.Keys(next.resources()))...))
+		update("UPDATE_COMPLETE", next)
+	}
+	stack.Delete()
+	assert.Equal(t, 2, strings.Count(stack.Failures(), "_FAILED"), stack.Failures())
+}
+
+const roleTemplate = `Resources:
+  Role:
+    Type: AWS::IAM::Role
+    Properties:
+      AssumeRolePolicyDocument:
+        Statement: [{Effect: Allow, Principal: {Service: lambda.amazonaws.com}, Action: "sts:AssumeRole"}]
+`
+
+func policyOn(id, role, effect string) string {
+	return fmt.Sprintf(`  %s:
+    Type: AWS::IAM::Policy
+    Properties:
+      PolicyName: shared
+      Roles: [%s]
+      PolicyDocument: {Version: "2012-10-17", Statement: [{Effect: %s, Action: "s3:*", Resource: "*"}]}
+`, id, role, effect)
+}
+
+func sharedByTwoStacks(t *testing.T, lab *stacklab.Lab) {
+	base := lab.Create("base", roleTemplate)
+	role := base.PhysicalID("Role")
+	policies := func() []*string {
+		return must(iam.New(lab.Session).ListRolePolicies(&iam.ListRolePoliciesInput{RoleName: &role}))(t).PolicyNames
+	}
+	first := lab.Create("first", "Resources:\n"+policyOn("Policy", role, "Deny"))
+	rival := lab.CreateExpecting("ROLLBACK_COMPLETE", "rival", "Resources:\n"+policyOn("Policy", role, "Allow"))
+	assert.Contains(t, rival.Failures(), "is also declared by resource Policy of stack first")
+	first.NoDrift()
+
+	second := lab.Create("second", "Resources:\n"+policyOn("Policy", role, "Deny"))
+	first.Delete()
+	second.NoDrift()
+	second.Delete()
+	assert.Empty(t, policies(), "the last owner removes it")
+
+	// Both owners leave in one update.
+	base.Update(roleTemplate + policyOn("A", "!Ref Role", "Deny") + policyOn("B", "!Ref Role", "Deny"))
+	base.Update(roleTemplate)
+	assert.Empty(t, policies())
+}
+
+func disagreementFails(t *testing.T, lab *stacklab.Lab) {
+	body := roleTemplate + policyOn("Old", "!Ref Role", "Deny")
+	stack := lab.Create("disagreement", body)
+	stack.UpdateExpecting("UPDATE_ROLLBACK_COMPLETE", body+policyOn("New", "!Ref Role", "Allow"))
+	const reason = `New CREATE_FAILED: The policy shared of role \S+ is also declared by resource Old`
+	assert.Regexp(t, reason, stack.Failures())
+	stack.NoDrift()
+
+	remove := &iam.DeleteRolePolicyInput{RoleName: new(stack.PhysicalID("Role")), PolicyName: new("shared")}
+	must(iam.New(lab.Session).DeleteRolePolicy(remove))(t)
+	assert.Contains(t, stack.Drifts(), "Old")
+}
+
+func defaultRuleReturns(t *testing.T, lab *stacklab.Lab) {
+	d := decode(t, `Resources:
+  Vpc: {Type: "AWS::EC2::VPC", Properties: {CidrBlock: 10.0.0.0/16}}
+  Group: {Type: "AWS::EC2::SecurityGroup", Properties: {GroupDescription: web, VpcId: !Ref Vpc}}`)
+	stack := lab.Create("outbound", d.String())
+	outbound := func() []*ec2.IpPermission {
+		in := &ec2.DescribeSecurityGroupsInput{GroupIds: []*string{new(stack.PhysicalID("Group"))}}
+		return must(ec2.New(lab.Session).DescribeSecurityGroups(in))(t).SecurityGroups[0].IpPermissionsEgress
+	}
+	before := outbound()
+	require.NotEmpty(t, before)
+	rule := func(properties string) any {
+		return decode(t, "Type: AWS::EC2::SecurityGroupEgress\nProperties: {GroupId: !Ref Group, "+properties+"}")
+	}
+	narrow := rule("IpProtocol: tcp, FromPort: 443, ToPort: 443, CidrIp: 10.0.0.0/8")
+	stack.UpdateExpecting("UPDATE_ROLLBACK_COMPLETE", d.with("Rule", narrow).failingAfter("Rule").String())
+	assert.Equal(t, before, outbound())
+	all := rule("IpProtocol: -1, CidrIp: 0.0.0.0/0")
+	stack.UpdateExpecting("UPDATE_ROLLBACK_COMPLETE", d.with("Rule", all).failingAfter("Rule").String())
+	assert.Equal(t, before, outbound())
+}
+
+func addedMemberIsDrift(t *testing.T, lab *stacklab.Lab) {
+	stack := lab.Create("drift", roleTemplate)
+	must(iam.New(lab.Session).UpdateAssumeRolePolicy(&iam.UpdateAssumeRolePolicyInput{
+		RoleName: new(stack.PhysicalID("Role")),
+		PolicyDocument: new(`{"Statement": [{"Effect": "Allow", "Action": "sts:AssumeRole",
+			"Principal": {"Service": "lambda.amazonaws.com", "AWS": "*"}}]}`),
+	}))(t)
+	require.Contains(t, stack.Drifts(), "Role")
+	difference := stack.Drifts()["Role"].PropertyDifferences[0]
+	assert.Equal(t, "ADD", *difference.DifferenceType)
+	assert.Contains(t, *difference.PropertyPath, "/Principal/AWS")
+}

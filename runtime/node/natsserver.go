@@ -178,7 +178,7 @@ func OpenAlone(ctx context.Context, data *DataDir, log *slog.Logger) (*NATSServe
 	return openQuiet(ctx, data, store, log)
 }
 
-// OpenUnsynced is OpenAlone for loading many records: nothing is durable until the caller syncs the Store.
+// OpenUnsynced is OpenAlone for loading many records: nothing is durable until Sync.
 func OpenUnsynced(ctx context.Context, data *DataDir, log *slog.Logger) (*NATSServer, error) {
 	store := Store(data, false)
 	if err := store.CheckComplete(ctx); err != nil {
@@ -188,6 +188,10 @@ func OpenUnsynced(ctx context.Context, data *DataDir, log *slog.Logger) (*NATSSe
 	n.unsynced = true
 	return n.open(ctx)
 }
+
+// Sync makes the writes to a server from OpenUnsynced durable. Call it before Stop, which would only log a failure that
+// the kernel reports once.
+func (n *NATSServer) Sync() error { return errors.Join(n.store.Sync(), n.writeFault()) }
 
 // openQuiet opens a store for this process only.
 func openQuiet(ctx context.Context, data *DataDir, store storecheck.Store, log *slog.Logger) (*NATSServer, error) {

@@ -17,6 +17,8 @@ type restoreTarget struct {
 	opts messaging.Options
 	// data is nil with nats.url.
 	data *node.DataDir
+	// server is the latest one on the node's own store.
+	server *node.NATSServer
 }
 
 func openRestoreTarget(cfg *config.Config, log *slog.Logger) (*restoreTarget, error) {
@@ -59,15 +61,21 @@ func (t *restoreTarget) load(ctx context.Context, do func(*messaging.Conn) error
 			return err
 		}
 	}
-	err := t.connect(ctx, node.OpenUnsynced, do)
-	return errors.Join(err, t.sync())
+	err := t.connect(ctx, node.OpenUnsynced, func(conn *messaging.Conn) error {
+		err := do(conn)
+		return errors.Join(err, t.sync())
+	})
+	if err != nil || t.data == nil {
+		return err
+	}
+	return node.Store(t.data, false).Sync() // the server has written its indexes while stopping
 }
 
 func (t *restoreTarget) sync() error {
-	if t.data == nil {
+	if t.server == nil {
 		return nil
 	}
-	return node.Store(t.data, false).Sync()
+	return t.server.Sync()
 }
 
 // commit calls do with a connection on which each write is durable.
@@ -86,6 +94,7 @@ func (t *restoreTarget) connect(
 			return err
 		}
 		defer server.Stop()
+		t.server = server
 		opts = InProcessOptions(server, opts)
 	}
 	conn, err := messaging.Connect(ctx, opts)

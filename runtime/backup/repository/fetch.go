@@ -67,7 +67,10 @@ func (f *fetcher) next() ([]byte, error) {
 	}
 	chunk := f.current[0]
 	f.current = f.current[1:]
-	return chunk.data, chunk.err
+	if chunk.err != nil {
+		return nil, chunk.err
+	}
+	return f.index.repo.expandChunk(chunk.data) // only now, so that a window needs no more memory than its size
 }
 
 // advance waits for the first pending window, and makes it the current one.
@@ -183,7 +186,7 @@ func (r *Repository) readRunOnce(ctx context.Context, run []*fetched) error {
 			continue
 		}
 		stored := data[chunk.at.offset-first.offset : chunk.at.end()-first.offset]
-		chunk.data, chunk.err = r.openChunk(aead, chunk.id, chunk.at, stored)
+		chunk.data, chunk.err = openChunk(aead, chunk.id, chunk.at, stored)
 	}
 	return nil
 }

@@ -162,6 +162,12 @@ func (l *lock) check() error {
 	return nil
 }
 
+func (l *lock) expiry() time.Time {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.refreshed.Add(lockValid)
+}
+
 func (l *lock) release(ctx context.Context) {
 	l.stop()
 	l.done.Wait()

@@ -141,12 +141,17 @@ func (r *Repository) readTrailerOnce(ctx context.Context, name string, size int6
 	return packs[0], nil
 }
 
-// openChunk authenticates and decrypts a chunk in place, and returns its content.
-func (r *Repository) openChunk(aead cipher.AEAD, id chunkID, at location, stored []byte) ([]byte, error) {
+// openChunk authenticates and decrypts a chunk in place. The result may still be compressed: see expandChunk.
+func openChunk(aead cipher.AEAD, id chunkID, at location, stored []byte) ([]byte, error) {
 	plain, err := aead.Open(stored[:0], nonce(at.offset), stored, id[:])
 	if err != nil || len(plain) == 0 {
 		return nil, fmt.Errorf("%s: %w", at.pack.name, ErrDamaged)
 	}
+	return plain, nil
+}
+
+// expandChunk returns the content of an opened chunk.
+func (r *Repository) expandChunk(plain []byte) ([]byte, error) {
 	if plain[0] == storedCompressed {
 		return r.decoder.DecodeAll(plain[1:], nil)
 	}

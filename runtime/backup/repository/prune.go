@@ -42,7 +42,9 @@ type pruner struct {
 	// incomplete says that a kept backup lacks chunks, and partial names one whose chunks are not all known.
 	incomplete bool
 	partial    string
-	deleted    int64
+	// haveSound says that a kept backup is complete and intact.
+	haveSound bool
+	deleted   int64
 }
 
 // Prune removes backups, and then the data that no remaining backup needs, such as what interrupted backups have left.
@@ -111,9 +113,8 @@ func (p *pruner) choose(ctx context.Context, manifests []*manifest, opts PruneOp
 		backups = append(backups, m.Backup)
 	}
 	kept := opts.Retention.keeps(backups)
-	haveSound := false
 	for _, m := range slices.Backward(candidates) {
-		if !kept[m.ID] && !haveSound && len(m.Missing) == 0 {
+		if !kept[m.ID] && !p.haveSound && len(m.Missing) == 0 {
 			u, err := p.walk(ctx, m, func([]chunkID) {})
 			if err != nil {
 				return nil, err
@@ -127,13 +128,13 @@ func (p *pruner) choose(ctx context.Context, manifests []*manifest, opts PruneOp
 		if err != nil {
 			return nil, err
 		}
-		haveSound = haveSound || u.Count == 0 && len(m.Missing) == 0
+		p.haveSound = p.haveSound || u.Count == 0 && len(m.Missing) == 0
 		p.incomplete = p.incomplete || u.Count > 0
 		if u.partial {
 			p.partial = m.ID
 		}
 	}
-	if len(opts.Remove) > 0 && !haveSound {
+	if len(opts.Remove) > 0 && !p.haveSound {
 		p.repo.notify("warning: without %s, %s has no complete and intact backup: run spinifex backups create",
 			strings.Join(opts.Remove, " and "), p.repo)
 	}
@@ -150,6 +151,9 @@ func (p *pruner) remove(ctx context.Context, name string, size int64) error {
 	if err := errors.Join(p.lock.check(), context.Cause(ctx)); err != nil {
 		return err
 	}
+	// The target retries for minutes, and others may use the file again once the lock has expired.
+	ctx, cancel := context.WithDeadlineCause(ctx, p.lock.expiry(), errLockLost)
+	defer cancel()
 	if err := p.repo.target.Delete(ctx, name); err != nil {
 		return fmt.Errorf("delete %s in %s: %w", name, p.repo, err)
 	}
@@ -161,8 +165,13 @@ func (p *pruner) remove(ctx context.Context, name string, size int64) error {
 // collect frees unused space. It deletes before it writes, so that it also works on a full target.
 func (p *pruner) collect(ctx context.Context) error {
 	if p.partial != "" {
-		return fmt.Errorf("no space was freed, because the list of the data that backup %s needs cannot be read: "+
-			"run spinifex backups verify, and then spinifex backups create, which stores damaged data again", p.partial)
+		advice := "run spinifex backups verify, and then spinifex backups create"
+		if p.haveSound {
+			advice = "another backup is intact, so you can remove this one with spinifex backups prune --backup " +
+				p.partial
+		}
+		return fmt.Errorf("no space was freed, because backup %s is too damaged to tell which data it needs: %s",
+			p.partial, advice)
 	}
 	garbage := map[string]int64{}
 	if !p.incomplete { // otherwise they may have what is missing

@@ -54,7 +54,14 @@ func (r *Repository) OpenBackup(ctx context.Context, id string) (_ *Reader, err 
 	if reader.index, err = r.loadIndex(ctx); err != nil {
 		return nil, err
 	}
-	if err := reader.index.recheckDamage(ctx); err != nil {
+	if len(reader.index.damage) == 0 {
+		return reader, nil
+	}
+	u, err := reader.index.walk(ctx, reader.manifest, func([]chunkID) {})
+	if err == nil && u.Count > 0 {
+		err = reader.index.recheckDamage(ctx)
+	}
+	if err != nil {
 		return nil, err
 	}
 	return reader, nil

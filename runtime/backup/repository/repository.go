@@ -175,6 +175,9 @@ func (r *Repository) get(ctx context.Context, name string, offset, length int64)
 		}
 		return nil, errAbsent{name}
 	case errors.Is(err, objectstore.ErrCorrupt):
+		if err := r.checkPresent(ctx); err != nil { // a network file system reports its outage like a bad sector
+			return nil, err
+		}
 		return nil, fmt.Errorf("%s: %w", name, ErrDamaged)
 	case err != nil:
 		return nil, fmt.Errorf("read %s in %s: %w", name, r, err)

@@ -171,3 +171,21 @@ func TestPrune_WarnsAboutTheLastBackup(t *testing.T) {
 	require.Len(t, messages, 1)
 	assert.Contains(t, messages[0], "no complete and intact backup")
 }
+
+func TestPrune_DoesNotAdviseRemovingTheOnlyBackup(t *testing.T) {
+	s := newSite(t)
+	only, _ := s.backup(newCloud(1, 100))
+	s.flipByte(filepath.Join(s.dir, Folder, backupsFolder, only.ID), 150)
+	_, err := s.open().Prune(t.Context(), PruneOptions{})
+	require.ErrorContains(t, err, "spinifex backups create")
+	assert.NotContains(t, err.Error(), "--backup")
+}
+
+func TestCommit_RecordsTheTimeOfTheVolumes(t *testing.T) {
+	repo := newSite(t).open()
+	w := testkit.Must(repo.NewBackup(t.Context()))(t)
+	defer w.Close(t.Context())
+	volumes := time.Unix(1, 0).UTC()
+	testkit.Must(w.Commit(t.Context(), Backup{Created: time.Unix(2, 0), VolumesAsOf: volumes}))(t)
+	assert.Equal(t, volumes, testkit.Must(repo.Backups(t.Context()))(t)[0].VolumesAsOf)
+}

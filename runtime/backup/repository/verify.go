@@ -157,7 +157,7 @@ func (x *index) checkPack(ctx context.Context, name string) (bad []uint32, _ err
 	for id, at := range p.chunks() {
 		end = at.end()
 		if int(end) <= len(data) {
-			if _, err := x.repo.openChunk(aead, id, at, data[at.offset:end]); err == nil {
+			if _, err := openChunk(aead, id, at, data[at.offset:end]); err == nil {
 				continue
 			}
 		}
@@ -200,13 +200,13 @@ func (x *index) recheckDamage(ctx context.Context) error {
 		return chunks, x.repo.readWindow(ctx, chunks)
 	}
 	intact := map[chunkID]location{}
-	err := readEach(ctx, marked, read, func(_ string, chunks []fetched, err error) error {
+	err := readEach(ctx, marked, read, func(_ string, chunks []fetched, _ error) error {
 		for _, chunk := range chunks {
 			if chunk.err == nil {
 				intact[chunk.id] = chunk.at
 			}
 		}
-		return err
+		return context.Cause(ctx) // a pack that cannot be read keeps its marks
 	})
 	maps.Copy(x.chunks, intact)
 	return err

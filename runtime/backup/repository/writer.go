@@ -337,11 +337,12 @@ func (w *Writer) Progress() (blobs, bytes int64) {
 	return w.manifest.Blobs, w.manifest.Bytes
 }
 
-// Commit stores what is left and then the manifest. It takes Created, Version, SealingKey and Generation from about.
+// Commit stores what is left and then the manifest. It takes the times, Version, SealingKey and Generation from about.
 func (w *Writer) Commit(ctx context.Context, about Backup) (Backup, error) {
 	m := &w.manifest
 	m.ID = newBackupID(about.Created)
 	m.Created = about.Created
+	m.VolumesAsOf = about.VolumesAsOf
 	m.Version = about.Version
 	m.SealingKey = about.SealingKey
 	m.Generation = about.Generation

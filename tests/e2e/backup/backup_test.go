@@ -147,7 +147,9 @@ func TestS3(t *testing.T) {
 	require.NoError(t, killed.Kill())
 	resume()
 	assert.Contains(t, exits(t, 1, fresh.Spinifex("up")), "a restore of this cloud was interrupted")
-	for _, path := range files(t, filepath.Join(fresh.Dir, "nats", "jetstream")) {
+	for _, path := range slices.Concat(
+		files(t, filepath.Join(fresh.Dir, "nats", "jetstream")), files(t, filepath.Join(fresh.Dir, "objects")),
+	) {
 		if !strings.Contains(path, "spinifex-restore") { // a power cut leaves unsynced files empty
 			require.NoError(t, os.Truncate(path, 0))
 		}

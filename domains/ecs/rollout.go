@@ -307,7 +307,7 @@ func (r *rollout) startAmong(counted func(*member) bool, d *deployment, n int) (
 	if r.live >= maxTasks {
 		r.svc.noteOnce(r.now, "was unable to place a task. Reason: %s", tooManyTasks)
 	}
-	room := r.room(counted)
+	room := r.room(counted, d)
 	blocked = max(0, n-room)
 	var started []*member
 	for range min(n, room, maxStarts, maxTaskWrites-r.writes, maxTasks-r.live) {
@@ -328,18 +328,20 @@ func (r *rollout) startAmong(counted func(*member) bool, d *deployment, n int) (
 	return blocked
 }
 
-// room returns how many more tasks maximumPercent allows. Tasks that drain or stop count toward it, but do not keep a
-// service below its desired count. The exception is a service that runs within a maximum of 100 %, which is how users
-// keep tasks from overlapping.
-func (r *rollout) room(counted func(*member) bool) int {
+// room returns how many more tasks of a deployment maximumPercent allows. Tasks that drain or stop count toward it, but
+// do not keep a service below its desired count or, while it changes deployments, below its minimum. The exception is a
+// service that runs within a maximum of 100 %, which is how users keep tasks from overlapping.
+func (r *rollout) room(counted func(*member) bool, d *deployment) int {
 	count := func(test func(*member) bool) int {
-		return r.count(func(m *member) bool { return counted(m) && test(m) })
+		return r.count(func(m *member) bool { return counted(m) && m.Phase <= stopping && test(m) })
 	}
-	desired := int(r.svc.Desired)
-	_, most := r.svc.bounds()
-	room := most - count(func(m *member) bool { return m.Phase <= stopping })
-	lacking := min(desired-count((*member).sound), most-count((*member).wanted))
-	if most > desired || room < 0 {
+	needed, most := r.svc.bounds()
+	if count(func(m *member) bool { return m.StartedBy != d.ID }) == 0 {
+		needed = int(r.svc.Desired)
+	}
+	room := most - count(func(*member) bool { return true })
+	lacking := min(needed-count((*member).sound), most-count((*member).wanted))
+	if r.svc.MaxPercent > 100 || room < 0 {
 		return max(0, room, lacking)
 	}
 	if lacking > room {

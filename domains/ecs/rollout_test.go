@@ -21,6 +21,7 @@ func TestRollingUpdateKeepsItsBounds(t *testing.T) {
 	for name, c := range map[string]struct{ nodes, desired, min, max, fewest, most int }{
 		"defaults":        {2, 5, 100, 200, 5, 10},
 		"one at a time":   {2, 3, 100, 150, 3, 4},
+		"little room":     {2, 10, 50, 110, 5, 11},
 		"in place":        {2, 5, 50, 100, 3, 5},
 		"never two":       {2, 1, 0, 100, 0, 1},
 		"on a full cloud": {1, 8, 50, 200, 4, 8},
@@ -103,7 +104,7 @@ func TestTargetsDrainBeforeTasksStop(t *testing.T) {
 }
 
 func TestStart_DrainingTasksDoNotBlockAReplacement(t *testing.T) {
-	for _, maximum := range []int{100, 200} {
+	for _, maximum := range []int{100, 150, 200} {
 		onRig(t, 2, func(t *testing.T, r *rig) {
 			r.serve(5, withBalancer,
 				fmt.Sprintf(`"deploymentConfiguration":{"minimumHealthyPercent":0,"maximumPercent":%d}`, maximum))

@@ -147,7 +147,14 @@ func (p *phase) deleteInstance(ctx context.Context, r store.Resource, instance s
 	if err := p.finish(ctx, r, instance); err != nil {
 		return err
 	}
-	p.reportStep(withoutInstance(r, instance.ID), step, api.ResourceStatusDeleteSkipped, "")
+	reason := ""
+	if err := p.retry(ctx, r.LogicalID, func() error { return p.yieldParts(ctx, r, instance) }); err != nil {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		reason = Reason(err)
+	}
+	p.reportStep(withoutInstance(r, instance.ID), step, api.ResourceStatusDeleteSkipped, reason)
 	return nil
 }
 

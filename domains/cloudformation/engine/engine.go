@@ -100,7 +100,7 @@ func (e *Engine) runningStacks(ctx context.Context) (map[stackKey]uint64, error)
 }
 
 func (e *Engine) sweep(ctx context.Context) (time.Duration, error) {
-	e.parts.clear()
+	e.forgetDeletedStacks()
 	var err error
 	for _, snap := range e.Store.Records.Snapshots() {
 		err = errors.Join(err, e.Store.Sweep(ctx, snap.Account, time.Now()))

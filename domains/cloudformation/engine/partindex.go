@@ -1,8 +1,9 @@
 package engine
 
 import (
+	"context"
 	"crypto/sha256"
-	"hash/maphash"
+	"slices"
 	"sync"
 
 	"github.com/mulgadc/spinifex/domains/cloudformation/provider"
@@ -21,20 +22,24 @@ type owner struct {
 	pending bool
 }
 
+// declaredPart is a provider.Part without its content, which may be large or secret.
+type declaredPart struct {
+	name    string
+	content [sha256.Size]byte
+}
+
+func declared(part provider.Part) declaredPart {
+	return declaredPart{name: part.Name, content: sha256.Sum256([]byte(part.Content))}
+}
+
 // ownersByPart has the owners by the name of the part.
 type ownersByPart map[string][]owner
-
-func digest(part provider.Part) [sha256.Size]byte { return sha256.Sum256([]byte(part.Content)) }
 
 // partIndex caches the parts of stacks, so that a step need not decrypt all stacks of its account. Memory is enough
 // for the locks, because one node runs all stacks.
 type partIndex struct {
-	mu     sync.Mutex
-	stacks map[stackKey]indexedStack
-
-	seed  maphash.Seed
-	once  sync.Once
-	locks [256]sync.Mutex
+	stacks sync.Map // of indexedStack, by stackKey
+	locks  sync.Map // of channels that are closed on release, by account and name
 }
 
 type indexedStack struct {
@@ -42,55 +47,72 @@ type indexedStack struct {
 	owners   ownersByPart
 }
 
-func (x *partIndex) clear() {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.stacks = nil
+// lock keeps others from deciding about a part until unlock is called.
+func (x *partIndex) lock(ctx context.Context, account, name string) (unlock func(), _ error) {
+	key, released := [2]string{account, name}, make(chan struct{})
+	for {
+		holder, held := x.locks.LoadOrStore(key, released)
+		if !held {
+			return func() {
+				x.locks.Delete(key)
+				close(released)
+			}, nil
+		}
+		select {
+		case <-holder.(chan struct{}):
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
 }
 
-// lockOf returns the position in locks of the mutex that covers a part.
-func (x *partIndex) lockOf(account, name string) int {
-	x.once.Do(func() { x.seed = maphash.MakeSeed() })
-	return int(maphash.String(x.seed, account+" "+name) % uint64(len(x.locks)))
+// forgetDeletedStacks keeps the index from growing.
+func (e *Engine) forgetDeletedStacks() {
+	for key := range e.parts.stacks.Range {
+		if k := key.(stackKey); records.Find[store.Stack](e.Store.Records.Snapshot(k.account), k.id) == nil {
+			e.parts.stacks.Delete(key)
+		}
+	}
 }
 
 // storedOwners returns the owners in a stack's stored resources. The caller must not change the result.
 func (e *Engine) storedOwners(snap *records.Snapshot, stack *store.Stack) (ownersByPart, error) {
 	key := stackKey{stack.Account, stack.ID}
-	e.parts.mu.Lock()
-	defer e.parts.mu.Unlock()
-	if cached, ok := e.parts.stacks[key]; ok && cached.revision == stack.Revision {
-		return cached.owners, nil
+	if cached, ok := e.parts.stacks.Load(key); ok && cached.(indexedStack).revision == stack.Revision {
+		return cached.(indexedStack).owners, nil
 	}
 	resources, err := e.Store.Resources(snap, stack)
 	if err != nil {
 		return nil, err
 	}
-	if e.parts.stacks == nil {
-		e.parts.stacks = map[stackKey]indexedStack{}
-	}
 	owners := ownersByPart{}
+	partsOf := func(r store.Resource, instance *store.Instance) []declaredPart { return e.partsOf(stack, r, instance) }
 	for _, r := range resources {
-		instance, pending := declaring(r)
-		owners.add(stack, r, instance, pending, e.partsOf(stack, r, instance))
+		owners.add(stack, r, partsOf)
 	}
-	e.parts.stacks[key] = indexedStack{revision: stack.Revision, owners: owners}
+	e.parts.stacks.Store(key, indexedStack{revision: stack.Revision, owners: owners})
 	return owners, nil
 }
 
 func (o ownersByPart) add(
-	stack *store.Stack, r store.Resource, instance *store.Instance, pending bool, parts []provider.Part,
+	stack *store.Stack, r store.Resource, partsOf func(store.Resource, *store.Instance) []declaredPart,
 ) {
-	for _, part := range parts {
-		o[part.Name] = append(o[part.Name], owner{
-			stack: stack, logicalID: r.LogicalID, instanceID: instance.ID, content: digest(part), pending: pending,
+	instance, inStep := declaring(r)
+	var unchanged []declaredPart
+	if inStep && r.Step.Action == store.Update {
+		unchanged = partsOf(r, r.Current)
+	}
+	for _, part := range partsOf(r, instance) {
+		o[part.name] = append(o[part.name], owner{
+			stack: stack, logicalID: r.LogicalID, instanceID: instance.ID, content: part.content,
+			pending: inStep && !slices.Contains(unchanged, part),
 		})
 	}
 }
 
 // declaring returns the instance whose parts must exist, or nil. During a step, that is the step's target: otherwise
 // two resources that drop a part together would each leave it to the other.
-func declaring(r store.Resource) (_ *store.Instance, pending bool) {
+func declaring(r store.Resource) (_ *store.Instance, inStep bool) {
 	switch step := r.Step; {
 	case step != nil && step.Action != store.Delete:
 		return &step.Instance, true
@@ -101,12 +123,15 @@ func declaring(r store.Resource) (_ *store.Instance, pending bool) {
 }
 
 // partsOf returns the parts that an instance declares. The instance may be nil.
-func (e *Engine) partsOf(stack *store.Stack, r store.Resource, instance *store.Instance) []provider.Part {
+func (e *Engine) partsOf(stack *store.Stack, r store.Resource, instance *store.Instance) (parts []declaredPart) {
 	sharer, ok := e.handler(r.Type).(provider.Sharer)
-	if !ok || instance == nil {
+	if !ok || instance == nil || !sharer.Shares() {
 		return nil
 	}
 	request := e.newRequest(stack, r, *instance)
 	request.Properties = decodeObject(instance.Definition.Properties)
-	return sharer.Parts(request)
+	for _, part := range sharer.Parts(request) {
+		parts = append(parts, declared(part))
+	}
+	return parts
 }

@@ -18,17 +18,17 @@ import (
 // partCache has the parts of a phase's own instances, which are never modified.
 type partCache struct {
 	mu    sync.Mutex
-	parts map[*store.Instance][]provider.Part
+	parts map[*store.Instance][]declaredPart
 }
 
-func (p *phase) partsOf(r store.Resource, instance *store.Instance) []provider.Part {
+func (p *phase) partsOf(r store.Resource, instance *store.Instance) []declaredPart {
 	p.parts.mu.Lock()
 	defer p.parts.mu.Unlock()
 	parts, cached := p.parts.parts[instance]
 	if !cached {
 		parts = p.engine.partsOf(p.stack, r, instance)
 		if p.parts.parts == nil {
-			p.parts.parts = map[*store.Instance][]provider.Part{}
+			p.parts.parts = map[*store.Instance][]declaredPart{}
 		}
 		p.parts.parts[instance] = parts
 	}
@@ -42,8 +42,7 @@ func (p *phase) ownOwners() ownersByPart {
 		return owners // none of them stays
 	}
 	for _, r := range p.journal.all() {
-		instance, pending := declaring(r)
-		owners.add(p.stack, r, instance, pending, p.partsOf(r, instance))
+		owners.add(p.stack, r, p.partsOf)
 	}
 	return owners
 }
@@ -67,40 +66,65 @@ func (p *phase) foreignOwners(ctx context.Context) (_ *records.Snapshot, all []o
 	return snap, all, nil
 }
 
-// lockParts keeps others from deciding about the parts until unlock is called.
-func (p *phase) lockParts(parts []provider.Part) (unlock func()) {
-	index := &p.engine.parts
-	var locks []int
-	for _, part := range parts {
-		locks = append(locks, index.lockOf(p.stack.Account, part.Name))
+// awaitRemovals waits for those that were decided before a step was recorded, and would undo it.
+func (p *phase) awaitRemovals(ctx context.Context, r store.Resource) error {
+	if r.Step.Action == store.Delete {
+		return nil
 	}
-	slices.Sort(locks)
-	locks = slices.Compact(locks)
-	for _, i := range locks {
-		index.locks[i].Lock()
-	}
-	return func() {
-		for _, i := range locks {
-			index.locks[i].Unlock()
+	for _, part := range p.partsOf(r, &r.Step.Instance) {
+		unlock, err := p.engine.parts.lock(ctx, p.stack.Account, part.name)
+		if err != nil {
+			return err
 		}
+		unlock()
 	}
+	return nil
 }
 
-// awaitRemovals waits for those that were decided before a step was recorded, and would undo it.
-func (p *phase) awaitRemovals(r store.Resource) {
-	if r.Step.Action != store.Delete {
-		p.lockParts(p.partsOf(r, &r.Step.Instance))()
+// yieldParts returns the parts of a retained instance to the resources that still declare them.
+func (p *phase) yieldParts(ctx context.Context, r store.Resource, instance store.Instance) error {
+	step := store.Step{Instance: instance, Phase: p.id, Token: newToken()}
+	owners := stepOwners{phase: p, step: step}
+	for _, part := range p.partsOf(r, &instance) {
+		if err := owners.release(ctx, []declaredPart{part}, func() error { return nil }); err != nil {
+			return err
+		}
 	}
+	return nil
 }
 
 // stepOwners implements provider.Owners for one step.
 type stepOwners struct {
 	*phase
-	step store.Step
+	step    store.Step
+	secrets *references
 }
 
 func (s stepOwners) Release(ctx context.Context, names []provider.Part, remove func() error) error {
-	defer s.lockParts(names)()
+	var parts []declaredPart
+	for _, part := range names {
+		parts = append(parts, declared(part))
+		// The handler sees secrets where the stored definitions have references.
+		for reference, value := range s.secrets.resolved {
+			if value != "" {
+				part.Name = strings.ReplaceAll(part.Name, value, reference)
+			}
+		}
+		parts = append(parts, declared(part))
+	}
+	return s.release(ctx, parts, remove)
+}
+
+func (s stepOwners) release(ctx context.Context, names []declaredPart, remove func() error) error {
+	slices.SortFunc(names, func(a, b declaredPart) int { return strings.Compare(a.name, b.name) })
+	names = slices.CompactFunc(names, func(a, b declaredPart) bool { return a.name == b.name })
+	for _, part := range names {
+		unlock, err := s.engine.parts.lock(ctx, s.stack.Account, part.name)
+		if err != nil {
+			return err
+		}
+		defer unlock()
+	}
 	snap, all, err := s.foreignOwners(ctx)
 	if err != nil {
 		return err
@@ -108,15 +132,15 @@ func (s stepOwners) Release(ctx context.Context, names []provider.Part, remove f
 	kept := false
 	for _, owners := range slices.Insert(all, 0, s.ownOwners()) {
 		for _, part := range names {
-			for _, o := range owners[part.Name] {
+			for _, o := range owners[part.name] {
 				switch {
 				case o.instanceID == s.step.Instance.ID:
 				case o.pending:
 					kept = true
-				case o.content == digest(part):
+				case o.content == part.content:
 					return nil
 				default:
-					return s.reapply(ctx, snap, o, part.Name)
+					return s.reapply(ctx, snap, o, part.name)
 				}
 			}
 		}
@@ -149,7 +173,11 @@ func (s stepOwners) Reapply(ctx context.Context, prefix string) error {
 }
 
 func (s stepOwners) reapplyAny(ctx context.Context, snap *records.Snapshot, foreign []ownersByPart, name string) error {
-	defer s.lockParts([]provider.Part{{Name: name}})()
+	unlock, err := s.engine.parts.lock(ctx, s.stack.Account, name)
+	if err != nil {
+		return err
+	}
+	defer unlock()
 	var candidates []owner
 	for _, owners := range slices.Concat([]ownersByPart{s.ownOwners()}, foreign) {
 		candidates = append(candidates, owners[name]...)
@@ -190,6 +218,9 @@ func (s stepOwners) reapply(ctx context.Context, snap *records.Snapshot, o owner
 		return err
 	}
 	reason := Redact(Reason(err), secrets.values())
+	if o.stack.ID != s.stack.ID && len(r.Current.Definition.Hidden) > 0 {
+		reason = "the service's message is hidden, because that resource uses NoEcho values."
+	}
 	return provider.Failf("The %s cannot be returned to %s: %s", name, s.describe(o), reason)
 }
 
@@ -198,89 +229,4 @@ func (p *phase) describe(o owner) string {
 		return "resource " + o.logicalID
 	}
 	return fmt.Sprintf("resource %s of stack %s", o.logicalID, o.stack.Name)
-}
-
-// checkParts fails if an instance gives a part another content than one of the owners does. A disagreement that existed
-// before the operation is accepted, so that such a stack can still be updated.
-func (p *phase) checkParts(r store.Resource, instance *store.Instance, all []ownersByPart) error {
-	for _, part := range p.partsOf(r, instance) {
-		for _, owners := range all {
-			for _, o := range owners[part.Name] {
-				self := o.stack.ID == p.stack.ID && o.logicalID == r.LogicalID
-				if self || o.content == digest(part) || p.disagreedBefore(r, o, part.Name) {
-					continue
-				}
-				return provider.Failf("The %s is also declared by %s, with different content. "+
-					"Only one of them can apply: merge them, or remove one.", part.Name, p.describe(o))
-			}
-		}
-	}
-	return nil
-}
-
-func (p *phase) disagreedBefore(r store.Resource, o owner, name string) bool {
-	own, found := p.earlierPart(r, name)
-	if !found || o.stack.ID != p.stack.ID {
-		return found && digest(own) != o.content
-	}
-	other, found := p.earlierPart(p.journal.get(o.logicalID), name)
-	return found && own.Content != other.Content
-}
-
-// earlierPart returns a part as a resource declared it before the operation.
-func (p *phase) earlierPart(r store.Resource, name string) (provider.Part, bool) {
-	if p.stack.Status != api.StackStatusUpdateInProgress {
-		return provider.Part{}, false
-	}
-	earlier := r.Current
-	if r.Touched {
-		earlier = r.Before
-	}
-	parts := p.partsOf(r, earlier)
-	if i := slices.IndexFunc(parts, func(part provider.Part) bool { return part.Name == name }); i >= 0 {
-		return parts[i], true
-	}
-	return provider.Part{}, false
-}
-
-// checkForeignParts keeps a step from overwriting what another stack declares.
-func (p *phase) checkForeignParts(ctx context.Context, r store.Resource, step store.Step) error {
-	if len(p.partsOf(r, &step.Instance)) == 0 {
-		return nil
-	}
-	_, all, err := p.foreignOwners(ctx)
-	if err != nil {
-		return err
-	}
-	return p.checkParts(r, &step.Instance, all)
-}
-
-// failDisagreements fails the deployed resources that disagree about a part. Before all are deployed, a part may still
-// be on its way from one resource to another.
-func (p *phase) failDisagreements(ctx context.Context, deployed graph) error {
-	own := ownersByPart{}
-	for id := range deployed {
-		r := p.journal.get(id)
-		own.add(p.stack, r, r.Current, false, p.partsOf(r, r.Current))
-	}
-	if len(own) == 0 {
-		return nil
-	}
-	_, all, err := p.foreignOwners(ctx)
-	if err != nil {
-		return err
-	}
-	all = append(all, own)
-	for id := range deployed {
-		r := p.journal.get(id)
-		if r.DoneIn != p.id {
-			continue // it has not changed
-		}
-		if err := p.checkParts(r, r.Current, all); err != nil {
-			verb, _, _ := strings.Cut(r.Status, "_")
-			r.FailedIn = p.id
-			p.report(r, r.PhysicalID, verb+failed, Reason(err))
-		}
-	}
-	return nil
 }

@@ -23,7 +23,7 @@ const (
 
 // begin records a step and then runs it. The step's failure is recorded in the resource. An error aborts the phase.
 func (p *phase) begin(ctx context.Context, r store.Resource, step store.Step, reason string) error {
-	step.Token = strings.ReplaceAll(resource.NewUUID(), "-", "")
+	step.Token = newToken()
 	step.Phase = p.id
 	step.Started = time.Now().UTC()
 	if step.Action == store.Create {
@@ -36,6 +36,8 @@ func (p *phase) begin(ctx context.Context, r store.Resource, step store.Step, re
 	}
 	return p.execute(ctx, p.journal.get(r.LogicalID), false)
 }
+
+func newToken() string { return strings.ReplaceAll(resource.NewUUID(), "-", "") }
 
 // statusVerb returns the first word of a step's statuses. A replacement is shown as an update.
 func statusVerb(r store.Resource, step store.Step) string {
@@ -62,9 +64,12 @@ func (p *phase) reportStep(r store.Resource, step store.Step, status, reason str
 func (p *phase) execute(ctx context.Context, r store.Resource, resumed bool) error {
 	step := *r.Step
 	secrets := &references{api: p.apiFor(step)}
-	p.awaitRemovals(r)
+	if err := p.awaitRemovals(ctx, r); err != nil {
+		return err
+	}
 	failure := p.retry(ctx, r.LogicalID, func() error {
 		request := p.request(r, step)
+		request.Owners = stepOwners{phase: p, step: step, secrets: secrets}
 		request.Resumed = resumed
 		resumed = true
 		defer func() { step.Instance.State = request.State }()
@@ -216,7 +221,6 @@ func (p *phase) request(r store.Resource, step store.Step) *provider.Request {
 	request.Token = step.Token
 	request.Started = step.Started
 	request.RollingBack = step.Reverts || step.Action == store.Delete && UndoesCreation(p.stack)
-	request.Owners = stepOwners{phase: p, step: step}
 	request.Snapshot = step.Snapshot
 	request.Signals = func(ctx context.Context) (map[string]bool, error) { return p.signals(ctx, r.LogicalID) }
 	request.Save = func(ctx context.Context) error {

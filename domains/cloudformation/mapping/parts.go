@@ -83,11 +83,16 @@ func (s *Step) eachPart(visit func(s *Step, p Part, calls []Call)) {
 	}
 }
 
+// Shares implements provider.Sharer.
+func (h *Handler) Shares() bool {
+	hasPart := func(c Call) bool { return c.Part.Name != nil }
+	return h.t.Part.Name != nil || h.t.Parts.List != nil || slices.ContainsFunc(h.t.Updates, hasPart)
+}
+
 // Parts implements provider.Sharer.
 func (h *Handler) Parts(r *provider.Request) (parts []provider.Part) {
-	hasPart := func(c Call) bool { return c.Part.Name != nil }
-	if h.t.Part.Name == nil && h.t.Parts.List == nil && !slices.ContainsFunc(h.t.Updates, hasPart) {
-		return nil
+	if h.t.Unique && r.State.PhysicalID == "" {
+		return nil // its creation fails if the part exists, so nobody may leave the part to it
 	}
 	s := h.Step(r)
 	s.eachPart(func(s *Step, p Part, _ []Call) { parts = append(parts, s.Evaluate(p)...) })

@@ -14,6 +14,8 @@ type Part struct {
 // Sharer is a Handler whose resources declare parts. The engine fails an operation that would leave one part with two
 // contents.
 type Sharer interface {
+	// Shares reports whether the type can have parts at all.
+	Shares() bool
 	// Parts does no I/O. The properties have unresolved secrets, and the state is empty before the creation.
 	Parts(r *Request) []Part
 	// Reapply sets a part again after another resource has overwritten it. Changes to the state are not stored.

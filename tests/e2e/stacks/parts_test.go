@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/aws/aws-sdk-go/service/cloudformation"
 	"github.com/aws/aws-sdk-go/service/ec2"
 	"github.com/aws/aws-sdk-go/service/iam"
 	"github.com/stretchr/testify/assert"
@@ -88,6 +89,10 @@ func sharedByTwoStacks(t *testing.T, lab *stacklab.Lab) {
 	second.Delete()
 	assert.Empty(t, policies(), "the last owner removes it")
 
+	base.Update(roleTemplate + policyOn("A", "!Ref Role", "Deny"))
+	base.Update(roleTemplate + strings.Replace(policyOn("A", "!Ref Role", "Deny"), "shared", "Shared", 1))
+	assert.Equal(t, []*string{new("Shared")}, policies(), "the case of a policy's name matters")
+
 	// Both owners leave in one update.
 	base.Update(roleTemplate + policyOn("A", "!Ref Role", "Deny") + policyOn("B", "!Ref Role", "Deny"))
 	base.Update(roleTemplate)
@@ -100,6 +105,17 @@ func disagreementFails(t *testing.T, lab *stacklab.Lab) {
 	stack.UpdateExpecting("UPDATE_ROLLBACK_COMPLETE", body+policyOn("New", "!Ref Role", "Allow"))
 	const reason = `New CREATE_FAILED: The policy shared of role \S+ is also declared by resource Old`
 	assert.Regexp(t, reason, stack.Failures())
+	stack.NoDrift()
+
+	retained := body + policyOn("New", "!Ref Role", "Allow") + "    DeletionPolicy: Retain\n"
+	stack.UpdateExpecting("UPDATE_ROLLBACK_COMPLETE", retained)
+	stack.NoDrift()
+
+	noRollback := func(in *cloudformation.CreateStackInput) { in.DisableRollback = new(true) }
+	for range 2 {
+		stack.UpdateExpecting("UPDATE_FAILED", body+policyOn("New", "!Ref Role", "Allow"), noRollback)
+	}
+	stack.Update(body)
 	stack.NoDrift()
 
 	remove := &iam.DeleteRolePolicyInput{RoleName: new(stack.PhysicalID("Role")), PolicyName: new("shared")}
@@ -126,6 +142,8 @@ func defaultRuleReturns(t *testing.T, lab *stacklab.Lab) {
 	assert.Equal(t, before, outbound())
 	all := rule("IpProtocol: -1, CidrIp: 0.0.0.0/0")
 	stack.UpdateExpecting("UPDATE_ROLLBACK_COMPLETE", d.with("Rule", all).failingAfter("Rule").String())
+	assert.Equal(t, before, outbound())
+	stack.UpdateExpecting("UPDATE_ROLLBACK_COMPLETE", d.with("A", narrow).with("B", all).failingAfter("A", "B").String())
 	assert.Equal(t, before, outbound())
 }
 

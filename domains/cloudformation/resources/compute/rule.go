@@ -3,6 +3,7 @@ package compute
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -16,6 +17,9 @@ const (
 	anyIPv4      = "0.0.0.0/0"
 	anyIPv6      = "::/0"
 	peerName     = "SourceSecurityGroupName"
+
+	// peerKey begins the entries of State.Private that have the ID of a named group.
+	peerKey = "peer "
 
 	noRule        = "InvalidSecurityGroupRuleId.NotFound"
 	duplicateRule = "InvalidPermission.Duplicate"
@@ -90,7 +94,7 @@ func (d direction) standaloneRule() mapping.Type {
 		Part: mapping.Part{
 			Name: func(s *mapping.Step) any {
 				group := cmp.Or(s.State.Private["Group"], s.Text("${GroupId}"), s.Text("${GroupName}"))
-				return d.part(group, s.Properties).Name
+				return []string{d.part(group, s.Properties).Name, d.part(group, d.withPeerID(s, s.Properties)).Name}
 			},
 			Content: func(s *mapping.Step) any { return s.Text("${Description}") },
 			Reapply: &mapping.Call{Func: describe},
@@ -109,6 +113,9 @@ func (d direction) createStandalone(ctx context.Context, s *mapping.Step) (any, 
 	group := cmp.Or(s.Text("${GroupId}"), s.Text("${GroupName}"))
 	call := d.authorizeCall(group, s.Properties, s.Token)
 	out, err := s.Run(ctx, call)
+	if name := s.Text("${" + peerName + "}"); name != "" {
+		s.State.Private[peerKey+name] = textAt(out, "ReferencedGroupInfo.GroupId")
+	}
 	if !d.outbound || !mapping.IsCode(err, duplicateRule) {
 		return out, err
 	}
@@ -125,7 +132,33 @@ func (d direction) deleteStandalone(ctx context.Context, s *mapping.Step) (any, 
 	if _, err := s.Run(ctx, d.revokeCall(group, s.State.PhysicalID)); err != nil || !s.RollingBack {
 		return nil, err
 	}
-	return nil, restoreDefaults(ctx, s, group, strings.Fields(s.State.Private[revokedKey]))
+	blocks := strings.Fields(s.State.Private[revokedKey])
+	if len(blocks) == 0 {
+		return nil, nil
+	}
+	// A rule that has replaced a default one is from the same operation. Its deletion would leave none.
+	live, err := d.liveRules(ctx, s, group)
+	for _, block := range blocks {
+		if rule := live[allProtocols+" "+block]; err == nil && rule.standalone() {
+			_, err = s.Run(ctx, d.revokeCall(group, rule.id))
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return nil, restoreDefaults(ctx, s, group, blocks)
+}
+
+// withPeerID returns a rule in the spelling that has its peer group's ID, if the resource has looked that up.
+func (d direction) withPeerID(s *mapping.Step, rule any) any {
+	id := s.State.Private[peerKey+textAt(rule, peerName)]
+	if id == "" {
+		return rule
+	}
+	resolved := maps.Clone(mapping.Object(rule))
+	resolved[d.peerGroup] = id
+	delete(resolved, peerName)
+	return resolved
 }
 
 // part describes a rule, which a group's property and a resource of its own can both declare.

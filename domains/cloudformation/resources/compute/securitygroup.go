@@ -44,16 +44,15 @@ func inlineParts(s *mapping.Step) (parts []provider.Part) {
 	}
 	for _, d := range []direction{ingress(), egress()} {
 		for _, rule := range mapping.List(s.Properties[d.property]) {
-			parts = append(parts, d.part(group, rule))
+			parts = append(parts, d.part(group, rule), d.part(group, d.withPeerID(s, rule)))
 		}
 	}
 	return parts
 }
 
 func reapplyInline(ctx context.Context, s *mapping.Step, _ string) error {
-	_, inbound := ingress().updateInline(ctx, s)
-	if inbound != nil {
-		return inbound
+	if _, err := ingress().updateInline(ctx, s); err != nil {
+		return err
 	}
 	_, err := egress().updateInline(ctx, s)
 	return err
@@ -146,6 +145,7 @@ func (d direction) inlineRules(
 				return nil, err
 			}
 			resolved[d.peerGroup] = id
+			s.State.Private[peerKey+name] = id
 		}
 		rules[d.key(resolved)] = rule
 	}

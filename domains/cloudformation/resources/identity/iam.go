@@ -24,20 +24,20 @@ func membership(property, member string, add, remove any) mapping.Call {
 	return mapping.Call{In: add, Each: property, Args: args, Remove: undo(remove, args), Detach: true}
 }
 
-// partName returns the name of a part in lower case, because IAM ignores the case of names.
-func partName(pattern string) func(*mapping.Step) any {
+// partName names a part of a role, user or group. IAM ignores the case of their names, but not that of policies.
+func partName(what, holder string) func(*mapping.Step) any {
 	return func(s *mapping.Step) any {
-		if name := s.Text(pattern); name != "" {
-			return strings.ToLower(name)
+		if s.Text(holder) == "" {
+			return nil
 		}
-		return nil
+		return s.Text(what) + strings.ToLower(s.Text(holder))
 	}
 }
 
 // groupMembership is membership for users in groups. Its item is either of them.
 func groupMembership(property, member, user, group string) mapping.Call {
 	c := membership(property, member, iam.AddUserToGroupRequest{}, iam.RemoveUserFromGroupRequest{})
-	c.Part.Name = partName("membership of user " + user + " in group " + group)
+	c.Part.Name = partName("membership of ", "user "+user+" in group "+group)
 	return c
 }
 

@@ -63,13 +63,13 @@ func (h holder) noun() string { return strings.ToLower(strings.TrimSuffix(h.memb
 
 // policyPart describes an inline policy. The arguments are templates.
 func (h holder) policyPart(holderName, policyName, document string) mapping.Part {
-	return mapping.Part{Name: partName("policy " + policyName + " of " + h.noun() + " " + holderName), Content: document}
+	return mapping.Part{Name: partName("policy "+policyName+" of ", h.noun()+" "+holderName), Content: document}
 }
 
 // attachment is membership for managed policies. The templates holderName and arn say which is the item.
 func (h holder) attachment(property, member, holderName, arn string) mapping.Call {
 	c := membership(property, member, h.attach, h.detach)
-	c.Part.Name = partName("attachment of " + arn + " to " + h.noun() + " " + holderName)
+	c.Part.Name = partName("attachment of "+arn+" to ", h.noun()+" "+holderName)
 	return c
 }
 

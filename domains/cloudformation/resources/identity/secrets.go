@@ -3,6 +3,7 @@ package identity
 import (
 	"cmp"
 	"context"
+	"errors"
 
 	"github.com/mulgadc/spinifex/domains/cloudformation/mapping"
 	"github.com/mulgadc/spinifex/domains/cloudformation/provider"
@@ -93,7 +94,11 @@ func updateValueAndConnection(ctx context.Context, s *mapping.Step) (any, error)
 	if _, err := updateSecretValue(ctx, s); err != nil {
 		return nil, err
 	}
-	return nil, s.ReapplyOthers(ctx, connectionPart+s.State.PhysicalID)
+	err := s.ReapplyOthers(ctx, connectionPart+s.State.PhysicalID)
+	if _, permanent := errors.AsType[*provider.Failure](err); permanent && s.RollingBack {
+		return nil, nil // the same failure has caused the rollback, and would keep it from ending
+	}
+	return nil, err
 }
 
 func updateSecretValue(ctx context.Context, s *mapping.Step) (any, error) {

@@ -13,6 +13,9 @@ const (
 	instanceTarget = "AWS::RDS::DBInstance"
 	clusterTarget  = "AWS::RDS::DBCluster"
 
+	noInstance = "DBInstanceNotFound"
+	noCluster  = "DBClusterNotFoundFault"
+
 	connectionPart = "database connection in secret "
 	// ownDatabase is the key in State.Private of the dbname that the secret had before it was attached.
 	ownDatabase = "own dbname"
@@ -28,7 +31,11 @@ func targetAttachment() mapping.Type {
 			}
 			return nil
 		},
-		Part:    mapping.Part{Name: secretPart(connectionPart), Content: "${TargetType} ${TargetId}"},
+		Part: mapping.Part{
+			Name:    secretPart(connectionPart),
+			Content: "${TargetType} ${TargetId}",
+			Reapply: &mapping.Call{Func: attachAgain, Tolerate: []string{noInstance, noCluster}},
+		},
 		Create:  attach,
 		Updates: []mapping.Call{attach},
 		Delete: mapping.Call{Func: func(ctx context.Context, s *mapping.Step) (any, error) {
@@ -67,6 +74,15 @@ func attachTarget(ctx context.Context, s *mapping.Step) (any, error) {
 		connection["engine"] = "postgres"
 	}
 	return setConnection(ctx, s, connection)
+}
+
+// attachAgain leaves a value alone that has no room for a connection: the attachment may be about to be removed.
+func attachAgain(ctx context.Context, s *mapping.Step) (any, error) {
+	value, err := s.Run(ctx, mapping.Call{In: secretsmanager.GetSecretValueRequest{}, Result: "SecretString"})
+	if mapping.Document(value) == nil {
+		return nil, err
+	}
+	return attachTarget(ctx, s)
 }
 
 // setConnection adds a database's address to a secret, or removes it if connection is nil.
@@ -115,7 +131,7 @@ func resetDatabaseName(ctx context.Context, s *mapping.Step, document map[string
 		s.State.Private[ownDatabase] = name
 		return nil
 	}
-	describe.Tolerate = []string{"DBInstanceNotFound", "DBClusterNotFoundFault", "AccessDenied"}
+	describe.Tolerate = []string{noInstance, noCluster, "AccessDenied"}
 	attached, err := s.Run(ctx, describe)
 	if err != nil || mapping.Get(attached, "dbname") != name {
 		return err

@@ -73,6 +73,23 @@ Pairs:
           GroupDescription: web
           VpcId: !Ref Vpc
           SecurityGroupIngress: [{IpProtocol: 6, FromPort: 80, ToPort: 80, CidrIp: 10.0.0.0/8, Description: b}]
+  PeerByName:
+    Common:
+      Vpc: *vpc
+      Peer: {Type: AWS::EC2::SecurityGroup, Properties: {GroupName: peer, GroupDescription: peer, VpcId: !Ref Vpc}}
+    One:
+      Group: {Type: AWS::EC2::SecurityGroup, DependsOn: Peer, Properties: {GroupDescription: web, VpcId: !Ref Vpc}}
+      Rule:
+        Type: AWS::EC2::SecurityGroupIngress
+        Properties: {GroupId: !Ref Group, IpProtocol: -1, SourceSecurityGroupId: !Ref Peer}
+    Two:
+      Group:
+        Type: AWS::EC2::SecurityGroup
+        DependsOn: Peer
+        Properties:
+          GroupDescription: web
+          VpcId: !Ref Vpc
+          SecurityGroupIngress: [{IpProtocol: -1, SourceSecurityGroupName: peer}]
   NetworkACL:
     Common:
       Vpc: *vpc

@@ -35,8 +35,9 @@ func (ca *CA) Issued(cert *x509.Certificate) bool {
 }
 
 // NeedsRenewal reports whether one of the authority's certificates is due, or is from an issuer that was replaced.
+// So is one that is not valid yet, because the clock was set back.
 func (ca *CA) NeedsRenewal(cert *x509.Certificate, now time.Time) bool {
-	return !now.Before(Due(cert)) || !ca.Issued(cert)
+	return !now.Before(Due(cert)) || now.Before(cert.NotBefore) || !ca.Issued(cert)
 }
 
 // roots are the authorities that an Identity trusts.

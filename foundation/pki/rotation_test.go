@@ -61,3 +61,10 @@ func TestLoad_InterruptedReissue(t *testing.T) {
 	_, err = Load(id.dir)
 	require.NoError(t, err)
 }
+
+func TestNeedsRenewal_ClockWasSetBack(t *testing.T) {
+	ca := authority(t)
+	cert := member(t, ca, Name{Node: "n", Use: UseNode}).Leaf()
+	require.False(t, ca.NeedsRenewal(cert, time.Now().Add(-time.Minute)))
+	require.True(t, ca.NeedsRenewal(cert, time.Now().Add(-2*time.Hour)))
+}

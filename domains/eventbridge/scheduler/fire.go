@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/eventbridge/targets"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/state/records"
@@ -124,28 +123,4 @@ func (s *Service) continueDeletion(ctx context.Context, t task) error {
 		return nil, snap.Fault()
 	}, t.account)
 	return err
-}
-
-// findOverdue reports an account's schedules that should have fired.
-func findOverdue(snap *records.Snapshot) []domainapi.Problem {
-	const tolerance = 2 * time.Minute
-	now := time.Now()
-	overdue := 0
-	for c := range records.Each[cursor](snap) {
-		sc := records.Find[schedule](snap, c.ID)
-		// A schedule can be created with a time in the past.
-		if sc != nil && now.Sub(c.Due) > tolerance && now.Sub(sc.Modified) > tolerance {
-			overdue++
-		}
-	}
-	if overdue == 0 {
-		return nil
-	}
-	return []domainapi.Problem{{
-		Resource: "EventBridge Scheduler",
-		Severity: domainapi.Critical,
-		Detail:   fmt.Sprintf("is more than 2 minutes late with %d of the account's schedules", overdue),
-		Remedy:   "spinifex locks ls, and read the log of the node that holds " + LeaseKey,
-		Grace:    time.Minute,
-	}}
 }

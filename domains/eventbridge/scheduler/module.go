@@ -48,7 +48,7 @@ func (s *Service) Domain() domainapi.Domain {
 		Operations: s.operations(),
 		Account:    accountapi.Part{Name: signingName, Remove: s.removeAccount},
 		Health: []domainapi.HealthCheck{
-			domainapi.CheckAccounts("scheduler.schedules", s.records, findOverdue),
+			domainapi.CheckAccounts("scheduler.schedules", s.records, findProblems),
 			s.deliveries.Health("scheduler.deliveries"),
 		},
 		Loops: []domainapi.Loop{

@@ -81,6 +81,20 @@ func TestFire_CatchesUpAfterOutage(t *testing.T) {
 	})
 }
 
+func TestFindAhead_ClockWasSetBack(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.run(r.runFiring)
+		r.create(request("often", "rate(1 minute)"))
+		r.create(request("rarely", "cron(0 12 * * ? *)"))
+		r.advanceTo("00:10:30")
+		snap := r.records.Snapshot(account)
+		assert.Empty(t, findProblems(snap))
+		problems := findAhead(snap, *minute(1))
+		require.Len(t, problems, 1)
+		assert.Contains(t, problems[0].Detail, "of 1 of the account's schedules, such as default/often")
+	})
+}
+
 func TestFire_RepeatHasSameID(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
 		r.run(r.runFiring)

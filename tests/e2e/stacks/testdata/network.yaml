@@ -36,6 +36,8 @@ Resources:
     Type: AWS::EC2::SubnetCidrBlock
     Properties: {SubnetId: !Ref Private, Ipv6CidrBlock: !Select [1, !Cidr [!Select [0, !GetAtt Vpc.Ipv6CidrBlocks], 2, 64]]}
     DependsOn: Ipv6Block
+  # TestEdits renames this one. Detaching the other would wait for the addresses that use it.
+  Detached: {Type: AWS::EC2::InternetGateway}
   Gateway: {Type: AWS::EC2::InternetGateway}
   Attachment:
     Type: AWS::EC2::VPCGatewayAttachment

@@ -13,7 +13,6 @@ import (
 
 // download reads a range of an object. If a connection breaks, it requests the rest.
 type download struct {
-	ctx    context.Context
 	bucket *Bucket
 	key    string
 	// offset is the position of the next byte, and left how many remain, or objectstore.ToEnd if that is unknown.
@@ -21,6 +20,22 @@ type download struct {
 	body         io.ReadCloser
 	backoff      backoff
 	err          error
+	// resume replaces a broken connection.
+	resume func(cause error) error
+}
+
+func (b *Bucket) download(ctx context.Context, key string, offset, length int64) (io.ReadCloser, error) {
+	d := &download{bucket: b, key: key, offset: offset, left: length}
+	d.resume = func(cause error) error {
+		if err := b.pause(ctx, &d.backoff, cause); err != nil {
+			return err
+		}
+		return d.open(ctx)
+	}
+	if err := d.open(ctx); err != nil {
+		return nil, err
+	}
+	return d, nil
 }
 
 func (d *download) request() request {
@@ -36,10 +51,10 @@ func (d *download) request() request {
 }
 
 // open requests the remaining bytes.
-func (d *download) open() error {
+func (d *download) open(ctx context.Context) error {
 	r := d.request()
-	return d.bucket.retry(d.ctx, r, func() error {
-		resp, err := d.bucket.sendOnce(d.ctx, r)
+	return d.bucket.retry(ctx, r, func() error {
+		resp, err := d.bucket.sendOnce(ctx, r)
 		if err != nil {
 			return err
 		}
@@ -125,11 +140,7 @@ func (d *download) read(p []byte) (int, error) {
 		err = io.ErrUnexpectedEOF
 	}
 	_ = d.body.Close() // it has already failed
-	err = d.bucket.describe(d.request(), fmt.Errorf("%w: %w", objectstore.ErrUnavailable, err))
-	if err := d.bucket.pause(d.ctx, &d.backoff, err); err != nil {
-		return n, err
-	}
-	return n, d.open()
+	return n, d.resume(d.bucket.describe(d.request(), fmt.Errorf("%w: %w", objectstore.ErrUnavailable, err)))
 }
 
 func (d *download) Close() error {

@@ -28,11 +28,7 @@ func (b *Bucket) Get(ctx context.Context, key string, offset, length int64) (io.
 	if length == 0 {
 		return http.NoBody, nil
 	}
-	d := &download{ctx: ctx, bucket: b, key: key, offset: offset, left: length}
-	if err := d.open(); err != nil {
-		return nil, err
-	}
-	return d, nil
+	return b.download(ctx, key, offset, length)
 }
 
 // Stat implements objectstore.Store.

@@ -26,7 +26,7 @@ var errChunkMissing = fmt.Errorf("a chunk has no intact copy: %w", ErrDamaged)
 // fetcher returns chunks in a given order. It reads neighboring chunks with one request, and reads ahead so that a
 // distant target is not idle. Always call close.
 type fetcher struct {
-	ctx     context.Context
+	read    func([]fetched) error
 	cancel  context.CancelFunc
 	index   *index
 	ids     []chunkID // not requested yet
@@ -51,7 +51,8 @@ type fetched struct {
 
 func (x *index) fetch(ctx context.Context, ids []chunkID) *fetcher {
 	ctx, cancel := context.WithCancel(ctx)
-	return &fetcher{ctx: ctx, cancel: cancel, index: x, ids: ids}
+	read := func(chunks []fetched) error { return x.repo.readWindow(ctx, chunks) }
+	return &fetcher{read: read, cancel: cancel, index: x, ids: ids}
 }
 
 // next returns the next chunk. After ErrDamaged it can be called again for the following chunk.
@@ -117,7 +118,7 @@ func (f *fetcher) request(readAhead bool) {
 	f.pending = append(f.pending, w)
 	go func() {
 		defer close(w.done)
-		if err := f.index.repo.readWindow(f.ctx, w.chunks); err != nil {
+		if err := f.read(w.chunks); err != nil {
 			for i := range w.chunks {
 				w.chunks[i] = fetched{err: err}
 			}

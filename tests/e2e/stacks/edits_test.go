@@ -140,7 +140,9 @@ func TestEdits(t *testing.T) {
 			current := decode(t, lab.File(filepath.Join("testdata", name+".yaml")))
 			stack := lab.Create("edits", current.String(), options...)
 			edited := map[any]bool{}
-			for _, id := range slices.Sorted(maps.Keys(stack.PhysicalIDs())) {
+			ids := stack.PhysicalIDs()
+			delete(ids, "Ipv6Block") // subnets choose their range by index, so they would keep the old block in use
+			for _, id := range slices.Sorted(maps.Keys(ids)) {
 				if typeName := current.resources()[id].(map[string]any)["Type"]; !edited[typeName] {
 					edited[typeName] = true
 					current = editResource(t, stack, current, id, options)

@@ -209,7 +209,9 @@ func TestCall_DaemonServesItself(t *testing.T) {
 			n1, n2 := connect(t)
 			n1.Daemon, n2.Daemon = true, true
 			m := greeting(route)
-			serve(t, m, n1, func(_ context.Context, caller, in string) (string, error) { return in + " " + caller, nil })
+			serve(t, m, n1, func(_ context.Context, caller, in string) (string, error) {
+				return in + " " + caller, nil
+			})
 			synctest.Wait()
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()

@@ -143,7 +143,8 @@ func defaultRuleReturns(t *testing.T, lab *stacklab.Lab) {
 	all := rule("IpProtocol: -1, CidrIp: 0.0.0.0/0")
 	stack.UpdateExpecting("UPDATE_ROLLBACK_COMPLETE", d.with("Rule", all).failingAfter("Rule").String())
 	assert.Equal(t, before, outbound())
-	stack.UpdateExpecting("UPDATE_ROLLBACK_COMPLETE", d.with("A", narrow).with("B", all).failingAfter("A", "B").String())
+	both := d.with("A", narrow).with("B", all)
+	stack.UpdateExpecting("UPDATE_ROLLBACK_COMPLETE", both.failingAfter("A", "B").String())
 	assert.Equal(t, before, outbound())
 }
 

@@ -151,7 +151,7 @@ func (v *converger) lost(ctx context.Context, c *Config) bool {
 			limit *= 20 // crash recovery does not show its progress
 		}
 	})
-	if c.IsSync || seen.streaming || seen.position != v.position || v.stalled.IsZero() || !v.peers.serving(ctx, c) {
+	if c.IsSync || seen.keepsUp(v.position) || v.stalled.IsZero() || !v.peers.serving(ctx, c) {
 		v.position, v.stalled = seen.position, time.Now()
 	}
 	return time.Since(v.stalled) > limit

@@ -59,9 +59,17 @@ type observation struct {
 	version string
 	// streaming is about this server, syncStreaming about its standby.
 	streaming, syncStreaming bool
+	// ahead means that a replica has replayed more than its upstream has of the same history.
+	ahead bool
 	// position changes while a replica makes progress.
 	position     string
 	needsRestart bool
+}
+
+// keepsUp reports whether a replica follows its upstream, given its previous position. One that is ahead after a
+// failover also streams for a moment on each attempt, but never advances.
+func (o observation) keepsUp(previous string) bool {
+	return o.streaming && !o.ahead || o.position != previous
 }
 
 func newEngine(name string, log io.Writer) (engine, *account, error) {

@@ -186,10 +186,11 @@ func (p *postgres) observe(ctx context.Context, c *Config) (o observation, err e
 	// A replica pauses when its primary raises one of the floors.
 	err = p.db.QueryRowContext(ctx, `SELECT split_part(current_setting('server_version'), ' ', 1),
 		EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming'),
+		EXISTS (SELECT FROM pg_stat_wal_receiver WHERE latest_end_lsn < pg_last_wal_replay_lsn()),
 		EXISTS (SELECT FROM pg_stat_replication WHERE application_name = $1),
 		coalesce(pg_last_wal_replay_lsn()::text, ''),
 		CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() ELSE false END`, standby).
-		Scan(&o.version, &o.streaming, &o.syncStreaming, &o.position, &o.needsRestart)
+		Scan(&o.version, &o.streaming, &o.ahead, &o.syncStreaming, &o.position, &o.needsRestart)
 	return o, err
 }
 

@@ -38,9 +38,9 @@ type intervalTraffic struct {
 // trafficMeter turns the appliances' totals into the traffic of intervals, during one term.
 type trafficMeter struct {
 	read func(context.Context, applianceKey) (dataplane.Report, error)
-	// last is when the previous round began, or the term.
-	last     time.Time
-	previous map[applianceKey]timedReport
+	// last is when the previous round began, or the term. term is the first value of last.
+	last, term time.Time
+	previous   map[applianceKey]timedReport
 }
 
 type timedReport struct {
@@ -57,6 +57,9 @@ func (s *Service) readTraffic(ctx context.Context, key applianceKey) (dataplane.
 // measure returns the traffic since the last call. It leaves out appliances that do not respond now, or did not then.
 func (m *trafficMeter) measure(ctx context.Context, appliances []applianceKey) map[applianceKey]intervalTraffic {
 	began := time.Now()
+	if m.term.IsZero() {
+		m.term = m.last
+	}
 	var mu sync.Mutex
 	current := map[applianceKey]timedReport{}
 	measured := map[applianceKey]intervalTraffic{}
@@ -90,9 +93,10 @@ func (m *trafficMeter) measure(ctx context.Context, appliances []applianceKey) m
 func (m *trafficMeter) sinceLast(key applianceKey, report dataplane.Report) (intervalTraffic, bool) {
 	before, known := m.previous[key]
 	if now := report.Traffic; now != nil && (before.Traffic == nil || before.Traffic.Run != now.Run) {
-		// All the traffic of a supervisor that started during this interval is new. No leader has reported any of it.
+		// All the traffic of a supervisor that started during this term is new, even if it missed the first rounds.
+		// Had it responded within keepReport, its report would still be there.
 		before.Report = dataplane.Report{Traffic: &dataplane.Traffic{}}
-		known = now.Uptime < time.Since(m.last)
+		known = now.Uptime < max(time.Since(m.last), min(time.Since(m.term), keepReport))
 	}
 	if !known || (before.Traffic == nil) != (report.Traffic == nil) {
 		return intervalTraffic{}, false

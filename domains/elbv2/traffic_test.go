@@ -71,6 +71,21 @@ func TestTrafficMeter(t *testing.T) {
 	}
 }
 
+func TestTrafficMeter_NewApplianceMissesItsFirstRound(t *testing.T) {
+	for uptime, counted := range map[time.Duration]bool{20 * time.Second: true, 40 * time.Second: false} {
+		failure := errors.New("no response")
+		meter := trafficMeter{last: time.Now().Add(-30 * time.Second)}
+		meter.read = func(context.Context, applianceKey) (dataplane.Report, error) {
+			traffic := &dataplane.Traffic{Run: "a", Uptime: uptime}
+			return dataplane.Report{Counters: map[string]int64{"connections": 1}, Traffic: traffic}, failure
+		}
+		assert.Empty(t, meter.measure(t.Context(), []applianceKey{{}}))
+		failure = nil
+		traffic := meter.measure(t.Context(), []applianceKey{{}})[applianceKey{}]
+		assert.Equal(t, counted, traffic.counters["connections"] == 1, "up for %v in a term of 30 s", uptime)
+	}
+}
+
 func TestTargetCount_PerTarget(t *testing.T) {
 	assert.InDelta(t, 6, targetCount{healthy: 2, unhealthy: 1, registered: 3}.perTarget(12), 0)
 	assert.InDelta(t, 4, targetCount{unhealthy: 3, registered: 3}.perTarget(12), 0)

@@ -51,11 +51,3 @@ func guard(dir string, ready, starting, console *os.File) error {
 	}
 	return nil
 }
-
-func reapAll() {
-	for {
-		if pid, _ := unix.Wait4(-1, nil, unix.WNOHANG, nil); pid <= 0 {
-			return
-		}
-	}
-}

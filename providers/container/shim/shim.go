@@ -170,6 +170,8 @@ func run(dir string, tasks Tasks, ready, starting, console *os.File) error {
 	if err := log.copy(); err != nil {
 		fmt.Fprintln(os.Stderr, "log:", err)
 	}
+	// Until its exit is recorded the container stays unreaped, so that a shim that replaces this one can read it.
+	defer reapAll()
 	return writeExit(dir, <-ended)
 }
 
@@ -239,10 +241,9 @@ func start(dir string, c Config) (process, error) {
 	for _, f := range files {
 		_ = f.Close()
 	}
-	r := &reaper{}
 	pid := command.Pid
 	if c.PIDFile != "" {
-		if status := r.wait(pid); status.ExitStatus() != 0 {
+		if status := reap(pid); status.ExitStatus() != 0 {
 			return process{}, fmt.Errorf("%s", failure(dir, c, status))
 		}
 		text, err := os.ReadFile(c.PIDFile)
@@ -254,8 +255,8 @@ func start(dir string, c Config) (process, error) {
 		}
 	}
 	return process{pid, startOf(pid), func() container.Exit {
-		status := r.wait(pid)
-		_ = unix.Kill(-pid, unix.SIGKILL) // what it has left in its group, which keeps the number from others
+		status := awaitExit(pid)
+		_ = unix.Kill(-pid, unix.SIGKILL) // what it has left in its group
 		return exitOf(status)
 	}}, nil
 }
@@ -297,38 +298,6 @@ func lastMessage(text string) string {
 		return entry.Message
 	}
 	return last
-}
-
-// reaper waits for children, and for what they have left.
-type reaper struct {
-	ended map[int]unix.WaitStatus
-}
-
-// wait returns how a child has ended. It takes whatever else ends meanwhile, and remembers it: the container may have ended
-// before its id is known.
-func (r *reaper) wait(pid int) unix.WaitStatus {
-	for {
-		if status, ok := r.ended[pid]; ok {
-			r.ended = nil
-			return status
-		}
-		var status unix.WaitStatus
-		got, err := unix.Wait4(-1, &status, 0, nil)
-		switch {
-		case errors.Is(err, unix.EINTR):
-			continue
-		case err != nil:
-			return unix.WaitStatus(255 << 8)
-		case got == pid:
-			return status
-		}
-		if len(r.ended) < 100 {
-			if r.ended == nil {
-				r.ended = map[int]unix.WaitStatus{}
-			}
-			r.ended[got] = status
-		}
-	}
 }
 
 func exitOf(status unix.WaitStatus) container.Exit {

@@ -156,6 +156,22 @@ func TestGuard_KeepsExitCodeAndOutputOfAKilledShim(t *testing.T) {
 	assert.Equal(t, []string{"last"}, logOf(t, c.dir))
 }
 
+func TestGuard_KeepsAnExitCodeThatTheKilledShimHadNotRecorded(t *testing.T) {
+	c := newContainer(t)
+	config := shell("mkdir exit.json.new; sleep 600 & echo $! >pid.new; mv pid.new pid; read x <gate; exit 9")
+	config.Guard = true
+	require.NoError(t, c.start(config))
+	var child int
+	require.Eventually(t, func() bool { return ReadJSON(c.dir, "pid", &child) == nil }, time.Minute, time.Millisecond)
+	childStart := startOf(child)
+	c.openGate()
+	require.NoError(t, ended(t.Context(), child, childStart), "the shim kills it when it has seen the exit")
+	c.killShim()
+	require.NoError(t, os.Remove(filepath.Join(c.dir, "exit.json.new")))
+	exit := c.wait()
+	assert.Equal(t, container.Exit{Code: 9, At: exit.At}, exit)
+}
+
 func TestRenew_MovesTheDeadline(t *testing.T) {
 	c := newContainer(t)
 	config := shell("read x <gate")

@@ -58,6 +58,10 @@ func (x *exchange) endpointLabels() []string {
 		return []string{"ecr.api", "ecr"}
 	case x.service.wire != nil && x.service.wire.Model().Metadata.EndpointPrefix == "bedrock-runtime":
 		return []string{"bedrock-runtime"}
+	case x.service.name == "bedrock" && x.service.wire == nil: // OpenAI's API, which is a mount
+		return []string{"bedrock-runtime", "bedrock"}
+	case x.service.name == "servicediscovery" && strings.HasPrefix(x.op.Name, "DiscoverInstances"):
+		return []string{"data-servicediscovery", "servicediscovery"}
 	}
 	return []string{x.service.name}
 }

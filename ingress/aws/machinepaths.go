@@ -3,7 +3,6 @@ package awsingress
 import (
 	"context"
 	"net/netip"
-	"strings"
 )
 
 // MachinePaths are the ways from a machine's network interface to the APIs. A request through the machine's relay
@@ -20,7 +19,7 @@ type MachinePaths struct {
 // enterFromMachine chooses the path of a request through a machine's relay.
 func (p *Pipeline) enterFromMachine(ctx context.Context, x *exchange) error {
 	paths := x.from.Paths
-	for _, label := range x.relayLabels() {
+	for _, label := range x.endpointLabels() {
 		if id := paths.Endpoints[label]; id != "" {
 			x.setSource(paths.Private)
 			return p.enterEndpoint(ctx, x, Origin{Account: x.from.Account, Endpoint: id})
@@ -30,16 +29,4 @@ func (p *Pipeline) enterFromMachine(ctx context.Context, x *exchange) error {
 		x.setSource(paths.Public)
 	}
 	return nil
-}
-
-// relayLabels is endpointLabels, and also the endpoint services that other guests reach only by a host name of their
-// own. A relay serves all names at one address, so the request must select the endpoint.
-func (x *exchange) relayLabels() []string {
-	switch {
-	case x.service.name == "bedrock" && x.service.wire == nil: // OpenAI's API, which is a mount
-		return []string{"bedrock-runtime", "bedrock"}
-	case x.service.name == "servicediscovery" && strings.HasPrefix(x.op.Name, "DiscoverInstances"):
-		return []string{"data-servicediscovery", "servicediscovery"}
-	}
-	return x.endpointLabels()
 }

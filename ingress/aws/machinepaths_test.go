@@ -60,27 +60,35 @@ func TestRelay_TakesTheMachinesPath(t *testing.T) {
 	}
 }
 
-func TestRelay_DataPlaneEndpoints(t *testing.T) {
+func TestOneNameForAllServices_DataPlaneEndpoints(t *testing.T) {
 	p := &Pipeline{}
 	p.opts.Endpoint = endpointNamedAfterService
-	paths := &MachinePaths{Endpoints: map[string]string{
+	endpoints := map[string]string{
 		"bedrock-runtime":       "vpce-bedrock:data",
 		"data-servicediscovery": "vpce-servicediscovery:data",
 		"servicediscovery":      "vpce-servicediscovery",
-	}}
+	}
+	shared := &SharedName{Host: "api.test", Endpoints: endpoints, Public: netip.MustParseAddr("198.18.0.1")}
+	origins := map[string]*Origin{
+		"pod":      {Machine: "i-1", Paths: &MachinePaths{Endpoints: endpoints}},
+		"instance": {Endpoint: "vpce-sts", Shared: shared},
+	}
 	for _, c := range []struct{ service, operation, want string }{
 		{"bedrock", "", "vpce-bedrock:data"},
 		{"servicediscovery", "DiscoverInstances", "vpce-servicediscovery:data"},
 		{"servicediscovery", "ListServices", "vpce-servicediscovery"},
 	} {
-		x := &exchange{
-			service: &service{name: c.service},
-			op:      &aws.Operation{Name: c.operation},
-			from:    &Origin{Machine: "i-1", Paths: paths},
-		}
-		assert.NoError(t, p.enter(t.Context(), x))
-		if assert.NotNil(t, x.endpoint, "%+v", c) {
-			assert.Equal(t, c.want, x.endpoint.ID)
+		for guest, from := range origins {
+			x := &exchange{
+				r:       httptest.NewRequest(http.MethodPost, "http://api.test/", nil),
+				service: &service{name: c.service},
+				op:      &aws.Operation{Name: c.operation},
+				from:    from,
+			}
+			assert.NoError(t, p.enter(t.Context(), x))
+			if assert.NotNil(t, x.endpoint, "%s: %+v", guest, c) {
+				assert.Equal(t, c.want, x.endpoint.ID, guest)
+			}
 		}
 	}
 }

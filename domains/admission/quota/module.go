@@ -43,6 +43,8 @@ func Wire(host domainapi.Host, lease *kvsync.Lease, kinds []quotaapi.Kind) (*Ser
 		Lease:   lease,
 		Log:     host.Log,
 		Observe: host.Observe,
+
+		FormatEnabled: host.FormatEnabled,
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync/writecheck"
@@ -17,6 +18,9 @@ import (
 // RepeatPrefix and an operation's name form the name of its variant that cannot write. A flag in the call would not do:
 // a daemon of an older release would ignore it, and create the resource.
 const RepeatPrefix = "Repeat"
+
+// repeatRelease is a format of the first release that serves those variants.
+const repeatRelease = formats.StackOperations
 
 // errOverQuota is no client error, because handlers undo their earlier steps after those.
 var errOverQuota = errors.New("the call exceeds a quota and must not write")
@@ -61,7 +65,8 @@ func (g *Gate) repeat(ctx context.Context, call *aws.Call, op aws.Operation, in 
 	out, err := g.next.Call(ctx, call, withoutWrites(op), in)
 	// Daemons of older releases do not serve the operation.
 	servedByNone := errors.Is(err, messaging.ErrNoResponder) && !errors.Is(err, messaging.ErrRefused)
-	if err == nil || isUnavailable(err) && !servedByNone {
+	onlyOlderDaemons := servedByNone && !g.s.deps.FormatEnabled(repeatRelease)
+	if err == nil || isUnavailable(err) && !onlyOlderDaemons {
 		return out, err
 	}
 	return nil, denial

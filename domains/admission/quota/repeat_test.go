@@ -10,6 +10,7 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
@@ -59,7 +60,11 @@ func TestGate_RetryWithClientToken(t *testing.T) {
 
 func TestGate_RepeatFails(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		g := newCloud(t).gateway(func(d *Deps) { d.Limits = map[string]int64{"toys.toys": 0} })
+		upgraded := false
+		g := newCloud(t).gateway(func(d *Deps) {
+			d.Limits = map[string]int64{"toys.toys": 0}
+			d.FormatEnabled = func(formats.Feature) bool { return upgraded }
+		})
 		for name, c := range map[string]struct {
 			err  error
 			want string
@@ -67,9 +72,11 @@ func TestGate_RepeatFails(t *testing.T) {
 			"other parameters":  {aws.Errorf("IdempotentParameterMismatch", "no"), "TooManyToys"},
 			"no capacity":       {&aws.Error{Code: "InsufficientCapacity", Status: 500}, "TooManyToys"},
 			"an older daemon":   {aws.Unavailable("no").WithCause(messaging.ErrNoResponder), "TooManyToys"},
+			"no daemon":         {aws.Unavailable("no").WithCause(messaging.ErrNoResponder), "ServiceUnavailable"},
 			"a stopping daemon": {aws.Unavailable("no").WithCause(messaging.ErrRefused), "ServiceUnavailable"},
 			"store unavailable": {aws.Unavailable("no"), "ServiceUnavailable"},
 		} {
+			upgraded = name == "no daemon"
 			gate := g.Gate(daemon(func(_ context.Context, _ *aws.Call, op aws.Operation, _ any) (any, error) {
 				assert.Equal(t, "RepeatCreateToy", op.Name)
 				return nil, c.err

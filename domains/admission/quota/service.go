@@ -12,6 +12,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/admission/quotaapi"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/groupcommit"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
@@ -36,6 +37,8 @@ type Deps struct {
 	Sealer resource.Sealer
 	// Lease has the key ReconcileLeaseKey; required by RunReconciler.
 	Lease *kvsync.Lease
+	// FormatEnabled is domainapi.Host.FormatEnabled; required by Gate.
+	FormatEnabled func(formats.Feature) bool
 	// Log receives what is not an answer; nil discards it.
 	Log *slog.Logger
 	// Observe is told of every pass of the reconcile, for metrics; nil is fine.

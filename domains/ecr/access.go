@@ -45,6 +45,9 @@ func resources(call *aws.Call, in any) []string {
 
 // open returns a repository on which the caller may do some actions. Only one who may learns that it is missing.
 func (s *Service) open(ctx context.Context, account, name string, may aws.Permit, actions ...string) (*repository, error) {
+	if err := s.confirmLeader(ctx); err != nil {
+		return nil, answer(err)
+	}
 	r, err := s.repository(ctx, account, name)
 	if err != nil {
 		return nil, answer(err)

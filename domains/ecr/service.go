@@ -20,12 +20,15 @@ type Service struct {
 	host domainapi.Host
 	store
 	lease *kvsync.Lease
+	// confirmLeader is kvstore.Bucket.ConfirmLeader. A pull after a push must not get the tag's previous image.
+	confirmLeader func(context.Context) error
 }
 
 // New creates the Service that a process's daemon and gateway share. lease is nil without a daemon.
 func New(host domainapi.Host, lease *kvsync.Lease) *Service {
-	return &Service{host: host, lease: lease, store: store{
-		table:  btree.NewTable(host.Bucket(Bucket)),
+	bucket := host.Bucket(Bucket)
+	return &Service{host: host, lease: lease, confirmLeader: bucket.ConfirmLeader, store: store{
+		table:  btree.NewTable(bucket),
 		blobs:  host.Blobs,
 		keys:   kmsapi.NewRemote(host.RPC, host.Sealer),
 		events: host.Events,

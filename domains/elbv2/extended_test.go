@@ -20,6 +20,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/records"
+	"github.com/mulgadc/spinifex/providers/netdriver"
 )
 
 const (
@@ -217,6 +218,16 @@ func TestWorker_KeepsTheOnlyWorkingAppliance(t *testing.T) {
 		require.NotEmpty(r.t, problems)
 		assert.Equal(r.t, domainapi.Notice, problems[0].Severity)
 		assert.Equal(r.t, "spinifex machines restart "+appliances[0].Machine, problems[0].Remedy)
+	})
+}
+
+func TestWorker_KeepsAppliancesWhoseAddressesCannotMove(t *testing.T) {
+	withOldLoginAppliances(t, func(r *rig, upgrade func()) {
+		r.deps.NetworksCan = func(c netdriver.Capability) bool { return c != netdriver.CapAddressFailover }
+		r.runLeader()
+		upgrade()
+		elapse(time.Minute + maxLeaving + provisionTime)
+		assert.Equal(r.t, []uint64{0, 0}, r.albStarts())
 	})
 }
 

@@ -27,6 +27,8 @@ const (
 
 	// MinBackupInterval is the shortest interval of a schedule.
 	MinBackupInterval = time.Minute
+	// clockTolerance is more than the clocks of working nodes differ.
+	clockTolerance = time.Minute
 	// backupRetry is the longest pause after a failed backup.
 	backupRetry = 15 * time.Minute
 	// minOverdue is the least time after which a backup that is due counts as overdue.
@@ -114,11 +116,19 @@ func (s *BackupStatus) due() time.Time {
 	return last.Started.Add(every - sinceSlot)
 }
 
-func (s *BackupStatus) nextAttempt() time.Time {
+// nextAttempt returns when to take a backup. A time that was recorded while the clock was ahead does not postpone it.
+func (s *BackupStatus) nextAttempt(now time.Time) time.Time {
+	recorded, next := s.Schedule.Set, s.due()
 	if s.failed() {
-		return s.Runs.Last.Finished.Add(min(s.Schedule.Every, backupRetry))
+		recorded = s.Runs.Last.Finished
+		next = recorded.Add(min(s.Schedule.Every, backupRetry))
+	} else if last := s.Runs.LastBackup; last != nil {
+		recorded = last.Started
 	}
-	return s.due()
+	if recorded.Sub(now) > clockTolerance {
+		return now
+	}
+	return next
 }
 
 func (s *BackupStatus) failed() bool { return s.Runs.Last != nil && s.Runs.Last.Backup == "" }
@@ -172,7 +182,7 @@ func readBackupStatus(ctx context.Context, bucket *kvstore.Bucket) (*BackupStatu
 		status.Runs = *runs
 	}
 	status.Runs.Set = record.Set
-	status.Next = status.nextAttempt()
+	status.Next = status.nextAttempt(time.Now().UTC())
 	return status, nil
 }
 

@@ -95,7 +95,7 @@ func (s *backupScheduler) pass(ctx context.Context, fence *kvstore.Fence) (time.
 	if run.Backup != "" {
 		status.Runs.LastBackup = run
 	}
-	return max(time.Second, time.Until(status.nextAttempt())), save()
+	return max(time.Second, time.Until(status.nextAttempt(time.Now()))), save()
 }
 
 // attempt takes a backup, notes it in run, and applies the retention.

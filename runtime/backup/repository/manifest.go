@@ -61,9 +61,23 @@ type storedStream struct {
 // idLayout is the time at the beginning of a backup's ID.
 const idLayout = "20060102-150405.000"
 
-// newBackupID returns an ID that sorts by time.
-func newBackupID(created time.Time) string {
+// newBackupID returns an ID that starts with the time, and sorts after the previous backup's, which may be empty. After
+// a wrong clock the two conflict, and the order wins: retention and restores must know which backup is the newest.
+func newBackupID(created time.Time, previous string) string {
+	if last := timeOfID(previous); created.Sub(last) < time.Millisecond && !last.IsZero() {
+		created = last.Add(time.Millisecond)
+	}
 	return strings.Replace(created.UTC().Format(idLayout), ".", "-", 1) + randomName()[:4]
+}
+
+// timeOfID returns the time at the beginning of a backup's ID, or the zero time.
+func timeOfID(id string) time.Time {
+	if len(id) < len(idLayout) {
+		return time.Time{}
+	}
+	dot := strings.Index(idLayout, ".")
+	t, _ := time.Parse(idLayout, id[:dot]+"."+id[dot+1:len(idLayout)])
+	return t
 }
 
 // backupIDs returns the IDs of the backups, oldest first.

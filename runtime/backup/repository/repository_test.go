@@ -477,6 +477,19 @@ func TestPrune_RepacksAndKeepsNewestCompleteBackup(t *testing.T) {
 	s.requireRestores(complete.ID, c)
 }
 
+func TestPrune_KeepsTheNewestBackupAfterAClockWasAhead(t *testing.T) {
+	s, c := newSite(t), newCloud(1, 10)
+	s.clock.Store(1e9)
+	ahead, _ := s.backup(c)
+	s.clock.Store(1e6)
+	c.state = []byte("later")
+	newest, _ := s.backup(c)
+	assert.True(t, newest.Created.Before(ahead.Created))
+
+	s.requireRestores("", c)
+	assert.Equal(t, []string{ahead.ID}, s.prune(PruneOptions{Retention: Retention{Last: 1}}).Removed)
+}
+
 // failingTarget fails all changes after a number of them, like a process that is killed.
 type failingTarget struct {
 	Target

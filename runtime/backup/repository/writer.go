@@ -43,6 +43,8 @@ type Writer struct {
 	manifest manifest
 	buffers  sync.Pool
 
+	// previousID is the newest backup when this one began. It is empty for the first.
+	previousID string
 	// reusable has the blobs of the previous backup whose chunks are all intact.
 	reusable map[fingerprint]entryRef
 	// suspect has the copies of chunks that could not be read, and that this backup therefore stores again.
@@ -90,7 +92,8 @@ func (w *Writer) loadPrevious(ctx context.Context) error {
 	if w.index, err = w.repo.loadCompleteIndex(ctx); err != nil || len(ids) == 0 {
 		return err
 	}
-	previous, err := w.repo.readManifest(ctx, ids[len(ids)-1])
+	w.previousID = ids[len(ids)-1]
+	previous, err := w.repo.readManifest(ctx, w.previousID)
 	if errors.Is(err, ErrDamaged) {
 		return nil
 	}
@@ -344,7 +347,7 @@ func (w *Writer) SetArchives(archives json.RawMessage) { w.manifest.Archives = a
 // Generation from about.
 func (w *Writer) Commit(ctx context.Context, about Backup) (Backup, error) {
 	m := &w.manifest
-	m.ID = newBackupID(about.Created)
+	m.ID = newBackupID(about.Created, w.previousID)
 	m.Created = about.Created
 	m.VolumesAsOf = about.VolumesAsOf
 	m.DatabasesAsOf = about.DatabasesAsOf

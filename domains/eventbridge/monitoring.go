@@ -59,7 +59,7 @@ func (s *Service) observe(d *targets.Delivery, outcome targets.Outcome) {
 	}
 }
 
-// findProblems reports unreadable and overdue rules and, on the leader, a stream of events that cannot be routed.
+// findProblems reports unreadable and stalled rules and, on the leader, a stream of events that cannot be routed.
 func (s *Service) findProblems(ctx context.Context) ([]domainapi.Problem, error) {
 	problems, err := domainapi.FindInAccounts(ctx, s.records, s.brokenRules)
 	if failure := s.routeFailure.Load(); failure != nil {
@@ -91,6 +91,10 @@ func (s *Service) brokenRules(account *records.Snapshot) []domainapi.Problem {
 			problem.Detail = fmt.Sprintf("cannot be read: %v", err)
 		case !next.IsZero() && time.Since(next) > overdueAfter:
 			problem.Detail = "has not fired for " + next.Format(time.RFC3339)
+		case time.Until(r.ActiveSince) > overdueAfter || time.Until(r.FiredUntil) > overdueAfter:
+			// As in EventBridge Scheduler, an automatic reset would repeat firings.
+			problem.Detail = "skips events or times, because it was enabled or fired while a clock was ahead"
+			problem.Remedy = "correct the nodes' clocks, then run aws events disable-rule and enable-rule"
 		default:
 			continue
 		}

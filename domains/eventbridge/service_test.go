@@ -197,6 +197,28 @@ func TestSchedule_SkipsTimesWhileDisabled(t *testing.T) {
 	})
 }
 
+func TestSchedule_ClockWasAhead(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.putRule(api.PutRuleRequest{ScheduleExpression: new("rate(1 minute)")})
+		accounts, err := r.records.ReadAll(t.Context())
+		require.NoError(t, err)
+		_, err = r.fireSchedules(t.Context(), accounts, time.Now().Add(time.Hour))
+		require.NoError(t, err)
+		problems, err := r.findProblems(t.Context())
+		require.NoError(t, err)
+		require.Len(t, problems, 1)
+		assert.Contains(t, problems[0].Remedy, "disable-rule")
+
+		_, err = r.DisableRule(t.Context(), r.call, &api.DisableRuleRequest{Name: new("rule")})
+		require.NoError(t, err)
+		_, err = r.EnableRule(t.Context(), r.call, &api.EnableRuleRequest{Name: new("rule")})
+		require.NoError(t, err)
+		problems, err = r.findProblems(t.Context())
+		require.NoError(t, err)
+		assert.Empty(t, problems)
+	})
+}
+
 func TestPutEvents_FailsIfNotDurable(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
 		r.putRule(api.PutRuleRequest{EventPattern: new(`{"source":["app"]}`)})

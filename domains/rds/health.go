@@ -35,6 +35,8 @@ func databaseProblems(account *records.Snapshot, now time.Time) []domainapi.Prob
 		}
 		if p := d.problem(now); p.Detail != "" {
 			problems = append(problems, problemOf(p, sourceType, d.name()))
+		} else if until, skips := skipsBackups(account, d, now); skips {
+			problems = append(problems, skippedBackupsProblem(sourceType, d.name(), until))
 		}
 		if !d.clustered() {
 			continue
@@ -55,6 +57,25 @@ func problemOf(p domainapi.Problem, sourceType, name string) domainapi.Problem {
 	}
 	p.Remedy = fmt.Sprintf("aws rds describe-events --source-type %s --source-identifier %s --duration 1440",
 		sourceType, name)
+	return p
+}
+
+// skipsBackups reports whether an automated snapshot from the future postpones the next one. Taking one regardless
+// would put the snapshots out of order, which is worse if it is the present clock that is wrong.
+func skipsBackups(account *records.Snapshot, d *database, now time.Time) (until time.Time, skips bool) {
+	for _, s := range snapshotsOf(account, d.ID) {
+		if s.Automated && s.Created.Sub(now) > day {
+			until = s.Created
+		}
+	}
+	return until, !until.IsZero()
+}
+
+func skippedBackupsProblem(sourceType, name string, until time.Time) domainapi.Problem {
+	detail := "gets no daily snapshot until " + until.Format(time.DateOnly) + ", because a clock was ahead"
+	p := problemOf(domainapi.Problem{Severity: domainapi.Warning, Detail: detail}, sourceType, name)
+	p.Remedy = "correct the nodes' clocks and take a manual snapshot, then set the backup retention period to 0, " +
+		"which deletes the automated backups, and back"
 	return p
 }
 

@@ -46,6 +46,22 @@ func TestHealth_FailedDatabase(t *testing.T) {
 	}, problems[0])
 }
 
+func TestHealth_SnapshotFromTheFuture(t *testing.T) {
+	w := newWorld(t, newService(t), 1)
+	require.Empty(t, w.try(createInstance+onA))
+	w.checkRest()
+	d := w.databases()[0]
+	w.change(func(tx *records.Tx) {
+		s := d.newSnapshot("rds:a-future", time.Now().Add(30*day))
+		s.Automated = true
+		s.Status = available
+		tx.Put(s)
+	})
+	problems := w.problems()
+	require.Len(t, problems, 1)
+	assert.Contains(t, problems[0].Detail, "gets no daily snapshot until")
+}
+
 func TestHealth_LongReboot(t *testing.T) {
 	p := progress{Status: rebooting, Since: time.Now()}
 	assert.Empty(t, p.statusProblem(p.Since.Add(time.Minute)).Detail)

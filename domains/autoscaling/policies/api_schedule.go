@@ -126,6 +126,7 @@ func newAction(in api.ScheduledUpdateGroupActionRequest, now time.Time) (action,
 		}
 		if in.StartTime == nil {
 			a.Next = first
+			a.Planned = now.UTC()
 		}
 	}
 	switch {

@@ -9,10 +9,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/mulgadc/spinifex/domains/autoscaling/autoscalingapi"
 	"github.com/mulgadc/spinifex/domains/cloudwatch/cloudwatchapi"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/autoscaling"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
 const (
@@ -121,6 +123,23 @@ func TestScheduledAction_RecurrenceAndOutage(t *testing.T) {
 		assert.Equal(t, []string{"up", "down", "room", "up"}, names)
 		require.Len(t, r.actions(), 1)
 		assert.Equal(t, "2000-01-02T00:02:00Z", r.actions()[0].StartTime.UTC().Format(time.RFC3339))
+	})
+}
+
+func TestScheduledAction_ClockWasAhead(t *testing.T) {
+	withRig(t, func(r *rig) {
+		require.NoError(t, r.putAction(`"ScheduledActionName":"up","DesiredCapacity":6,"Recurrence":"5 * * * *"`))
+		_, err := records.Change(r.t.Context(), r.records, func(tx *records.Tx) (*plan, error) {
+			p := records.Edit[plan](tx, account, planID("web"))
+			p.runDueAction(autoscalingapi.Group{Suspended: []string{scheduledActions}}, time.Now().Add(72*time.Hour))
+			tx.Put(p)
+			return p, nil
+		}, account)
+		require.NoError(t, err)
+
+		r.run(r.lead)
+		assert.Equal(t, 2, r.after(4*time.Minute))
+		assert.Equal(t, 6, r.after(2*time.Minute))
 	})
 }
 

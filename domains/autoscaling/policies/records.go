@@ -94,6 +94,8 @@ type action struct {
 	// Next is the first occurrence that has not been consumed.
 	Next time.Time `json:"next"`
 	End  time.Time `json:"end,omitzero"`
+	// Planned is when Next was derived from the recurrence. It is zero if the user chose it.
+	Planned time.Time `json:"planned,omitzero"`
 }
 
 // sizes are new sizes of a group. Nil fields stay as they are.

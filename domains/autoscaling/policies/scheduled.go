@@ -48,6 +48,7 @@ func (p *plan) runDueAction(group autoscalingapi.Group, now time.Time) {
 	}
 	a := p.Actions[first]
 	p.Actions[first].Next = firstNext
+	p.Actions[first].Planned = now
 	if firstNext.IsZero() {
 		p.Actions = slices.Delete(p.Actions, first, first+1)
 	}

@@ -1,7 +1,10 @@
 # Relays requests to a Ceph cluster, one JSON line each. The first line has the user and the settings.
 import base64
 import json
+import os
+import select
 import sys
+import threading
 from typing import Any
 
 import rados
@@ -22,6 +25,15 @@ def handle(cluster: rados.Rados, request: dict[str, Any]) -> tuple[int, bytes, s
     return code, output, message
 
 
+def exit_with_daemon() -> None:
+    """A command waits as long as Ceph is down. It must not take effect long after its daemon was killed."""
+    requests = select.poll()
+    requests.register(sys.stdin, select.POLLHUP)
+    requests.poll()
+    os._exit(0)
+
+
+threading.Thread(target=exit_with_daemon, daemon=True).start()
 login = json.loads(sys.stdin.readline())
 cluster = rados.Rados(rados_id=login["user"], conf=login["settings"])
 for line in sys.stdin:

@@ -62,8 +62,5 @@ func (s *Stack) tryUpdate(d Template, options []Option) (done bool, failures str
 	require.Contains(t, []string{"UPDATE_COMPLETE", "UPDATE_ROLLBACK_COMPLETE"}, status, failures)
 	assert.NotContains(t, failures, "DELETE_FAILED")
 	require.Empty(t, s.Drifts(), "after %s\n%s", status, failures)
-	if s.AfterEdit != nil {
-		s.AfterEdit()
-	}
 	return status == "UPDATE_COMPLETE", failures
 }

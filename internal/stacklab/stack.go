@@ -14,8 +14,6 @@ import (
 // Stack is addressed by its ID, so it can still be read after its deletion.
 type Stack struct {
 	ID, Name string
-	// AfterEdit, unless it is nil, checks what drift detection cannot after each update of EditEachType.
-	AfterEdit func()
 
 	lab *Lab
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/aws/aws-sdk-go/service/apigatewayv2"
 	cfn "github.com/aws/aws-sdk-go/service/cloudformation"
-	"github.com/aws/aws-sdk-go/service/secretsmanager"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -95,15 +94,6 @@ func importAndEdit(lab *stacklab.Lab, d stacklab.Template, options []stacklab.Op
 	stack := lab.Create("edits", d.String(), options...)
 	stack.CheckSystemTags(d)
 	stack = stack.Reimport(d, options...)
-	if strings.Contains(d.String(), "SecretTargetAttachment") { // drift detection skips it
-		stack.AfterEdit = func() {
-			in := &secretsmanager.GetSecretValueInput{SecretId: new("login")}
-			value := *must(secretsmanager.New(lab.Session).GetSecretValue(in))(lab.T).SecretString
-			for _, key := range []string{`"host"`, `"port"`, `"engine"`} {
-				require.Contains(lab.T, value, key)
-			}
-		}
-	}
 	stack.EditEachType(d, selected, options...)
 	stack.Delete()
 }

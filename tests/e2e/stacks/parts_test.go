@@ -2,8 +2,6 @@ package stacks
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"testing"
 
@@ -25,9 +23,7 @@ func TestParts(t *testing.T) {
 	run := func(name string, test func(*testing.T, *stacklab.Lab)) {
 		t.Run(name, func(t *testing.T) { test(t, stacklab.New(t, shared.Session)) })
 	}
-	for name, pair := range stacklab.Decode(t, shared.File("testdata/parts.yaml"))["Pairs"].(map[string]any) {
-		run(name, func(t *testing.T, lab *stacklab.Lab) { movesBetweenResources(t, lab, name, pair.(map[string]any)) })
-	}
+	runPairs(t, shared, readTemplate(t, "parts"))
 	run("two stacks", sharedByTwoStacks)
 	run("disagreement", disagreementFails)
 	run("default outbound rule", defaultRuleReturns)
@@ -35,29 +31,6 @@ func TestParts(t *testing.T) {
 	run("added keys", addedKeysAreDrift)
 	run("nested siblings", siblingsCannotDiverge)
 	run("body beside routes", bodyKeepsSeparateRoutes)
-}
-
-func movesBetweenResources(t *testing.T, lab *stacklab.Lab, name string, pair map[string]any) {
-	side := func(name string) stacklab.Template {
-		all := maps.Clone(pair[name].(map[string]any))
-		common, _ := pair["Common"].(map[string]any)
-		maps.Copy(all, common)
-		return stacklab.Template{"Resources": all}
-	}
-	stack := lab.Create(name, side("One").String())
-	update := func(status string, d stacklab.Template) {
-		stack.UpdateExpecting(status, d.String())
-		drifts := stack.Drifts()
-		expected, _ := pair["Drifts"].(string)
-		delete(drifts, expected)
-		require.Empty(t, drifts, "after %s with %s", status, d)
-	}
-	for _, next := range []stacklab.Template{side("Two"), side("One")} {
-		update("UPDATE_ROLLBACK_COMPLETE", next.FailingAfter(slices.Collect(maps.Keys(next.Resources()))...))
-		update("UPDATE_COMPLETE", next)
-	}
-	stack.Delete()
-	assert.Equal(t, 2, strings.Count(stack.Failures(), "_FAILED"), stack.Failures())
 }
 
 const roleTemplate = `Resources:

@@ -42,9 +42,12 @@ func scalingGroup() mapping.Type {
 			Op:     autoscaling.OpDescribeAutoScalingGroups,
 			Result: "AutoScalingGroups[0]",
 		},
-		Drift: map[string]mapping.Call{"VPCZoneIdentifier": {
-			Func: func(_ context.Context, s *mapping.Step) (any, error) { return groupSubnets(s), nil },
-		}},
+		Drift: map[string]mapping.Call{
+			"LifecycleHookSpecificationList": {Func: readHooks},
+			"VPCZoneIdentifier": {
+				Func: func(_ context.Context, s *mapping.Step) (any, error) { return groupSubnets(s), nil },
+			},
+		},
 		Delete:  mapping.Call{Func: deleteGroup},
 		Ready:   "!Status",
 		Failed:  "Status",
@@ -76,6 +79,23 @@ func normalizeGroup(properties provider.Properties) {
 
 func groupSubnets(s *mapping.Step) []string {
 	return strings.FieldsFunc(textAt(s.Out, "VPCZoneIdentifier"), func(c rune) bool { return c == ',' })
+}
+
+// readHooks reads only the declared hooks, because other resources may add more.
+func readHooks(ctx context.Context, s *mapping.Step) (any, error) {
+	live, err := s.Run(ctx, mapping.Call{In: autoscaling.DescribeLifecycleHooksType{}, Result: "LifecycleHooks"})
+	if err != nil {
+		return nil, err
+	}
+	var hooks []any
+	for _, declared := range mapping.List(s.Properties["LifecycleHookSpecificationList"]) {
+		for _, hook := range mapping.List(live) {
+			if textAt(hook, "LifecycleHookName") == textAt(declared, "LifecycleHookName") {
+				hooks = append(hooks, hook)
+			}
+		}
+	}
+	return hooks, nil
 }
 
 func groupUpdates() []mapping.Call {

@@ -50,6 +50,7 @@ func instance() mapping.Type {
 			"Monitoring":            {Result: "Monitoring.State=='enabled'"},
 			"SecurityGroupIds":      {Func: readInstanceGroups},
 			"IamInstanceProfile":    {Func: readProfile},
+			"Volumes":               {Func: readVolumes},
 			// EC2 describes these together with what images, launch templates and attachments add.
 			"BlockDeviceMappings": {},
 			"NetworkInterfaces":   {},
@@ -114,4 +115,17 @@ func readInstanceGroups(_ context.Context, s *mapping.Step) (any, error) {
 func readProfile(_ context.Context, s *mapping.Step) (any, error) {
 	arn := textAt(s.Out, "IamInstanceProfile.Arn")
 	return arn[strings.LastIndexByte(arn, '/')+1:], nil
+}
+
+// readVolumes reads only the declared volumes, because images and other resources attach more.
+func readVolumes(_ context.Context, s *mapping.Step) (any, error) {
+	var volumes []any
+	for _, declared := range mapping.List(s.Properties["Volumes"]) {
+		for _, device := range mapping.List(mapping.Get(s.Out, blockDevices)) {
+			if id := textAt(device, "Ebs.VolumeId"); id == textAt(declared, "VolumeId") {
+				volumes = append(volumes, mapping.Args{"VolumeId": id, "Device": textAt(device, "DeviceName")})
+			}
+		}
+	}
+	return volumes, nil
 }

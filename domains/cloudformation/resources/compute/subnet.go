@@ -40,6 +40,7 @@ func subnet() mapping.Type {
 		},
 		Normalize:  canonicalBlocks("CidrBlock", "Ipv6CidrBlock"),
 		Read:       mapping.Call{In: ec2.DescribeSubnetsRequest{}, Result: "Subnets[0]"},
+		Drift:      map[string]mapping.Call{"Ipv6CidrBlock": {Func: readSubnetBlock}},
 		Delete:     mapping.Call{In: ec2.DeleteSubnetRequest{}},
 		Attributes: mapping.Args{"Ipv6CidrBlocks": ipv6Blocks, "OutpostArn": ""},
 		Lookups: func(ctx context.Context, s *mapping.Step) error {
@@ -50,6 +51,15 @@ func subnet() mapping.Type {
 
 func blockPart(subnet, block string) mapping.Part {
 	return mapping.Part{Name: "block " + block + " of subnet " + subnet}
+}
+
+// readSubnetBlock keeps the template's spelling of a block that has not changed.
+func readSubnetBlock(_ context.Context, s *mapping.Step) (any, error) {
+	actual := s.Value("${out.Ipv6CidrBlockAssociationSet[0].Ipv6CidrBlock}")
+	if mapping.Text(actual) == s.Text("${Ipv6CidrBlock}") {
+		return s.Request.Properties["Ipv6CidrBlock"], nil
+	}
+	return actual, nil
 }
 
 func changeSubnetBlock(ctx context.Context, s *mapping.Step) (any, error) {

@@ -38,6 +38,7 @@ func targetAttachment() mapping.Type {
 			Reapply: &mapping.Call{Func: attachAgain, Tolerate: []string{noInstance, noCluster}},
 		},
 		Import:  mapping.Call{Func: findAttachment},
+		Read:    mapping.Call{Func: findAttachment},
 		Create:  attach,
 		Updates: []mapping.Call{attach},
 		Delete: mapping.Call{Func: func(ctx context.Context, s *mapping.Step) (any, error) {
@@ -46,7 +47,8 @@ func targetAttachment() mapping.Type {
 	}, "${SecretId}")
 }
 
-// findAttachment returns the secret if its value names the template's database.
+// findAttachment returns the secret if its value has a connection to the template's database. It returns no member of
+// the value, because drift results would show it.
 func findAttachment(ctx context.Context, s *mapping.Step) (any, error) {
 	secret, err := s.Run(ctx, mapping.Call{In: secretsmanager.GetSecretValueRequest{}})
 	if err != nil {
@@ -56,7 +58,11 @@ func findAttachment(ctx context.Context, s *mapping.Step) (any, error) {
 	if s.Properties["TargetType"] == clusterTarget {
 		member = "dbClusterIdentifier"
 	}
-	attached := mapping.Text(mapping.Document(mapping.Get(secret, "SecretString"))[member])
+	document := mapping.Document(mapping.Get(secret, "SecretString"))
+	if document["engine"] == nil || document["host"] == nil || document["port"] == nil {
+		return nil, nil
+	}
+	attached := mapping.Text(document[member])
 	target := s.Text("${TargetId}") // a name or an ARN
 	if attached == "" || !strings.EqualFold(attached, target[strings.LastIndexByte(target, ':')+1:]) {
 		return nil, nil

@@ -14,7 +14,8 @@ import (
 type attachedSecret struct{ provider.API }
 
 func (attachedSecret) Call(context.Context, string, string, any) (any, error) {
-	return mapping.Args{"ARN": "arn:login", "SecretString": `{"dbInstanceIdentifier": "orders"}`}, nil
+	const value = `{"dbInstanceIdentifier": "orders", "engine": "postgres", "host": "orders.test", "port": 5432}`
+	return mapping.Args{"ARN": "arn:login", "SecretString": value}, nil
 }
 
 func TestTargetAttachment_Import(t *testing.T) {

@@ -1,5 +1,6 @@
 # Pairs of templates that declare the same things through different resources. Each side is added to Common.
 # An update from one side to the other must keep those things, also when it fails.
+# Drifts names a resource that may drift. Refused has, by side, the reason for which an update to that side must fail.
 Anchors:
   - &trust {Statement: [{Effect: Allow, Principal: {Service: lambda.amazonaws.com}, Action: "sts:AssumeRole"}]}
   - &read {Version: "2012-10-17", Statement: [{Effect: Allow, Action: "s3:GetObject", Resource: "*"}]}

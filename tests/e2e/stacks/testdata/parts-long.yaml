@@ -1,0 +1,104 @@
+# More pairs like those of parts.yaml, for the long form.
+Anchors:
+  - &read {Version: "2012-10-17", Statement: [{Effect: Allow, Action: "s3:GetObject", Resource: "*"}]}
+  - &deny {Version: "2012-10-17", Statement: [{Effect: Deny, Action: "s3:*", Resource: "*"}]}
+  - &vpc {Type: AWS::EC2::VPC, Properties: {CidrBlock: 10.0.0.0/16}}
+  - &group {Type: AWS::EC2::SecurityGroup, Properties: {GroupDescription: web, VpcId: !Ref Vpc}}
+  - &block !Select [0, !Cidr [!Select [0, !GetAtt Vpc.Ipv6CidrBlocks], 2, 64]]
+Pairs:
+  UserPolicy:
+    One:
+      User: {Type: AWS::IAM::User}
+      Policy: {Type: AWS::IAM::UserPolicy, Properties: {PolicyName: p, PolicyDocument: *deny, UserName: !Ref User}}
+    Two: {User: {Type: AWS::IAM::User, Properties: {Policies: [{PolicyName: p, PolicyDocument: *read}]}}}
+  GroupPolicy:
+    One:
+      Group: {Type: AWS::IAM::Group}
+      Policy: {Type: AWS::IAM::GroupPolicy, Properties: {PolicyName: p, PolicyDocument: *deny, GroupName: !Ref Group}}
+    Two: {Group: {Type: AWS::IAM::Group, Properties: {Policies: [{PolicyName: p, PolicyDocument: *read}]}}}
+  QueueInlinePolicy:
+    Common: {Queue: {Type: AWS::SQS::Queue}}
+    One:
+      Inline:
+        Type: AWS::SQS::QueueInlinePolicy
+        Properties:
+          Queue: !Ref Queue
+          PolicyDocument:
+            Version: "2012-10-17"
+            Statement: [{Effect: Deny, Principal: "*", Action: "sqs:SendMessage", Resource: !GetAtt Queue.Arn}]
+    Two:
+      Shared:
+        Type: AWS::SQS::QueuePolicy
+        Properties:
+          Queues: [!Ref Queue]
+          PolicyDocument:
+            Version: "2012-10-17"
+            Statement: [{Effect: Deny, Principal: "*", Action: "sqs:PurgeQueue", Resource: !GetAtt Queue.Arn}]
+    Refused: {One: already exists}
+  TopicInlinePolicy:
+    Common: {Topic: {Type: AWS::SNS::Topic}}
+    One:
+      Inline:
+        Type: AWS::SNS::TopicInlinePolicy
+        Properties:
+          TopicArn: !Ref Topic
+          PolicyDocument:
+            Version: "2012-10-17"
+            Statement: [{Effect: Deny, Principal: "*", Action: "sns:Publish", Resource: !Ref Topic}]
+    Two:
+      Shared:
+        Type: AWS::SNS::TopicPolicy
+        Properties:
+          Topics: [!Ref Topic]
+          PolicyDocument:
+            Version: "2012-10-17"
+            Statement: [{Effect: Deny, Principal: "*", Action: "sns:Subscribe", Resource: !Ref Topic}]
+    Refused: {One: already exists}
+  OutboundRule:
+    Common: {Vpc: *vpc}
+    One:
+      Group: *group
+      Rule:
+        Type: AWS::EC2::SecurityGroupEgress
+        Properties: {GroupId: !Ref Group, IpProtocol: tcp, FromPort: 80, ToPort: 80, CidrIp: 10.0.0.0/8, Description: a}
+    Two:
+      Group:
+        Type: AWS::EC2::SecurityGroup
+        Properties:
+          GroupDescription: web
+          VpcId: !Ref Vpc
+          SecurityGroupEgress: [{IpProtocol: 6, FromPort: 80, ToPort: 80, CidrIp: 10.0.0.0/8, Description: b}]
+  OutboundRuleLikeDefault:
+    Common: {Vpc: *vpc}
+    One:
+      Group: *group
+      Rule: {Type: AWS::EC2::SecurityGroupEgress, Properties: {GroupId: !Ref Group, IpProtocol: -1, CidrIp: 0.0.0.0/0}}
+    Two:
+      Group:
+        Type: AWS::EC2::SecurityGroup
+        Properties: {GroupDescription: web, VpcId: !Ref Vpc, SecurityGroupEgress: [{IpProtocol: -1, CidrIp: 0.0.0.0/0}]}
+  SubnetBlock:
+    Common:
+      Vpc: *vpc
+      Ipv6: {Type: AWS::EC2::VPCCidrBlock, Properties: {VpcId: !Ref Vpc, AmazonProvidedIpv6CidrBlock: true}}
+    One:
+      Subnet: {Type: AWS::EC2::Subnet, DependsOn: Ipv6, Properties: {VpcId: !Ref Vpc, CidrBlock: 10.0.0.0/24}}
+      Block: {Type: AWS::EC2::SubnetCidrBlock, Properties: {SubnetId: !Ref Subnet, Ipv6CidrBlock: *block}}
+    Two:
+      Subnet:
+        Type: AWS::EC2::Subnet
+        DependsOn: Ipv6
+        Properties: {VpcId: !Ref Vpc, CidrBlock: 10.0.0.0/24, Ipv6CidrBlock: *block}
+  RecordSet:
+    Common: {Zone: {Type: AWS::Route53::HostedZone, Properties: {Name: moves.test}}}
+    One:
+      Record:
+        Type: AWS::Route53::RecordSet
+        Properties: {HostedZoneId: !Ref Zone, Name: a.moves.test, Type: A, TTL: 60, ResourceRecords: [192.0.2.1]}
+    Two:
+      Group:
+        Type: AWS::Route53::RecordSetGroup
+        Properties:
+          HostedZoneId: !Ref Zone
+          RecordSets: [{Name: a.moves.test, Type: A, TTL: 60, ResourceRecords: [192.0.2.1]}]
+    Refused: {One: already exists, Two: already exists}

@@ -1,6 +1,7 @@
 package kms
 
 import (
+	"log/slog"
 	"testing"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/domains/kms/kmsapi"
+	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/kms"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
@@ -58,4 +60,38 @@ func TestRemote_GatewayUsesKeysThroughADaemon(t *testing.T) {
 	r.ok(r.DisableKey(ctx, r.call, &api.DisableKeyRequest{KeyId: arn}))
 	_, err = kmsapi.OpenEnvelope(ctx, gateway, r.s3, envelope, context)
 	assert.ErrorIs(t, err, kmsapi.ErrDisabled)
+}
+
+func TestRemote_LostDaemon(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		ctx := t.Context()
+		server, _, _ := testkit.StartTestJetStream(t)
+		conn, err := messaging.Connect(ctx, messaging.Options{InProcess: server, Name: "test"})
+		require.NoError(t, err)
+		t.Cleanup(conn.Close)
+		sealer, err := seal.New(randomBytes(seal.KeySize), "")
+		require.NoError(t, err)
+		endpoint := rpc.Endpoint{Conn: conn, Node: "n1", Log: slog.New(slog.DiscardHandler)}
+		gateway := kmsapi.NewRemote(endpoint, sealer)
+		s3 := aws.Identity{Service: "s3.amazonaws.com", Account: testAccount}
+		// NATS keeps the subscription of a dead daemon until its connection times out.
+		method := kmsapi.RemoteMethod()
+		lost, err := conn.Raw().SubscribeSync(method.Subject)
+		require.NoError(t, err)
+		received := func() int {
+			count, _, err := lost.Pending()
+			require.NoError(t, err)
+			return count
+		}
+
+		began := time.Now()
+		_, err = gateway.CreateGrant(ctx, s3, kmsapi.GrantRequest{KeyARN: "key"})
+		require.ErrorContains(t, err, "ServiceUnavailable")
+		assert.Equal(t, method.Timeout, time.Since(began))
+		require.Equal(t, 1, received(), "a change is sent once")
+
+		_, err = gateway.Resolve(ctx, s3, "key")
+		require.ErrorContains(t, err, "ServiceUnavailable")
+		assert.Greater(t, received(), 2, "a read is sent again, so that another daemon can respond")
+	})
 }

@@ -2,6 +2,7 @@ package lambda
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -217,5 +218,24 @@ func TestFindURL_FollowsChanges(t *testing.T) {
 		require.NoError(t, err)
 		assert.Nil(t, find(), "with the owner known")
 		assert.Nil(t, find(), "after a search")
+	})
+}
+
+func TestFindURL_BoundsCachedOwners(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.create(r.request())
+		create := &api.CreateFunctionUrlConfigRequest{FunctionName: new("web"), AuthType: new("NONE")}
+		_, err := r.CreateFunctionUrlConfig(t.Context(), r.call, create)
+		require.NoError(t, err)
+		q, err := r.get(t.Context(), r.call, create)
+		require.NoError(t, err)
+		id := q.settings("").URL.ID
+		r.urlOwners.Store("deleted", r.call.Account)
+		r.urlOwnersAdded.Store(maxURLOwners - 1)
+
+		url, err := r.FindURL(t.Context(), id)
+		require.NoError(t, err)
+		assert.NotNil(t, url)
+		assert.Equal(t, map[any]any{id: r.call.Account}, maps.Collect(r.urlOwners.Range))
 	})
 }

@@ -2,7 +2,9 @@
 Anchors:
   - &image {Image: {Type: AWS::EC2::Image::Id}}
   - &zone !Select [0, !GetAZs ""]
-  - &server {Type: AWS::EC2::Instance, Properties: {ImageId: !Ref Image, InstanceType: t3.nano, AvailabilityZone: *zone}}
+  - &server
+    Type: AWS::EC2::Instance
+    Properties: {ImageId: !Ref Image, InstanceType: t3.nano, AvailabilityZone: *zone}
   - &launch {LaunchTemplateId: !Ref Template, Version: !GetAtt Template.LatestVersionNumber}
 Pairs:
   Volume:

@@ -314,7 +314,8 @@ it, which also repairs the earlier backups that share it.`,
 		case len(report.Backups) == 0:
 			return failed(fmt.Errorf("%s has no finished backup", repo))
 		case damaged > 0:
-			return failed(fmt.Errorf("%d of %d backups are damaged: take a new backup, then verify again",
+			return failed(fmt.Errorf("%d of %d backups are damaged: take a new backup, which can repair them, "+
+				"and verify again; remove those that stay damaged with spinifex backups prune --backup ID",
 				damaged, len(report.Backups)))
 		}
 		return err

@@ -82,6 +82,6 @@ func caAdvice(kind string, step operator.CAStep) string {
 	case step == operator.CASwitch:
 		return saveKeyFile
 	}
-	return "Give clients and guests the output of spinifex ca again: until then they still trust the old CA.\n" +
+	return "Clients and guests that were given an earlier CA trust it until they get the output of spinifex ca.\n" +
 		saveKeyFile
 }

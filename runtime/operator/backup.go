@@ -145,7 +145,7 @@ func rewind(file rewindable) error {
 	return errors.Join(err, file.Truncate(0))
 }
 
-// completeHeader adds the streams, the sealing key and the generation to a header.
+// completeHeader adds the streams, the keys and the generation to a header.
 func completeHeader(
 	ctx context.Context, cfg *config.Config, conn *messaging.Conn, header backup.Header,
 ) (backup.Header, error) {
@@ -160,9 +160,13 @@ func completeHeader(
 		}
 	}
 	slices.Sort(header.Streams)
-	if header.SealingKey, err = currentKeyID(ctx, cfg, conn); err != nil {
+	keys, err := keyState(ctx, cfg, conn)
+	if err != nil {
 		return header, err
 	}
+	header.SealingKey = keys.Current
+	header.KeySerial = keys.Serial
+	header.Authorities = keys.Authorities
 	lockBucket, err := kvstore.Inspect(ctx, js, kvstore.SyncBucket, clustersize.Size{})
 	if err != nil {
 		return header, err

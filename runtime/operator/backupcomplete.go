@@ -152,6 +152,7 @@ func (r *backupRun) create(ctx context.Context, repo *repository.Repository) (re
 	result.LongPauses = r.volumes.LongPauses
 	result.Backup, err = writer.Commit(ctx, repository.Backup{
 		Created: header.Created, Version: r.Version, SealingKey: header.SealingKey, Generation: header.Generation,
+		KeySerial: header.KeySerial, Authorities: header.Authorities,
 		VolumesAsOf: r.volumes.AsOf, DatabasesAsOf: coverage.AsOf, DatabasesBehind: coverage.Behind,
 	})
 	return result, err

@@ -83,6 +83,7 @@ func RestoreComplete(
 		source:         repo.String(),
 		header: backup.Header{
 			SealingKey: reader.SealingKey, Generation: reader.Generation, Streams: reader.Streams(),
+			KeySerial: reader.KeySerial, Authorities: reader.Authorities,
 		},
 		prepare: func(conn *messaging.Conn, size clustersize.Size) error { return r.prepare(ctx, cfg, conn, size) },
 		load:    func(conn *messaging.Conn, size clustersize.Size) error { return r.load(ctx, conn, size) },

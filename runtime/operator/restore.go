@@ -91,6 +91,12 @@ func restoreStore(ctx context.Context, cfg *config.Config, log *slog.Logger, r r
 	if err != nil {
 		return err
 	}
+	keys := sealer.State()
+	if keys.Serial < r.header.KeySerial && !slices.Equal(keys.Authorities, r.header.Authorities) {
+		log.Warn("the key file is older than the backup, so the restored cloud has the API's earlier CAs, even a "+
+			"retired one; restore with the newest copy of the file, or rotate again with spinifex keys ca",
+			"file", keys.Authorities, "backup", r.header.Authorities)
+	}
 	target, err := openRestoreTarget(cfg, log)
 	if err != nil {
 		return err

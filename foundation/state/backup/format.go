@@ -38,6 +38,9 @@ type Header struct {
 	Version string `json:"version"`
 	// SealingKey is the id of the key with which secrets in the records are sealed.
 	SealingKey string `json:"sealing_key"`
+	// KeySerial and Authorities are from the cloud's seal.State. Backups of some releases lack them.
+	KeySerial   uint64   `json:"key_serial,omitzero"`
+	Authorities []string `json:"authorities,omitzero"`
 	// Generation is the highest one that any lease had.
 	Generation uint64 `json:"generation"`
 	// Streams that follow, in their order.

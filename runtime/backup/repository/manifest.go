@@ -31,6 +31,9 @@ type Backup struct {
 	Version string `json:"version"`
 	// SealingKey is the ID of the key that sealed the secrets in the state.
 	SealingKey string `json:"sealing_key"`
+	// KeySerial and Authorities are from the cloud's seal.State. Backups of some releases lack them.
+	KeySerial   uint64   `json:"key_serial,omitzero"`
+	Authorities []string `json:"authorities,omitzero"`
 	// Generation is the highest that any lease had.
 	Generation uint64 `json:"generation"`
 	// StateBytes is the size of the streams, and Bytes that of the blobs, before deduplication.

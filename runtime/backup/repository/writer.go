@@ -343,8 +343,8 @@ func (w *Writer) Progress() (blobs, bytes int64) {
 // SetArchives sets the text that Reader.Archives returns.
 func (w *Writer) SetArchives(archives json.RawMessage) { w.manifest.Archives = archives }
 
-// Commit stores what is left and then the manifest. It takes the times, DatabasesBehind, Version, SealingKey and
-// Generation from about.
+// Commit stores what is left and then the manifest. It takes the times, DatabasesBehind, Version, Generation and
+// what describes the keys from about.
 func (w *Writer) Commit(ctx context.Context, about Backup) (Backup, error) {
 	m := &w.manifest
 	m.ID = newBackupID(about.Created, w.previousID)
@@ -354,6 +354,8 @@ func (w *Writer) Commit(ctx context.Context, about Backup) (Backup, error) {
 	m.DatabasesBehind = about.DatabasesBehind[:min(len(about.DatabasesBehind), maxListed)]
 	m.Version = about.Version
 	m.SealingKey = about.SealingKey
+	m.KeySerial = about.KeySerial
+	m.Authorities = about.Authorities
 	m.Generation = about.Generation
 	err := w.finishSegment()
 	if err == nil {

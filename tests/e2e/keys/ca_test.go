@@ -29,6 +29,17 @@ func handshake(t *testing.T, bundle string) error {
 	return conn.Close()
 }
 
+// checkRestoreWarns restores a backup with a key file that still has a retired CA, and with the current one.
+func checkRestoreWarns(t *testing.T, n *cloud.Node, outdatedKeyFile string) {
+	repository := t.TempDir()
+	run(t, n, "backups", "create", repository)
+	for file, warns := range map[string]bool{outdatedKeyFile: true, copyKeyFile(t, n): false} {
+		r := cloud.New(t, cloud.Options{Binary: binary, SealingKey: file}).Spinifex("restore", repository)
+		require.Zero(t, r.Status, r.Stderr)
+		require.Equal(t, warns, strings.Contains(r.Stderr, "the key file is older than the backup"), r.Stderr)
+	}
+}
+
 func TestRotateCA_API(t *testing.T) {
 	t.Parallel()
 	n := cloud.Start(t, cloud.Options{Binary: binary, Env: []string{"SPINIFEX_AWSGW_HTTPS_ADDRESS=" + httpsAddress}})
@@ -51,6 +62,7 @@ func TestRotateCA_API(t *testing.T) {
 	require.Contains(t, n.Spinifex("doctor").Stdout, "spinifex keys ca switch api")
 	refused(t, n, "run spinifex keys ca switch api first", "keys", "ca", "retire", "api")
 
+	outdatedKeyFile := copyKeyFile(t, n)
 	run(t, n, "keys", "ca", "switch", "api")
 	require.NoError(t, handshake(t, both))
 	require.ErrorContains(t, handshake(t, old), "unknown authority")
@@ -59,6 +71,7 @@ func TestRotateCA_API(t *testing.T) {
 	current := run(t, n, "ca")
 	require.Equal(t, both, old+current)
 	require.Equal(t, current, clientsFile())
+	checkRestoreWarns(t, n, outdatedKeyFile)
 	rotate(t, n)
 	restart(n)
 	require.NoError(t, handshake(t, current), "neither a restart nor a new sealing key changes the CA")

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -158,12 +159,26 @@ func (s *Step) checkIdentifier(identifier map[string]string) error {
 		known := append(strings.Split(s.State.PhysicalID, "|"), s.State.PhysicalID, Text(actual),
 			Text(s.State.Attributes[name]), Text(s.Properties[name]))
 		given := identifier[name]
-		if !slices.Contains(known, given) && !(s.h.t.Name.Lower && slices.Contains(known, strings.ToLower(given))) {
+		matches := func(value string) bool {
+			return value == given || s.h.t.Name.Lower && value == strings.ToLower(given) || samePath(value, given)
+		}
+		if !slices.ContainsFunc(known, matches) {
 			return provider.Failf("The template's properties describe %s, whose %s is not %s.",
 				s.State.PhysicalID, name, given)
 		}
 	}
 	return nil
+}
+
+// samePath reports whether two URLs name one resource. A queue's URL has whichever host its client called.
+func samePath(a, b string) bool {
+	path := func(text string) string {
+		if u, err := url.Parse(text); err == nil && u.Host != "" {
+			return strings.Trim(u.Path, "/")
+		}
+		return ""
+	}
+	return path(a) != "" && path(a) == path(b)
 }
 
 // Adopt implements provider.Importer.

@@ -159,15 +159,19 @@ Resources:
 	require.Contains(t, *rival.StatusReason, "already exists in stack "+first.ID)
 	first.Delete()
 
-	wrong := must(lab.Client.CreateChangeSet(&cfn.CreateChangeSetInput{
-		StackName: new("wrong"), ChangeSetName: new("wrong"), ChangeSetType: new("IMPORT"), TemplateBody: new(body),
-		ResourcesToImport: []*cfn.ResourceToImport{{
-			LogicalResourceId: new("Queue"), ResourceType: new("AWS::SQS::Queue"),
-			ResourceIdentifier: map[string]*string{"QueueUrl": new(url + "2")},
-		}},
-	}))(t)
-	described := must(lab.Client.DescribeChangeSet(&cfn.DescribeChangeSetInput{ChangeSetName: wrong.Id}))(t)
-	require.Contains(t, *described.StatusReason, "whose QueueUrl is not")
+	importQueue := func(name, url string) *cfn.DescribeChangeSetOutput {
+		set := must(lab.Client.CreateChangeSet(&cfn.CreateChangeSetInput{
+			StackName: &name, ChangeSetName: &name, ChangeSetType: new("IMPORT"), TemplateBody: new(body),
+			ResourcesToImport: []*cfn.ResourceToImport{{
+				LogicalResourceId: new("Queue"), ResourceType: new("AWS::SQS::Queue"),
+				ResourceIdentifier: map[string]*string{"QueueUrl": &url},
+			}},
+		}))(t)
+		return must(lab.Client.DescribeChangeSet(&cfn.DescribeChangeSetInput{ChangeSetName: set.Id}))(t)
+	}
+	require.Contains(t, *importQueue("wrong", url+"2").StatusReason, "whose QueueUrl is not")
+	otherHost := "http://192.0.2.1:9999/" + strings.SplitN(url, "/", 4)[3]
+	require.NotContains(t, importQueue("other-host", otherHost).String(), "whose QueueUrl is not")
 
 	// A caller who may not tag the bucket cannot make it claim another stack.
 	reading := sessionAllowing(t, node, "reading", `"s3:Get*", "s3:List*", "sqs:Get*"`)

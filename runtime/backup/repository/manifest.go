@@ -126,7 +126,21 @@ func (r *Repository) manifests(ctx context.Context) ([]*manifest, error) {
 		return nil
 	})
 	slices.SortFunc(all, func(a, b *manifest) int { return cmp.Compare(a.ID, b.ID) })
-	return all, err
+	return all, r.adviseOnKey(ctx, ids, err)
+}
+
+// adviseOnKey adds to an ErrKey what an outdated key file can still restore.
+func (r *Repository) adviseOnKey(ctx context.Context, ids []string, err error) error {
+	if !errors.Is(err, ErrKey) {
+		return err
+	}
+	for _, id := range slices.Backward(ids) {
+		if _, unreadable := r.readManifest(ctx, id); unreadable == nil {
+			return fmt.Errorf("%w; the newest backup that this file opens is %s, which restore takes with --backup",
+				err, id)
+		}
+	}
+	return err
 }
 
 // Backups returns the backups, oldest first.

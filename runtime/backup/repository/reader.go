@@ -48,7 +48,7 @@ func (r *Repository) OpenBackup(ctx context.Context, id string) (_ *Reader, err 
 		return nil, r.errNoBackup(id)
 	}
 	if reader.manifest, err = r.readManifest(ctx, id); err != nil {
-		return nil, err
+		return nil, r.adviseOnKey(ctx, ids, err)
 	}
 	reader.Backup = reader.manifest.Backup
 	if reader.index, err = r.loadIndex(ctx); err != nil {

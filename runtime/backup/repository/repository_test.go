@@ -253,6 +253,9 @@ func TestBackup_AfterKeyRotation(t *testing.T) {
 	s.requireRestores(first.ID, c)
 	_, err = s.open().OpenBackup(t.Context(), "")
 	require.ErrorIs(t, err, ErrKey)
+	require.ErrorContains(t, err, "this file opens is "+first.ID)
+	_, err = s.open().Backups(t.Context())
+	require.ErrorContains(t, err, "this file opens is "+first.ID)
 	_, err = s.open().Prune(t.Context(), PruneOptions{})
 	require.ErrorIs(t, err, ErrKey, "the newer backup's data would look unused")
 }

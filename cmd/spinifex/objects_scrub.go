@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -44,12 +45,27 @@ A scrub that is already running starts over.`,
 				if err == nil && (scrub.Corrupt+scrub.Skipped > 0 || scrub.Partial) {
 					err = failed(errors.New("not every copy is known to be intact: see spinifex objects status"))
 				}
-				return err
+				if err != nil || noWait {
+					return err
+				}
+				return checkNoBlobIsMissing(cmd.Context(), cfg, conn)
 			})
 		},
 	}
 	cmd.Flags().BoolVar(&noWait, "no-wait", false, "return once the scrub is requested")
 	return cmd
+}
+
+// checkNoBlobIsMissing covers what a scrub cannot see, because it reads only the copies that exist.
+func checkNoBlobIsMissing(ctx context.Context, cfg *config.Config, conn *messaging.Conn) error {
+	status, err := operator.BlobStatus(ctx, cfg, conn)
+	if err == nil && status.Inventory.Missing > 0 {
+		err = fmt.Errorf("%d referenced blobs have no copy: see spinifex objects status", status.Inventory.Missing)
+	}
+	if err != nil {
+		return failed(err)
+	}
+	return nil
 }
 
 // scrubProgress prints the counts when they have changed.

@@ -139,6 +139,7 @@ func TestBitRot_OneNode(t *testing.T) {
 
 	require.NoError(t, os.Rename(n.Dir+"/objects/files/s3", n.Dir+"/moved"))
 	fails(t, n.Spinifex("objects", "status"), `3 referenced blobs are missing, for example "s3://data/large"`)
+	fails(t, n.Spinifex("objects", "scrub"), "3 referenced blobs have no copy")
 	doctorReports(t, n, "3 referenced blobs are missing")
 	waitMetric(t, n, "spinifex_blobs_missing", "3")
 }

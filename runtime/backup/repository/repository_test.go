@@ -593,6 +593,16 @@ func TestRetention_Keeps(t *testing.T) {
 	assert.ElementsMatch(t, []string{"03-04 12", "03-04 00", "03-03 12", "03-01 12", "02-28 12", "01-31 12"}, kept)
 }
 
+func TestRetention_ClockWasBehind(t *testing.T) {
+	var backups []Backup
+	for i, month := range []time.Month{10, 11, 12, 1, 12} {
+		backups = append(backups, Backup{ID: fmt.Sprint(i), Created: time.Date(2026, month, i+1, 0, 0, 0, 0, time.UTC)})
+	}
+	monthly := Retention{Monthly: 3}
+	assert.Equal(t, map[string]bool{"0": true, "1": true, "2": true, "3": true}, monthly.keeps(backups[:4]))
+	assert.Equal(t, map[string]bool{"0": true, "1": true, "2": false, "3": false, "4": true}, monthly.keeps(backups))
+}
+
 // generatedCloud has many small blobs and a large one, which take no memory.
 type generatedCloud struct{ small, large int }
 

@@ -26,7 +26,7 @@ func (r Retention) keeps(backups []Backup) map[string]bool {
 	for _, b := range backups {
 		kept[b.ID] = r == Retention{} || b.Unreadable
 	}
-	keep := func(periods int, periodOf func(Backup) string) {
+	keep := func(backups []Backup, periods int, periodOf func(Backup) string) {
 		previous := ""
 		for _, b := range slices.Backward(backups) {
 			if period := periodOf(b); periods > 0 && period != previous && !b.Unreadable {
@@ -36,10 +36,14 @@ func (r Retention) keeps(backups []Backup) map[string]bool {
 			}
 		}
 	}
-	keep(r.Last, func(b Backup) string { return b.ID })
-	keep(r.Daily, func(b Backup) string { return b.Created.UTC().Format(time.DateOnly) })
-	keep(r.Weekly, func(b Backup) string { return fmt.Sprint(b.Created.UTC().ISOWeek()) })
-	keep(r.Monthly, func(b Backup) string { return b.Created.UTC().Format("2006-01") })
+	keep(backups, max(r.Last, 1), func(b Backup) string { return b.ID })
+	// After a wrong clock the times are out of order, and a period would count once for each time that it appears.
+	byTime := slices.SortedStableFunc(slices.Values(backups), func(a, b Backup) int {
+		return a.Created.Compare(b.Created)
+	})
+	keep(byTime, r.Daily, func(b Backup) string { return b.Created.UTC().Format(time.DateOnly) })
+	keep(byTime, r.Weekly, func(b Backup) string { return fmt.Sprint(b.Created.UTC().ISOWeek()) })
+	keep(byTime, r.Monthly, func(b Backup) string { return b.Created.UTC().Format("2006-01") })
 	return kept
 }
 

@@ -76,7 +76,7 @@ func (s *Service) findProblems(ctx context.Context) ([]domainapi.Problem, error)
 
 func (s *Service) brokenRules(account *records.Snapshot) []domainapi.Problem {
 	var problems []domainapi.Problem
-	for r := range records.Where[rule](account, byBus.Is(defaultBus)) {
+	for r := range records.Each[rule](account) {
 		if !r.active() {
 			continue
 		}

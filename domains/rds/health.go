@@ -63,8 +63,10 @@ func problemOf(p domainapi.Problem, sourceType, name string) domainapi.Problem {
 // skipsBackups reports whether an automated snapshot from the future postpones the next one. Taking one regardless
 // would put the snapshots out of order, which is worse if it is the present clock that is wrong.
 func skipsBackups(account *records.Snapshot, d *database, now time.Time) (until time.Time, skips bool) {
+	open := openArchive(account, d.ID)
 	for _, s := range snapshotsOf(account, d.ID) {
-		if s.Automated && s.Created.Sub(now) > day {
+		postpones := s.Automated && s.Status == failed || open != nil && s.Archive == open.ID
+		if postpones && s.Created.Sub(now) > day {
 			until = s.Created
 		}
 	}
@@ -72,10 +74,9 @@ func skipsBackups(account *records.Snapshot, d *database, now time.Time) (until 
 }
 
 func skippedBackupsProblem(sourceType, name string, until time.Time) domainapi.Problem {
-	detail := "gets no daily snapshot until " + until.Format(time.DateOnly) + ", because a clock was ahead"
+	detail := "gets no daily snapshot until " + until.Format(time.DateOnly) + ", because a clock is or was wrong"
 	p := problemOf(domainapi.Problem{Severity: domainapi.Warning, Detail: detail}, sourceType, name)
-	p.Remedy = "correct the nodes' clocks and take a manual snapshot, then set the backup retention period to 0, " +
-		"which deletes the automated backups, and back"
+	p.Remedy = "correct the nodes' clocks; if this remains, take manual snapshots until then"
 	return p
 }
 

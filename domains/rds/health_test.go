@@ -55,6 +55,7 @@ func TestHealth_SnapshotFromTheFuture(t *testing.T) {
 		s := d.newSnapshot("rds:a-future", time.Now().Add(30*day))
 		s.Automated = true
 		s.Status = available
+		s.Archive = openArchive(tx.Snapshot(d.Account), d.ID).ID
 		tx.Put(s)
 	})
 	problems := w.problems()

@@ -132,12 +132,6 @@ func (l *leader) reconcile(ctx context.Context, seen *plan, now time.Time) error
 	if err != nil || group.Deleting {
 		return err
 	}
-	if seen.isAhead(now) {
-		return l.decide(ctx, l.fence, seen, func(p *plan) error {
-			p.rewind(now)
-			return nil
-		})
-	}
 	if seen.hasDueAction(now) {
 		return l.decide(ctx, l.fence, seen, func(p *plan) error {
 			p.runDueAction(group, now)

@@ -72,6 +72,9 @@ func problems(snap *records.Snapshot) []domainapi.Problem {
 		case p.Pending != nil && time.Since(p.Pending.Decided) > time.Minute:
 			problem.Detail = "has not been resized although " + p.Pending.Cause
 			problem.Remedy = "spinifex locks ls"
+		case p.skipsTimes(time.Now()):
+			problem.Detail = "skips times of its scheduled actions, because a clock is or was wrong"
+			problem.Remedy = "correct the nodes' clocks; if this remains, put the group's scheduled actions again"
 		case p.failing():
 			problem.Detail = "was not resized when " + p.Failure
 		default:

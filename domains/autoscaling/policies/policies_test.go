@@ -137,9 +137,16 @@ func TestScheduledAction_ClockWasAhead(t *testing.T) {
 		}, account)
 		require.NoError(t, err)
 
+		problems := func() int {
+			snap, err := r.records.Read(r.t.Context(), account)
+			require.NoError(r.t, err)
+			return len(problems(snap))
+		}
+		assert.Equal(t, 1, problems())
+		require.NoError(t, r.putAction(`"ScheduledActionName":"up","DesiredCapacity":6,"Recurrence":"5 * * * *"`))
+		assert.Zero(t, problems())
 		r.run(r.lead)
-		assert.Equal(t, 2, r.after(4*time.Minute))
-		assert.Equal(t, 6, r.after(2*time.Minute))
+		assert.Equal(t, 6, r.after(6*time.Minute))
 	})
 }
 

@@ -48,7 +48,7 @@ A scrub that is already running starts over.`,
 				if err != nil || noWait {
 					return err
 				}
-				return checkNoBlobIsMissing(cmd.Context(), cfg, conn)
+				return a.checkNoBlobIsMissing(cmd.Context(), cfg, conn, scrub)
 			})
 		},
 	}
@@ -57,13 +57,20 @@ A scrub that is already running starts over.`,
 }
 
 // checkNoBlobIsMissing covers what a scrub cannot see, because it reads only the copies that exist.
-func checkNoBlobIsMissing(ctx context.Context, cfg *config.Config, conn *messaging.Conn) error {
+func (a *app) checkNoBlobIsMissing(
+	ctx context.Context, cfg *config.Config, conn *messaging.Conn, scrub *objects.Scrub,
+) error {
 	status, err := operator.BlobStatus(ctx, cfg, conn)
-	if err == nil && status.Inventory.Missing > 0 {
-		err = fmt.Errorf("%d referenced blobs have no copy: see spinifex objects status", status.Inventory.Missing)
-	}
 	if err != nil {
 		return failed(err)
+	}
+	inventory := status.Inventory
+	current := !inventory.Taken.Before(scrub.Started)
+	if current && inventory.Missing > 0 {
+		return failed(fmt.Errorf("%d referenced blobs have no copy: see spinifex objects status", inventory.Missing))
+	}
+	if !current || len(inventory.ComparisonErrors()) > 0 {
+		a.say("the check for missing blobs is incomplete: see spinifex objects status")
 	}
 	return nil
 }

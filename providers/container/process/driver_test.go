@@ -100,14 +100,19 @@ func TestAnExitOutlastsAFullDisk(t *testing.T) {
 	d, err := process.New(dir)
 	require.NoError(t, err)
 	inTheWay := filepath.Join(dir, "c", "exit.json.new")
-	script := `mkdir "$0"; echo made; exit 7`
-	require.NoError(t, d.Create(t.Context(), container.Spec{ID: "c", Command: []string{"sh", "-c", script, inTheWay}}))
+	childFile := filepath.Join(dir, "child")
+	script := `mkdir "$0"; sleep 600 & echo $! >"$1.new"; mv "$1.new" "$1"; exit 7`
+	command := []string{"sh", "-c", script, inTheWay, childFile}
+	require.NoError(t, d.Create(t.Context(), container.Spec{ID: "c", Command: command}))
 	require.NoError(t, d.Start(t.Context(), "c"))
-	status, err := d.Want("c", container.Running)
-	require.NoError(t, err)
-	testkit.Eventually(t, time.Minute, func() (bool, string) { // it has ended, and its shim has seen it
-		_, err := os.Stat(fmt.Sprint("/proc/", status.PID))
-		return os.IsNotExist(err), "it runs"
+	// The shim kills the child when it has seen the exit, and reaps neither process until it has recorded it.
+	testkit.Eventually(t, time.Minute, func() (bool, string) {
+		child, err := os.ReadFile(childFile)
+		if err != nil {
+			return false, err.Error()
+		}
+		stat, err := os.ReadFile(filepath.Join("/proc", strings.TrimSpace(string(child)), "stat"))
+		return strings.Contains(string(stat), ") Z "), fmt.Sprint(string(stat), err)
 	})
 	require.NoError(t, os.Remove(inTheWay))
 	exit, err := d.Wait(t.Context(), "c")

@@ -137,7 +137,7 @@ func (p *plan) adjust(executed *policy, group autoscalingapi.Group, threshold fl
 		return false
 	}
 	warmup := executed.warmup(group)
-	capacity := steps.Apply(adjustment, group.Desired, inServiceAt(group, now.Add(-warmup)))
+	capacity := steps.Apply(adjustment, group.Desired, inServiceAt(group, now.Add(-warmup), now))
 	if capacity < group.Desired && p.warmingUp(group, warmup, now) {
 		return false
 	}
@@ -159,11 +159,15 @@ func (p policy) warmup(group autoscalingapi.Group) time.Duration {
 	return seconds(p.Spec.EstimatedInstanceWarmup, group.DefaultCooldown)
 }
 
+// inFuture reports whether a time was recorded by a clock that was ahead. A cooldown or warm-up that starts then is
+// ignored: it would stop the group from scaling until that time.
+func inFuture(recorded, now time.Time) bool { return recorded.Sub(now) > 2*time.Minute }
+
 // inServiceAt counts the group's current instances that were already in service at a time.
-func inServiceAt(group autoscalingapi.Group, at time.Time) int {
+func inServiceAt(group autoscalingapi.Group, at, now time.Time) int {
 	count := 0
 	for _, since := range group.InServiceSince {
-		if !since.After(at) {
+		if !since.After(at) || inFuture(since, now) {
 			count++
 		}
 	}
@@ -173,13 +177,16 @@ func inServiceAt(group autoscalingapi.Group, at time.Time) int {
 // warmingUp reports whether instances are still launching or warming up.
 func (p *plan) warmingUp(group autoscalingapi.Group, warmup time.Duration, now time.Time) bool {
 	running := len(group.InServiceSince)
-	launching := running < group.Desired && now.Sub(p.Resized) < launchTime
-	return launching || inServiceAt(group, now.Add(-warmup)) < running
+	launching := running < group.Desired && now.Sub(p.Resized) < launchTime && !inFuture(p.Resized, now)
+	return launching || inServiceAt(group, now.Add(-warmup), now) < running
 }
 
 // coolingDown reports whether the cooldown of the latest simple policy lasts. It starts once the instances that the
 // policy added are in service.
 func (p *plan) coolingDown(group autoscalingapi.Group, now time.Time) bool {
+	if inFuture(p.CooldownFrom, now) {
+		return false
+	}
 	launchedBy := p.CooldownFrom.Add(launchTime)
 	if len(group.InServiceSince) < group.Desired && now.Before(launchedBy) {
 		return true

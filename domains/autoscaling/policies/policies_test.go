@@ -101,6 +101,40 @@ func TestTargetTracking_OutAndIn(t *testing.T) {
 	})
 }
 
+func TestPolicies_ClockWasAhead(t *testing.T) {
+	resizedAhead := func(r *rig) {
+		ahead := time.Now().Add(72 * time.Hour)
+		r.world.group.InServiceSince = []time.Time{ahead, ahead}
+		_, err := records.Change(r.t.Context(), r.records, func(tx *records.Tx) (*plan, error) {
+			p := records.Edit[plan](tx, account, planID("web"))
+			p.Desired = 2
+			p.Resized = ahead
+			p.CooldownFrom = ahead
+			tx.Put(p)
+			return p, nil
+		}, account)
+		require.NoError(r.t, err)
+	}
+	withRig(t, func(r *rig) {
+		arn := r.putPolicy(addOne)
+		resizedAhead(r)
+		assert.Equal(t, 3, r.alarm(arn, 55), "no cooldown")
+		assert.Equal(t, 3, r.alarm(arn, 55), "the new cooldown applies")
+	})
+	withRig(t, func(r *rig) {
+		arn := r.putPolicy(steps)
+		resizedAhead(r)
+		assert.Equal(t, 1, r.alarm(arn, 10), "no warm-up")
+	})
+	withRig(t, func(r *rig) {
+		r.load = func(time.Time) float64 { return 10 }
+		r.putPolicy(trackCPU)
+		resizedAhead(r)
+		r.run(r.lead)
+		assert.Equal(t, 1, r.after(5*time.Second), "the history counts")
+	})
+}
+
 func TestScheduledAction_RecurrenceAndOutage(t *testing.T) {
 	withRig(t, func(r *rig) { // virtual time starts at midnight UTC, which is 09:00 in Tokyo
 		require.NoError(t, r.putAction(`"ScheduledActionName":"up","DesiredCapacity":6,"Recurrence":"2,12 9 * * *",
@@ -137,14 +171,14 @@ func TestScheduledAction_ClockWasAhead(t *testing.T) {
 		}, account)
 		require.NoError(t, err)
 
-		problems := func() int {
+		countProblems := func() int {
 			snap, err := r.records.Read(r.t.Context(), account)
 			require.NoError(r.t, err)
 			return len(problems(snap))
 		}
-		assert.Equal(t, 1, problems())
+		assert.Equal(t, 1, countProblems())
 		require.NoError(t, r.putAction(`"ScheduledActionName":"up","DesiredCapacity":6,"Recurrence":"5 * * * *"`))
-		assert.Zero(t, problems())
+		assert.Zero(t, countProblems())
 		r.run(r.lead)
 		assert.Equal(t, 6, r.after(6*time.Minute))
 	})

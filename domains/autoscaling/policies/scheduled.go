@@ -65,5 +65,5 @@ func (p *plan) hasDueAction(now time.Time) bool {
 // skipsTimes reports whether an action was planned while a clock was ahead. It is not planned again automatically: if
 // it is the present clock that is wrong, its correction would then run actions that were never due.
 func (p *plan) skipsTimes(now time.Time) bool {
-	return slices.ContainsFunc(p.Actions, func(a action) bool { return a.Planned.Sub(now) > 2*time.Minute })
+	return slices.ContainsFunc(p.Actions, func(a action) bool { return inFuture(a.Planned, now) })
 }

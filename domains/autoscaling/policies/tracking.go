@@ -70,13 +70,13 @@ func (s *Service) readTracking(ctx context.Context, p *plan, group autoscalingap
 		errs = append(errs, err)
 		warmup := tracked.warmup(group)
 		// Instances that are draining after a scale-in still lower the average, so the count starts again.
-		predatesCapacity := history.LowSince().Before(p.Resized)
+		predatesCapacity := history.LowSince().Before(p.Resized) && !inFuture(p.Resized, now)
 		all = append(all, scalingapi.Tracking{
 			Policy:         *tracked.Spec.PolicyName,
 			Target:         *config.TargetValue,
 			DisableScaleIn: resource.Value(config.DisableScaleIn),
 			History:        history,
-			Ready:          inServiceAt(group, history.Latest().Add(-warmup)),
+			Ready:          inServiceAt(group, history.Latest().Add(-warmup), now),
 			HoldScaleIn:    predatesCapacity || p.warmingUp(group, warmup, now),
 		})
 	}

@@ -603,6 +603,15 @@ func TestRetention_ClockWasBehind(t *testing.T) {
 	assert.Equal(t, map[string]bool{"0": true, "1": true, "2": false, "3": false, "4": true}, monthly.keeps(backups))
 }
 
+func TestRetention_ClockWasAhead(t *testing.T) {
+	var backups []Backup
+	for i, year := range []int{2036, 2036, 2026, 2026, 2026} {
+		backups = append(backups, Backup{ID: fmt.Sprint(i), Created: time.Date(year, 5, i+1, 0, 0, 0, 0, time.UTC)})
+	}
+	want := map[string]bool{"0": true, "1": true, "2": false, "3": true, "4": true}
+	assert.Equal(t, want, Retention{Daily: 2}.keeps(backups))
+}
+
 // generatedCloud has many small blobs and a large one, which take no memory.
 type generatedCloud struct{ small, large int }
 

@@ -37,13 +37,24 @@ func (r Retention) keeps(backups []Backup) map[string]bool {
 		}
 	}
 	keep(backups, max(r.Last, 1), func(b Backup) string { return b.ID })
-	// After a wrong clock the times are out of order, and a period would count once for each time that it appears.
-	byTime := slices.SortedStableFunc(slices.Values(backups), func(a, b Backup) int {
+	keepPeriods := func(backups []Backup) {
+		keep(backups, r.Daily, func(b Backup) string { return b.Created.UTC().Format(time.DateOnly) })
+		keep(backups, r.Weekly, func(b Backup) string { return fmt.Sprint(b.Created.UTC().ISOWeek()) })
+		keep(backups, r.Monthly, func(b Backup) string { return b.Created.UTC().Format("2006-01") })
+	}
+	readable := slices.DeleteFunc(slices.Clone(backups), func(b Backup) bool { return b.Unreadable })
+	if len(readable) == 0 {
+		return kept
+	}
+	// A wrong clock leaves the creation times out of order. Sorted by them, each period counts once.
+	byTime := slices.SortedStableFunc(slices.Values(readable), func(a, b Backup) int {
 		return a.Created.Compare(b.Created)
 	})
-	keep(byTime, r.Daily, func(b Backup) string { return b.Created.UTC().Format(time.DateOnly) })
-	keep(byTime, r.Weekly, func(b Backup) string { return fmt.Sprint(b.Created.UTC().ISOWeek()) })
-	keep(byTime, r.Monthly, func(b Backup) string { return b.Created.UTC().Format("2006-01") })
+	keepPeriods(byTime)
+	// Either the newest backup's clock was behind, or that of the backups dated after it was ahead. In the second case
+	// those must not take the places of the correctly dated ones.
+	newest := readable[len(readable)-1]
+	keepPeriods(slices.DeleteFunc(byTime, func(b Backup) bool { return b.Created.After(newest.Created) }))
 	return kept
 }
 

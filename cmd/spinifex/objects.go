@@ -35,7 +35,7 @@ func newObjectsStatus(a *app) *cobra.Command {
 		Short: "Show the engine, its free space, and missing or corrupt blobs; exits 1 on a problem",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
-				status, err := operator.BlobStatus(cmd.Context(), cfg, conn)
+				status, _, err := operator.BlobStatus(cmd.Context(), cfg, conn)
 				if err != nil {
 					return failed(err)
 				}

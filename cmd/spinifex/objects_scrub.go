@@ -60,19 +60,27 @@ A scrub that is already running starts over.`,
 func (a *app) checkNoBlobIsMissing(
 	ctx context.Context, cfg *config.Config, conn *messaging.Conn, scrub *objects.Scrub,
 ) error {
-	status, err := operator.BlobStatus(ctx, cfg, conn)
+	status, fresh, err := operator.BlobStatus(ctx, cfg, conn)
 	if err != nil {
 		return failed(err)
 	}
-	inventory := status.Inventory
-	current := !inventory.Taken.Before(scrub.Started)
-	if current && inventory.Missing > 0 {
-		return failed(fmt.Errorf("%d referenced blobs have no copy: see spinifex objects status", inventory.Missing))
+	missing, complete := missingSince(status.Inventory, fresh, scrub.Started)
+	if missing > 0 {
+		return failed(fmt.Errorf("%d referenced blobs have no copy: see spinifex objects status", missing))
 	}
-	if !current || len(inventory.ComparisonErrors()) > 0 {
+	if !complete {
 		a.say("the check for missing blobs is incomplete: see spinifex objects status")
 	}
 	return nil
+}
+
+// missingSince counts the blobs without a copy. An older inventory says nothing: they may have been restored since.
+// The time of a fresh one is ignored, because it may be from another node's clock.
+func missingSince(inventory *objects.Inventory, fresh bool, start time.Time) (missing int64, complete bool) {
+	if !fresh && inventory.Taken.Before(start) {
+		return 0, false
+	}
+	return inventory.Missing, len(inventory.ComparisonErrors()) == 0
 }
 
 // scrubProgress prints the counts when they have changed.

@@ -99,23 +99,25 @@ func currentInventory(ctx context.Context, conn *messaging.Conn, store *objects.
 	return response.Inventory, true, nil
 }
 
-// BlobStatus returns the state of the object store, with a current inventory.
-func BlobStatus(ctx context.Context, cfg *config.Config, conn *messaging.Conn) (*objects.Status, error) {
+// BlobStatus returns the state of the object store, with an inventory. That is fresh if a daemon took it for
+// this call, and otherwise the last stored one.
+func BlobStatus(ctx context.Context, cfg *config.Config,
+	conn *messaging.Conn) (status *objects.Status, fresh bool, err error) {
 	store, err := OpenBlobs(ctx, cfg, conn)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	defer store.Close()
-	status, err := store.Status(ctx)
+	status, err = store.Status(ctx)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
-	inventory, _, err := currentInventory(ctx, conn, store, statusWait)
+	inventory, fresh, err := currentInventory(ctx, conn, store, statusWait)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	status.AddInventory(inventory)
-	return status, nil
+	return status, fresh, nil
 }
 
 // blobFindings reports missing and corrupt blobs and missing copies to the doctor.

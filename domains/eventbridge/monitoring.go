@@ -86,6 +86,9 @@ func (s *Service) brokenRules(account *records.Snapshot) []domainapi.Problem {
 			Severity: domainapi.Critical,
 			Remedy:   "spinifex locks ls",
 		}
+		if r.Bus != defaultBus {
+			problem.Resource += " of the bus " + r.Bus
+		}
 		switch {
 		case err != nil:
 			problem.Detail = fmt.Sprintf("cannot be read: %v", err)
@@ -95,6 +98,9 @@ func (s *Service) brokenRules(account *records.Snapshot) []domainapi.Problem {
 			// As in EventBridge Scheduler, an automatic reset would repeat firings.
 			problem.Detail = "skips events or times, because it was enabled or fired while a clock was ahead"
 			problem.Remedy = "correct the nodes' clocks, then run aws events disable-rule and enable-rule"
+			if r.Bus != defaultBus {
+				problem.Remedy += " with --event-bus-name"
+			}
 		default:
 			continue
 		}

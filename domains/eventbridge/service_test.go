@@ -219,6 +219,36 @@ func TestSchedule_ClockWasAhead(t *testing.T) {
 	})
 }
 
+func TestRule_OfACustomBusEnabledWhileTheClockWasAhead(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		bus := new("orders")
+		_, err := r.CreateEventBus(t.Context(), r.call, &api.CreateEventBusRequest{Name: bus})
+		require.NoError(t, err)
+		pattern := new(`{"source":["shop"]}`)
+		_, err = r.PutRule(t.Context(), r.call,
+			&api.PutRuleRequest{Name: new("r"), EventBusName: bus, EventPattern: pattern})
+		require.NoError(t, err)
+		targets := []api.Target{{Id: new("t"), Arn: new(testQueue)}}
+		_, err = r.PutTargets(t.Context(), r.call,
+			&api.PutTargetsRequest{Rule: new("r"), EventBusName: bus, Targets: targets})
+		require.NoError(t, err)
+		_, err = records.Change(t.Context(), r.records, func(tx *records.Tx) (bool, error) {
+			for seen := range records.Each[rule](tx.Snapshot(r.call.Account)) {
+				edited := records.Edit[rule](tx, seen.Account, seen.ID)
+				edited.ActiveSince = time.Now().Add(time.Hour)
+				tx.Put(edited)
+			}
+			return true, nil
+		}, r.call.Account)
+		require.NoError(t, err)
+
+		problems, err := r.findProblems(t.Context())
+		require.NoError(t, err)
+		require.Len(t, problems, 1)
+		assert.Equal(t, "rule r of the bus orders", problems[0].Resource)
+	})
+}
+
 func TestPutEvents_FailsIfNotDurable(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
 		r.putRule(api.PutRuleRequest{EventPattern: new(`{"source":["app"]}`)})

@@ -76,7 +76,8 @@ func skipsBackups(account *records.Snapshot, d *database, now time.Time) (until 
 func skippedBackupsProblem(sourceType, name string, until time.Time) domainapi.Problem {
 	detail := "gets no daily snapshot until " + until.Format(time.DateOnly) + ", because a clock is or was wrong"
 	p := problemOf(domainapi.Problem{Severity: domainapi.Warning, Detail: detail}, sourceType, name)
-	p.Remedy = "correct the nodes' clocks; if this remains, take manual snapshots until then"
+	p.Remedy = "correct the nodes' clocks; if the warning persists, take a manual snapshot, then set the backup " +
+		"retention period to 0 and back, which deletes the automated backups"
 	return p
 }
 

@@ -73,8 +73,9 @@ func problems(snap *records.Snapshot) []domainapi.Problem {
 			problem.Detail = "has not been resized although " + p.Pending.Cause
 			problem.Remedy = "spinifex locks ls"
 		case p.skipsTimes(time.Now()):
-			problem.Detail = "skips times of its scheduled actions, because a clock is or was wrong"
-			problem.Remedy = "correct the nodes' clocks; if this remains, put the group's scheduled actions again"
+			problem.Detail = "skips runs of its scheduled actions, because a clock is or was wrong"
+			problem.Remedy = "correct the nodes' clocks; if the warning persists, run " +
+				"aws autoscaling put-scheduled-update-group-action again for each action"
 		case p.failing():
 			problem.Detail = "was not resized when " + p.Failure
 		default:

@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"log/slog"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -35,7 +36,6 @@ var passing = []struct{ sign, means string }{
 	{"Catchup for stream", incomplete},
 	{"alling behind in health check", incomplete},
 	{"no longer falling behind", ""},
-	{" handshake error: EOF", ""},                           // somebody has looked whether the port is open
 	{"Stream state outdated", ""},                           // after the process was killed
 	{"Recovering stream state from index errored", ""},      // the same
 	{"TTL state is outdated", ""},                           // the same
@@ -43,6 +43,10 @@ var passing = []struct{ sign, means string }{
 	{"Metalayer blocking snapshot", ""},
 	{"of solicited routes will not be verified", ""}, // pki.Identity.Mesh verifies them
 }
+
+// interruptedHandshake matches a handshake whose connection was closed, as by a port probe or a server that stops.
+var interruptedHandshake = regexp.MustCompile(
+	HandshakeError + `.*(EOF|connection reset by peer|broken pipe|use of closed network connection)`)
 
 const (
 	unreachable = "the NATS server of another node cannot be reached"
@@ -139,6 +143,10 @@ func (l *serverLog) Errorf(format string, v ...any) {
 		if l.refused != nil {
 			l.refused(text)
 		}
+		return
+	}
+	if interruptedHandshake.MatchString(text) {
+		l.debug(format, v)
 		return
 	}
 	if !l.passes(text) {

@@ -41,3 +41,18 @@ func TestTheServersWarningsAreToldWhenTheyGoOn(t *testing.T) {
 		assert.Contains(t, out.String(), `level=ERROR msg="NATS server error" text="JetStream failed`)
 	})
 }
+
+func TestServerLog_InterruptedHandshakeIsNoError(t *testing.T) {
+	for cause, isError := range map[string]bool{
+		"unexpected EOF": false,
+		"write tcp 10.0.0.1:1->10.0.0.2:2: write: connection reset by peer": false,
+		"write tcp 10.0.0.1:1->10.0.0.2:2: write: broken pipe":              false,
+		"read tcp 10.0.0.1:1->10.0.0.2:2: use of closed network connection": false,
+		"read tcp 10.0.0.1:1->10.0.0.2:2: i/o timeout":                      true,
+	} {
+		var out bytes.Buffer
+		l := &serverLog{log: slog.New(slog.NewTextHandler(&out, nil))}
+		l.Errorf("10.0.0.2:2 - rid:8 - TLS route handshake error: %s", cause)
+		assert.Equal(t, isError, out.Len() > 0, cause)
+	}
+}

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
+	"os/exec"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -12,8 +14,12 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go/aws/session"
+	"github.com/aws/aws-sdk-go/service/ec2"
+	"github.com/aws/aws-sdk-go/service/rds"
 	"github.com/aws/aws-sdk-go/service/secretsmanager"
 	"github.com/lib/pq"
+	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/internal/machinelab"
 	"github.com/mulgadc/spinifex/internal/rdslab"
@@ -88,4 +94,61 @@ func (d *database) arrivals() *client {
 	})
 	c.every = 2 * time.Second
 	return c
+}
+
+// requireServersReachable connects to the standby too. No client uses its address until a failover.
+func (s *shop) requireServersReachable(t *testing.T) {
+	t.Helper()
+	defer s.describeFailure(t)
+	interfaces, err := s.databaseInterfaces()
+	require.NoError(t, err)
+	require.Len(t, interfaces, 2)
+	for _, nic := range interfaces {
+		require.NotNil(t, nic.Association, "%s has no public address", *nic.NetworkInterfaceId)
+		address := net.JoinHostPort(*nic.Association.PublicIp, s.database.endpoint.Port)
+		machinelab.Await(t, func() (bool, string) {
+			conn, err := net.DialTimeout("tcp", address, 5*time.Second)
+			if err != nil {
+				return false, err.Error()
+			}
+			return conn.Close() == nil, address
+		})
+	}
+}
+
+func (s *shop) databaseInterfaces() ([]*ec2.NetworkInterface, error) {
+	out, err := ec2.New(s.admin).DescribeNetworkInterfaces(&ec2.DescribeNetworkInterfacesInput{Filters: []*ec2.Filter{
+		{Name: new("description"), Values: []*string{new("RDSNetworkInterface")}},
+	}})
+	return out.NetworkInterfaces, err
+}
+
+// describeDatabase shows each step from the database's name to its servers, for the log of a failure.
+func (s *shop) describeDatabase() string {
+	var text strings.Builder
+	events, err := rds.New(s.admin).DescribeEvents(&rds.DescribeEventsInput{})
+	fmt.Fprintln(&text, "events, error:", err)
+	for _, e := range events.Events {
+		fmt.Fprintln(&text, e.Date.Format(time.TimeOnly), *e.Message)
+	}
+	interfaces, err := s.databaseInterfaces()
+	fmt.Fprintln(&text, "interfaces, error:", err)
+	for _, nic := range interfaces {
+		if nic.Association != nil {
+			endpoint := s.database.endpoint.As(rdslab.Master, *s.database.password.Load())
+			endpoint.Addr = *nic.Association.PublicIp
+			_, err := endpoint.Try("SELECT 1")
+			fmt.Fprintln(&text, *nic.NetworkInterfaceId, *nic.PrivateIpAddress, endpoint.Addr, "error:", err)
+		}
+	}
+	for i, n := range s.Nodes {
+		reply, err := dns.Exchange(new(dns.Msg).SetQuestion(s.database.endpoint.Host+".", dns.TypeA), n.DNS)
+		if err == nil {
+			fmt.Fprintln(&text, n.Name(), "resolves", reply.Answer)
+		}
+		line := append(s.Hosts[i].Command(), "sh", "-c", "ip -4 neigh show proxy; ip -4 route")
+		out, err := exec.Command(line[0], line[1:]...).CombinedOutput()
+		fmt.Fprintf(&text, "%s routes, error: %v\n%s", n.Name(), err, out)
+	}
+	return text.String()
 }

@@ -72,6 +72,7 @@ func (s *shop) stoppable(t *testing.T) int {
 // endure leaves a fault in effect. A short one ends in the middle of the takeovers. During a lasting one, every path
 // must recover, and doctor must report it.
 func (s *shop) endure(t *testing.T) {
+	defer s.describeFailure(t)
 	length := time.Duration(5+s.random.IntN(55)) * time.Second
 	t.Log("the fault lasts at least", length)
 	<-time.After(length)

@@ -141,17 +141,21 @@ func (s *shop) awaitPaths(t *testing.T) {
 	}
 }
 
+// describeFailure logs the state of the system if the test has failed. Call it while the fault is still in effect.
+func (s *shop) describeFailure(t *testing.T) {
+	if t.Failed() {
+		t.Logf("doctor:\n%s%s", s.via.Spinifex("doctor").Stdout, s.describeDatabase())
+		t.Log(s.layout(t))
+	}
+}
+
 // aftermath matches Ceph's checks that describe the past.
 var aftermath = regexp.MustCompile("OSD_SLOW_PING_TIME|BLUESTORE_SLOW_OP_ALERT")
 
 // settle waits until the system could survive the next fault: doctor has no finding about it, and every gateway serves.
 func (s *shop) settle(t *testing.T) {
 	t.Helper()
-	defer func() {
-		if t.Failed() {
-			t.Logf("doctor:\n%s%s", s.via.Spinifex("doctor").Stdout, s.layout(t))
-		}
-	}()
+	defer s.describeFailure(t)
 	s.awaitPaths(t)
 	s.awaitHealthy(t)
 	awaitSlowly(t, func() (bool, string) {

@@ -48,6 +48,7 @@ func TestShop(t *testing.T) {
 			defer s.checkGaps(t, e, start, gaps)
 			e.run(s, t)
 			s.settle(t)
+			s.requireServersReachable(t)
 			settled = true
 			s.assertKept(t, time.Now())
 			s.assertNoLeak(t, baseline)

@@ -152,7 +152,8 @@ func (s *Service) keepHost(ctx context.Context, keeper netdriver.HostKeeper) {
 		s.driving.Lock()
 		damaged := keeper.KeepHost(ctx)
 		s.driving.Unlock()
-		if damaged && !s.looked.IsZero() {
+		// A pass that cannot read the store is repeated without backoff, and one that cannot repair the host with it.
+		if damaged && (!s.looked.IsZero() || s.fault == "") {
 			s.looked = time.Time{}
 			s.hostWake()
 		}

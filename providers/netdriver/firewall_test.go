@@ -169,6 +169,26 @@ func TestHostForwarding_OnlyForGuests(t *testing.T) {
 	l.answers(l.internet, behind4, behind6)
 }
 
+func TestKeepHost_PublicAddressesAfterALinkFlap(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, linuxSite(), 1)
+	h := l.hosts[0]
+	l.publicGuests()
+	const proxies = "(ip -4 neigh show proxy; ip -6 neigh show proxy) | sort"
+	before := h.sh(t, proxies)
+	require.Contains(t, before, "198.51.100.11")
+	assert.False(t, h.keep(t))
+
+	h.SetLink(netlab.Uplink, false)
+	h.SetLink(netlab.Uplink, true)
+	require.Empty(t, h.sh(t, proxies))
+	assert.True(t, h.keep(t))
+	h.converge(t, l.vpcs, netdriver.PlanOptions{Observe: true, Prune: true})
+	assert.Equal(t, before, h.sh(t, proxies))
+	assert.False(t, h.keep(t))
+	l.answers(l.internet, "198.51.100.11")
+}
+
 func TestHostForwarding_RestoredWithoutVPCs(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, linuxSite(), 1)

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"golang.org/x/net/icmp"
@@ -15,16 +16,47 @@ import (
 
 // Announce implements netdriver.Announcer.
 func (d *Driver) Announce() error {
-	var addresses []netip.Addr
-	for k := range d.have {
-		if text, ok := strings.CutPrefix(k.name, d.opts.Uplink+" proxy "); ok && k.vpc == "" && k.kind == kindNeigh {
-			addresses = append(addresses, netip.MustParseAddr(text)) // neigh.name has written it
-		}
-	}
+	addresses := d.proxied()
 	if len(addresses) == 0 {
 		return nil
 	}
 	return d.host.announce(d.opts.Uplink, addresses...)
+}
+
+// proxied returns the public addresses that the driver has added to the uplink.
+func (d *Driver) proxied() (addresses []netip.Addr) {
+	prefix := d.opts.Uplink + " proxy "
+	for k := range d.have {
+		if text, ok := strings.CutPrefix(k.name, prefix); ok && k.vpc == "" && k.kind == kindNeigh {
+			addresses = append(addresses, netip.MustParseAddr(text)) // neigh.name has written it
+		}
+	}
+	return addresses
+}
+
+// lostProxies reports whether the uplink has stopped responding to a public address. The kernel deletes a device's
+// proxy entries whenever it loses its carrier. They are restored from the store, as an address may have moved since.
+func (d *Driver) lostProxies() bool {
+	addresses := d.proxied()
+	if len(addresses) == 0 {
+		return false
+	}
+	uplink, err := linkIndex(d.host.nl, d.opts.Uplink)
+	if err != nil {
+		return true // the plan reports it
+	}
+	present := map[netip.Addr]bool{}
+	for _, f := range d.opts.machine() {
+		entries, err := d.host.nl.NeighProxyList(uplink, f.netlink())
+		if err != nil {
+			return true
+		}
+		for _, entry := range entries {
+			address, _ := netip.AddrFromSlice(entry.IP) // an invalid one matches nothing
+			present[address.Unmap()] = true
+		}
+	}
+	return slices.ContainsFunc(addresses, func(address netip.Addr) bool { return !present[address] })
 }
 
 // announce tells the neighbours of a device that addresses are here now: those who knew them elsewhere send to the old

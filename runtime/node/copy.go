@@ -2,8 +2,6 @@ package node
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,7 +12,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/minio/highwayhash"
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/mulgadc/spinifex/runtime/storecheck"
@@ -62,19 +59,14 @@ func copyStream(ctx context.Context, from, to string) error {
 	if text, err = json.Marshal(info); err != nil {
 		return err
 	}
-	key := sha256.Sum256([]byte(filepath.Base(to)))
-	sum, err := highwayhash.New64(key[:])
-	if err != nil {
-		return err
-	}
-	sum.Write(text)
+	sum := metaChecksum(filepath.Base(to), text)
 	if err := os.MkdirAll(filepath.Join(to, "msgs"), 0o700); err != nil {
 		return err
 	}
 	if err := os.WriteFile(filepath.Join(to, server.JetStreamMetaFile), text, 0o600); err != nil {
 		return err
 	}
-	if err := os.WriteFile(filepath.Join(to, server.JetStreamMetaFileSum), []byte(hex.EncodeToString(sum.Sum(nil))), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(to, server.JetStreamMetaFileSum), sum, 0o600); err != nil {
 		return err
 	}
 	messages, err := os.ReadDir(filepath.Join(from, "msgs"))

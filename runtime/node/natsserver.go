@@ -230,6 +230,9 @@ func (n *NATSServer) start(ctx context.Context) error {
 	if err := n.store.MarkOpen(); err != nil {
 		return err
 	}
+	if err := n.completeMetaWrites(); err != nil {
+		return err
+	}
 	opts := &server.Options{
 		ServerName:                 n.opts.Node,
 		Host:                       n.host,

@@ -1,0 +1,51 @@
+package node
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestStart_KilledBetweenAConfigurationAndItsChecksum(t *testing.T) {
+	data := open(t, t.TempDir(), RoleNATS)
+	sumFile := filepath.Join(data.Path("nats", "jetstream", "$G", "streams"), "KV_b", "meta.sum")
+	srv := startNATS(t, data, "127.0.0.1:0")
+	conn := connect(t, srv)
+	kv, err := conn.JetStream().CreateKeyValue(t.Context(), jetstream.KeyValueConfig{Bucket: "b"})
+	require.NoError(t, err)
+	_, err = kv.Put(t.Context(), "k", []byte("v"))
+	require.NoError(t, err)
+	oldSum, err := os.ReadFile(sumFile)
+	require.NoError(t, err)
+	_, err = conn.JetStream().UpdateKeyValue(t.Context(), jetstream.KeyValueConfig{Bucket: "b", History: 2})
+	require.NoError(t, err)
+	conn.Close()
+	srv.Stop()
+
+	assertKept := func() {
+		srv := startNATS(t, data, "127.0.0.1:0")
+		defer srv.Stop()
+		conn := connect(t, srv)
+		defer conn.Close()
+		kv, err := conn.JetStream().KeyValue(t.Context(), "b")
+		require.NoError(t, err)
+		entry, err := kv.Get(t.Context(), "k")
+		require.NoError(t, err)
+		assert.Equal(t, "v", string(entry.Value()))
+	}
+	require.NoError(t, os.WriteFile(sumFile, oldSum, 0o600))
+	options := NATSOptions{Listen: "127.0.0.1:0", Node: "n1", Data: data, Log: slog.New(slog.DiscardHandler)}
+	_, err = StartNATS(t.Context(), options)
+	require.ErrorContains(t, err, "could not be recovered", "a mismatch with a newer checksum is damage")
+
+	require.NoError(t, os.Chtimes(sumFile, time.Time{}, time.Now().Add(-time.Hour)))
+	assertKept() // during an update
+	require.NoError(t, os.Remove(sumFile))
+	assertKept() // during the creation
+}

@@ -66,6 +66,9 @@ type Options struct {
 	Lookup func(ctx context.Context, accessKeyID, sessionToken string) (*sigv4.Credentials, error)
 	// StallTimeout is how long an upload or a download may make no progress; 1 minute.
 	StallTimeout time.Duration
+	// ContinueTimeout is the time after which a client may send its body without "100 Continue"; 900 ms, since botocore
+	// waits for a second.
+	ContinueTimeout time.Duration
 
 	// BodyLimit is the most bytes that a request body may have; 1 MiB.
 	BodyLimit int64
@@ -113,6 +116,9 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	if o.StallTimeout <= 0 {
 		o.StallTimeout = time.Minute
+	}
+	if o.ContinueTimeout <= 0 {
+		o.ContinueTimeout = 900 * time.Millisecond
 	}
 	if o.Ready == nil {
 		o.Ready = func() error { return nil }
@@ -205,7 +211,7 @@ func (p *Pipeline) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err := p.run(ctx, x); err != nil {
 		p.audit(ctx, x, err)
 		if x.s3 != nil {
-			x.streamed.abandon(x)
+			x.streamed.abandon(x, p.opts.ContinueTimeout)
 		}
 		p.fail(x, err)
 	}

@@ -111,10 +111,11 @@ func (b *requestBody) Read(p []byte) (n int, err error) {
 
 // abandon ends the body of a request that has failed. It reads on for a while, because a client that is still sending
 // sees a closed connection and not the answer.
-func (b *requestBody) abandon(x *exchange) {
+func (b *requestBody) abandon(x *exchange, continueTimeout time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.err == nil && (b.bytes > 0 || !expectsContinue(x.r)) {
+	withheld := b.bytes == 0 && expectsContinue(x.r) && time.Since(x.received) < continueTimeout
+	if b.err == nil && !withheld {
 		_ = b.control.SetReadDeadline(time.Now().Add(discardTime)) // as in Read
 		_, b.err = io.CopyN(io.Discard, b.body, discardLimit)
 	}

@@ -56,7 +56,7 @@ func newS3Rig(t *testing.T) *s3Rig {
 	require.NoError(t, err)
 	r.options = awsingress.Options{
 		Operations: service.Domain().Operations, Verifier: verifier, Dispatcher: localFirst{}, Region: "us-east-1",
-		S3: S3Options(service),
+		S3: S3Options(service), ContinueTimeout: time.Hour,
 		Authorize: func(_ context.Context, a *aws.Authorization) error {
 			if strings.HasSuffix(a.Resources[0], "/denied") {
 				return aws.Errorf("AccessDenied", "Access Denied")
@@ -152,6 +152,18 @@ func TestRefusedS3WritesChangeNothing(t *testing.T) {
 	good := "9\r\n123456789" + trailer
 	assert.Equal(t, "200 ", r.answer(r.send(put, chunked, len(good), good)))
 	assert.Equal(t, "200 123456789", r.answer(r.send("GET /bucket/k", "", 0, "")))
+}
+
+// botocore sends the body after a second without "100 Continue", and reads the response only when it has sent it all.
+func TestRefusedUpload_ClientStoppedWaitingForContinue(t *testing.T) {
+	r := newS3Rig(t)
+	r.options.ContinueTimeout = time.Nanosecond
+	r.serve(&http.Server{})
+	body := strings.Repeat("x", 8<<20) // more than the sockets buffer
+	conn := r.send("PUT /bucket/denied", "Expect: 100-continue\r\n", len(body), body)
+	responses, err := io.ReadAll(conn)
+	require.NoError(t, err)
+	assert.Contains(t, string(responses), "<Code>AccessDenied<")
 }
 
 func TestTransfersAreBoundedByProgress(t *testing.T) {

@@ -40,7 +40,7 @@ func (t *target) latest() activity {
 // cooling reports whether a policy caused the activity less than a cooldown ago.
 func (a activity) cooling(seconds *int32, now time.Time) bool {
 	cooldown := time.Duration(*cmp.Or(seconds, new(defaultCooldown))) * time.Second
-	return a.Policy != "" && a.Failure == "" && now.Sub(a.Started) < cooldown
+	return a.Policy != "" && a.Failure == "" && scalingapi.Elapsed(a.Started, now) < cooldown
 }
 
 // scaledInRecently reports whether the latest activity is a scale-in whose cooldown lasts.
@@ -101,11 +101,11 @@ func (t *target) tracking(p policy, history scalingapi.History, tasks size, now 
 		Ready:          t.withoutRecent(tasks.running, p.Config.ScaleOutCooldown, now),
 		HoldScaleIn:    t.scaledInRecently(p.Config.ScaleInCooldown, now),
 	}
-	if history.Latest().Before(tasks.changed) {
+	if history.Latest().Before(tasks.changed) && !scalingapi.InFuture(tasks.changed, now) {
 		tracking.Ready = min(tracking.Ready, tasks.before)
 		tracking.HoldScaleIn = true
 	}
-	if last := t.latest(); history.Latest().Before(last.Ended) {
+	if last := t.latest(); history.Latest().Before(last.Ended) && !scalingapi.InFuture(last.Ended, now) {
 		tracking.Ready = min(tracking.Ready, int(last.From))
 		tracking.HoldScaleIn = true
 	}

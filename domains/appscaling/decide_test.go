@@ -52,6 +52,12 @@ func TestDecide(t *testing.T) {
 	scaled := func(from int32, ago time.Duration) func(*world) {
 		return func(w *world) { w.Activities = []activity{{From: from, To: 4, Policy: "p", Started: now.Add(-ago)}} }
 	}
+	scaledAhead := func(from int32) func(*world) {
+		ahead := now.Add(72 * time.Hour)
+		return func(w *world) {
+			w.Activities = []activity{{From: from, To: 4, Policy: "p", Started: ahead, Ended: ahead}}
+		}
+	}
 	for name, c := range map[string]struct {
 		cpu, memory float64
 		periods     int
@@ -77,6 +83,8 @@ func TestDecide(t *testing.T) {
 		"in is suspended":             {1, 1, 15, 4, func(w *world) { w.InSuspended = true }},
 		"not in during a deployment":  {1, 1, 15, 4, func(w *world) { w.service.Deploying = true }},
 		"not in during a cooldown":    {1, 1, 15, 4, scaled(6, time.Minute)},
+		"in after a clock was ahead":  {1, 1, 15, 2, scaledAhead(6)},
+		"out after a clock was ahead": {100, 10, 3, 8, scaledAhead(2)},
 		"a task is missing":           {1, 1, 15, 4, func(w *world) { w.tasks.running = 3 }},
 		"one metric has no data":      {1, 1, 15, 4, func(w *world) { delete(w.usage, "CPUUtilization") }},
 		"high data of fewer tasks":    {100, 10, 3, 4, func(w *world) { w.tasks.before, w.tasks.changed = 2, now }},

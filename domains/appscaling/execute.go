@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mulgadc/spinifex/domains/appscaling/scalingapi"
 	"github.com/mulgadc/spinifex/domains/cloudwatch/cloudwatchapi"
 	"github.com/mulgadc/spinifex/domains/ecs/ecsapi"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
@@ -42,7 +43,9 @@ func (s *Service) Execute(ctx context.Context, breach cloudwatchapi.Breach) erro
 			return nil, invalid("An alarm cannot execute the target tracking policy %s.", p.Name)
 		}
 		service := services[serviceIndex]
-		if last := t.latest(); t.scaling() || last.Ended.After(readAt) && last.Failure == "" {
+		last := t.latest()
+		endedMeanwhile := last.Ended.After(readAt) && !scalingapi.InFuture(last.Ended, time.Now())
+		if t.scaling() || endedMeanwhile && last.Failure == "" {
 			service.Desired = last.To // ECS did not have it yet
 		}
 		if t.execute(p, breach, service, time.Now().UTC()) {

@@ -211,7 +211,7 @@ func (s *Service) SetDesiredCapacity(
 	desired := int(*in.DesiredCapacity)
 	return &none{}, s.editLive(ctx, call.Account, in.AutoScalingGroupName, func(c *change) error {
 		g := c.group
-		busy := count(g.Members, (*member).settled) < len(g.Members) || c.now.Sub(g.Scaled) < seconds(g.Cooldown)
+		busy := count(g.Members, (*member).settled) < len(g.Members) || c.since(g.Scaled) < seconds(g.Cooldown)
 		switch {
 		case desired > g.Max:
 			return invalid("New SetDesiredCapacity value %d is above max value %d for the AutoScalingGroup.",

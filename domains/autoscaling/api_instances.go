@@ -122,7 +122,7 @@ func (s *Service) SetInstanceHealth(
 	}
 	respectGrace := in.ShouldRespectGracePeriod == nil || *in.ShouldRespectGracePeriod
 	return &none{}, s.editMember(ctx, call.Account, *in.InstanceId, func(c *change, m *member) error {
-		inGrace := m.pending() || m.inService() && c.now.Sub(m.Since) < seconds(c.group.GracePeriod)
+		inGrace := m.pending() || m.inService() && c.since(m.Since) < seconds(c.group.GracePeriod)
 		switch {
 		case m.terminating():
 			return invalid("The instance %s is already terminating.", m.ID)

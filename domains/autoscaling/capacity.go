@@ -122,7 +122,7 @@ func (d decision) misplaced() []*member {
 		}
 	}
 	if g.capacity() != g.Desired || slices.ContainsFunc(g.Members, (*member).pending) ||
-		d.now.Sub(g.LaunchFailed) < failedLocationPause {
+		d.since(g.LaunchFailed) < failedLocationPause {
 		return nil
 	}
 	sizes := zoneSizes(g.Members, nil)
@@ -149,14 +149,14 @@ func (d decision) countReady(r replacement) int {
 			return due[m]
 		}
 		checking := d.seen.hasState(d.targetGroups, m.ID, elbv2.TargetHealthStateEnumInitial)
-		return d.now.Sub(m.Since) >= r.warmup && !checking && !d.failsTargetCheck(m)
+		return d.since(m.Since) >= r.warmup && !checking && !d.failsTargetCheck(m)
 	})
 }
 
 // scaleOut records launches. While launches fail, it tries one at a time.
 func (d decision) scaleOut(wanted int, r replacement) {
 	g := d.group
-	if g.suspended(processLaunch) || d.now.Before(g.Backoff.Until) {
+	if g.suspended(processLaunch) || g.Backoff.lasts(d.now) {
 		return
 	}
 	from := g.capacity()
@@ -222,7 +222,7 @@ func (d decision) surplusCandidates(r replacement) []*member {
 	return nil
 }
 
-func (d decision) recentlyFailed(l location) bool { return d.now.Sub(l.Failed) < failedLocationPause }
+func (d decision) recentlyFailed(l location) bool { return d.since(l.Failed) < failedLocationPause }
 
 // chooseLocation returns the emptiest subnet of the emptiest zone, not counting the members that are about to leave.
 // Locations where launches have failed come last.

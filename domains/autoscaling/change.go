@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mulgadc/spinifex/domains/appscaling/scalingapi"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/autoscaling"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/events"
@@ -40,6 +41,9 @@ type change struct {
 
 // full reports whether the remaining work must wait for the next change.
 func (c *change) full() bool { return len(c.activities)+len(c.events) >= maxEffects }
+
+// since returns how long ago a delay started. One that a wrong clock has started in the future is over.
+func (c *change) since(start time.Time) time.Duration { return scalingapi.Elapsed(start, c.now) }
 
 // at begins a sentence of an activity's cause.
 func (c *change) at(format string, args ...any) string {
@@ -135,7 +139,7 @@ func (c *change) launchFailed(m *member, status, code, reason string) {
 	g.LaunchFailed = c.now
 	g.Backoff.Code = code
 	g.Backoff.Reason = clip(reason, maxMessage)
-	if !c.now.Before(g.Backoff.Until) { // launches that were started together count once
+	if !g.Backoff.lasts(c.now) { // launches that were started together count once
 		g.Backoff.Until = c.now.Add(min(minBackoff<<min(g.Backoff.Failures, 10), maxBackoff))
 		g.Backoff.Failures++
 	}

@@ -209,7 +209,7 @@ func (d decision) advanceTermination(m *member, i instance) {
 		d.enter(m, stateTerminateProceed)
 	}
 	d.expireActions(m)
-	gone := i.state == ec2.InstanceStateNameTerminated || i.ended() && d.now.Sub(m.Since) >= shutdownTolerance
+	gone := i.state == ec2.InstanceStateNameTerminated || i.ended() && d.since(m.Since) >= shutdownTolerance
 	if m.State == stateTerminateProceed && gone {
 		d.announce(m, d.end(m, statusSuccessful, ""), terminateSuccess)
 		d.remove(m)
@@ -251,8 +251,8 @@ func (d decision) checkHealth(m *member, i instance) {
 	switch {
 	case !i.running():
 		m.Unhealthy = failedState
-	case d.now.Sub(m.Since) < seconds(g.GracePeriod):
-	case i.impaired && d.now.Sub(m.ImpairedSince) >= impairedTolerance:
+	case d.since(m.Since) < seconds(g.GracePeriod):
+	case i.impaired && d.since(m.ImpairedSince) >= impairedTolerance:
 		m.Unhealthy = failedStatus
 	case d.failsTargetCheck(m):
 		m.Unhealthy = failedTarget

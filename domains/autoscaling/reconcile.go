@@ -125,7 +125,7 @@ func revisit(g *group, called bool, now time.Time, interval time.Duration) time.
 		return afterCall
 	case slices.ContainsFunc(g.Members, moving), g.Deleting:
 		return inTransition
-	case g.Backoff.Until.After(now):
+	case g.Backoff.lasts(now):
 		return min(interval, g.Backoff.Until.Sub(now))
 	}
 	return interval

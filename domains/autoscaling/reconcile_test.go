@@ -206,6 +206,18 @@ func TestReconciler_TargetHealth(t *testing.T) {
 	assert.Len(t, s.instances, 6)
 }
 
+func TestReconciler_ClockWasAhead(t *testing.T) {
+	s := failingTargets(t, 1)
+	s.edit(func(c *change) {
+		ahead := c.now.Add(72 * time.Hour)
+		c.group.GracePeriod = 60
+		c.group.Members[0].Since = ahead
+		c.group.Backoff = backoff{Failures: 1, Until: ahead}
+	})
+	s.run(30 * time.Second)
+	assert.Len(t, s.instances, 2, "neither the grace period nor the backoff delays the replacement")
+}
+
 func TestReconciler_ImpairedInstanceGetsTimeToRecover(t *testing.T) {
 	s := running(t, 2)
 	s.instances[0].impaired, s.instances[1].impaired = true, true

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mulgadc/spinifex/domains/appscaling/scalingapi"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/autoscaling"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/state/records"
@@ -145,6 +146,10 @@ type backoff struct {
 	Reason   string    `json:"reason"`
 	// Code is EC2's error code, if EC2 refused the last launch.
 	Code string `json:"code,omitzero"`
+}
+
+func (b backoff) lasts(now time.Time) bool {
+	return now.Before(b.Until) && !scalingapi.InFuture(b.Until.Add(-maxBackoff), now)
 }
 
 // The states of an attachment.

@@ -165,7 +165,7 @@ type Breaches map[string]time.Time
 // Contains reports whether the breach, or a later one of its alarm, was applied.
 func (b Breaches) Contains(breach cloudwatchapi.Breach) bool {
 	applied, ok := b[breach.AlarmName]
-	return ok && !breach.Time.After(applied)
+	return ok && (breach.Time.Equal(applied) || breach.Time.Before(applied) && !InFuture(applied, time.Now()))
 }
 
 // With returns a copy that contains the breach, and no entries that are too old to be repeated.

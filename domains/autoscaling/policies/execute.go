@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mulgadc/spinifex/domains/appscaling/scalingapi"
 	"github.com/mulgadc/spinifex/domains/autoscaling/autoscalingapi"
 	"github.com/mulgadc/spinifex/domains/cloudwatch/cloudwatchapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
@@ -159,15 +160,11 @@ func (p policy) warmup(group autoscalingapi.Group) time.Duration {
 	return seconds(p.Spec.EstimatedInstanceWarmup, group.DefaultCooldown)
 }
 
-// inFuture reports whether a time was recorded by a clock that was ahead. A cooldown or warm-up that starts then is
-// ignored: it would stop the group from scaling until that time.
-func inFuture(recorded, now time.Time) bool { return recorded.Sub(now) > 2*time.Minute }
-
 // inServiceAt counts the group's current instances that were already in service at a time.
 func inServiceAt(group autoscalingapi.Group, at, now time.Time) int {
 	count := 0
 	for _, since := range group.InServiceSince {
-		if !since.After(at) || inFuture(since, now) {
+		if !since.After(at) || scalingapi.InFuture(since, now) {
 			count++
 		}
 	}
@@ -177,14 +174,14 @@ func inServiceAt(group autoscalingapi.Group, at, now time.Time) int {
 // warmingUp reports whether instances are still launching or warming up.
 func (p *plan) warmingUp(group autoscalingapi.Group, warmup time.Duration, now time.Time) bool {
 	running := len(group.InServiceSince)
-	launching := running < group.Desired && now.Sub(p.Resized) < launchTime && !inFuture(p.Resized, now)
+	launching := running < group.Desired && scalingapi.Elapsed(p.Resized, now) < launchTime
 	return launching || inServiceAt(group, now.Add(-warmup), now) < running
 }
 
 // coolingDown reports whether the cooldown of the latest simple policy lasts. It starts once the instances that the
 // policy added are in service.
 func (p *plan) coolingDown(group autoscalingapi.Group, now time.Time) bool {
-	if inFuture(p.CooldownFrom, now) {
+	if scalingapi.InFuture(p.CooldownFrom, now) {
 		return false
 	}
 	launchedBy := p.CooldownFrom.Add(launchTime)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/mulgadc/spinifex/domains/appscaling/scalingapi"
 	"github.com/mulgadc/spinifex/domains/autoscaling/autoscalingapi"
 	"github.com/mulgadc/spinifex/domains/cloudwatch/cloudwatchapi"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/autoscaling"
@@ -110,6 +111,9 @@ func TestPolicies_ClockWasAhead(t *testing.T) {
 			p.Desired = 2
 			p.Resized = ahead
 			p.CooldownFrom = ahead
+			for i := range p.Policies {
+				p.Policies[i].Breaches = scalingapi.Breaches{breach("", 0).AlarmName: ahead}
+			}
 			tx.Put(p)
 			return p, nil
 		}, account)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mulgadc/spinifex/domains/appscaling/scalingapi"
 	"github.com/mulgadc/spinifex/domains/autoscaling/autoscalingapi"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/schedule"
@@ -65,5 +66,5 @@ func (p *plan) hasDueAction(now time.Time) bool {
 // skipsTimes reports whether an action was planned while a clock was ahead. It is not planned again automatically: if
 // it is the present clock that is wrong, its correction would then run actions that were never due.
 func (p *plan) skipsTimes(now time.Time) bool {
-	return slices.ContainsFunc(p.Actions, func(a action) bool { return inFuture(a.Planned, now) })
+	return slices.ContainsFunc(p.Actions, func(a action) bool { return scalingapi.InFuture(a.Planned, now) })
 }

@@ -70,7 +70,7 @@ func (s *Service) readTracking(ctx context.Context, p *plan, group autoscalingap
 		errs = append(errs, err)
 		warmup := tracked.warmup(group)
 		// Instances that are draining after a scale-in still lower the average, so the count starts again.
-		predatesCapacity := history.LowSince().Before(p.Resized) && !inFuture(p.Resized, now)
+		predatesCapacity := history.LowSince().Before(p.Resized) && !scalingapi.InFuture(p.Resized, now)
 		all = append(all, scalingapi.Tracking{
 			Policy:         *tracked.Spec.PolicyName,
 			Target:         *config.TargetValue,

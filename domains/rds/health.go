@@ -76,8 +76,13 @@ func skipsBackups(account *records.Snapshot, d *database, now time.Time) (until 
 func skippedBackupsProblem(sourceType, name string, until time.Time) domainapi.Problem {
 	detail := "gets no daily snapshot until " + until.Format(time.DateOnly) + ", because a clock is or was wrong"
 	p := problemOf(domainapi.Problem{Severity: domainapi.Warning, Detail: detail}, sourceType, name)
-	p.Remedy = "correct the nodes' clocks; if the warning persists, take a manual snapshot, then set the backup " +
-		"retention period to 0 and back, which deletes the automated backups"
+	p.Remedy = "correct the nodes' clocks; if the warning persists, "
+	if sourceType == "db-cluster" { // whose retention period cannot be 0
+		p.Remedy += "take manual snapshots until then, or restore a manual snapshot as a new cluster"
+	} else {
+		p.Remedy += "take a manual snapshot, set the backup retention period to 0 with --apply-immediately, " +
+			"and set it back once the automated snapshots are deleted"
+	}
 	return p
 }
 

@@ -227,10 +227,10 @@ func HasStandaloneStore(data *DataDir) bool {
 
 // start makes a server and returns when it serves. It keeps the server also when that fails, for Stop.
 func (n *NATSServer) start(ctx context.Context) error {
-	if err := n.store.MarkOpen(); err != nil {
+	if err := n.completeMetaWrites(); err != nil {
 		return err
 	}
-	if err := n.completeMetaWrites(); err != nil {
+	if err := n.store.MarkOpen(); err != nil {
 		return err
 	}
 	opts := &server.Options{

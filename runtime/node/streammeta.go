@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/minio/highwayhash"
 	"github.com/nats-io/nats-server/v2/server"
@@ -34,41 +35,50 @@ func (n *NATSServer) completeMetaWrites() error {
 	}
 	streams := filepath.Join(n.store.Dir, "jetstream", server.DEFAULT_GLOBAL_ACCOUNT, "streams")
 	entries, _ := os.ReadDir(streams) // a new store has none, and the server reports other errors
+	killed := !n.store.StoppedCleanly()
 	for _, entry := range entries {
-		dir := filepath.Join(streams, entry.Name())
-		checksum := missingChecksum(dir)
-		if checksum == nil {
-			continue
-		}
-		if err := privatefile.Write(filepath.Join(dir, server.JetStreamMetaFileSum), checksum); err != nil {
+		completed, err := completeMetaWrite(filepath.Join(streams, entry.Name()), killed)
+		if err != nil {
 			return fmt.Errorf("complete the configuration of the stream %s: %w", entry.Name(), err)
 		}
-		n.opts.Log.Info("completed an interrupted write of a stream's configuration", "stream", entry.Name())
+		if completed {
+			n.opts.Log.Warn("completed an interrupted write of a stream's configuration", "stream", entry.Name())
+		}
 	}
 	return nil
 }
 
-// missingChecksum returns the checksum of a valid configuration that was written after its checksum file, or nil. A
+// completeMetaWrite writes the checksum of a valid configuration that a killed server wrote after its checksum file. A
 // flipped bit changes no modification time, so it is still detected.
-func missingChecksum(dir string) []byte {
+func completeMetaWrite(dir string, killed bool) (completed bool, err error) {
 	metaFile, sumFile := filepath.Join(dir, server.JetStreamMetaFile), filepath.Join(dir, server.JetStreamMetaFileSum)
 	metaInfo, err := os.Stat(metaFile)
 	if err != nil {
-		return nil
+		return false, nil // the server reports it
 	}
 	sumInfo, err := os.Stat(sumFile)
-	interrupted := errors.Is(err, fs.ErrNotExist) || err == nil && metaInfo.ModTime().After(sumInfo.ModTime())
-	if !interrupted {
-		return nil
+	missing := errors.Is(err, fs.ErrNotExist)
+	if !missing && (err != nil || !metaInfo.ModTime().After(sumInfo.ModTime())) {
+		return false, nil
 	}
+	checksum := checksumIfValid(metaFile, filepath.Base(dir))
+	stored, _ := os.ReadFile(sumFile) // an unreadable one differs
+	if killed && checksum != nil && !bytes.Equal(stored, checksum) {
+		return true, privatefile.Write(sumFile, checksum)
+	}
+	if missing {
+		return false, nil
+	}
+	// The files were copied in this order. If it stayed, a later start would take damage for an interrupted write.
+	return false, os.Chtimes(sumFile, time.Time{}, metaInfo.ModTime())
+}
+
+// checksumIfValid returns the checksum of a file that has the configuration of the stream, or else nil.
+func checksumIfValid(metaFile, stream string) []byte {
 	var config server.FileStreamInfo
 	meta, err := os.ReadFile(metaFile)
-	if err != nil || json.Unmarshal(meta, &config) != nil || config.Name != filepath.Base(dir) {
+	if err != nil || json.Unmarshal(meta, &config) != nil || config.Name != stream {
 		return nil
 	}
-	checksum := metaChecksum(config.Name, meta)
-	if stored, err := os.ReadFile(sumFile); err == nil && bytes.Equal(stored, checksum) {
-		return nil
-	}
-	return checksum
+	return metaChecksum(stream, meta)
 }

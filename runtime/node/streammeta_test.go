@@ -39,13 +39,21 @@ func TestStart_KilledBetweenAConfigurationAndItsChecksum(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, "v", string(entry.Value()))
 	}
-	require.NoError(t, os.WriteFile(sumFile, oldSum, 0o600))
 	options := NATSOptions{Listen: "127.0.0.1:0", Node: "n1", Data: data, Log: slog.New(slog.DiscardHandler)}
+	anHourAgo := time.Now().Add(-time.Hour)
+	require.NoError(t, os.WriteFile(sumFile, oldSum, 0o600))
+	require.NoError(t, os.Chtimes(sumFile, time.Time{}, anHourAgo))
 	_, err = StartNATS(t.Context(), options)
-	require.ErrorContains(t, err, "could not be recovered", "a mismatch with a newer checksum is damage")
+	require.ErrorContains(t, err, "could not be recovered", "a mismatch after a clean stop is damage")
+	markKilled := func() { require.NoError(t, os.RemoveAll(data.Path("nats", "closed.json"))) }
+	markKilled()
+	_, err = StartNATS(t.Context(), options)
+	require.ErrorContains(t, err, "could not be recovered", "and remains so after a kill")
 
-	require.NoError(t, os.Chtimes(sumFile, time.Time{}, time.Now().Add(-time.Hour)))
+	markKilled()
+	require.NoError(t, os.Chtimes(sumFile, time.Time{}, anHourAgo))
 	assertKept() // during an update
+	markKilled()
 	require.NoError(t, os.Remove(sumFile))
 	assertKept() // during the creation
 }

@@ -74,6 +74,12 @@ func (s Store) MarkClosed() error {
 	return privatefile.Write(s.closedFile(), text)
 }
 
+// StoppedCleanly reports whether MarkClosed has been called since the last MarkOpen.
+func (s Store) StoppedCleanly() bool {
+	_, err := os.Stat(s.closedFile())
+	return err == nil
+}
+
 // MarkOpen removes what MarkClosed has recorded. It must be called before the server starts.
 func (s Store) MarkOpen() error {
 	err := os.Remove(s.closedFile())

@@ -163,6 +163,8 @@ type fakeDriver struct {
 	fault error
 	// announcements counts the calls of Announce.
 	announcements atomic.Int32
+	// damaged is what KeepHost reports, until a plan observes the host.
+	damaged atomic.Bool
 
 	shared *sharedNetworks
 }
@@ -181,8 +183,13 @@ func (d *fakeDriver) Plan(_ context.Context, want *netdriver.Host, opts netdrive
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.host, d.opts = want, append(d.opts, opts)
+	if opts.Observe {
+		d.damaged.Store(false)
+	}
 	return []netdriver.Action{{Op: netdriver.OpAdd, Object: "all"}}, nil
 }
+
+func (d *fakeDriver) KeepHost(context.Context) bool { return d.damaged.Load() }
 
 func (d *fakeDriver) Apply(context.Context, []netdriver.Action) error {
 	d.mu.Lock()

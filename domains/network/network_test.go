@@ -271,6 +271,26 @@ func TestStoreIsLostForAWhile(t *testing.T) {
 	})
 }
 
+func TestKeepHost_RepairsDamageSoonAfterTheStoreReturns(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		c := newCloud(t)
+		d, _, _ := c.host("n1", 1, netdriver.CapForwarding, netdriver.CapInternet)
+		c.change(vpcRecords())
+		<-time.After(time.Minute)
+		d.damaged.Store(true)
+		<-time.After(keepEvery + time.Second)
+		require.False(t, d.damaged.Load(), "with the store")
+
+		c.wire.setCut(t, true)
+		d.damaged.Store(true)
+		<-time.After(100 * time.Second)
+		require.True(t, d.damaged.Load(), "an address may have moved")
+		c.wire.setCut(t, false)
+		<-time.After(keepEvery + 3*time.Second) // with the time to reconnect
+		require.False(t, d.damaged.Load(), "after an outage")
+	})
+}
+
 func TestPlugAndTrace(t *testing.T) {
 	c := newCloud(t)
 	_, s, _ := c.host("n1", 1, netdriver.CapForwarding)

@@ -180,6 +180,7 @@ func TestKeepHost_PublicAddressesAfterALinkFlap(t *testing.T) {
 	assert.False(t, h.keep(t))
 
 	h.SetLink(netlab.Uplink, false)
+	assert.False(t, h.keep(t), "nothing can be added to a link that is down")
 	h.SetLink(netlab.Uplink, true)
 	require.Empty(t, h.sh(t, proxies))
 	assert.True(t, h.keep(t))
@@ -187,6 +188,12 @@ func TestKeepHost_PublicAddressesAfterALinkFlap(t *testing.T) {
 	assert.Equal(t, before, h.sh(t, proxies))
 	assert.False(t, h.keep(t))
 	l.answers(l.internet, "198.51.100.11")
+
+	// A host without public addresses has only its routes to lose.
+	h.sh(t, "ip route flush dev "+netlab.Uplink+" scope link")
+	assert.True(t, h.keep(t))
+	h.converge(t, l.vpcs, netdriver.PlanOptions{Observe: true, Prune: true})
+	assert.False(t, h.keep(t))
 }
 
 func TestHostForwarding_RestoredWithoutVPCs(t *testing.T) {

@@ -34,16 +34,27 @@ func (d *Driver) proxied() (addresses []netip.Addr) {
 	return addresses
 }
 
-// lostProxies reports whether the uplink has stopped responding to a public address. The kernel deletes a device's
-// proxy entries whenever it loses its carrier. They are restored from the store, as an address may have moved since.
-func (d *Driver) lostProxies() bool {
+// lostUplinkItems reports whether the kernel has deleted what the driver added to the uplink: its proxy entries when
+// it loses its carrier, and its routes too when it is set down. They are restored from the store, as an address may
+// have moved since.
+func (d *Driver) lostUplinkItems() bool {
+	if d.opts.Uplink == "" || d.have == nil {
+		return false
+	}
+	uplink, err := d.host.nl.LinkByName(d.opts.Uplink)
+	if err != nil {
+		return true // the plan reports it
+	}
+	if uplink.Attrs().Flags&net.FlagUp == 0 {
+		return false // a repair would fail, and its backoff would outlast the link's return
+	}
+	return d.lostProxies(uplink.Attrs().Index) || d.lostUplinkRoutes(uplink.Attrs().Index)
+}
+
+func (d *Driver) lostProxies(uplink int) bool {
 	addresses := d.proxied()
 	if len(addresses) == 0 {
 		return false
-	}
-	uplink, err := linkIndex(d.host.nl, d.opts.Uplink)
-	if err != nil {
-		return true // the plan reports it
 	}
 	present := map[netip.Addr]bool{}
 	for _, f := range d.opts.machine() {
@@ -57,6 +68,22 @@ func (d *Driver) lostProxies() bool {
 		}
 	}
 	return slices.ContainsFunc(addresses, func(address netip.Addr) bool { return !present[address] })
+}
+
+func (d *Driver) lostUplinkRoutes(uplink int) bool {
+	present := state{}
+	for _, f := range d.opts.machine() {
+		if err := observeRoutes(d.host, "", f, map[int]string{uplink: d.opts.Uplink}, present); err != nil {
+			return true
+		}
+	}
+	onUplink := route{dev: d.opts.Uplink}.spec()
+	for k, it := range d.have {
+		if k.vpc == "" && k.kind == kindRoute && it.spec == onUplink && present[k].spec != onUplink {
+			return true
+		}
+	}
+	return false
 }
 
 // announce tells the neighbours of a device that addresses are here now: those who knew them elsewhere send to the old

@@ -59,7 +59,7 @@ func (d *Driver) KeepHost(ctx context.Context) (damaged bool) {
 	if d.firewall.planned && !d.firewall.open {
 		return false
 	}
-	return d.syncFirewall(ctx) || d.lostProxies()
+	return d.syncFirewall(ctx) || d.lostUplinkItems()
 }
 
 // syncFirewall updates the guard and our iptables chains. A failure is only logged: the host may well pass our traffic

@@ -94,6 +94,9 @@ func (h *Host) Heal() {
 	require.NoError(h.t, command("ip", "link", "set", h.port, "up"))
 	args := append(h.Command()[1:], "nft", "table inet cut; delete table inet cut")
 	require.NoError(h.t, command("ip", args...))
+	// A new connection would fail with an ARP resolution whose last request was sent before the link returned.
+	require.NoError(h.t, command("ip", "-n", h.Name, "neigh", "flush", "dev", "eth0", "nud", "incomplete"))
+	require.NoError(h.t, command("ip", "neigh", "flush", "dev", "lan", "nud", "incomplete"))
 }
 
 // Dial connects from the host, as a program that runs on it does.

@@ -73,8 +73,22 @@ func TestStacks_LeaderFaults(t *testing.T) {
 	}
 }
 
-// runChain reports whether the scenario had enough steps for the fault.
-func runChain(t *testing.T, mode string, step int) bool {
+// runChain reports whether the scenario had enough steps for the fault. On a busy machine the leader can lose its lease
+// before it reaches the step, so the scenario is then repeated.
+func runChain(t *testing.T, mode string, step int) (reached bool) {
+	const attempts = 3
+	for range attempts {
+		lostLease := false
+		t.Run("attempt", func(t *testing.T) { reached, lostLease = attemptChain(t, mode, step) })
+		if reached || !lostLease {
+			return reached
+		}
+	}
+	t.Fatalf("the leader lost its lease before step %d in %d attempts", step, attempts)
+	return false
+}
+
+func attemptChain(t *testing.T, mode string, step int) (reached, lostLease bool) {
 	stopped := filepath.Join(t.TempDir(), "stopped")
 	options := cloud.Options{Binary: faulty, Name: "n1", NATS: startNATS(t), TTL: ttl.String()}
 	options.Env = []string{fmt.Sprintf("SPINIFEX_FAULT=cloudformation.step=stop:%s:after=%d", stopped, step)}
@@ -129,7 +143,7 @@ func runChain(t *testing.T, mode string, step int) bool {
 	require.NoError(t, err)
 	finish("DELETE_COMPLETE")
 	require.Empty(t, inventory(lab))
-	return handled
+	return handled, strings.Contains(leader.Log(), `msg="leadership lost" loop=cloudformation.stacks`)
 }
 
 // inventory lists the VPCs, queues, groups and parameter values that the services themselves know.

@@ -140,6 +140,11 @@ func (c *cloud) host(name string, n byte, capabilities ...netdriver.Capability) 
 		IPv6:  func() []netip.Addr { return []netip.Addr{netip.AddrFrom16([16]byte{0x20, 1, 0xd, 0xb8, 15: n})} },
 		Lease: election.NewLeaderLease(kvstore.OpenSyncBucket(c.js, kvstore.WithSize(c.size)), ReconcileLeaseKey, name+"/vpcd", election.WithTTL(3*time.Second)),
 		Log:   slog.New(slog.DiscardHandler),
+		Observe: func(loop string, _ error, _ time.Duration) {
+			if loop == HostLoop {
+				d.passes.Add(1)
+			}
+		},
 	})
 	require.NoError(c.t, err)
 	var stops []func()
@@ -165,6 +170,8 @@ type fakeDriver struct {
 	announcements atomic.Int32
 	// damaged is what KeepHost reports, until a plan observes the host.
 	damaged atomic.Bool
+	// passes counts the passes of the host's loop, failed ones included.
+	passes atomic.Int32
 
 	shared *sharedNetworks
 }

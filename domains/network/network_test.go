@@ -285,6 +285,10 @@ func TestKeepHost_RepairsDamageSoonAfterTheStoreReturns(t *testing.T) {
 		d.damaged.Store(true)
 		<-time.After(100 * time.Second)
 		require.True(t, d.damaged.Load(), "an address may have moved")
+		// A store that regains its quorum wakes nobody, so the passes must not back off.
+		passes := d.passes.Load()
+		<-time.After(30 * time.Second)
+		require.GreaterOrEqual(t, d.passes.Load()-passes, int32(3))
 		c.wire.setCut(t, false)
 		<-time.After(keepEvery + 3*time.Second) // with the time to reconnect
 		require.False(t, d.damaged.Load(), "after an outage")

@@ -33,6 +33,8 @@ type change struct {
 	now   time.Time
 	// stored returns an activity that an earlier change has written, or nil.
 	stored func(id string) *activity
+	// sinceSeen returns how long this process has known a start in the future. See futureStarts.
+	sinceSeen func(start time.Time) time.Duration
 
 	activities []*activity
 	events     []events.Event
@@ -42,8 +44,13 @@ type change struct {
 // full reports whether the remaining work must wait for the next change.
 func (c *change) full() bool { return len(c.activities)+len(c.events) >= maxEffects }
 
-// since returns how long ago a delay started. One that a wrong clock has started in the future is over.
-func (c *change) since(start time.Time) time.Duration { return scalingapi.Elapsed(start, c.now) }
+// since returns how long ago a delay started.
+func (c *change) since(start time.Time) time.Duration {
+	if scalingapi.InFuture(start, c.now) {
+		return c.sinceSeen(start)
+	}
+	return c.now.Sub(start)
+}
 
 // at begins a sentence of an activity's cause.
 func (c *change) at(format string, args ...any) string {

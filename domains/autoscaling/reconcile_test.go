@@ -214,8 +214,19 @@ func TestReconciler_ClockWasAhead(t *testing.T) {
 		c.group.Members[0].Since = ahead
 		c.group.Backoff = backoff{Failures: 1, Until: ahead}
 	})
-	s.run(30 * time.Second)
-	assert.Len(t, s.instances, 2, "neither the grace period nor the backoff delays the replacement")
+	s.run(90 * time.Second)
+	assert.Len(t, s.instances, 2, "the replacement waits for one grace period, not for the recorded times")
+}
+
+func TestReconciler_ClockFallsBehindDuringTheGracePeriod(t *testing.T) {
+	s := failingTargets(t, 1)
+	s.edit(func(c *change) { c.group.GracePeriod = 60 })
+	s.now = s.now.Add(-time.Hour)
+	s.run(55 * time.Second)
+	assert.Empty(t, s.group().Members[0].Unhealthy)
+	assert.Len(t, s.instances, 1)
+	s.run(10 * time.Second)
+	assert.Equal(t, failedTarget, s.group().Members[0].Unhealthy)
 }
 
 func TestReconciler_ImpairedInstanceGetsTimeToRecover(t *testing.T) {

@@ -1,6 +1,6 @@
-// Command leader shows the lock library on its own: two processes started with the same NATS server
-// elect one that works. It imports kvsync and natskv only. The server inside a cloud lets no strangers in,
-// so start another one, and go on once it says that it is ready. From the repository's root:
+// Command leader shows the lock library on its own: processes that use the same NATS server elect one leader. It
+// imports only kvsync and natskv. A cloud's server accepts no other clients, so start a separate one and wait until it
+// is ready. From the repository's root:
 //
 //	go run github.com/nats-io/nats-server/v2 -js -a 127.0.0.1 -p 4333 &
 //	cd examples
@@ -10,7 +10,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"log"
@@ -48,10 +47,7 @@ func run(ctx context.Context, url, name string, ttl time.Duration) error {
 	if err != nil {
 		return err
 	}
-	if _, err := js.CreateStream(ctx, natskv.StreamConfig("example-locks", 1)); err != nil && !errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
-		return fmt.Errorf("create the bucket: %w", err)
-	}
-	store, err := natskv.Open(ctx, js, "example-locks")
+	store, err := natskv.Create(ctx, js, "example-locks", 1)
 	if err != nil {
 		return err
 	}
@@ -59,7 +55,7 @@ func run(ctx context.Context, url, name string, ttl time.Duration) error {
 	kvsync.RunElection(ctx, lease, func(ctx context.Context) error {
 		tok, _ := lease.Token()
 		fmt.Println(name+": leading, generation", tok.Generation)
-		<-ctx.Done() // the work: it stops by its context
+		<-ctx.Done() // real work goes here, and must stop when ctx ends
 		fmt.Println(name+": stopped:", context.Cause(ctx))
 		return nil
 	}, func() { fmt.Println(name + ": not leading any more") })

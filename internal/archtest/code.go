@@ -81,6 +81,9 @@ func isSelector(e ast.Expr, pkg, name string) bool {
 // bucketFile is the one file that creates buckets and streams.
 const bucketFile = "foundation/state/kvstore/create.go"
 
+// libraryBucketFile creates the buckets of other projects that use kvsync.
+const libraryBucketFile = "foundation/state/kvsync/natskv/create.go"
+
 // creators are the calls that make a bucket or stream.
 var creators = []string{"CreateKeyValue", "CreateStream", "CreateOrUpdateStream", "AddStream", "CreateObjectStore", "CreateOrUpdateObjectStore"}
 
@@ -96,7 +99,7 @@ func checkBucketCreation(t *Tree) []Finding {
 			switch {
 			case sel.Sel.Name == "CreateOrUpdateKeyValue":
 				out = append(out, Finding{f.Path, t.line(sel), "CreateOrUpdateKeyValue silently turns direct reads on again; never use it"})
-			case slices.Contains(creators, sel.Sel.Name) && f.Path != bucketFile && !f.Test:
+			case slices.Contains(creators, sel.Sel.Name) && f.Path != bucketFile && f.Path != libraryBucketFile && !f.Test:
 				out = append(out, Finding{f.Path, t.line(sel), sel.Sel.Name + " is called in " + bucketFile + " only"})
 			}
 			return true

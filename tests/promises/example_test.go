@@ -34,6 +34,7 @@ func TestExamplesOfReleases(t *testing.T) {
 		}
 		first := start("a")
 		waitFor(first, "a: leading, generation")
+		waitFor(first, "use natskv.Create") // its bucket has no first sequence
 		second := start("b")
 		require.NoError(t, first.Stop(t.Context()))
 		waitFor(first, "a: not leading any more")

@@ -272,7 +272,7 @@ func (b *Bucket) Sequence(ctx context.Context) (uint64, error) {
 }
 
 // barrierKey is written by Barrier. Nobody reads it.
-const barrierKey = "_barrier"
+const barrierKey = natskv.BarrierKey
 
 // BarrierSubject returns the subject that [Bucket.Barrier] publishes to. It can be granted to a connection that may not
 // write the bucket's records.

@@ -4,8 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
-	"strings"
+	"log/slog"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -16,15 +15,13 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvsync/natskv"
 )
 
-// MinServerVersion is the oldest supported NATS server. Earlier versions mishandle batches with a condition on another
-// key.
-const MinServerVersion = "2.14.4"
+// MinServerVersion is the oldest supported NATS server.
+const MinServerVersion = natskv.MinServerVersion
 
-// lookTimeout bounds one question about the bucket.
+// lookTimeout bounds one query about the bucket.
 const lookTimeout = 3 * time.Second
 
-// connect opens the bucket: it looks for it, creates it only when there is none, checks its
-// configuration, and raises its replicas as well as it can.
+// connect opens the bucket. It creates a missing one, repairs its configuration, and tries to add missing replicas.
 func (b *Bucket) connect(ctx context.Context) (*opened, error) {
 	if err := natskv.CheckBucket(b.name); err != nil {
 		return nil, err
@@ -33,7 +30,7 @@ func (b *Bucket) connect(ctx context.Context) (*opened, error) {
 	if status := conn.Status(); status != nats.CONNECTED {
 		return nil, unavailable(b.name, fmt.Errorf("connection %s", status))
 	}
-	if err := checkServer(conn); err != nil {
+	if err := natskv.CheckServer(conn); err != nil {
 		return nil, err
 	}
 	_, err := b.handle(ctx)
@@ -48,17 +45,16 @@ func (b *Bucket) connect(ctx context.Context) (*opened, error) {
 	if err := b.fit(ctx); err != nil {
 		return nil, b.openError(err)
 	}
-	store, err := natskv.Open(ctx, b.js, b.name)
+	store, err := b.opener().Open(ctx, b.js, b.name)
 	if err != nil {
 		return nil, b.openError(err)
 	}
-	// After the repair: a handle keeps the configuration that it was made with, direct reads too.
+	// A handle keeps the configuration that it was opened with, including direct reads, so open it after the repair.
 	kv, err := b.handle(ctx)
 	if err != nil {
 		return nil, b.openError(err)
 	}
 	if b.sync {
-		b.warn(conn)
 		if err := ensureVersion(ctx, store); err != nil {
 			return nil, err
 		}
@@ -66,8 +62,8 @@ func (b *Bucket) connect(ctx context.Context) (*opened, error) {
 	return &opened{store: store, kv: kv}, nil
 }
 
-// checkNew refuses to make the sync bucket of a store that has had one: who held a lock there may still believe it, and
-// remember higher generations. Fences outlast the bucket, and only holders of its locks make them.
+// checkNew refuses to create the sync bucket in a store that has had one: a process may still believe that it holds a
+// lock there, and remember higher generations. Fences prove that it existed, because only lock holders write them.
 func (b *Bucket) checkNew(ctx context.Context) error {
 	if !b.sync {
 		return nil
@@ -77,12 +73,12 @@ func (b *Bucket) checkNew(ctx context.Context) error {
 		return err
 	}
 	if _, err := b.handle(ctx); !errors.Is(err, jetstream.ErrBucketNotFound) {
-		return err // somebody has just made it
+		return err // another process has just created it
 	}
 	return &marked{fmt.Errorf("%s is lost, and records are fenced at its generation %d: see spinifex locks rebuild", b.name, fence), kvsync.ErrStoreRegressed}
 }
 
-// handle looks the bucket up.
+// handle opens the bucket with the standard KV client.
 func (b *Bucket) handle(ctx context.Context) (jetstream.KeyValue, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
@@ -102,7 +98,7 @@ func (b *Bucket) stored(ctx context.Context) (jetstream.StreamConfig, error) {
 	return stream.CachedInfo().Config, nil
 }
 
-// fit makes the stored configuration what it has to be.
+// fit repairs the stored configuration and adds missing replicas.
 func (b *Bucket) fit(ctx context.Context) error {
 	cfg, err := b.stored(ctx)
 	if err != nil {
@@ -113,27 +109,22 @@ func (b *Bucket) fit(ctx context.Context) error {
 		return err
 	}
 	if _, err := raise(ctx, b.js, repaired, b.set.size); err != nil {
-		// A cluster that is still forming cannot place them yet; what is there works.
+		// A cluster that is still forming cannot place them yet. The existing replicas work.
 		b.set.log.Warn("cannot increase replicas", "bucket", b.name,
 			"have", repaired.Replicas, "want", b.set.size.Replicas(), "error", err)
 	}
 	return nil
 }
 
-// warn says what weakens the sync bucket without making it unusable.
-func (b *Bucket) warn(conn *nats.Conn) {
-	if conn.Opts.ReconnectBufSize >= 0 {
-		b.set.log.Warn(
-			"sync bucket connection has a reconnect buffer: a lock write may be sent after its caller gave up",
-			"bucket", b.name, "reconnect_buffer_bytes", conn.Opts.ReconnectBufSize)
+// opener returns options with which only the bucket of locks logs what weakens locks.
+func (b *Bucket) opener() natskv.Opener {
+	if !b.sync {
+		return natskv.Opener{Log: slog.New(slog.DiscardHandler)}
 	}
-	if !b.set.syncAlways {
-		b.set.log.Warn("server may not sync every write: a power failure may lose acknowledged locks",
-			"bucket", b.name, "server", conn.ConnectedServerName())
-	}
+	return natskv.Opener{Log: b.set.log, SyncAlways: b.set.syncAlways}
 }
 
-// openError tells what is permanent from what is not.
+// openError returns permanent errors unchanged, and marks the others as unavailable.
 func (b *Bucket) openError(err error) error {
 	permanent := []error{clustersize.ErrUndeclared, ErrUnfit, ErrNewerVersion, natskv.ErrKey}
 	for _, p := range permanent {
@@ -148,37 +139,4 @@ func (b *Bucket) openError(err error) error {
 		return err
 	}
 	return unavailable(b.name, err)
-}
-
-// checkServer refuses a server older than MinServerVersion, by name.
-func checkServer(conn *nats.Conn) error {
-	version := conn.ConnectedServerVersion()
-	if version == "" {
-		return nil // not connected at this moment: the next request says so
-	}
-	if !atLeast(version, MinServerVersion) {
-		return fmt.Errorf("%w: nats-server %s (%s), %s or newer is needed",
-			ErrServerTooOld, version, conn.ConnectedServerName(), MinServerVersion)
-	}
-	return nil
-}
-
-// atLeast compares versions of the form major.minor.patch, with or without a v before and a
-// pre-release after. A part that is no number counts as 0.
-func atLeast(version, least string) bool {
-	a, b := versionParts(version), versionParts(least)
-	for i := range a {
-		if a[i] != b[i] {
-			return a[i] > b[i]
-		}
-	}
-	return true
-}
-
-func versionParts(v string) (parts [3]int) {
-	v, _, _ = strings.Cut(strings.TrimPrefix(v, "v"), "-")
-	for i, p := range strings.SplitN(v, ".", 3) {
-		parts[i], _ = strconv.Atoi(p)
-	}
-	return parts
 }

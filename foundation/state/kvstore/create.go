@@ -12,54 +12,35 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvsync/natskv"
 )
 
-// This file is the only one that creates and deletes buckets and streams.
+// This is the only file of the cloud that creates and deletes buckets and streams.
 
-// createTimeout bounds the making of a stream, which in a cluster waits for its first leader.
+// createTimeout bounds the creation of a stream, which in a cluster waits for its first leader.
 const createTimeout = 5 * time.Second
 
-// create makes the stream of the bucket. One that was made by somebody else meanwhile is fine.
+// create creates the bucket's stream. It is not an error if another process has just created it.
 func (b *Bucket) create(ctx context.Context) error {
 	replicas, err := b.replicas()
 	if err != nil {
 		return err
 	}
-	cfg := natskv.StreamConfig(b.name, replicas)
-	// Revisions must not repeat in the life of a key, not even in a bucket made anew, and no
-	// earlier one has counted as fast as microseconds pass.
-	cfg.FirstSeq = uint64(time.Now().UnixMicro())
+	cfg := natskv.NewStreamConfig(b.name, replicas)
 	ctx, cancel := context.WithTimeout(ctx, createTimeout)
 	defer cancel()
 	_, err = b.js.CreateStream(ctx, cfg)
 	if hasCode(err, noPeers) && replicas > 1 {
-		// A node was taken out and none has its place. A majority of the replicas loses nothing; the others are made
-		// when there are servers for them.
+		// A node was removed and not replaced. A majority of the replicas is as safe as a full set with one down, and
+		// the others are added when there are servers for them.
 		cfg.Replicas = replicas/2 + 1
 		_, err = b.js.CreateStream(ctx, cfg)
 	}
 	if err != nil && !errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
 		return err
 	}
-	return b.awaitInterest(ctx)
+	return natskv.AwaitStream(ctx, b.js, b.name)
 }
 
 // noPeers is NATS's code for a stream with more replicas than there are servers.
 const noPeers = 10005
-
-// awaitInterest waits until a write of the new bucket finds its stream. The server that this
-// process is connected to learns that a moment after the stream was made, where another leads it.
-func (b *Bucket) awaitInterest(ctx context.Context) error {
-	for {
-		// Refused wherever it arrives: no key of a new bucket is at this revision.
-		_, err := b.js.Publish(ctx, BarrierSubject(b.name), nil,
-			jetstream.WithExpectLastSequencePerSubject(1), jetstream.WithRetryAttempts(0))
-		if !errors.Is(err, jetstream.ErrNoStreamResponse) {
-			return nil
-		}
-		if err := pause(ctx); err != nil {
-			return err
-		}
-	}
-}
 
 // replicas returns how many replicas a new bucket gets.
 func (b *Bucket) replicas() (int, error) {
@@ -76,8 +57,8 @@ func (b *Bucket) replicas() (int, error) {
 	return b.set.size.Replicas(), nil
 }
 
-// highestFirst bounds the first sequence of a rebuilt bucket, the microseconds of the year 2255: a number that
-// nobody can have reached honestly must not use up the sequences of the rebuilt bucket.
+// highestFirst bounds the first sequence of a rebuilt bucket. It is the year 2255 in microseconds, so a higher
+// generation is corrupt, and must not use up the sequences of the new bucket.
 const highestFirst = 1 << 53
 
 // CheckRebuild validates the arguments of [RebuildSync]. Call it before deleting the old bucket. It cannot foresee
@@ -98,8 +79,8 @@ func rebuiltConfig(js jetstream.JetStream, size clustersize.Size, above uint64) 
 	if err != nil {
 		return jetstream.StreamConfig{}, err
 	}
-	cfg := natskv.StreamConfig(b.name, replicas)
-	cfg.FirstSeq = max(uint64(time.Now().UnixMicro()), above+1)
+	cfg := natskv.NewStreamConfig(b.name, replicas)
+	cfg.FirstSeq = max(cfg.FirstSeq, above+1)
 	return cfg, nil
 }
 
@@ -116,15 +97,15 @@ func RebuildSync(ctx context.Context, js jetstream.JetStream, size clustersize.S
 		return 0, fmt.Errorf("rebuild %s: %w", SyncBucket, err)
 	}
 	b := OpenSyncBucket(js, WithSize(size))
-	if err := b.awaitInterest(ctx); err != nil {
+	if err := natskv.AwaitStream(ctx, js, b.name); err != nil {
 		return 0, fmt.Errorf("rebuild %s: %w", SyncBucket, err)
 	}
 	_, err = b.open(ctx) // stamps the schema version
 	return cfg.FirstSeq, err
 }
 
-// repair puts the stored settings right that make the bucket unfit, such as the direct reads that
-// every KV client turns on, and returns what is stored then. What cannot be changed is ErrUnfit.
+// repair corrects the settings that make the bucket unsuitable, such as the direct reads that every KV client turns on,
+// and returns the new configuration. It returns ErrUnfit for a setting that cannot be changed.
 func (b *Bucket) repair(ctx context.Context, stored jetstream.StreamConfig) (jetstream.StreamConfig, error) {
 	diff := natskv.Differences(stored, b.name)
 	if len(diff) == 0 {
@@ -165,8 +146,7 @@ func (b *Bucket) allowTTL(ctx context.Context) error {
 	return err
 }
 
-// raise gives a stream more replicas, on its stored configuration, and never fewer. It reports
-// whether it did.
+// raise adds missing replicas to a stream, never removes any, and reports whether it changed the stream.
 func raise(ctx context.Context, js jetstream.JetStream, stored jetstream.StreamConfig, size clustersize.Size) (bool, error) {
 	if stored.Replicas >= size.Replicas() || js.Conn().ConnectedClusterName() == "" {
 		return false, nil

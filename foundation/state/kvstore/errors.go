@@ -24,7 +24,7 @@ var (
 	// ErrReserved means that a key starts with "_". Only this package writes such keys.
 	ErrReserved = errors.New("kvstore: keys that begin with _ are reserved")
 	// ErrServerTooOld means that the NATS server is older than MinServerVersion.
-	ErrServerTooOld = errors.New("kvstore: NATS server too old")
+	ErrServerTooOld = natskv.ErrServerTooOld
 	// ErrUnfit means that a bucket's stream has settings that are wrong and cannot be repaired.
 	ErrUnfit = errors.New("kvstore: bucket unusable")
 	// ErrNewerVersion means that a newer release wrote the record or bucket, so this release must not use it.

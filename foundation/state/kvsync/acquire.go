@@ -9,90 +9,94 @@ import (
 	"time"
 )
 
-// verdict is what a contender may do about a record that it saw.
-type verdict struct {
-	take   bool   // try a CAS at rev
-	rev    uint64 // of the CAS
-	reason string // of the take-over: adopted, confirmed, expired, released
-	holder Token  // who has it, when not take
-	// session decides: take the key at rev if that session has lapsed.
+// decision is what a contender may do about a record that it has read.
+type decision struct {
+	take   bool   // try a compare-and-swap at rev
+	rev    uint64 // the revision to expect
+	reason string // for the Event: created, adopted, confirmed, dead, expired or released
+	holder Token  // the current holder, unless take is set
+	// session is set for the record of a group: the key may be taken at rev if this session has expired.
 	session string
 }
 
-// contender is what a judgement rests on.
+// contender is the part of a lease that decide needs.
 type contender struct {
 	holder      string
 	incarnation string
 	ttl         time.Duration
-	ghosts      []string
-	dead        func(incarnation string) bool
+	unresolved  []string
+	provenDead  func(incarnation string) bool
 }
 
-// judge is the rule by which a contender decides about what it has read at monotonic time now; obs is
-// what it has seen so far. It never grants anything: a grant is a landed CAS.
-func judge(c contender, obs observation, saw reading, now time.Time) (verdict, observation) {
-	if saw.rev < obs.rev {
-		// A lagging replica: it neither restarts nor starves the observation, whose CAS decides.
-		return waited(c, obs, now), obs
+// decide returns what a contender may do about a record that it has read at monotonic time now, and its updated
+// observation. It grants nothing: only a successful compare-and-swap does.
+func decide(c contender, obs observation, read readResult, now time.Time) (decision, observation) {
+	if read.rev < obs.rev {
+		// A stale read must neither restart the observation nor block a takeover. The write will decide.
+		return decideByAge(c, obs, now), obs
 	}
-	tok := Token{Generation: saw.rev}
-	if !saw.bad {
-		tok = saw.rec.token(saw.rev)
-		switch rec := saw.rec; {
-		case rec.Nonce != "" && slices.Contains(c.ghosts, rec.Nonce):
-			return verdict{take: true, rev: saw.rev, reason: "adopted"}, obs
+	tok := Token{Generation: read.rev}
+	if !read.undecodable {
+		tok = read.rec.token(read.rev)
+		switch rec := read.rec; {
+		case rec.Nonce != "" && slices.Contains(c.unresolved, rec.Nonce):
+			return decision{take: true, rev: read.rev, reason: "adopted"}, obs
 		case rec.Holder == c.holder && rec.transferred():
-			return verdict{take: true, rev: saw.rev, reason: "confirmed"}, obs
-		case rec.Holder == c.holder && rec.Incarnation != "" && rec.Incarnation != c.incarnation && c.dead(rec.Incarnation):
-			return verdict{take: true, rev: saw.rev, reason: "dead"}, obs
+			return decision{take: true, rev: read.rev, reason: "confirmed"}, obs
+		case rec.Holder == c.holder && rec.Incarnation != "" && rec.Incarnation != c.incarnation &&
+			c.provenDead(rec.Incarnation):
+			return decision{take: true, rev: read.rev, reason: "dead"}, obs
 		}
 	}
-	if obs.since.IsZero() || saw.rev != obs.rev || saw.rec.Nonce != obs.nonce {
-		obs = observation{rev: saw.rev, nonce: saw.rec.Nonce, ttl: saw.rec.ttl(), tok: tok, session: saw.rec.Session, since: now}
+	if obs.since.IsZero() || read.rev != obs.rev || read.rec.Nonce != obs.nonce {
+		obs = observation{
+			rev: read.rev, nonce: read.rec.Nonce, ttl: read.rec.ttl(), tok: tok, session: read.rec.Session, since: now,
+		}
 	}
-	return waited(c, obs, now), obs
+	return decideByAge(c, obs, now), obs
 }
 
-// waited takes over what has been seen unchanged for the longer of both times to live.
-func waited(c contender, obs observation, now time.Time) verdict {
+// decideByAge allows a takeover once the record has been observed for the holder's or the contender's time to live,
+// whichever is longer.
+func decideByAge(c contender, obs observation, now time.Time) decision {
 	if obs.session != "" && !obs.since.IsZero() {
-		return verdict{session: obs.session, rev: obs.rev, reason: "expired", holder: obs.tok}
+		return decision{session: obs.session, rev: obs.rev, reason: "expired", holder: obs.tok}
 	}
 	if obs.since.IsZero() || now.Sub(obs.since) < max(c.ttl, obs.ttl) {
-		return verdict{holder: obs.tok}
+		return decision{holder: obs.tok}
 	}
-	return verdict{take: true, rev: obs.rev, reason: "expired", holder: obs.tok}
+	return decision{take: true, rev: obs.rev, reason: "expired", holder: obs.tok}
 }
 
-// acquire is TryLock's work: at most acquireTries rounds of a CAS and a look. While a holder is being
-// observed, and for a key that others have had, it looks first, so that a contender who sees a living holder writes nothing.
+// acquire implements TryLock, with at most acquireTries writes. If the key is likely to be held, it reads before it
+// writes, so that a contender causes no writes while the holder is alive.
 func (l *Lease) acquire(ctx context.Context) (Token, error) {
 	c := contender{
 		holder: l.holder, incarnation: incarnationOf(l.store), ttl: l.ttl,
-		dead: func(inc string) bool { return provenDead(l.store, inc) },
+		provenDead: func(inc string) bool { return provenDead(l.store, inc) },
 	}
 	l.mu.Lock()
 	contended := false
-	if l.rare != nil {
-		c.ghosts = slices.Clone(l.rare.ghosts)
-		contended = len(l.rare.turns.others) > 0 && !l.rare.turns.free
+	if l.extras != nil {
+		c.unresolved = slices.Clone(l.extras.unresolved)
+		contended = len(l.extras.turns.others) > 0 && !l.extras.turns.free
 	}
-	lookFirst := l.obs != nil || contended || l.group != nil && !l.group.inSession()
+	readFirst := l.obs != nil || contended || l.group != nil && !l.group.inSession()
 	floor := l.floorLocked()
 	l.mu.Unlock()
 
-	v := verdict{take: true, reason: "created"}
+	v := decision{take: true, reason: "created"}
 	if rev := l.useNotice(); rev != 0 {
-		v = verdict{take: true, rev: rev, reason: "released"}
-	} else if lookFirst {
+		v = decision{take: true, rev: rev, reason: "released"}
+	} else if readFirst {
 		var err error
-		if v, err = l.look(ctx, c, load(ctx, l.store, l.key)); err != nil {
+		if v, err = l.evaluate(ctx, c, load(ctx, l.store, l.key)); err != nil {
 			return Token{}, err
 		}
 	}
 	var s *session
 	sessionKey := ""
-	if l.group != nil && v.take { // no session is begun for what will not be held
+	if l.group != nil && v.take { // a contender that will not write needs no session
 		var err error
 		if s, err = l.group.session(ctx); err != nil {
 			return Token{}, fmt.Errorf("acquire lease %s: its session: %w", l.key, err)
@@ -108,118 +112,124 @@ func (l *Lease) acquire(ctx context.Context) (Token, error) {
 			Session: sessionKey, Released: v.reason == "released",
 		}
 		o := swap(ctx, l.store, l.key, rec, v.rev)
-		if o.landed {
+		if o.applied {
 			return l.grant(ctx, s, o, rec, max(floor, v.rev), v.reason)
 		}
 		if o.unknown {
-			c.ghosts = append(c.ghosts, rec.Nonce)
+			c.unresolved = append(c.unresolved, rec.Nonce)
 			l.mu.Lock()
-			l.noteGhostLocked(rec.Nonce)
+			l.addUnresolvedLocked(rec.Nonce)
 			l.mu.Unlock()
-			l.disown(s, orphan{nonce: rec.Nonce, late: true})
+			l.addOrphan(s, orphan{nonce: rec.Nonce, late: true})
 			emit(l.store, Event{Kind: EventUnknown, Key: l.key, Token: Token{Holder: l.holder}, Reason: "acquire"})
 		}
-		if o.saw == nil || o.saw.err != nil {
+		if o.read == nil || o.read.err != nil {
 			err := o.err
 			if err == nil {
-				err = o.saw.err
+				err = o.read.err
 			}
 			return Token{}, fmt.Errorf("acquire lease %s: %w", l.key, err)
 		}
-		saw := *o.saw
-		if saw.absent && !o.unknown && pause(ctx, quickRetry/2+l.jitter(quickRetry)) {
-			saw = load(ctx, l.store, l.key) // it was refused for a write that is still being applied
+		read := *o.read
+		if read.absent && !o.unknown && sleep(ctx, quickRetry/2+l.jitter(quickRetry)) {
+			read = load(ctx, l.store, l.key) // the write that caused the rejection may not be visible yet
 		}
 		var err error
-		if v, err = l.look(ctx, c, saw); err != nil {
+		if v, err = l.evaluate(ctx, c, read); err != nil {
 			return Token{}, err
 		}
 	}
 	return Token{}, fmt.Errorf("acquire lease %s: all writes rejected, but no holder found: %w", l.key, ErrUnavailable)
 }
 
-// look folds a reading into the observation and judges it.
-func (l *Lease) look(ctx context.Context, c contender, saw reading) (verdict, error) {
-	if saw.err != nil {
-		return verdict{}, fmt.Errorf("read lease %s: %w", l.key, saw.err)
+// evaluate decides about the result of a read. For the record of a group, it also checks the holder's session.
+func (l *Lease) evaluate(ctx context.Context, c contender, read readResult) (decision, error) {
+	if read.err != nil {
+		return decision{}, fmt.Errorf("read lease %s: %w", l.key, read.err)
 	}
-	v := l.judge(c, saw)
+	v := l.decide(c, read)
 	if v.session == "" {
 		return v, nil
 	}
 	var err error
-	if v.take, err = l.morgue.lapsed(ctx, v.session); err != nil {
-		return verdict{}, fmt.Errorf("read the session of lease %s: %w", l.key, err)
+	if v.take, err = l.sessions.expire(ctx, v.session); err != nil {
+		return decision{}, fmt.Errorf("read the session of lease %s: %w", l.key, err)
 	}
 	return v, nil
 }
 
-func (l *Lease) judge(c contender, saw reading) verdict {
+func (l *Lease) decide(c contender, read readResult) decision {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if saw.absent { // as far as an answer can say: if the create is refused, what was observed goes on
-		return verdict{take: true, reason: "created"}
+	if read.absent { // the read may be stale, so the observation is kept in case the create is rejected
+		return decision{take: true, reason: "created"}
 	}
-	if saw.bad && !l.warned {
+	if read.undecodable && !l.warned {
 		l.warned = true
-		slog.Warn("cannot decode lease record; it will be taken over after its TTL", "key", l.key, "revision", saw.rev)
+		slog.Warn("cannot decode lease record; it will be taken over after its TTL", "key", l.key, "revision", read.rev)
 	}
-	v, obs := judge(c, l.obsLocked(), saw, time.Now())
+	v, obs := decide(c, l.obsLocked(), read, time.Now())
 	l.setObsLocked(obs)
 	return v
 }
 
-// grant turns a landed acquiring write into an acquisition and starts its keeper. floor is the highest
-// revision that had been seen before the write was sent: the watch of somebody who waits for this lease may
-// show the write itself, and a later one, before its answer is here.
-func (l *Lease) grant(ctx context.Context, s *session, o outcome, rec record, floor uint64, reason string) (Token, error) {
+// grant starts an acquisition after a successful acquiring write, and schedules its renewals.
+//
+// floor is the highest revision that was known before the write was sent. The current one cannot be used to detect a
+// regressed store, because a watch may deliver this write, and even a later one, before the response arrives.
+func (l *Lease) grant(
+	ctx context.Context, s *session, o writeResult, rec record, floor uint64, reason string,
+) (Token, error) {
 	tok := Token{Holder: l.holder, Generation: o.rev}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if o.rev <= floor {
 		return Token{}, fmt.Errorf("acquire lease %s: revision %d after %d: %w", l.key, o.rev, floor, ErrStoreRegressed)
 	}
-	if max(l.rev, l.pushed) > o.rev { // a member is not renewed: nothing would show it later
+	if max(l.rev, l.watchedRev) > o.rev { // members are not renewed, so nothing would detect this later
 		return Token{},
 			fmt.Errorf("acquire lease %s: overwritten before the response arrived: %w", l.key, ErrUnavailable)
 	}
 	took := max(0, o.sent.heldSince(readClock()))
 	late := took >= validity(l.ttl)
-	if l.rare != nil {
-		l.rare.turns.took = took
+	if l.extras != nil {
+		l.extras.turns.took = took
 	}
 	if s != nil {
-		late = !s.lease.Held() // the session's renewals went on meanwhile: only they count
+		late = !s.lease.Held() // a member is valid as long as its session, however slow its own write was
 	}
 	if late {
-		l.noteGhostLocked(rec.Nonce)
+		l.addUnresolvedLocked(rec.Nonce)
 		l.mu.Unlock()
-		dctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), l.ttl/renewPart)
+		dctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), l.ttl/renewDivisor)
 		err := remove(dctx, l.store, l.key, o.rev)
 		cancel()
 		if err != nil {
-			l.disown(s, orphan{nonce: rec.Nonce, rev: o.rev, due: true})
+			l.addOrphan(s, orphan{nonce: rec.Nonce, rev: o.rev, due: true})
 		}
 		l.mu.Lock()
 		return Token{}, errors.Join(fmt.Errorf("acquire lease %s: the response took %v, too late to hold it: %w", l.key,
 			took, ErrUnavailable), err)
 	}
-	a := &acquisition{generation: o.rev, began: o.sent.at.UnixNano(), session: s, rev: o.rev, nonce: nonceOf(rec.Nonce)}
+	a := &acquisition{
+		generation: o.rev, began: o.sent.at.UnixNano(), session: s, rev: o.rev, nonce: nonceOf(rec.Nonce),
+	}
 	l.acq = a
 	l.setObsLocked(observation{rev: o.rev})
 	kind := EventAcquired
 	if reason == "expired" || reason == "dead" {
 		kind = EventTookOver
 	}
-	emit(l.store, Event{Kind: kind, Key: l.key, Token: tok, Reason: reason, Latency: took, Margin: validity(l.ttl) - took})
+	margin := validity(l.ttl) - took
+	emit(l.store, Event{Kind: kind, Key: l.key, Token: tok, Reason: reason, Latency: took, Margin: margin})
 	if s == nil {
-		a.upkeep = &upkeep{sent: o.sent}
-		a.keeper = time.AfterFunc(l.ttl/renewPart-took, func() { l.keep(a) })
+		a.renewalState = &renewalState{sent: o.sent}
+		a.timer = time.AfterFunc(l.ttl/renewDivisor-took, func() { l.keepAlive(a) })
 	}
 	return tok, nil
 }
 
-// floorLocked is the highest revision that this lease has seen its key at: a later write is above it.
+// floorLocked returns the highest known revision of the key. Every later write must get a higher one.
 func (l *Lease) floorLocked() uint64 {
 	floor := l.rev
 	if l.acq != nil {

@@ -10,107 +10,111 @@ import (
 const (
 	firstJitter = 20 * time.Millisecond
 	maxJitter   = 640 * time.Millisecond
-	maxCrowd    = 20 * time.Second      // of what maxJitter bounds: a long wait takes a small part of it
-	firstRetry  = 16 * time.Millisecond // after a try that failed, doubling up to T/24
-	busyPause   = 5 * time.Millisecond  // between looks at a release or acquisition of this process
+	// maxBackoff exceeds maxJitter because turnDelay divides the backoff by the handovers that a waiter has seen.
+	maxBackoff = 20 * time.Second
+	// firstRetry follows a failed attempt, and doubles up to T/24.
+	firstRetry = 16 * time.Millisecond
+	// busyPoll is the wait for another goroutine's acquisition or release.
+	busyPoll = 5 * time.Millisecond
 )
 
 // Lock blocks until it acquires the lease. It retries when the key is freed, one TTL after the last write that it saw,
 // and at least every TTL/3. If another goroutine of this process holds the lease, Lock waits as for a sync.Mutex. It
-// fails only when ctx ends, or with an error that waiting cannot fix: the store regressed, or the lease was removed
-// with [LeaseGroup.Forget].
+// fails only when ctx ends, or with an error that waiting cannot fix: the store regressed, or the lease was closed
+// or removed with [LeaseGroup.Forget].
 func (l *Lease) Lock(ctx context.Context) (Token, error) {
 	c := campaign{lease: l}
 	return c.win(ctx)
 }
 
-// campaign waits for a lease again and again.
+// campaign is the state of a waiter, which RunElection keeps from one term to the next.
 type campaign struct {
 	lease *Lease
-	raced bool          // the try under way is one for a key that was freed
-	seen  int           // hand-overs to others since this wait began
-	retry time.Duration // pause after the next try that fails
+	raced bool          // the current attempt follows a release, so other waiters may be trying too
+	seen  int           // handovers to others since this wait began
+	retry time.Duration // the delay after the last failed attempt
 
-	notices <-chan Notice // of this wait; nil without any
-	answer  func()        // of the last one
+	notices <-chan Notice // nil unless the lease uses notices
+	reply   func()        // answers the last notice
 }
 
-// win waits until the lease is acquired.
+// win blocks until the lease is acquired.
 func (c *campaign) win(ctx context.Context) (Token, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	c.notices, c.answer = nil, func() {}
+	c.notices, c.reply = nil, func() {}
 	w := c.lease.watch(ctx)
 	defer w.stop()
 	for {
 		tok, err := c.try(ctx)
 		switch {
 		case err == nil:
-			c.answer()
-			c.lease.raceWon(tok)
+			c.reply()
+			c.lease.recordWin(tok)
 			c.seen = 0
 			return tok, nil
 		case ctx.Err() != nil:
 			return Token{}, fmt.Errorf("lock lease %s: %w", c.lease.key, context.Cause(ctx))
 		case errors.Is(err, ErrLost), errors.Is(err, ErrStoreRegressed):
 			return Token{}, err
-		case c.lease.waitHere(ctx):
+		case c.lease.waitForLocalHolder(ctx):
 			continue
 		}
 		if _, held := errors.AsType[*HeldError](err); held {
 			if c.raced {
-				c.lease.raceLost()
+				c.lease.increaseBackoff()
 			}
 			c.retry, c.raced = 0, false
 			c.wait(ctx, w)
 			continue
 		}
 		c.retry = min(max(2*c.retry, firstRetry), retryAfter(c.lease.ttl))
-		if !pause(ctx, c.retry+c.lease.jitter(c.retry/4)) {
+		if !sleep(ctx, c.retry+c.lease.jitter(c.retry/4)) {
 			return Token{}, fmt.Errorf("lock lease %s: %w", c.lease.key, context.Cause(ctx))
 		}
 	}
 }
 
-// race is how long this lease waits before it tries to get a key that was freed; seen are the hand-overs to others since
-// it began to wait. Who has had the key before waits for its turn (turns). Who has just come waits for a random while, and
-// the longer it has waited, the less: at most crowd, which is 0 until such a race was lost, doubles with each try that was
-// in vain and halves with each one that was not, so that in a crowd of any size about one try is in vain for each that is
-// not.
-func (l *Lease) race(seen int) time.Duration {
+// turnDelay returns how long to wait before trying for a key that was released, which avoids a thundering herd. seen is
+// the number of handovers to others since the wait began.
+//
+// A lease that has held the key before waits for its turn. A new one waits for a random part of its backoff, and for
+// less the longer it has waited. The backoff starts at 0, doubles with each lost race and halves with each win. About
+// half of all attempts then succeed, however many contenders there are.
+func (l *Lease) turnDelay(seen int) time.Duration {
 	l.mu.Lock()
-	r := l.rareLocked()
+	r := l.extrasLocked()
 	before, known := r.turns.before()
 	turn := r.turns.length()
-	crowd := r.crowd
+	backoff := r.backoff
 	l.mu.Unlock()
 	switch {
 	case known && before > 0:
 		return min(maxJitter, time.Duration(before)*turn) + l.jitter(turn/4)
-	case known || crowd == 0:
+	case known || backoff == 0:
 		return 0
 	}
-	return l.jitter(min(maxJitter, crowd/time.Duration(1+seen)))
+	return l.jitter(min(maxJitter, backoff/time.Duration(1+seen)))
 }
 
-func (l *Lease) raceLost() {
+func (l *Lease) increaseBackoff() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	r := l.rareLocked()
-	r.crowd = min(max(2*r.crowd, firstJitter), maxCrowd)
+	r := l.extrasLocked()
+	r.backoff = min(max(2*r.backoff, firstJitter), maxBackoff)
 }
 
-func (l *Lease) raceWon(tok Token) {
+func (l *Lease) recordWin(tok Token) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	t := &l.rareLocked().turns
+	t := &l.extrasLocked().turns
 	t.mine, t.free = tok.Generation, false
-	if l.rare.crowd /= 2; l.rare.crowd < firstJitter {
-		l.rare.crowd = 0
+	if l.extras.backoff /= 2; l.extras.backoff < firstJitter {
+		l.extras.backoff = 0
 	}
 }
 
-// try is one TryLock that a stuck store cannot hold for good: an answer that takes T grants nothing.
+// try calls TryLock with a timeout of T. A later response could not grant the lease anyway.
 func (c *campaign) try(ctx context.Context) (Token, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.lease.ttl)
 	defer cancel()
@@ -120,8 +124,8 @@ func (c *campaign) try(ctx context.Context) (Token, error) {
 	return c.lease.TryLock(ctx)
 }
 
-// waitHere reports whether this very process was in the way, after waiting until it is no more.
-func (l *Lease) waitHere(ctx context.Context) bool {
+// waitForLocalHolder waits if another goroutine holds the lease or is working on it, and reports whether it did.
+func (l *Lease) waitForLocalHolder(ctx context.Context) bool {
 	l.mu.Lock()
 	busy := l.busy
 	live := l.acq != nil && !l.acq.ended
@@ -134,15 +138,15 @@ func (l *Lease) waitHere(ctx context.Context) bool {
 		}
 		return true
 	}
-	return busy && pause(ctx, busyPause)
+	return busy && sleep(ctx, busyPoll)
 }
 
-// wait returns when a try may succeed: the key was freed, the observed record has gone unchanged for
-// its time to live, or the backstop's turn has come.
+// wait returns when an attempt may succeed because the key was released or its record has expired, and otherwise after
+// at most T/3, in case the watch is silent.
 func (c *campaign) wait(ctx context.Context, w *leaseWatch) {
 	l := c.lease
-	gone := l.goneAway()
-	poll := time.Now().Add(l.ttl/pollPart - l.jitter(l.ttl/(4*pollPart)))
+	gone := l.forgottenSignal()
+	poll := time.Now().Add(l.ttl/pollDivisor - l.jitter(l.ttl/(4*pollDivisor)))
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	freed := false
@@ -151,10 +155,10 @@ func (c *campaign) wait(ctx context.Context, w *leaseWatch) {
 			c.notices = l.listen(ctx)
 		}
 		if !freed && l.releasedAt() != 0 {
-			freed, poll = true, time.Now().Add(l.race(c.seen))
+			freed, poll = true, time.Now().Add(l.turnDelay(c.seen))
 		}
 		until := time.Until(poll)
-		if at, ok := l.expires(); ok && !freed {
+		if at, ok := l.expiresAt(); ok && !freed {
 			until = min(until, time.Until(at))
 		}
 		timer.Reset(max(0, until))
@@ -168,60 +172,60 @@ func (c *campaign) wait(ctx context.Context, w *leaseWatch) {
 			w.reopen(ctx)
 			return
 		case n := <-c.notices:
-			l.hear(n)
-			c.answer = n.Answer
+			l.recordNotice(n)
+			c.reply = n.Answer
 		case u, ok := <-w.updates:
 			switch {
 			case !ok:
 				w.broken()
 			case l.observe(u):
-				after := l.race(c.seen)
-				if after == 0 || !u.Deleted { // alone so far, its turn, or given to this one
+				after := l.turnDelay(c.seen)
+				if after == 0 || !u.Deleted { // no other waiters, first in turn, or transferred to this holder
 					c.raced = u.Deleted
 					return
 				}
-				if !freed { // else the delete follows a notice
+				if !freed { // otherwise a notice has already started the delay
 					freed, poll = true, time.Now().Add(after)
 				}
 			case freed && !u.Deleted:
-				// Somebody was faster: nothing is sent.
+				// Another waiter was faster, so this one skips its attempt.
 				c.seen++
 				freed = false
-				poll = time.Now().Add(l.ttl/pollPart - l.jitter(l.ttl/(4*pollPart)))
+				poll = time.Now().Add(l.ttl/pollDivisor - l.jitter(l.ttl/(4*pollDivisor)))
 			}
 		}
 	}
 }
 
-// goneAway is closed when the lease is forgotten by its group.
-func (l *Lease) goneAway() <-chan struct{} {
+// forgottenSignal returns a channel that is closed when the lease is forgotten.
+func (l *Lease) forgottenSignal() <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.dead {
+	if l.forgotten {
 		return l.closed
 	}
-	r := l.rareLocked()
-	if r.gone == nil {
-		r.gone = make(chan struct{})
+	r := l.extrasLocked()
+	if r.forgottenCh == nil {
+		r.forgottenCh = make(chan struct{})
 	}
-	return r.gone
+	return r.forgottenCh
 }
 
-// expires is when the observed record may be taken over.
-func (l *Lease) expires() (time.Time, bool) {
+// expiresAt returns when the observed record may be taken over.
+func (l *Lease) expiresAt() (time.Time, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.obs == nil {
 		return time.Time{}, false
 	}
 	if l.obs.session != "" {
-		return l.morgue.expires(l.obs.session)
+		return l.sessions.expiresAt(l.obs.session)
 	}
 	return l.obs.since.Add(max(l.ttl, l.obs.ttl)), true
 }
 
-// observe folds a pushed update into the observation and reports whether a try may succeed now. An
-// update is only a hint: what it says is believed for waiting, never for granting.
+// observe records an update from the watch, and reports whether an attempt may succeed now. Updates affect only the
+// waiting: they never grant the lease.
 func (l *Lease) observe(u Update) (tryNow bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -230,23 +234,25 @@ func (l *Lease) observe(u Update) (tryNow bool) {
 	}
 	if u.Deleted {
 		l.setObsLocked(observation{rev: u.Rev})
-		l.rareLocked().turns.free = true
+		l.extrasLocked().turns.free = true
 		return true
 	}
 	rec, err := decodeRecord(u.Value)
 	if u.Rev == l.rev && l.obs != nil {
 		return false
 	}
-	l.setObsLocked(observation{rev: u.Rev, nonce: rec.Nonce, ttl: rec.ttl(), tok: rec.token(u.Rev), session: rec.Session, since: time.Now()})
+	l.setObsLocked(observation{
+		rev: u.Rev, nonce: rec.Nonce, ttl: rec.ttl(), tok: rec.token(u.Rev), session: rec.Session, since: time.Now(),
+	})
 	return err == nil && rec.transferred() && rec.Holder == l.holder
 }
 
-// leaseWatch is a watch of a key or prefix that may be missing or silent: it only speeds things up.
+// leaseWatch watches a key or prefix. It is only an optimization, so it may be missing or silent.
 type leaseWatch struct {
 	store   KVStore
 	key     string // or prefix
 	ttl     time.Duration
-	updates <-chan Update // nil while there is none
+	updates <-chan Update // nil unless the watch is open
 	cancel  context.CancelFunc
 }
 
@@ -256,8 +262,7 @@ func (l *Lease) watch(ctx context.Context) *leaseWatch {
 	return w
 }
 
-// reopen opens the watch if there is none. It bounds the opening, so that a stuck store delays a try
-// by a fraction of T only.
+// reopen opens the watch unless it is open. A stuck store delays it by at most T/24.
 func (w *leaseWatch) reopen(ctx context.Context) {
 	watcher, ok := w.store.(Watcher)
 	if !ok || w.updates != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -23,10 +24,14 @@ type Claim struct {
 	key    string
 	holder string
 
-	turn chan struct{} // holds one while a call is under way; who has put it there may change what follows
-	mu   sync.Mutex    // guards the fields below; never held across a call of the store
-	tok  Token         // what this object holds; zero when it holds nothing
-	rev  uint64        // last known revision of tok's record
+	// unregister frees the key for another Claim. It is nil for the result of ClaimGroup.For.
+	unregister func()
+	closed     atomic.Bool
+
+	calling chan struct{} // a cancellable mutex that is held for a whole call; needed to change tok and rev
+	mu      sync.Mutex    // guards the fields below; never held during a call to the store
+	tok     Token         // zero unless this Claim holds the key
+	rev     uint64        // the last known revision of tok's record
 }
 
 // NewClaim returns holder's claim on key, not yet acquired. It does no I/O. It panics on the same programming errors as
@@ -35,25 +40,42 @@ func NewClaim(store KVStore, key, holder string) *Claim {
 	mustStore(store)
 	mustHolder(holder)
 	mustKey(key)
-	wired.addKey(store, key)
-	return newClaim(store, key, holder)
+	registered.addKey(store, key)
+	c := newClaim(store, key, holder)
+	c.unregister = func() { registered.removeKey(store, key) }
+	return c
+}
+
+// Close frees the key for another [NewClaim] or [NewLease], or removes the claim from its group. TryLock and TakeOver
+// then fail with [ErrLost]. Close does not unlock: a claim outlives its process, and so also this value.
+func (c *Claim) Close() {
+	if !c.closed.Swap(true) && c.unregister != nil {
+		c.unregister()
+	}
+}
+
+func (c *Claim) checkOpen() error {
+	if c.closed.Load() {
+		return fmt.Errorf("claim %s was closed: %w", c.key, ErrLost)
+	}
+	return nil
 }
 
 func newClaim(store KVStore, key, holder string) *Claim {
-	return &Claim{store: store, key: key, holder: holder, turn: make(chan struct{}, 1)}
+	return &Claim{store: store, key: key, holder: holder, calling: make(chan struct{}, 1)}
 }
 
-// held is what this object holds, and the last known revision of its record.
+// held returns the token that this Claim holds, and the last known revision of its record.
 func (c *Claim) held() (Token, uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.tok, c.rev
 }
 
-// enter waits until no other goroutine works on the claim, and says what is held.
-func (c *Claim) enter(ctx context.Context) (mine Token, rev uint64, err error) {
+// beginCall waits until no other goroutine is using the claim, and returns what it holds.
+func (c *Claim) beginCall(ctx context.Context) (mine Token, rev uint64, err error) {
 	select {
-	case c.turn <- struct{}{}:
+	case c.calling <- struct{}{}:
 		mine, rev = c.held()
 		return mine, rev, nil
 	case <-ctx.Done():
@@ -62,11 +84,11 @@ func (c *Claim) enter(ctx context.Context) (mine Token, rev uint64, err error) {
 	}
 }
 
-func (c *Claim) leave(tok Token, rev uint64) {
+func (c *Claim) endCall(tok Token, rev uint64) {
 	c.mu.Lock()
 	c.tok, c.rev = tok, rev
 	c.mu.Unlock()
-	<-c.turn
+	<-c.calling
 }
 
 // TryLock acquires the claim. It adopts an existing claim of the same holder if this incarnation wrote it, or one that
@@ -76,84 +98,87 @@ func (c *Claim) leave(tok Token, rev uint64) {
 // If a write gets no response, TryLock tries to undo it for up to 5 s, even after ctx has ended. If the store stays
 // unreachable for that long, this holder may own the claim, and its next TryLock adopts it.
 func (c *Claim) TryLock(ctx context.Context) (Token, error) {
+	if err := c.checkOpen(); err != nil {
+		return Token{}, err
+	}
 	select {
-	case c.turn <- struct{}{}:
+	case c.calling <- struct{}{}:
 	default:
 		mine, _ := c.held()
-		return Token{}, c.heldHere(mine)
+		return Token{}, c.heldLocally(mine)
 	}
 	if mine, rev := c.held(); mine != (Token{}) {
-		c.leave(mine, rev)
-		return Token{}, c.heldHere(mine)
+		c.endCall(mine, rev)
+		return Token{}, c.heldLocally(mine)
 	}
 	tok, rev, err := c.acquire(ctx)
-	c.leave(tok, rev)
+	c.endCall(tok, rev)
 	if err != nil {
 		return Token{}, err
 	}
 	return tok, nil
 }
 
-func (c *Claim) heldHere(mine Token) error {
+func (c *Claim) heldLocally(mine Token) error {
 	return &HeldError{Key: c.key, Current: Token{Holder: c.holder, Generation: mine.Generation}}
 }
 
 func (c *Claim) acquire(ctx context.Context) (Token, uint64, error) {
 	inc := incarnationOf(c.store)
 	var at, generation uint64 // of the record to adopt; 0 to create
-	var ghosts []string       // nonces of creates that may land late
+	var unresolved []string   // nonces of creates that may still be applied
 	for range claimTries {
 		rec := record{Holder: c.holder, Generation: generation, Incarnation: inc, Nonce: newNonce()}
 		o := swap(ctx, c.store, c.key, rec, at)
-		if o.landed {
+		if o.applied {
 			tok := rec.token(o.rev)
 			c.record(EventAcquired, tok, map[bool]string{true: "created", false: "adopted"}[at == 0])
 			return tok, o.rev, nil
 		}
 		if o.unknown && at == 0 {
-			ghosts = append(ghosts, rec.Nonce)
+			unresolved = append(unresolved, rec.Nonce)
 		}
-		if o.saw == nil || o.saw.err != nil {
-			c.takeBack(ctx, ghosts)
+		if o.read == nil || o.read.err != nil {
+			c.undoCreates(ctx, unresolved)
 			return Token{}, 0, c.failed("acquire", o)
 		}
-		saw := o.saw
+		read := o.read
 		at, generation = 0, 0
 		switch {
-		case saw.absent: // freed, or a write that may land late: a newer one at this revision settles it
+		case read.absent: // released, or our write is delayed; only one create can succeed
 			continue
-		case saw.bad:
-			return Token{}, 0, c.undecodable(saw.rev)
-		case saw.rec.Holder == c.holder && (saw.rec.Incarnation == inc || provenDead(c.store, saw.rec.Incarnation)):
-			at, generation = saw.rev, saw.rec.token(saw.rev).Generation
+		case read.undecodable:
+			return Token{}, 0, c.undecodable(read.rev)
+		case read.rec.Holder == c.holder && (read.rec.Incarnation == inc || provenDead(c.store, read.rec.Incarnation)):
+			at, generation = read.rev, read.rec.token(read.rev).Generation
 		default:
-			return Token{}, 0, &HeldError{Key: c.key, Current: saw.rec.token(saw.rev)}
+			return Token{}, 0, &HeldError{Key: c.key, Current: read.rec.token(read.rev)}
 		}
 	}
-	c.takeBack(ctx, ghosts)
+	c.undoCreates(ctx, unresolved)
 	return Token{}, 0, fmt.Errorf("acquire claim %s: every write was refused: %w", c.key, ErrUnavailable)
 }
 
-// takeBack deletes what the creates of a caller who gives up have written, or makes it impossible that
-// they land: nothing would ever free a claim that nobody knows of.
-func (c *Claim) takeBack(ctx context.Context, ghosts []string) {
-	if len(ghosts) == 0 {
+// undoCreates deletes the record of a create whose outcome is unknown, or makes that write impossible. Claims do not
+// expire, so one that nobody knows about would block the key forever.
+func (c *Claim) undoCreates(ctx context.Context, unresolved []string) {
+	if len(unresolved) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unlockBudget)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unlockTimeout)
 	defer cancel()
 	for wait := claimRetry; ; wait = min(2*wait, maxJitter) {
 		rec := record{Holder: c.holder, Incarnation: incarnationOf(c.store), Nonce: newNonce()}
-		ghosts = append(ghosts, rec.Nonce)
+		unresolved = append(unresolved, rec.Nonce)
 		o := swap(ctx, c.store, c.key, rec, 0)
 		rev := o.rev
-		if o.saw != nil && o.saw.err == nil && !o.saw.absent {
-			if !slices.Contains(ghosts, o.saw.rec.Nonce) {
-				return // another's
+		if o.read != nil && o.read.err == nil && !o.read.absent {
+			if !slices.Contains(unresolved, o.read.rec.Nonce) {
+				return // another holder has it
 			}
-			rev = o.saw.rev
+			rev = o.read.rev
 		}
-		if rev > 0 && remove(ctx, c.store, c.key, rev) == nil || !pause(ctx, wait) {
+		if rev > 0 && remove(ctx, c.store, c.key, rev) == nil || !sleep(ctx, wait) {
 			return
 		}
 	}
@@ -162,7 +187,7 @@ func (c *Claim) takeBack(ctx context.Context, ghosts []string) {
 // Unlock releases the claim if it is still held with tok. It returns [ErrLost] if the key is gone or has another owner.
 // After any other error, assume that the claim is still held.
 func (c *Claim) Unlock(ctx context.Context, tok Token) error {
-	mine, held, err := c.enter(ctx)
+	mine, held, err := c.beginCall(ctx)
 	if err != nil {
 		return err
 	}
@@ -173,11 +198,11 @@ func (c *Claim) Unlock(ctx context.Context, tok Token) error {
 	err = c.free(ctx, tok, rev)
 	switch {
 	case mine != tok:
-		c.leave(mine, held)
+		c.endCall(mine, held)
 	case err == nil || errors.Is(err, ErrLost):
-		c.leave(Token{}, 0)
+		c.endCall(Token{}, 0)
 	default:
-		c.leave(mine, rev)
+		c.endCall(mine, rev)
 	}
 	if err == nil {
 		c.record(EventReleased, tok, "unlocked")
@@ -187,7 +212,7 @@ func (c *Claim) Unlock(ctx context.Context, tok Token) error {
 
 func (c *Claim) free(ctx context.Context, tok Token, rev uint64) error {
 	var last error
-	unknown := false // a delete was sent whose fate is not known
+	unknown := false // a delete was sent, and its outcome is unknown
 	for range claimTries {
 		err := remove(ctx, c.store, c.key, rev)
 		switch {
@@ -200,20 +225,20 @@ func (c *Claim) free(ctx context.Context, tok Token, rev uint64) error {
 		}
 		refused := errors.Is(err, ErrRevisionMismatch)
 		unknown = unknown || !refused
-		saw := load(ctx, c.store, c.key)
+		read := load(ctx, c.store, c.key)
 		switch {
-		case saw.err != nil:
+		case read.err != nil:
 			if refused {
-				err = saw.err
+				err = read.err
 			}
 			return fmt.Errorf("unlock claim %s: %w", c.key, unavailable(err))
-		case saw.absent && unknown:
-			return nil // our delete landed
-		case saw.absent, saw.bad, saw.rec.token(saw.rev) != tok:
+		case read.absent && unknown:
+			return nil // our delete was applied
+		case read.absent, read.undecodable, read.rec.token(read.rev) != tok:
 			return fmt.Errorf("unlock claim %s: %w", c.key, ErrLost)
 		}
-		rev, last = saw.rev, err
-		if !pause(ctx, claimRetry) {
+		rev, last = read.rev, err
+		if !sleep(ctx, claimRetry) {
 			break
 		}
 	}
@@ -223,69 +248,72 @@ func (c *Claim) free(ctx context.Context, tok Token, rev uint64) error {
 // TakeOver moves the claim to this holder if its current token is exactly from. Otherwise it returns a *[HeldError]
 // with the current token, which is zero if the claim is free.
 func (c *Claim) TakeOver(ctx context.Context, from Token) (Token, error) {
-	mine, rev, err := c.enter(ctx)
+	if err := c.checkOpen(); err != nil {
+		return Token{}, err
+	}
+	mine, rev, err := c.beginCall(ctx)
 	if err != nil {
 		return Token{}, err
 	}
 	tok, newRev, err := c.takeOver(ctx, from)
 	if err != nil {
-		c.leave(mine, rev)
+		c.endCall(mine, rev)
 		return Token{}, err
 	}
-	c.leave(tok, newRev)
+	c.endCall(tok, newRev)
 	return tok, nil
 }
 
 func (c *Claim) takeOver(ctx context.Context, from Token) (Token, uint64, error) {
-	saw := load(ctx, c.store, c.key)
+	read := load(ctx, c.store, c.key)
 	sent := map[string]bool{}
 	for range claimTries {
 		switch {
-		case saw.err != nil:
-			return Token{}, 0, fmt.Errorf("take over claim %s: %w", c.key, saw.err)
-		case saw.absent:
+		case read.err != nil:
+			return Token{}, 0, fmt.Errorf("take over claim %s: %w", c.key, read.err)
+		case read.absent:
 			return Token{}, 0, &HeldError{Key: c.key}
-		case saw.bad:
-			return Token{}, 0, c.undecodable(saw.rev)
-		case sent[saw.rec.Nonce]: // an earlier try had landed after all
-			return saw.rec.token(saw.rev), saw.rev, nil
-		case saw.rec.token(saw.rev) != from:
-			return Token{}, 0, &HeldError{Key: c.key, Current: saw.rec.token(saw.rev)}
+		case read.undecodable:
+			return Token{}, 0, c.undecodable(read.rev)
+		case sent[read.rec.Nonce]: // an earlier attempt was applied
+			return read.rec.token(read.rev), read.rev, nil
+		case read.rec.token(read.rev) != from:
+			return Token{}, 0, &HeldError{Key: c.key, Current: read.rec.token(read.rev)}
 		}
 		rec := record{Holder: c.holder, Incarnation: incarnationOf(c.store), Nonce: newNonce()}
 		sent[rec.Nonce] = true
-		o := swap(ctx, c.store, c.key, rec, saw.rev)
-		if o.landed {
+		o := swap(ctx, c.store, c.key, rec, read.rev)
+		if o.applied {
 			tok := rec.token(o.rev)
 			c.record(EventTookOver, tok, "claim")
 			return tok, o.rev, nil
 		}
-		if o.saw == nil || o.saw.err != nil {
+		if o.read == nil || o.read.err != nil {
 			return Token{}, 0, c.failed("take over", o)
 		}
-		saw = *o.saw
+		read = *o.read
 	}
 	return Token{}, 0, fmt.Errorf("take over claim %s: every write was refused: %w", c.key, ErrUnavailable)
 }
 
 // Holder returns the token of the claim's current owner, or false if the claim is free.
 func (c *Claim) Holder(ctx context.Context) (Token, bool, error) {
-	saw := load(ctx, c.store, c.key)
+	read := load(ctx, c.store, c.key)
 	switch {
-	case saw.err != nil:
-		return Token{}, false, fmt.Errorf("read claim %s: %w", c.key, saw.err)
-	case saw.absent:
+	case read.err != nil:
+		return Token{}, false, fmt.Errorf("read claim %s: %w", c.key, read.err)
+	case read.absent:
 		return Token{}, false, nil
-	case saw.bad:
-		return Token{}, false, c.undecodable(saw.rev)
+	case read.undecodable:
+		return Token{}, false, c.undecodable(read.rev)
 	}
-	return saw.rec.token(saw.rev), true, nil
+	return read.rec.token(read.rev), true, nil
 }
 
-func (c *Claim) failed(what string, o outcome) error {
+func (c *Claim) failed(what string, o writeResult) error {
 	err := o.err
-	if err == nil && o.saw != nil {
-		err = o.saw.err
+	if err == nil && o.read != nil {
+		err = o.read.err
 	}
 	if o.unknown {
 		c.record(EventUnknown, Token{Holder: c.holder}, what)

@@ -39,18 +39,18 @@ func TestSuspendedTimeIsSteady(t *testing.T) {
 	})
 }
 
-// TestL27AnswerPastTheDeadline is a process that is stopped between the answer to a renewal and its being counted.
-func TestL27AnswerPastTheDeadline(t *testing.T) {
+// TestScenario_AnswerPastTheDeadline is a process that is stopped between the answer to a renewal and its being counted.
+func TestScenario_AnswerPastTheDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const ttl = 24 * time.Second
-		l := newLease(&family{holder: "holder", ttl: ttl}, "key")
-		a := &acquisition{generation: 1, rev: 1, upkeep: &upkeep{sent: readClock()}}
+		l := newLease(&leaseConfig{holder: "holder", ttl: ttl}, "key")
+		a := &acquisition{generation: 1, rev: 1, renewalState: &renewalState{sent: readClock()}}
 		l.acq = a
-		time.Sleep(ttl / renewPart)
+		time.Sleep(ttl / renewDivisor)
 		a.pending = map[string]instant{"renewal": readClock()}
-		time.Sleep(validity(ttl) - ttl/renewPart)
+		time.Sleep(validity(ttl) - ttl/renewDivisor)
 		require.False(t, l.Held())
-		(&keeper{Lease: l, acq: a}).extend("renewal", 2, time.Second)
+		(&renewer{Lease: l, acq: a}).extend("renewal", 2, time.Second)
 		require.False(t, l.Held(), "who has once said no does not say yes again")
 	})
 }

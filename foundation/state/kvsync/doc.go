@@ -41,6 +41,13 @@
 // the store's leader. A write that is applied late is adopted, deleted, or made impossible by a newer write. Only a
 // successful compare-and-swap grants a lock; a read never does.
 //
+// # Reading the code
+//
+// Compared with etcd's concurrency package, a Lease is a Session and a Mutex in one, and a LeaseGroup is a Session with
+// many Mutexes. The main difference is that the store expires nothing, so contenders do. Start with the types in
+// lease.go, then follow a term through acquire.go, renew.go and release.go. campaign.go waits for a key, session.go
+// implements groups, and storecalls.go resolves lost responses.
+//
 // # Fencing
 //
 // No lease can stop a holder that is paused between checking the lease and writing. To be safe, send the generation of

@@ -29,28 +29,28 @@ func RunElection(ctx context.Context, lease *Lease, onGained func(context.Contex
 		case err == nil:
 		case ctx.Err() != nil:
 			return
-		case lease.forgotten():
+		case lease.isForgotten():
 			return
 		default:
 			slog.Error("election is waiting", "key", lease.key, "holder", lease.holder, "error", err)
-			if !pause(ctx, lease.ttl/pollPart) {
+			if !sleep(ctx, lease.ttl/pollDivisor) {
 				return
 			}
 			continue
 		}
-		if healthy := lead(ctx, lease, tok, onGained, onLost); !healthy && !pause(ctx, lease.ttl/pollPart) {
+		if healthy := lead(ctx, lease, tok, onGained, onLost); !healthy && !sleep(ctx, lease.ttl/pollDivisor) {
 			return
 		}
 	}
 }
 
-// lead is one term. It reports whether this node may campaign again at once.
+// lead runs one term. It reports whether the process may campaign again immediately.
 func lead(ctx context.Context, lease *Lease, tok Token, onGained func(context.Context) error, onLost func()) bool {
 	term, cancel := context.WithCancelCause(lease.Context(ctx))
 	defer cancel(ErrLost)
 	lost := lease.Lost()
-	asked := lease.openDesk()
-	defer lease.closeDesk()
+	handOvers := lease.acceptHandOvers()
+	defer lease.rejectHandOvers()
 	work := make(chan error, 1)
 	go func() {
 		defer close(work)
@@ -58,13 +58,13 @@ func lead(ctx context.Context, lease *Lease, tok Token, onGained func(context.Co
 			work <- nil
 			return
 		}
-		work <- guard(func() error { return onGained(term) })
+		work <- catchPanic(func() error { return onGained(term) })
 	}()
 	running := work
 	for {
 		select {
 		case err, returned := <-running:
-			running = nil // closed, or its one result taken
+			running = nil // it delivers at most one result
 			if !returned {
 				err = errExited
 			}
@@ -72,10 +72,10 @@ func lead(ctx context.Context, lease *Lease, tok Token, onGained func(context.Co
 				continue
 			}
 			if term.Err() != nil {
-				continue // it ended because the term did
+				continue // the work stopped because the term ended
 			}
 			level := slog.LevelError
-			if errors.Is(err, ErrUnavailable) { // for a moment, as a rule
+			if errors.Is(err, ErrUnavailable) { // usually a short outage
 				level = slog.LevelInfo
 			}
 			slog.Log(ctx, level, "leader task failed; stepping down", "key", lease.key, "holder", lease.holder,
@@ -86,9 +86,9 @@ func lead(ctx context.Context, lease *Lease, tok Token, onGained func(context.Co
 		case <-lost:
 			cancel(ErrLost)
 			callLost(lease, onLost)
-			<-closed(work)
+			<-drained(work)
 			return true
-		case h := <-asked:
+		case h := <-handOvers:
 			cancel(ErrLost)
 			h.done <- stopThenTransfer(ctx, lease, tok, work, onLost, h.to)
 			return true
@@ -100,32 +100,32 @@ func lead(ctx context.Context, lease *Lease, tok Token, onGained func(context.Co
 	}
 }
 
-// stopThen ends a term from this side: the work stops, and then give gives the key away. It reports
-// whether it came to that.
-func stopThen(ctx context.Context, lease *Lease, tok Token, work <-chan error, onLost, give func()) bool {
+// stopThen ends a term voluntarily: it waits for the work to stop and then calls release. If the work does not stop in
+// time, it leaves the key to expire and returns false.
+func stopThen(ctx context.Context, lease *Lease, tok Token, work <-chan error, onLost, release func()) bool {
 	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
 		callLost(lease, onLost)
-		<-closed(work)
+		<-drained(work)
 	}()
 	budget := time.NewTimer(lease.ttl - validity(lease.ttl))
 	defer budget.Stop()
 	select {
 	case <-stopped:
-		give()
+		release()
 		return true
 	case <-budget.C:
 		slog.Error("leader task did not stop in time; leaving the lease to expire",
 			"key", lease.key, "holder", lease.holder, "generation", tok.Generation)
-		lease.lapse(tok)
+		lease.abandon(tok)
 		<-stopped
 		return false
 	}
 }
 
-// closed waits for a work channel to be closed, whatever was taken from it.
-func closed(work <-chan error) <-chan struct{} {
+// drained returns a channel that is closed when work is closed.
+func drained(work <-chan error) <-chan struct{} {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -135,12 +135,12 @@ func closed(work <-chan error) <-chan struct{} {
 	return done
 }
 
-// callLost runs onLost; its panic is contained, since the key must still be dealt with.
+// callLost calls onLost and recovers from its panic, because the key must still be released.
 func callLost(lease *Lease, onLost func()) {
 	if onLost == nil {
 		return
 	}
-	if err := guard(func() error { onLost(); return nil }); err != nil {
+	if err := catchPanic(func() error { onLost(); return nil }); err != nil {
 		slog.Error("onLost failed", "key", lease.key, "error", err)
 	}
 }
@@ -150,7 +150,7 @@ var (
 	errExited = errors.New("the goroutine exited without returning")
 )
 
-func guard(f func() error) (err error) {
+func catchPanic(f func() error) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("%w: %v\n%s", errPanic, r, debug.Stack())
@@ -159,8 +159,8 @@ func guard(f func() error) (err error) {
 	return f()
 }
 
-// lapse ends the acquisition here and leaves its record to expire.
-func (l *Lease) lapse(tok Token) {
+// abandon ends the acquisition locally and leaves its record to expire.
+func (l *Lease) abandon(tok Token) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.acq != nil && !l.acq.ended && l.token(l.acq) == tok {
@@ -174,27 +174,27 @@ func (l *Lease) lapse(tok Token) {
 func (l *Lease) LastTry() (time.Time, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.rare == nil {
+	if l.extras == nil {
 		return time.Time{}, false
 	}
-	return l.rare.tried, !l.rare.tried.IsZero()
+	return l.extras.tried, !l.extras.tried.IsZero()
 }
 
 func (l *Lease) setTried(at time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.rareLocked().tried = at
+	l.extrasLocked().tried = at
 }
 
-// triedLocked notes a try, or the end of a term, of RunElection.
+// triedLocked updates LastTry if RunElection is running.
 func (l *Lease) triedLocked() {
-	if l.rare != nil && !l.rare.tried.IsZero() {
-		l.rare.tried = time.Now()
+	if l.extras != nil && !l.extras.tried.IsZero() {
+		l.extras.tried = time.Now()
 	}
 }
 
-func (l *Lease) forgotten() bool {
+func (l *Lease) isForgotten() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.dead
+	return l.forgotten
 }

@@ -88,3 +88,23 @@ func ExampleFenceChecker() {
 	// <nil>
 	// true open
 }
+
+// A Claim never expires. Another holder gets it only by naming the acquisition that it replaces.
+func ExampleClaim() {
+	ctx := context.Background()
+	server := kvsynctest.NewServer()
+	first := kvsync.NewClaim(server.Client("process-1"), "disk.7", "node1")
+	second := kvsync.NewClaim(server.Client("process-2"), "disk.7", "node2")
+
+	old, _ := first.TryLock(ctx)
+	_, err := second.TryLock(ctx)
+	if held, ok := errors.AsType[*kvsync.HeldError](err); ok {
+		// Take over only after making sure that node1 can no longer use the disk.
+		tok, err := second.TakeOver(ctx, held.Current)
+		fmt.Println(tok.Holder, err)
+	}
+	fmt.Println(errors.Is(first.Unlock(ctx, old), kvsync.ErrLost))
+	// Output:
+	// node2 <nil>
+	// true
+}

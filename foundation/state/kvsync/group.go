@@ -1,7 +1,6 @@
 package kvsync
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"sync"
@@ -12,13 +11,13 @@ import (
 // LeaseGroup provides one lease per name under a key prefix. The process renews a single session for all the members
 // that it holds. They are valid as long as the session is, and are lost with it.
 type LeaseGroup struct {
-	*family
+	*leaseConfig
 	prefix string
 
-	opening chan struct{} // holds one while somebody starts or ends the session; guards changes of current
-	current atomic.Pointer[session]
-	idle    atomic.Bool // somebody wants it looked whether the session is still needed
-	user    *Lease      // one that needed the session at the last look; guarded by opening
+	sessionLock chan struct{} // a cancellable mutex for starting or closing the session
+	current     atomic.Pointer[session]
+	idleCheck   atomic.Bool // requests a check whether the session is still needed
+	user        *Lease      // a member that needed the session at the last check; guarded by sessionLock
 
 	mu      sync.Mutex // guards members and orphans; never held with a lease's mutex
 	members map[string]*Lease
@@ -32,12 +31,12 @@ func NewLeaseGroup(store KVStore, prefix, holder string, ttl time.Duration) *Lea
 	mustHolder(holder)
 	mustTTL(ttl)
 	mustPrefix(prefix)
-	wired.addPrefix(store, prefix)
+	registered.addPrefix(store, prefix)
 	g := &LeaseGroup{
-		family: newFamily(store, holder, ttl), prefix: prefix,
-		opening: make(chan struct{}, 1), members: map[string]*Lease{},
+		leaseConfig: newLeaseConfig(store, holder, ttl), prefix: prefix,
+		sessionLock: make(chan struct{}, 1), members: map[string]*Lease{},
 	}
-	g.family.group = g
+	g.leaseConfig.group = g
 	return g
 }
 
@@ -52,8 +51,8 @@ func (g *LeaseGroup) Get(name string) *Lease {
 	defer g.mu.Unlock()
 	l, ok := g.members[name]
 	if !ok {
-		l = newLease(g.family, g.prefix+name)
-		g.members[l.key[len(g.prefix):]] = l // shares its memory
+		l = newLease(g.leaseConfig, g.prefix+name)
+		g.members[l.key[len(g.prefix):]] = l // shares memory with the key
 	}
 	return l
 }
@@ -65,20 +64,18 @@ func (g *LeaseGroup) Forget(name string) {
 	l, ok := g.members[name]
 	delete(g.members, name)
 	g.mu.Unlock()
-	if !ok {
-		return
+	if ok {
+		l.forget()
 	}
-	l.mu.Lock()
-	l.dead = true
-	if l.rare != nil && l.rare.gone != nil {
-		close(l.rare.gone)
+}
+
+// removeMember removes l from the group, unless another Lease has replaced it.
+func (g *LeaseGroup) removeMember(name string, l *Lease) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.members[name] == l {
+		delete(g.members, name)
 	}
-	var tok Token
-	if l.acq != nil {
-		tok = l.token(l.acq)
-	}
-	l.mu.Unlock()
-	l.Unlock(context.Background(), tok)
 }
 
 // ClaimGroup provides one claim per name under a key prefix.
@@ -97,11 +94,12 @@ func NewClaimGroup(store KVStore, prefix, holder string) *ClaimGroup {
 	mustStore(store)
 	mustHolder(holder)
 	mustPrefix(prefix)
-	wired.addPrefix(store, prefix)
+	registered.addPrefix(store, prefix)
 	return &ClaimGroup{store: store, prefix: prefix, holder: holder, members: map[string]*Claim{}}
 }
 
-// Get returns the claim for name, always the same Claim. It panics if name does not form a valid key.
+// Get returns the claim for name. It returns the same Claim until that is closed. It panics if name does not form a
+// valid key.
 func (g *ClaimGroup) Get(name string) *Claim {
 	mustKey(g.prefix + name)
 	g.mu.Lock()
@@ -109,7 +107,23 @@ func (g *ClaimGroup) Get(name string) *Claim {
 	c, ok := g.members[name]
 	if !ok {
 		c = newClaim(g.store, g.prefix+name, g.holder)
+		c.unregister = func() { g.removeMember(name) }
 		g.members[name] = c
 	}
 	return c
+}
+
+// For returns a new claim on name for another holder than the group's, for a process that claims on behalf of others.
+// The group does not keep it, so it needs no Close. Claims of different holders exclude each other. Two of the same
+// holder do not, because each adopts the record of the other. For panics if name or holder is invalid.
+func (g *ClaimGroup) For(name, holder string) *Claim {
+	mustKey(g.prefix + name)
+	mustHolder(holder)
+	return newClaim(g.store, g.prefix+name, holder)
+}
+
+func (g *ClaimGroup) removeMember(name string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	delete(g.members, name)
 }

@@ -9,10 +9,10 @@ import (
 // ErrNotLeading is returned by [Lease.HandOver] when this process does not lead an election on the lease.
 var ErrNotLeading = errors.New("kvsync: not the leader")
 
-// handOver asks a leader to give its key to another holder.
+// handOver is a request to a leader to transfer its key.
 type handOver struct {
 	to   string
-	done chan error // has room for the answer
+	done chan error // buffered
 }
 
 // HandOver asks the leader that [RunElection] runs on this lease to stop its work, and then transfers the key to
@@ -27,18 +27,18 @@ func (l *Lease) HandOver(ctx context.Context, to string) error {
 		return fmt.Errorf("hand over lease %s: to %q: another holder is needed", l.key, to)
 	}
 	l.mu.Lock()
-	var desk chan handOver
-	if l.rare != nil {
-		desk = l.rare.desk
+	var handOvers chan handOver
+	if l.extras != nil {
+		handOvers = l.extras.handOvers
 	}
 	lost := l.lostLocked(l.acq)
 	l.mu.Unlock()
-	if desk == nil {
+	if handOvers == nil {
 		return fmt.Errorf("hand over lease %s: %w", l.key, ErrNotLeading)
 	}
 	h := handOver{to: to, done: make(chan error, 1)}
 	select {
-	case desk <- h:
+	case handOvers <- h:
 	case <-lost:
 		return fmt.Errorf("hand over lease %s: %w", l.key, ErrLost)
 	case <-ctx.Done():
@@ -52,26 +52,26 @@ func (l *Lease) HandOver(ctx context.Context, to string) error {
 	}
 }
 
-// openDesk begins to take requests to hand over, for one term.
-func (l *Lease) openDesk() <-chan handOver {
+// acceptHandOvers returns the channel on which HandOver sends its requests during one term.
+func (l *Lease) acceptHandOvers() <-chan handOver {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	r := l.rareLocked()
-	r.desk = make(chan handOver)
-	return r.desk
+	r := l.extrasLocked()
+	r.handOvers = make(chan handOver)
+	return r.handOvers
 }
 
-func (l *Lease) closeDesk() {
+func (l *Lease) rejectHandOvers() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.rareLocked().desk = nil
+	l.extrasLocked().handOvers = nil
 }
 
-// stopThenTransfer ends a term by giving the key to another holder.
+// stopThenTransfer ends a term by transferring the key to another holder.
 func stopThenTransfer(ctx context.Context, lease *Lease, tok Token, work <-chan error, onLost func(), to string) error {
 	err := fmt.Errorf("hand over lease %s: its task did not stop in time: %w", lease.key, ErrLost)
 	stopThen(ctx, lease, tok, work, onLost, func() {
-		tctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unlockBudget)
+		tctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unlockTimeout)
 		defer cancel()
 		err = lease.Transfer(tctx, tok, to)
 	})

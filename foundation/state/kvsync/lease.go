@@ -12,18 +12,22 @@ import (
 	"time"
 )
 
-// The parts of a lease's time to live T. Only T can be chosen.
+// All intervals derive from the time to live, T, which is the only setting.
 const (
-	renewPart    = 6  // R = T/6: a renewal follows the last landed write by this
-	retryPart    = 24 // a renewal without an answer is sent again after T/24
-	pollPart     = 3  // a contender looks at least every T/3
-	minRetry     = time.Millisecond
-	unlockBudget = 5 * time.Second // of a delete on the way out
-	maxGhosts    = 16              // nonces remembered of writes that may land late
-	acquireTries = 3
+	renewDivisor = 6  // a renewal is sent T/6 after the last successful write
+	retryDivisor = 24 // a renewal without a response is repeated after T/24
+	pollDivisor  = 3  // a contender reads the key at least every T/3
 )
 
-// validity is V: how long after sending its last landed write a holder may believe.
+const (
+	minRetry      = time.Millisecond
+	unlockTimeout = 5 * time.Second
+	maxUnresolved = 16 // nonces in leaseExtras.unresolved
+	acquireTries  = 3
+)
+
+// validity returns how long a lease is valid after its last successful write was sent. Contenders wait for the whole
+// ttl, so the remaining third is the margin for clocks that run at different rates.
 func validity(ttl time.Duration) time.Duration { return ttl * 2 / 3 }
 
 // Lease is ownership of a key that expires unless it is renewed. While held, it is renewed automatically. Within a
@@ -31,104 +35,106 @@ func validity(ttl time.Duration) time.Duration { return ttl * 2 / 3 }
 //
 // A Lease is safe for concurrent use.
 type Lease struct {
-	*family
+	*leaseConfig
 	key string
 
-	mu     sync.Mutex // guards everything below; never held across a call of the store
-	busy   bool       // an acquisition or a release is under way
-	dead   bool       // forgotten by its group
-	warned bool       // an undecodable record has been logged
-	acq    *acquisition
-	rev    uint64       // the latest of the key that was seen
-	obs    *observation // of another's record; nil while none is being observed
-	pushed uint64       // highest revision of the key that the watch of its group has shown
-	rare   *rare        // nil until it is needed
+	mu         sync.Mutex   // guards the fields below; never held during a call to the store
+	busy       bool         // an acquisition or a release is in progress
+	forgotten  bool         // disabled by Close or LeaseGroup.Forget
+	warned     bool         // an undecodable record has been logged
+	acq        *acquisition // the latest acquisition, which may have ended
+	rev        uint64       // the latest known revision of the key
+	obs        *observation // the record of another holder, or nil
+	watchedRev uint64       // the highest revision of the key that the group's watch has delivered
+	extras     *leaseExtras // allocated on first use
 }
 
-// family is what the members of a group have in common; a lease of its own is alone in one. A process
-// may hold very many members, so each has little of its own.
-type family struct {
-	store  KVStore
-	holder string
-	ttl    time.Duration
-	group  *LeaseGroup // nil for a lease of its own
-	morgue *morgue
-	closed chan struct{} // is
+// leaseConfig is shared by all members of a group, to keep each member small. A standalone lease has its own.
+type leaseConfig struct {
+	store    KVStore
+	holder   string
+	ttl      time.Duration
+	group    *LeaseGroup // nil for a standalone lease
+	sessions *sessionTracker
+	closed   chan struct{} // always closed; returned to callers who wait for something that has already happened
 }
 
-// rare is what few leases have, for as long as they exist.
-type rare struct {
-	ghosts []string      // nonces of own writes whose outcome was never learned
-	gone   chan struct{} // closed when the lease is forgotten
-	rng    *rand.Rand    // of jitter
-	desk   chan handOver // where the leader of RunElection takes requests; nil without one
-	crowd  time.Duration // see race
-	turns  turns
-	tried  time.Time // see LastTry; zero without a RunElection
+// leaseExtras is the state that most members of a group never need.
+type leaseExtras struct {
+	unresolved  []string      // nonces of this lease's writes that may be in the store although it is not held
+	forgottenCh chan struct{} // closed when the lease is forgotten
+	rng         *rand.Rand    // see jitter
+	handOvers   chan handOver // requests to the leader that RunElection runs; nil while it does not lead
+	tried       time.Time     // see LastTry; zero unless RunElection is running
 
-	secret   string // of the last acquiring write in a crowd; see Notice
-	released string // the nonce that the last notice has released
+	backoff time.Duration // see turnDelay
+	turns   turns
+
+	secret   string // hashes to the nonce of the last acquiring write; see Notice
+	released string // the nonce that the last received notice has released
 }
 
-func (l *Lease) rareLocked() *rare {
-	if l.rare == nil {
-		l.rare = &rare{}
+func (l *Lease) extrasLocked() *leaseExtras {
+	if l.extras == nil {
+		l.extras = &leaseExtras{}
 	}
-	return l.rare
+	return l.extras
 }
 
 // acquisition is one term of holding the lease. Its mutable fields are guarded by the lease's mutex.
+//
+// A standalone lease renews its own key and has a renewalState. A member of a group has a session instead.
 type acquisition struct {
 	generation uint64
-	began      int64    // when the acquiring write was sent, in nanoseconds of Unix time
-	session    *session // that keeps it, in a group
-	*upkeep             // without a session
-	rev        uint64   // of the last landed write
-	nonce      nonce    // of it
-	ended      bool
-	nextID     int32
-	cancels    map[int32]context.CancelCauseFunc // of the contexts made for it
-	lost       chan struct{}                     // closed when the acquisition ends; nil until somebody asks for it
+	began      int64 // when the acquiring write was sent, in Unix nanoseconds
+	session    *session
+	*renewalState
+	rev     uint64 // revision of the last successful write
+	nonce   nonce  // nonce of that write
+	ended   bool
+	nextID  int32                             // the next key of cancels
+	cancels map[int32]context.CancelCauseFunc // cancel the contexts that Lease.Context has returned
+	lost    chan struct{}                     // closed when the acquisition ends; allocated on first use
 }
 
-// token names an acquisition of this lease.
 func (l *Lease) token(a *acquisition) Token { return Token{Holder: l.holder, Generation: a.generation} }
 
-// upkeep is the state of an acquisition that is renewed by itself.
-type upkeep struct {
-	sent    instant            // when the last landed write was sent
-	pending map[string]instant // nonces of renewals whose outcome is not known, with their send times
-	keeper  *time.Timer        // starts the renewals when the first is due
+// renewalState tracks the renewals of a standalone lease.
+type renewalState struct {
+	sent    instant            // when the last successful write was sent; the lease's validity counts from here
+	pending map[string]instant // when each renewal with an unknown outcome was sent, by nonce
+	timer   *time.Timer        // starts keepAlive when the first renewal is due
 }
 
-// unsettled returns a copy of pending.
-func (u *upkeep) unsettled() map[string]instant {
+// pendingRenewals returns a copy of pending. The receiver may be nil.
+func (u *renewalState) pendingRenewals() map[string]instant {
 	if u == nil {
 		return nil
 	}
 	return maps.Clone(u.pending)
 }
 
-// observation is what a contender has seen, by its own monotonic clock.
+// observation is a record as a contender has seen it. The store expires nothing: a contender may take the key over once
+// it has observed the same record for a whole time to live.
 type observation struct {
 	rev     uint64
 	nonce   string
 	ttl     time.Duration
 	tok     Token
-	session string    // key of the session that keeps it, if one does
-	since   time.Time // zero: nothing is being observed
+	session string    // the key of the holder's session, if the record belongs to a group
+	since   time.Time // when the record was first seen, by the monotonic clock; zero if there is no record
 }
 
 // NewLease returns holder's lease on key with time to live ttl, not yet acquired. It does no I/O. It panics on
 // programming errors: a nil store, an empty holder, a ttl that is not positive, an invalid key, or a key that already
-// has a lease or claim on this store value.
+// has a lease or claim on this store value that has not been closed.
 func NewLease(store KVStore, key, holder string, ttl time.Duration) *Lease {
 	mustStore(store)
 	mustHolder(holder)
 	mustTTL(ttl)
 	mustKey(key)
-	wired.addKey(store, key)
-	return newLease(newFamily(store, holder, ttl), key)
+	registered.addKey(store, key)
+	return newLease(newLeaseConfig(store, holder, ttl), key)
 }
 
 func mustTTL(ttl time.Duration) {
@@ -137,15 +143,15 @@ func mustTTL(ttl time.Duration) {
 	}
 }
 
-func newFamily(store KVStore, holder string, ttl time.Duration) *family {
-	f := &family{store: store, holder: holder, ttl: ttl, morgue: newMorgue(store, ttl), closed: make(chan struct{})}
-	close(f.closed)
-	return f
+func newLeaseConfig(store KVStore, holder string, ttl time.Duration) *leaseConfig {
+	closed := make(chan struct{})
+	close(closed)
+	return &leaseConfig{store: store, holder: holder, ttl: ttl, sessions: newSessionTracker(store, ttl), closed: closed}
 }
 
-func newLease(f *family, key string) *Lease { return &Lease{family: f, key: key} }
+func newLease(config *leaseConfig, key string) *Lease { return &Lease{leaseConfig: config, key: key} }
 
-// obsLocked is what is being observed, and setObsLocked sets it: the zero time ends an observation.
+// obsLocked returns the current observation. Without one, only the revision is set.
 func (l *Lease) obsLocked() observation {
 	if l.obs == nil {
 		return observation{rev: l.rev}
@@ -153,12 +159,13 @@ func (l *Lease) obsLocked() observation {
 	return *l.obs
 }
 
+// setObsLocked replaces the observation. One with a zero time clears it.
 func (l *Lease) setObsLocked(o observation) {
 	l.rev, l.obs = o.rev, nil
 	if !o.since.IsZero() {
 		l.obs = &o
 		if o.tok.Holder != "" && o.tok.Holder != l.holder {
-			l.rareLocked().turns.saw(o.tok)
+			l.extrasLocked().turns.observe(o.tok)
 		}
 	}
 }
@@ -264,10 +271,10 @@ func (l *Lease) Context(parent context.Context) context.Context {
 func (l *Lease) TryLock(ctx context.Context) (Token, error) {
 	l.mu.Lock()
 	if l.acq != nil && !l.acq.ended && l.validForLocked(readClock()) <= 0 {
-		l.endLocked(l.acq, EventLost, "expired") // its keeper has not run yet, such as after a suspend
+		l.endLocked(l.acq, EventLost, "expired") // keepAlive has not noticed yet, for example after a suspend
 	}
 	switch {
-	case l.dead:
+	case l.forgotten:
 		l.mu.Unlock()
 		return Token{}, fmt.Errorf("lease %s was abandoned: %w", l.key, ErrLost)
 	case l.busy || l.acq != nil && !l.acq.ended:
@@ -283,68 +290,37 @@ func (l *Lease) TryLock(ctx context.Context) (Token, error) {
 
 	tok, err := l.acquire(ctx)
 
-	if dead := l.idle(ctx); err == nil && dead { // forgotten while the write was under way
+	if forgotten := l.finishOperation(ctx); err == nil && forgotten { // forgotten while the write was in flight
 		l.Unlock(ctx, tok)
 		return Token{}, fmt.Errorf("lease %s was abandoned: %w", l.key, ErrLost)
 	}
 	return tok, err
 }
 
-// Unlock ends the acquisition identified by tok and frees the key. It does nothing if the lease is not held at that
-// generation. It does not wait for a stuck renewal, and returns within 5 s regardless of ctx and the store.
-func (l *Lease) Unlock(ctx context.Context, tok Token) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unlockBudget)
-	defer cancel()
-	l.unlock(ctx, tok)
-}
-
-// unlock is Unlock within ctx.
-func (l *Lease) unlock(ctx context.Context, tok Token) {
-	l.mu.Lock()
-	a := l.acq
-	if a == nil || a.ended || a.generation != tok.Generation {
-		l.mu.Unlock()
-		return
-	}
-	rev, pending := l.releaseLocked(a, "unlocked")
-	l.mu.Unlock()
-	l.notify(ctx, a)
-	if !l.erase(ctx, rev, pending) {
-		l.leave(a.session, rev, a.nonce.String(), pending)
-	}
-	l.idle(ctx)
-}
-
-// idle ends an acquisition or release, and with the last one of a group its session, unless ctx is over:
-// then the session's keeper ends it later.
-func (l *Lease) idle(ctx context.Context) (dead bool) {
+// finishOperation clears busy after an acquisition or a release, and reports whether the lease was forgotten meanwhile.
+// It also closes the group's session if no member needs it. If ctx has ended, monitorSession does that later.
+func (l *Lease) finishOperation(ctx context.Context) (forgotten bool) {
 	l.mu.Lock()
 	l.busy = false
-	dead = l.dead
+	forgotten = l.forgotten
 	held := l.acq != nil && !l.acq.ended
 	l.mu.Unlock()
 	if l.group != nil && !held && ctx.Err() == nil {
-		l.group.retire(ctx)
+		l.group.closeIdleSession(ctx)
 	}
-	return dead
+	return forgotten
 }
 
-// releaseLocked ends a and keeps the lease busy until its key is out of the way.
-func (l *Lease) releaseLocked(a *acquisition, reason string) (rev uint64, pending map[string]instant) {
-	l.endLocked(a, EventReleased, reason)
-	l.busy = true
-	return a.rev, a.unsettled()
-}
-
-// endLocked ends an acquisition: its contexts are cancelled before anybody learns of it otherwise.
+// endLocked ends an acquisition unless it has already ended. It cancels the contexts first, so that no work continues
+// after a caller has seen Lost fire.
 func (l *Lease) endLocked(a *acquisition, kind EventKind, reason string) {
 	if a.ended {
 		return
 	}
 	a.ended = true
 	l.triedLocked()
-	if a.upkeep != nil && a.keeper != nil {
-		a.keeper.Stop()
+	if a.renewalState != nil && a.timer != nil {
+		a.timer.Stop()
 	}
 	for _, cancel := range a.cancels {
 		cancel(ErrLost)
@@ -356,115 +332,11 @@ func (l *Lease) endLocked(a *acquisition, kind EventKind, reason string) {
 	emit(l.store, Event{Kind: kind, Key: l.key, Token: l.token(a), Reason: reason})
 }
 
-// lose ends a with a loss, unless it has ended.
+// lose ends an acquisition that was not released.
 func (l *Lease) lose(a *acquisition, reason string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.endLocked(a, EventLost, reason)
-}
-
-// erase deletes the key at rev. After a refusal it looks: a pending renewal of the same acquisition that
-// landed meanwhile is deleted, one that is still being applied is waited for. It reports whether the key
-// is certainly out of the way, which it may not be when ctx ends or after some failures.
-func (l *Lease) erase(ctx context.Context, rev uint64, pending map[string]instant) bool {
-	wait := quickRetry
-	for failures := 0; failures < acquireTries; {
-		err := remove(ctx, l.store, l.key, rev)
-		if err == nil || errors.Is(err, ErrNotFound) || errors.Is(err, ErrStoreRegressed) {
-			return true
-		}
-		if !errors.Is(err, ErrRevisionMismatch) {
-			failures++
-			if !pause(ctx, retryAfter(l.ttl)) {
-				return false
-			}
-		}
-		saw := load(ctx, l.store, l.key)
-		_, ours := pending[saw.rec.Nonce]
-		switch {
-		case saw.err != nil:
-			failures++
-		case saw.absent: // only a look says so
-			return false
-		case saw.bad:
-			return true
-		case saw.rev <= rev: // the refusal was about another write in flight
-			if !pause(ctx, l.jitter(wait)) {
-				return false
-			}
-			wait = min(2*wait, retryAfter(l.ttl))
-		case !ours:
-			return true
-		default:
-			rev = saw.rev
-		}
-	}
-	return false
-}
-
-// leave notes that a record of an ended acquisition may still be there. This lease adopts it at once; others
-// wait for it to lapse, or for the group to delete it.
-func (l *Lease) leave(s *session, rev uint64, nonce string, pending map[string]instant) {
-	l.mu.Lock()
-	l.noteGhostLocked(nonce)
-	for nonce := range pending {
-		l.noteGhostLocked(nonce)
-	}
-	l.mu.Unlock()
-	l.disown(s, orphan{nonce: nonce, rev: rev, due: true})
-}
-
-// disown hands a record that this lease does not hold to its group, if it has one.
-func (l *Lease) disown(s *session, o orphan) {
-	if l.group != nil {
-		o.key, o.session = l.key, s.lease.key
-		l.group.disown(o)
-	}
-}
-
-// Transfer hands the lease to the holder named to. Stop the protected work before calling it. That holder can take the
-// key immediately, and any other after one TTL. The acquisition has ended when Transfer returns, even with an error.
-func (l *Lease) Transfer(ctx context.Context, tok Token, to string) error {
-	if to == "" {
-		return fmt.Errorf("transfer lease %s: the new holder is empty", l.key)
-	}
-	l.mu.Lock()
-	a := l.acq
-	if a == nil || a.ended || a.generation != tok.Generation {
-		l.mu.Unlock()
-		return fmt.Errorf("transfer lease %s: %w", l.key, ErrLost)
-	}
-	rev, pending := l.releaseLocked(a, transferredReason)
-	l.mu.Unlock()
-	defer l.idle(ctx)
-	err := l.hand(ctx, to, rev, pending)
-	if err != nil {
-		l.leave(a.session, rev, a.nonce.String(), pending)
-		return fmt.Errorf("transfer lease %s: %w", l.key, err)
-	}
-	return nil
-}
-
-// hand writes the record that gives the key to another holder.
-func (l *Lease) hand(ctx context.Context, to string, rev uint64, pending map[string]instant) error {
-	rec := record{Holder: to, Nonce: newNonce(), TTLMillis: millisUp(l.ttl), Reason: transferredReason}
-	for range acquireTries {
-		o := swap(ctx, l.store, l.key, rec, rev)
-		if o.landed {
-			return nil
-		}
-		if o.err != nil {
-			return o.err
-		}
-		if o.saw.err != nil {
-			return o.saw.err
-		}
-		if _, ours := pending[o.saw.rec.Nonce]; !ours && o.saw.rev != rev {
-			return ErrLost
-		}
-		rev = max(rev, o.saw.rev)
-	}
-	return ErrUnavailable
 }
 
 // Do acquires the lease as [Lease.Lock] does and calls fn with a context that ends with the acquisition. It releases
@@ -485,22 +357,22 @@ func (l *Lease) Do(ctx context.Context, fn func(context.Context, Token) error) e
 	return err
 }
 
-func (l *Lease) noteGhostLocked(nonce string) {
-	r := l.rareLocked()
-	r.ghosts = append(r.ghosts, nonce)
-	if len(r.ghosts) > maxGhosts {
-		r.ghosts = r.ghosts[len(r.ghosts)-maxGhosts:]
+func (l *Lease) addUnresolvedLocked(nonce string) {
+	r := l.extrasLocked()
+	r.unresolved = append(r.unresolved, nonce)
+	if len(r.unresolved) > maxUnresolved {
+		r.unresolved = r.unresolved[len(r.unresolved)-maxUnresolved:]
 	}
 }
 
-// jitter is a random time up to d. Its source is seeded by what tells this lease apart from others, so
-// that a simulation in which that is fixed can be repeated.
+// jitter returns a random duration of at most d. The seed comes from the incarnation, the holder and the key, which
+// makes simulations repeatable.
 func (l *Lease) jitter(d time.Duration) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	r := l.rareLocked()
+	r := l.extrasLocked()
 	if r.rng == nil {
-		name, _, _ := strings.Cut(l.key, sessionName) // a session's own name is random
+		name, _, _ := strings.Cut(l.key, sessionName) // the rest of a session's key is random
 		h := fnv.New64a()
 		_, _ = h.Write([]byte(incarnationOf(l.store) + " " + l.holder))
 		seed := h.Sum64()
@@ -510,10 +382,10 @@ func (l *Lease) jitter(d time.Duration) time.Duration {
 	return time.Duration(r.rng.Int64N(int64(d) + 1))
 }
 
-func retryAfter(ttl time.Duration) time.Duration { return max(minRetry, ttl/retryPart) }
+func retryAfter(ttl time.Duration) time.Duration { return max(minRetry, ttl/retryDivisor) }
 
-// pause waits for d or until ctx ends, and reports whether it waited the whole time.
-func pause(ctx context.Context, d time.Duration) bool {
+// sleep waits for d or until ctx ends, and reports whether it waited the whole time.
+func sleep(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {

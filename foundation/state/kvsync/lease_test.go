@@ -223,7 +223,7 @@ func TestLeaseGrantThatCameTooLateIsRefused(t *testing.T) {
 	})
 }
 
-func TestLeaseAdoptsItsGhost(t *testing.T) {
+func TestLeaseAdoptsItsLateWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, _, la, lb := two(t)
 		// The write lands after the caller was told that nothing came back, and the look fails too.

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// crowdSize is how many others a lease must have seen holding its key before it uses notices.
-	crowdSize = 2
+	// minNoticeContenders is how many other holders a lease must have seen before it uses notices.
+	minNoticeContenders = 2
 	// maxNoticeWait bounds how long a release waits for a successor before it deletes the key.
 	maxNoticeWait = 100 * time.Millisecond
 )
@@ -39,43 +39,43 @@ func nonceOfSecret(secret string) string {
 	return base32.StdEncoding.EncodeToString(sum[:])[:len(nonce{})]
 }
 
-// notifierLocked is nil unless this lease uses notices.
+// notifierLocked returns nil unless this lease uses notices.
 func (l *Lease) notifierLocked() Notifier {
-	if l.group != nil || l.rare == nil || len(l.rare.turns.others) < crowdSize {
+	if l.group != nil || l.extras == nil || len(l.extras.turns.others) < minNoticeContenders {
 		return nil
 	}
 	n, _ := l.store.(Notifier)
 	return n
 }
 
-// acquiringNonce makes the nonce of an acquiring write, in a crowd one that a notice can release.
+// acquiringNonce returns the nonce for an acquiring write. If the lease uses notices, it is the hash of a new secret.
 func (l *Lease) acquiringNonce() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.notifierLocked() == nil {
 		return newNonce()
 	}
-	l.rare.secret = rand.Text()
-	return nonceOfSecret(l.rare.secret)
+	l.extras.secret = rand.Text()
+	return nonceOfSecret(l.extras.secret)
 }
 
-// notify offers the key of an acquisition that has ended to those who wait. One that was renewed has another nonce
-// and is just deleted: beside so long a term the second write costs nothing.
+// notify offers the key of an ended acquisition to the waiters. It does nothing after a renewal, which changes the
+// nonce: for such a long term, the cost of the delete does not matter.
 func (l *Lease) notify(ctx context.Context, a *acquisition) {
 	l.mu.Lock()
 	n := l.notifierLocked()
-	if n == nil || nonceOfSecret(l.rare.secret) != a.nonce.String() {
+	if n == nil || nonceOfSecret(l.extras.secret) != a.nonce.String() {
 		l.mu.Unlock()
 		return
 	}
-	secret, wait := l.rare.secret, min(l.rare.turns.length(), maxNoticeWait)
+	secret, wait := l.extras.secret, min(l.extras.turns.length(), maxNoticeWait)
 	l.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	n.Notify(ctx, l.key, secret)
 }
 
-// listen returns the notices of the key, nil while this lease uses none.
+// listen returns the notices for the key, or nil if this lease does not use them.
 func (l *Lease) listen(ctx context.Context) <-chan Notice {
 	l.mu.Lock()
 	n := l.notifierLocked()
@@ -86,20 +86,20 @@ func (l *Lease) listen(ctx context.Context) <-chan Notice {
 	return n.Notices(ctx, l.key)
 }
 
-// hear keeps a notice, which may overtake the record that it is about.
-func (l *Lease) hear(n Notice) {
+// recordNotice stores a notice, because it may arrive before the record that it releases.
+func (l *Lease) recordNotice(n Notice) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.rareLocked().released = nonceOfSecret(n.Secret)
+	l.extrasLocked().released = nonceOfSecret(n.Secret)
 }
 
-// useNotice is releasedAt, once: after a write that was refused only the store says what to try next.
+// useNotice is releasedAt, but consumes the notice. If the write is rejected, the next attempt must read the key.
 func (l *Lease) useNotice() uint64 {
 	rev := l.releasedAt()
 	if rev != 0 {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		l.rare.released = ""
+		l.extras.released = ""
 	}
 	return rev
 }
@@ -108,7 +108,7 @@ func (l *Lease) useNotice() uint64 {
 func (l *Lease) releasedAt() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.obs == nil || l.rare == nil || l.rare.released == "" || l.obs.nonce != l.rare.released {
+	if l.obs == nil || l.extras == nil || l.extras.released == "" || l.obs.nonce != l.extras.released {
 		return 0
 	}
 	return l.obs.rev

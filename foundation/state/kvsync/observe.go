@@ -28,7 +28,7 @@ type Change struct {
 	Why   Why
 }
 
-// observePoll is how often a key is looked at where the store cannot be watched.
+// observePoll is the interval between reads if the store is not a Watcher.
 const observePoll = time.Second
 
 // Observe reports the ownership of a key, or of the keys under a prefix that ends in a dot. It sends the current
@@ -67,7 +67,7 @@ func Observe(ctx context.Context, store KVStore, keyOrPrefix string) (<-chan Cha
 	return changes, nil
 }
 
-// polled imitates a watch of one key by looking at it.
+// polled emulates a watch of one key by polling.
 func polled(ctx context.Context, store KVStore, key string) <-chan Update {
 	updates := make(chan Update)
 	go func() {
@@ -88,7 +88,7 @@ func polled(ctx context.Context, store KVStore, key string) <-chan Update {
 				}
 				last = rev
 			}
-			if !pause(ctx, observePoll) {
+			if !sleep(ctx, observePoll) {
 				return
 			}
 		}
@@ -147,15 +147,15 @@ func Break(ctx context.Context, store KVStore, key string, tok Token, reason str
 	if why := badKey(key); why != "" {
 		return fmt.Errorf("break: key %q %s", key, why)
 	}
-	saw := load(ctx, store, key)
-	if saw.err != nil {
-		return fmt.Errorf("break %s: %w", key, saw.err)
+	read := load(ctx, store, key)
+	if read.err != nil {
+		return fmt.Errorf("break %s: %w", key, read.err)
 	}
-	current := Token{Generation: saw.rev}
-	if !saw.bad && !saw.absent {
-		current = saw.rec.token(saw.rev)
+	current := Token{Generation: read.rev}
+	if !read.undecodable && !read.absent {
+		current = read.rec.token(read.rev)
 	}
-	if saw.absent || current != tok {
+	if read.absent || current != tok {
 		return &HeldError{Key: key, Current: current}
 	}
 	holder := tok.Holder
@@ -166,18 +166,18 @@ func Break(ctx context.Context, store KVStore, key string, tok Token, reason str
 	if len(reason) > room {
 		reason = strings.ToValidUTF8(reason[:room], "")
 	}
-	rec := record{Holder: holder, Generation: tok.Generation, Nonce: newNonce(), TTLMillis: saw.rec.TTLMillis, Reason: brokenReason + reason}
-	o := swap(ctx, store, key, rec, saw.rev)
+	rec := record{Holder: holder, Generation: tok.Generation, Nonce: newNonce(), TTLMillis: read.rec.TTLMillis, Reason: brokenReason + reason}
+	o := swap(ctx, store, key, rec, read.rev)
 	switch {
-	case o.landed:
+	case o.applied:
 	case o.err != nil:
 		return fmt.Errorf("break %s: %w", key, o.err)
-	case o.saw.err != nil:
-		return fmt.Errorf("break %s: %w", key, o.saw.err)
-	case o.saw.absent:
+	case o.read.err != nil:
+		return fmt.Errorf("break %s: %w", key, o.read.err)
+	case o.read.absent:
 		return &HeldError{Key: key}
 	default:
-		return &HeldError{Key: key, Current: o.saw.rec.token(o.saw.rev)}
+		return &HeldError{Key: key, Current: o.read.rec.token(o.read.rev)}
 	}
 	if err := remove(ctx, store, key, o.rev); err != nil && !errors.Is(err, ErrNotFound) {
 		return fmt.Errorf("break %s: the reason was recorded but the delete failed; run it again: %w", key, err)

@@ -5,21 +5,20 @@ import (
 	"slices"
 )
 
-// maxOrphans bounds what a group remembers of its orphans; the oldest are forgotten first.
+// maxOrphans bounds the orphans that a group remembers. The oldest are dropped first.
 const maxOrphans = 1024
 
-// orphan is a member's record of this process that no lease of it holds: of an unlock that could not
-// delete it, or of an acquiring write whose outcome was never learned. It names a session that lives on
-// for other members, so that it would never lapse: the group deletes it.
+// orphan is a member's record that this process wrote but does not hold: Unlock could not delete it, or the outcome of
+// the acquiring write is unknown. It names a session that other members keep alive, so it would never expire. The group
+// must delete it.
 type orphan struct {
 	key, nonce, session string
-	rev                 uint64 // 0: not known
-	late                bool   // it may land at any time
-	due                 bool   // it is to be looked for
+	rev                 uint64 // 0 if unknown
+	late                bool   // the write may still be applied
+	due                 bool   // the next deleteOrphans checks it
 }
 
-// disown remembers an orphan.
-func (g *LeaseGroup) disown(o orphan) {
+func (g *LeaseGroup) addOrphan(o orphan) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.orphans = append(g.orphans, o)
@@ -28,8 +27,8 @@ func (g *LeaseGroup) disown(o orphan) {
 	}
 }
 
-// sighted notes that the watch has shown a record.
-func (g *LeaseGroup) sighted(nonce string) {
+// markOrphanDue schedules the deletion of an orphan whose record the watch has delivered.
+func (g *LeaseGroup) markOrphanDue(nonce string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for i := range g.orphans {
@@ -39,8 +38,8 @@ func (g *LeaseGroup) sighted(nonce string) {
 	}
 }
 
-// searchAll has every orphan looked for, after a watch was away.
-func (g *LeaseGroup) searchAll() {
+// markAllOrphansDue schedules a check of every orphan, after a gap in the watch.
+func (g *LeaseGroup) markAllOrphansDue() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for i := range g.orphans {
@@ -48,9 +47,8 @@ func (g *LeaseGroup) searchAll() {
 	}
 }
 
-// collect deletes the orphans that are due. One that a TryLock of its lease may adopt is left for the
-// next time.
-func (g *LeaseGroup) collect(ctx context.Context) {
+// deleteOrphans deletes the orphans that are due. It skips one whose lease is busy, because a TryLock may adopt it.
+func (g *LeaseGroup) deleteOrphans(ctx context.Context) {
 	type found struct {
 		orphan
 		by *Lease
@@ -68,20 +66,20 @@ func (g *LeaseGroup) collect(ctx context.Context) {
 			continue
 		}
 		if o.rev > 0 && remove(ctx, g.store, o.key, o.rev) == nil {
-			g.settled(o.orphan, true)
+			g.resolveOrphan(o.orphan, true)
 			continue
 		}
-		saw := load(ctx, g.store, o.key)
-		there := !saw.absent && !saw.bad && saw.rec.Nonce == o.nonce
-		if saw.err != nil || there && remove(ctx, g.store, o.key, saw.rev) != nil {
-			continue // the next round tries again
+		read := load(ctx, g.store, o.key)
+		there := !read.absent && !read.undecodable && read.rec.Nonce == o.nonce
+		if read.err != nil || there && remove(ctx, g.store, o.key, read.rev) != nil {
+			continue // the next call retries
 		}
-		g.settled(o.orphan, there || !o.late)
+		g.resolveOrphan(o.orphan, there || !o.late)
 	}
 }
 
-// settled forgets an orphan for good, or until it is sighted.
-func (g *LeaseGroup) settled(o orphan, gone bool) {
+// resolveOrphan drops an orphan that is gone. Any other is kept until the watch delivers its record.
+func (g *LeaseGroup) resolveOrphan(o orphan, gone bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	i := slices.Index(g.orphans, o)
@@ -94,8 +92,8 @@ func (g *LeaseGroup) settled(o orphan, gone bool) {
 	}
 }
 
-// abandon forgets the orphans of a session that has ended: they lapse with it.
-func (g *LeaseGroup) abandon(session string) {
+// dropOrphans drops the orphans of a session that has ended. They expire with it.
+func (g *LeaseGroup) dropOrphans(session string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.orphans = slices.DeleteFunc(g.orphans, func(o orphan) bool { return o.session == session })

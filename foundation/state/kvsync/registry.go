@@ -10,33 +10,32 @@ import (
 	"weak"
 )
 
-// The registry knows which keys were constructed against which store value, so that a key wired
-// twice is found at construction. It holds stores weakly: a store that is no longer referenced goes,
-// and its keys with it.
+// registry detects two leases or claims for one key on one store value, which would not exclude each other reliably
+// within the process. It refers to stores weakly, and drops their keys when they are garbage collected.
 type registry struct {
 	mu     sync.Mutex
-	stores map[any]*wiring // by storeKey
+	stores map[any]*registrations // by storeKey
 }
 
-// wiring is what was constructed against one store value.
-type wiring struct {
+// registrations are the keys and group prefixes of one store value.
+type registrations struct {
 	keys     map[string]struct{}
 	prefixes map[string]struct{}
 }
 
-// wired is process-wide by nature: it exists to find two constructions that do not know each other.
-var wired = &registry{stores: map[any]*wiring{}}
+// registered is global, because it must detect callers that do not know about each other.
+var registered = &registry{stores: map[any]*registrations{}}
 
 // addKey panics when key is taken, or lies below a registered prefix.
 func (r *registry) addKey(store KVStore, key string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	w := r.wiringLocked(store)
+	w := r.registrationsLocked(store)
 	if w == nil {
 		return
 	}
 	if _, taken := w.keys[key]; taken {
-		panic(fmt.Sprintf("kvsync: key %q is registered twice in one store", key))
+		panic(fmt.Sprintf("kvsync: key %q is registered twice in one store; close the first lease or claim", key))
 	}
 	for p := range w.prefixes {
 		if strings.HasPrefix(key, p) {
@@ -46,11 +45,20 @@ func (r *registry) addKey(store KVStore, key string) {
 	w.keys[key] = struct{}{}
 }
 
+// removeKey undoes addKey.
+func (r *registry) removeKey(store KVStore, key string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if w := r.registrationsLocked(store); w != nil {
+		delete(w.keys, key)
+	}
+}
+
 // addPrefix panics when prefix overlaps another one or covers a registered key.
 func (r *registry) addPrefix(store KVStore, prefix string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	w := r.wiringLocked(store)
+	w := r.registrationsLocked(store)
 	if w == nil {
 		return
 	}
@@ -67,14 +75,14 @@ func (r *registry) addPrefix(store KVStore, prefix string) {
 	w.prefixes[prefix] = struct{}{}
 }
 
-func (r *registry) wiringLocked(store KVStore) *wiring {
+func (r *registry) registrationsLocked(store KVStore) *registrations {
 	key, first := storeKey(store)
 	if key == nil {
 		return nil
 	}
 	w, ok := r.stores[key]
 	if !ok {
-		w = &wiring{keys: map[string]struct{}{}, prefixes: map[string]struct{}{}}
+		w = &registrations{keys: map[string]struct{}{}, prefixes: map[string]struct{}{}}
 		r.stores[key] = w
 		if first != nil {
 			runtime.AddCleanup(first, r.drop, key)
@@ -89,15 +97,14 @@ func (r *registry) drop(key any) {
 	delete(r.stores, key)
 }
 
-// typedWeak tells apart a struct and its first field, which have one address.
+// typedWeak distinguishes a struct from its first field, which has the same address.
 type typedWeak struct {
 	typ reflect.Type
 	ptr weak.Pointer[byte]
 }
 
-// storeKey identifies a store value: a pointer by a weak pointer to what it points to (first is that
-// byte), another comparable value by itself. A value that cannot be compared has no identity and is
-// not registered.
+// storeKey returns a map key for a store value. For a pointer it is a weak pointer, and first is the byte that it
+// points to. A value that is not comparable has no identity, so the key is nil.
 func storeKey(store KVStore) (key any, first *byte) {
 	v := reflect.ValueOf(store)
 	if v.Kind() == reflect.Pointer && v.Type().Elem().Size() > 0 {
@@ -110,7 +117,7 @@ func storeKey(store KVStore) (key any, first *byte) {
 	return nil, nil
 }
 
-// mustKey panics unless key is one that JetStream KV and this package take.
+// mustKey panics unless key is valid for JetStream KV and this package.
 func mustKey(key string) {
 	if why := badKey(key); why != "" {
 		panic(fmt.Sprintf("kvsync: key %q %s", key, why))
@@ -126,7 +133,7 @@ func mustPrefix(prefix string) {
 	}
 }
 
-// badKey says what is wrong with a key, or nothing.
+// badKey returns why a key is invalid, or "".
 func badKey(key string) string {
 	switch {
 	case key == "":

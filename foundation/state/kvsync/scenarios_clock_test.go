@@ -15,9 +15,9 @@ func setForward(at time.Time, by time.Duration) time.Time {
 	return at
 }
 
-// TestL03WallClockJumps: a clock set forward by an hour let the standby take over at once, while the
+// TestScenario_WallClockJumps: a clock set forward by an hour let the standby take over at once, while the
 // leader learned of it 2 s later.
-func TestL03WallClockJumps(t *testing.T) {
+func TestScenario_WallClockJumps(t *testing.T) {
 	const ttl = 24 * time.Second
 	base := time.Now()
 	for _, jump := range []time.Duration{time.Hour, -time.Hour} {
@@ -26,13 +26,13 @@ func TestL03WallClockJumps(t *testing.T) {
 		require.Equal(t, time.Second+jump, moved.Round(0).Sub(base.Round(0)))
 
 		// The contender counts by its monotonic clock alone.
-		c := contender{holder: "b", incarnation: "b1", ttl: ttl, dead: func(string) bool { return false }}
-		saw := reading{rec: record{Holder: "a", Nonce: "n", TTLMillis: ttl.Milliseconds()}, rev: 7}
-		v, obs := judge(c, observation{}, saw, base)
+		c := contender{holder: "b", incarnation: "b1", ttl: ttl, provenDead: func(string) bool { return false }}
+		read := readResult{rec: record{Holder: "a", Nonce: "n", TTLMillis: ttl.Milliseconds()}, rev: 7}
+		v, obs := decide(c, observation{}, read, base)
 		require.False(t, v.take)
-		v, obs = judge(c, obs, saw, setForward(base.Add(ttl-time.Nanosecond), jump))
+		v, obs = decide(c, obs, read, setForward(base.Add(ttl-time.Nanosecond), jump))
 		require.False(t, v.take, "not early, by a jump of %v", jump)
-		v, _ = judge(c, obs, saw, setForward(base.Add(ttl), jump))
+		v, _ = decide(c, obs, read, setForward(base.Add(ttl), jump))
 		require.True(t, v.take, "nor late")
 
 		// The holder may step down early, never late.
@@ -43,11 +43,11 @@ func TestL03WallClockJumps(t *testing.T) {
 	}
 }
 
-// TestL03SuspendedHost: time that the host spent suspended counts, though no monotonic clock shows it.
-func TestL03SuspendedHost(t *testing.T) {
-	l := newLease(newFamily(nowhere{}, "h", 24*time.Second), "k")
+// TestScenario_SuspendedHost: time that the host spent suspended counts, though no monotonic clock shows it.
+func TestScenario_SuspendedHost(t *testing.T) {
+	l := newLease(newLeaseConfig(nowhere{}, "h", 24*time.Second), "k")
 	now := readClock()
-	l.acq = &acquisition{generation: 1, rev: 1, upkeep: &upkeep{sent: now}}
+	l.acq = &acquisition{generation: 1, rev: 1, renewalState: &renewalState{sent: now}}
 	require.True(t, l.Held())
 	l.acq.sent.suspended -= 20 * time.Second // resumed: the first question finds it out
 	require.False(t, l.Held())

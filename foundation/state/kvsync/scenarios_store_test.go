@@ -17,8 +17,8 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvsync/kvsynctest"
 )
 
-// TestL09CancelledBeforeItLed: a contender that is stopped before it ever led ran its callbacks.
-func TestL09CancelledBeforeItLed(t *testing.T) {
+// TestScenario_CancelledBeforeItLed: a contender that is stopped before it ever led ran its callbacks.
+func TestScenario_CancelledBeforeItLed(t *testing.T) {
 	for name, fate := range map[string]kvsynctest.Fate{"another leads": {}, "no store": {Err: kvsync.ErrUnavailable}, "silence": {Lost: true}} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -38,8 +38,8 @@ func TestL09CancelledBeforeItLed(t *testing.T) {
 	}
 }
 
-// TestL10OnlyTCanBeChosen: a renewal deadline above the lease's duration hung the start.
-func TestL10OnlyTCanBeChosen(t *testing.T) {
+// TestScenario_OnlyTCanBeChosen: a renewal deadline above the lease's duration hung the start.
+func TestScenario_OnlyTCanBeChosen(t *testing.T) {
 	for _, bad := range []time.Duration{0, -1, -time.Hour} {
 		c := kvsynctest.NewServer().Client("a")
 		require.PanicsWithValue(t, "kvsync: ttl "+bad.String()+" is not positive: choose T only, at least 24 times the store's round trip",
@@ -62,8 +62,8 @@ func TestL10OnlyTCanBeChosen(t *testing.T) {
 	})
 }
 
-// TestL11WaiterOutlivesItsSession: a waiter whose session had died went on waiting, or won under it.
-func TestL11WaiterOutlivesItsSession(t *testing.T) {
+// TestScenario_WaiterOutlivesItsSession: a waiter whose session had died went on waiting, or won under it.
+func TestScenario_WaiterOutlivesItsSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, _, b, ga, gb := twoGroups()
 		tok := lock(t, ga.Get("x"))
@@ -100,8 +100,8 @@ func TestL11WaiterOutlivesItsSession(t *testing.T) {
 	})
 }
 
-// TestL12WorkerDies: a lease was kept alive although the worker had died.
-func TestL12WorkerDies(t *testing.T) {
+// TestScenario_WorkerDies: a lease was kept alive although the worker had died.
+func TestScenario_WorkerDies(t *testing.T) {
 	for name, die := range map[string]func(){
 		"returns": func() {}, "panics": func() { panic("x") }, "exits": runtime.Goexit,
 	} {
@@ -133,9 +133,9 @@ func TestL12WorkerDies(t *testing.T) {
 	}
 }
 
-// TestL13StoreLeaderChanges: each change of the store's leader extended the time to live of a dead
+// TestScenario_StoreLeaderChanges: each change of the store's leader extended the time to live of a dead
 // holder's lease. (natskv has the same with a real server.)
-func TestL13StoreLeaderChanges(t *testing.T) {
+func TestScenario_StoreLeaderChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		srv, a, b, la, lb := two(t)
 		lock(t, la)
@@ -168,8 +168,8 @@ func TestL13StoreLeaderChanges(t *testing.T) {
 	})
 }
 
-// TestL14Blackhole: packets that vanish. Nothing tells the client, for longer than any lease.
-func TestL14Blackhole(t *testing.T) {
+// TestScenario_Blackhole: packets that vanish. Nothing tells the client, for longer than any lease.
+func TestScenario_Blackhole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, _, la, lb := two(t)
 		a.SetTimeout(time.Hour)
@@ -184,9 +184,9 @@ func TestL14Blackhole(t *testing.T) {
 	})
 }
 
-// TestL15StuckAlreadyHeld: after a loss the lock object said "already held" for ever, and its renewer
+// TestScenario_StuckAlreadyHeld: after a loss the lock object said "already held" for ever, and its renewer
 // lived on.
-func TestL15StuckAlreadyHeld(t *testing.T) {
+func TestScenario_StuckAlreadyHeld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, b, la, lb := two(t)
 		goroutines := runtime.NumGoroutine()
@@ -214,8 +214,8 @@ func TestL15StuckAlreadyHeld(t *testing.T) {
 	})
 }
 
-// TestL16OneFailedRenewal: a single failed renewal, or poll, dropped the lock.
-func TestL16OneFailedRenewal(t *testing.T) {
+// TestScenario_OneFailedRenewal: a single failed renewal, or poll, dropped the lock.
+func TestScenario_OneFailedRenewal(t *testing.T) {
 	outage := func(t *testing.T, length time.Duration) (held bool, losses int) {
 		_, a, _, la, _ := two(t)
 		tok := lock(t, la)
@@ -249,8 +249,8 @@ func TestL16OneFailedRenewal(t *testing.T) {
 	}
 }
 
-// TestL17Ghosts: an acquiring write that landed after its caller gave up blocked everybody.
-func TestL17Ghosts(t *testing.T) {
+// TestScenario_LateAcquiringWrite: an acquiring write that landed after its caller gave up blocked everybody.
+func TestScenario_LateAcquiringWrite(t *testing.T) {
 	ghost := func(late time.Duration) func(kvsynctest.Request) kvsynctest.Fate {
 		return func(r kvsynctest.Request) kvsynctest.Fate {
 			if r.Kind == kvsynctest.Swap {
@@ -309,9 +309,9 @@ func TestL17Ghosts(t *testing.T) {
 	})
 }
 
-// TestL20RefusedAtTheRightRevision: a replicated store refused writes at the correct revision, since
+// TestScenario_RefusedAtTheRightRevision: a replicated store refused writes at the correct revision, since
 // another one was in flight. (natskv has the same with three servers.)
-func TestL20RefusedAtTheRightRevision(t *testing.T) {
+func TestScenario_RefusedAtTheRightRevision(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		srv, a, b, la, lb := two(t)
 		inFlight := func(r kvsynctest.Request) kvsynctest.Fate {
@@ -354,8 +354,8 @@ func (s *twice) CompareAndSwap(ctx context.Context, key string, value []byte, re
 	return s.Client.CompareAndSwap(ctx, key, value, rev)
 }
 
-// TestL21OneRevisionTakenTwice: a store took two writes at one revision, so that two acquired.
-func TestL21OneRevisionTakenTwice(t *testing.T) {
+// TestScenario_OneRevisionTakenTwice: a store took two writes at one revision, so that two acquired.
+func TestScenario_OneRevisionTakenTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		srv, _, b, la, _ := two(t)
 		lb := kvsync.NewLease(&twice{Client: b, srv: srv}, theKey, "b/daemon", ttl)
@@ -376,8 +376,8 @@ func TestL21OneRevisionTakenTwice(t *testing.T) {
 	})
 }
 
-// TestL23WedgedWrites: the store answered reads and took no writes, so that everything looked healthy.
-func TestL23WedgedWrites(t *testing.T) {
+// TestScenario_WedgedWrites: the store answered reads and took no writes, so that everything looked healthy.
+func TestScenario_WedgedWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		srv := kvsynctest.NewServer()
 		a, b := campaign(t, srv, "a", nil), campaign(t, srv, "b", nil)
@@ -408,8 +408,8 @@ func TestL23WedgedWrites(t *testing.T) {
 	})
 }
 
-// TestL24FullDisk: a full store refused even deletes. (natskv has the same with a real server.)
-func TestL24FullDisk(t *testing.T) {
+// TestScenario_FullDisk: a full store refused even deletes. (natskv has the same with a real server.)
+func TestScenario_FullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		full := errors.New("insufficient resources")
 		_, a, _, la, lb := two(t)
@@ -430,8 +430,8 @@ func TestL24FullDisk(t *testing.T) {
 	})
 }
 
-// TestL27LateSuccess: a renewal that was in flight at the step-down extended the lease.
-func TestL27LateSuccess(t *testing.T) {
+// TestScenario_LateSuccess: a renewal that was in flight at the step-down extended the lease.
+func TestScenario_LateSuccess(t *testing.T) {
 	t.Run("after an unlock", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			srv, a, _, la, lb := two(t)

@@ -21,9 +21,8 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvsync/kvsynctest"
 )
 
-// The tests TestL01... are failures that users of other lock libraries and of JetStream reported in
-// public, each reduced to its steps. Those that need a server are in natskv; L26, a holder starved of
-// CPU, needs a process of its own and is among the end-to-end tests.
+// Each TestScenario_ test reproduces a failure that users of other lock libraries or of JetStream have reported. Those
+// that need a server are in natskv, and the one that starves a holder of CPU is in tests/e2e/locks.
 
 // writes is a fault of every write; reads and watches work.
 func writes(fate kvsynctest.Fate) func(kvsynctest.Request) kvsynctest.Fate {
@@ -35,9 +34,9 @@ func writes(fate kvsynctest.Fate) func(kvsynctest.Request) kvsynctest.Fate {
 	}
 }
 
-// TestL01RejectedRenewals: renewals rejected by a quota, for ever. The leader kept renewing in a loop
+// TestScenario_RejectedRenewals: renewals rejected by a quota, for ever. The leader kept renewing in a loop
 // that saw another holder, and never stopped its work.
-func TestL01RejectedRenewals(t *testing.T) {
+func TestScenario_RejectedRenewals(t *testing.T) {
 	for name, err := range map[string]error{
 		"a quota":               errors.New("quota exceeded"),
 		"no store":              kvsync.ErrUnavailable,
@@ -73,9 +72,9 @@ func TestL01RejectedRenewals(t *testing.T) {
 	}
 }
 
-// TestL02HundredsOfContenders: candidates racing over a slow store produced overlapping terms, since
+// TestScenario_HundredsOfContenders: candidates racing over a slow store produced overlapping terms, since
 // terms were measured from where the request arrived.
-func TestL02HundredsOfContenders(t *testing.T) {
+func TestScenario_HundredsOfContenders(t *testing.T) {
 	const (
 		contenders = 500
 		tiny       = 240 * time.Millisecond
@@ -138,9 +137,9 @@ func rand2(rng *rand.Rand, most time.Duration) time.Duration {
 	return time.Duration(rng.Int64N(int64(most)))
 }
 
-// TestL04StuckStore: a call that hangs and ignores its context blocked the renewal loop past its
+// TestScenario_StuckStore: a call that hangs and ignores its context blocked the renewal loop past its
 // deadline.
-func TestL04StuckStore(t *testing.T) {
+func TestScenario_StuckStore(t *testing.T) {
 	for name, make := range map[string]func(*kvsynctest.Client) *kvsync.Lease{
 		"a lease": func(c *kvsynctest.Client) *kvsync.Lease { return kvsync.NewLease(c, theKey, "a/daemon", ttl) },
 		"a member": func(c *kvsynctest.Client) *kvsync.Lease {
@@ -199,9 +198,9 @@ func stick(c *kvsynctest.Client) chan struct{} {
 	return release
 }
 
-// TestL05OutageEndsByItself: after failed renewals the process stayed up, healthy, not leading and not
+// TestScenario_OutageEndsByItself: after failed renewals the process stayed up, healthy, not leading and not
 // campaigning.
-func TestL05OutageEndsByItself(t *testing.T) {
+func TestScenario_OutageEndsByItself(t *testing.T) {
 	for name, fate := range map[string]kvsynctest.Fate{
 		"errors":                  {Err: kvsync.ErrUnavailable},
 		"silence":                 {Lost: true},
@@ -230,8 +229,8 @@ func TestL05OutageEndsByItself(t *testing.T) {
 	}
 }
 
-// TestL05StuckCampaignShows: a process that neither leads nor campaigns is seen by the age of its last try.
-func TestL05StuckCampaignShows(t *testing.T) {
+// TestScenario_StuckCampaignShows: a process that neither leads nor campaigns is seen by the age of its last try.
+func TestScenario_StuckCampaignShows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		srv := kvsynctest.NewServer()
 		release := make(chan struct{})
@@ -269,9 +268,9 @@ func TestL05StuckCampaignShows(t *testing.T) {
 	})
 }
 
-// TestL06UnlockRacesARenewal: a release met its own renewal in flight, took the conflict for a loss and
+// TestScenario_UnlockRacesARenewal: a release met its own renewal in flight, took the conflict for a loss and
 // gave up; followers waited for the whole lease.
-func TestL06UnlockRacesARenewal(t *testing.T) {
+func TestScenario_UnlockRacesARenewal(t *testing.T) {
 	type race func(*kvsynctest.Client)
 	for name, begin := range map[string]race{
 		"landed, its reply is under way": func(a *kvsynctest.Client) {
@@ -315,8 +314,8 @@ func TestL06UnlockRacesARenewal(t *testing.T) {
 	}
 }
 
-// TestL07EqualNames: two replicas of one name adopted each other's record and both led.
-func TestL07EqualNames(t *testing.T) {
+// TestScenario_EqualNames: two replicas of one name adopted each other's record and both led.
+func TestScenario_EqualNames(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		srv := kvsynctest.NewServer()
 		a, b := srv.Client("inc-1"), srv.Client("inc-2")
@@ -345,8 +344,8 @@ func TestL07EqualNames(t *testing.T) {
 	})
 }
 
-// TestL08WorkThatDoesNotStop: a lease was released, or lapsed, while guarded work still ran.
-func TestL08WorkThatDoesNotStop(t *testing.T) {
+// TestScenario_WorkThatDoesNotStop: a lease was released, or lapsed, while guarded work still ran.
+func TestScenario_WorkThatDoesNotStop(t *testing.T) {
 	for name, work := range map[string]time.Duration{"stops in time": (ttl - valid) - time.Second, "overruns": 2 * ttl} {
 		t.Run(name, func(t *testing.T) {
 			var log strings.Builder

@@ -10,46 +10,46 @@ import (
 )
 
 const (
-	// sessionName begins the names of a group's sessions, which no member may have.
+	// sessionName starts the names of a group's sessions. No member may use it.
 	sessionName = "=session."
-	// deadReason marks a session that was seen unrenewed for T: its process can never renew it again.
+	// deadReason marks a session that was not renewed for T. The write makes every later renewal fail.
 	deadReason = "dead"
-	// deadKept is how many T a dead mark is kept for those who still look for it.
+	// deadKept is how long that mark is kept for other contenders, in multiples of T.
 	deadKept = 10
 )
 
-// session is one heartbeat for every member of a group that this process holds: a lease of a key of its
-// own, which the members' records name. They are valid while it is.
+// session is the single renewed lease behind all members of a group that this process holds, like a session in etcd.
+// Each member's record names the session's key, and is valid as long as the session is.
 type session struct{ lease *Lease }
 
-// morgue is what a contender has seen of other processes' sessions.
-type morgue struct {
+// sessionTracker observes the sessions of other processes and expires them, which etcd's server would do.
+type sessionTracker struct {
 	store KVStore
 	ttl   time.Duration
 
 	mu   sync.Mutex // guards seen
-	seen map[string]sighting
+	seen map[string]sessionState
 }
 
-type sighting struct {
+type sessionState struct {
 	observation
 	dead bool
 }
 
-func newMorgue(store KVStore, ttl time.Duration) *morgue {
-	return &morgue{store: store, ttl: ttl, seen: map[string]sighting{}}
+func newSessionTracker(store KVStore, ttl time.Duration) *sessionTracker {
+	return &sessionTracker{store: store, ttl: ttl, seen: map[string]sessionState{}}
 }
 
-// lapsed reports whether the process of a session has certainly stopped believing: its record was
-// marked dead, now or before. It marks only what it has itself seen unchanged for T, or what is
-// gone, and always by a landed write, so that a process that comes back cannot renew.
-func (m *morgue) lapsed(ctx context.Context, key string) (bool, error) {
-	saw := load(ctx, m.store, key)
+// expire reports whether a session is marked dead, so that its members may be taken over. It first writes that mark if
+// the session is absent or has been observed unchanged for T. A read is never enough: only the write keeps a process
+// that returns from renewing.
+func (m *sessionTracker) expire(ctx context.Context, key string) (bool, error) {
+	read := load(ctx, m.store, key)
 	for range acquireTries {
-		if saw.err != nil {
-			return false, saw.err
+		if read.err != nil {
+			return false, read.err
 		}
-		rec, at, due := m.note(key, saw)
+		rec, at, due := m.update(key, read)
 		if rec.Reason == deadReason {
 			return true, nil
 		}
@@ -59,49 +59,54 @@ func (m *morgue) lapsed(ctx context.Context, key string) (bool, error) {
 		if rec.Holder == "" {
 			rec.Holder = "unknown"
 		}
-		mark := record{Holder: rec.Holder, Generation: rec.Generation, Nonce: newNonce(), TTLMillis: rec.TTLMillis, Reason: deadReason}
+		mark := record{
+			Holder: rec.Holder, Generation: rec.Generation, Nonce: newNonce(), TTLMillis: rec.TTLMillis,
+			Reason: deadReason,
+		}
 		o := swap(ctx, m.store, key, mark, at)
-		if o.landed {
-			m.note(key, reading{rec: mark, rev: o.rev})
+		if o.applied {
+			m.update(key, readResult{rec: mark, rev: o.rev})
 			return true, nil
 		}
-		if o.saw == nil {
+		if o.read == nil {
 			return false, unavailable(o.err)
 		}
-		saw = *o.saw
+		read = *o.read
 	}
 	return false, nil
 }
 
-// note folds a reading of a session into what was seen. due says that it may be marked dead at
-// revision at: it has gone unchanged for T, or is not there, which the marking write will prove.
-func (m *morgue) note(key string, saw reading) (rec record, at uint64, due bool) {
+// update records a read of a session. due means that the session may be marked dead at revision at, because it has been
+// unchanged for T or is absent.
+func (m *sessionTracker) update(key string, read readResult) (rec record, at uint64, due bool) {
 	now := time.Now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if saw.absent {
+	if read.absent {
 		return record{}, 0, true
 	}
 	s, known := m.seen[key]
-	if known && saw.rev < s.rev { // a lagging replica
+	if known && read.rev < s.rev { // a stale read
 		rec = record{Holder: s.tok.Holder, Generation: s.tok.Generation, TTLMillis: millisUp(s.ttl)}
 		if s.dead {
 			rec.Reason = deadReason
 		}
 		return rec, s.rev, now.Sub(s.since) >= max(m.ttl, s.ttl)
 	}
-	if !known || saw.rev != s.rev || saw.rec.Nonce != s.nonce {
-		s = sighting{
-			observation: observation{rev: saw.rev, nonce: saw.rec.Nonce, ttl: saw.rec.ttl(), tok: saw.rec.token(saw.rev), since: now},
-			dead:        saw.rec.Reason == deadReason,
+	if !known || read.rev != s.rev || read.rec.Nonce != s.nonce {
+		s = sessionState{
+			observation: observation{
+				rev: read.rev, nonce: read.rec.Nonce, ttl: read.rec.ttl(), tok: read.rec.token(read.rev), since: now,
+			},
+			dead: read.rec.Reason == deadReason,
 		}
 		m.seen[key] = s
 	}
-	return saw.rec, saw.rev, now.Sub(s.since) >= max(m.ttl, s.ttl)
+	return read.rec, read.rev, now.Sub(s.since) >= max(m.ttl, s.ttl)
 }
 
-// observe folds a pushed update in.
-func (m *morgue) observe(u Update) {
+// observe records an update from a watch.
+func (m *sessionTracker) observe(u Update) {
 	if u.Deleted {
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -109,11 +114,11 @@ func (m *morgue) observe(u Update) {
 		return
 	}
 	rec, err := decodeRecord(u.Value)
-	m.note(u.Key, reading{rec: rec, rev: u.Rev, bad: err != nil})
+	m.update(u.Key, readResult{rec: rec, rev: u.Rev, undecodable: err != nil})
 }
 
-// expires is when a session may be marked dead, if it has been seen.
-func (m *morgue) expires(key string) (time.Time, bool) {
+// expiresAt returns when a session may be marked dead, or false if it has not been observed.
+func (m *sessionTracker) expiresAt(key string) (time.Time, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s, ok := m.seen[key]
@@ -123,8 +128,8 @@ func (m *morgue) expires(key string) (time.Time, bool) {
 	return s.since.Add(max(m.ttl, s.ttl)), true
 }
 
-// bury marks the sessions dead that have gone unchanged for T, and removes marks that are old.
-func (m *morgue) bury(ctx context.Context, own string) {
+// sweep marks the sessions that have been unchanged for T as dead, and deletes old marks.
+func (m *sessionTracker) sweep(ctx context.Context, own string) {
 	now := time.Now()
 	due, old := []string{}, map[string]uint64{}
 	m.mu.Lock()
@@ -138,11 +143,11 @@ func (m *morgue) bury(ctx context.Context, own string) {
 		}
 	}
 	m.mu.Unlock()
-	// The oldest first, whatever order a map has: a simulation can be repeated.
+	// A fixed order makes simulations repeatable.
 	slices.SortFunc(due, func(a, b string) int { return cmp.Compare(m.rev(a), m.rev(b)) })
 	for _, key := range due {
-		if _, err := m.lapsed(ctx, key); err != nil {
-			return // the next round tries again
+		if _, err := m.expire(ctx, key); err != nil {
+			return // the next sweep retries
 		}
 	}
 	for key, rev := range old {
@@ -152,97 +157,97 @@ func (m *morgue) bury(ctx context.Context, own string) {
 	}
 }
 
-func (m *morgue) rev(key string) uint64 {
+func (m *sessionTracker) rev(key string) uint64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.seen[key].rev
 }
 
-// session returns the group's live session, and starts one where there is none.
+// session returns the group's valid session, and starts one if necessary.
 func (g *LeaseGroup) session(ctx context.Context) (*session, error) {
 	select {
-	case g.opening <- struct{}{}:
-		defer func() { <-g.opening }()
+	case g.sessionLock <- struct{}{}:
+		defer func() { <-g.sessionLock }()
 	case <-ctx.Done():
 		return nil, unavailable(context.Cause(ctx))
 	}
 	if s := g.current.Load(); s != nil && s.lease.Held() {
 		return s, nil
 	}
-	s := &session{lease: newLease(newFamily(g.store, g.holder, g.ttl), g.prefix+sessionName+newNonce())}
+	s := &session{lease: newLease(newLeaseConfig(g.store, g.holder, g.ttl), g.prefix+sessionName+newNonce())}
 	if _, err := s.lease.TryLock(ctx); err != nil {
 		return nil, err
 	}
 	g.current.Store(s)
-	go g.tend(s)
+	go g.monitorSession(s)
 	return s, nil
 }
 
-// inSession reports whether there is a session that a member may be held by.
+// inSession reports whether the group has a valid session.
 func (g *LeaseGroup) inSession() bool {
 	s := g.current.Load()
 	return s != nil && s.lease.Held()
 }
 
-// tend lives as long as a session. It ends the members with the session, notices what others did to
-// their records, and buries other processes' dead sessions.
-func (g *LeaseGroup) tend(s *session) {
-	// A store that is stuck must not keep the members from learning that the session is lost.
+// monitorSession runs until a session ends, and then ends the acquisitions of its members. Meanwhile it detects members
+// that others have overwritten or deleted, deletes orphans, and expires other processes' sessions.
+func (g *LeaseGroup) monitorSession(s *session) {
+	// Calls end with the session, so that a stuck store cannot keep members from learning of the loss.
 	ctx, cancel := context.WithCancel(s.lease.Context(context.Background()))
 	defer cancel()
-	tick := time.NewTicker(max(g.ttl/renewPart, minRetry))
+	tick := time.NewTicker(max(g.ttl/renewDivisor, minRetry))
 	defer tick.Stop()
 	w := &leaseWatch{store: g.store, key: g.prefix, ttl: g.ttl}
 	w.reopen(ctx)
-	g.verify(ctx, s) // what happened before the watch was there
+	g.verifyMembers(ctx, s) // the watch started after the session
 	for {
 		select {
 		case <-s.lease.Lost():
 			g.endMembers(s)
-			g.abandon(s.lease.key)
+			g.dropOrphans(s.lease.key)
 			return
 		case u, ok := <-w.updates:
 			switch {
 			case !ok:
 				w.broken()
 			case strings.HasPrefix(u.Key, g.prefix+sessionName):
-				g.morgue.observe(u)
+				g.sessions.observe(u)
 			default:
-				g.noticed(s, u)
+				g.handleMemberUpdate(s, u)
 			}
 		case <-tick.C:
-			g.retireWithin()
+			g.closeIdleSessionWithTimeout()
 			if w.updates == nil {
 				w.reopen(ctx)
-				g.verify(ctx, s)
-				g.searchAll()
+				g.verifyMembers(ctx, s)
+				g.markAllOrphansDue()
 			}
-			g.collect(ctx)
-			g.morgue.bury(ctx, s.lease.key)
+			g.deleteOrphans(ctx)
+			g.sessions.sweep(ctx, s.lease.key)
 		}
 	}
 }
 
-// retire ends the session when no member needs it. Who finds somebody inside leaves the work to them.
-func (g *LeaseGroup) retire(ctx context.Context) {
-	g.idle.Store(true)
-	for g.idle.Load() {
+// closeIdleSession releases the session if no member needs it. It does not wait for sessionLock: the goroutine that has
+// it sees idleCheck and repeats the check.
+func (g *LeaseGroup) closeIdleSession(ctx context.Context) {
+	g.idleCheck.Store(true)
+	for g.idleCheck.Load() {
 		select {
-		case g.opening <- struct{}{}:
+		case g.sessionLock <- struct{}{}:
 		default:
-			return // it looks again on leaving, or uses the session and retires it later
+			return // the other goroutine checks again, or uses the session and closes it later
 		}
-		g.idle.Store(false)
+		g.idleCheck.Store(false)
 		g.endIfUnused(ctx)
-		<-g.opening
+		<-g.sessionLock
 	}
 }
 
-// retireWithin is retire for a caller without a bound of its own.
-func (g *LeaseGroup) retireWithin() {
-	ctx, cancel := context.WithTimeout(context.Background(), unlockBudget)
+func (g *LeaseGroup) closeIdleSessionWithTimeout() {
+	ctx, cancel := context.WithTimeout(context.Background(), unlockTimeout)
 	defer cancel()
-	g.retire(ctx)
+	g.closeIdleSession(ctx)
 }
 
 func (g *LeaseGroup) endIfUnused(ctx context.Context) {
@@ -250,7 +255,7 @@ func (g *LeaseGroup) endIfUnused(ctx context.Context) {
 	if s == nil {
 		return
 	}
-	if g.user != nil && g.user.uses(s) { // no need to look at thousands
+	if g.user != nil && g.user.uses(s) { // saves a scan of all members
 		return
 	}
 	g.user = nil
@@ -266,7 +271,7 @@ func (g *LeaseGroup) endIfUnused(ctx context.Context) {
 	}
 }
 
-// uses reports whether the lease is held by session s, or about to be.
+// uses reports whether the lease is held under session s, or is being acquired or released.
 func (l *Lease) uses(s *session) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -294,12 +299,11 @@ func (g *LeaseGroup) endMembers(s *session) {
 	}
 }
 
-// noticed ends the acquisition of a member whose record somebody else has written: broken by an
-// operator, or replaced.
-func (g *LeaseGroup) noticed(s *session, u Update) {
+// handleMemberUpdate ends a member's acquisition if someone else has changed its record, for example with Break.
+func (g *LeaseGroup) handleMemberUpdate(s *session, u Update) {
 	rec, err := decodeRecord(u.Value)
 	if err == nil && !u.Deleted {
-		g.sighted(rec.Nonce)
+		g.markOrphanDue(rec.Nonce)
 	}
 	g.mu.Lock()
 	l := g.members[strings.TrimPrefix(u.Key, g.prefix)]
@@ -314,7 +318,7 @@ func (g *LeaseGroup) noticed(s *session, u Update) {
 		reason = "broken"
 	}
 	l.mu.Lock()
-	l.pushed = max(l.pushed, u.Rev)
+	l.watchedRev = max(l.watchedRev, u.Rev)
 	a := l.acq
 	over := a != nil && !a.ended && a.session == s && u.Rev > a.rev
 	if over {
@@ -322,12 +326,12 @@ func (g *LeaseGroup) noticed(s *session, u Update) {
 	}
 	l.mu.Unlock()
 	if over && u.Deleted {
-		l.leave(s, a.rev, a.nonce.String(), nil) // should it be there after all, nobody else could have it
+		l.leaveRecord(s, a.rev, a.nonce.String(), nil) // if the record still exists, it would never expire
 	}
 }
 
-// verify looks at the held members after a watch was away: a delete meanwhile left no trace in it.
-func (g *LeaseGroup) verify(ctx context.Context, s *session) {
+// verifyMembers reads the held members after a gap in the watch, which may have missed a delete.
+func (g *LeaseGroup) verifyMembers(ctx context.Context, s *session) {
 	all := g.all()
 	slices.SortFunc(all, func(a, b *Lease) int { return strings.Compare(a.key, b.key) })
 	for _, l := range all {
@@ -338,20 +342,22 @@ func (g *LeaseGroup) verify(ctx context.Context, s *session) {
 		if !held || !s.lease.Held() {
 			continue
 		}
-		saw := l.seek(ctx)
-		if saw.err == nil && (saw.absent || saw.rev > a.rev) {
-			g.noticed(s, Update{Key: l.key, Rev: max(saw.rev, a.rev+1), Deleted: saw.absent})
+		read := l.loadConfirmed(ctx)
+		if read.err == nil && (read.absent || read.rev > a.rev) {
+			g.handleMemberUpdate(s, Update{Key: l.key, Rev: max(read.rev, a.rev+1), Deleted: read.absent})
 		}
 	}
 }
 
-// seek reads a key, and again while it does not seem to be there: an answer from the past must not cost what is
-// held.
-func (l *Lease) seek(ctx context.Context) reading {
-	const looks = 3
-	saw := load(ctx, l.store, l.key)
-	for wait, n := quickRetry, 1; n < looks && saw.err == nil && saw.absent && pause(ctx, wait); wait, n = 2*wait, n+1 {
-		saw = load(ctx, l.store, l.key)
+// loadConfirmed reads the key, and repeats the read if the key is absent. One stale response must not end an
+// acquisition.
+func (l *Lease) loadConfirmed(ctx context.Context) readResult {
+	const reads = 3
+	read := load(ctx, l.store, l.key)
+	wait := quickRetry
+	for n := 1; n < reads && read.err == nil && read.absent && sleep(ctx, wait); n++ {
+		read = load(ctx, l.store, l.key)
+		wait *= 2
 	}
-	return saw
+	return read
 }

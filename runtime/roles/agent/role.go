@@ -94,7 +94,7 @@ func Wire(host domainapi.Host, process Process) (*Agent, domainapi.Domain, error
 		Records: view,
 		Blobs:   host.Blobs,
 		Log:     host.Log,
-		Claim:   process.volumeClaim,
+		Claims:  kvsync.NewClaimGroup(process.Locks, machinesapi.VolumeClaims, cfg.Node.Name),
 		Pause: func(ctx context.Context, machine string, do func() error) error {
 			return a.Pause(ctx, machine, do)
 		},
@@ -208,12 +208,6 @@ func (a *Agent) loops(conn *messaging.Conn, process Process, disks *volumes.Mana
 		{Name: "agent.usage", Run: serveUsage},
 		{Name: "agent.requests", Run: serveRequests},
 	}
-}
-
-// volumeClaim creates a claim for one use. kvsync allows each key once per store value, and a volume's holder changes
-// with its machine, so each claim wraps the bucket in a new value.
-func (p Process) volumeClaim(key, holder string) *kvsync.Claim {
-	return kvsync.NewClaim(&struct{ *kvstore.Bucket }{p.Locks}, key, holder)
 }
 
 // openDrivers opens the machine drivers and connects them to the host's networks. Without networks, the host offers no

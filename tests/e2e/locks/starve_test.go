@@ -31,10 +31,10 @@ func throttle(t *testing.T, p *process.Process, lasts time.Duration) {
 	}
 }
 
-// TestL26AStarvedHolderIsReplacedWithoutAnOverlap gives a holder that is busy 5 % of a processor for 3T. Whether it
+// TestScenario_StarvedHolder gives a holder that is busy 5 % of a processor for 3T. Whether it
 // may work is answered by the clock, so that it fails closed however late its renewals run; the write that was
 // checked in time and is sent too late is refused by the fence.
-func TestL26AStarvedHolderIsReplacedWithoutAnOverlap(t *testing.T) {
+func TestScenario_StarvedHolder(t *testing.T) {
 	t.Parallel()
 	const ttl = shortTTL
 	nats := startServers(t, 1)[0]

@@ -2,7 +2,7 @@ package main
 
 import "slices"
 
-// mutants are the planted bugs: each takes away a rule that somebody might take for superfluous.
+// mutants returns the planted bugs. Each removes a rule that might look unnecessary.
 func mutants() []mutant {
 	return slices.Concat(contending(), holding(), releasing(), electing(), claiming(), grouping(), reported())
 }
@@ -21,29 +21,29 @@ func contending() []mutant {
 		},
 		{
 			name: "a change does not restart the observation", file: "acquire.go",
-			old:    "if obs.since.IsZero() || saw.rev != obs.rev || saw.rec.Nonce != obs.nonce {",
+			old:    "if obs.since.IsZero() || read.rev != obs.rev || read.rec.Nonce != obs.nonce {",
 			new:    "if obs.since.IsZero() {",
 			killer: "TestLeaseObservationRestartsOnARenewalAndIgnoresStaleReads",
 		},
 		{
 			name: "an older read restarts the observation", file: "acquire.go",
-			old: "if saw.rev < obs.rev {", new: "if saw.rev < obs.rev && false {",
+			old: "if read.rev < obs.rev {", new: "if read.rev < obs.rev && false {",
 			killer: "TestLeaseObservationRestartsOnARenewalAndIgnoresStaleReads",
 		},
 		{
 			name: "contender counts by the wall clock", file: "acquire.go",
 			old: "now.Sub(obs.since) < max(c.ttl, obs.ttl)", new: "now.Round(0).Sub(obs.since.Round(0)) < max(c.ttl, obs.ttl)",
-			killer: "TestL03WallClockJumps",
+			killer: "TestScenario_WallClockJumps",
 		},
 		{
 			name: "any record of the holder's name is adopted", file: "acquire.go",
-			old: ` && rec.Incarnation != "" && rec.Incarnation != c.incarnation && c.dead(rec.Incarnation):`, new: ":",
-			killer: "TestL07EqualNames",
+			old: " && rec.Incarnation != \"\" && rec.Incarnation != c.incarnation &&\n\t\t\tc.provenDead(rec.Incarnation):", new: ":",
+			killer: "TestScenario_EqualNames",
 		},
 		{
-			name: "an own ghost is not known again", file: "acquire.go",
-			old: `rec.Nonce != "" && slices.Contains(c.ghosts, rec.Nonce)`, new: "false",
-			killer: "TestLeaseAdoptsItsGhost",
+			name: "a lease does not adopt its own late write", file: "acquire.go",
+			old: `rec.Nonce != "" && slices.Contains(c.unresolved, rec.Nonce)`, new: "false",
+			killer: "TestLeaseAdoptsItsLateWrite",
 		},
 		{
 			name: "a transferred lease is anybody's", file: "acquire.go",
@@ -51,8 +51,8 @@ func contending() []mutant {
 			killer: "TestLeaseTransfer",
 		},
 		{
-			name: "the answer to a write is not looked for by its nonce", file: "settle.go",
-			old: "saw.rec.Nonce == rec.Nonce:", new: "saw.rec.Nonce == rec.Nonce && false:",
+			name: "the answer to a write is not looked for by its nonce", file: "storecalls.go",
+			old: "read.rec.Nonce == rec.Nonce:", new: "read.rec.Nonce == rec.Nonce && false:",
 			killer: "TestLeaseUnansweredAcquireIsFoundByItsNonce",
 		},
 		{
@@ -88,7 +88,7 @@ func holding() []mutant {
 		{
 			name: "a holder believes for T", file: "lease.go",
 			old: "return ttl * 2 / 3", new: "return ttl",
-			killer: "TestL14Blackhole",
+			killer: "TestScenario_Blackhole",
 		},
 		{
 			name: "a holder believes for T, as the simulation sees it", file: "lease.go",
@@ -98,7 +98,7 @@ func holding() []mutant {
 		{
 			name: "validity is not computed at the call", file: "lease.go",
 			old: "return max(0, validity(l.ttl)-l.acq.sent.heldSince(now))", new: "return validity(l.ttl)",
-			killer: "TestL03SuspendedHost",
+			killer: "TestScenario_SuspendedHost",
 		},
 		{
 			name: "suspended time does not count", file: "clock.go",
@@ -108,42 +108,42 @@ func holding() []mutant {
 		{
 			name: "a wall clock set forward does not count", file: "clock.go",
 			old: "max(now.at.Sub(i.at), now.at.Round(0).Sub(i.at.Round(0)))", new: "now.at.Sub(i.at)",
-			killer: "TestL03WallClockJumps",
+			killer: "TestScenario_WallClockJumps",
 		},
 		{
-			name: "a renewal counts from its answer", file: "keeper.go",
+			name: "a renewal counts from its answer", file: "renew.go",
 			old: "a.rev, a.nonce, a.sent = rev, nonceOf(nonce), sent\n", new: "a.rev, a.nonce, a.sent = rev, nonceOf(nonce), now\n",
 			killer: "TestLeaseRenewalCountsFromItsSend",
 		},
 		{
-			name: "a refusal at the same revision is a loss", file: "keeper.go",
-			old: "case saw.rev <= rev:", new: "case saw.rev < rev:",
+			name: "a refusal at the same revision is a loss", file: "renew.go",
+			old: "case read.rev <= rev:", new: "case read.rev < rev:",
 			killer: "TestLeaseRefusalThatProvesNothingKeepsIt",
 		},
 		{
-			name: "an earlier renewal that landed is another's", file: "keeper.go",
-			old: "case ours && !saw.bad:", new: "case ours && saw.bad:",
+			name: "an earlier renewal that landed is another's", file: "renew.go",
+			old: "case ours && !read.undecodable:", new: "case ours && read.undecodable:",
 			killer: "TestLeaseFindsAnEarlierRenewalThatLanded",
 		},
 		{
-			name: "a failed renewal is not repeated", file: "keeper.go",
+			name: "a failed renewal is not repeated", file: "renew.go",
 			old: "k.due = time.Now().Add(max(minRetry, min(retryAfter(k.ttl), valid/2)))", new: "k.due = time.Now().Add(k.ttl + 0*valid)",
-			killer: "TestL16OneFailedRenewal",
+			killer: "TestScenario_OneFailedRenewal",
 		},
 		{
-			name: "the last retries come no sooner", file: "keeper.go",
+			name: "the last retries come no sooner", file: "renew.go",
 			old: "min(retryAfter(k.ttl), valid/2)", new: "min(retryAfter(k.ttl), valid)",
-			killer: "TestL16OneFailedRenewal",
+			killer: "TestScenario_OneFailedRenewal",
 		},
 		{
-			name: "a loss is not noticed at V", file: "keeper.go",
+			name: "a loss is not noticed at V", file: "renew.go",
 			old: "if valid <= 0 {", new: "if valid <= 0 && false {",
 			killer: "TestLeaseIsLostAtVWhateverTheErrors",
 		},
 		{
-			name: "who was replaced renews on", file: "keeper.go",
+			name: "who was replaced renews on", file: "renew.go",
 			old: "\tdefault:\n\t\tk.lose(k.acq, \"replaced\")", new: "\tdefault:",
-			killer: "TestL21OneRevisionTakenTwice",
+			killer: "TestScenario_OneRevisionTakenTwice",
 		},
 	}
 }
@@ -151,31 +151,31 @@ func holding() []mutant {
 func releasing() []mutant {
 	return []mutant{
 		{
-			name: "an unlock leaves the key", file: "lease.go",
-			old: "if !l.erase(ctx, rev, pending) {", new: "if rev == 0 && !l.erase(ctx, rev, pending) {",
+			name: "an unlock leaves the key", file: "release.go",
+			old: "if !l.deleteRecord(ctx, rev, pending) {", new: "if rev == 0 && !l.deleteRecord(ctx, rev, pending) {",
 			killer: "TestLeaseExcludesAndFrees",
 		},
 		{
-			name: "an old token unlocks", file: "lease.go",
+			name: "an old token unlocks", file: "release.go",
 			old:    "a == nil || a.ended || a.generation != tok.Generation {\n\t\tl.mu.Unlock()\n\t\treturn\n",
 			new:    "a == nil || a.ended {\n\t\tl.mu.Unlock()\n\t\treturn\n",
 			killer: "TestLeaseExcludesAndFrees",
 		},
 		{
-			name: "an unlock does not know its own renewal", file: "lease.go",
-			old:    "_, ours := pending[saw.rec.Nonce]\n\t\tswitch {\n\t\tcase saw.err != nil:\n\t\t\tfailures++",
-			new:    "ours := pending == nil\n\t\tswitch {\n\t\tcase saw.err != nil:\n\t\t\tfailures++",
-			killer: "TestL06UnlockRacesARenewal",
+			name: "an unlock does not know its own renewal", file: "release.go",
+			old:    "_, ours := pending[read.rec.Nonce]\n\t\tswitch {\n\t\tcase read.err != nil:\n\t\t\tfailures++",
+			new:    "ours := pending == nil\n\t\tswitch {\n\t\tcase read.err != nil:\n\t\t\tfailures++",
+			killer: "TestScenario_UnlockRacesARenewal",
 		},
 		{
-			name: "an unlock does not wait for a write in flight", file: "lease.go",
-			old: "if !pause(ctx, l.jitter(wait)) {", new: "if pause(ctx, l.jitter(wait)) {",
-			killer: "TestL06UnlockRacesARenewal",
+			name: "an unlock does not wait for a write in flight", file: "release.go",
+			old: "if !sleep(ctx, l.jitter(wait)) {", new: "if sleep(ctx, l.jitter(wait)) {",
+			killer: "TestScenario_UnlockRacesARenewal",
 		},
 		{
-			name: "an unlock waits for a stuck store", file: "lease.go",
-			old: "context.WithTimeout(context.WithoutCancel(ctx), unlockBudget)", new: "context.WithTimeout(context.WithoutCancel(ctx), 10*unlockBudget)",
-			killer: "TestL04StuckStore",
+			name: "an unlock waits for a stuck store", file: "release.go",
+			old: "context.WithTimeout(context.WithoutCancel(ctx), unlockTimeout)", new: "context.WithTimeout(context.WithoutCancel(ctx), 10*unlockTimeout)",
+			killer: "TestScenario_StuckStore",
 		},
 		{
 			name: "contexts outlive their acquisition", file: "lease.go",
@@ -184,7 +184,7 @@ func releasing() []mutant {
 		},
 		{
 			name: "a break frees whoever holds the key", file: "observe.go",
-			old: "if saw.absent || current != tok {", new: "if saw.absent {",
+			old: "if read.absent || current != tok {", new: "if read.absent {",
 			killer: "TestObserveAndBreak",
 		},
 	}
@@ -205,7 +205,7 @@ func electing() []mutant {
 		{
 			name: "a stuck call holds a campaign", file: "campaign.go",
 			old: "ctx, cancel := context.WithTimeout(ctx, c.lease.ttl)", new: "ctx, cancel := context.WithCancel(ctx)",
-			killer: "TestL05OutageEndsByItself",
+			killer: "TestScenario_OutageEndsByItself",
 		},
 		{
 			name: "a crowd does not spread out", file: "campaign.go",
@@ -214,12 +214,12 @@ func electing() []mutant {
 		},
 		{
 			name: "who was only slower waits longer the next time", file: "campaign.go",
-			old: "\t\t\t\tc.seen++\n", new: "\t\t\t\tl.raceLost()\n",
+			old: "\t\t\t\tc.seen++\n", new: "\t\t\t\tl.increaseBackoff()\n",
 			killer: "TestCrowdTakesTurns",
 		},
 		{
 			name: "who has waited long does not go first", file: "campaign.go",
-			old: "crowd/time.Duration(1+seen)", new: "crowd",
+			old: "backoff/time.Duration(1+seen)", new: "backoff",
 			killer: "TestCrowdTakesTurns",
 		},
 		{
@@ -239,23 +239,23 @@ func electing() []mutant {
 		},
 		{
 			name: "the key is released before the work has stopped", file: "election.go",
-			old: "defer close(stopped)\n\t\tcallLost(lease, onLost)\n\t\t<-closed(work)", new: "defer close(stopped)\n\t\tcallLost(lease, onLost)",
+			old: "defer close(stopped)\n\t\tcallLost(lease, onLost)\n\t\t<-drained(work)", new: "defer close(stopped)\n\t\tcallLost(lease, onLost)",
 			killer: "TestElectionOrderOnTheWayOut",
 		},
 		{
 			name: "work that overruns is released early", file: "election.go",
-			old: "lease.lapse(tok)", new: "lease.Unlock(context.WithoutCancel(ctx), tok)",
-			killer: "TestL08WorkThatDoesNotStop",
+			old: "lease.abandon(tok)", new: "lease.Unlock(context.WithoutCancel(ctx), tok)",
+			killer: "TestScenario_WorkThatDoesNotStop",
 		},
 		{
 			name: "onLost is not called for a loss", file: "election.go",
 			old: "case <-lost:\n\t\t\tcancel(ErrLost)\n\t\t\tcallLost(lease, onLost)", new: "case <-lost:\n\t\t\tcancel(ErrLost)",
-			killer: "TestL01RejectedRenewals",
+			killer: "TestScenario_RejectedRenewals",
 		},
 		{
 			name: "a worker that exits goes on leading", file: "election.go",
 			old: "err = errExited", new: "err = nil",
-			killer: "TestL12WorkerDies",
+			killer: "TestScenario_WorkerDies",
 		},
 		{
 			name: "who failed does not sit out", file: "election.go",
@@ -269,22 +269,22 @@ func claiming() []mutant {
 	return []mutant{
 		{
 			name: "a claim of an equal name is adopted", file: "claim.go",
-			old: "saw.rec.Holder == c.holder && (saw.rec.Incarnation == inc || provenDead(c.store, saw.rec.Incarnation))", new: "saw.rec.Holder == c.holder && inc != \"\"",
+			old: "read.rec.Holder == c.holder && (read.rec.Incarnation == inc || provenDead(c.store, read.rec.Incarnation))", new: "read.rec.Holder == c.holder && inc != \"\"",
 			killer: "TestClaimAdoption",
 		},
 		{
 			name: "an adopted claim changes its generation", file: "claim.go",
-			old: "at, generation = saw.rev, saw.rec.token(saw.rev).Generation", new: "at, generation = saw.rev, 0",
+			old: "at, generation = read.rev, read.rec.token(read.rev).Generation", new: "at, generation = read.rev, 0",
 			killer: "TestClaimAdoption",
 		},
 		{
 			name: "a claim is taken over from whoever has it", file: "claim.go",
-			old: "case saw.rec.token(saw.rev) != from:", new: "case saw.rec.token(saw.rev) != from && false:",
+			old: "case read.rec.token(read.rev) != from:", new: "case read.rec.token(read.rev) != from && false:",
 			killer: "TestClaimLifecycle",
 		},
 		{
 			name: "an old token frees a claim", file: "claim.go",
-			old: "case saw.absent, saw.bad, saw.rec.token(saw.rev) != tok:", new: "case saw.absent, saw.bad:",
+			old: "case read.absent, read.undecodable, read.rec.token(read.rev) != tok:", new: "case read.absent, read.undecodable:",
 			killer: "TestClaimLifecycle",
 		},
 		{
@@ -299,52 +299,52 @@ func grouping() []mutant {
 	return []mutant{
 		{
 			name: "a session is not marked dead", file: "session.go",
-			old: "\t\tif !due {\n\t\t\treturn false, nil\n\t\t}", new: "\t\tif !due || !saw.absent {\n\t\t\treturn due, nil\n\t\t}",
+			old: "\t\tif !due {\n\t\t\treturn false, nil\n\t\t}", new: "\t\tif !due || !read.absent {\n\t\t\treturn due, nil\n\t\t}",
 			killer: "TestGroupSessionIsMarkedDeadByAWrite",
 		},
 		{
 			name: "an absent session is believed", file: "session.go",
-			old: "\t\tif !due {\n\t\t\treturn false, nil\n\t\t}", new: "\t\tif !due || saw.absent {\n\t\t\treturn due, nil\n\t\t}",
+			old: "\t\tif !due {\n\t\t\treturn false, nil\n\t\t}", new: "\t\tif !due || read.absent {\n\t\t\treturn due, nil\n\t\t}",
 			killer: "TestGroupAbsentSessionIsProvenByAWrite",
 		},
 		{
 			name: "a session is dead at first sight", file: "session.go",
-			old: "return saw.rec, saw.rev, now.Sub(s.since) >= max(m.ttl, s.ttl)", new: "return saw.rec, saw.rev, now.Sub(s.since) >= 0",
+			old: "return read.rec, read.rev, now.Sub(s.since) >= max(m.ttl, s.ttl)", new: "return read.rec, read.rev, now.Sub(s.since) >= 0",
 			killer: "TestGroupMembersOfACrashedProcessAreTakenAfterT",
 		},
 		{
 			name: "members outlive their session", file: "session.go",
-			old: "g.endMembers(s)\n\t\t\tg.abandon", new: "g.abandon",
+			old: "g.endMembers(s)\n\t\t\tg.dropOrphans", new: "g.dropOrphans",
 			killer: "TestGroupMembersOfACrashedProcessAreTakenAfterT",
 		},
 		{
 			name: "a stuck store keeps a loss from members", file: "session.go",
 			old: "context.WithCancel(s.lease.Context(context.Background()))", new: "context.WithCancel(context.Background())",
-			killer: "TestL04StuckStore",
+			killer: "TestScenario_StuckStore",
 		},
 		{
 			name: "a broken member is not noticed", file: "session.go",
-			old: "\t\t\tdefault:\n\t\t\t\tg.noticed(s, u)", new: "\t\t\tdefault:",
+			old: "\t\t\tdefault:\n\t\t\t\tg.handleMemberUpdate(s, u)", new: "\t\t\tdefault:",
 			killer: "TestGroupNoticesABrokenMember",
 		},
 		{
 			name: "a member is lost to one old answer", file: "session.go",
-			old: "const looks = 3", new: "const looks = 1",
+			old: "const reads = 3", new: "const reads = 1",
 			killer: "TestGroupMemberIsNotLostToAnOldAnswer",
 		},
 		{
 			name: "a member is lost to one old answer, as the simulation sees it", file: "session.go",
-			old: "const looks = 3", new: "const looks = 1",
+			old: "const reads = 3", new: "const reads = 1",
 			killer: "TestSimLosesNothingToMildFaults", in: "kvsynctest",
 		},
 		{
 			name: "orphans are left", file: "session.go",
-			old: "\t\t\tg.collect(ctx)\n", new: "",
+			old: "\t\t\tg.deleteOrphans(ctx)\n", new: "",
 			killer: "TestGroupDeletesWhatAnUnlockCouldNot",
 		},
 		{
 			name: "a grant that was overtaken counts", file: "acquire.go",
-			old: "if max(l.rev, l.pushed) > o.rev {", new: "if max(l.rev, l.pushed) > o.rev && false {",
+			old: "if max(l.rev, l.watchedRev) > o.rev {", new: "if max(l.rev, l.watchedRev) > o.rev && false {",
 			killer: "TestGroupMemberBrokenBeforeItsGrant",
 		},
 		{
@@ -359,7 +359,7 @@ func grouping() []mutant {
 		},
 		{
 			name: "who is forgotten meanwhile keeps the key", file: "lease.go",
-			old: "err == nil && dead {", new: "err == nil && dead && false {",
+			old: "err == nil && forgotten {", new: "err == nil && forgotten && false {",
 			killer: "TestForgetEndsATryLockUnderWayAndAWaiter",
 		},
 	}
@@ -371,47 +371,47 @@ func reported() []mutant {
 		{
 			name: "terms of hundreds of contenders overlap", file: "acquire.go",
 			old: "now.Sub(obs.since) < max(c.ttl, obs.ttl)", new: "now.Sub(obs.since) < max(c.ttl, obs.ttl)/2",
-			killer: "TestL02HundredsOfContenders",
+			killer: "TestScenario_HundredsOfContenders",
 		},
 		{
 			name: "onLost is called without a term", file: "election.go",
-			old: "case ctx.Err() != nil:\n\t\t\treturn\n\t\tcase lease.forgotten():", new: "case ctx.Err() != nil:\n\t\t\tcallLost(lease, onLost)\n\t\t\treturn\n\t\tcase lease.forgotten():",
-			killer: "TestL09CancelledBeforeItLed",
+			old: "case ctx.Err() != nil:\n\t\t\treturn\n\t\tcase lease.isForgotten():", new: "case ctx.Err() != nil:\n\t\t\tcallLost(lease, onLost)\n\t\t\treturn\n\t\tcase lease.isForgotten():",
+			killer: "TestScenario_CancelledBeforeItLed",
 		},
 		{
 			name: "a time to live of zero is taken", file: "lease.go",
 			old: "if ttl <= 0 {", new: "if ttl < 0 {",
-			killer: "TestL10OnlyTCanBeChosen",
+			killer: "TestScenario_OnlyTCanBeChosen",
 		},
 		{
 			name: "a waiter does not hear that it is forgotten", file: "campaign.go",
-			old: "gone := l.goneAway()", new: "gone := make(chan struct{})",
-			killer: "TestL11WaiterOutlivesItsSession",
+			old: "gone := l.forgottenSignal()", new: "gone := make(chan struct{})",
+			killer: "TestScenario_WaiterOutlivesItsSession",
 		},
 		{
 			name: "a watch that is opened again restarts the observation", file: "campaign.go",
 			old: "if u.Rev == l.rev && l.obs != nil {", new: "if u.Rev == l.rev && l.obs == nil {",
-			killer: "TestL13StoreLeaderChanges",
+			killer: "TestScenario_StoreLeaderChanges",
 		},
 		{
 			name: "a lease stays busy after it was acquired", file: "lease.go",
 			old: "l.busy = false\n", new: "l.busy = l.acq != nil\n",
-			killer: "TestL15StuckAlreadyHeld",
+			killer: "TestScenario_StuckAlreadyHeld",
 		},
 		{
-			name: "a ghost blocks its maker", file: "acquire.go",
-			old: `rec.Nonce != "" && slices.Contains(c.ghosts, rec.Nonce)`, new: "false",
-			killer: "TestL17Ghosts",
+			name: "a late write blocks its own lease", file: "acquire.go",
+			old: `rec.Nonce != "" && slices.Contains(c.unresolved, rec.Nonce)`, new: "false",
+			killer: "TestScenario_LateAcquiringWrite",
 		},
 		{
-			name: "an answer past the deadline restores what was held", file: "keeper.go",
+			name: "an answer past the deadline restores what was held", file: "renew.go",
 			old: "rev <= a.rev || validity(k.ttl) <= a.sent.heldSince(now) {", new: "rev <= a.rev {",
-			killer: "TestL27AnswerPastTheDeadline",
+			killer: "TestScenario_AnswerPastTheDeadline",
 		},
 		{
-			name: "a refusal over nothing costs a renewal", file: "keeper.go",
+			name: "a refusal over nothing costs a renewal", file: "renew.go",
 			old: "if k.quick >= quickRetries {", new: "if k.quick >= 0*quickRetries {",
-			killer: "TestL20RefusedAtTheRightRevision",
+			killer: "TestScenario_RefusedAtTheRightRevision",
 		},
 	}
 }

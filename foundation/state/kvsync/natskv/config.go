@@ -28,8 +28,8 @@ func StreamName(bucket string) string { return streamPrefix + bucket }
 func BucketName(stream string) (string, bool) { return strings.CutPrefix(stream, streamPrefix) }
 
 // StreamConfig returns the stream configuration for a bucket: the JetStream KV layout with one revision per key, reads
-// from the leader only, atomic batches, and no setting that could drop a revision. The caller sets FirstSeq, which is
-// chosen at creation.
+// from the leader only, atomic batches, and no setting that could drop a revision. It lacks the first sequence, which
+// keeps generations from restarting: create buckets with [Create] or [NewStreamConfig].
 func StreamConfig(bucket string, replicas int) jetstream.StreamConfig {
 	return jetstream.StreamConfig{
 		Name:               StreamName(bucket),
@@ -52,7 +52,7 @@ func StreamConfig(bucket string, replicas int) jetstream.StreamConfig {
 	}
 }
 
-// microseconds is a first sequence that can only be a time: that of the year 2001.
+// microseconds is the year 2001 as a first sequence. Any higher one is a creation time.
 const microseconds = 1e15
 
 // Made returns when a stream was created. Servers that received the stream from a snapshot report slightly different

@@ -1,6 +1,8 @@
 // Package natskv implements a compare-and-swap store on one NATS JetStream bucket, for package kvsync and for other
 // code that needs reliable revisions.
 //
+// Call [Create] to get a Store. It needs nats-server [MinServerVersion] or later.
+//
 // The bucket is a stream with the JetStream KV layout (see [StreamConfig]), so any KV tool can read it. The package
 // differs from the standard KV client where leases require it:
 //

@@ -69,9 +69,12 @@ const (
 	codeMemoryResources      jetstream.ErrorCode = 10028
 	codeNotEnabledForAccount jetstream.ErrorCode = 10039
 	codeStorageResources     jetstream.ErrorCode = 10047
+	codeInvalidConfig        jetstream.ErrorCode = 10052
 	codeMessageTooLarge      jetstream.ErrorCode = 10054
 	codeStreamNotFound       jetstream.ErrorCode = 10059
+	codeSubjectsOverlap      jetstream.ErrorCode = 10065
 	codeWrongLastSequence    jetstream.ErrorCode = 10071
+	codeReplicasNotSupported jetstream.ErrorCode = 10074
 	codeNotEnabled           jetstream.ErrorCode = 10076
 	codeHeaderTooLarge       jetstream.ErrorCode = 10097
 	codeSealed               jetstream.ErrorCode = 10109

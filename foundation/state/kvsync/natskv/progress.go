@@ -6,15 +6,14 @@ import (
 	"time"
 )
 
-// progress is what a store has seen of its stream, which must never show less again.
+// progress is what a Store has seen of its stream. A stream that later reports less has lost writes.
 type progress struct {
-	mu sync.Mutex
-	// Everything below is protected by mu.
+	mu         sync.Mutex // guards the fields below
 	created    time.Time
 	high       uint64 // the highest sequence seen
-	base       uint64 // the last sequence when the stream was last looked at
-	regressed  string // why the stream made at created is not obeyed any more
-	reconnects uint64 // of the connection when the stream was last looked at
+	base       uint64 // the stream's last sequence at the last check
+	regressed  string // why the stream that was created at that time is rejected
+	reconnects uint64 // the connection's reconnects at the last check
 }
 
 // Seen is the state of the stream as a [Store] has observed it.
@@ -33,22 +32,22 @@ func (p *progress) seen() Seen {
 	return Seen{Created: p.created, High: p.high, Regressed: p.regressed}
 }
 
-// mark returns the highest sequence seen so far, to be compared with an answer to what is sent next.
+// mark returns the highest sequence seen so far, for comparison with the response to the next request.
 func (p *progress) mark() uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.high
 }
 
-// saw notes a sequence of the stream.
+// saw records a sequence of the stream.
 func (p *progress) saw(seq uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.high = max(p.high, seq)
 }
 
-// acked judges the sequence of a write that was sent when the highest sequence seen was mark: it
-// comes after all of those in any stream that has lost nothing. It returns why not, or "".
+// acked checks the sequence of a write that was sent when mark was the highest one seen. Unless the stream has lost
+// writes, it is higher. acked returns why the stream must be rejected, or "".
 func (p *progress) acked(mark, seq uint64) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -59,24 +58,22 @@ func (p *progress) acked(mark, seq uint64) string {
 	return p.regressed
 }
 
-// look is what a look at the stream showed.
-type look struct {
-	mark       uint64 // the highest sequence seen when the look was sent
+// streamState is the result of a query of the stream.
+type streamState struct {
+	mark       uint64 // the highest sequence seen when the query was sent
 	created    time.Time
-	firstSeq   uint64 // that the stream was made to begin with
+	firstSeq   uint64 // from the stream's configuration
 	lastSeq    uint64
 	replicas   int
-	reconnects uint64 // of the connection before the look was sent
+	reconnects uint64 // the connection's reconnects when the query was sent
 }
 
-// looked judges a look at the stream. It returns why the stream is not to be obeyed, or "", and
-// whether it is another stream than before.
+// check compares the stream's state with what was seen before. It returns why the stream must be rejected, or "", and
+// whether another stream has replaced it. A replacement is accepted if it was created later and starts above the mark.
 //
-// A single copy once found short stays refused when its sequence has grown past the mark again:
-// the writes in between are lost all the same. A short answer about a replicated stream may also
-// come from a server that is cut off and still believes that it leads, so it is refused only for
-// as long as it is short. A stream made later that starts above the mark is a new life.
-func (p *progress) looked(l look) (why string, replaced bool) {
+// A stream with one replica that was ever behind stays rejected, because those writes are lost even if its sequence
+// catches up. A replicated one is rejected only while it is behind: the response may be from an isolated former leader.
+func (p *progress) check(l streamState) (why string, replaced bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
@@ -105,8 +102,8 @@ func (p *progress) looked(l look) (why string, replaced bool) {
 	return p.regressed, replaced
 }
 
-// stale reports whether the stream must be looked at before it is believed: the connection was
-// made anew since, perhaps to a server with an older copy, or the stream was found short.
+// stale reports whether the stream must be checked before it is used: it was found to be behind, or the client has
+// reconnected, perhaps to a server with an older copy.
 func (p *progress) stale(reconnects uint64) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -15,12 +15,12 @@ import (
 func TestProgressJudgesLooks(t *testing.T) {
 	t0 := time.Unix(1000, 0)
 	fresh := func() *progress { return &progress{created: t0, high: 100, base: 90, reconnects: 1} }
-	same := look{mark: 100, created: t0, firstSeq: 10, lastSeq: 100, replicas: 1, reconnects: 2}
+	same := streamState{mark: 100, created: t0, firstSeq: 10, lastSeq: 100, replicas: 1, reconnects: 2}
 
 	t.Run("the same stream", func(t *testing.T) {
 		p := fresh()
 		require.True(t, p.stale(2))
-		why, replaced := p.looked(same)
+		why, replaced := p.check(same)
 		assert.Empty(t, why)
 		assert.False(t, replaced)
 		assert.False(t, p.stale(2))
@@ -30,9 +30,9 @@ func TestProgressJudgesLooks(t *testing.T) {
 		p := fresh()
 		short := same
 		short.lastSeq = 99
-		why, _ := p.looked(short)
+		why, _ := p.check(short)
 		assert.Contains(t, why, "last sequence is 99")
-		why, _ = p.looked(same)
+		why, _ = p.check(same)
 		assert.NotEmpty(t, why)
 		assert.True(t, p.stale(2))
 		assert.NotEmpty(t, p.acked(100, 101))
@@ -41,24 +41,24 @@ func TestProgressJudgesLooks(t *testing.T) {
 		p := fresh()
 		short := same
 		short.lastSeq, short.replicas = 99, 3
-		why, _ := p.looked(short)
+		why, _ := p.check(short)
 		assert.NotEmpty(t, why)
 		assert.True(t, p.stale(2), "looked at again")
-		why, _ = p.looked(same)
+		why, _ = p.check(same)
 		assert.Empty(t, why)
 	})
 	t.Run("an older stream", func(t *testing.T) {
 		p := fresh()
 		older := same
 		older.created, older.lastSeq = t0.Add(-time.Second), 500
-		why, _ := p.looked(older)
+		why, _ := p.check(older)
 		assert.Contains(t, why, "created")
 	})
 	t.Run("a later stream that begins above", func(t *testing.T) {
 		p := fresh()
 		later := same
 		later.created, later.firstSeq, later.lastSeq = t0.Add(time.Second), 1000, 999
-		why, replaced := p.looked(later)
+		why, replaced := p.check(later)
 		assert.Empty(t, why)
 		assert.True(t, replaced)
 		assert.Empty(t, p.acked(p.mark(), 1000))
@@ -67,7 +67,7 @@ func TestProgressJudgesLooks(t *testing.T) {
 		p := fresh()
 		later := same
 		later.created, later.firstSeq, later.lastSeq = t0.Add(time.Second), 0, 5000
-		why, _ := p.looked(later)
+		why, _ := p.check(later)
 		assert.Contains(t, why, "re-created")
 	})
 	t.Run("a later stream that was written to before it was looked at", func(t *testing.T) {
@@ -75,7 +75,7 @@ func TestProgressJudgesLooks(t *testing.T) {
 		require.Empty(t, p.acked(100, 1003))
 		later := same
 		later.created, later.firstSeq, later.lastSeq, later.mark = t0.Add(time.Second), 1000, 1003, 1003
-		why, replaced := p.looked(later)
+		why, replaced := p.check(later)
 		assert.Empty(t, why)
 		assert.True(t, replaced)
 	})

@@ -22,7 +22,7 @@ import (
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
-// The tests TestL13... are the failures of locks in public (see kvsync) that a real server has a part in.
+// These scenarios continue those of package kvsync, with the reported failures that need a real server.
 
 const leaseTTL = 24 * time.Second
 
@@ -59,8 +59,8 @@ func deadHolder(nonce int) []byte {
 	return fmt.Appendf(nil, `{"holder":"dead/daemon","generation":0,"nonce":"n%d","ttl_ms":%d}`, nonce, leaseTTL.Milliseconds())
 }
 
-// TestL13ServerRestarts: restarts of the store's server extended the time to live of a dead holder.
-func TestL13ServerRestarts(t *testing.T) {
+// TestScenario_ServerRestarts: restarts of the store's server extended the time to live of a dead holder.
+func TestScenario_ServerRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := startRestartable(t)
 		s := newStore(t, testkit.NewJetStream(t, r.conn), "b", 1)
@@ -82,8 +82,8 @@ func TestL13ServerRestarts(t *testing.T) {
 	})
 }
 
-// TestL18ExpiryOfTheStore: replicas disagreed on what had expired, and nobody could lead.
-func TestL18ExpiryOfTheStore(t *testing.T) {
+// TestScenario_ExpiryOfTheStore: replicas disagreed on what had expired, and nobody could lead.
+func TestScenario_ExpiryOfTheStore(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
 	cfg := natskv.StreamConfig("b", 1)
 	require.Zero(t, cfg.MaxAge)
@@ -95,8 +95,8 @@ func TestL18ExpiryOfTheStore(t *testing.T) {
 	require.ErrorContains(t, err, "max_age is ")
 }
 
-// TestL19AcquireOverMarkers: to create over a marker was refused, or raced with another delete.
-func TestL19AcquireOverMarkers(t *testing.T) {
+// TestScenario_AcquireOverMarkers: to create over a marker was refused, or raced with another delete.
+func TestScenario_AcquireOverMarkers(t *testing.T) {
 	srv, _, js := testkit.StartTestJetStream(t)
 	a := newStore(t, js, "b", 1)
 	b, err := natskv.Open(t.Context(), testkit.NewJetStream(t, testkit.Connect(t, srv)), "b")
@@ -138,9 +138,9 @@ func TestL19AcquireOverMarkers(t *testing.T) {
 	}
 }
 
-// TestL20ThreeServers: on a replicated store writes at the correct revision are refused while another
+// TestScenario_ThreeServers: on a replicated store writes at the correct revision are refused while another
 // one is in flight. Contenders in a hurry must not take that for a loss, or for a lease.
-func TestL20ThreeServers(t *testing.T) {
+func TestScenario_ThreeServers(t *testing.T) {
 	const contenders, enough = 6, 60
 	c := testkit.StartTestCluster(t, 3)
 	_, js := c.Connect(t, 0)
@@ -180,9 +180,9 @@ func TestL20ThreeServers(t *testing.T) {
 	require.GreaterOrEqual(t, turns.Load(), int32(enough))
 }
 
-// TestL22StreamThatIsGone: a stream was deleted as an orphan, made anew by the next writer, and
+// TestScenario_StreamThatIsGone: a stream was deleted as an orphan, made anew by the next writer, and
 // every generation began again.
-func TestL22StreamThatIsGone(t *testing.T) {
+func TestScenario_StreamThatIsGone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, _, js := testkit.StartTestJetStream(t)
 		s := newStore(t, js, "b", 1)
@@ -210,8 +210,8 @@ func TestL22StreamThatIsGone(t *testing.T) {
 	})
 }
 
-// TestL24FullDisk: a server without space refused even deletes.
-func TestL24FullDisk(t *testing.T) {
+// TestScenario_FullDisk: a server without space refused even deletes.
+func TestScenario_FullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const space = 256 << 10
 		srv := testkit.StartTestServer(t, &server.Options{
@@ -247,9 +247,9 @@ func TestL24FullDisk(t *testing.T) {
 // valueStore is a store value of its own, so that a key can be constructed once more.
 type valueStore struct{ *natskv.Store }
 
-// TestL25ConsumerStorm: clients that came back after an outage made consumers faster than the server
+// TestScenario_ConsumerStorm: clients that came back after an outage made consumers faster than the server
 // could, without end.
-func TestL25ConsumerStorm(t *testing.T) {
+func TestScenario_ConsumerStorm(t *testing.T) {
 	const (
 		clients = 200
 		flaps   = 10

@@ -15,32 +15,29 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
-// requestTimeout bounds one operation, however long the caller would wait: an answer that has not
-// come by then does not come, and the caller can do better than wait for it.
+// requestTimeout bounds one operation, whatever the caller's deadline. A response that is this late will not come.
 const requestTimeout = 5 * time.Second
 
-// readTimeouts are the attempts of a read, together requestTimeout. A read is asked again because
-// a stream without a leader answers nobody, and a leader elected meanwhile never sees the question
-// that was asked before. It may take a second to elect one. The last attempts are for a server that is slow.
+// readTimeouts are the attempts of a read, and add up to requestTimeout. A stream without a leader drops requests, and
+// an election may take a second, so the first attempts are short. The last ones are for a slow server.
 var readTimeouts = []time.Duration{
 	250 * time.Millisecond, 250 * time.Millisecond, 250 * time.Millisecond, 250 * time.Millisecond,
 	250 * time.Millisecond, 250 * time.Millisecond, 250 * time.Millisecond, 250 * time.Millisecond,
 	500 * time.Millisecond, 500 * time.Millisecond, 2 * time.Second,
 }
 
-// leaderless is the longest attempt after which a stream whose servers say that nobody leads it is asked again: after those
-// that are as short, a majority is missing.
+// leaderless is the longest attempt that is repeated when the servers report that there is no leader. If none is
+// elected during those attempts, the stream has no quorum.
 const leaderless = 500 * time.Millisecond
 
-// goneTimeout bounds the look whether a stream that nobody answers for still exists. Where it is
-// gone the server says so at once; where it has no leader nobody says anything, and a lease that is
-// to be renewed has no time for that.
+// goneTimeout bounds the check whether a stream that does not respond still exists. The server reports a deleted stream
+// immediately, but is silent about one without a leader, and a renewal cannot wait for that.
 const goneTimeout = 250 * time.Millisecond
 
-// A replicated stream that shows less than was seen is looked at so often, with pauses that double, in
-// all a third of a second: a replica that applies what is committed takes milliseconds.
+// Verify checks a replicated stream that is behind this often, with pauses that double and add up to a third of a
+// second. A replica applies committed writes within milliseconds.
 const (
-	verifyLooks = 6
+	verifyTries = 6
 	verifyPause = 10 * time.Millisecond
 )
 
@@ -81,13 +78,13 @@ type Store struct {
 	// readLease is the stricter limit of ConfirmLeader, and probing is true during its write.
 	readLease ReadLease
 	probing   atomic.Bool
-	// newKeys says that the last key that was created without being known had never been written.
+	// newKeys is set if the last unknown key that was created had never been written.
 	newKeys atomic.Bool
-	// expiring says that the stream is known to allow messages with a TTL, which cannot be turned off again.
+	// expiring is set once the stream is known to allow messages with a TTL, which cannot be turned off again.
 	expiring atomic.Bool
-	// messages is the size of the stream when its leader was last asked.
+	// messages is the size of the stream at the last query.
 	messages atomic.Uint64
-	// unheard says that the server does not get this client's answers to flow control.
+	// unheard is set if the server does not receive this client's responses to flow control.
 	unheard atomic.Bool
 }
 
@@ -124,42 +121,6 @@ func (e *Entry) readHeader(h nats.Header) {
 	if rev, created, ok := parseMoved(h.Get(movedHeader)); ok {
 		e.MovedFrom, e.Created = rev, created.In(e.Created.Location())
 	}
-}
-
-// Open returns a Store for an existing bucket. It creates and changes nothing. If the bucket is missing, the error
-// matches jetstream.ErrBucketNotFound. If it is misconfigured, the error names each setting that differs from
-// [StreamConfig].
-func Open(ctx context.Context, js jetstream.JetStream, bucket string) (*Store, error) {
-	if err := CheckBucket(bucket); err != nil {
-		return nil, err
-	}
-	s := &Store{
-		js: js, conn: js.Conn(), bucket: bucket, subjects: subjectPrefix + bucket + ".",
-		ackPrefix: fmt.Sprintf(`{"stream":%q,"seq":`, StreamName(bucket)), revs: newRevisions(rememberedKeys),
-		headQueries: rounds[*head]{patience: headPatience},
-		infoSubject: apiPrefix(js) + "STREAM.INFO." + StreamName(bucket),
-	}
-	reconnects := s.conn.Stats().Reconnects
-	octx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	stream, err := js.Stream(octx, StreamName(bucket))
-	if errors.Is(err, jetstream.ErrStreamNotFound) {
-		return nil, fmt.Errorf("open %s: %w", bucket, jetstream.ErrBucketNotFound)
-	}
-	if err != nil {
-		return nil, s.opError("open", "", err, false)
-	}
-	info := stream.CachedInfo()
-	if diff := Differences(info.Config, bucket); len(diff) > 0 {
-		return nil, fmt.Errorf("open %s: unsuitable configuration: %v", bucket, diff)
-	}
-	s.stream = stream
-	s.clustered = info.Cluster != nil && info.Cluster.Name != ""
-	s.elections = FollowElections(s.conn, StreamName(bucket))
-	s.expiring.Store(info.Config.AllowMsgTTL)
-	s.messages.Store(info.State.Msgs)
-	s.seen = progress{created: Made(info), high: info.State.LastSeq, base: info.State.LastSeq, reconnects: reconnects}
-	return s, nil
 }
 
 // Bucket returns the bucket's name.
@@ -205,7 +166,7 @@ func (s *Store) Last(ctx context.Context, key string) (Entry, error) {
 	return e, err
 }
 
-// errReplaced is an answer of another stream than the one before, which has taken its place.
+// errReplaced means that the response came from a stream that has replaced the known one.
 var errReplaced = errors.New("natskv: the stream was replaced")
 
 // read is Last without its checks.
@@ -214,7 +175,7 @@ func (s *Store) read(ctx context.Context, key string) (Entry, error) {
 	msg, err := s.lastMessage(ctx, key)
 	if err != nil {
 		err = s.opError("load", key, err, false)
-		if wasKnown && errors.Is(err, kvsync.ErrNotFound) && !s.wentByItself(ctx, key, before.rev) {
+		if wasKnown && errors.Is(err, kvsync.ErrNotFound) && !s.markerExpired(ctx, key, before.rev) {
 			return Entry{}, s.staleRead(ctx, key, before.rev, 0)
 		}
 		return Entry{}, err
@@ -245,7 +206,7 @@ func Ask[T any](ctx context.Context, read func(context.Context) (T, error)) (v T
 	return asked(ctx, read)
 }
 
-// asked reads, again when nobody answers.
+// asked implements Ask.
 func asked[T any](ctx context.Context, read func(context.Context) (T, error)) (v T, err error) {
 	return askedFor(ctx, readTimeouts, read)
 }
@@ -256,7 +217,7 @@ func askedFor[T any](ctx context.Context, timeouts []time.Duration, read func(co
 		v, err = read(actx)
 		api := (*jetstream.APIError)(nil)
 		if timeout <= leaderless && errors.As(err, &api) && api.ErrorCode == codeClusterNotAvailable {
-			<-actx.Done() // nobody leads yet
+			<-actx.Done() // wait for the election
 			err = actx.Err()
 		}
 		cancel()
@@ -267,9 +228,9 @@ func askedFor[T any](ctx context.Context, timeouts []time.Duration, read func(co
 	return v, err
 }
 
-// wentByItself reports whether a key that was seen at a revision is not there any more because it was deleted and its
-// marker has gone: whoever answers has applied that revision, and has nothing of the key.
-func (s *Store) wentByItself(ctx context.Context, key string, rev uint64) bool {
+// markerExpired reports whether a key that was seen at rev is absent because it was deleted and its marker has expired.
+// That is so if the server has applied rev and has no message for the key.
+func (s *Store) markerExpired(ctx context.Context, key string, rev uint64) bool {
 	info, err := Subjects(ctx, s.js, StreamName(s.bucket), s.subjects+key)
 	// Not s.expiring: TTLs may have been allowed since this store was opened.
 	if err != nil || !info.Config.AllowMsgTTL || !Made(info).Equal(s.seen.seen().Created) || info.State.LastSeq < rev || len(info.State.Subjects) > 0 {
@@ -279,8 +240,8 @@ func (s *Store) wentByItself(ctx context.Context, key string, rev uint64) bool {
 	return true
 }
 
-// retiredMarker reports whether an entry may be a retired marker that a crash has brought back after its
-// replacement expired. It is older than what was seen of the key, but says the same.
+// retiredMarker reports whether an entry may be a retired marker that a crash has restored after its replacement
+// expired. It is older than the last known revision, but equivalent.
 func (s *Store) retiredMarker(ctx context.Context, e Entry) bool {
 	if !e.Deleted {
 		return false
@@ -302,8 +263,8 @@ func (s *Store) checkExpiring(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-// staleRead explains an answer that is older than what this store has seen of the key: the stream
-// lost something, is another one now, or the one who answered is not its leader any more.
+// staleRead returns the error for a response that is older than the last known revision of the key. The stream has lost
+// writes or was replaced, or the response came from a deposed leader.
 func (s *Store) staleRead(ctx context.Context, key string, seen, got uint64) error {
 	if err := s.Verify(ctx); err != nil {
 		return err
@@ -323,13 +284,13 @@ func (s *Store) Verify(ctx context.Context) error {
 	mark := s.seen.mark()
 	wait := verifyPause
 	for tries := 1; ; tries++ {
-		why, replicated, err := s.look(ctx, mark)
+		why, replicated, err := s.inspect(ctx, mark)
 		switch {
 		case err != nil:
 			return err
 		case why == "":
 			return nil
-		case !replicated || tries == verifyLooks:
+		case !replicated || tries == verifyTries:
 			return s.regressed("verify", "", why)
 		}
 		select {
@@ -341,16 +302,17 @@ func (s *Store) Verify(ctx context.Context) error {
 	}
 }
 
-// look looks at the stream once. why says what is wrong with it when mark had been seen before.
-func (s *Store) look(ctx context.Context, mark uint64) (why string, replicated bool, err error) {
-	l := look{mark: mark, reconnects: s.conn.Stats().Reconnects}
+// inspect queries the stream's state once. why is the reason to reject it, given that sequence mark had been seen
+// before the query.
+func (s *Store) inspect(ctx context.Context, mark uint64) (why string, replicated bool, err error) {
+	l := streamState{mark: mark, reconnects: s.conn.Stats().Reconnects}
 	info, err := asked(ctx, func(ctx context.Context) (*jetstream.StreamInfo, error) { return s.stream.Info(ctx) })
 	if err != nil {
 		return "", false, s.opError("verify", "", err, false)
 	}
 	l.created, l.lastSeq, l.replicas = Made(info), info.State.LastSeq, info.Config.Replicas
 	l.firstSeq = info.Config.FirstSeq
-	why, replaced := s.seen.looked(l)
+	why, replaced := s.seen.check(l)
 	if replaced {
 		s.revs.forget()
 	}
@@ -366,8 +328,7 @@ func (s *Store) ready(ctx context.Context, op, key string) error {
 	if ctx.Err() != nil {
 		return s.unsent(op, key, cause(ctx))
 	}
-	// A request on a broken connection would wait in the reconnect buffer, where there is one, and
-	// be sent when nobody waits for it any more.
+	// Without a connection, the request could wait in the reconnect buffer and be sent after the caller has given up.
 	if status := s.conn.Status(); status != nats.CONNECTED {
 		return s.unsent(op, key, fmt.Errorf("connection %s", status))
 	}

@@ -51,12 +51,13 @@ func (s *flakyStore) Put(ctx context.Context, key string, body io.Reader, n int6
 // cloud is the real control plane with the managers of two nodes, in virtual time.
 type cloud struct {
 	*machines.Service
-	t     *testing.T
-	js    jetstream.JetStream
-	locks *kvstore.Bucket
-	blobs *flakyStore
-	ceph  *fakeCeph
-	a, b  *node
+	t      *testing.T
+	js     jetstream.JetStream
+	locks  *kvstore.Bucket
+	claims *kvsync.ClaimGroup
+	blobs  *flakyStore
+	ceph   *fakeCeph
+	a, b   *node
 }
 
 type node struct {
@@ -74,6 +75,7 @@ func inCloud(t *testing.T, test func(*testing.T, *cloud)) {
 			Bucket: func(name string) *kvstore.Bucket { return kvstore.Open(js, name) }, Blobs: c.blobs,
 			FormatEnabled: func(formats.Feature) bool { return true },
 		}})
+		c.claims = kvsync.NewClaimGroup(c.locks, machinesapi.VolumeClaims, "test")
 		c.ceph = newFakeCeph(t)
 		c.run(c.RunRecords)
 		c.create("vol", "")
@@ -93,10 +95,6 @@ func (c *cloud) run(loops ...func(context.Context) error) (stop func()) {
 	return stop
 }
 
-func (c *cloud) claim(key, holder string) *kvsync.Claim {
-	return kvsync.NewClaim(&struct{ *kvstore.Bucket }{c.locks}, key, holder) // a store has one Claim for each key
-}
-
 func (c *cloud) start(name, dir string) *node {
 	n := &node{pool: &fakePool{fakeCeph: c.ceph, node: name}}
 	view := records.New(records.Options{
@@ -104,7 +102,7 @@ func (c *cloud) start(name, dir string) *node {
 	})
 	view.OnChange(func(string) { n.Changed() })
 	n.Manager = New(Options{
-		Node: name, Dir: dir, Records: view, Claim: c.claim, Blobs: c.blobs, Log: slog.New(slog.DiscardHandler),
+		Node: name, Dir: dir, Records: view, Claims: c.claims, Blobs: c.blobs, Log: slog.New(slog.DiscardHandler),
 		Pool:  n.pool,
 		Pause: func(_ context.Context, _ string, do func() error) error { n.pauses.Add(1); return do() },
 	})
@@ -188,12 +186,12 @@ func TestOneMachineHoldsAVolume(t *testing.T) {
 		_, err = c.a.Acquire(t.Context(), "000000000002", "vol", "m1", 0)
 		assert.ErrorContains(t, err, "does not exist")
 		assert.EqualValues(t, 1, c.swap(c.a, "vol", "m1", 2))
-		token, _, err := c.claim("volumes.vol", "test").Holder(t.Context())
+		token, _, err := c.claims.For("vol", "test").Holder(t.Context())
 		require.NoError(t, err)
 		assert.Equal(t, "a/m1", token.Holder)
 
 		c.release(c.a, "m1")
-		_, err = c.claim("volumes.vol", "b/gone").TryLock(t.Context()) // as an interrupted Acquire leaves it
+		_, err = c.claims.For("vol", "b/gone").TryLock(t.Context()) // as an interrupted Acquire leaves it
 		require.NoError(t, err)
 		assert.EqualValues(t, 2, c.swap(c.a, "vol", "m2", 3))
 	})
@@ -318,7 +316,7 @@ func TestFaultsAreReported(t *testing.T) {
 		c.create("broken", "snapshots/gone")
 		_, err = c.try(c.b, "broken", "m2")
 		assert.ErrorIs(t, err, objectstore.ErrNotFound)
-		_, held, err := c.claim("volumes.broken", "test").Holder(t.Context())
+		_, held, err := c.claims.For("broken", "test").Holder(t.Context())
 		require.NoError(t, err)
 		assert.False(t, held)
 	})

@@ -7,58 +7,58 @@ import (
 	"sync"
 )
 
-// reading is what a Load of a key found.
-type reading struct {
-	rec    record
-	rev    uint64
-	absent bool  // the store says that there is no such key
-	bad    bool  // there is a value, which cannot be decoded
-	err    error // the store could not be asked
+// readResult is the result of loading a key.
+type readResult struct {
+	rec         record
+	rev         uint64
+	absent      bool
+	undecodable bool  // the key has a value that is not a record
+	err         error // the store could not be read
 }
 
 // load reads key. It returns when ctx ends even if the store does not.
-func load(ctx context.Context, store KVStore, key string) reading {
-	type answer struct {
+func load(ctx context.Context, store KVStore, key string) readResult {
+	type entry struct {
 		value []byte
 		rev   uint64
 	}
-	a, err := bounded(ctx, store, func() (answer, error) {
+	a, err := bounded(ctx, store, func() (entry, error) {
 		v, rev, err := store.Load(ctx, key)
-		return answer{v, rev}, err
+		return entry{v, rev}, err
 	})
 	switch {
 	case errors.Is(err, ErrNotFound):
-		return reading{absent: true}
+		return readResult{absent: true}
 	case err != nil:
-		return reading{err: unavailable(err)}
+		return readResult{err: unavailable(err)}
 	}
 	rec, err := decodeRecord(a.value)
-	return reading{rec: rec, rev: a.rev, bad: err != nil}
+	return readResult{rec: rec, rev: a.rev, undecodable: err != nil}
 }
 
-// outcome is one of the three fates of a write, plus what was seen when it did not simply land.
-type outcome struct {
-	landed bool
-	rev    uint64  // of the landed write
-	sent   instant // stamped before the request left
-	// unknown means that the write may still land: until a newer write moves the key's revision.
+// writeResult is the result of a compare-and-swap, which is applied, rejected, not sent or unknown.
+type writeResult struct {
+	applied bool
+	rev     uint64  // the new revision, if applied
+	sent    instant // taken before the request was sent
+	// unknown means that the write may still be applied, until another write changes the key's revision.
 	unknown bool
-	saw     *reading // the look after a refusal or an unknown outcome
-	err     error    // of an unknown or unavailable write; nil after a refusal
+	read    *readResult // the read that followed a rejection or an unknown outcome
+	err     error       // nil if the write was applied or rejected
 }
 
-// swap writes rec at rev and finds out what became of it: landed, refused, or unknown. A write that
-// was not answered is looked for by its nonce at the store's leader.
-func swap(ctx context.Context, store KVStore, key string, rec record, rev uint64) outcome {
+// swap writes rec if the key is at rev. After a rejection or a lost response, it reads the key and recognizes its own
+// write by the nonce.
+func swap(ctx context.Context, store KVStore, key string, rec record, rev uint64) writeResult {
 	value, err := rec.encode()
 	if err != nil {
-		return outcome{err: err}
+		return writeResult{err: err}
 	}
-	o := outcome{sent: readClock()}
+	o := writeResult{sent: readClock()}
 	newRev, err := bounded(ctx, store, func() (uint64, error) { return store.CompareAndSwap(ctx, key, value, rev) })
 	switch {
 	case err == nil:
-		o.landed, o.rev = true, newRev
+		o.applied, o.rev = true, newRev
 		return o
 	case errors.Is(err, ErrStoreRegressed):
 		o.err = err
@@ -70,15 +70,15 @@ func swap(ctx context.Context, store KVStore, key string, rec record, rev uint64
 	default:
 		o.unknown, o.err = true, fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
 	}
-	saw := load(ctx, store, key)
-	o.saw = &saw
+	read := load(ctx, store, key)
+	o.read = &read
 	switch {
-	case saw.err == nil && !saw.absent && !saw.bad && saw.rec.Nonce == rec.Nonce:
-		// Also after a mismatch: a store that retries inside may refuse the repeat of what it took.
-		return outcome{landed: true, rev: saw.rev, sent: o.sent}
-	case o.unknown && rev > 0 && saw.err == nil && !saw.absent && saw.rev > rev:
-		// The revision has moved past the one the write expected: it can never land. (A create that
-		// expects "absent" may, once the key is deleted again.)
+	case read.err == nil && !read.absent && !read.undecodable && read.rec.Nonce == rec.Nonce:
+		// This can also follow a rejection, if the store retried internally and rejected the duplicate.
+		return writeResult{applied: true, rev: read.rev, sent: o.sent}
+	case o.unknown && rev > 0 && read.err == nil && !read.absent && read.rev > rev:
+		// The key is past the expected revision, so the write can never be applied. That is not true of a create (rev
+		// 0), which matches again after the next delete.
 		o.unknown, o.err = false, nil
 	}
 	return o
@@ -90,8 +90,8 @@ func remove(ctx context.Context, store KVStore, key string, rev uint64) error {
 	return err
 }
 
-// bounded runs f and leaves it behind when ctx ends first: a store may be stuck, and ownership must
-// not hang on it. f's goroutine ends when the store lets go.
+// bounded calls f, and returns when ctx ends even if f does not: a stuck store must not block the lease. The goroutine
+// of an abandoned call ends when the store returns.
 func bounded[T any](ctx context.Context, store KVStore, f func() (T, error)) (T, error) {
 	type result struct {
 		v   T
@@ -127,7 +127,7 @@ func bounded[T any](ctx context.Context, store KVStore, f func() (T, error)) (T,
 	}
 }
 
-// unavailable makes any error of a store that could not be asked match ErrUnavailable.
+// unavailable wraps the error of a failed call so that it matches ErrUnavailable.
 func unavailable(err error) error {
 	if errors.Is(err, ErrUnavailable) || errors.Is(err, ErrStoreRegressed) {
 		return err
@@ -135,7 +135,7 @@ func unavailable(err error) error {
 	return fmt.Errorf("%w: %w", ErrUnavailable, err)
 }
 
-// processIncarnation is made at the first use, once per process, for stores without an Identity.
+// processIncarnation identifies this process to stores without an Identity.
 var processIncarnation = sync.OnceValue(newNonce)
 
 func incarnationOf(store KVStore) string {
@@ -147,7 +147,7 @@ func incarnationOf(store KVStore) string {
 	return processIncarnation()
 }
 
-// provenDead reports whether rec's process was another one and is certainly gone.
+// provenDead reports whether an incarnation belongs to another process that has certainly exited.
 func provenDead(store KVStore, incarnation string) bool {
 	id, ok := store.(Identity)
 	return ok && incarnation != "" && incarnation != id.Incarnation() && id.ProvenDead(incarnation)

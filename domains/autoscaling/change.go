@@ -10,6 +10,7 @@ import (
 	api "github.com/mulgadc/spinifex/foundation/aws/api/autoscaling"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/events"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 )
 
 const (
@@ -147,7 +148,7 @@ func (c *change) launchFailed(m *member, status, code, reason string) {
 	g.Backoff.Code = code
 	g.Backoff.Reason = clip(reason, maxMessage)
 	if !g.Backoff.lasts(c.now) { // launches that were started together count once
-		g.Backoff.Until = c.now.Add(min(minBackoff<<min(g.Backoff.Failures, 10), maxBackoff))
+		g.Backoff.Until = c.now.Add(retry.Backoff{Min: minBackoff, Max: maxBackoff}.Delay(g.Backoff.Failures))
 		g.Backoff.Failures++
 	}
 }

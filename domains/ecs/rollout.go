@@ -11,6 +11,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
@@ -254,7 +255,7 @@ func (r *rollout) backOff(d *deployment) {
 	if d.RetryAt.After(r.now) {
 		return
 	}
-	d.Backoff = min(max(2*d.Backoff, time.Second), maxBackoff)
+	d.Backoff = retry.Backoff{Min: time.Second, Max: maxBackoff}.Next(d.Backoff)
 	d.RetryAt = r.now.Add(d.Backoff)
 	if d.Backoff > 10*time.Second {
 		r.svc.noteOnce(r.now, "is unable to consistently start tasks successfully.")

@@ -15,6 +15,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/dns/dnsapi"
 	"github.com/mulgadc/spinifex/domains/route53/probe"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/reconciler"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 )
 
@@ -111,7 +112,7 @@ func (m *monitor) run(ctx context.Context) {
 		if due = nil; !next.IsZero() {
 			due = time.After(time.Until(next))
 		}
-		if sleep(ctx, monitorGap) != nil {
+		if retry.Sleep(ctx, monitorGap) != nil {
 			return
 		}
 	}

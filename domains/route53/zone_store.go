@@ -9,6 +9,7 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/route53"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/state/journal"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
@@ -93,7 +94,7 @@ func (s *Service) editZone(ctx context.Context, account, givenID string, edit fu
 			!errors.Is(err, journal.ErrMissing):
 			return nil, err
 		}
-		if err := sleep(ctx, pause/2+rand.N(pause)); err != nil {
+		if err := retry.Sleep(ctx, pause/2+rand.N(pause)); err != nil {
 			return nil, storeError("write hosted zone", key, err)
 		}
 		pause = min(2*pause, maxContentionPause)
@@ -160,15 +161,4 @@ func (s *Service) writeZone(ctx context.Context, key string, z *zoneRecord, old 
 
 func tooLarge(limit int) *aws.Error {
 	return invalidChangeBatch(fmt.Sprintf("The hosted zone would be larger than the limit of %d bytes.", limit))
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }

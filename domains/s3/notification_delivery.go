@@ -17,6 +17,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	snsapi "github.com/mulgadc/spinifex/foundation/aws/api/sns"
 	queueapi "github.com/mulgadc/spinifex/foundation/aws/api/sqs"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
 )
 
@@ -117,7 +118,7 @@ func (s *Service) deliverNotification(ctx context.Context, d sqsapi.Delivery) ti
 			"account", d.Account, "bucket", n.Bucket, "destination", n.Destination.ARN, "error", err)
 		return sqsapi.Done
 	}
-	return min(time.Second<<min(d.Attempt-1, 16), maxRetryDelay)
+	return retry.Backoff{Min: time.Second, Max: maxRetryDelay}.Delay(d.Attempt - 1)
 }
 
 // send makes one attempt, as S3 on behalf of an account's bucket.

@@ -234,12 +234,12 @@ func (s *Service) publish(
 	}
 	for _, p := range publications {
 		p.receipt = receipt{messageID: p.job.MessageID, sequence: p.job.Sequence}
-		if original, duplicate := s.published.get(p.deduplicationKey); duplicate {
+		if original, duplicate := s.published.Get(p.deduplicationKey, time.Now()); duplicate {
 			p.receipt = original
 			continue
 		}
 		if t.FIFO {
-			s.published.put(p.deduplicationKey, p.receipt)
+			s.published.Put(p.deduplicationKey, p.receipt, time.Now().Add(deduplicationWindow))
 		}
 		s.count(t, metricPublished)
 		s.report(t, metricPublishSize, p.size, periodic.Bytes)

@@ -20,6 +20,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/sqs/sqstest"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/sns"
+	"github.com/mulgadc/spinifex/foundation/cache"
 	"github.com/mulgadc/spinifex/foundation/outbound"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
 )
@@ -105,7 +106,7 @@ func TestDeliver_DisabledKeyStopsWaitingMessage(t *testing.T) {
 	}
 	clear(r.failing)
 	r.kms.Disable(key)
-	r.decryptionKeys = newCache[string, []byte](1, dataKeyReuse)
+	r.decryptionKeys = cache.New[string, []byte](1)
 	assert.NotEqual(t, sqsapi.Done, r.step())
 	assert.Empty(t, r.sent)
 	assert.Contains(t, findProblems(r.snapshot())[0].Detail, "KMS key")

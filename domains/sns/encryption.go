@@ -51,7 +51,7 @@ func (s *Service) dataKeyFor(ctx context.Context, call *aws.Call, t *topic) (kms
 	if call.Key != nil {
 		who.accessKey = call.Key.ID
 	}
-	if key, ok := s.publisherKeys.get(who); ok {
+	if key, ok := s.publisherKeys.Get(who, time.Now()); ok {
 		return key, nil
 	}
 	as := aws.Identity{Service: servicePrincipal, Caller: call}
@@ -62,8 +62,8 @@ func (s *Service) dataKeyFor(ctx context.Context, call *aws.Call, t *topic) (kms
 	if err != nil {
 		return kmsapi.DataKey{}, keyFailure(err)
 	}
-	s.publisherKeys.put(who, key)
-	s.decryptionKeys.put(string(key.Ciphertext), key.Plaintext)
+	s.publisherKeys.Put(who, key, time.Now().Add(dataKeyReuse))
+	s.decryptionKeys.Put(string(key.Ciphertext), key.Plaintext, time.Now().Add(dataKeyReuse))
 	return key, nil
 }
 
@@ -121,14 +121,14 @@ func (s *Service) contentOf(ctx context.Context, t *topic, j job) (*content, err
 	if j.Ciphertext == nil {
 		return j.Content, nil
 	}
-	key, cached := s.decryptionKeys.get(string(j.EncryptedKey))
+	key, cached := s.decryptionKeys.Get(string(j.EncryptedKey), time.Now())
 	if !cached {
 		as := aws.Identity{Service: servicePrincipal, Account: t.Account, SourceARN: t.ARN}
 		var err error
 		if key, err = s.keys.Decrypt(ctx, as, j.EncryptedKey, encryptionContext(t)); err != nil {
 			return nil, fmt.Errorf("decrypt the data key: %w", err)
 		}
-		s.decryptionKeys.put(string(j.EncryptedKey), key)
+		s.decryptionKeys.Put(string(j.EncryptedKey), key, time.Now().Add(dataKeyReuse))
 	}
 	aead, err := newAEAD(key)
 	if err != nil {

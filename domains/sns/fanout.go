@@ -124,14 +124,14 @@ func (s *Service) applyFilter(sub *subscription, in *filterInput) (string, error
 	if key.policy == "" {
 		return "", nil
 	}
-	filter, cached := s.filters.get(key)
+	filter, cached := s.filters.Get(key, time.Now())
 	if !cached {
 		var err error
 		if filter, err = key.compile(); err != nil {
 			return "", err
 		}
 		if len(key.policy) <= maxCachedFilterBytes {
-			s.filters.put(key, filter)
+			s.filters.Put(key, filter, time.Now().Add(time.Hour))
 		}
 	}
 	var event *pattern.Event

@@ -47,10 +47,10 @@ func (s *Service) noteFault(ctx context.Context, record faultHolder, f fault) {
 		return
 	}
 	key := faultKey{id: record.Meta().ID, messageLost: f.DeadLetter != ""}
-	if _, recent := s.recentFaults.get(key); recent {
+	if _, recent := s.recentFaults.Get(key, time.Now()); recent {
 		return
 	}
-	s.recentFaults.put(key, none{})
+	s.recentFaults.Put(key, none{}, time.Now().Add(faultWriteInterval))
 	f.At = time.Now().UTC()
 	s.storeFault(ctx, record, f)
 }

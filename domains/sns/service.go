@@ -7,13 +7,13 @@ import (
 	"net/http"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/kms/kmsapi"
 	"github.com/mulgadc/spinifex/domains/sqs/sqsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/cache"
 	"github.com/mulgadc/spinifex/foundation/events/pattern"
 	"github.com/mulgadc/spinifex/foundation/metrics/periodic"
 	"github.com/mulgadc/spinifex/foundation/state/records"
@@ -41,13 +41,13 @@ type Service struct {
 	lastSequence  atomic.Int64
 	throttle      throttle
 
-	filters        *cache[filterKey, *pattern.Pattern]
-	publisherKeys  *cache[publisher, kmsapi.DataKey]
-	decryptionKeys *cache[string, []byte]
+	filters        *cache.Cache[filterKey, *pattern.Pattern]
+	publisherKeys  *cache.Cache[publisher, kmsapi.DataKey]
+	decryptionKeys *cache.Cache[string, []byte]
 	// published has the results of recent FIFO publications, by deduplication key.
-	published *cache[string, receipt]
+	published *cache.Cache[string, receipt]
 	// recentFaults has the faults that this node has just stored.
-	recentFaults *cache[faultKey, none]
+	recentFaults *cache.Cache[faultKey, none]
 }
 
 // New creates a Service. It does no I/O.
@@ -61,11 +61,11 @@ func New(host domainapi.Host, work sqsapi.WorkQueues, keys kmsapi.Keys) *Service
 		http:    newHTTPClient(host.Outbound),
 		linkURL: linkURL(host),
 
-		filters:        newCache[filterKey, *pattern.Pattern](maxFiltersPerAccount, time.Hour),
-		publisherKeys:  newCache[publisher, kmsapi.DataKey](10_000, dataKeyReuse),
-		decryptionKeys: newCache[string, []byte](10_000, dataKeyReuse),
-		published:      newCache[string, receipt](50_000, deduplicationWindow),
-		recentFaults:   newCache[faultKey, none](maxSubscriptions, faultWriteInterval),
+		filters:        cache.New[filterKey, *pattern.Pattern](maxFiltersPerAccount),
+		publisherKeys:  cache.New[publisher, kmsapi.DataKey](10_000),
+		decryptionKeys: cache.New[string, []byte](10_000),
+		published:      cache.New[string, receipt](50_000),
+		recentFaults:   cache.New[faultKey, none](maxSubscriptions),
 	}
 	s.protocols = s.newProtocols()
 	return s

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/cloudtime"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/providers/objectstore"
 )
@@ -74,7 +75,7 @@ func (s *Store) HoldDeletions(ctx context.Context, run func(context.Context) err
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for pause(holding, holdRenew) == nil {
+		for retry.Sleep(holding, holdRenew) == nil {
 			now := time.Now()
 			err := save(holding, bucket, bucket, holdKey, &hold{Until: now.Add(holdTerm)})
 			if lapsed() {
@@ -84,7 +85,7 @@ func (s *Store) HoldDeletions(ctx context.Context, run func(context.Context) err
 			}
 		}
 	}()
-	err := pause(holding, viewTTL) // until every process has seen the hold
+	err := retry.Sleep(holding, viewTTL) // until every process has seen the hold
 	if err == nil {
 		err = run(holding)
 	}

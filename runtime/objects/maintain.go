@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/supervise"
 	"github.com/mulgadc/spinifex/runtime/cluster"
 )
@@ -37,15 +38,6 @@ func (t *task[T]) set(ctx context.Context, input T, run func(context.Context, T)
 	go func() { defer close(done); run(ctx, input) }()
 }
 
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(d):
-		return nil
-	}
-}
-
 // Maintain follows the records until ctx ends: it runs SeaweedFS while the layout has it, restores missing copies
 // and adds master keys. What runs keeps running while JetStream is away.
 func (n *Node) Maintain(ctx context.Context) error {
@@ -73,7 +65,7 @@ func (n *Node) Maintain(ctx context.Context) error {
 	for {
 		err := n.onChanges(ctx, pass)
 		n.log.Debug("cannot watch the records of the object store", "error", err)
-		if err := pause(ctx, time.Second); err != nil {
+		if err := retry.Sleep(ctx, time.Second); err != nil {
 			return err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/seal"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/providers/objectstore/framed"
@@ -82,7 +83,7 @@ func oldestFirst(keyring framed.Keyring) framed.Keyring {
 
 // followRotations adds a master key whenever the sealing key is replaced, until ctx ends.
 func (n *Node) followRotations(ctx context.Context) {
-	for pause(ctx, rotationCheck) == nil {
+	for retry.Sleep(ctx, rotationCheck) == nil {
 		sealer := n.keys.Load().sealer
 		if last := n.last.Load(); last == nil || last.view.masterKeys.covers(sealer) {
 			continue

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/providers/objectstore"
 	"github.com/mulgadc/spinifex/providers/objectstore/framed"
 	"github.com/mulgadc/spinifex/providers/objectstore/s3"
@@ -86,7 +87,7 @@ func (m *move) run(ctx context.Context, kind string) error {
 		return err
 	}
 	m.step("new blobs go to " + m.target.name())
-	if err := pause(ctx, 2*viewTTL); err != nil {
+	if err := retry.Sleep(ctx, 2*viewTTL); err != nil {
 		return err
 	}
 	for i := range sources {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/providers/objectstore"
 	"github.com/mulgadc/spinifex/providers/objectstore/seaweed"
 )
@@ -59,7 +60,7 @@ func (m *move) startSeaweedFS(ctx context.Context, before *view) (*view, error) 
 }
 
 func (m *move) waitSeaweedFS(ctx context.Context) error {
-	if err := pause(ctx, 2*viewTTL); err != nil { // the nodes look for weed again
+	if err := retry.Sleep(ctx, 2*viewTTL); err != nil { // the nodes look for weed again
 		return err
 	}
 	v, err := m.view(ctx, 0)

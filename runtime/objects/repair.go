@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/providers/objectstore"
 	"github.com/mulgadc/spinifex/providers/objectstore/framed"
 	"github.com/mulgadc/spinifex/providers/objectstore/replicated"
@@ -80,7 +81,7 @@ func (n *Node) noteRepair(name string, outcome framed.Outcome) {
 func (n *Node) keepCopies(ctx context.Context, v *view) {
 	const first = 2 * viewTTL // by then no new put goes by the view before
 	wait, backoff := first, first
-	for len(v.nodes) > 1 && pause(ctx, wait) == nil {
+	for len(v.nodes) > 1 && retry.Sleep(ctx, wait) == nil {
 		began := time.Now()
 		copied, err := n.refill(ctx, v)
 		if copied > 0 {

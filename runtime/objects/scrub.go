@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/fault"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/providers/objectstore"
 	"github.com/mulgadc/spinifex/providers/objectstore/framed"
 )
@@ -94,7 +95,7 @@ func (l *scrubLeader) keepScrubbing(ctx context.Context, woken <-chan struct{}) 
 			more, err := l.scrubBatch(ctx)
 			if err != nil && ctx.Err() == nil {
 				l.log.Warn("scrub interrupted; it will resume", "error", err)
-				_ = pause(ctx, settleTime) // the outer loop notices the end of ctx
+				_ = retry.Sleep(ctx, settleTime) // the outer loop notices the end of ctx
 			}
 			if !more || err != nil {
 				break

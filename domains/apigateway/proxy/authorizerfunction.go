@@ -47,14 +47,14 @@ func (p *Proxy) authorizeByFunction(ctx context.Context, x *exchange, a *api.Aut
 	t := x.target
 	key := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %d %q %q",
 		t.APIID, x.stageName(), resource.Value(t.Stage.DeploymentId), t.CacheEpoch, *a.AuthorizerId, sources))
-	d := p.decisions.get(key, x.start)
+	d, _ := p.decisions.Get(key, x.start)
 	if d == nil {
 		var err error
 		if d, err = p.callAuthorizer(ctx, x, a, sources); err != nil {
 			return err
 		}
 		if ttl := resource.Value(a.AuthorizerResultTtlInSeconds); ttl > 0 {
-			p.decisions.put(key, d, x.start.Add(time.Duration(ttl)*time.Second))
+			p.decisions.Put(key, d, x.start.Add(time.Duration(ttl)*time.Second))
 		}
 	}
 	x.identity = identity{context: d.context, principalID: d.principalID}

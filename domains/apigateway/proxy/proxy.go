@@ -17,6 +17,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/hosted"
 	"github.com/mulgadc/spinifex/foundation/aws/httpevent"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/cache"
 	"github.com/mulgadc/spinifex/foundation/metrics"
 	"github.com/mulgadc/spinifex/foundation/metrics/periodic"
 	"github.com/mulgadc/spinifex/foundation/oidc"
@@ -65,12 +66,12 @@ type Proxy struct {
 	opts      Options
 	limiter   limiter
 	buffers   budget
-	decisions decisionCache
+	decisions *cache.Cache[cacheKey, *decision]
 	tally     periodic.Tally
 }
 
 // New returns a Proxy.
-func New(opts Options) *Proxy { return &Proxy{opts: opts} }
+func New(opts Options) *Proxy { return &Proxy{opts: opts, decisions: newDecisionCache()} }
 
 // failure is a response that API Gateway itself generates.
 type failure struct {

@@ -176,11 +176,11 @@ func TestLimiter_Refills(t *testing.T) {
 }
 
 func TestDecisionCache_Bounded(t *testing.T) {
-	var c decisionCache
+	c := newDecisionCache()
 	for i := range 1000 {
-		c.put(cacheKey{byte(i), byte(i >> 8)}, &decision{size: maxDecisionBytes}, time.Now().Add(time.Hour))
+		c.Put(cacheKey{byte(i), byte(i >> 8)}, &decision{size: maxDecisionBytes}, time.Now().Add(time.Hour))
 	}
-	assert.Len(t, c.entries, maxCacheBytes/(maxDecisionBytes+entryOverhead))
+	assert.Equal(t, maxCacheBytes/(maxDecisionBytes+entryOverhead), c.Len())
 }
 
 func TestServe_OtherSpellingOfProtectedPath(t *testing.T) {

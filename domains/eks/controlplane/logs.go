@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/logs/logsapi"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 )
 
 const (
@@ -95,11 +96,11 @@ func (b *backlog) take() []logsapi.Event {
 
 // ship delivers the lines until ctx ends.
 func (b *backlog) ship(ctx context.Context, logType string, daemons http.RoundTripper) {
-	for ; ctx.Err() == nil; pause(ctx, shipEvery) {
+	for ; ctx.Err() == nil; _ = retry.Sleep(ctx, shipEvery) {
 		for events := b.take(); len(events) > 0 && ctx.Err() == nil; events = b.take() {
 			batch := LogBatch{Type: logType, ID: rand.Text(), Events: events}
 			for post(ctx, daemons, "/logs", batch, new(struct{})) != nil && ctx.Err() == nil {
-				pause(ctx, shipEvery)
+				_ = retry.Sleep(ctx, shipEvery)
 			}
 			if !b.behind() {
 				break

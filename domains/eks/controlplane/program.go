@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/machines/appliance/guest"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 )
 
 const (
@@ -51,7 +52,7 @@ func (p *program) service(args []string) guest.Service {
 
 func (p *program) run(ctx context.Context, args []string) error {
 	for p.needs != nil && p.needs(ctx) != nil && ctx.Err() == nil {
-		pause(ctx, needsPause)
+		_ = retry.Sleep(ctx, needsPause)
 	}
 	if err := ctx.Err(); err != nil {
 		return err

@@ -17,6 +17,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/eks/store"
 	"github.com/mulgadc/spinifex/domains/logs/logsapi"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 )
 
@@ -104,7 +105,7 @@ func (u Uplink) Run(ctx context.Context) error {
 }
 
 func (u Uplink) redial(ctx context.Context, p Plane, serve func(ctx context.Context, p Plane, sameNode bool) error) {
-	for wait := minRedial; ctx.Err() == nil; pause(ctx, wait) {
+	for wait := minRedial; ctx.Err() == nil; _ = retry.Sleep(ctx, wait) {
 		m, err := u.Machines.Get(ctx, p.Account, p.Machine)
 		if err == nil && m.State == machinesapi.Pending {
 			wait = maxRedial / 4
@@ -197,11 +198,4 @@ func handle[In, Out any](mux *http.ServeMux, path string, serve func(context.Con
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(out) // a caller that has gone asks again
 	})
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }

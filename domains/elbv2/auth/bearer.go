@@ -117,9 +117,9 @@ func satisfies(value any, want dataplane.Claim) bool {
 // keysFor returns an endpoint's key set, and fetches it first if that is due. While the last set has the token's key, a
 // slow endpoint delays the request only briefly, and one that has already failed not at all.
 func (r *request) keysFor(ctx context.Context, endpoint string, header jose.Header) *keySet {
-	sets := &r.handler.keySets
+	sets := r.handler.keySets
 	cached := func() (set *keySet, current bool) {
-		set, found := sets.get(endpoint, r.now)
+		set, found := sets.Get(endpoint, r.now)
 		if !found {
 			return &keySet{}, false
 		}
@@ -164,7 +164,7 @@ func (r *request) renewKeys(ctx context.Context, endpoint string, set keySet) *k
 		set.keys = keys
 		set.fetched = set.tried
 	}
-	r.handler.keySets.put(endpoint, &set, r.now, keysStale)
+	r.handler.keySets.Put(endpoint, &set, r.now.Add(keysStale))
 	return &set
 }
 

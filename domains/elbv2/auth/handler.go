@@ -32,8 +32,8 @@ type Handler struct {
 	log       *slog.Logger
 	now       func() time.Time
 	settings  atomic.Pointer[settings]
-	refreshes cache[*session]
-	keySets   cache[*keySet]
+	refreshes *providerCache[*session]
+	keySets   *providerCache[*keySet]
 }
 
 // settings is what a Handler derives from its configuration. It does not change.
@@ -47,7 +47,7 @@ type settings struct {
 
 // NewHandler returns a Handler that admits nothing until it is configured.
 func NewHandler(log *slog.Logger) *Handler {
-	h := &Handler{log: log, now: time.Now}
+	h := &Handler{log: log, now: time.Now, refreshes: newProviderCache[*session](), keySets: newProviderCache[*keySet]()}
 	h.settings.Store(&settings{})
 	return h
 }

@@ -80,10 +80,10 @@ func (r *request) currentSession(ctx context.Context, o *dataplane.OIDC) (*sessi
 }
 
 func (r *request) refresh(ctx context.Context, o *dataplane.OIDC, old *session) (*session, error) {
-	refreshes := &r.handler.refreshes
+	refreshes := r.handler.refreshes
 	key := fmt.Sprint(sessionPurpose(o), " ", old.Started, " ", old.TokenExpires, " ", old.RefreshToken)
 	return refreshes.once(key, func() (*session, error) {
-		if s, found := refreshes.get(key, r.now); found {
+		if s, found := refreshes.Get(key, r.now); found {
 			return s, nil
 		}
 		grant := url.Values{"grant_type": {"refresh_token"}, "refresh_token": {old.RefreshToken}}
@@ -93,7 +93,7 @@ func (r *request) refresh(ctx context.Context, o *dataplane.OIDC, old *session) 
 		}
 		s, err := r.withTokens(ctx, o, *old, tokens)
 		if err == nil {
-			refreshes.put(key, s, r.now, refreshReuse)
+			refreshes.Put(key, s, r.now.Add(refreshReuse))
 		}
 		return s, err
 	})

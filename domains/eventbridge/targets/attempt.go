@@ -2,8 +2,9 @@ package targets
 
 import (
 	"context"
-	"math/rand/v2"
 	"time"
+
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 )
 
 const (
@@ -106,6 +107,5 @@ func (p *Dispatcher) giveUp(ctx context.Context, d *Delivery, f *failure, retrie
 
 // retryDelay returns the pause after the nth attempt.
 func retryDelay(n int) time.Duration {
-	limit := min(2*firstRetryDelay<<min(n-1, 16), maxRetryDelay)
-	return limit/2 + rand.N(limit/2)
+	return retry.Jitter(retry.Backoff{Min: 2 * firstRetryDelay, Max: maxRetryDelay}.Delay(n - 1))
 }

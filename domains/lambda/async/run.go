@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	"github.com/mulgadc/spinifex/domains/sqs/sqsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/lambda"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/metrics/periodic"
 )
 
@@ -150,8 +150,7 @@ func (s *Service) storeOutcome(ctx context.Context, queue string, items ...sqsap
 
 // backoff returns the pause after the nth attempt. Its jitter spreads a burst of throttled events.
 func backoff(n int) time.Duration {
-	limit := min(firstBackoff<<min(n, 16), maxBackoff)
-	return limit/2 + rand.N(limit/2)
+	return retry.Jitter(retry.Backoff{Min: firstBackoff, Max: maxBackoff}.Delay(n))
 }
 
 func hasCode(err error, code string) bool {

@@ -13,6 +13,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/lambda"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 )
 
 type (
@@ -27,7 +28,7 @@ func filterOf(text string) *api.FilterCriteria {
 // slowly makes each invocation take some time.
 func slowly(d time.Duration) func(context.Context, int) (*lambdaapi.Result, error) {
 	return func(ctx context.Context, _ int) (*lambdaapi.Result, error) {
-		sleep(ctx, d)
+		_ = retry.Sleep(ctx, d)
 		return &lambdaapi.Result{}, ctx.Err()
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/lambda"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 )
 
 const (
@@ -50,7 +51,7 @@ func (p *poller) run(ctx context.Context) {
 			pause = minPause
 			continue
 		}
-		sleep(ctx, pause)
+		_ = retry.Sleep(ctx, pause)
 		pause = min(2*pause, maxPause)
 	}
 }
@@ -221,7 +222,7 @@ func (p *poller) invoke(ctx context.Context, q source, batch []message) (*lambda
 			visibility, _ := q.visibility(ctx) // if it is unknown, the batch is given up
 			visibleAt = batch[0].received.Add(visibility)
 		}
-		if time.Until(visibleAt) < pause+target.Version.Timeout || !sleep(ctx, pause) {
+		if time.Until(visibleAt) < pause+target.Version.Timeout || retry.Sleep(ctx, pause) != nil {
 			return nil, err
 		}
 	}
@@ -235,18 +236,8 @@ func (p *poller) acknowledge(ctx context.Context, q source, done []message) erro
 			p.count(metricDeleted, deleted)
 			return nil
 		}
-		if attempt == deleteAttempts || !sleep(ctx, time.Second) {
+		if attempt == deleteAttempts || retry.Sleep(ctx, time.Second) != nil {
 			return fmt.Errorf("delete processed messages from %s: %w", q.arn, err)
 		}
-	}
-}
-
-// sleep returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

@@ -20,6 +20,7 @@ import (
 	api "github.com/mulgadc/spinifex/foundation/aws/api/lambda"
 	"github.com/mulgadc/spinifex/foundation/aws/api/sqs"
 	"github.com/mulgadc/spinifex/foundation/aws/awstest"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/seal"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
@@ -185,7 +186,7 @@ func (r *rig) receiveMessage(
 				}
 			}
 		})
-		if len(out.Messages) > 0 || !time.Now().Before(end) || !sleep(ctx, 100*time.Millisecond) {
+		if len(out.Messages) > 0 || !time.Now().Before(end) || retry.Sleep(ctx, 100*time.Millisecond) != nil {
 			return out, nil
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 )
 
 // As in AWS, a mapping starts with 5 concurrent invocations, and adds up to 300 a minute while messages wait.
@@ -46,7 +48,7 @@ func (s *scaler) acquire(ctx context.Context, ceiling int) bool {
 	s.mu.Lock()
 	backoff := s.backoff
 	s.mu.Unlock()
-	if backoff > 0 && !sleep(ctx, backoff) {
+	if backoff > 0 && retry.Sleep(ctx, backoff) != nil {
 		return false
 	}
 	for !s.take(ceiling) {
@@ -85,7 +87,7 @@ func (s *scaler) release(v verdict) {
 	case verdictSuccess:
 		s.backoff = 0
 	case verdictFailure:
-		s.backoff = min(max(2*s.backoff, firstBackoff), maxBackoff)
+		s.backoff = retry.Backoff{Min: firstBackoff, Max: maxBackoff}.Next(s.backoff)
 		s.shrink()
 	}
 	select {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/cadence"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 )
 
 const (
@@ -141,11 +142,11 @@ func (l *Link[Config, Status]) runTurn(ctx context.Context) {
 	}
 	failures := l.observe(status, err)
 	if err != nil {
-		sleep(ctx, min(minPause*time.Duration(1+failures), maxPause))
+		_ = retry.Sleep(ctx, min(minPause*time.Duration(1+failures), maxPause))
 		return
 	}
-	sleep(current, cadence.Wait(time.Duration(l.interval.Load())))
-	sleep(ctx, minPause-time.Since(began))
+	_ = retry.Sleep(current, cadence.Wait(time.Duration(l.interval.Load())))
+	_ = retry.Sleep(ctx, minPause-time.Since(began))
 }
 
 // observe records the result of an exchange, and returns the number of failures in a row.
@@ -167,14 +168,4 @@ func (l *Link[Config, Status]) observe(status Status, err error) int {
 		l.options.Wake()
 	}
 	return after.Failures
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	if d <= 0 {
-		return
-	}
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }

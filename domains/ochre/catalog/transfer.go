@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/stall"
 )
 
@@ -125,7 +126,7 @@ func (t *transfer) reconnect(ctx context.Context, cause error) error {
 
 // pause waits before another attempt, or returns why there is none.
 func (t *transfer) pause(ctx context.Context, cause error) error {
-	wait := min(time.Second<<t.failures, maxBackoff)
+	wait := retry.Backoff{Min: time.Second, Max: maxBackoff}.Delay(t.failures)
 	t.failures++
 	refusal, refused := errors.AsType[*statusError](cause)
 	switch {

@@ -150,13 +150,3 @@ func (f *Fleet) change(ctx context.Context, fence *kvstore.Fence, decide func(*r
 	}, catalog.Scope)
 	return err
 }
-
-// pause waits, and reports whether ctx has lasted.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}

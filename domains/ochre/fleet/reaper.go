@@ -13,6 +13,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/ochre/catalog"
 	"github.com/mulgadc/spinifex/domains/ochre/engine"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/controller"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
@@ -127,7 +128,7 @@ func (r reaper) repair(ctx context.Context) (revisit time.Duration, err error) {
 
 func (r reaper) keepScraping(ctx context.Context) {
 	populated := func() bool { return r.snapshot().Len(KindEndpoint) > 0 }
-	for r.until(ctx, populated) == nil && pause(ctx, r.opts.Timing.Scrape) {
+	for r.until(ctx, populated) == nil && retry.Sleep(ctx, r.opts.Timing.Scrape) == nil {
 		err := r.reap(ctx, r.scrape(ctx))
 		if ctx.Err() != nil || errors.Is(err, kvstore.ErrFenced) {
 			return

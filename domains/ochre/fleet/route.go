@@ -18,6 +18,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/ochre/catalog"
 	"github.com/mulgadc/spinifex/domains/ochre/engine"
 	"github.com/mulgadc/spinifex/foundation/aws"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/records"
@@ -55,7 +56,7 @@ type route struct {
 func (r route) RoundTrip(req *http.Request) (*http.Response, error) {
 	waiting, cancel := context.WithTimeout(req.Context(), readyWait)
 	defer cancel()
-	for repeated := false; waiting.Err() == nil; pause(waiting, retryPause) {
+	for repeated := false; waiting.Err() == nil; _ = retry.Sleep(waiting, retryPause) {
 		e, err := r.ready(waiting)
 		if err != nil && (waiting.Err() != nil || kvstore.Away(err) || errors.Is(err, kvstore.ErrConflict)) {
 			continue

@@ -23,6 +23,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/heartbeat"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/reconciler"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/records"
@@ -190,7 +191,7 @@ func (r *Runner) unwanted(id string) bool {
 
 // record changes an endpoint if it still exists, and tries until that is written or ctx ends.
 func (r *Runner) record(ctx context.Context, id string, change func(*records.Tx, *Endpoint)) {
-	for ok := ctx.Err() == nil; ok; ok = pause(ctx, time.Second) {
+	for ok := ctx.Err() == nil; ok; ok = retry.Sleep(ctx, time.Second) == nil {
 		err := r.fleet.change(ctx, nil, func(tx *records.Tx, _ *records.Snapshot) error {
 			if e := records.Edit[Endpoint](tx, catalog.Scope, id); e != nil {
 				change(tx, e)

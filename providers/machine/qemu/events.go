@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 )
 
 const (
@@ -53,7 +55,7 @@ func (m *vm) shutdownCause() string {
 func (m *vm) limitEvents(ctx context.Context) {
 	for ctx.Err() == nil {
 		_ = trimEvents(m.file("events.out")) // the file is missing between boots
-		_ = pause(ctx, trimEventsEvery)
+		_ = retry.Sleep(ctx, trimEventsEvery)
 	}
 }
 

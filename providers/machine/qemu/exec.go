@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/providers/machine"
 )
 
@@ -63,7 +64,7 @@ func (d *Driver) Exec(ctx context.Context, id string, e machine.Exec) (int, erro
 			defer func() { _ = lock.Close() }()
 			return m.call(ctx, port, slices.Concat([]string{"run"}, e.Env, e.Command), e)
 		}
-		if err := pause(ctx, pollPause); err != nil {
+		if err := retry.Sleep(ctx, pollPause); err != nil {
 			return 0, err
 		}
 	}

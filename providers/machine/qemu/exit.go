@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/providers/container"
 	"github.com/mulgadc/spinifex/providers/container/shim"
 	"github.com/mulgadc/spinifex/providers/machine"
@@ -90,7 +91,7 @@ func (d *Driver) askToStop(ctx context.Context, m *vm) {
 		if !m.Direct || m.ask(ctx, courtesyTimeout, "shut_down") != nil {
 			_ = d.control(ctx, m.id, func(_ *vm, q *monitor) error { return q.run(ctx, "system_powerdown", nil) })
 		}
-		_ = pause(ctx, askPause)
+		_ = retry.Sleep(ctx, askPause)
 	}
 }
 

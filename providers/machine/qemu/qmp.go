@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 )
 
 const (
@@ -107,7 +109,7 @@ func (q *monitor) unplug(ctx context.Context, name string) (bool, error) {
 			return err == nil, err
 		}
 		_ = q.run(ctx, "device_del", object{"id": name}) // refused while the guest is at it
-		if err := pause(ctx, unplugPause); err != nil {
+		if err := retry.Sleep(ctx, unplugPause); err != nil {
 			return false, err
 		}
 	}

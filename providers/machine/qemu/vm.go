@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/providers/container/shim"
 	"github.com/mulgadc/spinifex/providers/machine"
 )
@@ -73,7 +74,7 @@ func (m *vm) dial(ctx context.Context, name string) (*net.UnixConn, error) {
 		if !errors.Is(err, unix.EAGAIN) { // its backlog is full
 			return conn, err
 		}
-		if err := pause(ctx, pollPause); err != nil {
+		if err := retry.Sleep(ctx, pollPause); err != nil {
 			return nil, err
 		}
 	}
@@ -93,7 +94,7 @@ func (d *Driver) locked(ctx context.Context, id string, do func() error) error {
 		if !errors.Is(err, machine.ErrBusy) && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		if err := pause(ctx, pollPause); err != nil {
+		if err := retry.Sleep(ctx, pollPause); err != nil {
 			return err
 		}
 	}
@@ -146,7 +147,7 @@ func (d *Driver) awaitMonitor(ctx context.Context, m *vm) (*monitor, error) {
 		if err := d.set.Kill(m.id, 0); err != nil {
 			return nil, err
 		}
-		if err := pause(ctx, pollPause); err != nil {
+		if err := retry.Sleep(ctx, pollPause); err != nil {
 			return nil, err
 		}
 	}
@@ -181,13 +182,4 @@ func pathOf(f *os.File) string { return fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(
 func objectName(prefix, id string) string {
 	sum := sha256.Sum256([]byte(id))
 	return prefix + hex.EncodeToString(sum[:6])
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/providers/machine"
 	"github.com/mulgadc/spinifex/providers/volume/luks"
 )
@@ -86,7 +87,7 @@ func (q *monitor) releaseDisk(ctx context.Context, name string) error {
 		if err := q.run(ctx, "blockdev-del", object{"node-name": name}); err == nil || try == releaseTries {
 			return err
 		}
-		if err := pause(ctx, pollPause); err != nil {
+		if err := retry.Sleep(ctx, pollPause); err != nil {
 			return err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/machines/lifecycle"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/providers/machine"
 )
 
@@ -28,7 +29,7 @@ func (r *remounts) record(now time.Time) {
 	if now.Sub(r.next) > lastRemountPause {
 		r.pause = 0
 	}
-	r.pause = min(max(2*r.pause, firstRemountPause), lastRemountPause)
+	r.pause = retry.Backoff{Min: firstRemountPause, Max: lastRemountPause}.Next(r.pause)
 	r.next = now.Add(r.pause)
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/dns/dnsapi"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/heartbeat"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/reconciler"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 )
 
 // statusVersion of dnsapi.ServerStatus.
@@ -62,15 +63,7 @@ func (s *Server) paceReports(ctx context.Context, wake func()) {
 
 // pause waits, unless d is too short to be worth a timer, and reports whether ctx is still alive.
 func pause(ctx context.Context, d time.Duration) bool {
-	if d < 5*time.Millisecond {
-		return true
-	}
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	return d < 5*time.Millisecond || retry.Sleep(ctx, d) == nil
 }
 
 // status is what is served. Before the zone store has been read there is nothing to say.

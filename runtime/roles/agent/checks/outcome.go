@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/providers/machine"
 )
 
@@ -70,7 +71,7 @@ func (h history) after(err error) history {
 	if err == nil {
 		return history{state: machinesapi.CheckOK}
 	}
-	pause := min(max(2*h.pause, minPause), maxPause)
+	pause := retry.Backoff{Min: minPause, Max: maxPause}.Next(h.pause)
 	next := history{state: machinesapi.CheckSuspect, cause: oneLine(err), pause: pause}
 	q, isQualified := errors.AsType[qualified](err)
 	_, isUnneeded := errors.AsType[unneeded](err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 )
 
 const (
@@ -80,7 +81,7 @@ func (r *Runtimes) fetch(ctx context.Context, name string, build *runtimeBuild, 
 	}
 	build.demand = demand
 	build.failure = runtimeError(err).Reason
-	build.pause = min(max(2*build.pause, minBuildPause), maxBuildPause)
+	build.pause = retry.Backoff{Min: minBuildPause, Max: maxBuildPause}.Next(build.pause)
 	build.next = time.Now().Add(build.pause)
 	r.log.Warn("cannot build a Lambda runtime", "runtime", name, "retry_in", build.pause, "error", err)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/providers/container"
 )
 
@@ -23,7 +24,7 @@ const (
 // checkHealth runs a container's health check until ctx ends. As with Docker the first comes after one interval, and
 // failures in the start period count only once the container has been healthy.
 func (s *supervisor) checkHealth(ctx context.Context, i int, check *machinesapi.HealthCheck) {
-	for failures := 0; pause(ctx, cmp.Or(check.Interval, healthInterval)); {
+	for failures := 0; retry.Sleep(ctx, cmp.Or(check.Interval, healthInterval)) == nil; {
 		c := s.snapshot().Containers[i]
 		health, excused := c.Health, c.Health == machinesapi.Initializing && time.Since(c.Started) < check.StartPeriod
 		reason := c.Reason

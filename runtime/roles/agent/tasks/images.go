@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/providers/container/images"
 	"github.com/mulgadc/spinifex/providers/objectstore"
 )
@@ -59,7 +60,7 @@ func (s *supervisor) pull(ctx context.Context) error {
 // awaitLowSpace returns ENOSPC once a pull is about to fill the disk, which the node's store may need too.
 func (s *supervisor) awaitLowSpace(ctx context.Context) error {
 	const floor, every = 1 << 30, 500 * time.Millisecond
-	for pause(ctx, every) {
+	for retry.Sleep(ctx, every) == nil {
 		var disk syscall.Statfs_t
 		err := syscall.Statfs(s.runtime.Images().LayerDir(), &disk)
 		if err == nil && disk.Bavail < min(floor/uint64(disk.Bsize), disk.Blocks/20) {

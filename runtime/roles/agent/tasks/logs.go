@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/logs/logsapi"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/providers/container"
 )
 
@@ -69,7 +70,7 @@ func (t *task) newShipper(i int) *shipper {
 // follow ships until ctx ends. It polls a log that is being written, and waits for a quiet one to change.
 func (s *shipper) follow(ctx context.Context, to logsapi.Writer, files *fileWatcher) {
 	var failing, quiet bool
-	for pause(ctx, shipEvery) {
+	for retry.Sleep(ctx, shipEvery) == nil {
 		var unchanged context.Context
 		stop := func() {}
 		if quiet { // the watch begins before the round, so that no line falls between them

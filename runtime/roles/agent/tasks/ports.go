@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 )
 
 const (
@@ -94,7 +95,7 @@ func (p *proxy) serveTCP(ctx context.Context, listener net.Listener) {
 	for ctx.Err() == nil {
 		switch client, err := listener.Accept(); {
 		case err != nil:
-			pause(ctx, retryPause)
+			_ = retry.Sleep(ctx, retryPause)
 		case !p.flows.TryAcquire(1):
 			_ = client.Close()
 		default:
@@ -132,7 +133,7 @@ func (p *proxy) serveUDP(ctx context.Context, public net.PacketConn) {
 	for buffer := make([]byte, maxDatagram); ctx.Err() == nil; {
 		n, client, err := public.ReadFrom(buffer)
 		if err != nil {
-			pause(ctx, retryPause)
+			_ = retry.Sleep(ctx, retryPause)
 			continue
 		}
 		known, _ := servers.Load(client.String())

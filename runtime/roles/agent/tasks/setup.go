@@ -10,6 +10,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/logs/logsapi"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/providers/machine/sandbox"
 )
 
@@ -103,7 +104,7 @@ func persist(ctx context.Context, final func(error) bool, try func(context.Conte
 	ctx, cancel := context.WithTimeout(ctx, setupPatience)
 	defer cancel()
 	for wait := 100 * time.Millisecond; ; wait = min(2*wait, 5*time.Second) {
-		if err := try(ctx); err == nil || final(err) || !pause(ctx, wait) {
+		if err := try(ctx); err == nil || final(err) || retry.Sleep(ctx, wait) != nil {
 			return err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/providers/container/runc"
 )
 
@@ -54,7 +55,7 @@ func (s *supervisor) currentStats(ctx context.Context) []*containerStats {
 		last[i] = s.readStats(i, last[i])
 	}
 	first := func(c *containerStats) bool { return c != nil && c.PreRead.IsZero() }
-	if slices.ContainsFunc(last, first) && pause(ctx, firstStatsPeriod) {
+	if slices.ContainsFunc(last, first) && retry.Sleep(ctx, firstStatsPeriod) == nil {
 		for i := range last {
 			last[i] = s.readStats(i, last[i])
 		}

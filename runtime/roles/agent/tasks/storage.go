@@ -15,6 +15,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/cadence"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/providers/container"
 )
 
@@ -78,7 +79,7 @@ func (s *supervisor) addVolumes(spec *container.Spec, i int) error {
 
 // limitStorage kills a task that has outgrown its ephemeral storage. Counting takes at most a hundredth of the time.
 func (s *supervisor) limitStorage(ctx context.Context) {
-	for wait := cadence.Wait(storageCheck); pause(ctx, wait); {
+	for wait := cadence.Wait(storageCheck); retry.Sleep(ctx, wait) == nil; {
 		began := time.Now()
 		s.checkStorage(ctx)
 		wait = max(cadence.Wait(storageCheck), 100*time.Since(began))

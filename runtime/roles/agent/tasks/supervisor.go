@@ -14,6 +14,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/machines/lifecycle"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/providers/container"
 	"github.com/mulgadc/spinifex/providers/container/runc"
 	"github.com/mulgadc/spinifex/providers/machine/sandbox"
@@ -203,7 +204,7 @@ func (s *supervisor) started(ctx context.Context, i int) {
 			checking.Go(func() { s.checkHealth(running, i, check) })
 		}
 		exit, err := s.runtime.Wait(ctx, s.id(i))
-		for err != nil && pause(ctx, retryPause) {
+		for err != nil && retry.Sleep(ctx, retryPause) == nil {
 			s.log.Warn("cannot watch a container", "error", err)
 			exit, err = s.runtime.Wait(ctx, s.id(i))
 		}

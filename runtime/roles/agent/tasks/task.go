@@ -236,12 +236,3 @@ func (t *task) renew(i int) bool {
 }
 
 func now() time.Time { return time.Now().UTC() }
-
-// pause waits for d and reports whether ctx is alive.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
-}

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mulgadc/spinifex/domains/appscaling/scalingapi"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/autoscaling"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/events"
@@ -34,8 +33,8 @@ type change struct {
 	now   time.Time
 	// stored returns an activity that an earlier change has written, or nil.
 	stored func(id string) *activity
-	// sinceSeen returns how long this process has known a start in the future. See futureStarts.
-	sinceSeen func(start time.Time) time.Duration
+	// elapsed replaces the difference to now in a change that decides by delays. See futureStarts.
+	elapsed func(start time.Time) time.Duration
 
 	activities []*activity
 	events     []events.Event
@@ -47,8 +46,8 @@ func (c *change) full() bool { return len(c.activities)+len(c.events) >= maxEffe
 
 // since returns how long ago a delay started.
 func (c *change) since(start time.Time) time.Duration {
-	if scalingapi.InFuture(start, c.now) {
-		return c.sinceSeen(start)
+	if c.elapsed != nil {
+		return c.elapsed(start)
 	}
 	return c.now.Sub(start)
 }

@@ -108,11 +108,11 @@ func (s *Service) editLive(ctx context.Context, account string, name *string, mo
 func (s *Service) apply(tx *records.Tx, g *group, modify func(*change) error) error {
 	snap := tx.Snapshot(g.Account)
 	c := &change{
-		group:     g,
-		arn:       s.arn(g),
-		now:       time.Now().UTC(),
-		stored:    func(id string) *activity { return records.Find[activity](snap, id) },
-		sinceSeen: func(start time.Time) time.Duration { return s.future.elapsed(start, time.Now()) },
+		group:   g,
+		arn:     s.arn(g),
+		now:     time.Now().UTC(),
+		stored:  func(id string) *activity { return records.Find[activity](snap, id) },
+		elapsed: func(start time.Time) time.Duration { return s.future.elapsed(start, time.Now()) },
 	}
 	before := controller.Version(g)
 	if err := modify(c); err != nil {

@@ -108,7 +108,7 @@ func (s *simulation) group() *group {
 
 func (s *simulation) edit(modify func(*change)) *group {
 	c := &change{group: s.group(), now: s.now, stored: func(id string) *activity { return s.activities[id] }}
-	c.sinceSeen = func(start time.Time) time.Duration { return s.future.elapsed(start, s.now) }
+	c.elapsed = func(start time.Time) time.Duration { return s.future.elapsed(start, s.now) }
 	modify(c)
 	require.Less(s.t, len(c.activities), 50, "the change must fit into one batch")
 	s.store(c.group)

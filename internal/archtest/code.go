@@ -99,6 +99,8 @@ func checkBucketCreation(t *Tree) []Finding {
 			switch {
 			case sel.Sel.Name == "CreateOrUpdateKeyValue":
 				out = append(out, Finding{f.Path, t.line(sel), "CreateOrUpdateKeyValue silently turns direct reads on again; never use it"})
+			case !f.Test && isSelector(sel, "natskv", "Create"):
+				out = append(out, Finding{f.Path, t.line(sel), "natskv.Create is for other projects; use kvstore"})
 			case slices.Contains(creators, sel.Sel.Name) && f.Path != bucketFile && f.Path != libraryBucketFile && !f.Test:
 				out = append(out, Finding{f.Path, t.line(sel), sel.Sel.Name + " is called in " + bucketFile + " only"})
 			}

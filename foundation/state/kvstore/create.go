@@ -28,8 +28,7 @@ func (b *Bucket) create(ctx context.Context) error {
 	defer cancel()
 	_, err = b.js.CreateStream(ctx, cfg)
 	if hasCode(err, noPeers) && replicas > 1 {
-		// A node was removed and not replaced. A majority of the replicas is as safe as a full set with one down, and
-		// the others are added when there are servers for them.
+		// A node was removed and not replaced. The missing replicas are added when there are servers for them.
 		cfg.Replicas = replicas/2 + 1
 		_, err = b.js.CreateStream(ctx, cfg)
 	}

@@ -202,7 +202,7 @@ func (l *Lease) forgottenSignal() <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.forgotten {
-		return l.closed
+		return l.closedCh
 	}
 	r := l.extrasLocked()
 	if r.forgottenCh == nil {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -26,7 +25,7 @@ type Claim struct {
 
 	// unregister frees the key for another Claim. It is nil for the result of ClaimGroup.For.
 	unregister func()
-	closed     atomic.Bool
+	closed     bool // guarded by calling
 
 	calling chan struct{} // a cancellable mutex that is held for a whole call; needed to change tok and rev
 	mu      sync.Mutex    // guards the fields below; never held during a call to the store
@@ -46,19 +45,25 @@ func NewClaim(store KVStore, key, holder string) *Claim {
 	return c
 }
 
-// Close frees the key for another [NewClaim] or [NewLease], or removes the claim from its group. TryLock and TakeOver
-// then fail with [ErrLost]. Close does not unlock: a claim outlives its process, and so also this value.
+// Close frees the key for another [NewClaim] or [NewLease], or removes the claim from its group. It waits for a call
+// that is in progress, and later calls of TryLock, TakeOver and Unlock fail with [ErrLost]. Close does not unlock: a
+// claim outlives its process, and so also this value.
 func (c *Claim) Close() {
-	if !c.closed.Swap(true) && c.unregister != nil {
+	c.calling <- struct{}{}
+	defer func() { <-c.calling }()
+	if !c.closed && c.unregister != nil {
 		c.unregister()
 	}
+	c.closed = true
 }
 
+// checkOpen must be called with calling held. It releases it if the claim is closed.
 func (c *Claim) checkOpen() error {
-	if c.closed.Load() {
-		return fmt.Errorf("claim %s was closed: %w", c.key, ErrLost)
+	if !c.closed {
+		return nil
 	}
-	return nil
+	<-c.calling
+	return fmt.Errorf("claim %s was closed: %w", c.key, ErrLost)
 }
 
 func newClaim(store KVStore, key, holder string) *Claim {
@@ -77,7 +82,7 @@ func (c *Claim) beginCall(ctx context.Context) (mine Token, rev uint64, err erro
 	select {
 	case c.calling <- struct{}{}:
 		mine, rev = c.held()
-		return mine, rev, nil
+		return mine, rev, c.checkOpen()
 	case <-ctx.Done():
 		return Token{}, 0,
 			fmt.Errorf("claim %s: another call is in progress: %w", c.key, unavailable(context.Cause(ctx)))
@@ -98,14 +103,14 @@ func (c *Claim) endCall(tok Token, rev uint64) {
 // If a write gets no response, TryLock tries to undo it for up to 5 s, even after ctx has ended. If the store stays
 // unreachable for that long, this holder may own the claim, and its next TryLock adopts it.
 func (c *Claim) TryLock(ctx context.Context) (Token, error) {
-	if err := c.checkOpen(); err != nil {
-		return Token{}, err
-	}
 	select {
 	case c.calling <- struct{}{}:
 	default:
 		mine, _ := c.held()
 		return Token{}, c.heldLocally(mine)
+	}
+	if err := c.checkOpen(); err != nil {
+		return Token{}, err
 	}
 	if mine, rev := c.held(); mine != (Token{}) {
 		c.endCall(mine, rev)
@@ -248,9 +253,6 @@ func (c *Claim) free(ctx context.Context, tok Token, rev uint64) error {
 // TakeOver moves the claim to this holder if its current token is exactly from. Otherwise it returns a *[HeldError]
 // with the current token, which is zero if the claim is free.
 func (c *Claim) TakeOver(ctx context.Context, from Token) (Token, error) {
-	if err := c.checkOpen(); err != nil {
-		return Token{}, err
-	}
 	mine, rev, err := c.beginCall(ctx)
 	if err != nil {
 		return Token{}, err

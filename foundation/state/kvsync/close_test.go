@@ -72,6 +72,10 @@ func TestClaimClose_KeepsTheClaimInTheStore(t *testing.T) {
 			adopted, err := open().TryLock(t.Context())
 			require.NoError(t, err)
 			require.Equal(t, tok, adopted)
+			require.ErrorIs(t, first.Unlock(t.Context(), tok), kvsync.ErrLost)
+			_, held, err := first.Holder(t.Context())
+			require.NoError(t, err)
+			require.True(t, held)
 		})
 	}
 }

@@ -118,7 +118,7 @@ func stopThen(ctx context.Context, lease *Lease, tok Token, work <-chan error, o
 	case <-budget.C:
 		slog.Error("leader task did not stop in time; leaving the lease to expire",
 			"key", lease.key, "holder", lease.holder, "generation", tok.Generation)
-		lease.abandon(tok)
+		lease.letExpire(tok)
 		<-stopped
 		return false
 	}
@@ -159,8 +159,8 @@ func catchPanic(f func() error) (err error) {
 	return f()
 }
 
-// abandon ends the acquisition locally and leaves its record to expire.
-func (l *Lease) abandon(tok Token) {
+// letExpire ends the acquisition locally and leaves its record to expire.
+func (l *Lease) letExpire(tok Token) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.acq != nil && !l.acq.ended && l.token(l.acq) == tok {

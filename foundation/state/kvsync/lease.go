@@ -30,6 +30,10 @@ const (
 // ttl, so the remaining third is the margin for clocks that run at different rates.
 func validity(ttl time.Duration) time.Duration { return ttl * 2 / 3 }
 
+// The value of a held key is a record. Besides the holder and its time to live, it has an incarnation, which identifies
+// one run of the holder's process, and a nonce, which is random for each write. A writer that gets no response reads
+// the key, and recognizes its write by the nonce.
+
 // Lease is ownership of a key that expires unless it is renewed. While held, it is renewed automatically. Within a
 // process it excludes other goroutines like a sync.Mutex. It can be acquired again after it is released or lost.
 //
@@ -56,7 +60,7 @@ type leaseConfig struct {
 	ttl      time.Duration
 	group    *LeaseGroup // nil for a standalone lease
 	sessions *sessionTracker
-	closed   chan struct{} // always closed; returned to callers who wait for something that has already happened
+	closedCh chan struct{} // always closed; returned to callers who wait for something that has already happened
 }
 
 // leaseExtras is the state that most members of a group never need.
@@ -65,10 +69,11 @@ type leaseExtras struct {
 	forgottenCh chan struct{} // closed when the lease is forgotten
 	rng         *rand.Rand    // see jitter
 	handOvers   chan handOver // requests to the leader that RunElection runs; nil while it does not lead
-	tried       time.Time     // see LastTry; zero unless RunElection is running
+	closeOnce   sync.Once
+	tried       time.Time // see LastTry; zero unless RunElection is running
 
 	backoff time.Duration // see turnDelay
-	turns   turns
+	turns   turns         // the order of the waiters
 
 	secret   string // hashes to the nonce of the last acquiring write; see Notice
 	released string // the nonce that the last received notice has released
@@ -146,7 +151,8 @@ func mustTTL(ttl time.Duration) {
 func newLeaseConfig(store KVStore, holder string, ttl time.Duration) *leaseConfig {
 	closed := make(chan struct{})
 	close(closed)
-	return &leaseConfig{store: store, holder: holder, ttl: ttl, sessions: newSessionTracker(store, ttl), closed: closed}
+	sessions := newSessionTracker(store, ttl)
+	return &leaseConfig{store: store, holder: holder, ttl: ttl, sessions: sessions, closedCh: closed}
 }
 
 func newLease(config *leaseConfig, key string) *Lease { return &Lease{leaseConfig: config, key: key} }
@@ -232,7 +238,7 @@ func (l *Lease) Lost() <-chan struct{} {
 func (l *Lease) lostLocked(a *acquisition) <-chan struct{} {
 	switch {
 	case a == nil, a.ended && a.lost == nil:
-		return l.closed
+		return l.closedCh
 	case a.lost == nil:
 		a.lost = make(chan struct{})
 	}
@@ -276,7 +282,7 @@ func (l *Lease) TryLock(ctx context.Context) (Token, error) {
 	switch {
 	case l.forgotten:
 		l.mu.Unlock()
-		return Token{}, fmt.Errorf("lease %s was abandoned: %w", l.key, ErrLost)
+		return Token{}, fmt.Errorf("lease %s was closed: %w", l.key, ErrLost)
 	case l.busy || l.acq != nil && !l.acq.ended:
 		err := &HeldError{Key: l.key, Current: Token{Holder: l.holder}}
 		if l.acq != nil {
@@ -292,7 +298,7 @@ func (l *Lease) TryLock(ctx context.Context) (Token, error) {
 
 	if forgotten := l.finishOperation(ctx); err == nil && forgotten { // forgotten while the write was in flight
 		l.Unlock(ctx, tok)
-		return Token{}, fmt.Errorf("lease %s was abandoned: %w", l.key, ErrLost)
+		return Token{}, fmt.Errorf("lease %s was closed: %w", l.key, ErrLost)
 	}
 	return tok, err
 }

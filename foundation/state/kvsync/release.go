@@ -151,17 +151,23 @@ func (l *Lease) Close() {
 	if l.group != nil {
 		l.group.removeMember(strings.TrimPrefix(l.key, l.group.prefix), l)
 	}
-	if first := l.forget(); first && l.group == nil {
-		registered.removeKey(l.store, l.key)
-	}
+	l.mu.Lock()
+	once := &l.extrasLocked().closeOnce
+	l.mu.Unlock()
+	once.Do(func() {
+		l.forget()
+		if l.group == nil {
+			registered.removeKey(l.store, l.key)
+		}
+	})
 }
 
-// forget disables the lease, wakes its waiters and unlocks it. It reports whether this was the first call.
-func (l *Lease) forget() (first bool) {
+// forget disables the lease, wakes its waiters and unlocks it.
+func (l *Lease) forget() {
 	l.mu.Lock()
 	if l.forgotten {
 		l.mu.Unlock()
-		return false
+		return
 	}
 	l.forgotten = true
 	if l.extras != nil && l.extras.forgottenCh != nil {
@@ -173,5 +179,4 @@ func (l *Lease) forget() (first bool) {
 	}
 	l.mu.Unlock()
 	l.Unlock(context.Background(), tok)
-	return true
 }

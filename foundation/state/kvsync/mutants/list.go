@@ -244,7 +244,7 @@ func electing() []mutant {
 		},
 		{
 			name: "work that overruns is released early", file: "election.go",
-			old: "lease.abandon(tok)", new: "lease.Unlock(context.WithoutCancel(ctx), tok)",
+			old: "lease.letExpire(tok)", new: "lease.Unlock(context.WithoutCancel(ctx), tok)",
 			killer: "TestScenario_WorkThatDoesNotStop",
 		},
 		{

@@ -16,8 +16,9 @@ const (
 	BarrierKey = "_barrier"
 
 	// createTimeout includes the first election of the stream.
-	createTimeout   = 15 * time.Second
-	awaitStreamPoll = 5 * time.Millisecond
+	createTimeout    = 15 * time.Second
+	awaitStreamProbe = 2 * time.Second
+	awaitStreamPoll  = 5 * time.Millisecond
 )
 
 // Create calls [Opener.Create] with the default options.
@@ -32,7 +33,7 @@ func Create(ctx context.Context, js jetstream.JetStream, bucket string, replicas
 // matches [ErrServerTooOld] for an unsupported server, and kvsync.ErrUnavailable if a later call may succeed.
 func (o Opener) Create(ctx context.Context, js jetstream.JetStream, bucket string, replicas int) (*Store, error) {
 	if replicas < 1 {
-		return nil, fmt.Errorf("create %s: %d replicas: use 1 on a single server, and 3 or 5 in a cluster", bucket, replicas)
+		return nil, fmt.Errorf("create %s: %d replicas: use 1 on a single server, or 3 or 5", bucket, replicas)
 	}
 	if err := CheckServer(js.Conn()); err != nil {
 		return nil, fmt.Errorf("create %s: %w", bucket, err)
@@ -95,9 +96,11 @@ func NewStreamConfig(bucket string, replicas int) jetstream.StreamConfig {
 func AwaitStream(ctx context.Context, js jetstream.JetStream, bucket string) error {
 	for {
 		// The stream rejects this write, because no key of a new bucket is at revision 1.
-		_, err := js.Publish(ctx, subjectPrefix+bucket+"."+BarrierKey, nil,
+		probe, cancel := context.WithTimeout(ctx, awaitStreamProbe)
+		_, err := js.Publish(probe, subjectPrefix+bucket+"."+BarrierKey, nil,
 			jetstream.WithExpectLastSequencePerSubject(1), jetstream.WithRetryAttempts(0))
-		if !errors.Is(err, jetstream.ErrNoStreamResponse) {
+		cancel()
+		if !errors.Is(err, jetstream.ErrNoStreamResponse) { // even a timeout shows that the server knows the stream
 			return nil
 		}
 		select {

@@ -78,7 +78,8 @@ func (o Opener) logger() *slog.Logger { return cmp.Or(o.Log, slog.Default()) }
 
 func (o Opener) warnAboutConnection(s *Store) {
 	if size := s.conn.Opts.ReconnectBufSize; size >= 0 {
-		o.logger().Warn("sync bucket connection has a reconnect buffer: a lock write may be sent after its caller gave up",
+		o.logger().Warn(
+			"sync bucket connection has a reconnect buffer: a lock write may be sent after its caller gave up",
 			"bucket", s.bucket, "reconnect_buffer_bytes", size, "fix", "nats.ReconnectBufSize(-1)")
 	}
 	if !o.SyncAlways {

@@ -71,7 +71,7 @@ func (s *Service) putAPI(tx *records.Tx, a *httpAPI) error {
 		return err
 	}
 	if a.Definition.HasSubtypes() && !s.host.FormatEnabled(formats.Stacks) {
-		return spec.Invalid("IntegrationSubtype is not available until every node of the cloud is upgraded.")
+		return spec.Invalid(formats.NotEnabled, "IntegrationSubtype")
 	}
 	for _, role := range a.Definition.Roles() {
 		if arn, _ := aws.ParseARN(role); arn.Account != a.Account {

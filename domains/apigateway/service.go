@@ -74,7 +74,7 @@ func (s *Service) followRecords(ctx context.Context) error {
 // change runs a transaction on the caller's account.
 func (s *Service) change(ctx context.Context, call *aws.Call, decide func(*records.Tx, *records.Snapshot) error) error {
 	if !s.host.FormatEnabled(formats.Functions) {
-		return spec.Invalid("API Gateway is not available until every node of the cloud is upgraded.")
+		return spec.Invalid(formats.NotEnabled, "API Gateway")
 	}
 	_, err := records.Change(ctx, s.records, func(tx *records.Tx) (any, error) {
 		snap := tx.Snapshot(call.Account)

@@ -74,7 +74,7 @@ func (s *Service) PutScalingPolicy(ctx context.Context, call *aws.Call,
 	}
 	olderNodesKnow := requested.metric() == metricCPU || requested.metric() == metricMemory
 	if !olderNodesKnow && !s.deps.Host.FormatEnabled(formats.Monitoring) {
-		return nil, invalid("Only target tracking of CPU and memory is available until every node is upgraded.")
+		return nil, invalid(formats.NotEnabled, "Policies other than target tracking of CPU and memory")
 	}
 	arn := policyARN(call, *in.ResourceId, *in.PolicyName)
 	out := &api.PutScalingPolicyResponse{PolicyARN: arn, Alarms: []api.Alarm{}}

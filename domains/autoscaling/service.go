@@ -70,7 +70,7 @@ func findGroupOf(snap *records.Snapshot, instanceID string) (*group, error) {
 // transact runs a change of an account's records for an API call.
 func (s *Service) transact(ctx context.Context, account string, run func(*records.Tx, *records.Snapshot) error) error {
 	if !s.host.FormatEnabled(formats.ScalingGroups) {
-		return invalid("Auto Scaling groups are not available until every node of the cloud is upgraded.")
+		return invalid(formats.NotEnabled, "Auto Scaling groups")
 	}
 	_, err := records.Change(ctx, s.records, func(tx *records.Tx) (any, error) {
 		snap := tx.Snapshot(account)

@@ -20,7 +20,7 @@ func (s *Service) resourcesToImport(in *api.CreateChangeSetInput) (map[string]ap
 	case importing != (len(in.ResourcesToImport) > 0):
 		return nil, invalid("ResourcesToImport must be specified if, and only if, ChangeSetType is IMPORT.")
 	case importing && !s.importsEnabled():
-		return nil, invalid("Resources cannot be imported until every node of the cloud is upgraded.")
+		return nil, invalid(formats.NotEnabled, "Resource import")
 	case importing && resource.Value(in.ImportExistingResources):
 		return nil, invalid("ImportExistingResources needs the ChangeSetType CREATE or UPDATE.")
 	}

@@ -111,7 +111,7 @@ func TestImport_Refusals(t *testing.T) {
 		r.fails(in, "ResourcesToImport must be specified")
 		r.upgraded.Store(false)
 		in.ResourcesToImport = importing("third", nil, "A").ResourcesToImport
-		r.fails(in, "cannot be imported until every node")
+		r.fails(in, "import cannot be used until every node")
 	})
 }
 

@@ -96,7 +96,7 @@ func (s *Service) readStack(
 // change runs a transaction on an account.
 func (s *Service) change(ctx context.Context, account string, decide func(*records.Tx, *records.Snapshot) error) error {
 	if !s.host.FormatEnabled(formats.Stacks) {
-		return invalid("CloudFormation is not available until every node of the cloud is upgraded.")
+		return invalid(formats.NotEnabled, "CloudFormation")
 	}
 	return s.store.Change(ctx, account, decide)
 }

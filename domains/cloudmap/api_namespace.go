@@ -23,7 +23,7 @@ func (s *Service) requireUpgrade(what string) error {
 	if s.deps.Host.FormatEnabled(formats.ExtendedSettings) {
 		return nil
 	}
-	return invalid("%s are not available until every node of the cloud is upgraded.", what)
+	return invalid(formats.NotEnabled, what)
 }
 
 // setSOA stores the TTL of a request, if it has one.

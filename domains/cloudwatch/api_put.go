@@ -13,6 +13,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/cloudwatch"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 )
 
 // AWS's limits on one PutMetricData call.
@@ -48,7 +49,7 @@ func putError(err error) error {
 	switch {
 	case errors.Is(err, series.ErrNotEnabled):
 		return aws.Errorf("UnsupportedOperation",
-			"Metrics can be stored once every node of the cloud has been upgraded.")
+			formats.NotEnabled, "Metrics")
 	case errors.Is(err, series.ErrDiskFull):
 		return aws.Errorf("InsufficientCapacity",
 			"The cloud has no space for more metrics. Ask the operator for space.").WithCause(err)

@@ -70,7 +70,7 @@ func (s *Service) setUpEncryption(ctx context.Context, call *aws.Call, r *reposi
 	case r.Account != call.Account:
 		return invalid("Only the registry's own account can create a repository with the encryptionType KMS.")
 	case !s.host.FormatEnabled(formats.EncryptedBlobs), !s.host.FormatEnabled(formats.KMS):
-		return invalid("The encryptionType KMS is not available until every node of the cloud is upgraded.")
+		return invalid(formats.NotEnabled, "The encryptionType KMS")
 	}
 	caller := aws.Identity{Service: servicePrincipal, Caller: call}
 	key, err := s.keys.Resolve(ctx, caller, cmp.Or(resource.Value(c.KmsKey), kmsapi.AliasECR))

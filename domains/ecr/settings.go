@@ -53,5 +53,5 @@ func (s *Service) requireExtendedSettings(what string) error {
 	if s.host.FormatEnabled(formats.ExtendedSettings) {
 		return nil
 	}
-	return invalid("%s is not available until every node of the cloud is upgraded.", what)
+	return invalid(formats.NotEnabled, what)
 }

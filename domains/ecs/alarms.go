@@ -48,7 +48,7 @@ func (s *Service) setAlarms(svc *service, config *api.DeploymentConfiguration) e
 	badName := func(name string) bool { return name == "" || len(name) > maxAlarmName }
 	switch {
 	case !s.deps.Host.FormatEnabled(formats.Monitoring):
-		return invalid("Deployment alarms are not available until every node of the cloud is upgraded.")
+		return invalid(formats.NotEnabled, "Deployment alarms")
 	case svc.External:
 		return invalid("Deployment alarms require the deployment controller ECS.")
 	case slices.ContainsFunc(alarms.AlarmNames, badName):

@@ -76,7 +76,7 @@ func (s *Service) newProvider(ctx context.Context, call *aws.Call,
 	case err != nil:
 		return nil, err
 	case !s.deps.Host.FormatEnabled(formats.Stacks):
-		return nil, invalid("Capacity providers cannot be created until every node of the cloud is upgraded.")
+		return nil, invalid(formats.NotEnabled, "Capacity providers")
 	case !validName.MatchString(*in.Name) || reservedProviderName.MatchString(*in.Name):
 		return nil, invalid("The capacity provider name must have up to 255 letters, digits, hyphens and " +
 			"underscores, and cannot begin with aws, ecs or fargate.")

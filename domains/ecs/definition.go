@@ -11,6 +11,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ecs"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 )
 
 const (
@@ -187,8 +188,8 @@ func (s *Service) checkVolumeSources(d *api.TaskDefinition) error {
 		for _, from := range c.VolumesFrom {
 			source := containerOf(d, from.SourceContainer)
 			if len(source.MountPoints)+len(source.VolumesFrom) == 0 && !s.deps.ImageVolumesEnabled() {
-				return invalid("Image VOLUMEs can be shared only after every node in this cloud is upgraded. "+
-					"Until then, set mountPoints on container '%s'.", *source.Name)
+				return invalid(formats.NotEnabled+" Until then, set mountPoints on container '%s'.",
+					"Shared image VOLUMEs", *source.Name)
 			}
 		}
 	}

@@ -34,7 +34,7 @@ func (s *Service) requireUpgrade(settings string) error {
 	if s.deps.Host.FormatEnabled(formats.ExtendedSettings) {
 		return nil
 	}
-	return invalid("%s are not available until every node of the cloud is upgraded.", settings)
+	return invalid(formats.NotEnabled, settings)
 }
 
 // checkCount bounds a list of a request.

@@ -9,6 +9,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/eks"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 )
 
 const (
@@ -82,7 +83,7 @@ func (s *Service) configureAddon(c *change, a *addon, in *api.UpdateAddonRequest
 		return invalid("ConfigurationValue provided in request is not supported: %v", err)
 	}
 	if values.NetworkPolicy && !s.PoliciesEnabled() {
-		return invalid("enableNetworkPolicy can be set once all nodes of the cloud are upgraded to this release.")
+		return invalid(formats.NotEnabled, "enableNetworkPolicy")
 	}
 	if len(values.Ignored) > 0 {
 		if err := s.requireExtendedSettings(values.Ignored[0]); err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/eks"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
@@ -30,7 +31,7 @@ func keyError(kmsKey string, err error) error {
 	case !ok:
 		return resource.StoreError(api.Service, err)
 	case errors.Is(err, kmsapi.ErrNotEnabled):
-		return untimely("Encryption with KMS keys is not available until every node is upgraded.")
+		return untimely(formats.NotEnabled, "Encryption with KMS keys")
 	}
 	return invalid("The KMS key %s cannot be used: %s", resource.Clip(kmsKey), refused.Message)
 }

@@ -19,7 +19,7 @@ func (s *Service) requireExtendedSettings(what string) error {
 	if s.FormatEnabled(formats.ExtendedSettings) {
 		return nil
 	}
-	return invalid("%s can be set once all nodes of the cloud are upgraded to this release.", what)
+	return invalid(formats.NotEnabled, what)
 }
 
 // ignore notes a setting of the launch template that has no effect.

@@ -18,7 +18,7 @@ func TestNetworkPolicy_IsActiveOnlyIfAllNodesEnforceIt(t *testing.T) {
 			return view{now, named[cluster](now, "", "k")}.wantsPolicies()
 		}
 		r.PoliciesEnabled = func() bool { return false }
-		r.run("CreateAddon $cni, $on => !.*all nodes of the cloud are upgraded")
+		r.run("CreateAddon $cni, $on => !.*every node of the cloud is upgraded")
 		r.PoliciesEnabled = func() bool { return true }
 
 		r.run(`CreateAddon $cni, $on, addonVersion: v1.19.2-eksbuild.5 => addonVersion:v1.19.2-eksbuild.5

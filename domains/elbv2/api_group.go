@@ -183,7 +183,7 @@ func (s *Service) CreateTargetGroup(ctx context.Context, call *aws.Call,
 		return nil, err
 	}
 	if settings.forFunction() && !s.deps.FormatEnabled(formats.Functions) {
-		return nil, invalid("The target type 'lambda' is not available until every node of this cloud has been upgraded")
+		return nil, invalid(formats.NotEnabled, "The target type 'lambda'")
 	}
 	g := &group{groupSettings: settings}
 	if g.entity, err = newEntity(call, kindGroup, g.Name, in.Tags); err != nil {

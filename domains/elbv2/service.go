@@ -120,7 +120,7 @@ func (s *Service) requireExtended(what string) error {
 	if s.deps.FormatEnabled(formats.ExtendedSettings) {
 		return nil
 	}
-	return invalid("%s is not available until every node of this cloud has been upgraded", what)
+	return invalid(formats.NotEnabled, what)
 }
 
 // valueOr is what p points to, or fallback for nil.

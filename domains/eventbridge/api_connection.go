@@ -39,7 +39,7 @@ func onNamed(kind string, op aws.Operation) aws.Operation {
 func (s *Service) checkNew(snap *records.Snapshot, kind string, n *named) error {
 	switch {
 	case !s.host.FormatEnabled(formats.Stacks):
-		return invalid("Connections and API destinations are not available until every node of the cloud is upgraded.")
+		return invalid(formats.NotEnabled, "Connections and API destinations")
 	case !plainName.MatchString(n.Name):
 		return invalid("Parameter Name is not valid. Reason: use only letters, digits, dots, hyphens and underscores.")
 	case snap.Get(kind, n.ID) != nil:

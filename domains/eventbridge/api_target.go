@@ -62,10 +62,10 @@ func (s *Service) checkTarget(call *aws.Call, busName string, t *api.Target) err
 		return err
 	}
 	if kind == targets.Function && !s.host.FormatEnabled(formats.Functions) {
-		return errors.New("functions cannot be targets until every node of the cloud is upgraded")
+		return fmt.Errorf("function targets %w", formats.ErrNotEnabled)
 	}
 	if kind == targets.Destination && !s.host.FormatEnabled(formats.Stacks) {
-		return errors.New("API destinations cannot be targets until every node of the cloud is upgraded")
+		return fmt.Errorf("API destinations %w", formats.ErrNotEnabled)
 	}
 	if len(targets.Marshal(t)) > maxTargetBytes {
 		return fmt.Errorf("its settings exceed %d bytes", maxTargetBytes)

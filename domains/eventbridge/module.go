@@ -110,7 +110,7 @@ func (s *Service) read(ctx context.Context, account string) (*records.Snapshot, 
 // change changes the records of an account, once every node knows them.
 func (s *Service) change(ctx context.Context, account string, decide func(*records.Tx) error) error {
 	if !s.host.FormatEnabled(formats.EventBridge) {
-		return invalid("EventBridge is not available until every node of the cloud is upgraded.")
+		return invalid(formats.NotEnabled, "EventBridge")
 	}
 	_, err := records.Change(ctx, s.records, func(tx *records.Tx) (none, error) { return none{}, decide(tx) }, account)
 	return err

@@ -82,7 +82,7 @@ func (s *Service) change(ctx context.Context, account string, decide func(*recor
 // checkEnabled refuses new keys while a node could not use them.
 func (s *Service) checkEnabled() error {
 	if !s.host.FormatEnabled(formats.KMS) {
-		return unsupported("KMS is not available until every node of the cloud is upgraded.")
+		return unsupported(formats.NotEnabled, "KMS")
 	}
 	return nil
 }

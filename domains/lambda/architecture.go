@@ -66,7 +66,7 @@ func (s *Service) checkArchitecture(declared, runtimeName string) error {
 		return invalid("The architecture %s is only accepted for Python and Node.js: this cloud runs functions on %s.",
 			declared, hostArchitecture())
 	case !s.host.FormatEnabled(formats.Stacks):
-		return invalid("The architecture %s is not accepted until every node of the cloud is upgraded.", declared)
+		return invalid(formats.NotEnabled, "The architecture "+declared)
 	}
 	return nil
 }

@@ -147,7 +147,7 @@ func (s *Service) setRuntime(c *config, in *changes) error {
 		}
 		_, configured := s.host.Config.Lambda.RuntimeImages[*in.Runtime]
 		if *in.Runtime == api.RuntimePython311 && !configured && !s.host.FormatEnabled(formats.Stacks) {
-			return invalid("The runtime %s is not available until every node of the cloud is upgraded.", *in.Runtime)
+			return invalid(formats.NotEnabled, "The runtime "+*in.Runtime)
 		}
 		if err := s.checkArchitecture(c.Architecture, *in.Runtime); err != nil {
 			return err

@@ -116,7 +116,7 @@ func (s *Service) read(ctx context.Context, account string) (*records.Snapshot, 
 
 func (s *Service) checkFormat() error {
 	if !s.host.FormatEnabled(formats.Functions) {
-		return invalid("Lambda is not available until every node of the cloud is upgraded.")
+		return invalid(formats.NotEnabled, "Lambda")
 	}
 	return nil
 }

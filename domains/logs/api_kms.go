@@ -58,7 +58,7 @@ func checkKeyTarget(name, identifier *string) error {
 // newGroupKey returns a data key for a group, or AWS's error for a key that the group cannot use.
 func (s *Service) newGroupKey(ctx context.Context, call *aws.Call, group, keyID string) (*store.DataKey, error) {
 	if !s.host.FormatEnabled(formats.SealedFields) {
-		return nil, invalid("kmsKeyId is not available until every node of the cloud is upgraded.")
+		return nil, invalid(formats.NotEnabled, "kmsKeyId")
 	}
 	if !strings.HasPrefix(keyID, "arn:") {
 		return nil, invalid("kmsKeyId must be the ARN of a symmetric KMS key.")

@@ -101,7 +101,7 @@ func (s *Service) checkSource(ctx context.Context, call *aws.Call, in *api.PutDe
 	const code = "ValidationException"
 	switch {
 	case !s.host.FormatEnabled(formats.EventBridge):
-		return aws.Errorf(code, "Delivery sources are not available until every node of the cloud is upgraded.")
+		return aws.Errorf(code, formats.NotEnabled, "Delivery sources")
 	case !strings.HasPrefix(*in.ResourceArn, call.ARN(eventsapi.Service, "event-bus/")):
 		return aws.Errorf(code, "Only an event bus of this account is supported as a delivery source.")
 	case !slices.Contains([]string{"ERROR_LOGS", "INFO_LOGS", "TRACE_LOGS"}, *in.LogType):

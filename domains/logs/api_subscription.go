@@ -31,7 +31,7 @@ func (s *Service) PutSubscriptionFilter(
 	ctx context.Context, call *aws.Call, in *api.PutSubscriptionFilterRequest,
 ) (*none, error) {
 	if !s.host.FormatEnabled(formats.Functions) {
-		return nil, invalid("PutSubscriptionFilter is not available until every node of the cloud is upgraded.")
+		return nil, invalid(formats.NotEnabled, "PutSubscriptionFilter")
 	}
 	if err := checkSubscription(call, in); err != nil {
 		return nil, err

@@ -78,7 +78,7 @@ func (s *Service) requireMonitoring(operation string) error {
 	if s.host.FormatEnabled(formats.Monitoring) {
 		return nil
 	}
-	return invalid("%s is not available until every node of the cloud is upgraded.", operation)
+	return invalid(formats.NotEnabled, operation)
 }
 
 // requireExtendedSettings rejects a setting that a node of an earlier release would drop or ignore.
@@ -86,7 +86,7 @@ func (s *Service) requireExtendedSettings(what string) error {
 	if s.host.FormatEnabled(formats.ExtendedSettings) {
 		return nil
 	}
-	return invalid("%s is not available until every node of the cloud is upgraded.", what)
+	return invalid(formats.NotEnabled, what)
 }
 
 func (s *Service) removeAccount(ctx context.Context, account string) (int, error) {

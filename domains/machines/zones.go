@@ -2,7 +2,6 @@ package machines
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -37,7 +36,7 @@ func (s *Service) SetZone(ctx context.Context, node, zone string) (string, error
 			strings.Join(s.deps.Zones, ", "))
 	}
 	if !s.zonesEnabled() {
-		return "", errors.New("nodes cannot be assigned to zones until every node is upgraded")
+		return "", fmt.Errorf("zones %w", formats.ErrNotEnabled)
 	}
 	return records.Change(ctx, s.records, func(tx *records.Tx) (string, error) {
 		tx.Put(&machinesapi.NodeZone{Node: node, Zone: s.deps.Zones[at], Manual: true})

@@ -50,7 +50,7 @@ func (s *Service) guardrailProfile(c *api.GuardrailCrossRegionConfig) (string, e
 		return "", engine.Invalid("guardrailProfileIdentifier must be an ID such as us.guardrail.v1:0, or its ARN.")
 	}
 	if !s.deps.Host.FormatEnabled(formats.ExtendedSettings) {
-		return "", engine.Invalid("crossRegionConfig is not available until every node of the cloud is upgraded.")
+		return "", engine.Invalid(formats.NotEnabled, "crossRegionConfig")
 	}
 	return match[1], nil
 }

@@ -11,7 +11,7 @@ func (s *Service) requireExtended(what string) error {
 	if s.FormatEnabled(formats.ExtendedSettings) {
 		return nil
 	}
-	return conflicting("%s cannot be used until every node of this cloud has been upgraded.", what)
+	return conflicting(formats.NotEnabled, what)
 }
 
 // checkExtended applies requireExtended to the members of a request.

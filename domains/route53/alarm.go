@@ -45,7 +45,7 @@ func (s *Service) completeAlarm(ctx context.Context, c *checkRecord) error {
 		return nil
 	}
 	if s.deps.Alarms == nil || !s.deps.FormatEnabled(formats.Monitoring) {
-		return invalidInput("Health checks can follow CloudWatch alarms once every node of the cloud has been upgraded")
+		return invalidInput(formats.NotEnabled, "Health checks of CloudWatch alarms")
 	}
 	// A cloud whose region AWS does not know cannot be named here, so it accepts any.
 	if region != s.deps.Region && slices.Contains(api.CloudWatchRegionValues(), s.deps.Region) {

@@ -32,6 +32,6 @@ func (s *Service) resolveWebsite(a *aliasTarget, f *faults) {
 		}
 	}
 	if a.Website != "" && !s.deps.FormatEnabled(formats.ExtendedSettings) {
-		f.addf("An alias to an S3 website endpoint is not available until every node of the cloud is upgraded.")
+		f.addf(formats.NotEnabled, "An alias to an S3 website endpoint")
 	}
 }

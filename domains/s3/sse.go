@@ -31,7 +31,7 @@ func (s *Service) formatEnabled(feature formats.Feature) bool {
 
 func upgradePending(feature string) error {
 	return fail(http.StatusNotImplemented, "NotImplemented",
-		"%s is not available until every node of the cloud is upgraded.", feature)
+		formats.NotEnabled, feature)
 }
 
 // blobs returns the store of an object's blobs. That of an encrypted object never reads or writes plain text.

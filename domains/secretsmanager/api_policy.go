@@ -27,7 +27,7 @@ func (s *Service) PutResourcePolicy(
 ) (*api.PutResourcePolicyResponse, error) {
 	if !s.host.FormatEnabled(formats.ResourcePolicies) {
 		return nil, aws.Errorf(api.CodeInvalidRequestException,
-			"Secrets can have resource policies once every node of the cloud has been upgraded.")
+			formats.NotEnabled, "Resource policies of secrets")
 	}
 	bound, public, err := s.newPolicy(ctx, *in.ResourcePolicy)
 	if err != nil {

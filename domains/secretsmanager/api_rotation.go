@@ -44,7 +44,7 @@ func (s *Service) RotateSecret(
 	ctx context.Context, call *aws.Call, in *api.RotateSecretRequest,
 ) (*api.RotateSecretResponse, error) {
 	if !s.host.FormatEnabled(formats.Functions) {
-		return nil, invalidRequest("Rotation is not available until every node of the cloud is upgraded.")
+		return nil, invalidRequest(formats.NotEnabled, "Rotation")
 	}
 	if resource.Value(in.ExternalSecretRotationRoleArn) != "" || len(in.ExternalSecretRotationMetadata) > 0 {
 		return nil, invalid("Managed external secrets are not supported: omit ExternalSecretRotationRoleArn and " +

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -24,7 +25,7 @@ func (s *Service) CreateTopic(
 	ctx context.Context, call *aws.Call, in *api.CreateTopicInput,
 ) (*api.CreateTopicResponse, error) {
 	if !s.host.FormatEnabled(formats.Notifications) {
-		return nil, aws.Unavailable("SNS is not available until every node of the cloud is upgraded.")
+		return nil, aws.Unavailable(fmt.Sprintf(formats.NotEnabled, "SNS"))
 	}
 	t, err := s.newTopic(ctx, call, in)
 	if err != nil {

@@ -39,7 +39,7 @@ type functionMessage struct {
 
 func (s *Service) acceptFunction(_ *topic, sub *subscription) (string, error) {
 	if !s.host.FormatEnabled(formats.Functions) {
-		return "", invalid("Protocol Reason: Lambda is not available until every node of the cloud is upgraded.")
+		return "", invalid(formats.NotEnabled, "Protocol Reason: Lambda")
 	}
 	arn, err := aws.ParseARN(sub.Endpoint)
 	if err != nil || !lambdaapi.NamesFunction(arn) || arn.Region != s.host.Region {

@@ -33,7 +33,7 @@ func (s *Service) CreateQueue(
 ) (*api.CreateQueueResult, error) {
 	if !s.host.FormatEnabled(formats.Queues) {
 		return nil, aws.Errorf(api.CodeUnsupportedOperation,
-			"Queues can be created once every node of the cloud has been upgraded.")
+			formats.NotEnabled, "SQS")
 	}
 	q, err := s.newQueue(ctx, call, in)
 	if err != nil {

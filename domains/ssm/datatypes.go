@@ -49,7 +49,7 @@ func (s *Service) checkDataType(
 		return "", invalid("The following data type is not supported: %s. Valid data types: %s, %s, %s.",
 			resource.Clip(dataType), dataTypeText, dataTypeImage, dataTypeIntegration)
 	case !s.host.FormatEnabled(formats.ExtendedSettings):
-		return "", invalid("The data type %s is available once every node of this cloud has been upgraded.", dataType)
+		return "", invalid(formats.NotEnabled, "The data type "+dataType)
 	case dataType == dataTypeIntegration:
 		if parameterType != api.ParameterTypeSecureString || !strings.HasPrefix(name, webhookPath) {
 			return "", invalid("A parameter with the data type %s must be a SecureString below %s.",

@@ -12,7 +12,7 @@ import (
 
 // globalExceptions are package variables that may change, with their reason.
 var globalExceptions = map[string]string{
-	"foundation/state/kvsync.wired": "finds two constructions of one key that do not know each other; holds stores weakly",
+	"foundation/state/kvsync.registered": "finds two constructions of one key that do not know each other; holds stores weakly",
 
 	"foundation/fault.injector": "set once at the start of a test build; a constant would recompile every importer",
 	"internal/testkit.full":     "a flag of every test binary",

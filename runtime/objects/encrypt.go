@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/mulgadc/spinifex/foundation/fault"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/providers/objectstore"
 )
 
@@ -19,7 +20,7 @@ const (
 )
 
 // ErrNotEncrypting means that some node cannot read encrypted blobs yet.
-var ErrNotEncrypting = errors.New("blobs cannot be encrypted until every node is upgraded: see spinifex cluster status")
+var ErrNotEncrypting = fmt.Errorf("blob encryption %w: see spinifex cluster status", formats.ErrNotEnabled)
 
 // EncryptWhen makes the store encrypt new blobs while enabled returns true. Call it before the store is used.
 func (s *Store) EncryptWhen(enabled func() bool) { s.encrypting = enabled }

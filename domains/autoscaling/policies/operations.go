@@ -85,7 +85,7 @@ func (s *Service) group(ctx context.Context, call *aws.Call, name string) (autos
 func (s *Service) edit(ctx context.Context, call *aws.Call, name string,
 	change func(*plan, autoscalingapi.Group) error) error {
 	if !s.host.FormatEnabled(formats.ScalingGroups) {
-		return invalid("EC2 Auto Scaling is not available until every node of the cloud is upgraded.")
+		return invalid(formats.NotEnabled, "EC2 Auto Scaling")
 	}
 	group, err := s.group(ctx, call, name)
 	if err != nil {

@@ -86,7 +86,7 @@ func (s *Service) putAlarm(
 		return err
 	}
 	if slices.ContainsFunc(config.allActions(), isFunctionAction) && !s.host.FormatEnabled(formats.Functions) {
-		return invalid("Functions cannot be actions until every node of the cloud is upgraded.")
+		return invalid(formats.NotEnabled, "Functions as actions")
 	}
 	if err := s.authorizeInstanceActions(ctx, call, &config); err != nil {
 		return err

@@ -55,7 +55,7 @@ func (s *Service) commit(ctx context.Context, account string, decide func(*chang
 // update is commit for an API call.
 func (s *Service) update(ctx context.Context, call *aws.Call, decide func(*change) error) error {
 	if !s.host.FormatEnabled(formats.Monitoring) {
-		return invalid("CloudWatch alarms and dashboards are not available until every node of the cloud is upgraded.")
+		return invalid(formats.NotEnabled, "CloudWatch alarms and dashboards")
 	}
 	return resource.StoreError(arnService, s.commit(ctx, call.Account, decide))
 }

@@ -3,10 +3,12 @@ package series
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/cloudwatch/cloudwatchapi"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 )
 
 // Database is the part of a Store that the API uses. It works on every daemon.
@@ -22,7 +24,7 @@ type Database interface {
 
 // Errors of Put after which nothing was stored and the caller may try again later.
 var (
-	ErrNotEnabled = errors.New("metrics cannot be stored until every node has been upgraded")
+	ErrNotEnabled = fmt.Errorf("metrics %w", formats.ErrNotEnabled)
 	ErrDiskFull   = errors.New("metrics cannot be stored because a disk is almost full")
 	ErrBusy       = errors.New("metrics arrive faster than they can be stored")
 )

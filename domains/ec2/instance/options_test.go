@@ -130,7 +130,7 @@ func TestOptions_BeforeUpgrade(t *testing.T) {
 			{"CreateCapacityReservation", reserveOne},
 		} {
 			_, err := r.try(c[0], "%s", strings.ReplaceAll(c[1], "'", `"`))
-			assert.ErrorContains(t, err, "until every node is upgraded", c[0])
+			assert.ErrorContains(t, err, "until every node", c[0])
 		}
 		assert.Same(t, before, r.records())
 	})

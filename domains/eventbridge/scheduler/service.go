@@ -48,7 +48,7 @@ func newService(host domainapi.Host, lease *kvsync.Lease, callable []aws.Operati
 // change runs a transaction on the caller's account.
 func (s *Service) change(ctx context.Context, call *aws.Call, decide func(*records.Tx, *records.Snapshot) error) error {
 	if !s.host.FormatEnabled(formats.EventBridge) {
-		return invalid("EventBridge Scheduler is not available until every node of the cloud is upgraded.")
+		return invalid(formats.NotEnabled, "EventBridge Scheduler")
 	}
 	_, err := records.Change(ctx, s.records, func(tx *records.Tx) (any, error) {
 		snap := tx.Snapshot(call.Account)

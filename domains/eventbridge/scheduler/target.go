@@ -59,7 +59,7 @@ func (s *Service) checkTarget(t *api.Target) error {
 	}
 	isLambda := kind == targets.Function || strings.HasPrefix(*t.Arn, universalPrefix+"lambda:")
 	if isLambda && !s.host.FormatEnabled(formats.Functions) {
-		return invalid("Lambda cannot be a target until every node of the cloud is upgraded.")
+		return invalid(formats.NotEnabled, "Lambda targets")
 	}
 	return checkParameters(t, kind, input)
 }

@@ -2,11 +2,13 @@ package kmsapi
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	types "github.com/mulgadc/spinifex/foundation/aws/api/kms"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 )
 
 // The reasons for which KMS refuses a call. Test for them with errors.Is.
@@ -18,7 +20,7 @@ var (
 	ErrDenied            = errors.New("kms: access denied")
 	ErrKeyType           = errors.New("kms: not a symmetric encryption key")
 	ErrInvalidCiphertext = errors.New("kms: the ciphertext was modified or the encryption context is wrong")
-	ErrNotEnabled        = errors.New("kms: not available until every node is upgraded")
+	ErrNotEnabled        = fmt.Errorf("KMS %w", formats.ErrNotEnabled)
 )
 
 // CodeAccessDenied is the error code of a denial.

@@ -20,7 +20,7 @@ func (s *Service) CreateEventSourceMapping(
 	ctx context.Context, call *aws.Call, in *api.CreateEventSourceMappingRequest,
 ) (*api.EventSourceMappingConfiguration, error) {
 	if !s.host.FormatEnabled(formats.Functions) {
-		return nil, invalid("Event source mappings are not available until every node of the cloud is upgraded.")
+		return nil, invalid(formats.NotEnabled, "Event source mappings")
 	}
 	if err := checkSource(call.Region, in); err != nil {
 		return nil, err

@@ -57,7 +57,7 @@ func (k *Keys) Available() error {
 	return &kmsapi.Error{
 		Reason:  kmsapi.ErrNotEnabled,
 		Code:    "UnsupportedOperation",
-		Message: "Encrypted volumes are not available until every node is upgraded.",
+		Message: fmt.Sprintf(formats.NotEnabled, "Encrypted volumes"),
 	}
 }
 

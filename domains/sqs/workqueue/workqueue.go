@@ -21,7 +21,7 @@ const IDPrefix = queuelog.InternalPrefix
 const retention = 14 * 24 * time.Hour
 
 // ErrNotEnabled means that some node still runs a release without queues.
-var ErrNotEnabled = errors.New("work queues are unavailable until every node has been upgraded")
+var ErrNotEnabled = fmt.Errorf("work queues %w", formats.ErrNotEnabled)
 
 // Queues implements sqsapi.WorkQueues.
 type Queues struct {

@@ -7,5 +7,6 @@
 // The daemons enable a feature once every node reports support for it. A feature is never disabled again, and a
 // release that lacks an enabled feature cannot start or join.
 //
-// To add a format, declare a Feature, append it to Supported, and list it in UPGRADING.md.
+// To add a format, declare a Feature, add it to byRelease, and list it in UPGRADING.md. Check the gate where the format
+// is written, not at the API, because loops and other services write too. Reject a request with [NotEnabled].
 package formats

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -83,19 +84,17 @@ const (
 	TaskImageVolumes Feature = "task-image-volumes"
 )
 
-// Supported returns the features of this release.
-func Supported() []Feature {
-	return []Feature{
+// byRelease lists the features by the release that introduced them. A feature stays here forever, because a release
+// that lacks an enabled feature cannot start. Its gate and the old way of writing may be removed once a rolling upgrade
+// from all earlier releases is no longer supported. Readers of the old format always stay.
+var byRelease = map[string][]Feature{
+	"8aa7bf09": {
 		AddressFailover,
 		ApplianceSuites,
 		AvailabilityZones,
-		CephAdoption,
-		CephLifecycle,
 		ClusterBucket,
 		CombinedWrites,
 		CompleteBackups,
-		DatabaseBackups,
-		DetachedTasks,
 		EKSNetworkPolicy,
 		EncryptedBlobs,
 		EncryptedVolumes,
@@ -115,12 +114,34 @@ func Supported() []Feature {
 		RetireMarkers,
 		ScalingGroups,
 		SealedFields,
-		StackOperations,
 		Stacks,
-		StreamExpiry,
 		TaskImageVolumes,
-	}
+	},
+	"unreleased": {
+		CephAdoption,
+		CephLifecycle,
+		DatabaseBackups,
+		DetachedTasks,
+		StackOperations,
+		StreamExpiry,
+	},
 }
+
+// Supported returns the features of this release, sorted by name.
+func Supported() []Feature {
+	features := slices.Concat(slices.Collect(maps.Values(byRelease))...)
+	slices.Sort(features)
+	return features
+}
+
+const notEnabled = "cannot be used until every node of the cloud is upgraded"
+
+// NotEnabled is the format string for the message of an API error when a request needs a feature that is not enabled.
+// Its operand names what was requested. Each service keeps its own error code.
+const NotEnabled = "%s " + notEnabled + "."
+
+// ErrNotEnabled is NotEnabled for other errors: fmt.Errorf("zones %w", ErrNotEnabled).
+var ErrNotEnabled = errors.New(notEnabled)
 
 // ErrUnsupported means that the cloud uses a feature that a release does not have.
 var ErrUnsupported = errors.New("the cloud uses storage formats that this release does not support")

@@ -8,6 +8,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
@@ -63,7 +64,7 @@ func (c *Change) RequireExtendedSettings(feature string) error {
 	if c.store.ExtendedSettings() {
 		return nil
 	}
-	return aws.Errorf("UnsupportedOperation", "%s are not available until every node is upgraded.", feature)
+	return aws.Errorf("UnsupportedOperation", formats.NotEnabled, feature)
 }
 
 // Find returns a record, which the caller must not modify, or the NotFound error of its kind.

@@ -14,10 +14,11 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/clustersize"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync/natskv"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync/writecheck"
+	"github.com/mulgadc/spinifex/foundation/state/replog"
 )
 
-// ErrFull means that a log has reached its size limit.
-var ErrFull = errors.New("kvstore: the log is full")
+// ErrFull means that a log, its NATS account or its server has reached a storage limit.
+var ErrFull = replog.ErrFull
 
 const (
 	logPrefix = eventPrefix + "log-"
@@ -126,9 +127,9 @@ func (l *Log) yield(ctx context.Context) {
 
 // Append writes record number after+1. The first record is number 1. It returns [ErrConflict] if after is not the last
 // record or another append is in progress. After any error other than ErrConflict, [ErrFull] and [ErrTooLarge], the
-// record may still be written.
+// record may still be written. Call it through [replog.Commit], which resolves that.
 func (l *Log) Append(ctx context.Context, after uint64, record []byte) error {
-	const wrongSequence, inFlight, storeFailed = 10071, 10164, 10077
+	const wrongSequence, inFlight = 10071, 10164
 	l.yield(ctx)
 	if err := writecheck.Err(ctx, ""); err != nil {
 		return err
@@ -145,10 +146,24 @@ func (l *Log) Append(ctx context.Context, after uint64, record []byte) error {
 	case hasCode(err, wrongSequence), hasCode(err, inFlight):
 		l.tell(outrun)
 		return ErrConflict
-	case hasCode(err, storeFailed) && strings.Contains(err.Error(), "maximum bytes"):
-		return ErrFull
+	case atStorageLimit(err):
+		return fmt.Errorf("%w: %w", ErrFull, err)
+	case errors.Is(translate(err), ErrTooLarge):
+		return &marked{translate(err), replog.ErrTooLarge}
 	}
 	return translate(err)
+}
+
+// atStorageLimit reports whether the server refused a message for lack of storage, before it stored anything.
+func atStorageLimit(err error) bool {
+	const accountLimit, serverLimit, storeFailed = 10002, 10023, 10077
+	api, ok := errors.AsType[*jetstream.APIError](err)
+	if !ok {
+		return false
+	}
+	// A stream's own limit has no code. storeFailed also reports a closed store, whose replicas may keep the message.
+	streamLimit := api.ErrorCode == storeFailed && api.Description == "maximum bytes exceeded"
+	return streamLimit || api.ErrorCode == accountLimit || api.ErrorCode == serverLimit
 }
 
 // ConfirmLeader is [Bucket.ConfirmLeader] for a log. It waits for silent replicas, because any write would be a record.

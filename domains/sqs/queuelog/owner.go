@@ -165,7 +165,7 @@ func (o *owner) takeDraft() *draft {
 func (o *owner) stop(cause error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.fenced.Store(errors.Is(cause, errFenced))
+	o.fenced.Store(isFenced(cause))
 	neverSent := o.state.lastRecord() + 1 - uint64(len(o.state.drafts))
 	for number, c := range o.commits {
 		switch {
@@ -174,7 +174,7 @@ func (o *owner) stop(cause error) {
 		case number >= neverSent:
 			c.err = errNotOwner
 		default:
-			// Even errFenced leaves a doubt: the record may have been written, and trimmed by the next owner.
+			// Even a fenced owner may be in doubt: its record may have been written, and then trimmed.
 			c.err = fmt.Errorf("%w: %w", ErrUnavailable, cause)
 		}
 		close(c.done)

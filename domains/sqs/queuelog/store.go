@@ -1,7 +1,6 @@
 package queuelog
 
 import (
-	"bytes"
 	"container/list"
 	"context"
 	"crypto/aes"
@@ -12,7 +11,6 @@ import (
 	"fmt"
 	"iter"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -20,6 +18,7 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/seal"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/replog"
 )
 
 const (
@@ -40,16 +39,13 @@ const (
 )
 
 var (
-	errFenced  = errors.New("another owner has appended to the log")
 	errRead    = errors.New("the stream does not respond")
 	errTrimmed = errors.New("the record is not in the log")
 )
 
 // Log is a sequence of records numbered from 1, with the semantics of kvstore.Log.
 type Log interface {
-	Append(ctx context.Context, after uint64, record []byte) error
-	Next(ctx context.Context, after uint64) (uint64, []byte, error)
-	Last(ctx context.Context) (uint64, []byte, error)
+	replog.Log
 	Trim(ctx context.Context, before uint64) error
 }
 
@@ -143,51 +139,29 @@ func (s *store) decrypt(number uint64, record []byte) ([]byte, error) {
 	return aead.(cipher.AEAD).Open(nil, nil, d.rest, binary.BigEndian.AppendUint64(nil, number))
 }
 
-// noRoom reports whether the server refused an append for lack of storage.
-func noRoom(err error) bool {
-	if errors.Is(err, kvstore.ErrFull) {
-		return true
-	}
-	// kvstore has no errors for the storage limits of a NATS account and of a server.
-	const accountLimit, serverLimit = "err_code=10002 ", "err_code=10023 "
-	return strings.Contains(err.Error(), accountLimit) || strings.Contains(err.Error(), serverLimit)
-}
-
-// append writes a record with a given number. It repeats the same bytes until the log shows who got that number.
-// After ErrFull, ErrTooLarge and errFenced the record is not in the log. After other errors it may be.
+// append writes a record with a given number. After ErrFull, ErrTooLarge and replog.ErrLostRace the record is not in
+// the log. After other errors it may be.
 func (s *store) append(ctx context.Context, number uint64, plain []byte) error {
 	record, err := s.encrypt(number, plain)
 	if err != nil {
 		return fmt.Errorf("encrypt record %d: %w", number, err)
 	}
-	for first := true; ; first = false {
-		attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
-		err := s.log.Append(attempt, number-1, record)
-		cancel()
-		switch {
-		case err == nil:
-			s.keep(number, plain)
-			return nil
-		case first && noRoom(err):
-			return fmt.Errorf("%w: %w", ErrFull, err)
-		case first && errors.Is(err, kvstore.ErrTooLarge):
-			return fmt.Errorf("%w: %w", ErrTooLarge, err)
-		case noRoom(err), errors.Is(err, kvstore.ErrTooLarge):
-			return fmt.Errorf("append record %d: %w", number, err)
-		case errors.Is(err, kvstore.ErrConflict):
-			found, winner, err := s.next(ctx, number-1)
-			if err == nil && found == number && bytes.Equal(winner, record) {
-				s.keep(number, plain)
-				return nil
-			}
-			if err == nil && found != 0 {
-				return errFenced
-			}
-		}
-		if !pause(ctx, retryPause) {
-			return fmt.Errorf("append record %d: %w", number, err)
-		}
+	err = replog.Commit(ctx, s.log, number-1, record, attemptTimeout)
+	switch {
+	case errors.Is(err, replog.ErrFull):
+		return fmt.Errorf("%w: %w", ErrFull, err)
+	case errors.Is(err, replog.ErrTooLarge):
+		return fmt.Errorf("%w: %w", ErrTooLarge, err)
+	case err != nil:
+		return fmt.Errorf("append record %d: %w", number, err)
 	}
+	s.keep(number, plain)
+	return nil
+}
+
+// isFenced reports whether an append failed because another owner has appended to the log, or has trimmed it.
+func isFenced(err error) bool {
+	return errors.Is(err, replog.ErrLostRace) || errors.Is(err, replog.ErrTrimmed)
 }
 
 func pause(ctx context.Context, d time.Duration) bool {
@@ -199,14 +173,17 @@ func pause(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// next is Log.Next with a few retries.
+// next is Log.Next with a few retries. Its errors match errRead.
 func (s *store) next(ctx context.Context, after uint64) (uint64, []byte, error) {
 	for try := 1; ; try++ {
 		attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
 		number, record, err := s.log.Next(attempt, after)
 		cancel()
-		if err == nil || try == readAttempts || !pause(ctx, retryPause) {
-			return number, record, err
+		if err == nil {
+			return number, record, nil
+		}
+		if try == readAttempts || !pause(ctx, retryPause) {
+			return 0, nil, fmt.Errorf("%w: %w", errRead, err)
 		}
 	}
 }
@@ -214,12 +191,10 @@ func (s *store) next(ctx context.Context, after uint64) (uint64, []byte, error) 
 // fetch reads and decrypts a record, without the cache.
 func (s *store) fetch(ctx context.Context, number uint64) ([]byte, error) {
 	found, record, err := s.next(ctx, number-1)
-	switch {
-	case err != nil:
-		err = fmt.Errorf("%w: %w", errRead, err)
-	case found != number:
+	if err == nil && found != number {
 		err = errTrimmed
-	default:
+	}
+	if err == nil {
 		record, err = s.decrypt(number, record)
 	}
 	if err != nil {
@@ -353,7 +328,7 @@ func (s *store) takeOver(ctx context.Context) (*state, error) {
 			return nil, err
 		}
 		err = s.append(ctx, loaded.lastRecord()+1, nil)
-		if errors.Is(err, errFenced) {
+		if isFenced(err) {
 			continue
 		}
 		if errors.Is(err, ErrFull) && len(loaded.records) > 0 {
@@ -369,6 +344,7 @@ func (s *store) takeOver(ctx context.Context) (*state, error) {
 	}
 }
 
+// catchUp applies the records up to the last that exists now. A former owner may continue to append.
 func (s *store) catchUp(ctx context.Context, loaded *state) error {
 	attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
 	last, _, err := s.log.Last(attempt)
@@ -376,22 +352,20 @@ func (s *store) catchUp(ctx context.Context, loaded *state) error {
 	if err != nil {
 		return fmt.Errorf("read the last record: %w", err)
 	}
-	from := loaded.lastRecord() + 1
-	numbers := func(yield func(uint64) bool) {
-		for n := from; n <= last; n++ {
-			if !yield(n) {
-				return
-			}
-		}
-	}
 	loaded.now = time.Now().UnixMilli()
-	for record, err := range readAll(ctx, numbers, s.fetch) {
+	if loaded.lastRecord() >= last {
+		return nil
+	}
+	for record, err := range replog.Replay(ctx, s.next, loaded.lastRecord(), readAhead) {
 		if err == nil {
-			err = loaded.replay(record.data)
+			record.Data, err = s.decrypt(record.Number, record.Data)
 		}
 		if err != nil {
+			return fmt.Errorf("read record %d: %w", loaded.lastRecord()+1, err)
+		}
+		if err := loaded.replay(record.Data); err != nil || record.Number == last {
 			return err
 		}
 	}
-	return nil
+	return fmt.Errorf("read record %d: %w", loaded.lastRecord()+1, errTrimmed)
 }

@@ -33,6 +33,11 @@ func (j Journal) Append(ctx context.Context, after uint64, data []byte) (bool, e
 	case errors.Is(err, kvstore.ErrConflict):
 		return false, nil
 	case errors.Is(err, kvstore.ErrFull):
+		// A cluster checks its storage limits before the record's number. Control planes of earlier releases take
+		// ErrNoSpace to mean "not written", even if this call repeats an append that has succeeded.
+		if number, _, err := j.Next(ctx, after); err != nil || number != 0 {
+			return false, err
+		}
 		return false, store.ErrNoSpace
 	case errors.Is(err, kvstore.ErrTooLarge):
 		return false, store.ErrTooLarge

@@ -1,13 +1,14 @@
 package store
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"runtime"
 	"sync"
 	"time"
+
+	"github.com/mulgadc/spinifex/foundation/state/replog"
 )
 
 const (
@@ -71,7 +72,7 @@ func (s *Store) load(ctx context.Context) error {
 		first = time.Now().UnixMicro()
 	}
 	for won := false; !won; {
-		if _, err := s.catchUp(ctx, nil); err != nil {
+		if err := s.catchUp(ctx, &pagedLog{store: s}); err != nil {
 			return err
 		}
 		r, _ := s.decide(nil)
@@ -128,9 +129,9 @@ func (s *Store) commit(ctx context.Context, batch []call) (err error) {
 		if len(r.Changes) > 0 {
 			settled, err = s.append(ctx, r)
 		} else if !current {
-			_, err = s.catchUp(ctx, nil)
+			err = s.catchUp(ctx, &pagedLog{store: s})
 		}
-		if refused(err) {
+		if refused(err) || errors.Is(err, replog.ErrUnknownOutcome) {
 			return s.refuse(ctx, batch, err)
 		}
 		if err != nil {
@@ -160,56 +161,52 @@ func (s *Store) refuse(ctx context.Context, batch []call, reason error) error {
 	return s.commit(ctx, reads)
 }
 
-// append reports whether the record, and not another Store's, has become the next. It repeats the same bytes until it
-// knows, so a lost answer neither loses nor doubles a write.
+// append reports whether the record, and not another Store's, has become the next. Either way it applies the winner.
 func (s *Store) append(ctx context.Context, r *record) (won bool, err error) {
 	after := s.state.last
 	sealed, err := r.seal(s.key, after+1)
 	if err != nil {
 		return false, err
 	}
-	for wait := time.Millisecond; ; wait = min(2*wait, retryPause) {
-		if won, err = persist(ctx, s, func() (bool, error) { return s.log.Append(ctx, after, sealed) }); err != nil {
-			return false, err
-		}
-		if won {
-			s.apply(r, sealed)
-			return true, nil
-		}
-		pause(ctx, wait) // the winner may still be on its way to the disks
-		if won, err = s.catchUp(ctx, sealed); err != nil || s.state.last > after {
-			return won, err
-		}
-		if wait == retryPause {
-			if last, err := s.log.Last(ctx); err == nil && last.Number < after {
-				return false, fmt.Errorf("%w: it ends at record %d, not %d", ErrDiverged, last.Number, after)
-			}
-		}
+	log := &pagedLog{store: s}
+	err = replog.Commit(ctx, log, after, sealed, remoteTimeout)
+	switch {
+	case err == nil:
+		s.apply(r, sealed)
+		return true, nil
+	case ctx.Err() != nil:
+		return false, context.Cause(ctx)
+	case errors.Is(err, replog.ErrLostRace):
+		return false, s.catchUp(ctx, log)
+	case errors.Is(err, replog.ErrTrimmed), errors.Is(err, replog.ErrRegressed):
+		return false, fmt.Errorf("%w: %v", ErrDiverged, err)
+	case errors.Is(err, replog.ErrFull):
+		return false, ErrNoSpace
+	case errors.Is(err, replog.ErrTooLarge):
+		return false, ErrTooLarge
 	}
+	return false, err
 }
 
-// catchUp applies the records that this Store has not seen, and reports whether own was among them.
-func (s *Store) catchUp(ctx context.Context, own []byte) (found bool, err error) {
-	for {
-		page, err := persist(ctx, s, func() (Page, error) { return s.log.Read(ctx, s.state.last) })
+// catchUp applies the records that this Store has not seen.
+func (s *Store) catchUp(ctx context.Context, log *pagedLog) error {
+	for stored, err := range replog.Replay(ctx, log.nextBuffered, s.state.last, 0) {
+		if errors.Is(err, replog.ErrTrimmed) {
+			return fmt.Errorf("%w: %w", ErrDiverged, err)
+		}
 		if err != nil {
-			return false, err
+			return err
 		}
-		for _, e := range page.Entries {
-			r, err := unseal(s.key, e)
-			if err != nil {
-				return false, err
-			}
-			if e.Number != s.state.last+1 || s.state.fingerprint != "" && s.state.fingerprint != string(r.Previous) {
-				return false, fmt.Errorf("%w: record %d does not follow %d", ErrDiverged, e.Number, s.state.last)
-			}
-			s.apply(r, e.Data)
-			found = found || bytes.Equal(e.Data, own)
+		r, err := unseal(s.key, Entry(stored))
+		if err != nil {
+			return err
 		}
-		if !page.More {
-			return found, nil
+		if s.state.fingerprint != "" && s.state.fingerprint != string(r.Previous) {
+			return fmt.Errorf("%w: record %d does not follow %d", ErrDiverged, stored.Number, s.state.last)
 		}
+		s.apply(r, stored.Data)
 	}
+	return nil
 }
 
 func (s *Store) apply(r *record, sealed []byte) {
@@ -272,10 +269,15 @@ func persist[T any](ctx context.Context, s *Store, try func() (T, error)) (T, er
 		if err == nil || refused(err) || ctx.Err() != nil {
 			return v, errors.Join(err, ctx.Err())
 		}
-		if err.Error() != reported {
-			reported = err.Error()
-			s.logger.Error("the store's log is unavailable", "error", err)
-		}
+		s.reportUnavailable(err, &reported)
+	}
+}
+
+// reportUnavailable logs an error of the log, unless it repeats the one in reported.
+func (s *Store) reportUnavailable(err error, reported *string) {
+	if err.Error() != *reported {
+		*reported = err.Error()
+		s.logger.Error("the store's log is unavailable", "error", err)
 	}
 }
 

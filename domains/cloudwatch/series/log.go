@@ -1,18 +1,16 @@
 package series
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/mulgadc/spinifex/foundation/state/groupcommit"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync/natskv"
+	"github.com/mulgadc/spinifex/foundation/state/replog"
 	"github.com/mulgadc/spinifex/foundation/state/streamview"
 )
 
@@ -63,9 +61,12 @@ func (s *Store) commitCatchUp(ctx context.Context, _ struct{}, calls []*groupcom
 			return len(calls), err
 		}
 	}
-	for width := 1; ; width = min(2*width, readAhead) {
-		done, err := s.replay(ctx, log, width)
-		if done || err != nil {
+	for {
+		gap, err := s.replay(ctx, log)
+		if gap != nil {
+			err = s.skipGap(ctx, gap)
+		}
+		if gap == nil || err != nil {
 			return len(calls), err
 		}
 	}
@@ -138,42 +139,34 @@ func nextRecord(ctx context.Context, log *kvstore.Log, after uint64) (numbered, 
 	return askLog(ctx, func(ctx context.Context) (uint64, []byte, error) { return log.Next(ctx, after) })
 }
 
-// replay applies up to width records, and reports whether it reached the end of the log.
-func (s *Store) replay(ctx context.Context, log *kvstore.Log, width int) (done bool, err error) {
+// replay applies the records after the head, up to the end of the log or the first gap.
+func (s *Store) replay(ctx context.Context, log *kvstore.Log) (*replog.TrimmedError, error) {
 	s.mu.Lock()
 	applied := s.head.applied
 	s.mu.Unlock()
-	window := make([]numbered, width)
-	var reads errgroup.Group
-	for i := range window {
-		reads.Go(func() (err error) {
-			window[i], err = nextRecord(ctx, log, applied+uint64(i))
-			return err
-		})
+	next := func(ctx context.Context, after uint64) (uint64, []byte, error) {
+		found, err := nextRecord(ctx, log, after)
+		return found.number, found.stored, err
 	}
-	if err := reads.Wait(); err != nil {
-		return false, err
-	}
-	for _, next := range window {
-		if next.number == 0 {
-			return true, nil
+	for stored, err := range replog.Replay(ctx, next, applied, readAhead) {
+		if gap, ok := errors.AsType[*replog.TrimmedError](err); ok {
+			return gap, nil
 		}
-		if next.number != applied+1 {
-			return false, s.skipGap(ctx, applied, next.number)
-		}
-		r, err := decodeRecord(next.stored)
 		if err != nil {
-			return false, fmt.Errorf("record %d: %w", next.number, err)
+			return nil, err
 		}
-		s.apply(next.number, r, len(next.stored))
-		applied++
+		r, err := decodeRecord(stored.Data)
+		if err != nil {
+			return nil, fmt.Errorf("record %d: %w", stored.Number, err)
+		}
+		s.apply(stored.Number, r, len(stored.Data))
 	}
-	return false, nil
+	return nil, nil
 }
 
-// skipGap continues although the log lacks the records between applied and next. Normally the leader has folded and
-// trimmed them while this daemon was behind. Otherwise they are lost, as in a backup that took very long.
-func (s *Store) skipGap(ctx context.Context, applied, next uint64) error {
+// skipGap continues although the log lacks some records. Normally the leader has folded and trimmed them while this
+// daemon was behind. Otherwise they are lost, as in a backup that took very long.
+func (s *Store) skipGap(ctx context.Context, gap *replog.TrimmedError) error {
 	if _, err := s.bucket.Barrier(ctx); err != nil {
 		return err
 	}
@@ -181,14 +174,14 @@ func (s *Store) skipGap(ctx context.Context, applied, next uint64) error {
 	if err != nil {
 		return err
 	}
-	if m.Position > applied {
+	if m.Position >= gap.First {
 		s.restart(m)
 		return nil
 	}
-	s.logger.Warn("records are missing from the log of metrics; continuing", "first", applied+1, "last", next-1)
+	s.logger.Warn("records are missing from the log of metrics; continuing", "first", gap.First, "last", gap.Last)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.head.applied = max(s.head.applied, next-1)
+	s.head.applied = max(s.head.applied, gap.Last)
 	return nil
 }
 
@@ -207,43 +200,22 @@ func (s *Store) apply(number uint64, r *record, size int) {
 	}
 }
 
-// appendRecord writes the record after a position and applies it. After kvstore.ErrConflict the record is not in the
-// log. After any other error it may be.
+// appendRecord writes the record after a position and applies it. Its errors are those of replog.Commit.
 func (s *Store) appendRecord(ctx context.Context, after uint64, r *record) error {
 	stored, err := r.encode()
 	if err != nil {
 		return err
 	}
-	log := s.log.Load()
-	for first := true; ; first = false {
-		attempt, cancel := context.WithTimeout(ctx, appendTimeout)
-		err := log.Append(attempt, after, stored)
-		cancel()
-		conflict := errors.Is(err, kvstore.ErrConflict)
-		if conflict && first || errors.Is(err, kvstore.ErrTooLarge) {
-			return err
-		}
-		if conflict { // possibly with an earlier attempt of this very record
-			winner, readErr := nextRecord(ctx, log, after)
-			switch {
-			case readErr != nil || winner.number == 0:
-			case winner.number != after+1:
-				return fmt.Errorf("append record %d: %w: it was trimmed", after+1, kvsync.ErrUnknownOutcome)
-			case bytes.Equal(winner.stored, stored):
-				err = nil
-			default:
-				return err
-			}
-		}
-		if err == nil {
-			s.apply(after+1, r, len(stored))
-			s.streams.Hint(appendedSubject, []byte(s.writer)) // readers catch up without it
-			return nil
-		}
-		if !pause(ctx, retryPause) {
-			return fmt.Errorf("append record %d: %w: %v", after+1, kvsync.ErrUnknownOutcome, err)
-		}
+	err = replog.Commit(ctx, s.log.Load(), after, stored, appendTimeout)
+	if errors.Is(err, replog.ErrFull) {
+		return fmt.Errorf("%w: %w", ErrDiskFull, err)
 	}
+	if err != nil {
+		return fmt.Errorf("append record %d: %w", after+1, err)
+	}
+	s.apply(after+1, r, len(stored))
+	s.streams.Hint(appendedSubject, []byte(s.writer)) // readers catch up without it
+	return nil
 }
 
 func pause(ctx context.Context, d time.Duration) bool {

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/mulgadc/spinifex/foundation/state/groupcommit"
-	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/replog"
 	"github.com/mulgadc/spinifex/foundation/state/streamlog"
 )
 
@@ -156,7 +156,7 @@ func (s *Store) commitWrites(ctx context.Context, _ bool, calls []*groupcommit.C
 		if r == nil {
 			return len(calls), nil
 		}
-		if err := s.appendRecord(ctx, after, r); !errors.Is(err, kvstore.ErrConflict) {
+		if err := s.appendRecord(ctx, after, r); !errors.Is(err, replog.ErrLostRace) {
 			return len(calls), err
 		}
 	}

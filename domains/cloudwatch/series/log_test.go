@@ -1,0 +1,56 @@
+package series
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/nats-io/nats.go/jetstream"
+	"github.com/stretchr/testify/assert"
+)
+
+// rejectingServer responds to one append with an error.
+type rejectingServer struct {
+	jetstream.JetStream
+	rejection atomic.Pointer[jetstream.APIError]
+	// stores says whether the record is stored all the same.
+	stores bool
+}
+
+func (s *rejectingServer) Publish(
+	ctx context.Context, subject string, data []byte, opts ...jetstream.PublishOpt,
+) (*jetstream.PubAck, error) {
+	if !strings.HasPrefix(subject, "spinifex.log.") || s.rejection.Load() == nil {
+		return s.JetStream.Publish(ctx, subject, data, opts...)
+	}
+	if s.stores {
+		if _, err := s.JetStream.Publish(ctx, subject, data, opts...); err != nil {
+			return nil, err
+		}
+	}
+	return nil, s.rejection.Swap(nil)
+}
+
+func TestPut_ServerStorageLimit(t *testing.T) {
+	const insufficientResources = 10023
+	r := newRig(t)
+	server := &rejectingServer{JetStream: r.js}
+	r.js = server
+	s := r.store(Options{})
+	server.rejection.Store(&jetstream.APIError{ErrorCode: insufficientResources})
+	assert.ErrorIs(t, s.Put(t.Context(), alice, []Point{point("m", r.now(), 1)}), ErrDiskFull)
+	r.put(s, alice, point("m", r.now(), 2))
+	assert.EqualValues(t, 2, r.total(s, alice, metric("m")).Sum)
+}
+
+// A deposed leader of the stream may reject an append that its successor stores.
+func TestPut_ConflictForStoredRecordCountsOnce(t *testing.T) {
+	r := newRig(t)
+	server := &rejectingServer{JetStream: r.js, stores: true}
+	r.js = server
+	s := r.store(Options{})
+	server.rejection.Store(&jetstream.APIError{ErrorCode: jetstream.JSErrCodeStreamWrongLastSequence})
+	r.put(s, alice, point("m", r.now(), 1))
+	assert.EqualValues(t, 1, r.total(s, alice, metric("m")).Sum)
+}

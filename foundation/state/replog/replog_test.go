@@ -59,6 +59,15 @@ func TestCommit_RestoredLog(t *testing.T) {
 	})
 }
 
+func TestCommit_WaitsForSlowCompetitor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &server{history: []string{"one"}, syncing: true}
+		time.AfterFunc(10*time.Second, func() { s.store([]byte("theirs")) })
+		err := replog.Commit(t.Context(), &client{server: s}, 1, []byte("ours"), requestTimeout)
+		assert.ErrorIs(t, err, replog.ErrLostRace)
+	})
+}
+
 func TestReplay_ReadAhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const records, readAhead = 1600, 16

@@ -154,6 +154,8 @@ func TestEngine_ServerStorageLimit(t *testing.T) {
 	})
 	d := startDaemon(t, nats, kvsynctest.NewServer(), "a")
 	d.run(queuelog.OwnerLoop)
+	// A call that races with the owner's start is forwarded, and abandoned on a busy machine. This one is repeated.
+	send(t, d.Engine, fifo("probe"), "the log has an owner")
 	large := []queuelog.Outgoing{{Payload: make([]byte, 400<<10)}}
 	var err error
 	for sends := 0; err == nil && sends < 10; sends++ {

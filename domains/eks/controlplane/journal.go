@@ -32,6 +32,9 @@ func (j Journal) Append(ctx context.Context, after uint64, data []byte) (bool, e
 	switch err := j.Log.Append(ctx, after, data); {
 	case errors.Is(err, kvstore.ErrConflict):
 		return false, nil
+	case errors.Is(err, kvstore.ErrServerFull):
+		// Compaction cannot help and another server may have room, so the control plane must wait and retry.
+		return false, errors.New(err.Error())
 	case errors.Is(err, kvstore.ErrFull):
 		// A cluster checks its storage limits before the record's number. Control planes of earlier releases take
 		// ErrNoSpace to mean "not written", even if this call repeats an append that has succeeded.

@@ -33,12 +33,14 @@ func TestJournalRead_LeaderMayBeDeposed(t *testing.T) {
 	})
 }
 
-// fullCluster refuses every message before it checks the expected sequence, as a cluster does at its account's limit.
-type fullCluster struct{ jetstream.JetStream }
+// fullCluster refuses every message before it checks the expected sequence, as a cluster does at a storage limit.
+type fullCluster struct {
+	jetstream.JetStream
+	refusal jetstream.APIError
+}
 
-func (fullCluster) Publish(context.Context, string, []byte, ...jetstream.PublishOpt) (*jetstream.PubAck, error) {
-	const accountLimit = 10002
-	return nil, &jetstream.APIError{ErrorCode: accountLimit}
+func (c fullCluster) Publish(context.Context, string, []byte, ...jetstream.PublishOpt) (*jetstream.PubAck, error) {
+	return nil, &c.refusal
 }
 
 func TestJournalAppend_RepeatedOnFullStore(t *testing.T) {
@@ -50,7 +52,9 @@ func TestJournalAppend_RepeatedOnFullStore(t *testing.T) {
 		t.Cleanup(log.Close)
 		return Journal{log}
 	}
-	healthy, full := open(js), open(fullCluster{js})
+	const accountLimit, storeFailed = 10002, 10077
+	healthy := open(js)
+	full := open(fullCluster{js, jetstream.APIError{ErrorCode: storeFailed, Description: "maximum bytes exceeded"}})
 	require.True(t, testkit.Must(healthy.Append(t.Context(), 0, []byte("one")))(t))
 
 	won, err := full.Append(t.Context(), 0, []byte("one"))
@@ -58,4 +62,9 @@ func TestJournalAppend_RepeatedOnFullStore(t *testing.T) {
 	require.False(t, won)
 	_, err = full.Append(t.Context(), 1, []byte("two"))
 	require.ErrorIs(t, err, store.ErrNoSpace)
+
+	_, err = open(fullCluster{js, jetstream.APIError{ErrorCode: accountLimit}}).Append(t.Context(), 1, []byte("two"))
+	require.Error(t, err)
+	require.NotErrorIs(t, err, store.ErrNoSpace, "the control plane waits for the operator to raise the limit")
+	require.NotErrorIs(t, err, kvstore.ErrFull)
 }

@@ -188,14 +188,20 @@ func (s *store) next(ctx context.Context, after uint64) (uint64, []byte, error) 
 	}
 }
 
+// nextDecrypted is next with decryption, which a replay then does in parallel.
+func (s *store) nextDecrypted(ctx context.Context, after uint64) (uint64, []byte, error) {
+	number, record, err := s.next(ctx, after)
+	if err == nil && number == after+1 {
+		record, err = s.decrypt(number, record)
+	}
+	return number, record, err
+}
+
 // fetch reads and decrypts a record, without the cache.
 func (s *store) fetch(ctx context.Context, number uint64) ([]byte, error) {
-	found, record, err := s.next(ctx, number-1)
+	found, record, err := s.nextDecrypted(ctx, number-1)
 	if err == nil && found != number {
 		err = errTrimmed
-	}
-	if err == nil {
-		record, err = s.decrypt(number, record)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read record %d: %w", number, err)
@@ -356,10 +362,7 @@ func (s *store) catchUp(ctx context.Context, loaded *state) error {
 	if loaded.lastRecord() >= last {
 		return nil
 	}
-	for record, err := range replog.Replay(ctx, s.next, loaded.lastRecord(), readAhead) {
-		if err == nil {
-			record.Data, err = s.decrypt(record.Number, record.Data)
-		}
+	for record, err := range replog.Replay(ctx, s.nextDecrypted, loaded.lastRecord(), readAhead) {
 		if err != nil {
 			return fmt.Errorf("read record %d: %w", loaded.lastRecord()+1, err)
 		}

@@ -20,6 +20,9 @@ import (
 // ErrFull means that a log, its NATS account or its server has reached a storage limit.
 var ErrFull = replog.ErrFull
 
+// ErrServerFull accompanies ErrFull if the limit is that of the NATS account or server, not the log's own.
+var ErrServerFull = errors.New("kvstore: the NATS account or server is out of storage")
+
 const (
 	logPrefix = eventPrefix + "log-"
 	// yieldTime is how long a writer waits at most for one that has lost against it.
@@ -129,7 +132,7 @@ func (l *Log) yield(ctx context.Context) {
 // record or another append is in progress. After any error other than ErrConflict, [ErrFull] and [ErrTooLarge], the
 // record may still be written. Call it through [replog.Commit], which resolves that.
 func (l *Log) Append(ctx context.Context, after uint64, record []byte) error {
-	const wrongSequence, inFlight = 10071, 10164
+	const accountLimit, serverLimit, wrongSequence, inFlight = 10002, 10023, 10071, 10164
 	l.yield(ctx)
 	if err := writecheck.Err(ctx, ""); err != nil {
 		return err
@@ -146,7 +149,11 @@ func (l *Log) Append(ctx context.Context, after uint64, record []byte) error {
 	case hasCode(err, wrongSequence), hasCode(err, inFlight):
 		l.tell(outrun)
 		return ErrConflict
-	case atStorageLimit(err):
+	case hasCode(err, serverLimit) && l.js.Conn().ConnectedClusterName() != "":
+		return &marked{fmt.Errorf("%w: %w", replog.ErrLeaderFull, err), ErrServerFull}
+	case hasCode(err, serverLimit), hasCode(err, accountLimit):
+		return &marked{fmt.Errorf("%w: %w", ErrFull, err), ErrServerFull}
+	case atStreamLimit(err):
 		return fmt.Errorf("%w: %w", ErrFull, err)
 	case errors.Is(translate(err), ErrTooLarge):
 		return &marked{translate(err), replog.ErrTooLarge}
@@ -154,16 +161,12 @@ func (l *Log) Append(ctx context.Context, after uint64, record []byte) error {
 	return translate(err)
 }
 
-// atStorageLimit reports whether the server refused a message for lack of storage, before it stored anything.
-func atStorageLimit(err error) bool {
-	const accountLimit, serverLimit, storeFailed = 10002, 10023, 10077
+// atStreamLimit reports whether the stream refused a message because of its own size limit. That has no code of its
+// own: storeFailed also reports a closed store, whose replicas may keep the message.
+func atStreamLimit(err error) bool {
+	const storeFailed = 10077
 	api, ok := errors.AsType[*jetstream.APIError](err)
-	if !ok {
-		return false
-	}
-	// A stream's own limit has no code. storeFailed also reports a closed store, whose replicas may keep the message.
-	streamLimit := api.ErrorCode == storeFailed && api.Description == "maximum bytes exceeded"
-	return streamLimit || api.ErrorCode == accountLimit || api.ErrorCode == serverLimit
+	return ok && api.ErrorCode == storeFailed && api.Description == "maximum bytes exceeded"
 }
 
 // ConfirmLeader is [Bucket.ConfirmLeader] for a log. It waits for silent replicas, because any write would be a record.

@@ -1,6 +1,7 @@
 package kvstore_test
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -42,6 +43,7 @@ func TestLogAppend_StorageLimits(t *testing.T) {
 				}
 			}
 			assert.ErrorIs(t, err, kvstore.ErrFull)
+			assert.Equal(t, name != "stream", errors.Is(err, kvstore.ErrServerFull))
 			last, _, err := log.Last(t.Context())
 			require.NoError(t, err)
 			assert.Equal(t, stored, last, "the refused record is not in the log")

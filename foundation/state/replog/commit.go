@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
@@ -19,6 +20,9 @@ var (
 	// ErrTooLarge means that the record exceeds the size limit of the log.
 	ErrTooLarge = errors.New("the record is too large for the log")
 )
+
+// ErrLeaderFull is for a [Log] whose leader is full and steps down. Commit then waits for a successor that has room.
+var ErrLeaderFull = fmt.Errorf("%w on its leader", ErrFull)
 
 var (
 	// ErrUnknownOutcome means that the record may be in the log, or may still arrive there.
@@ -48,7 +52,8 @@ type Log interface {
 }
 
 // Commit writes record as number after+1, at most once. It repeats the same bytes until the log shows which writer got
-// that number, so they must differ from those of every other call: include a nonce. timeout bounds each request.
+// that number, so they must differ from those of every other call: include a nonce. timeout bounds each request,
+// and the wait after [ErrLeaderFull].
 //
 // An error matches exactly one of [ErrLostRace], [ErrFull], [ErrTooLarge] and [ErrUnknownOutcome]. The outcome is
 // unknown in these cases:
@@ -60,14 +65,18 @@ func Commit(ctx context.Context, log Log, after uint64, record []byte, timeout t
 	log = timeoutLog{log, timeout}
 	conflicts := 0
 	pause := minPause
-	for first := true; ; first = false {
+	began := time.Now()
+	mayArrive := false // whether any attempt may have been stored, or still be
+	for {
 		err := log.Append(ctx, after, record)
 		refused := errors.Is(err, ErrFull) || errors.Is(err, ErrTooLarge)
-		if err == nil || refused && first {
+		successorExpected := errors.Is(err, ErrLeaderFull) && time.Since(began) < timeout
+		if err == nil || refused && !mayArrive && !successorExpected {
 			return err
 		}
+		mayArrive = mayArrive || !refused
 		// Even a conflict of the first attempt is checked: a deposed leader may reject what its successor stores.
-		if refused || errors.Is(err, kvsync.ErrRevisionMismatch) {
+		if refused && !successorExpected || errors.Is(err, kvsync.ErrRevisionMismatch) {
 			number, winner, readErr := log.Next(ctx, after)
 			switch {
 			case readErr != nil:
@@ -91,12 +100,10 @@ func Commit(ctx context.Context, log Log, after uint64, record []byte, timeout t
 				return fmt.Errorf("%w: %w: it ends at record %d, not %d", ErrUnknownOutcome, ErrRegressed, last, after)
 			}
 		}
-		select {
-		case <-time.After(pause):
-			pause = min(pause*3/2, maxPause)
-		case <-ctx.Done():
+		if retry.Sleep(ctx, pause) != nil {
 			return unknownOutcome(err)
 		}
+		pause = min(pause*3/2, maxPause)
 	}
 }
 

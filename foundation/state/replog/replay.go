@@ -59,8 +59,12 @@ func Replay(ctx context.Context, next NextFunc, after uint64, readAhead int) ite
 			if result.record.Number == 0 {
 				return
 			}
-			window = min(window+1, readAhead)
-			for len(pending) < window {
+			// Small batches must be used up first, so that a short replay makes few calls past the end of the log.
+			refill := len(pending) == 0 || window == readAhead
+			if refill {
+				window = min(2*window, readAhead)
+			}
+			for refill && len(pending) < window {
 				done := make(chan readResult, 1)
 				pending = append(pending, done)
 				ahead := number + uint64(len(pending))

@@ -48,6 +48,19 @@ func TestCommit_DoesNotWaitForSpace(t *testing.T) {
 	})
 }
 
+func TestCommit_FullLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		commit := func(errs ...error) error {
+			return replog.Commit(t.Context(), &scriptedLog{errs: errs}, 0, []byte("record"), requestTimeout)
+		}
+		assert.NoError(t, commit(replog.ErrLeaderFull, errDisconnected, nil), "the successor has room")
+		assert.ErrorIs(t, commit(replog.ErrLeaderFull), replog.ErrFull, "all servers are full")
+		err := commit(replog.ErrLeaderFull, errDisconnected, replog.ErrLeaderFull)
+		assert.ErrorIs(t, err, replog.ErrUnknownOutcome)
+		assert.NotErrorIs(t, err, replog.ErrFull)
+	})
+}
+
 func TestCommit_RestoredLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -84,6 +97,11 @@ func TestReplay_ReadAhead(t *testing.T) {
 			t.Error("the reader is up to date")
 		}
 		assert.EqualValues(t, 1, requests.Swap(0))
+
+		for _, err := range replog.Replay(t.Context(), next, records-6, readAhead) {
+			require.NoError(t, err)
+		}
+		assert.EqualValues(t, 7, requests.Swap(0))
 
 		began := time.Now()
 		for _, err := range replog.Replay(t.Context(), next, 0, readAhead) {

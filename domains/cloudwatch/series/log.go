@@ -217,12 +217,3 @@ func (s *Store) appendRecord(ctx context.Context, after uint64, r *record) error
 	s.streams.Hint(appendedSubject, []byte(s.writer)) // readers catch up without it
 	return nil
 }
-
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/state/groupcommit"
 	"github.com/mulgadc/spinifex/foundation/state/replog"
 	"github.com/mulgadc/spinifex/foundation/state/streamlog"
@@ -124,7 +125,7 @@ func (s *Store) createLog(ctx context.Context) error {
 		if err := s.catchUp(ctx); err != nil || s.log.Load() != nil {
 			return err
 		}
-		if created && !pause(ctx, retryPause) {
+		if created && retry.Sleep(ctx, retryPause) != nil {
 			return context.Cause(ctx)
 		}
 		if err := s.logs.Create(ctx, logID); err != nil {

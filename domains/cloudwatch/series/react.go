@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/lifecycle/reconciler"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 )
 
 // failurePause is the time between two attempts of a reaction that fails.
@@ -55,7 +56,7 @@ func (s *Store) react(ctx context.Context, r reaction) error {
 		case <-again:
 		case <-woken:
 			repeats = r.repeats
-			pause(ctx, r.delay())
+			_ = retry.Sleep(ctx, r.delay())
 		case <-ctx.Done():
 		}
 		if ctx.Err() != nil {

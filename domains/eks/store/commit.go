@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/state/replog"
 )
 
@@ -229,7 +230,7 @@ func (s *Store) apply(r *record, sealed []byte) {
 func (s *Store) follow(ctx context.Context) {
 	for ctx.Err() == nil {
 		if s.log.Await(ctx) != nil {
-			pause(ctx, retryPause)
+			_ = retry.Sleep(ctx, retryPause)
 		}
 		_, _ = s.submit(ctx, Write{}) // the commit loop reports what fails
 	}
@@ -264,7 +265,7 @@ func (s *Store) trimToFloor(ctx context.Context) error {
 
 // persist repeats a call of the log until it is answered.
 func persist[T any](ctx context.Context, s *Store, try func() (T, error)) (T, error) {
-	for reported := ""; ; pause(ctx, retryPause) {
+	for reported := ""; ; _ = retry.Sleep(ctx, retryPause) {
 		v, err := try()
 		if err == nil || refused(err) || ctx.Err() != nil {
 			return v, errors.Join(err, ctx.Err())
@@ -278,12 +279,5 @@ func (s *Store) reportUnavailable(err error, reported *string) {
 	if err.Error() != *reported {
 		*reported = err.Error()
 		s.logger.Error("the store's log is unavailable", "error", err)
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 )
 
@@ -51,7 +52,7 @@ func (s *state) recordsToClean(last, replaced uint64) (numbers []uint64) {
 // maintain expires messages and shrinks the log until ctx ends. A pass with nothing to do does no I/O.
 func (o *owner) maintain(ctx context.Context) {
 	failing := false
-	for again := false; again || pause(ctx, maintainInterval); {
+	for again := false; again || retry.Sleep(ctx, maintainInterval) == nil; {
 		var err error
 		again, err = o.maintainOnce(ctx)
 		// A backup blocks trimming with ErrConflict. The owner's loop reports failed appends.

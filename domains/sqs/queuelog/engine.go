@@ -13,6 +13,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/foundation/cloudtime"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
 	"github.com/mulgadc/spinifex/foundation/seal"
@@ -122,7 +123,7 @@ func (e *Engine) RunStandalone(ctx context.Context, open func(id string) Log) {
 	for _, l := range e.logs {
 		owners.Go(func() {
 			always := term{held: func() bool { return true }, grace: standaloneGrace}
-			for log := open(l.id); ctx.Err() == nil; pause(ctx, reloadPause) {
+			for log := open(l.id); ctx.Err() == nil; _ = retry.Sleep(ctx, reloadPause) {
 				l.setFailure(e.own(ctx, l, log, always))
 			}
 		})
@@ -178,7 +179,7 @@ func (e *Engine) lead(ctx context.Context, l *logSlot, lease *kvsync.Lease) erro
 		grace: lease.TTL() / 4, // after a third of the TTL, the lease would be left to expire
 		leaving: func(ctx context.Context) {
 			e.notify(notice{Log: l.id, Leaving: true})
-			pause(ctx, leavingPause)
+			_ = retry.Sleep(ctx, leavingPause)
 		},
 	}
 	for {
@@ -193,7 +194,7 @@ func (e *Engine) lead(ctx context.Context, l *logSlot, lease *kvsync.Lease) erro
 		if l.setFailure(err) {
 			e.logger.Warn("cannot serve the queue log; retrying", "log", l.id, "error", err)
 		}
-		if !pause(ctx, reloadPause) {
+		if retry.Sleep(ctx, reloadPause) != nil {
 			return nil
 		}
 	}

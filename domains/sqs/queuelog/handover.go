@@ -4,6 +4,8 @@ import (
 	"context"
 	"strings"
 	"time"
+
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 )
 
 const (
@@ -81,7 +83,7 @@ func (o *owner) waitUntil(ctx context.Context, done func() bool) {
 	for {
 		waiting := false
 		o.inspect(func(*state) { waiting = !done() })
-		if !waiting || !pause(ctx, handoverCheck) {
+		if !waiting || retry.Sleep(ctx, handoverCheck) != nil {
 			return
 		}
 	}

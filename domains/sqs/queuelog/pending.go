@@ -3,6 +3,8 @@ package queuelog
 import (
 	"context"
 	"sync"
+
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 )
 
 // awaitPending returns once no response to a forwarded call can be expected, and ends its wait if it is a long poll.
@@ -17,7 +19,7 @@ func (e *Engine) awaitPending(ctx context.Context, l *logSlot, id string) {
 		if err != nil || !out.Pending {
 			misses++
 		}
-		if !pause(ctx, abandonGrace/2) {
+		if retry.Sleep(ctx, abandonGrace/2) != nil {
 			return
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
 )
@@ -197,7 +198,7 @@ func (e *Engine) forward(ctx context.Context, l *logSlot, changed <-chan struct{
 			context.AfterFunc(attempt, stop)
 			e.awaitPending(waiting, l, sent.ID)
 		default:
-			pause(attempt, abandonGrace)
+			_ = retry.Sleep(attempt, abandonGrace)
 		}
 	}()
 	out, err := ownerMethod(l).Call(attempt, e.rpc, &sent)

@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/seal"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/replog"
@@ -164,15 +165,6 @@ func isFenced(err error) bool {
 	return errors.Is(err, replog.ErrLostRace) || errors.Is(err, replog.ErrTrimmed)
 }
 
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
 // next is Log.Next with a few retries. Its errors match errRead.
 func (s *store) next(ctx context.Context, after uint64) (uint64, []byte, error) {
 	for try := 1; ; try++ {
@@ -182,7 +174,7 @@ func (s *store) next(ctx context.Context, after uint64) (uint64, []byte, error) 
 		if err == nil {
 			return number, record, nil
 		}
-		if try == readAttempts || !pause(ctx, retryPause) {
+		if try == readAttempts || retry.Sleep(ctx, retryPause) != nil {
 			return 0, nil, fmt.Errorf("%w: %w", errRead, err)
 		}
 	}
@@ -264,7 +256,7 @@ func (s *store) read(ctx context.Context, number uint64) ([]byte, error) {
 func (s *store) readPatiently(ctx context.Context, number uint64) ([]byte, error) {
 	for {
 		data, err := s.read(ctx, number)
-		if !errors.Is(err, errRead) || !pause(ctx, retryPause) {
+		if !errors.Is(err, errRead) || retry.Sleep(ctx, retryPause) != nil {
 			return data, err
 		}
 	}
@@ -327,7 +319,7 @@ func (s *store) takeOver(ctx context.Context) (*state, error) {
 	for {
 		before := loaded.lastRecord()
 		err := s.catchUp(ctx, loaded)
-		if errors.Is(err, errRead) && loaded.lastRecord() > before && pause(ctx, 2*time.Second) {
+		if errors.Is(err, errRead) && loaded.lastRecord() > before && retry.Sleep(ctx, 2*time.Second) == nil {
 			continue // an election of the stream's leader must not discard a long replay
 		}
 		if err != nil {

@@ -40,7 +40,7 @@ func (s *Service) Domain() domainapi.Domain {
 		Ignored:    []domainapi.IgnoredFinder{domainapi.FindIgnored(signingName, s.records, ignoredSettings)},
 		Loops: []domainapi.Loop{
 			{Name: "acm.records", Run: s.records.Run},
-			{Name: LeaseKey, Run: s.runIssuer},
+			{Name: LeaseKey, Lease: s.deps.Lease, Run: s.runIssuer},
 		},
 	}.WithResources(s.certificates().Descriptor())
 }

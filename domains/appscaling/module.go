@@ -31,7 +31,7 @@ func (s *Service) Domain() domainapi.Domain {
 		Account:    accountapi.Part{Name: "appscaling", Remove: accountapi.Records(s.deps.Host.Bucket(Bucket))},
 		Loops: []domainapi.Loop{
 			{Name: "appscaling.records", Run: s.records.Run},
-			{Name: LeaseKey, Run: s.track},
+			{Name: LeaseKey, Lease: s.deps.Lease, Run: s.track},
 		},
 	}.WithResources(s.targets().Descriptor())
 }

@@ -58,7 +58,7 @@ func (s *Service) Domain() domainapi.Domain {
 		Loops: []domainapi.Loop{
 			{Name: "autoscaling.records", Run: s.records.Run},
 			{Name: "autoscaling.notices", Run: s.runDeliveries},
-			{Name: LeaseKey, Run: s.runWorkers},
+			{Name: LeaseKey, Lease: s.lease, Run: s.runWorkers},
 		},
 	}.WithResources(s.groups().Descriptor()))
 }

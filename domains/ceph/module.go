@@ -51,7 +51,7 @@ func (s *Service) Domain() domainapi.Domain {
 		Health: []domainapi.HealthCheck{{Name: "ceph.cluster", Find: s.findHealthProblems}},
 		Drain:  s.reportDrain,
 		Loops: []domainapi.Loop{
-			{Name: LeaseKey, Run: s.runLeader},
+			{Name: LeaseKey, Lease: s.lease, Run: s.runLeader},
 			{Name: nodeLoop, Run: s.runNode},
 			domainapi.Serve("ceph.access", at, cephapi.AccessCall(), s.serveAccess),
 			domainapi.Serve("ceph.inspect", at, inspectCall(), s.serveInspect),

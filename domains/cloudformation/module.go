@@ -34,6 +34,7 @@ func Handlers() provider.Handlers {
 
 // Domain returns what the daemon runs.
 func (s *Service) Domain() domainapi.Domain {
+	runEngine := func(ctx context.Context) error { return s.engine.Run(ctx, s.lease) }
 	return domainapi.Domain{
 		Operations: s.operations(),
 		Account:    accountapi.Part{Name: api.Service, Remove: s.removeAccount},
@@ -43,7 +44,7 @@ func (s *Service) Domain() domainapi.Domain {
 		},
 		Loops: []domainapi.Loop{
 			{Name: "cloudformation.records", Run: s.store.Records.Run},
-			{Name: LeaseKey, Run: func(ctx context.Context) error { return s.engine.Run(ctx, s.lease) }},
+			{Name: LeaseKey, Lease: s.lease, Run: runEngine},
 		},
 	}.WithResources(s.descriptor())
 }

@@ -36,7 +36,7 @@ func (s *Service) Domain() domainapi.Domain {
 		Ignored:    []domainapi.IgnoredFinder{domainapi.FindIgnored(signingName, s.records, ignoredSettings)},
 		Loops: []domainapi.Loop{
 			{Name: "cloudmap.records", Run: s.records.Run},
-			{Name: LeaseKey, Run: s.publish},
+			{Name: LeaseKey, Lease: s.deps.Lease, Run: s.publish},
 		},
 	}.WithResources(s.types().Descriptors()...)
 }

@@ -70,7 +70,7 @@ func (s *Service) Domain() domainapi.Domain {
 		return child.Export()
 	}
 	return domainapi.Domain{Loops: []domainapi.Loop{
-		{Name: ReconcileLeaseKey, Run: s.Run},
+		{Name: ReconcileLeaseKey, Lease: s.deps.Lease, Run: s.Run},
 		domainapi.Serve("route53.zonekey", s.deps.RPC, dnsapi.ZoneKeyCall, zoneKey),
 	}}
 }

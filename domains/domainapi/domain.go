@@ -9,6 +9,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/tagging/taggingapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/providers/objectstore"
 )
 
@@ -39,13 +40,20 @@ type Domain struct {
 	Loops []Loop
 }
 
-// Loop is a named function that runs until its context ends. A loop that elects a leader must be named after its
-// lease's key, so that it is stopped while the node is drained or its clock is wrong. Any other loop that deletes by
-// time must be wrapped in Host.Clock.Guard.
+// Loop is a named function that runs until its context ends. A loop that elects a leader sets Lease or Leases, and is
+// stopped while the node is drained or its clock is wrong. Any other loop that deletes by time must be wrapped in
+// Host.Clock.Guard.
 type Loop struct {
 	Name string
-	Run  func(ctx context.Context) error
+	// Lease is the lease that Run campaigns for.
+	Lease *kvsync.Lease
+	// Leases is set instead if Run campaigns for several members of a group.
+	Leases *kvsync.LeaseGroup
+	Run    func(ctx context.Context) error
 }
+
+// Campaigns reports whether the loop elects a leader.
+func (l Loop) Campaigns() bool { return l.Lease != nil || l.Leases != nil }
 
 // Serve returns the loop that serves a call from other roles.
 func Serve[In, Out any](name string, at rpc.Endpoint, method rpc.Method[In, Out], handle rpc.Handler[In, Out]) Loop {

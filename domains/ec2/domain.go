@@ -21,7 +21,7 @@ func (s *Service) Domain() domainapi.Domain {
 		Drain:      s.RemainingInstances,
 		Loops: []domainapi.Loop{
 			{Name: "ec2.records", Run: s.Run},
-			{Name: InstanceLeaseKey, Run: s.RunInstanceLoop},
+			{Name: InstanceLeaseKey, Lease: s.lease, Run: s.RunInstanceLoop},
 		},
 	}
 }

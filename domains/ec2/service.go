@@ -109,6 +109,7 @@ type Service struct {
 	store  *core.Store
 	region core.Region
 	sealer resource.Sealer
+	lease  *kvsync.Lease
 	hosts  *vpc.HostAddresses // nil without Deps.Network
 }
 
@@ -124,6 +125,7 @@ func New(d Deps) *Service {
 		store:  newStore(d),
 		region: core.Region{Name: d.Region, Letters: d.Zones},
 		sealer: d.Sealer,
+		lease:  d.Lease,
 	}
 	if d.Network != nil {
 		s.hosts = vpc.NewHostAddresses(d.Network, d.Registered, d.Log)

@@ -39,7 +39,7 @@ func (s *Service) Domain() domainapi.Domain {
 		BlobOwners: []objectstore.Owner{{Prefix: blobPrefix, Named: s.named}},
 		Ignored:    []domainapi.IgnoredFinder{s.findIgnored},
 		Health:     []domainapi.HealthCheck{{Name: "ecr.events", Find: s.findEventBacklog}},
-		Loops:      []domainapi.Loop{{Name: LeaseKey, Run: s.maintain}},
+		Loops:      []domainapi.Loop{{Name: LeaseKey, Lease: s.lease, Run: s.maintain}},
 	}
 }
 

@@ -66,7 +66,7 @@ func (s *Service) Domain() domainapi.Domain {
 		Drain:      s.reportDrain,
 		Loops: []domainapi.Loop{
 			{Name: "ecs.records", Run: s.records.Run},
-			{Name: SchedulerLeaseKey, Run: s.schedule},
+			{Name: SchedulerLeaseKey, Lease: s.deps.Lease, Run: s.schedule},
 		},
 	}.WithResources(s.types().Descriptors()...)
 }

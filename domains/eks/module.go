@@ -142,7 +142,7 @@ func (s *Service) Domain() domainapi.Domain {
 		Drain:   s.reportDrain,
 		Loops: []domainapi.Loop{
 			{Name: "eks.records", Run: s.records.Run},
-			{Name: ClustersLoop, Run: s.dispatch},
+			{Name: ClustersLoop, Leases: s.Leases, Run: s.dispatch},
 		},
 	}.WithResources(s.types().Descriptors()...)
 }

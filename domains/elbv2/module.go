@@ -59,7 +59,7 @@ func (s *Service) Domain() domainapi.Domain {
 		Ignored:    []domainapi.IgnoredFinder{domainapi.FindIgnored(api.Service, s.records, ignoredSettings)},
 		Loops: []domainapi.Loop{
 			{Name: "elbv2.records", Run: s.records.Run},
-			{Name: LeaseKey, Run: s.runDataPath},
+			{Name: LeaseKey, Lease: s.deps.Lease, Run: s.runDataPath},
 		},
 	}.WithResources(s.types().Descriptors()...)
 }

@@ -93,7 +93,7 @@ func (s *Service) Domain() domainapi.Domain {
 			{Name: "eventbridge.records", Run: s.records.Run},
 			{Name: "eventbridge.deliver", Run: s.dispatcher.Run},
 			{Name: "eventbridge.connections", Run: s.runSettler},
-			{Name: LeaseKey, Run: s.runRouter},
+			{Name: LeaseKey, Lease: s.lease, Run: s.runRouter},
 		},
 	}.WithResources(s.descriptors()...)
 }

@@ -41,7 +41,7 @@ func (s *Service) Domain(keeper *AccountKeeper, guard outbound.Guard) domainapi.
 		Health:     []domainapi.HealthCheck{{Name: "iam.oidc_providers", Find: issuers.find}},
 		Ignored:    []domainapi.IgnoredFinder{s.findIgnored},
 		Loops: []domainapi.Loop{
-			{Name: AccountsLeaseKey, Run: keeper.Run},
+			{Name: AccountsLeaseKey, Lease: keeper.lease, Run: keeper.Run},
 			{Name: "iam.issuers", Run: issuers.run},
 		},
 	}

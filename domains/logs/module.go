@@ -46,7 +46,7 @@ func (s *Service) Domain() domainapi.Domain {
 		BlobOwners: []objectstore.Owner{{Prefix: store.BlobPrefix, Named: s.store.Blobs}},
 		Ignored:    []domainapi.IgnoredFinder{s.findIgnored},
 		Loops: []domainapi.Loop{
-			{Name: LeaseKey, Run: s.maintain},
+			{Name: LeaseKey, Lease: s.lease, Run: s.maintain},
 			{Name: "logs.metrics", Run: s.reportMetrics},
 			{Name: "logs.subscriptions", Run: s.retryForwardings},
 			{Name: "logs.queries", Run: s.queries.Run},

@@ -2,6 +2,8 @@ package machines
 
 import (
 	"context"
+	"log/slog"
+	"sync"
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/iam/accountapi"
@@ -52,6 +54,19 @@ func Wire(host domainapi.Host, monitorLease, sweepLease *kvsync.Lease, deps Deps
 	return s, s.Measure(host.Meter("domains/machines"))
 }
 
+// StartRecords returns a Service that only reads and writes records, until stop is called. It is for commands and
+// backups.
+func StartRecords(ctx context.Context, open func(name string) *kvstore.Bucket) (service *Service, stop func()) {
+	service = New(Deps{Host: domainapi.Host{Bucket: open, Log: slog.New(slog.DiscardHandler)}})
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() { _ = service.RunRecords(ctx) }) // returns only the cause of ctx
+	return service, func() {
+		cancel()
+		running.Wait()
+	}
+}
+
 // Domain returns what the daemon runs.
 func (s *Service) Domain() domainapi.Domain {
 	return domainapi.Domain{
@@ -60,8 +75,8 @@ func (s *Service) Domain() domainapi.Domain {
 		Health:  s.healthChecks(),
 		Loops: []domainapi.Loop{
 			{Name: "machines.records", Run: s.RunRecords},
-			{Name: MonitorLeaseKey, Run: s.RunMonitor},
-			{Name: SweepLeaseKey, Run: s.RunSweep},
+			{Name: MonitorLeaseKey, Lease: s.deps.MonitorLease, Run: s.RunMonitor},
+			{Name: SweepLeaseKey, Lease: s.deps.SweepLease, Run: s.RunSweep},
 			domainapi.Serve("machines.passphrases", s.host.RPC, volumekeys.PassphraseCall(), s.Passphrase),
 		},
 	}

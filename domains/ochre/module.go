@@ -93,7 +93,7 @@ func (s *Service) Domain() domainapi.Domain {
 		Loops: []domainapi.Loop{
 			{Name: "ochre.records", Run: s.fleet.Run},
 			{Name: "ochre.engines", Run: s.runner.Run},
-			{Name: LeaseKey, Run: s.reap},
+			{Name: LeaseKey, Lease: s.deps.Daemon.Lease, Run: s.reap},
 		},
 	}.WithResources(s.types().Descriptors()...)
 }

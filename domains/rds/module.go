@@ -94,7 +94,7 @@ func (s *Service) Domain() domainapi.Domain {
 		Loops: []domainapi.Loop{
 			{Name: "rds.records", Run: s.records.Run},
 			{Name: "rds.standbys", Run: s.watchStandbys},
-			{Name: LeaseKey, Run: s.reconcile},
+			{Name: LeaseKey, Lease: s.Lease, Run: s.reconcile},
 		},
 	}.WithResources(s.types().Descriptors()...)
 }

@@ -105,8 +105,8 @@ func (s *Service) Domain() domainapi.Domain {
 		Account:    s.accountPart(),
 		Ignored:    []domainapi.IgnoredFinder{s.findIgnored},
 		Loops: []domainapi.Loop{
-			{Name: RealizeLeaseKey, Run: s.RunRealizer},
-			{Name: VerifyLeaseKey, Run: s.RunVerifier},
+			{Name: RealizeLeaseKey, Lease: s.deps.RealizeLease, Run: s.RunRealizer},
+			{Name: VerifyLeaseKey, Lease: s.deps.VerifyLease, Run: s.RunVerifier},
 		},
 	}
 }

@@ -64,7 +64,7 @@ func (s *Service) Domain() domainapi.Domain {
 		Account:    s.accountPart(),
 		Ignored:    []domainapi.IgnoredFinder{s.findIgnored},
 		BlobOwners: []objectstore.Owner{s.blobOwner()},
-		Loops:      []domainapi.Loop{{Name: LeaseKey, Run: s.runExpiry}},
+		Loops:      []domainapi.Loop{{Name: LeaseKey, Lease: s.lease, Run: s.runExpiry}},
 	}
 }
 

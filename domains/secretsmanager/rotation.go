@@ -48,7 +48,7 @@ func (s *Service) Rotation(lease *kvsync.Lease, rotators map[string]secretsapi.R
 		return controller.Run(ctx, options, s.beginRotations)
 	}
 	return domainapi.Domain{
-		Loops:  []domainapi.Loop{{Name: LeaseKey, Run: run}},
+		Loops:  []domainapi.Loop{{Name: LeaseKey, Lease: lease, Run: run}},
 		Health: []domainapi.HealthCheck{domainapi.CheckAccounts("secretsmanager.rotation", s.records, failedRotations)},
 	}
 }

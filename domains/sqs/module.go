@@ -74,7 +74,7 @@ func (s *Service) Domain() domainapi.Domain {
 		Loops: append(slices.Clone(s.engineLoops),
 			domainapi.Loop{Name: "sqs.records", Run: s.records.Run},
 			domainapi.Loop{Name: "sqs.metrics", Run: s.runMetrics},
-			domainapi.Loop{Name: MaintainLoop, Run: s.runMaintenance},
+			domainapi.Loop{Name: MaintainLoop, Lease: s.lease, Run: s.runMaintenance},
 		),
 	}.WithResources(s.queues().Descriptor())
 	// The operations come last, because WithResources would add its own resolver for them.

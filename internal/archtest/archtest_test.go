@@ -86,7 +86,7 @@ func TestEachRuleCatchesItsViolation(t *testing.T) {
 	covered := map[string]bool{}
 	for _, group := range [][]violation{
 		importCases(), packageCases(), codeCases(), globalCases(), lengthCases(), wordCases(), domainCases(),
-		leaderCases(), bucketCases(),
+		leaderCases(), bucketCases(), daemonCases(),
 	} {
 		for _, c := range group {
 			t.Run(c.rule+"/"+c.name, func(t *testing.T) {
@@ -338,7 +338,6 @@ func domainCases() []violation {
 			"domains/rds/README.md":      sections,
 			"domains/rds/doc.go":         "package rds",
 			"domains/rds/service.go":     "package rds\nfunc Operations() {}",
-			"domains/rds/lease_test.go":  "package rds\nvar l2 = election.NewLeaderLease",
 			"domains/rds/rdsapi/api.go":  "package rdsapi",
 			"domains/rds/rdsapi/api2.go": "package rdsapi",
 		}, nil},
@@ -349,11 +348,6 @@ func domainCases() []violation {
 			"domains/sts/doc.go":    "package sts\nfunc Operations() {}",
 			"domains/sts/README.md": "## Limits\n",
 		}, []string{`"## State" is missing`}},
-		{"a lease of its own", "domain-folder", map[string]string{
-			"domains/sts/doc.go":    "package sts",
-			"domains/sts/README.md": sections,
-			"domains/sts/loop.go":   "package sts\nvar l = kvsync.NewLease",
-		}, []string{"domains/sts/loop.go:2: a domain creates no lease"}},
 	}
 }
 

@@ -346,7 +346,6 @@ func checkDomainFolders(t *Tree) []Finding {
 			out = append(out, Finding{p.Dir, 0, "a domain has a doc.go: what it does, buckets and keys it owns, what survives a crash"})
 		}
 		out = append(out, checkDomainReadme(t, p)...)
-		out = append(out, checkDomainLeases(t, p)...)
 	}
 	return out
 }
@@ -369,22 +368,4 @@ func checkDomainReadme(t *Tree, p Package) []Finding {
 		return []Finding{{readme, 0, `the section "## State" is missing`}}
 	}
 	return nil
-}
-
-// leaseConstructors are the calls that make a lease.
-var leaseConstructors = []string{"NewLeaderLease", "NewLease", "NewLeaseGroup"}
-
-// checkDomainLeases requires every lease to be created once, in daemonLocks.
-func checkDomainLeases(t *Tree, p Package) []Finding {
-	var out []Finding
-	for _, f := range p.Code() {
-		ast.Inspect(f.AST, func(n ast.Node) bool {
-			if sel, ok := n.(*ast.SelectorExpr); ok && slices.Contains(leaseConstructors, sel.Sel.Name) {
-				out = append(out, Finding{f.Path, t.line(sel),
-					"a domain creates no lease: add a field to daemonLocks and pass it to the constructor"})
-			}
-			return true
-		})
-	}
-	return out
 }

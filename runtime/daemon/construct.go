@@ -19,7 +19,6 @@ import (
 	"github.com/mulgadc/spinifex/domains/network"
 	"github.com/mulgadc/spinifex/domains/network/networkapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
-	"github.com/mulgadc/spinifex/foundation/cloudtime"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
 	"github.com/mulgadc/spinifex/foundation/outbound"
@@ -86,14 +85,15 @@ func (p *process) constructDomains(ctx context.Context) error {
 		}
 		wired = append(wired, parts...)
 	}
+	if err := w.late.check(); err != nil {
+		return err
+	}
 	inGateway := func(op aws.Operation) bool { return op.InGateway }
 	served := slices.DeleteFunc(wired.Operations(), inGateway)
 	p.domains.operations = slices.Concat(quota.RepeatOperations(served), p.disks.guard(served))
 	p.domains.loops = append(p.domains.loops, wired.Loops()...)
-	for i, l := range p.domains.loops {
-		if p.locks.has(l.Name) {
-			p.domains.loops[i].Run = p.cloudTime.Guard(cloudtime.Tolerance, l.Run)
-		}
+	if err := p.locks.checkLoops(p.domains.loops); err != nil {
+		return err
 	}
 
 	sweeper := operator.Sweeper{Process: p.name, Collectors: p.guardCollectors(wired.Garbage()), Log: p.log}

@@ -7,6 +7,7 @@
 //	obsolete.go  removal of the buckets in which earlier releases elected leaders
 //	locks.go     daemonLocks: every lease of the process, built once
 //	wire.go      the list of services; construct.go, roles.go and storage.go: what they and the other roles need
+//	late.go      the dependencies that are created after their users
 //	rights.go    what each role may use of NATS
 //	serve.go     start of the loops and endpoints; ready.go: what the process then waits for
 //	disks.go     no new data while the disks are full

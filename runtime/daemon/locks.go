@@ -18,6 +18,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/cloudwatch/alarms"
 	"github.com/mulgadc/spinifex/domains/cloudwatch/series"
 	"github.com/mulgadc/spinifex/domains/dns"
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/ec2"
 	"github.com/mulgadc/spinifex/domains/ecr"
 	"github.com/mulgadc/spinifex/domains/ecs"
@@ -56,6 +57,7 @@ type daemonLocks struct {
 	alarms            *kvsync.Lease
 	appScaling        *kvsync.Lease
 	backup            *kvsync.Lease
+	backupCreate      *kvsync.Lease // held only during a backup, like the command that takes one
 	ceph              *kvsync.Lease
 	cephRestart       *kvsync.Lease // held only while a node restarts its Ceph daemons
 	cloudMap          *kvsync.Lease
@@ -144,6 +146,7 @@ func newDaemonLocks(store kvsync.KVStore, nodeName string, roles []node.Role, tt
 	l.quota = newLease(node.RoleAWSGW, quota.ReconcileLeaseKey)
 	l.vpcd = newLease(node.RoleVPCD, network.ReconcileLeaseKey)
 	if slices.Contains(roles, node.RoleDaemon) {
+		l.backupCreate = kvsync.NewLease(store, operator.CreateLeaseKey, nodeName+"/"+operator.CreateLeaseRole, ttl)
 		l.cephRestart = kvsync.NewLease(store, ceph.RestartLeaseKey, holderName(nodeName, node.RoleDaemon), ttl)
 		l.eks = kvsync.NewLeaseGroup(store, eks.LeasePrefix, holderName(nodeName, node.RoleDaemon), ttl)
 		l.sqs = kvsync.NewLeaseGroup(store, sqs.LeasePrefix, holderName(nodeName, node.RoleDaemon), ttl)
@@ -163,7 +166,8 @@ func leaseTTL(key string, configured time.Duration) time.Duration {
 
 func holderName(nodeName string, role node.Role) string { return nodeName + "/" + string(role) }
 
-// onDemand returns the leases that often have no holder. Operators can inspect them like the others.
+// onDemand returns the leases that often have no holder. Operators can inspect them like the others. backupCreate is
+// not among them: a process reports only the leases that it holds under its own name.
 func (l *daemonLocks) onDemand() []*kvsync.Lease {
 	if l.sqs == nil {
 		return nil
@@ -171,11 +175,21 @@ func (l *daemonLocks) onDemand() []*kvsync.Lease {
 	return append(sqs.LogLeases(l.sqs), l.cephRestart)
 }
 
-// has reports whether the named loop campaigns for a lease, and so must not run while the node is drained.
-func (l *daemonLocks) has(loop string) bool {
-	namedAfter := func(lease *kvsync.Lease) bool { return lease.Key() == loop }
-	usesGroup := loop == eks.ClustersLoop || loop == sqs.LogsLoop || loop == sqs.MaintainLoop
-	return usesGroup || slices.ContainsFunc(l.leases, namedAfter)
+// checkLoops returns an error if no loop declares one of the leases. The loop that campaigns for it would keep running
+// on a node that is drained or has a wrong clock.
+func (l *daemonLocks) checkLoops(loops []domainapi.Loop) error {
+	for _, lease := range l.leases {
+		if !slices.ContainsFunc(loops, func(loop domainapi.Loop) bool { return loop.Lease == lease }) {
+			return fmt.Errorf("no loop declares the lease %s: set Loop.Lease", lease.Key())
+		}
+	}
+	for prefix, group := range map[string]*kvsync.LeaseGroup{eks.LeasePrefix: l.eks, sqs.LeasePrefix: l.sqs} {
+		declares := func(loop domainapi.Loop) bool { return loop.Leases == group }
+		if group != nil && !slices.ContainsFunc(loops, declares) {
+			return fmt.Errorf("no loop declares the leases %s*: set Loop.Leases", prefix)
+		}
+	}
+	return nil
 }
 
 // release unlocks the leases that are still held. Call it only after their loops have stopped; normally each loop has

@@ -5,8 +5,12 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync/kvsynctest"
 	"github.com/mulgadc/spinifex/internal/testkit"
 	"github.com/mulgadc/spinifex/runtime/node"
 )
@@ -42,4 +46,35 @@ func TestEveryRoleAtOnceBuildsItsLeasesWithoutACollision(t *testing.T) {
 			newDaemonLocks(store, "n1", allRoles, time.Second)
 		}, "one process, one bucket, one set of leases")
 	})
+}
+
+// Commands of all releases hold this key under this name, so a daemon and a command exclude each other.
+func TestBackupCreateLease_ExcludesCommands(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		_, _, js := testkit.StartTestJetStream(t)
+		daemon := newDaemonLocks(kvstore.OpenSyncBucket(js), "n1", allRoles, 20*time.Second).backupCreate
+		command := kvsync.NewLease(kvstore.OpenSyncBucket(js), "backups.create", "n1/backups", 20*time.Second)
+		for _, pair := range [][2]*kvsync.Lease{{daemon, command}, {command, daemon}, {daemon, command}} {
+			token, err := pair[0].TryLock(t.Context())
+			require.NoError(t, err)
+			_, err = pair[1].TryLock(t.Context())
+			pair[0].Unlock(t.Context(), token)
+			var held *kvsync.HeldError
+			require.ErrorAs(t, err, &held)
+			assert.Equal(t, "n1/backups", held.Current.Holder)
+		}
+	})
+}
+
+func TestCheckLoops_UndeclaredLease(t *testing.T) {
+	locks := newDaemonLocks(kvsynctest.NewServer().Client("any"), "n1", allRoles, time.Minute)
+	loops := []domainapi.Loop{{Leases: locks.eks}, {Leases: locks.sqs}}
+	for _, lease := range locks.leases {
+		loops = append(loops, domainapi.Loop{Lease: lease})
+	}
+	require.NoError(t, locks.checkLoops(loops))
+	assert.ErrorContains(t, locks.checkLoops(loops[1:]), "set Loop.Leases")
+
+	loops[2] = domainapi.Loop{Name: loops[2].Lease.Key()}
+	assert.ErrorContains(t, locks.checkLoops(loops), "no loop declares the lease "+loops[2].Name)
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/network/networkapi"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
@@ -246,11 +247,11 @@ func TestOnlyTheOwnerAnswers(t *testing.T) {
 	_, err := thief.Subscribe(operator.PlugSubject, func(m *nats.Msg) { _ = m.Respond([]byte("{}")) })
 	require.NoError(t, err)
 	require.NoError(t, thief.Flush())
-	_, err = operator.Call[operator.Nothing](t.Context(), r.cli(), operator.PlugSubject, "n1",
-		operator.Nothing{}, time.Minute)
+	_, err = rpc.CallOwner[rpc.None](t.Context(), r.cli(), operator.PlugSubject, "n1",
+		rpc.None{}, time.Minute)
 	require.NoError(t, err)
-	_, err = operator.Call[operator.Nothing](t.Context(), r.cli(), operator.PlugSubject, "n2",
-		operator.Nothing{}, 100*time.Millisecond)
+	_, err = rpc.CallOwner[rpc.None](t.Context(), r.cli(), operator.PlugSubject, "n2",
+		rpc.None{}, 100*time.Millisecond)
 	require.ErrorContains(t, err, "n2 did not respond within 100ms")
 }
 

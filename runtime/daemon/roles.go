@@ -181,7 +181,8 @@ func (w *wiring) wireGateway(ctx context.Context) (domainapi.Domains, error) {
 		DrainTimeout: gatewayDrain,
 	})
 	d.gateway = gateway
-	p.addLoop(quota.ReconcileLeaseKey, quotas.RunReconciler)
+	reconcile := domainapi.Loop{Name: quota.ReconcileLeaseKey, Lease: w.locks.quota, Run: quotas.RunReconciler}
+	domain.Loops = append(domain.Loops, reconcile)
 	return domainapi.Domains{domain}, err
 }
 

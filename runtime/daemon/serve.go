@@ -16,7 +16,6 @@ import (
 	"github.com/mulgadc/spinifex/foundation/cloudtime"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/idlememory"
 	"github.com/mulgadc/spinifex/foundation/messaging"
-	"github.com/mulgadc/spinifex/foundation/state/markers"
 	"github.com/mulgadc/spinifex/runtime/node"
 	"github.com/mulgadc/spinifex/runtime/operator"
 	"github.com/mulgadc/spinifex/runtime/roles/awsgw"
@@ -51,8 +50,8 @@ func (p *process) startLoops(ctx context.Context) {
 		return err
 	})
 	for _, l := range p.domains.loops {
-		if p.locks.has(l.Name) {
-			l.Run = p.drain.Guard(l.Run)
+		if l.Campaigns() {
+			l.Run = p.drain.Guard(p.cloudTime.Guard(cloudtime.Tolerance, l.Run))
 		}
 		g.run(l.Name, l.Run)
 	}
@@ -67,7 +66,6 @@ func (p *process) startLoops(ctx context.Context) {
 		g.run("other roles", p.serveRoles)
 		g.run("disks", p.watchDisks)
 		g.run("key transfers", p.keyMember().Serve)
-		g.run(markers.LeaseKey, p.drain.Guard(p.cloudTime.Guard(cloudtime.Tolerance, p.retireMarkers)))
 		g.run("format upgrade", p.formatUpgrader().Run)
 	}
 	g.run("formats", p.formats.Run)

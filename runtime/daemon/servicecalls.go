@@ -12,8 +12,8 @@ import (
 	"github.com/mulgadc/spinifex/runtime/node"
 )
 
-// newInvoker returns what runs the calls between services. The services are built with it, so it reaches them through
-// w at the first call. In a gateway without a daemon it only evaluates permissions and invokes functions.
+// newInvoker returns what runs the calls between services. The services are built with it, so they are its late
+// dependencies. In a gateway without a daemon it only evaluates permissions and invokes functions.
 func (w *wiring) newInvoker() aws.Invoker {
 	options := awsingress.InvokerOptions{
 		Region:    w.host.Region,
@@ -23,24 +23,25 @@ func (w *wiring) newInvoker() aws.Invoker {
 		Meter:     w.host.Meter("ingress/aws"),
 		Log:       w.host.Log,
 	}
-	if w.p.runs(node.RoleDaemon) {
-		options.Operations = func() []aws.Operation { return w.list.Operations() }
-		options.Sessions = lateSessions{w}
-		options.Admit = func(next awsingress.Dispatcher) awsingress.Dispatcher { return w.quotas.Gate(next) }
-		options.BucketPolicy = func(ctx context.Context, arn string) (aws.ResourcePolicy, error) {
-			return w.s3.Policy(ctx, arn)
-		}
-	} else {
-		options.Operations = func() []aws.Operation { return w.invocations.Hosted().Operations }
+	if !w.p.runs(node.RoleDaemon) {
+		invocations := w.late.invocations.need(&w.late)
+		options.Operations = func() []aws.Operation { return invocations().Hosted().Operations }
 		options.Sessions = sts.Wire(w.host, iam.Wire(w.host), nil)
+		return awsingress.NewInvoker(options)
+	}
+	services := w.late.services.need(&w.late)
+	options.Operations = func() []aws.Operation { return services().Operations() }
+
+	sessions := &struct{ stsapi.Sessions }{}
+	w.late.sessions.passTo(&w.late, func(s *sts.Service) { sessions.Sessions = s })
+	options.Sessions = sessions
+
+	quotas := w.late.quotas.need(&w.late)
+	options.Admit = func(next awsingress.Dispatcher) awsingress.Dispatcher { return quotas().Gate(next) }
+
+	buckets := w.late.s3.need(&w.late)
+	options.BucketPolicy = func(ctx context.Context, arn string) (aws.ResourcePolicy, error) {
+		return buckets().Policy(ctx, arn)
 	}
 	return awsingress.NewInvoker(options)
-}
-
-// lateSessions lets the invoker be created before STS.
-type lateSessions struct{ w *wiring }
-
-// AssumeForService implements stsapi.Sessions.
-func (s lateSessions) AssumeForService(ctx context.Context, r stsapi.ServiceRequest) (*stsapi.Session, string, error) {
-	return s.w.sessions.AssumeForService(ctx, r)
 }

@@ -106,7 +106,10 @@ func (p *process) blobSweep(scrubLease *kvsync.Lease, owners []objectstore.Owner
 	inventory := func(ctx context.Context) error { return operator.ServeInventories(ctx, p.conn, p.name, scrubber) }
 	return domainapi.Domain{
 		Garbage: p.objects.store.Collectors(owners),
-		Loops:   []domainapi.Loop{{Name: objects.ScrubLease, Run: scrub}, {Name: "objects.inventory", Run: inventory}},
+		Loops: []domainapi.Loop{
+			{Name: objects.ScrubLease, Lease: scrubLease, Run: scrub},
+			{Name: "objects.inventory", Run: inventory},
+		},
 	}
 }
 

@@ -52,6 +52,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+	"github.com/mulgadc/spinifex/foundation/state/markers"
 	"github.com/mulgadc/spinifex/runtime/consoleviews"
 	"github.com/mulgadc/spinifex/runtime/node"
 	"github.com/mulgadc/spinifex/runtime/operator"
@@ -61,13 +62,15 @@ import (
 )
 
 // wiring builds a daemon's services. Its stages, read from top to bottom, are the wiring list. A service comes after
-// the services that it needs: an account's resources are set up in this order, and removed in the reverse order.
+// the services that it needs: an account's resources are set up in this order, and removed in the reverse order. Where
+// two services need each other, the first takes the second from lateDeps.
 type wiring struct {
 	p     *process
 	host  domainapi.Host
 	locks *daemonLocks
 	*sharedServices
 	list domainapi.Domains
+	late lateDeps
 
 	// Services that later stages need.
 	quotas     *quota.Service
@@ -82,14 +85,10 @@ type wiring struct {
 	containers *ecs.Service
 	databases  *rds.Service
 	clusters   *eks.Service
-	registries lateRegistries
 	cloudWatch *cloudwatch.Service
 	alarms     *alarms.Service
 	work       sqsapi.WorkQueues
 }
-
-// lateRegistries lets ECS be created before Cloud Map, which needs ECS.
-type lateRegistries struct{ ecsapi.Registries }
 
 // sharedServices run partly in the daemon and partly in the gateway. A process with both roles has one of each.
 type sharedServices struct {
@@ -108,6 +107,7 @@ func (w *wiring) wireShared() {
 	w.host.Calls = w.newInvoker()
 	p, host := w.p, w.host
 	w.s3 = s3.Wire(host, w.locks.s3, p.size.Nodes() > 1 || p.member.state.Clustered())
+	w.late.s3.set(w.s3)
 	w.ecr = ecr.New(host, w.locks.ecr)
 	var engines *ochre.Daemon
 	if p.runs(node.RoleDaemon) {
@@ -151,7 +151,7 @@ func (w *wiring) wireServices(ctx context.Context) (domainapi.Domains, error) {
 	}
 	stages := []func() error{
 		w.wireBase, w.wireMetrics, w.wireCeph, w.wireCompute, w.wireWorkloads, w.wireMessaging, w.wireScaling,
-		w.wireFunctions, w.wireNames, w.wireStacks,
+		w.wireFunctions, w.wireHostedZones, w.wireStacks,
 	}
 	for _, stage := range stages {
 		if err := stage(); err != nil {
@@ -159,6 +159,10 @@ func (w *wiring) wireServices(ctx context.Context) (domainapi.Domains, error) {
 		}
 	}
 	w.wireAggregates()
+	if err := w.wirePlatformDNS(); err != nil {
+		return nil, err
+	}
+	w.late.services.set(w.list)
 	return w.list, nil
 }
 
@@ -171,26 +175,30 @@ func (w *wiring) wireBase() (err error) {
 	if err != nil {
 		return err
 	}
+	w.late.quotas.set(w.quotas)
 	w.add(w.quotas.Domain(), kms.New(host).Domain())
 
-	// EKS is created later, and needs STS itself.
+	clusters := w.late.clusters.need(&w.late)
 	clusterKeys := func(ctx context.Context, issuer string) ([]byte, error) {
-		return w.clusters.IssuerKeys(ctx, issuer)
+		return clusters().IssuerKeys(ctx, issuer)
 	}
 	w.sessions = sts.Wire(host, w.identities, clusterKeys)
+	w.late.sessions.set(w.sessions)
 
+	fleet := w.late.machines.need(&w.late)
 	w.machines, err = machines.Wire(host, w.locks.machinesMonitor, w.locks.machinesSweep, machines.Deps{
 		Locks:      p.sync,
 		Streams:    p.machineStreams,
 		Registered: p.nodeRegistered,
 		ForgetHost: network.HostForgetter(host),
 		Sweep: func(ctx context.Context) error {
-			return operator.PeriodicSweep(ctx, p.conn, w.machines, p.bucket, p.log)
+			return operator.PeriodicSweep(ctx, p.conn, fleet(), p.bucket, p.log)
 		},
 	})
 	if err != nil {
 		return err
 	}
+	w.late.machines.set(w.machines)
 	w.tickets = sessionapi.NewTickets(p.cfg.Node.Name)
 	w.add(w.machines.Domain(), w.machines.ServeGateways(w.tickets), w.machines.GuardAgentWrites(p.clusterEvents.Record))
 
@@ -253,16 +261,17 @@ func (w *wiring) wireCompute() (err error) {
 	w.add(w.parameters.Domain())
 
 	// Certificate Manager and the services that serve its certificates need each other.
+	balancers := w.late.balancers.need(&w.late)
 	certificateUsers := func(ctx context.Context, account, arn string) ([]string, error) {
-		balancers, err := w.balancers.CertificateUsers(ctx, account, arn)
+		users, err := balancers().CertificateUsers(ctx, account, arn)
 		if err != nil {
 			return nil, err
 		}
 		domains, err := w.httpAPIs.CertificateUsers(ctx, account, arn)
-		return append(balancers, domains...), err
+		return append(users, domains...), err
 	}
 	certificates := acm.Wire(host, w.locks.acm, p.localDNS(), certificateUsers)
-	w.httpAPIs.UseCertificates(certificates)
+	w.late.certificates.set(certificates)
 	w.add(certificates.Domain(), w.s3.Domain(), w.logs.Domain(), w.ecr.Domain())
 	w.add(w.ec2.Domain(), ec2.ServeHosts(host, w.ec2), w.machines.StorageSweep(w.ec2))
 
@@ -276,6 +285,7 @@ func (w *wiring) wireCompute() (err error) {
 	if err != nil {
 		return err
 	}
+	w.late.balancers.set(w.balancers)
 	w.add(w.balancers.Domain(), network.DaemonDomain(host))
 	return nil
 }
@@ -283,11 +293,13 @@ func (w *wiring) wireCompute() (err error) {
 // wireWorkloads adds containers, databases, Kubernetes and models.
 func (w *wiring) wireWorkloads() (err error) {
 	host := w.host
+	registries := &struct{ ecsapi.Registries }{}
+	w.late.registries.passTo(&w.late, func(r ecsapi.Registries) { registries.Registries = r })
 	w.containers = ecs.Wire(host, w.locks.ecs, ecs.Deps{
 		Machines:     w.machines,
 		Networks:     w.ec2,
 		TargetGroups: w.balancers,
-		Registries:   &w.registries,
+		Registries:   registries,
 		Alarms:       w.alarms.States(),
 		Tickets:      w.tickets,
 		Audit:        w.p.audit.Append,
@@ -323,6 +335,7 @@ func (w *wiring) wireWorkloads() (err error) {
 	if err != nil {
 		return err
 	}
+	w.late.clusters.set(w.clusters)
 	w.add(w.clusters.Domain(), w.clusters.ServeClusters(w.p.size, w.directory.SigningKey, w.logs))
 
 	w.add(w.ochre.Domain())
@@ -359,23 +372,18 @@ func (w *wiring) wireScaling() error {
 	return nil
 }
 
-// wireNames adds DNS and the services that follow it or ECS. The platform's zone has the names of earlier stages only.
-func (w *wiring) wireNames() error {
+// wireHostedZones adds Route 53, and Cloud Map, which follows it and ECS.
+func (w *wiring) wireHostedZones() error {
 	p, host := w.p, w.host
 	zones := p.domains.zones
-	serviceLabels := awsgw.ServiceLabels(p.domains.modules.SigningNames())
-	platform, err := dns.Wire(host, w.locks.dns, serviceLabels, awsgw.HTTPSLabels(), dns.Deps{
-		Zones:   zones,
-		Fleet:   p.domains.fleet,
-		Sources: w.list.Names(),
-	})
-	if err != nil {
-		return err
+	platform := w.late.platformDNS.need(&w.late)
+	delegation := func(ctx context.Context, zone string) ([]string, error) {
+		return platform().PlatformDelegation(ctx, zone)
 	}
 	local := p.localDNS()
 	hostedZones, err := route53.Wire(host, w.locks.route53Realize, w.locks.route53Verify, local, w.ec2, route53.Deps{
 		NameServers:        dns.NameServerNames(host.BaseDomain),
-		PlatformDelegation: platform.PlatformDelegation,
+		PlatformDelegation: delegation,
 		Balancers:          w.balancers,
 		Alarms:             w.alarms.States(),
 		Logs:               w.logs,
@@ -388,16 +396,15 @@ func (w *wiring) wireNames() error {
 		return err
 	}
 	discovery := cloudmap.Wire(host, w.locks.cloudMap, w.containers, hostedZones)
-	w.registries.Registries = discovery
-	w.httpAPIs.UseNetworks(apigateway.Networks{
+	w.late.registries.set(discovery)
+	w.late.networks.set(apigateway.Networks{
 		EC2:        w.ec2,
 		Listeners:  w.balancers,
 		Instances:  discovery.FindInstances,
 		Nodes:      w.machines.Nodes,
 		Registered: p.nodeRegistered,
 	})
-	w.add(discovery.Domain())
-	w.add(platform.Domain(), hostedZones.Domain(), route53.ServeProbes(host, local))
+	w.add(discovery.Domain(), hostedZones.Domain(), route53.ServeProbes(host, local))
 	return nil
 }
 
@@ -410,7 +417,7 @@ func (w *wiring) wireStacks() error {
 	return nil
 }
 
-// wireAggregates adds what collects something from all other services, and therefore comes last.
+// wireAggregates adds what collects something from all other services, and therefore comes after the stages.
 func (w *wiring) wireAggregates() {
 	p, host := w.p, w.host
 	keeper := iam.NewAccountKeeper(host, w.locks.iamAccounts, w.list.Accounts())
@@ -427,6 +434,22 @@ func (w *wiring) wireAggregates() {
 		Trace:      operator.NewNetworks(p.conn, p.log).Trace,
 	}.Domain())
 	w.add(p.blobSweep(w.locks.objectsScrub, w.list.BlobOwners()))
-	w.add(operator.ScheduledBackups(host, p.conn, w.locks.backup, p.opts.Version))
+	w.add(operator.ScheduledBackups(host, p.conn, w.locks.backup, w.locks.backupCreate, p.opts.Version))
+	retire := domainapi.Loop{Name: markers.LeaseKey, Lease: w.locks.markers, Run: p.retireMarkers}
+	w.add(domainapi.Domain{Loops: []domainapi.Loop{retire}})
 	w.add(tagging.New(tagging.Deps{Kinds: w.list.Taggable(), Sealer: host.Sealer}).Domain())
+}
+
+// wirePlatformDNS adds the platform's zone. It comes last, so that the zone has the names of all services.
+func (w *wiring) wirePlatformDNS() error {
+	d := w.p.domains
+	serviceLabels := awsgw.ServiceLabels(d.modules.SigningNames())
+	deps := dns.Deps{Zones: d.zones, Fleet: d.fleet, Sources: w.list.Names()}
+	platform, err := dns.Wire(w.host, w.locks.dns, serviceLabels, awsgw.HTTPSLabels(), deps)
+	if err != nil {
+		return err
+	}
+	w.late.platformDNS.set(platform)
+	w.add(platform.Domain())
+	return nil
 }

@@ -28,9 +28,14 @@ func (w *wiring) wireSharedFunctions() {
 	w.functions = lambda.New(host, w.ecr, w.p.runs(node.RoleDaemon))
 	w.asyncEvents = async.New(host, w.functions.Catalog())
 	w.invocations = invoke.New(host, w.locks.lambdaConcurrency, w.functions, w.asyncEvents.Queue())
+	w.late.invocations.set(w.invocations)
 	w.functionURLs = urls.New(host, w.functions, w.invocations.Invoker())
 	w.httpAPIs = apigateway.New(host)
 	w.httpAPIs.UseAuthority(acm.Authority)
+	if w.p.runs(node.RoleDaemon) {
+		w.late.certificates.passTo(&w.late, w.httpAPIs.UseCertificates)
+		w.late.networks.passTo(&w.late, w.httpAPIs.UseNetworks)
+	}
 }
 
 func (w *wiring) hostedFunctions() []hosted.Service {

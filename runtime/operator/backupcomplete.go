@@ -19,14 +19,17 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/backup"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/runtime/backup/repository"
 	"github.com/mulgadc/spinifex/runtime/clocks"
 	"github.com/mulgadc/spinifex/runtime/objects"
 )
 
 const (
-	// createLeaseKey ensures that a cloud takes one complete backup at a time.
-	createLeaseKey = "backups.create"
+	// CreateLeaseKey ensures that a cloud takes one complete backup at a time.
+	CreateLeaseKey = "backups.create"
+	// CreateLeaseRole follows the node's name in that lease's holder, whether a command or a daemon takes the backup.
+	CreateLeaseRole = "backups"
 	// progressInterval is how often a backup or a restore reports how many blobs it has copied.
 	progressInterval = 10 * time.Second
 	// copyAttempts bounds how often new blobs are copied and compared with the records.
@@ -79,10 +82,22 @@ func CheckCompleteBackups(ctx context.Context, conn *messaging.Conn) error {
 	return err
 }
 
-// CreateBackup copies the state, all blobs and a snapshot of every volume of a running cloud to a repository. What it
-// cannot read from the cloud is listed in the result.
+// CreateBackup is TakeComplete for a command, which has no lease yet.
 func CreateBackup(
 	ctx context.Context, cfg *config.Config, conn *messaging.Conn, repo *repository.Repository,
+	opts CompleteBackupOptions,
+) (CompleteBackup, error) {
+	lease, err := newCommandLease(cfg, conn, CreateLeaseKey, CreateLeaseRole)
+	if err != nil {
+		return CompleteBackup{}, err
+	}
+	return TakeComplete(ctx, cfg, conn, lease, repo, opts)
+}
+
+// TakeComplete copies the state, all blobs and a snapshot of every volume of a running cloud to a repository, while it
+// holds the lease of CreateLeaseKey. What it cannot read from the cloud is listed in the result.
+func TakeComplete(
+	ctx context.Context, cfg *config.Config, conn *messaging.Conn, lease *kvsync.Lease, repo *repository.Repository,
 	opts CompleteBackupOptions,
 ) (result CompleteBackup, err error) {
 	if err := CheckCompleteBackups(ctx, conn); err != nil {
@@ -100,7 +115,7 @@ func CreateBackup(
 	service, stop := startMachineRecords(ctx, conn)
 	defer stop()
 	run.machines = service
-	err = withCommandLease(ctx, cfg, conn, createLeaseKey, "backups", opts.Progress, func(ctx context.Context) error {
+	err = withLease(ctx, lease, opts.Progress, func(ctx context.Context) error {
 		result, err = run.create(ctx, repo)
 		return err
 	})

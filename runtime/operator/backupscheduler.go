@@ -29,20 +29,31 @@ type backupScheduler struct {
 	conn    *messaging.Conn
 	version string
 	bucket  *kvstore.Bucket
+	// createLease excludes the backups that commands take.
+	createLease *kvsync.Lease
 	// checked is what the last health check has read.
 	checked atomic.Pointer[BackupStatus]
 }
 
-// ScheduledBackups returns a daemon's part in scheduled backups. version is this program's version.
-func ScheduledBackups(host domainapi.Host, conn *messaging.Conn, lease *kvsync.Lease, version string) domainapi.Domain {
-	s := &backupScheduler{host: host, conn: conn, version: version, bucket: host.Bucket(BackupsBucket)}
+// ScheduledBackups returns a daemon's part in scheduled backups. lease has BackupLeaseKey, and createLease has
+// CreateLeaseKey. version is this program's version.
+func ScheduledBackups(
+	host domainapi.Host, conn *messaging.Conn, lease, createLease *kvsync.Lease, version string,
+) domainapi.Domain {
+	s := &backupScheduler{
+		host:        host,
+		conn:        conn,
+		version:     version,
+		bucket:      host.Bucket(BackupsBucket),
+		createLease: createLease,
+	}
 	if err := s.measure(host.Meter("runtime/backup")); err != nil {
 		host.Log.Warn("cannot register the metrics of backups", "error", err)
 	}
 	run := func(ctx context.Context) error { return s.run(ctx, lease) }
 	return domainapi.Domain{
 		Health: []domainapi.HealthCheck{{Name: "backups.schedule", Find: s.findProblems}},
-		Loops:  []domainapi.Loop{{Name: BackupLeaseKey, Run: run}},
+		Loops:  []domainapi.Loop{{Name: BackupLeaseKey, Lease: lease, Run: run}},
 	}
 }
 
@@ -121,7 +132,7 @@ func (s *backupScheduler) attempt(ctx context.Context, schedule *scheduleRecord,
 		return err
 	}
 	repo.Notify = notify
-	created, err := CreateBackup(ctx, s.host.Config, s.conn, repo, CompleteBackupOptions{
+	created, err := TakeComplete(ctx, s.host.Config, s.conn, s.createLease, repo, CompleteBackupOptions{
 		Version:  s.version,
 		MaxPause: schedule.MaxPause,
 		Progress: func(message string) { log.Debug("taking the scheduled backup", "step", message) },

@@ -11,9 +11,19 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
-// isCommandLease reports whether a key is one that withCommandLease uses.
+// isCommandLease reports whether a key is one that commands hold.
 func isCommandLease(key string) bool {
-	return slices.Contains([]string{createLeaseKey, leaveLeaseKey, moveLeaseKey, selftestLeaseKey}, key)
+	return slices.Contains([]string{CreateLeaseKey, leaveLeaseKey, moveLeaseKey, selftestLeaseKey}, key)
+}
+
+// newCommandLease creates the lease with which a command excludes others of its kind.
+func newCommandLease(cfg *config.Config, conn *messaging.Conn, key, command string) (*kvsync.Lease, error) {
+	size, err := DeclaredSize(cfg)
+	if err != nil {
+		return nil, err
+	}
+	bucket := kvstore.OpenSyncBucket(conn.JetStream(), kvstore.WithSize(size))
+	return kvsync.NewLease(bucket, key, cfg.Node.Name+"/"+command, cfg.Locks.TTL), nil
 }
 
 // withCommandLease calls run while holding the lease for key, so that only one such command runs at a time. The
@@ -22,12 +32,15 @@ func withCommandLease(
 	ctx context.Context, cfg *config.Config, conn *messaging.Conn, key, command string,
 	progress func(string), run func(context.Context) error,
 ) error {
-	size, err := DeclaredSize(cfg)
+	lease, err := newCommandLease(cfg, conn, key, command)
 	if err != nil {
 		return err
 	}
-	bucket := kvstore.OpenSyncBucket(conn.JetStream(), kvstore.WithSize(size))
-	lease := kvsync.NewLease(bucket, key, cfg.Node.Name+"/"+command, cfg.Locks.TTL)
+	return withLease(ctx, lease, progress, run)
+}
+
+// withLease calls run while holding a lease that commands share. The context of run ends if the lease is lost.
+func withLease(ctx context.Context, lease *kvsync.Lease, progress func(string), run func(context.Context) error) error {
 	token, err := lease.TryLock(ctx)
 	if held, ok := errors.AsType[*kvsync.HeldError](err); ok {
 		progress("waiting for another command to finish or its lease to expire: " + held.Current.Holder)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
 	"github.com/mulgadc/spinifex/runtime/health"
 )
 
@@ -36,7 +37,7 @@ func ServeHealthChecks(ctx context.Context, conn *messaging.Conn, process string
 		results, err := monitor.Check(ctx)
 		return healthResponse{Results: results}, err
 	}
-	return ServeCalls(ctx, conn, healthSubject, isOwner, check)
+	return rpc.ServeOwner(ctx, conn, healthSubject, isOwner, check)
 }
 
 // resourceFindings reports the problems of the services' resources, or why they could not be checked.
@@ -49,7 +50,7 @@ func (s *ClusterStatus) resourceFindings(ctx context.Context, conn *messaging.Co
 	for _, daemon := range daemons[:min(len(daemons), healthAttempts)] {
 		var response healthResponse
 		request := healthRequest{Process: daemon.Process}
-		response, err = Call[healthResponse](ctx, conn, healthSubject, daemon.Process, request, healthWait)
+		response, err = rpc.CallOwner[healthResponse](ctx, conn, healthSubject, daemon.Process, request, healthWait)
 		if err == nil {
 			return healthFindings(response.Results)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/fault"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/runtime/cluster"
@@ -42,17 +43,18 @@ func ServeLeave(
 	leave func() error, remove func(context.Context, cluster.Member) error,
 ) error {
 	isOwner := func(r leaveRequest) bool { return r.To == nodeName }
-	return ServeCalls(ctx, conn, leaveSubject, isOwner, func(ctx context.Context, r leaveRequest) (Nothing, error) {
+	handle := func(ctx context.Context, r leaveRequest) (rpc.None, error) {
 		if r.Remove == nil {
-			return Nothing{}, leave()
+			return rpc.None{}, leave()
 		}
-		return Nothing{}, remove(ctx, *r.Remove)
-	})
+		return rpc.None{}, remove(ctx, *r.Remove)
+	}
+	return rpc.ServeOwner(ctx, conn, leaveSubject, isOwner, handle)
 }
 
 func sendLeaveRequest(ctx context.Context, conn *messaging.Conn, request leaveRequest) error {
 	fault.Point(ctx, fault.Write)
-	_, err := Call[Nothing](ctx, conn, leaveSubject, request.To, request, LeaveTimeout)
+	_, err := rpc.CallOwner[rpc.None](ctx, conn, leaveSubject, request.To, request, LeaveTimeout)
 	return err
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/network"
 	"github.com/mulgadc/spinifex/domains/network/networkapi"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/providers/netdriver"
 	"github.com/mulgadc/spinifex/runtime/cluster"
@@ -130,21 +131,22 @@ type plugRequest struct {
 // The error names the interface, or the node if that does not respond.
 func (n *Networks) Plug(ctx context.Context, node, interfaceID, namespace, device string) error {
 	request := plugRequest{Node: node, Interface: interfaceID, Namespace: namespace, Device: device}
-	_, err := Call[Nothing](ctx, n.conn, PlugSubject, node, request, vpcdRequestTimeout+time.Second)
+	_, err := rpc.CallOwner[rpc.None](ctx, n.conn, PlugSubject, node, request, vpcdRequestTimeout+time.Second)
 	return err
 }
 
 // ServePlugRequests handles the Plug requests for a node until ctx is done.
 func ServePlugRequests(ctx context.Context, conn *messaging.Conn, node string, service *network.Service) error {
 	forThisNode := func(r plugRequest) bool { return r.Node == node }
-	return ServeCalls(ctx, conn, PlugSubject, forThisNode, func(ctx context.Context, r plugRequest) (Nothing, error) {
+	plug := func(ctx context.Context, r plugRequest) (rpc.None, error) {
 		ctx, cancel := context.WithTimeout(ctx, vpcdRequestTimeout)
 		defer cancel()
 		if r.Namespace == "" {
-			return Nothing{}, service.Unplug(ctx, r.Interface)
+			return rpc.None{}, service.Unplug(ctx, r.Interface)
 		}
-		return Nothing{}, service.Plug(ctx, r.Interface, r.Namespace, r.Device)
-	})
+		return rpc.None{}, service.Plug(ctx, r.Interface, r.Namespace, r.Device)
+	}
+	return rpc.ServeOwner(ctx, conn, PlugSubject, forThisNode, plug)
 }
 
 type flowsRequest struct {
@@ -171,7 +173,7 @@ func (n *Networks) Flows(ctx context.Context, id string, linesPerNode int) ([]st
 	var errs []error
 	for _, host := range snap.Hosts() {
 		request := flowsRequest{Node: host.Node, Log: id, Lines: linesPerNode}
-		response, err := Call[flowsResponse](ctx, n.conn, FlowsSubject, host.Node, request, vpcdRequestTimeout)
+		response, err := rpc.CallOwner[flowsResponse](ctx, n.conn, FlowsSubject, host.Node, request, vpcdRequestTimeout)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("read %s on node %s: %w", id, host.Node, err))
 		}
@@ -187,5 +189,5 @@ func ServeFlowRequests(ctx context.Context, conn *messaging.Conn, node, dir stri
 		lines, err := vpcd.ReadFlowLog(dir, r.Log, min(max(r.Lines, 0), MaxFlowLines))
 		return flowsResponse{Lines: lines}, err
 	}
-	return ServeCalls(ctx, conn, FlowsSubject, forThisNode, read)
+	return rpc.ServeOwner(ctx, conn, FlowsSubject, forThisNode, read)
 }

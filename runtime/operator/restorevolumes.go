@@ -3,10 +3,7 @@ package operator
 import (
 	"context"
 	"fmt"
-	"log/slog"
-	"sync"
 
-	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/machines"
 	"github.com/mulgadc/spinifex/domains/network/networkapi"
 	"github.com/mulgadc/spinifex/foundation/messaging"
@@ -33,17 +30,8 @@ func restoreVolumes(ctx context.Context, conn *messaging.Conn, size clustersize.
 func startMachineRecords(
 	ctx context.Context, conn *messaging.Conn, opts ...kvstore.Option,
 ) (service *machines.Service, stop func()) {
-	service = machines.New(machines.Deps{Host: domainapi.Host{
-		Bucket: func(name string) *kvstore.Bucket { return kvstore.Open(conn.JetStream(), name, opts...) },
-		Log:    slog.New(slog.DiscardHandler),
-	}})
-	ctx, cancel := context.WithCancel(ctx)
-	var running sync.WaitGroup
-	running.Go(func() { _ = service.RunRecords(ctx) }) // returns only the cause of ctx
-	return service, func() {
-		cancel()
-		running.Wait()
-	}
+	open := func(name string) *kvstore.Bucket { return kvstore.Open(conn.JetStream(), name, opts...) }
+	return machines.StartRecords(ctx, open)
 }
 
 // forgetNetworkHosts deletes the old nodes and what was placed on them, so that no traffic goes to their addresses.

@@ -16,6 +16,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/machines"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
 )
 
 // SweepSubject is where processes are asked for their collectors, and to run them.
@@ -119,7 +120,7 @@ func runCollectors(ctx context.Context, conn *messaging.Conn, fleet machinesapi.
 			}
 		}
 		wg.Go(func() {
-			result, err := Call[SweepResult](ctx, conn, SweepSubject, process, request, machines.SweepTimeout)
+			result, err := rpc.CallOwner[SweepResult](ctx, conn, SweepSubject, process, request, machines.SweepTimeout)
 			if err != nil {
 				result.Errors = []string{err.Error()}
 			}

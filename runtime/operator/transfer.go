@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
@@ -31,19 +32,19 @@ type transferRequest struct {
 // ServeTransfers hands over leases on request until ctx ends.
 func ServeTransfers(ctx context.Context, conn *messaging.Conn, leases []*kvsync.Lease, log *slog.Logger) error {
 	isOwner := func(r transferRequest) bool { return findHeldLease(leases, r.Key, r.Generation) != nil }
-	handOver := func(ctx context.Context, r transferRequest) (Nothing, error) {
+	handOver := func(ctx context.Context, r transferRequest) (rpc.None, error) {
 		log.Info("handing over lease", "lease", r.Key, "generation", r.Generation, "to", r.To)
 		lease := findHeldLease(leases, r.Key, r.Generation)
 		if lease == nil {
-			return Nothing{}, fmt.Errorf("%s is no longer held at generation %d", r.Key, r.Generation)
+			return rpc.None{}, fmt.Errorf("%s is no longer held at generation %d", r.Key, r.Generation)
 		}
 		err := lease.HandOver(ctx, r.To)
 		if err != nil {
 			log.Warn("cannot hand over lease", "lease", r.Key, "generation", r.Generation, "to", r.To, "error", err)
 		}
-		return Nothing{}, err
+		return rpc.None{}, err
 	}
-	return ServeCalls(ctx, conn, TransferSubject, isOwner, handOver)
+	return rpc.ServeOwner(ctx, conn, TransferSubject, isOwner, handOver)
 }
 
 // findHeldLease returns the lease for a key, or nil unless this process holds it at the given generation.
@@ -82,7 +83,7 @@ func (a *LockAdmin) Transfer(ctx context.Context, key, toNode string) (Lock, err
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %v", timeout))
 	defer cancel()
 	request := transferRequest{Key: key, Generation: lock.Generation, To: to}
-	if _, err := Call[Nothing](ctx, a.conn, TransferSubject, lock.Holder, request, timeout); err != nil {
+	if _, err := rpc.CallOwner[rpc.None](ctx, a.conn, TransferSubject, lock.Holder, request, timeout); err != nil {
 		return lock, fmt.Errorf("transfer %s: %w", key, err)
 	}
 	return a.waitForConfirmation(ctx, lock, to)

@@ -52,7 +52,7 @@ func (s *Service) Domain() domainapi.Domain {
 		Health:     []domainapi.HealthCheck{domainapi.CheckAccounts("autoscaling.policies", s.records, problems)},
 		Loops: []domainapi.Loop{
 			{Name: "autoscaling.policies.records", Run: s.records.Run},
-			{Name: LeaseKey, Run: s.lead},
+			{Name: LeaseKey, Lease: s.lease, Run: s.lead},
 		},
 	}
 }

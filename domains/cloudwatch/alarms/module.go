@@ -57,7 +57,7 @@ func (s *Service) Domain(targets Targets) domainapi.Domain {
 		},
 		Loops: []domainapi.Loop{
 			{Name: "alarms.records", Run: s.records.Run},
-			{Name: LeaseKey, Run: s.runWorkers},
+			{Name: LeaseKey, Lease: s.lease, Run: s.runWorkers},
 		},
 	}.WithResources(s.alarms().Descriptor(), s.dashboards().Descriptor())
 }

@@ -57,7 +57,7 @@ func (s *Store) Domain() domainapi.Domain {
 		Account: accountapi.Part{Name: "series", Remove: s.removeAccount},
 		Health:  []domainapi.HealthCheck{{Name: "cloudwatch.metrics", Find: s.findProblems}},
 		Loops: []domainapi.Loop{
-			{Name: LeaseKey, Run: s.lead},
+			{Name: LeaseKey, Lease: s.options.Lease, Run: s.lead},
 			{Name: "cloudwatch.follow", Run: s.follow},
 			{Name: "cloudwatch.ingest", Run: s.options.Clock.Guard(cloudtime.Tolerance, s.ingest)},
 		},

@@ -54,7 +54,7 @@ func (s *Service) Domain() domainapi.Domain {
 		Loops: []domainapi.Loop{
 			{Name: "scheduler.records", Run: s.records.Run},
 			{Name: "scheduler.deliver", Run: s.deliveries.Run},
-			{Name: LeaseKey, Run: s.runFiring},
+			{Name: LeaseKey, Lease: s.lease, Run: s.runFiring},
 		},
 	}.WithResources(s.groups().Descriptor(), s.schedules().Descriptor())
 }

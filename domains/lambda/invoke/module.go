@@ -128,7 +128,7 @@ func (s *Service) Domain() domainapi.Domain {
 		},
 		Drain: s.remaining,
 		Loops: []domainapi.Loop{
-			{Name: LeaseKey, Run: s.lead},
+			{Name: LeaseKey, Lease: s.lease, Run: s.lead},
 			{Name: metricsLoop, Run: s.invoker.meter.Run},
 			{Name: "lambda.directory", Run: s.router.nodes.Run},
 			{Name: "lambda.relay", Run: relay},

@@ -56,7 +56,7 @@ func (s *Service) Domain() domainapi.Domain {
 		Loops: []domainapi.Loop{
 			{Name: "lambda.mapping-records", Run: s.records.Run},
 			{Name: "lambda.mapping-batches", Run: s.runner.Run},
-			{Name: LeaseKey, Run: s.runPollers},
+			{Name: LeaseKey, Lease: s.lease, Run: s.runPollers},
 		},
 	}.WithResources(s.ResourceType())
 	// The operations come last, because WithResources would add a second resolver for Lambda.

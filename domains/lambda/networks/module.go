@@ -65,6 +65,6 @@ func (s *Service) Domain() domainapi.Domain {
 	return domainapi.Domain{
 		Account: accountapi.Part{Name: LeaseKey, Remove: s.removeAccount},
 		Health:  []domainapi.HealthCheck{{Name: "lambda.networks", Find: s.findBrokenConfigs}},
-		Loops:   []domainapi.Loop{{Name: LeaseKey, Run: s.runSweeper}},
+		Loops:   []domainapi.Loop{{Name: LeaseKey, Lease: s.lease, Run: s.runSweeper}},
 	}
 }

@@ -135,7 +135,7 @@ func (e *Engine) RunStandalone(ctx context.Context, open func(id string) Log) {
 func (e *Engine) Loops() []domainapi.Loop {
 	return []domainapi.Loop{
 		domainapi.Serve("sqs.notices", e.rpc, noticeMethod(), e.handleNotice),
-		{Name: OwnerLoop, Run: e.campaign},
+		{Name: OwnerLoop, Leases: e.leases, Run: e.campaign},
 	}
 }
 

@@ -4,6 +4,9 @@
 // the same value, and the role's NATS permissions are derived from it (Method.Grant), so the three cannot disagree.
 // Rights collects those permissions, together with the buckets that a role reads and writes.
 //
+// CallOwner goes the other way: a command or a daemon calls one process, of any role, which runs ServeOwner. All
+// processes share the subject, the request names its owner, and both messages are JSON objects.
+//
 // Nodes of different releases call each other during an upgrade, so a Method's subject and encoding never change.
 // A call is not stored, and is sent once unless it has Resend. The caller retries, and bounds the wait with its
 // context.

@@ -34,7 +34,7 @@ func (s *Service) Domain() domainapi.Domain {
 		Health:     []domainapi.HealthCheck{domainapi.CheckEventRelay("echo.events", s.records)},
 		Loops: []domainapi.Loop{
 			{Name: "echo.records", Run: s.records.Run},
-			{Name: LeaseKey, Run: s.runWorkers},
+			{Name: LeaseKey, Lease: s.lease, Run: s.runWorkers},
 		},
 	}.WithResources(s.echoes().Descriptor())
 }

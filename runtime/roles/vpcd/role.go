@@ -207,7 +207,7 @@ func (r *Role) Wire(host domainapi.Host, lease *kvsync.Lease, hasAgent bool) (do
 		{Name: network.HostLoop, Run: service.RunHost},
 		{Name: network.FailoverLoop, Run: service.RunFailover},
 		{Name: "network.beat", Run: service.RunBeat},
-		{Name: network.ReconcileLeaseKey, Run: service.RunReconcile},
+		{Name: network.ReconcileLeaseKey, Lease: lease, Run: service.RunReconcile},
 	}
 	if r.guests != nil {
 		loops = append(loops, domainapi.Loop{Name: network.SnapshotLoop, Run: r.snapshot.Run})

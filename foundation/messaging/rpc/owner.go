@@ -1,4 +1,4 @@
-package operator
+package rpc
 
 import (
 	"context"
@@ -15,12 +15,9 @@ type errorResponse struct {
 	Error string `json:"error,omitzero"`
 }
 
-// Nothing is the response to a request that has no result.
-type Nothing struct{}
-
-// Call sends a request to a node, or to one process ("<node>/<role>"), and waits up to timeout for the response.
-// An error of the remote handler is returned with its text unchanged.
-func Call[Response any](
+// CallOwner sends a request to a node, or to one process ("<node>/<role>"), and waits up to timeout for the response.
+// It ignores the responses of other nodes' roles. An error of the remote handler is returned with its text unchanged.
+func CallOwner[Response any](
 	ctx context.Context, conn *messaging.Conn, subject, owner string, request any, timeout time.Duration,
 ) (response Response, err error) {
 	body, err := json.Marshal(request)
@@ -46,9 +43,9 @@ func Call[Response any](
 	return response, nil
 }
 
-// ServeCalls serves the requests of Call until ctx ends. Every subscriber receives every request, so it handles
+// ServeOwner serves the requests of CallOwner until ctx ends. Every subscriber receives every request, so it handles
 // only those for which isOwner returns true.
-func ServeCalls[Request, Response any](
+func ServeOwner[Request, Response any](
 	ctx context.Context, conn *messaging.Conn, subject string,
 	isOwner func(Request) bool, handle func(context.Context, Request) (Response, error),
 ) error {

@@ -144,7 +144,7 @@ func (a *app) logger(cfg *config.Config) *slog.Logger {
 
 // connect connects a command to the cloud: at nats.url, or to the embedded server of the data directory.
 func (a *app) connect(ctx context.Context, cfg *config.Config) (*messaging.Conn, error) {
-	opts, _, err := operator.ExternalNATS(cfg)
+	opts, _, err := cluster.ExternalNATS(cfg)
 	if err != nil {
 		return nil, failed(err)
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/backup"
 )
 
 func newBackup(a *app) *cobra.Command {
@@ -40,7 +40,7 @@ permanently lost and the rest cannot serve. The most recent changes may be missi
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, location := cmd.Context(), strings.Join(args, "")
 			if inS3(location) {
-				return a.withS3Backup(location, endpoint, func(b *operator.S3Backup, file string) error {
+				return a.withS3Backup(location, endpoint, func(b *backup.S3Backup, file string) error {
 					if err := b.Reserve(ctx, backupFile("", time.Now())); err != nil {
 						return failed(err)
 					}
@@ -65,7 +65,7 @@ func (a *app) backup(
 	ctx context.Context, file, destination string, stopped bool, deliver func(size int64) error,
 ) error {
 	a.about(destination)
-	done := func(cfg *config.Config, result operator.BackupResult) error {
+	done := func(cfg *config.Config, result backup.BackupResult) error {
 		if err := deliver(result.Size); err != nil {
 			return failed(err)
 		}
@@ -84,17 +84,17 @@ func (a *app) backup(
 		if err != nil {
 			return err
 		}
-		result, err := operator.BackupStopped(ctx, cfg, thisBuild().Version, file, a.logger(cfg), a.streamDone)
+		result, err := backup.BackupStopped(ctx, cfg, thisBuild().Version, file, a.logger(cfg), a.streamDone)
 		if err != nil {
 			return failed(err)
 		}
 		return done(cfg, result)
 	}
 	return a.withCloud(ctx, func(cfg *config.Config, conn *messaging.Conn) error {
-		if err := operator.CheckBackupSource(ctx, cfg, conn); err != nil {
+		if err := backup.CheckBackupSource(ctx, cfg, conn); err != nil {
 			return failed(err)
 		}
-		result, err := operator.Backup(ctx, cfg, conn, thisBuild().Version, file, a.streamDone)
+		result, err := backup.Backup(ctx, cfg, conn, thisBuild().Version, file, a.streamDone)
 		if err != nil {
 			return failed(err)
 		}

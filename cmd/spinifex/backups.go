@@ -17,6 +17,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/seal"
+	"github.com/mulgadc/spinifex/runtime/backup"
 	"github.com/mulgadc/spinifex/runtime/backup/repository"
 	"github.com/mulgadc/spinifex/runtime/operator"
 	"github.com/mulgadc/spinifex/runtime/roles/awsgw"
@@ -58,21 +59,21 @@ func (f *repositoryFlags) endpointURL(a *app) string {
 		config.Lookup(a.environ, "AWS_ENDPOINT_URL_S3"), config.Lookup(a.environ, "AWS_ENDPOINT_URL"))
 }
 
-func (f *repositoryFlags) location(a *app, name string) (operator.BackupLocation, error) {
+func (f *repositoryFlags) location(a *app, name string) (backup.BackupLocation, error) {
 	switch {
 	case name == "":
-		return operator.BackupLocation{}, errors.New("expected a directory or s3://BUCKET/FOLDER")
+		return backup.BackupLocation{}, errors.New("expected a directory or s3://BUCKET/FOLDER")
 	case f.endpoint != "" && !inS3(name):
-		return operator.BackupLocation{}, errEndpointWithoutS3
+		return backup.BackupLocation{}, errEndpointWithoutS3
 	}
-	return operator.ParseBackupLocation(name, f.endpointURL(a), a.environ)
+	return backup.ParseBackupLocation(name, f.endpointURL(a), a.environ)
 }
 
 // destination is location for new backups, which must not go to the cloud itself: each would contain the earlier ones.
-func (f *repositoryFlags) destination(a *app, cfg *config.Config, name string) (operator.BackupLocation, error) {
+func (f *repositoryFlags) destination(a *app, cfg *config.Config, name string) (backup.BackupLocation, error) {
 	own, err := awsgw.ReadClientConfig(filepath.Join(cfg.Node.DataDir, "aws"))
 	if err == nil && inS3(name) && strings.TrimRight(f.endpointURL(a), "/") == own.Endpoint {
-		return operator.BackupLocation{},
+		return backup.BackupLocation{},
 			fmt.Errorf("%s is this cloud's own S3: name another endpoint with --endpoint-url", own.Endpoint)
 	}
 	return f.location(a, name)
@@ -98,7 +99,7 @@ func (f *repositoryFlags) keyFile(cfg *config.Config) *seal.File {
 
 // withRepository opens a repository with repository.Open or repository.Init, and calls do.
 func (a *app) withRepository(
-	ctx context.Context, location operator.BackupLocation, key *seal.File,
+	ctx context.Context, location backup.BackupLocation, key *seal.File,
 	open func(context.Context, repository.Target, *seal.Sealer) (*repository.Repository, error),
 	do func(*repository.Repository) error,
 ) error {
@@ -152,7 +153,7 @@ var errNegativePause = errors.New("--max-pause must not be negative")
 
 func newBackupsCreate(a *app) *cobra.Command {
 	var flags repositoryFlags
-	opts := operator.CompleteBackupOptions{Version: thisBuild().Version, Progress: a.say}
+	opts := backup.CompleteBackupOptions{Version: thisBuild().Version, Progress: a.say}
 	cmd := &cobra.Command{
 		Use:   "create DIRECTORY",
 		Short: "Take a complete backup while the cloud keeps running",
@@ -190,7 +191,7 @@ Exit status 3 means that the backup was written but lacks what is listed.` + rep
 	return cmd
 }
 
-func (a *app) printCreated(cfg *config.Config, b operator.CompleteBackup) error {
+func (a *app) printCreated(cfg *config.Config, b backup.CompleteBackup) error {
 	a.about(b.ID)
 	err := a.print(b, func(w io.Writer) {
 		fmt.Fprintf(w, "backup %s has the state (%s), %d blobs (%s) and %d volumes\n",

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/mulgadc/spinifex/foundation/config"
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/backup"
 	"github.com/mulgadc/spinifex/runtime/roles/awsgw"
 )
 
@@ -34,11 +34,11 @@ func (a *app) workDir() string {
 	return "/var/tmp"
 }
 
-func inS3(location string) bool { return strings.HasPrefix(location, operator.S3Scheme) }
+func inS3(location string) bool { return strings.HasPrefix(location, backup.S3Scheme) }
 
 // withS3Backup calls do with a backup in a bucket and the name of a temporary file. Without an endpoint the bucket is
 // one of this cloud's administrator.
-func (a *app) withS3Backup(location, endpoint string, do func(b *operator.S3Backup, file string) error) error {
+func (a *app) withS3Backup(location, endpoint string, do func(b *backup.S3Backup, file string) error) error {
 	cfg, err := a.load()
 	if err != nil {
 		return err
@@ -53,7 +53,7 @@ func (a *app) withS3Backup(location, endpoint string, do func(b *operator.S3Back
 			environ = append(environ, name+"="+value)
 		}
 	}
-	backup, err := operator.OpenS3Backup(location, endpoint, environ)
+	backup, err := backup.OpenS3Backup(location, endpoint, environ)
 	if err != nil {
 		return err
 	}

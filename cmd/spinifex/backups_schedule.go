@@ -11,21 +11,22 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/runtime/backup"
 	"github.com/mulgadc/spinifex/runtime/backup/repository"
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/cluster"
 )
 
 // scheduleCommand is one run of "spinifex backups schedule".
 type scheduleCommand struct {
 	app *app
 	repositoryFlags
-	schedule operator.BackupSchedule
+	schedule backup.BackupSchedule
 	at       string
 	off      bool
 }
 
 func newBackupsSchedule(a *app) *cobra.Command {
-	s := &scheduleCommand{app: a, schedule: operator.BackupSchedule{Every: 24 * time.Hour}}
+	s := &scheduleCommand{app: a, schedule: backup.BackupSchedule{Every: 24 * time.Hour}}
 	cmd := &cobra.Command{
 		Use:   "schedule [DIRECTORY]",
 		Short: "Have the daemons take complete backups periodically",
@@ -46,7 +47,7 @@ credentials for S3 are stored encrypted.` + repositoryHelp,
 			ctx := cmd.Context()
 			return a.withCloud(ctx, func(cfg *config.Config, conn *messaging.Conn) (err error) {
 				if s.off {
-					err = failed(operator.DeleteBackupSchedule(ctx, cfg, conn))
+					err = failed(backup.DeleteBackupSchedule(ctx, cfg, conn))
 				} else {
 					err = s.set(ctx, cfg, conn, args[0])
 				}
@@ -69,8 +70,8 @@ credentials for S3 are stored encrypted.` + repositoryHelp,
 
 // complete checks the flags and sets the schedule's times.
 func (s *scheduleCommand) complete(now time.Time) error {
-	if s.schedule.Every < operator.MinBackupInterval {
-		return fmt.Errorf("--every = %v: expected at least %v", s.schedule.Every, operator.MinBackupInterval)
+	if s.schedule.Every < backup.MinBackupInterval {
+		return fmt.Errorf("--every = %v: expected at least %v", s.schedule.Every, backup.MinBackupInterval)
 	}
 	if s.schedule.MaxPause < 0 {
 		return errNegativePause
@@ -95,15 +96,15 @@ func (s *scheduleCommand) set(ctx context.Context, cfg *config.Config, conn *mes
 	if err := location.CheckSchedulable(); err != nil {
 		return err
 	}
-	if err := operator.CheckCompleteBackups(ctx, conn); err != nil {
+	if err := backup.CheckCompleteBackups(ctx, conn); err != nil {
 		return failed(err)
 	}
-	if size, err := operator.DeclaredSize(cfg); err == nil && size.Nodes() > 1 && !inS3(name) {
+	if size, err := cluster.DeclaredSize(cfg); err == nil && size.Nodes() > 1 && !inS3(name) {
 		s.app.say("any node may take the backup: mount the same file system at " + location.Name + " on all of them")
 	}
 	return s.app.withRepository(ctx, location, cfg.KeyFile(), repository.Init, func(repo *repository.Repository) error {
 		s.schedule.Repository = repo.ID
-		return failed(operator.SetBackupSchedule(ctx, cfg, conn, location, s.schedule))
+		return failed(backup.SetBackupSchedule(ctx, cfg, conn, location, s.schedule))
 	})
 }
 
@@ -129,8 +130,8 @@ func newBackupsStatus(a *app) *cobra.Command {
 
 func (a *app) printBackupStatus(
 	ctx context.Context, cfg *config.Config, conn *messaging.Conn,
-) (*operator.BackupStatus, error) {
-	status, err := operator.ReadBackupStatus(ctx, cfg, conn)
+) (*backup.BackupStatus, error) {
+	status, err := backup.ReadBackupStatus(ctx, cfg, conn)
 	if err != nil {
 		return nil, failed(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/status"
 )
 
 func newBucket(a *app) *cobra.Command {
@@ -34,14 +35,14 @@ func newBucketAudit(a *app) *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
-				status, err := operator.InspectCluster(cmd.Context(), cfg, conn)
-				if err == nil && status.Fault != "" {
-					err = fmt.Errorf("cannot inspect the buckets: %s; run spinifex doctor for the cause", status.Fault)
+				cloud, err := status.InspectCluster(cmd.Context(), cfg, conn)
+				if err == nil && cloud.Fault != "" {
+					err = fmt.Errorf("cannot inspect the buckets: %s; run spinifex doctor for the cause", cloud.Fault)
 				}
 				if err != nil {
 					return failed(err)
 				}
-				reports := status.Buckets
+				reports := cloud.Buckets
 				if err := a.print(reports, func(w io.Writer) { auditTable(w, reports) }); err != nil {
 					return err
 				}

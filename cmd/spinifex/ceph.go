@@ -14,6 +14,7 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/runtime/cephadmin"
 	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
@@ -49,10 +50,10 @@ func newCeph(a *app) *cobra.Command {
 }
 
 // parseCephDisk reads [NODE=]PATH[:SIZE]. Names of devices can contain colons, so only a size counts as one.
-func parseCephDisk(text string) (operator.CephDisk, error) {
-	disk := operator.CephDisk{Path: text}
+func parseCephDisk(text string) (cephadmin.CephDisk, error) {
+	disk := cephadmin.CephDisk{Path: text}
 	if node, path, ok := strings.Cut(text, "="); ok && node != "" && !strings.HasPrefix(text, "/") {
-		disk = operator.CephDisk{Node: node, Path: path}
+		disk = cephadmin.CephDisk{Node: node, Path: path}
 	}
 	if !strings.HasPrefix(disk.Path, "/") {
 		return disk, fmt.Errorf("%q: expected [NODE=]DEVICE or [NODE=]FILE:SIZE, with an absolute path", text)
@@ -69,7 +70,7 @@ func parseCephDisk(text string) (operator.CephDisk, error) {
 // changeCeph runs a change for at most timeout, and prints the status after it.
 func (a *app) changeCeph(
 	ctx context.Context, timeout time.Duration,
-	change func(context.Context, operator.CephAdmin) (operator.CephStatus, error),
+	change func(context.Context, cephadmin.CephAdmin) (cephadmin.CephStatus, error),
 ) error {
 	if timeout <= 0 {
 		return fmt.Errorf("--timeout = %s: expected a positive duration", timeout)
@@ -78,7 +79,7 @@ func (a *app) changeCeph(
 		timeoutErr := fmt.Errorf("timed out after %v; the daemons continue: see spinifex ceph status", timeout)
 		ctx, cancel := context.WithTimeoutCause(ctx, timeout, timeoutErr)
 		defer cancel()
-		status, err := change(ctx, operator.NewCephAdmin(cfg, conn))
+		status, err := change(ctx, cephadmin.NewCephAdmin(cfg, conn))
 		if err != nil {
 			return failed(err)
 		}
@@ -95,7 +96,7 @@ func newCephAdd(a *app, create bool) *cobra.Command {
 			if len(texts) == 0 {
 				return errors.New("name the disks with --osd")
 			}
-			var disks []operator.CephDisk
+			var disks []cephadmin.CephDisk
 			for _, text := range texts {
 				disk, err := parseCephDisk(text)
 				if err != nil {
@@ -103,7 +104,7 @@ func newCephAdd(a *app, create bool) *cobra.Command {
 				}
 				disks = append(disks, disk)
 			}
-			add := func(ctx context.Context, admin operator.CephAdmin) (operator.CephStatus, error) {
+			add := func(ctx context.Context, admin cephadmin.CephAdmin) (cephadmin.CephStatus, error) {
 				return admin.AddDisks(ctx, disks, create, a.say)
 			}
 			return a.changeCeph(cmd.Context(), timeout, add)
@@ -129,7 +130,7 @@ disk is removed as soon as all data has two copies on others.`,
 			if err != nil || disk.Node == "" {
 				return fmt.Errorf("%q: expected NODE=PATH, as in spinifex ceph status", args[0])
 			}
-			remove := func(ctx context.Context, admin operator.CephAdmin) (operator.CephStatus, error) {
+			remove := func(ctx context.Context, admin cephadmin.CephAdmin) (cephadmin.CephStatus, error) {
 				return admin.RemoveDisk(ctx, disk, a.say)
 			}
 			return a.changeCeph(cmd.Context(), timeout, remove)
@@ -151,7 +152,7 @@ key stays valid until each has been attached again; spinifex ceph status lists t
 is interrupted, the daemons finish the work; run it again to wait for them.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			rotate := func(ctx context.Context, admin operator.CephAdmin) (operator.CephStatus, error) {
+			rotate := func(ctx context.Context, admin cephadmin.CephAdmin) (cephadmin.CephStatus, error) {
 				return admin.RotateKeys(ctx, assumeUpgraded, a.say)
 			}
 			return a.changeCeph(cmd.Context(), timeout, rotate)
@@ -175,7 +176,7 @@ the pool has a volume or an image. It also undoes an enable that cannot finish. 
 releases its disks when it starts.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			disable := func(ctx context.Context, admin operator.CephAdmin) (operator.CephStatus, error) {
+			disable := func(ctx context.Context, admin cephadmin.CephAdmin) (cephadmin.CephStatus, error) {
 				return admin.Disable(ctx, force, a.say)
 			}
 			return a.changeCeph(cmd.Context(), timeout, disable)
@@ -218,7 +219,7 @@ func newCephStatus(a *app) *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
-				status, err := operator.NewCephAdmin(cfg, conn).Status(cmd.Context())
+				status, err := cephadmin.NewCephAdmin(cfg, conn).Status(cmd.Context())
 				if err != nil {
 					return failed(err)
 				}
@@ -228,7 +229,7 @@ func newCephStatus(a *app) *cobra.Command {
 	}
 }
 
-func writeCephStatus(w io.Writer, status operator.CephStatus) {
+func writeCephStatus(w io.Writer, status cephadmin.CephStatus) {
 	gib := func(bytes int64) string { return fmt.Sprintf("%.1f GiB", float64(bytes)/(1<<30)) }
 	if status.FSID == "" {
 		fmt.Fprintln(w, "volumes are not replicated; see spinifex ceph enable --help")

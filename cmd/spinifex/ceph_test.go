@@ -6,11 +6,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/cephadmin"
 )
 
 func TestParseCephDisk(t *testing.T) {
-	for text, want := range map[string]operator.CephDisk{
+	for text, want := range map[string]cephadmin.CephDisk{
 		"/dev/sdb":                           {Path: "/dev/sdb"},
 		"n1=/data/osd:100G":                  {Node: "n1", Path: "/data/osd", FileSize: 100 << 30},
 		"/data/a=b:2TiB":                     {Path: "/data/a=b", FileSize: 2 << 40},

@@ -12,7 +12,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/runtime/node"
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/status"
 )
 
 func newClusterStatus(a *app) *cobra.Command {
@@ -30,17 +30,17 @@ It exits 0 if the cloud is healthy, 3 if it works but is degraded, for example b
 down or a disk is full, and 1 if nothing can be stored or no node responds.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
-				status, err := operator.InspectCluster(cmd.Context(), cfg, conn)
+				cloud, err := status.InspectCluster(cmd.Context(), cfg, conn)
 				if err != nil {
 					return failed(err)
 				}
-				if err := a.print(status, func(w io.Writer) { writeStatus(w, status) }); err != nil {
+				if err := a.print(cloud, func(w io.Writer) { writeStatus(w, cloud) }); err != nil {
 					return err
 				}
-				switch status.Health {
-				case operator.Stopped:
+				switch cloud.Health {
+				case status.Stopped:
 					return failed(errors.New("the cloud cannot store changes"))
-				case operator.Degraded:
+				case status.Degraded:
 					return &degraded{errors.New("the cloud is degraded")}
 				}
 				return nil
@@ -49,7 +49,7 @@ down or a disk is full, and 1 if nothing can be stored or no node responds.`,
 	}
 }
 
-func writeStatus(w io.Writer, s *operator.ClusterStatus) {
+func writeStatus(w io.Writer, s *status.ClusterStatus) {
 	if s.Cluster != "" {
 		fmt.Fprintf(w, "cluster %s, %s, %d nodes declared\n\n", s.Cluster, s.Stage, s.Declared)
 	}
@@ -101,7 +101,7 @@ changed.
 Lines that begin with "note" are not faults, and do not affect the exit status.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
-				found, err := operator.Diagnose(cmd.Context(), cfg, conn)
+				found, err := status.Diagnose(cmd.Context(), cfg, conn)
 				if err != nil {
 					return failed(err)
 				}

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/sweep"
 )
 
 func newGC(a *app) *cobra.Command {
@@ -28,7 +29,7 @@ and 3 if a node did not respond.`,
 		Example: "  spinifex gc --dry-run\n  spinifex gc",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withFleet(cmd, func(fleet *operator.Fleet) error {
-				swept, err := operator.Sweep(cmd.Context(), a.conn, fleet, !dryRun)
+				swept, err := sweep.Sweep(cmd.Context(), a.conn, fleet, !dryRun)
 				if err != nil {
 					return err
 				}
@@ -46,7 +47,7 @@ and 3 if a node did not respond.`,
 	return cmd
 }
 
-func writeSwept(w io.Writer, swept *operator.SweepResult) {
+func writeSwept(w io.Writer, swept *sweep.SweepResult) {
 	if swept.Found == 0 {
 		return
 	}

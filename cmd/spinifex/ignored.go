@@ -8,11 +8,11 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/ignored"
 )
 
 func newIgnored(a *app) *cobra.Command {
-	var query operator.IgnoredQuery
+	var query ignored.IgnoredQuery
 	cmd := &cobra.Command{
 		Use:   "ignored",
 		Short: "List the settings that resources store but that have no effect",
@@ -22,14 +22,14 @@ they work, or the request is rejected.`,
 		Example: "  spinifex ignored --service rds",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if query.Limit < 1 || query.Limit > operator.MaxIgnored {
-				return fmt.Errorf("--limit = %d: expected a number from 1 to %d", query.Limit, operator.MaxIgnored)
+			if query.Limit < 1 || query.Limit > ignored.MaxIgnored {
+				return fmt.Errorf("--limit = %d: expected a number from 1 to %d", query.Limit, ignored.MaxIgnored)
 			}
 			if err := (auditFilter{account: query.Account, limit: query.Limit}).check(); err != nil {
 				return err
 			}
 			return a.withCloud(cmd.Context(), func(_ *config.Config, conn *messaging.Conn) error {
-				report, err := operator.ListIgnored(cmd.Context(), conn, query)
+				report, err := ignored.ListIgnored(cmd.Context(), conn, query)
 				if err != nil {
 					return failed(err)
 				}
@@ -46,11 +46,11 @@ they work, or the request is rejected.`,
 	flags := cmd.Flags()
 	flags.StringVar(&query.Account, "account", "", "only settings of this account (12 digits)")
 	flags.StringVar(&query.Service, "service", "", "only settings of this service, such as rds")
-	flags.IntVar(&query.Limit, "limit", 1000, fmt.Sprint("show at most this many settings, 1 to ", operator.MaxIgnored))
+	flags.IntVar(&query.Limit, "limit", 1000, fmt.Sprint("show at most this many settings, 1 to ", ignored.MaxIgnored))
 	return cmd
 }
 
-func writeIgnored(w io.Writer, report operator.IgnoredReport) {
+func writeIgnored(w io.Writer, report ignored.IgnoredReport) {
 	rows := [][]string{{"ACCOUNT", "SERVICE", "RESOURCE", "SETTING", "VALUE"}}
 	for _, s := range report.Settings {
 		rows = append(rows, []string{s.Account, s.Service, s.Resource, s.Name, dash(s.Value)})

@@ -12,7 +12,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/keyadmin"
 )
 
 func newKeys(a *app) *cobra.Command {
@@ -28,9 +28,9 @@ func newKeys(a *app) *cobra.Command {
 }
 
 // withKeyAdmin connects to the cloud and runs a command that changes its keys.
-func (a *app) withKeyAdmin(cmd *cobra.Command, do func(*config.Config, *operator.KeyAdmin) error) error {
+func (a *app) withKeyAdmin(cmd *cobra.Command, do func(*config.Config, *keyadmin.KeyAdmin) error) error {
 	return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
-		return failed(operator.WithKeyAdmin(cmd.Context(), cfg, conn, a.say, func(admin *operator.KeyAdmin) error {
+		return failed(keyadmin.WithKeyAdmin(cmd.Context(), cfg, conn, a.say, func(admin *keyadmin.KeyAdmin) error {
 			return do(cfg, admin)
 		}))
 	})
@@ -59,7 +59,7 @@ period unless you specify --grace again.`,
 			if cmd.Flags().Changed("grace") {
 				requested = &grace
 			}
-			return a.withKeyAdmin(cmd, func(cfg *config.Config, admin *operator.KeyAdmin) error {
+			return a.withKeyAdmin(cmd, func(cfg *config.Config, admin *keyadmin.KeyAdmin) error {
 				result, err := admin.Rotate(cmd.Context(), requested)
 				if err != nil {
 					return explainRotationError(cmd.Context(), err)
@@ -73,7 +73,7 @@ period unless you specify --grace again.`,
 			})
 		},
 	}
-	cmd.Flags().DurationVar(&grace, "grace", operator.DefaultGrace, "how long tokens of earlier keys stay valid")
+	cmd.Flags().DurationVar(&grace, "grace", keyadmin.DefaultGrace, "how long tokens of earlier keys stay valid")
 	return cmd
 }
 
@@ -93,7 +93,7 @@ func explainRotationError(ctx context.Context, err error) error {
 
 // rotationReport is the output of keys rotate.
 type rotationReport struct {
-	operator.Rotation
+	keyadmin.Rotation
 	// MessagesPending is why the command has stopped waiting for the re-encryption of the stored messages.
 	MessagesPending string `json:"messages_pending,omitempty"`
 }
@@ -118,7 +118,7 @@ func newKeysStatus(a *app) *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
-				status, err := operator.InspectKeys(cmd.Context(), cfg, conn)
+				status, err := keyadmin.InspectKeys(cmd.Context(), cfg, conn)
 				if err != nil {
 					return failed(err)
 				}
@@ -128,7 +128,7 @@ func newKeysStatus(a *app) *cobra.Command {
 	}
 }
 
-func printKeyStatus(w io.Writer, status *operator.KeyStatus, path string) {
+func printKeyStatus(w io.Writer, status *keyadmin.KeyStatus, path string) {
 	format := func(t time.Time) string {
 		if t.IsZero() {
 			return "-"
@@ -141,7 +141,7 @@ func printKeyStatus(w io.Writer, status *operator.KeyStatus, path string) {
 	}
 	table(w, rows)
 	fmt.Fprintln(w)
-	if status.Keys[len(status.Keys)-1].State != operator.KeyCurrent {
+	if status.Keys[len(status.Keys)-1].State != keyadmin.KeyCurrent {
 		fmt.Fprintln(w, "The rotation is not finished. Unless it is still running: spinifex keys rotate")
 	}
 	printCAStatus(w, "api", status.APICA)

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mulgadc/spinifex/foundation/config"
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/keyadmin"
 )
 
 func newKeysProtect(a *app) *cobra.Command {
@@ -26,7 +26,7 @@ If you lose the passphrase and have no other copy of the key file, the secrets a
 		RunE: func(*cobra.Command, []string) error {
 			return a.withKeyFile(func(cfg *config.Config, protected bool) error {
 				if protected {
-					return operator.FinishProtection(cfg)
+					return keyadmin.FinishProtection(cfg)
 				}
 				if within(cfg.Node.DataDir, cfg.Node.PassphraseFile) {
 					return fmt.Errorf("node.passphrase_file = %q: the file is in the data directory, "+
@@ -81,7 +81,7 @@ func newKeysUnprotect(a *app) *cobra.Command {
 		Short: "Remove the passphrase from this host's key file",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			return a.withKeyFile(func(cfg *config.Config, _ bool) error { return operator.SetPassphrase(cfg, nil) })
+			return a.withKeyFile(func(cfg *config.Config, _ bool) error { return keyadmin.SetPassphrase(cfg, nil) })
 		},
 	}
 }
@@ -119,7 +119,7 @@ func (a *app) setPassphrase(cfg *config.Config, passphrase []byte) error {
 	if len(passphrase) < minPassphrase {
 		return fmt.Errorf("the passphrase is too short: expected at least %d characters", minPassphrase)
 	}
-	if err := operator.SetPassphrase(cfg, passphrase); err != nil {
+	if err := keyadmin.SetPassphrase(cfg, passphrase); err != nil {
 		return err
 	}
 	a.say("restart this node, which needs the passphrase to take part in a rotation")

@@ -15,7 +15,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/lockadmin"
 )
 
 // rewatchDelay is the pause before a broken watch is restarted.
@@ -45,7 +45,7 @@ AGE is how long the holder has held the lock, and REMAINING is how long the lock
 another renewal. The holder itself reports both. "unconfirmed" means that no process confirmed
 within half a second that it holds the lock at this generation.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withLocks(cmd.Context(), func(l *operator.LockAdmin) error {
+			return a.withLocks(cmd.Context(), func(l *lockadmin.LockAdmin) error {
 				list, err := l.List(cmd.Context())
 				if err != nil {
 					return failed(err)
@@ -71,7 +71,7 @@ func newLocksShow(a *app) *cobra.Command {
 		Short: "Show one lock",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withLocks(cmd.Context(), func(l *operator.LockAdmin) error {
+			return a.withLocks(cmd.Context(), func(l *lockadmin.LockAdmin) error {
 				lock, err := l.Show(cmd.Context(), args[0])
 				if err != nil {
 					return failed(err)
@@ -110,7 +110,7 @@ fenced work, but rarely useful.`,
 			if strings.TrimSpace(reason) == "" {
 				return fmt.Errorf("--reason is empty: give a reason, which is recorded")
 			}
-			return a.withLocks(cmd.Context(), func(l *operator.LockAdmin) error {
+			return a.withLocks(cmd.Context(), func(l *lockadmin.LockAdmin) error {
 				if err := l.Break(cmd.Context(), args[0], generation, reason); err != nil {
 					return failed(err)
 				}
@@ -148,7 +148,7 @@ func newLocksWatch(a *app) *cobra.Command {
 		Long:    `Print each lock's current holder and age, and then a line for each change, until interrupted.`,
 		Example: "  spinifex locks watch route53.",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withLocks(cmd.Context(), func(l *operator.LockAdmin) error {
+			return a.withLocks(cmd.Context(), func(l *lockadmin.LockAdmin) error {
 				return failed(a.watchLocks(cmd.Context(), l, strings.Join(args, "")))
 			})
 		},
@@ -157,7 +157,7 @@ func newLocksWatch(a *app) *cobra.Command {
 
 // watchLocks prints changes until ctx is done. A broken watch is restarted and prints the current holders again, which
 // may be the only sign of a change in between.
-func (a *app) watchLocks(ctx context.Context, l *operator.LockAdmin, keyOrPrefix string) error {
+func (a *app) watchLocks(ctx context.Context, l *lockadmin.LockAdmin, keyOrPrefix string) error {
 	for {
 		changes, err := l.Watch(ctx, keyOrPrefix)
 		if ctx.Err() != nil {
@@ -187,7 +187,7 @@ func (a *app) watchLocks(ctx context.Context, l *operator.LockAdmin, keyOrPrefix
 	}
 }
 
-func (a *app) printChange(c kvsync.Change, before []operator.Lock) error {
+func (a *app) printChange(c kvsync.Change, before []lockadmin.Lock) error {
 	change := lockChange{
 		Time:       time.Now().UTC(),
 		Key:        c.Key,
@@ -195,7 +195,7 @@ func (a *app) printChange(c kvsync.Change, before []operator.Lock) error {
 		Holder:     c.Token.Holder,
 		Generation: c.Token.Generation,
 	}
-	was := slices.IndexFunc(before, func(l operator.Lock) bool {
+	was := slices.IndexFunc(before, func(l lockadmin.Lock) bool {
 		return l.Key == c.Key && l.Generation == c.Token.Generation
 	})
 	ago := ""
@@ -213,20 +213,20 @@ func (a *app) printChange(c kvsync.Change, before []operator.Lock) error {
 }
 
 // withLocks connects a command to the sync bucket.
-func (a *app) withLocks(ctx context.Context, do func(*operator.LockAdmin) error) error {
+func (a *app) withLocks(ctx context.Context, do func(*lockadmin.LockAdmin) error) error {
 	return a.withCloud(ctx, func(_ *config.Config, conn *messaging.Conn) error {
-		return do(operator.NewLockAdmin(conn))
+		return do(lockadmin.NewLockAdmin(conn))
 	})
 }
 
-func holder(lock operator.Lock) string {
+func holder(lock lockadmin.Lock) string {
 	if lock.Undecodable {
 		return "(unreadable)"
 	}
 	return lock.Holder
 }
 
-func age(lock operator.Lock) string {
+func age(lock lockadmin.Lock) string {
 	if lock.AgeMS == nil {
 		if lock.Answered {
 			return "-" // a group's session, whose age its holder does not report
@@ -236,7 +236,7 @@ func age(lock operator.Lock) string {
 	return millis(*lock.AgeMS)
 }
 
-func left(lock operator.Lock) string {
+func left(lock lockadmin.Lock) string {
 	switch {
 	case lock.TTLMS == 0 && !lock.Undecodable:
 		return "no expiry"

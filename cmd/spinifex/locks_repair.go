@@ -11,7 +11,9 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/cluster"
+	"github.com/mulgadc/spinifex/runtime/lockadmin"
+	"github.com/mulgadc/spinifex/runtime/status/finding"
 )
 
 func newLocksTransfer(a *app) *cobra.Command {
@@ -25,7 +27,7 @@ func newLocksTransfer(a *app) *cobra.Command {
 The holder is asked to stop its work. It then passes the lease to the same role on the other node,
 which confirms immediately. That node must be a contender for the lease.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withLocks(cmd.Context(), func(l *operator.LockAdmin) error {
+			return a.withLocks(cmd.Context(), func(l *lockadmin.LockAdmin) error {
 				lock, err := l.Transfer(cmd.Context(), args[0], to)
 				if err != nil {
 					return failed(err)
@@ -53,11 +55,11 @@ Lines that begin with "note" describe weaker guarantees rather than faults, and 
 exit status.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
-				size, err := operator.DeclaredSize(cfg)
+				size, err := cluster.DeclaredSize(cfg)
 				if err != nil {
 					return err
 				}
-				found, err := operator.NewLockAdmin(conn).Doctor(cmd.Context(), size)
+				found, err := lockadmin.NewLockAdmin(conn).Doctor(cmd.Context(), size)
 				if err != nil {
 					return failed(err)
 				}
@@ -68,9 +70,9 @@ exit status.`,
 }
 
 // printFindings prints a doctor's findings, or the line healthy if none is a fault. It fails if any is.
-func (a *app) printFindings(found []operator.Finding, healthy string) error {
+func (a *app) printFindings(found []finding.Finding, healthy string) error {
 	if found == nil {
-		found = []operator.Finding{}
+		found = []finding.Finding{}
 	}
 	faults := 0
 	for _, f := range found {
@@ -87,7 +89,7 @@ func (a *app) printFindings(found []operator.Finding, healthy string) error {
 	return nil
 }
 
-func writeFindings(w io.Writer, found []operator.Finding, faults int, healthy string) {
+func writeFindings(w io.Writer, found []finding.Finding, faults int, healthy string) {
 	for _, f := range found {
 		kind := "note"
 		if f.Fault {
@@ -119,17 +121,17 @@ rebuilt only with --force.`,
 				return errors.New("--yes is missing: this deletes every lock in the cloud")
 			}
 			return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
-				size, err := operator.DeclaredSize(cfg)
+				size, err := cluster.DeclaredSize(cfg)
 				if err != nil {
 					return err
 				}
-				done, err := operator.NewLockAdmin(conn).Rebuild(cmd.Context(), operator.RebuildOptions{
+				done, err := lockadmin.NewLockAdmin(conn).Rebuild(cmd.Context(), lockadmin.RebuildOptions{
 					Size: size, TTL: cfg.Locks.TTL, Force: force,
 					Wait: func(d time.Duration) {
 						fmt.Fprintf(a.stderr, "spinifex: old bucket deleted; creating the new one in %s\n", d)
 					},
 				})
-				if errors.Is(err, operator.ErrHealthy) {
+				if errors.Is(err, lockadmin.ErrHealthy) {
 					return failed(fmt.Errorf("%w: see spinifex locks doctor; --force rebuilds it anyway", err))
 				}
 				if err != nil {

@@ -26,9 +26,10 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/internal/testkit"
 	"github.com/mulgadc/spinifex/runtime/daemon"
+	"github.com/mulgadc/spinifex/runtime/lockadmin"
 	"github.com/mulgadc/spinifex/runtime/node"
-	"github.com/mulgadc/spinifex/runtime/operator"
 	"github.com/mulgadc/spinifex/runtime/roles/awsgw"
+	"github.com/mulgadc/spinifex/runtime/status/finding"
 )
 
 func TestMain(m *testing.M) { testkit.Main(m) }
@@ -193,7 +194,7 @@ func TestLocksOfACloud(t *testing.T) {
 	assert.Equal(t, "unconfirmed", fields[4])
 
 	_, stdout, _ = spinifex(t, "locks", "ls", "--data-dir", dir, "--output", "json")
-	var list []operator.Lock
+	var list []lockadmin.Lock
 	require.NoError(t, json.Unmarshal([]byte(stdout), &list))
 	require.Len(t, list, 1)
 	assert.Equal(t, tok.Generation, list[0].Generation)
@@ -247,7 +248,7 @@ func TestLocksDoctorAndRebuild(t *testing.T) {
 	assert.Contains(t, stdout, "no faults found in the locks")
 	status, stdout, _ = spinifex(t, "locks", "doctor", "--data-dir", dir, "--output", "json")
 	assert.Equal(t, exitDone, status)
-	var found []operator.Finding
+	var found []finding.Finding
 	require.NoError(t, json.Unmarshal([]byte(stdout), &found))
 	require.Len(t, found, 1)
 	assert.False(t, found[0].Fault)
@@ -260,7 +261,7 @@ func TestLocksDoctorAndRebuild(t *testing.T) {
 	status = run(t.Context(), []string{"locks", "rebuild", "--yes", "--force", "--data-dir", dir, "--output", "json"}, env, &out, &errs)
 	require.Equal(t, exitDone, status, errs.String())
 	assert.Contains(t, errs.String(), "creating the new one in 3s")
-	var done operator.RebuildResult
+	var done lockadmin.RebuildResult
 	require.NoError(t, json.Unmarshal([]byte(out.String()), &done))
 	assert.NotZero(t, done.FirstSequence)
 	status, _, stderr = spinifex(t, "locks", "doctor", "--data-dir", dir)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/runtime/netadmin"
 	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
@@ -28,9 +29,9 @@ func newNetwork(a *app) *cobra.Command {
 }
 
 // withNetworks runs a command on the networks.
-func (a *app) withNetworks(cmd *cobra.Command, do func(cfg *config.Config, b *operator.Networks) error) error {
+func (a *app) withNetworks(cmd *cobra.Command, do func(cfg *config.Config, b *netadmin.Networks) error) error {
 	return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
-		return failed(do(cfg, operator.NewNetworks(conn, a.logger(cfg))))
+		return failed(do(cfg, netadmin.NewNetworks(conn, a.logger(cfg))))
 	})
 }
 
@@ -41,7 +42,7 @@ func newNetworkHosts(a *app) *cobra.Command {
 		Short:   "List the nodes that have networks",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withNetworks(cmd, func(_ *config.Config, b *operator.Networks) error {
+			return a.withNetworks(cmd, func(_ *config.Config, b *netadmin.Networks) error {
 				hosts, err := b.Hosts(cmd.Context())
 				if err != nil {
 					return err
@@ -82,11 +83,11 @@ It exits 0 if both the request and the reply are allowed, and 1 if either is den
 					return fmt.Errorf("port %q: expected a number from 1 to 65535", args[2])
 				}
 			}
-			packet, err := operator.NewPacket(args[1], protocol, port)
+			packet, err := netadmin.NewPacket(args[1], protocol, port)
 			if err != nil {
 				return err
 			}
-			return a.withNetworks(cmd, func(_ *config.Config, b *operator.Networks) error {
+			return a.withNetworks(cmd, func(_ *config.Config, b *netadmin.Networks) error {
 				trace, err := b.Trace(cmd.Context(), args[0], packet)
 				if err == nil {
 					err = a.print(trace, func(w io.Writer) { writeTrace(w, trace) })
@@ -105,7 +106,7 @@ It exits 0 if both the request and the reply are allowed, and 1 if either is den
 // errDenied is the result of a trace whose request or reply is denied.
 var errDenied = errors.New("denied")
 
-func writeTrace(w io.Writer, trace operator.NetworkTrace) {
+func writeTrace(w io.Writer, trace netadmin.NetworkTrace) {
 	rows := [][]string{{"DIRECTION", "HOP", "VERDICT", "REASON"}}
 	for _, h := range trace.Hops {
 		direction, verdict := "request", "allowed"
@@ -180,7 +181,7 @@ attached to an instance stays attached to it. With --node, the namespace is on t
 			if !strings.Contains(namespace, "/") {
 				namespace = filepath.Join("/run/netns", namespace)
 			}
-			return a.withNetworks(cmd, func(cfg *config.Config, b *operator.Networks) error {
+			return a.withNetworks(cmd, func(cfg *config.Config, b *netadmin.Networks) error {
 				if err := b.Plug(cmd.Context(), cfg.Node.Name, args[0], namespace, device); err != nil {
 					return err
 				}
@@ -202,7 +203,7 @@ func newNetworkUnplug(a *app) *cobra.Command {
 		Short: "Unplug a network interface from its network namespace",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withNetworks(cmd, func(cfg *config.Config, b *operator.Networks) error {
+			return a.withNetworks(cmd, func(cfg *config.Config, b *netadmin.Networks) error {
 				if err := b.Plug(cmd.Context(), cfg.Node.Name, args[0], "", ""); err != nil {
 					return err
 				}
@@ -225,10 +226,10 @@ func newNetworkFlows(a *app) *cobra.Command {
 Each node records the flows of its interfaces every minute, in flow-logs in its data directory.`,
 		Example: "  spinifex network flows fl-0a1b2c3d4e5f60718",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if lines < 1 || lines > operator.MaxFlowLines {
-				return fmt.Errorf("--lines = %d: expected 1 to %d", lines, operator.MaxFlowLines)
+			if lines < 1 || lines > netadmin.MaxFlowLines {
+				return fmt.Errorf("--lines = %d: expected 1 to %d", lines, netadmin.MaxFlowLines)
 			}
-			return a.withNetworks(cmd, func(_ *config.Config, b *operator.Networks) error {
+			return a.withNetworks(cmd, func(_ *config.Config, b *netadmin.Networks) error {
 				records, err := b.Flows(cmd.Context(), args[0], lines)
 				if err != nil && len(records) == 0 {
 					return err

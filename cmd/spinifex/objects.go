@@ -13,6 +13,7 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/runtime/blobadmin"
 	"github.com/mulgadc/spinifex/runtime/objects"
 	"github.com/mulgadc/spinifex/runtime/operator"
 )
@@ -35,7 +36,7 @@ func newObjectsStatus(a *app) *cobra.Command {
 		Short: "Show the engine, its free space, and missing or corrupt blobs; exits 1 on a problem",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
-				status, _, err := operator.BlobStatus(cmd.Context(), cfg, conn)
+				status, _, err := blobadmin.BlobStatus(cmd.Context(), cfg, conn)
 				if err != nil {
 					return failed(err)
 				}

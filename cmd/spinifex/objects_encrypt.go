@@ -9,8 +9,8 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/runtime/blobadmin"
 	"github.com/mulgadc/spinifex/runtime/objects"
-	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
 // encryptionResult is the output of objects encrypt.
@@ -30,7 +30,7 @@ A daemon does the work as part of a scrub, at the rate of objects.scrub_mib_per_
 or if this command is interrupted. Run the command again to wait for it.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
-				scrub, left, err := operator.EncryptBlobs(cmd.Context(), cfg, conn, a.scrubProgress())
+				scrub, left, err := blobadmin.EncryptBlobs(cmd.Context(), cfg, conn, a.scrubProgress())
 				if err != nil {
 					return failed(err)
 				}

@@ -13,8 +13,8 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/runtime/blobadmin"
 	"github.com/mulgadc/spinifex/runtime/objects"
-	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
 func newObjectsScrub(a *app) *cobra.Command {
@@ -33,7 +33,7 @@ A scrub that is already running starts over.`,
 				if noWait {
 					progress = nil
 				}
-				scrub, err := operator.ScrubBlobs(cmd.Context(), cfg, conn, progress)
+				scrub, err := blobadmin.ScrubBlobs(cmd.Context(), cfg, conn, progress)
 				if err != nil {
 					return failed(err)
 				}
@@ -60,7 +60,7 @@ A scrub that is already running starts over.`,
 func (a *app) checkNoBlobIsMissing(
 	ctx context.Context, cfg *config.Config, conn *messaging.Conn, scrub *objects.Scrub,
 ) error {
-	status, fresh, err := operator.BlobStatus(ctx, cfg, conn)
+	status, fresh, err := blobadmin.BlobStatus(ctx, cfg, conn)
 	if err != nil {
 		return failed(err)
 	}

@@ -12,8 +12,8 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/runtime/backup"
 	"github.com/mulgadc/spinifex/runtime/backup/repository"
-	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
 // restoreCommand is one run of "spinifex restore".
@@ -64,7 +64,7 @@ of a cluster: see "spinifex cluster init".` + s3BackupHelp,
 
 func (r *restoreCommand) run(ctx context.Context, cfg *config.Config, source string) error {
 	if inS3(source) {
-		return r.app.withS3Backup(source, r.endpoint, func(b *operator.S3Backup, file string) error {
+		return r.app.withS3Backup(source, r.endpoint, func(b *backup.S3Backup, file string) error {
 			if handled, err := r.restoreComplete(ctx, cfg, b.Location()); handled {
 				return err
 			}
@@ -88,8 +88,8 @@ func (r *restoreCommand) run(ctx context.Context, cfg *config.Config, source str
 	return r.restoreState(ctx, cfg, file, file)
 }
 
-func (r *restoreCommand) options(cfg *config.Config) operator.RestoreOptions {
-	opts := operator.RestoreOptions{Key: r.keyFile(cfg)}
+func (r *restoreCommand) options(cfg *config.Config) backup.RestoreOptions {
+	opts := backup.RestoreOptions{Key: r.keyFile(cfg)}
 	if cfg.NATS.URL != "" { // no daemon may ever run on this machine to forward the event
 		opts.Done = func(conn *messaging.Conn) {
 			r.app.conn = conn
@@ -101,7 +101,7 @@ func (r *restoreCommand) options(cfg *config.Config) operator.RestoreOptions {
 
 // restoreState restores a local file. source is the name shown to the user.
 func (r *restoreCommand) restoreState(ctx context.Context, cfg *config.Config, file, source string) error {
-	h, err := operator.Restore(ctx, cfg, file, r.app.logger(cfg), r.options(cfg), r.app.streamDone)
+	h, err := backup.Restore(ctx, cfg, file, r.app.logger(cfg), r.options(cfg), r.app.streamDone)
 	if err != nil {
 		return failed(err)
 	}
@@ -112,7 +112,7 @@ func (r *restoreCommand) restoreState(ctx context.Context, cfg *config.Config, f
 
 // restoreComplete restores from the repository at a location. It does not handle a location that has none.
 func (r *restoreCommand) restoreComplete(
-	ctx context.Context, cfg *config.Config, location operator.BackupLocation,
+	ctx context.Context, cfg *config.Config, location backup.BackupLocation,
 ) (handled bool, err error) {
 	exists, err := location.HasRepository(ctx)
 	if err != nil {
@@ -121,11 +121,11 @@ func (r *restoreCommand) restoreComplete(
 	if !exists && r.backup == "" && !r.allowDamaged {
 		return false, nil
 	}
-	opts := operator.CompleteRestoreOptions{
+	opts := backup.CompleteRestoreOptions{
 		RestoreOptions: r.options(cfg), Backup: r.backup, AllowDamaged: r.allowDamaged, Progress: r.app.say,
 	}
 	return true, r.app.withRepository(ctx, location, opts.Key, repository.Open, func(repo *repository.Repository) error {
-		restored, err := operator.RestoreComplete(ctx, cfg, repo, r.app.logger(cfg), opts)
+		restored, err := backup.RestoreComplete(ctx, cfg, repo, r.app.logger(cfg), opts)
 		if err != nil {
 			return failed(err)
 		}

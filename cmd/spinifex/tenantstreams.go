@@ -16,7 +16,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/metrics"
 	"github.com/mulgadc/spinifex/foundation/state/streamlog"
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/cluster"
 )
 
 // streamFilter holds the flags that spinifex events and spinifex metrics share.
@@ -46,7 +46,7 @@ func readNewest[Stored, Item any](
 	}
 	items := []Item{}
 	err := a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
-		size, err := operator.DeclaredSize(cfg)
+		size, err := cluster.DeclaredSize(cfg)
 		if err != nil {
 			return err
 		}

@@ -6,7 +6,11 @@ import (
 	"strings"
 )
 
-const daemonPackage = "runtime/daemon"
+const (
+	daemonPackage = "runtime/daemon"
+	// commandsPackage has what only the command line runs.
+	commandsPackage = "runtime/operator"
+)
 
 // linkedByDaemon returns the packages of this module that the daemon imports, directly or not, and the daemon itself.
 func (t *Tree) linkedByDaemon() []Package {
@@ -30,6 +34,21 @@ func (t *Tree) linkedByDaemon() []Package {
 	return slices.DeleteFunc(t.Packages(), func(p Package) bool { return !linked[p.Dir] })
 }
 
+func checkDaemonImports(t *Tree) []Finding {
+	const advice = "makes the daemon link " + commandsPackage + ": move what it needs to the package of its subject"
+	var out []Finding
+	for _, p := range t.linkedByDaemon() {
+		for _, f := range p.Code() {
+			for _, imp := range f.Imports {
+				if imp.Path == t.Module+"/"+commandsPackage {
+					out = append(out, Finding{f.Path, imp.Line, advice})
+				}
+			}
+		}
+	}
+	return out
+}
+
 // lockConstructors are the functions that create a lease or a claim.
 var lockConstructors = []string{"NewLeaderLease", "NewLease", "NewLeaseGroup", "NewClaim", "NewClaimGroup"}
 
@@ -39,7 +58,6 @@ var lockCreators = map[string]string{
 	"foundation/lifecycle/election/election.go": "it defines NewLeaderLease",
 	"runtime/roles/agent/agent.go":              "the agent role claims each machine, in the process's lock bucket",
 	"runtime/roles/agent/role.go":               "the agent role claims each volume under its machine's name",
-	"runtime/operator/commandlease.go":          "only commands call it",
 }
 
 // lockCreations returns where a file refers to a lock constructor.

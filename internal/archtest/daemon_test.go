@@ -25,6 +25,11 @@ func TestLockCreators_AreStillNeeded(t *testing.T) {
 func daemonCases() []violation {
 	const daemon = "package daemon\nimport \"example.test/m/runtime/backup\"\nvar l = kvsync.NewLease"
 	return []violation{
+		{"an indirect import of the commands", "daemon-imports", map[string]string{
+			"runtime/daemon/locks.go": daemon,
+			"runtime/backup/a.go":     "package backup\nimport \"example.test/m/runtime/operator\"",
+			"runtime/selftest/a.go":   "package selftest\nimport \"example.test/m/runtime/operator\"",
+		}, []string{"runtime/backup/a.go:2: makes the daemon link runtime/operator"}},
 		{"locks in packages that the daemon links", "daemon-locks", map[string]string{
 			"runtime/daemon/locks.go": daemon,
 			"runtime/backup/a.go":     "package backup\nimport \"example.test/m/domains/sts\"\nvar l = kvsync.NewLease",

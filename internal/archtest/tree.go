@@ -252,6 +252,7 @@ func Rules() []Rule {
 		{"file-length", "a long file holds a second idea", checkFileLength},
 		{"words", "the project names neither the place it was written in nor work left undone", checkWords},
 		{"fenced-leaders", "a leader that was paused writes after its successor, unless the store refuses it", checkFencedLeaders},
+		{"daemon-imports", "code for commands creates leases of its own, which a daemon must not", checkDaemonImports},
 		{"daemon-locks", "a lock needs the process's unbuffered connection, and one instance", checkDaemonLocks},
 		{"domain-folder", "who knows one domain finds their way in all of them", checkDomainFolders},
 	}

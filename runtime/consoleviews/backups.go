@@ -3,7 +3,7 @@ package consoleviews
 import (
 	"time"
 
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/backup"
 )
 
 // backupSummary is what Home shows of the scheduled backups.
@@ -15,7 +15,7 @@ type backupSummary struct {
 	Problem string    `json:"problem,omitzero"`
 }
 
-func summarizeBackups(status *operator.BackupStatus, now time.Time) backupSummary {
+func summarizeBackups(status *backup.BackupStatus, now time.Time) backupSummary {
 	summary := backupSummary{Scheduled: status.Schedule != nil, Next: status.Next, Problem: status.Problem(now)}
 	if last := status.Runs.LastBackup; last != nil {
 		summary.Last = last.Started

@@ -6,19 +6,19 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/backup"
 )
 
 func TestAFailedAttemptIsNotTheLastBackup(t *testing.T) {
 	now := time.Now()
-	assert.Zero(t, summarizeBackups(&operator.BackupStatus{}, now))
+	assert.Zero(t, summarizeBackups(&backup.BackupStatus{}, now))
 
 	written := now.Add(-time.Hour)
-	summary := summarizeBackups(&operator.BackupStatus{
-		Schedule: &operator.BackupSchedule{Every: time.Hour},
-		Runs: operator.ScheduledRuns{
-			LastBackup: &operator.ScheduledRun{Started: written, Backup: "first"},
-			Last:       &operator.ScheduledRun{Started: now, Node: "n1", Error: "disk full"},
+	summary := summarizeBackups(&backup.BackupStatus{
+		Schedule: &backup.BackupSchedule{Every: time.Hour},
+		Runs: backup.ScheduledRuns{
+			LastBackup: &backup.ScheduledRun{Started: written, Backup: "first"},
+			Last:       &backup.ScheduledRun{Started: now, Node: "n1", Error: "disk full"},
 		},
 	}, now)
 	assert.Equal(t, backupSummary{Scheduled: true, Last: written, Problem: "failed on node n1: disk full"}, summary)

@@ -17,7 +17,10 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
 	consoleingress "github.com/mulgadc/spinifex/ingress/console"
 	"github.com/mulgadc/spinifex/providers/netdriver"
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/backup"
+	"github.com/mulgadc/spinifex/runtime/cephadmin"
+	"github.com/mulgadc/spinifex/runtime/lockadmin"
+	"github.com/mulgadc/spinifex/runtime/status"
 )
 
 // Views computes the console's views in a daemon. All fields are required.
@@ -62,27 +65,27 @@ func (v Views) serve(ctx context.Context, _ string, q consoleingress.Question) (
 
 func (v Views) describeCluster(ctx context.Context) (map[string]any, error) {
 	cfg, conn := v.Host.Config, v.Host.RPC.Conn
-	status, err := operator.InspectCluster(ctx, cfg, conn)
+	cloud, err := status.InspectCluster(ctx, cfg, conn)
 	if err != nil {
 		return nil, err
 	}
-	findings, err := status.Diagnose(ctx, cfg, conn)
+	findings, err := cloud.Diagnose(ctx, cfg, conn)
 	if err != nil {
 		return nil, err
 	}
-	view := map[string]any{"summary": status.Summary, "nodes": status.Nodes, "findings": findings}
-	if status.Fault != "" {
+	view := map[string]any{"summary": cloud.Summary, "nodes": cloud.Nodes, "findings": findings}
+	if cloud.Fault != "" {
 		return view, nil // the rest needs the store
 	}
-	view["leases"], err = operator.NewLockAdmin(conn).List(ctx)
+	view["leases"], err = lockadmin.NewLockAdmin(conn).List(ctx)
 	if err != nil {
 		return nil, err
 	}
 	// The findings report a pool that cannot be inspected, so that does not fail the view.
-	if pool, err := operator.NewCephAdmin(cfg, conn).Status(ctx); err == nil && pool.FSID != "" {
+	if pool, err := cephadmin.NewCephAdmin(cfg, conn).Status(ctx); err == nil && pool.FSID != "" {
 		view["ceph"] = pool
 	}
-	if backups, err := operator.ReadBackupStatus(ctx, cfg, conn); err == nil { // the findings report this too
+	if backups, err := backup.ReadBackupStatus(ctx, cfg, conn); err == nil { // the findings report this too
 		view["backups"] = summarizeBackups(backups, time.Now())
 	}
 	view["now"] = time.Now()

@@ -8,7 +8,7 @@ import (
 	"go.opentelemetry.io/otel/metric"
 
 	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/status"
 )
 
 // wireCertificates adds the loops that renew the certificates of hosts without a NATS server, and the metrics of the
@@ -35,7 +35,7 @@ func (p *process) wireCertificates(endpoint rpc.Endpoint) error {
 		var isOverdue int64
 		if expires, ok := p.certificateExpiry(); ok {
 			o.ObserveInt64(remaining, int64(time.Until(expires).Seconds()))
-			if operator.CertificateOverdue(expires) {
+			if status.CertificateOverdue(expires) {
 				isOverdue = 1
 			}
 		}

@@ -20,7 +20,7 @@ import (
 	"github.com/mulgadc/spinifex/runtime/clocks"
 	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/node"
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/status/survey"
 )
 
 const (
@@ -51,7 +51,7 @@ func (p *process) startClocks(ctx context.Context) error {
 		Clock:          p.cloudTime,
 		RPC:            rpc.Endpoint{Conn: p.conn, Node: p.cfg.Node.Name, Log: p.log, Daemon: p.runs(node.RoleDaemon)},
 		Topology:       topology,
-		StatusSubject:  operator.ClusterSubject,
+		StatusSubject:  survey.ClusterSubject,
 		CheckpointFile: checkpointFile,
 		Synchronized:   clocks.KernelSynchronized,
 		Log:            p.log,

@@ -22,8 +22,8 @@ import (
 	"github.com/mulgadc/spinifex/runtime/clocks"
 	"github.com/mulgadc/spinifex/runtime/drain"
 	"github.com/mulgadc/spinifex/runtime/node"
-	"github.com/mulgadc/spinifex/runtime/operator"
 	"github.com/mulgadc/spinifex/runtime/roles/vpcd"
+	"github.com/mulgadc/spinifex/runtime/status/survey"
 )
 
 // newClockWiring returns the wiring of a process that is not drained.
@@ -99,9 +99,9 @@ func TestStart_AfterALongGap(t *testing.T) {
 	synchronized := clocks.KernelSynchronized()
 	r := start(t, cfg, node.RoleNATS, node.RoleDaemon)
 
-	msg, err := r.cli().Raw().Request(operator.ClusterSubject, nil, startWithin)
+	msg, err := r.cli().Raw().Request(survey.ClusterSubject, nil, startWithin)
 	require.NoError(t, err)
-	var info operator.ProcessInfo
+	var info survey.ProcessInfo
 	require.NoError(t, json.Unmarshal(msg.Data, &info))
 	assert.Empty(t, info.ClockFault)
 	if synchronized == clocks.KernelSynchronized() {

@@ -16,7 +16,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/node"
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/status/survey"
 )
 
 // membership is a process's view of its node's cluster.
@@ -53,12 +53,12 @@ func (p *process) findCluster(ctx context.Context) error {
 		return nil
 	}
 	if state == nil {
-		return operator.CheckClusterState(p.data, nil)
+		return cluster.CheckClusterState(p.data, nil)
 	}
 	if state.Node != p.cfg.Node.Name {
 		return fmt.Errorf("node.name = %q: this node has joined its cluster as %s", p.cfg.Node.Name, state.Node)
 	}
-	p.member.state, err = state.PrepareStart(ctx, cluster.LocalOf(p.cfg), operator.HasReplicas(p.data), p.log)
+	p.member.state, err = state.PrepareStart(ctx, cluster.LocalOf(p.cfg), cluster.HasReplicas(p.data), p.log)
 	if err != nil {
 		return err
 	}
@@ -182,7 +182,7 @@ func (p *process) reconcileCluster(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	size, err := operator.DeclaredSize(p.cfg) // grows when a node joins
+	size, err := cluster.DeclaredSize(p.cfg) // grows when a node joins
 	if err != nil {
 		return err
 	}
@@ -218,8 +218,8 @@ func (p *process) wakeOnChange(ctx context.Context, bucket, prefix string, wake 
 	}
 }
 
-func (p *process) processInfo() operator.ProcessInfo {
-	info := operator.ProcessInfo{
+func (p *process) processInfo() survey.ProcessInfo {
+	info := survey.ProcessInfo{
 		Process:      p.name,
 		Node:         p.cfg.Node.Name,
 		Version:      p.opts.Version,
@@ -242,7 +242,7 @@ func (p *process) processInfo() operator.ProcessInfo {
 // serveClusterStatus responds to status requests until ctx is done. A request may list streams whose copies to check.
 func (p *process) serveClusterStatus(ctx context.Context) error {
 	static := p.processInfo()
-	return p.conn.Answer(ctx, operator.ClusterSubject, func(request []byte) ([]byte, error) {
+	return p.conn.Answer(ctx, survey.ClusterSubject, func(request []byte) ([]byte, error) {
 		info := static
 		if p.embedded != nil && len(request) > 0 {
 			var streams []string
@@ -277,12 +277,12 @@ func (p *process) serveClusterStatus(ctx context.Context) error {
 
 // serveLeaveRequests handles requests to remove this node, or a dead member, from the cluster until ctx is done.
 func (p *process) serveLeaveRequests(ctx context.Context) error {
-	return operator.ServeLeave(ctx, p.conn, p.cfg.Node.Name, p.member.leave, p.removeServer)
+	return cluster.ServeLeave(ctx, p.conn, p.cfg.Node.Name, p.member.leave, p.removeServer)
 }
 
 // removeServer removes the NATS server of a member that is permanently gone from the cluster.
 func (p *process) removeServer(ctx context.Context, gone cluster.Member) error {
-	ctx, cancel := context.WithTimeout(ctx, operator.LeaveTimeout)
+	ctx, cancel := context.WithTimeout(ctx, cluster.LeaveTimeout)
 	defer cancel()
 	if err := p.embedded.RemovePeer(ctx, gone.ServerName()); err != nil {
 		return err

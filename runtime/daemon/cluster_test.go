@@ -15,7 +15,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/internal/testkit"
 	"github.com/mulgadc/spinifex/runtime/drain"
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/status"
 )
 
 // One of three nodes has a wrong clock. The finding does not depend on which node asks.
@@ -38,11 +38,11 @@ func TestClusterStatus_ClockSkew(t *testing.T) {
 			answering.Go(func() { _ = p.serveClusterStatus(ctx) })
 		}
 		synctest.Wait()
-		status, err := operator.InspectCluster(t.Context(), testConfig(t, "n3"), conn)
+		cloud, err := status.InspectCluster(t.Context(), testConfig(t, "n3"), conn)
 		require.NoError(t, err)
-		require.Len(t, status.Nodes, 3)
+		require.Len(t, cloud.Nodes, 3)
 		var found []string
-		for _, f := range status.Findings() {
+		for _, f := range cloud.Findings() {
 			assert.False(t, f.Fault, "%+v", f)
 			found = append(found, f.What)
 		}

@@ -28,11 +28,13 @@ import (
 	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/drain"
 	"github.com/mulgadc/spinifex/runtime/health"
+	"github.com/mulgadc/spinifex/runtime/ignored"
 	"github.com/mulgadc/spinifex/runtime/node"
-	"github.com/mulgadc/spinifex/runtime/operator"
 	"github.com/mulgadc/spinifex/runtime/roles/agent"
 	"github.com/mulgadc/spinifex/runtime/roles/awsgw"
 	dnsserver "github.com/mulgadc/spinifex/runtime/roles/dns"
+	"github.com/mulgadc/spinifex/runtime/status"
+	"github.com/mulgadc/spinifex/runtime/sweep"
 )
 
 // domains is what a process serves and runs, once its services and roles have been built.
@@ -96,10 +98,10 @@ func (p *process) constructDomains(ctx context.Context) error {
 		return err
 	}
 
-	sweeper := operator.Sweeper{Process: p.name, Collectors: p.guardCollectors(wired.Garbage()), Log: p.log}
+	sweeper := sweep.Sweeper{Process: p.name, Collectors: p.guardCollectors(wired.Garbage()), Log: p.log}
 	p.addLoop("gc.collect", func(ctx context.Context) error { return sweeper.Run(ctx, p.conn) })
 	if p.runs(node.RoleDaemon) {
-		p.domains.loops = append(p.domains.loops, operator.ServeIgnored(w.host.RPC, wired.IgnoredFinders()))
+		p.domains.loops = append(p.domains.loops, ignored.ServeIgnored(w.host.RPC, wired.IgnoredFinders()))
 		p.domains.loops = append(p.domains.loops, drain.Serve(w.host.RPC, wired))
 		p.keys.services.Store(&wired)
 		p.addLoop("streams.expire", p.expireStreams)
@@ -176,7 +178,7 @@ func (p *process) wireHealth(checks []domainapi.HealthCheck) error {
 	monitor := health.NewMonitor(checks)
 	p.addLoop("health.monitor", monitor.Run)
 	p.addLoop("health.answers", func(ctx context.Context) error {
-		return operator.ServeHealthChecks(ctx, p.conn, p.name, monitor)
+		return status.ServeHealthChecks(ctx, p.conn, p.name, monitor)
 	})
 	meter := p.tel.Meter("runtime/health")
 	_, err := meter.Int64ObservableGauge("spinifex.cluster.nodes_down",

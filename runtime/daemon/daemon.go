@@ -24,8 +24,8 @@ import (
 	"github.com/mulgadc/spinifex/runtime/clocks"
 	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/drain"
+	"github.com/mulgadc/spinifex/runtime/lockadmin"
 	"github.com/mulgadc/spinifex/runtime/node"
-	"github.com/mulgadc/spinifex/runtime/operator"
 	"github.com/mulgadc/spinifex/runtime/roles/awsgw"
 )
 
@@ -88,7 +88,7 @@ type process struct {
 	buckets   map[string]*kvstore.Bucket // record buckets by name, protected by bucketsMu
 	bucketsMu sync.Mutex
 	locks     *daemonLocks
-	leaders   *operator.LeaderWatch
+	leaders   *lockadmin.LeaderWatch
 	drain     *drain.Watch
 	formats   *formats.Gate
 	keys      keyFollower
@@ -278,7 +278,7 @@ func (p *process) buildLocks(ctx context.Context) error {
 	for _, lease := range p.locks.leases {
 		recorder.Begin(lease.Key())
 	}
-	p.leaders = operator.NewLeaderWatch(p.sync, p.locks.leases)
+	p.leaders = lockadmin.NewLeaderWatch(p.sync, p.locks.leases)
 	if err := p.leaders.Measure(p.tel.Meter("runtime/daemon")); err != nil {
 		return err
 	}

@@ -27,6 +27,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvsync/kvsynctest"
 	"github.com/mulgadc/spinifex/internal/testkit"
 	"github.com/mulgadc/spinifex/runtime/cluster"
+	"github.com/mulgadc/spinifex/runtime/lockadmin"
 	"github.com/mulgadc/spinifex/runtime/node"
 	"github.com/mulgadc/spinifex/runtime/operator"
 )
@@ -129,11 +130,11 @@ func (r *running) cli() *messaging.Conn {
 	return conn
 }
 
-func (r *running) locks() map[string]operator.Lock {
+func (r *running) locks() map[string]lockadmin.Lock {
 	r.t.Helper()
-	list, err := operator.NewLockAdmin(r.cli()).List(r.t.Context())
+	list, err := lockadmin.NewLockAdmin(r.cli()).List(r.t.Context())
 	require.NoError(r.t, err)
-	locks := map[string]operator.Lock{}
+	locks := map[string]lockadmin.Lock{}
 	for _, lock := range list {
 		locks[lock.Key] = lock
 	}
@@ -384,8 +385,8 @@ func TestLostLocksAreNotMadeAnewByAStart(t *testing.T) {
 	})
 	size, err := clustersize.Declare(1)
 	require.NoError(t, err)
-	_, err = operator.NewLockAdmin(again.cli()).Rebuild(t.Context(),
-		operator.RebuildOptions{Size: size, TTL: time.Second})
+	_, err = lockadmin.NewLockAdmin(again.cli()).Rebuild(t.Context(),
+		lockadmin.RebuildOptions{Size: size, TTL: time.Second})
 	require.NoError(t, err)
 	again.await(ready)
 	again.stopped()

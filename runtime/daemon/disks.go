@@ -18,7 +18,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
 	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/node"
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/status"
 )
 
 const (
@@ -57,7 +57,7 @@ func (d *disks) refuse() bool { return d.full.Load() || (d.standalone && d.local
 // watchDisks polls the nodes' disks until ctx is done, and adjusts the streams' size limits once a minute.
 func (p *process) watchDisks(ctx context.Context) error {
 	var lastResize time.Time
-	previous := &operator.ClusterStatus{}
+	previous := &status.ClusterStatus{}
 	for {
 		status, err := p.pollDisks(ctx, previous)
 		if err == nil {
@@ -75,19 +75,19 @@ func (p *process) watchDisks(ctx context.Context) error {
 }
 
 // pollDisks returns the disk of this node, or the disks of all nodes in its cluster.
-func (p *process) pollDisks(ctx context.Context, previous *operator.ClusterStatus) (*operator.ClusterStatus, error) {
+func (p *process) pollDisks(ctx context.Context, previous *status.ClusterStatus) (*status.ClusterStatus, error) {
 	if p.disks.local == nil {
-		return &operator.ClusterStatus{}, nil
+		return &status.ClusterStatus{}, nil
 	}
 	if p.disks.standalone {
-		self := operator.NodeStatus{Node: p.cfg.Node.Name, Up: true, Disk: new(p.disks.local())}
-		return &operator.ClusterStatus{Nodes: []operator.NodeStatus{self}}, nil
+		self := status.NodeStatus{Node: p.cfg.Node.Name, Up: true, Disk: new(p.disks.local())}
+		return &status.ClusterStatus{Nodes: []status.NodeStatus{self}}, nil
 	}
 	state, err := cluster.ReadState(p.cfg.Node.DataDir) // read again, because nodes join and leave
 	if err != nil {
 		return nil, err
 	}
-	status, err := operator.InspectDisks(ctx, p.conn, state)
+	cloud, err := status.InspectDisks(ctx, p.conn, state)
 	if err != nil {
 		return nil, err
 	}
@@ -99,12 +99,12 @@ func (p *process) pollDisks(ctx context.Context, previous *operator.ClusterStatu
 	for _, server := range servers {
 		connected = append(connected, cluster.ServerNode(server))
 	}
-	status.IncludeSlowNodes(previous, connected)
-	return status, nil
+	cloud.IncludeSlowNodes(previous, connected)
+	return cloud, nil
 }
 
 // auditLogLimit returns the audit log's size limit in bytes. It fits the smallest disk, and is the same on every node.
-func auditLogLimit(nodes []operator.NodeStatus) int64 {
+func auditLogLimit(nodes []status.NodeStatus) int64 {
 	smallest := int64(math.MaxInt64)
 	for _, n := range nodes {
 		if n.Disk != nil && n.Disk.Size > 0 {

@@ -10,7 +10,7 @@ import (
 	route53api "github.com/mulgadc/spinifex/foundation/aws/api/route53"
 	sqsapi "github.com/mulgadc/spinifex/foundation/aws/api/sqs"
 	"github.com/mulgadc/spinifex/runtime/node"
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/status"
 )
 
 func TestDisksGuard_Full(t *testing.T) {
@@ -61,8 +61,8 @@ func TestDisksGuard_Full(t *testing.T) {
 }
 
 func TestAuditLogLimit(t *testing.T) {
-	disk := func(size int64) operator.NodeStatus { return operator.NodeStatus{Disk: &node.Disk{Size: size}} }
-	assert.EqualValues(t, 5<<20, auditLogLimit([]operator.NodeStatus{disk(1 << 40), disk(100 << 20), {}}))
-	assert.EqualValues(t, 1<<30, auditLogLimit([]operator.NodeStatus{disk(1 << 40)}))
+	disk := func(size int64) status.NodeStatus { return status.NodeStatus{Disk: &node.Disk{Size: size}} }
+	assert.EqualValues(t, 5<<20, auditLogLimit([]status.NodeStatus{disk(1 << 40), disk(100 << 20), {}}))
+	assert.EqualValues(t, 1<<30, auditLogLimit([]status.NodeStatus{disk(1 << 40)}))
 	assert.EqualValues(t, 1<<30, auditLogLimit(nil))
 }

@@ -12,7 +12,8 @@
 //	serve.go     start of the loops and endpoints; ready.go: what the process then waits for
 //	disks.go     no new data while the disks are full
 //
-// Package operator implements the operators' commands, and the handlers with which processes respond to them.
+// The handlers with which a process responds to operators' commands are in the packages of their subjects, such as
+// lockadmin, status and sweep.
 //
 // # Locks
 //

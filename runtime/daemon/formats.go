@@ -7,8 +7,8 @@ import (
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/runtime/formatupgrade"
 	"github.com/mulgadc/spinifex/runtime/node"
-	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
 // loadFormats creates the format gate. It fails if this release cannot read what the cloud stores.
@@ -44,8 +44,8 @@ func (p *process) loadFormats(ctx context.Context) error {
 	return nil
 }
 
-func (p *process) formatUpgrader() *operator.FormatUpgrader {
-	return &operator.FormatUpgrader{
+func (p *process) formatUpgrader() *formatupgrade.FormatUpgrader {
+	return &formatupgrade.FormatUpgrader{
 		Conn:  p.conn,
 		Gate:  p.formats,
 		Nodes: p.bucket(messaging.NodesBucket),

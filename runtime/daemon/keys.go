@@ -21,7 +21,7 @@ import (
 	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/keyring"
 	"github.com/mulgadc/spinifex/runtime/node"
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/status/survey"
 )
 
 // keyFollower is a process's part in rotations of the sealing key and of the API's CA.
@@ -29,7 +29,7 @@ type keyFollower struct {
 	file     *seal.File
 	repairer keyring.Repairer
 	// status is the result of the last pass. It is nil while the process has no key file.
-	status atomic.Pointer[operator.ProcessKeys]
+	status atomic.Pointer[survey.ProcessKeys]
 	// outdatedSandboxes is nil unless the process runs functions.
 	outdatedSandboxes atomic.Pointer[func() int]
 	// services is nil unless the process is a daemon.
@@ -76,7 +76,7 @@ func (p *process) catchUpKeys(ctx context.Context) error {
 		return nil // a new cloud has no file yet, and the roles that need one report other errors
 	}
 	// Reporting a status from the start makes a rotation that begins now wait for this process.
-	p.keys.status.Store(&operator.ProcessKeys{Serial: sealer.State().Serial})
+	p.keys.status.Store(&survey.ProcessKeys{Serial: sealer.State().Serial})
 	return p.retry(ctx, "cannot get the current sealing key yet", func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 		defer cancel()
@@ -142,7 +142,7 @@ func (p *process) reconcileKeys(ctx context.Context) (reconciler.Result, error) 
 	if err == nil && p.runs(node.RoleDaemon) {
 		err = member.Republish(ctx, record)
 	}
-	status := &operator.ProcessKeys{Serial: sealer.State().Serial}
+	status := &survey.ProcessKeys{Serial: sealer.State().Serial}
 	err = errors.Join(err, p.updateClientCA())
 	if err != nil {
 		status.Error = err.Error()
@@ -180,7 +180,7 @@ func (p *process) updateClientCA() error {
 }
 
 // keyStatus returns how far the process has followed rotations, or nil if it holds no keys.
-func (p *process) keyStatus() *operator.ProcessKeys {
+func (p *process) keyStatus() *survey.ProcessKeys {
 	last := p.keys.status.Load()
 	if last == nil {
 		return nil

@@ -43,9 +43,10 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/markers"
+	"github.com/mulgadc/spinifex/runtime/backup"
+	"github.com/mulgadc/spinifex/runtime/lockadmin"
 	"github.com/mulgadc/spinifex/runtime/node"
 	"github.com/mulgadc/spinifex/runtime/objects"
-	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
 // daemonLocks holds every lease of a process. It is built once at start, right after the legacy lease buckets have been
@@ -114,7 +115,7 @@ func newDaemonLocks(store kvsync.KVStore, nodeName string, roles []node.Role, tt
 	l.acm = newLease(node.RoleDaemon, acm.LeaseKey)
 	l.alarms = newLease(node.RoleDaemon, alarms.LeaseKey)
 	l.appScaling = newLease(node.RoleDaemon, appscaling.LeaseKey)
-	l.backup = newLease(node.RoleDaemon, operator.BackupLeaseKey)
+	l.backup = newLease(node.RoleDaemon, backup.BackupLeaseKey)
 	l.ceph = newLease(node.RoleDaemon, ceph.LeaseKey)
 	l.cloudMap = newLease(node.RoleDaemon, cloudmap.LeaseKey)
 	l.dns = newLease(node.RoleDaemon, dns.ReconcileLeaseKey)
@@ -146,7 +147,7 @@ func newDaemonLocks(store kvsync.KVStore, nodeName string, roles []node.Role, tt
 	l.quota = newLease(node.RoleAWSGW, quota.ReconcileLeaseKey)
 	l.vpcd = newLease(node.RoleVPCD, network.ReconcileLeaseKey)
 	if slices.Contains(roles, node.RoleDaemon) {
-		l.backupCreate = kvsync.NewLease(store, operator.CreateLeaseKey, nodeName+"/"+operator.CreateLeaseRole, ttl)
+		l.backupCreate = kvsync.NewLease(store, lockadmin.CreateLeaseKey, nodeName+"/"+lockadmin.CreateLeaseRole, ttl)
 		l.cephRestart = kvsync.NewLease(store, ceph.RestartLeaseKey, holderName(nodeName, node.RoleDaemon), ttl)
 		l.eks = kvsync.NewLeaseGroup(store, eks.LeasePrefix, holderName(nodeName, node.RoleDaemon), ttl)
 		l.sqs = kvsync.NewLeaseGroup(store, sqs.LeasePrefix, holderName(nodeName, node.RoleDaemon), ttl)
@@ -215,7 +216,7 @@ func (p *process) checkLost(ctx context.Context) error {
 	case exists:
 		return nil
 	case p.runs(node.RoleDaemon):
-		return operator.NewLockAdmin(p.conn).CheckLost(ctx, p.size)
+		return lockadmin.NewLockAdmin(p.conn).CheckLost(ctx, p.size)
 	case p.cfg.NATS.URL == "" || p.cfg.NATS.Certificate != "":
 		return fmt.Errorf("%w: no daemon has created %s", kvsync.ErrUnavailable, kvstore.SyncBucket)
 	}

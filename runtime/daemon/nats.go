@@ -11,9 +11,9 @@ import (
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
+	"github.com/mulgadc/spinifex/runtime/backup"
 	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/node"
-	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
 const (
@@ -76,7 +76,7 @@ func (p *process) connect(ctx context.Context) error {
 		defer cancel()
 	}
 	var err error
-	if p.size, err = operator.DeclaredSize(p.cfg); err != nil {
+	if p.size, err = cluster.DeclaredSize(p.cfg); err != nil {
 		return err
 	}
 	opts, err := p.natsOptions(ctx)
@@ -92,7 +92,7 @@ func (p *process) connect(ctx context.Context) error {
 		return err
 	}
 	if p.embedded != nil {
-		p.adminConn, err = p.dialNATS(ctx, p.name+"/operator", operator.InProcessOptions(p.embedded, opts))
+		p.adminConn, err = p.dialNATS(ctx, p.name+"/operator", cluster.InProcessOptions(p.embedded, opts))
 		if err != nil {
 			return err
 		}
@@ -119,7 +119,7 @@ func (p *process) dialNATS(ctx context.Context, name string, opts messaging.Opti
 // natsOptions locates NATS: at nats.url, in this process, or in another process of this node, for which it waits.
 func (p *process) natsOptions(ctx context.Context) (messaging.Options, error) {
 	if p.cfg.NATS.URL != "" {
-		opts, id, err := operator.ExternalNATS(p.cfg)
+		opts, id, err := cluster.ExternalNATS(p.cfg)
 		if id != nil {
 			p.renewer = &cluster.Renewer{Identity: id}
 		}
@@ -163,8 +163,8 @@ func (p *process) warnIfOverprivileged(ctx context.Context) {
 func (p *process) checkRestored(ctx context.Context) error {
 	var incomplete error
 	err := p.retryAnyError(ctx, "cannot read the cloud's state yet", func(ctx context.Context) error {
-		err := operator.CheckRestored(ctx, p.conn)
-		if errors.Is(err, operator.ErrRestoreIncomplete) {
+		err := backup.CheckRestored(ctx, p.conn)
+		if errors.Is(err, backup.ErrRestoreIncomplete) {
 			incomplete = err
 			return nil
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/mulgadc/spinifex/runtime/audit"
 	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/node"
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/nodename"
 )
 
 // nameWriteTimeout limits the writes that a role may lack the right for: the registration of the node's name, and the
@@ -28,9 +28,9 @@ func (p *process) reportRename(ctx context.Context) error {
 		return nil
 	}
 	err := p.retry(ctx, "cannot look up the node's former name yet", func(ctx context.Context) error {
-		return operator.CheckRename(ctx, p.bucket, p.cfg.Node.Name, p.data.NodeID())
+		return nodename.CheckRename(ctx, p.bucket, p.cfg.Node.Name, p.data.NodeID())
 	})
-	if errors.Is(err, operator.ErrRenamed) {
+	if errors.Is(err, nodename.ErrRenamed) {
 		p.log.Error("machines and volumes are unavailable until the node has its former name again", "error", err)
 		return nil
 	}

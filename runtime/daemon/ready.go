@@ -7,8 +7,9 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/dns/dnsapi"
 	"github.com/mulgadc/spinifex/domains/iam"
+	"github.com/mulgadc/spinifex/runtime/lockadmin"
 	"github.com/mulgadc/spinifex/runtime/node"
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/status"
 )
 
 // electionsTimeout limits the wait for all leases together. Their separate limits add up to more than a start step may
@@ -46,7 +47,7 @@ func (p *process) checkLeasesResumed(ctx context.Context) error {
 			continue
 		}
 		value, _, err := p.sync.Load(ctx, lease.Key())
-		if err == nil && operator.LockHolder(value) == lease.Holder() {
+		if err == nil && lockadmin.LockHolder(value) == lease.Holder() {
 			return fmt.Errorf("lease %s is not held", lease.Key())
 		}
 	}
@@ -79,10 +80,10 @@ func (p *process) waitCopies(ctx context.Context) error {
 		return nil
 	}
 	return p.settle(ctx, "the nodes are still copying the cluster's state", func(ctx context.Context) error {
-		status, err := operator.InspectCluster(ctx, p.cfg, p.conn)
+		cloud, err := status.InspectCluster(ctx, p.cfg, p.conn)
 		if err != nil {
 			return err
 		}
-		return status.Copying()
+		return cloud.Copying()
 	})
 }

@@ -11,13 +11,17 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/providers/objectstore/seaweed"
+	"github.com/mulgadc/spinifex/runtime/backup"
 	"github.com/mulgadc/spinifex/runtime/clocks"
 	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/consoleviews"
 	"github.com/mulgadc/spinifex/runtime/keyring"
+	"github.com/mulgadc/spinifex/runtime/lockadmin"
+	"github.com/mulgadc/spinifex/runtime/netadmin"
 	"github.com/mulgadc/spinifex/runtime/node"
 	"github.com/mulgadc/spinifex/runtime/objects"
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/status/survey"
+	"github.com/mulgadc/spinifex/runtime/sweep"
 )
 
 // rights returns what a role's processes on a node may use of NATS. The daemon may use everything. Each other role has
@@ -48,14 +52,14 @@ func rights(nodeName string, role node.Role) node.Rights {
 // grantRuntime adds the rights that belong to no service.
 func grantRuntime(r *rpc.Rights) {
 	r.AllowPublish("$JS.API.INFO")
-	r.AllowPublish("$JS.API.STREAM.INFO." + kvstore.BucketStream(operator.RestoreBucket)) // to see whether it exists
+	r.AllowPublish("$JS.API.STREAM.INFO." + kvstore.BucketStream(backup.RestoreBucket)) // to see whether it exists
 	r.AllowRead(kvstore.SyncBucket, messaging.NodesBucket)
 	r.AllowWrite(messaging.NodesBucket, cluster.HostKey(r.Node))
 	own, cloud := kvstore.Deliveries(r.Client())
 	r.Subscribe = append(r.Subscribe, rpc.Link{Own: own, Cloud: cloud})
 
 	// Every process responds to operators' commands, under a subject by which NATS vouches for its identity.
-	r.AllowSubscribe(operator.LocksSubject, operator.TransferSubject, operator.ClusterSubject, operator.SweepSubject)
+	r.AllowSubscribe(lockadmin.LocksSubject, lockadmin.TransferSubject, survey.ClusterSubject, sweep.SweepSubject)
 	r.AllowLinks(rpc.Link{Own: messaging.AnswerSubject, Cloud: messaging.VouchedSubject(r.Node, string(r.Role))})
 
 	keyring.FetchCall.Grant(r)
@@ -75,7 +79,7 @@ func grantRuntime(r *rpc.Rights) {
 		r.AllowSubscribe(haltingSubject)
 		grantBlobs(r)
 	case rpc.VPCD:
-		r.AllowSubscribe(operator.PlugSubject, operator.FlowsSubject)
+		r.AllowSubscribe(netadmin.PlugSubject, netadmin.FlowsSubject)
 	}
 }
 

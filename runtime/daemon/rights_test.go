@@ -29,8 +29,11 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/internal/testkit"
 	"github.com/mulgadc/spinifex/runtime/cluster"
+	"github.com/mulgadc/spinifex/runtime/lockadmin"
+	"github.com/mulgadc/spinifex/runtime/netadmin"
 	"github.com/mulgadc/spinifex/runtime/node"
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/status"
+	"github.com/mulgadc/spinifex/runtime/status/survey"
 )
 
 // roleConn connects as a role of the node does, without any help of its own.
@@ -194,13 +197,13 @@ func TestARoleCannotBlindTheOperator(t *testing.T) {
 	t.Parallel()
 	r := start(t, testConfig(t, "n1"), node.RoleNATS, node.RoleDaemon)
 	thief := roleConn(t, r, node.RoleDNS)
-	_, err := thief.Subscribe(operator.ClusterSubject, func(m *nats.Msg) { _ = m.Respond([]byte("nonsense")) })
+	_, err := thief.Subscribe(survey.ClusterSubject, func(m *nats.Msg) { _ = m.Respond([]byte("nonsense")) })
 	require.NoError(t, err)
 	require.NoError(t, thief.Flush())
-	status, err := operator.InspectCluster(t.Context(), r.cfg, r.cli())
+	cloud, err := status.InspectCluster(t.Context(), r.cfg, r.cli())
 	require.NoError(t, err)
-	require.Len(t, status.Nodes, 1)
-	assert.Equal(t, "n1", status.Nodes[0].Node)
+	require.Len(t, cloud.Nodes, 1)
+	assert.Equal(t, "n1", cloud.Nodes[0].Node)
 }
 
 // A stolen credential answers for its own process and nobody else: the NATS server says whose the answer is.
@@ -209,17 +212,19 @@ func TestARoleSpeaksForItselfOnly(t *testing.T) {
 	r := start(t, testConfig(t, "n1"), node.RoleNATS, node.RoleDaemon)
 	thief := roleConn(t, r, node.RoleDNS)
 	for subject, lies := range map[string][]any{
-		operator.ClusterSubject: {
-			operator.ProcessInfo{Process: "n2/daemon", Node: "n2", Roles: []string{"daemon"}},
-			operator.ProcessInfo{Process: "n1/dns", Node: "n2", Roles: []string{"dns"}},
-			operator.ProcessInfo{Process: "n1/dns", Node: "n1", Roles: []string{"awsgw"}},
-			operator.ProcessInfo{Process: "n1/dns", Node: "n1", Roles: []string{"dns"}, Copying: []string{"KV_x"}},
-			operator.ProcessInfo{Process: "n1/dns", Node: "n1", Roles: []string{"dns"}, Version: "v1"},
+		survey.ClusterSubject: {
+			survey.ProcessInfo{Process: "n2/daemon", Node: "n2", Roles: []string{"daemon"}},
+			survey.ProcessInfo{Process: "n1/dns", Node: "n2", Roles: []string{"dns"}},
+			survey.ProcessInfo{Process: "n1/dns", Node: "n1", Roles: []string{"awsgw"}},
+			survey.ProcessInfo{Process: "n1/dns", Node: "n1", Roles: []string{"dns"}, Copying: []string{"KV_x"}},
+			survey.ProcessInfo{Process: "n1/dns", Node: "n1", Roles: []string{"dns"}, Version: "v1"},
 		},
-		operator.LocksSubject: {
-			operator.ProcessLocks{Process: "n2/daemon", Locks: []operator.LeaseView{{Key: "dns.reconcile"}}},
-			operator.ProcessLocks{Process: "n1/dns", Locks: []operator.LeaseView{{Key: "dns.reconcile", Holder: "n2/daemon"}}},
-			operator.ProcessLocks{Process: "n1/dns", Locks: []operator.LeaseView{{Key: "dns.reconcile"}}},
+		lockadmin.LocksSubject: {
+			lockadmin.ProcessLocks{Process: "n2/daemon", Locks: []lockadmin.LeaseView{{Key: "dns.reconcile"}}},
+			lockadmin.ProcessLocks{
+				Process: "n1/dns", Locks: []lockadmin.LeaseView{{Key: "dns.reconcile", Holder: "n2/daemon"}},
+			},
+			lockadmin.ProcessLocks{Process: "n1/dns", Locks: []lockadmin.LeaseView{{Key: "dns.reconcile"}}},
 		},
 	} {
 		_, err := thief.Subscribe(subject, func(m *nats.Msg) {
@@ -232,10 +237,10 @@ func TestARoleSpeaksForItselfOnly(t *testing.T) {
 		require.NoError(t, err)
 	}
 	require.NoError(t, thief.Flush())
-	status, err := operator.InspectCluster(t.Context(), r.cfg, r.cli())
+	cloud, err := status.InspectCluster(t.Context(), r.cfg, r.cli())
 	require.NoError(t, err)
-	require.Len(t, status.Nodes, 1)
-	assert.Equal(t, []string{"daemon", "dns", "nats"}, status.Nodes[0].Roles, "the one true answer counts")
+	require.Len(t, cloud.Nodes, 1)
+	assert.Equal(t, []string{"daemon", "dns", "nats"}, cloud.Nodes[0].Roles, "the one true answer counts")
 	assert.Equal(t, []string{"n1/dns"}, r.locks()["dns.reconcile"].Contenders)
 }
 
@@ -244,13 +249,13 @@ func TestOnlyTheOwnerAnswers(t *testing.T) {
 	t.Parallel()
 	r := start(t, testConfig(t, "n1"), node.RoleNATS, node.RoleDaemon)
 	thief := roleConn(t, r, node.RoleVPCD)
-	_, err := thief.Subscribe(operator.PlugSubject, func(m *nats.Msg) { _ = m.Respond([]byte("{}")) })
+	_, err := thief.Subscribe(netadmin.PlugSubject, func(m *nats.Msg) { _ = m.Respond([]byte("{}")) })
 	require.NoError(t, err)
 	require.NoError(t, thief.Flush())
-	_, err = rpc.CallOwner[rpc.None](t.Context(), r.cli(), operator.PlugSubject, "n1",
+	_, err = rpc.CallOwner[rpc.None](t.Context(), r.cli(), netadmin.PlugSubject, "n1",
 		rpc.None{}, time.Minute)
 	require.NoError(t, err)
-	_, err = rpc.CallOwner[rpc.None](t.Context(), r.cli(), operator.PlugSubject, "n2",
+	_, err = rpc.CallOwner[rpc.None](t.Context(), r.cli(), netadmin.PlugSubject, "n2",
 		rpc.None{}, 100*time.Millisecond)
 	require.ErrorContains(t, err, "n2 did not respond within 100ms")
 }

@@ -24,8 +24,8 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	awsingress "github.com/mulgadc/spinifex/ingress/aws"
+	"github.com/mulgadc/spinifex/runtime/netadmin"
 	"github.com/mulgadc/spinifex/runtime/node"
-	"github.com/mulgadc/spinifex/runtime/operator"
 	"github.com/mulgadc/spinifex/runtime/roles/agent"
 	"github.com/mulgadc/spinifex/runtime/roles/awsgw"
 	dnsserver "github.com/mulgadc/spinifex/runtime/roles/dns"
@@ -63,10 +63,10 @@ func (w *wiring) wireVPCD(context.Context) (domainapi.Domains, error) {
 		return nil, err
 	}
 	p.addLoop("network.plug", func(ctx context.Context) error {
-		return operator.ServePlugRequests(ctx, p.conn, p.cfg.Node.Name, p.network.Service())
+		return netadmin.ServePlugRequests(ctx, p.conn, p.cfg.Node.Name, p.network.Service())
 	})
 	p.addLoop("network.flowlogs", func(ctx context.Context) error {
-		return operator.ServeFlowRequests(ctx, p.conn, p.cfg.Node.Name, p.network.FlowLogDir())
+		return netadmin.ServeFlowRequests(ctx, p.conn, p.cfg.Node.Name, p.network.FlowLogDir())
 	})
 	return domainapi.Domains{domain}, nil
 }

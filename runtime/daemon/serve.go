@@ -16,8 +16,8 @@ import (
 	"github.com/mulgadc/spinifex/foundation/cloudtime"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/idlememory"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/runtime/lockadmin"
 	"github.com/mulgadc/spinifex/runtime/node"
-	"github.com/mulgadc/spinifex/runtime/operator"
 	"github.com/mulgadc/spinifex/runtime/roles/awsgw"
 )
 
@@ -82,7 +82,7 @@ func (p *process) startLoops(ctx context.Context) {
 		g.run("drain", p.drain.Run)
 	}
 	p.startWitnesses(g)
-	lockStatus := &operator.LockReporter{
+	lockStatus := &lockadmin.LockReporter{
 		Process:     p.name,
 		Incarnation: p.data.Incarnation(),
 		Leases:      p.locks.leases,
@@ -99,7 +99,7 @@ func (p *process) startLoops(ctx context.Context) {
 	g.run("sync connection", func(ctx context.Context) error { return p.syncConn.KeepAnswered(ctx, jetStreamTimeout) })
 	g.run("locks status", func(ctx context.Context) error { return lockStatus.Run(ctx, p.conn) })
 	g.run("locks transfer", func(ctx context.Context) error {
-		return operator.ServeTransfers(ctx, p.conn, slices.Concat(p.locks.leases, p.locks.onDemand()), p.log)
+		return lockadmin.ServeTransfers(ctx, p.conn, slices.Concat(p.locks.leases, p.locks.onDemand()), p.log)
 	})
 }
 

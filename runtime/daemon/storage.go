@@ -13,9 +13,9 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/markers"
 	"github.com/mulgadc/spinifex/foundation/telemetry"
 	"github.com/mulgadc/spinifex/providers/objectstore"
+	"github.com/mulgadc/spinifex/runtime/blobadmin"
 	"github.com/mulgadc/spinifex/runtime/node"
 	"github.com/mulgadc/spinifex/runtime/objects"
-	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
 // bucket returns the process's shared handle of a bucket.
@@ -103,7 +103,7 @@ func (p *process) blobSweep(scrubLease *kvsync.Lease, owners []objectstore.Owner
 		p.log.Warn("cannot register the metrics of the object store", "error", err)
 	}
 	scrub := func(ctx context.Context) error { return scrubber.Run(ctx, scrubLease, p.loopRec.Pass) }
-	inventory := func(ctx context.Context) error { return operator.ServeInventories(ctx, p.conn, p.name, scrubber) }
+	inventory := func(ctx context.Context) error { return blobadmin.ServeInventories(ctx, p.conn, p.name, scrubber) }
 	return domainapi.Domain{
 		Garbage: p.objects.store.Collectors(owners),
 		Loops: []domainapi.Loop{

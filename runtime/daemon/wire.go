@@ -53,12 +53,15 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/markers"
+	"github.com/mulgadc/spinifex/runtime/backup"
+	"github.com/mulgadc/spinifex/runtime/cephadmin"
 	"github.com/mulgadc/spinifex/runtime/consoleviews"
+	"github.com/mulgadc/spinifex/runtime/netadmin"
 	"github.com/mulgadc/spinifex/runtime/node"
-	"github.com/mulgadc/spinifex/runtime/operator"
 	"github.com/mulgadc/spinifex/runtime/roles/agent"
 	"github.com/mulgadc/spinifex/runtime/roles/awsgw"
 	"github.com/mulgadc/spinifex/runtime/roles/vpcd"
+	"github.com/mulgadc/spinifex/runtime/sweep"
 )
 
 // wiring builds a daemon's services. Its stages, read from top to bottom, are the wiring list. A service comes after
@@ -192,7 +195,7 @@ func (w *wiring) wireBase() (err error) {
 		Registered: p.nodeRegistered,
 		ForgetHost: network.HostForgetter(host),
 		Sweep: func(ctx context.Context) error {
-			return operator.PeriodicSweep(ctx, p.conn, fleet(), p.bucket, p.log)
+			return sweep.PeriodicSweep(ctx, p.conn, fleet(), p.bucket, p.log)
 		},
 	})
 	if err != nil {
@@ -226,7 +229,7 @@ func (w *wiring) wireCeph() error {
 		RestartLease: w.locks.cephRestart,
 		Machines:     w.machines,
 		Address:      p.advertisedAddr(),
-		Nodes:        operator.CephNodes(p.domains.nodes, p.cfg.Node.Name),
+		Nodes:        cephadmin.CephNodes(p.domains.nodes, p.cfg.Node.Name),
 	})
 	if err != nil {
 		return err
@@ -430,11 +433,11 @@ func (w *wiring) wireAggregates() {
 		Machines:   w.machines,
 		Identities: w.identities,
 		Audit:      audit,
-		NewPacket:  operator.NewPacket,
-		Trace:      operator.NewNetworks(p.conn, p.log).Trace,
+		NewPacket:  netadmin.NewPacket,
+		Trace:      netadmin.NewNetworks(p.conn, p.log).Trace,
 	}.Domain())
 	w.add(p.blobSweep(w.locks.objectsScrub, w.list.BlobOwners()))
-	w.add(operator.ScheduledBackups(host, p.conn, w.locks.backup, w.locks.backupCreate, p.opts.Version))
+	w.add(backup.Scheduled(host, p.conn, w.locks.backup, w.locks.backupCreate, p.opts.Version))
 	retire := domainapi.Loop{Name: markers.LeaseKey, Lease: w.locks.markers, Run: p.retireMarkers}
 	w.add(domainapi.Domain{Loops: []domainapi.Loop{retire}})
 	w.add(tagging.New(tagging.Deps{Kinds: w.list.Taggable(), Sealer: host.Sealer}).Domain())

@@ -5,5 +5,5 @@
 // that lacks a key requests it from the daemons, which encrypt it twice: for a key pair that exists only during the
 // request, and under a sealing key that the process already has.
 //
-// Package operator drives a rotation, by publishing one state after another.
+// Package keyadmin drives a rotation, by publishing one state after another.
 package keyring

@@ -10,12 +10,13 @@ import (
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/runtime/cluster"
 )
 
 // CheckAccountRemovable returns an error that lists an account's locked S3 object versions, if it has any. The daemons
 // check again, but only after the account's keys have stopped working.
 func CheckAccountRemovable(ctx context.Context, cfg *config.Config, conn *messaging.Conn, account string) error {
-	size, err := DeclaredSize(cfg)
+	size, err := cluster.DeclaredSize(cfg)
 	if err != nil {
 		return err
 	}

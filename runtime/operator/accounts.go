@@ -9,6 +9,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/runtime/cluster"
 )
 
 type (
@@ -29,7 +30,7 @@ const (
 // OpenAccounts opens a cloud's accounts. On a machine without the cloud's sealing key, everything works except
 // creating access keys.
 func OpenAccounts(cfg *config.Config, conn *messaging.Conn) (*Accounts, error) {
-	size, err := DeclaredSize(cfg)
+	size, err := cluster.DeclaredSize(cfg)
 	if err != nil {
 		return nil, err
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/privatefile"
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
 	"github.com/mulgadc/spinifex/runtime/audit"
+	"github.com/mulgadc/spinifex/runtime/cluster"
 )
 
 const (
@@ -36,7 +37,7 @@ var accountIDPattern = regexp.MustCompile(`^[0-9]{12}$`)
 
 // OpenAuditLog opens a cloud's audit log.
 func OpenAuditLog(cfg *config.Config, conn *messaging.Conn) (*auditlog.Log, error) {
-	size, err := DeclaredSize(cfg)
+	size, err := cluster.DeclaredSize(cfg)
 	if err != nil {
 		return nil, err
 	}

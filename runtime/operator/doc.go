@@ -1,14 +1,6 @@
-// Package operator implements the commands that administer a cloud: status and diagnosis, locks, cluster membership,
-// backup and restore, garbage collection, and the management of images, machines and models.
+// Package operator has what only the command line runs: the management of nodes, accounts, images, machines, volumes
+// and models, and the leases with which commands exclude each other. An interrupted command can be run again.
 //
-// # Requests and responses
-//
-// Many commands send a request over NATS to the cloud's processes. Both sides of each exchange are in this package,
-// so that they agree on subjects and messages. Package daemon runs the handlers and supplies the state of its
-// process; this package does not depend on it. Processes of other releases respond too, so a message may gain fields,
-// but existing fields keep their meaning.
-//
-// # Failures
-//
-// A process that does not respond in time is omitted or reported as missing. An interrupted command can be run again.
+// No daemon imports this package. If a command needs a process to respond, both sides of the exchange are in the
+// package of its subject, such as backup, lockadmin, keyadmin, status or sweep.
 package operator

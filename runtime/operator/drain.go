@@ -12,6 +12,8 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/drain"
+	"github.com/mulgadc/spinifex/runtime/lockadmin"
+	"github.com/mulgadc/spinifex/runtime/status/survey"
 )
 
 // Moved is a lease that a drained node has released.
@@ -30,7 +32,7 @@ func (a *NodeAdmin) Drain(ctx context.Context, nodeName string, force bool, onMo
 
 func (a *NodeAdmin) drain(ctx context.Context, request drain.Record, force bool, onMove func(Moved)) ([]Moved, error) {
 	nodeName := request.Node
-	processes, err := surveyLocks(ctx, a.locks.conn)
+	processes, err := lockadmin.SurveyLocks(ctx, a.conn)
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +74,9 @@ func (a *NodeAdmin) drain(ctx context.Context, request drain.Record, force bool,
 
 // strandedLeases returns the leases whose only candidate is the node, ignoring nodes that are drained or did not
 // respond.
-func (a *NodeAdmin) strandedLeases(ctx context.Context, nodeName string, processes []ProcessLocks) ([]string, error) {
+func (a *NodeAdmin) strandedLeases(
+	ctx context.Context, nodeName string, processes []lockadmin.ProcessLocks,
+) ([]string, error) {
 	drained := map[string]bool{}
 	for entry, err := range a.nodes.List(ctx, cluster.DrainedPrefix) {
 		if err != nil {
@@ -85,14 +89,14 @@ func (a *NodeAdmin) strandedLeases(ctx context.Context, nodeName string, process
 	}
 	hasOtherCandidate := map[string]bool{} // by key
 	for _, p := range processes {
-		if drained[nodeOf(p.Process)] {
+		if drained[survey.NodeOf(p.Process)] {
 			continue
 		}
 		for _, lease := range p.Locks {
 			if lease.OnDemand {
 				continue
 			}
-			hasOtherCandidate[lease.Key] = hasOtherCandidate[lease.Key] || !isOnNode(p.holderOf(lease), nodeName)
+			hasOtherCandidate[lease.Key] = hasOtherCandidate[lease.Key] || !survey.IsOnNode(p.HolderOf(lease), nodeName)
 		}
 	}
 	var stranded []string
@@ -113,13 +117,13 @@ func strandedError(keys []string) error {
 
 // waitForDrain waits until the node has released all its leases, and other nodes hold all but the stranded ones.
 func (a *NodeAdmin) waitForDrain(
-	ctx context.Context, nodeName string, before []Lock, stranded []string, onMove func(Moved),
+	ctx context.Context, nodeName string, before []lockadmin.Lock, stranded []string, onMove func(Moved),
 ) ([]Moved, error) {
 	pending := map[string]string{} // previous holders by key
 	// Most leases of a group have no known contenders, and may end without a successor. Its session never has one.
 	contended := map[string]bool{}
 	for _, lock := range before {
-		if lock.TTLMS > 0 && isOnNode(lock.Holder, nodeName) && !strings.Contains(lock.Key, ".=session.") {
+		if lock.TTLMS > 0 && survey.IsOnNode(lock.Holder, nodeName) && !strings.Contains(lock.Key, ".=session.") {
 			pending[lock.Key] = lock.Holder
 			contended[lock.Key] = len(lock.Contenders) > 0
 		}
@@ -138,7 +142,7 @@ func (a *NodeAdmin) waitForDrain(
 		for key, from := range pending {
 			to := holders[key]
 			awaitsSuccessor := to == "" && contended[key] && !slices.Contains(stranded, key)
-			if err != nil || isOnNode(to, nodeName) || awaitsSuccessor {
+			if err != nil || survey.IsOnNode(to, nodeName) || awaitsSuccessor {
 				continue
 			}
 			delete(pending, key)
@@ -161,7 +165,7 @@ func (a *NodeAdmin) waitForDrain(
 func (a *NodeAdmin) Uncordon(ctx context.Context, nodeName string) (bool, error) {
 	entry, err := a.nodes.Get(ctx, cluster.DrainedKey(nodeName))
 	if errors.Is(err, kvstore.ErrNotFound) {
-		processes, err := surveyLocks(ctx, a.locks.conn)
+		processes, err := lockadmin.SurveyLocks(ctx, a.conn)
 		if err != nil {
 			return false, err
 		}

@@ -9,11 +9,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/internal/testkit"
+	"github.com/mulgadc/spinifex/runtime/lockadmin"
 )
 
 func TestDrain_LeaseGroup(t *testing.T) {
@@ -55,8 +57,9 @@ func TestDrain_Concurrent(t *testing.T) {
 		defer cancel()
 		for _, node := range []string{"n1", "n2"} {
 			wg.Go(func() {
-				_ = conn.Answer(ctx, LocksSubject, func([]byte) ([]byte, error) {
-					return json.Marshal(ProcessLocks{Process: node + "/daemon", Locks: []LeaseView{{Key: "k"}}})
+				_ = conn.Answer(ctx, lockadmin.LocksSubject, func([]byte) ([]byte, error) {
+					leases := []lockadmin.LeaseView{{Key: "k"}}
+					return json.Marshal(lockadmin.ProcessLocks{Process: node + "/daemon", Locks: leases})
 				})
 			})
 		}
@@ -76,4 +79,12 @@ func TestDrain_Concurrent(t *testing.T) {
 			}
 		}
 	})
+}
+
+func connectInProcess(t *testing.T, srv *server.Server) *messaging.Conn {
+	t.Helper()
+	conn, err := messaging.Connect(t.Context(), messaging.Options{Name: "n1/daemon", InProcess: srv})
+	require.NoError(t, err)
+	t.Cleanup(conn.Close)
+	return conn
 }

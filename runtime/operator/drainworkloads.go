@@ -42,7 +42,7 @@ func (a *NodeAdmin) DrainWorkloads(ctx context.Context, cfg *config.Config, opts
 	}
 	waiter := drain.Waiter{
 		Record:    drain.Record{Node: opts.Node, RestartInstances: opts.RestartInstances},
-		Services:  drain.Ask(a.locks.conn),
+		Services:  drain.Ask(a.conn),
 		Upgrading: !slices.Contains(enabled, formats.AvailabilityZones),
 		Progress:  opts.OnWait,
 	}
@@ -52,7 +52,7 @@ func (a *NodeAdmin) DrainWorkloads(ctx context.Context, cfg *config.Config, opts
 	if result.Moved, err = a.drain(ctx, waiter.Record, opts.Force, opts.OnMove); err != nil {
 		return result, err
 	}
-	err = WithFleet(ctx, cfg, a.locks.conn, func(fleet *Fleet) (err error) {
+	err = WithFleet(ctx, cfg, a.conn, func(fleet *Fleet) (err error) {
 		waiter.Fleet = fleet
 		result.Remaining, err = waiter.Wait(ctx)
 		return err

@@ -21,6 +21,8 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/providers/machine/image"
 	"github.com/mulgadc/spinifex/providers/objectstore"
+	"github.com/mulgadc/spinifex/runtime/blobadmin"
+	"github.com/mulgadc/spinifex/runtime/cluster"
 )
 
 const (
@@ -55,7 +57,7 @@ type ImageRequest struct {
 // withCatalog calls do with the cloud's image catalog.
 func withCatalog[T any](ctx context.Context, cfg *config.Config, conn *messaging.Conn,
 	do func(context.Context, *ec2.Catalog) (T, error)) (result T, err error) {
-	size, err := DeclaredSize(cfg)
+	size, err := cluster.DeclaredSize(cfg)
 	if err != nil {
 		return result, err
 	}
@@ -94,7 +96,7 @@ func AddImage(ctx context.Context, cfg *config.Config, conn *messaging.Conn, r I
 	if err != nil {
 		return nil, err
 	}
-	blobs, err := OpenBlobs(ctx, cfg, conn)
+	blobs, err := blobadmin.OpenBlobs(ctx, cfg, conn)
 	if err != nil {
 		return nil, err
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/runtime/lockadmin"
 )
 
 // Types that the machine commands use.
@@ -79,7 +80,7 @@ func (f *Fleet) SetZone(ctx context.Context, node, zone string) (string, error) 
 		return "", err
 	}
 	if !slices.ContainsFunc(agents, func(n machinesapi.Node) bool { return n.Name == node }) {
-		processes, err := surveyLocks(ctx, f.conn)
+		processes, err := lockadmin.SurveyLocks(ctx, f.conn)
 		if err != nil {
 			return "", err
 		}

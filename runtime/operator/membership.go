@@ -16,8 +16,11 @@ import (
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/pki"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/runtime/backup"
 	"github.com/mulgadc/spinifex/runtime/cluster"
+	"github.com/mulgadc/spinifex/runtime/lockadmin"
 	"github.com/mulgadc/spinifex/runtime/node"
+	"github.com/mulgadc/spinifex/runtime/nodename"
 	"github.com/mulgadc/spinifex/runtime/roles/vpcd"
 )
 
@@ -30,12 +33,12 @@ func InitCluster(
 		return nil, fmt.Errorf("--nodes = %d: expected %d or more, because a smaller cluster survives no failure",
 			nodes, cluster.MinNodes)
 	}
-	data, state, err := OpenStoppedNode(cfg, "cluster init")
+	data, state, err := cluster.OpenStoppedNode(cfg, "cluster init")
 	if err != nil {
 		return nil, err
 	}
 	defer data.Close()
-	if err := CheckClusterState(data, state); err != nil {
+	if err := cluster.CheckClusterState(data, state); err != nil {
 		return nil, err
 	}
 	if err := checkCanInit(cfg, state); err != nil {
@@ -51,20 +54,20 @@ func InitCluster(
 	}
 	defer store.Stop()
 	opts := messaging.Options{Name: cfg.Node.Name + "/init", Log: log}
-	conn, err := messaging.Connect(ctx, InProcessOptions(store, opts))
+	conn, err := messaging.Connect(ctx, cluster.InProcessOptions(store, opts))
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
-	if err := CheckRestored(ctx, conn); err != nil {
+	if err := backup.CheckRestored(ctx, conn); err != nil {
 		return nil, err
 	}
-	size, err := DeclaredSize(cfg)
+	size, err := cluster.DeclaredSize(cfg)
 	if err != nil {
 		return nil, err
 	}
 	open := func(name string) *kvstore.Bucket { return kvstore.Open(conn.JetStream(), name, kvstore.WithSize(size)) }
-	if err := CheckRename(ctx, open, cfg.Node.Name, data.NodeID()); err != nil {
+	if err := nodename.CheckRename(ctx, open, cfg.Node.Name, data.NodeID()); err != nil {
 		return nil, err
 	}
 	return cluster.Init(ctx, cluster.NewMembership(open), clusterNodeOptions(cfg, data, advertise), nodes)
@@ -94,12 +97,12 @@ func checkCanInit(cfg *config.Config, state *cluster.State) error {
 func JoinCluster(
 	ctx context.Context, cfg *config.Config, addr, token, advertise string, progress func(string),
 ) (*cluster.State, error) {
-	data, state, err := OpenStoppedNode(cfg, "cluster join")
+	data, state, err := cluster.OpenStoppedNode(cfg, "cluster join")
 	if err != nil {
 		return nil, err
 	}
 	defer data.Close()
-	if err := CheckClusterState(data, state); err != nil {
+	if err := cluster.CheckClusterState(data, state); err != nil {
 		return nil, err
 	}
 	if state.Clustered() && !errors.Is(cluster.CheckMember(ctx, cfg.Node.DataDir, state), cluster.ErrLeft) {
@@ -131,7 +134,7 @@ func JoinCluster(
 
 // SetNodeAddresses stores the new addresses of cluster members, by node name, on this node, which must be stopped.
 func SetNodeAddresses(cfg *config.Config, addresses map[string]string) error {
-	data, state, err := OpenStoppedNode(cfg, "cluster address")
+	data, state, err := cluster.OpenStoppedNode(cfg, "cluster address")
 	if err != nil {
 		return err
 	}
@@ -145,7 +148,7 @@ func SetNodeAddresses(cfg *config.Config, addresses map[string]string) error {
 func CreateJoinToken(
 	ctx context.Context, cfg *config.Config, conn *messaging.Conn, validity time.Duration, replaces string,
 ) (string, error) {
-	membership, err := OpenMembership(cfg, conn)
+	membership, err := cluster.OpenMembership(cfg, conn)
 	if err != nil {
 		return "", err
 	}
@@ -168,7 +171,7 @@ func checkReplaceable(ctx context.Context, conn *messaging.Conn, membership *clu
 	if !member {
 		return fmt.Errorf("--replace = %q: no node of the cluster has that name", name)
 	}
-	running, err := IsNodeRunning(ctx, conn, name)
+	running, err := lockadmin.IsNodeRunning(ctx, conn, name)
 	if err != nil {
 		return err
 	}
@@ -205,7 +208,7 @@ func IssueCertificate(
 	if _, taken := state.Member(host); taken {
 		return time.Time{}, fmt.Errorf("--host = %q: a node of the cluster has that name", host)
 	}
-	membership, err := OpenMembership(cfg, conn)
+	membership, err := cluster.OpenMembership(cfg, conn)
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -222,7 +225,7 @@ func RevokeCertificates(ctx context.Context, cfg *config.Config, conn *messaging
 	if err := config.CheckNodeName(host); err != nil {
 		return fmt.Errorf("%q: %w", host, err)
 	}
-	membership, err := OpenMembership(cfg, conn)
+	membership, err := cluster.OpenMembership(cfg, conn)
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/providers/objectstore"
+	"github.com/mulgadc/spinifex/runtime/blobadmin"
+	"github.com/mulgadc/spinifex/runtime/cluster"
 )
 
 // Types that the model commands use.
@@ -30,13 +32,13 @@ type Models struct {
 func WithModels(
 	ctx context.Context, cfg *config.Config, conn *messaging.Conn, needWeights bool, do func(Models) error,
 ) error {
-	size, err := DeclaredSize(cfg)
+	size, err := cluster.DeclaredSize(cfg)
 	if err != nil {
 		return err
 	}
 	m := Models{Admin: ochre.NewAdmin(kvstore.Open(conn.JetStream(), ochre.Bucket, kvstore.WithSize(size)))}
 	if needWeights {
-		blobs, err := OpenBlobs(ctx, cfg, conn)
+		blobs, err := blobadmin.OpenBlobs(ctx, cfg, conn)
 		if err != nil {
 			return err
 		}

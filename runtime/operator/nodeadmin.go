@@ -10,25 +10,30 @@ import (
 	"github.com/mulgadc/spinifex/domains/ceph"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/runtime/cephadmin"
 	"github.com/mulgadc/spinifex/runtime/cluster"
+	"github.com/mulgadc/spinifex/runtime/lockadmin"
+	"github.com/mulgadc/spinifex/runtime/status/survey"
 )
 
 // NodeAdmin drains, uncordons and forgets nodes.
 type NodeAdmin struct {
-	locks *LockAdmin
+	conn  *messaging.Conn
+	locks *lockadmin.LockAdmin
 	nodes *kvstore.Bucket
 }
 
 // NewNodeAdmin returns a NodeAdmin that uses conn. It does no I/O.
 func NewNodeAdmin(conn *messaging.Conn) *NodeAdmin {
-	return &NodeAdmin{locks: NewLockAdmin(conn), nodes: kvstore.Open(conn.JetStream(), messaging.NodesBucket)}
+	nodes := kvstore.Open(conn.JetStream(), messaging.NodesBucket)
+	return &NodeAdmin{conn: conn, locks: lockadmin.NewLockAdmin(conn), nodes: nodes}
 }
 
 // checkNodeExists returns an error that lists the known nodes, unless the node is running or registered.
-func (a *NodeAdmin) checkNodeExists(ctx context.Context, nodeName string, processes []ProcessLocks) error {
+func (a *NodeAdmin) checkNodeExists(ctx context.Context, nodeName string, processes []lockadmin.ProcessLocks) error {
 	var names []string
 	for _, p := range processes {
-		names = append(names, nodeOf(p.Process))
+		names = append(names, survey.NodeOf(p.Process))
 	}
 	for entry, err := range a.nodes.List(ctx, "") {
 		if err != nil {
@@ -52,7 +57,7 @@ func (a *NodeAdmin) checkNodeExists(ctx context.Context, nodeName string, proces
 // node, and a cluster member with a NATS server, which must use Leave. Unless force is set, it also rejects a node that
 // replicated volumes need. An unknown node is not an error.
 func (a *NodeAdmin) Forget(ctx context.Context, nodeName string, force bool) error {
-	running, err := IsNodeRunning(ctx, a.locks.conn, nodeName)
+	running, err := lockadmin.IsNodeRunning(ctx, a.conn, nodeName)
 	if err != nil {
 		return err
 	}
@@ -60,15 +65,10 @@ func (a *NodeAdmin) Forget(ctx context.Context, nodeName string, force bool) err
 		return fmt.Errorf("%s is running: stop it first, and never start it again", nodeName)
 	}
 	if !force {
-		if err := checkVolumesSurvive(ctx, a.locks.conn, nodeName, ceph.ForgetCall(), ceph.LeaveCall()); err != nil {
+		err := cephadmin.CheckVolumesSurvive(ctx, a.conn, nodeName, ceph.ForgetCall(), ceph.LeaveCall())
+		if err != nil {
 			return err
 		}
 	}
 	return cluster.FreeName(ctx, a.nodes, nodeName)
-}
-
-// IsNodeRunning reports whether any process of a node responds.
-func IsNodeRunning(ctx context.Context, conn *messaging.Conn, nodeName string) (bool, error) {
-	processes, err := surveyLocks(ctx, conn)
-	return slices.ContainsFunc(processes, func(p ProcessLocks) bool { return isOnNode(p.Process, nodeName) }), err
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/runtime/cluster"
 )
 
 // Quotas lists the accounts' quotas and changes their limits.
@@ -13,7 +14,7 @@ type Quotas = quota.Service
 
 // OpenQuotas opens a cloud's quotas, with the default limits of cfg.
 func OpenQuotas(cfg *config.Config, conn *messaging.Conn) (*Quotas, error) {
-	size, err := DeclaredSize(cfg)
+	size, err := cluster.DeclaredSize(cfg)
 	if err != nil {
 		return nil, err
 	}

@@ -5,8 +5,10 @@ import (
 	"context"
 	"slices"
 
+	"github.com/mulgadc/spinifex/domains/machines"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 )
 
 // The kinds of storage that a volume can have.
@@ -79,9 +81,14 @@ func describeVolumes(disks machinesapi.Disks, selected func(name string) bool) [
 	return list
 }
 
+func startVolumeRecords(ctx context.Context, conn *messaging.Conn) (service *machines.Service, stop func()) {
+	open := func(name string) *kvstore.Bucket { return kvstore.Open(conn.JetStream(), name) }
+	return machines.StartRecords(ctx, open)
+}
+
 // ListVolumes returns the volumes that machines have used or are about to use.
 func ListVolumes(ctx context.Context, conn *messaging.Conn) ([]Volume, error) {
-	service, stop := startMachineRecords(ctx, conn)
+	service, stop := startVolumeRecords(ctx, conn)
 	defer stop()
 	disks, err := service.Disks(ctx)
 	if err != nil {
@@ -92,7 +99,7 @@ func ListVolumes(ctx context.Context, conn *messaging.Conn) ([]Volume, error) {
 
 // MoveVolumes requests that volumes move to a kind of storage, and returns them. No IDs means all that can move.
 func MoveVolumes(ctx context.Context, conn *messaging.Conn, storage string, ids []string) ([]Volume, error) {
-	service, stop := startMachineRecords(ctx, conn)
+	service, stop := startVolumeRecords(ctx, conn)
 	defer stop()
 	replicated := storage == ReplicatedStorage
 	if len(ids) == 0 {

@@ -9,6 +9,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/runtime/cluster"
 )
 
 type (
@@ -20,7 +21,7 @@ type (
 
 // ImportZone adds the records of a zone file to a hosted zone.
 func ImportZone(ctx context.Context, cfg *config.Config, conn *messaging.Conn, in ZoneImport) (*ImportedZone, error) {
-	size, err := DeclaredSize(cfg)
+	size, err := cluster.DeclaredSize(cfg)
 	if err != nil {
 		return nil, err
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/mulgadc/spinifex/internal/testkit"
 	"github.com/mulgadc/spinifex/runtime/node"
 	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/status"
 )
 
 func TestMain(m *testing.M) { testkit.Main(m) }
@@ -32,7 +33,7 @@ func TestRunChecks(t *testing.T) {
 			}
 		}
 		s := &session{Options: Options{Timeout: time.Minute, Only: []string{"hangs", "works", "absent", "broken"}}}
-		nodes := []operator.NodeStatus{{Node: "n2", Up: true, Drained: true}, {Node: "n1", Up: true}}
+		nodes := []status.NodeStatus{{Node: "n2", Up: true, Drained: true}, {Node: "n1", Up: true}}
 		s.targets = mergeTargets(nodes, []machinesapi.Node{{Name: "n3"}}, "n1")
 		results := s.runChecks(t.Context(), []check{
 			{"hangs", returns(pending("still starting")), "general"},
@@ -82,7 +83,7 @@ func TestDialAddress(t *testing.T) {
 		{false, "", "0.0.0.0:53", ""},
 		{false, "10.0.0.2:6222", "", ""},
 	} {
-		n := target{local: c.local, NodeStatus: operator.NodeStatus{Address: c.cluster, Roles: []string{"dns"}}}
+		n := target{local: c.local, NodeStatus: status.NodeStatus{Address: c.cluster, Roles: []string{"dns"}}}
 		got, err := n.dialAddress(node.RoleDNS, c.listen)
 		assert.Equal(t, c.want, got, c)
 		assert.Equal(t, c.want == "", isSkip(err), c)

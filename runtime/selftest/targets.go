@@ -11,7 +11,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/runtime/node"
-	"github.com/mulgadc/spinifex/runtime/operator"
+	"github.com/mulgadc/spinifex/runtime/status"
 )
 
 // surveys is how often a node may miss the survey's half second before it counts as down.
@@ -19,7 +19,7 @@ const surveys = 4
 
 // target is a node to check.
 type target struct {
-	operator.NodeStatus
+	status.NodeStatus
 	// local is true for the node on which the command runs.
 	local bool
 	// agent is nil if the node has none.
@@ -37,11 +37,11 @@ func (s *session) findTargets(ctx context.Context) error {
 		return err
 	}
 	for range surveys {
-		status, err := operator.InspectCluster(ctx, s.cfg, s.conn)
+		cloud, err := status.InspectCluster(ctx, s.cfg, s.conn)
 		if err != nil {
 			return err
 		}
-		s.targets = mergeTargets(status.Nodes, agents, s.cfg.Node.Name)
+		s.targets = mergeTargets(cloud.Nodes, agents, s.cfg.Node.Name)
 		if len(s.targets) > 0 && !slices.ContainsFunc(s.targets, func(t *target) bool { return !t.Up }) {
 			break
 		}
@@ -53,7 +53,7 @@ func (s *session) findTargets(ctx context.Context) error {
 }
 
 // mergeTargets returns the nodes that are members, respond or have had an agent, sorted by name.
-func mergeTargets(nodes []operator.NodeStatus, agents []machinesapi.Node, self string) []*target {
+func mergeTargets(nodes []status.NodeStatus, agents []machinesapi.Node, self string) []*target {
 	var targets []*target
 	for _, n := range nodes {
 		targets = append(targets, &target{NodeStatus: n, local: n.Node == self})
@@ -62,7 +62,7 @@ func mergeTargets(nodes []operator.NodeStatus, agents []machinesapi.Node, self s
 		i := slices.IndexFunc(targets, func(t *target) bool { return t.Node == agent.Name })
 		if i < 0 {
 			i = len(targets)
-			targets = append(targets, &target{NodeStatus: operator.NodeStatus{Node: agent.Name}})
+			targets = append(targets, &target{NodeStatus: status.NodeStatus{Node: agent.Name}})
 		}
 		targets[i].agent = &agent
 	}

@@ -1,0 +1,2 @@
+// Package finding describes the problems that spinifex doctor reports.
+package finding

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -74,8 +73,8 @@ type backupRun struct {
 func CheckCompleteBackups(ctx context.Context, conn *messaging.Conn) error {
 	enabled, err := formats.Read(ctx, kvstore.Open(conn.JetStream(), messaging.NodesBucket))
 	if err == nil && !slices.Contains(enabled, formats.CompleteBackups) {
-		err = errors.New("complete backups are not available until every node is upgraded: " +
-			"see spinifex cluster status, and use spinifex backup meanwhile")
+		err = fmt.Errorf("complete backups %w: see spinifex cluster status, and use spinifex backup meanwhile",
+			formats.ErrNotEnabled)
 	}
 	return err
 }

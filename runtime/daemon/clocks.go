@@ -14,6 +14,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/cloudtime"
 	"github.com/mulgadc/spinifex/foundation/events"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/cadence"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
 	"github.com/mulgadc/spinifex/foundation/metrics"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
@@ -120,7 +121,7 @@ func (p *process) yieldStreams(ctx context.Context) error {
 				p.log.Info("gave up the leadership of streams, because the clock is wrong", "streams", yielded)
 			}
 		}
-		if err := sleep(ctx, pause); err != nil {
+		if err := retry.Sleep(ctx, pause); err != nil {
 			return err
 		}
 	}
@@ -137,7 +138,7 @@ func (p *process) expireStreams(ctx context.Context) error {
 	}
 	for {
 		if !p.formats.Enabled(formats.StreamExpiry) || !p.locks.markers.Held() {
-			if err := sleep(ctx, cadence.Wait(time.Second)); err != nil {
+			if err := retry.Sleep(ctx, cadence.Wait(time.Second)); err != nil {
 				return err
 			}
 			continue
@@ -151,7 +152,7 @@ func (p *process) expireStreams(ctx context.Context) error {
 		if err := errors.Join(errs...); err != nil && ctx.Err() == nil {
 			p.log.Info("cannot expire old messages of streams; will retry", "error", err)
 		}
-		if err := sleep(ctx, cadence.Wait(expireInterval)); err != nil {
+		if err := retry.Sleep(ctx, cadence.Wait(expireInterval)); err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/lifecycle/reconciler"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
@@ -212,7 +213,7 @@ func (p *process) wakeOnChange(ctx context.Context, bucket, prefix string, wake 
 				wake()
 			}
 		}
-		if sleep(ctx, rewatchDelay) != nil {
+		if retry.Sleep(ctx, rewatchDelay) != nil {
 			return
 		}
 	}

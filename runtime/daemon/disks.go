@@ -15,6 +15,7 @@ import (
 	s3api "github.com/mulgadc/spinifex/foundation/aws/api/s3"
 	sqsapi "github.com/mulgadc/spinifex/foundation/aws/api/sqs"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/cadence"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
 	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/node"
@@ -68,7 +69,7 @@ func (p *process) watchDisks(ctx context.Context) error {
 				lastResize = time.Now()
 			}
 		}
-		if err := sleep(ctx, cadence.Wait(diskPollInterval)); err != nil {
+		if err := retry.Sleep(ctx, cadence.Wait(diskPollInterval)); err != nil {
 			return err
 		}
 	}

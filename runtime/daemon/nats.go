@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
 	"github.com/mulgadc/spinifex/runtime/backup"
@@ -141,7 +142,7 @@ func (p *process) natsOptions(ctx context.Context) (messaging.Options, error) {
 			p.log.Warn("waiting for this node's NATS server, which spinifex daemon runs; set nats.url to use another",
 				"error", err)
 		}
-		if cause := sleep(ctx, time.Second); cause != nil {
+		if cause := retry.Sleep(ctx, time.Second); cause != nil {
 			return messaging.Options{}, fmt.Errorf("%w; last error: %w", cause, err)
 		}
 	}

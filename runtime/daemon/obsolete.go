@@ -12,6 +12,7 @@ import (
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/metric"
 
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync/natskv"
@@ -106,7 +107,7 @@ func (r *obsoleteRemover) removeAtStart(ctx context.Context) error {
 // watch deletes buckets that reappear until ctx is done, and returns the cause.
 func (r *obsoleteRemover) watch(ctx context.Context) error {
 	for {
-		if err := sleep(ctx, obsoleteWatchInterval); err != nil {
+		if err := retry.Sleep(ctx, obsoleteWatchInterval); err != nil {
 			return err
 		}
 		err := r.deleteAll(ctx, func(bucket string) {
@@ -163,7 +164,7 @@ func (r *obsoleteRemover) waitUntilUnused(ctx context.Context) error {
 		if !anyInUse {
 			return nil
 		}
-		if err := sleep(ctx, obsoletePollInterval); err != nil {
+		if err := retry.Sleep(ctx, obsoletePollInterval); err != nil {
 			return err
 		}
 	}

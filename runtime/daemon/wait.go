@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
@@ -20,16 +21,6 @@ const (
 	jetStreamTimeout = 2 * time.Second
 	pollInterval     = 50 * time.Millisecond
 )
-
-// sleep waits for d, or returns the cause of ctx if ctx is done first.
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(d):
-		return nil
-	}
-}
 
 // settle polls check until it succeeds. After settleTimeout it logs warning and gives up without an error. It fails
 // only if ctx is done.
@@ -62,7 +53,7 @@ func (p *process) retry(ctx context.Context, warning string, try func(context.Co
 		if !warned {
 			p.log.Warn(warning, "error", err)
 		}
-		if cause := sleep(ctx, time.Second); cause != nil {
+		if cause := retry.Sleep(ctx, time.Second); cause != nil {
 			return fmt.Errorf("%w; last error: %w", cause, err)
 		}
 	}
@@ -84,7 +75,7 @@ func (p *process) retryAnyError(ctx context.Context, warning string, try func(co
 			p.log.Warn(warning, "error", err)
 			logged = err.Error()
 		}
-		if err := sleep(ctx, pollInterval); err != nil {
+		if err := retry.Sleep(ctx, pollInterval); err != nil {
 			return err
 		}
 	}

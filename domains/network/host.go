@@ -313,16 +313,20 @@ func (s *Service) say(ctx context.Context, fault string, gateways []string) {
 func (s *Service) RunBeat(ctx context.Context) error {
 	ticker := time.NewTicker(beatEvery)
 	defer ticker.Stop()
-	for said := false; ; {
+	for failures := 0; ; {
 		err := s.take(ctx)
 		if err == nil {
 			err = s.beat(ctx, s.fault, s.gateways)
 			s.give()
 		}
-		if err != nil && ctx.Err() == nil && !said {
+		failures++
+		if err == nil {
+			failures = 0
+		}
+		// Any election in the store can fail one write, and nothing moves before deadAfter.
+		if failures == 2 && ctx.Err() == nil {
 			s.deps.Log.Warn("cannot write the host record; its NAT gateways may move", "error", err)
 		}
-		said = err != nil
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)

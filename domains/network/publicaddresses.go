@@ -78,6 +78,6 @@ func (s *Service) unlistPublic(ctx context.Context, kept []netip.Addr) {
 	}
 	s.public = kept
 	if err := s.beat(ctx, s.fault, s.gateways); err != nil { // RunBeat repeats the write
-		s.deps.Log.Warn("cannot write the host record", "error", err)
+		s.deps.Log.Info("cannot write the host record", "error", err)
 	}
 }

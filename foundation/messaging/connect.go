@@ -99,6 +99,7 @@ func (c *Conn) natsOptions(opts Options) []nats.Option {
 	natsOpts := []nats.Option{
 		nats.Name(opts.Name),
 		nats.Timeout(dialTimeout),
+		nats.SetCustomDialer(stallDialer{}),
 		nats.PingInterval(pingInterval),
 		nats.MaxPingsOutstanding(maxPings),
 		nats.MaxReconnects(-1),

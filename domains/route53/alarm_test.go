@@ -98,6 +98,6 @@ func TestAlarmCheck_Rejected(t *testing.T) {
 		assert.ErrorContains(t, err, "must be us-east-1")
 		alarms.upgrading.Store(true)
 		_, err = s.CreateHealthCheck(t.Context(), call(alice), alarmCheck("us-east-1", "Healthy"))
-		assert.ErrorContains(t, err, "has been upgraded")
+		assert.ErrorContains(t, err, "until every node")
 	})
 }

@@ -46,7 +46,9 @@ func TestAnOlderCopyIsNotObeyed(t *testing.T) {
 	s.signal(0, syscall.SIGCONT)
 	testkit.Eventually(t, patience, func() (bool, string) {
 		r := s.nodes[1].Spinifex("doctor")
-		return r.Status == 1 && strings.Contains(r.Stdout, "the store has regressed"), r.Stdout + r.Stderr
+		// Renewals bring the lock bucket past n1's last sequence within seconds. The other buckets then show the loss.
+		found := strings.Contains(r.Stdout, "the store has regressed") || strings.Contains(r.Stdout, "has lost writes")
+		return r.Status == 1 && found && strings.Contains(r.Stdout, "locks rebuild"), r.Stdout + r.Stderr
 	})
 	s.note("the doctor has found it")
 	testkit.Eventually(t, patience, func() (bool, string) {

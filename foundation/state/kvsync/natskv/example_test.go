@@ -2,7 +2,7 @@ package natskv_test
 
 import (
 	"context"
-	"log"
+	"fmt"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -17,24 +17,24 @@ func ExampleCreate() {
 	ctx := context.Background()
 	conn, err := nats.Connect(nats.DefaultURL, nats.ReconnectBufSize(-1), nats.MaxReconnects(-1))
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	defer conn.Close()
 	js, err := jetstream.New(conn)
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	store, err := natskv.Create(ctx, js, "locks", 3)
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 
 	lease := kvsync.NewLease(store, "migration", "host-1", 20*time.Second)
 	err = lease.Do(ctx, func(_ context.Context, token kvsync.Token) error {
-		log.Println("migrating with generation", token.Generation)
+		fmt.Println("migrating with generation", token.Generation)
 		return nil
 	})
 	if err != nil {
-		log.Print(err)
+		fmt.Println(err)
 	}
 }

@@ -121,7 +121,7 @@ func (l *Lease) acquire(ctx context.Context) (Token, error) {
 			l.addUnresolvedLocked(rec.Nonce)
 			l.mu.Unlock()
 			l.addOrphan(s, orphan{nonce: rec.Nonce, late: true})
-			emit(l.store, Event{Kind: EventUnknown, Key: l.key, Token: Token{Holder: l.holder}, Reason: "acquire"})
+			l.emit(Event{Kind: EventUnknown, Key: l.key, Token: Token{Holder: l.holder}, Reason: "acquire"})
 		}
 		if o.read == nil || o.read.err != nil {
 			err := o.err
@@ -221,7 +221,7 @@ func (l *Lease) grant(
 		kind = EventTookOver
 	}
 	margin := validity(l.ttl) - took
-	emit(l.store, Event{Kind: kind, Key: l.key, Token: tok, Reason: reason, Latency: took, Margin: margin})
+	l.emit(Event{Kind: kind, Key: l.key, Token: tok, Reason: reason, Latency: took, Margin: margin})
 	if s == nil {
 		a.renewalState = &renewalState{sent: o.sent}
 		a.timer = time.AfterFunc(l.ttl/renewDivisor-took, func() { l.keepAlive(a) })

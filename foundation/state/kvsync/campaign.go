@@ -45,6 +45,7 @@ func (c *campaign) win(ctx context.Context) (Token, error) {
 	c.notices, c.reply = nil, func() {}
 	w := c.lease.watch(ctx)
 	defer w.stop()
+	following := false
 	for {
 		tok, err := c.try(ctx)
 		switch {
@@ -65,6 +66,10 @@ func (c *campaign) win(ctx context.Context) (Token, error) {
 				c.lease.increaseBackoff()
 			}
 			c.retry, c.raced = 0, false
+			if g := c.lease.group; g != nil && !following {
+				following = true
+				defer g.sessions.follow(g.sessionPrefix)()
+			}
 			c.wait(ctx, w)
 			continue
 		}

@@ -11,6 +11,7 @@
 //     owner just because time has passed.
 //   - [LeaseGroup] and [ClaimGroup] provide one lock per name. A process renews a single session for all the members
 //     of a LeaseGroup that it holds, so ten thousand cost as many renewals as one.
+//   - A [Session] does the same for a fixed set of leases with unrelated keys.
 //
 // # Using a lease
 //

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"runtime/debug"
+	"slices"
 	"time"
 )
 
@@ -87,6 +89,7 @@ func lead(ctx context.Context, lease *Lease, tok Token, onGained func(context.Co
 			cancel(ErrLost)
 			callLost(lease, onLost)
 			<-drained(work)
+			lease.allowResume(tok)
 			return true
 		case h := <-handOvers:
 			cancel(ErrLost)
@@ -162,10 +165,36 @@ func catchPanic(f func() error) (err error) {
 // letExpire ends the acquisition locally and leaves its record to expire.
 func (l *Lease) letExpire(tok Token) {
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.acq != nil && !l.acq.ended && l.token(l.acq) == tok {
-		l.endLocked(l.acq, EventReleased, "overrun")
+	a := l.acq
+	held := a != nil && !a.ended && l.token(a) == tok
+	l.mu.Unlock()
+	if !held {
+		return
 	}
+	if a.session != nil { // other members may keep the session alive, and the record with it
+		l.addOrphan(a.session, orphan{nonce: a.nonce.String(), rev: a.rev, due: true, notBefore: time.Now().Add(l.ttl)})
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.endLocked(a, EventReleased, "overrun")
+}
+
+// allowResume lets the next attempt replace the record of a lost term, whose work has stopped. Otherwise a stall of the
+// store that just exceeds the validity would leave the key without a leader for up to another T.
+func (l *Lease) allowResume(tok Token) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	a := l.acq
+	if l.token(a) != tok {
+		return
+	}
+	// Of many pending renewals, the earliest are the likeliest to be applied, so they must not be evicted.
+	pending := a.pendingRenewals()
+	latestFirst := func(x, y string) int { return pending[y].at.Compare(pending[x].at) }
+	for _, nonce := range slices.SortedFunc(maps.Keys(pending), latestFirst) {
+		l.addUnresolvedLocked(nonce)
+	}
+	l.addUnresolvedLocked(a.nonce.String())
 }
 
 // LastTry returns when [RunElection] last started, tried to acquire the lease, lost it or released it. It returns false

@@ -12,7 +12,8 @@ import (
 // that it holds. They are valid as long as the session is, and are lost with it.
 type LeaseGroup struct {
 	*leaseConfig
-	prefix string
+	prefix        string // of the members' keys; empty for a Session
+	sessionPrefix string
 
 	sessionLock chan struct{} // a cancellable mutex for starting or closing the session
 	current     atomic.Pointer[session]
@@ -32,8 +33,12 @@ func NewLeaseGroup(store KVStore, prefix, holder string, ttl time.Duration) *Lea
 	mustTTL(ttl)
 	mustPrefix(prefix)
 	registered.addPrefix(store, prefix)
+	return newLeaseGroup(newLeaseConfig(store, holder, ttl), prefix, prefix+sessionName)
+}
+
+func newLeaseGroup(config *leaseConfig, prefix, sessionPrefix string) *LeaseGroup {
 	g := &LeaseGroup{
-		leaseConfig: newLeaseConfig(store, holder, ttl), prefix: prefix,
+		leaseConfig: config, prefix: prefix, sessionPrefix: sessionPrefix,
 		sessionLock: make(chan struct{}, 1), members: map[string]*Lease{},
 	}
 	g.leaseConfig.group = g

@@ -27,7 +27,7 @@ type KVStore interface {
 // hands more slowly.
 type Watcher interface {
 	// Watch sends the current entry of a key, or of every key under a prefix that ends in a dot, and then every change.
-	// It closes the channel when ctx ends or the watch fails.
+	// The empty prefix matches all keys. It closes the channel when ctx ends or the watch fails.
 	Watch(ctx context.Context, keyOrPrefix string) (<-chan Update, error)
 }
 

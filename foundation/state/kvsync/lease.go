@@ -61,6 +61,15 @@ type leaseConfig struct {
 	group    *LeaseGroup // nil for a standalone lease
 	sessions *sessionTracker
 	closedCh chan struct{} // always closed; returned to callers who wait for something that has already happened
+	onEvent  func(Event)   // replaces the store's Recorder, if set
+}
+
+func (c *leaseConfig) emit(e Event) {
+	if c.onEvent != nil {
+		c.onEvent(e)
+		return
+	}
+	emit(c.store, e)
 }
 
 // leaseExtras is the state that most members of a group never need.
@@ -335,7 +344,7 @@ func (l *Lease) endLocked(a *acquisition, kind EventKind, reason string) {
 	if a.lost != nil {
 		close(a.lost)
 	}
-	emit(l.store, Event{Kind: kind, Key: l.key, Token: l.token(a), Reason: reason})
+	l.emit(Event{Kind: kind, Key: l.key, Token: l.token(a), Reason: reason})
 }
 
 // lose ends an acquisition that was not released.

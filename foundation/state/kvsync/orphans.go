@@ -3,6 +3,7 @@ package kvsync
 import (
 	"context"
 	"slices"
+	"time"
 )
 
 // maxOrphans bounds the orphans that a group remembers. The oldest are dropped first.
@@ -13,9 +14,18 @@ const maxOrphans = 1024
 // must delete it.
 type orphan struct {
 	key, nonce, session string
-	rev                 uint64 // 0 if unknown
-	late                bool   // the write may still be applied
-	due                 bool   // the next deleteOrphans checks it
+	rev                 uint64    // 0 if unknown
+	late                bool      // the write may still be applied
+	due                 bool      // the next deleteOrphans checks it
+	notBefore           time.Time // delays the deletion while the work of its term may still run
+}
+
+func (o orphan) delayed() bool { return time.Now().Before(o.notBefore) }
+
+func (g *LeaseGroup) hasDelayedOrphan(s *session) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return slices.ContainsFunc(g.orphans, func(o orphan) bool { return o.session == s.lease.key && o.delayed() })
 }
 
 func (g *LeaseGroup) addOrphan(o orphan) {
@@ -56,7 +66,7 @@ func (g *LeaseGroup) deleteOrphans(ctx context.Context) {
 	var due []found
 	g.mu.Lock()
 	for _, o := range g.orphans {
-		if o.due {
+		if o.due && !o.delayed() {
 			due = append(due, found{o, g.members[o.key[len(g.prefix):]]})
 		}
 	}

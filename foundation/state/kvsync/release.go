@@ -156,7 +156,7 @@ func (l *Lease) Close() {
 	l.mu.Unlock()
 	once.Do(func() {
 		l.forget()
-		if l.group == nil {
+		if l.group == nil || l.group.isSession() {
 			registered.removeKey(l.store, l.key)
 		}
 	})

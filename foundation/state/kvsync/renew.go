@@ -135,7 +135,7 @@ func (k *renewer) handleResult(r renewal) {
 		return
 	}
 	if r.unknown {
-		emit(k.store, Event{Kind: EventUnknown, Key: k.key, Token: k.token(k.acq), Reason: "renew"})
+		k.emit(Event{Kind: EventUnknown, Key: k.key, Token: k.token(k.acq), Reason: "renew"})
 	} else if r.err != nil {
 		k.dropPending(r.nonce) // certainly not applied
 	}
@@ -203,7 +203,7 @@ func (k *renewer) extend(nonce string, rev uint64, took time.Duration) {
 	}
 	k.due = now.at.Add(k.ttl/renewDivisor - age)
 	margin := validity(k.ttl) - age
-	emit(k.store, Event{Kind: EventRenewed, Key: k.key, Token: k.token(a), Latency: took, Margin: margin})
+	k.emit(Event{Kind: EventRenewed, Key: k.key, Token: k.token(a), Latency: took, Margin: margin})
 }
 
 func (k *renewer) dropPending(nonce string) {

@@ -1,11 +1,9 @@
 package kvsync
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 )
 
@@ -20,147 +18,10 @@ const (
 
 // session is the single renewed lease behind all members of a group that this process holds, like a session in etcd.
 // Each member's record names the session's key, and is valid as long as the session is.
-type session struct{ lease *Lease }
-
-// sessionTracker observes the sessions of other processes and expires them, which etcd's server would do.
-type sessionTracker struct {
-	store KVStore
-	ttl   time.Duration
-
-	mu   sync.Mutex // guards seen
-	seen map[string]sessionState
-}
-
-type sessionState struct {
-	observation
-	dead bool
-}
-
-func newSessionTracker(store KVStore, ttl time.Duration) *sessionTracker {
-	return &sessionTracker{store: store, ttl: ttl, seen: map[string]sessionState{}}
-}
-
-// expire reports whether a session is marked dead, so that its members may be taken over. It first writes that mark if
-// the session is absent or has been observed unchanged for T. A read is never enough: only the write keeps a process
-// that returns from renewing.
-func (m *sessionTracker) expire(ctx context.Context, key string) (bool, error) {
-	read := load(ctx, m.store, key)
-	for range acquireTries {
-		if read.err != nil {
-			return false, read.err
-		}
-		rec, at, due := m.update(key, read)
-		if rec.Reason == deadReason {
-			return true, nil
-		}
-		if !due {
-			return false, nil
-		}
-		if rec.Holder == "" {
-			rec.Holder = "unknown"
-		}
-		mark := record{
-			Holder: rec.Holder, Generation: rec.Generation, Nonce: newNonce(), TTLMillis: rec.TTLMillis,
-			Reason: deadReason,
-		}
-		o := swap(ctx, m.store, key, mark, at)
-		if o.applied {
-			m.update(key, readResult{rec: mark, rev: o.rev})
-			return true, nil
-		}
-		if o.read == nil {
-			return false, unavailable(o.err)
-		}
-		read = *o.read
-	}
-	return false, nil
-}
-
-// update records a read of a session. due means that the session may be marked dead at revision at, because it has been
-// unchanged for T or is absent.
-func (m *sessionTracker) update(key string, read readResult) (rec record, at uint64, due bool) {
-	now := time.Now()
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if read.absent {
-		return record{}, 0, true
-	}
-	s, known := m.seen[key]
-	if known && read.rev < s.rev { // a stale read
-		rec = record{Holder: s.tok.Holder, Generation: s.tok.Generation, TTLMillis: millisUp(s.ttl)}
-		if s.dead {
-			rec.Reason = deadReason
-		}
-		return rec, s.rev, now.Sub(s.since) >= max(m.ttl, s.ttl)
-	}
-	if !known || read.rev != s.rev || read.rec.Nonce != s.nonce {
-		s = sessionState{
-			observation: observation{
-				rev: read.rev, nonce: read.rec.Nonce, ttl: read.rec.ttl(), tok: read.rec.token(read.rev), since: now,
-			},
-			dead: read.rec.Reason == deadReason,
-		}
-		m.seen[key] = s
-	}
-	return read.rec, read.rev, now.Sub(s.since) >= max(m.ttl, s.ttl)
-}
-
-// observe records an update from a watch.
-func (m *sessionTracker) observe(u Update) {
-	if u.Deleted {
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		delete(m.seen, u.Key)
-		return
-	}
-	rec, err := decodeRecord(u.Value)
-	m.update(u.Key, readResult{rec: rec, rev: u.Rev, undecodable: err != nil})
-}
-
-// expiresAt returns when a session may be marked dead, or false if it has not been observed.
-func (m *sessionTracker) expiresAt(key string) (time.Time, bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	s, ok := m.seen[key]
-	if !ok || s.dead {
-		return time.Now(), ok
-	}
-	return s.since.Add(max(m.ttl, s.ttl)), true
-}
-
-// sweep marks the sessions that have been unchanged for T as dead, and deletes old marks.
-func (m *sessionTracker) sweep(ctx context.Context, own string) {
-	now := time.Now()
-	due, old := []string{}, map[string]uint64{}
-	m.mu.Lock()
-	for key, s := range m.seen {
-		switch age := now.Sub(s.since); {
-		case key == own:
-		case s.dead && age >= deadKept*max(m.ttl, s.ttl):
-			old[key] = s.rev
-		case !s.dead && age >= max(m.ttl, s.ttl):
-			due = append(due, key)
-		}
-	}
-	m.mu.Unlock()
-	// A fixed order makes simulations repeatable.
-	slices.SortFunc(due, func(a, b string) int { return cmp.Compare(m.rev(a), m.rev(b)) })
-	for _, key := range due {
-		if _, err := m.expire(ctx, key); err != nil {
-			return // the next sweep retries
-		}
-	}
-	for key, rev := range old {
-		if remove(ctx, m.store, key, rev) == nil {
-			m.observe(Update{Key: key, Deleted: true})
-		}
-	}
-}
-
-func (m *sessionTracker) rev(key string) uint64 {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.seen[key].rev
+type session struct {
+	lease      *Lease
+	events     chan Event // to be reported for each member; nil unless the group is a Session
+	lossReason string     // for the members' events; guarded by the lease's mutex
 }
 
 // session returns the group's valid session, and starts one if necessary.
@@ -174,7 +35,12 @@ func (g *LeaseGroup) session(ctx context.Context) (*session, error) {
 	if s := g.current.Load(); s != nil && s.lease.Held() {
 		return s, nil
 	}
-	s := &session{lease: newLease(newLeaseConfig(g.store, g.holder, g.ttl), g.prefix+sessionName+newNonce())}
+	config := newLeaseConfig(g.store, g.holder, g.ttl)
+	s := &session{lease: newLease(config, g.sessionPrefix+newNonce()), lossReason: "session"}
+	if g.isSession() {
+		s.events = make(chan Event, maxSessionEvents)
+		config.onEvent = s.queueEvent
+	}
 	if _, err := s.lease.TryLock(ctx); err != nil {
 		return nil, err
 	}
@@ -200,24 +66,28 @@ func (g *LeaseGroup) monitorSession(s *session) {
 	w := &leaseWatch{store: g.store, key: g.prefix, ttl: g.ttl}
 	w.reopen(ctx)
 	g.verifyMembers(ctx, s) // the watch started after the session
+	verified := time.Now()
 	for {
 		select {
 		case <-s.lease.Lost():
 			g.endMembers(s)
 			g.dropOrphans(s.lease.key)
 			return
+		case e := <-s.events:
+			g.emitForMembers(s, e)
 		case u, ok := <-w.updates:
 			switch {
 			case !ok:
 				w.broken()
-			case strings.HasPrefix(u.Key, g.prefix+sessionName):
+			case strings.HasPrefix(u.Key, g.sessionPrefix):
 				g.sessions.observe(u)
 			default:
 				g.handleMemberUpdate(s, u)
 			}
 		case <-tick.C:
 			g.closeIdleSessionWithTimeout()
-			if w.updates == nil {
+			if w.updates == nil || g.isSession() && time.Since(verified) >= g.ttl { // a watch can be silent
+				verified = time.Now()
 				w.reopen(ctx)
 				g.verifyMembers(ctx, s)
 				g.markAllOrphansDue()
@@ -265,6 +135,9 @@ func (g *LeaseGroup) endIfUnused(ctx context.Context) {
 			return
 		}
 	}
+	if g.hasDelayedOrphan(s) { // closing the session would free its key early
+		return
+	}
 	g.current.Store(nil)
 	if tok, ok := s.lease.Token(); ok {
 		s.lease.unlock(ctx, tok)
@@ -290,10 +163,13 @@ func (g *LeaseGroup) all() []*Lease {
 
 // endMembers ends every acquisition of a session that was lost.
 func (g *LeaseGroup) endMembers(s *session) {
+	s.lease.mu.Lock()
+	reason := s.lossReason
+	s.lease.mu.Unlock()
 	for _, l := range g.all() {
 		l.mu.Lock()
 		if l.acq != nil && l.acq.session == s {
-			l.endLocked(l.acq, EventLost, "session")
+			l.endLocked(l.acq, EventLost, reason)
 		}
 		l.mu.Unlock()
 	}

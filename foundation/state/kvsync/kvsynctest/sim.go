@@ -102,6 +102,7 @@ func (s Simulation) Run(t *testing.T) SimReport {
 const (
 	simLease  = "k.lease"
 	simGroup  = "g."
+	simShared = "s." // leases that most processes renew in a Session
 	simClaims = "c."
 )
 
@@ -162,6 +163,8 @@ func newWorld(s Simulation) *world {
 		w.play = []string{simGroup + "x", simGroup + "y"}
 	case 3:
 		w.play = []string{simLease, simGroup + "x"}
+	case 4:
+		w.play = []string{simShared + "x", simShared + "y"}
 	default:
 		w.play = []string{simLease}
 	}

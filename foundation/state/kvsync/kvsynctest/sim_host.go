@@ -85,10 +85,15 @@ func (h *host) begin(number int, end context.CancelFunc) *life {
 		leases: map[string]*kvsync.Lease{}, counts: map[uint64]uint64{}, listens: map[string]chan kvsync.Notice{},
 	}
 	var group *kvsync.LeaseGroup
+	session := kvsync.NewSession(l, l.name, l.ttl)
+	// Earlier releases renew each lease separately. A restart may be an upgrade or a rollback.
+	upgraded := (h.w.Seed+uint64(h.number+number))%3 != 0
 	for _, key := range h.w.play {
 		name, member := strings.CutPrefix(key, simGroup)
 		switch {
 		case strings.HasPrefix(key, simClaims):
+		case strings.HasPrefix(key, simShared) && upgraded:
+			l.leases[key] = session.NewLease(key)
 		case !member:
 			l.leases[key] = kvsync.NewLease(l, key, l.name, l.ttl)
 		default:

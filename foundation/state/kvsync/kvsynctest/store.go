@@ -306,7 +306,8 @@ func (c *Client) Watch(ctx context.Context, keyOrPrefix string) (<-chan kvsync.U
 // watch opens a watch that breaks when more than room updates wait in it.
 func (s *Server) watch(ctx context.Context, keyOrPrefix string, room int) <-chan kvsync.Update {
 	w := &watcher{updates: make(chan kvsync.Update, room), match: func(key string) bool {
-		return key == keyOrPrefix || strings.HasSuffix(keyOrPrefix, ".") && strings.HasPrefix(key, keyOrPrefix)
+		isPrefix := keyOrPrefix == "" || strings.HasSuffix(keyOrPrefix, ".")
+		return key == keyOrPrefix || isPrefix && strings.HasPrefix(key, keyOrPrefix)
 	}}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -4,7 +4,8 @@ import "slices"
 
 // mutants returns the planted bugs. Each removes a rule that might look unnecessary.
 func mutants() []mutant {
-	return slices.Concat(contending(), holding(), releasing(), electing(), claiming(), grouping(), reported())
+	return slices.Concat(contending(), holding(), releasing(), electing(), claiming(), grouping(), sharing(),
+		reported())
 }
 
 func contending() []mutant {
@@ -298,17 +299,17 @@ func claiming() []mutant {
 func grouping() []mutant {
 	return []mutant{
 		{
-			name: "a session is not marked dead", file: "session.go",
+			name: "a session is not marked dead", file: "sessiontracker.go",
 			old: "\t\tif !due {\n\t\t\treturn false, nil\n\t\t}", new: "\t\tif !due || !read.absent {\n\t\t\treturn due, nil\n\t\t}",
 			killer: "TestGroupSessionIsMarkedDeadByAWrite",
 		},
 		{
-			name: "an absent session is believed", file: "session.go",
+			name: "an absent session is believed", file: "sessiontracker.go",
 			old: "\t\tif !due {\n\t\t\treturn false, nil\n\t\t}", new: "\t\tif !due || read.absent {\n\t\t\treturn due, nil\n\t\t}",
 			killer: "TestGroupAbsentSessionIsProvenByAWrite",
 		},
 		{
-			name: "a session is dead at first sight", file: "session.go",
+			name: "a session is dead at first sight", file: "sessiontracker.go",
 			old: "return read.rec, read.rev, now.Sub(s.since) >= max(m.ttl, s.ttl)", new: "return read.rec, read.rev, now.Sub(s.since) >= 0",
 			killer: "TestGroupMembersOfACrashedProcessAreTakenAfterT",
 		},

@@ -4,6 +4,7 @@
 //	view.go       View: EC2's records and where things are, complete or not at all
 //	model.go      records → model of the network drivers (pure)
 //	host.go       convergence of this host, on every node, without a lease
+//	probes.go     pings of the hosts of NAT gateways: who is lost
 //	liveness.go   heartbeats between hosts: who is silent or starting
 //	failover.go   which of a port and its standby serves, on every node, without a lease
 //	drain.go      the NAT gateways that a drained node still has

@@ -196,7 +196,7 @@ func (s *Service) announce(snapshot *Snapshot) (next time.Duration) {
 		})
 	})
 	switch {
-	case contested || until != nil && !time.Now().After(*until):
+	case contested || len(s.lostHosts()) > 0 || until != nil && !time.Now().After(*until):
 		next = announceEvery
 	case snapshot.hasMissingHost(s.deps.Node, time.Now()):
 		next = remindEvery

@@ -92,6 +92,7 @@ type Service struct {
 	live          *liveness
 	watched       atomic.Pointer[map[string]netip.Addr]
 	announceUntil atomic.Pointer[time.Time]
+	lost          atomic.Pointer[lostHosts]
 
 	// sharedLooked is when the leader last looked at what all hosts share. Only the reconcile uses it.
 	sharedLooked time.Time

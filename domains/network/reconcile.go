@@ -88,7 +88,7 @@ func (s *Service) reconcile(ctx context.Context, w writers, prune bool) (complet
 	if err != nil {
 		return false, err
 	}
-	o := now.observe(time.Now())
+	o := now.observe(time.Now(), s.lostHosts())
 	steps := plan(o, prune && now.Complete, time.Now().UTC())
 	write := func(places bool) error {
 		for _, st := range steps {
@@ -142,11 +142,11 @@ func (s *Service) shared(ctx context.Context, w writers, now *Snapshot, prune bo
 	return nil
 }
 
-// observe picks what the plan needs of a snapshot. A host that has been silent for too long is not there.
-func (s *Snapshot) observe(now time.Time) observed {
+// observe picks what the plan needs of a snapshot. It omits the hosts that are lost or silent for too long.
+func (s *Snapshot) observe(now time.Time, lost lostHosts) observed {
 	o := observed{placed: s.places().gateways, statuses: map[string]status{}}
 	for _, e := range s.entries {
-		if h, ok := e.record.(networkapi.Host); ok && now.Sub(e.since) < deadAfter {
+		if h, ok := e.record.(networkapi.Host); ok && now.Sub(e.since) < deadAfter && lost[h.Node] != e.rev {
 			o.hosts = append(o.hosts, h)
 		}
 	}

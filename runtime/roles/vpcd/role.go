@@ -209,6 +209,10 @@ func (r *Role) Wire(host domainapi.Host, lease *kvsync.Lease, hasAgent bool) (do
 		{Name: "network.beat", Run: service.RunBeat},
 		{Name: network.ReconcileLeaseKey, Lease: lease, Run: service.RunReconcile},
 	}
+	if r.Capabilities().Has(netdriver.CapAddressFailover) {
+		probe := func(ctx context.Context) error { return service.RunProbes(ctx, ping) }
+		loops = append(loops, domainapi.Loop{Name: "network.probes", Run: probe})
+	}
 	if r.guests != nil {
 		loops = append(loops, domainapi.Loop{Name: network.SnapshotLoop, Run: r.snapshot.Run})
 	}

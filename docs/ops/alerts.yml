@@ -1,5 +1,5 @@
 # Alerts for Prometheus (rule_files). Scrape /metrics of every process. The lease margins assume the
-# default time to live of 20 s, which gives a validity of 13.3 s; scale them with locks.ttl.
+# default times to live, which give validities of 4.4 to 13.3 s; scale them with locks.ttl.
 groups:
   - name: spinifex-locks
     rules:

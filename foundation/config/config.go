@@ -321,6 +321,12 @@ func Load(src Source) (*Config, error) {
 	return cfg, nil
 }
 
+// IsSet reports whether a file, a variable or a flag gives a setting, even with its default value.
+func (c *Config) IsSet(key string) bool {
+	g, known := c.sources[key]
+	return known && g.from != "default"
+}
+
 // given is one value from outside.
 type given struct {
 	key, value, from string

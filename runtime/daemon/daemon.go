@@ -15,6 +15,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/cloudtime"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/rafttimers"
 	"github.com/mulgadc/spinifex/foundation/state/clustersize"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
@@ -274,7 +275,7 @@ func (p *process) buildLocks(ctx context.Context) error {
 		opts = append(opts, kvstore.WithoutNotices())
 	}
 	p.sync = kvstore.OpenSyncBucket(p.syncConn.JetStream(), opts...)
-	p.locks = newDaemonLocks(p.sync, p.cfg.Node.Name, p.opts.Roles, p.cfg.Locks.TTL)
+	p.locks = newDaemonLocks(p.sync, p.cfg.Node.Name, p.opts.Roles, newLeaseTTLs(p.cfg, rafttimers.Current()))
 	for _, lease := range p.locks.leases {
 		recorder.Begin(lease.Key())
 	}

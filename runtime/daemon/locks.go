@@ -102,13 +102,24 @@ type daemonLocks struct {
 }
 
 // newDaemonLocks builds the leases of the given roles. kvsync panics if two of them have the same key.
-func newDaemonLocks(store kvsync.KVStore, nodeName string, roles []node.Role, ttl time.Duration) *daemonLocks {
+func newDaemonLocks(store kvsync.KVStore, nodeName string, roles []node.Role, ttls leaseTTLs) *daemonLocks {
 	l := &daemonLocks{}
+	sessions := map[time.Duration]*kvsync.Session{}
 	newLease := func(role node.Role, key string) *kvsync.Lease {
 		if !slices.Contains(roles, role) {
 			return nil
 		}
-		lease := election.NewLeaderLease(store, key, holderName(nodeName, role), election.WithTTL(leaseTTL(key, ttl)))
+		holder := holderName(nodeName, role)
+		ttl := ttls.of(key)
+		var lease *kvsync.Lease
+		if role == node.RoleDaemon {
+			if sessions[ttl] == nil {
+				sessions[ttl] = kvsync.NewSession(store, holder, ttl)
+			}
+			lease = sessions[ttl].NewLease(key)
+		} else { // in a process of its own, such a role has no right to expire a session
+			lease = election.NewLeaderLease(store, key, holder, election.WithTTL(ttl))
+		}
 		l.leases = append(l.leases, lease)
 		return lease
 	}
@@ -147,22 +158,14 @@ func newDaemonLocks(store kvsync.KVStore, nodeName string, roles []node.Role, tt
 	l.quota = newLease(node.RoleAWSGW, quota.ReconcileLeaseKey)
 	l.vpcd = newLease(node.RoleVPCD, network.ReconcileLeaseKey)
 	if slices.Contains(roles, node.RoleDaemon) {
+		holder := holderName(nodeName, node.RoleDaemon)
+		ttl := ttls.configured
 		l.backupCreate = kvsync.NewLease(store, lockadmin.CreateLeaseKey, nodeName+"/"+lockadmin.CreateLeaseRole, ttl)
-		l.cephRestart = kvsync.NewLease(store, ceph.RestartLeaseKey, holderName(nodeName, node.RoleDaemon), ttl)
-		l.eks = kvsync.NewLeaseGroup(store, eks.LeasePrefix, holderName(nodeName, node.RoleDaemon), ttl)
-		l.sqs = kvsync.NewLeaseGroup(store, sqs.LeasePrefix, holderName(nodeName, node.RoleDaemon), ttl)
+		l.cephRestart = kvsync.NewLease(store, ceph.RestartLeaseKey, holder, ttl)
+		l.eks = kvsync.NewLeaseGroup(store, eks.LeasePrefix, holder, ttl)
+		l.sqs = kvsync.NewLeaseGroup(store, sqs.LeasePrefix, holder, ttls.of(sqs.LeasePrefix))
 	}
 	return l
-}
-
-// leaseTTL halves the configured time to live, down to minFailoverTTL, for the leases that a database's failover waits
-// for: one promotes the standby, and the other moves the name.
-func leaseTTL(key string, configured time.Duration) time.Duration {
-	const minFailoverTTL = 10 * time.Second
-	if key == rds.LeaseKey || key == dns.ReconcileLeaseKey {
-		return max(configured/2, min(configured, minFailoverTTL))
-	}
-	return configured
 }
 
 func holderName(nodeName string, role node.Role) string { return nodeName + "/" + string(role) }

@@ -8,6 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
+	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/foundation/rafttimers"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync/kvsynctest"
@@ -18,10 +20,12 @@ import (
 // allRoles are the roles that this release has.
 var allRoles = []node.Role{node.RoleNATS, node.RoleDaemon, node.RoleVPCD, node.RoleDNS, node.RoleAWSGW}
 
+var defaultTTLs = leaseTTLs{configured: 20 * time.Second}
+
 func TestEveryRoleAtOnceBuildsItsLeasesWithoutACollision(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		_, _, js := testkit.StartTestJetStream(t)
-		locks := newDaemonLocks(kvstore.OpenSyncBucket(js), "n1", allRoles, 20*time.Second)
+		locks := newDaemonLocks(kvstore.OpenSyncBucket(js), "n1", allRoles, defaultTTLs)
 		var keys []string
 		for _, lease := range locks.leases {
 			keys = append(keys, lease.Key())
@@ -39,11 +43,12 @@ func TestEveryRoleAtOnceBuildsItsLeasesWithoutACollision(t *testing.T) {
 			"ecs.scheduler", "ecr.maintain", "elbv2.datapath", "logs.maintain", "ochre.reaper", "rds.reconciler",
 			"backup", "markers.retire", "objects.scrub", "quota.reconcile", "vpcd.reconcile"}, keys)
 
-		assert.Empty(t, newDaemonLocks(kvstore.OpenSyncBucket(js), "n1", []node.Role{node.RoleNATS, node.RoleDNS}, time.Second).leases)
+		withoutLeases := []node.Role{node.RoleNATS, node.RoleDNS}
+		assert.Empty(t, newDaemonLocks(kvstore.OpenSyncBucket(js), "n1", withoutLeases, defaultTTLs).leases)
 		assert.Panics(t, func() {
 			store := kvstore.OpenSyncBucket(js)
-			newDaemonLocks(store, "n1", allRoles, time.Second)
-			newDaemonLocks(store, "n1", allRoles, time.Second)
+			newDaemonLocks(store, "n1", allRoles, defaultTTLs)
+			newDaemonLocks(store, "n1", allRoles, defaultTTLs)
 		}, "one process, one bucket, one set of leases")
 	})
 }
@@ -52,7 +57,7 @@ func TestEveryRoleAtOnceBuildsItsLeasesWithoutACollision(t *testing.T) {
 func TestBackupCreateLease_ExcludesCommands(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		_, _, js := testkit.StartTestJetStream(t)
-		daemon := newDaemonLocks(kvstore.OpenSyncBucket(js), "n1", allRoles, 20*time.Second).backupCreate
+		daemon := newDaemonLocks(kvstore.OpenSyncBucket(js), "n1", allRoles, defaultTTLs).backupCreate
 		command := kvsync.NewLease(kvstore.OpenSyncBucket(js), "backups.create", "n1/backups", 20*time.Second)
 		for _, pair := range [][2]*kvsync.Lease{{daemon, command}, {command, daemon}, {daemon, command}} {
 			token, err := pair[0].TryLock(t.Context())
@@ -67,7 +72,7 @@ func TestBackupCreateLease_ExcludesCommands(t *testing.T) {
 }
 
 func TestCheckLoops_UndeclaredLease(t *testing.T) {
-	locks := newDaemonLocks(kvsynctest.NewServer().Client("any"), "n1", allRoles, time.Minute)
+	locks := newDaemonLocks(kvsynctest.NewServer().Client("any"), "n1", allRoles, defaultTTLs)
 	loops := []domainapi.Loop{{Leases: locks.eks}, {Leases: locks.sqs}}
 	for _, lease := range locks.leases {
 		loops = append(loops, domainapi.Loop{Lease: lease})
@@ -77,4 +82,23 @@ func TestCheckLoops_UndeclaredLease(t *testing.T) {
 
 	loops[2] = domainapi.Loop{Name: loops[2].Lease.Key()}
 	assert.ErrorContains(t, locks.checkLoops(loops), "no loop declares the lease "+loops[2].Name)
+}
+
+func TestLeaseTTLs_Short(t *testing.T) {
+	nearby := rafttimers.Choose(time.Millisecond, 2, 3)
+	shortLeases := func(timers rafttimers.Timers, environ ...string) (keys []string) {
+		cfg, err := config.Load(config.Source{Host: config.Host{Root: true, Hostname: "n1"}, Environ: environ})
+		require.NoError(t, err)
+		locks := newDaemonLocks(kvsynctest.NewServer().Client("any"), "n1", allRoles, newLeaseTTLs(cfg, timers))
+		for _, lease := range append(locks.leases, locks.sqs.Get("0"), locks.eks.Get("0")) {
+			if lease.TTL() < minFailoverTTL {
+				keys = append(keys, lease.Key())
+			}
+		}
+		return keys
+	}
+	assert.Equal(t, []string{"eventbridge.route", "s3.expire", "vpcd.reconcile", "sqs.log.0"}, shortLeases(nearby))
+	assert.Empty(t, shortLeases(nearby, "SPINIFEX_LOCKS_TTL=20s"))
+	assert.Empty(t, shortLeases(rafttimers.Choose(100*time.Millisecond, 0, 3)))
+	assert.Equal(t, time.Minute, leaseTTLs{configured: time.Minute, short: true, ovn: true}.of("vpcd.reconcile"))
 }

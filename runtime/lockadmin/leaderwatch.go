@@ -29,6 +29,8 @@ type LeaderWatch struct {
 	leaderlessAt map[string]time.Time
 	// revisions has the last revision seen of each key, so that a redelivered update does not count as a renewal.
 	revisions map[string]uint64
+	// sessions has the key of the session that renews each key, if there is one.
+	sessions map[string]string
 }
 
 // NewLeaderWatch returns a LeaderWatch for the leases. They count as leaderless until Run sees a holder.
@@ -38,6 +40,7 @@ func NewLeaderWatch(bucket *kvstore.Bucket, leases []*kvsync.Lease) *LeaderWatch
 		leases:       leases,
 		leaderlessAt: map[string]time.Time{},
 		revisions:    map[string]uint64{},
+		sessions:     map[string]string{},
 	}
 	now := time.Now()
 	for _, lease := range leases {
@@ -130,11 +133,16 @@ func (w *LeaderWatch) Run(ctx context.Context) error {
 func (w *LeaderWatch) apply(update kvsync.Update, now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if isSharedSession(update.Key) {
+		w.applySessionLocked(update, now)
+		return
+	}
 	if _, tracked := w.leaderlessAt[update.Key]; !tracked || update.Rev <= w.revisions[update.Key] {
 		return
 	}
 	w.revisions[update.Key] = update.Rev
 	record, ok := decodeLockRecord(update.Value)
+	w.sessions[update.Key] = record.Session
 	switch {
 	case update.Deleted:
 		w.leaderlessAt[update.Key] = now
@@ -142,6 +150,20 @@ func (w *LeaderWatch) apply(update kvsync.Update, now time.Time) {
 		w.leaderlessAt[update.Key] = time.Time{}
 	default: // includes an undecodable record, which also blocks other candidates
 		w.leaderlessAt[update.Key] = now.Add(millis(record.TTLMillis))
+	}
+}
+
+// applySessionLocked counts a session's renewal for each of its leases.
+func (w *LeaderWatch) applySessionLocked(update kvsync.Update, now time.Time) {
+	record, ok := decodeLockRecord(update.Value)
+	if update.Deleted || !ok || record.Reason != "" {
+		return
+	}
+	for key, session := range w.sessions {
+		if session == update.Key && update.Rev > w.revisions[key] {
+			w.revisions[key] = update.Rev
+			w.leaderlessAt[key] = now.Add(millis(record.TTLMillis))
+		}
 	}
 }
 

@@ -3,9 +3,11 @@ package lockadmin
 import (
 	"encoding/json"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
 // Lock is a key of the lock bucket, combined with the reports of its holder and its contenders.
@@ -16,7 +18,7 @@ type Lock struct {
 	// AgeMS is how long the holder has held the lock, or null if that is unknown. Once the record has been renewed,
 	// only the holder knows.
 	AgeMS *int64 `json:"age_ms"`
-	// RenewedMS is the time since the record was last written, by the local clock.
+	// RenewedMS is the time since the record or its session was last written, by the local clock.
 	RenewedMS int64 `json:"renewed_ms"`
 	// TTLMS is 0 for a claim, which does not expire.
 	TTLMS int64 `json:"ttl_ms"`
@@ -103,5 +105,23 @@ func confirmSessions(locks []Lock, sessions map[string]string) {
 		}
 	}
 }
+
+// applyRenewals gives each lock that has a session the time of that session's last renewal.
+func applyRenewals(locks []Lock, sessions map[string]string) {
+	renewed := map[string]int64{}
+	for _, lock := range locks {
+		if lock.Reason == "" { // the mark on an expired session is no renewal
+			renewed[lock.Key] = lock.RenewedMS
+		}
+	}
+	for i, lock := range locks {
+		if ms, found := renewed[sessions[lock.Key]]; found {
+			locks[i].RenewedMS = min(ms, lock.RenewedMS)
+		}
+	}
+}
+
+// isSharedSession reports whether a key only renews a daemon's leases. Operators see those leases instead.
+func isSharedSession(key string) bool { return strings.HasPrefix(key, kvsync.SessionPrefix) }
 
 func millis(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }

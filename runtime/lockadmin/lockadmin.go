@@ -54,6 +54,8 @@ func (a *LockAdmin) List(ctx context.Context) ([]Lock, error) {
 		}
 	}
 	confirmSessions(locks, sessions)
+	applyRenewals(locks, sessions)
+	locks = slices.DeleteFunc(locks, func(lock Lock) bool { return isSharedSession(lock.Key) })
 	slices.SortFunc(locks, func(x, y Lock) int { return strings.Compare(x.Key, y.Key) })
 	return locks, nil
 }
@@ -71,7 +73,17 @@ func (a *LockAdmin) Show(ctx context.Context, key string) (Lock, error) {
 	if err != nil {
 		return Lock{}, fmt.Errorf("show lock %s: %w", key, err)
 	}
-	return newLock(entry, processes, time.Now()), nil
+	locks := []Lock{newLock(entry, processes, time.Now())}
+	if record, _ := decodeLockRecord(entry.Value); record.Session != "" {
+		session, err := a.get(ctx, record.Session)
+		if err == nil {
+			locks = append(locks, newLock(session, nil, time.Now()))
+			applyRenewals(locks, map[string]string{key: record.Session})
+		} else if !errors.Is(err, ErrLockNotHeld) {
+			return Lock{}, fmt.Errorf("show the session of lock %s: %w", key, err)
+		}
+	}
+	return locks[0], nil
 }
 
 // get reads a key. It returns ErrLockNotHeld in place of the store's error for a missing key.

@@ -64,7 +64,7 @@ func (a *LockAdmin) Rebuild(ctx context.Context, opts RebuildOptions) (RebuildRe
 	for _, entry := range snap.bucket.Entries {
 		if record, ok := decodeLockRecord(entry.Value); ok && record.TTLMillis == 0 {
 			result.Claims = append(result.Claims, entry.Key)
-		} else {
+		} else if !isSharedSession(entry.Key) {
 			result.Leases = append(result.Leases, entry.Key)
 		}
 	}

@@ -25,6 +25,8 @@ type ProcessLocks struct {
 	Locks       []LeaseView `json:"locks"`
 	// Drained is true while the node is drained. Locks then lists only the leases that the process still holds.
 	Drained bool `json:"drained,omitempty"`
+	// AcceptsLeases is true if other daemons may hand leases to this one to balance the nodes.
+	AcceptsLeases bool `json:"accepts_leases,omitempty"`
 	// SyncSequence is the highest sequence of the lock bucket that the process has seen, and SyncCreated is the
 	// creation time of the stream that it trusts. Both are zero until the process has opened the bucket.
 	SyncSequence uint64    `json:"sync_sequence"`
@@ -52,6 +54,8 @@ type LeaseView struct {
 	TTLMS      int64 `json:"ttl_ms"`
 	// WithoutLeaderMS is how long the process has seen the lease without a holder.
 	WithoutLeaderMS int64 `json:"without_leader_ms"`
+	// Campaigning is true if the process has tried to acquire the lease within its TTL.
+	Campaigning bool `json:"campaigning,omitempty"`
 	// OnDemand is true for a lease that may have candidates which do not list it.
 	OnDemand bool `json:"on_demand,omitempty"`
 }
@@ -79,6 +83,7 @@ type LockReporter struct {
 	OnDemand             []*kvsync.Lease // listed only while the process holds them or campaigns for them
 	Sync                 *kvstore.Bucket
 	SyncAlways           bool
+	Balances             bool                     // the process runs a Balancer
 	Leaders              *LeaderWatch             // nil if the process does not watch leaders
 	Drained              func() bool              // nil if the process cannot be drained
 	ClockFault           func() string            // empty while the clock lets the process hold leases; may be nil
@@ -107,6 +112,7 @@ func (l *LockReporter) report() ProcessLocks {
 		report.Refused = l.Refused()
 	}
 	abstains := report.Drained || l.ClockFault != nil && l.ClockFault() != ""
+	report.AcceptsLeases = l.Balances && !abstains && report.SyncRegressed == "" && len(report.Refused) == 0
 	for _, lease := range slices.Concat(l.Leases, l.OnDemand) {
 		view := LeaseView{
 			OnDemand:   slices.Contains(l.OnDemand, lease),
@@ -122,9 +128,11 @@ func (l *LockReporter) report() ProcessLocks {
 		if abstains && !view.Held {
 			continue // the process is not a candidate
 		}
-		if _, campaigns := lease.LastTry(); view.OnDemand && !campaigns && !view.Held {
+		tried, campaigns := lease.LastTry()
+		if view.OnDemand && !campaigns && !view.Held {
 			continue
 		}
+		view.Campaigning = campaigns && time.Since(tried) < lease.TTL()
 		if since, held := lease.Since(); held {
 			view.HeldForMS = time.Since(since).Milliseconds()
 		}

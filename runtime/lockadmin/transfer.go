@@ -10,6 +10,7 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
@@ -78,21 +79,23 @@ func (a *LockAdmin) Transfer(ctx context.Context, key, toNode string) (Lock, err
 		return lock, fmt.Errorf("transfer %s: %s is not a candidate; the candidates are: %s",
 			key, to, strings.Join(lock.Contenders, ", "))
 	}
-	// A lease is valid for two thirds of its TTL, which leaves the holder one third to stop its work.
-	timeout := millis(lock.TTLMS)/3 + transferSlack
+	timeout := transferTimeout(millis(lock.TTLMS))
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %v", timeout))
 	defer cancel()
 	request := transferRequest{Key: key, Generation: lock.Generation, To: to}
 	if _, err := rpc.CallOwner[rpc.None](ctx, a.conn, TransferSubject, lock.Holder, request, timeout); err != nil {
 		return lock, fmt.Errorf("transfer %s: %w", key, err)
 	}
-	return a.waitForConfirmation(ctx, lock, to)
+	return waitForConfirmation(ctx, a.bucket, lock, to)
 }
 
+// transferTimeout bounds a transfer. The holder has a third of the TTL to stop its work.
+func transferTimeout(ttl time.Duration) time.Duration { return ttl/3 + transferSlack }
+
 // waitForConfirmation waits until the new holder has written the record itself.
-func (a *LockAdmin) waitForConfirmation(ctx context.Context, before Lock, to string) (Lock, error) {
+func waitForConfirmation(ctx context.Context, bucket *kvstore.Bucket, before Lock, to string) (Lock, error) {
 	for {
-		entry, err := a.bucket.Get(ctx, before.Key)
+		entry, err := bucket.Get(ctx, before.Key)
 		if err == nil {
 			lock := newLock(entry, nil, time.Now())
 			if lock.Holder == to && lock.Reason == "" && lock.Generation > before.Generation {

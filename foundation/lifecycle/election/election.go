@@ -67,6 +67,10 @@ func Lead(ctx context.Context, lease *kvsync.Lease, log *slog.Logger, work func(
 			log.Info("leadership released", "cause", context.Cause(ctx))
 			return
 		}
+		if lease.Held() { // the key is transferred once the work has stopped
+			log.Info("leadership handed over")
+			return
+		}
 		log.Warn("leadership lost")
 	}
 	kvsync.RunElection(ctx, lease, gained, lost)

@@ -170,7 +170,7 @@ func (l *leader) balancerVersion(v *view, vpcs *records.Snapshot, b *balancer, m
 	inputs := []any{
 		v.Rev(kindBalancer, b.ID), v.Rev(kindStatus, b.ID), vpcs.Rev(ec2api.KindVPC, b.VPC), machines,
 		l.s.deps.NetworksCan(netdriver.CapForwarding), l.s.deps.Sealer.State().Serial,
-		l.s.deps.FormatEnabled(formats.AddressFailover),
+		l.s.deps.FormatEnabled(formats.AddressFailover), l.s.deps.FormatEnabled(formats.IPv6Failover),
 	}
 	if len(machines) < len(b.Zones) { // any machine that stops may make room
 		inputs = append(inputs, l.machineChanges.Load())

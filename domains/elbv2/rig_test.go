@@ -73,7 +73,8 @@ func withRig(t *testing.T, test func(*rig)) {
 		sealer, err := seal.New(bytes.Repeat([]byte{1}, seal.KeySize), "key")
 		require.NoError(t, err)
 		networks := ec2.New(ec2.Deps{Bucket: kvstore.Open(js, ec2api.Bucket), Sealer: sealer, Region: "r-1", BaseDomain: "test",
-			Zones: []string{"a", "b", "c"}, PublicPool: []netip.Prefix{netip.MustParsePrefix("203.0.113.0/24")}})
+			Zones: []string{"a", "b", "c"}, PublicPool: []netip.Prefix{netip.MustParsePrefix("203.0.113.0/24")},
+			IPv6Pool: []netip.Prefix{netip.MustParsePrefix("2001:db8::/56")}})
 		bucket := kvstore.Open(js, Bucket)
 		r := &rig{t: t, call: &aws.Call{Account: account, Region: "r-1"}, vars: map[string]string{},
 			cloud: newFakeFleet(), locks: kvstore.OpenSyncBucket(js)}

@@ -371,7 +371,7 @@ func port(key portKey, elastic []*ec2api.ElasticIP) *netdriver.Port {
 		ID: i.ID, Subnet: i.Subnet, Host: key.host, Logged: key.logged, Everywhere: i.Type == endpointInterface,
 		MAC: strings.ToLower(i.MAC), Groups: i.Groups, Forwards: !i.SourceDestCheck,
 		Public: map[netip.Addr]netip.Addr{}, IPv6: i.IPv6, Balances: i.Type == ec2api.NetworkLoadBalancer,
-		Standby: i.Failover.Standby, Diverted: i.Failover.Diverted,
+		Standby: i.Failover.Standby, Diverted: i.Failover.Diverted, StandbyIPv6: i.Failover.IPv6,
 	}
 	for _, a := range i.Addresses {
 		p.Addrs = append(p.Addrs, a.Private)

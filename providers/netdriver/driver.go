@@ -31,7 +31,7 @@ const (
 	CapPrivateNAT Capability = "private-nat"
 	// CapNAT64: NAT gateways lead guests from IPv6 to IPv4 hosts.
 	CapNAT64 Capability = "nat64"
-	// CapAddressFailover: a port's IPv4 addresses can be diverted to its standby.
+	// CapAddressFailover: a port's addresses can be diverted to its standby.
 	CapAddressFailover Capability = "address-failover"
 )
 

@@ -75,6 +75,8 @@ func newLab(t *testing.T, kind site, hosts int) *lab {
 		h := &host{Space: l.fabric.Connect(fmt.Sprintf("h%d", i+1), addr+"/24"), underlay: netip.MustParseAddr(addr)}
 		h.ipv6 = netip.MustParseAddr(fmt.Sprintf("2001:db8:9::%d", 11+i))
 		h.AddAddr(netlab.Uplink, h.ipv6.String()+"/64")
+		// A host solicits neighbours for its guests from a link-local address, and its own is still tentative.
+		h.AddAddr(netlab.Uplink, fmt.Sprintf("fe80::%d/64", 11+i))
 		l.hosts = append(l.hosts, h)
 	}
 	l.internet = l.fabric.Connect("internet", outside+"/24")

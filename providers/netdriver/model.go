@@ -90,7 +90,7 @@ type Port struct {
 	MAC string
 	// Addrs are the private addresses, the primary first.
 	Addrs []netip.Addr
-	// IPv6 are the IPv6 addresses. They are the same outside of the VPC: nothing translates them.
+	// IPv6 are the IPv6 addresses. They are the same outside of the VPC.
 	IPv6 []netip.Addr
 	// Public are the elastic IPs, by private address.
 	Public map[netip.Addr]netip.Addr
@@ -107,6 +107,8 @@ type Port struct {
 	// Diverted changes. Both need CapAddressFailover.
 	Standby  string
 	Diverted bool
+	// StandbyIPv6 extends Standby and Diverted to the port's first IPv6 address.
+	StandbyIPv6 bool
 }
 
 // On reports whether a host that has a part of the VPC has the port.

@@ -236,13 +236,15 @@ type Interface struct {
 	Failover Failover `json:"failover,omitzero"`
 }
 
-// Failover names in advance who serves an interface's IPv4 addresses when its own guest cannot.
+// Failover names in advance who serves an interface's addresses when its own guest cannot.
 type Failover struct {
 	// Standby is an interface of the same VPC whose guest offers the same service. It gets the new connections while
 	// this interface's host is silent, and while Diverted is set.
 	Standby string `json:"standby,omitzero"`
 	// Diverted means that the guest should get no new connections, because it is broken, starting or about to stop.
 	Diverted bool `json:"diverted,omitzero"`
+	// IPv6 means that the standby also serves the IPv6 address. It needs the format IPv6Failover.
+	IPv6 bool `json:"ipv6,omitzero"`
 }
 
 // Kind implements records.Record.

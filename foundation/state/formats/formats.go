@@ -52,6 +52,8 @@ const (
 	FramedBlobs Feature = "framed-blobs"
 	// Functions stores Lambda functions and HTTP APIs, and lets other services' records name functions.
 	Functions Feature = "functions"
+	// IPv6Failover lets a load balancer's IPv6 address move to another node. An older node would keep announcing it.
+	IPv6Failover Feature = "ipv6-failover"
 	// KeyRotation lets the cloud have several sealing keys and certificate authorities.
 	KeyRotation Feature = "key-rotation"
 	// KMS stores KMS keys, and lets other services' records be encrypted with them.
@@ -122,6 +124,7 @@ var byRelease = map[string][]Feature{
 		CephLifecycle,
 		DatabaseBackups,
 		DetachedTasks,
+		IPv6Failover,
 		StackOperations,
 		StreamExpiry,
 	},

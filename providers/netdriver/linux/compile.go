@@ -281,7 +281,9 @@ func (c *vpcCompiler) compile() {
 	c.compileAPI()
 	c.compileRoutes()
 	c.compileBalancers()
-	c.compileFailovers()
+	for _, f := range c.families {
+		c.compileFailovers(f)
+	}
 	for _, p := range v.Peerings {
 		if other := c.peers[p.VPC]; other != nil {
 			c.compilePeering(p, other)
@@ -521,8 +523,9 @@ func (c *vpcCompiler) localPortItems(o portObject) []item {
 			items = append(items, c.elasticItems(a, public)...)
 		}
 	}
-	for _, a := range p.IPv6 {
-		if o.six && o.wayIn != "" {
+	for i, a := range p.IPv6 {
+		shared := i == 0 && o.wayIn == gatewayDevice && failsOver(ipv6, p) // compileFailovers announces it
+		if o.six && o.wayIn != "" && !shared {
 			items = append(items, c.publicAddr(netdriver.StepElasticIP, a, c.farDevice(o.wayIn))...)
 		}
 	}

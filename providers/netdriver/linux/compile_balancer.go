@@ -96,9 +96,10 @@ func (c *vpcCompiler) detourIDs() (ids []string) {
 
 // detour sends all packets with a table's mark to one hop.
 func (c *vpcCompiler) detour(table uint32, dev string, via netip.Addr) []item {
-	rule := policyRule{priority: targetsFirst, table: table, mark: table, family: ipv4}
+	f := familyOf(via)
+	rule := policyRule{priority: targetsFirst, table: table, mark: table, family: f}
 	return []item{
-		c.route(netdriver.StepEgress, route{table: table, to: ipv4.everything(), dev: dev, via: via}),
+		c.route(netdriver.StepEgress, route{table: table, to: f.everything(), dev: dev, via: via}),
 		c.item(netdriver.StepEgress, kindRule, rule.name(), rule.spec(), rule),
 	}
 }

@@ -21,30 +21,63 @@ import (
 // breaking a connection, even while the hosts disagree about who has it.
 //
 // The private address is translated on the client's host, whose connection tracking keeps older flows where they are.
+//
+// An IPv6 address is public and private at once, and is handled in both ways, depending on where a packet comes from.
 const (
 	chainHandover = "handover" // passes packets of unknown connections to the other host
-	chainDiverted = "diverted" // leads new flows for a private address to the standby
+	chainDiverted = "diverted" // leads new flows for a private or IPv6 address to the standby
 )
 
-// failoverPair is a port with its standby, which is nil while it is on no host.
-type failoverPair struct{ port, standby *netdriver.Port }
+// failoverPair is a port with its standby, for one family. The standby is nil while it is on no host or has no address.
+type failoverPair struct {
+	family        family
+	port, standby *netdriver.Port
+}
+
+// failsOver reports whether a port's first address of a family can be diverted.
+func failsOver(f family, p *netdriver.Port) bool {
+	return p.Standby != "" && p.Host.IsValid() && len(f.addrs(p)) > 0 && (f == ipv4 || p.StandbyIPv6)
+}
 
 func failoverPairs(v *netdriver.VPC) []failoverPair {
 	var pairs []failoverPair
 	for _, p := range v.Ports {
-		if p.Standby == "" || !p.Host.IsValid() || len(p.Addrs) == 0 {
-			continue
+		for _, f := range []family{ipv4, ipv6} {
+			if !failsOver(f, p) {
+				continue
+			}
+			pair := failoverPair{family: f, port: p}
+			if s := v.StandbyOf(p); s != nil && s.Host.IsValid() && len(f.addrs(s)) > 0 {
+				pair.standby = s
+			}
+			pairs = append(pairs, pair)
 		}
-		pair := failoverPair{port: p}
-		if s := v.StandbyOf(p); s != nil && s.Host.IsValid() && len(s.Addrs) > 0 {
-			pair.standby = s
-		}
-		pairs = append(pairs, pair)
 	}
 	return pairs
 }
 
+func (f failoverPair) portAddr() netip.Addr    { return f.family.addrs(f.port)[0] }
+func (f failoverPair) standbyAddr() netip.Addr { return f.family.addrs(f.standby)[0] }
+
 func (f failoverPair) diverted() bool { return f.port.Diverted && f.standby != nil }
+
+// serving returns the port that gets new flows.
+func (f failoverPair) serving() *netdriver.Port {
+	if f.diverted() {
+		return f.standby
+	}
+	return f.port
+}
+
+// portOn returns the pair's port on a host, or nil. If the host has both, it returns the one that serves.
+func (f failoverPair) portOn(host netip.Addr) *netdriver.Port {
+	for _, p := range []*netdriver.Port{f.serving(), f.port, f.standby} {
+		if p != nil && p.Host == host {
+			return p
+		}
+	}
+	return nil
+}
 
 // otherHost returns the pair's second host, if it has two and here is one of them.
 func (f failoverPair) otherHost(here netip.Addr) (netip.Addr, bool) {
@@ -70,82 +103,102 @@ func (c *vpcCompiler) handoverIDs() []string {
 	return ids
 }
 
-// compileFailovers makes nothing in a VPC without standbys.
-func (c *vpcCompiler) compileFailovers() {
-	if len(c.failovers) == 0 {
+// compileFailovers creates nothing for a family without standbys.
+func (c *vpcCompiler) compileFailovers(f family) {
+	pairs := slices.DeleteFunc(slices.Clone(c.failovers), func(pair failoverPair) bool { return pair.family != f })
+	if len(pairs) == 0 {
 		return
 	}
 	handover := &chain{filter(nftables.ChainHookPrerouting, -135), []rule{
 		newRule(tracked("established,related,new,untracked", stateKnown|stateNew), accept()),
 	}}
-	diverted := c.divertedChain()
 	var items []item
-	for _, pair := range c.failovers {
-		private := pair.port.Addrs[0]
+	var fromOutside, fromInside []rule
+	for _, pair := range pairs {
 		if pair.diverted() {
-			diverted.rules = append(diverted.rules, newRule(sentTo(private), redirectTo(pair.standby.Addrs[0])))
+			fromInside = append(fromInside, newRule(sentTo(pair.portAddr()), redirectTo(pair.standbyAddr())))
 		}
-		public, ok := pair.port.Public[private]
-		if !ok || c.vpc.InternetGateway == "" {
+		shared, public := c.publicPair(pair)
+		local := shared.portOn(c.host.Underlay)
+		if !public.IsValid() || local == nil {
 			continue
 		}
-		items = append(items, c.sharedAddressItems(pair, public)...)
-		if other, ok := pair.otherHost(c.host.Underlay); ok {
+		target := f.addrs(local)[0]
+		if f == ipv4 {
+			inbound := element{setPublic, setType{dataAddr, dataAddr}, elem(addrKey(public), addrKey(target))}
+			items = append(items, c.element(netdriver.StepElasticIP, inbound))
+		} else if target != public {
+			fromOutside = append(fromOutside, newRule(from(gatewayDevice), sentTo(public), redirectTo(target)))
+		}
+		// Without an uplink, clients have their own route to the port's host, which no announcement can change.
+		if local == shared.serving() || c.cfg.Uplink == "" && local == shared.port {
+			items = append(items, c.announcedItems(public)...)
+		}
+		if other, ok := shared.otherHost(c.host.Underlay); ok {
 			table := c.tables[handoverID(other)]
 			handover.rules = append(handover.rules, newRule(from(gatewayDevice), sentTo(public), useTable(table)))
-			route := c.detour(table, tunnelDevice, ipv4.tunnelHop(other))
+			route := c.detour(table, tunnelDevice, f.tunnelHop(other))
 			items = append(items, inStep(netdriver.StepElasticIP, route)...)
 		}
 	}
+	diverted := &chain{
+		hook:  &hook{at: nftables.ChainHookPrerouting, priority: -110, typ: nftables.ChainTypeNAT},
+		rules: slices.Concat(fromOutside, c.undivertedRules(f), fromInside),
+	}
 	items = append(items,
-		c.chain(netdriver.StepElasticIP, chainHandover, handover),
-		c.chain(netdriver.StepElasticIP, chainDiverted, diverted))
+		c.chain(netdriver.StepElasticIP, f.name(chainHandover), handover),
+		c.chain(netdriver.StepElasticIP, f.name(chainDiverted), diverted))
 	var text strings.Builder
 	for _, it := range items {
 		fmt.Fprintln(&text, it.key, it.spec)
 	}
-	c.put("failovers", text.String(), func() []item { return items })
+	c.put(f.name("failovers"), text.String(), func() []item { return items })
 }
 
-// divertedChain starts with the packets that keep their destination. The sender's host has decided about those from the
-// tunnel, and a balancer's packets are already marked for the host of their target.
-func (c *vpcCompiler) divertedChain() *chain {
-	ch := &chain{hook: &hook{at: nftables.ChainHookPrerouting, priority: -110, typ: nftables.ChainTypeNAT}}
+// publicPair returns a pair as clients outside the VPC see it, and its public address, which is zero if it has none.
+func (c *vpcCompiler) publicPair(pair failoverPair) (failoverPair, netip.Addr) {
+	switch {
+	case c.vpc.InternetGateway == "":
+		return pair, netip.Addr{}
+	case pair.family == ipv4:
+		return pair, pair.port.Public[pair.portAddr()]
+	case !c.hasPublicIPv6(pair.port):
+		return pair, netip.Addr{}
+	}
+	if pair.standby != nil && !c.hasPublicIPv6(pair.standby) {
+		pair.standby = nil // it could not reply, and packets from outside must not enter its subnet
+	}
+	return pair, pair.portAddr()
+}
+
+// hasPublicIPv6 reports whether a port's subnet routes IPv6 to the internet gateway.
+func (c *vpcCompiler) hasPublicIPv6(p *netdriver.Port) bool {
+	subnet := c.subnets[p.Subnet]
+	return subnet != nil && c.ways[subnet.RouteTable] == gatewayDevice
+}
+
+// undivertedRules accept the packets that keep their destination. The sender's host has decided about those from the
+// tunnel, and a balancer's IPv4 packets are already marked for the host of their target.
+func (c *vpcCompiler) undivertedRules(f family) []rule {
+	var rules []rule
 	for _, dev := range []string{tunnelDevice, targetPrefix + "*", gatewayDevice} {
-		ch.rules = append(ch.rules, newRule(from(dev), accept()))
+		rules = append(rules, newRule(from(dev), accept()))
 	}
 	for _, p := range c.balancers {
-		if p.Host == c.host.Underlay {
-			ch.rules = append(ch.rules, newRule(from(device(portPrefix, p.ID)), accept()))
+		if f == ipv4 && p.Host == c.host.Underlay {
+			rules = append(rules, newRule(from(device(portPrefix, p.ID)), accept()))
 		}
 	}
-	return ch
+	return rules
 }
 
-// sharedAddressItems translate a pair's public address to its port on this host, and announce it if that port serves.
-func (c *vpcCompiler) sharedAddressItems(pair failoverPair, public netip.Addr) []item {
-	serving, idle := pair.port, pair.standby
-	if pair.diverted() {
-		serving, idle = idle, serving
-	}
-	local := serving
-	if serving.Host != c.host.Underlay {
-		local = idle
-	}
-	if local == nil || local.Host != c.host.Underlay {
-		return nil
-	}
-	inbound := element{setPublic, setType{dataAddr, dataAddr}, elem(addrKey(public), addrKey(local.Addrs[0]))}
-	items := []item{c.element(netdriver.StepElasticIP, inbound)}
-	// Without an uplink, clients have their own route to the port's host, which no announcement can change.
-	if local != serving && (c.cfg.Uplink != "" || local != pair.port) {
-		return items
-	}
-	for _, it := range c.publicAddr(netdriver.StepRoute, public, device(uplinkPrefix, c.vpc.ID)) {
-		if it.kind == kindNeigh {
-			it.step = netdriver.StepEgress // the announcement comes last
+// announcedItems route a shared public address into the VPC on this host, and announce it.
+func (c *vpcCompiler) announcedItems(public netip.Addr) []item {
+	items := c.publicAddr(netdriver.StepRoute, public, device(uplinkPrefix, c.vpc.ID))
+	for i := range items {
+		if items[i].kind == kindNeigh {
+			items[i].step = netdriver.StepEgress // the announcement comes last
 		}
-		items = append(items, it)
 	}
 	return items
 }
@@ -163,7 +216,7 @@ func sentTo(a netip.Addr) part { return within(true, netip.PrefixFrom(a, a.BitLe
 func redirectTo(a netip.Addr) part {
 	return part{"dnat to " + a.String(), []expr.Any{
 		&expr.Immediate{Register: 1, Data: a.AsSlice()},
-		&expr.NAT{Type: expr.NATTypeDestNAT, Family: unix.NFPROTO_IPV4, RegAddrMin: 1},
+		&expr.NAT{Type: expr.NATTypeDestNAT, Family: uint32(familyOf(a).table().Family), RegAddrMin: 1},
 	}}
 }
 

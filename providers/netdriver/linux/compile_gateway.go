@@ -58,12 +58,10 @@ func nodeItems(f family, nodes []netip.Addr) []item {
 		}
 	}
 	toNodes := guestsMayNot(nftables.ChainHookForward, member(true, set))
-	if f == ipv4 {
-		// Once an address has moved, this host sees only the replies of its older connections, and finds them invalid.
-		// The VPC's namespace sees both directions, and has dropped what is really invalid.
-		replies := newRule(from(uplinkPrefix+"*"), tracked("invalid", stateInvalid), midstream(), accept())
-		toNodes.rules = slices.Insert(toNodes.rules, 1, replies)
-	}
+	// Once an address has moved, this host sees only the replies of its older connections, and finds them invalid.
+	// The VPC's namespace sees both directions, and has dropped what is really invalid.
+	replies := newRule(from(uplinkPrefix+"*"), tracked("invalid", stateInvalid), midstream(), accept())
+	toNodes.rules = slices.Insert(toNodes.rules, 1, replies)
 	for name, ch := range map[string]*chain{chainHost: guestsMayNot(nftables.ChainHookInput), chainNodes: toNodes} {
 		items = append(items, hostItem(netdriver.StepVPC, kindChain, f.name(name), ch.spec(), "", ch))
 	}

@@ -20,7 +20,7 @@ var (
 	resolverAddr6 = netip.MustParseAddr("fd00:ec2::253")
 )
 
-// fixedSets6 are the sets and maps that every VPC with IPv6 has for it. Nothing is translated.
+// fixedSets6 are the sets and maps that every VPC with IPv6 has for it.
 func fixedSets6() map[string]setType {
 	sets := map[string]setType{}
 	for _, name := range []string{setForwarders, setTables, setACLFrom, setACLTo, setEgress, setIngress, setRates} {
@@ -72,6 +72,9 @@ func baseChains6() map[string]*chain {
 		"gateways": {filter(forward, -40), []rule{
 			newRule(from(egressDevice), tracked("new,untracked", stateNew), drop()),
 			newRule(to(egressDevice), answering(), drop()),
+			// The host passes such segments on to the nodes, see nodeItems. Only a port that forwards can send them.
+			newRule(to(egressDevice), tracked("invalid", stateInvalid), midstream(), drop()),
+			newRule(to(gatewayDevice), tracked("invalid", stateInvalid), midstream(), drop()),
 			newRule(to(egressDevice), sourceIn(ipv6.name(setSources), false), accept()),
 			newRule(to(gatewayDevice), sourceIn(ipv6.name(setSources), false), accept()),
 			newRule(to(egressDevice), drop()),

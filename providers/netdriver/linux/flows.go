@@ -53,9 +53,8 @@ func newForbidden(v *netdriver.VPC, all map[string]*netdriver.VPC, compiled *vpc
 	}
 	for _, pair := range failoverPairs(v) {
 		if pair.standby != nil { // its flows stay when the addresses return
-			private := pair.port.Addrs[0]
-			f.public[[2]netip.Addr{pair.standby.Addrs[0], private}] = true
-			f.public[[2]netip.Addr{pair.standby.Addrs[0], pair.port.Public[private]}] = true
+			f.public[[2]netip.Addr{pair.standbyAddr(), pair.portAddr()}] = true
+			f.public[[2]netip.Addr{pair.standbyAddr(), pair.port.Public[pair.portAddr()]}] = true
 		}
 	}
 	for _, n := range v.NATGateways {

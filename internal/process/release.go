@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 )
 
 const (
@@ -25,12 +26,13 @@ func BaselineBinary(ctx context.Context) (string, error) {
 
 // ReleaseBinary returns the path of a release's binary, which it builds from the repository's history and keeps.
 // Call it once before entering namespaces that cannot download modules.
-func ReleaseBinary(ctx context.Context, commit string) (string, error) {
+func ReleaseBinary(ctx context.Context, commit string, tags ...string) (string, error) {
 	root, err := Root()
 	if err != nil {
 		return "", err
 	}
-	binary := filepath.Join(root, ".tools", "built", "spinifex-"+commit)
+	name := strings.Join(append([]string{"spinifex", commit}, tags...), "-")
+	binary := filepath.Join(root, ".tools", "built", name)
 	if _, err := os.Stat(binary); err == nil {
 		return binary, nil
 	}
@@ -41,7 +43,8 @@ func ReleaseBinary(ctx context.Context, commit string) (string, error) {
 		mkdir -p "$(dirname "$2")"
 		CGO_ENABLED=0 go -C "$dir" build $3 -buildvcs=false -ldflags='-s -w' -o "$2.$$" ./cmd/spinifex
 		mv "$2.$$" "$2"`
-	err = runIn(ctx, root, nil, "bash", "-eo", "pipefail", "-c", script, "bash", commit, binary, CompileFlags)
+	flags := CompileFlags + " -tags=" + strings.Join(tags, ",")
+	err = runIn(ctx, root, nil, "bash", "-eo", "pipefail", "-c", script, "bash", commit, binary, flags)
 	if err != nil {
 		return "", fmt.Errorf("build release %s: %w", commit, err)
 	}

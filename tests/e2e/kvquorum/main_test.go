@@ -1,19 +1,22 @@
 package kvquorum
 
 import (
+	"context"
 	"flag"
 	"testing"
 	"time"
 
 	"github.com/mulgadc/spinifex/internal/cloud"
+	"github.com/mulgadc/spinifex/internal/process"
 )
 
 var (
-	// full also needs file systems of the test's own, on loop devices, and a machine with nothing else to do.
 	// external gives each host a NATS server beside the node, which uses it with --nats.
 	external = flag.Bool("external", false, "use a NATS cluster that is not the nodes' own")
-	// slow takes the times of a release.
+	// slow uses the timeouts of a release build.
 	slow = flag.Bool("slow", false, "a time to live of 20 s")
+	// upgrade needs a second build of the last release, with fault points.
+	upgrade = flag.Bool("upgrade", false, "upgrade a cluster of the last release")
 )
 
 // The programs, with short waits unless slow.
@@ -26,6 +29,12 @@ func TestMain(m *testing.M) {
 		steps = []cloud.Step{
 			cloud.Program(&natsd, "./internal/natsd"), cloud.Program(&binary, "./cmd/spinifex", "fault"),
 		}
+	}
+	if *upgrade {
+		steps = append(steps, cloud.Setup(func(ctx context.Context, _ string) error {
+			_, err := process.ReleaseBinary(ctx, process.LastRelease, "fault")
+			return err
+		}))
 	}
 	cloud.Main(m, &binary, steps...)
 }

@@ -19,13 +19,13 @@ import (
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
-// deed is a guarded write that the store has accepted.
-type deed struct {
+// fencedWrite is a write under a lease that the store has accepted.
+type fencedWrite struct {
 	Lease      string `json:"lease"`
 	Node       string `json:"node"`
 	Generation uint64 `json:"generation"`
-	// At some moment between Before and After, in nanoseconds, the node believed that it leads; all nodes have the
-	// clock of this machine.
+	// At some moment between Before and After, in nanoseconds, the node held the lease by its own account. All
+	// nodes use this machine's clock.
 	Before int64 `json:"before"`
 	After  int64 `json:"after"`
 
@@ -39,45 +39,46 @@ type refusal struct {
 	lease string
 }
 
-// term is what one acquisition came to.
+// term summarizes the writes of one acquisition.
 type term struct {
 	lease, node string
 	generation  uint64
 	first, last time.Time
-	deeds       int
+	writes      int
 }
 
-// deeds are all guarded writes so far, in the order in which the store has them.
-func (s *site) deeds(i int) []deed {
+// writes returns all fenced writes so far, in the store's order.
+func (s *site) writes(i int) []fencedWrite {
 	s.t.Helper()
 	witness := kvstore.Open(s.js(i), "spinifex-witness")
-	var all []deed
+	var all []fencedWrite
 	testkit.Eventually(s.t, patience, func() (bool, string) {
 		all = nil
 		for entry, err := range witness.List(s.t.Context(), "") {
 			if err != nil {
 				return false, err.Error()
 			}
-			d := deed{rev: entry.Rev}
+			d := fencedWrite{rev: entry.Rev}
 			require.NoError(s.t, json.Unmarshal(entry.Value, &d))
 			all = append(all, d)
 		}
 		return len(all) > 0, "no witness has written"
 	})
-	slices.SortFunc(all, func(a, b deed) int { return cmp.Compare(a.rev, b.rev) })
+	slices.SortFunc(all, func(a, b fencedWrite) int { return cmp.Compare(a.rev, b.rev) })
 	return all
 }
 
-// terms sums deeds up, and wants no lease to have been led by two at a time.
-func terms(t *testing.T, all []deed) []term {
+// terms groups writes by acquisition, and fails the test if two terms of a lease overlap.
+func terms(t *testing.T, all []fencedWrite) []term {
 	t.Helper()
 	var out []term
-	current := map[string]int{} // the place in out of the last term of a lease
+	current := map[string]int{} // the index in out of each lease's latest term
 	for _, d := range all {
 		before, after := time.Unix(0, d.Before), time.Unix(0, d.After)
 		i, ok := current[d.Lease]
 		if ok && out[i].generation == d.Generation {
-			out[i].deeds++
+			assert.Equalf(t, out[i].node, d.Node, "%s: two nodes wrote with generation %d", d.Lease, d.Generation)
+			out[i].writes++
 			if before.After(out[i].last) {
 				out[i].last = before
 			}
@@ -88,7 +89,9 @@ func terms(t *testing.T, all []deed) []term {
 			assert.Truef(t, after.After(out[i].last), "%s: %s led at %s, %s until %s", d.Lease, d.Node, after, out[i].node, out[i].last)
 		}
 		current[d.Lease] = len(out)
-		out = append(out, term{lease: d.Lease, node: d.Node, generation: d.Generation, first: after, last: before, deeds: 1})
+		out = append(out, term{
+			lease: d.Lease, node: d.Node, generation: d.Generation, first: after, last: before, writes: 1,
+		})
 	}
 	slices.SortStableFunc(out, func(a, b term) int { return cmp.Compare(a.lease, b.lease) })
 	return out
@@ -121,10 +124,10 @@ func (s *site) refusals() []refusal {
 	return out
 }
 
-// report checks the whole record, and draws it.
+// report checks the whole history and draws its timeline.
 func (s *site) report(i int) []term {
 	s.t.Helper()
-	all := s.deeds(i)
+	all := s.writes(i)
 	led := terms(s.t, all)
 	late := s.refusals()
 	file := filepath.Join(s.t.ArtifactDir(), "timeline.svg")
@@ -160,7 +163,7 @@ func timeline(led []term, late []refusal, events []event) string {
 	for _, l := range led {
 		fmt.Fprintf(&b, `<rect x="%.1f" y="%d" width="%.1f" height="%d" fill="%s"><title>%s %s generation %d: %d writes, %s to %s</title></rect>`+"\n",
 			x(l.first), y(l.lease)+4, max(1, x(l.last)-x(l.first)), row-8, colours[l.node],
-			l.node, l.lease, l.generation, l.deeds, l.first.Format("15:04:05.000"), l.last.Format("15:04:05.000"))
+			l.node, l.lease, l.generation, l.writes, l.first.Format("15:04:05.000"), l.last.Format("15:04:05.000"))
 		fmt.Fprintf(&b, `<text x="%.1f" y="%d" fill="white">%s</text>`+"\n", x(l.first)+3, y(l.lease)+21, l.node)
 	}
 	for _, r := range late {

@@ -23,7 +23,7 @@ import (
 	"github.com/mulgadc/spinifex/runtime/node"
 )
 
-// patience bounds what has no bound of its own, on a busy machine.
+// patience is the default timeout, which allows for a busy machine.
 const patience = 2 * time.Minute
 
 // site is a cloud of three nodes on three hosts.
@@ -46,7 +46,7 @@ type event struct {
 }
 
 func (s *site) note(format string, args ...any) event {
-	e := event{time.Now(), fmt.Sprintf(format, args...), s.stalls.so()}
+	e := event{time.Now(), fmt.Sprintf(format, args...), s.stalls.total()}
 	s.events = append(s.events, e)
 	s.t.Logf("%s %s", e.at.Format("15:04:05.000"), e.what)
 	return e
@@ -59,7 +59,7 @@ func options(host *testnet.Host) cloud.Options {
 	}
 }
 
-// form makes a cluster of three from cold.
+// form creates a cluster of three new nodes.
 func form(t *testing.T) *site {
 	t.Helper()
 	return formOn(t, func(int) string { return "" })
@@ -130,7 +130,7 @@ func (s *site) settled() {
 	})
 }
 
-// gather gives one node every lease, by draining the others for a moment.
+// gather gives one node every lease, by draining the others for a moment. They start to spread a minute later.
 func (s *site) gather(leader int) {
 	s.t.Helper()
 	s.settled()
@@ -169,7 +169,7 @@ func (s *site) onOthers(leader int, verb string) {
 
 var heldGauge = regexp.MustCompile(`(?m)^spinifex_lease_held\{.*key="([^"]+)".*\} 1$`)
 
-// believes are the leases that a node believes to hold; it is asked itself, not the store.
+// believes returns the leases that a node holds according to its own metrics.
 func (s *site) believes(i int) []string {
 	s.t.Helper()
 	client := http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
@@ -185,8 +185,7 @@ func (s *site) believes(i int) []string {
 	return keys
 }
 
-// stalls knows how long this machine has kept the test waiting that could have run. A bound on the time that
-// something takes is one for a machine that has the time: steps in a row wait as often.
+// stalls measures how long the test was runnable but not scheduled. Time limits are extended by that much.
 type stalls struct{ late atomic.Int64 }
 
 const stallTick = 10 * time.Millisecond
@@ -210,5 +209,5 @@ func watchStalls(t *testing.T) *stalls {
 	return s
 }
 
-// so is how long it was so far.
-func (s *stalls) so() time.Duration { return time.Duration(s.late.Load()) }
+// total returns the sum of the stalls so far.
+func (s *stalls) total() time.Duration { return time.Duration(s.late.Load()) }

@@ -248,6 +248,8 @@ type Lease struct {
 	Key        string `json:"key"`
 	Holder     string `json:"holder"`
 	Generation uint64 `json:"generation"`
+	// TTLMS is 0 for a claim.
+	TTLMS int64 `json:"ttl_ms"`
 	// Answered is true when the holder's process says so itself.
 	Answered bool `json:"answered"`
 }

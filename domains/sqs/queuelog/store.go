@@ -329,6 +329,9 @@ func (s *store) takeOver(ctx context.Context) (*state, error) {
 		if isFenced(err) {
 			continue
 		}
+		if errors.Is(err, replog.ErrRetryRefused) { // the record is empty, so its outcome does not matter
+			err = fmt.Errorf("%w: %w", ErrFull, err)
+		}
 		if errors.Is(err, ErrFull) && len(loaded.records) > 0 {
 			err = errors.Join(err, s.trim(ctx, loaded.firstLive())) // may make room for the next attempt
 		}

@@ -27,6 +27,8 @@ var ErrLeaderFull = fmt.Errorf("%w on its leader", ErrFull)
 var (
 	// ErrUnknownOutcome means that the record may be in the log, or may still arrive there.
 	ErrUnknownOutcome = kvsync.ErrUnknownOutcome
+	// ErrRetryRefused means that the outcome is unknown because the log had no room for another attempt.
+	ErrRetryRefused = errors.New("the log refused a retry")
 	// ErrRegressed means that the log ends before a record that the writer has seen, as after a restore.
 	ErrRegressed = errors.New("the log has lost records")
 )
@@ -58,7 +60,8 @@ type Log interface {
 // An error matches exactly one of [ErrLostRace], [ErrFull], [ErrTooLarge] and [ErrUnknownOutcome]. The outcome is
 // unknown in these cases:
 //   - ctx has ended.
-//   - The log refused a later attempt, while an earlier one may still arrive.
+//   - The log refused a later attempt, while an earlier one may still arrive. The error also matches
+//     [ErrRetryRefused].
 //   - The record with that number was trimmed. The error also matches [ErrTrimmed].
 //   - The log ends before after. The error also matches [ErrRegressed].
 func Commit(ctx context.Context, log Log, after uint64, record []byte, timeout time.Duration) error {
@@ -89,7 +92,7 @@ func Commit(ctx context.Context, log Log, after uint64, record []byte, timeout t
 				return fmt.Errorf("%w: %w", ErrUnknownOutcome, &TrimmedError{First: after + 1, Last: number - 1})
 			case refused:
 				// Waiting for space could block the only writer that would trim the log.
-				return unknownOutcome(err)
+				return fmt.Errorf("%w: %w", ErrRetryRefused, unknownOutcome(err))
 			default:
 				conflicts++
 			}

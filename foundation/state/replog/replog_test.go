@@ -57,6 +57,7 @@ func TestCommit_FullLeader(t *testing.T) {
 		assert.ErrorIs(t, commit(replog.ErrLeaderFull), replog.ErrFull, "all servers are full")
 		err := commit(replog.ErrLeaderFull, errDisconnected, replog.ErrLeaderFull)
 		assert.ErrorIs(t, err, replog.ErrUnknownOutcome)
+		assert.ErrorIs(t, err, replog.ErrRetryRefused)
 		assert.NotErrorIs(t, err, replog.ErrFull)
 	})
 }

@@ -13,11 +13,13 @@ import (
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
 	"github.com/mulgadc/spinifex/foundation/pki"
+	"github.com/mulgadc/spinifex/foundation/state/auditlog"
 	statebackup "github.com/mulgadc/spinifex/foundation/state/backup"
 	"github.com/mulgadc/spinifex/foundation/state/clustersize"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+	"github.com/mulgadc/spinifex/runtime/audit"
 	"github.com/mulgadc/spinifex/runtime/backup"
 	"github.com/mulgadc/spinifex/runtime/backup/repository"
 	"github.com/mulgadc/spinifex/runtime/blobadmin"
@@ -237,8 +239,18 @@ func ServeInventories(ctx context.Context, conn *messaging.Conn, process string,
 }
 
 // BlobStatus calls [blobadmin.BlobStatus].
-func BlobStatus(ctx context.Context, cfg *config.Config, conn *messaging.Conn) (*objects.Status, bool, error) {
-	return blobadmin.BlobStatus(ctx, cfg, conn)
+func BlobStatus(ctx context.Context, cfg *config.Config, conn *messaging.Conn) (*objects.Status, error) {
+	blobs, _, err := blobadmin.BlobStatus(ctx, cfg, conn)
+	return blobs, err
+}
+
+// ForwardCommandEvents runs an [audit.Backlog] on the spool of a data directory.
+func ForwardCommandEvents(ctx context.Context, data *node.DataDir, auditLog *auditlog.Log, log *slog.Logger) error {
+	backlog := audit.NewBacklog(audit.Options{
+		Audit: auditLog, Spool: data.Path(audit.SpoolDir), LossFile: data.Path("audit-losses-commands"), Log: log,
+	})
+	backlog.Open()
+	return backlog.Run(ctx)
 }
 
 // ScrubBlobs calls [blobadmin.ScrubBlobs].

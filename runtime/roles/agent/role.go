@@ -94,7 +94,7 @@ func Wire(host domainapi.Host, process Process) (*Agent, domainapi.Domain, error
 		Records: view,
 		Blobs:   host.Blobs,
 		Log:     host.Log,
-		Claims:  kvsync.NewClaimGroup(process.Locks, machinesapi.VolumeClaims, cfg.Node.Name),
+		Claim:   volumes.ClaimsOf(kvsync.NewClaimGroup(process.Locks, machinesapi.VolumeClaims, cfg.Node.Name)),
 		Pause: func(ctx context.Context, machine string, do func() error) error {
 			return a.Pause(ctx, machine, do)
 		},

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
@@ -129,7 +130,7 @@ func (m *Manager) holder(machine string) string { return m.opts.Node + "/" + mac
 // taken over once its machine no longer wants the volume; if that Acquire is still going on, only one of the two can
 // write the record.
 func (a *acquisition) claim(ctx context.Context) (*kvsync.Claim, kvsync.Token, error) {
-	claim := a.opts.Claims.For(a.name, a.holder(a.machine))
+	claim := a.opts.Claim(machinesapi.VolumeClaims+a.name, a.holder(a.machine))
 	token, err := claim.TryLock(ctx)
 	if held, ok := errors.AsType[*kvsync.HeldError](err); ok && !a.wantedBy(held.Current.Holder) {
 		token, err = claim.TakeOver(ctx, held.Current)
@@ -223,7 +224,7 @@ func (m *Manager) Release(ctx context.Context, _, name, machine string) error {
 		return fmt.Errorf("release volume %s: %w", name, err)
 	}
 	// The claim goes first: Held lists the volume until all is done.
-	claim := m.opts.Claims.For(name, m.holder(machine))
+	claim := m.opts.Claim(machinesapi.VolumeClaims+name, m.holder(machine))
 	token, held, err := claim.Holder(ctx)
 	if err == nil && held && token.Holder == m.holder(machine) {
 		err = claim.Unlock(ctx, token)
@@ -256,4 +257,11 @@ func (m *Manager) Held(machine string) (names []string) {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// ClaimsOf returns Options.Claim for the group with the prefix machinesapi.VolumeClaims.
+func ClaimsOf(group *kvsync.ClaimGroup) func(key, holder string) *kvsync.Claim {
+	return func(key, holder string) *kvsync.Claim {
+		return group.For(strings.TrimPrefix(key, machinesapi.VolumeClaims), holder)
+	}
 }

@@ -35,9 +35,8 @@ type Options struct {
 	Dir string
 	// Records is the copy of machinesapi.Bucket; whoever runs it calls Manager.Changed.
 	Records *records.Records
-	// Claims is the group with the prefix machinesapi.VolumeClaims. Each claim is held in the name of a machine.
-	Claims *kvsync.ClaimGroup
-	Blobs  objectstore.Store
+	Claim   func(key, holder string) *kvsync.Claim
+	Blobs   objectstore.Store
 	// Pause calls do while a machine writes nothing.
 	Pause func(ctx context.Context, machine string, do func() error) error
 	// Mapper opens encrypted disks, with passphrases from Passphrase.

@@ -102,7 +102,8 @@ func (c *cloud) start(name, dir string) *node {
 	})
 	view.OnChange(func(string) { n.Changed() })
 	n.Manager = New(Options{
-		Node: name, Dir: dir, Records: view, Claims: c.claims, Blobs: c.blobs, Log: slog.New(slog.DiscardHandler),
+		Node: name, Dir: dir, Records: view, Claim: ClaimsOf(c.claims), Blobs: c.blobs,
+		Log:   slog.New(slog.DiscardHandler),
 		Pool:  n.pool,
 		Pause: func(_ context.Context, _ string, do func() error) error { n.pauses.Add(1); return do() },
 	})

@@ -19,10 +19,17 @@ import (
 const (
 	probeEvery = 500 * time.Millisecond
 	// probesForLoss probes in a row must fail while the store responds. A host that is itself cut off counts none.
-	probesForLoss = 6
+	probesForLoss = 5
 	// probeIdle is the interval while there is no host to probe.
 	probeIdle = 3 * time.Second
 )
+
+// Probes check whether a host's kernel responds before ctx ends.
+type Probes struct {
+	Ping func(context.Context, netip.Addr) bool
+	// Confirm uses another protocol before a host counts as lost, in case a firewall has started to drop pings.
+	Confirm func(context.Context, netip.Addr) bool
+}
 
 // probedHost is the state of the probes of one host.
 type probedHost struct {
@@ -77,8 +84,8 @@ func (s *Service) lostHosts() lostHosts {
 	return nil
 }
 
-// RunProbes detects lost hosts of NAT gateways until ctx ends. probe reports whether a host's kernel responds.
-func (s *Service) RunProbes(ctx context.Context, probe func(context.Context, netip.Addr) bool) error {
+// RunProbes detects lost hosts of NAT gateways until ctx ends.
+func (s *Service) RunProbes(ctx context.Context, probe Probes) error {
 	defer s.lost.Store(nil)
 	var hosts map[string]probedHost
 	for {
@@ -107,24 +114,27 @@ func (s *Service) RunProbes(ctx context.Context, probe func(context.Context, net
 }
 
 // probeRound probes each target once, and returns their new states.
-func (s *Service) probeRound(
-	ctx context.Context, probe func(context.Context, netip.Addr) bool, before map[string]probedHost,
-) map[string]probedHost {
-	probing, stop := context.WithTimeout(ctx, probeEvery)
-	defer stop()
+func (s *Service) probeRound(ctx context.Context, probe Probes, before map[string]probedHost) map[string]probedHost {
 	var probes sync.WaitGroup
 	var mu sync.Mutex
 	var missed []string
 	hosts := map[string]probedHost{}
 	for node, target := range s.view.probeTargets(s.deps.Node, s.lostHosts()) {
 		probes.Go(func() {
-			responded := probe(probing, target.address)
+			host := before[node]
+			responded := probeOnce(ctx, probe.Ping, target.address)
+			if !responded && host.missed == probesForLoss-1 && probeOnce(ctx, probe.Confirm, target.address) {
+				host = probedHost{}
+			}
 			mu.Lock()
 			defer mu.Unlock()
-			hosts[node] = probedHost{responds: responded || before[node].responds}
-			if !responded && before[node].responds {
+			if !responded && host.responds {
 				missed = append(missed, node)
 			}
+			if responded || host.missed < probesForLoss { // without the store, only an established loss is kept
+				host = probedHost{responds: responded || host.responds}
+			}
+			hosts[node] = host
 		})
 	}
 	probes.Wait()
@@ -138,4 +148,10 @@ func (s *Service) probeRound(
 		hosts[node] = before[node].miss(current[node].rev)
 	}
 	return hosts
+}
+
+func probeOnce(ctx context.Context, probe func(context.Context, netip.Addr) bool, host netip.Addr) bool {
+	ctx, cancel := context.WithTimeout(ctx, probeEvery)
+	defer cancel()
+	return probe(ctx, host)
 }

@@ -16,12 +16,14 @@ import (
 
 func TestProbes_MoveNATGateway(t *testing.T) {
 	for name, tc := range map[string]struct {
-		respondsBefore, respondsAfter, storeOutage bool
-		wait                                       time.Duration
-		want                                       string
+		respondsBefore, respondsAfter bool
+		confirms, storeOutage         bool
+		wait                          time.Duration
+		want                          string
 	}{
 		"power loss":          {respondsBefore: true, wait: 5 * time.Second, want: "n2"},
 		"restart of vpcd":     {respondsBefore: true, respondsAfter: true, wait: 20 * time.Second, want: "n1"},
+		"new firewall":        {respondsBefore: true, confirms: true, wait: 20 * time.Second, want: "n1"},
 		"firewall":            {wait: 20 * time.Second, want: "n1"},
 		"the prober's outage": {respondsBefore: true, storeOutage: true, wait: 10 * time.Second, want: "n1"},
 	} {
@@ -33,7 +35,10 @@ func TestProbes_MoveNATGateway(t *testing.T) {
 				var responds atomic.Bool
 				responds.Store(tc.respondsBefore)
 				c.background(func(ctx context.Context) error {
-					return two.RunProbes(ctx, func(context.Context, netip.Addr) bool { return responds.Load() })
+					return two.RunProbes(ctx, Probes{
+						Ping:    func(context.Context, netip.Addr) bool { return responds.Load() },
+						Confirm: func(context.Context, netip.Addr) bool { return tc.confirms },
+					})
 				})
 				time.Sleep(time.Second)
 				c.change(vpcRecords()) // the NAT gateway goes to n1

@@ -2,8 +2,11 @@ package vpcd
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/netip"
+	"os"
+	"syscall"
 
 	"golang.org/x/net/icmp"
 	"golang.org/x/net/ipv4"
@@ -39,4 +42,18 @@ func ping(ctx context.Context, host netip.Addr) bool {
 			return true
 		}
 	}
+}
+
+// confirmPort is the cluster's default port, which the nodes' firewalls admit. Nothing needs to listen on it.
+const confirmPort = 6222
+
+// mayBeReachable returns false only if a TCP connection to a host times out or finds no way there. A refusal comes from
+// its kernel, and a local failure proves nothing.
+func mayBeReachable(ctx context.Context, host netip.Addr) bool {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", netip.AddrPortFrom(host, confirmPort).String())
+	if err == nil {
+		_ = conn.Close() // nothing was sent
+		return true
+	}
+	return !os.IsTimeout(err) && !errors.Is(err, syscall.EHOSTUNREACH) && !errors.Is(err, syscall.ENETUNREACH)
 }

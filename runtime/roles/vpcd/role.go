@@ -210,7 +210,8 @@ func (r *Role) Wire(host domainapi.Host, lease *kvsync.Lease, hasAgent bool) (do
 		{Name: network.ReconcileLeaseKey, Lease: lease, Run: service.RunReconcile},
 	}
 	if r.Capabilities().Has(netdriver.CapAddressFailover) {
-		probe := func(ctx context.Context) error { return service.RunProbes(ctx, ping) }
+		probes := network.Probes{Ping: ping, Confirm: mayBeReachable}
+		probe := func(ctx context.Context) error { return service.RunProbes(ctx, probes) }
 		loops = append(loops, domainapi.Loop{Name: "network.probes", Run: probe})
 	}
 	if r.guests != nil {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"time"
+
+	"github.com/mulgadc/spinifex/foundation/lifecycle/cadence"
 )
 
 const (
@@ -30,6 +32,8 @@ type Options struct {
 	Key   string
 	// Every is the time between two beats. Required.
 	Every time.Duration
+	// Aligned puts the beats on multiples of Every, so that the store can sync those of several processes together.
+	Aligned bool
 	// Say returns the record; nil while there is nothing to say. Required.
 	Say func() ([]byte, error)
 	// News asks for a beat at once; nil never does.
@@ -97,7 +101,11 @@ func (o *Options) wait(ctx context.Context, last time.Time) bool {
 		return false
 	case <-pause.C:
 	}
-	due := time.NewTimer(time.Until(last.Add(o.Every)))
+	next := last.Add(o.Every)
+	if o.Aligned {
+		next = cadence.Next(last.Add(gap), o.Every)
+	}
+	due := time.NewTimer(time.Until(next))
 	defer due.Stop()
 	select {
 	case <-ctx.Done():

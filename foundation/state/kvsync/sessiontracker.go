@@ -197,6 +197,10 @@ func (m *sessionTracker) sweep(ctx context.Context, own string) {
 	// A fixed order makes simulations repeatable.
 	slices.SortFunc(due, func(a, b string) int { return cmp.Compare(m.rev(a), m.rev(b)) })
 	for _, key := range due {
+		if load(ctx, m.store, key).absent { // the watch has missed its end; a contender that needs the mark writes it
+			m.observe(Update{Key: key, Deleted: true})
+			continue
+		}
 		if _, err := m.expire(ctx, key); err != nil {
 			return // the next sweep retries
 		}

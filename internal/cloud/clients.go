@@ -24,6 +24,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/internal/process"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 // clientTimeout bounds one run of a client, or of a script with a dozen of them on a machine that is busy with other tests.
@@ -298,6 +299,18 @@ func (n *Node) TryLeases() (leases []Lease, fault string) {
 	}
 	require.NoError(n.t, json.Unmarshal([]byte(r.Stdout), &leases), "%s", r.Stdout)
 	return leases, ""
+}
+
+// PinLease places a lease on this node as an operator does, so that the daemons do not move it. It goes by way of
+// another node, because this one may already hold it.
+func (n *Node) PinLease(key string, via *Node) {
+	n.t.Helper()
+	for _, to := range []*Node{via, n} {
+		testkit.Eventually(n.t, time.Minute, func() (bool, string) {
+			r := n.Spinifex("locks", "transfer", key, "--to", to.Name())
+			return r.Status == 0 || strings.Contains(r.Stderr, "already holds it"), r.Stderr
+		})
+	}
 }
 
 func run(t testing.TB, env []string, path string, args ...string) Result {

@@ -10,9 +10,12 @@ import (
 	"github.com/mulgadc/spinifex/domains/rds"
 	"github.com/mulgadc/spinifex/domains/s3"
 	"github.com/mulgadc/spinifex/domains/sqs"
+	"github.com/mulgadc/spinifex/foundation/cloudtime"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/rafttimers"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+	"github.com/mulgadc/spinifex/runtime/lockadmin"
+	"github.com/mulgadc/spinifex/runtime/node"
 )
 
 const (
@@ -61,15 +64,30 @@ func (t leaseTTLs) of(key string) time.Duration {
 	return t.configured
 }
 
-// movable returns the daemon's leases that may be handed over to balance the nodes, in the order of preference.
-func (l *daemonLocks) movable() []*kvsync.Lease {
-	// A handover would cancel a running backup or scrub, or restart the wait for a lost node's machines. The other
-	// roles may have processes of their own.
-	never := []*kvsync.Lease{l.backup, l.objectsScrub, l.machinesMonitor, l.quota, l.vpcd}
-	// Users can notice a handover of these as a delay.
-	last := []*kvsync.Lease{l.lambdaMappings, l.eventBridge, l.s3, l.dns, l.lambdaConcurrency, l.rds}
-	first := slices.DeleteFunc(slices.Clone(l.leases), func(lease *kvsync.Lease) bool {
-		return slices.Contains(never, lease) || slices.Contains(last, lease)
+// movable returns the leases that may be handed over to balance the nodes. A handover cancels the controller's work.
+// For the costly ones, that delays calls or loses one interval of metrics.
+func (l *daemonLocks) movable() (cheap, costly []*kvsync.Lease) {
+	fixed := []*kvsync.Lease{
+		l.backup, l.machinesMonitor, l.machinesSweep, l.objectsScrub, l.rds, // long work would start over
+		l.stacks, l.secretRotation, // not every step can be repeated without harm
+		l.lambdaNetworks, // only the leader knows which interfaces were used recently
+		l.quota, l.vpcd,  // these roles may have processes of their own
+	}
+	costly = append(sqs.LogLeases(l.sqs), l.lambdaMappings, l.lambdaConcurrency, l.ec2, l.ecs, l.elbv2)
+	cheap = slices.DeleteFunc(slices.Clone(l.leases), func(lease *kvsync.Lease) bool {
+		return slices.Contains(fixed, lease) || slices.Contains(costly, lease)
 	})
-	return slices.Concat(first, sqs.LogLeases(l.sqs), last)
+	return cheap, costly
+}
+
+// startBalancer returns nil unless this process is a daemon that can have peers.
+func (p *process) startBalancer(g *group) *lockadmin.Balancer {
+	if !p.runs(node.RoleDaemon) || p.embedded != nil && !p.member.state.Clustered() {
+		return nil
+	}
+	balancer := &lockadmin.Balancer{Process: p.name, Conn: p.conn, Sync: p.sync, Log: p.log}
+	balancer.Leases, balancer.Costly = p.locks.movable()
+	g.run("locks balancer", p.drain.Guard(p.cloudTime.Guard(cloudtime.Tolerance, balancer.Run)))
+	g.run("locks transfer watch", balancer.WatchTransfers)
+	return balancer
 }

@@ -89,16 +89,11 @@ func (p *process) startLoops(ctx context.Context) {
 		OnDemand:    p.locks.onDemand(),
 		Sync:        p.sync,
 		SyncAlways:  p.embedded != nil,
-		Balances:    p.runs(node.RoleDaemon) && (p.embedded == nil || p.member.state.Clustered()),
+		Balancer:    p.startBalancer(g),
 		Leaders:     p.leaders,
 		Drained:     p.drain.IsDrained,
 		ClockFault:  p.clockFault,
 		Refused:     p.refused,
-	}
-	if lockStatus.Balances {
-		balancer := &lockadmin.Balancer{Process: p.name, Leases: p.locks.movable(), Sync: p.sync, Log: p.log}
-		g.run("locks balancer", func(ctx context.Context) error { return balancer.Run(ctx, p.conn) })
-		g.run("locks transfer watch", func(ctx context.Context) error { return balancer.WatchTransfers(ctx, p.conn) })
 	}
 	g.run("cluster status", p.serveClusterStatus)
 	g.run("connection", func(ctx context.Context) error { return p.conn.KeepAnswered(ctx, jetStreamTimeout) })

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -18,56 +19,93 @@ import (
 
 const (
 	balanceInterval = 10 * time.Second
-	// receiverWarmup is how long a daemon must be a candidate before it gets leases. One that keeps restarting, or is
-	// too busy to respond, gets none.
-	receiverWarmup = time.Minute
+	// warmup is how long a daemon must be available before it gets leases, so that an unstable one gets none.
+	warmup = time.Minute
+	// maxIsolation is how long a daemon may hear from no other, as when it is paused or cut off, and stay available.
+	maxIsolation = 25 * time.Second
 	// minImbalance is the least difference between two nodes that moves a lease. With 2, a lease that is held only at
 	// times would move others back and forth.
 	minImbalance = 3
-	// handoverPause keeps the receiver from starting all its new controllers at once.
-	handoverPause = 250 * time.Millisecond
+	// offerAgainAfter keeps a lease whose work fails on the receiver from going back and forth.
+	offerAgainAfter = time.Hour
 )
+
+// Availability is an uninterrupted period in which a daemon campaigns for leases.
+type Availability struct {
+	// ID differs for each period.
+	ID int64 `json:"id,string"`
+	// Warm is true once the period is long enough for the daemon to be handed leases.
+	Warm bool `json:"warm"`
+}
 
 // Balancer spreads leases over the nodes. Each daemon runs one, which hands over only that daemon's leases.
 type Balancer struct {
 	// Process is this daemon's name.
 	Process string
-	// Leases are those that may move, with the cheapest to move first.
-	Leases []*kvsync.Lease
-	Sync   *kvstore.Bucket
-	Log    *slog.Logger
+	// Leases move until this node has its share, and Costly only while it has more than half of all.
+	Leases, Costly []*kvsync.Lease
+	Conn           *messaging.Conn
+	Sync           *kvstore.Bucket
+	Log            *slog.Logger
 
-	receivers map[string]*receiver // by process; only Run uses it
+	offered map[offer]time.Time // only Run uses it
 
-	mu sync.Mutex
+	mu             sync.Mutex // guards the fields below
+	availableSince time.Time  // zero unless Run is running
+	heardPeer      time.Time
 	// requested is when an operator last asked for each key to be transferred to this daemon.
 	requested map[string]time.Time
 }
 
-// receiver is another daemon that has been a candidate in every survey since some time.
-type receiver struct {
-	incarnation string
-	since       time.Time
-	// offered are the keys that it was handed. One that comes back, because its work fails there, stays here.
-	offered map[string]bool
+// offer is the handover of a key to a daemon, in one period of its availability.
+type offer struct {
+	key, to string
+	period  int64
 }
 
-// Run balances the leases until ctx ends.
-func (b *Balancer) Run(ctx context.Context, conn *messaging.Conn) error {
-	for retry.Sleep(ctx, balanceInterval) == nil {
-		processes, err := SurveyLocks(ctx, conn)
-		if err != nil {
-			b.receivers = nil
-			continue
+// Run balances the leases until ctx ends. Run it only while the daemon campaigns for them.
+func (b *Balancer) Run(ctx context.Context) error {
+	b.setAvailableSince(time.Now())
+	defer b.setAvailableSince(time.Time{})
+	b.offered = map[offer]time.Time{}
+	for pause := balanceInterval; retry.Sleep(ctx, pause) == nil; {
+		pause = balanceInterval
+		if b.step(ctx) {
+			pause = 0 // the survey's duration paces the handovers
 		}
-		b.balance(ctx, processes)
 	}
 	return context.Cause(ctx)
 }
 
+func (b *Balancer) setAvailableSince(since time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.availableSince = since
+	b.heardPeer = since
+}
+
+func (b *Balancer) recordPeer() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if time.Since(b.heardPeer) > maxIsolation {
+		b.availableSince = time.Now()
+	}
+	b.heardPeer = time.Now()
+}
+
+func (b *Balancer) availability() Availability {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.availableSince.IsZero() {
+		return Availability{}
+	}
+	warm := time.Since(b.availableSince) >= warmup && time.Since(b.heardPeer) <= maxIsolation
+	return Availability{ID: b.availableSince.UnixNano(), Warm: warm}
+}
+
 // WatchTransfers records operators' transfers until ctx ends, so that Run does not undo them.
-func (b *Balancer) WatchTransfers(ctx context.Context, conn *messaging.Conn) error {
-	return conn.Answer(ctx, TransferSubject, func(body []byte) ([]byte, error) {
+func (b *Balancer) WatchTransfers(ctx context.Context) error {
+	return b.Conn.Answer(ctx, TransferSubject, func(body []byte) ([]byte, error) {
 		var request transferRequest
 		if json.Unmarshal(body, &request) == nil && request.To == b.Process {
 			b.recordTransfer(request.Key)
@@ -93,92 +131,75 @@ func (b *Balancer) isMovable(lease *kvsync.Lease) bool {
 	return held && since.Sub(b.requested[lease.Key()]).Abs() > transferTimeout(lease.TTL())
 }
 
-// balance hands leases to the least loaded daemons, until this node has no more than its share.
-func (b *Balancer) balance(ctx context.Context, processes []ProcessLocks) {
-	b.updateReceivers(processes)
-	load := map[string]int{} // by node
+// step hands over at most one lease, and reports whether the receiver has taken it. A receiver that has just stopped
+// leaves the lease without a leader for its time to live, so each handover follows a new survey.
+func (b *Balancer) step(ctx context.Context) bool {
+	processes, err := SurveyLocks(ctx, b.Conn)
+	isPeer := func(p ProcessLocks) bool { return survey.NodeOf(p.Process) != survey.NodeOf(b.Process) }
+	if err != nil || !slices.ContainsFunc(processes, isPeer) {
+		return false
+	}
+	b.recordPeer()
+	maps.DeleteFunc(b.offered, func(_ offer, at time.Time) bool { return time.Since(at) > offerAgainAfter })
+	lease, next := b.choose(processes)
+	if lease == nil {
+		return false
+	}
+	b.offered[next] = time.Now()
+	ctx, cancel := context.WithTimeout(ctx, transferTimeout(lease.TTL()))
+	defer cancel()
+	b.Log.Info("handing over lease to balance the nodes", "lease", next.key, "to", next.to)
+	err = lease.HandOver(ctx, next.to)
+	if err == nil {
+		_, err = waitForConfirmation(ctx, b.Sync, Lock{Key: next.key}, next.to)
+	}
+	if err != nil {
+		b.Log.Info("cannot balance the leases now", "lease", next.key, "to", next.to, "error", err)
+	}
+	return err == nil
+}
+
+// choose returns the next lease to move and its receiver, or nil.
+func (b *Balancer) choose(processes []ProcessLocks) (*kvsync.Lease, offer) {
+	held := map[string]int{} // by node
+	var peers []ProcessLocks
 	for _, p := range processes {
 		for _, lease := range p.Locks {
 			if lease.Held {
-				load[survey.NodeOf(p.Process)]++
+				held[survey.NodeOf(p.Process)]++
+			}
+		}
+		if p.Availability.ID != 0 && p.Process != b.Process {
+			peers = append(peers, p) // one that is not warm yet has a share too, so that no lease moves twice
+		}
+	}
+	load := func(p ProcessLocks) int { return held[survey.NodeOf(p.Process)] }
+	own := held[survey.NodeOf(b.Process)]
+	total := own
+	for _, p := range peers {
+		total += load(p)
+	}
+	nodes := len(peers) + 1
+	if own*nodes <= total {
+		return nil, offer{}
+	}
+	leases := b.Leases
+	isCold := func(p ProcessLocks) bool { return !p.Availability.Warm }
+	if 2*own > total && !slices.ContainsFunc(peers, isCold) {
+		leases = slices.Concat(b.Leases, b.Costly)
+	}
+	peers = slices.DeleteFunc(peers, func(p ProcessLocks) bool {
+		return isCold(p) || load(p)*nodes >= total || own-load(p) < minImbalance
+	})
+	slices.SortFunc(peers, func(x, y ProcessLocks) int { return cmp.Compare(load(x), load(y)) })
+	for _, lease := range leases {
+		wants := func(view LeaseView) bool { return view.Key == lease.Key() && view.Campaigning }
+		for _, p := range peers {
+			next := offer{key: lease.Key(), to: p.Process, period: p.Availability.ID}
+			if b.offered[next].IsZero() && slices.ContainsFunc(p.Locks, wants) && b.isMovable(lease) {
+				return lease, next
 			}
 		}
 	}
-	self := survey.NodeOf(b.Process)
-	total := load[self]
-	for process := range b.receivers {
-		total += load[survey.NodeOf(process)]
-	}
-	// Receivers that are warming up count too, so that no lease moves twice.
-	nodes := len(b.receivers) + 1
-	share := (total + nodes - 1) / nodes
-	for _, lease := range b.Leases {
-		to := b.chooseReceiver(processes, lease.Key(), load)
-		node := survey.NodeOf(to)
-		if to == "" || !b.isMovable(lease) {
-			continue
-		}
-		if load[self] <= total/nodes || load[node] >= share || load[self]-load[node] < minImbalance {
-			continue
-		}
-		b.receivers[to].offered[lease.Key()] = true
-		if !b.handOver(ctx, lease, to) {
-			return
-		}
-		load[self]--
-		load[node]++
-	}
-}
-
-func (b *Balancer) updateReceivers(processes []ProcessLocks) {
-	current := map[string]*receiver{}
-	for _, p := range processes {
-		if !p.AcceptsLeases || p.Process == b.Process {
-			continue
-		}
-		r := b.receivers[p.Process]
-		if r == nil || r.incarnation != p.Incarnation {
-			r = &receiver{incarnation: p.Incarnation, since: time.Now(), offered: map[string]bool{}}
-		}
-		current[p.Process] = r
-	}
-	b.receivers = current
-}
-
-// chooseReceiver returns the least loaded daemon that can take a key, or "".
-func (b *Balancer) chooseReceiver(processes []ProcessLocks, key string, load map[string]int) string {
-	var candidates []string
-	for _, p := range processes {
-		r := b.receivers[p.Process]
-		if r == nil || time.Since(r.since) < receiverWarmup || r.offered[key] {
-			continue
-		}
-		if slices.ContainsFunc(p.Locks, func(lease LeaseView) bool { return lease.Key == key && lease.Campaigning }) {
-			candidates = append(candidates, p.Process)
-		}
-	}
-	if len(candidates) == 0 {
-		return ""
-	}
-	return slices.MinFunc(candidates, func(x, y string) int {
-		return cmp.Or(cmp.Compare(load[survey.NodeOf(x)], load[survey.NodeOf(y)]), cmp.Compare(x, y))
-	})
-}
-
-// handOver reports whether the receiver has taken the lease. Waiting for that limits the damage of a receiver that has
-// just died to one lease, which stays without a leader for its time to live.
-func (b *Balancer) handOver(ctx context.Context, lease *kvsync.Lease, to string) bool {
-	ctx, cancel := context.WithTimeout(ctx, transferTimeout(lease.TTL()))
-	defer cancel()
-	b.Log.Info("handing over lease to balance the nodes", "lease", lease.Key(), "to", to)
-	err := lease.HandOver(ctx, to)
-	if err == nil {
-		_, err = waitForConfirmation(ctx, b.Sync, Lock{Key: lease.Key()}, to)
-	}
-	if err != nil {
-		b.Log.Info("cannot balance the leases now", "lease", lease.Key(), "to", to, "error", err)
-		b.receivers[to].since = time.Now()
-		return false
-	}
-	return retry.Sleep(ctx, handoverPause) == nil
+	return nil, offer{}
 }

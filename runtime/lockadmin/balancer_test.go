@@ -53,14 +53,16 @@ func startBalancedNode(t *testing.T, srv *server.Server, name string) *balancedN
 		loops.Go(func() { kvsync.RunElection(ctx, lease, lead, nil) })
 	}
 	log := slog.New(slog.DiscardHandler)
-	balancer := &Balancer{Process: process, Leases: n.leases, Sync: bucket, Log: log}
+	balancer := &Balancer{Process: process, Conn: conn, Sync: bucket, Log: log}
+	balancer.Leases = n.leases[:8]
+	balancer.Costly = n.leases[8:]
 	reporter := &LockReporter{
 		Process: process, Incarnation: bucket.Incarnation(), Leases: n.leases, Sync: bucket,
-		Balances: true, Drained: n.drained.Load,
+		Balancer: balancer, Drained: n.drained.Load,
 	}
 	loops.Go(func() { _ = reporter.Run(ctx, conn) })
-	loops.Go(func() { _ = balancer.Run(ctx, conn) })
-	loops.Go(func() { _ = balancer.WatchTransfers(ctx, conn) })
+	loops.Go(func() { _ = balancer.Run(ctx) })
+	loops.Go(func() { _ = balancer.WatchTransfers(ctx) })
 	loops.Go(func() { _ = ServeTransfers(ctx, conn, n.leases, log) })
 	time.Sleep(time.Second)
 	return n
@@ -80,7 +82,8 @@ func TestBalancer_AfterStartAndReturn(t *testing.T) {
 		requireSettles := func() {
 			time.Sleep(2 * time.Minute)
 			for _, n := range []*balancedNode{n1, n2, n3} {
-				require.InDelta(t, 4, n.held(), 1)
+				require.LessOrEqual(t, n.held(), 6)
+				require.GreaterOrEqual(t, n.held(), 2)
 			}
 			settled := terms()
 			time.Sleep(2 * time.Minute)
@@ -89,6 +92,7 @@ func TestBalancer_AfterStartAndReturn(t *testing.T) {
 		require.Equal(t, 12, n1.held())
 		requireSettles()
 		require.EqualValues(t, 24-n1.held(), terms(), "no lease has moved twice")
+		require.InDelta(t, 4, n1.held(), 1)
 
 		n1.stop()
 		time.Sleep(time.Second)

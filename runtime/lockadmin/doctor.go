@@ -43,18 +43,18 @@ func (a *LockAdmin) Doctor(ctx context.Context, size clustersize.Size) ([]findin
 }
 
 func (a *LockAdmin) snapshot(ctx context.Context, size clustersize.Size) (*lockSnapshot, error) {
+	began := time.Now() // a record that is written after this may be newer than its holder's report
 	processes, err := SurveyLocks(ctx, a.conn)
 	if err != nil {
 		return nil, err
 	}
-	snap := &lockSnapshot{processes: processes}
+	snap := &lockSnapshot{processes: processes, now: began}
 	// Read the fences first. Otherwise a lease acquired between the reads has a fence beyond the bucket's last
 	// sequence, which looks like lost writes.
 	snap.highestFence, snap.err = kvstore.HighestFence(ctx, a.conn.JetStream())
 	if snap.err == nil {
 		snap.bucket, snap.err = kvstore.Inspect(ctx, a.conn.JetStream(), a.bucket.Name(), size)
 	}
-	snap.now = time.Now()
 	return snap, nil
 }
 

@@ -62,9 +62,12 @@ func (a *LockAdmin) Rebuild(ctx context.Context, opts RebuildOptions) (RebuildRe
 	}
 	result := RebuildResult{Leases: []string{}, Claims: []string{}}
 	for _, entry := range snap.bucket.Entries {
+		if isSharedSession(entry.Key) {
+			continue
+		}
 		if record, ok := decodeLockRecord(entry.Value); ok && record.TTLMillis == 0 {
 			result.Claims = append(result.Claims, entry.Key)
-		} else if !isSharedSession(entry.Key) {
+		} else {
 			result.Leases = append(result.Leases, entry.Key)
 		}
 	}

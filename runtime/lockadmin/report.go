@@ -25,8 +25,8 @@ type ProcessLocks struct {
 	Locks       []LeaseView `json:"locks"`
 	// Drained is true while the node is drained. Locks then lists only the leases that the process still holds.
 	Drained bool `json:"drained,omitempty"`
-	// AcceptsLeases is true if other daemons may hand leases to this one to balance the nodes.
-	AcceptsLeases bool `json:"accepts_leases,omitempty"`
+	// Availability is zero unless the process takes part in balancing the leases.
+	Availability Availability `json:"availability,omitzero"`
 	// SyncSequence is the highest sequence of the lock bucket that the process has seen, and SyncCreated is the
 	// creation time of the stream that it trusts. Both are zero until the process has opened the bucket.
 	SyncSequence uint64    `json:"sync_sequence"`
@@ -83,7 +83,7 @@ type LockReporter struct {
 	OnDemand             []*kvsync.Lease // listed only while the process holds them or campaigns for them
 	Sync                 *kvstore.Bucket
 	SyncAlways           bool
-	Balances             bool                     // the process runs a Balancer
+	Balancer             *Balancer                // nil if the process runs none
 	Leaders              *LeaderWatch             // nil if the process does not watch leaders
 	Drained              func() bool              // nil if the process cannot be drained
 	ClockFault           func() string            // empty while the clock lets the process hold leases; may be nil
@@ -112,7 +112,9 @@ func (l *LockReporter) report() ProcessLocks {
 		report.Refused = l.Refused()
 	}
 	abstains := report.Drained || l.ClockFault != nil && l.ClockFault() != ""
-	report.AcceptsLeases = l.Balances && !abstains && report.SyncRegressed == "" && len(report.Refused) == 0
+	if l.Balancer != nil && !abstains && report.SyncRegressed == "" && len(report.Refused) == 0 {
+		report.Availability = l.Balancer.availability()
+	}
 	for _, lease := range slices.Concat(l.Leases, l.OnDemand) {
 		view := LeaseView{
 			OnDemand:   slices.Contains(l.OnDemand, lease),

@@ -28,6 +28,7 @@ func TestFailover(t *testing.T) {
 	}
 	nodes := cloud.FormOf(t, options)
 	leader := holderOf(t, nodes)
+	nodes[leader].PinLease(service.LeaseKey, nodes[(leader+1)%len(nodes)])
 	f := newFixture(t, nodes[(leader+1)%len(nodes)])
 	queue := f.createQueue("alerts")
 	failing := f.createTopic("orders") // its queue does not exist

@@ -46,13 +46,7 @@ func armLeader(t *testing.T, nodes []*cloud.Node, fault string) *cloud.Node {
 	armed.Stop()
 	armed.Start("SPINIFEX_FAULT=" + fault)
 	armed.WaitReady()
-	for leader := leaderOf(t, nodes, nil); leader != armed; {
-		leader.Stop()
-		next := leaderOf(t, nodes, leader)
-		leader.Start()
-		leader.WaitReady()
-		leader = next
-	}
+	armed.PinLease(service.LeaseKey, nodes[2])
 	return armed
 }
 

@@ -168,6 +168,7 @@ func TestDurability(t *testing.T) {
 	for _, fault := range []string{"kill", "pause", "kill"} {
 		leader := durabilityLeader(t, nodes)
 		survivor := (leader + 1) % len(nodes)
+		nodes[leader].PinLease("cloudwatch.series", nodes[survivor])
 		durabilityAwaitFold(t, nodes[leader])
 		if fault == "kill" {
 			nodes[leader].Kill()

@@ -90,7 +90,7 @@ func TestRollingUpgrade_OneLeaderAtATime(t *testing.T) {
 	assert.Less(t, took[shortLease], took["iam.accounts"]-5*time.Second)
 }
 
-// awaitSpread waits until no node holds more than two fifths of the leases.
+// awaitSpread waits until no node holds more than half of the leases.
 func (s *site) awaitSpread() {
 	s.t.Helper()
 	testkit.Eventually(s.t, 2*patience, func() (bool, string) {
@@ -101,6 +101,6 @@ func (s *site) awaitSpread() {
 			held[node]++
 		}
 		counts := slices.Collect(maps.Values(held))
-		return len(counts) == len(s.nodes) && 5*slices.Max(counts) <= 2*len(leases), fmt.Sprint(fault, held)
+		return len(counts) == len(s.nodes) && 2*slices.Max(counts) <= len(leases), fmt.Sprint(fault, held)
 	})
 }

@@ -111,9 +111,6 @@ func (p *pass) coordinate(ctx context.Context, st *status, members []*member) er
 		}
 		want.Diverted = m.Diverted && len(members) > 1
 		want.IPv6 = len(eni.IPv6) > 0 && p.s.deps.FormatEnabled(formats.IPv6Failover)
-		if want.IPv6 && !eni.Failover.IPv6 && !m.Leaving.IsZero() {
-			m.Leaving = p.now // the hosts start to divert its IPv6 address only now
-		}
 		if want == eni.Failover {
 			continue
 		}

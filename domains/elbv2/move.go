@@ -109,8 +109,8 @@ func canLeave(m *member, members []*member, hasNode bool) bool {
 // emptied reports whether an appliance that is leaving may be stopped.
 func (p *pass) emptied(m *member) bool {
 	least := minLeaving
-	divertsIPv6 := m.seen.eni != nil && m.seen.eni.Failover.IPv6
-	if len(m.Own) > 1 && !divertsIPv6 || !p.s.deps.NetworksCan(netdriver.CapAddressFailover) {
+	// Outside clients of an IPv6 address are not diverted if the standby's subnet has no route to them.
+	if len(m.Own) > 1 || !p.s.deps.NetworksCan(netdriver.CapAddressFailover) {
 		least = dnsLeaving
 	}
 	idle := m.seen.inSync() && m.seen.report.Idle

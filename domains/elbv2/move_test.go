@@ -254,36 +254,29 @@ func TestFailover_NeedsFormat(t *testing.T) {
 }
 
 func TestMove_DualStack(t *testing.T) {
-	const never = time.Hour
-	for name, c := range map[string]struct{ enabledAfter, movesAfter time.Duration }{
-		"format enabled":          {0, minLeaving},
-		"format not enabled":      {never, dnsLeaving},
-		"enabled during the move": {2 * minLeaving, 3 * minLeaving},
-	} {
+	for name, enabled := range map[string]bool{"format enabled": true, "format not enabled": false} {
 		t.Run(name, func(t *testing.T) {
 			withRig(t, func(r *rig) {
 				r.step("AssociateVpcCidrBlock VpcId: $vpc, AmazonProvidedIpv6CidrBlock: true")
 				r.step(`AssociateSubnetCidrBlock SubnetId: $a, Ipv6CidrBlock: "2001:db8:0:1::/64"`)
 				r.step(`AssociateSubnetCidrBlock SubnetId: $b, Ipv6CidrBlock: "2001:db8:0:2::/64"`)
 				r.step("SetIpAddressType LoadBalancerArn: $alb, IpAddressType: dualstack")
-				var enabled atomic.Bool
-				enabled.Store(c.enabledAfter == 0)
 				r.deps.FormatEnabled = func(f formats.Feature) bool {
-					return f != formats.IPv6Failover || enabled.Load()
+					return f != formats.IPv6Failover || enabled
 				}
 				nodes := []machinesapi.Node{{Name: "a"}, {Name: "b"}, {Name: "c"}}
 				mover := &moveRig{r, &zonedFleet{fakeFleet: r.cloud, nodes: nodes}}
 				r.deps.Machines = mover.fleet
 				r.runLeader()
 
-				moveAt := time.Now().Add(c.movesAfter)
+				moveAt := time.Now().Add(dnsLeaving)
 				mover.setDraining("a", true)
 				r.reportIdle(0)
-				if c.enabledAfter != never {
-					elapse(c.enabledAfter)
-					enabled.Store(true)
-					mover.setDraining("a", true) // wakes the leader
-				}
+				b, err := find[*balancer](r.view(), new(r.vars["alb"]))
+				require.NoError(r.t, err)
+				vpcs, err := r.vpcs(r.t.Context(), account)
+				require.NoError(r.t, err)
+				assert.Equal(r.t, enabled, records.Find[ec2api.Interface](vpcs, b.Zones[0].Interface).Failover.IPv6)
 				elapse(time.Until(moveAt) - time.Second)
 				assert.Equal(r.t, "a>b! b>a", r.layout("alb"))
 				elapse(4 * time.Second)

@@ -16,7 +16,7 @@ export GO=$PWD/noisy-go
   grep -q -m 1 'In another terminal' <(timeout 5m tail -n +1 -f screen 2>&-) || true
   timeout 1m sh -c 'until [ -s noisy-go.ran ]; do sleep 0.1; done' || true
   printf '\003'
-} | script -qfc 'make -C "$CLONE" run' screen
+} | script -qfc 'make -C "$CLONE" run ARGS=' screen
 grep 'AWS APIs  http://127.0.0.1:9999' screen
 test "$(grep -c level=INFO screen)" = 0
 test -s noisy-go.ran

@@ -84,7 +84,11 @@ func (o *Options) write(ctx context.Context) error {
 	if err != nil || value == nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	timeout := writeTimeout
+	if o.Aligned { // the retry must come before the others' beats, by which a watch measures silence
+		timeout = min(timeout, o.Every*3/2)
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if _, err := o.Store.Put(ctx, o.Key, value); err != nil {
 		return fmt.Errorf("put %s: %w", o.Key, err)

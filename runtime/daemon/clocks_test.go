@@ -31,7 +31,7 @@ func newClockWiring(t *testing.T) *wiring {
 	host := domaintest.Host(t)
 	p := &process{cfg: testConfig(t, domaintest.Node), log: host.Log, cloudTime: cloudtime.New(), domains: &domains{}}
 	p.drain = drain.NewWatch(host.Bucket(messaging.NodesBucket), domaintest.Node, p.log)
-	p.locks = newDaemonLocks(host.Bucket(kvstore.SyncBucket), domaintest.Node, allRoles, 20*time.Second)
+	p.locks = newDaemonLocks(host.Bucket(kvstore.SyncBucket), domaintest.Node, allRoles, defaultTTLs)
 	return &wiring{p: p, locks: p.locks, host: host}
 }
 

@@ -224,7 +224,7 @@ func TestUp(t *testing.T) {
 
 // leaseCount is how many leases a node with all roles has.
 func leaseCount() int {
-	return len(newDaemonLocks(kvsynctest.NewServer().Client("any"), "n1", allRoles, time.Minute).leases)
+	return len(newDaemonLocks(kvsynctest.NewServer().Client("any"), "n1", allRoles, defaultTTLs).leases)
 }
 
 // role is whose lease a key is.

@@ -65,15 +65,20 @@ func (t leaseTTLs) of(key string) time.Duration {
 }
 
 // movable returns the leases that may be handed over to balance the nodes. A handover cancels the controller's work.
-// For the costly ones, that delays calls or loses one interval of metrics.
+// For the costly ones, that can delay calls, repeat a delivery or lose one interval of metrics.
 func (l *daemonLocks) movable() (cheap, costly []*kvsync.Lease) {
 	fixed := []*kvsync.Lease{
 		l.backup, l.machinesMonitor, l.machinesSweep, l.objectsScrub, l.rds, // long work would start over
 		l.stacks, l.secretRotation, // not every step can be repeated without harm
 		l.lambdaNetworks, // only the leader knows which interfaces were used recently
+		l.alarms,         // a daemon that has just started does not trust gaps in metrics
 		l.quota, l.vpcd,  // these roles may have processes of their own
 	}
-	costly = append(sqs.LogLeases(l.sqs), l.lambdaMappings, l.lambdaConcurrency, l.ec2, l.ecs, l.elbv2)
+	costly = slices.Concat(
+		[]*kvsync.Lease{l.scheduler, l.lambdaConcurrency, l.lambdaMappings, l.eventBridge},
+		sqs.LogLeases(l.sqs),
+		[]*kvsync.Lease{l.s3, l.appScaling, l.ec2, l.ecs, l.elbv2},
+	)
 	cheap = slices.DeleteFunc(slices.Clone(l.leases), func(lease *kvsync.Lease) bool {
 		return slices.Contains(fixed, lease) || slices.Contains(costly, lease)
 	})

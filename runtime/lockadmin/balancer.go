@@ -42,7 +42,7 @@ type Availability struct {
 type Balancer struct {
 	// Process is this daemon's name.
 	Process string
-	// Leases move until this node has its share, and Costly only while it has more than half of all.
+	// Leases move until this node has its share, and Costly only while it has at least half of all.
 	Leases, Costly []*kvsync.Lease
 	Conn           *messaging.Conn
 	Sync           *kvstore.Bucket
@@ -185,7 +185,7 @@ func (b *Balancer) choose(processes []ProcessLocks) (*kvsync.Lease, offer) {
 	}
 	leases := b.Leases
 	isCold := func(p ProcessLocks) bool { return !p.Availability.Warm }
-	if 2*own > total && !slices.ContainsFunc(peers, isCold) {
+	if 2*own >= total && !slices.ContainsFunc(peers, isCold) {
 		leases = slices.Concat(b.Leases, b.Costly)
 	}
 	peers = slices.DeleteFunc(peers, func(p ProcessLocks) bool {

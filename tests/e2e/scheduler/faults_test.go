@@ -50,6 +50,7 @@ func testLeaderFaults(t *testing.T) {
 		if at.Second() == 0 {
 			lease = "eventbridge.route"
 		}
+		<-time.After(time.Until(at.Add(-3 * time.Second))) // the lease may move until then
 		i := holderOf(t, nodes, lease)
 		<-time.After(time.Until(at))
 		var repair func()

@@ -22,7 +22,7 @@ const (
 	NameServers = 4
 	// presenceEvery is the time between two beats of a process, absentAfter how long they may be missing.
 	presenceEvery = time.Second
-	absentAfter   = 2900 * time.Millisecond // beats are aligned, so this ends with the third that is missing
+	absentAfter   = 3 * time.Second
 	// fleetTTL in seconds of addresses that may go any moment.
 	fleetTTL = 5
 	// ofHTTPS is the RRSet.Of of names that are used on port 443. A DNS server of an earlier release does not know it,
@@ -61,7 +61,6 @@ func Announce(ctx context.Context, store heartbeat.Store, key string, at Listene
 	}
 	return heartbeat.Beat(ctx, heartbeat.Options{
 		Store: store, Key: key, Every: presenceEvery, Say: func() ([]byte, error) { return value, nil }, Log: log,
-		Aligned: true,
 	})
 }
 

@@ -271,9 +271,6 @@ func (p *process) buildLocks(ctx context.Context) error {
 	if p.embedded != nil {
 		opts = append(opts, kvstore.WithSyncAlways())
 	}
-	if p.member.state.Clustered() { // only a replicated stream syncs several writes at once
-		opts = append(opts, kvstore.WithTick(time.Second))
-	}
 	if !p.runs(node.RoleDaemon) {
 		opts = append(opts, kvstore.WithoutNotices())
 	}

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"time"
-
-	"github.com/mulgadc/spinifex/foundation/lifecycle/cadence"
 )
 
 const (
@@ -32,8 +30,6 @@ type Options struct {
 	Key   string
 	// Every is the time between two beats. Required.
 	Every time.Duration
-	// Aligned puts the beats on multiples of Every, so that the store can sync those of several processes together.
-	Aligned bool
 	// Say returns the record; nil while there is nothing to say. Required.
 	Say func() ([]byte, error)
 	// News asks for a beat at once; nil never does.
@@ -84,11 +80,7 @@ func (o *Options) write(ctx context.Context) error {
 	if err != nil || value == nil {
 		return err
 	}
-	timeout := writeTimeout
-	if o.Aligned { // the retry must come before the others' beats, by which a watch measures silence
-		timeout = min(timeout, o.Every*3/2)
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	if _, err := o.Store.Put(ctx, o.Key, value); err != nil {
 		return fmt.Errorf("put %s: %w", o.Key, err)
@@ -105,11 +97,7 @@ func (o *Options) wait(ctx context.Context, last time.Time) bool {
 		return false
 	case <-pause.C:
 	}
-	next := last.Add(o.Every)
-	if o.Aligned {
-		next = cadence.Next(last.Add(gap), o.Every)
-	}
-	due := time.NewTimer(time.Until(next))
+	due := time.NewTimer(time.Until(last.Add(o.Every)))
 	defer due.Stop()
 	select {
 	case <-ctx.Done():

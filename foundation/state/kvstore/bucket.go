@@ -224,9 +224,6 @@ func (b *Bucket) Watch(ctx context.Context, keyOrPrefix string) (<-chan kvsync.U
 	return ch, b.done(o, err)
 }
 
-// Tick implements kvsync.Aligner.
-func (b *Bucket) Tick() time.Duration { return b.set.tick }
-
 // Notify implements kvsync.Notifier.
 func (b *Bucket) Notify(ctx context.Context, key, secret string) {
 	if o, err := b.open(ctx); err == nil && !b.set.noNotices {

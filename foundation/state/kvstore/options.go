@@ -2,7 +2,6 @@ package kvstore
 
 import (
 	"log/slog"
-	"time"
 
 	"github.com/mulgadc/spinifex/foundation/state/clustersize"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
@@ -20,7 +19,6 @@ type settings struct {
 	syncAlways bool
 	noNotices  bool
 	noCreate   bool
-	tick       time.Duration
 	locks      *Bucket
 }
 
@@ -54,9 +52,6 @@ func WithSyncAlways() Option { return func(s *settings) { s.syncAlways = true } 
 
 // WithoutNotices stops leases from sending a kvsync.Notice. Use it if the NATS user may publish only to the store.
 func WithoutNotices() Option { return func(s *settings) { s.noNotices = true } }
-
-// WithTick aligns the renewals of leases, as described at kvsync.Aligner.
-func WithTick(tick time.Duration) Option { return func(s *settings) { s.tick = tick } }
 
 func newSettings(opts []Option) settings {
 	s := settings{log: slog.New(slog.DiscardHandler)}

@@ -151,7 +151,7 @@ func (l *Lease) waitForLocalHolder(ctx context.Context) bool {
 func (c *campaign) wait(ctx context.Context, w *leaseWatch) {
 	l := c.lease
 	gone := l.forgottenSignal()
-	poll := l.nextPoll()
+	poll := time.Now().Add(l.ttl/pollDivisor - l.jitter(l.ttl/(4*pollDivisor)))
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	freed := false
@@ -196,14 +196,10 @@ func (c *campaign) wait(ctx context.Context, w *leaseWatch) {
 				// Another waiter was faster, so this one skips its attempt.
 				c.seen++
 				freed = false
-				poll = l.nextPoll()
+				poll = time.Now().Add(l.ttl/pollDivisor - l.jitter(l.ttl/(4*pollDivisor)))
 			}
 		}
 	}
-}
-
-func (l *Lease) nextPoll() time.Time {
-	return l.aligned(time.Now(), l.ttl/pollDivisor-l.jitter(l.ttl/(4*pollDivisor)))
 }
 
 // forgottenSignal returns a channel that is closed when the lease is forgotten.

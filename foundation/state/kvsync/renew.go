@@ -201,7 +201,7 @@ func (k *renewer) extend(nonce string, rev uint64, took time.Duration) {
 	if took == 0 {
 		took = age
 	}
-	k.due = k.aligned(now.at.Add(-age), k.ttl/renewDivisor)
+	k.due = now.at.Add(k.ttl/renewDivisor - age)
 	margin := validity(k.ttl) - age
 	k.emit(Event{Kind: EventRenewed, Key: k.key, Token: k.token(a), Latency: took, Margin: margin})
 }

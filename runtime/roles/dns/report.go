@@ -37,7 +37,7 @@ func (s *Server) report(ctx context.Context) error {
 	pacer.Go(func() { s.paceReports(ctx, wake) })
 	return heartbeat.Beat(ctx, heartbeat.Options{
 		Store: s.opts.Servers, Key: dnsapi.ServerKey(s.opts.Node), Every: s.opts.Report, Say: s.status, News: woken,
-		Aligned: true, Log: s.opts.Log,
+		Log: s.opts.Log,
 	})
 }
 

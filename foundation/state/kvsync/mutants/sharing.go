@@ -46,15 +46,9 @@ func sharing() []mutant {
 			killer: "TestSession_BreakWithSilentWatch",
 		},
 		{
-			name: "a renewal waits for the next tick", file: "align.go",
-			old:    "due.Add(-early)",
-			new:    "due.Add(aligner.Tick() - early)",
-			killer: "TestAligner_RenewalsMoveToTicks",
-		},
-		{
 			name: "a leader waits for its own record", file: "election.go",
-			old:    "lease.allowResume(tok)\n\t\t\treturn true",
-			new:    "return true",
+			old:    "lease.allowResume(tok)",
+			new:    "",
 			killer: "TestElection_ResumesAfterStall",
 		},
 	}

@@ -18,7 +18,7 @@ func TestWaitElections_WithoutWinners(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		_, _, js := testkit.StartTestJetStream(t)
 		p := &process{log: slog.New(slog.DiscardHandler), sync: kvstore.OpenSyncBucket(js)}
-		p.locks = newDaemonLocks(p.sync, "n1", allRoles, 20*time.Second)
+		p.locks = newDaemonLocks(p.sync, "n1", allRoles, defaultTTLs)
 		p.drain = drain.NewWatch(kvstore.Open(js, messaging.NodesBucket), "n1", p.log)
 
 		step, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -113,7 +113,7 @@ const (
 	EventAcquired EventKind = "acquired"  // Reason: created, adopted, expired, confirmed
 	EventRenewed  EventKind = "renewed"   // Latency and Margin are set
 	EventUnknown  EventKind = "unknown"   // the outcome of a write was not immediately known
-	EventLost     EventKind = "lost"      // Reason: expired, replaced, broken, regressed
+	EventLost     EventKind = "lost"      // Reason: expired, replaced, broken, deleted, regressed, session
 	EventReleased EventKind = "released"  // Reason: unlocked, transferred, overrun
 	EventTookOver EventKind = "took_over" // Reason: expired, dead, claim
 )

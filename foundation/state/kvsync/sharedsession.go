@@ -3,16 +3,16 @@ package kvsync
 import "time"
 
 // SessionPrefix starts the keys that a [Session] renews.
-const SessionPrefix = "shared." + sessionName
+const SessionPrefix = "shared.=session."
 
 // maxSessionEvents bounds the events of a session that wait to be reported. Further ones are dropped.
 const maxSessionEvents = 16
 
 // Session renews leases on unrelated keys with one write. They are valid as long as the session is, and are lost with
-// it. The session's own key exists only while a lease is held, and the next acquisition replaces a lost one.
+// it. It needs no Close: its key exists only while a lease is held, and the next acquisition replaces a lost one.
 //
 // Other processes may contend for the same keys without a Session. All need the right to write below [SessionPrefix].
-//
+// Such a contender polls the holder's session, so it may take over up to a third of the time to live later.
 // A Session suits a fixed set of leases: it watches the whole store, reads each held key once per time to live, and
 // reports every renewal to the [Recorder] under each held key. For thousands of leases, use a [LeaseGroup].
 type Session struct{ group *LeaseGroup }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"time"
 
 	"go.opentelemetry.io/otel/attribute"
@@ -83,8 +84,12 @@ func (r *LeaseRecorder) Begin(keys ...string) {
 func (r *LeaseRecorder) Record(e kvsync.Event) {
 	r.spans.record(e, time.Now())
 	ctx := context.Background() // an event belongs to no request
-	key := metric.WithAttributes(attribute.String("key", e.Key))
-	reason := metric.WithAttributes(attribute.String("key", e.Key), attribute.String("reason", e.Reason))
+	label := e.Key
+	if group, _, isSession := strings.Cut(e.Key, ".=session."); isSession {
+		label = group + ".=session" // each random ID would leave its series behind
+	}
+	key := metric.WithAttributes(attribute.String("key", label))
+	reason := metric.WithAttributes(attribute.String("key", label), attribute.String("reason", e.Reason))
 	switch e.Kind {
 	case kvsync.EventAcquired, kvsync.EventTookOver:
 		counter := r.acquisitions

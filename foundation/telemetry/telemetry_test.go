@@ -141,8 +141,11 @@ func TestCountersOfAKeyBeginAtZero(t *testing.T) {
 		assert.Contains(t, body, line)
 	}
 	rec.Record(kvsync.Event{Kind: kvsync.EventLost, Key: "a.lease", Reason: "regressed"})
+	rec.Record(kvsync.Event{Kind: kvsync.EventUnknown, Key: "group.=session.ONE"})
+	rec.Record(kvsync.Event{Kind: kvsync.EventUnknown, Key: "group.=session.TWO"})
 	_, body = get("/metrics")
 	assert.Contains(t, body, `spinifex_lease_losses_total{key="a.lease",reason="regressed"} 1`)
+	assert.Contains(t, body, `spinifex_lease_unknown_total{key="group.=session"} 2`)
 }
 
 func TestLoopsBecomeMetrics(t *testing.T) {

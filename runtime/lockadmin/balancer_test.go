@@ -163,3 +163,12 @@ func TestSessionLease_LooksRenewed(t *testing.T) {
 		}
 	})
 }
+
+func TestDoctor_IgnoresSessionsOfRemovedNodes(t *testing.T) {
+	mark := []byte(`{"holder":"gone/daemon","ttl_ms":6600,"reason":"dead"}`)
+	snap := &lockSnapshot{now: time.Now()}
+	for _, key := range []string{"sqs.log.=session.A", kvsync.SessionPrefix + "B"} {
+		snap.bucket.Entries = append(snap.bucket.Entries, kvstore.Entry{Key: key, Value: mark})
+	}
+	require.Empty(t, snap.holderFindings())
+}

@@ -195,7 +195,7 @@ func (s *lockSnapshot) holderFindings() []finding.Finding {
 		switch {
 		case lock.Undecodable:
 			found = append(found, finding.Faultf(remedyBreak, "%s does not contain a valid lock record", lock.Key))
-		case isSharedSession(lock.Key):
+		case strings.Contains(lock.Key, ".=session."):
 			// Its leases are checked instead. The other daemons delete it some time after it has expired.
 		case strings.HasPrefix(lock.Key, machines.ClaimPrefix), strings.HasPrefix(lock.Key, "volumes."):
 			// These are held for guests, which outlive every process. Agents and the sweep release them.

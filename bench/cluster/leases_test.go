@@ -10,7 +10,7 @@ import (
 	"github.com/mulgadc/spinifex/internal/machinelab"
 )
 
-func isSession(key string) bool { return strings.Contains(key, "=session.") }
+func isSession(key string) bool { return strings.Contains(key, ".=session") }
 
 func holderNode(lease cloud.Lease) string {
 	name, _, _ := strings.Cut(lease.Holder, "/")

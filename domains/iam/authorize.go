@@ -68,12 +68,29 @@ func unseen(err error) *aws.Error {
 }
 
 // lookupNeeded is the error of a decision that needs the tags or other condition keys of the resources.
-type lookupNeeded struct{ tags, keys bool }
+type lookupNeeded struct{ tags, keys, stored bool }
 
 func (*lookupNeeded) Error() string { return "iam: resource lookup required" }
 
-// seen is what was asked for of the resources of a call, by ARN.
-type seen struct{ tags, keys map[string]map[string]string }
+// seen holds the results of the lookups for a call, by ARN.
+type seen struct {
+	tags, keys map[string]map[string]string
+	stored     map[string]aws.Keys
+}
+
+// lookupsFor returns the lookups that a decision with these policies needs.
+func lookupsFor(a *aws.Authorization, policies *policy.Set) lookupNeeded {
+	all := a.Observe != nil
+	ofService := func(key string) bool {
+		namespace, name, _ := strings.Cut(key, ":")
+		return namespace == aws.Namespace(a.Operation.Service) && !strings.HasPrefix(name, "resourcetag/")
+	}
+	return lookupNeeded{
+		tags:   a.Tags != nil && (all || policies.ByTags()),
+		keys:   a.Describe != nil && (all || policies.By(a.DescribedKeys)),
+		stored: a.StoredKeys != nil && (all || policies.Tests(ofService)),
+	}
+}
 
 // weigh decides on the view as it is, after a look at the resources where a policy goes by what they are. A denial is a
 // *denial.
@@ -89,6 +106,9 @@ func (d *Directory) weigh(ctx context.Context, a *aws.Authorization) error {
 	}
 	if wanted.keys && err == nil {
 		known.keys, err = a.Describe(ctx, outside(a))
+	}
+	if wanted.stored && err == nil {
+		known.stored, err = a.StoredKeys(outside(a))
 	}
 	if err != nil {
 		return aws.Unavailable(
@@ -149,12 +169,8 @@ func (d *Directory) authorize(a *aws.Authorization, known *seen) error {
 	}
 	if known == nil {
 		known = &seen{}
-		wanted := lookupNeeded{
-			tags: a.Tags != nil && goesBy.ByTags(),
-			keys: a.Describe != nil && goesBy.By(a.DescribedKeys),
-		}
-		if (wanted.tags || wanted.keys) && len(outside(a)) > 0 {
-			return &wanted
+		if wanted := lookupsFor(a, &goesBy); wanted != (lookupNeeded{}) && len(outside(a)) > 0 {
+			return new(wanted)
 		}
 	}
 	caller.seen = *known
@@ -420,7 +436,8 @@ func (d *Directory) request(a *aws.Authorization, c *caller, action, resource st
 	if a.ResourceKeys != nil {
 		own = a.ResourceKeys(resource)
 	}
-	r := &policy.Request{Principal: c.principal, Action: action, Resource: resource, Context: policy.NewContext(a.Conditions, c.context, own, more)}
+	keys := policy.NewContext(c.seen.stored[resource], a.Conditions, c.context, own, more)
+	r := &policy.Request{Principal: c.principal, Action: action, Resource: resource, Context: keys}
 	for k, v := range c.seen.keys[resource] {
 		r.Context.Set(k, v)
 	}
@@ -460,6 +477,9 @@ func (d *Directory) decide(a *aws.Authorization, c *caller, action, resource str
 		account = c.principal.Account
 	}
 	r.Context.Set("aws:ResourceAccount", account)
+	if a.Observe != nil {
+		a.Observe(aws.Permission{Action: action, Resource: resource, Conditions: r.Context.All()})
+	}
 	bound := *r // a copy, because the policy of a VPC endpoint matches the caller by name
 	if len(on.PrincipalIDs) > 0 {
 		bound.Principal = c.boundPrincipal(on.PrincipalIDs)

@@ -31,6 +31,11 @@ type Authorization struct {
 	// a policy tests one of them. DescribedKeys are in lower case.
 	Describe      func(ctx context.Context, arns []string) (map[string]map[string]string, error)
 	DescribedKeys []string
+	// StoredKeys is Plan.StoredKeys. It may be nil.
+	StoredKeys func(arns []string) (map[string]Keys, error)
+	// Observe, if set, is called for each decision on a principal's call, with all condition keys in lower case. IAM
+	// then reads tags and stored keys even if no policy tests them.
+	Observe func(Permission)
 	// Protocol is the service's wire protocol, which determines the error code of a denial.
 	Protocol string
 	// AccessKeyID is the key that signed the call.

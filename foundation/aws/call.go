@@ -25,6 +25,9 @@ type Call struct {
 	// SessionTags are the session's transitive tags.
 	SessionTags map[string]string
 
+	// Forwarded are the condition keys of the client's request that calls made as the caller keep, such as
+	// aws:SourceIp.
+	Forwarded Keys `json:",omitzero"`
 	// Via lists the service principals that the call has passed through, the most recent last. It is empty for a call
 	// from outside. Only a Client sets Via and SourceARN, and neither is ever read from a request or a message.
 	Via []string

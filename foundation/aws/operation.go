@@ -15,6 +15,10 @@ type Operation struct {
 	// Mutating is true if the operation can change state.
 	Mutating bool
 
+	// Plan fills in what a call is authorized against. It must name a resource, if only AnyResource. It may complete
+	// the input, so that the handler does exactly what was authorized. The fields from Refs to Needs each declare one
+	// part of a plan, and are added to it first.
+	Plan func(p *Plan, in any) error
 	// Refs returns the resources that the input names and that only their service can resolve. The call is authorized
 	// against each, with its tags and its resource policy.
 	Refs func(call *Call, in any) []Ref

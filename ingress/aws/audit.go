@@ -2,7 +2,6 @@ package awsingress
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
@@ -77,19 +76,4 @@ func (p *Pipeline) keep(ctx context.Context, e auditlog.Event) {
 		p.metrics.unaudited(ctx)
 		p.opts.Log.Error("cannot write an event to the audit log", "request_id", e.ID, "event", e, "error", err)
 	}
-}
-
-// resources are the ARNs that the call is about, as far as its input tells.
-func (x *exchange) resources() []string {
-	if x.op.Resources != nil {
-		return slices.Concat(x.resolved, x.op.Resources(x.call, x.in))
-	}
-	if x.op.Needs == nil || len(x.resolved) > 0 {
-		return x.resolved
-	}
-	var out []string
-	for _, p := range x.op.Needs(x.call, x.in) {
-		out = append(out, p.Resource)
-	}
-	return out
 }

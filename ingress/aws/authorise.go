@@ -6,203 +6,113 @@ import (
 	"errors"
 	"maps"
 	"net/http"
-	"reflect"
 	"slices"
-	"strconv"
-	"strings"
-	"time"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 )
 
-// authorise asks whether the caller may do this. Where the resources are not known, because the input
-// is broken or names none that can be, the caller must be allowed on any.
+// authorise decides a call by its operation's plan. An invalid input and a missing resource are reported only to a
+// caller who is allowed as much of the plan as is known.
 func (p *Pipeline) authorise(ctx context.Context, x *exchange) error {
 	if x.op.Guard != nil {
 		return x.runGuard(ctx, p.permit(x))
 	}
-	a := &aws.Authorization{
-		Call: x.call, Operation: *x.op, AccessKeyID: x.scope.AccessKeyID, Session: x.session,
-		Protocol: x.service.protocol(), Conditions: x.conditions(), Tags: p.tagsOf(x.call), Endpoint: x.endpoint,
+	plan, incomplete := p.plan(ctx, x)
+	x.plan = plan
+	if isServerFault(incomplete) { // a denial of the incomplete plan would keep the client from retrying
+		return incomplete
 	}
-	a.Describe, a.DescribedKeys = p.describerOf(x.call, x.service)
-	implied, unprepared := p.prepare(ctx, x)
-	var refs []aws.Ref
-	if x.inputFault == nil {
-		a.Input = x.in
-		if x.op.Refs != nil {
-			refs = x.op.Refs(x.call, x.in)
-		}
-		if x.op.Resources != nil {
-			a.Resources = x.op.Resources(x.call, x.in)
-		}
-		if x.op.ResolveByName != nil {
-			found, err := p.resolve(ctx, x)
-			if err != nil {
-				return err
-			}
-			a.Resources = append(a.Resources, found...)
-		}
-		if x.op.Passes != nil {
-			a.Passes = x.op.Passes(x.call, x.in)
-		}
-		if x.op.Needs != nil {
-			a.Needs = x.op.Needs(x.call, x.in)
-		}
-		if x.op.ResourceKeys != nil {
-			a.ResourceKeys = func(arn string) map[string][]string { return x.op.ResourceKeys(x.call, x.in, arn) }
-		}
-		requestTags(a.Conditions, x.in)
-		if x.op.Conditions != nil {
-			for key, values := range x.op.Conditions(x.call, x.in) {
-				a.Conditions[key] = values
-			}
-		}
-	}
-	addImplied(a, implied)
-	if len(a.Resources) == 0 && len(refs) == 0 {
-		a.Resources = []string{"*"}
-	}
+	a := p.newAuthorization(x, plan)
 	if err := p.bucketPolicies(ctx, x, a); err != nil {
 		return err
 	}
-	missing, err := p.authorizeRefs(ctx, x, a, refs)
+	targets := plan.Targets
+	if len(targets) == 0 && len(plan.Refs) == 0 {
+		targets = []aws.Target{{ARN: aws.AnyResource}}
+	}
+	repeated := x.setTargets(a, targets)
+	missing, err := p.authorizeRefs(ctx, x, a, plan.Refs)
 	if err != nil {
 		return err
 	}
 	if err := p.authorizeARNs(ctx, a); err != nil && !p.allowsDefaultDocument(ctx, x, a) {
 		return err
 	}
-	return cmp.Or(x.inputFault, unprepared, missing)
-}
-
-// resolve returns the ARNs of what a call names otherwise than by an id, so that policies on single resources hold for it too.
-func (p *Pipeline) resolve(ctx context.Context, x *exchange) ([]string, error) {
-	ctx, cancel := context.WithDeadline(ctx, x.call.Deadline)
-	defer cancel()
-	var found []string
-	for _, f := range x.op.ResolveByName(x.call, x.in) {
-		op := x.service.ops[f.Operation]
-		in := op.NewInput()
-		f.Describe.Select(in, []string{f.Name})
-		out, err := p.ask(ctx, x.call, op, in)
-		if refused, ok := errors.AsType[*aws.Error](err); ok && refused.Status < http.StatusInternalServerError {
-			continue // there is none, as the call itself will say
+	for i := range repeated {
+		one := *a
+		one.Needs = nil
+		one.Passes = nil
+		x.setTargets(&one, repeated[i:i+1])
+		if err := p.authorizeARNs(ctx, &one); err != nil {
+			return err
 		}
-		if err != nil {
-			return nil,
-				aws.Unavailable("The resources in the request cannot be looked up right now; try again.").WithCause(err)
+	}
+	return cmp.Or(incomplete, missing)
+}
+
+// isServerFault reports whether err is a failure of the cloud, as opposed to a rejection of the request.
+func isServerFault(err error) bool {
+	if rejected, ok := errors.AsType[*aws.Error](err); ok {
+		return rejected.Status >= http.StatusInternalServerError
+	}
+	return err != nil
+}
+
+// newAuthorization returns the parts of a plan that all of its decisions share.
+func (p *Pipeline) newAuthorization(x *exchange, plan *aws.Plan) *aws.Authorization {
+	a := &aws.Authorization{
+		Call: x.call, Operation: *x.op, AccessKeyID: x.scope.AccessKeyID, Session: x.session,
+		Protocol: x.service.protocol(), Conditions: x.conditions(), Tags: p.tagsOf(x.call), Endpoint: x.endpoint,
+		Action: plan.Action, Needs: plan.Needs, Passes: plan.Passes, StoredKeys: plan.StoredKeys,
+	}
+	a.Describe, a.DescribedKeys = p.describerOf(x.call, x.service)
+	if x.inputFault == nil {
+		a.Input = x.in
+		if !plan.OwnRequestTags {
+			requestTags(a.Conditions, x.in)
 		}
-		found = slices.AppendSeq(found, maps.Keys(f.Describe.Extract(x.call, out)))
 	}
-	return found, nil
+	maps.Copy(a.Conditions, plan.Keys)
+	return a
 }
 
-// conditions are the condition keys that every request has.
-func (x *exchange) conditions() map[string][]string {
-	if x.internal() {
-		return x.internalConditions()
+// setTargets makes the targets the resources of a. An Authorization has one set of keys for each ARN, so setTargets
+// returns the targets that repeat an ARN with other keys. They need decisions of their own.
+func (x *exchange) setTargets(a *aws.Authorization, targets []aws.Target) (repeated []aws.Target) {
+	a.Resources = make([]string, 0, len(targets))
+	var own map[string]aws.Keys
+	if slices.ContainsFunc(targets, func(target aws.Target) bool { return len(target.Keys) > 0 }) {
+		own = make(map[string]aws.Keys, len(targets))
 	}
-	values := make([]string, 0, 6) // one allocation for the usual keys
-	single := func(value string) []string {
-		values = append(values, value)
-		return slices.Clip(values[len(values)-1:])
-	}
-	keys := map[string][]string{
-		"aws:CurrentTime":     single(x.received.UTC().Format(time.RFC3339)),
-		"aws:EpochTime":       single(strconv.FormatInt(x.received.Unix(), 10)),
-		"aws:SecureTransport": single(strconv.FormatBool(x.secureTransport())),
-		"aws:SourceIp":        single(x.source.String()),
-		"aws:RequestedRegion": single(x.call.Region),
-	}
-	if x.endpoint != nil { // the address means something in its VPC alone
-		delete(keys, "aws:SourceIp")
-		keys["aws:VpcSourceIp"], keys["aws:SourceVpc"], keys["aws:SourceVpce"] = []string{x.source.String()}, []string{x.endpoint.VPC}, []string{x.endpoint.ID}
-	}
-	if agent := x.r.UserAgent(); agent != "" {
-		keys["aws:UserAgent"] = single(agent)
-	}
-	if referer := x.r.Referer(); referer != "" {
-		keys["aws:Referer"] = []string{referer}
-	}
-	return keys
-}
-
-// requestTags adds the tags in an input, which in most APIs is Tags, a list of Key and Value or a map, or a list
-// of TagKeys; EC2 has lists in TagSpecifications, Route 53 has AddTags and RemoveTagKeys. Tags whose keys differ in
-// case only are one condition key with the values of all.
-func requestTags(keys map[string][]string, in any) {
-	v := reflect.Indirect(reflect.ValueOf(in))
-	if v.Kind() != reflect.Struct {
-		return
-	}
-	var names []string
-	add := func(name, value string) {
-		key := "aws:RequestTag/" + strings.ToLower(name)
-		keys[key] = append(keys[key], value)
-		names = append(names, name)
-	}
-	for _, list := range tagLists(v) {
-		for i := range list.Len() {
-			tag := reflect.Indirect(list.Index(i))
-			if tag.Kind() != reflect.Struct {
-				return
+	for _, target := range targets {
+		if first, seen := own[target.ARN]; seen {
+			if !maps.EqualFunc(first, target.Keys, slices.Equal) {
+				repeated = append(repeated, target)
 			}
-			// KMS calls the members TagKey and TagValue.
-			name := cmp.Or(text(tag.FieldByName("Key")), text(tag.FieldByName("TagKey")))
-			add(name, cmp.Or(text(tag.FieldByName("Value")), text(tag.FieldByName("TagValue"))))
+			continue
+		}
+		a.Resources = append(a.Resources, target.ARN)
+		if own != nil {
+			own[target.ARN] = target.Keys
 		}
 	}
-	if tags, ok := fieldOf(v, "Tags").(map[string]string); ok {
-		for name, value := range tags {
-			add(name, value)
-		}
-	}
-	for _, field := range []string{"TagKeys", "RemoveTagKeys"} {
-		if list := v.FieldByName(field); list.IsValid() && list.Kind() == reflect.Slice {
-			for i := range list.Len() {
-				names = append(names, text(list.Index(i)))
-			}
-		}
-	}
-	if names != nil {
-		keys["aws:TagKeys"] = names
-	}
+	a.ResourceKeys = x.resourceKeys(own)
+	return repeated
 }
 
-// fieldOf is a member of a structure, nil where it has none of that name.
-func fieldOf(v reflect.Value, name string) any {
-	if f := v.FieldByName(name); f.IsValid() {
-		return f.Interface()
+// resourceKeys returns the function for Authorization.ResourceKeys, or nil if no resource has keys.
+func (x *exchange) resourceKeys(own map[string]aws.Keys) func(arn string) map[string][]string {
+	hooked := x.op.ResourceKeys != nil && x.inputFault == nil
+	if own == nil && !hooked && len(x.plan.KeysByARN) == 0 {
+		return nil
 	}
-	return nil
-}
-
-// tagLists are the lists of tags in an input.
-func tagLists(v reflect.Value) []reflect.Value {
-	var out []reflect.Value
-	for _, field := range []string{"Tags", "AddTags"} {
-		if list := v.FieldByName(field); list.IsValid() && list.Kind() == reflect.Slice {
-			out = append(out, list)
+	return func(arn string) map[string][]string {
+		keys := map[string][]string{}
+		if hooked {
+			maps.Copy(keys, x.op.ResourceKeys(x.call, x.in, arn))
 		}
+		maps.Copy(keys, x.plan.KeysByARN[arn])
+		maps.Copy(keys, own[arn])
+		return keys
 	}
-	if specs := v.FieldByName("TagSpecifications"); specs.IsValid() && specs.Kind() == reflect.Slice {
-		for i := range specs.Len() {
-			if spec := reflect.Indirect(specs.Index(i)); spec.Kind() == reflect.Struct {
-				out = append(out, tagLists(spec)...)
-			}
-		}
-	}
-	return out
-}
-
-// text is a string or what a pointer to one points to.
-func text(v reflect.Value) string {
-	if v.IsValid() && v.Kind() == reflect.Pointer {
-		v = v.Elem()
-	}
-	if v.IsValid() && v.Kind() == reflect.String {
-		return v.String()
-	}
-	return ""
 }

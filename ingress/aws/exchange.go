@@ -37,6 +37,8 @@ type exchange struct {
 	// inputFault is what is wrong with the input; it is told after authorisation.
 	inputFault error
 	audited    bool // its event was kept, or tried to be
+	// plan is what the call is authorized against. It is nil for an operation with a Guard.
+	plan *aws.Plan
 	// resolved are the ARNs of the operation's Refs.
 	resolved []string
 	// assumedRole is true if a service has assumed a role for this call.

@@ -68,7 +68,7 @@ func (p *Pipeline) authorizeRefs(
 	ctx context.Context, x *exchange, common *aws.Authorization, refs []aws.Ref,
 ) (missing, err error) {
 	for _, ref := range refs {
-		action := cmp.Or(ref.Action, x.op.IAMAction())
+		action := cmp.Or(ref.Action, common.Action, x.op.IAMAction())
 		query := &aws.ResolveInput{Type: ref.Type, Name: ref.Name, Action: action, Conditions: ref.Conditions}
 		facts, err := p.facts(ctx, x.call, x.op.Service, query)
 		if err != nil {
@@ -185,6 +185,7 @@ func withFacts(common *aws.Authorization, facts *aws.Facts, stated map[string][]
 	a.Passes = nil
 	a.Tags = nil
 	a.Describe = nil
+	a.StoredKeys = nil
 	a.ResourceKeys = func(string) map[string][]string { return keys }
 	a.Policies = nil
 	if !facts.Policy.IsZero() {

@@ -21,6 +21,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/telemetry"
+	awsingress "github.com/mulgadc/spinifex/ingress/aws"
 	"github.com/mulgadc/spinifex/runtime/audit"
 	"github.com/mulgadc/spinifex/runtime/clocks"
 	"github.com/mulgadc/spinifex/runtime/cluster"
@@ -44,6 +45,8 @@ type Options struct {
 	CAChanged func(Info)
 	// NotifySocket, if set, is the service manager's socket for sd_notify(3) messages.
 	NotifySocket string
+	// InterceptGateway, if set, may change the options of the gateway's pipeline. Tests observe authorization with it.
+	InterceptGateway func(*awsingress.Options)
 }
 
 // Info says how to use a process that is ready.

@@ -56,6 +56,11 @@ func (s *Set) By(keys []string) bool {
 	})
 }
 
+// Tests reports whether any of the caller's policies tests a condition key that match accepts. Keys are in lower case.
+func (s *Set) Tests(match func(key string) bool) bool {
+	return s.some(func(p *Policy) bool { return slices.ContainsFunc(p.keys, match) })
+}
+
 func (s *Set) some(is func(*Policy) bool) bool {
 	one := func(s Source) bool { return is(s.Policy) }
 	return slices.ContainsFunc(s.Identity, one) || slices.ContainsFunc(s.Session, one) || s.Boundary != nil && one(*s.Boundary)

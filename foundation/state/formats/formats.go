@@ -20,6 +20,8 @@ const (
 	AddressFailover Feature = "address-failover"
 	// ApplianceSuites lets a database run the packages of another Debian release than its host's.
 	ApplianceSuites Feature = "appliance-suites"
+	// AuditTrails stores CloudTrail trails, and audit events that older nodes would misread.
+	AuditTrails Feature = "audit-trails"
 	// AvailabilityZones assigns nodes to zones, and lets machines name a zone, move and recover.
 	AvailabilityZones Feature = "availability-zones"
 	// CephAdoption lets Ceph's processes outlive the daemon. An older daemon would start them a second time.
@@ -58,6 +60,8 @@ const (
 	KeyRotation Feature = "key-rotation"
 	// KMS stores KMS keys, and lets other services' records be encrypted with them.
 	KMS Feature = "kms"
+	// ManagedPolicies gives AWS managed policies their published statements, on all nodes at the same time.
+	ManagedPolicies Feature = "managed-policies"
 	// Monitoring stores metrics, alarms and metric filters, and lets other services' records name alarms.
 	Monitoring Feature = "monitoring"
 	// Notifications stores SNS topics, and lets S3 buckets send notifications, which older nodes would omit.
@@ -120,11 +124,13 @@ var byRelease = map[string][]Feature{
 		TaskImageVolumes,
 	},
 	"unreleased": {
+		AuditTrails,
 		CephAdoption,
 		CephLifecycle,
 		DatabaseBackups,
 		DetachedTasks,
 		IPv6Failover,
+		ManagedPolicies,
 		StackOperations,
 		StreamExpiry,
 	},

@@ -79,6 +79,8 @@ type Options struct {
 	Lookup func(ctx context.Context, accessKeyID, sessionToken string) (*sigv4.Credentials, error)
 	// Authorize decides who may do what, such as (*iam.Directory).Authorize; required.
 	Authorize awsingress.Authorizer
+	// Intercept may change the options of the pipeline. It may be nil.
+	Intercept func(*awsingress.Options)
 	// Sees says why the users and policies cannot be seen at present, nil that they can; nil is never.
 	Sees func() error
 	// Clock is that of awsingress.Options.
@@ -179,13 +181,17 @@ func New(opts Options) (*Gateway, error) {
 	if err := g.observe(); err != nil {
 		return nil, err
 	}
-	g.handler, err = awsingress.New(awsingress.Options{
+	pipeline := awsingress.Options{
 		Operations: opts.Operations, Verifier: verifier, Authorize: opts.Authorize, Dispatcher: dispatcher,
 		Region: opts.Region, Endpoint: opts.Endpoint, Throttle: opts.Throttle, Audit: opts.Audit, Meter: opts.Meter, Log: opts.Log,
 		Mounts: opts.Mounts, BodyLimits: opts.BodyLimits, Lookup: opts.Lookup, MaxRequests: opts.MaxRequests,
 		Sites: opts.Sites, S3: opts.S3, AuditData: opts.AuditData, Ready: func() error { return g.ready(client) },
 		Clock: opts.Clock,
-	})
+	}
+	if opts.Intercept != nil {
+		opts.Intercept(&pipeline)
+	}
+	g.handler, err = awsingress.New(pipeline)
 	if err != nil {
 		return nil, fmt.Errorf("awsgw: %w", err)
 	}

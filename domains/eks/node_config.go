@@ -13,6 +13,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/eks/pki"
 	"github.com/mulgadc/spinifex/domains/eks/worker"
 	"github.com/mulgadc/spinifex/domains/sts/stsapi"
+	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/eks"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/state/records"
@@ -99,6 +100,14 @@ func (r *keeper) nodeIdentity(ctx context.Context, n *node) (id worker.Identity,
 	}
 	if f := records.Find[fargateProfile](r.Snapshot, n.Group); f != nil {
 		request.Service, request.Source = fargatePrincipal, f.ARN
+	} else { // on AWS, a node is an instance that uses IMDSv2
+		instance := aws.ARN{Service: "ec2", Region: r.Region, Account: n.Account, Resource: "instance/" + n.ID}
+		request.Claims = aws.Keys{
+			"ec2:SourceInstanceARN":            {instance.String()},
+			"ec2:RoleDelivery":                 {"2.0"},
+			"aws:Ec2InstanceSourceVpc":         {r.cluster.VPC},
+			"aws:Ec2InstanceSourcePrivateIPv4": {n.Address.String()},
+		}
 	}
 	session, token, err := r.Sessions.AssumeForService(ctx, request)
 	if err == nil {

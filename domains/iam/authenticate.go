@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -123,7 +124,7 @@ func (d *Directory) sessionKey(s *stsapi.Session, token string) (*sigv4.Credenti
 	if err := d.readyLocked(); err != nil {
 		return nil, err
 	}
-	if d.view.suspended(s.Account) {
+	if d.view.suspended(s.Account) || slices.ContainsFunc(s.Holders, d.view.suspended) {
 		return nil, errInactive
 	}
 	if !d.view.lives(s) || d.view.signedOut(s) {
@@ -155,4 +156,16 @@ func (v *view) lives(s *stsapi.Session) bool {
 		return r != nil && r.ID == s.IssuerID
 	}
 	return issuer.Resource == "root"
+}
+
+// Suspended reports whether an account is suspended or deleted. While the records are unavailable it uses their last
+// known state, so that tenants' endpoints keep serving.
+func (d *Directory) Suspended(account string) bool {
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	if d.view == nil {
+		return false
+	}
+	a := d.view.accounts[accountKey(account)] // a deleted account keeps its record
+	return a != nil && a.State != AccountActive
 }

@@ -25,7 +25,7 @@ func alwaysAllowed(service, name string) bool {
 // see the records answers ServiceUnavailable.
 func (d *Directory) Authorize(ctx context.Context, a *aws.Authorization) error {
 	if a.Call.IsService() {
-		return d.authorizeService(a)
+		return d.authorizeService(ctx, a)
 	}
 	if a.Operation.Unsigned && a.Endpoint == nil { // the operation itself finds out who calls, and whether it may
 		return nil
@@ -59,6 +59,8 @@ func (d *Directory) noteUse(a *aws.Authorization) {
 			return
 		}
 		id = session.IssuerID
+	} else if a.Operation.Service == "" { // a service's further check within a call that is already noted
+		return
 	}
 	d.use(account, id, a.Operation.Service, a.Call.Region)
 }
@@ -79,16 +81,42 @@ type seen struct {
 }
 
 // lookupsFor returns the lookups that a decision with these policies needs.
-func lookupsFor(a *aws.Authorization, policies *policy.Set) lookupNeeded {
+func (d *Directory) lookupsFor(a *aws.Authorization, policies *policy.Set) lookupNeeded {
 	all := a.Observe != nil
 	ofService := func(key string) bool {
 		namespace, name, _ := strings.Cut(key, ":")
 		return namespace == aws.Namespace(a.Operation.Service) && !strings.HasPrefix(name, "resourcetag/")
 	}
 	return lookupNeeded{
-		tags:   a.Tags != nil && (all || policies.ByTags()),
+		tags:   a.Tags != nil && (all || policies.ByTags() || d.resourcePolicyTestsTags(a)),
 		keys:   a.Describe != nil && (all || policies.By(a.DescribedKeys)),
 		stored: a.StoredKeys != nil && (all || policies.Tests(ofService)),
+	}
+}
+
+// resourcePolicyTestsTags reports whether the policy of one of the call's resources tests a resource's tags.
+func (d *Directory) resourcePolicyTestsTags(a *aws.Authorization) bool {
+	for _, on := range a.Policies {
+		if on.Document == "" {
+			continue
+		}
+		// The decision reports a policy that does not parse.
+		if p, err := d.cache.Parse(on.Document, policy.Resource); err == nil && p.ByTags {
+			return true
+		}
+	}
+	return false
+}
+
+// addResourceTags adds the tags of a service's resource to a request, which may have some of them already.
+func addResourceTags(r *policy.Request, service string, tags map[string]string) {
+	for name, value := range tags {
+		for _, key := range []string{"aws:ResourceTag/" + name, service + ":ResourceTag/" + name} {
+			// Tags whose names differ only in case share a key.
+			if have, _ := r.Context.Get(key); !slices.Contains(have, value) {
+				r.Context.Set(key, append(slices.Clip(have), value)...)
+			}
+		}
 	}
 }
 
@@ -169,7 +197,7 @@ func (d *Directory) authorize(a *aws.Authorization, known *seen) error {
 	}
 	if known == nil {
 		known = &seen{}
-		if wanted := lookupsFor(a, &goesBy); wanted != (lookupNeeded{}) && len(outside(a)) > 0 {
+		if wanted := d.lookupsFor(a, &goesBy); wanted != (lookupNeeded{}) && len(outside(a)) > 0 {
 			return new(wanted)
 		}
 	}
@@ -452,12 +480,7 @@ func (d *Directory) decide(a *aws.Authorization, c *caller, action, resource str
 		if arn.Account != "aws" { // AWS's managed policies are everybody's
 			r.ResourceAccount = arn.Account
 		}
-		for k, v := range c.seen.tags[resource] {
-			for _, key := range []string{"aws:ResourceTag/" + k, arn.Service + ":ResourceTag/" + k} {
-				have, _ := r.Context.Get(key) // of a tag whose key differs in case only
-				r.Context.Set(key, append(have, v)...)
-			}
-		}
+		addResourceTags(r, arn.Service, c.seen.tags[resource])
 		if arn.Service == "iam" {
 			if err := d.resource(r, &set, arn, a.Operation.Service == "sts", c, h); err != nil {
 				return err

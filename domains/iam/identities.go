@@ -46,9 +46,17 @@ func (s *Service) Role(ctx context.Context, arn string) (*iamapi.Role, error) {
 	if !active {
 		return nil, iamapi.ErrNotFound
 	}
-	return &iamapi.Role{
+	role := &iamapi.Role{
 		ARN: arn, Account: a.Account, Name: name, ID: r.value.ID, Trust: r.value.Trust, MaxSession: time.Duration(r.value.MaxSession) * time.Second,
-	}, nil
+	}
+	if len(r.value.Tags) > 0 {
+		tags := map[string]string{}
+		for _, t := range r.value.Tags {
+			tags[t.Key] = t.Value
+		}
+		role.Tags = &tags
+	}
+	return role, nil
 }
 
 // active says whether an account may do anything. The first one is there before its record.

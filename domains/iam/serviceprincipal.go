@@ -2,6 +2,7 @@ package iam
 
 import (
 	"cmp"
+	"context"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/policy"
@@ -9,7 +10,7 @@ import (
 
 // authorizeService decides a call of a service principal. Such a principal has no identity policies, so the decision
 // needs none of IAM's records, and a service keeps working while they are unavailable.
-func (d *Directory) authorizeService(a *aws.Authorization) error {
+func (d *Directory) authorizeService(ctx context.Context, a *aws.Authorization) error {
 	action := cmp.Or(a.Action, a.Operation.IAMAction())
 	var needs []aws.Permission
 	for _, arn := range a.Resources {
@@ -19,8 +20,15 @@ func (d *Directory) authorizeService(a *aws.Authorization) error {
 	for _, role := range a.Passes {
 		needs = append(needs, aws.Permission{Action: "iam:PassRole", Resource: role.ARN})
 	}
+	var tags map[string]map[string]string
+	if a.Tags != nil && d.resourcePolicyTestsTags(a) {
+		var err error
+		if tags, err = a.Tags(ctx, outside(a)); err != nil {
+			return unseen(err)
+		}
+	}
 	for _, need := range needs {
-		if err := d.decideService(a, need); err != nil {
+		if err := d.decideService(a, need, tags[need.Resource]); err != nil {
 			return err
 		}
 	}
@@ -30,7 +38,7 @@ func (d *Directory) authorizeService(a *aws.Authorization) error {
 // decideService allows a service principal the resources of the account that it acts for, unless a resource's policy
 // denies it. Another account's resource, and one whose policy is required, needs a policy or grant that allows it.
 // So does every resource in a call with NeedsPolicy.
-func (d *Directory) decideService(a *aws.Authorization, need aws.Permission) error {
+func (d *Directory) decideService(a *aws.Authorization, need aws.Permission, tags map[string]string) error {
 	on := a.Policies[need.Resource]
 	arn, _ := aws.ParseARN(need.Resource) // "*" has no account
 	if arn.Account == "aws" {             // AWS's managed policies belong to everybody
@@ -47,10 +55,15 @@ func (d *Directory) decideService(a *aws.Authorization, need aws.Permission) err
 		Resource:        need.Resource,
 		ResourceAccount: owner,
 		Context: policy.NewContext(a.Conditions, about, need.Conditions, map[string][]string{
-			"aws:PrincipalIsAWSService": {"true"},
-			"aws:PrincipalServiceName":  {a.Call.Principal},
-			"aws:ResourceAccount":       {owner},
+			"aws:PrincipalIsAWSService":     {"true"},
+			"aws:PrincipalServiceName":      {a.Call.Principal},
+			"aws:PrincipalServiceNamesList": {a.Call.Principal},
+			"aws:ResourceAccount":           {owner},
 		}),
+	}
+	addResourceTags(request, arn.Service, tags)
+	if owner != a.Call.Account && d.Suspended(owner) {
+		return d.answer(a, &denial{principal: a.Call.Principal, request: request})
 	}
 	set := policy.Set{Grants: on.Grants}
 	if on.Document != "" {

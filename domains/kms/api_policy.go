@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
-	"net/netip"
 	"strings"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
@@ -67,9 +67,18 @@ func (s *Service) checkLockout(ctx context.Context, call *aws.Call, k *key, poli
 		keys["aws:ResourceTag/"+tag.Key] = []string{tag.Value}
 	}
 	// The future request comes from the caller directly, not through KMS.
-	if _, err := netip.ParseAddr(call.SourceIP); err == nil {
-		keys["aws:SourceIp"] = []string{call.SourceIP}
+	if len(call.Via) == 0 {
+		maps.Copy(keys, call.Forwarded)
+		if call.Forwarded == nil { // from a gateway of an earlier release
+			keys["aws:SourceIp"] = []string{call.SourceIP}
+		}
 		keys["aws:ViaAWSService"] = []string{"false"}
+		for _, absent := range []string{"aws:CalledVia", "aws:CalledViaFirst", "aws:CalledViaLast"} {
+			keys[absent] = nil
+		}
+		if call.Session == "" {
+			keys["aws:MultiFactorAuthPresent"] = nil
+		}
 	}
 	need := aws.Permission{Action: action(api.OpPutKeyPolicy), Resource: s.arn(k), Conditions: keys}
 	err = permit(ctx, need, aws.ResourcePolicy{

@@ -2,10 +2,12 @@ package kms
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/mulgadc/spinifex/domains/kms/kmsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/kms"
 	"github.com/mulgadc/spinifex/foundation/state/records"
@@ -45,7 +47,7 @@ func (s *Service) resolver(base aws.Handler) resolveFunc {
 		managed, isManaged := findManagedKey(aliasName(query.Name))
 		if own && isManaged && (query.Action == action(api.OpDescribeKey) || len(call.Via) > 0) {
 			if err := s.createManagedKey(ctx, call.Account, managed); err != nil {
-				return nil, err
+				return nil, fmt.Errorf("%w: %w", kmsapi.ErrNotCreated, err)
 			}
 			if facts, err = resolve(ctx, call, *query); err != nil || facts.Missing == nil {
 				return facts, err

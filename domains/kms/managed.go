@@ -26,6 +26,7 @@ func managedKeys() []managedKey {
 	return []managedKey{
 		{kmsapi.AliasEBS, "ec2", "EBS volumes"},
 		{kmsapi.AliasECR, "ecr", "ECR data"},
+		{kmsapi.AliasLambda, "lambda", "Lambda functions"},
 		{kmsapi.AliasRDS, "rds", "RDS database volumes"},
 		{kmsapi.AliasS3, "s3", "S3 objects"},
 		{kmsapi.AliasSecretsManager, "secretsmanager", "Secrets Manager data"},

@@ -302,7 +302,7 @@ func (s *Service) GetFunction(
 		return out, nil
 	}
 	out.Code = &api.FunctionCodeLocation{RepositoryType: new("S3")}
-	out.Code.Location, err = s.downloadLink(call, q.config.Spec.Code)
+	out.Code.Location, err = s.downloadLink(call, q.config.Spec.Account, q.config.Spec.Code)
 	return out, err
 }
 

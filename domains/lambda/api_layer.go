@@ -27,7 +27,7 @@ func (s *Service) layerItem(l *layer) api.LayerVersionsListItem {
 }
 
 func (s *Service) describeLayer(call *aws.Call, l *layer) (*api.GetLayerVersionResponse, error) {
-	link, err := s.downloadLink(call, l.Code)
+	link, err := s.downloadLink(call, l.Account, l.Code)
 	return &api.GetLayerVersionResponse{
 		LayerArn:                new(s.layerName(l).arn()),
 		LayerVersionArn:         new(s.layerName(l).versionARN()),

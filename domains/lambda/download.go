@@ -1,6 +1,7 @@
 package lambda
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -28,15 +29,18 @@ type download struct {
 	Blob    string    `json:"blob"`
 	Size    int64     `json:"size"`
 	Expires time.Time `json:"expires"`
+	// Owner has the code, and Account has requested the link. Earlier releases set no Owner.
+	Owner string `json:"owner,omitzero"`
 }
 
 // downloadLink returns a link that works without credentials, or nil for a call from another service.
-func (s *Service) downloadLink(call *aws.Call, code lambdaapi.Code) (*string, error) {
+func (s *Service) downloadLink(call *aws.Call, owner string, code lambdaapi.Code) (*string, error) {
 	if call.Endpoint == "" {
 		return nil, nil
 	}
 	expires := time.Now().Add(downloadLifetime).UTC()
-	text, err := json.Marshal(download{Account: call.Account, Blob: code.Blob, Size: code.Size, Expires: expires})
+	link := download{Account: call.Account, Owner: owner, Blob: code.Blob, Size: code.Size, Expires: expires}
+	text, err := json.Marshal(link)
 	if err != nil {
 		return nil, err
 	}
@@ -73,9 +77,17 @@ func (s *Service) serveDownload(w http.ResponseWriter, r *http.Request, gate hos
 		http.Error(w, "The link is invalid or has expired.", http.StatusForbidden)
 		return
 	}
-	if err := gate.Hold(d.Account); err != nil {
-		http.Error(w, "The account has too many transfers.", http.StatusTooManyRequests)
-		return
+	// The second hold replaces the first, so the transfer counts for the account that requested the link.
+	for _, account := range []string{cmp.Or(d.Owner, d.Account), d.Account} {
+		err := gate.Hold(account)
+		if refusal, ok := errors.AsType[*aws.Error](err); ok && refusal.Status == http.StatusForbidden {
+			http.Error(w, "The link's account is suspended or deleted.", http.StatusForbidden)
+			return
+		}
+		if err != nil {
+			http.Error(w, "The account has too many transfers.", http.StatusTooManyRequests)
+			return
+		}
 	}
 	body, err := s.host.Blobs.Get(r.Context(), d.Blob, 0, d.Size)
 	if errors.Is(err, objectstore.ErrNotFound) {

@@ -100,7 +100,7 @@ func (s *Service) setEnvironment(
 		return grant, nil
 	}
 	if c.KMSKey != "" {
-		data, _, err = kmsapi.SealEnvelope(ctx, s.keys, asCaller(call), c.KMSKey, data, encryptionContext(c))
+		data, _, err = kmsapi.EncryptEnvelope(ctx, s.keys, asCaller(call), c.KMSKey, data, encryptionContext(c))
 		if err != nil {
 			return nil, explainKMSError(err)
 		}
@@ -114,12 +114,13 @@ func (s *Service) setKey(ctx context.Context, call *aws.Call, c *config, keyID s
 	if keyID == "" {
 		return nil, nil
 	}
-	key, err := s.keys.Resolve(ctx, asCaller(call), keyID)
+	// Encrypting validates the key and returns its ARN without kms:DescribeKey, which AWS does not ask for.
+	_, arn, err := kmsapi.EncryptEnvelope(ctx, s.keys, asCaller(call), keyID, nil, encryptionContext(c))
 	if err != nil {
 		return nil, err
 	}
-	c.KMSKey = key.ARN
-	request := kmsapi.GrantRequest{KeyARN: key.ARN, Name: c.Spec.ARN, Context: encryptionContext(c)}
+	c.KMSKey = arn
+	request := kmsapi.GrantRequest{KeyARN: arn, Name: c.Spec.ARN, Context: encryptionContext(c)}
 	grant, err := s.keys.CreateGrant(ctx, asCaller(call), request)
 	return &grant, err
 }
@@ -144,9 +145,11 @@ func (s *Service) openEnvironment(ctx context.Context, as aws.Identity, c *confi
 	}
 	if c.KMSKey != "" {
 		data, err = kmsapi.OpenEnvelope(ctx, s.keys, as, data, encryptionContext(c))
-		if err != nil {
-			return nil, err
-		}
+	} else if as.Caller != nil {
+		err = s.defaultKey.Authorize(ctx, as.Caller, c.Spec.Account, "Decrypt", encryptionContext(c))
+	}
+	if err != nil {
+		return nil, err
 	}
 	err = json.Unmarshal(data, &variables)
 	return variables, err

@@ -29,11 +29,12 @@ const (
 
 // Service runs the operations. It is safe for concurrent use, and works while its loops run.
 type Service struct {
-	host     domainapi.Host
-	inDaemon bool
-	records  *records.Records
-	keys     kmsapi.Keys
-	images   ecrapi.Images
+	host       domainapi.Host
+	inDaemon   bool
+	records    *records.Records
+	keys       kmsapi.Keys
+	defaultKey *kmsapi.DefaultKey
+	images     ecrapi.Images
 	// zipChecks limits the archives that are being expanded at one time.
 	zipChecks chan struct{}
 	// accountBytes is maxAccountBytes, except in tests.
@@ -58,12 +59,13 @@ func (s *Service) AddResourceType(d resource.Descriptor) { s.otherTypes = append
 func New(host domainapi.Host, images ecrapi.Images, inDaemon bool) *Service {
 	options := records.Options{Bucket: host.Bucket(Bucket), Kinds: kinds(), GroupCommit: true, Log: host.Log}
 	return &Service{
-		host:      host,
-		inDaemon:  inDaemon,
-		images:    images,
-		records:   records.New(options),
-		keys:      kmsapi.New(host.Calls),
-		zipChecks: make(chan struct{}, maxZipChecks),
+		host:       host,
+		inDaemon:   inDaemon,
+		images:     images,
+		records:    records.New(options),
+		keys:       kmsapi.New(host.Calls),
+		defaultKey: kmsapi.NewDefaultKey(host.Calls, kmsapi.AliasLambda),
+		zipChecks:  make(chan struct{}, maxZipChecks),
 
 		accountBytes: maxAccountBytes,
 		urlSearches:  make(chan struct{}, maxURLSearches),

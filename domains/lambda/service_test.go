@@ -145,7 +145,7 @@ func TestDeleteFunction_ManyRecords(t *testing.T) {
 func TestDownloadLink_Expires(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
 		r.call.Endpoint = "https://api.test"
-		link, err := r.downloadLink(r.call, lambdaapi.Code{Blob: "lambda/a"})
+		link, err := r.downloadLink(r.call, testAccount, lambdaapi.Code{Blob: "lambda/a"})
 		require.NoError(t, err)
 		_, token, _ := strings.Cut(*link, "?token=")
 		_, ok := r.openDownload(token)

@@ -2,10 +2,14 @@ package logs
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strconv"
+	"time"
 
 	"github.com/mulgadc/spinifex/domains/logs/logsapi"
+	"github.com/mulgadc/spinifex/domains/logs/store"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/policy"
 )
@@ -58,14 +62,7 @@ func (s *Service) decideDelivery(ctx context.Context, to logsapi.Target) (delive
 		Principal:       policy.Principal{Type: policy.Service, Name: to.Service},
 		Resource:        logsapi.StreamARN(s.host.Region, to.Account, to.Group, to.Stream),
 		ResourceAccount: to.Account,
-		Context: policy.NewContext(map[string][]string{
-			"aws:SourceAccount":         {to.Account},
-			"aws:SourceArn":             {to.SourceARN},
-			"aws:ResourceAccount":       {to.Account},
-			"aws:PrincipalServiceName":  {to.Service},
-			"aws:PrincipalIsAWSService": {"true"},
-			"aws:SecureTransport":       {"true"},
-		}),
+		Context:         policy.NewContext(s.deliveryKeys(to)),
 	}
 	actions := []string{"logs:CreateLogStream", "logs:PutLogEvents"}
 	allowed := map[string]bool{}
@@ -73,6 +70,11 @@ func (s *Service) decideDelivery(ctx context.Context, to logsapi.Target) (delive
 		p, err := s.policies.Parse(stored.Document, policy.Resource)
 		if err != nil {
 			return decision, fmt.Errorf("parse a resource policy of account %s: %w", to.Account, err)
+		}
+		if p.ByTags {
+			if err := s.addGroupTags(ctx, request.Context, to); err != nil {
+				return decision, err
+			}
 		}
 		if slices.Contains(p.Principals(), policy.Named{Type: "Service", Value: to.Service}) {
 			decision.named = true
@@ -88,4 +90,41 @@ func (s *Service) decideDelivery(ctx context.Context, to logsapi.Target) (delive
 	}
 	decision.allowed = len(allowed) == len(actions)
 	return decision, nil
+}
+
+// deliveryKeys returns the global condition keys of a service's delivery.
+func (s *Service) deliveryKeys(to logsapi.Target) aws.Keys {
+	now := time.Now().UTC()
+	return aws.Keys{
+		"aws:CurrentTime":               {now.Format(time.RFC3339)},
+		"aws:EpochTime":                 {strconv.FormatInt(now.Unix(), 10)},
+		"aws:RequestedRegion":           {s.host.Region},
+		"aws:SourceAccount":             {to.Account},
+		"aws:SourceArn":                 {to.SourceARN},
+		"aws:ResourceAccount":           {to.Account},
+		"aws:PrincipalServiceName":      {to.Service},
+		"aws:PrincipalServiceNamesList": {to.Service},
+		"aws:PrincipalIsAWSService":     {"true"},
+		"aws:SecureTransport":           {"true"},
+		"aws:ViaAWSService":             {"false"},
+	}
+}
+
+// addGroupTags sets aws:ResourceTag for a delivery's group, if it exists.
+func (s *Service) addGroupTags(ctx context.Context, into policy.Context, to logsapi.Target) error {
+	g, err := s.store.Group(ctx, to.Account, to.Group)
+	if errors.Is(err, store.ErrNoGroup) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	keys := aws.Keys{}
+	for _, tag := range g.Tags {
+		keys.AddTag("aws:ResourceTag/", tag.Key, tag.Value)
+	}
+	for key, values := range keys {
+		into.Set(key, values...)
+	}
+	return nil
 }

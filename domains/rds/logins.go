@@ -149,7 +149,7 @@ func (s *Service) checkToken(ctx context.Context, d *database, i *instance, logi
 		AccessKeyID: signed.Scope.AccessKeyID, Session: who.Session,
 		Conditions: map[string][]string{
 			"aws:CurrentTime": {time.Now().UTC().Format(time.RFC3339)}, "aws:EpochTime": {fmt.Sprint(time.Now().Unix())},
-			"aws:RequestedRegion": {s.Region}, "aws:SecureTransport": {"true"},
+			"aws:RequestedRegion": {s.Region}, "aws:SecureTransport": {"true"}, "aws:ViaAWSService": {"false"},
 		},
 	})
 }

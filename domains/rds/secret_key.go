@@ -22,6 +22,13 @@ func (s *Service) grantSecretKey(ctx context.Context, call *aws.Call, r *request
 		return kmsapi.Grant{}, keyError(id, err)
 	}
 	if !key.AWSManaged {
+		// On AWS, the caller creates the secret, and so needs the permissions of a secret's writer.
+		writer := aws.Identity{Service: "secretsmanager.amazonaws.com", Caller: call}
+		err := kmsapi.Authorize(ctx, s.KMS, writer,
+			kmsapi.Use{Action: "GenerateDataKey", KeyARN: key.ARN}, kmsapi.Use{Action: "Decrypt", KeyARN: key.ARN})
+		if err != nil {
+			return kmsapi.Grant{}, keyError(id, err)
+		}
 		request := kmsapi.GrantRequest{KeyARN: key.ARN, Name: "rds-secret-" + rand.Text()}
 		grant, err := s.KMS.CreateGrant(ctx, caller, request)
 		return grant, keyError(id, err)

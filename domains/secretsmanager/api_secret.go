@@ -99,7 +99,7 @@ func (s *Service) create(ctx context.Context, call *aws.Call, c *secret, v *valu
 			"The operation failed because the secret %s already exists.", old.Name)
 	}
 	d, err := s.newDraft(ctx, call, c, v)
-	if err == nil && v == nil {
+	if err == nil {
 		err = s.checkKey(ctx, call, c)
 	}
 	if err != nil {

@@ -14,8 +14,7 @@ import (
 // validationVersion stands for the version ID when a key is tested before there is a value, as in AWS.
 const validationVersion = "RequestToValidateKeyAccess"
 
-// requestedKey returns the KeyID of a secret for a request's KmsKeyId. Under the default key a value is only sealed,
-// which needs no KMS permission.
+// requestedKey returns the KeyID of a secret for a request's KmsKeyId. Under the default key a value is only sealed.
 func requestedKey(given *string) string {
 	if resource.Value(given) == kmsapi.AliasSecretsManager {
 		return ""
@@ -45,10 +44,10 @@ func asCaller(call *aws.Call) aws.Identity {
 	return aws.Identity{Service: servicePrincipal, Caller: call}
 }
 
-// checkDefaultKeyAccess refuses another account, which cannot use the default key.
-func (c *secret) checkDefaultKeyAccess(call *aws.Call) error {
+// useDefaultKey authorizes a KMS action on a version under the default key, which another account cannot use.
+func (s *Service) useDefaultKey(ctx context.Context, call *aws.Call, c *secret, action, versionID string) error {
 	if call.Account == c.Account {
-		return nil
+		return s.defaultKey.Authorize(ctx, call, c.Account, action, c.encryptionContext(versionID))
 	}
 	return aws.Errorf(api.CodeInvalidRequestException, "You can't access a secret from a different AWS account if you "+
 		"encrypt the secret with the default KMS service key.")
@@ -71,7 +70,7 @@ func (s *Service) encrypt(
 	ctx context.Context, call *aws.Call, c *secret, versionID string, plain []byte,
 ) (stored encryptedValue, err error) {
 	if c.KeyID == "" {
-		err = c.checkDefaultKeyAccess(call)
+		err = s.useDefaultKey(ctx, call, c, "GenerateDataKey", versionID)
 	} else {
 		plain, stored.KeyARN, err = kmsapi.SealEnvelope(
 			ctx, s.keys, asCaller(call), s.qualifiedKey(c), plain, c.encryptionContext(versionID))
@@ -86,8 +85,8 @@ func (s *Service) encrypt(
 // decrypt returns a version's value, as the caller.
 func (s *Service) decrypt(ctx context.Context, call *aws.Call, c *secret, v *version) ([]byte, error) {
 	if v.KeyARN == "" {
-		if err := c.checkDefaultKeyAccess(call); err != nil {
-			return nil, err
+		if err := s.useDefaultKey(ctx, call, c, "Decrypt", v.ID); err != nil {
+			return nil, keyFailure(api.CodeDecryptionFailure, err)
 		}
 	}
 	opened, err := s.host.Sealer.Open(v.Sealed, c.sealContext(v.ID))
@@ -98,13 +97,17 @@ func (s *Service) decrypt(ctx context.Context, call *aws.Call, c *secret, v *ver
 	return plain, keyFailure(api.CodeDecryptionFailure, err)
 }
 
-// checkKey tests whether the caller can encrypt values with the secret's KMS key.
+// checkKey tests whether the caller can encrypt and decrypt values with the secret's KMS key.
 func (s *Service) checkKey(ctx context.Context, call *aws.Call, c *secret) error {
 	if c.KeyID == "" {
 		return nil
 	}
-	_, err := s.encrypt(ctx, call, c, validationVersion, nil)
-	return err
+	pairs := c.encryptionContext(validationVersion)
+	key, err := s.keys.GenerateDataKey(ctx, asCaller(call), s.qualifiedKey(c), pairs)
+	if err == nil {
+		_, err = s.keys.Decrypt(ctx, asCaller(call), key.Ciphertext, pairs)
+	}
+	return keyFailure(api.CodeEncryptionFailure, err)
 }
 
 // reEncrypt returns the current, previous and pending versions under the secret's key, by ID. As in AWS, a version that

@@ -22,16 +22,18 @@ const (
 
 // Service carries out the operations. It is safe for concurrent use while its loops run.
 type Service struct {
-	host    domainapi.Host
-	records *records.Records
-	keys    kmsapi.Keys
+	host       domainapi.Host
+	records    *records.Records
+	keys       kmsapi.Keys
+	defaultKey *kmsapi.DefaultKey
 	// rotators are by the name of the service that manages a secret.
 	rotators map[string]secretsapi.Rotator
 }
 
 // New makes a Service.
 func New(host domainapi.Host) *Service {
-	return &Service{host: host, keys: kmsapi.New(host.Calls), records: records.New(records.Options{
+	defaultKey := kmsapi.NewDefaultKey(host.Calls, kmsapi.AliasSecretsManager)
+	return &Service{host: host, keys: kmsapi.New(host.Calls), defaultKey: defaultKey, records: records.New(records.Options{
 		Bucket: host.Bucket(Bucket), Kinds: records.NewKinds(records.Of[secret](1)), Log: host.Log,
 	})}
 }

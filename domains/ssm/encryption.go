@@ -41,14 +41,15 @@ func keyNeedsSecureString() error {
 	return invalid("KeyId is allowed only for a parameter of type SecureString.")
 }
 
-// encrypt encrypts a request's value as the caller. Under the default key a value is only sealed, which needs no KMS
-// permission. As in AWS, the standard tier needs kms:Encrypt and the advanced tier kms:GenerateDataKey.
+// encrypt encrypts a request's value as the caller. Under the default key a value is only sealed. As in AWS,
+// the standard tier needs kms:Encrypt and the advanced tier kms:GenerateDataKey.
 func (s *Service) encrypt(
 	ctx context.Context, call *aws.Call, name string, in *api.PutParameterRequest,
 ) (payload, error) {
 	plain := []byte(*in.Value)
 	keyID := resource.Value(in.KeyId)
-	if keyID == "" || keyID == kmsapi.AliasSSM {
+	usesDefault := keyID == "" || keyID == kmsapi.AliasSSM
+	if usesDefault && in.Type != nil && *in.Type != api.ParameterTypeSecureString {
 		return payload{data: plain}, nil
 	}
 	snap, err := s.snapshot(ctx, call.Account)
@@ -64,6 +65,9 @@ func (s *Service) encrypt(
 	if err != nil {
 		return payload{}, err
 	}
+	if usesDefault {
+		return payload{data: plain}, s.authorizeDefaultWrite(ctx, call, ref.arn(), next.Type, next.Tier)
+	}
 	if next.Type != api.ParameterTypeSecureString {
 		return payload{}, keyNeedsSecureString()
 	}
@@ -75,6 +79,18 @@ func (s *Service) encrypt(
 		out.data, _, err = s.keys.Encrypt(ctx, asCaller(call), keyID, plain, context)
 	}
 	return out, keyFailure(err)
+}
+
+// authorizeDefaultWrite checks that the caller may encrypt a new version with the default key, if it needs one.
+func (s *Service) authorizeDefaultWrite(ctx context.Context, call *aws.Call, arn, kind, tier string) error {
+	if kind != api.ParameterTypeSecureString {
+		return nil
+	}
+	action := "Encrypt"
+	if tier == api.ParameterTierAdvanced {
+		action = "GenerateDataKey"
+	}
+	return keyFailure(s.defaultKey.Authorize(ctx, call, call.Account, action, encryptionContext(arn)))
 }
 
 // store puts a payload into a new version of p.
@@ -90,8 +106,13 @@ func (s *Service) store(p *parameter, v *version, value payload) (err error) {
 
 // valueOf returns a version's value as the caller. A SecureString stays encrypted unless decrypt is true.
 func (s *Service) valueOf(ctx context.Context, call *aws.Call, p *parameter, v *version, decrypt bool) (string, error) {
-	if v.Type == api.ParameterTypeSecureString && v.KeyID == "" && !decrypt {
-		return v.Sealed, nil
+	if v.Type == api.ParameterTypeSecureString && v.KeyID == "" {
+		if !decrypt {
+			return v.Sealed, nil
+		}
+		if err := s.defaultKey.Authorize(ctx, call, p.Account, "Decrypt", encryptionContext(s.arn(p))); err != nil {
+			return "", keyFailure(err)
+		}
 	}
 	data, err := s.host.Sealer.Open(v.Sealed, p.sealContext(v))
 	switch {

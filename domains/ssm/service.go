@@ -17,19 +17,21 @@ const signingName = "ssm"
 
 // Service carries out the operations. It is safe for concurrent use while its loops run.
 type Service struct {
-	host     domainapi.Host
-	records  *records.Records
-	keys     kmsapi.Keys
-	public   map[string]string
-	sessions Sessions
+	host       domainapi.Host
+	records    *records.Records
+	keys       kmsapi.Keys
+	defaultKey *kmsapi.DefaultKey
+	public     map[string]string
+	sessions   Sessions
 }
 
 // New makes a Service.
 func New(host domainapi.Host) *Service {
 	return &Service{
-		host:   host,
-		keys:   kmsapi.New(host.Calls),
-		public: publicValues(host.Region),
+		host:       host,
+		keys:       kmsapi.New(host.Calls),
+		defaultKey: kmsapi.NewDefaultKey(host.Calls, kmsapi.AliasSSM),
+		public:     publicValues(host.Region),
 		records: records.New(records.Options{
 			Bucket: host.Bucket(Bucket), Kinds: records.NewKinds(records.Of[parameter](1)), Log: host.Log,
 			GroupCommit: true,

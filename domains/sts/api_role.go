@@ -82,6 +82,9 @@ func (s *Service) AssumeRole(ctx context.Context, call *aws.Call, in *sts.Assume
 	}
 	session := newRoleSession(role, *in.RoleSessionName)
 	session.SourceIdentity = sourceIdentity(call, in)
+	if session.Holders, err = s.holders(call, role.Account); err != nil {
+		return nil, err
+	}
 	if err := tag(session, call.SessionTags, in.Tags, in.TransitiveTagKeys); err != nil {
 		return nil, err
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -187,15 +186,16 @@ func (w *webIdentity) trusted(call *aws.Call, role *iamapi.Role, sessionName str
 	if err != nil {
 		return false
 	}
-	now := time.Now().UTC()
-	given := policy.NewContext(nil)
+	given := policy.NewContext(trustKeys(role, call.Region), call.Forwarded)
+	if call.Forwarded == nil && call.SourceIP != "" { // from a gateway of an earlier release
+		given.Set("aws:SourceIp", call.SourceIP)
+	}
 	for k, v := range w.conditions() {
 		given.Set(k, v...)
 	}
 	for k, v := range map[string]string{
-		"aws:CurrentTime": now.Format(time.RFC3339), "aws:EpochTime": strconv.FormatInt(now.Unix(), 10), "aws:SourceIp": call.SourceIP,
-		"aws:RequestedRegion": call.Region, "aws:ResourceAccount": role.Account, "aws:FederatedProvider": w.provider.ARN,
-		"sts:RoleSessionName": sessionName, "sts:SourceIdentity": w.identity,
+		"aws:FederatedProvider": w.provider.ARN,
+		"sts:RoleSessionName":   sessionName, "sts:SourceIdentity": w.identity,
 	} {
 		if v != "" {
 			given.Set(k, v)

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
-	"time"
 
 	"github.com/mulgadc/spinifex/domains/iam/iamapi"
 	"github.com/mulgadc/spinifex/domains/sts/stsapi"
@@ -30,14 +28,13 @@ func (s *Service) AssumeForService(ctx context.Context, r stsapi.ServiceRequest)
 	if err != nil {
 		return nil, "", fmt.Errorf("sts: source of a session of %s: %w", role.ARN, err)
 	}
-	now := time.Now().UTC()
 	request := &policy.Request{
 		Principal: policy.Principal{Type: policy.Service, Name: r.Service},
 		Resource:  role.ARN, ResourceAccount: role.Account,
-		Context: policy.NewContext(map[string][]string{
+		Context: policy.NewContext(trustKeys(role, source.Region), map[string][]string{
 			"aws:SourceAccount": {source.Account}, "aws:SourceArn": {r.Source}, "sts:RoleSessionName": {r.Name},
 			"aws:PrincipalIsAWSService": {"true"}, "aws:PrincipalServiceName": {r.Service},
-			"aws:CurrentTime": {now.Format(time.RFC3339)}, "aws:EpochTime": {strconv.FormatInt(now.Unix(), 10)},
+			"aws:PrincipalServiceNamesList": {r.Service}, "aws:SecureTransport": {"true"},
 		}),
 	}
 	actions := []string{"sts:AssumeRole"}

@@ -11,7 +11,9 @@ import (
 	"errors"
 	"fmt"
 	"hash"
+	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -31,7 +33,7 @@ const (
 	headerSourceID  = "Spinifex-Source-Identity"
 	headerTags      = "Spinifex-Session-Tags" // a JSON object
 	headerDeadline  = "Spinifex-Deadline"     // Unix milliseconds
-	headerAttempt   = "Spinifex-Attempt"      // from 1; each is let through once
+	headerAttempt   = "Spinifex-Attempt"      // see encodeAttempt; each value is let through once
 	headerGateway   = "Spinifex-Gateway"
 	headerKeyID     = "Spinifex-Key-Id"
 	headerTrace     = "traceparent"
@@ -135,7 +137,7 @@ func (s *Signer) sign(subject string, body []byte, call *aws.Call, attempt int, 
 	}
 	set(headerEndpoint, call.Endpoint)
 	set(headerDeadline, strconv.FormatInt(call.Deadline.UnixMilli(), 10))
-	set(headerAttempt, strconv.Itoa(attempt))
+	set(headerAttempt, encodeAttempt(attempt, call.Forwarded))
 	set(headerGateway, s.gateway)
 	set(headerKeyID, s.keyID)
 	set(headerTrace, trace[headerTrace])
@@ -143,6 +145,25 @@ func (s *Signer) sign(subject string, body []byte, call *aws.Call, attempt int, 
 	signature := ed25519.Sign(s.key, signedBytes(subject, body, h))
 	set(headerSignature, base64.StdEncoding.EncodeToString(signature))
 	return h
+}
+
+// encodeAttempt returns the attempt's number, from 1, followed by aws.Call.Forwarded as a query string. The keys share
+// this header because earlier releases verify it without parsing it. A new header could not be signed.
+func encodeAttempt(attempt int, forwarded aws.Keys) string {
+	if len(forwarded) == 0 {
+		return strconv.Itoa(attempt)
+	}
+	return strconv.Itoa(attempt) + "?" + url.Values(forwarded).Encode()
+}
+
+// decodeForwarded returns the keys in a result of encodeAttempt, or nil if it has none.
+func decodeForwarded(attempt string) (aws.Keys, error) {
+	_, query, found := strings.Cut(attempt, "?")
+	if !found {
+		return nil, nil
+	}
+	keys, err := url.ParseQuery(query)
+	return aws.Keys(keys), err
 }
 
 // signedBytes is the SHA-256 over purpose, subject, body hash and headers, each with its length in
@@ -233,6 +254,10 @@ func (v *Verifier) Verify(ctx context.Context, subject string, header nats.Heade
 			return nil, fmt.Errorf("%w: %s is not a JSON object of strings", ErrUnsigned, headerTags)
 		}
 	}
+	forwarded, err := decodeForwarded(first(header, headerAttempt))
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s has malformed keys", ErrUnsigned, headerAttempt)
+	}
 	var callerKey *aws.CallerKey
 	if id := first(header, headerCallerKey); id != "" {
 		callerKey = &aws.CallerKey{ID: id, SessionToken: first(header, headerCallerToken)}
@@ -250,6 +275,7 @@ func (v *Verifier) Verify(ctx context.Context, subject string, header nats.Heade
 
 		SourceIdentity: first(header, headerSourceID),
 		SessionTags:    tags,
+		Forwarded:      forwarded,
 		Key:            callerKey,
 	}, nil
 }

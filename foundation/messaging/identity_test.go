@@ -50,6 +50,7 @@ func testCall(requestID string) *aws.Call {
 		Account: "000000000001", Principal: "arn:aws:iam::000000000001:user/admin", UserID: "AIDAEXAMPLE",
 		Region: "eu-west-1", RequestID: requestID, SourceIP: "192.0.2.7", Session: "role", SourceIdentity: "me",
 		SessionTags: map[string]string{"team": "blau, grün"},
+		Forwarded:   aws.Keys{"aws:SourceIp": {"192.0.2.7"}, "aws:UserAgent": {"a?b&c=d\r\n"}},
 		Deadline:    time.Now().Add(30 * time.Second).Truncate(time.Millisecond),
 	}
 }
@@ -257,4 +258,14 @@ func TestSign_CallerKeyAndChain(t *testing.T) {
 	assert.Equal(t, call.Key, got.Key)
 	assert.Empty(t, got.Via, "no message can claim to come from a service")
 	assert.Empty(t, got.SourceARN)
+}
+
+func TestVerify_ForwardedKeysAreSigned(t *testing.T) {
+	signer, verifier := testIdentity(t)
+	for _, changed := range []aws.Keys{nil, {"aws:SourceIp": {"192.0.2.8"}}} {
+		header := signer.sign("aws.kms.Decrypt", nil, testCall("r1"), 1, nil)
+		header[headerAttempt] = []string{encodeAttempt(1, changed)}
+		_, err := verifier.Verify(t.Context(), "aws.kms.Decrypt", header, nil)
+		assert.ErrorIs(t, err, ErrBadSignature)
+	}
 }

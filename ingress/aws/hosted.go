@@ -20,6 +20,7 @@ func (p *Pipeline) permit(x *exchange) aws.Permit {
 		}
 		if !on.IsZero() {
 			a.Policies = map[string]aws.ResourcePolicy{need.Resource: on}
+			a.Tags = p.tagsOfOwners(x.call, a.Policies)
 		}
 		return p.authorizeARNs(ctx, a)
 	}

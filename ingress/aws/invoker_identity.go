@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
@@ -114,36 +113,9 @@ func (i *Invoker) asRole(ctx context.Context, x *exchange, as aws.Identity) erro
 		Principal: session.Principal,
 		UserID:    session.UserID,
 		Session:   session.Kind,
+		Forwarded: aws.Keys{assumedByKey: {as.Service}},
 		Key:       &aws.CallerKey{ID: session.AccessKeyID, SessionToken: assumed.token},
 	}
 	x.assumedRole = true
 	return nil
-}
-
-// internalConditions returns the request's condition keys for a call between services. As in AWS, it has no source
-// address.
-func (x *exchange) internalConditions() map[string][]string {
-	keys := map[string][]string{
-		"aws:CurrentTime":     {x.received.UTC().Format(time.RFC3339)},
-		"aws:EpochTime":       {strconv.FormatInt(x.received.Unix(), 10)},
-		"aws:RequestedRegion": {x.call.Region},
-		"aws:SecureTransport": {"true"},
-	}
-	x.addTLSVersion(keys)
-	switch {
-	case x.call.IsService():
-		keys["aws:SourceAccount"] = []string{x.call.Account}
-		if x.call.NeedsPolicy {
-			keys["aws:SourceOwner"] = []string{x.call.Account} // older policies of topics test this key
-		}
-		if x.call.SourceARN != "" {
-			keys["aws:SourceArn"] = []string{x.call.SourceARN}
-		}
-	case !x.assumedRole: // a service that uses a role acts as itself, not on a principal's request
-		keys["aws:ViaAWSService"] = []string{"true"}
-		keys["aws:CalledVia"] = x.call.Via
-		keys["aws:CalledViaFirst"] = []string{x.call.Via[0]}
-		keys["aws:CalledViaLast"] = []string{x.call.InvokedBy()}
-	}
-	return keys
 }

@@ -138,8 +138,15 @@ func (g gate) refuse(err error, status int) error {
 }
 
 // Hold implements hosted.Gate.
-func (g gate) Hold(account string) error {
-	return g.refuse(g.p.hold(g.x, account), http.StatusTooManyRequests)
+func (g gate) Hold(account string) error { return g.holdShare(account, account) }
+
+// holdShare admits a request for an account's resource. Links, tickets and public endpoints have no access key that
+// would stop working with the account, so the account's state is checked here.
+func (g gate) holdShare(account, share string) error {
+	if g.p.opts.Suspended != nil && g.p.opts.Suspended(account) {
+		return g.refuse(aws.Errorf("AccessDeniedException", "Forbidden"), http.StatusForbidden)
+	}
+	return g.refuse(g.p.hold(g.x, share), http.StatusTooManyRequests)
 }
 
 // Permit implements hosted.Gate.

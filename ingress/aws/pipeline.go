@@ -64,6 +64,8 @@ type Options struct {
 	Sites Sites
 	// Lookup finds access keys, as for sigv4.Options; required with Mounts.
 	Lookup func(ctx context.Context, accessKeyID, sessionToken string) (*sigv4.Credentials, error)
+	// Suspended reports whether an account is suspended or deleted. It may be nil.
+	Suspended func(account string) bool
 	// StallTimeout is how long an upload or a download may make no progress; 1 minute.
 	StallTimeout time.Duration
 	// ContinueTimeout is the time after which a client may send its body without "100 Continue"; 900 ms, since botocore

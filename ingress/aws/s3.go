@@ -299,6 +299,7 @@ func (p *Pipeline) bucketPolicies(ctx context.Context, x *exchange, a *aws.Autho
 		}
 		if a.Policies == nil {
 			a.Policies = map[string]aws.ResourcePolicy{}
+			a.Tags = p.tagsOfOwners(x.call, a.Policies)
 			x.addTLSVersion(a.Conditions)
 		}
 		if a.Policies[need.Resource], err = p.opts.S3.Policy(ctx, need.Resource); err != nil {

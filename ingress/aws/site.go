@@ -200,7 +200,7 @@ func (g siteGate) Signed(ctx context.Context, body []byte) (*aws.Call, error) {
 func (g siteGate) Anonymous(account string) (*aws.Call, error) {
 	g.x.call = g.p.newCall(g.x, sigv4.Identity{Account: account, Principal: aws.Anonymous})
 	// Visitors have their own share, so that they cannot keep the account from calling the service.
-	return g.x.call, g.Hold(account + " visitors")
+	return g.x.call, g.holdShare(account, account+" visitors")
 }
 
 // ReadBody implements hosted.SiteGate.

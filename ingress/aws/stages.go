@@ -264,6 +264,9 @@ func (p *Pipeline) dispatch(ctx context.Context, x *exchange) error {
 		key := x.caller().Key
 		x.call.Key = &aws.CallerKey{ID: key.ID, SessionToken: key.SessionToken}
 	}
+	if (x.op.CallsAsCaller || x.op.Unsigned) && !x.internal() {
+		x.call.Forwarded = x.forwardedKeys()
+	}
 	if !x.internal() && !x.op.InGateway {
 		x.call.Endpoint = x.endpointURL()
 	}

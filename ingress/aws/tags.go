@@ -46,6 +46,41 @@ func (p *Pipeline) tagsOf(call *aws.Call) func(context.Context, []string) (map[s
 	}
 }
 
+// tagsOfOwners is tagsOf for resources with policies, which may belong to other accounts. An object has the tags of
+// its bucket.
+func (p *Pipeline) tagsOfOwners(
+	call *aws.Call, policies map[string]aws.ResourcePolicy,
+) func(context.Context, []string) (map[string]map[string]string, error) {
+	own := p.tagsOf(call)
+	if own == nil {
+		return nil
+	}
+	return func(ctx context.Context, arns []string) (map[string]map[string]string, error) {
+		hasOwner := func(arn string) bool { return policies[arn].Account != "" }
+		tags, err := own(ctx, slices.DeleteFunc(slices.Clone(arns), hasOwner))
+		if err != nil {
+			return nil, err
+		}
+		for _, arn := range arns {
+			if !hasOwner(arn) {
+				continue
+			}
+			tagged := arn
+			if strings.HasPrefix(arn, "arn:aws:s3:::") {
+				tagged, _, _ = strings.Cut(arn, "/")
+			}
+			owner := *call
+			owner.Account = policies[arn].Account
+			found, err := p.tagsOf(&owner)(ctx, []string{tagged})
+			if err != nil {
+				return nil, err
+			}
+			tags[arn] = found[tagged]
+		}
+		return tags, nil
+	}
+}
+
 // ask makes a call of the gateway's own for somebody.
 func (p *Pipeline) ask(ctx context.Context, call *aws.Call, op aws.Operation, in any) (any, error) {
 	own := *call

@@ -174,6 +174,7 @@ func (w *wiring) wireGateway(ctx context.Context) (domainapi.Domains, error) {
 		Here:         &p.here,
 		Lookup:       w.directory.SigningKey,
 		Authorize:    w.directory.Authorize,
+		Suspended:    w.directory.Suspended,
 		Intercept:    p.opts.InterceptGateway,
 		Sees:         w.directory.Ready,
 		Admit:        func(next awsingress.Dispatcher) awsingress.Dispatcher { return quotas.Gate(next) },

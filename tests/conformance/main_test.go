@@ -49,6 +49,8 @@ func TestConformance(t *testing.T) {
 		{"TerraformUnserved", unservedCalls},
 		{"RecreatedPrincipals", recreatedPrincipals},
 		{"S3LockedAccount", s3LockedAccount},
+		{"GuardRails", guardRails},
+		{"InactiveAccounts", inactiveAccounts},
 	} {
 		running.Go(func() error {
 			t.Run(c.name, func(t *testing.T) { c.test(t, inNewAccount(t, node, c.name)) })

@@ -155,6 +155,10 @@ func (d *decision) allows(x *exchange) bool {
 			"aws:CurrentTime":     {x.start.UTC().Format(time.RFC3339)},
 			"aws:EpochTime":       {strconv.FormatInt(x.start.Unix(), 10)},
 			"aws:SecureTransport": {strconv.FormatBool(x.request.TLS != nil)},
+			"aws:Referer":         x.request.Header.Values("Referer"),
+			"aws:RequestedRegion": {x.region},
+			"aws:ResourceAccount": {x.target.Account},
+			"aws:ViaAWSService":   {"false"},
 		}),
 	}
 	return policy.Evaluate(request, &policy.Set{Identity: []policy.Source{{Policy: d.policy}}}).Allowed

@@ -121,6 +121,9 @@ func (p *Proxy) handle(ctx context.Context, x *exchange) (*httpevent.Response, e
 	}
 	if x.integration == nil {
 		if x.target.CORS != nil && isPreflight(x.request) {
+			if _, err := x.visit.Gate.Anonymous(x.target.Account); err != nil {
+				return nil, err
+			}
 			return &httpevent.Response{Status: http.StatusNoContent, Header: http.Header{}}, nil
 		}
 		return nil, notFound()

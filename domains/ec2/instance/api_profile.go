@@ -210,16 +210,21 @@ func (s *Service) InstanceCredentials(ctx context.Context, node string,
 		return &ec2api.Credentials{}, nil
 	}
 	arn := s.region.ARN(i.Account, api.ResourceTypeInstance, i.ID)
+	claims := aws.Keys{"ec2:SourceInstanceARN": {arn}, "ec2:RoleDelivery": {*choose(r.WithToken, "2.0", "1.0")}}
+	primary := records.First(v.Snapshot, func(eni *ec2api.Interface) bool {
+		return interfaceOf(i.ID)(eni) && eni.Attachment.DeviceIndex == 0
+	})
+	if primary != nil {
+		claims.Add("aws:Ec2InstanceSourceVpc", primary.VPC)
+		claims.Add("aws:Ec2InstanceSourcePrivateIPv4", primary.Addresses[0].Private.String())
+	}
 	session, token, err := s.deps.Sessions.AssumeForService(ctx, stsapi.ServiceRequest{
 		Service:  servicePrincipal,
 		Role:     *p.Roles[0].Arn,
 		Name:     i.ID,
 		Source:   arn,
 		Lifetime: credentialLifetime,
-		Claims: map[string][]string{
-			"ec2:SourceInstanceARN": {arn},
-			"ec2:RoleDelivery":      {*choose(r.WithToken, "2.0", "1.0")},
-		},
+		Claims:   claims,
 	})
 	out := &ec2api.Credentials{Role: *p.Roles[0].RoleName}
 	if errors.Is(err, stsapi.ErrNotTrusted) {

@@ -319,7 +319,7 @@ func (p *oneProfile) GetInstanceProfile(context.Context, *aws.Call,
 }
 
 func (*oneProfile) AssumeForService(_ context.Context, r stsapi.ServiceRequest) (*stsapi.Session, string, error) {
-	return &stsapi.Session{AccessKeyID: "key of " + r.Name}, "token", nil
+	return &stsapi.Session{AccessKeyID: "key of " + r.Name}, fmt.Sprint(r.Claims), nil
 }
 
 func TestInstanceCredentials_OnlyForHostNode(t *testing.T) {
@@ -334,6 +334,8 @@ func TestInstanceCredentials_OnlyForHostNode(t *testing.T) {
 			return r.s.InstanceCredentials(t.Context(), node, ec2api.CredentialRequest{Account: alice, Instance: id})
 		}
 		assert.Equal(t, "key of "+id, must[ec2api.Credentials](t)(from("n1")).AccessKeyID)
+		assert.Regexp(t, `SourcePrivateIPv4:\[[\d.]+\] aws:Ec2InstanceSourceVpc:\[vpc-.*RoleDelivery:\[1.0\].*/`+id,
+			must[ec2api.Credentials](t)(from("n1")).Token)
 		_, err := from("n2")
 		assert.ErrorContains(t, err, "is not running on node n2")
 		profile.id = "another of the same name"

@@ -125,6 +125,7 @@ func (c *Change) newKey(id, kmsKey string, from machinesapi.VolumeKey, keepGrant
 		ContextName:  contextName,
 		ContextValue: id,
 		From:         from,
+		EBS:          true,
 	}
 	key, ok := c.keys.created[request]
 	switch {

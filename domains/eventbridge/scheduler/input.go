@@ -24,6 +24,9 @@ func (s *Service) sealInput(ctx context.Context, call *aws.Call, sc *schedule, i
 	data := []byte(input)
 	var err error
 	if sc.KMSKey != "" {
+		if _, err := s.keys.Resolve(ctx, asCaller(call), sc.KMSKey); err != nil {
+			return explainKMSError(err)
+		}
 		data, _, err = kmsapi.SealEnvelope(ctx, s.keys, asCaller(call), sc.KMSKey, data, encryptionContext(s.arnOf(sc)))
 		if err != nil {
 			return explainKMSError(err)

@@ -23,6 +23,8 @@ type Role struct {
 	Trust string
 	// MaxSession is how long a session may last.
 	MaxSession time.Duration
+	// Tags is nil for a role without tags. It is a pointer, so that roles remain comparable.
+	Tags *map[string]string
 }
 
 // Provider is an OpenID Connect provider that an account has registered.

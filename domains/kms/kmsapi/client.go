@@ -21,9 +21,10 @@ type client struct {
 
 // New returns the Keys of a service that runs in a daemon.
 func New(calls aws.Invoker) Keys {
-	return client{call: func(ctx context.Context, as aws.Identity, operation string, in, _ any) (any, error) {
+	call := func(ctx context.Context, as aws.Identity, operation string, in, _ any) (any, error) {
 		return calls.Invoke(ctx, as, types.Service, operation, in)
-	}}
+	}
+	return localClient{client: client{call: call}, calls: calls}
 }
 
 func invoke[Out any](ctx context.Context, c client, as aws.Identity, operation string, in any) (*Out, error) {

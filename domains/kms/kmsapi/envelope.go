@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/aes"
 	"crypto/cipher"
+	"crypto/rand"
 	"encoding/binary"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
@@ -21,6 +22,23 @@ func SealEnvelope(
 	if err != nil {
 		return nil, "", err
 	}
+	return sealWith(dataKey, value)
+}
+
+// EncryptEnvelope is SealEnvelope for a service whose callers need kms:Encrypt instead.
+func EncryptEnvelope(
+	ctx context.Context, keys Keys, as aws.Identity, keyID string, value []byte, context Context,
+) (envelope []byte, keyARN string, err error) {
+	dataKey := DataKey{Plaintext: make([]byte, DataKeySize)}
+	_, _ = rand.Read(dataKey.Plaintext) // it never fails
+	dataKey.Ciphertext, dataKey.KeyARN, err = keys.Encrypt(ctx, as, keyID, dataKey.Plaintext, context)
+	if err != nil {
+		return nil, "", err
+	}
+	return sealWith(dataKey, value)
+}
+
+func sealWith(dataKey DataKey, value []byte) (envelope []byte, keyARN string, err error) {
 	aead, err := envelopeCipher(dataKey.Plaintext)
 	if err != nil {
 		return nil, "", err

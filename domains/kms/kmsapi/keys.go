@@ -11,6 +11,7 @@ import (
 const (
 	AliasEBS            = "alias/aws/ebs"
 	AliasECR            = "alias/aws/ecr"
+	AliasLambda         = "alias/aws/lambda"
 	AliasRDS            = "alias/aws/rds"
 	AliasS3             = "alias/aws/s3"
 	AliasSecretsManager = "alias/aws/secretsmanager"

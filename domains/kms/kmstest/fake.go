@@ -268,3 +268,10 @@ func (f *Fake) RetireGrant(_ context.Context, _ aws.Identity, id kmsapi.Grant) e
 	delete(f.grants, id)
 	return nil
 }
+
+// Authorize serves kmsapi.Authorize.
+func (f *Fake) Authorize(_ context.Context, as aws.Identity, use kmsapi.Use) error {
+	defer f.lock()()
+	_, err := f.use(as, use.Action, use.KeyARN, use.Context)
+	return err
+}

@@ -69,7 +69,8 @@ func (s *Service) writeAsRole(ctx context.Context, ticket logTicket, logs lambda
 	}
 	check := func(action, stream string) error {
 		arn := logsapi.StreamARN(s.host.Region, ticket.Account, ticket.Group, stream)
-		return permit(ctx, aws.Permission{Action: action, Resource: arn}, aws.ResourcePolicy{})
+		keys := aws.Keys{"lambda:SourceFunctionArn": {ticket.ARN}}
+		return permit(ctx, aws.Permission{Action: action, Resource: arn, Conditions: keys}, aws.ResourcePolicy{})
 	}
 	for _, action := range []string{"logs:CreateLogStream", "logs:PutLogEvents"} {
 		if err := check(action, logs.Stream); err != nil {

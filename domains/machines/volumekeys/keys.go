@@ -35,8 +35,11 @@ type Request struct {
 	// ContextName and ContextValue are the encryption context, such as "aws:rds:db-id" and the resource's ID.
 	ContextName, ContextValue string
 	// From is the key of an encrypted snapshot that is restored or copied. Its passphrase is wrapped again, for which
-	// the caller needs kms:Decrypt. Without it, the passphrase is new.
+	// the caller needs kms:CreateGrant on its KMS key, or kms:Decrypt with EBS.
+	// Without it, the passphrase is new.
 	From machinesapi.VolumeKey
+	// EBS also asks for the permissions that EBS does: kms:GenerateDataKeyWithoutPlaintext, and kms:ReEncrypt* with From.
+	EBS bool
 }
 
 func principal(service string) string { return service + ".amazonaws.com" }
@@ -76,9 +79,14 @@ func (k *Keys) Create(ctx context.Context, r Request) (machinesapi.VolumeKey, er
 		return machinesapi.VolumeKey{}, err
 	}
 	caller := aws.Identity{Service: principal(r.Service), Caller: r.Caller}
+	if r.EBS {
+		if err := kmsapi.Authorize(ctx, k.kms, caller, ebsUses(r, resolved.ARN)...); err != nil {
+			return machinesapi.VolumeKey{}, err
+		}
+	}
 	var secret []byte
 	if !r.From.IsZero() {
-		if secret, err = k.unwrap(ctx, caller, r.From); err != nil {
+		if secret, err = k.unwrapSource(ctx, caller, r); err != nil {
 			return machinesapi.VolumeKey{}, err
 		}
 		defer clear(secret)
@@ -102,6 +110,33 @@ func (k *Keys) Create(ctx context.Context, r Request) (machinesapi.VolumeKey, er
 	}
 	key.Wrapped = base64.StdEncoding.EncodeToString(wrapped)
 	return key, nil
+}
+
+func ebsUses(r Request, keyARN string) []kmsapi.Use {
+	pairs := kmsapi.Context{r.ContextName: r.ContextValue}
+	uses := []kmsapi.Use{{Action: "GenerateDataKeyWithoutPlaintext", KeyARN: keyARN, Context: pairs}}
+	if r.From.IsZero() {
+		return uses
+	}
+	return append(uses,
+		kmsapi.Use{Action: "ReEncryptFrom", KeyARN: r.From.KMSKey, Context: contextOf(r.From), OtherKeyARN: keyARN},
+		kmsapi.Use{Action: "ReEncryptTo", KeyARN: keyARN, Context: pairs, OtherKeyARN: r.From.KMSKey})
+}
+
+// unwrapSource returns the passphrase of r.From. Only EBS asks its callers for kms:Decrypt; other services use a
+// temporary grant.
+func (k *Keys) unwrapSource(ctx context.Context, caller aws.Identity, r Request) ([]byte, error) {
+	if r.EBS || r.Caller.IsService() {
+		return k.unwrap(ctx, caller, r.From)
+	}
+	request := kmsapi.GrantRequest{KeyARN: r.From.KMSKey, Name: "source-of-" + r.ContextValue, Context: contextOf(r.From)}
+	grant, err := k.kms.CreateGrant(ctx, caller, request)
+	if err != nil {
+		return nil, err
+	}
+	service := aws.Identity{Service: caller.Service, Account: r.Caller.Account}
+	secret, err := k.unwrap(ctx, service, r.From)
+	return secret, errors.Join(err, k.kms.RetireGrant(context.WithoutCancel(ctx), service, grant))
 }
 
 // wrap encrypts a secret, or a new one if it is nil.

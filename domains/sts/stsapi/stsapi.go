@@ -47,6 +47,9 @@ type Session struct {
 	Tags       []Tag    `json:"tags,omitzero"`
 	// SourceIdentity is what the one who assumed the first role of a chain has said of itself.
 	SourceIdentity string `json:"source_identity,omitzero"`
+	// Holders are the other accounts whose principals assumed this role or an earlier one of its chain. The session
+	// works only while they are active.
+	Holders []string `json:"holders,omitzero"`
 	// Provider is the identity provider of a web identity.
 	Provider string `json:"provider,omitzero"`
 	// Claims are the condition keys that the token of a web identity gave.

@@ -79,6 +79,8 @@ type Options struct {
 	Lookup func(ctx context.Context, accessKeyID, sessionToken string) (*sigv4.Credentials, error)
 	// Authorize decides who may do what, such as (*iam.Directory).Authorize; required.
 	Authorize awsingress.Authorizer
+	// Suspended reports whether an account is suspended or deleted. It may be nil.
+	Suspended func(account string) bool
 	// Intercept may change the options of the pipeline. It may be nil.
 	Intercept func(*awsingress.Options)
 	// Sees says why the users and policies cannot be seen at present, nil that they can; nil is never.
@@ -183,7 +185,8 @@ func New(opts Options) (*Gateway, error) {
 	}
 	pipeline := awsingress.Options{
 		Operations: opts.Operations, Verifier: verifier, Authorize: opts.Authorize, Dispatcher: dispatcher,
-		Region: opts.Region, Endpoint: opts.Endpoint, Throttle: opts.Throttle, Audit: opts.Audit, Meter: opts.Meter, Log: opts.Log,
+		Suspended: opts.Suspended,
+		Region:    opts.Region, Endpoint: opts.Endpoint, Throttle: opts.Throttle, Audit: opts.Audit, Meter: opts.Meter, Log: opts.Log,
 		Mounts: opts.Mounts, BodyLimits: opts.BodyLimits, Lookup: opts.Lookup, MaxRequests: opts.MaxRequests,
 		Sites: opts.Sites, S3: opts.S3, AuditData: opts.AuditData, Ready: func() error { return g.ready(client) },
 		Clock: opts.Clock,

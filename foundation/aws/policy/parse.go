@@ -218,7 +218,7 @@ func (p *parser) actions(at *node, have elements, s *Statement) error {
 	if err != nil {
 		return err
 	}
-	s.actions.not = name == "NotAction"
+	texts := make([]string, 0, len(list))
 	for _, one := range list {
 		if one.text != "*" && one.text != "*:*" && !actionForm.MatchString(one.text) {
 			return p.fail(one, path, "%q is not an action: expected \"*\" or service:action, such as \"ec2:Describe*\"",
@@ -228,11 +228,10 @@ func (p *parser) actions(at *node, have elements, s *Statement) error {
 		if p.policy.Kind == Trust && !strings.HasPrefix(lower, "sts:") {
 			return p.fail(one, path, "the trust policy of a role may name STS actions only, not %q", clip(one.text))
 		}
-		compiled, err := compilePattern(lower, false, true, false)
-		if err != nil {
-			return p.fail(one, path, "%s", err)
-		}
-		s.actions.list = append(s.actions.list, compiled)
+		texts = append(texts, lower)
+	}
+	if s.actions, err = newActionSet(name == "NotAction", texts); err != nil {
+		return p.fail(n, path, "%s", err)
 	}
 	return nil
 }

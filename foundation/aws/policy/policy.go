@@ -43,13 +43,13 @@ type Statement struct {
 	// Begin and End are the bytes of the document that the statement takes.
 	Begin, End int
 
-	actions   patterns
+	actions   actionSet
 	resources patterns
 	principal *principals // nil where the kind has none
 	condition []condition
 }
 
-// patterns is an Action, NotAction, Resource or NotResource element. One without patterns, of a kind of
+// patterns is a Resource or NotResource element. One without patterns, of a kind of
 // document that does not have the element, matches all.
 type patterns struct {
 	not  bool
@@ -78,7 +78,7 @@ func (p patterns) matches(text string, ctx Context, arn bool) (match, sure bool)
 
 // applies says whether a statement is about a request. The action is in lower case.
 func (s *Statement) applies(r *Request, action string) bool {
-	if match, _ := s.actions.matches(action, Context{}, false); !match {
+	if !s.CoversAction(action) {
 		return false
 	}
 	match, sure := s.resources.matches(r.Resource, r.Context, true)
@@ -105,10 +105,7 @@ func (s *Statement) picksPrincipal() bool {
 // Actions returns the patterns of the statement's actions in lower case, and whether they are those that
 // it is not about.
 func (s *Statement) Actions() (not bool, patterns []string) {
-	for _, p := range s.actions.list {
-		patterns = append(patterns, p.text)
-	}
-	return s.actions.not, patterns
+	return s.actions.not, slices.Clone(s.actions.texts)
 }
 
 // ContextKeys returns the condition keys that the policy uses, in conditions and as variables, in the

@@ -28,7 +28,7 @@ func skipsAudit(command string) bool {
 		"ceph status", "locks doctor", "locks ls", "locks show", "locks watch", "man",
 		"network flows", "network hosts", "network trace",
 		"images ls", "volumes ls", "keys status", "objects status", "quota ls", "quota requests", "version",
-		"backups ls", "backups status", "backups verify", "support-bundle", "check",
+		"backups ls", "backups status", "backups verify", "support-bundle", "check", "account policy-changes",
 		"console", // the gateway audits it
 
 		"host check", "host setup", "host undo", // they change the host, not the cloud

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mulgadc/spinifex/domains/iam/managed"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/iam"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
@@ -364,10 +365,15 @@ func (s *Service) managedDetails(ctx context.Context, account string, wanted fun
 		}
 	}
 	if wanted(api.EntityTypeAWSManagedPolicy) {
-		for _, m := range managedPolicies() {
-			if u.attached[m.arn()] > 0 || u.bounds[m.arn()] > 0 { // AWS shows those in use
-				policies = append(policies, m.record())
+		for _, m := range managed.All() {
+			if u.attached[m.ARN] == 0 && u.bounds[m.ARN] == 0 { // AWS shows those in use
+				continue
 			}
+			record, err := s.managedRecord(ctx, m)
+			if err != nil {
+				return nil, err
+			}
+			policies = append(policies, record)
 		}
 	}
 	var out []detail

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/mulgadc/spinifex/domains/iam/managed"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/iam"
 	"github.com/mulgadc/spinifex/foundation/aws/policy"
@@ -50,7 +51,7 @@ func (s *Service) ownPolicy(ctx context.Context, account, arn string) (string, e
 }
 
 func (s *Service) policyRow(ctx context.Context, account, arn string) (*row[policyRecord], error) {
-	if managedByARN(arn) != nil {
+	if managed.Find(arn) != nil {
 		return nil, &aws.Error{Code: "AccessDenied", Status: 403, Message: "Policy " + arn +
 			" is managed by AWS and cannot be changed."}
 	}
@@ -156,24 +157,15 @@ func (s *Service) CreatePolicy(ctx context.Context, call *aws.Call, in *api.Crea
 
 // GetPolicy answers a managed policy, AWS's own included.
 func (s *Service) GetPolicy(ctx context.Context, call *aws.Call, in *api.GetPolicyRequest) (*api.GetPolicyResponse, error) {
-	arn := value(in.PolicyArn)
-	p := managedByARN(arn)
-	if p == nil {
-		r, err := s.policyRow(ctx, call.Account, arn)
-		if err != nil {
-			return nil, err
-		}
-		u, err := s.usage(ctx, call.Account)
-		if err != nil {
-			return nil, err
-		}
-		return &api.GetPolicyResponse{Policy: apiPolicy(r.value, u)}, nil
+	p, err := s.anyPolicy(ctx, call.Account, value(in.PolicyArn))
+	if err != nil {
+		return nil, err
 	}
 	u, err := s.usage(ctx, call.Account)
 	if err != nil {
 		return nil, err
 	}
-	return &api.GetPolicyResponse{Policy: apiPolicy(p.record(), u)}, nil
+	return &api.GetPolicyResponse{Policy: apiPolicy(p, u)}, nil
 }
 
 // ListPolicies answers managed policies: the account's, AWS's or both.
@@ -194,16 +186,20 @@ func (s *Service) ListPolicies(ctx context.Context, call *aws.Call, in *api.List
 	if err != nil {
 		return nil, err
 	}
+	edition, err := currentEdition(ctx, s.gate)
+	if err != nil {
+		return nil, err
+	}
 	list = slices.DeleteFunc(list, func(p listedPolicy) bool {
 		attached, bounds := u.attached[p.address] > 0, u.bounds[p.address] > 0
-		return !strings.HasPrefix(p.Path, value(in.PathPrefix)) || value(in.OnlyAttached) && !attached ||
+		return !strings.HasPrefix(p.path, value(in.PathPrefix)) || value(in.OnlyAttached) && !attached ||
 			value(in.PolicyUsageFilter) == api.PolicyUsageTypePermissionsPolicy && !attached ||
 			value(in.PolicyUsageFilter) == api.PolicyUsageTypePermissionsBoundary && !bounds
 	})
 	page, next, more, err := pageOf(s, call.Account, list, func(p listedPolicy) string { return p.order }, in.Marker, in.MaxItems,
 		"policies", scope, value(in.PathPrefix), fmt.Sprint(value(in.OnlyAttached)), value(in.PolicyUsageFilter))
 	return &api.ListPoliciesResponse{Policies: each(page, func(p listedPolicy) api.Policy {
-		out := *apiPolicy(p.policyRecord, u)
+		out := *apiPolicy(p.record(edition), u)
 		out.Tags, out.Description = nil, nil
 		return out
 	}), Marker: next, IsTruncated: more}, err
@@ -277,8 +273,8 @@ func (s *Service) CreatePolicyVersion(ctx context.Context, call *aws.Call, in *a
 
 // anyPolicy returns a managed policy of the account or of AWS.
 func (s *Service) anyPolicy(ctx context.Context, account, arn string) (*policyRecord, error) {
-	if m := managedByARN(arn); m != nil {
-		return m.record(), nil
+	if m := managed.Find(arn); m != nil {
+		return s.managedRecord(ctx, m)
 	}
 	r, err := s.policyRow(ctx, account, arn)
 	if err != nil {

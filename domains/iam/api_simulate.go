@@ -283,7 +283,11 @@ func (s *Service) policiesOf(ctx context.Context, account, arn string) (identity
 			"PolicySourceArn %s must be a user, group or role in the account.", arn)
 	}
 	kind, name := splitResource(a.Resource)
-	find := func(arn string) (string, error) {
+	find := lookup{awsPolicies: s.awsPolicies}
+	if find.edition, err = currentEdition(ctx, s.gate); err != nil {
+		return nil, nil, err
+	}
+	find.own = func(arn string) (string, error) {
 		r, err := s.policyRow(ctx, account, arn)
 		if err != nil {
 			return "", err

@@ -332,7 +332,7 @@ func (d *Directory) caller(a *aws.Authorization) (*caller, error) {
 
 // find is lookup for the policies of an account.
 func (d *Directory) find(account string) lookup {
-	return func(arn string) (string, error) {
+	own := func(arn string) (string, error) {
 		name, _ := localPolicy(account, arn)
 		p := d.view.policies[key(account, kindPolicy, name)]
 		if p == nil || p.arn("policy") != arn {
@@ -340,6 +340,7 @@ func (d *Directory) find(account string) lookup {
 		}
 		return p.defaultDocument(), nil
 	}
+	return lookup{own: own, awsPolicies: d.awsPolicies, edition: d.edition}
 }
 
 // addGrants adds the policies and the boundary of the user or role itself.

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/mulgadc/spinifex/domains/iam/managed"
 	"github.com/mulgadc/spinifex/foundation/aws/policy"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/cadence"
 	"github.com/mulgadc/spinifex/foundation/seal"
@@ -40,6 +41,9 @@ type Directory struct {
 	// replicated is set once the bucket is known to have more than one replica.
 	replicated atomic.Bool
 
+	gate        FormatGate
+	awsPolicies *managed.Cache
+
 	mu sync.RWMutex
 	// Everything below is protected by mu.
 	view    *view
@@ -47,6 +51,7 @@ type Directory struct {
 	moved   chan struct{} // closed when applied grows
 	seen    time.Time     // when everything that the leader had was in view
 	uses    map[string]usedRecord
+	edition managed.Edition // at least as recent as seen
 }
 
 // view is the records, decoded.
@@ -78,7 +83,7 @@ func NewDirectory(bucket *kvstore.Bucket, sealer *seal.Sealer, log *slog.Logger)
 	}
 	return &Directory{
 		bucket: bucket, used: kvstore.NewStore[usedRecord](bucket, recordVersion), sealer: sealer, log: log, cache: policy.NewCache(maxCompiled),
-		moved: make(chan struct{}), uses: map[string]usedRecord{},
+		moved: make(chan struct{}), uses: map[string]usedRecord{}, awsPolicies: managed.NewCache(),
 	}
 }
 
@@ -240,7 +245,7 @@ func (d *Directory) confirm(ctx context.Context) {
 	}
 }
 
-// catchUp waits until the view has everything that the store had when it was called.
+// catchUp waits until the view has everything that the store had when it was called, and updates the edition.
 func (d *Directory) catchUp(ctx context.Context) error {
 	asked := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, catchUpTime)
@@ -253,9 +258,13 @@ func (d *Directory) catchUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if _, err := currentEdition(ctx, d.gate); err != nil {
+		return err
+	}
 	for {
 		d.mu.Lock()
 		if d.view != nil && d.applied >= want {
+			d.edition = knownEdition(d.gate) // read under the lock, so that a slower call cannot switch back
 			if asked.After(d.seen) {
 				d.seen = asked
 			}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mulgadc/spinifex/domains/iam/managed"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/iam"
 	"github.com/mulgadc/spinifex/foundation/aws/policy"
@@ -111,7 +112,7 @@ func listInline[T any, P holder[T]](ctx context.Context, s *Service, t *table[T,
 
 // checkAttachable is NoSuchEntity for a managed policy that is not there.
 func (s *Service) checkAttachable(ctx context.Context, account, arn string) error {
-	if managedByARN(arn) != nil {
+	if managed.Find(arn) != nil {
 		return nil
 	}
 	_, err := s.ownPolicy(ctx, account, arn)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -16,7 +15,6 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/iam"
-	"github.com/mulgadc/spinifex/foundation/aws/policy"
 	"github.com/mulgadc/spinifex/foundation/aws/sigv4"
 	"github.com/mulgadc/spinifex/foundation/seal"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
@@ -53,7 +51,11 @@ func admin() *aws.Call {
 // startDirectory runs a Directory until the end of the test.
 func startDirectory(t testing.TB, js jetstream.JetStream) *Directory {
 	t.Helper()
-	d := NewDirectory(kvstore.Open(js, Bucket), newSealer(t), nil)
+	return runDirectory(t, NewDirectory(kvstore.Open(js, Bucket), newSealer(t), nil))
+}
+
+func runDirectory(t testing.TB, d *Directory) *Directory {
+	t.Helper()
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
 	var loops sync.WaitGroup
 	loops.Go(func() { assert.NoError(t, d.Run(ctx)) })
@@ -195,49 +197,6 @@ func TestNoAttachmentOutlivesItsPolicy(t *testing.T) {
 		require.NoError(t, err)
 		_, err = one.DeletePolicy(ctx, admin(), &api.DeletePolicyRequest{PolicyArn: p.Policy.Arn})
 		require.NoError(t, err)
-	}
-}
-
-func TestManagedPoliciesAreAllReadable(t *testing.T) {
-	assert.Greater(t, len(managedPolicies()), 1500)
-	assert.Len(t, managedIndex(), len(managedPolicies()), "none is there twice")
-	for _, m := range managedPolicies() {
-		assert.NotNil(t, m.text().compiled, m.name)
-	}
-	require.NotNil(t, managedByARN(administratorPolicy))
-	for _, l := range linkedServices() {
-		assert.NotNil(t, managedByARN("arn:aws:iam::aws:policy"+linkedPath+l.policy), l.policy)
-	}
-}
-
-// A managed policy grants what its name says, of its services and of no others.
-func TestManagedPoliciesGrantWhatTheirNamesSay(t *testing.T) {
-	for _, line := range []string{
-		"/AWSXrayWriteOnlyAccess xray:PutTraceSegments !xray:DeleteGroup !ec2:DescribeVpcs",
-		"/AmazonDynamoDBFullAccess dynamodb:DeleteTable !iam:PassRole !s3:GetObject",
-		"/AmazonSQSFullAccess sqs:SendMessage !sns:Publish",
-		"/AmazonEKSFargatePodExecutionRolePolicy ecr:BatchGetImage !ecr:PutImage",
-		"/job-function/Billing billing:GetBillingData !iam:ListUsers !ec2:RunInstances",
-		"/AWSSupportAccess support:CreateCase !ec2:CreateVpc",
-		"/IAMUserSSHKeys iam:UploadSSHPublicKey !iam:CreateAccessKey",
-		"/AWSCompromisedKeyQuarantineV2 !iam:CreateUser !ec2:DescribeVpcs",
-		"/root-task/S3UnlockBucketPolicy !s3:DeleteBucketPolicy sts:GetCallerIdentity",
-	} {
-		words := strings.Fields(line)
-		m := managedByARN("arn:aws:iam::aws:policy" + words[0])
-		require.NotNil(t, m, words[0])
-		for _, word := range words[1:] {
-			action, no := strings.CutPrefix(word, "!")
-			r := &policy.Request{
-				Principal: policy.Principal{Type: policy.User, Account: AdministratorAccount}, Action: action, Resource: "*",
-				Context: policy.NewContext(map[string][]string{"aws:username": {"bob"}}),
-			}
-			if words[0] == "/IAMUserSSHKeys" {
-				r.Resource = "arn:aws:iam::000000000001:user/bob"
-			}
-			d := policy.Evaluate(r, &policy.Set{Identity: []policy.Source{{Policy: m.text().compiled}}})
-			assert.Equal(t, !no, d.Allowed, "%s of %s", action, words[0])
-		}
 	}
 }
 

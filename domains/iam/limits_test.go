@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/mulgadc/spinifex/domains/iam/managed"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/iam"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
@@ -46,7 +47,7 @@ func TestLimits(t *testing.T) {
 			return err
 		}},
 		"attached policies": {10, func(ctx context.Context, i int) error {
-			_, err := s.AttachRolePolicy(ctx, admin(), &api.AttachRolePolicyRequest{RoleName: role, PolicyArn: new("arn:aws:iam::aws:policy" + managedPolicies()[i].path + managedPolicies()[i].name)})
+			_, err := s.AttachRolePolicy(ctx, admin(), &api.AttachRolePolicyRequest{RoleName: role, PolicyArn: new(managed.All()[i].ARN)})
 			return err
 		}},
 		"inline policies of a user": {2, func(ctx context.Context, i int) error {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/mulgadc/spinifex/domains/iam/managed"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/iam"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
@@ -64,7 +65,7 @@ func (s *Service) refer(ctx context.Context, b *batch, account string, arns []st
 		if err := s.checkAttachable(ctx, account, arn); err != nil {
 			return err
 		}
-		if reservedPath(managedByARN(arn).path) {
+		if reservedPath(managed.Find(arn).Path) {
 			return aws.Errorf(api.CodePolicyNotAttachableException, "Cannot attach a Service Role Policy to a Customer Role.")
 		}
 	}

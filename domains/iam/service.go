@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/mulgadc/spinifex/domains/iam/managed"
 	"github.com/mulgadc/spinifex/foundation/aws/policy"
 	"github.com/mulgadc/spinifex/foundation/seal"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
@@ -46,6 +47,8 @@ type Service struct {
 	rounds    int // of PBKDF2
 
 	formatEnabled func(formats.Feature) bool
+	gate          FormatGate
+	awsPolicies   *managed.Cache
 }
 
 // New makes a Service. It does no I/O.
@@ -72,6 +75,7 @@ func New(deps Deps) *Service {
 		rounds:    passwordRounds,
 	}
 	s.formatEnabled = deps.FormatEnabled
+	s.awsPolicies = managed.NewCache()
 	s.saml.lighten = func(p *samlRecord) { p.Metadata = "" }
 	return s
 }

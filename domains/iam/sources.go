@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/mulgadc/spinifex/domains/iam/managed"
 	"github.com/mulgadc/spinifex/foundation/aws/policy"
 )
 
@@ -17,8 +18,13 @@ type source struct {
 // error of the store, and nothing may be decided without it.
 type compile func(document string, kind policy.Kind) (*policy.Policy, error)
 
-// lookup finds the default version of a managed policy of an account by its ARN.
-type lookup func(arn string) (document string, err error)
+// lookup finds the default versions of managed policies.
+type lookup struct {
+	// own returns the document of one of the account's policies.
+	own         func(arn string) (document string, err error)
+	awsPolicies *managed.Cache
+	edition     managed.Edition
+}
 
 // gather returns the policies of a user, group or role: inline and managed.
 func gather(kind, name string, g *grants, compile compile, find lookup) ([]source, error) {
@@ -43,12 +49,15 @@ func gather(kind, name string, g *grants, compile compile, find lookup) ([]sourc
 
 // managedSource is a managed policy as a source.
 func managedSource(arn string, compile compile, find lookup) (*source, error) {
-	_, name := policyPath(arn)
-	if m := managedByARN(arn); m != nil {
-		d := m.text()
-		return &source{policy.Source{ID: name, Policy: d.compiled}, d.text}, nil
+	if m := managed.Find(arn); m != nil {
+		loaded, err := find.awsPolicies.Load(m, find.edition)
+		if err != nil {
+			return nil, err
+		}
+		return &source{policy.Source{ID: m.Name, Policy: loaded.Policy}, loaded.Document}, nil
 	}
-	document, err := find(arn)
+	_, name := policyPath(arn)
+	document, err := find.own(arn)
 	if err != nil {
 		return nil, err
 	}

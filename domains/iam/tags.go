@@ -3,6 +3,7 @@ package iam
 import (
 	"context"
 
+	"github.com/mulgadc/spinifex/domains/iam/managed"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/iam"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
@@ -137,7 +138,7 @@ func (s *Service) UntagPolicy(ctx context.Context, call *aws.Call, in *api.Untag
 
 // ListPolicyTags returns the tags of a managed policy. AWS managed policies have none.
 func (s *Service) ListPolicyTags(ctx context.Context, call *aws.Call, in *api.ListPolicyTagsRequest) (*api.ListPolicyTagsResponse, error) {
-	if managedByARN(value(in.PolicyArn)) != nil {
+	if managed.Find(value(in.PolicyArn)) != nil {
 		return &api.ListPolicyTagsResponse{Tags: []api.Tag{}, IsTruncated: new(false)}, nil
 	}
 	name, err := s.ownPolicy(ctx, call.Account, value(in.PolicyArn))

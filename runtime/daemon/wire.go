@@ -106,7 +106,7 @@ type sharedServices struct {
 // wireShared builds the shared services of a process with a daemon or a gateway.
 func (w *wiring) wireShared() {
 	w.sharedServices = &sharedServices{}
-	w.directory = iam.NewDirectory(w.host.Bucket(iam.Bucket), w.host.Sealer, w.host.Log)
+	w.directory = iam.NewDirectory(w.host.Bucket(iam.Bucket), w.host.Sealer, w.host.Log).WithFormats(w.p.formats)
 	w.host.Calls = w.newInvoker()
 	p, host := w.p, w.host
 	w.s3 = s3.Wire(host, w.locks.s3, p.size.Nodes() > 1 || p.member.state.Clustered())
@@ -148,7 +148,7 @@ func (w *wiring) hostedServices() []hosted.Service {
 
 // wireServices builds all services of a daemon.
 func (w *wiring) wireServices(ctx context.Context) (domainapi.Domains, error) {
-	w.identities = iam.Wire(w.host)
+	w.identities = iam.Wire(w.host).WithFormats(w.p.formats)
 	if err := w.p.ensureAdministrator(ctx, w.identities); err != nil {
 		return nil, err
 	}

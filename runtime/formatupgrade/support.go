@@ -14,6 +14,9 @@ import (
 	"github.com/mulgadc/spinifex/runtime/status/survey"
 )
 
+// policyChangesCommand lists the principals that formats.ManagedPolicies affects.
+const policyChangesCommand = "spinifex account policy-changes"
+
 // FormatSupport says which pending storage formats every node supports.
 type FormatSupport struct {
 	// Ready are the pending features that can be enabled.
@@ -100,6 +103,11 @@ func Findings(ctx context.Context, conn *messaging.Conn, nodes *kvstore.Bucket) 
 		found = append(found, finding.Warningf(finding.RemedyStatus,
 			"the storage formats %q are not enabled until these processes are upgraded: %s",
 			pending, strings.Join(support.Outdated, ", ")))
+		if slices.Contains(pending, formats.ManagedPolicies) {
+			found = append(found, finding.Warningf(policyChangesCommand,
+				"AWS managed policies get AWS's statements when the last node is upgraded: "+
+					"check first who loses or gains actions"))
+		}
 	}
 	for _, name := range support.Silent {
 		f := finding.Warningf(finding.RemedyStatus,

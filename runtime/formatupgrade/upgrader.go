@@ -47,7 +47,7 @@ func (u *FormatUpgrader) EnableIfAlone(ctx context.Context, self survey.ProcessI
 	if !support.Complete {
 		return nil
 	}
-	return u.enable(ctx, support.Ready)
+	return u.upgrade(ctx, support.Ready)
 }
 
 // EnableAll enables the pending formats without a survey. It is for a new cloud, in which no earlier release has run.
@@ -68,7 +68,7 @@ func (u *FormatUpgrader) Run(ctx context.Context) error {
 		}
 		support, err := SurveyFormats(ctx, u.Conn, u.Nodes, u.Gate.Pending())
 		if ready := agreement.observe(support, time.Now()); len(ready) > 0 {
-			err = u.enable(ctx, ready)
+			err = u.upgrade(ctx, ready)
 		}
 		if err != nil && ctx.Err() == nil {
 			u.Log.Debug("cannot enable storage formats yet", "error", err)
@@ -76,6 +76,18 @@ func (u *FormatUpgrader) Run(ctx context.Context) error {
 	}
 	<-ctx.Done()
 	return context.Cause(ctx)
+}
+
+// upgrade enables features in a cloud that an earlier release may have run.
+func (u *FormatUpgrader) upgrade(ctx context.Context, features []formats.Feature) error {
+	if err := u.enable(ctx, features); err != nil {
+		return err
+	}
+	if slices.Contains(features, formats.ManagedPolicies) {
+		u.Log.Info("AWS managed policies now have AWS's statements; principals may have lost or gained actions",
+			"see", policyChangesCommand)
+	}
+	return nil
 }
 
 func (u *FormatUpgrader) enable(ctx context.Context, features []formats.Feature) error {

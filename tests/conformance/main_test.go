@@ -48,6 +48,7 @@ func TestConformance(t *testing.T) {
 		{"TerraformRoute53", replayRoute53},
 		{"TerraformUnserved", unservedCalls},
 		{"RecreatedPrincipals", recreatedPrincipals},
+		{"ManagedPolicies", managedPolicies},
 		{"S3LockedAccount", s3LockedAccount},
 		{"GuardRails", guardRails},
 		{"InactiveAccounts", inactiveAccounts},

@@ -9,7 +9,7 @@ import "github.com/mulgadc/spinifex/tests/fixture"
 // the operation is the command line, such as "cluster status".
 func releaseExemptions() []fixture.Exemption {
 	const trust, linked = ".AssumeRolePolicyDocument.Statement.", "a string, not a list, in service-linked roles"
-	const managed = "AWS's managed policies gain statements for new services"
+	const managed = "AWS managed policies have their published statements, versions and dates"
 	rows := [][4]string{
 		{"acm", "DescribeCertificate", "Certificate.DomainValidationOptions", "imported certificates have them too"},
 		{"acm", "DescribeCertificate", "Certificate.KeyAlgorithm", "AWS spells it with a hyphen"},
@@ -18,7 +18,13 @@ func releaseExemptions() []fixture.Exemption {
 
 		{"iam", "GetAccountAuthorizationDetails", "RoleDetailList" + trust + "Action", linked},
 		{"iam", "GetAccountAuthorizationDetails", "RoleDetailList" + trust + "Principal.Service", linked},
-		{"iam", "GetAccountAuthorizationDetails", "Policies.PolicyVersionList.Document.Statement+", managed},
+		{"iam", "GetAccountAuthorizationDetails", "Policies.PolicyVersionList.Document.Statement", managed},
+		{"iam", "GetAccountAuthorizationDetails", "Policies.PolicyVersionList.CreateDate", managed},
+		{"iam", "GetAccountAuthorizationDetails", "Policies.PolicyVersionList.VersionId", managed},
+		{"iam", "GetAccountAuthorizationDetails", "Policies.CreateDate", managed},
+		{"iam", "GetAccountAuthorizationDetails", "Policies.DefaultVersionId", managed},
+		{"iam", "GetAccountAuthorizationDetails", "Policies.UpdateDate", managed},
+		{"iam", "GetContextKeysForPrincipalPolicy", "ContextKeyNames+", managed},
 		{"iam", "GetRole", "Role" + trust + "Action", linked},
 		{"iam", "GetRole", "Role" + trust + "Principal.Service", linked},
 		{"iam", "ListRoles", "Roles" + trust + "Action", linked},

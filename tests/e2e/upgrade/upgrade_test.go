@@ -122,10 +122,13 @@ func TestRollingUpgrade(t *testing.T) {
 		written.writeAndCheck(t, nodes)
 		if i == 0 {
 			awaitOutput(t, n, "until these processes are upgraded: n2/daemon, n3/daemon", "doctor")
+			awaitOutput(t, n, "spinifex account policy-changes", "doctor")
+			awaitOutput(t, n, "as soon as every node is upgraded", "account", "policy-changes")
 			checkBackup(t, n, current, written)
 		}
 	}
 	awaitOutput(t, nodes[0], "spinifex-cluster", "bucket", "audit")
+	awaitOutput(t, nodes[0], "already in force", "account", "policy-changes")
 	awaitOutput(t, nodes[0], "0 blobs missing, 0 corrupt, 0 without checksums", "objects", "status")
 	written.writeAndCheck(t, nodes)
 	checkBackup(t, nodes[1], current, written)

@@ -252,5 +252,8 @@ func (b natsBuckets) LastActivity(ctx context.Context, bucket string) (kvstore.A
 }
 
 func (b natsBuckets) Delete(ctx context.Context, bucket string) (bool, error) {
-	return kvstore.DeleteBucketIfExists(ctx, b.conn.JetStream(), bucket)
+	// A request during an election gets no response, and would delay the start by its whole timeout.
+	return natskv.Ask(ctx, func(ctx context.Context) (bool, error) {
+		return kvstore.DeleteBucketIfExists(ctx, b.conn.JetStream(), bucket)
+	})
 }

@@ -31,9 +31,11 @@ func TestNodeFailures(t *testing.T) {
 	s.Use(s.Nodes[2])
 	t.Cleanup(s.explain)
 	s.guests = []*elblab.Guest{s.Guest(0, s.Behind), s.Guest(1, s.Behind)}
+	s.enableIPv6()
+	inside := s.Guest(1, s.Open)
 	// Lab.Balancer would route each address to one host.
 	created := elblab.Try(s.ELB.CreateLoadBalancer(&elbv2.CreateLoadBalancerInput{
-		Name: new("web"), Subnets: s.Subnets, SecurityGroups: []*string{s.Open},
+		Name: new("web"), Subnets: s.Subnets, SecurityGroups: []*string{s.Open}, IpAddressType: new("dualstack"),
 	})).Must(t)
 	s.web = &elblab.Balancer{LoadBalancer: created.LoadBalancers[0]}
 	group := s.group(s.target("a", 0), s.target("a", 1))
@@ -67,8 +69,13 @@ func TestNodeFailures(t *testing.T) {
 	load.awaitServed(t, time.Now().Add(35*time.Second)) // and back
 	require.Empty(t, load.takeFailures(), "a restart of the daemon")
 
+	ipv6 := s.Node.Dig(*s.web.DNSName, "AAAA")
+	require.Len(t, ipv6, 2)
+	s.awaitIPv6(inside, ipv6)
 	off := time.Now()
 	s.PowerOff(0)
+	s.awaitIPv6(inside, ipv6)
+	assert.Less(t, time.Since(off), 15*time.Second, "both IPv6 addresses respond")
 	load.awaitServed(t, off.Add(20*time.Second))
 	failures := load.takeFailures()
 	require.NotEmpty(t, failures)
@@ -76,6 +83,15 @@ func TestNodeFailures(t *testing.T) {
 	t.Logf("%d requests failed; the last was sent %s after the power cut", len(failures), last.sent.Sub(off))
 	assert.Less(t, last.sent.Sub(off), 10*time.Second, last.text)
 	s.PowerOn(0)
+}
+
+func (s *site) awaitIPv6(from *elblab.Guest, addresses []string) {
+	for _, address := range addresses {
+		machinelab.Await(s.T, func() (bool, string) {
+			out := getIPv6(from, address)
+			return out == "a", address + ": " + out
+		})
+	}
 }
 
 func (s *site) awaitTwoZones() {

@@ -153,8 +153,8 @@ func internal(s *site) {
 	s.ok(s.ELB.DeleteLoadBalancer(&elbv2.DeleteLoadBalancerInput{LoadBalancerArn: nlb.LoadBalancerArn}))
 }
 
-// dualStack gives running balancers IPv6, and has a client reach IPv4 targets by it.
-func dualStack(s *site) {
+// enableIPv6 gives the subnets IPv6, and opens the group Open to it.
+func (s *site) enableIPv6() {
 	t := s.T
 	block := *elblab.Try(s.EC2.AssociateVpcCidrBlock(&ec2.AssociateVpcCidrBlockInput{VpcId: s.VPC,
 		AmazonProvidedIpv6CidrBlock: new(true)})).Must(t).Ipv6CidrBlockAssociation.Ipv6CidrBlock
@@ -169,6 +169,19 @@ func dualStack(s *site) {
 	inside := []*ec2.IpPermission{{IpProtocol: new("-1"), Ipv6Ranges: []*ec2.Ipv6Range{{CidrIpv6: &block}}}}
 	s.ok(s.EC2.AuthorizeSecurityGroupIngress(&ec2.AuthorizeSecurityGroupIngressInput{GroupId: s.Open, IpPermissions: inside}))
 	s.ok(s.EC2.AuthorizeSecurityGroupEgress(&ec2.AuthorizeSecurityGroupEgressInput{GroupId: s.Open, IpPermissions: inside}))
+}
+
+// getIPv6 returns the response or the error that a guest gets from an address within three seconds.
+func getIPv6(guest *elblab.Guest, address string) string {
+	out, _ := exec.Command("nsenter", "--net="+guest.Path,
+		"curl", "-sS", "-m", "3", "--noproxy", "*", "http://["+address+"]/").CombinedOutput()
+	return string(out)
+}
+
+// dualStack gives running balancers IPv6, and has a client reach IPv4 targets by it.
+func dualStack(s *site) {
+	t := s.T
+	s.enableIPv6()
 	guest, backend := s.Guest(0, s.Open), s.target("four", 0)
 	for typ, protocol := range map[string]string{"application": "HTTP", "network": "TCP"} {
 		b, group := s.Balancer("six", typ), s.Group(elbv2.CreateTargetGroupInput{Protocol: &protocol}, backend.TargetDescription)
@@ -183,8 +196,8 @@ func dualStack(s *site) {
 			if len(addresses) == 0 {
 				return false, "no AAAA record"
 			}
-			out, _ := exec.Command("nsenter", "--net="+guest.Path, "curl", "-sS", "-m", "3", "--noproxy", "*", "http://["+addresses[0]+"]/").CombinedOutput()
-			return string(out) == "four", typ + ": " + string(out)
+			out := getIPv6(guest, addresses[0])
+			return out == "four", typ + ": " + out
 		})
 		s.await(b.Addresses[:1], "http://six.test/", "200 four")
 		s.ok(s.ELB.DeleteLoadBalancer(&elbv2.DeleteLoadBalancerInput{LoadBalancerArn: b.LoadBalancerArn}))

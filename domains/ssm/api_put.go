@@ -112,8 +112,7 @@ func (s *Service) PutParameter(ctx context.Context, call *aws.Call, in *api.PutP
 			last = *p.latest()
 			p = new(*p) // only History changes, so the stored history need not be decoded again
 		default:
-			return nil, aws.Errorf(api.CodeParameterAlreadyExists,
-				"The parameter already exists. To overwrite this value, set the overwrite option in the request to true.")
+			return nil, alreadyExists()
 		}
 		v, err := nextVersion(last, in)
 		if err != nil {
@@ -165,3 +164,8 @@ func (s *Service) DeleteParameters(ctx context.Context, call *aws.Call, in *api.
 }
 
 func distinct(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
+
+func alreadyExists() error {
+	return aws.Errorf(api.CodeParameterAlreadyExists,
+		"The parameter already exists. To overwrite this value, set the overwrite option in the request to true.")
+}

@@ -59,6 +59,9 @@ func (s *Service) encrypt(
 	ref := parse(call, name)
 	last := version{Tier: api.ParameterTierStandard}
 	if p := records.Find[parameter](snap, ref.id()); p != nil {
+		if !resource.Value(in.Overwrite) {
+			return payload{}, alreadyExists()
+		}
 		last = *p.latest()
 	}
 	next, err := nextVersion(last, in)

@@ -64,8 +64,24 @@ type Backlog struct {
 	losses  losses
 }
 
-// NewBacklog returns a Backlog. Call Open before anything else.
-func NewBacklog(opts Options) *Backlog {
+// NewBacklog returns a Backlog without files: the events that write does not accept wait in memory.
+func NewBacklog(write func(context.Context, auditlog.Event) error, log *slog.Logger) *Backlog {
+	return NewSpooledBacklog(Options{Audit: writeOnlyLog(write), Log: log})
+}
+
+// writeOnlyLog is a Log that cannot be searched for repeated events.
+type writeOnlyLog func(context.Context, auditlog.Event) error
+
+// Append implements Log.
+func (write writeOnlyLog) Append(ctx context.Context, e auditlog.Event) error { return write(ctx, e) }
+
+// Stored implements Log.
+func (writeOnlyLog) Stored(context.Context, []auditlog.Event) (map[string]bool, error) {
+	return map[string]bool{}, nil
+}
+
+// NewSpooledBacklog returns a Backlog. Call Open before anything else.
+func NewSpooledBacklog(opts Options) *Backlog {
 	return &Backlog{opts: opts, inMemory: map[string]auditlog.Event{}}
 }
 
@@ -136,6 +152,9 @@ func (b *Backlog) keep(e auditlog.Event) error {
 }
 
 func (b *Backlog) spool(id string, text []byte) error {
+	if b.opts.Spool == "" {
+		return errNoSpool
+	}
 	b.mu.Lock()
 	full := b.spooledBytes+diskSpace(text) > maxSpoolBytes
 	b.mu.Unlock()
@@ -160,6 +179,9 @@ func (b *Backlog) lose(events int64) {
 }
 
 func (b *Backlog) saveLossesLocked() {
+	if b.opts.LossFile == "" {
+		return
+	}
 	b.losses.InMemory = int64(len(b.inMemory))
 	if err := b.losses.write(b.opts.LossFile); err != nil {
 		b.opts.Log.Warn("cannot save the count of lost audit events", "error", err)

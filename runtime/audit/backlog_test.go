@@ -69,7 +69,7 @@ func newRig(t *testing.T) (*flakyLog, Options) {
 }
 
 func start(opts Options) *Backlog {
-	b := NewBacklog(opts)
+	b := NewSpooledBacklog(opts)
 	b.Open()
 	return b
 }
@@ -198,4 +198,13 @@ func TestClusterEvents_FlushSpoolsTheQueue(t *testing.T) {
 	events.Record(auditlog.Event{Action: "LeaveCluster"})
 	events.Flush(t.Context(), start(opts))
 	assert.Equal(t, 1, start(opts).Status().Waiting)
+}
+
+func TestNewBacklog_RetriesFromMemory(t *testing.T) {
+	log, opts := newRig(t)
+	b := NewBacklog(log.Append, opts.Log)
+	require.ErrorContains(t, b.Append(t.Context(), event("one")), "will be retried")
+	log.down = false
+	b.Flush(t.Context())
+	assert.Equal(t, []string{"one"}, log.ids(t))
 }

@@ -30,6 +30,7 @@ const (
 
 var (
 	errSpoolFull = errors.New("the spool of audit events is full")
+	errNoSpool   = errors.New("the audit log has not accepted the event")
 	// errSkip means that a file belongs to a running command, or has just been removed.
 	errSkip = errors.New("the event is not waiting")
 )

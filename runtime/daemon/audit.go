@@ -34,7 +34,7 @@ func (p *process) auditStatus() audit.Status {
 // the connections close.
 func (p *process) openAudit() error {
 	_, role, _ := strings.Cut(p.name, "/")
-	p.audit = audit.NewBacklog(audit.Options{
+	p.audit = audit.NewSpooledBacklog(audit.Options{
 		Audit:    p.auditLog(),
 		Spool:    p.data.Path(audit.SpoolDir),
 		LossFile: p.data.Path("roles", role, "audit-losses"),

@@ -246,7 +246,7 @@ func BlobStatus(ctx context.Context, cfg *config.Config, conn *messaging.Conn) (
 
 // ForwardCommandEvents runs an [audit.Backlog] on the spool of a data directory.
 func ForwardCommandEvents(ctx context.Context, data *node.DataDir, auditLog *auditlog.Log, log *slog.Logger) error {
-	backlog := audit.NewBacklog(audit.Options{
+	backlog := audit.NewSpooledBacklog(audit.Options{
 		Audit: auditLog, Spool: data.Path(audit.SpoolDir), LossFile: data.Path("audit-losses-commands"), Log: log,
 	})
 	backlog.Open()

@@ -47,7 +47,12 @@ func jsonCommon(status int) map[string]common {
 
 func (jsonCodec) match(s *Service, r *http.Request, body []byte) (*Request, error) {
 	target := r.Header.Get("X-Amz-Target")
-	name, ok := strings.CutPrefix(target, s.model.Metadata.TargetPrefix+".")
+	prefix := s.model.Metadata.TargetPrefix + "."
+	name, ok := strings.CutPrefix(target, prefix)
+	if !ok { // the SDKs that are generated from Smithy omit a namespace, which CloudTrail's prefix has
+		namespace := strings.LastIndexByte(s.model.Metadata.TargetPrefix, '.') + 1
+		name, ok = strings.CutPrefix(target, prefix[namespace:])
+	}
 	op := s.model.Operations[name]
 	if !ok || op == nil || r.Method != http.MethodPost {
 		message := fmt.Sprintf(

@@ -1,6 +1,7 @@
 package cloudtrail
 
 import (
+	"cmp"
 	"encoding/json"
 	"strconv"
 	"strings"
@@ -11,8 +12,12 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
 )
 
-// parameters are the encryption contexts of a KMS call. Other parameters and responses could be secret.
-type parameters = map[string]map[string]string
+const (
+	categoryManagement = "Management"
+	categoryData       = "Data"
+	typeAPICall        = "AwsApiCall"
+	typeObject         = "AWS::S3::Object"
+)
 
 // record is an event as CloudTrail writes it, version 1.08.
 type record struct {
@@ -25,8 +30,9 @@ type record struct {
 	SourceIPAddress    string           `json:"sourceIPAddress"`
 	UserAgent          string           `json:"userAgent,omitempty"`
 	ErrorCode          string           `json:"errorCode,omitempty"`
-	RequestParameters  parameters       `json:"requestParameters"`
-	ResponseElements   *struct{}        `json:"responseElements"`
+	RequestParameters  json.RawMessage  `json:"requestParameters"`
+	ResponseElements   json.RawMessage  `json:"responseElements"`
+	AdditionalData     json.RawMessage  `json:"additionalEventData,omitempty"`
 	RequestID          string           `json:"requestID"`
 	EventID            string           `json:"eventID"`
 	ReadOnly           bool             `json:"readOnly"`
@@ -34,6 +40,7 @@ type record struct {
 	EventType          string           `json:"eventType"`
 	ManagementEvent    bool             `json:"managementEvent"`
 	RecipientAccountID string           `json:"recipientAccountId"`
+	SharedEventID      string           `json:"sharedEventID,omitempty"`
 	EventCategory      string           `json:"eventCategory"`
 	VPCEndpointID      string           `json:"vpcEndpointId,omitempty"`
 }
@@ -74,6 +81,8 @@ func (i identity) name() string {
 		return "root"
 	case "AWSService":
 		return i.InvokedBy
+	case "AWSAccount":
+		return i.AccountID
 	case "IAMUser":
 		return i.UserName
 	}
@@ -85,6 +94,9 @@ func identityOf(e auditlog.Event) identity {
 	out.InvokedBy = e.InvokedBy
 	if e.Principal == aws.Anonymous { // it came with a token of another provider
 		return identity{Type: "WebIdentityUser", AccountID: e.Account, ARN: e.Principal}
+	}
+	if e.CallerAccount != "" && e.Principal == e.CallerAccount {
+		return identity{Type: "AWSAccount", PrincipalID: e.UserID, AccountID: e.CallerAccount, InvokedBy: e.InvokedBy}
 	}
 	arn, err := aws.ParseARN(e.Principal)
 	if err != nil && e.InvokedBy != "" {
@@ -126,8 +138,15 @@ func resourceOf(arn string) (typ, name string) {
 	if i := strings.IndexAny(a.Resource, "/:"); i > 0 {
 		kind, name = a.Resource[:i], a.Resource[strings.LastIndexAny(a.Resource, "/:")+1:]
 	}
+	if a.Service == "s3" && a.Account == "" {
+		if strings.Contains(a.Resource, "/") {
+			return typeObject, name
+		}
+		return "AWS::S3::Bucket", name
+	}
 	service := map[string]string{
 		"route53": "Route53", "elasticloadbalancing": "ElasticLoadBalancingV2", "servicequotas": "ServiceQuotas", "bedrock": "Bedrock",
+		"cloudtrail": "CloudTrail",
 	}[a.Service]
 	if service == "" {
 		service = strings.ToUpper(a.Service)
@@ -145,15 +164,72 @@ func resourceOf(arn string) (typ, name string) {
 	return "AWS::" + service + "::" + b.String(), name
 }
 
+func categoryOf(e auditlog.Event) string {
+	if e.Data {
+		return categoryData
+	}
+	return categoryManagement
+}
+
+// parametersOf returns an event's parameters together with its encryption contexts.
+func parametersOf(e auditlog.Event) json.RawMessage {
+	if len(e.EncryptionContexts) == 0 {
+		return e.Request
+	}
+	merged, _ := json.Marshal(e.EncryptionContexts) // strings always encode
+	if len(e.Request) <= len("{}") {
+		return merged
+	}
+	merged[len(merged)-1] = ','
+	return append(merged, e.Request[1:]...)
+}
+
+func recordOf(e auditlog.Event) record {
+	r := record{
+		EventVersion:       "1.08",
+		UserIdentity:       identityOf(e),
+		EventTime:          e.Time.UTC().Format(time.RFC3339),
+		EventSource:        sourceOf(e),
+		EventName:          e.Action,
+		AWSRegion:          e.Region,
+		SourceIPAddress:    e.SourceIP,
+		UserAgent:          e.UserAgent,
+		ErrorCode:          e.Code,
+		RequestParameters:  parametersOf(e),
+		ResponseElements:   e.Response,
+		RequestID:          cmp.Or(e.RequestID, e.ID),
+		EventID:            e.ID,
+		ReadOnly:           e.ReadOnly,
+		EventType:          typeAPICall,
+		ManagementEvent:    !e.Data,
+		RecipientAccountID: e.Account,
+		SharedEventID:      e.SharedID,
+		EventCategory:      categoryOf(e),
+		VPCEndpointID:      e.VPCEndpoint,
+	}
+	if e.Truncated {
+		r.AdditionalData = json.RawMessage(`{"truncated":true}`)
+	}
+	owner := e.Account
+	if e.SharedID != "" && e.CallerAccount == "" {
+		owner = "" // a caller does not learn who owns a bucket
+	}
+	for _, text := range e.Resources {
+		if arn, err := aws.ParseARN(text); err == nil {
+			typ, _ := resourceOf(text)
+			one := recordResource{AccountID: owner, Type: typ, ARN: text}
+			if aws.IsAccount(arn.Account) {
+				one.AccountID = arn.Account
+			}
+			r.Resources = append(r.Resources, one)
+		}
+	}
+	return r
+}
+
 // eventOf is an event as the API has it.
 func eventOf(e auditlog.Event) (api.Event, error) {
 	who := identityOf(e)
-	r := record{
-		EventVersion: "1.08", UserIdentity: who, EventTime: e.Time.UTC().Format(time.RFC3339), EventSource: sourceOf(e), EventName: e.Action,
-		AWSRegion: e.Region, SourceIPAddress: e.SourceIP, UserAgent: e.UserAgent, ErrorCode: e.Code, RequestID: e.ID, EventID: e.ID,
-		ReadOnly: e.ReadOnly, EventType: "AwsApiCall", ManagementEvent: true, RecipientAccountID: e.Account, EventCategory: "Management", VPCEndpointID: e.VPCEndpoint,
-		RequestParameters: e.EncryptionContexts,
-	}
 	out := api.Event{
 		EventId: new(e.ID), EventName: new(e.Action), ReadOnly: new(strconv.FormatBool(e.ReadOnly)), EventTime: new(e.Time.UTC().Truncate(time.Second)),
 		EventSource: new(sourceOf(e)), Username: new(who.name()), Resources: []api.Resource{},
@@ -163,12 +239,9 @@ func eventOf(e auditlog.Event) (api.Event, error) {
 	}
 	for _, arn := range e.Resources {
 		typ, name := resourceOf(arn)
-		if arn != name {
-			r.Resources = append(r.Resources, recordResource{AccountID: e.Account, Type: typ, ARN: arn})
-		}
 		out.Resources = append(out.Resources, api.Resource{ResourceType: new(typ), ResourceName: new(name)})
 	}
-	text, err := json.Marshal(r)
+	text, err := json.Marshal(recordOf(e))
 	out.CloudTrailEvent = new(string(text))
 	return out, err
 }

@@ -23,10 +23,10 @@ func (p *Pipeline) record(ctx context.Context, x *exchange) error {
 // out what others did. An event that cannot be kept is logged whole, and the answer goes
 // out: the work is done, and a client that hears otherwise would do it again.
 func (p *Pipeline) audit(ctx context.Context, x *exchange, failed error) {
-	if p.opts.Audit == nil || x.in == nil || !x.op.Mutating && !x.op.Audited || x.audited {
+	if x.in == nil || !p.audits(x.op) || x.audited {
 		return
 	}
-	if failed != nil && x.call.Principal == aws.Anonymous || x.op.DataEvent && !p.opts.AuditData {
+	if failed != nil && x.call.Principal == aws.Anonymous {
 		return
 	}
 	x.audited = true
@@ -34,7 +34,9 @@ func (p *Pipeline) audit(ctx context.Context, x *exchange, failed error) {
 	if x.inputFault == nil {
 		e.Resources = x.resources()
 		e.EncryptionContexts = x.encryptionContexts()
+		p.addParameters(x, &e)
 	}
+	named := e.Resources
 	if failed == nil {
 		e.Resources = x.withMade(e.Resources)
 	}
@@ -44,9 +46,14 @@ func (p *Pipeline) audit(ctx context.Context, x *exchange, failed error) {
 	}
 	for _, e := range events {
 		if e.Code == "" || x.call.Principal != aws.Anonymous {
-			p.keep(ctx, e)
+			p.keepShared(ctx, x, e, named)
 		}
 	}
+}
+
+// audits reports whether the calls of an operation are recorded.
+func (p *Pipeline) audits(op *aws.Operation) bool {
+	return p.opts.Audit != nil && (op.Mutating || op.Audited) && (!op.DataEvent || p.opts.AuditData)
 }
 
 // event is that of the call, without its resources.
@@ -55,7 +62,7 @@ func (x *exchange) event(failed error) auditlog.Event {
 		ID: x.id, Time: x.received.UTC(), Account: x.call.Account, Principal: x.call.Principal, UserID: x.call.UserID,
 		AccessKeyID: bounded(x.scope.AccessKeyID), Service: x.op.Service, Action: x.op.Name,
 		Region: x.call.Region, SourceIP: x.call.SourceIP, UserAgent: x.call.InvokedBy(),
-		InvokedBy: x.call.InvokedBy(), SourceARN: x.call.SourceARN, ReadOnly: !x.op.Mutating,
+		InvokedBy: x.call.InvokedBy(), SourceARN: x.call.SourceARN, ReadOnly: !x.op.Mutating, Data: x.op.DataEvent,
 	}
 	if !x.internal() {
 		e.UserAgent = bounded(x.r.UserAgent())

@@ -59,6 +59,7 @@ func TestMutatingCallsAreAudited(t *testing.T) {
 		ID: a.header.Get("x-amzn-RequestId"), Account: "000000000001", Principal: "arn:aws:iam::000000000001:user/admin", UserID: "AIDAEXAMPLE", AccessKeyID: goodKey,
 		Service: "route53", Action: "CreateHostedZone", Resources: []string{"arn:aws:route53:::zone/x.test"}, Region: "eu-west-1",
 		SourceIP: "127.0.0.1", UserAgent: "tester/1",
+		Request: []byte(`{"callerReference":"HIDDEN_DUE_TO_SECURITY_REASONS","name":"x.test"}`),
 	}, e)
 
 	answers(nil, aws.Errorf("HostedZoneAlreadyExists", "it has s3cret"))

@@ -37,6 +37,9 @@ type exchange struct {
 	// inputFault is what is wrong with the input; it is told after authorisation.
 	inputFault error
 	audited    bool // its event was kept, or tried to be
+	parameters auditedRequest
+	// owners is set if the operation has a Guard and may be audited.
+	owners *resourceOwners
 	// plan is what the call is authorized against. It is nil for an operation with a Guard.
 	plan *aws.Plan
 	// resolved are the ARNs of the operation's Refs.

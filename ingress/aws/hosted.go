@@ -31,7 +31,7 @@ func (x *exchange) runGuard(ctx context.Context, may aws.Permit) error {
 	if x.inputFault != nil { // it follows from the public model and tells nothing of any resource
 		return x.inputFault
 	}
-	guarded, err := x.op.Guard(ctx, x.call, x.in, may)
+	guarded, err := x.op.Guard(ctx, x.call, x.in, x.notingOwners(may))
 	x.guarded = func() context.Context { return guarded }
 	return err
 }

@@ -27,6 +27,9 @@ func (n *named) read(call *aws.Call, member string, v reflect.Value) {
 			n.read(call, member, v.Elem())
 		}
 	case reflect.Slice:
+		if v.Type().Elem().Kind() == reflect.Uint8 {
+			return
+		}
 		for i := 0; i < v.Len() && len(n.found) < mostNamed; i++ {
 			n.read(call, member, v.Index(i))
 		}
@@ -37,6 +40,9 @@ func (n *named) read(call *aws.Call, member string, v reflect.Value) {
 			call = &its
 		}
 		for i := range v.NumField() {
+			if v.Field(i).IsZero() { // most are, and looking up a name is slow
+				continue
+			}
 			if field := v.Type().Field(i); field.IsExported() {
 				n.read(call, field.Name, v.Field(i))
 			}

@@ -171,5 +171,6 @@ func (g gate) Audit(ctx context.Context, done hosted.Event, failed error) {
 		e.ID = newRequestID()
 	}
 	g.x.audited = true
-	g.p.keep(ctx, e)
+	e.Data = done.Data
+	g.p.keepShared(ctx, g.x, e, e.Resources)
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/wire"
 	"github.com/mulgadc/spinifex/foundation/cloudtime"
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
+	"github.com/mulgadc/spinifex/ingress/aws/auditparams"
 )
 
 // Verifier says who signed a request; *sigv4.Verifier is one.
@@ -144,6 +145,10 @@ type Pipeline struct {
 	throttle *throttle.Limiter
 	unknown  *unknownMembers
 	metrics  *metrics
+
+	encoder auditparams.Encoder
+	// foreignFailures limits the failed calls that one account adds to the history of another.
+	foreignFailures recentRefusals
 
 	downloadBuffers sync.Pool // of *[downloadBuffer]byte
 }

@@ -205,6 +205,7 @@ func (p *Pipeline) limit(ctx context.Context, x *exchange) error {
 func (p *Pipeline) decode(_ context.Context, x *exchange) error {
 	x.in = x.op.NewInput()
 	x.inputFault = x.service.wire.Decode(x.matched, x.in)
+	p.noteParameters(x)
 	p.unknown.note(p.opts.Log, x.service.name, x.matched.Unknown())
 	if x.call.Account == "" {
 		x.call.Account = p.concerned(x)

@@ -52,16 +52,31 @@ type Event struct {
 	ReadOnly bool `json:"read_only,omitempty"`
 	// Code is the error code that was answered, "" for a call that succeeded.
 	Code string `json:"code,omitempty"`
+	// Data is true of a call on a resource's contents, such as PutObject.
+	Data bool `json:"data,omitempty"`
+
+	// Request and Response are JSON objects in CloudTrail's spelling, without sensitive members. Truncated is true if
+	// either was cut to its size limit.
+	Request   json.RawMessage `json:"request_parameters,omitempty"`
+	Response  json.RawMessage `json:"response_elements,omitempty"`
+	Truncated bool            `json:"truncated,omitempty"`
+
+	// SharedID is the same in the events that one call gives to several accounts. The event of a resource's owner has
+	// the CallerAccount, which is also its Principal unless that is a service, and the caller's ID as its RequestID.
+	SharedID      string `json:"shared_id,omitempty"`
+	CallerAccount string `json:"caller_account,omitempty"`
+	RequestID     string `json:"request_id,omitempty"`
 }
 
 // Log is the audit log of a cloud. It is safe for concurrent use.
 type Log struct {
+	js  jetstream.JetStream
 	log *streamlog.Log
 }
 
 // New returns a Log. It does no I/O; the stream is created on first use.
 func New(js jetstream.JetStream, size clustersize.Size) *Log {
-	return &Log{log: streamlog.New(js, size, streamlog.Config{
+	return &Log{js: js, log: streamlog.New(js, size, streamlog.Config{
 		Stream: Stream, Subject: Subject, MaxAge: keep, InitialBytes: MostBytes, MaxBytes: MostBytes,
 	})}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -19,6 +20,8 @@ type auditFilter struct {
 	account, principal, service, action string
 	since                               span
 	failed                              bool
+	follow                              bool
+	cursor, cursorFile                  string
 	limit                               int
 }
 
@@ -32,12 +35,19 @@ func newAudit(a *app) *cobra.Command {
 commands that change something or print a secret, such as operator:AccountRootKey.
 
 Each event has the caller, the action, the affected resources, the source address and the result,
-which is ok or an error code. An operator is identified by login name and node. Call parameters and
-secrets are not recorded.`,
-		Example: "  spinifex audit --service operator --since 24h",
+which is ok or an error code. An operator is identified by login name and node. With --output json,
+events also have the call's parameters, without secrets, and the IDs in its response.
+
+With --follow, --cursor or --cursor-file, each event is one line that ends with its cursor. A
+warning on standard error reports events that were trimmed from the log before they were printed.`,
+		Example: "  spinifex audit --service operator --since 24h\n" +
+			"  spinifex audit --follow --cursor-file audit.cursor --output json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := f.check(); err != nil {
 				return err
+			}
+			if f.follow || f.cursor != "" || f.cursorFile != "" {
+				return followAudit(cmd.Context(), a, f)
 			}
 			return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
 				log, err := operator.OpenAuditLog(cfg, conn)
@@ -67,6 +77,12 @@ secrets are not recorded.`,
 	flags.Var(&f.since, "since", "only events newer than this, such as 30m, 12h or 7d; 0 for all")
 	flags.BoolVar(&f.failed, "failed", false, "only failed calls and commands")
 	flags.IntVar(&f.limit, "limit", 1000, "show at most this many of the newest events, 1 to 100000")
+	flags.BoolVar(&f.follow, "follow", false, "keep printing new events, also across restarts of the cloud")
+	flags.StringVar(&f.cursor, "cursor", "", "start after the event with this cursor")
+	flags.StringVar(&f.cursorFile, "cursor-file", "", "start after the cursor in this file, if any, and update it")
+	for _, name := range []string{"follow", "cursor", "cursor-file"} {
+		cmd.MarkFlagsMutuallyExclusive("limit", name)
+	}
 	return cmd
 }
 
@@ -98,14 +114,14 @@ func (f auditFilter) query() auditlog.Query {
 func writeEvents(w io.Writer, events []auditlog.Event) {
 	rows := [][]string{{"TIME", "RESULT", "ACTION", "PRINCIPAL", "SOURCE", "RESOURCES", "REQUEST"}}
 	for _, e := range events {
-		result := e.Code
-		if result == "" {
-			result = "ok"
-		}
-		rows = append(rows, []string{
-			e.Time.UTC().Format(time.RFC3339), result, e.Service + ":" + e.Action, e.Principal, e.SourceIP,
-			dash(strings.Join(e.Resources, ",")), e.ID,
-		})
+		rows = append(rows, auditRow(e))
 	}
 	listing(w, rows, "no events")
+}
+
+func auditRow(e auditlog.Event) []string {
+	return []string{
+		e.Time.UTC().Format(time.RFC3339), cmp.Or(e.Code, "ok"), e.Service + ":" + e.Action, e.Principal, e.SourceIP,
+		dash(strings.Join(e.Resources, ",")), e.ID,
+	}
 }

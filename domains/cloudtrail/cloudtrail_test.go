@@ -18,7 +18,7 @@ import (
 
 var at = time.Date(2026, 3, 1, 12, 0, 0, 500_000_000, time.UTC)
 
-func events() []auditlog.Event {
+func history() []auditlog.Event {
 	return []auditlog.Event{
 		{
 			ID: "3", Time: at, Account: "000000000001", Principal: "arn:aws:sts::000000000001:assumed-role/deploy/ci", UserID: "AROAX:ci", AccessKeyID: "ASIA1",
@@ -36,7 +36,7 @@ func newService(t *testing.T) *Service {
 	sealer, err := seal.New(bytes.Repeat([]byte{1}, seal.KeySize), "key")
 	require.NoError(t, err)
 	return New(Deps{Sealer: sealer, Look: func(_ context.Context, b auditlog.Back) (out []auditlog.Event, next uint64, err error) {
-		for i, e := range events() {
+		for i, e := range history() {
 			seq := uint64(3 - i)
 			if b.Before > 0 && seq >= b.Before || e.Time.Before(b.Since) || !b.Match(e) {
 				continue
@@ -119,15 +119,15 @@ func TestPagesAreBoundToTheirCall(t *testing.T) {
 }
 
 func TestEventOf_EncryptionContext(t *testing.T) {
-	from := events()[0]
-	from.EncryptionContexts = parameters{"encryptionContext": {"app": "web"}}
+	from := history()[0]
+	from.EncryptionContexts = map[string]map[string]string{"encryptionContext": {"app": "web"}}
 	e, err := eventOf(from)
 	require.NoError(t, err)
 	assert.Contains(t, *e.CloudTrailEvent, `"requestParameters":{"encryptionContext":{"app":"web"}}`)
 }
 
 func TestTheEventIsAsCloudTrailWritesIt(t *testing.T) {
-	from := events()[0]
+	from := history()[0]
 	from.VPCEndpoint = "vpce-1"
 	e, err := eventOf(from)
 	require.NoError(t, err)
@@ -138,12 +138,12 @@ func TestTheEventIsAsCloudTrailWritesIt(t *testing.T) {
 		"resources":[{"accountId":"000000000001","type":"AWS::Route53::HostedZone","ARN":"arn:aws:route53:::hostedzone/Z1"}],
 		"eventType":"AwsApiCall","managementEvent":true,"recipientAccountId":"000000000001","eventCategory":"Management","vpcEndpointId":"vpce-1"}`, *e.CloudTrailEvent)
 	var root struct{ UserIdentity struct{ Type string } }
-	e, err = eventOf(events()[2])
+	e, err = eventOf(history()[2])
 	require.NoError(t, err)
 	require.NoError(t, json.Unmarshal([]byte(*e.CloudTrailEvent), &root))
 	assert.Equal(t, "Root", root.UserIdentity.Type)
 	assert.Equal(t, "root", *e.Username)
-	e, err = eventOf(events()[3])
+	e, err = eventOf(history()[3])
 	require.NoError(t, err)
 	assert.Equal(t, "true", *e.ReadOnly)
 	assert.Contains(t, *e.CloudTrailEvent, `"readOnly":true`)

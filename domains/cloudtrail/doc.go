@@ -1,3 +1,5 @@
-// Package cloudtrail answers who has changed what in an account, as AWS's CloudTrail does: LookupEvents over the
-// audit log that the gateways write (foundation/state/auditlog). It keeps nothing of its own.
+// Package cloudtrail serves the audit log (foundation/state/auditlog) as AWS CloudTrail does: through LookupEvents,
+// through trails that deliver to S3 and CloudWatch Logs, and as events for the default bus.
+//
+// A trail delivers first and then stores its cursor, so a crash repeats events but skips none. README.md lists the keys.
 package cloudtrail

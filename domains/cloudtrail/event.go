@@ -13,6 +13,7 @@ import (
 )
 
 const (
+	truncatedData      = `{"truncated":true}`
 	categoryManagement = "Management"
 	categoryData       = "Data"
 	typeAPICall        = "AwsApiCall"
@@ -208,7 +209,7 @@ func recordOf(e auditlog.Event) record {
 		VPCEndpointID:      e.VPCEndpoint,
 	}
 	if e.Truncated {
-		r.AdditionalData = json.RawMessage(`{"truncated":true}`)
+		r.AdditionalData = json.RawMessage(truncatedData)
 	}
 	owner := e.Account
 	if e.SharedID != "" && e.CallerAccount == "" {
@@ -225,6 +226,20 @@ func recordOf(e auditlog.Event) record {
 		}
 	}
 	return r
+}
+
+// encode returns the record as JSON. It drops resources, and then parameters, to stay within limit bytes.
+func (r record) encode(limit int) []byte {
+	text, _ := json.Marshal(r) // its raw parts were decoded from JSON
+	for len(text) > limit && len(r.Resources)+len(r.RequestParameters) > 0 {
+		if len(r.Resources) == 0 {
+			r.RequestParameters = nil
+		}
+		r.Resources = r.Resources[:len(r.Resources)/2]
+		r.AdditionalData = json.RawMessage(truncatedData)
+		text, _ = json.Marshal(r)
+	}
+	return text
 }
 
 // eventOf is an event as the API has it.

@@ -3,10 +3,14 @@ package cloudtrail
 import (
 	"context"
 
+	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/cloudtrail"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
 // Deps are what a Service needs.
@@ -18,12 +22,21 @@ type Deps struct {
 }
 
 // Service carries out the operations. It is safe for concurrent use.
-type Service struct{ deps Deps }
+type Service struct {
+	deps Deps
 
-// New makes a Service.
-func New(deps Deps) *Service { return &Service{deps} }
+	// The rest serves trails, and is set only by Wire.
+	host    domainapi.Host
+	lease   *kvsync.Lease
+	home    *kvstore.Bucket
+	log     *auditlog.Log
+	records *records.Records
+}
 
-// Operations is the table of the operations. With a nil Service it is the metadata alone.
+// New returns a Service that has the event history, but no trails.
+func New(deps Deps) *Service { return &Service{deps: deps} }
+
+// Operations returns the operations on the event history. With a nil Service they are metadata.
 func Operations(s *Service) []aws.Operation {
-	return []aws.Operation{aws.NewOperation("cloudtrail", api.OpLookupEvents, false, nil, s.LookupEvents)}
+	return []aws.Operation{onAccount(operation(api.OpLookupEvents, reads, s.LookupEvents))}
 }

@@ -210,6 +210,8 @@ type arrival struct {
 	forwarded bool
 	// stored is true for an event from the stream, which may be older than a rule.
 	stored bool
+	// wanted selects the rules that may receive the event. It is nil for all.
+	wanted func(*rule) bool
 }
 
 // routed collects the deliveries of some events.
@@ -227,6 +229,9 @@ func (s *Service) match(batch *routed, now *records.Snapshot, rules records.Term
 	}
 	for r := range records.Where[rule](now, rules) {
 		if !r.Enabled || r.Pattern == "" || event.stored && event.time.Before(r.ActiveSince.Truncate(time.Second)) {
+			continue
+		}
+		if event.wanted != nil && !event.wanted(r) {
 			continue
 		}
 		compiled, err := s.compile(r)

@@ -11,12 +11,14 @@ import (
 	api "github.com/mulgadc/spinifex/foundation/aws/api/events"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/schedule"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
 const (
 	stateEnabled  = "ENABLED"
 	stateDisabled = "DISABLED"
+	stateAllCalls = "ENABLED_WITH_ALL_CLOUDTRAIL_MANAGEMENT_EVENTS"
 
 	// maxRulesPerBus bounds the deliveries of one event.
 	maxRulesPerBus = 300
@@ -26,9 +28,6 @@ func checkRule(call *aws.Call, in *api.PutRuleRequest) error {
 	text, expression := resource.Value(in.EventPattern), resource.Value(in.ScheduleExpression)
 	if text == "" && expression == "" {
 		return invalid("Parameter(s) EventPattern or ScheduleExpression must be specified.")
-	}
-	if state := resource.Value(in.State); state != "" && state != stateEnabled && state != stateDisabled {
-		return invalid("The state %s is not supported: API calls are not sent to event buses.", state)
 	}
 	if text != "" {
 		if _, err := compilePattern(text); err != nil {
@@ -62,6 +61,10 @@ func (s *Service) PutRule(ctx context.Context, call *aws.Call, in *api.PutRuleRe
 	if err := checkRule(call, in); err != nil {
 		return nil, err
 	}
+	readOnlyCalls := resource.Value(in.State) == stateAllCalls
+	if readOnlyCalls && !s.host.FormatEnabled(formats.AuditTrails) {
+		return nil, invalid(formats.NotEnabled, "The state "+stateAllCalls)
+	}
 	tags, err := tagRules().Add(nil, resource.TagsFrom(in.Tags))
 	if err != nil {
 		return nil, err
@@ -89,7 +92,12 @@ func (s *Service) PutRule(ctx context.Context, call *aws.Call, in *api.PutRuleRe
 			r.Schedule = expression
 			r.restartSchedule(now)
 		}
+		askedForCalls := r.asksForCalls()
 		r.Pattern = resource.Value(in.EventPattern)
+		r.ReadOnlyCalls = readOnlyCalls
+		if r.asksForCalls() && !askedForCalls {
+			r.CallsSince = now
+		}
 		r.Description = resource.Value(in.Description)
 		r.Role = resource.Value(in.RoleArn)
 		r.Enabled = resource.Value(in.State) != stateDisabled
@@ -182,6 +190,9 @@ func (s *Service) ruleView(r *rule) api.Rule {
 	state := stateDisabled
 	if r.Enabled {
 		state = stateEnabled
+	}
+	if r.Enabled && r.ReadOnlyCalls {
+		state = stateAllCalls
 	}
 	return api.Rule{
 		Name:               &r.Name,

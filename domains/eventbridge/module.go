@@ -20,7 +20,7 @@ import (
 const (
 	// LeaseKey is the lease of the loop that routes the services' events and fires scheduled rules.
 	LeaseKey = "eventbridge.route"
-	// Bucket has all records of the service.
+	// Bucket has all records of the service, and CloudTrail's, whose kinds start with "trail".
 	Bucket = "spinifex-eventbridge"
 
 	signingName      = "events"
@@ -40,6 +40,9 @@ type Service struct {
 	dispatcher *targets.Dispatcher
 	// routeFailure is why this node, as the leader, cannot route the stream of events. It is nil otherwise.
 	routeFailure atomic.Pointer[error]
+	// calls may be nil. callFailure is routeFailure for them.
+	calls       APICalls
+	callFailure atomic.Pointer[error]
 }
 
 // Module describes the service to every process.

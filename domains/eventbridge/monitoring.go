@@ -1,6 +1,7 @@
 package eventbridge
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -62,7 +63,7 @@ func (s *Service) observe(d *targets.Delivery, outcome targets.Outcome) {
 // findProblems reports unreadable and stalled rules and, on the leader, a stream of events that cannot be routed.
 func (s *Service) findProblems(ctx context.Context) ([]domainapi.Problem, error) {
 	problems, err := domainapi.FindInAccounts(ctx, s.records, s.brokenRules)
-	if failure := s.routeFailure.Load(); failure != nil {
+	if failure := cmp.Or(s.routeFailure.Load(), s.callFailure.Load()); failure != nil {
 		problems = append(problems, domainapi.Problem{
 			Resource: "event router",
 			Severity: domainapi.Critical,

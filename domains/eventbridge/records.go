@@ -1,6 +1,7 @@
 package eventbridge
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"sync/atomic"
@@ -73,6 +74,9 @@ type rule struct {
 
 	// ActiveSince is when the rule last became enabled with a target. The router ignores earlier events for it.
 	ActiveSince time.Time `json:"active_since,omitzero"`
+	// CallsSince is when the rule began to ask for API calls, and ReadOnlyCalls lets it match those that only read.
+	CallsSince    time.Time `json:"calls_since,omitzero"`
+	ReadOnlyCalls bool      `json:"read_only_calls,omitzero"`
 	// ScheduleStart is the time from which a rate counts.
 	ScheduleStart time.Time `json:"schedule_start,omitzero"`
 	// FiredUntil is the time up to which the schedule needs no more firings.
@@ -168,6 +172,7 @@ func (s *Service) sealTargets(r *rule, list []api.Target) (err error) {
 // position is the last event of the stream spinifex-events whose deliveries are queued.
 type position struct {
 	Version  int       `json:"version"`
+	Feed     string    `json:"feed,omitzero"`
 	Sequence uint64    `json:"sequence"`
 	EventID  string    `json:"event_id"`
 	Time     time.Time `json:"time"`
@@ -179,4 +184,4 @@ const positionID = "events"
 func (*position) Kind() string { return kindPosition }
 
 // Owner implements records.Record.
-func (*position) Owner() (account, id string) { return routerAccount, positionID }
+func (p *position) Owner() (account, id string) { return routerAccount, cmp.Or(p.Feed, positionID) }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/eventbridge/targets"
 	"github.com/mulgadc/spinifex/domains/sqs/sqsapi"
-	"github.com/mulgadc/spinifex/foundation/events"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/controller"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 	"github.com/mulgadc/spinifex/foundation/state/streamlog"
@@ -37,19 +36,24 @@ func (s *Service) runRouter(ctx context.Context) error {
 	}
 	return controller.Run(ctx, options, func(term context.Context, t *controller.Term) (controller.Pass, error) {
 		t.Watch(term, "rules", s.records.WatchIf(concernsRouter))
-		var stop context.CancelFunc // of the running follower
+		if s.calls != nil {
+			t.Watch(term, "trails", s.calls.WatchTrails)
+		}
+		feeds := s.feeds()
 		return func(ctx context.Context) (time.Duration, error) {
 			accounts, err := s.records.ReadAll(ctx)
 			if err != nil {
 				return 0, err
 			}
-			// The stream is read only while some rule listens, so that an unused service costs nothing.
-			switch needed := anyListens(accounts); {
-			case needed && stop == nil:
-				stop = s.startFollower(term, t)
-			case !needed && stop != nil:
-				stop()
-				stop = nil
+			// A stream is read only while some rule listens, so that an unused service costs nothing.
+			for _, f := range feeds {
+				switch needed := f.hasListeners(accounts...); {
+				case needed && f.stop == nil:
+					f.stop = s.startFollower(term, t, f)
+				case !needed && f.stop != nil:
+					f.stop()
+					f.stop = nil
+				}
 			}
 			return s.fireSchedules(ctx, accounts, time.Now())
 		}, nil
@@ -64,28 +68,19 @@ func concernsRouter(_ *records.Snapshot, before, after any) bool {
 	return isActive(before) || isActive(after)
 }
 
-func anyListens(accounts []*records.Snapshot) bool {
-	for _, account := range accounts {
-		if records.Count[rule](account, byRole.Is(roleListens)) > 0 {
-			return true
-		}
-	}
-	return false
-}
-
 // startFollower runs follow in the background, again after each failure. stop returns once it has ended.
-func (s *Service) startFollower(term context.Context, t *controller.Term) (stop func()) {
+func (s *Service) startFollower(term context.Context, t *controller.Term, f *feed) (stop func()) {
 	ctx, cancel := context.WithCancel(term)
 	done := make(chan struct{})
 	t.Go(ctx, func(ctx context.Context) {
 		defer close(done)
-		defer s.routeFailure.Store(nil)
+		defer f.failure.Store(nil)
 		for pause := minRoutePause; ; pause = min(2*pause, maxRoutePause) {
-			err := s.follow(ctx)
+			err := s.follow(ctx, f)
 			if ctx.Err() != nil {
 				return
 			}
-			if s.routeFailure.Swap(&err) == nil {
+			if f.failure.Swap(&err) == nil {
 				pause = minRoutePause
 			}
 			t.Log.Warn("cannot route service events; retrying", "error", err)
@@ -101,11 +96,9 @@ func (s *Service) startFollower(term context.Context, t *controller.Term) (stop 
 	}
 }
 
-type storedEvent = streamlog.Message[events.Envelope]
-
 // follow routes the stream's events from the stored position, until an error or the end of ctx.
-func (s *Service) follow(ctx context.Context) error {
-	query, err := s.resumeQuery(ctx)
+func (s *Service) follow(ctx context.Context, f *feed) error {
+	query, err := s.resumeQuery(ctx, f)
 	if err != nil {
 		return err
 	}
@@ -115,11 +108,11 @@ func (s *Service) follow(ctx context.Context) error {
 	readErr := errors.New("the stream of events has ended")
 	go func() {
 		defer close(incoming)
-		for message, err := range s.host.Events.Read(ctx, query) {
+		for message, err := range f.read(ctx, query) {
 			switch {
 			case err == nil:
 				incoming <- message
-			case message.Sequence == 0:
+			case message.sequence == 0:
 				readErr = err
 			default:
 				s.host.Log.Error("skipping an event that cannot be decoded", "error", err)
@@ -132,7 +125,7 @@ func (s *Service) follow(ctx context.Context) error {
 		}
 	}()
 	// After a failure to route, the same events come again immediately. Silence means that none is stuck.
-	quiet := time.AfterFunc(maxRoutePause, func() { s.routeFailure.Store(nil) })
+	quiet := time.AfterFunc(maxRoutePause, func() { f.failure.Store(nil) })
 	defer quiet.Stop()
 	for first := range incoming {
 		quiet.Stop()
@@ -140,38 +133,48 @@ func (s *Service) follow(ctx context.Context) error {
 		for len(batch) < routeBatch && len(incoming) > 0 {
 			batch = append(batch, <-incoming)
 		}
-		if err := s.route(ctx, batch); err != nil {
+		if err := s.route(ctx, f, batch); err != nil {
 			return err
 		}
-		s.routeFailure.Store(nil)
+		f.failure.Store(nil)
+		if len(batch) < routeBatch {
+			select {
+			case <-time.After(f.linger):
+			case <-ctx.Done():
+			}
+		}
 	}
 	return readErr
 }
 
 // resumeQuery selects the events that may still need routing.
-func (s *Service) resumeQuery(ctx context.Context) (streamlog.Query, error) {
+func (s *Service) resumeQuery(ctx context.Context, f *feed) (streamlog.Query, error) {
 	accounts, err := s.records.ReadAll(ctx)
 	if err != nil {
 		return streamlog.Query{}, err
 	}
+	last := records.Find[position](s.records.Snapshot(routerAccount), f.position)
 	earliest := time.Now()
 	for _, account := range accounts {
 		for r := range records.Where[rule](account, byRole.Is(roleListens)) {
-			if r.ActiveSince.Before(earliest) {
-				earliest = r.ActiveSince
+			since, listens := f.since(r)
+			if since.IsZero() && last == nil { // the rule is older than the feed, whose history it must not get
+				continue
+			}
+			if listens && since.Before(earliest) {
+				earliest = since
 			}
 		}
 	}
-	last := records.Find[position](s.records.Snapshot(routerAccount), positionID)
 	if last == nil || last.Time.Before(earliest.Add(-clockSkew)) {
 		return streamlog.Query{Since: earliest.Add(-clockSkew)}, nil
 	}
 	// A sequence means nothing in a stream that was re-created, or restored to an earlier state than the position.
-	for message, err := range s.host.Events.Read(ctx, streamlog.Query{After: last.Sequence - 1}) {
-		if err != nil && message.Sequence == 0 {
+	for message, err := range f.read(ctx, streamlog.Query{After: last.Sequence - 1}) {
+		if err != nil && message.sequence == 0 {
 			return streamlog.Query{}, err
 		}
-		if message.Sequence > last.Sequence || message.Value.ID == last.EventID {
+		if message.sequence > last.Sequence || message.id == last.EventID {
 			return streamlog.Query{After: last.Sequence}, nil
 		}
 		break
@@ -180,17 +183,17 @@ func (s *Service) resumeQuery(ctx context.Context) (streamlog.Query, error) {
 }
 
 // route queues the deliveries of events, and then stores the position. A crash between the two repeats deliveries.
-func (s *Service) route(ctx context.Context, messages []storedEvent) error {
+func (s *Service) route(ctx context.Context, f *feed, messages []storedEvent) error {
 	if _, err := s.records.Read(ctx, routerAccount); err != nil { // brings every account's snapshot up to date
 		return err
 	}
 	var batch routed
+	matched := false
 	for i, message := range messages {
-		event := message.Value
-		arrived := arrival{id: event.ID, payload: string(targets.Marshal(event)), time: event.Time, stored: true}
-		if err := s.match(&batch, s.records.Snapshot(message.Account), byRole.Is(roleListens), arrived); err != nil {
+		if err := s.matchStored(&batch, f, message); err != nil {
 			return err
 		}
+		matched = matched || len(batch.deliveries) > 0
 		if len(batch.deliveries) < routeDeliveries && i < len(messages)-1 {
 			continue
 		}
@@ -199,11 +202,30 @@ func (s *Service) route(ctx context.Context, messages []storedEvent) error {
 		}
 		batch = routed{}
 	}
+	if !matched && time.Since(f.saved) < f.saveEvery {
+		return nil
+	}
+	f.saved = time.Now()
 	last := messages[len(messages)-1]
 	return s.change(ctx, routerAccount, func(tx *records.Tx) error {
-		tx.Put(&position{Sequence: last.Sequence, EventID: last.Value.ID, Time: last.Value.Time})
+		tx.Put(&position{Feed: f.position, Sequence: last.sequence, EventID: last.id, Time: last.time})
 		return nil
 	})
+}
+
+// matchStored adds the deliveries of a feed's event.
+func (s *Service) matchStored(batch *routed, f *feed, event storedEvent) error {
+	now := s.records.Snapshot(event.account)
+	if !f.hasListeners(now) {
+		return nil
+	}
+	envelope, ok := event.envelope()
+	if !ok {
+		return nil
+	}
+	payload := string(targets.Marshal(envelope))
+	arrived := arrival{id: event.id, payload: payload, time: envelope.Time, stored: true, wanted: event.wanted}
+	return s.match(batch, now, byRole.Is(roleListens), arrived)
 }
 
 // enqueueOrDrop drops the deliveries of accounts that have too many waiting, because all accounts share the position.

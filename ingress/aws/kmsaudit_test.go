@@ -35,7 +35,7 @@ func TestAudit_EncryptionContexts(t *testing.T) {
 			return nil
 		}}}
 		call := &aws.Call{Account: ownAccount, Principal: callerName, Via: []string{callerName}}
-		x := &exchange{op: &aws.Operation{Service: api.Service, Audited: true}, call: call, in: c.in}
+		x := &exchange{service: &service{}, op: &aws.Operation{Service: api.Service, Audited: true}, call: call, in: c.in}
 		p.audit(t.Context(), x, aws.Errorf("AccessDeniedException", "denied"))
 		assert.Equal(t, []contexts{c.want}, got, name)
 	}

@@ -273,6 +273,7 @@ func LeaseKeys() map[string]string {
 
 		"logs.maintain": "daemon", "ecr.maintain": "daemon", "objects.scrub": "daemon",
 		"eventbridge.route": "daemon", "scheduler.fire": "daemon", "cloudformation.stacks": "daemon",
+		"cloudtrail.deliver": "daemon",
 
 		"autoscaling.groups": "daemon", "autoscaling.policies": "daemon",
 		"cloudwatch.alarms": "daemon", "cloudwatch.series": "daemon",

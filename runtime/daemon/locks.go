@@ -15,6 +15,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/ceph"
 	"github.com/mulgadc/spinifex/domains/cloudformation"
 	"github.com/mulgadc/spinifex/domains/cloudmap"
+	"github.com/mulgadc/spinifex/domains/cloudtrail"
 	"github.com/mulgadc/spinifex/domains/cloudwatch/alarms"
 	"github.com/mulgadc/spinifex/domains/cloudwatch/series"
 	"github.com/mulgadc/spinifex/domains/dns"
@@ -62,6 +63,7 @@ type daemonLocks struct {
 	ceph              *kvsync.Lease
 	cephRestart       *kvsync.Lease // held only while a node restarts its Ceph daemons
 	cloudMap          *kvsync.Lease
+	cloudTrail        *kvsync.Lease
 	dns               *kvsync.Lease
 	ec2               *kvsync.Lease
 	ecr               *kvsync.Lease
@@ -129,6 +131,7 @@ func newDaemonLocks(store kvsync.KVStore, nodeName string, roles []node.Role, tt
 	l.backup = newLease(node.RoleDaemon, backup.BackupLeaseKey)
 	l.ceph = newLease(node.RoleDaemon, ceph.LeaseKey)
 	l.cloudMap = newLease(node.RoleDaemon, cloudmap.LeaseKey)
+	l.cloudTrail = newLease(node.RoleDaemon, cloudtrail.LeaseKey)
 	l.dns = newLease(node.RoleDaemon, dns.ReconcileLeaseKey)
 	l.ec2 = newLease(node.RoleDaemon, ec2.InstanceLeaseKey)
 	l.ecr = newLease(node.RoleDaemon, ecr.LeaseKey)

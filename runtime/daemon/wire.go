@@ -354,7 +354,9 @@ func (w *wiring) wireMessaging() error {
 	}
 	w.work = queues.Work()
 	w.add(queues.Domain(), sns.Wire(host, w.work).Domain())
-	w.add(eventbridge.Wire(host, w.locks.eventBridge, w.work, w.logs, w.secrets).Domain())
+	trails := cloudtrail.Wire(host, w.locks.cloudTrail, host.Bucket(eventbridge.Bucket), p.auditLog())
+	buses := eventbridge.Wire(host, w.locks.eventBridge, w.work, w.logs, w.secrets).WithAPICalls(trails)
+	w.add(buses.Domain(), trails.Domain())
 	w.add(scheduler.Wire(host, w.locks.scheduler, w.work, all.Operations()).Domain(), w.s3.DeliverThrough(w.work))
 	return nil
 }
@@ -427,7 +429,6 @@ func (w *wiring) wireAggregates() {
 	w.add(w.identities.Domain(keeper, host.Outbound), w.sessions.Domain())
 
 	audit := auditlog.New(p.conn.JetStream(), p.size)
-	w.add(cloudtrail.New(cloudtrail.Deps{Look: audit.Look, Sealer: host.Sealer}).Domain())
 	w.add(consoleviews.Views{
 		Host:       host,
 		Machines:   w.machines,

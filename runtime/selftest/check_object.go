@@ -18,14 +18,8 @@ func (s *session) checkObject(ctx context.Context, t *target) error {
 		return err
 	}
 	bucket := "/" + uniqueName()
-	var location []byte
-	if region := s.cfg.AWS.Region; region != "us-east-1" {
-		location = fmt.Appendf(nil,
-			"<CreateBucketConfiguration><LocationConstraint>%s</LocationConstraint></CreateBucketConfiguration>",
-			region)
-	}
-	if _, err := gateway.send(ctx, "s3", http.MethodPut, bucket, nil, location); err != nil {
-		return during("CreateBucket", err)
+	if err := s.createBucket(ctx, gateway, bucket); err != nil {
+		return err
 	}
 	content := make([]byte, objectSize)
 	_, _ = rand.Read(content) // never fails
@@ -42,6 +36,17 @@ func (s *session) checkObject(ctx context.Context, t *target) error {
 		}
 	}
 	return nil
+}
+
+func (s *session) createBucket(ctx context.Context, gateway *client, path string) error {
+	var location []byte
+	if region := s.cfg.AWS.Region; region != "us-east-1" {
+		location = fmt.Appendf(nil,
+			"<CreateBucketConfiguration><LocationConstraint>%s</LocationConstraint></CreateBucketConfiguration>",
+			region)
+	}
+	_, err := gateway.send(ctx, "s3", http.MethodPut, path, nil, location)
+	return during("CreateBucket", err)
 }
 
 func uniqueName() string { return resourceName + "-" + strings.ToLower(rand.Text()) }

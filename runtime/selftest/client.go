@@ -43,6 +43,8 @@ var protocols = map[string]models.Metadata{
 	"ecr": {JSONVersion: "1.1", TargetPrefix: "AmazonEC2ContainerRegistry_V20150921"},
 	"ecs": {JSONVersion: "1.1", TargetPrefix: "AmazonEC2ContainerServiceV20141113"},
 	"sqs": {JSONVersion: "1.0", TargetPrefix: "AmazonSQS"},
+
+	"cloudtrail": {JSONVersion: "1.1", TargetPrefix: "com.amazonaws.cloudtrail.v20131101.CloudTrail_20131101"},
 }
 
 // client sends signed requests to one gateway. It stands in for AWS's SDK, which would add tens of megabytes.

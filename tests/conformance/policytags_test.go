@@ -27,6 +27,7 @@ func (p policyRig) makeTagged() (cases [][]string) {
 	p.send(p.node, `iam CreateRole {"RoleName":"lambda","AssumeRolePolicyDocument":`+strconv.Quote(
 		`{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":{"Service":"lambda.amazonaws.com"},
 		"Action":"sts:AssumeRole"}}`)+"}")
+	createTrailBucket(p.t, p.node, "tagged-trail")
 	// The model, the calls that make the resource, and a call about it. ARN is the first one in the last answer.
 	for _, c := range [][]string{
 		{"acm", `RequestCertificate {"DomainName":"a.test","ValidationMethod":"DNS",TAGS}`, `DescribeCertificate {"CertificateArn":"ARN"}`},
@@ -62,6 +63,10 @@ func (p policyRig) makeTagged() (cases [][]string) {
 		{"sqs", `CreateQueue {"QueueName":"web","tags":{"team":"web"}}`, `ListQueueTags {"QueueUrl":"/$account/web"}`},
 		{"sns", `CreateTopic {"Name":"web",TAGS}`, `GetTopicAttributes {"TopicArn":"ARN"}`},
 		{"events", `CreateEventBus {"Name":"web",TAGS}`, `DescribeEventBus {"Name":"web"}`},
+		{
+			"cloudtrail", `CreateTrail {"Name":"web","S3BucketName":"tagged-trail",
+			"TagsList":[{"Key":"team","Value":"web"}]}`, `GetTrail {"Name":"web"}`,
+		},
 		{"scheduler", `CreateScheduleGroup {"Name":"web",TAGS}`, `GetScheduleGroup {"Name":"web"}`},
 		{
 			"lambda", `CreateFunction {"FunctionName":"web","Role":"arn:aws:iam::$account:role/lambda",

@@ -42,6 +42,7 @@ func everyOperationThroughTheSDK(t *testing.T, node *cloud.Node) {
 	r.deleteZones(first)
 	tourTagging(t, session)
 	tourQuotas(t, session)
+	tourTrails(t, node, session)
 	tourCloudTrail(t, session)
 
 	for _, op := range all.Operations() {

@@ -96,7 +96,8 @@ func TestOneNode(t *testing.T) {
 
 	r := selftest(t, n)
 	assert.True(t, r.Passed)
-	assert.Equal(t, "n1/object n1/message n1/name n1/function n1/task n1/instance n1/volume n1/encrypted-volume",
+	assert.Equal(t,
+		"n1/object n1/message n1/trail n1/name n1/function n1/task n1/instance n1/volume n1/encrypted-volume",
 		r.with("passed"))
 	assert.Equal(t, "n1/replicated-volume n1/network", r.with("skipped"))
 	assert.Equal(t, 2, activeAccounts(t, n), "the operator's account of the same name stays")
@@ -115,7 +116,7 @@ func TestWithoutRoot(t *testing.T) {
 	})
 	r := selftest(t, n)
 	assert.True(t, r.Passed)
-	assert.Equal(t, "n1/object n1/message n1/name", r.with("passed"))
+	assert.Equal(t, "n1/object n1/message n1/trail n1/name", r.with("passed"))
 }
 
 func TestOtherSettings(t *testing.T) {

@@ -1,2 +1,2 @@
-// Package eventing has the resource types of EventBridge and Scheduler.
+// Package eventing has the resource types of EventBridge, Scheduler and CloudTrail.
 package eventing

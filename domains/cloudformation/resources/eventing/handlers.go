@@ -19,6 +19,7 @@ const (
 // Handlers returns the handlers of the package's types.
 func Handlers() provider.Handlers {
 	return mapping.Handlers(mapping.Types{
+		"AWS::CloudTrail::Trail":        trail(),
 		"AWS::Events::ApiDestination":   apiDestination(),
 		"AWS::Events::Connection":       connection(),
 		"AWS::Events::EventBus":         eventBus(),

@@ -61,9 +61,6 @@ func setBusPrefix(p provider.Properties) {
 }
 
 func checkRule(p provider.Properties) (findings []string) {
-	if p["State"] == "ENABLED_WITH_ALL_CLOUDTRAIL_MANAGEMENT_EVENTS" {
-		findings = append(findings, "Property State supports only the values ENABLED and DISABLED.")
-	}
 	seen := map[string]bool{}
 	for _, target := range mapping.List(p["Targets"]) {
 		id, known := mapping.Get(target, "Id").(string)

@@ -3,6 +3,22 @@
 // Package cloudtrail has the API types of AWS CloudTrail, version 2013-11-01, of the operations that are served:
 //
 //   - LookupEvents
+//   - CreateTrail
+//   - UpdateTrail
+//   - DeleteTrail
+//   - GetTrail
+//   - DescribeTrails
+//   - ListTrails
+//   - StartLogging
+//   - StopLogging
+//   - GetTrailStatus
+//   - GetEventSelectors
+//   - PutEventSelectors
+//   - GetInsightSelectors
+//   - AddTags
+//   - RemoveTags
+//   - ListTags
+//   - ListPublicKeys
 package cloudtrail
 
 // Service is the service's name in a SigV4 credential scope.
@@ -16,12 +32,44 @@ const APIVersion = "2013-11-01"
 
 // Names of the operations.
 const (
-	OpLookupEvents = "LookupEvents"
+	OpLookupEvents        = "LookupEvents"
+	OpCreateTrail         = "CreateTrail"
+	OpUpdateTrail         = "UpdateTrail"
+	OpDeleteTrail         = "DeleteTrail"
+	OpGetTrail            = "GetTrail"
+	OpDescribeTrails      = "DescribeTrails"
+	OpListTrails          = "ListTrails"
+	OpStartLogging        = "StartLogging"
+	OpStopLogging         = "StopLogging"
+	OpGetTrailStatus      = "GetTrailStatus"
+	OpGetEventSelectors   = "GetEventSelectors"
+	OpPutEventSelectors   = "PutEventSelectors"
+	OpGetInsightSelectors = "GetInsightSelectors"
+	OpAddTags             = "AddTags"
+	OpRemoveTags          = "RemoveTags"
+	OpListTags            = "ListTags"
+	OpListPublicKeys      = "ListPublicKeys"
 )
 
 // Operations returns the names of the operations that have types here.
 func Operations() []string {
 	return []string{
 		OpLookupEvents,
+		OpCreateTrail,
+		OpUpdateTrail,
+		OpDeleteTrail,
+		OpGetTrail,
+		OpDescribeTrails,
+		OpListTrails,
+		OpStartLogging,
+		OpStopLogging,
+		OpGetTrailStatus,
+		OpGetEventSelectors,
+		OpPutEventSelectors,
+		OpGetInsightSelectors,
+		OpAddTags,
+		OpRemoveTags,
+		OpListTags,
+		OpListPublicKeys,
 	}
 }

@@ -14,6 +14,20 @@ func EventCategoryValues() []string {
 	}
 }
 
+// Values of InsightType.
+const (
+	InsightTypeApiCallRateInsight  = "ApiCallRateInsight"
+	InsightTypeApiErrorRateInsight = "ApiErrorRateInsight"
+)
+
+// InsightTypeValues returns the values of InsightType.
+func InsightTypeValues() []string {
+	return []string{
+		InsightTypeApiCallRateInsight,
+		InsightTypeApiErrorRateInsight,
+	}
+}
+
 // Values of LookupAttributeKey.
 const (
 	LookupAttributeKeyEventId      = "EventId"
@@ -37,5 +51,35 @@ func LookupAttributeKeyValues() []string {
 		LookupAttributeKeyResourceName,
 		LookupAttributeKeyEventSource,
 		LookupAttributeKeyAccessKeyId,
+	}
+}
+
+// Values of ReadWriteType.
+const (
+	ReadWriteTypeReadOnly  = "ReadOnly"
+	ReadWriteTypeWriteOnly = "WriteOnly"
+	ReadWriteTypeAll       = "All"
+)
+
+// ReadWriteTypeValues returns the values of ReadWriteType.
+func ReadWriteTypeValues() []string {
+	return []string{
+		ReadWriteTypeReadOnly,
+		ReadWriteTypeWriteOnly,
+		ReadWriteTypeAll,
+	}
+}
+
+// Values of SourceEventCategory.
+const (
+	SourceEventCategoryManagement = "Management"
+	SourceEventCategoryData       = "Data"
+)
+
+// SourceEventCategoryValues returns the values of SourceEventCategory.
+func SourceEventCategoryValues() []string {
+	return []string{
+		SourceEventCategoryManagement,
+		SourceEventCategoryData,
 	}
 }

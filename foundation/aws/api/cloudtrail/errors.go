@@ -4,17 +4,141 @@ package cloudtrail
 
 // Codes of the errors that the model has, as they stand on the wire.
 const (
-	CodeInvalidEventCategoryException    = "InvalidEventCategoryException"
-	CodeInvalidLookupAttributesException = "InvalidLookupAttributesException"
-	CodeInvalidMaxResultsException       = "InvalidMaxResultsException"
-	CodeInvalidNextTokenException        = "InvalidNextTokenException"
-	CodeInvalidTimeRangeException        = "InvalidTimeRangeException"
-	CodeOperationNotPermittedException   = "OperationNotPermittedException"
-	CodeUnsupportedOperationException    = "UnsupportedOperationException"
+	CodeChannelARNInvalidException                             = "ChannelARNInvalidException"
+	CodeChannelNotFoundException                               = "ChannelNotFoundException"
+	CodeCloudTrailARNInvalidException                          = "CloudTrailARNInvalidException"
+	CodeCloudTrailAccessNotEnabledException                    = "CloudTrailAccessNotEnabledException"
+	CodeCloudTrailInvalidClientTokenIdException                = "CloudTrailInvalidClientTokenIdException"
+	CodeCloudWatchLogsDeliveryUnavailableException             = "CloudWatchLogsDeliveryUnavailableException"
+	CodeConflictException                                      = "ConflictException"
+	CodeEventDataStoreARNInvalidException                      = "EventDataStoreARNInvalidException"
+	CodeEventDataStoreNotFoundException                        = "EventDataStoreNotFoundException"
+	CodeInactiveEventDataStoreException                        = "InactiveEventDataStoreException"
+	CodeInsightNotEnabledException                             = "InsightNotEnabledException"
+	CodeInsufficientDependencyServiceAccessPermissionException = "InsufficientDependencyServiceAccessPermissionException"
+	CodeInsufficientEncryptionPolicyException                  = "InsufficientEncryptionPolicyException"
+	CodeInsufficientS3BucketPolicyException                    = "InsufficientS3BucketPolicyException"
+	CodeInsufficientSnsTopicPolicyException                    = "InsufficientSnsTopicPolicyException"
+	CodeInvalidCloudWatchLogsLogGroupArnException              = "InvalidCloudWatchLogsLogGroupArnException"
+	CodeInvalidCloudWatchLogsRoleArnException                  = "InvalidCloudWatchLogsRoleArnException"
+	CodeInvalidEventCategoryException                          = "InvalidEventCategoryException"
+	CodeInvalidEventSelectorsException                         = "InvalidEventSelectorsException"
+	CodeInvalidHomeRegionException                             = "InvalidHomeRegionException"
+	CodeInvalidKmsKeyIdException                               = "InvalidKmsKeyIdException"
+	CodeInvalidLookupAttributesException                       = "InvalidLookupAttributesException"
+	CodeInvalidMaxResultsException                             = "InvalidMaxResultsException"
+	CodeInvalidNextTokenException                              = "InvalidNextTokenException"
+	CodeInvalidParameterCombinationException                   = "InvalidParameterCombinationException"
+	CodeInvalidParameterException                              = "InvalidParameterException"
+	CodeInvalidS3BucketNameException                           = "InvalidS3BucketNameException"
+	CodeInvalidS3PrefixException                               = "InvalidS3PrefixException"
+	CodeInvalidSnsTopicNameException                           = "InvalidSnsTopicNameException"
+	CodeInvalidTagParameterException                           = "InvalidTagParameterException"
+	CodeInvalidTimeRangeException                              = "InvalidTimeRangeException"
+	CodeInvalidTokenException                                  = "InvalidTokenException"
+	CodeInvalidTrailNameException                              = "InvalidTrailNameException"
+	CodeKmsException                                           = "KmsException"
+	CodeKmsKeyDisabledException                                = "KmsKeyDisabledException"
+	CodeKmsKeyNotFoundException                                = "KmsKeyNotFoundException"
+	CodeMaximumNumberOfTrailsExceededException                 = "MaximumNumberOfTrailsExceededException"
+	CodeNoManagementAccountSLRExistsException                  = "NoManagementAccountSLRExistsException"
+	CodeNotOrganizationMasterAccountException                  = "NotOrganizationMasterAccountException"
+	CodeOperationNotPermittedException                         = "OperationNotPermittedException"
+	CodeOrganizationNotInAllFeaturesModeException              = "OrganizationNotInAllFeaturesModeException"
+	CodeOrganizationsNotInUseException                         = "OrganizationsNotInUseException"
+	CodeResourceNotFoundException                              = "ResourceNotFoundException"
+	CodeResourceTypeNotSupportedException                      = "ResourceTypeNotSupportedException"
+	CodeS3BucketDoesNotExistException                          = "S3BucketDoesNotExistException"
+	CodeTagsLimitExceededException                             = "TagsLimitExceededException"
+	CodeThrottlingException                                    = "ThrottlingException"
+	CodeTrailAlreadyExistsException                            = "TrailAlreadyExistsException"
+	CodeTrailNotFoundException                                 = "TrailNotFoundException"
+	CodeTrailNotProvidedException                              = "TrailNotProvidedException"
+	CodeUnsupportedOperationException                          = "UnsupportedOperationException"
 )
+
+// ChannelARNInvalidException is an error, code ChannelARNInvalidException, HTTP status 400.
+type ChannelARNInvalidException struct {
+}
+
+// ChannelNotFoundException is an error, code ChannelNotFoundException, HTTP status 400.
+type ChannelNotFoundException struct {
+}
+
+// CloudTrailARNInvalidException is an error, code CloudTrailARNInvalidException, HTTP status 400.
+type CloudTrailARNInvalidException struct {
+}
+
+// CloudTrailAccessNotEnabledException is an error, code CloudTrailAccessNotEnabledException, HTTP status 400.
+type CloudTrailAccessNotEnabledException struct {
+}
+
+// CloudTrailInvalidClientTokenIdException is an error, code CloudTrailInvalidClientTokenIdException, HTTP status 400.
+type CloudTrailInvalidClientTokenIdException struct {
+}
+
+// CloudWatchLogsDeliveryUnavailableException is an error, code CloudWatchLogsDeliveryUnavailableException, HTTP status 400.
+type CloudWatchLogsDeliveryUnavailableException struct {
+}
+
+// ConflictException is an error, code ConflictException, HTTP status 400.
+type ConflictException struct {
+}
+
+// EventDataStoreARNInvalidException is an error, code EventDataStoreARNInvalidException, HTTP status 400.
+type EventDataStoreARNInvalidException struct {
+}
+
+// EventDataStoreNotFoundException is an error, code EventDataStoreNotFoundException, HTTP status 400.
+type EventDataStoreNotFoundException struct {
+}
+
+// InactiveEventDataStoreException is an error, code InactiveEventDataStoreException, HTTP status 400.
+type InactiveEventDataStoreException struct {
+}
+
+// InsightNotEnabledException is an error, code InsightNotEnabledException, HTTP status 400.
+type InsightNotEnabledException struct {
+}
+
+// InsufficientDependencyServiceAccessPermissionException is an error, code InsufficientDependencyServiceAccessPermissionException, HTTP status 400.
+type InsufficientDependencyServiceAccessPermissionException struct {
+}
+
+// InsufficientEncryptionPolicyException is an error, code InsufficientEncryptionPolicyException, HTTP status 400.
+type InsufficientEncryptionPolicyException struct {
+}
+
+// InsufficientS3BucketPolicyException is an error, code InsufficientS3BucketPolicyException, HTTP status 400.
+type InsufficientS3BucketPolicyException struct {
+}
+
+// InsufficientSnsTopicPolicyException is an error, code InsufficientSnsTopicPolicyException, HTTP status 400.
+type InsufficientSnsTopicPolicyException struct {
+}
+
+// InvalidCloudWatchLogsLogGroupArnException is an error, code InvalidCloudWatchLogsLogGroupArnException, HTTP status 400.
+type InvalidCloudWatchLogsLogGroupArnException struct {
+}
+
+// InvalidCloudWatchLogsRoleArnException is an error, code InvalidCloudWatchLogsRoleArnException, HTTP status 400.
+type InvalidCloudWatchLogsRoleArnException struct {
+}
 
 // InvalidEventCategoryException is an error, code InvalidEventCategoryException, HTTP status 400.
 type InvalidEventCategoryException struct {
+}
+
+// InvalidEventSelectorsException is an error, code InvalidEventSelectorsException, HTTP status 400.
+type InvalidEventSelectorsException struct {
+}
+
+// InvalidHomeRegionException is an error, code InvalidHomeRegionException, HTTP status 400.
+type InvalidHomeRegionException struct {
+}
+
+// InvalidKmsKeyIdException is an error, code InvalidKmsKeyIdException, HTTP status 400.
+type InvalidKmsKeyIdException struct {
 }
 
 // InvalidLookupAttributesException is an error, code InvalidLookupAttributesException, HTTP status 400.
@@ -29,12 +153,108 @@ type InvalidMaxResultsException struct {
 type InvalidNextTokenException struct {
 }
 
+// InvalidParameterCombinationException is an error, code InvalidParameterCombinationException, HTTP status 400.
+type InvalidParameterCombinationException struct {
+}
+
+// InvalidParameterException is an error, code InvalidParameterException, HTTP status 400.
+type InvalidParameterException struct {
+}
+
+// InvalidS3BucketNameException is an error, code InvalidS3BucketNameException, HTTP status 400.
+type InvalidS3BucketNameException struct {
+}
+
+// InvalidS3PrefixException is an error, code InvalidS3PrefixException, HTTP status 400.
+type InvalidS3PrefixException struct {
+}
+
+// InvalidSnsTopicNameException is an error, code InvalidSnsTopicNameException, HTTP status 400.
+type InvalidSnsTopicNameException struct {
+}
+
+// InvalidTagParameterException is an error, code InvalidTagParameterException, HTTP status 400.
+type InvalidTagParameterException struct {
+}
+
 // InvalidTimeRangeException is an error, code InvalidTimeRangeException, HTTP status 400.
 type InvalidTimeRangeException struct {
 }
 
+// InvalidTokenException is an error, code InvalidTokenException, HTTP status 400.
+type InvalidTokenException struct {
+}
+
+// InvalidTrailNameException is an error, code InvalidTrailNameException, HTTP status 400.
+type InvalidTrailNameException struct {
+}
+
+// KmsException is an error, code KmsException, HTTP status 400.
+type KmsException struct {
+}
+
+// KmsKeyDisabledException is an error, code KmsKeyDisabledException, HTTP status 400.
+type KmsKeyDisabledException struct {
+}
+
+// KmsKeyNotFoundException is an error, code KmsKeyNotFoundException, HTTP status 400.
+type KmsKeyNotFoundException struct {
+}
+
+// MaximumNumberOfTrailsExceededException is an error, code MaximumNumberOfTrailsExceededException, HTTP status 400.
+type MaximumNumberOfTrailsExceededException struct {
+}
+
+// NoManagementAccountSLRExistsException is an error, code NoManagementAccountSLRExistsException, HTTP status 400.
+type NoManagementAccountSLRExistsException struct {
+}
+
+// NotOrganizationMasterAccountException is an error, code NotOrganizationMasterAccountException, HTTP status 400.
+type NotOrganizationMasterAccountException struct {
+}
+
 // OperationNotPermittedException is an error, code OperationNotPermittedException, HTTP status 400.
 type OperationNotPermittedException struct {
+}
+
+// OrganizationNotInAllFeaturesModeException is an error, code OrganizationNotInAllFeaturesModeException, HTTP status 400.
+type OrganizationNotInAllFeaturesModeException struct {
+}
+
+// OrganizationsNotInUseException is an error, code OrganizationsNotInUseException, HTTP status 400.
+type OrganizationsNotInUseException struct {
+}
+
+// ResourceNotFoundException is an error, code ResourceNotFoundException, HTTP status 400.
+type ResourceNotFoundException struct {
+}
+
+// ResourceTypeNotSupportedException is an error, code ResourceTypeNotSupportedException, HTTP status 400.
+type ResourceTypeNotSupportedException struct {
+}
+
+// S3BucketDoesNotExistException is an error, code S3BucketDoesNotExistException, HTTP status 400.
+type S3BucketDoesNotExistException struct {
+}
+
+// TagsLimitExceededException is an error, code TagsLimitExceededException, HTTP status 400.
+type TagsLimitExceededException struct {
+}
+
+// ThrottlingException is an error, code ThrottlingException, HTTP status 400.
+type ThrottlingException struct {
+}
+
+// TrailAlreadyExistsException is an error, code TrailAlreadyExistsException, HTTP status 400.
+type TrailAlreadyExistsException struct {
+}
+
+// TrailNotFoundException is an error, code TrailNotFoundException, HTTP status 400.
+type TrailNotFoundException struct {
+}
+
+// TrailNotProvidedException is an error, code TrailNotProvidedException, HTTP status 400.
+type TrailNotProvidedException struct {
 }
 
 // UnsupportedOperationException is an error, code UnsupportedOperationException, HTTP status 400.

@@ -4,6 +4,107 @@ package cloudtrail
 
 import "time"
 
+// AddTagsRequest belongs to AddTags.
+type AddTagsRequest struct {
+	// required
+	ResourceId *string `json:"ResourceId,omitzero"`
+	// required; number at most 200
+	TagsList []Tag `json:"TagsList,omitzero"`
+}
+
+// AddTagsResponse belongs to AddTags.
+type AddTagsResponse struct {
+}
+
+// AdvancedEventSelector is part of GetEventSelectorsResponse, PutEventSelectorsRequest, PutEventSelectorsResponse.
+type AdvancedEventSelector struct {
+	// required; number at least 1
+	FieldSelectors []AdvancedFieldSelector `json:"FieldSelectors,omitzero"`
+	// length 0 to 1000
+	Name *string `json:"Name,omitzero"`
+}
+
+// AdvancedFieldSelector is part of AdvancedEventSelector.
+type AdvancedFieldSelector struct {
+	// number at least 1
+	EndsWith []string `json:"EndsWith,omitzero"`
+	// number at least 1
+	Equals []string `json:"Equals,omitzero"`
+	// required; length 1 to 1000
+	Field *string `json:"Field,omitzero"`
+	// number at least 1
+	NotEndsWith []string `json:"NotEndsWith,omitzero"`
+	// number at least 1
+	NotEquals []string `json:"NotEquals,omitzero"`
+	// number at least 1
+	NotStartsWith []string `json:"NotStartsWith,omitzero"`
+	// number at least 1
+	StartsWith []string `json:"StartsWith,omitzero"`
+}
+
+// CreateTrailRequest belongs to CreateTrail.
+type CreateTrailRequest struct {
+	CloudWatchLogsLogGroupArn  *string `json:"CloudWatchLogsLogGroupArn,omitzero"`
+	CloudWatchLogsRoleArn      *string `json:"CloudWatchLogsRoleArn,omitzero"`
+	EnableLogFileValidation    *bool   `json:"EnableLogFileValidation,omitzero"`
+	IncludeGlobalServiceEvents *bool   `json:"IncludeGlobalServiceEvents,omitzero"`
+	IsMultiRegionTrail         *bool   `json:"IsMultiRegionTrail,omitzero"`
+	IsOrganizationTrail        *bool   `json:"IsOrganizationTrail,omitzero"`
+	KmsKeyId                   *string `json:"KmsKeyId,omitzero"`
+	// required
+	Name *string `json:"Name,omitzero"`
+	// required
+	S3BucketName *string `json:"S3BucketName,omitzero"`
+	S3KeyPrefix  *string `json:"S3KeyPrefix,omitzero"`
+	SnsTopicName *string `json:"SnsTopicName,omitzero"`
+	// number at most 200
+	TagsList []Tag `json:"TagsList,omitzero"`
+}
+
+// CreateTrailResponse belongs to CreateTrail.
+type CreateTrailResponse struct {
+	CloudWatchLogsLogGroupArn  *string `json:"CloudWatchLogsLogGroupArn,omitzero"`
+	CloudWatchLogsRoleArn      *string `json:"CloudWatchLogsRoleArn,omitzero"`
+	IncludeGlobalServiceEvents *bool   `json:"IncludeGlobalServiceEvents,omitzero"`
+	IsMultiRegionTrail         *bool   `json:"IsMultiRegionTrail,omitzero"`
+	IsOrganizationTrail        *bool   `json:"IsOrganizationTrail,omitzero"`
+	KmsKeyId                   *string `json:"KmsKeyId,omitzero"`
+	LogFileValidationEnabled   *bool   `json:"LogFileValidationEnabled,omitzero"`
+	Name                       *string `json:"Name,omitzero"`
+	S3BucketName               *string `json:"S3BucketName,omitzero"`
+	S3KeyPrefix                *string `json:"S3KeyPrefix,omitzero"`
+	SnsTopicARN                *string `json:"SnsTopicARN,omitzero"`
+	SnsTopicName               *string `json:"SnsTopicName,omitzero"`
+	TrailARN                   *string `json:"TrailARN,omitzero"`
+}
+
+// DataResource is part of EventSelector.
+type DataResource struct {
+	Type   *string  `json:"Type,omitzero"`
+	Values []string `json:"Values,omitzero"`
+}
+
+// DeleteTrailRequest belongs to DeleteTrail.
+type DeleteTrailRequest struct {
+	// required
+	Name *string `json:"Name,omitzero"`
+}
+
+// DeleteTrailResponse belongs to DeleteTrail.
+type DeleteTrailResponse struct {
+}
+
+// DescribeTrailsRequest belongs to DescribeTrails.
+type DescribeTrailsRequest struct {
+	IncludeShadowTrails *bool    `json:"includeShadowTrails,omitzero"`
+	TrailNameList       []string `json:"trailNameList,omitzero"`
+}
+
+// DescribeTrailsResponse belongs to DescribeTrails.
+type DescribeTrailsResponse struct {
+	TrailList []Trail `json:"trailList,omitzero"`
+}
+
 // Event is part of LookupEventsResponse.
 type Event struct {
 	AccessKeyId     *string    `json:"AccessKeyId,omitzero"`
@@ -15,6 +116,127 @@ type Event struct {
 	ReadOnly        *string    `json:"ReadOnly,omitzero"`
 	Resources       []Resource `json:"Resources,omitzero"`
 	Username        *string    `json:"Username,omitzero"`
+}
+
+// EventSelector is part of GetEventSelectorsResponse, PutEventSelectorsRequest, PutEventSelectorsResponse.
+type EventSelector struct {
+	DataResources                 []DataResource `json:"DataResources,omitzero"`
+	ExcludeManagementEventSources []string       `json:"ExcludeManagementEventSources,omitzero"`
+	IncludeManagementEvents       *bool          `json:"IncludeManagementEvents,omitzero"`
+	// one of the values of ReadWriteType
+	ReadWriteType *string `json:"ReadWriteType,omitzero"`
+}
+
+// GetEventSelectorsRequest belongs to GetEventSelectors.
+type GetEventSelectorsRequest struct {
+	// required
+	TrailName *string `json:"TrailName,omitzero"`
+}
+
+// GetEventSelectorsResponse belongs to GetEventSelectors.
+type GetEventSelectorsResponse struct {
+	AdvancedEventSelectors []AdvancedEventSelector `json:"AdvancedEventSelectors,omitzero"`
+	EventSelectors         []EventSelector         `json:"EventSelectors,omitzero"`
+	TrailARN               *string                 `json:"TrailARN,omitzero"`
+}
+
+// GetInsightSelectorsRequest belongs to GetInsightSelectors.
+type GetInsightSelectorsRequest struct {
+	// length 3 to 256
+	EventDataStore *string `json:"EventDataStore,omitzero"`
+	TrailName      *string `json:"TrailName,omitzero"`
+}
+
+// GetInsightSelectorsResponse belongs to GetInsightSelectors.
+type GetInsightSelectorsResponse struct {
+	// length 3 to 256
+	EventDataStoreArn *string           `json:"EventDataStoreArn,omitzero"`
+	InsightSelectors  []InsightSelector `json:"InsightSelectors,omitzero"`
+	// length 3 to 256
+	InsightsDestination *string `json:"InsightsDestination,omitzero"`
+	TrailARN            *string `json:"TrailARN,omitzero"`
+}
+
+// GetTrailRequest belongs to GetTrail.
+type GetTrailRequest struct {
+	// required
+	Name *string `json:"Name,omitzero"`
+}
+
+// GetTrailResponse belongs to GetTrail.
+type GetTrailResponse struct {
+	Trail *Trail `json:"Trail,omitzero"`
+}
+
+// GetTrailStatusRequest belongs to GetTrailStatus.
+type GetTrailStatusRequest struct {
+	// required
+	Name *string `json:"Name,omitzero"`
+}
+
+// GetTrailStatusResponse belongs to GetTrailStatus.
+type GetTrailStatusResponse struct {
+	IsLogging                          *bool      `json:"IsLogging,omitzero"`
+	LatestCloudWatchLogsDeliveryError  *string    `json:"LatestCloudWatchLogsDeliveryError,omitzero"`
+	LatestCloudWatchLogsDeliveryTime   *time.Time `json:"LatestCloudWatchLogsDeliveryTime,omitzero"`
+	LatestDeliveryAttemptSucceeded     *string    `json:"LatestDeliveryAttemptSucceeded,omitzero"`
+	LatestDeliveryAttemptTime          *string    `json:"LatestDeliveryAttemptTime,omitzero"`
+	LatestDeliveryError                *string    `json:"LatestDeliveryError,omitzero"`
+	LatestDeliveryTime                 *time.Time `json:"LatestDeliveryTime,omitzero"`
+	LatestDigestDeliveryError          *string    `json:"LatestDigestDeliveryError,omitzero"`
+	LatestDigestDeliveryTime           *time.Time `json:"LatestDigestDeliveryTime,omitzero"`
+	LatestNotificationAttemptSucceeded *string    `json:"LatestNotificationAttemptSucceeded,omitzero"`
+	LatestNotificationAttemptTime      *string    `json:"LatestNotificationAttemptTime,omitzero"`
+	LatestNotificationError            *string    `json:"LatestNotificationError,omitzero"`
+	LatestNotificationTime             *time.Time `json:"LatestNotificationTime,omitzero"`
+	StartLoggingTime                   *time.Time `json:"StartLoggingTime,omitzero"`
+	StopLoggingTime                    *time.Time `json:"StopLoggingTime,omitzero"`
+	TimeLoggingStarted                 *string    `json:"TimeLoggingStarted,omitzero"`
+	TimeLoggingStopped                 *string    `json:"TimeLoggingStopped,omitzero"`
+}
+
+// InsightSelector is part of GetInsightSelectorsResponse.
+type InsightSelector struct {
+	EventCategories []string `json:"EventCategories,omitzero"`
+	// one of the values of InsightType
+	InsightType *string `json:"InsightType,omitzero"`
+}
+
+// ListPublicKeysRequest belongs to ListPublicKeys.
+type ListPublicKeysRequest struct {
+	EndTime   *time.Time `json:"EndTime,omitzero"`
+	NextToken *string    `json:"NextToken,omitzero"`
+	StartTime *time.Time `json:"StartTime,omitzero"`
+}
+
+// ListPublicKeysResponse belongs to ListPublicKeys.
+type ListPublicKeysResponse struct {
+	NextToken     *string     `json:"NextToken,omitzero"`
+	PublicKeyList []PublicKey `json:"PublicKeyList,omitzero"`
+}
+
+// ListTagsRequest belongs to ListTags.
+type ListTagsRequest struct {
+	NextToken *string `json:"NextToken,omitzero"`
+	// required
+	ResourceIdList []string `json:"ResourceIdList,omitzero"`
+}
+
+// ListTagsResponse belongs to ListTags.
+type ListTagsResponse struct {
+	NextToken       *string       `json:"NextToken,omitzero"`
+	ResourceTagList []ResourceTag `json:"ResourceTagList,omitzero"`
+}
+
+// ListTrailsRequest belongs to ListTrails.
+type ListTrailsRequest struct {
+	NextToken *string `json:"NextToken,omitzero"`
+}
+
+// ListTrailsResponse belongs to ListTrails.
+type ListTrailsResponse struct {
+	NextToken *string     `json:"NextToken,omitzero"`
+	Trails    []TrailInfo `json:"Trails,omitzero"`
 }
 
 // LookupAttribute is part of LookupEventsRequest.
@@ -43,8 +265,138 @@ type LookupEventsResponse struct {
 	NextToken *string `json:"NextToken,omitzero"`
 }
 
+// PublicKey is part of ListPublicKeysResponse.
+type PublicKey struct {
+	Fingerprint       *string    `json:"Fingerprint,omitzero"`
+	ValidityEndTime   *time.Time `json:"ValidityEndTime,omitzero"`
+	ValidityStartTime *time.Time `json:"ValidityStartTime,omitzero"`
+	Value             []byte     `json:"Value,omitzero"`
+}
+
+// PutEventSelectorsRequest belongs to PutEventSelectors.
+type PutEventSelectorsRequest struct {
+	AdvancedEventSelectors []AdvancedEventSelector `json:"AdvancedEventSelectors,omitzero"`
+	EventSelectors         []EventSelector         `json:"EventSelectors,omitzero"`
+	// required
+	TrailName *string `json:"TrailName,omitzero"`
+}
+
+// PutEventSelectorsResponse belongs to PutEventSelectors.
+type PutEventSelectorsResponse struct {
+	AdvancedEventSelectors []AdvancedEventSelector `json:"AdvancedEventSelectors,omitzero"`
+	EventSelectors         []EventSelector         `json:"EventSelectors,omitzero"`
+	TrailARN               *string                 `json:"TrailARN,omitzero"`
+}
+
+// RemoveTagsRequest belongs to RemoveTags.
+type RemoveTagsRequest struct {
+	// required
+	ResourceId *string `json:"ResourceId,omitzero"`
+	// required; number at most 200
+	TagsList []Tag `json:"TagsList,omitzero"`
+}
+
+// RemoveTagsResponse belongs to RemoveTags.
+type RemoveTagsResponse struct {
+}
+
 // Resource is part of Event.
 type Resource struct {
 	ResourceName *string `json:"ResourceName,omitzero"`
 	ResourceType *string `json:"ResourceType,omitzero"`
+}
+
+// ResourceTag is part of ListTagsResponse.
+type ResourceTag struct {
+	ResourceId *string `json:"ResourceId,omitzero"`
+	// number at most 200
+	TagsList []Tag `json:"TagsList,omitzero"`
+}
+
+// StartLoggingRequest belongs to StartLogging.
+type StartLoggingRequest struct {
+	// required
+	Name *string `json:"Name,omitzero"`
+}
+
+// StartLoggingResponse belongs to StartLogging.
+type StartLoggingResponse struct {
+}
+
+// StopLoggingRequest belongs to StopLogging.
+type StopLoggingRequest struct {
+	// required
+	Name *string `json:"Name,omitzero"`
+}
+
+// StopLoggingResponse belongs to StopLogging.
+type StopLoggingResponse struct {
+}
+
+// Tag is part of AddTagsRequest, CreateTrailRequest, RemoveTagsRequest, ResourceTag.
+type Tag struct {
+	// required; length 1 to 128
+	Key *string `json:"Key,omitzero"`
+	// length 1 to 256
+	Value *string `json:"Value,omitzero"`
+}
+
+// Trail is part of DescribeTrailsResponse, GetTrailResponse.
+type Trail struct {
+	CloudWatchLogsLogGroupArn  *string `json:"CloudWatchLogsLogGroupArn,omitzero"`
+	CloudWatchLogsRoleArn      *string `json:"CloudWatchLogsRoleArn,omitzero"`
+	HasCustomEventSelectors    *bool   `json:"HasCustomEventSelectors,omitzero"`
+	HasInsightSelectors        *bool   `json:"HasInsightSelectors,omitzero"`
+	HomeRegion                 *string `json:"HomeRegion,omitzero"`
+	IncludeGlobalServiceEvents *bool   `json:"IncludeGlobalServiceEvents,omitzero"`
+	IsMultiRegionTrail         *bool   `json:"IsMultiRegionTrail,omitzero"`
+	IsOrganizationTrail        *bool   `json:"IsOrganizationTrail,omitzero"`
+	KmsKeyId                   *string `json:"KmsKeyId,omitzero"`
+	LogFileValidationEnabled   *bool   `json:"LogFileValidationEnabled,omitzero"`
+	Name                       *string `json:"Name,omitzero"`
+	S3BucketName               *string `json:"S3BucketName,omitzero"`
+	S3KeyPrefix                *string `json:"S3KeyPrefix,omitzero"`
+	SnsTopicARN                *string `json:"SnsTopicARN,omitzero"`
+	SnsTopicName               *string `json:"SnsTopicName,omitzero"`
+	TrailARN                   *string `json:"TrailARN,omitzero"`
+}
+
+// TrailInfo is part of ListTrailsResponse.
+type TrailInfo struct {
+	HomeRegion *string `json:"HomeRegion,omitzero"`
+	Name       *string `json:"Name,omitzero"`
+	TrailARN   *string `json:"TrailARN,omitzero"`
+}
+
+// UpdateTrailRequest belongs to UpdateTrail.
+type UpdateTrailRequest struct {
+	CloudWatchLogsLogGroupArn  *string `json:"CloudWatchLogsLogGroupArn,omitzero"`
+	CloudWatchLogsRoleArn      *string `json:"CloudWatchLogsRoleArn,omitzero"`
+	EnableLogFileValidation    *bool   `json:"EnableLogFileValidation,omitzero"`
+	IncludeGlobalServiceEvents *bool   `json:"IncludeGlobalServiceEvents,omitzero"`
+	IsMultiRegionTrail         *bool   `json:"IsMultiRegionTrail,omitzero"`
+	IsOrganizationTrail        *bool   `json:"IsOrganizationTrail,omitzero"`
+	KmsKeyId                   *string `json:"KmsKeyId,omitzero"`
+	// required
+	Name         *string `json:"Name,omitzero"`
+	S3BucketName *string `json:"S3BucketName,omitzero"`
+	S3KeyPrefix  *string `json:"S3KeyPrefix,omitzero"`
+	SnsTopicName *string `json:"SnsTopicName,omitzero"`
+}
+
+// UpdateTrailResponse belongs to UpdateTrail.
+type UpdateTrailResponse struct {
+	CloudWatchLogsLogGroupArn  *string `json:"CloudWatchLogsLogGroupArn,omitzero"`
+	CloudWatchLogsRoleArn      *string `json:"CloudWatchLogsRoleArn,omitzero"`
+	IncludeGlobalServiceEvents *bool   `json:"IncludeGlobalServiceEvents,omitzero"`
+	IsMultiRegionTrail         *bool   `json:"IsMultiRegionTrail,omitzero"`
+	IsOrganizationTrail        *bool   `json:"IsOrganizationTrail,omitzero"`
+	KmsKeyId                   *string `json:"KmsKeyId,omitzero"`
+	LogFileValidationEnabled   *bool   `json:"LogFileValidationEnabled,omitzero"`
+	Name                       *string `json:"Name,omitzero"`
+	S3BucketName               *string `json:"S3BucketName,omitzero"`
+	S3KeyPrefix                *string `json:"S3KeyPrefix,omitzero"`
+	SnsTopicARN                *string `json:"SnsTopicARN,omitzero"`
+	SnsTopicName               *string `json:"SnsTopicName,omitzero"`
+	TrailARN                   *string `json:"TrailARN,omitzero"`
 }

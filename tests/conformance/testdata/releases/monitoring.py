@@ -1,4 +1,4 @@
-"""Creates and changes metrics, alarms, dashboards, metric filters and Auto Scaling groups."""
+"""Creates and changes metrics, alarms, dashboards, metric filters, trails and Auto Scaling groups."""
 import datetime
 import json
 
@@ -16,7 +16,19 @@ def put_orders(value):
     client("cloudwatch").put_metric_data(Namespace=ORDERS["Namespace"], MetricData=[datum])
 
 
+def create_trail():
+    """The trail does not log, because its files would change the bucket between two readings."""
+    statement = {"Effect": "Allow", "Principal": {"Service": "cloudtrail.amazonaws.com"},
+                 "Action": ["s3:GetBucketAcl", "s3:PutObject"],
+                 "Resource": ["arn:aws:s3:::trail", "arn:aws:s3:::trail/*"]}
+    client("s3").create_bucket(Bucket="trail")
+    client("s3").put_bucket_policy(Bucket="trail", Policy=json.dumps({"Statement": [statement]}))
+    client("cloudtrail").create_trail(Name="changes", S3BucketName="trail", EnableLogFileValidation=True, TagsList=TAGS)
+    client("cloudtrail").put_event_selectors(TrailName="changes", EventSelectors=[{"ReadWriteType": "WriteOnly"}])
+
+
 def create():
+    create_trail()
     cloudwatch = client("cloudwatch")
     put_orders(2.5)
     # Their states never change: the metric stays below the threshold, and missing data counts as good.

@@ -22,7 +22,7 @@ SKIPPED = {
     "autoscaling": "DescribeAdjustmentTypes DescribeAutoScalingNotificationTypes DescribeLifecycleHookTypes "
                    "DescribeMetricCollectionTypes DescribeScalingProcessTypes DescribeTerminationPolicyTypes",
     "bedrock-runtime": "Converse ConverseStream InvokeModel InvokeModelWithResponseStream CountTokens ApplyGuardrail",
-    "cloudtrail": "LookupEvents",
+    "cloudtrail": "LookupEvents GetInsightSelectors",
     "cloudwatch": "GetMetricData GetMetricStatistics ListMetrics DescribeAlarmHistory",
     "ec2": "DescribeInstanceTypes DescribeInstanceTypeOfferings",
     "ecr": "GetAuthorizationToken",
@@ -76,6 +76,7 @@ CONSTANTS = {
 # What answers call an input member, in lower case, where the rules of candidates do not find it.
 ALIASES = {
     "bedrock": {"modelidentifier": "modelid", "provisionedmodelid": "provisionedmodelarn"},
+    "cloudtrail": {"trailname": "name", "resourceidlist": "trailarn"},
     "ecr": {"imageids": "imageids", "layerdigest": "digest", "layerdigests": "digest"},
     "eks": {"name": "cluster", "principalarn": "accessentry", "identityproviderconfig": "identityproviderconfigs"},
     "events": {"rule": "rulename"},

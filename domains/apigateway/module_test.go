@@ -80,17 +80,17 @@ func TestOperations_PermissionsThatARequestNeeds(t *testing.T) {
 	} {
 		op, in, err := r.decode(request)
 		require.NoError(t, err)
+		plan, err := op.NewPlan(r.call(), in, nil)
+		require.NoError(t, err)
 		var needs []string
-		for _, ref := range op.Refs(r.call(), in) {
+		for _, ref := range plan.Refs {
 			needs = append(needs, ref.Action+" "+ref.Name)
 		}
-		if op.Mutating {
-			for _, passed := range op.Passes(r.call(), in) {
-				needs = append(needs, passed.ARN)
-			}
-			for _, permission := range op.Needs(r.call(), in) {
-				needs = append(needs, permission.Action)
-			}
+		for _, passed := range plan.Passes {
+			needs = append(needs, passed.ARN)
+		}
+		for _, permission := range plan.Needs {
+			needs = append(needs, permission.Action)
 		}
 		assert.Equal(t, want, needs, request)
 	}

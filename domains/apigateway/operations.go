@@ -5,11 +5,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/mulgadc/spinifex/domains/apigateway/imports"
-	"github.com/mulgadc/spinifex/domains/apigateway/spec"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/apigatewayv2"
-	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
 const (
@@ -107,93 +104,4 @@ func operation[In, Out any](
 ) aws.Operation {
 	method, template, _ := strings.Cut(request, " ")
 	return authorizedByPath(aws.NewOperation(signingName, name, method != http.MethodGet, nil, handler), method, template)
-}
-
-func authorizedByPath(op aws.Operation, method, template string) aws.Operation {
-	op.Refs = func(call *aws.Call, in any) []aws.Ref {
-		path := spec.ExpandPath(template, func(member string) string { return resource.Member(in, member) })
-		if template == "/tags" {
-			path = tagsPath(resource.Member(in, "ResourceArn"))
-		}
-		refs := []aws.Ref{{Type: pathType, Name: path, Action: signingName + ":" + method}}
-		if createsTags(in) {
-			if _, existing := in.(*api.ReimportApiRequest); !existing {
-				path += "/*"
-			}
-			tags := tagsPath(arnOf(call.Region, path))
-			refs = append(refs, aws.Ref{Type: pathType, Name: tags, Action: signingName + ":POST"})
-		}
-		return refs
-	}
-	if op.Mutating {
-		op.Conditions = importedTagKeys
-		op.Passes = passedRoles
-		op.Needs = logDeliveryPermission
-	}
-	return op
-}
-
-func createsTags(in any) bool {
-	switch in := in.(type) {
-	case *api.CreateApiRequest:
-		return len(in.Tags) > 0
-	case *api.CreateStageRequest:
-		return len(in.Tags) > 0
-	case *api.CreateVpcLinkRequest:
-		return len(in.Tags) > 0
-	case *api.CreateDomainNameRequest:
-		return len(in.Tags) > 0
-	}
-	return len(importedTags(in)) > 0
-}
-
-// importedTags returns the tags in an input's OpenAPI document. The handler rejects a document that cannot be parsed.
-func importedTags(in any) map[string]string {
-	if body := resource.Member(in, "Body"); body != "" {
-		if document, err := imports.Parse(body, resource.Member(in, "Basepath")); err == nil {
-			return document.Tags
-		}
-	}
-	return nil
-}
-
-func importedTagKeys(_ *aws.Call, in any) map[string][]string {
-	keys := map[string][]string{}
-	for name, value := range importedTags(in) {
-		key := "aws:RequestTag/" + strings.ToLower(name)
-		keys[key] = append(keys[key], value)
-		keys["aws:TagKeys"] = append(keys["aws:TagKeys"], name)
-	}
-	return keys
-}
-
-func passedRoles(_ *aws.Call, in any) []aws.PassedRole {
-	arns := []string{resource.Member(in, "CredentialsArn"), resource.Member(in, "AuthorizerCredentialsArn")}
-	if body := resource.Member(in, "Body"); body != "" {
-		// The handler rejects a document that cannot be parsed here.
-		if document, err := imports.Parse(body, resource.Member(in, "Basepath")); err == nil {
-			arns = document.Definition.Roles()
-		}
-	}
-	var roles []aws.PassedRole
-	for _, arn := range arns {
-		if arn != "" {
-			roles = append(roles, aws.PassedRole{ARN: arn, Service: servicePrincipal})
-		}
-	}
-	return roles
-}
-
-func logDeliveryPermission(_ *aws.Call, in any) []aws.Permission {
-	var settings *api.AccessLogSettings
-	switch in := in.(type) {
-	case *api.CreateStageRequest:
-		settings = in.AccessLogSettings
-	case *api.UpdateStageRequest:
-		settings = in.AccessLogSettings
-	}
-	if settings == nil {
-		return nil
-	}
-	return []aws.Permission{{Action: "logs:CreateLogDelivery", Resource: "*"}}
 }

@@ -38,12 +38,17 @@ func (s *Service) resolveResource(ctx context.Context, call *aws.Call, query *aw
 		facts.ARN = prefix + query.Name
 	}
 	path := strings.TrimPrefix(facts.ARN, prefix)
-	if escaped, ok := strings.CutPrefix(path, "/tags/"); ok {
+	escaped, isTags := strings.CutPrefix(path, "/tags/")
+	if isTags {
 		arn, _ := url.QueryUnescape(escaped) // an invalid escape names no resource
 		path = strings.TrimPrefix(arn, prefix)
 	}
-	for _, r := range recordsOnPath(snap, path) {
+	passed := recordsOnPath(snap, path)
+	for _, r := range passed {
 		maps.Copy(facts.Tags, resource.TagMap(r.Meta().Tags))
+	}
+	if len(passed) > 0 && !isTags {
+		facts.Conditions = storedKeys(query, passed[len(passed)-1], path)
 	}
 	return facts, nil
 }

@@ -172,6 +172,8 @@ func withFacts(common *aws.Authorization, facts *aws.Facts, stated map[string][]
 	keys := map[string][]string{}
 	maps.Copy(keys, stated)
 	maps.Copy(keys, facts.Conditions)
+	// A Ref may list a key without a value to ask the resolver for the stored one. If there is none, it is absent.
+	maps.DeleteFunc(keys, func(_ string, values []string) bool { return len(values) == 0 })
 	arn, _ := aws.ParseARN(facts.ARN) // a resource that has tags has a valid ARN
 	for name, value := range facts.Tags {
 		for _, prefix := range []string{"aws", arn.Service} {

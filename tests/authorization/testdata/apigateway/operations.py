@@ -28,8 +28,8 @@ gateway.delete_cors_configuration(**api)
 exercise("route", "RouteId", api, {"AuthorizationType": "AWS_IAM"}, RouteKey="$default")
 exercise("integration", "IntegrationId", api, {"CredentialsArn": caller}, IntegrationType="AWS_PROXY",
          IntegrationUri=FUNCTION, PayloadFormatVersion="2.0", CredentialsArn=caller)
-exercise("authorizer", "AuthorizerId", api, {"AuthorizerCredentialsArn": caller}, AuthorizerCredentialsArn=caller,
-         **AUTHORIZER)
+authorizer = {"AuthorizerCredentialsArn": caller, **AUTHORIZER}
+exercise("authorizer", "AuthorizerId", api, authorizer, **authorizer)
 
 body = document("AWS_IAM", "CUSTOM", tags=[{"name": "team", "x-amazon-apigateway-tag-value": "web"}])
 gateway.import_api(Body=body)
@@ -52,7 +52,8 @@ record = {"Name": proof["Name"], "Type": "CNAME", "TTL": 60, "ResourceRecords": 
 setup("route53").change_resource_record_sets(
     HostedZoneId=zone, ChangeBatch={"Changes": [{"Action": "CREATE", "ResourceRecordSet": record}]})
 wait(lambda: acm.describe_certificate(**certificate)["Certificate"]["Status"] == "ISSUED")
-domain = exercise("domain_name", "DomainName", {}, DomainName=NAME, DomainNameConfigurations=[certificate], Tags=TAGS)
+configured = {"DomainNameConfigurations": [certificate]}
+domain = exercise("domain_name", "DomainName", {}, configured, DomainName=NAME, Tags=TAGS, **configured)
 exercise("api_mapping", "ApiMappingId", domain, api, Stage="live", **api)
 
 vpc = setup("ec2").create_vpc(CidrBlock="10.0.0.0/16")["Vpc"]["VpcId"]

@@ -290,8 +290,8 @@ func (s *Service) GetFunction(
 	if reserved := q.function.Reserved; reserved != nil {
 		out.Concurrency = &api.Concurrency{ReservedConcurrentExecutions: new(int32(*reserved))}
 	}
-	if len(q.function.Tags) > 0 {
-		out.Tags = resource.TagMap(q.function.Tags)
+	if err := s.showTags(ctx, call, q, out); err != nil {
+		return nil, err
 	}
 	if image := q.config.Spec.Image; image != nil {
 		out.Code = &api.FunctionCodeLocation{

@@ -61,3 +61,25 @@ func (s *Service) ListTags(
 	tagged, err := d.Tagged(ctx, call.Account, []string{*in.Resource})
 	return &api.ListTagsResponse{Tags: resource.TagMap(tagged[*in.Resource])}, err
 }
+
+// showTags adds a function's tags to the output of GetFunction, or the reason why the caller may not list them.
+func (s *Service) showTags(ctx context.Context, call *aws.Call, q qualified, out *api.GetFunctionResponse) error {
+	if len(q.function.Tags) == 0 {
+		return nil
+	}
+	may, err := s.host.Client(asCaller(call)).Permit(ctx)
+	if err != nil {
+		return err
+	}
+	need := aws.Permission{Action: "lambda:" + api.OpListTags, Resource: q.name.Unqualified().ARN()}
+	err = may(ctx, need, aws.ResourcePolicy{})
+	if denied := refusal(err); denied != nil {
+		out.TagsError = &api.TagsError{ErrorCode: new("AccessDeniedException"), Message: &denied.Message}
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	out.Tags = resource.TagMap(q.function.Tags)
+	return nil
+}

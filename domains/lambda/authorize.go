@@ -1,20 +1,13 @@
 package lambda
 
 import (
-	"cmp"
-	"maps"
-
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
-	"github.com/mulgadc/spinifex/foundation/aws/api/ec2"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/lambda"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
-const (
-	authTypeKey    = "lambda:FunctionUrlAuthType"
-	getLayerAction = "lambda:GetLayerVersion"
-)
+const getLayerAction = "lambda:GetLayerVersion"
 
 // functionARNs returns the ARN that an input names. For a malformed name it returns none, so that the call is
 // authorized against "*" and the handler reports the error.
@@ -96,21 +89,7 @@ func layerByARN(_ *aws.Call, in *api.GetLayerVersionByArnRequest) []aws.Ref {
 	return []aws.Ref{{Type: kindLayer, Name: *in.Arn, Action: getLayerAction}}
 }
 
-// withInputKeys adds the condition keys of the operations on permissions and URLs.
-func withInputKeys(op aws.Operation) aws.Operation {
-	op.Conditions = func(_ *aws.Call, in any) map[string][]string {
-		keys := map[string][]string{}
-		if principal := resource.Member(in, "Principal"); principal != "" {
-			keys["lambda:Principal"] = []string{principal}
-		}
-		authType := cmp.Or(resource.Member(in, "AuthType"), resource.Member(in, "FunctionUrlAuthType"))
-		if authType != "" {
-			keys[authTypeKey] = []string{authType}
-		}
-		return keys
-	}
-	return op
-}
+func onURL(op aws.Operation) aws.Operation { return withKeys(onFunction(op), urlKeys) }
 
 func changesIn(in any) *changes {
 	if create, ok := in.(*api.CreateFunctionRequest); ok {
@@ -119,12 +98,10 @@ func changesIn(in any) *changes {
 	return in.(*changes)
 }
 
-// configures adds what CreateFunction and UpdateFunctionConfiguration need for the role, layers, tags and a VPC.
+// configures adds what CreateFunction and UpdateFunctionConfiguration need for the role, layers and tags.
 func configures(op aws.Operation) aws.Operation {
 	op.Passes = passedRoles
 	op.Needs = configurationNeeds
-	op.Conditions = configurationKeys
-	op.Prepare = vpcKey
 	return callsAsCaller(op)
 }
 
@@ -150,35 +127,4 @@ func configurationNeeds(call *aws.Call, in any) []aws.Permission {
 		}
 	}
 	return needs
-}
-
-func configurationKeys(_ *aws.Call, in any) map[string][]string {
-	given := changesIn(in)
-	vpc := resource.Value(given.VpcConfig)
-	keys := map[string][]string{
-		"lambda:Layer":            given.Layers,
-		"lambda:SubnetIds":        vpc.SubnetIds,
-		"lambda:SecurityGroupIds": vpc.SecurityGroupIds,
-	}
-	maps.DeleteFunc(keys, func(_ string, values []string) bool { return len(values) == 0 })
-	return keys
-}
-
-// vpcKey sets lambda:VpcIds, which the input only implies. The handler refuses subnets of more than one VPC.
-func vpcKey(call *aws.Call, in any, lookup aws.Lookup) (aws.Implied, error) {
-	subnets := resource.Value(changesIn(in).VpcConfig).SubnetIds
-	name, err := nameIn(call, in)
-	if len(subnets) == 0 || err != nil {
-		return aws.Implied{}, nil
-	}
-	out, err := lookup(ec2.Service, ec2.OpDescribeSubnets, &ec2.DescribeSubnetsRequest{SubnetIds: distinct(subnets)})
-	if err != nil {
-		return aws.Implied{}, explainEC2Error(ec2.OpDescribeSubnets, err)
-	}
-	var vpcs []string
-	for _, subnet := range out.(*ec2.DescribeSubnetsResult).Subnets {
-		vpcs = append(vpcs, resource.Value(subnet.VpcId))
-	}
-	keys := map[string][]string{"lambda:VpcIds": distinct(vpcs)}
-	return aws.Implied{Conditions: map[string]map[string][]string{name.Unqualified().ARN(): keys}}, nil
 }

@@ -28,10 +28,11 @@ func (s *Service) operations() []aws.Operation {
 }
 
 func (s *Service) functionOperations() []aws.Operation {
+	update := configures(operation(api.OpUpdateFunctionConfiguration, writes, s.UpdateFunctionConfiguration))
 	return []aws.Operation{
 		s.createOperation(),
 		s.updateCodeOperation(),
-		onLatest(configures(operation(api.OpUpdateFunctionConfiguration, writes, s.UpdateFunctionConfiguration))),
+		withKeys(onLatest(update), updateKeys),
 		onFunction(callsAsCaller(operation(api.OpGetFunction, reads, s.GetFunction))),
 		onFunction(callsAsCaller(operation(api.OpGetFunctionConfiguration, reads, s.GetFunctionConfiguration))),
 		onFunction(callsAsCaller(operation(api.OpPublishVersion, writes, s.PublishVersion))),
@@ -54,8 +55,8 @@ func (s *Service) functionOperations() []aws.Operation {
 
 func (s *Service) settingOperations() []aws.Operation {
 	return []aws.Operation{
-		onFunction(withInputKeys(operation(api.OpAddPermission, writes, s.AddPermission))),
-		onFunction(operation(api.OpRemovePermission, writes, s.RemovePermission)),
+		withKeys(onFunction(operation(api.OpAddPermission, writes, s.AddPermission)), addedStatementKeys),
+		withKeys(onFunction(operation(api.OpRemovePermission, writes, s.RemovePermission)), removedStatementKeys),
 		onFunction(operation(api.OpGetPolicy, reads, s.GetPolicy)),
 
 		onFunction(operation(api.OpPutFunctionConcurrency, writes, s.PutFunctionConcurrency)),
@@ -72,10 +73,10 @@ func (s *Service) settingOperations() []aws.Operation {
 		onFunction(operation(api.OpDeleteFunctionEventInvokeConfig, writes, s.DeleteFunctionEventInvokeConfig)),
 		onFunction(operation(api.OpListFunctionEventInvokeConfigs, reads, s.ListFunctionEventInvokeConfigs)),
 
-		onFunction(withInputKeys(operation(api.OpCreateFunctionUrlConfig, writes, s.CreateFunctionUrlConfig))),
-		onFunction(withInputKeys(operation(api.OpUpdateFunctionUrlConfig, writes, s.UpdateFunctionUrlConfig))),
-		onFunction(operation(api.OpGetFunctionUrlConfig, reads, s.GetFunctionUrlConfig)),
-		onFunction(operation(api.OpDeleteFunctionUrlConfig, writes, s.DeleteFunctionUrlConfig)),
+		onURL(operation(api.OpCreateFunctionUrlConfig, writes, s.CreateFunctionUrlConfig)),
+		onURL(operation(api.OpUpdateFunctionUrlConfig, writes, s.UpdateFunctionUrlConfig)),
+		onURL(operation(api.OpGetFunctionUrlConfig, reads, s.GetFunctionUrlConfig)),
+		onURL(operation(api.OpDeleteFunctionUrlConfig, writes, s.DeleteFunctionUrlConfig)),
 		onFunction(operation(api.OpListFunctionUrlConfigs, reads, s.ListFunctionUrlConfigs)),
 
 		onFunction(operation(api.OpGetFunctionCodeSigningConfig, reads, s.GetFunctionCodeSigningConfig)),
@@ -102,8 +103,7 @@ func (s *Service) layerOperations() []aws.Operation {
 
 func (s *Service) createOperation() aws.Operation {
 	op := configures(operation(api.OpCreateFunction, writes, s.CreateFunction))
-	op.Resources = functionARNs
-	return op.WithQuota(s.functions().Use())
+	return withKeys(onOptionalFunction(op), creationKeys).WithQuota(s.functions().Use())
 }
 
 func (s *Service) updateCodeOperation() aws.Operation {

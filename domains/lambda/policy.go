@@ -50,6 +50,19 @@ func newStatement(id, principal, action, arn string) (statement, error) {
 	return st, nil
 }
 
+// decodedPrincipal returns the principal of a statement that was read from a document.
+func (st statement) decodedPrincipal() string {
+	principal := st.Principal
+	if members, ok := principal.(map[string]any); ok {
+		principal = members["AWS"]
+		if principal == nil {
+			principal = members["Service"]
+		}
+	}
+	text, _ := principal.(string)
+	return text
+}
+
 func invalidPrincipal() error {
 	return invalid("The provided principal was invalid. Please check the principal and try again.")
 }

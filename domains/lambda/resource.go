@@ -71,7 +71,7 @@ func (s *Service) resolve(ctx context.Context, call *aws.Call, query *aws.Resolv
 		if err != nil || name.ARN() != query.Name {
 			return unknown, nil
 		}
-		return s.resolveFunction(ctx, name, query.Action)
+		return s.resolveFunction(ctx, name, query)
 	case kind == kindLayer:
 		name, ok := parseLayerVersion(s.host.Region, query.Name)
 		if !ok {
@@ -88,17 +88,15 @@ func (s *Service) resolve(ctx context.Context, call *aws.Call, query *aws.Resolv
 	return unknown, nil
 }
 
-func (s *Service) resolveFunction(ctx context.Context, name lambdaapi.Name, action string) (*aws.Facts, error) {
+func (s *Service) resolveFunction(
+	ctx context.Context, name lambdaapi.Name, query *aws.ResolveInput,
+) (*aws.Facts, error) {
 	q, err := s.find(ctx, name)
 	facts, err := q.facts(err)
 	if err != nil || facts.Missing != nil {
 		return facts, err
 	}
-	// The other operations on URLs take this key from their input.
-	usesStored := action == "lambda:"+api.OpGetFunctionUrlConfig || action == "lambda:"+api.OpDeleteFunctionUrlConfig
-	if url := q.settings(name.Qualifier).URL; url != nil && usesStored {
-		facts.Conditions = map[string][]string{authTypeKey: {url.AuthType}}
-	}
+	facts.Conditions = q.storedKeys(query)
 	return facts, nil
 }
 

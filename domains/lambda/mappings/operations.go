@@ -15,10 +15,9 @@ const (
 func (s *Service) operations() []aws.Operation {
 	const service = lambdaapi.SigningName
 	create := aws.NewOperation(service, api.OpCreateEventSourceMapping, writes, nil, s.CreateEventSourceMapping)
-	create = aws.WithConditions(create, createConditions)
 	update := aws.NewOperation(service, api.OpUpdateEventSourceMapping, writes, nil, s.UpdateEventSourceMapping)
 	return []aws.Operation{
-		aws.WithPermissions(create, needsTagging).WithQuota(s.mappings().Use()),
+		aws.WithPlan(create, planCreation).WithQuota(s.mappings().Use()),
 		onMapping(aws.WithPermissions(update, needsNewFunction)),
 		onMapping(aws.NewOperation(service, api.OpGetEventSourceMapping, reads, nil, s.GetEventSourceMapping)),
 		onMapping(aws.NewOperation(service, api.OpDeleteEventSourceMapping, writes, nil, s.DeleteEventSourceMapping)),
@@ -47,15 +46,12 @@ func functionConditions(call *aws.Call, functionName *string) map[string][]strin
 	return map[string][]string{functionKey: {name.ARN()}}
 }
 
-func createConditions(call *aws.Call, in *api.CreateEventSourceMappingRequest) map[string][]string {
-	return functionConditions(call, in.FunctionName)
-}
-
-func needsTagging(call *aws.Call, in *api.CreateEventSourceMappingRequest) []aws.Permission {
-	if len(in.Tags) == 0 {
-		return nil
+func planCreation(p *aws.Plan, in *api.CreateEventSourceMappingRequest) error {
+	p.On(aws.AnyResource, functionConditions(p.Call, in.FunctionName))
+	if len(in.Tags) > 0 {
+		p.Need("lambda:TagResource", mappingARN(p.Call, "*"), nil)
 	}
-	return []aws.Permission{{Action: "lambda:TagResource", Resource: mappingARN(call, "*")}}
+	return nil
 }
 
 // needsNewFunction keeps a caller who is limited to some functions from pointing a mapping at another one.

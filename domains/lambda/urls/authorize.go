@@ -23,6 +23,7 @@ func (q *request) authorize(body []byte) (*aws.Call, error) {
 	}
 	ctx, facts := q.r.Context(), q.url.Facts
 	keys := map[string][]string{
+		"lambda:FunctionArn":           {facts.ARN},
 		"lambda:FunctionUrlAuthType":   {q.url.AuthType},
 		"lambda:InvokedViaFunctionUrl": {"true"},
 	}

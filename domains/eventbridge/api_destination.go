@@ -21,10 +21,11 @@ func (s *Service) destinationOperations() []aws.Operation {
 	update := operation(api.OpUpdateApiDestination, writes, s.UpdateApiDestination)
 	update.Refs = destinationRefs
 	update.Prepare = pinConnection
+	describe := onNamed(kindDestination, operation(api.OpDescribeApiDestination, reads, s.DescribeApiDestination))
 	return []aws.Operation{
 		create.WithQuota(s.destinations().Use()),
 		update,
-		onNamed(kindDestination, operation(api.OpDescribeApiDestination, reads, s.DescribeApiDestination)),
+		aws.WithPlan(describe, planDestinationRead),
 		onNamed(kindDestination, operation(api.OpDeleteApiDestination, writes, s.DeleteApiDestination)),
 		operation(api.OpListApiDestinations, reads, s.ListApiDestinations),
 	}
@@ -37,6 +38,17 @@ func destinationRefs(_ *aws.Call, in any) []aws.Ref {
 		refs = append(refs, aws.Ref{Type: kindConnection, Name: arn})
 	}
 	return refs
+}
+
+// planDestinationRead also authorizes DescribeApiDestination on the connection, which may have been deleted.
+func planDestinationRead(p *aws.Plan, in *api.DescribeApiDestinationRequest) error {
+	out, err := p.Lookup(signingName, api.OpDescribeApiDestination, in)
+	if err != nil {
+		return err
+	}
+	arn := *out.(*api.DescribeApiDestinationResponse).ConnectionArn
+	p.Refs = append(p.Refs, aws.Ref{Type: kindConnection, Name: arn, Optional: true})
+	return nil
 }
 
 // pinConnection adds the current connection to an update that changes how its credentials are used. The call is then

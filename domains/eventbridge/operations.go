@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 
@@ -28,15 +29,8 @@ func (s *Service) operations() []aws.Operation {
 		return taggingNeeds(in.Tags, createBus.Resources(call, in)[0])
 	})
 
-	putRule := onRule("Name", operation(api.OpPutRule, writes, s.PutRule)).WithQuota(s.rules().Use())
-	putRule = aws.WithPermissions(putRule, func(call *aws.Call, in *api.PutRuleRequest) []aws.Permission {
-		return taggingNeeds(in.Tags, putRule.Resources(call, in)[0])
-	})
-	putRule = aws.WithPassedRoles(aws.WithConditions(putRule, patternKeys), ruleRole)
-	putRule.Prepare = exemptUpdateFromQuota
-
-	putTargets := onRule("Rule", operation(api.OpPutTargets, writes, s.PutTargets))
-	putTargets = aws.WithPassedRoles(aws.WithConditions(putTargets, targetKeys), targetRoles)
+	putRule := aws.WithPlan(operation(api.OpPutRule, writes, s.PutRule), planRule).WithQuota(s.rules().Use())
+	putTargets := aws.WithPlan(operation(api.OpPutTargets, writes, s.PutTargets), planTargets)
 
 	putEvents := aws.WithRefs(operation(api.OpPutEvents, writes, s.PutEvents), entryRefs)
 	putEvents.DataEvent = true
@@ -54,7 +48,7 @@ func (s *Service) operations() []aws.Operation {
 		onRule("Name", operation(api.OpEnableRule, writes, s.EnableRule)),
 		onRule("Name", operation(api.OpDisableRule, writes, s.DisableRule)),
 		onRule("Name", operation(api.OpDeleteRule, writes, s.DeleteRule)),
-		operation(api.OpListRules, reads, s.ListRules),
+		aws.WithPlan(operation(api.OpListRules, reads, s.ListRules), planRuleListing),
 		operation(api.OpListRuleNamesByTarget, reads, s.ListRuleNamesByTarget),
 		putTargets,
 		onRule("Rule", operation(api.OpRemoveTargets, writes, s.RemoveTargets)),
@@ -116,41 +110,49 @@ func taggingNeeds(tags []api.Tag, arn string) []aws.Permission {
 	return []aws.Permission{{Action: signingName + ":" + api.OpTagResource, Resource: arn}}
 }
 
-// exemptUpdateFromQuota lets an account at its limit still change its rules.
-func exemptUpdateFromQuota(_ *aws.Call, input any, lookup aws.Lookup) (aws.Implied, error) {
-	in := input.(*api.PutRuleRequest)
+// planRuleListing uses the ARN on which AWS's managed policies allow ListRules.
+func planRuleListing(p *aws.Plan, _ *api.ListRulesRequest) error {
+	p.On(p.Call.ARN(signingName, typeRule+"/*"), nil)
+	return nil
+}
+
+func planRule(p *aws.Plan, in *api.PutRuleRequest) error {
+	arn := requestedRuleARN(p.Call, in, "Name")
+	p.Refs = []aws.Ref{{Type: typeRule, Name: arn, Optional: true, Conditions: patternKeys(in)}}
+	p.KeysByARN = map[string]map[string][]string{arn: {"events:creatorAccount": {p.Call.Account}}}
+	p.Needs = taggingNeeds(in.Tags, arn)
+	p.Pass(resource.Value(in.RoleArn), servicePrincipal, arn)
+
 	describe := &api.DescribeRuleRequest{Name: in.Name, EventBusName: in.EventBusName}
-	_, err := lookup(signingName, api.OpDescribeRule, describe)
-	if err == nil {
-		return aws.Implied{QuotaUse: []aws.Use{}}, nil
+	_, err := p.Lookup(signingName, api.OpDescribeRule, describe)
+	if err == nil { // an account at its limit can still change its rules
+		p.QuotaUse = []aws.Use{}
 	}
 	if refusal, ok := errors.AsType[*aws.Error](err); ok && refusal.Code == api.CodeResourceNotFoundException {
-		return aws.Implied{}, nil
+		return nil
 	}
-	return aws.Implied{}, err
+	return err
 }
 
 // patternKeys returns the condition keys for the literal values in a rule's pattern. An operator such as prefix
 // appears as its JSON text, so that it cannot satisfy a condition that lists exact values.
-func patternKeys(call *aws.Call, in *api.PutRuleRequest) map[string][]string {
-	keys := map[string][]string{"events:creatorAccount": {call.Account}}
+func patternKeys(in *api.PutRuleRequest) map[string][]string {
 	var fields map[string]any
 	_ = json.Unmarshal([]byte(resource.Value(in.EventPattern)), &fields) // the handler rejects an invalid pattern
-	collectPatternKeys(keys, "events:", fields)
+	keys := map[string][]string{}
+	collectPatternKeys(keys, "events:", fields, true)
 	// A field that only some alternatives of $or name does not restrict the rule, so it must not satisfy a condition.
-	for _, name := range []string{"source", "detail-type"} {
-		if fields[name] == nil {
-			delete(keys, "events:"+name)
-		}
-	}
+	required := map[string][]string{}
+	collectPatternKeys(required, "events:", fields, false)
+	maps.DeleteFunc(keys, func(key string, _ []string) bool { return required[key] == nil })
 	return keys
 }
 
-func collectPatternKeys(keys map[string][]string, prefix string, fields map[string]any) {
+func collectPatternKeys(keys map[string][]string, prefix string, fields map[string]any, withAlternatives bool) {
 	for name, value := range fields {
 		key := prefix + name
 		if nested, isObject := value.(map[string]any); isObject {
-			collectPatternKeys(keys, key+".", nested)
+			collectPatternKeys(keys, key+".", nested, withAlternatives)
 		}
 		items, _ := value.([]any)
 		isKey := key == "events:source" || key == "events:detail-type" || strings.HasPrefix(key, "events:detail.")
@@ -159,7 +161,9 @@ func collectPatternKeys(keys map[string][]string, prefix string, fields map[stri
 			text, isString := item.(string)
 			switch {
 			case name == "$or" && isObject:
-				collectPatternKeys(keys, prefix, alternative)
+				if withAlternatives {
+					collectPatternKeys(keys, prefix, alternative, true)
+				}
 			case isKey && isString:
 				keys[key] = append(keys[key], text)
 			case isKey:
@@ -169,30 +173,15 @@ func collectPatternKeys(keys map[string][]string, prefix string, fields map[stri
 	}
 }
 
-func ruleRole(call *aws.Call, in *api.PutRuleRequest) []aws.PassedRole {
-	if in.RoleArn == nil {
-		return nil
-	}
-	return []aws.PassedRole{{ARN: *in.RoleArn, Service: servicePrincipal, Resource: requestedRuleARN(call, in, "Name")}}
-}
-
-func targetKeys(_ *aws.Call, in *api.PutTargetsRequest) map[string][]string {
-	var arns []string
+func planTargets(p *aws.Plan, in *api.PutTargetsRequest) error {
+	arn := requestedRuleARN(p.Call, in, "Rule")
+	keys := aws.Keys{}
 	for _, t := range in.Targets {
-		arns = append(arns, *t.Arn)
+		keys.AddString("events:TargetArn", t.Arn)
+		p.Pass(resource.Value(t.RoleArn), servicePrincipal, arn)
 	}
-	return map[string][]string{"events:TargetArn": arns}
-}
-
-func targetRoles(call *aws.Call, in *api.PutTargetsRequest) []aws.PassedRole {
-	var roles []aws.PassedRole
-	for _, t := range in.Targets {
-		if t.RoleArn != nil {
-			arn := requestedRuleARN(call, in, "Rule")
-			roles = append(roles, aws.PassedRole{ARN: *t.RoleArn, Service: servicePrincipal, Resource: arn})
-		}
-	}
-	return roles
+	p.On(arn, keys)
+	return nil
 }
 
 // entryRefs authorizes each distinct combination of bus, source and detail type.

@@ -328,11 +328,13 @@ func TestNewEvent_Rejected(t *testing.T) {
 }
 
 func TestPatternKeys(t *testing.T) {
-	text := `{"source":["a",{"prefix":"b"}],"detail":{"x":[1]},"$or":[{"source":["c"]},{"detail-type":["d"]}]}`
-	keys := patternKeys(&aws.Call{}, &api.PutRuleRequest{EventPattern: &text})
+	text := `{"source":["a",{"prefix":"b"}],"detail":{"x":[1]},
+		"$or":[{"source":["c"]},{"detail-type":["d"]},{"detail":{"service":["e"]}}]}`
+	keys := patternKeys(&api.PutRuleRequest{EventPattern: &text})
 	assert.ElementsMatch(t, []string{"a", `{"prefix":"b"}`, "c"}, keys["events:source"])
 	assert.Equal(t, []string{"1"}, keys["events:detail.x"])
 	assert.NotContains(t, keys, "events:detail-type")
+	assert.NotContains(t, keys, "events:detail.service")
 }
 
 func TestRouter_OneAccountDoesNotBlockOthers(t *testing.T) {

@@ -30,7 +30,7 @@ func (s *Service) sourceOperations() []aws.Operation {
 		}
 		ops[i].Prepare = sourceTags
 	}
-	ops[0] = aws.WithPermissions(ops[0], putSourceNeeds)
+	ops[0] = aws.WithPlan(ops[0], planSource)
 	list := aws.NewOperation(signingName, api.OpDescribeDeliverySources, reads, nil, s.DescribeDeliverySources)
 	return append(ops, list)
 }
@@ -44,12 +44,19 @@ func sourceInARN(call *aws.Call, arn string) (name string, isSource bool) {
 	return strings.CutPrefix(arn, sourceARN(call, ""))
 }
 
-func putSourceNeeds(call *aws.Call, in *api.PutDeliverySourceRequest) []aws.Permission {
-	needs := []aws.Permission{{Action: "events:AllowVendedLogDeliveryForResource", Resource: *in.ResourceArn}}
+func planSource(p *aws.Plan, in *api.PutDeliverySourceRequest) error {
+	p.Targets[0].Keys = aws.Keys{"logs:LogGeneratingResourceArns": {*in.ResourceArn}}
+	p.Need("events:AllowVendedLogDeliveryForResource", *in.ResourceArn, nil)
 	if len(in.Tags) > 0 {
-		needs = append(needs, aws.Permission{Action: "logs:TagResource", Resource: sourceARN(call, *in.Name)})
+		p.Need("logs:TagResource", sourceARN(p.Call, *in.Name), nil)
 	}
-	return needs
+	return nil
+}
+
+// withSourceTags is for an operation on tags, which names a group or a source. The gateway finds only a group's tags.
+func withSourceTags(op aws.Operation) aws.Operation {
+	op.Prepare = sourceTags
+	return op
 }
 
 // sourceTags gives policies the tags of the source that an input names.
@@ -57,6 +64,9 @@ func sourceTags(call *aws.Call, in any, lookup aws.Lookup) (aws.Implied, error) 
 	name, isSource := sourceInARN(call, resource.Member(in, "ResourceArn"))
 	if !isSource {
 		name = resource.Member(in, "Name")
+	}
+	if name == "" {
+		return aws.Implied{}, nil
 	}
 	out, err := lookup(signingName, api.OpGetDeliverySource, &api.GetDeliverySourceRequest{Name: &name})
 	if refusal, ok := errors.AsType[*aws.Error](err); ok && refusal.Code == notFound {

@@ -8,6 +8,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/logs/logsapi"
 	"github.com/mulgadc/spinifex/domains/logs/store"
 	"github.com/mulgadc/spinifex/domains/tagging/taggingapi"
+	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/hosted"
 	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
@@ -25,7 +26,10 @@ func Module() domainapi.Module {
 		Operations: s.operations(),
 		Taggable:   s.taggable(),
 		Gateway: func(domainapi.Host) hosted.Service {
-			return hosted.Service{BodyLimits: map[string]int64{signingName: BodyLimit}}
+			return hosted.Service{
+				Operations: []aws.Operation{s.createOperation()}, // only its Guard runs in the gateway
+				BodyLimits: map[string]int64{signingName: BodyLimit},
+			}
 		},
 		Calls:         []rpc.Declaration{logsapi.WriteCall},
 		RetireMarkers: []string{Bucket},

@@ -25,7 +25,7 @@ func (s *Service) operations() []aws.Operation {
 	put.DataEvent = true
 	grouped := slices.Concat(s.sourceOperations(), s.filterOperations(), s.subscriptionOperations(), s.queryOperations())
 	return append(grouped,
-		aws.WithPermissions(operation(api.OpCreateLogGroup, writes, s.CreateLogGroup), taggingNeeds),
+		s.createOperation(),
 		operation(api.OpDeleteLogGroup, writes, s.DeleteLogGroup),
 		operation(api.OpDescribeLogGroups, reads, s.DescribeLogGroups),
 		operation(api.OpPutRetentionPolicy, writes, s.PutRetentionPolicy),
@@ -40,11 +40,11 @@ func (s *Service) operations() []aws.Operation {
 		operation(api.OpDeleteLogStream, writes, s.DeleteLogStream),
 		operation(api.OpDescribeLogStreams, reads, s.DescribeLogStreams),
 		put,
-		operation(api.OpGetLogEvents, reads, s.GetLogEvents),
-		operation(api.OpFilterLogEvents, reads, s.FilterLogEvents),
-		operation(api.OpTagResource, writes, s.TagResource),
-		operation(api.OpUntagResource, writes, s.UntagResource),
-		operation(api.OpListTagsForResource, reads, s.ListTagsForResource),
+		aws.WithPlan(operation(api.OpGetLogEvents, reads, s.GetLogEvents), planUnmasking),
+		aws.WithPlan(operation(api.OpFilterLogEvents, reads, s.FilterLogEvents), planUnmasking),
+		withSourceTags(operation(api.OpTagResource, writes, s.TagResource)),
+		withSourceTags(operation(api.OpUntagResource, writes, s.UntagResource)),
+		withSourceTags(operation(api.OpListTagsForResource, reads, s.ListTagsForResource)),
 		operation(api.OpTagLogGroup, writes, s.TagLogGroup),
 		aws.WithConditions(operation(api.OpUntagLogGroup, writes, s.UntagLogGroup), untaggedKeys),
 		operation(api.OpListTagsLogGroup, reads, s.ListTagsLogGroup),
@@ -57,7 +57,6 @@ func operation[In, Out any](name string, mutating bool, h func(context.Context, 
 		return out, answer(err)
 	})
 	op.Resources = func(call *aws.Call, in any) []string { return []string{resourceOf(call, in)} }
-	op.Prepare = groupTags
 	return op
 }
 
@@ -79,44 +78,49 @@ func resourceOf(call *aws.Call, in any) string {
 		logsapi.StreamARN(call.Region, call.Account, groupOf(call, in), resource.Member(in, "LogStreamName")))
 }
 
-// groupTags gives the ARN of a stream the tags of its group, for policies.
-func groupTags(call *aws.Call, in any, lookup aws.Lookup) (aws.Implied, error) {
-	if _, isSource := sourceInARN(call, resource.Member(in, "ResourceArn")); isSource {
-		return sourceTags(call, in, lookup)
-	}
-	name := groupOf(call, in)
-	if name == "" {
-		return aws.Implied{}, nil
-	}
-	keys, err := tagConditions(name, lookup)
-	if keys == nil {
-		return aws.Implied{}, err
-	}
-	return aws.Implied{Conditions: map[string]map[string][]string{resourceOf(call, in): keys}}, nil
+func (s *Service) createOperation() aws.Operation {
+	op := operation(api.OpCreateLogGroup, true, s.CreateLogGroup)
+	op.Guard = guardCreation
+	return op
 }
 
-// tagConditions returns a group's tags as condition keys, or nil if it does not exist.
-func tagConditions(group string, lookup aws.Lookup) (map[string][]string, error) {
-	out, err := lookup(signingName, api.OpListTagsLogGroup, &api.ListTagsLogGroupRequest{LogGroupName: &group})
-	if refusal, ok := errors.AsType[*aws.Error](err); ok && refusal.Code == notFound {
-		return nil, nil
+// guardCreation authorizes CreateLogGroup. Tags need either of two actions, which a plan cannot express.
+func guardCreation(ctx context.Context, call *aws.Call, in any, may aws.Permit) (context.Context, error) {
+	check := func(operation string) error {
+		need := aws.Permission{Action: signingName + ":" + operation, Resource: resourceOf(call, in)}
+		return may(ctx, need, aws.ResourcePolicy{})
 	}
-	if err != nil {
-		return nil, err
+	if err := check(api.OpCreateLogGroup); err != nil || len(in.(*api.CreateLogGroupRequest).Tags) == 0 {
+		return ctx, err
 	}
-	keys := map[string][]string{}
-	for key, value := range out.(*api.ListTagsLogGroupResponse).Tags {
-		key = "aws:ResourceTag/" + strings.ToLower(key)
-		keys[key] = append(keys[key], value)
+	err := check(api.OpTagResource)
+	if isImplicitDenial(err) && check(api.OpTagLogGroup) == nil {
+		return ctx, nil
 	}
-	return keys, nil
+	return ctx, err
 }
 
-func taggingNeeds(call *aws.Call, in *api.CreateLogGroupRequest) []aws.Permission {
-	if len(in.Tags) == 0 {
-		return nil
+// isImplicitDenial reports whether a permission is merely not allowed. Only the message tells that from a Deny.
+func isImplicitDenial(err error) bool {
+	denial, ok := errors.AsType[*aws.Error](err)
+	return ok && strings.HasPrefix(denial.Code, "AccessDenied") && !strings.Contains(denial.Message, "explicit deny")
+}
+
+// planUnmasking asks for logs:Unmask on the target of a read that sets unmask.
+func planUnmasking(p *aws.Plan, input any) error {
+	var unmask *bool
+	switch in := input.(type) {
+	case *api.GetLogEventsRequest:
+		unmask = in.Unmask
+	case *api.FilterLogEventsRequest:
+		unmask = in.Unmask
+	case *api.GetLogRecordRequest:
+		unmask = in.Unmask
 	}
-	return []aws.Permission{{Action: "logs:TagResource", Resource: resourceOf(call, in)}}
+	if resource.Value(unmask) {
+		p.Need("logs:Unmask", p.Targets[0].ARN, nil)
+	}
+	return nil
 }
 
 func untaggedKeys(_ *aws.Call, in *api.UntagLogGroupRequest) map[string][]string {

@@ -42,7 +42,7 @@ func (s *Service) queryOperations() []aws.Operation {
 	return []aws.Operation{
 		start,
 		results,
-		record,
+		aws.WithPlan(record, planUnmasking),
 		onGroups(operation(api.OpStopQuery, writes, s.StopQuery), groupsOfQuery),
 		operation(OpResolveQuery, reads, s.resolveQuery),
 		operation(api.OpDescribeQueries, reads, s.DescribeQueries),
@@ -61,7 +61,7 @@ func groupsOfQuery(_ *aws.Call, in any, lookup aws.Lookup) ([]string, error) {
 	return out.(*resolveQueryOutput).Groups, nil
 }
 
-// onGroups authorizes an operation for each of some groups, with its tags.
+// onGroups authorizes an operation for each of some groups.
 func onGroups(op aws.Operation, groups func(*aws.Call, any, aws.Lookup) ([]string, error)) aws.Operation {
 	op.Resources = nil
 	op.Prepare = func(call *aws.Call, in any, lookup aws.Lookup) (aws.Implied, error) {
@@ -69,16 +69,13 @@ func onGroups(op aws.Operation, groups func(*aws.Call, any, aws.Lookup) ([]strin
 		if len(names) > maxQueryGroups {
 			names, err = names[:1], invalid("A query can name at most %d log groups.", maxQueryGroups)
 		}
-		implied := aws.Implied{Conditions: map[string]map[string][]string{}}
+		var implied aws.Implied
 		if len(names) == 0 { // an unknown query or pointer: those who may use every group learn of it
 			implied.Resources = []string{logsapi.StreamARN(call.Region, call.Account, "", "")}
 		}
 		for _, name := range names {
 			arn := logsapi.StreamARN(call.Region, call.Account, name, "")
 			implied.Resources = append(implied.Resources, arn)
-			if err == nil {
-				implied.Conditions[arn], err = tagConditions(name, lookup)
-			}
 		}
 		return implied, err
 	}

@@ -2,6 +2,7 @@ package sns
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/sns"
@@ -18,12 +19,13 @@ type none = struct{}
 
 func (s *Service) operations() []aws.Operation {
 	const service = signingName
+	setAttribute := onTopic(aws.NewOperation(service, api.OpSetTopicAttributes, writes, nil, s.SetTopicAttributes))
 	return []aws.Operation{
-		s.createOperation(),
-		aws.NewOperation(service, api.OpListTopics, reads, s.allTopics, s.ListTopics),
+		aws.WithPlan(aws.NewOperation(service, api.OpCreateTopic, writes, nil, s.CreateTopic), planCreation),
+		onAllTopics(aws.NewOperation(service, api.OpListTopics, reads, nil, s.ListTopics)),
 		s.deleteOperation(),
 		onTopic(aws.NewOperation(service, api.OpGetTopicAttributes, reads, nil, s.GetTopicAttributes)),
-		onTopic(aws.NewOperation(service, api.OpSetTopicAttributes, writes, nil, s.SetTopicAttributes)),
+		aws.WithPlan(setAttribute, planAttribute),
 		onTopic(aws.NewOperation(service, api.OpAddPermission, writes, nil, s.AddPermission)),
 		onTopic(aws.NewOperation(service, api.OpRemovePermission, writes, nil, s.RemovePermission)),
 
@@ -34,7 +36,7 @@ func (s *Service) operations() []aws.Operation {
 		aws.WithRefs(aws.NewOperation(service, api.OpSubscribe, writes, nil, s.Subscribe), subscribeRefs),
 		asLink(onTopic(aws.NewOperation(service, api.OpConfirmSubscription, writes, nil, s.ConfirmSubscription))),
 		asLink(onSubscription(aws.NewOperation(service, api.OpUnsubscribe, writes, nil, s.Unsubscribe))),
-		aws.NewOperation(service, api.OpListSubscriptions, reads, nil, s.ListSubscriptions),
+		onAllTopics(aws.NewOperation(service, api.OpListSubscriptions, reads, nil, s.ListSubscriptions)),
 		onTopic(aws.NewOperation(service, api.OpListSubscriptionsByTopic, reads, nil, s.ListSubscriptionsByTopic)),
 		onSubscription(
 			aws.NewOperation(service, api.OpGetSubscriptionAttributes, reads, nil, s.GetSubscriptionAttributes)),
@@ -46,21 +48,34 @@ func (s *Service) operations() []aws.Operation {
 	}
 }
 
-func (s *Service) allTopics(call *aws.Call, _ *api.ListTopicsInput) []string {
-	return []string{call.ARN(signingName, "*")}
+// onAllTopics authorizes a listing on the ARN that AWS uses for it.
+func onAllTopics(op aws.Operation) aws.Operation {
+	op.Resources = func(call *aws.Call, _ any) []string { return []string{call.ARN(signingName, "*")} }
+	return op
 }
 
-func (s *Service) createOperation() aws.Operation {
-	newTopic := func(call *aws.Call, in *api.CreateTopicInput) []string {
-		return []string{call.ARN(signingName, resource.Value(in.Name))}
+func planCreation(p *aws.Plan, in *api.CreateTopicInput) error {
+	arn := p.Call.ARN(signingName, resource.Value(in.Name))
+	p.On(arn, nil)
+	if len(in.Tags) > 0 {
+		p.Need(action(api.OpTagResource), arn, nil)
 	}
-	op := aws.NewOperation(signingName, api.OpCreateTopic, writes, newTopic, s.CreateTopic)
-	return aws.WithPermissions(op, func(call *aws.Call, in *api.CreateTopicInput) []aws.Permission {
-		if len(in.Tags) == 0 {
-			return nil
-		}
-		return []aws.Permission{{Action: action(api.OpTagResource), Resource: newTopic(call, in)[0]}}
-	})
+	for name, value := range in.Attributes {
+		passFeedbackRole(p, arn, name, value)
+	}
+	return nil
+}
+
+func planAttribute(p *aws.Plan, in *api.SetTopicAttributesInput) error {
+	passFeedbackRole(p, *in.TopicArn, *in.AttributeName, resource.Value(in.AttributeValue))
+	return nil
+}
+
+// passFeedbackRole asks for iam:PassRole if an attribute names a role. The handler rejects a malformed ARN.
+func passFeedbackRole(p *aws.Plan, topicARN, name, value string) {
+	if _, err := aws.ParseARN(value); err == nil && strings.HasSuffix(feedbackSetting(name), "RoleArn") {
+		p.Pass(value, servicePrincipal, topicARN)
+	}
 }
 
 // deleteOperation runs its handler for a missing topic too, because DeleteTopic is idempotent.

@@ -25,7 +25,11 @@ func (p *Pipeline) tagsOf(call *aws.Call) func(context.Context, []string) (map[s
 		ctx, cancel := context.WithDeadline(ctx, call.Deadline)
 		defer cancel()
 		tags := map[string]map[string]string{}
-		for some := range slices.Chunk(arns, tagsPage) {
+		var sources []string
+		for _, arn := range arns {
+			sources = append(sources, tagSource(arn))
+		}
+		for some := range slices.Chunk(sources, tagsPage) {
 			answer, err := p.ask(ctx, call, ops[api.OpGetResources], &api.GetResourcesInput{ResourceARNList: some})
 			if err != nil {
 				return nil, err
@@ -40,6 +44,11 @@ func (p *Pipeline) tagsOf(call *aws.Call) func(context.Context, []string) (map[s
 					one[*t.Key] = *t.Value
 				}
 				tags[*r.ResourceARN] = one
+			}
+		}
+		for i, arn := range arns {
+			if found, ok := tags[sources[i]]; ok {
+				tags[arn] = found
 			}
 		}
 		return tags, nil
@@ -79,6 +88,19 @@ func (p *Pipeline) tagsOfOwners(
 		}
 		return tags, nil
 	}
+}
+
+// tagSource returns the resource whose tags apply to an ARN. A log stream has its group's, whichever service writes.
+func tagSource(arn string) string {
+	if !strings.HasPrefix(arn, "arn:aws:logs:") {
+		return arn
+	}
+	prefix, names, isGroup := strings.Cut(arn, ":log-group:")
+	group, _, _ := strings.Cut(names, ":")
+	if !isGroup {
+		return arn
+	}
+	return prefix + ":log-group:" + group
 }
 
 // ask makes a call of the gateway's own for somebody.

@@ -27,10 +27,10 @@ func (s *Service) operations() []aws.Operation {
 		usesKMS(update),
 		usesKMS(onSchedule(aws.NewOperation(signingName, api.OpGetSchedule, reads, nil, s.GetSchedule))),
 		onSchedule(aws.NewOperation(signingName, api.OpDeleteSchedule, writes, nil, s.DeleteSchedule)),
-		aws.NewOperation(signingName, api.OpListSchedules, reads, nil, s.ListSchedules),
+		aws.NewOperation(signingName, api.OpListSchedules, reads, allSchedules, s.ListSchedules),
 
 		aws.WithPermissions(createGroup, needsTagging).WithQuota(s.groups().Use()),
-		onGroup("Name", aws.WithPermissions(deleteGroup, needsDeleteSchedule)),
+		onGroup("Name", aws.WithPlan(deleteGroup, planGroupDeletion)),
 		onGroup("Name", aws.NewOperation(signingName, api.OpGetScheduleGroup, reads, nil, s.GetScheduleGroup)),
 		aws.NewOperation(signingName, api.OpListScheduleGroups, reads, nil, s.ListScheduleGroups),
 
@@ -86,7 +86,14 @@ func needsTagging(call *aws.Call, in *api.CreateScheduleGroupInput) []aws.Permis
 	return []aws.Permission{{Action: "scheduler:TagResource", Resource: newGroupARN(call, in)[0]}}
 }
 
-func needsDeleteSchedule(call *aws.Call, in *api.DeleteScheduleGroupInput) []aws.Permission {
-	all := scheduleARN(call.Region, call.Account, schedulePath(resource.Value(in.Name), "*"))
-	return []aws.Permission{{Action: "scheduler:DeleteSchedule", Resource: all}}
+// planGroupDeletion asks for the permission to delete the group's schedules, which have the group's tags.
+func planGroupDeletion(p *aws.Plan, in *api.DeleteScheduleGroupInput) error {
+	all := schedulePath(resource.Value(in.Name), "*")
+	p.Refs = append(p.Refs, aws.Ref{Type: kindSchedule, Name: all, Action: "scheduler:DeleteSchedule"})
+	return nil
+}
+
+// allSchedules returns the ARN that AWS authorizes ListSchedules on.
+func allSchedules(call *aws.Call, _ *api.ListSchedulesInput) []string {
+	return []string{scheduleARN(call.Region, call.Account, "*/*")}
 }

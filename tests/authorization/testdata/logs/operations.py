@@ -2,7 +2,7 @@
 
 import time
 
-from scenario import ACCOUNT, REGION, check, run, setup, wait
+from scenario import ACCOUNT, REGION, allowed, check, denied, run, setup, under, wait
 
 logs = check("logs")
 TAGS = {"env": "prod"}
@@ -42,11 +42,13 @@ STREAM = {"logStreamName": "web", **GROUP}
 run("logs").create_log_stream(**STREAM)
 run("logs").put_log_events(logEvents=[{"timestamp": now * 1000, "message": "a"}], **STREAM)
 logs.get_log_events(**STREAM)
+logs.get_log_events(unmask=True, **STREAM)
+logs.filter_log_events(unmask=True, **GROUP)
 logs.delete_log_stream(**STREAM)
 
 query = run("logs").start_query(startTime=now - 60, endTime=now + 60, queryString="fields @message", **GROUP)["queryId"]
 row = wait(lambda: run("logs").get_query_results(queryId=query)["results"])[0]
-logs.get_log_record(logRecordPointer=next(cell["value"] for cell in row if cell["field"] == "@ptr"))
+logs.get_log_record(logRecordPointer=next(cell["value"] for cell in row if cell["field"] == "@ptr"), unmask=True)
 logs.stop_query(queryId=query)
 logs.put_query_definition(name="a", queryString="fields @message", logGroupNames=["app"])
 logs.delete_query_definition(queryDefinitionId="a")
@@ -61,3 +63,8 @@ for arn in (ARN, source):
     logs.tag_resource(resourceArn=arn, tags={"team": "web"})
     logs.untag_resource(resourceArn=arn, tagKeys=["team"])
     logs.list_tags_for_resource(resourceArn=arn)
+
+# Either tagging action allows tags on a new group.
+for action, expect in (("logs:TagResource", allowed), ("logs:TagLogGroup", allowed), ("logs:UntagResource", denied)):
+    creator = under("logs", {"Effect": "Allow", "Action": ["logs:CreateLogGroup", action], "Resource": "*"})
+    expect(creator.create_log_group, logGroupName="new", tags=TAGS)

@@ -1,6 +1,6 @@
 """Every operation of SNS."""
 
-from scenario import ACCOUNT, REGION, check, run, setup
+from scenario import ACCOUNT, REGION, check, role, run, setup
 
 sns = check("sns")
 topic = run("sns").create_topic(Name="news", Tags=[{"Key": "env", "Value": "prod"}])["TopicArn"]
@@ -27,3 +27,7 @@ sns.list_subscriptions()
 sns.get_subscription_attributes(SubscriptionArn=subscription)
 sns.set_subscription_attributes(SubscriptionArn=subscription, AttributeName="RawMessageDelivery", AttributeValue="true")
 sns.unsubscribe(SubscriptionArn=subscription)
+
+logger = role("logger", "sns.amazonaws.com")
+sns.create_topic(Name="logged", Attributes={"SQSFailureFeedbackRoleArn": logger})
+sns.set_topic_attributes(TopicArn=topic, AttributeName="HTTPSuccessFeedbackRoleArn", AttributeValue=logger)

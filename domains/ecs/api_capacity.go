@@ -17,29 +17,6 @@ const maxProviders = 1000 // of an account
 
 var reservedProviderName = regexp.MustCompile(`(?i)^(aws|ecs|fargate)`)
 
-func (s *Service) capacityOperations() []aws.Operation {
-	create := op(api.OpCreateCapacityProvider, writes, s.CreateCapacityProvider,
-		func(c *aws.Call, in *api.CreateCapacityProviderRequest) scope {
-			return on(c, kindProvider, value(in.Name)).tagging(in.Tags)
-		})
-	create.CallsAsCaller = true
-	return []aws.Operation{
-		create,
-		op(api.OpDescribeCapacityProviders, reads, s.DescribeCapacityProviders,
-			func(c *aws.Call, in *api.DescribeCapacityProvidersRequest) scope {
-				return on(c, kindProvider, in.CapacityProviders...)
-			}),
-		op(api.OpUpdateCapacityProvider, writes, s.UpdateCapacityProvider,
-			func(c *aws.Call, in *api.UpdateCapacityProviderRequest) scope {
-				return on(c, kindProvider, value(in.Name))
-			}),
-		op(api.OpDeleteCapacityProvider, writes, s.DeleteCapacityProvider,
-			func(c *aws.Call, in *api.DeleteCapacityProviderRequest) scope {
-				return on(c, kindProvider, value(in.CapacityProvider))
-			}),
-	}
-}
-
 func needsScalingGroup() error {
 	return invalid("Specify an autoScalingGroupProvider. This cloud does not support managed instances.")
 }

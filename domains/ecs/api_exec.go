@@ -12,36 +12,6 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-func (s *Service) execOperation() aws.Operation {
-	o := op(api.OpExecuteCommand, writes, s.ExecuteCommand, execScope)
-	o.Prepare = nameOnlyContainer
-	return o
-}
-
-func execScope(call *aws.Call, in *api.ExecuteCommandRequest) scope {
-	s := inCluster(call, in.Cluster, kindTask, *in.Task)
-	s.keys["ecs:task"], s.keys["ecs:container-name"] = s.arns, []string{value(in.Container)}
-	s.arns = slices.Concat(s.arns, onCluster(call, in.Cluster).arns)
-	return s
-}
-
-// nameOnlyContainer completes a request without a container, which must not get around a policy on its name.
-func nameOnlyContainer(_ *aws.Call, input any, lookup aws.Lookup) (aws.Implied, error) {
-	in := input.(*api.ExecuteCommandRequest)
-	if value(in.Container) != "" {
-		return aws.Implied{}, nil
-	}
-	out, err := lookup(signingName, api.OpDescribeTasks,
-		&api.DescribeTasksRequest{Cluster: in.Cluster, Tasks: []string{*in.Task}})
-	if err != nil {
-		return aws.Implied{}, err
-	}
-	if tasks := out.(*api.DescribeTasksResponse).Tasks; len(tasks) == 1 && len(tasks[0].Containers) == 1 {
-		in.Container = tasks[0].Containers[0].Name
-	}
-	return aws.Implied{}, nil
-}
-
 // ExecuteCommand authorizes a session. The command starts when the client opens it.
 func (s *Service) ExecuteCommand(ctx context.Context, call *aws.Call,
 	in *api.ExecuteCommandRequest) (*api.ExecuteCommandResponse, error) {

@@ -356,9 +356,10 @@ func TestCreateService_PassesLoadBalancerRole(t *testing.T) {
 		ServiceName:   new("web"),
 		LoadBalancers: []api.LoadBalancer{{AdvancedConfiguration: &api.AdvancedConfiguration{RoleArn: new(role)}}},
 	}
-	implied, err := createServiceScope(call, in).prepare(call, nil)
-	require.NoError(t, err)
+	p := &accessPlan{Plan: &aws.Plan{Call: call, Keys: aws.Keys{}}}
+	planCreateService(p, in)
+	require.NoError(t, p.err)
 	arn := arnOf(call, kindService, "default", "web")
 	want := aws.PassedRole{ARN: role, Service: "ecs.amazonaws.com", Resource: arn}
-	assert.Equal(t, []aws.PassedRole{want}, implied.Passes)
+	assert.Equal(t, []aws.PassedRole{want}, p.Passes)
 }

@@ -51,13 +51,19 @@ func (v view) describeAddon(a *addon) *api.Addon {
 	}
 }
 
-func (s *Service) checkAddonRoles(ctx context.Context, call *aws.Call, in any) error {
-	roles := passedRoles(call, in)
+func (s *Service) checkAddonRoles(
+	ctx context.Context, call *aws.Call, accountRole *string, identities []api.AddonPodIdentityAssociations,
+) error {
+	roles := []string{value(accountRole)}
+	for _, identity := range identities {
+		roles = append(roles, value(identity.RoleArn))
+	}
+	roles = filtered(roles, func(role string) bool { return role != "" })
 	if len(roles) > maxAddonIdentities {
 		return invalid("An add-on can have at most %d roles.", maxAddonIdentities)
 	}
 	for _, role := range roles {
-		if err := s.checkPodRole(ctx, call, role.ARN); err != nil {
+		if err := s.checkPodRole(ctx, call, role); err != nil {
 			return err
 		}
 	}
@@ -117,7 +123,7 @@ func (s *Service) CreateAddon(ctx context.Context, call *aws.Call, in *api.Creat
 	if valueOr(value(in.NamespaceConfig).Namespace, addonNamespace) != addonNamespace {
 		return nil, unsupported("add-ons outside of " + addonNamespace)
 	}
-	if err := s.checkAddonRoles(ctx, call, in); err != nil {
+	if err := s.checkAddonRoles(ctx, call, in.ServiceAccountRoleArn, in.PodIdentityAssociations); err != nil {
 		return nil, err
 	}
 	return actOn(ctx, s, call, in.ClusterName, func(c *change) (*api.CreateAddonResponse, error) {
@@ -147,7 +153,7 @@ func (s *Service) ListAddons(ctx context.Context, call *aws.Call, in *api.ListAd
 
 // UpdateAddon changes an add-on's version, configuration or roles.
 func (s *Service) UpdateAddon(ctx context.Context, call *aws.Call, in *api.UpdateAddonRequest) (*api.UpdateAddonResponse, error) {
-	if err := s.checkAddonRoles(ctx, call, in); err != nil {
+	if err := s.checkAddonRoles(ctx, call, in.ServiceAccountRoleArn, in.PodIdentityAssociations); err != nil {
 		return nil, err
 	}
 	o := origin{in, in.ClientRequestToken, nil}

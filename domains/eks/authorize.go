@@ -1,10 +1,10 @@
 package eks
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"path"
-	"reflect"
 	"strings"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
@@ -43,110 +43,55 @@ func arnOf(call *aws.Call, kind, cluster, name string) string {
 	return call.ARN(api.Service, strings.Join(parts, "/"))
 }
 
-// members returns the values at a path such as "AccessScope.Namespaces" of an input, none if it has no such member.
-func members(in any, at string) (values []string) {
-	v := reflect.Indirect(reflect.ValueOf(in))
-	switch name, rest, _ := strings.Cut(at, "."); {
-	case !v.IsValid():
-	case v.Kind() == reflect.Slice:
-		for i := range v.Len() {
-			values = append(values, members(v.Index(i).Interface(), at)...)
-		}
-	case at == "":
-		return []string{fmt.Sprint(v)}
-	case v.FieldByName(name).IsValid():
-		return members(v.FieldByName(name).Interface(), rest)
-	}
-	return values
+// accessPlan fills in the authorization plan of a call.
+type accessPlan struct {
+	*aws.Plan
+	// err is the first failure of a lookup. It fails the call.
+	err error
 }
 
-func member(in any, at string) string { return strings.Join(members(in, at), "") }
+func anyResource[In any](p *accessPlan, _ In) { p.On(aws.AnyResource, nil) }
 
-// naming are the members that name a cluster's resources.
-var naming = []struct{ member, kind string }{
-	{"NodegroupName", kindNodegroup}, {"FargateProfileName", kindProfile}, {"AddonName", kindAddon},
-	{"PrincipalArn", kindAccessEntry}, {"AssociationId", kindPodIdentity}, {"IdentityProviderConfig.Name", kindProvider},
-	{"Oidc.IdentityProviderConfigName", kindProvider},
+func (p *accessPlan) arn(kind string, cluster, name *string) string {
+	return arnOf(p.Call, kind, value(cluster), value(name))
 }
 
-// subject returns the ARNs of the cluster that a call names and of the resource that it is about, which may be the same.
-func subject(call *aws.Call, in any) (cluster, own string) {
-	if arn := member(in, "ResourceArn"); arn != "" {
-		return arn, arn
-	}
-	name := member(in, "ClusterName") + member(in, "Name")
-	if name == "" {
-		return "*", "*"
-	}
-	cluster = arnOf(call, kindCluster, "", name)
-	for _, n := range naming {
-		if child := member(in, n.member); child != "" {
-			return cluster, arnOf(call, n.kind, name, child)
-		}
-	}
-	return cluster, cluster
+func (p *accessPlan) onCluster(name *string) { p.On(p.arn(kindCluster, nil, name), nil) }
+
+func (p *accessPlan) on(kind string, cluster, name *string) {
+	p.On(p.arn(kind, cluster, name), nil)
+	p.Keys.AddString("eks:clusterName", cluster)
 }
 
-func aboutResource(call *aws.Call, in any) []string {
-	_, own := subject(call, in)
-	return []string{own}
+func (p *accessPlan) onARN(arn string) {
+	p.On(cmp.Or(arn, aws.AnyResource), nil)
 }
 
-func aboutCluster(call *aws.Call, in any) []string {
-	cluster, _ := subject(call, in)
-	return []string{cluster}
-}
-
-func needsTagging(call *aws.Call, in any) []aws.Permission {
-	if reflect.ValueOf(in).Elem().FieldByName("Tags").Len() == 0 {
-		return nil
+// onUpdated adds the resource whose updates a call reads.
+func (p *accessPlan) onUpdated(cluster, group, addon *string) {
+	switch {
+	case value(group) != "":
+		p.On(p.arn(kindNodegroup, cluster, group), nil)
+	case value(addon) != "":
+		p.On(p.arn(kindAddon, cluster, addon), nil)
+	default:
+		p.onCluster(cluster)
 	}
-	cluster, _ := subject(call, in)
-	return []aws.Permission{{Action: api.Service + ":" + api.OpTagResource, Resource: cluster}}
 }
 
-func passedRoles(call *aws.Call, in any) (roles []aws.PassedRole) {
-	_, own := subject(call, in)
-	_, ofCluster := in.(*api.CreateClusterRequest)
-	for _, at := range []string{"RoleArn", "NodeRole", "PodExecutionRoleArn", "ServiceAccountRoleArn", "PodIdentityAssociations.RoleArn"} {
-		service := clusterPrincipal
-		if at == "RoleArn" && !ofCluster || at == "PodIdentityAssociations.RoleArn" {
-			service = podPrincipal
-		}
-		for _, arn := range members(in, at) {
-			if arn != "" {
-				roles = append(roles, aws.PassedRole{ARN: arn, Service: service, Resource: own})
-			}
-		}
+// createIn authorizes a creation, and its tags, against the cluster.
+func (p *accessPlan) createIn(cluster *string, tags map[string]string) {
+	p.onCluster(cluster)
+	p.Keys.AddString("eks:clusterName", cluster)
+	if len(tags) > 0 {
+		p.Need(api.Service+":"+api.OpTagResource, p.arn(kindCluster, nil, cluster), nil)
 	}
-	return roles
 }
 
-// conditionKeys are the members behind the service's condition keys.
-var conditionKeys = map[string]string{
-	"accessEntryType": "Type", "accessScope": "AccessScope.Type", "namespaces": "AccessScope.Namespaces",
-	"policyArn": "PolicyArn", "principalArn": "PrincipalArn", "kubernetesGroups": "KubernetesGroups", "username": "Username",
-	"clusterName": "ClusterName", "clientId": "Oidc.ClientId", "issuerUrl": "Oidc.IssuerUrl", "kubernetesVersion": "Version",
-	"authenticationMode": "AccessConfig.AuthenticationMode", "supportType": "UpgradePolicy.SupportType",
-	"bootstrapSelfManagedAddons": "BootstrapSelfManagedAddons", "deletionProtection": "DeletionProtection",
-
-	"bootstrapClusterCreatorAdminPermissions": "AccessConfig.BootstrapClusterCreatorAdminPermissions",
-	"endpointPublicAccess":                    "ResourcesVpcConfig.EndpointPublicAccess",
-	"endpointPrivateAccess":                   "ResourcesVpcConfig.EndpointPrivateAccess",
-}
-
-func conditionsOf(_ *aws.Call, in any) map[string][]string {
-	keys := map[string][]string{}
-	if _, ok := in.(*api.CreateClusterRequest); ok { // leaving a member out does not get round a Deny of its default
-		keys = map[string][]string{
-			"eks:endpointPublicAccess": {"true"}, "eks:endpointPrivateAccess": {"false"},
-			"eks:bootstrapClusterCreatorAdminPermissions": {"true"}, "eks:authenticationMode": {api.AuthenticationModeConfigMap},
-		}
+func (p *accessPlan) addAddonRoles(cluster, name, role *string, identities []api.AddonPodIdentityAssociations) {
+	arn := p.arn(kindAddon, cluster, name)
+	p.Pass(value(role), clusterPrincipal, arn)
+	for _, identity := range identities {
+		p.Pass(value(identity.RoleArn), podPrincipal, arn)
 	}
-	for key, at := range conditionKeys {
-		if values := members(in, at); len(values) > 0 {
-			keys["eks:"+key] = values
-		}
-	}
-	return keys
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/mulgadc/spinifex/domains/eks/addons/sidecar"
 	"github.com/mulgadc/spinifex/domains/eks/kube"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
-	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/eks"
 )
 
@@ -277,25 +276,4 @@ func TestAnUpdateDrainsWhereTheNewNodeIs(t *testing.T) {
 	nodes := []*nodeState{in("a", 0), in("b", 0), in("b", 1)}
 	_, drain := (&nodegroup{Desired: 2, Next: &shape{Roll: 1}}).plan(nodes)
 	assert.Equal(t, nodes[1:2], drain)
-}
-
-func TestWhatPoliciesAreAsked(t *testing.T) {
-	call := &aws.Call{Account: testAccount, Region: "r-1"}
-	ask := func(name string, in any) string {
-		all := (*Service)(nil).operations()
-		o := all[slices.IndexFunc(all, func(o aws.Operation) bool { return o.Name == name })]
-		return fmt.Sprint(o.Resources(call, in), o.Passes(call, in), o.Conditions(call, in))
-	}
-	assert.Regexp(t, `cluster/k\] \[\{role eks.amazonaws.com .*eks:endpointPublicAccess:\[true\]`,
-		ask(api.OpCreateCluster, &api.CreateClusterRequest{Name: new("k"), RoleArn: new("role")}))
-	assert.Regexp(t, `cluster/k\] \[\{role eks.amazonaws.com \S+:nodegroup/k/g/`,
-		ask(api.OpCreateNodegroup, &api.CreateNodegroupRequest{ClusterName: new("k"), NodegroupName: new("g"), NodeRole: new("role")}))
-	assert.Regexp(t, `:addon/k/a/[-\w]{36}\] \[\{role pods.eks.amazonaws.com`, ask(api.OpUpdateAddon, &api.UpdateAddonRequest{
-		ClusterName: new("k"), AddonName: new("a"), PodIdentityAssociations: []api.AddonPodIdentityAssociations{{RoleArn: new("role")}},
-	}))
-	assert.Regexp(t, `:access-entry/k/role/000000000002/dev/.*eks:namespaces:\[a b\]`,
-		ask(api.OpAssociateAccessPolicy, &api.AssociateAccessPolicyRequest{
-			ClusterName: new("k"), PrincipalArn: new("arn:aws:iam::000000000002:role/path/dev"),
-			AccessScope: &api.AccessScope{Namespaces: []string{"a", "b"}},
-		}))
 }

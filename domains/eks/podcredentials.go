@@ -25,10 +25,10 @@ const (
 func (s *Service) podCredentials() aws.Operation {
 	o := aws.NewOperation(eksauth.Service, eksauth.OpAssumeRoleForPodIdentity, false, nil, s.AssumeRoleForPodIdentity)
 	o.Audited = true
-	o.Resources = func(call *aws.Call, in any) []string {
-		return []string{arnOf(call, kindCluster, "", value(in.(*eksauth.AssumeRoleForPodIdentityRequest).ClusterName))}
-	}
-	return o
+	return aws.WithPlan(o, func(p *aws.Plan, in *eksauth.AssumeRoleForPodIdentityRequest) error {
+		p.On(arnOf(p.Call, kindCluster, "", value(in.ClusterName)), nil)
+		return nil
+	})
 }
 
 // podSubject is whose token a node has presented.

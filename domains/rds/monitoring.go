@@ -147,18 +147,3 @@ func (c *change) setPerformanceInsights(m *monitoring) error {
 	m.InsightsRetention = days
 	return nil
 }
-
-// passedRoles makes the monitoring role need iam:PassRole.
-func passedRoles(operation string) func(*aws.Call, any) []aws.PassedRole {
-	return func(call *aws.Call, in any) []aws.PassedRole {
-		role := member(in, "MonitoringRoleArn")
-		if role == "" {
-			return nil
-		}
-		passed := aws.PassedRole{ARN: role, Service: servicePrincipal}
-		if arns := resourcesOf(operation)(call, in); len(arns) > 0 {
-			passed.Resource = arns[0]
-		}
-		return []aws.PassedRole{passed}
-	}
-}

@@ -9,83 +9,269 @@ import (
 )
 
 func (s *Service) operations() []aws.Operation {
+	return slices.Concat(
+		s.instanceOperations(),
+		s.clusterOperations(),
+		s.backupOperations(),
+		s.groupOperations(),
+		s.parameterOperations(),
+		s.accountOperations(),
+	)
+}
+
+func (s *Service) instanceOperations() []aws.Operation {
 	return []aws.Operation{
-		writes(api.OpCreateDBInstance, s.CreateDBInstance).WithQuota(one(instances)),
-		reads(api.OpDescribeDBInstances, s.DescribeDBInstances),
-		writes(api.OpModifyDBInstance, s.ModifyDBInstance),
-		parting(writes(api.OpDeleteDBInstance, s.DeleteDBInstance)),
-		writes(api.OpRebootDBInstance, s.RebootDBInstance),
-		writes(api.OpStartDBInstance, s.StartDBInstance),
-		parting(writes(api.OpStopDBInstance, s.StopDBInstance)),
-		writes(api.OpCreateDBInstanceReadReplica, s.CreateDBInstanceReadReplica).WithQuota(one(instances)),
-		writes(api.OpPromoteReadReplica, s.PromoteReadReplica),
-		writes(api.OpRestoreDBInstanceFromDBSnapshot, s.RestoreDBInstanceFromDBSnapshot).WithQuota(one(instances)),
-		writes(api.OpRestoreDBInstanceToPointInTime, s.RestoreDBInstanceToPointInTime).WithQuota(one(instances)),
-		writes(api.OpCreateDBSnapshot, s.CreateDBSnapshot).WithQuota(one(snapshots)),
-		reads(api.OpDescribeDBSnapshots, s.DescribeDBSnapshots),
-		writes(api.OpCopyDBSnapshot, s.CopyDBSnapshot).WithQuota(one(snapshots)),
-		writes(api.OpDeleteDBSnapshot, s.DeleteDBSnapshot),
-		reads(api.OpDescribeDBSnapshotAttributes, s.DescribeDBSnapshotAttributes),
-		reads(api.OpDescribeDBInstanceAutomatedBackups, s.DescribeDBInstanceAutomatedBackups),
-		writes(api.OpDeleteDBInstanceAutomatedBackup, s.DeleteDBInstanceAutomatedBackup),
-		writes(api.OpCreateDBSubnetGroup, s.CreateDBSubnetGroup).WithQuota(one(subnetGroups)),
-		reads(api.OpDescribeDBSubnetGroups, s.DescribeDBSubnetGroups),
-		writes(api.OpModifyDBSubnetGroup, s.ModifyDBSubnetGroup),
-		writes(api.OpDeleteDBSubnetGroup, s.DeleteDBSubnetGroup),
-		writes(api.OpCreateDBParameterGroup, s.CreateDBParameterGroup).WithQuota(one(parameterGroups)),
-		reads(api.OpDescribeDBParameterGroups, s.DescribeDBParameterGroups),
-		writes(api.OpModifyDBParameterGroup, s.ModifyDBParameterGroup),
-		writes(api.OpResetDBParameterGroup, s.ResetDBParameterGroup),
-		writes(api.OpDeleteDBParameterGroup, s.DeleteDBParameterGroup),
-		reads(api.OpDescribeDBParameters, s.DescribeDBParameters),
-		reads(api.OpDescribeEngineDefaultParameters, s.DescribeEngineDefaultParameters),
-		writes(api.OpCreateOptionGroup, s.CreateOptionGroup).WithQuota(one(optionGroups)),
-		reads(api.OpDescribeOptionGroups, s.DescribeOptionGroups),
-		writes(api.OpDeleteOptionGroup, s.DeleteOptionGroup),
-		writes(api.OpCreateDBCluster, s.CreateDBCluster).WithQuota(one(clusters)),
-		reads(api.OpDescribeDBClusters, s.DescribeDBClusters),
-		writes(api.OpModifyDBCluster, s.ModifyDBCluster),
-		parting(writes(api.OpDeleteDBCluster, s.DeleteDBCluster)),
-		writes(api.OpFailoverDBCluster, s.FailoverDBCluster),
-		writes(api.OpStartDBCluster, s.StartDBCluster),
-		writes(api.OpStopDBCluster, s.StopDBCluster),
-		writes(api.OpCreateDBClusterEndpoint, s.CreateDBClusterEndpoint),
-		reads(api.OpDescribeDBClusterEndpoints, s.DescribeDBClusterEndpoints),
-		writes(api.OpModifyDBClusterEndpoint, s.ModifyDBClusterEndpoint),
-		writes(api.OpDeleteDBClusterEndpoint, s.DeleteDBClusterEndpoint),
-		reads(api.OpDescribeGlobalClusters, s.DescribeGlobalClusters),
-		writes(api.OpCreateDBClusterSnapshot, s.CreateDBClusterSnapshot).WithQuota(one(clusterSnapshots)),
-		reads(api.OpDescribeDBClusterSnapshots, s.DescribeDBClusterSnapshots),
-		writes(api.OpDeleteDBClusterSnapshot, s.DeleteDBClusterSnapshot),
-		reads(api.OpDescribeDBClusterSnapshotAttributes, s.DescribeDBClusterSnapshotAttributes),
-		writes(api.OpRestoreDBClusterFromSnapshot, s.RestoreDBClusterFromSnapshot).WithQuota(one(clusters)),
-		writes(api.OpRestoreDBClusterToPointInTime, s.RestoreDBClusterToPointInTime).WithQuota(one(clusters)),
-		writes(api.OpCreateDBClusterParameterGroup, s.CreateDBClusterParameterGroup).WithQuota(one(clusterGroups)),
-		reads(api.OpDescribeDBClusterParameterGroups, s.DescribeDBClusterParameterGroups),
-		writes(api.OpModifyDBClusterParameterGroup, s.ModifyDBClusterParameterGroup),
-		writes(api.OpResetDBClusterParameterGroup, s.ResetDBClusterParameterGroup),
-		writes(api.OpDeleteDBClusterParameterGroup, s.DeleteDBClusterParameterGroup),
-		reads(api.OpDescribeDBClusterParameters, s.DescribeDBClusterParameters),
-		reads(api.OpDescribeDBEngineVersions, s.DescribeDBEngineVersions),
-		reads(api.OpDescribeOrderableDBInstanceOptions, s.DescribeOrderableDBInstanceOptions),
-		reads(api.OpDescribeCertificates, s.DescribeCertificates),
-		reads(api.OpDescribeEvents, s.DescribeEvents),
-		reads(api.OpDescribePendingMaintenanceActions, s.DescribePendingMaintenanceActions),
-		reads(api.OpDescribeDBLogFiles, s.DescribeDBLogFiles),
-		reads(api.OpDownloadDBLogFilePortion, s.DownloadDBLogFilePortion),
-		writes(api.OpAddTagsToResource, s.AddTagsToResource),
-		writes(api.OpRemoveTagsFromResource, s.RemoveTagsFromResource),
-		reads(api.OpListTagsForResource, s.ListTagsForResource),
+		writes(api.OpCreateDBInstance, s.CreateDBInstance, planCreateInstance).WithQuota(one(instances)),
+		reads(api.OpDescribeDBInstances, s.DescribeDBInstances, planDescribeInstances),
+		writes(api.OpModifyDBInstance, s.ModifyDBInstance, planModifyInstance),
+		parting(writes(api.OpDeleteDBInstance, s.DeleteDBInstance,
+			func(p *accessPlan, in *api.DeleteDBInstanceMessage) {
+				p.on(instances, in.DBInstanceIdentifier)
+				p.needSnapshot(snapshots, in.FinalDBSnapshotIdentifier)
+			})),
+		writes(api.OpRebootDBInstance, s.RebootDBInstance, func(p *accessPlan, in *api.RebootDBInstanceMessage) {
+			p.on(instances, in.DBInstanceIdentifier)
+		}),
+		writes(api.OpStartDBInstance, s.StartDBInstance, func(p *accessPlan, in *api.StartDBInstanceMessage) {
+			p.on(instances, in.DBInstanceIdentifier)
+		}),
+		parting(writes(api.OpStopDBInstance, s.StopDBInstance, func(p *accessPlan, in *api.StopDBInstanceMessage) {
+			p.on(instances, in.DBInstanceIdentifier)
+			p.onOptional(snapshots, in.DBSnapshotIdentifier)
+			p.needSnapshot(snapshots, in.DBSnapshotIdentifier)
+		})),
+		writes(api.OpCreateDBInstanceReadReplica, s.CreateDBInstanceReadReplica,
+			planCreateReplica).WithQuota(one(instances)),
+		writes(api.OpPromoteReadReplica, s.PromoteReadReplica, func(p *accessPlan, in *api.PromoteReadReplicaMessage) {
+			p.on(instances, in.DBInstanceIdentifier)
+		}),
+		reads(api.OpDescribeDBLogFiles, s.DescribeDBLogFiles, func(p *accessPlan, in *api.DescribeDBLogFilesMessage) {
+			p.on(instances, in.DBInstanceIdentifier)
+		}),
+		reads(api.OpDownloadDBLogFilePortion, s.DownloadDBLogFilePortion,
+			func(p *accessPlan, in *api.DownloadDBLogFilePortionMessage) {
+				p.on(instances, in.DBInstanceIdentifier)
+			}),
 	}
 }
 
-func reads[In, Out any](name string, h func(context.Context, *aws.Call, In) (Out, error)) aws.Operation {
-	o := aws.NewOperation(signingName, name, false, nil, h)
-	o.Resources, o.Conditions = resourcesOf(name), conditionsOf
-	if name == api.OpDescribeDBInstances {
-		o.Prepare = instanceByID
+func (s *Service) clusterOperations() []aws.Operation {
+	return []aws.Operation{
+		writes(api.OpCreateDBCluster, s.CreateDBCluster, planCreateCluster).WithQuota(one(clusters)),
+		reads(api.OpDescribeDBClusters, s.DescribeDBClusters, func(p *accessPlan, in *api.DescribeDBClustersMessage) {
+			p.list(clusters, in.DBClusterIdentifier)
+		}),
+		writes(api.OpModifyDBCluster, s.ModifyDBCluster, planModifyCluster),
+		parting(writes(api.OpDeleteDBCluster, s.DeleteDBCluster, func(p *accessPlan, in *api.DeleteDBClusterMessage) {
+			p.on(clusters, in.DBClusterIdentifier)
+			p.needSnapshot(clusterSnapshots, in.FinalDBSnapshotIdentifier)
+		})),
+		writes(api.OpFailoverDBCluster, s.FailoverDBCluster, func(p *accessPlan, in *api.FailoverDBClusterMessage) {
+			p.on(clusters, in.DBClusterIdentifier)
+			p.onOptional(instances, in.TargetDBInstanceIdentifier)
+		}),
+		writes(api.OpStartDBCluster, s.StartDBCluster, func(p *accessPlan, in *api.StartDBClusterMessage) {
+			p.on(clusters, in.DBClusterIdentifier)
+		}),
+		writes(api.OpStopDBCluster, s.StopDBCluster, func(p *accessPlan, in *api.StopDBClusterMessage) {
+			p.on(clusters, in.DBClusterIdentifier)
+		}),
+		writes(api.OpCreateDBClusterEndpoint, s.CreateDBClusterEndpoint,
+			func(p *accessPlan, in *api.CreateDBClusterEndpointMessage) {
+				p.create(clusterEndpoints, in.DBClusterEndpointIdentifier, in.Tags)
+				p.on(clusters, in.DBClusterIdentifier)
+			}),
+		reads(api.OpDescribeDBClusterEndpoints, s.DescribeDBClusterEndpoints,
+			func(p *accessPlan, in *api.DescribeDBClusterEndpointsMessage) {
+				p.onOptional(clusters, in.DBClusterIdentifier)
+				p.onOptional(clusterEndpoints, in.DBClusterEndpointIdentifier)
+				p.orAny()
+			}),
+		writes(api.OpModifyDBClusterEndpoint, s.ModifyDBClusterEndpoint,
+			func(p *accessPlan, in *api.ModifyDBClusterEndpointMessage) {
+				p.on(clusterEndpoints, in.DBClusterEndpointIdentifier)
+			}),
+		writes(api.OpDeleteDBClusterEndpoint, s.DeleteDBClusterEndpoint,
+			func(p *accessPlan, in *api.DeleteDBClusterEndpointMessage) {
+				p.on(clusterEndpoints, in.DBClusterEndpointIdentifier)
+			}),
+		reads(api.OpDescribeGlobalClusters, s.DescribeGlobalClusters, anyResource),
 	}
-	return o
+}
+
+func (s *Service) backupOperations() []aws.Operation {
+	return []aws.Operation{
+		writes(api.OpCreateDBSnapshot, s.CreateDBSnapshot, func(p *accessPlan, in *api.CreateDBSnapshotMessage) {
+			p.on(instances, in.DBInstanceIdentifier)
+			p.create(snapshots, in.DBSnapshotIdentifier, in.Tags)
+		}).WithQuota(one(snapshots)),
+		reads(api.OpDescribeDBSnapshots, s.DescribeDBSnapshots,
+			func(p *accessPlan, in *api.DescribeDBSnapshotsMessage) {
+				p.onOptional(instances, in.DBInstanceIdentifier)
+				p.list(snapshots, in.DBSnapshotIdentifier)
+			}),
+		writes(api.OpCopyDBSnapshot, s.CopyDBSnapshot, func(p *accessPlan, in *api.CopyDBSnapshotMessage) {
+			p.create(snapshots, in.TargetDBSnapshotIdentifier, in.Tags)
+			p.on(snapshots, in.SourceDBSnapshotIdentifier)
+			p.onOptional(optionGroups, in.OptionGroupName)
+		}).WithQuota(one(snapshots)),
+		writes(api.OpDeleteDBSnapshot, s.DeleteDBSnapshot, func(p *accessPlan, in *api.DeleteDBSnapshotMessage) {
+			p.on(snapshots, in.DBSnapshotIdentifier)
+		}),
+		reads(api.OpDescribeDBSnapshotAttributes, s.DescribeDBSnapshotAttributes,
+			func(p *accessPlan, in *api.DescribeDBSnapshotAttributesMessage) {
+				p.on(snapshots, in.DBSnapshotIdentifier)
+			}),
+		reads(api.OpDescribeDBInstanceAutomatedBackups, s.DescribeDBInstanceAutomatedBackups,
+			func(p *accessPlan, in *api.DescribeDBInstanceAutomatedBackupsMessage) {
+				p.onOptional(instances, in.DBInstanceIdentifier)
+				p.orAny()
+			}),
+		writes(api.OpDeleteDBInstanceAutomatedBackup, s.DeleteDBInstanceAutomatedBackup,
+			func(p *accessPlan, in *api.DeleteDBInstanceAutomatedBackupMessage) {
+				p.on(automatedBackups, backupName(p.Call, in.DbiResourceId, in.DBInstanceAutomatedBackupsArn))
+			}),
+		writes(api.OpCreateDBClusterSnapshot, s.CreateDBClusterSnapshot,
+			func(p *accessPlan, in *api.CreateDBClusterSnapshotMessage) {
+				p.on(clusters, in.DBClusterIdentifier)
+				p.create(clusterSnapshots, in.DBClusterSnapshotIdentifier, in.Tags)
+			}).WithQuota(one(clusterSnapshots)),
+		reads(api.OpDescribeDBClusterSnapshots, s.DescribeDBClusterSnapshots,
+			func(p *accessPlan, in *api.DescribeDBClusterSnapshotsMessage) {
+				p.onOptional(clusters, in.DBClusterIdentifier)
+				p.list(clusterSnapshots, in.DBClusterSnapshotIdentifier)
+			}),
+		writes(api.OpDeleteDBClusterSnapshot, s.DeleteDBClusterSnapshot,
+			func(p *accessPlan, in *api.DeleteDBClusterSnapshotMessage) {
+				p.on(clusterSnapshots, in.DBClusterSnapshotIdentifier)
+			}),
+		reads(api.OpDescribeDBClusterSnapshotAttributes, s.DescribeDBClusterSnapshotAttributes,
+			func(p *accessPlan, in *api.DescribeDBClusterSnapshotAttributesMessage) {
+				p.on(clusterSnapshots, in.DBClusterSnapshotIdentifier)
+			}),
+		writes(api.OpRestoreDBInstanceFromDBSnapshot, s.RestoreDBInstanceFromDBSnapshot,
+			planRestoreInstance).WithQuota(one(instances)),
+		writes(api.OpRestoreDBInstanceToPointInTime, s.RestoreDBInstanceToPointInTime,
+			planRestoreInstanceToTime).WithQuota(one(instances)),
+		writes(api.OpRestoreDBClusterFromSnapshot, s.RestoreDBClusterFromSnapshot,
+			planRestoreCluster).WithQuota(one(clusters)),
+		writes(api.OpRestoreDBClusterToPointInTime, s.RestoreDBClusterToPointInTime,
+			planRestoreClusterToTime).WithQuota(one(clusters)),
+	}
+}
+
+func (s *Service) groupOperations() []aws.Operation {
+	return []aws.Operation{
+		writes(api.OpCreateDBSubnetGroup, s.CreateDBSubnetGroup,
+			func(p *accessPlan, in *api.CreateDBSubnetGroupMessage) {
+				p.create(subnetGroups, in.DBSubnetGroupName, in.Tags)
+			}).WithQuota(one(subnetGroups)),
+		reads(api.OpDescribeDBSubnetGroups, s.DescribeDBSubnetGroups,
+			func(p *accessPlan, in *api.DescribeDBSubnetGroupsMessage) {
+				p.list(subnetGroups, in.DBSubnetGroupName)
+			}),
+		writes(api.OpModifyDBSubnetGroup, s.ModifyDBSubnetGroup,
+			func(p *accessPlan, in *api.ModifyDBSubnetGroupMessage) {
+				p.on(subnetGroups, in.DBSubnetGroupName)
+			}),
+		writes(api.OpDeleteDBSubnetGroup, s.DeleteDBSubnetGroup,
+			func(p *accessPlan, in *api.DeleteDBSubnetGroupMessage) {
+				p.on(subnetGroups, in.DBSubnetGroupName)
+			}),
+		writes(api.OpCreateOptionGroup, s.CreateOptionGroup, func(p *accessPlan, in *api.CreateOptionGroupMessage) {
+			p.create(optionGroups, in.OptionGroupName, in.Tags)
+		}).WithQuota(one(optionGroups)),
+		reads(api.OpDescribeOptionGroups, s.DescribeOptionGroups,
+			func(p *accessPlan, in *api.DescribeOptionGroupsMessage) {
+				p.list(optionGroups, in.OptionGroupName)
+			}),
+		writes(api.OpDeleteOptionGroup, s.DeleteOptionGroup, func(p *accessPlan, in *api.DeleteOptionGroupMessage) {
+			p.on(optionGroups, in.OptionGroupName)
+		}),
+	}
+}
+
+func (s *Service) parameterOperations() []aws.Operation {
+	return []aws.Operation{
+		writes(api.OpCreateDBParameterGroup, s.CreateDBParameterGroup,
+			func(p *accessPlan, in *api.CreateDBParameterGroupMessage) {
+				p.create(parameterGroups, in.DBParameterGroupName, in.Tags)
+			}).WithQuota(one(parameterGroups)),
+		reads(api.OpDescribeDBParameterGroups, s.DescribeDBParameterGroups,
+			func(p *accessPlan, in *api.DescribeDBParameterGroupsMessage) {
+				p.list(parameterGroups, in.DBParameterGroupName)
+			}),
+		writes(api.OpModifyDBParameterGroup, s.ModifyDBParameterGroup,
+			func(p *accessPlan, in *api.ModifyDBParameterGroupMessage) {
+				p.on(parameterGroups, in.DBParameterGroupName)
+			}),
+		writes(api.OpResetDBParameterGroup, s.ResetDBParameterGroup,
+			func(p *accessPlan, in *api.ResetDBParameterGroupMessage) {
+				p.on(parameterGroups, in.DBParameterGroupName)
+			}),
+		writes(api.OpDeleteDBParameterGroup, s.DeleteDBParameterGroup,
+			func(p *accessPlan, in *api.DeleteDBParameterGroupMessage) {
+				p.on(parameterGroups, in.DBParameterGroupName)
+			}),
+		reads(api.OpDescribeDBParameters, s.DescribeDBParameters,
+			func(p *accessPlan, in *api.DescribeDBParametersMessage) {
+				p.on(parameterGroups, in.DBParameterGroupName)
+			}),
+		reads(api.OpDescribeEngineDefaultParameters, s.DescribeEngineDefaultParameters, anyResource),
+		writes(api.OpCreateDBClusterParameterGroup, s.CreateDBClusterParameterGroup,
+			func(p *accessPlan, in *api.CreateDBClusterParameterGroupMessage) {
+				p.create(clusterGroups, in.DBClusterParameterGroupName, in.Tags)
+			}).WithQuota(one(clusterGroups)),
+		reads(api.OpDescribeDBClusterParameterGroups, s.DescribeDBClusterParameterGroups,
+			func(p *accessPlan, in *api.DescribeDBClusterParameterGroupsMessage) {
+				p.list(clusterGroups, in.DBClusterParameterGroupName)
+			}),
+		writes(api.OpModifyDBClusterParameterGroup, s.ModifyDBClusterParameterGroup,
+			func(p *accessPlan, in *api.ModifyDBClusterParameterGroupMessage) {
+				p.on(clusterGroups, in.DBClusterParameterGroupName)
+			}),
+		writes(api.OpResetDBClusterParameterGroup, s.ResetDBClusterParameterGroup,
+			func(p *accessPlan, in *api.ResetDBClusterParameterGroupMessage) {
+				p.on(clusterGroups, in.DBClusterParameterGroupName)
+			}),
+		writes(api.OpDeleteDBClusterParameterGroup, s.DeleteDBClusterParameterGroup,
+			func(p *accessPlan, in *api.DeleteDBClusterParameterGroupMessage) {
+				p.on(clusterGroups, in.DBClusterParameterGroupName)
+			}),
+		reads(api.OpDescribeDBClusterParameters, s.DescribeDBClusterParameters,
+			func(p *accessPlan, in *api.DescribeDBClusterParametersMessage) {
+				p.on(clusterGroups, in.DBClusterParameterGroupName)
+			}),
+	}
+}
+
+func (s *Service) accountOperations() []aws.Operation {
+	return []aws.Operation{
+		reads(api.OpDescribeDBEngineVersions, s.DescribeDBEngineVersions,
+			func(p *accessPlan, in *api.DescribeDBEngineVersionsMessage) {
+				p.orAny()
+				databaseInput{engine: in.Engine}.setKeys(p.Keys)
+			}),
+		reads(api.OpDescribeOrderableDBInstanceOptions, s.DescribeOrderableDBInstanceOptions,
+			func(p *accessPlan, in *api.DescribeOrderableDBInstanceOptionsMessage) {
+				p.orAny()
+				databaseInput{engine: in.Engine, class: in.DBInstanceClass}.setKeys(p.Keys)
+			}),
+		reads(api.OpDescribeCertificates, s.DescribeCertificates, anyResource),
+		reads(api.OpDescribeEvents, s.DescribeEvents, anyResource),
+		reads(api.OpDescribePendingMaintenanceActions, s.DescribePendingMaintenanceActions, anyResource),
+		writes(api.OpAddTagsToResource, s.AddTagsToResource, func(p *accessPlan, in *api.AddTagsToResourceMessage) {
+			p.onARN(in.ResourceName)
+		}),
+		writes(api.OpRemoveTagsFromResource, s.RemoveTagsFromResource,
+			func(p *accessPlan, in *api.RemoveTagsFromResourceMessage) {
+				p.onARN(in.ResourceName)
+			}),
+		reads(api.OpListTagsForResource, s.ListTagsForResource,
+			func(p *accessPlan, in *api.ListTagsForResourceMessage) {
+				p.onARN(in.ResourceName)
+			}),
+	}
 }
 
 // usesKeys are the operations that can call KMS as their caller.
@@ -96,10 +282,21 @@ var usesKeys = []string{
 	api.OpModifyDBInstance, api.OpModifyDBCluster,
 }
 
-func writes[In, Out any](name string, h func(context.Context, *aws.Call, In) (Out, error)) aws.Operation {
-	o := reads(name, h)
-	o.Mutating, o.Needs, o.Prepare = true, furtherNeeds(name), sourceByID
-	o.Passes = passedRoles(name)
+func reads[In, Out any](
+	name string, handle func(context.Context, *aws.Call, In) (Out, error), fill func(*accessPlan, In),
+) aws.Operation {
+	return aws.WithPlan(aws.NewOperation(signingName, name, false, nil, handle), func(empty *aws.Plan, in In) error {
+		p := &accessPlan{Plan: empty}
+		fill(p, in)
+		return p.err
+	})
+}
+
+func writes[In, Out any](
+	name string, handle func(context.Context, *aws.Call, In) (Out, error), fill func(*accessPlan, In),
+) aws.Operation {
+	o := reads(name, handle, fill)
+	o.Mutating = true
 	o.CallsAsCaller = slices.Contains(usesKeys, name)
 	return o
 }

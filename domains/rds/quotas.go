@@ -17,6 +17,19 @@ var dimensions = map[noun]string{
 
 func one(n noun) aws.Use { return aws.Use{Dimension: dimensions[n], Amount: 1} }
 
+// partingSnapshot returns the snapshot that a deletion or a stop takes; name is "" for none.
+func partingSnapshot(in any) (n noun, name string) {
+	switch in := in.(type) {
+	case *api.DeleteDBClusterMessage:
+		return clusterSnapshots, value(in.FinalDBSnapshotIdentifier)
+	case *api.DeleteDBInstanceMessage:
+		name = value(in.FinalDBSnapshotIdentifier)
+	case *api.StopDBInstanceMessage:
+		name = value(in.DBSnapshotIdentifier)
+	}
+	return snapshots, name
+}
+
 // parting counts an operation's partingSnapshot.
 func parting(o aws.Operation) aws.Operation {
 	o.QuotaUse = func(_ *aws.Call, in any) []aws.Use {

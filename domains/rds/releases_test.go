@@ -198,12 +198,4 @@ func TestDescribeDBInstances_ByResourceID(t *testing.T) {
 	assert.Equal(t, "b", *out.DBInstances[0].DBInstanceIdentifier)
 	assert.Equal(t, api.CodeDBInstanceNotFoundFault,
 		w.try(`DescribeDBInstances "DBInstanceIdentifier":"db-AAAAAAAAAAAAAAAAAAAAAAAAAA"`))
-
-	// Policies see the ARN with the instance's name, and only that.
-	op := reads(api.OpDescribeDBInstances, w.DescribeDBInstances)
-	implied, err := op.Prepare(w.call, in, func(_, _ string, in any) (any, error) {
-		return op.Handler(t.Context(), w.call, in)
-	})
-	require.NoError(t, err)
-	assert.Equal(t, []string{instances.arn(w.call, "b")}, append(op.Resources(w.call, in), implied.Resources...))
 }

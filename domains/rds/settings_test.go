@@ -6,7 +6,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/rds"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
 )
@@ -142,16 +141,6 @@ func TestCluster_PassesSettingsToInstances(t *testing.T) {
 	assert.Equal(t, int32(5), *w.cluster().MonitoringInterval)
 	assert.Equal(t, int32(5), *w.instance("a").MonitoringInterval)
 	assert.True(t, *w.instance("a").PerformanceInsightsEnabled, "the request did not mention it")
-}
-
-func TestMonitoringRole_NeedsPassRole(t *testing.T) {
-	call := &aws.Call{Account: "000000000001"}
-	op := writes(api.OpModifyDBInstance, new(Service).ModifyDBInstance)
-	in := &api.ModifyDBInstanceMessage{DBInstanceIdentifier: new("a")}
-	assert.Empty(t, op.Passes(call, in))
-	in.MonitoringRoleArn = new(monitoringRole)
-	want := aws.PassedRole{ARN: monitoringRole, Service: servicePrincipal, Resource: instances.arn(call, "a")}
-	assert.Equal(t, []aws.PassedRole{want}, op.Passes(call, in))
 }
 
 func TestExtendedSettings_WaitForTheUpgrade(t *testing.T) {

@@ -53,10 +53,7 @@ func (p *accessPlan) memberARN(cluster *string, kind, ref string) string {
 }
 
 func (p *accessPlan) on(kind string, refs ...string) {
-	if len(refs) == 0 {
-		p.On(aws.AnyResource, nil)
-	}
-	for _, ref := range bounded(refs) {
+	for _, ref := range namedOrAll(refs) {
 		p.On(p.arn(kind, ref), nil)
 	}
 }
@@ -73,12 +70,14 @@ func (p *accessPlan) onARN(arn string) {
 	p.On(arn, nil)
 }
 
+func (p *accessPlan) onSetting(name *string) {
+	p.On(aws.AnyResource, nil)
+	p.Keys.AddString("ecs:account-setting", name)
+}
+
 func (p *accessPlan) inCluster(cluster *string, kind string, refs ...string) {
 	p.addCluster(cluster)
-	if len(refs) == 0 {
-		p.On(aws.AnyResource, nil)
-	}
-	for _, ref := range bounded(refs) {
+	for _, ref := range namedOrAll(refs) {
 		p.On(p.memberARN(cluster, kind, ref), nil)
 	}
 }
@@ -99,8 +98,9 @@ func (p *accessPlan) onDeployments(kind string, refs ...string) {
 	for _, ref := range bounded(refs) {
 		parent := path.Dir(nameOf(p.Call, kind, ref))
 		service := arnOf(p.Call, kindService, parent)
-		p.On(p.arn(kind, ref), nil)
-		p.On(service, nil)
+		cluster := arnOf(p.Call, kindCluster, path.Dir(parent))
+		p.On(p.arn(kind, ref), aws.Keys{"ecs:cluster": {cluster}, "ecs:service": {service}})
+		p.On(service, aws.Keys{"ecs:cluster": {cluster}})
 	}
 }
 

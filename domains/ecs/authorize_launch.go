@@ -1,9 +1,11 @@
 package ecs
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 
+	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ecs"
 )
 
@@ -13,24 +15,34 @@ func planRegisterDefinition(p *accessPlan, in *api.RegisterTaskDefinitionRequest
 	p.passTaskRoles(&api.TaskDefinition{TaskRoleArn: in.TaskRoleArn, ExecutionRoleArn: in.ExecutionRoleArn})
 	privileged := func(c api.ContainerDefinition) bool { return value(c.Privileged) }
 	p.Keys.Add("ecs:privileged", strconv.FormatBool(slices.ContainsFunc(in.ContainerDefinitions, privileged)))
+	p.Keys.Add("ecs:compute-compatibility", in.RequiresCompatibilities...)
+	p.addSize(&api.TaskDefinition{Cpu: in.Cpu, Memory: in.Memory, ContainerDefinitions: in.ContainerDefinitions})
 }
 
 func planRunTask(p *accessPlan, in *api.RunTaskRequest) {
+	d := p.pinDefinition(in.TaskDefinition, in.Overrides)
 	p.on(kindDefinition, *in.TaskDefinition)
-	p.passTaskRoles(p.pinDefinition(in.TaskDefinition, in.Overrides))
-	p.Targets[0].ARN = p.arn(kindDefinition, *in.TaskDefinition)
 	p.needTagging(p.memberARN(in.Cluster, kindTask, "*"), in.Tags)
+	p.passTaskRoles(d)
 	p.addCluster(in.Cluster)
 	p.addNetwork(in.NetworkConfiguration)
 	p.addStrategy(in.CapacityProviderStrategy)
-	p.Keys.Add("ecs:task-definition", p.Targets[0].ARN)
-	p.Keys.AddBool("ecs:enable-execute-command", in.EnableExecuteCommand)
+	p.addSize(d)
+	p.Keys.Add("ecs:enable-execute-command", strconv.FormatBool(value(in.EnableExecuteCommand)))
+	p.Keys.Add("ecs:enable-ebs-volumes", strconv.FormatBool(len(in.VolumeConfigurations) > 0))
+	if value(in.LaunchType) == "" && len(in.CapacityProviderStrategy) == 0 {
+		p.onDemand(func(stored *accessPlan) { stored.addDefaultStrategy(in.Cluster) })
+	}
 }
 
 func planStartTask(p *accessPlan, in *api.StartTaskRequest) {
 	planRunTask(p, asRunTask(in))
 	for _, ref := range bounded(in.ContainerInstances) {
-		p.Keys.Add("ecs:container-instances", p.memberARN(in.Cluster, kindInstance, ref))
+		// The key has one value, so that an allowed instance does not admit the others of the request.
+		p.On(p.Targets[0].ARN, aws.Keys{"ecs:container-instances": {p.memberARN(in.Cluster, kindInstance, ref)}})
+	}
+	if len(in.ContainerInstances) > 0 {
+		p.Targets = p.Targets[1:]
 	}
 }
 
@@ -38,17 +50,26 @@ func planCreateService(p *accessPlan, in *api.CreateServiceRequest) {
 	p.inCluster(in.Cluster, kindService, *in.ServiceName)
 	p.needTagging(p.Targets[0].ARN, in.Tags)
 	p.configureService(&api.UpdateServiceRequest{
-		TaskDefinition:           in.TaskDefinition,
-		NetworkConfiguration:     in.NetworkConfiguration,
-		CapacityProviderStrategy: in.CapacityProviderStrategy,
-		LoadBalancers:            in.LoadBalancers,
-		EnableExecuteCommand:     in.EnableExecuteCommand,
+		TaskDefinition:              in.TaskDefinition,
+		NetworkConfiguration:        in.NetworkConfiguration,
+		CapacityProviderStrategy:    in.CapacityProviderStrategy,
+		LoadBalancers:               in.LoadBalancers,
+		EnableExecuteCommand:        new(value(in.EnableExecuteCommand)),
+		EnableECSManagedTags:        new(value(in.EnableECSManagedTags)),
+		PropagateTags:               new(cmp.Or(value(in.PropagateTags), "NONE")),
+		ServiceConnectConfiguration: in.ServiceConnectConfiguration,
+		VolumeConfigurations:        in.VolumeConfigurations,
+		VpcLatticeConfigurations:    in.VpcLatticeConfigurations,
 	})
+	if value(in.LaunchType) == "" && len(in.CapacityProviderStrategy) == 0 && value(in.SchedulingStrategy) != "DAEMON" {
+		p.onDemand(func(stored *accessPlan) { stored.addDefaultStrategy(in.Cluster) })
+	}
 }
 
 func planUpdateService(p *accessPlan, in *api.UpdateServiceRequest) {
 	p.inCluster(in.Cluster, kindService, *in.Service)
 	p.configureService(in)
+	p.onDemand(func(stored *accessPlan) { stored.addKeptSettings(in) })
 }
 
 func planCreateTaskSet(p *accessPlan, in *api.CreateTaskSetRequest) {
@@ -57,6 +78,9 @@ func planCreateTaskSet(p *accessPlan, in *api.CreateTaskSetRequest) {
 	p.passTaskRoles(p.addDefinition(in.TaskDefinition))
 	p.addNetwork(in.NetworkConfiguration)
 	p.addStrategy(in.CapacityProviderStrategy)
+	if value(in.LaunchType) == "" && len(in.CapacityProviderStrategy) == 0 {
+		p.addDefaultStrategy(in.Cluster) // an ARN with a wildcard has no stored keys
+	}
 }
 
 // configureService adds the roles and keys of the members that creation and update have in common.
@@ -68,6 +92,41 @@ func (p *accessPlan) configureService(in *api.UpdateServiceRequest) {
 	p.addNetwork(in.NetworkConfiguration)
 	p.addStrategy(in.CapacityProviderStrategy)
 	p.Keys.AddBool("ecs:enable-execute-command", in.EnableExecuteCommand)
+	p.Keys.AddBool("ecs:enable-ecs-managed-tags", in.EnableECSManagedTags)
+	p.Keys.AddString("ecs:propagate-tags", in.PropagateTags)
+	p.Keys.Add("ecs:enable-service-connect", strconv.FormatBool(value(value(in.ServiceConnectConfiguration).Enabled)))
+	p.Keys.Add("ecs:enable-ebs-volumes", strconv.FormatBool(len(in.VolumeConfigurations) > 0))
+	p.Keys.Add("ecs:enable-vpc-lattice", strconv.FormatBool(len(in.VpcLatticeConfigurations) > 0))
+}
+
+// addKeptSettings adds the keys of the settings that an update leaves as they are.
+func (p *accessPlan) addKeptSettings(in *api.UpdateServiceRequest) {
+	out := lookup[api.DescribeServicesResponse](p, api.OpDescribeServices,
+		&api.DescribeServicesRequest{Cluster: in.Cluster, Services: []string{*in.Service}})
+	if r := refusal(p.err); r != nil && r.Code == api.CodeClusterNotFoundException {
+		p.err = nil // the handler reports it
+	}
+	for _, svc := range out.Services {
+		if in.TaskDefinition == nil && value(svc.Status) == active { // a deleted service's definition may be gone
+			p.addDefinition(new(value(svc.TaskDefinition)))
+		}
+		if in.CapacityProviderStrategy == nil {
+			p.addStrategy(svc.CapacityProviderStrategy)
+		}
+		p.addNetwork(svc.NetworkConfiguration)
+		p.Keys.AddBool("ecs:enable-execute-command", svc.EnableExecuteCommand)
+		p.Keys.AddBool("ecs:enable-ecs-managed-tags", svc.EnableECSManagedTags)
+		p.Keys.AddString("ecs:propagate-tags", svc.PropagateTags)
+	}
+}
+
+// onDemand reads further keys of the first target if a policy needs them. The request's keys take precedence.
+func (p *accessPlan) onDemand(addKeys func(stored *accessPlan)) {
+	p.StoredKeys = func([]string) (map[string]aws.Keys, error) {
+		stored := &accessPlan{Plan: &aws.Plan{Call: p.Call, Lookup: p.Lookup, Keys: aws.Keys{}}}
+		addKeys(stored)
+		return map[string]aws.Keys{p.Targets[0].ARN: stored.Keys}, stored.err
+	}
 }
 
 // pinDefinition returns a definition with its overrides, and points the input at the revision that is authorized.
@@ -103,6 +162,7 @@ func (p *accessPlan) addDefinition(ref *string) *api.TaskDefinition {
 	if value(ref) != "" {
 		p.Keys.Add("ecs:task-definition", p.arn(kindDefinition, *ref))
 	}
+	p.addSize(d)
 	return d
 }
 
@@ -129,4 +189,19 @@ func (p *accessPlan) addStrategy(strategy []api.CapacityProviderStrategyItem) {
 	for _, item := range strategy {
 		p.addProviders(value(item.CapacityProvider))
 	}
+}
+
+func (p *accessPlan) addDefaultStrategy(cluster *string) {
+	out := lookup[api.DescribeClustersResponse](p, api.OpDescribeClusters,
+		&api.DescribeClustersRequest{Clusters: []string{p.clusterARN(cluster)}})
+	for _, c := range out.Clusters {
+		p.addStrategy(c.DefaultCapacityProviderStrategy)
+	}
+}
+
+// addSize adds a task's CPU units and MiB. A task without a size of its own has the sum of its containers.
+func (p *accessPlan) addSize(d *api.TaskDefinition) {
+	total := sizeOf(d)
+	p.Keys.AddInt64("ecs:task-cpu", optional(total.CPU))
+	p.Keys.AddInt64("ecs:task-memory", optional(total.Memory))
 }

@@ -55,6 +55,7 @@ func (s *Service) clusterOperations() []aws.Operation {
 		op(api.OpCreateCluster, writes, s.CreateCluster, func(p *accessPlan, in *api.CreateClusterRequest) {
 			p.onCluster(in.ClusterName)
 			p.needTagging(p.Targets[0].ARN, in.Tags)
+			p.addProviders(in.CapacityProviders...)
 		}).WithQuota(aws.Use{Dimension: clustersQuota, Amount: 1}),
 		op(api.OpDescribeClusters, reads, s.DescribeClusters, func(p *accessPlan, in *api.DescribeClustersRequest) {
 			for _, ref := range bounded(namedClusters(in.Clusters)) {
@@ -72,6 +73,7 @@ func (s *Service) clusterOperations() []aws.Operation {
 		op(api.OpPutClusterCapacityProviders, writes, s.PutClusterCapacityProviders,
 			func(p *accessPlan, in *api.PutClusterCapacityProvidersRequest) {
 				p.onCluster(in.Cluster)
+				p.addProviders(in.CapacityProviders...)
 			}),
 		op(api.OpDeleteCluster, writes, s.DeleteCluster, func(p *accessPlan, in *api.DeleteClusterRequest) {
 			p.onCluster(in.Cluster)
@@ -106,10 +108,7 @@ func (s *Service) taskOperations() []aws.Operation {
 		op(api.OpDescribeTaskDefinition, reads, s.DescribeTaskDefinition, anyResource),
 		op(api.OpListTaskDefinitions, reads, s.ListTaskDefinitions, anyResource),
 		op(api.OpListTaskDefinitionFamilies, reads, s.ListTaskDefinitionFamilies, anyResource),
-		op(api.OpDeregisterTaskDefinition, writes, s.DeregisterTaskDefinition,
-			func(p *accessPlan, in *api.DeregisterTaskDefinitionRequest) {
-				p.on(kindDefinition, *in.TaskDefinition)
-			}),
+		op(api.OpDeregisterTaskDefinition, writes, s.DeregisterTaskDefinition, anyResource),
 		op(api.OpDeleteTaskDefinitions, writes, s.DeleteTaskDefinitions,
 			func(p *accessPlan, in *api.DeleteTaskDefinitionsRequest) {
 				p.on(kindDefinition, in.TaskDefinitions...)
@@ -201,9 +200,17 @@ func (s *Service) accountOperations() []aws.Operation {
 				p.onARN(*in.ResourceArn)
 			}),
 		op(api.OpListAccountSettings, reads, s.ListAccountSettings, anyResource),
-		op(api.OpPutAccountSetting, writes, s.PutAccountSetting, anyResource),
-		op(api.OpPutAccountSettingDefault, writes, s.PutAccountSettingDefault, anyResource),
-		op(api.OpDeleteAccountSetting, writes, s.DeleteAccountSetting, anyResource),
+		op(api.OpPutAccountSetting, writes, s.PutAccountSetting, func(p *accessPlan, in *api.PutAccountSettingRequest) {
+			p.onSetting(in.Name)
+		}),
+		op(api.OpPutAccountSettingDefault, writes, s.PutAccountSettingDefault,
+			func(p *accessPlan, in *api.PutAccountSettingDefaultRequest) {
+				p.onSetting(in.Name)
+			}),
+		op(api.OpDeleteAccountSetting, writes, s.DeleteAccountSetting,
+			func(p *accessPlan, in *api.DeleteAccountSettingRequest) {
+				p.onSetting(in.Name)
+			}),
 	}
 }
 

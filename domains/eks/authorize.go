@@ -9,6 +9,7 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/eks"
+	"github.com/mulgadc/spinifex/foundation/aws/api/kms"
 )
 
 // The services that roles have to trust.
@@ -52,6 +53,22 @@ type accessPlan struct {
 
 func anyResource[In any](p *accessPlan, _ In) { p.On(aws.AnyResource, nil) }
 
+// lookup runs a read-only operation, and returns an empty output if it fails. It leaves a resource that is missing or
+// that cannot exist for the handler to report.
+func lookup[Out any](p *accessPlan, service, operation string, in any) *Out {
+	out, err := p.Lookup(service, operation, in)
+	if err == nil {
+		return out.(*Out)
+	}
+	switch value(refusal(err)).Code {
+	case api.CodeResourceNotFoundException, api.CodeInvalidRequestException,
+		kms.CodeNotFoundException, kms.CodeInvalidArnException:
+	default:
+		p.err = cmp.Or(p.err, err)
+	}
+	return new(Out)
+}
+
 func (p *accessPlan) arn(kind string, cluster, name *string) string {
 	return arnOf(p.Call, kind, value(cluster), value(name))
 }
@@ -60,11 +77,14 @@ func (p *accessPlan) onCluster(name *string) { p.On(p.arn(kindCluster, nil, name
 
 func (p *accessPlan) on(kind string, cluster, name *string) {
 	p.On(p.arn(kind, cluster, name), nil)
-	p.Keys.AddString("eks:clusterName", cluster)
 }
 
 func (p *accessPlan) onARN(arn string) {
 	p.On(cmp.Or(arn, aws.AnyResource), nil)
+	if rest, isEntry := strings.CutPrefix(arn, p.Call.ARN(api.Service, kindAccessEntry+"/")); isEntry {
+		cluster, _, _ := strings.Cut(rest, "/")
+		p.onDemand(func(stored *accessPlan) { stored.addEntryByARN(&cluster, arn) })
+	}
 }
 
 // onUpdated adds the resource whose updates a call reads.
@@ -82,7 +102,6 @@ func (p *accessPlan) onUpdated(cluster, group, addon *string) {
 // createIn authorizes a creation, and its tags, against the cluster.
 func (p *accessPlan) createIn(cluster *string, tags map[string]string) {
 	p.onCluster(cluster)
-	p.Keys.AddString("eks:clusterName", cluster)
 	if len(tags) > 0 {
 		p.Need(api.Service+":"+api.OpTagResource, p.arn(kindCluster, nil, cluster), nil)
 	}
@@ -93,5 +112,17 @@ func (p *accessPlan) addAddonRoles(cluster, name, role *string, identities []api
 	p.Pass(value(role), clusterPrincipal, arn)
 	for _, identity := range identities {
 		p.Pass(value(identity.RoleArn), podPrincipal, arn)
+	}
+	if len(identities) > 0 {
+		p.on(kindPodIdentity, cluster, new("*"))
+	}
+}
+
+// onAddonIdentities adds the pod identity associations that an add-on owns, for a call that deletes them.
+func (p *accessPlan) onAddonIdentities(cluster, name *string) {
+	out := lookup[api.DescribeAddonResponse](p, api.Service, api.OpDescribeAddon,
+		&api.DescribeAddonRequest{ClusterName: cluster, AddonName: name})
+	for _, arn := range value(out.Addon).PodIdentityAssociations {
+		p.On(arn, nil)
 	}
 }

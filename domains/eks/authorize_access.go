@@ -1,6 +1,7 @@
 package eks
 
 import (
+	"cmp"
 	"maps"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
@@ -9,7 +10,8 @@ import (
 
 func (p *accessPlan) onEntry(cluster, principal *string) {
 	p.on(kindAccessEntry, cluster, principal)
-	p.Keys.AddString("eks:principalArn", principal)
+	p.addEntryNames(cluster, principal)
+	p.onDemand(func(stored *accessPlan) { stored.addStoredEntry(cluster, principal) })
 }
 
 func identityKeys(username *string, groups []string) aws.Keys {
@@ -26,17 +28,72 @@ func (p *accessPlan) addScope(scope *api.AccessScope) {
 
 func planCreateEntry(p *accessPlan, in *api.CreateAccessEntryRequest) {
 	p.createIn(in.ClusterName, in.Tags)
-	p.Keys.AddString("eks:principalArn", in.PrincipalArn)
-	p.Keys.AddString("eks:accessEntryType", in.Type)
+	p.addEntryNames(in.ClusterName, in.PrincipalArn)
+	defaults := newEntry(principal{arn: *in.PrincipalArn}, cmp.Or(value(in.Type), standardEntry))
+	p.Keys.Add("eks:accessEntryType", defaults.Type)
+	maps.Copy(p.Keys, identityKeys(&defaults.Username, defaults.Groups))
 	maps.Copy(p.Keys, identityKeys(in.Username, in.KubernetesGroups))
 }
 
+// planUpdateEntry decides on the entry both as it is and as it will be.
 func planUpdateEntry(p *accessPlan, in *api.UpdateAccessEntryRequest) {
 	p.onEntry(in.ClusterName, in.PrincipalArn)
-	maps.Copy(p.Keys, identityKeys(in.Username, in.KubernetesGroups))
+	p.On(p.Targets[0].ARN, identityKeys(in.Username, in.KubernetesGroups))
 }
 
 func planDisassociatePolicy(p *accessPlan, in *api.DisassociateAccessPolicyRequest) {
 	p.onEntry(in.ClusterName, in.PrincipalArn)
 	p.Keys.AddString("eks:policyArn", in.PolicyArn)
+	p.onDemand(func(stored *accessPlan) {
+		stored.addStoredEntry(in.ClusterName, in.PrincipalArn)
+		// One page holds all the access policies that exist.
+		out := lookup[api.ListAssociatedAccessPoliciesResponse](stored, api.Service, api.OpListAssociatedAccessPolicies,
+			&api.ListAssociatedAccessPoliciesRequest{ClusterName: in.ClusterName, PrincipalArn: in.PrincipalArn})
+		for _, granted := range out.AssociatedAccessPolicies {
+			if value(granted.PolicyArn) == *in.PolicyArn {
+				stored.addScope(granted.AccessScope)
+			}
+		}
+	})
+}
+
+// onDemand reads further keys of the first target if a policy needs them. The request's keys take precedence.
+func (p *accessPlan) onDemand(addKeys func(stored *accessPlan)) {
+	p.StoredKeys = func([]string) (map[string]aws.Keys, error) {
+		stored := &accessPlan{Plan: &aws.Plan{Call: p.Call, Lookup: p.Lookup, Keys: aws.Keys{}}}
+		addKeys(stored)
+		return map[string]aws.Keys{p.Targets[0].ARN: stored.Keys}, stored.err
+	}
+}
+
+func (p *accessPlan) addEntryNames(cluster, principal *string) {
+	p.Keys.AddString("eks:clusterName", cluster)
+	p.Keys.AddString("eks:principalArn", principal)
+}
+
+func (p *accessPlan) addStoredEntry(cluster, principal *string) {
+	out := lookup[api.DescribeAccessEntryResponse](p, api.Service, api.OpDescribeAccessEntry,
+		&api.DescribeAccessEntryRequest{ClusterName: cluster, PrincipalArn: principal})
+	entry := value(out.AccessEntry)
+	p.Keys.AddString("eks:accessEntryType", entry.Type)
+	maps.Copy(p.Keys, identityKeys(entry.Username, entry.KubernetesGroups))
+}
+
+// addEntryByARN searches a cluster's entries, because an entry's ARN lacks the path of its principal.
+func (p *accessPlan) addEntryByARN(cluster *string, arn string) {
+	in := &api.ListAccessEntriesRequest{ClusterName: cluster}
+	for {
+		out := lookup[api.ListAccessEntriesResponse](p, api.Service, api.OpListAccessEntries, in)
+		for _, principal := range out.AccessEntries {
+			if p.arn(kindAccessEntry, cluster, &principal) == arn {
+				p.addEntryNames(cluster, &principal)
+				p.addStoredEntry(cluster, &principal)
+				return
+			}
+		}
+		if out.NextToken == nil {
+			return
+		}
+		in.NextToken = out.NextToken
+	}
 }

@@ -43,7 +43,7 @@ func (s *Service) clusterOperations() []aws.Operation {
 		usesKMS(writes(api.OpAssociateEncryptionConfig, s.AssociateEncryptionConfig,
 			func(p *accessPlan, in *api.AssociateEncryptionConfigRequest) {
 				p.onCluster(in.ClusterName)
-				p.Keys.AddString("eks:clusterName", in.ClusterName)
+				p.addEncryptionKeys(in.EncryptionConfig)
 			})),
 		reads(api.OpDescribeUpdate, s.DescribeUpdate, func(p *accessPlan, in *api.DescribeUpdateRequest) {
 			p.onUpdated(in.Name, in.NodegroupName, in.AddonName)
@@ -53,11 +53,9 @@ func (s *Service) clusterOperations() []aws.Operation {
 		}),
 		reads(api.OpListInsights, s.ListInsights, func(p *accessPlan, in *api.ListInsightsRequest) {
 			p.onCluster(in.ClusterName)
-			p.Keys.AddString("eks:clusterName", in.ClusterName)
 		}),
 		reads(api.OpDescribeInsight, s.DescribeInsight, func(p *accessPlan, in *api.DescribeInsightRequest) {
 			p.onCluster(in.ClusterName)
-			p.Keys.AddString("eks:clusterName", in.ClusterName)
 		}),
 		writes(api.OpTagResource, s.TagResource, func(p *accessPlan, in *api.TagResourceRequest) {
 			p.onARN(*in.ResourceArn)
@@ -77,14 +75,12 @@ func (s *Service) nodeOperations() []aws.Operation {
 		usesKMS(writes(api.OpCreateNodegroup, s.CreateNodegroup, func(p *accessPlan, in *api.CreateNodegroupRequest) {
 			p.createIn(in.ClusterName, in.Tags)
 			p.Pass(value(in.NodeRole), clusterPrincipal, p.arn(kindNodegroup, in.ClusterName, in.NodegroupName))
-			p.Keys.AddString("eks:kubernetesVersion", in.Version)
 		})),
 		reads(api.OpDescribeNodegroup, s.DescribeNodegroup, func(p *accessPlan, in *api.DescribeNodegroupRequest) {
 			p.on(kindNodegroup, in.ClusterName, in.NodegroupName)
 		}),
 		reads(api.OpListNodegroups, s.ListNodegroups, func(p *accessPlan, in *api.ListNodegroupsRequest) {
 			p.onCluster(in.ClusterName)
-			p.Keys.AddString("eks:clusterName", in.ClusterName)
 		}),
 		writes(api.OpUpdateNodegroupConfig, s.UpdateNodegroupConfig,
 			func(p *accessPlan, in *api.UpdateNodegroupConfigRequest) {
@@ -93,7 +89,6 @@ func (s *Service) nodeOperations() []aws.Operation {
 		usesKMS(writes(api.OpUpdateNodegroupVersion, s.UpdateNodegroupVersion,
 			func(p *accessPlan, in *api.UpdateNodegroupVersionRequest) {
 				p.on(kindNodegroup, in.ClusterName, in.NodegroupName)
-				p.Keys.AddString("eks:kubernetesVersion", in.Version)
 			})),
 		writes(api.OpDeleteNodegroup, s.DeleteNodegroup, func(p *accessPlan, in *api.DeleteNodegroupRequest) {
 			p.on(kindNodegroup, in.ClusterName, in.NodegroupName)
@@ -111,7 +106,6 @@ func (s *Service) nodeOperations() []aws.Operation {
 		reads(api.OpListFargateProfiles, s.ListFargateProfiles,
 			func(p *accessPlan, in *api.ListFargateProfilesRequest) {
 				p.onCluster(in.ClusterName)
-				p.Keys.AddString("eks:clusterName", in.ClusterName)
 			}),
 		writes(api.OpDeleteFargateProfile, s.DeleteFargateProfile,
 			func(p *accessPlan, in *api.DeleteFargateProfileRequest) {
@@ -129,7 +123,6 @@ func (s *Service) accessOperations() []aws.Operation {
 			}),
 		reads(api.OpListAccessEntries, s.ListAccessEntries, func(p *accessPlan, in *api.ListAccessEntriesRequest) {
 			p.onCluster(in.ClusterName)
-			p.Keys.AddString("eks:clusterName", in.ClusterName)
 		}),
 		writes(api.OpUpdateAccessEntry, s.UpdateAccessEntry, planUpdateEntry),
 		writes(api.OpDeleteAccessEntry, s.DeleteAccessEntry, func(p *accessPlan, in *api.DeleteAccessEntryRequest) {
@@ -160,7 +153,6 @@ func (s *Service) accessOperations() []aws.Operation {
 		reads(api.OpListIdentityProviderConfigs, s.ListIdentityProviderConfigs,
 			func(p *accessPlan, in *api.ListIdentityProviderConfigsRequest) {
 				p.onCluster(in.ClusterName)
-				p.Keys.AddString("eks:clusterName", in.ClusterName)
 			}),
 		writes(api.OpDisassociateIdentityProviderConfig, s.DisassociateIdentityProviderConfig,
 			func(p *accessPlan, in *api.DisassociateIdentityProviderConfigRequest) {
@@ -180,14 +172,17 @@ func (s *Service) workloadOperations() []aws.Operation {
 		}),
 		reads(api.OpListAddons, s.ListAddons, func(p *accessPlan, in *api.ListAddonsRequest) {
 			p.onCluster(in.ClusterName)
-			p.Keys.AddString("eks:clusterName", in.ClusterName)
 		}),
 		writes(api.OpUpdateAddon, s.UpdateAddon, func(p *accessPlan, in *api.UpdateAddonRequest) {
 			p.on(kindAddon, in.ClusterName, in.AddonName)
 			p.addAddonRoles(in.ClusterName, in.AddonName, in.ServiceAccountRoleArn, in.PodIdentityAssociations)
+			if in.PodIdentityAssociations != nil {
+				p.onAddonIdentities(in.ClusterName, in.AddonName)
+			}
 		}),
 		writes(api.OpDeleteAddon, s.DeleteAddon, func(p *accessPlan, in *api.DeleteAddonRequest) {
 			p.on(kindAddon, in.ClusterName, in.AddonName)
+			p.onAddonIdentities(in.ClusterName, in.AddonName)
 		}),
 		reads(api.OpDescribeAddonVersions, s.DescribeAddonVersions, anyResource),
 		reads(api.OpDescribeAddonConfiguration, s.DescribeAddonConfiguration, anyResource),
@@ -203,7 +198,6 @@ func (s *Service) workloadOperations() []aws.Operation {
 		reads(api.OpListPodIdentityAssociations, s.ListPodIdentityAssociations,
 			func(p *accessPlan, in *api.ListPodIdentityAssociationsRequest) {
 				p.onCluster(in.ClusterName)
-				p.Keys.AddString("eks:clusterName", in.ClusterName)
 			}),
 		writes(api.OpUpdatePodIdentityAssociation, s.UpdatePodIdentityAssociation,
 			func(p *accessPlan, in *api.UpdatePodIdentityAssociationRequest) {

@@ -1,10 +1,15 @@
 package rds
 
 import (
+	"cmp"
+	"errors"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/rds"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
 // accessPlan fills in the authorization plan of a call.
@@ -17,22 +22,21 @@ type accessPlan struct {
 func anyResource[In any](p *accessPlan, _ In) { p.On(aws.AnyResource, nil) }
 
 // lookup runs a read-only operation, and returns an empty output if it fails.
+// It leaves a missing resource for the handler to report.
 func lookup[Out any](p *accessPlan, service, operation string, in any) *Out {
 	out, err := p.Lookup(service, operation, in)
 	if err == nil {
 		return out.(*Out)
 	}
-	if p.err == nil {
+	if p.err == nil && !isMissing(err) {
 		p.err = err
 	}
 	return new(Out)
 }
 
-// orAny completes a plan whose request names no resource.
-func (p *accessPlan) orAny() {
-	if len(p.Targets) == 0 {
-		p.On(aws.AnyResource, nil)
-	}
+func isMissing(err error) bool {
+	refused, ok := errors.AsType[*aws.Error](err)
+	return ok && slices.ContainsFunc(taggedNouns, func(n noun) bool { return n.notFound == refused.Code })
 }
 
 // arn returns the ARN of a resource, spelled as it is stored.
@@ -46,9 +50,10 @@ func (p *accessPlan) onOptional(n noun, name *string) {
 	}
 }
 
+// onARN leaves a malformed ARN for the handler to reject.
 func (p *accessPlan) onARN(given *string) {
 	arn := strings.ToLower(value(given))
-	if arn == "" {
+	if _, err := aws.ParseARN(arn); err != nil {
 		arn = aws.AnyResource
 	}
 	p.On(arn, nil)
@@ -68,7 +73,8 @@ const actionAddTags = signingName + ":" + api.OpAddTagsToResource
 func (p *accessPlan) create(n noun, name *string, tags []api.Tag) {
 	p.on(n, name)
 	if len(tags) > 0 {
-		p.Need(actionAddTags, p.arn(n, name), nil)
+		p.addRequestTags(tags)
+		p.Need(actionAddTags, p.arn(n, name), aws.Keys{keyTagsFromRequest: {"true"}})
 	}
 }
 
@@ -77,7 +83,11 @@ func (p *accessPlan) needSnapshot(n noun, name *string) {
 	if value(name) == "" {
 		return
 	}
-	p.Need(signingName+":Create"+n.title, p.arn(n, name), nil)
+	keys := aws.Keys{}
+	if n == snapshots {
+		keys.Add(keyBackupTarget, backupTarget)
+	}
+	p.Need(signingName+":Create"+n.title, p.arn(n, name), keys)
 }
 
 // backupName returns the name in the ARN of an instance's automated backups, or nil if a request identifies none.
@@ -101,4 +111,77 @@ func planDescribeInstances(p *accessPlan, in *api.DescribeDBInstancesMessage) {
 		}
 	}
 	p.list(instances, name)
+}
+
+func planDescribeGlobalClusters(p *accessPlan, in *api.DescribeGlobalClustersMessage) {
+	global := &aws.Call{Account: p.Call.Account} // the ARN has no region
+	name := cmp.Or(strings.ToLower(value(in.GlobalClusterIdentifier)), "*")
+	p.On(global.ARN(signingName, "global-cluster:"+name), nil)
+}
+
+func planCreateSnapshot(p *accessPlan, in *api.CreateDBSnapshotMessage) {
+	p.on(instances, in.DBInstanceIdentifier)
+	p.create(snapshots, in.DBSnapshotIdentifier, in.Tags)
+	p.Keys.Add(keyBackupTarget, backupTarget)
+	if len(in.Tags) > 0 {
+		return
+	}
+	if source := p.instance(in.DBInstanceIdentifier); value(source.CopyTagsToSnapshot) {
+		p.inheritTags(p.arn(snapshots, in.DBSnapshotIdentifier), source.TagList)
+	}
+}
+
+func planCreateClusterSnapshot(p *accessPlan, in *api.CreateDBClusterSnapshotMessage) {
+	p.on(clusters, in.DBClusterIdentifier)
+	p.create(clusterSnapshots, in.DBClusterSnapshotIdentifier, in.Tags)
+	if len(in.Tags) > 0 {
+		return
+	}
+	if source := p.cluster(in.DBClusterIdentifier); value(source.CopyTagsToSnapshot) {
+		p.inheritTags(p.arn(clusterSnapshots, in.DBClusterSnapshotIdentifier), source.TagList)
+	}
+}
+
+func planCopySnapshot(p *accessPlan, in *api.CopyDBSnapshotMessage) {
+	p.create(snapshots, in.TargetDBSnapshotIdentifier, in.Tags)
+	p.on(snapshots, in.SourceDBSnapshotIdentifier)
+	p.Keys.Add("rds:CopyOptionGroup", strconv.FormatBool(value(in.CopyOptionGroup)))
+	if len(in.Tags) == 0 && value(in.CopyTags) {
+		source := p.arn(snapshots, in.SourceDBSnapshotIdentifier)
+		p.inheritTags(p.arn(snapshots, in.TargetDBSnapshotIdentifier), p.tags(source)[source])
+	}
+}
+
+func (p *accessPlan) addRequestTags(tags []api.Tag) {
+	for _, tag := range tags {
+		p.Keys.AddTag(keyRequestTag, value(tag.Key), value(tag.Value))
+	}
+}
+
+// inheritTags adds the permission to give a new snapshot the tags of its source.
+func (p *accessPlan) inheritTags(arn string, tags []api.Tag) {
+	keys := aws.Keys{}
+	for _, tag := range resource.WithoutStackTags(resource.TagsFrom(tags)) {
+		keys.AddRequestTag(tag.Key, tag.Value)
+		keys.AddTag(keyRequestTag, tag.Key, tag.Value)
+	}
+	if len(keys) > 0 {
+		keys.Add(keyTagsFromRequest, "false")
+		p.Need(actionAddTags, arn, keys)
+	}
+}
+
+// planRemoveTags gives rds:req-tag the values that are removed, because the request has only their keys.
+func planRemoveTags(p *accessPlan, in *api.RemoveTagsFromResourceMessage) {
+	p.onARN(in.ResourceName)
+	arn := p.Targets[0].ARN
+	p.shareStoredKeys(func(reader *accessPlan) aws.Keys {
+		keys := aws.Keys{}
+		for _, tag := range reader.tags(arn)[arn] {
+			if slices.Contains(in.TagKeys, value(tag.Key)) {
+				keys.AddTag(keyRequestTag, value(tag.Key), value(tag.Value))
+			}
+		}
+		return keys
+	})
 }

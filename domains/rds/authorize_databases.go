@@ -1,11 +1,14 @@
 package rds
 
 import (
+	"cmp"
 	"maps"
+	"strconv"
 	"strings"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/rds"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
 // databaseInput has the members that policies test in a request to create, restore or modify a database.
@@ -13,20 +16,29 @@ type databaseInput struct {
 	subnetGroup, parameterGroup, clusterGroup, optionGroup *string
 
 	role, class, engine, dbName *string
-	storage                     *int32
+	storageType                 *string
+	storage, iops               *int32
 	multiAZ, public, managed    *bool
 }
 
 // setKeys sets the keys of the members that are present.
+// Like the handlers, it takes "" and 0 as absent.
 func (in databaseInput) setKeys(keys aws.Keys) {
 	stated := aws.Keys{}
 	stated.AddString("rds:DatabaseClass", in.class)
 	stated.Add("rds:DatabaseEngine", strings.ToLower(value(in.engine)))
-	stated.AddString("rds:DatabaseName", in.dbName)
-	stated.AddInt32("rds:StorageSize", in.storage)
-	stated.AddBool("rds:MultiAz", in.multiAZ)
+	if keys[keyName] == nil { // a restore keeps the backup's name, whatever its case in the request
+		stated.AddString(keyName, in.dbName)
+	}
+	stated.AddInt32("rds:StorageSize", resource.Optional(value(in.storage)))
+	if value(in.iops) != 0 {
+		stated.AddInt32(keyPiops, in.iops)
+	} else if kind := value(in.storageType); kind != "" && !takesIops(kind) {
+		stated.Add(keyPiops, "0")
+	}
+	stated.AddBool(keyMultiAZ, in.multiAZ)
 	stated.AddBool("rds:PubliclyAccessible", in.public)
-	stated.AddBool("rds:ManageMasterUserPassword", in.managed)
+	stated.AddBool(keyManaged, in.managed)
 	maps.Copy(keys, stated)
 }
 
@@ -41,6 +53,44 @@ func (p *accessPlan) configure(in databaseInput) {
 	in.setKeys(p.Keys)
 }
 
+// orDefault returns a member, or its default if it is absent or empty.
+func orDefault(member *string, fallback string) *string { return new(cmp.Or(value(member), fallback)) }
+
+// configureNewInstance is configure with the defaults of an instance that is neither a replica nor in a cluster.
+func (p *accessPlan) configureNewInstance(in databaseInput, from inheritance) {
+	if in.public == nil {
+		in.public = new(value(in.subnetGroup) == "" && p.defaultVPCIsPublic())
+	}
+	in.managed = new(value(in.managed))
+	in.subnetGroup = orDefault(in.subnetGroup, defaultName)
+	in.parameterGroup = orDefault(in.parameterGroup, from.parameterGroup)
+	maps.Copy(p.Keys, from.keys)
+	p.Keys.Add(keyBackupTarget, backupTarget)
+	p.configure(in)
+}
+
+// configureNewMember is configure for a new instance of a cluster, which decides most settings.
+func (p *accessPlan) configureNewMember(in databaseInput, cluster api.DBCluster) {
+	in.engine = orDefault(cluster.Engine, value(in.engine))
+	in.public = new(value(in.public))
+	in.managed = new(cluster.MasterUserSecret != nil)
+	in.parameterGroup = orDefault(in.parameterGroup, p.defaultParameters(cluster.Engine, cluster.EngineVersion))
+	maps.Copy(p.Keys, instanceKeys(api.DBInstance{
+		DBName:           cluster.DatabaseName,
+		StorageEncrypted: cluster.StorageEncrypted,
+	}))
+	p.Keys.Add(keyBackupTarget, backupTarget)
+	p.configure(in)
+}
+
+// configureNewCluster is configure with the defaults of a cluster.
+func (p *accessPlan) configureNewCluster(in databaseInput, defaultParameters string) {
+	in.subnetGroup = orDefault(in.subnetGroup, defaultName)
+	in.clusterGroup = orDefault(in.clusterGroup, defaultParameters)
+	p.Keys.Add(keyPiops, "0")
+	p.configure(in)
+}
+
 func planCreateInstance(p *accessPlan, in *api.CreateDBInstanceMessage) {
 	input := databaseInput{
 		subnetGroup:    in.DBSubnetGroupName,
@@ -51,13 +101,22 @@ func planCreateInstance(p *accessPlan, in *api.CreateDBInstanceMessage) {
 		engine:         in.Engine,
 		dbName:         in.DBName,
 		storage:        in.AllocatedStorage,
+		storageType:    in.StorageType,
+		iops:           in.Iops,
 		multiAZ:        in.MultiAZ,
 		public:         in.PubliclyAccessible,
 		managed:        in.ManageMasterUserPassword,
 	}
 	p.create(instances, in.DBInstanceIdentifier, in.Tags)
-	p.onOptional(clusters, in.DBClusterIdentifier)
-	p.configure(input)
+	if value(in.DBClusterIdentifier) != "" {
+		p.on(clusters, in.DBClusterIdentifier)
+		p.configureNewMember(input, p.cluster(in.DBClusterIdentifier))
+		return
+	}
+	p.configureNewInstance(input, inheritance{
+		keys:           instanceKeys(api.DBInstance{StorageEncrypted: in.StorageEncrypted}),
+		parameterGroup: p.defaultParameters(in.Engine, in.EngineVersion),
+	})
 }
 
 func planCreateReplica(p *accessPlan, in *api.CreateDBInstanceReadReplicaMessage) {
@@ -68,12 +127,20 @@ func planCreateReplica(p *accessPlan, in *api.CreateDBInstanceReadReplicaMessage
 		role:           in.MonitoringRoleArn,
 		class:          in.DBInstanceClass,
 		storage:        in.AllocatedStorage,
+		storageType:    in.StorageType,
+		iops:           in.Iops,
 		multiAZ:        in.MultiAZ,
 		public:         in.PubliclyAccessible,
 	}
 	p.create(instances, in.DBInstanceIdentifier, in.Tags)
 	p.onOptional(instances, in.SourceDBInstanceIdentifier)
 	p.onOptional(clusters, in.SourceDBClusterIdentifier)
+	source := p.instance(in.SourceDBInstanceIdentifier)
+	maps.Copy(p.Keys, instanceKeys(source))
+	input.multiAZ = new(value(in.MultiAZ))
+	input.public = cmp.Or(input.public, source.PubliclyAccessible)
+	input.subnetGroup = orDefault(input.subnetGroup, value(value(source.DBSubnetGroup).DBSubnetGroupName))
+	input.parameterGroup = orDefault(input.parameterGroup, value(sole(source.DBParameterGroups).DBParameterGroupName))
 	p.configure(input)
 }
 
@@ -86,6 +153,8 @@ func planModifyInstance(p *accessPlan, in *api.ModifyDBInstanceMessage) {
 		class:          in.DBInstanceClass,
 		engine:         in.Engine,
 		storage:        in.AllocatedStorage,
+		storageType:    in.StorageType,
+		iops:           in.Iops,
 		multiAZ:        in.MultiAZ,
 		public:         in.PubliclyAccessible,
 		managed:        in.ManageMasterUserPassword,
@@ -93,6 +162,13 @@ func planModifyInstance(p *accessPlan, in *api.ModifyDBInstanceMessage) {
 	p.on(instances, in.DBInstanceIdentifier)
 	p.onOptional(instances, in.NewDBInstanceIdentifier)
 	p.configure(input)
+	p.shareStoredKeys(func(reader *accessPlan) aws.Keys {
+		stored := reader.instance(in.DBInstanceIdentifier)
+		secret := cmp.Or(stored.MasterUserSecret, reader.cluster(stored.DBClusterIdentifier).MasterUserSecret)
+		keys := instanceKeys(stored)
+		keys.Add(keyManaged, strconv.FormatBool(secret != nil))
+		return keys
+	})
 }
 
 func planRestoreInstance(p *accessPlan, in *api.RestoreDBInstanceFromDBSnapshotMessage) {
@@ -104,6 +180,8 @@ func planRestoreInstance(p *accessPlan, in *api.RestoreDBInstanceFromDBSnapshotM
 		engine:         in.Engine,
 		dbName:         in.DBName,
 		storage:        in.AllocatedStorage,
+		storageType:    in.StorageType,
+		iops:           in.Iops,
 		multiAZ:        in.MultiAZ,
 		public:         in.PubliclyAccessible,
 		managed:        in.ManageMasterUserPassword,
@@ -111,7 +189,7 @@ func planRestoreInstance(p *accessPlan, in *api.RestoreDBInstanceFromDBSnapshotM
 	p.create(instances, in.DBInstanceIdentifier, in.Tags)
 	p.onOptional(snapshots, in.DBSnapshotIdentifier)
 	p.onOptional(clusterSnapshots, in.DBClusterSnapshotIdentifier)
-	p.configure(input)
+	p.configureNewInstance(input, p.backup(p.arn(snapshots, in.DBSnapshotIdentifier), nil))
 }
 
 func planRestoreInstanceToTime(p *accessPlan, in *api.RestoreDBInstanceToPointInTimeMessage) {
@@ -123,12 +201,15 @@ func planRestoreInstanceToTime(p *accessPlan, in *api.RestoreDBInstanceToPointIn
 		engine:         in.Engine,
 		dbName:         in.DBName,
 		storage:        in.AllocatedStorage,
+		storageType:    in.StorageType,
+		iops:           in.Iops,
 		multiAZ:        in.MultiAZ,
 		public:         in.PubliclyAccessible,
 		managed:        in.ManageMasterUserPassword,
 	}
 	p.create(instances, in.TargetDBInstanceIdentifier, in.Tags)
 	p.onOptional(instances, in.SourceDBInstanceIdentifier)
+	p.onOptional(automatedBackups, backupName(p.Call, nil, in.SourceDBInstanceAutomatedBackupsArn))
 	id := backupID(p.Call, in.SourceDbiResourceId, in.SourceDBInstanceAutomatedBackupsArn)
 	if id != "" { // policies on the source's name apply too
 		out := lookup[api.DBInstanceAutomatedBackupMessage](p, signingName, api.OpDescribeDBInstanceAutomatedBackups,
@@ -137,7 +218,8 @@ func planRestoreInstanceToTime(p *accessPlan, in *api.RestoreDBInstanceToPointIn
 			p.On(*backup.DBInstanceArn, nil)
 		}
 	}
-	p.configure(input)
+	source := cmp.Or(id, p.arn(instances, in.SourceDBInstanceIdentifier))
+	p.configureNewInstance(input, p.backup(source, in.RestoreTime))
 }
 
 func planCreateCluster(p *accessPlan, in *api.CreateDBClusterMessage) {
@@ -149,11 +231,14 @@ func planCreateCluster(p *accessPlan, in *api.CreateDBClusterMessage) {
 		engine:       in.Engine,
 		dbName:       in.DatabaseName,
 		storage:      in.AllocatedStorage,
+		iops:         in.Iops,
 		public:       in.PubliclyAccessible,
 		managed:      in.ManageMasterUserPassword,
 	}
 	p.create(clusters, in.DBClusterIdentifier, in.Tags)
-	p.configure(input)
+	input.managed = new(value(input.managed))
+	p.Keys.Add(keyEncrypted, strconv.FormatBool(value(in.StorageEncrypted)))
+	p.configureNewCluster(input, p.defaultParameters(in.Engine, in.EngineVersion))
 }
 
 func planModifyCluster(p *accessPlan, in *api.ModifyDBClusterMessage) {
@@ -163,11 +248,16 @@ func planModifyCluster(p *accessPlan, in *api.ModifyDBClusterMessage) {
 		optionGroup:    in.OptionGroupName,
 		role:           in.MonitoringRoleArn,
 		storage:        in.AllocatedStorage,
+		iops:           in.Iops,
 		managed:        in.ManageMasterUserPassword,
 	}
 	p.on(clusters, in.DBClusterIdentifier)
 	p.onOptional(clusters, in.NewDBClusterIdentifier)
 	p.configure(input)
+	p.shareStoredKeys(func(reader *accessPlan) aws.Keys {
+		managed := reader.cluster(in.DBClusterIdentifier).MasterUserSecret != nil
+		return aws.Keys{keyManaged: {strconv.FormatBool(managed)}, keyPiops: {"0"}}
+	})
 }
 
 func planRestoreCluster(p *accessPlan, in *api.RestoreDBClusterFromSnapshotMessage) {
@@ -178,11 +268,12 @@ func planRestoreCluster(p *accessPlan, in *api.RestoreDBClusterFromSnapshotMessa
 		role:         in.MonitoringRoleArn,
 		engine:       in.Engine,
 		dbName:       in.DatabaseName,
+		iops:         in.Iops,
 		public:       in.PubliclyAccessible,
 	}
 	p.create(clusters, in.DBClusterIdentifier, in.Tags)
 	p.on(clusterSnapshots, in.SnapshotIdentifier)
-	p.configure(input)
+	p.configureNewCluster(input, p.backup(p.arn(clusterSnapshots, in.SnapshotIdentifier), nil).parameterGroup)
 }
 
 func planRestoreClusterToTime(p *accessPlan, in *api.RestoreDBClusterToPointInTimeMessage) {
@@ -191,6 +282,7 @@ func planRestoreClusterToTime(p *accessPlan, in *api.RestoreDBClusterToPointInTi
 		clusterGroup: in.DBClusterParameterGroupName,
 		optionGroup:  in.OptionGroupName,
 		role:         in.MonitoringRoleArn,
+		iops:         in.Iops,
 		public:       in.PubliclyAccessible,
 	}
 	p.create(clusters, in.DBClusterIdentifier, in.Tags)
@@ -199,7 +291,8 @@ func planRestoreClusterToTime(p *accessPlan, in *api.RestoreDBClusterToPointInTi
 	if id != "" {
 		p.onClusterWithID(id)
 	}
-	p.configure(input)
+	source := cmp.Or(id, p.arn(clusters, in.SourceDBClusterIdentifier))
+	p.configureNewCluster(input, p.backup(source, in.RestoreToTime).parameterGroup)
 }
 
 // onClusterWithID adds the cluster with a resource ID. A deleted cluster has the names that its backups record.

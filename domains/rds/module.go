@@ -14,6 +14,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/rds/catalog"
 	"github.com/mulgadc/spinifex/domains/rds/supervisor"
 	"github.com/mulgadc/spinifex/foundation/apica"
+	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
@@ -80,7 +81,7 @@ func configuredReleases(cfg *config.Config) (catalog.Releases, error) {
 // Domain returns what the daemon runs.
 func (s *Service) Domain() domainapi.Domain {
 	return domainapi.Domain{
-		Operations: s.operations(),
+		Operations: append(s.operations(), aws.NewResolveOperation(signingName, s.resolveBackup)),
 		Taggable:   s.taggableEmbedded(),
 		Account:    accountapi.Part{Name: signingName, Remove: s.removeAccount},
 		Names:      endpoints{s},

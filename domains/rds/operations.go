@@ -3,6 +3,7 @@ package rds
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/rds"
@@ -64,6 +65,7 @@ func (s *Service) clusterOperations() []aws.Operation {
 		writes(api.OpModifyDBCluster, s.ModifyDBCluster, planModifyCluster),
 		parting(writes(api.OpDeleteDBCluster, s.DeleteDBCluster, func(p *accessPlan, in *api.DeleteDBClusterMessage) {
 			p.on(clusters, in.DBClusterIdentifier)
+			p.onOptional(clusterSnapshots, in.FinalDBSnapshotIdentifier)
 			p.needSnapshot(clusterSnapshots, in.FinalDBSnapshotIdentifier)
 		})),
 		writes(api.OpFailoverDBCluster, s.FailoverDBCluster, func(p *accessPlan, in *api.FailoverDBClusterMessage) {
@@ -80,12 +82,12 @@ func (s *Service) clusterOperations() []aws.Operation {
 			func(p *accessPlan, in *api.CreateDBClusterEndpointMessage) {
 				p.create(clusterEndpoints, in.DBClusterEndpointIdentifier, in.Tags)
 				p.on(clusters, in.DBClusterIdentifier)
+				p.Keys.Add("rds:EndpointType", strings.ToUpper(value(in.EndpointType)))
 			}),
 		reads(api.OpDescribeDBClusterEndpoints, s.DescribeDBClusterEndpoints,
 			func(p *accessPlan, in *api.DescribeDBClusterEndpointsMessage) {
 				p.onOptional(clusters, in.DBClusterIdentifier)
-				p.onOptional(clusterEndpoints, in.DBClusterEndpointIdentifier)
-				p.orAny()
+				p.list(clusterEndpoints, in.DBClusterEndpointIdentifier)
 			}),
 		writes(api.OpModifyDBClusterEndpoint, s.ModifyDBClusterEndpoint,
 			func(p *accessPlan, in *api.ModifyDBClusterEndpointMessage) {
@@ -95,26 +97,19 @@ func (s *Service) clusterOperations() []aws.Operation {
 			func(p *accessPlan, in *api.DeleteDBClusterEndpointMessage) {
 				p.on(clusterEndpoints, in.DBClusterEndpointIdentifier)
 			}),
-		reads(api.OpDescribeGlobalClusters, s.DescribeGlobalClusters, anyResource),
+		reads(api.OpDescribeGlobalClusters, s.DescribeGlobalClusters, planDescribeGlobalClusters),
 	}
 }
 
 func (s *Service) backupOperations() []aws.Operation {
 	return []aws.Operation{
-		writes(api.OpCreateDBSnapshot, s.CreateDBSnapshot, func(p *accessPlan, in *api.CreateDBSnapshotMessage) {
-			p.on(instances, in.DBInstanceIdentifier)
-			p.create(snapshots, in.DBSnapshotIdentifier, in.Tags)
-		}).WithQuota(one(snapshots)),
+		writes(api.OpCreateDBSnapshot, s.CreateDBSnapshot, planCreateSnapshot).WithQuota(one(snapshots)),
 		reads(api.OpDescribeDBSnapshots, s.DescribeDBSnapshots,
 			func(p *accessPlan, in *api.DescribeDBSnapshotsMessage) {
 				p.onOptional(instances, in.DBInstanceIdentifier)
 				p.list(snapshots, in.DBSnapshotIdentifier)
 			}),
-		writes(api.OpCopyDBSnapshot, s.CopyDBSnapshot, func(p *accessPlan, in *api.CopyDBSnapshotMessage) {
-			p.create(snapshots, in.TargetDBSnapshotIdentifier, in.Tags)
-			p.on(snapshots, in.SourceDBSnapshotIdentifier)
-			p.onOptional(optionGroups, in.OptionGroupName)
-		}).WithQuota(one(snapshots)),
+		writes(api.OpCopyDBSnapshot, s.CopyDBSnapshot, planCopySnapshot).WithQuota(one(snapshots)),
 		writes(api.OpDeleteDBSnapshot, s.DeleteDBSnapshot, func(p *accessPlan, in *api.DeleteDBSnapshotMessage) {
 			p.on(snapshots, in.DBSnapshotIdentifier)
 		}),
@@ -125,17 +120,14 @@ func (s *Service) backupOperations() []aws.Operation {
 		reads(api.OpDescribeDBInstanceAutomatedBackups, s.DescribeDBInstanceAutomatedBackups,
 			func(p *accessPlan, in *api.DescribeDBInstanceAutomatedBackupsMessage) {
 				p.onOptional(instances, in.DBInstanceIdentifier)
-				p.orAny()
+				p.list(automatedBackups, backupName(p.Call, in.DbiResourceId, in.DBInstanceAutomatedBackupsArn))
 			}),
 		writes(api.OpDeleteDBInstanceAutomatedBackup, s.DeleteDBInstanceAutomatedBackup,
 			func(p *accessPlan, in *api.DeleteDBInstanceAutomatedBackupMessage) {
 				p.on(automatedBackups, backupName(p.Call, in.DbiResourceId, in.DBInstanceAutomatedBackupsArn))
 			}),
 		writes(api.OpCreateDBClusterSnapshot, s.CreateDBClusterSnapshot,
-			func(p *accessPlan, in *api.CreateDBClusterSnapshotMessage) {
-				p.on(clusters, in.DBClusterIdentifier)
-				p.create(clusterSnapshots, in.DBClusterSnapshotIdentifier, in.Tags)
-			}).WithQuota(one(clusterSnapshots)),
+			planCreateClusterSnapshot).WithQuota(one(clusterSnapshots)),
 		reads(api.OpDescribeDBClusterSnapshots, s.DescribeDBClusterSnapshots,
 			func(p *accessPlan, in *api.DescribeDBClusterSnapshotsMessage) {
 				p.onOptional(clusters, in.DBClusterIdentifier)
@@ -247,26 +239,20 @@ func (s *Service) parameterOperations() []aws.Operation {
 
 func (s *Service) accountOperations() []aws.Operation {
 	return []aws.Operation{
-		reads(api.OpDescribeDBEngineVersions, s.DescribeDBEngineVersions,
-			func(p *accessPlan, in *api.DescribeDBEngineVersionsMessage) {
-				p.orAny()
-				databaseInput{engine: in.Engine}.setKeys(p.Keys)
-			}),
-		reads(api.OpDescribeOrderableDBInstanceOptions, s.DescribeOrderableDBInstanceOptions,
-			func(p *accessPlan, in *api.DescribeOrderableDBInstanceOptionsMessage) {
-				p.orAny()
-				databaseInput{engine: in.Engine, class: in.DBInstanceClass}.setKeys(p.Keys)
-			}),
+		reads(api.OpDescribeDBEngineVersions, s.DescribeDBEngineVersions, anyResource),
+		reads(api.OpDescribeOrderableDBInstanceOptions, s.DescribeOrderableDBInstanceOptions, anyResource),
 		reads(api.OpDescribeCertificates, s.DescribeCertificates, anyResource),
 		reads(api.OpDescribeEvents, s.DescribeEvents, anyResource),
-		reads(api.OpDescribePendingMaintenanceActions, s.DescribePendingMaintenanceActions, anyResource),
+		reads(api.OpDescribePendingMaintenanceActions, s.DescribePendingMaintenanceActions,
+			func(p *accessPlan, in *api.DescribePendingMaintenanceActionsMessage) {
+				p.onARN(in.ResourceIdentifier)
+			}),
 		writes(api.OpAddTagsToResource, s.AddTagsToResource, func(p *accessPlan, in *api.AddTagsToResourceMessage) {
 			p.onARN(in.ResourceName)
+			p.addRequestTags(in.Tags)
+			p.Keys.Add(keyTagsFromRequest, "true")
 		}),
-		writes(api.OpRemoveTagsFromResource, s.RemoveTagsFromResource,
-			func(p *accessPlan, in *api.RemoveTagsFromResourceMessage) {
-				p.onARN(in.ResourceName)
-			}),
+		writes(api.OpRemoveTagsFromResource, s.RemoveTagsFromResource, planRemoveTags),
 		reads(api.OpListTagsForResource, s.ListTagsForResource,
 			func(p *accessPlan, in *api.ListTagsForResourceMessage) {
 				p.onARN(in.ResourceName)
@@ -287,6 +273,7 @@ func reads[In, Out any](
 ) aws.Operation {
 	return aws.WithPlan(aws.NewOperation(signingName, name, false, nil, handle), func(empty *aws.Plan, in In) error {
 		p := &accessPlan{Plan: empty}
+		p.StoredKeys = p.storedKeys
 		fill(p, in)
 		return p.err
 	})

@@ -41,6 +41,9 @@ func (p *Pipeline) lookup(ctx context.Context, call *aws.Call) aws.Lookup {
 				return p.ask(ctx, call, op, in)
 			}
 		}
+		if operation == aws.OpResolveResource { // only daemons have it in their tables
+			return p.ask(ctx, call, aws.NewResolveOperation(service, nil), in)
+		}
 		return nil, fmt.Errorf("ingress: %s has no read-only operation %s", service, operation)
 	}
 }

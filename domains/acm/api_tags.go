@@ -10,14 +10,6 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// taggingNeeds keeps a caller who may not tag from doing so at creation.
-func taggingNeeds(call *aws.Call, tags []api.Tag) []aws.Permission {
-	if len(tags) == 0 {
-		return nil
-	}
-	return []aws.Permission{{Action: "acm:AddTagsToCertificate", Resource: anyCertificate(call)}}
-}
-
 // AddTagsToCertificate adds or replaces tags.
 func (s *Service) AddTagsToCertificate(
 	ctx context.Context, call *aws.Call, in *api.AddTagsToCertificateRequest,

@@ -43,23 +43,17 @@ func New(deps Deps) *Service {
 }
 
 func (s *Service) operations() []aws.Operation {
-	request := aws.WithConditions(aws.NewOperation(signingName, api.OpRequestCertificate, true, nil, s.RequestCertificate),
-		func(_ *aws.Call, in *api.RequestCertificateRequest) map[string][]string {
-			return map[string][]string{"acm:DomainNames": requestedNames(in)}
-		})
+	request := aws.NewOperation(signingName, api.OpRequestCertificate, true, nil, s.RequestCertificate)
 	imports := aws.NewOperation(signingName, api.OpImportCertificate, true, nil, s.ImportCertificate)
+	update := aws.NewOperation(signingName, api.OpUpdateCertificateOptions, true, nil, s.UpdateCertificateOptions)
 	ops := []aws.Operation{
-		aws.WithPermissions(request, func(call *aws.Call, in *api.RequestCertificateRequest) []aws.Permission {
-			return taggingNeeds(call, in.Tags)
-		}),
-		aws.WithPermissions(imports, func(call *aws.Call, in *api.ImportCertificateRequest) []aws.Permission {
-			return taggingNeeds(call, in.Tags)
-		}),
+		aws.WithPlan(request, planRequest),
+		aws.WithPlan(imports, planImport),
 		aws.NewOperation(signingName, api.OpDescribeCertificate, false, nil, s.DescribeCertificate),
 		aws.NewOperation(signingName, api.OpGetCertificate, false, nil, s.GetCertificate),
-		aws.NewOperation(signingName, api.OpDeleteCertificate, true, nil, s.DeleteCertificate),
-		aws.NewOperation(signingName, api.OpUpdateCertificateOptions, true, nil, s.UpdateCertificateOptions),
-		aws.NewOperation(signingName, api.OpAddTagsToCertificate, true, nil, s.AddTagsToCertificate),
+		withOrigin(aws.NewOperation(signingName, api.OpDeleteCertificate, true, nil, s.DeleteCertificate)),
+		aws.WithPlan(update, planOptions),
+		withOrigin(aws.NewOperation(signingName, api.OpAddTagsToCertificate, true, nil, s.AddTagsToCertificate)),
 		aws.NewOperation(signingName, api.OpRemoveTagsFromCertificate, true, nil, s.RemoveTagsFromCertificate),
 		aws.NewOperation(signingName, api.OpListTagsForCertificate, false, nil, s.ListTagsForCertificate),
 	}

@@ -78,6 +78,9 @@ func (s *Service) prepareGroup(
 	if err := g.addTags(in.Tags); err != nil {
 		return nil, err
 	}
+	if err := s.authorizeTags(ctx, call, g, in.Tags); err != nil {
+		return nil, err
+	}
 	g.Tags = resource.ApplyStackTags(ctx, g.Tags) // before the first launch
 	var err error
 	cloud := s.cloudOf(g)

@@ -162,14 +162,8 @@ func (c cloud) targets(ctx context.Context, arn string) (map[string][]target, er
 
 // templateVersion reads one version of a template, which is named by its ID or else by its name.
 func (c cloud) templateVersion(ctx context.Context, from source) (*ec2.LaunchTemplateVersion, error) {
-	in := &ec2.DescribeLaunchTemplateVersionsRequest{Versions: []string{from.Version}}
-	if from.TemplateID != "" {
-		in.LaunchTemplateId = &from.TemplateID
-	} else {
-		in.LaunchTemplateName = &from.TemplateName
-	}
 	out, err := aws.Invoke[ec2.DescribeLaunchTemplateVersionsResult](
-		ctx, c.client, ec2.Service, ec2.OpDescribeLaunchTemplateVersions, in)
+		ctx, c.client, ec2.Service, ec2.OpDescribeLaunchTemplateVersions, templateQuery(from))
 	if err != nil {
 		return nil, err
 	}
@@ -177,6 +171,16 @@ func (c cloud) templateVersion(ctx context.Context, from source) (*ec2.LaunchTem
 		return nil, invalid("The launch template has no version %s.", resource.Clip(from.Version))
 	}
 	return &out.LaunchTemplateVersions[0], nil
+}
+
+func templateQuery(from source) *ec2.DescribeLaunchTemplateVersionsRequest {
+	in := &ec2.DescribeLaunchTemplateVersionsRequest{Versions: []string{from.Version}}
+	if from.TemplateID != "" {
+		in.LaunchTemplateId = &from.TemplateID
+	} else {
+		in.LaunchTemplateName = &from.TemplateName
+	}
+	return in
 }
 
 // launchRequest builds the call that launches one instance, without tags and client token.

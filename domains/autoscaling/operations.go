@@ -2,9 +2,7 @@ package autoscaling
 
 import (
 	"context"
-	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/autoscaling"
@@ -17,33 +15,30 @@ func (s *Service) operations() []aws.Operation {
 
 func (s *Service) groupOperations() []aws.Operation {
 	create := writes(api.OpCreateAutoScalingGroup, s.CreateAutoScalingGroup).WithQuota(s.groups().Use())
-	create = aws.WithPassedRoles(aws.WithConditions(create, createConditions), createRoles)
-	update := aws.WithConditions(writes(api.OpUpdateAutoScalingGroup, s.UpdateAutoScalingGroup), updateConditions)
-	attachTargetGroups := writes(api.OpAttachLoadBalancerTargetGroups, s.AttachLoadBalancerTargetGroups)
-	attachSources := writes(api.OpAttachTrafficSources, s.AttachTrafficSources)
+	attach := writes(api.OpAttachLoadBalancerTargetGroups, s.AttachLoadBalancerTargetGroups)
+	detach := writes(api.OpDetachLoadBalancerTargetGroups, s.DetachLoadBalancerTargetGroups)
 	return []aws.Operation{
-		asCaller(create),
-		asCaller(update),
-		writes(api.OpDeleteAutoScalingGroup, s.DeleteAutoScalingGroup),
+		asCaller(aws.WithPlan(create, planCreate)),
+		asCaller(aws.WithPlan(writes(api.OpUpdateAutoScalingGroup, s.UpdateAutoScalingGroup), planSettings)),
+		aws.WithPlan(writes(api.OpDeleteAutoScalingGroup, s.DeleteAutoScalingGroup), planDelete),
 		writes(api.OpSetDesiredCapacity, s.SetDesiredCapacity),
 		writes(api.OpSuspendProcesses, s.SuspendProcesses),
 		writes(api.OpResumeProcesses, s.ResumeProcesses),
 		writes(api.OpEnableMetricsCollection, s.EnableMetricsCollection),
 		writes(api.OpDisableMetricsCollection, s.DisableMetricsCollection),
-		aws.WithConditions(attachTargetGroups, targetGroupConditions),
-		writes(api.OpDetachLoadBalancerTargetGroups, s.DetachLoadBalancerTargetGroups),
-		aws.WithConditions(attachSources, trafficSourceConditions),
-		writes(api.OpDetachTrafficSources, s.DetachTrafficSources),
-		aws.WithRefs(writes(api.OpCreateOrUpdateTags, s.CreateOrUpdateTags),
-			func(_ *aws.Call, in *api.CreateOrUpdateTagsType) []aws.Ref { return tagRefs(in.Tags) }),
-		aws.WithRefs(writes(api.OpDeleteTags, s.DeleteTags),
-			func(_ *aws.Call, in *api.DeleteTagsType) []aws.Ref { return tagRefs(in.Tags) }),
-		aws.WithPassedRoles(writes(api.OpPutLifecycleHook, s.PutLifecycleHook),
-			func(_ *aws.Call, in *api.PutLifecycleHookType) []aws.PassedRole { return passedRoles(in.RoleARN) }),
+		aws.WithPlan(attach, planAttachTargetGroups),
+		aws.WithPlan(detach, planDetachTargetGroups),
+		aws.WithPlan(writes(api.OpAttachTrafficSources, s.AttachTrafficSources), planAttachSources),
+		aws.WithPlan(writes(api.OpDetachTrafficSources, s.DetachTrafficSources), planDetachSources),
+		onTaggedGroups(writes(api.OpCreateOrUpdateTags, s.CreateOrUpdateTags),
+			func(in *api.CreateOrUpdateTagsType) []api.Tag { return in.Tags }),
+		onTaggedGroups(writes(api.OpDeleteTags, s.DeleteTags),
+			func(in *api.DeleteTagsType) []api.Tag { return in.Tags }),
+		aws.WithPlan(writes(api.OpPutLifecycleHook, s.PutLifecycleHook), planHook),
 		writes(api.OpDeleteLifecycleHook, s.DeleteLifecycleHook),
 		writes(api.OpPutNotificationConfiguration, s.PutNotificationConfiguration),
 		writes(api.OpDeleteNotificationConfiguration, s.DeleteNotificationConfiguration),
-		asCaller(aws.WithConditions(writes(api.OpStartInstanceRefresh, s.StartInstanceRefresh), refreshConditions)),
+		asCaller(aws.WithPlan(writes(api.OpStartInstanceRefresh, s.StartInstanceRefresh), planRefresh)),
 		writes(api.OpCancelInstanceRefresh, s.CancelInstanceRefresh),
 		writes(api.OpRollbackInstanceRefresh, s.RollbackInstanceRefresh),
 	}
@@ -114,77 +109,4 @@ func onInstance(op aws.Operation) aws.Operation {
 func asCaller(op aws.Operation) aws.Operation {
 	op.CallsAsCaller = true
 	return op
-}
-
-func tagRefs(tags []api.Tag) []aws.Ref {
-	var refs []aws.Ref
-	names := taggedGroups(tags)
-	for _, name := range names[:min(len(names), maxTaggedGroups)] { // the handler rejects a request with more
-		refs = append(refs, groupRef(name))
-	}
-	return refs
-}
-
-func passedRoles(role *string) []aws.PassedRole {
-	if resource.Value(role) == "" {
-		return nil
-	}
-	return []aws.PassedRole{{ARN: *role, Service: servicePrincipal}}
-}
-
-func createRoles(_ *aws.Call, in *api.CreateAutoScalingGroupType) (roles []aws.PassedRole) {
-	for _, h := range in.LifecycleHookSpecificationList {
-		roles = append(roles, passedRoles(h.RoleARN)...)
-	}
-	return roles
-}
-
-func updateConditions(_ *aws.Call, in *api.UpdateAutoScalingGroupType) map[string][]string {
-	keys := map[string][]string{}
-	if in.MinSize != nil {
-		keys["autoscaling:MinSize"] = []string{fmt.Sprint(*in.MinSize)}
-	}
-	if in.MaxSize != nil {
-		keys["autoscaling:MaxSize"] = []string{fmt.Sprint(*in.MaxSize)}
-	}
-	if subnets := splitList(resource.Value(in.VPCZoneIdentifier)); len(subnets) > 0 {
-		keys["autoscaling:VPCZoneIdentifiers"] = subnets
-	}
-	mixed := resource.Value(in.MixedInstancesPolicy).LaunchTemplate
-	if in.LaunchTemplate != nil || mixed != nil {
-		config := launchConfig{Template: in.LaunchTemplate}
-		if mixed != nil {
-			config.Mixed = in.MixedInstancesPolicy
-		}
-		_, err := strconv.Atoi(config.source().Version)
-		keys["autoscaling:LaunchTemplateVersionSpecified"] = []string{strconv.FormatBool(err == nil)}
-	}
-	return keys
-}
-
-func createConditions(call *aws.Call, in *api.CreateAutoScalingGroupType) map[string][]string {
-	keys := updateConditions(call, settingsOf(in))
-	if len(in.TargetGroupARNs) > 0 {
-		keys["autoscaling:TargetGroupARNs"] = in.TargetGroupARNs
-	}
-	if len(in.TrafficSources) > 0 {
-		keys["autoscaling:TrafficSourceIdentifiers"] = identifiers(in.TrafficSources)
-	}
-	return keys
-}
-
-func refreshConditions(call *aws.Call, in *api.StartInstanceRefreshType) map[string][]string {
-	desired := resource.Value(in.DesiredConfiguration)
-	return updateConditions(call, &api.UpdateAutoScalingGroupType{
-		LaunchTemplate:       desired.LaunchTemplate,
-		MixedInstancesPolicy: desired.MixedInstancesPolicy,
-	})
-}
-
-func targetGroupConditions(_ *aws.Call, in *api.AttachLoadBalancerTargetGroupsType) map[string][]string {
-	return map[string][]string{"autoscaling:TargetGroupARNs": in.TargetGroupARNs}
-}
-
-func trafficSourceConditions(_ *aws.Call, in *api.AttachTrafficSourcesType) map[string][]string {
-	return map[string][]string{"autoscaling:TrafficSourceIdentifiers": identifiers(in.TrafficSources)}
 }

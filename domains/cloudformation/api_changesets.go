@@ -45,6 +45,11 @@ func (s *Service) CreateChangeSet(
 	if err != nil {
 		return nil, err
 	}
+	if in.Tags != nil {
+		if err := s.authorizeTags(ctx, call, api.OpCreateChangeSet, stack, resource.TagsFrom(in.Tags)); err != nil {
+			return nil, err
+		}
+	}
 	prepared, err := s.prepare(ctx, call, snap, stack, deployRequest{
 		body: in.TemplateBody, url: in.TemplateURL, usePrevious: resource.Value(in.UsePreviousTemplate),
 		parameters: in.Parameters, tags: in.Tags, capabilities: in.Capabilities, topics: in.NotificationARNs,
@@ -204,6 +209,9 @@ func (s *Service) ExecuteChangeSet(
 		return nil, err
 	}
 	found, set := view.stack, view.root
+	if err := s.authorizeTags(ctx, call, api.OpExecuteChangeSet, found, set.Deployment.Tags); err != nil {
+		return nil, err
+	}
 	identity, err := s.identity(ctx, call, found, set.Role)
 	if err != nil {
 		return nil, err

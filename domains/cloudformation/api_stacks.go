@@ -72,6 +72,9 @@ func (s *Service) createStack(
 	if err != nil {
 		return nil, false, err
 	}
+	if err := s.authorizeTags(ctx, call, api.OpCreateStack, draft, prepared.deployment.Tags); err != nil {
+		return nil, false, err
+	}
 	err = s.change(ctx, call.Account, func(tx *records.Tx, snap *records.Snapshot) error {
 		stack = store.FindStack(snap, draft.Name)
 		if stack != nil {
@@ -123,6 +126,9 @@ func (s *Service) UpdateStack(
 		types: in.ResourceTypes, rollback: in.RollbackConfiguration, role: resource.Value(in.RoleARN),
 	})
 	if err != nil {
+		return nil, err
+	}
+	if err := s.authorizeTags(ctx, call, api.OpUpdateStack, planned, prepared.deployment.Tags); err != nil {
 		return nil, err
 	}
 	if !prepared.changed && cmp.Or(policy, planned.Policy) == planned.Policy {

@@ -1,7 +1,6 @@
 package cloudformation
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"reflect"
@@ -26,7 +25,7 @@ func (s *Service) operations() []aws.Operation {
 	}
 	return []aws.Operation{
 		create,
-		aws.WithRefs(operation(api.OpUpdateStack, writes, s.UpdateStack), updateRefs),
+		aws.WithPlan(operation(api.OpUpdateStack, writes, s.UpdateStack), planUpdate),
 		operation(api.OpDeleteStack, writes, s.DeleteStack),
 		operation(api.OpCancelUpdateStack, writes, s.CancelUpdateStack),
 		operation(api.OpContinueUpdateRollback, writes, s.ContinueUpdateRollback),
@@ -41,7 +40,7 @@ func (s *Service) operations() []aws.Operation {
 		operation(api.OpListExports, reads, s.ListExports),
 		operation(api.OpListImports, reads, s.ListImports),
 		operation(api.OpDescribeStackEvents, reads, s.DescribeStackEvents),
-		operation(api.OpDescribeEvents, reads, s.DescribeEvents),
+		aws.WithPlan(operation(api.OpDescribeEvents, reads, s.DescribeEvents), planEvents),
 		operation(api.OpDescribeStackResource, reads, s.DescribeStackResource),
 		operation(api.OpDescribeStackResources, reads, s.DescribeStackResources),
 		operation(api.OpListStackResources, reads, s.ListStackResources),
@@ -107,8 +106,9 @@ func conditionKeys(_ *aws.Call, in any) map[string][]string {
 			keys["cloudformation:"+key] = []string{value}
 		}
 	}
-	if name := resource.Member(in, "ChangeSetName"); name != "" {
-		keys["cloudformation:ChangeSetName"] = []string{nameInARN(name)}
+	switch in.(type) {
+	case *api.CreateChangeSetInput, *api.DescribeChangeSetInput, *api.ExecuteChangeSetInput, *api.DeleteChangeSetInput:
+		keys["cloudformation:ChangeSetName"] = []string{nameInARN(resource.Member(in, "ChangeSetName"))}
 	}
 	if types := reflect.ValueOf(in).Elem().FieldByName("ResourceTypes"); types.IsValid() && types.Len() > 0 {
 		keys["cloudformation:ResourceTypes"] = types.Interface().([]string)
@@ -127,17 +127,4 @@ func passedRole(_ *aws.Call, in any) []aws.PassedRole {
 		return []aws.PassedRole{{ARN: role, Service: servicePrincipal}}
 	}
 	return nil
-}
-
-// updateRefs keeps a caller who may only update a stack from lifting its stack policy.
-func updateRefs(call *aws.Call, in *api.UpdateStackInput) []aws.Ref {
-	refs := stackRefs(call, in)
-	policy := cmp.Or(in.StackPolicyBody, in.StackPolicyURL,
-		in.StackPolicyDuringUpdateBody, in.StackPolicyDuringUpdateURL)
-	if policy != nil && len(refs) > 0 {
-		refs = append(refs, aws.Ref{
-			Type: store.KindStack, Name: refs[0].Name, Action: "cloudformation:SetStackPolicy", Optional: true,
-		})
-	}
-	return refs
 }

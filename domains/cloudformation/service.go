@@ -86,7 +86,7 @@ func (s *Service) readStack(
 	if err != nil {
 		return nil, nil, err
 	}
-	stack := store.FindStack(snap, *name)
+	stack := lookupStack(snap, *name)
 	if stack == nil {
 		return nil, nil, missingStack{nameOf(*name)}
 	}

@@ -19,12 +19,7 @@ func (s *Service) DiscoverInstances(ctx context.Context, call *aws.Call,
 	if err != nil {
 		return nil, err
 	}
-	var n *namespace // the oldest, since each VPC may have one of the name
-	for other := range records.Each[namespace](now) {
-		if other.Name == *in.NamespaceName && (n == nil || other.Created.Before(n.Created)) {
-			n = other
-		}
-	}
+	n := namespaceNamed(now, *in.NamespaceName)
 	if n == nil || in.OwnerAccount != nil && *in.OwnerAccount != call.Account {
 		return nil,
 			aws.Errorf(api.CodeNamespaceNotFound, "No namespace found with name %s", resource.Clip(*in.NamespaceName))
@@ -50,6 +45,16 @@ func (s *Service) DiscoverInstances(ctx context.Context, call *aws.Call,
 		})
 	}
 	return out, nil
+}
+
+// namespaceNamed returns the oldest namespace with a name, since each VPC may have one, or nil.
+func namespaceNamed(snap *records.Snapshot, name string) (oldest *namespace) {
+	for n := range records.Each[namespace](snap) {
+		if n.Name == name && (oldest == nil || n.Created.Before(oldest.Created)) {
+			oldest = n
+		}
+	}
+	return oldest
 }
 
 func (i *instance) matches(attributes map[string]string) bool {

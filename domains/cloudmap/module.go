@@ -6,6 +6,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/ecs/ecsapi"
 	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/domains/route53/route53api"
+	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
@@ -30,7 +31,7 @@ func Wire(host domainapi.Host, lease *kvsync.Lease, services ecsapi.Services, zo
 
 // Domain returns what the daemon runs. Route 53 removes the zones of a deleted account.
 func (s *Service) Domain() domainapi.Domain {
-	return domainapi.Domain{
+	domain := domainapi.Domain{
 		Operations: s.operations(),
 		Account:    accountapi.Part{Name: "cloudmap", Remove: accountapi.Records(s.deps.Host.Bucket(Bucket))},
 		Ignored:    []domainapi.IgnoredFinder{domainapi.FindIgnored(signingName, s.records, ignoredSettings)},
@@ -39,4 +40,10 @@ func (s *Service) Domain() domainapi.Domain {
 			{Name: LeaseKey, Lease: s.deps.Lease, Run: s.publish},
 		},
 	}.WithResources(s.types().Descriptors()...)
+	for i, op := range domain.Operations {
+		if op.Name == aws.OpResolveResource {
+			domain.Operations[i].Handler = s.resolveNames(op.Handler)
+		}
+	}
+	return domain
 }

@@ -2,7 +2,6 @@ package cloudmap
 
 import (
 	"context"
-	"strings"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/servicediscovery"
@@ -14,10 +13,8 @@ const signingName = api.SigningName
 func (s *Service) operations() []aws.Operation {
 	byNamespace, byService, inService := by(kindNamespace, "Id"), by(kindService, "Id"), by(kindService, "ServiceId")
 	byARN := func(_ *aws.Call, in any) string { return resource.Member(in, "ResourceARN") }
-	inNamespace := func(call *aws.Call, in any) string {
-		id := idOf(call, kindNamespace, namespaceOf(in.(*api.CreateServiceRequest)))
-		return typeOf(call.Region, kindNamespace).ARN(call.Account, id)
-	}
+	discover := aws.WithRefs(op("DiscoverInstances", false, nil, s.DiscoverInstances), discoveryRefs)
+	discover.ResolveFallback = resolveByListing
 	oneNamespace := aws.Use{Dimension: namespacesQuota, Amount: 1}
 	return []aws.Operation{
 		aws.WithPermissions(op("CreatePrivateDnsNamespace", true, nil, s.CreatePrivateDnsNamespace), namespaceNeeds).
@@ -32,20 +29,21 @@ func (s *Service) operations() []aws.Operation {
 		op("UpdatePublicDnsNamespace", true, byNamespace, s.UpdatePublicDnsNamespace),
 		op("UpdateHttpNamespace", true, byNamespace, s.UpdateHttpNamespace),
 		op("DeleteNamespace", true, byNamespace, s.DeleteNamespace),
-		aws.WithPermissions(op("CreateService", true, inNamespace, s.CreateService), serviceNeeds).
+		aws.WithPlan(op("CreateService", true, nil, s.CreateService), planCreateService).
 			WithQuota(aws.Use{Dimension: servicesQuota, Amount: 1}),
 		op("GetService", false, byService, s.GetService),
 		op("ListServices", false, nil, s.ListServices),
-		op("UpdateService", true, byService, s.UpdateService),
-		op("DeleteService", true, byService, s.DeleteService),
-		op("RegisterInstance", true, inService, s.RegisterInstance),
-		op("DeregisterInstance", true, inService, s.DeregisterInstance),
-		op("GetInstance", false, inService, s.GetInstance),
-		op("ListInstances", false, inService, s.ListInstances),
-		op("GetInstancesHealthStatus", false, inService, s.GetInstancesHealthStatus),
-		op("UpdateInstanceCustomHealthStatus", true, inService, s.UpdateInstanceCustomHealthStatus),
-		aws.WithConditions(op("DiscoverInstances", false, nil, s.DiscoverInstances), discoveryKeys),
-		op("GetOperation", false, nil, s.GetOperation),
+		withServiceKeys(op("UpdateService", true, byService, s.UpdateService), keyCreator),
+		withServiceKeys(op("DeleteService", true, byService, s.DeleteService), keyCreator),
+		withServiceKeys(op("RegisterInstance", true, inService, s.RegisterInstance), keyServiceARN, keyCreator),
+		withServiceKeys(op("DeregisterInstance", true, inService, s.DeregisterInstance), keyServiceARN, keyCreator),
+		withServiceKeys(op("GetInstance", false, inService, s.GetInstance), keyServiceARN),
+		withServiceKeys(op("ListInstances", false, inService, s.ListInstances), keyServiceARN),
+		withServiceKeys(op("GetInstancesHealthStatus", false, inService, s.GetInstancesHealthStatus), keyServiceARN),
+		withServiceKeys(op("UpdateInstanceCustomHealthStatus", true, inService, s.UpdateInstanceCustomHealthStatus),
+			keyServiceARN, keyCreator),
+		discover,
+		aws.WithPlan(op("GetOperation", false, nil, s.GetOperation), planGetOperation),
 		op("TagResource", true, byARN, s.TagResource),
 		op("UntagResource", true, byARN, s.UntagResource),
 		op("ListTagsForResource", false, byARN, s.ListTagsForResource),
@@ -61,20 +59,13 @@ func op[In, Out any](name string, mutating bool, arn func(*aws.Call, any) string
 	})
 	if arn != nil {
 		o.Resources = func(call *aws.Call, in any) []string { return []string{arn(call, in)} }
-		o.Conditions = func(call *aws.Call, in any) map[string][]string {
-			key := ":NamespaceArn"
-			if strings.Contains(arn(call, in), ":service/") {
-				key = ":ServiceArn"
-			}
-			return map[string][]string{signingName + key: {arn(call, in)}}
-		}
 	}
 	return o
 }
 
 func by(kind, name string) func(*aws.Call, any) string {
 	return func(call *aws.Call, in any) string {
-		return typeOf(call.Region, kind).ARN(call.Account, idOf(call, kind, resource.Member(in, name)))
+		return arnOf(call, kind, resource.Member(in, name))
 	}
 }
 
@@ -97,15 +88,4 @@ func publicNeeds(_ *aws.Call, in *api.CreatePublicDnsNamespaceRequest) []aws.Per
 
 func httpNeeds(_ *aws.Call, in *api.CreateHttpNamespaceRequest) []aws.Permission {
 	return tagNeeds(in.Tags)
-}
-
-func serviceNeeds(_ *aws.Call, in *api.CreateServiceRequest) []aws.Permission {
-	return tagNeeds(in.Tags)
-}
-
-func discoveryKeys(_ *aws.Call, in *api.DiscoverInstancesRequest) map[string][]string {
-	return map[string][]string{
-		signingName + ":NamespaceName": {resource.Value(in.NamespaceName)},
-		signingName + ":ServiceName":   {resource.Value(in.ServiceName)},
-	}
 }

@@ -32,7 +32,7 @@ func (s *Service) operations() []aws.Operation {
 		return []aws.Use{{Dimension: applicationQuota, Amount: 1}}
 	}
 	return []aws.Operation{
-		create,
+		aws.WithPlan(create, planDefaultGroup),
 		reads(api.OpDescribeLoadBalancers, s.DescribeLoadBalancers),
 		writes(api.OpDeleteLoadBalancer, s.DeleteLoadBalancer),
 		writes(api.OpSetSecurityGroups, s.SetSecurityGroups),
@@ -52,7 +52,7 @@ func (s *Service) operations() []aws.Operation {
 		reads(api.OpDescribeTargetHealth, s.DescribeTargetHealth),
 		writes(api.OpCreateListener, s.CreateListener),
 		reads(api.OpDescribeListeners, s.DescribeListeners),
-		writes(api.OpModifyListener, s.ModifyListener),
+		aws.WithPlan(writes(api.OpModifyListener, s.ModifyListener), planDefaultPolicy),
 		writes(api.OpDeleteListener, s.DeleteListener),
 		reads(api.OpDescribeListenerAttributes, s.DescribeListenerAttributes),
 		writes(api.OpModifyListenerAttributes, s.ModifyListenerAttributes),

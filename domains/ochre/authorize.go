@@ -1,6 +1,7 @@
 package ochre
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/ochre/fleet"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/bedrock"
+	rt "github.com/mulgadc/spinifex/foundation/aws/api/bedrockruntime"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
@@ -22,10 +24,18 @@ const (
 )
 
 // target is what a request for inference names. With actionApply it has no model.
-type target struct{ action, model, guardrail, version, trace string }
+type target struct{ action, model, guardrail, version, trace, tier string }
 
 func newTarget(action string, model, guard, version, trace *string) target {
-	return target{action, *model, resource.Value(guard), resource.Value(version), resource.Value(trace)}
+	return target{
+		action: action, model: *model,
+		guardrail: resource.Value(guard), version: resource.Value(version), trace: resource.Value(trace),
+	}
+}
+
+func (t target) inTier(tier *string) target {
+	t.tier = resource.Value(tier)
+	return t
 }
 
 func (t target) resources(call *aws.Call) (arns []string) {
@@ -75,7 +85,10 @@ func (t target) needs(call *aws.Call, account *records.Snapshot) (model string, 
 	if t.guardrail != "" {
 		versioned := arnOf(call, kindGuardrail, t.guardrail) + ":" + t.version
 		keys["bedrock:GuardrailIdentifier"] = []string{strings.TrimSuffix(versioned, ":"+draft)}
-		need(actionApply, kindGuardrail, t.guardrail)
+		needs = append(needs, aws.Permission{Action: actionApply, Resource: arnOf(call, kindGuardrail, t.guardrail)})
+	}
+	if t.action == actionInvoke || t.action == actionStream {
+		keys["bedrock:ServiceTier"] = []string{cmp.Or(t.tier, rt.ServiceTierTypeDefault)}
 	}
 	if pin, err := find[fleet.Pin](account, call, t.model); err == nil {
 		need(t.action, kindThroughput, pin.ID)

@@ -159,12 +159,19 @@ func (x *openAIExchange) target() (target, error) {
 	var in struct {
 		Model  string
 		Stream bool
+		Tier   string `json:"service_tier"`
 	}
 	if json.Unmarshal(bytes.TrimPrefix(x.body, []byte("\ufeff")), &in) != nil || in.Model == "" {
 		return target{}, engine.Invalid("The body must be a JSON object that names a model.")
 	}
 	header := func(name string) string { return resource.Clip(x.r.Header.Get("X-Amzn-Bedrock-" + name)) }
-	t := target{actionInvoke, resource.Clip(in.Model), header("GuardrailIdentifier"), header("GuardrailVersion"), header("Trace")}
+	t := target{
+		action: actionInvoke, model: resource.Clip(in.Model),
+		guardrail: header("GuardrailIdentifier"), version: header("GuardrailVersion"), trace: header("Trace"),
+	}
+	if in.Tier != "auto" {
+		t.tier = resource.Clip(in.Tier)
+	}
 	if in.Stream {
 		t.action = actionStream
 	}

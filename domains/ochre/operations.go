@@ -32,16 +32,22 @@ func write[In, Out any](s *Service, name string, decide func(*records.Tx, *aws.C
 
 // creating makes the operation that creates a resource. given returns its tags, and its model if it has one.
 func creating[In, Out any](name, kind string, h handler[In, Out], given func(In) ([]api.Tag, *string)) aws.Operation {
-	op := aws.NewOperation(api.Service, name, true, on(kind, func(In) *string { return new("*") }), h)
-	return aws.WithPermissions(op, func(call *aws.Call, in In) (needs []aws.Permission) {
+	op := aws.NewOperation(api.Service, name, true, nil, h)
+	return aws.WithPlan(op, func(p *aws.Plan, in In) error {
 		tags, model := given(in)
+		created := arnOf(p.Call, kind, "*")
+		keys := aws.Keys{}
+		for _, tag := range resource.TagsFrom(tags) { // AWS's managed policies test them as the resource's
+			keys.AddTag("aws:ResourceTag/", tag.Key, tag.Value)
+		}
+		p.On(created, keys)
 		if len(tags) > 0 {
-			needs = append(needs, aws.Permission{Action: "bedrock:TagResource", Resource: arnOf(call, kind, "*")})
+			p.Need("bedrock:TagResource", created, nil)
 		}
 		if model != nil {
-			needs = append(needs, aws.Permission{Action: "bedrock:" + name, Resource: arnOf(call, kindFoundation, *model)})
+			p.Need("bedrock:"+name, arnOf(p.Call, kindFoundation, *model), nil)
 		}
-		return needs
+		return nil
 	}).WithQuota(aws.Use{Dimension: dimension(kind), Amount: 1})
 }
 
@@ -132,18 +138,22 @@ func (s *Service) runtimeOperations() []aws.Operation {
 	return []aws.Operation{
 		inference[rt.ConverseResponse](s, rt.OpConverse, func(in *rt.ConverseRequest) target {
 			g := resource.Value(in.GuardrailConfig)
-			return newTarget(actionInvoke, in.ModelId, g.GuardrailIdentifier, g.GuardrailVersion, g.Trace)
+			return newTarget(actionInvoke, in.ModelId, g.GuardrailIdentifier, g.GuardrailVersion, g.Trace).
+				inTier(resource.Value(in.ServiceTier).Type)
 		}, (*invocation).converse),
 		inference[rt.ConverseStreamResponse](s, rt.OpConverseStream, func(in *rt.ConverseStreamRequest) target {
 			g := resource.Value(in.GuardrailConfig)
-			return newTarget(actionStream, in.ModelId, g.GuardrailIdentifier, g.GuardrailVersion, g.Trace)
+			return newTarget(actionStream, in.ModelId, g.GuardrailIdentifier, g.GuardrailVersion, g.Trace).
+				inTier(resource.Value(in.ServiceTier).Type)
 		}, (*invocation).converseStream),
 		inference[rt.InvokeModelResponse](s, rt.OpInvokeModel, func(in *rt.InvokeModelRequest) target {
-			return newTarget(actionInvoke, in.ModelId, in.GuardrailIdentifier, in.GuardrailVersion, in.Trace)
+			return newTarget(actionInvoke, in.ModelId, in.GuardrailIdentifier, in.GuardrailVersion, in.Trace).
+				inTier(in.ServiceTier)
 		}, (*invocation).invoke),
 		inference[rt.InvokeModelWithResponseStreamResponse](s, rt.OpInvokeModelWithResponseStream,
 			func(in *rt.InvokeModelWithResponseStreamRequest) target {
-				return newTarget(actionStream, in.ModelId, in.GuardrailIdentifier, in.GuardrailVersion, in.Trace)
+				return newTarget(actionStream, in.ModelId, in.GuardrailIdentifier, in.GuardrailVersion, in.Trace).
+					inTier(in.ServiceTier)
 			}, (*invocation).invokeStream),
 		inference[rt.CountTokensResponse](s, rt.OpCountTokens, func(in *rt.CountTokensRequest) target {
 			return target{action: "bedrock:CountTokens", model: *in.ModelId}

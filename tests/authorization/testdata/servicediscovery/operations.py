@@ -1,3 +1,5 @@
+from contextlib import suppress
+
 from scenario import check, mask, setup, wait
 from sweep import sweep
 
@@ -26,6 +28,7 @@ members = {
 sweep(cloudmap, members | {"Id": namespace}, lambda name: "Namespace" in name)
 sweep(cloudmap, members | {"Id": service["Id"]}, lambda name: "Namespace" not in name)
 cloudmap.get_operation(OperationId=creation)
-cloudmap.get_operation(OperationId="missing")
+with suppress(cloudmap.exceptions.OperationNotFound):
+    cloudmap.get_operation(OperationId="missing")
 cloudmap.discover_instances(NamespaceName="apps", ServiceName="missing")
 cloudmap.discover_instances(NamespaceName="missing", ServiceName="web")

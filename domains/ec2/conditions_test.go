@@ -1,7 +1,6 @@
 package ec2
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -9,36 +8,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
-
-func TestConditionKeys_FromRequest(t *testing.T) {
-	call := &aws.Call{Account: "000000000001", Region: "us-east-1"}
-	in := &api.ModifyVpcAttributeRequest{
-		VpcId:            new("vpc-1"),
-		EnableDnsSupport: &api.AttributeBooleanValue{Value: new(true)},
-	}
-	assert.Equal(t, map[string][]string{
-		"ec2:Region":                     {"us-east-1"},
-		"ec2:Attribute":                  {"EnableDnsSupport"},
-		"ec2:Attribute/EnableDnsSupport": {"true"},
-	}, callKeys(api.OpModifyVpcAttribute)(call, in))
-	empty := &api.ModifyNetworkInterfaceAttributeRequest{
-		Description:     &api.AttributeValue{},
-		SourceDestCheck: &api.AttributeBooleanValue{},
-	}
-	assert.Equal(t, map[string][]string{"ec2:Region": {"us-east-1"}},
-		callKeys(api.OpModifyNetworkInterfaceAttribute)(call, empty))
-	assert.Equal(t, map[string][]string{
-		"ec2:Vpc":              {"arn:aws:ec2:us-east-1:000000000001:vpc/vpc-1"},
-		"ec2:AvailabilityZone": {"us-east-1a"},
-	},
-		resourceKeys(call, &api.CreateSubnetRequest{VpcId: new("vpc-1"), AvailabilityZone: new("us-east-1a")},
-			"arn:aws:ec2:us-east-1:000000000001:subnet/*"))
-}
 
 // A resource that is identified by name, address or association ID is authorized as if identified by ID.
 func TestFinds_IndirectReferences(t *testing.T) {
@@ -96,21 +69,16 @@ func TestFinds_IndirectReferences(t *testing.T) {
 		}, []string{"vpc/" + *vpc.VpcId}},
 	} {
 		op := ops[c.operation]
-		got := op.Resources(who, c.in)
-		for _, f := range op.ResolveByName(who, c.in) {
-			lists := ops[f.Operation]
-			in := lists.NewInput()
-			f.Describe.Select(in, []string{f.Name})
-			out, err := lists.Handler(ctx, who, in)
-			require.NoError(t, err, c.operation)
-			got = slices.AppendSeq(got, maps.Keys(f.Describe.Extract(who, out)))
-		}
+		plan, err := op.NewPlan(who, c.in, func(_, name string, in any) (any, error) {
+			return ops[name].Handler(ctx, who, in)
+		})
+		require.NoError(t, err, c.operation)
+		got := plan.ARNs()
 		for i := range got {
 			got[i] = strings.TrimPrefix(got[i], "arn:aws:ec2:eu-central-1:"+alice+":")
 		}
 		assert.Equal(t, c.want, got, c.operation)
 	}
-	assert.Nil(t, ops[api.OpCreateSecurityGroup].ResolveByName, "which gives a name")
 }
 
 // Policies are evaluated on the ARN in a Tagging API call, so no other ARN may reach the resource.
@@ -138,27 +106,6 @@ func TestTaggable_RequiresExactARN(t *testing.T) {
 	require.NoError(t, change("arn:aws:ec2:eu-central-1:"+alice+":vpc/"+id))
 }
 
-// Every create operation reports the ARN of its new resource for authorization.
-func TestOperationTable(t *testing.T) {
-	for _, op := range Operations(nil) {
-		if !op.Mutating && op.Name != api.OpGetConsoleOutput && op.Name != api.OpDescribeInstanceAttribute {
-			assert.Nil(t, op.Resources, op.Name)
-			continue
-		}
-		got := op.Resources(call(alice), op.NewInput())
-		if len(op.Name) > 6 && op.Name[:6] == "Create" && core.CreatedType(op.Name) != "" {
-			assert.Equal(t, []string{core.ARN(call(alice), core.CreatedType(op.Name), "*")}, got, op.Name)
-		}
-	}
-	in := &api.AttachInternetGatewayRequest{InternetGatewayId: new("igw-1"), VpcId: new("vpc-1")}
-	for _, op := range Operations(nil) {
-		if op.Name == api.OpAttachInternetGateway {
-			assert.ElementsMatch(t, []string{"arn:aws:ec2:eu-central-1:000000000001:internet-gateway/igw-1",
-				"arn:aws:ec2:eu-central-1:000000000001:vpc/vpc-1"}, op.Resources(call(alice), in))
-		}
-	}
-}
-
 func TestNeeds_FlowLogToBucket(t *testing.T) {
 	operations := Operations(nil)
 	i := slices.IndexFunc(operations, func(op aws.Operation) bool { return op.Name == api.OpCreateFlowLogs })
@@ -167,5 +114,7 @@ func TestNeeds_FlowLogToBucket(t *testing.T) {
 		LogDestination:     new("arn:aws:s3:::logs"),
 	}
 	want := aws.Permission{Action: "s3:PutObject", Resource: "arn:aws:s3:::logs/AWSLogs/000000000001/*"}
-	assert.Equal(t, []aws.Permission{want}, operations[i].Needs(&aws.Call{Account: "000000000001"}, in))
+	plan, err := operations[i].NewPlan(&aws.Call{Account: "000000000001"}, in, nil)
+	require.NoError(t, err)
+	assert.Equal(t, []aws.Permission{want}, plan.Needs)
 }

@@ -11,8 +11,7 @@ import (
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
 )
 
-// Operations returns the operation table with its authorization hooks. With a nil Service it returns only the
-// metadata.
+// Operations returns the operation table. With a nil Service it returns only the metadata.
 func Operations(s *Service) []aws.Operation {
 	if s == nil {
 		s = &Service{}
@@ -23,27 +22,16 @@ func Operations(s *Service) []aws.Operation {
 		tagOperations(s),
 		volume.Operations(s.volumeService),
 	)
-	looks := conditionLookups()
 	for i := range table {
-		op := &table[i]
-		op.ARN = core.ARNOfID
-		op.Conditions = callKeys(op.Name)
-		op.ResourceKeys = resourceKeys
-		op.Needs = extraPermissions(op.Name)
-		op.Describe = looks[op.Name]
-		// In these two operations, the name belongs to the new resource and not to an existing one.
-		namesNew := op.Name == api.OpCreateSecurityGroup || op.Name == api.OpCreateLaunchTemplate
-		if op.Mutating && !namesNew && !core.IsPlacementOperation(op.Name) {
-			op.ResolveByName = core.ResolveByName
-		}
+		table[i].ARN = core.ARNOfID
 	}
 	return table
 }
 
 func tagOperations(s *Service) []aws.Operation {
 	return []aws.Operation{
-		core.Operation(api.OpCreateTags, core.Writes, "Resources Tags", s.CreateTags),
-		core.Operation(api.OpDeleteTags, core.Writes, "Resources Tags", s.DeleteTags),
-		core.Operation(api.OpDescribeTags, core.Reads, "", s.DescribeTags),
+		core.Operation(api.OpCreateTags, core.Writes, "Resources Tags", s.CreateTags, planCreateTags),
+		core.Operation(api.OpDeleteTags, core.Writes, "Resources Tags", s.DeleteTags, planDeleteTags),
+		core.Operation(api.OpDescribeTags, core.Reads, "", s.DescribeTags, core.AnyResource),
 	}
 }

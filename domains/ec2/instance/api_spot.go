@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
@@ -118,23 +117,6 @@ func spotLaunch(in *api.RequestSpotInstancesRequest) (*api.RunInstancesRequest, 
 		},
 	}
 	return run, copyMembers(run, in.LaunchSpecification)
-}
-
-// spot adds the resources of a Spot request. As on AWS, policies for it do not name the instances and volumes.
-func (q *resolver) spot(in *api.RequestSpotInstancesRequest) {
-	run, err := spotLaunch(in)
-	if err != nil {
-		q.err = err
-		return
-	}
-	q.launch(run)
-	if zone := resource.Value(run.Placement).AvailabilityZone; zone != nil { // launch may have chosen it
-		in.LaunchSpecification.Placement = cmp.Or(in.LaunchSpecification.Placement, &api.SpotPlacement{})
-		in.LaunchSpecification.Placement.AvailabilityZone = zone
-	}
-	q.Resources = slices.DeleteFunc(q.Resources, func(arn string) bool {
-		return strings.HasSuffix(arn, ":instance/*") || strings.HasSuffix(arn, ":volume/*")
-	})
 }
 
 // RequestSpotInstances launches all the instances or none, with one request for each.

@@ -56,7 +56,7 @@ func (q *resolver) completeZone(in *api.RunInstancesRequest, typ instanceType, e
 // suggestedZone returns the zone that a daemon suggests, or "". Daemons of earlier releases reject the filter.
 func (q *resolver) suggestedZone(typ instanceType) string {
 	query := &api.DescribeInstanceTypeOfferingsRequest{Filters: []api.Filter{filterBy(launchZoneFilter, typ.name)}}
-	out, err := q.lookup(api.Service, api.OpDescribeInstanceTypeOfferings, query)
+	out, err := q.Lookup(api.Service, api.OpDescribeInstanceTypeOfferings, query)
 	if err != nil {
 		return ""
 	}

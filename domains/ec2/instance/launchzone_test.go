@@ -54,12 +54,12 @@ func (r *zoneRig) operation(name string) aws.Operation {
 }
 
 // send prepares and runs a call, and returns its response and what it was authorized against.
-func (r *zoneRig) send(name, input string) (any, aws.Implied) {
+func (r *zoneRig) send(name, input string) (any, *aws.Plan) {
 	r.t.Helper()
 	op := r.operation(name)
 	in := op.NewInput()
 	require.NoError(r.t, json.Unmarshal([]byte(strings.ReplaceAll(input, "'", `"`)), in))
-	implied, err := op.Prepare(call(alice), in, func(_, name string, in any) (any, error) {
+	plan, err := op.NewPlan(call(alice), in, func(_, name string, in any) (any, error) {
 		if r.oldDaemon && name == api.OpDescribeInstanceTypeOfferings {
 			return nil, errors.New("invalid filter")
 		}
@@ -68,16 +68,16 @@ func (r *zoneRig) send(name, input string) (any, aws.Implied) {
 	require.NoError(r.t, err)
 	out, err := op.Handler(r.t.Context(), call(alice), in)
 	require.NoError(r.t, err)
-	return out, implied
+	return out, plan
 }
 
 // launch returns the ID of a new instance and the letter of its zone.
 func (r *zoneRig) launch(members string) (id, zone string) {
 	r.t.Helper()
 	input := fmt.Sprintf(`{'MinCount':1,'MaxCount':1,'ImageId':'%s'%s}`, r.image, members)
-	out, implied := r.send(api.OpRunInstances, input)
+	out, plan := r.send(api.OpRunInstances, input)
 	i := out.(*api.Reservation).Instances[0]
-	assert.Contains(r.t, implied.Resources, "arn:aws:ec2:eu-central-1:"+alice+":subnet/"+*i.SubnetId)
+	assert.Contains(r.t, plan.ARNs(), "arn:aws:ec2:eu-central-1:"+alice+":subnet/"+*i.SubnetId)
 	return *i.InstanceId, strings.TrimPrefix(*i.Placement.AvailabilityZone, "eu-central-1")
 }
 

@@ -1,7 +1,6 @@
 package instance
 
 import (
-	"reflect"
 	"slices"
 
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
@@ -26,88 +25,96 @@ func Operations(s *Service) []aws.Operation {
 func instanceOperations(s *Service) []aws.Operation {
 	const stop = "InstanceIds Force SkipOsShutdown"
 	return []aws.Operation{
-		prepared(runInstances(s), (*resolver).launch),
-		prepared(core.Operation(api.OpStartInstances, core.Writes, "InstanceIds", s.StartInstances), (*resolver).start),
-		core.Operation(api.OpStopInstances, core.Writes, stop+" Hibernate", s.StopInstances),
-		core.Operation(api.OpRebootInstances, core.Writes, "InstanceIds", s.RebootInstances),
-		core.Operation(api.OpTerminateInstances, core.Writes, stop, s.TerminateInstances),
-		core.Operation(api.OpDescribeInstances, core.Reads, "InstanceIds IncludeManagedResources", s.DescribeInstances),
+		runInstances(s),
+		core.Operation(api.OpStartInstances, core.Writes, "InstanceIds", s.StartInstances, planStartInstances),
+		core.Operation(api.OpStopInstances, core.Writes, stop+" Hibernate", s.StopInstances, planStopInstances),
+		core.Operation(api.OpRebootInstances, core.Writes, "InstanceIds", s.RebootInstances, planRebootInstances),
+		core.Operation(api.OpTerminateInstances, core.Writes, stop, s.TerminateInstances, planTerminateInstances),
+		core.Operation(api.OpDescribeInstances, core.Reads, "InstanceIds IncludeManagedResources", s.DescribeInstances,
+			core.AnyResource),
 		core.Operation(api.OpDescribeInstanceStatus, core.Reads,
-			"InstanceIds IncludeAllInstances IncludeManagedResources", s.DescribeInstanceStatus),
-		perInstance(core.Operation(api.OpGetConsoleOutput, core.Reads, "InstanceId Latest", s.GetConsoleOutput)),
-		perInstance(core.Operation(api.OpDescribeInstanceAttribute, core.Reads, "InstanceId Attribute",
-			s.DescribeInstanceAttribute)),
-		prepared(core.Operation(api.OpModifyInstanceAttribute, core.Writes,
+			"InstanceIds IncludeAllInstances IncludeManagedResources", s.DescribeInstanceStatus, core.AnyResource),
+		core.Operation(api.OpGetConsoleOutput, core.Reads, "InstanceId Latest", s.GetConsoleOutput,
+			planGetConsoleOutput),
+		core.Operation(api.OpDescribeInstanceAttribute, core.Reads, "InstanceId Attribute",
+			s.DescribeInstanceAttribute, planDescribeInstanceAttribute),
+		core.Operation(api.OpModifyInstanceAttribute, core.Writes,
 			`InstanceId Attribute Value BlockDeviceMappings
 			DisableApiStop DisableApiTermination EbsOptimized Groups InstanceInitiatedShutdownBehavior InstanceType
-			SourceDestCheck UserData EnaSupport SriovNetSupport`, s.ModifyInstanceAttribute), (*resolver).attribute),
-		core.Operation(api.OpResetInstanceAttribute, core.Writes, "InstanceId Attribute", s.ResetInstanceAttribute),
-		prepared(core.Operation(api.OpModifyInstanceMetadataOptions, core.Writes,
+			SourceDestCheck UserData EnaSupport SriovNetSupport`, s.ModifyInstanceAttribute,
+			planModifyInstanceAttribute),
+		core.Operation(api.OpResetInstanceAttribute, core.Writes, "InstanceId Attribute", s.ResetInstanceAttribute,
+			planResetInstanceAttribute),
+		core.Operation(api.OpModifyInstanceMetadataOptions, core.Writes,
 			"InstanceId HttpEndpoint HttpProtocolIpv6 HttpPutResponseHopLimit HttpTokens InstanceMetadataTags",
-			s.ModifyInstanceMetadataOptions), (*resolver).metadata),
+			s.ModifyInstanceMetadataOptions, planModifyInstanceMetadataOptions),
 		core.Operation(api.OpModifyPrivateDnsNameOptions, core.Writes,
 			"InstanceId PrivateDnsHostnameType EnableResourceNameDnsARecord EnableResourceNameDnsAAAARecord",
-			s.ModifyPrivateDnsNameOptions),
+			s.ModifyPrivateDnsNameOptions, planModifyPrivateDnsNameOptions),
 		core.Operation(api.OpModifyInstanceCpuOptions, core.Writes,
-			"InstanceId CoreCount ThreadsPerCore NestedVirtualization", s.ModifyInstanceCpuOptions),
+			"InstanceId CoreCount ThreadsPerCore NestedVirtualization", s.ModifyInstanceCpuOptions,
+			planModifyInstanceCpuOptions),
 		core.Operation(api.OpModifyInstanceMaintenanceOptions, core.Writes, "InstanceId AutoRecovery RebootMigration",
-			s.ModifyInstanceMaintenanceOptions),
-		core.Operation(api.OpMonitorInstances, core.Writes, "InstanceIds", s.MonitorInstances),
-		core.Operation(api.OpUnmonitorInstances, core.Writes, "InstanceIds", s.UnmonitorInstances),
+			s.ModifyInstanceMaintenanceOptions, planModifyInstanceMaintenanceOptions),
+		core.Operation(api.OpMonitorInstances, core.Writes, "InstanceIds", s.MonitorInstances, planMonitorInstances),
+		core.Operation(api.OpUnmonitorInstances, core.Writes, "InstanceIds", s.UnmonitorInstances,
+			planUnmonitorInstances),
 		core.Operation(api.OpDescribeInstanceCreditSpecifications, core.Reads, "InstanceIds",
-			s.DescribeInstanceCreditSpecifications),
-		prepared(core.Operation(api.OpModifyInstanceCreditSpecification, core.Writes, "InstanceCreditSpecifications",
-			s.ModifyInstanceCreditSpecification), (*resolver).credits),
+			s.DescribeInstanceCreditSpecifications, core.AnyResource),
+		core.Operation(api.OpModifyInstanceCreditSpecification, core.Writes, "InstanceCreditSpecifications",
+			s.ModifyInstanceCreditSpecification, planModifyInstanceCreditSpecification),
 		core.Operation(api.OpDescribeInstanceTypes, core.Reads, "InstanceTypes IncludeUnsupportedInRegion",
-			s.DescribeInstanceTypes),
+			s.DescribeInstanceTypes, core.AnyResource),
 		core.Operation(api.OpDescribeInstanceTypeOfferings, core.Reads, "LocationType",
-			s.DescribeInstanceTypeOfferings),
+			s.DescribeInstanceTypeOfferings, core.AnyResource),
 
-		prepared(core.Operation(api.OpAssociateIamInstanceProfile, core.Writes, "InstanceId IamInstanceProfile",
-			s.AssociateIamInstanceProfile), (*resolver).associate),
-		prepared(core.Operation(api.OpReplaceIamInstanceProfileAssociation, core.Writes,
+		core.Operation(api.OpAssociateIamInstanceProfile, core.Writes, "InstanceId IamInstanceProfile",
+			s.AssociateIamInstanceProfile, planAssociateIamInstanceProfile),
+		core.Operation(api.OpReplaceIamInstanceProfileAssociation, core.Writes,
 			"AssociationId IamInstanceProfile",
-			s.ReplaceIamInstanceProfileAssociation), (*resolver).replace),
-		prepared(core.Operation(api.OpDisassociateIamInstanceProfile, core.Writes, "AssociationId",
-			s.DisassociateIamInstanceProfile), (*resolver).disassociate),
+			s.ReplaceIamInstanceProfileAssociation, planReplaceIamInstanceProfileAssociation),
+		core.Operation(api.OpDisassociateIamInstanceProfile, core.Writes, "AssociationId",
+			s.DisassociateIamInstanceProfile, planDisassociateIamInstanceProfile),
 		core.Operation(api.OpDescribeIamInstanceProfileAssociations, core.Reads, "AssociationIds",
-			s.DescribeIamInstanceProfileAssociations),
+			s.DescribeIamInstanceProfileAssociations, core.AnyResource),
 	}
 }
 
 func placementOperations(s *Service) []aws.Operation {
 	const reservation = "InstanceCount EndDate EndDateType InstanceMatchCriteria "
 	requestSpot := core.Operation(api.OpRequestSpotInstances, core.Writes, `BlockDurationMinutes InstanceCount
-		InstanceInterruptionBehavior LaunchGroup LaunchSpecification SpotPrice Type ValidUntil`, s.RequestSpotInstances)
+		InstanceInterruptionBehavior LaunchGroup LaunchSpecification SpotPrice Type ValidUntil`, s.RequestSpotInstances,
+		planRequestSpotInstances)
 	requestSpot.CallsAsCaller = true // for the keys of encrypted volumes
 	return []aws.Operation{
-		prepared(core.Operation(api.OpCreatePlacementGroup, core.Writes,
-			"GroupName Strategy PartitionCount SpreadLevel", s.CreatePlacementGroup), (*resolver).createGroup),
-		core.Operation(api.OpDescribePlacementGroups, core.Reads, "GroupIds GroupNames", s.DescribePlacementGroups),
-		prepared(core.Operation(api.OpDeletePlacementGroup, core.Writes, "GroupName", s.DeletePlacementGroup),
-			(*resolver).deleteGroup),
-		prepared(core.Operation(api.OpModifyInstancePlacement, core.Writes,
-			"InstanceId GroupId GroupName PartitionNumber Tenancy", s.ModifyInstancePlacement),
-			(*resolver).modifyPlacement),
+		core.Operation(api.OpCreatePlacementGroup, core.Writes,
+			"GroupName Strategy PartitionCount SpreadLevel", s.CreatePlacementGroup, planCreatePlacementGroup),
+		core.Operation(api.OpDescribePlacementGroups, core.Reads, "GroupIds GroupNames", s.DescribePlacementGroups,
+			core.AnyResource),
+		core.Operation(api.OpDeletePlacementGroup, core.Writes, "GroupName", s.DeletePlacementGroup,
+			planDeletePlacementGroup),
+		core.Operation(api.OpModifyInstancePlacement, core.Writes,
+			"InstanceId GroupId GroupName PartitionNumber Tenancy", s.ModifyInstancePlacement,
+			planModifyInstancePlacement),
 
-		prepared(requestSpot, (*resolver).spot),
+		requestSpot,
 		core.Operation(api.OpDescribeSpotInstanceRequests, core.Reads, "SpotInstanceRequestIds",
-			s.DescribeSpotInstanceRequests),
+			s.DescribeSpotInstanceRequests, core.AnyResource),
 		core.Operation(api.OpCancelSpotInstanceRequests, core.Writes, "SpotInstanceRequestIds",
-			s.CancelSpotInstanceRequests),
+			s.CancelSpotInstanceRequests, planCancelSpotInstanceRequests),
 
-		prepared(core.Operation(api.OpCreateCapacityReservation, core.Writes,
+		core.Operation(api.OpCreateCapacityReservation, core.Writes,
 			reservation+"AvailabilityZone AvailabilityZoneId EbsOptimized InstancePlatform InstanceType Tenancy",
-			s.CreateCapacityReservation), (*resolver).createReservation),
+			s.CreateCapacityReservation, planCreateCapacityReservation),
 		core.Operation(api.OpDescribeCapacityReservations, core.Reads, "CapacityReservationIds",
-			s.DescribeCapacityReservations),
-		prepared(core.Operation(api.OpModifyCapacityReservation, core.Writes, reservation+"CapacityReservationId",
-			s.ModifyCapacityReservation), (*resolver).modifyReservation),
+			s.DescribeCapacityReservations, core.AnyResource),
+		core.Operation(api.OpModifyCapacityReservation, core.Writes, reservation+"CapacityReservationId",
+			s.ModifyCapacityReservation, planModifyCapacityReservation),
 		core.Operation(api.OpCancelCapacityReservation, core.Writes, "CapacityReservationId",
-			s.CancelCapacityReservation),
-		prepared(core.Operation(api.OpModifyInstanceCapacityReservationAttributes, core.Writes,
-			"InstanceId CapacityReservationSpecification", s.ModifyInstanceCapacityReservationAttributes),
-			(*resolver).capacityAttributes),
+			s.CancelCapacityReservation, planCancelCapacityReservation),
+		core.Operation(api.OpModifyInstanceCapacityReservationAttributes, core.Writes,
+			"InstanceId CapacityReservationSpecification", s.ModifyInstanceCapacityReservationAttributes,
+			planModifyInstanceCapacityReservationAttributes),
 	}
 }
 
@@ -115,33 +122,33 @@ func keyAndTemplateOperations(s *Service) []aws.Operation {
 	const template = "LaunchTemplateId LaunchTemplateName "
 	key := aws.Use{Dimension: DimensionKeyPairs, Amount: 1}
 	return []aws.Operation{
-		core.Operation(api.OpCreateKeyPair, core.Writes, "KeyName KeyType KeyFormat", s.CreateKeyPair).WithQuota(key),
-		core.Operation(api.OpImportKeyPair, core.Writes, "KeyName PublicKeyMaterial", s.ImportKeyPair).WithQuota(key),
-		core.Operation(api.OpDescribeKeyPairs, core.Reads, "KeyNames KeyPairIds IncludePublicKey", s.DescribeKeyPairs),
-		prepared(core.Operation(api.OpDeleteKeyPair, core.Writes, "KeyName KeyPairId", s.DeleteKeyPair),
-			(*resolver).deleteKey),
+		core.Operation(api.OpCreateKeyPair, core.Writes, "KeyName KeyType KeyFormat", s.CreateKeyPair,
+			planCreateKeyPair).WithQuota(key),
+		core.Operation(api.OpImportKeyPair, core.Writes, "KeyName PublicKeyMaterial", s.ImportKeyPair,
+			planImportKeyPair).WithQuota(key),
+		core.Operation(api.OpDescribeKeyPairs, core.Reads, "KeyNames KeyPairIds IncludePublicKey", s.DescribeKeyPairs,
+			core.AnyResource),
+		core.Operation(api.OpDeleteKeyPair, core.Writes, "KeyName KeyPairId", s.DeleteKeyPair, planDeleteKeyPair),
 
 		core.Operation(api.OpCreateLaunchTemplate, core.Writes,
-			"LaunchTemplateName LaunchTemplateData VersionDescription", s.CreateLaunchTemplate),
+			"LaunchTemplateName LaunchTemplateData VersionDescription", s.CreateLaunchTemplate,
+			planCreateLaunchTemplate),
 		core.Operation(api.OpDescribeLaunchTemplates, core.Reads,
-			"LaunchTemplateIds LaunchTemplateNames IncludeManagedResources", s.DescribeLaunchTemplates),
-		core.Operation(api.OpModifyLaunchTemplate, core.Writes, template+"DefaultVersion", s.ModifyLaunchTemplate),
-		core.Operation(api.OpDeleteLaunchTemplate, core.Writes, template, s.DeleteLaunchTemplate),
+			"LaunchTemplateIds LaunchTemplateNames IncludeManagedResources", s.DescribeLaunchTemplates,
+			core.AnyResource),
+		core.Operation(api.OpModifyLaunchTemplate, core.Writes, template+"DefaultVersion", s.ModifyLaunchTemplate,
+			planModifyLaunchTemplate),
+		core.Operation(api.OpDeleteLaunchTemplate, core.Writes, template, s.DeleteLaunchTemplate,
+			planDeleteLaunchTemplate),
 		core.Operation(api.OpCreateLaunchTemplateVersion, core.Writes,
-			template+"LaunchTemplateData SourceVersion VersionDescription", s.CreateLaunchTemplateVersion),
+			template+"LaunchTemplateData SourceVersion VersionDescription", s.CreateLaunchTemplateVersion,
+			planCreateLaunchTemplateVersion),
 		core.Operation(api.OpDescribeLaunchTemplateVersions, core.Reads,
-			template+"Versions MinVersion MaxVersion IncludeManagedResources", s.DescribeLaunchTemplateVersions),
+			template+"Versions MinVersion MaxVersion IncludeManagedResources", s.DescribeLaunchTemplateVersions,
+			core.AnyResource),
 		core.Operation(api.OpDeleteLaunchTemplateVersions, core.Writes, template+"Versions",
-			s.DeleteLaunchTemplateVersions),
+			s.DeleteLaunchTemplateVersions, planDeleteLaunchTemplateVersions),
 	}
-}
-
-// perInstance lets policies restrict a read-only operation to single instances, because it reveals their contents.
-func perInstance(op aws.Operation) aws.Operation {
-	op.Resources = func(call *aws.Call, in any) []string {
-		return core.ResourceARNs(op.Name, call, reflect.ValueOf(in).Elem())
-	}
-	return op
 }
 
 // RunningVCPUs returns how many vCPUs a stored instance counts against the quota.
@@ -154,7 +161,7 @@ func RunningVCPUs(value []byte) (int64, error) {
 }
 
 func runInstances(s *Service) aws.Operation {
-	op := core.Operation(api.OpRunInstances, core.Writes, launchParameters, s.RunInstances)
+	op := core.Operation(api.OpRunInstances, core.Writes, launchParameters, s.RunInstances, planRunInstances)
 	op.CallsAsCaller = true // for the keys of encrypted volumes
 	return op
 }

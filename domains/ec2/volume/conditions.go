@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"cmp"
 	"strconv"
 
 	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
@@ -9,22 +10,32 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
-// withEncryptedKey adds the condition key ec2:Encrypted to CreateVolume, which must have a Prepare already.
-func withEncryptedKey(op aws.Operation) aws.Operation {
-	prepare := op.Prepare
-	op.Prepare = func(call *aws.Call, in any, lookup aws.Lookup) (aws.Implied, error) {
-		implied, err := prepare(call, in, lookup)
-		if err != nil {
-			return implied, err
-		}
-		request := in.(*api.CreateVolumeRequest)
-		encrypted, err := WillBeEncrypted(lookup, request.Encrypted, request.SnapshotId)
-		implied.Conditions = map[string]map[string][]string{
-			core.ARN(call, api.ResourceTypeVolume, "*"): {"ec2:Encrypted": {strconv.FormatBool(encrypted)}},
-		}
-		return implied, err
+// DeregisterNeeds requires ec2:DeleteSnapshot if DeregisterImage also deletes snapshots.
+func DeregisterNeeds(call *aws.Call, in any) []aws.Permission {
+	if !resource.Value(in.(*api.DeregisterImageRequest).DeleteAssociatedSnapshots) {
+		return nil
 	}
-	return op
+	return []aws.Permission{{
+		Action:   "ec2:" + api.OpDeleteSnapshot,
+		Resource: core.ARN(call, api.ResourceTypeSnapshot, "*"),
+	}}
+}
+
+// CreateConditionKeys returns the condition keys that describe the volume that CreateVolume creates.
+func CreateConditionKeys(in *api.CreateVolumeRequest) map[string][]string {
+	keys := map[string][]string{
+		"ec2:VolumeType": {cmp.Or(resource.Value(in.VolumeType), api.VolumeTypeGp2)},
+	}
+	for key, n := range map[string]*int32{
+		"ec2:VolumeSize":       in.Size,
+		"ec2:VolumeIops":       in.Iops,
+		"ec2:VolumeThroughput": in.Throughput,
+	} {
+		if n != nil {
+			keys[key] = []string{strconv.Itoa(int(*n))}
+		}
+	}
+	return keys
 }
 
 // WillBeEncrypted reports at the gateway whether a new volume is encrypted: on request, by the account's default, or
@@ -41,7 +52,7 @@ func WillBeEncrypted(lookup aws.Lookup, requested *bool, snapshot *string) (bool
 	if byDefault || resource.Value(snapshot) == "" {
 		return byDefault, nil
 	}
-	query := &api.DescribeSnapshotsRequest{Filters: filterBy("snapshot-id", snapshot)}
+	query := &api.DescribeSnapshotsRequest{Filters: []api.Filter{core.Is("snapshot-id", snapshot)}}
 	if out, err = lookup(api.Service, api.OpDescribeSnapshots, query); err != nil {
 		return false, err
 	}

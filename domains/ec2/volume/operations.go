@@ -1,14 +1,11 @@
 package volume
 
 import (
-	"cmp"
 	"slices"
-	"strconv"
 
 	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
-	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
 // Operations returns this package's part of the operation table. With a nil Service it returns only the metadata.
@@ -27,91 +24,80 @@ func Operations(s *Service) []aws.Operation {
 func volumeOperations(s *Service) []aws.Operation {
 	const config = "Size VolumeType Iops Throughput "
 	return []aws.Operation{
-		withEncryptedKey(metered(createdVolumeUse, core.Operation(api.OpCreateVolume, core.Writes,
+		core.Operation(api.OpCreateVolume, core.Writes,
 			config+"AvailabilityZone AvailabilityZoneId SnapshotId Encrypted KmsKeyId VolumeInitializationRate",
-			s.CreateVolume))),
-		core.Operation(api.OpDescribeVolumes, core.Reads, "VolumeIds IncludeManagedResources", s.DescribeVolumes),
-		core.Operation(api.OpDeleteVolume, core.Writes, "VolumeId", s.DeleteVolume),
-		core.Operation(api.OpAttachVolume, core.Writes, "VolumeId InstanceId Device EbsCardIndex", s.AttachVolume),
-		core.Operation(api.OpDetachVolume, core.Writes, "VolumeId InstanceId Device Force", s.DetachVolume),
-		metered(grownVolumeUse, core.Operation(api.OpModifyVolume, core.Writes, config+"VolumeId", s.ModifyVolume)),
-		core.Operation(api.OpDescribeVolumeAttribute, core.Reads, "VolumeId Attribute", s.DescribeVolumeAttribute),
-		core.Operation(api.OpModifyVolumeAttribute, core.Writes, "VolumeId AutoEnableIO", s.ModifyVolumeAttribute),
-		core.Operation(api.OpDescribeVolumesModifications, core.Reads, "VolumeIds", s.DescribeVolumesModifications),
+			s.CreateVolume, planCreateVolume),
+		core.Operation(api.OpDescribeVolumes, core.Reads, "VolumeIds IncludeManagedResources", s.DescribeVolumes,
+			core.AnyResource),
+		core.Operation(api.OpDeleteVolume, core.Writes, "VolumeId", s.DeleteVolume, planDeleteVolume),
+		core.Operation(api.OpAttachVolume, core.Writes, "VolumeId InstanceId Device EbsCardIndex", s.AttachVolume,
+			planAttachVolume),
+		core.Operation(api.OpDetachVolume, core.Writes, "VolumeId InstanceId Device Force", s.DetachVolume,
+			planDetachVolume),
+		core.Operation(api.OpModifyVolume, core.Writes, config+"VolumeId", s.ModifyVolume, planModifyVolume),
+		core.Operation(api.OpDescribeVolumeAttribute, core.Reads, "VolumeId Attribute", s.DescribeVolumeAttribute,
+			core.AnyResource),
+		core.Operation(api.OpModifyVolumeAttribute, core.Writes, "VolumeId AutoEnableIO", s.ModifyVolumeAttribute,
+			planModifyVolumeAttribute),
+		core.Operation(api.OpDescribeVolumesModifications, core.Reads, "VolumeIds", s.DescribeVolumesModifications,
+			core.AnyResource),
 		core.Operation(api.OpDescribeVolumeStatus, core.Reads, "VolumeIds IncludeManagedResources",
-			s.DescribeVolumeStatus),
+			s.DescribeVolumeStatus, core.AnyResource),
 
-		core.Operation(api.OpCreateSnapshot, core.Writes, "VolumeId Description Location", s.CreateSnapshot).
+		core.Operation(api.OpCreateSnapshot, core.Writes, "VolumeId Description Location", s.CreateSnapshot,
+			planCreateSnapshot).
 			WithQuota(aws.Use{Dimension: dimensionSnapshots, Amount: 1}),
 		// SDKs add the last two automatically; they matter only between regions.
 		core.Operation(api.OpCopySnapshot, core.Writes,
 			"SourceSnapshotId SourceRegion Description Encrypted KmsKeyId CompletionDurationMinutes "+
-				"DestinationRegion PresignedUrl", s.CopySnapshot).
+				"DestinationRegion PresignedUrl", s.CopySnapshot, planCopySnapshot).
 			WithQuota(aws.Use{Dimension: dimensionSnapshots, Amount: 1}),
 		core.Operation(api.OpDescribeSnapshots, core.Reads, "SnapshotIds OwnerIds RestorableByUserIds",
-			s.DescribeSnapshots),
-		core.Operation(api.OpDeleteSnapshot, core.Writes, "SnapshotId", s.DeleteSnapshot),
+			s.DescribeSnapshots, core.AnyResource),
+		core.Operation(api.OpDeleteSnapshot, core.Writes, "SnapshotId", s.DeleteSnapshot, planDeleteSnapshot),
 		core.Operation(api.OpDescribeSnapshotAttribute, core.Reads, "SnapshotId Attribute",
-			s.DescribeSnapshotAttribute),
+			s.DescribeSnapshotAttribute, core.AnyResource),
 		core.Operation(api.OpModifySnapshotAttribute, core.Writes,
-			"SnapshotId Attribute CreateVolumePermission OperationType GroupNames UserIds", s.ModifySnapshotAttribute),
-		core.Operation(api.OpResetSnapshotAttribute, core.Writes, "SnapshotId Attribute", s.ResetSnapshotAttribute),
+			"SnapshotId Attribute CreateVolumePermission OperationType GroupNames UserIds", s.ModifySnapshotAttribute,
+			planModifySnapshotAttribute),
+		core.Operation(api.OpResetSnapshotAttribute, core.Writes, "SnapshotId Attribute", s.ResetSnapshotAttribute,
+			planResetSnapshotAttribute),
 
-		core.Operation(api.OpGetEbsEncryptionByDefault, core.Reads, "", s.GetEbsEncryptionByDefault),
-		core.Operation(api.OpEnableEbsEncryptionByDefault, core.Writes, "", s.EnableEbsEncryptionByDefault),
-		core.Operation(api.OpDisableEbsEncryptionByDefault, core.Writes, "", s.DisableEbsEncryptionByDefault),
-		core.Operation(api.OpGetEbsDefaultKmsKeyId, core.Reads, "", s.GetEbsDefaultKmsKeyId),
-		core.Operation(api.OpModifyEbsDefaultKmsKeyId, core.Writes, "KmsKeyId", s.ModifyEbsDefaultKmsKeyId),
-		core.Operation(api.OpResetEbsDefaultKmsKeyId, core.Writes, "", s.ResetEbsDefaultKmsKeyId),
+		core.Operation(api.OpGetEbsEncryptionByDefault, core.Reads, "", s.GetEbsEncryptionByDefault, core.AnyResource),
+		core.Operation(api.OpEnableEbsEncryptionByDefault, core.Writes, "", s.EnableEbsEncryptionByDefault,
+			core.AnyResource),
+		core.Operation(api.OpDisableEbsEncryptionByDefault, core.Writes, "", s.DisableEbsEncryptionByDefault,
+			core.AnyResource),
+		core.Operation(api.OpGetEbsDefaultKmsKeyId, core.Reads, "", s.GetEbsDefaultKmsKeyId, core.AnyResource),
+		core.Operation(api.OpModifyEbsDefaultKmsKeyId, core.Writes, "KmsKeyId", s.ModifyEbsDefaultKmsKeyId,
+			core.AnyResource),
+		core.Operation(api.OpResetEbsDefaultKmsKeyId, core.Writes, "", s.ResetEbsDefaultKmsKeyId, core.AnyResource),
 	}
 }
 
 func imageOperations(s *Service) []aws.Operation {
 	return []aws.Operation{
 		core.Operation(api.OpDescribeImages, core.Reads,
-			"ImageIds Owners ExecutableUsers IncludeDeprecated IncludeDisabled", s.DescribeImages),
-		metered(registeredImageUse, core.Operation(api.OpRegisterImage, core.Writes,
+			"ImageIds Owners ExecutableUsers IncludeDeprecated IncludeDisabled", s.DescribeImages, core.AnyResource),
+		core.Operation(api.OpRegisterImage, core.Writes,
 			"Name Description Architecture RootDeviceName BlockDeviceMappings EnaSupport SriovNetSupport ImdsSupport "+
-				"VirtualizationType ImageLocation", s.RegisterImage)),
-		metered(createdImageUse, core.Operation(api.OpCreateImage, core.Writes,
-			"InstanceId Name Description NoReboot BlockDeviceMappings", s.CreateImage)),
-		metered(copiedImageUse, core.Operation(api.OpCopyImage, core.Writes,
-			"SourceImageId SourceRegion Name Description CopyImageTags Encrypted KmsKeyId", s.CopyImage)),
-		core.Operation(api.OpDeregisterImage, core.Writes, "ImageId DeleteAssociatedSnapshots", s.DeregisterImage),
-		core.Operation(api.OpDescribeImageAttribute, core.Reads, "ImageId Attribute", s.DescribeImageAttribute),
+				"VirtualizationType ImageLocation", s.RegisterImage, planRegisterImage),
+		core.Operation(api.OpCreateImage, core.Writes,
+			"InstanceId Name Description NoReboot BlockDeviceMappings", s.CreateImage, planCreateImage),
+		core.Operation(api.OpCopyImage, core.Writes,
+			"SourceImageId SourceRegion Name Description CopyImageTags Encrypted KmsKeyId", s.CopyImage, planCopyImage),
+		core.Operation(api.OpDeregisterImage, core.Writes, "ImageId DeleteAssociatedSnapshots", s.DeregisterImage,
+			planDeregisterImage),
+		core.Operation(api.OpDescribeImageAttribute, core.Reads, "ImageId Attribute", s.DescribeImageAttribute,
+			core.AnyResource),
 		core.Operation(api.OpModifyImageAttribute, core.Writes,
 			"ImageId Attribute Value Description ImdsSupport LaunchPermission OperationType UserGroups UserIds",
-			s.ModifyImageAttribute),
-		core.Operation(api.OpResetImageAttribute, core.Writes, "ImageId Attribute", s.ResetImageAttribute),
-		core.Operation(api.OpEnableImageDeprecation, core.Writes, "ImageId DeprecateAt", s.EnableImageDeprecation),
-		core.Operation(api.OpDisableImageDeprecation, core.Writes, "ImageId", s.DisableImageDeprecation),
+			s.ModifyImageAttribute, planModifyImageAttribute),
+		core.Operation(api.OpResetImageAttribute, core.Writes, "ImageId Attribute", s.ResetImageAttribute,
+			planResetImageAttribute),
+		core.Operation(api.OpEnableImageDeprecation, core.Writes, "ImageId DeprecateAt", s.EnableImageDeprecation,
+			planEnableImageDeprecation),
+		core.Operation(api.OpDisableImageDeprecation, core.Writes, "ImageId", s.DisableImageDeprecation,
+			planDisableImageDeprecation),
 	}
-}
-
-// DeregisterNeeds requires ec2:DeleteSnapshot if DeregisterImage also deletes snapshots.
-func DeregisterNeeds(call *aws.Call, in any) []aws.Permission {
-	if !resource.Value(in.(*api.DeregisterImageRequest).DeleteAssociatedSnapshots) {
-		return nil
-	}
-	return []aws.Permission{{
-		Action:   "ec2:" + api.OpDeleteSnapshot,
-		Resource: core.ARN(call, api.ResourceTypeSnapshot, "*"),
-	}}
-}
-
-// CreateConditionKeys returns the condition keys that describe the volume that CreateVolume creates.
-func CreateConditionKeys(in *api.CreateVolumeRequest) map[string][]string {
-	keys := map[string][]string{
-		"ec2:VolumeType": {cmp.Or(resource.Value(in.VolumeType), api.VolumeTypeGp2)},
-	}
-	for key, n := range map[string]*int32{
-		"ec2:VolumeSize":       in.Size,
-		"ec2:VolumeIops":       in.Iops,
-		"ec2:VolumeThroughput": in.Throughput,
-	} {
-		if n != nil {
-			keys[key] = []string{strconv.Itoa(int(*n))}
-		}
-	}
-	return keys
 }

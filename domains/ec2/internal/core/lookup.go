@@ -1,8 +1,9 @@
 package core
 
 import (
-	"reflect"
-	"strconv"
+	"errors"
+	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
@@ -10,112 +11,158 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
-// ResolveByName returns the lookups for resources that a call identifies by name, by IP address, or by the ID of an
-// association or attachment.
-func ResolveByName(_ *aws.Call, in any) (all []aws.NamedResource) {
-	v := reflect.Indirect(reflect.ValueOf(in))
-	for i := range v.NumField() {
-		given, _ := v.Field(i).Interface().(*string)
-		if given == nil {
-			continue
-		}
-		switch v.Type().Field(i).Name {
-		case "GroupName":
-			// A filter would match groups of that name in every VPC.
-			byName := NewDescriber(api.ResourceTypeSecurityGroup, "", "SecurityGroups", "GroupId", "")
-			byName.Select = func(in any, names []string) { in.(*api.DescribeSecurityGroupsRequest).GroupNames = names }
-			all = append(all, aws.NamedResource{
-				Operation: api.OpDescribeSecurityGroups, Describe: byName, Name: *given,
-			})
-		case "LaunchTemplateName":
-			all = append(all, aws.NamedResource{
-				Operation: api.OpDescribeLaunchTemplates,
-				Name:      *given,
-				Describe: NewDescriber(api.ResourceTypeLaunchTemplate, "launch-template-name", "LaunchTemplates",
-					"LaunchTemplateId", ""),
-			})
-		case "PublicIp":
-			all = append(all, aws.NamedResource{
-				Operation: api.OpDescribeAddresses,
-				Describe:  NewDescriber(api.ResourceTypeElasticIp, "public-ip", "Addresses", "AllocationId", ""),
-				Name:      *given,
-			})
-		default:
-			all = append(all, ownerLookups(*given)...)
+// Lookups use filters where they can, so that an unknown ID is no error here and the call's own handler reports it.
+
+// Describe returns the response of one of EC2's read-only operations, or an empty one after an error.
+func Describe[Out any](p *Planner, operation string, in any) *Out {
+	if p.Err == nil {
+		var out any
+		if out, p.Err = p.Lookup(api.Service, operation, in); p.Err == nil {
+			return out.(*Out)
 		}
 	}
-	return all
+	return new(Out)
 }
 
-// ownerLookups returns the lookups for the resource that owns an association or attachment ID, or nil for any other ID.
-func ownerLookups(id string) (all []aws.NamedResource) {
-	add := func(operation, typ, filter, list, member string) {
-		describer := NewDescriber(typ, filter, list, member, "")
-		all = append(all, aws.NamedResource{Operation: operation, Describe: describer, Name: id})
+// LookupOptional returns the response of a read-only operation, or nil if the service rejects the request.
+func (p *Planner) LookupOptional(service, operation string, in any) any {
+	out, err := p.Lookup(service, operation, in)
+	if err == nil {
+		return out
 	}
-	end := strings.LastIndexByte(id, '-')
-	switch id[:end+1] {
-	case "vpc-cidr-assoc-":
-		add(api.OpDescribeVpcs, api.ResourceTypeVpc, "cidr-block-association.association-id", "Vpcs", "VpcId")
-		add(api.OpDescribeVpcs, api.ResourceTypeVpc, "ipv6-cidr-block-association.association-id", "Vpcs", "VpcId")
-	case "subnet-cidr-assoc-":
-		add(api.OpDescribeSubnets, api.ResourceTypeSubnet, "ipv6-cidr-block-association.association-id", "Subnets",
-			"SubnetId")
-	case "rtbassoc-":
-		add(api.OpDescribeRouteTables, api.ResourceTypeRouteTable, "association.route-table-association-id",
-			"RouteTables", "RouteTableId")
-	case "aclassoc-":
-		add(api.OpDescribeNetworkAcls, api.ResourceTypeNetworkAcl, "association.association-id", "NetworkAcls",
-			"NetworkAclId")
-	case "eipassoc-":
-		add(api.OpDescribeAddresses, api.ResourceTypeElasticIp, "association-id", "Addresses", "AllocationId")
-	case "eni-attach-":
-		add(api.OpDescribeNetworkInterfaces, api.ResourceTypeNetworkInterface, "attachment.attachment-id",
-			"NetworkInterfaces", "NetworkInterfaceId")
+	if rejected, ok := errors.AsType[*aws.Error](err); !ok || rejected.Status >= http.StatusInternalServerError {
+		p.Fail(err)
 	}
-	return all
+	return nil
 }
 
-// NewDescriber builds a lookup that reads condition keys from the response of a Describe operation. It uses a filter,
-// so that an unknown ID is not an error here and the call's own handler reports it.
-func NewDescriber(typ, filter, list, id, keys string) *aws.Describer {
-	members := map[string]string{}
-	l := &aws.Describer{Type: typ}
-	for pair := range strings.FieldsSeq(keys) {
-		key, member, _ := strings.Cut(pair, "=")
-		members[key] = member
-		l.Keys = append(l.Keys, key)
+var filterEscaper = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`)
+
+// OneOf returns a filter that matches exactly the given values.
+func OneOf(name string, values ...string) api.Filter {
+	filter := api.Filter{Name: &name}
+	for _, value := range values {
+		filter.Values = append(filter.Values, filterEscaper.Replace(value))
 	}
-	l.Select = func(in any, ids []string) {
-		reflect.ValueOf(in).Elem().FieldByName("Filters").Set(reflect.ValueOf([]api.Filter{{
-			Name:   &filter,
-			Values: ids,
-		}}))
-	}
-	l.Extract = func(call *aws.Call, out any) map[string]map[string]string {
-		found := map[string]map[string]string{}
-		items := reflect.ValueOf(out).Elem().FieldByName(list)
-		for i := range items.Len() {
-			valueOf := func(member string) string {
-				field := items.Index(i).FieldByName(member).Interface()
-				if flag, ok := field.(*bool); ok {
-					return strconv.FormatBool(resource.Value(flag))
-				}
-				v, _ := field.(*string)
-				return resource.Value(v)
-			}
-			one := map[string]string{}
-			for key, member := range members {
-				switch one[key] = valueOf(member); key {
-				case "ec2:vpc":
-					one[key] = ARN(call, api.ResourceTypeVpc, one[key])
-				case "ec2:subnet":
-					one[key] = ARN(call, api.ResourceTypeSubnet, one[key])
-				}
-			}
-			found[ARN(call, typ, valueOf(id))] = one
+	return filter
+}
+
+// Is returns a filter that matches exactly the value of a member.
+func Is(name string, value *string) api.Filter { return OneOf(name, resource.Value(value)) }
+
+// VPCs returns the VPCs that match.
+func (p *Planner) VPCs(filters ...api.Filter) []api.Vpc {
+	in := &api.DescribeVpcsRequest{Filters: filters}
+	return Describe[api.DescribeVpcsResult](p, api.OpDescribeVpcs, in).Vpcs
+}
+
+// Subnets returns the subnets that match.
+func (p *Planner) Subnets(filters ...api.Filter) []api.Subnet {
+	in := &api.DescribeSubnetsRequest{Filters: filters}
+	return Describe[api.DescribeSubnetsResult](p, api.OpDescribeSubnets, in).Subnets
+}
+
+// SecurityGroups returns the security groups that match.
+func (p *Planner) SecurityGroups(filters ...api.Filter) []api.SecurityGroup {
+	in := &api.DescribeSecurityGroupsRequest{Filters: filters}
+	return Describe[api.DescribeSecurityGroupsResult](p, api.OpDescribeSecurityGroups, in).SecurityGroups
+}
+
+// RouteTables returns the route tables that match.
+func (p *Planner) RouteTables(filters ...api.Filter) []api.RouteTable {
+	in := &api.DescribeRouteTablesRequest{Filters: filters}
+	return Describe[api.DescribeRouteTablesResult](p, api.OpDescribeRouteTables, in).RouteTables
+}
+
+// NetworkACLs returns the network ACLs that match.
+func (p *Planner) NetworkACLs(filters ...api.Filter) []api.NetworkAcl {
+	in := &api.DescribeNetworkAclsRequest{Filters: filters}
+	return Describe[api.DescribeNetworkAclsResult](p, api.OpDescribeNetworkAcls, in).NetworkAcls
+}
+
+// Interfaces returns the network interfaces that match.
+func (p *Planner) Interfaces(filters ...api.Filter) []api.NetworkInterface {
+	in := &api.DescribeNetworkInterfacesRequest{Filters: filters}
+	return Describe[api.DescribeNetworkInterfacesResult](p, api.OpDescribeNetworkInterfaces, in).NetworkInterfaces
+}
+
+// Addresses returns the elastic IPs that match.
+func (p *Planner) Addresses(filters ...api.Filter) []api.Address {
+	in := &api.DescribeAddressesRequest{Filters: filters}
+	return Describe[api.DescribeAddressesResult](p, api.OpDescribeAddresses, in).Addresses
+}
+
+// Volumes returns the volumes that match.
+func (p *Planner) Volumes(filters ...api.Filter) []api.Volume {
+	in := &api.DescribeVolumesRequest{Filters: filters}
+	return Describe[api.DescribeVolumesResult](p, api.OpDescribeVolumes, in).Volumes
+}
+
+// Snapshots returns the snapshots that match.
+func (p *Planner) Snapshots(filters ...api.Filter) []api.Snapshot {
+	in := &api.DescribeSnapshotsRequest{Filters: filters}
+	return Describe[api.DescribeSnapshotsResult](p, api.OpDescribeSnapshots, in).Snapshots
+}
+
+// Images returns the images that match, including deprecated ones.
+func (p *Planner) Images(filters ...api.Filter) []api.Image {
+	in := &api.DescribeImagesRequest{Filters: filters, IncludeDeprecated: new(true)}
+	return Describe[api.DescribeImagesResult](p, api.OpDescribeImages, in).Images
+}
+
+// Instances returns the instances of all pages.
+func (p *Planner) Instances(in api.DescribeInstancesRequest) (all []api.Instance) {
+	for {
+		out := Describe[api.DescribeInstancesResult](p, api.OpDescribeInstances, &in)
+		for _, r := range out.Reservations {
+			all = append(all, r.Instances...)
 		}
-		return found
+		in.NextToken = out.NextToken
+		if in.NextToken == nil {
+			return all
+		}
 	}
-	return l
+}
+
+// First returns the first result of a lookup, or the zero value.
+func First[T any](found []T) (first T) {
+	if len(found) > 0 {
+		return found[0]
+	}
+	return first
+}
+
+// UseKeyPairs adds the key pairs that have one of the values for a filter. Policies identify key pairs by name and the
+// Tagging API by ID, so the gateway cannot look up their tags itself.
+func (p *Planner) UseKeyPairs(filter string, values ...string) {
+	for some := range slices.Chunk(values, maxFilterValues) {
+		in := &api.DescribeKeyPairsRequest{Filters: []api.Filter{OneOf(filter, some...)}}
+		for _, pair := range Describe[api.DescribeKeyPairsResult](p, api.OpDescribeKeyPairs, in).KeyPairs {
+			keys := p.Resource(api.ResourceTypeKeyPair, *pair.KeyName)
+			keys.AddString("ec2:KeyPairType", pair.KeyType)
+			addResourceTags(keys, pair.Tags)
+		}
+	}
+}
+
+// UsePlacementGroups is UseKeyPairs for placement groups. It returns their names.
+func (p *Planner) UsePlacementGroups(filter string, values ...string) (names []string) {
+	for some := range slices.Chunk(values, maxFilterValues) {
+		in := &api.DescribePlacementGroupsRequest{Filters: []api.Filter{OneOf(filter, some...)}}
+		found := Describe[api.DescribePlacementGroupsResult](p, api.OpDescribePlacementGroups, in)
+		for _, group := range found.PlacementGroups {
+			keys := p.Resource(api.ResourceTypePlacementGroup, *group.GroupName)
+			keys.AddString("ec2:PlacementGroupStrategy", group.Strategy)
+			addResourceTags(keys, group.Tags)
+			names = append(names, *group.GroupName)
+		}
+	}
+	return names
+}
+
+func addResourceTags(keys aws.Keys, tags []api.Tag) {
+	for _, tag := range tags {
+		keys.AddTag("aws:ResourceTag/", *tag.Key, *tag.Value)
+		keys.AddTag("ec2:ResourceTag/", *tag.Key, *tag.Value)
+	}
 }

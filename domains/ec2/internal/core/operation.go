@@ -8,7 +8,6 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
-	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
 // CommonParameters are supported by every operation that has them.
@@ -23,15 +22,12 @@ const (
 
 // Operation builds an entry of the operation table. parameters names what the handler implements besides
 // CommonParameters. A request that sets any other parameter is rejected, so that none is silently ignored.
+// plan states what a call is authorized against.
 func Operation[In, Out any](name string, mutating bool, parameters string,
-	handler func(context.Context, *aws.Call, In) (Out, error)) aws.Operation {
+	handler func(context.Context, *aws.Call, In) (Out, error), plan func(*Planner, In)) aws.Operation {
 	var zero Out
 	known := strings.Fields(CommonParameters + " " + parameters)
-	var resources func(*aws.Call, In) []string
-	if mutating {
-		resources = func(call *aws.Call, in In) []string { return ResourceARNs(name, call, reflect.ValueOf(in).Elem()) }
-	}
-	return aws.NewOperation(api.Service, name, mutating, resources,
+	op := aws.NewOperation(api.Service, name, mutating, nil,
 		func(ctx context.Context, call *aws.Call, in In) (Out, error) {
 			v := reflect.ValueOf(in).Elem()
 			for i := range v.NumField() {
@@ -47,6 +43,11 @@ func Operation[In, Out any](name string, mutating bool, parameters string,
 			}
 			return handler(ctx, call, in)
 		})
+	return aws.WithPlan(op, func(empty *aws.Plan, in In) error {
+		p := newPlanner(empty, name)
+		plan(p, in)
+		return p.finish()
+	})
 }
 
 // ARN returns the ARN of a resource in the caller's account.
@@ -61,112 +62,19 @@ func ARN(call *aws.Call, typ, id string) string {
 
 // ARNOfID returns the ARN for a resource ID in the caller's account, or "" if id is not a resource ID.
 func ARNOfID(call *aws.Call, id string) string {
-	if r, ok := Kinds().OfID(id); ok && len(ownerLookups(id)) == 0 {
-		return ARN(call, r.Type, id)
+	if typ := TypeOfID(id); typ != "" {
+		return ARN(call, typ, id)
 	}
 	return ""
 }
 
-// ResourceARNs returns the ARNs to authorize a call against: each resource that a parameter identifies by ID, and a
-// wildcard for the resource that the call creates.
-func ResourceARNs(operation string, call *aws.Call, in reflect.Value) []string {
-	var out []string
-	add := func(id string) {
-		if arn := ARNOfID(call, id); arn != "" {
-			out = append(out, arn)
-		}
+// TypeOfID returns the resource type of an ID, or "" if id is not a resource ID.
+func TypeOfID(id string) string {
+	if id == "" || strings.Contains(id, "-cidr-assoc-") || strings.HasPrefix(id, "eni-attach-") {
+		return ""
 	}
-	for i := range in.NumField() {
-		name := in.Type().Field(i).Name
-		if key, _ := in.Field(i).Interface().(*string); name == "KeyName" && resource.Value(key) != "" {
-			out = append(out, ARN(call, api.ResourceTypeKeyPair, *key))
-		}
-		if IsPlacementOperation(operation) && name == "GroupName" {
-			if group := resource.Value(in.Field(i).Interface().(*string)); group != "" {
-				out = append(out, ARN(call, api.ResourceTypePlacementGroup, group))
-			}
-		}
-		if IsPlacementOperation(operation) && name == "GroupId" { // policies identify placement groups by name
-			continue
-		}
-		// Free text may look like an ID. Policies identify key pairs by name. RunInstances adds its own resources.
-		if strings.HasSuffix(name, "Name") || strings.HasSuffix(name, "Description") || name == "ClientToken" ||
-			name == "KeyPairId" || operation == api.OpRunInstances {
-			continue
-		}
-		switch v := in.Field(i).Interface().(type) {
-		case *string:
-			add(resource.Value(v))
-		case []string:
-			for _, id := range v {
-				add(id)
-			}
-		}
-	}
-	if typ := CreatedType(operation); typ != "" {
-		out = append(out, ARN(call, typ, "*"))
-	}
-	return out
-}
-
-// IsPlacementOperation reports whether an operation's GroupName and GroupId identify a placement group, and not a
-// security group.
-func IsPlacementOperation(operation string) bool {
-	return operation == api.OpCreatePlacementGroup || operation == api.OpDeletePlacementGroup ||
-		operation == api.OpModifyInstancePlacement
-}
-
-// CreatedType returns the resource type that an operation creates, or "".
-func CreatedType(operation string) string {
-	switch operation {
-	case api.OpCreateVpc, api.OpCreateDefaultVpc:
-		return api.ResourceTypeVpc
-	case api.OpCreateSubnet, api.OpCreateDefaultSubnet:
-		return api.ResourceTypeSubnet
-	case api.OpRunInstances:
-		return api.ResourceTypeInstance
-	case api.OpRequestSpotInstances:
-		return api.ResourceTypeSpotInstancesRequest
-	case api.OpCreateCapacityReservation:
-		return api.ResourceTypeCapacityReservation
-	case api.OpCreateLaunchTemplate:
-		return api.ResourceTypeLaunchTemplate
-	case api.OpCreateSubnetCidrReservation:
-		return api.ResourceTypeSubnetCidrReservation
-	case api.OpCreateVolume:
-		return api.ResourceTypeVolume
-	case api.OpCreateSnapshot, api.OpCopySnapshot:
-		return api.ResourceTypeSnapshot
-	case api.OpRegisterImage, api.OpCreateImage, api.OpCopyImage:
-		return api.ResourceTypeImage
-	case api.OpCreateDhcpOptions:
-		return api.ResourceTypeDhcpOptions
-	case api.OpCreateInternetGateway:
-		return api.ResourceTypeInternetGateway
-	case api.OpCreateEgressOnlyInternetGateway:
-		return api.ResourceTypeEgressOnlyInternetGateway
-	case api.OpCreateRouteTable:
-		return api.ResourceTypeRouteTable
-	case api.OpCreateNatGateway:
-		return api.ResourceTypeNatgateway
-	case api.OpCreateSecurityGroup:
-		return api.ResourceTypeSecurityGroup
-	case api.OpCreateNetworkAcl:
-		return api.ResourceTypeNetworkAcl
-	case api.OpCreateNetworkInterface:
-		return api.ResourceTypeNetworkInterface
-	case api.OpAllocateAddress:
-		return api.ResourceTypeElasticIp
-	case api.OpCreateVpcPeeringConnection:
-		return api.ResourceTypeVpcPeeringConnection
-	case api.OpCreateManagedPrefixList:
-		return api.ResourceTypePrefixList
-	case api.OpCreateVpcEndpoint:
-		return api.ResourceTypeVpcEndpoint
-	case api.OpCreateFlowLogs:
-		return api.ResourceTypeVpcFlowLog
-	}
-	return ""
+	kind, _ := Kinds().OfID(id)
+	return kind.Type
 }
 
 // arnAccount returns the account field of an ARN. AWS leaves it empty for images and snapshots.

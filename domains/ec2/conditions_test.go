@@ -59,11 +59,11 @@ func TestFinds_IndirectReferences(t *testing.T) {
 		{api.OpReleaseAddress, &api.ReleaseAddressRequest{PublicIp: address.PublicIp},
 			[]string{"elastic-ip/" + *address.AllocationId}},
 		{api.OpDisassociateRouteTable, &api.DisassociateRouteTableRequest{AssociationId: association},
-			[]string{"route-table/" + *table}},
+			[]string{"route-table/" + *table, "subnet/" + *subnet}},
 		{api.OpReplaceNetworkAclAssociation, &api.ReplaceNetworkAclAssociationRequest{
 			AssociationId: inACL,
 			NetworkAclId:  new("acl-1"),
-		}, []string{"network-acl/acl-1", "network-acl/" + *acls[0].NetworkAclId}},
+		}, []string{"network-acl/acl-1", "network-acl/" + *acls[0].NetworkAclId, "subnet/" + *subnet}},
 		{api.OpDisassociateVpcCidrBlock, &api.DisassociateVpcCidrBlockRequest{
 			AssociationId: vpc.CidrBlockAssociationSet[0].AssociationId,
 		}, []string{"vpc/" + *vpc.VpcId}},

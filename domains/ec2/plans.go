@@ -6,9 +6,26 @@ import (
 )
 
 func planCreateTags(p *core.Planner, in *api.CreateTagsRequest) {
-	p.UseAll(in.Resources)
+	planTagging(p, in.Resources)
 }
 
 func planDeleteTags(p *core.Planner, in *api.DeleteTagsRequest) {
-	p.UseAll(in.Resources)
+	planTagging(p, in.Resources)
+}
+
+func planTagging(p *core.Planner, ids []string) {
+	p.OwnRequestTags = false // the request's tags apply to every resource
+	var pairs, groups []string
+	for _, id := range ids {
+		switch core.TypeOfID(id) {
+		case api.ResourceTypeKeyPair:
+			pairs = append(pairs, id)
+		case api.ResourceTypePlacementGroup:
+			groups = append(groups, id)
+		default:
+			p.Use(&id)
+		}
+	}
+	p.UseKeyPairs("key-pair-id", pairs...)
+	p.UsePlacementGroups("group-id", groups...)
 }

@@ -2,11 +2,8 @@ package instance
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
 	"github.com/mulgadc/spinifex/domains/ec2/volume"
@@ -20,18 +17,20 @@ import (
 // defaults and names.
 type resolver struct {
 	*core.Planner
+	// overrides is empty for a Spot request, which has no template.
+	overrides overrides
 }
 
 func planRunInstances(p *core.Planner, in *api.RunInstancesRequest) {
-	q := &resolver{Planner: p}
+	q := &resolver{Planner: p, overrides: overridesOf(in)}
 	template := q.template(in)
 	q.launch(in)
-	p.Create(api.ResourceTypeInstance, in.TagSpecifications, nil)
-	for _, target := range p.Targets {
-		target.Keys.Add("ec2:LaunchTemplate", template)
-		if _, id := core.SplitARN(target.ARN); id == core.NewID {
-			maps.Copy(target.Keys, p.Located(nil, in.SubnetId, nil))
-		}
+	if len(p.Targets) == 0 { // the request is invalid
+		p.Create(api.ResourceTypeInstance, in.TagSpecifications, nil)
+	}
+	q.overrides.addTemplateKeys(p.Targets, template)
+	if isSpot(in) {
+		p.CreateIfTagged(api.ResourceTypeSpotInstancesRequest, in.TagSpecifications)
 	}
 }
 
@@ -81,6 +80,7 @@ func (q *resolver) launch(in *api.RunInstancesRequest) {
 	for _, spec := range specs {
 		if subnet := q.networkInterface(in, spec); subnet != nil {
 			place.AvailabilityZone = subnet.AvailabilityZone
+			place.AvailabilityZoneId = subnet.AvailabilityZoneId
 		}
 		if spec.NetworkInterfaceId == nil {
 			interfaces++
@@ -89,7 +89,7 @@ func (q *resolver) launch(in *api.RunInstancesRequest) {
 	useKeyName(q.Planner, in.KeyName)
 	q.Use(targetedReservation(in.CapacityReservationSpecification))
 	image := q.image(*in.ImageId)
-	gib := q.volumes(in.BlockDeviceMappings, image, resource.Value(place.AvailabilityZone))
+	gib := q.volumes(in, image, place)
 	q.instance(in, typ, image, place)
 
 	// A retry must not be charged for the quota that the first call used.
@@ -110,6 +110,12 @@ func (q *resolver) instance(in *api.RunInstancesRequest, typ instanceType, image
 		EbsOptimized:    in.EbsOptimized,
 		MetadataOptions: metadataOptions(options),
 		Placement:       &place,
+		MaintenanceOptions: &api.InstanceMaintenanceOptions{
+			AutoRecovery: resource.Value(in.MaintenanceOptions).AutoRecovery,
+		},
+		NetworkPerformanceOptions: &api.InstanceNetworkPerformanceOptions{
+			BandwidthWeighting: resource.Value(in.NetworkPerformanceOptions).BandwidthWeighting,
+		},
 	}
 	if isSpot(in) {
 		planned.InstanceLifecycle = new(api.InstanceLifecycleTypeSpot)
@@ -118,9 +124,7 @@ func (q *resolver) instance(in *api.RunInstancesRequest, typ instanceType, image
 		arn := passProfile(q.Planner, in.IamInstanceProfile, new(core.NewID))
 		planned.IamInstanceProfile = &api.IamInstanceProfile{Arn: &arn}
 	}
-	keys := core.InstanceKeys(q.Call, planned)
-	keys.Add("ec2:PlacementGroup", q.ARN(api.ResourceTypePlacementGroup, place.GroupName))
-	q.Create(api.ResourceTypeInstance, nil, keys)
+	q.Create(api.ResourceTypeInstance, in.TagSpecifications, core.InstanceKeys(q.Call, planned))
 }
 
 // template completes the input from its launch template, and returns the template's ARN or "".
@@ -151,6 +155,9 @@ func (q *resolver) networkInterface(in *api.RunInstancesRequest, spec interfaceS
 				spec.Groups = append(spec.Groups, *g.GroupId)
 			}
 		}
+		if q.overrides.existing[*spec.NetworkInterfaceId] {
+			q.overrides.addInterface(spec)
+		}
 	}
 	q.UseAll(spec.Groups)
 	subnet := q.subnet(spec.SubnetId, resource.Value(in.Placement))
@@ -163,9 +170,13 @@ func (q *resolver) networkInterface(in *api.RunInstancesRequest, spec interfaceS
 	keys := q.InterfaceKeys(subnet.VpcId, subnet.SubnetId, subnet.AvailabilityZone)
 	public := len(in.NetworkInterfaces) <= 1 && *cmp.Or(spec.AssociatePublicIpAddress, subnet.MapPublicIpOnLaunch)
 	keys.AddBool("ec2:AssociatePublicIpAddress", &public)
-	shared := q.Resource(api.ResourceTypeNetworkInterface, cmp.Or(resource.Value(spec.NetworkInterfaceId), core.NewID))
-	for name, values := range keys {
-		addOnce(shared, name, values[0])
+	if q.overrides.devices[deviceIndex(spec)] {
+		markOverridden(keys)
+	}
+	if spec.NetworkInterfaceId == nil {
+		q.Create(api.ResourceTypeNetworkInterface, in.TagSpecifications, keys)
+	} else {
+		maps.Copy(q.Use(spec.NetworkInterfaceId), keys)
 	}
 	names := in.SecurityGroups
 	if len(names)+len(spec.Groups) == 0 {
@@ -202,75 +213,24 @@ func filterBy(name string, values ...string) api.Filter {
 }
 
 func (q *resolver) image(id string) api.Image {
-	keys := q.Resource(api.ResourceTypeImage, id)
+	q.Resource(api.ResourceTypeImage, id)
 	query := &api.DescribeImagesRequest{ImageIds: []string{id}}
-	image := core.First(core.Describe[api.DescribeImagesResult](q.Planner, api.OpDescribeImages, query).Images)
-	keys.AddString("ec2:Owner", cmp.Or(image.ImageOwnerAlias, image.OwnerId))
-	keys.AddBool("ec2:Public", image.Public)
-	addTags(keys, image.Tags)
-	return image
+	return core.First(core.Describe[api.DescribeImagesResult](q.Planner, api.OpDescribeImages, query).Images)
 }
 
-// volumes adds the new volumes and the snapshots that the request names, and returns the total size. The volumes share
-// one ARN, whose ec2:VolumeSize is the largest size, and whose ec2:Encrypted is true only if all are encrypted.
-func (q *resolver) volumes(mappings []api.BlockDeviceMapping, image api.Image, zone string) (gib int64) {
-	devices := map[string]api.EbsBlockDevice{}
-	for _, m := range image.BlockDeviceMappings {
-		devices[volume.DeviceSlot(resource.Value(m.DeviceName))] = resource.Value(m.Ebs)
-	}
-	if len(mappings) > 2*volume.MaxAttached { // each may cost a lookup
-		q.Err = cmp.Or[error](q.Err,
-			volume.InvalidMapping("An instance can have at most %d volumes.", volume.MaxAttached))
-	}
-	for _, m := range mappings {
-		slot := volume.DeviceSlot(resource.Value(m.DeviceName))
-		ebs := resource.Value(m.Ebs)
-		if id := resource.Value(ebs.SnapshotId); id != "" && id != resource.Value(devices[slot].SnapshotId) {
-			ebs.VolumeSize = cmp.Or(ebs.VolumeSize, q.snapshot(id).VolumeSize)
+// volumes adds each new volume and the snapshots that the request names, and returns the total size.
+func (q *resolver) volumes(in *api.RunInstancesRequest, image api.Image, place api.Placement) (gib int64) {
+	planned := volume.PlanLaunchVolumes(q.Planner, image, in.BlockDeviceMappings)
+	for _, slot := range slices.Sorted(maps.Keys(planned)) {
+		v := planned[slot]
+		v.AvailabilityZone = place.AvailabilityZone
+		v.AvailabilityZoneId = place.AvailabilityZoneId
+		keys := q.VolumeKeys(v)
+		if q.overrides.slots[slot] {
+			markOverridden(keys)
 		}
-		if ebs.SnapshotId != nil && *ebs.SnapshotId != resource.Value(devices[slot].SnapshotId) {
-			ebs.Encrypted = cmp.Or(ebs.Encrypted, new(false)) // it does not inherit the replaced snapshot's encryption
-		}
-		fillMembers(&ebs, new(devices[slot]))
-		devices[slot] = ebs
-		if m.NoDevice != nil {
-			delete(devices, slot)
-		}
+		q.Create(api.ResourceTypeVolume, in.TagSpecifications, keys)
+		gib += int64(min(resource.Value(v.Size), volume.MaxSize))
 	}
-	keys, largest := q.Resource(api.ResourceTypeVolume, "*"), int32(0)
-	encrypted := true
-	for _, d := range devices {
-		if encrypted && q.Err == nil {
-			encrypted, q.Err = volume.WillBeEncrypted(q.Lookup, d.Encrypted, d.SnapshotId)
-		}
-		gib += int64(min(resource.Value(d.VolumeSize), volume.MaxSize))
-		largest = max(largest, resource.Value(d.VolumeSize))
-		addOnce(keys, "ec2:VolumeType", cmp.Or(resource.Value(d.VolumeType), api.VolumeTypeGp2))
-	}
-	addOnce(keys, "ec2:VolumeSize", fmt.Sprint(largest))
-	addOnce(keys, "ec2:Encrypted", strconv.FormatBool(encrypted))
-	addOnce(keys, "ec2:AvailabilityZone", zone)
 	return gib
-}
-
-func (q *resolver) snapshot(id string) api.Snapshot {
-	keys := q.Resource(api.ResourceTypeSnapshot, id)
-	query := &api.DescribeSnapshotsRequest{SnapshotIds: []string{id}}
-	found := core.First(core.Describe[api.DescribeSnapshotsResult](q.Planner, api.OpDescribeSnapshots, query).Snapshots)
-	addOnce(keys, "ec2:Owner", resource.Value(found.OwnerId))
-	addTags(keys, found.Tags)
-	return found
-}
-
-func addTags(keys aws.Keys, tags []api.Tag) {
-	for _, t := range tags {
-		addOnce(keys, "aws:ResourceTag/"+strings.ToLower(*t.Key), *t.Value)
-		addOnce(keys, "ec2:ResourceTag/"+strings.ToLower(*t.Key), *t.Value)
-	}
-}
-
-func addOnce(keys aws.Keys, name, value string) {
-	if !slices.Contains(keys[name], value) {
-		keys.Add(name, value)
-	}
 }

@@ -1,7 +1,12 @@
 package instance
 
 import (
+	"cmp"
+	"strconv"
+
 	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
+	"github.com/mulgadc/spinifex/domains/ec2/volume"
+	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
 	"github.com/mulgadc/spinifex/foundation/aws/api/iam"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
@@ -73,31 +78,65 @@ func planModifyInstanceAttribute(p *core.Planner, in *api.ModifyInstanceAttribut
 	attributes.BoolValue("EbsOptimized", in.EbsOptimized)
 	attributes.BoolValue("EnaSupport", in.EnaSupport)
 	attributes.BoolValue("SourceDestCheck", in.SourceDestCheck)
+	if in.UserData != nil { // it may hold secrets, and the message of a denial contains every key
+		attributes.Text("UserData", new("hidden"))
+	}
+	attributes.Name("Groups", len(in.Groups) > 0)
 	p.UseAll(in.Groups)
+	if len(in.BlockDeviceMappings) > 0 {
+		attributes.Name("BlockDeviceMapping", true)
+		useMappedVolumes(p, in)
+	}
+}
+
+func useMappedVolumes(p *core.Planner, in *api.ModifyInstanceAttributeRequest) {
+	slots := map[string]bool{}
+	for _, mapping := range in.BlockDeviceMappings {
+		slots[volume.DeviceSlot(resource.Value(mapping.DeviceName))] = true
+	}
+	for _, v := range p.Volumes(core.Is("attachment.instance-id", in.InstanceId)) {
+		if slots[volume.DeviceSlot(resource.Value(core.First(v.Attachments).Device))] {
+			p.Use(v.VolumeId)
+		}
+	}
 }
 
 func planModifyInstanceMetadataOptions(p *core.Planner, in *api.ModifyInstanceMetadataOptionsRequest) {
-	keys := p.Use(in.InstanceId)
-	keys.AddString("ec2:Attribute/HttpTokens", in.HttpTokens)
-	keys.AddString("ec2:Attribute/HttpEndpoint", in.HttpEndpoint)
-	keys.AddInt32("ec2:Attribute/HttpPutResponseHopLimit", in.HttpPutResponseHopLimit)
+	attributes := p.Modify(in.InstanceId)
+	attributes.Text("HttpTokens", in.HttpTokens)
+	attributes.Text("HttpEndpoint", in.HttpEndpoint)
+	attributes.Text("HttpProtocolIpv6", in.HttpProtocolIpv6)
+	attributes.Text("InstanceMetadataTags", in.InstanceMetadataTags)
+	attributes.Int("HttpPutResponseHopLimit", in.HttpPutResponseHopLimit)
 }
 
 func planModifyPrivateDnsNameOptions(p *core.Planner, in *api.ModifyPrivateDnsNameOptionsRequest) {
-	p.Use(in.InstanceId)
+	attributes := p.Modify(in.InstanceId)
+	attributes.Text("PrivateDnsHostnameType", in.PrivateDnsHostnameType)
+	attributes.Bool("EnableResourceNameDnsARecord", in.EnableResourceNameDnsARecord)
+	attributes.Bool("EnableResourceNameDnsAAAARecord", in.EnableResourceNameDnsAAAARecord)
 }
 
 func planModifyInstanceCpuOptions(p *core.Planner, in *api.ModifyInstanceCpuOptionsRequest) {
-	p.Use(in.InstanceId)
+	attributes := p.Modify(in.InstanceId)
+	attributes.Int("CoreCount", in.CoreCount)
+	attributes.Int("ThreadsPerCore", in.ThreadsPerCore)
+	attributes.Text("NestedVirtualization", in.NestedVirtualization)
 }
 
 func planModifyInstanceMaintenanceOptions(p *core.Planner, in *api.ModifyInstanceMaintenanceOptionsRequest) {
-	p.Use(in.InstanceId)
+	attributes := p.Modify(in.InstanceId)
+	attributes.Text("AutoRecovery", in.AutoRecovery)
+	attributes.Text("RebootMigration", in.RebootMigration)
 }
 
 func planModifyInstanceCreditSpecification(p *core.Planner, in *api.ModifyInstanceCreditSpecificationRequest) {
 	for _, spec := range in.InstanceCreditSpecifications {
-		p.Use(spec.InstanceId)
+		attributes := p.Modify(spec.InstanceId)
+		// If an instance is repeated, its last valid value takes effect.
+		if credits := resource.Value(spec.CpuCredits); credits == standardCredits || credits == unlimitedCredits {
+			attributes.Text("CpuCredits", &credits)
+		}
 	}
 }
 
@@ -141,9 +180,9 @@ func associatedInstance(p *core.Planner, id *string) *string {
 }
 
 func planCreatePlacementGroup(p *core.Planner, in *api.CreatePlacementGroupRequest) {
-	keys := p.Resource(api.ResourceTypePlacementGroup, resource.Value(in.GroupName))
+	keys := aws.Keys{}
 	keys.AddString("ec2:PlacementGroupStrategy", in.Strategy)
-	p.NeedTags(in.TagSpecifications)
+	p.CreateNamed(api.ResourceTypePlacementGroup, resource.Value(in.GroupName), in.TagSpecifications, keys)
 }
 
 func planDeletePlacementGroup(p *core.Planner, in *api.DeletePlacementGroupRequest) {
@@ -151,8 +190,13 @@ func planDeletePlacementGroup(p *core.Planner, in *api.DeletePlacementGroupReque
 }
 
 func planModifyInstancePlacement(p *core.Planner, in *api.ModifyInstancePlacementRequest) {
-	p.Use(in.InstanceId)
-	usePlacementGroup(p, in.GroupId, in.GroupName)
+	attributes := p.Modify(in.InstanceId)
+	attributes.Text("Tenancy", in.Tenancy)
+	attributes.Text("GroupId", in.GroupId)
+	attributes.Int("PartitionNumber", in.PartitionNumber)
+	if in.GroupId != nil || in.GroupName != nil {
+		attributes.Text("GroupName", new(usePlacementGroup(p, in.GroupId, in.GroupName)))
+	}
 }
 
 // usePlacementGroup adds the group that a request names, if any, and returns its name.
@@ -174,7 +218,19 @@ func planCancelSpotInstanceRequests(p *core.Planner, in *api.CancelSpotInstanceR
 }
 
 func planCreateCapacityReservation(p *core.Planner, in *api.CreateCapacityReservationRequest) {
-	keys := p.Located(nil, nil, in.AvailabilityZone)
+	zone := p.Zone(in.AvailabilityZone, in.AvailabilityZoneId)
+	keys := aws.Keys{}
+	keys.AddString("ec2:AvailabilityZone", zone.ZoneName)
+	keys.AddString("ec2:AvailabilityZoneId", zone.ZoneId)
+	keys.Add("ec2:EbsOptimized", strconv.FormatBool(resource.Value(in.EbsOptimized)))
+	keys.Add("ec2:EphemeralStorage", strconv.FormatBool(resource.Value(in.EphemeralStorage)))
+	keys.AddString("ec2:EndDate", core.KeyTime(in.EndDate))
+	keys.AddString("ec2:EndDateType", choose(in.EndDate == nil, api.EndDateTypeUnlimited, api.EndDateTypeLimited))
+	criteria := cmp.Or(resource.Value(in.InstanceMatchCriteria), api.InstanceMatchCriteriaOpen)
+	keys.Add("ec2:InstanceMatchCriteria", criteria)
+	keys.Add("ec2:Tenancy", cmp.Or(resource.Value(in.Tenancy), api.TenancyDefault))
+	keys.AddInt32("ec2:InstanceCount", in.InstanceCount)
+	keys.AddString("ec2:InstancePlatform", in.InstancePlatform)
 	keys.AddString("ec2:InstanceType", in.InstanceType)
 	p.Create(api.ResourceTypeCapacityReservation, in.TagSpecifications, keys)
 	p.Fail(checkReservedCount(resource.Value(in.InstanceCount)))
@@ -182,7 +238,11 @@ func planCreateCapacityReservation(p *core.Planner, in *api.CreateCapacityReserv
 }
 
 func planModifyCapacityReservation(p *core.Planner, in *api.ModifyCapacityReservationRequest) {
-	p.Use(in.CapacityReservationId)
+	attributes := p.Modify(in.CapacityReservationId)
+	attributes.Text("EndDate", core.KeyTime(in.EndDate))
+	attributes.Text("EndDateType", in.EndDateType)
+	attributes.Text("InstanceMatchCriteria", in.InstanceMatchCriteria)
+	attributes.Int("InstanceCount", in.InstanceCount)
 	if in.InstanceCount == nil {
 		return
 	}
@@ -203,7 +263,7 @@ func planCancelCapacityReservation(p *core.Planner, in *api.CancelCapacityReserv
 func planModifyInstanceCapacityReservationAttributes(
 	p *core.Planner, in *api.ModifyInstanceCapacityReservationAttributesRequest,
 ) {
-	p.Use(in.InstanceId)
+	p.Modify(in.InstanceId).Name("CapacityReservationSpecification", true)
 	p.Use(targetedReservation(in.CapacityReservationSpecification))
 }
 
@@ -212,13 +272,12 @@ func targetedReservation(spec *api.CapacityReservationSpecification) *string {
 }
 
 func planCreateKeyPair(p *core.Planner, in *api.CreateKeyPairRequest) {
-	p.Resource(api.ResourceTypeKeyPair, resource.Value(in.KeyName))
-	p.NeedTags(in.TagSpecifications)
+	keys := aws.Keys{"ec2:KeyPairType": {cmp.Or(resource.Value(in.KeyType), api.KeyTypeRsa)}}
+	p.CreateNamed(api.ResourceTypeKeyPair, resource.Value(in.KeyName), in.TagSpecifications, keys)
 }
 
 func planImportKeyPair(p *core.Planner, in *api.ImportKeyPairRequest) {
-	p.Resource(api.ResourceTypeKeyPair, resource.Value(in.KeyName))
-	p.NeedTags(in.TagSpecifications)
+	p.CreateNamed(api.ResourceTypeKeyPair, resource.Value(in.KeyName), in.TagSpecifications, nil)
 }
 
 func planDeleteKeyPair(p *core.Planner, in *api.DeleteKeyPairRequest) {
@@ -240,7 +299,7 @@ func planCreateLaunchTemplate(p *core.Planner, in *api.CreateLaunchTemplateReque
 }
 
 func planModifyLaunchTemplate(p *core.Planner, in *api.ModifyLaunchTemplateRequest) {
-	p.Use(lookupTemplateID(p, in.LaunchTemplateId, in.LaunchTemplateName))
+	p.Modify(lookupTemplateID(p, in.LaunchTemplateId, in.LaunchTemplateName)).Text("DefaultVersion", in.DefaultVersion)
 }
 
 func planDeleteLaunchTemplate(p *core.Planner, in *api.DeleteLaunchTemplateRequest) {

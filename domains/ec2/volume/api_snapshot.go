@@ -279,13 +279,9 @@ func (s *Service) DescribeSnapshotAttribute(ctx context.Context, call *aws.Call,
 // ModifySnapshotAttribute shares a snapshot with accounts, or stops sharing it.
 func (s *Service) ModifySnapshotAttribute(ctx context.Context, call *aws.Call,
 	in *api.ModifySnapshotAttributeRequest) (*core.None, error) {
-	grants, err := flatGrants(in.OperationType, in.GroupNames, in.UserIds)
+	grants, err := snapshotGrants(in)
 	if err != nil {
 		return nil, err
-	}
-	changes := resource.Value(in.CreateVolumePermission)
-	for i, p := range slices.Concat(changes.Add, changes.Remove) {
-		grants = append(grants, grant{add: i < len(changes.Add), group: p.Group, user: p.UserId})
 	}
 	shared := func(*View) []string { return []string{resource.Value(in.SnapshotId)} }
 	if err := s.checkShareable(ctx, call, grants, shared); err != nil {

@@ -2,16 +2,14 @@ package vpc
 
 import (
 	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
-	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
 // The authorization plans of VPCs, subnets, gateways, routes, peering connections, endpoints and flow logs.
 
 func planCreateVpc(p *core.Planner, in *api.CreateVpcRequest) {
-	keys := aws.Keys{}
-	keys.AddString("ec2:Tenancy", in.InstanceTenancy)
-	p.Create(api.ResourceTypeVpc, in.TagSpecifications, keys)
+	p.Create(api.ResourceTypeVpc, in.TagSpecifications, nil)
 }
 
 func planDeleteVpc(p *core.Planner, in *api.DeleteVpcRequest) {
@@ -19,6 +17,10 @@ func planDeleteVpc(p *core.Planner, in *api.DeleteVpcRequest) {
 }
 
 func planAssociateVpcCidrBlock(p *core.Planner, in *api.AssociateVpcCidrBlockRequest) {
+	p.Use(in.VpcId)
+}
+
+func planDescribeVpcAttribute(p *core.Planner, in *api.DescribeVpcAttributeRequest) {
 	p.Use(in.VpcId)
 }
 
@@ -30,7 +32,7 @@ func planModifyVpcAttribute(p *core.Planner, in *api.ModifyVpcAttributeRequest) 
 }
 
 func planModifyVpcTenancy(p *core.Planner, in *api.ModifyVpcTenancyRequest) {
-	p.Use(in.VpcId)
+	p.Modify(in.VpcId).Text("InstanceTenancy", in.InstanceTenancy)
 }
 
 func planDisassociateVpcCidrBlock(p *core.Planner, in *api.DisassociateVpcCidrBlockRequest) {
@@ -38,17 +40,9 @@ func planDisassociateVpcCidrBlock(p *core.Planner, in *api.DisassociateVpcCidrBl
 	p.Use(core.First(p.VPCs(core.Is("ipv6-cidr-block-association.association-id", in.AssociationId))).VpcId)
 }
 
-func planCreateDefaultVpc(p *core.Planner, _ *api.CreateDefaultVpcRequest) {
-	p.Create(api.ResourceTypeVpc, nil, nil)
-}
-
-func planCreateDefaultSubnet(p *core.Planner, in *api.CreateDefaultSubnetRequest) {
-	p.Create(api.ResourceTypeSubnet, nil, p.Located(nil, nil, in.AvailabilityZone))
-}
-
 func planCreateSubnet(p *core.Planner, in *api.CreateSubnetRequest) {
 	p.Use(in.VpcId)
-	p.Create(api.ResourceTypeSubnet, in.TagSpecifications, p.Located(in.VpcId, nil, in.AvailabilityZone))
+	p.Create(api.ResourceTypeSubnet, in.TagSpecifications, nil)
 }
 
 func planDeleteSubnet(p *core.Planner, in *api.DeleteSubnetRequest) {
@@ -61,11 +55,7 @@ func planAssociateSubnetCidrBlock(p *core.Planner, in *api.AssociateSubnetCidrBl
 
 func planCreateSubnetCidrReservation(p *core.Planner, in *api.CreateSubnetCidrReservationRequest) {
 	p.Use(in.SubnetId)
-	p.Create(api.ResourceTypeSubnetCidrReservation, in.TagSpecifications, p.Located(nil, in.SubnetId, nil))
-}
-
-func planDeleteSubnetCidrReservation(p *core.Planner, in *api.DeleteSubnetCidrReservationRequest) {
-	p.Use(in.SubnetCidrReservationId)
+	p.NeedTags(api.ResourceTypeSubnetCidrReservation, core.NewID, in.TagSpecifications, nil)
 }
 
 func planModifySubnetAttribute(p *core.Planner, in *api.ModifySubnetAttributeRequest) {
@@ -75,6 +65,7 @@ func planModifySubnetAttribute(p *core.Planner, in *api.ModifySubnetAttributeReq
 	attributes.BoolValue("EnableDns64", in.EnableDns64)
 	attributes.BoolValue("EnableResourceNameDnsARecordOnLaunch", in.EnableResourceNameDnsARecordOnLaunch)
 	attributes.BoolValue("EnableResourceNameDnsAAAARecordOnLaunch", in.EnableResourceNameDnsAAAARecordOnLaunch)
+	attributes.Text("PrivateDnsHostnameTypeOnLaunch", in.PrivateDnsHostnameTypeOnLaunch)
 }
 
 func planDisassociateSubnetCidrBlock(p *core.Planner, in *api.DisassociateSubnetCidrBlockRequest) {
@@ -114,7 +105,7 @@ func planDeleteInternetGateway(p *core.Planner, in *api.DeleteInternetGatewayReq
 
 func planCreateEgressOnlyInternetGateway(p *core.Planner, in *api.CreateEgressOnlyInternetGatewayRequest) {
 	p.Use(in.VpcId)
-	p.Create(api.ResourceTypeEgressOnlyInternetGateway, in.TagSpecifications, p.Located(in.VpcId, nil, nil))
+	p.Create(api.ResourceTypeEgressOnlyInternetGateway, in.TagSpecifications, nil)
 }
 
 func planDeleteEgressOnlyInternetGateway(p *core.Planner, in *api.DeleteEgressOnlyInternetGatewayRequest) {
@@ -123,7 +114,7 @@ func planDeleteEgressOnlyInternetGateway(p *core.Planner, in *api.DeleteEgressOn
 
 func planCreateRouteTable(p *core.Planner, in *api.CreateRouteTableRequest) {
 	p.Use(in.VpcId)
-	p.Create(api.ResourceTypeRouteTable, in.TagSpecifications, p.Located(in.VpcId, nil, nil))
+	p.Create(api.ResourceTypeRouteTable, in.TagSpecifications, nil)
 }
 
 func planDeleteRouteTable(p *core.Planner, in *api.DeleteRouteTableRequest) {
@@ -147,39 +138,29 @@ func planReplaceRouteTableAssociation(p *core.Planner, in *api.ReplaceRouteTable
 func useRouteAssociation(p *core.Planner, id *string) {
 	table := core.First(p.RouteTables(core.Is("association.route-table-association-id", id)))
 	p.Use(table.RouteTableId)
+	for _, association := range table.Associations {
+		if *association.RouteTableAssociationId == resource.Value(id) {
+			p.Use(association.SubnetId)
+		}
+	}
 }
 
 func planCreateRoute(p *core.Planner, in *api.CreateRouteRequest) {
 	p.Use(in.RouteTableId)
-	p.Use(in.DestinationPrefixListId)
-	p.Use(in.GatewayId)
-	p.Use(in.EgressOnlyInternetGatewayId)
-	p.Use(in.NatGatewayId)
-	p.Use(in.NetworkInterfaceId)
-	p.Use(in.InstanceId)
-	p.Use(in.VpcPeeringConnectionId)
 }
 
 func planReplaceRoute(p *core.Planner, in *api.ReplaceRouteRequest) {
 	p.Use(in.RouteTableId)
-	p.Use(in.DestinationPrefixListId)
-	p.Use(in.GatewayId)
-	p.Use(in.EgressOnlyInternetGatewayId)
-	p.Use(in.NatGatewayId)
-	p.Use(in.NetworkInterfaceId)
-	p.Use(in.InstanceId)
-	p.Use(in.VpcPeeringConnectionId)
 }
 
 func planDeleteRoute(p *core.Planner, in *api.DeleteRouteRequest) {
 	p.Use(in.RouteTableId)
-	p.Use(in.DestinationPrefixListId)
 }
 
 func planCreateNatGateway(p *core.Planner, in *api.CreateNatGatewayRequest) {
 	p.Use(in.AllocationId)
 	p.Use(in.SubnetId)
-	p.Create(api.ResourceTypeNatgateway, in.TagSpecifications, p.Located(nil, in.SubnetId, nil))
+	p.Create(api.ResourceTypeNatgateway, in.TagSpecifications, nil)
 }
 
 func planDeleteNatGateway(p *core.Planner, in *api.DeleteNatGatewayRequest) {
@@ -188,14 +169,15 @@ func planDeleteNatGateway(p *core.Planner, in *api.DeleteNatGatewayRequest) {
 
 func planCreateVpcPeeringConnection(p *core.Planner, in *api.CreateVpcPeeringConnectionRequest) {
 	p.Use(in.VpcId)
-	p.Use(in.PeerVpcId)
-	keys := p.Located(in.VpcId, nil, nil)
-	keys.Add("ec2:AccepterVpc", p.ARN(api.ResourceTypeVpc, in.PeerVpcId))
-	p.Create(api.ResourceTypeVpcPeeringConnection, in.TagSpecifications, keys)
+	requester := api.VpcPeeringConnectionVpcInfo{VpcId: in.VpcId}
+	accepter := api.VpcPeeringConnectionVpcInfo{VpcId: in.PeerVpcId, OwnerId: in.PeerOwnerId}
+	p.Create(api.ResourceTypeVpcPeeringConnection, in.TagSpecifications, p.PeeringKeys(requester, accepter))
 }
 
 func planAcceptVpcPeeringConnection(p *core.Planner, in *api.AcceptVpcPeeringConnectionRequest) {
 	p.Use(in.VpcPeeringConnectionId)
+	peering := core.First(p.Peerings(core.Is("vpc-peering-connection-id", in.VpcPeeringConnectionId)))
+	p.Use(resource.Value(peering.AccepterVpcInfo).VpcId)
 }
 
 func planRejectVpcPeeringConnection(p *core.Planner, in *api.RejectVpcPeeringConnectionRequest) {
@@ -207,15 +189,29 @@ func planDeleteVpcPeeringConnection(p *core.Planner, in *api.DeleteVpcPeeringCon
 }
 
 func planModifyVpcPeeringConnectionOptions(p *core.Planner, in *api.ModifyVpcPeeringConnectionOptionsRequest) {
-	p.Use(in.VpcPeeringConnectionId)
+	attributes := p.Modify(in.VpcPeeringConnectionId)
+	attributes.Name("AccepterPeeringConnectionOptions", in.AccepterPeeringConnectionOptions != nil)
+	attributes.Name("RequesterPeeringConnectionOptions", in.RequesterPeeringConnectionOptions != nil)
 }
 
 func planCreateManagedPrefixList(p *core.Planner, in *api.CreateManagedPrefixListRequest) {
 	p.Create(api.ResourceTypePrefixList, in.TagSpecifications, nil)
 }
 
-func planModifyManagedPrefixList(p *core.Planner, in *api.ModifyManagedPrefixListRequest) {
+func planGetManagedPrefixListEntries(p *core.Planner, in *api.GetManagedPrefixListEntriesRequest) {
 	p.Use(in.PrefixListId)
+}
+
+func planGetManagedPrefixListAssociations(p *core.Planner, in *api.GetManagedPrefixListAssociationsRequest) {
+	p.Use(in.PrefixListId)
+}
+
+func planModifyManagedPrefixList(p *core.Planner, in *api.ModifyManagedPrefixListRequest) {
+	attributes := p.Modify(in.PrefixListId)
+	attributes.Text("PrefixListName", in.PrefixListName)
+	attributes.Int("MaxEntries", in.MaxEntries)
+	attributes.Name("AddEntries", len(in.AddEntries) > 0)
+	attributes.Name("RemoveEntries", len(in.RemoveEntries) > 0)
 }
 
 func planRestoreManagedPrefixListVersion(p *core.Planner, in *api.RestoreManagedPrefixListVersionRequest) {
@@ -229,13 +225,38 @@ func planDeleteManagedPrefixList(p *core.Planner, in *api.DeleteManagedPrefixLis
 func planCreateVpcEndpoint(p *core.Planner, in *api.CreateVpcEndpointRequest) {
 	p.Use(in.VpcId)
 	p.UseAll(in.RouteTableIds, in.SecurityGroupIds, in.SubnetIds)
-	p.Create(api.ResourceTypeVpcEndpoint, in.TagSpecifications, p.Located(in.VpcId, nil, nil))
+	useConfiguredSubnets(p, in.SubnetConfigurations)
+	if resource.Value(in.VpcEndpointType) == api.VpcEndpointTypeInterface && len(in.SecurityGroupIds) == 0 {
+		useDefaultGroup(p, in.VpcId)
+	}
+	keys := p.EndpointKeys(in.ServiceName)
+	keys.Add("ec2:VpceServiceOwner", "amazon") // accounts cannot offer services
+	p.Create(api.ResourceTypeVpcEndpoint, in.TagSpecifications, keys)
 }
 
 func planModifyVpcEndpoint(p *core.Planner, in *api.ModifyVpcEndpointRequest) {
-	p.Use(in.VpcEndpointId)
+	attributes := p.Modify(in.VpcEndpointId)
+	attributes.Text("IpAddressType", in.IpAddressType)
+	attributes.Text("PolicyDocument", in.PolicyDocument)
+	attributes.Bool("PrivateDnsEnabled", in.PrivateDnsEnabled)
+	attributes.Bool("ResetPolicy", in.ResetPolicy)
+	attributes.Name("DnsOptions", in.DnsOptions != nil)
+	attributes.Name("AddRouteTableIds", len(in.AddRouteTableIds) > 0)
+	attributes.Name("AddSecurityGroupIds", len(in.AddSecurityGroupIds) > 0)
+	attributes.Name("AddSubnetIds", len(in.AddSubnetIds) > 0)
+	attributes.Name("RemoveRouteTableIds", len(in.RemoveRouteTableIds) > 0)
+	attributes.Name("RemoveSecurityGroupIds", len(in.RemoveSecurityGroupIds) > 0)
+	attributes.Name("RemoveSubnetIds", len(in.RemoveSubnetIds) > 0)
+	attributes.Name("SubnetConfigurations", len(in.SubnetConfigurations) > 0)
 	p.UseAll(in.AddRouteTableIds, in.AddSecurityGroupIds, in.AddSubnetIds)
 	p.UseAll(in.RemoveRouteTableIds, in.RemoveSecurityGroupIds, in.RemoveSubnetIds)
+	useConfiguredSubnets(p, in.SubnetConfigurations)
+}
+
+func useConfiguredSubnets(p *core.Planner, configurations []api.SubnetConfiguration) {
+	for _, configuration := range configurations {
+		p.Use(configuration.SubnetId)
+	}
 }
 
 func planDeleteVpcEndpoints(p *core.Planner, in *api.DeleteVpcEndpointsRequest) {

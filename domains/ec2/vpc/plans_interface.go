@@ -2,8 +2,8 @@ package vpc
 
 import (
 	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
-	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
 // The authorization plans of network interfaces and elastic IPs.
@@ -11,7 +11,10 @@ import (
 func planCreateNetworkInterface(p *core.Planner, in *api.CreateNetworkInterfaceRequest) {
 	p.Use(in.SubnetId)
 	p.UseAll(in.Groups)
-	p.Create(api.ResourceTypeNetworkInterface, in.TagSpecifications, p.Located(nil, in.SubnetId, nil))
+	if len(in.Groups) == 0 {
+		useDefaultGroup(p, core.First(p.Subnets(core.Is("subnet-id", in.SubnetId))).VpcId)
+	}
+	p.Create(api.ResourceTypeNetworkInterface, in.TagSpecifications, nil)
 }
 
 func planDeleteNetworkInterface(p *core.Planner, in *api.DeleteNetworkInterfaceRequest) {
@@ -46,19 +49,24 @@ func planAttachNetworkInterface(p *core.Planner, in *api.AttachNetworkInterfaceR
 func planDetachNetworkInterface(p *core.Planner, in *api.DetachNetworkInterfaceRequest) {
 	eni := core.First(p.Interfaces(core.Is("attachment.attachment-id", in.AttachmentId)))
 	p.Use(eni.NetworkInterfaceId)
+	p.Use(resource.Value(eni.Attachment).InstanceId)
 }
 
 func planModifyNetworkInterfaceAttribute(p *core.Planner, in *api.ModifyNetworkInterfaceAttributeRequest) {
 	attributes := p.Modify(in.NetworkInterfaceId)
 	attributes.TextValue("Description", in.Description)
 	attributes.BoolValue("SourceDestCheck", in.SourceDestCheck)
+	attributes.Name("Groups", len(in.Groups) > 0)
+	attributes.Name("Attachment", in.Attachment != nil)
 	p.UseAll(in.Groups)
+	if in.Attachment != nil {
+		eni := core.First(p.Interfaces(core.Is("network-interface-id", in.NetworkInterfaceId)))
+		p.Use(resource.Value(eni.Attachment).InstanceId)
+	}
 }
 
 func planAllocateAddress(p *core.Planner, in *api.AllocateAddressRequest) {
-	keys := aws.Keys{}
-	keys.AddString("ec2:Domain", in.Domain)
-	p.Create(api.ResourceTypeElasticIp, in.TagSpecifications, keys)
+	p.Create(api.ResourceTypeElasticIp, in.TagSpecifications, nil)
 }
 
 func planAssociateAddress(p *core.Planner, in *api.AssociateAddressRequest) {
@@ -74,6 +82,7 @@ func planDisassociateAddress(p *core.Planner, in *api.DisassociateAddressRequest
 	}
 	found := core.First(p.Addresses(filter))
 	p.Use(found.AllocationId)
+	p.Use(found.NetworkInterfaceId)
 }
 
 func planReleaseAddress(p *core.Planner, in *api.ReleaseAddressRequest) {

@@ -3,6 +3,7 @@ package vpc
 import (
 	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
 // The authorization plans of security groups and network ACLs.
@@ -19,9 +20,24 @@ func useGroup(p *core.Planner, id, name *string) {
 	}
 }
 
+func useDefaultGroup(p *core.Planner, vpc *string) {
+	p.Use(core.First(p.SecurityGroups(core.Is("vpc-id", vpc), core.OneOf("group-name", DefaultGroup))).GroupId)
+}
+
 func planCreateSecurityGroup(p *core.Planner, in *api.CreateSecurityGroupRequest) {
 	p.Use(in.VpcId)
-	p.Create(api.ResourceTypeSecurityGroup, in.TagSpecifications, p.Located(in.VpcId, nil, nil))
+	if in.VpcId == nil {
+		p.Use(core.First(p.VPCs(core.OneOf("is-default", "true"))).VpcId)
+	}
+	p.Create(api.ResourceTypeSecurityGroup, in.TagSpecifications, nil)
+}
+
+func planDescribeSecurityGroupReferences(p *core.Planner, in *api.DescribeSecurityGroupReferencesRequest) {
+	p.UseAll(in.GroupId)
+}
+
+func planGetSecurityGroupsForVpc(p *core.Planner, in *api.GetSecurityGroupsForVpcRequest) {
+	p.Use(in.VpcId)
 }
 
 func planDeleteSecurityGroup(p *core.Planner, in *api.DeleteSecurityGroupRequest) {
@@ -42,31 +58,33 @@ func planUpdateSecurityGroupRuleDescriptionsEgress(
 
 func planAuthorizeSecurityGroupIngress(p *core.Planner, in *api.AuthorizeSecurityGroupIngressRequest) {
 	useGroup(p, in.GroupId, in.GroupName)
-	p.NeedTags(in.TagSpecifications)
+	p.CreateIfTagged(api.ResourceTypeSecurityGroupRule, in.TagSpecifications)
 }
 
 func planAuthorizeSecurityGroupEgress(p *core.Planner, in *api.AuthorizeSecurityGroupEgressRequest) {
 	p.Use(in.GroupId)
-	p.NeedTags(in.TagSpecifications)
+	p.CreateIfTagged(api.ResourceTypeSecurityGroupRule, in.TagSpecifications)
 }
 
 func planRevokeSecurityGroupIngress(p *core.Planner, in *api.RevokeSecurityGroupIngressRequest) {
 	useGroup(p, in.GroupId, in.GroupName)
-	p.UseAll(in.SecurityGroupRuleIds)
 }
 
 func planRevokeSecurityGroupEgress(p *core.Planner, in *api.RevokeSecurityGroupEgressRequest) {
 	p.Use(in.GroupId)
-	p.UseAll(in.SecurityGroupRuleIds)
 }
 
 func planModifySecurityGroupRules(p *core.Planner, in *api.ModifySecurityGroupRulesRequest) {
 	p.Use(in.GroupId)
+	for _, rule := range in.SecurityGroupRules {
+		p.Use(rule.SecurityGroupRuleId)
+		p.Use(resource.Value(rule.SecurityGroupRule).PrefixListId)
+	}
 }
 
 func planCreateNetworkAcl(p *core.Planner, in *api.CreateNetworkAclRequest) {
 	p.Use(in.VpcId)
-	p.Create(api.ResourceTypeNetworkAcl, in.TagSpecifications, p.Located(in.VpcId, nil, nil))
+	p.Create(api.ResourceTypeNetworkAcl, in.TagSpecifications, nil)
 }
 
 func planDeleteNetworkAcl(p *core.Planner, in *api.DeleteNetworkAclRequest) {
@@ -89,4 +107,9 @@ func planReplaceNetworkAclAssociation(p *core.Planner, in *api.ReplaceNetworkAcl
 	p.Use(in.NetworkAclId)
 	current := core.First(p.NetworkACLs(core.Is("association.association-id", in.AssociationId)))
 	p.Use(current.NetworkAclId)
+	for _, association := range current.Associations {
+		if *association.NetworkAclAssociationId == resource.Value(in.AssociationId) {
+			p.Use(association.SubnetId)
+		}
+	}
 }

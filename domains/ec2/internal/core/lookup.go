@@ -104,6 +104,19 @@ func (p *Planner) Snapshots(filters ...api.Filter) []api.Snapshot {
 	return Describe[api.DescribeSnapshotsResult](p, api.OpDescribeSnapshots, in).Snapshots
 }
 
+// Peerings returns the peering connections that match.
+func (p *Planner) Peerings(filters ...api.Filter) []api.VpcPeeringConnection {
+	in := &api.DescribeVpcPeeringConnectionsRequest{Filters: filters}
+	out := Describe[api.DescribeVpcPeeringConnectionsResult](p, api.OpDescribeVpcPeeringConnections, in)
+	return out.VpcPeeringConnections
+}
+
+// Endpoints returns the VPC endpoints that match.
+func (p *Planner) Endpoints(filters ...api.Filter) []api.VpcEndpoint {
+	in := &api.DescribeVpcEndpointsRequest{Filters: filters}
+	return Describe[api.DescribeVpcEndpointsResult](p, api.OpDescribeVpcEndpoints, in).VpcEndpoints
+}
+
 // Images returns the images that match, including deprecated ones.
 func (p *Planner) Images(filters ...api.Filter) []api.Image {
 	in := &api.DescribeImagesRequest{Filters: filters, IncludeDeprecated: new(true)}
@@ -122,6 +135,17 @@ func (p *Planner) Instances(in api.DescribeInstancesRequest) (all []api.Instance
 			return all
 		}
 	}
+}
+
+// Zone returns the zone that a request identifies by name or ID, or the zero value.
+func (p *Planner) Zone(name, id *string) api.AvailabilityZone {
+	filter := Is("zone-name", name)
+	if name == nil {
+		filter = Is("zone-id", id)
+	}
+	in := &api.DescribeAvailabilityZonesRequest{Filters: []api.Filter{filter}}
+	out := Describe[api.DescribeAvailabilityZonesResult](p, api.OpDescribeAvailabilityZones, in)
+	return First(out.AvailabilityZones)
 }
 
 // First returns the first result of a lookup, or the zero value.

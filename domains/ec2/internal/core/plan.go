@@ -22,6 +22,7 @@ type Planner struct {
 
 	operation string
 	added     map[string]aws.Keys // by ARN
+	stored    map[string]aws.Keys // by ARN
 }
 
 // AnyResource is the plan of an operation without resource-level permissions.
@@ -29,12 +30,17 @@ func AnyResource[In any](p *Planner, _ In) { p.On(aws.AnyResource, nil) }
 
 func newPlanner(plan *aws.Plan, operation string) *Planner {
 	plan.Keys.Add("ec2:Region", plan.Call.Region)
+	plan.OwnRequestTags = true
 	return &Planner{Plan: plan, operation: operation}
 }
 
 func (p *Planner) finish() error {
 	if len(p.Targets) == 0 { // the request names nothing that exists, which the handler reports
 		p.On(aws.AnyResource, nil)
+	}
+	for i, target := range p.Targets {
+		p.dropUnlisted(target.ARN, target.Keys)
+		p.splitAttributes(i)
 	}
 	p.StoredKeys = p.storedKeys
 	return p.Err
@@ -58,7 +64,7 @@ func (p *Planner) Resource(typ, id string) aws.Keys {
 		return keys
 	}
 	keys := aws.Keys{}
-	if name := idKey(typ); name != "" && id != NewID {
+	if name := idKey(typ); name != "" {
 		keys.Add(name, id)
 	}
 	if p.added == nil {
@@ -84,26 +90,52 @@ func (p *Planner) UseAll(lists ...[]string) {
 	}
 }
 
-// Create adds a resource that the call creates, and the permission to tag it. keys may be nil.
-func (p *Planner) Create(typ string, specs []api.TagSpecification, keys aws.Keys) {
-	maps.Copy(p.Resource(typ, NewID), keys)
-	p.NeedTags(specs)
+// Create adds a resource that the call creates, with the request's tags for its type and the permission to set them.
+// Each call adds a target of its own, and returns that target's keys. keys may be nil.
+func (p *Planner) Create(typ string, specs []api.TagSpecification, keys aws.Keys) aws.Keys {
+	return p.CreateNamed(typ, NewID, specs, keys)
 }
 
-// NeedTags requires ec2:CreateTags for the tags of new resources.
-func (p *Planner) NeedTags(specs []api.TagSpecification) {
-	for _, spec := range specs {
-		arn := ARN(p.Call, resource.Value(spec.ResourceType), NewID)
-		p.Need("ec2:"+api.OpCreateTags, arn, aws.Keys{"ec2:CreateAction": {p.operation}})
+// CreateNamed is Create for a resource whose ARN has its name.
+func (p *Planner) CreateNamed(typ, name string, specs []api.TagSpecification, keys aws.Keys) aws.Keys {
+	own := requestTags(typ, specs)
+	maps.Copy(own, keys)
+	if key := idKey(typ); key != "" {
+		own.Add(key, name)
+	}
+	p.On(ARN(p.Call, typ, name), own)
+	p.NeedTags(typ, name, specs, own)
+	return own
+}
+
+// CreateIfTagged is Create for the types that AWS authorizes only if the request tags them.
+func (p *Planner) CreateIfTagged(typ string, specs []api.TagSpecification) {
+	if len(requestTags(typ, specs)) > 0 {
+		p.Create(typ, specs, nil)
 	}
 }
 
-// Located returns the keys of a new resource's location. Each argument may be nil.
-func (p *Planner) Located(vpc, subnet, zone *string) aws.Keys {
+// NeedTags requires ec2:CreateTags on a new resource if the request tags it. keys may be nil.
+func (p *Planner) NeedTags(typ, name string, specs []api.TagSpecification, keys aws.Keys) {
+	tagging := requestTags(typ, specs)
+	if len(tagging) == 0 {
+		return
+	}
+	maps.Copy(tagging, keys)
+	tagging.Add("ec2:CreateAction", p.operation)
+	p.Need("ec2:"+api.OpCreateTags, ARN(p.Call, typ, name), tagging)
+}
+
+func requestTags(typ string, specs []api.TagSpecification) aws.Keys {
 	keys := aws.Keys{}
-	keys.Add("ec2:Vpc", p.ARN(api.ResourceTypeVpc, vpc))
-	keys.Add("ec2:Subnet", p.ARN(api.ResourceTypeSubnet, subnet))
-	keys.AddString("ec2:AvailabilityZone", zone)
+	for _, spec := range specs {
+		if resource.Value(spec.ResourceType) != typ {
+			continue
+		}
+		for _, tag := range spec.Tags {
+			keys.AddRequestTag(resource.Value(tag.Key), resource.Value(tag.Value))
+		}
+	}
 	return keys
 }
 

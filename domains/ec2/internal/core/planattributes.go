@@ -1,6 +1,7 @@
 package core
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 
@@ -17,8 +18,7 @@ type Attributes aws.Keys
 
 // Modify adds the existing resource whose attributes the call modifies.
 func (p *Planner) Modify(id *string) Attributes {
-	p.Use(id)
-	return Attributes(p.Keys)
+	return Attributes(p.Use(id))
 }
 
 // Name adds an attribute without a value. AWS has none for lists and structures.
@@ -51,4 +51,27 @@ func (a Attributes) TextValue(name string, value *api.AttributeValue) {
 // BoolValue is Bool for a wrapped value.
 func (a Attributes) BoolValue(name string, value *api.AttributeBooleanValue) {
 	a.Bool(name, resource.Value(value).Value)
+}
+
+// Int adds a numeric attribute.
+func (a Attributes) Int(name string, value *int32) {
+	if value != nil {
+		a.Text(name, new(strconv.Itoa(int(*value))))
+	}
+}
+
+// splitAttributes repeats a target for each attribute that the call modifies. ec2:Attribute has a single value, and
+// the permission for one attribute must not cover another in the same request.
+func (p *Planner) splitAttributes(index int) {
+	target := p.Targets[index]
+	names := target.Keys[attributeKey]
+	if len(names) < 2 {
+		return
+	}
+	target.Keys[attributeKey] = names[:1]
+	for _, name := range names[1:] {
+		keys := maps.Clone(target.Keys)
+		keys[attributeKey] = []string{name}
+		p.On(target.ARN, keys)
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
@@ -63,9 +64,14 @@ func SplitARN(text string) (typ, id string) {
 
 // storedKeys implements aws.Plan.StoredKeys.
 func (p *Planner) storedKeys(arns []string) (map[string]aws.Keys, error) {
-	stored := map[string]aws.Keys{}
+	if p.stored == nil {
+		p.stored = map[string]aws.Keys{}
+	}
 	byType := map[string][]string{}
 	for _, arn := range arns {
+		if p.stored[arn] != nil { // a repeated target
+			continue
+		}
 		typ, id := SplitARN(arn)
 		byType[typ] = append(byType[typ], id)
 	}
@@ -73,11 +79,13 @@ func (p *Planner) storedKeys(arns []string) (map[string]aws.Keys, error) {
 	for typ, ids := range byType {
 		for some := range slices.Chunk(ids, maxFilterValues) {
 			for id, keys := range reader.readKeys(typ, some) {
-				stored[ARN(p.Call, typ, id)] = keys
+				arn := ARN(p.Call, typ, id)
+				p.dropUnlisted(arn, keys)
+				p.stored[arn] = keys
 			}
 		}
 	}
-	return stored, reader.Err
+	return p.stored, reader.Err
 }
 
 // readKeys returns the keys of existing resources of one type, by ID.
@@ -93,6 +101,7 @@ func (p *Planner) readKeys(typ string, ids []string) map[string]aws.Keys {
 		for _, subnet := range p.Subnets(byID) {
 			keys := p.inVPC(subnet.VpcId)
 			keys.AddString("ec2:AvailabilityZone", subnet.AvailabilityZone)
+			keys.AddString("ec2:AvailabilityZoneId", subnet.AvailabilityZoneId)
 			found[*subnet.SubnetId] = keys
 		}
 	case api.ResourceTypeSecurityGroup:
@@ -123,6 +132,22 @@ func (p *Planner) readKeys(typ string, ids []string) map[string]aws.Keys {
 		for _, volume := range p.Volumes(byID) {
 			found[*volume.VolumeId] = p.VolumeKeys(volume)
 		}
+	case api.ResourceTypeSnapshot:
+		for _, snapshot := range p.Snapshots(byID) {
+			found[*snapshot.SnapshotId] = p.SnapshotKeys(snapshot)
+		}
+	case api.ResourceTypeImage:
+		for _, image := range p.Images(byID) {
+			found[*image.ImageId] = imageKeys(image)
+		}
+	case api.ResourceTypeVpcPeeringConnection:
+		for _, peering := range p.Peerings(byID) {
+			found[*peering.VpcPeeringConnectionId] = p.PeeringKeys(*peering.RequesterVpcInfo, *peering.AccepterVpcInfo)
+		}
+	case api.ResourceTypeVpcEndpoint:
+		for _, endpoint := range p.Endpoints(byID) {
+			found[*endpoint.VpcEndpointId] = p.EndpointKeys(endpoint.ServiceName)
+		}
 	}
 	return found
 }
@@ -142,7 +167,7 @@ func (p *Planner) InterfaceKeys(vpc, subnet, zone *string) aws.Keys {
 }
 
 // InstanceKeys returns the keys of a new or existing instance.
-func InstanceKeys(_ *aws.Call, i api.Instance) aws.Keys {
+func InstanceKeys(call *aws.Call, i api.Instance) aws.Keys {
 	place := resource.Value(i.Placement)
 	metadata := resource.Value(i.MetadataOptions)
 	keys := aws.Keys{}
@@ -151,12 +176,20 @@ func InstanceKeys(_ *aws.Call, i api.Instance) aws.Keys {
 	keys.Add("ec2:RootDeviceType", api.DeviceTypeEbs)
 	keys.Add("ec2:Tenancy", api.TenancyDefault)
 	keys.AddString("ec2:AvailabilityZone", place.AvailabilityZone)
+	keys.AddString("ec2:AvailabilityZoneId", place.AvailabilityZoneId)
 	keys.Add("ec2:EbsOptimized", strconv.FormatBool(resource.Value(i.EbsOptimized)))
 	keys.AddString("ec2:InstanceProfile", resource.Value(i.IamInstanceProfile).Arn)
 	keys.AddString("ec2:MetadataHttpEndpoint", metadata.HttpEndpoint)
 	keys.AddString("ec2:MetadataHttpTokens", metadata.HttpTokens)
 	keys.AddInt32("ec2:MetadataHttpPutResponseHopLimit", metadata.HttpPutResponseHopLimit)
 	keys.AddString("ec2:InstanceMetadataTags", metadata.InstanceMetadataTags)
+	recovery := resource.Value(i.MaintenanceOptions).AutoRecovery
+	keys.Add("ec2:InstanceAutoRecovery", cmp.Or(resource.Value(recovery), "default"))
+	weighting := resource.Value(i.NetworkPerformanceOptions).BandwidthWeighting
+	keys.Add("ec2:InstanceBandwidthWeighting", cmp.Or(resource.Value(weighting), "default"))
+	if group := resource.Value(place.GroupName); group != "" {
+		keys.Add("ec2:PlacementGroup", ARN(call, api.ResourceTypePlacementGroup, group))
+	}
 	return keys
 }
 
@@ -164,7 +197,64 @@ func InstanceKeys(_ *aws.Call, i api.Instance) aws.Keys {
 func (p *Planner) VolumeKeys(v api.Volume) aws.Keys {
 	keys := aws.Keys{}
 	keys.AddString("ec2:AvailabilityZone", v.AvailabilityZone)
+	keys.AddString("ec2:AvailabilityZoneId", v.AvailabilityZoneId)
 	keys.AddBool("ec2:Encrypted", v.Encrypted)
 	keys.AddString("ec2:VolumeType", v.VolumeType)
+	keys.AddInt32("ec2:VolumeSize", v.Size)
+	keys.AddInt32("ec2:VolumeIops", v.Iops)
+	keys.AddInt32("ec2:VolumeThroughput", v.Throughput)
+	keys.AddInt32("ec2:VolumeInitializationRate", v.VolumeInitializationRate)
+	keys.Add("ec2:ParentSnapshot", p.ARN(api.ResourceTypeSnapshot, v.SnapshotId))
 	return keys
+}
+
+// SnapshotKeys returns the keys of a new or existing snapshot.
+func (p *Planner) SnapshotKeys(s api.Snapshot) aws.Keys {
+	keys := aws.Keys{}
+	keys.AddString("ec2:Owner", cmp.Or(s.OwnerAlias, s.OwnerId))
+	keys.AddBool("ec2:Encrypted", s.Encrypted)
+	keys.AddInt32("ec2:VolumeSize", s.VolumeSize)
+	keys.Add("ec2:ParentVolume", p.ownedARN(s.OwnerId, api.ResourceTypeVolume, s.VolumeId))
+	keys.AddString("ec2:SnapshotTime", KeyTime(s.StartTime))
+	return keys
+}
+
+func imageKeys(image api.Image) aws.Keys {
+	keys := aws.Keys{}
+	keys.AddString("ec2:Owner", cmp.Or(image.ImageOwnerAlias, image.OwnerId))
+	keys.AddBool("ec2:Public", image.Public)
+	keys.AddString("ec2:ImageType", image.ImageType)
+	keys.AddString("ec2:RootDeviceType", image.RootDeviceType)
+	return keys
+}
+
+// PeeringKeys returns the keys of a new or existing peering connection.
+func (p *Planner) PeeringKeys(requester, accepter api.VpcPeeringConnectionVpcInfo) aws.Keys {
+	keys := aws.Keys{}
+	keys.Add("ec2:RequesterVpc", p.ownedARN(requester.OwnerId, api.ResourceTypeVpc, requester.VpcId))
+	keys.Add("ec2:AccepterVpc", p.ownedARN(accepter.OwnerId, api.ResourceTypeVpc, accepter.VpcId))
+	return keys
+}
+
+// EndpointKeys returns the keys of a new or existing VPC endpoint.
+func (p *Planner) EndpointKeys(service *string) aws.Keys {
+	keys := aws.Keys{"ec2:VpceServiceRegion": {p.Call.Region}}
+	keys.AddString("ec2:VpceServiceName", service)
+	return keys
+}
+
+// ownedARN is ARN for a resource that may belong to another account. A nil owner is the caller.
+func (p *Planner) ownedARN(owner *string, typ string, id *string) string {
+	if owner == nil || id == nil {
+		return p.ARN(typ, id)
+	}
+	return Region{Name: p.Call.Region}.ARN(*owner, typ, *id)
+}
+
+// KeyTime formats an optional time as the value of a condition key.
+func KeyTime(t *time.Time) *string {
+	if t == nil {
+		return nil
+	}
+	return new(t.UTC().Format(time.RFC3339))
 }

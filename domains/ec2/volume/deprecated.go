@@ -11,6 +11,8 @@ import (
 )
 
 // DeregisterNeeds requires ec2:DeleteSnapshot if DeregisterImage also deletes snapshots.
+//
+// Deprecated: use the operation's Plan.
 func DeregisterNeeds(call *aws.Call, in any) []aws.Permission {
 	if !resource.Value(in.(*api.DeregisterImageRequest).DeleteAssociatedSnapshots) {
 		return nil
@@ -22,6 +24,8 @@ func DeregisterNeeds(call *aws.Call, in any) []aws.Permission {
 }
 
 // CreateConditionKeys returns the condition keys that describe the volume that CreateVolume creates.
+//
+// Deprecated: use the operation's Plan.
 func CreateConditionKeys(in *api.CreateVolumeRequest) map[string][]string {
 	keys := map[string][]string{
 		"ec2:VolumeType": {cmp.Or(resource.Value(in.VolumeType), api.VolumeTypeGp2)},
@@ -40,6 +44,8 @@ func CreateConditionKeys(in *api.CreateVolumeRequest) map[string][]string {
 
 // WillBeEncrypted reports at the gateway whether a new volume is encrypted: on request, by the account's default, or
 // because its snapshot is.
+//
+// Deprecated: use the operation's Plan.
 func WillBeEncrypted(lookup aws.Lookup, requested *bool, snapshot *string) (bool, error) {
 	if resource.Value(requested) {
 		return true, nil

@@ -29,7 +29,7 @@ var errOverQuota = errors.New("the call exceeds a quota and must not write")
 func RepeatOperations(operations []aws.Operation) []aws.Operation {
 	var repeats []aws.Operation
 	for _, op := range operations {
-		mayUseQuota := op.QuotaUse != nil || op.Prepare != nil
+		mayUseQuota := op.QuotaUse != nil || op.Prepare != nil || op.Plan != nil
 		if op.Mutating && mayUseQuota && clientToken(op.NewInput()).IsValid() {
 			repeats = append(repeats, withoutWrites(op))
 		}

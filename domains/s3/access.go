@@ -81,6 +81,7 @@ func (r *request) decide(ctx context.Context, action string, b *bucket, key stri
 	maps.Copy(keys, more)
 	keys["s3:ResourceAccount"] = []string{b.Account}
 	addTagKeys(keys, "aws:ResourceTag/", b.Tags)
+	addTagKeys(keys, "s3:BucketTag/", b.Tags)
 	err := r.permit(ctx, aws.Permission{Action: "s3:" + action, Resource: arnOf(b.Name, key), Conditions: keys}, on)
 	if err == nil && foreign && len(on.Grants) > 0 {
 		r.usedACL.Store(true)

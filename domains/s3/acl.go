@@ -113,12 +113,14 @@ var (
 		"PutBucketAcl":               api.PermissionWriteAcp,
 	}
 	objectACLPermissions = map[string]string{
-		"GetObject":           api.PermissionREAD,
-		"GetObjectVersion":    api.PermissionREAD,
-		"GetObjectAcl":        api.PermissionReadAcp,
-		"GetObjectVersionAcl": api.PermissionReadAcp,
-		"PutObjectAcl":        api.PermissionWriteAcp,
-		"PutObjectVersionAcl": api.PermissionWriteAcp,
+		"GetObject":                  api.PermissionREAD,
+		"GetObjectVersion":           api.PermissionREAD,
+		"GetObjectAttributes":        api.PermissionREAD,
+		"GetObjectVersionAttributes": api.PermissionREAD,
+		"GetObjectAcl":               api.PermissionReadAcp,
+		"GetObjectVersionAcl":        api.PermissionReadAcp,
+		"PutObjectAcl":               api.PermissionWriteAcp,
+		"PutObjectVersionAcl":        api.PermissionWriteAcp,
 	}
 )
 

@@ -70,12 +70,19 @@ type source struct {
 	versionID string
 }
 
+// parseCopySource reads the header x-amz-copy-source.
+func parseCopySource(header string) (bucket, key, versionID string, ok bool) {
+	escaped, versionID, named := strings.Cut(header, "?versionId=")
+	whole, err := url.QueryUnescape(escaped) // S3 reads "+" as a space here, and clients rely on it
+	bucket, key, _ = strings.Cut(strings.TrimPrefix(whole, "/"), "/")
+	ok = err == nil && bucket != "" && checkKey(key) == nil && (!named || versionID != "")
+	return bucket, key, versionID, ok
+}
+
 // copySource finds the object that x-amz-copy-source names, if the caller may read it and the conditions hold.
 func (s *Service) copySource(ctx context.Context, r *request, c readConditions) (from source, err error) {
-	escaped, versionID, named := strings.Cut(r.params["CopySource"], "?versionId=")
-	whole, err := url.QueryUnescape(escaped) // S3 reads "+" as a space here, and clients rely on it
-	name, key, _ := strings.Cut(strings.TrimPrefix(whole, "/"), "/")
-	if err != nil || name == "" || checkKey(key) != nil || named && versionID == "" {
+	name, key, versionID, ok := parseCopySource(r.params["CopySource"])
+	if !ok {
 		return from, badArgument("x-amz-copy-source", r.params["CopySource"],
 			"Copy Source must mention the source bucket and key, URL-encoded: sourcebucket/sourcekey[?versionId=ID]")
 	}

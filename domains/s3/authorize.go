@@ -78,7 +78,13 @@ func (s *Service) authorize(ctx context.Context, r *request, action string, t tr
 		return r.mayManageAccount(ctx, action)
 	case "CreateBucket":
 		r.bucket = newBucket(r)
-		return r.may(ctx, action, r.bucket, "", nil)
+		err := r.may(ctx, action, r.bucket, "", nil)
+		if err == nil && r.params.has("ObjectOwnership") {
+			err = r.may(ctx, "PutBucketOwnershipControls", r.bucket, "", nil)
+		}
+		return err
+	case "UntagResource": // its input borrows the type of TagResource's, but has no values
+		maps.DeleteFunc(r.keys, func(key string, _ []string) bool { return strings.HasPrefix(key, "aws:RequestTag/") })
 	}
 	if err := checkKey(key); err != nil && r.params.has("Key") {
 		return err
@@ -214,6 +220,11 @@ func (s *Service) lookup(ctx context.Context, r *request, action string, b *buck
 	if err := r.mayOnObject(ctx, versioned(action, versionID), b, key, o, keys); err != nil {
 		return o, err
 	}
+	if _, ok := r.input.(*api.GetObjectAttributesRequest); ok {
+		if err := r.mayOnObject(ctx, versioned("GetObjectAttributes", versionID), b, key, o, keys); err != nil {
+			return o, err
+		}
+	}
 	if r.copied != nil {
 		r.copied.size = o.Size
 	}
@@ -262,7 +273,7 @@ func addTagKeys(keys map[string][]string, prefix string, tags map[string]string)
 // conditionKeyOf has the condition keys that are members of inputs.
 var conditionKeyOf = map[string]string{
 	"Prefix": "s3:prefix", "Delimiter": "s3:delimiter", "MaxKeys": "s3:max-keys", "VersionId": "s3:versionid",
-	"ACL": "s3:x-amz-acl", "CopySource": "s3:x-amz-copy-source", "MetadataDirective": "s3:x-amz-metadata-directive",
+	"ACL": "s3:x-amz-acl", "MetadataDirective": "s3:x-amz-metadata-directive",
 	"ServerSideEncryption": "s3:x-amz-server-side-encryption", "StorageClass": "s3:x-amz-storage-class",
 	"WebsiteRedirectLocation": "s3:x-amz-website-redirect-location", "ObjectOwnership": "s3:x-amz-object-ownership",
 	"GrantRead": "s3:x-amz-grant-read", "GrantWrite": "s3:x-amz-grant-write",
@@ -272,6 +283,18 @@ var conditionKeyOf = map[string]string{
 	"SSECustomerAlgorithm": "s3:x-amz-server-side-encryption-customer-algorithm",
 }
 
+// canonicalCopySource removes the optional slash and the escapes, with which a client could evade a policy.
+func canonicalCopySource(header string) string {
+	bucket, key, versionID, ok := parseCopySource(header)
+	switch {
+	case !ok:
+		return header // the handler rejects it
+	case versionID == "":
+		return bucket + "/" + key
+	}
+	return bucket + "/" + key + "?versionId=" + versionID
+}
+
 // conditionKeys are those that an input has. Faulty tags have none: the handler refuses them.
 func conditionKeys(p params, in any) map[string][]string {
 	keys := map[string][]string{}
@@ -279,6 +302,9 @@ func conditionKeys(p params, in any) map[string][]string {
 		if key, ok := conditionKeyOf[name]; ok {
 			keys[key] = []string{value}
 		}
+	}
+	if header, copies := p["CopySource"]; copies {
+		keys["s3:x-amz-copy-source"] = []string{canonicalCopySource(header)}
 	}
 	addLockKeys(keys, lockOf(in))
 	tags, _ := headerTags(p["Tagging"])
@@ -296,6 +322,8 @@ func conditionKeys(p params, in any) map[string][]string {
 		if c.LocationConstraint != nil {
 			keys["s3:locationconstraint"] = []string{*c.LocationConstraint}
 		}
+	case *api.PutBucketInventoryConfigurationRequest:
+		aws.Keys(keys).Add("s3:InventoryAccessibleOptionalFields", in.InventoryConfiguration.OptionalFields...)
 	case *api.PutObjectRequest, *api.CopyObjectRequest, *api.CompleteMultipartUploadRequest:
 		keys["s3:ObjectCreationOperation"] = []string{"true"}
 	case *api.CreateMultipartUploadRequest, *api.UploadPartRequest, *api.UploadPartCopyRequest:

@@ -74,7 +74,8 @@ func (r *request) mayManageAccount(ctx context.Context, action string) error {
 	if r.call.Principal == aws.Anonymous || r.params["ExpectedBucketOwner"] != r.call.Account {
 		return accessDenied()
 	}
-	return r.permit(ctx, aws.Permission{Action: "s3:" + action, Resource: "*"}, aws.ResourcePolicy{})
+	keys := aws.Keys{"s3:ResourceAccount": {r.call.Account}}
+	return r.permit(ctx, aws.Permission{Action: "s3:" + action, Resource: "*", Conditions: keys}, aws.ResourcePolicy{})
 }
 
 func (s *Service) getAccountBlock(ctx context.Context, r *request,

@@ -1,6 +1,8 @@
 package tagging
 
 import (
+	"strings"
+
 	"github.com/mulgadc/spinifex/domains/tagging/taggingapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/resourcegroupstaggingapi"
@@ -31,15 +33,43 @@ func (s *Service) operations() []aws.Operation {
 		aws.NewOperation(svc, api.OpGetResources, reads, nil, s.GetResources),
 		aws.NewOperation(svc, api.OpGetTagKeys, reads, nil, s.GetTagKeys),
 		aws.NewOperation(svc, api.OpGetTagValues, reads, nil, s.GetTagValues),
-		aws.WithPermissions(aws.NewOperation(svc, api.OpTagResources, writes, nil, s.TagResources),
-			func(_ *aws.Call, in *api.TagResourcesInput) []aws.Permission {
-				return needed(s.deps.Kinds, in.ResourceARNList, func(k taggingapi.Kind) string { return k.Tag })
+		aws.WithPlan(aws.NewOperation(svc, api.OpTagResources, writes, nil, s.TagResources),
+			func(p *aws.Plan, in *api.TagResourcesInput) error {
+				return s.planChange(p, in.ResourceARNList, func(k taggingapi.Kind) string { return k.Tag })
 			}),
-		aws.WithPermissions(aws.NewOperation(svc, api.OpUntagResources, writes, nil, s.UntagResources),
-			func(_ *aws.Call, in *api.UntagResourcesInput) []aws.Permission {
-				return needed(s.deps.Kinds, in.ResourceARNList, func(k taggingapi.Kind) string { return k.Untag })
+		aws.WithPlan(aws.NewOperation(svc, api.OpUntagResources, writes, nil, s.UntagResources),
+			func(p *aws.Plan, in *api.UntagResourcesInput) error {
+				return s.planChange(p, in.ResourceARNList, func(k taggingapi.Kind) string { return k.Untag })
 			}),
 	}
+}
+
+// planChange authorizes a change of tags. Buckets get S3's own name for their tags, which the gateway does not know.
+func (s *Service) planChange(p *aws.Plan, arns []string, action func(taggingapi.Kind) string) error {
+	p.On(aws.AnyResource, nil)
+	p.Needs = needed(s.deps.Kinds, arns, action)
+	var buckets []string
+	for _, need := range p.Needs {
+		if strings.HasPrefix(need.Action, "s3:") {
+			buckets = append(buckets, need.Resource)
+		}
+	}
+	if len(buckets) == 0 {
+		return nil
+	}
+	out, err := p.Lookup("tagging", api.OpGetResources, &api.GetResourcesInput{ResourceARNList: buckets})
+	if err != nil {
+		return err
+	}
+	p.KeysByARN = map[string]map[string][]string{}
+	for _, bucket := range out.(*api.GetResourcesOutput).ResourceTagMappingList {
+		keys := aws.Keys{}
+		for _, tag := range bucket.Tags {
+			keys.AddTag("s3:BucketTag/", *tag.Key, *tag.Value)
+		}
+		p.KeysByARN[*bucket.ResourceARN] = keys
+	}
+	return nil
 }
 
 // needed are the services' own permissions for changing the tags of resources. What is of no kind is refused by

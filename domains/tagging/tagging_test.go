@@ -168,7 +168,10 @@ func TestNeeds(t *testing.T) {
 		if op.Name != api.OpTagResources {
 			continue
 		}
-		got := op.Needs(call(), &api.TagResourcesInput{ResourceARNList: []string{arn("ball", 1), "arn:aws:s3:::bucket"}})
+		in := &api.TagResourcesInput{ResourceARNList: []string{arn("ball", 1), "arn:aws:s3:::bucket"}}
+		plan, err := op.NewPlan(call(), in, nil)
+		require.NoError(t, err)
+		got := plan.Needs
 		assert.Equal(t, []aws.Permission{{Action: "toys:Tag", Resource: arn("ball", 1)}}, got)
 	}
 }

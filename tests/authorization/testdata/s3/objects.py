@@ -1,5 +1,5 @@
-from scenario import check, mask, run, setup, volatile
-from shorthand import call_each
+from scenario import allowed, check, denied, mask, run, setup, under, volatile
+from shorthand import allow, call_each, deny
 
 volatile("s3:signatureAge")
 volatile("s3:object-lock-remaining-retention-days")
@@ -35,7 +35,7 @@ for named in report, report | {"VersionId": version}:
     check("s3").put_object_acl(**named, **grants)
 
 for headers in (
-    grants,
+    grants | {"StorageClass": "STANDARD_IA"},
     {"ACL": "private", "StorageClass": "STANDARD_IA", "WebsiteRedirectLocation": "/new", "IfNoneMatch": "*"},
     {"ServerSideEncryption": "aws:kms", "SSEKMSKeyId": "alias/app"},
     {"SSECustomerAlgorithm": "AES256", "SSECustomerKey": "k" * 32},
@@ -54,3 +54,7 @@ run("s3").put_object(**copy, **lock, ObjectLockLegalHoldStatus="ON")
 run("s3").copy_object(**copy, CopySource=report, MetadataDirective="COPY")
 doomed = [{"Key": "copy"}, {"Key": "report", "VersionId": version}]
 run("s3").delete_objects(Bucket=bucket, Delete={"Objects": doomed}, BypassGovernanceRetention=True)
+
+copier = under("s3", allow("*"), deny("s3:PutObject", "*", {"StringLike": {"s3:x-amz-copy-source": f"{bucket}/ü/*"}}))
+allowed(copier.copy_object, **copy, CopySource=f"/{bucket}/u/a")
+denied(copier.copy_object, **copy, CopySource=f"/{bucket}/ü/a")

@@ -1,7 +1,6 @@
 package iam
 
 import (
-	"reflect"
 	"slices"
 	"strings"
 
@@ -14,25 +13,8 @@ func Operations(s *Service) []aws.Operation {
 	table := slices.Concat(userOperations(s), groupOperations(s), roleOperations(s), policyOperations(s), providerOperations(s), accountOperations(s))
 	for i := range table {
 		table[i].Conditions = conditionKeys
-		if noun, makes := strings.CutPrefix(strings.Replace(table[i].Name, "Upload", "Create", 1), "Create"); makes {
-			table[i].Needs = taggedNeeds("iam:Tag"+noun, table[i].Resources)
-		}
 	}
 	return table
-}
-
-// taggedNeeds is what a caller has to be allowed who makes something with tags: tagging it.
-func taggedNeeds(action string, resources func(*aws.Call, any) []string) func(*aws.Call, any) []aws.Permission {
-	return func(call *aws.Call, in any) (needs []aws.Permission) {
-		tags := reflect.Indirect(reflect.ValueOf(in)).FieldByName("Tags")
-		if !tags.IsValid() || tags.Len() == 0 {
-			return nil
-		}
-		for _, arn := range resources(call, in) {
-			needs = append(needs, aws.Permission{Action: action, Resource: arn})
-		}
-		return needs
-	}
 }
 
 const (
@@ -43,7 +25,7 @@ const (
 func userOperations(s *Service) []aws.Operation {
 	svc := api.Service
 	return []aws.Operation{
-		aws.NewOperation(svc, api.OpCreateUser, writes, on(kindUser, func(in *api.CreateUserRequest) (*string, *string) { return in.UserName, in.Path }), s.CreateUser),
+		aws.WithPlan(aws.NewOperation(svc, api.OpCreateUser, writes, nil, s.CreateUser), planCreateUser),
 		aws.NewOperation(svc, api.OpGetUser, reads, onCaller(func(in *api.GetUserRequest) *string { return in.UserName }), s.GetUser),
 		aws.NewOperation(svc, api.OpListUsers, reads, nil, s.ListUsers),
 		aws.NewOperation(svc, api.OpUpdateUser, writes, on(kindUser, func(in *api.UpdateUserRequest) (*string, *string) { return in.UserName, nil }), s.UpdateUser),
@@ -57,7 +39,8 @@ func userOperations(s *Service) []aws.Operation {
 		aws.NewOperation(svc, api.OpListAccessKeys, reads, onCaller(func(in *api.ListAccessKeysRequest) *string { return in.UserName }), s.ListAccessKeys),
 		aws.NewOperation(svc, api.OpUpdateAccessKey, writes, onCaller(func(in *api.UpdateAccessKeyRequest) *string { return in.UserName }), s.UpdateAccessKey),
 		aws.NewOperation(svc, api.OpDeleteAccessKey, writes, onCaller(func(in *api.DeleteAccessKeyRequest) *string { return in.UserName }), s.DeleteAccessKey),
-		aws.NewOperation(svc, api.OpGetAccessKeyLastUsed, reads, nil, s.GetAccessKeyLastUsed),
+		aws.WithPlan(
+			aws.NewOperation(svc, api.OpGetAccessKeyLastUsed, reads, nil, s.GetAccessKeyLastUsed), planKeyOwner),
 		aws.NewOperation(svc, api.OpCreateLoginProfile, writes, onCaller(func(in *api.CreateLoginProfileRequest) *string { return in.UserName }), s.CreateLoginProfile),
 		aws.NewOperation(svc, api.OpGetLoginProfile, reads, onCaller(func(in *api.GetLoginProfileRequest) *string { return in.UserName }), s.GetLoginProfile),
 		aws.NewOperation(svc, api.OpUpdateLoginProfile, writes, on(kindUser, func(in *api.UpdateLoginProfileRequest) (*string, *string) { return in.UserName, nil }), s.UpdateLoginProfile),
@@ -101,7 +84,7 @@ func groupOperations(s *Service) []aws.Operation {
 func roleOperations(s *Service) []aws.Operation {
 	svc := api.Service
 	return []aws.Operation{
-		aws.NewOperation(svc, api.OpCreateRole, writes, on(kindRole, func(in *api.CreateRoleRequest) (*string, *string) { return in.RoleName, in.Path }), s.CreateRole),
+		aws.WithPlan(aws.NewOperation(svc, api.OpCreateRole, writes, nil, s.CreateRole), planCreateRole),
 		aws.NewOperation(svc, api.OpGetRole, reads, on(kindRole, func(in *api.GetRoleRequest) (*string, *string) { return in.RoleName, nil }), s.GetRole),
 		aws.NewOperation(svc, api.OpListRoles, reads, nil, s.ListRoles),
 		aws.NewOperation(svc, api.OpUpdateRole, writes, on(kindRole, func(in *api.UpdateRoleRequest) (*string, *string) { return in.RoleName, nil }), s.UpdateRole),
@@ -115,8 +98,11 @@ func roleOperations(s *Service) []aws.Operation {
 		aws.NewOperation(svc, api.OpDeleteRolePermissionsBoundary, writes, on(kindRole, func(in *api.DeleteRolePermissionsBoundaryRequest) (*string, *string) { return in.RoleName, nil }), s.DeleteRolePermissionsBoundary),
 		aws.NewOperation(svc, api.OpCreateServiceLinkedRole, writes, linkedRole, s.CreateServiceLinkedRole),
 		aws.NewOperation(svc, api.OpDeleteServiceLinkedRole, writes, on(kindRole, func(in *api.DeleteServiceLinkedRoleRequest) (*string, *string) { return in.RoleName, nil }), s.DeleteServiceLinkedRole),
-		aws.NewOperation(svc, api.OpGetServiceLinkedRoleDeletionStatus, reads, nil, s.GetServiceLinkedRoleDeletionStatus),
-		aws.NewOperation(svc, api.OpCreateInstanceProfile, writes, on(kindProfile, func(in *api.CreateInstanceProfileRequest) (*string, *string) { return in.InstanceProfileName, in.Path }), s.CreateInstanceProfile),
+		aws.NewOperation(svc, api.OpGetServiceLinkedRoleDeletionStatus, reads, deletedRole,
+			s.GetServiceLinkedRoleDeletionStatus),
+		aws.WithPlan(
+			aws.NewOperation(svc, api.OpCreateInstanceProfile, writes, nil, s.CreateInstanceProfile),
+			planCreateInstanceProfile),
 		aws.NewOperation(svc, api.OpGetInstanceProfile, reads, on(kindProfile, func(in *api.GetInstanceProfileRequest) (*string, *string) { return in.InstanceProfileName, nil }), s.GetInstanceProfile),
 		aws.NewOperation(svc, api.OpListInstanceProfiles, reads, nil, s.ListInstanceProfiles),
 		aws.NewOperation(svc, api.OpListInstanceProfilesForRole, reads, on(kindRole, func(in *api.ListInstanceProfilesForRoleRequest) (*string, *string) { return in.RoleName, nil }), s.ListInstanceProfilesForRole),
@@ -158,7 +144,7 @@ func policyOperations(s *Service) []aws.Operation {
 		aws.NewOperation(svc, api.OpAttachRolePolicy, writes, on(kindRole, func(in *api.AttachRolePolicyRequest) (*string, *string) { return in.RoleName, nil }), s.AttachRolePolicy),
 		aws.NewOperation(svc, api.OpDetachRolePolicy, writes, on(kindRole, func(in *api.DetachRolePolicyRequest) (*string, *string) { return in.RoleName, nil }), s.DetachRolePolicy),
 		aws.NewOperation(svc, api.OpListAttachedRolePolicies, reads, on(kindRole, func(in *api.ListAttachedRolePoliciesRequest) (*string, *string) { return in.RoleName, nil }), s.ListAttachedRolePolicies),
-		aws.NewOperation(svc, api.OpCreatePolicy, writes, on(kindPolicy, func(in *api.CreatePolicyRequest) (*string, *string) { return in.PolicyName, in.Path }), s.CreatePolicy),
+		aws.WithPlan(aws.NewOperation(svc, api.OpCreatePolicy, writes, nil, s.CreatePolicy), planCreatePolicy),
 		aws.NewOperation(svc, api.OpGetPolicy, reads, onARN(func(in *api.GetPolicyRequest) *string { return in.PolicyArn }), s.GetPolicy),
 		aws.NewOperation(svc, api.OpListPolicies, reads, nil, s.ListPolicies),
 		aws.NewOperation(svc, api.OpDeletePolicy, writes, onARN(func(in *api.DeletePolicyRequest) *string { return in.PolicyArn }), s.DeletePolicy),
@@ -177,7 +163,9 @@ func policyOperations(s *Service) []aws.Operation {
 func providerOperations(s *Service) []aws.Operation {
 	svc := api.Service
 	return []aws.Operation{
-		aws.NewOperation(svc, api.OpCreateOpenIDConnectProvider, writes, newIssuer, s.CreateOpenIDConnectProvider),
+		aws.WithPlan(
+			aws.NewOperation(svc, api.OpCreateOpenIDConnectProvider, writes, nil, s.CreateOpenIDConnectProvider),
+			planCreateOpenIDConnectProvider),
 		aws.NewOperation(svc, api.OpGetOpenIDConnectProvider, reads, onARN(func(in *api.GetOpenIDConnectProviderRequest) *string { return in.OpenIDConnectProviderArn }), s.GetOpenIDConnectProvider),
 		aws.NewOperation(svc, api.OpListOpenIDConnectProviders, reads, nil, s.ListOpenIDConnectProviders),
 		aws.NewOperation(svc, api.OpDeleteOpenIDConnectProvider, writes, onARN(func(in *api.DeleteOpenIDConnectProviderRequest) *string { return in.OpenIDConnectProviderArn }), s.DeleteOpenIDConnectProvider),
@@ -189,7 +177,9 @@ func providerOperations(s *Service) []aws.Operation {
 		aws.NewOperation(svc, api.OpTagOpenIDConnectProvider, writes, onARN(func(in *api.TagOpenIDConnectProviderRequest) *string { return in.OpenIDConnectProviderArn }), s.TagOpenIDConnectProvider),
 		aws.NewOperation(svc, api.OpUntagOpenIDConnectProvider, writes, onARN(func(in *api.UntagOpenIDConnectProviderRequest) *string { return in.OpenIDConnectProviderArn }), s.UntagOpenIDConnectProvider),
 		aws.NewOperation(svc, api.OpListOpenIDConnectProviderTags, reads, onARN(func(in *api.ListOpenIDConnectProviderTagsRequest) *string { return in.OpenIDConnectProviderArn }), s.ListOpenIDConnectProviderTags),
-		aws.NewOperation(svc, api.OpCreateSAMLProvider, writes, on(kindSAML, func(in *api.CreateSAMLProviderRequest) (*string, *string) { return in.Name, nil }), s.CreateSAMLProvider),
+		aws.WithPlan(
+			aws.NewOperation(svc, api.OpCreateSAMLProvider, writes, nil, s.CreateSAMLProvider),
+			planCreateSAMLProvider),
 		aws.NewOperation(svc, api.OpGetSAMLProvider, reads, onARN(func(in *api.GetSAMLProviderRequest) *string { return in.SAMLProviderArn }), s.GetSAMLProvider),
 		aws.NewOperation(svc, api.OpListSAMLProviders, reads, nil, s.ListSAMLProviders),
 		aws.NewOperation(svc, api.OpUpdateSAMLProvider, writes, onARN(func(in *api.UpdateSAMLProviderRequest) *string { return in.SAMLProviderArn }), s.UpdateSAMLProvider),
@@ -197,9 +187,9 @@ func providerOperations(s *Service) []aws.Operation {
 		aws.NewOperation(svc, api.OpTagSAMLProvider, writes, onARN(func(in *api.TagSAMLProviderRequest) *string { return in.SAMLProviderArn }), s.TagSAMLProvider),
 		aws.NewOperation(svc, api.OpUntagSAMLProvider, writes, onARN(func(in *api.UntagSAMLProviderRequest) *string { return in.SAMLProviderArn }), s.UntagSAMLProvider),
 		aws.NewOperation(svc, api.OpListSAMLProviderTags, reads, onARN(func(in *api.ListSAMLProviderTagsRequest) *string { return in.SAMLProviderArn }), s.ListSAMLProviderTags),
-		aws.NewOperation(svc, api.OpUploadServerCertificate, writes, on(kindCert, func(in *api.UploadServerCertificateRequest) (*string, *string) {
-			return in.ServerCertificateName, in.Path
-		}), s.UploadServerCertificate),
+		aws.WithPlan(
+			aws.NewOperation(svc, api.OpUploadServerCertificate, writes, nil, s.UploadServerCertificate),
+			planUploadServerCertificate),
 		aws.NewOperation(svc, api.OpGetServerCertificate, reads, on(kindCert, func(in *api.GetServerCertificateRequest) (*string, *string) { return in.ServerCertificateName, nil }), s.GetServerCertificate),
 		aws.NewOperation(svc, api.OpListServerCertificates, reads, nil, s.ListServerCertificates),
 		aws.NewOperation(svc, api.OpUpdateServerCertificate, writes, on(kindCert, func(in *api.UpdateServerCertificateRequest) (*string, *string) { return in.ServerCertificateName, nil }), s.UpdateServerCertificate),
@@ -223,9 +213,13 @@ func accountOperations(s *Service) []aws.Operation {
 		aws.NewOperation(svc, api.OpGetAccountPasswordPolicy, reads, nil, s.GetAccountPasswordPolicy),
 		aws.NewOperation(svc, api.OpDeleteAccountPasswordPolicy, writes, nil, s.DeleteAccountPasswordPolicy),
 		aws.NewOperation(svc, api.OpGetAccountAuthorizationDetails, reads, nil, s.GetAccountAuthorizationDetails),
-		aws.NewOperation(svc, api.OpSimulatePrincipalPolicy, reads, onARN(func(in *api.SimulatePrincipalPolicyRequest) *string { return in.PolicySourceArn }), s.SimulatePrincipalPolicy),
+		aws.NewOperation(svc, api.OpSimulatePrincipalPolicy, reads,
+			onPrincipal(func(in *api.SimulatePrincipalPolicyRequest) *string { return in.PolicySourceArn }),
+			s.SimulatePrincipalPolicy),
 		aws.NewOperation(svc, api.OpSimulateCustomPolicy, reads, nil, s.SimulateCustomPolicy),
-		aws.NewOperation(svc, api.OpGetContextKeysForPrincipalPolicy, reads, onARN(func(in *api.GetContextKeysForPrincipalPolicyRequest) *string { return in.PolicySourceArn }), s.GetContextKeysForPrincipalPolicy),
+		aws.NewOperation(svc, api.OpGetContextKeysForPrincipalPolicy, reads,
+			onPrincipal(func(in *api.GetContextKeysForPrincipalPolicyRequest) *string { return in.PolicySourceArn }),
+			s.GetContextKeysForPrincipalPolicy),
 		aws.NewOperation(svc, api.OpGetContextKeysForCustomPolicy, reads, nil, s.GetContextKeysForCustomPolicy),
 	}
 }
@@ -265,17 +259,4 @@ func onARN[In any](arn func(In) *string) func(*aws.Call, In) []string {
 		}
 		return nil
 	}
-}
-
-func linkedRole(call *aws.Call, in *api.CreateServiceLinkedRoleRequest) []string {
-	service := value(in.AWSServiceName)
-	return []string{arnOf(call.Account, kindRole, linkedPath+service+"/", linkedServices()[service].role)}
-}
-
-func newIssuer(call *aws.Call, in *api.CreateOpenIDConnectProviderRequest) []string {
-	name, err := checkIssuer(value(in.Url))
-	if err != nil {
-		return nil
-	}
-	return []string{providerARN(call.Account, kindOIDC, name)}
 }

@@ -50,6 +50,7 @@ func conditionKeys(_ *aws.Call, in any) map[string][]string {
 var boundedActions = []string{
 	"iam:AttachRolePolicy", "iam:AttachUserPolicy", "iam:DeleteRolePermissionsBoundary", "iam:DeleteRolePolicy", "iam:DeleteUserPermissionsBoundary",
 	"iam:DeleteUserPolicy", "iam:DetachRolePolicy", "iam:DetachUserPolicy", "iam:PutRolePolicy", "iam:PutUserPolicy",
+	"iam:DeleteRole", "iam:GetRole", "iam:UpdateAssumeRolePolicy", "iam:UpdateRole", "iam:UpdateRoleDescription",
 }
 
 // entry finds what an ARN of IAM names, whatever path it has: its head and its permission boundary. The head is nil

@@ -76,8 +76,10 @@ func TestWhoMayAdministerSomeOnly(t *testing.T) {
 		op := ops[c.op]
 		in := op.NewInput()
 		require.NoError(t, json.Unmarshal([]byte(c.in), in))
+		plan, err := op.NewPlan(call, in, nil)
+		require.NoError(t, err)
 		err = d.Authorize(ctx, &aws.Authorization{
-			Call: call, Operation: op, Input: in, Resources: op.Resources(call, in), Conditions: op.Conditions(call, in), Protocol: "query",
+			Call: call, Operation: op, Input: in, Resources: plan.ARNs(), Conditions: plan.Keys, Protocol: "query",
 		})
 		if c.want {
 			assert.NoError(t, err, "%s %s", c.op, c.in)

@@ -59,6 +59,9 @@ func (s *Service) AssumeRoleWithWebIdentity(ctx context.Context, call *aws.Call,
 	if err != nil {
 		return nil, err
 	}
+	if err := who.checkRole(*in.RoleArn); err != nil {
+		return nil, err
+	}
 	role, err := s.deps.Identities.Role(ctx, *in.RoleArn)
 	if err != nil && !errors.Is(err, iamapi.ErrNotFound) {
 		return nil, err
@@ -200,6 +203,9 @@ func (w *webIdentity) trusted(call *aws.Call, role *iamapi.Role, sessionName str
 		if v != "" {
 			given.Set(k, v)
 		}
+	}
+	for k, v := range w.trustClaims() {
+		given.Set(k, v...)
 	}
 	actions := []string{"sts:AssumeRoleWithWebIdentity"}
 	if w.identity != "" {

@@ -64,6 +64,18 @@ func TestWebIdentity(t *testing.T) {
 	who, _ := r.identify(callerOf(out.Credentials))
 	assert.Equal(t, map[string]string{"team": "red"}, who.SessionTags)
 
+	pinned := r.role("pinned", strings.Replace(webTrust(arn), `"Condition":{`,
+		`"Condition":{"Bool":{"sts:RoleAuthorizedByIdp":"true"},`, 1))
+	_, err = r.web(pinned, issuer.Token(t, nil))
+	requireCode(t, "AccessDenied", err, "Not authorized")
+	for _, roles := range []any{*pinned, []string{*tagged, *pinned}} {
+		token := issuer.Token(t, map[string]any{"https://aws.amazon.com/roles": roles})
+		_, err = r.web(pinned, token)
+		require.NoError(t, err)
+		_, err = r.web(role, token)
+		requireCode(t, "InvalidIdentityToken", err, "roles claim")
+	}
+
 	for name, c := range map[string]struct {
 		role          *string
 		token         string

@@ -26,22 +26,34 @@ func Operations(s *Service) []aws.Operation {
 		writes = true
 	)
 	svc := "servicequotas"
-	arn := func(call *aws.Call, service, code *string) []string {
-		return []string{quotaARN(call, resource.Value(service), resource.Value(code))}
-	}
 	return []aws.Operation{
 		aws.NewOperation(svc, api.OpListServices, reads, nil, s.ListServices),
 		aws.NewOperation(svc, api.OpListServiceQuotas, reads, nil, s.ListServiceQuotas),
-		aws.NewOperation(svc, api.OpGetServiceQuota, reads, nil, s.GetServiceQuota),
+		aws.WithPlan(aws.NewOperation(svc, api.OpGetServiceQuota, reads, nil, s.GetServiceQuota),
+			func(p *aws.Plan, in *api.GetServiceQuotaRequest) error {
+				return planQuota(p, *in.ServiceCode, *in.QuotaCode)
+			}),
 		aws.NewOperation(svc, api.OpListAWSDefaultServiceQuotas, reads, nil, s.ListAWSDefaultServiceQuotas),
 		aws.NewOperation(svc, api.OpGetAWSDefaultServiceQuota, reads, nil, s.GetAWSDefaultServiceQuota),
-		aws.NewOperation(svc, api.OpRequestServiceQuotaIncrease, writes, func(call *aws.Call, in *api.RequestServiceQuotaIncreaseRequest) []string {
-			return arn(call, in.ServiceCode, in.QuotaCode)
-		}, s.RequestServiceQuotaIncrease),
+		aws.WithPlan(
+			aws.NewOperation(svc, api.OpRequestServiceQuotaIncrease, writes, nil, s.RequestServiceQuotaIncrease),
+			func(p *aws.Plan, in *api.RequestServiceQuotaIncreaseRequest) error {
+				return planQuota(p, *in.ServiceCode, *in.QuotaCode)
+			}),
 		aws.NewOperation(svc, api.OpGetRequestedServiceQuotaChange, reads, nil, s.GetRequestedServiceQuotaChange),
 		aws.NewOperation(svc, api.OpListRequestedServiceQuotaChangeHistory, reads, nil, s.ListRequestedServiceQuotaChangeHistory),
-		aws.NewOperation(svc, api.OpListRequestedServiceQuotaChangeHistoryByQuota, reads, nil, s.ListRequestedServiceQuotaChangeHistoryByQuota),
+		aws.WithPlan(
+			aws.NewOperation(svc, api.OpListRequestedServiceQuotaChangeHistoryByQuota, reads, nil,
+				s.ListRequestedServiceQuotaChangeHistoryByQuota),
+			func(p *aws.Plan, in *api.ListRequestedServiceQuotaChangeHistoryByQuotaRequest) error {
+				return planQuota(p, *in.ServiceCode, *in.QuotaCode)
+			}),
 	}
+}
+
+func planQuota(p *aws.Plan, service, code string) error {
+	p.On(quotaARN(p.Call, service, code), aws.Keys{"servicequotas:service": {service}})
+	return nil
 }
 
 func quotaARN(call *aws.Call, service, code string) string {

@@ -51,7 +51,7 @@ members |= {
 }
 call_each(check("iam"), set(served("iam")) - {"ChangePassword", *creations}, **members)
 for kind in "group", "role":
-    members["PolicySourceArn"] = f"{prefix}:{kind}/team/app"
+    members["PolicySourceArn"] = f"{prefix}:{kind}/wrong/app"  # the decision must have the real path
     call_each(check("iam"), ["SimulatePrincipalPolicy", "GetContextKeysForPrincipalPolicy"], **members)
 
 alice = client("iam", "check", **user(allow("*"), name="alice", tags={"env": "dev"}))

@@ -38,6 +38,7 @@ func (s *Service) ExecuteCommand(ctx context.Context, call *aws.Call,
 	d := records.Find[definition](now, t.Definition).with(t.Overrides)
 	token, err := s.deps.Tickets.Issue(sessionapi.Ticket{
 		Session: id, Account: call.Account, Machine: t.ID, Container: *in.Container, Args: args,
+		UserID:     call.UserID,
 		Transcript: s.transcriptOf(records.Find[cluster](now, t.Cluster), t, d, session),
 	})
 	return &api.ExecuteCommandResponse{

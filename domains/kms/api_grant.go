@@ -87,13 +87,19 @@ func (g *grant) validate(k *key) error {
 	return nil
 }
 
+// principalName returns a grant's principal as it is stored: an account ID becomes the account's ARN.
+func principalName(given string) string {
+	if aws.IsAccount(given) {
+		return accountRoot(given)
+	}
+	return given
+}
+
 // bindPrincipal validates a grant's principal, and looks up the unique ID of a user or role.
 func (s *Service) bindPrincipal(ctx context.Context, name string) (principal, error) {
 	notValid := aws.Errorf(api.CodeInvalidArnException,
 		"%s is not a service principal, or the ARN of an account or of an existing user or role.", name)
-	if aws.IsAccount(name) {
-		name = accountRoot(name)
-	}
+	name = principalName(name)
 	arn, err := aws.ParseARN(name)
 	kind := "AWS"
 	if err != nil {

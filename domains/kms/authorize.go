@@ -3,9 +3,11 @@ package kms
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/mulgadc/spinifex/domains/kms/kmsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
@@ -87,6 +89,9 @@ func (s *Service) describeForAuthorization(
 	}
 
 	operation := strings.TrimPrefix(query.Action, api.Service+":")
+	if operation == api.OpDisableKey || operation == api.OpScheduleKeyDeletion {
+		facts.Conditions["kms:TrailingDaysWithoutKeyUsage"] = []string{strconv.Itoa(s.idleDays(k, time.Now()))}
+	}
 	if operation == api.OpRetireGrant {
 		describeRetirement(call, query, snap, k, facts)
 		return
@@ -121,6 +126,9 @@ func describeRetirement(call *aws.Call, query *aws.ResolveInput, snap *records.S
 		facts.Policy.Grants = []aws.Grant{grantToCaller(call)}
 		return
 	}
+	constraint := constraintConditions(g.Equals, g.Subset)
+	maps.Copy(facts.Conditions, constraint)
+	mergeContextConditions(facts.Conditions, constraint)
 	g.addTo(facts, call, principal{Name: accountRoot(g.Issuer)})
 	if g.Retiring.Name != "" {
 		g.addTo(facts, call, g.Retiring)

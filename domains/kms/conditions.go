@@ -127,17 +127,22 @@ func grantCallConditions(call *aws.Call) conditions {
 
 func createGrantConditions(call *aws.Call, in *api.CreateGrantRequest) conditions {
 	c := grantCallConditions(call).
-		with("kms:GranteePrincipal", valueOr(in.GranteePrincipal, "")).
-		with("kms:RetiringPrincipal", valueOr(in.RetiringPrincipal, ""))
+		with("kms:GranteePrincipal", principalName(valueOr(in.GranteePrincipal, ""))).
+		with("kms:RetiringPrincipal", principalName(valueOr(in.RetiringPrincipal, "")))
 	c[condGrantOperations] = in.Operations
 	constraints := valueOr(in.Constraints, api.GrantConstraints{})
-	switch {
-	case len(constraints.EncryptionContextEquals) > 0:
-		maps.Copy(c, contextConditions(constraints.EncryptionContextEquals).with(condConstraintType, constraintEquals))
-	case len(constraints.EncryptionContextSubset) > 0:
-		maps.Copy(c, contextConditions(constraints.EncryptionContextSubset).with(condConstraintType, constraintSubset))
-	}
+	maps.Copy(c, constraintConditions(constraints.EncryptionContextEquals, constraints.EncryptionContextSubset))
 	return c
+}
+
+func constraintConditions(equals, subset map[string]string) conditions {
+	switch {
+	case len(equals) > 0:
+		return contextConditions(equals).with(condConstraintType, constraintEquals)
+	case len(subset) > 0:
+		return contextConditions(subset).with(condConstraintType, constraintSubset)
+	}
+	return nil
 }
 
 func bypassConditions(bypass *bool) conditions {

@@ -117,6 +117,9 @@ func (s *Service) usableKey(ctx context.Context, call *aws.Call, arn, usage, ope
 		return nil, aws.Errorf(api.CodeInvalidKeyUsageException,
 			"%s key usage is %s which is not valid for %s.", s.arn(k), k.Usage, operation)
 	}
+	if usage != "" {
+		s.noteUse(k)
+	}
 	return k, nil
 }
 

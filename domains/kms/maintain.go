@@ -28,6 +28,9 @@ func (s *Service) runMaintenance(ctx context.Context) error {
 			if err := s.maintain(ctx, now); err != nil {
 				s.host.Log.Warn("cannot rotate or delete KMS keys", "error", err)
 			}
+			if err := s.storeUses(ctx, now); err != nil {
+				s.host.Log.Warn("cannot record the use of KMS keys", "error", err)
+			}
 		}
 	}
 }

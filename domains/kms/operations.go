@@ -52,23 +52,25 @@ func mutating(op aws.Operation) aws.Operation {
 	return op
 }
 
+// planCreateKey authorizes a new key. As in AWS, policies see the requested tags as its resource tags too.
+func planCreateKey(p *aws.Plan, in *api.CreateKeyRequest) error {
+	maps.Copy(p.Keys, keyConditions(p.Call, requestedKey(p.Call, in), nil))
+	for _, tag := range in.Tags {
+		p.Keys.AddTag("aws:ResourceTag/", valueOr(tag.TagKey, ""), valueOr(tag.TagValue, ""))
+	}
+	p.On(aws.AnyResource, aws.Keys(bypassConditions(in.BypassPolicyLockoutSafetyCheck)))
+	if len(in.Tags) > 0 {
+		p.Need(action(api.OpTagResource), arnOf(p.Call.Region, p.Call.Account, "key/*"), nil)
+	}
+	return nil
+}
+
 func (s *Service) keyOperations() []aws.Operation {
 	create := aws.NewOperation(api.Service, api.OpCreateKey, true, nil, s.CreateKey)
 	create = create.WithQuota(aws.Use{Dimension: keysDimension, Amount: 1})
 	create.CallsAsCaller = true // for the lockout check
-	create = aws.WithConditions(create, func(call *aws.Call, in *api.CreateKeyRequest) map[string][]string {
-		c := keyConditions(call, requestedKey(call, in), nil)
-		maps.Copy(c, bypassConditions(in.BypassPolicyLockoutSafetyCheck))
-		return c
-	})
-	create = aws.WithPermissions(create, func(_ *aws.Call, in *api.CreateKeyRequest) []aws.Permission {
-		if len(in.Tags) == 0 {
-			return nil
-		}
-		return []aws.Permission{{Action: action(api.OpTagResource), Resource: "*"}}
-	})
 	return []aws.Operation{
-		create,
+		aws.WithPlan(create, planCreateKey),
 		aws.NewOperation(api.Service, api.OpListKeys, false, nil, s.ListKeys),
 		onKey(api.OpDescribeKey, s.DescribeKey, func(_ *aws.Call, in *api.DescribeKeyRequest) aws.Ref {
 			return keyOrAliasRef(&in.KeyId, conditions{})

@@ -43,6 +43,8 @@ type key struct {
 	// RotationDays is the period of automatic rotation, or 0 if it is off.
 	RotationDays int32     `json:"rotation_days,omitzero"`
 	NextRotation time.Time `json:"next_rotation,omitzero"`
+	// LastUsed is the time of the last cryptographic operation, or else the start of tracking. See usage.go.
+	LastUsed time.Time `json:"last_used,omitzero"`
 
 	// Materials are all versions that the key has used. The last one is current.
 	Materials []material `json:"materials,omitzero"`

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"sync"
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/kms/kmsapi"
@@ -31,6 +32,8 @@ type Service struct {
 	host        domainapi.Host
 	records     *records.Records
 	generations chan struct{}
+	// used has the IDs of the keys whose use this daemon has yet to store.
+	used *sync.Map
 }
 
 // New creates a Service.
@@ -40,6 +43,7 @@ func New(host domainapi.Host) *Service {
 		host:        host,
 		records:     records.New(records.Options{Bucket: host.Bucket(Bucket), Kinds: kinds, Log: host.Log}),
 		generations: make(chan struct{}, maxGenerations),
+		used:        &sync.Map{},
 	}
 }
 

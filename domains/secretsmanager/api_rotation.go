@@ -19,12 +19,18 @@ func invalidRequest(format string, args ...any) error {
 }
 
 func (s *Service) rotateOperation() aws.Operation {
-	op := aws.WithConditions(onSecret(api.OpRotateSecret, writes, s.RotateSecret), rotationKeys)
+	op := onSecret(api.OpRotateSecret, writes, s.RotateSecret)
+	op = aws.WithRefs(op, func(_ *aws.Call, in *api.RotateSecretRequest) []aws.Ref {
+		// The resolver must see the requested function, or it would state the current one.
+		ref := s.secrets().Ref(&in.SecretId)
+		ref.Conditions = rotationKeys(in)
+		return []aws.Ref{ref}
+	})
 	op.CallsAsCaller = true
 	return op
 }
 
-func rotationKeys(_ *aws.Call, in *api.RotateSecretRequest) map[string][]string {
+func rotationKeys(in *api.RotateSecretRequest) map[string][]string {
 	keys := map[string][]string{
 		"secretsmanager:ModifyRotationRules": {strconv.FormatBool(in.RotationRules != nil)},
 		"secretsmanager:RotateImmediately":   {strconv.FormatBool(rotatesNow(in))},

@@ -185,9 +185,13 @@ func (s *Service) update(ctx context.Context, call *aws.Call, in *api.UpdateSecr
 	})
 }
 
+func recoveryDays(in *api.DeleteSecretRequest) int64 {
+	return *cmp.Or(in.RecoveryWindowInDays, new(int64(30)))
+}
+
 // DeleteSecret deletes a secret after its recovery window, or at once.
 func (s *Service) DeleteSecret(ctx context.Context, call *aws.Call, in *api.DeleteSecretRequest) (*api.DeleteSecretResponse, error) {
-	force, days := resource.Value(in.ForceDeleteWithoutRecovery), *cmp.Or(in.RecoveryWindowInDays, new(int64(30)))
+	force, days := resource.Value(in.ForceDeleteWithoutRecovery), recoveryDays(in)
 	switch {
 	case force && in.RecoveryWindowInDays != nil:
 		return nil, invalid("You can't use ForceDeleteWithoutRecovery in conjunction with RecoveryWindowInDays.")

@@ -24,14 +24,17 @@ func requestedKey(given *string) string {
 
 // qualifiedKey returns the ARN of the secret's key or alias, so that a caller from another account uses the same key.
 func (s *Service) qualifiedKey(c *secret) string {
-	name := c.KeyID
+	return qualifyKey(s.host.Region, c.Account, c.KeyID)
+}
+
+func qualifyKey(region, account, name string) string {
 	switch {
 	case strings.HasPrefix(name, "arn:"):
 		return name
 	case !strings.HasPrefix(name, "alias/"):
 		name = "key/" + name
 	}
-	return aws.ARN{Service: "kms", Region: s.host.Region, Account: c.Account, Resource: name}.String()
+	return aws.ARN{Service: "kms", Region: region, Account: account, Resource: name}.String()
 }
 
 func (c *secret) sealContext(versionID string) string { return c.ARN + " " + versionID }

@@ -27,7 +27,7 @@ func (s *Service) operations() []aws.Operation {
 		aws.NewOperation(signingName, api.OpGetRandomPassword, reads, nil, s.GetRandomPassword),
 
 		onSecret(api.OpDescribeSecret, reads, s.DescribeSecret),
-		usingKeys(aws.WithConditions(onSecret(api.OpUpdateSecret, writes, s.UpdateSecret), updateKeys)),
+		usingKeys(aws.WithPlan(onSecret(api.OpUpdateSecret, writes, s.UpdateSecret), planUpdate)),
 		onSecret(api.OpRestoreSecret, writes, s.RestoreSecret),
 		onSecret(api.OpCancelRotateSecret, writes, s.CancelRotateSecret),
 		usingKeys(getValue),
@@ -59,21 +59,8 @@ func onSecret[In, Out any](
 }
 
 func (s *Service) createOperation() aws.Operation {
-	arns := func(call *aws.Call, in *api.CreateSecretRequest) []string {
-		return []string{arnPrefix(call.Region, call.Account) + *in.Name + anySuffix}
-	}
-	op := aws.NewOperation(signingName, api.OpCreateSecret, writes, arns, s.CreateSecret).WithQuota(s.secrets().Use())
-	op = aws.WithConditions(op, func(_ *aws.Call, in *api.CreateSecretRequest) map[string][]string {
-		keys := keyConditions(in.KmsKeyId)
-		keys["secretsmanager:Name"] = []string{*in.Name}
-		return keys
-	})
-	return aws.WithPermissions(op, func(call *aws.Call, in *api.CreateSecretRequest) []aws.Permission {
-		if len(in.Tags) == 0 {
-			return nil
-		}
-		return []aws.Permission{permission(api.OpTagResource, arns(call, in)[0])}
-	})
+	op := aws.NewOperation(signingName, api.OpCreateSecret, writes, nil, s.CreateSecret).WithQuota(s.secrets().Use())
+	return aws.WithPlan(op, planCreate)
 }
 
 func (s *Service) deleteOperation() aws.Operation {
@@ -112,17 +99,6 @@ func permission(operation, arn string) aws.Permission {
 	return aws.Permission{Action: signingName + ":" + operation, Resource: arn}
 }
 
-func keyConditions(keyID *string) map[string][]string {
-	if resource.Value(keyID) == "" {
-		return map[string][]string{}
-	}
-	return map[string][]string{"secretsmanager:KmsKeyId": {*keyID}}
-}
-
-func updateKeys(_ *aws.Call, in *api.UpdateSecretRequest) map[string][]string {
-	return keyConditions(in.KmsKeyId)
-}
-
 func blockPublicKey(_ *aws.Call, in *api.PutResourcePolicyRequest) map[string][]string {
 	if in.BlockPublicPolicy == nil {
 		return nil
@@ -149,8 +125,8 @@ func deletionKeys(_ *aws.Call, in *api.DeleteSecretRequest) map[string][]string 
 	keys := map[string][]string{
 		"secretsmanager:ForceDeleteWithoutRecovery": {strconv.FormatBool(resource.Value(in.ForceDeleteWithoutRecovery))},
 	}
-	if in.RecoveryWindowInDays != nil {
-		keys["secretsmanager:RecoveryWindowInDays"] = []string{strconv.FormatInt(*in.RecoveryWindowInDays, 10)}
+	if in.RecoveryWindowInDays != nil || !resource.Value(in.ForceDeleteWithoutRecovery) {
+		keys["secretsmanager:RecoveryWindowInDays"] = []string{strconv.FormatInt(recoveryDays(in), 10)}
 	}
 	return keys
 }

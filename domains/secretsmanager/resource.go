@@ -59,7 +59,8 @@ func missingARN(region, account, name string) string {
 
 func describe(call *aws.Call, query *aws.ResolveInput, _ *records.Snapshot, c *secret, facts *aws.Facts) {
 	facts.Conditions["secretsmanager:SecretId"] = []string{c.ARN}
-	if _, stated := query.Conditions["secretsmanager:RotationLambdaARN"]; !stated && c.Rotation.Function != "" {
+	_, stated := query.Conditions["secretsmanager:RotationLambdaARN"]
+	if query.Action == signingName+":"+api.OpRotateSecret && !stated && c.Rotation.Function != "" {
 		facts.Conditions["secretsmanager:RotationLambdaARN"] = []string{c.Rotation.Function}
 	}
 	if c.Rotation.Function != "" {

@@ -27,6 +27,10 @@ var (
 	imageIDPattern  = regexp.MustCompile(`^ami-[0-9a-f]{8,17}$`)
 )
 
+func hasPolicies(in *api.PutParameterRequest) bool {
+	return strings.Trim(resource.Value(in.Policies), "[]{} ") != ""
+}
+
 func checkPut(call *aws.Call, name string, in *api.PutParameterRequest) error {
 	switch {
 	case !namePattern.MatchString(name) || reservedPattern.MatchString(name):
@@ -41,7 +45,7 @@ func checkPut(call *aws.Call, name string, in *api.PutParameterRequest) error {
 	case resource.Value(in.Overwrite) && len(in.Tags) > 0:
 		return invalid("Invalid request: tags and overwrite can't be used together. To update tags for an existing parameter, " +
 			"please use AddTagsToResource or RemoveTagsFromResource.")
-	case strings.Trim(resource.Value(in.Policies), "[]{} ") != "":
+	case hasPolicies(in):
 		return aws.Errorf(api.CodeInvalidPolicyTypeException, "This cloud does not support parameter policies: omit Policies.")
 	}
 	return nil

@@ -46,13 +46,35 @@ func (s *Service) startOperation() aws.Operation {
 		return map[string][]string{"ssm:SessionDocumentAccessCheck": {strconv.FormatBool(in.DocumentName != nil)}}
 	})
 	op.Prepare = targetTags
+	op.ResourceKeys = func(_ *aws.Call, _ any, arn string) map[string][]string {
+		if !strings.Contains(arn, ":document/") {
+			return nil
+		}
+		return aws.Keys{"ssm:DocumentType": {"Session"}}
+	}
 	return op
 }
 
 func (s *Service) terminateOperation() aws.Operation {
-	return aws.NewOperation(signingName, api.OpTerminateSession, true, func(call *aws.Call, in *api.TerminateSessionRequest) []string {
-		return []string{ownARN(call, "session/"+*in.SessionId)}
-	}, s.TerminateSession)
+	op := aws.NewOperation(signingName, api.OpTerminateSession, true,
+		func(call *aws.Call, in *api.TerminateSessionRequest) []string {
+			return []string{ownARN(call, "session/"+*in.SessionId)}
+		}, s.TerminateSession)
+	// A plan could not look up the session, which only one daemon knows.
+	op.Guard = func(ctx context.Context, call *aws.Call, in any, may aws.Permit) (context.Context, error) {
+		keys, err := s.sessionKeys(ctx, call, *in.(*api.TerminateSessionRequest).SessionId)
+		if err != nil {
+			return ctx, sessionUnreachable(err)
+		}
+		need := aws.Permission{Action: op.IAMAction(), Resource: op.Resources(call, in)[0], Conditions: keys}
+		return ctx, may(ctx, need, aws.ResourcePolicy{})
+	}
+	return op
+}
+
+func sessionUnreachable(cause error) error {
+	return aws.Unavailable("The node that has the session is unreachable, so the session may still be " +
+		"running. Try again.").WithCause(cause)
 }
 
 func ownARN(call *aws.Call, name string) string {
@@ -139,8 +161,7 @@ func (s *Service) TerminateSession(ctx context.Context, call *aws.Call,
 		return nil, aws.Errorf("ValidationException", "%s is not a valid session ID.", *in.SessionId)
 	}
 	if err := s.sessions.End(ctx, mark, call.Account, *in.SessionId); err != nil {
-		return nil, aws.Unavailable("The node that has the session is unreachable, so the session may still be " +
-			"running. Try again.").WithCause(err)
+		return nil, sessionUnreachable(err)
 	}
 	return &api.TerminateSessionResponse{SessionId: in.SessionId}, nil
 }

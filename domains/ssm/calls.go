@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/mulgadc/spinifex/domains/ssm/sessionapi"
+	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
 )
@@ -27,6 +28,41 @@ var endSessionCall = rpc.Method[string, string]{
 	Route:    rpc.ToNode,
 	Request:  rpc.Raw[string]{},
 	Response: rpc.ValueOnly[string]{Codec: rpc.Raw[string]{}},
+}
+
+// sessionKeysCall asks the daemon with a sessionapi.Mark for the condition keys of the session "<account> <id>".
+var sessionKeysCall = rpc.Method[string, aws.Keys]{
+	Subject:  "spinifex.session.keys",
+	Route:    rpc.ToNode,
+	From:     []rpc.Role{rpc.Gateway},
+	Request:  rpc.Raw[string]{},
+	Response: rpc.ValueOnly[aws.Keys]{Codec: rpc.JSON[aws.Keys]{}},
+}
+
+func (s *Service) serveSessionKeys(_ context.Context, _, session string) (aws.Keys, error) {
+	account, id, _ := strings.Cut(session, " ")
+	keys := aws.Keys{}
+	if ticket := s.sessions.Tickets.Find(account, id); ticket != nil {
+		// Despite its name, AWS's policies compare this tag with aws:userid.
+		keys.Add("ssm:resourceTag/aws:ssmmessages:session-id", ticket.UserID)
+		keys.Add("ssm:resourceTag/aws:ssmmessages:target-id", ticket.Machine)
+	}
+	return keys, nil
+}
+
+// sessionKeys returns the tags that AWS gives a session, as condition keys. A session that has ended has none.
+func (s *Service) sessionKeys(ctx context.Context, call *aws.Call, id string) (aws.Keys, error) {
+	mark, ok := sessionapi.MarkOf(id)
+	if !ok {
+		return nil, nil // the handler rejects the ID
+	}
+	ctx, cancel := context.WithDeadline(ctx, call.Deadline)
+	defer cancel()
+	keys, err := sessionKeysCall.CallNode(ctx, s.host.RPC, mark, call.Account+" "+id)
+	if errors.Is(err, messaging.ErrNoResponders) {
+		return nil, nil // the daemon runs an earlier release, or the handler will not reach it either
+	}
+	return keys, err
 }
 
 func (s *Service) serveRedeem(_ context.Context, _, token string) (*sessionapi.Ticket, error) {

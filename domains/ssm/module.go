@@ -20,7 +20,7 @@ func Module() domainapi.Module {
 	return domainapi.Module{
 		Name:          "ssm",
 		Operations:    s.operations(),
-		Calls:         []rpc.Declaration{redeemCall, endSessionCall},
+		Calls:         []rpc.Declaration{redeemCall, endSessionCall, sessionKeysCall},
 		RetireMarkers: []string{Bucket},
 	}.WithResources(s.parameters().Descriptor())
 }
@@ -38,6 +38,7 @@ func (s *Service) Domain() domainapi.Domain {
 			{Name: "ssm.records", Run: s.records.Run},
 			domainapi.Serve("sessions.tickets", s.host.RPC, redeemCall, s.serveRedeem),
 			domainapi.Serve("sessions.end", atMark, endSessionCall, s.serveEndSession),
+			domainapi.Serve("sessions.keys", atMark, sessionKeysCall, s.serveSessionKeys),
 		},
 	}.WithResources(s.parameters().Descriptor())
 }
@@ -52,8 +53,9 @@ func Hosted(host domainapi.Host, relay func(node string) machinesapi.Streams) ho
 		return redeemCall.CallNode(ctx, host.RPC, node, token)
 	}
 	channel := datachannel.Gateway{Redeem: redeem, Streams: relay, Log: host.Log}
+	s := &Service{host: host}
 	return hosted.Service{
-		Operations: []aws.Operation{hosted.Completing(new(Service).startOperation(), completeURL)},
+		Operations: []aws.Operation{hosted.Completing(s.startOperation(), completeURL), s.terminateOperation()},
 		Mounts:     []hosted.Mount{channel.Mount()},
 	}
 }

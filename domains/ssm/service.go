@@ -42,7 +42,10 @@ func New(host domainapi.Host) *Service {
 func (s *Service) operations() []aws.Operation {
 	put := aws.NewOperation(signingName, api.OpPutParameter, true, nil, s.PutParameter)
 	put = aws.WithConditions(put, func(_ *aws.Call, in *api.PutParameterRequest) map[string][]string {
-		return map[string][]string{"ssm:Overwrite": {strconv.FormatBool(resource.Value(in.Overwrite))}}
+		return map[string][]string{
+			"ssm:Overwrite": {strconv.FormatBool(resource.Value(in.Overwrite))},
+			"ssm:Policies":  {strconv.FormatBool(hasPolicies(in))},
+		}
 	})
 	put = aws.WithPermissions(put, func(call *aws.Call, in *api.PutParameterRequest) []aws.Permission {
 		if len(in.Tags) == 0 {

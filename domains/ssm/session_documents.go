@@ -46,7 +46,7 @@ func namedDocument(call *aws.Call, in *api.StartSessionRequest) string {
 
 // sessionTicket returns what the request's document does.
 func sessionTicket(call *aws.Call, in *api.StartSessionRequest) (sessionapi.Ticket, error) {
-	ticket := sessionapi.Ticket{Account: call.Account, Machine: *in.Target}
+	ticket := sessionapi.Ticket{Account: call.Account, Machine: *in.Target, UserID: call.UserID}
 	var err error
 	switch document := namedDocument(call, in); {
 	case document == portDocument, document == remotePortDocument:

@@ -34,6 +34,8 @@ type Ticket struct {
 	Container string   `json:"container"`
 	Args      []string `json:"args"`
 	Forward   *Forward `json:"forward,omitzero"`
+	// UserID is the aws:userid of the caller who started the session.
+	UserID string `json:"-"`
 	// Transcript, if set, records the command's output. It stays in the daemon that issued the ticket.
 	Transcript OpenTranscript `json:"-"`
 
@@ -103,6 +105,16 @@ func (ts *Tickets) find(account, id string) (token string, _ *session) {
 		}
 	}
 	return "", nil
+}
+
+// Find returns the ticket of an account's session, or nil if the session has ended.
+func (ts *Tickets) Find(account, id string) *Ticket {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	if _, s := ts.find(account, id); s != nil {
+		return new(s.Ticket)
+	}
+	return nil
 }
 
 // End voids the token of an account's session and kills its command. A session that is not there has ended already.

@@ -1,5 +1,5 @@
-from scenario import ACCOUNT, check, mask, setup
-from shorthand import call_each, served
+from scenario import ACCOUNT, REGION, check, client, denied, mask, setup, user
+from shorthand import allow, call_each, deny, served
 
 kms = setup("kms")
 key = kms.create_key(MultiRegion=True, Tags=[{"TagKey": "env", "TagValue": "prod"}])["KeyMetadata"]["KeyId"]
@@ -46,3 +46,8 @@ call_each(
     ValidTo="2100-01-01T00:00:00Z",
 )
 check("kms").create_grant(KeyId=key, GranteePrincipal=ACCOUNT, RetiringPrincipal=ACCOUNT, Operations=["Decrypt"])
+
+via_secrets = {"StringEquals": {"kms:ViaService": f"secretsmanager.{REGION}.amazonaws.com"}}
+caller = user(allow("*"), deny("kms:*", "*", via_secrets))
+client("kms", **caller).generate_data_key(KeyId=key, KeySpec="AES_256")
+denied(client("secretsmanager", **caller).create_secret, Name="db", SecretString="v", KmsKeyId=key)

@@ -14,7 +14,13 @@ import (
 
 // Calls yields the events of the audit log, as [streamlog.Read] describes.
 func (s *Service) Calls(ctx context.Context, q streamlog.Query) iter.Seq2[streamlog.Message[auditlog.Event], error] {
-	return s.log.Messages(ctx, q)
+	return func(yield func(streamlog.Message[auditlog.Event], error) bool) {
+		if _, err := s.records.ReadAll(ctx); err != nil { // LoggingSince and Envelope need the trails
+			yield(streamlog.Message[auditlog.Event]{}, err)
+			return
+		}
+		s.log.Messages(ctx, q)(yield)
+	}
 }
 
 // LoggingSince returns since when an account has had a trail that is logging, and false if it has none.

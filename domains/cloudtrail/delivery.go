@@ -41,7 +41,9 @@ type delivery struct {
 // run returns the time until the next pass, or 0 if there is nothing left to deliver.
 func (d *delivery) run(ctx context.Context) time.Duration {
 	t, p := d.trail, &d.progress
-	open := slices.IndexFunc(t.Periods, func(one period) bool { return one.Stop.IsZero() || one.Stop.After(p.Finished) })
+	open := slices.IndexFunc(t.Periods, func(one period) bool {
+		return one.Stop.IsZero() || one.Stop.After(p.Finished)
+	})
 	if open < 0 {
 		return 0
 	}

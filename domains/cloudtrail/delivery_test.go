@@ -52,7 +52,8 @@ func newRig(t *testing.T) *rig {
 		aws.NewOperation(s3.Service, s3.OpGetBucketAcl, reads, nil, getACL),
 		aws.NewOperation(s3.Service, s3.OpPutObject, writes, nil, r.receive),
 	}}
-	r.Service = Wire(host, nil, host.Bucket("spinifex-test"), auditlog.New(host.RPC.Conn.JetStream(), clustersize.Size{}))
+	log := auditlog.New(host.RPC.Conn.JetStream(), clustersize.Size{})
+	r.Service = Wire(host, nil, host.Bucket("spinifex-test"), log)
 	domaintest.Run(t, r.records.Run)
 	return r
 }

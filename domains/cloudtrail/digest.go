@@ -99,7 +99,8 @@ func (s *Service) putDigest(ctx context.Context, t *trail, chain digestChain) (d
 		return chain, err
 	}
 	self.Hash = hashOf(document)
-	lines := []string{end.Format(time.RFC3339), self.Bucket + "/" + self.Key, self.Hash, cmp.Or(chain.Signature, "null")}
+	previous := cmp.Or(chain.Signature, "null")
+	lines := []string{end.Format(time.RFC3339), self.Bucket + "/" + self.Key, self.Hash, previous}
 	signature, err := s.sign(key, strings.Join(lines, "\n"))
 	if err != nil {
 		return chain, err

@@ -21,8 +21,8 @@ func Module() domainapi.Module {
 	return domainapi.Module{Name: "cloudtrail", Operations: s.operations()}.WithResources(s.trails().Descriptor())
 }
 
-// Wire creates the daemon's Service. lease has the key LeaseKey. The trails' records go into home, the bucket of another
-// service that uses package records, so that a cloud without trails has no further Raft group.
+// Wire creates the daemon's Service. lease has the key LeaseKey. The trails' records go into home, the bucket of
+// another service that uses package records, so that a cloud without trails has no further Raft group.
 func Wire(host domainapi.Host, lease *kvsync.Lease, home *kvstore.Bucket, log *auditlog.Log) *Service {
 	return &Service{
 		deps:    Deps{Look: log.Look, Sealer: host.Sealer},

@@ -31,7 +31,7 @@ func (s *Service) trails() resource.Type[*trail] {
 	return s.trailsMissingAs(api.CodeTrailNotFoundException)
 }
 
-// trailsMissingAs describes trails. code is the error for a missing one, which the operations on tags have their own of.
+// trailsMissingAs describes trails. code is the error for a missing one, which differs in the operations on tags.
 func (s *Service) trailsMissingAs(code string) resource.Type[*trail] {
 	notFound := func(name string) error { return aws.Errorf(code, "Unknown trail: %s", resource.Clip(name)) }
 	return resource.Type[*trail]{
@@ -50,7 +50,8 @@ func (s *Service) trailsMissingAs(code string) resource.Type[*trail] {
 			return nil, notFound(name)
 		},
 		Hidden: func(_ *records.Snapshot, t *trail) bool { return t.Deleted },
-		Tags:   resource.StandardTags(api.CodeInvalidTagParameterException, api.CodeTagsLimitExceededException, "trail"),
+
+		Tags: resource.StandardTags(api.CodeInvalidTagParameterException, api.CodeTagsLimitExceededException, "trail"),
 
 		TagAction:   api.OpAddTags,
 		UntagAction: api.OpRemoveTags,

@@ -37,7 +37,9 @@ func matchesBasic(s api.EventSelector, e auditlog.Event) bool {
 		return *s.IncludeManagementEvents && !slices.Contains(s.ExcludeManagementEventSources, sourceOf(e))
 	}
 	return slices.ContainsFunc(s.DataResources, func(r api.DataResource) bool {
-		return slices.ContainsFunc(e.Resources, func(arn string) bool { return anyOf(strings.HasPrefix, arn, r.Values) })
+		return slices.ContainsFunc(e.Resources, func(arn string) bool {
+			return anyOf(strings.HasPrefix, arn, r.Values)
+		})
 	})
 }
 

@@ -29,7 +29,7 @@ func assign[T any](setting, given *T) {
 	}
 }
 
-// configure returns a trail's settings with a request's changes, once its destinations have proved to accept deliveries.
+// configure returns a trail's settings with a request's changes, if its destinations accept deliveries.
 func (s *Service) configure(ctx context.Context, t trail, in *api.UpdateTrailRequest) (settings, error) {
 	c := &t.Settings
 	assign(&c.Bucket, in.S3BucketName)

@@ -38,7 +38,8 @@ func (s *Service) callFeed() *feed {
 
 // asksForCalls reports whether a rule is written for API calls, as opposed to matching all events of a source.
 func (r *rule) asksForCalls() bool {
-	return r.ReadOnlyCalls || strings.Contains(r.Pattern, "AWS API Call") || strings.Contains(r.Pattern, `"eventSource"`)
+	return r.ReadOnlyCalls ||
+		strings.Contains(r.Pattern, "AWS API Call") || strings.Contains(r.Pattern, `"eventSource"`)
 }
 
 // callsSince implements feed.since. Other rules than those that ask for calls need a trail, as all do on AWS. The time

@@ -35,7 +35,8 @@ func TestAudit_EncryptionContexts(t *testing.T) {
 			return nil
 		}}}
 		call := &aws.Call{Account: ownAccount, Principal: callerName, Via: []string{callerName}}
-		x := &exchange{service: &service{}, op: &aws.Operation{Service: api.Service, Audited: true}, call: call, in: c.in}
+		x := &exchange{op: &aws.Operation{Service: api.Service, Audited: true}, call: call, in: c.in}
+		x.service = &service{}
 		p.audit(t.Context(), x, aws.Errorf("AccessDeniedException", "denied"))
 		assert.Equal(t, []contexts{c.want}, got, name)
 	}

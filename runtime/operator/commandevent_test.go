@@ -39,7 +39,8 @@ func TestFlushSpool(t *testing.T) {
 	require.NoError(t, dropped.Drop())
 
 	flush := func(log appendFunc) {
-		audit.NewSpooledBacklog(audit.Options{Audit: log, Spool: dir, Log: slog.New(slog.DiscardHandler)}).Flush(t.Context())
+		options := audit.Options{Audit: log, Spool: dir, Log: slog.New(slog.DiscardHandler)}
+		audit.NewSpooledBacklog(options).Flush(t.Context())
 	}
 	flush(func(auditlog.Event) error { return errors.New("the store is unavailable") })
 	sent := map[string]string{}

@@ -35,7 +35,8 @@ func tourTrails(t *testing.T, node *cloud.Node, s *session.Session) {
 	testkit.Must(c.ListPublicKeys(nil))(t)
 
 	selectors := []*cloudtrail.EventSelector{{ReadWriteType: new("WriteOnly")}}
-	put := testkit.Must(c.PutEventSelectors(&cloudtrail.PutEventSelectorsInput{TrailName: name, EventSelectors: selectors}))(t)
+	in := &cloudtrail.PutEventSelectorsInput{TrailName: name, EventSelectors: selectors}
+	put := testkit.Must(c.PutEventSelectors(in))(t)
 	got := testkit.Must(c.GetEventSelectors(&cloudtrail.GetEventSelectorsInput{TrailName: arn}))(t)
 	assert.Equal(t, put.EventSelectors, got.EventSelectors)
 	_, err = c.GetInsightSelectors(&cloudtrail.GetInsightSelectorsInput{TrailName: name})

@@ -15,7 +15,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/streamlog"
 )
 
-// Cursor is the position after an event. Without a Sequence, it is the position before all that was stored since a time.
+// Cursor is the position after an event. Without a Sequence, it is before all that was stored since a time.
 type Cursor struct {
 	Sequence uint64 `json:"sequence,omitzero"`
 	// Stored tells whether Sequence still means the same event, which it may not after a restore.

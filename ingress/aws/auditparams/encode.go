@@ -156,7 +156,7 @@ func (w *writer) close(bracket byte) bool {
 	return filled
 }
 
-// text appends a string of about room bytes at most. It escapes all that encoding/json would, so that the size is final.
+// text appends a string of about room bytes at most. It escapes what encoding/json would, so that the size is final.
 func (w *writer) text(s string, room int) {
 	w.out = append(w.out, '"')
 	end := min(len(w.out)+room, w.limit)

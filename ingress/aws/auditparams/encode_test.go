@@ -63,7 +63,7 @@ func TestEncode_Limit(t *testing.T) {
 
 func BenchmarkEncode(b *testing.B) {
 	model := testkit.Must(models.Load("iam"))(b)
-	in := &iam.AttachRolePolicyRequest{RoleName: new("deploy"), PolicyArn: new("arn:aws:iam::aws:policy/ReadOnlyAccess")}
+	in := &iam.AttachRolePolicyRequest{RoleName: new("web"), PolicyArn: new("arn:aws:iam::aws:policy/ReadOnlyAccess")}
 	var encoder Encoder
 	for b.Loop() {
 		encoder.Encode(model, "AttachRolePolicy", Request, in, 1000)

@@ -74,7 +74,8 @@ func TestTrail(t *testing.T) {
 		status := testkit.Must(client.GetTrailStatus(&cloudtrail.GetTrailStatusInput{Name: new("main")}))(t)
 		return status.LatestDigestDeliveryTime != nil && status.LatestNotificationTime != nil, status.String()
 	})
-	validation := awsLine(t, node, "cloudtrail validate-logs --trail-arn %s --start-time %s", stack.Output("Trail"), began)
+	validation := awsLine(t, node, "cloudtrail validate-logs --trail-arn %s --start-time %s",
+		stack.Output("Trail"), began)
 	assert.Regexp(t, `1/1 digest files valid\s+[1-9]/[1-9] log files valid`, validation)
 	assert.NotContains(t, validation, "INVALID")
 	files := node.Shell("cd " + t.TempDir() + " && aws s3 sync --quiet s3://audit . && " +
@@ -110,7 +111,8 @@ func sendMarkers(t *testing.T, node *cloud.Node) {
 			`{"Name":"shared","SecretString":"MARKER","ClientRequestToken":"`+strings.Repeat("1", 32)+`"}`),
 		sendJSON(node, "secretsmanager", "secretsmanager.GetSecretValue", `{"SecretId":"shared"}`),
 		sendJSON(node, "ssm", "AmazonSSM.PutParameter", `{"Name":"p","Type":"SecureString","Value":"MARKER"}`),
-		sendJSON(node, "sqs", "AmazonSQS.SendMessage", `{"QueueUrl":"/`+node.Account+`/shared","MessageBody":"MARKER"}`),
+		sendJSON(node, "sqs", "AmazonSQS.SendMessage",
+			`{"QueueUrl":"/`+node.Account+`/shared","MessageBody":"MARKER"}`),
 		sendJSON(node, "ecs", "AmazonEC2ContainerServiceV20141113.RegisterTaskDefinition", `{"family":"web",
 			"containerDefinitions":[{"name":"web","image":"localhost/web","memory":32,"command":["MARKER"],
 			"environment":[{"name":"A","value":"MARKER"}]}]}`),

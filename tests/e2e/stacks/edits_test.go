@@ -57,6 +57,13 @@ func templatesWithoutMachines() map[string]preparation {
 			uploadArtifact(lab, "api.yaml", []byte("{openapi: 3.0.1, info: {title: stored}}"))
 			return nil
 		},
+		"trail": func(_ *stacklab.Lab, node *cloud.Node) []stacklab.Option {
+			node.Send("s3", "PUT", "/trails", "", "")
+			node.Send("s3", "PUT", "/trails?policy", "", `{"Statement":[{"Effect":"Allow","Action":"s3:*",
+				"Principal":{"Service":"cloudtrail.amazonaws.com"},
+				"Resource":["arn:aws:s3:::trails","arn:aws:s3:::trails/*"]}]}`)
+			return nil
+		},
 		"workloads/ecs": func(lab *stacklab.Lab, node *cloud.Node) []stacklab.Option {
 			return inDefaultVPC(lab, withImage(lab, node)...)
 		},

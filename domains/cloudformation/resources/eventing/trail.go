@@ -35,7 +35,7 @@ func trail() mapping.Type {
 		Drift: map[string]mapping.Call{
 			"EnableLogFileValidation": {Result: "LogFileValidationEnabled"},
 			"IsLogging":               {In: cloudtrail.GetTrailStatusRequest{}, Result: "IsLogging"},
-			"EventSelectors":          {In: cloudtrail.GetEventSelectorsRequest{}, Result: "EventSelectors"},
+			"EventSelectors":          {Func: readSelectors},
 			"AdvancedEventSelectors":  {In: cloudtrail.GetEventSelectorsRequest{}, Result: "AdvancedEventSelectors"},
 		},
 		Delete: mapping.Call{In: cloudtrail.DeleteTrailRequest{}},
@@ -59,6 +59,15 @@ func defaultSelector(_ context.Context, _ *mapping.Step, input any) error {
 		in.EventSelectors = []cloudtrail.EventSelector{{}}
 	}
 	return nil
+}
+
+// readSelectors omits the default selector if the template has none.
+func readSelectors(ctx context.Context, s *mapping.Step) (any, error) {
+	query := "EventSelectors"
+	if len(mapping.List(s.Properties[query])) == 0 {
+		query += "[?ReadWriteType!='All' || DataResources || ExcludeManagementEventSources]"
+	}
+	return s.Run(ctx, mapping.Call{In: cloudtrail.GetEventSelectorsRequest{}, Result: query})
 }
 
 func setLogging(ctx context.Context, s *mapping.Step) (any, error) {

@@ -77,9 +77,15 @@ var exempt = []string{
 	"route53 CreateHostedZone", // as on AWS, a second call is an error
 	// These need a node that can run machines. Package instance tests them.
 	"ec2 CreateCapacityReservation", "ec2 RequestSpotInstances", "ec2 RunInstances",
-	// These have a Prepare that uses no quota.
+	// These have a plan that uses no quota.
 	"ec2 ModifyInstanceCreditSpecification", "ecs CreateService", "ecs CreateTaskSet", "ecs RunTask",
-	"logs PutQueryDefinition",
+	"ec2 CreateEgressOnlyInternetGateway", "ec2 CreateRouteTable", "ec2 CreateNetworkAcl", "ec2 CreateFlowLogs",
+	"ec2 CreateLaunchTemplate", "ec2 ModifyLaunchTemplate", "ec2 CreateLaunchTemplateVersion",
+	"eks UpdateClusterConfig", "eks UpdateClusterVersion", "eks AssociateEncryptionConfig", "eks CreateNodegroup",
+	"eks UpdateNodegroupConfig", "eks UpdateNodegroupVersion", "eks CreateFargateProfile", "eks CreateAccessEntry",
+	"eks UpdateAccessEntry", "eks AssociateIdentityProviderConfig", "eks DisassociateIdentityProviderConfig",
+	"eks CreateAddon", "eks UpdateAddon", "eks CreatePodIdentityAssociation", "eks UpdatePodIdentityAssociation",
+	"cloudformation UpdateStack", "scheduler DeleteScheduleGroup", "servicediscovery RegisterInstance",
 }
 
 func (c creation) send(n *cloud.Node, variables []string, name, token string) cloud.Answer {
@@ -188,7 +194,7 @@ func TestQuotas_RetryAtTheLimit(t *testing.T) {
 func TestQuotas_EveryTokenIsRetried(t *testing.T) {
 	t.Parallel()
 	operations := slices.DeleteFunc(all.Operations(), func(op aws.Operation) bool {
-		return !op.Mutating || op.QuotaUse == nil && op.Prepare == nil
+		return !op.Mutating || op.QuotaUse == nil && op.Prepare == nil && op.Plan == nil
 	})
 	var want []string
 	for _, op := range quota.RepeatOperations(operations) {

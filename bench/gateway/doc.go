@@ -12,6 +12,8 @@
 // BenchmarkCallCPU compares that CPU time with the last release's. BenchmarkOverload shows what an account that sends
 // ten times the load does to memory and to a quiet account.
 //
+// BenchmarkAuthorizedCalls compares calls that IAM decides and that the audit log records, and idle memory.
+//
 // What each stage of the pipeline costs, with allocations, is a benchmark of ingress/aws (BenchmarkStages).
 //
 //	make bench

@@ -18,7 +18,10 @@ func newIgnored(a *app) *cobra.Command {
 		Short: "List the settings that resources store but that have no effect",
 		Long: `List the settings that the cloud accepted, stores and returns, but does not implement, such as
 performance hints and monitoring levels. Settings that protect data or security are never ignored:
-they work, or the request is rejected.`,
+they work, or the request is rejected.
+
+The list also has each condition key that a stored policy tests and that no call has in this cloud,
+because its feature is absent or its name is misspelt.`,
 		Example: "  spinifex ignored --service rds",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

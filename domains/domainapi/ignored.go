@@ -3,7 +3,10 @@ package domainapi
 import (
 	"context"
 	"errors"
+	"strings"
 
+	"github.com/mulgadc/spinifex/foundation/aws"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
@@ -19,6 +22,34 @@ type IgnoredSetting struct {
 	Name string `json:"name"`
 	// Value is short and never a secret. A list or a document is summarized, as in "2 rules".
 	Value string `json:"value"`
+	// Policy is a stored policy document, in place of Value. The report has a setting for each condition key that the
+	// document tests and that the cloud never sets.
+	Policy string `json:"-"`
+}
+
+// AppendPolicy appends a setting with a Policy, unless the document cannot test a condition key.
+func AppendPolicy(settings []IgnoredSetting, stored IgnoredSetting) []IgnoredSetting {
+	if !strings.Contains(stored.Policy, "Condition") && !strings.ContainsAny(stored.Policy, `$\`) {
+		return settings
+	}
+	return append(settings, stored)
+}
+
+// findPolicies returns the IgnoredFinder for the policies of a type of resource.
+func findPolicies(t resource.Descriptor) IgnoredFinder {
+	return FindIgnored(aws.SigningName(t.Service), t.Records, func(snapshot *records.Snapshot) []IgnoredSetting {
+		var settings []IgnoredSetting
+		for arn, document := range t.Policies(snapshot) {
+			parsed, _ := aws.ParseARN(arn) // the type has formatted it
+			name := parsed.Resource
+			for _, separator := range []string{"/", ":"} {
+				name = strings.TrimPrefix(name, t.Name+separator)
+			}
+			stored := IgnoredSetting{Resource: t.Name + " " + name, Name: "Policy", Policy: document}
+			settings = AppendPolicy(settings, stored)
+		}
+		return settings
+	})
 }
 
 // IgnoredFinder returns a service's ignored settings in one account, or in all accounts if account is empty. It runs

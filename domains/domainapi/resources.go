@@ -37,6 +37,13 @@ func (m Module) WithResources(types ...resource.Descriptor) Module {
 // the operation that resolves them. Call it once, with all types.
 func (d Domain) WithResources(types ...resource.Descriptor) Domain {
 	d.Taggable = slices.Concat(d.Taggable, taggableKinds(types))
+	listed := map[string]bool{} // several types may refer to one kind of record
+	for _, t := range types {
+		if t.Policies != nil && !listed[t.Kind] {
+			listed[t.Kind] = true
+			d.Ignored = append(slices.Clip(d.Ignored), findPolicies(t))
+		}
+	}
 	if slices.ContainsFunc(d.Operations, func(op aws.Operation) bool { return op.Refs != nil }) {
 		d.Operations = append(slices.Clone(d.Operations), resource.ResolveOperation(types...))
 	}

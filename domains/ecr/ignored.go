@@ -29,6 +29,10 @@ func (s *Service) findIgnored(ctx context.Context, account string) ([]domainapi.
 		if err != nil {
 			return found, err
 		}
+		found = domainapi.AppendPolicy(found, domainapi.IgnoredSetting{
+			Account: r.Account, Service: signingName, Resource: "repository " + r.Name,
+			Name: "policyText", Policy: r.Effective,
+		})
 		if r.ScanOnPush {
 			found = append(found, domainapi.IgnoredSetting{
 				Account:  r.Account,

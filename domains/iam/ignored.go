@@ -46,18 +46,39 @@ func (s *Service) ignoredIn(ctx context.Context, account string) ([]domainapi.Ig
 			Account: account, Service: api.Service, Resource: resource, Name: name, Value: value,
 		})
 	}
+	addPolicy := func(resource, name, document string) {
+		settings = domainapi.AppendPolicy(settings, domainapi.IgnoredSetting{
+			Account: account, Service: api.Service, Resource: resource, Name: name, Policy: document,
+		})
+	}
+	addInline := func(owner string, held grants) {
+		for name, document := range held.Inline {
+			addPolicy(owner+", policy "+name, "PolicyDocument", document)
+		}
+	}
+	policies, policiesErr := s.policies.list(ctx, account)
+	for _, p := range policies {
+		addPolicy("policy "+p.Name, "PolicyDocument", p.defaultDocument())
+	}
+	groups, groupsErr := s.groups.list(ctx, account)
+	for _, group := range groups {
+		addInline("group "+group.Name, group.grants)
+	}
 	providers, providersErr := s.saml.list(ctx, account)
 	for _, p := range providers {
 		add("SAML provider "+p.Name, "SAMLMetadataDocument", "1 document")
 	}
 	users, usersErr := s.users.list(ctx, account)
 	for _, user := range users {
+		addInline("user "+user.Name, user.grants)
 		if len(user.SSH) > 0 {
 			add("user "+user.Name, "SSHPublicKeys", strconv.Itoa(len(user.SSH)))
 		}
 	}
 	roles, rolesErr := s.roles.list(ctx, account)
 	for _, role := range roles {
+		addInline("role "+role.Name, role.grants)
+		addPolicy("role "+role.Name, "AssumeRolePolicyDocument", role.Trust)
 		for _, arn := range slices.Sorted(maps.Keys(role.TrustIDs)) {
 			if role.TrustIDs[arn] == foreignID {
 				add("role "+role.Name, "AssumeRolePolicyDocument.Principal", arn)
@@ -70,5 +91,5 @@ func (s *Service) ignoredIn(ctx context.Context, account string) ([]domainapi.Ig
 	} else if configErr == nil && config.Password != nil && config.Password.AllowChange {
 		add("password policy", "AllowUsersToChangePassword", "true")
 	}
-	return settings, errors.Join(providersErr, usersErr, rolesErr, configErr)
+	return settings, errors.Join(policiesErr, groupsErr, providersErr, usersErr, rolesErr, configErr)
 }

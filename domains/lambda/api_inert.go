@@ -3,6 +3,8 @@ package lambda
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"strings"
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
@@ -110,7 +112,15 @@ func findIgnored(snap *records.Snapshot) []domainapi.IgnoredSetting {
 			add(f.Name, "RecursiveLoop", loopsTerminated)
 		}
 	}
+	addPolicy := func(resource string, p permissions) {
+		stored := domainapi.IgnoredSetting{Resource: resource, Name: "Policy", Policy: p.Document}
+		found = domainapi.AppendPolicy(found, stored)
+	}
+	for l := range records.Each[layer](snap) {
+		addPolicy(fmt.Sprintf("layer %s:%d", l.Name, l.Number), l.Policy)
+	}
 	for stored := range records.Each[settings](snap) {
+		addPolicy(strings.TrimSuffix("function "+stored.Function+":"+stored.Qualifier, ":"), stored.Policy)
 		if stored.PinnedRuntime {
 			add(stored.Function+":"+stored.Qualifier, "UpdateRuntimeOn", updateWithFunction)
 		}

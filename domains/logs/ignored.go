@@ -30,12 +30,12 @@ func (s *Service) findIgnored(ctx context.Context, account string) ([]domainapi.
 			})
 		}
 	}
-	principals, err := s.ignoredPrincipals(ctx, account)
-	return append(found, principals...), err
+	policies, err := s.ignoredInPolicies(ctx, account)
+	return append(found, policies...), err
 }
 
-// ignoredPrincipals lists the resource policies that name principals to which they are never applied.
-func (s *Service) ignoredPrincipals(ctx context.Context, account string) ([]domainapi.IgnoredSetting, error) {
+// ignoredInPolicies lists the resource policies, and their principals to which they are never applied.
+func (s *Service) ignoredInPolicies(ctx context.Context, account string) ([]domainapi.IgnoredSetting, error) {
 	var found []domainapi.IgnoredSetting
 	for stored, err := range s.store.EachPolicy(ctx, account) {
 		if err != nil {
@@ -51,12 +51,16 @@ func (s *Service) ignoredPrincipals(ctx context.Context, account string) ([]doma
 				principals = append(principals, named.Value)
 			}
 		}
-		if len(principals) == 0 {
-			continue
-		}
 		name := "resource policy " + stored.Name
 		if stored.Group != "" {
 			name = "log group " + stored.Group
+		}
+		found = domainapi.AppendPolicy(found, domainapi.IgnoredSetting{
+			Account: stored.Account, Service: signingName, Resource: name,
+			Name: "policyDocument", Policy: stored.Document,
+		})
+		if len(principals) == 0 {
+			continue
 		}
 		found = append(found, domainapi.IgnoredSetting{
 			Account:  stored.Account,

@@ -18,6 +18,9 @@ func (s *Service) findIgnored(ctx context.Context, account string) ([]domainapi.
 		if account != "" && b.Account != account {
 			continue
 		}
+		found = domainapi.AppendPolicy(found, domainapi.IgnoredSetting{
+			Account: b.Account, Service: api.Service, Resource: "bucket " + b.Name, Name: "Policy", Policy: b.Policy,
+		})
 		settings := ignoredSettings(b)
 		for _, name := range slices.Sorted(maps.Keys(settings)) {
 			found = append(found, domainapi.IgnoredSetting{

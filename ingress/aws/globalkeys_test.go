@@ -127,7 +127,7 @@ func TestGlobalKeys(t *testing.T) {
 			assert.Equal(t, slices.Contains(on, path), denies(path, "Null", key, "false"), "%s on %s", key, path)
 		}
 	}
-	assert.ElementsMatch(t, readKeys(t, "../../domains/iam/keys_global.txt"), names)
+	assert.ElementsMatch(t, readKeys(t, "../../runtime/ignored/keys_global.txt"), names)
 	for _, keys := range inapplicableKeys() {
 		names = append(names, strings.Fields(keys)...)
 	}

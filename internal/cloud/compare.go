@@ -17,6 +17,14 @@ func StartRelease(t testing.TB, opts Options) *Node {
 	return startMeasured(t, binary, opts)
 }
 
+// StartLastRelease is StartRelease with the binary of process.LastRelease.
+func StartLastRelease(t testing.TB, opts Options) *Node {
+	t.Helper()
+	binary, err := process.ReleaseBinary(t.Context(), process.LastRelease)
+	require.NoError(t, err)
+	return startMeasured(t, binary, opts)
+}
+
 // StartCurrent is StartRelease with the binary of this tree.
 func StartCurrent(t testing.TB, opts Options) *Node {
 	t.Helper()

@@ -75,18 +75,25 @@ func ListIgnored(ctx context.Context, conn *messaging.Conn, query IgnoredQuery) 
 func findIgnored(ctx context.Context, finders []domainapi.IgnoredFinder, query IgnoredQuery) IgnoredReport {
 	settings := []domainapi.IgnoredSetting{}
 	var failures error
+	keys := newConditionKeys()
 	for _, find := range finders {
 		found, err := find(ctx, query.Account)
 		failures = errors.Join(failures, err)
 		for _, setting := range found {
-			if query.Service == "" || setting.Service == query.Service {
+			switch {
+			case query.Service != "" && setting.Service != query.Service:
+			case setting.Policy == "":
 				settings = append(settings, setting)
+			default:
+				unset, err := keys.inPolicy(setting)
+				failures = errors.Join(failures, err)
+				settings = append(settings, unset...)
 			}
 		}
 	}
 	slices.SortFunc(settings, func(a, b domainapi.IgnoredSetting) int {
 		return cmp.Or(cmp.Compare(a.Account, b.Account), cmp.Compare(a.Service, b.Service),
-			cmp.Compare(a.Resource, b.Resource), cmp.Compare(a.Name, b.Name))
+			cmp.Compare(a.Resource, b.Resource), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Value, b.Value))
 	})
 	report := IgnoredReport{Total: len(settings)}
 	report.Settings = settings[:max(0, min(len(settings), query.Limit, MaxIgnored))]

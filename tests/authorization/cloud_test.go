@@ -22,6 +22,7 @@ import (
 type testCloud struct {
 	endpoint string
 	image    string
+	conn     *messaging.Conn
 	accounts *operator.Accounts
 	observer *observer
 }
@@ -44,6 +45,7 @@ func startCloud(t *testing.T) *testCloud {
 		messaging.Options{Name: "test/cli", URL: access.URL, User: access.User, Password: access.Password})
 	require.NoError(t, err)
 	t.Cleanup(conn.Close)
+	c.conn = conn
 	c.accounts, err = operator.OpenAccounts(cfg, conn)
 	require.NoError(t, err)
 	fixture.AddIdleHost(t, cfg.Node.DataDir)

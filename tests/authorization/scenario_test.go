@@ -22,6 +22,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/internal/testkit"
+	"github.com/mulgadc/spinifex/runtime/ignored"
 )
 
 // recordedCall is one call with IAM's decisions. operation has the form of an action.
@@ -99,6 +100,9 @@ func (s *scenario) serve(r request) any {
 		s.volatile = append(s.volatile, strings.ToLower(r.Name))
 	case "stub":
 		s.stubs[r.Name] = r.Output
+	case "ignored":
+		query := ignored.IgnoredQuery{Account: r.Value, Limit: ignored.MaxIgnored}
+		return testkit.Must(ignored.ListIgnored(s.t.Context(), s.cloud.conn, query))(s.t)
 	case "account":
 		key := s.createAccount("<other-account>")
 		return map[string]string{"Account": key.Account, "AccessKeyID": key.AccessKeyID, "Secret": key.Secret}

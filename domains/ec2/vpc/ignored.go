@@ -18,6 +18,9 @@ func IgnoredSettings(snapshot *records.Snapshot) []domainapi.IgnoredSetting {
 		}
 	}
 	for endpoint := range records.Each[ec2api.Endpoint](snapshot) {
+		settings = domainapi.AppendPolicy(settings, domainapi.IgnoredSetting{
+			Resource: "VPC endpoint " + endpoint.ID, Name: "PolicyDocument", Policy: endpoint.Policy,
+		})
 		if endpoint.Label() == ec2api.DynamoDB {
 			add("VPC endpoint "+endpoint.ID, "ServiceName", endpoint.Service)
 		}

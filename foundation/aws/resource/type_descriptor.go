@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
+	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
 // Descriptor is a Type without its record type, for the parts of the platform that handle all resources alike.
@@ -19,6 +20,9 @@ type Descriptor struct {
 	Tagged func(ctx context.Context, account string, arns []string) (map[string][]Tag, error)
 	// ChangeTags is Type.ChangeTags, restricted to the caller's account.
 	ChangeTags func(ctx context.Context, call *aws.Call, arn string, add []Tag, remove []string) error
+	// Policies returns the policy documents in a snapshot of Records, by ARN. It is nil for a type without policies.
+	Policies func(*records.Snapshot) map[string]string
+	Records  *records.Records
 
 	matches func(arn string) bool
 	resolve func(ctx context.Context, call *aws.Call, query *aws.ResolveInput) (*aws.Facts, error)
@@ -31,7 +35,11 @@ func (t Type[R]) Descriptor() Descriptor {
 		Name:    t.Name,
 		Kind:    kindOf(&t),
 		Quota:   t.Quota,
+		Records: t.Records,
 		matches: t.Matches,
+	}
+	if t.Policy != nil {
+		d.Policies = func(snapshot *records.Snapshot) map[string]string { return listPolicies(&t, snapshot) }
 	}
 	d.Tagged = func(ctx context.Context, account string, arns []string) (map[string][]Tag, error) {
 		return listTagged(ctx, &t, account, arns)
@@ -50,6 +58,16 @@ func (t Type[R]) Descriptor() Descriptor {
 		return t.ChangeTags(ctx, call, arn, add, remove)
 	}
 	return d
+}
+
+func listPolicies[R Record](t *Type[R], snapshot *records.Snapshot) map[string]string {
+	documents := map[string]string{}
+	for _, record := range snapshot.All(kindOf(t)) {
+		if r := record.(R); t.Hidden == nil || !t.Hidden(snapshot, r) {
+			documents[arnOf(t, r)] = t.Policy(r).Document
+		}
+	}
+	return documents
 }
 
 func listTagged[R Record](ctx context.Context, t *Type[R], account string, arns []string) (map[string][]Tag, error) {

@@ -80,6 +80,11 @@ def other_account():
     return key["Account"], {"aws_access_key_id": key["AccessKeyID"], "aws_secret_access_key": key["Secret"]}
 
 
+def ignored():
+    """Returns the account's report of "spinifex ignored"."""
+    return _ask("ignored", value=ACCOUNT)
+
+
 def wait(condition):
     """Returns the first true result of condition."""
     deadline = time.monotonic() + 120

@@ -111,7 +111,7 @@ func (s *Service) verifyToken(ctx context.Context, account, text string) (*webId
 		return nil, tokenFault(err)
 	}
 	who := &webIdentity{provider: provider, claims: claims, audience: claims.Audience[0]}
-	if len(claims.Audience) > 1 && claims.AuthorizedParty != "" {
+	if claims.AuthorizedParty != "" { // as on AWS, azp replaces aud, which remains in the key oaud
 		who.audience = claims.AuthorizedParty
 	}
 	now := time.Now()

@@ -52,6 +52,11 @@ func TestWebIdentity(t *testing.T) {
 	assert.Equal(t, "sts.amazonaws.com", *out.Audience)
 	require.NoError(t, r.ask(callerOf(out.Credentials), "s3", "GetObject", "arn:aws:s3:::b/k"))
 
+	_, err = r.web(role, issuer.Token(t, map[string]any{"aud": "x", "azp": "sts.amazonaws.com"}))
+	require.NoError(t, err)
+	_, err = r.web(role, issuer.Token(t, map[string]any{"azp": "mine"}))
+	requireCode(t, "AccessDenied", err, "Not authorized")
+
 	tags := map[string]any{
 		"https://aws.amazon.com/tags":            map[string]any{"principal_tags": map[string][]string{"team": {"red"}}, "transitive_tag_keys": []string{"team"}},
 		"https://aws.amazon.com/source_identity": "alice",

@@ -10,6 +10,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 )
 
 // redeemCall exchanges a session's token for its ticket at the daemon that issued it. An unknown token has none.
@@ -56,11 +57,14 @@ func (s *Service) sessionKeys(ctx context.Context, call *aws.Call, id string) (a
 	if !ok {
 		return nil, nil // the handler rejects the ID
 	}
+	if !s.host.FormatEnabled(formats.AuditTrails) {
+		return nil, nil // the NATS server of an earlier release would drop a gateway's request
+	}
 	ctx, cancel := context.WithDeadline(ctx, call.Deadline)
 	defer cancel()
 	keys, err := sessionKeysCall.CallNode(ctx, s.host.RPC, mark, call.Account+" "+id)
 	if errors.Is(err, messaging.ErrNoResponders) {
-		return nil, nil // the daemon runs an earlier release, or the handler will not reach it either
+		return nil, nil // the handler will not reach the daemon either
 	}
 	return keys, err
 }

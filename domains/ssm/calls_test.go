@@ -16,6 +16,7 @@ import (
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ssm"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
@@ -74,4 +75,8 @@ func TestTerminateSession_Keys(t *testing.T) {
 		"ssm:resourceTag/aws:ssmmessages:target-id":  {"i-1"},
 	}, keysFor(starter.Account))
 	assert.Empty(t, keysFor("000000000002"))
+
+	host.FormatEnabled = func(formats.Feature) bool { return false }
+	s = New(host)
+	assert.Empty(t, keysFor(starter.Account), "no request is sent during an upgrade")
 }

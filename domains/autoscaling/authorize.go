@@ -10,6 +10,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/autoscaling"
 	"github.com/mulgadc/spinifex/foundation/aws/api/ec2"
+	"github.com/mulgadc/spinifex/foundation/aws/authz"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
@@ -66,8 +67,10 @@ func (s *Service) authorizeTags(ctx context.Context, call *aws.Call, g *group, t
 		return err
 	}
 	need := aws.Permission{Action: "autoscaling:CreateOrUpdateTags", Resource: s.arn(g), Conditions: newGroupKeys(tags)}
-	granted := []aws.Grant{{Grantee: call.Principal, Issuer: call.Account}}
-	return permit(ctx, need, aws.ResourcePolicy{Account: call.Account, Grants: granted})
+	if err := permit(ctx, need, aws.ResourcePolicy{Account: call.Account}); !authz.IsImplicitDenial(err) {
+		return err
+	}
+	return nil
 }
 
 func planSettings(p *aws.Plan, in *settings) error {

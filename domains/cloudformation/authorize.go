@@ -8,6 +8,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/cloudformation/store"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/cloudformation"
+	"github.com/mulgadc/spinifex/foundation/aws/authz"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
 
@@ -89,9 +90,9 @@ func (s *Service) authorizeTags(
 	if err != nil {
 		return err
 	}
-	granted := []aws.Grant{{Grantee: call.Principal, Issuer: call.Account}}
 	for _, need := range needs {
-		if err := permit(ctx, need, aws.ResourcePolicy{Account: call.Account, Grants: granted}); err != nil {
+		err := permit(ctx, need, aws.ResourcePolicy{Account: call.Account})
+		if err != nil && !authz.IsImplicitDenial(err) {
 			return err
 		}
 	}

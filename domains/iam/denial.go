@@ -9,6 +9,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/iam/iamapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
+	"github.com/mulgadc/spinifex/foundation/aws/authz"
 	"github.com/mulgadc/spinifex/foundation/aws/policy"
 	"github.com/mulgadc/spinifex/foundation/seal"
 )
@@ -42,7 +43,7 @@ func (d *denial) Error() string {
 
 // answer is a denial as clients of the protocol read it. Those of EC2 get the details too, sealed, for
 // sts:DecodeAuthorizationMessage.
-func (d *Directory) answer(a *aws.Authorization, no *denial) *aws.Error {
+func (d *Directory) answer(a *aws.Authorization, no *denial) error {
 	e := &aws.Error{Code: "AccessDenied", Status: http.StatusForbidden, Message: no.Error()}
 	switch a.Protocol {
 	case "ec2":
@@ -57,6 +58,9 @@ func (d *Directory) answer(a *aws.Authorization, no *denial) *aws.Error {
 		e.Code, e.Status = "AccessDeniedException", http.StatusBadRequest
 	case "rest-json":
 		e.Code = "AccessDeniedException"
+	}
+	if !no.decision.Explicit {
+		return authz.ImplicitDenial(e)
 	}
 	return e
 }

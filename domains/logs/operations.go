@@ -11,6 +11,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/logs/store"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/logs"
+	"github.com/mulgadc/spinifex/foundation/aws/authz"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/state/groupcommit"
 	"github.com/mulgadc/spinifex/providers/objectstore"
@@ -94,16 +95,10 @@ func guardCreation(ctx context.Context, call *aws.Call, in any, may aws.Permit) 
 		return ctx, err
 	}
 	err := check(api.OpTagResource)
-	if isImplicitDenial(err) && check(api.OpTagLogGroup) == nil {
+	if authz.IsImplicitDenial(err) && check(api.OpTagLogGroup) == nil {
 		return ctx, nil
 	}
 	return ctx, err
-}
-
-// isImplicitDenial reports whether a permission is merely not allowed. Only the message tells that from a Deny.
-func isImplicitDenial(err error) bool {
-	denial, ok := errors.AsType[*aws.Error](err)
-	return ok && strings.HasPrefix(denial.Code, "AccessDenied") && !strings.Contains(denial.Message, "explicit deny")
 }
 
 // planUnmasking asks for logs:Unmask on the target of a read that sets unmask.

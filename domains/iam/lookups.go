@@ -1,12 +1,14 @@
 package iam
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"strings"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
+	"github.com/mulgadc/spinifex/foundation/aws/authz"
 	"github.com/mulgadc/spinifex/foundation/aws/policy"
 )
 
@@ -26,27 +28,46 @@ func (d *Directory) lookupsFor(a *aws.Authorization, policies *policy.Set) looku
 	all := a.Observe != nil
 	ofService := func(key string) bool {
 		namespace, name, _ := strings.Cut(key, ":")
-		return namespace == aws.Namespace(a.Operation.Service) && !strings.HasPrefix(name, "resourcetag/")
+		return involves(a, namespace) && !strings.HasPrefix(name, "resourcetag/")
 	}
 	return lookupNeeded{
 		tags:   a.Tags != nil && (all || policies.ByTags() || d.resourcePolicyTestsTags(a)),
 		keys:   a.Describe != nil && (all || policies.By(a.DescribedKeys)),
-		stored: a.StoredKeys != nil && (all || policies.Tests(ofService)),
+		stored: a.StoredKeys != nil && (all || policies.Tests(ofService) || d.resourcePolicyTests(a, ofService)),
 	}
 }
 
-// resourcePolicyTestsTags reports whether the policy of one of the call's resources tests a resource's tags.
-func (d *Directory) resourcePolicyTestsTags(a *aws.Authorization) bool {
+// involves reports whether a call needs a permission in an IAM namespace.
+func involves(a *aws.Authorization, namespace string) bool {
+	return namespace == aws.Namespace(a.Operation.Service) || slices.ContainsFunc(a.Needs, func(p aws.Permission) bool {
+		prefix, _, _ := strings.Cut(p.Action, ":")
+		return prefix == namespace
+	})
+}
+
+// anyResourcePolicy reports whether the policy of one of the call's resources matches.
+func (d *Directory) anyResourcePolicy(a *aws.Authorization, match func(*policy.Policy) bool) bool {
 	for _, on := range a.Policies {
 		if on.Document == "" {
 			continue
 		}
 		// The decision reports a policy that does not parse.
-		if p, err := d.cache.Parse(on.Document, policy.Resource); err == nil && p.ByTags {
+		if p, err := d.cache.Parse(on.Document, policy.Resource); err == nil && match(p) {
 			return true
 		}
 	}
 	return false
+}
+
+func (d *Directory) resourcePolicyTestsTags(a *aws.Authorization) bool {
+	return d.anyResourcePolicy(a, func(p *policy.Policy) bool { return p.ByTags })
+}
+
+func (d *Directory) resourcePolicyTests(a *aws.Authorization, match func(key string) bool) bool {
+	return d.anyResourcePolicy(a, func(p *policy.Policy) bool {
+		alone := policy.Set{Identity: []policy.Source{{Policy: p}}}
+		return alone.Tests(match)
+	})
 }
 
 // addResourceTags adds the tags of a service's resource to a request, which may have some of them already.
@@ -69,15 +90,16 @@ func (d *Directory) weigh(ctx context.Context, a *aws.Authorization) error {
 	if !ok {
 		return err
 	}
+	arns := outside(a)
 	known, err := &seen{}, error(nil)
 	if wanted.tags {
-		known.tags, err = a.Tags(ctx, outside(a))
+		known.tags, err = a.Tags(ctx, arns)
 	}
 	if wanted.keys && err == nil {
-		known.keys, err = a.Describe(ctx, outside(a))
+		known.keys, err = a.Describe(ctx, arns)
 	}
 	if wanted.stored && err == nil {
-		known.stored, err = a.StoredKeys(outside(a))
+		known.stored, err = a.StoredKeys(arns)
 	}
 	if err != nil {
 		return aws.Unavailable(
@@ -89,16 +111,17 @@ func (d *Directory) weigh(ctx context.Context, a *aws.Authorization) error {
 // outside are the ARNs of single resources that a call is about and that are not IAM's.
 func outside(a *aws.Authorization) []string {
 	var out []string
-	add := func(text string) {
-		if arn, err := aws.ParseARN(text); err == nil && arn.Service != "iam" && !strings.Contains(arn.Resource, "*") && !slices.Contains(out, text) {
+	add := func(action, text string) {
+		if arn, err := aws.ParseARN(text); err == nil && arn.Service != "iam" && !authz.IsPlaceholder(action, arn) {
 			out = append(out, text)
 		}
 	}
 	for _, arn := range a.Resources {
-		add(arn)
+		add(cmp.Or(a.Action, a.Operation.IAMAction()), arn)
 	}
 	for _, p := range a.Needs {
-		add(p.Resource)
+		add(p.Action, p.Resource)
 	}
-	return out
+	slices.Sort(out)
+	return slices.Compact(out)
 }

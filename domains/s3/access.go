@@ -68,6 +68,13 @@ func (b *bucket) policyWith(granted []aws.Grant) aws.ResourcePolicy {
 	return on
 }
 
+// addConditionKeys adds the keys that every action on the bucket or its objects has.
+func (b *bucket) addConditionKeys(keys map[string][]string) {
+	keys["s3:ResourceAccount"] = []string{b.Account}
+	addTagKeys(keys, "aws:ResourceTag/", b.Tags)
+	addTagKeys(keys, "s3:BucketTag/", b.Tags)
+}
+
 // decide has IAM evaluate an action.
 func (r *request) decide(ctx context.Context, action string, b *bucket, key string, more map[string][]string,
 	on aws.ResourcePolicy) error {
@@ -79,9 +86,7 @@ func (r *request) decide(ctx context.Context, action string, b *bucket, key stri
 	}
 	keys := maps.Clone(r.keys)
 	maps.Copy(keys, more)
-	keys["s3:ResourceAccount"] = []string{b.Account}
-	addTagKeys(keys, "aws:ResourceTag/", b.Tags)
-	addTagKeys(keys, "s3:BucketTag/", b.Tags)
+	b.addConditionKeys(keys)
 	err := r.permit(ctx, aws.Permission{Action: "s3:" + action, Resource: arnOf(b.Name, key), Conditions: keys}, on)
 	if err == nil && foreign && len(on.Grants) > 0 {
 		r.usedACL.Store(true)

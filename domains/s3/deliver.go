@@ -76,6 +76,7 @@ func (s *Service) authorizeDelivery(ctx context.Context, b *bucket, d s3api.Deli
 		return err
 	}
 	keys := map[string][]string{"s3:x-amz-acl": {"bucket-owner-full-control"}}
+	b.addConditionKeys(keys)
 	addKMSKeyCondition(keys, sseRequest{}.withDefaults(b), s.host.Region, d.Account)
 	err = permit(ctx, aws.Permission{
 		Action:     "s3:PutObject",

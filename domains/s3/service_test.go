@@ -101,10 +101,11 @@ func TestDeliveriesFollowTheBucketPolicy(t *testing.T) {
 	s.host.Calls = &awstest.Invoker{Permits: func(as aws.Identity) (aws.Permit, error) {
 		return func(ctx context.Context, need aws.Permission, on aws.ResourcePolicy) error {
 			return directory.Authorize(ctx, &aws.Authorization{
-				Call:      &aws.Call{Account: as.Account, Principal: as.Service, Via: []string{as.Service}},
-				Action:    need.Action,
-				Resources: []string{need.Resource},
-				Policies:  map[string]aws.ResourcePolicy{need.Resource: on},
+				Call:       &aws.Call{Account: as.Account, Principal: as.Service, Via: []string{as.Service}},
+				Action:     need.Action,
+				Resources:  []string{need.Resource},
+				Policies:   map[string]aws.ResourcePolicy{need.Resource: on},
+				Conditions: need.Conditions,
 			})
 		}, nil
 	}}
@@ -119,6 +120,15 @@ func TestDeliveriesFollowTheBucketPolicy(t *testing.T) {
 		require.NoError(t, s.update(ctx, b, func(b *bucket) error {
 			b.Policy = `{"Statement":{"Effect":"` + effect + `","Principal":{"Service":"logs.amazonaws.com"},
 				"Action":"s3:PutObject","Resource":"arn:aws:s3:::logs/*"}}`
+			return nil
+		}))
+		assert.Equal(t, want, allowed())
+	}
+	for env, want := range map[string][]string{"dev": {alice}, "prod": {}} {
+		require.NoError(t, s.update(ctx, b, func(b *bucket) error {
+			b.Tags = map[string]string{"env": env}
+			b.Policy = `{"Statement":{"Effect":"Deny","Principal":"*","Action":"s3:PutObject",
+				"Resource":"arn:aws:s3:::logs/*","Condition":{"StringEquals":{"s3:BucketTag/env":"prod"}}}}`
 			return nil
 		}))
 		assert.Equal(t, want, allowed())

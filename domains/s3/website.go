@@ -200,8 +200,9 @@ func (site website) mayRedirect(ctx context.Context) error {
 	need := aws.Permission{
 		Action:     "s3:GetObject",
 		Resource:   arnOf(b.Name, "") + "/" + site.key,
-		Conditions: map[string][]string{"s3:ResourceAccount": {b.Account}},
+		Conditions: map[string][]string{},
 	}
+	b.addConditionKeys(need.Conditions)
 	public := []aws.Grant{{Grantee: policy.Everyone, Issuer: b.Account}}
 	return site.request.permit(ctx, need, aws.ResourcePolicy{Account: b.Account, Grants: public})
 }

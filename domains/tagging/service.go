@@ -1,8 +1,6 @@
 package tagging
 
 import (
-	"strings"
-
 	"github.com/mulgadc/spinifex/domains/tagging/taggingapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/resourcegroupstaggingapi"
@@ -44,31 +42,10 @@ func (s *Service) operations() []aws.Operation {
 	}
 }
 
-// planChange authorizes a change of tags. Buckets get S3's own name for their tags, which the gateway does not know.
+// planChange authorizes a change of tags.
 func (s *Service) planChange(p *aws.Plan, arns []string, action func(taggingapi.Kind) string) error {
 	p.On(aws.AnyResource, nil)
 	p.Needs = needed(s.deps.Kinds, arns, action)
-	var buckets []string
-	for _, need := range p.Needs {
-		if strings.HasPrefix(need.Action, "s3:") {
-			buckets = append(buckets, need.Resource)
-		}
-	}
-	if len(buckets) == 0 {
-		return nil
-	}
-	out, err := p.Lookup("tagging", api.OpGetResources, &api.GetResourcesInput{ResourceARNList: buckets})
-	if err != nil {
-		return err
-	}
-	p.KeysByARN = map[string]map[string][]string{}
-	for _, bucket := range out.(*api.GetResourcesOutput).ResourceTagMappingList {
-		keys := aws.Keys{}
-		for _, tag := range bucket.Tags {
-			keys.AddTag("s3:BucketTag/", *tag.Key, *tag.Value)
-		}
-		p.KeysByARN[*bucket.ResourceARN] = keys
-	}
 	return nil
 }
 

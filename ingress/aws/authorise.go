@@ -26,6 +26,9 @@ func (p *Pipeline) authorise(ctx context.Context, x *exchange) error {
 	if err := p.bucketPolicies(ctx, x, a); err != nil {
 		return err
 	}
+	if err := p.addForeignKeys(ctx, a); err != nil {
+		return err
+	}
 	targets := plan.Targets
 	if len(targets) == 0 && len(plan.Refs) == 0 {
 		targets = []aws.Target{{ARN: aws.AnyResource}}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
+	"github.com/mulgadc/spinifex/foundation/aws/authz"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 )
 
@@ -147,11 +148,11 @@ func (p *Pipeline) authorizeARNs(ctx context.Context, a *aws.Authorization) erro
 func (p *Pipeline) resolveARN(
 	ctx context.Context, a *aws.Authorization, need aws.Permission,
 ) (*aws.Authorization, error) {
-	if _, known := a.Policies[need.Resource]; known || strings.ContainsAny(need.Resource, "*?") {
+	if _, known := a.Policies[need.Resource]; known || need.Resource == aws.AnyResource {
 		return nil, nil
 	}
 	arn, err := aws.ParseARN(need.Resource)
-	if err != nil || p.services.resolvers[aws.SigningName(arn.Service)] == nil {
+	if err != nil || p.services.resolvers[aws.SigningName(arn.Service)] == nil || authz.IsPlaceholder(need.Action, arn) {
 		return nil, nil
 	}
 	stated := map[string][]string{}

@@ -1,4 +1,5 @@
-from scenario import check, setup
+from scenario import allowed, check, denied, setup, under
+from shorthand import allow, deny
 from sweep import sweep
 
 ecs = setup("ecs")
@@ -10,3 +11,9 @@ admin = setup("application-autoscaling")
 arn = admin.register_scalable_target(**target, MinCapacity=0, MaxCapacity=1, Tags={"env": "prod"})["ScalableTargetARN"]
 
 sweep(check("application-autoscaling"), target | {"ResourceARN": arn, "Tags": {"team": "blue"}, "TagKeys": ["team"]})
+
+# Scaling needs ecs:UpdateService, with the keys that ECS gives it.
+for key, value in ("ecs:cluster", "*:cluster/main"), ("ecs:task-definition", "*/web:1"):
+    for operator, expect in ("StringLike", denied), ("StringNotLike", allowed):
+        scaler = under("application-autoscaling", allow("*"), deny("ecs:*", "*", {operator: {key: value}}))
+        expect(scaler.register_scalable_target, **target)

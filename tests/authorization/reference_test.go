@@ -164,3 +164,25 @@ func (c *comparison) compareDecision(d aws.Permission) {
 		c.expect(strings.Contains(key, ":resourcetag/"), "extra", d.Action, types[0].Name, key)
 	}
 }
+
+func TestCompare_ReportsEachKindOfDifference(t *testing.T) {
+	const queue = "arn:aws:sqs:us-east-1:111122223333:orders"
+	call := func(operation, action, arn string, keys aws.Keys) recordedCall {
+		return recordedCall{operation, []aws.Permission{{Action: action, Resource: arn, Conditions: keys}}}
+	}
+	findings := loadReference(t).compare("sqs", []string{"sqs:ListQueues", "sqs:GetQueueUrl"}, []recordedCall{
+		call("sqs:GetQueueUrl", "sqs:GetQueueUrl", queue, aws.Keys{"aws:resourcetag/env": {"prod"}}),
+		call("sqs:DeleteQueue", "sqs:DeleteQueue", aws.AnyResource, nil),
+		call("sqs:PurgeQueue", "sqs:PurgeQueue", queue, aws.Keys{"sqs:size": {"1"}}),
+		call("sqs:SendMessage", "sqs:Send", queue, nil),
+	})
+	require.Equal(t, []string{
+		"action sqs:SendMessage",
+		"arn sqs:DeleteQueue *",
+		"extra sqs:PurgeQueue queue sqs:size",
+		"type sqs:DeleteQueue queue",
+		"uncalled sqs:ListQueues",
+		"unknown sqs:Send",
+		"unset sqs:PurgeQueue queue aws:ResourceTag/",
+	}, findings)
+}

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/mulgadc/spinifex/domains/sts/stsapi"
 	"github.com/mulgadc/spinifex/foundation/seal"
 )
 
@@ -47,5 +48,19 @@ func TestNodegroup_ReportsHangingUserData(t *testing.T) {
 			DescribeNodegroup $g ~> NodeCreationFailure.*script 1 has not finished.*status:CREATING
 			DescribeNodegroup $g ~> status:CREATE_FAILED
 			DescribeNodegroup $g => script 1 has not finished`)
+	})
+}
+
+func TestNodeSession_HasInstanceKeys(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.start()
+		r.world.with(func() {
+			session, err := stsapi.Open(r.Sealer, r.world.session.AccessKeyID, r.world.session.Token)
+			require.NoError(t, err)
+			assert.Regexp(t, `^\[arn:aws:ec2:r-1:\d+:instance/i-`, session.Claims["ec2:SourceInstanceARN"])
+			assert.Regexp(t, `^\[vpc-`, session.Claims["aws:Ec2InstanceSourceVpc"])
+			assert.Regexp(t, `^\[[\d.]+\]`, session.Claims["aws:Ec2InstanceSourcePrivateIPv4"])
+			assert.Equal(t, []string{"2.0"}, session.Claims["ec2:RoleDelivery"])
+		})
 	})
 }

@@ -38,6 +38,8 @@ type world struct {
 	bootstraps map[string]worker.Bootstrap
 	// tokens has the last session token that each node was sent.
 	tokens map[string]string
+	// session is the last session that any node was sent.
+	session worker.Session
 	// nodeFault is what supervisors report instead of starting the kubelet.
 	nodeFault string
 	nodes     map[string]kube.Node
@@ -282,6 +284,7 @@ func (w *world) answer(r *http.Request) any {
 		if in.Identity != nil {
 			w.bootstraps[machine] = in.Identity.Bootstrap
 			w.tokens[machine] = in.Identity.Role.Token
+			w.session = in.Identity.Role
 		}
 		return worker.Status{
 			Config: w.applied[machine], NeedsIdentity: w.applied[machine] == "", EnforcesPolicies: w.enforcing,

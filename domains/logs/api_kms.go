@@ -63,6 +63,9 @@ func (s *Service) newGroupKey(ctx context.Context, call *aws.Call, group, keyID 
 	if !strings.HasPrefix(keyID, "arn:") {
 		return nil, invalid("kmsKeyId must be the ARN of a symmetric KMS key.")
 	}
+	if err := s.authorizeAssociation(ctx, call, keyID); err != nil {
+		return nil, err
+	}
 	groupARN := logsapi.GroupARN(s.host.Region, call.Account, group)
 	key, err := s.keys.generate(ctx, keyID, groupARN)
 	refusal, refused := kmsapi.AsError(err)
@@ -76,4 +79,20 @@ func (s *Service) newGroupKey(ctx context.Context, call *aws.Call, group, keyID 
 		return nil, kmsUnavailable(err)
 	}
 	return key, nil
+}
+
+// authorizeAssociation checks that the caller may describe a key. It leaves the key's other faults to its first use.
+func (s *Service) authorizeAssociation(ctx context.Context, call *aws.Call, keyID string) error {
+	if !kmsapi.CanCheckCaller(call) {
+		return nil
+	}
+	_, err := s.keys.kms.Resolve(ctx, aws.Identity{Service: signingName + ".amazonaws.com", Caller: call}, keyID)
+	refusal, refused := kmsapi.AsError(err)
+	switch {
+	case errors.Is(err, kmsapi.ErrDenied):
+		return aws.Errorf(kmsapi.CodeAccessDenied, "%s", refusal.Message)
+	case err != nil && !refused:
+		return kmsUnavailable(err)
+	}
+	return nil
 }

@@ -24,6 +24,8 @@ func (s *Service) operations() []aws.Operation {
 	const reads, writes = false, true
 	put := operation(api.OpPutLogEvents, writes, s.PutLogEvents)
 	put.DataEvent = true
+	associate := operation(api.OpAssociateKmsKey, writes, s.AssociateKmsKey)
+	associate.CallsAsCaller = true
 	grouped := slices.Concat(s.sourceOperations(), s.filterOperations(), s.subscriptionOperations(), s.queryOperations())
 	return append(grouped,
 		s.createOperation(),
@@ -32,7 +34,7 @@ func (s *Service) operations() []aws.Operation {
 		operation(api.OpPutRetentionPolicy, writes, s.PutRetentionPolicy),
 		operation(api.OpDeleteRetentionPolicy, writes, s.DeleteRetentionPolicy),
 		operation(api.OpPutLogGroupDeletionProtection, writes, s.PutLogGroupDeletionProtection),
-		operation(api.OpAssociateKmsKey, writes, s.AssociateKmsKey),
+		associate,
 		operation(api.OpDisassociateKmsKey, writes, s.DisassociateKmsKey),
 		operation(api.OpPutResourcePolicy, writes, s.PutResourcePolicy),
 		operation(api.OpDescribeResourcePolicies, reads, s.DescribeResourcePolicies),
@@ -82,6 +84,7 @@ func resourceOf(call *aws.Call, in any) string {
 func (s *Service) createOperation() aws.Operation {
 	op := operation(api.OpCreateLogGroup, true, s.CreateLogGroup)
 	op.Guard = guardCreation
+	op.CallsAsCaller = true // for the KMS key
 	return op
 }
 

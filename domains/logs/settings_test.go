@@ -112,6 +112,28 @@ func TestResourcePolicy_Deliveries(t *testing.T) {
 	assert.NoError(t, r.Write(t.Context(), logsapi.Batch{Target: target}), "policies apply to service principals only")
 }
 
+func TestResourcePolicy_GlobalKeys(t *testing.T) {
+	r := newRig(t)
+	tags := &api.TagLogGroupRequest{LogGroupName: new("dns"), Tags: map[string]string{"env": "prod"}}
+	testkit.Must(r.TagLogGroup(t.Context(), r.call, tags))(t)
+	target := logsapi.Target{Account: testAccount, Group: "dns", Stream: "s", Service: "route53.amazonaws.com"}
+	for key, value := range map[string]string{
+		"aws:CurrentTime":               "2*Z",
+		"aws:PrincipalServiceNamesList": target.Service,
+		"aws:RequestedRegion":           "us-east-1",
+		"aws:ResourceTag/env":           "prod",
+		"aws:ViaAWSService":             "false",
+	} {
+		for _, pattern := range []string{value, "other"} {
+			document := fmt.Sprintf(`{"Version":"2012-10-17","Statement":{"Effect":"Deny","Action":"logs:*","Resource":"*",
+				"Principal":{"Service":%q},"Condition":{"ForAnyValue:StringLike":{%q:%q}}}}`, target.Service, key, pattern)
+			testkit.Must(r.putPolicy(api.PutResourcePolicyRequest{PolicyName: new("p"), PolicyDocument: &document}))(t)
+			err := r.Write(t.Context(), logsapi.Batch{Target: target})
+			assert.Equal(t, pattern == value, logsapi.Refused(err), "%s is %s: %v", key, pattern, err)
+		}
+	}
+}
+
 func TestResourcePolicy_OfGroup(t *testing.T) {
 	r := newRig(t)
 	arn := logsapi.GroupARN("us-east-1", testAccount, "dns")

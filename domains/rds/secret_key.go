@@ -3,15 +3,61 @@ package rds
 import (
 	"context"
 	"crypto/rand"
+	"errors"
+	"net/http"
 
 	"github.com/mulgadc/spinifex/domains/kms/kmsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/rds"
 )
 
+// futureSecret returns the name and ARN of a request's managed secret, with "*" for the parts that are generated later.
+func (s *Service) futureSecret(call *aws.Call, r *request) (name, arn string) {
+	name = "rds!db-*"
+	if r.DBInstanceIdentifier == nil && r.DBClusterIdentifier != nil {
+		name = "rds!cluster-*"
+	}
+	secret := aws.ARN{Service: "secretsmanager", Region: s.Region, Account: call.Account, Resource: "secret:" + name}
+	return name, secret.String()
+}
+
+// authorizeSecret checks the permissions for ManageMasterUserPassword. On AWS, RDS creates the secret as its caller.
+func (s *Service) authorizeSecret(ctx context.Context, call *aws.Call, r *request) error {
+	if !value(r.ManageMasterUserPassword) || !kmsapi.CanCheckCaller(call) {
+		return nil
+	}
+	caller := aws.Identity{Service: servicePrincipal, Caller: call}
+	if value(r.MasterUserSecretKmsKeyId) == "" {
+		_, err := s.KMS.Resolve(ctx, caller, kmsapi.AliasSecretsManager)
+		if err != nil && !errors.Is(err, kmsapi.ErrNotEnabled) {
+			return keyError(kmsapi.AliasSecretsManager, err)
+		}
+	}
+	may, err := s.Client(caller).Permit(ctx)
+	if err != nil {
+		return err
+	}
+	name, arn := s.futureSecret(call, r)
+	keys := aws.Keys{"secretsmanager:Name": {name}}
+	keys.Add("secretsmanager:KmsKeyId", value(r.MasterUserSecretKmsKeyId))
+	for _, action := range []string{"secretsmanager:CreateSecret", "secretsmanager:TagResource"} {
+		err := may(ctx, aws.Permission{Action: action, Resource: arn, Conditions: keys}, aws.ResourcePolicy{})
+		if denial, ok := errors.AsType[*aws.Error](err); ok && denial.Status < http.StatusInternalServerError {
+			return &aws.Error{Code: "AccessDenied", Status: http.StatusForbidden, Message: denial.Message}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // grantSecretKey lets RDS write a managed secret under the request's MasterUserSecretKmsKeyId. The result is zero if
 // there is none, and has no ID for the default key of Secrets Manager, which needs no grant.
 func (s *Service) grantSecretKey(ctx context.Context, call *aws.Call, r *request) (kmsapi.Grant, error) {
+	if err := s.authorizeSecret(ctx, call, r); err != nil {
+		return kmsapi.Grant{}, err
+	}
 	id := value(r.MasterUserSecretKmsKeyId)
 	if id == "" {
 		return kmsapi.Grant{}, nil
@@ -24,8 +70,11 @@ func (s *Service) grantSecretKey(ctx context.Context, call *aws.Call, r *request
 	if !key.AWSManaged {
 		// On AWS, the caller creates the secret, and so needs the permissions of a secret's writer.
 		writer := aws.Identity{Service: "secretsmanager.amazonaws.com", Caller: call}
+		_, arn := s.futureSecret(call, r)
+		pairs := kmsapi.Context{"SecretARN": arn, "SecretVersionId": "RequestToValidateKeyAccess"}
 		err := kmsapi.Authorize(ctx, s.KMS, writer,
-			kmsapi.Use{Action: "GenerateDataKey", KeyARN: key.ARN}, kmsapi.Use{Action: "Decrypt", KeyARN: key.ARN})
+			kmsapi.Use{Action: "GenerateDataKey", KeyARN: key.ARN, Context: pairs},
+			kmsapi.Use{Action: "Decrypt", KeyARN: key.ARN, Context: pairs})
 		if err != nil {
 			return kmsapi.Grant{}, keyError(id, err)
 		}

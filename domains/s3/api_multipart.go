@@ -214,7 +214,7 @@ func (s *Service) listParts(ctx context.Context, r *request, in *api.ListPartsRe
 	if err != nil {
 		return nil, err
 	}
-	if u.Checksum.Algorithm != "" { // only checksums need the key
+	if u.Checksum.Algorithm != "" || u.Encryption.Kind == index.SSEKMS { // only checksums need a customer's key
 		if _, err := s.uploadKey(ctx, r, u); err != nil {
 			return nil, err
 		}

@@ -152,7 +152,7 @@ func TestResourceTags_TestedOnlyByResourcePolicy(t *testing.T) {
 		may, err := r.Permit(t.Context(), as)
 		require.NoError(t, err)
 		assert.NoError(t, may(t.Context(), aws.Permission{Action: "s3:GetObject", Resource: "arn:aws:s3:::open/k"}, on))
-		err = may(t.Context(), aws.Permission{Action: "s3:GetObject", Resource: "arn:aws:s3:::closed/k"}, on)
+		err = may(t.Context(), aws.Permission{Action: "s3:GetObject", Resource: "arn:aws:s3:::closed/k*"}, on)
 		assert.ErrorContains(t, err, "explicit deny")
 	}
 }

@@ -88,6 +88,9 @@ func guardRails(t *testing.T, node *cloud.Node) {
 	g.defaultKeys()
 	g.customerKeys()
 	g.tagsInResourcePolicies()
+	g.tagsOfNameWithAsterisk()
+	g.masterUserSecret()
+	g.otherEntrances()
 }
 
 func (g guardRig) ownNetwork() {
@@ -105,6 +108,11 @@ func (g guardRig) ownNetwork() {
 	encrypted := map[string]string{"X-Amz-Server-Side-Encryption": "aws:kms"}
 	put := inside.SendWith(encrypted, "s3", "PUT", "/guard-rails/a", "text/plain", "a")
 	assert.Equal(g.t, http.StatusOK, put.Status, put.Body)
+	upload := g.member("UploadId", inside.SendWith(encrypted, "s3", "POST", "/guard-rails/b?uploads", "", "").Body)
+	parts := "/guard-rails/b?uploadId=" + upload
+	assert.Equal(g.t, http.StatusOK, inside.Send("s3", "GET", parts, "", "").Status)
+	withoutKey := g.assume(g.node, allowEverything, onActions("Deny", "kms:Decrypt"))
+	assert.Contains(g.t, withoutKey.Send("s3", "GET", parts, "", "").Body, "kms:Decrypt")
 	g.ok(inside, `cloudformation CreateStack {"StackName":"s","TemplateBody":"Resources: {Q: {Type: 'AWS::SQS::Queue'}}"}`)
 	testkit.Eventually(g.t, cloud.StartTimeout, func() (bool, string) {
 		body := g.ok(inside, `cloudformation DescribeStacks {"StackName":"s"}`)
@@ -150,7 +158,11 @@ func (g guardRig) customerKeys() {
 	g.ok(g.node, `sns CreateTopic {"Name":"keyed"}`)
 	const topic = `"TopicArn":"arn:aws:sns:us-east-1:$account:keyed"`
 	g.ok(g.node, `sns SetTopicAttributes {`+topic+`,"AttributeName":"KmsMasterKeyId","AttributeValue":"$key"}`)
+	g.ok(g.node, `kms PutKeyPolicy {"KeyId":"$key","Policy":`+quotedPolicy(`{"Effect":"Allow","Action":"kms:*",
+		"Principal":{"AWS":"$account","Service":"logs.us-east-1.amazonaws.com"},"Resource":"*"}`)+`}`)
 	for _, c := range [][2]string{
+		{"kms:DescribeKey", `logs CreateLogGroup {"logGroupName":"keyed","kmsKeyId":"$key"}`},
+		{"kms:DescribeKey", `logs AssociateKmsKey {"logGroupName":"keyed","kmsKeyId":"$key"}`},
 		{"kms:Encrypt", `ssm PutParameter {"Name":"keyed","Type":"SecureString","Value":"v","KeyId":"$key"}`},
 		{"kms:GenerateDataKey kms:Decrypt", `secretsmanager CreateSecret {"Name":"second","KmsKeyId":"$key"}`},
 		{"kms:GenerateDataKey kms:Decrypt", `sqs SendMessage {"QueueUrl":"/$account/keyed","MessageBody":"m"}`},
@@ -188,6 +200,25 @@ func (g guardRig) tagsInResourcePolicies() {
 	assert.Contains(g.t, g.send(g.node, update).Body, "cannot be assumed")
 	g.ok(g.node, `iam TagRole {"RoleName":"tagged","Tags":[{"Key":"env","Value":"prod"}]}`)
 	g.ok(g.node, update)
+}
+
+func (g guardRig) tagsOfNameWithAsterisk() {
+	g.ok(g.node, `cloudwatch PutCompositeAlarm {"AlarmName":"cpu*2","AlarmRule":"TRUE",
+		"Tags":[{"Key":"env","Value":"prod"}]}`)
+	guarded := g.assume(g.node, allowEverything, denyAllIf(`"StringEquals":{"aws:ResourceTag/env":"prod"}`))
+	g.denied(guarded, `cloudwatch DeleteAlarms {"AlarmNames":["cpu*2"]}`, "cloudwatch:DeleteAlarms")
+}
+
+// masterUserSecret needs no database, because RDS checks these permissions first.
+func (g guardRig) masterUserSecret() {
+	const manage = `rds ModifyDBInstance {"DBInstanceIdentifier":"none","ManageMasterUserPassword":true}`
+	for _, action := range []string{"kms:DescribeKey", "secretsmanager:CreateSecret", "secretsmanager:TagResource"} {
+		g.denied(g.assume(g.node, allowEverything, onActions("Deny", action)), manage, action)
+	}
+	least := g.assume(g.node, onActions("Allow", "rds:*", "kms:DescribeKey"), `{"Effect":"Allow",
+		"Action":["secretsmanager:CreateSecret","secretsmanager:TagResource"],
+		"Resource":"arn:aws:secretsmanager:us-east-1:$account:secret:rds!db-*"}`)
+	assert.Contains(g.t, g.send(least, manage).Body, "DBInstanceNotFound")
 }
 
 // inactiveAccounts checks the access that does not depend on an account's own keys.

@@ -40,6 +40,12 @@ func s3Website(t *testing.T, node *cloud.Node, client *s3.S3, web *http.Client) 
 	require.NoError(t, call("PutBucketWebsite", `,"WebsiteConfiguration":{"IndexDocument":{"Suffix":"index.html"}}`))
 	assert.Contains(t, visit(), "403 <html>")
 	require.NoError(t, call("DeletePublicAccessBlock", ""))
+	for network, want := range map[string]string{ownNetwork: "403 <html>", otherNetwork: "200 welcome"} {
+		deny := `,{"Effect":"Deny","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::` + bucket + `/*",
+			"Condition":{` + directlyFrom(network) + `}}]`
+		require.NoError(t, call("PutBucketPolicy", strings.TrimSuffix(public, "]")+deny))
+		assert.Contains(t, visit(), want)
+	}
 	require.NoError(t, call("PutBucketPolicy", public))
 	assert.Equal(t, "200 welcome", visit())
 

@@ -96,6 +96,9 @@ func (s *Service) tryStart(ctx context.Context, call *aws.Call,
 	plans := map[string]*groupPlan{}
 	for _, id := range slices.Compact(slices.Sorted(slices.Values(in.InstanceIds))) {
 		if i := records.Find[ec2api.Instance](v.Snapshot, id); i != nil && i.State == ec2api.InstanceStopped {
+			if err := s.deps.Volumes.AuthorizeStart(ctx, call, v.storage, id); err != nil {
+				return nil, err
+			}
 			if err := s.checkStart(ctx, v, *i, plans); err != nil {
 				return nil, err
 			}

@@ -11,6 +11,8 @@ import (
 	"github.com/mulgadc/spinifex/domains/kms/kmstest"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/domains/machines/volumekeys"
+	"github.com/mulgadc/spinifex/foundation/aws"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
@@ -143,5 +145,31 @@ func TestAttachVolume_EncryptedNeedsKeyAndCapableNode(t *testing.T) {
 		r.refuses("CustomerKeyHasBeenRevoked", "AttachVolume", attach, vol.ID, id)
 		r.kms.Enable(r.key)
 		r.do("AttachVolume", attach, vol.ID, id)
+	})
+}
+
+func TestEncryptedVolume_AttachAndStartNeedKeyPermission(t *testing.T) {
+	withEncryption(t, func(t *testing.T, r *encryptionRig) {
+		id := r.run(`'Placement':{'AvailabilityZone':'eu-central-1a'}`)
+		r.settle()
+		r.order("Stop", id)
+		vol := r.createVolume(`'Size':1,'Encrypted':true,'KmsKeyId':'%s'`, r.key)
+		allowed := call(alice)
+		allowed.Forwarded = aws.Keys{}
+		denied := new(*allowed)
+		denied.Principal = "denied"
+		r.kms.Deny(denied.Principal)
+
+		attach := &api.AttachVolumeRequest{VolumeId: &vol.ID, InstanceId: &id, Device: new("/dev/sdf")}
+		_, err := r.s.deps.Volumes.AttachVolume(t.Context(), denied, attach)
+		assert.ErrorContains(t, err, "kms:CreateGrant")
+		_, err = r.s.deps.Volumes.AttachVolume(t.Context(), allowed, attach)
+		assert.NoError(t, err)
+
+		start := &api.StartInstancesRequest{InstanceIds: []string{id}}
+		_, err = r.s.StartInstances(t.Context(), denied, start)
+		assert.ErrorContains(t, err, "kms:CreateGrant")
+		_, err = r.s.StartInstances(t.Context(), allowed, start)
+		assert.NoError(t, err)
 	})
 }

@@ -84,10 +84,14 @@ func (s *Service) checkEncryptedAttachment(ctx context.Context, call *aws.Call, 
 	if vol == nil || inst == nil || vol.Key.IsZero() || vol.Deleting {
 		return nil
 	}
-	err = s.deps.Keys.Check(ctx, vol.Key)
-	if _, refused := kmsapi.AsError(err); refused {
+	err = s.deps.Keys.AuthorizeAttachment(ctx, call, vol.Key)
+	if err == nil {
+		err = s.deps.Keys.Check(ctx, vol.Key)
+	}
+	if refusal, refused := kmsapi.AsError(err); refused {
 		return aws.Errorf("CustomerKeyHasBeenRevoked",
-			"Volume %s cannot be attached. The encrypted volume was unable to access the KMS key.", vol.ID)
+			"Volume %s cannot be attached. The encrypted volume was unable to access the KMS key. %s",
+			vol.ID, refusal.Message)
 	}
 	if err != nil || inst.Host == "" {
 		return err
@@ -100,6 +104,16 @@ func (s *Service) checkEncryptedAttachment(ctx context.Context, call *aws.Call, 
 		if node.Name == inst.Host && node.Encryption == "" {
 			return aws.Errorf("EncryptedVolumesNotSupported", "The host of instance %s cannot open encrypted volumes. "+
 				"Stop the instance, attach the volume, and start the instance on another host.", inst.ID)
+		}
+	}
+	return nil
+}
+
+// AuthorizeStart checks that the caller may use the keys of an instance's volumes.
+func (s *Service) AuthorizeStart(ctx context.Context, call *aws.Call, v *View, instance string) error {
+	for _, vol := range v.attachedVolumes(instance) {
+		if err := s.deps.Keys.AuthorizeAttachment(ctx, call, vol.Key); err != nil {
+			return keyError(err)
 		}
 	}
 	return nil

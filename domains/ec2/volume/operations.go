@@ -13,7 +13,7 @@ func Operations(s *Service) []aws.Operation {
 	table := slices.Concat(volumeOperations(s), imageOperations(s))
 	useKMS := []string{
 		api.OpCreateVolume, api.OpCopySnapshot, api.OpCopyImage, api.OpModifyEbsDefaultKmsKeyId,
-		api.OpModifySnapshotAttribute, api.OpModifyImageAttribute,
+		api.OpModifySnapshotAttribute, api.OpModifyImageAttribute, api.OpAttachVolume,
 	}
 	for i := range table {
 		table[i].CallsAsCaller = slices.Contains(useKMS, table[i].Name)

@@ -38,8 +38,7 @@ func NewDefaultKey(calls aws.Invoker, alias string) *DefaultKey {
 // Authorize returns an *Error if the caller is denied an action, such as "Decrypt", on the key of the data's owner.
 // The call's operation must have CallsAsCaller.
 func (k *DefaultKey) Authorize(ctx context.Context, call *aws.Call, owner, action string, context Context) error {
-	fromOldGateway := call.Key == nil && call.Forwarded == nil && len(call.Via) == 0
-	if call.IsService() || fromOldGateway { // neither has policies that could be looked up
+	if !CanCheckCaller(call) {
 		return nil
 	}
 	arn, err := k.arn(ctx, call.Region, owner)

@@ -24,7 +24,7 @@ func (f *failingKMS) Invoke(context.Context, aws.Identity, string, string, any) 
 func TestDefaultKey_KMSFails(t *testing.T) {
 	calls := &failingKMS{err: errors.Join(ErrNotCreated, aws.Unavailable("The disk is full."))}
 	key := NewDefaultKey(calls, AliasSSM)
-	call := &aws.Call{Account: "111111111111", Key: &aws.CallerKey{}}
+	call := &aws.Call{Account: "111111111111", Key: &aws.CallerKey{}, Forwarded: aws.Keys{}}
 	decrypt := func() error { return key.Authorize(t.Context(), call, call.Account, "Decrypt", nil) }
 	assert.NoError(t, decrypt(), "data stays readable if the key cannot be created")
 
@@ -37,4 +37,7 @@ func TestDefaultKey_KMSFails(t *testing.T) {
 
 	calls.err = aws.Unavailable("The records are unavailable.")
 	assert.ErrorIs(t, decrypt(), calls.err, "a key that may exist could be denied by its ARN")
+
+	call.Forwarded = nil
+	assert.NoError(t, decrypt(), "an earlier release's gateway sends the key, but not the client's network")
 }

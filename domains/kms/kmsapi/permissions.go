@@ -16,10 +16,30 @@ type Use struct {
 	Context Context
 	// OtherKeyARN is the second key of a re-encryption.
 	OtherKeyARN string
+	// Grantee is the service principal that CreateGrant would let decrypt.
+	Grantee string
+}
+
+// CanCheckCaller reports whether the policies of a caller can be applied to further permissions. A service principal
+// has none. A gateway of an earlier release does not forward the client's network, so a policy that allows only that
+// network would deny the caller.
+func CanCheckCaller(call *aws.Call) bool {
+	fromOldGateway := call.Forwarded == nil && len(call.Via) == 0
+	return !call.IsService() && !fromOldGateway
 }
 
 func (u Use) permission() aws.Permission {
-	keys := aws.Keys{"kms:EncryptionAlgorithm": {types.EncryptionAlgorithmSpecSymmetricDefault}}
+	keys := aws.Keys{}
+	switch u.Action {
+	case types.OpCreateGrant:
+		keys.Add("kms:GrantIsForAWSResource", "true")
+		keys.Add("kms:GrantOperations", types.GrantOperationDecrypt)
+		keys.Add("kms:GrantConstraintType", "EncryptionContextSubset")
+		keys.Add("kms:GranteePrincipal", u.Grantee)
+		keys.Add("kms:RetiringPrincipal", u.Grantee)
+	default:
+		keys.Add("kms:EncryptionAlgorithm", types.EncryptionAlgorithmSpecSymmetricDefault)
+	}
 	for name, value := range u.Context {
 		keys.Add("kms:EncryptionContext:"+name, value)
 		keys.Add("kms:EncryptionContextKeys", name)

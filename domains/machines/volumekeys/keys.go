@@ -178,6 +178,17 @@ func (k *Keys) Check(ctx context.Context, key machinesapi.VolumeKey) error {
 	return err
 }
 
+// AuthorizeAttachment checks that a caller may let a machine open a disk, for which EBS creates a grant as the caller.
+// It accepts the zero key.
+func (k *Keys) AuthorizeAttachment(ctx context.Context, caller *aws.Call, key machinesapi.VolumeKey) error {
+	if key.IsZero() || !kmsapi.CanCheckCaller(caller) {
+		return nil
+	}
+	as := aws.Identity{Service: principal(key.Service), Caller: caller}
+	use := kmsapi.Use{Action: "CreateGrant", KeyARN: key.KMSKey, Context: contextOf(key), Grantee: as.Service}
+	return kmsapi.Authorize(ctx, k.kms, as, use)
+}
+
 // Retire deletes a key's grant. The key no longer opens disks, but still serves as Request.From. Retiring the zero key,
 // or a key twice, is no error.
 func (k *Keys) Retire(ctx context.Context, key machinesapi.VolumeKey) error {

@@ -75,10 +75,12 @@ func TestFirstSession(t *testing.T) {
 	before := node.AWS("route53", "list-resource-record-sets", "--hosted-zone-id", zone)
 	require.Equal(t, 0, before.Status, before.Stderr)
 	credentials := credentialsFile(t, node)
+	finishStack := startGuardedStack(t, node)
 
 	node.Kill()
 	node.Start()
 	node.WaitReady()
+	finishStack()
 	assertServed(t, node)
 	after := node.AWS("route53", "list-resource-record-sets", "--hosted-zone-id", zone)
 	assert.Equal(t, before.Stdout, after.Stdout, "nothing acknowledged is lost, nothing is doubled")

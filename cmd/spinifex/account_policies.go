@@ -22,7 +22,8 @@ func newAccountPolicyChanges(a *app) *cobra.Command {
 		Short: "List who loses or gains actions when AWS managed policies get AWS's statements",
 		Long: `List the users, groups and roles that lose or gain served actions when the storage format
 managed-policies replaces the approximate AWS managed policies of earlier releases. Run it with the
-new binary before you upgrade: it also works while the nodes run an earlier release.
+new binary before you upgrade: it also works while the nodes run an earlier release. Afterwards it
+lists the same changes, and a lost action leaves the list once another policy grants it.
 
 Access is allowed, conditional (on resources or conditions), none, or explicitly denied. It follows
 from a principal's policies, groups and boundary, without session policies or resources' policies.`,

@@ -1,6 +1,7 @@
 package rds
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -21,9 +22,18 @@ func (s *Service) futureSecret(call *aws.Call, r *request) (name, arn string) {
 	return name, secret.String()
 }
 
-// authorizeSecret checks the permissions for ManageMasterUserPassword. On AWS, RDS creates the secret as its caller.
+// authorizeSecret checks the permissions to create or rotate a managed secret, which AWS does as the caller.
 func (s *Service) authorizeSecret(ctx context.Context, call *aws.Call, r *request) error {
-	if !value(r.ManageMasterUserPassword) || !kmsapi.CanCheckCaller(call) {
+	if !kmsapi.CanCheckCaller(call) {
+		return nil
+	}
+	existing, err := s.existingSecret(ctx, call, r)
+	switch {
+	case err != nil:
+		return err
+	case existing != "" && r.RotateMasterUserPassword:
+		return s.callerMay(ctx, call, aws.Permission{Action: "secretsmanager:RotateSecret", Resource: existing})
+	case existing != "" || !value(r.ManageMasterUserPassword):
 		return nil
 	}
 	caller := aws.Identity{Service: servicePrincipal, Caller: call}
@@ -33,23 +43,50 @@ func (s *Service) authorizeSecret(ctx context.Context, call *aws.Call, r *reques
 			return keyError(kmsapi.AliasSecretsManager, err)
 		}
 	}
-	may, err := s.Client(caller).Permit(ctx)
-	if err != nil {
-		return err
-	}
 	name, arn := s.futureSecret(call, r)
 	keys := aws.Keys{"secretsmanager:Name": {name}}
 	keys.Add("secretsmanager:KmsKeyId", value(r.MasterUserSecretKmsKeyId))
 	for _, action := range []string{"secretsmanager:CreateSecret", "secretsmanager:TagResource"} {
-		err := may(ctx, aws.Permission{Action: action, Resource: arn, Conditions: keys}, aws.ResourcePolicy{})
-		if denial, ok := errors.AsType[*aws.Error](err); ok && denial.Status < http.StatusInternalServerError {
-			return &aws.Error{Code: "AccessDenied", Status: http.StatusForbidden, Message: denial.Message}
-		}
-		if err != nil {
+		if err := s.callerMay(ctx, call, aws.Permission{Action: action, Resource: arn, Conditions: keys}); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// existingSecret returns the ARN of the managed secret that a request concerns, or "".
+func (s *Service) existingSecret(ctx context.Context, call *aws.Call, r *request) (string, error) {
+	if !value(r.ManageMasterUserPassword) && !r.RotateMasterUserPassword {
+		return "", nil
+	}
+	account, err := s.read(ctx, call)
+	if err != nil {
+		return "", err
+	}
+	var d *database
+	if r.DBInstanceIdentifier != nil {
+		d, _ = findInstance(account, instances.name(call, r.DBInstanceIdentifier))
+	} else {
+		d = findCluster(account, clusters.name(call, r.DBClusterIdentifier))
+	}
+	if d == nil || !d.Managed {
+		return "", nil
+	}
+	_, future := s.futureSecret(call, r)
+	return cmp.Or(d.SecretARN, future), nil
+}
+
+// callerMay evaluates a permission as for a call that RDS makes as its caller.
+func (s *Service) callerMay(ctx context.Context, call *aws.Call, need aws.Permission) error {
+	may, err := s.Client(aws.Identity{Service: servicePrincipal, Caller: call}).Permit(ctx)
+	if err != nil {
+		return err
+	}
+	err = may(ctx, need, aws.ResourcePolicy{})
+	if denial, ok := errors.AsType[*aws.Error](err); ok && denial.Status < http.StatusInternalServerError {
+		return &aws.Error{Code: "AccessDenied", Status: http.StatusForbidden, Message: denial.Message}
+	}
+	return err
 }
 
 // grantSecretKey lets RDS write a managed secret under the request's MasterUserSecretKmsKeyId. The result is zero if

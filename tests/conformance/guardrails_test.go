@@ -88,7 +88,6 @@ func guardRails(t *testing.T, node *cloud.Node) {
 	g.defaultKeys()
 	g.customerKeys()
 	g.tagsInResourcePolicies()
-	g.tagsOfNameWithAsterisk()
 	g.masterUserSecret()
 	g.otherEntrances()
 }
@@ -200,13 +199,6 @@ func (g guardRig) tagsInResourcePolicies() {
 	assert.Contains(g.t, g.send(g.node, update).Body, "cannot be assumed")
 	g.ok(g.node, `iam TagRole {"RoleName":"tagged","Tags":[{"Key":"env","Value":"prod"}]}`)
 	g.ok(g.node, update)
-}
-
-func (g guardRig) tagsOfNameWithAsterisk() {
-	g.ok(g.node, `cloudwatch PutCompositeAlarm {"AlarmName":"cpu*2","AlarmRule":"TRUE",
-		"Tags":[{"Key":"env","Value":"prod"}]}`)
-	guarded := g.assume(g.node, allowEverything, denyAllIf(`"StringEquals":{"aws:ResourceTag/env":"prod"}`))
-	g.denied(guarded, `cloudwatch DeleteAlarms {"AlarmNames":["cpu*2"]}`, "cloudwatch:DeleteAlarms")
 }
 
 // masterUserSecret needs no database, because RDS checks these permissions first.

@@ -13,21 +13,13 @@ import (
 )
 
 // No public operation returns the class or the database name that a restore inherits, so the gateway asks for them
-// with aws.OpResolveResource. These two entries travel among its conditions, and never reach a policy.
-const (
-	restoreTimeEntry    = "restore-time"
-	parameterGroupEntry = "parameter-group"
-)
+// with aws.OpResolveResource. This entry travels among its conditions, and never reaches a policy.
+const restoreTimeEntry = "restore-time"
 
-// inheritance has the settings that a new database gets unless its request overrides them.
-type inheritance struct {
-	keys           aws.Keys
-	parameterGroup string
-}
-
-// backup returns what a restore inherits. source is the ARN of a snapshot or a database, or a database's resource ID.
+// backup returns the keys that a restored instance inherits. source is the ARN of a snapshot or an instance, or an
+// instance's resource ID.
 // The result is empty if there is no such backup, or if the daemon's release does not describe backups.
-func (p *accessPlan) backup(source string, at *time.Time) inheritance {
+func (p *accessPlan) backup(source string, at *time.Time) aws.Keys {
 	in := &aws.ResolveInput{Name: source, Conditions: aws.Keys{restoreTimeEntry: {value(at).Format(time.RFC3339Nano)}}}
 	out, err := p.Lookup(signingName, aws.OpResolveResource, in)
 	if errors.Is(err, messaging.ErrNoResponder) {
@@ -37,16 +29,13 @@ func (p *accessPlan) backup(source string, at *time.Time) inheritance {
 		out, err = p.Lookup(signingName, aws.OpResolveResource, in)
 	}
 	if errors.Is(err, messaging.ErrNoResponder) && !errors.Is(err, messaging.ErrRefused) {
-		return inheritance{}
+		return nil
 	}
 	if err != nil {
 		p.err = err
-		return inheritance{}
+		return nil
 	}
-	keys := out.(*aws.Facts).Conditions
-	name := sole(keys[parameterGroupEntry])
-	delete(keys, parameterGroupEntry)
-	return inheritance{keys: keys, parameterGroup: name}
+	return out.(*aws.Facts).Conditions
 }
 
 // resolveBackup is the daemon's side of accessPlan.backup.
@@ -71,7 +60,6 @@ func (s *Service) resolveBackup(ctx context.Context, call *aws.Call, in *aws.Res
 		Iops:             &from.Iops,
 		StorageEncrypted: new(from.encrypted()),
 	})
-	keys.Add(parameterGroupEntry, defaultGroup(parameterGroups, from.Release).Name)
 	return &aws.Facts{ARN: in.Name, Conditions: keys}, nil
 }
 
@@ -80,12 +68,10 @@ func backupOrigin(account *records.Snapshot, call *aws.Call, source string, at t
 	n, name, _ := parseARN(call, source) // a resource ID has no type
 	var existing *database
 	switch n {
-	case snapshots, clusterSnapshots:
+	case snapshots:
 		return value(findSnapshot(account, n, name)).Of
 	case instances:
 		existing, _ = findInstance(account, name)
-	case clusters:
-		existing = findCluster(account, name)
 	}
 	_, id, _ := strings.Cut(source, "-")
 	if existing != nil {

@@ -27,9 +27,8 @@ func TestBackup_KeysOfDeletedInstance(t *testing.T) {
 	}}}
 	for _, source := range []string{snapshots.arn(w.call, "s"), *original.DbiResourceId} {
 		from := p.backup(source, nil)
-		assert.Equal(t, instanceKeys(*original), from.keys, source)
-		assert.Equal(t, []string{"true"}, from.keys[keyEncrypted], source)
-		assert.Equal(t, *original.DBParameterGroups[0].DBParameterGroupName, from.parameterGroup, source)
+		assert.Equal(t, instanceKeys(*original), from, source)
+		assert.Equal(t, []string{"true"}, from[keyEncrypted], source)
 	}
 	assert.Zero(t, p.backup(snapshots.arn(w.call, "absent"), nil))
 	assert.NoError(t, p.err)

@@ -43,7 +43,8 @@ func (in databaseInput) setKeys(keys aws.Keys) {
 }
 
 // configure adds the groups, the role and the keys of the plan's first target. The keys apply to every decision: the
-// policies in the RDS guide put one condition on an instance and its groups.
+// policies in the RDS guide put one condition on an instance and its groups. Default and inherited groups need no
+// permission: AWS's managed policies, such as AWSElasticBeanstalkRoleRDS, create databases without one.
 func (p *accessPlan) configure(in databaseInput) {
 	p.onOptional(subnetGroups, in.subnetGroup)
 	p.onOptional(parameterGroups, in.parameterGroup)
@@ -53,28 +54,22 @@ func (p *accessPlan) configure(in databaseInput) {
 	in.setKeys(p.Keys)
 }
 
-// orDefault returns a member, or its default if it is absent or empty.
-func orDefault(member *string, fallback string) *string { return new(cmp.Or(value(member), fallback)) }
-
 // configureNewInstance is configure with the defaults of an instance that is neither a replica nor in a cluster.
-func (p *accessPlan) configureNewInstance(in databaseInput, from inheritance) {
+func (p *accessPlan) configureNewInstance(in databaseInput, inherited aws.Keys) {
 	if in.public == nil {
 		in.public = new(value(in.subnetGroup) == "" && p.defaultVPCIsPublic())
 	}
 	in.managed = new(value(in.managed))
-	in.subnetGroup = orDefault(in.subnetGroup, defaultName)
-	in.parameterGroup = orDefault(in.parameterGroup, from.parameterGroup)
-	maps.Copy(p.Keys, from.keys)
+	maps.Copy(p.Keys, inherited)
 	p.Keys.Add(keyBackupTarget, backupTarget)
 	p.configure(in)
 }
 
 // configureNewMember is configure for a new instance of a cluster, which decides most settings.
 func (p *accessPlan) configureNewMember(in databaseInput, cluster api.DBCluster) {
-	in.engine = orDefault(cluster.Engine, value(in.engine))
+	in.engine = cmp.Or(cluster.Engine, in.engine)
 	in.public = new(value(in.public))
 	in.managed = new(cluster.MasterUserSecret != nil)
-	in.parameterGroup = orDefault(in.parameterGroup, p.defaultParameters(cluster.Engine, cluster.EngineVersion))
 	maps.Copy(p.Keys, instanceKeys(api.DBInstance{
 		DBName:           cluster.DatabaseName,
 		StorageEncrypted: cluster.StorageEncrypted,
@@ -84,9 +79,7 @@ func (p *accessPlan) configureNewMember(in databaseInput, cluster api.DBCluster)
 }
 
 // configureNewCluster is configure with the defaults of a cluster.
-func (p *accessPlan) configureNewCluster(in databaseInput, defaultParameters string) {
-	in.subnetGroup = orDefault(in.subnetGroup, defaultName)
-	in.clusterGroup = orDefault(in.clusterGroup, defaultParameters)
+func (p *accessPlan) configureNewCluster(in databaseInput) {
 	p.Keys.Add(keyPiops, "0")
 	p.configure(in)
 }
@@ -113,10 +106,7 @@ func planCreateInstance(p *accessPlan, in *api.CreateDBInstanceMessage) {
 		p.configureNewMember(input, p.cluster(in.DBClusterIdentifier))
 		return
 	}
-	p.configureNewInstance(input, inheritance{
-		keys:           instanceKeys(api.DBInstance{StorageEncrypted: in.StorageEncrypted}),
-		parameterGroup: p.defaultParameters(in.Engine, in.EngineVersion),
-	})
+	p.configureNewInstance(input, instanceKeys(api.DBInstance{StorageEncrypted: in.StorageEncrypted}))
 }
 
 func planCreateReplica(p *accessPlan, in *api.CreateDBInstanceReadReplicaMessage) {
@@ -139,8 +129,6 @@ func planCreateReplica(p *accessPlan, in *api.CreateDBInstanceReadReplicaMessage
 	maps.Copy(p.Keys, instanceKeys(source))
 	input.multiAZ = new(value(in.MultiAZ))
 	input.public = cmp.Or(input.public, source.PubliclyAccessible)
-	input.subnetGroup = orDefault(input.subnetGroup, value(value(source.DBSubnetGroup).DBSubnetGroupName))
-	input.parameterGroup = orDefault(input.parameterGroup, value(sole(source.DBParameterGroups).DBParameterGroupName))
 	p.configure(input)
 }
 
@@ -238,7 +226,7 @@ func planCreateCluster(p *accessPlan, in *api.CreateDBClusterMessage) {
 	p.create(clusters, in.DBClusterIdentifier, in.Tags)
 	input.managed = new(value(input.managed))
 	p.Keys.Add(keyEncrypted, strconv.FormatBool(value(in.StorageEncrypted)))
-	p.configureNewCluster(input, p.defaultParameters(in.Engine, in.EngineVersion))
+	p.configureNewCluster(input)
 }
 
 func planModifyCluster(p *accessPlan, in *api.ModifyDBClusterMessage) {
@@ -273,7 +261,7 @@ func planRestoreCluster(p *accessPlan, in *api.RestoreDBClusterFromSnapshotMessa
 	}
 	p.create(clusters, in.DBClusterIdentifier, in.Tags)
 	p.on(clusterSnapshots, in.SnapshotIdentifier)
-	p.configureNewCluster(input, p.backup(p.arn(clusterSnapshots, in.SnapshotIdentifier), nil).parameterGroup)
+	p.configureNewCluster(input)
 }
 
 func planRestoreClusterToTime(p *accessPlan, in *api.RestoreDBClusterToPointInTimeMessage) {
@@ -287,12 +275,10 @@ func planRestoreClusterToTime(p *accessPlan, in *api.RestoreDBClusterToPointInTi
 	}
 	p.create(clusters, in.DBClusterIdentifier, in.Tags)
 	p.onOptional(clusters, in.SourceDBClusterIdentifier)
-	id := value(in.SourceDbClusterResourceId)
-	if id != "" {
+	if id := value(in.SourceDbClusterResourceId); id != "" {
 		p.onClusterWithID(id)
 	}
-	source := cmp.Or(id, p.arn(clusters, in.SourceDBClusterIdentifier))
-	p.configureNewCluster(input, p.backup(source, in.RestoreToTime).parameterGroup)
+	p.configureNewCluster(input)
 }
 
 // onClusterWithID adds the cluster with a resource ID. A deleted cluster has the names that its backups record.

@@ -3,9 +3,7 @@ package rds
 import (
 	"maps"
 	"strconv"
-	"strings"
 
-	"github.com/mulgadc/spinifex/domains/rds/catalog"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/api/ec2"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/rds"
@@ -117,20 +115,6 @@ func (p *accessPlan) cluster(identifier *string) api.DBCluster {
 	}
 	in := &api.DescribeDBClustersMessage{DBClusterIdentifier: &name}
 	return sole(lookup[api.DBClusterMessage](p, signingName, api.OpDescribeDBClusters, in).DBClusters)
-}
-
-// defaultParameters returns the name of a version's default parameter group, or "" for an unknown engine.
-func (p *accessPlan) defaultParameters(engine, version *string) string {
-	r := catalog.Release{Engine: strings.ToLower(value(engine)), Version: value(orderedVersion(version))}
-	if r.Engine != "" && r.Version == "" {
-		out := lookup[api.DBEngineVersionMessage](p, signingName, api.OpDescribeDBEngineVersions,
-			&api.DescribeDBEngineVersionsMessage{Engine: &r.Engine, DefaultOnly: new(true)})
-		r.Version = value(sole(out.DBEngineVersions).EngineVersion)
-	}
-	if r.Version == "" {
-		return ""
-	}
-	return defaultGroup(parameterGroups, r).Name
 }
 
 // defaultVPCIsPublic reports whether the default VPC has an internet gateway, which makes instances public by default.

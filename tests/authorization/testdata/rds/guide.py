@@ -37,8 +37,15 @@ for change in (TRIAL, {"Engine": "mariadb"}, {"DBInstanceClass": "db.m5.large"},
 # The guide leaves out the instance's own ARN, which the reference requires.
 rds = under("rds", allow(CREATE, [arn("db:*"), arn("pg:tuned"), arn("subgrp:own")]))
 allowed(rds.create_db_instance, **NEW, DBParameterGroupName="tuned", DBSubnetGroupName="own")
-denied(rds.create_db_instance, **NEW, DBParameterGroupName="tuned")
-denied(rds.create_db_instance, **NEW, DBSubnetGroupName="own")
+denied(rds.create_db_instance, **NEW, DBParameterGroupName="tuned", DBSubnetGroupName="other")
+denied(rds.create_db_instance, **NEW, DBParameterGroupName="other", DBSubnetGroupName="own")
+
+# As in AWSElasticBeanstalkRoleRDS and DBModVirtualSource, groups that a request does not name need no permission.
+rds = under("rds", allow("rds:*", [arn("db:*"), arn("cluster:*")]))
+allowed(rds.create_db_instance, **NEW)
+allowed(rds.create_db_cluster, DBClusterIdentifier="c", **CLUSTER)
+allowed(rds.create_db_instance_read_replica, DBInstanceIdentifier="r", SourceDBInstanceIdentifier="live")
+allowed(rds.restore_db_instance_to_point_in_time, TargetDBInstanceIdentifier="r", SourceDBInstanceIdentifier="live")
 
 # Grant permission for actions on a resource with a specific tag with two different values
 staged = allow("rds:CreateDBSnapshot", arn("db:*"), StringEquals={"rds:db-tag/stage": ["development", "test"]})

@@ -1,6 +1,6 @@
 """Every operation. No database starts here, so stubs stand for the backups and for all tags."""
 
-from _requests import CLUSTER, INSTANCE, MEMBER, arn, create_instance, default_version, tags
+from _requests import CLUSTER, INSTANCE, MEMBER, arn, create_instance, tags
 from scenario import check, mask, role, setup, stub
 
 rds = check("rds")
@@ -17,8 +17,6 @@ CLUSTER_SNAPSHOT = {"DBClusterSnapshotIdentifier": "main"}
 ENDPOINT = {"DBClusterEndpointIdentifier": "main"}
 TYPES = ["db", "cluster", "subgrp", "pg", "cluster-pg", "og", "snapshot", "cluster-snapshot", "cluster-endpoint"]
 
-for engine in ("postgres", "aurora-postgresql"):
-    mask("default." + default_version(engine)["DBParameterGroupFamily"], "default-" + engine)
 copied = {"CopyTagsToSnapshot": True, "Tags": tags(env="prod")}
 db_id = create_instance("main", DBName="shop", **copied)["DbiResourceId"]
 cluster = setup("rds").create_db_cluster(**AURORA, **CLUSTER, **copied, DatabaseName="shop")

@@ -9,6 +9,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/servicediscovery"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/messaging"
 )
 
 const (
@@ -67,63 +68,56 @@ func planGetOperation(p *aws.Plan, in *api.GetOperationRequest) error {
 	return nil
 }
 
-// discoveryRefs names the namespace and the service of DiscoverInstances. They are this API's only Refs.
-func discoveryRefs(_ *aws.Call, in *api.DiscoverInstancesRequest) []aws.Ref {
-	keys := aws.Keys{keyNamespaceName: {*in.NamespaceName}, keyServiceName: {*in.ServiceName}}
-	return []aws.Ref{
-		{Type: kindNamespace, Name: *in.NamespaceName, Conditions: keys},
-		{Type: kindService, Name: *in.ServiceName, Conditions: keys},
+// planDiscovery finds the namespace and the service with one lookup. Refs would take two, and add one to every other
+// operation of the API.
+func planDiscovery(p *aws.Plan, in *api.DiscoverInstancesRequest) error {
+	p.Keys.AddString(keyNamespaceName, in.NamespaceName)
+	p.Keys.AddString(keyServiceName, in.ServiceName)
+	query := &aws.ResolveInput{Name: *in.ServiceName, Conditions: aws.Keys{keyNamespaceName: {*in.NamespaceName}}}
+	out, err := p.Lookup(signingName, aws.OpResolveResource, query)
+	if errors.Is(err, messaging.ErrNoResponder) && !errors.Is(err, messaging.ErrRefused) {
+		out, err = resolveByListing(p, in)
 	}
-}
-
-func namespaceNameIn(query *aws.ResolveInput) string {
-	return strings.Join(query.Conditions[keyNamespaceName], "")
-}
-
-// resolveNames resolves discoveryRefs, and passes queries for ARNs on.
-func (s *Service) resolveNames(next aws.Handler) aws.Handler {
-	return func(ctx context.Context, call *aws.Call, in any) (any, error) {
-		query := in.(*aws.ResolveInput)
-		if query.Type == "" {
-			return next(ctx, call, in)
-		}
-		snap, err := s.records.Read(ctx, call.Account)
-		if err != nil {
-			return nil, resource.StoreError(signingName, err)
-		}
-		var found resource.Head
-		switch n := namespaceNamed(snap, namespaceNameIn(query)); {
-		case n == nil:
-		case query.Type == kindNamespace:
-			found = *n.Meta()
-		default:
-			if r := registryNamed(snap, n, query.Name, true); r != nil {
-				found = *r.Meta()
-			}
-		}
-		return &aws.Facts{ARN: arnOf(call, query.Type, found.ID), Tags: resource.TagMap(found.Tags)}, nil
-	}
-}
-
-// resolveByListing is the aws.ResolveFallback for daemons without a resolver.
-func resolveByListing(call *aws.Call, query *aws.ResolveInput, lookup aws.Lookup) (*aws.Facts, error) {
-	if query.Type == "" { // without facts, the gateway reads the tags itself
-		return &aws.Facts{ARN: query.Name, Missing: aws.Errorf("NotFound", "The resource cannot be resolved.")}, nil
-	}
-	id, err := lookupNamespace(lookup, namespaceNameIn(query))
-	if id != "" && query.Type == kindService {
-		id, err = lookupService(lookup, id, query.Name)
-	}
-	facts := &aws.Facts{ARN: arnOf(call, query.Type, id)}
-	if id == "" {
-		return facts, err
-	}
-	out, err := lookup(signingName, api.OpListTagsForResource, &api.ListTagsForResourceRequest{ResourceARN: &facts.ARN})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	facts.Tags = resource.TagMap(resource.TagsFrom(out.(*api.ListTagsForResourceResponse).Tags))
-	return facts, nil
+	service := out.(*aws.Facts)
+	p.On(service.Conditions[keyNamespaceARN][0], nil)
+	p.On(service.ARN, nil)
+	return nil
+}
+
+func serviceFacts(call *aws.Call, namespaceID, serviceID string) *aws.Facts {
+	return &aws.Facts{
+		ARN:        arnOf(call, kindService, serviceID),
+		Conditions: aws.Keys{keyNamespaceARN: {arnOf(call, kindNamespace, namespaceID)}},
+	}
+}
+
+// resolveService is the daemon's side of planDiscovery.
+func (s *Service) resolveService(ctx context.Context, call *aws.Call, query *aws.ResolveInput) (*aws.Facts, error) {
+	snap, err := s.records.Read(ctx, call.Account)
+	if err != nil {
+		return nil, resource.StoreError(signingName, err)
+	}
+	n := namespaceNamed(snap, strings.Join(query.Conditions[keyNamespaceName], ""))
+	if n == nil {
+		return serviceFacts(call, "", ""), nil
+	}
+	if r := registryNamed(snap, n, query.Name, true); r != nil {
+		return serviceFacts(call, n.ID, r.ID), nil
+	}
+	return serviceFacts(call, n.ID, ""), nil
+}
+
+// resolveByListing replaces resolveService while the daemons are of a release without it.
+func resolveByListing(p *aws.Plan, in *api.DiscoverInstancesRequest) (*aws.Facts, error) {
+	namespaceID, err := lookupNamespace(p.Lookup, *in.NamespaceName)
+	if namespaceID == "" {
+		return serviceFacts(p.Call, "", ""), err
+	}
+	serviceID, err := lookupService(p.Lookup, namespaceID, *in.ServiceName)
+	return serviceFacts(p.Call, namespaceID, serviceID), err
 }
 
 // lookupNamespace returns the ID of the oldest namespace with a name, or "".

@@ -7,6 +7,7 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/servicediscovery"
+	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
@@ -17,20 +18,23 @@ func TestResolveByListing_AgreesWithResolver(t *testing.T) {
 			handlers[op.Name] = op.Handler
 		}
 		lookup := func(_, operation string, in any) (any, error) { return handlers[operation](t.Context(), r.call, in) }
-		tags := []api.Tag{{Key: new("env"), Value: new("prod")}}
-		request := &api.CreateHttpNamespaceRequest{Name: new("apps"), Tags: tags}
+		withoutResolver := func(service, operation string, in any) (any, error) {
+			if operation == aws.OpResolveResource {
+				return nil, messaging.ErrNoResponder
+			}
+			return lookup(service, operation, in)
+		}
+		request := &api.CreateHttpNamespaceRequest{Name: new("apps")}
 		id := r.succeeds(testkit.Must(r.CreateHttpNamespace(t.Context(), r.call, request))(t).OperationId)
-		r.register(&api.CreateServiceRequest{Name: new("web"), NamespaceId: id, Tags: tags}, nil)
+		r.register(&api.CreateServiceRequest{Name: new("web"), NamespaceId: id}, nil)
 
 		for _, names := range [][2]string{{"apps", "web"}, {"apps", "WEB"}, {"missing", "web"}} {
 			in := &api.DiscoverInstancesRequest{NamespaceName: &names[0], ServiceName: &names[1]}
-			for _, ref := range discoveryRefs(r.call, in) {
-				query := &aws.ResolveInput{Type: ref.Type, Name: ref.Name, Conditions: ref.Conditions}
-				want := testkit.Must(lookup(signingName, aws.OpResolveResource, query))(t).(*aws.Facts)
-				got := testkit.Must(resolveByListing(r.call, query, lookup))(t)
-				assert.Equal(t, want.ARN, got.ARN)
-				assert.Equal(t, want.Tags["env"], got.Tags["env"], want.ARN)
-			}
+			want := &aws.Plan{Call: r.call, Keys: aws.Keys{}, Lookup: lookup}
+			got := &aws.Plan{Call: r.call, Keys: aws.Keys{}, Lookup: withoutResolver}
+			assert.NoError(t, planDiscovery(want, in))
+			assert.NoError(t, planDiscovery(got, in))
+			assert.Equal(t, want.ARNs(), got.ARNs())
 		}
 	})
 }

@@ -31,8 +31,8 @@ func Wire(host domainapi.Host, lease *kvsync.Lease, services ecsapi.Services, zo
 
 // Domain returns what the daemon runs. Route 53 removes the zones of a deleted account.
 func (s *Service) Domain() domainapi.Domain {
-	domain := domainapi.Domain{
-		Operations: s.operations(),
+	return domainapi.Domain{
+		Operations: append(s.operations(), aws.NewResolveOperation(signingName, s.resolveService)),
 		Account:    accountapi.Part{Name: "cloudmap", Remove: accountapi.Records(s.deps.Host.Bucket(Bucket))},
 		Ignored:    []domainapi.IgnoredFinder{domainapi.FindIgnored(signingName, s.records, ignoredSettings)},
 		Loops: []domainapi.Loop{
@@ -40,10 +40,4 @@ func (s *Service) Domain() domainapi.Domain {
 			{Name: LeaseKey, Lease: s.deps.Lease, Run: s.publish},
 		},
 	}.WithResources(s.types().Descriptors()...)
-	for i, op := range domain.Operations {
-		if op.Name == aws.OpResolveResource {
-			domain.Operations[i].Handler = s.resolveNames(op.Handler)
-		}
-	}
-	return domain
 }

@@ -13,8 +13,6 @@ const signingName = api.SigningName
 func (s *Service) operations() []aws.Operation {
 	byNamespace, byService, inService := by(kindNamespace, "Id"), by(kindService, "Id"), by(kindService, "ServiceId")
 	byARN := func(_ *aws.Call, in any) string { return resource.Member(in, "ResourceARN") }
-	discover := aws.WithRefs(op("DiscoverInstances", false, nil, s.DiscoverInstances), discoveryRefs)
-	discover.ResolveFallback = resolveByListing
 	oneNamespace := aws.Use{Dimension: namespacesQuota, Amount: 1}
 	return []aws.Operation{
 		aws.WithPermissions(op("CreatePrivateDnsNamespace", true, nil, s.CreatePrivateDnsNamespace), namespaceNeeds).
@@ -42,7 +40,7 @@ func (s *Service) operations() []aws.Operation {
 		withServiceKeys(op("GetInstancesHealthStatus", false, inService, s.GetInstancesHealthStatus), keyServiceARN),
 		withServiceKeys(op("UpdateInstanceCustomHealthStatus", true, inService, s.UpdateInstanceCustomHealthStatus),
 			keyServiceARN, keyCreator),
-		discover,
+		aws.WithPlan(op("DiscoverInstances", false, nil, s.DiscoverInstances), planDiscovery),
 		aws.WithPlan(op("GetOperation", false, nil, s.GetOperation), planGetOperation),
 		op("TagResource", true, byARN, s.TagResource),
 		op("UntagResource", true, byARN, s.UntagResource),

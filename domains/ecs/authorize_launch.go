@@ -22,6 +22,7 @@ func planRegisterDefinition(p *accessPlan, in *api.RegisterTaskDefinitionRequest
 func planRunTask(p *accessPlan, in *api.RunTaskRequest) {
 	d := p.pinDefinition(in.TaskDefinition, in.Overrides)
 	p.on(kindDefinition, *in.TaskDefinition)
+	p.Keys.Add("ecs:task-definition", p.Targets[0].ARN)
 	p.needTagging(p.memberARN(in.Cluster, kindTask, "*"), in.Tags)
 	p.passTaskRoles(d)
 	p.addCluster(in.Cluster)

@@ -113,16 +113,4 @@ func (p *accessPlan) addAddonRoles(cluster, name, role *string, identities []api
 	for _, identity := range identities {
 		p.Pass(value(identity.RoleArn), podPrincipal, arn)
 	}
-	if len(identities) > 0 {
-		p.on(kindPodIdentity, cluster, new("*"))
-	}
-}
-
-// onAddonIdentities adds the pod identity associations that an add-on owns, for a call that deletes them.
-func (p *accessPlan) onAddonIdentities(cluster, name *string) {
-	out := lookup[api.DescribeAddonResponse](p, api.Service, api.OpDescribeAddon,
-		&api.DescribeAddonRequest{ClusterName: cluster, AddonName: name})
-	for _, arn := range value(out.Addon).PodIdentityAssociations {
-		p.On(arn, nil)
-	}
 }

@@ -35,10 +35,16 @@ func planCreateEntry(p *accessPlan, in *api.CreateAccessEntryRequest) {
 	maps.Copy(p.Keys, identityKeys(in.Username, in.KubernetesGroups))
 }
 
-// planUpdateEntry decides on the entry both as it is and as it will be.
+// planUpdateEntry decides on the entry as it will be.
 func planUpdateEntry(p *accessPlan, in *api.UpdateAccessEntryRequest) {
 	p.onEntry(in.ClusterName, in.PrincipalArn)
-	p.On(p.Targets[0].ARN, identityKeys(in.Username, in.KubernetesGroups))
+	maps.Copy(p.Keys, identityKeys(in.Username, in.KubernetesGroups))
+	p.onDemand(func(stored *accessPlan) {
+		stored.addStoredEntry(in.ClusterName, in.PrincipalArn)
+		if in.KubernetesGroups != nil { // an empty list removes them
+			delete(stored.Keys, "eks:kubernetesGroups")
+		}
+	})
 }
 
 func planDisassociatePolicy(p *accessPlan, in *api.DisassociateAccessPolicyRequest) {

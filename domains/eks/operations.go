@@ -176,13 +176,9 @@ func (s *Service) workloadOperations() []aws.Operation {
 		writes(api.OpUpdateAddon, s.UpdateAddon, func(p *accessPlan, in *api.UpdateAddonRequest) {
 			p.on(kindAddon, in.ClusterName, in.AddonName)
 			p.addAddonRoles(in.ClusterName, in.AddonName, in.ServiceAccountRoleArn, in.PodIdentityAssociations)
-			if in.PodIdentityAssociations != nil {
-				p.onAddonIdentities(in.ClusterName, in.AddonName)
-			}
 		}),
 		writes(api.OpDeleteAddon, s.DeleteAddon, func(p *accessPlan, in *api.DeleteAddonRequest) {
 			p.on(kindAddon, in.ClusterName, in.AddonName)
-			p.onAddonIdentities(in.ClusterName, in.AddonName)
 		}),
 		reads(api.OpDescribeAddonVersions, s.DescribeAddonVersions, anyResource),
 		reads(api.OpDescribeAddonConfiguration, s.DescribeAddonConfiguration, anyResource),

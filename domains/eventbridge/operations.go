@@ -140,19 +140,41 @@ func patternKeys(in *api.PutRuleRequest) map[string][]string {
 	var fields map[string]any
 	_ = json.Unmarshal([]byte(resource.Value(in.EventPattern)), &fields) // the handler rejects an invalid pattern
 	keys := map[string][]string{}
-	collectPatternKeys(keys, "events:", fields, true)
+	collectPatternKeys(keys, "events:", fields)
 	// A field that only some alternatives of $or name does not restrict the rule, so it must not satisfy a condition.
-	required := map[string][]string{}
-	collectPatternKeys(required, "events:", fields, false)
-	maps.DeleteFunc(keys, func(key string, _ []string) bool { return required[key] == nil })
+	required := requiredFields("events:", fields)
+	maps.DeleteFunc(keys, func(key string, _ []string) bool { return !required[key] })
 	return keys
 }
 
-func collectPatternKeys(keys map[string][]string, prefix string, fields map[string]any, withAlternatives bool) {
+// requiredFields returns the paths of the fields that a pattern tests outside $or, or in all of its alternatives.
+func requiredFields(prefix string, pattern any) map[string]bool {
+	required := map[string]bool{}
+	fields, _ := pattern.(map[string]any)
+	for name, value := range fields {
+		items, isList := value.([]any)
+		switch {
+		case !isList:
+			maps.Copy(required, requiredFields(prefix+name+".", value))
+		case name == "$or" && len(items) > 0:
+			common := requiredFields(prefix, items[0])
+			for _, alternative := range items[1:] {
+				tested := requiredFields(prefix, alternative)
+				maps.DeleteFunc(common, func(path string, _ bool) bool { return !tested[path] })
+			}
+			maps.Copy(required, common)
+		default:
+			required[prefix+name] = true
+		}
+	}
+	return required
+}
+
+func collectPatternKeys(keys map[string][]string, prefix string, fields map[string]any) {
 	for name, value := range fields {
 		key := prefix + name
 		if nested, isObject := value.(map[string]any); isObject {
-			collectPatternKeys(keys, key+".", nested, withAlternatives)
+			collectPatternKeys(keys, key+".", nested)
 		}
 		items, _ := value.([]any)
 		isKey := key == "events:source" || key == "events:detail-type" || strings.HasPrefix(key, "events:detail.")
@@ -161,9 +183,7 @@ func collectPatternKeys(keys map[string][]string, prefix string, fields map[stri
 			text, isString := item.(string)
 			switch {
 			case name == "$or" && isObject:
-				if withAlternatives {
-					collectPatternKeys(keys, prefix, alternative, true)
-				}
+				collectPatternKeys(keys, prefix, alternative)
 			case isKey && isString:
 				keys[key] = append(keys[key], text)
 			case isKey:

@@ -335,6 +335,10 @@ func TestPatternKeys(t *testing.T) {
 	assert.Equal(t, []string{"1"}, keys["events:detail.x"])
 	assert.NotContains(t, keys, "events:detail-type")
 	assert.NotContains(t, keys, "events:detail.service")
+
+	text = `{"$or":[{"source":["a"],"detail":{"service":["c"]}},{"source":["b"],"detail.service":["d"]}]}`
+	assert.Equal(t, map[string][]string{"events:source": {"a", "b"}, "events:detail.service": {"c", "d"}},
+		patternKeys(&api.PutRuleRequest{EventPattern: &text}))
 }
 
 func TestRouter_OneAccountDoesNotBlockOthers(t *testing.T) {

@@ -12,10 +12,11 @@ import (
 )
 
 const (
-	authTypeKey = "lambda:FunctionUrlAuthType"
-	vpcKey      = "lambda:VpcIds"
-	subnetsKey  = "lambda:SubnetIds"
-	groupsKey   = "lambda:SecurityGroupIds"
+	principalKey = "lambda:Principal"
+	authTypeKey  = "lambda:FunctionUrlAuthType"
+	vpcKey       = "lambda:VpcIds"
+	subnetsKey   = "lambda:SubnetIds"
+	groupsKey    = "lambda:SecurityGroupIds"
 )
 
 // withKeys gives condition keys to the function in an operation's Refs, and not to the call's other permissions. A key
@@ -67,7 +68,7 @@ func addVPCKeys(p *aws.Plan, keys aws.Keys, vpc api.VpcConfig) error {
 }
 
 func addedStatementKeys(_ *aws.Plan, keys aws.Keys, in *api.AddPermissionRequest) error {
-	addPrincipalKey(keys, resource.Value(in.Principal))
+	keys.AddString(principalKey, in.Principal)
 	keys.AddString(authTypeKey, in.FunctionUrlAuthType)
 	keys.AddBool("lambda:InvokedViaFunctionUrl", in.InvokedViaFunctionUrl)
 	return nil
@@ -88,23 +89,19 @@ func removedStatementKeys(p *aws.Plan, keys aws.Keys, in *api.RemovePermissionRe
 		return err
 	}
 	if i := slices.IndexFunc(statements, func(st statement) bool { return st.Sid == *in.StatementId }); i >= 0 {
-		addPrincipalKey(keys, statements[i].decodedPrincipal())
+		addStoredPrincipal(keys, statements[i].decodedPrincipal())
 		keys.Add(authTypeKey, statements[i].Condition["StringEquals"][authTypeKey])
 	}
 	return nil
 }
 
-// addPrincipalKey names an account by its ID and by its root's ARN. Both spellings produce the same statement, so a
-// policy on either must apply to both.
-func addPrincipalKey(keys aws.Keys, principal string) {
-	const key = "lambda:Principal"
+// addStoredPrincipal names an account by its ID and by its root's ARN, because a statement does not record which of
+// them AddPermission was given.
+func addStoredPrincipal(keys aws.Keys, principal string) {
 	if arn, err := aws.ParseARN(principal); err == nil && arn.Resource == "root" {
-		principal = arn.Account
+		keys.Add(principalKey, arn.Account)
 	}
-	keys.Add(key, principal)
-	if aws.IsAccount(principal) {
-		keys.Add(key, aws.IAMARN(principal, "root"))
-	}
+	keys.Add(principalKey, principal)
 }
 
 func urlKeys(p *aws.Plan, keys aws.Keys, input any) error {

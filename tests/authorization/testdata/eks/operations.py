@@ -74,6 +74,7 @@ def access():
     for more in ({}, {"type": "EC2_LINUX"}, identity | NEW):
         eks.create_access_entry(**entry, **more)
     eks.update_access_entry(**entry, **identity)
+    eks.update_access_entry(**entry, kubernetesGroups=[])
     call("describe_access_entry update_access_entry delete_access_entry list_associated_access_policies", **entry)
     eks.associate_access_policy(**entry, policyArn=POLICY, accessScope={"type": "namespace", "namespaces": ["a", "b"]})
     eks.disassociate_access_policy(**entry, policyArn=POLICY)
@@ -113,7 +114,6 @@ with (
     stub("ListAccessEntries", {"AccessEntries": [ROLE]}),
     stub("DescribeAccessEntry", {"AccessEntry": stored}),
     stub("ListAssociatedAccessPolicies", {"AssociatedAccessPolicies": [grant]}),
-    stub("DescribeAddon", {"Addon": {"PodIdentityAssociations": [ASSOCIATION]}}),
 ):
     clusters()
     nodes()

@@ -40,10 +40,14 @@ allowed(c.remove_permission, StatementId="sns", **VERSION)
 denied(c.add_permission, StatementId="a", Principal="*", **GRANT)
 denied(c.remove_permission, StatementId="account", **VERSION)
 
-# A Deny on an account, or on all others, applies to both of its spellings.
+# A list of allowed accounts needs only their IDs.
+c = under("lambda", when("Allow", PERMISSIONS, {"ForAllValues:StringEquals": {"lambda:Principal": [ACCOUNT]}}))
+allowed(c.add_permission, StatementId="a", Principal=ACCOUNT, **GRANT)
+
+# A Deny on an account, or on all others, applies although the statement has the ARN of its root.
 for operator, of_account, of_others in (("StringEquals", denied, allowed), ("StringNotEquals", allowed, denied)):
     c = under("lambda", EVERYTHING, when("Deny", PERMISSIONS, {operator: {"lambda:Principal": ACCOUNT}}))
-    of_account(c.add_permission, StatementId="a", Principal=f"arn:aws:iam::{ACCOUNT}:root", **GRANT)
+    of_account(c.add_permission, StatementId="a", Principal=ACCOUNT, **GRANT)
     of_account(c.remove_permission, StatementId="account", **VERSION)
     of_others(c.remove_permission, StatementId="sns", **VERSION)
 

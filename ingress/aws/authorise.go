@@ -34,6 +34,7 @@ func (p *Pipeline) authorise(ctx context.Context, x *exchange) error {
 		targets = []aws.Target{{ARN: aws.AnyResource}}
 	}
 	repeated := x.setTargets(a, targets)
+	shareTags(a, repeated)
 	missing, err := p.authorizeRefs(ctx, x, a, plan.Refs)
 	if err != nil {
 		return err

@@ -214,7 +214,7 @@ func (c *condition) holds(ctx Context, deny bool) bool {
 		// A negated comparison with nothing holds, as does one of all of no values.
 		return c.ifExists || c.each == 'a' || c.negated && c.each == 0
 	}
-	all := c.each == 'a' || c.each == 0 && c.negated
+	all := testsEveryValue(c)
 	if c.each == 0 && (strings.HasPrefix(c.key, "aws:requesttag/") || strings.Contains(c.key, ":resourcetag/")) {
 		all = !deny
 	}

@@ -68,10 +68,25 @@ func (p *Planner) splitAttributes(index int) {
 	if len(names) < 2 {
 		return
 	}
-	target.Keys[attributeKey] = names[:1]
 	for _, name := range names[1:] {
 		keys := maps.Clone(target.Keys)
-		keys[attributeKey] = []string{name}
+		p.selectAttribute(keys, name)
 		p.On(target.ARN, keys)
 	}
+	p.selectAttribute(target.Keys, names[0])
+}
+
+// selectAttribute narrows a target's keys to one attribute. Where AWS takes one attribute a call, the values of the
+// others are removed, or an Allow on one value would admit them all. Elsewhere, policies expect every value together.
+func (p *Planner) selectAttribute(keys aws.Keys, name string) {
+	switch p.operation {
+	case api.OpModifyImageAttribute, api.OpModifyInstanceAttribute, api.OpModifyNetworkInterfaceAttribute,
+		api.OpModifySubnetAttribute:
+		for _, other := range keys[attributeKey] {
+			if other != name {
+				delete(keys, attributeKey+"/"+other)
+			}
+		}
+	}
+	keys[attributeKey] = []string{name}
 }

@@ -50,13 +50,10 @@ func unlistedKeys(operation, typ string) []string {
 		return []string{"ec2:AvailabilityZone", "ec2:ParentSnapshot"}
 	case use{api.OpCreateTags, api.ResourceTypeVpcEndpoint}:
 		return []string{"ec2:VpceServiceName", "ec2:VpceServiceRegion"}
-	case use{api.OpCreateVpcEndpoint, api.ResourceTypeRouteTable},
-		use{api.OpModifyVpcEndpoint, api.ResourceTypeRouteTable}:
+	case use{api.OpModifyVpcEndpoint, api.ResourceTypeRouteTable}:
 		return []string{"ec2:Vpc"}
-	case use{api.OpCreateVpcEndpoint, api.ResourceTypeSecurityGroup}:
-		return []string{"ec2:Vpc"}
-	case use{api.OpCreateVpcEndpoint, api.ResourceTypeSubnet}:
-		return []string{"ec2:AvailabilityZone", "ec2:AvailabilityZoneId", "ec2:Vpc"}
+	case use{api.OpCreateVpcEndpoint, api.ResourceTypeSubnet}: // ec2:Vpc is unlisted too, but AWS's policies test it
+		return []string{"ec2:AvailabilityZone", "ec2:AvailabilityZoneId"}
 	case use{api.OpCreateVpcEndpoint, api.ResourceTypeVpc}:
 		return []string{"ec2:Tenancy"}
 	case use{api.OpModifyVpcEndpoint, api.ResourceTypeVpcEndpoint}:

@@ -16,6 +16,12 @@ denied(share, SnapshotId=snapshot, CreateVolumePermission={"Add": [{"UserId": FR
 modify = under("ec2", allow("*", StringEquals={"ec2:Attribute": "Description"})).modify_image_attribute
 allowed(modify, ImageId=IMAGE, Attribute="description", Value="new")
 denied(modify, ImageId=IMAGE, Description={"Value": "new"}, OperationType="add", UserGroups=["all"])
+modify = under("ec2", allow("*", StringEquals={"ec2:Attribute/Description": "new"})).modify_image_attribute
+allowed(modify, ImageId=IMAGE, Description={"Value": "new"})
+denied(modify, ImageId=IMAGE, Description={"Value": "new"}, LaunchPermission={"Add": [{"Group": "all"}]})
+modify = denying("*", StringNotEquals={"ec2:Attribute/HttpTokens": "required"}).modify_instance_metadata_options
+for expect, tokens in ((allowed, "required"), (denied, "optional")):
+    expect(modify, InstanceId="i-" + "0" * 17, HttpTokens=tokens, HttpPutResponseHopLimit=2)
 
 key = setup("kms").create_key()["KeyMetadata"]
 setup("kms").create_alias(AliasName="alias/disks", TargetKeyId=key["KeyId"])
@@ -27,6 +33,10 @@ for name in (key["Arn"], key["KeyId"], "alias/disks"):
     allowed(this_key.create_volume, KmsKeyId=name, **encrypted)
 allowed(other_keys.create_volume, **encrypted)
 denied(this_key.create_volume, **encrypted)
+for quantifier in ("ForAllValues:", "ForAnyValue:"):  # the names of a key count as one value
+    for expect, operator in ((denied, "StringEquals"), (allowed, "StringNotEquals")):
+        limited = denying("CreateVolume", **{quantifier + operator: {"ec2:KmsKeyId": key["Arn"]}})
+        expect(limited.create_volume, KmsKeyId="alias/disks", **encrypted)
 ec2.modify_ebs_default_kms_key_id(KmsKeyId=key["Arn"])
 denied(other_keys.create_volume, **encrypted)
 
@@ -38,6 +48,11 @@ allowed(limited.create_volume, AvailabilityZone=ZONE, Size=1)
 limited = denying("CreateVpcEndpoint", StringLike={"ec2:VpceServiceName": "*.s3"})
 denied(limited.create_vpc_endpoint, VpcId=vpc, ServiceName=f"com.amazonaws.{REGION}.s3")
 allowed(limited.create_vpc_endpoint, VpcId=vpc, ServiceName=f"com.amazonaws.{REGION}.sqs")
+endpoint = {"VpcId": vpc, "ServiceName": f"com.amazonaws.{REGION}.sqs", "VpcEndpointType": "Interface"}
+for expect, network in ((allowed, vpc), (denied, "vpc-other")):
+    inside = allow("CreateVpcEndpoint", ArnLike={"ec2:Vpc": arns("vpc/" + network)})
+    limited = under("ec2", allow("CreateVpcEndpoint", arns("vpc", "vpc-endpoint")), inside)
+    expect(limited.create_vpc_endpoint, SubnetIds=[subnet], **endpoint)
 
 limited = denying("CreateKeyPair", StringEquals={"ec2:KeyPairType": "rsa"})
 denied(limited.create_key_pair, KeyName="ops")
@@ -78,6 +93,14 @@ create_group = client("autoscaling", **credentials).create_auto_scaling_group
 empty = {"AutoScalingGroupName": "web", "MinSize": 0, "MaxSize": 0, "VPCZoneIdentifier": subnet}
 denied(create_group, LaunchTemplate=partly["LaunchTemplate"], **empty)
 create_group(LaunchTemplate=fully["LaunchTemplate"], **empty)
+
+# A group takes its image from the template, but not its subnet.
+groups = {}
+for kind in ("image", "subnet"):
+    overridden = allow("RunInstances", arns(kind), Bool={"ec2:IsLaunchTemplateResource": "false"}) | {"Effect": "Deny"}
+    groups[kind] = client("autoscaling", **user(EVERYTHING, overridden))
+denied(groups["subnet"].update_auto_scaling_group, LaunchTemplate=partly["LaunchTemplate"], **empty)
+groups["image"].update_auto_scaling_group(LaunchTemplate=partly["LaunchTemplate"], **empty)
 
 # A peering connection is a record of the requester's account, and has its keys for the accepter too.
 stranger, credentials = other_account()

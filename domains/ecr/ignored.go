@@ -15,6 +15,12 @@ func (s *Service) findIgnored(ctx context.Context, account string) ([]domainapi.
 		if err != nil {
 			return found, err
 		}
+		if settings.Policy != nil {
+			found = domainapi.AppendPolicy(found, domainapi.IgnoredSetting{
+				Account: settings.Account, Service: signingName, Resource: "registry",
+				Name: "policyText", Policy: settings.Policy.Effective,
+			})
+		}
 		if c := settings.Scanning; c != nil {
 			found = append(found, domainapi.IgnoredSetting{
 				Account:  settings.Account,

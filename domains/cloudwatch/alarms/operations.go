@@ -2,9 +2,7 @@ package alarms
 
 import (
 	"cmp"
-	"errors"
 	"slices"
-	"strings"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/cloudwatch"
@@ -58,39 +56,7 @@ func (s *Service) operations() []aws.Operation {
 
 func on(resources func(*aws.Call, any) []string, op aws.Operation) aws.Operation {
 	op.Resources = resources
-	op.Prepare = func(call *aws.Call, in any, lookup aws.Lookup) (aws.Implied, error) {
-		implied := aws.Implied{Conditions: map[string]map[string][]string{}}
-		for _, arn := range resources(call, in) {
-			// IAM takes an ARN with an asterisk for a pattern and reads no tags, but an alarm's name may have one.
-			isListing := !op.Mutating && (strings.HasSuffix(arn, ":alarm:*") || strings.HasSuffix(arn, ":dashboard/*"))
-			if isListing || !strings.Contains(arn, "*") {
-				continue
-			}
-			keys, err := tagKeys(arn, lookup)
-			if err != nil {
-				return implied, err
-			}
-			implied.Conditions[arn] = keys
-		}
-		return implied, nil
-	}
 	return op
-}
-
-// tagKeys returns the tags of a resource as condition keys, and none if it does not exist.
-func tagKeys(arn string, lookup aws.Lookup) (aws.Keys, error) {
-	keys := aws.Keys{}
-	out, err := lookup(api.Service, api.OpListTagsForResource, &api.ListTagsForResourceInput{ResourceARN: &arn})
-	if refusal, ok := errors.AsType[*aws.Error](err); ok && refusal.Code == api.CodeResourceNotFoundException {
-		return keys, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	for _, tag := range out.(*api.ListTagsForResourceOutput).Tags {
-		keys.AddTag("aws:ResourceTag/", *tag.Key, resource.Value(tag.Value))
-	}
-	return keys, nil
 }
 
 // namedAlarms returns the ARNs of the alarms in an input, or the pattern of all alarms if it names none.

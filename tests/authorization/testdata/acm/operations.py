@@ -1,5 +1,5 @@
 from scenario import allowed, check, denied, setup, stub, under
-from sweep import sweep
+from shorthand import sweep
 
 request = {"DomainName": "WWW.example.com", "ValidationMethod": "DNS"}
 arn = setup("acm").request_certificate(**request, Tags=[{"Key": "env", "Value": "prod"}])["CertificateArn"]

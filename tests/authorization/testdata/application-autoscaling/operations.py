@@ -1,6 +1,5 @@
 from scenario import allowed, check, denied, setup, under
-from shorthand import allow, deny
-from sweep import sweep
+from shorthand import allow, deny, sweep
 
 ecs = setup("ecs")
 ecs.create_cluster(clusterName="main")

@@ -1,6 +1,6 @@
 from _groups import TEMPLATE, group, mixed, tags
 from scenario import ACCOUNT, REGION, check, role, setup, wait
-from sweep import sweep
+from shorthand import sweep
 
 admin = setup("autoscaling")
 admin.create_auto_scaling_group(**group("web", MinSize=1, Tags=tags("web", env="prod")))

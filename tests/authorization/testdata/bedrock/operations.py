@@ -1,5 +1,5 @@
 from scenario import MODEL, REGION, check, mask, role, run, setup
-from sweep import sweep
+from shorthand import sweep
 
 
 def masked(arn):

@@ -1,7 +1,7 @@
 import json
 
 from scenario import ACCOUNT, REGION, allowed, check, client, denied, policy, role, setup, under, user, wait
-from sweep import sweep
+from shorthand import sweep
 
 admin = setup("cloudformation")
 topic = {"Type": "AWS::SNS::Topic", "Properties": {"TopicName": "jobs"}}

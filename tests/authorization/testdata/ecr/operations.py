@@ -1,5 +1,5 @@
 from scenario import run, setup
-from sweep import sweep
+from shorthand import sweep
 
 created = setup("ecr").create_repository(repositoryName="app", tags=[{"Key": "env", "Value": "prod"}])
 

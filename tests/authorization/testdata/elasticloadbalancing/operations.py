@@ -1,5 +1,5 @@
 from scenario import check, mask, setup
-from sweep import sweep
+from shorthand import sweep
 
 ec2 = setup("ec2")
 vpc = ec2.create_vpc(CidrBlock="10.0.0.0/16")["Vpc"]["VpcId"]

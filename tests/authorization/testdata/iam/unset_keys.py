@@ -35,6 +35,7 @@ secret = setup("secretsmanager").create_secret(Name="s")["ARN"].rpartition(":")[
 setup("secretsmanager").put_resource_policy(SecretId="s", ResourcePolicy=shared("secretsmanager:*"))
 setup("ecr").create_repository(repositoryName="images")
 setup("ecr").set_repository_policy(repositoryName="images", policyText=document("ecr:*", Principal=ROOT))
+setup("ecr").put_registry_policy(policyText=document("ecr:BatchGetImage", Principal=ROOT))
 bus = f"arn:aws:events:{REGION}:{ACCOUNT}:event-bus/default"
 setup("events").put_permission(Policy=document("events:PutEvents", Sid="s", Principal=ROOT, Resource=bus))
 setup("logs").put_resource_policy(policyName="l", policyDocument=shared("logs:*"))
@@ -49,7 +50,7 @@ found = {(s["resource"], s["value"]) for s in report["settings"] if s["name"].en
 resources = [
     *("policy p", "user u, policy p", "group g, policy p", "role r", "role r, policy p", "bucket unset-keys"),
     *("queue q", "topic t", f"key {key}", f"secret {secret}", "repository images", "event-bus default"),
-    *("resource policy l", f"VPC endpoint {endpoint}"),
+    *("registry", "resource policy l", f"VPC endpoint {endpoint}"),
 ]
 expected = {(resource, name) for resource in resources for name in UNSET}
 assert found == expected, found ^ expected

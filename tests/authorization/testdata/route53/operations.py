@@ -1,5 +1,5 @@
 from scenario import REGION, check
-from sweep import sweep
+from shorthand import sweep
 
 route53 = check("route53")
 changes = [

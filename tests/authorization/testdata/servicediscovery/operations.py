@@ -1,7 +1,7 @@
 from contextlib import suppress
 
 from scenario import check, mask, setup, wait
-from sweep import sweep
+from shorthand import sweep
 
 admin = setup("servicediscovery")
 tags = [{"Key": "env", "Value": "prod"}]

@@ -14,8 +14,11 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/streamlog"
 )
 
-// maxInMemory bounds the events that neither the log nor the spool has accepted.
-const maxInMemory = 4096
+// These bound the events that neither the log nor the spool has accepted.
+const (
+	maxInMemory      = 4096
+	maxInMemoryBytes = 16 << 20
+)
 
 // Log is the part of auditlog.Log that a Backlog uses.
 type Log interface {
@@ -55,7 +58,7 @@ type Backlog struct {
 
 	mu sync.Mutex
 	// Everything below is protected by mu.
-	inMemory map[string]auditlog.Event // by ID
+	inMemory map[string]*waitingEvent // by ID
 	// spooled and spooledBytes describe the spool at its last reading, with this process's changes since.
 	spooled      int
 	spooledBytes int64
@@ -82,7 +85,7 @@ func (writeOnlyLog) Stored(context.Context, []auditlog.Event) (map[string]bool, 
 
 // NewSpooledBacklog returns a Backlog. Call Open before anything else.
 func NewSpooledBacklog(opts Options) *Backlog {
-	return &Backlog{opts: opts, inMemory: map[string]auditlog.Event{}}
+	return &Backlog{opts: opts, inMemory: map[string]*waitingEvent{}}
 }
 
 // Open reads what earlier processes have left, and allocates the loss file.
@@ -143,11 +146,16 @@ func (b *Backlog) keep(e auditlog.Event) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	defer b.saveLossesLocked()
-	if len(b.inMemory) >= maxInMemory {
-		b.losses.add(1)
-		return fmt.Errorf("%w; the event will not be retried, because %d are waiting in memory", err, maxInMemory)
+	size := int64(len(text))
+	total := size
+	for _, waiting := range b.inMemory {
+		total += waiting.size
 	}
-	b.inMemory[e.ID] = e
+	if len(b.inMemory) >= maxInMemory || total > maxInMemoryBytes {
+		b.losses.add(1)
+		return fmt.Errorf("%w; the event will not be retried, because %d are waiting in memory", err, len(b.inMemory))
+	}
+	b.inMemory[e.ID] = &waitingEvent{Event: e, size: size}
 	return fmt.Errorf("%w; the event will be retried from memory", err)
 }
 

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -207,4 +208,16 @@ func TestNewBacklog_RetriesFromMemory(t *testing.T) {
 	log.down = false
 	b.Flush(t.Context())
 	assert.Equal(t, []string{"one"}, log.ids(t))
+}
+
+func TestBacklog_BoundsBytesInMemory(t *testing.T) {
+	down := func(context.Context, auditlog.Event) error { return errors.New("no response from stream") }
+	b := NewBacklog(down, slog.New(slog.DiscardHandler))
+	for i := range 32 {
+		e := event(fmt.Sprint(i))
+		e.UserAgent = strings.Repeat("x", maxInMemoryBytes/32)
+		require.Error(t, b.Append(t.Context(), e))
+	}
+	assert.Equal(t, 31, b.Status().Waiting)
+	assert.EqualValues(t, 1, b.Status().Lost)
 }

@@ -114,7 +114,7 @@ func (b *Backlog) readWaiting() ([]waitingEvent, error) {
 		b.spooledBytes += e.size
 	}
 	for _, e := range b.inMemory {
-		waiting = append(waiting, waitingEvent{Event: e})
+		waiting = append(waiting, *e)
 	}
 	if len(waiting)+len(faults) == 0 {
 		b.stalled = time.Time{}
@@ -155,7 +155,7 @@ func (b *Backlog) spoolFromMemory() {
 	events := slices.Collect(maps.Values(b.inMemory))
 	b.mu.Unlock()
 	for _, e := range events {
-		text, err := json.Marshal(e)
+		text, err := json.Marshal(e.Event)
 		if err != nil || b.spool(e.ID, text) != nil {
 			return
 		}

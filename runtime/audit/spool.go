@@ -21,7 +21,7 @@ const (
 	// SpoolDir, in the data directory, holds the events that are not in the audit log yet, each as JSON in a file that
 	// ends in ".json". A file is ignored while another process has locked it.
 	SpoolDir = "events"
-	// maxSpoolBytes bounds the disk space of the spool, which is about 16,000 events.
+	// maxSpoolBytes bounds the disk space of the spool, which is up to 16,000 events.
 	maxSpoolBytes = 64 << 20
 	// maxEventBytes is a little less than the largest message of a NATS server with default settings.
 	maxEventBytes = 1000 << 10
@@ -40,7 +40,7 @@ type waitingEvent struct {
 	auditlog.Event
 	// path is empty for an event in memory.
 	path string
-	// size is the disk space of the file.
+	// size is the disk space of the file, or the encoded size of an event in memory.
 	size int64
 }
 

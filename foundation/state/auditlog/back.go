@@ -55,21 +55,17 @@ func (l *Log) Look(ctx context.Context, b Back) (events []Event, next uint64, er
 		if last-first >= size {
 			from = last - size + 1
 		}
-		window, err := l.window(ctx, b.Account, from, last)
+		window, ended, err := l.window(ctx, b, from, last)
 		if err != nil {
 			return nil, 0, fmt.Errorf("auditlog: read earlier events: %w", err)
 		}
 		for _, e := range slices.Backward(window) {
-			// Not the event's own time: one that was spooled during an outage follows newer events.
-			if !b.Since.IsZero() && e.stored.Before(b.Since.Add(-clockSkew)) {
-				return events, 0, nil
-			}
-			if e.event.Time.Before(b.Since) || b.Match != nil && !b.Match(e.event) {
-				continue
-			}
 			if events = append(events, e.event); len(events) == b.Most {
 				return events, e.seq, nil
 			}
+		}
+		if ended {
+			return events, 0, nil
 		}
 		looked += last - from + 1
 		last = from - 1
@@ -82,25 +78,35 @@ func (l *Log) Look(ctx context.Context, b Back) (events []Event, next uint64, er
 
 // placed is an event at its place in the stream.
 type placed struct {
-	event  Event
-	seq    uint64
-	stored time.Time
+	event Event
+	seq   uint64
 }
 
-// window returns an account's events between two sequences, both included.
-func (l *Log) window(ctx context.Context, account string, from, to uint64) ([]placed, error) {
-	if account == "" { // which would select the events of all accounts
-		return nil, errors.New("no account")
+// window returns the latest b.Most wanted events between two sequences, both included. It keeps no others, which may
+// have hundreds of megabytes. ended is true if the window reaches back beyond b.Since.
+func (l *Log) window(ctx context.Context, b Back, from, to uint64) (out []placed, ended bool, err error) {
+	if b.Account == "" { // which would select the events of all accounts
+		return nil, false, errors.New("no account")
 	}
-	var out []placed
-	for m, err := range streamlog.Read[Event](ctx, l.log, streamlog.Query{Account: account, After: from - 1}) {
+	for m, err := range streamlog.Read[Event](ctx, l.log, streamlog.Query{Account: b.Account, After: from - 1}) {
 		if m.Sequence > to {
 			break
 		}
 		if err != nil {
-			return nil, err
+			return nil, false, err
 		}
-		out = append(out, placed{event: m.Value, seq: m.Sequence, stored: m.Stored})
+		// Not the event's own time: one that was spooled during an outage follows newer events.
+		if !b.Since.IsZero() && m.Stored.Before(b.Since.Add(-clockSkew)) {
+			ended = true
+			continue
+		}
+		if m.Value.Time.Before(b.Since) || b.Match != nil && !b.Match(m.Value) {
+			continue
+		}
+		out = append(out, placed{event: m.Value, seq: m.Sequence})
+		if b.Most > 0 && len(out) > b.Most {
+			out = out[1:]
+		}
 	}
-	return out, nil
+	return out, ended, nil
 }

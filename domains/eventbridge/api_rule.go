@@ -62,7 +62,7 @@ func (s *Service) PutRule(ctx context.Context, call *aws.Call, in *api.PutRuleRe
 		return nil, err
 	}
 	readOnlyCalls := resource.Value(in.State) == stateAllCalls
-	if readOnlyCalls && !s.host.FormatEnabled(formats.AuditTrails) {
+	if readOnlyCalls && !s.routesCalls() {
 		return nil, invalid(formats.NotEnabled, "The state "+stateAllCalls)
 	}
 	tags, err := tagRules().Add(nil, resource.TagsFrom(in.Tags))
@@ -95,7 +95,7 @@ func (s *Service) PutRule(ctx context.Context, call *aws.Call, in *api.PutRuleRe
 		askedForCalls := r.asksForCalls()
 		r.Pattern = resource.Value(in.EventPattern)
 		r.ReadOnlyCalls = readOnlyCalls
-		if r.asksForCalls() && !askedForCalls {
+		if r.asksForCalls() && !askedForCalls && s.routesCalls() {
 			r.CallsSince = now
 		}
 		r.Description = resource.Value(in.Description)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/events"
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/streamlog"
 )
 
@@ -30,20 +31,26 @@ func (s *Service) callFeed() *feed {
 		position:  "calls",
 		read:      s.readCalls,
 		since:     s.callsSince,
+		enabled:   s.routesCalls,
 		failure:   &s.callFailure,
 		linger:    200 * time.Millisecond,
 		saveEvery: time.Minute,
 	}
 }
 
+// routesCalls is false while an earlier release may run. Its gateways do not mark data events, and its router leaves
+// the position behind, so that rules would later fire for all calls made during a rollback.
+func (s *Service) routesCalls() bool { return s.host.FormatEnabled(formats.AuditTrails) }
+
 // asksForCalls reports whether a rule is written for API calls, as opposed to matching all events of a source.
+// CloudTrail's own events are all calls, and a rule for StopLogging cannot depend on a trail that is logging.
 func (r *rule) asksForCalls() bool {
-	return r.ReadOnlyCalls ||
+	return r.ReadOnlyCalls || strings.Contains(r.Pattern, `"aws.cloudtrail"`) ||
 		strings.Contains(r.Pattern, "AWS API Call") || strings.Contains(r.Pattern, `"eventSource"`)
 }
 
 // callsSince implements feed.since. Other rules than those that ask for calls need a trail, as all do on AWS. The time
-// is zero for a rule that an earlier release has stored.
+// is zero for a rule that was stored before calls were routed.
 func (s *Service) callsSince(r *rule) (time.Time, bool) {
 	since, listens := r.CallsSince, true
 	if !r.asksForCalls() {

@@ -18,6 +18,8 @@ type feed struct {
 	read     func(context.Context, streamlog.Query) iter.Seq2[storedEvent, error]
 	// since returns the time of the first event that a listening rule receives, or false if it receives none.
 	since func(*rule) (time.Time, bool)
+	// enabled is false while the feed waits for a format. It is nil if there is none to wait for.
+	enabled func() bool
 	// failure is why the leader cannot route the feed.
 	failure *atomic.Pointer[error]
 	// linger is the pause in which a busy feed's next batch collects.

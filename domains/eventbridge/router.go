@@ -20,6 +20,8 @@ const (
 	routeDeliveries = 1000
 	// clockSkew allows for the difference between the clocks of a rule's node and of the stream's leader.
 	clockSkew = time.Minute
+	// formatPoll is less than clockSkew, so that a feed misses no event after its format is enabled.
+	formatPoll = 15 * time.Second
 
 	minRoutePause = time.Second
 	maxRoutePause = 15 * time.Second
@@ -45,9 +47,12 @@ func (s *Service) runRouter(ctx context.Context) error {
 			if err != nil {
 				return 0, err
 			}
+			waiting := false
 			// A stream is read only while some rule listens, so that an unused service costs nothing.
 			for _, f := range feeds {
 				switch needed := f.hasListeners(accounts...); {
+				case needed && f.enabled != nil && !f.enabled():
+					waiting = true
 				case needed && f.stop == nil:
 					f.stop = s.startFollower(term, t, f)
 				case !needed && f.stop != nil:
@@ -55,7 +60,11 @@ func (s *Service) runRouter(ctx context.Context) error {
 					f.stop = nil
 				}
 			}
-			return s.fireSchedules(ctx, accounts, time.Now())
+			revisit, err := s.fireSchedules(ctx, accounts, time.Now())
+			if waiting && (revisit == 0 || revisit > formatPoll) {
+				revisit = formatPoll
+			}
+			return revisit, err
 		}, nil
 	})
 }

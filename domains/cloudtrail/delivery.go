@@ -23,6 +23,8 @@ const (
 	maxListedFiles = 120
 	// idleAdvance is how far the cursor of a quiet account may lag before moving it is worth a write.
 	idleAdvance = 10 * time.Minute
+	// spoolPatience is how long a stopped trail checks for earlier events that have waited in a node's spool.
+	spoolPatience = 10 * time.Minute
 	// deletionPatience is how long a deleted trail retries while the cloud fails.
 	deletionPatience = 10 * time.Minute
 )
@@ -70,7 +72,7 @@ func (d *delivery) run(ctx context.Context) time.Duration {
 		return max(time.Until(stop.Add(settleTime)), debounce)
 	case t.Deleted && (d.failure == nil || time.Since(stop) > deletionPatience):
 		return 0
-	case d.refused || d.failure != nil:
+	case d.refused || d.failure != nil, time.Since(stop) < spoolPatience:
 		return deliveryInterval
 	}
 	p.Finished = stop

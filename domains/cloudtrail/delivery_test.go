@@ -246,3 +246,43 @@ func TestPutEventSelectors(t *testing.T) {
 		assert.Equal(t, c[1], strings.TrimSpace(got), c[0])
 	}
 }
+
+func TestDelivery_StopThroughGatewayWithFastClock(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		r := newRig(t)
+		r.create("main", false)
+		r.record("first")
+		r.apply("main", (*trail).stop)
+		for _, name := range []string{"main", "other"} {
+			require.NoError(t, r.log.Append(t.Context(), auditlog.Event{
+				ID:        "stop " + name,
+				Account:   testAccount,
+				Time:      time.Now().Add(50 * time.Millisecond),
+				Service:   api.Service,
+				Action:    api.OpStopLogging,
+				Resources: []string{trailARN("r-1", testAccount, name)},
+			}))
+		}
+		r.pass()
+		assert.Equal(t, []string{"first", "stop main"}, r.delivered["main"])
+	})
+}
+
+func TestDelivery_SpooledEventArrivesAfterStop(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		r := newRig(t)
+		r.create("main", false)
+		r.record("first")
+		spooled := auditlog.Event{ID: "spooled", Account: testAccount, Time: time.Now()}
+		r.apply("main", (*trail).stop)
+		time.Sleep(settleTime)
+		r.pass()
+		require.NoError(t, r.log.Append(t.Context(), spooled))
+		time.Sleep(spoolPatience)
+		r.pass()
+		r.apply("main", (*trail).start)
+		r.record("last")
+		r.pass()
+		assert.Equal(t, []string{"first", "spooled", "last"}, r.delivered["main"])
+	})
+}

@@ -12,7 +12,7 @@ import (
 // selects reports whether a trail delivers an event.
 func (t *trail) selects(e auditlog.Event) bool {
 	switch {
-	case !t.loggedAt(e.Time), causedByDelivery(e):
+	case !t.loggedAt(e.Time) && !t.stoppedBy(e), causedByDelivery(e):
 		return false
 	case !t.Settings.GlobalEvents && (e.Service == "iam" || e.Service == "route53"):
 		return false
@@ -22,6 +22,15 @@ func (t *trail) selects(e auditlog.Event) bool {
 		return slices.ContainsFunc(t.Selectors, func(s api.EventSelector) bool { return matchesBasic(s, e) })
 	}
 	return !e.Data
+}
+
+// stoppedBy reports whether a call may have ended a period. Its time is that of a gateway, whose clock may be ahead.
+func (t *trail) stoppedBy(e auditlog.Event) bool {
+	if e.Service != api.Service || e.Code != "" || e.Action != api.OpStopLogging && e.Action != api.OpDeleteTrail {
+		return false
+	}
+	named := slices.ContainsFunc(e.Resources, func(arn string) bool { return strings.HasSuffix(arn, "/"+t.Name) })
+	return named && slices.ContainsFunc(t.Periods, func(p period) bool { return e.Time.Sub(p.Stop).Abs() < clockSkew })
 }
 
 // causedByDelivery reports whether a trail made the call, as for a file's data key. Delivering it would cause the next.
@@ -73,7 +82,7 @@ func fieldOf(e auditlog.Event, field string) (values []string, known bool) {
 	case "eventCategory":
 		return []string{categoryOf(e)}, true
 	case "eventName":
-		return []string{e.Action}, true
+		return []string{eventNameOf(e)}, true
 	case "eventSource":
 		return []string{sourceOf(e)}, true
 	case "eventType":

@@ -17,6 +17,8 @@ const (
 	// clockSkew allows for the difference between the clocks of a gateway and of the audit log's leader.
 	clockSkew = time.Minute
 	debounce  = 10 * time.Millisecond
+	// maxPasses bounds the trails that hold a batch in memory. After a failover, all of them start together.
+	maxPasses = 4
 )
 
 type trailKey struct{ account, id string }
@@ -39,8 +41,17 @@ func (s *Service) runWorkers(ctx context.Context) error {
 		Observe:  s.host.Observe,
 		Debounce: debounce,
 	}
+	slots := make(chan struct{}, maxPasses)
 	newWorker := func(_ context.Context, key trailKey, _ *controller.Worker) controller.Pass {
-		return func(ctx context.Context) (time.Duration, error) { return s.reconcile(ctx, key) }
+		return func(ctx context.Context) (time.Duration, error) {
+			select {
+			case slots <- struct{}{}:
+				defer func() { <-slots }()
+				return s.reconcile(ctx, key)
+			case <-ctx.Done():
+				return 0, context.Cause(ctx)
+			}
+		}
 	}
 	return controller.Run(ctx, options, func(ctx context.Context, t *controller.Term) (controller.Pass, error) {
 		t.Watch(ctx, "trails", s.WatchTrails)

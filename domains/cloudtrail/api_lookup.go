@@ -105,7 +105,7 @@ func attribute(key string) func(auditlog.Event) []string {
 	case api.LookupAttributeKeyEventId:
 		return one(func(e auditlog.Event) string { return e.ID })
 	case api.LookupAttributeKeyEventName:
-		return one(func(e auditlog.Event) string { return e.Action })
+		return func(e auditlog.Event) []string { return []string{eventNameOf(e), e.Action} }
 	case api.LookupAttributeKeyReadOnly:
 		return one(func(e auditlog.Event) string { return strconv.FormatBool(e.ReadOnly) })
 	case api.LookupAttributeKeyUsername:

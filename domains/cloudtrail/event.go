@@ -191,11 +191,11 @@ func recordOf(e auditlog.Event) record {
 		UserIdentity:       identityOf(e),
 		EventTime:          e.Time.UTC().Format(time.RFC3339),
 		EventSource:        sourceOf(e),
-		EventName:          e.Action,
+		EventName:          eventNameOf(e),
 		AWSRegion:          e.Region,
 		SourceIPAddress:    e.SourceIP,
 		UserAgent:          e.UserAgent,
-		ErrorCode:          e.Code,
+		ErrorCode:          eventErrorOf(e),
 		RequestParameters:  parametersOf(e),
 		ResponseElements:   e.Response,
 		RequestID:          cmp.Or(e.RequestID, e.ID),
@@ -246,7 +246,8 @@ func (r record) encode(limit int) []byte {
 func eventOf(e auditlog.Event) (api.Event, error) {
 	who := identityOf(e)
 	out := api.Event{
-		EventId: new(e.ID), EventName: new(e.Action), ReadOnly: new(strconv.FormatBool(e.ReadOnly)), EventTime: new(e.Time.UTC().Truncate(time.Second)),
+		EventId: new(e.ID), EventName: new(eventNameOf(e)), ReadOnly: new(strconv.FormatBool(e.ReadOnly)),
+		EventTime:   new(e.Time.UTC().Truncate(time.Second)),
 		EventSource: new(sourceOf(e)), Username: new(who.name()), Resources: []api.Resource{},
 	}
 	if e.AccessKeyID != "" {

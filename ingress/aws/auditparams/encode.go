@@ -1,6 +1,7 @@
 package auditparams
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"reflect"
@@ -35,8 +36,9 @@ type Encoder struct {
 }
 
 type layoutKey struct {
-	of   reflect.Type
-	part Part
+	of        reflect.Type
+	operation string
+	part      Part
 }
 
 // Encode returns a JSON object, or nil if value has nothing to record. Once it has limit bytes, it only closes what is
@@ -55,11 +57,11 @@ func (e *Encoder) Encode(
 	if ref == nil {
 		return nil, false
 	}
-	key := layoutKey{reflect.TypeOf(value), part}
+	key := layoutKey{reflect.TypeOf(value), operation, part}
 	cached, ok := e.layouts.Load(key)
 	if !ok {
 		service := model.Metadata.Signing()
-		c := compiler{service: service, part: part, reviewed: reviewed(service)}
+		c := compiler{service: service, operation: operation, part: part, reviewed: reviewed(service)}
 		cached = c.compile(ref.Shape, key.of, false, 0)
 		e.layouts.Store(key, cached)
 	}
@@ -110,7 +112,7 @@ func (w *writer) content(l *layout, v reflect.Value) bool {
 	case kindText:
 		w.text(v.String(), maxText)
 	case kindDocument:
-		w.text(v.String(), w.limit)
+		w.document(v.String(), l.inline)
 	case kindScalar:
 		encoded, err := json.Marshal(v.Interface())
 		w.out = append(w.out, encoded...)
@@ -118,10 +120,19 @@ func (w *writer) content(l *layout, v reflect.Value) bool {
 	case kindStructure:
 		w.out = append(w.out, '{')
 		for _, member := range l.members {
-			w.value(member, v.Field(member.index))
+			if member.index == sameStruct {
+				w.value(member, v)
+			} else {
+				w.value(member, v.Field(member.index))
+			}
 		}
 		return w.close('}')
 	case kindList:
+		if l.repeated && v.Len() == 1 {
+			written := w.value(l.element, v.Index(0))
+			w.out = bytes.TrimSuffix(w.out, []byte(","))
+			return written
+		}
 		w.out = append(w.out, '[')
 		for i := range v.Len() {
 			w.value(l.element, v.Index(i))

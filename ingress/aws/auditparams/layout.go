@@ -44,6 +44,9 @@ const (
 // maxDepth ends recursive shapes.
 const maxDepth = 12
 
+// sameStruct is the index of a member that groups other members of its parent.
+const sameStruct = -1
+
 // layout describes how to write the values of one Go type. A nil layout omits them.
 type layout struct {
 	kind kind
@@ -53,13 +56,16 @@ type layout struct {
 	index   int
 	members []*layout
 	element *layout
+	// repeated marks a list from XML, whose only element has no brackets, and inline a document that is not quoted.
+	repeated, inline bool
 }
 
 // compiler builds the layout of one input or output.
 type compiler struct {
-	service  string
-	part     Part
-	reviewed map[string]bool
+	service   string
+	operation string
+	part      Part
+	reviewed  map[string]bool
 }
 
 func (c *compiler) hidden() *layout {
@@ -128,13 +134,16 @@ func (c *compiler) structure(shape *models.Shape, t reflect.Type, depth int) *la
 			text.kind = kindDocument
 		}
 		member.index = i
-		c.spell(member, name, ref, depth)
+		c.spell(member, shape, name, depth)
 		out.members = append(out.members, member)
 	}
 	if len(out.members) == 0 {
 		return nil
 	}
 	slices.SortStableFunc(out.members, func(a, b *layout) int { return cmp.Compare(a.kind, b.kind) })
+	if depth == 0 && c.service == "ec2" {
+		c.arrangeEC2(out)
+	}
 	return out
 }
 

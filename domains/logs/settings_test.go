@@ -233,6 +233,10 @@ func TestResourcePolicy_IgnoredPrincipals(t *testing.T) {
 		}
 	}
 	want := []domainapi.IgnoredSetting{
+		{
+			Account: testAccount, Service: "logs", Resource: "resource policy queries",
+			Name: "policyDocument", Policy: *route53Policy("Allow", "dns", "*"),
+		},
 		ignored("resource policy search", "es.amazonaws.com"),
 		ignored("log group dns", "*"),
 	}

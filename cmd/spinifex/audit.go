@@ -122,6 +122,6 @@ func writeEvents(w io.Writer, events []auditlog.Event) {
 func auditRow(e auditlog.Event) []string {
 	return []string{
 		e.Time.UTC().Format(time.RFC3339), cmp.Or(e.Code, "ok"), e.Service + ":" + e.Action, e.Principal, e.SourceIP,
-		dash(strings.Join(e.Resources, ",")), e.ID,
+		dash(strings.Join(e.Resources, ",")), cmp.Or(e.RequestID, e.ID),
 	}
 }

@@ -126,45 +126,6 @@ func identityOf(e auditlog.Event) identity {
 
 func sourceOf(e auditlog.Event) string { return e.Service + ".amazonaws.com" }
 
-// resourceOf returns the type of a resource as AWS Config has it, such as "AWS::Route53::HostedZone", and its name.
-func resourceOf(arn string) (typ, name string) {
-	a, err := aws.ParseARN(arn)
-	if err != nil && (strings.HasPrefix(arn, "AKIA") || strings.HasPrefix(arn, "ASIA")) {
-		return "AWS::IAM::AccessKey", arn
-	}
-	if err != nil {
-		return "", arn
-	}
-	kind, name := a.Resource, a.Resource
-	if i := strings.IndexAny(a.Resource, "/:"); i > 0 {
-		kind, name = a.Resource[:i], a.Resource[strings.LastIndexAny(a.Resource, "/:")+1:]
-	}
-	if a.Service == "s3" && a.Account == "" {
-		if strings.Contains(a.Resource, "/") {
-			return typeObject, name
-		}
-		return "AWS::S3::Bucket", name
-	}
-	service := map[string]string{
-		"route53": "Route53", "elasticloadbalancing": "ElasticLoadBalancingV2", "servicequotas": "ServiceQuotas", "bedrock": "Bedrock",
-		"cloudtrail": "CloudTrail",
-	}[a.Service]
-	if service == "" {
-		service = strings.ToUpper(a.Service)
-	}
-	types := map[string]string{"hostedzone": "HostedZone", "vpc": "VPC", "db": "DBInstance", "eip": "EIP", "elastic-ip": "EIP"}
-	if types[kind] != "" {
-		return "AWS::" + service + "::" + types[kind], name
-	}
-	var b strings.Builder
-	for word := range strings.SplitSeq(kind, "-") {
-		if word != "" {
-			b.WriteString(strings.ToUpper(word[:1]) + word[1:])
-		}
-	}
-	return "AWS::" + service + "::" + b.String(), name
-}
-
 func categoryOf(e auditlog.Event) string {
 	if e.Data {
 		return categoryData

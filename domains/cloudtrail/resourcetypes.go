@@ -1,0 +1,71 @@
+package cloudtrail
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/mulgadc/spinifex/foundation/aws"
+)
+
+// typeServices are the services' names in resource types, where they are not the namespace in upper case.
+var typeServices = map[string]string{
+	"apigateway": "ApiGatewayV2", "application-autoscaling": "ApplicationAutoScaling", "autoscaling": "AutoScaling",
+	"bedrock": "Bedrock", "cloudformation": "CloudFormation", "cloudtrail": "CloudTrail", "cloudwatch": "CloudWatch",
+	"elasticloadbalancing": "ElasticLoadBalancingV2", "events": "Events", "lambda": "Lambda", "logs": "Logs",
+	"route53": "Route53", "scheduler": "Scheduler", "secretsmanager": "SecretsManager",
+	"servicediscovery": "ServiceDiscovery", "servicequotas": "ServiceQuotas",
+}
+
+// typeNames are the names of resource types that do not follow from their ARNs. A key without a kind is for a service
+// whose ARNs have none.
+var typeNames = map[string]string{
+	"sns": "Topic", "sqs": "Queue", "servicequotas": "Quota",
+
+	"apigateway:apis": "Api", "apigateway:domainnames": "DomainName", "apigateway:vpclinks": "VpcLink",
+	"ec2:dhcp-options": "DHCPOptions", "ec2:eip": "EIP", "ec2:elastic-ip": "EIP", "ec2:natgateway": "NatGateway",
+	"ec2:vpc": "VPC", "ec2:vpc-endpoint": "VPCEndpoint", "ec2:vpc-flow-log": "FlowLog",
+	"ec2:vpc-peering-connection": "VPCPeeringConnection", "eks:fargateprofile": "FargateProfile",
+	"eks:identityproviderconfig": "IdentityProviderConfig", "eks:podidentityassociation": "PodIdentityAssociation",
+	"elasticloadbalancing:loadbalancer": "LoadBalancer", "elasticloadbalancing:targetgroup": "TargetGroup",
+	"iam:oidc-provider": "OIDCProvider", "iam:saml-provider": "SAMLProvider", "lambda:layer": "LayerVersion",
+	"rds:cluster": "DBCluster", "rds:cluster-pg": "DBClusterParameterGroup", "rds:db": "DBInstance",
+	"rds:cluster-snapshot": "DBClusterSnapshot", "rds:og": "OptionGroup", "rds:pg": "DBParameterGroup",
+	"rds:snapshot": "DBSnapshot", "rds:subgrp": "DBSubnetGroup",
+	"route53:healthcheck": "HealthCheck", "route53:hostedzone": "HostedZone",
+}
+
+// resourceOf returns the type of a resource, such as "AWS::Route53::HostedZone", and its name.
+func resourceOf(arn string) (typ, name string) {
+	a, err := aws.ParseARN(arn)
+	if err != nil && (strings.HasPrefix(arn, "AKIA") || strings.HasPrefix(arn, "ASIA")) {
+		return "AWS::IAM::AccessKey", arn
+	}
+	if err != nil {
+		return "", arn
+	}
+	kind, name := a.Resource, a.Resource
+	switch i := strings.IndexAny(a.Resource, "/:"); {
+	case i > 0:
+		kind, name = a.Resource[:i], a.Resource[strings.LastIndexAny(a.Resource, "/:")+1:]
+	case i == 0: // a path of API Gateway
+		kind, _, _ = strings.Cut(a.Resource[1:], "/")
+	}
+	if a.Service == "s3" && a.Account == "" {
+		if strings.Contains(a.Resource, "/") {
+			return typeObject, name
+		}
+		return "AWS::S3::Bucket", name
+	}
+	service := cmp.Or(typeServices[a.Service], strings.ToUpper(a.Service))
+	return "AWS::" + service + "::" + cmp.Or(typeNames[a.Service], typeNames[a.Service+":"+kind], camelCase(kind)), name
+}
+
+func camelCase(kind string) string {
+	var b strings.Builder
+	for word := range strings.SplitSeq(kind, "-") {
+		if word != "" {
+			b.WriteString(strings.ToUpper(word[:1]) + word[1:])
+		}
+	}
+	return b.String()
+}

@@ -43,7 +43,7 @@ const actionsWithoutOperation = `
 	s3:PutBucketCORS s3:PutBucketNotification s3:PutBucketObjectLockConfiguration s3:PutBucketPublicAccessBlock
 	s3:PutEncryptionConfiguration s3:PutIntelligentTieringConfiguration s3:PutInventoryConfiguration
 	s3:PutLifecycleConfiguration s3:PutMetricsConfiguration s3:PutObjectVersionAcl s3:PutObjectVersionTagging
-	s3:TagResource s3:UntagResource sts:SetSourceIdentity sts:TagSession
+	s3:TagResource s3:UntagResource sts:SetSourceIdentity sts:TagSession logs:Unmask s3:GetObjectVersionAttributes
 `
 
 // Actions returns the IAM actions that this release checks, sorted.

@@ -30,6 +30,8 @@ func releaseExemptions() []fixture.Exemption {
 		{"iam", "ListRoles", "Roles" + trust + "Action", linked},
 		{"iam", "ListRoles", "Roles" + trust + "Principal.Service", linked},
 
+		{"kms", "ListAliases", "Aliases+", "Lambda has an AWS managed key"},
+
 		{"sqs", "GetQueueAttributes", "Attributes.ApproximateNumberOfMessages", "messages expire after 14 days"},
 
 		{"cloudformation", "GetTemplateSummary", "ResourceIdentifierSummaries", "it was missing"},

@@ -86,6 +86,7 @@ var exempt = []string{
 	"eks UpdateAccessEntry", "eks AssociateIdentityProviderConfig", "eks DisassociateIdentityProviderConfig",
 	"eks CreateAddon", "eks UpdateAddon", "eks CreatePodIdentityAssociation", "eks UpdatePodIdentityAssociation",
 	"cloudformation UpdateStack", "scheduler DeleteScheduleGroup", "servicediscovery RegisterInstance",
+	"secretsmanager UpdateSecret",
 }
 
 func (c creation) send(n *cloud.Node, variables []string, name, token string) cloud.Answer {

@@ -35,7 +35,7 @@ func newConditionKeys() *conditionKeys {
 	for line := range strings.Lines(strings.ToLower(globalKeys + serviceKeys)) {
 		switch name := strings.TrimSpace(line); {
 		case strings.HasPrefix(name, "#"):
-		case strings.HasSuffix(name, "/"), strings.HasSuffix(name, ":"):
+		case strings.HasSuffix(name, "/"), strings.HasSuffix(name, ":"), strings.HasSuffix(name, "."):
 			keys.prefixes = append(keys.prefixes, name)
 		default:
 			keys.names[name] = true

@@ -8,7 +8,6 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/all"
 	"github.com/mulgadc/spinifex/domains/domainapi"
-	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/policy"
 )
 
@@ -29,8 +28,9 @@ type conditionKeys struct {
 
 func newConditionKeys() *conditionKeys {
 	keys := &conditionKeys{namespaces: map[string]bool{"aws": true}, names: map[string]bool{}}
-	for _, service := range all.Modules().SigningNames() {
-		keys.namespaces[aws.Namespace(service)] = true
+	for _, action := range all.Actions() {
+		namespace, _, _ := strings.Cut(action, ":")
+		keys.namespaces[namespace] = true
 	}
 	for line := range strings.Lines(strings.ToLower(globalKeys + serviceKeys)) {
 		switch name := strings.TrimSpace(line); {

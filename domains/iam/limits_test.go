@@ -47,7 +47,8 @@ func TestLimits(t *testing.T) {
 			return err
 		}},
 		"attached policies": {10, func(ctx context.Context, i int) error {
-			_, err := s.AttachRolePolicy(ctx, admin(), &api.AttachRolePolicyRequest{RoleName: role, PolicyArn: new(managed.All()[i].ARN)})
+			in := &api.AttachRolePolicyRequest{RoleName: role, PolicyArn: new(managed.All()[i].ARN)}
+			_, err := s.AttachRolePolicy(ctx, admin(), in)
 			return err
 		}},
 		"inline policies of a user": {2, func(ctx context.Context, i int) error {

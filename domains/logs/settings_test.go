@@ -125,8 +125,9 @@ func TestResourcePolicy_GlobalKeys(t *testing.T) {
 		"aws:ViaAWSService":             "false",
 	} {
 		for _, pattern := range []string{value, "other"} {
-			document := fmt.Sprintf(`{"Version":"2012-10-17","Statement":{"Effect":"Deny","Action":"logs:*","Resource":"*",
-				"Principal":{"Service":%q},"Condition":{"ForAnyValue:StringLike":{%q:%q}}}}`, target.Service, key, pattern)
+			document := fmt.Sprintf(`{"Version":"2012-10-17","Statement":{"Effect":"Deny","Action":"logs:*",
+				"Resource":"*","Principal":{"Service":%q},
+				"Condition":{"ForAnyValue:StringLike":{%q:%q}}}}`, target.Service, key, pattern)
 			testkit.Must(r.putPolicy(api.PutResourcePolicyRequest{PolicyName: new("p"), PolicyDocument: &document}))(t)
 			err := r.Write(t.Context(), logsapi.Batch{Target: target})
 			assert.Equal(t, pattern == value, logsapi.Refused(err), "%s is %s: %v", key, pattern, err)

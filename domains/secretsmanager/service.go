@@ -33,7 +33,8 @@ type Service struct {
 // New makes a Service.
 func New(host domainapi.Host) *Service {
 	defaultKey := kmsapi.NewDefaultKey(host.Calls, kmsapi.AliasSecretsManager)
-	return &Service{host: host, keys: kmsapi.New(host.Calls), defaultKey: defaultKey, records: records.New(records.Options{
+	keys := kmsapi.New(host.Calls)
+	return &Service{host: host, keys: keys, defaultKey: defaultKey, records: records.New(records.Options{
 		Bucket: host.Bucket(Bucket), Kinds: records.NewKinds(records.Of[secret](1)), Log: host.Log,
 	})}
 }

@@ -148,7 +148,9 @@ func TestResourceTags_TestedOnlyByResourcePolicy(t *testing.T) {
 	on := aws.ResourcePolicy{Account: ownAccount, Document: policyOf(`"Effect":"Deny","Principal":"*","Action":"*",
 		"Resource":"*","Condition":{"StringEquals":{"aws:ResourceTag/name":"arn:aws:s3:::closed"}}`)}
 	for _, role := range []string{"", workerRole} {
-		as := aws.Identity{Service: callerName, Account: ownAccount, SourceARN: sourceARN, Role: role, SessionName: "job"}
+		as := aws.Identity{
+			Service: callerName, Account: ownAccount, SourceARN: sourceARN, Role: role, SessionName: "job",
+		}
 		may, err := r.Permit(t.Context(), as)
 		require.NoError(t, err)
 		assert.NoError(t, may(t.Context(), aws.Permission{Action: "s3:GetObject", Resource: "arn:aws:s3:::open/k"}, on))

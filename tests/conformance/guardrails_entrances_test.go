@@ -91,7 +91,8 @@ func (g guardRig) browser(registryToken string) func(method, path, body string) 
 	client := *g.node.Session().Config.HTTPClient
 	client.Jar = testkit.Must(cookiejar.New(nil))(g.t)
 	return func(method, path, body string) int {
-		request, err := http.NewRequestWithContext(g.t.Context(), method, g.node.Endpoint()+path, strings.NewReader(body))
+		request, err := http.NewRequestWithContext(g.t.Context(), method, g.node.Endpoint()+path,
+			strings.NewReader(body))
 		require.NoError(g.t, err)
 		request.Header.Set("Authorization", "Basic "+registryToken)
 		request.Header.Set("X-Console-Binding", strings.Repeat("b", 32))

@@ -32,7 +32,8 @@ func newGuardRig(t *testing.T, node *cloud.Node, trusted string) guardRig {
 	kept := map[string]string{"account": node.Account}
 	g := guardRig{policyRig{t: t, node: node, script: script{t: t, node: node, kept: kept}}}
 	trust := quotedPolicy(`{"Effect":"Allow","Action":"sts:AssumeRole",
-		"Principal":{"AWS":["` + trusted + `","$account"],"Service":["lambda.amazonaws.com","scheduler.amazonaws.com"]}}`)
+		"Principal":{"AWS":["` + trusted + `","$account"],
+		"Service":["lambda.amazonaws.com","scheduler.amazonaws.com"]}}`)
 	g.ok(node, `iam CreateRole {"RoleName":"tester","AssumeRolePolicyDocument":`+trust+`}`)
 	g.ok(node, `iam AttachRolePolicy {"RoleName":"tester","PolicyArn":"arn:aws:iam::aws:policy/AdministratorAccess"}`)
 	return g
@@ -112,7 +113,8 @@ func (g guardRig) ownNetwork() {
 	assert.Equal(g.t, http.StatusOK, inside.Send("s3", "GET", parts, "", "").Status)
 	withoutKey := g.assume(g.node, allowEverything, onActions("Deny", "kms:Decrypt"))
 	assert.Contains(g.t, withoutKey.Send("s3", "GET", parts, "", "").Body, "kms:Decrypt")
-	g.ok(inside, `cloudformation CreateStack {"StackName":"s","TemplateBody":"Resources: {Q: {Type: 'AWS::SQS::Queue'}}"}`)
+	g.ok(inside, `cloudformation CreateStack {"StackName":"s",
+		"TemplateBody":"Resources: {Q: {Type: 'AWS::SQS::Queue'}}"}`)
 	testkit.Eventually(g.t, cloud.StartTimeout, func() (bool, string) {
 		body := g.ok(inside, `cloudformation DescribeStacks {"StackName":"s"}`)
 		return g.member("StackStatus", body) == "CREATE_COMPLETE", body
@@ -195,7 +197,8 @@ func (g guardRig) tagsInResourcePolicies() {
 	trust := quotedPolicy(`{"Effect":"Allow","Principal":{"Service":"lambda.amazonaws.com"},
 		"Action":"sts:AssumeRole",` + ifTagged + `}`)
 	g.ok(g.node, `iam CreateRole {"RoleName":"tagged","AssumeRolePolicyDocument":`+trust+`}`)
-	const update = `lambda UpdateFunctionConfiguration {"FunctionName":"plain","Role":"arn:aws:iam::$account:role/tagged"}`
+	const update = `lambda UpdateFunctionConfiguration {"FunctionName":"plain",
+		"Role":"arn:aws:iam::$account:role/tagged"}`
 	assert.Contains(g.t, g.send(g.node, update).Body, "cannot be assumed")
 	g.ok(g.node, `iam TagRole {"RoleName":"tagged","Tags":[{"Key":"env","Value":"prod"}]}`)
 	g.ok(g.node, update)

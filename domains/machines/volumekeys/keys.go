@@ -38,7 +38,8 @@ type Request struct {
 	// the caller needs kms:CreateGrant on its KMS key, or kms:Decrypt with EBS.
 	// Without it, the passphrase is new.
 	From machinesapi.VolumeKey
-	// EBS also asks for the permissions that EBS does: kms:GenerateDataKeyWithoutPlaintext, and kms:ReEncrypt* with From.
+	// EBS also asks for the permissions that EBS does: kms:GenerateDataKeyWithoutPlaintext, and kms:ReEncrypt* with
+	// From.
 	EBS bool
 }
 
@@ -129,7 +130,9 @@ func (k *Keys) unwrapSource(ctx context.Context, caller aws.Identity, r Request)
 	if r.EBS || r.Caller.IsService() {
 		return k.unwrap(ctx, caller, r.From)
 	}
-	request := kmsapi.GrantRequest{KeyARN: r.From.KMSKey, Name: "source-of-" + r.ContextValue, Context: contextOf(r.From)}
+	request := kmsapi.GrantRequest{
+		KeyARN: r.From.KMSKey, Name: "source-of-" + r.ContextValue, Context: contextOf(r.From),
+	}
 	grant, err := k.kms.CreateGrant(ctx, caller, request)
 	if err != nil {
 		return nil, err

@@ -17,7 +17,8 @@ import (
 // secretPaths matches the paths of members that may hold secrets. It is a second opinion on the lists of members.
 const secretPaths = `(?i)(password|secret|secret(string|binary|accesskey)|tokens?|tokencode|privatekey|plaintext|` +
 	`keymaterial|customerkey(md5)?|passphrase|presignedurl|template(body|url)|parametervalue|\.(message)?body|` +
-	`\.message|\.subject|\.detail|\.input|inputtemplate|payload|clientcontext|command|entrypoint|receipthandle|externalid|` +
+	`\.message|\.subject|\.detail|\.input|inputtemplate|payload|clientcontext|command|entrypoint|` +
+	`receipthandle|externalid|` +
 	`integrationuri|configurationvalues|\.mfa|putparameter\.value|(subscribe\.|invocation|authorization)endpoint)$|` +
 	`\.(userdata|environment|messageattributes|authparameters|httpparameters|stagevariables|dockerlabels|metadata|` +
 	`driveropts|logconfiguration\.options|httpheaderconfig\.values|logevents|messages)(\.|$)`

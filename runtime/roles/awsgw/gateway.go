@@ -186,7 +186,8 @@ func New(opts Options) (*Gateway, error) {
 	pipeline := awsingress.Options{
 		Operations: opts.Operations, Verifier: verifier, Authorize: opts.Authorize, Dispatcher: dispatcher,
 		Suspended: opts.Suspended,
-		Region:    opts.Region, Endpoint: opts.Endpoint, Throttle: opts.Throttle, Audit: opts.Audit, Meter: opts.Meter, Log: opts.Log,
+		Region:    opts.Region, Endpoint: opts.Endpoint, Throttle: opts.Throttle, Audit: opts.Audit,
+		Meter: opts.Meter, Log: opts.Log,
 		Mounts: opts.Mounts, BodyLimits: opts.BodyLimits, Lookup: opts.Lookup, MaxRequests: opts.MaxRequests,
 		Sites: opts.Sites, S3: opts.S3, AuditData: opts.AuditData, Ready: func() error { return g.ready(client) },
 		Clock: opts.Clock,

@@ -15,8 +15,9 @@ import (
 )
 
 const (
-	keyTargetGroups   = "autoscaling:TargetGroupARNs"
-	keyTrafficSources = "autoscaling:TrafficSourceIdentifiers"
+	keyTargetGroups     = "autoscaling:TargetGroupARNs"
+	keyTrafficSources   = "autoscaling:TrafficSourceIdentifiers"
+	keyVersionSpecified = "autoscaling:LaunchTemplateVersionSpecified"
 )
 
 // groupKeys returns the keys of the one group that an operation's Refs have put into a plan.
@@ -44,12 +45,10 @@ func newGroupKeys(tags []api.Tag) aws.Keys {
 }
 
 func planCreate(p *aws.Plan, in *api.CreateAutoScalingGroupType) error {
-	p.OwnRequestTags = true
-	keys := groupKeys(p)
-	maps.Copy(keys, newGroupKeys(in.Tags))
+	maps.Copy(groupKeys(p), newGroupKeys(in.Tags))
 	attached := slices.Concat(in.TargetGroupARNs, identifiers(in.TrafficSources)) // either member attaches them
-	keys.Add(keyTargetGroups, attached...)
-	keys.Add(keyTrafficSources, attached...)
+	p.Keys.Add(keyTargetGroups, attached...)
+	p.Keys.Add(keyTrafficSources, attached...)
 	for _, hook := range in.LifecycleHookSpecificationList {
 		passRole(p, hook.RoleARN)
 	}
@@ -74,10 +73,9 @@ func (s *Service) authorizeTags(ctx context.Context, call *aws.Call, g *group, t
 }
 
 func planSettings(p *aws.Plan, in *settings) error {
-	keys := groupKeys(p)
-	keys.AddInt32("autoscaling:MinSize", in.MinSize)
-	keys.AddInt32("autoscaling:MaxSize", in.MaxSize)
-	keys.Add("autoscaling:VPCZoneIdentifiers", splitList(resource.Value(in.VPCZoneIdentifier))...)
+	p.Keys.AddInt32("autoscaling:MinSize", in.MinSize)
+	p.Keys.AddInt32("autoscaling:MaxSize", in.MaxSize)
+	p.Keys.Add("autoscaling:VPCZoneIdentifiers", splitList(resource.Value(in.VPCZoneIdentifier))...)
 	if resource.Value(in.ServiceLinkedRoleARN) != defaultServiceRole(p.Call.Account) {
 		passRole(p, in.ServiceLinkedRoleARN)
 	}
@@ -124,12 +122,13 @@ func planLaunches(p *aws.Plan, config launchConfig) error {
 		keys := maps.Clone(common)
 		keys.Add("autoscaling:ImageId", image)
 		_, err = strconv.Atoi(from.Version)
-		keys.Add("autoscaling:LaunchTemplateVersionSpecified", strconv.FormatBool(err == nil))
+		keys.Add(keyVersionSpecified, strconv.FormatBool(err == nil))
 		ref := p.Refs[0]
 		ref.Conditions = keys
 		refs = append(refs, ref)
 	}
 	p.Refs = refs
+	p.Keys[keyVersionSpecified] = refs[0].Conditions[keyVersionSpecified] // stored policies test it on iam:PassRole
 	return nil
 }
 

@@ -32,6 +32,11 @@ func planUpdate(p *aws.Plan, in *api.UpdateStackInput) error {
 		return nil
 	}
 	stack := p.Refs[0]
+	for _, role := range p.Passes { // stored policies test the key on iam:PassRole
+		if url := p.Keys[keyPolicyURL]; url != nil {
+			p.KeysByARN = map[string]map[string][]string{role.ARN: {keyPolicyURL: url}}
+		}
+	}
 	delete(p.Keys, keyPolicyURL)
 	p.Refs = nil
 	for _, url := range urls {

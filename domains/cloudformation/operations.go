@@ -106,9 +106,8 @@ func conditionKeys(_ *aws.Call, in any) map[string][]string {
 			keys["cloudformation:"+key] = []string{value}
 		}
 	}
-	switch in.(type) {
-	case *api.CreateChangeSetInput, *api.DescribeChangeSetInput, *api.ExecuteChangeSetInput, *api.DeleteChangeSetInput:
-		keys["cloudformation:ChangeSetName"] = []string{nameInARN(resource.Member(in, "ChangeSetName"))}
+	if name := resource.Member(in, "ChangeSetName"); name != "" {
+		keys["cloudformation:ChangeSetName"] = []string{nameInARN(name)}
 	}
 	if types := reflect.ValueOf(in).Elem().FieldByName("ResourceTypes"); types.IsValid() && types.Len() > 0 {
 		keys["cloudformation:ResourceTypes"] = types.Interface().([]string)

@@ -25,14 +25,11 @@ func arnOf(call *aws.Call, kind, given string) string {
 	return typeOf(call.Region, kind).ARN(call.Account, cmp.Or(idOf(call, kind, given), "*"))
 }
 
-// withServiceKeys gives an operation on one service keyServiceARN, keyCreator or both.
-func withServiceKeys(op aws.Operation, names ...string) aws.Operation {
+// withCreator adds keyCreator to an operation on one service.
+func withCreator(op aws.Operation) aws.Operation {
 	op.Plan = func(p *aws.Plan, _ any) error {
 		// Namespaces are not shared, so every service was created by its own account.
-		values := map[string]string{keyServiceARN: p.Targets[0].ARN, keyCreator: p.Call.Account}
-		for _, name := range names {
-			p.Keys.Add(name, values[name])
-		}
+		p.Keys.Add(keyCreator, p.Call.Account)
 		return nil
 	}
 	return op
@@ -40,9 +37,9 @@ func withServiceKeys(op aws.Operation, names ...string) aws.Operation {
 
 func planCreateService(p *aws.Plan, in *api.CreateServiceRequest) error {
 	namespace := arnOf(p.Call, kindNamespace, namespaceOf(in))
-	keys := aws.Keys{keyNamespaceARN: {namespace}}
-	p.On(namespace, keys)
-	p.On(arnOf(p.Call, kindService, ""), keys)
+	p.Keys.Add(keyNamespaceARN, namespace)
+	p.On(namespace, nil)
+	p.On(arnOf(p.Call, kindService, ""), nil)
 	p.Needs = tagNeeds(in.Tags)
 	return nil
 }

@@ -2,6 +2,7 @@ package cloudmap
 
 import (
 	"context"
+	"strings"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/servicediscovery"
@@ -31,15 +32,14 @@ func (s *Service) operations() []aws.Operation {
 			WithQuota(aws.Use{Dimension: servicesQuota, Amount: 1}),
 		op("GetService", false, byService, s.GetService),
 		op("ListServices", false, nil, s.ListServices),
-		withServiceKeys(op("UpdateService", true, byService, s.UpdateService), keyCreator),
-		withServiceKeys(op("DeleteService", true, byService, s.DeleteService), keyCreator),
-		withServiceKeys(op("RegisterInstance", true, inService, s.RegisterInstance), keyServiceARN, keyCreator),
-		withServiceKeys(op("DeregisterInstance", true, inService, s.DeregisterInstance), keyServiceARN, keyCreator),
-		withServiceKeys(op("GetInstance", false, inService, s.GetInstance), keyServiceARN),
-		withServiceKeys(op("ListInstances", false, inService, s.ListInstances), keyServiceARN),
-		withServiceKeys(op("GetInstancesHealthStatus", false, inService, s.GetInstancesHealthStatus), keyServiceARN),
-		withServiceKeys(op("UpdateInstanceCustomHealthStatus", true, inService, s.UpdateInstanceCustomHealthStatus),
-			keyServiceARN, keyCreator),
+		withCreator(op("UpdateService", true, byService, s.UpdateService)),
+		withCreator(op("DeleteService", true, byService, s.DeleteService)),
+		withCreator(op("RegisterInstance", true, inService, s.RegisterInstance)),
+		withCreator(op("DeregisterInstance", true, inService, s.DeregisterInstance)),
+		op("GetInstance", false, inService, s.GetInstance),
+		op("ListInstances", false, inService, s.ListInstances),
+		op("GetInstancesHealthStatus", false, inService, s.GetInstancesHealthStatus),
+		withCreator(op("UpdateInstanceCustomHealthStatus", true, inService, s.UpdateInstanceCustomHealthStatus)),
 		aws.WithPlan(op("DiscoverInstances", false, nil, s.DiscoverInstances), planDiscovery),
 		aws.WithPlan(op("GetOperation", false, nil, s.GetOperation), planGetOperation),
 		op("TagResource", true, byARN, s.TagResource),
@@ -57,6 +57,13 @@ func op[In, Out any](name string, mutating bool, arn func(*aws.Call, any) string
 	})
 	if arn != nil {
 		o.Resources = func(call *aws.Call, in any) []string { return []string{arn(call, in)} }
+		o.Conditions = func(call *aws.Call, in any) map[string][]string {
+			named := arn(call, in)
+			if strings.Contains(named, ":service/") {
+				return aws.Keys{keyServiceARN: {named}}
+			}
+			return aws.Keys{keyNamespaceARN: {named}}
+		}
 	}
 	return o
 }

@@ -39,8 +39,10 @@ func planRunTask(p *accessPlan, in *api.RunTaskRequest) {
 func planStartTask(p *accessPlan, in *api.StartTaskRequest) {
 	planRunTask(p, asRunTask(in))
 	for _, ref := range bounded(in.ContainerInstances) {
+		instance := p.memberARN(in.Cluster, kindInstance, ref)
+		p.Keys.Add("ecs:container-instances", instance) // for the permissions to tag and to pass roles
 		// The key has one value, so that an allowed instance does not admit the others of the request.
-		p.On(p.Targets[0].ARN, aws.Keys{"ecs:container-instances": {p.memberARN(in.Cluster, kindInstance, ref)}})
+		p.On(p.Targets[0].ARN, aws.Keys{"ecs:container-instances": {instance}})
 	}
 	if len(in.ContainerInstances) > 0 {
 		p.Targets = p.Targets[1:]

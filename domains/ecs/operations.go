@@ -108,7 +108,10 @@ func (s *Service) taskOperations() []aws.Operation {
 		op(api.OpDescribeTaskDefinition, reads, s.DescribeTaskDefinition, anyResource),
 		op(api.OpListTaskDefinitions, reads, s.ListTaskDefinitions, anyResource),
 		op(api.OpListTaskDefinitionFamilies, reads, s.ListTaskDefinitionFamilies, anyResource),
-		op(api.OpDeregisterTaskDefinition, writes, s.DeregisterTaskDefinition, anyResource),
+		op(api.OpDeregisterTaskDefinition, writes, s.DeregisterTaskDefinition,
+			func(p *accessPlan, in *api.DeregisterTaskDefinitionRequest) {
+				p.on(kindDefinition, *in.TaskDefinition)
+			}),
 		op(api.OpDeleteTaskDefinitions, writes, s.DeleteTaskDefinitions,
 			func(p *accessPlan, in *api.DeleteTaskDefinitionsRequest) {
 				p.on(kindDefinition, in.TaskDefinitions...)

@@ -75,7 +75,15 @@ func (p *accessPlan) arn(kind string, cluster, name *string) string {
 
 func (p *accessPlan) onCluster(name *string) { p.On(p.arn(kindCluster, nil, name), nil) }
 
+// inCluster adds the cluster of a call on its contents. AWS has the key only for access entries, but stored policies
+// rely on it.
+func (p *accessPlan) inCluster(name *string) {
+	p.onCluster(name)
+	p.Keys.AddString("eks:clusterName", name)
+}
+
 func (p *accessPlan) on(kind string, cluster, name *string) {
+	p.Keys.AddString("eks:clusterName", cluster)
 	p.On(p.arn(kind, cluster, name), nil)
 }
 
@@ -101,7 +109,7 @@ func (p *accessPlan) onUpdated(cluster, group, addon *string) {
 
 // createIn authorizes a creation, and its tags, against the cluster.
 func (p *accessPlan) createIn(cluster *string, tags map[string]string) {
-	p.onCluster(cluster)
+	p.inCluster(cluster)
 	if len(tags) > 0 {
 		p.Need(api.Service+":"+api.OpTagResource, p.arn(kindCluster, nil, cluster), nil)
 	}

@@ -10,7 +10,7 @@ import (
 
 func (p *accessPlan) onEntry(cluster, principal *string) {
 	p.on(kindAccessEntry, cluster, principal)
-	p.addEntryNames(cluster, principal)
+	p.Keys.AddString("eks:principalArn", principal)
 	p.onDemand(func(stored *accessPlan) { stored.addStoredEntry(cluster, principal) })
 }
 
@@ -28,7 +28,7 @@ func (p *accessPlan) addScope(scope *api.AccessScope) {
 
 func planCreateEntry(p *accessPlan, in *api.CreateAccessEntryRequest) {
 	p.createIn(in.ClusterName, in.Tags)
-	p.addEntryNames(in.ClusterName, in.PrincipalArn)
+	p.Keys.AddString("eks:principalArn", in.PrincipalArn)
 	defaults := newEntry(principal{arn: *in.PrincipalArn}, cmp.Or(value(in.Type), standardEntry))
 	p.Keys.Add("eks:accessEntryType", defaults.Type)
 	maps.Copy(p.Keys, identityKeys(&defaults.Username, defaults.Groups))
@@ -72,11 +72,6 @@ func (p *accessPlan) onDemand(addKeys func(stored *accessPlan)) {
 	}
 }
 
-func (p *accessPlan) addEntryNames(cluster, principal *string) {
-	p.Keys.AddString("eks:clusterName", cluster)
-	p.Keys.AddString("eks:principalArn", principal)
-}
-
 func (p *accessPlan) addStoredEntry(cluster, principal *string) {
 	out := lookup[api.DescribeAccessEntryResponse](p, api.Service, api.OpDescribeAccessEntry,
 		&api.DescribeAccessEntryRequest{ClusterName: cluster, PrincipalArn: principal})
@@ -92,7 +87,8 @@ func (p *accessPlan) addEntryByARN(cluster *string, arn string) {
 		out := lookup[api.ListAccessEntriesResponse](p, api.Service, api.OpListAccessEntries, in)
 		for _, principal := range out.AccessEntries {
 			if p.arn(kindAccessEntry, cluster, &principal) == arn {
-				p.addEntryNames(cluster, &principal)
+				p.Keys.AddString("eks:clusterName", cluster)
+				p.Keys.Add("eks:principalArn", principal)
 				p.addStoredEntry(cluster, &principal)
 				return
 			}

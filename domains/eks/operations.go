@@ -42,7 +42,7 @@ func (s *Service) clusterOperations() []aws.Operation {
 		reads(api.OpDescribeClusterVersions, s.DescribeClusterVersions, anyResource),
 		usesKMS(writes(api.OpAssociateEncryptionConfig, s.AssociateEncryptionConfig,
 			func(p *accessPlan, in *api.AssociateEncryptionConfigRequest) {
-				p.onCluster(in.ClusterName)
+				p.inCluster(in.ClusterName)
 				p.addEncryptionKeys(in.EncryptionConfig)
 			})),
 		reads(api.OpDescribeUpdate, s.DescribeUpdate, func(p *accessPlan, in *api.DescribeUpdateRequest) {
@@ -52,10 +52,10 @@ func (s *Service) clusterOperations() []aws.Operation {
 			p.onUpdated(in.Name, in.NodegroupName, in.AddonName)
 		}),
 		reads(api.OpListInsights, s.ListInsights, func(p *accessPlan, in *api.ListInsightsRequest) {
-			p.onCluster(in.ClusterName)
+			p.inCluster(in.ClusterName)
 		}),
 		reads(api.OpDescribeInsight, s.DescribeInsight, func(p *accessPlan, in *api.DescribeInsightRequest) {
-			p.onCluster(in.ClusterName)
+			p.inCluster(in.ClusterName)
 		}),
 		writes(api.OpTagResource, s.TagResource, func(p *accessPlan, in *api.TagResourceRequest) {
 			p.onARN(*in.ResourceArn)
@@ -74,13 +74,14 @@ func (s *Service) nodeOperations() []aws.Operation {
 	return []aws.Operation{
 		usesKMS(writes(api.OpCreateNodegroup, s.CreateNodegroup, func(p *accessPlan, in *api.CreateNodegroupRequest) {
 			p.createIn(in.ClusterName, in.Tags)
+			p.Keys.AddString("eks:kubernetesVersion", in.Version)
 			p.Pass(value(in.NodeRole), clusterPrincipal, p.arn(kindNodegroup, in.ClusterName, in.NodegroupName))
 		})),
 		reads(api.OpDescribeNodegroup, s.DescribeNodegroup, func(p *accessPlan, in *api.DescribeNodegroupRequest) {
 			p.on(kindNodegroup, in.ClusterName, in.NodegroupName)
 		}),
 		reads(api.OpListNodegroups, s.ListNodegroups, func(p *accessPlan, in *api.ListNodegroupsRequest) {
-			p.onCluster(in.ClusterName)
+			p.inCluster(in.ClusterName)
 		}),
 		writes(api.OpUpdateNodegroupConfig, s.UpdateNodegroupConfig,
 			func(p *accessPlan, in *api.UpdateNodegroupConfigRequest) {
@@ -89,6 +90,7 @@ func (s *Service) nodeOperations() []aws.Operation {
 		usesKMS(writes(api.OpUpdateNodegroupVersion, s.UpdateNodegroupVersion,
 			func(p *accessPlan, in *api.UpdateNodegroupVersionRequest) {
 				p.on(kindNodegroup, in.ClusterName, in.NodegroupName)
+				p.Keys.AddString("eks:kubernetesVersion", in.Version)
 			})),
 		writes(api.OpDeleteNodegroup, s.DeleteNodegroup, func(p *accessPlan, in *api.DeleteNodegroupRequest) {
 			p.on(kindNodegroup, in.ClusterName, in.NodegroupName)
@@ -105,7 +107,7 @@ func (s *Service) nodeOperations() []aws.Operation {
 			}),
 		reads(api.OpListFargateProfiles, s.ListFargateProfiles,
 			func(p *accessPlan, in *api.ListFargateProfilesRequest) {
-				p.onCluster(in.ClusterName)
+				p.inCluster(in.ClusterName)
 			}),
 		writes(api.OpDeleteFargateProfile, s.DeleteFargateProfile,
 			func(p *accessPlan, in *api.DeleteFargateProfileRequest) {
@@ -122,7 +124,7 @@ func (s *Service) accessOperations() []aws.Operation {
 				p.onEntry(in.ClusterName, in.PrincipalArn)
 			}),
 		reads(api.OpListAccessEntries, s.ListAccessEntries, func(p *accessPlan, in *api.ListAccessEntriesRequest) {
-			p.onCluster(in.ClusterName)
+			p.inCluster(in.ClusterName)
 		}),
 		writes(api.OpUpdateAccessEntry, s.UpdateAccessEntry, planUpdateEntry),
 		writes(api.OpDeleteAccessEntry, s.DeleteAccessEntry, func(p *accessPlan, in *api.DeleteAccessEntryRequest) {
@@ -152,7 +154,7 @@ func (s *Service) accessOperations() []aws.Operation {
 			}),
 		reads(api.OpListIdentityProviderConfigs, s.ListIdentityProviderConfigs,
 			func(p *accessPlan, in *api.ListIdentityProviderConfigsRequest) {
-				p.onCluster(in.ClusterName)
+				p.inCluster(in.ClusterName)
 			}),
 		writes(api.OpDisassociateIdentityProviderConfig, s.DisassociateIdentityProviderConfig,
 			func(p *accessPlan, in *api.DisassociateIdentityProviderConfigRequest) {
@@ -171,7 +173,7 @@ func (s *Service) workloadOperations() []aws.Operation {
 			p.on(kindAddon, in.ClusterName, in.AddonName)
 		}),
 		reads(api.OpListAddons, s.ListAddons, func(p *accessPlan, in *api.ListAddonsRequest) {
-			p.onCluster(in.ClusterName)
+			p.inCluster(in.ClusterName)
 		}),
 		writes(api.OpUpdateAddon, s.UpdateAddon, func(p *accessPlan, in *api.UpdateAddonRequest) {
 			p.on(kindAddon, in.ClusterName, in.AddonName)
@@ -193,7 +195,7 @@ func (s *Service) workloadOperations() []aws.Operation {
 			}),
 		reads(api.OpListPodIdentityAssociations, s.ListPodIdentityAssociations,
 			func(p *accessPlan, in *api.ListPodIdentityAssociationsRequest) {
-				p.onCluster(in.ClusterName)
+				p.inCluster(in.ClusterName)
 			}),
 		writes(api.OpUpdatePodIdentityAssociation, s.UpdatePodIdentityAssociation,
 			func(p *accessPlan, in *api.UpdatePodIdentityAssociationRequest) {

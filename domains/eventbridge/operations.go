@@ -118,8 +118,9 @@ func planRuleListing(p *aws.Plan, _ *api.ListRulesRequest) error {
 
 func planRule(p *aws.Plan, in *api.PutRuleRequest) error {
 	arn := requestedRuleARN(p.Call, in, "Name")
-	p.Refs = []aws.Ref{{Type: typeRule, Name: arn, Optional: true, Conditions: patternKeys(in)}}
-	p.KeysByARN = map[string]map[string][]string{arn: {"events:creatorAccount": {p.Call.Account}}}
+	p.Refs = []aws.Ref{{Type: typeRule, Name: arn, Optional: true}}
+	maps.Copy(p.Keys, patternKeys(in))
+	p.Keys.Add("events:creatorAccount", p.Call.Account)
 	p.Needs = taggingNeeds(in.Tags, arn)
 	p.Pass(resource.Value(in.RoleArn), servicePrincipal, arn)
 
@@ -195,12 +196,11 @@ func collectPatternKeys(keys map[string][]string, prefix string, fields map[stri
 
 func planTargets(p *aws.Plan, in *api.PutTargetsRequest) error {
 	arn := requestedRuleARN(p.Call, in, "Rule")
-	keys := aws.Keys{}
 	for _, t := range in.Targets {
-		keys.AddString("events:TargetArn", t.Arn)
+		p.Keys.AddString("events:TargetArn", t.Arn)
 		p.Pass(resource.Value(t.RoleArn), servicePrincipal, arn)
 	}
-	p.On(arn, keys)
+	p.On(arn, nil)
 	return nil
 }
 

@@ -34,12 +34,12 @@ func withKeys[In any](op aws.Operation, add func(p *aws.Plan, keys aws.Keys, in 
 }
 
 func creationKeys(p *aws.Plan, keys aws.Keys, in *api.CreateFunctionRequest) error {
-	keys.Add("lambda:Layer", in.Layers...)
+	p.Keys.Add("lambda:Layer", in.Layers...)
 	return addVPCKeys(p, keys, resource.Value(in.VpcConfig))
 }
 
 func updateKeys(p *aws.Plan, keys aws.Keys, in *api.UpdateFunctionConfigurationRequest) error {
-	keys.Add("lambda:Layer", in.Layers...)
+	p.Keys.Add("lambda:Layer", in.Layers...)
 	if in.VpcConfig == nil { // the function stays where it is
 		keys[vpcKey] = nil
 		return nil
@@ -49,8 +49,8 @@ func updateKeys(p *aws.Plan, keys aws.Keys, in *api.UpdateFunctionConfigurationR
 
 // addVPCKeys looks up the VPC, which the input only implies. The handler refuses subnets of more than one VPC.
 func addVPCKeys(p *aws.Plan, keys aws.Keys, vpc api.VpcConfig) error {
-	keys.Add(subnetsKey, vpc.SubnetIds...)
-	keys.Add(groupsKey, vpc.SecurityGroupIds...)
+	p.Keys.Add(subnetsKey, vpc.SubnetIds...)
+	p.Keys.Add(groupsKey, vpc.SecurityGroupIds...)
 	if len(vpc.SubnetIds) == 0 {
 		return nil
 	}

@@ -3,6 +3,7 @@ package ochre
 import (
 	"cmp"
 	"context"
+	"maps"
 	"strings"
 	"time"
 
@@ -80,15 +81,18 @@ func (s *Service) authorize(ctx context.Context, call *aws.Call, operation strin
 func (t target) needs(call *aws.Call, account *records.Snapshot) (model string, needs []aws.Permission) {
 	keys := map[string][]string{}
 	need := func(action, kind, name string) {
-		needs = append(needs, aws.Permission{Action: action, Resource: arnOf(call, kind, name), Conditions: keys})
+		own := maps.Clone(keys)
+		if action == actionInvoke || action == actionStream {
+			own["bedrock:ServiceTier"] = []string{cmp.Or(t.tier, rt.ServiceTierTypeDefault)}
+		}
+		needs = append(needs, aws.Permission{Action: action, Resource: arnOf(call, kind, name), Conditions: own})
 	}
 	if t.guardrail != "" {
 		versioned := arnOf(call, kindGuardrail, t.guardrail) + ":" + t.version
 		keys["bedrock:GuardrailIdentifier"] = []string{strings.TrimSuffix(versioned, ":"+draft)}
-		needs = append(needs, aws.Permission{Action: actionApply, Resource: arnOf(call, kindGuardrail, t.guardrail)})
-	}
-	if t.action == actionInvoke || t.action == actionStream {
-		keys["bedrock:ServiceTier"] = []string{cmp.Or(t.tier, rt.ServiceTierTypeDefault)}
+		// This permission shares keys, and so also gets the profile's.
+		guardrail := arnOf(call, kindGuardrail, t.guardrail)
+		needs = append(needs, aws.Permission{Action: actionApply, Resource: guardrail, Conditions: keys})
 	}
 	if pin, err := find[fleet.Pin](account, call, t.model); err == nil {
 		need(t.action, kindThroughput, pin.ID)

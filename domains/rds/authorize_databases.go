@@ -296,3 +296,9 @@ func (p *accessPlan) onClusterWithID(id string) {
 		p.on(clusters, backup.DBClusterIdentifier)
 	}
 }
+
+// onEngine plans a call that describes an engine. AWS has no key for it, but stored policies rely on this one.
+func (p *accessPlan) onEngine(engine *string) {
+	p.On(aws.AnyResource, nil)
+	p.Keys.Add("rds:DatabaseEngine", strings.ToLower(value(engine)))
+}

@@ -239,8 +239,14 @@ func (s *Service) parameterOperations() []aws.Operation {
 
 func (s *Service) accountOperations() []aws.Operation {
 	return []aws.Operation{
-		reads(api.OpDescribeDBEngineVersions, s.DescribeDBEngineVersions, anyResource),
-		reads(api.OpDescribeOrderableDBInstanceOptions, s.DescribeOrderableDBInstanceOptions, anyResource),
+		reads(api.OpDescribeDBEngineVersions, s.DescribeDBEngineVersions,
+			func(p *accessPlan, in *api.DescribeDBEngineVersionsMessage) {
+				p.onEngine(in.Engine)
+			}),
+		reads(api.OpDescribeOrderableDBInstanceOptions, s.DescribeOrderableDBInstanceOptions,
+			func(p *accessPlan, in *api.DescribeOrderableDBInstanceOptionsMessage) {
+				p.onEngine(in.Engine)
+			}),
 		reads(api.OpDescribeCertificates, s.DescribeCertificates, anyResource),
 		reads(api.OpDescribeEvents, s.DescribeEvents, anyResource),
 		reads(api.OpDescribePendingMaintenanceActions, s.DescribePendingMaintenanceActions,

@@ -27,7 +27,7 @@ func Operations(s *Service) []aws.Operation {
 		operation(api.OpGetHostedZoneLimit, s.GetHostedZoneLimit, zone),
 		aws.WithConditions(operation(api.OpChangeResourceRecordSets, s.ChangeResourceRecordSets, zone), changeConditions),
 		operation(api.OpListResourceRecordSets, s.ListResourceRecordSets, zone),
-		operation(api.OpTestDNSAnswer, s.TestDNSAnswer, nil),
+		operation(api.OpTestDNSAnswer, s.TestDNSAnswer, zone),
 		operation(api.OpAssociateVPCWithHostedZone, s.AssociateVPCWithHostedZone, zone),
 		operation(api.OpDisassociateVPCFromHostedZone, s.DisassociateVPCFromHostedZone, zone),
 		operation(api.OpCreateVPCAssociationAuthorization, s.CreateVPCAssociationAuthorization, zone),

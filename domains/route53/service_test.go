@@ -74,7 +74,7 @@ func TestResources(t *testing.T) {
 		"AssociateVPCWithHostedZone": zone, "CreateKeySigningKey": zone, "CreateQueryLoggingConfig": zone,
 		"UpdateHealthCheck": {"arn:aws:route53:::healthcheck/a-1"}, "ListCidrBlocks": {"arn:aws:route53:::cidrcollection/c-1"},
 		"GetHostedZone": zone, "UpdateHostedZoneComment": zone, "DeleteHostedZone": zone,
-		"ChangeResourceRecordSets": zone, "ListResourceRecordSets": zone, "TestDNSAnswer": nil, "GetDNSSEC": zone,
+		"ChangeResourceRecordSets": zone, "ListResourceRecordSets": zone, "TestDNSAnswer": zone, "GetDNSSEC": zone,
 		"DisableHostedZoneDNSSEC": zone, "DeactivateKeySigningKey": zone, "DeleteKeySigningKey": zone,
 		"ChangeTagsForResource": zone, "ListTagsForResource": zone,
 		"ListTagsForResources": {zone[0], "arn:aws:route53:::hostedzone/Z2"},

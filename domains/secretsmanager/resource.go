@@ -59,8 +59,7 @@ func missingARN(region, account, name string) string {
 
 func describe(call *aws.Call, query *aws.ResolveInput, _ *records.Snapshot, c *secret, facts *aws.Facts) {
 	facts.Conditions["secretsmanager:SecretId"] = []string{c.ARN}
-	_, stated := query.Conditions["secretsmanager:RotationLambdaARN"]
-	if query.Action == signingName+":"+api.OpRotateSecret && !stated && c.Rotation.Function != "" {
+	if _, stated := query.Conditions["secretsmanager:RotationLambdaARN"]; !stated && c.Rotation.Function != "" {
 		facts.Conditions["secretsmanager:RotationLambdaARN"] = []string{c.Rotation.Function}
 	}
 	if c.Rotation.Function != "" {

@@ -19,6 +19,8 @@ type resolver struct {
 	*core.Planner
 	// overrides is empty for a Spot request, which has no template.
 	overrides overrides
+	// primarySubnet is the ID of the primary interface's subnet, once it is known.
+	primarySubnet *string
 }
 
 func planRunInstances(p *core.Planner, in *api.RunInstancesRequest) {
@@ -81,6 +83,9 @@ func (q *resolver) launch(in *api.RunInstancesRequest) {
 		if subnet := q.networkInterface(in, spec); subnet != nil {
 			place.AvailabilityZone = subnet.AvailabilityZone
 			place.AvailabilityZoneId = subnet.AvailabilityZoneId
+			if deviceIndex(spec) == 0 {
+				q.primarySubnet = subnet.SubnetId
+			}
 		}
 		if spec.NetworkInterfaceId == nil {
 			interfaces++
@@ -124,7 +129,9 @@ func (q *resolver) instance(in *api.RunInstancesRequest, typ instanceType, image
 		arn := passProfile(q.Planner, in.IamInstanceProfile, new(core.NewID))
 		planned.IamInstanceProfile = &api.IamInstanceProfile{Arn: &arn}
 	}
-	q.Create(api.ResourceTypeInstance, in.TagSpecifications, core.InstanceKeys(q.Call, planned))
+	keys := core.InstanceKeys(q.Call, planned)
+	maps.Copy(keys, q.InSubnet(q.primarySubnet))
+	q.Create(api.ResourceTypeInstance, in.TagSpecifications, keys)
 }
 
 // template completes the input from its launch template, and returns the template's ARN or "".
@@ -226,6 +233,7 @@ func (q *resolver) volumes(in *api.RunInstancesRequest, image api.Image, place a
 		v.AvailabilityZone = place.AvailabilityZone
 		v.AvailabilityZoneId = place.AvailabilityZoneId
 		keys := q.VolumeKeys(v)
+		maps.Copy(keys, q.InSubnet(q.primarySubnet))
 		if q.overrides.slots[slot] {
 			markOverridden(keys)
 		}

@@ -45,12 +45,12 @@ func vpcOperations(s *Service) []aws.Operation {
 			s.AssociateVpcCidrBlock, planAssociateVpcCidrBlock),
 		core.Operation(api.OpDisassociateVpcCidrBlock, core.Writes, "AssociationId", s.DisassociateVpcCidrBlock,
 			planDisassociateVpcCidrBlock),
-		core.Operation(api.OpCreateDefaultVpc, core.Writes, "", s.CreateDefaultVpc, core.AnyResource).
+		core.Operation(api.OpCreateDefaultVpc, core.Writes, "", s.CreateDefaultVpc, planCreateDefaultVpc).
 			WithQuota(aws.Use{Dimension: DimensionVPCs, Amount: 1},
 				aws.Use{Dimension: DimensionSecurityGroups, Amount: 1},
 				aws.Use{Dimension: DimensionInternetGateways, Amount: 1}),
 		core.Operation(api.OpCreateDefaultSubnet, core.Writes, "AvailabilityZone AvailabilityZoneId",
-			s.CreateDefaultSubnet, core.AnyResource).WithQuota(aws.Use{Dimension: DimensionSubnets, Amount: 1}),
+			s.CreateDefaultSubnet, planCreateDefaultSubnet).WithQuota(aws.Use{Dimension: DimensionSubnets, Amount: 1}),
 		core.Operation(api.OpCreateSubnet, core.Writes,
 			"VpcId CidrBlock Ipv6CidrBlock AvailabilityZone AvailabilityZoneId",
 			s.CreateSubnet, planCreateSubnet).WithQuota(aws.Use{Dimension: DimensionSubnets, Amount: 1}),
@@ -61,7 +61,7 @@ func vpcOperations(s *Service) []aws.Operation {
 		core.Operation(api.OpGetSubnetCidrReservations, core.Reads, "SubnetId", s.GetSubnetCidrReservations,
 			core.AnyResource),
 		core.Operation(api.OpDeleteSubnetCidrReservation, core.Writes, "SubnetCidrReservationId",
-			s.DeleteSubnetCidrReservation, core.AnyResource),
+			s.DeleteSubnetCidrReservation, planDeleteSubnetCidrReservation),
 		core.Operation(api.OpModifySubnetAttribute, core.Writes,
 			"SubnetId MapPublicIpOnLaunch AssignIpv6AddressOnCreation EnableDns64 "+
 				"PrivateDnsHostnameTypeOnLaunch EnableResourceNameDnsARecordOnLaunch "+

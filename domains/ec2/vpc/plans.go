@@ -1,7 +1,11 @@
 package vpc
 
 import (
+	"cmp"
+	"maps"
+
 	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
+	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
@@ -9,7 +13,12 @@ import (
 // The authorization plans of VPCs, subnets, gateways, routes, peering connections, endpoints and flow logs.
 
 func planCreateVpc(p *core.Planner, in *api.CreateVpcRequest) {
-	p.Create(api.ResourceTypeVpc, in.TagSpecifications, nil)
+	keys := aws.Keys{"ec2:Tenancy": {cmp.Or(resource.Value(in.InstanceTenancy), api.TenancyDefault)}}
+	p.Create(api.ResourceTypeVpc, in.TagSpecifications, keys)
+}
+
+func planCreateDefaultVpc(p *core.Planner, _ *api.CreateDefaultVpcRequest) {
+	p.On(core.ARN(p.Call, api.ResourceTypeVpc, core.NewID), nil)
 }
 
 func planDeleteVpc(p *core.Planner, in *api.DeleteVpcRequest) {
@@ -42,7 +51,23 @@ func planDisassociateVpcCidrBlock(p *core.Planner, in *api.DisassociateVpcCidrBl
 
 func planCreateSubnet(p *core.Planner, in *api.CreateSubnetRequest) {
 	p.Use(in.VpcId)
-	p.Create(api.ResourceTypeSubnet, in.TagSpecifications, nil)
+	keys := zoneKeys(p, in.AvailabilityZone, in.AvailabilityZoneId)
+	maps.Copy(keys, p.InVPC(in.VpcId))
+	p.Create(api.ResourceTypeSubnet, in.TagSpecifications, keys)
+}
+
+func planCreateDefaultSubnet(p *core.Planner, in *api.CreateDefaultSubnetRequest) {
+	p.On(core.ARN(p.Call, api.ResourceTypeSubnet, core.NewID), zoneKeys(p, in.AvailabilityZone, in.AvailabilityZoneId))
+}
+
+// zoneKeys returns the key of the zone that a request selects by name or ID.
+func zoneKeys(p *core.Planner, name, id *string) aws.Keys {
+	if name == nil && id != nil {
+		name = p.Zone(nil, id).ZoneName
+	}
+	keys := aws.Keys{}
+	keys.AddString("ec2:AvailabilityZone", name)
+	return keys
 }
 
 func planDeleteSubnet(p *core.Planner, in *api.DeleteSubnetRequest) {
@@ -55,7 +80,11 @@ func planAssociateSubnetCidrBlock(p *core.Planner, in *api.AssociateSubnetCidrBl
 
 func planCreateSubnetCidrReservation(p *core.Planner, in *api.CreateSubnetCidrReservationRequest) {
 	p.Use(in.SubnetId)
-	p.NeedTags(api.ResourceTypeSubnetCidrReservation, core.NewID, in.TagSpecifications, nil)
+	p.NeedTags(api.ResourceTypeSubnetCidrReservation, core.NewID, in.TagSpecifications, p.InSubnet(in.SubnetId))
+}
+
+func planDeleteSubnetCidrReservation(p *core.Planner, in *api.DeleteSubnetCidrReservationRequest) {
+	p.Use(in.SubnetCidrReservationId)
 }
 
 func planModifySubnetAttribute(p *core.Planner, in *api.ModifySubnetAttributeRequest) {
@@ -105,7 +134,7 @@ func planDeleteInternetGateway(p *core.Planner, in *api.DeleteInternetGatewayReq
 
 func planCreateEgressOnlyInternetGateway(p *core.Planner, in *api.CreateEgressOnlyInternetGatewayRequest) {
 	p.Use(in.VpcId)
-	p.Create(api.ResourceTypeEgressOnlyInternetGateway, in.TagSpecifications, nil)
+	p.Create(api.ResourceTypeEgressOnlyInternetGateway, in.TagSpecifications, p.InVPC(in.VpcId))
 }
 
 func planDeleteEgressOnlyInternetGateway(p *core.Planner, in *api.DeleteEgressOnlyInternetGatewayRequest) {
@@ -114,7 +143,7 @@ func planDeleteEgressOnlyInternetGateway(p *core.Planner, in *api.DeleteEgressOn
 
 func planCreateRouteTable(p *core.Planner, in *api.CreateRouteTableRequest) {
 	p.Use(in.VpcId)
-	p.Create(api.ResourceTypeRouteTable, in.TagSpecifications, nil)
+	p.Create(api.ResourceTypeRouteTable, in.TagSpecifications, p.InVPC(in.VpcId))
 }
 
 func planDeleteRouteTable(p *core.Planner, in *api.DeleteRouteTableRequest) {
@@ -160,7 +189,7 @@ func planDeleteRoute(p *core.Planner, in *api.DeleteRouteRequest) {
 func planCreateNatGateway(p *core.Planner, in *api.CreateNatGatewayRequest) {
 	p.Use(in.AllocationId)
 	p.Use(in.SubnetId)
-	p.Create(api.ResourceTypeNatgateway, in.TagSpecifications, nil)
+	p.Create(api.ResourceTypeNatgateway, in.TagSpecifications, p.InSubnet(in.SubnetId))
 }
 
 func planDeleteNatGateway(p *core.Planner, in *api.DeleteNatGatewayRequest) {
@@ -171,7 +200,9 @@ func planCreateVpcPeeringConnection(p *core.Planner, in *api.CreateVpcPeeringCon
 	p.Use(in.VpcId)
 	requester := api.VpcPeeringConnectionVpcInfo{VpcId: in.VpcId}
 	accepter := api.VpcPeeringConnectionVpcInfo{VpcId: in.PeerVpcId, OwnerId: in.PeerOwnerId}
-	p.Create(api.ResourceTypeVpcPeeringConnection, in.TagSpecifications, p.PeeringKeys(requester, accepter))
+	keys := p.PeeringKeys(requester, accepter)
+	maps.Copy(keys, p.InVPC(in.VpcId))
+	p.Create(api.ResourceTypeVpcPeeringConnection, in.TagSpecifications, keys)
 }
 
 func planAcceptVpcPeeringConnection(p *core.Planner, in *api.AcceptVpcPeeringConnectionRequest) {
@@ -231,6 +262,7 @@ func planCreateVpcEndpoint(p *core.Planner, in *api.CreateVpcEndpointRequest) {
 	}
 	keys := p.EndpointKeys(in.ServiceName)
 	keys.Add("ec2:VpceServiceOwner", "amazon") // accounts cannot offer services
+	maps.Copy(keys, p.InVPC(in.VpcId))
 	p.Create(api.ResourceTypeVpcEndpoint, in.TagSpecifications, keys)
 }
 

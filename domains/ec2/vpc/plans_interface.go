@@ -1,7 +1,10 @@
 package vpc
 
 import (
+	"cmp"
+
 	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
+	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 )
@@ -14,7 +17,7 @@ func planCreateNetworkInterface(p *core.Planner, in *api.CreateNetworkInterfaceR
 	if len(in.Groups) == 0 {
 		useDefaultGroup(p, core.First(p.Subnets(core.Is("subnet-id", in.SubnetId))).VpcId)
 	}
-	p.Create(api.ResourceTypeNetworkInterface, in.TagSpecifications, nil)
+	p.Create(api.ResourceTypeNetworkInterface, in.TagSpecifications, p.InSubnet(in.SubnetId))
 }
 
 func planDeleteNetworkInterface(p *core.Planner, in *api.DeleteNetworkInterfaceRequest) {
@@ -66,7 +69,8 @@ func planModifyNetworkInterfaceAttribute(p *core.Planner, in *api.ModifyNetworkI
 }
 
 func planAllocateAddress(p *core.Planner, in *api.AllocateAddressRequest) {
-	p.Create(api.ResourceTypeElasticIp, in.TagSpecifications, nil)
+	keys := aws.Keys{"ec2:Domain": {cmp.Or(resource.Value(in.Domain), api.DomainTypeVpc)}}
+	p.Create(api.ResourceTypeElasticIp, in.TagSpecifications, keys)
 }
 
 func planAssociateAddress(p *core.Planner, in *api.AssociateAddressRequest) {

@@ -25,11 +25,12 @@ func useDefaultGroup(p *core.Planner, vpc *string) {
 }
 
 func planCreateSecurityGroup(p *core.Planner, in *api.CreateSecurityGroupRequest) {
-	p.Use(in.VpcId)
-	if in.VpcId == nil {
-		p.Use(core.First(p.VPCs(core.OneOf("is-default", "true"))).VpcId)
+	vpc := in.VpcId
+	if vpc == nil {
+		vpc = core.First(p.VPCs(core.OneOf("is-default", "true"))).VpcId
 	}
-	p.Create(api.ResourceTypeSecurityGroup, in.TagSpecifications, nil)
+	p.Use(vpc)
+	p.Create(api.ResourceTypeSecurityGroup, in.TagSpecifications, p.InVPC(vpc))
 }
 
 func planDescribeSecurityGroupReferences(p *core.Planner, in *api.DescribeSecurityGroupReferencesRequest) {
@@ -84,7 +85,7 @@ func planModifySecurityGroupRules(p *core.Planner, in *api.ModifySecurityGroupRu
 
 func planCreateNetworkAcl(p *core.Planner, in *api.CreateNetworkAclRequest) {
 	p.Use(in.VpcId)
-	p.Create(api.ResourceTypeNetworkAcl, in.TagSpecifications, nil)
+	p.Create(api.ResourceTypeNetworkAcl, in.TagSpecifications, p.InVPC(in.VpcId))
 }
 
 func planDeleteNetworkAcl(p *core.Planner, in *api.DeleteNetworkAclRequest) {

@@ -47,7 +47,8 @@ func functionConditions(call *aws.Call, functionName *string) map[string][]strin
 }
 
 func planCreation(p *aws.Plan, in *api.CreateEventSourceMappingRequest) error {
-	p.On(aws.AnyResource, functionConditions(p.Call, in.FunctionName))
+	p.On(aws.AnyResource, nil)
+	p.Keys.Add(functionKey, functionConditions(p.Call, in.FunctionName)[functionKey]...)
 	if len(in.Tags) > 0 {
 		p.Need("lambda:TagResource", mappingARN(p.Call, "*"), nil)
 	}

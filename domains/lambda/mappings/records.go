@@ -94,10 +94,8 @@ func (s *Service) mappings() resource.Type[*mapping] {
 			return aws.Errorf(api.CodeResourceNotFoundException, "The resource you requested does not exist.")
 		},
 		Tags: resource.StandardTags(api.CodeInvalidParameterValueException, "", "event source mapping"),
-		Describe: func(_ *aws.Call, query *aws.ResolveInput, _ *records.Snapshot, m *mapping, facts *aws.Facts) {
-			if strings.HasSuffix(query.Action, "EventSourceMapping") { // the actions on tags lack the key
-				facts.Conditions[functionKey] = []string{m.functionARN(s.host.Region)}
-			}
+		Describe: func(_ *aws.Call, _ *aws.ResolveInput, _ *records.Snapshot, m *mapping, facts *aws.Facts) {
+			facts.Conditions[functionKey] = []string{m.functionARN(s.host.Region)}
 		},
 		Quota: &resource.Quota{
 			Dimension: "lambda.event-source-mappings",

@@ -99,22 +99,22 @@ func (p *Planner) readKeys(typ string, ids []string) map[string]aws.Keys {
 		}
 	case api.ResourceTypeSubnet:
 		for _, subnet := range p.Subnets(byID) {
-			keys := p.inVPC(subnet.VpcId)
+			keys := p.InVPC(subnet.VpcId)
 			keys.AddString("ec2:AvailabilityZone", subnet.AvailabilityZone)
 			keys.AddString("ec2:AvailabilityZoneId", subnet.AvailabilityZoneId)
 			found[*subnet.SubnetId] = keys
 		}
 	case api.ResourceTypeSecurityGroup:
 		for _, group := range p.SecurityGroups(OneOf("group-id", ids...)) {
-			found[*group.GroupId] = p.inVPC(group.VpcId)
+			found[*group.GroupId] = p.InVPC(group.VpcId)
 		}
 	case api.ResourceTypeRouteTable:
 		for _, table := range p.RouteTables(byID) {
-			found[*table.RouteTableId] = p.inVPC(table.VpcId)
+			found[*table.RouteTableId] = p.InVPC(table.VpcId)
 		}
 	case api.ResourceTypeNetworkAcl:
 		for _, acl := range p.NetworkACLs(byID) {
-			found[*acl.NetworkAclId] = p.inVPC(acl.VpcId)
+			found[*acl.NetworkAclId] = p.InVPC(acl.VpcId)
 		}
 	case api.ResourceTypeNetworkInterface:
 		for _, eni := range p.Interfaces(byID) {
@@ -152,15 +152,23 @@ func (p *Planner) readKeys(typ string, ids []string) map[string]aws.Keys {
 	return found
 }
 
-func (p *Planner) inVPC(id *string) aws.Keys {
+// InVPC returns the keys of a new or existing resource in a VPC.
+func (p *Planner) InVPC(id *string) aws.Keys {
 	keys := aws.Keys{}
 	keys.Add("ec2:Vpc", p.ARN(api.ResourceTypeVpc, id))
 	return keys
 }
 
+// InSubnet returns the keys of a new resource in a subnet.
+func (p *Planner) InSubnet(id *string) aws.Keys {
+	keys := aws.Keys{}
+	keys.Add("ec2:Subnet", p.ARN(api.ResourceTypeSubnet, id))
+	return keys
+}
+
 // InterfaceKeys returns the keys of a new or existing network interface.
 func (p *Planner) InterfaceKeys(vpc, subnet, zone *string) aws.Keys {
-	keys := p.inVPC(vpc)
+	keys := p.InVPC(vpc)
 	keys.Add("ec2:Subnet", p.ARN(api.ResourceTypeSubnet, subnet))
 	keys.AddString("ec2:AvailabilityZone", zone)
 	return keys

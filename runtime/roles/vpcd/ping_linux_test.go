@@ -31,6 +31,6 @@ func TestProbes_TellAFilteredPingFromALostHost(t *testing.T) {
 	assert.False(t, try(ping, short))
 	assert.True(t, try(mayBeReachable, long), "the kernel refuses the connection")
 
-	probed.SetLink("eth0", false)
+	probed.SetLink(netlab.Uplink, false)
 	assert.False(t, try(mayBeReachable, short))
 }

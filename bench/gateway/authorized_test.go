@@ -32,12 +32,13 @@ func readerPeer(b *testing.B, administrator *peer, node *cloud.Node) *peer {
 
 // BenchmarkAuthorizedCalls compares the costs of authorization and of the audit log with the last release's.
 func BenchmarkAuthorizedCalls(b *testing.B) {
+	const rounds = 25 // with five, the ratios vary by a tenth
 	page := report.Report{
 		Name: "authorized calls",
 		Setup: []string{
 			fmt.Sprintf("two one-node clouds; resident memory after %s without calls", *idle),
 			fmt.Sprintf("%d clients, %d alternating rounds of %s", clients, rounds, roundTime),
-			"the administrator calls, or a reader with ReadOnlyAccess; PutParameter is audited",
+			"the administrator calls, or a reader with ReadOnlyAccess; the calls on parameters are audited",
 			report.Load(),
 		},
 		Columns: columns(),

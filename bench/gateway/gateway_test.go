@@ -75,7 +75,8 @@ func (p *peer) makeRoles(b *testing.B) {
 
 // measured is what the clients of one server saw of one operation.
 type measured struct {
-	times []time.Duration
+	times   []time.Duration
+	elapsed time.Duration
 	// server and clients are the CPU time that they took.
 	server, clients time.Duration
 }
@@ -99,7 +100,7 @@ func (m measured) row(server string, c call) []string {
 
 func micros(d time.Duration) string { return d.Round(time.Microsecond).String() }
 
-func (m measured) rate() float64 { return float64(len(m.times)) / (rounds * roundTime.Seconds()) }
+func (m measured) rate() float64 { return float64(len(m.times)) / m.elapsed.Seconds() }
 
 // round has the clients call for a while.
 func (p *peer) round(b *testing.B, c call, m *measured) {
@@ -119,6 +120,7 @@ func (p *peer) round(b *testing.B, c call, m *measured) {
 		})
 	}
 	all.Wait()
+	m.elapsed += roundTime
 	m.server += cpuTime(b, p.pid) - server
 	m.clients += cpuTime(b, os.Getpid()) - own
 	m.times = append(m.times, slices.Concat(times...)...)

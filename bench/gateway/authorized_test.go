@@ -3,6 +3,8 @@ package gateway
 import (
 	"flag"
 	"fmt"
+	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -30,13 +32,23 @@ func readerPeer(b *testing.B, administrator *peer, node *cloud.Node) *peer {
 	return newPeer(b, administrator.name+", reader", administrator.pid, addr, *key.AccessKeyId, *key.SecretAccessKey)
 }
 
+// anonymousMiB leaves out the pages of the binary, which the kernel drops and reads again at any time.
+func anonymousMiB(b *testing.B, node *cloud.Node) float64 {
+	b.Helper()
+	status := testkit.Must(os.ReadFile(fmt.Sprintf("/proc/%d/status", node.Process().PID())))(b)
+	_, value, _ := strings.Cut(string(status), "RssAnon:")
+	var kibibytes float64
+	testkit.Must(fmt.Sscan(value, &kibibytes))(b)
+	return kibibytes / 1024
+}
+
 // BenchmarkAuthorizedCalls compares the costs of authorization and of the audit log with the last release's.
 func BenchmarkAuthorizedCalls(b *testing.B) {
 	const rounds = 25 // with five, the ratios vary by a tenth
 	page := report.Report{
 		Name: "authorized calls",
 		Setup: []string{
-			fmt.Sprintf("two one-node clouds; resident memory after %s without calls", *idle),
+			fmt.Sprintf("two one-node clouds; anonymous resident memory after %s without calls", *idle),
 			fmt.Sprintf("%d clients, %d alternating rounds of %s", clients, rounds, roundTime),
 			"the administrator calls, or a reader with ReadOnlyAccess; the calls on parameters are audited",
 			report.Load(),
@@ -47,7 +59,7 @@ func BenchmarkAuthorizedCalls(b *testing.B) {
 	<-time.After(*idle)
 	page.Goals = []report.Goal{{
 		What:  "MiB that an idle node has more than at " + process.LastRelease,
-		Value: float64(current.Usage().Memory-release.Usage().Memory) / (1 << 20),
+		Value: anonymousMiB(b, current) - anonymousMiB(b, release),
 		Limit: 5,
 	}}
 	administrators := [2]*peer{nodePeer(b, "spinifex", current), nodePeer(b, process.LastRelease, release)}

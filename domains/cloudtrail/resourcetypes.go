@@ -19,19 +19,13 @@ var typeServices = map[string]string{
 // typeNames are the names of resource types that do not follow from their ARNs. A key without a kind is for a service
 // whose ARNs have none.
 var typeNames = map[string]string{
-	"sns": "Topic", "sqs": "Queue", "servicequotas": "Quota",
+	"sns": "Topic", "sqs": "Queue",
 
 	"apigateway:apis": "Api", "apigateway:domainnames": "DomainName", "apigateway:vpclinks": "VpcLink",
-	"ec2:dhcp-options": "DHCPOptions", "ec2:eip": "EIP", "ec2:elastic-ip": "EIP", "ec2:natgateway": "NatGateway",
-	"ec2:vpc": "VPC", "ec2:vpc-endpoint": "VPCEndpoint", "ec2:vpc-flow-log": "FlowLog",
-	"ec2:vpc-peering-connection": "VPCPeeringConnection", "eks:fargateprofile": "FargateProfile",
-	"eks:identityproviderconfig": "IdentityProviderConfig", "eks:podidentityassociation": "PodIdentityAssociation",
-	"elasticloadbalancing:loadbalancer": "LoadBalancer", "elasticloadbalancing:targetgroup": "TargetGroup",
-	"iam:oidc-provider": "OIDCProvider", "iam:saml-provider": "SAMLProvider", "lambda:layer": "LayerVersion",
+	"ec2:eip": "EIP", "ec2:elastic-ip": "EIP", "ec2:vpc": "VPC", "route53:hostedzone": "HostedZone",
 	"rds:cluster": "DBCluster", "rds:cluster-pg": "DBClusterParameterGroup", "rds:db": "DBInstance",
 	"rds:cluster-snapshot": "DBClusterSnapshot", "rds:og": "OptionGroup", "rds:pg": "DBParameterGroup",
 	"rds:snapshot": "DBSnapshot", "rds:subgrp": "DBSubnetGroup",
-	"route53:healthcheck": "HealthCheck", "route53:hostedzone": "HostedZone",
 }
 
 // resourceOf returns the type of a resource, such as "AWS::Route53::HostedZone", and its name.

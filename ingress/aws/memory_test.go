@@ -177,6 +177,6 @@ func TestMemory_ModelRequestsStayReserved(t *testing.T) {
 
 func TestQuery_TooManyParametersNameTheLimit(t *testing.T) {
 	q := identityRequest()
-	q.body += strings.Repeat("&a=b", 9_999)
-	assert.Contains(t, newRig(t, nil).send(t, q).body, "more than 10000 parameters")
+	q.body += strings.Repeat("&a=b", 49_999)
+	assert.Contains(t, newRig(t, nil).send(t, q).body, "more than 50000 parameters")
 }

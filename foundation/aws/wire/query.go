@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"mime"
 	"net/http"
+	"net/url"
 	"reflect"
 	"slices"
 	"sort"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/models"
@@ -73,34 +75,49 @@ func matchQuery(s *Service, r *http.Request, body []byte) (*Request, error) {
 
 // queryParams collects the parameters of the query string and, if it is one, of the form body.
 func queryParams(s *Service, r *http.Request, body []byte) (params, error) {
-	sources := []string{r.URL.RawQuery}
-	if isForm(r) {
-		sources = append(sources, string(body))
+	// Beyond its limit, URL.Query would show the rest of the gateway no parameters at all.
+	p, err := s.appendParams(nil, r.URL.RawQuery, min(s.limits.Members, maxQueryParameters))
+	if err == nil && isForm(r) {
+		p, err = s.appendParams(p, string(body), s.limits.Members)
 	}
-	var p params
-	for _, raw := range sources {
-		if raw == "" {
-			continue
-		}
-		values, err := parseQuery(raw, s.limits.Members-len(p))
-		if err != nil {
-			return nil, err
-		}
-		for k, vs := range values {
-			if strings.Count(k, ".") >= s.limits.Depth {
-				return nil, malformedf("A parameter name has more than %d parts.", s.limits.Depth)
-			}
-			if len(vs) > 1 {
-				return nil, malformedf("The parameter %s is given more than once.", clip(k))
-			}
-			p = append(p, param{name: k, value: vs[0]})
-		}
+	if err != nil {
+		return nil, err
 	}
 	slices.SortFunc(p, func(a, b param) int { return strings.Compare(a.name, b.name) })
 	for i := 1; i < len(p); i++ {
 		if p[i].name == p[i-1].name {
 			return nil, malformedf("The parameter %s is given more than once.", clip(p[i].name))
 		}
+	}
+	return p, nil
+}
+
+// appendParams parses a form, up to limit parameters in total. url.ParseQuery accepts too few for PutMetricData.
+func (s *Service) appendParams(p params, form string, limit int) (params, error) {
+	if form == "" {
+		return p, nil
+	}
+	count := strings.Count(form, "&") + 1
+	if len(p)+count > limit {
+		return nil, malformedf("The request has more than %d parameters.", limit)
+	}
+	p = slices.Grow(p, count)
+	for pair := range strings.SplitSeq(form, "&") {
+		if pair == "" {
+			continue
+		}
+		rawName, rawValue, _ := strings.Cut(pair, "=")
+		name, nameErr := url.QueryUnescape(rawName)
+		value, valueErr := url.QueryUnescape(rawValue)
+		switch {
+		case nameErr != nil || valueErr != nil || strings.Contains(pair, ";"):
+			return nil, malformedf("The query string contains a syntax error.")
+		case !utf8.ValidString(name) || !utf8.ValidString(value):
+			return nil, malformedf("The query string is not valid UTF-8.")
+		case strings.Count(name, ".") >= s.limits.Depth:
+			return nil, malformedf("A parameter name has more than %d parts.", s.limits.Depth)
+		}
+		p = append(p, param{name: name, value: value})
 	}
 	return p, nil
 }

@@ -31,7 +31,7 @@ func matchREST(s *Service, r *http.Request, body []byte) (*Request, error) {
 // maxQueryParameters is the limit of url.ParseQuery.
 const maxQueryParameters = 10_000
 
-// parseQuery reads a query string or form of at most most parameters, strictly.
+// parseQuery reads a query string of at most most parameters, strictly.
 func parseQuery(raw string, most int) (url.Values, error) {
 	most = min(most, maxQueryParameters)
 	if strings.Count(raw, "&") >= most {

@@ -168,10 +168,25 @@ func quoteMany(sh *models.Shape, list []any) string {
 // elements checks the length of a list or map.
 func (v *validator) elements(sh *models.Shape, n int, shown, path string) {
 	v.size(sh, n, shown, path)
-	// The policy simulator pages its work, and tools give it every action of AWS.
-	if sh.Max == nil && n > maxElements && sh.Name != "ActionNameListType" {
+	if sh.Max == nil && n > maxElements && !v.mayBeLong(path) {
 		v.fail(path, shown, "have length less than or equal to "+strconv.Itoa(maxElements))
 	}
+}
+
+// mayBeLong reports whether a list is exempt from maxElements, because only the request's size limits it on AWS.
+func (v *validator) mayBeLong(path string) bool {
+	member := path[strings.LastIndexByte(path, '.')+1:]
+	switch v.s.model.Metadata.ServiceID {
+	case "IAM": // the policy simulator pages its work, and tools give it every action of AWS
+		return member == "actionNames"
+	case "EventBridge":
+		return member == "resources"
+	case "ECS":
+		return member == "command" || member == "entryPoint"
+	case "Bedrock Runtime":
+		return member == "content" || member == "system"
+	}
+	return false
 }
 
 // size checks the number of elements or bytes.

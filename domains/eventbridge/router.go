@@ -246,7 +246,7 @@ func (s *Service) enqueueOrDrop(ctx context.Context, batch *routed) error {
 	}
 	for i := range batch.deliveries {
 		if d := &batch.deliveries[i]; slices.Contains(full.Accounts, d.Account) {
-			s.dispatcher.Drop(d, "The account has too many waiting deliveries.")
+			s.dispatcher.Drop(d, "The account "+sqsapi.FullReason)
 		}
 	}
 	return nil

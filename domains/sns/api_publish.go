@@ -255,7 +255,7 @@ func unavailable(err error) error {
 		return &aws.Error{
 			Code:    "Throttled",
 			Status:  http.StatusTooManyRequests,
-			Message: "The topic's account has too many waiting deliveries.",
+			Message: "The topic's account " + sqsapi.FullReason,
 		}
 	}
 	return aws.Unavailable("The message cannot be stored now. Please try again shortly.").WithCause(err)

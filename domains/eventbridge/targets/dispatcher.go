@@ -84,7 +84,7 @@ func (p *Dispatcher) Enqueue(ctx context.Context, deliveries []Delivery) error {
 		size = 0
 	}
 	if len(full.Accounts) > 0 {
-		return aws.Errorf("ThrottlingException", "The account has too many waiting deliveries.").WithCause(&full)
+		return aws.Errorf("ThrottlingException", "The account "+sqsapi.FullReason).WithCause(&full)
 	}
 	return nil
 }

@@ -68,7 +68,7 @@ func (s *Service) Enqueue(ctx context.Context, request lambdaapi.Request) error 
 		return &aws.Error{
 			Code:    api.CodeTooManyRequestsException,
 			Status:  http.StatusTooManyRequests,
-			Message: "The account has too many events that wait for delivery.",
+			Message: "The account " + sqsapi.FullReason,
 		}
 	}
 	return nil

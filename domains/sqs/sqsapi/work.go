@@ -37,6 +37,9 @@ type WorkQueues interface {
 // FullError is the error of an Enqueue that stored all items except those of accounts with too much pending work.
 type FullError struct{ Accounts []string }
 
+// FullReason explains a FullError to a user. It follows a subject such as "The account".
+const FullReason = "has too many waiting deliveries, or has reached its storage quota sqs.delivery-bytes."
+
 // Error names the accounts.
 func (e *FullError) Error() string {
 	return "too many deliveries are pending for account " + strings.Join(e.Accounts, ", ")

@@ -194,7 +194,7 @@ func testMessages(a tenant) {
 	target := new("arn:aws:sqs:us-east-1:" + a.Account + ":jobs")
 	a.ok(topics.Subscribe(&sns.SubscribeInput{TopicArn: topic, Protocol: new("sqs"), Endpoint: target}))
 	a.limit("sqs.delivery-bytes", "500")
-	a.fill("Throttled", func() error {
+	a.fill("storage quota sqs.delivery-bytes", func() error {
 		return errOf(topics.Publish(&sns.PublishInput{TopicArn: topic, Message: body}))
 	})
 }

@@ -54,3 +54,8 @@ func (b *Bus) Publish(ctx context.Context, e Envelope) error {
 func (b *Bus) Read(ctx context.Context, q streamlog.Query) iter.Seq2[streamlog.Message[Envelope], error] {
 	return streamlog.Read[Envelope](ctx, b.log, q)
 }
+
+// Backlog measures the events after a sequence, as [streamlog.Log.Backlog] describes.
+func (b *Bus) Backlog(ctx context.Context, after uint64) (float64, error) {
+	return b.log.Backlog(ctx, after)
+}

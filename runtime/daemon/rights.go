@@ -71,7 +71,7 @@ func grantRuntime(r *rpc.Rights) {
 		r.AllowWrite(messaging.NodesBucket, messaging.GatewayKeyName(r.Node))
 		r.AllowLinks(rpc.Link{Own: "aws.>", Stream: true})
 		r.AllowReadStream(auditlog.Stream)
-		r.AllowPublish(auditlog.Subject + "*")
+		r.AllowPublish(auditlog.Subject + ">")
 		r.AllowAppend(events.StreamConfig())
 		r.AllowAppend(metrics.StreamConfig())
 		grantBlobs(r)

@@ -84,7 +84,7 @@ type Log struct {
 func New(js jetstream.JetStream, size clustersize.Size) *Log {
 	return &Log{js: js, log: streamlog.New(js, size, streamlog.Config{
 		Stream: Stream, Subject: Subject, MaxAge: keep, InitialBytes: MostBytes, MaxBytes: MostBytes,
-		Suffixes: []string{operatorSuffix, foreignSuffix},
+		Suffixes: operatorSuffix + " " + foreignSuffix + " .*",
 	})}
 }
 

@@ -10,14 +10,16 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/mulgadc/spinifex/foundation/state/streamlog"
 )
 
 // The stream denies purges, and NATS cannot lift that. So the log is trimmed by a cap on the messages of each subject,
 // which only the largest subjects reach, and which the server enforces with every append.
 
 const (
-	// An account has three shares, so that its own calls, the operator's commands and other callers cannot displace
-	// each other's events.
+	// An account has a share for its own calls, one for the operator's commands, one for each other account that calls
+	// it, and one for callers without an account. None can displace the events of another.
 	operatorSuffix = "_operator"
 	foreignSuffix  = "_foreign"
 	systemAccount  = "000000000000"
@@ -33,7 +35,7 @@ const (
 	// maxTrimStep bounds the messages that a subject loses at once. The server drops them in its metadata loop.
 	maxTrimStep = 8192
 
-	// lowestCapKey, in the stream's metadata, has the lowest cap so far. A smaller subject has never been trimmed.
+	// lowestCapKey, in the stream's metadata, has the lowest cap whose losses recordLosses has yet to record.
 	lowestCapKey = "spinifex.lowest-cap"
 )
 
@@ -54,6 +56,8 @@ func (e *Event) Share() string {
 	switch {
 	case e.Service == "operator":
 		return e.Account + operatorSuffix
+	case streamlog.ValidAccount(e.CallerAccount):
+		return e.Account + "." + e.CallerAccount
 	case e.CallerAccount != "", e.Account == systemAccount && e.Service != "cluster":
 		return e.Account + foreignSuffix
 	}
@@ -84,8 +88,14 @@ func (l *Log) Trim(ctx context.Context) (free int64, err error) {
 		config := stream.CachedInfo().Config
 		used := int64(stream.CachedInfo().State.Bytes)
 		switch {
-		case config.Discard != jetstream.DiscardNew:
+		case config.Discard != jetstream.DiscardNew, !slices.Equal(config.Subjects, l.log.Subjects("")):
 			config.Discard = jetstream.DiscardNew
+			config.Subjects = l.log.Subjects("")
+			setMetadata(&config, sharedAfterKey, strconv.FormatUint(stream.CachedInfo().State.LastSeq, 10))
+		case config.MaxMsgsPerSubject <= 0 && lowestCap(config) > 0:
+			if err := l.recordLosses(ctx, stream, &config); err != nil {
+				return 0, err
+			}
 		case config.MaxBytes > 0 && used*100 > config.MaxBytes*threshold:
 			if err := lowerCap(ctx, stream, &config); err != nil {
 				return 0, err
@@ -103,7 +113,7 @@ func (l *Log) Trim(ctx context.Context) (free int64, err error) {
 
 // lowerCap sets the cap a little below the largest subject.
 func lowerCap(ctx context.Context, stream jetstream.Stream, config *jetstream.StreamConfig) error {
-	counts, err := countMessages(ctx, stream, Subject+"*")
+	counts, err := countMessages(ctx, stream, Subject+">")
 	if err != nil {
 		return err
 	}
@@ -116,15 +126,12 @@ func lowerCap(ctx context.Context, stream jetstream.Stream, config *jetstream.St
 	}
 	config.MaxMsgsPerSubject = largest - min(largest/16+1, maxTrimStep)
 	if lowest := lowestCap(*config); lowest == 0 || uint64(config.MaxMsgsPerSubject) < lowest {
-		if config.Metadata == nil {
-			config.Metadata = map[string]string{}
-		}
-		config.Metadata[lowestCapKey] = strconv.FormatInt(config.MaxMsgsPerSubject, 10)
+		setMetadata(config, lowestCapKey, strconv.FormatInt(config.MaxMsgsPerSubject, 10))
 	}
 	return nil
 }
 
-// lowestCap returns 0 for a log that has never had a cap.
+// lowestCap returns 0 for a log that has no cap and whose losses are recorded.
 func lowestCap(config jetstream.StreamConfig) uint64 {
 	lowest, _ := strconv.ParseUint(config.Metadata[lowestCapKey], 10, 64)
 	return lowest
@@ -182,24 +189,4 @@ func (l *Log) sharesAtCap(
 		}
 	}
 	return shares, nil
-}
-
-// Overtaken reports whether events of an account that followed a cursor may have been dropped. That can happen during a
-// read, so call it afterwards, with the cursor that the read began at.
-func (l *Log) Overtaken(ctx context.Context, account string, c Cursor) (bool, error) {
-	stream, err := l.js.Stream(ctx, Stream)
-	if err != nil {
-		return false, fmt.Errorf("auditlog: open the stream: %w", err)
-	}
-	info := stream.CachedInfo()
-	if c.Sequence > 0 && c.Sequence+1 < info.State.FirstSeq {
-		return true, nil
-	}
-	shares, err := l.sharesAtCap(ctx, stream, account, lowestCap(info.Config))
-	return slices.ContainsFunc(shares, func(share FullShare) bool {
-		if c.Sequence == 0 {
-			return share.Oldest.Stored.After(c.Stored)
-		}
-		return share.Oldest.Sequence > c.Sequence+1
-	}), err
 }

@@ -30,8 +30,9 @@ type Config struct {
 	Stream string
 	// Subject is the prefix of the stream's subjects, which the account follows. It ends in a dot.
 	Subject string
-	// Suffixes give each account further subjects. A writer adds one to the account, and Read returns all together.
-	Suffixes []string
+	// Suffixes, separated by spaces, give each account further subjects. A writer adds one to the account, and Read
+	// returns all together. ".*" stands for a dot and any token.
+	Suffixes string
 	// MaxAge is how long a message is kept.
 	MaxAge time.Duration
 	// InitialBytes is the size limit of a new stream. Fit changes the limit, up to MaxBytes.
@@ -75,7 +76,7 @@ func (l *Log) Stream(ctx context.Context) (jetstream.Stream, error) {
 	for bytes := l.config.InitialBytes; ; bytes /= 2 {
 		stream, err := kvstore.OpenEventStream(ctx, l.js, l.size, kvstore.EventStream{
 			Name:     l.config.Stream,
-			Subjects: []string{l.config.Subject + "*"},
+			Subjects: l.Subjects(""),
 			Age:      l.config.MaxAge,
 			Bytes:    bytes,
 		})
@@ -128,6 +129,22 @@ func (l *Log) Append(ctx context.Context, account, id string, data []byte) error
 		return fmt.Errorf("append to stream %s: %w", l.config.Stream, err)
 	}
 	return nil
+}
+
+// Backlog estimates the part of the size limit that the messages after a sequence take. At 1, the stream drops them.
+func (l *Log) Backlog(ctx context.Context, after uint64) (float64, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	stream, err := l.js.Stream(ctx, l.config.Stream)
+	if err != nil {
+		return 0, fmt.Errorf("inspect stream %s: %w", l.config.Stream, err)
+	}
+	info := stream.CachedInfo()
+	if info.State.Msgs == 0 || info.State.LastSeq <= after || info.Config.MaxBytes <= 0 {
+		return 0, nil
+	}
+	averageSize := float64(info.State.Bytes) / float64(info.State.Msgs)
+	return float64(info.State.LastSeq-after) * averageSize / float64(info.Config.MaxBytes), nil
 }
 
 // ValidAccount reports whether an account can be the last token of a subject.

@@ -78,11 +78,14 @@ func Read[T any](ctx context.Context, l *Log, q Query) iter.Seq2[Message[T], err
 
 // Subjects returns the subjects of an account, or a wildcard for "".
 func (l *Log) Subjects(account string) []string {
+	if account == "" && strings.Contains(l.config.Suffixes, ".") {
+		return []string{l.config.Subject + ">"}
+	}
 	if account == "" {
 		return []string{l.config.Subject + "*"}
 	}
 	subjects := []string{l.config.Subject + account}
-	for _, suffix := range l.config.Suffixes {
+	for suffix := range strings.FieldsSeq(l.config.Suffixes) {
 		subjects = append(subjects, subjects[0]+suffix)
 	}
 	return subjects
@@ -90,8 +93,8 @@ func (l *Log) Subjects(account string) []string {
 
 // AccountOf returns the account that a subject belongs to.
 func (l *Log) AccountOf(subject string) string {
-	account := strings.TrimPrefix(subject, l.config.Subject)
-	for _, suffix := range l.config.Suffixes {
+	account, _, _ := strings.Cut(strings.TrimPrefix(subject, l.config.Subject), ".")
+	for suffix := range strings.FieldsSeq(l.config.Suffixes) {
 		account = strings.TrimSuffix(account, suffix)
 	}
 	return account

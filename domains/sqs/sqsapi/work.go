@@ -61,6 +61,9 @@ type Item struct {
 	Continuation bool
 	// OverQuota accepts the item even if the account is at its quota, because a deletion depends on it.
 	OverQuota bool
+	// FromClient marks an item of a client's call. On a nearly full disk its rejection counts against the account.
+	// That of other items does not, because services retry them.
+	FromClient bool
 }
 
 // Delivery is one attempt at an item.

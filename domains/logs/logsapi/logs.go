@@ -79,6 +79,16 @@ func Refused(err error) bool {
 	return ok && refusal.Status < 500
 }
 
+// QuotaCode is the error code of a write beyond the account's storage quota.
+const QuotaCode = "ServiceQuotaExceededException"
+
+// AtQuota reports whether a Write was Refused for the storage quota. Metric filters have counted its events, so a
+// writer must continue with the next ones.
+func AtQuota(err error) bool {
+	refusal, ok := errors.AsType[*aws.Error](err)
+	return ok && refusal.Code == QuotaCode
+}
+
 // GroupARN returns the ARN of a log group, without the ":*" that DescribeLogGroups appends.
 func GroupARN(region, account, group string) string {
 	return aws.ARN{Service: "logs", Region: region, Account: account, Resource: "log-group:" + group}.String()

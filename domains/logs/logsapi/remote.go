@@ -27,15 +27,20 @@ type RemoteWriter struct{ RPC rpc.Endpoint }
 
 // Write implements Writer.
 func (w RemoteWriter) Write(ctx context.Context, batch Batch) error {
+	var failure error
 	for _, part := range batch.Split() {
 		callCtx, cancel := context.WithTimeout(ctx, WriteCall.Timeout)
 		_, err := WriteCall.Call(callCtx, w.RPC, part)
 		cancel()
-		if err != nil {
-			return fmt.Errorf("write to log group %s: %w", batch.Group, err)
+		if err == nil {
+			continue
+		}
+		failure = fmt.Errorf("write to log group %s: %w", batch.Group, err)
+		if !AtQuota(err) {
+			break
 		}
 	}
-	return nil
+	return failure
 }
 
 // writeResult encodes success as an empty body, and a failure as an aws.Error in JSON.

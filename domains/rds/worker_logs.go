@@ -47,7 +47,7 @@ func (w *worker) exportServerLog(ctx context.Context, d *database, s *server, lo
 		if len(events) == 0 {
 			return nil
 		}
-		return w.Logs.Write(ctx, logsapi.Batch{Target: target, Events: events})
+		return w.Logs.Write(ctx, logsapi.Batch{Target: target, Events: events, KeptAtQuota: true})
 	}
 	queryLog := log
 	if log == d.mainLog() {
@@ -76,7 +76,7 @@ func (w *worker) exportUpgradeLog(ctx context.Context, d *database) error {
 	if d == nil || len(d.UpgradeLog) == 0 {
 		return nil
 	}
-	batch := logsapi.Batch{Target: d.logTarget(upgradeLog, d.name())}
+	batch := logsapi.Batch{Target: d.logTarget(upgradeLog, d.name()), KeptAtQuota: true}
 	for _, line := range d.UpgradeLog {
 		batch.Events = append(batch.Events, logsapi.Event{Time: line.Time.UnixMilli(), Message: line.Text})
 	}

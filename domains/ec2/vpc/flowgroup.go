@@ -93,6 +93,7 @@ func (s *Service) writeFlows(ctx context.Context, call *aws.Call, log *ec2api.Fl
 			Group:       log.Group(),
 			CreateGroup: may("logs:CreateLogGroup", "") == nil,
 		},
+		KeptAtQuota: true,
 	}
 	for id, events := range byInterface {
 		batch.Stream, batch.Events = id+"-"+strings.ToLower(log.Traffic), events

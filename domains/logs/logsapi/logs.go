@@ -51,6 +51,9 @@ type Batch struct {
 	// a range of file offsets will do.
 	ID     string
 	Events []Event
+	// KeptAtQuota is set by a writer that can deliver the events later if the storage quota rejects them. Those of
+	// other writers are lost, so metric filters count them although they are not stored.
+	KeptAtQuota bool
 }
 
 // Writer stores events. Without Target.Service no policy is evaluated: the caller authorizes whom it acts for.
@@ -82,8 +85,7 @@ func Refused(err error) bool {
 // QuotaCode is the error code of a write beyond the account's storage quota.
 const QuotaCode = "ServiceQuotaExceededException"
 
-// AtQuota reports whether a Write was Refused for the storage quota. Metric filters have counted its events, so a
-// writer must continue with the next ones.
+// AtQuota reports whether a Write was Refused for the storage quota.
 func AtQuota(err error) bool {
 	refusal, ok := errors.AsType[*aws.Error](err)
 	return ok && refusal.Code == QuotaCode

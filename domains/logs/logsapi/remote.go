@@ -36,7 +36,7 @@ func (w RemoteWriter) Write(ctx context.Context, batch Batch) error {
 			continue
 		}
 		failure = fmt.Errorf("write to log group %s: %w", batch.Group, err)
-		if !AtQuota(err) {
+		if !AtQuota(err) || batch.KeptAtQuota { // otherwise metric filters need the other parts too
 			break
 		}
 	}

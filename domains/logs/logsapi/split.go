@@ -7,7 +7,7 @@ import (
 
 // Split returns the batch in one or more parts that PutLogEvents' limits of size allow, with its messages cleaned.
 func (b Batch) Split() []Batch {
-	parts, size := []Batch{{Target: b.Target, ID: b.ID}}, 0
+	parts, size := []Batch{{Target: b.Target, ID: b.ID, KeptAtQuota: b.KeptAtQuota}}, 0
 	for _, e := range b.Events {
 		e.Message = strings.ToValidUTF8(e.Message, "\uFFFD")
 		if len(e.Message) > MaxMessage {
@@ -18,7 +18,7 @@ func (b Batch) Split() []Batch {
 		}
 		cost := len(e.Message) + EventOverhead
 		if size+cost > partBytes || len(parts[len(parts)-1].Events) == MaxBatchEvents {
-			next := Batch{Target: b.Target}
+			next := Batch{Target: b.Target, KeptAtQuota: b.KeptAtQuota}
 			if b.ID != "" {
 				next.ID = b.ID + "+" + strconv.Itoa(len(parts))
 			}

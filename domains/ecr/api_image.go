@@ -116,7 +116,7 @@ func (s *Service) BatchDeleteImage(ctx context.Context, r *repository,
 func (s *Service) choose(ctx context.Context, r *repository, ids []api.ImageIdentifier,
 	filter api.ListImagesFilter) (images []*image, err error) {
 	if len(ids) == 0 {
-		images, err = s.images(ctx, r)
+		images, err = s.imageSummaries(ctx, r)
 	}
 	for _, id := range ids {
 		i, err := s.image(ctx, r, idOf(id))

@@ -81,7 +81,7 @@ func (s *Service) GetLifecyclePolicyPreview(ctx context.Context, r *repository,
 		return nil,
 			aws.Errorf("LifecyclePolicyPreviewNotFoundException", "No lifecycle policy preview exists for %s", r)
 	}
-	images, err := s.images(ctx, r)
+	images, err := s.imageSummaries(ctx, r)
 	if err != nil {
 		return nil, err
 	}

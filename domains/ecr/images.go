@@ -58,6 +58,19 @@ func (s store) images(ctx context.Context, r *repository) ([]*image, error) {
 	return btree.All[image](ctx, s.table, r.row(imageRows, ""))
 }
 
+// imageSummaries returns the images without their Blobs, which are most of their size. Do not store them.
+func (s store) imageSummaries(ctx context.Context, r *repository) ([]*image, error) {
+	var images []*image
+	for i, err := range btree.Each[image](ctx, s.table, r.row(imageRows, "")) {
+		if err != nil {
+			return nil, err
+		}
+		i.Blobs = nil
+		images = append(images, i)
+	}
+	return images, nil
+}
+
 func (s store) manifest(ctx context.Context, r *repository, i *image) ([]byte, error) {
 	l, err := s.link(ctx, r, i.Digest)
 	if err != nil {
@@ -216,7 +229,7 @@ func (d *deletion) delete(ctx context.Context, id imageID) (gone image, err erro
 	var event outboxEntry
 	err = d.untilSettled(ctx, d.seen, func(seen *repository) error {
 		if d.parents == nil || seen != d.seen {
-			images, err := d.images(ctx, seen)
+			images, err := d.imageSummaries(ctx, seen)
 			if err != nil {
 				return err
 			}

@@ -62,7 +62,7 @@ func (x *exchange) listReferrers(ctx context.Context) error {
 	if !digestPattern.MatchString(x.reference) {
 		return aws.Errorf("DIGEST_INVALID", "A digest must match %s", digestPattern)
 	}
-	images, err := x.service.images(ctx, x.repo)
+	images, err := x.service.imageSummaries(ctx, x.repo)
 	if err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func (x *exchange) listReferrers(ctx context.Context) error {
 }
 
 func (x *exchange) listTags(ctx context.Context) error {
-	images, err := x.service.images(ctx, x.repo)
+	images, err := x.service.imageSummaries(ctx, x.repo)
 	if err != nil {
 		return err
 	}

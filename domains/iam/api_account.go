@@ -233,13 +233,14 @@ func (s *Service) GetAccountSummary(ctx context.Context, call *aws.Call, _ *none
 	return &api.GetAccountSummaryResponse{SummaryMap: counts}, nil
 }
 
-// detail is one user, group, role or policy of GetAccountAuthorizationDetails.
+// detail is one user, group, role or policy of GetAccountAuthorizationDetails. Only those on the page build their
+// views, which encode whole documents and look up the principals of trust policies.
 type detail struct {
 	order  string
-	user   *api.UserDetail
-	group  *api.GroupDetail
-	role   *api.RoleDetail
-	policy *api.ManagedPolicyDetail
+	user   func() api.UserDetail
+	group  func() api.GroupDetail
+	role   *roleRecord
+	policy func() api.ManagedPolicyDetail
 }
 
 // GetAccountAuthorizationDetails answers all users, groups, roles and policies with all that they have.
@@ -252,21 +253,28 @@ func (s *Service) GetAccountAuthorizationDetails(ctx context.Context, call *aws.
 	}
 	order := func(d detail) string { return strings.ToLower(d.order) }
 	page, next, more, err := pageOf(s, call.Account, details, order, in.Marker, in.MaxItems, append([]string{"details"}, in.Filter...)...)
+	if err != nil {
+		return nil, err
+	}
 	out := &api.GetAccountAuthorizationDetailsResponse{
 		UserDetailList: []api.UserDetail{}, GroupDetailList: []api.GroupDetail{}, RoleDetailList: []api.RoleDetail{}, Policies: []api.ManagedPolicyDetail{},
 		Marker: next, IsTruncated: more,
 	}
+	var roles []*roleRecord
 	for _, d := range page {
 		switch {
 		case d.user != nil:
-			out.UserDetailList = append(out.UserDetailList, *d.user)
+			out.UserDetailList = append(out.UserDetailList, d.user())
 		case d.group != nil:
-			out.GroupDetailList = append(out.GroupDetailList, *d.group)
+			out.GroupDetailList = append(out.GroupDetailList, d.group())
 		case d.role != nil:
-			out.RoleDetailList = append(out.RoleDetailList, *d.role)
+			roles = append(roles, d.role)
 		case d.policy != nil:
-			out.Policies = append(out.Policies, *d.policy)
+			out.Policies = append(out.Policies, d.policy())
 		}
+	}
+	if len(roles) > 0 {
+		out.RoleDetailList, err = s.roleDetails(ctx, call.Account, roles)
 	}
 	return out, err
 }
@@ -288,9 +296,12 @@ func (s *Service) details(ctx context.Context, account string, wanted func(strin
 	}
 	if wanted(api.EntityTypeGroup) {
 		for _, g := range groups {
-			out = append(out, detail{order: "group/" + g.Name, group: &api.GroupDetail{
-				Arn: new(g.arn("group")), CreateDate: new(g.Created), GroupId: new(g.ID), GroupName: new(g.Name), Path: new(g.Path),
-				AttachedManagedPolicies: attachedPolicies(g.Attached), GroupPolicyList: policyDetails(g.Inline),
+			out = append(out, detail{order: "group/" + g.Name, group: func() api.GroupDetail {
+				return api.GroupDetail{
+					Arn: new(g.arn("group")), CreateDate: new(g.Created), GroupId: new(g.ID), GroupName: new(g.Name),
+					Path: new(g.Path), AttachedManagedPolicies: attachedPolicies(g.Attached),
+					GroupPolicyList: policyDetails(g.Inline),
+				}
 			}})
 		}
 	}
@@ -306,18 +317,24 @@ func (s *Service) details(ctx context.Context, account string, wanted func(strin
 					names = append(names, g.Name)
 				}
 			}
-			out = append(out, detail{order: "user/" + u.Name, user: &api.UserDetail{
-				Arn: new(u.arn("user")), CreateDate: new(u.Created), UserId: new(u.ID), UserName: new(u.Name), Path: new(u.Path), GroupList: names,
-				AttachedManagedPolicies: attachedPolicies(u.Attached), UserPolicyList: policyDetails(u.Inline), PermissionsBoundary: apiBoundary(u.Boundary), Tags: tagsOf(u.Tags),
+			out = append(out, detail{order: "user/" + u.Name, user: func() api.UserDetail {
+				return api.UserDetail{
+					Arn: new(u.arn("user")), CreateDate: new(u.Created), UserId: new(u.ID), UserName: new(u.Name),
+					Path: new(u.Path), GroupList: names, AttachedManagedPolicies: attachedPolicies(u.Attached),
+					UserPolicyList: policyDetails(u.Inline), PermissionsBoundary: apiBoundary(u.Boundary),
+					Tags: tagsOf(u.Tags),
+				}
 			}})
 		}
 	}
 	if wanted(api.EntityTypeRole) {
-		roles, err := s.roleDetails(ctx, account)
+		roles, err := s.roles.list(ctx, account)
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, roles...)
+		for _, r := range roles {
+			out = append(out, detail{order: "role/" + r.Name, role: r})
+		}
 	}
 	if !wanted(api.EntityTypeLocalManagedPolicy) && !wanted(api.EntityTypeAWSManagedPolicy) {
 		return out, nil
@@ -326,19 +343,16 @@ func (s *Service) details(ctx context.Context, account string, wanted func(strin
 	return append(out, policies...), err
 }
 
-func (s *Service) roleDetails(ctx context.Context, account string) ([]detail, error) {
-	roles, err := s.roles.list(ctx, account)
+func (s *Service) roleDetails(ctx context.Context, account string, roles []*roleRecord) ([]api.RoleDetail, error) {
+	roles, err := s.asShown(ctx, roles...)
 	if err != nil {
-		return nil, err
-	}
-	if roles, err = s.asShown(ctx, roles...); err != nil {
 		return nil, err
 	}
 	profiles, err := s.profiles.list(ctx, account)
 	if err != nil {
 		return nil, err
 	}
-	var out []detail
+	var out []api.RoleDetail
 	for _, r := range roles {
 		in := []api.InstanceProfile{}
 		for _, p := range profiles {
@@ -346,12 +360,12 @@ func (s *Service) roleDetails(ctx context.Context, account string) ([]detail, er
 				in = append(in, apiProfile(p, r))
 			}
 		}
-		out = append(out, detail{order: "role/" + r.Name, role: &api.RoleDetail{
+		out = append(out, api.RoleDetail{
 			Arn: new(r.arn("role")), CreateDate: new(r.Created), RoleId: new(r.ID), RoleName: new(r.Name), Path: new(r.Path),
 			AssumeRolePolicyDocument: encoded(r.shownTrust()), AttachedManagedPolicies: attachedPolicies(r.Attached),
 			RolePolicyList:      policyDetails(r.Inline),
 			InstanceProfileList: in, PermissionsBoundary: apiBoundary(r.Boundary), Tags: tagsOf(r.Tags), RoleLastUsed: &api.RoleLastUsed{},
-		}})
+		})
 	}
 	return out, nil
 }
@@ -382,15 +396,18 @@ func (s *Service) managedDetails(ctx context.Context, account string, wanted fun
 	var out []detail
 	for _, p := range policies {
 		a := apiPolicy(p, u)
-		out = append(out, detail{order: "policy/" + *a.Arn, policy: &api.ManagedPolicyDetail{
-			Arn: a.Arn, AttachmentCount: a.AttachmentCount, CreateDate: a.CreateDate, DefaultVersionId: a.DefaultVersionId, Description: a.Description,
-			IsAttachable: a.IsAttachable, Path: a.Path, PermissionsBoundaryUsageCount: a.PermissionsBoundaryUsageCount, PolicyId: a.PolicyId,
-			PolicyName: a.PolicyName, UpdateDate: a.UpdateDate,
-			PolicyVersionList: each(p.Versions, func(v policyVersion) api.PolicyVersion {
-				out := apiVersion(p, &v)
-				out.Document = encoded(v.Document)
-				return out
-			}),
+		out = append(out, detail{order: "policy/" + *a.Arn, policy: func() api.ManagedPolicyDetail {
+			return api.ManagedPolicyDetail{
+				Arn: a.Arn, AttachmentCount: a.AttachmentCount, CreateDate: a.CreateDate,
+				DefaultVersionId: a.DefaultVersionId, Description: a.Description, IsAttachable: a.IsAttachable,
+				Path: a.Path, PermissionsBoundaryUsageCount: a.PermissionsBoundaryUsageCount, PolicyId: a.PolicyId,
+				PolicyName: a.PolicyName, UpdateDate: a.UpdateDate,
+				PolicyVersionList: each(p.Versions, func(v policyVersion) api.PolicyVersion {
+					out := apiVersion(p, &v)
+					out.Document = encoded(v.Document)
+					return out
+				}),
+			}
 		}})
 	}
 	return out, nil

@@ -66,17 +66,21 @@ func (s *Service) DescribeMetricFilters(ctx context.Context, call *aws.Call,
 	if (in.MetricName == nil) != (in.MetricNamespace == nil) {
 		return nil, invalid("metricName and metricNamespace must be specified together.")
 	}
-	filters, err := s.describedFilters(ctx, call, in)
+	filters, err := newPager(s.host.Sealer, resource.PageRequest{
+		Call: call, Operation: "logs DescribeMetricFilters", Token: in.NextToken, Code: invalidParameter,
+		Size: int(cmp.Or(resource.Value(in.Limit), describePage)),
+	}, func(f *store.Filter) string { return f.Name + "\x00" + f.Group })
 	if err != nil {
 		return nil, err
 	}
-	filters = slices.DeleteFunc(filters, func(f *store.Filter) bool {
+	otherMetric := func(f *store.Filter) bool {
 		return in.MetricName != nil && (f.Metric != *in.MetricName || f.Namespace != *in.MetricNamespace)
-	})
-	page, next, err := resource.Page(s.host.Sealer, resource.PageRequest{
-		Call: call, Operation: "logs DescribeMetricFilters", Token: in.NextToken, Code: invalidParameter,
-		Size: int(cmp.Or(resource.Value(in.Limit), describePage)),
-	}, filters, func(f *store.Filter) string { return f.Name + "\x00" + f.Group })
+	}
+	add := func(some []*store.Filter) { filters.add(slices.DeleteFunc(some, otherMetric)...) }
+	if err := s.visitFilters(ctx, call, in, add); err != nil {
+		return nil, err
+	}
+	page, next, err := filters.page()
 	out := &api.DescribeMetricFiltersResponse{MetricFilters: []api.MetricFilter{}, NextToken: next}
 	for _, f := range page {
 		out.MetricFilters = append(out.MetricFilters, filterView(f))
@@ -84,28 +88,29 @@ func (s *Service) DescribeMetricFilters(ctx context.Context, call *aws.Call,
 	return out, err
 }
 
-// describedFilters applies the prefix only within a group, as AWS does.
-func (s *Service) describedFilters(ctx context.Context, call *aws.Call,
-	in *api.DescribeMetricFiltersRequest) ([]*store.Filter, error) {
+// visitFilters reads the filters of one group at a time. It applies the prefix only within a group, as AWS does.
+func (s *Service) visitFilters(ctx context.Context, call *aws.Call,
+	in *api.DescribeMetricFiltersRequest, visit func([]*store.Filter)) error {
 	if in.LogGroupName != nil {
 		g, err := s.store.Group(ctx, call.Account, *in.LogGroupName)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		return s.store.Filters(ctx, g, resource.Value(in.FilterNamePrefix))
+		filters, err := s.store.Filters(ctx, g, resource.Value(in.FilterNamePrefix))
+		visit(filters)
+		return err
 	}
-	var all []*store.Filter
 	for g, err := range s.store.EachGroup(ctx, call.Account) {
 		if err != nil {
-			return nil, err
+			return err
 		}
 		filters, err := s.store.Filters(ctx, g, "")
 		if err != nil {
-			return nil, err
+			return err
 		}
-		all = append(all, filters...)
+		visit(filters)
 	}
-	return all, nil
+	return nil
 }
 
 func filterView(f *store.Filter) api.MetricFilter {

@@ -82,27 +82,33 @@ func (s *Service) DeleteResourcePolicy(ctx context.Context, call *aws.Call,
 }
 
 func (s *Service) listPolicies(ctx context.Context, call *aws.Call,
-	in *api.DescribeResourcePoliciesRequest) ([]*store.Policy, error) {
+	in *api.DescribeResourcePoliciesRequest, into *pager[*store.Policy]) error {
 	switch {
 	case resource.Value(in.ResourceArn) != "":
 		ref, err := s.policyRef(call, nil, in.ResourceArn)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		return s.store.GroupPolicies(ctx, call.Account, ref.Group)
+		policies, err := s.store.GroupPolicies(ctx, call.Account, ref.Group)
+		into.add(policies...)
+		return err
 	case resource.Value(in.PolicyScope) == api.PolicyScopeResource:
-		return s.store.GroupPolicies(ctx, call.Account, "")
+		for p, err := range s.store.EachGroupPolicy(ctx, call.Account) {
+			if err != nil || into.full() {
+				return err
+			}
+			into.add(p)
+		}
+		return nil
 	}
-	return s.store.AccountPolicies(ctx, call.Account)
+	policies, err := s.store.AccountPolicies(ctx, call.Account)
+	into.add(policies...)
+	return err
 }
 
 // DescribeResourcePolicies lists the account's policies, or its groups' policies.
 func (s *Service) DescribeResourcePolicies(ctx context.Context, call *aws.Call,
 	in *api.DescribeResourcePoliciesRequest) (*api.DescribeResourcePoliciesResponse, error) {
-	policies, err := s.listPolicies(ctx, call, in)
-	if err != nil {
-		return nil, err
-	}
 	request := resource.PageRequest{
 		Call:      call,
 		Operation: "logs DescribeResourcePolicies",
@@ -111,8 +117,14 @@ func (s *Service) DescribeResourcePolicies(ctx context.Context, call *aws.Call,
 		// So many of the longest documents fit into one response.
 		Size: min(int(cmp.Or(resource.Value(in.Limit), describePage)), store.MaxPolicies),
 	}
-	page, next, err := resource.Page(s.host.Sealer, request, policies,
-		func(p *store.Policy) string { return cmp.Or(p.Group, p.Name) })
+	policies, err := newPager(s.host.Sealer, request, func(p *store.Policy) string { return cmp.Or(p.Group, p.Name) })
+	if err != nil {
+		return nil, err
+	}
+	if err := s.listPolicies(ctx, call, in, policies); err != nil {
+		return nil, err
+	}
+	page, next, err := policies.page()
 	out := &api.DescribeResourcePoliciesResponse{ResourcePolicies: []api.ResourcePolicy{}, NextToken: next}
 	for _, p := range page {
 		out.ResourcePolicies = append(out.ResourcePolicies, s.policyView(p))

@@ -108,8 +108,8 @@ func (s selection) patterns() []string {
 }
 
 // selects wants a tag for each of the patterns.
-func (s selection) selects(tags []string) bool {
-	for _, pattern := range s.patterns() {
+func (s selection) selects(patterns, tags []string) bool {
+	for _, pattern := range patterns {
 		if !slices.ContainsFunc(tags, func(tag string) bool { return Match(pattern, tag) }) {
 			return false
 		}
@@ -137,8 +137,9 @@ func (p Policy) Expired(images []Image, now time.Time) map[string]int32 {
 	expired, decided := map[string]int32{}, map[string]bool{}
 	for _, r := range p.rules {
 		s, count := r.Selection, 0
+		patterns := slices.Compact(s.patterns())
 		for _, image := range images {
-			if !s.selects(image.Tags) {
+			if !s.selects(patterns, image.Tags) {
 				continue
 			}
 			count++

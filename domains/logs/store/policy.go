@@ -98,6 +98,11 @@ func (s *Store) AccountPolicies(ctx context.Context, account string) ([]*Policy,
 	return btree.All[Policy](ctx, s.table, accountPolicyRows+account+"/")
 }
 
+// EachGroupPolicy iterates over the policies of an account's groups, by group name.
+func (s *Store) EachGroupPolicy(ctx context.Context, account string) iter.Seq2[*Policy, error] {
+	return btree.Each[Policy](ctx, s.table, groupPolicyRows+account+"/")
+}
+
 // GroupPolicies returns the policy of a group if it has one, or all groups' policies if the name is empty.
 func (s *Store) GroupPolicies(ctx context.Context, account, group string) ([]*Policy, error) {
 	if group == "" {

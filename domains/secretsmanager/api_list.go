@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/secretsmanager"
@@ -55,9 +56,11 @@ func (s *Service) ListSecrets(ctx context.Context, call *aws.Call, in *api.ListS
 	keys := make(map[*secret]string, len(all))
 	all = slices.DeleteFunc(all, func(c *secret) bool {
 		keys[c] = c.sortKey(resource.Value(in.SortBy), resource.Value(in.SortOrder) == api.SortOrderTypeDesc)
-		return !c.Deleted.IsZero() && !resource.Value(in.IncludePlannedDeletion) ||
-			slices.ContainsFunc(in.Filters, func(f api.Filter) bool { return !c.passes(f) })
+		return !c.Deleted.IsZero() && !resource.Value(in.IncludePlannedDeletion) || !c.passesAll(ctx, in.Filters)
 	})
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
 	page, next, err := resource.Page(s.host.Sealer, pageRequest(call, api.OpListSecrets, in.MaxResults, in.NextToken,
 		in.Filters, in.IncludePlannedDeletion, in.SortBy, in.SortOrder), all, func(c *secret) string { return keys[c] })
 	out := &api.ListSecretsResponse{SecretList: []api.SecretListEntry{}, NextToken: next}
@@ -85,12 +88,19 @@ func (c *secret) sortKey(by string, descending bool) string {
 	return string(key)
 }
 
+// passesAll reports whether a secret passes all filters. It reports false once ctx has ended, because the filters can
+// have thousands of words.
+func (c *secret) passesAll(ctx context.Context, filters []api.Filter) bool {
+	text := sync.OnceValue(func() string { return strings.ToLower(fmt.Sprintln(c.Name, c.Description, c.Tags)) })
+	return !slices.ContainsFunc(filters, func(f api.Filter) bool { return ctx.Err() != nil || !c.passes(f, text) })
+}
+
 // passes wants one of a filter's values to match, and none of those that start with "!".
-func (c *secret) passes(f api.Filter) bool {
+func (c *secret) passes(f api.Filter, text func() string) bool {
 	wanted, found := false, false
 	for _, v := range f.Values {
 		prefix, negated := strings.CutPrefix(v, "!")
-		matches := c.matches(resource.Value(f.Key), prefix)
+		matches := c.matches(resource.Value(f.Key), prefix, text)
 		if negated && matches {
 			return false
 		}
@@ -99,7 +109,7 @@ func (c *secret) passes(f api.Filter) bool {
 	return found || !wanted
 }
 
-func (c *secret) matches(key, prefix string) bool {
+func (c *secret) matches(key, prefix string, text func() string) bool {
 	switch key {
 	case api.FilterNameStringTypeName:
 		return strings.HasPrefix(c.Name, prefix)
@@ -114,6 +124,10 @@ func (c *secret) matches(key, prefix string) bool {
 	case api.FilterNameStringTypePrimaryRegion: // only replicated secrets have one
 		return false
 	}
-	text := strings.ToLower(fmt.Sprintln(c.Name, c.Description, c.Tags))
-	return !slices.ContainsFunc(strings.Fields(strings.ToLower(prefix)), func(word string) bool { return !strings.Contains(text, word) })
+	for word := range strings.FieldsSeq(strings.ToLower(prefix)) {
+		if !strings.Contains(text(), word) {
+			return false
+		}
+	}
+	return true
 }

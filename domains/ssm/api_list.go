@@ -46,8 +46,11 @@ func (m match) attribute(key string) []string {
 	case "Label":
 		return m.v.Labels
 	}
-	if value, ok := resource.TagMap(m.p.Tags)[strings.TrimPrefix(key, "tag:")]; ok {
-		return []string{value}
+	key = strings.TrimPrefix(key, "tag:")
+	for _, tag := range m.p.Tags {
+		if tag.Key == key {
+			return []string{tag.Value}
+		}
 	}
 	return nil
 }
@@ -61,8 +64,8 @@ func compile(f api.ParameterStringFilter) (func(match) bool, error) {
 		return nil, aws.Errorf(api.CodeInvalidFilterValue, "The filter %s needs at least one value.", key)
 	case key == "Path" && slices.Contains([]string{"", "OneLevel", "Recursive"}, option):
 		compare = func(have, want string) bool {
-			rest, below := strings.CutPrefix(have, strings.TrimSuffix(want, "/")+"/")
-			return below && (option == "Recursive" || !strings.Contains(rest, "/"))
+			rest, below := strings.CutPrefix(have, strings.TrimSuffix(want, "/"))
+			return below && strings.HasPrefix(rest, "/") && (option == "Recursive" || !strings.Contains(rest[1:], "/"))
 		}
 	case key != "Path" && (option == "" || option == "Equals"):
 		compare = func(have, want string) bool { return have == want }
@@ -119,8 +122,14 @@ func (s *Service) search(ctx context.Context, q resource.PageRequest, filters []
 	}
 	var all []match
 	for _, p := range candidates {
+		if err := ctx.Err(); err != nil { // each version may be compared with thousands of values
+			return nil, nil, err
+		}
 		for i := range slices.Backward(p.History) {
 			m := match{p, &p.History[i]}
+			if byLabel && len(m.v.Labels) == 0 {
+				continue
+			}
 			passes := !slices.ContainsFunc(tests, func(test func(match) bool) bool { return !test(m) })
 			if passes {
 				all = append(all, m)

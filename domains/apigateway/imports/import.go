@@ -39,6 +39,8 @@ type importer struct {
 	// shared has the IDs of the reusable integrations, and authorizers the imported schemes, by name.
 	shared      map[string]string
 	authorizers map[string]*api.Authorizer
+	// scopeBytes is the size of all routes' scopes so far.
+	scopeBytes int
 }
 
 // Parse reads a document in JSON or YAML. basePath is "ignore" (or ""), "prepend" or "split". Anything that would leave
@@ -184,6 +186,12 @@ func (im *importer) importRoute(key string, op *operation) error {
 	route := &api.Route{RouteKey: &key, OperationName: &op.ID}
 	if err := im.setAuthorization(route, op); err != nil {
 		return err
+	}
+	for _, scope := range route.AuthorizationScopes {
+		im.scopeBytes += len(scope)
+	}
+	if im.scopeBytes > maxExpandedBytes {
+		return spec.Invalid("The scopes of all routes are larger than %d MiB.", maxExpandedBytes>>20)
 	}
 	if op.Integration == nil {
 		im.warn("The route %s has no x-amazon-apigateway-integration.", key)

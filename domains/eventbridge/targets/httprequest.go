@@ -3,6 +3,7 @@ package targets
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
@@ -29,7 +30,8 @@ func invalidParameter(message string) error {
 func newDeliveryRequest(ctx context.Context, to *Endpoint, d *Delivery, input string) (*http.Request, error) {
 	own := resource.Value(d.Target.HTTP)
 	shared := resource.Value(to.Credentials.Parameters)
-	address, err := fillPath(to.URL, own.PathParameterValues, d.Payload)
+	event := &selector{event: d.Payload}
+	address, err := fillPath(to.URL, own.PathParameterValues, event)
 	if err != nil {
 		return nil, err
 	}
@@ -41,11 +43,14 @@ func newDeliveryRequest(ctx context.Context, to *Endpoint, d *Delivery, input st
 	}
 	header := http.Header{"Content-Type": {"application/json; charset=utf-8"}}
 	for name, value := range own.HeaderParameters {
-		header.Set(name, parameterValue(value, d.Payload))
+		header.Set(name, event.parameterValue(value))
 	}
 	query := url.Values{}
 	for name, value := range own.QueryStringParameters {
-		query.Set(name, parameterValue(value, d.Payload))
+		query.Set(name, event.parameterValue(value))
+	}
+	if event.err != nil {
+		return nil, invalidParameter(event.err.Error())
 	}
 	addParameters(header, query, shared)
 	header.Set("Range", "bytes=0-1048575")
@@ -85,22 +90,30 @@ func newRequest(
 }
 
 // parameterValue returns a target's parameter, which is either a constant or a path into the original event.
-func parameterValue(value, event string) string {
+func (s *selector) parameterValue(value string) string {
 	if !strings.HasPrefix(value, "$.") || !pathSyntax.MatchString(value) {
 		return value
 	}
-	return render(selectPath(json.RawMessage(event), value), false, false)
+	selected := render(s.selectPath(value), false, false)
+	s.parameterBytes += len(selected)
+	if s.parameterBytes > maxInput {
+		s.err = fmt.Errorf("the HttpParameters select more than %d bytes of the event", maxInput)
+	}
+	return selected
 }
 
 // fillPath replaces the wildcards in a URL's path. A value stays within its segment, whatever the event contains.
-func fillPath(address string, values []string, event string) (string, error) {
+func fillPath(address string, values []string, event *selector) (string, error) {
 	path, _, _ := strings.Cut(address, "?")
 	parts := strings.Split(path, "*")
 	if len(values) < len(parts)-1 {
 		return "", invalidParameter("PathParameterValues needs a value for each * in the endpoint's path.")
 	}
 	for i := range len(parts) - 1 {
-		value := parameterValue(values[i], event)
+		value := event.parameterValue(values[i])
+		if event.err != nil {
+			return "", invalidParameter(event.err.Error())
+		}
 		if value == "" || value == "." || value == ".." {
 			return "", invalidParameter("A path parameter is empty or consists of dots.")
 		}

@@ -2,6 +2,7 @@ package targets
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,6 +16,16 @@ import (
 
 // maxInput bounds the result of a template, which could otherwise repeat a large event thousands of times.
 const maxInput = 1 << 20
+
+const (
+	// maxPathCost bounds the bytes that a target's paths parse, because each step parses its part of the event again.
+	// It allows 1,000 steps through 256 KiB.
+	maxPathCost = 256 << 20
+	// valueCost is the cost of visiting a value, apart from its bytes.
+	valueCost = 64
+)
+
+var errPathCost = errors.New("the target's paths have too many steps for an event of this size")
 
 // Input derives a target's input from an event. At most one of Constant, Path and Template is set.
 type Input struct {
@@ -64,27 +75,29 @@ func (in Input) Check() error {
 
 // apply returns the input for a delivery.
 func (in Input) apply(d *Delivery) (string, error) {
+	event := selector{event: d.Payload}
 	switch {
 	case in.Constant != "":
 		return in.Constant, nil
 	case in.Path != "":
-		if value := selectPath(json.RawMessage(d.Payload), in.Path); value != nil {
+		if value := event.selectPath(in.Path); value != nil {
 			return string(value), nil
 		}
-		return "{}", nil
+		return "{}", event.err
 	case in.Template != "":
 		values := map[string]json.RawMessage{}
-		return expand(in.Template, func(name string) (json.RawMessage, bool) {
+		input, err := expand(in.Template, func(name string) (json.RawMessage, bool) {
 			if value, known := values[name]; known {
 				return value, true
 			}
 			if path, declared := in.Variables[name]; declared {
-				values[name] = selectPath(json.RawMessage(d.Payload), path)
+				values[name] = event.selectPath(path)
 			} else {
 				values[name] = predefined(name, d)
 			}
 			return values[name], true
 		})
+		return input, cmp.Or(event.err, err)
 	}
 	return d.Payload, nil
 }
@@ -165,14 +178,29 @@ func render(value json.RawMessage, quoted, isJSON bool) string {
 	return string(value)
 }
 
+// selector evaluates paths in one event. Once it has exceeded a limit, it sets err and selects nothing.
+type selector struct {
+	event                string
+	cost, parameterBytes int
+	err                  error
+}
+
 // selectPath returns the value at a valid path, or nil if there is none. A path with a wildcard selects an array.
-func selectPath(document json.RawMessage, path string) json.RawMessage {
-	values := []json.RawMessage{document}
+func (s *selector) selectPath(path string) json.RawMessage {
+	if s.err != nil {
+		return nil
+	}
+	values := []json.RawMessage{json.RawMessage(s.event)}
 	wildcard := false
 	for _, step := range pathStep.FindAllString(path, -1) {
 		wildcard = wildcard || step == ".*" || step == "[*]"
 		next := []json.RawMessage{}
 		for _, value := range values {
+			s.cost += len(value) + valueCost
+			if s.cost > maxPathCost {
+				s.err = errPathCost
+				return nil
+			}
 			next = append(next, children(value, step)...)
 		}
 		values = next

@@ -61,6 +61,9 @@ func (s *Service) DescribeAutoScalingGroups(
 	}
 	all = filter(all, func(g *group) bool { return selected(in.AutoScalingGroupNames, g.Name) })
 	for _, f := range in.Filters {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
 		matches, err := tagMatcher(f)
 		if err != nil {
 			return nil, err
@@ -288,20 +291,19 @@ func (s *Service) DescribeScalingActivities(
 	if err != nil {
 		return nil, err
 	}
-	var all []api.Activity
+	wanted, err := newActivityFilter(in)
+	if err != nil {
+		return nil, err
+	}
+	var all []*activity
+	owners := map[string]*group{}
 	for _, g := range groups {
+		owners[g.ID] = g
 		for a := range records.Where[activity](snap, byGroup.Is(g.ID)) {
-			if selected(in.ActivityIds, a.ID) {
-				all = append(all, activityView(g, s.arn(g), a))
+			if wanted.matches(g, a) {
+				all = append(all, a)
 			}
 		}
-	}
-	for _, f := range in.Filters {
-		matches, err := activityMatcher(f)
-		if err != nil {
-			return nil, err
-		}
-		all = filter(all, matches)
 	}
 	request := resource.PageRequest{
 		Call:      call,
@@ -309,37 +311,20 @@ func (s *Service) DescribeScalingActivities(
 		Filters:   []any{in.AutoScalingGroupName, in.ActivityIds, in.Filters},
 		Token:     in.NextToken,
 	}
-	found, next, err := page(s, request, cmp.Or(in.MaxRecords, new(int32(100))), all, func(a api.Activity) string {
-		return newestFirst(*a.StartTime, *a.ActivityId)
+	found, next, err := page(s, request, cmp.Or(in.MaxRecords, new(int32(100))), all, func(a *activity) string {
+		return newestFirst(a.Created, a.ID)
 	})
-	return &api.ActivitiesType{Activities: nonNil(found), NextToken: next}, err
-}
-
-func activityMatcher(f api.Filter) (func(api.Activity) bool, error) {
-	name := resource.Value(f.Name)
-	if name == "Status" {
-		return func(a api.Activity) bool { return selected(f.Values, *a.StatusCode) }, nil
+	out := &api.ActivitiesType{Activities: []api.Activity{}, NextToken: next}
+	for _, a := range found {
+		g := owners[a.Group]
+		out.Activities = append(out.Activities, activityView(g, s.arn(g), a))
 	}
-	if name != "StartTimeLowerBound" && name != "StartTimeUpperBound" {
-		return nil, invalid("The filter '%s' is not valid. Use Status, StartTimeLowerBound or StartTimeUpperBound.",
-			resource.Clip(name))
-	}
-	bound, err := time.Parse(time.RFC3339, strings.Join(f.Values, " "))
-	if err != nil {
-		return nil, invalid("The filter %s needs one time in ISO 8601 format.", name)
-	}
-	if name == "StartTimeLowerBound" {
-		return func(a api.Activity) bool { return !a.StartTime.Before(bound) }, nil
-	}
-	return func(a api.Activity) bool { return !a.StartTime.After(bound) }, nil
+	return out, err
 }
 
 func activityView(g *group, arn string, a *activity) api.Activity {
 	details, _ := json.Marshal(a.details()) // a map of strings always encodes
-	status, progress := a.Status, int32(100)
-	if a.Ended.IsZero() {
-		status, progress = progressOf(g, a)
-	}
+	status, progress := progressOf(g, a)
 	return api.Activity{
 		ActivityId:           &a.ID,
 		AutoScalingGroupARN:  &arn,
@@ -355,8 +340,11 @@ func activityView(g *group, arn string, a *activity) api.Activity {
 	}
 }
 
-// progressOf derives the status of an unfinished activity from its member.
+// progressOf returns the status of an activity. It derives an unfinished activity's status from its member.
 func progressOf(g *group, a *activity) (status string, percent int32) {
+	if !a.Ended.IsZero() {
+		return a.Status, 100
+	}
 	m := first(g.Members, func(m *member) bool { return m.Activity == a.ID })
 	switch {
 	case m == nil:

@@ -133,12 +133,15 @@ func (s *Service) DescribeTags(ctx context.Context, call *aws.Call, in *api.Desc
 		"propagate-at-launch": func(t api.TagDescription) string { return strconv.FormatBool(*t.PropagateAtLaunch) },
 	}
 	for _, f := range in.Filters {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
 		field := fields[resource.Value(f.Name)]
 		if field == nil {
 			return nil, invalid("The filter '%s' is not valid. Use auto-scaling-group, key, value or "+
 				"propagate-at-launch.", resource.Clip(resource.Value(f.Name)))
 		}
-		all = filter(all, func(t api.TagDescription) bool { return selected(f.Values, field(t)) })
+		all = slices.DeleteFunc(all, func(t api.TagDescription) bool { return !selected(f.Values, field(t)) })
 	}
 	request := resource.PageRequest{Call: call, Operation: api.OpDescribeTags, Filters: in.Filters, Token: in.NextToken}
 	found, next, err := page(s, request, in.MaxRecords, all, func(t api.TagDescription) string {

@@ -190,6 +190,9 @@ func (s *Service) ListNamespaces(ctx context.Context, call *aws.Call,
 	all := slices.Collect(records.Each[namespace](now))
 	all = slices.DeleteFunc(all, func(n *namespace) bool { return !n.usable() })
 	for _, f := range in.Filters {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
 		matches, err := matcher(f.Condition, f.Values)
 		if err != nil {
 			return nil, err

@@ -3,6 +3,7 @@ package cloudmap
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
@@ -118,18 +119,27 @@ func (s *Service) ListServices(ctx context.Context, call *aws.Call,
 		return nil, err
 	}
 	all := slices.Collect(records.Each[registry](now))
+	// The filters depend only on the namespace, so they are not repeated for each of its services.
+	namespaces := map[string]string{} // ARNs by ID
+	for _, r := range all {
+		namespaces[r.Namespace] = typeOf(call.Region, kindNamespace).ARN(r.Account, r.Namespace)
+	}
 	for _, f := range in.Filters {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
 		matches, err := matcher(f.Condition, f.Values)
 		if err != nil {
 			return nil, err
 		}
-		all = slices.DeleteFunc(all, func(r *registry) bool {
+		maps.DeleteFunc(namespaces, func(id, arn string) bool {
 			if *f.Name == "RESOURCE_OWNER" {
 				return !matches("SELF")
 			}
-			return !matches(r.Namespace) && !matches(typeOf(call.Region, kindNamespace).ARN(r.Account, r.Namespace))
+			return !matches(id) && !matches(arn)
 		})
 	}
+	all = slices.DeleteFunc(all, func(r *registry) bool { return namespaces[r.Namespace] == "" })
 	out := &api.ListServicesResponse{Services: []api.ServiceSummary{}}
 	all, out.NextToken, err = page(s, call, in.MaxResults, in.NextToken, all, func(r *registry) string { return r.ID })
 	for _, r := range all {

@@ -44,15 +44,14 @@ func (s *Service) DescribeDBInstances(ctx context.Context, call *aws.Call,
 	for d := range eachNamed[database](now, instances, q.id) {
 		for _, i := range d.Instances {
 			if matches(&q.id, i.Name) {
-				shown := viewer{s, call, now}.instance(d, i)
-				shown.StatusInfos = append(shown.StatusInfos, s.imageProgress(ctx, d, i)...)
-				all = append(all, *shown)
+				all = append(all, *viewer{s, call, now}.instance(d, i))
 			}
 		}
 	}
 	page, next, err := list(s, call, instances, q,
 		"db-instance-id=DBInstanceIdentifier db-cluster-id=DBClusterIdentifier dbi-resource-id=DbiResourceId engine=Engine",
 		func(i *api.DBInstance) string { return *i.DBInstanceIdentifier }, all)
+	s.addImageProgress(ctx, now, page)
 	return &api.DBInstanceMessage{DBInstances: page, Marker: next}, err
 }
 

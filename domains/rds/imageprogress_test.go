@@ -2,11 +2,14 @@ package rds
 
 import (
 	"context"
+	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
+	api "github.com/mulgadc/spinifex/foundation/aws/api/rds"
 )
 
 // fixedStatus is a cloud whose machines all have the same status.
@@ -17,6 +20,34 @@ type fixedStatus struct {
 
 func (f fixedStatus) Get(context.Context, string, string) (*machinesapi.Machine, error) {
 	return &machinesapi.Machine{Status: f.status}, nil
+}
+
+// recordedGets records the deadline of each lookup.
+type recordedGets struct {
+	fixedStatus
+	deadlines []time.Time
+}
+
+func (r *recordedGets) Get(ctx context.Context, account, name string) (*machinesapi.Machine, error) {
+	deadline, _ := ctx.Deadline()
+	r.deadlines = append(r.deadlines, deadline)
+	return r.fixedStatus.Get(ctx, account, name)
+}
+
+func TestDescribeDBInstances_ReadsOnlyThePagesMachines(t *testing.T) {
+	w := newWorld(t, newService(t), 1)
+	for n := range 22 {
+		require.Empty(t, w.try(createInstance+fmt.Sprintf(`"DBInstanceIdentifier":"db%d"`, n)))
+	}
+	machines := &recordedGets{}
+	machines.status = machinesapi.Status{State: machinesapi.Pending, Message: machinesapi.PreparingMessage}
+	w.Machines = machines
+	out, err := w.DescribeDBInstances(t.Context(), w.call, &api.DescribeDBInstancesMessage{MaxRecords: new(int32(20))})
+	require.NoError(t, err)
+	require.Len(t, out.DBInstances[19].StatusInfos, 1)
+	require.Len(t, machines.deadlines, 20)
+	require.NotZero(t, machines.deadlines[0])
+	require.Equal(t, machines.deadlines[0], machines.deadlines[19])
 }
 
 func TestImageProgress_ReportsFailedBuilds(t *testing.T) {

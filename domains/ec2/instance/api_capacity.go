@@ -29,7 +29,7 @@ func (v *view) capacityReservation(r *ec2api.CapacityReservation) api.CapacityRe
 	var available int32
 	if r.State == api.CapacityReservationStateActive {
 		total = min(r.Count, r.Held)
-		available = availableInstances(v.Snapshot, r)
+		available = v.usage().available(r)
 	}
 	return api.CapacityReservation{
 		AvailabilityZone:       new(r.Zone),
@@ -237,7 +237,7 @@ func (c *change) modifyReservation(r *ec2api.CapacityReservation, in *api.Modify
 	if r.State != api.CapacityReservationStateActive {
 		return incorrectReservationState(r)
 	}
-	used := usedInstances(c.Records, r.ID)
+	used := usedInstances(c.Records)[r.ID]
 	override(&r.Count, in.InstanceCount)
 	if r.Count < used {
 		return core.InvalidValue("instanceCount", fmt.Sprint(r.Count),

@@ -220,13 +220,23 @@ func (v *view) namedInstances(ids []string) ([]*ec2api.Instance, error) {
 	return found, nil
 }
 
-// excludedByID reports whether a filter with literal IDs excludes an instance, which then need not be rendered. The
-// gateway uses such filters when it authorizes a call.
-func excludedByID(i *ec2api.Instance, filters []api.Filter) bool {
-	return slices.ContainsFunc(filters, func(f api.Filter) bool {
+// literalIDFilters returns the values of each filter on instance or reservation IDs that has no wildcards. The gateway
+// uses such filters when it authorizes a call.
+func literalIDFilters(filters []api.Filter) (literal [][]string) {
+	isPattern := func(id string) bool { return strings.ContainsAny(id, `*?\`) }
+	for _, f := range filters {
 		name := resource.Value(f.Name)
-		return (name == "instance-id" || name == "reservation-id") && !slices.ContainsFunc(f.Values,
-			func(id string) bool { return id == i.ID || id == i.Reservation || strings.ContainsAny(id, `*?\`) })
+		if (name == "instance-id" || name == "reservation-id") && !slices.ContainsFunc(f.Values, isPattern) {
+			literal = append(literal, f.Values)
+		}
+	}
+	return literal
+}
+
+// excludedByID reports whether the result of literalIDFilters excludes an instance, which then need not be rendered.
+func excludedByID(i *ec2api.Instance, literal [][]string) bool {
+	return slices.ContainsFunc(literal, func(ids []string) bool {
+		return !slices.Contains(ids, i.ID) && !slices.Contains(ids, i.Reservation)
 	})
 }
 
@@ -242,8 +252,9 @@ func (s *Service) DescribeInstances(ctx context.Context, call *aws.Call,
 		return nil, err
 	}
 	var all []listedInstance
+	literal := literalIDFilters(in.Filters)
 	for _, i := range named {
-		if len(in.InstanceIds) > 0 || !excludedByID(i, in.Filters) {
+		if len(in.InstanceIds) > 0 || !excludedByID(i, literal) {
 			all = append(all, listedInstance{v.instance(i), i.Reservation, i.Account})
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
@@ -17,19 +18,28 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
-// usedInstances counts the instances of a capacity reservation that are starting or still on a node.
-func usedInstances(b *records.Snapshot, reservation string) (used int32) {
+// reservationUsage counts the instances that are starting or still on a node, by the ID of their capacity reservation.
+type reservationUsage map[string]int32
+
+// usedInstances reads all instances of an account, so call it only once for many reservations.
+func usedInstances(b *records.Snapshot) reservationUsage {
+	used := reservationUsage{}
 	for i := range records.Each[ec2api.Instance](b) {
-		if i.Options.CapacityReservation == reservation && (active(i.State) || i.Host != "") {
-			used++
+		if id := i.Options.CapacityReservation; id != "" && (active(i.State) || i.Host != "") {
+			used[id]++
 		}
 	}
 	return used
 }
 
-// availableInstances returns how many more instances an active reservation can take.
-func availableInstances(b *records.Snapshot, r *ec2api.CapacityReservation) int32 {
-	return max(0, min(r.Count, r.Held)-usedInstances(b, r.ID))
+// lazyUsage defers usedInstances until it is needed, because most accounts have no reservation.
+func lazyUsage(b *records.Snapshot) func() reservationUsage {
+	return sync.OnceValue(func() reservationUsage { return usedInstances(b) })
+}
+
+// available returns how many more instances an active reservation can take.
+func (u reservationUsage) available(r *ec2api.CapacityReservation) int32 {
+	return max(0, min(r.Count, r.Held)-u[r.ID])
 }
 
 // reservationInUse returns the ID of the capacity reservation that an instance runs in, or "".
@@ -92,9 +102,10 @@ func useReservation(b *records.Snapshot, i *ec2api.Instance) error {
 		return nil
 	}
 	var oldest *ec2api.CapacityReservation
+	used := lazyUsage(b)
 	for r := range records.Each[ec2api.CapacityReservation](b) {
 		matches := r.State == api.CapacityReservationStateActive && !r.Targeted && r.Type == i.Type && r.Zone == i.Zone
-		if !matches || availableInstances(b, r) == 0 {
+		if !matches || used().available(r) == 0 {
 			continue
 		}
 		if oldest == nil || cmp.Or(r.Created.Compare(oldest.Created), cmp.Compare(r.ID, oldest.ID)) < 0 {
@@ -122,7 +133,7 @@ func checkTarget(b *records.Snapshot, i *ec2api.Instance) error {
 		return core.InvalidValue("capacityReservationId", r.ID,
 			fmt.Sprintf("The reservation is for %s in %s, but the instance is %s in %s.",
 				r.Type, r.Zone, i.Type, i.Zone))
-	case availableInstances(b, r) == 0:
+	case usedInstances(b).available(r) == 0:
 		return aws.Errorf("ReservationCapacityExceeded",
 			"The capacity reservation '%s' has no room for another instance.", r.ID)
 	}

@@ -103,9 +103,10 @@ func launchZone(b *records.Snapshot, typ instanceType, nodes []machinesapi.Node)
 		hasDefault[subnet.Zone] = true
 	}
 	var reserved []string
+	used := lazyUsage(b)
 	for r := range records.Each[ec2api.CapacityReservation](b) {
 		open := r.State == api.CapacityReservationStateActive && !r.Targeted && r.Type == typ.name
-		if open && hasDefault[r.Zone] && availableInstances(b, r) > 0 {
+		if open && hasDefault[r.Zone] && used().available(r) > 0 {
 			reserved = append(reserved, r.Zone)
 		}
 	}

@@ -79,6 +79,7 @@ type view struct {
 	s       *Service
 	network *vpc.View
 	storage *volume.View
+	usage   func() reservationUsage
 }
 
 func newView(s *Service, snapshot *records.Snapshot) *view {
@@ -87,6 +88,7 @@ func newView(s *Service, snapshot *records.Snapshot) *view {
 		s:        s,
 		network:  vpc.NewView(s.deps.VPC, snapshot),
 		storage:  volume.NewView(snapshot),
+		usage:    lazyUsage(snapshot),
 	}
 }
 

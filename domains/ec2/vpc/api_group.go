@@ -270,9 +270,8 @@ func (s *Service) DescribeSecurityGroupReferences(ctx context.Context, call *aws
 			return nil, err
 		}
 		for _, b := range s.store.Snapshots() {
-			for g := range records.Each[ec2api.SecurityGroup](b) {
-				if g.VPC == group.VPC ||
-					!slices.ContainsFunc(g.Rules, func(r ec2api.Rule) bool { return r.Group == id }) {
+			for g := range records.Where[ec2api.SecurityGroup](b, ec2api.ByGroup.Is(id)) {
+				if g.VPC == group.VPC {
 					continue
 				}
 				if p := s.activePeering(g.VPC, group.VPC); p != nil {

@@ -385,6 +385,8 @@ func (s *Service) AssignPrivateIpAddresses(ctx context.Context, call *aws.Call,
 				switch {
 				case index >= 0:
 					continue // already assigned
+				case len(named) >= MaxAddresses:
+				// AssignIPv4 will reject the request, and each reassignment reads all interfaces.
 				case resource.Value(in.AllowReassignment):
 					c.reassignAddress(a, i)
 				}

@@ -22,7 +22,7 @@ const (
 	extractTimeout = 5 * time.Second
 )
 
-// observe reports the metrics of a write that has succeeded.
+// observe reports the metrics of the events in w.Stored.
 func (s *Service) observe(ctx context.Context, w *store.Write) {
 	if len(w.Stored) == 0 || !s.host.FormatEnabled(formats.Monitoring) {
 		return

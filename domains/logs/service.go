@@ -11,6 +11,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/logs/extract"
 	"github.com/mulgadc/spinifex/domains/logs/store"
 	"github.com/mulgadc/spinifex/foundation/aws/policy"
+	"github.com/mulgadc/spinifex/foundation/cache"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/controller"
 	"github.com/mulgadc/spinifex/foundation/state/btree"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
@@ -36,6 +37,8 @@ type Service struct {
 	opts  Options
 	sizes *btree.Sums
 	quota *storageapi.Guard
+	// dropped has the latest batches that observeDropped has counted.
+	dropped *cache.Cache[batchKey, struct{}]
 	// policies caches compiled resource policies.
 	policies *policy.Cache
 
@@ -72,6 +75,7 @@ func New(host domainapi.Host, lease *kvsync.Lease, opts Options) *Service {
 		store:       events,
 		keys:        keys,
 		opts:        opts,
+		dropped:     cache.New[batchKey, struct{}](droppedBatches),
 		policies:    policy.NewCache(cachedPolicies),
 		metrics:     extract.NewAggregator(host.Metrics),
 		queries:     newRunner(events, host.Log),

@@ -24,12 +24,18 @@ func (s *Service) Write(ctx context.Context, batch logsapi.Batch) error {
 	if err := s.checkDelivery(ctx, batch.Target); err != nil {
 		return err
 	}
+	var atQuota error
 	for _, part := range batch.Split() {
-		if err := s.writePart(ctx, part); err != nil {
+		err := s.writePart(ctx, part)
+		if logsapi.AtQuota(err) && !part.KeptAtQuota {
+			atQuota = err
+			err = s.observeDropped(ctx, part)
+		}
+		if err != nil {
 			return answer(err)
 		}
 	}
-	return nil
+	return atQuota
 }
 
 // RationWrites sets Options.HasRoom. Call it before the service is used.

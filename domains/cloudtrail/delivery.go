@@ -158,7 +158,9 @@ func (d *delivery) advance(
 		return to.Outcome.note(err)
 	}
 	if rest.Trimmed > 0 {
-		d.progress.Lost = time.Now().UTC()
+		if err := d.checkLoss(ctx, to.Cursor); err != nil {
+			return to.Outcome.note(err)
+		}
 	}
 	if rest.Empty {
 		if rest.Trimmed > 0 || rest.End.Stored.Sub(to.Cursor.Stored) > idleAdvance {
@@ -194,12 +196,8 @@ func (d *delivery) advance(
 	if rest.Replaced {
 		start.Sequence = 0
 	}
-	overtaken, err := d.service.log.Overtaken(ctx, d.trail.Account, start)
-	if err != nil {
+	if err := d.checkLoss(ctx, start); err != nil {
 		return to.Outcome.note(err)
-	}
-	if overtaken {
-		d.progress.Lost = time.Now().UTC()
 	}
 	to.Cursor = skipped
 	to.Outcome.Error = ""
@@ -211,4 +209,13 @@ func (d *delivery) advance(
 	to.Cursor = next
 	d.more = d.more || full
 	return nil
+}
+
+// checkLoss records whether the account has lost events after a cursor.
+func (d *delivery) checkLoss(ctx context.Context, after auditlog.Cursor) error {
+	overtaken, err := d.service.log.Overtaken(ctx, d.trail.Account, after)
+	if overtaken {
+		d.progress.Lost = time.Now().UTC()
+	}
+	return err
 }

@@ -1,0 +1,91 @@
+package auditlog_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/mulgadc/spinifex/foundation/state/auditlog"
+	"github.com/mulgadc/spinifex/foundation/state/clustersize"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/internal/testkit"
+)
+
+const flooder, owner, visitor = "000000000001", "000000000002", "000000000003"
+
+// sharedLog is a log of 1 MiB that an earlier release has created.
+type sharedLog struct {
+	*auditlog.Log
+	t    *testing.T
+	sent int
+}
+
+func newSharedLog(t *testing.T) *sharedLog {
+	_, _, js := testkit.StartTestJetStream(t)
+	stream := kvstore.EventStream{Name: auditlog.Stream, Subjects: []string{auditlog.Subject + "*"}, Bytes: 1 << 20}
+	testkit.Must(kvstore.OpenEventStream(t.Context(), js, clustersize.Size{}, stream))(t)
+	log := auditlog.New(js, clustersize.Size{}).WithShares(func() bool { return true })
+	testkit.Must(log.Trim(t.Context()))(t)
+	return &sharedLog{Log: log, t: t}
+}
+
+// add appends events of 16 KiB and returns the end of the log.
+func (l *sharedLog) add(count int, account, caller string) auditlog.Cursor {
+	for range count {
+		l.sent++
+		e := event(l.sent, account)
+		e.CallerAccount = caller
+		e.UserAgent = strings.Repeat("x", 16<<10)
+		require.NoError(l.t, l.Append(l.t.Context(), e))
+		testkit.Must(l.Trim(l.t.Context()))(l.t)
+	}
+	return testkit.Must(l.After(l.t.Context(), "", auditlog.Cursor{}))(l.t).End
+}
+
+func (l *sharedLog) overtaken(account string, c auditlog.Cursor) bool {
+	return testkit.Must(l.Overtaken(l.t.Context(), account, c))(l.t)
+}
+
+func TestTrim_ForeignFloodSparesOtherCallers(t *testing.T) {
+	log := newSharedLog(t)
+	before := log.add(1, owner, visitor)
+	log.add(80, owner, flooder)
+	for _, account := range []string{owner, ""} {
+		events := read(t, log.Log, auditlog.Query{Account: account})
+		assert.Less(t, len(events), 80)
+		assert.Equal(t, visitor, events[0].CallerAccount)
+	}
+	assert.Empty(t, read(t, log.Log, auditlog.Query{Account: flooder}))
+	assert.Equal(t, flooder, testkit.Must(log.Last(t.Context(), owner))(t).CallerAccount)
+	assert.Equal(t, owner, testkit.Must(log.FullShares(t.Context()))(t)[0].Account)
+	assert.True(t, log.overtaken(owner, before))
+}
+
+func TestOvertaken_IgnoresOtherAccountsLosses(t *testing.T) {
+	log := newSharedLog(t)
+	before := log.add(1, flooder, "")
+	log.add(80, flooder, "")
+	assert.False(t, log.overtaken(owner, before), "the log's start has passed the cursor")
+
+	require.NoError(t, log.Fit(t.Context(), 8<<20))
+	log.add(80, owner, "")
+	for _, c := range []auditlog.Cursor{before, {Stored: before.Stored}} {
+		assert.False(t, log.overtaken(owner, c), "the share has outgrown a cap that was lifted")
+		assert.True(t, log.overtaken(flooder, c))
+	}
+}
+
+func TestOvertaken_OnlyReadEventsWereDropped(t *testing.T) {
+	log := newSharedLog(t)
+	before := log.add(80, flooder, "")
+	log.add(1, owner, "")
+	for testkit.Must(log.FullShares(t.Context()))(t)[0].Oldest.Sequence <= before.Sequence {
+		log.sent++
+		require.NoError(t, log.Append(t.Context(), event(log.sent, flooder)))
+	}
+	assert.False(t, log.overtaken(flooder, before))
+	require.NoError(t, log.Append(t.Context(), event(log.sent+1, flooder)))
+	assert.True(t, log.overtaken(flooder, before))
+}

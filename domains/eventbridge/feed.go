@@ -22,6 +22,8 @@ type feed struct {
 	enabled func() bool
 	// failure is why the leader cannot route the feed.
 	failure *atomic.Pointer[error]
+	// overload is nil for the audit log, where a flood displaces only its own events.
+	overload *overload
 	// linger is the pause in which a busy feed's next batch collects.
 	linger time.Duration
 	// saveEvery is how long the position may stay behind events that no rule has matched.
@@ -48,6 +50,7 @@ func (s *Service) feeds() []*feed {
 		read:     s.readServiceEvents,
 		since:    func(r *rule) (time.Time, bool) { return r.ActiveSince, true },
 		failure:  &s.routeFailure,
+		overload: &overload{},
 	}}
 	if s.calls != nil {
 		all = append(all, s.callFeed())

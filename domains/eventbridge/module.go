@@ -2,6 +2,7 @@ package eventbridge
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
@@ -45,6 +46,8 @@ type Service struct {
 	// calls may be nil. callFailure is routeFailure for them.
 	calls       APICalls
 	callFailure atomic.Pointer[error]
+	// unrouted has the time.Time at which this node last dropped service events, by account. "" is any account.
+	unrouted sync.Map
 }
 
 // Module describes the service to every process.

@@ -63,6 +63,7 @@ func (s *Service) observe(d *targets.Delivery, outcome targets.Outcome) {
 // findProblems reports unreadable and stalled rules and, on the leader, a stream of events that cannot be routed.
 func (s *Service) findProblems(ctx context.Context) ([]domainapi.Problem, error) {
 	problems, err := domainapi.FindInAccounts(ctx, s.records, s.brokenRules)
+	problems = append(problems, s.findUnrouted()...)
 	if failure := cmp.Or(s.routeFailure.Load(), s.callFailure.Load()); failure != nil {
 		problems = append(problems, domainapi.Problem{
 			Resource: "event router",

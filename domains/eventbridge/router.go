@@ -112,20 +112,27 @@ func (s *Service) follow(ctx context.Context, f *feed) error {
 		return err
 	}
 	query.Follow = true
+	if f.overload != nil {
+		f.overload.update(0) // a backlog that grew during a failure says nothing about the router's speed
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	incoming := make(chan storedEvent, routeBatch)
 	readErr := errors.New("the stream of events has ended")
 	go func() {
 		defer close(incoming)
+		previous := query.After
 		for message, err := range f.read(ctx, query) {
 			switch {
 			case err == nil:
-				incoming <- message
+				if s.admit(ctx, f, previous, message) {
+					incoming <- message
+				}
 			case message.sequence == 0:
 				readErr = err
 			default:
 				s.host.Log.Error("skipping an event that cannot be decoded", "error", err)
 			}
+			previous = message.sequence
 		}
 	}()
 	defer func() {
@@ -199,8 +206,14 @@ func (s *Service) route(ctx context.Context, f *feed, messages []storedEvent) er
 	var batch routed
 	matched := false
 	for i, message := range messages {
+		began := time.Now()
+		queued := len(batch.deliveries)
 		if err := s.matchStored(ctx, &batch, f, message); err != nil {
 			return err
+		}
+		if f.overload != nil {
+			added := len(batch.deliveries) - queued
+			f.overload.charge(message.account, time.Since(began)+time.Duration(added)*itemCost)
 		}
 		matched = matched || len(batch.deliveries) > 0
 		if len(batch.deliveries) < routeDeliveries && i < len(messages)-1 {

@@ -40,6 +40,10 @@ func (s *Store) findProblems(context.Context) ([]domainapi.Problem, error) {
 	case overdue:
 		report("", "metric store", domainapi.Warning, "has not compacted its log in time", "spinifex locks ls")
 	}
+	if now < s.overflowed+24*hour {
+		report("", "metric stream", domainapi.Warning, "has dropped services' metrics before they were stored",
+			"spinifex metrics")
+	}
 	for account := range h.manifest.Full {
 		report(account, "metric storage", domainapi.Critical, "is full and rejects custom metrics", raiseBudget)
 	}

@@ -99,6 +99,9 @@ func (s *Store) readReported(ctx context.Context, stream streamview.Stream) (*wr
 		if message.Sequence == 0 {
 			break
 		}
+		if after > 0 && message.Sequence > after+1 {
+			s.noteOverflow(time.Unix(0, cmp.Or(w.reported.Time, w.reportedFrom.Time)), message.Time)
+		}
 		after = message.Sequence
 		size += len(message.Data)
 		w.reported = reportedPosition{Sequence: message.Sequence, Time: message.Time.UnixNano()}

@@ -81,3 +81,24 @@ func TestIngest_FullAccountKeepsServiceMetrics(t *testing.T) {
 	assert.EqualValues(t, 7, r.total(s, alice, metric("known")).Sum)
 	assert.Zero(t, r.total(s, alice, metric("new")))
 }
+
+func TestCopyReported_StreamOverflowed(t *testing.T) {
+	r := newRig(t)
+	r.clock.Store(time.Now().Unix())
+	s := r.store(Options{})
+	r.report(sample(metric("flood"), r.now()))
+	require.NoError(t, s.copyReported(t.Context()))
+	assert.Empty(t, r.problems(s))
+
+	require.NoError(t, kvstore.BoundEventStream(t.Context(), r.js, metrics.Stream, 1024))
+	r.report(sample(cpu(), r.now()))
+	for range 10 {
+		r.report(sample(metric("flood"), r.now()))
+	}
+	require.NoError(t, s.copyReported(t.Context()))
+	assert.Equal(t, []string{" metric stream"}, r.problems(s))
+	start := r.now().Truncate(time.Minute)
+	query := Query{Metric: cpu(), Start: start, End: start.Add(time.Minute), Period: time.Minute, Complete: true}
+	_, err := s.Read(t.Context(), alice, query)
+	assert.ErrorIs(t, err, ErrIncomplete, "an alarm must not take the loss for missing data")
+}

@@ -3,6 +3,7 @@ package series
 import (
 	"maps"
 	"slices"
+	"time"
 )
 
 const (
@@ -48,6 +49,22 @@ func (s *Store) noteOutages() {
 				note(account)
 			}
 		}
+	}
+}
+
+// noteOverflow records that the stream has dropped the metrics that were reported between two times.
+func (s *Store) noteOverflow(from, to time.Time) {
+	s.mu.Lock()
+	lost := outage{first: from.Unix(), last: to.Unix()}
+	if o, known := s.outages[everyAccount]; known {
+		lost = outage{first: min(o.first, lost.first), last: max(o.last, lost.last)}
+	}
+	s.outages[everyAccount] = lost
+	continues := s.now() < s.overflowed+60
+	s.overflowed = s.now()
+	s.mu.Unlock()
+	if !continues {
+		s.logger.Warn("reported metrics were dropped before they were stored", "from", from, "to", to)
 	}
 }
 

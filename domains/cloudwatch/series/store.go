@@ -83,6 +83,8 @@ type Store struct {
 	// queued has the bytes of each account's Puts that wait for a commit.
 	queued  map[string]int
 	outages map[string]outage
+	// overflowed is when this daemon last found that the stream had dropped uncopied metrics, in Unix seconds.
+	overflowed int64
 }
 
 var _ Database = (*Store)(nil)

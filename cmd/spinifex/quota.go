@@ -38,11 +38,15 @@ func (a *app) withQuotas(cmd *cobra.Command, account string, do func(q *operator
 		}
 		if account != "" {
 			accounts, err := operator.OpenAccounts(cfg, conn)
-			if err == nil {
-				_, err = accounts.Account(cmd.Context(), account)
-			}
 			if err != nil {
 				return failed(err)
+			}
+			found, err := accounts.Account(cmd.Context(), account)
+			if err != nil {
+				return failed(err)
+			}
+			if operator.IsDeleted(found) { // not an error, because scripts loop over all accounts
+				a.say("warning: account " + account + " has been deleted, so its quotas have no effect")
 			}
 		}
 		return failed(do(q))
@@ -66,15 +70,19 @@ override for the account.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withQuotas(cmd, args[0], func(q *operator.Quotas) error {
 				a.refreshUsage(cmd.Context(), a.conn)
-				lines, err := q.List(cmd.Context(), args[0])
+				lines, err := operator.ListQuotas(cmd.Context(), a.conn, q, args[0])
 				if err != nil {
 					return err
 				}
 				return a.print(lines, func(w io.Writer) {
 					rows := [][]string{{"QUOTA", "USED", "RESERVED", "LIMIT", "SOURCE", "REASON"}}
 					for _, l := range lines {
+						used := strconv.FormatInt(l.Used, 10)
+						if l.UsedUnknown {
+							used = "unknown"
+						}
 						rows = append(rows, []string{
-							l.Dimension, strconv.FormatInt(l.Used, 10), strconv.FormatInt(l.Reserved, 10),
+							l.Dimension, used, strconv.FormatInt(l.Reserved, 10),
 							strconv.FormatInt(l.Limit, 10), l.From, dash(l.Why),
 						})
 					}

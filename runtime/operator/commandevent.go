@@ -135,13 +135,18 @@ func (c *CommandEvent) appendToLog(conn *messaging.Conn, cfg *config.Config) err
 	return log.WithShares(shared).Append(ctx, c.event)
 }
 
-// sharesEnabled covers the time between enabling the format and the log's first trim. It creates no bucket.
+// sharesEnabled covers the time between enabling the format and the log's first trim.
 func sharesEnabled(ctx context.Context, conn *messaging.Conn) bool {
-	if exists, err := kvstore.Exists(ctx, conn.JetStream(), messaging.NodesBucket); err != nil || !exists {
-		return false
-	}
-	enabled, err := formats.Read(ctx, kvstore.Open(conn.JetStream(), messaging.NodesBucket))
+	enabled, err := enabledFormats(ctx, conn)
 	return err == nil && slices.Contains(enabled, formats.FairShares)
+}
+
+// enabledFormats reads the cloud's formats without creating a bucket.
+func enabledFormats(ctx context.Context, conn *messaging.Conn) ([]formats.Feature, error) {
+	if exists, err := kvstore.Exists(ctx, conn.JetStream(), messaging.NodesBucket); err != nil || !exists {
+		return nil, err
+	}
+	return formats.Read(ctx, kvstore.Open(conn.JetStream(), messaging.NodesBucket))
 }
 
 // spool writes e to the spool file. It does nothing if there is no data directory.

@@ -1,10 +1,15 @@
 package operator
 
 import (
+	"context"
+	"slices"
+
 	"github.com/mulgadc/spinifex/domains/admission/quota"
 	"github.com/mulgadc/spinifex/domains/all"
+	"github.com/mulgadc/spinifex/domains/iam"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/runtime/cluster"
 )
@@ -32,4 +37,22 @@ func OpenQuotas(cfg *config.Config, conn *messaging.Conn) (*Quotas, error) {
 		Enforce: cfg.Quota.Mode == config.QuotaEnforce,
 		Open:    open,
 	})
+}
+
+// ListQuotas is Quotas.List, and marks the use of storage as unknown while an upgrade keeps it from being measured.
+func ListQuotas(ctx context.Context, conn *messaging.Conn, q *Quotas, account string) ([]quota.Line, error) {
+	enabled, err := enabledFormats(ctx, conn)
+	if err != nil {
+		return nil, err
+	}
+	lines, err := q.List(ctx, account)
+	for i, line := range lines {
+		lines[i].UsedUnknown = q.IsMeasured(line.Dimension) && !slices.Contains(enabled, formats.StorageQuotas)
+	}
+	return lines, err
+}
+
+// IsDeleted reports whether an account is deleted or being deleted.
+func IsDeleted(account iam.Account) bool {
+	return account.State == iam.AccountDeleting || account.State == iam.AccountDeleted
 }

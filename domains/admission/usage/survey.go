@@ -3,6 +3,7 @@ package usage
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -76,6 +77,12 @@ func askLeader(ctx context.Context, conn *messaging.Conn, request sampleRequest)
 // Refresh brings the history and the counters of measured quotas up to date.
 func Refresh(ctx context.Context, conn *messaging.Conn) error {
 	_, err := askLeader(ctx, conn, sampleRequest{Record: true})
+	switch {
+	case errors.Is(err, messaging.ErrNoResponders):
+		return errors.New("no daemon is measuring usage, as during a failover or an upgrade; try again in a minute")
+	case errors.Is(err, context.DeadlineExceeded):
+		return errors.New("the daemon that measures usage did not respond in time; try again in a minute")
+	}
 	return err
 }
 

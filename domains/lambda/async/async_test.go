@@ -202,6 +202,7 @@ func TestEnqueue_Errors(t *testing.T) {
 		assert.ErrorContains(t, r.tryEvent("f", "", append(largest, ' ')), api.CodeRequestTooLargeException)
 		r.work.Fail(&sqsapi.FullError{})
 		assert.ErrorContains(t, r.tryEvent("f", "", nil), api.CodeTooManyRequestsException)
+		assert.ErrorContains(t, r.tryEvent("f", "", nil), "sqs.delivery-bytes")
 		r.work.Fail(sqsapi.ErrUnavailable)
 		assert.ErrorContains(t, r.tryEvent("f", "", nil), "ServiceUnavailable")
 	})

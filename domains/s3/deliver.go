@@ -10,6 +10,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/s3/s3api"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/s3"
+	"github.com/mulgadc/spinifex/providers/objectstore"
 )
 
 // CheckDelivery implements s3api.Buckets.
@@ -30,6 +31,12 @@ func (s *Service) Deliver(ctx context.Context, d s3api.Delivery, body io.Reader,
 	return clientError(err, d.Bucket, d.Key)
 }
 
+// RationDeliveries makes deliveries fail as on a full disk unless hasRoom accepts them for the bucket's owner. Call it
+// before the service is used.
+func (s *Service) RationDeliveries(hasRoom func(account string, size int64) bool) {
+	s.hasRoom = hasRoom
+}
+
 func (s *Service) storeDelivery(ctx context.Context, b *bucket, d s3api.Delivery, body io.Reader, size int64) error {
 	key, err := s.deliveryKey(ctx, b, d)
 	if err != nil {
@@ -40,6 +47,9 @@ func (s *Service) storeDelivery(ctx context.Context, b *bucket, d s3api.Delivery
 		return err
 	}
 	defer room.End()
+	if s.hasRoom != nil && !s.hasRoom(b.Account, size) {
+		return objectstore.ErrFull
+	}
 	part, err := s.receive(ctx, key, room.Reader(ctx, body), size, expected{algorithm: defaultChecksum})
 	if err == nil {
 		a := index.Attributes{Owner: b.Account, Headers: d.Headers, Encryption: key.Encryption}

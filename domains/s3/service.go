@@ -28,6 +28,8 @@ type Service struct {
 	// sizes and quota are set by Wire.
 	sizes *btree.Sums
 	quota *storageapi.Guard
+	// hasRoom is set by RationDeliveries.
+	hasRoom func(account string, size int64) bool
 
 	accountBlocks *kvstore.Store[accountBlock]
 	accessLogs    *logQueue

@@ -222,6 +222,7 @@ func (s *Service) publish(
 		if err != nil {
 			return err
 		}
+		item.FromClient = call.InvokedBy() == ""
 		if t.FIFO {
 			item.Group = digest(t.ID, p.job.Group)
 			item.DeduplicationID = p.deduplicationKey

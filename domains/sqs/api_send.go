@@ -116,7 +116,7 @@ func (s *Service) send(ctx context.Context, call *aws.Call, q *queue, messages [
 		stored.TraceHeader = cmp.Or(m.TraceHeader, call.TraceHeader)
 		batch[i] = queuelog.Outgoing{Payload: key.pack(&stored), Group: m.Group, DedupID: m.DeduplicationID}
 		batch[i].OverQuota = m.moved
-		batch[i].Delivery = !m.moved && call.IsService()
+		batch[i].Delivery = !m.moved && call.InvokedBy() != ""
 		if !q.Settings.FIFO {
 			batch[i].Delay = m.Delay
 		}

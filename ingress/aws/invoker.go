@@ -34,7 +34,8 @@ type InvokerOptions struct {
 	BucketPolicy func(ctx context.Context, arn string) (aws.ResourcePolicy, error)
 	// Admit wraps a Dispatcher with the enforcement of quotas. It may be nil.
 	Admit func(Dispatcher) Dispatcher
-	// Audit and Meter are as in Options.
+	// Pace, Audit and Meter are as in Options. Only calls on behalf of a user are paced.
+	Pace  Pace
 	Audit func(context.Context, auditlog.Event) error
 	Meter metric.Meter
 	Log   *slog.Logger
@@ -63,6 +64,7 @@ func (i *Invoker) newPipeline() (*Pipeline, error) {
 		Dispatcher: newLocalDispatcher(i.opts.Admit),
 		Region:     i.opts.Region,
 		Audit:      i.opts.Audit,
+		Pace:       i.opts.Pace,
 		Meter:      i.opts.Meter,
 		Log:        i.opts.Log,
 	}
@@ -91,6 +93,11 @@ func (i *Invoker) Invoke(ctx context.Context, as aws.Identity, service, operatio
 	x, err := i.begin(ctx, as, callee, op)
 	if err != nil {
 		return nil, err
+	}
+	if as.Caller != nil {
+		if err := p.pace(ctx, x); err != nil {
+			return nil, err
+		}
 	}
 	x.in = in
 	if callee.wire.Model().Operations[operation].Input != nil {

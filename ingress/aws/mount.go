@@ -40,6 +40,10 @@ func (p *Pipeline) serveMount(ctx context.Context, x *exchange, m *hosted.Mount)
 	r.Body = io.NopCloser(x.streamed)
 	x.w.Header().Set("X-Amzn-Requestid", x.id)
 	m.Serve(mountWriter{x.w}, r, gate{p, x})
+	if x.w.status >= http.StatusBadRequest && !expectsContinue(x.r) {
+		x.leave()
+		x.streamed.abandon(x, p.opts.ContinueTimeout)
+	}
 }
 
 // mountWriter has the optional methods that libraries look for.

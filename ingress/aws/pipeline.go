@@ -92,6 +92,8 @@ type Options struct {
 
 	// Audit keeps the event of a mutating call, such as (*auditlog.Log).Append; nil keeps none.
 	Audit func(context.Context, auditlog.Event) error
+	// Pace slows down floods of such events. It may be nil.
+	Pace Pace
 	// AuditData also keeps the events of calls that change objects.
 	AuditData bool
 	// Throttle limits how often accounts may call; the zero value does not.
@@ -219,6 +221,7 @@ func (p *Pipeline) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	x := newExchange(w, r, time.Now())
+	defer x.linger()
 	defer x.send()
 	defer p.finish(x)
 	ctx := propagation.TraceContext{}.Extract(r.Context(), propagation.HeaderCarrier(r.Header))

@@ -205,14 +205,14 @@ func (x *exchange) match(r *http.Request) error {
 // by the owner of the resource.
 func (p *Pipeline) limit(ctx context.Context, x *exchange) error {
 	if p.opts.Throttle == (throttle.Options{}) {
-		return nil
+		return p.pace(ctx, x)
 	}
 	who := x.call.Account
 	if who == "" || x.call.Principal == aws.Anonymous {
 		who = origin(x.client()).String() + " " + p.owner(x)
 	}
 	if p.throttle.Allow(who, x.service.name+" "+x.op.Name, x.received) {
-		return nil
+		return p.pace(ctx, x)
 	}
 	return p.throttled(ctx, x, "rate")
 }

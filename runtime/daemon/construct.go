@@ -123,7 +123,7 @@ func (p *process) newWiring() (*wiring, error) {
 	}
 	p.domains = d
 	p.drain = drain.NewWatch(d.nodes, p.cfg.Node.Name, p.log)
-	if err := p.makeDisks(); err != nil {
+	if err := p.makeDisks(endpoint); err != nil {
 		return nil, err
 	}
 	if p.runs(node.RoleDaemon) || p.runs(node.RoleDNS) {

@@ -11,7 +11,9 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/cadence"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
+	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/diskguard"
 	"github.com/mulgadc/spinifex/runtime/node"
@@ -34,13 +36,17 @@ type disks struct {
 	nodesDown  atomic.Int64 // members that did not respond to the last poll
 	polled     atomic.Value // the deciding node.Disk of the last poll
 	rations    *diskguard.Guard
+	pacer      *diskguard.Pacer
+	follower   *diskguard.Follower // set in a gateway without a daemon
 	// reconfiguring is held while the streams' limits change, because concurrent updates overwrite each other.
 	reconfiguring sync.Mutex
 }
 
-func (p *process) makeDisks() error {
+func (p *process) makeDisks(endpoint rpc.Endpoint) error {
 	p.disks = &disks{}
 	p.disks.rations = diskguard.New(p.disks.deciding, p.disks.makeRoomIfFull)
+	p.disks.pacer = diskguard.NewPacer(p.disks.deciding)
+	p.shareDisk(endpoint)
 	if p.embedded == nil {
 		return nil
 	}
@@ -51,6 +57,24 @@ func (p *process) makeDisks() error {
 		return fmt.Errorf("register the disk metrics: %w", err)
 	}
 	return nil
+}
+
+// shareDisk adds the loop that passes the deciding disk from daemons to gateways in other processes.
+func (p *process) shareDisk(endpoint rpc.Endpoint) {
+	call := diskguard.DiskCall()
+	switch {
+	case p.runs(node.RoleDaemon):
+		respond := func(context.Context, string, struct{}) (node.Disk, error) { return p.disks.deciding(), nil }
+		p.addLoop("disks.serve", func(ctx context.Context) error { return call.Serve(ctx, endpoint, respond) })
+	case p.runs(node.RoleAWSGW):
+		p.disks.follower = diskguard.NewFollower(func(ctx context.Context) (node.Disk, error) {
+			if !p.formats.Enabled(formats.FairShares) {
+				return node.Disk{}, nil // an earlier release's server would report the request as a violation
+			}
+			return call.Call(ctx, endpoint, struct{}{})
+		})
+		p.addLoop("disks.follow", p.disks.follower.Run)
+	}
 }
 
 // refuse reports whether all but small writes are being rejected.
@@ -125,6 +149,9 @@ func (d *disks) deciding() node.Disk {
 	if d.standalone {
 		return d.local()
 	}
+	if d.follower != nil {
+		return d.follower.Disk()
+	}
 	disk, _ := d.polled.Load().(node.Disk)
 	return disk
 }
@@ -137,3 +164,13 @@ func (d *disks) makeRoomIfFull() {
 
 // guard wraps the operations so that they share the last free space.
 func (d *disks) guard(operations []aws.Operation) []aws.Operation { return d.rations.Wrap(operations) }
+
+// charging wraps a writer of audit events so that the pacer counts them.
+func (d *disks) charging(
+	write func(context.Context, auditlog.Event) error,
+) func(context.Context, auditlog.Event) error {
+	return func(ctx context.Context, e auditlog.Event) error {
+		d.pacer.Charge(e)
+		return write(ctx, e)
+	}
+}

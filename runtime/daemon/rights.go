@@ -15,6 +15,7 @@ import (
 	"github.com/mulgadc/spinifex/runtime/clocks"
 	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/consoleviews"
+	"github.com/mulgadc/spinifex/runtime/diskguard"
 	"github.com/mulgadc/spinifex/runtime/keyring"
 	"github.com/mulgadc/spinifex/runtime/lockadmin"
 	"github.com/mulgadc/spinifex/runtime/netadmin"
@@ -65,6 +66,7 @@ func grantRuntime(r *rpc.Rights) {
 	keyring.FetchCall.Grant(r)
 	cluster.RenewCall.Grant(r)
 	clocks.Grant(r)
+	diskguard.DiskCall().Grant(r)
 
 	switch r.Role {
 	case rpc.Gateway:

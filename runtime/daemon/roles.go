@@ -190,7 +190,8 @@ func (w *wiring) wireGateway(ctx context.Context) (domainapi.Domains, error) {
 		Intercept:    p.opts.InterceptGateway,
 		Sees:         w.directory.Ready,
 		Admit:        func(next awsingress.Dispatcher) awsingress.Dispatcher { return quotas.Gate(next) },
-		Audit:        p.audit.Append,
+		Audit:        p.disks.charging(p.audit.Append),
+		Pace:         p.disks.pacer.Wait,
 		S3:           awsgw.S3Options(w.s3),
 		DrainTimeout: gatewayDrain,
 	})

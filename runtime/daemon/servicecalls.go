@@ -15,11 +15,13 @@ import (
 // newInvoker returns what runs the calls between services. The services are built with it, so they are its late
 // dependencies. In a gateway without a daemon it only evaluates permissions and invokes functions.
 func (w *wiring) newInvoker() aws.Invoker {
+	audit := func(ctx context.Context, e auditlog.Event) error { return w.p.audit.AppendUnlessBehind(ctx, e) }
 	options := awsingress.InvokerOptions{
 		Region:    w.host.Region,
 		Authorize: w.directory.Authorize,
 		Lookup:    w.directory.SigningKey,
-		Audit:     func(ctx context.Context, e auditlog.Event) error { return w.p.audit.AppendUnlessBehind(ctx, e) },
+		Audit:     w.p.disks.charging(audit),
+		Pace:      w.p.disks.pacer.Wait,
 		Meter:     w.host.Meter("ingress/aws"),
 		Log:       w.host.Log,
 	}
@@ -30,7 +32,7 @@ func (w *wiring) newInvoker() aws.Invoker {
 		return awsingress.NewInvoker(options)
 	}
 	services := w.late.services.need(&w.late)
-	options.Operations = func() []aws.Operation { return services().Operations() }
+	options.Operations = func() []aws.Operation { return w.p.disks.rations.WrapDeliveries(services().Operations()) }
 
 	sessions := &struct{ stsapi.Sessions }{}
 	w.late.sessions.passTo(&w.late, func(s *sts.Service) { sessions.Sessions = s })

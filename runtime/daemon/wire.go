@@ -111,12 +111,13 @@ func (w *wiring) wireShared() {
 	w.host.Calls = w.newInvoker()
 	p, host := w.p, w.host
 	w.s3 = s3.Wire(host, w.locks.s3, p.size.Nodes() > 1 || p.member.state.Clustered())
+	w.s3.RationDeliveries(p.disks.rations.HasRoomForObject)
 	w.late.s3.set(w.s3)
 	w.ecr = ecr.New(host, w.locks.ecr)
 	var engines *ochre.Daemon
 	if p.runs(node.RoleDaemon) {
 		w.logs = logs.Wire(host, w.locks.logs, p.disks.rations.Exhausted)
-		w.logs.RationWrites(p.disks.rations.HasRoom)
+		w.logs.RationWrites(p.disks.rations.HasRoomForDelivery)
 		p.domains.logWriter = correctedLogs{w.logs, p.cloudTime}
 		_, capacity, err := agent.Capacity(config.Machines{MemoryMiB: p.cfg.Ochre.MemoryMiB})
 		if err != nil {

@@ -32,6 +32,8 @@ type Guard struct {
 
 	mu                   sync.Mutex // protects the rest
 	writes, restrictions ledger
+	// deliveries has what services have stored for each account.
+	deliveries ledger
 	// unmeasured is how many bytes were accepted since the measurement last changed.
 	unmeasured int64
 	measured   node.Disk
@@ -49,6 +51,7 @@ type Guard struct {
 func New(disk func() node.Disk, makeRoom func()) *Guard {
 	return &Guard{
 		disk: disk, makeRoom: makeRoom, writes: ledger{}, restrictions: ledger{}, rejected: map[string]time.Time{},
+		deliveries: ledger{},
 	}
 }
 
@@ -94,6 +97,9 @@ func (g *Guard) rationedHere() []string {
 func isRoomy(disk node.Disk) bool {
 	return disk.Size == 0 || disk.Free > node.BulkReserve(disk.Size)+nearby
 }
+
+// isShort reports whether bulk data has stopped.
+func isShort(disk node.Disk) bool { return disk.Size > 0 && disk.Free < node.BulkReserve(disk.Size) }
 
 func rationedSpace(disk node.Disk) int64 { return min(disk.Free, node.BulkReserve(disk.Size)) }
 
@@ -146,6 +152,9 @@ func (g *Guard) charge(account string, k kind, bytes int64, disk node.Disk, now 
 		recent = min(recent, max(g.lost.remaining(now)+g.unmeasured, allowance/2))
 	}
 	fits := recent+bytes < allowance
+	if fits && k == retried && isAlmostFull(disk) {
+		fits = g.chargeDelivery(account, bytes, disk, now)
+	}
 	if fits && k == queued || !fits && k == retried {
 		return fits
 	}
@@ -164,14 +173,17 @@ func (g *Guard) Wrap(operations []aws.Operation) []aws.Operation {
 		usual := kindOf(op)
 		guarded[i].Handler = func(ctx context.Context, call *aws.Call, in any) (any, error) {
 			if !g.accepts(call, refine(usual, in), in) {
-				return nil, aws.Errorf("InsufficientCapacity", "The disk of the cloud is full, and has no space left "+
-					"for this account's %s. Reads and deletions work. Delete data, or ask the cloud's operator for "+
-					"space.", op.Name)
+				return nil, noSpace(op.Name)
 			}
 			return op.Handler(ctx, call, in)
 		}
 	}
 	return guarded
+}
+
+func noSpace(operation string) error {
+	return aws.Errorf("InsufficientCapacity", "The disk of the cloud is full, and has no space left for this "+
+		"account's %s. Reads and deletions work. Delete data, or ask the cloud's operator for space.", operation)
 }
 
 func (g *Guard) accepts(call *aws.Call, k kind, in any) bool {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/messaging"
-	"github.com/mulgadc/spinifex/runtime/node"
 )
 
 const (
@@ -38,7 +37,7 @@ func RequestRoom(ctx context.Context, conn *messaging.Conn, nodeName string) {
 // PollRationed learns which accounts the other daemons ration. It sends nothing unless space is short.
 func (g *Guard) PollRationed(ctx context.Context, conn *messaging.Conn) {
 	var all []string
-	if disk := g.disk(); disk.Size > 0 && disk.Free < node.BulkReserve(disk.Size) {
+	if isShort(g.disk()) {
 		replies, err := conn.Survey(ctx, subject, nil, responseWait)
 		if err != nil {
 			return // the last result stays until the next poll

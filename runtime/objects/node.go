@@ -84,7 +84,7 @@ func (n *Node) Listen(ctx context.Context, host netip.Addr) error {
 	size, _, _ := n.local.Space() // a full disk must not keep the node from starting; it has the least reserve then
 	n.weed = &seaweed.Server{
 		Program: n.cfg.Objects.Weed, Dir: filepath.Join(n.cfg.Node.DataDir, "objects", "seaweedfs"),
-		Addr: n.self.SeaweedFS, CA: k.ca, Reserve: node.BlobReserve(size), Log: n.log,
+		Addr: n.self.SeaweedFS, CA: k.ca, Reserve: node.SmallBlobReserve(size), Log: n.log,
 	}
 	return nil
 }

@@ -100,6 +100,7 @@ func outgoing(item sqsapi.Item) queuelog.Outgoing {
 		DedupID:      item.DeduplicationID,
 		Continuation: item.Continuation,
 		OverQuota:    item.OverQuota,
+		Delivery:     !item.FromClient,
 	}
 }
 

@@ -237,6 +237,11 @@ func Sync(path string) error {
 // Space returns the size of the disk and how many more bytes blobs may take of it.
 func (s *Store) Space() (size, free int64, err error) { return s.space(s.reserve) }
 
+// SpaceFor is Space for blobs with the same reserve as the given one.
+func (s *Store) SpaceFor(key string, blobSize int64) (size, free int64, err error) {
+	return s.space(s.reserveOf(key, blobSize))
+}
+
 func (s *Store) reserveOf(key string, size int64) func(diskSize int64) int64 {
 	if s.reserveFor == nil {
 		return s.reserve

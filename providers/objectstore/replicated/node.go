@@ -72,6 +72,13 @@ func (n *Node) Space(ctx context.Context) (space Space, err error) {
 	return space, err
 }
 
+// SpaceFor is Space for blobs with the same reserve as the given one. An earlier release has one reserve for all.
+func (n *Node) SpaceFor(ctx context.Context, key string, size int64) (space Space, err error) {
+	target := fmt.Sprintf("space?key=%s&size=%d", url.QueryEscape(key), size)
+	err = n.call(ctx, http.MethodGet, target, nil, &space)
+	return space, err
+}
+
 // SyncVolume has the node flush a SeaweedFS volume to disk.
 func (n *Node) SyncVolume(ctx context.Context, id uint32) error {
 	return n.call(ctx, http.MethodPost, fmt.Sprint("sync?volume=", id), nil, nil)

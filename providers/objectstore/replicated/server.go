@@ -140,8 +140,11 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func (s *Server) space(w http.ResponseWriter, _ *http.Request) error {
+func (s *Server) space(w http.ResponseWriter, r *http.Request) error {
 	size, free, err := s.Files.Space()
+	if blobSize, absent := number(r, "size"); absent == nil {
+		size, free, err = s.Files.SpaceFor(keyOf(r), blobSize)
+	}
 	if err != nil {
 		return err
 	}

@@ -219,9 +219,9 @@ func suspect(m Member) bool { return m.Node.Suspect() }
 
 // assign returns a new file id on servers that are up and have space. SeaweedFS itself looks at its disks only once a
 // minute, in which uploads would use up the nodes' reserves.
-func (c *Cluster) assign(ctx context.Context, size, attempt int) (string, []Member, error) {
+func (c *Cluster) assign(ctx context.Context, blob objectstore.Info, size, attempt int) (string, []Member, error) {
 	const avoidSuspects = 20 // attempts, after which a node that failed is given another chance
-	if attempt == 1 && c.full(ctx, size) {
+	if attempt == 1 && c.full(ctx, blob, size) {
 		return "", nil, permanent{fmt.Errorf("%w: fewer than %d nodes have space", objectstore.ErrFull, copies)}
 	}
 	var answer struct{ Fid string }
@@ -233,25 +233,26 @@ func (c *Cluster) assign(ctx context.Context, size, attempt int) (string, []Memb
 		if attempt < avoidSuspects && suspect(m) {
 			return "", nil, unavailable(fmt.Errorf("the node at %s is not responding", m.Addr.Addr()))
 		}
-		if err := m.checkSpace(ctx, size); err != nil {
+		if err := m.checkSpace(ctx, blob, size); err != nil {
 			return "", nil, err
 		}
 	}
 	return answer.Fid, replicas, err
 }
 
-func (m Member) checkSpace(ctx context.Context, size int) error {
-	space, err := m.Node.Space(ctx)
-	if err == nil && space.Free < int64(size) {
+// checkSpace returns objectstore.ErrFull unless size bytes of a blob fit. The zero blob stands for bulk data.
+func (m Member) checkSpace(ctx context.Context, blob objectstore.Info, size int) error {
+	space, err := m.Node.SpaceFor(ctx, blob.Key, blob.Size)
+	if err == nil && space.Free < int64(size)+chunkSize { // the volume server stops a chunk before its reserve
 		err = fmt.Errorf("%w: the node at %s has %d bytes free", objectstore.ErrFull, m.Addr.Addr(), space.Free)
 	}
 	return err
 }
 
-func (c *Cluster) full(ctx context.Context, size int) bool {
+func (c *Cluster) full(ctx context.Context, blob objectstore.Info, size int) bool {
 	full := 0
 	for _, m := range c.members {
-		if !suspect(m) && errors.Is(m.checkSpace(ctx, size), objectstore.ErrFull) {
+		if !suspect(m) && errors.Is(m.checkSpace(ctx, blob, size), objectstore.ErrFull) {
 			full++
 		}
 	}

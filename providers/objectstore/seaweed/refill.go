@@ -64,7 +64,7 @@ func (s *Server) copyVolume(ctx context.Context, c *Cluster, id uint32) ([]Membe
 		}
 	}
 	targets := slices.DeleteFunc(slices.Clone(c.members), func(m Member) bool {
-		return m == source || m.checkSpace(ctx, volumeMiB<<20) != nil
+		return m == source || m.checkSpace(ctx, objectstore.Info{}, volumeMiB<<20) != nil
 	})
 	if len(targets) == 0 {
 		return nil, fmt.Errorf("%w: no node has space for a copy of SeaweedFS volume %d", objectstore.ErrFull, id)

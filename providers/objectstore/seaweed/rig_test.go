@@ -14,6 +14,7 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -48,6 +49,8 @@ type rig struct {
 	assigned int
 	// mastersRestarted makes the masters know no volume.
 	mastersRestarted bool
+	// bulkStopped leaves space only for blobs of up to 1 KiB.
+	bulkStopped atomic.Bool
 }
 
 func newRig(t *testing.T) *rig {
@@ -76,6 +79,12 @@ func (r *rig) startNode(t *testing.T, ca *pki.CA, i int) *replicated.Node {
 		},
 		Log: slog.New(slog.DiscardHandler),
 	}
+	server.Files.ReserveByBlob(func(_ string, size, diskSize int64) int64 {
+		if r.bulkStopped.Load() && size > 1<<10 {
+			return diskSize
+		}
+		return 0
+	})
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	ctx, stop := context.WithCancel(context.WithoutCancel(t.Context()))

@@ -135,8 +135,9 @@ func (s *Store) writeChunks(ctx context.Context, loose *record, body *objectstor
 // writeChunk tries other volumes until one takes the chunk.
 func (s *Store) writeChunk(ctx context.Context, loose *record, chunk []byte) error {
 	done := len(loose.Value.Chunks)
+	soFar := objectstore.Info{Key: loose.Value.Key, Size: int64(done)*chunkSize + int64(len(chunk))}
 	return retry(ctx, func(attempt int) error {
-		id, replicas, err := s.cluster.assign(ctx, len(chunk), attempt)
+		id, replicas, err := s.cluster.assign(ctx, soFar, len(chunk), attempt)
 		if err != nil {
 			return err
 		}

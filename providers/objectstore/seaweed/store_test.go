@@ -158,3 +158,12 @@ func TestLocate_RepairsEachCopy(t *testing.T) {
 	_, err := r.Locate(t.Context(), key, places)
 	assert.ErrorIs(t, err, objectstore.ErrNotFound)
 }
+
+func TestPut_SmallBlobsOutlastBulkData(t *testing.T) {
+	r := newRig(t)
+	r.bulkStopped.Store(true)
+	_, err := r.Put(t.Context(), objectstore.NewKey("s3/"), bytes.NewReader(make([]byte, 2000)), 2000)
+	require.ErrorIs(t, err, objectstore.ErrFull)
+	small := storetest.Random(1000)
+	storetest.Check(t, r, storetest.Put(t, r, small), small)
+}

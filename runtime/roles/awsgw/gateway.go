@@ -107,6 +107,8 @@ type Options struct {
 	Endpoint func(ctx context.Context, from awsingress.Origin) (*aws.Endpoint, error)
 	// Audit keeps the events of mutating calls, such as (*auditlog.Log).Append; nil keeps none.
 	Audit func(context.Context, auditlog.Event) error
+	// Pace slows down floods of such events. It may be nil.
+	Pace awsingress.Pace
 	// Throttle limits how often accounts may call; the zero value does not.
 	Throttle throttle.Options
 	// MaxRequests is that of awsingress.Options.
@@ -195,7 +197,7 @@ func New(opts Options) (*Gateway, error) {
 		Meter: opts.Meter, Log: opts.Log,
 		Mounts: opts.Mounts, BodyLimits: opts.BodyLimits, Lookup: opts.Lookup, MaxRequests: opts.MaxRequests,
 		Sites: opts.Sites, S3: opts.S3, AuditData: opts.AuditData, Ready: func() error { return g.ready(client) },
-		Clock: opts.Clock,
+		Clock: opts.Clock, Pace: opts.Pace,
 	}
 	if opts.Intercept != nil {
 		opts.Intercept(&pipeline)

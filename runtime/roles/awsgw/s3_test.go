@@ -24,6 +24,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/s3/index"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/awstest"
+	"github.com/mulgadc/spinifex/foundation/aws/hosted"
 	"github.com/mulgadc/spinifex/foundation/aws/sigv4"
 	"github.com/mulgadc/spinifex/foundation/state/auditlog"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
@@ -164,6 +165,25 @@ func TestRefusedUpload_ClientStoppedWaitingForContinue(t *testing.T) {
 	responses, err := io.ReadAll(conn)
 	require.NoError(t, err)
 	assert.Contains(t, string(responses), "<Code>AccessDenied<")
+}
+
+// Go's http.Transport does not wait unless it has an ExpectContinueTimeout.
+func TestRefusedUpload_ClientNeverWaitsForContinue(t *testing.T) {
+	r := newS3Rig(t)
+	body := strings.Repeat("x", 8<<20)
+	conn := r.send("PUT /bucket/denied", "Expect: 100-continue\r\n", len(body), body)
+	assert.Contains(t, r.answer(conn), "<Code>AccessDenied<")
+}
+
+func TestRefusedUpload_ToMount(t *testing.T) {
+	r := newS3Rig(t)
+	refuse := func(w http.ResponseWriter, _ *http.Request, _ hosted.Gate) {
+		http.Error(w, "full", http.StatusInsufficientStorage)
+	}
+	r.options.Mounts = []hosted.Mount{{Prefix: "/v2/", Service: "ecr", Serve: refuse}}
+	r.serve(&http.Server{})
+	body := strings.Repeat("x", 8<<20)
+	assert.Equal(t, "507 full\n", r.answer(r.send("PUT /v2/layer", "", len(body), body)))
 }
 
 func TestTransfersAreBoundedByProgress(t *testing.T) {

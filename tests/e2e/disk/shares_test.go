@@ -146,6 +146,7 @@ func TestFloodsSpareOtherAccounts(t *testing.T) {
 	require.Zero(t, n.Spinifex("audit", "--cursor-file", cursor).Status)
 
 	writeUntilRejected(t, busy.upload, 1<<20)
+	writeUntilRejected(t, busy.upload, 8<<20)
 	quiet.writeSmall(t)
 	writeUntilRejected(t, busy.send, 1_000_000)
 	writeUntilRejected(t, busy.log, 200_000)

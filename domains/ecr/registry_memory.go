@@ -8,7 +8,6 @@ import (
 )
 
 const (
-	manifestMemoryBytes = 192 << 20
 	// A decoded manifest is at most decodedRatio times as large as its text. maxValues keeps it within maxDecodedBytes.
 	decodedRatio    = 100
 	maxDecodedBytes = 24 << 20

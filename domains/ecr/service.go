@@ -7,6 +7,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/kms/kmsapi"
 	"github.com/mulgadc/spinifex/foundation/bounds"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/memorylimit"
 	"github.com/mulgadc/spinifex/foundation/state/btree"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
@@ -38,7 +39,7 @@ func New(host domainapi.Host, lease *kvsync.Lease) *Service {
 		keys:   kmsapi.NewRemote(host.RPC, host.Sealer),
 		events: host.Events,
 	}}
-	s.manifestMemory = bounds.NewBudget(manifestMemoryBytes)
+	s.manifestMemory = bounds.NewBudget(memorylimit.ProcessBudgets().Manifests)
 	s.sizes = btree.NewSums(bucket, weighRow, uploadRows, linkRows)
 	s.quota = storageapi.NewGuard(host.Accounting, bytesQuota(), s.storedBy)
 	return s

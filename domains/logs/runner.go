@@ -15,13 +15,14 @@ import (
 	"github.com/mulgadc/spinifex/domains/logs/insights"
 	"github.com/mulgadc/spinifex/domains/logs/store"
 	"github.com/mulgadc/spinifex/foundation/aws"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/memorylimit"
 )
 
 const (
-	// A node runs so many queries at a time, and of one account. It holds up to maxJobs with those that wait.
-	nodeSlots    = 4
-	accountSlots = 2
-	maxJobs      = 300
+	// A node runs up to maxSlots queries at a time, half of them for one account. It holds up to maxJobs with those
+	// that wait.
+	maxSlots = 4
+	maxJobs  = 300
 
 	// queryBytes bounds what a query holds, and resultBytes its encoded result.
 	queryBytes  = 64 << 20
@@ -63,6 +64,7 @@ type runner struct {
 	store    *store.Store
 	log      *slog.Logger
 	accepted chan *job
+	slots    int
 
 	mu sync.Mutex
 	// jobs are oldest first.
@@ -70,7 +72,8 @@ type runner struct {
 }
 
 func newRunner(events *store.Store, log *slog.Logger) *runner {
-	return &runner{store: events, log: log, accepted: make(chan *job, maxJobs)}
+	slots := min(int(memorylimit.ProcessBudgets().LogQueries/queryBytes), maxSlots)
+	return &runner{store: events, log: log, accepted: make(chan *job, maxJobs), slots: slots}
 }
 
 // submit records a run and queues its job.
@@ -115,7 +118,7 @@ func (r *runner) assignSlots() {
 		}
 	}
 	for _, j := range r.jobs {
-		if !j.running.Load() && total < nodeSlots && byAccount[j.account] < accountSlots {
+		if !j.running.Load() && total < r.slots && byAccount[j.account] < r.slots/2 {
 			total++
 			byAccount[j.account]++
 			j.running.Store(true)

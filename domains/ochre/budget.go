@@ -2,17 +2,15 @@ package ochre
 
 import (
 	"sync"
+
+	"github.com/mulgadc/spinifex/foundation/lifecycle/memorylimit"
 )
 
-// Bytes of request bodies that the OpenAI endpoint holds in memory: in all, and for one account. Bodies that are read
-// before authentication count as those of one account.
-const (
-	bodyBudget = 512 << 20
-	bodyShare  = bodyBudget / 4
-)
-
-// budget counts those bytes.
+// budget bounds the request bodies that the OpenAI endpoint holds in memory. Bodies that are read before authentication
+// count as those of one account.
 type budget struct {
+	limit int
+
 	mu        sync.Mutex
 	total     int
 	byAccount map[string]int
@@ -26,5 +24,5 @@ func (b *budget) add(account string, n int) bool {
 	if b.byAccount[account] += n; b.byAccount[account] == 0 {
 		delete(b.byAccount, account)
 	}
-	return b.total <= bodyBudget && b.byAccount[account] <= bodyShare
+	return b.total <= b.limit && b.byAccount[account] <= memorylimit.AccountShare(b.limit)
 }

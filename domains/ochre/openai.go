@@ -20,6 +20,7 @@ import (
 	api "github.com/mulgadc/spinifex/foundation/aws/api/bedrock"
 	"github.com/mulgadc/spinifex/foundation/aws/hosted"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/memorylimit"
 )
 
 const (
@@ -67,7 +68,7 @@ type openAIExchange struct {
 }
 
 func (s *Service) openAIMounts() []hosted.Mount {
-	held := &budget{byAccount: map[string]int{}}
+	held := &budget{limit: int(memorylimit.ProcessBudgets().OpenAIBodies), byAccount: map[string]int{}}
 	return []hosted.Mount{{Prefix: openAIBase, Service: api.Service, Serve: func(w http.ResponseWriter, r *http.Request, gate hosted.Gate) {
 		x := &openAIExchange{service: s, w: w, r: r, gate: gate, held: held}
 		defer func() { held.add(x.account, -len(x.body)) }()

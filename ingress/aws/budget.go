@@ -29,6 +29,8 @@ type claim struct {
 	budget *budget
 	owner  string
 	limit  int64
+	// overdraft is by how much the claim may exceed the budget, if its owner holds no more than that.
+	overdraft int64
 
 	// budget.mu protects these.
 	held, wanted int64
@@ -37,7 +39,7 @@ type claim struct {
 
 // newClaim returns an empty claim that can grow to limit bytes, or to the whole budget if that is less.
 func (b *budget) newClaim(owner string, limit int64) *claim {
-	return &claim{budget: b, owner: owner, limit: min(limit, b.total)}
+	return &claim{budget: b, owner: owner, limit: min(limit, b.total), overdraft: b.total / overdraftDivisor}
 }
 
 // growTo waits until the claim holds size bytes, and reports false if ctx ends first.
@@ -106,13 +108,12 @@ func (b *budget) nextLocked() *claim {
 	first := slices.MinFunc(b.waiting, func(x, y *claim) int {
 		return cmp.Compare(b.owners[x.owner], b.owners[y.owner])
 	})
-	overdraft := b.total / overdraftDivisor
 	for _, c := range b.waiting {
 		rest := c.limit - c.held
 		if b.used+rest <= b.total && c == first {
 			return c
 		}
-		if b.used+rest <= b.total+overdraft && b.owners[c.owner]+rest <= overdraft {
+		if b.used+rest <= b.total+c.overdraft && b.owners[c.owner]+rest <= c.overdraft {
 			return c
 		}
 	}

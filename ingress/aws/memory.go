@@ -10,6 +10,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/sigv4"
 	"github.com/mulgadc/spinifex/foundation/aws/wire"
 	"github.com/mulgadc/spinifex/foundation/bounds"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/memorylimit"
 )
 
 // Each kind of reservation has its own budget. Requests that hold one and wait for the next therefore cannot deadlock,
@@ -27,6 +28,14 @@ const (
 const (
 	// maxMemoryWait is for all of a request's reservations. With maxQueueWait, it is within the SDKs' 60 s.
 	maxMemoryWait = 40 * time.Second
+	// maxUploadWait replaces it for an API's large body, since those can run one at a time. The oversized pool bounds
+	// their number. With bodyTime, it is within the five minutes for which a signature is valid.
+	maxUploadWait = 3 * time.Minute
+	// responseTime is the server's time for a whole request. Waiting for memory does not count towards it.
+	responseTime = 2 * time.Minute
+	// nestedPercent is the overdraft of forSite for guests. Running functions hold that budget, and may be waiting
+	// for their own requests to other sites.
+	nestedPercent = 66
 	// modelValues is how many JSON values a model request may have.
 	modelValues = 200_000
 	// smallReservation is not worth reserving: the pools bound the number of such requests.
@@ -40,16 +49,16 @@ const (
 	maxGzipRatio = 1032
 )
 
-// newMemoryBudgets divides the bytes that the process may use. The numbers are MiB out of 2 GiB.
-func newMemoryBudgets(available int64) [memoryKinds]*budget {
-	unit := available / 2048
+// newMemoryBudgets leaves room for the overdraft within each of the process's budgets.
+func newMemoryBudgets(sizes memorylimit.Budgets) [memoryKinds]*budget {
+	within := func(size int64) *budget { return newBudget(size * overdraftDivisor / (overdraftDivisor + 1)) }
 	return [memoryKinds]*budget{
-		forBody:     newBudget(240 * unit),
-		forDocument: newBudget(40 * unit),
-		forSite:     newBudget(200 * unit),
-		forInput:    newBudget(360 * unit),
-		forModel:    newBudget(160 * unit),
-		forHandler:  newBudget(480 * unit),
+		forBody:     within(sizes.Bodies),
+		forDocument: within(sizes.Documents),
+		forSite:     newBudget(sizes.SiteBodies * 100 / (100 + nestedPercent)),
+		forInput:    within(sizes.Inputs),
+		forModel:    within(sizes.ModelInputs),
+		forHandler:  within(sizes.Handlers),
 	}
 }
 
@@ -96,12 +105,20 @@ func (p *Pipeline) reserveMemory(ctx context.Context, x *exchange, kind int, siz
 // growMemory waits until a reservation has size bytes, and throttles the request if that takes too long.
 func (p *Pipeline) growMemory(ctx context.Context, x *exchange, kind int, size int64) error {
 	start := time.Now()
-	waiting, cancel := context.WithTimeout(ctx, maxMemoryWait-x.memoryWait)
+	maxWait := maxMemoryWait
+	if x.memory[forBody] != nil && kind != forModel { // a model can hold its memory for an hour
+		maxWait = maxUploadWait
+	}
+	waiting, cancel := context.WithTimeout(ctx, maxWait-x.memoryWait)
 	defer cancel()
-	if !x.memory[kind].growTo(waiting, size) {
+	granted := x.memory[kind].growTo(waiting, size)
+	x.memoryWait += time.Since(start)
+	if x.memoryWait > maxMemoryWait { // without a connection there is no deadline
+		_ = http.NewResponseController(x.w).SetWriteDeadline(x.received.Add(responseTime + x.memoryWait))
+	}
+	if !granted {
 		return p.throttled(ctx, x, "memory")
 	}
-	x.memoryWait += time.Since(start)
 	if x.call != nil {
 		x.call.Deadline = time.Now().Add(p.opts.CallTimeout)
 	}

@@ -35,6 +35,9 @@ func (p *Pipeline) readReserved(
 		return wire.ReadBody(body, limit)
 	}
 	x.memory[kind] = p.memory[kind].newClaim(p.memoryOwner(x), copies*length)
+	if kind == forSite && x.from != nil {
+		x.memory[kind].overdraft = p.memory[kind].total * nestedPercent / 100
+	}
 	steps := &steppedReader{body: body, allowed: free}
 	steps.allow = func(size int64) error {
 		if err := p.growMemory(ctx, x, kind, copies*size); err != nil {

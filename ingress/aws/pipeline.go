@@ -85,7 +85,7 @@ type Options struct {
 	// follow from it (newPools); 512.
 	MaxRequests int
 	// UnreadLimit is how many bytes the large answers may have together that clients have not read yet; who has taken
-	// longest is cut off for the next. 128 MiB.
+	// longest is cut off for the next. The default follows from the process's memory.
 	UnreadLimit int
 	// CallTimeout is how long a daemon has for a call; 30 s.
 	CallTimeout time.Duration
@@ -120,7 +120,7 @@ func (o Options) withDefaults() (Options, error) {
 		o.MaxRequests = defaultMaxRequests
 	}
 	if o.UnreadLimit == 0 {
-		o.UnreadLimit = 128 << 20
+		o.UnreadLimit = int(memorylimit.ProcessBudgets().UnreadResponses)
 	}
 	if o.CallTimeout == 0 {
 		o.CallTimeout = 30 * time.Second
@@ -197,7 +197,7 @@ func newPipeline(opts Options) (*Pipeline, error) {
 	return &Pipeline{
 		opts: opts, services: services, pools: newPools(opts.MaxRequests), unread: &unread{most: opts.UnreadLimit},
 		lockout: newLockout(), metrics: metrics, throttle: limiter, unknown: &unknownMembers{seen: map[string]bool{}},
-		memory: newMemoryBudgets(memorylimit.Available()),
+		memory: newMemoryBudgets(memorylimit.ProcessBudgets()),
 	}, nil
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/hosted"
 	"github.com/mulgadc/spinifex/foundation/aws/sigv4"
 	"github.com/mulgadc/spinifex/foundation/aws/throttle"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/memorylimit"
 	"github.com/mulgadc/spinifex/foundation/seats"
 )
 
@@ -276,6 +277,9 @@ func (p *Pipeline) dryRun(_ context.Context, x *exchange) error {
 func (p *Pipeline) dispatch(ctx context.Context, x *exchange) error {
 	if x.guarded != nil {
 		ctx = x.guarded()
+	}
+	if x.s3 != nil && !x.internal() && x.r.Method != http.MethodGet {
+		ctx = memorylimit.WithOwner(ctx, p.owner(x))
 	}
 	if x.op.InGateway && x.s3 == nil && !x.internal() {
 		ctx = hosted.WithCaller(ctx, x.caller())

@@ -3,8 +3,10 @@ package objects
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
+	"github.com/mulgadc/spinifex/foundation/lifecycle/memorylimit"
 	"github.com/mulgadc/spinifex/providers/objectstore"
 	"github.com/mulgadc/spinifex/providers/objectstore/framed"
 	"github.com/mulgadc/spinifex/providers/objectstore/replicated"
@@ -15,6 +17,8 @@ import (
 const (
 	// streamMemory is about what the buffers of any upload take: framing, hashing and the copy to a disk or node.
 	streamMemory = 512 << 10
+	// defaultUploadMiB is the default of objects.upload_memory_mib.
+	defaultUploadMiB = 512
 	// memoryWait is how long an upload waits for memory before its client is told to try again.
 	memoryWait = 30 * time.Second
 )
@@ -55,8 +59,8 @@ func (s *Store) responding(ctx context.Context, e engine) (engine, []string, err
 }
 
 // reserveMemory waits until the buffers of an upload fit the budget that all uploads of this process share.
-func (s *Store) reserveMemory(ctx context.Context, e engine, size int64) (release func(), err error) {
-	if s.uploadMemory == nil {
+func (s *Store) reserveMemory(ctx context.Context, e engine, key string, size int64) (release func(), err error) {
+	if s.uploadMemory == nil && s.uploadShares == nil {
 		return func() {}, nil
 	}
 	need := int64(streamMemory)
@@ -68,9 +72,16 @@ func (s *Store) reserveMemory(ctx context.Context, e engine, size int64) (releas
 	}
 	ctx, cancel := context.WithTimeout(ctx, memoryWait)
 	defer cancel()
-	if err := s.uploadMemory.Acquire(ctx, need); err != nil {
+	if s.uploadShares != nil {
+		service, _, _ := strings.Cut(key, "/")
+		release, err = s.uploadShares.Reserve(ctx, service+" "+memorylimit.Owner(ctx), need)
+	} else {
+		err = s.uploadMemory.Acquire(ctx, need)
+		release = func() { s.uploadMemory.Release(need) }
+	}
+	if err != nil {
 		return nil, fmt.Errorf("%w: other uploads use all of objects.upload_memory_mib: %w",
 			objectstore.ErrUnavailable, err)
 	}
-	return func() { s.uploadMemory.Release(need) }, nil
+	return release, nil
 }

@@ -12,8 +12,10 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/mulgadc/spinifex/foundation/bounds"
 	"github.com/mulgadc/spinifex/foundation/cloudtime"
 	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/memorylimit"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/providers/objectstore"
@@ -32,6 +34,9 @@ type Store struct {
 	framing      func() bool
 	encrypting   func() bool
 	uploadMemory *semaphore.Weighted // nil for no limit
+	// uploadShares replaces uploadMemory if the default is too much for the process. One account could easily fill
+	// the smaller budget.
+	uploadShares *bounds.Budget
 
 	keys    atomic.Pointer[keys]
 	last    atomic.Pointer[reading]
@@ -52,7 +57,10 @@ func New(cfg *config.Config, bucket func(name string) *kvstore.Bucket) *Store {
 	}
 	s.framing = func() bool { return false }
 	s.encrypting = s.framing
-	if cfg.Objects.UploadMemoryMiB > 0 {
+	budget := memorylimit.ProcessBudgets().Uploads
+	if cfg.Objects.UploadMemoryMiB == defaultUploadMiB && budget < defaultUploadMiB<<20 {
+		s.uploadShares = bounds.NewBudget(budget)
+	} else if cfg.Objects.UploadMemoryMiB > 0 {
 		s.uploadMemory = semaphore.NewWeighted(cfg.Objects.UploadMemoryMiB << 20)
 	}
 	return s
@@ -86,7 +94,7 @@ func (s *Store) put(ctx context.Context, blobs selector, key string, body io.Rea
 		return 0, err
 	}
 	in := v.engines[0]
-	release, err := s.reserveMemory(ctx, in, size)
+	release, err := s.reserveMemory(ctx, in, key, size)
 	if err != nil {
 		return 0, err
 	}

@@ -4,20 +4,19 @@ import (
 	"errors"
 	"io"
 	"sync"
+
+	"github.com/mulgadc/spinifex/foundation/lifecycle/memorylimit"
 )
 
-const (
-	// The responses of HTTP integrations stay in memory until their clients have read them. These bound them in a
-	// gateway. The first freeBytes of each do not count, so that large responses cannot keep small ones out.
-	maxBufferedBytes        = 512 << 20
-	maxAccountBufferedBytes = 128 << 20
-	freeBytes               = 64 << 10
-)
+// freeBytes of each response do not count, so that large responses cannot keep small ones out.
+const freeBytes = 64 << 10
 
 var errBudgetSpent = errors.New("too many large responses are in progress")
 
-// budget counts buffered bytes. The zero value is ready.
+// budget bounds the responses of HTTP integrations, which stay in memory until their clients have read them.
 type budget struct {
+	limit int
+
 	mu       sync.Mutex
 	total    int
 	accounts map[string]int
@@ -26,7 +25,7 @@ type budget struct {
 func (b *budget) take(account string, size int) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.total+size > maxBufferedBytes || b.accounts[account]+size > maxAccountBufferedBytes {
+	if b.total+size > b.limit || b.accounts[account]+size > memorylimit.AccountShare(b.limit) {
 		return false
 	}
 	if b.accounts == nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/httpevent"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/cache"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/memorylimit"
 	"github.com/mulgadc/spinifex/foundation/metrics"
 	"github.com/mulgadc/spinifex/foundation/metrics/periodic"
 	"github.com/mulgadc/spinifex/foundation/oidc"
@@ -74,7 +75,10 @@ type Proxy struct {
 }
 
 // New returns a Proxy.
-func New(opts Options) *Proxy { return &Proxy{opts: opts, decisions: newDecisionCache()} }
+func New(opts Options) *Proxy {
+	limit := int(memorylimit.ProcessBudgets().HTTPAPIResponses)
+	return &Proxy{opts: opts, buffers: budget{limit: limit}, decisions: newDecisionCache()}
+}
 
 // failure is a response that API Gateway itself generates.
 type failure struct {

@@ -19,6 +19,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/apigatewayv2"
 	"github.com/mulgadc/spinifex/foundation/aws/hosted"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/memorylimit"
 )
 
 const functionPrefix = "arn:aws:lambda:us-east-1:111111111111:function:"
@@ -206,7 +207,8 @@ func TestServe_BoundsBufferedResponses(t *testing.T) {
 		return &http.Response{StatusCode: 200, Body: io.NopCloser(strings.NewReader(strings.Repeat("x", size)))}, nil
 	}
 	assert.Equal(t, 200, r.get("/a", ""))
-	require.True(t, r.buffers.take(r.target.Account, maxAccountBufferedBytes), "the response has released its bytes")
+	share := memorylimit.AccountShare(r.buffers.limit)
+	require.True(t, r.buffers.take(r.target.Account, share), "the response has released its bytes")
 	assert.Equal(t, 503, r.get("/a", ""))
 	size = freeBytes
 	assert.Equal(t, 200, r.get("/a", ""))

@@ -3,18 +3,18 @@ package mappings
 import (
 	"context"
 	"sync"
+
+	"github.com/mulgadc/spinifex/foundation/lifecycle/memorylimit"
 )
 
-const (
-	// Pollers stop receiving while they hold accountBudget bytes of an account's messages, or totalBudget bytes in all.
-	accountBudget = 128 << 20
-	totalBudget   = 512 << 20
-	// maxReceiveBytes is the size of the largest messages that one receive can return.
-	maxReceiveBytes = receiveSize << 20
-)
+// maxReceiveBytes is the size of the largest messages that one receive can return.
+const maxReceiveBytes = receiveSize << 20
 
 // budget limits the memory for messages, because one node polls for all accounts.
 type budget struct {
+	// Pollers stop receiving while they hold limit bytes in all, or their account's share of that.
+	limit int
+
 	mu       sync.Mutex
 	total    int
 	accounts map[string]int
@@ -28,7 +28,7 @@ func (b *budget) tryTake(account string, bytes int) (taken bool, freed <-chan st
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	held := b.accounts[account]
-	if held == 0 || held < accountBudget && b.total < totalBudget {
+	if held == 0 || held < memorylimit.AccountShare(b.limit) && b.total < b.limit {
 		b.addLocked(account, bytes)
 		return true, nil
 	}

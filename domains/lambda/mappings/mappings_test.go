@@ -13,6 +13,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/lambda"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/memorylimit"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 )
 
@@ -146,6 +147,7 @@ func TestPoller_WaitsForTheBudget(t *testing.T) {
 		r.respond = slowly(10 * time.Second)
 		r.create(creation{BatchSize: new(int32(1))})
 		const room = 1500
+		accountBudget := memorylimit.AccountShare(r.budget.limit)
 		r.budget.add(account, accountBudget-room)
 		r.send(slices.Repeat([]string{strings.Repeat("x", 1000)}, 5)...)
 		r.advance(5 * time.Second)
@@ -158,13 +160,13 @@ func TestPoller_WaitsForTheBudget(t *testing.T) {
 }
 
 func TestBudget_LeavesSomethingForEveryAccount(t *testing.T) {
-	var b budget
-	b.add("large", totalBudget)
+	b := budget{limit: 100}
+	b.add("large", b.limit)
 	taken, _ := b.tryTake("small", 1)
 	assert.True(t, taken)
 	taken, freed := b.tryTake("small", 1)
 	require.False(t, taken)
-	b.add("large", -totalBudget)
+	b.add("large", -b.limit)
 	<-freed
 	taken, _ = b.tryTake("small", 1)
 	assert.True(t, taken)

@@ -5,6 +5,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/iam/accountapi"
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/memorylimit"
 	"github.com/mulgadc/spinifex/foundation/metrics/periodic"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/records"
@@ -41,6 +42,7 @@ func Wire(host domainapi.Host, lease *kvsync.Lease, catalog lambdaapi.Catalog, i
 		records: records.New(records.Options{Bucket: host.Bucket(Bucket), Kinds: kinds(), Log: host.Log}),
 		catalog: catalog,
 		invoker: invoker,
+		budget:  budget{limit: int(memorylimit.ProcessBudgets().PolledMessages)},
 		runner:  newRunner(),
 	}
 }

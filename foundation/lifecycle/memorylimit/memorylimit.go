@@ -27,11 +27,9 @@ func Apply() {
 	}
 }
 
-// Available returns how many bytes the process can plan with. Without a limit that is half of the machine's memory,
+// available returns how many bytes the process can plan with. Without a limit that is half of the machine's memory,
 // which it shares with instances and containers.
-func Available() int64 { return available(os.DirFS("/"), debug.SetMemoryLimit(-1)) }
-
-func available(root fs.FS, heapLimit int64) int64 {
+func available(root fs.FS, heapLimit int64) (bytes int64, limited bool) {
 	limit := cgroupLimit(root)
 	if heapLimit < unlimited {
 		limit = min(limit, heapLimit/heapPercent*100)
@@ -39,12 +37,12 @@ func available(root fs.FS, heapLimit int64) int64 {
 	info, _ := fs.ReadFile(root, "proc/meminfo") // a missing file fails the scan
 	var kib int64
 	if _, err := fmt.Sscanf(string(info), "MemTotal: %d", &kib); err != nil {
-		return min(limit, assumedMemory)
+		return min(limit, assumedMemory), limit < unlimited
 	}
 	if machine := kib << 10; limit > machine {
-		return machine / 2
+		return machine / 2, false
 	}
-	return limit
+	return limit, true
 }
 
 // cgroupLimit returns the lowest limit of the process's cgroup and its ancestors, in bytes. A file that cannot be read

@@ -23,10 +23,16 @@ func TestCgroupLimit(t *testing.T) {
 
 func TestAvailable(t *testing.T) {
 	root := fstest.MapFS{"proc/self/cgroup": {Data: []byte("0::/\n")}}
-	assert.EqualValues(t, assumedMemory, available(root, unlimited))
+	check := func(heapLimit, want int64, wantLimited bool) {
+		t.Helper()
+		got, limited := available(root, heapLimit)
+		assert.Equal(t, want, got)
+		assert.Equal(t, wantLimited, limited)
+	}
+	check(unlimited, assumedMemory, false)
 	root["proc/meminfo"] = &fstest.MapFile{Data: []byte("MemTotal:     16 kB\nMemFree: 1 kB\n")}
-	assert.EqualValues(t, 8192, available(root, unlimited))
+	check(unlimited, 8192, false)
 	root["sys/fs/cgroup/memory.max"] = &fstest.MapFile{Data: []byte("12000\n")}
-	assert.EqualValues(t, 12000, available(root, unlimited))
-	assert.EqualValues(t, 1000, available(root, 800))
+	check(unlimited, 12000, true)
+	check(800, 1000, true)
 }

@@ -42,7 +42,9 @@ func TestAccidents(t *testing.T) {
 		{"UnsignedFlood", 0, floodUnsigned},
 	} {
 		t.Run(accident.name, func(t *testing.T) {
-			lab := lambdalab.Start(t, machinelab.Options{Binary: binary, Disk: accident.disk})
+			// The daemon sizes its budgets at startup, before it is in the cgroup.
+			env := []string{fmt.Sprint("GOMEMLIMIT=", daemonMemory/100*80)}
+			lab := lambdalab.Start(t, machinelab.Options{Binary: binary, Disk: accident.disk, Env: env})
 			lab.LimitMemory(0, daemonMemory)
 			careless := newTeam(t, lab, "careless")
 			app := deployApplication(newTeam(t, lab, "shop"))

@@ -6,18 +6,20 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/mulgadc/spinifex/domains/iam"
+	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
-	"github.com/mulgadc/spinifex/foundation/seal"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/internal/testkit"
+	"github.com/mulgadc/spinifex/runtime/operator"
 )
 
 func TestQuotaAndUsage_SayWhatIsMissing(t *testing.T) {
 	dir, conn := startStore(t)
-	sealer := testkit.Must(seal.New(make([]byte, seal.KeySize), ""))(t)
-	accounts := iam.New(iam.Deps{Records: kvstore.Open(conn.JetStream(), iam.Bucket), Sealer: sealer})
+	cfg := testkit.Must(config.Load(config.Source{Host: config.Host{Hostname: "n1", Home: dir},
+		Environ: []string{"SPINIFEX_NODE_DATA_DIR=" + dir}}))(t)
+	testkit.Must(cfg.KeyFile().LoadOrCreate())(t)
+	accounts := testkit.Must(operator.OpenAccounts(cfg, conn))(t)
 	account := testkit.Must(accounts.CreateAccount(t.Context(), "team", ""))(t).Account
 	output := func(args ...string) string {
 		status, stdout, stderr := spinifex(t, append(args, "--data-dir", dir)...)

@@ -21,7 +21,7 @@ import (
 
 // The times of docs/ops/nodes.md that TestFaults does not check.
 const (
-	queuesWithin     = 25 * time.Second
+	queuesWithin     = 8 * time.Second
 	deliveriesWithin = 60 * time.Second
 	natWithin        = 40 * time.Second
 	// redelivery is the visibility timeout of the orders, for which a failed batch waits.

@@ -226,6 +226,7 @@ func (p *planner) propertyDetails(
 	after := visibleProperties(definition)
 	both := maps.Clone(previous)
 	maps.Copy(both, next)
+	uses := p.values.scope.References(r.LogicalID)
 
 	var details []api.ResourceChangeDetail
 	for _, name := range slices.Sorted(maps.Keys(both)) {
@@ -239,7 +240,7 @@ func (p *planner) propertyDetails(
 			detail.Target.RequiresRecreation = new(api.RequiresRecreationConditionally)
 		}
 		if !template.IsKnown(next[name]) {
-			p.attributeCause(&detail, p.values.scope.References(r.LogicalID)[name])
+			p.attributeCause(&detail, uses[name])
 		}
 		details = append(details, detail)
 	}

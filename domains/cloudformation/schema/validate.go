@@ -107,6 +107,16 @@ func (t *Type) Validate(properties map[string]any) []string {
 	return append(problems, t.validate(t.doc.node, "#", properties)...)
 }
 
+// memberPath extends a path, and shortens a very long one: it is copied for every value and problem below it.
+func memberPath(path, name string) string {
+	const limit = 256
+	path += "/" + name
+	if len(path) > limit {
+		return strings.ToValidUTF8(path[:limit], "") + "..."
+	}
+	return path
+}
+
 func (t *Type) validate(n node, path string, value any) []string {
 	if value == nil || isDeferred(value) {
 		return nil
@@ -123,7 +133,7 @@ func (t *Type) validate(n node, path string, value any) []string {
 				problem := fmt.Sprintf("%s: extraneous key [%s] is not permitted%s", path, name, n.suggest(name))
 				problems = append(problems, problem)
 			}
-			problems = append(problems, t.validate(t.member(n, name), path+"/"+name, value[name])...)
+			problems = append(problems, t.validate(t.member(n, name), memberPath(path, name), value[name])...)
 		}
 	case []any:
 		for i, item := range value {

@@ -22,6 +22,9 @@ func (e *evaluator) condition(reference any) (any, error) {
 	if value, ok := e.conditions[name]; ok {
 		return value, nil
 	}
+	if err := e.failed[name]; err != nil {
+		return nil, err
+	}
 	if e.conditionDepth >= maxResources {
 		return nil, longChain()
 	}
@@ -29,7 +32,8 @@ func (e *evaluator) condition(reference any) (any, error) {
 	value, err := e.truth(e.template.section("Conditions")[name])
 	e.conditionDepth--
 	if err != nil {
-		return nil, e.template.lines.locate(err, "Conditions", name)
+		e.failed[name] = e.template.lines.locate(err, "Conditions", name)
+		return nil, e.failed[name]
 	}
 	e.conditions[name] = value
 	return value, nil

@@ -18,10 +18,12 @@ type evaluator struct {
 	secrets int
 	// conditionDepth is the number of conditions under evaluation.
 	conditionDepth int
+	// failed holds the errors of conditions, because fold continues after an error.
+	failed map[string]error
 }
 
 func (s *Scope) evaluator(section string) *evaluator {
-	return &evaluator{Scope: s, section: section, budget: entryBudget}
+	return &evaluator{Scope: s, section: section, budget: entryBudget, failed: map[string]error{}}
 }
 
 func (e *evaluator) eval(value any) (any, error) {

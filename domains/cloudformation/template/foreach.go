@@ -87,6 +87,9 @@ func (e *evaluator) loop(result map[string]any, argument any, outer bindings) er
 	bound := bindings{}
 	maps.Copy(bound, outer)
 	for _, item := range items {
+		if err := e.budget.spend(len(identifier)); err != nil {
+			return err
+		}
 		bound[identifier] = item
 		if err := e.unrollInto(result, fragment, bound); err != nil {
 			return under(err, "2")

@@ -80,6 +80,9 @@ func (e *evaluator) toJSON(value any) (any, error) {
 	if !is[map[string]any](value) && !is[[]any](value) {
 		return nil, usageError("Fn::ToJsonString")
 	}
+	if size := minJSONSize(value); size > int(e.budget) {
+		return nil, e.budget.spend(size)
+	}
 	encoded, err := compactJSON(value)
 	return e.external(string(encoded), err)
 }

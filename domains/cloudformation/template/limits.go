@@ -1,5 +1,7 @@
 package template
 
+import "strings"
+
 // MaxBytes is AWS's limit on the size of a template, before and after its transforms.
 const MaxBytes = 1 << 20
 
@@ -23,6 +25,8 @@ const (
 	maxIncludes = 500
 	// valueCost is the number of bytes charged for each value, in addition to its text.
 	valueCost = 16
+	// objectCost is charged in addition for copying an object. The smallest map takes over 300 bytes.
+	objectCost = 128
 	// entryBudget covers decoding a document, or evaluating one resource or one other section.
 	entryBudget = 8 << 20
 	// templateBudget covers all resources together.
@@ -43,6 +47,9 @@ func (b *budget) spend(size int) error {
 
 // clone returns a deep copy.
 func (b *budget) clone(value any) (any, error) {
+	if is[map[string]any](value) {
+		*b -= objectCost
+	}
 	if err := b.spend(textSize(value)); err != nil {
 		return nil, err
 	}
@@ -50,4 +57,26 @@ func (b *budget) clone(value any) (any, error) {
 		value = toList(list)
 	}
 	return mapChildren(value, b.clone, b)
+}
+
+// minJSONSize returns a lower bound on the size of a value as JSON, in which a control character can take six bytes.
+func minJSONSize(value any) int {
+	text, _ := Text(value)
+	size := len(text)
+	for _, r := range text {
+		if r < ' ' && !strings.ContainsRune("\b\f\n\r\t", r) {
+			size += 5
+		}
+	}
+	switch value := value.(type) {
+	case map[string]any:
+		for key, member := range value {
+			size += minJSONSize(key) + minJSONSize(member)
+		}
+	case []any:
+		for _, item := range value {
+			size += minJSONSize(item)
+		}
+	}
+	return size
 }

@@ -86,9 +86,13 @@ func (t *Template) Expand(env Environment) ([]byte, error) {
 	if _, err := build(document, t.lines); err != nil {
 		return nil, err
 	}
+	tooLarge := newError("Template may not exceed %d bytes in size after its transforms.", MaxBytes)
+	if minJSONSize(document) > MaxBytes {
+		return nil, tooLarge
+	}
 	body, err := compactJSON(document)
 	if len(body) > MaxBytes {
-		return nil, newError("Template may not exceed %d bytes in size after its transforms.", MaxBytes)
+		return nil, tooLarge
 	}
 	return body, err
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/ec2/internal/core"
-	"github.com/mulgadc/spinifex/domains/ec2/vpc"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ec2"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
@@ -59,10 +58,8 @@ func (s *Service) retag(ctx context.Context, call *aws.Call, ids []string,
 	change := func(tags []resource.Tag) ([]resource.Tag, error) { return do(resource.ApplyStackTags(ctx, tags)) }
 	step := func(ids []string, rehearse bool) error {
 		_, err := core.Update(ctx, s.store, call, func(c *core.Change) (*core.None, error) {
-			for _, id := range ids {
-				if err := s.retagOne(c, id, change); err != nil {
-					return nil, err
-				}
+			if err := retagAll(ctx, c, ids, change); err != nil {
+				return nil, err
 			}
 			if !rehearse {
 				return &core.None{}, nil
@@ -84,29 +81,59 @@ func (s *Service) retag(ctx context.Context, call *aws.Call, ids []string,
 	return &core.None{}, nil
 }
 
-// retagOne changes the tags of one resource.
-func (s *Service) retagOne(c *core.Change, id string, do func([]resource.Tag) ([]resource.Tag, error)) error {
-	kind, ok := core.Kinds().OfID(id)
-	if !ok {
-		return aws.Errorf("InvalidID", "The ID '%s' is not valid", resource.Clip(id))
-	}
-	if kind.Type == api.ResourceTypeSecurityGroupRule {
-		group, i, err := vpc.NewChange(s.vpcService, c).EditRule(id)
+// retagAll decodes and encodes each record once, because many of the IDs can be rules of one large security group.
+func retagAll(ctx context.Context, c *core.Change, ids []string,
+	do func([]resource.Tag) ([]resource.Tag, error)) error {
+	edited := map[string]resource.Record{}
+	var order []resource.Record
+	for _, id := range ids {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		kind, recordID, err := recordOf(c.Records, id)
 		if err != nil {
 			return err
 		}
-		group.Rules[i].Tags, err = do(group.Rules[i].Tags)
-		c.Put(group)
-		return err
+		r, ok := edited[recordID]
+		if !ok {
+			if r, ok = c.Edit(c.Call.Account, kind, recordID).(resource.Record); !ok {
+				return core.NotFound(kind, id)
+			}
+			edited[recordID] = r
+			order = append(order, r)
+		}
+		tags := &r.Meta().Tags
+		if group, ok := r.(*ec2api.SecurityGroup); ok && id != group.ID {
+			i := slices.IndexFunc(group.Rules, func(rule ec2api.Rule) bool { return rule.ID == id })
+			tags = &group.Rules[i].Tags
+		}
+		if *tags, err = do(*tags); err != nil {
+			return err
+		}
 	}
-	r, ok := c.Edit(c.Call.Account, kind.Record, id).(resource.Record)
+	for _, r := range order {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		c.Put(r)
+	}
+	return nil
+}
+
+// recordOf returns the kind and ID of the record that stores a resource.
+func recordOf(snapshot *records.Snapshot, id string) (recordKind, recordID string, err error) {
+	kind, ok := core.Kinds().OfID(id)
 	if !ok {
-		return core.NotFound(kind.Record, id)
+		return "", "", aws.Errorf("InvalidID", "The ID '%s' is not valid", resource.Clip(id))
 	}
-	var err error
-	r.Meta().Tags, err = do(r.Meta().Tags)
-	c.Put(r)
-	return err
+	if kind.Type != api.ResourceTypeSecurityGroupRule {
+		return kind.Record, id, nil
+	}
+	group := records.FindBy[ec2api.SecurityGroup](snapshot, ec2api.ByRule.Is(id))
+	if group == nil {
+		return "", "", core.NotFound(kind.Record, id)
+	}
+	return ec2api.KindSecurityGroup, group.ID, nil
 }
 
 // eachTagged calls visit for every taggable resource.
@@ -139,20 +166,22 @@ func (s *Service) DescribeTags(ctx context.Context, call *aws.Call,
 	if err != nil {
 		return nil, err
 	}
-	all := []api.TagDescription{}
-	eachTagged(snapshot, func(id, typ string, tags []resource.Tag) {
-		for _, t := range tags {
-			all = append(all,
-				api.TagDescription{Key: new(t.Key), Value: new(t.Value), ResourceId: &id, ResourceType: &typ})
-		}
-	})
+	keys := map[string]bool{}
 	for i := range in.Filters { // an older spelling of "tag:<key>"
 		if key, ok := strings.CutPrefix(resource.Value(in.Filters[i].Name), "tag:"); ok {
-			all = slices.DeleteFunc(all, func(t api.TagDescription) bool { return *t.Key != key })
+			keys[key] = true
 			in.Filters[i].Name = new("value")
 		}
 	}
 	query := core.Query{Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
-	page, next, err := core.List(s.sealer, call, tagListing(), query, all)
+	pager := core.NewPager(s.sealer, call, tagListing(), query)
+	eachTagged(snapshot, func(id, typ string, tags []resource.Tag) {
+		for _, t := range tags {
+			if len(keys) == 0 || len(keys) == 1 && keys[t.Key] {
+				pager.Add(api.TagDescription{Key: new(t.Key), Value: new(t.Value), ResourceId: &id, ResourceType: &typ})
+			}
+		}
+	})
+	page, next, err := pager.Page()
 	return &api.DescribeTagsResult{Tags: page, NextToken: next}, err
 }

@@ -2,6 +2,7 @@ package route53
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/mulgadc/spinifex/foundation/aws"
@@ -82,17 +83,29 @@ func (s *Service) ListHostedZonesByVPC(ctx context.Context, call *aws.Call,
 	if err != nil {
 		return nil, err
 	}
-	claims, err := s.deps.Bucket.Heads(ctx, claimPrefix(vpc.ID))
+	limit, err := pageLimit(in.MaxItems, maxZonesPage)
 	if err != nil {
-		return nil, storeError("list hosted zones of", vpc.ID, err)
+		return nil, err
+	}
+	claims := map[string]string{} // keys by zone ID
+	for claim, err := range s.pointers.List(ctx, claimPrefix(vpc.ID)) {
+		if err != nil {
+			return nil, storeError("list hosted zones of", vpc.ID, err)
+		}
+		if claim.Value.Zone >= value(in.NextToken) {
+			claims[claim.Value.Zone] = claim.Key
+		}
 	}
 	var all []api.HostedZoneSummary
-	for _, claim := range claims {
-		z, _, err := s.pointedAt(ctx, claim.Key)
+	for _, id := range slices.Sorted(maps.Keys(claims)) {
+		if len(all) > limit { // the extra zone is the next token
+			break
+		}
+		z, _, err := s.pointedAt(ctx, claims[id])
 		if err != nil {
 			return nil, err
 		}
-		if z == nil {
+		if z == nil || z.ID != id {
 			continue
 		}
 		owner := &api.HostedZoneOwner{OwningAccount: &z.Account}

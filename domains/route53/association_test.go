@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -69,4 +70,27 @@ func TestZoneOfAService(t *testing.T) {
 	requireCode(t, "AccessDenied", err)
 	require.NoError(t, errors.Join(s.DeleteZone(ctx, alice, id), s.DeleteZone(ctx, alice, id)))
 	assert.Empty(t, c.keys(Bucket, claimPrefix(someVPC)))
+}
+
+func TestListHostedZonesByVPC_ReadsOnlyThePage(t *testing.T) {
+	s := newCloud(t).node("n1", withVPCs)
+	var ids []string
+	for _, name := range []string{"a", "b", "c", "d", "e"} {
+		zone := route53api.Zone{Account: alice, Reference: name, Name: name, VPC: someVPC, Principal: "a.test"}
+		id, err := s.EnsureZone(t.Context(), zone)
+		require.NoError(t, err)
+		ids = append(ids, id)
+	}
+	slices.Sort(ids)
+	for _, id := range []string{ids[0], ids[4]} {
+		_, err := s.deps.Bucket.Put(t.Context(), zoneKey(alice, id), []byte("unreadable"))
+		require.NoError(t, err)
+	}
+	require.NoError(t, s.deps.Bucket.Delete(t.Context(), zoneKey(alice, ids[2]))) // its claim stays
+	out, err := s.ListHostedZonesByVPC(t.Context(), call(alice),
+		&api.ListHostedZonesByVPCRequest{VPCId: new(someVPC), MaxItems: new("1"), NextToken: &ids[1]})
+	require.NoError(t, err)
+	require.Len(t, out.HostedZoneSummaries, 1)
+	assert.Equal(t, &ids[1], out.HostedZoneSummaries[0].HostedZoneId)
+	assert.Equal(t, &ids[3], out.NextToken)
 }

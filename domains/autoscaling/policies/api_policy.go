@@ -159,28 +159,25 @@ func (s *Service) DescribePolicies(ctx context.Context, call *aws.Call,
 				simpleScaling, stepScaling, targetTracking, predictiveScaling)
 		}
 	}
-	plans, err := s.plans(ctx, call, in.AutoScalingGroupName)
-	if err != nil {
-		return nil, err
-	}
 	list := listing{api.OpDescribePolicies, in.AutoScalingGroupName, in.PolicyNames, in.MaxRecords, in.NextToken}
-	var all []policy
-	for _, p := range plans {
+	types := slices.Compact(slices.Sorted(slices.Values(in.PolicyTypes)))
+	selected := func(p *plan) (all []policy) {
 		for _, candidate := range p.Policies {
 			spec := candidate.Spec
-			wantedType := len(in.PolicyTypes) == 0 || slices.Contains(in.PolicyTypes, *spec.PolicyType)
+			wantedType := len(types) == 0 || slices.Contains(types, *spec.PolicyType)
 			if wantedType && list.selects(*spec.PolicyName, *spec.PolicyARN) {
 				all = append(all, candidate)
 			}
 		}
+		return all
 	}
-	out := &api.PoliciesType{ScalingPolicies: []api.ScalingPolicy{}}
-	all, out.NextToken, err = page(s, call, list, all, func(p policy) string {
+	all, next, err := page(ctx, s, call, list, selected, func(p policy) string {
 		return *p.Spec.AutoScalingGroupName + ":" + *p.Spec.PolicyName
 	})
 	if err != nil {
 		return nil, err
 	}
+	out := &api.PoliciesType{ScalingPolicies: []api.ScalingPolicy{}, NextToken: next}
 	for _, p := range all {
 		spec := p.Spec
 		spec.StepAdjustments = append([]api.StepAdjustment{}, spec.StepAdjustments...)

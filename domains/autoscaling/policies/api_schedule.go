@@ -197,15 +197,10 @@ func (p *plan) deleteAction(name string) error {
 // DescribeScheduledActions lists the actions that will still run. StartTime is that of the next run.
 func (s *Service) DescribeScheduledActions(ctx context.Context, call *aws.Call,
 	in *api.DescribeScheduledActionsType) (*api.ScheduledActionsType, error) {
-	plans, err := s.plans(ctx, call, in.AutoScalingGroupName)
-	if err != nil {
-		return nil, err
-	}
 	list := listing{
 		api.OpDescribeScheduledActions, in.AutoScalingGroupName, in.ScheduledActionNames, in.MaxRecords, in.NextToken,
 	}
-	var all []api.ScheduledUpdateGroupAction
-	for _, p := range plans {
+	selected := func(p *plan) (all []api.ScheduledUpdateGroupAction) {
 		for _, a := range p.Actions {
 			outside := in.StartTime != nil && a.Next.Before(*in.StartTime) ||
 				in.EndTime != nil && a.Next.After(*in.EndTime)
@@ -214,8 +209,9 @@ func (s *Service) DescribeScheduledActions(ctx context.Context, call *aws.Call,
 				all = append(all, a.view(p.Group))
 			}
 		}
+		return all
 	}
-	all, next, err := page(s, call, list, all, func(a api.ScheduledUpdateGroupAction) string {
+	all, next, err := page(ctx, s, call, list, selected, func(a api.ScheduledUpdateGroupAction) string {
 		return *a.AutoScalingGroupName + ":" + *a.ScheduledActionName
 	})
 	return &api.ScheduledActionsType{ScheduledUpdateGroupActions: all, NextToken: next}, err

@@ -125,7 +125,8 @@ func storedSize(snap *records.Snapshot, id string) int {
 	return len(encoded)
 }
 
-// plans returns the plan of one group of the caller, or those of all groups. They must not be modified.
+// plans returns the plan of one group of the caller, or all plans in the order of listings. The latter can belong to
+// deleted groups. They must not be modified.
 func (s *Service) plans(ctx context.Context, call *aws.Call, name *string) ([]*plan, error) {
 	snap, err := s.records.Read(ctx, call.Account)
 	if err == nil {
@@ -142,16 +143,9 @@ func (s *Service) plans(ctx context.Context, call *aws.Call, name *string) ([]*p
 		}
 		return []*plan{p}, nil
 	}
-	var current []*plan
-	for p := range records.Each[plan](snap) {
-		_, err := s.groupOf(ctx, p)
-		if err == nil {
-			current = append(current, p)
-		} else if !errors.Is(err, autoscalingapi.ErrNoGroup) {
-			return nil, resource.StoreError(api.Service, err)
-		}
-	}
-	return current, nil
+	return slices.SortedFunc(records.Each[plan](snap), func(a, b *plan) int {
+		return cmp.Compare(a.Group+":", b.Group+":")
+	}), nil
 }
 
 // listing is what the two Describe operations have in common.
@@ -168,7 +162,14 @@ func (l listing) selects(name, arn string) bool {
 	return len(l.names) == 0 || slices.Contains(l.names, name) || slices.Contains(l.names, arn)
 }
 
-func page[T any](s *Service, call *aws.Call, l listing, items []T, key func(T) string) ([]T, *string, error) {
+// page returns a page of the items that selected finds in the plans. It reads only the groups that the page needs. A
+// key is the group's name, a colon and the item's name.
+func page[T any](ctx context.Context, s *Service, call *aws.Call, l listing, selected func(*plan) []T,
+	key func(T) string) ([]T, *string, error) {
+	plans, err := s.plans(ctx, call, l.group)
+	if err != nil {
+		return nil, nil, err
+	}
 	size := *cmp.Or(l.size, new(int32(defaultPage)))
 	switch {
 	case size < 1 || size > maxPage:
@@ -183,6 +184,29 @@ func page[T any](s *Service, call *aws.Call, l listing, items []T, key func(T) s
 		Token:     l.token,
 		Size:      int(size),
 		Code:      api.CodeInvalidNextToken,
+	}
+	var after string
+	if resource.Value(l.token) != "" {
+		if after, err = request.After(s.host.Sealer); err != nil {
+			return nil, nil, err
+		}
+	}
+	var items []T
+	for _, p := range plans {
+		if len(items) > request.Size {
+			break
+		}
+		found := slices.DeleteFunc(selected(p), func(item T) bool { return key(item) <= after })
+		if len(found) > 0 && l.group == nil {
+			_, err := s.groupOf(ctx, p)
+			if errors.Is(err, autoscalingapi.ErrNoGroup) {
+				continue
+			}
+			if err != nil {
+				return nil, nil, resource.StoreError(api.Service, err)
+			}
+		}
+		items = append(items, found...)
 	}
 	items, next, err := resource.Page(s.host.Sealer, request, items, key)
 	return append([]T{}, items...), next, err

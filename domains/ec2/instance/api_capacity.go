@@ -179,7 +179,7 @@ func (s *Service) DescribeCapacityReservations(ctx context.Context, call *aws.Ca
 		MaxResults: in.MaxResults,
 		NextToken:  in.NextToken,
 	}
-	page, next, err := core.List(s.deps.Sealer, call, l, query, core.Collect(v.Snapshot, query, v.capacityReservation))
+	page, next, err := core.ListRecords(s.deps.Sealer, call, l, query, v.Snapshot, v.capacityReservation)
 	return &api.DescribeCapacityReservationsResult{CapacityReservations: page, NextToken: next}, err
 }
 

@@ -251,15 +251,15 @@ func (s *Service) DescribeInstances(ctx context.Context, call *aws.Call,
 	if err != nil {
 		return nil, err
 	}
-	var all []listedInstance
+	query := core.Query{IDs: in.InstanceIds, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
+	pager := core.NewPager(s.deps.Sealer, call, instanceListing(), query)
 	literal := literalIDFilters(in.Filters)
 	for _, i := range named {
 		if len(in.InstanceIds) > 0 || !excludedByID(i, literal) {
-			all = append(all, listedInstance{v.instance(i), i.Reservation, i.Account})
+			pager.Add(listedInstance{v.instance(i), i.Reservation, i.Account})
 		}
 	}
-	query := core.Query{IDs: in.InstanceIds, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
-	page, next, err := core.List(s.deps.Sealer, call, instanceListing(), query, all)
+	page, next, err := pager.Page()
 	slices.SortFunc(page, func(a, b listedInstance) int {
 		return cmp.Or(cmp.Compare(a.Reservation, b.Reservation), cmp.Compare(*a.AmiLaunchIndex, *b.AmiLaunchIndex))
 	})

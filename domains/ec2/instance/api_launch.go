@@ -198,6 +198,9 @@ func (s *Service) sizeLaunch(ctx context.Context, call *aws.Call, l *launch) err
 		c.storage.UseKeys(volume.NewKeyring())
 		rehearsed = nil
 		for fit = 0; fit < l.count; fit++ {
+			if err := ctx.Err(); err != nil {
+				return nil, err
+			}
 			i, err := c.launchInstance(l, fit)
 			if err == nil {
 				err = c.CheckLimits(s.store.Snapshot(call.Account))

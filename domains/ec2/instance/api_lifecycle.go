@@ -29,6 +29,9 @@ func (s *Service) transition(ctx context.Context, call *aws.Call, ids []string,
 		return update(ctx, s, call, func(c *change) (*[]api.InstanceStateChange, error) {
 			var changes []api.InstanceStateChange
 			for _, id := range ids {
+				if err := ctx.Err(); err != nil {
+					return nil, err
+				}
 				i, err := core.Edit[ec2api.Instance](c.Change, &id)
 				if err != nil {
 					return nil, err

@@ -121,7 +121,7 @@ func (s *Service) DescribePlacementGroups(ctx context.Context, call *aws.Call,
 		Members: `group-arn=GroupArn group-id=GroupId group-name=GroupName spread-level=SpreadLevel state=State
 			strategy=Strategy`,
 	}
-	page, _, err := core.List(s.deps.Sealer, call, l, query, core.Collect(v.Snapshot, query, s.placementGroup))
+	page, _, err := core.ListRecords(s.deps.Sealer, call, l, query, v.Snapshot, s.placementGroup)
 	return &api.DescribePlacementGroupsResult{PlacementGroups: page}, err
 }
 

@@ -246,7 +246,7 @@ func (s *Service) DescribeSpotInstanceRequests(ctx context.Context, call *aws.Ca
 		MaxResults: in.MaxResults,
 		NextToken:  in.NextToken,
 	}
-	page, next, err := core.List(s.deps.Sealer, call, l, query, core.Collect(v.Snapshot, query, v.spotRequest))
+	page, next, err := core.ListRecords(s.deps.Sealer, call, l, query, v.Snapshot, v.spotRequest)
 	return &api.DescribeSpotInstanceRequestsResult{SpotInstanceRequests: page, NextToken: next}, err
 }
 

@@ -115,7 +115,7 @@ func (s *Service) DescribeLaunchTemplates(ctx context.Context, call *aws.Call,
 		Members:   "create-time=CreateTime launch-template-name=LaunchTemplateName",
 	}
 	query := core.Query{IDs: ids, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
-	page, next, err := core.List(s.deps.Sealer, call, l, query, core.Collect(v.Snapshot, query, launchTemplate))
+	page, next, err := core.ListRecords(s.deps.Sealer, call, l, query, v.Snapshot, launchTemplate)
 	return &api.DescribeLaunchTemplatesResult{LaunchTemplates: page, NextToken: next}, err
 }
 

@@ -66,18 +66,6 @@ func (s *Service) DescribeSnapshots(ctx context.Context, call *aws.Call,
 	}
 	who := audience{caller: call.Account, owners: in.OwnerIds, users: in.RestorableByUserIds}
 	query := core.Query{IDs: in.SnapshotIds, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
-	all := []api.Snapshot{}
-	for _, owner := range s.store.Snapshots() {
-		for r := range core.Candidates[ec2api.Snapshot](owner, query) {
-			restorers := ec2api.Sharing{
-				Public:   snapshotSharing(owner, r).Public,
-				Accounts: append([]string{r.Account}, r.Sharing.Accounts...),
-			}
-			if who.selects(r.Account, restorers) {
-				all = append(all, snapshotOf(call.Account, r))
-			}
-		}
-	}
 	l := resource.Listing[api.Snapshot]{
 		Operation: api.OpDescribeSnapshots,
 		Param:     "snapshotSet",
@@ -88,7 +76,19 @@ func (s *Service) DescribeSnapshots(ctx context.Context, call *aws.Call,
 			snapshot-id=SnapshotId start-time=StartTime status=State storage-tier=StorageTier volume-id=VolumeId
 			volume-size=VolumeSize`,
 	}
-	page, next, err := core.List(s.deps.Sealer, call, l, query, all)
+	pager := core.NewPager(s.deps.Sealer, call, l, query)
+	for _, owner := range s.store.Snapshots() {
+		for r := range core.Candidates[ec2api.Snapshot](owner, query) {
+			restorers := ec2api.Sharing{
+				Public:   snapshotSharing(owner, r).Public,
+				Accounts: append([]string{r.Account}, r.Sharing.Accounts...),
+			}
+			if who.selects(r.Account, restorers) {
+				pager.Add(snapshotOf(call.Account, r))
+			}
+		}
+	}
+	page, next, err := pager.Page()
 	return &api.DescribeSnapshotsResult{Snapshots: page, NextToken: next}, err
 }
 

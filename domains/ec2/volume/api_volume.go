@@ -86,7 +86,7 @@ func (s *Service) DescribeVolumes(ctx context.Context, call *aws.Call,
 			volume-type=VolumeType`,
 	}
 	query := core.Query{IDs: in.VolumeIds, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
-	page, next, err := core.List(s.deps.Sealer, call, l, query, core.Collect(v.Snapshot, query, s.volume))
+	page, next, err := core.ListRecords(s.deps.Sealer, call, l, query, v.Snapshot, s.volume)
 	return &api.DescribeVolumesResult{Volumes: page, NextToken: next}, err
 }
 

@@ -212,6 +212,8 @@ func (v *View) BlockDevices(instance string) []api.InstanceBlockDeviceMapping {
 
 // ModifyBlockDevices sets whether volumes of an instance are deleted with it.
 func (c *Change) ModifyBlockDevices(instance string, specs []api.InstanceBlockDeviceMappingSpecification) error {
+	volumes := c.view().volumes(instance)
+	wanted := map[string]bool{} // DeleteOnTermination by volume ID
 	for _, spec := range specs {
 		if spec.Ebs == nil || spec.NoDevice != nil || spec.VirtualName != nil {
 			return aws.Errorf("InvalidParameterCombination",
@@ -219,16 +221,20 @@ func (c *Change) ModifyBlockDevices(instance string, specs []api.InstanceBlockDe
 		}
 		device := resource.Value(spec.DeviceName)
 		matches := func(v *ec2api.Volume) bool {
-			return AttachedTo(instance)(v) && DeviceSlot(v.Attachment.Device) == DeviceSlot(device) &&
+			return DeviceSlot(v.Attachment.Device) == DeviceSlot(device) &&
 				(spec.Ebs.VolumeId == nil || *spec.Ebs.VolumeId == v.ID)
 		}
-		if records.First(c.Records, matches) == nil {
+		i := slices.IndexFunc(volumes, matches)
+		if i < 0 {
 			return aws.Errorf("InvalidInstanceAttributeValue", "No device is currently mapped at %s",
 				resource.Clip(device))
 		}
-		core.EditEach(c.Change, matches, func(v *ec2api.Volume) {
-			v.Attachment.DeleteOnTermination = *cmp.Or(spec.Ebs.DeleteOnTermination, new(true))
-		})
+		wanted[volumes[i].ID] = *cmp.Or(spec.Ebs.DeleteOnTermination, new(true))
 	}
+	named := func(v *ec2api.Volume) bool {
+		_, ok := wanted[v.ID]
+		return ok
+	}
+	core.EditEach(c.Change, named, func(v *ec2api.Volume) { v.Attachment.DeleteOnTermination = wanted[v.ID] })
 	return nil
 }

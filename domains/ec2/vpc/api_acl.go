@@ -134,8 +134,7 @@ func (s *Service) DescribeNetworkAcls(ctx context.Context, call *aws.Call,
 		return nil, err
 	}
 	query := core.Query{IDs: in.NetworkAclIds, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
-	page, next, err := core.List(s.deps.Sealer, call, aclListing(), query,
-		core.Collect(v.Snapshot, query, v.networkACL))
+	page, next, err := core.ListRecords(s.deps.Sealer, call, aclListing(), query, v.Snapshot, v.networkACL)
 	return &api.DescribeNetworkAclsResult{NetworkAcls: page, NextToken: next}, err
 }
 

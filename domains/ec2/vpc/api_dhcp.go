@@ -61,8 +61,7 @@ func (s *Service) DescribeDhcpOptions(ctx context.Context, call *aws.Call,
 		return nil, err
 	}
 	query := core.Query{IDs: in.DhcpOptionsIds, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
-	page, next, err := core.List(s.deps.Sealer, call, dhcpListing(), query,
-		core.Collect(v.Snapshot, query, v.dhcpOptions))
+	page, next, err := core.ListRecords(s.deps.Sealer, call, dhcpListing(), query, v.Snapshot, v.dhcpOptions)
 	return &api.DescribeDhcpOptionsResult{DhcpOptions: page, NextToken: next}, err
 }
 

@@ -111,8 +111,7 @@ func (s *Service) DescribeVpcEndpoints(ctx context.Context, call *aws.Call,
 		return nil, err
 	}
 	query := core.Query{IDs: in.VpcEndpointIds, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
-	page, next, err := core.List(s.deps.Sealer, call, endpointListing(), query,
-		core.Collect(v.Snapshot, query, v.endpoint))
+	page, next, err := core.ListRecords(s.deps.Sealer, call, endpointListing(), query, v.Snapshot, v.endpoint)
 	return &api.DescribeVpcEndpointsResult{VpcEndpoints: page, NextToken: next}, err
 }
 

@@ -69,7 +69,7 @@ func (s *Service) DescribeFlowLogs(ctx context.Context, call *aws.Call,
 			"log-group-name=LogGroupName resource-id=ResourceId traffic-type=TrafficType",
 	}
 	query := core.Query{IDs: in.FlowLogIds, Filters: in.Filter, MaxResults: in.MaxResults, NextToken: in.NextToken}
-	page, next, err := core.List(s.deps.Sealer, call, l, query, core.Collect(v.Snapshot, query, v.flowLog))
+	page, next, err := core.ListRecords(s.deps.Sealer, call, l, query, v.Snapshot, v.flowLog)
 	return &api.DescribeFlowLogsResult{FlowLogs: page, NextToken: next}, err
 }
 

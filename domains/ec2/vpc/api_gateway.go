@@ -54,8 +54,8 @@ func (s *Service) DescribeInternetGateways(ctx context.Context, call *aws.Call,
 		MaxResults: in.MaxResults,
 		NextToken:  in.NextToken,
 	}
-	page, next, err := core.List(s.deps.Sealer, call, internetGatewayListing(), query,
-		core.Collect(v.Snapshot, query, v.internetGateway))
+	page, next, err := core.ListRecords(s.deps.Sealer, call, internetGatewayListing(), query,
+		v.Snapshot, v.internetGateway)
 	return &api.DescribeInternetGatewaysResult{InternetGateways: page, NextToken: next}, err
 }
 
@@ -188,7 +188,7 @@ func (s *Service) DescribeEgressOnlyInternetGateways(ctx context.Context, call *
 		MaxResults: in.MaxResults,
 		NextToken:  in.NextToken,
 	}
-	page, next, err := core.List(s.deps.Sealer, call, l, query, core.Collect(v.Snapshot, query, v.egressOnlyGateway))
+	page, next, err := core.ListRecords(s.deps.Sealer, call, l, query, v.Snapshot, v.egressOnlyGateway)
 	return &api.DescribeEgressOnlyInternetGatewaysResult{EgressOnlyInternetGateways: page, NextToken: next}, err
 }
 

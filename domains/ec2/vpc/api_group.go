@@ -73,9 +73,11 @@ func (s *Service) DescribeSecurityGroups(ctx context.Context, call *aws.Call,
 		return nil, err
 	}
 	query := core.Query{IDs: in.GroupIds, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
-	var all []api.SecurityGroup
+	pager := core.NewPager(s.deps.Sealer, call, groupListing(v), query)
 	if len(in.GroupNames) == 0 {
-		all = core.Collect(v.Snapshot, query, v.securityGroup)
+		for g := range core.Candidates[ec2api.SecurityGroup](v.Snapshot, query) {
+			pager.Add(v.securityGroup(g))
+		}
 	}
 	vpc := resource.Value(ec2api.DefaultVPC(v.Snapshot))
 	named := map[string]bool{} // by ID
@@ -87,10 +89,10 @@ func (s *Service) DescribeSecurityGroups(ctx context.Context, call *aws.Call,
 		}
 		if !named[g.ID] {
 			named[g.ID] = true
-			all = append(all, v.securityGroup(g))
+			pager.Add(v.securityGroup(g))
 		}
 	}
-	page, next, err := core.List(s.deps.Sealer, call, groupListing(v), query, all)
+	page, next, err := pager.Page()
 	return &api.DescribeSecurityGroupsResult{SecurityGroups: page, NextToken: next}, err
 }
 

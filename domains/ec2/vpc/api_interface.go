@@ -185,8 +185,7 @@ func (s *Service) DescribeNetworkInterfaces(ctx context.Context, call *aws.Call,
 		MaxResults: in.MaxResults,
 		NextToken:  in.NextToken,
 	}
-	page, next, err := core.List(s.deps.Sealer, call, interfaceListing(), query,
-		core.Collect(v.Snapshot, query, v.NetworkInterface))
+	page, next, err := core.ListRecords(s.deps.Sealer, call, interfaceListing(), query, v.Snapshot, v.NetworkInterface)
 	return &api.DescribeNetworkInterfacesResult{NetworkInterfaces: page, NextToken: next}, err
 }
 

@@ -100,8 +100,7 @@ func (s *Service) DescribeRouteTables(ctx context.Context, call *aws.Call,
 		return nil, err
 	}
 	query := core.Query{IDs: in.RouteTableIds, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
-	page, next, err := core.List(s.deps.Sealer, call, routeTableListing(), query,
-		core.Collect(v.Snapshot, query, v.routeTable))
+	page, next, err := core.ListRecords(s.deps.Sealer, call, routeTableListing(), query, v.Snapshot, v.routeTable)
 	return &api.DescribeRouteTablesResult{RouteTables: page, NextToken: next}, err
 }
 

@@ -39,19 +39,19 @@ func (s *Service) DescribeSecurityGroupRules(ctx context.Context, call *aws.Call
 	if err != nil {
 		return nil, err
 	}
-	all := []api.SecurityGroupRule{}
-	for g := range v.groupsWithRules(in) {
-		for _, r := range g.Rules {
-			all = append(all, s.apiRule(g, r))
-		}
-	}
 	query := core.Query{
 		IDs:        in.SecurityGroupRuleIds,
 		Filters:    in.Filters,
 		MaxResults: in.MaxResults,
 		NextToken:  in.NextToken,
 	}
-	page, next, err := core.List(s.deps.Sealer, call, ruleListing(), query, all)
+	pager := core.NewPager(s.deps.Sealer, call, ruleListing(), query)
+	for g := range v.groupsWithRules(in) {
+		for _, r := range g.Rules {
+			pager.Add(s.apiRule(g, r))
+		}
+	}
+	page, next, err := pager.Page()
 	return &api.DescribeSecurityGroupRulesResult{SecurityGroupRules: page, NextToken: next}, err
 }
 
@@ -294,20 +294,6 @@ func (s *Service) revoke(ctx context.Context, call *aws.Call, in ruleRequest) (*
 		c.Put(group)
 		return out, nil
 	})
-}
-
-// EditRule returns an editable copy of a rule's security group and the rule's index in it.
-func (c *Change) EditRule(id string) (*ec2api.SecurityGroup, int, error) {
-	has := func(r ec2api.Rule) bool { return r.ID == id }
-	found := records.FindBy[ec2api.SecurityGroup](c.Records, ec2api.ByRule.Is(id))
-	if found == nil {
-		return nil, 0, ruleNotFound(id)
-	}
-	group, err := core.Edit[ec2api.SecurityGroup](c.Change, &found.ID)
-	if err != nil {
-		return nil, 0, err
-	}
-	return group, slices.IndexFunc(group.Rules, has), nil
 }
 
 // ModifySecurityGroupRules changes all the rules of a request, or none. The rules keep their IDs.

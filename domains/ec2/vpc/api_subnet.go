@@ -91,7 +91,7 @@ func (s *Service) DescribeSubnets(ctx context.Context, call *aws.Call,
 		return nil, err
 	}
 	query := core.Query{IDs: in.SubnetIds, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
-	page, next, err := core.List(s.deps.Sealer, call, subnetListing(), query, core.Collect(v.Snapshot, query, v.subnet))
+	page, next, err := core.ListRecords(s.deps.Sealer, call, subnetListing(), query, v.Snapshot, v.subnet)
 	return &api.DescribeSubnetsResult{Subnets: page, NextToken: next}, err
 }
 

@@ -80,7 +80,7 @@ func (s *Service) DescribeVpcs(ctx context.Context, call *aws.Call,
 		return nil, err
 	}
 	query := core.Query{IDs: in.VpcIds, Filters: in.Filters, MaxResults: in.MaxResults, NextToken: in.NextToken}
-	page, next, err := core.List(s.deps.Sealer, call, vpcListing(), query, core.Collect(v.Snapshot, query, v.vpc))
+	page, next, err := core.ListRecords(s.deps.Sealer, call, vpcListing(), query, v.Snapshot, v.vpc)
 	return &api.DescribeVpcsResult{Vpcs: page, NextToken: next}, err
 }
 

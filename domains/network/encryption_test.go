@@ -270,3 +270,25 @@ func TestKeyRevocations_RetriedUntilApplied(t *testing.T) {
 	require.False(t, survives(t.Context()))
 	require.True(t, survives(t.Context()), "a host with a new certificate keeps its key")
 }
+
+func TestEncryption_IsolationWithoutTheStore(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		c, encrypter := newCloud(t), &fakeEncrypter{}
+		s, _ := c.encryptingHost(1, encrypter)
+		_, err := c.changeEncryption(EncryptionChange{Enable: true})
+		require.NoError(t, err)
+		fake := s.deps.Driver.(namedDriver).Driver.(*fakeDriver)
+		c.wire.setCut(t, true)
+		for _, fault := range []error{netdriver.ErrUnprotected, nil} {
+			encrypter.mu.Lock()
+			encrypter.fault = fault
+			encrypter.mu.Unlock()
+			testkit.Eventually(t, 30*time.Second, func() (bool, string) {
+				fake.mu.Lock()
+				defer fake.mu.Unlock()
+				return fake.host.Isolated == (fault != nil), fmt.Sprint("unchanged with the fault ", fault)
+			})
+		}
+		c.wire.setCut(t, false)
+	})
+}

@@ -84,6 +84,8 @@ type Service struct {
 	publicLoaded bool
 	// tunnelUnpublished means that the last write of the node's Tunnel record failed.
 	tunnelUnpublished bool
+	// isolationFailed means that the last updateIsolation failed.
+	isolationFailed bool
 
 	// driving guards the driver and the fields that follow. Unlike turn, it is never held while waiting for the store.
 	driving sync.Mutex
@@ -218,6 +220,7 @@ func (s *Service) give() { <-s.turn }
 
 // converge is one pass. Without complete records it changes nothing, or removes nothing.
 func (s *Service) converge(ctx context.Context, look bool) (*Snapshot, error) {
+	s.updateIsolation(ctx)
 	now, err := s.view.Read(ctx)
 	if err != nil {
 		return nil, err

@@ -68,8 +68,8 @@ func NewTunnels(driver netdriver.Encrypter, dir string, log *slog.Logger) *Tunne
 	return t
 }
 
-// Restore applies the saved state, and reports whether there are tunnels. Call it before creating any VPC, and create
-// none after an error.
+// Restore applies the saved state, and reports whether there are tunnels. Call it before creating any VPC. After an
+// error, the VPCs must be isolated from other hosts.
 func (t *Tunnels) Restore() (encrypted bool, err error) {
 	text, err := privatefile.Read(filepath.Join(t.dir, tunnelStateFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -120,6 +120,13 @@ func (t *Tunnels) currentStage() netdriver.EncryptionStage {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.stage
+}
+
+// unprotected reports whether encryption is on and plain traffic is not blocked.
+func (t *Tunnels) unprotected() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.stage == netdriver.EncryptionOn && errors.Is(t.err, netdriver.ErrUnprotected)
 }
 
 // set applies a stage and peers if they are new. It fails only if encryption is on and plain traffic is not blocked;

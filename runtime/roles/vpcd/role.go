@@ -133,11 +133,10 @@ func (r *Role) RestoreGuests(ctx context.Context, services []string) *Guests {
 }
 
 func (r *Role) restore(ctx context.Context, inside netdriver.Inside) (err error) {
-	encrypted := false
+	var encrypted, isolated bool
 	if r.tunnels != nil {
-		if encrypted, err = r.tunnels.Restore(); err != nil {
-			return err
-		}
+		encrypted, err = r.tunnels.Restore()
+		isolated = err != nil // Tunnels has logged it, and guests still need DNS and their metadata
 	}
 	state, err := cluster.ReadState(r.cfg.Node.DataDir)
 	if err != nil {
@@ -152,6 +151,7 @@ func (r *Role) restore(ctx context.Context, inside netdriver.Inside) (err error)
 	}
 	host.GuestAPI = r.guestAPIEnabled(snapshot.Defaults())
 	host.Encrypted = encrypted
+	host.Isolated = isolated
 	created, err := network.Restore(ctx, r.driver, inside, host)
 	r.guests.Update(host, snapshot)
 	r.log.Info("serving guests from the host's last snapshot", "vpcs", len(host.VPCs), "networks_made", created)

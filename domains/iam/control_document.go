@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"unicode/utf16"
 	"unicode/utf8"
 
@@ -15,6 +16,9 @@ import (
 // maxControlDocument is the most characters of a service control policy, without white space.
 const maxControlDocument = 10240
 
+// principalPath matches the place of a syntax error about a statement's principal.
+var principalPath = regexp.MustCompile(`^Statement(\[\d+\])?\.(Not)?Principal$`)
+
 // controlDocument validates the file of a service control policy, and returns its text without white space.
 func controlDocument(file []byte) (string, error) {
 	text := withoutBOM(file)
@@ -22,6 +26,10 @@ func controlDocument(file []byte) (string, error) {
 		return "", errors.New("invalid policy: the file must be UTF-8, or UTF-16 with a byte order mark")
 	}
 	if _, err := policy.Parse(string(text), policy.Identity); err != nil {
+		if syntax, ok := errors.AsType[*policy.SyntaxError](err); ok && principalPath.MatchString(syntax.Path) {
+			syntax.Reason = "a service control policy cannot specify a principal; " +
+				"to limit a statement to some users or roles, use a condition on aws:PrincipalArn"
+		}
 		return "", fmt.Errorf("invalid policy: %w", err)
 	}
 	var compact bytes.Buffer

@@ -17,6 +17,7 @@ func TestRotate_EveryService(t *testing.T) {
 	t.Parallel()
 	n := cloud.Start(t, cloud.Options{Binary: binary, Env: fixture.Env()})
 	fixture.Fill(t, n)
+	access := fixture.AddAccess(t, n)
 	createBucket(t, n)
 	require.NoError(t, putSecrets(n.Session(), "before"))
 	require.NoError(t, putObject(n.Session(), "before"))
@@ -41,6 +42,7 @@ func TestRotate_EveryService(t *testing.T) {
 	require.Equal(t, parameter.Description, stored.Parameters[0].Description, "users' text must not change")
 	require.NoError(t, checkSecrets(n.Session(), "before"))
 	require.NoError(t, useSession(n, oldSession), "the grace period is not over")
+	access.CheckSignIns(t, n)
 
 	second := rotate(t, n, "--grace", "0")
 	require.Empty(t, recordsUnder(t, n, first.Key))
@@ -52,6 +54,7 @@ func TestRotate_EveryService(t *testing.T) {
 		require.NoError(t, checkSecrets(n.Session(), name))
 		require.NoError(t, checkObject(n.Session(), name))
 	}
+	access.Check(t, n)
 	fixture.Change(t, n)
 	refused(t, n, "expected 0 or a positive duration", "keys", "rotate", "--grace", "-1h")
 
@@ -67,6 +70,7 @@ func TestRotate_EveryService(t *testing.T) {
 
 	withNewFile := cloud.New(t, cloud.Options{Binary: binary, SealingKey: newFile, Env: fixture.Env()})
 	restore(t, withNewFile, oldBackup)
+	access.Check(t, withNewFile)
 	require.NoError(t, checkSecrets(withNewFile.Session(), "before"))
 	require.Equal(t, left, recordsUnder(t, withNewFile, oldKey), "a restore must not bring back the old key")
 	require.Equal(t, second.Key, currentKey(t, withNewFile))

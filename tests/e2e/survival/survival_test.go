@@ -31,7 +31,9 @@ func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 func TestEveryService(t *testing.T) {
 	alone := cloud.Start(t, options("laptop"))
 	fixture.Fill(t, alone)
+	access := fixture.AddAccess(t, alone)
 	want := observe(t, alone)
+	want.access = access
 	t.Run("Coverage", func(t *testing.T) { checkCoverage(t, alone, want) })
 
 	t.Run("Backup", func(t *testing.T) {
@@ -125,6 +127,7 @@ func awaitCopies(t *testing.T, node *cloud.Node) {
 
 // state is what clients and operators see of a cloud.
 type state struct {
+	access *fixture.Access
 	reads  []fixture.Read
 	events []auditlog.Event
 	// stateChanges are the events that services have emitted.
@@ -157,6 +160,8 @@ func (s state) check(t *testing.T, cluster ...*cloud.Node) {
 		{Service: "logs", Operation: "DescribeLogStreams", Member: "logStreams+", Reason: queried},
 		{Service: "logs", Operation: "FilterLogEvents", Member: "events+", Reason: queried},
 	}}.Check(t, node, s.reads)
+	s.access.Check(t, node)
+	s.access.CheckSignIns(t, node)
 	assert.Subset(t, auditEvents(t, node), s.events)
 	assert.Subset(t, decode[[]any](t, node, "events"), s.stateChanges)
 	for file, content := range s.blobs {

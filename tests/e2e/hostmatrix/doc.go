@@ -5,5 +5,5 @@
 //     and with -full also Debian unstable, which shows what Ubuntu gets next. The kernel is the host's.
 //   - TestReplicatedVolumes (-full) does the same with three nodes and Ceph.
 //   - TestStockHost (-deb FILE) installs the package on a booted, emulated Debian 13, and reboots it.
-//   - TestKernelWireGuard (-wireguard) tests network encryption on that host's kernel.
+//   - TestKernelWireGuard (-wireguard) tests network encryption on that host's kernel, and wireguard-go under systemd.
 package hostmatrix

@@ -22,7 +22,7 @@ func newSelftest(a *app) *cobra.Command {
 		Args:  cobra.NoArgs,
 		Long: `Use the cloud in a temporary account, on every node, and print a line for each check, with the cause
 and the remedy of a failure. What a node is not set up for is skipped. The command needs no images
-and no internet access, and deletes the account afterwards.
+and no internet access, except to a provider of single sign-on, and deletes the account afterwards.
 
 Run it on a node, as the user who runs spinifex. The exit status is 1 if a check failed.`,
 		Example: "  spinifex selftest\n  spinifex selftest --only function,task --output json",

@@ -135,17 +135,6 @@ func (d *Directory) applyControls(v *view, e kvstore.Entry) {
 	}
 }
 
-// controlsOf is controls.of, but also exempts the self-test's temporary account, which belongs to the operator.
-func (v *view) controlsOf(account string) ([][]policy.Source, error) {
-	levels, err := v.controls.of(account)
-	if levels != nil {
-		if a := v.accounts[accountKey(account)]; a != nil && !a.Expires.IsZero() {
-			return nil, nil
-		}
-	}
-	return levels, err
-}
-
 func (s *Service) readControls(ctx context.Context) (*controlRecord, error) {
 	record, _, err := s.controls.Get(ctx, controlKey)
 	if errors.Is(err, kvstore.ErrNotFound) {

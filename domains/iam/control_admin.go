@@ -74,23 +74,31 @@ func (s *Service) CreateControlPolicy(ctx context.Context, name string, file []b
 		return fmt.Errorf("policy name %q: expected 1 to 128 letters, digits and the characters _.-",
 			resource.Clip(name))
 	}
-	document, err := controlDocument(file)
+	p, err := s.newControlPolicy(ctx, name, file)
 	if err != nil {
 		return err
 	}
-	organization, err := s.Organization(ctx)
-	if err != nil {
-		return err
-	}
-	id := "p-" + strings.ToLower(rand.Text()[:8])
-	arn := organizationARN("policy/" + organization.ID + "/service_control_policy/" + id)
 	return s.changeControls(ctx, func(r *controlRecord) error {
 		if _, err := r.find(name); err == nil || isFullAccess(name) {
 			return fmt.Errorf("service control policy %s already exists: update it, or choose another name", name)
 		}
-		r.Policies = append(r.Policies, ControlPolicy{Name: name, ARN: arn, Document: document, Targets: []string{}})
+		r.Policies = append(r.Policies, p)
 		return nil
 	})
+}
+
+func (s *Service) newControlPolicy(ctx context.Context, name string, file []byte) (ControlPolicy, error) {
+	document, err := controlDocument(file)
+	if err != nil {
+		return ControlPolicy{}, err
+	}
+	organization, err := s.Organization(ctx)
+	if err != nil {
+		return ControlPolicy{}, err
+	}
+	id := "p-" + strings.ToLower(rand.Text()[:8])
+	arn := organizationARN("policy/" + organization.ID + "/service_control_policy/" + id)
+	return ControlPolicy{Name: name, ARN: arn, Document: document, Targets: []string{}}, nil
 }
 
 // UpdateControlPolicy replaces a policy's document for all its targets.
@@ -210,6 +218,9 @@ func (s *Service) removeControlTarget(ctx context.Context, account string) error
 		for i := range r.Policies {
 			r.Policies[i].Targets = withMember(r.Policies[i].Targets, account, false)
 		}
+		r.Policies = slices.DeleteFunc(r.Policies, func(p ControlPolicy) bool {
+			return p.Name == temporaryControlName(account) && len(p.Targets) == 0
+		})
 		return nil
 	})
 	if err != nil && !errors.Is(err, kvstore.ErrNotFound) {

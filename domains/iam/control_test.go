@@ -193,3 +193,31 @@ func TestActive_UnknownAccount(t *testing.T) {
 	assert.True(t, r.d.Active(r.team.Account))
 	assert.False(t, r.d.Active("999999999999"))
 }
+
+func TestLimitTemporaryAccount(t *testing.T) {
+	r, ctx := newControlRig(t), t.Context()
+	r.attach("everybody", AllAccounts, `"Effect":"Deny","Action":"sns:*"`)
+	before := testkit.Must(r.s.readControls(ctx))(t)
+	temporary := r.callOf(r.s.CreateTemporaryAccount(ctx, "selftest", time.Hour))
+	file := controlFile(`"Effect":"Deny","Action":"sqs:*"`)
+	assert.ErrorIs(t, r.s.LimitTemporaryAccount(ctx, r.team.Account, file), ErrAccountState)
+	for range 2 {
+		require.NoError(t, r.s.LimitTemporaryAccount(ctx, temporary.Account, file))
+	}
+	assert.Len(t, testkit.Must(r.s.readControls(ctx))(t).Policies, 2)
+	assert.ErrorContains(t, r.may(temporary, "sqs:SendMessage"), explicitControl)
+	assert.NoError(t, r.may(temporary, "sns:Publish"))
+	assert.NoError(t, r.may(r.team, "sqs:SendMessage"))
+
+	testkit.Must(r.s.removeAccount(ctx, temporary.Account))(t)
+	assert.Equal(t, before, testkit.Must(r.s.readControls(ctx))(t))
+}
+
+func TestControlDocument_Principal(t *testing.T) {
+	for _, element := range []string{"Principal", "NotPrincipal"} {
+		file := `{"Statement":[{"Effect":"Deny","Action":"*","Resource":"*","` + element + `":"*"}]}`
+		_, err := controlDocument([]byte(file))
+		assert.ErrorContains(t, err, "Statement[0]."+element+" (line 1")
+		assert.ErrorContains(t, err, "a service control policy cannot specify a principal")
+	}
+}

@@ -32,6 +32,9 @@ func allChecks() []check {
 			"check spinifex ceph status and the packages in docs/ops/ceph.md; " + seeLog},
 		{"network", (*session).checkNetwork,
 			"check spinifex network hosts, and the firewall and the MTU between the nodes (docs/ops/network.md)"},
+		{"mfa", (*session).checkMFA, "check that the nodes' clocks agree, and spinifex keys status; " + seeLog},
+		{"organization", (*session).checkOrganization, "check spinifex scp list; " + seeLog},
+		{"sign-on", (*session).checkSignOn, "run spinifex sso status on the node (docs/ops/sso.md); " + seeLog},
 	}
 }
 

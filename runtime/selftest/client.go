@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"encoding/xml"
+	"errors"
 	"fmt"
 	"html"
 	"io"
@@ -15,6 +16,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/aws/models"
@@ -44,15 +46,16 @@ var protocols = map[string]models.Metadata{
 	"ecs": {JSONVersion: "1.1", TargetPrefix: "AmazonEC2ContainerServiceV20141113"},
 	"sqs": {JSONVersion: "1.0", TargetPrefix: "AmazonSQS"},
 
-	"cloudtrail": {JSONVersion: "1.1", TargetPrefix: "com.amazonaws.cloudtrail.v20131101.CloudTrail_20131101"},
+	"cloudtrail":    {JSONVersion: "1.1", TargetPrefix: "com.amazonaws.cloudtrail.v20131101.CloudTrail_20131101"},
+	"organizations": {JSONVersion: "1.1", TargetPrefix: "AWSOrganizationsV20161128"},
 }
 
-// client sends signed requests to one gateway. It stands in for AWS's SDK, which would add tens of megabytes.
+// client sends requests to one gateway. It stands in for AWS's SDK, which would add tens of megabytes.
 type client struct {
 	http     *http.Client
 	endpoint string
 	region   string
-	keys     sigv4.Credentials
+	keys     sigv4.Credentials // empty for unsigned requests
 	// upgrading is true if the nodes run different releases.
 	upgrading bool
 }
@@ -122,7 +125,9 @@ func (c *client) send(
 		for name, value := range header {
 			req.Header.Set(name, value)
 		}
-		sigv4.Sign(req, body, service, c.region, time.Now(), c.keys)
+		if c.keys.AccessKeyID != "" {
+			sigv4.Sign(req, body, service, c.region, time.Now(), c.keys)
+		}
 		resp, err := c.http.Do(req)
 		if err != nil {
 			return err
@@ -199,4 +204,15 @@ func during(step string, err error) error {
 		return nil
 	}
 	return fmt.Errorf("%s: %w", step, err)
+}
+
+// expectDenial returns nil if a call's error contains the reason, and otherwise what happened instead.
+func expectDenial(err error, reason string) error {
+	switch {
+	case err == nil:
+		return errors.New("a call that must be denied was allowed")
+	case strings.Contains(err.Error(), reason):
+		return nil
+	}
+	return err
 }

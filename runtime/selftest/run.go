@@ -14,6 +14,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/sigv4"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/runtime/operator"
 )
@@ -53,6 +54,8 @@ type session struct {
 	machines machinesapi.Machines
 	http     *http.Client
 
+	enabledFormats func(context.Context) ([]formats.Feature, error)
+
 	targets []*target
 	// hasCeph is true if new volumes are replicated.
 	hasCeph bool
@@ -69,12 +72,16 @@ type session struct {
 	function       func() (*function, error)
 	ecsInstances   func() (arnByNode map[string]string, err error)
 	instances      func() (byNode map[string]*instance, err error)
+
+	controlPolicy    func() error
+	identityProvider func() error
 }
 
 // Run runs the checks, after any other run has ended. It returns an error only if it could not begin, or if ctx ended.
 // It cleans up in those cases too.
 func Run(ctx context.Context, cfg *config.Config, conn *messaging.Conn, opts Options) (report *Report, err error) {
 	s := &session{Options: opts, cfg: cfg, conn: conn}
+	s.enabledFormats = s.readFormats
 	if s.accounts, err = operator.OpenAccounts(cfg, conn); err != nil {
 		return nil, err
 	}
@@ -150,6 +157,8 @@ func (s *session) runChecks(ctx context.Context, checks []check) []Result {
 	s.function = once(ctx, s.createFunction)
 	s.ecsInstances = once(ctx, s.createCluster)
 	s.instances = once(ctx, s.launchInstances)
+	s.controlPolicy = sync.OnceValue(func() error { return s.attachControlPolicy(ctx) })
+	s.identityProvider = sync.OnceValue(func() error { return s.testIdentityProvider(ctx) })
 
 	if len(s.Only) > 0 {
 		checks = slices.DeleteFunc(checks, func(c check) bool { return !slices.Contains(s.Only, c.name) })

@@ -29,7 +29,7 @@ func TestPrograms(t *testing.T) {
 			n := lab.Nodes[0]
 			requireSystem(t, lab, suite, "runc", "qemu-utils", "cryptsetup-bin")
 
-			assert.Equal(t, []string{"n1/replicated-volume", "n1/network"}, selftest(t, n))
+			assert.Equal(t, []string{"n1/replicated-volume", "n1/network", "n1/sign-on"}, selftest(t, n))
 			invokeRuntimes(t, lambdalab.Attach(t, lab, binary))
 			awaitHealthy(t, n)
 		})
@@ -50,7 +50,7 @@ func TestReplicatedVolumes(t *testing.T) {
 				r := n.Spinifex("ceph", "enable", "--osd", filepath.Join(disks, "{node}.osd:4G"))
 				return r.Status == 0, r.Stdout + r.Stderr
 			})
-			assert.Empty(t, selftest(t, n))
+			assert.Equal(t, []string{"n1/sign-on", "n2/sign-on", "n3/sign-on"}, selftest(t, n))
 		})
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/mulgadc/spinifex/internal/machinelab"
 	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/internal/testkit"
+	"github.com/mulgadc/spinifex/tests/fixture"
 )
 
 var (
@@ -97,9 +98,10 @@ func TestOneNode(t *testing.T) {
 	r := selftest(t, n)
 	assert.True(t, r.Passed)
 	assert.Equal(t,
-		"n1/object n1/message n1/trail n1/name n1/function n1/task n1/instance n1/volume n1/encrypted-volume",
+		"n1/object n1/message n1/trail n1/name n1/function n1/task n1/instance n1/volume n1/encrypted-volume "+
+			"n1/mfa n1/organization",
 		r.with("passed"))
-	assert.Equal(t, "n1/replicated-volume n1/network", r.with("skipped"))
+	assert.Equal(t, "n1/replicated-volume n1/network n1/sign-on", r.with("skipped"))
 	assert.Equal(t, 2, activeAccounts(t, n), "the operator's account of the same name stays")
 	assert.Zero(t, liveMachines(t, n))
 	assert.NotContains(t, operate(t, n, "images", "ls"), r.Account)
@@ -114,9 +116,15 @@ func TestWithoutRoot(t *testing.T) {
 	n := cloud.Start(t, cloud.Options{
 		Binary: binary, Command: []string{"unshare", "--map-user=1000", "--map-group=1000"},
 	})
+	access := fixture.AddAccess(t, n)
 	r := selftest(t, n)
 	assert.True(t, r.Passed)
-	assert.Equal(t, "n1/object n1/message n1/trail n1/name", r.with("passed"))
+	assert.Equal(t, "n1/object n1/message n1/trail n1/name n1/mfa n1/organization n1/sign-on", r.with("passed"))
+	assert.NotContains(t, operate(t, n, "scp", "list", access.Account), "selftest")
+	access.CheckSignIns(t, n)
+
+	access.Provider.Close()
+	assert.Equal(t, "n1/sign-on", selftest(t, n, "--only", "sign-on").with("failed"))
 }
 
 func TestOtherSettings(t *testing.T) {
@@ -124,7 +132,8 @@ func TestOtherSettings(t *testing.T) {
 	n := machinelab.Start(t, machinelab.Options{Binary: binary, Apart: true}).Nodes[0]
 	r := selftest(t, n)
 	assert.True(t, r.Passed)
-	assert.Equal(t, "n1/name n1/replicated-volume n1/network", r.with("skipped"), "the lab has no DNS server")
+	assert.Equal(t, "n1/name n1/replicated-volume n1/network n1/sign-on", r.with("skipped"),
+		"the lab has no DNS server")
 
 	n = cloud.New(t, cloud.Options{Binary: binary})
 	n.WriteConfig("aws.region = 'eu-west-1'\nroute53.delegation = 'base'\n" + n.Config())
@@ -143,7 +152,7 @@ func TestCeph(t *testing.T) {
 	})
 	r := selftest(t, n)
 	assert.True(t, r.Passed)
-	assert.Equal(t, "n1/network", r.with("skipped"))
+	assert.Equal(t, "n1/network n1/sign-on", r.with("skipped"))
 	awaitChecks(t, n, machinesapi.CheckOK, allWork)
 	machinelab.Await(t, func() (bool, string) {
 		images := ceph.Admin(t, "rbd", "ls", ceph.Access.Pool)
@@ -159,7 +168,7 @@ func TestVirtualMachines(t *testing.T) {
 	}}).Nodes[0]
 	r := selftest(t, n)
 	assert.True(t, r.Passed)
-	assert.Equal(t, "n1/function n1/task n1/replicated-volume n1/network", r.with("skipped"))
+	assert.Equal(t, "n1/function n1/task n1/replicated-volume n1/network n1/sign-on", r.with("skipped"))
 	for _, m := range machinelab.Machines(t, n) {
 		assert.Equal(t, "qemu", m.Driver)
 	}
@@ -173,7 +182,9 @@ func TestThreeNodes(t *testing.T) {
 	t.Run("healthy", func(t *testing.T) {
 		r := selftest(t, n)
 		assert.True(t, r.Passed)
-		assert.Equal(t, "n1/replicated-volume n2/replicated-volume n3/replicated-volume", r.with("skipped"))
+		assert.Equal(t,
+			"n1/replicated-volume n1/sign-on n2/replicated-volume n2/sign-on n3/replicated-volume n3/sign-on",
+			r.with("skipped"))
 		var ran []string
 		for _, m := range machinelab.Machines(t, n) {
 			ran = append(ran, m.Node+"/"+m.Spec.Owner)

@@ -56,11 +56,11 @@ reload_systemd() {
 # invoke FUNCTION EVENT
 invoke() { lambda "/$1/invocations" -d "$2" | tee /dev/stderr; }
 
-# selftest requires every check to pass that one node without Ceph can run.
+# selftest requires every check to pass that one node without Ceph or an identity provider can run.
 selftest() {
   spinifex selftest --timeout 10m --output json | tee /dev/stderr >/run/selftest.json
   test "$(jq -r '.checks[] | select(.status != "passed") | .check' /run/selftest.json | xargs)" = \
-    'replicated-volume network'
+    'replicated-volume network sign-on'
 }
 
 # application PATH CURL-ARGUMENTS... requests a page of the tutorial's application.

@@ -62,3 +62,11 @@ func TestBudget_Shares(t *testing.T) {
 		assert.Empty(t, b.owners)
 	})
 }
+
+func TestUnmarshalYAML_RepeatedText(t *testing.T) {
+	head := "- &a " + strings.Repeat("x", 100<<10) + "\n"
+	for _, item := range []string{"- *a\n", "- {*a : 1}\n"} {
+		require.NoError(t, UnmarshalYAML([]byte(head+strings.Repeat(item, 50)), new(any)))
+		assert.ErrorContains(t, UnmarshalYAML([]byte(head+strings.Repeat(item, 100)), new(any)), "aliases expand")
+	}
+}

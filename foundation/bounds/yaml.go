@@ -12,6 +12,8 @@ const (
 	// maxCost bounds the work of decoding, in comparisons of keys. It allows one mapping of about 4,000 keys.
 	maxCost  = 20_000_000
 	nodeCost = 20
+	// maxTextBytes bounds the text of a document with its aliases expanded.
+	maxTextBytes = 8 << 20
 )
 
 // UnmarshalYAML is yaml.Unmarshal for a user's document.
@@ -27,10 +29,14 @@ func UnmarshalYAML(text []byte, into any) error {
 }
 
 // CheckYAML rejects what is too expensive to decode. The decoder compares all pairs of a mapping's keys, again for each
-// alias of it, and keeps a message for each equal pair.
-func CheckYAML(root *yaml.Node) error { return checkNode(root, 0, new(0)) }
+// alias of it, and keeps a message for each equal pair. It does not limit how often aliases repeat a long text.
+func CheckYAML(root *yaml.Node) error { return checkNode(root, 0, new(0), new(0)) }
 
-func checkNode(node *yaml.Node, depth int, cost *int) error {
+func checkNode(node *yaml.Node, depth int, cost, textBytes *int) error {
+	*textBytes += len(node.Value)
+	if *textBytes > maxTextBytes {
+		return fmt.Errorf("its aliases expand to more than %d MiB", maxTextBytes>>20)
+	}
 	*cost += nodeCost
 	if node.Kind == yaml.MappingNode {
 		keys := map[string]bool{}
@@ -47,10 +53,10 @@ func checkNode(node *yaml.Node, depth int, cost *int) error {
 		return errors.New("the document has too many keys, aliases or levels")
 	}
 	if node.Alias != nil {
-		return checkNode(node.Alias, depth+1, cost)
+		return checkNode(node.Alias, depth+1, cost, textBytes)
 	}
 	for _, child := range node.Content {
-		if err := checkNode(child, depth+1, cost); err != nil {
+		if err := checkNode(child, depth+1, cost, textBytes); err != nil {
 			return err
 		}
 	}

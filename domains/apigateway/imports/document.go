@@ -16,7 +16,7 @@ import (
 
 const (
 	maxDocumentBytes = 1 << 20
-	// maxExpandedBytes bounds the text that aliases repeat, and the scopes that routes inherit from the document.
+	// maxExpandedBytes bounds the scopes that routes inherit from the document.
 	maxExpandedBytes = 8 << 20
 )
 
@@ -160,9 +160,6 @@ func decode(body string) (*document, error) {
 	if err == nil {
 		err = bounds.CheckYAML(&root)
 	}
-	if err == nil && textBytes(&root) > maxExpandedBytes {
-		err = fmt.Errorf("its aliases expand to more than %d MiB", maxExpandedBytes>>20)
-	}
 	var d document
 	if err == nil {
 		err = root.Decode(&d)
@@ -174,18 +171,6 @@ func decode(body string) (*document, error) {
 		return nil, spec.Invalid("Invalid OpenAPI input: HTTP APIs require an OpenAPI 3 document.")
 	}
 	return &d, nil
-}
-
-// textBytes returns the size of a node's text with its aliases expanded. The node must have passed bounds.CheckYAML.
-func textBytes(node *yaml.Node) int {
-	if node.Alias != nil {
-		return textBytes(node.Alias)
-	}
-	size := len(node.Value)
-	for _, child := range node.Content {
-		size += textBytes(child)
-	}
-	return size
 }
 
 // nodeOf converts a JSON value.

@@ -1,6 +1,7 @@
 package targets
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -28,9 +29,36 @@ func TestNewDeliveryRequest_RepeatedLargeValue(t *testing.T) {
 	}
 }
 
-func TestSelectPath_PathsShareOneLimit(t *testing.T) {
-	event := selector{event: `{"a":{"b":1}}`, cost: maxPathCost - 3*valueCost}
-	assert.Equal(t, "1", string(event.selectPath("$.a.b")))
-	assert.Nil(t, event.selectPath("$.a.b"))
-	assert.ErrorIs(t, event.err, errPathCost)
+// AWS allows 100 paths of 256 characters.
+func TestInput_LongestPathsInLargeEvent(t *testing.T) {
+	in := Input{Variables: map[string]string{}}
+	for i := range 100 {
+		in.Variables[fmt.Sprint(i)] = fmt.Sprintf("$%s[%d]", strings.Repeat(".a", 125), i)
+		in.Template += fmt.Sprintf("<%d>", i)
+	}
+	items := "[" + strings.Repeat("7,", 127<<10) + "7]"
+	d := &Delivery{Payload: strings.Repeat(`{"a":`, 125) + items + strings.Repeat("}", 125)}
+	ctx, cancel := context.WithCancel(t.Context())
+	got, err := in.apply(ctx, d)
+	assert.NoError(t, err)
+	assert.Equal(t, strings.Repeat("7", 100), got)
+
+	cancel()
+	_, err = in.apply(ctx, d)
+	assert.ErrorIs(t, err, context.Canceled)
+}
+
+func TestSelectPath_KeepsText(t *testing.T) {
+	event := selector{event: ` { "b" : 0, "\u0061" : [ 1e999 , { } , ", x" ] , "b" : null , "0" : true } `}
+	for path, want := range map[string]string{
+		"$.a":    `[ 1e999 , { } , ", x" ]`,
+		"$.a[0]": `1e999`,
+		"$.a.2":  `", x"`,
+		"$[0]":   `true`,
+		"$[1]":   ``,
+		"$.b.*":  `[]`,
+		"$.*":    `[true,[1e999,{},", x"],null]`,
+	} {
+		assert.Equal(t, want, string(event.selectPath(t.Context(), path)), path)
+	}
 }

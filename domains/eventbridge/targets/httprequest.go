@@ -31,7 +31,7 @@ func newDeliveryRequest(ctx context.Context, to *Endpoint, d *Delivery, input st
 	own := resource.Value(d.Target.HTTP)
 	shared := resource.Value(to.Credentials.Parameters)
 	event := &selector{event: d.Payload}
-	address, err := fillPath(to.URL, own.PathParameterValues, event)
+	address, err := fillPath(ctx, to.URL, own.PathParameterValues, event)
 	if err != nil {
 		return nil, err
 	}
@@ -43,14 +43,14 @@ func newDeliveryRequest(ctx context.Context, to *Endpoint, d *Delivery, input st
 	}
 	header := http.Header{"Content-Type": {"application/json; charset=utf-8"}}
 	for name, value := range own.HeaderParameters {
-		header.Set(name, event.parameterValue(value))
+		header.Set(name, event.parameterValue(ctx, value))
 	}
 	query := url.Values{}
 	for name, value := range own.QueryStringParameters {
-		query.Set(name, event.parameterValue(value))
+		query.Set(name, event.parameterValue(ctx, value))
 	}
 	if event.err != nil {
-		return nil, invalidParameter(event.err.Error())
+		return nil, event.err
 	}
 	addParameters(header, query, shared)
 	header.Set("Range", "bytes=0-1048575")
@@ -90,29 +90,29 @@ func newRequest(
 }
 
 // parameterValue returns a target's parameter, which is either a constant or a path into the original event.
-func (s *selector) parameterValue(value string) string {
+func (s *selector) parameterValue(ctx context.Context, value string) string {
 	if !strings.HasPrefix(value, "$.") || !pathSyntax.MatchString(value) {
 		return value
 	}
-	selected := render(s.selectPath(value), false, false)
+	selected := render(s.selectPath(ctx, value), false, false)
 	s.parameterBytes += len(selected)
 	if s.parameterBytes > maxInput {
-		s.err = fmt.Errorf("the HttpParameters select more than %d bytes of the event", maxInput)
+		s.err = invalidParameter(fmt.Sprintf("the HttpParameters select more than %d bytes of the event", maxInput))
 	}
 	return selected
 }
 
 // fillPath replaces the wildcards in a URL's path. A value stays within its segment, whatever the event contains.
-func fillPath(address string, values []string, event *selector) (string, error) {
+func fillPath(ctx context.Context, address string, values []string, event *selector) (string, error) {
 	path, _, _ := strings.Cut(address, "?")
 	parts := strings.Split(path, "*")
 	if len(values) < len(parts)-1 {
 		return "", invalidParameter("PathParameterValues needs a value for each * in the endpoint's path.")
 	}
 	for i := range len(parts) - 1 {
-		value := event.parameterValue(values[i])
+		value := event.parameterValue(ctx, values[i])
 		if event.err != nil {
-			return "", invalidParameter(event.err.Error())
+			return "", event.err
 		}
 		if value == "" || value == "." || value == ".." {
 			return "", invalidParameter("A path parameter is empty or consists of dots.")

@@ -3,29 +3,19 @@ package targets
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 )
 
 // maxInput bounds the result of a template, which could otherwise repeat a large event thousands of times.
 const maxInput = 1 << 20
-
-const (
-	// maxPathCost bounds the bytes that a target's paths parse, because each step parses its part of the event again.
-	// It allows 1,000 steps through 256 KiB.
-	maxPathCost = 256 << 20
-	// valueCost is the cost of visiting a value, apart from its bytes.
-	valueCost = 64
-)
-
-var errPathCost = errors.New("the target's paths have too many steps for an event of this size")
 
 // Input derives a target's input from an event. At most one of Constant, Path and Template is set.
 type Input struct {
@@ -74,13 +64,13 @@ func (in Input) Check() error {
 }
 
 // apply returns the input for a delivery.
-func (in Input) apply(d *Delivery) (string, error) {
+func (in Input) apply(ctx context.Context, d *Delivery) (string, error) {
 	event := selector{event: d.Payload}
 	switch {
 	case in.Constant != "":
 		return in.Constant, nil
 	case in.Path != "":
-		if value := event.selectPath(in.Path); value != nil {
+		if value := event.selectPath(ctx, in.Path); value != nil {
 			return string(value), nil
 		}
 		return "{}", event.err
@@ -91,7 +81,7 @@ func (in Input) apply(d *Delivery) (string, error) {
 				return value, true
 			}
 			if path, declared := in.Variables[name]; declared {
-				values[name] = event.selectPath(path)
+				values[name] = event.selectPath(ctx, path)
 			} else {
 				values[name] = predefined(name, d)
 			}
@@ -176,65 +166,6 @@ func render(value json.RawMessage, quoted, isJSON bool) string {
 		return text
 	}
 	return string(value)
-}
-
-// selector evaluates paths in one event. Once it has exceeded a limit, it sets err and selects nothing.
-type selector struct {
-	event                string
-	cost, parameterBytes int
-	err                  error
-}
-
-// selectPath returns the value at a valid path, or nil if there is none. A path with a wildcard selects an array.
-func (s *selector) selectPath(path string) json.RawMessage {
-	if s.err != nil {
-		return nil
-	}
-	values := []json.RawMessage{json.RawMessage(s.event)}
-	wildcard := false
-	for _, step := range pathStep.FindAllString(path, -1) {
-		wildcard = wildcard || step == ".*" || step == "[*]"
-		next := []json.RawMessage{}
-		for _, value := range values {
-			s.cost += len(value) + valueCost
-			if s.cost > maxPathCost {
-				s.err = errPathCost
-				return nil
-			}
-			next = append(next, children(value, step)...)
-		}
-		values = next
-	}
-	if wildcard {
-		return Marshal(values)
-	}
-	if len(values) == 0 {
-		return nil
-	}
-	return values[0]
-}
-
-// children returns the values that one step of a path selects.
-func children(value json.RawMessage, step string) []json.RawMessage {
-	key := strings.Trim(step, ".[]")
-	var fields map[string]json.RawMessage
-	if json.Unmarshal(value, &fields) == nil {
-		var found []json.RawMessage
-		for _, name := range slices.Sorted(maps.Keys(fields)) {
-			if key == "*" || name == key {
-				found = append(found, fields[name])
-			}
-		}
-		return found
-	}
-	var items []json.RawMessage
-	if json.Unmarshal(value, &items) != nil || key == "*" {
-		return items
-	}
-	if index, err := strconv.Atoi(key); err == nil && index >= 0 && index < len(items) {
-		return items[index : index+1]
-	}
-	return nil
 }
 
 // Marshal is json.Marshal that leaves <, > and & as they are. The result is empty if the value cannot be encoded.

@@ -26,7 +26,7 @@ func TestInput_Apply(t *testing.T) {
 		"$.id.deeper":         "{}",
 	} {
 		require.NoError(t, Input{Path: path}.Check())
-		got, err := Input{Path: path}.apply(d)
+		got, err := Input{Path: path}.apply(t.Context(), d)
 		require.NoError(t, err)
 		assert.Equal(t, want, got, path)
 	}
@@ -42,7 +42,7 @@ func TestInput_Apply(t *testing.T) {
 	} {
 		in := Input{Template: template, Variables: testVariables()}
 		require.NoError(t, in.Check(), template)
-		got, err := in.apply(d)
+		got, err := in.apply(t.Context(), d)
 		require.NoError(t, err)
 		assert.Equal(t, want, got, template)
 	}
@@ -65,6 +65,6 @@ func TestInput_CheckRejects(t *testing.T) {
 
 func TestInput_ResultIsBounded(t *testing.T) {
 	in := Input{Template: strings.Repeat("<a>", 2000), Variables: map[string]string{"a": "$.a"}}
-	_, err := in.apply(&Delivery{Payload: `{"a":"` + strings.Repeat("x", 200<<10) + `"}`})
+	_, err := in.apply(t.Context(), &Delivery{Payload: `{"a":"` + strings.Repeat("x", 200<<10) + `"}`})
 	assert.ErrorContains(t, err, "more than")
 }

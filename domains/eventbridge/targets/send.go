@@ -90,7 +90,10 @@ func (p *Dispatcher) send(ctx context.Context, d *Delivery) error {
 	if err != nil {
 		return &failure{code: "INVALID_PARAMETER", message: err.Error()}
 	}
-	input, err := t.Input.apply(d)
+	input, err := t.Input.apply(ctx, d)
+	if err != nil && ctx.Err() != nil {
+		return ctx.Err()
+	}
 	if err != nil {
 		return &failure{code: "INVALID_JSON", message: err.Error()}
 	}

@@ -75,7 +75,7 @@ func (s *Service) open(ctx context.Context, account, name string, may aws.Permit
 	return r, nil
 }
 
-// openAll returns an account's repositories to one who may list them.
+// openAll returns summaries of an account's repositories to one who may list them.
 func (s *Service) openAll(ctx context.Context, account string, may aws.Permit) ([]*repository, error) {
 	may, err := s.withRegistryPolicy(ctx, account, may)
 	if err != nil {
@@ -85,7 +85,7 @@ func (s *Service) openAll(ctx context.Context, account string, may aws.Permit) (
 	if err := may(ctx, need, aws.ResourcePolicy{Account: account}); err != nil {
 		return nil, err
 	}
-	all, err := s.repositories(ctx, account)
+	all, err := s.repositorySummaries(ctx, account)
 	return all, answer(err)
 }
 

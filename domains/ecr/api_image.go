@@ -13,6 +13,8 @@ import (
 // maxAnswerBytes bounds the manifests that one answer holds in memory.
 const maxAnswerBytes = 4 * maxManifestBytes
 
+const digestLength = len("sha256:") + 64
+
 func idOf(id api.ImageIdentifier) imageID {
 	return imageID{resource.Value(id.ImageDigest), resource.Value(id.ImageTag)}
 }
@@ -112,12 +114,9 @@ func (s *Service) BatchDeleteImage(ctx context.Context, r *repository,
 	return &api.BatchDeleteImageResponse{ImageIds: deleted, Failures: failures}, err
 }
 
-// choose returns the images with some IDs, or all, that pass a filter.
-func (s *Service) choose(ctx context.Context, r *repository, ids []api.ImageIdentifier,
-	filter api.ListImagesFilter) (images []*image, err error) {
-	if len(ids) == 0 {
-		images, err = s.imageSummaries(ctx, r)
-	}
+// namedImages returns the images with some IDs, each once.
+func (s *Service) namedImages(ctx context.Context, r *repository, ids []api.ImageIdentifier) ([]*image, error) {
+	var images []*image
 	for _, id := range ids {
 		i, err := s.image(ctx, r, idOf(id))
 		if err != nil {
@@ -127,17 +126,57 @@ func (s *Service) choose(ctx context.Context, r *repository, ids []api.ImageIden
 			images = append(images, i)
 		}
 	}
+	return images, nil
+}
+
+func (i *image) passes(filter api.ListImagesFilter) bool {
 	tags, status := resource.Value(filter.TagStatus), resource.Value(filter.ImageStatus)
-	return slices.DeleteFunc(images, func(i *image) bool {
-		return tags == api.TagStatusTagged && len(i.Tags) == 0 || tags == api.TagStatusUntagged && len(i.Tags) > 0 ||
-			status == api.ImageStatusArchived || status == api.ImageStatusActivating
-	}), err
+	excluded := tags == api.TagStatusTagged && len(i.Tags) == 0 || tags == api.TagStatusUntagged && len(i.Tags) > 0 ||
+		status == api.ImageStatusArchived || status == api.ImageStatusActivating
+	return !excluded
+}
+
+// choose returns the images with some IDs that pass a filter. Without IDs, it returns only enough images to fill the
+// requested page and to show whether another follows. entries is the number of entries that an image has in the page.
+func (s *Service) choose(ctx context.Context, r *repository, ids []api.ImageIdentifier, filter api.ListImagesFilter,
+	request resource.PageRequest, entries func(*image) int) ([]*image, error) {
+	if len(ids) > 0 {
+		images, err := s.namedImages(ctx, r, ids)
+		return slices.DeleteFunc(images, func(i *image) bool { return !i.passes(filter) }), err
+	}
+	after, err := request.After(s.host.Sealer)
+	if err != nil {
+		return nil, err
+	}
+	after = after[:min(len(after), digestLength)] // a tag may follow
+	var images []*image
+	count := 0
+	for i, err := range s.imagesFrom(ctx, r, after) {
+		if err != nil {
+			return nil, err
+		}
+		if !i.passes(filter) {
+			continue
+		}
+		i.Blobs = nil
+		i.Children = nil
+		images = append(images, i)
+		if i.Digest != after {
+			count += entries(i)
+		}
+		if count > request.Size {
+			break
+		}
+	}
+	return images, nil
 }
 
 // DescribeImages lists images with their sizes and tags.
 func (s *Service) DescribeImages(ctx context.Context, r *repository,
 	in *api.DescribeImagesRequest) (*api.DescribeImagesResponse, error) {
-	images, err := s.choose(ctx, r, in.ImageIds, api.ListImagesFilter(resource.Value(in.Filter)))
+	request := pageRequest(r.Account, "images "+r.ID, in.MaxResults, in.NextToken)
+	filter := api.ListImagesFilter(resource.Value(in.Filter))
+	images, err := s.choose(ctx, r, in.ImageIds, filter, request, func(*image) int { return 1 })
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +184,7 @@ func (s *Service) DescribeImages(ctx context.Context, r *repository,
 	if err != nil {
 		return nil, err
 	}
-	images, next, err := page(s, r.Account, "images "+r.ID, in.MaxResults, in.NextToken, images, byDigest)
+	images, next, err := resource.Page(s.host.Sealer, request, images, byDigest)
 	out := &api.DescribeImagesResponse{ImageDetails: []api.ImageDetail{}, NextToken: next}
 	for _, i := range images {
 		out.ImageDetails = append(out.ImageDetails, api.ImageDetail{
@@ -160,7 +199,9 @@ func (s *Service) DescribeImages(ctx context.Context, r *repository,
 
 // ListImages lists digests and tags.
 func (s *Service) ListImages(ctx context.Context, r *repository, in *api.ListImagesRequest) (*api.ListImagesResponse, error) {
-	images, err := s.choose(ctx, r, nil, resource.Value(in.Filter))
+	request := pageRequest(r.Account, "tags "+r.ID, in.MaxResults, in.NextToken)
+	entries := func(i *image) int { return max(len(i.Tags), 1) }
+	images, err := s.choose(ctx, r, nil, resource.Value(in.Filter), request, entries)
 	if err != nil {
 		return nil, err
 	}
@@ -168,7 +209,7 @@ func (s *Service) ListImages(ctx context.Context, r *repository, in *api.ListIma
 	for _, i := range images {
 		ids = append(ids, i.identifiers()...)
 	}
-	ids, next, err := page(s, r.Account, "tags "+r.ID, in.MaxResults, in.NextToken, ids,
+	ids, next, err := resource.Page(s.host.Sealer, request, ids,
 		func(id api.ImageIdentifier) string { return *id.ImageDigest + resource.Value(id.ImageTag) })
 	return &api.ListImagesResponse{ImageIds: ids, NextToken: next}, err
 }

@@ -81,19 +81,21 @@ func (s *Service) GetLifecyclePolicyPreview(ctx context.Context, r *repository,
 		return nil,
 			aws.Errorf("LifecyclePolicyPreviewNotFoundException", "No lifecycle policy preview exists for %s", r)
 	}
-	images, err := s.imageSummaries(ctx, r)
+	images, parents, err := s.imageSummaries(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	expired, err := expiring(r.Preview, images, time.Now())
+	expired, err := expiring(ctx, r.Preview, images, parents, time.Now())
 	if err != nil {
 		return nil, err
 	}
-	images, err = s.choose(ctx, r, in.ImageIds, api.ListImagesFilter{TagStatus: resource.Value(in.Filter).TagStatus})
-	if err != nil {
-		return nil, err
+	if len(in.ImageIds) > 0 {
+		if images, err = s.namedImages(ctx, r, in.ImageIds); err != nil {
+			return nil, err
+		}
 	}
-	images = slices.DeleteFunc(images, func(i *image) bool { return expired[i.Digest] == 0 })
+	filter := api.ListImagesFilter{TagStatus: resource.Value(in.Filter).TagStatus}
+	images = slices.DeleteFunc(images, func(i *image) bool { return expired[i.Digest] == 0 || !i.passes(filter) })
 	images, next, err := page(s, r.Account, "preview "+r.ID, in.MaxResults, in.NextToken, images, byDigest)
 	out := &api.GetLifecyclePolicyPreviewResponse{
 		RegistryId: &r.Account, RepositoryName: &r.Name, LifecyclePolicyText: &r.Preview, NextToken: next,

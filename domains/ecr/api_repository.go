@@ -30,10 +30,14 @@ func (s *Service) view(ctx context.Context, r *repository) *api.Repository {
 // page returns a page of a listing in an account's registry.
 func page[T any](s *Service, account, listing string, size *int32, token *string, all []T,
 	name func(T) string) ([]T, *string, error) {
-	return resource.Page(s.host.Sealer, resource.PageRequest{
+	return resource.Page(s.host.Sealer, pageRequest(account, listing, size, token), all, name)
+}
+
+func pageRequest(account, listing string, size *int32, token *string) resource.PageRequest {
+	return resource.PageRequest{
 		Call: &aws.Call{Account: account}, Operation: "ecr " + listing, Token: token, Code: invalidParameter,
 		Size: int(cmp.Or(resource.Value(size), 100)),
-	}, all, name)
+	}
 }
 
 func (r *repository) setMutability(mutability *string, filters []api.ImageTagMutabilityExclusionFilter) error {

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
+	"iter"
 	"regexp"
 	"slices"
 	"strings"
@@ -58,17 +60,38 @@ func (s store) images(ctx context.Context, r *repository) ([]*image, error) {
 	return btree.All[image](ctx, s.table, r.row(imageRows, ""))
 }
 
-// imageSummaries returns the images without their Blobs, which are most of their size. Do not store them.
-func (s store) imageSummaries(ctx context.Context, r *repository) ([]*image, error) {
+// imagesFrom iterates over the images in the order of their digests, from a digest on.
+func (s store) imagesFrom(ctx context.Context, r *repository, digest string) iter.Seq2[*image, error] {
+	return func(yield func(*image, error) bool) {
+		for row, err := range s.table.Rows(ctx, r.row(imageRows, digest), btree.End(r.row(imageRows, ""))) {
+			i := new(image)
+			if err == nil {
+				err = json.Unmarshal([]byte(row.Value), i)
+			}
+			if !yield(i, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+// imageSummaries returns the images without their Blobs and Children, which are most of their size, and counts the
+// indexes that have each image. Do not store the images.
+func (s store) imageSummaries(ctx context.Context, r *repository) ([]*image, map[string]int, error) {
 	var images []*image
-	for i, err := range btree.Each[image](ctx, s.table, r.row(imageRows, "")) {
+	parents := map[string]int{}
+	for i, err := range s.imagesFrom(ctx, r, "") {
 		if err != nil {
-			return nil, err
+			return nil, nil, err
+		}
+		for _, child := range i.Children {
+			parents[child]++
 		}
 		i.Blobs = nil
+		i.Children = nil
 		images = append(images, i)
 	}
-	return images, nil
+	return images, parents, nil
 }
 
 func (s store) manifest(ctx context.Context, r *repository, i *image) ([]byte, error) {
@@ -229,11 +252,11 @@ func (d *deletion) delete(ctx context.Context, id imageID) (gone image, err erro
 	var event outboxEntry
 	err = d.untilSettled(ctx, d.seen, func(seen *repository) error {
 		if d.parents == nil || seen != d.seen {
-			images, err := d.imageSummaries(ctx, seen)
+			_, parents, err := d.imageSummaries(ctx, seen)
 			if err != nil {
 				return err
 			}
-			d.seen, d.parents = seen, indexed(images)
+			d.seen, d.parents = seen, parents
 		}
 		return d.edit(ctx, seen, func(tx *btree.Tx, r *repository) (err error) {
 			i := id.find(tx, r)

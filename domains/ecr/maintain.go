@@ -107,12 +107,13 @@ func (m *maintenance) tend(ctx context.Context, r *repository, now time.Time) er
 
 // expiring evaluates a policy. The images of an index, and the artifacts that refer to an image, neither count nor
 // expire while that exists.
-func expiring(text string, images []*image, now time.Time) (map[string]int32, error) {
+func expiring(ctx context.Context, text string, images []*image, parents map[string]int,
+	now time.Time) (map[string]int32, error) {
 	policy, err := lifecycle.Parse(text)
 	if err != nil {
 		return nil, err
 	}
-	parents, exists := indexed(images), map[string]bool{}
+	exists := map[string]bool{}
 	for _, i := range images {
 		exists[i.Digest] = true
 	}
@@ -122,7 +123,7 @@ func expiring(text string, images []*image, now time.Time) (map[string]int32, er
 			candidates = append(candidates, lifecycle.Image{Digest: i.Digest, Tags: i.Tags, Pushed: i.Pushed})
 		}
 	}
-	return policy.Expired(candidates, now), nil
+	return policy.ExpiredContext(ctx, candidates, now)
 }
 
 // expire returns the images that are left.
@@ -131,7 +132,7 @@ func (m *maintenance) expire(ctx context.Context, seen *repository, images []*im
 	settled := slices.DeleteFunc(slices.Clone(images), func(i *image) bool {
 		return len(i.Tags)+len(i.Children) == 0 && now.Sub(i.Pushed) < pushTime
 	})
-	expired, err := expiring(seen.Lifecycle, settled, m.clock.Hold().ExpiryTime(now))
+	expired, err := expiring(ctx, seen.Lifecycle, settled, indexed(settled), m.clock.Hold().ExpiryTime(now))
 	if err != nil {
 		return nil, err
 	}

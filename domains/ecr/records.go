@@ -178,3 +178,18 @@ func (s store) repository(ctx context.Context, account, name string) (*repositor
 func (s store) repositories(ctx context.Context, account string) ([]*repository, error) {
 	return btree.All[repository](ctx, s.table, repositoryKey(account, ""))
 }
+
+// repositorySummaries returns the repositories without their policies and tags, which are most of their size. Do not
+// store them, or authorize with them.
+func (s store) repositorySummaries(ctx context.Context, account string) ([]*repository, error) {
+	var all []*repository
+	for r, err := range btree.Each[repository](ctx, s.table, repositoryKey(account, "")) {
+		if err != nil {
+			return nil, err
+		}
+		r.Policy, r.Effective, r.Lifecycle, r.Preview = "", "", "", ""
+		r.Tags, r.PrincipalIDs = nil, nil
+		all = append(all, r)
+	}
+	return all, nil
+}

@@ -62,17 +62,16 @@ func (x *exchange) listReferrers(ctx context.Context) error {
 	if !digestPattern.MatchString(x.reference) {
 		return aws.Errorf("DIGEST_INVALID", "A digest must match %s", digestPattern)
 	}
-	images, err := x.service.imageSummaries(ctx, x.repo)
-	if err != nil {
-		return err
-	}
 	query := x.r.URL.Query()
 	wanted := query.Get("artifactType")
 	if wanted != "" {
 		x.w.Header().Set("Oci-Filters-Applied", "artifactType")
 	}
 	index, size := manifest{SchemaVersion: 2, MediaType: ociIndex, Manifests: []descriptor{}}, 0
-	for _, i := range images {
+	for i, err := range x.service.imagesFrom(ctx, x.repo, "") {
+		if err != nil {
+			return err
+		}
 		if i.Subject != x.reference || wanted != "" && i.ArtifactType != wanted || i.Digest <= query.Get("last") {
 			continue
 		}
@@ -95,7 +94,7 @@ func (x *exchange) listReferrers(ctx context.Context) error {
 }
 
 func (x *exchange) listTags(ctx context.Context) error {
-	images, err := x.service.imageSummaries(ctx, x.repo)
+	images, _, err := x.service.imageSummaries(ctx, x.repo)
 	if err != nil {
 		return err
 	}

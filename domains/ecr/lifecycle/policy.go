@@ -2,6 +2,7 @@ package lifecycle
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -108,13 +109,26 @@ func (s selection) patterns() []string {
 }
 
 // selects wants a tag for each of the patterns.
-func (s selection) selects(patterns, tags []string) bool {
+func (s selection) selects(patterns [][]string, tags []string) bool {
 	for _, pattern := range patterns {
-		if !slices.ContainsFunc(tags, func(tag string) bool { return Match(pattern, tag) }) {
+		if !slices.ContainsFunc(tags, func(tag string) bool { return matchParts(pattern, tag) }) {
 			return false
 		}
 	}
 	return s.TagStatus != "untagged" || len(tags) == 0
+}
+
+// matchParts is a faster Match for a valid pattern that is split at its wildcards.
+func matchParts(parts []string, tag string) bool {
+	last := len(parts) - 1
+	if last == 0 {
+		return tag == parts[0]
+	}
+	rest, found := strings.CutPrefix(tag, parts[0])
+	for i := 1; found && i < last; i++ {
+		_, rest, found = strings.Cut(rest, parts[i])
+	}
+	return found && strings.HasSuffix(rest, parts[last])
 }
 
 // Match reports whether a tag matches a pattern with wildcards (*).
@@ -133,12 +147,24 @@ type Image struct {
 // Expired returns the priority of the rule that expires an image, by digest. A rule counts all images that it selects,
 // but expires none that an earlier rule selects.
 func (p Policy) Expired(images []Image, now time.Time) map[string]int32 {
+	expired, _ := p.ExpiredContext(context.Background(), images, now) // fails only when its context ends
+	return expired
+}
+
+// ExpiredContext is Expired that stops when ctx ends.
+func (p Policy) ExpiredContext(ctx context.Context, images []Image, now time.Time) (map[string]int32, error) {
 	images = slices.SortedStableFunc(slices.Values(images), func(a, b Image) int { return b.Pushed.Compare(a.Pushed) })
 	expired, decided := map[string]int32{}, map[string]bool{}
 	for _, r := range p.rules {
 		s, count := r.Selection, 0
-		patterns := slices.Compact(s.patterns())
+		var patterns [][]string
+		for _, pattern := range slices.Compact(s.patterns()) {
+			patterns = append(patterns, strings.Split(pattern, "*"))
+		}
 		for _, image := range images {
+			if err := ctx.Err(); err != nil {
+				return nil, err
+			}
 			if !s.selects(patterns, image.Tags) {
 				continue
 			}
@@ -153,5 +179,5 @@ func (p Policy) Expired(images []Image, now time.Time) map[string]int32 {
 			decided[image.Digest] = true
 		}
 	}
-	return expired
+	return expired, nil
 }

@@ -57,14 +57,29 @@ func (s *Service) DeleteLogGroup(ctx context.Context, call *aws.Call, in *api.De
 	return &none{}, s.store.RemoveGroup(ctx, call.Account, *in.LogGroupName, false)
 }
 
-// describedGroups reads the groups that have the request's prefix and, if it has identifiers, one of those.
-func (s *Service) describedGroups(ctx context.Context, call *aws.Call,
-	in *api.DescribeLogGroupsRequest) ([]*store.Group, error) {
+// describedGroups adds the groups that match a request to a page.
+func (s *Service) describedGroups(ctx context.Context, call *aws.Call, in *api.DescribeLogGroupsRequest,
+	groups *pager[*store.Group]) error {
+	othersOnly := resource.Value(in.IncludeLinkedAccounts) && len(in.AccountIdentifiers) > 0 &&
+		!slices.Contains(in.AccountIdentifiers, call.Account)
+	if othersOnly {
+		return nil
+	}
+	add := func(g *store.Group) {
+		otherClass := in.LogGroupClass != nil && *in.LogGroupClass != classOf(g)
+		if !otherClass && strings.Contains(g.Name, resource.Value(in.LogGroupNamePattern)) {
+			groups.add(g)
+		}
+	}
 	prefix := resource.Value(in.LogGroupNamePrefix)
 	if len(in.LogGroupIdentifiers) == 0 {
-		return s.store.Groups(ctx, call.Account, prefix)
+		for g, err := range s.store.EachGroupWithPrefix(ctx, call.Account, prefix) {
+			if err != nil || groups.full() {
+				return err
+			}
+			add(g)
+		}
 	}
-	var groups []*store.Group
 	seen := map[string]bool{}
 	for _, identifier := range in.LogGroupIdentifiers {
 		name := groupName(call, identifier)
@@ -74,12 +89,12 @@ func (s *Service) describedGroups(ctx context.Context, call *aws.Call,
 		seen[name] = true
 		g, err := s.store.Group(ctx, call.Account, name)
 		if err == nil {
-			groups = append(groups, g)
+			add(g)
 		} else if !errors.Is(err, store.ErrNoGroup) {
-			return nil, err
+			return err
 		}
 	}
-	return groups, nil
+	return nil
 }
 
 // DescribeLogGroups lists log groups by name.
@@ -88,20 +103,17 @@ func (s *Service) DescribeLogGroups(ctx context.Context, call *aws.Call,
 	if in.LogGroupNamePrefix != nil && in.LogGroupNamePattern != nil {
 		return nil, invalid("LogGroup name prefix and LogGroup name pattern are mutually exclusive parameters.")
 	}
-	groups, err := s.describedGroups(ctx, call, in)
+	groups, err := newPager(s.host.Sealer, resource.PageRequest{
+		Call: call, Operation: "logs DescribeLogGroups", Token: in.NextToken, Code: invalidParameter,
+		Size: int(cmp.Or(resource.Value(in.Limit), describePage)),
+	}, func(g *store.Group) string { return g.Name })
 	if err != nil {
 		return nil, err
 	}
-	othersOnly := resource.Value(in.IncludeLinkedAccounts) && len(in.AccountIdentifiers) > 0 &&
-		!slices.Contains(in.AccountIdentifiers, call.Account)
-	groups = slices.DeleteFunc(groups, func(g *store.Group) bool {
-		otherClass := in.LogGroupClass != nil && *in.LogGroupClass != classOf(g)
-		return othersOnly || otherClass || !strings.Contains(g.Name, resource.Value(in.LogGroupNamePattern))
-	})
-	page, next, err := resource.Page(s.host.Sealer, resource.PageRequest{
-		Call: call, Operation: "logs DescribeLogGroups", Token: in.NextToken, Code: invalidParameter,
-		Size: int(cmp.Or(resource.Value(in.Limit), describePage)),
-	}, groups, func(g *store.Group) string { return g.Name })
+	if err := s.describedGroups(ctx, call, in, groups); err != nil {
+		return nil, err
+	}
+	page, next, err := groups.page()
 	out := &api.DescribeLogGroupsResponse{LogGroups: []api.LogGroup{}, NextToken: next}
 	for _, g := range page {
 		arn := logsapi.GroupARN(s.host.Region, g.Account, g.Name)

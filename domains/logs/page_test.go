@@ -55,3 +55,19 @@ func TestDescribeResourcePolicies_PagesOfGroups(t *testing.T) {
 	}
 	assert.Nil(t, in.NextToken)
 }
+
+func TestDescribeLogGroups_FiltersBeforePaging(t *testing.T) {
+	r := newRig(t)
+	for _, name := range []string{"a-x", "b", "c", "d-x", "e-x", "f"} {
+		require.NoError(t, r.createGroup(name, "STANDARD"))
+	}
+	in := &api.DescribeLogGroupsRequest{LogGroupNamePattern: new("-x"), Limit: new(int32(1))}
+	for _, name := range []string{"a-x", "d-x", "e-x"} {
+		out, err := r.DescribeLogGroups(t.Context(), r.call, in)
+		require.NoError(t, err)
+		require.Len(t, out.LogGroups, 1)
+		assert.Equal(t, name, *out.LogGroups[0].LogGroupName)
+		in.NextToken = out.NextToken
+	}
+	assert.Nil(t, in.NextToken)
+}

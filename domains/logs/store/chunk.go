@@ -138,6 +138,18 @@ func (s *Store) discard(ctx context.Context, chunks ...*chunk) {
 // chunks returns the chunks of some streams of one group that reach a time, in key order. It reads no page twice, and
 // none that has only other chunks.
 func (s *Store) chunks(ctx context.Context, streams []*Stream, since int64) (found []*chunk, err error) {
+	err = s.eachChunk(ctx, streams, since, func(c *chunk) error {
+		found = append(found, c)
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return found, nil
+}
+
+// eachChunk visits the result of chunks without holding it.
+func (s *Store) eachChunk(ctx context.Context, streams []*Stream, since int64, visit func(*chunk) error) (err error) {
 	var rows []btree.Row
 	covered := "" // rows has what is left of the page that ends here
 	for _, st := range slices.SortedFunc(slices.Values(streams), func(a, b *Stream) int { return cmp.Compare(a.ID, b.ID) }) {
@@ -149,20 +161,26 @@ func (s *Store) chunks(ctx context.Context, streams []*Stream, since int64) (fou
 				}
 				c, err := parseChunk(rows[0])
 				if err != nil {
-					return nil, err
+					return err
 				}
-				c.stream, found = st, append(found, c)
+				// A chunk must not keep its whole page in memory.
+				c.key = strings.Clone(c.key)
+				c.inline = strings.Clone(c.inline)
+				c.stream = st
+				if err := visit(c); err != nil {
+					return err
+				}
 			}
 			if covered >= to {
 				break
 			}
 			if rows, covered, err = s.table.Scan(ctx, max(from, covered), btree.End(chunkRows)); err != nil {
-				return nil, err
+				return err
 			}
 			covered = cmp.Or(covered, btree.End(chunkRows))
 		}
 	}
-	return found, nil
+	return nil
 }
 
 // Blobs tells the sweep which blobs are in use.

@@ -29,13 +29,26 @@ func (s *Store) Scan(ctx context.Context, g *Group, start, end int64, visit func
 	if err := sc.read(ctx, journalChunks(streams)); err != nil {
 		return nil, err
 	}
-	for range searchAttempts {
-		// After a chunk has gone, its stream and the following ones are listed again.
-		if streams, err = sc.readStreams(ctx, streams); !errors.Is(err, objectstore.ErrNotFound) {
+	slices.SortFunc(streams, newestFirst)
+	for some := range slices.Chunk(streams, scanStreams) {
+		for range searchAttempts {
+			// After a chunk has gone, its stream and the following ones are listed again.
+			if some, err = sc.readStreams(ctx, some); !errors.Is(err, objectstore.ErrNotFound) {
+				break
+			}
+		}
+		if err != nil {
 			break
 		}
 	}
 	return sc.keys, err
+}
+
+// scanStreams is the number of streams whose chunk records a scan holds at a time.
+const scanStreams = 2000
+
+func newestFirst(a, b *Stream) int {
+	return cmp.Or(cmp.Compare(b.Last, a.Last), cmp.Compare(a.ID, b.ID))
 }
 
 type scan struct {
@@ -68,8 +81,7 @@ func (sc *scan) readStreams(ctx context.Context, streams []*Stream) ([]*Stream, 
 		return nil, err
 	}
 	slices.SortFunc(chunks, func(a, b *chunk) int {
-		x, y := a.stream, b.stream
-		return cmp.Or(cmp.Compare(y.Last, x.Last), cmp.Compare(x.ID, y.ID), cmp.Compare(b.Last, a.Last))
+		return cmp.Or(newestFirst(a.stream, b.stream), cmp.Compare(b.Last, a.Last))
 	})
 	sc.current = nil
 	sc.done = map[*Stream]bool{}

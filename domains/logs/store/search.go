@@ -99,46 +99,6 @@ func (s *Store) Search(ctx context.Context, q Query) (events []Event, next *Posi
 	return events, next, err
 }
 
-func (s *Store) search(ctx context.Context, q *Query) (page []Event, next *Position, err error) {
-	began := time.Now()
-	chunks, err := s.chunks(ctx, q.Streams, q.Start)
-	if err != nil {
-		return nil, nil, err
-	}
-	chunks = append(chunks, journalChunks(q.Streams)...)
-	chunks = slices.DeleteFunc(chunks, func(c *chunk) bool { return c.First >= q.End || c.Last < q.Start })
-	slices.SortFunc(chunks, func(a, b *chunk) int { return q.order(q.edge(a), q.edge(b)) })
-	keys := map[string][]byte{}
-	// The first chunks often fill the page, so the amount that is read at once grows.
-	for raw := smallRaw; len(chunks) > 0; raw = min(2*raw, parallelReads*mergedRaw) {
-		n := 0
-		for left := raw; n < len(chunks) && n < 32*parallelReads && left > 0; n++ {
-			left -= chunks[n].Raw
-		}
-		// Not from the cache, so that disabling a key takes effect immediately.
-		if err := s.openKeys(ctx, chunks[:n], keys, false); err != nil {
-			return nil, nil, err
-		}
-		found, err := s.load(ctx, chunks[:n], q)
-		if err != nil {
-			return nil, nil, err
-		}
-		page, next = q.cut(append(page, found...), next)
-		if chunks = chunks[n:]; len(chunks) == 0 {
-			break
-		}
-		edge := q.edge(chunks[0])
-		if next != nil && q.order(edge, *next) >= 0 {
-			break
-		}
-		if q.Budget > 0 && time.Since(began) > q.Budget && edge.compare(q.From) > 0 {
-			page, next = q.cut(page, &edge)
-			break
-		}
-	}
-	return page, next, nil
-}
-
 // cut returns the events before end that fit into a page, and where that page ends. A nil end is none.
 func (q *Query) cut(events []Event, end *Position) ([]Event, *Position) {
 	slices.SortFunc(events, func(a, b Event) int { return q.order(a.Position, b.Position) })

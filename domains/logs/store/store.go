@@ -113,6 +113,8 @@ type Store struct {
 	keys  Keys
 	// combine reports whether the journal may be written.
 	combine func() bool
+	// windowBytes bounds the chunk records that a search holds.
+	windowBytes int
 
 	// writes and groupReads are keyed by groupKey, flushing by the group's path.
 	writes     *groupcommit.Group[string, *Write]
@@ -124,7 +126,7 @@ type Store struct {
 func New(bucket btree.Bucket, blobs objectstore.Store, keys Keys, combine func() bool) *Store {
 	s := &Store{
 		table: btree.NewTable(bucket), blobs: blobs, codec: newCodec(), keys: keys, combine: combine,
-		flushing: kvstore.NewTurns(),
+		flushing: kvstore.NewTurns(), windowBytes: 32 << 20,
 	}
 	s.writes = groupcommit.New(groupcommit.Options[string, *Write]{
 		Commit: s.commitWrites, Size: (*Write).size, MaxBatchSize: journalRowBytes,
@@ -190,6 +192,11 @@ func (s *Store) loadGroup(ctx context.Context, key string) (*Group, error) {
 // Groups returns the groups whose names have a prefix.
 func (s *Store) Groups(ctx context.Context, account, prefix string) ([]*Group, error) {
 	return btree.All[Group](ctx, s.table, groupKey(account, prefix))
+}
+
+// EachGroupWithPrefix iterates over the result of Groups, in the order of the names.
+func (s *Store) EachGroupWithPrefix(ctx context.Context, account, prefix string) iter.Seq2[*Group, error] {
+	return btree.Each[Group](ctx, s.table, groupKey(account, prefix))
 }
 
 // EachGroup iterates over the groups of an account, or of all accounts if it is empty.

@@ -136,9 +136,9 @@ func filterView(f *store.Filter) api.MetricFilter {
 }
 
 // TestMetricFilter applies a pattern to sample messages.
-func (s *Service) TestMetricFilter(_ context.Context, _ *aws.Call,
+func (s *Service) TestMetricFilter(ctx context.Context, _ *aws.Call,
 	in *api.TestMetricFilterRequest) (*api.TestMetricFilterResponse, error) {
-	p, err := pattern.Parse(*in.FilterPattern)
+	p, err := pattern.ParseContext(ctx, *in.FilterPattern)
 	if err != nil {
 		return nil, invalid("Invalid filter pattern: %s", err)
 	}
@@ -153,7 +153,11 @@ func (s *Service) TestMetricFilter(_ context.Context, _ *aws.Call,
 	var message pattern.Message
 	for i, text := range in.LogEventMessages {
 		message.Reset(text)
-		if message.Apply(p) {
+		matched := message.Apply(p)
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		if matched {
 			out.Matches = append(out.Matches, api.MetricFilterMatchRecord{
 				EventNumber: new(int64(i + 1)), EventMessage: &text, ExtractedValues: message.Columns(),
 			})

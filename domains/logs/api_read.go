@@ -103,7 +103,7 @@ func (s *Service) FilterLogEvents(ctx context.Context, call *aws.Call,
 	if end := resource.Value(in.EndTime); end > 0 && end < q.End {
 		q.End = end + 1 // inclusive, unlike that of GetLogEvents
 	}
-	if q.Pattern, err = pattern.Parse(resource.Value(in.FilterPattern)); err != nil {
+	if q.Pattern, err = pattern.ParseContext(ctx, resource.Value(in.FilterPattern)); err != nil {
 		return nil, invalid("Invalid filter pattern: %s", err)
 	}
 	if in.NextToken != nil {
@@ -115,6 +115,9 @@ func (s *Service) FilterLogEvents(ctx context.Context, call *aws.Call,
 		return nil, err
 	}
 	events, next, err := s.store.Search(ctx, q)
+	if ctx.Err() != nil { // a match may have been interrupted
+		return nil, ctx.Err()
+	}
 	out := &api.FilterLogEventsResponse{
 		Events: make([]api.FilteredLogEvent, len(events)), SearchedLogStreams: []api.SearchedLogStream{},
 	}

@@ -26,6 +26,10 @@ const (
 	maxForwardedBytes = 512 << 10
 	// forwardTimeout bounds how long the subscriptions of a batch delay its response.
 	forwardTimeout = 5 * time.Second
+	// A filter whose RegexpSize exceeds largeRegexp could take minutes for a batch, and gets matchTimeout. Other
+	// filters have no timeout, so that a busy node loses no events.
+	largeRegexp  = 500
+	matchTimeout = 5 * time.Second
 	// An invocation that Lambda could not queue is tried again every forwardRetry, for up to forwardPatience.
 	forwardRetry    = 5 * time.Second
 	forwardPatience = time.Hour
@@ -58,7 +62,7 @@ func (s *Service) forward(ctx context.Context, w *store.Write) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), forwardTimeout)
 	defer cancel()
 	for _, filter := range w.StoredIn.Subscriptions {
-		for _, events := range matchingEvents(w, filter) {
+		for _, events := range s.matchingEvents(ctx, w, filter, matchTimeout) {
 			f := forwarding{account: w.Account, group: w.Group, filter: filter, events: len(events), created: time.Now()}
 			f.payload = awslogsEvent(w, filter.Name, events)
 			s.deliver(ctx, f)
@@ -66,16 +70,30 @@ func (s *Service) forward(ctx context.Context, w *store.Write) {
 	}
 }
 
-// matchingEvents returns the events for a filter, split into invocations.
-func matchingEvents(w *store.Write, filter store.Subscription) (parts [][]forwardedEvent) {
-	compiled, err := pattern.Parse(filter.Pattern)
+// matchingEvents returns the events for a filter, split into invocations. A filter with very large regular expressions
+// stops at the timeout, and the remaining events count as delivery errors.
+func (s *Service) matchingEvents(ctx context.Context, w *store.Write, filter store.Subscription,
+	timeout time.Duration) (parts [][]forwardedEvent) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	compiled, err := pattern.ParseContext(ctx, filter.Pattern)
 	if err != nil || isOwnStream(w.Stream, filter.Function) { // the pattern was checked when it was stored
 		return nil
+	}
+	if compiled.RegexpSize() > largeRegexp {
+		timer := time.AfterFunc(timeout, cancel)
+		defer timer.Stop()
 	}
 	size := 0
 	first := w.Next - int64(len(w.Stored))
 	for i, e := range w.Stored {
-		if !compiled.Match([]byte(e.Message)) {
+		matched := compiled.Match([]byte(e.Message))
+		if ctx.Err() != nil {
+			f := forwarding{account: w.Account, group: w.Group, filter: filter}
+			s.countForwarding(f, "DeliveryErrors", "Count", len(w.Stored)-i)
+			break
+		}
+		if !matched {
 			continue
 		}
 		size += len(e.Message) + logsapi.EventOverhead

@@ -64,7 +64,7 @@ func (s *Service) observeDropped(ctx context.Context, part logsapi.Batch) error 
 	w := &store.Write{Account: part.Account, Group: part.Group, Stream: part.Stream, Stored: part.Events, StoredIn: g}
 	s.observe(ctx, w)
 	for _, filter := range g.Subscriptions {
-		for _, events := range matchingEvents(w, filter) {
+		for _, events := range s.matchingEvents(ctx, w, filter, matchTimeout) {
 			f := forwarding{account: w.Account, group: w.Group, filter: filter}
 			s.countForwarding(f, "DeliveryErrors", "Count", len(events))
 		}

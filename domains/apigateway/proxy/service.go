@@ -75,6 +75,9 @@ func (x *exchange) serviceParameters() (map[string]string, error) {
 	}
 	parameters := map[string]string{}
 	for name, text := range x.integration.RequestParameters {
+		if err := x.checkCaller(); err != nil {
+			return nil, err
+		}
 		if value := spec.ExpandJSON(text, variable); value != "" {
 			parameters[name] = value
 		}

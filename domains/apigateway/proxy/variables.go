@@ -19,6 +19,9 @@ func (x *exchange) expand(text string) string { return spec.Expand(text, x.varia
 
 // expandMapping is expand with a limit for all mappings together, which could repeat a body thousands of times.
 func (x *exchange) expandMapping(text string) (string, error) {
+	if err := x.checkCaller(); err != nil {
+		return "", err
+	}
 	result := spec.Expand(text, func(name string) string {
 		if x.expanded > maxVariableBytes {
 			return ""
@@ -31,6 +34,14 @@ func (x *exchange) expandMapping(text string) (string, error) {
 		return "", x.integrationFailed(http.StatusInternalServerError, "The mapped parameters are larger than 1 MiB.")
 	}
 	return result, nil
+}
+
+// checkCaller fails if the request has ended. Mappings can take long, because each step of a path parses the body.
+func (x *exchange) checkCaller() error {
+	if x.request.Context().Err() != nil {
+		return x.integrationFailed(http.StatusServiceUnavailable, "The request ended while it was being mapped.")
+	}
+	return nil
 }
 
 // variable returns the value of a variable such as "request.header.Accept", or "" if it has none.

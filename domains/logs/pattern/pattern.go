@@ -2,7 +2,11 @@ package pattern
 
 import (
 	"bytes"
+	"context"
+	"io"
 	"slices"
+
+	"github.com/mulgadc/spinifex/foundation/bounds"
 )
 
 // Pattern is a parsed filter pattern. The zero value matches everything. It is safe for concurrent use.
@@ -20,8 +24,12 @@ type Pattern struct {
 type matcher = func(message []byte) bool
 
 // Parse reads a pattern. Its errors are for users.
-func Parse(text string) (Pattern, error) {
-	s := &scanner{rest: text}
+func Parse(text string) (Pattern, error) { return ParseContext(context.Background(), text) }
+
+// ParseContext is Parse for a pattern whose large regular expressions stop when ctx ends. From then on its results are
+// meaningless, so check ctx after a match.
+func ParseContext(ctx context.Context, text string) (Pattern, error) {
+	s := &scanner{rest: text, runes: func(text string) io.RuneReader { return bounds.Runes(ctx, text) }}
 	var p Pattern
 	switch {
 	case s.take("{"):
@@ -59,8 +67,8 @@ func parseTerms(s *scanner) (p Pattern) {
 		term := []byte(v.text)
 		has := func(message []byte) bool { return bytes.Contains(message, term) }
 		if v.regexp != nil {
-			prefix, _ := v.regexp.LiteralPrefix()
-			has, term = v.regexp.Match, []byte(prefix)
+			prefix, _ := v.regexp.compiled.LiteralPrefix()
+			has, term = v.regexp.match, []byte(prefix)
 		}
 		switch {
 		case maybe:

@@ -2,6 +2,7 @@ package pattern
 
 import (
 	"fmt"
+	"io"
 	"regexp"
 	"regexp/syntax"
 	"strconv"
@@ -21,6 +22,7 @@ type scanner struct {
 	rest       string
 	regexps    int
 	err        error
+	runes      func(text string) io.RuneReader
 }
 
 func (s *scanner) fail(expected string) {
@@ -79,7 +81,7 @@ func (s *scanner) quoted(quote byte) string {
 // value is a term, or the right side of a comparison.
 type value struct {
 	text   string
-	regexp *regexp.Regexp
+	regexp *expression
 	number *float64
 }
 
@@ -97,7 +99,7 @@ func (s *scanner) value(stops string) value {
 	return v
 }
 
-func (s *scanner) regexp() *regexp.Regexp {
+func (s *scanner) regexp() *expression {
 	source, rest, closed := strings.Cut(s.rest, "%")
 	compiled, err := bounds.Regexp(source)
 	switch s.regexps++; {
@@ -114,7 +116,35 @@ func (s *scanner) regexp() *regexp.Regexp {
 		tree, _ := syntax.Parse(source, syntax.Perl) // it has compiled
 		s.regexpSize += ExpandedSize(tree)
 	}
-	return compiled
+	if compiled == nil {
+		return nil
+	}
+	return &expression{compiled: compiled, size: bounds.RegexpSize(source), runes: s.runes}
+}
+
+// expression is a regular expression whose long matches can be interrupted.
+type expression struct {
+	compiled *regexp.Regexp
+	size     int
+	runes    func(text string) io.RuneReader
+}
+
+// quickSize is the size up to which an expression takes about a second for the longest message. Such expressions
+// avoid the reader, which is slower.
+const quickSize = 100
+
+func (e *expression) match(text []byte) bool {
+	if e.size <= quickSize {
+		return e.compiled.Match(text)
+	}
+	return e.matchString(string(text))
+}
+
+func (e *expression) matchString(text string) bool {
+	if e.size <= quickSize {
+		return e.compiled.MatchString(text)
+	}
+	return e.compiled.MatchReader(e.runes(text))
 }
 
 // largeRepeat finds counts that would make a short expression very slow.
@@ -153,7 +183,7 @@ func (s *scanner) comparison() (test func(text string) bool, part string) {
 // equals takes a "*" at either end of the value for any text.
 func (v value) equals(text string) bool {
 	if v.regexp != nil {
-		return v.regexp.MatchString(text)
+		return v.regexp.matchString(text)
 	}
 	if v.number != nil {
 		n, ok := number(text)

@@ -15,6 +15,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/ochre/engine"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/bedrock"
 	rt "github.com/mulgadc/spinifex/foundation/aws/api/bedrockruntime"
+	"github.com/mulgadc/spinifex/foundation/bounds"
 )
 
 const (
@@ -121,7 +122,7 @@ func compile(pattern string) (c custom, err error) {
 
 func (c custom) find(ctx context.Context, text string) (spans []span) {
 	for pattern, base := c.first, 0; len(spans) <= maxMatches && ctx.Err() == nil; pattern = c.later {
-		at := pattern.FindStringSubmatchIndex(text[base:])
+		at := pattern.FindReaderSubmatchIndex(bounds.Runes(ctx, text[base:]))
 		if at == nil {
 			break
 		}

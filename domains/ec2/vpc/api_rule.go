@@ -296,6 +296,20 @@ func (s *Service) revoke(ctx context.Context, call *aws.Call, in ruleRequest) (*
 	})
 }
 
+// EditRule returns an editable copy of a rule's security group and the rule's index in it.
+func (c *Change) EditRule(id string) (*ec2api.SecurityGroup, int, error) {
+	has := func(r ec2api.Rule) bool { return r.ID == id }
+	found := records.FindBy[ec2api.SecurityGroup](c.Records, ec2api.ByRule.Is(id))
+	if found == nil {
+		return nil, 0, ruleNotFound(id)
+	}
+	group, err := core.Edit[ec2api.SecurityGroup](c.Change, &found.ID)
+	if err != nil {
+		return nil, 0, err
+	}
+	return group, slices.IndexFunc(group.Rules, has), nil
+}
+
 // ModifySecurityGroupRules changes all the rules of a request, or none. The rules keep their IDs.
 func (s *Service) ModifySecurityGroupRules(ctx context.Context, call *aws.Call,
 	in *api.ModifySecurityGroupRulesRequest) (*api.ModifySecurityGroupRulesResult, error) {

@@ -80,7 +80,7 @@ func (p *process) shareDisk(endpoint rpc.Endpoint) {
 // refuse reports whether all but small writes are being rejected.
 func (d *disks) refuse() bool { return d.full.Load() || (d.standalone && d.local().Full()) }
 
-// watchDisks polls the nodes' disks until ctx is done, and adjusts the streams' size limits once a minute.
+// watchDisks polls the nodes' disks until ctx is done, and adjusts the streams' size limits.
 func (p *process) watchDisks(ctx context.Context) error {
 	var lastResize time.Time
 	previous := &status.ClusterStatus{}
@@ -91,7 +91,8 @@ func (p *process) watchDisks(ctx context.Context) error {
 			p.disks.full.Store(status.RejectsNewData())
 			p.disks.polled.Store(status.DecidingDisk())
 			p.disks.nodesDown.Store(int64(len(status.Down)))
-			if time.Since(lastResize) > time.Minute && p.fitStreams(ctx, auditLogLimit(status.Nodes)) == nil {
+			due := time.Since(lastResize) > resizeInterval(status.DecidingDisk())
+			if due && p.fitStreams(ctx, auditLogLimit(status.Nodes)) == nil {
 				lastResize = time.Now()
 			}
 		}
@@ -102,6 +103,14 @@ func (p *process) watchDisks(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// resizeInterval is short while space is, because a new stream has the largest limit until the next resize.
+func resizeInterval(disk node.Disk) time.Duration {
+	if disk.Size > 0 && disk.Free < node.BulkReserve(disk.Size) {
+		return 5 * time.Second
+	}
+	return time.Minute
 }
 
 // pollDisks returns the disk of this node, or the disks of all nodes in its cluster.

@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mulgadc/spinifex/domains/ochre/catalog"
 	"github.com/mulgadc/spinifex/domains/ochre/dialect"
@@ -20,6 +21,7 @@ import (
 	api "github.com/mulgadc/spinifex/foundation/aws/api/bedrock"
 	"github.com/mulgadc/spinifex/foundation/aws/hosted"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/bounds/buffers"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/memorylimit"
 )
 
@@ -28,6 +30,8 @@ const (
 	openAIBase = "/openai/v1/"
 	// signedLimit bounds a body that has to be read before its sender is known.
 	signedLimit = 1 << 20
+	// maxBodyWait is how long a piece of a body waits for memory.
+	maxBodyWait = 30 * time.Second
 )
 
 // openAIRoute is a path of the API. task is that of its models, "" for the listing.
@@ -60,7 +64,7 @@ type openAIExchange struct {
 	r       *http.Request
 	gate    hosted.Gate
 	// body counts in held for the account, which is "" before authentication.
-	held    *budget
+	held    *buffers.Budget
 	account string
 	body    []byte
 	// streaming means that the answer has begun, and has any error as its last event.
@@ -68,10 +72,11 @@ type openAIExchange struct {
 }
 
 func (s *Service) openAIMounts() []hosted.Mount {
-	held := &budget{limit: int(memorylimit.ProcessBudgets().OpenAIBodies), byAccount: map[string]int{}}
+	limit := int(memorylimit.ProcessBudgets().OpenAIBodies)
+	held := buffers.New(limit, memorylimit.AccountShare(limit))
 	return []hosted.Mount{{Prefix: openAIBase, Service: api.Service, Serve: func(w http.ResponseWriter, r *http.Request, gate hosted.Gate) {
 		x := &openAIExchange{service: s, w: w, r: r, gate: gate, held: held}
-		defer func() { held.add(x.account, -len(x.body)) }()
+		defer func() { held.Release(x.account, len(x.body)) }()
 		if err := x.serve(r.Context()); err != nil && !x.streaming {
 			x.send(cmp.Or(told(err).Status, http.StatusBadRequest), x.explain(err))
 		}
@@ -97,9 +102,14 @@ func (x *openAIExchange) explain(err error) dialect.Object {
 
 // Write takes a piece of the request's body. Only what has arrived counts, so a slow sender holds nobody up.
 func (x *openAIExchange) Write(p []byte) (int, error) {
-	if x.body = append(x.body, p...); !x.held.add(x.account, len(p)) {
+	ctx, cancel := context.WithTimeout(x.r.Context(), maxBodyWait)
+	defer cancel()
+	// An unknown length counts as no rest: the largest body would need the account's whole share to be free.
+	rest := int(min(x.r.ContentLength, bodyLimit)) - len(x.body) - len(p)
+	if !x.held.Take(ctx, x.account, len(p), rest) {
 		return 0, aws.Unavailable("The gateway has too many large requests in progress; try again.")
 	}
+	x.body = append(x.body, p...)
 	return len(p), nil
 }
 

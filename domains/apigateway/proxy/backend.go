@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"strings"
@@ -55,7 +54,7 @@ func (p *Proxy) callHTTP(ctx context.Context, x *exchange, r *http.Request, path
 	if response.StatusCode < http.StatusOK || response.StatusCode > 599 {
 		return nil, x.integrationFailed(http.StatusBadGateway, "The integration responded with an invalid status.")
 	}
-	body, err := io.ReadAll(&chargedReader{body: io.LimitReader(response.Body, maxBodyBytes+1), budget: &p.buffers, x: x})
+	body, err := p.readResponse(ctx, x, response)
 	if errors.Is(err, errBudgetSpent) {
 		return nil, x.integrationFailed(http.StatusServiceUnavailable, "Too many large responses are in progress.")
 	}

@@ -1,11 +1,10 @@
 package proxy
 
 import (
+	"context"
 	"errors"
 	"io"
-	"sync"
-
-	"github.com/mulgadc/spinifex/foundation/lifecycle/memorylimit"
+	"net/http"
 )
 
 // freeBytes of each response do not count, so that large responses cannot keep small ones out.
@@ -13,44 +12,29 @@ const freeBytes = 64 << 10
 
 var errBudgetSpent = errors.New("too many large responses are in progress")
 
-// budget bounds the responses of HTTP integrations, which stay in memory until their clients have read them.
-type budget struct {
-	limit int
-
-	mu       sync.Mutex
-	total    int
-	accounts map[string]int
+// readResponse reads up to one byte more than maxBodyBytes. That stays in memory until the client has read it, so it
+// waits for room in p.buffers and adds to the exchange's buffered bytes.
+func (p *Proxy) readResponse(ctx context.Context, x *exchange, response *http.Response) ([]byte, error) {
+	length := maxBodyBytes + 1
+	if response.ContentLength > 0 && response.ContentLength <= maxBodyBytes {
+		length = int(response.ContentLength)
+	}
+	charge := func(read int) error {
+		if due := read - freeBytes - x.buffered; due > 0 {
+			if !p.buffers.Take(ctx, x.target.Account, due, length-read) {
+				return errBudgetSpent
+			}
+			x.buffered += due
+		}
+		return nil
+	}
+	return io.ReadAll(&chargedReader{body: io.LimitReader(response.Body, maxBodyBytes+1), charge: charge})
 }
 
-func (b *budget) take(account string, size int) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.total+size > b.limit || b.accounts[account]+size > memorylimit.AccountShare(b.limit) {
-		return false
-	}
-	if b.accounts == nil {
-		b.accounts = map[string]int{}
-	}
-	b.total += size
-	b.accounts[account] += size
-	return true
-}
-
-func (b *budget) release(account string, size int) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.total -= size
-	b.accounts[account] -= size
-	if b.accounts[account] == 0 {
-		delete(b.accounts, account)
-	}
-}
-
-// chargedReader takes what it reads from a budget, and adds it to the exchange's buffered bytes.
+// chargedReader calls charge with the new total after each read.
 type chargedReader struct {
 	body   io.Reader
-	budget *budget
-	x      *exchange
+	charge func(read int) error
 	read   int
 }
 
@@ -58,11 +42,8 @@ type chargedReader struct {
 func (r *chargedReader) Read(p []byte) (int, error) {
 	n, err := r.body.Read(p)
 	r.read += n
-	if due := r.read - freeBytes - r.x.buffered; due > 0 {
-		if !r.budget.take(r.x.target.Account, due) {
-			return 0, errBudgetSpent
-		}
-		r.x.buffered += due
+	if err := r.charge(r.read); err != nil {
+		return 0, err
 	}
 	return n, err
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/hosted"
 	"github.com/mulgadc/spinifex/foundation/aws/httpevent"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/bounds/buffers"
 	"github.com/mulgadc/spinifex/foundation/cache"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/memorylimit"
 	"github.com/mulgadc/spinifex/foundation/metrics"
@@ -69,7 +70,7 @@ type Options struct {
 type Proxy struct {
 	opts      Options
 	limiter   limiter
-	buffers   budget
+	buffers   *buffers.Budget
 	decisions *cache.Cache[cacheKey, *decision]
 	tally     periodic.Tally
 }
@@ -77,7 +78,7 @@ type Proxy struct {
 // New returns a Proxy.
 func New(opts Options) *Proxy {
 	limit := int(memorylimit.ProcessBudgets().HTTPAPIResponses)
-	return &Proxy{opts: opts, buffers: budget{limit: limit}, decisions: newDecisionCache()}
+	return &Proxy{opts: opts, buffers: buffers.New(limit, memorylimit.AccountShare(limit)), decisions: newDecisionCache()}
 }
 
 // failure is a response that API Gateway itself generates.
@@ -103,7 +104,7 @@ func (p *Proxy) Serve(w http.ResponseWriter, r *http.Request, visit hosted.Visit
 	x := &exchange{request: r, visit: visit, region: p.opts.Region, start: time.Now(), header: w.Header()}
 	defer func() {
 		if x.buffered > 0 {
-			p.buffers.release(x.target.Account, x.buffered)
+			p.buffers.Release(x.target.Account, x.buffered)
 		}
 	}()
 	response, err := p.handle(r.Context(), x)

@@ -19,7 +19,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/apigatewayv2"
 	"github.com/mulgadc/spinifex/foundation/aws/hosted"
-	"github.com/mulgadc/spinifex/foundation/lifecycle/memorylimit"
+	"github.com/mulgadc/spinifex/foundation/bounds/buffers"
 )
 
 const functionPrefix = "arn:aws:lambda:us-east-1:111111111111:function:"
@@ -196,20 +196,26 @@ func TestServe_OtherSpellingOfProtectedPath(t *testing.T) {
 	}
 }
 
-func TestServe_BoundsBufferedResponses(t *testing.T) {
+func TestServe_BoundsBufferedResponses(t *testing.T) { synctest.Test(t, testBufferedResponses) }
+
+func testBufferedResponses(t *testing.T) {
 	r := newRig(t, nil)
 	integration := &r.target.Definition.Integrations[0]
 	integration.IntegrationType = new(api.IntegrationTypeHttpProxy)
 	integration.ConnectionType = new(api.ConnectionTypeVpcLink)
 	integration.ConnectionId = new("link")
+	const share = 2 * maxBodyBytes
+	r.buffers = buffers.New(share, share)
 	size := 2 * freeBytes
 	r.opts.Links = func(*http.Request, vpclink.Target, string) (*http.Response, error) {
 		return &http.Response{StatusCode: 200, Body: io.NopCloser(strings.NewReader(strings.Repeat("x", size)))}, nil
 	}
 	assert.Equal(t, 200, r.get("/a", ""))
-	share := memorylimit.AccountShare(r.buffers.limit)
-	require.True(t, r.buffers.take(r.target.Account, share), "the response has released its bytes")
+	require.True(t, r.buffers.Take(t.Context(), r.target.Account, share, 0), "the response has released its bytes")
 	assert.Equal(t, 503, r.get("/a", ""))
 	size = freeBytes
 	assert.Equal(t, 200, r.get("/a", ""))
+	size = 2 * freeBytes
+	time.AfterFunc(time.Millisecond, func() { r.buffers.Release(r.target.Account, share) })
+	assert.Equal(t, 200, r.get("/a", ""), "a response waits for room")
 }

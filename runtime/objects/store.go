@@ -58,7 +58,8 @@ func New(cfg *config.Config, bucket func(name string) *kvstore.Bucket) *Store {
 	s.framing = func() bool { return false }
 	s.encrypting = s.framing
 	budget := memorylimit.ProcessBudgets().Uploads
-	if cfg.Objects.UploadMemoryMiB == defaultUploadMiB && budget < defaultUploadMiB<<20 {
+	isDefault := cfg.Objects.UploadMemoryMiB == defaultUploadMiB && !cfg.IsSet("objects.upload_memory_mib")
+	if isDefault && budget < defaultUploadMiB<<20 {
 		s.uploadShares = bounds.NewBudget(budget)
 	} else if cfg.Objects.UploadMemoryMiB > 0 {
 		s.uploadMemory = semaphore.NewWeighted(cfg.Objects.UploadMemoryMiB << 20)

@@ -48,11 +48,11 @@ func Divide(bytes int64, limited bool) Budgets {
 		Handlers:    scaled(270),
 
 		UnreadResponses:  atLeast(109, 128),
-		HTTPAPIResponses: atLeast(64, 512),
+		HTTPAPIResponses: atLeast(48, 512),
 		OpenAIBodies:     atLeast(48, 512),
-		PolledMessages:   atLeast(48, 512),
+		PolledMessages:   atLeast(32, 512),
 		Manifests:        atLeast(40, 192),
-		Uploads:          atLeast(96, 512),
+		Uploads:          atLeast(128, 512), // one owner's share holds the AWS CLI's ten parts, or Docker's five layers
 		LogQueries:       atLeast(128, 256),
 	}
 }

@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	// Parts of the stream's size limit that wait for the router: skipping starts above one and ends below the other.
-	skipAbove  = 0.8
+	// Nothing is skipped while less than routeBelow of the stream's size limit waits for the router. Above that, each
+	// growth by skipGrowth adds an account.
 	routeBelow = 0.75
+	skipGrowth = 0.05
 	// itemCost stands for the time to read an event or to queue a delivery, which accounts spend in common batches.
 	itemCost = 100 * time.Microsecond
 	// lossMemory is how long a loss is reported.
@@ -26,7 +27,8 @@ type overload struct {
 	// cost is the router's recent work for each account.
 	cost    map[string]time.Duration
 	skipped map[string]bool
-	backlog float64
+	// lowest is the smallest backlog since it passed routeBelow or an account was added. It is 0 below routeBelow.
+	lowest float64
 }
 
 func (o *overload) charge(account string, cost time.Duration) {
@@ -39,12 +41,10 @@ func (o *overload) charge(account string, cost time.Duration) {
 	o.cost[account] += cost
 }
 
-// update takes the current backlog. One that shrinks, as after an outage, starts no skipping.
+// update takes the current backlog. One that shrinks, as after an outage, starts no skipping, even if it wavers.
 func (o *overload) update(backlog float64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	growing := o.backlog > 0 && backlog > o.backlog
-	o.backlog = backlog
 	costliest := ""
 	for account := range o.cost {
 		o.cost[account] -= o.cost[account] / 16
@@ -56,8 +56,12 @@ func (o *overload) update(backlog float64) {
 	switch {
 	case backlog < routeBelow:
 		clear(o.skipped)
-	case backlog > skipAbove && growing && costliest != "":
+		o.lowest = 0
+	case o.lowest == 0 || backlog <= o.lowest:
+		o.lowest = backlog
+	case backlog-o.lowest > min(skipGrowth, (1-o.lowest)/2) && costliest != "":
 		o.skipped[costliest] = true
+		o.lowest = backlog
 	}
 }
 

@@ -81,3 +81,19 @@ func TestRouter_ReportsWhatTheStreamDropped(t *testing.T) {
 		assert.Empty(t, problems[0].Account)
 	})
 }
+
+func TestOverload_SkipsOnlyForSustainedGrowth(t *testing.T) {
+	var o overload
+	skipsAfter := func(costliest string, cost time.Duration, backlogs ...float64) bool {
+		o.charge(costliest, cost)
+		for _, backlog := range backlogs {
+			o.update(backlog)
+		}
+		return o.skips(costliest)
+	}
+	assert.False(t, skipsAfter(testAccount, time.Second, 0.95, 0.94, 0.941, 0.9), "a burst while catching up")
+	assert.False(t, skipsAfter(testAccount, time.Second, 0.1, 0.9, 0.89), "one stall")
+	assert.True(t, skipsAfter(floodAccount, time.Minute, 0.7, 0.76, 0.79, 0.82))
+	assert.False(t, skipsAfter(testAccount, time.Hour, 0.81, 0.811), "skipping the flood is enough")
+	assert.True(t, skipsAfter(testAccount, time.Hour, 0, 0.98, 0.995), "little room is left")
+}

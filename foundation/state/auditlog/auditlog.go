@@ -3,8 +3,10 @@ package auditlog
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"iter"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -110,7 +112,12 @@ func (l *Log) Append(ctx context.Context, e Event) error {
 		share = e.Share()
 		l.pad(share, e.ID, len(data))
 	}
-	if err := l.log.Append(ctx, share, e.ID, data); err != nil {
+	err = l.log.Append(ctx, share, e.ID, data)
+	if errors.Is(err, jetstream.ErrNoStreamResponse) && strings.Contains(share, ".") {
+		// The stream of an earlier release has no subjects for callers until the first Trim.
+		err = l.log.Append(ctx, e.Account+foreignSuffix, e.ID, data)
+	}
+	if err != nil {
 		return fmt.Errorf("auditlog: append event %s: %w", e.ID, err)
 	}
 	return nil

@@ -23,11 +23,16 @@ type sharedLog struct {
 }
 
 func newSharedLog(t *testing.T) *sharedLog {
+	log := newUntrimmedLog(t)
+	testkit.Must(log.Trim(t.Context()))(t)
+	return log
+}
+
+func newUntrimmedLog(t *testing.T) *sharedLog {
 	_, _, js := testkit.StartTestJetStream(t)
 	stream := kvstore.EventStream{Name: auditlog.Stream, Subjects: []string{auditlog.Subject + "*"}, Bytes: 1 << 20}
 	testkit.Must(kvstore.OpenEventStream(t.Context(), js, clustersize.Size{}, stream))(t)
 	log := auditlog.New(js, clustersize.Size{}).WithShares(func() bool { return true })
-	testkit.Must(log.Trim(t.Context()))(t)
 	return &sharedLog{Log: log, t: t}
 }
 
@@ -88,4 +93,15 @@ func TestOvertaken_OnlyReadEventsWereDropped(t *testing.T) {
 	assert.False(t, log.overtaken(flooder, before))
 	require.NoError(t, log.Append(t.Context(), event(log.sent+1, flooder)))
 	assert.True(t, log.overtaken(flooder, before))
+}
+
+func TestAppend_ForeignCallBeforeTheFirstTrim(t *testing.T) {
+	log := newUntrimmedLog(t)
+	e := event(1, owner)
+	e.CallerAccount = visitor
+	require.NoError(t, log.Append(t.Context(), e))
+	for _, account := range []string{owner, ""} {
+		assert.Len(t, read(t, log.Log, auditlog.Query{Account: account}), 1)
+		assert.Equal(t, e.ID, testkit.Must(log.Last(t.Context(), account))(t).ID)
+	}
 }

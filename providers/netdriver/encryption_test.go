@@ -257,3 +257,13 @@ func TestEncryption_IsolatedHost(t *testing.T) {
 	l.reaches("eni-a1", ping(receiver4))
 	l.reaches("eni-a1", ping(receiver6))
 }
+
+func TestEncryption_StopSending(t *testing.T) {
+	l := newEncryptionLab(t)
+	h := l.hosts[0]
+	require.NoError(t, h.driver.(interface{ StopSending() error }).StopSending())
+	l.leaksNothing()
+	h.converge(t, l.vpcs, netdriver.PlanOptions{Prune: true})
+	l.reaches("eni-a1", ping(receiver4))
+	l.reaches("eni-a1", ping(receiver6))
+}

@@ -138,6 +138,9 @@ func (r *Role) restore(ctx context.Context, inside netdriver.Inside) (err error)
 		encrypted, err = r.tunnels.Restore()
 		isolated = err != nil // Tunnels has logged it, and guests still need DNS and their metadata
 	}
+	if isolated { // network.Restore does not change the networks that an earlier process has left
+		network.StopSending(r.driver, r.log)
+	}
 	state, err := cluster.ReadState(r.cfg.Node.DataDir)
 	if err != nil {
 		return err

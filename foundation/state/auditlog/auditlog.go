@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"iter"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -74,12 +75,17 @@ type Event struct {
 	RequestID     string `json:"request_id,omitempty"`
 }
 
+// callerRetry is how long all callers of an account use one share after a write to their own has timed out.
+const callerRetry = 10 * time.Minute
+
 // Log is the audit log of a cloud. It is safe for concurrent use.
 type Log struct {
 	js  jetstream.JetStream
 	log *streamlog.Log
 	// shared reports whether shares may be written. It may be nil.
 	shared func() bool
+	// avoidCallersUntil is when the subjects for calling accounts are tried again, in Unix seconds.
+	avoidCallersUntil atomic.Int64
 }
 
 // New returns a Log. It does no I/O; the stream is created on first use.
@@ -110,10 +116,17 @@ func (l *Log) Append(ctx context.Context, e Event) error {
 	share := e.Account
 	if l.shared != nil && l.shared() {
 		share = e.Share()
+		if isCallerShare(share) && time.Now().Unix() < l.avoidCallersUntil.Load() {
+			share = e.Account + foreignSuffix
+		}
 		l.pad(share, e.ID, len(data))
 	}
 	err = l.log.Append(ctx, share, e.ID, data)
-	if errors.Is(err, jetstream.ErrNoStreamResponse) && strings.Contains(share, ".") {
+	if errors.Is(err, context.DeadlineExceeded) && isCallerShare(share) {
+		// NATS does not respond to a forbidden message, and an earlier release's accounts.conf forbids these subjects.
+		l.avoidCallersUntil.Store(time.Now().Add(callerRetry).Unix())
+	}
+	if errors.Is(err, jetstream.ErrNoStreamResponse) && isCallerShare(share) {
 		// The stream of an earlier release has no subjects for callers until the first Trim.
 		err = l.log.Append(ctx, e.Account+foreignSuffix, e.ID, data)
 	}
@@ -122,6 +135,8 @@ func (l *Log) Append(ctx context.Context, e Event) error {
 	}
 	return nil
 }
+
+func isCallerShare(share string) bool { return strings.Contains(share, ".") }
 
 // Query chooses events. Its zero value chooses all.
 type Query struct {

@@ -1,9 +1,12 @@
 package auditlog_test
 
 import (
+	"context"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -104,4 +107,23 @@ func TestAppend_ForeignCallBeforeTheFirstTrim(t *testing.T) {
 		assert.Len(t, read(t, log.Log, auditlog.Query{Account: account}), 1)
 		assert.Equal(t, e.ID, testkit.Must(log.Last(t.Context(), account))(t).ID)
 	}
+}
+
+func TestAppend_ForeignCallWithEarlierRights(t *testing.T) {
+	rights := &server.Permissions{Publish: &server.SubjectPermission{Deny: []string{auditlog.Subject + "*.*"}}}
+	srv := testkit.StartTestServer(t, &server.Options{
+		DontListen: true, JetStream: true, StoreDir: t.TempDir(),
+		Users: []*server.User{{Username: "gateway", Permissions: rights}}, NoAuthUser: "gateway",
+	})
+	js := testkit.NewJetStream(t, testkit.Connect(t, srv))
+	log := auditlog.New(js, clustersize.Size{}).WithShares(func() bool { return true })
+	require.NoError(t, log.Open(t.Context()))
+	e := event(1, owner)
+	e.CallerAccount = visitor
+
+	first, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	defer cancel()
+	require.Error(t, log.Append(first, e))
+	require.NoError(t, log.Append(t.Context(), e), "the repeat")
+	assert.Len(t, read(t, log, auditlog.Query{Account: owner}), 1)
 }

@@ -47,7 +47,7 @@ func TestAFullDiskRefusesOnlyWhatIsNew(t *testing.T) {
 		t.Helper()
 		signInWithMFA()
 		w.whole()
-		w.removeAny()
+		w.removeScattered()
 		n.Decode(nil, "sts", "get-caller-identity")
 		n.Decode(nil, "sts", "get-session-token")
 		assert.Equal(t, before, elections(t, n), "no lease was lost")

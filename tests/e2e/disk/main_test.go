@@ -78,6 +78,8 @@ type world struct {
 	account string
 	made    int
 	present map[string]bool
+	// scattered counts the calls of removeScattered.
+	scattered int
 }
 
 func newWorld(t *testing.T, n *cloud.Node) *world {
@@ -99,10 +101,13 @@ func (w *world) add(size int) (code string) {
 	return ""
 }
 
-// removeAny deletes one provider.
-func (w *world) removeAny() {
+// removeScattered deletes the next of every fourth provider. Several deletions in one block would make the store
+// compact it, which needs more than the last eighth of this small disk's reserve.
+func (w *world) removeScattered() {
 	w.t.Helper()
-	w.remove(slices.Collect(maps.Keys(w.present))[:1])
+	arns := w.oldestFirst()
+	w.remove([]string{arns[3*w.scattered%len(arns)]})
+	w.scattered++
 }
 
 // removeAllButNewest frees space. The store does that in blocks of eight of these records, and the audit log grows

@@ -129,7 +129,6 @@ func (p *Dispatcher) writeLog(ctx context.Context, d *Delivery, input string) er
 	}
 	at, message := logEvent(d, input)
 	return p.opts.Logs.Write(ctx, logsapi.Batch{
-		KeptAtQuota: true, // by a retry or a dead letter
 		Target: logsapi.Target{
 			Account:     d.Account,
 			Group:       strings.TrimSuffix(strings.TrimPrefix(arn.Resource, "log-group:"), ":*"),

@@ -12,23 +12,22 @@ import (
 // shortHistory is the length of a trimmed history below which the operator is warned.
 const shortHistory = 24 * time.Hour
 
-// findTrimmedHistory reports the accounts that lose events before their 90 days are over.
+// findTrimmedHistory reports the shares that lose events before their 90 days are over.
 func (s *Service) findTrimmedHistory(ctx context.Context) (problems []domainapi.Problem, err error) {
 	shares, err := s.log.FullShares(ctx)
 	slices.SortFunc(shares, func(a, b auditlog.FullShare) int { return b.Oldest.Stored.Compare(a.Oldest.Stored) })
-	reported := map[string]bool{}
 	for _, share := range shares {
-		if reported[share.Account] {
-			continue
+		history := "audit history"
+		if share.Caller != "" {
+			history += " of calls by " + share.Caller
 		}
-		reported[share.Account] = true
 		severity := domainapi.Notice
 		if time.Since(share.Oldest.Stored) < shortHistory {
 			severity = domainapi.Warning
 		}
 		problems = append(problems, domainapi.Problem{
 			Account:  share.Account,
-			Resource: "audit history",
+			Resource: history,
 			Severity: severity,
 			Detail: "fills its share of the audit log, which has dropped its events before " +
 				share.Oldest.Stored.UTC().Format(time.RFC3339),

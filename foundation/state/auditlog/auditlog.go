@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/mulgadc/spinifex/foundation/state/clustersize"
@@ -75,7 +76,7 @@ type Event struct {
 	RequestID     string `json:"request_id,omitempty"`
 }
 
-// callerRetry is how long all callers of an account use one share after a write to their own has timed out.
+// callerRetry is how long all callers of an account use one share after a write to their own was forbidden.
 const callerRetry = 10 * time.Minute
 
 // Log is the audit log of a cloud. It is safe for concurrent use.
@@ -122,7 +123,7 @@ func (l *Log) Append(ctx context.Context, e Event) error {
 		l.pad(share, e.ID, len(data))
 	}
 	err = l.log.Append(ctx, share, e.ID, data)
-	if errors.Is(err, context.DeadlineExceeded) && isCallerShare(share) {
+	if errors.Is(err, context.DeadlineExceeded) && isCallerShare(share) && l.wasForbidden() {
 		// NATS does not respond to a forbidden message, and an earlier release's accounts.conf forbids these subjects.
 		l.avoidCallersUntil.Store(time.Now().Add(callerRetry).Unix())
 	}
@@ -134,6 +135,11 @@ func (l *Log) Append(ctx context.Context, e Event) error {
 		return fmt.Errorf("auditlog: append event %s: %w", e.ID, err)
 	}
 	return nil
+}
+
+// wasForbidden tells missing rights from a slow store, after which callers must keep their own shares.
+func (l *Log) wasForbidden() bool {
+	return errors.Is(l.js.Conn().LastError(), nats.ErrPermissionViolation)
 }
 
 func isCallerShare(share string) bool { return strings.Contains(share, ".") }

@@ -67,7 +67,9 @@ func TestTrim_ForeignFloodSparesOtherCallers(t *testing.T) {
 	}
 	assert.Empty(t, read(t, log.Log, auditlog.Query{Account: flooder}))
 	assert.Equal(t, flooder, testkit.Must(log.Last(t.Context(), owner))(t).CallerAccount)
-	assert.Equal(t, owner, testkit.Must(log.FullShares(t.Context()))(t)[0].Account)
+	full := testkit.Must(log.FullShares(t.Context()))(t)[0]
+	assert.Equal(t, owner, full.Account)
+	assert.Equal(t, "account "+flooder, full.Caller)
 	assert.True(t, log.overtaken(owner, before))
 }
 
@@ -121,9 +123,30 @@ func TestAppend_ForeignCallWithEarlierRights(t *testing.T) {
 	e := event(1, owner)
 	e.CallerAccount = visitor
 
-	first, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	require.Error(t, log.Append(first, e))
-	require.NoError(t, log.Append(t.Context(), e), "the repeat")
+	stored := func() bool {
+		attempt, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		return log.Append(attempt, e) == nil
+	}
+	require.False(t, stored())
+	require.Eventually(t, stored, time.Minute, time.Millisecond, "a repeat")
 	assert.Len(t, read(t, log, auditlog.Query{Account: owner}), 1)
+}
+
+func TestAppend_CallerKeepsItsShareAfterATimeout(t *testing.T) {
+	srv := testkit.StartTestServer(t, &server.Options{DontListen: true, JetStream: true, StoreDir: t.TempDir()})
+	js := testkit.NewJetStream(t, testkit.Connect(t, srv))
+	log := auditlog.New(js, clustersize.Size{}).WithShares(func() bool { return true })
+	require.NoError(t, log.Open(t.Context()))
+	testkit.Must(log.Trim(t.Context()))(t)
+	e := event(1, owner)
+	e.CallerAccount = visitor
+
+	expired, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	require.ErrorIs(t, log.Append(expired, e), context.DeadlineExceeded)
+	require.NoError(t, log.Append(t.Context(), e))
+	stream := testkit.Must(js.Stream(t.Context(), auditlog.Stream))(t)
+	_, err := stream.GetLastMsgForSubject(t.Context(), auditlog.Subject+e.Share())
+	assert.NoError(t, err)
 }

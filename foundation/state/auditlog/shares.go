@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -148,8 +149,23 @@ func countMessages(ctx context.Context, stream jetstream.Stream, subjects string
 // FullShare is a share in which each new event displaces an old one.
 type FullShare struct {
 	Account string
+	// Caller says in words whose calls the share holds. It is empty for the account's own.
+	Caller string
 	// Oldest is the position of its oldest event.
 	Oldest Cursor
+}
+
+func callerOf(subject string) string {
+	_, account, found := strings.Cut(strings.TrimPrefix(subject, Subject), ".")
+	switch {
+	case found:
+		return "account " + account
+	case strings.HasSuffix(subject, operatorSuffix):
+		return "the operator"
+	case strings.HasSuffix(subject, foreignSuffix):
+		return "outside callers"
+	}
+	return ""
 }
 
 // FullShares returns the shares that are being trimmed, ordered by account.
@@ -185,7 +201,9 @@ func (l *Log) sharesAtCap(
 				return nil, fmt.Errorf("auditlog: read the first event of %s: %w", subject, err)
 			}
 			oldest := Cursor{Sequence: first.Sequence, Stored: first.Time}
-			shares = append(shares, FullShare{Account: l.log.AccountOf(subject), Oldest: oldest})
+			shares = append(shares, FullShare{
+				Account: l.log.AccountOf(subject), Caller: callerOf(subject), Oldest: oldest,
+			})
 		}
 	}
 	return shares, nil

@@ -27,7 +27,8 @@ func TestQuotaAndUsage_SayWhatIsMissing(t *testing.T) {
 		return stdout + stderr
 	}
 
-	assert.Regexp(t, `(?s)ec2.vpcs +0 .*s3.object-bytes +unknown`, output("quota", "ls", account))
+	assert.Regexp(t, `(?s)ec2.snapshot-bytes +unknown.*ec2.vpcs +0 .*s3.object-bytes +unknown`,
+		output("quota", "ls", account))
 	nodes := kvstore.Open(conn.JetStream(), messaging.NodesBucket)
 	require.NoError(t, formats.Enable(t.Context(), nodes, []formats.Feature{formats.StorageQuotas}))
 	assert.Regexp(t, `s3.object-bytes +0 `, output("quota", "ls", account))

@@ -3,6 +3,7 @@ package operator
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/mulgadc/spinifex/domains/admission/quota"
 	"github.com/mulgadc/spinifex/domains/all"
@@ -47,7 +48,9 @@ func ListQuotas(ctx context.Context, conn *messaging.Conn, q *Quotas, account st
 	}
 	lines, err := q.List(ctx, account)
 	for i, line := range lines {
-		lines[i].UsedUnknown = q.IsMeasured(line.Dimension) && !slices.Contains(enabled, formats.StorageQuotas)
+		// This includes the bytes that are counted with each call, because an earlier release does not count them.
+		isStorage := strings.HasSuffix(line.Dimension, "-bytes")
+		lines[i].UsedUnknown = isStorage && !slices.Contains(enabled, formats.StorageQuotas)
 	}
 	return lines, err
 }

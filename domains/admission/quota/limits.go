@@ -38,7 +38,7 @@ type Line struct {
 	Why   string `json:"why,omitzero"`
 	// Enforced is false where calls beyond the limit are let through.
 	Enforced bool `json:"enforced"`
-	// UsedUnknown is set if the cloud does not measure the quota yet. Used is then 0.
+	// UsedUnknown is set if the cloud does not measure the quota yet. Used may then be too low.
 	UsedUnknown bool `json:"used_unknown,omitzero"`
 }
 
@@ -98,9 +98,6 @@ func (s *Service) List(ctx context.Context, account string) ([]Line, error) {
 	}
 	return lines, nil
 }
-
-// IsMeasured reports whether a quota's use is measured, as opposed to counted with each call.
-func (s *Service) IsMeasured(dimension string) bool { return s.kinds[dimension].Measured }
 
 // SetLimit gives an account a limit of its own. What it has beyond the limit stays.
 func (s *Service) SetLimit(ctx context.Context, account, dimension string, limit int64, why string) error {

@@ -78,7 +78,8 @@ type Proxy struct {
 // New returns a Proxy.
 func New(opts Options) *Proxy {
 	limit := int(memorylimit.ProcessBudgets().HTTPAPIResponses)
-	return &Proxy{opts: opts, buffers: buffers.New(limit, memorylimit.AccountShare(limit)), decisions: newDecisionCache()}
+	share := memorylimit.AccountShare(limit)
+	return &Proxy{opts: opts, buffers: buffers.New(limit, share), decisions: newDecisionCache()}
 }
 
 // failure is a response that API Gateway itself generates.

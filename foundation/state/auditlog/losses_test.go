@@ -4,7 +4,6 @@ import (
 	"context"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/stretchr/testify/assert"
@@ -123,13 +122,8 @@ func TestAppend_ForeignCallWithEarlierRights(t *testing.T) {
 	e := event(1, owner)
 	e.CallerAccount = visitor
 
-	stored := func() bool {
-		attempt, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-		defer cancel()
-		return log.Append(attempt, e) == nil
-	}
-	require.False(t, stored())
-	require.Eventually(t, stored, time.Minute, time.Millisecond, "a repeat")
+	require.ErrorIs(t, log.Append(t.Context(), e), context.DeadlineExceeded)
+	require.NoError(t, log.Append(t.Context(), e), "the repeat")
 	assert.Len(t, read(t, log, auditlog.Query{Account: owner}), 1)
 }
 

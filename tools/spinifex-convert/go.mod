@@ -2,7 +2,7 @@ module github.com/mulgadc/spinifex/tools/spinifex-convert
 
 go 1.26.0
 
-toolchain go1.26.8
+toolchain go1.26.12
 
 require github.com/ollama/ollama v0.17.4
 

@@ -279,7 +279,7 @@ func (s *Service) deliver(ctx context.Context, delivery sqsapi.Delivery) time.Du
 	if err == nil {
 		return sqsapi.Done
 	}
-	if time.Until(s.host.Clock.Deadline(delivery.EnqueuedAt, noticeLifetime)) <= 0 {
+	if s.host.Clock.Remaining(delivery.EnqueuedAt, noticeLifetime) <= 0 {
 		s.host.Log.Warn("cannot deliver an Auto Scaling notice", "target", n.Targets[0], "error", err)
 		return sqsapi.Done
 	}

@@ -116,7 +116,7 @@ func (s *Service) deliverNotification(ctx context.Context, d sqsapi.Delivery) ti
 	if err == nil {
 		return sqsapi.Done
 	}
-	if refusalOf(err) != nil && time.Now().After(s.host.Clock.Deadline(d.EnqueuedAt, refusalPatience)) {
+	if refusalOf(err) != nil && s.host.Clock.Remaining(d.EnqueuedAt, refusalPatience) < 0 {
 		s.host.Log.Warn("dropping an S3 event notification that its destination refuses",
 			"account", d.Account, "bucket", n.Bucket, "destination", n.Destination.ARN, "error", err)
 		return sqsapi.Done

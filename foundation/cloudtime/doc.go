@@ -7,6 +7,8 @@
 //
 //   - Every loop with a lease runs under Guard with Tolerance. A loop without a lease that deletes by time must be
 //     wrapped in Guard by its service.
+//   - Guard only stops writes to the store with the loop's context. Code that drops a message or skips a record by its
+//     age must use Clock.Remaining or Clock.Expired.
 //   - API calls are rejected beyond RequestTolerance. A handler that must be more exact than that uses Clock.Now.
 //
 // A single node cannot tell a clock that is far ahead from a long downtime, and keeps serving in both cases. Code that

@@ -46,5 +46,16 @@ func (c *Clock) Pause() Pause {
 
 // Deadline returns when something that has waited for its delivery since start reaches an age. A pause does not count.
 func (c *Clock) Deadline(start time.Time, age time.Duration) time.Time {
-	return start.Add(age).Add(c.Pause().Overlap(start, time.Now()))
+	return start.Add(age).Add(c.Pause().Overlap(start, c.Now()))
+}
+
+// Remaining returns the time until the Deadline, by the cloud's time. A delivery must not be dropped by the wall clock:
+// it may finish, and be acknowledged, after a step of the clock and before its loop is suspended.
+func (c *Clock) Remaining(start time.Time, age time.Duration) time.Duration {
+	return c.Deadline(start, age).Sub(c.Now())
+}
+
+// Expired reports whether the Deadline has passed by the cloud's time, not counting an unconfirmed jump.
+func (c *Clock) Expired(start time.Time, age time.Duration) bool {
+	return c.JumpHold().ExpiryTimeOf(start, c.Now()).After(c.Deadline(start, age))
 }

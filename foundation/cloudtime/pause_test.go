@@ -26,3 +26,15 @@ func TestPause_DoesNotCountAsAge(t *testing.T) {
 	assert.Equal(t, ago(1), clock.Deadline(ago(4), 3*time.Hour), "from after the pause")
 	assert.False(t, clock.Hold().Active())
 }
+
+func TestClock_AgeIgnoresAWrongWallClock(t *testing.T) {
+	cloud := time.Now().Round(0).Add(-120 * time.Hour)
+	clock := New()
+	clock.Set(time.Now(), cloud)
+	assert.InDelta(t, time.Hour, clock.Remaining(cloud, time.Hour), float64(time.Minute))
+	assert.False(t, clock.Expired(cloud, time.Hour))
+	assert.True(t, clock.Expired(cloud.Add(-2*time.Hour), time.Hour))
+
+	clock.SetHold(Hold{Gap: 2 * time.Hour, Since: cloud, Until: cloud.Add(time.Hour)})
+	assert.False(t, clock.Expired(cloud.Add(-2*time.Hour), time.Hour))
+}

@@ -114,7 +114,7 @@ func (l *actionLoop) try(ctx context.Context, snap *records.Snapshot, action *pe
 	if isWithdrawn(findAlarm(snap, action.AlarmName), action) {
 		return aws.Errorf(codeCancelled, "The alarm changed before the action could be executed.")
 	}
-	if time.Now().After(l.service.host.Clock.Deadline(action.Created, lifetimeOf(action))) {
+	if l.service.host.Clock.Remaining(action.Created, lifetimeOf(action)) < 0 {
 		return refused("The action could not be executed in time.")
 	}
 	ctx, cancel := context.WithTimeout(ctx, actionTimeout)

@@ -128,8 +128,7 @@ func (p *streamPoller) Expired(r streamconsumer.Record) bool {
 	if seconds := resource.Value(p.flow.stream.MaximumRecordAgeInSeconds); seconds > 0 {
 		maxAge = min(maxAge, time.Duration(seconds)*time.Second)
 	}
-	clock := p.service.host.Clock
-	return clock.JumpHold().ExpiryTimeOf(r.Time, time.Now()).After(clock.Deadline(r.Time, maxAge))
+	return p.service.host.Clock.Expired(r.Time, maxAge)
 }
 
 // Discard implements streamconsumer.Target. The pipe waits as long as its dead-letter queue fails.

@@ -85,7 +85,7 @@ func (s *Service) prepare(ctx context.Context, d *targets.Delivery, attempt int)
 		"<aws.scheduler.attempt-number>", strconv.Itoa(attempt),
 	).Replace(input)
 	if strings.HasPrefix(d.Target.ARN, universalPrefix) {
-		if time.Until(s.host.Clock.Deadline(d.Time, d.Target.MaxAge)) <= 0 {
+		if s.host.Clock.Remaining(d.Time, d.Target.MaxAge) <= 0 {
 			return false, nil // the dispatcher only wants the payload for the dead-letter queue
 		}
 		err := s.callUniversal(ctx, d)

@@ -32,8 +32,8 @@ const (
 // attempt tries a delivery for the nth time, counted from 1. It returns the delay until the next attempt, or zero if
 // the delivery is finished.
 func (p *Dispatcher) attempt(ctx context.Context, d *Delivery, n int) (retryAfter time.Duration) {
-	expires := p.opts.Host.Clock.Deadline(d.Time, d.Target.MaxAge)
-	expired := !time.Now().Before(expires)
+	remaining := func() time.Duration { return p.opts.Host.Clock.Remaining(d.Time, d.Target.MaxAge) }
+	expired := remaining() <= 0
 	err := p.try(ctx, d, n, expired)
 	if err == nil {
 		p.opts.Observe(d, Delivered)
@@ -53,7 +53,7 @@ func (p *Dispatcher) attempt(ctx context.Context, d *Delivery, n int) (retryAfte
 	delay := max(retryDelay(n), f.retryAfter)
 	switch {
 	case !f.temporary:
-	case expired || retries < d.Target.MaxRetries && delay >= time.Until(expires): // keeps the target's last error
+	case expired || retries < d.Target.MaxRetries && delay >= remaining(): // keeps the target's last error
 		f.exhausted = "MaximumEventAgeInSeconds"
 	case retries >= d.Target.MaxRetries:
 		f.exhausted = "MaximumRetryAttempts"

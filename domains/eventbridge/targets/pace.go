@@ -55,7 +55,7 @@ func (p *pacer) take(arn string, perSecond int, now time.Time) (wait time.Durati
 // returns false and the handler's result.
 func (p *Dispatcher) pace(ctx context.Context, d *Delivery, n int) (result time.Duration, proceed bool) {
 	kind, _ := KindOf(d.Target.ARN, p.opts.Host.Region)
-	left := time.Until(p.opts.Host.Clock.Deadline(d.Time, d.Target.MaxAge))
+	left := p.opts.Host.Clock.Remaining(d.Time, d.Target.MaxAge)
 	if kind != Destination || p.opts.Endpoint == nil || left <= 0 {
 		return 0, true
 	}

@@ -50,14 +50,15 @@ func (s *Service) handleEvent(ctx context.Context, d sqsapi.Delivery) time.Durat
 		s.faults.note(e.invoked, faultWaiting, err.Error())
 	}
 	// The event is looked at when it expires, so that its destination hears of that in time.
-	left := time.Until(s.host.Clock.Deadline(e.Received, target.Async.MaxEventAge))
+	left := s.host.Clock.Remaining(e.Received, target.Async.MaxEventAge)
 	return min(backoff(d.Attempt), max(left, firstBackoff))
 }
 
 // run invokes the function once, and stores what follows from the outcome. After an error the event is due again.
 func (s *Service) run(ctx context.Context, e event, target *lambdaapi.Target, share int) error {
-	expires := s.host.Clock.Deadline(e.Received, target.Async.MaxEventAge)
-	if !time.Now().Before(expires) {
+	remaining := s.host.Clock.Remaining(e.Received, target.Async.MaxEventAge)
+	expires := time.Now().Add(remaining) // on the monotonic clock, which no step changes
+	if remaining <= 0 {
 		return s.finish(ctx, e, target, conditionExpired, nil)
 	}
 	if target.Reserved != nil && *target.Reserved == 0 {

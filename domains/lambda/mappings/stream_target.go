@@ -72,8 +72,7 @@ func (p *streamPoller) invoke(
 
 // Expired implements streamconsumer.Target. Neither a pause of the cloud nor an unconfirmed jump of its clock counts.
 func (p *streamPoller) Expired(r streamconsumer.Record) bool {
-	now := p.host.Clock.JumpHold().ExpiryTimeOf(r.Time, time.Now())
-	return now.After(p.host.Clock.Deadline(r.Time, p.mapping.Stream.maxAge()))
+	return p.host.Clock.Expired(r.Time, p.mapping.Stream.maxAge())
 }
 
 // Discard implements streamconsumer.Target.

@@ -180,7 +180,7 @@ func (s *Service) loadFailed(ctx context.Context, delivery sqsapi.Delivery, req 
 		cause = "State machine " + req.MachineName + " has been deleted."
 	default:
 		s.host.Log.Warn("cannot start a queued Express execution", "execution", req.ARN, "error", err)
-		if s.host.Clock.Now().Before(s.host.Clock.Deadline(delivery.EnqueuedAt, maxLoadAge)) {
+		if s.host.Clock.Remaining(delivery.EnqueuedAt, maxLoadAge) > 0 {
 			return retry.Backoff{Min: time.Second, Max: 5 * time.Minute}.Delay(delivery.Attempt - 1)
 		}
 		cause = "The definition or the input of the execution could not be read."

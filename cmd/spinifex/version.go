@@ -1,19 +1,25 @@
 package main
 
 import (
+	_ "embed"
 	"fmt"
 	"io"
 	"runtime"
 	"runtime/debug"
+	"strings"
 
 	"github.com/spf13/cobra"
 )
 
-// unreleased is the version of a build without version information.
-const unreleased = "v0.0.0-dev"
+// versionFile has the number of the release. scripts/package reads the same file.
+//
+//go:embed VERSION
+var versionFile string
 
 // build describes how this binary was built.
 type build struct {
+	// Version is a semantic version with the commit as build metadata, such as v0.4.0+g0123abcd. Nodes compare it to
+	// detect an upgrade in progress, so it differs between commits and not between architectures.
 	Version  string `json:"version"`
 	Revision string `json:"revision,omitempty"`
 	Modified bool   `json:"modified"`
@@ -22,15 +28,16 @@ type build struct {
 }
 
 func thisBuild() build {
-	b := build{Version: unreleased, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
-		return b
+		return describeBuild(nil)
 	}
-	if v := info.Main.Version; v != "" && v != "(devel)" {
-		b.Version = v
-	}
-	for _, s := range info.Settings {
+	return describeBuild(info.Settings)
+}
+
+func describeBuild(settings []debug.BuildSetting) build {
+	b := build{Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
+	for _, s := range settings {
 		switch s.Key {
 		case "vcs.revision":
 			b.Revision = s.Value
@@ -38,6 +45,14 @@ func thisBuild() build {
 			b.Modified = s.Value == "true"
 		}
 	}
+	source := "unknown"
+	if b.Revision != "" {
+		source = fmt.Sprintf("g%.8s", b.Revision)
+	}
+	if b.Modified {
+		source += ".dirty"
+	}
+	b.Version = "v" + strings.TrimSpace(versionFile) + "+" + source
 	return b
 }
 

@@ -20,3 +20,11 @@ func TestNodeFindings_ExpiryHold(t *testing.T) {
 	assert.Contains(t, found[0].What, "has jumped 48h0m0s ahead")
 	assert.False(t, found[0].Fault, "a long downtime is ordinary")
 }
+
+func TestAddProcess_ListsEachBuildOnce(t *testing.T) {
+	var s ClusterStatus
+	for _, version := range []string{"v0.4.0+g0123abcd.dirty", "v0.4.0+g0123abcd", "", "v0.4.0+g0123abcd"} {
+		s.addProcess(survey.ProcessInfo{Node: "n1", Version: version}, 0)
+	}
+	assert.Equal(t, "v0.4.0+g0123abcd.dirty v0.4.0+g0123abcd", s.Nodes[0].Version)
+}

@@ -284,8 +284,9 @@ func (s *ClusterStatus) addProcess(info survey.ProcessInfo, clockOffset time.Dur
 	}
 	n.Roles = append(n.Roles, info.Roles...)
 	slices.Sort(n.Roles)
-	if !strings.Contains(n.Version, info.Version) { // the processes of a node may differ during an upgrade
-		n.Version = strings.TrimPrefix(n.Version+" "+info.Version, " ")
+	// The processes of a node may differ during an upgrade.
+	if !slices.Contains(strings.Fields(n.Version), info.Version) {
+		n.Version = strings.TrimSpace(n.Version + " " + info.Version)
 	}
 	n.copying = append(n.copying, info.Copying...)
 	n.Gateway = cmp.Or(info.Gateway, n.Gateway)

@@ -159,6 +159,15 @@ func TestStream_ContinuesFromTheFailedRecord(t *testing.T) {
 	})
 }
 
+func TestStream_WrongClockExpiresNoRecord(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.create(fromStream(""), template("<$.eventID>"))
+		r.service.host.Clock.Set(time.Now(), time.Now().Add(-120*time.Hour))
+		r.send("a")
+		assert.Equal(t, []string{"a"}, r.got(sqs.OpSendMessageBatch))
+	})
+}
+
 func TestStream_OutageUsesNoRetry(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
 		r.create(fromStream(`,"MaximumRetryAttempts":0`), template("<$.eventID>"))

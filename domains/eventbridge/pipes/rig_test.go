@@ -36,6 +36,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/api/stepfunctions"
 	"github.com/mulgadc/spinifex/foundation/aws/awstest"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/cloudtime"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/messaging/eventsource"
 	"github.com/mulgadc/spinifex/foundation/messaging/streamconsumer"
@@ -105,6 +106,7 @@ func withRig(t *testing.T, test func(t *testing.T, r *rig)) {
 			Bucket:        func(string) *kvstore.Bucket { return bucket },
 			FormatEnabled: func(formats.Feature) bool { return true },
 			Calls:         r,
+			Clock:         cloudtime.New(),
 			Sealer:        sealer,
 			Log:           slog.New(slog.DiscardHandler),
 		}
@@ -266,7 +268,7 @@ func (r *rig) send(bodies ...string) {
 		for _, body := range bodies {
 			r.queue = append(r.queue, &queued{body: body})
 			r.stream = append(r.stream, dynamodbstreams.Record{EventID: &body, Dynamodb: &dynamodbstreams.StreamRecord{
-				ApproximateCreationDateTime: new(time.Now()),
+				ApproximateCreationDateTime: new(r.service.host.Clock.Now()),
 				SequenceNumber:              new(streamapi.FormatSequence(uint64(len(r.stream) + 1))),
 			}})
 		}

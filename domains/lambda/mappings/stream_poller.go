@@ -60,6 +60,7 @@ func (p *streamPoller) newConsumer() *streamconsumer.Consumer {
 		},
 		Source: &streamapi.Source{Streams: p.deps.Streams, ARN: m.Source, Client: p.client},
 		Target: p,
+		Clock:  p.host.Clock,
 		Memory: p.budgets.Streams.Of(m.Account),
 	}
 }

@@ -21,6 +21,8 @@ const (
 	stopTimeout = 3 * time.Second
 	// handoverPoll is how often a successor checks whether its predecessor has finished.
 	handoverPoll = 250 * time.Millisecond
+	// maxHandover is longer than any batch. It limits the wait for a predecessor whose clock was ahead.
+	maxHandover = 20 * time.Minute
 )
 
 // ErrClaimLost means that another consumer has claimed the checkpoint, or that it was deleted.
@@ -68,7 +70,8 @@ func NewCheckpointer(bucket *kvstore.Bucket, sealer *seal.Sealer, key string) *C
 // Acquire waits for a predecessor that is finishing, and returns its checkpoint. The first consumer begins after start.
 func (c *Checkpointer) Acquire(ctx context.Context, fence *kvstore.Fence, start uint64) (Checkpoint, error) {
 	stored, revision, err := c.store.Get(ctx, c.key)
-	for err == nil && time.Now().Before(stored.FinishBy) {
+	started := time.Now()
+	for err == nil && time.Now().Before(stored.FinishBy) && time.Since(started) < maxHandover {
 		if err := retry.Sleep(ctx, handoverPoll); err != nil {
 			return Checkpoint{}, err
 		}

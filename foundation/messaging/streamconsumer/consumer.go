@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/mulgadc/spinifex/foundation/cloudtime"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 )
 
@@ -30,6 +31,8 @@ type Consumer struct {
 	Source   Source
 	Target   Target
 	Memory   Memory
+	// Clock decides when a tumbling window is over. It may be nil.
+	Clock *cloudtime.Clock
 	// Progress receives each new checkpoint, one at a time. It must not block.
 	Progress func(Checkpoint)
 
@@ -86,7 +89,7 @@ type pollState struct {
 
 // poll waits for records, and adds one page of them to pending.
 func (c *Consumer) poll(ctx context.Context, timeout time.Duration) (pollState, error) {
-	started := time.Now()
+	started := c.Clock.Now()
 	bounds, err := c.Source.Wait(ctx, c.position, timeout)
 	if err != nil {
 		return pollState{}, err
@@ -121,7 +124,7 @@ func (c *Consumer) pollTimeout() time.Duration {
 	if len(c.pending) > 0 {
 		timeout = time.Until(c.dueAt)
 	} else if w := c.checkpoint.Window; w != nil {
-		timeout = time.Until(w.End.Add(windowGrace))
+		timeout = w.End.Add(windowGrace).Sub(c.Clock.Now())
 	}
 	return min(max(timeout, 0), longPoll)
 }

@@ -16,6 +16,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
+
+	"github.com/mulgadc/spinifex/foundation/cloudtime"
 )
 
 // rig is the source, the target and the budget of a consumer. Records are numbered from 1, and have 7 keys.
@@ -24,6 +26,7 @@ type rig struct {
 	settings Settings
 	respond  func(Batch) (Outcome, error)
 	stop     func()
+	clock    *cloudtime.Clock
 
 	mu                  sync.Mutex
 	records             []Record
@@ -59,7 +62,7 @@ func (r *rig) saved() (checkpoint Checkpoint) {
 
 func (r *rig) start() {
 	ctx, cancel := context.WithCancel(r.t.Context())
-	c := &Consumer{Settings: r.settings, Source: r, Target: r, Memory: r}
+	c := &Consumer{Settings: r.settings, Source: r, Target: r, Memory: r, Clock: r.clock}
 	c.Progress = func(checkpoint Checkpoint) { r.locked(func() { r.checkpoint = checkpoint }) }
 	var running sync.WaitGroup
 	running.Go(func() { c.Run(ctx, r.t.Context(), r.checkpoint) })
@@ -75,7 +78,7 @@ func (r *rig) write(count int, data string) {
 			r.bounds.Last++
 			n := r.bounds.Last
 			r.records = append(r.records,
-				Record{Sequence: n, KeyHash: uint32(n % 7), Time: time.Now(), Data: []byte(data)})
+				Record{Sequence: n, KeyHash: uint32(n % 7), Time: r.clock.Now(), Data: []byte(data)})
 		}
 		close(r.changed)
 		r.changed = make(chan struct{})
@@ -348,6 +351,18 @@ func TestConsumer_TumblingWindows(t *testing.T) {
 		assert.Equal(t, "[8 9 10 11] early=1200000 [12]", r.after(0))
 		r.locked(func() { r.bounds.Closed = true })
 		assert.Equal(t, "final=300000", r.after(longPoll))
+	})
+}
+
+func TestConsumer_WrongClockClosesNoWindow(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.settings.TumblingWindow = time.Minute
+		r.clock = cloudtime.New()
+		r.clock.Set(time.Now(), time.Now().Add(-30*time.Minute))
+		r.write(1, "x")
+		r.start()
+		assert.Equal(t, "[1]", r.after(time.Minute))
+		assert.Contains(t, r.after(windowGrace), "final=")
 	})
 }
 

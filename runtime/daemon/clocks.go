@@ -25,8 +25,6 @@ import (
 )
 
 const (
-	// yieldPause is the time between two attempts to give up the leadership of streams.
-	yieldPause = 10 * time.Second
 	// expireInterval is how often the streams with an age limit are checked, and expireTimeout bounds one check.
 	expireInterval = time.Minute
 	expireTimeout  = 30 * time.Second
@@ -104,27 +102,6 @@ func (p *process) clockFault() string {
 func (p *process) refusesWork() bool {
 	offset, _ := p.cloudTime.Offset()
 	return p.drain.IsDrained() || offset.Abs() > cloudtime.RequestTolerance
-}
-
-// yieldStreams keeps a server whose clock is far off from leading streams, until ctx ends. A stream's leader dates its
-// messages, and readers select them by that time.
-func (p *process) yieldStreams(ctx context.Context) error {
-	for {
-		pause := cadence.Wait(time.Second)
-		if offset, _ := p.cloudTime.Offset(); offset.Abs() > cloudtime.RequestTolerance {
-			pause = yieldPause
-			yielded, err := p.embedded.YieldStreams()
-			if err != nil {
-				p.log.Warn("cannot give up the leadership of streams", "error", err)
-			}
-			if yielded > 0 {
-				p.log.Info("gave up the leadership of streams, because the clock is wrong", "streams", yielded)
-			}
-		}
-		if err := retry.Sleep(ctx, pause); err != nil {
-			return err
-		}
-	}
 }
 
 // expireStreams drops old messages from the audit log and the streams of events and metrics, until ctx ends. Until

@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/ceph"
@@ -112,6 +113,7 @@ type process struct {
 	ceph          *ceph.Children // set in a daemon
 	domains       *domains
 	disks         *disks
+	slowDisk      atomic.Bool // compared with the other nodes' disks
 	objects       blobStore
 	administrator iam.Administrator // the first user; set in a process with a gateway
 

@@ -80,6 +80,9 @@ func (p *process) startLoops(ctx context.Context) {
 	if p.embedded != nil {
 		g.run("cluster audit", func(ctx context.Context) error { return p.clusterEvents.Run(ctx, p.audit) })
 	}
+	if p.embedded != nil && !p.disks.standalone {
+		g.run("disk probe", p.embedded.ProbeDisk)
+	}
 	if p.runs(node.RoleDaemon) {
 		g.run("other roles", p.serveRoles)
 		g.run("disks", p.watchDisks)

@@ -49,6 +49,8 @@ type Disk struct {
 	Reserve int64 `json:"reserve"`
 	// Held is the part of the reserve that the disk still has.
 	Held int64 `json:"held"`
+	// SyncSeconds is how long a synced write takes. Only a cluster's members measure it.
+	SyncSeconds float64 `json:"sync_seconds,omitempty"`
 }
 
 // Used is the part of the disk that is used, with the reserve, from 0 to 1: what df says while the reserve is whole.

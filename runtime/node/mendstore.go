@@ -65,7 +65,11 @@ func every(ctx context.Context, pause time.Duration, do func()) {
 }
 
 // Disk says how full the disk of the store is.
-func (n *NATSServer) Disk() Disk { return n.reserve.state() }
+func (n *NATSServer) Disk() Disk {
+	disk := n.reserve.state()
+	disk.SyncSeconds = n.probe.latency().Seconds()
+	return disk
+}
 
 // Stuck says why the store takes no writes, "" while it does.
 func (n *NATSServer) Stuck() string {

@@ -46,8 +46,14 @@ func (n *NATSServer) MeasureDisk(meter metric.Meter, rejecting func() bool) erro
 	if err != nil {
 		return err
 	}
+	latency, err := meter.Float64ObservableGauge("spinifex.store.disk.sync", metric.WithUnit("s"),
+		metric.WithDescription("Duration of a synced write to the store's disk, or 0 if it is not measured"))
+	if err != nil {
+		return err
+	}
 	observe := func(_ context.Context, o metric.Observer) error {
 		disk := n.Disk()
+		o.ObserveFloat64(latency, disk.SyncSeconds)
 		o.ObserveFloat64(used, disk.Used())
 		o.ObserveInt64(free, disk.Free)
 		if rejecting() {
@@ -57,6 +63,6 @@ func (n *NATSServer) MeasureDisk(meter metric.Meter, rejecting func() bool) erro
 		}
 		return nil
 	}
-	_, err = meter.RegisterCallback(observe, used, free, refuses)
+	_, err = meter.RegisterCallback(observe, used, free, refuses, latency)
 	return err
 }

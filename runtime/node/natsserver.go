@@ -112,6 +112,7 @@ type NATSServer struct {
 	fault   func() error
 	room    func() error
 	reserve *reserve
+	probe   syncProbe
 	// endWatch ends the watch over the store, and waits for it.
 	endWatch func()
 }

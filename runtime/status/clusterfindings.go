@@ -23,6 +23,7 @@ func (s *ClusterStatus) Findings() []finding.Finding {
 		switch {
 		case n.Up:
 			found = append(found, n.findings()...)
+			found = append(found, s.slowDiskFindings(n)...)
 			found = append(found, n.neighborFindings()...)
 			found = append(found, n.auditFindings...)
 			found = append(found, n.roleCertificateFindings()...)

@@ -3,6 +3,7 @@ package faults
 import (
 	"encoding/json"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -129,11 +130,32 @@ func (s *shop) partition(t *testing.T) {
 	s.endure(t)
 }
 
-// slowDisk causes no outage, so doctor has nothing to report.
+// slowDisk affects the node that leads the most streams, because a slow follower delays no write.
 func (s *shop) slowDisk(t *testing.T) {
-	defer s.ThrottleDisk(s.victim(t), slowWrites)()
+	led := s.streamsLed(t)
+	node := slices.Index(led, slices.Max(led))
+	s.use(t, (node+1)%len(s.Nodes))
+	t.Log("the node is", s.Nodes[node].Name(), "and the nodes lead", led, "streams")
+	defer s.ThrottleDisk(node, slowWrites)()
 	<-time.After(lasting)
 	s.awaitPaths(t)
+	require.Less(t, s.streamsLed(t)[node], led[node]/2, "streams that the slow node still leads")
+}
+
+// streamsLed returns how many streams each node leads.
+func (s *shop) streamsLed(t *testing.T) []int {
+	var status struct{ Buckets []struct{ Leader string } }
+	r := s.via.Spinifex("cluster", "status", "--output", "json")
+	require.NoError(t, json.Unmarshal([]byte(r.Stdout), &status), r.Stderr)
+	led := make([]int, len(s.Nodes))
+	for _, b := range status.Buckets {
+		for i, n := range s.Nodes {
+			if name, _, _ := strings.Cut(b.Leader, "/"); name == n.Name() {
+				led[i]++
+			}
+		}
+	}
+	return led
 }
 
 func (s *shop) fillDisk(t *testing.T) {

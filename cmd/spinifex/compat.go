@@ -107,11 +107,12 @@ func parseBehaviors(names []string, all bool) ([]compat.Behavior, error) {
 
 func (a *app) printCompat(r *compat.Record) error {
 	kept := slices.DeleteFunc(compat.Behaviors(), func(b compat.Description) bool { return !r.Keeps(b.Name) })
+	version := origin.Version(r.Release)
 	result := map[string]any{
-		"release": r.Release, "kept": kept, "endpoints": append([]compat.Endpoint{}, r.Endpoints...),
+		"release": version, "kept": kept, "endpoints": append([]compat.Endpoint{}, r.Endpoints...),
 	}
 	return a.print(result, func(w io.Writer) {
-		fmt.Fprintf(w, "previous release: %s\n\n", dash(r.Release))
+		fmt.Fprintf(w, "previous release: %s\n\n", dash(version))
 		if len(kept) == 0 {
 			fmt.Fprintln(w, "no behavior is kept")
 			return

@@ -23,7 +23,7 @@ func newObjectsEncrypt(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "encrypt",
 		Args:  cobra.NoArgs,
-		Short: "Encrypt the blobs of earlier releases; exits 1 if some are left",
+		Short: "Encrypt the blobs that version 0.2 wrote; exits 1 if some are left",
 		Long: `Encrypt the blobs of earlier releases while the cloud is in use.
 
 A daemon does the work as part of a scrub, at the rate of objects.scrub_mib_per_second. It continues after a crash

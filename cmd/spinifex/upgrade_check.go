@@ -26,13 +26,14 @@ func newUpgradeCheck(a *app) *cobra.Command {
 		Use:   "check",
 		Short: "List the steps of an upgrade that apply to this cloud",
 		Long: `Inspect the running cloud, and list the steps of UPGRADING.md that apply to it, with the affected
-resources. Run it with the new binary before you upgrade. It changes nothing.
+resources. Run it with the new binary before you upgrade. It changes nothing. Each step says whether
+to take it before or after the upgrade.
 
 It reads the resources and policies of all accounts, but only this node's host and settings. Steps
 that depend on your scripts, clients or guests are listed separately, for the services in use.
 
 The exit status is 1 if a part of the store could not be read, and 0 otherwise, also with steps.`,
-		Example: "  ./spinifex upgrade check\n  spinifex upgrade check --from 8aa7bf09 --all",
+		Example: "  ./spinifex upgrade check\n  spinifex upgrade check --from 0.3 --all",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if from != "" && !slices.Contains(upgradecheck.Releases(), from) {
@@ -76,7 +77,7 @@ func writeUpgradeCheck(w io.Writer, report upgradecheck.Report, every bool) {
 		if every {
 			writeUpgradeStep(w, step)
 		} else {
-			fmt.Fprintf(w, "  %s: %s\n", step.Name, step.Condition)
+			fmt.Fprintf(w, "  %s (%s): %s\n", step.Name, step.Phase, step.Condition)
 		}
 	}
 	if missed := slices.Concat(report.Errors, report.NotInspected); len(missed) > 0 {
@@ -88,7 +89,7 @@ func writeUpgradeCheck(w io.Writer, report upgradecheck.Report, every bool) {
 }
 
 func writeUpgradeStep(w io.Writer, step upgradecheck.Step) {
-	fmt.Fprintf(w, "\n%s: %s\n  %s\n", step.Name, step.Condition, step.Action)
+	fmt.Fprintf(w, "\n%s (%s): %s\n  %s\n", step.Name, step.Phase, step.Condition, step.Action)
 	for _, resource := range step.Resources {
 		fmt.Fprintln(w, "  -", resource)
 	}

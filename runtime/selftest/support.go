@@ -84,7 +84,7 @@ func (t *target) opensEncryptedVolumes(hasCeph bool) error {
 		return err
 	}
 	if t.agent.Encryption == "" {
-		return skip("%s", cmp.Or(t.agent.EncryptionFault, "the node runs an earlier release"))
+		return skip("%s", cmp.Or(t.agent.EncryptionFault, "the node runs a version before 0.3"))
 	}
 	return nil
 }

@@ -98,7 +98,7 @@ func (t *target) dialAddress(role node.Role, listen string) (string, error) {
 		return "", skip("the node does not run the role %s", role)
 	}
 	if listen == "" {
-		return "", skip("the node runs an earlier release, which does not report its addresses")
+		return "", skip("the node runs a version before 0.4, which does not report its addresses")
 	}
 	host, port, err := net.SplitHostPort(listen)
 	if err != nil {

@@ -101,13 +101,14 @@ func Check(ctx context.Context, conn *messaging.Conn, opts Options) (Report, err
 	return in.report, context.Cause(ctx)
 }
 
-// lastFinal returns the release before the latest one that has run, if the upgrade to the latest was never finished.
+// lastFinal returns the version of the latest release that has run, or the one before if that upgrade never finished.
 func lastFinal(latest string, pending []formats.Feature) string {
 	own := formats.IntroducedBy(latest)
-	if at := slices.Index(Releases(), latest); at > 0 && len(formats.Missing(own, pending)) < len(own) {
+	version := origin.Version(latest)
+	if at := slices.Index(Releases(), version); at > 0 && len(formats.Missing(own, pending)) < len(own) {
 		return Releases()[at-1]
 	}
-	return latest
+	return version
 }
 
 func newInspection(opts Options) *inspection {

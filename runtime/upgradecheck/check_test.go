@@ -9,6 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/foundation/config"
+	"github.com/mulgadc/spinifex/foundation/state/compat"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/runtime/status/survey"
 )
 
@@ -59,7 +61,7 @@ func TestVisit_Statements(t *testing.T) {
 	} {
 		document := fmt.Sprintf(`{"Statement":{"Effect":%q,"Action":%q,"Resource":%q,
 			"Condition":{"StringLike":{%q:%q}}}}`, c.effect, c.action, c.resource, c.key, c.value)
-		in := inspectionOf("6b93e6c")
+		in := inspectionOf("0.2")
 		const stored = `{"default":%d,"versions":[{"number":1,"document":%q}]}`
 		require.NoError(t, in.visit(policies, fmt.Appendf(nil, stored, 2, document)))
 		assert.Empty(t, matched(in), "only the default version counts")
@@ -69,13 +71,13 @@ func TestVisit_Statements(t *testing.T) {
 }
 
 func TestVisit_UnreadableRecords(t *testing.T) {
-	in := inspectionOf("8aa7bf09")
+	in := inspectionOf("0.3")
 	assert.Error(t, in.visit(roles, []byte("[")))
 	assert.ErrorContains(t, in.visit(roles, []byte(`{"name":"app","trust":"{}"}`)), "a policy of role app")
 }
 
 func TestConclude_OnlyStepsOfTheRelease(t *testing.T) {
-	in := inspectionOf("8aa7bf09")
+	in := inspectionOf("0.3")
 	require.NoError(t, in.visit(databases, []byte(`{"engine":"mariadb"}`)))
 	for i := range 5 {
 		require.NoError(t, in.visit(functions, fmt.Appendf(nil, `{"account":"1","name":"f%d","reserved":1}`, i)))
@@ -89,7 +91,7 @@ func TestConclude_OnlyStepsOfTheRelease(t *testing.T) {
 }
 
 func TestConclude_Hosts(t *testing.T) {
-	in := inspectionOf("8aa7bf09")
+	in := inspectionOf("0.3")
 	in.used[natGateways] = true
 	root := fstest.MapFS{}
 	for name, text := range map[string]string{
@@ -108,4 +110,11 @@ func TestConclude_Hosts(t *testing.T) {
 		"the hosts and settings of n2 (halt-unit, kernel-modules, memory-limit): run this command there too",
 		"the daemon's variables SPINIFEX_NATS_URL: set them for this command too",
 	}, in.report.NotInspected)
+}
+
+func TestLastFinal(t *testing.T) {
+	assert.Equal(t, "0.3", lastFinal(compat.Release8aa7bf09, []formats.Feature{formats.Tables}))
+	assert.Equal(t, "0.2", lastFinal(compat.Release8aa7bf09, formats.Supported()))
+	assert.Equal(t, "0.2", lastFinal(compat.Release6b93e6c, formats.Supported()))
+	assert.Equal(t, "0.1", lastFinal(compat.ReleaseE1e116e, formats.Supported()))
 }

@@ -7,19 +7,21 @@ import (
 	"strings"
 )
 
-// stepsText has a line for each step: its name, last release, condition and action, separated by tabs.
+// stepsText has a line for each step: its name, last release, phase, condition and action, separated by tabs.
 //
 //go:embed steps.txt
 var stepsText string
 
-// Releases returns the earlier releases, oldest first.
-func Releases() []string { return []string{"e1e116e", "6b93e6c", "8aa7bf09"} }
+// Releases returns the versions that a cloud can be upgraded from, oldest first.
+func Releases() []string { return []string{"0.1", "0.2", "0.3"} }
 
 // Step is a row of UPGRADING.md.
 type Step struct {
 	Name string `json:"name"`
 	// From is the last release whose clouds need the step.
-	From      string `json:"from"`
+	From string `json:"from"`
+	// Phase is "before" or "after" the upgrade.
+	Phase     string `json:"phase"`
 	Condition string `json:"condition"`
 	Action    string `json:"action"`
 	// Resources are the first of the Count resources that are affected.
@@ -68,7 +70,7 @@ func stepsFrom(release string) (steps []Step) {
 	for line := range strings.Lines(stepsText) {
 		f := strings.Split(strings.TrimSpace(line), "\t")
 		if slices.Index(Releases(), release) <= slices.Index(Releases(), f[1]) {
-			steps = append(steps, Step{Name: f[0], From: f[1], Condition: f[2], Action: f[3]})
+			steps = append(steps, Step{Name: f[0], From: f[1], Phase: f[2], Condition: f[3], Action: f[4]})
 		}
 	}
 	return steps

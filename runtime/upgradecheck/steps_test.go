@@ -26,22 +26,31 @@ var (
 func TestSteps_MatchThePage(t *testing.T) {
 	page, err := os.ReadFile("../../UPGRADING.md")
 	require.NoError(t, err)
-	_, section, found := strings.Cut(string(page), "\n## Steps\n")
-	require.True(t, found)
-	section = strings.NewReplacer("**", "", "](#", "](UPGRADING.md#").Replace(section)
+	text := strings.NewReplacer("**", "", "](#", "](UPGRADING.md#").Replace(string(page))
 	var want strings.Builder
-	release := ""
-	for line := range strings.SplitSeq(section, "\n") {
-		if heading, ok := strings.CutPrefix(line, "### From "); ok {
-			release = strings.Fields(heading)[0]
+	var release, phase string
+	remaining := Releases()
+	for line := range strings.SplitSeq(text, "\n") {
+		// The newest version comes first. Its steps are for clouds of the version before it.
+		if version, ok := strings.CutPrefix(line, "## Version "); ok {
+			require.NotEmpty(t, remaining, "add the last version to Releases")
+			if release != "" {
+				require.Equal(t, release, version, "the versions must follow Releases")
+			}
+			release = remaining[len(remaining)-1]
+			remaining = remaining[:len(remaining)-1]
+			phase = ""
+		}
+		if heading, ok := strings.CutPrefix(line, "### "); ok {
+			phase = strings.ToLower(heading)
 		}
 		if !strings.HasPrefix(line, "| ") || strings.HasPrefix(line, "| step |") {
 			continue
 		}
 		row := stepRow.FindStringSubmatch(line)
 		require.NotNil(t, row, "a step needs a name, a condition and an action: %s", line)
-		require.Contains(t, Releases(), release)
-		fmt.Fprintf(&want, "%s\t%s\t%s\t%s\n", row[1], release,
+		require.Contains(t, []string{"before", "after"}, phase, line)
+		fmt.Fprintf(&want, "%s\t%s\t%s\t%s\t%s\n", row[1], release, phase,
 			link.ReplaceAllString(row[2], "$1"), link.ReplaceAllString(row[3], "$1 ($2)"))
 	}
 	if *updateSteps {

@@ -25,6 +25,7 @@ import (
 
 	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/testkit"
+	"github.com/mulgadc/spinifex/runtime/origin"
 	"github.com/mulgadc/spinifex/tests/fixture"
 )
 
@@ -67,7 +68,8 @@ func checkRelease(t *testing.T, from string) {
 	dir := filepath.Join(t.TempDir(), "data")
 	unpack(t, filepath.Join(from, "data.tar.gz"), dir)
 	node := cloud.Start(t, cloud.Options{Binary: binary, Dir: dir, Env: fixture.Env()})
-	require.Contains(t, node.Spinifex("compat", "show").Stdout, "previous release: "+filepath.Base(from))
+	version := origin.Version(filepath.Base(from))
+	require.Contains(t, node.Spinifex("compat", "show").Stdout, "previous release: "+version)
 	var reads []fixture.Read
 	readPacked(t, filepath.Join(from, "reads.json.gz"), &reads)
 	require.Greater(t, len(reads), 200)
@@ -229,7 +231,7 @@ func sameCommands(t *testing.T, node *cloud.Node, reads []fixture.Read, commands
 		if c.Command == "doctor" {
 			c.Status = doctorStatus(t, out)
 		}
-		if !strings.HasPrefix(c.Command, "network trace ") { // UPGRADING.md: until e1e116e it was 0 for a packet that is denied, too
+		if !strings.HasPrefix(c.Command, "network trace ") { // in 0.1 it was 0 for a denied packet too
 			assert.Equal(t, c.Status, out.Status, c.Command)
 		}
 	}

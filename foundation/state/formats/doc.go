@@ -8,6 +8,7 @@
 // is never disabled again, and a release that lacks an enabled feature cannot start or join. Until then, the previous
 // release must be able to run on everything that this one writes, also on a node's disk and in its kernel.
 //
-// To add a format, declare a Feature, add it to byRelease, and list it in UPGRADING.md. Check the gate where the format
-// is written, not at the API, because loops and other services write too. Reject a request with [NotEnabled].
+// To add a format, declare a Feature, add it to byRelease, and list it in docs/reference/storage-formats.md. Check the
+// gate where the format is written, not at the API, because loops and other services write too. Reject a request with
+// [NotEnabled].
 package formats

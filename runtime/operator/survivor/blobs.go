@@ -49,7 +49,7 @@ func (d *draft) inspectBlobs(ctx context.Context) (err error) {
 	}
 	for _, url := range b.store.Endpoints() {
 		d.report.note("Once this node runs, change the credentials of %s and revoke the old ones: a lost node that "+
-			"still runs release 8aa7bf09 can delete blobs there. See docs/ops/recover.md#if-a-lost-node-returns.", url)
+			"still runs release 0.3 can delete blobs there. See docs/ops/recover.md#if-a-lost-node-returns.", url)
 	}
 	if err := b.openBackup(ctx); err != nil {
 		return fmt.Errorf("open the backup: %w; name the directory of the backups, or continue with --no-backup", err)

@@ -30,7 +30,7 @@ func (d *draft) finalizeUpgrade(ctx context.Context) error {
 		return nil
 	}
 	d.report.note("The recovery ends any trial and makes the upgrade to this release final: " +
-		"earlier releases can no longer start or join. See UPGRADING.md#storage-formats.")
+		"earlier releases can no longer start or join. See docs/ops/upgrades.md#when-an-upgrade-is-final.")
 	nodes := d.bucket(messaging.NodesBucket)
 	if err := formats.ReleaseHold(ctx, nodes); err != nil {
 		return err

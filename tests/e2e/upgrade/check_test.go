@@ -17,6 +17,7 @@ import (
 
 	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/internal/testkit"
+	"github.com/mulgadc/spinifex/runtime/origin"
 )
 
 const (
@@ -49,7 +50,7 @@ func (s single) check(t *testing.T, release string) map[string]string {
 		}
 	}
 	require.NoError(t, json.Unmarshal([]byte(run(t, s.Node, "upgrade", "check", "--output", "json")), &report))
-	assert.Equal(t, release, report.From)
+	assert.Equal(t, origin.Version(release), report.From)
 	steps := map[string]string{}
 	for _, step := range report.Steps {
 		steps[step.Name] = strings.Join(step.Resources, "\n")
@@ -106,7 +107,7 @@ func TestCheck_FromLastRelease(t *testing.T) {
 	n.Stop()
 	n.startWith(t, current)
 	assert.Empty(t, n.check(t, ""))
-	assert.Contains(t, run(t, n.Node, "upgrade", "check", "--from", process.LastRelease), "deny-region")
+	assert.Contains(t, run(t, n.Node, "upgrade", "check", "--from", origin.Version(process.LastRelease)), "deny-region")
 }
 
 func TestCheck_FromBaseline(t *testing.T) {

@@ -173,7 +173,7 @@ func TestCompat_LastReleaseIsNotLoosened(t *testing.T) {
 		assert.ErrorContains(t, signIn(n), outbound.Setting)
 	}
 	awaitOutput(t, n, "already in force", "account", "policy-changes")
-	assert.Contains(t, run(t, n, "compat", "show"), "previous release: 8aa7bf09")
+	assert.Contains(t, run(t, n, "compat", "show"), "previous release: 0.3")
 	assert.Contains(t, runTask(t, n, image), outbound.Setting)
 	checkOldCalls(t, n, false)
 	assert.NoError(t, readPolicyV1(n))

@@ -39,6 +39,7 @@ func TestOnThreeServers(t *testing.T) {
 		testLeader(t, func(name string) *kvstore.Bucket { return kvstore.Open(js, name, kvstore.WithSize(three)) })
 	})
 	t.Run("a deposed leader rejects a stored write", func(t *testing.T) { rejectedByDeposedLeader(t, c) })
+	t.Run("a deposed leader rejects a stored record", func(t *testing.T) { appendRejectedByFullLeader(t, c) })
 	t.Run("undeclared size is permanent", func(t *testing.T) { undeclaredSize(t, c) })
 	t.Run("replicas are raised and never lowered", func(t *testing.T) { replicasAreRaised(t, c) })
 	t.Run("replicas that cannot be placed", func(t *testing.T) { replicasThatCannotBePlaced(t, c) })
@@ -91,6 +92,22 @@ func undeclaredSize(t *testing.T, c *testkit.Cluster) {
 	require.NoError(t, err)
 }
 
+// leaderless is a JetStream in which the lookup of one stream can end only by its own deadline.
+type leaderless struct {
+	jetstream.JetStream
+	stream string
+}
+
+func (js leaderless) Stream(ctx context.Context, name string) (jetstream.Stream, error) {
+	if name != js.stream {
+		return js.JetStream.Stream(ctx, name)
+	}
+	if _, bounded := ctx.Deadline(); !bounded {
+		return nil, fmt.Errorf("the lookup of %s would block the other streams", name)
+	}
+	return nil, context.DeadlineExceeded
+}
+
 func replicasAreRaised(t *testing.T, c *testkit.Cluster) {
 	_, js := c.Connect(t, 0)
 	_, err := kvstore.OpenEventStream(t.Context(), js, size(t, 1), kvstore.EventStream{Name: "spinifex-events", Subjects: []string{"events"}})
@@ -118,8 +135,8 @@ func replicasAreRaised(t *testing.T, c *testkit.Cluster) {
 		require.NoError(t, err)
 		require.Equal(t, 3, streamConfig(t, js, name).Replicas)
 	}
-	raised, err := kvstore.RaiseReplicas(t.Context(), js, size(t, 3))
-	require.NoError(t, err)
+	raised, err := kvstore.RaiseReplicas(t.Context(), leaderless{js, "KV_grow"}, size(t, 3))
+	require.ErrorIs(t, err, context.DeadlineExceeded)
 	assert.Contains(t, raised, "KV_later")
 	assert.Contains(t, raised, "spinifex-events")
 	assert.NotContains(t, raised, "KV_grow")

@@ -143,16 +143,20 @@ func (l *Log) Append(ctx context.Context, after uint64, record []byte) error {
 	_, err := l.js.Publish(ctx, logSubject(l.name, "records"), record,
 		jetstream.WithExpectLastSequencePerSubject(after), jetstream.WithRetryAttempts(0))
 	l.won.Store(err == nil)
+	clustered := l.js.Conn().ConnectedClusterName() != ""
+	serverFull := hasCode(err, serverLimit) || hasCode(err, accountLimit)
 	switch {
 	case err == nil:
 		l.tell(appended)
 	case hasCode(err, wrongSequence), hasCode(err, inFlight):
 		l.tell(outrun)
 		return ErrConflict
-	case hasCode(err, serverLimit) && l.js.Conn().ConnectedClusterName() != "":
+	case serverFull && clustered:
 		return &marked{fmt.Errorf("%w: %w", replog.ErrLeaderFull, err), ErrServerFull}
-	case hasCode(err, serverLimit), hasCode(err, accountLimit):
+	case serverFull:
 		return &marked{fmt.Errorf("%w: %w", ErrFull, err), ErrServerFull}
+	case atStreamLimit(err) && clustered:
+		return l.confirmFull(ctx, after, len(record), err)
 	case atStreamLimit(err):
 		return fmt.Errorf("%w: %w", ErrFull, err)
 	case errors.Is(translate(err), ErrTooLarge):
@@ -169,16 +173,39 @@ func atStreamLimit(err error) bool {
 	return ok && api.ErrorCode == storeFailed && api.Description == "maximum bytes exceeded"
 }
 
-// ConfirmLeader is [Bucket.ConfirmLeader] for a log. It waits for silent replicas, because any write would be a record.
-func (l *Log) ConfirmLeader(ctx context.Context) error {
-	err := l.readLease.Await(ctx, func(ctx context.Context) (*jetstream.StreamInfo, error) {
-		stream, err := l.js.Stream(ctx, l.name) // l.stream.Info would replace the info that Append reads
-		if err != nil {
-			return nil, err
-		}
-		return stream.CachedInfo(), nil
+// confirmFull returns the error of an append that was rejected at the stream's size limit. A deposed leader that has
+// missed a trim rejects a record that its successor stores, so the rejection counts only if the current leader agrees.
+func (l *Log) confirmFull(ctx context.Context, after uint64, recordBytes int, rejection error) error {
+	const overhead = 128 // the header and the framing of a message, rounded up
+	var info *jetstream.StreamInfo
+	err := new(natskv.ReadLease).Await(ctx, func(ctx context.Context) (_ *jetstream.StreamInfo, err error) {
+		info, err = l.currentInfo(ctx)
+		return info, err
 	})
 	if err != nil {
+		return fmt.Errorf("confirm that %s is full: %w", l.name, err)
+	}
+	needed := recordBytes + len(logSubject(l.name, "records")) + overhead
+	switch {
+	case info.State.LastSeq != after:
+		return ErrConflict
+	case int64(info.State.Bytes)+int64(needed) < info.Config.MaxBytes:
+		return fmt.Errorf("%w: %w", replog.ErrLeaderFull, rejection)
+	}
+	return fmt.Errorf("%w: %w", ErrFull, rejection)
+}
+
+func (l *Log) currentInfo(ctx context.Context) (*jetstream.StreamInfo, error) {
+	stream, err := l.js.Stream(ctx, l.name) // l.stream.Info would replace the info that Append reads
+	if err != nil {
+		return nil, err
+	}
+	return stream.CachedInfo(), nil
+}
+
+// ConfirmLeader is [Bucket.ConfirmLeader] for a log. It waits for silent replicas, because any write would be a record.
+func (l *Log) ConfirmLeader(ctx context.Context) error {
+	if err := l.readLease.Await(ctx, l.currentInfo); err != nil {
 		return fmt.Errorf("confirm the leader of %s: %w", l.name, err)
 	}
 	return nil

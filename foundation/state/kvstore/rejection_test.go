@@ -1,6 +1,7 @@
 package kvstore_test
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -10,6 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync/natskv"
+	"github.com/mulgadc/spinifex/foundation/state/replog"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
@@ -46,6 +50,9 @@ func rejectedByDeposedLeader(t *testing.T, c *testkit.Cluster) {
 		_, err = open().Update(t.Context(), "key", []byte("outdated"), first)
 		require.Error(t, err, description)
 
+		_, err = open().Update(t.Context(), fmt.Sprint("new", code), nil, 0)
+		require.NoError(t, err, "only the deposed leader still has the key's delete marker")
+
 		require.NoError(t, deposed.Unsubscribe())
 		entry, err := open().Get(t.Context(), "key")
 		require.NoError(t, err)
@@ -62,6 +69,17 @@ func rejectedByDeposedLeader(t *testing.T, c *testkit.Cluster) {
 	_, err = open().Update(t.Context(), "key", nil, 1<<62)
 	require.ErrorIs(t, err, kvstore.ErrConflict)
 
+	// A leader that is elected between the write and the barrier may not know the write's ID.
+	election, err := conn.Subscribe("$KV."+name+".key", func(*nats.Msg) {
+		_ = conn.Publish(natskv.ElectionSubject(natskv.StreamName(name)), nil)
+	})
+	require.NoError(t, err)
+	testkit.Eventually(t, time.Minute, func() (bool, string) {
+		_, err := open().Update(t.Context(), "key", nil, 1<<62)
+		return errors.Is(err, kvsync.ErrUnknownOutcome), fmt.Sprint(err)
+	})
+	require.NoError(t, election.Unsubscribe())
+
 	bucket := open()
 	testkit.Eventually(t, time.Minute, func() (bool, string) {
 		before, err := bucket.Barrier(t.Context())
@@ -71,4 +89,32 @@ func rejectedByDeposedLeader(t *testing.T, c *testkit.Cluster) {
 		after, err := bucket.Sequence(t.Context())
 		return err == nil && after == before, "the rejection of an undisputed leader still costs a write"
 	})
+}
+
+// appendRejectedByFullLeader lets a subscriber respond to every append as a deposed leader without room does.
+func appendRejectedByFullLeader(t *testing.T, c *testkit.Cluster) {
+	const limit = 64 << 10
+	conn, js := c.Connect(t, 0)
+	logs := kvstore.NewLogs(js, size(t, 3), "deposed", limit)
+	require.NoError(t, logs.Create(t.Context(), "x"))
+	log := openLog(t, logs, "a")
+	require.NoError(t, replog.Commit(t.Context(), log, 0, make([]byte, limit/2), time.Second))
+	last := uint64(1)
+	for code, description := range map[int]string{
+		10002: "resource limits exceeded for account",
+		10023: "insufficient resources",
+		10077: "maximum bytes exceeded",
+	} {
+		deposed, err := conn.Subscribe("spinifex.log.*.records", func(m *nats.Msg) {
+			_ = m.Respond(fmt.Appendf(nil, `{"error":{"err_code":%d,"description":%q}}`, code, description))
+		})
+		require.NoError(t, err)
+		require.NoError(t, replog.Commit(t.Context(), log, last, []byte(description), 2*time.Second), description)
+		require.NoError(t, deposed.Unsubscribe())
+		last++
+	}
+	err := log.Append(t.Context(), last, make([]byte, limit/2))
+	require.ErrorIs(t, err, kvstore.ErrFull)
+	require.NotErrorIs(t, err, replog.ErrLeaderFull, "a log that is really full fails without waiting")
+	require.NoError(t, logs.Delete(t.Context(), "x"))
 }

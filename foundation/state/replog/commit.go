@@ -22,6 +22,7 @@ var (
 )
 
 // ErrLeaderFull is for a [Log] whose leader is full and steps down. Commit then waits for a successor that has room.
+// If the leader was already deposed, that successor may have stored the record.
 var ErrLeaderFull = fmt.Errorf("%w on its leader", ErrFull)
 
 var (
@@ -73,8 +74,9 @@ func Commit(ctx context.Context, log Log, after uint64, record []byte, timeout t
 	for {
 		err := log.Append(ctx, after, record)
 		refused := errors.Is(err, ErrFull) || errors.Is(err, ErrTooLarge)
-		successorExpected := errors.Is(err, ErrLeaderFull) && time.Since(began) < timeout
-		if err == nil || refused && !mayArrive && !successorExpected {
+		leaderFull := errors.Is(err, ErrLeaderFull)
+		successorExpected := leaderFull && time.Since(began) < timeout
+		if err == nil || refused && !mayArrive && !leaderFull {
 			return err
 		}
 		mayArrive = mayArrive || !refused
@@ -90,6 +92,8 @@ func Commit(ctx context.Context, log Log, after uint64, record []byte, timeout t
 				return ErrLostRace
 			case number != 0:
 				return fmt.Errorf("%w: %w", ErrUnknownOutcome, &TrimmedError{First: after + 1, Last: number - 1})
+			case refused && !mayArrive:
+				return err
 			case refused:
 				// Waiting for space could block the only writer that would trim the log.
 				return fmt.Errorf("%w: %w", ErrRetryRefused, unknownOutcome(err))

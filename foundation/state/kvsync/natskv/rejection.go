@@ -30,11 +30,17 @@ func (s *Store) publishWrite(ctx context.Context, msg *nats.Msg, writes ...Messa
 	id := rand.Text() // a client that guessed it could suppress the write
 	msg.Header.Set(jetstream.MsgIDHeader, id)
 	leader := s.soleLeader.Load()
+	term := s.elections.term()
+	sent := time.Now()
 	seq, rejection := s.publish(ctx, msg)
 	if !successorMayAccept(rejection, writes) || s.stillSoleLeader(ctx, leader) {
 		return seq, rejection
 	}
 	seq, err := s.resolve(ctx, id)
+	// A server that has restarted or caught up does not know the IDs of messages that were replaced since.
+	if err == nil && seq == 0 && (term != s.elections.term() || time.Since(sent) > duplicateWindow/2) {
+		err = errors.New("the stream's leader may not remember the write")
+	}
 	if err != nil && !isLeaderFull(rejection) { // a full stream cannot store the barrier either
 		// Neither error is wrapped, so that this one is classified as an unknown outcome.
 		return 0, fmt.Errorf("cannot confirm the rejection %q: %v", rejection, err)
@@ -54,10 +60,12 @@ func successorMayAccept(err error, writes []Message) bool {
 	if api.ErrorCode != codeWrongLastSequence {
 		return api.ErrorCode == codeInFlight || Retryable(err) || isLeaderFull(err)
 	}
-	// A committed revision above all expected ones fails the condition on every leader.
 	found, err := strconv.ParseUint(strings.TrimPrefix(api.Description, "wrong last sequence: "), 10, 64)
+	// A committed revision above the expected one fails the condition on every leader. The exception is 0, which
+	// matches again once a delete marker has expired.
+	mayMatch := func(expected uint64) bool { return expected == 0 || found <= expected }
 	return err != nil || slices.ContainsFunc(writes, func(m Message) bool {
-		return m.Expect != nil && found <= *m.Expect || m.Guard != nil && found <= m.Guard.Seq
+		return m.Expect != nil && mayMatch(*m.Expect) || m.Guard != nil && mayMatch(m.Guard.Seq)
 	})
 }
 

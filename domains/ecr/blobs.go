@@ -105,6 +105,16 @@ func (s store) mount(ctx context.Context, r, from *repository, digest string) er
 	})
 }
 
+// isUnused reports whether a new blob certainly has no record after a refused transaction. An earlier run of that
+// transaction may have stored one: see [btree.MayHaveCommitted].
+func (s store) isUnused(ctx context.Context, r *repository, b blob) bool {
+	if s.table.Barrier(ctx) != nil {
+		return false
+	}
+	shared, err := btree.Load[sharedBlob](ctx, s.table, r.blobRow(b.Digest))
+	return err == nil && (shared == nil || shared.Key != b.Key)
+}
+
 // discard deletes blobs that no record names.
 func (s store) discard(ctx context.Context, blobs ...blob) {
 	for _, b := range blobs {

@@ -154,7 +154,7 @@ func (s store) putImage(ctx context.Context, r *repository, id imageID, content 
 	if err == nil && !existed {
 		new(publisher).publish(ctx, s, event)
 	}
-	if err == nil && kept != b.Key || codeOf(err) != "" {
+	if err == nil && kept != b.Key || codeOf(err) != "" && s.isUnused(ctx, r, b) {
 		s.discard(ctx, b)
 	}
 	return i, existed, err

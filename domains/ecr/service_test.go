@@ -24,6 +24,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/btree"
 	"github.com/mulgadc/spinifex/foundation/state/btree/btreetest"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/providers/objectstore"
 	"github.com/mulgadc/spinifex/providers/objectstore/framed/framedtest"
 )
@@ -252,4 +253,18 @@ func TestALoginExpires(t *testing.T) {
 	require.NoError(t, err)
 	_, err = g.openToken(loginToken, sealed)
 	assert.ErrorContains(t, err, "has expired")
+}
+
+func TestPush_StoredDespiteRejection(t *testing.T) {
+	g := newRig(t)
+	r := g.create(alice)
+	config := g.layer(r, "{}")
+	g.gateway.RejectStoredWrite(kvstore.ErrConflict)
+	_, err := g.tryPush(r, "v1", config)
+	require.NoError(t, err)
+
+	u := g.begin(r)
+	g.gateway.RejectStoredWrite(kvstore.ErrConflict)
+	require.Error(t, g.addPart(t.Context(), r, u, strings.NewReader("part"), objectstore.UnknownSize))
+	assert.Equal(t, 3, g.stored())
 }

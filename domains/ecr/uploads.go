@@ -128,7 +128,7 @@ func (s store) addPart(ctx context.Context, r *repository, u *upload, body io.Re
 	})
 	if err == nil {
 		*u = next
-	} else if codeOf(err) != "" {
+	} else if !btree.MayHaveCommitted(err) {
 		s.discard(ctx, part)
 	}
 	return err

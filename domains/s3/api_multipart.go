@@ -3,7 +3,6 @@ package s3
 import (
 	"cmp"
 	"context"
-	"errors"
 	"hash"
 	"io"
 	"net/url"
@@ -17,8 +16,8 @@ import (
 	api "github.com/mulgadc/spinifex/foundation/aws/api/s3"
 	"github.com/mulgadc/spinifex/foundation/aws/checksum"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/btree"
 	"github.com/mulgadc/spinifex/foundation/state/compat"
-	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
 func (s *Service) multipartOperations() []aws.Operation {
@@ -94,7 +93,7 @@ func (s *Service) commitPart(ctx context.Context, b *bucket, u index.Upload, num
 	defer cancel()
 	part.Number, part.Modified = int(number), time.Now().UTC().Truncate(time.Millisecond)
 	freed, err := s.index.PutPart(ctx, b.ID, u.Key, u.ID, *part)
-	if err != nil && !errors.Is(err, kvsync.ErrUnknownOutcome) {
+	if err != nil && !btree.MayHaveCommitted(err) {
 		freed = []string{part.Blob}
 	}
 	s.free(ctx, freed...)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/domainapi/restoreapi"
 	"github.com/mulgadc/spinifex/domains/s3/index"
+	"github.com/mulgadc/spinifex/foundation/state/btree"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/providers/objectstore"
 )
@@ -121,7 +122,7 @@ func (r *bucketRestore) restoreVersion(ctx context.Context, e *index.Exported) e
 		return r.tolerate(e, err)
 	}
 	switch err := r.service.index.Import(ctx, r.to.ID, e); {
-	case errors.Is(err, index.ErrOccupied): // after another error, the index may name the blobs
+	case err != nil && !btree.MayHaveCommitted(err):
 		r.service.deleteBlobs(ctx, written, false)
 		return err
 	case err != nil:

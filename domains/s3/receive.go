@@ -18,7 +18,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/s3/index"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/s3"
 	"github.com/mulgadc/spinifex/foundation/aws/checksum"
-	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+	"github.com/mulgadc/spinifex/foundation/state/btree"
 	"github.com/mulgadc/spinifex/providers/objectstore"
 )
 
@@ -187,7 +187,7 @@ func (s *Service) commit(ctx context.Context, b *bucket, key string, part index.
 	})
 	if err == nil {
 		s.free(ctx, result.Freed...)
-	} else if !errors.Is(err, kvsync.ErrUnknownOutcome) {
+	} else if !btree.MayHaveCommitted(err) {
 		s.free(ctx, part.Blob)
 	}
 	return result.Object, err

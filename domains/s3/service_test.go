@@ -22,7 +22,9 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/s3"
 	"github.com/mulgadc/spinifex/foundation/aws/awstest"
+	"github.com/mulgadc/spinifex/foundation/state/btree/btreetest"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/internal/testkit"
 	"github.com/mulgadc/spinifex/providers/objectstore"
 	"github.com/mulgadc/spinifex/providers/objectstore/files"
@@ -187,4 +189,19 @@ func TestAnUploadDoesNotGuessTheVersioningState(t *testing.T) {
 	require.Error(t, err)
 	_, err = s.index.Get(ctx, b.ID, "k", "")
 	assert.ErrorIs(t, err, index.ErrNoKey)
+}
+
+func TestDeliver_KeepsBlobOfRejectedWrite(t *testing.T) {
+	s, ctx := newTestService(t), t.Context()
+	kv := btreetest.New()
+	s.index = index.New(kv, index.Options{})
+	b := claimed(t, s, alice, "logs")
+	kv.RejectStoredWrite(kvsync.ErrUnavailable)
+	delivery := s3api.Delivery{Account: alice, Bucket: b.Name, Key: "k"}
+	require.Error(t, s.Deliver(ctx, delivery, strings.NewReader("x"), 1))
+	o, err := s.index.Get(ctx, b.ID, "k", "")
+	require.NoError(t, err)
+	body, err := s.host.Blobs.Get(ctx, o.Parts[0].Blob, 0, 1)
+	require.NoError(t, err)
+	require.NoError(t, body.Close())
 }

@@ -62,7 +62,7 @@ func (s *Store) appendChunk(ctx context.Context, st *Stream, id string, batch []
 	})
 	switch {
 	case errors.Is(err, errRepeated):
-		s.discard(ctx, c)
+		s.discardRejected(ctx, st, err, c)
 		return 0, nil
 	case errors.Is(err, ErrNoStream):
 		s.discard(ctx, c)
@@ -169,7 +169,7 @@ func (s *Store) merge(ctx context.Context, st *Stream, run []*chunk) error {
 		return merged.add(tx, st)
 	})
 	if errors.Is(err, errReplaced) || errors.Is(err, ErrNoStream) {
-		s.discard(ctx, merged)
+		s.discardRejected(ctx, st, err, merged)
 	}
 	return err
 }

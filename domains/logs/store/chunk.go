@@ -126,6 +126,24 @@ func (s *Store) storedData(ctx context.Context, c *chunk) ([]byte, error) {
 	return data, err
 }
 
+// discardRejected deletes the blobs of new chunks whose transaction has failed with err. It keeps those that an earlier
+// run of the transaction has stored. Nodes often race, so leaving all of them to the sweep would waste much space.
+func (s *Store) discardRejected(ctx context.Context, st *Stream, err error, chunks ...*chunk) {
+	if !btree.MayHaveCommitted(err) {
+		s.discard(ctx, chunks...)
+		return
+	}
+	if s.table.Barrier(ctx) != nil {
+		return
+	}
+	for _, c := range chunks {
+		stored, err := s.chunks(ctx, []*Stream{{ID: st.ID, Group: st.Group}}, c.First)
+		if err == nil && !slices.ContainsFunc(stored, func(other *chunk) bool { return other.Blob == c.Blob }) {
+			s.discard(ctx, c)
+		}
+	}
+}
+
 // discard deletes the blobs of chunks that have no row.
 func (s *Store) discard(ctx context.Context, chunks ...*chunk) {
 	for _, c := range chunks {

@@ -156,7 +156,7 @@ func (s *Store) flushStream(ctx context.Context, st *Stream, events []Event, nex
 		s.discard(ctx, chunks...)
 		return nil
 	case errors.Is(err, errReplaced): // the other flush may have stopped earlier, so the rows must stay
-		s.discard(ctx, chunks...)
+		s.discardRejected(ctx, st, err, chunks...)
 	case err == nil && due:
 		_ = s.compact(ctx, st) // the events are stored, and Maintain tries again
 	}

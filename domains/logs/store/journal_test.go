@@ -19,6 +19,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/logs/logsapi"
 	"github.com/mulgadc/spinifex/foundation/state/btree"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/providers/objectstore"
 )
 
@@ -287,4 +288,32 @@ func TestMaintain_ExpiresAndDeletesJournaledEvents(t *testing.T) {
 	for row := range r.table.Rows(t.Context(), "", "\xff") {
 		t.Errorf("%s is left", row.Key)
 	}
+}
+
+func TestChunks_StoredDespiteRejection(t *testing.T) {
+	t.Run("append", func(t *testing.T) {
+		r := newRig(t)
+		g, streams := r.group(Group{}, 1)
+		noise := make([]byte, 2*inlineBytes)
+		_, _ = rand.Read(noise)
+		r.kv.RejectStoredWrite(kvstore.ErrConflict)
+		require.NoError(t, r.append(streams[0], "id", logsapi.Event{Time: 1, Message: fmt.Sprintf("%x", noise)}))
+		assert.Len(t, r.read(g, Query{}), 1)
+	})
+	t.Run("merge", func(t *testing.T) {
+		r := newRig(t)
+		g, streams := r.group(Group{}, 1)
+		messages := []string{r.put(streams[0], 1, 10), r.put(streams[0], 2, 10)}
+		r.kv.RejectStoredWrite(kvstore.ErrConflict)
+		require.ErrorIs(t, r.compact(t.Context(), streams[0]), errReplaced)
+		assert.Equal(t, messages, r.read(g, Query{}))
+	})
+	t.Run("flush", func(t *testing.T) {
+		r := newJournalRig(t)
+		g, _ := r.group(Group{}, 2)
+		messages := r.fill()
+		r.kv.RejectStoredWrite(kvstore.ErrConflict)
+		require.NoError(t, unlessRaced(r.flush(t.Context(), g)))
+		assert.Equal(t, messages, r.read(g, Query{}))
+	})
 }

@@ -296,3 +296,25 @@ func TestGatewaysOnAServerAgreeOnOneWinnerForEachKey(t *testing.T) {
 	assert.False(t, must(gateways[1].Exists(ctx, bucket)))
 	assert.Empty(t, must(gateways[2].trees.Trees(ctx)))
 }
+
+func TestPut_StoredDespiteRejection(t *testing.T) {
+	for _, mode := range []Versioning{Unversioned, Enabled, Suspended} {
+		f := newFixture(t, Options{})
+		f.kv.RejectStoredWrite(kvstore.ErrConflict)
+		result := must(f.x.Put(f.ctx, f.bucket, mode, object("key"), nil))
+		assert.Empty(t, result.Freed)
+		must(f.x.Delete(f.ctx, f.bucket, mode, "key", result.Object.VersionID, nil))
+		assert.Empty(t, f.named(f.x), "a second version shares the blob")
+	}
+}
+
+func TestMultipart_StoredDespiteRejection(t *testing.T) {
+	f := newFixture(t, Options{})
+	f.put(Unversioned, "big")
+	c := f.upload(1)
+	f.kv.RejectStoredWrite(kvstore.ErrConflict)
+	assert.Empty(t, must(f.x.PutPart(f.ctx, f.bucket, c.Key, c.UploadID, Part{Number: 2, Blob: "2"})))
+	f.kv.RejectStoredWrite(kvstore.ErrConflict)
+	assert.Equal(t, []string{"blob of big"}, must(f.x.Complete(f.ctx, f.bucket, c)).Freed)
+	assert.Equal(t, map[string]bool{"1": true, "2": true}, f.named(f.x))
+}

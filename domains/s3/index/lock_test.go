@@ -55,8 +55,8 @@ func TestDelete_LockedVersion(t *testing.T) {
 				return err
 			}
 			assert.Equal(t, c.plain, remove(f.x, time.Hour-time.Millisecond))
-			assert.Equal(t, c.bypass, remove(f.x.BypassingGovernance(), 0))
-			assert.Equal(t, c.afterward, remove(f.x, time.Hour))
+			assert.ErrorIs(t, remove(f.x.BypassingGovernance(), 0), c.bypass)
+			assert.ErrorIs(t, remove(f.x, time.Hour), c.afterward)
 		})
 	}
 }

@@ -15,6 +15,8 @@ const (
 	inlineParts = 8
 	// chunkParts is the number of parts in a row of a manifest.
 	chunkParts = 1000
+	// rememberedRuns bounds the earlier runs whose rows a transaction looks for, since each may be in another leaf.
+	rememberedRuns = 4
 )
 
 // Get returns a version of a key with its parts, the latest for an empty versionID. It may be a delete marker.
@@ -114,10 +116,22 @@ func (x *Index) write(ctx context.Context, bucket, near string, do func(*btree.T
 		near = sequenceRow // writes with events would conflict on its leaf, so they share commits instead
 	}
 	var r Result
+	var earlier []Result
 	err := x.trees.Update(ctx, bucket, near, func(tx *btree.Tx) (err error) {
+		// A run that was reported as rejected may be stored. A second version would share its blobs, or free them.
+		for _, run := range earlier {
+			if _, stored := tx.Get(run.addedRow); stored {
+				r = run
+				return nil
+			}
+		}
 		r, err = do(tx)
 		if err != nil || r.Object.Key == "" {
 			return err
+		}
+		if r.addedRow != "" {
+			earlier = append(earlier, r)
+			earlier = earlier[max(0, len(earlier)-rememberedRuns):]
 		}
 		return x.addEvents(tx, x.emit, r.Object)
 	})
@@ -172,7 +186,19 @@ func (x *Index) addVersion(tx *btree.Tx, mode Versioning, v version, cond Condit
 	v.stamp = newStamp(order)
 	v.VersionID, v.Modified = v.id(), time.UnixMilli(millis).UTC()
 	r.Object = v.Object
+	r.Freed = unusedBy(v.Parts, r.Freed)
+	r.addedRow = v.rowKey()
 	return r, putVersion(tx, v)
+}
+
+// unusedBy removes the blobs of the parts from a list, in place.
+func unusedBy(parts []Part, blobs []string) []string {
+	used := blobsOf(parts)
+	slices.Sort(used)
+	return slices.DeleteFunc(blobs, func(blob string) bool {
+		_, found := slices.BinarySearch(used, blob)
+		return found
+	})
 }
 
 // putVersion writes the rows of a new version.

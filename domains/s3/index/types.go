@@ -123,6 +123,9 @@ type Result struct {
 	Object Object
 	// Freed are the blobs that the index no longer names.
 	Freed []string
+
+	// addedRow is the key of the new version's row, which differs in each run of a transaction.
+	addedRow string
 }
 
 // Query selects a page of a listing.

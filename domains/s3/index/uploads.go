@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/state/btree"
@@ -116,7 +115,7 @@ func (x *Index) PutPart(ctx context.Context, bucket, key, id string, p Part) (fr
 			if err != nil {
 				return r, err
 			}
-			r.Freed = blobsOf([]Part{old})
+			r.Freed = unusedBy([]Part{p}, blobsOf([]Part{old})) // an earlier run may have stored p
 			u.Replaced++
 			if err := putRow(tx, row, u); err != nil {
 				return r, err
@@ -187,14 +186,8 @@ func (x *Index) Complete(ctx context.Context, bucket string, c Completion) (Resu
 	if err != nil {
 		return Result{}, err
 	}
-	used := blobsOf(r.Object.Parts)
-	slices.Sort(used)
 	cleared, _ := x.clearParts(ctx, bucket, row) // the object exists; Blobs clears what is left
-	for _, blob := range cleared {
-		if _, found := slices.BinarySearch(used, blob); !found {
-			r.Freed = append(r.Freed, blob)
-		}
-	}
+	r.Freed = append(r.Freed, unusedBy(r.Object.Parts, cleared)...)
 	return r, nil
 }
 

@@ -257,3 +257,23 @@ func TestAPageThatCannotBeReadIsAnErrorNotAnEmptyPage(t *testing.T) {
 	_, err := decodePage("id", 1, stored)
 	assert.ErrorIs(t, err, kvstore.ErrNewerVersion)
 }
+
+func TestMayHaveCommitted(t *testing.T) {
+	kv, s, tree := newTree(t, 0)
+	errExists := errors.New("the key exists")
+	create := func(tx *Tx) error {
+		if _, found := tx.Get("key"); found {
+			return errExists
+		}
+		tx.Put("key", "value")
+		return nil
+	}
+	kv.RejectStoredWrite(kvstore.ErrConflict)
+	err := s.Update(t.Context(), tree, "key", create)
+	require.ErrorIs(t, err, errExists)
+	assert.True(t, MayHaveCommitted(err))
+
+	err = s.Update(t.Context(), tree, "key", create)
+	require.ErrorIs(t, err, errExists)
+	assert.False(t, MayHaveCommitted(err))
+}

@@ -2,6 +2,7 @@ package btree
 
 import (
 	"context"
+	"errors"
 
 	"github.com/mulgadc/spinifex/foundation/state/groupcommit"
 )
@@ -18,6 +19,27 @@ type update struct {
 	change func(*Tx) error
 	// misrouted is set in place of running change if the update belongs in another queue.
 	misrouted bool
+	// proposed is set once change has succeeded, so that its writes may have been sent to the store.
+	proposed bool
+}
+
+func (u *update) run(tx *Tx) error {
+	err := u.change(tx)
+	u.proposed = u.proposed || err == nil
+	return err
+}
+
+// proposedError is the error of an update whose writes may have been sent to the store.
+type proposedError struct{ error }
+
+func (e proposedError) Unwrap() error { return e.error }
+
+// MayHaveCommitted reports whether an update that failed with err had proposed its writes to the store. If so, leave
+// the blobs that they refer to for garbage collection: a deposed leader can reject a write that its successor stores,
+// and the repeated change then fails because of its own first run.
+func MayHaveCommitted(err error) bool {
+	_, proposed := errors.AsType[proposedError](err)
+	return proposed
 }
 
 func newUpdates(s *Store) *groupcommit.Group[queue, *update] {
@@ -32,11 +54,15 @@ func newUpdates(s *Store) *groupcommit.Group[queue, *update] {
 // another goroutine, but not after Update has returned; only its last call counts.
 //
 // After an error that is kvsync.ErrUnknownOutcome the transaction may have committed, or may still commit. With too
-// many updates waiting, the error is groupcommit.ErrOverloaded.
+// many updates waiting, the error is groupcommit.ErrOverloaded. Check [MayHaveCommitted] before deleting data
+// because of any error.
 func (s *Store) Update(ctx context.Context, tree, near string, change func(*Tx) error) error {
 	for {
 		u := &update{near: near, change: change}
 		err := s.updates(ctx, s.route(tree, near), u)
+		if err != nil && u.proposed {
+			return proposedError{err}
+		}
 		if !u.misrouted {
 			return err
 		}
@@ -83,7 +109,7 @@ func (s *Store) commitUpdates(ctx context.Context, q queue, calls []*groupcommit
 		for n = 0; n < len(calls) && !tx.full(); n++ {
 			if call := calls[n]; !call.Item.misrouted {
 				tx.apply(func() error {
-					return call.Run(func() error { return call.Item.change(tx) })
+					return call.Run(func() error { return call.Item.run(tx) })
 				})
 			}
 		}

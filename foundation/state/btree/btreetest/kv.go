@@ -21,6 +21,8 @@ type KV struct {
 	*bucket
 	// Before, if set, is called before every read and write of this client. An error fails the request.
 	Before func(write bool) error
+	// rejection is set by RejectStoredWrite, and protected by mu.
+	rejection error
 }
 
 type bucket struct {
@@ -35,6 +37,13 @@ func New() *KV { return &KV{bucket: &bucket{entries: map[string]kvstore.Entry{}}
 
 // Client returns another client of the same bucket.
 func (kv *KV) Client() *KV { return &KV{bucket: kv.bucket} }
+
+// RejectStoredWrite makes the next write that this client stores return err, as if a deposed leader responded first.
+func (kv *KV) RejectStoredWrite(err error) {
+	kv.mu.Lock()
+	defer kv.mu.Unlock()
+	kv.rejection = err
+}
 
 // Count returns the requests of all clients since the last call.
 func (kv *KV) Count() (c Counts) {
@@ -137,6 +146,10 @@ func (kv *KV) Batch(ctx context.Context, writes []kvstore.Write) (uint64, error)
 		if kv.entries[w.Key] = (kvstore.Entry{Key: w.Key, Value: w.Value, Rev: kv.rev}); w.Delete {
 			delete(kv.entries, w.Key)
 		}
+	}
+	if err := kv.rejection; err != nil && len(writes) > 0 {
+		kv.rejection = nil
+		return 0, err
 	}
 	return kv.rev, nil
 }

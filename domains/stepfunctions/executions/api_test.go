@@ -252,7 +252,7 @@ func TestEvents_PublishedInOrderAndWakeJobs(t *testing.T) {
 		return nil
 	}))
 	c.jobDone.Store(true)
-	large := strconv.Quote(strings.Repeat("x", 247<<10))
+	large := strconv.Quote(strings.Repeat("<", 247<<10))
 	child := c.define(account, "child", succeedState)
 	c.must(&api.StartExecutionInput{StateMachineArn: child, Name: new("job"), Input: &large})
 
@@ -264,6 +264,7 @@ func TestEvents_PublishedInOrderAndWakeJobs(t *testing.T) {
 		assert.False(t, strings.Contains(string(message.Value.Detail), large[1:40]), "a payload is not sealed")
 		event, err := sealeddetail.Open(c.host.Sealer, message.Value)
 		require.NoError(t, err)
+		assert.Less(t, len(event.Detail), 256<<10)
 		var detail struct{ Name, Status, Input, Output string }
 		require.NoError(t, json.Unmarshal(event.Detail, &detail))
 		if detail.Name == "job" {

@@ -58,6 +58,7 @@ type cluster struct {
 	machines sync.Map // of *catalog.Resolved, by ARN
 	texts    sync.Map // by revision
 
+	jobsUnavailable            atomic.Bool
 	diskFull, jobDone          atomic.Bool
 	called, cancelled, commits atomic.Int64
 	// The test sets these before it starts an execution.
@@ -211,8 +212,11 @@ func (c *cluster) Run(ctx context.Context, call tasks.Call) tasks.Result {
 
 func (c *cluster) Idempotent(tasks.Call) bool { return c.idempotent }
 
-func (c *cluster) Poll(context.Context, tasks.Job) (tasks.Result, bool) {
-	return tasks.Result{Output: `"job"`}, c.jobDone.Load()
+func (c *cluster) Poll(context.Context, tasks.Job) (tasks.Result, bool, error) {
+	if c.jobsUnavailable.Load() {
+		return tasks.Result{}, false, context.DeadlineExceeded
+	}
+	return tasks.Result{Output: `"job"`}, c.jobDone.Load(), nil
 }
 
 func (c *cluster) Cancel(context.Context, tasks.Job) error {

@@ -19,10 +19,31 @@ const (
 	maxCancelFailures = 15
 	// followPeriod is how long a term reads the events before it checks whether it still has jobs.
 	followPeriod = time.Minute
+	// A timeout waits for the last poll of a job with a growing delay, for about a minute in all.
+	firstPollWait = 100 * time.Millisecond
+	maxPollWaits  = 17
 )
 
 func (c *change) schedulePoll(a *attempt) {
 	c.schedule(work{Action: actionPoll, ID: a.ID, Job: a.Job}, c.now)
+}
+
+// awaitPolls reports whether a timeout must wait for the state of a job, which may have ended unnoticed during an
+// outage. With request, it first has the execution's jobs polled.
+func (c *change) awaitPolls(request bool) (waiting bool) {
+	for _, id := range c.names(sectionAttempt) {
+		a := c.attempt(id)
+		if a == nil || a.Job == nil {
+			continue
+		}
+		if request && !a.PollAwaited {
+			a.PollAwaited = true
+			c.saveAttempt(a)
+			c.schedulePoll(a)
+		}
+		waiting = waiting || a.PollAwaited
+	}
+	return waiting
 }
 
 func cancelJob(r *rows, id taskID, job *tasks.Job, now time.Time) {
@@ -51,7 +72,7 @@ func (t *term) runJob(ctx context.Context, i item) error {
 		return t.runCancel(calling, i, w)
 	}
 	wake(t.hasJobs)
-	result, done := t.s.deps.Tasks.Poll(calling, *w.Job)
+	result, done, pollErr := t.s.deps.Tasks.Poll(calling, *w.Job)
 	return t.consume(ctx, i, func(c *change, w work) {
 		if c.applyDeferred(ctx, w.ID) {
 			return
@@ -62,7 +83,13 @@ func (t *term) runJob(ctx context.Context, i item) error {
 		}
 		w.Polls++
 		w.Failures = 0
-		c.schedule(w, c.now.Add(tasks.PollDelay(w.Polls)))
+		delay := tasks.PollDelay(w.Polls)
+		if a := c.attempt(w.ID); a != nil && a.PollAwaited {
+			a.PollAwaited = pollErr != nil
+			c.saveAttempt(a)
+			delay = min(delay, renewInterval)
+		}
+		c.schedule(w, c.now.Add(delay))
 	})
 }
 

@@ -106,7 +106,7 @@ func (c *change) emitStatus(result outcome) {
 		room = maxEventData
 	}
 	include := func(text *string) json.RawMessage {
-		escaped, _ := json.Marshal(text) // a string always encodes
+		escaped := bytes.TrimSpace(c.encode(text))
 		if len(escaped) > room {
 			return nil
 		}

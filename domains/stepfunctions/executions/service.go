@@ -34,7 +34,7 @@ type Catalog interface {
 type Tasks interface {
 	Run(context.Context, tasks.Call) tasks.Result
 	Idempotent(tasks.Call) bool
-	Poll(context.Context, tasks.Job) (tasks.Result, bool)
+	Poll(context.Context, tasks.Job) (tasks.Result, bool, error)
 	Cancel(context.Context, tasks.Job) error
 }
 

@@ -66,3 +66,36 @@ func TestTimeout_WaitsForUndeliveredResult(t *testing.T) {
 		}
 	}
 }
+
+func TestTimeout_PollsJobFirst(t *testing.T) {
+	definition := taskState(syncARN, `"Parameters":{},"TimeoutSeconds":60,`)
+	t.Run("the job ended during an outage", func(t *testing.T) {
+		inCluster(t, func(t *testing.T, c *cluster) {
+			arn := c.launch(definition)
+			c.owner.Load().end()
+			c.jobsUnavailable.Store(true)
+			c.jobDone.Store(true)
+			pass(5 * time.Minute)
+			c.elect(c.daemons[1])
+			pass(40 * time.Second)
+			c.jobsUnavailable.Store(false)
+			pass(2 * renewInterval)
+			c.expect(arn, "SUCCEEDED")
+		})
+	})
+	t.Run("the job is still running", func(t *testing.T) {
+		inCluster(t, func(t *testing.T, c *cluster) {
+			arn := c.launch(definition)
+			pass(61 * time.Second)
+			c.expect(arn, "FAILED")
+		})
+	})
+	t.Run("its service stays unavailable", func(t *testing.T) {
+		inCluster(t, func(t *testing.T, c *cluster) {
+			arn := c.launch(definition)
+			c.jobsUnavailable.Store(true)
+			pass(125 * time.Second)
+			c.expect(arn, "FAILED")
+		})
+	})
+}

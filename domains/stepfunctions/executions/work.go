@@ -49,7 +49,8 @@ type work struct {
 	// Since is the start of a timeout, which the pause of a restored cloud extends.
 	Since time.Time  `json:"since,omitzero"`
 	Job   *tasks.Job `json:"job,omitzero"`
-	Polls int        `json:"polls,omitzero"`
+	// Polls counts the polls of a job, or how often a timeout has waited for one.
+	Polls int `json:"polls,omitzero"`
 	// Failures counts the times that the item was postponed after an error.
 	Failures int `json:"failures,omitzero"`
 }
@@ -126,12 +127,17 @@ func (t *term) runStep(ctx context.Context, i item) error {
 	})
 }
 
-// delayTimeout schedules a timeout again if a pause has extended it, or if a result may be waiting for the store.
-// Otherwise it applies the results that have been acknowledged but deferred, which the timeout must not overtake.
+// delayTimeout schedules a timeout again if a pause has extended it, if a result may be waiting for the store, or if a
+// job may have ended. Otherwise it applies the results that have been acknowledged but deferred, which the timeout must
+// not overtake.
 func (t *term) delayTimeout(ctx context.Context, c *change, i item, w work) bool {
 	due := c.s.host.Clock.Deadline(w.Since, time.UnixMicro(i.due).Sub(w.Since))
 	if !due.After(c.now) && t.expectsReport(c) {
 		due = c.now.Add(renewInterval)
+	}
+	if !due.After(c.now) && w.Polls < maxPollWaits && c.awaitPolls(w.Polls == 0) {
+		due = c.now.Add(min(firstPollWait<<w.Polls, renewInterval))
+		w.Polls++
 	}
 	if due.After(c.now) {
 		w.Since = c.now

@@ -32,18 +32,23 @@ func WakeKey(event events.Envelope) (key string, ok bool) {
 	return key, key != ""
 }
 
-// Poll returns a job's outcome once it has one. After a transient fault, the job counts as running.
-func (r *Runner) Poll(ctx context.Context, job Job) (result Result, done bool) {
+// Poll returns a job's outcome once it has one. An error is transient, and leaves the job's state unknown.
+func (r *Runner) Poll(ctx context.Context, job Job) (result Result, done bool, err error) {
 	a := &attempt{runner: r, call: Call{Caller: job.Caller, Resource: job.Resource}}
 	var output jsonvalue.Value
-	err := a.begin(ctx)
+	err = a.begin(ctx)
 	if err == nil {
 		output, err = a.target.poll(a, ctx, job)
 	}
-	if ctx.Err() != nil || isTransient(err) || err == nil && output.IsZero() {
-		return Result{}, false
+	switch {
+	case ctx.Err() != nil:
+		return Result{}, false, ctx.Err()
+	case isTransient(err):
+		return Result{}, false, err
+	case err == nil && output.IsZero():
+		return Result{}, false, nil
 	}
-	return a.finish(ctx, output, err), true
+	return a.finish(ctx, output, err), true, nil
 }
 
 // Cancel stops a job. It is idempotent, and returns only transient errors: as on AWS, a job continues if the role may

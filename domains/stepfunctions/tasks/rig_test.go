@@ -153,7 +153,7 @@ func (r *rig) lastInput() string {
 // poll returns the job's outcome, or "running".
 func (r *rig) poll(job *Job) string {
 	require.NotNil(r.t, job)
-	if result, done := r.Poll(r.t.Context(), *job); done {
+	if result, done, _ := r.Poll(r.t.Context(), *job); done {
 		return outcome(result)
 	}
 	return "running"

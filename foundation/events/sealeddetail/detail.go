@@ -49,7 +49,11 @@ func Open(sealer *seal.Sealer, e events.Envelope) (events.Envelope, error) {
 	if err == nil && json.Unmarshal(private, &members) != nil {
 		err = errors.New("the private members are not an object")
 	}
-	e.Detail, _ = json.Marshal(members) // they have just been decoded
+	var detail bytes.Buffer
+	encoder := json.NewEncoder(&detail)
+	encoder.SetEscapeHTML(false) // escapes could make the event six times as large
+	_ = encoder.Encode(members)  // they have just been decoded
+	e.Detail = bytes.TrimSpace(detail.Bytes())
 	if err != nil {
 		return e, fmt.Errorf("open event %s: %w", e.ID, err)
 	}

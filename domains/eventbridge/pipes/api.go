@@ -109,7 +109,7 @@ func (s *Service) DescribePipe(
 	if err != nil {
 		return nil, err
 	}
-	params, err := s.open(ctx, p)
+	params, err := s.openForCall(ctx, call, p)
 	if err != nil {
 		return nil, err
 	}

@@ -94,6 +94,27 @@ func TestPipe_WaitsWhileItsKeyIsDisabled(t *testing.T) {
 	})
 }
 
+func TestPipe_RoleLosesItsKey(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.call.Principal = "arn:aws:iam::" + account + ":user/admin"
+		r.create(member("KmsKeyIdentifier", r.keys.CreateKey(account)), template("secret"))
+		r.keys.Deny(roleARN)
+		assert.Equal(t, "secret", *r.describe().TargetParameters.InputTemplate)
+
+		reader := &aws.Call{Account: account, Principal: "arn:aws:iam::" + account + ":user/reader"}
+		r.keys.Deny(reader.Principal)
+		_, err := r.service.DescribePipe(t.Context(), reader, &api.DescribePipeRequest{Name: new("p")})
+		assert.ErrorContains(t, err, "cannot use its KMS key")
+
+		r.update(member("RoleArn", roleARN+"2"))
+		r.send("a")
+		assert.Empty(t, r.left())
+
+		r.keys.Deny(roleARN + "2")
+		testkit.Must(r.service.DeletePipe(t.Context(), reader, &api.DeletePipeRequest{Name: new("p")}))(t)
+	})
+}
+
 func TestRemoveAccount_StopsItsPipes(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
 		r.create(fromStream(""))

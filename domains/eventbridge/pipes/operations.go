@@ -15,10 +15,13 @@ func (s *Service) operations() []aws.Operation {
 	const service = api.Service
 	create := aws.NewOperation(service, api.OpCreatePipe, writes, nil, s.CreatePipe)
 	update := aws.NewOperation(service, api.OpUpdatePipe, writes, nil, s.UpdatePipe)
+	update.CallsAsCaller = true // for the KMS key
+	describe := aws.NewOperation(service, api.OpDescribePipe, reads, nil, s.DescribePipe)
+	describe.CallsAsCaller = true
 	return []aws.Operation{
 		aws.WithPlan(create, planCreation).WithQuota(s.pipes().Use()),
 		onPipe("Name", aws.WithPlan(update, planUpdate)),
-		onPipe("Name", aws.NewOperation(service, api.OpDescribePipe, reads, nil, s.DescribePipe)),
+		onPipe("Name", describe),
 		onPipe("Name", aws.NewOperation(service, api.OpStartPipe, writes, nil, s.StartPipe)),
 		onPipe("Name", aws.NewOperation(service, api.OpStopPipe, writes, nil, s.StopPipe)),
 		onPipe("Name", aws.NewOperation(service, api.OpDeletePipe, writes, nil, s.DeletePipe)),

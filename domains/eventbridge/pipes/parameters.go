@@ -7,6 +7,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/eventbridge/targets"
 	"github.com/mulgadc/spinifex/domains/kms/kmsapi"
+	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/pipes"
 )
 
@@ -47,12 +48,30 @@ func (s *Service) seal(ctx context.Context, p *pipe, params *parameters) (err er
 }
 
 func (s *Service) open(ctx context.Context, p *pipe) (*parameters, error) {
+	return s.openAs(ctx, p, s.roleOf(p, ""))
+}
+
+// openForCall falls back to the caller's own permission for the KMS key. Tools describe a pipe before they change or
+// delete it, so they could not otherwise repair one whose role is gone.
+func (s *Service) openForCall(ctx context.Context, call *aws.Call, p *pipe) (*parameters, error) {
+	params, roleErr := s.open(ctx, p)
+	if roleErr == nil {
+		return params, nil
+	}
+	params, err := s.openAs(ctx, p, aws.Identity{Service: servicePrincipal, Caller: call})
+	if err != nil && !targets.Unavailable(err) {
+		return nil, roleErr
+	}
+	return params, err
+}
+
+func (s *Service) openAs(ctx context.Context, p *pipe, as aws.Identity) (*parameters, error) {
 	data, err := s.host.Sealer.Open(p.Parameters, sealContext(p))
 	if err != nil {
 		return nil, fmt.Errorf("open the parameters of pipe %s: %w", p.Name, err)
 	}
 	if p.KMSKey != "" {
-		if data, err = kmsapi.OpenEnvelope(ctx, s.keys, s.roleOf(p, ""), data, s.encryptionContext(p)); err != nil {
+		if data, err = kmsapi.OpenEnvelope(ctx, s.keys, as, data, s.encryptionContext(p)); err != nil {
 			return nil, explainKMSError(err)
 		}
 	}

@@ -24,7 +24,7 @@ func (s *Service) UpdatePipe(
 	}
 	next := *stored
 	next.Role = *in.RoleArn
-	params, err := s.open(ctx, stored)
+	params, err := s.openForCall(ctx, call, stored)
 	if err != nil && s.checkRole(ctx, &next) == nil {
 		params, err = s.open(ctx, &next) // the update may replace a role that has lost access to the key
 	}

@@ -254,3 +254,16 @@ func TestNodeAddresses_KeepsLastListWithoutStore(t *testing.T) {
 		}
 	})
 }
+
+func TestForwardingTransport_AddsNoAcceptEncoding(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		assert.Empty(t, r.Header.Values("Accept-Encoding"))
+	}))
+	defer server.Close()
+	network := &fakeNetwork{names: map[string]string{"backend.test": "10.20.3.4"}, server: server}
+	client := &http.Client{Transport: network.guard(nil).ForwardingTransport()}
+	defer client.CloseIdleConnections()
+	response, err := client.Get("http://backend.test/")
+	require.NoError(t, err)
+	require.NoError(t, response.Body.Close())
+}

@@ -31,6 +31,15 @@ func (g Guard) Transport(tlsConfig *tls.Config) *Transport {
 	return &Transport{guard: g, direct: direct, proxied: proxied}
 }
 
+// ForwardingTransport returns a new Transport for the requests of other clients. It adds no Accept-Encoding header,
+// and decompresses no response.
+func (g Guard) ForwardingTransport() *Transport {
+	t := g.Transport(nil)
+	t.direct.DisableCompression = true
+	t.proxied.DisableCompression = true
+	return t
+}
+
 func newTransport(tlsConfig *tls.Config) *http.Transport {
 	return &http.Transport{
 		TLSClientConfig:        tlsConfig.Clone(),

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/domains/all"
+	"github.com/mulgadc/spinifex/domains/eventbridge/eventcatalog"
 	"github.com/mulgadc/spinifex/foundation/aws"
 )
 
@@ -61,4 +62,18 @@ func TestTaggableKindsAreCompleteAndUnique(t *testing.T) {
 		seen[k.Type] = true
 	}
 	assert.True(t, seen["route53:hostedzone"])
+}
+
+// "spinifex check" and "spinifex ignored" report a rule on a service's calls as dead unless the catalog has them.
+func TestEventCatalog_HasTheCallsOfEveryService(t *testing.T) {
+	sources := map[string]bool{}
+	for _, op := range all.Operations() {
+		if op.Mutating || op.Audited {
+			sources["aws."+op.SigningName()] = true
+		}
+	}
+	for source := range sources {
+		assert.Contains(t, eventcatalog.DetailTypes(source), "AWS API Call via CloudTrail",
+			"add %s to docs/reference/events.md, and run make generate", source)
+	}
 }

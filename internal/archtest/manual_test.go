@@ -11,7 +11,7 @@ import (
 // commitHashes returns the words that look like commit hashes. Parts of URLs and of resource IDs do not count, nor
 // does "commit `HASH`", which pins another project.
 func commitHashes(text string) (hashes []string) {
-	hex := regexp.MustCompile(`^[0-9a-f]{7,40}$`)
+	hex := regexp.MustCompile(`^([0-9a-f]{7,12}|[0-9a-f]{40})$`)
 	for _, word := range regexp.MustCompile("(commit `)?[\\w/-]+").FindAllString(text, -1) {
 		mixed := strings.ContainsAny(word, "0123456789") && strings.ContainsAny(word, "abcdef")
 		if mixed && hex.MatchString(word) && word != "ed25519" {

@@ -16,6 +16,11 @@ const (
 	BaselineRelease = "6b93e6c"
 )
 
+// ReleaseVersion returns the version that commands print for a release's commit, or "" for any other text.
+func ReleaseVersion(commit string) string {
+	return map[string]string{"e1e116e": "0.1", "6b93e6c": "0.2", "8aa7bf09": "0.3"}[commit]
+}
+
 // BaselineBinary returns the file that the variable RELEASE_BINARY names, or else the binary of BaselineRelease.
 func BaselineBinary(ctx context.Context) (string, error) {
 	if ready := os.Getenv("RELEASE_BINARY"); ready != "" {

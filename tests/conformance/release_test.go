@@ -24,8 +24,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/internal/cloud"
+	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/internal/testkit"
-	"github.com/mulgadc/spinifex/runtime/origin"
 	"github.com/mulgadc/spinifex/tests/fixture"
 )
 
@@ -68,7 +68,7 @@ func checkRelease(t *testing.T, from string) {
 	dir := filepath.Join(t.TempDir(), "data")
 	unpack(t, filepath.Join(from, "data.tar.gz"), dir)
 	node := cloud.Start(t, cloud.Options{Binary: binary, Dir: dir, Env: fixture.Env()})
-	version := origin.Version(filepath.Base(from))
+	version := process.ReleaseVersion(filepath.Base(from))
 	require.Contains(t, node.Spinifex("compat", "show").Stdout, "previous release: "+version)
 	var reads []fixture.Read
 	readPacked(t, filepath.Join(from, "reads.json.gz"), &reads)

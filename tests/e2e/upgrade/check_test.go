@@ -17,7 +17,6 @@ import (
 
 	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/internal/testkit"
-	"github.com/mulgadc/spinifex/runtime/origin"
 )
 
 const (
@@ -50,7 +49,7 @@ func (s single) check(t *testing.T, release string) map[string]string {
 		}
 	}
 	require.NoError(t, json.Unmarshal([]byte(run(t, s.Node, "upgrade", "check", "--output", "json")), &report))
-	assert.Equal(t, origin.Version(release), report.From)
+	assert.Equal(t, process.ReleaseVersion(release), report.From)
 	steps := map[string]string{}
 	for _, step := range report.Steps {
 		steps[step.Name] = strings.Join(step.Resources, "\n")
@@ -107,7 +106,8 @@ func TestCheck_FromLastRelease(t *testing.T) {
 	n.Stop()
 	n.startWith(t, current)
 	assert.Empty(t, n.check(t, ""))
-	assert.Contains(t, run(t, n.Node, "upgrade", "check", "--from", origin.Version(process.LastRelease)), "deny-region")
+	from := process.ReleaseVersion(process.LastRelease)
+	assert.Contains(t, run(t, n.Node, "upgrade", "check", "--from", from), "deny-region")
 }
 
 func TestCheck_FromBaseline(t *testing.T) {

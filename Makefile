@@ -100,8 +100,8 @@ soak: go-present ## Run the long lock tests (about two hours), and each fuzz tar
 mutants: go-present ## Inject each known bug into the lock library and check that a test catches it (about 6 minutes)
 	$(GO) run ./foundation/state/kvsync/mutants
 
-bench: go-present ## Measure the product beside its peers (OUT=bench/results regenerates the published figures)
-	CGO_ENABLED=0 scripts/bench $(OUT)
+bench: go-present ## Measure the product beside its peers (ARGS="-compare dns"; OUT=bench/results publishes)
+	@exec scripts/bench -out "$(OUT)" $(ARGS)
 
 generate: go-present ## Regenerate the generated code and docs
 	$(GO) generate ./...

@@ -27,7 +27,7 @@ import (
 
 var (
 	out    = flag.String("out", "", "directory to keep the result in; empty keeps nothing")
-	rounds = flag.Int("rounds", 5, "rounds of each kind of resource")
+	rounds = flag.Int("rounds", 3, "rounds of each kind of resource")
 )
 
 const (
@@ -154,7 +154,6 @@ func BenchmarkLargeStacks(b *testing.B) {
 				resources, *rounds),
 			fmt.Sprintf("a stack: from CreateStack to CREATE_COMPLETE, polled every %s; generated names", pollInterval),
 			"clients: one call of the Go SDK for each resource, on open connections, from the same machine",
-			report.Load(),
 		},
 		Columns: []string{"resources", "created by", "time", "server CPU"},
 	}
@@ -174,6 +173,7 @@ func BenchmarkLargeStacks(b *testing.B) {
 		}
 		for _, m := range methods {
 			page.Rows = append(page.Rows, []string{k.name, m.name, median(m.times), median(m.cpu)})
+			page.Time(k.name+" by "+m.name, report.Median(m.times))
 		}
 		best := slices.MinFunc(methods[1:], func(x, y *method) int {
 			return cmp.Compare(report.Median(x.times), report.Median(y.times))

@@ -31,7 +31,6 @@ func apiMetric(n int) *cloudwatch.Metric {
 
 // BenchmarkMemory measures a whole node while every series is written and read through the API.
 func BenchmarkMemory(b *testing.B) {
-	load := report.Load()
 	node := cloud.StartCurrent(b, cloud.Options{})
 	client := cloudwatch.New(node.Session())
 	before := node.Usage().PeakMemory >> 20
@@ -61,12 +60,12 @@ func BenchmarkMemory(b *testing.B) {
 			fmt.Sprintf("%d minutes of %d series, sent to a one-node cloud as fast as it takes them, and then read",
 				memoryMinutes, activeSeries),
 			"memory is the peak resident size of the node's process",
-			load,
 		},
 		Columns: []string{"node without metrics, MiB", "node with the series, MiB"},
 		Rows:    [][]string{{fmt.Sprint(before), fmt.Sprint(peak)}},
 		Goals:   []report.Goal{{What: "MiB that the series add", Value: float64(peak - before), Limit: limitMiB}},
 	}
+	page.Cost("peak MiB with the series", float64(peak))
 	require.NoError(b, page.Publish(*out))
 }
 

@@ -107,7 +107,6 @@ func allocatedMiB(b *testing.B, dir string) float64 {
 // BenchmarkDisk loads the points in their order on a simulated clock, so the store rewrites its series as often as it
 // would in 15 days.
 func BenchmarkDisk(b *testing.B) {
-	load := report.Load()
 	start := time.Now().Truncate(time.Hour).AddDate(0, 0, -diskDays)
 	var clock atomic.Int64
 	clock.Store(start.Unix())
@@ -141,7 +140,6 @@ func BenchmarkDisk(b *testing.B) {
 				diskSeries, diskDays),
 			fmt.Sprintf("loaded below the API on a simulated clock, and folded every %v of it", *fold),
 			"disk is what the server's directory allocates, with the log and with superseded values",
-			load,
 		},
 		Columns: []string{"disk at the end, MiB", "peak disk, MiB", "counted against the budget, MiB", "bytes a point"},
 		Rows: [][]string{{
@@ -152,6 +150,7 @@ func BenchmarkDisk(b *testing.B) {
 		}},
 		Goals: []report.Goal{{What: "peak MiB of disk", Value: peak, Limit: limitMiB}},
 	}
+	page.Cost("peak MiB of disk", peak)
 	require.NoError(b, page.Publish(*out))
 }
 
@@ -161,7 +160,6 @@ func BenchmarkRead(b *testing.B) {
 		Name: "CloudWatch reads",
 		Setup: []string{
 			fmt.Sprintf("the median of %d reads below the API, alternating between two stores", readSamples),
-			report.Load(),
 		},
 		Columns: []string{"read of one series", "alone", fmt.Sprintf("among %d", activeSeries)},
 	}
@@ -196,6 +194,8 @@ func BenchmarkRead(b *testing.B) {
 		page.Rows = append(page.Rows, []string{
 			read.name, alone.Round(time.Microsecond).String(), among.Round(time.Microsecond).String(),
 		})
+		page.Time(read.name+", alone", alone)
+		page.Time(read.name+", among many", among)
 		slowdown := report.Ratio(among, alone)
 		page.Goals = append(page.Goals,
 			report.Goal{What: "slowdown of reading " + read.name, Value: slowdown, Limit: slowdownLimit})

@@ -23,75 +23,49 @@ import (
 )
 
 var (
-	busyTime  = flag.Duration("busy", 10*time.Minute, "how long the machine is overloaded")
+	busyTime  = flag.Duration("busy", 3*time.Minute, "how long the machine is overloaded")
 	busyLoops = flag.Int("busy-loops", 4, "number of processes that spin")
 	busyMiB   = flag.Int("busy-mib", 256, "MiB that the disk load writes between two fsyncs")
 )
 
-// busyCluster is one side of the comparison.
-type busyCluster struct {
-	name  string
-	nodes []*cloud.Node
-	calls callLog
-	// before and during count the failovers up to the start of the load, and under it.
-	before, during failovers
-}
-
-// BenchmarkBusy compares failed calls and failovers with the last release's. No node fails, so every failover is
-// needless. Both clusters run at the same time to get the same load, and on loopback because there is only one lab.
+// BenchmarkBusy counts failed calls and failovers. No node fails, so every failover is needless.
 func BenchmarkBusy(b *testing.B) {
 	page := report.Report{
 		Name: "cluster on a busy machine",
 		Setup: []string{
-			"two clusters of three nodes at the same time, with default settings but no network driver",
+			"three nodes on loopback, with default settings but no network driver",
 			fmt.Sprintf("%s beside %d busy loops and a writer that repeatedly writes and syncs %d MiB",
 				*busyTime, *busyLoops, *busyMiB),
 			fmt.Sprintf("each node has a client of SQS and one of parameters, which pause %s between rounds, "+
 				"do not retry, and give up after %s", clientPause, *callTimeout),
 			"losses and takeovers are the nodes' counters, without sessions, claims and orderly handovers",
-			report.Load(),
 		},
-		Columns: []string{"version", "calls", "failed", "p99", "slowest", "leases lost", "leases taken over"},
+		Columns: []string{"calls", "failed", "p99", "slowest", "leases lost", "leases taken over"},
 	}
-	var clusters []*busyCluster
-	for _, v := range versions(b) {
-		options := cloud.Options{Binary: v.binary, Env: []string{"SPINIFEX_LOG_LEVEL=info"}}
-		clusters = append(clusters, &busyCluster{name: v.name, nodes: cloud.Form(b, options, clusterSize)})
-	}
+	nodes := cloud.Form(b, cloud.Options{Binary: binary, Env: []string{"SPINIFEX_LOG_LEVEL=info"}}, clusterSize)
 	pause(b, *settle)
+	var calls callLog
 	var clients []client
-	for _, c := range clusters {
-		for _, n := range c.nodes {
-			clients = append(clients, newQueueClient(b, n, &c.calls), newParameterClient(n, &c.calls))
-		}
-		c.before = countFailovers(b, c.nodes)
+	for _, n := range nodes {
+		clients = append(clients, newQueueClient(b, n, &calls), newParameterClient(n, &calls))
 	}
-
+	before := countFailovers(b, nodes)
 	runOverloaded(b, clients)
+	after := countFailovers(b, nodes)
 
-	for _, c := range clusters {
-		total := countFailovers(b, c.nodes)
-		c.during = failovers{losses: total.losses - c.before.losses, takeovers: total.takeovers - c.before.takeovers}
-		page.Rows = append(page.Rows, c.row())
-		page.More = append(page.More, countTable("Failed calls of "+c.name, "error", c.calls.errors))
-	}
-	current, release := clusters[0], clusters[1]
-	beside := ", beside " + release.name + "'s"
-	page.Goals = []report.Goal{
-		{What: "failed calls" + beside, Value: float64(current.calls.failed), Limit: float64(release.calls.failed)},
-		{What: "leases lost" + beside, Value: current.during.losses, Limit: release.during.losses},
-		{What: "leases taken over" + beside, Value: current.during.takeovers, Limit: release.during.takeovers},
-	}
+	losses := after.losses - before.losses
+	takeovers := after.takeovers - before.takeovers
+	p99 := report.Quantile(calls.times, 0.99)
+	page.Rows = [][]string{{
+		fmt.Sprint(len(calls.times)), fmt.Sprint(calls.failed), p99.Round(time.Millisecond).String(),
+		report.Quantile(calls.times, 1).Round(time.Millisecond).String(), fmt.Sprint(losses), fmt.Sprint(takeovers),
+	}}
+	page.More = []report.Table{countTable("Failed calls", "error", calls.errors)}
+	page.Time("p99", p99)
+	page.Cost("failed calls", float64(calls.failed))
+	page.Cost("leases lost", losses)
+	page.Cost("leases taken over", takeovers)
 	require.NoError(b, page.Publish(*out))
-}
-
-func (c *busyCluster) row() []string {
-	return []string{
-		c.name, fmt.Sprint(len(c.calls.times)), fmt.Sprint(c.calls.failed),
-		report.Quantile(c.calls.times, 0.99).Round(time.Millisecond).String(),
-		report.Quantile(c.calls.times, 1).Round(time.Millisecond).String(),
-		fmt.Sprint(c.during.losses), fmt.Sprint(c.during.takeovers),
-	}
 }
 
 // runOverloaded runs the clients beside the busy loops and the disk load.

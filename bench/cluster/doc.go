@@ -3,13 +3,9 @@
 //	BenchmarkTakeover  how soon queues, events and a NAT gateway work again after their node loses power
 //	BenchmarkRestart   whether a daemon's restart moves a NAT gateway
 //	BenchmarkSpread    the largest share of the leases on one node, after a start and after a node's return
-//	BenchmarkIdle      CPU time and disk writes of idle nodes, beside the last release
-//	BenchmarkBusy      failed calls and failovers on an overloaded machine, beside the last release
+//	BenchmarkIdle      CPU time and disk writes of idle nodes
+//	BenchmarkBusy      failed calls and failovers on an overloaded machine
 //
-// Together they take about 40 minutes:
-//
-//	go test -run '^$' -bench . -benchtime 1x -timeout 60m ./bench/cluster -args -out "$PWD/bench/results"
-//
-// The flags -binary and -release-binary take the absolute paths of prebuilt binaries. With -profiles, BenchmarkIdle
-// also saves CPU profiles, and message counts by stream and by subject.
+// Run them with "make bench ARGS=cluster". With -profiles, BenchmarkIdle also saves CPU profiles, and message counts
+// by stream and by subject.
 package cluster

@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -13,60 +12,45 @@ import (
 
 	"github.com/mulgadc/spinifex/bench/report"
 	"github.com/mulgadc/spinifex/internal/cloud"
-	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
-var idleTime = flag.Duration("idle", 2*time.Minute, "how long each idle cluster is measured")
+var idleTime = flag.Duration("idle", time.Minute, "how long the idle cluster is measured")
 
 // idleCost is the mean consumption of a node.
-type idleCost struct{ cores, bytesPerSecond float64 }
+type idleCost struct{ cores, bytesPerSecond, memoryMiB float64 }
 
-// BenchmarkIdle compares the CPU time and the disk writes of an empty cluster with the last release's.
+// BenchmarkIdle measures the CPU time, disk writes and memory of an empty cluster.
 func BenchmarkIdle(b *testing.B) {
 	page := report.Report{
 		Name: "idle cluster",
 		Setup: []string{
-			fmt.Sprintf("three empty nodes with default settings, measured for %s from %s after the start; "+
-				"one cluster at a time", *idleTime, *settle),
+			fmt.Sprintf("three empty nodes with default settings, measured for %s from %s after the start",
+				*idleTime, *settle),
 			"means of the nodes' processes; disk writes are write_bytes of /proc/PID/io, which counts whole pages",
-			report.Load(),
 		},
-		Columns: []string{"version", "CPU, % of a core", "disk writes, KiB/s", "GiB a day"},
+		Columns: []string{"CPU, % of a core", "disk writes, KiB/s", "GiB a day", "anonymous memory, MiB"},
 	}
-	var costs []idleCost
-	for _, v := range versions(b) {
-		b.Run(v.name, func(b *testing.B) {
-			lab := startLab(b, v.binary, profilerSettings()...)
-			pause(b, *settle)
-			cost := measureIdle(b, lab.Nodes)
-			costs = append(costs, cost)
-			page.Rows = append(page.Rows, cost.row(v.name))
-			if *profileDir != "" {
-				saveProfiles(b, lab, filepath.Join(*profileDir, v.name))
-			}
-		})
+	lab := startLab(b, binary, profilerSettings()...)
+	pause(b, *settle)
+	cost := measureIdle(b, lab.Nodes)
+	page.Rows = [][]string{cost.row()}
+	page.Cost("CPU, % of a core", 100*cost.cores)
+	page.Cost("disk writes, KiB/s", cost.bytesPerSecond/(1<<10))
+	page.Cost("anonymous memory, MiB", cost.memoryMiB)
+	if *profileDir != "" {
+		saveProfiles(b, lab, *profileDir)
 	}
-	if len(costs) == 2 { // -bench can select one version
-		current, release := costs[0], costs[1]
-		relative := " of an idle cluster, of " + process.LastRelease + "'s"
-		page.Goals = []report.Goal{
-			{What: "disk writes" + relative, Value: current.bytesPerSecond / release.bytesPerSecond, Limit: 0.5},
-			{What: "CPU" + relative, Value: current.cores / release.cores, Limit: 0.5},
-		}
-	}
-	if !b.Failed() {
-		require.NoError(b, page.Publish(*out))
-	}
+	require.NoError(b, page.Publish(*out))
 }
 
-func (c idleCost) row(name string) []string {
+func (c idleCost) row() []string {
 	const secondsPerDay = 24 * 60 * 60
 	return []string{
-		name,
 		fmt.Sprintf("%.2f", 100*c.cores),
 		fmt.Sprintf("%.1f", c.bytesPerSecond/(1<<10)),
 		fmt.Sprintf("%.2f", c.bytesPerSecond*secondsPerDay/(1<<30)),
+		fmt.Sprintf("%.0f", c.memoryMiB),
 	}
 }
 
@@ -80,7 +64,20 @@ func measureIdle(b *testing.B, nodes []*cloud.Node) idleCost {
 	return idleCost{
 		cores:          (cpu - cpuBefore).Seconds() / nodeSeconds,
 		bytesPerSecond: float64(written-writtenBefore) / nodeSeconds,
+		memoryMiB:      meanAnonymousMiB(b, nodes),
 	}
+}
+
+// meanAnonymousMiB leaves out the pages of the binary, which the kernel drops and reads again at any time.
+func meanAnonymousMiB(b *testing.B, nodes []*cloud.Node) (mean float64) {
+	for _, n := range nodes {
+		status := testkit.Must(os.ReadFile(fmt.Sprintf("/proc/%d/status", n.Process().PID())))(b)
+		_, value, _ := strings.Cut(string(status), "RssAnon:")
+		var kibibytes float64
+		testkit.Must(fmt.Sscan(value, &kibibytes))(b)
+		mean += kibibytes / 1024 / float64(len(nodes))
+	}
+	return mean
 }
 
 // totalUsage returns the CPU time that the nodes have used so far, and the bytes that they have written to disk.

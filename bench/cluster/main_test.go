@@ -1,12 +1,10 @@
 package cluster
 
 import (
-	"context"
 	"flag"
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"testing"
 	"time"
 
@@ -16,55 +14,21 @@ import (
 	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/machinelab"
-	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/internal/testkit"
 	"github.com/mulgadc/spinifex/runtime/node"
 )
 
-const (
-	clusterSize = 3
-	currentName = "spinifex"
-)
+const clusterSize = 3
 
 var (
-	out         = flag.String("out", "", "directory to keep the result in; empty keeps nothing")
-	currentFile = flag.String("binary", "", "use this `file` instead of building the tree")
-	releaseFile = flag.String("release-binary", "", "use this `file` instead of building "+process.LastRelease)
-	settle      = flag.Duration("settle", 2*time.Minute, "time from a start or a node's return to a measurement")
+	out    = flag.String("out", "", "directory to keep the result in; empty keeps nothing")
+	settle = flag.Duration("settle", 2*time.Minute, "time from a start or a node's return to a measurement")
 
-	// binary is the path of this tree's binary.
+	// binary is the path of the binary under test.
 	binary string
 )
 
-func TestMain(m *testing.M) {
-	flag.Parse()
-	if *currentFile != "" {
-		if err := os.Setenv("CURRENT_BINARY", *currentFile); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
-		}
-	}
-	cloud.Main(m, &binary, cloud.Setup(func(ctx context.Context, _ string) error {
-		_, err := releaseBinary(ctx) // the namespaces cannot download its modules
-		return err
-	}))
-}
-
-func releaseBinary(ctx context.Context) (string, error) {
-	if *releaseFile != "" {
-		return *releaseFile, nil
-	}
-	return process.ReleaseBinary(ctx, process.LastRelease)
-}
-
-// version is one side of a comparison.
-type version struct{ name, binary string }
-
-// versions returns this tree and the last release.
-func versions(b *testing.B) []version {
-	release := testkit.Must(releaseBinary(b.Context()))(b)
-	return []version{{currentName, binary}, {process.LastRelease, release}}
-}
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 
 // startLab starts a cluster with one host for each node. Public addresses are reachable on whichever host has them.
 func startLab(b *testing.B, binary string, env ...string) *machinelab.Lab {

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"bytes"
 	"cmp"
 	"flag"
 	"fmt"
@@ -56,9 +55,7 @@ func saveProfiles(b *testing.B, lab *machinelab.Lab, dir string) {
 		Setup: []string{"messages of the whole cluster in " + profileTime.String()},
 		More:  []report.Table{countTable("Written", "stream", written), countTable("Published", "subject", published)},
 	}
-	var text bytes.Buffer
-	require.NoError(b, page.Write(&text))
-	require.NoError(b, os.WriteFile(filepath.Join(dir, "messages.md"), text.Bytes(), 0o600))
+	require.NoError(b, os.WriteFile(filepath.Join(dir, "messages.md"), []byte(page.Markdown()), 0o600))
 }
 
 func saveCPUProfile(n *cloud.Node, path string) error {

@@ -21,7 +21,6 @@ func BenchmarkRestart(b *testing.B) {
 		Name: "NAT gateway during a restart",
 		Setup: []string{
 			fmt.Sprintf("three hosts with default settings; the gateway's daemon is down for %s", *downTime),
-			report.Load(),
 		},
 		Columns: []string{"signal", "holder of `vpcd.reconcile`", "gateway before", "while down", "afterwards"},
 	}

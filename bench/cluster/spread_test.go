@@ -20,7 +20,6 @@ func BenchmarkSpread(b *testing.B) {
 			fmt.Sprintf("three empty nodes with default settings; leases without sessions and claims, "+
 				"%s after the nodes are ready", *settle),
 			"the node with the most leases loses power, and returns once the others have taken them over",
-			report.Load(),
 		},
 		Columns: []string{"after", "n1", "n2", "n3"},
 	}

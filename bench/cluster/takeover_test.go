@@ -36,7 +36,6 @@ func BenchmarkTakeover(b *testing.B) {
 			fmt.Sprintf("%d rounds, each %s after the start or the last node's return", *rounds, *settle),
 			fmt.Sprintf("time to the first success of work that was submitted to another node after the loss; "+
 				"an attempt starts every %s", probeEvery),
-			report.Load(),
 		},
 		Columns: []string{"operation", "median", "slowest", "rounds"},
 	}
@@ -69,6 +68,7 @@ func BenchmarkTakeover(b *testing.B) {
 		slowest := slices.Max(times)
 		row := []string{p.name, report.Median(times).String(), slowest.String(), fmt.Sprint(times)}
 		page.Rows = append(page.Rows, row)
+		page.Time(p.name, report.Median(times))
 		page.Goals = append(page.Goals, report.Goal{
 			What: p.name + ", seconds in the slowest round", Value: slowest.Seconds(), Limit: 8,
 		})

@@ -81,7 +81,11 @@ func (m *measurements) row() []string {
 		m.firstAnswer, m.first.direct, m.first.stacks, m.first.functions,
 		m.repeated.direct, m.repeated.stacks, m.repeated.functions, m.resets,
 	} {
-		row = append(row, report.Median(times).Round(time.Millisecond).String())
+		cell := "-"
+		if median := report.Median(times); median > 0 {
+			cell = median.Round(time.Millisecond).String()
+		}
+		row = append(row, cell)
 	}
 	return row
 }
@@ -109,8 +113,7 @@ func BenchmarkThrowawayCloud(b *testing.B) {
 				*rounds),
 			"first answer: from starting the process to the response to GetCallerIdentity",
 			"the calls of the pytest example with the Go SDK, twice, with a reset before each test and no pauses",
-			"moto does not run the function, for which it needs Docker, so ministack's time is added to its total",
-			report.Load(),
+			"moto does not run the function, for which it needs Docker",
 		},
 		Columns: []string{
 			"server", "first answer", "8 calls", "2 stacks", "2 invocations",
@@ -121,7 +124,11 @@ func BenchmarkThrowawayCloud(b *testing.B) {
 	require.NoError(b, err)
 	template, err := os.ReadFile(filepath.Join(root, "examples/testing/pytest/orders.yaml"))
 	require.NoError(b, err)
-	all := []*measurements{{product: spinifex()}, {product: ministack(root)}, {product: moto(root), skipFunctions: true}}
+	all := []*measurements{
+		{product: spinifex()},
+		{product: ministack(root)},
+		{product: moto(root), skipFunctions: true},
+	}
 	for _, m := range all {
 		m.product.start(b).stop(b)
 	}
@@ -133,6 +140,9 @@ func BenchmarkThrowawayCloud(b *testing.B) {
 	for _, m := range all {
 		page.Rows = append(page.Rows, m.row())
 	}
+	page.Time("first answer", report.Median(all[0].firstAnswer))
+	page.Time("the example's calls", report.Median(all[0].first.total))
+	page.Time("reset", report.Median(all[0].resets))
 	all[2].first.addFunctions(all[1].first)
 	all[2].repeated.addFunctions(all[1].repeated)
 	page.Goals = goals(all[0], all[1], all[2], resetsAfterInit(b, string(template)))

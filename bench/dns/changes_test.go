@@ -17,7 +17,6 @@ import (
 
 	"github.com/mulgadc/spinifex/bench/report"
 	"github.com/mulgadc/spinifex/internal/cloud"
-	"github.com/mulgadc/spinifex/internal/process"
 )
 
 const (
@@ -26,26 +25,23 @@ const (
 	changeRounds = 20
 	// wantedGrowth of the cost from the small zone to the large one.
 	wantedGrowth = 1.2
-	// wantedCost of a change, as a share of the last release's.
-	wantedCost = 0.25
 )
 
 var changeSeconds = flag.Int("change-rounds", changeRounds, "rounds of one second for each zone in BenchmarkChanges")
 
 // changedZone is a zone and what its changes have cost.
 type changedZone struct {
-	version string
-	node    *cloud.Node
-	client  *route53.Route53
-	name    string
-	sets    int
-	id      *string
-	cpu     time.Duration
-	calls   []time.Duration
+	node   *cloud.Node
+	client *route53.Route53
+	name   string
+	sets   int
+	id     *string
+	cpu    time.Duration
+	calls  []time.Duration
 }
 
-func newChangedZone(b *testing.B, version string, node *cloud.Node, sets int) *changedZone {
-	z := &changedZone{version: version, node: node, client: route53.New(node.Session()), sets: sets}
+func newChangedZone(b *testing.B, node *cloud.Node, sets int) *changedZone {
+	z := &changedZone{node: node, client: route53.New(node.Session()), sets: sets}
 	z.name = fmt.Sprintf("sets%d.example.", sets)
 	z.id = importZone(b, node, z.name, zoneFile(b, z.name, z.sets-2)) // beside the SOA and the NS
 	waitAnswer(b, node.DNS, hostName(0, z.name), address(0))
@@ -53,12 +49,10 @@ func newChangedZone(b *testing.B, version string, node *cloud.Node, sets int) *c
 }
 
 func BenchmarkChanges(b *testing.B) {
-	load := report.Load()
-	current, release := cloud.StartCurrent(b, cloud.Options{}), cloud.StartRelease(b, cloud.Options{})
-	small := newChangedZone(b, "this tree", current, 100)
-	large := newChangedZone(b, "this tree", current, 10_000)
-	peer := newChangedZone(b, process.BaselineRelease, release, 100)
-	zones := []*changedZone{small, peer, large}
+	node := cloud.StartCurrent(b, cloud.Options{})
+	small := newChangedZone(b, node, 100)
+	large := newChangedZone(b, node, 10_000)
+	zones := []*changedZone{small, large}
 	for range *changeSeconds {
 		for _, z := range zones {
 			z.round(b)
@@ -69,12 +63,10 @@ func BenchmarkChanges(b *testing.B) {
 		Setup: []string{
 			fmt.Sprintf("%d UPSERTs a second, %d rounds of 1 s for each zone in turn",
 				changesPerSecond, *changeSeconds),
-			"CPU of the whole node: gateway, store, publisher, DNS server, and what it does when idle", load,
+			"CPU of the whole node: gateway, store, publisher, DNS server, and what it does when idle",
 		},
-		Columns: []string{"version", "record sets", "CPU a change", "p50 of a call", "p99"},
+		Columns: []string{"record sets", "CPU a change", "p50 of a call", "p99"},
 		Goals: []report.Goal{
-			{What: "CPU of a change, beside " + peer.version, Value: report.Ratio(small.cpu, peer.cpu),
-				Limit: wantedCost},
 			{
 				What:  "CPU of a change with 10,000 sets to that with 100",
 				Value: report.Ratio(large.cpu, small.cpu), Limit: wantedGrowth,
@@ -83,8 +75,10 @@ func BenchmarkChanges(b *testing.B) {
 	}
 	text := func(d time.Duration) string { return d.Round(10 * time.Microsecond).String() }
 	for _, z := range zones {
+		page.Time(fmt.Sprintf("CPU for a change among %d sets", z.sets), z.cpu/time.Duration(len(z.calls)))
+		page.Time(fmt.Sprintf("a call among %d sets", z.sets), report.Median(z.calls))
 		page.Rows = append(page.Rows, []string{
-			z.version, strconv.Itoa(z.sets), text(z.cpu / time.Duration(len(z.calls))),
+			strconv.Itoa(z.sets), text(z.cpu / time.Duration(len(z.calls))),
 			text(report.Median(z.calls)), text(report.Quantile(z.calls, 0.99)),
 		})
 	}

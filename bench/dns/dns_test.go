@@ -47,8 +47,7 @@ type figures struct {
 }
 
 func BenchmarkAnswersAgainstNSD(b *testing.B) {
-	load := report.Load()
-	ours, file := startCloud(b), zoneFile(b, zoneName, records)
+	ours, file := cloud.StartCurrent(b, cloud.Options{}), zoneFile(b, zoneName, records)
 	importZone(b, ours, zoneName, file)
 	nsdAddr, knotAddr := cloud.FreeAddr(b), cloud.FreeAddr(b)
 	servers := map[string]*process.Process{
@@ -75,7 +74,6 @@ func BenchmarkAnswersAgainstNSD(b *testing.B) {
 			fmt.Sprintf("%d A records in one zone, %d rounds of %d s each in turn, medians", records, rounds, roundTime),
 			"dnsperf -c 8 -T 1 -q 200 on the same machine, UDP over loopback",
 			"spinifex up with everything that a one-node cloud runs; nsd and Knot of Debian, one worker per CPU, no rate limit",
-			load,
 		},
 		Columns: []string{"server", "answers/s", "CPU an answer", "mean latency", "lost"},
 		Rows: [][]string{
@@ -88,6 +86,8 @@ func BenchmarkAnswersAgainstNSD(b *testing.B) {
 			{What: "answers per second of Knot's", Value: mine.rate / knot.rate, Limit: wantedShare, AtLeast: true},
 		},
 	}
+	page.Rate("answers/s", mine.rate)
+	page.Time("CPU for an answer", mine.cpu)
 	require.NoError(b, page.Publish(*out))
 }
 
@@ -104,13 +104,6 @@ func median(all []figures) figures {
 func hostName(i int, zone string) string { return fmt.Sprintf("h%d.%s", i, zone) }
 
 func address(i int) string { return fmt.Sprintf("10.0.%d.%d", i/250, i%250+1) }
-
-func startCloud(b *testing.B) *cloud.Node {
-	b.Helper()
-	bin, err := process.Build(b.Context(), b.TempDir(), "./cmd/spinifex")
-	require.NoError(b, err)
-	return cloud.Start(b, cloud.Options{Binary: bin})
-}
 
 // zoneFile writes a zone with so many hosts, which all servers load.
 func zoneFile(b *testing.B, name string, hosts int) string {

@@ -4,5 +4,5 @@
 // The servers are processes of their own on loopback ports and load the same zone file. Rounds are short and
 // alternate, so that a busy moment of the machine hits all alike. Our node runs everything that a one-node cloud runs.
 //
-//	make bench
+//	make bench ARGS=dns
 package dns

@@ -27,7 +27,6 @@ func BenchmarkLargeTable(b *testing.B) {
 			"memory is the peak resident size of all of the node's runs; the kernel may also cache its files",
 			fmt.Sprintf("%d clients get random items, in rounds that alternate with a cloud of %d items",
 				apiload.Clients, smallTable),
-			report.Load(),
 		},
 		Columns: []string{"measurement", "result"},
 	}
@@ -62,6 +61,9 @@ func BenchmarkLargeTable(b *testing.B) {
 	row("CPU for that restart", large.Usage().CPU)
 	row("gets a second (CPU for each)", speeds[0])
 	row("the same in the small table", speeds[1])
+	page.Cost("MiB of memory", float64(memory>>20))
+	page.Time("restart after a kill", afterKill)
+	page.Time("CPU for a get", speeds[0].CPU)
 	page.Goals = []report.Goal{
 		{What: "MiB of memory", Value: float64(memory >> 20), Limit: 768},
 		{What: "seconds to restart", Value: max(afterKill, afterStop).Seconds(), Limit: 5},

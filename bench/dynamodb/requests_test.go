@@ -22,7 +22,6 @@ func BenchmarkRequests(b *testing.B) {
 				"every write; dynalite on disk does not sync, and ministack keeps items in memory",
 			"requests a second over plain HTTP, with the server's CPU time for each; the clients share the machine",
 			"the empty server is Go's net/http with fixed responses; its CPU time includes the clients'",
-			report.Load(),
 		},
 		Columns: []string{"requests"},
 	}
@@ -54,6 +53,7 @@ func BenchmarkRequests(b *testing.B) {
 				row = append(row, result.String())
 			}
 			page.Rows = append(page.Rows, row)
+			page.Rate(load.name+"/s", 1/speeds[0].Elapsed.Seconds())
 			if load.hasGoal {
 				own, onDisk, inMemory := speeds[0].Elapsed, speeds[1].Elapsed, min(speeds[2].Elapsed, speeds[3].Elapsed)
 				page.Goals = append(page.Goals,

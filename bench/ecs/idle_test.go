@@ -30,71 +30,49 @@ import (
 var (
 	idleApps   = flag.Int("idle-apps", 10, "databases, load balancers and services of BenchmarkIdle")
 	idleSettle = flag.Duration("idle-settle", time.Minute, "how long BenchmarkIdle waits before it measures")
-	idleTime   = flag.Duration("idle-time", 2*time.Minute, "how long BenchmarkIdle measures")
+	idleTime   = flag.Duration("idle-time", time.Minute, "how long BenchmarkIdle measures")
 )
 
 const (
 	tasksPerApp = 10
-	// idleCPULimit and idleMemoryLimit are fractions of what the last release uses.
-	idleCPULimit    = 0.33
-	idleMemoryLimit = 1
 	// webScript logs one line and then serves the health checks of its load balancer.
 	webScript = "echo started; cd tmp; echo ok >index.html; exec busybox httpd -f"
 )
 
-// BenchmarkIdle measures the daemons of two one-node clouds that run the same applications and get no requests: one of
-// the last release and one of this tree. Both are measured during the same time.
+// BenchmarkIdle measures the daemon of a one-node cloud whose applications get no requests.
 func BenchmarkIdle(b *testing.B) {
-	load := report.Load()
-	clouds := startIdleClouds(b)
+	c := startIdleCloud(b)
 	<-time.After(*idleSettle)
-	usage := measureIdle(clouds, *idleTime)
-	for _, c := range clouds {
-		ready, state := c.ready()
-		require.True(b, ready, state)
-	}
-	release, current := usage[0], usage[1]
-	cpu := report.Ratio(current.CPU, release.CPU)
-	memory := float64(current.Memory) / float64(release.Memory)
-	percent := func(u process.Usage) string { return fmt.Sprintf("%.2f", 100*report.Ratio(u.CPU, *idleTime)) }
-	mebibytes := func(u process.Usage) string { return fmt.Sprint(u.Memory >> 20) }
+	usage := measureIdle(c.node, *idleTime)
+	ready, state := c.ready()
+	require.True(b, ready, state)
+
+	percent := 100 * report.Ratio(usage.CPU, *idleTime)
 	result := report.Report{
 		Name: "idle",
-		Setup: []string{load, fmt.Sprintf(
+		Setup: []string{fmt.Sprintf(
 			"One node with %d ECS services of %d tasks that use awsvpc and awslogs, each behind an Application Load "+
 				"Balancer in two zones, and %[1]d PostgreSQL instances with backups. The daemon's process alone, "+
 				"measured for %[3]s, beginning %[4]s after everything is healthy.",
 			*idleApps, tasksPerApp, *idleTime, *idleSettle)},
-		Columns: []string{"idle daemon", "spinifex", process.BaselineRelease, "ratio"},
-		Rows: [][]string{
-			{"CPU, percent of one core", percent(current), percent(release), fmt.Sprintf("%.2f", cpu)},
-			{"mean resident memory, MiB", mebibytes(current), mebibytes(release), fmt.Sprintf("%.2f", memory)},
-		},
-		Goals: []report.Goal{
-			{What: "CPU of an idle daemon, beside " + process.BaselineRelease, Value: cpu, Limit: idleCPULimit},
-			{What: "memory of an idle daemon, beside " + process.BaselineRelease, Value: memory, Limit: idleMemoryLimit},
-		},
+		Columns: []string{"CPU, % of a core", "mean resident memory, MiB"},
+		Rows:    [][]string{{fmt.Sprintf("%.2f", percent), fmt.Sprint(usage.Memory >> 20)}},
 	}
+	result.Cost("CPU, % of a core", percent)
+	result.Cost("mean resident memory, MiB", float64(usage.Memory>>20))
 	require.NoError(b, result.Publish(*out))
 }
 
-// measureIdle returns each daemon's CPU time during a period, and its mean memory.
-func measureIdle(clouds []*idleCloud, period time.Duration) []process.Usage {
+// measureIdle returns a daemon's CPU time during a period, and its mean memory.
+func measureIdle(node *cloud.Node, period time.Duration) (usage process.Usage) {
 	const samples = 60
-	usage := make([]process.Usage, len(clouds))
-	for i, c := range clouds {
-		usage[i].CPU = -c.node.Usage().CPU
-	}
+	before := node.Usage().CPU
 	tick := time.Tick(period / samples)
 	for range samples {
 		<-tick
-		for i, c := range clouds {
-			usage[i].Memory += c.node.Usage().Memory / samples
-		}
+		usage.Memory += node.Usage().Memory / samples
 	}
-	for i, c := range clouds {
-		usage[i].CPU += c.node.Usage().CPU
-	}
+	usage.CPU = node.Usage().CPU - before
 	return usage
 }
 
@@ -111,31 +89,24 @@ type idleCloud struct {
 	targetGroups []*string
 }
 
-// startIdleClouds returns the last release's cloud and this tree's, once all their applications are healthy.
-func startIdleClouds(b *testing.B) []*idleCloud {
-	lab := machinelab.New(b, machinelab.Options{
-		Binary: binary, Nodes: 2, OwnBinaries: true, Env: []string{"SPINIFEX_MACHINES_MEMORY_OVERCOMMIT=10"},
+// startIdleCloud returns once all applications are healthy.
+func startIdleCloud(b *testing.B) *idleCloud {
+	lab := machinelab.Start(b, machinelab.Options{
+		Binary: binary, Env: []string{"SPINIFEX_MACHINES_MEMORY_OVERCOMMIT=10"},
 	})
-	lab.Install(0, elblab.Try(process.BaselineBinary(b.Context())).Must(b))
-	for node := range lab.Nodes {
-		lab.PowerOn(node)
-	}
 	postgres := rdslab.Release(catalog.Postgres)
 	lab.ProvideImages(elbv2api.Packages(), postgres.EnginePackages(), postgres.Packages())
 	image := containertest.BusyboxAt(b, machinelab.Router)
-	var clouds []*idleCloud
-	for _, node := range lab.Nodes {
-		session := node.Session().Copy(aws.NewConfig().WithMaxRetries(5))
-		c := &idleCloud{b: b, node: node, ecs: ecs.New(session), elb: elbv2.New(session), rds: rds.New(session)}
-		c.findNetwork(ec2.New(session))
-		c.defineTask(iam.New(session), image)
-		for app := range *idleApps {
-			c.deploy(fmt.Sprint("app", app))
-		}
-		machinelab.Await(b, c.ready)
-		clouds = append(clouds, c)
+	node := lab.Nodes[0]
+	session := node.Session().Copy(aws.NewConfig().WithMaxRetries(5))
+	c := &idleCloud{b: b, node: node, ecs: ecs.New(session), elb: elbv2.New(session), rds: rds.New(session)}
+	c.findNetwork(ec2.New(session))
+	c.defineTask(iam.New(session), image)
+	for app := range *idleApps {
+		c.deploy(fmt.Sprint("app", app))
 	}
-	return clouds
+	machinelab.Await(b, c.ready)
+	return c
 }
 
 // findNetwork waits for two subnets of the default VPC.

@@ -21,47 +21,38 @@ import (
 	"github.com/mulgadc/spinifex/bench/report"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/logs"
 	"github.com/mulgadc/spinifex/internal/cloud"
-	"github.com/mulgadc/spinifex/internal/process"
 )
 
 var (
-	logRounds    = flag.Int("log-rounds", 5, "rounds of BenchmarkLogClients for each side")
+	logRounds    = flag.Int("log-rounds", 5, "rounds of BenchmarkLogClients")
 	logRoundTime = flag.Duration("log-round-time", 3*time.Second, "length of a round of BenchmarkLogClients")
 )
 
 const (
 	logClients    = 16
 	linesPerBatch = 10
-	// logRateTarget is a multiple of the last release's rate.
-	logRateTarget = 4
 )
 
 // BenchmarkLogClients sends small batches from many clients, each to its own stream of one group, as the containers
-// of a service do. The peer is the last release.
+// of a service do.
 func BenchmarkLogClients(b *testing.B) {
-	load := report.Load()
-	release := newLogSide(b, cloud.StartRelease(b, cloud.Options{}))
-	current := newLogSide(b, cloud.Start(b, cloud.Options{Binary: binary, Env: []string{"SPINIFEX_LOG_LEVEL=info"}}))
+	server := newLogSide(b, cloud.StartCurrent(b, cloud.Options{}))
 	for range *logRounds {
-		release.round()
-		current.round()
+		server.round()
 	}
-	release.verify()
-	current.verify()
-	ratio := current.rate() / release.rate()
+	server.verify()
+	cpu := server.cpu / time.Duration(server.totalCalls())
 	result := report.Report{
 		Name: "log-clients",
-		Setup: []string{load, fmt.Sprintf(
+		Setup: []string{fmt.Sprintf(
 			"One node. %d clients send signed PutLogEvents of %d JSON access log lines, each to its own stream of one "+
-				"group, in %d alternating rounds of %s. Afterwards every line is read back.",
+				"group, in %d rounds of %s. Afterwards every line is read back.",
 			logClients, linesPerBatch, *logRounds, *logRoundTime)},
-		Columns: []string{"server", "lines a second", "server CPU for a call"},
-		Rows:    [][]string{current.row("spinifex"), release.row(process.BaselineRelease)},
-		Goals: []report.Goal{{
-			What: "log lines a second, beside " + process.BaselineRelease, Value: ratio,
-			Limit: logRateTarget, AtLeast: true,
-		}},
+		Columns: []string{"lines a second", "server CPU for a call"},
+		Rows:    [][]string{{fmt.Sprintf("%.0f", server.rate()), cpu.Round(time.Microsecond).String()}},
 	}
+	result.Rate("lines/s", server.rate())
+	result.Time("CPU for a call", cpu)
 	require.NoError(b, result.Publish(*out))
 }
 
@@ -180,8 +171,3 @@ func (s *logSide) totalCalls() (total int) {
 }
 
 func (s *logSide) rate() float64 { return float64(s.totalCalls()*linesPerBatch) / s.elapsed.Seconds() }
-
-func (s *logSide) row(name string) []string {
-	cpu := s.cpu / time.Duration(s.totalCalls())
-	return []string{name, fmt.Sprintf("%.0f", s.rate()), cpu.Round(time.Microsecond).String()}
-}

@@ -35,16 +35,16 @@ type logRace struct {
 	random *rand.Rand
 	start  int64
 	lines  int
-	rows   [][]string
+	page   *report.Report
 }
 
 // BenchmarkLogs writes and searches JSON access logs through the API, beside a file with fsync and grep.
 func BenchmarkLogs(b *testing.B) {
-	load := report.Load()
 	file, err := os.Create(filepath.Join(b.TempDir(), "access.log"))
 	require.NoError(b, err)
 	defer file.Close()
-	r := &logRace{B: b, node: cloud.Start(b, cloud.Options{Binary: binary}), file: file,
+	result := &report.Report{Name: "logs", Columns: []string{"lines a second", "spinifex", "file", "ratio"}}
+	r := &logRace{B: b, node: cloud.Start(b, cloud.Options{Binary: binary}), file: file, page: result,
 		random: rand.New(rand.NewPCG(1, 2)), start: time.Now().Add(-48 * time.Hour).UnixMilli()}
 	r.call("CreateLogGroup", api.CreateLogGroupRequest{LogGroupName: new("bench")})
 	for i := range logStreams {
@@ -57,12 +57,11 @@ func BenchmarkLogs(b *testing.B) {
 	r.search("either of two words", "?deadlock ?panic", "-E", "deadlock|panic")
 	r.search("a regular expression", "%dead[a-z]+k%", "-E", "dead[a-z]+k")
 	r.search("a JSON member", `{ $.error = "deadlock" }`, "-F", `"error":"deadlock"`)
-	result := report.Report{
-		Name: "logs", Columns: []string{"lines a second", "spinifex", "file", "ratio"}, Rows: r.rows,
-		Setup: []string{load,
-			"One node and one client. A write is a signed PutLogEvents, beside write and fsync; a search is FilterLogEvents, beside grep with a warm cache.",
-			fmt.Sprintf("%d lines take %d MiB in the file and %d MiB in the node's data directory.",
-				r.lines, r.mebibytes(file.Name()), r.mebibytes(r.node.Dir)-before)},
+	result.Setup = []string{
+		"One node and one client. A write is a signed PutLogEvents, beside write and fsync; " +
+			"a search is FilterLogEvents, beside grep with a warm cache.",
+		fmt.Sprintf("%d lines take %d MiB in the file and %d MiB in the node's data directory.",
+			r.lines, r.mebibytes(file.Name()), r.mebibytes(r.node.Dir)-before),
 	}
 	require.NoError(b, result.Publish(*out))
 }
@@ -79,7 +78,9 @@ func (r *logRace) call(operation string, in any) (answer string, took time.Durat
 
 func (r *logRace) record(what string, lines int, ours, theirs time.Duration) {
 	rate := func(d time.Duration) string { return fmt.Sprintf("%.0f", float64(lines)/d.Seconds()) }
-	r.rows = append(r.rows, []string{what, rate(ours), rate(theirs), fmt.Sprintf("%.2f", report.Ratio(theirs, ours))})
+	ratio := fmt.Sprintf("%.2f", report.Ratio(theirs, ours))
+	r.page.Rows = append(r.page.Rows, []string{what, rate(ours), rate(theirs), ratio})
+	r.page.Rate("lines/s "+what, float64(lines)/ours.Seconds())
 }
 
 func (r *logRace) line() string {

@@ -3,12 +3,10 @@
 package ecs
 
 import (
-	"context"
 	"flag"
 	"testing"
 
 	"github.com/mulgadc/spinifex/internal/cloud"
-	"github.com/mulgadc/spinifex/internal/process"
 )
 
 var (
@@ -16,9 +14,4 @@ var (
 	binary string
 )
 
-func TestMain(m *testing.M) {
-	cloud.Main(m, &binary, cloud.Setup(func(ctx context.Context, _ string) error {
-		_, err := process.BaselineBinary(ctx) // the namespaces cannot download its modules
-		return err
-	}))
-}
+func TestMain(m *testing.M) { cloud.Main(m, &binary) }

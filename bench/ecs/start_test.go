@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -47,7 +48,6 @@ type starter struct {
 // BenchmarkStart measures the time from the first RunTask until DescribeTasks says RUNNING of all tasks.
 func BenchmarkStart(b *testing.B) {
 	page := &report.Report{Name: "ecs-start", Columns: report.TimesColumns(), Setup: []string{
-		report.Load(),
 		"busybox, cached; the engines in turn. runc is a loop of overlay mount, config.json and `runc run --detach`, " +
 			"without a network. Tasks are timed from the first RunTask until DescribeTasks says RUNNING of all",
 	}}
@@ -68,6 +68,9 @@ func BenchmarkStart(b *testing.B) {
 	for i, s := range all {
 		what := fmt.Sprintf("start of %d, %s", *startCount, s.name)
 		page.Rows = append(page.Rows, report.TimesRow(what, times[s.name], "runc", times["runc"]))
+		if strings.HasPrefix(s.name, "tasks") {
+			page.Time(what, report.Median(times[s.name]))
+		}
 		if i == 1 { // the one that, like runc, has no network
 			ratio := report.Ratio(report.Median(times[s.name]), report.Median(times["runc"]))
 			page.Goals = append(page.Goals, report.Goal{What: what + ", over plain runc", Value: ratio, Limit: startLimit})

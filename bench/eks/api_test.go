@@ -37,9 +37,8 @@ func BenchmarkAPI(b *testing.B) {
 		Setup: []string{
 			fmt.Sprintf("%d alternating rounds of %s. Two kube-apiservers with the flags and keys of a running "+
 				"control plane, reached over loopback with a client certificate. One uses that cluster's store "+
-				"(kine and one JetStream server), the other one member of etcd 3.7. Both stores listen on a unix "+
+				"(kine and one JetStream server), the other one member of etcd. Both stores listen on a unix "+
 				"socket and sync each write.", *rounds, roundTime),
-			report.Load(),
 		},
 	}
 	lab := ekslab.Start(b, machinelab.Options{Binary: binary})
@@ -78,6 +77,7 @@ func BenchmarkAPI(b *testing.B) {
 			ratio := rates[0] / rates[1]
 			row := fmt.Sprintf("%s %d %.0f %.0f %.2f", verb, clients, rates[0], rates[1], ratio)
 			r.Rows = append(r.Rows, strings.Fields(row))
+			r.Rate(fmt.Sprintf("%s/s from %d clients", verb, clients), rates[0])
 			what := fmt.Sprintf("%s from %d clients beside etcd", verb, clients)
 			r.Goals = append(r.Goals, report.Goal{What: what, Value: ratio, Limit: 0.95, AtLeast: true})
 		}

@@ -18,7 +18,7 @@ import (
 
 var (
 	binary string
-	out    = flag.String("out", "", "write the figures to the page in this `directory`")
+	out    = flag.String("out", "", "directory to keep the result in; empty keeps nothing")
 	rounds = flag.Int("rounds", 10, "rounds for each side and workload")
 )
 
@@ -30,11 +30,12 @@ func TestMain(m *testing.M) {
 // BenchmarkEKS times a new cluster up to its first pod.
 func BenchmarkEKS(b *testing.B) {
 	r := &report.Report{Name: "eks", Columns: []string{"until", "seconds"}, Setup: []string{
-		"One control plane. Programs and images are on the node already.", report.Load(),
+		"One control plane. Programs and images are on the node already.",
 	}}
 	timed := func(what string, do func()) {
 		began := time.Now()
 		do()
+		r.Time(what, time.Since(began))
 		r.Rows = append(r.Rows, []string{what, fmt.Sprintf("%.1f", time.Since(began).Seconds())})
 	}
 	lab := ekslab.Start(b, machinelab.Options{Binary: binary})

@@ -136,7 +136,6 @@ func (s *side) row() []string {
 }
 
 func BenchmarkLoadBalancer(b *testing.B) {
-	load := report.Load()
 	lab := elblab.Start(b, machinelab.Options{Binary: binary})
 	server := lab.Guest(0, lab.Behind)
 	startHAProxy(b, server, "frontend page\n bind :80\n http-request return content-type text/plain string "+strings.Repeat("x", 1024)+"\n")
@@ -159,16 +158,21 @@ func BenchmarkLoadBalancer(b *testing.B) {
 	}
 	changing := underChanges(b, lab, listener, ours.address)
 	calls, served := register(b, lab, group, target, ours.url())
-	require.NoError(b, (&report.Report{
+	page := report.Report{
 		Name: "elbv2",
-		Setup: []string{load, fmt.Sprintf("wrk with %d connections, %d path rules, responses of 1 KiB; both proxies have one thread "+
-			"and a public address in the same subnet. Medians of %d alternating rounds. No request failed. On a busy "+
-			"machine the appliance's cgroup gives it the larger share, and only the CPU times compare.", connections, rules, *rounds)},
+		Setup: []string{fmt.Sprintf("wrk with %d connections, %d path rules, responses of 1 KiB; "+
+			"both proxies have one thread and a public address in the same subnet. "+
+			"Medians of %d alternating rounds. No request failed.",
+			connections, rules, *rounds)},
 		Columns: []string{"", "requests/s", "p99", "proxy's CPU time a request"}, Rows: [][]string{ours.row(), bare.row(), changing.row()},
 		More: []report.Table{{Title: "A new target", Columns: report.TimesColumns(), Rows: [][]string{
 			report.TimesRow("RegisterTargets to the first request served", served, "the call alone", calls)}}},
 		Goals: []report.Goal{{What: "requests/s over those of bare HAProxy", Value: median(ratios), Limit: 0.95, AtLeast: true}},
-	}).Publish(*out))
+	}
+	page.Rate("requests/s", median(ours.rates))
+	page.Rate("requests/s while rules change", median(changing.rates))
+	page.Time("RegisterTargets to the first request", report.Median(served))
+	require.NoError(b, page.Publish(*out))
 }
 
 func underChanges(b *testing.B, lab *elblab.Lab, listener *string, address string) *side {

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime/debug"
+	"strings"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -84,9 +84,12 @@ func (b *bench) stop() {
 // scaled is n times the scale of the run, at least least.
 func (b *bench) scaled(n, least int) int { return max(int(float64(n)*b.scale), least) }
 
-// row adds a row of times.
+// row adds a row of times, and tracks it unless it is etcd's.
 func (b *bench) row(name string, times []time.Duration, to string, base []time.Duration) {
 	b.report.Rows = append(b.report.Rows, report.TimesRow(name, times, to, base))
+	if !strings.HasPrefix(name, "etcd") {
+		b.report.Time(name, report.Median(times))
+	}
 }
 
 // atMost and atLeast add a goal.
@@ -152,17 +155,4 @@ func inTurn(turn int, ops ...func() error) error {
 		errs = append(errs, ops[(turn+i)%len(ops)]())
 	}
 	return errors.Join(errs...)
-}
-
-// etcdVersion is the version that this program was built with.
-func etcdVersion() string {
-	info, ok := debug.ReadBuildInfo()
-	if ok {
-		for _, d := range info.Deps {
-			if d.Path == "go.etcd.io/etcd/server/v3" {
-				return d.Version
-			}
-		}
-	}
-	return "of unknown version"
 }

@@ -18,6 +18,6 @@
 //   - burst: renewals that are sent together against one after the other
 //   - outage: leases held while the server that leads their stream is killed
 //
-// Each may be run alone with -only. A figure that falls short never fails the run. The figures,
-// with the reasons for what falls short, are in bench/results/details.md.
+// Each may be run alone with -only. A figure that falls short never fails the run. The figures
+// are in bench/results/README.md.
 package main

@@ -69,10 +69,10 @@ func run(ctx context.Context, args []string) error {
 	b := &bench{scale: *scale, report: &report.Report{
 		Name: "locks",
 		Setup: []string{
-			"NATS and etcd " + etcdVersion() + " on loopback, every server a process of its own",
+			"NATS and etcd on loopback, every server a process of its own",
 			"R1: one NATS server without sync; synced: one that syncs each write; R3: three, each syncs; etcd always syncs",
 			"systems in turn; medians are compared",
-			report.Load(),
+			"NATS has its default election timers, which are longer than those of a cloud's nodes",
 		},
 		Columns: report.TimesColumns(),
 	}}

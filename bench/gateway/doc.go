@@ -1,6 +1,5 @@
 // Package gateway measures how many signed calls a node's gateway answers per second and how long they
-// take, against moto's server where that is installed. moto is no dependency: without it the page has our
-// figures alone.
+// take, against moto's server.
 //
 // Both servers are processes of their own on loopback ports. The clients are this process: they sign each
 // request anew and keep their connections where the server lets them. Our node runs everything that a
@@ -9,12 +8,11 @@
 // Calls per second depend on what else the machine does; the CPU time that a call takes of the server does
 // so less.
 //
-// BenchmarkCallCPU compares that CPU time with the last release's. BenchmarkOverload shows what an account that sends
-// ten times the load does to memory and to a quiet account.
+// BenchmarkOverload shows what an account that sends ten times the load does to memory and to a quiet account.
 //
-// BenchmarkAuthorizedCalls compares calls that IAM decides and that the audit log records, and idle memory.
+// BenchmarkAuthorizedCalls measures calls that IAM decides and that the audit log records.
 //
 // What each stage of the pipeline costs, with allocations, is a benchmark of ingress/aws (BenchmarkStages).
 //
-//	make bench
+//	make bench ARGS=gateway
 package gateway

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -33,7 +33,7 @@ const (
 	wanted = 20
 )
 
-func TestMain(m *testing.M) { testkit.Main(m) }
+func TestMain(m *testing.M) { cloud.Main(m, new(string)) }
 
 func identity() call {
 	return call{service: "sts", action: "GetCallerIdentity", version: "2011-06-15"}
@@ -57,6 +57,15 @@ func newPeer(b *testing.B, name string, pid int, addr, accessKey, secret string)
 		p.clients = append(p.clients, c)
 	}
 	return p
+}
+
+// nodePeer returns a node with clients that sign as its administrator.
+func nodePeer(b *testing.B, node *cloud.Node) *peer {
+	b.Helper()
+	keys, err := node.Session().Config.Credentials.Get()
+	require.NoError(b, err)
+	addr := strings.TrimPrefix(node.Endpoint(), "http://")
+	return newPeer(b, "spinifex", node.Process().PID(), addr, keys.AccessKeyID, keys.SecretAccessKey)
 }
 
 func (p *peer) do(ctx context.Context, c call) error { return p.clients[0].do(ctx, c) }
@@ -98,6 +107,11 @@ func (m measured) row(server string, c call) []string {
 	}
 }
 
+func (m measured) track(page *report.Report, c call) {
+	page.Rate(c.action+"/s", m.rate())
+	page.Time("CPU for "+c.action, m.perCall(m.server))
+}
+
 func micros(d time.Duration) string { return d.Round(time.Microsecond).String() }
 
 func (m measured) rate() float64 { return float64(len(m.times)) / m.elapsed.Seconds() }
@@ -133,13 +147,10 @@ func cpuTime(b *testing.B, pid int) time.Duration {
 	return usage.CPU
 }
 
-// moto starts moto's server; nil where it is not installed.
+// moto starts moto's server.
 func moto(b *testing.B) *peer {
 	b.Helper()
-	path, err := exec.LookPath("moto_server")
-	if err != nil {
-		return nil
-	}
+	path := testkit.Must(process.Root())(b) + "/.tools/pkg/emulators/bin/moto_server"
 	addr := cloud.FreeAddr(b)
 	host, port, err := net.SplitHostPort(addr)
 	require.NoError(b, err)
@@ -159,22 +170,15 @@ func moto(b *testing.B) *peer {
 }
 
 func BenchmarkSignedCalls(b *testing.B) {
-	load := report.Load()
-	peers := []*peer{nodePeer(b, "spinifex", cloud.StartCurrent(b, cloud.Options{}))}
+	peers := []*peer{nodePeer(b, cloud.StartCurrent(b, cloud.Options{})), moto(b)}
 	page := report.Report{
 		Name: "gateway",
 		Setup: []string{
 			fmt.Sprintf("%d clients with connections of their own, each request signed anew, %d rounds of %s each in turn", clients, rounds, roundTime),
 			fmt.Sprintf("spinifex up with everything that a one-node cloud runs; %d roles; "+
 				"the clients are one process on the same machine", roles),
-			load,
 		},
 		Columns: columns(),
-	}
-	if theirs := moto(b); theirs != nil {
-		peers = append(peers, theirs)
-	} else {
-		page.Setup = append(page.Setup, "moto's server is not installed")
 	}
 	for _, p := range peers {
 		p.makeRoles(b)
@@ -190,11 +194,11 @@ func BenchmarkSignedCalls(b *testing.B) {
 			page.Rows = append(page.Rows, m.row(peers[i].name, c))
 		}
 		b.ReportMetric(seen[0].rate(), c.action+"/s")
-		if len(seen) > 1 {
-			page.Goals = append(page.Goals, report.Goal{
-				What: c.action + " per second of moto's", Value: seen[0].rate() / max(seen[1].rate(), 1e-9), Limit: wanted, AtLeast: true,
-			})
-		}
+		seen[0].track(&page, c)
+		page.Goals = append(page.Goals, report.Goal{
+			What:  c.action + " per second of moto's",
+			Value: seen[0].rate() / max(seen[1].rate(), 1e-9), Limit: wanted, AtLeast: true,
+		})
 	}
 	require.NoError(b, page.Publish(*out))
 }

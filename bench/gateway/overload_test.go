@@ -15,11 +15,10 @@ import (
 
 	"github.com/mulgadc/spinifex/bench/report"
 	"github.com/mulgadc/spinifex/internal/cloud"
-	"github.com/mulgadc/spinifex/internal/process"
 )
 
 const (
-	// fullLoad is a number of clients that keeps a node busy, and of which neither release refuses any.
+	// fullLoad is a number of clients that keeps a node busy, and of which it refuses none.
 	fullLoad = 150
 	// A round measures for loadTime, after rampTime in which the clients connect.
 	loadRounds = 2
@@ -73,13 +72,12 @@ func (o *outcomes) callUntil(
 
 // loadedNode is a node with two accounts.
 type loadedNode struct {
-	name        string
 	node        *cloud.Node
 	busy, quiet cloud.Key
 }
 
-func newLoadedNode(name string, node *cloud.Node) loadedNode {
-	return loadedNode{name: name, node: node, busy: node.CreateAccount("busy"), quiet: node.CreateAccount("quiet")}
+func newLoadedNode(node *cloud.Node) loadedNode {
+	return loadedNode{node: node, busy: node.CreateAccount("busy"), quiet: node.CreateAccount("quiet")}
 }
 
 // loadResult is what the rounds of one node at one load have measured.
@@ -97,7 +95,7 @@ func (n loadedNode) round(b *testing.B, busyClients int, result *loadResult) {
 		c := &client{addr: strings.TrimPrefix(n.node.Endpoint(), "http://"), accessKey: key.ID, secret: key.Secret}
 		all.Go(func() {
 			if err := seen.callUntil(b.Context(), c, name, pause, start, end); err != nil {
-				b.Error(n.name, err)
+				b.Error(err)
 			}
 		})
 	}
@@ -124,43 +122,38 @@ func BenchmarkOverload(b *testing.B) {
 			fmt.Sprintf("each client of a busy account overwrites a parameter in a loop, "+
 				"and pauses up to %s when refused",
 				maxBackoff),
-			fmt.Sprintf("one client of a quiet account does so with pauses of %s; %d alternating rounds of %s",
+			fmt.Sprintf("one client of a quiet account does so with pauses of %s; %d rounds of %s",
 				quietPause, loadRounds, loadTime),
-			report.Load(),
 		},
 		Columns: []string{
-			"server", "busy clients", "busy: served/s", "refused/s", "p99 of a refusal",
+			"busy clients", "busy: served/s", "refused/s", "p99 of a refusal",
 			"quiet: p50", "p99", "refused", "peak memory",
 		},
 	}
-	nodes := []loadedNode{
-		newLoadedNode("spinifex", cloud.StartCurrent(b, cloud.Options{})),
-		newLoadedNode(process.BaselineRelease, cloud.StartRelease(b, cloud.Options{})),
-	}
-	var latency, memory []float64 // of this tree, for each load
+	n := newLoadedNode(cloud.StartCurrent(b, cloud.Options{}))
+	var latency, memory []float64 // for each load
 	var quietRefused int
 	for _, busyClients := range []int{fullLoad, 10 * fullLoad} {
-		results := make([]loadResult, len(nodes))
+		r := &loadResult{}
 		for range loadRounds {
-			for i, n := range nodes {
-				n.round(b, busyClients, &results[i])
-			}
+			n.round(b, busyClients, r)
 		}
-		for i, n := range nodes {
-			r := &results[i]
-			page.Rows = append(page.Rows, []string{
-				n.name, strconv.Itoa(busyClients),
-				fmt.Sprintf("%.0f", float64(len(r.busy.served))/r.elapsed.Seconds()),
-				fmt.Sprintf("%.0f", float64(len(r.busy.refused))/r.elapsed.Seconds()), quantile(r.busy.refused, 0.99),
-				quantile(r.quiet.served, 0.5), quantile(r.quiet.served, 0.99),
-				fmt.Sprintf("%d of %d", len(r.quiet.refused), len(r.quiet.refused)+len(r.quiet.served)),
-				fmt.Sprintf("%d MiB", n.node.Usage().PeakMemory>>20),
-			})
-		}
-		require.NotEmpty(b, results[0].quiet.served)
-		quietRefused += len(results[0].quiet.refused)
-		latency = append(latency, report.Median(results[0].quiet.served).Seconds())
-		memory = append(memory, float64(nodes[0].node.Usage().PeakMemory))
+		page.Rows = append(page.Rows, []string{
+			strconv.Itoa(busyClients),
+			fmt.Sprintf("%.0f", float64(len(r.busy.served))/r.elapsed.Seconds()),
+			fmt.Sprintf("%.0f", float64(len(r.busy.refused))/r.elapsed.Seconds()), quantile(r.busy.refused, 0.99),
+			quantile(r.quiet.served, 0.5), quantile(r.quiet.served, 0.99),
+			fmt.Sprintf("%d of %d", len(r.quiet.refused), len(r.quiet.refused)+len(r.quiet.served)),
+			fmt.Sprintf("%d MiB", n.node.Usage().PeakMemory>>20),
+		})
+		load := fmt.Sprintf(" with %d busy clients", busyClients)
+		page.Rate("served/s"+load, float64(len(r.busy.served))/r.elapsed.Seconds())
+		page.Time("a quiet account's call"+load, report.Median(r.quiet.served))
+		page.Cost("peak MiB"+load, float64(n.node.Usage().PeakMemory>>20))
+		require.NotEmpty(b, r.quiet.served)
+		quietRefused += len(r.quiet.refused)
+		latency = append(latency, report.Median(r.quiet.served).Seconds())
+		memory = append(memory, float64(n.node.Usage().PeakMemory))
 	}
 	page.Goals = []report.Goal{
 		{What: "refused calls of the quiet account", Value: float64(quietRefused)},

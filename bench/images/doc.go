@@ -1,5 +1,5 @@
-// Package images compares the CPU time that two releases need to create the first load balancer, database and
+// Package images measures the CPU time that a node needs to create the first load balancer, database and
 // Kubernetes cluster on a host without images. It needs root and the URL of a Debian mirror, without its path:
 //
-//	go test -run '^$' -bench . -benchtime 1x -timeout 1h ./bench/images -args -old OLD_SPINIFEX -mirror URL
+//	make bench ARGS="-mirror URL images"
 package images

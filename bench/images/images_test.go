@@ -30,9 +30,8 @@ import (
 
 var (
 	binary string
-	old    = flag.String("old", "", "the absolute `path` of the spinifex to compare with")
 	origin = flag.String("mirror", "", "the `URL` that has /debian and /debian-security")
-	out    = flag.String("out", "", "write the figures to the page in this `directory`")
+	out    = flag.String("out", "", "directory to keep the result in; empty keeps nothing")
 )
 
 const (
@@ -53,38 +52,29 @@ func TestMain(m *testing.M) {
 }
 
 func BenchmarkFirstUse(b *testing.B) {
-	require.FileExists(b, *old, "-old")
 	require.NotEmpty(b, *origin, "-mirror")
 	startRelay(b)
 	r := &report.Report{
-		Name: "images", Columns: []string{"release", "first", "CPU seconds", "seconds"},
+		Name: "images", Columns: []string{"first", "CPU seconds", "seconds"},
 		Setup: []string{
 			"One node without images creates the resources one after the other. CPU time is that of the node, its " +
 				"builds and its machines. The database is the default PostgreSQL. Kubernetes is on the node already.",
-			report.Load(),
 		},
 	}
-	total := map[string]float64{}
-	for _, side := range [][2]string{{"old", *old}, {"new", binary}} {
-		release, program := side[0], side[1]
-		require.True(b, b.Run(release, func(b *testing.B) {
-			lab := ekslab.Start(b, machinelab.Options{Binary: program, BuildImages: true, Env: []string{
-				fmt.Sprintf("SPINIFEX_MACHINES_DEBIAN_MIRROR=http://%s:%d/debian", machinelab.Router, relayPort),
-				"no_proxy=" + machinelab.Router,
-			}})
-			firstuse.Run(b, lab, func(resource string, create func()) {
-				began, before := time.Now(), cpuSeconds(b, program)
-				create()
-				used := cpuSeconds(b, program) - before
-				total[release] += used
-				b.Logf("%s: %.1f CPU seconds", resource, used)
-				r.Rows = append(r.Rows, []string{
-					release, resource, fmt.Sprintf("%.1f", used), fmt.Sprintf("%.1f", time.Since(began).Seconds()),
-				})
-			})
-		}))
-	}
-	r.Goals = []report.Goal{{What: "CPU time of first use, new / old", Value: total["new"] / total["old"], Limit: 0.7}}
+	lab := ekslab.Start(b, machinelab.Options{Binary: binary, BuildImages: true, Env: []string{
+		fmt.Sprintf("SPINIFEX_MACHINES_DEBIAN_MIRROR=http://%s:%d/debian", machinelab.Router, relayPort),
+		"no_proxy=" + machinelab.Router,
+	}})
+	firstuse.Run(b, lab, func(resource string, create func()) {
+		began, before := time.Now(), cpuSeconds(b, binary)
+		create()
+		used := cpuSeconds(b, binary) - before
+		r.Cost("CPU seconds for the first "+resource, used)
+		b.Logf("%s: %.1f CPU seconds", resource, used)
+		r.Rows = append(r.Rows, []string{
+			resource, fmt.Sprintf("%.1f", used), fmt.Sprintf("%.1f", time.Since(began).Seconds()),
+		})
+	})
 	require.NoError(b, r.Publish(*out))
 }
 

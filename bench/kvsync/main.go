@@ -44,7 +44,6 @@ func run(ctx context.Context, out string, synced bool) error {
 		Setup: []string{
 			fmt.Sprintf("one NATS server as a process of its own, one replica, sync always: %t", synced),
 			"operations in turn; medians are compared",
-			report.Load(),
 		},
 	}
 	if err := locks.Single(ctx, servers.URLs, r); err != nil {

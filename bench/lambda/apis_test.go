@@ -18,7 +18,7 @@ import (
 
 const (
 	proxied   = "proxied"
-	apiRounds = 9
+	apiRounds = 5
 )
 
 // deployedAPI is an API in front of the function, with its measurements.
@@ -127,10 +127,10 @@ func BenchmarkAPIs(b *testing.B) {
 		Name: "REST APIs",
 		Setup: []string{
 			"GET requests to one Python function behind a proxy integration, with default settings",
+			"requests to Spinifex use HTTPS, and those to ministack use HTTP",
 			fmt.Sprintf("one request: the median of %d from one client, in alternating bursts", warmCalls),
 			fmt.Sprintf("requests/s: %d clients; median of %d alternating rounds of %s",
 				throughputClients, apiRounds, roundTime),
-			report.Load(),
 		},
 		Columns: []string{"API", "one request", "requests/s"},
 	}
@@ -152,6 +152,10 @@ func BenchmarkAPIs(b *testing.B) {
 	for _, api := range all {
 		rate := fmt.Sprintf("%.0f", warmMedian(api.rates))
 		page.Rows = append(page.Rows, []string{api.name, milliseconds(report.Median(api.times)), rate})
+		if api != peer {
+			page.Time(api.name+", one request", report.Median(api.times))
+			page.Rate(api.name+", requests/s", warmMedian(api.rates))
+		}
 	}
 	for _, api := range []*deployedAPI{small, large} {
 		cost := report.Ratio(report.Median(api.times), report.Median(sameEvent.times))

@@ -28,6 +28,7 @@ var (
 	out           = flag.String("out", "", "directory to keep the result in; empty keeps nothing")
 	coldStarts    = flag.Int("cold-starts", 15, "cold starts to measure for each runtime")
 	idleFunctions = flag.Int("idle-functions", 1000, "functions to create and leave idle")
+	skipRuntime   = flag.String("skip-runtime", "", "a runtime that BenchmarkLatency leaves out")
 )
 
 func TestMain(m *testing.M) {
@@ -72,7 +73,6 @@ func BenchmarkLatency(b *testing.B) {
 			"runc run counts until the runtime requests its first event; it gets a mounted root, and no user or " +
 				"network namespace, seccomp filter or limits",
 			"a direct call hands an event to the waiting runtime, with no client, signature or log",
-			report.Load(),
 		},
 		Columns: []string{"runtime", "cold start", "runc run", "warm call", "direct call"},
 	}
@@ -80,6 +80,9 @@ func BenchmarkLatency(b *testing.B) {
 	program, err := os.ReadFile(lab.Program)
 	require.NoError(b, err)
 	for _, f := range []function{{runtimes.Provided, "bootstrap", string(program)}, python(), nodejs()} {
+		if f.runtime == *skipRuntime {
+			continue
+		}
 		peer := newPlain(b, f)
 		var cold, started, warm, direct []time.Duration
 		var c *client
@@ -104,6 +107,8 @@ func BenchmarkLatency(b *testing.B) {
 		page.Rows = append(page.Rows, []string{
 			f.runtime, milliseconds(ours), milliseconds(theirs), milliseconds(call), milliseconds(directCall),
 		})
+		page.Time(f.runtime+", cold start", ours)
+		page.Time(f.runtime+", warm call", call)
 		added := (call - directCall).Seconds() * 1000
 		page.Goals = append(page.Goals,
 			report.Goal{What: f.runtime + ": cold start to runc run", Value: report.Ratio(ours, theirs), Limit: 1.3},
@@ -145,8 +150,7 @@ func BenchmarkThroughput(b *testing.B) {
 		Setup: []string{
 			fmt.Sprintf("%d clients invoke one Python function; median of %d alternating rounds of %s",
 				throughputClients, throughputRounds, roundTime),
-			"both servers have their default settings",
-			report.Load(),
+			"both servers have their default settings; calls to Spinifex use HTTPS, and those to ministack use HTTP",
 		},
 		Columns: []string{"server", "warm calls/s"},
 	}
@@ -164,6 +168,7 @@ func BenchmarkThroughput(b *testing.B) {
 		medians = append(medians, warmMedian(rates[i]))
 		page.Rows = append(page.Rows, []string{server, fmt.Sprintf("%.0f", medians[i])})
 	}
+	page.Rate("warm calls/s", medians[0])
 	page.Goals = []report.Goal{{What: "calls to ministack", Value: medians[0] / medians[1], Limit: 3, AtLeast: true}}
 	require.NoError(b, page.Publish(*out))
 }
@@ -190,7 +195,6 @@ func BenchmarkIdleFunctions(b *testing.B) {
 		Setup: []string{
 			fmt.Sprintf("%d Python functions are created and invoked once; lambda.idle_timeout is %s",
 				*idleFunctions, idleTimeout),
-			report.Load(),
 		},
 		Columns: []string{"when", "processes below the node", "memory of the node"},
 	}
@@ -211,6 +215,7 @@ func BenchmarkIdleFunctions(b *testing.B) {
 	require.Greater(b, record("after the last invocation"), before, "sandboxes must be among the processes counted")
 	machinelab.Await(b, func() (bool, string) { return descendants(pid) <= before, "sandboxes are left" })
 	left := record("after the idle timeout") - before
+	page.Cost("MiB after the idle timeout", float64(lab.Node.Usage().Memory>>20))
 	page.Goals = []report.Goal{{What: "processes of idle functions", Value: float64(left), Limit: 0}}
 	require.NoError(b, page.Publish(*out))
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -206,6 +207,9 @@ func (b *single) report(r *report.Report) {
 		{"R1 renewal, one each 40 ms", b.renewed, "such a raw CAS", b.paced},
 	} {
 		r.Rows = append(r.Rows, report.TimesRow(row.name, row.times, row.to, row.base))
+		if !strings.HasPrefix(row.name, "R1 raw") {
+			r.Time(row.name, report.Median(row.times))
+		}
 	}
 	pairTime := report.Median(b.warm)
 	r.Goals = append(r.Goals,

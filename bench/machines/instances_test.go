@@ -56,6 +56,8 @@ func measureInstances(b *testing.B, page *report.Report) {
 	}
 	each := func(kib int) string { return fmt.Sprintf("%.2f MiB", float64(kib)/1024/float64(*instances)) }
 	round := func(d time.Duration) string { return d.Round(time.Millisecond).String() }
+	page.Time("RunInstances to ssh", report.Median(times))
+	page.Cost("KiB of shim and guard per instance", float64(shimMemory(node.Dir)-shimsBefore)/float64(*instances))
 	page.More = append(page.More, report.Table{
 		Title: fmt.Sprint(*instances, " instances"), Columns: []string{"figure", "value"},
 		Rows: [][]string{

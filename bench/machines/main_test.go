@@ -31,7 +31,7 @@ func TestMain(m *testing.M) {
 
 // BenchmarkMachines measures all and prints the page.
 func BenchmarkMachines(b *testing.B) {
-	page := &report.Report{Name: "machines", Setup: []string{report.Load()}, Columns: report.TimesColumns()}
+	page := &report.Report{Name: "machines", Columns: report.TimesColumns()}
 	b.Run("containers", func(b *testing.B) { measureContainers(b, page) })
 	b.Run("instances", func(b *testing.B) { measureInstances(b, page) })
 	require.False(b, b.Failed())

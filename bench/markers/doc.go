@@ -5,5 +5,5 @@
 // The NATS server runs in this process, so processor time and heap are those of client and server together. Unlike
 // wall time they change little on a busy machine.
 //
-//	make bench
+//	make bench ARGS=markers
 package main

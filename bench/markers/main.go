@@ -65,7 +65,6 @@ func run(ctx context.Context, out string, keys int) error {
 			"one NATS server in the benchmark's process, one replica, writes not synced",
 			fmt.Sprintf("a list of %d keys; %d other live keys; values of %d bytes; rounds of %d creates and deletes",
 				listedKeys, otherKeys, valueBytes, keys),
-			report.Load(),
 		},
 		Columns: []string{"markers", "list", "processor time", "requests", "ratio of times"},
 	}

@@ -76,6 +76,7 @@ func (b *benchmark) measureLists(ctx context.Context, markers string, none bool)
 			markers, kind.name, c.processor.Round(time.Microsecond).String(), fmt.Sprintf("%.1f", c.requests),
 			fmt.Sprintf("%.2f", ratio),
 		})
+		b.report.Time(fmt.Sprintf("CPU for a list, %s (markers: %s)", kind.name, markers), c.processor)
 		if known && !slow {
 			what := fmt.Sprintf("list, %s (markers: %s), of one before any delete", kind.name, markers)
 			b.goal(what, ratio, mostListCost)

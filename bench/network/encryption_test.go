@@ -22,7 +22,6 @@ func BenchmarkEncryption(b *testing.B) {
 		"a cluster of three nodes in network namespaces of this machine, whose processors both encrypt and decrypt",
 		fmt.Sprintf("one TCP connection, the median of %d rounds of %s, in %d alternating sets",
 			rounds, roundTime, switches),
-		report.Load(),
 	}}
 	s := start(b)
 	s.allow(true)
@@ -44,6 +43,7 @@ func BenchmarkEncryption(b *testing.B) {
 		measure(encrypted)
 	}
 	for _, p := range []*path{plain, encrypted} {
+		page.Rate(p.name+", MB/s", p.median())
 		share := p.median() / plain.median()
 		page.Rows = append(page.Rows, []string{p.name, fmt.Sprintf("%.0f", p.median()), fmt.Sprintf("%.3f", share)})
 	}

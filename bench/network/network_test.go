@@ -95,7 +95,6 @@ func BenchmarkNetworks(b *testing.B) {
 		Name: "network",
 		Setup: []string{
 			"a cluster of three nodes; they, the guests and the switch between them are network namespaces of this machine",
-			report.Load(),
 		},
 		Columns: []string{"one change", "count", "p50", "p99", "CPU time each"},
 	}
@@ -111,6 +110,8 @@ func BenchmarkNetworks(b *testing.B) {
 	fabric := netlab.NewFabric(b)
 	s := start(b)
 	opened, closed := s.changes()
+	page.Time("adding a rule", report.Median(opened))
+	page.Time("removing a rule", report.Median(closed))
 	row("from the API call that adds a rule to the first packet, on two hosts", opened, 0)
 	row("from the API call that removes it to the last packet", closed, 0)
 

@@ -35,7 +35,7 @@ func (p *path) median() float64 { return slices.Sorted(slices.Values(p.rates))[l
 func BenchmarkThroughput(b *testing.B) {
 	page := report.Report{Name: "network-tcp", Columns: []string{"path", "MB/s", "of the bridge"}, Setup: []string{
 		"a cluster of three nodes; they, the guests and the switch between them are network namespaces of this machine",
-		fmt.Sprintf("one TCP connection, the median of %d alternating rounds of %s", rounds, roundTime), report.Load(),
+		fmt.Sprintf("one TCP connection, the median of %d alternating rounds of %s", rounds, roundTime),
 	}}
 	fabric := netlab.NewFabric(b)
 	s := start(b)
@@ -58,6 +58,7 @@ func BenchmarkThroughput(b *testing.B) {
 		share := p.median() / bridge.median()
 		page.Rows = append(page.Rows, []string{p.name, fmt.Sprintf("%.0f", p.median()), fmt.Sprintf("%.2f", share)})
 	}
+	page.Rate("MB/s in a VPC", vpc.median())
 	page.Goals = []report.Goal{
 		{What: "TCP in a VPC beside a plain bridge", Value: vpc.median() / bridge.median(), Limit: 0.8, AtLeast: true},
 	}

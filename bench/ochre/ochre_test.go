@@ -68,7 +68,7 @@ func (w way) ask(b *testing.B, tokens int) timing {
 
 // serve starts the model and returns the ways to it, the direct one first, and its tap.
 func serve(b *testing.B) ([]way, <-chan timing) {
-	program, err := process.Build(b.Context(), b.TempDir(), "./cmd/spinifex")
+	program, err := process.BuildSpinifex(b.Context(), b.TempDir(), false, nil)
 	require.NoError(b, err)
 	run := func(name string, args ...string) {
 		output, err := exec.CommandContext(b.Context(), name, args...).CombinedOutput()
@@ -130,15 +130,14 @@ func roundByRound(a, b samples) float64 {
 }
 
 func BenchmarkTokens(b *testing.B) {
-	load := report.Load()
 	ways, engine := serve(b)
 	firsts := rounds(b, ways, engine, 1, func(t timing) time.Duration { return t.first })
 	paces := rounds(b, ways, engine, length, func(t timing) time.Duration { return (t.last - t.first) / (length - 1) })
 	r := report.Report{Name: "ochre", Columns: []string{"asked by", "first token p50", "outside the engine", "tokens/s", "over the direct rate of the same round"}, Setup: []string{
 		fmt.Sprintf("%s on llama.cpp with one thread, on the gateway's node; one client, cached prompt; %d rounds of 1 token, %d of %d",
 			filepath.Base(*source), len(firsts[0].seen), len(paces[0].seen), length),
-		"The engine's own time varies by more than the goals allow, so each answer is also timed at the engine's socket. " +
-			"The goals compare the time outside the engine; they do not show an engine slowed by sharing its CPU.", load,
+		"The engine's own time varies widely, so each answer is also timed at the engine's socket. " +
+			"The time outside the engine does not show an engine slowed by sharing its CPU.",
 	}}
 	more := func(all []samples, i int) time.Duration {
 		return report.Median(all[i].added) - report.Median(all[0].added)
@@ -149,6 +148,7 @@ func BenchmarkTokens(b *testing.B) {
 		r.Rows = append(r.Rows, []string{w.name, median(firsts[i].seen), median(firsts[i].added),
 			fmt.Sprintf("%.1f", 1/report.Median(paces[i].seen).Seconds()), fmt.Sprintf("%.2f", roundByRound(paces[0], paces[i]))})
 		if i > 0 {
+			r.Time(w.name+", first token, outside the engine", report.Median(firsts[i].added))
 			r.Goals = append(r.Goals,
 				report.Goal{What: w.name + ": ms more to the first token", Value: 1000 * more(firsts, i).Seconds(), Limit: 2},
 				report.Goal{What: w.name + ": tokens a second over the engine's", Limit: 0.98, AtLeast: true,

@@ -38,7 +38,6 @@ func BenchmarkPgbench(b *testing.B) {
 			"backups, by its public address. podman: the same programs, settings, certificate and limits of CPU "+
 			"and memory, by a published port of its bridge network, with a volume for the data and one to which "+
 			"archive_command copies the WAL.", *scale, clients, *rounds, roundSeconds),
-		report.Load(),
 	}
 	u := rdslab.NewUser(b, rdslab.Start(b, machinelab.Options{Binary: binary}), "bench")
 	db := u.Create("bench", "")
@@ -59,6 +58,7 @@ func BenchmarkPgbench(b *testing.B) {
 			side := (n + 1) / 2 % 2 // ABBA cancels a drift
 			tps[side] += pgbench(b, sides[side], workload) / float64(*rounds)
 		}
+		r.Rate(workload+", tps", tps[0])
 		ratio := tps[0] / tps[1]
 		r.Rows = append(r.Rows, strings.Fields(fmt.Sprintf("%s %.0f %.0f %.2f", workload, tps[0], tps[1], ratio)))
 		r.Goals = append(r.Goals, report.Goal{What: workload + " beside podman", Value: ratio, Limit: 1, AtLeast: true})

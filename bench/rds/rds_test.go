@@ -16,7 +16,7 @@ import (
 
 var (
 	binary string
-	out    = flag.String("out", "", "write the figures to the page in this `directory`")
+	out    = flag.String("out", "", "directory to keep the result in; empty keeps nothing")
 	scale  = flag.Int("scale", 10, "pgbench's scale factor")
 	rounds = flag.Int("rounds", 10, "rounds for each side and workload")
 )
@@ -26,20 +26,22 @@ func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 // BenchmarkRDS times the operations on an instance.
 func BenchmarkRDS(b *testing.B) {
 	r := &report.Report{Name: "rds", Columns: []string{"until available", "seconds"}, Setup: []string{
-		fmt.Sprintf("PostgreSQL on a db.t3.micro with backups, filled by pgbench at scale %d", *scale), report.Load(),
+		fmt.Sprintf("PostgreSQL on a db.t3.micro with backups, filled by pgbench at scale %d", *scale),
 	}}
 	timed := func(what string, do func()) float64 {
 		start := time.Now()
 		do()
 		took := time.Since(start).Seconds()
 		r.Rows = append(r.Rows, []string{what, fmt.Sprintf("%.1f", took)})
+		r.Cost(what+", seconds", took)
 		return took
 	}
 	u := rdslab.NewUser(b, rdslab.Start(b, machinelab.Options{Binary: binary}), "bench")
 	var db rdslab.Endpoint
 	timed("create, with the first backup", func() { db = u.Create("bench", "") })
 	fill(db)
-	timed("snapshot of "+db.SQL("SELECT pg_size_pretty(pg_database_size('app'))"), func() { u.Snapshot("bench", "copy") })
+	r.Setup = append(r.Setup, "the database has "+db.SQL("SELECT pg_size_pretty(pg_database_size('app'))"))
+	timed("snapshot", func() { u.Snapshot("bench", "copy") })
 	timed("restore, with the first backup", func() { u.Restore("copy") })
 	timed("add a standby", func() {
 		u.Do("ModifyDBInstance DBInstanceIdentifier=bench MultiAZ=true ApplyImmediately=true")

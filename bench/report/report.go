@@ -1,31 +1,50 @@
 package report
 
 import (
-	"bufio"
-	"errors"
+	"encoding/json"
 	"fmt"
-	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
+	"time"
 )
 
 // Report is one run of one benchmark.
 type Report struct {
 	// Name is the benchmark's, such as "dns"; it is the heading of its section.
 	Name string
-	// Setup says what ran against what, and on how busy a machine (Load).
+	// Setup says what ran against what.
 	Setup []string
 	// Columns and Rows are the figures.
 	Columns []string
 	Rows    [][]string
 	// More are tables of other figures.
-	More []Table
-	// Goals are what the design asks for, judged.
-	Goals []Goal
+	More []Table `json:",omitempty"`
+	// Goals are the design's targets. They are only printed.
+	Goals []Goal `json:"-"`
+	// Tracked are the product's own figures, which "make bench" can compare with a release's.
+	Tracked []Figure `json:",omitempty"`
 }
+
+// Figure is a measurement whose name is the same in every run, and unique in its report.
+type Figure struct {
+	Name           string
+	Value          float64
+	HigherIsBetter bool
+}
+
+// Rate tracks a figure that should not fall.
+func (r *Report) Rate(name string, value float64) {
+	r.Tracked = append(r.Tracked, Figure{Name: name, Value: value, HigherIsBetter: true})
+}
+
+// Cost tracks a figure that should not rise.
+func (r *Report) Cost(name string, value float64) {
+	r.Tracked = append(r.Tracked, Figure{Name: name, Value: value})
+}
+
+// Time tracks a duration that should not rise.
+func (r *Report) Time(name string, d time.Duration) { r.Cost(name+", ms", d.Seconds()*1000) }
 
 // Table is a table with a title.
 type Table struct {
@@ -63,24 +82,24 @@ func (g Goal) String() string {
 	return fmt.Sprintf("%s: %s: %.2f, wanted %s %.2f", verdict, g.What, g.Value, relation, g.Limit)
 }
 
-// Write prints the figures as Markdown.
-func (r *Report) Write(w io.Writer) error {
-	out := bufio.NewWriter(w)
-	fmt.Fprintf(out, "- machine: %s, %d CPUs, %s\n", processor(), runtime.NumCPU(), runtime.Version())
-	for _, line := range r.Setup {
-		fmt.Fprintf(out, "- %s\n", line)
-	}
-	for _, t := range append([]Table{{Columns: r.Columns, Rows: r.Rows}}, r.More...) {
-		t.write(out)
-	}
-	fmt.Fprintln(out)
-	for _, g := range r.Goals {
-		fmt.Fprintf(out, "- %s\n", g)
-	}
-	return out.Flush()
+// Tables returns the main table and the others.
+func (r *Report) Tables() []Table {
+	return append([]Table{{Columns: r.Columns, Rows: r.Rows}}, r.More...)
 }
 
-func (t Table) write(out io.Writer) {
+// Markdown returns the setup and the tables.
+func (r *Report) Markdown() string {
+	var out strings.Builder
+	for _, line := range r.Setup {
+		fmt.Fprintf(&out, "- %s\n", line)
+	}
+	for _, t := range r.Tables() {
+		t.write(&out)
+	}
+	return out.String()
+}
+
+func (t Table) write(out *strings.Builder) {
 	if len(t.Rows) == 0 {
 		return
 	}
@@ -93,66 +112,31 @@ func (t Table) write(out io.Writer) {
 	}
 }
 
-// Page is the file with the figures of all benchmarks, in the directory that Publish is given.
-const Page = "details.md"
-
-// Publish prints the figures to standard output and, when dir is not empty, puts them into the page there, in the
-// place of those of an earlier run.
+// Publish prints the figures and the goals. If dir is not empty, it also saves the report there for Read.
 func (r *Report) Publish(dir string) error {
-	var figures strings.Builder
-	if err := r.Write(&figures); err != nil {
-		return err
+	fmt.Printf("## %s\n\n%s\n", r.Name, r.Markdown())
+	for _, g := range r.Goals {
+		fmt.Printf("- %s\n", g)
 	}
-	if _, err := fmt.Printf("## %s\n\n%s", r.Name, figures.String()); err != nil || dir == "" {
+	if dir == "" {
+		return nil
+	}
+	text, err := json.Marshal(r)
+	if err != nil {
 		return err
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	path := filepath.Join(dir, Page)
-	page, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		page, err = []byte("# Measured figures\n"), nil
-	}
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(path, []byte(replace(string(page), r.Name, figures.String())), 0o644)
+	return os.WriteFile(filepath.Join(dir, r.Name+".json"), text, 0o644)
 }
 
-// replace puts the figures between the comments of the benchmark. What people have written around them stays. A page
-// without these comments gets a section at its end.
-func replace(page, name, figures string) string {
-	first, last := "<!-- "+name+": written by make bench -->\n", "<!-- "+name+" end -->\n"
-	before, rest, found := strings.Cut(page, first)
-	_, after, ended := strings.Cut(rest, last)
-	if !found || !ended {
-		before, after = strings.TrimRight(page, "\n")+"\n\n## "+name+"\n\n", ""
+// Read returns a report that Publish has saved.
+func Read(dir, name string) (Report, error) {
+	var r Report
+	text, err := os.ReadFile(filepath.Join(dir, name+".json"))
+	if err == nil {
+		err = json.Unmarshal(text, &r)
 	}
-	return before + first + figures + last + after
-}
-
-// Load says how busy the machine has been for the last 1, 5 and 15 minutes, for a line of Setup that is
-// made before anything is started: figures of a busy machine are worse, and more so in their tails.
-func Load() string {
-	text, err := os.ReadFile("/proc/loadavg")
-	fields := strings.Fields(string(text))
-	if err != nil || len(fields) < 3 {
-		return "load of the machine before the run: not known"
-	}
-	return "load of the machine before the run: " + strings.Join(fields[:3], ", ")
-}
-
-// processor is the machine's model name, as far as Linux tells.
-func processor() string {
-	info, err := os.ReadFile("/proc/cpuinfo")
-	if err != nil {
-		return runtime.GOARCH
-	}
-	for line := range strings.SplitSeq(string(info), "\n") {
-		if name, value, ok := strings.Cut(line, ":"); ok && strings.TrimSpace(name) == "model name" {
-			return strings.TrimSpace(value)
-		}
-	}
-	return runtime.GOARCH
+	return r, err
 }

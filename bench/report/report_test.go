@@ -1,9 +1,7 @@
 package report
 
 import (
-	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -17,52 +15,26 @@ func TestGoal(t *testing.T) {
 	assert.Equal(t, "short: rate: 0.40, wanted >= 0.50", Goal{What: "rate", Value: 0.4, Limit: 0.5, AtLeast: true}.String())
 }
 
-func TestWriteIsMarkdown(t *testing.T) {
+func TestMarkdown_OmitsGoals(t *testing.T) {
 	r := Report{
 		Name: "x", Setup: []string{"a against b"}, Columns: []string{"who", "n"}, Rows: [][]string{{"a", "1"}, {"b", "2"}},
 		More:  []Table{{Title: "others", Columns: []string{"m"}, Rows: [][]string{{"3"}}}, {Title: "empty"}},
 		Goals: []Goal{{What: "a/b", Value: 0.5, Limit: 1}},
 	}
-	var out strings.Builder
-	require.NoError(t, r.Write(&out))
-	assert.Contains(t, out.String(), "- a against b\n\n| who | n |\n|---|---|\n| a | 1 |\n| b | 2 |\n\nothers:\n\n| m |\n|---|\n| 3 |\n\n- pass: a/b: 0.50")
+	want := "- a against b\n\n| who | n |\n|---|---|\n| a | 1 |\n| b | 2 |\n\nothers:\n\n| m |\n|---|\n| 3 |\n"
+	assert.Equal(t, want, r.Markdown())
 }
 
-func TestPublishKeepsFiguresOnlyWhenAsked(t *testing.T) {
-	r := Report{Name: "x", Columns: []string{"n"}, Rows: [][]string{{"1"}}}
-	require.NoError(t, r.Publish(""))
-
+func TestPublish_RoundTrip(t *testing.T) {
+	r := Report{Name: "x y", Columns: []string{"n"}, Rows: [][]string{{"1"}}}
+	r.Time("call", time.Second)
+	r.Rate("calls/s", 5)
 	dir := filepath.Join(t.TempDir(), "results")
 	require.NoError(t, r.Publish(dir))
-	page, err := os.ReadFile(filepath.Join(dir, Page))
+	saved, err := Read(dir, r.Name)
 	require.NoError(t, err)
-	assert.Contains(t, string(page), "# Measured figures\n\n## x\n\n<!-- x: written by make bench -->\n- machine: ")
-	assert.Contains(t, string(page), "| 1 |\n")
-}
-
-func TestPublishReplacesTheFiguresOfItsBenchmarkAlone(t *testing.T) {
-	dir := t.TempDir()
-	written := "# Figures\n\n## x\n\nHow.\n\n<!-- x: written by make bench -->\n| old |\n<!-- x end -->\n\nWhy.\n"
-	require.NoError(t, os.WriteFile(filepath.Join(dir, Page), []byte(written), 0o644))
-	for _, r := range []Report{
-		{Name: "y", Columns: []string{"n"}, Rows: [][]string{{"first"}}},
-		{Name: "x", Columns: []string{"n"}, Rows: [][]string{{"new"}}},
-		{Name: "y", Columns: []string{"n"}, Rows: [][]string{{"second"}}},
-	} {
-		require.NoError(t, r.Publish(dir))
-	}
-	entries, err := os.ReadDir(dir)
-	require.NoError(t, err)
-	require.Len(t, entries, 1, "one page for all")
-	page, err := os.ReadFile(filepath.Join(dir, Page))
-	require.NoError(t, err)
-	assert.Regexp(t, `(?s)^# Figures\n\n## x\n\nHow\.\n\n<!-- x: .*\| new \|.*<!-- x end -->\n\nWhy\.\n\n## y\n\n<!-- y: .*\| second \|.*<!-- y end -->\n$`, string(page))
-	assert.NotContains(t, string(page), "old")
-	assert.NotContains(t, string(page), "first")
-}
-
-func TestLoadIsThreeNumbers(t *testing.T) {
-	assert.Regexp(t, `^load of the machine before the run: (not known|[\d.]+, [\d.]+, [\d.]+)$`, Load())
+	assert.Equal(t, r, saved)
+	assert.Equal(t, []Figure{{"call, ms", 1000, false}, {"calls/s", 5, true}}, saved.Tracked)
 }
 
 func TestQuantile(t *testing.T) {

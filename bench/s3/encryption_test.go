@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -20,33 +19,13 @@ import (
 
 	"github.com/mulgadc/spinifex/bench/report"
 	"github.com/mulgadc/spinifex/internal/cloud"
-	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/providers/objectstore"
 )
 
 var (
-	older          = flag.String("older", "", "use this `file` instead of building the last commit without encryption")
 	transferMiB    = flag.Int("mib", 512, "size of the object in BenchmarkEncryption")
-	transferRounds = flag.Int("transfers", 7, "how often BenchmarkEncryption sends the object to each binary")
+	transferRounds = flag.Int("transfers", 7, "how often BenchmarkEncryption sends the object")
 )
-
-// beforeEncryption is the last commit that stored blobs with checksums only.
-const beforeEncryption = "8b998de"
-
-func olderBinary(b *testing.B) string {
-	if *older != "" {
-		return *older
-	}
-	root, err := process.Root()
-	require.NoError(b, err)
-	const script = `git -C "$1" archive "$2" | tar -x
-		CGO_ENABLED=0 go build -trimpath -buildvcs=false -o older ./cmd/spinifex`
-	build := exec.CommandContext(b.Context(), "bash", "-eo", "pipefail", "-c", script, "bash", root, beforeEncryption)
-	build.Dir = b.TempDir()
-	output, err := build.CombinedOutput()
-	require.NoError(b, err, "%s", output)
-	return filepath.Join(build.Dir, "older")
-}
 
 func readClock(b *testing.B, clock int32) time.Duration {
 	var now unix.Timespec
@@ -90,13 +69,13 @@ type measuredNode struct {
 	cpu    map[string][]time.Duration
 }
 
-func startMeasured(b *testing.B, binary string, wantEncrypted bool) *measuredNode {
+func startMeasured(b *testing.B, binary string) *measuredNode {
 	n := cloud.Start(b, cloud.Options{Binary: binary})
 	m := &measuredNode{node: n, client: nodeClient(b, n), cpu: map[string][]time.Duration{}}
-	m.client.await(b, http.MethodPut, "/probe", []byte("probe"))
+	m.client.await(b, http.MethodPut, "/probe", make([]byte, 4<<20)) // a small blob would wait in the journal
 	encrypted, err := filepath.Glob(n.Dir + "/objects/files/s3/*/*" + objectstore.EncryptedSuffix)
 	require.NoError(b, err)
-	require.Equal(b, wantEncrypted, len(encrypted) > 0, "whether %s encrypts", binary)
+	require.NotEmpty(b, encrypted, "encrypted blobs")
 	return m
 }
 
@@ -126,34 +105,31 @@ func (m *measuredNode) peakMiB(b *testing.B) (peak float64) {
 }
 
 func BenchmarkEncryption(b *testing.B) {
-	before, after := startMeasured(b, olderBinary(b), false), startMeasured(b, build(b), true)
+	node := startMeasured(b, build(b))
 	body := make([]byte, *transferMiB<<20)
 	rand.Read(body)
 	bare := map[string][]time.Duration{}
 	for i := range *transferRounds {
-		before.round(b, fmt.Sprint("/", i), body)
-		after.round(b, fmt.Sprint("/", i), body)
+		node.round(b, fmt.Sprint("/", i), body)
 		seal, open := bareGCM(b, body)
 		bare[http.MethodPut] = append(bare[http.MethodPut], seal)
 		bare[http.MethodGet] = append(bare[http.MethodGet], open)
 	}
 	r := report.Report{
 		Name:    "s3-encryption",
-		Columns: []string{"CPU ms per GiB", "without encryption", "with encryption", "bare AES-GCM"},
+		Columns: []string{"CPU ms per GiB", "spinifex", "bare AES-GCM"},
 		Setup: []string{
 			fmt.Sprintf("User and system time of the whole node for an object of %d MiB over loopback; the median of "+
-				"%d rounds. %s", *transferMiB, *transferRounds, report.Load()),
-			fmt.Sprintf("The encrypting node had at most %.0f MiB resident.", after.peakMiB(b)),
+				"%d rounds.", *transferMiB, *transferRounds),
+			fmt.Sprintf("The node had at most %.0f MiB resident.", node.peakMiB(b)),
 		},
 	}
 	perGiB := func(d time.Duration) string { return fmt.Sprint(d.Milliseconds() * 1024 / int64(*transferMiB)) }
 	for _, method := range []string{http.MethodPut, http.MethodGet} {
-		without, with := report.Median(before.cpu[method]), report.Median(after.cpu[method])
+		cpu := report.Median(node.cpu[method])
 		reference := report.Median(bare[method])
-		r.Rows = append(r.Rows, []string{method, perGiB(without), perGiB(with), perGiB(reference)})
-		r.Goals = append(r.Goals, report.Goal{
-			What: method + ": added CPU over bare AES-GCM", Value: report.Ratio(with-without, reference), Limit: 1.5,
-		})
+		r.Rows = append(r.Rows, []string{method, perGiB(cpu), perGiB(reference)})
+		r.Time("CPU for a "+method, cpu)
 	}
 	require.NoError(b, r.Publish(*out))
 }

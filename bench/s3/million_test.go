@@ -135,7 +135,7 @@ func BenchmarkMillion(b *testing.B) {
 	r := report.Report{Name: "s3 index",
 		Columns: []string{"median (mean)", "10000 objects", fmt.Sprint(*objects, " objects")},
 		Setup: []string{"Two nodes take turns, one request at a time, at random places of one bucket. Its index is " +
-			"built in memory and copied in; those objects have no blobs. " + report.Load()}}
+			"built in memory and copied in; those objects have no blobs."}}
 	binary := build(b)
 	small, large := startFilled(b, binary, 10_000), startFilled(b, binary, *objects)
 	compare := func(what string, samples int, measure func(*filled) time.Duration) {
@@ -144,6 +144,8 @@ func BenchmarkMillion(b *testing.B) {
 			few, many = append(few, measure(small)), append(many, measure(large))
 		}
 		r.Rows = append(r.Rows, []string{what, summary(few), summary(many)})
+		r.Time(what+", small bucket", report.Median(few))
+		r.Time(what+", large bucket", report.Median(many))
 		r.Goals = append(r.Goals, report.Goal{What: what + ", large over small", Limit: 2,
 			Value: report.Ratio(report.Median(many), report.Median(few))})
 	}
@@ -159,6 +161,7 @@ func BenchmarkMillion(b *testing.B) {
 		return f.timed(b, http.MethodGet, "?list-type=2&prefix=photos/&delimiter=/", nil, 5000)
 	})
 	r.Rows = append(r.Rows, []string{"peak memory of the node", small.peakMemory(b), large.peakMemory(b)})
+	r.Cost("peak MiB with the large bucket", float64(large.Usage().PeakMemory>>20))
 	require.NoError(b, r.Publish(*out))
 }
 

@@ -109,10 +109,10 @@ func (w workload) run(b *testing.B, servers []*server) map[string]result {
 }
 
 // newReport returns a report with a column for each server.
-func newReport(name string, w workload, servers []*server, load string) report.Report {
+func newReport(name string, w workload, servers []*server) report.Report {
 	r := report.Report{Name: name, Columns: []string{""}, Setup: []string{
-		fmt.Sprintf("One node each, over loopback; %d clients; the median of %d alternating rounds of %v. %s",
-			w.clients, *rounds, *roundTime, load),
+		fmt.Sprintf("One node each, over loopback; %d clients; the median of %d alternating rounds of %v.",
+			w.clients, *rounds, *roundTime),
 		"Spinifex encrypts each object and syncs it before it responds. SeaweedFS and versitygw do neither.",
 	}}
 	for _, s := range servers {
@@ -131,7 +131,6 @@ func addRow(r *report.Report, title string, results map[string]result, value fun
 }
 
 func BenchmarkSmallObjects(b *testing.B) {
-	load := report.Load()
 	secret := rand.Text()
 	env, profiler := profilerSettings(b)
 	servers := []*server{startSpinifex(b, onFiles, env...), startSeaweedFS(b, secret), startVersity(b, secret)}
@@ -140,7 +139,7 @@ func BenchmarkSmallObjects(b *testing.B) {
 	puts := put.run(b, servers)
 	gets := get.run(b, servers)
 
-	r := newReport("s3-small", put, servers, load)
+	r := newReport("s3-small", put, servers)
 	r.Setup = append(r.Setup, fmt.Sprintf("Each put has a new key. Gets choose at random among the objects that "+
 		"were put, %d for Spinifex, while nothing is written.", servers[0].written.Load()))
 	rate := func(r result) float64 { return r.rate }
@@ -149,6 +148,10 @@ func BenchmarkSmallObjects(b *testing.B) {
 	addRow(&r, "4 KiB gets/s", gets, rate)
 	addRow(&r, "server CPU for a put, µs", puts, cpu)
 	addRow(&r, "server CPU for a get, µs", gets, cpu)
+	r.Rate("puts/s", puts[onFiles].rate)
+	r.Rate("gets/s", gets[onFiles].rate)
+	r.Time("CPU for a put", puts[onFiles].cpu)
+	r.Time("CPU for a get", gets[onFiles].cpu)
 	goal := func(what string, results map[string]result, peer string, limit float64) report.Goal {
 		return report.Goal{What: what + " over " + peer, Value: results[onFiles].rate / results[peer].rate,
 			Limit: limit, AtLeast: true}
@@ -166,7 +169,6 @@ func BenchmarkSmallObjects(b *testing.B) {
 }
 
 func BenchmarkLargeObjects(b *testing.B) {
-	load := report.Load()
 	secret := rand.Text()
 	engine := startSeaweedFS(b, secret)
 	servers := []*server{
@@ -179,10 +181,16 @@ func BenchmarkLargeObjects(b *testing.B) {
 	put := workload{method: http.MethodPut, size: 32 << 20, clients: 4}
 	get := workload{method: http.MethodGet, size: put.size, clients: put.clients}
 
-	r := newReport("s3-large", put, servers, load)
+	r := newReport("s3-large", put, servers)
 	r.Setup = append(r.Setup, fmt.Sprintf("%q stores its blobs in the S3 endpoint of %q.", onSeaweed, seaweed))
 	megabytes := func(r result) float64 { return r.rate * float64(put.size) / 1e6 }
-	addRow(&r, "32 MiB puts, MB/s", put.run(b, servers), megabytes)
-	addRow(&r, "32 MiB gets, MB/s", get.run(b, servers), megabytes)
+	puts := put.run(b, servers)
+	gets := get.run(b, servers)
+	addRow(&r, "32 MiB puts, MB/s", puts, megabytes)
+	addRow(&r, "32 MiB gets, MB/s", gets, megabytes)
+	for _, name := range []string{onFiles, onSeaweed} {
+		r.Rate(name+", puts, MB/s", megabytes(puts[name]))
+		r.Rate(name+", gets, MB/s", megabytes(gets[name]))
+	}
 	require.NoError(b, r.Publish(*out))
 }

@@ -60,7 +60,6 @@ func BenchmarkGrowth(b *testing.B) {
 				rounds, createsPerRound, describesPerRound),
 			fmt.Sprintf("describes run among %d resources, and creates among %d to %d", few, few, few+creates),
 			"the median duration of a call; the CPU time of the whole node, including its loops and garbage collector",
-			report.Load(),
 		},
 		Columns: []string{"kind", "many", "call", "among few", "among many", "CPU among few", "CPU among many"},
 	}
@@ -135,6 +134,7 @@ func addRow(page *report.Report, label []string, small, large cost) {
 	perCall := func(c cost) string { return text(c.cpu / time.Duration(len(c.calls))) }
 	amongFew, amongMany := report.Median(small.calls), report.Median(large.calls)
 	page.Rows = append(page.Rows, append(label, text(amongFew), text(amongMany), perCall(small), perCall(large)))
+	page.Time(fmt.Sprintf("%s %s among %s", label[2], label[0], label[1]), amongMany)
 	page.Goals = append(page.Goals, report.Goal{
 		What:  fmt.Sprintf("%s %s, among %s to among %d", label[2], label[0], label[1], few),
 		Value: report.Ratio(amongMany, amongFew),

@@ -2,8 +2,7 @@
 // disk, and how soon a waiting long poll gets a message. It also measures a node with a large backlog.
 //
 // The peers are a plain JetStream work queue that also syncs every write, and moto and ministack, which keep messages
-// in memory. Those two are measured if moto_server and ministack are on the PATH. ministack also listens on port 8883
-// of every interface, so run it in a network namespace or behind a firewall.
+// in memory. Everything runs in a network namespace without a way out.
 //
-//	make bench
+//	make bench ARGS=sqs
 package sqs

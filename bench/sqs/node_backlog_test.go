@@ -48,7 +48,6 @@ func BenchmarkNodeBacklog(b *testing.B) {
 			fmt.Sprintf("the median of %d receives of %d messages, alternating with a cloud that has only those",
 				receiveSamples, fullBatch),
 			"memory is the peak resident size of the node's process",
-			report.Load(),
 		},
 		Columns: []string{"backlog", "time to fill", "memory, MiB", "receive", "receive without the backlog"},
 	}
@@ -81,6 +80,9 @@ func measureBacklog(b *testing.B, load backlog, page *report.Report) {
 		load.name, filling.Round(time.Second).String(), fmt.Sprint(memory),
 		slow.Round(10 * time.Microsecond).String(), fast.Round(10 * time.Microsecond).String(),
 	})
+	page.Time("filling "+load.name, filling)
+	page.Time("a receive with "+load.name, slow)
+	page.Cost("MiB with "+load.name, float64(memory))
 	page.Goals = append(page.Goals,
 		report.Goal{What: "MiB with " + load.name, Value: float64(memory), Limit: backlogMemoryLimit},
 		report.Goal{What: "slowdown with " + load.name, Value: report.Ratio(slow, fast), Limit: backlogSlowdownLimit})

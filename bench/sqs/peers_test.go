@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -18,6 +17,8 @@ import (
 	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
+
+func TestMain(m *testing.M) { cloud.Main(m, new(string)) }
 
 // queueClient is one client of a queue.
 type queueClient interface {
@@ -66,14 +67,11 @@ func spinifexPeer(b *testing.B) *peer {
 	return sqsPeer(b, "spinifex", newSQSClient(addr, keys.AccessKeyID, keys.SecretAccessKey))
 }
 
-// emulatorPeers starts those of moto and ministack that are installed.
+// emulatorPeers starts moto and ministack.
 func emulatorPeers(b *testing.B) (peers []*peer) {
 	b.Helper()
 	for _, program := range []string{"moto_server", "ministack"} {
-		path, err := exec.LookPath(program)
-		if err != nil {
-			continue
-		}
+		path := testkit.Must(process.Root())(b) + "/.tools/pkg/emulators/bin/" + program
 		addr := cloud.FreeAddr(b)
 		host, port, err := net.SplitHostPort(addr)
 		require.NoError(b, err)

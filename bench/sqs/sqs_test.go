@@ -129,7 +129,6 @@ func BenchmarkMessages(b *testing.B) {
 				"moto and ministack keep messages in memory",
 			"moto gets a queue for each client, because it fails when they share one",
 			"a long poll's delay counts from the start of the send",
-			report.Load(),
 		},
 		Columns: []string{"server", "single messages/s", "in batches of 10", "long poll p50", "long poll max"},
 	}
@@ -147,6 +146,9 @@ func BenchmarkMessages(b *testing.B) {
 			median.Round(10 * time.Microsecond).String(), slices.Max(delays).Round(10 * time.Microsecond).String(),
 		})
 		if i == 0 {
+			page.Rate("single messages/s", single[i])
+			page.Rate("messages/s in batches", batched[i])
+			page.Time("long poll", median)
 			page.Goals = append(page.Goals,
 				report.Goal{What: "median delay of a long poll in ms", Value: median.Seconds() * 1000, Limit: 10})
 			continue

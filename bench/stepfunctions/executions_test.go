@@ -52,7 +52,6 @@ func BenchmarkExecutions(b *testing.B) {
 			"a one-node cloud with default settings checks signatures and policies, syncs every step and message, " +
 				"and stores audit events, status events and metrics; ministack keeps executions in memory",
 			"completed executions a second, with the server's CPU time for each; the clients share the machine",
-			report.Load(),
 		},
 		Columns: []string{"last state", "spinifex", "ministack"},
 	}
@@ -63,6 +62,7 @@ func BenchmarkExecutions(b *testing.B) {
 			sends := last == "Task"
 			speeds := apiload.MedianSpeeds(*rounds, roundTime, own.round(b, sends), peer.round(b, sends))
 			page.Rows = append(page.Rows, []string{last, speeds[0].String(), speeds[1].String()})
+			page.Rate("executions/s with "+last, 1/speeds[0].Elapsed.Seconds())
 			page.Goals = append(page.Goals, report.Goal{
 				What:  "executions with " + last + " to ministack",
 				Value: report.Ratio(speeds[1].Elapsed, speeds[0].Elapsed), Limit: 2, AtLeast: true,

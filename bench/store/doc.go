@@ -4,5 +4,5 @@
 // The NATS server and each follower are processes of their own. A follower has a memory limit and ends after five
 // minutes. Both kinds take turns, and medians are compared.
 //
-//	make bench
+//	make bench ARGS=store
 package main

@@ -57,7 +57,7 @@ func run(ctx context.Context, out string, most int) error {
 		Setup: []string{
 			"one NATS server and each follower as processes of their own, one replica, writes not synced",
 			fmt.Sprintf("values of %d bytes, %d rounds in turn, medians; GOMEMLIMIT of a follower: %s", valueSize, rounds, memoryLimit),
-			report.Load(),
+			"peak memory is an upper bound",
 		},
 		Columns: []string{"keys", "client", "ready after", "processor time", "peak memory", "ratio of times"},
 	}
@@ -153,6 +153,7 @@ func followers(ctx context.Context, js jetstream.JetStream, url string, keys int
 			fmt.Sprintf("%d MiB", memory[client]>>20), fmt.Sprintf("%.2f", ratio)})
 		ratio = 1
 	}
+	r.Time(fmt.Sprintf("following %d keys", keys), report.Median(times["ours"]))
 	r.Goals = append(r.Goals, report.Goal{What: fmt.Sprintf("time until a follower has %d keys, of nats.go's own watch", keys),
 		Value: report.Ratio(report.Median(times["ours"]), report.Median(times["nats.go"])), Limit: mostTimes})
 	return js.DeleteStream(ctx, kvstore.BucketStream(bucket))

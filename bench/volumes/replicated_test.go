@@ -43,12 +43,14 @@ func BenchmarkReplication(b *testing.B) {
 				"Medians of %d alternating rounds of %v.", fileSize>>20, rounds, roundTime),
 			"The pool has one copy, on one OSD on the same host. Three copies and a network are slower.",
 			`"RBD by hand" is "rbd create" and qemu-storage-daemon's FUSE export, both with their defaults.`,
-			report.Load(),
 		},
 	}
 	compare(b, targets, func(w workload, i int, rates []float64) {
 		row := []string{w.name, targets[i].name, whole(rates[i]), ratio(rates[i], rates[1]), ratio(rates[i], rates[0])}
 		r.Rows = append(r.Rows, row)
+		if strings.HasPrefix(targets[i].name, "replicated") {
+			r.Rate(w.name+", "+targets[i].name+", operations/s", rates[i])
+		}
 	})
 	r.Setup = append(r.Setup, "Peak resident memory in MiB: "+peakMemoryOfChildren(b)+
 		". A node runs one monitor, one manager, an OSD for each disk and a storage daemon for each attached volume.")

@@ -24,7 +24,7 @@ import (
 	"github.com/mulgadc/spinifex/providers/volume/luks"
 )
 
-var out = flag.String("out", "", "write the figures to the page in this `directory`")
+var out = flag.String("out", "", "directory to keep the result in; empty keeps nothing")
 
 const (
 	diskSize  = 512 << 20
@@ -53,7 +53,6 @@ func BenchmarkEncryption(b *testing.B) {
 		Setup: []string{
 			fmt.Sprintf("Direct I/O at random offsets of a file of %d MiB in ext4, mounted as for a container. "+
 				"Medians of %d alternating rounds of %v.", fileSize>>20, rounds, roundTime),
-			report.Load(),
 		},
 	}
 	for _, engine := range []luks.Engine{luks.DMCrypt, luks.StorageDaemon} {
@@ -67,6 +66,7 @@ func BenchmarkEncryption(b *testing.B) {
 	require.Greater(b, len(targets), 1, r.Setup)
 
 	compare(b, targets, func(w workload, i int, rates []float64) {
+		r.Rate(w.name+", "+targets[i].name+", operations/s", rates[i])
 		r.Rows = append(r.Rows, []string{w.name, targets[i].name, whole(rates[i]), ratio(rates[i], rates[0])})
 	})
 	require.NoError(b, r.Publish(*out))

@@ -17,13 +17,12 @@ import (
 
 	"github.com/mulgadc/spinifex/bench/report"
 	"github.com/mulgadc/spinifex/internal/cloud"
-	"github.com/mulgadc/spinifex/internal/process"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 var (
 	out    = flag.String("out", "", "directory to keep the result in; empty keeps nothing")
-	rounds = flag.Int("rounds", 5, "rounds of each server and workload")
+	rounds = flag.Int("rounds", 5, "rounds of each workload")
 )
 
 const (
@@ -32,8 +31,6 @@ const (
 	// cycle is the number of writes after which a client's resources are as they were. It keeps records the same size
 	// on a fast server and a slow one.
 	cycle = 10
-	// wanted is the target, as a multiple of the last release's rate.
-	wanted = 4
 )
 
 func TestMain(m *testing.M) { testkit.Main(m) }
@@ -66,13 +63,12 @@ func writeRule(ctx context.Context, c *client, step int) error {
 
 // server is a cloud with its clients.
 type server struct {
-	name    string
 	node    *cloud.Node
 	clients []*client
 }
 
-func newServer(b *testing.B, name string, node *cloud.Node) *server {
-	s := &server{name: name, node: node}
+func newServer(b *testing.B, node *cloud.Node) *server {
+	s := &server{node: node}
 	signer := v4.NewSigner(node.Session().Config.Credentials)
 	var created struct {
 		VPC   string `xml:"vpc>vpcId"`
@@ -136,36 +132,27 @@ func BenchmarkConcurrentWrites(b *testing.B) {
 	page := report.Report{
 		Name: "concurrent writes",
 		Setup: []string{
-			fmt.Sprintf("%d clients in one account, %d alternating rounds of %s; one-node clouds that sync every write",
+			fmt.Sprintf("%d clients in one account, %d rounds of %s; a one-node cloud that syncs every write",
 				clients, *rounds, roundTime),
 			"parameters: each client puts nine values of 100 bytes into its parameter, deletes it, and repeats",
 			"security group rules: each client adds five rules to its group one by one, revokes them, and repeats",
-			report.Load(),
 		},
-		Columns: []string{"writes", "server", "writes/s", "p50", "p99", "server CPU per write"},
+		Columns: []string{"writes", "writes/s", "p50", "p99", "server CPU per write"},
 	}
-	servers := []*server{
-		newServer(b, "spinifex", cloud.StartCurrent(b, cloud.Options{})),
-		newServer(b, process.BaselineRelease, cloud.StartRelease(b, cloud.Options{})),
-	}
+	s := newServer(b, cloud.StartCurrent(b, cloud.Options{}))
 	micros := func(d time.Duration) string { return d.Round(time.Microsecond).String() }
 	for _, w := range []workload{{"parameters", writeParameter}, {"security group rules", writeRule}} {
-		results := make([]result, len(servers))
+		var r result
 		for range *rounds {
-			for i, s := range servers {
-				s.round(b, w, &results[i])
-			}
+			s.round(b, w, &r)
 		}
-		for i, r := range results {
-			page.Rows = append(page.Rows, []string{
-				w.name, servers[i].name, fmt.Sprintf("%.0f", r.rate()), micros(report.Median(r.latencies)),
-				micros(report.Quantile(r.latencies, 0.99)), micros(r.cpu / time.Duration(len(r.latencies))),
-			})
-		}
-		page.Goals = append(page.Goals, report.Goal{
-			What:  fmt.Sprintf("writes a second (%s), of %s's", w.name, process.BaselineRelease),
-			Value: results[0].rate() / results[1].rate(), Limit: wanted, AtLeast: true,
+		cpu := r.cpu / time.Duration(len(r.latencies))
+		page.Rows = append(page.Rows, []string{
+			w.name, fmt.Sprintf("%.0f", r.rate()), micros(report.Median(r.latencies)),
+			micros(report.Quantile(r.latencies, 0.99)), micros(cpu),
 		})
+		page.Rate(w.name+", writes/s", r.rate())
+		page.Time(w.name+", CPU for a write", cpu)
 	}
 	require.NoError(b, page.Publish(*out))
 }

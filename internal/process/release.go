@@ -11,8 +11,7 @@ import (
 const (
 	// LastRelease is the commit of the last release.
 	LastRelease = "8aa7bf09"
-	// BaselineRelease is the commit of the release that benchmarks compare with, and the oldest that can upgrade
-	// node by node.
+	// BaselineRelease is the commit of the oldest release that can upgrade node by node.
 	BaselineRelease = "6b93e6c"
 )
 

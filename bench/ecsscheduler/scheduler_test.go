@@ -1,9 +1,10 @@
 //go:build linux
 
-package ecs
+package ecsscheduler
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -30,11 +31,13 @@ import (
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
+var out = flag.String("out", "", "directory to keep the result in; empty keeps nothing")
+
 // BenchmarkScheduler times whole passes of the elected scheduler on a real store, over services of ten tasks that it
 // has started itself. The machines are simulated.
 func BenchmarkScheduler(b *testing.B) {
 	r := report.Report{Name: "ecs scheduler", Columns: report.TimesColumns(), Setup: []string{
-		report.Load(), "one account, one embedded NATS server, 100 simulated nodes; the three rows are measured in turns",
+		"one account, one embedded NATS server, 100 simulated nodes; the three rows are measured in turns",
 	}}
 	small := startScheduler(b, 100)
 	begun := time.Now()
@@ -54,6 +57,8 @@ func BenchmarkScheduler(b *testing.B) {
 		report.TimesRow("pass over 1,000 services, 10,000 tasks", larges, "a tenth of them", smalls),
 		report.TimesRow("listing their records from the store", listings, "the pass", larges),
 	}
+	r.Time("pass over 1,000 tasks", report.Median(smalls))
+	r.Time("pass over 10,000 tasks", report.Median(larges))
 	r.Goals = []report.Goal{{
 		What: "a pass over 10,000 tasks to one listing of them", Value: report.Ratio(report.Median(larges), report.Median(listings)), Limit: 1,
 	}}

@@ -13,6 +13,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/lambda"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/compat"
 )
 
 const (
@@ -78,7 +79,7 @@ func (s *Service) guard(ctx context.Context, call *aws.Call, in any, may aws.Per
 func (s *Service) invoke(
 	ctx context.Context, call *aws.Call, in *api.InvocationRequest,
 ) (*api.InvocationResponse, error) {
-	request, err := newRequest(ctx, call, in)
+	request, err := s.newRequest(ctx, call, in)
 	if err != nil {
 		return nil, err
 	}
@@ -133,7 +134,9 @@ func logResult(request lambdaapi.Request, result *lambdaapi.Result) *string {
 }
 
 // newRequest validates the input of an invocation that guard has authorized.
-func newRequest(ctx context.Context, call *aws.Call, in *api.InvocationRequest) (lambdaapi.Request, error) {
+func (s *Service) newRequest(
+	ctx context.Context, call *aws.Call, in *api.InvocationRequest,
+) (lambdaapi.Request, error) {
 	request := lambdaapi.Request{
 		Target:       ctx.Value(targetKey{}).(*lambdaapi.Target),
 		RequestID:    call.RequestID,
@@ -152,7 +155,11 @@ func newRequest(ctx context.Context, call *aws.Call, in *api.InvocationRequest) 
 	case in.DurableExecutionName != nil:
 		return request, unsupported("DurableExecutionName")
 	case len(in.Payload) > limit:
-		return request, tooLarge(limit)
+		failure := tooLarge(limit)
+		if s.host.Compat.Keeps(compat.EarlierResponses) {
+			failure.Code = api.CodeRequestTooLargeException
+		}
+		return request, failure
 	case len(in.Payload) == 0:
 		request.Payload = []byte("{}")
 	case !json.Valid(in.Payload):
@@ -190,9 +197,10 @@ func unsupported(parameter string) *aws.Error {
 	return aws.Errorf(api.CodeInvalidParameterValueException, "%s is not supported. Leave it out.", parameter)
 }
 
+// tooLarge returns the error that AWS sends and callers test for. Its API model names RequestTooLargeException instead.
 func tooLarge(limit int) *aws.Error {
 	return &aws.Error{
-		Code:    api.CodeRequestTooLargeException,
+		Code:    "RequestEntityTooLargeException",
 		Status:  http.StatusRequestEntityTooLarge,
 		Message: fmt.Sprintf("Request must be smaller than %d bytes for the InvokeFunction operation", limit+1),
 	}

@@ -20,7 +20,7 @@ type sendEvent = func(name string, event any) error
 func (s *Service) invokeStreamed(
 	ctx context.Context, call *aws.Call, in *api.InvokeWithResponseStreamRequest,
 ) (*hosted.Events, error) {
-	request, err := newRequest(ctx, call, &api.InvocationRequest{
+	request, err := s.newRequest(ctx, call, &api.InvocationRequest{
 		ClientContext: in.ClientContext,
 		LogType:       in.LogType,
 		Payload:       in.Payload,

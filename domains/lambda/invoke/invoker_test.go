@@ -14,6 +14,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/lambda/lambdaapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/lambda"
+	"github.com/mulgadc/spinifex/foundation/state/compat"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
@@ -141,6 +142,7 @@ func TestInvoke_NodeStopsMidway(t *testing.T) {
 }
 
 func TestNewRequest_Validation(t *testing.T) {
+	const oversized = "RequestEntityTooLarge"
 	ctx := context.WithValue(t.Context(), targetKey{}, newTarget(nil))
 	text := func(size int) []byte { return []byte(`"` + string(bytes.Repeat([]byte("x"), size-2)) + `"`) }
 	event := new(api.InvocationTypeEvent)
@@ -151,19 +153,27 @@ func TestNewRequest_Validation(t *testing.T) {
 		"no payload":       {},
 		"largest payload":  {in: api.InvocationRequest{Payload: text(maxPayload)}},
 		"largest event":    {in: api.InvocationRequest{Payload: text(maxEventPayload), InvocationType: event}},
-		"large payload":    {api.InvocationRequest{Payload: text(maxPayload + 1)}, "RequestTooLarge"},
-		"large event":      {api.InvocationRequest{Payload: text(1<<20 + 1), InvocationType: event}, "RequestTooLarge"},
+		"large payload":    {api.InvocationRequest{Payload: text(maxPayload + 1)}, oversized},
+		"large event":      {api.InvocationRequest{Payload: text(1<<20 + 1), InvocationType: event}, oversized},
 		"not JSON":         {api.InvocationRequest{Payload: []byte("{")}, "InvalidRequestContent"},
 		"context not JSON": {api.InvocationRequest{ClientContext: new("eA==")}, "InvalidRequestContent"},
 		"tenant":           {api.InvocationRequest{TenantId: new("t")}, "InvalidParameterValue"},
 	} {
-		request, err := newRequest(ctx, &aws.Call{}, &c.in)
+		request, err := new(Service).newRequest(ctx, &aws.Call{}, &c.in)
 		if c.code != "" {
 			assert.ErrorContains(t, err, c.code+"Exception", name)
 		} else if assert.NoError(t, err, name) {
 			assert.NotEmpty(t, request.Payload, name)
 		}
 	}
+}
+
+func TestNewRequest_EarlierResponses(t *testing.T) {
+	ctx := context.WithValue(t.Context(), targetKey{}, newTarget(nil))
+	var s Service
+	s.host.Compat = compat.NewGate(compat.From(compat.Release8aa7bf09))
+	_, err := s.newRequest(ctx, &aws.Call{}, &api.InvocationRequest{Payload: make([]byte, maxPayload+1)})
+	assert.ErrorContains(t, err, api.CodeRequestTooLargeException)
 }
 
 func TestInvoke_EarlyResponseKeepsItsSlot(t *testing.T) {

@@ -74,7 +74,7 @@ func testParameters(t *testing.T, lab *lambdalab.Lab) {
 	for code, in := range map[string]*lambda.InvokeInput{
 		lambda.ErrCodeResourceNotFoundException:      {FunctionName: new("f"), Qualifier: new("absent")},
 		lambda.ErrCodeInvalidRequestContentException: {FunctionName: new("f"), Payload: []byte("{")},
-		lambda.ErrCodeRequestTooLargeException:       {FunctionName: new("f"), Payload: large},
+		"RequestEntityTooLargeException":             {FunctionName: new("f"), Payload: large},
 	} {
 		_, err := lab.Lambda.Invoke(in)
 		assert.ErrorContains(t, err, code)

@@ -71,7 +71,7 @@ func retries(t *testing.T, s *site) {
 
 	tooLarge := fmt.Appendf(nil, "%q", strings.Repeat("x", 1<<20))
 	_, err := s.Lambda.Invoke(&lambda.InvokeInput{FunctionName: &arn, InvocationType: new("Event"), Payload: tooLarge})
-	assert.ErrorContains(t, err, lambda.ErrCodeRequestTooLargeException)
+	assert.ErrorContains(t, err, "RequestEntityTooLargeException")
 }
 
 // destinations follows one event to a function, an event bus and the first function again, and another to S3 and SNS.

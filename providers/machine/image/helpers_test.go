@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -49,5 +50,28 @@ func TestCfnInit(t *testing.T) {
 		got, err := os.ReadFile(filepath.Join(root, name))
 		require.NoError(t, err)
 		assert.Equal(t, want, string(got), name)
+	}
+}
+
+func TestAmazonLinuxUnit_Families(t *testing.T) {
+	const yum = "ln -s spinifex-yum /usr/bin/yum\nln -s spinifex-yum /usr/bin/dnf\n"
+	commands := regexp.MustCompile(`ExecStart=-/bin/sh -c '([^']+)'`)
+	var script strings.Builder
+	for _, match := range commands.FindAllStringSubmatch(guestFile("spinifex-yum.service"), -1) {
+		script.WriteString(match[1] + " || true\n")
+	}
+	const fakes = `
+		spinifex-instance() { echo "$0"; }
+		ln() { echo ln "$@"; }
+		mkdir() { echo mkdir "$@"; }
+	`
+	for family, want := range map[string]string{
+		"ubuntu-24.04":  "",
+		"al2023":        yum,
+		"ecs-optimized": yum + "mkdir -p /etc/ecs\n",
+	} {
+		out, err := exec.CommandContext(t.Context(), "bash", "-c", fakes+script.String(), family).Output()
+		require.NoError(t, err)
+		assert.Equal(t, want, string(out), family)
 	}
 }

@@ -81,6 +81,7 @@ func TestDecode_Errors(t *testing.T) {
 		"open bracket":           {"A:\n  B: [a, HERE\n  C: 1\n", "expected ','"},
 		"two tags":               {"A:\n  B: !Base64 !Sub HERE\n", "only one short tag"},
 		"unknown tag":            {"A:\n  B: !Reff HERE\n", "unknown tag !Reff (at /A/B"},
+		"tag of Rain":            {"A:\n  B: !Rain::Embed HERE\n", "rain pkg"},
 		"unknown anchor":         {"A:\n  B: *HERE\n  C: 1\n", "unknown anchor"},
 		"recursive anchor":       {"A: &a\n  HERE: *a\n", "contains itself"},
 		"duplicate key":          {"A:\n  B: 1\n  B: HERE\n", "first defined on line 2 (at /A/B"},

@@ -57,6 +57,10 @@ func (r *yamlReader) value(node *yaml.Node, depth int) (value any, lines positio
 	if err != nil || !tagged || name == "" || name[0] == '!' {
 		return value, lines, err
 	}
+	if strings.HasPrefix(name, "Rain::") {
+		const message = "YAML not well-formed: unknown tag %s. Expand the template with `rain pkg` first"
+		return nil, lines, onLine(formatError(message, node.Tag), node.Line)
+	}
 	if name != "Ref" && name != "Condition" {
 		name = "Fn::" + name
 	}

@@ -32,7 +32,13 @@ func knowsArchitecture() bool { return runtime.GOARCH == "amd64" }
 
 func checkInstance(r *resource) { checkLaunch(r, "") }
 
-func checkLaunchTemplate(r *resource) { checkLaunch(r, "LaunchTemplateData.") }
+func checkLaunchTemplate(r *resource) {
+	const path = "LaunchTemplateData.InstanceRequirements"
+	if len(mapping.Object(mapping.Get(r.Properties["LaunchTemplateData"], "InstanceRequirements"))) > 0 {
+		r.warn(path, "Instances cannot launch: InstanceRequirements is not supported. Name an InstanceType.")
+	}
+	checkLaunch(r, "LaunchTemplateData.")
+}
 
 func checkLaunch(r *resource, prefix string) {
 	image := r.text(prefix + "ImageId")
@@ -80,7 +86,17 @@ func checkArchitecture(r *resource, path, architecture string) {
 }
 
 func checkScalingGroup(r *resource) {
-	const path = "MixedInstancesPolicy.LaunchTemplate.Overrides.InstanceType"
+	const overrides = "MixedInstancesPolicy.LaunchTemplate.Overrides"
+	for i, override := range valuesAt(r.Properties, overrides) {
+		if len(mapping.Object(mapping.Get(override, "InstanceRequirements"))) > 0 {
+			r.fail(overrides, "Property %s.InstanceRequirements is not supported. Name an InstanceType.", overrides)
+		}
+		weight := strings.Join(textsAt(override, "WeightedCapacity"), "")
+		if i == 0 && known(weight) && weight != "" && weight != "1" {
+			r.fail(overrides, "Property %s.WeightedCapacity must be 1 in the first override.", overrides)
+		}
+	}
+	const path = overrides + ".InstanceType"
 	if types := r.texts(path); len(types) > 0 {
 		checkInstanceType(r, path, types[0]) // the others have no effect
 	}

@@ -71,3 +71,37 @@ func knownPart(value any) any {
 	}
 	return value
 }
+
+// rejectedValues has, by type and property, the values that AWS's schemas allow and this cloud's services reject.
+func rejectedValues() map[string]map[string][]string {
+	return map[string]map[string][]string{
+		"AWS::AutoScaling::AutoScalingGroup": {
+			"AvailabilityZoneImpairmentPolicy.ZonalShiftEnabled": {"true"},
+			"CapacityReservationSpecification.CapacityReservationPreference": {
+				"capacity-reservations-first", "capacity-reservations-only", "none",
+			},
+			"DesiredCapacityType": {"memory-mib", "vcpu"},
+			"InstanceLifecyclePolicy.RetentionTriggers.TerminateHookAbandon": {"retain"},
+		},
+		"AWS::DynamoDB::Table": {"ImportSourceSpecification.InputFormat": {"ION"}},
+		"AWS::EC2::FlowLog": {
+			"DestinationOptions.FileFormat": {"parquet"},
+			"LogDestinationType":            {"kinesis-data-firehose"},
+			"ResourceType":                  {"RegionalNatGateway", "TransitGateway", "TransitGatewayAttachment"},
+		},
+		"AWS::EC2::VPCEndpoint": {"DnsOptions.DnsRecordIpType": {"dualstack", "ipv6"}},
+		"AWS::Logs::LogGroup":   {"LogGroupClass": {"DELIVERY"}},
+		"AWS::Pipes::Pipe":      {"LogConfiguration.S3LogDestination.OutputFormat": {"plain", "w3c"}},
+	}
+}
+
+func checkRejectedValues(r *resource) {
+	rejected := rejectedValues()[r.Type]
+	for _, path := range sortedKeys(rejected) {
+		for _, value := range rejected[path] {
+			if r.text(path) == value {
+				r.fail(path, "Property %s does not support the value %s.", path, value)
+			}
+		}
+	}
+}

@@ -103,6 +103,7 @@ func (c *Cloud) Check(in Input) Result {
 		if rule := rules[strings.TrimPrefix(r.Type, "AWS::")]; rule != nil {
 			rule(r)
 		}
+		checkRejectedValues(r)
 		if !r.rejected && len(s.result.Problems) == problems {
 			checkRequest(r)
 		}

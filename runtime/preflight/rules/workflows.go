@@ -40,6 +40,11 @@ func checkStateMachine(r *resource) {
 			return nil
 		}
 		diagnostics := r.tasks().CheckTask(task)
+		service := task.Resource.Service
+		callsModel := service == "bedrockruntime" || service == "bedrock" && task.Resource.Action == "invokeModel"
+		if callsModel {
+			r.warn(path, "A task calls Bedrock, which has only the models that the operator has added.")
+		}
 		for _, d := range diagnostics {
 			aboutTasks[d.Message] = true
 		}

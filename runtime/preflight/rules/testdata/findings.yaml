@@ -327,6 +327,13 @@ Resources:
       DefinitionString: !Sub |
         {"StartAt": "A", "TimeoutSeconds": ${Open}, "States": {
           "A": {"Type": "Task", "Resource": "arn:${AWS::Partition}:states:::glue:startJobRun", "End": true}}}
+  ModelTask: # warning: only the models
+    Type: AWS::StepFunctions::StateMachine
+    Properties:
+      Definition:
+        StartAt: A
+        States:
+          A: {Type: Task, Resource: "arn:aws:states:::bedrock:invokeModel", Parameters: {ModelId: a.b, Body: {}}, End: true}
   DistributedMap: # problem: Distributed Map
     Type: AWS::StepFunctions::StateMachine
     Properties:
@@ -352,3 +359,23 @@ Resources:
       Source: !Sub arn:aws:dynamodb:us-east-1:${AWS::AccountId}:table/${Open}
       Enrichment: !Sub arn:aws:events:us-east-1:${AWS::AccountId}:api-destination/${Open}
       Target: !Sub arn:aws:firehose:us-east-1:${AWS::AccountId}:deliverystream/${Open}
+  GroupByAttributes: # problem: InstanceRequirements
+    Type: AWS::AutoScaling::AutoScalingGroup
+    Properties:
+      MixedInstancesPolicy: {LaunchTemplate: {Overrides: [{InstanceRequirements: {VCpuCount: {Min: 2}}}]}}
+  WeightedGroup: # problem: WeightedCapacity
+    Type: AWS::AutoScaling::AutoScalingGroup
+    Properties:
+      MixedInstancesPolicy: {LaunchTemplate: {Overrides: [{WeightedCapacity: 2}]}}
+  ZonalShift: # problem: ZonalShiftEnabled does not support the value true
+    Type: AWS::AutoScaling::AutoScalingGroup
+    Properties:
+      AvailabilityZoneImpairmentPolicy: {ZonalShiftEnabled: true}
+      DesiredCapacityType: units
+  TemplateByAttributes: # warning: InstanceRequirements
+    Type: AWS::EC2::LaunchTemplate
+    Properties:
+      LaunchTemplateData: {InstanceRequirements: {VCpuCount: {Min: 2}, MemoryMiB: {Min: 512}}}
+  ParquetFlowLog: # problem: FileFormat does not support the value parquet
+    Type: AWS::EC2::FlowLog
+    Properties: {ResourceType: VPC, LogDestinationType: !Ref Open, DestinationOptions: {FileFormat: parquet}}

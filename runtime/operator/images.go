@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -15,7 +14,6 @@ import (
 	"github.com/mulgadc/spinifex/domains/ec2"
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
-	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
@@ -105,14 +103,10 @@ func AddImage(ctx context.Context, cfg *config.Config, conn *messaging.Conn, r I
 	if err != nil {
 		return nil, err
 	}
-	added, err := withCatalog(ctx, cfg, conn, func(ctx context.Context, c *ec2.Catalog) (*Image, error) {
+	// After an error the blob is left to the sweep: even a duplicate name may be that of this very write.
+	return withCatalog(ctx, cfg, conn, func(ctx context.Context, c *ec2.Catalog) (*Image, error) {
 		return c.Add(ctx, r.NewImage, content)
 	})
-	// Delete the blob only after a definite rejection: after any other error the record may have been written.
-	if apiErr, ok := errors.AsType[*aws.Error](err); ok && apiErr.Code == "InvalidAMIName.Duplicate" {
-		err = errors.Join(err, blobs.Delete(ctx, content.Blob))
-	}
-	return added, err
 }
 
 // upload stores the image's content and derives the request's remaining fields from it.

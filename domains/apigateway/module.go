@@ -99,7 +99,7 @@ func (s *Service) Hosted() hosted.Service {
 		Forward:      s.forward,
 		FindKey:      s.keyOfRequest,
 		CountUsage:   s.countUsage,
-		Transport:    s.host.Outbound.Transport(nil),
+		Transport:    s.host.Outbound.ForwardingTransport(),
 		Links:        s.newLinkTransport().RoundTrip,
 		Tokens:       oidc.New(oidc.Options{Guard: s.host.Outbound}),
 		AccessLog:    accessLogs.Add,

@@ -54,6 +54,16 @@ func TestQuotas_CountTheRecordsThatTheirOperationsCreate(t *testing.T) {
 	assert.Equal(t, counted, charged)
 }
 
+func TestQuotas_ListedInServiceQuotas(t *testing.T) {
+	var listed []string
+	for _, quota := range Module().Quotas {
+		if quota.Service == "apigateway" && quota.Code != "" {
+			listed = append(listed, quota.Dimension)
+		}
+	}
+	assert.ElementsMatch(t, []string{domainQuota, linkQuota, planQuota}, listed)
+}
+
 func TestQuotas_ErrorCodeOfEachAPI(t *testing.T) {
 	for _, d := range quotas() {
 		want := conflict

@@ -100,9 +100,12 @@ func collections() []collection {
 
 func quotas() []resource.Descriptor {
 	type refusal func(plural string, limit int) *aws.Error
+	// AWS publishes codes only for the quotas that it can raise.
+	codes := map[string]string{domainQuota: "L-A93447B8", linkQuota: "L-608BDCD4", planQuota: "L-E8693075"}
 	quota := func(kind, dimension, title, plural string, limit int64, exceeded refusal) resource.Descriptor {
 		return resource.Descriptor{Service: signingName, Name: kind, Kind: kind, Quota: &resource.Quota{
 			Dimension: dimension,
+			Code:      codes[dimension],
 			Title:     title,
 			Default:   limit,
 			Bucket:    Bucket,

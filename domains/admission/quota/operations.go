@@ -63,6 +63,8 @@ func quotaARN(call *aws.Call, service, code string) string {
 // serviceName is AWS's name of a service by its code in Service Quotas.
 func serviceName(code string) string {
 	switch code {
+	case "apigateway":
+		return "Amazon API Gateway"
 	case "bedrock":
 		return "Amazon Bedrock"
 	case "ebs":

@@ -45,6 +45,9 @@ func (p *Pipeline) facts(
 	ctx context.Context, call *aws.Call, service string, query *aws.ResolveInput,
 ) (*aws.Facts, error) {
 	r := p.services.resolvers[service]
+	if r == nil {
+		return nil, fmt.Errorf("ingress: a plan of %s has Refs, so one of its operations must set Refs too", service)
+	}
 	op, inProcess := p.services.bySigning[service][0].ops[aws.OpResolveResource]
 	if inProcess {
 		var cancel context.CancelFunc

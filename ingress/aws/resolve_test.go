@@ -118,3 +118,19 @@ func TestFacts_DaemonsWithoutResolver(t *testing.T) {
 	_, err = p.facts(t.Context(), call, "secretsmanager", query)
 	assert.Equal(t, "ServiceUnavailable", codeOf(err), "a policy is never skipped")
 }
+
+func TestAuthorizeRefs_ServiceWithoutResolver(t *testing.T) {
+	op := aws.NewOperation("secretsmanager", api.OpDescribeSecret, false, nil,
+		func(context.Context, *aws.Call, *api.DescribeSecretRequest) (*api.DescribeSecretResponse, error) {
+			return &api.DescribeSecretResponse{}, nil
+		})
+	p, err := newPipeline(Options{
+		Operations: []aws.Operation{op},
+		Dispatcher: dispatcherFunc(nil),
+		Log:        slog.New(slog.DiscardHandler),
+	})
+	require.NoError(t, err)
+	x := &exchange{call: &aws.Call{Account: ownAccount}, op: &op}
+	_, err = p.authorizeRefs(t.Context(), x, &aws.Authorization{}, []aws.Ref{{Type: "secret", Name: "db"}})
+	assert.ErrorContains(t, err, "must set Refs")
+}

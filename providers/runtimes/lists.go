@@ -16,8 +16,6 @@ import (
 	"github.com/mulgadc/spinifex/foundation/lazyregexp"
 )
 
-const streamsClient = "node_modules/@aws-sdk/client-dynamodb-streams"
-
 var (
 	listHeader = regexp.MustCompile(`^# .* on (\d{4}-\d\d-\d\d)\.\n`)
 	pinLine    = lazyregexp.New(
@@ -32,7 +30,7 @@ type selection struct {
 	// pinned is the date of the oldest list.
 	pinned time.Time
 	key    string
-	// earlierKey is the key without streamsClient, which release 8aa7bf09 lacks.
+	// earlierKey is the key without the packages that release 0.3 lacks.
 	earlierKey string
 }
 
@@ -59,11 +57,16 @@ func selectPins(dir, name string) (s selection, _ error) {
 		}
 	}
 	s.key = keyOf(name, s.pins)
-	isAdded := func(p pin) bool { return p.target == streamsClient }
 	if slices.ContainsFunc(s.pins, isAdded) {
 		s.earlierKey = keyOf(name, slices.DeleteFunc(slices.Clone(s.pins), isAdded))
 	}
 	return s, nil
+}
+
+// isAdded reports whether a package was added after release 0.3.
+func isAdded(p pin) bool {
+	added := []string{"client-api-gateway", "client-dynamodb-streams", "client-pipes", "middleware-sdk-api-gateway"}
+	return slices.Contains(added, strings.TrimPrefix(p.target, "node_modules/@aws-sdk/"))
 }
 
 // readList returns an operator's list, or nil if the directory does not have it.

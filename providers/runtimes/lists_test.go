@@ -55,12 +55,13 @@ func TestDescribe_OperatorsLists(t *testing.T) {
 	}
 }
 
-func TestPins_NodeHasDynamoDBPackages(t *testing.T) {
+func TestPins_NodeHasServiceClients(t *testing.T) {
 	var targets []string
 	for _, p := range readPins(nodejs) {
 		targets = append(targets, strings.TrimPrefix(p.target, "node_modules/@aws-sdk/"))
 	}
 	assert.Subset(t, targets, []string{"client-dynamodb", "client-dynamodb-streams", "lib-dynamodb", "util-dynamodb"})
+	assert.Subset(t, targets, []string{"client-pipes", "client-api-gateway", "middleware-sdk-api-gateway"})
 }
 
 func TestGetOn_KeepsPreparedBuildOfEarlierRelease(t *testing.T) {

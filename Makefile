@@ -5,12 +5,13 @@ SHELL       := bash
 .DEFAULT_GOAL := help
 .DELETE_ON_ERROR:
 .PHONY: help run build package console engines kine check test integration e2e race lint stack-clients fuzz soak \
-	functions-image mutants bench generate fmt go-present
+	release audit audit-console functions-image mutants bench generate fmt go-present
 
 export GO ?= go
 ARGS     ?=
 OUT      ?=
 FUZZTIME ?= 30s
+VULNDB   ?= https://vuln.go.dev
 # "make check" looks at the changes since this commit: by default the uncommitted ones, or else the last commit.
 BASE     ?= $(if $(shell git status --porcelain),HEAD,HEAD~1)
 RELEASED := CGO_ENABLED=0 $(GO)
@@ -43,6 +44,16 @@ build: go-present ## Build bin/spinifex, one static binary
 package: build ## Build a Debian package, an rpm, a tarball and a container image into dist/
 	@rm -f dist/spinifex_*
 	@scripts/package bin/spinifex dist
+
+release: go-present ## Build reproducible packages of this commit for amd64 and arm64 into dist/release
+	@scripts/with-pinned-go scripts/release
+
+audit: go-present ## Check Go and the Go modules for known vulnerabilities (VULNDB=directory or URL)
+	@scripts/with-pinned-go go run ./internal/vulnaudit "$(VULNDB)"
+
+audit-console: ## Check the console's bundled npm packages against the registry's advisories
+	@command -v npm >/dev/null || scripts/apt-install node
+	cd console && npm audit --omit=dev --package-lock-only
 
 functions-image: build ## Build the container image with Lambda runtimes, for spinifex dev, into dist/
 	@scripts/functions-image bin/spinifex dist/spinifex-functions.image.tar $(RUNTIMES)

@@ -28,6 +28,24 @@ const validNavigation: Plugin = {
   },
 }
 
+/** Collects the notices that Vite's licenses.txt omits, such as the licences of Cloudscape's fonts. */
+const notices: Plugin = {
+  name: 'notices',
+  generateBundle(_, bundle) {
+    const modules = Object.values(bundle).flatMap(file => (file.type === 'chunk' ? file.moduleIds : []))
+    const packages = new Set(modules.flatMap(id => id.match(/^\/.*\/node_modules\/(?:@[^/]+\/)?[^/]+/) ?? []))
+    let source = '# Notices\n'
+    for (const directory of [...packages].sort()) {
+      const read = (file: string) => readFileSync(`${directory}/${file}`, 'utf8').trim()
+      const manifest = JSON.parse(read('package.json')) as { name: string; version: string; license: string }
+      const files = readdirSync(directory).filter(file => /^(notice|third.?party)/i.test(file))
+      const text = files.sort().map(read).join('\n\n')
+      if (text) source += `\n## ${manifest.name} - ${manifest.version} (${manifest.license})\n\n${text}\n`
+    }
+    this.emitFile({ type: 'asset', fileName: 'notices.txt', source })
+  },
+}
+
 /** Records what was built, so that a Go test can tell a stale dist without Node.js. */
 const digest: Plugin = {
   name: 'digest',
@@ -43,7 +61,7 @@ const digest: Plugin = {
 
 export default defineConfig({
   base: '/console/',
-  plugins: [fonts, validNavigation, digest],
+  plugins: [fonts, validNavigation, notices, digest],
   build: {
     assetsInlineLimit: 0,
     chunkSizeWarningLimit: 1024,

@@ -2,11 +2,11 @@
 name: spinifex
 arch: ${ARCH}
 version: ${VERSION}
+release: ${REVISION}
 version_schema: none
 section: admin
 priority: optional
 maintainer: The Spinifex authors
-homepage: https://github.com/mulgadc/spinifex
 license: Apache-2.0
 description: |
   AWS-compatible private cloud in one binary
@@ -32,6 +32,8 @@ scripts:
 deb:
   scripts:
     templates: packaging/templates
+rpm:
+  buildhost: localhost # the default is the name of the machine, which is not reproducible
 overrides:
   deb:
     depends: [debconf | debconf-2.0, passwd]

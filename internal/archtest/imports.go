@@ -185,6 +185,8 @@ var importRules = []importRule{
 		From: "internal/tablelab", Allow: []string{"internal/...", "foundation/state/logowner"},
 		Why: "it uses the product from outside, and must know which log has an account",
 	},
+	{From: "internal/sbom", Why: "it inspects binaries and their sources from outside"},
+	{From: "internal/vulnaudit", Why: "it inspects the modules from outside"},
 	{From: "internal/ociimage", Why: "it packs a binary and no more"},
 	{
 		From: "internal/machinelab", Allow: []string{"internal/...", "domains/machines/machinesapi", "providers/machine/appliance"},
@@ -333,8 +335,10 @@ var externalRules = []externalRule{
 	{Path: "github.com/spf13/cobra", Only: []string{"cmd/..."}, Why: "commands are built in cmd"},
 	{
 		Path: "github.com/pelletier/go-toml", Tests: true,
-		Only: []string{"foundation/config", "domains/eks/worker/userdata", suitePackage},
-		Why:  "configuration is read in one place; Bottlerocket's user data and test suites are TOML too",
+		Only: []string{
+			"foundation/config", "domains/eks/worker/userdata", suitePackage, "internal/sbom", "internal/vulnaudit",
+		},
+		Why: "configuration is read in one place; Bottlerocket's user data, test suites and release lists are TOML too",
 	},
 	{Path: "go.opentelemetry.io/otel/sdk", Only: []string{"foundation/telemetry"}, Tests: true, Why: "the SDK is set up in one place, the API used everywhere"},
 	{

@@ -96,7 +96,7 @@ func Load(fsys fs.FS) (*Tree, error) {
 // outside reports whether a directory holds nothing of ours: version control, built things.
 func outside(dir string) bool {
 	switch dir {
-	case ".git", ".tools", "bin", "coverage", "console/dist":
+	case ".git", ".tools", "bin", "dist", "coverage", "console/dist":
 		return true
 	}
 	return path.Base(dir) == "node_modules"

@@ -5,10 +5,11 @@ package main
 import (
 	"archive/tar"
 	"bytes"
+	"debug/buildinfo"
 	"fmt"
 	"io"
 	"os"
-	"runtime"
+	"path/filepath"
 	"time"
 
 	"github.com/google/go-containerregistry/pkg/name"
@@ -19,17 +20,21 @@ import (
 )
 
 func main() {
-	if len(os.Args) < 3 {
-		fmt.Fprintln(os.Stderr, "usage: ociimage BINARY ARCHIVE [LAYER...]")
+	if len(os.Args) < 4 {
+		fmt.Fprintln(os.Stderr, "usage: ociimage BINARY DOCS-DIRECTORY ARCHIVE [LAYER...]")
 		os.Exit(2)
 	}
-	if err := write(os.Args[1], os.Args[2], os.Args[3:]); err != nil {
+	if err := write(os.Args[1], os.Args[2], os.Args[3], os.Args[4:]); err != nil {
 		fmt.Fprintln(os.Stderr, "ociimage:", err)
 		os.Exit(1)
 	}
 }
 
-func write(binary, archive string, lowerLayers []string) error {
+func write(binary, docs, archive string, lowerLayers []string) error {
+	arch, err := architecture(binary)
+	if err != nil {
+		return err
+	}
 	var layers []v1.Layer
 	for _, file := range lowerLayers {
 		layer, err := tarball.LayerFromFile(file, tarball.WithCompressedCaching)
@@ -38,7 +43,7 @@ func write(binary, archive string, lowerLayers []string) error {
 		}
 		layers = append(layers, layer)
 	}
-	top, err := rootLayer(binary)
+	top, err := rootLayer(binary, docs)
 	if err != nil {
 		return err
 	}
@@ -49,7 +54,7 @@ func write(binary, archive string, lowerLayers []string) error {
 		config.Env = append(config.Env, "XDG_CACHE_HOME=/var/cache")
 	}
 	image, err := mutate.ConfigFile(empty.Image, &v1.ConfigFile{
-		OS: "linux", Architecture: runtime.GOARCH, RootFS: v1.RootFS{Type: "layers"}, Config: config,
+		OS: "linux", Architecture: arch, RootFS: v1.RootFS{Type: "layers"}, Config: config,
 	})
 	if err == nil {
 		image, err = mutate.AppendLayers(image, append(layers, top)...)
@@ -80,8 +85,34 @@ func baseConfig() v1.Config {
 	}
 }
 
-func rootLayer(binary string) (v1.Layer, error) {
-	program, err := os.ReadFile(binary)
+func architecture(binary string) (string, error) {
+	info, err := buildinfo.ReadFile(binary)
+	if err != nil {
+		return "", err
+	}
+	for _, setting := range info.Settings {
+		if setting.Key == "GOARCH" {
+			return setting.Value, nil
+		}
+	}
+	return "", fmt.Errorf("%s does not record its architecture", binary)
+}
+
+func addFile(w *tar.Writer, source, target string, mode int64) error {
+	content, err := os.ReadFile(source)
+	if err != nil {
+		return err
+	}
+	if err := w.WriteHeader(&tar.Header{Name: target, Mode: mode, Size: int64(len(content))}); err != nil {
+		return err
+	}
+	_, err = w.Write(content)
+	return err
+}
+
+func rootLayer(binary, docs string) (v1.Layer, error) {
+	const docsTarget = "usr/share/doc/spinifex/"
+	entries, err := os.ReadDir(docs)
 	if err != nil {
 		return nil, err
 	}
@@ -89,14 +120,19 @@ func rootLayer(binary string) (v1.Layer, error) {
 	w := tar.NewWriter(&files)
 	for _, h := range []tar.Header{
 		{Name: "tmp/", Mode: 0o1777}, {Name: "usr/", Mode: 0o755}, {Name: "usr/bin/", Mode: 0o755},
-		{Name: "usr/bin/spinifex", Mode: 0o755, Size: int64(len(program))},
+		{Name: "usr/share/", Mode: 0o755}, {Name: "usr/share/doc/", Mode: 0o755}, {Name: docsTarget, Mode: 0o755},
 	} {
 		if err := w.WriteHeader(&h); err != nil {
 			return nil, err
 		}
 	}
-	if _, err := w.Write(program); err != nil {
+	if err := addFile(w, binary, "usr/bin/spinifex", 0o755); err != nil {
 		return nil, err
+	}
+	for _, entry := range entries {
+		if err := addFile(w, filepath.Join(docs, entry.Name()), docsTarget+entry.Name(), 0o644); err != nil {
+			return nil, err
+		}
 	}
 	if err := w.Close(); err != nil {
 		return nil, err

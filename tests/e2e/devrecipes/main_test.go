@@ -50,7 +50,8 @@ func download(ctx context.Context, dir string) error {
 			"npm ci --prefix examples/testing/vitest")
 	}
 	if *images {
-		script = append(script, `go run ./internal/ociimage "$1/spinifex" "$1/plain.tar"`,
+		script = append(script, `go run ./internal/sbom test "$1/docs" "$1/spinifex"`,
+			`go run ./internal/ociimage "$1/spinifex" "$1/docs" "$1/plain.tar"`,
 			`scripts/functions-image "$1/spinifex" "$1/functions.tar" python3.13`)
 	}
 	script = append(script, "chown -hR 65534:65534 .tools/dev-cache")

@@ -1,18 +1,23 @@
-# Packages this commit, built by "go install" from the clone as a git URL, and the last release.
+# Collects what the other scripts install: this release's files, a binary from "go install", and the last release.
 set -euxo pipefail
-module=github.com/mulgadc/spinifex
-git init -q --bare origin.git
-git -C "$CLONE" push -q "$PWD/origin.git" HEAD:refs/heads/main
-git -C origin.git symbolic-ref HEAD refs/heads/main
-export CGO_ENABLED=0 GOPRIVATE=$module GIT_ALLOW_PROTOCOL=file GIT_CONFIG_COUNT=1 \
-  GIT_CONFIG_KEY_0="url.file://$PWD/origin.git.insteadOf" GIT_CONFIG_VALUE_0=https://$module
-GOBIN=$PWD/new go install -ldflags=-s "$module/cmd/spinifex@$(git -C "$CLONE" rev-parse HEAD)"
-"$CLONE/scripts/package" new/spinifex new/dist
+export CGO_ENABLED=0
+mkdir -p new/dist
+cp "$CLONE"/.tools/release/*_"$(go env GOHOSTARCH)".* new/dist
 
-git clone -q origin.git old
-git -C old checkout -q "$LAST_RELEASE"
-go -C old build -trimpath -ldflags=-s ./cmd/spinifex
-old/scripts/package old/spinifex old/dist
+git clone -q "file://$CLONE" clone
+git -C clone checkout -q "$(<"$CLONE/.tools/release.commit")"
+# Stamping the commit is Go's default, which this machine's settings may have turned off.
+GOBIN=$PWD/new/bin go -C clone install -buildvcs=auto ./cmd/spinifex
+printf 'v%s+g%.8s\n' "$(<clone/cmd/spinifex/VERSION)" "$(git -C clone rev-parse HEAD)" >version.doc
 
+git -C clone checkout -q "$LAST_RELEASE"
+go -C clone build -trimpath -ldflags=-s ./cmd/spinifex
+clone/scripts/package clone/spinifex old/dist
+rm -rf clone
+
+dpkg --compare-versions "$(dpkg-deb -f new/dist/*.deb Version)" gt "$(dpkg-deb -f old/dist/*.deb Version)"
+rpm_version() { rpm -qp --queryformat '%{EVR}' "$1"/dist/*.rpm; }
+test "$(rpm --eval "%{lua: print(rpm.vercmp('$(rpm_version new)', '$(rpm_version old)'))}")" = 1
 rpm -qlp new/dist/*.rpm | grep -x /usr/bin/spinifex
+rpm -qlp new/dist/*.rpm | grep -x /usr/share/doc/spinifex/THIRD-PARTY-LICENSES
 rpm -qcp new/dist/*.rpm | grep -x /etc/spinifex/spinifex.toml

@@ -1,4 +1,5 @@
-# Boots a Debian made by debootstrap, without a network, and has it run guest.sh.
+# Usage: debian.sh SCRIPT
+# Boots a Debian made by debootstrap, without a network, and has it run the script.
 set -euxo pipefail
 base=$CLONE/.tools/debootstrap
 if [ ! -d "$base" ]; then
@@ -11,15 +12,16 @@ if [ ! -d "$base" ]; then
   rm -r "$base.part"/var/lib/apt/lists/* "$base.part"/var/cache/apt/archives/*.deb
   mv "$base.part" "$base"
 fi
+rm -rf root
 cp -a "$base" root
-cp --parents -r ./*.doc guest.sh old/dist new/dist root/srv
+cp --parents -r ./*.doc "$1" old/dist new/{bin,dist} root/srv
 cat >root/etc/systemd/system/guest.service <<UNIT
 [Unit]
 SuccessAction=poweroff
 FailureAction=poweroff
 [Service]
 WorkingDirectory=/srv
-ExecStart=/bin/bash guest.sh
+ExecStart=/bin/bash $1
 StandardOutput=file:/srv/log
 UNIT
 timeout 15m systemd-nspawn --quiet --directory root --private-network --register=no --keep-unit --console=passive \

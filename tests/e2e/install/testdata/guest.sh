@@ -51,4 +51,6 @@ test ! -e /var/lib/spinifex
 uncomment_settings
 systemctl restart spinifex
 session
+spinifex version | grep -F "spinifex $(<version.doc) "
+spinifex selftest --timeout 3m
 touch passed

@@ -19,9 +19,9 @@ const standardLibrary = "stdlib"
 
 // goPackage and goModule are the output of "go list".
 type goPackage struct {
-	ImportPath, Dir, Root string
-	Module                *goModule
-	EmbedFiles            []string
+	ImportPath, Dir string
+	Module          *goModule
+	EmbedFiles      []string
 }
 
 type goModule struct {
@@ -32,7 +32,7 @@ type goModule struct {
 
 // listPackages returns the packages that the program in a directory links.
 func listPackages(ctx context.Context, dir string, env []string) ([]goPackage, error) {
-	cmd := exec.CommandContext(ctx, "go", "-C", dir, "list", "-deps", "-json=ImportPath,Dir,Root,Module,EmbedFiles")
+	cmd := exec.CommandContext(ctx, "go", "-C", dir, "list", "-deps", "-json=ImportPath,Dir,Module,EmbedFiles")
 	cmd.Env = append(os.Environ(), env...)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
@@ -56,7 +56,9 @@ func goComponents(packages []goPackage, goVersion string) ([]component, error) {
 	for _, p := range packages {
 		m := p.Module
 		if m == nil {
-			m = &goModule{Path: standardLibrary, Version: strings.TrimPrefix(goVersion, "go"), Dir: p.Root}
+			// The field Root of "go list" is wrong for the packages that Go vendors.
+			root := strings.TrimSuffix(p.Dir, "/src/"+p.ImportPath)
+			m = &goModule{Path: standardLibrary, Version: strings.TrimPrefix(goVersion, "go"), Dir: root}
 		}
 		if m.Replace != nil {
 			m = m.Replace

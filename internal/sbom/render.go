@@ -22,7 +22,8 @@ func mergeComponents(programs ...program) []component {
 	return slices.SortedFunc(maps.Values(byURL), func(a, b component) int { return strings.Compare(a.purl, b.purl) })
 }
 
-const licensesPreface = `Spinifex contains the following third-party software and data. "stdlib" is Go's runtime and library.
+const licensesPreface = `Spinifex contains the following third-party software and data.
+"stdlib" is Go's runtime and library.
 The Go modules are unmodified. To get the source code of one, run: go mod download -json NAME@VERSION
 `
 

@@ -28,6 +28,11 @@ func TestComponents_OfTheProduct(t *testing.T) {
 	for _, text := range []string{"stdlib 1.26.1 (BSD-3-Clause)", "nats-server", "\nreact ", "OPEN FONT", "IBM Corp"} {
 		assert.True(t, strings.Contains(licenses, text), text)
 	}
+	for _, c := range modules {
+		for name := range c.texts {
+			assert.True(t, filepath.IsLocal(name), "%s depends on the machine's directories", name)
+		}
+	}
 	bom, err := renderBOM("1.2.3", programs)
 	require.NoError(t, err)
 	assert.Equal(t, 1, strings.Count(string(bom), `"purl": "pkg:npm/%40cloudscape-design/components@`))

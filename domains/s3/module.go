@@ -54,6 +54,9 @@ func Wire(host domainapi.Host, lease *kvsync.Lease, replicated bool) *Service {
 	options := index.Options{Replicated: replicated, Now: host.Clock.Now, Hold: host.Clock.Hold}
 	s := New(host, index.New(host.Bucket(index.Bucket), options))
 	s.lease = lease
+	if replicated {
+		s.overwrites.delay = overwriteDelay
+	}
 	s.sizes = index.NewSums(host.Bucket(index.Bucket))
 	s.quota = storageapi.NewGuard(host.Accounting, bytesQuota(), s.storedBy)
 	return s

@@ -25,9 +25,10 @@ type Service struct {
 	reads   openReads
 	decoded bucketCache
 
-	// sizes and quota are set by Wire.
-	sizes *btree.Sums
-	quota *storageapi.Guard
+	// overwrites, sizes and quota are set by Wire.
+	overwrites overwrites
+	sizes      *btree.Sums
+	quota      *storageapi.Guard
 	// hasRoom is set by RationDeliveries.
 	hasRoom func(account string, size int64) bool
 

@@ -3,6 +3,8 @@ package index
 import (
 	"context"
 	"errors"
+	"slices"
+	"time"
 
 	"github.com/mulgadc/spinifex/foundation/state/btree"
 )
@@ -80,6 +82,56 @@ func (x *Index) uploadedParts(ctx context.Context, bucket string, report func(..
 			return err
 		}
 		report(p)
+	}
+	return c.err
+}
+
+// UnusedSince returns the blobs that belong neither to an upload of a key nor to a version of it written since a time.
+func (x *Index) UnusedSince(
+	ctx context.Context, bucket, key string, since time.Time, blobs []string,
+) ([]string, error) {
+	unused := slices.Clone(blobs)
+	keep := func(parts ...Part) { unused = unusedBy(parts, unused) }
+	err := x.partsOfUploads(ctx, bucket, key, keep) // first, because Complete moves parts to a version
+	if err == nil {
+		err = x.partsOfVersions(ctx, bucket, key, since, keep)
+	}
+	if err != nil && !errors.Is(err, ErrNoBucket) {
+		return nil, err
+	}
+	return unused, nil
+}
+
+func (x *Index) partsOfUploads(ctx context.Context, bucket, key string, report func(...Part)) error {
+	c := x.scan(bucket, rowsOf(uploadRows, key))
+	for row, ok := c.next(ctx); ok; row, ok = c.next(ctx) {
+		if uploadOf(row.Key) == row.Key {
+			continue
+		}
+		p, err := decode[Part](row)
+		if err != nil {
+			return err
+		}
+		report(p)
+	}
+	return c.err
+}
+
+func (x *Index) partsOfVersions(ctx context.Context, bucket, key string, since time.Time, report func(...Part)) error {
+	c := x.scan(bucket, rowsOf(versionRows, key))
+	for row, ok := c.next(ctx); ok; row, ok = c.next(ctx) {
+		v, err := decodeVersion(row)
+		if err != nil || v.Modified.Before(since) {
+			return err
+		}
+		err = x.trees.View(ctx, bucket, func(tx *btree.Tx) error {
+			parts, err := readParts(tx, v)
+			report(parts...)
+			return err
+		})
+		if err != nil {
+			return err
+		}
 	}
 	return c.err
 }

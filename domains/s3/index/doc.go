@@ -22,7 +22,7 @@
 //
 // # Failures
 //
-// A write that fails with kvsync.ErrUnknownOutcome may have happened, so its blobs must be kept. After any other error
-// nothing has changed. A crash can leave the part rows of a finished upload and the pages of a dropped bucket; neither
-// is visible, and Blobs removes both.
+// If btree.MayHaveCommitted is true for the error of a write, its blobs must be kept. After any other error nothing has
+// changed. A crash can leave the part rows of a finished upload and the pages of a dropped bucket; neither is visible,
+// and Blobs removes both.
 package index

@@ -318,3 +318,18 @@ func TestMultipart_StoredDespiteRejection(t *testing.T) {
 	assert.Equal(t, []string{"blob of big"}, must(f.x.Complete(f.ctx, f.bucket, c)).Freed)
 	assert.Equal(t, map[string]bool{"1": true, "2": true}, f.named(f.x))
 }
+
+func TestUnusedSince(t *testing.T) {
+	f := newFixture(t, Options{PageSize: rowPerLeaf})
+	unused := func(age time.Duration) []string {
+		return must(f.x.UnusedSince(f.ctx, f.bucket, "big", time.Now().Add(-age), []string{"1", "other"}))
+	}
+	c := f.upload(inlineParts + 1)
+	assert.Equal(t, []string{"other"}, unused(time.Hour), "a part of an upload")
+	must(f.other.Complete(f.ctx, f.bucket, c))
+	f.put(Enabled, "big")
+	assert.Equal(t, []string{"other"}, unused(time.Hour), "a part of a noncurrent version")
+	assert.Len(t, unused(-time.Hour), 2, "older versions are not read")
+	require.NoError(t, f.other.Destroy(f.ctx, f.bucket))
+	assert.Len(t, unused(time.Hour), 2)
+}

@@ -13,6 +13,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/sqs/sqsapi"
 	"github.com/mulgadc/spinifex/foundation/cloudtime"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync/writecheck"
 )
 
 // IDPrefix starts the engine's IDs of all work queues.
@@ -60,6 +61,10 @@ func (w *Queues) Enqueue(ctx context.Context, queue string, items ...sqsapi.Item
 		messages[item.Account] = append(messages[item.Account], outgoing(item))
 	}
 	return sendAll(accounts, func(account string) error {
+		// The log's owner writes under its own context. It would accept what a wrong clock here has made due.
+		if err := writecheck.Err(ctx, ""); err != nil {
+			return fmt.Errorf("enqueue to %s: %w: %w", queue, sqsapi.ErrUnavailable, err)
+		}
 		for rest := messages[account]; len(rest) > 0; {
 			n := batchSize(rest)
 			if _, err := w.engine.Send(ctx, queueOf(queue, account), rest[:n]); err != nil {

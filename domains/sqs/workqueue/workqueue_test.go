@@ -16,6 +16,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/sqs/queuelog"
 	"github.com/mulgadc/spinifex/domains/sqs/queuelog/queuelogtest"
 	"github.com/mulgadc/spinifex/domains/sqs/sqsapi"
+	"github.com/mulgadc/spinifex/foundation/cloudtime"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
 )
 
@@ -121,4 +122,18 @@ func TestSendAll_ContinuesPastFullAccount(t *testing.T) {
 	})
 	assert.Equal(t, &sqsapi.FullError{Accounts: []string{"full"}}, err)
 	assert.Equal(t, []string{"other"}, sent)
+}
+
+func TestEnqueue_AfterClockStep(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newQueues(t, true) // its owner's clock is right
+		clock := cloudtime.New()
+		ctx := clock.Bind(t.Context(), cloudtime.Tolerance)
+		clock.Set(time.Now(), time.Now().Add(-time.Hour))
+		assert.ErrorIs(t, w.Enqueue(ctx, "test", sqsapi.Item{Account: "a"}), sqsapi.ErrUnavailable)
+		assert.Empty(t, w.engine.LocalStats())
+
+		clock.Set(time.Now(), time.Now())
+		assert.NoError(t, w.Enqueue(ctx, "test", sqsapi.Item{Account: "a"}))
+	})
 }

@@ -28,7 +28,7 @@ type syncProbe struct {
 
 // ProbeDisk measures Disk.SyncSeconds until ctx ends.
 func (n *NATSServer) ProbeDisk(ctx context.Context) error {
-	path := filepath.Join(n.reserve.dir, "nats", "probe")
+	path := filepath.Join(n.reserve.dir, "nats", "sync-probe") // diskTakesWrites removes "probe"
 	for {
 		n.probe.measure(func() error { return overwriteBlock(path) })
 		if err := retry.Sleep(ctx, cadence.Wait(syncProbeInterval)); err != nil {

@@ -86,9 +86,9 @@ func (p *process) watchDisks(ctx context.Context) error {
 	previous := &status.ClusterStatus{}
 	for {
 		status, err := p.pollDisks(ctx, previous)
+		p.slowDisk.Store(err == nil && p.disks.local != nil && status.IsSlowDisk(p.cfg.Node.Name, p.disks.local()))
 		if err == nil {
 			previous = status
-			p.slowDisk.Store(p.disks.local != nil && status.IsSlowDisk(p.cfg.Node.Name, p.disks.local()))
 			p.disks.full.Store(status.RejectsNewData())
 			p.disks.polled.Store(status.DecidingDisk())
 			p.disks.nodesDown.Store(int64(len(status.Down)))

@@ -96,10 +96,10 @@ func Load(fsys fs.FS) (*Tree, error) {
 // outside reports whether a directory holds nothing of ours: version control, built things.
 func outside(dir string) bool {
 	switch dir {
-	case ".git", ".tools", "bin", "dist", "coverage", "console/dist":
+	case ".git", "bin", "dist", "coverage", "console/dist":
 		return true
 	}
-	return path.Base(dir) == "node_modules"
+	return path.Base(dir) == "node_modules" || path.Base(dir) == ".tools"
 }
 
 func (t *Tree) add(fsys fs.FS, name string) error {

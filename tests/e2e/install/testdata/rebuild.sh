@@ -9,5 +9,5 @@ cd second
 git checkout -q "$(<"$CLONE/.tools/release.commit")"
 git tag --force --no-sign "v$(<cmd/spinifex/VERSION)"
 echo 'ignored by git, but not by go:embed' >console/dist/stray.out
-make release
+GOGC=400 make release # less garbage collection shortens the cold build
 diff -r "$CLONE/.tools/release" dist/release

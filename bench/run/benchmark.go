@@ -11,8 +11,8 @@ import (
 type baseline int
 
 const (
-	// releaseBinary starts the release's binary in place of this tree's.
-	releaseBinary baseline = iota
+	// The zero value starts the release's binary in place of this tree's.
+	_ baseline = iota
 	// releaseSource compiles a benchmark of libraries in the release's source tree.
 	releaseSource
 	notInRelease

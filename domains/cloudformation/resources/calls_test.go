@@ -2,6 +2,7 @@ package resources_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"testing"
@@ -91,4 +92,36 @@ func TestKey_ResumeNeedsNoPermissionOnKey(t *testing.T) {
 	r.Resumed = true
 	require.NoError(t, resources.Handlers()["AWS::KMS::Key"].Create(t.Context(), r))
 	assert.Equal(t, map[string]any{"KeyId": "found", "Arn": "arn:key/found"}, r.State.Attributes)
+}
+
+func TestQueue_RemovedFIFOSettings(t *testing.T) {
+	const (
+		perGroup = `{"DeduplicationScope":"messageGroup","FifoThroughputLimit":"perMessageGroupId"}`
+		perQueue = `{"DeduplicationScope":"queue","FifoThroughputLimit":"perQueue"}`
+	)
+	for name, c := range map[string]struct {
+		previous, next, want string
+		rollback             bool
+	}{
+		"kept":              {previous: perGroup, next: `{}`},
+		"another change":    {previous: perGroup, next: `{"DelaySeconds":1}`, want: `{"DelaySeconds":"1"}`},
+		"another removal":   {previous: `{"DelaySeconds":1}`, next: `{}`, want: `{"DelaySeconds":"0"}`},
+		"conflicting scope": {previous: perGroup, next: `{"DeduplicationScope":"queue"}`, want: perQueue},
+		"rollback":          {previous: perGroup, next: `{}`, want: perQueue, rollback: true},
+	} {
+		var sent string
+		r := newRequest(c.next, func(operation string, in any) (any, error) {
+			if operation == "SetQueueAttributes" {
+				text, err := json.Marshal(mapping.Get(in, "Attributes"))
+				require.NoError(t, err)
+				sent = string(text)
+			}
+			return mapping.Args{}, nil
+		})
+		r.State.PhysicalID = "url"
+		r.Previous = mapping.Document(c.previous)
+		r.RollingBack = c.rollback
+		require.NoError(t, resources.Handlers()["AWS::SQS::Queue"].Update(t.Context(), r), name)
+		assert.Equal(t, c.want, sent, name)
+	}
 }

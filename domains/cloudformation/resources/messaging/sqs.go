@@ -1,6 +1,7 @@
 package messaging
 
 import (
+	"context"
 	"maps"
 	"path"
 	"slices"
@@ -12,9 +13,9 @@ import (
 func queue() mapping.Type {
 	defaults := mapping.Args{
 		"ContentBasedDeduplication":     false,
-		"DeduplicationScope":            "queue",
+		"DeduplicationScope":            removedScope,
 		"DelaySeconds":                  0,
-		"FifoThroughputLimit":           "perQueue",
+		"FifoThroughputLimit":           removedThroughputLimit,
 		"KmsDataKeyReusePeriodSeconds":  300,
 		"KmsMasterKeyId":                "",
 		"MaximumMessageSize":            1 << 20,
@@ -26,6 +27,13 @@ func queue() mapping.Type {
 		"VisibilityTimeout":             30,
 	}
 	attributes := slices.Sorted(maps.Keys(defaults))
+	// SQS rejects a call without attributes, which is left if an update only removes those that keep their values.
+	hasAttributes := func(s *mapping.Step) bool {
+		return s.RollingBack || slices.ContainsFunc(attributes, func(name string) bool {
+			keepsValue := name == "DeduplicationScope" || name == "FifoThroughputLimit"
+			return s.Properties[name] != nil || s.Previous[name] != nil && !keepsValue
+		})
+	}
 	return mapping.Type{
 		Valuable:   true,
 		Name:       fifoName("QueueName", "FifoQueue", 80),
@@ -40,7 +48,13 @@ func queue() mapping.Type {
 			Into:  "Attributes",
 			Retry: []string{sqs.CodeQueueDeletedRecently},
 		},
-		Updates:  []mapping.Call{{In: sqs.SetQueueAttributesRequest{}, Props: attributes, Into: "Attributes"}},
+		Updates: []mapping.Call{{
+			In:    sqs.SetQueueAttributesRequest{},
+			Props: attributes,
+			Into:  "Attributes",
+			When:  hasAttributes,
+			Edit:  resetThroughputLimit,
+		}},
 		Defaults: defaults,
 		Tags: mapping.Tags{
 			Add:    mapping.Call{In: sqs.TagQueueRequest{}},
@@ -53,6 +67,31 @@ func queue() mapping.Type {
 		},
 		Delete: mapping.Call{In: sqs.DeleteQueueRequest{}},
 	}
+}
+
+// removedScope keeps a removed DeduplicationScope, as AWS does. A rollback resets it unless the limit needs it.
+func removedScope(s *mapping.Step) any {
+	if s.RollingBack && s.Text("${FifoThroughputLimit}") != "perMessageGroupId" {
+		return "queue"
+	}
+	return nil
+}
+
+// removedThroughputLimit keeps a removed FifoThroughputLimit, as AWS does. A rollback resets it.
+func removedThroughputLimit(s *mapping.Step) any {
+	if s.RollingBack {
+		return "perQueue"
+	}
+	return nil
+}
+
+// resetThroughputLimit overwrites a kept limit when the scope allows only the default.
+func resetThroughputLimit(_ context.Context, _ *mapping.Step, in any) error {
+	attributes := in.(*sqs.SetQueueAttributesRequest).Attributes
+	if attributes["DeduplicationScope"] == "queue" && attributes["FifoThroughputLimit"] == "" {
+		attributes["FifoThroughputLimit"] = "perQueue"
+	}
+	return nil
 }
 
 func setQueuePolicy(url, policy string) mapping.Call {

@@ -14,9 +14,27 @@ import (
 
 var errNoModel error = engine.Invalid("The provided model identifier is invalid.")
 
+var errSystemProfile error = engine.Invalid("The provided model identifier is invalid. This cloud has no " +
+	"cross-Region inference profiles. Use a model ID from ListFoundationModels.")
+
+// modelKind distinguishes a cross-Region profile, GEOGRAPHY.PROVIDER.NAME, from a foundation model, PROVIDER.NAME.
+func modelKind(call *aws.Call, name string) string {
+	geography, model, _ := strings.Cut(idOf(call, kindSystemProfile, name), ".")
+	switch geography {
+	case "global", "us", "us-gov", "eu", "apac", "au", "ca", "jp":
+		if strings.Contains(model, ".") {
+			return kindSystemProfile
+		}
+	}
+	return kindFoundation
+}
+
 func findModel(shared *records.Snapshot, call *aws.Call, name string) (*catalog.Model, error) {
 	if m := catalog.Find(shared, idOf(call, kindFoundation, name)); m != nil {
 		return m, nil
+	}
+	if modelKind(call, name) == kindSystemProfile {
+		return nil, errSystemProfile
 	}
 	return nil, errNoModel
 }

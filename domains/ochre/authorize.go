@@ -41,7 +41,7 @@ func (t target) inTier(tier *string) target {
 
 func (t target) resources(call *aws.Call) (arns []string) {
 	if t.model != "" {
-		arns = append(arns, arnOf(call, kindFoundation, resource.Clip(t.model)))
+		arns = append(arns, arnOf(call, modelKind(call, t.model), resource.Clip(t.model)))
 	}
 	if t.guardrail != "" {
 		arns = append(arns, arnOf(call, kindGuardrail, resource.Clip(t.guardrail)))
@@ -104,7 +104,7 @@ func (t target) needs(call *aws.Call, account *records.Snapshot) (model string, 
 		need(t.action, kindProfile, p.ID)
 	}
 	if t.action != actionApply {
-		need(t.action, kindFoundation, model)
+		need(t.action, modelKind(call, model), model)
 	}
 	return model, needs
 }

@@ -202,7 +202,7 @@ func (x *openAIExchange) target() (target, error) {
 func (x *openAIExchange) infer(ctx context.Context, call *aws.Call, route openAIRoute, t target) error {
 	v, err := x.service.authorize(ctx, call, route.name, t, x.gate.Permit)
 	switch {
-	case errors.Is(err, errNoModel):
+	case errors.Is(err, errNoModel), errors.Is(err, errSystemProfile):
 		return refusal(http.StatusNotFound, "model_not_found", told(err).Message)
 	case err != nil:
 		return err

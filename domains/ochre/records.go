@@ -22,6 +22,8 @@ const (
 	kindProfile    = "application-inference-profile"
 	kindThroughput = "provisioned-model"
 	kindFoundation = "foundation-model"
+	// kindSystemProfile is a cross-Region profile, which AWS defines. This cloud has none.
+	kindSystemProfile = "inference-profile"
 )
 
 // draft is the version of a guardrail that can be changed.

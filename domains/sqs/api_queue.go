@@ -1,6 +1,7 @@
 package sqs
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -52,6 +53,7 @@ func (s *Service) CreateQueue(
 	if err != nil {
 		return nil, err
 	}
+	s.traffic.activate(cmp.Or(existing, q))
 	return &api.CreateQueueResult{QueueUrl: new(s.queueURL(call, q))}, nil
 }
 

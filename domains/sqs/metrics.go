@@ -19,6 +19,8 @@ const (
 	// After metricsBurst queues, a report pauses until the reporter has emptied its bounded buffer.
 	metricsBurst = 2000
 	metricsPause = 6 * time.Second
+	// logLookupTimeout bounds the time that a report spends querying the store for logs.
+	logLookupTimeout = 5 * time.Second
 )
 
 // storeKey identifies a queue in the engine.
@@ -49,6 +51,9 @@ func (t *traffic) add(q *queue, count func(*trafficCounts)) {
 	}
 	count(counts)
 }
+
+// activate makes a queue report after a call that has no count of its own.
+func (t *traffic) activate(q *queue) { t.add(q, func(*trafficCounts) {}) }
 
 func (t *traffic) take() map[storeKey]*trafficCounts {
 	t.mu.Lock()
@@ -89,11 +94,9 @@ func (r *metricsReporter) report(ctx context.Context, now time.Time) {
 	for key := range calls {
 		r.lastUsed[key] = now
 	}
+	r.activateModified(now)
 	// Ownership is read first, so that a log that is taken over meanwhile does not look empty.
-	owned := map[string]bool{} // by account
-	for key := range r.lastUsed {
-		owned[key.account] = r.service.messages.Owns(key.account)
-	}
+	owned := r.ownedAccounts(ctx)
 	backlogs := map[storeKey]queuelog.Stats{}
 	for _, stats := range r.service.messages.LocalStats() {
 		key := storeKey{stats.Account, stats.ID}
@@ -125,6 +128,36 @@ func (r *metricsReporter) report(ctx context.Context, now time.Time) {
 			}
 		}
 	}
+}
+
+// activateModified activates the recently created or changed queues whose logs this daemon owns. Another daemon may
+// have served those calls.
+func (r *metricsReporter) activateModified(now time.Time) {
+	for _, snap := range r.service.records.Snapshots() {
+		for q := range records.Each[queue](snap) {
+			key := storeKey{q.Account, q.StoreID}
+			recent := now.Sub(q.Modified) <= activeFor
+			if recent && q.Modified.After(r.lastUsed[key]) && r.service.messages.Owns(q.Account) {
+				r.lastUsed[key] = q.Modified
+			}
+		}
+	}
+}
+
+// ownedAccounts returns whether this daemon reports the backlogs of each active account. It does if it owns the
+// account's log, or if there is no log yet.
+func (r *metricsReporter) ownedAccounts(ctx context.Context) map[string]bool {
+	ctx, cancel := context.WithTimeout(ctx, logLookupTimeout)
+	defer cancel()
+	owned := map[string]bool{}
+	for key := range r.lastUsed {
+		if _, known := owned[key.account]; known {
+			continue
+		}
+		unused, _ := r.service.messages.Unused(ctx, key.account) // an unknown backlog is not reported
+		owned[key.account] = unused || r.service.messages.Owns(key.account)
+	}
+	return owned
 }
 
 // put reports a queue's points for the interval that has just ended.

@@ -94,6 +94,9 @@ func (s *Service) resolve(ctx context.Context, _ *aws.Call, query *aws.ResolveIn
 	if err != nil {
 		return nil, err
 	}
+	if !isMessageAction(query.Action) {
+		s.traffic.activate(q)
+	}
 	facts := &aws.Facts{ARN: query.Name, Policy: q.resourcePolicy()}
 	if len(q.Tags) > 0 {
 		facts.Tags = resource.TagMap(q.Tags)

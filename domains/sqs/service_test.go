@@ -322,7 +322,6 @@ func TestEncryption_ReusePeriod(t *testing.T) {
 func TestMetrics(t *testing.T) {
 	onRig(t, func(t *testing.T, r *rig) {
 		r.start(r.runMetrics)
-		r.create("unused")
 		arn := r.create("q")
 		r.put(arn, "a", "bcd")
 		r.peek(arn)
@@ -343,5 +342,52 @@ func TestMetrics(t *testing.T) {
 		assert.Equal(t, []float64{2, 0, 0, 0}, series["NumberOfMessagesReceived"])
 		assert.Equal(t, []float64{2}, series["SentMessageSize"])
 		assert.Equal(t, []float64{2, 0, 0, 0}, series["ApproximateNumberOfMessagesVisible"])
+	})
+}
+
+// unownedLog is an engine that does not own the account's log.
+type unownedLog struct {
+	queuelog.Messages
+	unused bool
+}
+
+func (unownedLog) Owns(string) bool { return false }
+
+func (l unownedLog) Unused(context.Context, string) (bool, error) { return l.unused, nil }
+
+func TestMetrics_QueueWithoutMessages(t *testing.T) {
+	onRig(t, func(t *testing.T, r *rig) {
+		backlogSamples := func() (count int) {
+			for batch, err := range metrics.Read(t.Context(), r.points, streamlog.Query{Account: testAccount}) {
+				require.NoError(t, err)
+				for _, sample := range batch.Value {
+					if sample.Name == "ApproximateNumberOfMessagesVisible" {
+						count++
+					}
+				}
+			}
+			return count
+		}
+		reports := func(engine queuelog.Messages, after time.Duration) bool {
+			before := backlogSamples()
+			r.messages = engine
+			reporter := &metricsReporter{service: r.Service, interval: time.Minute, lastUsed: map[storeKey]time.Time{}}
+			reporter.report(t.Context(), time.Now().Add(after))
+			advance(time.Minute)
+			return backlogSamples() > before
+		}
+		owner := r.messages
+		arn := r.create("q")
+		access := func() {
+			query := &aws.ResolveInput{Name: *arn, Action: action(api.OpGetQueueAttributes)}
+			testkit.Must(r.resolve(t.Context(), r.call, query))(t)
+		}
+		assert.True(t, reports(unownedLog{owner, true}, 0), "there is no log yet")
+		assert.True(t, reports(owner, 0), "another daemon created the queue")
+		assert.False(t, reports(owner, activeFor), "the queue is inactive")
+		access()
+		assert.True(t, reports(owner, activeFor), "a call activates the queue")
+		access()
+		assert.False(t, reports(unownedLog{owner, false}, 0), "another daemon owns the log")
 	})
 }

@@ -198,4 +198,7 @@ type Messages interface {
 	LocalStats() []Stats
 	// Owns reports whether this process owns the log of an account's queues. It does no I/O.
 	Owns(account string) bool
+	// Unused reports whether the log of an account's queues does not exist yet, so that they are empty and have no
+	// owner. It does no I/O once the log exists.
+	Unused(ctx context.Context, account string) (bool, error)
 }

@@ -41,16 +41,22 @@ func ownerMethod(l *logSlot) rpc.Method[*request, response] {
 
 // callIfUsed is call for a request that has nothing to do in a log that does not exist.
 func (e *Engine) callIfUsed(ctx context.Context, r *request) (response, error) {
-	l := e.logs[logOf(r.Queue.Account)]
-	if e.streams != nil && !l.Exists() {
-		if err := e.set.Find(ctx); err != nil {
-			return response{}, fmt.Errorf("%w: %w", ErrUnavailable, err)
-		}
-		if !l.Exists() {
-			return response{}, nil
-		}
+	if unused, err := e.Unused(ctx, r.Queue.Account); unused || err != nil {
+		return response{}, err
 	}
 	return e.call(ctx, r)
+}
+
+// Unused implements Messages.
+func (e *Engine) Unused(ctx context.Context, account string) (bool, error) {
+	l := e.logs[logOf(account)]
+	if e.streams == nil || l.Exists() {
+		return false, nil
+	}
+	if err := e.set.Find(ctx); err != nil {
+		return false, fmt.Errorf("%w: %w", ErrUnavailable, err)
+	}
+	return !l.Exists(), nil
 }
 
 // call has the owner of the account's log execute a request. It waits for an owner, and follows a change of owner.

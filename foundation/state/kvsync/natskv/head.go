@@ -86,9 +86,8 @@ func (s *Store) queryHead(ctx context.Context) (*head, error) {
 	if info.Cluster != nil && info.Cluster.LeaderSince != nil {
 		h.elected = *info.Cluster.LeaderSince
 	}
-	known := s.soleLeader.Load()
-	if s.confirmRejections && h.undisputed && (known == nil || !known.elected.Equal(h.elected)) {
-		s.soleLeader.Store(&leaderTerm{elected: h.elected, ended: s.elections.term()})
+	if s.confirmRejections && h.undisputed {
+		s.noteSoleLeader(sent, h.elected)
 	}
 	s.messages.Store(h.messages)
 	return h, nil

@@ -79,12 +79,37 @@ type leaderTerm struct {
 	elected time.Time
 	// ended is closed when a successor is announced. A leader that resumes after a pause does not know of it yet.
 	ended <-chan struct{}
+	// suspectSince is when the leader first responded although it seemed to have a successor. It is zero otherwise.
+	suspectSince time.Time
+}
+
+// noteSoleLeader records that all replicas follow a leader, according to a request that was sent no earlier than sent.
+//
+// A leader that responds after an announcement has either resumed from a pause, or its own announcement was late.
+// Only in the second case do the replicas still follow it some time later.
+func (s *Store) noteSoleLeader(sent, elected time.Time) {
+	known := s.soleLeader.Load()
+	term := s.elections.term()
+	var suspectSince time.Time
+	switch {
+	case known == nil || elected.After(known.elected):
+	case !elected.Equal(known.elected) || known.ended != term:
+		suspectSince = time.Now()
+	case known.suspectSince.IsZero() || sent.Sub(known.suspectSince) < 2*recentContact:
+		return
+	}
+	s.soleLeader.CompareAndSwap(known, &leaderTerm{elected: elected, ended: term, suspectSince: suspectSince})
+}
+
+// trusted reports whether nothing suggests that a leader has a successor.
+func (s *Store) trusted(leader *leaderTerm) bool {
+	return leader != nil && leader.suspectSince.IsZero() && leader.ended == s.elections.term()
 }
 
 // stillSoleLeader reports whether the stream has had only one leader since soleLeader had the given value.
 func (s *Store) stillSoleLeader(ctx context.Context, leader *leaderTerm) bool {
 	h, err := s.currentHead(ctx)
-	return err == nil && leader != nil && leader.elected.Equal(h.elected) && leader.ended == s.elections.term()
+	return err == nil && s.trusted(leader) && leader.elected.Equal(h.elected)
 }
 
 // resolve returns the sequence of the write with a message ID, or 0 if it was not stored and never will be. It writes

@@ -2,6 +2,7 @@ package records
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
@@ -40,6 +41,7 @@ func newQueue(r *Records) groupcommit.Queue[string, request] {
 func commitCalls(ctx context.Context, r *Records, account string, calls []*call) (int, error) {
 	calls = compatible(calls)
 	ctx = kvstore.WithLeader(ctx, calls[0].Item.leader)
+	var sent []sentBatch
 	for try := range tries {
 		// A lone change is first decided on what this process knows. If that is stale, the mark rejects the write. A
 		// refusal has no such check, so it counts only on current records. Among several calls one is likely to be
@@ -54,19 +56,27 @@ func commitCalls(ctx context.Context, r *Records, account string, calls []*call)
 		if err != nil {
 			return len(calls), err
 		}
-		b := decideBatch(r, calls)
+		base := r.committed(calls[0].Item.accounts)
+		if stored := findStored(sent, base); stored != nil {
+			if stored.try != try-1 { // the callers now have the results of a later decision
+				err = fmt.Errorf("change %s: a rejected batch was stored: %w", account, kvsync.ErrUnknownOutcome)
+			}
+			noteWrites(stored.writers, err)
+			return stored.decided, err
+		}
+		b := decideBatch(r, base, calls)
 		if len(b.writers) == 0 {
 			if fresh {
 				return b.decided, nil
 			}
 			continue
 		}
-		err = b.tx.commit(ctx)
-		for _, c := range b.writers {
-			kvstore.NoteWrite(c.Context(), err)
-		}
+		id := rand.Text()[:12]
+		err = b.tx.commit(ctx, id)
+		noteWrites(b.writers, err)
 		switch {
 		case errors.Is(err, kvstore.ErrConflict):
+			sent = append(sent, sentBatch{id: id, try: try, decided: b.decided, writers: b.writers})
 		case b.decided > 1 && rejected(err):
 			calls = calls[:1] // one change, such as one with an invalid key, must not fail the others
 		default:
@@ -74,6 +84,41 @@ func commitCalls(ctx context.Context, r *Records, account string, calls []*call)
 		}
 	}
 	return len(calls), fmt.Errorf("change %s: %d tries: %w", account, tries, kvstore.ErrConflict)
+}
+
+func noteWrites(writers []*call, outcome error) {
+	for _, c := range writers {
+		kvstore.NoteWrite(c.Context(), outcome)
+	}
+}
+
+// sentBatch is a batch for which the store has reported a conflict.
+type sentBatch struct {
+	id      string
+	try     int
+	decided int
+	writers []*call
+}
+
+// findStored returns the batch that the snapshots contain despite its conflict, if any. A deposed leader can reject a
+// batch that its successor stores. Deciding again would apply its changes twice, or refuse them as duplicates, and the
+// callers would then release what the records refer to.
+func findStored(sent []sentBatch, snapshots map[string]*Snapshot) *sentBatch {
+	if len(sent) == 0 {
+		return nil
+	}
+	for _, s := range snapshots {
+		m, err := decodeMark(s.markValue)
+		if err != nil {
+			continue // the next commit reports it
+		}
+		for i := range sent {
+			if slices.Contains(m.Recent, sent[i].id) {
+				return &sent[i]
+			}
+		}
+	}
+	return nil
 }
 
 // rejected reports whether a batch was certainly not written, for a reason that may lie in its content.
@@ -102,9 +147,8 @@ type batch struct {
 }
 
 // decideBatch decides calls in order, and stops before the first one that does not fit.
-func decideBatch(r *Records, calls []*call) *batch {
+func decideBatch(r *Records, base map[string]*Snapshot, calls []*call) *batch {
 	b := &batch{}
-	base := r.committed(calls[0].Item.accounts)
 	for _, c := range calls {
 		tx := r.open(base, b.tx != nil)
 		err := c.Run(func() error {

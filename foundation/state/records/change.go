@@ -2,7 +2,6 @@ package records
 
 import (
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -183,9 +182,8 @@ func (tx *Tx) send(ctx context.Context, writes []kvstore.Write) (uint64, error) 
 	return tx.r.opts.Bucket.Batch(ctx, writes)
 }
 
-// commit writes the batch. ErrConflict is another change that came first.
-func (tx *Tx) commit(ctx context.Context) error {
-	id := rand.Text()[:12]
+// commit writes the batch, and adds id to the marks. ErrConflict is another change that came first.
+func (tx *Tx) commit(ctx context.Context, id string) error {
 	slots, err := tx.outboxWrites()
 	if err != nil {
 		return err

@@ -1,0 +1,57 @@
+package records_test
+
+import (
+	"fmt"
+	"net"
+	"regexp"
+	"sync/atomic"
+	"testing"
+
+	"github.com/nats-io/nats.go"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/records"
+	"github.com/mulgadc/spinifex/internal/testkit"
+)
+
+// rejectingConn turns the acknowledgement of one batch into a conflict, as if a deposed leader had responded first.
+type rejectingConn struct {
+	net.Conn
+	armed atomic.Bool
+}
+
+func (c *rejectingConn) InProcessConn() (net.Conn, error) { return c, nil }
+
+func (c *rejectingConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	ack := regexp.MustCompile(`\{"stream":[^}]*"batch":[^}]*\}`).Find(p[:n])
+	if ack != nil && c.armed.Swap(false) {
+		copy(ack, fmt.Sprintf("%-*s", len(ack), `{"error":{"err_code":10071}}`))
+	}
+	return n, err
+}
+
+func TestChange_StoredDespiteConflict(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		srv, _, _ := testkit.StartTestJetStream(t)
+		conn := &rejectingConn{Conn: testkit.Must(srv.InProcessConn())(t)}
+		r := node(t, testkit.NewJetStream(t, testkit.Connect(t, srv, nats.InProcessServer(conn))), nil)
+		add(t, r, alice, "first", 1)
+
+		conn.armed.Store(true)
+		ctx, wrote := kvstore.TrackWrites(t.Context())
+		result, err := records.Change(ctx, r, func(tx *records.Tx) (string, error) {
+			if records.Find[thing](tx.Snapshot(alice), "second") != nil {
+				return "duplicate", assert.AnError
+			}
+			tx.Put(&thing{Account: alice, ID: "second"})
+			return "created", nil
+		}, alice)
+		require.False(t, conn.armed.Load(), "the batch was rejected")
+		require.NoError(t, err)
+		assert.Equal(t, "created", result)
+		assert.True(t, wrote())
+	})
+}

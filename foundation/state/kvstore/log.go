@@ -152,6 +152,9 @@ func (l *Log) Append(ctx context.Context, after uint64, record []byte) error {
 		l.tell(outrun)
 		return ErrConflict
 	case serverFull && clustered:
+		if _, err := l.confirmEnd(ctx, after); err != nil {
+			return err
+		}
 		return &marked{fmt.Errorf("%w: %w", replog.ErrLeaderFull, err), ErrServerFull}
 	case serverFull:
 		return &marked{fmt.Errorf("%w: %w", ErrFull, err), ErrServerFull}
@@ -177,22 +180,32 @@ func atStreamLimit(err error) bool {
 // missed a trim rejects a record that its successor stores, so the rejection counts only if the current leader agrees.
 func (l *Log) confirmFull(ctx context.Context, after uint64, recordBytes int, rejection error) error {
 	const overhead = 128 // the header and the framing of a message, rounded up
+	info, err := l.confirmEnd(ctx, after)
+	if err != nil {
+		return err
+	}
+	needed := recordBytes + len(logSubject(l.name, "records")) + overhead
+	if int64(info.State.Bytes)+int64(needed) < info.Config.MaxBytes {
+		return fmt.Errorf("%w: %w", replog.ErrLeaderFull, rejection)
+	}
+	return fmt.Errorf("%w: %w", ErrFull, rejection)
+}
+
+// confirmEnd returns the stream's info from a leader that a majority follows, or ErrConflict if last is not that
+// leader's last record. Reading the record would not suffice, because a deposed leader responds to reads too.
+func (l *Log) confirmEnd(ctx context.Context, last uint64) (*jetstream.StreamInfo, error) {
 	var info *jetstream.StreamInfo
 	err := new(natskv.ReadLease).Await(ctx, func(ctx context.Context) (_ *jetstream.StreamInfo, err error) {
 		info, err = l.currentInfo(ctx)
 		return info, err
 	})
 	if err != nil {
-		return fmt.Errorf("confirm that %s is full: %w", l.name, err)
+		return nil, fmt.Errorf("confirm that %s is full: %w", l.name, err)
 	}
-	needed := recordBytes + len(logSubject(l.name, "records")) + overhead
-	switch {
-	case info.State.LastSeq != after:
-		return ErrConflict
-	case int64(info.State.Bytes)+int64(needed) < info.Config.MaxBytes:
-		return fmt.Errorf("%w: %w", replog.ErrLeaderFull, rejection)
+	if info.State.LastSeq != last {
+		return nil, ErrConflict
 	}
-	return fmt.Errorf("%w: %w", ErrFull, rejection)
+	return info, nil
 }
 
 func (l *Log) currentInfo(ctx context.Context) (*jetstream.StreamInfo, error) {

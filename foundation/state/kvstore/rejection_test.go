@@ -1,6 +1,7 @@
 package kvstore_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"testing"
@@ -91,6 +92,16 @@ func rejectedByDeposedLeader(t *testing.T, c *testkit.Cluster) {
 	})
 }
 
+// fullLeader rejects every message, and leaves other requests to the real leader.
+type fullLeader struct {
+	jetstream.JetStream
+	rejection error
+}
+
+func (l fullLeader) Publish(context.Context, string, []byte, ...jetstream.PublishOpt) (*jetstream.PubAck, error) {
+	return nil, l.rejection
+}
+
 // appendRejectedByFullLeader lets a subscriber respond to every append as a deposed leader without room does.
 func appendRejectedByFullLeader(t *testing.T, c *testkit.Cluster) {
 	const limit = 64 << 10
@@ -112,6 +123,11 @@ func appendRejectedByFullLeader(t *testing.T, c *testkit.Cluster) {
 		require.NoError(t, replog.Commit(t.Context(), log, last, []byte(description), 2*time.Second), description)
 		require.NoError(t, deposed.Unsubscribe())
 		last++
+
+		rejection := &jetstream.APIError{ErrorCode: jetstream.ErrorCode(code), Description: description}
+		full := openLog(t, kvstore.NewLogs(fullLeader{js, rejection}, size(t, 3), "deposed", limit), "b")
+		require.ErrorIs(t, full.Append(t.Context(), last-1, nil), kvstore.ErrConflict, "the successor has a record")
+		require.ErrorIs(t, full.Append(t.Context(), last, nil), replog.ErrLeaderFull, description)
 	}
 	err := log.Append(t.Context(), last, make([]byte, limit/2))
 	require.ErrorIs(t, err, kvstore.ErrFull)

@@ -43,11 +43,20 @@ func (b *Bus) Enabled() bool { return b != nil && b.enabled() }
 // Publish returns once the stream has stored an event. It is safe to repeat. Services that keep records use
 // records.Tx.Emit instead, so that a crash cannot separate an event from its change.
 func (b *Bus) Publish(ctx context.Context, e Envelope) error {
-	data, err := json.Marshal(e)
-	if err != nil {
-		return fmt.Errorf("encode event %s: %w", e.ID, err)
+	return b.PublishAll(ctx, []Envelope{e})
+}
+
+// PublishAll publishes events in order. After an error, the first ones may have been stored.
+func (b *Bus) PublishAll(ctx context.Context, all []Envelope) error {
+	entries := make([]streamlog.Entry, len(all))
+	for i, e := range all {
+		data, err := json.Marshal(e)
+		if err != nil {
+			return fmt.Errorf("encode event %s: %w", e.ID, err)
+		}
+		entries[i] = streamlog.Entry{Account: e.Account, ID: e.ID, Data: data}
 	}
-	return b.log.Append(ctx, e.Account, e.ID, data)
+	return b.log.AppendAll(ctx, entries)
 }
 
 // Read yields events, oldest first, as [streamlog.Read] describes.

@@ -235,7 +235,7 @@ func OpenEventStream(ctx context.Context, js jetstream.JetStream, size clustersi
 		stream, err = js.CreateStream(ctx, jetstream.StreamConfig{
 			Name: events.Name, Subjects: events.Subjects, MaxAge: events.Age, MaxBytes: events.Bytes,
 			Retention: jetstream.LimitsPolicy, Discard: jetstream.DiscardOld, Storage: jetstream.FileStorage,
-			Replicas: replicas, DenyDelete: true, DenyPurge: true,
+			Replicas: replicas, DenyDelete: true, DenyPurge: true, AllowAtomicPublish: true,
 		})
 		if errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
 			stream, err = js.Stream(ctx, events.Name)

@@ -7,8 +7,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mulgadc/spinifex/foundation/events"
 	"github.com/mulgadc/spinifex/foundation/fault"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/streamlog"
 )
 
 const (
@@ -18,6 +20,9 @@ const (
 	relayRetry = time.Second
 	// relayBatch is the most slots that are freed together. A crash repeats at most their events.
 	relayBatch = 64
+	// relayLinger is the pause in which a busy bucket's events collect. Without it, each commit is followed by one that
+	// frees its slot, and the writers get half of the bucket's syncs.
+	relayLinger = 250 * time.Millisecond
 )
 
 // relay publishes the events in the outbox and frees their slots, until ctx ends. It needs no lease: the stream
@@ -25,8 +30,11 @@ const (
 func (r *Records) relay(ctx context.Context) {
 	failing := false
 	for {
-		next, err := r.relayDue(ctx)
+		next, relayed, err := r.relayDue(ctx)
 		wake := r.outbox.wake
+		if relayed >= streamlog.MinBatch {
+			next, wake = time.Now().Add(relayLinger), nil
+		}
 		if err != nil {
 			if !failing && ctx.Err() == nil {
 				r.opts.Log.Warn("cannot relay events; retrying", "bucket", r.opts.Bucket.Name(), "error", err)
@@ -47,8 +55,9 @@ func (r *Records) relay(ctx context.Context) {
 	}
 }
 
-// relayDue relays the slots that are due, and returns when the next one will be, or the zero time for none.
-func (r *Records) relayDue(ctx context.Context) (next time.Time, err error) {
+// relayDue relays the slots that are due. It returns when the next one will be, or the zero time for none, and the
+// number of events.
+func (r *Records) relayDue(ctx context.Context) (next time.Time, relayed int, err error) {
 	now := time.Now()
 	for _, slots := range r.outbox.pending() {
 		// Earlier slots go with a due one, whoever wrote them, so that the account's events stay in order.
@@ -62,16 +71,20 @@ func (r *Records) relayDue(ctx context.Context) (next time.Time, err error) {
 		}
 		for batch := range slices.Chunk(slots[:due], relayBatch) {
 			if err := r.relaySlots(ctx, batch); err != nil {
-				return time.Time{}, err
+				return time.Time{}, 0, err
 			}
 		}
+		for _, s := range slots[:due] {
+			relayed += len(s.events)
+		}
 	}
-	return next, nil
+	return next, relayed, nil
 }
 
 // relaySlots publishes the events of slots, frees the slots, and waits until the copy shows that.
 func (r *Records) relaySlots(ctx context.Context, slots []slot) error {
 	fault.Point(ctx, "records.relay.before_publish")
+	var pending []events.Envelope
 	var deletes []kvstore.Write
 	for _, s := range slots {
 		if s.err != nil {
@@ -81,12 +94,11 @@ func (r *Records) relaySlots(ctx context.Context, slots []slot) error {
 				"bucket", r.opts.Bucket.Name(), "key", s.key, "error", s.err)
 			s.events = nil
 		}
-		for _, e := range s.events {
-			if err := r.opts.Events.Publish(ctx, e); err != nil {
-				return err
-			}
-		}
+		pending = append(pending, s.events...)
 		deletes = append(deletes, kvstore.Write{Key: s.key, Delete: true, Expect: &s.rev})
+	}
+	if err := r.opts.Events.PublishAll(ctx, pending); err != nil {
+		return err
 	}
 	rev, err := r.opts.Bucket.Batch(ctx, deletes)
 	if errors.Is(err, kvstore.ErrConflict) {

@@ -39,12 +39,12 @@ func TestInput_LongestPathsInLargeEvent(t *testing.T) {
 	items := "[" + strings.Repeat("7,", 127<<10) + "7]"
 	d := &Delivery{Payload: strings.Repeat(`{"a":`, 125) + items + strings.Repeat("}", 125)}
 	ctx, cancel := context.WithCancel(t.Context())
-	got, err := in.apply(ctx, d, false)
+	got, err := in.apply(ctx, d)
 	assert.NoError(t, err)
 	assert.Equal(t, strings.Repeat("7", 100), got)
 
 	cancel()
-	_, err = in.apply(ctx, d, false)
+	_, err = in.apply(ctx, d)
 	assert.ErrorIs(t, err, context.Canceled)
 }
 

@@ -59,12 +59,12 @@ func (in Input) Check() error {
 		_, declared := in.Variables[name]
 		return json.RawMessage("[]"), declared || predefined(name, &Delivery{Payload: "{}"}) != nil
 	}
-	_, err := in.syntax().expand(in.Template, sample)
+	_, err := expand(in.Template, sample)
 	return err
 }
 
-// apply returns the input for a delivery. With lenient, a JSON template may have objects inside its strings.
-func (in Input) apply(ctx context.Context, d *Delivery, lenient bool) (string, error) {
+// apply returns the input for a delivery.
+func (in Input) apply(ctx context.Context, d *Delivery) (string, error) {
 	event := selector{event: d.Payload}
 	switch {
 	case in.Constant != "":
@@ -76,9 +76,7 @@ func (in Input) apply(ctx context.Context, d *Delivery, lenient bool) (string, e
 		return "{}", event.err
 	case in.Template != "":
 		values := map[string]json.RawMessage{}
-		rules := in.syntax()
-		rules.strictQuotes = rules.isJSON && !lenient
-		input, err := rules.expand(in.Template, func(name string) (json.RawMessage, bool) {
+		input, err := expand(in.Template, func(name string) (json.RawMessage, bool) {
 			if value, known := values[name]; known {
 				return value, true
 			}
@@ -118,9 +116,10 @@ func predefined(name string, d *Delivery) json.RawMessage {
 	return nil
 }
 
-// syntax returns the template's syntax. It is JSON if it begins like an object or an array, and otherwise text.
-func (in Input) syntax() syntax {
-	return syntax{placeholder: placeholder, isJSON: beginsLikeJSON(in.Template), limit: maxInput}
+// expand fills in a template. A template that begins like an object or an array must produce valid JSON; any other is
+// text. lookup returns nil for a value that the event lacks, and false for an unknown variable.
+func expand(template string, lookup func(name string) (json.RawMessage, bool)) (string, error) {
+	return syntax{placeholder: placeholder, isJSON: beginsLikeJSON(template), limit: maxInput}.expand(template, lookup)
 }
 
 func beginsLikeJSON(text string) bool {
@@ -133,11 +132,8 @@ type syntax struct {
 	placeholder *regexp.Regexp
 	isJSON      bool
 	limit       int
-	// strictQuotes rejects an object or an array whose quotes would end the string around its placeholder.
-	strictQuotes bool
 }
 
-// expand fills in a template. lookup returns nil for a value that the event lacks, and false for an unknown variable.
 func (s syntax) expand(template string, lookup func(name string) (json.RawMessage, bool)) (string, error) {
 	var out strings.Builder
 	quoted, escaped := false, false
@@ -158,9 +154,6 @@ func (s syntax) expand(template string, lookup func(name string) (json.RawMessag
 		value, known := lookup(match[1])
 		if !known {
 			return "", fmt.Errorf("the InputTemplate contains the invalid placeholder %s", match[1])
-		}
-		if s.strictQuotes && quoted && bytes.IndexByte(value, '"') > 0 { // a string has its first quote at 0
-			return "", fmt.Errorf("%s is an object or an array; remove its quotes in the InputTemplate", match[0])
 		}
 		out.WriteString(render(value, quoted, s.isJSON))
 		if out.Len() > s.limit {

@@ -26,7 +26,7 @@ func TestInput_Apply(t *testing.T) {
 		"$.id.deeper":         "{}",
 	} {
 		require.NoError(t, Input{Path: path}.Check())
-		got, err := Input{Path: path}.apply(t.Context(), d, false)
+		got, err := Input{Path: path}.apply(t.Context(), d)
 		require.NoError(t, err)
 		assert.Equal(t, want, got, path)
 	}
@@ -34,8 +34,7 @@ func TestInput_Apply(t *testing.T) {
 		`<who> has <n>`:                         `A "B" <c> has 12345678901234567890`,
 		`"<who>!"`:                              `"A \"B\" <c>!"`,
 		`{"a":<who>,"b":"\"<n>\"","c":<none>}`:  `{"a":"A \"B\" <c>","b":"\"12345678901234567890\"","c":""}`,
-		`{"a":<items>}`:                         `{"a":[{"k":"x"},{"k":"y"}]}`,
-		`"<items>"`:                             `"[{k:x},{k:y}]"`,
+		`{"a":<items>,"b":"<items>"}`:           `{"a":[{"k":"x"},{"k":"y"}],"b":"[{k:x},{k:y}]"}`,
 		`[<aws.events.rule-name>, "1 < 2"]`:     `["orders", "1 < 2"]`,
 		`{"e":<aws.events.event>}`:              `{"e":{"id":"e1"}}`,
 		`{"e":<aws.events.event.json>}`:         `{"e":` + testEvent + `}`,
@@ -43,7 +42,7 @@ func TestInput_Apply(t *testing.T) {
 	} {
 		in := Input{Template: template, Variables: testVariables()}
 		require.NoError(t, in.Check(), template)
-		got, err := in.apply(t.Context(), d, false)
+		got, err := in.apply(t.Context(), d)
 		require.NoError(t, err)
 		assert.Equal(t, want, got, template)
 	}
@@ -66,23 +65,11 @@ func TestInput_CheckRejects(t *testing.T) {
 
 func TestInput_ResultIsBounded(t *testing.T) {
 	in := Input{Template: strings.Repeat("<a>", 2000), Variables: map[string]string{"a": "$.a"}}
-	_, err := in.apply(t.Context(), &Delivery{Payload: `{"a":"` + strings.Repeat("x", 200<<10) + `"}`}, false)
+	_, err := in.apply(t.Context(), &Delivery{Payload: `{"a":"` + strings.Repeat("x", 200<<10) + `"}`})
 	assert.ErrorContains(t, err, "more than")
 }
 
 func TestPredefined_EventWithoutDetail(t *testing.T) {
 	value := predefined("aws.events.event", &Delivery{Payload: `{"detail-type": "Sold", "detail": {}}`})
 	assert.JSONEq(t, `{"detailType": "Sold"}`, string(value))
-}
-
-func TestInput_ObjectInsideJSONString(t *testing.T) {
-	in := Input{Template: `{"a":"<items>"}`, Variables: testVariables()}
-	require.NoError(t, in.Check())
-	d := &Delivery{Payload: testEvent}
-	_, err := in.apply(t.Context(), d, false)
-	require.ErrorContains(t, err, "<items> is an object or an array")
-
-	got, err := in.apply(t.Context(), d, true)
-	require.NoError(t, err)
-	assert.Equal(t, `{"a":"[{k:x},{k:y}]"}`, got)
 }

@@ -18,7 +18,6 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/api/sns"
 	"github.com/mulgadc/spinifex/foundation/aws/api/sqs"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
-	"github.com/mulgadc/spinifex/foundation/state/compat"
 )
 
 // failure is a failed attempt in the terms of the dead-letter queue's attributes.
@@ -102,7 +101,7 @@ func (p *Dispatcher) send(ctx context.Context, d *Delivery) error {
 	if err != nil {
 		return &failure{code: "INVALID_PARAMETER", message: err.Error()}
 	}
-	input, err := t.Input.apply(ctx, d, p.opts.Host.Compat.Keeps(compat.EarlierResponses))
+	input, err := t.Input.apply(ctx, d)
 	if err != nil && ctx.Err() != nil {
 		return ctx.Err()
 	}

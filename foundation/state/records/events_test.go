@@ -159,7 +159,7 @@ func TestEmit_ConcurrentWritersKeepOrderAndReuseSlots(t *testing.T) {
 				writers.Go(func() { assert.NoError(t, change(t, r, increment)) })
 			}
 			writers.Wait()
-			<-time.After(100 * time.Millisecond)
+			<-time.After(300 * time.Millisecond)
 		}
 		assert.Equal(t, oneTo(rounds*len(processes)), published(t, bus))
 
@@ -171,6 +171,26 @@ func TestEmit_ConcurrentWritersKeepOrderAndReuseSlots(t *testing.T) {
 		_, later, err := bucket.Size(t.Context())
 		require.NoError(t, err)
 		assert.Equal(t, sequence, later, "an idle outbox writes nothing")
+	})
+}
+
+func TestRelay_CollectsEventsOnlyWhileBusy(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		_, _, js := testkit.StartTestJetStream(t)
+		bus := eventstest.NewBus(js, "r-1")
+		r, _ := start(t, js, records.Options{Events: bus})
+		write := func() {
+			require.NoError(t, change(t, r, increment))
+			<-time.After(5 * time.Millisecond)
+		}
+		for range 20 {
+			write()
+		}
+		assert.NotEmpty(t, r.EventBacklog())
+		assert.Equal(t, oneTo(20), published(t, bus))
+
+		write()
+		assert.Empty(t, r.EventBacklog())
 	})
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/mulgadc/spinifex/foundation/events"
 	"github.com/mulgadc/spinifex/foundation/fault"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
-	"github.com/mulgadc/spinifex/foundation/state/streamlog"
 )
 
 const (
@@ -20,20 +19,28 @@ const (
 	relayRetry = time.Second
 	// relayBatch is the most slots that are freed together. A crash repeats at most their events.
 	relayBatch = 64
-	// relayLinger is the pause in which a busy bucket's events collect. Without it, each commit is followed by one that
-	// frees its slot, and the writers get half of the bucket's syncs.
-	relayLinger = 250 * time.Millisecond
+	// After relayBurst events, the rest of a relayWindow's events collect until it ends. Otherwise each commit of a
+	// busy bucket is followed by one that frees its slot, and the writers get half of the syncs.
+	relayBurst  = 8
+	relayWindow = 250 * time.Millisecond
 )
 
 // relay publishes the events in the outbox and frees their slots, until ctx ends. It needs no lease: the stream
 // discards repeated events, and a slot is freed only at the revision that was published.
 func (r *Records) relay(ctx context.Context) {
 	failing := false
+	var windowEnd time.Time
+	inWindow := 0
 	for {
 		next, relayed, err := r.relayDue(ctx)
 		wake := r.outbox.wake
-		if relayed >= streamlog.MinBatch {
-			next, wake = time.Now().Add(relayLinger), nil
+		if now := time.Now(); !now.Before(windowEnd) {
+			windowEnd = now.Add(relayWindow)
+			inWindow = 0
+		}
+		inWindow += relayed
+		if inWindow >= relayBurst {
+			next, wake = windowEnd, nil
 		}
 		if err != nil {
 			if !failing && ctx.Err() == nil {

@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	// MinBatch is the fewest messages that AppendAll sends together. A single server stages a batch in new files,
+	// minBatch is the fewest messages that AppendAll sends together. A single server stages a batch in new files,
 	// which costs as much as several appends.
-	MinBatch = 8
+	minBatch = 8
 	// batchBytes is the size at which a batch takes no more messages.
 	batchBytes = 512 << 10
 
@@ -34,7 +34,7 @@ func (l *Log) AppendAll(ctx context.Context, entries []Entry) error {
 	for len(entries) > 0 {
 		batch := nextBatch(entries)
 		entries = entries[len(batch):]
-		if len(batch) >= MinBatch && l.appendBatch(ctx, batch) == nil {
+		if len(batch) >= minBatch && l.appendBatch(ctx, batch) == nil {
 			continue
 		}
 		// The server rejects a whole batch for one repeated id. Single appends also settle an unknown outcome, and

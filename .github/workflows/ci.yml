@@ -51,6 +51,8 @@ jobs:
           go-version-file: go.mod
           cache: false
       - run: make release
+        env:
+          RELEASE_TAG: ${{ github.ref_name }}
       - uses: actions/upload-artifact@v4
         with:
           name: release

@@ -28,6 +28,7 @@ func TestCI_HostedWorkflowOnlyCallsMake(t *testing.T) {
 		target = strings.Replace(target, "${{ matrix.target }}", matrix[1], 1)
 		targets = append(targets, strings.Split(target, ", ")...)
 	}
+	assert.Contains(t, workflow, "RELEASE_TAG: ${{ github.ref_name }}")
 	assert.Subset(t, targets, []string{"lint", "test", "integration", "audit", "release"})
 	for _, target := range targets {
 		assert.Contains(t, readPage(t, "Makefile"), "\n"+target+":")

@@ -20,7 +20,8 @@ echo >>README.md
 refuses README.md make release
 git checkout -q README.md
 
-refuses 'toolchain of go.mod' scripts/release
+refuses 'the tag is v0.0.1' make release RELEASE_TAG=v0.0.1
+RELEASE_TAG=v$(<cmd/spinifex/VERSION) refuses 'toolchain of go.mod' scripts/release
 install -D /dev/stdin ../other/bin/go <<'GO'
 #!/bin/sh
 case "$2" in

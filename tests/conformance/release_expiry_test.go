@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mulgadc/spinifex/domains/dynamodb/streamapi"
 	"github.com/mulgadc/spinifex/tests/fixture"
 )
 
@@ -18,7 +19,15 @@ type deadlines struct {
 		ID        string `json:"EventId"`
 		EventTime time.Time
 	}
+	Commands []struct {
+		ID                string `json:"CommandId"`
+		RequestedDateTime time.Time
+	}
+	StreamDescription struct{ CreationRequestDateTime time.Time }
 }
+
+// commandRetention is how long Run Command lists a command.
+const commandRetention = 30 * 24 * time.Hour
 
 // hasPassed reports whether a deadline has passed, or may pass during the test.
 func hasPassed(deadline time.Time) bool {
@@ -33,7 +42,7 @@ func allowExpiry(t *testing.T, comparison *fixture.Comparison, reads []fixture.R
 	}
 	for _, read := range reads {
 		switch read.Operation {
-		case "DescribeVpcPeeringConnections", "ListSecrets", "LookupEvents":
+		case "DescribeVpcPeeringConnections", "ListSecrets", "LookupEvents", "ListCommands", "DescribeStream":
 		default:
 			continue
 		}
@@ -52,6 +61,16 @@ func allowExpiry(t *testing.T, comparison *fixture.Comparison, reads []fixture.R
 				exempt("secretsmanager", "DescribeSecret", member, "a rotation has begun")
 				exempt("secretsmanager", "ListSecrets", "SecretList."+member, "a rotation has begun")
 			}
+		}
+		for _, command := range recorded.Commands {
+			if hasPassed(command.RequestedDateTime.Add(commandRetention)) {
+				comparison.Expired = append(comparison.Expired, command.ID)
+			}
+		}
+		created := recorded.StreamDescription.CreationRequestDateTime
+		if !created.IsZero() && hasPassed(created.Add(streamapi.Retention)) {
+			const start = "StreamDescription.Shards.SequenceNumberRange.StartingSequenceNumber"
+			exempt("dynamodbstreams", "DescribeStream", start, "the records have expired")
 		}
 		for _, event := range recorded.Events {
 			if time.Since(event.EventTime) >= auditRetention {

@@ -90,6 +90,10 @@ func recordRelease(t *testing.T, to string) {
 	require.NoError(t, os.MkdirAll(to, 0o755))
 	node := cloud.Start(t, cloud.Options{Binary: binary, Env: fixture.Env()})
 	fixture.FillSmall(t, node)
+	for _, command := range []string{"scp create guard " + releases + "/scp.json", "scp attach guard all"} {
+		result := node.Spinifex(strings.Fields(command)...)
+		require.Zero(t, result.Status, result.Stderr)
+	}
 	node.Stop()
 	pack(t, node.Dir, filepath.Join(to, "data.tar.gz"))
 	node.Start()
@@ -163,6 +167,14 @@ backups ls $REPOSITORY
 backups verify $REPOSITORY
 backups prune $REPOSITORY --keep-last 1 --dry-run
 node zone n1 us-east-1a
+scp list
+scp show guard
+scp detach guard all
+scp delete guard
+account policy-changes
+compat show
+upgrade status
+upgrade check
 `), "\n")
 }
 

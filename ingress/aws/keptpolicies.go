@@ -15,8 +15,8 @@ import (
 // maxTaggedByID bounds the lookups and decisions that allowsTaggingByID adds to a call.
 const maxTaggedByID = 20
 
-// planWithKeptValues is plan with the values that earlier releases gave some keys, if the cloud keeps them. They are
-// synonyms of AWS's values, so a Deny on those applies however the request is spelled.
+// planWithKeptValues is plan with the values that earlier releases gave some keys, if the cloud keeps them. They
+// never replace AWS's values, so a Deny on those applies however the request is spelled.
 func (p *Pipeline) planWithKeptValues(ctx context.Context, x *exchange) (*aws.Plan, error) {
 	if !x.compat.Keeps(compat.PolicyValues) {
 		return p.plan(ctx, x)
@@ -30,7 +30,35 @@ func (p *Pipeline) planWithKeptValues(ctx context.Context, x *exchange) (*aws.Pl
 		addAccountID(plan.Refs[0].Conditions, "kms:GranteePrincipal", in.GranteePrincipal)
 		addAccountID(plan.Refs[0].Conditions, "kms:RetiringPrincipal", in.RetiringPrincipal)
 	}
+	if plan.OwnRequestTags {
+		shareRequestTags(plan, x.in)
+	}
 	return plan, err
+}
+
+// shareRequestTags gives all tags of a request to the existing resources and the roles that it uses. A new resource
+// still has only its own, or a tag on a volume would satisfy a policy that requires it on the instance.
+func shareRequestTags(plan *aws.Plan, in any) {
+	tags := aws.Keys{}
+	requestTags(tags, in)
+	if len(tags) == 0 {
+		return
+	}
+	absent := aws.Keys{}
+	for key, values := range tags {
+		plan.Keys[key] = values
+		absent[key] = nil
+	}
+	plan.KeysByARN = map[string]map[string][]string{}
+	arns := plan.ARNs()
+	for _, need := range plan.Needs {
+		arns = append(arns, need.Resource)
+	}
+	for _, arn := range arns {
+		if strings.HasSuffix(arn, "/*") { // a new resource, whose own keys take precedence
+			plan.KeysByARN[arn] = absent
+		}
+	}
 }
 
 func addAccountID(keys map[string][]string, key string, principal *string) {

@@ -135,3 +135,39 @@ func TestAuthorise_KeptTaskFamily(t *testing.T) {
 	assert.True(t, allowed(compat.Release8aa7bf09, family+":2", "web"))
 	assert.False(t, allowed(compat.Release8aa7bf09, family, "web:2"))
 }
+
+func TestAuthorise_KeptRequestTags(t *testing.T) {
+	const subnet, instance, volume = ec2Prefix + "subnet/subnet-1", ec2Prefix + "instance/*", ec2Prefix + "volume/*"
+	op := aws.NewOperation[*ec2.RunInstancesRequest, *struct{}](ec2.Service, ec2.OpRunInstances, true, nil, nil)
+	op.Plan = func(p *aws.Plan, _ any) error {
+		own := aws.Keys{}
+		own.AddRequestTag("Team", "red")
+		p.OwnRequestTags = true
+		p.On(volume, own)
+		p.On(instance, nil)
+		p.On(subnet, nil)
+		p.Pass(workerRole, "ec2.amazonaws.com", instance)
+		return nil
+	}
+	in := &ec2.RunInstancesRequest{TagSpecifications: []ec2.TagSpecification{
+		{ResourceType: new("volume"), Tags: []ec2.Tag{{Key: new("Team"), Value: new("red")}}},
+	}}
+	for _, c := range []struct {
+		release, arn string
+		hasTags      bool
+	}{
+		{"", subnet, false},
+		{"", workerRole, false},
+		{compat.Release8aa7bf09, subnet, true},
+		{compat.Release8aa7bf09, workerRole, true},
+		{compat.Release8aa7bf09, volume, true},
+		{compat.Release8aa7bf09, instance, false},
+	} {
+		on := `"Resource":"` + c.arn + `","Condition":`
+		allow := allowOn + `"NotResource":"` + c.arn + `"},{` +
+			allowOn + on + `{"StringEquals":{"aws:RequestTag/Team":"red"}}`
+		deny := allowOn + `"Resource":"*"` + andDenyOn + on + `{"Null":{"aws:TagKeys":"false"}}`
+		assert.Equal(t, c.hasTags, allowedAfter(t, c.release, allow, op, in), "Allow: %v", c)
+		assert.Equal(t, !c.hasTags, allowedAfter(t, c.release, deny, op, in), "Deny: %v", c)
+	}
+}

@@ -17,6 +17,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/lifecycle/idlememory"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/memorylimit"
 	"github.com/mulgadc/spinifex/foundation/messaging"
+	"github.com/mulgadc/spinifex/foundation/state/compat"
 	"github.com/mulgadc/spinifex/runtime/lockadmin"
 	"github.com/mulgadc/spinifex/runtime/node"
 	"github.com/mulgadc/spinifex/runtime/roles/awsgw"
@@ -217,6 +218,8 @@ func (p *process) startGateway(ctx context.Context) error {
 		Region:          p.cfg.AWS.Region,
 		Endpoint:        gateway.Endpoint(),
 		CA:              p.keys.clientCA,
+
+		RegionInProfileOnly: p.compat.Keeps(compat.ProfileRegion),
 	})
 	if err != nil {
 		return err

@@ -56,7 +56,7 @@ func TestSettle_LastReleaseWithCeph(t *testing.T) {
 	r := settle(t, c, "a")
 	assert.Equal(t, []compat.Behavior{
 		compat.CephStop, compat.EarlierResponses, compat.LambdaLoops, compat.LenientStacks, compat.PolicyV1,
-		compat.PolicyValues, compat.SharedURLs, compat.TokenAudience,
+		compat.PolicyValues, compat.ProfileRegion, compat.SharedURLs, compat.TokenAudience,
 	}, r.Kept)
 	assert.Empty(t, r.Endpoints)
 }
@@ -81,7 +81,7 @@ func TestSettle_DetourThroughLastRelease(t *testing.T) {
 	require.NoError(t, formats.Enable(t.Context(), c.Open(messaging.NodesBucket), features))
 	r := settle(t, c, "a")
 	assert.Equal(t, []compat.Behavior{
-		compat.EarlierResponses, compat.PolicyV1, compat.PolicyValues, compat.TokenAudience,
+		compat.EarlierResponses, compat.PolicyV1, compat.PolicyValues, compat.ProfileRegion, compat.TokenAudience,
 	}, r.Kept)
 	assert.Empty(t, r.Endpoints)
 }

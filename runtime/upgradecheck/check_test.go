@@ -45,7 +45,7 @@ func TestVisit_Statements(t *testing.T) {
 		{"Deny", "rds:*", "*", "rds:StorageEncrypted", "false", "[new-keys]"},
 		{"Deny", "s3:*", "*", "s3:x-amz-server-side-encryption", "AES256", "[]"},
 		{"Deny", "s3:*", "*", "aws:MultiFactorAuthPresent", "false", "[deny-mfa]"},
-		{"Allow", "ec2:Run*", "*", "aws:RequestTag/Team", "red", "[ec2-request-tags]"},
+		{"Allow", "ec2:Run*", "*", "aws:RequestTag/Team", "red", "[ec2-new-tags ec2-request-tags]"},
 		{"Allow", "s3:*", "*", "aws:RequestTag/Team", "red", "[s3-untag]"},
 		{"Allow", "s3:*", "*", "aws:PrincipalOrgID", "o-1", "[organization-keys]"},
 		{"Allow", "s3:*", "*", "s3:x-amz-copy-source", "/a/*", "[copy-source]"},

@@ -39,6 +39,9 @@ func statementMatchers() map[string]func(*statement) bool {
 			return s.Deny && s.tests("aws:SourceIp") && s.tests("aws:ViaAWSService")
 		},
 		"deny-mfa": func(s *statement) bool { return s.Deny && s.tests("aws:MultiFactorAuthPresent") },
+		"ec2-new-tags": func(s *statement) bool {
+			return s.tests("aws:RequestTag/", "aws:TagKeys") && s.reaches("ec2")
+		},
 		"ec2-request-tags": func(s *statement) bool {
 			return s.tests("aws:RequestTag/", "aws:TagKeys") && (s.reaches("ec2") || s.covers("iam:PassRole"))
 		},

@@ -106,7 +106,6 @@ func clientDetectors() map[string]detector {
 		"lambda-offline":      uses(functions),
 		"lambda-loops":        uses(functions),
 		"shared-urls":         nil,
-		"env-variables":       nil,
 		"api-spellings":       uses(apis),
 		"large-documents":     uses(apis, kubernetes, destinations),
 		"minor-versions":      uses(databases),

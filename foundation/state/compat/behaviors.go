@@ -27,6 +27,7 @@ const (
 	PolicyV1         Behavior = "policy-v1"
 	PolicyValues     Behavior = "policy-values"
 	PrivateEndpoints Behavior = "private-endpoints"
+	ProfileRegion    Behavior = "profile-region"
 	ReportStatus     Behavior = "report-status"
 	SharedURLs       Behavior = "shared-urls"
 	TokenAudience    Behavior = "token-audience"
@@ -61,6 +62,7 @@ func Behaviors() []Description {
 		{PolicyV1, all, "version v1 of an AWS managed policy is its default version"},
 		{PolicyValues, all, "policies still match the earlier values of some condition keys and ARNs"},
 		{PrivateEndpoints, until6b93e6c, "accounts reach the private registries, issuers and name servers they had"},
+		{ProfileRegion, all, "spinifex env and up set neither AWS_REGION nor AWS_DEFAULT_REGION"},
 		{ReportStatus, []string{ReleaseE1e116e}, "a degraded cluster status and a denied network trace exit 0"},
 		{SharedURLs, []string{Release8aa7bf09}, "queue URLs and SNS's links have the host name that all APIs share"},
 		{TokenAudience, all, "a web identity token's only audience takes precedence over azp"},

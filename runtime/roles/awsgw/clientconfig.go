@@ -19,6 +19,10 @@ const Function = `aws() { command aws --endpoint-url "$AWS_ENDPOINT_URL" "$@"; }
 // endpointKey begins the line of the file config that has the gateway's URL.
 const endpointKey = "endpoint_url = "
 
+// regionNotExported is the line of the file config that records ClientCredentials.RegionInProfileOnly, because
+// "spinifex env" has no access to the store.
+const regionNotExported = "# spinifex env does not export the region\n"
+
 // ClientCredentials are what an AWS client needs to know.
 type ClientCredentials struct {
 	AccessKeyID, SecretAccessKey string
@@ -27,6 +31,8 @@ type ClientCredentials struct {
 	Endpoint string
 	// CA is the certificate (PEM) that a client is to trust over HTTPS.
 	CA []byte
+	// RegionInProfileOnly keeps Region out of the variables, where it would override that of any other profile.
+	RegionInProfileOnly bool
 }
 
 // ClientConfig says where an AWS client finds it.
@@ -37,7 +43,7 @@ type ClientConfig struct {
 	CAFile                      string // "" where Endpoint needs none
 	// NoProxy is the list of proxy exceptions to set; "" sets none.
 	NoProxy string
-	// Region may be empty.
+	// Region is the region to export; "" exports none.
 	Region string
 }
 
@@ -57,9 +63,13 @@ func WriteClientConfig(dir string, c ClientCredentials) (ClientConfig, error) {
 		return ClientConfig{}, fmt.Errorf("write the AWS client's configuration: %w", err)
 	}
 	files := clientConfig(dir, c.Endpoint)
-	files.Region = c.Region
 	config := fmt.Sprintf("[profile %s]\nregion = %s\noutput = json\n"+endpointKey+"%s\n", Profile, c.Region, c.Endpoint)
 	config += "disable_host_prefix_injection = true\n" // a name such as sync-127.0.0.1 does not resolve
+	if c.RegionInProfileOnly {
+		config += regionNotExported
+	} else {
+		files.Region = c.Region
+	}
 	texts := map[string]string{
 		files.CredentialsFile: fmt.Sprintf("[%s]\naws_access_key_id = %s\naws_secret_access_key = %s\n", Profile, c.AccessKeyID, c.SecretAccessKey),
 	}
@@ -105,7 +115,9 @@ func ReadClientConfig(dir string) (ClientConfig, error) {
 		}
 		if endpoint, ok := strings.CutPrefix(strings.TrimSpace(line), endpointKey); ok {
 			c := clientConfig(dir, endpoint)
-			c.Region = region
+			if !strings.Contains(string(text), regionNotExported) {
+				c.Region = region
+			}
 			return c, nil
 		}
 	}

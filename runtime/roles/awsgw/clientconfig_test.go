@@ -93,3 +93,22 @@ func TestReadClientConfig(t *testing.T) {
 		assert.Equal(t, written, read)
 	}
 }
+
+func TestClientConfig_RegionInProfileOnly(t *testing.T) {
+	dir := t.TempDir()
+	for _, profileOnly := range []bool{true, false} {
+		written, err := WriteClientConfig(dir, ClientCredentials{
+			AccessKeyID: "id", SecretAccessKey: "secret", Region: "r", Endpoint: "http://127.0.0.1:9999",
+			RegionInProfileOnly: profileOnly,
+		})
+		require.NoError(t, err)
+		read, err := ReadClientConfig(dir)
+		require.NoError(t, err)
+		assert.Equal(t, written, read)
+		assert.Equal(t, profileOnly, read.Settings()["AWS_REGION"] == "")
+		assert.Equal(t, profileOnly, read.Settings()["AWS_DEFAULT_REGION"] == "")
+		text, err := os.ReadFile(read.ConfigFile)
+		require.NoError(t, err)
+		assert.Contains(t, string(text), "\nregion = r\n")
+	}
+}

@@ -79,7 +79,10 @@ func (s *Service) CreateRepository(ctx context.Context, call *aws.Call,
 	}
 	// Every creation writes the counter, so they share its commits.
 	err = s.table.Update(ctx, countRows+r.Account, func(tx *btree.Tx) error {
-		if _, exists := tx.Get(r.key()); exists {
+		if existing := btree.Get[repository](tx, r.key()); existing != nil {
+			if existing.ID == r.ID {
+				return nil // an earlier run was stored despite its rejection, and needs the grant
+			}
 			return aws.Errorf("RepositoryAlreadyExistsException",
 				"The repository with name '%s' already exists in the registry with id '%s'", r.Name, r.Account)
 		}

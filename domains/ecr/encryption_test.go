@@ -15,6 +15,7 @@ import (
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ecr"
 	"github.com/mulgadc/spinifex/foundation/aws/hosted"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/providers/objectstore"
 )
 
@@ -85,4 +86,13 @@ func TestRepository_KMSKey(t *testing.T) {
 	g.after(time.Minute)
 	assert.Equal(t, 2, g.stored())
 	assert.Empty(t, keys.Grants())
+}
+
+func TestCreateRepository_StoredDespiteRejection(t *testing.T) {
+	g := newRig(t)
+	g.create(alice) // the first write creates the table
+	g.gateway.RejectStoredWrite(kvstore.ErrConflict)
+	_, err := g.createEncrypted("KMS", nil)
+	assert.NoError(t, err)
+	assert.Len(t, g.keys.(*kmstest.Fake).Grants(), 1)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/eks/store"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/replog"
 )
 
 const (
@@ -32,7 +33,7 @@ func (j Journal) Append(ctx context.Context, after uint64, data []byte) (bool, e
 	switch err := j.Log.Append(ctx, after, data); {
 	case errors.Is(err, kvstore.ErrConflict):
 		return false, nil
-	case errors.Is(err, kvstore.ErrServerFull):
+	case errors.Is(err, kvstore.ErrServerFull), errors.Is(err, replog.ErrLeaderFull):
 		// Compaction cannot help and another server may have room, so the control plane must wait and retry.
 		return false, errors.New(err.Error())
 	case errors.Is(err, kvstore.ErrFull):

@@ -11,6 +11,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/eks/store"
 	"github.com/mulgadc/spinifex/foundation/state/clustersize"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/replog"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
@@ -36,11 +37,11 @@ func TestJournalRead_LeaderMayBeDeposed(t *testing.T) {
 // fullCluster refuses every message before it checks the expected sequence, as a cluster does at a storage limit.
 type fullCluster struct {
 	jetstream.JetStream
-	refusal jetstream.APIError
+	refusal error
 }
 
 func (c fullCluster) Publish(context.Context, string, []byte, ...jetstream.PublishOpt) (*jetstream.PubAck, error) {
-	return nil, &c.refusal
+	return nil, c.refusal
 }
 
 func TestJournalAppend_RepeatedOnFullStore(t *testing.T) {
@@ -54,7 +55,7 @@ func TestJournalAppend_RepeatedOnFullStore(t *testing.T) {
 	}
 	const accountLimit, storeFailed = 10002, 10077
 	healthy := open(js)
-	full := open(fullCluster{js, jetstream.APIError{ErrorCode: storeFailed, Description: "maximum bytes exceeded"}})
+	full := open(fullCluster{js, &jetstream.APIError{ErrorCode: storeFailed, Description: "maximum bytes exceeded"}})
 	require.True(t, testkit.Must(healthy.Append(t.Context(), 0, []byte("one")))(t))
 
 	won, err := full.Append(t.Context(), 0, []byte("one"))
@@ -63,8 +64,12 @@ func TestJournalAppend_RepeatedOnFullStore(t *testing.T) {
 	_, err = full.Append(t.Context(), 1, []byte("two"))
 	require.ErrorIs(t, err, store.ErrNoSpace)
 
-	_, err = open(fullCluster{js, jetstream.APIError{ErrorCode: accountLimit}}).Append(t.Context(), 1, []byte("two"))
+	_, err = open(fullCluster{js, &jetstream.APIError{ErrorCode: accountLimit}}).Append(t.Context(), 1, []byte("two"))
 	require.Error(t, err)
 	require.NotErrorIs(t, err, store.ErrNoSpace, "the control plane waits for the operator to raise the limit")
 	require.NotErrorIs(t, err, kvstore.ErrFull)
+
+	_, err = open(fullCluster{js, replog.ErrLeaderFull}).Append(t.Context(), 1, []byte("two"))
+	require.Error(t, err)
+	require.NotErrorIs(t, err, store.ErrNoSpace, "the leader's successor may still store the record")
 }

@@ -37,7 +37,7 @@ func (s *Service) remove(ctx context.Context, r *request, key, versionID string,
 		})
 	})
 	if err == nil {
-		s.free(ctx, result.Freed...)
+		s.freeDeleted(ctx, r.bucket.ID, result)
 	}
 	return result.Object, err
 }

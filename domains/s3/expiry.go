@@ -214,7 +214,7 @@ func (e *expirer) expireVersion(ctx context.Context, b *bucket, o index.Object) 
 	if errors.Is(err, errVersionChanged) || errors.Is(err, index.ErrLocked) {
 		return nil
 	}
-	e.free(ctx, result.Freed...)
+	e.freeDeleted(ctx, b.ID, result)
 	return err
 }
 

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"github.com/mulgadc/spinifex/domains/s3/index"
 )
 
 const (
@@ -37,7 +39,7 @@ func (s *Service) freeOverwritten(ctx context.Context, bucketID, key string, blo
 		s.overwrites.waiting.Add(-count)
 		return
 	}
-	since := s.host.Clock.Now().Add(-lookupTime - overwriteSkew)
+	since := s.oldestOpenCommit()
 	time.AfterFunc(s.overwrites.delay, func() {
 		defer s.overwrites.waiting.Add(-count)
 		// The request's context would keep the request in memory.
@@ -50,4 +52,19 @@ func (s *Service) freeOverwritten(ctx context.Context, bucketID, key string, blo
 		}
 		s.free(ctx, unused...)
 	})
+}
+
+// freeDeleted frees the blobs of a deletion. It treats a version whose writer may still be running as overwritten, and
+// likewise one that a new delete marker has replaced. Older versions release their space immediately.
+func (s *Service) freeDeleted(ctx context.Context, bucketID string, deletion index.Result) {
+	if deletion.Object.Modified.Before(s.oldestOpenCommit()) {
+		s.free(ctx, deletion.Freed...)
+		return
+	}
+	s.freeOverwritten(ctx, bucketID, deletion.Object.Key, deletion.Freed)
+}
+
+// oldestOpenCommit returns the earliest date of a version whose transaction may run again.
+func (s *Service) oldestOpenCommit() time.Time {
+	return s.host.Clock.Now().Add(-lookupTime - overwriteSkew)
 }

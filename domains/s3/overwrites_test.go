@@ -12,6 +12,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/domainapi"
 	"github.com/mulgadc/spinifex/domains/s3/index"
+	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/state/btree/btreetest"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/providers/objectstore"
@@ -19,14 +20,14 @@ import (
 )
 
 func TestOverwrite_AfterFalseConflict(t *testing.T) {
-	for _, kind := range []string{"object", "part"} {
+	for _, kind := range []string{"object", "part", "deletion"} {
 		t.Run(kind, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { testOverwriteAfterFalseConflict(t, kind == "part") })
+			synctest.Test(t, func(t *testing.T) { testOverwriteAfterFalseConflict(t, kind) })
 		})
 	}
 }
 
-func testOverwriteAfterFalseConflict(t *testing.T, multipart bool) {
+func testOverwriteAfterFalseConflict(t *testing.T, kind string) {
 	ctx := t.Context()
 	host := domainapi.Host{Log: slog.New(slog.DiscardHandler), Blobs: files.New(t.TempDir(), nil)}
 	gateway := func(kv *btreetest.KV) *Service {
@@ -48,7 +49,7 @@ func testOverwriteAfterFalseConflict(t *testing.T, multipart bool) {
 		part := index.Part{Blob: objectstore.NewKey(blobPrefix), Size: 1}
 		_, err := host.Blobs.Put(ctx, part.Blob, strings.NewReader("x"), 1)
 		assert.NoError(t, err)
-		if multipart {
+		if kind == "part" {
 			err = s.commitPart(ctx, b, upload, 1, &part)
 		} else {
 			_, err = s.commit(ctx, b, "k", part, index.Attributes{}, nil, cause{})
@@ -57,11 +58,19 @@ func testOverwriteAfterFalseConflict(t *testing.T, multipart bool) {
 		return part.Blob
 	}
 
-	// The second gateway overwrites the key between the two runs of the first one's transaction.
+	remove := func() {
+		_, err := second.remove(ctx, &request{call: &aws.Call{}, bucket: b}, "k", "", nil, nil)
+		assert.NoError(t, err)
+	}
+
+	// The second gateway changes the key between the two runs of the first one's transaction.
 	var replaced string
 	written := false
 	kv.Before = func(write bool) error {
 		if written && replaced == "" {
+			if kind == "deletion" {
+				remove()
+			}
 			replaced = put(second)
 		}
 		written = written || write
@@ -80,4 +89,11 @@ func testOverwriteAfterFalseConflict(t *testing.T, multipart bool) {
 	_, err = host.Blobs.Get(ctx, replaced, 0, 1)
 	assert.ErrorIs(t, err, objectstore.ErrNotFound)
 	assert.Zero(t, first.overwrites.waiting.Load())
+
+	if kind == "deletion" {
+		time.Sleep(overwriteSkew)
+		remove()
+		_, err = host.Blobs.Get(ctx, current, 0, 1)
+		assert.ErrorIs(t, err, objectstore.ErrNotFound, "an old object is freed immediately")
+	}
 }

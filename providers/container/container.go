@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"path/filepath"
+	"path"
 	"strings"
 	"syscall"
 	"time"
@@ -122,7 +122,7 @@ func (s Spec) Check() error {
 		}
 	}
 	for _, m := range s.Mounts {
-		if !filepath.IsAbs(m.Source) || !filepath.IsAbs(m.Target) || filepath.Clean(m.Target) == "/" {
+		if !path.IsAbs(m.Source) || !path.IsAbs(m.Target) || path.Clean(m.Target) == "/" {
 			return fmt.Errorf("container %s: mount of %q on %q: expected absolute paths other than /", s.ID, m.Source,
 				m.Target)
 		}

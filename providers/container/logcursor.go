@@ -6,7 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
+	"path"
 	"strings"
 )
 
@@ -21,8 +21,8 @@ type LogCursor struct {
 // file was rotated away, so lines may be missing before these.
 func (c *LogCursor) Next(dir string, limit int64) (lines []Line, gap bool, err error) {
 	// The newer file is opened first. After a rotation in between both are the same, and none is skipped.
-	newer, newerID, newerErr := openLog(filepath.Join(dir, "log"))
-	older, olderID, olderErr := openLog(filepath.Join(dir, "log.1"))
+	newer, newerID, newerErr := openLog(path.Join(dir, "log"))
+	older, olderID, olderErr := openLog(path.Join(dir, "log.1"))
 	defer func() { _, _ = newer.Close(), older.Close() }()
 	if err := errors.Join(newerErr, olderErr); err != nil {
 		return nil, false, err
@@ -47,8 +47,8 @@ func (c *LogCursor) Next(dir string, limit int64) (lines []Line, gap bool, err e
 }
 
 // openLog returns the id "" for a file that is missing or empty.
-func openLog(path string) (f *os.File, id string, err error) {
-	if f, err = os.Open(path); errors.Is(err, fs.ErrNotExist) {
+func openLog(name string) (f *os.File, id string, err error) {
+	if f, err = os.Open(name); errors.Is(err, fs.ErrNotExist) {
 		return nil, "", nil
 	} else if err != nil {
 		return nil, "", err

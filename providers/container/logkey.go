@@ -2,15 +2,15 @@ package container
 
 import (
 	"crypto/cipher"
-	"crypto/rand"
 	"encoding/base64"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
+	"path"
 
 	"golang.org/x/crypto/chacha20poly1305"
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -36,11 +36,11 @@ func NewLogCipher(key []byte) (*LogCipher, error) {
 
 // LoadLogCipher returns the cipher for the log in a container's directory, or nil if that log is not encrypted.
 func LoadLogCipher(dir string) (*LogCipher, error) {
-	path := filepath.Join(dir, LogKeyFile)
-	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
+	file := path.Join(dir, LogKeyFile)
+	if _, err := os.Lstat(file); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	key, err := os.ReadFile(path)
+	key, err := os.ReadFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("read the key of a container's log: %w", err)
 	}
@@ -50,8 +50,23 @@ func LoadLogCipher(dir string) (*LogCipher, error) {
 // Encrypt returns text encrypted, in base64.
 func (c *LogCipher) Encrypt(text []byte) []byte {
 	nonce := make([]byte, c.aead.NonceSize(), c.aead.NonceSize()+len(text)+c.aead.Overhead())
-	_, _ = rand.Read(nonce) // it never fails
+	fillRandom(nonce)
 	return base64.RawStdEncoding.AppendEncode(nil, c.aead.Seal(nonce, nonce, text, nil))
+}
+
+// fillRandom replaces crypto/rand.Read, whose import would slow the start of shims (see shim/early). It too crashes if
+// the kernel gives no random bytes, because a repeated nonce would reveal the text.
+func fillRandom(buffer []byte) {
+	for len(buffer) > 0 {
+		n, err := unix.Getrandom(buffer, 0)
+		if errors.Is(err, unix.EINTR) {
+			continue
+		}
+		if err != nil {
+			panic(fmt.Errorf("read random bytes: %w", err))
+		}
+		buffer = buffer[n:]
+	}
 }
 
 // Decrypt reverses Encrypt.

@@ -8,7 +8,7 @@ import (
 	"io/fs"
 	"iter"
 	"os"
-	"path/filepath"
+	"path"
 	"strings"
 	"time"
 )
@@ -18,7 +18,7 @@ import (
 // it is false. nil reads what there is.
 func ReadLog(dir string, since time.Time, more func() bool) iter.Seq2[Line, error] {
 	return func(yield func(Line, error) bool) {
-		r := &logReader{path: filepath.Join(dir, "log"), parser: lineParser{dir: dir}, since: since, yield: yield}
+		r := &logReader{path: path.Join(dir, "log"), parser: lineParser{dir: dir}, since: since, yield: yield}
 		defer r.close()
 		if !r.before() {
 			return
@@ -89,9 +89,9 @@ func (r *logReader) read() bool {
 }
 
 // renamed reports whether a file is no longer the one of that name.
-func renamed(f *os.File, path string) bool {
+func renamed(f *os.File, name string) bool {
 	mine, err := f.Stat()
-	now, nerr := os.Stat(path)
+	now, nerr := os.Stat(name)
 	return err == nil && nerr == nil && !os.SameFile(mine, now)
 }
 

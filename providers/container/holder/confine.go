@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
+	"path"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -31,11 +31,11 @@ func confine(root string, mounts []Mount) error {
 		return fmt.Errorf("mount the root: %w", err)
 	}
 	for _, m := range mounts {
-		if err := m.apply(filepath.Join(root, m.Path)); err != nil {
+		if err := m.apply(path.Join(root, m.Path)); err != nil {
 			return fmt.Errorf("mount %s: %w", m.Path, err)
 		}
 	}
-	if err := errors.Join(os.Chdir(root), os.Mkdir(filepath.Join(root, "proc"), 0o755)); err != nil {
+	if err := errors.Join(os.Chdir(root), os.Mkdir(path.Join(root, "proc"), 0o755)); err != nil {
 		return err
 	}
 	// Read-only, because the host's root may change kernel settings without any capability.
@@ -56,7 +56,7 @@ func confine(root string, mounts []Mount) error {
 }
 
 func (m Mount) apply(target string) error {
-	if err := os.MkdirAll(filepath.Dir(target), 0o755); err != nil {
+	if err := os.MkdirAll(path.Dir(target), 0o755); err != nil {
 		return err
 	}
 	if m.Link != "" {
@@ -83,8 +83,8 @@ func (m Mount) apply(target string) error {
 	return makeReadOnly(target, unix.AT_RECURSIVE)
 }
 
-func makeReadOnly(path string, flags uint) error {
-	return unix.MountSetattr(unix.AT_FDCWD, path, flags, &unix.MountAttr{Attr_set: unix.MOUNT_ATTR_RDONLY})
+func makeReadOnly(target string, flags uint) error {
+	return unix.MountSetattr(unix.AT_FDCWD, target, flags, &unix.MountAttr{Attr_set: unix.MOUNT_ATTR_RDONLY})
 }
 
 // leaveSession gives up what the namespaces leave of the user's session, where the kernel can: its keyring, and

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"os/signal"
 	"runtime"
 	"strconv"
@@ -62,6 +61,7 @@ type Step struct {
 
 // Command is a call of runc.
 type Command struct {
+	// Args starts with the program's absolute path.
 	Args []string
 	// PIDFile, if set, is where the command leaves the ID of a process whose end also ends the sandbox.
 	PIDFile string
@@ -243,10 +243,7 @@ func (s Step) apply() error {
 
 // run returns the ID in the PIDFile, or 0 without one.
 func (c Command) run(output *os.File, errorFile string) (pid int, err error) {
-	cmd := exec.Command(c.Args[0], c.Args[1:]...)
-	cmd.Stdout = output
-	cmd.Stderr = output
-	if err := cmd.Run(); err != nil {
+	if err := runProgram(c.Args, output); err != nil {
 		return 0, fmt.Errorf("runc: %w: %s", err, lastMessage(errorFile))
 	}
 	if c.PIDFile == "" {
@@ -257,6 +254,24 @@ func (c Command) run(output *os.File, errorFile string) (pid int, err error) {
 		return 0, err
 	}
 	return strconv.Atoi(string(bytes.TrimSpace(text)))
+}
+
+// runProgram runs a program without input, and returns an error unless it exits with status 0.
+func runProgram(args []string, output *os.File) error {
+	input, err := os.Open(os.DevNull)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = input.Close() }()
+	process, err := os.StartProcess(args[0], args, &os.ProcAttr{Files: []*os.File{input, output, output}})
+	if err != nil {
+		return err
+	}
+	state, err := process.Wait()
+	if err == nil && !state.Success() {
+		return errors.New(state.String())
+	}
+	return err
 }
 
 // lastMessage returns the last message of runc's log.

@@ -41,3 +41,19 @@ func TestAwaitResume_Resumed(t *testing.T) {
 	_, ended := awaitResume(resume, map[int]int{0: 1})
 	assert.False(t, ended)
 }
+
+func TestRunProgram(t *testing.T) {
+	output, err := os.Create(t.TempDir() + "/output")
+	require.NoError(t, err)
+	defer output.Close()
+	t.Setenv("INHERITED", "out")
+
+	require.NoError(t, runProgram([]string{"/bin/sh", "-c", "cat && echo $INHERITED && echo err >&2"}, output))
+	text, err := os.ReadFile(output.Name())
+	require.NoError(t, err)
+	assert.Equal(t, "out\nerr\n", string(text))
+
+	assert.EqualError(t, runProgram([]string{"/bin/sh", "-c", "exit 3"}, output), "exit status 3")
+	assert.EqualError(t, runProgram([]string{"/bin/sh", "-c", "kill -9 $$"}, output), "signal: killed")
+	assert.ErrorIs(t, runProgram([]string{t.TempDir() + "/missing"}, output), os.ErrNotExist)
+}

@@ -9,8 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"os/exec"
-	"path/filepath"
+	"path"
 	"syscall"
 	"time"
 
@@ -48,7 +47,7 @@ func Start(ctx context.Context, dir string, c Config) error {
 	if err := cmp.Or(<-prepared, err); err != nil {
 		return err
 	}
-	if _, err := os.Stat(filepath.Join(dir, "status.json")); err != nil {
+	if _, err := os.Stat(path.Join(dir, "status.json")); err != nil {
 		return errors.New("the shim was killed before the container ran")
 	}
 	return nil
@@ -68,7 +67,7 @@ func prepare(dir string, c Config) (<-chan error, error) {
 		close(done)
 		return done, write()
 	}
-	if err := os.RemoveAll(filepath.Join(dir, "shim.json")); err != nil {
+	if err := os.RemoveAll(path.Join(dir, "shim.json")); err != nil {
 		return nil, err
 	}
 	lock, err := lockFile(dir, "lock")
@@ -94,28 +93,33 @@ func Reset(dir string) error {
 	}
 	defer unlock(lock)
 	for _, name := range []string{"status.json", "exit.json", "deadline", taskExit} {
-		if err := os.Remove(filepath.Join(dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := os.Remove(path.Join(dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
 	return nil
 }
 
-// command is this program as a shim or a guard. The files are fdReady and those after it.
-func command(dir, program string, mode []string, files ...*os.File) *exec.Cmd {
-	cmd := exec.Command("/proc/self/exe", dir)
-	cmd.Args[0] = program
+// spawn starts this program as a shim or a guard. The files are fdReady and those after it.
+func spawn(dir, program string, mode []string, stdout, stderr *os.File, files ...*os.File) (*os.Process, error) {
+	stdin, err := os.Open(os.DevNull)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = stdin.Close() }()
 	// Built with the race detector, it would sleep for a second at its exit.
-	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "GOMAXPROCS=1", "GORACE=atexit_sleep_ms=0"}, mode...)
-	cmd.Env = append(cmd.Env, "GOGC=50") // collects from a heap of 2 MiB on, which its start does not reach
-	cmd.ExtraFiles = files
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	return cmd
+	env := append([]string{"PATH=" + os.Getenv("PATH"), "GOMAXPROCS=1", "GORACE=atexit_sleep_ms=0"}, mode...)
+	env = append(env, "GOGC=50") // collects from a heap of 2 MiB on, which its start does not reach
+	return os.StartProcess("/proc/self/exe", []string{program, dir}, &os.ProcAttr{
+		Env:   env,
+		Files: append([]*os.File{stdin, stdout, stderr}, files...),
+		Sys:   &syscall.SysProcAttr{Setsid: true},
+	})
 }
 
 // launch starts a shim for what a directory has, and waits until it looks after it.
 func launch(ctx context.Context, dir, program string, mode []string, starting, console *os.File) error {
-	log, err := os.OpenFile(filepath.Join(dir, "shim.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	log, err := os.OpenFile(path.Join(dir, "shim.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
@@ -125,16 +129,14 @@ func launch(ctx context.Context, dir, program string, mode []string, starting, c
 		return err
 	}
 	defer func() { _ = ready.Close() }()
-	cmd := command(dir, program, mode, told, starting, console)
-	cmd.Stdout, cmd.Stderr = log, log
-	err = cmd.Start()
+	shim, err := spawn(dir, program, mode, log, log, told, starting, console)
 	_ = told.Close()
 	if err != nil {
 		return fmt.Errorf("start the container's shim process: %w", err)
 	}
 	go func() {
-		_ = ended(context.Background(), cmd.Process.Pid, startOf(cmd.Process.Pid)) // Wait alone would take a thread for as long
-		_ = cmd.Wait()                                                             // what it says its files do, too
+		_ = ended(context.Background(), shim.Pid, startOf(shim.Pid)) // Wait alone would take a thread for as long
+		_, _ = shim.Wait()                                           // what it says its files do, too
 	}()
 	stop := context.AfterFunc(ctx, func() { _ = ready.SetReadDeadline(time.Now()) })
 	defer stop()
@@ -200,7 +202,7 @@ func Wait(ctx context.Context, dir string) (container.Exit, error) {
 		if err := ended(ctx, st.Shim, st.ShimStart); err != nil {
 			return container.Exit{}, err
 		}
-		if _, err := os.Stat(filepath.Join(dir, "exit.json")); err == nil {
+		if _, err := os.Stat(path.Join(dir, "exit.json")); err == nil {
 			continue
 		}
 		err = launch(ctx, dir, name, nil, nil, nil)

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
+	"path"
 	"sync/atomic"
 	"time"
 
@@ -36,7 +36,7 @@ func createDeadline(dir string, deadline time.Time) error {
 
 // writeDeadline overwrites the file in place, which works on a full disk.
 func writeDeadline(dir string, deadline time.Time, flags int) error {
-	f, err := os.OpenFile(filepath.Join(dir, "deadline"), os.O_WRONLY|flags, 0o600)
+	f, err := os.OpenFile(path.Join(dir, "deadline"), os.O_WRONLY|flags, 0o600)
 	if err != nil {
 		return err
 	}
@@ -46,7 +46,7 @@ func writeDeadline(dir string, deadline time.Time, flags int) error {
 
 // timeLeft is false without a deadline. One that cannot be read has passed.
 func timeLeft(dir string) (time.Duration, bool) {
-	text, err := os.ReadFile(filepath.Join(dir, "deadline"))
+	text, err := os.ReadFile(path.Join(dir, "deadline"))
 	if err != nil || len(text) != 8 {
 		return 0, !errors.Is(err, fs.ErrNotExist)
 	}

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
+	"path"
 	"syscall"
 	"time"
 
@@ -16,12 +16,12 @@ import (
 
 // ReadJSON reads a file of a container's directory.
 func ReadJSON(dir, name string, into any) error {
-	text, err := os.ReadFile(filepath.Join(dir, name))
+	text, err := os.ReadFile(path.Join(dir, name))
 	if err != nil {
 		return err
 	}
 	if err := json.Unmarshal(text, into); err != nil {
-		return fmt.Errorf("%s: %w", filepath.Join(dir, name), err)
+		return fmt.Errorf("%s: %w", path.Join(dir, name), err)
 	}
 	return nil
 }
@@ -35,8 +35,8 @@ func writeJSON(dir, name string, v any, sync bool) error {
 	if err != nil {
 		return err
 	}
-	path := filepath.Join(dir, name)
-	f, err := os.OpenFile(path+".new", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	target := path.Join(dir, name)
+	f, err := os.OpenFile(target+".new", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
@@ -48,7 +48,7 @@ func writeJSON(dir, name string, v any, sync bool) error {
 		err = cerr
 	}
 	if err == nil {
-		err = os.Rename(path+".new", path)
+		err = os.Rename(target+".new", target)
 	}
 	return err
 }
@@ -59,7 +59,7 @@ const exitPause = 200 * time.Millisecond
 // reserveExit sets space aside for exit.json: on a full disk, containers must be able to end so that they can be
 // deleted.
 func reserveExit(dir string) error {
-	return os.WriteFile(filepath.Join(dir, "exit.reserve"), bytes.Repeat([]byte(" "), 512), 0o600)
+	return os.WriteFile(path.Join(dir, "exit.reserve"), bytes.Repeat([]byte(" "), 512), 0o600)
 }
 
 // writeExit tries until it succeeds or the directory is gone, because nobody else knows how the container has ended.
@@ -77,19 +77,19 @@ func writeExit(dir string, exit container.Exit) error {
 }
 
 func writeReserved(dir string, exit container.Exit) error {
-	f, err := os.OpenFile(filepath.Join(dir, "exit.reserve"), os.O_WRONLY, 0)
+	f, err := os.OpenFile(path.Join(dir, "exit.reserve"), os.O_WRONLY, 0)
 	if err != nil {
 		return err
 	}
 	if err := errors.Join(json.NewEncoder(f).Encode(exit), f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	return os.Rename(f.Name(), filepath.Join(dir, "exit.json"))
+	return os.Rename(f.Name(), path.Join(dir, "exit.json"))
 }
 
 // lockFile waits for the lock of a file in a container's directory. Release it with unlock.
 func lockFile(dir, name string) (*os.File, error) {
-	f, err := os.OpenFile(filepath.Join(dir, name), os.O_CREATE|os.O_RDWR, 0o600)
+	f, err := os.OpenFile(path.Join(dir, name), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, err
 	}

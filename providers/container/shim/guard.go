@@ -33,21 +33,25 @@ func guard(dir string, ready, starting, console *os.File) error {
 		return err
 	}
 	mode := []string{envGuard + "=" + strconv.Itoa(os.Getpid()), envConsole + "=" + os.Getenv(envConsole)}
-	shim := command(dir, name, append(mode, envStart+"=1"), ready, starting, console)
-	shim.Stderr = os.Stderr
-	if err := shim.Start(); err != nil {
+	shim, err := spawn(dir, name, append(mode, envStart+"=1"), discard, os.Stderr, ready, starting, console)
+	if err != nil {
 		return err
 	}
 	_, _ = ready.Close(), starting.Close()
-	for err := shim.Wait(); err != nil; err = shim.Run() {
+	for err != nil || !awaitSuccess(shim) {
 		var st Status
 		if now, _ := Look(dir); now.State != container.Running ||
 			ReadJSON(dir, "status.json", &st) != nil || st.Guard != os.Getpid() {
 			return nil
 		}
 		time.Sleep(respawnPause)
-		shim = command(dir, name, mode, discard, nil, console)
-		shim.Stderr = os.Stderr
+		shim, err = spawn(dir, name, mode, discard, os.Stderr, discard, nil, console)
 	}
 	return nil
+}
+
+// awaitSuccess waits for a shim, and reports whether it exited with status 0.
+func awaitSuccess(shim *os.Process) bool {
+	state, err := shim.Wait()
+	return err == nil && state.Success()
 }

@@ -7,7 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
+	"path"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -56,13 +56,13 @@ func openLog(dir string, most int64, console *os.File) (*logger, error) {
 	if err := unix.Pipe2(l.end[:], unix.O_CLOEXEC); err != nil {
 		return nil, err
 	}
-	_ = dropTornLine(filepath.Join(dir, "log")) // a failure garbles one line, and must not stop the container
+	_ = dropTornLine(path.Join(dir, "log")) // a failure garbles one line, and must not stop the container
 	return l, l.open()
 }
 
 // dropTornLine removes what a power cut has left of a log's last line. The next line would otherwise continue it.
-func dropTornLine(path string) error {
-	file, err := os.OpenFile(path, os.O_RDWR, 0)
+func dropTornLine(filename string) error {
+	file, err := os.OpenFile(filename, os.O_RDWR, 0)
 	if err != nil {
 		return err
 	}
@@ -92,12 +92,12 @@ func dropTornLine(path string) error {
 
 func (l *logger) openPipes() (err error) {
 	for i, name := range []string{"stdout", "stderr"} {
-		path := filepath.Join(l.dir, name)
-		if err := unix.Mkfifo(path, 0o600); err != nil && !errors.Is(err, unix.EEXIST) {
-			return fmt.Errorf("create the pipe %s: %w", path, err)
+		filename := path.Join(l.dir, name)
+		if err := unix.Mkfifo(filename, 0o600); err != nil && !errors.Is(err, unix.EEXIST) {
+			return fmt.Errorf("create the pipe %s: %w", filename, err)
 		}
-		if l.pipes[i], err = unix.Open(path, unix.O_RDWR|unix.O_NONBLOCK|unix.O_CLOEXEC, 0); err != nil {
-			return fmt.Errorf("open the pipe %s: %w", path, err)
+		if l.pipes[i], err = unix.Open(filename, unix.O_RDWR|unix.O_NONBLOCK|unix.O_CLOEXEC, 0); err != nil {
+			return fmt.Errorf("open the pipe %s: %w", filename, err)
 		}
 	}
 	return nil
@@ -119,7 +119,7 @@ func (l *logger) openConsole(master *os.File) (err error) {
 }
 
 func (l *logger) open() error {
-	file, err := os.OpenFile(filepath.Join(l.dir, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	file, err := os.OpenFile(path.Join(l.dir, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
@@ -213,8 +213,8 @@ func (l *logger) write(stream string, text []byte) error {
 // rotate starts a new file. If that cannot be created, as on a full disk, the old one stays in use, and the next write
 // tries again.
 func (l *logger) rotate() error {
-	path := filepath.Join(l.dir, "log")
-	if err := os.Rename(path, path+".1"); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	filename := path.Join(l.dir, "log")
+	if err := os.Rename(filename, filename+".1"); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	old := l.file

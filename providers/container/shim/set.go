@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"iter"
 	"os"
-	"path/filepath"
+	"path"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -23,14 +23,14 @@ type Set struct{ dir string }
 
 // NewSet makes the Set of a directory, which it makes if there is none.
 func NewSet(dir string) (*Set, error) {
-	if !filepath.IsAbs(dir) {
+	if !path.IsAbs(dir) {
 		return nil, fmt.Errorf("containers directory %q: must be an absolute path", dir)
 	}
 	return &Set{dir}, os.MkdirAll(dir, 0o711)
 }
 
 // Dir is the directory of a container.
-func (s *Set) Dir(id string) string { return filepath.Join(s.dir, id) }
+func (s *Set) Dir(id string) string { return path.Join(s.dir, id) }
 
 // hold keeps others from starting and deleting a container until release is called.
 func (s *Set) hold(id string) (release func(), err error) {

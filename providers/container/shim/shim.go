@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"os/signal"
-	"path/filepath"
+	"path"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -121,7 +121,7 @@ var errLookedAfter = errors.New("another shim process manages the container")
 // run looks after the container of a directory until it has ended. Nothing written to ready, which it closes, means that
 // the container runs.
 func run(dir string, tasks Tasks, ready, starting, console *os.File) error {
-	lock, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
+	lock, err := os.OpenFile(path.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return err
 	}
@@ -137,7 +137,7 @@ func run(dir string, tasks Tasks, ready, starting, console *os.File) error {
 		}
 		return fmt.Errorf("lock %s: %w", dir, err)
 	}
-	if _, err := os.Stat(filepath.Join(dir, "exit.json")); err == nil {
+	if _, err := os.Stat(path.Join(dir, "exit.json")); err == nil {
 		return nil // another one has seen its end
 	}
 	c := Config{tasks: tasks}
@@ -228,7 +228,7 @@ func start(dir string, c Config) (process, error) {
 	}
 	for i, pipe := range []string{"stdout", "stderr"} {
 		// Not os.OpenFile, whose pipes do not block.
-		fd, err := unix.Open(filepath.Join(dir, pipe), unix.O_RDWR|unix.O_CLOEXEC, 0)
+		fd, err := unix.Open(path.Join(dir, pipe), unix.O_RDWR|unix.O_CLOEXEC, 0)
 		if err != nil {
 			return process{}, fmt.Errorf("open %s: %w", pipe, err)
 		}
@@ -269,7 +269,7 @@ func failure(dir string, c Config, status unix.WaitStatus) string {
 	}
 	reason := fmt.Sprintf("%s exited with status %d", c.Command[0], status.ExitStatus())
 	// A program that cannot even be loaded writes no log.
-	if message := lastMessage(pendingOutput(filepath.Join(dir, "stderr"))); message != "" {
+	if message := lastMessage(pendingOutput(path.Join(dir, "stderr"))); message != "" {
 		reason += ": " + message
 	}
 	return reason

@@ -3,7 +3,7 @@ package shim
 import (
 	"errors"
 	"os"
-	"path/filepath"
+	"path"
 	"syscall"
 
 	"github.com/mulgadc/spinifex/providers/container"
@@ -41,7 +41,7 @@ func startTask(dir string, c Config) (process, error) {
 	if c.tasks == nil {
 		return process{}, errors.New("this program's main does not call containerd.ShimMain")
 	}
-	pid, err := c.tasks.Create(*c.Task, filepath.Join(dir, "stdout"), filepath.Join(dir, "stderr"))
+	pid, err := c.tasks.Create(*c.Task, path.Join(dir, "stdout"), path.Join(dir, "stderr"))
 	if err != nil {
 		return process{}, err
 	}

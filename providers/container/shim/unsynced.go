@@ -5,7 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"path/filepath"
+	"path"
 
 	"github.com/mulgadc/spinifex/providers/container"
 )
@@ -23,7 +23,7 @@ func (s *Set) AddUnsyncedWith(spec container.Spec, fill func(dir string) error) 
 
 // WhileSyncing calls start while a container's Spec is written to disk, and waits for both.
 func (s *Set) WhileSyncing(id string, start func() error) error {
-	f, err := os.Open(filepath.Join(s.Dir(id), "spec.json"))
+	f, err := os.Open(path.Join(s.Dir(id), "spec.json"))
 	if err != nil {
 		return err
 	}
@@ -36,7 +36,7 @@ func (s *Set) WhileSyncing(id string, start func() error) error {
 func (s *Set) DropTorn() error {
 	entries, err := os.ReadDir(s.dir)
 	for _, e := range entries {
-		text, readErr := os.ReadFile(filepath.Join(s.Dir(e.Name()), "spec.json"))
+		text, readErr := os.ReadFile(path.Join(s.Dir(e.Name()), "spec.json"))
 		torn := readErr == nil && !json.Valid(text)
 		if torn && container.CheckID(e.Name()) == nil {
 			if err := s.remove(e.Name()); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -26,6 +26,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/awstest"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/election"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/reconciler"
+	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 	"github.com/mulgadc/spinifex/internal/testkit"
@@ -83,7 +84,7 @@ func startScheduler(b *testing.B, services int) *simulation {
 	lease := election.NewLeaderLease(kvstore.OpenSyncBucket(js), ecsdomain.SchedulerLeaseKey, "n1/daemon")
 	service := ecsdomain.New(ecsdomain.Deps{Lease: lease, Machines: s, Networks: s, Host: domainapi.Host{
 		Bucket: func(string) *kvstore.Bucket { return s.bucket }, Log: slog.New(slog.DiscardHandler),
-		Calls: &awstest.Invoker{},
+		Calls: &awstest.Invoker{}, FormatEnabled: func(formats.Feature) bool { return true },
 		Observe: func(_ string, err error, took time.Duration) {
 			assert.NoError(b, err)
 			select {

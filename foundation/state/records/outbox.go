@@ -105,16 +105,18 @@ func (o *outbox) apply(account string, e kvstore.Entry) {
 
 func (o *outbox) decode(account string, e kvstore.Entry) slot {
 	s := slot{account: account, key: e.Key, rev: e.WriteRev(), written: e.Created, due: time.Now()}
-	var value slotValue
+	var value struct {
+		slotValue
+		Events []events.Envelope `json:"events"` // decoded in the same pass
+	}
 	s.err = json.Unmarshal(e.Value, &value)
 	if s.err == nil && value.Version > slotVersion {
 		s.err = fmt.Errorf("%w: version %d", kvstore.ErrNewerVersion, value.Version)
 	}
-	s.events = make([]events.Envelope, len(value.Events))
-	for i := 0; i < len(value.Events) && s.err == nil; i++ {
-		s.err = json.Unmarshal(value.Events[i], &s.events[i])
-		if s.err == nil && s.events[i].Account != account {
-			s.err = fmt.Errorf("event of account %q", s.events[i].Account)
+	s.events = value.Events
+	for _, event := range s.events {
+		if s.err == nil && event.Account != account {
+			s.err = fmt.Errorf("event of account %q", event.Account)
 		}
 	}
 	if value.Writer != o.writer {

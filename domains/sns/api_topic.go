@@ -36,7 +36,9 @@ func (s *Service) CreateTopic(
 			if existing := records.FindBy[topic](snap, byName.Is(t.Name)); existing != nil {
 				return checkSameTopic(existing, t, in)
 			}
-			tx.Put(t)
+			created := *t
+			created.Tags = resource.ApplyStackTags(ctx, t.Tags)
+			tx.Put(&created)
 			return nil
 		})
 	}

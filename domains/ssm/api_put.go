@@ -113,6 +113,7 @@ func (s *Service) PutParameter(ctx context.Context, call *aws.Call, in *api.PutP
 			return nil, errAccountFull()
 		case p == nil:
 			p = &parameter{Head: resource.Head{Account: call.Account, ID: id, Created: time.Now().UTC(), Tags: tags}, Name: name}
+			p.Tags = resource.ApplyStackTags(ctx, tags)
 		case resource.Value(in.Overwrite):
 			last = *p.latest()
 			p = new(*p) // only History changes, so the stored history need not be decoded again

@@ -109,6 +109,10 @@ func (s *Step) createOnce(ctx context.Context) error {
 	if s.State.PhysicalID == "" {
 		return provider.Failf("The service returned no identifier for resource %s.", s.LogicalID)
 	}
+	// A resumed step may have received a resource that an earlier release created without system tags.
+	if t.Tags.SystemOnCreate && s.Service != nil && !s.Resumed && !exclusive && !t.Tags.Marker {
+		s.State.Private[systemTags] = tagsSet
+	}
 	delete(s.State.Private, verifiedAbsent)
 	delete(s.State.Private, savesID)
 	s.record()

@@ -135,7 +135,8 @@ type Tags struct {
 	Marker bool
 	// CreateMarks states that Create passes "${tags}" or "${marker}" in a way that its Args do not show.
 	CreateMarks bool
-	// SystemOnCreate states that Create accepts the stack's system tags, because the resource passes them on.
+	// SystemOnCreate states that Create accepts the stack's system tags. That saves a call, and lets a resource
+	// pass them on from the start.
 	SystemOnCreate bool
 	// Optional omits the stack's tags if the stack may not tag. It is for types that earlier releases did not tag.
 	Optional bool

@@ -53,6 +53,8 @@ func parameter() mapping.Type {
 			Add:    mapping.Call{In: ssm.AddTagsToResourceRequest{}},
 			Remove: mapping.Call{In: ssm.RemoveTagsFromResourceRequest{}},
 			Read:   mapping.Call{In: ssm.ListTagsForResourceRequest{}, Result: "TagList"},
+
+			SystemOnCreate: true,
 		},
 		Read: mapping.Call{
 			In:     ssm.GetParametersRequest{},

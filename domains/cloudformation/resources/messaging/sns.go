@@ -61,6 +61,8 @@ func topic() mapping.Type {
 			Add:    mapping.Call{In: sns.TagResourceRequest{}},
 			Remove: mapping.Call{In: sns.UntagResourceRequest{}},
 			Read:   mapping.Call{In: sns.ListTagsForResourceRequest{}, Result: "Tags"},
+
+			SystemOnCreate: true,
 		},
 		Read:   mapping.Call{In: sns.GetTopicAttributesInput{}, Result: "Attributes"},
 		Drift:  map[string]mapping.Call{"Subscription": {Func: readSubscriptions}},

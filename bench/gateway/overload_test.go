@@ -58,7 +58,7 @@ func (o *outcomes) callUntil(
 		if err != nil {
 			list, wait = &o.refused, max(pause, rand.N(maxBackoff))
 		}
-		if now := time.Now(); now.After(start) && begun.Before(end) {
+		if now := time.Now(); now.After(start) && now.Before(end) {
 			o.mu.Lock()
 			*list = append(*list, now.Sub(begun))
 			o.mu.Unlock()
@@ -104,7 +104,7 @@ func (n loadedNode) round(b *testing.B, busyClients int, result *loadResult) {
 		run(n.busy, &result.busy, "busy-"+strconv.Itoa(i), 0)
 	}
 	all.Wait()
-	result.elapsed += time.Since(start)
+	result.elapsed += loadTime // not the last clients' pauses, in which the node is idle
 }
 
 func quantile(times []time.Duration, q float64) string {

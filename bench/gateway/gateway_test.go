@@ -174,7 +174,8 @@ func BenchmarkSignedCalls(b *testing.B) {
 	page := report.Report{
 		Name: "gateway",
 		Setup: []string{
-			fmt.Sprintf("%d clients with connections of their own, each request signed anew, %d rounds of %s each in turn", clients, rounds, roundTime),
+			fmt.Sprintf("%d clients with separate connections sign every request; %d alternating rounds of %s",
+				clients, rounds, roundTime),
 			fmt.Sprintf("spinifex up with everything that a one-node cloud runs; %d roles; "+
 				"the clients are one process on the same machine", roles),
 		},

@@ -45,7 +45,7 @@ func (s *Service) SetStackPolicy(ctx context.Context, call *aws.Call, in *api.Se
 	})
 }
 
-// GetStackPolicy returns a stack's policy, if it has one. During an update, it returns the policy of that update.
+// GetStackPolicy returns a stack's policy, if it has one.
 func (s *Service) GetStackPolicy(
 	ctx context.Context, call *aws.Call, in *api.GetStackPolicyInput,
 ) (*api.GetStackPolicyOutput, error) {
@@ -53,9 +53,5 @@ func (s *Service) GetStackPolicy(
 	if err != nil {
 		return nil, err
 	}
-	policy := stack.Policy
-	if stack.Status == api.StackStatusUpdateInProgress {
-		policy = stack.Operation.Policy
-	}
-	return &api.GetStackPolicyOutput{StackPolicyBody: resource.Optional(policy)}, nil
+	return &api.GetStackPolicyOutput{StackPolicyBody: resource.Optional(stack.Policy)}, nil
 }

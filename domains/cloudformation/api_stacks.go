@@ -172,12 +172,10 @@ func (s *Service) UpdateStack(
 		if err := prepared.save(tx); err != nil {
 			return err
 		}
-		if err := s.startDeployment(tx, stack, prepared.deployment, inherit(ctx, next), prepared.identity); err != nil {
-			return err
-		}
-		stack.Policy = cmp.Or(policy, stack.Policy) // it applies only to later updates
-		tx.Put(stack)
-		return nil
+		update := inherit(ctx, next)
+		update.Policy = cmp.Or(update.Policy, stack.Policy)
+		stack.Policy = cmp.Or(policy, stack.Policy)
+		return s.startDeployment(tx, stack, prepared.deployment, update, prepared.identity)
 	})
 }
 

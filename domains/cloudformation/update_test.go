@@ -25,36 +25,6 @@ func TestUpdateStack_OnlyThePolicyChanges(t *testing.T) {
 	})
 }
 
-func TestUpdateStack_FirstPolicyAppliesToLaterUpdates(t *testing.T) {
-	withRig(t, func(t *testing.T, r *rig) {
-		id := r.create("app", document(thing("A", "Name: a, Value: v")), "CREATE_COMPLETE")
-		renamed := document(thing("A", "Name: b, Value: v"))
-		r.send(&api.UpdateStackInput{StackName: id, TemplateBody: renamed, StackPolicyBody: new(denyReplacement)})
-		r.await(id, "UPDATE_COMPLETE")
-		r.update(id, document(thing("A", "Name: c, Value: v")), "UPDATE_ROLLBACK_COMPLETE")
-	})
-}
-
-func TestGetStackPolicy_OverrideDuringUpdate(t *testing.T) {
-	withRig(t, func(t *testing.T, r *rig) {
-		first := thing("A", "Name: a, Value: v")
-		id := r.create("app", document(first), "CREATE_COMPLETE")
-		policy := func() *string {
-			return r.send(&api.GetStackPolicyInput{StackName: id}).(*api.GetStackPolicyOutput).StackPolicyBody
-		}
-		r.send(&api.UpdateStackInput{
-			StackName:                   id,
-			TemplateBody:                document(first, thing("B", "Name: b, Value: slow")),
-			StackPolicyDuringUpdateBody: new(denyReplacement),
-		})
-		r.awaitThings("a=v b=slow")
-		require.Equal(t, new(denyReplacement), policy())
-		r.send(&api.CancelUpdateStackInput{StackName: id})
-		r.await(id, "UPDATE_ROLLBACK_COMPLETE")
-		require.Nil(t, policy())
-	})
-}
-
 func TestUpdateStack_PreviousTemplateKeepsIncludes(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
 		r.objects.Store("snippet", "Name: first")

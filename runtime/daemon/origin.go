@@ -41,3 +41,15 @@ func (p *process) loadOrigin(ctx context.Context) error {
 func (p *process) followOrigin(ctx context.Context) error {
 	return p.compat.Run(ctx, p.bucket(origin.Bucket))
 }
+
+// mayKeep is Gate.Keeps for a decision that is made once, at the start. A role without a daemon can start before the
+// previous release is recorded, and then assumes that the behavior is kept.
+func (p *process) mayKeep(ctx context.Context, behavior compat.Behavior) bool {
+	if p.runs(node.RoleDaemon) {
+		return p.compat.Keeps(behavior)
+	}
+	ctx, cancel := context.WithTimeout(ctx, jetStreamTimeout)
+	defer cancel()
+	record, err := compat.Read(ctx, p.bucket(origin.Bucket))
+	return err != nil || record == nil || record.Keeps(behavior)
+}

@@ -219,7 +219,7 @@ func (p *process) startGateway(ctx context.Context) error {
 		Endpoint:        gateway.Endpoint(),
 		CA:              p.keys.clientCA,
 
-		RegionInProfileOnly: p.compat.Keeps(compat.ProfileRegion),
+		RegionInProfileOnly: p.mayKeep(ctx, compat.ProfileRegion),
 	})
 	if err != nil {
 		return err

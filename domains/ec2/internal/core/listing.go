@@ -71,15 +71,18 @@ func Collect[T, A any, P records.Pointer[T]](snapshot *records.Snapshot, q Query
 	return out
 }
 
-// Candidates yields the records of one type that a query can match. If it has IDs, as a parameter or as a filter, no
-// other record is read. List must still be applied to the result.
+// Candidates yields the records of one type that a query can match. If it has IDs or an indexed filter, no other
+// record is read. List must still be applied to the result.
 func Candidates[T any, P records.Pointer[T]](snapshot *records.Snapshot, q Query) iter.Seq[P] {
 	ids := q.IDs
 	if len(ids) == 0 {
 		ids = exactValues(q.Filters, idFilter(P(nil).Kind()))
 	}
 	if len(ids) == 0 {
-		return records.Each[T, P](snapshot)
+		var indexed bool
+		if ids, indexed = indexedIDs(snapshot, P(nil).Kind(), q.Filters); !indexed {
+			return records.Each[T, P](snapshot)
+		}
 	}
 	return func(yield func(P) bool) {
 		for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {

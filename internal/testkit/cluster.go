@@ -43,7 +43,7 @@ func StartTestCluster(t testing.TB, n int) *Cluster {
 			Host:       "127.0.0.1",
 			Port:       server.RANDOM_PORT,
 			JetStream:  true,
-			StoreDir:   t.TempDir(),
+			StoreDir:   storeDir(t),
 			Cluster:    server.ClusterOpts{Name: "test", Host: "127.0.0.1", Port: port},
 			Routes:     routes,
 		})

@@ -39,10 +39,27 @@ func StartTestJetStream(t testing.TB) (*server.Server, *nats.Conn, jetstream.Jet
 		ServerName: "test",
 		DontListen: true,
 		JetStream:  true,
-		StoreDir:   t.TempDir(),
+		StoreDir:   storeDir(t),
 	})
 	conn := Connect(t, srv)
 	return srv, conn, NewJetStream(t, conn)
+}
+
+// storeDir is like t.TempDir, but retries the removal: a server's shutdown does not wait for a stream that is creating
+// the files of a batch.
+func storeDir(t testing.TB) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "spinifex-test-store-")
+	require.NoError(t, err)
+	t.Cleanup(func() {
+		for range 100 {
+			if err = os.RemoveAll(dir); err == nil {
+				return
+			}
+		}
+		t.Errorf("remove the server's directory: %v", err)
+	})
+	return dir
 }
 
 // StartTestServer starts a server with the given options, without signal handlers and logs, and

@@ -214,7 +214,7 @@ func (tx *Tx) commit(ctx context.Context, id string) error {
 			return doubt
 		}
 		// An earlier send may have landed, or may land yet. The same batch can land once only.
-		landed, open, lerr := tx.r.look(ctx, last, tx.snapshots[last].mark, id)
+		landed, open, lerr := tx.r.look(ctx, last, tx.snapshots[last], id)
 		switch {
 		case lerr != nil:
 			return doubt // not a conflict, which would apply the change a second time
@@ -232,10 +232,10 @@ func (tx *Tx) commit(ctx context.Context, id string) error {
 }
 
 // look asks the store's leader what became of a batch: whether it has landed, and else whether it still can.
-func (r *Records) look(ctx context.Context, account string, expected uint64, id string) (landed, open bool, err error) {
+func (r *Records) look(ctx context.Context, account string, base *Snapshot, id string) (landed, open bool, err error) {
 	e, err := r.opts.Bucket.Get(ctx, account+"."+markToken)
 	if errors.Is(err, kvstore.ErrNotFound) {
-		return false, expected == 0, nil
+		return false, base.mark == 0, nil
 	}
 	if err != nil {
 		return false, false, err
@@ -248,7 +248,14 @@ func (r *Records) look(ctx context.Context, account string, expected uint64, id 
 		r.noteLanded(e.Rev)
 		return true, false, nil
 	}
-	return false, e.UnchangedSince(expected), nil
+	before, err := decodeMark(base.markValue)
+	if err != nil {
+		return false, false, err
+	}
+	if !m.listsAllSince(before) {
+		return false, false, errors.New("too many changes have followed the batch")
+	}
+	return false, e.UnchangedSince(base.mark), nil
 }
 
 // noteLanded remembers the last of this process's changes.
@@ -279,8 +286,14 @@ type mark struct {
 	Recent []string `json:"recent"`
 }
 
-// recentChanges is more than the changes that can come between a lost answer and the look that follows it.
+// recentChanges is how many changes may follow a lost response before its outcome can no longer be found.
 const recentChanges = 64
+
+// listsAllSince reports whether the mark still has every change that came after an earlier mark.
+func (m mark) listsAllSince(earlier mark) bool {
+	n := len(earlier.Recent)
+	return len(m.Recent) < recentChanges || n > 0 && slices.Contains(m.Recent, earlier.Recent[n-1])
+}
 
 func decodeMark(value []byte) (mark, error) {
 	m := mark{Version: 1}

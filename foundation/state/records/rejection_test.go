@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
@@ -20,6 +21,8 @@ import (
 type rejectingConn struct {
 	net.Conn
 	armed atomic.Bool
+	// meanwhile, if set, runs before the acknowledgement is delivered, which is then unreadable instead.
+	meanwhile func()
 }
 
 func (c *rejectingConn) InProcessConn() (net.Conn, error) { return c, nil }
@@ -28,7 +31,12 @@ func (c *rejectingConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	ack := regexp.MustCompile(`\{"stream":[^}]*"batch":[^}]*\}`).Find(p[:n])
 	if ack != nil && c.armed.Swap(false) {
-		copy(ack, fmt.Sprintf("%-*s", len(ack), `{"error":{"err_code":10071}}`))
+		response := `{"error":{"err_code":10071}}`
+		if c.meanwhile != nil {
+			c.meanwhile()
+			response = "?"
+		}
+		copy(ack, fmt.Sprintf("%-*s", len(ack), response))
 	}
 	return n, err
 }
@@ -54,4 +62,30 @@ func TestChange_StoredDespiteConflict(t *testing.T) {
 		assert.Equal(t, "created", result)
 		assert.True(t, wrote())
 	})
+}
+
+func TestChange_LostResponseOfBusyAccountIsNotAppliedTwice(t *testing.T) {
+	for others, want := range map[int]error{63: nil, 64: kvsync.ErrUnknownOutcome} {
+		testkit.Bubble(t, func(t *testing.T) {
+			srv, _, js := testkit.StartTestJetStream(t)
+			other := node(t, js, nil)
+			conn := &rejectingConn{Conn: testkit.Must(srv.InProcessConn())(t), meanwhile: func() {
+				for i := range others {
+					add(t, other, alice, "busy", i)
+				}
+			}}
+			r := node(t, testkit.NewJetStream(t, testkit.Connect(t, srv, nats.InProcessServer(conn))), nil)
+			add(t, r, alice, "counter", 0)
+
+			conn.armed.Store(true)
+			_, err := records.Change(t.Context(), r, func(tx *records.Tx) (int, error) {
+				counter := records.Edit[thing](tx, alice, "counter")
+				counter.N++
+				tx.Put(counter)
+				return counter.N, nil
+			}, alice)
+			assert.ErrorIs(t, err, want)
+			assert.Equal(t, 1, records.Find[thing](testkit.Must(r.Read(t.Context(), alice))(t), "counter").N)
+		})
+	}
 }

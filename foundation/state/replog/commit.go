@@ -11,7 +11,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
-// After these errors of [Commit], the record is not in the log and never will be.
+// After these errors of [Commit], the record is not in the log and never will be. The exception is [ErrLeaderFull].
 var (
 	// ErrLostRace means that another writer's record has the number.
 	ErrLostRace = errors.New("another writer has appended to the log")

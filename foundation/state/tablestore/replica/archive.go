@@ -30,6 +30,8 @@ type archiver struct {
 	unreadable *blob
 	// urgent says that what the checkpoint replaces should go early.
 	urgent bool
+	// unconfirmed has the blobs of manifests that may be in the log. A later commit proves that they are not.
+	unconfirmed []blob
 
 	nextProbe, nextScrub time.Time
 	// A failed checkpoint may have been expensive, so it has its own delay.
@@ -66,7 +68,8 @@ func (a *archiver) run(ctx context.Context) {
 
 // step does whatever is due. One failure does not stop the other work, which may free the space that was lacking.
 func (a *archiver) step(ctx context.Context) error {
-	if len(a.manifest.Pending) > 0 || a.owner.session.position().KeyID != a.replica.config.Sealer.CurrentKeyID() {
+	oldKey := a.owner.session.position().KeyID != a.replica.config.Sealer.CurrentKeyID()
+	if len(a.manifest.Pending) > 0 || len(a.unconfirmed) > 0 || oldKey {
 		next := a.manifest
 		next.Pending = nil
 		if err := a.commit(ctx, next); err != nil {
@@ -112,11 +115,13 @@ func (a *archiver) commit(ctx context.Context, next manifest) error {
 		err = b.wait(context.WithoutCancel(ctx), true)
 	}
 	if errors.Is(err, tablestore.ErrUnknownOutcome) {
-		return err // the term has ended
+		a.unconfirmed = append(a.unconfirmed, a.unlisted(next.blobs())...)
+		return err
 	}
 	candidates := next.blobs()
 	if err == nil {
-		candidates = a.manifest.blobs()
+		candidates = slices.Concat(a.manifest.blobs(), a.unconfirmed)
+		a.unconfirmed = nil
 		a.manifest = next
 		a.replica.setManifest(&next)
 	}
@@ -124,15 +129,20 @@ func (a *archiver) commit(ctx context.Context, next manifest) error {
 	return err
 }
 
+// unlisted returns the candidates that no manifest in the log can refer to.
+func (a *archiver) unlisted(candidates []blob) []blob {
+	listed := map[string]bool{}
+	for _, b := range slices.Concat(a.manifest.blobs(), a.unconfirmed) {
+		listed[b.Key] = true
+	}
+	return slices.DeleteFunc(slices.Clone(candidates), func(b blob) bool { return listed[b.Key] })
+}
+
 func (a *archiver) deleteUnlisted(ctx context.Context, candidates []blob) {
 	ctx, cancel := context.WithTimeout(ctx, blobTimeout)
 	defer cancel()
-	listed := map[string]bool{}
-	for _, b := range a.manifest.blobs() {
-		listed[b.Key] = true
-	}
-	for _, b := range candidates {
-		if !listed[b.Key] && ctx.Err() == nil {
+	for _, b := range a.unlisted(candidates) {
+		if ctx.Err() == nil {
 			_ = a.replica.config.Blobs.Delete(ctx, b.Key) // the sweep removes what is left
 		}
 	}

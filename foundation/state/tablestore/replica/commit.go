@@ -159,6 +159,7 @@ func (o *owner) appendBatch(ctx context.Context, b *batch, ops []byte) error {
 		}
 		head, err := o.replica.appendRecord(ctx, o.head, flags, manifest, payload)
 		if err != nil {
+			b.mayBeStored = b.mayBeStored || last && errors.Is(err, replog.ErrLeaderFull)
 			return outcome(err, last)
 		}
 		o.head = head

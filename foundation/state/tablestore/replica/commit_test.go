@@ -58,6 +58,41 @@ func TestOwner_StartsWithoutRoom(t *testing.T) {
 	})
 }
 
+func TestOwner_FullLeaderLeavesOutcomeUnknown(t *testing.T) {
+	withNode(t, func(t *testing.T, n *node) {
+		db := n.start().own()
+		fill(t, db, 0, 1)
+		elapse(tick)
+		n.link.leaderFull.Store(true)
+		err := putRow(db, 1)
+		require.ErrorIs(t, err, tablestore.ErrUnknownOutcome)
+		require.NotErrorIs(t, err, tablestore.ErrFull)
+		require.ErrorIs(t, putRow(db, 2), tablestore.ErrFull, "a retry is not sent, and learns the cause")
+		requireRows(t, db, 1)
+
+		require.NoError(t, (*n.link.accepted.Load())())
+		require.NoError(t, n.readCopy(n.store, hasRows(t, 2)))
+	})
+}
+
+func TestArchiver_KeepsBlobsOfUnconfirmedManifest(t *testing.T) {
+	withNode(t, func(t *testing.T, n *node) {
+		o := n.start().own().(*owner)
+		a := &archiver{replica: o.replica, owner: o}
+		segment, err := putBlob(t.Context(), n.link, o.replica.config.Name, []byte("segment"))
+		require.NoError(t, err)
+
+		n.link.leaderFull.Store(true)
+		require.Error(t, a.commit(t.Context(), manifest{Segments: []blob{segment}}))
+		require.Error(t, a.step(t.Context()))
+		require.Contains(t, n.store.clone().blobs, segment.Key)
+
+		n.link.leaderFull.Store(false)
+		require.NoError(t, a.commit(t.Context(), a.manifest))
+		require.NotContains(t, n.store.clone().blobs, segment.Key)
+	})
+}
+
 func TestOwner_DeposedWithoutRoomReturnsNothingStale(t *testing.T) {
 	withNode(t, func(t *testing.T, n *node) {
 		db := n.start().own()

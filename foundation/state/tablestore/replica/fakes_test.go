@@ -115,6 +115,9 @@ type link struct {
 	// cut fails all requests, flaky some, and deaf loses the news.
 	cut, flaky, deaf atomic.Bool
 	appendTime       atomic.Int64
+	// leaderFull refuses all appends. accepted then stores the first of them, as that leader's successor would.
+	leaderFull atomic.Bool
+	accepted   atomic.Pointer[func() error]
 
 	mu     sync.Mutex
 	random *rand.Rand
@@ -142,6 +145,11 @@ func (l *link) News() <-chan struct{} { return l.news }
 func (l *link) Append(ctx context.Context, after uint64, data []byte) error {
 	if retry.Sleep(ctx, time.Duration(l.appendTime.Load())) != nil || l.fails() {
 		return errInjected
+	}
+	if l.leaderFull.Load() {
+		data = bytes.Clone(data)
+		l.accepted.CompareAndSwap(nil, new(func() error { return l.store.append(l, after, data) }))
+		return replog.ErrLeaderFull
 	}
 	if l.fails() {
 		delay := time.Duration(l.intN(3000)) * time.Millisecond

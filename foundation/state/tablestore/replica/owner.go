@@ -20,6 +20,8 @@ type batch struct {
 	wanted bool
 	// deletes says that one of its transactions counts as a deletion.
 	deletes bool
+	// mayBeStored says that a full leader refused its last record, which that leader's successor may have accepted.
+	mayBeStored bool
 	// sealed is closed when the batch accepts no more calls, and done when err is set.
 	sealed, done chan struct{}
 	err          error
@@ -47,6 +49,8 @@ func (b *batch) wait(ctx context.Context, wrote bool) error {
 		return canceled(ctx)
 	case !wrote && errors.Is(b.err, tablestore.ErrUnknownOutcome):
 		return unavailable(errStopped)
+	case wrote && b.err != nil && b.mayBeStored:
+		return fmt.Errorf("%w: %v", tablestore.ErrUnknownOutcome, b.err)
 	}
 	return b.err
 }

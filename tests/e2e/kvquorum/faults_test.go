@@ -97,7 +97,7 @@ func (s *site) othersLead(lost int) {
 		if fault != "" {
 			return false, fault
 		}
-		for key := range cloud.LeaseKeys() {
+		for key := range s.leaseKeys() {
 			if !slices.ContainsFunc(leases, func(l cloud.Lease) bool {
 				return l.Key == key && l.Answered && l.Holder[:2] != s.nodes[lost].Name()
 			}) {

@@ -26,6 +26,7 @@ func TestRollingUpgrade_OneLeaderAtATime(t *testing.T) {
 	testkit.RequireFlag(t, *upgrade, "-upgrade")
 	last := testkit.Must(process.ReleaseBinary(t.Context(), process.LastRelease, "fault"))(t)
 	s := &site{t: t, hosts: testnet.New(t, 3), stalls: watchStalls(t)}
+	s.newLeases = []string{"cloudtrail.deliver", "pipes.poll", "quota.usage", "ssm.commands", "states.delete"}
 	var all []cloud.Options
 	for _, host := range s.hosts {
 		o := options(host)
@@ -75,6 +76,7 @@ func TestRollingUpgrade_OneLeaderAtATime(t *testing.T) {
 	s.hosts[1].Heal()
 	s.settled()
 
+	s.newLeases = nil
 	upgradeNode(0)
 	newPaused := pauseLeader(2)
 	s.gather(0)

@@ -36,6 +36,17 @@ type site struct {
 	stalls *stalls
 	// nats are the servers of an external NATS cluster, one on each host; nil where the nodes have their own.
 	nats []*server
+	// newLeases are those that only some nodes know, so that they may have no holder.
+	newLeases []string
+}
+
+// leaseKeys returns the leases that every node contends for.
+func (s *site) leaseKeys() map[string]string {
+	keys := cloud.LeaseKeys()
+	for _, key := range s.newLeases {
+		delete(keys, key)
+	}
+	return keys
 }
 
 // event is something that happened to a node, or to all of them.
@@ -121,7 +132,7 @@ func (s *site) settled() {
 		for _, lease := range leases {
 			held[lease.Key] = lease.Answered
 		}
-		for key := range cloud.LeaseKeys() {
+		for key := range s.leaseKeys() {
 			if !held[key] {
 				return false, fmt.Sprintf("%s has no leader: %v", key, held)
 			}
@@ -138,7 +149,7 @@ func (s *site) gather(leader int) {
 	// A lease may have moved from one of the drained nodes to the other, which releases it too.
 	testkit.Eventually(s.t, patience, func() (bool, string) {
 		leases, fault := s.nodes[leader].TryLeases()
-		missing := cloud.LeaseKeys()
+		missing := s.leaseKeys()
 		for _, lease := range leases {
 			if !strings.HasPrefix(lease.Holder, s.nodes[leader].Name()+"/") {
 				return false, fmt.Sprintf("%+v", lease)

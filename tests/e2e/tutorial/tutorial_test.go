@@ -47,7 +47,9 @@ func TestTutorial(t *testing.T) {
 	tryOwnCloud(t, user, readme)
 	for _, command := range readme {
 		if command.Section == "Run it" {
-			user.run(makeLine.ReplaceAllString(command.Text, ""))
+			// pytest stands for the user's own tests, which this host lacks.
+			text := strings.ReplaceAll(command.Text, "dev -- pytest", "dev -- aws sts get-caller-identity")
+			user.run(makeLine.ReplaceAllString(text, ""))
 		}
 	}
 	assert.Contains(t, user.run("spinifex env"), "log in again", "the new group is not in effect yet")

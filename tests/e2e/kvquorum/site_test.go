@@ -169,7 +169,11 @@ func (s *site) onOthers(leader int, verb string) {
 		var running sync.WaitGroup
 		for i, n := range s.nodes {
 			if i != leader {
-				running.Go(func() { results[i] = s.nodes[leader].Spinifex("node", verb, n.Name()) })
+				args := []string{"node", verb, n.Name()}
+				if verb == "drain" && len(s.newLeases) > 0 {
+					args = append(args, "--force") // an older leader cannot take the new leases
+				}
+				running.Go(func() { results[i] = s.nodes[leader].Spinifex(args...) })
 			}
 		}
 		running.Wait()

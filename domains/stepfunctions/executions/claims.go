@@ -160,7 +160,8 @@ func (s *Service) finishCall(ctx context.Context, db tablestore.DB, _ *aws.Call,
 		}
 		return nil
 	})
-	if errors.Is(err, tablestore.ErrFull) || errors.Is(err, tablestore.ErrUnavailable) {
+	if errors.Is(err, tablestore.ErrFull) || errors.Is(err, tablestore.ErrUnavailable) ||
+		errors.Is(err, tablestore.ErrUnknownOutcome) {
 		s.refusedReports.Put(id.Ref, none{}, time.Now().Add(redeliveryTime))
 	}
 	if !errors.Is(err, errStale) {

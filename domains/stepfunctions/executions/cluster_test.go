@@ -59,6 +59,7 @@ type cluster struct {
 	texts    sync.Map // by revision
 
 	jobsUnavailable            atomic.Bool
+	leaderFull                 atomic.Bool
 	diskFull, jobDone          atomic.Bool
 	called, cancelled, commits atomic.Int64
 	// The test sets these before it starts an execution.
@@ -140,6 +141,9 @@ func (c *cluster) elect(d *daemon) {
 }
 
 func (o *ownership) Update(ctx context.Context, fn func(tablestore.Tx) error) error {
+	if o.daemon.cluster.leaderFull.Load() {
+		return tablestore.ErrUnknownOutcome
+	}
 	c := o.daemon.cluster
 	err := o.DB.Update(ctx, func(tx tablestore.Tx) error {
 		if o.ended() != nil || o.daemon.dead() != nil {

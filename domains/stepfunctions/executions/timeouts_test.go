@@ -38,6 +38,11 @@ func TestTimeout_WaitsForUndeliveredResult(t *testing.T) {
 			pass(d)
 			c.diskFull.Store(false)
 		},
+		"full leader": func(c *cluster, d time.Duration) {
+			c.leaderFull.Store(true)
+			pass(d)
+			c.leaderFull.Store(false)
+		},
 		"no owner": func(c *cluster, d time.Duration) {
 			c.owner.Load().end()
 			pass(d)

@@ -156,6 +156,9 @@ func (a *archiver) blobBytes() uint64 {
 
 // archive moves a few segments from the log to the object store, if the log is long enough.
 func (a *archiver) archive(ctx context.Context) error {
+	if len(a.unconfirmed) > 0 {
+		return nil // each attempt would keep another copy of the segment
+	}
 	const segmentsAtOnce = 4
 	for range segmentsAtOnce {
 		end := a.owner.session.position()

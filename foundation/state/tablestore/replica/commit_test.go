@@ -88,8 +88,24 @@ func TestArchiver_KeepsBlobsOfUnconfirmedManifest(t *testing.T) {
 		require.Contains(t, n.store.clone().blobs, segment.Key)
 
 		n.link.leaderFull.Store(false)
-		require.NoError(t, a.commit(t.Context(), a.manifest))
+		require.NoError(t, a.step(t.Context()))
 		require.NotContains(t, n.store.clone().blobs, segment.Key)
+	})
+}
+
+func TestArchiver_UploadsUnconfirmedSegmentOnce(t *testing.T) {
+	withNode(t, func(t *testing.T, n *node) {
+		o := n.start().own().(*owner)
+		fill(t, o, 0, 10)
+		// A segment is due only for this archiver, so the owner's stays idle.
+		eager := &Replica{config: o.replica.config, source: o.replica.source, codec: o.replica.codec}
+		eager.tuning.blobBytes = 1 << 10
+		a := &archiver{replica: eager, owner: o}
+
+		n.link.leaderFull.Store(true)
+		require.ErrorIs(t, a.archive(t.Context()), tablestore.ErrUnknownOutcome)
+		require.NoError(t, a.archive(t.Context()))
+		require.Equal(t, 1, len(n.store.clone().blobs))
 	})
 }
 

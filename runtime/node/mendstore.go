@@ -21,6 +21,8 @@ const (
 	diskLook  = 250 * time.Millisecond
 	// restartTime bounds the start of a server that replaces another.
 	restartTime = time.Minute
+	// rejoinPause is the least time between two restarts of a cluster's member whose disk stays full.
+	rejoinPause = 30 * time.Second
 	// roomProbe is what must fit on the disk, in bytes, before a server that could not write is
 	// restarted: what it begins with is less, and no reserve is given back in smaller pieces.
 	roomProbe = minReserve / reserveSteps
@@ -86,8 +88,7 @@ func (n *NATSServer) look(ctx context.Context, told string) string {
 		if fault == nil {
 			return ""
 		}
-		n.reserve.makeRoom(forFailedStore)
-		if err := n.room(); err != nil {
+		if err := n.prepareRestart(); err != nil {
 			if told != err.Error() {
 				n.opts.Log.Error("embedded NATS server cannot write, waiting for the disk", "error", fault, "disk", err)
 			}
@@ -105,6 +106,17 @@ func (n *NATSServer) look(ctx context.Context, told string) string {
 	return ""
 }
 
+// prepareRestart frees space for a restart, or returns why it must wait. While another program takes what the reserve
+// releases, a cluster's member would fail again within seconds, and each return causes elections on the healthy nodes.
+func (n *NATSServer) prepareRestart() error {
+	disk := n.reserve.state()
+	if n.opts.Cluster != nil && disk.Full() && disk.Free == 0 && time.Since(n.restarted) < rejoinPause {
+		return errors.New("the disk is still full after a restart")
+	}
+	n.reserve.makeRoom(forFailedStore)
+	return n.room()
+}
+
 // restart replaces the server by a new one on the same port and store, without the damaged replicas.
 func (n *NATSServer) restart(ctx context.Context) error {
 	n.down = true
@@ -119,6 +131,7 @@ func (n *NATSServer) restart(ctx context.Context) error {
 		return err
 	}
 	n.down = false
+	n.restarted = time.Now()
 	return nil
 }
 

@@ -73,6 +73,25 @@ func TestJetStreamThatWasTurnedOffComesBack(t *testing.T) {
 	connect(t, srv)
 }
 
+func TestRestart_MemberWithFullDiskWaits(t *testing.T) {
+	srv := startNATS(t, open(t, t.TempDir(), RoleNATS), "127.0.0.1:0")
+	srv.endWatch()
+	full := newDisk(1<<30, 0)
+	srv.reserve.disk = full
+	srv.fault = func() error { return errors.New("no space left on device") }
+	require.Empty(t, srv.look(t.Context(), ""))
+	require.NoError(t, srv.prepareRestart(), "a single node disturbs no other")
+
+	srv.opts.Cluster = &ClusterOptions{}
+	defer func() { srv.opts.Cluster = nil }()
+	require.Contains(t, srv.look(t.Context(), ""), "still full")
+	srv.reserve.disk.Free = 1 << 20
+	require.NoError(t, srv.prepareRestart(), "space was freed")
+	srv.reserve.disk = full
+	srv.restarted = srv.restarted.Add(-rejoinPause)
+	require.NoError(t, srv.prepareRestart())
+}
+
 func TestRestartThatFailsIsTriedAgain(t *testing.T) {
 	srv := startNATS(t, open(t, t.TempDir(), RoleNATS), "127.0.0.1:0")
 	srv.endWatch()

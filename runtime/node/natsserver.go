@@ -101,6 +101,8 @@ type NATSServer struct {
 	srv  *server.Server // the running one, or the last
 	port int            // fixed once the first server has one
 	down bool           // srv is stopped and is to be replaced
+	// restarted is when srv was last replaced. Only the goroutine that restarts it uses this.
+	restarted time.Time
 	// stuck is what Stuck says. Protected by mu.
 	stuck string
 	// damage is what Damage returns. Protected by mu.

@@ -20,6 +20,8 @@ const (
 	withoutMajority = 100 * time.Second
 	// slowWrites is the number of writes that a slow disk completes in a second.
 	slowWrites = 50
+	// slowDiskDetection covers three probes, the poll of the other nodes' disks, and the check before the handover.
+	slowDiskDetection = 6 * time.Second
 )
 
 // event is a fault or an operator's job.
@@ -32,6 +34,9 @@ type event struct {
 
 func events() []event {
 	likeLoss := func(p *path) (time.Duration, bool) { return p.afterLoss, true }
+	afterDetection := func(p *path) (time.Duration, bool) {
+		return max(p.afterLoss, slowDiskDetection+writesWithin), true
+	}
 	likeDrain := func(p *path) (time.Duration, bool) { return max(p.inDrain, writesWithin), true }
 	none := func(*path) (time.Duration, bool) { return 0, true }
 	dataPlaneOnly := func(p *path) (time.Duration, bool) { return 0, p.dataPlane }
@@ -41,7 +46,7 @@ func events() []event {
 		{"power-loss", (*shop).losePower, likeLoss},
 		{"pause", (*shop).pause, likeLoss},
 		{"partition", (*shop).partition, likeLoss},
-		{"slow-disk", (*shop).slowDisk, likeLoss},
+		{"slow-disk", (*shop).slowDisk, afterDetection},
 		{"full-disk", (*shop).fillDisk, likeLoss},
 		{"wrong-clock", (*shop).stepClock, likeLoss},
 		{"no-majority", (*shop).stopMajority, dataPlaneOnly},

@@ -154,16 +154,29 @@ func repairs(s *site) {
 		if round%4 >= 2 {
 			o.await(t, len(killed)-1) // between the two repairs, and while the first is carried out
 		}
+		// A replacement that is placed on the frozen node cannot boot, and may itself be replaced.
+		var stranded []string
 		if round%2 == 0 {
 			leader.Kill()
 			leader.Start()
 		} else {
 			leader.Freeze()
 			machinelab.Await(t, func() (bool, string) { return s.leader() != leader.Name(), "the frozen node still leads" })
+			for _, m := range machinelab.Machines(t, s.Node) {
+				if m.Node == leader.Name() {
+					stranded = append(stranded, m.Spec.Name)
+				}
+			}
 			leader.Thaw()
 		}
 		leader.WaitReady()
 		recovered()
+		for _, e := range o.await(t, len(killed)) {
+			if slices.Contains(stranded, e.Machine) && !slices.Contains(killed, e.Machine) {
+				killed = append(killed, e.Machine)
+				recovered()
+			}
+		}
 	}
 	if testkit.IncludeFull(s.T, "FrozenAppliance") {
 		kill(0, syscall.SIGSTOP)

@@ -172,7 +172,7 @@ func repairs(s *site) {
 		leader.WaitReady()
 		recovered()
 		for _, e := range o.await(t, len(killed)) {
-			if slices.Contains(stranded, e.Machine) && !slices.Contains(killed, e.Machine) {
+			if e.Action == "replace" && slices.Contains(stranded, e.Machine) && !slices.Contains(killed, e.Machine) {
 				killed = append(killed, e.Machine)
 				recovered()
 			}

@@ -106,11 +106,15 @@ func (n *NATSServer) look(ctx context.Context, told string) string {
 	return ""
 }
 
+// SetMajorityHasSpace records whether a majority of the members can store new data despite any full disks.
+func (n *NATSServer) SetMajorityHasSpace(has bool) { n.majorityHasSpace.Store(has) }
+
 // prepareRestart frees space for a restart, or returns why it must wait. While another program takes what the reserve
 // releases, a cluster's member would fail again within seconds, and each return causes elections on the healthy nodes.
 func (n *NATSServer) prepareRestart() error {
 	disk := n.reserve.state()
-	if n.opts.Cluster != nil && disk.Full() && disk.Free == 0 && time.Since(n.restarted) < rejoinPause {
+	dispensable := n.opts.Cluster != nil && n.majorityHasSpace.Load()
+	if dispensable && disk.Full() && disk.Free == 0 && time.Since(n.restarted) < rejoinPause {
 		return errors.New("the disk is still full after a restart")
 	}
 	n.reserve.makeRoom(forFailedStore)

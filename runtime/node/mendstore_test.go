@@ -84,6 +84,8 @@ func TestRestart_MemberWithFullDiskWaits(t *testing.T) {
 
 	srv.opts.Cluster = &ClusterOptions{}
 	defer func() { srv.opts.Cluster = nil }()
+	require.NoError(t, srv.prepareRestart(), "the cluster needs its vote")
+	srv.SetMajorityHasSpace(true)
 	require.Contains(t, srv.look(t.Context(), ""), "still full")
 	srv.reserve.disk.Free = 1 << 20
 	require.NoError(t, srv.prepareRestart(), "space was freed")

@@ -11,6 +11,7 @@ import (
 	"os"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -103,6 +104,8 @@ type NATSServer struct {
 	down bool           // srv is stopped and is to be replaced
 	// restarted is when srv was last replaced. Only the goroutine that restarts it uses this.
 	restarted time.Time
+	// majorityHasSpace is false while unknown.
+	majorityHasSpace atomic.Bool
 	// stuck is what Stuck says. Protected by mu.
 	stuck string
 	// damage is what Damage returns. Protected by mu.

@@ -118,7 +118,9 @@ func (s *Service) reserve(ctx context.Context, call *aws.Call, uses []aws.Use) (
 			continue
 		}
 		err = s.reserveOne(ctx, h, limit, time.Until(call.Deadline))
-		if _, denied := errors.AsType[*aws.Error](err); denied && k.Private && s.recount(ctx, h) {
+		if _, denied := errors.AsType[*aws.Error](err); denied && k.Private {
+			s.recount(ctx, h)
+			// The reconciler or another gateway may have lowered the counter first, so try again in any case.
 			err = s.reserveOne(ctx, h, limit, time.Until(call.Deadline))
 		}
 		if err == nil {

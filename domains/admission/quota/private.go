@@ -204,27 +204,25 @@ func (r remote) counts(ctx context.Context, complete bool) counts {
 	return table.of
 }
 
-// recount lowers a full counter of a private kind if resources have been deleted, and reports whether it did. The
-// reconciler learns of such a deletion only through a daemon, which may take a while after that daemon has died.
-func (s *Service) recount(ctx context.Context, h held) bool {
+// recount lowers a full counter of a private kind if resources have been deleted. The reconciler learns of such a
+// deletion only through a daemon, which may take a while after that daemon has died.
+func (s *Service) recount(ctx context.Context, h held) {
 	entry, err := s.usage.Bucket().Get(ctx, h.key())
 	if err != nil {
-		return false
+		return
 	}
 	before, err := s.usage.Decode(entry.Value)
 	if err != nil {
-		return false
+		return
 	}
 	found := remote{s, h.kind.Bucket}.counts(ctx, true)(h.account, h.kind)
 	next, _ := plan(before, found, func(string) bool { return false })
 	if next.Used >= before.Used {
-		return false
+		return
 	}
 	value, err := s.usage.EncodeOver(entry.Value, &next)
 	if err != nil {
-		return false
+		return
 	}
-	// After a conflict another gateway may have lowered the counter, so the caller tries again in any case.
-	_, _ = s.usage.Bucket().Update(ctx, h.key(), value, entry.Rev)
-	return true
+	_, _ = s.usage.Bucket().Update(ctx, h.key(), value, entry.Rev) // the reconciler counts again after a failure
 }

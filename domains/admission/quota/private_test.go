@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/messaging"
 	"github.com/mulgadc/spinifex/foundation/messaging/rpc"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
@@ -29,7 +30,14 @@ func TestPrivateKind_CountedByDaemon(t *testing.T) {
 		}
 	}
 	owner := c.gateway(private)
+	onDenial := func() {}
 	g := c.gateway(private, func(d *Deps) {
+		for i, k := range d.Kinds {
+			d.Kinds[i].Denied = func(limit int64) *aws.Error {
+				onDenial()
+				return k.Denied(limit)
+			}
+		}
 		open := d.Open
 		d.Open = func(name string) *kvstore.Bucket {
 			assert.NotEqual(t, "spinifex-toys", name, "the gateway must not open the bucket")
@@ -64,4 +72,14 @@ func TestPrivateKind_CountedByDaemon(t *testing.T) {
 	require.NoError(t, toys.DeleteAt(ctx, alice+".toy.old", rev))
 	assert.NoError(t, g.create(ctx, alice, "b"), "a deletion makes room immediately")
 	assert.Equal(t, "TooManyToys", code(g.create(ctx, alice, "c")))
+
+	require.NoError(t, toys.Delete(ctx, alice+".toy.b"))
+	onDenial = func() {
+		_, _, err := owner.usage.Update(ctx, recordKey(alice, "toys.toys"), func(r *usageRecord) error {
+			r.Used = 1
+			return nil
+		})
+		assert.NoError(t, err)
+	}
+	assert.NoError(t, g.create(ctx, alice, "c"), "the reconciler lowers the counter just before the recount")
 }

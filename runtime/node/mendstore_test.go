@@ -80,8 +80,10 @@ func TestRestart_MemberWithFullDiskWaits(t *testing.T) {
 	srv.reserve.disk = full
 	srv.fault = func() error { return errors.New("no space left on device") }
 	require.Empty(t, srv.look(t.Context(), ""))
+	srv.SetMajorityHasSpace(true)
 	require.NoError(t, srv.prepareRestart(), "a single node disturbs no other")
 
+	srv.SetMajorityHasSpace(false)
 	srv.opts.Cluster = &ClusterOptions{}
 	defer func() { srv.opts.Cluster = nil }()
 	require.NoError(t, srv.prepareRestart(), "the cluster needs its vote")

@@ -125,7 +125,7 @@ func (a *acquisition) createImage(
 		a.discardImage(ctx, image)
 		return nil, err
 	}
-	// After an error the record may name the image nevertheless, so only the sweep may remove it.
+	a.removeWithVolume(unrecordedDisk{volume: v.Name, name: image, isImage: true})
 	return a.editAtEpoch(ctx, v, func(_ *records.Tx, now *machinesapi.Volume) error {
 		now.Image = image
 		now.Source = ""

@@ -208,6 +208,7 @@ func (a *acquisition) provide(ctx context.Context, v *machinesapi.Volume) error 
 	if err != nil {
 		return err
 	}
+	a.removeWithVolume(unrecordedDisk{volume: v.Name, name: fileName(v)})
 	return draft.Commit()
 }
 

@@ -63,6 +63,7 @@ type Manager struct {
 	mu          sync.Mutex
 	changed     chan struct{}              // protected by mu; closed and replaced by Changed
 	passphrases map[volumekeys.Disk][]byte // protected by mu
+	unrecorded  map[unrecordedDisk]bool    // protected by mu
 }
 
 // New makes a Manager. It does no I/O.
@@ -70,7 +71,7 @@ func New(opts Options) *Manager {
 	m := &Manager{
 		opts: opts, files: volume.NewStore(opts.Dir), captures: volume.NewStore(filepath.Join(opts.Dir, "snapshots")),
 		scratch: volume.NewStore(filepath.Join(opts.Dir, scratchDir)), passphrases: map[volumekeys.Disk][]byte{},
-		turns: kvstore.NewTurns(), changed: make(chan struct{}),
+		turns: kvstore.NewTurns(), changed: make(chan struct{}), unrecorded: map[unrecordedDisk]bool{},
 		uploads: semaphore.NewWeighted(maxTransfers), restores: semaphore.NewWeighted(maxTransfers),
 		attachments: newAttachments(filepath.Join(opts.Dir, attachmentsDir), opts.Log),
 	}
@@ -154,6 +155,7 @@ func (m *Manager) tasks() map[task]func(context.Context, string) error {
 		}
 	}
 	m.addReplicatedTasks(tasks, state)
+	m.addUnrecordedTasks(tasks, state)
 	for s := range records.Each[machinesapi.Snapshot](state) {
 		if s.Node == m.opts.Node && s.Ended.IsZero() {
 			tasks[task{"upload", s.Name}] = m.uploadSnapshot

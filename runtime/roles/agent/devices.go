@@ -194,3 +194,14 @@ func (w *worker) releaseVolumes(ctx context.Context, keep []string) error {
 	}
 	return errors.Join(errs...)
 }
+
+// releaseUnseenVolumes releases the volumes whose holder was written without a response, and which the cached records
+// may lack. It follows releaseVolumes, which closes disks even if the store is unavailable.
+func (w *worker) releaseUnseenVolumes(ctx context.Context) error {
+	read, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	if _, err := w.agent.opts.Records.Read(read, machinesapi.StorageScope); err != nil {
+		return err
+	}
+	return w.releaseVolumes(ctx, nil)
+}

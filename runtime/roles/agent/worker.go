@@ -280,6 +280,9 @@ func (w *worker) release(ctx context.Context) error {
 	if err := w.agent.opts.Volumes.CloseScratch(ctx, w.name, false); err != nil {
 		return err
 	}
+	if err := w.releaseUnseenVolumes(ctx); err != nil {
+		return err
+	}
 	if err := w.releaseClaim(ctx); err != nil {
 		return err
 	}

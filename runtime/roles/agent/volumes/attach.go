@@ -65,7 +65,9 @@ func (a *acquisition) attach(
 	if err := a.captureIdle(ctx, state, seen); err != nil {
 		return "", err
 	}
-	held, err := a.editAtEpoch(ctx, seen, a.becomeHolder)
+	write, cancel := withHolderGrace(ctx)
+	held, err := a.editAtEpoch(write, seen, a.becomeHolder)
+	cancel()
 	if err != nil {
 		return "", err
 	}
@@ -125,12 +127,17 @@ func (a *acquisition) createImage(
 		a.discardImage(ctx, image)
 		return nil, err
 	}
-	a.removeWithVolume(unrecordedDisk{volume: v.Name, name: image, isImage: true})
-	return a.editAtEpoch(ctx, v, func(_ *records.Tx, now *machinesapi.Volume) error {
+	disk := unrecordedDisk{volume: v.Name, name: image, isImage: true}
+	a.trackUnrecorded(disk)
+	v, err = a.editAtEpoch(ctx, v, func(_ *records.Tx, now *machinesapi.Volume) error {
 		now.Image = image
 		now.Source = ""
 		return nil
 	})
+	if err != nil {
+		return nil, err
+	}
+	return v, a.forgetUnrecorded(disk)
 }
 
 // discardImage removes an image that no record names. What it leaves is for the sweep.

@@ -24,6 +24,8 @@ const (
 	recordWait = 2 * time.Minute
 	// undoTimeout bounds giving back the claim of a failed Acquire.
 	undoTimeout = 5 * time.Second
+	// holderGrace is how long a cancelled Acquire waits for its write of the holder.
+	holderGrace = 5 * time.Second
 )
 
 // errWait means that a volume is not free yet, or not here yet.
@@ -157,6 +159,8 @@ func (a *acquisition) hold(ctx context.Context, state *records.Snapshot, seen *m
 	if err := a.provide(ctx, seen); err != nil {
 		return a.noteFault(ctx, a.name, err)
 	}
+	ctx, cancel := withHolderGrace(ctx)
+	defer cancel()
 	err := a.change(ctx, func(tx *records.Tx) error {
 		v := records.Edit[machinesapi.Volume](tx, machinesapi.StorageScope, a.name)
 		if v == nil || v.Node != seen.Node || v.Moves != seen.Moves || v.Holder != seen.Holder || v.Replicated {
@@ -170,7 +174,21 @@ func (a *acquisition) hold(ctx context.Context, state *records.Snapshot, seen *m
 	if err == nil {
 		_, err = a.read(ctx) // so that Held has it
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return a.forgetUnrecorded(unrecordedFile(fileName(seen)))
+}
+
+// withHolderGrace lets the write of a volume's holder finish after ctx ends. If it were abandoned and then took effect,
+// Held could miss it, and the volume would never be released.
+func withHolderGrace(ctx context.Context) (context.Context, context.CancelFunc) {
+	extended, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(holderGrace, cancel) })
+	return extended, func() {
+		stop()
+		cancel()
+	}
 }
 
 // rootDriver is the machine's driver if the volume is its root disk.
@@ -208,7 +226,9 @@ func (a *acquisition) provide(ctx context.Context, v *machinesapi.Volume) error 
 	if err != nil {
 		return err
 	}
-	a.removeWithVolume(unrecordedDisk{volume: v.Name, name: fileName(v)})
+	if err := a.markUnrecorded(fileName(v)); err != nil {
+		return err
+	}
 	return draft.Commit()
 }
 

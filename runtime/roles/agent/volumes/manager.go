@@ -76,7 +76,7 @@ func New(opts Options) *Manager {
 		attachments: newAttachments(filepath.Join(opts.Dir, attachmentsDir), opts.Log),
 	}
 	m.clean = sync.OnceFunc(func() {
-		if err := errors.Join(m.files.Clean(), m.captures.Clean(), m.scratch.Clean()); err != nil {
+		if err := errors.Join(m.files.Clean(), m.captures.Clean(), m.scratch.Clean(), m.loadUnrecorded()); err != nil {
 			opts.Log.Warn("cannot remove unfinished volume files", "error", err)
 		}
 	})

@@ -2,10 +2,19 @@ package volumes
 
 import (
 	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
+
+// unrecordedSuffix ends the name of an empty file that marks a volume's file as unrecorded across a restart. Images
+// have no marker, because another node may use one while this node is down.
+const unrecordedSuffix = ".unrecorded"
 
 // unrecordedDisk is a new file or image that its volume's record does not name yet. It never will if the machine is
 // terminated while it starts. Deleting the volume then leaves the disk, and so does the sweep, which cannot know that
@@ -15,49 +24,107 @@ type unrecordedDisk struct {
 	isImage      bool
 }
 
-// removeWithVolume has the disk removed if its volume is deleted before it is recorded.
-func (m *Manager) removeWithVolume(disk unrecordedDisk) {
+func unrecordedFile(name string) unrecordedDisk {
+	return unrecordedDisk{volume: strings.TrimSuffix(name, filepath.Ext(name)), name: name}
+}
+
+func (m *Manager) markerPath(file string) string {
+	return filepath.Join(m.opts.Dir, file+unrecordedSuffix)
+}
+
+// trackUnrecorded has a disk removed if its volume is deleted before the disk is recorded.
+func (m *Manager) trackUnrecorded(disk unrecordedDisk) {
 	m.mu.Lock()
 	m.unrecorded[disk] = true
 	m.mu.Unlock()
 	m.Changed()
 }
 
-func (m *Manager) addUnrecordedTasks(tasks map[task]func(context.Context, string) error, state *records.Snapshot) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for disk := range m.unrecorded {
-		switch v := records.Find[machinesapi.Volume](state, disk.volume); {
-		case v == nil:
-			tasks[task{"remove unrecorded", disk.name}] = func(ctx context.Context, _ string) error {
-				return m.removeUnrecorded(ctx, disk)
-			}
-		case v.Image == disk.name, m.hasFile(v) && fileName(v) == disk.name:
-			delete(m.unrecorded, disk)
-		}
-	}
+func (m *Manager) markUnrecorded(file string) error {
+	m.trackUnrecorded(unrecordedFile(file))
+	return os.WriteFile(m.markerPath(file), nil, 0o600)
 }
 
-func (m *Manager) removeUnrecorded(ctx context.Context, disk unrecordedDisk) error {
-	done, err := m.turns.Take(ctx, disk.volume)
-	if err != nil {
-		return err
+func (m *Manager) loadUnrecorded() error {
+	entries, err := os.ReadDir(m.opts.Dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
 	}
-	defer done()
-	state, err := m.read(ctx)
-	if err != nil || records.Find[machinesapi.Volume](state, disk.volume) != nil {
-		return err
+	for _, entry := range entries {
+		if file, isMarker := strings.CutSuffix(entry.Name(), unrecordedSuffix); isMarker {
+			m.trackUnrecorded(unrecordedFile(file))
+		}
 	}
-	if disk.isImage {
-		err = m.opts.Pool.Remove(ctx, disk.name)
-	} else {
-		err = m.files.Remove(disk.name)
-	}
-	if err != nil {
-		return err
+	return err
+}
+
+// forgetUnrecorded must succeed before a guest gets the disk.
+func (m *Manager) forgetUnrecorded(disk unrecordedDisk) error {
+	if !disk.isImage {
+		if err := removeDurably(m.markerPath(disk.name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.unrecorded, disk)
 	return nil
+}
+
+func removeDurably(path string) error {
+	if err := os.Remove(path); err != nil {
+		return err
+	}
+	dir, err := os.Open(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
+}
+
+func (m *Manager) usesDisk(v *machinesapi.Volume, disk unrecordedDisk) bool {
+	return v.Image == disk.name || m.hasFile(v) && fileName(v) == disk.name
+}
+
+func (m *Manager) addUnrecordedTasks(tasks map[task]func(context.Context, string) error, state *records.Snapshot) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for disk := range m.unrecorded {
+		if v := records.Find[machinesapi.Volume](state, disk.volume); v == nil || m.usesDisk(v, disk) {
+			tasks[task{"unrecorded disk", disk.name}] = func(ctx context.Context, _ string) error {
+				return m.resolveUnrecorded(ctx, disk)
+			}
+		}
+	}
+}
+
+// resolveUnrecorded removes a disk whose volume was deleted, and stops tracking one that was recorded.
+func (m *Manager) resolveUnrecorded(ctx context.Context, disk unrecordedDisk) error {
+	done, err := m.turns.Take(ctx, disk.volume)
+	if err != nil {
+		return err
+	}
+	defer done()
+	m.mu.Lock()
+	tracked := m.unrecorded[disk]
+	m.mu.Unlock()
+	if !tracked {
+		return nil
+	}
+	state, err := m.read(ctx)
+	if err != nil {
+		return err
+	}
+	switch v := records.Find[machinesapi.Volume](state, disk.volume); {
+	case v == nil && disk.isImage:
+		err = m.opts.Pool.Remove(ctx, disk.name)
+	case v == nil:
+		err = m.files.Remove(disk.name)
+	case !m.usesDisk(v, disk):
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return m.forgetUnrecorded(disk)
 }

@@ -61,9 +61,9 @@ type Manager struct {
 	clean func()
 
 	mu          sync.Mutex
-	changed     chan struct{}              // protected by mu; closed and replaced by Changed
-	passphrases map[volumekeys.Disk][]byte // protected by mu
-	unrecorded  map[unrecordedDisk]bool    // protected by mu
+	changed     chan struct{}                // protected by mu; closed and replaced by Changed
+	passphrases map[volumekeys.Disk][]byte   // protected by mu
+	unrecorded  map[unrecordedDisk]time.Time // protected by mu; when tracking began
 }
 
 // New makes a Manager. It does no I/O.
@@ -71,7 +71,7 @@ func New(opts Options) *Manager {
 	m := &Manager{
 		opts: opts, files: volume.NewStore(opts.Dir), captures: volume.NewStore(filepath.Join(opts.Dir, "snapshots")),
 		scratch: volume.NewStore(filepath.Join(opts.Dir, scratchDir)), passphrases: map[volumekeys.Disk][]byte{},
-		turns: kvstore.NewTurns(), changed: make(chan struct{}), unrecorded: map[unrecordedDisk]bool{},
+		turns: kvstore.NewTurns(), changed: make(chan struct{}), unrecorded: map[unrecordedDisk]time.Time{},
 		uploads: semaphore.NewWeighted(maxTransfers), restores: semaphore.NewWeighted(maxTransfers),
 		attachments: newAttachments(filepath.Join(opts.Dir, attachmentsDir), opts.Log),
 	}

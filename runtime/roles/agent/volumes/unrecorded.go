@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/state/records"
@@ -15,6 +16,10 @@ import (
 // unrecordedSuffix ends the name of an empty file that marks a volume's file as unrecorded across a restart. Images
 // have no marker, because another node may use one while this node is down.
 const unrecordedSuffix = ".unrecorded"
+
+// unrecordedImageAge is how long an unrecorded image counts as unused. A node that is cut off for longer could have
+// missed both its use and a restore that dropped its record.
+const unrecordedImageAge = 5 * time.Minute
 
 // unrecordedDisk is a new file or image that its volume's record does not name yet. It never will if the machine is
 // terminated while it starts. Deleting the volume then leaves the disk, and so does the sweep, which cannot know that
@@ -35,7 +40,7 @@ func (m *Manager) markerPath(file string) string {
 // trackUnrecorded has a disk removed if its volume is deleted before the disk is recorded.
 func (m *Manager) trackUnrecorded(disk unrecordedDisk) {
 	m.mu.Lock()
-	m.unrecorded[disk] = true
+	m.unrecorded[disk] = time.Now()
 	m.mu.Unlock()
 	m.Changed()
 }
@@ -106,7 +111,7 @@ func (m *Manager) resolveUnrecorded(ctx context.Context, disk unrecordedDisk) er
 	}
 	defer done()
 	m.mu.Lock()
-	tracked := m.unrecorded[disk]
+	since, tracked := m.unrecorded[disk]
 	m.mu.Unlock()
 	if !tracked {
 		return nil
@@ -116,10 +121,8 @@ func (m *Manager) resolveUnrecorded(ctx context.Context, disk unrecordedDisk) er
 		return err
 	}
 	switch v := records.Find[machinesapi.Volume](state, disk.volume); {
-	case v == nil && disk.isImage:
-		err = m.opts.Pool.Remove(ctx, disk.name)
 	case v == nil:
-		err = m.files.Remove(disk.name)
+		err = m.removeIfUnused(ctx, disk, since)
 	case !m.usesDisk(v, disk):
 		return nil
 	}
@@ -127,4 +130,26 @@ func (m *Manager) resolveUnrecorded(ctx context.Context, disk unrecordedDisk) er
 		return err
 	}
 	return m.forgetUnrecorded(disk)
+}
+
+// removeIfUnused leaves a disk that a guest may have written to the operator.
+func (m *Manager) removeIfUnused(ctx context.Context, disk unrecordedDisk, since time.Time) error {
+	if disk.isImage && time.Since(since) > unrecordedImageAge || !disk.isImage && !m.predatesMarker(disk.name) {
+		return nil
+	}
+	m.opts.Log.Info("removing the unused disk of a deleted volume", "disk", disk.name)
+	if disk.isImage {
+		return m.opts.Pool.Remove(ctx, disk.name)
+	}
+	return m.files.Remove(disk.name)
+}
+
+// predatesMarker reports whether a file is unchanged since it was marked. Release 0.3 uses it and leaves the marker.
+func (m *Manager) predatesMarker(file string) bool {
+	data, err := os.Stat(m.files.Path(file))
+	if err != nil {
+		return false
+	}
+	marker, err := os.Stat(m.markerPath(file))
+	return err == nil && !data.ModTime().After(marker.ModTime())
 }

@@ -65,20 +65,57 @@ func TestUnrecordedDisks_RemovedWithVolume(t *testing.T) {
 	})
 }
 
-func TestUnrecordedDisks_KeptOnceUsed(t *testing.T) {
+func TestUnrecordedDisks_MarkerEndsWithRecord(t *testing.T) {
 	inCloud(t, func(t *testing.T, c *cloud) {
+		marker := c.a.markerPath("vol.0")
 		c.interruptAcquire("vol")
-		c.swap(c.a, "vol", "m", 1)
-		c.a.stop()
-
-		require.NoError(t, c.b.change(t.Context(), func(tx *records.Tx) error {
-			tx.Delete(records.Edit[machinesapi.Volume](tx, machinesapi.StorageScope, "vol"))
-			return nil
-		}))
-		c.restartA()
-		_, err := c.a.read(t.Context())
+		require.FileExists(t, marker)
+		done, err := c.a.turns.Take(t.Context(), "vol") // so that no task removes the marker
 		require.NoError(t, err)
-		synctest.Wait()
-		assert.FileExists(t, c.a.files.Path("vol.0"), "only the operator removes data whose record was lost")
+		_, a, state, v := c.cancelledAcquire("vol")
+		require.NoError(t, a.hold(t.Context(), state, v))
+		assert.NoFileExists(t, marker)
+		done()
+
+		require.NoError(t, os.WriteFile(marker, nil, 0o600)) // as after a kill just after the record was written
+		c.restartA()
+		c.awaitNoMarker()
+		assert.FileExists(t, c.a.files.Path("vol.0"))
+	})
+}
+
+func (c *cloud) awaitNoMarker() {
+	testkit.Eventually(c.t, time.Minute, func() (bool, string) {
+		_, err := os.Stat(c.a.markerPath("vol.0"))
+		return os.IsNotExist(err), "the marker is left"
+	})
+}
+
+func TestUnrecordedDisks_KeptIfPossiblyUsed(t *testing.T) {
+	withReplication(t, func(t *testing.T, c *cloud) {
+		c.interruptAcquire("vol")
+		marker, err := os.Stat(c.a.markerPath("vol.0"))
+		require.NoError(t, err)
+		require.NoError(t, os.Chtimes(c.a.files.Path("vol.0"), time.Time{}, marker.ModTime().Add(time.Second)))
+		require.NoError(t, c.DeleteVolume(t.Context(), "vol"))
+		c.awaitNoMarker()
+		assert.FileExists(t, c.a.files.Path("vol.0"))
+
+		c.interruptAcquire("data")
+		image := unrecordedDisk{volume: "data", name: c.a.pool.names()[0], isImage: true}
+		require.NoError(t, c.a.removeIfUnused(t.Context(), image, time.Now().Add(-2*unrecordedImageAge)))
+		assert.Len(t, c.a.pool.names(), 1)
+	})
+}
+
+func TestHolderGrace_Expires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		parent, cancelParent := context.WithTimeout(t.Context(), time.Minute)
+		defer cancelParent()
+		began := time.Now()
+		ctx, cancel := withHolderGrace(parent)
+		defer cancel()
+		<-ctx.Done()
+		assert.Equal(t, time.Minute+holderGrace, time.Since(began))
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -77,12 +78,14 @@ func TestReadmitOSDs(t *testing.T) {
 }
 
 func TestReplaceKeys_LostKeyring(t *testing.T) {
-	key, err := authtool(t.Context(), "--gen-print-key")
-	require.NoError(t, err)
+	const key = "AQAA"
+	bin := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(bin, "ceph-authtool"), []byte("#!/bin/sh\necho "+key), 0o700))
+	t.Setenv("PATH", bin)
 	w := healthy(3)
 	n, requests := newTurn(t, w)
 	n.admin.access.Key = key
-	_, err = n.replaceKeys(t.Context(), w.seen)
+	_, err := n.replaceKeys(t.Context(), w.seen)
 	require.NoError(t, err)
 	assert.Contains(t, requests.String(), "[osd.0]")
 	assert.NoFileExists(t, n.osdKeyring(w.record.Disks[0]))

@@ -46,8 +46,8 @@ type Node struct {
 	store      objectstore.Store
 	local      bool
 
-	unreachable, putFailed failure
-	liveness               liveness
+	unreachable, putFailed, slow failure
+	liveness                     liveness
 }
 
 // NewNode returns the client of the node at addr. local is the node's files if this process serves them, else nil.

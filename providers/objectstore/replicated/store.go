@@ -21,7 +21,7 @@ type Store []*Node
 
 // placement orders the nodes for a key: the preferred ones, then the local one, then the rest by hash. Nodes that have
 // failed come last. The nodes in taken have a copy and are left out. Others in their zones, or without taken in the
-// zone of the first node, come after those of other zones.
+// zone of the first node, come after those of other zones. A slow node yields to others, but not at the cost of a zone.
 func (s Store) placement(key string, preferred, taken []string) []*Node {
 	rank := map[*Node]int{}
 	for _, n := range s {
@@ -29,8 +29,11 @@ func (s Store) placement(key string, preferred, taken []string) []*Node {
 			hash := sha256.Sum256([]byte(n.name + key))
 			rank[n] = 1 + int(hash[0])<<8 + int(hash[1])
 		}
+		if n.slow.recent() {
+			rank[n] += 1 << 17
+		}
 		if !slices.Contains(preferred, n.name) {
-			rank[n] += 1 << 18
+			rank[n] += 1 << 19
 		}
 		if n.Suspect() || n.putFailed.recent() {
 			n.recheck()
@@ -46,119 +49,10 @@ func (s Store) placement(key string, preferred, taken []string) []*Node {
 	for _, n := range s {
 		sharesZone := func(other *Node) bool { return other != n && holds(other) && other.Zone == n.Zone }
 		if n.Zone != "" && slices.ContainsFunc(s, sharesZone) {
-			rank[n] += 1 << 17
+			rank[n] += 1 << 18
 		}
 	}
 	return slices.SortedFunc(slices.Values(s.without(taken)), byRank)
-}
-
-// Put implements objectstore.Store. With three nodes or more it succeeds only once two have the blob. Of two nodes one
-// is enough, or the cloud would be less available than a single node.
-func (s Store) Put(ctx context.Context, key string, body io.Reader, size int64) (int64, error) {
-	return s.PutAt(ctx, nil, key, body, size)
-}
-
-// PutAt implements framed.Placer.
-func (s Store) PutAt(ctx context.Context, places []string, key string, body io.Reader, size int64) (int64, error) {
-	if len(s) == 1 && s[0].local {
-		return s[0].store.Put(ctx, key, body, size)
-	}
-	if err := objectstore.CheckName(key); err != nil {
-		return 0, err
-	}
-	order := s.placement(key, places, nil)
-	first := min(copies, len(order))
-	checked := objectstore.NewBody(ctx, body, size)
-	stored, err := stream(ctx, order[:first], key, checked, size, len(order) > first)
-	switch {
-	case len(stored) == 0:
-		return 0, err
-	case len(stored) < copies && len(s) > copies:
-		untriedFirst := slices.Concat(order[first:], order[:first])
-		if again := copyToOne(ctx, untriedFirst, stored[0], key, checked.Len()); again != nil {
-			return 0, fmt.Errorf("store a second copy of %s: %w", key, again)
-		}
-	}
-	return checked.Len(), nil
-}
-
-// stream sends a body to several nodes at once and returns those that stored it, with the errors of the others. With
-// spare, another node can take a copy, so a silent node is not waited for.
-func stream(ctx context.Context, nodes []*Node, key string, body io.Reader, size int64, spare bool) ([]*Node, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	var wg sync.WaitGroup
-	pipes, errs := make(fanOut, len(nodes)), make([]error, len(nodes))
-	for i, n := range nodes {
-		reader, writer := io.Pipe()
-		pipes[i] = writer
-		put := func(ctx context.Context) error {
-			_, err := n.store.Put(ctx, key, reader, size)
-			return err
-		}
-		wg.Go(func() {
-			defer reader.Close()
-			// The first node is always waited for, so that the body, which can be read only once, is stored somewhere.
-			if spare && i > 0 {
-				errs[i] = n.unlessSilent(ctx, put)
-			} else {
-				errs[i] = put(ctx)
-			}
-			if ctx.Err() == nil {
-				n.putFailed.note(errs[i])
-			}
-		})
-	}
-	_, err := io.Copy(pipes, body)
-	badBody := err != nil && err != errNoReceiver
-	if badBody {
-		cancel() // not the nodes' fault
-	}
-	for _, pipe := range pipes {
-		pipe.CloseWithError(err)
-	}
-	wg.Wait()
-	if badBody {
-		return nil, err
-	}
-	var stored []*Node
-	for i, n := range nodes {
-		if errs[i] == nil {
-			stored = append(stored, n)
-		}
-	}
-	return stored, errors.Join(errs...)
-}
-
-var errNoReceiver = errors.New("no node is receiving the body")
-
-// fanOut writes to every pipe that is still read.
-type fanOut []*io.PipeWriter
-
-func (f fanOut) Write(p []byte) (int, error) {
-	err := errNoReceiver
-	for _, pipe := range f {
-		if _, failed := pipe.Write(p); failed == nil {
-			err = nil
-		}
-	}
-	return len(p), err
-}
-
-// copyToOne copies a blob to the first of the other nodes that takes it.
-func copyToOne(ctx context.Context, candidates []*Node, from *Node, key string, size int64) error {
-	var errs []error
-	for _, n := range candidates {
-		if n == from {
-			continue
-		}
-		err := objectstore.Copy(ctx, n.store, from.store, key, size)
-		if err == nil {
-			return nil
-		}
-		errs = append(errs, err)
-	}
-	return errors.Join(errs...)
 }
 
 func (s Store) localNode() *Node {

@@ -1,11 +1,13 @@
 package records
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/mulgadc/spinifex/foundation/state/groupcommit"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
@@ -64,6 +66,11 @@ func commitCalls(ctx context.Context, r *Records, account string, calls []*call)
 			noteWrites(stored.writers, err)
 			return stored.decided, err
 		}
+		if doubtful := findForgotten(sent, base); doubtful != nil {
+			err = fmt.Errorf("change %s: a rejected batch may be stored: %w", account, kvsync.ErrUnknownOutcome)
+			noteWrites(doubtful.writers, err)
+			return doubtful.decided, err
+		}
 		b := decideBatch(r, base, calls)
 		if len(b.writers) == 0 {
 			if fresh {
@@ -76,7 +83,7 @@ func commitCalls(ctx context.Context, r *Records, account string, calls []*call)
 		noteWrites(b.writers, err)
 		switch {
 		case errors.Is(err, kvstore.ErrConflict):
-			sent = append(sent, sentBatch{id: id, try: try, decided: b.decided, writers: b.writers})
+			sent = append(sent, sentBatch{id: id, try: try, tx: b.tx, decided: b.decided, writers: b.writers})
 		case b.decided > 1 && rejected(err):
 			calls = calls[:1] // one change, such as one with an invalid key, must not fail the others
 		default:
@@ -96,6 +103,7 @@ func noteWrites(writers []*call, outcome error) {
 type sentBatch struct {
 	id      string
 	try     int
+	tx      *Tx
 	decided int
 	writers []*call
 }
@@ -119,6 +127,41 @@ func findStored(sent []sentBatch, snapshots map[string]*Snapshot) *sentBatch {
 		}
 	}
 	return nil
+}
+
+// findForgotten returns a batch that the marks are too short to list, but whose writes the snapshots seem to contain.
+// A short mark alone does not count: that would fail every change of a process that lags behind a busy account.
+func findForgotten(sent []sentBatch, snapshots map[string]*Snapshot) *sentBatch {
+	for i, b := range sent {
+		visible := func(w kvstore.Write) bool { return seemsApplied(w, b.tx.before, snapshots) }
+		if !marksListAll(b.tx.before, snapshots) && slices.ContainsFunc(b.tx.writes, visible) {
+			return &sent[i]
+		}
+	}
+	return nil
+}
+
+// marksListAll reports whether any account's mark lists all changes since the earlier snapshots.
+func marksListAll(before, now map[string]*Snapshot) bool {
+	for account, s := range now {
+		earlier, err := decodeMark(before[account].markValue)
+		if err != nil {
+			continue
+		}
+		if m, err := decodeMark(s.markValue); err == nil && m.listsAllSince(earlier) {
+			return true
+		}
+	}
+	return false
+}
+
+// seemsApplied reports whether the record of a write has since been created, or changed to the write's result.
+func seemsApplied(w kvstore.Write, before, now map[string]*Snapshot) bool {
+	account, rest, _ := strings.Cut(w.Key, ".")
+	kind, id, _ := strings.Cut(rest, ".")
+	old, existed := before[account].lookup(kind, id)
+	current, _ := now[account].lookup(kind, id)
+	return current.rev != old.rev && (!existed || bytes.Equal(current.raw, w.Value))
 }
 
 // rejected reports whether a batch was certainly not written, for a reason that may lie in its content.

@@ -2,7 +2,10 @@ package replica
 
 import (
 	"bytes"
+	"maps"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -106,6 +109,28 @@ func TestArchiver_UploadsUnconfirmedSegmentOnce(t *testing.T) {
 		require.ErrorIs(t, a.archive(t.Context()), tablestore.ErrUnknownOutcome)
 		require.NoError(t, a.archive(t.Context()))
 		require.Equal(t, 1, len(n.store.clone().blobs))
+	})
+}
+
+func TestArchiver_ResumesAfterUnconfirmedManifest(t *testing.T) {
+	withNode(t, func(t *testing.T, n *node) {
+		n.store.blobsDown.Store(true)
+		o := n.start().own().(*owner)
+		fill(t, o, 0, 60)
+		n.link.leaderFull.Store(true)
+		n.store.blobsDown.Store(false)
+		elapse(time.Minute)
+		require.NotNil(t, n.link.accepted.Load(), "a manifest was refused")
+		unconfirmed := slices.Collect(maps.Keys(n.store.clone().blobs))
+		require.Len(t, unconfirmed, 1)
+
+		n.link.leaderFull.Store(false)
+		elapse(time.Minute)
+		stored, _, err := o.replica.source.manifest(t.Context())
+		require.NoError(t, err)
+		require.NotZero(t, stored.Archived)
+		require.NotContains(t, n.store.clone().blobs, unconfirmed[0])
+		require.NoError(t, n.readCopy(n.store, hasRows(t, 60)))
 	})
 }
 

@@ -86,7 +86,6 @@ func (p *process) watchDisks(ctx context.Context) error {
 	previous := &status.ClusterStatus{}
 	for {
 		status, err := p.pollDisks(ctx, previous)
-		p.slowDisk.Store(err == nil && p.disks.local != nil && status.IsSlowDisk(p.cfg.Node.Name, p.disks.local()))
 		if p.embedded != nil {
 			p.embedded.SetMajorityHasSpace(err == nil && !status.RejectsNewData())
 		}

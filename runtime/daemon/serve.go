@@ -83,6 +83,7 @@ func (p *process) startLoops(ctx context.Context) {
 	}
 	if p.embedded != nil && !p.disks.standalone {
 		g.run("disk probe", p.embedded.ProbeDisk)
+		g.run("disk stalls", p.watchStalls)
 	}
 	if p.runs(node.RoleDaemon) {
 		g.run("other roles", p.serveRoles)

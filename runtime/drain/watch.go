@@ -16,8 +16,8 @@ import (
 // rewatchDelay is the pause before a broken watch is restarted.
 const rewatchDelay = time.Second
 
-// errDrained is the cause with which an election is cancelled on a drained node.
-var errDrained = errors.New("the node is drained")
+// errDrained is the cause with which an election is cancelled on a drained or suspended node.
+var errDrained = errors.New("the node is drained or suspended")
 
 // Record is stored for as long as a node is drained, so that the drain survives restarts.
 type Record struct {
@@ -39,7 +39,9 @@ type Watch struct {
 	mu      sync.Mutex // protects the fields below
 	known   bool
 	drained bool
-	changed chan struct{} // closed and replaced on each change
+	// suspended stops elections too, but nothing else that a drain stops.
+	suspended bool
+	changed   chan struct{} // closed and replaced on each change
 }
 
 // NewWatch returns the watch of a node. It does no I/O.
@@ -93,6 +95,18 @@ func (d *Watch) set(drained bool) {
 	d.changed = make(chan struct{})
 }
 
+// Suspend stops or resumes the elections of this process for a reason of its own, without a drain.
+func (d *Watch) Suspend(suspended bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.suspended == suspended {
+		return
+	}
+	d.suspended = suspended
+	close(d.changed)
+	d.changed = make(chan struct{})
+}
+
 // IsDrained returns false while the state is unknown.
 func (d *Watch) IsDrained() bool {
 	d.mu.Lock()
@@ -105,18 +119,24 @@ func (d *Watch) IsEvacuating() bool { return d.evacuating.Load() }
 
 // Await waits until the node is known to be in the given state.
 func (d *Watch) Await(ctx context.Context, drained bool) error {
-	return d.await(ctx, func(state bool) bool { return state == drained })
+	return d.await(ctx, func() bool { return d.drained == drained })
 }
 
 // AwaitKnown waits until IsDrained and IsEvacuating tell the stored state.
 func (d *Watch) AwaitKnown(ctx context.Context) error {
-	return d.await(ctx, func(bool) bool { return true })
+	return d.await(ctx, func() bool { return true })
 }
 
-func (d *Watch) await(ctx context.Context, wanted func(drained bool) bool) error {
+// awaitElectable waits until the process may, or may not, take part in elections.
+func (d *Watch) awaitElectable(ctx context.Context, electable bool) error {
+	return d.await(ctx, func() bool { return electable == (!d.drained && !d.suspended) })
+}
+
+// await calls wanted with mu held.
+func (d *Watch) await(ctx context.Context, wanted func() bool) error {
 	for {
 		d.mu.Lock()
-		reached := d.known && wanted(d.drained)
+		reached := d.known && wanted()
 		changed := d.changed
 		d.mu.Unlock()
 		if reached {
@@ -130,12 +150,12 @@ func (d *Watch) await(ctx context.Context, wanted func(drained bool) bool) error
 	}
 }
 
-// Guard wraps an election loop so that it runs only while the node is not drained. A drain cancels the loop as a
-// shutdown does: the loop stops its work and then releases its lease.
+// Guard wraps an election loop so that it runs only while the node is neither drained nor suspended. Either cancels the
+// loop as a shutdown does: the loop stops its work and then releases its lease.
 func (d *Watch) Guard(elect func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		for {
-			if err := d.Await(ctx, false); err != nil {
+			if err := d.awaitElectable(ctx, true); err != nil {
 				return err
 			}
 			err := d.runUntilDrained(ctx, elect)
@@ -152,7 +172,7 @@ func (d *Watch) runUntilDrained(ctx context.Context, elect func(context.Context)
 	defer watcher.Wait()
 	defer cancel(nil)
 	watcher.Go(func() {
-		if d.Await(ctx, true) == nil {
+		if d.awaitElectable(ctx, false) == nil {
 			cancel(errDrained)
 		}
 	})

@@ -45,6 +45,27 @@ func TestElectionsRunOnlyWhileTheNodeIsNotDrained(t *testing.T) {
 	})
 }
 
+func TestSuspend_StopsElectionsWithoutDrain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := NewWatch(nil, "n1", slog.New(slog.DiscardHandler))
+		d.set(false)
+		running := false
+		elect := d.Guard(func(ctx context.Context) error {
+			running = true
+			<-ctx.Done()
+			running = false
+			return context.Cause(ctx)
+		})
+		go func() { _ = elect(t.Context()) }()
+		for _, suspended := range []bool{false, true, false} {
+			d.Suspend(suspended)
+			synctest.Wait()
+			assert.Equal(t, !suspended, running)
+			assert.False(t, d.IsDrained())
+		}
+	})
+}
+
 func TestAwaitKnown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := NewWatch(nil, "n1", slog.New(slog.DiscardHandler))

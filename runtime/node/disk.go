@@ -51,6 +51,8 @@ type Disk struct {
 	Held int64 `json:"held"`
 	// SyncSeconds is how long a synced write takes. Only a cluster's members measure it.
 	SyncSeconds float64 `json:"sync_seconds,omitempty"`
+	// StorePaused is set while the node's copy of the store is out of use, because the disk is too slow.
+	StorePaused bool `json:"store_paused,omitempty"`
 }
 
 // Used is the part of the disk that is used, with the reserve, from 0 to 1: what df says while the reserve is whole.

@@ -70,11 +70,15 @@ func every(ctx context.Context, pause time.Duration, do func()) {
 func (n *NATSServer) Disk() Disk {
 	disk := n.reserve.state()
 	disk.SyncSeconds = n.probe.latency().Seconds()
+	disk.StorePaused = n.paused.Load()
 	return disk
 }
 
 // Stuck says why the store takes no writes, "" while it does.
 func (n *NATSServer) Stuck() string {
+	if n.paused.Load() {
+		return tooSlow
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.stuck
@@ -84,6 +88,9 @@ func (n *NATSServer) Stuck() string {
 // logged as the reason why it did not, and it returns the new one: each is logged once.
 func (n *NATSServer) look(ctx context.Context, told string) string {
 	if !n.down {
+		if n.paused.Load() || n.pausing.Load() {
+			return tooSlow
+		}
 		fault := n.fault()
 		if fault == nil {
 			return ""
@@ -136,6 +143,7 @@ func (n *NATSServer) restart(ctx context.Context) error {
 	}
 	n.down = false
 	n.restarted = time.Now()
+	n.paused.Store(false)
 	return nil
 }
 

@@ -108,6 +108,10 @@ type NATSServer struct {
 	majorityHasSpace atomic.Bool
 	// stuck is what Stuck says. Protected by mu.
 	stuck string
+	// paused is set by PauseStore, and cleared by ResumeStore or a restart.
+	paused atomic.Bool
+	// pausing is set while PauseStore's shutdown of JetStream is in progress.
+	pausing atomic.Bool
 	// damage is what Damage returns. Protected by mu.
 	damage []storecheck.Report
 	// opened is true from a successful start until the server has stopped.

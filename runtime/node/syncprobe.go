@@ -28,13 +28,17 @@ type syncProbe struct {
 
 // ProbeDisk measures Disk.SyncSeconds until ctx ends.
 func (n *NATSServer) ProbeDisk(ctx context.Context) error {
-	path := filepath.Join(n.reserve.dir, "nats", "sync-probe") // diskTakesWrites removes "probe"
+	path := n.syncProbePath()
 	for {
 		n.probe.measure(func() error { return overwriteBlock(path) })
 		if err := retry.Sleep(ctx, cadence.Wait(syncProbeInterval)); err != nil {
 			return err
 		}
 	}
+}
+
+func (n *NATSServer) syncProbePath() string {
+	return filepath.Join(n.reserve.dir, "nats", "sync-probe") // diskTakesWrites removes "probe"
 }
 
 // overwriteBlock needs no new space after its first call, so it also works on a full disk.

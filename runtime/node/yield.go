@@ -2,38 +2,37 @@ package node
 
 import (
 	"fmt"
+	"strings"
+	"sync"
 	"sync/atomic"
-
-	"github.com/nats-io/nats-server/v2/server"
-	"golang.org/x/sync/errgroup"
 )
+
+// streamGroupPrefix starts the names of the Raft groups of streams.
+const streamGroupPrefix = "S-"
 
 // YieldStreams hands the leadership of every stream that this server leads to another, and returns their number. It
 // does not keep the server from being elected again.
 func (n *NATSServer) YieldStreams() (int, error) {
-	srv := n.running()
-	info, err := srv.Jsz(&server.JSzOptions{Accounts: true, Streams: true})
+	// The server's own list waits for each stream's writes in turn, which can take minutes on a slow disk.
+	groups, err := n.store.RaftGroups()
 	if err != nil {
-		return 0, fmt.Errorf("list the streams: %w", err)
+		return 0, fmt.Errorf("list the Raft groups: %w", err)
 	}
+	srv := n.running()
 	// Each stream writes to the disk as it steps down, which may be slow.
-	var steps errgroup.Group
+	var steps sync.WaitGroup
 	var yielded atomic.Int64
-	for _, account := range info.AccountDetails {
-		for _, stream := range account.Streams {
-			steps.Go(func() error {
-				replicated := stream.Cluster != nil && len(stream.Cluster.Replicas) > 0
-				if !replicated || !srv.JetStreamIsStreamLeader(account.Id, stream.Name) {
-					return nil
-				}
-				if err := srv.JetStreamStepdownStream(account.Id, stream.Name); err != nil {
-					return fmt.Errorf("step down from stream %s: %w", stream.Name, err)
-				}
-				yielded.Add(1)
-				return nil
-			})
+	for _, group := range groups {
+		raft := lookupRaftNode(srv, group)
+		if raft == nil || !strings.HasPrefix(group, streamGroupPrefix) || !raft.Leader() {
+			continue
 		}
+		steps.Go(func() {
+			if raft.StepDown() == nil { // it fails only if the leadership is lost already
+				yielded.Add(1)
+			}
+		})
 	}
-	err = steps.Wait()
-	return int(yielded.Load()), err
+	steps.Wait()
+	return int(yielded.Load()), nil
 }

@@ -171,7 +171,11 @@ func (s *ClusterStatus) replicaFindings() []finding.Finding {
 	for _, n := range s.Nodes {
 		switch {
 		case n.Stuck != "":
-			found = append(found, finding.Faultf(finding.RemedyDisk,
+			remedy := finding.RemedyDisk
+			if n.Disk != nil && n.Disk.StorePaused {
+				remedy = remedySlowDisk
+			}
+			found = append(found, finding.Faultf(remedy,
 				"the NATS server of %s rejects writes, and resumes automatically once the cause is fixed: %s",
 				n.Node, n.Stuck))
 			delete(copying, n.Node)

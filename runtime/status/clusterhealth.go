@@ -138,8 +138,15 @@ func (s *ClusterStatus) remedy(stuck []string) string {
 	if len(s.Down) > 0 {
 		steps = append(steps, "start "+strings.Join(s.Down, ", ")+": spinifex up")
 	}
-	if len(stuck) > 0 {
-		steps = append(steps, "free space on the disk of "+strings.Join(stuck, ", "))
+	full := slices.Clone(stuck)
+	for _, n := range s.Nodes {
+		if n.Up && n.Disk != nil && n.Disk.StorePaused {
+			full = slices.DeleteFunc(full, func(name string) bool { return name == n.Node })
+			steps = append(steps, "check the slow disk of "+n.Node)
+		}
+	}
+	if len(full) > 0 {
+		steps = append(steps, "free space on the disk of "+strings.Join(full, ", "))
 	}
 	return strings.Join(steps, "; ")
 }

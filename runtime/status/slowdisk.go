@@ -6,9 +6,12 @@ import (
 )
 
 const (
-	// A disk is slow if a synced write takes slowSyncSeconds, and slowFactor times as long as on other nodes.
-	slowSyncSeconds = 0.1
+	// SlowSyncSeconds is the least time of a synced write on a slow disk. It must also be slowFactor times as long as
+	// on other nodes.
+	SlowSyncSeconds = 0.1
 	slowFactor      = 5
+
+	remedySlowDisk = "iostat -x 1"
 )
 
 // IsSlowDisk reports whether a node's disk is much slower than the disks of enough other nodes to form a majority.
@@ -21,14 +24,30 @@ func (s *ClusterStatus) IsSlowDisk(name string, disk node.Disk) bool {
 			faster++
 		}
 	}
-	return disk.SyncSeconds >= slowSyncSeconds && faster >= s.countStores().quorum()
+	return disk.SyncSeconds >= SlowSyncSeconds && faster >= s.countStores().quorum()
+}
+
+// CanSpareStore reports whether all other members have just shown that they can write and hold leases. Then every
+// stream has a majority without the node, wherever its replicas are.
+func (s *ClusterStatus) CanSpareStore(name string) bool {
+	others := 0
+	for _, n := range s.Nodes {
+		if n.Node != name && n.Address != "" {
+			canWrite := n.Up && n.Stuck == "" && n.Disk != nil && !n.Disk.Full()
+			if !canWrite || n.Drained || n.ClockFault != "" {
+				return false
+			}
+			others++
+		}
+	}
+	return others >= s.countStores().quorum()
 }
 
 func (s *ClusterStatus) slowDiskFindings(n NodeStatus) []finding.Finding {
-	if n.Disk == nil || !s.IsSlowDisk(n.Node, *n.Disk) {
+	if n.Disk == nil || n.Disk.StorePaused || !s.IsSlowDisk(n.Node, *n.Disk) {
 		return nil
 	}
-	return []finding.Finding{finding.Warningf("iostat -x 1",
+	return []finding.Finding{finding.Warningf(remedySlowDisk,
 		"the disk of %s is slow: a synced write takes %.0f ms, so other nodes lead its streams",
 		n.Node, 1000*n.Disk.SyncSeconds)}
 }

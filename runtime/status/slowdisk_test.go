@@ -30,3 +30,41 @@ func TestSlowDisk_NeedsAFasterMajority(t *testing.T) {
 	s.Nodes[2].Up = false
 	assert.False(t, firstIsSlow(s))
 }
+
+func members(count int) *ClusterStatus {
+	s := &ClusterStatus{Cluster: "c"}
+	for i := range count {
+		n := NodeStatus{Node: fmt.Sprint("n", i+1), Address: "route", Up: true, Disk: &node.Disk{}}
+		s.Nodes = append(s.Nodes, n)
+	}
+	return s
+}
+
+func TestCanSpareStore_NeedsAllOtherMembers(t *testing.T) {
+	assert.True(t, members(3).CanSpareStore("n1"))
+	assert.False(t, members(2).CanSpareStore("n1"))
+	for name, impair := range map[string]func(*NodeStatus){
+		"down":        func(n *NodeStatus) { n.Up = false },
+		"no response": func(n *NodeStatus) { n.Disk = nil },
+		"stuck":       func(n *NodeStatus) { n.Stuck = "its disk is too slow" },
+		"full":        func(n *NodeStatus) { n.Disk = &node.Disk{Size: 100, Reserve: 10} },
+		"drained":     func(n *NodeStatus) { n.Drained = true },
+		"wrong clock": func(n *NodeStatus) { n.ClockFault = "ahead" },
+	} {
+		s := members(7)
+		impair(&s.Nodes[6])
+		assert.False(t, s.CanSpareStore("n1"), name)
+		assert.True(t, s.CanSpareStore("n7"), name)
+	}
+}
+
+func TestPausedStore_IsReportedAsSlowDisk(t *testing.T) {
+	s := members(3)
+	s.Nodes[0].Stuck = "its disk is too slow"
+	s.Nodes[0].Disk.StorePaused = true
+	s.summarize()
+	assert.Equal(t, Degraded, s.Health)
+	assert.Contains(t, s.Summary, "check the slow disk of n1")
+	assert.NotContains(t, s.Summary, "free space")
+	assert.Contains(t, fmt.Sprint(s.Findings()), "iostat")
+}

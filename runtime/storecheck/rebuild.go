@@ -101,19 +101,23 @@ func (s Store) Replaceable(r Report, others Copies) bool {
 	return deleted || others.Count(CopyIntact, CopyUnchecked) > replicas/2
 }
 
+func (s Store) groupsDir() string { return filepath.Join(s.Dir, "jetstream", systemAccount, "_js_") }
+
+// RaftGroups returns the names of the Raft groups that have files in the store.
+func (s Store) RaftGroups() ([]string, error) { return subdirectories(s.groupsDir()) }
+
 // MoveAside takes a damaged replica and its Raft log out of the store, so that the server fetches the stream from the
 // other nodes. The server must not be running. After a crash it can be called again.
 func (s Store) MoveAside(r Report) error {
 	if err := writeReport(r); err != nil {
 		return err
 	}
-	groupsDir := filepath.Join(s.Dir, "jetstream", systemAccount, "_js_")
-	groups, err := subdirectories(groupsDir)
+	groups, err := s.RaftGroups()
 	if err != nil {
 		return err
 	}
 	for _, group := range groups {
-		dir := filepath.Join(groupsDir, group)
+		dir := filepath.Join(s.groupsDir(), group)
 		if labels := readConfig(dir).Metadata; labels["type"] != "stream" || labels["stream"] != r.Stream {
 			continue
 		}

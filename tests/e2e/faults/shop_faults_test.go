@@ -20,6 +20,10 @@ const (
 	withoutMajority = 100 * time.Second
 	// slowWrites is the number of writes that a slow disk completes in a second.
 	slowWrites = 50
+	// stalledWrites is the same for a disk with which the NATS server stops responding in time.
+	stalledWrites = 12
+	// stallDetection covers three probes of several seconds each, and the polls that confirm them.
+	stallDetection = 20 * time.Second
 	// slowDiskDetection covers three probes, the poll of the other nodes' disks, and the check before the handover.
 	slowDiskDetection = 6 * time.Second
 )
@@ -37,6 +41,7 @@ func events() []event {
 	afterDetection := func(p *path) (time.Duration, bool) {
 		return max(p.afterLoss, slowDiskDetection+writesWithin), true
 	}
+	afterStall := func(p *path) (time.Duration, bool) { return stallDetection + max(p.afterLoss, queuesWithin), true }
 	likeDrain := func(p *path) (time.Duration, bool) { return max(p.inDrain, writesWithin), true }
 	none := func(*path) (time.Duration, bool) { return 0, true }
 	dataPlaneOnly := func(p *path) (time.Duration, bool) { return 0, p.dataPlane }
@@ -47,6 +52,7 @@ func events() []event {
 		{"pause", (*shop).pause, likeLoss},
 		{"partition", (*shop).partition, likeLoss},
 		{"slow-disk", (*shop).slowDisk, afterDetection},
+		{"stalled-disk", (*shop).stallDisk, afterStall},
 		{"full-disk", (*shop).fillDisk, likeLoss},
 		{"wrong-clock", (*shop).stepClock, likeLoss},
 		{"no-majority", (*shop).stopMajority, dataPlaneOnly},
@@ -145,6 +151,20 @@ func (s *shop) slowDisk(t *testing.T) {
 	<-time.After(lasting)
 	s.awaitPaths(t)
 	require.Less(t, s.streamsLed(t)[node], led[node]/2, "streams that the slow node still leads")
+}
+
+// stallDisk slows a disk so much that the node must stop using its copy of the store. Its own gateway then works again.
+func (s *shop) stallDisk(t *testing.T) {
+	defer s.ThrottleDisk(s.victim(t), stalledWrites)()
+	defer s.describeFailure(t)
+	<-time.After(lasting)
+	s.awaitPaths(t)
+	s.requireReported(t)
+	for _, p := range s.paths {
+		if !p.delivery && !p.dataPlane {
+			p.awaitServed(t)
+		}
+	}
 }
 
 // streamsLed returns how many streams each node leads.

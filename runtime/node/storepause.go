@@ -1,0 +1,52 @@
+package node
+
+import (
+	"time"
+	_ "unsafe" // for linkname
+
+	"github.com/nats-io/nats-server/v2/server"
+)
+
+const (
+	tooSlow = "its disk is too slow"
+	// A disk keeps up if it completes burstWrites synced writes within burstLimit, as a healthy hard disk does.
+	burstWrites = 25
+	burstLimit  = time.Second
+)
+
+// stopRaftGroups stops all Raft groups without waiting for a lock or the disk, as if the server had crashed.
+//
+//go:linkname stopRaftGroups github.com/nats-io/nats-server/v2/server.(*Server).shutdownRaftNodes
+func stopRaftGroups(s *server.Server)
+
+// PauseStore shuts JetStream down in the background, and keeps it off until ResumeStore. The server still routes
+// messages, so the node's processes use the other members' copies of the store.
+func (n *NATSServer) PauseStore() {
+	if n.paused.Swap(true) || n.pausing.Swap(true) {
+		return
+	}
+	srv := n.running()
+	// The shutdown closes one stream at a time. Meanwhile the others would keep the disk busy, and keep their leaders.
+	stopRaftGroups(srv)
+	go func() {
+		defer n.pausing.Store(false)
+		if err := srv.ShutdownJetStream(); err != nil {
+			n.opts.Log.Error("cannot shut JetStream down", "error", err)
+		}
+	}()
+}
+
+// ResumeStore lets the server restart, as after a full disk.
+func (n *NATSServer) ResumeStore() { n.paused.Store(false) }
+
+// DiskKeepsUp reports whether the disk completes a burst of synced writes in time. Single writes do not show that,
+// because a throttled disk is fast while it is idle. A disk that hangs blocks the call.
+func (n *NATSServer) DiskKeepsUp() bool {
+	start := time.Now()
+	for range burstWrites {
+		if overwriteBlock(n.syncProbePath()) != nil || time.Since(start) > burstLimit {
+			return false
+		}
+	}
+	return true
+}

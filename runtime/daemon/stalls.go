@@ -2,10 +2,12 @@ package daemon
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/lifecycle/cadence"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/runtime/status"
 )
 
@@ -13,125 +15,110 @@ const (
 	// With synced writes of stallSeconds, the NATS server misses heartbeats and starts elections. It also stops reading
 	// its routes, so that this node's reads time out, while the renewals of its leases can still succeed.
 	stallSeconds = 1.0
-	// stallConfirmation outlasts the other nodes' probes, in case their disks have stalled at the same time.
-	stallConfirmation = 4 * time.Second
-	// needConfirmation keeps one late response of a busy node from ending a pause.
-	needConfirmation = 2 * time.Second
-	// The first pause of the store lasts at least minStorePause. That doubles with each relapse.
-	minStorePause = 30 * time.Second
-	// After maxStorePause the store is tried again, however slow the disk seems.
-	maxStorePause = time.Hour
+	// A paused node checks every leaderCheckInterval that the streams have leaders without it.
+	leaderCheckInterval = 10 * time.Second
+	// stallCheckTimeout bounds that check, and a test of the disk.
+	stallCheckTimeout = 4 * time.Second
 )
 
-// stallReport is what one poll has found.
-type stallReport struct {
-	paused bool
-	// slow means that a majority of the disks is much faster.
-	slow bool
-	// stalled means that the disk is also too slow for the server.
-	stalled bool
-	// spare means that the cluster works without this node's copy of the store.
-	spare bool
-}
-
-// stallPolicy decides when a member does not use its copy of the store.
-type stallPolicy struct {
-	stalledSince time.Time // zero unless the latest poll has found a stall
-	sparedAt     time.Time // the latest poll at which the cluster did not need this node
-	pausedAt     time.Time
-	resumedAt    time.Time
-	// minPause is the least length of the latest pause.
-	minPause time.Duration
-}
-
-// shouldPause reports whether the store should be paused from now on. keepsUp tests the disk.
-func (s *stallPolicy) shouldPause(now time.Time, r stallReport, keepsUp func() bool) bool {
-	if r.spare {
-		s.sparedAt = now
-	}
-	if r.paused {
-		length := now.Sub(s.pausedAt)
-		needed := now.Sub(s.sparedAt) >= needConfirmation
-		if !needed && length < maxStorePause && (length < s.minPause || !r.spare || !keepsUp()) {
-			return true
-		}
-		s.resumedAt = now
-		return false
-	}
-	if !r.stalled || !r.spare {
-		s.stalledSince = time.Time{}
-		return false
-	}
-	if s.stalledSince.IsZero() {
-		s.stalledSince = now
-	}
-	if now.Sub(s.stalledSince) < stallConfirmation {
-		return false
-	}
-	if now.Sub(s.resumedAt) > maxStorePause {
-		s.minPause = 0
-	}
-	s.minPause = min(max(2*s.minPause, minStorePause), maxStorePause)
-	s.stalledSince = time.Time{}
-	s.pausedAt = now
-	return true
+// stallWatch is the state of watchStalls.
+type stallWatch struct {
+	process *process
+	policy  stallPolicy
+	// previous is the latest poll since the disk became suspect.
+	previous *status.ClusterStatus
+	// leadersSeen is when all streams last had leaders during a pause.
+	leadersSeen time.Time
+	suspended   bool
 }
 
 // watchStalls compares the member's disk with the others until ctx ends, and pauses its store and its elections while
-// the disk is too slow for the NATS server. It makes no call to JetStream, which would hang then.
+// the disk is too slow for the NATS server. It makes no call to JetStream before the pause, because that would hang.
 func (p *process) watchStalls(ctx context.Context) error {
-	var policy stallPolicy
+	w := &stallWatch{process: p, previous: &status.ClusterStatus{}}
 	for {
-		report := p.pollStall(ctx)
-		p.slowDisk.Store(report.slow)
-		keepsUp := func() bool { return p.diskKeepsUp(ctx) }
-		pause := policy.shouldPause(time.Now(), report, keepsUp)
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		p.drain.Suspend(pause)
-		switch {
-		case pause && !report.paused:
-			p.log.Error("the disk is too slow; releasing this node's leases and pausing its copy of the store",
-				"at_least", policy.minPause)
-			p.embedded.PauseStore()
-		case !pause && report.paused:
-			p.log.Info("resuming this node's copy of the store", "needed", !report.spare)
-			p.embedded.ResumeStore()
-		}
+		w.step(ctx)
 		if err := retry.Sleep(ctx, cadence.Wait(time.Second)); err != nil {
 			return err
 		}
 	}
 }
 
-// pollStall queries the other nodes only while this node's disk is suspect.
-func (p *process) pollStall(ctx context.Context) stallReport {
+func (w *stallWatch) step(ctx context.Context) {
+	p := w.process
+	report := w.poll(ctx)
+	p.slowDisk.Store(report.slow)
+	pause := w.policy.shouldPause(time.Now(), report, func() bool { return w.diskKeepsUp(ctx) })
+	if ctx.Err() != nil {
+		return
+	}
+	// A lease that was acquired before the server's restart would be lost in it.
+	w.suspended = pause || (w.suspended && p.embedded.Stuck() != "")
+	p.drain.Suspend(w.suspended)
+	switch {
+	case pause && !report.paused:
+		p.log.Error("the disk is too slow; releasing this node's leases and pausing its copy of the store",
+			"at_least", w.policy.minPause)
+		p.embedded.PauseStore()
+	case !pause && report.paused:
+		p.log.Info("resuming this node's copy of the store", "needed", !report.spare)
+		p.embedded.ResumeStore()
+	}
+}
+
+// poll queries the other nodes only while this node's disk is suspect.
+func (w *stallWatch) poll(ctx context.Context) stallReport {
+	p := w.process
 	disk := p.embedded.Disk()
 	report := stallReport{paused: disk.StorePaused}
 	if !disk.StorePaused && disk.SyncSeconds < status.SlowSyncSeconds {
+		w.previous = &status.ClusterStatus{}
 		return report
 	}
-	// Earlier responses do not count: the other disks may have stalled since.
-	if cloud, err := p.pollDisks(ctx, &status.ClusterStatus{}); err == nil {
-		report.slow = cloud.IsSlowDisk(p.cfg.Node.Name, disk)
-		report.stalled = report.slow && disk.SyncSeconds >= stallSeconds
-		report.spare = cloud.CanSpareStore(p.cfg.Node.Name)
+	cloud, err := p.pollDisks(ctx, w.previous)
+	if err != nil {
+		return report
+	}
+	w.previous = cloud
+	report.slow = cloud.IsSlowDisk(p.cfg.Node.Name, disk)
+	report.stalled = report.slow && disk.SyncSeconds >= stallSeconds
+	report.spare = cloud.CanSpareStore(p.cfg.Node.Name)
+	if report.spare && report.paused {
+		report.spare = w.streamsHaveLeaders(ctx)
 	}
 	return report
 }
 
+// streamsHaveLeaders is false if a stream does not respond, as when another member is still copying it and so cannot
+// vote. It is true while that cannot be checked.
+func (w *stallWatch) streamsHaveLeaders(ctx context.Context) bool {
+	p := w.process
+	if p.embedded.IsClosingStore() || time.Since(w.leadersSeen) < leaderCheckInterval {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, stallCheckTimeout)
+	defer cancel()
+	streams, err := kvstore.Audit(ctx, p.conn.JetStream(), p.size)
+	leaderless := func(r kvstore.BucketReport) bool { return r.Leader == "" }
+	if err != nil || slices.ContainsFunc(streams, leaderless) {
+		return false
+	}
+	w.leadersSeen = time.Now()
+	return true
+}
+
 // diskKeepsUp tests the disk, unless its probe already shows that it is slow. It does not wait for a disk that hangs.
-func (p *process) diskKeepsUp(ctx context.Context) bool {
-	if p.embedded.Disk().SyncSeconds >= stallSeconds {
+func (w *stallWatch) diskKeepsUp(ctx context.Context) bool {
+	store := w.process.embedded
+	if store.IsClosingStore() || store.Disk().SyncSeconds >= stallSeconds {
 		return false
 	}
 	result := make(chan bool, 1)
-	go func() { result <- p.embedded.DiskKeepsUp() }()
+	go func() { result <- store.DiskKeepsUp() }()
 	select {
 	case keepsUp := <-result:
 		return keepsUp
-	case <-time.After(stallConfirmation):
+	case <-time.After(stallCheckTimeout):
 	case <-ctx.Done():
 	}
 	return false

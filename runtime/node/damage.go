@@ -105,7 +105,7 @@ func (n *NATSServer) lookAtDamage(ctx context.Context, w *damageWatch) {
 	n.mu.Lock()
 	n.damage = reports
 	n.mu.Unlock()
-	if n.opts.Cluster == nil || n.down {
+	if n.opts.Cluster == nil || n.down || n.paused.Load() {
 		return
 	}
 	var damaged []storecheck.Report

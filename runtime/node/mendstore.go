@@ -88,7 +88,7 @@ func (n *NATSServer) Stuck() string {
 // logged as the reason why it did not, and it returns the new one: each is logged once.
 func (n *NATSServer) look(ctx context.Context, told string) string {
 	if !n.down {
-		if n.paused.Load() || n.pausing.Load() {
+		if n.paused.Load() {
 			return tooSlow
 		}
 		fault := n.fault()

@@ -110,8 +110,8 @@ type NATSServer struct {
 	stuck string
 	// paused is set by PauseStore, and cleared by ResumeStore or a restart.
 	paused atomic.Bool
-	// pausing is set while PauseStore's shutdown of JetStream is in progress.
-	pausing atomic.Bool
+	// closing is held while the server or its JetStream shuts down. Neither waits for the other's open files.
+	closing sync.Mutex
 	// damage is what Damage returns. Protected by mu.
 	damage []storecheck.Report
 	// opened is true from a successful start until the server has stopped.
@@ -351,6 +351,8 @@ func (n *NATSServer) Stop() {
 
 // shutdown stops the server, and records the state of its files for the next verification.
 func (n *NATSServer) shutdown() {
+	n.closing.Lock()
+	defer n.closing.Unlock()
 	srv := n.running()
 	if srv == nil {
 		return

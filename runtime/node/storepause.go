@@ -22,18 +22,27 @@ func stopRaftGroups(s *server.Server)
 // PauseStore shuts JetStream down in the background, and keeps it off until ResumeStore. The server still routes
 // messages, so the node's processes use the other members' copies of the store.
 func (n *NATSServer) PauseStore() {
-	if n.paused.Swap(true) || n.pausing.Swap(true) {
+	if n.paused.Swap(true) || !n.closing.TryLock() {
 		return
 	}
 	srv := n.running()
 	// The shutdown closes one stream at a time. Meanwhile the others would keep the disk busy, and keep their leaders.
 	stopRaftGroups(srv)
 	go func() {
-		defer n.pausing.Store(false)
+		defer n.closing.Unlock()
 		if err := srv.ShutdownJetStream(); err != nil {
 			n.opts.Log.Error("cannot shut JetStream down", "error", err)
 		}
 	}()
+}
+
+// IsClosingStore reports whether a shutdown is in progress. Until it ends, calls to JetStream from this node can hang.
+func (n *NATSServer) IsClosingStore() bool {
+	if !n.closing.TryLock() {
+		return true
+	}
+	n.closing.Unlock()
+	return false
 }
 
 // ResumeStore lets the server restart, as after a full disk.

@@ -41,10 +41,15 @@ func TestYieldStreams(t *testing.T) {
 	awaitSuccessor()
 }
 
-func TestStopRaftGroups_FreesLeadership(t *testing.T) {
+func TestPauseStore_FreesLeadershipImmediately(t *testing.T) {
 	leader, awaitSuccessor := streamLeader(t)
-	stopRaftGroups(leader.srv)
+	leader.PauseStore()
 	awaitSuccessor()
+	awaitClosed(t, leader)
+}
+
+func awaitClosed(t *testing.T, srv *NATSServer) {
+	testkit.Eventually(t, time.Minute, func() (bool, string) { return !srv.IsClosingStore(), "still shutting down" })
 }
 
 func TestPauseStore_KeepsDataAndWaitsForResume(t *testing.T) {
@@ -56,7 +61,7 @@ func TestPauseStore_KeepsDataAndWaitsForResume(t *testing.T) {
 	require.NoError(t, err)
 
 	srv.PauseStore()
-	testkit.Eventually(t, 20*time.Second, func() (bool, string) { return !srv.pausing.Load(), "still shutting down" })
+	awaitClosed(t, srv)
 	assert.Equal(t, tooSlow, srv.look(t.Context(), ""))
 	assert.False(t, srv.running().JetStreamEnabled())
 	assert.Equal(t, tooSlow, srv.Stuck())

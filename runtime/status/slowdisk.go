@@ -1,8 +1,11 @@
 package status
 
 import (
+	"slices"
+
 	"github.com/mulgadc/spinifex/runtime/node"
 	"github.com/mulgadc/spinifex/runtime/status/finding"
+	"github.com/mulgadc/spinifex/runtime/storecheck"
 )
 
 const (
@@ -27,20 +30,25 @@ func (s *ClusterStatus) IsSlowDisk(name string, disk node.Disk) bool {
 	return disk.SyncSeconds >= SlowSyncSeconds && faster >= s.countStores().quorum()
 }
 
-// CanSpareStore reports whether all other members have just shown that they can write and hold leases. Then every
-// stream has a majority without the node, wherever its replicas are.
+// CanSpareStore reports whether all other members have just shown that they can write and hold leases. It does
+// not know whether they are still copying a stream.
 func (s *ClusterStatus) CanSpareStore(name string) bool {
 	others := 0
 	for _, n := range s.Nodes {
 		if n.Node != name && n.Address != "" {
-			canWrite := n.Up && n.Stuck == "" && n.Disk != nil && !n.Disk.Full()
-			if !canWrite || n.Drained || n.ClockFault != "" {
+			responded := n.Up && !slices.Contains(s.Down, n.Node)
+			canWrite := n.Stuck == "" && n.Disk != nil && !n.Disk.Full() && !slices.ContainsFunc(n.Damage, lacksCopy)
+			if !responded || !canWrite || n.Drained || n.ClockFault != "" {
 				return false
 			}
 			others++
 		}
 	}
 	return others >= s.countStores().quorum()
+}
+
+func lacksCopy(r storecheck.Report) bool {
+	return r.State == storecheck.Damaged || r.State == storecheck.Salvaged || r.State == storecheck.Rebuilding
 }
 
 func (s *ClusterStatus) slowDiskFindings(n NodeStatus) []finding.Finding {

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/mulgadc/spinifex/runtime/node"
+	"github.com/mulgadc/spinifex/runtime/storecheck"
 )
 
 func TestSlowDisk_NeedsAFasterMajority(t *testing.T) {
@@ -43,11 +44,15 @@ func members(count int) *ClusterStatus {
 func TestCanSpareStore_NeedsAllOtherMembers(t *testing.T) {
 	assert.True(t, members(3).CanSpareStore("n1"))
 	assert.False(t, members(2).CanSpareStore("n1"))
+	late := members(3)
+	late.Down = []string{"n2"}
+	assert.False(t, late.CanSpareStore("n1"), "a node that is up only according to IncludeSlowNodes")
 	for name, impair := range map[string]func(*NodeStatus){
 		"down":        func(n *NodeStatus) { n.Up = false },
 		"no response": func(n *NodeStatus) { n.Disk = nil },
 		"stuck":       func(n *NodeStatus) { n.Stuck = "its disk is too slow" },
 		"full":        func(n *NodeStatus) { n.Disk = &node.Disk{Size: 100, Reserve: 10} },
+		"rebuilding":  func(n *NodeStatus) { n.Damage = []storecheck.Report{{State: storecheck.Rebuilding}} },
 		"drained":     func(n *NodeStatus) { n.Drained = true },
 		"wrong clock": func(n *NodeStatus) { n.ClockFault = "ahead" },
 	} {

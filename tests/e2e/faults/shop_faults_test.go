@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -11,6 +12,8 @@ import (
 
 	"github.com/mulgadc/spinifex/internal/clockstep"
 	"github.com/mulgadc/spinifex/internal/cloud"
+	"github.com/mulgadc/spinifex/internal/machinelab"
+	"github.com/mulgadc/spinifex/runtime/status"
 )
 
 const (
@@ -64,6 +67,12 @@ func events() []event {
 		{"stack-update", (*shop).updateStack, none},
 		{"backup", func(s *shop, t *testing.T) { s.backUp(t) }, none},
 	}
+}
+
+// doubleFaults run only when -events names them, because the manual states no limits for them.
+func doubleFaults() []event {
+	unlimited := func(*path) (time.Duration, bool) { return 0, false }
+	return []event{{"loss-during-stall", (*shop).loseNodeDuringStall, unlimited}}
 }
 
 // victim chooses any node, and directs the test's commands to another.
@@ -155,9 +164,10 @@ func (s *shop) slowDisk(t *testing.T) {
 
 // stallDisk slows a disk so much that the node must stop using its copy of the store. Its own gateway then works again.
 func (s *shop) stallDisk(t *testing.T) {
-	defer s.ThrottleDisk(s.victim(t), stalledWrites)()
+	node := s.victim(t)
+	defer s.ThrottleDisk(node, stalledWrites)()
 	defer s.describeFailure(t)
-	<-time.After(lasting)
+	s.awaitStorePaused(t, node)
 	s.awaitPaths(t)
 	s.requireReported(t)
 	for _, p := range s.paths {
@@ -165,6 +175,35 @@ func (s *shop) stallDisk(t *testing.T) {
 			p.awaitServed(t)
 		}
 	}
+}
+
+// loseNodeDuringStall checks that a paused store returns when the cluster needs it, although its disk is still slow.
+func (s *shop) loseNodeDuringStall(t *testing.T) {
+	stalled, lost := (s.survivor+1)%len(s.Nodes), (s.survivor+2)%len(s.Nodes)
+	release := sync.OnceFunc(s.ThrottleDisk(stalled, stalledWrites))
+	defer release()
+	s.awaitStorePaused(t, stalled)
+	s.PowerOff(lost)
+	machinelab.Await(t, func() (bool, string) {
+		return strings.Contains(s.Nodes[stalled].Log(), `copy of the store" needed=true`), "the store is still paused"
+	})
+	release()
+	s.awaitPaths(t)
+	s.PowerOn(lost)
+}
+
+func (s *shop) awaitStorePaused(t *testing.T, node int) {
+	awaitSlowly(t, func() (bool, string) {
+		var cloud status.ClusterStatus
+		r := s.via.Spinifex("cluster", "status", "--output", "json")
+		if err := json.Unmarshal([]byte(r.Stdout), &cloud); err != nil {
+			return false, r.Stderr
+		}
+		isPaused := func(n status.NodeStatus) bool {
+			return n.Node == s.Nodes[node].Name() && n.Disk != nil && n.Disk.StorePaused
+		}
+		return slices.ContainsFunc(cloud.Nodes, isPaused), cloud.Summary
+	})
 }
 
 // streamsLed returns how many streams each node leads.

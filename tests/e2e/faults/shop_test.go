@@ -66,10 +66,11 @@ func TestShop(t *testing.T) {
 func (s *shop) schedule(t *testing.T, end time.Time) func(yield func(event) bool) {
 	if *only != "" {
 		var chosen []event
+		known := slices.Concat(events(), doubleFaults())
 		for name := range strings.SplitSeq(*only, ",") {
-			at := slices.IndexFunc(events(), func(e event) bool { return e.name == name })
+			at := slices.IndexFunc(known, func(e event) bool { return e.name == name })
 			require.NotEqual(t, -1, at, "there is no event %q", name)
-			chosen = append(chosen, events()[at])
+			chosen = append(chosen, known[at])
 		}
 		return slices.Values(chosen)
 	}

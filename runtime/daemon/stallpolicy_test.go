@@ -46,12 +46,18 @@ func TestStallPolicy_KeepsStoreThatIsNeeded(t *testing.T) {
 	r := newStallRun()
 	r.poll(stallReport{stalled: true}, time.Minute)
 	assert.False(t, r.paused)
+	assert.Equal(t, time.Second, r.poll(stallReport{stalled: true, spare: true}, time.Minute))
+}
 
+func TestStallPolicy_ResumesStoreThatIsNeeded(t *testing.T) {
+	r := newStallRun()
 	r.stall(t)
+	r.now = r.now.Add(time.Minute) // tests of the disk delay the polls
 	r.poll(stallReport{}, time.Second)
 	r.poll(stallReport{spare: true}, time.Second)
 	assert.True(t, r.paused, "after one late response")
-	assert.Equal(t, needConfirmation, r.poll(stallReport{}, time.Minute))
+	assert.Equal(t, needPolls*time.Second, r.poll(stallReport{}, time.Minute))
+	assert.Equal(t, minStorePause, r.poll(stallReport{stalled: true, spare: true}, time.Hour), "until the next pause")
 }
 
 func TestStallPolicy_RetriesSlowDiskHourly(t *testing.T) {

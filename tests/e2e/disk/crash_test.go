@@ -170,7 +170,7 @@ func crashOnFullDisk(t *testing.T, disk string) {
 	w.whole()
 }
 
-// iamWriteFailure is in the node's log for each write that IAM's stream fails to store.
+// iamWriteFailure is in the node's log when IAM's stream fails to store a write. NATS omits quick repeats.
 const iamWriteFailure = "failed to store a msg on stream '$G > KV_spinifex-iam'"
 
 // An earlier release gave its whole reserve away. On ext4, which can still create empty files, a start needs no space.
@@ -207,9 +207,11 @@ func TestStartWithoutReserve(t *testing.T) {
 		n.WaitReady()
 		w.whole()
 		failures := strings.Count(n.Log(), iamWriteFailure)
-		_, err = iam.New(n.Session(), &aws.Config{MaxRetries: new(0)}).UntagSAMLProvider(untag)
-		require.Error(t, err)
-		require.Greater(t, strings.Count(n.Log(), iamWriteFailure), failures)
+		testkit.Eventually(t, time.Minute, func() (bool, string) {
+			_, err := iam.New(n.Session(), &aws.Config{MaxRetries: new(0)}).UntagSAMLProvider(untag)
+			require.Error(t, err)
+			return strings.Count(n.Log(), iamWriteFailure) > failures, "the write has not reached the stream"
+		})
 		// Longer than the gateway trusts its copy of the IAM records without a response from the store.
 		since := time.Now()
 		testkit.Eventually(t, time.Minute, func() (bool, string) {

@@ -13,7 +13,6 @@ import (
 	"github.com/mulgadc/spinifex/internal/clockstep"
 	"github.com/mulgadc/spinifex/internal/cloud"
 	"github.com/mulgadc/spinifex/internal/machinelab"
-	"github.com/mulgadc/spinifex/runtime/status"
 )
 
 const (
@@ -193,16 +192,23 @@ func (s *shop) loseNodeDuringStall(t *testing.T) {
 }
 
 func (s *shop) awaitStorePaused(t *testing.T, node int) {
+	type member struct {
+		Node string
+		Disk struct {
+			StorePaused bool `json:"store_paused"`
+		}
+	}
 	awaitSlowly(t, func() (bool, string) {
-		var cloud status.ClusterStatus
+		var status struct {
+			Summary string
+			Nodes   []member
+		}
 		r := s.via.Spinifex("cluster", "status", "--output", "json")
-		if err := json.Unmarshal([]byte(r.Stdout), &cloud); err != nil {
+		if err := json.Unmarshal([]byte(r.Stdout), &status); err != nil {
 			return false, r.Stderr
 		}
-		isPaused := func(n status.NodeStatus) bool {
-			return n.Node == s.Nodes[node].Name() && n.Disk != nil && n.Disk.StorePaused
-		}
-		return slices.ContainsFunc(cloud.Nodes, isPaused), cloud.Summary
+		isPaused := func(n member) bool { return n.Node == s.Nodes[node].Name() && n.Disk.StorePaused }
+		return slices.ContainsFunc(status.Nodes, isPaused), status.Summary
 	})
 }
 

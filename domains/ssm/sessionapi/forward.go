@@ -1,6 +1,7 @@
 package sessionapi
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,11 @@ const (
 	// maxConnections bounds the open connections of one session.
 	maxConnections = 256
 	dialTimeout    = 15 * time.Second
+
+	// greetingDelay and rejectionDelay bound awaitClient. A server that speaks first, such as MySQL, pays the first on
+	// every connection.
+	greetingDelay  = 100 * time.Millisecond
+	rejectionDelay = time.Second
 )
 
 // Forward is the destination of a port forwarding session.
@@ -96,6 +102,7 @@ func (f *forwarder) run(ctx context.Context) error {
 			}()
 		default:
 			f.reportFailure(fmt.Errorf("the session is at its limit of %d connections", maxConnections))
+			awaitClient(client, time.Now().Add(greetingDelay)) // the short one, because this blocks the loop
 			_ = client.Close()
 		}
 	}
@@ -132,9 +139,21 @@ func (f *forwarder) dial(ctx context.Context) (net.Conn, error) {
 	return conn, nil
 }
 
+// awaitClient returns a connection's input once it has begun or ended, or else at the deadline. The plugin announces a
+// connection before it registers it, and drops what arrives in between. AWS's round trip hides that, but a prompt
+// response could lose the server's first bytes, or the end of the connection.
+func awaitClient(client *smux.Stream, deadline time.Time) io.Reader {
+	input := bufio.NewReader(client)
+	_ = client.SetReadDeadline(deadline)
+	_, _ = input.Peek(1) // the next read repeats any error but the timeout
+	_ = client.SetReadDeadline(time.Time{})
+	return input
+}
+
 // serve connects one of the client's connections to the destination.
 func (f *forwarder) serve(ctx context.Context, client *smux.Stream) {
 	defer func() { _ = client.Close() }()
+	accepted := time.Now()
 	server, err := f.dial(ctx)
 	switch {
 	case errors.Is(err, machinesapi.ErrInvalid), errors.Is(err, machinesapi.ErrNotRunning),
@@ -143,13 +162,15 @@ func (f *forwarder) serve(ctx context.Context, client *smux.Stream) {
 		return
 	case err != nil:
 		f.reportFailure(err)
+		awaitClient(client, accepted.Add(rejectionDelay))
 		return
 	}
 	defer func() { _ = server.Close() }()
 	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
+	input := awaitClient(client, accepted.Add(greetingDelay))
 	// The plugin has no half-close: the end of either direction ends the connection.
 	go func() {
-		_, _ = io.Copy(server, client)
+		_, _ = io.Copy(server, input)
 		_ = server.Close()
 	}()
 	_, _ = io.Copy(client, server)

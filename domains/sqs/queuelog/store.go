@@ -141,7 +141,7 @@ func (s *store) decrypt(number uint64, record []byte) ([]byte, error) {
 }
 
 // append writes a record with a given number. After ErrFull, ErrTooLarge and replog.ErrLostRace the record is not in
-// the log. After other errors it may be.
+// the log, with the exception of replog.ErrLeaderFull. After other errors it may be.
 func (s *store) append(ctx context.Context, number uint64, plain []byte) error {
 	record, err := s.encrypt(number, plain)
 	if err != nil {

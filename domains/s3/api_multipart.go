@@ -94,7 +94,7 @@ func (s *Service) commitPart(ctx context.Context, b *bucket, u index.Upload, num
 	part.Number, part.Modified = int(number), time.Now().UTC().Truncate(time.Millisecond)
 	freed, err := s.index.PutPart(ctx, b.ID, u.Key, u.ID, *part)
 	if err == nil {
-		s.freeOverwritten(ctx, b.ID, u.Key, freed)
+		s.freeOverwritten(ctx, b.ID, u.Key, index.Result{Freed: freed})
 	} else if !btree.MayHaveCommitted(err) {
 		s.free(ctx, part.Blob)
 	}
@@ -288,7 +288,7 @@ func (s *Service) completeMultipartUpload(ctx context.Context, r *request,
 	if err != nil {
 		return nil, err
 	}
-	s.freeOverwritten(ctx, r.bucket.ID, *in.Key, result.Freed)
+	s.freeOverwritten(ctx, r.bucket.ID, *in.Key, result)
 	o := result.Object
 	if again, err := assemble(in, index.Upload{Checksum: o.Checksum}, o.Parts); err != nil || again.ETag != o.ETag {
 		return nil, index.ErrNoUpload // it was completed before, and this is not a retry of that request

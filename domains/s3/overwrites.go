@@ -29,12 +29,13 @@ type overwrites struct {
 // In a cluster, a deposed leader can report a conflict for a write that its successor stores. If that write is replaced
 // before its transaction runs again, the transaction cannot tell, and stores the same blob a second time. So the blobs
 // stay until their writers have finished, and are deleted only if the key does not refer to them then.
-func (s *Service) freeOverwritten(ctx context.Context, bucketID, key string, blobs []string) {
-	if s.overwrites.delay == 0 || len(blobs) == 0 {
-		s.free(ctx, blobs...)
+func (s *Service) freeOverwritten(ctx context.Context, bucketID, key string, write index.Result) {
+	if s.overwrites.delay == 0 || len(write.Freed) == 0 {
+		s.free(ctx, write.Freed...)
 		return
 	}
-	count := int64(len(blobs))
+	write.Object = index.Object{} // or the timer would keep it in memory
+	count := int64(len(write.Freed))
 	if s.overwrites.waiting.Add(count) > maxOverwritten {
 		s.overwrites.waiting.Add(-count)
 		return
@@ -45,7 +46,7 @@ func (s *Service) freeOverwritten(ctx context.Context, bucketID, key string, blo
 		// The request's context would keep the request in memory.
 		ctx, cancel := context.WithTimeout(context.Background(), freeTime)
 		defer cancel()
-		unused, err := s.index.UnusedSince(ctx, bucketID, key, since, blobs)
+		unused, err := s.index.UnusedSince(ctx, bucketID, key, since, write)
 		if err != nil {
 			s.host.Log.Debug("blobs of overwritten objects are left for garbage collection", "error", err)
 			return
@@ -55,13 +56,14 @@ func (s *Service) freeOverwritten(ctx context.Context, bucketID, key string, blo
 }
 
 // freeDeleted frees the blobs of a deletion. It treats a version whose writer may still be running as overwritten, and
-// likewise one that a new delete marker has replaced. Older versions release their space immediately.
+// likewise one that a new delete marker has replaced. Older versions release their space immediately, unless they were
+// restored: those keep their old dates.
 func (s *Service) freeDeleted(ctx context.Context, bucketID string, deletion index.Result) {
-	if deletion.Object.Modified.Before(s.oldestOpenCommit()) {
+	if deletion.FreedImport == "" && deletion.Object.Modified.Before(s.oldestOpenCommit()) {
 		s.free(ctx, deletion.Freed...)
 		return
 	}
-	s.freeOverwritten(ctx, bucketID, deletion.Object.Key, deletion.Freed)
+	s.freeOverwritten(ctx, bucketID, deletion.Object.Key, deletion)
 }
 
 // oldestOpenCommit returns the earliest date of a version whose transaction may run again.

@@ -15,6 +15,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/state/btree/btreetest"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/internal/testkit"
 	"github.com/mulgadc/spinifex/providers/objectstore"
 	"github.com/mulgadc/spinifex/providers/objectstore/files"
 )
@@ -96,4 +97,52 @@ func testOverwriteAfterFalseConflict(t *testing.T, kind string) {
 		_, err = host.Blobs.Get(ctx, current, 0, 1)
 		assert.ErrorIs(t, err, objectstore.ErrNotFound, "an old object is freed immediately")
 	}
+}
+
+func TestDeletionDuringRestore_AfterFalseConflict(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		kv := btreetest.New()
+		restorer := index.New(kv, index.Options{})
+		s := &Service{
+			host:       domainapi.Host{Log: slog.New(slog.DiscardHandler), Blobs: files.New(t.TempDir(), nil)},
+			index:      index.New(kv.Client(), index.Options{}),
+			overwrites: overwrites{delay: overwriteDelay},
+		}
+		from := testkit.Must(restorer.Create(ctx))(t)
+		to := &bucket{ID: testkit.Must(restorer.Create(ctx))(t)}
+		blob := objectstore.NewKey(blobPrefix)
+		testkit.Must(s.host.Blobs.Put(ctx, blob, strings.NewReader("x"), 1))(t)
+		o := index.Object{Key: "k", Parts: []index.Part{{Blob: blob, Size: 1}}}
+		testkit.Must(restorer.Put(ctx, from, index.Unversioned, o, nil))(t)
+		time.Sleep(time.Hour)
+
+		removals := 0
+		remove := func() {
+			removals++
+			_, err := s.remove(ctx, &request{call: &aws.Call{}, bucket: to}, "k", "", nil, nil)
+			assert.NoError(t, err)
+		}
+		written := false
+		kv.Before = func(write bool) error {
+			if written && removals == 0 {
+				remove()
+			}
+			written = written || write
+			return nil
+		}
+		kv.RejectStoredWrite(kvstore.ErrConflict)
+		restore := func(e *index.Exported) error { return restorer.Import(ctx, to.ID, e) }
+		require.NoError(t, restorer.Export(ctx, from, "k", restore))
+		require.Equal(t, 1, removals)
+		time.Sleep(2 * overwriteDelay)
+		require.Equal(t, o.Parts, testkit.Must(s.index.Get(ctx, to.ID, "k", ""))(t).Parts)
+		_, err := s.host.Blobs.Stat(ctx, blob)
+		require.NoError(t, err, "the second run of the import has added the object again")
+
+		remove()
+		time.Sleep(2 * overwriteDelay)
+		_, err = s.host.Blobs.Stat(ctx, blob)
+		assert.ErrorIs(t, err, objectstore.ErrNotFound)
+	})
 }

@@ -121,7 +121,9 @@ func (r *bucketRestore) restoreVersion(ctx context.Context, e *index.Exported) e
 		r.service.deleteBlobs(ctx, written, false)
 		return r.tolerate(e, err)
 	}
-	switch err := r.service.index.Import(ctx, r.to.ID, e); {
+	bounded, cancel := context.WithTimeout(ctx, lookupTime) // see overwriteDelay
+	defer cancel()
+	switch err := r.service.index.Import(bounded, r.to.ID, e); {
 	case err != nil && !btree.MayHaveCommitted(err):
 		r.service.deleteBlobs(ctx, written, false)
 		return err

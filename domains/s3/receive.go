@@ -186,7 +186,7 @@ func (s *Service) commit(ctx context.Context, b *bucket, key string, part index.
 		return err
 	})
 	if err == nil {
-		s.freeOverwritten(ctx, b.ID, key, result.Freed)
+		s.freeOverwritten(ctx, b.ID, key, result)
 	} else if !btree.MayHaveCommitted(err) {
 		s.free(ctx, part.Blob)
 	}

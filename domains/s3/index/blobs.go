@@ -86,17 +86,21 @@ func (x *Index) uploadedParts(ctx context.Context, bucket string, report func(..
 	return c.err
 }
 
-// UnusedSince returns the blobs that belong neither to an upload of a key nor to a version of it written since a time.
-func (x *Index) UnusedSince(
-	ctx context.Context, bucket, key string, since time.Time, blobs []string,
-) ([]string, error) {
-	unused := slices.Clone(blobs)
+// UnusedSince returns the blobs that a write has freed, except those of the key's uploads, of its versions written
+// since a time, and of the freed version if a restore has imported it again.
+func (x *Index) UnusedSince(ctx context.Context, bucket, key string, since time.Time, r Result) ([]string, error) {
+	unused := slices.Clone(r.Freed)
 	keep := func(parts ...Part) { unused = unusedBy(parts, unused) }
 	err := x.partsOfUploads(ctx, bucket, key, keep) // first, because Complete moves parts to a version
 	if err == nil {
 		err = x.partsOfVersions(ctx, bucket, key, since, keep)
 	}
-	if err != nil && !errors.Is(err, ErrNoBucket) {
+	if err == nil && r.FreedImport != "" {
+		var o Object
+		o, err = x.Get(ctx, bucket, key, r.FreedImport)
+		keep(o.Parts...)
+	}
+	if err != nil && !errors.Is(err, ErrNoBucket) && !errors.Is(err, ErrNoKey) && !errors.Is(err, ErrNoVersion) {
 		return nil, err
 	}
 	return unused, nil

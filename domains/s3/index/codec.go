@@ -18,11 +18,12 @@ import (
 const (
 	markerBit = 1 << iota
 	versionedBit
+	importedBit // 0.3 ignores it
 )
 
 func (v *version) encode() string {
 	w := make(writer, 0, 256)
-	w.int(bit(v.DeleteMarker, markerBit) | bit(v.versioned, versionedBit))
+	w.int(bit(v.DeleteMarker, markerBit) | bit(v.versioned, versionedBit) | bit(v.imported, importedBit))
 	w.int(v.Modified.UnixMilli())
 	w.int(v.Size)
 	w.strings(v.ETag, v.Owner, v.StorageClass, v.null, v.upload, v.manifest)
@@ -54,6 +55,7 @@ func decodeVersion(row btree.Row) (*version, error) {
 	v.Key, v.stamp = splitRow(row.Key)
 	flags := r.int()
 	v.DeleteMarker, v.versioned = flags&markerBit != 0, flags&versionedBit != 0
+	v.imported = flags&importedBit != 0
 	v.VersionID, v.Modified, v.Size = v.id(), time.UnixMilli(r.int()).UTC(), r.int()
 	v.ETag, v.Owner, v.StorageClass = r.string(), r.string(), r.string()
 	v.null, v.upload, v.manifest, v.chunks = r.string(), r.string(), r.string(), int(r.int())

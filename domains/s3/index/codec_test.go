@@ -19,6 +19,7 @@ func TestAVersionSurvivesItsEncoding(t *testing.T) {
 			map[string]string{"t": "3"}, "STANDARD_IA", Encryption{}, Lock{}},
 	}}
 	v.VersionID = v.id()
+	v.imported = true
 	stored := v.encode()
 	require.Equal(t, v, must(decodeVersion(btree.Row{Key: v.rowKey(), Value: stored})))
 

@@ -322,7 +322,8 @@ func TestMultipart_StoredDespiteRejection(t *testing.T) {
 func TestUnusedSince(t *testing.T) {
 	f := newFixture(t, Options{PageSize: rowPerLeaf})
 	unused := func(age time.Duration) []string {
-		return must(f.x.UnusedSince(f.ctx, f.bucket, "big", time.Now().Add(-age), []string{"1", "other"}))
+		write := Result{Freed: []string{"1", "other"}}
+		return must(f.x.UnusedSince(f.ctx, f.bucket, "big", time.Now().Add(-age), write))
 	}
 	c := f.upload(inlineParts + 1)
 	assert.Equal(t, []string{"other"}, unused(time.Hour), "a part of an upload")

@@ -60,8 +60,7 @@ func (x *Index) Delete(ctx context.Context, bucket string, mode Versioning, key,
 		if v == nil { // S3 reports the deletion of a missing key too
 			return Result{}, x.addEvents(tx, x.emit, Object{Key: key, VersionID: NullVersion})
 		}
-		freed, err := x.removeVersion(tx, v)
-		return Result{Object: *v.summary(), Freed: freed}, err
+		return x.removeVersion(tx, v)
 	})
 }
 
@@ -177,7 +176,7 @@ func (x *Index) addVersion(tx *btree.Tx, mode Versioning, v version, cond Condit
 	} else {
 		null, err := versionAt(tx, latest, latest.nullStamp())
 		if err == nil && null != nil {
-			r.Freed, err = x.removeVersion(tx, null)
+			r, err = x.removeVersion(tx, null)
 		}
 		if err != nil {
 			return r, err
@@ -217,17 +216,21 @@ func putVersion(tx *btree.Tx, v version) error {
 	return nil
 }
 
-// removeVersion deletes the rows of a version and returns its blobs, unless it is locked.
-func (x *Index) removeVersion(tx *btree.Tx, v *version) ([]string, error) {
+// removeVersion deletes the rows of a version and returns it with its blobs, unless it is locked.
+func (x *Index) removeVersion(tx *btree.Tx, v *version) (Result, error) {
 	if err := x.checkRemovable(v); err != nil {
-		return nil, err
+		return Result{}, err
 	}
 	parts, err := readParts(tx, v)
 	for n := range v.chunks {
 		tx.Delete(v.chunkKey(n))
 	}
 	tx.Delete(v.rowKey())
-	return blobsOf(parts), err
+	r := Result{Object: *v.summary(), Freed: blobsOf(parts)}
+	if v.imported {
+		r.FreedImport = v.id()
+	}
+	return r, err
 }
 
 func readParts(tx *btree.Tx, v *version) ([]Part, error) {

@@ -74,6 +74,8 @@ type version struct {
 	stamp string
 	// versioned is false for the null version.
 	versioned bool
+	// imported says that a restore wrote it, at some time after its date.
+	imported bool
 	// null is the stamp that the key's null version had when this one was written; it may have been deleted since.
 	// A key's latest version thus leads to its null version without a search.
 	null string

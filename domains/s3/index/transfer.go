@@ -124,6 +124,7 @@ func (x *Index) Import(ctx context.Context, bucket string, e *Exported) error {
 		}
 		v := e.row
 		v.Object = e.Object
+		v.imported = true
 		v.manifest = ""
 		v.chunks = 0
 		return putVersion(tx, v)

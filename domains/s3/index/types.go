@@ -123,6 +123,8 @@ type Result struct {
 	Object Object
 	// Freed are the blobs that the index no longer names.
 	Freed []string
+	// FreedImport is the ID of the version that had them, if a restore wrote it. Its date does not say when.
+	FreedImport string
 
 	// addedRow is the key of the new version's row, which differs in each run of a transaction.
 	addedRow string

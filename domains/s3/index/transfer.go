@@ -111,17 +111,22 @@ func (x *Index) Has(ctx context.Context, bucket string, e *Exported) (found bool
 // Import adds an exported version that the bucket lacks, without an event. It never changes the current version of an
 // existing key.
 func (x *Index) Import(ctx context.Context, bucket string, e *Exported) error {
+	proposed := false
 	return x.trees.Update(ctx, bucket, rowsOf(versionRows, e.Key), func(tx *btree.Tx) error {
 		latest, err := latestVersion(tx, e.Key)
 		if err != nil {
 			return err
 		}
 		_, exists := tx.Get(e.row.rowKey())
+		if exists && proposed { // a run that was reported as rejected is stored
+			return nil
+		}
 		begins := latest == nil && e.Latest
 		continues := latest != nil && latest.stamp == e.latest && !exists
 		if !begins && !continues {
 			return ErrOccupied
 		}
+		proposed = true
 		v := e.row
 		v.Object = e.Object
 		v.imported = true

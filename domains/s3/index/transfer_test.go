@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/mulgadc/spinifex/foundation/state/btree/btreetest"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
@@ -31,4 +32,19 @@ func TestImport_ManyPartsAndConcurrentWriter(t *testing.T) {
 		return x.Import(ctx, to, e)
 	}))
 	assert.Equal(t, testkit.Must(x.Get(ctx, from, large.Key, ""))(t), testkit.Must(x.Get(ctx, to, large.Key, ""))(t))
+}
+
+func TestImport_AfterFalseConflict(t *testing.T) {
+	ctx := t.Context()
+	kv := btreetest.New()
+	x := New(kv, Options{})
+	from := testkit.Must(x.Create(ctx))(t)
+	to := testkit.Must(x.Create(ctx))(t)
+	older := testkit.Must(x.Put(ctx, from, Enabled, Object{Key: "k"}, nil))(t)
+	testkit.Must(x.Put(ctx, from, Enabled, Object{Key: "k"}, nil))(t)
+
+	kv.RejectStoredWrite(kvstore.ErrConflict)
+	require.NoError(t, x.Export(ctx, from, "k", func(e *Exported) error { return x.Import(ctx, to, e) }))
+	_, err := x.Get(ctx, to, "k", older.Object.VersionID)
+	assert.NoError(t, err)
 }

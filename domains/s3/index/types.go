@@ -123,7 +123,7 @@ type Result struct {
 	Object Object
 	// Freed are the blobs that the index no longer names.
 	Freed []string
-	// FreedImport is the ID of the version that had them, if a restore wrote it. Its date does not say when.
+	// FreedImport is the ID of the version that held the freed blobs, if a restore imported it.
 	FreedImport string
 
 	// addedRow is the key of the new version's row, which differs in each run of a transaction.

@@ -24,8 +24,8 @@ const (
 	maxConnections = 256
 	dialTimeout    = 15 * time.Second
 
-	// greetingDelay and rejectionDelay bound awaitClient. A server that speaks first, such as MySQL, pays the first on
-	// every connection.
+	// greetingDelay and rejectionDelay bound awaitClient. Every connection to a server that speaks first, such as
+	// MySQL, waits for greetingDelay.
 	greetingDelay  = 100 * time.Millisecond
 	rejectionDelay = time.Second
 )
@@ -102,7 +102,7 @@ func (f *forwarder) run(ctx context.Context) error {
 			}()
 		default:
 			f.reportFailure(fmt.Errorf("the session is at its limit of %d connections", maxConnections))
-			awaitClient(client, time.Now().Add(greetingDelay)) // the short one, because this blocks the loop
+			awaitClient(client, time.Now().Add(greetingDelay)) // rejectionDelay would block the loop for too long
 			_ = client.Close()
 		}
 	}

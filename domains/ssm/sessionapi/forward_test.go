@@ -41,7 +41,7 @@ func (g greeter) Dial(context.Context, string, string, string, string) (net.Conn
 	return near, nil
 }
 
-func TestForwardingLetsThePluginRegisterAConnection(t *testing.T) {
+func TestForwarder_WaitsForPlugin(t *testing.T) {
 	for name, c := range map[string]struct {
 		dialError  error
 		sent, want string

@@ -5,7 +5,8 @@ import "time"
 const (
 	// stallConfirmation outlasts the other nodes' probes, in case their disks have stalled at the same time.
 	stallConfirmation = 4 * time.Second
-	// needPolls in a row end a pause, so that one late response of a busy node does not.
+	// needPolls is the number of consecutive polls that must need this node before a pause ends. One may only have
+	// missed the response of a busy node.
 	needPolls = 2
 	// The first pause of the store lasts at least minStorePause. That doubles with each relapse.
 	minStorePause = 30 * time.Second
@@ -16,6 +17,8 @@ const (
 // stallReport is what one poll has found.
 type stallReport struct {
 	paused bool
+	// resuming means that a pause has ended, but the server has not restarted yet.
+	resuming bool
 	// slow means that a majority of the disks is much faster.
 	slow bool
 	// stalled means that the disk is also too slow for the server.
@@ -30,8 +33,8 @@ type stallPolicy struct {
 	neededPolls  int       // the latest polls in a row at which the cluster needed this node
 	pausedAt     time.Time
 	resumedAt    time.Time
-	// holdUntil leaves a cluster that has needed this node some time to recover.
-	holdUntil time.Time
+	// hold delays the next pause from resumedAt, so that a cluster that has needed this node can recover.
+	hold time.Duration
 	// minPause is the least length of the latest pause.
 	minPause time.Duration
 }
@@ -45,14 +48,17 @@ func (s *stallPolicy) shouldPause(now time.Time, r stallReport, keepsUp func() b
 	if r.paused {
 		return !s.endsPause(now, keepsUp)
 	}
-	if !r.stalled {
+	if r.resuming {
+		s.resumedAt = now
+	}
+	if !r.stalled || r.resuming {
 		s.stalledSince = time.Time{}
 		return false
 	}
 	if s.stalledSince.IsZero() {
 		s.stalledSince = now
 	}
-	if !r.spare || now.Sub(s.stalledSince) < stallConfirmation || now.Before(s.holdUntil) {
+	if !r.spare || now.Sub(s.stalledSince) < stallConfirmation || now.Sub(s.resumedAt) < s.hold {
 		return false
 	}
 	if now.Sub(s.resumedAt) > maxStorePause {
@@ -60,6 +66,7 @@ func (s *stallPolicy) shouldPause(now time.Time, r stallReport, keepsUp func() b
 	}
 	s.minPause = min(max(2*s.minPause, minStorePause), maxStorePause)
 	s.stalledSince = time.Time{}
+	s.hold = 0
 	s.pausedAt = now
 	return true
 }
@@ -68,7 +75,7 @@ func (s *stallPolicy) endsPause(now time.Time, keepsUp func() bool) bool {
 	length := now.Sub(s.pausedAt)
 	switch {
 	case s.neededPolls >= needPolls:
-		s.holdUntil = now.Add(s.minPause)
+		s.hold = s.minPause
 	case length >= maxStorePause:
 	case s.neededPolls > 0 || length < s.minPause || !keepsUp():
 		return false

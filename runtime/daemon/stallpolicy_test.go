@@ -60,6 +60,15 @@ func TestStallPolicy_ResumesStoreThatIsNeeded(t *testing.T) {
 	assert.Equal(t, minStorePause, r.poll(stallReport{stalled: true, spare: true}, time.Hour), "until the next pause")
 }
 
+func TestStallPolicy_HoldBeginsAfterRestart(t *testing.T) {
+	r := newStallRun()
+	r.stall(t)
+	r.poll(stallReport{}, time.Minute)
+	r.poll(stallReport{resuming: true, stalled: true, spare: true}, 2*minStorePause)
+	assert.False(t, r.paused)
+	assert.Equal(t, minStorePause, r.poll(stallReport{stalled: true, spare: true}, time.Hour))
+}
+
 func TestStallPolicy_RetriesSlowDiskHourly(t *testing.T) {
 	r := newStallRun()
 	r.stall(t)

@@ -70,8 +70,9 @@ func (w *stallWatch) step(ctx context.Context) {
 func (w *stallWatch) poll(ctx context.Context) stallReport {
 	p := w.process
 	disk := p.embedded.Disk()
-	report := stallReport{paused: disk.StorePaused}
-	if !disk.StorePaused && disk.SyncSeconds < status.SlowSyncSeconds {
+	var report stallReport
+	report.paused, report.resuming = p.embedded.PauseState()
+	if !report.paused && disk.SyncSeconds < status.SlowSyncSeconds {
 		w.previous = &status.ClusterStatus{}
 		return report
 	}

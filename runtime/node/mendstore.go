@@ -70,7 +70,7 @@ func every(ctx context.Context, pause time.Duration, do func()) {
 func (n *NATSServer) Disk() Disk {
 	disk := n.reserve.state()
 	disk.SyncSeconds = n.probe.latency().Seconds()
-	disk.StorePaused = n.paused.Load()
+	disk.StorePaused = n.Stuck() == tooSlow
 	return disk
 }
 
@@ -81,6 +81,9 @@ func (n *NATSServer) Stuck() string {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if n.stuck == "" && n.needsRestart.Load() { // a disk that hangs blocks the watcher
+		return tooSlow
+	}
 	return n.stuck
 }
 
@@ -88,10 +91,14 @@ func (n *NATSServer) Stuck() string {
 // logged as the reason why it did not, and it returns the new one: each is logged once.
 func (n *NATSServer) look(ctx context.Context, told string) string {
 	if !n.down {
-		if n.paused.Load() {
+		paused, resuming := n.PauseState()
+		if paused {
 			return tooSlow
 		}
 		fault := n.fault()
+		if fault == nil && resuming {
+			fault = errors.New("the store was paused")
+		}
 		if fault == nil {
 			return ""
 		}
@@ -144,6 +151,7 @@ func (n *NATSServer) restart(ctx context.Context) error {
 	n.down = false
 	n.restarted = time.Now()
 	n.paused.Store(false)
+	n.needsRestart.Store(false)
 	return nil
 }
 

@@ -110,7 +110,9 @@ type NATSServer struct {
 	stuck string
 	// paused is set by PauseStore, and cleared by ResumeStore or a restart.
 	paused atomic.Bool
-	// closing is held while the server or its JetStream shuts down. Neither waits for the other's open files.
+	// needsRestart is set by PauseStore, and cleared only by a restart.
+	needsRestart atomic.Bool
+	// closing is held while the server or its JetStream shuts down, so that one shutdown waits for the other.
 	closing sync.Mutex
 	// damage is what Damage returns. Protected by mu.
 	damage []storecheck.Report

@@ -22,7 +22,9 @@ func stopRaftGroups(s *server.Server)
 // PauseStore shuts JetStream down in the background, and keeps it off until ResumeStore. The server still routes
 // messages, so the node's processes use the other members' copies of the store.
 func (n *NATSServer) PauseStore() {
-	if n.paused.Swap(true) || !n.closing.TryLock() {
+	wasPaused := n.paused.Swap(true)
+	n.needsRestart.Store(true) // second, or the store would seem to be resuming
+	if wasPaused || !n.closing.TryLock() {
 		return
 	}
 	srv := n.running()
@@ -47,6 +49,13 @@ func (n *NATSServer) IsClosingStore() bool {
 
 // ResumeStore lets the server restart, as after a full disk.
 func (n *NATSServer) ResumeStore() { n.paused.Store(false) }
+
+// PauseState reports whether the store is paused, or else still waits for the restart that ends a pause.
+func (n *NATSServer) PauseState() (paused, resuming bool) {
+	needsRestart := n.needsRestart.Load()
+	paused = n.paused.Load()
+	return paused, needsRestart && !paused
+}
 
 // DiskKeepsUp reports whether the disk completes a burst of synced writes in time. Single writes do not show that,
 // because a throttled disk is fast while it is idle. A disk that hangs blocks the call.

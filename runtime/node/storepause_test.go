@@ -68,6 +68,11 @@ func TestPauseStore_KeepsDataAndWaitsForResume(t *testing.T) {
 	assert.True(t, srv.Disk().StorePaused)
 
 	srv.ResumeStore()
+	assert.Equal(t, tooSlow, srv.Stuck(), "until the restart")
+	assert.True(t, srv.Disk().StorePaused)
+	paused, resuming := srv.PauseState()
+	assert.False(t, paused)
+	assert.True(t, resuming)
 	assert.Empty(t, srv.look(t.Context(), tooSlow))
 	assert.False(t, srv.Disk().StorePaused)
 	testkit.Eventually(t, 20*time.Second, func() (bool, string) {

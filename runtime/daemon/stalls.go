@@ -12,9 +12,6 @@ import (
 )
 
 const (
-	// With synced writes of stallSeconds, the NATS server misses heartbeats and starts elections. It also stops reading
-	// its routes, so that this node's reads time out, while the renewals of its leases can still succeed.
-	stallSeconds = 1.0
 	// A paused node checks every leaderCheckInterval that the streams have leaders without it.
 	leaderCheckInterval = 10 * time.Second
 	// stallCheckTimeout bounds that check, and a test of the disk.
@@ -81,11 +78,13 @@ func (w *stallWatch) poll(ctx context.Context) stallReport {
 		return report
 	}
 	w.previous = cloud
-	report.slow = cloud.IsSlowDisk(p.cfg.Node.Name, disk)
-	report.stalled = report.slow && disk.SyncSeconds >= stallSeconds
-	report.spare = cloud.CanSpareStore(p.cfg.Node.Name)
-	if report.spare && report.paused {
-		report.spare = w.streamsHaveLeaders(ctx)
+	name := p.cfg.Node.Name
+	report.slow = cloud.IsSlowDisk(name, disk)
+	report.stalled = cloud.IsStalledDisk(name, disk)
+	if report.paused {
+		report.spare = cloud.CanSpareStore(name) && w.streamsHaveLeaders(ctx)
+	} else {
+		report.spare = cloud.CanPauseStore(name)
 	}
 	return report
 }
@@ -111,7 +110,7 @@ func (w *stallWatch) streamsHaveLeaders(ctx context.Context) bool {
 // diskKeepsUp tests the disk, unless its probe already shows that it is slow. It does not wait for a disk that hangs.
 func (w *stallWatch) diskKeepsUp(ctx context.Context) bool {
 	store := w.process.embedded
-	if store.IsClosingStore() || store.Disk().SyncSeconds >= stallSeconds {
+	if store.IsClosingStore() || store.Disk().SyncSeconds >= status.StallSeconds {
 		return false
 	}
 	result := make(chan bool, 1)

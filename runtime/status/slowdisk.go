@@ -13,6 +13,9 @@ const (
 	// on other nodes.
 	SlowSyncSeconds = 0.1
 	slowFactor      = 5
+	// With synced writes of StallSeconds, the NATS server misses heartbeats and starts elections. It also stops reading
+	// its routes, so that its node's reads time out, while the renewals of the node's leases can still succeed.
+	StallSeconds = 1.0
 
 	remedySlowDisk = "iostat -x 1"
 )
@@ -28,6 +31,20 @@ func (s *ClusterStatus) IsSlowDisk(name string, disk node.Disk) bool {
 		}
 	}
 	return disk.SyncSeconds >= SlowSyncSeconds && faster >= s.countStores().quorum()
+}
+
+// IsStalledDisk reports whether a node's disk is slow, and also too slow for its NATS server.
+func (s *ClusterStatus) IsStalledDisk(name string, disk node.Disk) bool {
+	return disk.SyncSeconds >= StallSeconds && s.IsSlowDisk(name, disk)
+}
+
+// CanPauseStore is CanSpareStore for a node that has not paused yet. Of several members with stalled disks, only the
+// first by name may pause. Otherwise they would pause together, and each would then resume for the others.
+func (s *ClusterStatus) CanPauseStore(name string) bool {
+	hasPrecedence := func(n NodeStatus) bool {
+		return n.Node < name && n.Disk != nil && s.IsStalledDisk(n.Node, *n.Disk)
+	}
+	return s.CanSpareStore(name) && !slices.ContainsFunc(s.Nodes, hasPrecedence)
 }
 
 // CanSpareStore reports whether all other members have just shown that they can write and hold leases. It does

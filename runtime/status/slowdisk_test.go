@@ -63,6 +63,23 @@ func TestCanSpareStore_NeedsAllOtherMembers(t *testing.T) {
 	}
 }
 
+func TestCanPauseStore_AllowsOneOfSeveralStalledMembers(t *testing.T) {
+	s := members(5)
+	for i, seconds := range []float64{0.5, 2, 0.01, 3, 0.01} {
+		s.Nodes[i].Disk.SyncSeconds = seconds
+	}
+	assert.False(t, s.IsStalledDisk("n1", *s.Nodes[0].Disk))
+	assert.True(t, s.CanPauseStore("n4"), "n2 is not five times as slow as a majority, and so will not pause")
+
+	s.Nodes[0].Disk.SyncSeconds = 0.01
+	assert.True(t, s.CanPauseStore("n2"))
+	assert.False(t, s.CanPauseStore("n4"))
+
+	s.Nodes[3].Stuck = "its disk is too slow"
+	assert.False(t, s.CanPauseStore("n2"), "n4 has paused earlier")
+	assert.True(t, s.CanSpareStore("n4"), "and stays paused")
+}
+
 func TestPausedStore_IsReportedAsSlowDisk(t *testing.T) {
 	s := members(3)
 	s.Nodes[0].Stuck = "its disk is too slow"

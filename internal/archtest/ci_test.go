@@ -1,6 +1,10 @@
 package archtest
 
 import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -9,12 +13,39 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A script that runs nothing passes, too.
-func TestCI_RunsLintAndBothTestCommands(t *testing.T) {
-	script := readPage(t, ".ci", "run")
-	assert.Contains(t, script, " make lint\n")
-	assert.Contains(t, script, " make test\n")
-	assert.Contains(t, script, " make integration\n")
+// The Go linters run in the background, where a failure is easily lost.
+func TestCI_RunsEachTargetOnceAndFailsWithIt(t *testing.T) {
+	lint := regexp.MustCompile(`(?m)^lint: ([^#]+)`).FindStringSubmatch(readPage(t, "Makefile"))
+	require.NotNil(t, lint)
+	targets := append(strings.Fields(lint[1]), "test", "integration")
+	recipe := `@echo "ran $@"; [ $@ != "$$FAILING" ]`
+	root := t.TempDir()
+	for name, content := range map[string]string{
+		"Makefile":          fmt.Sprintf("%s\n%s:\n\t%s\n", lint[0], strings.Join(targets, " "), recipe),
+		".ci/run":           readPage(t, ".ci", "run"),
+		"scripts/when-idle": readPage(t, "scripts", "when-idle"),
+	} {
+		path := filepath.Join(root, name)
+		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
+		require.NoError(t, os.WriteFile(path, []byte(content), 0o755))
+	}
+	run := func(failing string) (string, error) {
+		cmd := exec.CommandContext(t.Context(), "bash", filepath.Join(root, ".ci", "run"))
+		cmd.Env = append(os.Environ(), "MAKEFLAGS=", "FAILING="+failing)
+		out, err := cmd.CombinedOutput()
+		return string(out), err
+	}
+
+	out, err := run("")
+	require.NoError(t, err, out)
+	for _, target := range targets {
+		assert.Equal(t, 1, strings.Count(out, "ran "+target+"\n"), target)
+	}
+	for _, target := range []string{"lint-go", "lint-python", "integration"} {
+		out, err := run(target)
+		assert.Error(t, err, target)
+		assert.Contains(t, out, "ran "+target+"\n")
+	}
 }
 
 func TestCI_HostedWorkflowOnlyCallsMake(t *testing.T) {

@@ -5,8 +5,8 @@ import "time"
 const (
 	// stallConfirmation outlasts the other nodes' probes, in case their disks have stalled at the same time.
 	stallConfirmation = 4 * time.Second
-	// needPolls is the number of consecutive polls that must need this node before a pause ends. One may only have
-	// missed the response of a busy node.
+	// needPolls is the number of consecutive polls that must need this node before a pause ends. A single poll may
+	// have missed a busy node's response.
 	needPolls = 2
 	// The first pause of the store lasts at least minStorePause. That doubles with each relapse.
 	minStorePause = 30 * time.Second

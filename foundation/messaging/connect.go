@@ -20,10 +20,11 @@ const (
 	maxRetry = 2 * time.Second
 	// complainEvery is how often waiting is logged.
 	complainEvery = 10 * time.Second
-	// A server that froze is noticed after pings unanswered for pingInterval * maxPings, well inside
-	// the validity of a lease.
-	pingInterval = 2 * time.Second
-	maxPings     = 2
+	// maxSilence is how long a server may leave a ping unanswered. A frozen server is noticed up to one ping interval
+	// later than that.
+	maxSilence           = 4 * time.Second
+	pingInterval         = 2 * time.Second
+	frequentPingInterval = 500 * time.Millisecond
 	// reconnectWait is the pause between rounds over the servers of a lost connection.
 	reconnectWait = 100 * time.Millisecond
 	// syncQueueLength is the backlog of a synchronous subscription. The default allocates 512 KiB for each.
@@ -46,6 +47,8 @@ type Options struct {
 	// NoReconnectBuffer makes a publish without a connection fail at once. The sync bucket needs it: a
 	// buffered compare-and-swap that is sent seconds later is a write that nobody waits for.
 	NoReconnectBuffer bool
+	// FrequentPings notices a frozen server sooner. It has no effect with InProcess, where the client freezes too.
+	FrequentPings bool
 	// Log is told of lost and regained connections; nil discards.
 	Log *slog.Logger
 }
@@ -96,12 +99,16 @@ func (c *Conn) dial(ctx context.Context, opts Options) (*nats.Conn, error) {
 }
 
 func (c *Conn) natsOptions(opts Options) []nats.Option {
+	interval := pingInterval
+	if opts.FrequentPings && opts.InProcess == nil {
+		interval = frequentPingInterval
+	}
 	natsOpts := []nats.Option{
 		nats.Name(opts.Name),
 		nats.Timeout(dialTimeout),
 		nats.SetCustomDialer(stallDialer{}),
-		nats.PingInterval(pingInterval),
-		nats.MaxPingsOutstanding(maxPings),
+		nats.PingInterval(interval),
+		nats.MaxPingsOutstanding(int(maxSilence / interval)),
 		nats.MaxReconnects(-1),
 		nats.SyncQueueLen(syncQueueLength),
 		nats.ReconnectWait(reconnectWait),

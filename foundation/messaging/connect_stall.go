@@ -8,7 +8,7 @@ import (
 
 const (
 	// writeStall is how long a server may accept no data. Pings tolerate the same silence.
-	writeStall = maxPings * pingInterval
+	writeStall = maxSilence
 	// writeChunk is the progress that a write must make within writeStall.
 	writeChunk = 32 << 10
 )

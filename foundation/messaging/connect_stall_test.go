@@ -3,12 +3,14 @@ package messaging
 import (
 	"bufio"
 	"io"
+	"log/slog"
 	"net"
 	"os"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -51,6 +53,35 @@ func TestConnect_LeavesAServerThatStopsReading(t *testing.T) {
 	testkit.Eventually(t, time.Minute, func() (bool, string) {
 		return conn.Raw().Stats().Reconnects > 0, "no reconnect"
 	})
+}
+
+// frozenServer completes the handshake, and then accepts data without responding.
+type frozenServer struct{}
+
+func (frozenServer) Dial(_, _ string) (net.Conn, error) {
+	client, server := net.Pipe()
+	go func() {
+		handshakeOnly(server)
+		_, _ = io.Copy(io.Discard, server)
+	}()
+	return client, nil
+}
+
+func TestConnect_LeavesAFrozenServer(t *testing.T) {
+	for frequent, want := range map[bool]time.Duration{false: 6 * time.Second, true: 4500 * time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			conn := &Conn{log: slog.New(slog.DiscardHandler), closed: make(chan struct{})}
+			opts := conn.natsOptions(Options{Name: "a", FrequentPings: frequent})
+			opts = append(opts, nats.SetCustomDialer(frozenServer{}), nats.NoReconnect())
+			nc, err := nats.Connect("127.0.0.1:1", opts...)
+			require.NoError(t, err)
+			frozen := time.Now()
+
+			<-conn.closed
+			assert.ErrorIs(t, nc.LastError(), nats.ErrStaleConnection)
+			assert.Equal(t, want, time.Since(frozen), "frequent pings: %v", frequent)
+		})
+	}
 }
 
 func TestStallConn_SlowWriteContinues(t *testing.T) {

@@ -87,9 +87,10 @@ func (p *process) connect(ctx context.Context) error {
 	if p.conn, err = p.dialNATS(ctx, p.name, opts); err != nil {
 		return err
 	}
-	unbuffered := opts
-	unbuffered.NoReconnectBuffer = true // a lease write must fail now instead of arriving after a reconnect
-	if p.syncConn, err = p.dialNATS(ctx, p.name+"/sync", unbuffered); err != nil {
+	syncOpts := opts
+	syncOpts.NoReconnectBuffer = true // a lease write must fail now instead of arriving after a reconnect
+	syncOpts.FrequentPings = true     // a takeover starts its wait only after leaving the holder's frozen server
+	if p.syncConn, err = p.dialNATS(ctx, p.name+"/sync", syncOpts); err != nil {
 		return err
 	}
 	if p.embedded != nil {

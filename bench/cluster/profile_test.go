@@ -23,7 +23,7 @@ import (
 )
 
 var (
-	profileDir  = flag.String("profiles", "", "directory for the CPU profiles and message counts of idle clusters")
+	profileDir  = flag.String("profiles", "", "directory for the profiles and message counts of idle clusters")
 	profileTime = flag.Duration("profile-time", 30*time.Second, "length of the CPU profiles and of the message count")
 )
 
@@ -34,12 +34,12 @@ func profilerSettings() []string {
 	return []string{"SPINIFEX_TELEMETRY_PROFILER=on"}
 }
 
-// saveProfiles saves a CPU profile of each node. It counts messages afterwards, because that costs the nodes CPU time.
+// saveProfiles saves each node's profiles. It counts messages afterwards, because that costs the nodes CPU time.
 func saveProfiles(b *testing.B, lab *machinelab.Lab, dir string) {
 	require.NoError(b, os.MkdirAll(dir, 0o755))
 	var downloads errgroup.Group
 	for _, n := range lab.Nodes {
-		downloads.Go(func() error { return saveCPUProfile(n, filepath.Join(dir, n.Name()+".pprof")) })
+		downloads.Go(func() error { return saveNodeProfiles(n, dir) })
 	}
 	require.NoError(b, downloads.Wait())
 
@@ -58,12 +58,23 @@ func saveProfiles(b *testing.B, lab *machinelab.Lab, dir string) {
 	require.NoError(b, os.WriteFile(filepath.Join(dir, "messages.md"), []byte(page.Markdown()), 0o600))
 }
 
-func saveCPUProfile(n *cloud.Node, path string) error {
-	body, err := getTelemetry(n, fmt.Sprintf("/debug/pprof/profile?seconds=%.0f", profileTime.Seconds()))
-	if err != nil {
-		return err
+func saveNodeProfiles(n *cloud.Node, dir string) error {
+	// The CPU profile comes last, because its buffers would show in the heap.
+	for _, profile := range []struct{ file, query string }{
+		{"heap.txt", "heap?gc=1&debug=1"},
+		{"heap.pprof", "heap"},
+		{"goroutines.pprof", "goroutine"},
+		{"cpu.pprof", fmt.Sprintf("profile?seconds=%.0f", profileTime.Seconds())},
+	} {
+		body, err := getTelemetry(n, "/debug/pprof/"+profile.query)
+		if err != nil {
+			return err
+		}
+		if err := os.WriteFile(filepath.Join(dir, n.Name()+"-"+profile.file), body, 0o600); err != nil {
+			return err
+		}
 	}
-	return os.WriteFile(path, body, 0o600)
+	return nil
 }
 
 // lastSequences returns the number of messages that were ever written to each stream.

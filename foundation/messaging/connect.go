@@ -27,9 +27,10 @@ const (
 	frequentPingInterval = 500 * time.Millisecond
 	// reconnectWait is the pause between rounds over the servers of a lost connection.
 	reconnectWait = 100 * time.Millisecond
-	// syncQueueLength is the backlog of a synchronous subscription. The default allocates 512 KiB for each.
-	syncQueueLength = 8192
 )
+
+// SyncQueueLength is the backlog of a synchronous subscription. The client's default allocates 512 KiB for each.
+const SyncQueueLength = 4096
 
 // Options say where to connect.
 type Options struct {
@@ -110,7 +111,7 @@ func (c *Conn) natsOptions(opts Options) []nats.Option {
 		nats.PingInterval(interval),
 		nats.MaxPingsOutstanding(int(maxSilence / interval)),
 		nats.MaxReconnects(-1),
-		nats.SyncQueueLen(syncQueueLength),
+		nats.SyncQueueLen(SyncQueueLength),
 		nats.ReconnectWait(reconnectWait),
 		// A server that restarts may refuse the credentials for a moment; giving up is for Connect.
 		nats.IgnoreAuthErrorAbort(),

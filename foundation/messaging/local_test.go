@@ -2,10 +2,12 @@ package messaging
 
 import (
 	"context"
+	"encoding/json"
 	"strconv"
 	"sync/atomic"
 	"testing"
 
+	"github.com/nats-io/nats.go/micro"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -50,4 +52,40 @@ func TestTheOwnNodesDaemonIsAskedFirst(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestService_OperationThatTheOwnNodeLacksGoesToAnother(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		b := newBench(t)
+		b.client.opts.Node = "n1"
+		b.serve(t, ServiceOptions{Node: "n1"}, echoOperation("Old", true, echo))
+		newer, stop := b.serveCounted(t, "n2", true)
+		op := echoOperation("Do", true, echo)
+
+		for i := range 20 {
+			_, err := b.call(t, op, strconv.Itoa(i), "x")
+			require.NoError(t, err)
+		}
+		assert.EqualValues(t, 20, newer.Load())
+
+		require.NoError(t, stop())
+		_, err := b.call(t, op, "unserved", "x")
+		assert.ErrorIs(t, err, ErrNoResponder)
+	})
+}
+
+func TestService_NodeSubjectsShareOneSubscription(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		b := newBench(t)
+		b.serve(t, ServiceOptions{Node: "n1"}, echoOperation("Say", true, echo), echoOperation("Sing", false, echo))
+
+		reply := testkit.Must(b.conn.RequestWithContext(t.Context(), "$SRV.INFO.aws-echo", nil))(t)
+		var info micro.Info
+		require.NoError(t, json.Unmarshal(reply.Data, &info))
+		var subjects []string
+		for _, endpoint := range info.Endpoints {
+			subjects = append(subjects, endpoint.Subject)
+		}
+		assert.ElementsMatch(t, []string{"aws.echo.*.n1", "aws.echo.Say", "aws.echo.Sing"}, subjects)
+	})
 }

@@ -67,7 +67,7 @@ type ServiceOptions struct {
 	Node string
 	// Here, when it is set, is where the gateway of the same process finds the service.
 	Here *Here
-	// OnlyHere omits the subscriptions, two for each operation, where no other process can have a gateway.
+	// OnlyHere omits the subscriptions, one for each operation, where no other process can have a gateway.
 	OnlyHere bool
 	// MaxConcurrent is how many handlers run at once; 64. The services with Bulk operations share as many again,
 	// with their own queue.
@@ -210,19 +210,35 @@ func (s *Service) addServices(handlers context.Context) (map[string]micro.Servic
 				return services, fmt.Errorf("serve %s: %w", op.Service, err)
 			}
 			services[op.Service] = service
-		}
-		endpoints := map[string]string{op.Name: Subject(op.Service, op.Name)}
-		if s.opts.Node != "" {
-			endpoints[op.Name+"-at-"+s.opts.Node] = LocalSubject(op.Service, op.Name, s.opts.Node)
-		}
-		take := micro.HandlerFunc(func(req micro.Request) { s.take(handlers, op, req) })
-		for name, subject := range endpoints {
-			if err := service.AddEndpoint(name, take, micro.WithEndpointSubject(subject)); err != nil {
-				return services, fmt.Errorf("serve %s on %s: %w", op.Service, subject, err)
+			if err := s.addLocalEndpoint(handlers, service, op.Service); err != nil {
+				return services, fmt.Errorf("serve %s on node %s: %w", op.Service, s.opts.Node, err)
 			}
+		}
+		// A wildcard would take calls from the daemons of a later release, which has more operations.
+		subject := Subject(op.Service, op.Name)
+		take := micro.HandlerFunc(func(req micro.Request) { s.take(handlers, op, req) })
+		if err := service.AddEndpoint(op.Name, take, micro.WithEndpointSubject(subject)); err != nil {
+			return services, fmt.Errorf("serve %s on %s: %w", op.Service, subject, err)
 		}
 	}
 	return services, nil
+}
+
+// addLocalEndpoint serves the node's subjects of an AWS service with one wildcard, because each subscription costs a
+// goroutine here and memory on every NATS server. After a refusal, the client calls the shared subject.
+func (s *Service) addLocalEndpoint(handlers context.Context, service micro.Service, name string) error {
+	if s.opts.Node == "" {
+		return nil
+	}
+	take := micro.HandlerFunc(func(req micro.Request) {
+		if op, ok := s.table[strings.TrimSuffix(req.Subject(), "."+s.opts.Node)]; ok {
+			s.take(handlers, op, req)
+		} else if req.Reply() != "" {
+			msg := incoming{op: aws.Operation{Service: name}, reply: req.Reply()}
+			s.answerError(msg, kindRefused, aws.Unavailable("The daemon does not serve this operation."))
+		}
+	})
+	return service.AddEndpoint("at-"+s.opts.Node, take, micro.WithEndpointSubject(LocalSubject(name, "*", s.opts.Node)))
 }
 
 func stopServices(services map[string]micro.Service) error {

@@ -172,15 +172,15 @@ func (p *process) startOperations(ctx context.Context) error {
 	})
 }
 
-// checkOperationsServed checks that NATS service discovery lists this node's endpoint of the last operation. The
-// endpoints are added in order, so all others are then served too.
+// checkOperationsServed checks that NATS service discovery lists this node's endpoint of a service. The request
+// follows all subscriptions on their connection, so the others are then served too.
 func (p *process) checkOperationsServed(ctx context.Context, wait time.Duration) error {
 	last := p.domains.operations[len(p.domains.operations)-1]
 	responses, err := p.conn.Survey(ctx, "$SRV.INFO.aws-"+last.Service, nil, wait)
 	if err != nil {
 		return err
 	}
-	subject := strconv.Quote(messaging.LocalSubject(last.Service, last.Name, p.cfg.Node.Name))
+	subject := strconv.Quote(messaging.LocalSubject(last.Service, "*", p.cfg.Node.Name))
 	for _, response := range responses {
 		if bytes.Contains(response.Data, []byte(subject)) {
 			return nil

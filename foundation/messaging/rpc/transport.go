@@ -10,12 +10,14 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/mulgadc/spinifex/foundation/messaging"
 )
 
 // This file has the parts of Method that do not depend on its types, so that they are compiled only once.
 
 // maxBacklog is how many requests may wait for a handler. NATS drops further ones, and their callers time out.
-const maxBacklog = 4096
+const maxBacklog = messaging.SyncQueueLength
 
 // maxSends bounds the load that Resend adds to daemons that are merely slow.
 const maxSends = 6

@@ -6,6 +6,6 @@
 //	BenchmarkIdle      CPU time and disk writes of idle nodes
 //	BenchmarkBusy      failed calls and failovers on an overloaded machine
 //
-// Run them with "make bench ARGS=cluster". With -profiles, BenchmarkIdle also saves CPU profiles, and message counts
-// by stream and by subject.
+// Run them with "make bench ARGS=cluster". With -profiles, BenchmarkIdle also saves CPU, heap and goroutine
+// profiles, and message counts by stream and by subject.
 package cluster

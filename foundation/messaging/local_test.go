@@ -71,6 +71,7 @@ func TestService_OperationThatTheOwnNodeLacksGoesToAnother(t *testing.T) {
 		require.NoError(t, stop())
 		_, err := b.call(t, op, "unserved", "x")
 		assert.ErrorIs(t, err, ErrNoResponder)
+		assert.NotErrorIs(t, err, ErrRefused)
 	})
 }
 

@@ -67,7 +67,7 @@ type ServiceOptions struct {
 	Node string
 	// Here, when it is set, is where the gateway of the same process finds the service.
 	Here *Here
-	// OnlyHere omits the subscriptions, one for each operation, where no other process can have a gateway.
+	// OnlyHere omits the subscriptions, where no other process can have a gateway.
 	OnlyHere bool
 	// MaxConcurrent is how many handlers run at once; 64. The services with Bulk operations share as many again,
 	// with their own queue.
@@ -192,7 +192,7 @@ func (s *Service) Run(ctx context.Context) error {
 	return ended
 }
 
-// addServices sets up one NATS service per AWS service with one endpoint per operation.
+// addServices sets up one NATS service per AWS service with one endpoint per operation, and one for the node.
 func (s *Service) addServices(handlers context.Context) (map[string]micro.Service, error) {
 	services := map[string]micro.Service{}
 	if s.opts.OnlyHere {
@@ -214,7 +214,7 @@ func (s *Service) addServices(handlers context.Context) (map[string]micro.Servic
 				return services, fmt.Errorf("serve %s on node %s: %w", op.Service, s.opts.Node, err)
 			}
 		}
-		// A wildcard would take calls from the daemons of a later release, which has more operations.
+		// A wildcard here would receive calls for operations that only the daemons of a later release serve.
 		subject := Subject(op.Service, op.Name)
 		take := micro.HandlerFunc(func(req micro.Request) { s.take(handlers, op, req) })
 		if err := service.AddEndpoint(op.Name, take, micro.WithEndpointSubject(subject)); err != nil {

@@ -172,8 +172,8 @@ func (p *process) startOperations(ctx context.Context) error {
 	})
 }
 
-// checkOperationsServed checks that NATS service discovery lists this node's endpoint of a service. The request
-// follows all subscriptions on their connection, so the others are then served too.
+// checkOperationsServed checks that NATS service discovery lists this node's endpoint of a service. Once p.here is
+// serving, the request follows all subscriptions on their connection, so the others are then served too.
 func (p *process) checkOperationsServed(ctx context.Context, wait time.Duration) error {
 	last := p.domains.operations[len(p.domains.operations)-1]
 	responses, err := p.conn.Survey(ctx, "$SRV.INFO.aws-"+last.Service, nil, wait)

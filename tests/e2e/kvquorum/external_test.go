@@ -97,6 +97,21 @@ func (s *site) start(i int) {
 	s.nodes[i].Start()
 }
 
+// moveClientsTo leaves every client connected to one host's external server, by restarting the other two. A client
+// tries its servers in a fixed cycle, so one of them has to restart twice.
+func (s *site) moveClientsTo(host int) {
+	s.t.Helper()
+	if s.nats == nil {
+		return
+	}
+	for _, offset := range []int{1, 2, 1} {
+		server := s.nats[(host+offset)%len(s.nats)]
+		require.NoError(s.t, server.proc.Stop(s.t.Context()))
+		server.start()
+		s.settled()
+	}
+}
+
 // signal sends a signal to all processes of a host.
 func (s *site) signal(i int, sig syscall.Signal) {
 	s.t.Helper()

@@ -30,6 +30,7 @@ func TestEachElectionHasOneLeaderAgain(t *testing.T) {
 		return func() { s.start(i); s.nodes[i].WaitReady() }
 	}
 	lose("is killed", 0, ttl()+5*time.Second, func() { s.kill(0) }, restart(0))
+	s.moveClientsTo(1) // the slowest case: the others must first notice that their server is frozen
 	lose("is stopped", 1, ttl()+5*time.Second, func() { s.signal(1, syscall.SIGSTOP) }, func() {
 		s.waitFor(2*ttl(), losses[len(losses)-1].from.at) // long past its validity
 		s.note("n2 goes on")

@@ -54,6 +54,9 @@ type opened struct {
 	doubts doubts // of fenced writes
 	// life is that of the bucket of the locks when this one last did what it was asked to, see WithLocks.
 	life atomic.Int64
+	// behind is the error of the last operation that found the stream behind, until a recheck finds that it is not.
+	behind     atomic.Pointer[error]
+	rechecking atomic.Bool
 }
 
 // flight is one attempt to open, shared by everybody who waits for it.
@@ -147,6 +150,7 @@ func (b *Bucket) done(o *opened, err error) error {
 		b.mu.Unlock()
 		return unavailable(b.name, errors.New(err.Error()))
 	}
+	o.noteBehind(err)
 	return &marked{errors.New(err.Error() + "; see spinifex locks doctor"), kvsync.ErrStoreRegressed}
 }
 
@@ -154,17 +158,6 @@ func (b *Bucket) done(o *opened, err error) error {
 func (b *Bucket) rebuiltSince(o *opened) bool {
 	life := o.life.Load()
 	return life != 0 && b.life() > life
-}
-
-// Refused explains why the bucket is rejected for having lost data, or returns "" if it is not. It does no I/O.
-func (b *Bucket) Refused() string {
-	b.mu.Lock()
-	o := b.opened
-	b.mu.Unlock()
-	if o == nil || !b.sync && b.rebuiltSince(o) {
-		return ""
-	}
-	return o.store.Seen().Regressed
 }
 
 // life tells apart the bucket of the locks that this process obeys from those made before it; 0 while it

@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/aws/aws-sdk-go/service/route53"
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/internal/testkit"
@@ -26,7 +27,7 @@ func TestAnOlderCopyIsNotObeyed(t *testing.T) {
 		s.nodes[i].WaitReady()
 		s.settled()
 	}
-	s.client() // writes zones, and the locks are renewed all the time
+	zones := s.client() // writes zones, and the locks are renewed all the time
 	s.gather(0)
 
 	s.note("n1 is stopped, the others get older disks")
@@ -45,6 +46,8 @@ func TestAnOlderCopyIsNotObeyed(t *testing.T) {
 	s.note("n1 goes on")
 	s.signal(0, syscall.SIGCONT)
 	testkit.Eventually(t, patience, func() (bool, string) {
+		// A process notices the loss when it uses the bucket. The client calls n1 first.
+		_, _ = zones.api.ListHostedZonesWithContext(t.Context(), &route53.ListHostedZonesInput{})
 		r := s.nodes[1].Spinifex("doctor")
 		// Renewals bring the lock bucket past n1's last sequence within seconds. The other buckets then show the loss.
 		found := strings.Contains(r.Stdout, "the store has regressed") || strings.Contains(r.Stdout, "has lost writes")

@@ -54,9 +54,7 @@ type opened struct {
 	doubts doubts // of fenced writes
 	// life is that of the bucket of the locks when this one last did what it was asked to, see WithLocks.
 	life atomic.Int64
-	// behind is the error of the last operation that found the stream behind, until a recheck finds that it is not.
-	behind     atomic.Pointer[error]
-	rechecking atomic.Bool
+	loss loss
 }
 
 // flight is one attempt to open, shared by everybody who waits for it.
@@ -133,7 +131,11 @@ func (b *Bucket) fly(ctx context.Context, f *flight) {
 // when it is gone, so that the next operation does so; this one is not repeated on an empty bucket.
 func (b *Bucket) done(o *opened, err error) error {
 	if err == nil {
-		o.life.Store(b.life())
+		if o.loss.suspected.Load() && b.rebuiltSince(o) {
+			b.forget(o) // the rebuild has accepted the loss, which o would report again
+		} else {
+			o.life.Store(b.life())
+		}
 		return nil
 	}
 	if !errors.Is(err, kvsync.ErrStoreRegressed) {
@@ -143,15 +145,20 @@ func (b *Bucket) done(o *opened, err error) error {
 		return &marked{errors.New(err.Error() + "; see spinifex locks rebuild"), kvsync.ErrStoreRegressed}
 	}
 	if b.set.recreate || b.rebuiltSince(o) {
-		b.mu.Lock()
-		if b.opened == o {
-			b.opened = nil
-		}
-		b.mu.Unlock()
+		b.forget(o)
 		return unavailable(b.name, errors.New(err.Error()))
 	}
-	o.noteBehind(err)
+	o.loss.suspected.Store(true)
 	return &marked{errors.New(err.Error() + "; see spinifex locks doctor"), kvsync.ErrStoreRegressed}
+}
+
+// forget makes the next operation open the bucket again.
+func (b *Bucket) forget(o *opened) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.opened == o {
+		b.opened = nil
+	}
 }
 
 // rebuiltSince reports whether the bucket of the locks was made anew since this one last did what it was asked to.

@@ -44,6 +44,8 @@ func TestOnThreeServers(t *testing.T) {
 	t.Run("replicas are raised and never lowered", func(t *testing.T) { replicasAreRaised(t, c) })
 	t.Run("replicas that cannot be placed", func(t *testing.T) { replicasThatCannotBePlaced(t, c) })
 	t.Run("a stream is refused while it is behind", func(t *testing.T) { refusedWhileBehind(t, c) })
+	t.Run("a stream that has caught up is not refused", func(t *testing.T) { notRefusedAfterCatchingUp(t, c) })
+	t.Run("a rebuild accepts a loss", func(t *testing.T) { notRefusedAfterRebuild(t, c) })
 	t.Run("sync bucket over a change of leader", func(t *testing.T) { changeOfLeader(t, c) })
 	t.Run("sync bucket is rebuilt", func(t *testing.T) { rebuiltOnThree(t, c) }) // the last: it deletes it
 }

@@ -2,16 +2,27 @@ package kvstore
 
 import (
 	"context"
+	"fmt"
+	"sync/atomic"
 	"time"
+
+	"github.com/mulgadc/spinifex/foundation/state/kvsync/natskv"
 )
 
-// recheckTimeout limits the check whether a stream is still behind.
-const recheckTimeout = 5 * time.Second
+// lossCheckTimeout limits the check whether a stream is behind.
+const lossCheckTimeout = 5 * time.Second
 
-// Refused explains why the bucket is rejected for having lost data, or returns "" if it is not. It does not block.
-//
-// A replicated stream is rejected only while it is behind, and its state may have come from a deposed leader. So
-// Refused checks it again in the background, and a later call returns "" if it has caught up.
+// loss tracks a replicated stream that an operation has found behind. That alone proves nothing: a lagging replica
+// responds while the stream has no leader.
+type loss struct {
+	suspected atomic.Bool
+	checking  atomic.Bool
+	// confirmed is the reason, if the last check found the stream's leader behind.
+	confirmed atomic.Pointer[string]
+}
+
+// Refused explains why the bucket is rejected for having lost data, or returns "" if it is not. It does not block: it
+// checks a suspected loss in the background, and a later call returns the result.
 func (b *Bucket) Refused() string {
 	b.mu.Lock()
 	o := b.opened
@@ -22,24 +33,32 @@ func (b *Bucket) Refused() string {
 	if reason := o.store.Seen().Regressed; reason != "" {
 		return reason
 	}
-	behind := o.behind.Load()
-	if behind == nil {
-		return ""
+	if o.loss.suspected.Load() && o.loss.checking.CompareAndSwap(false, true) {
+		go b.checkLoss(o)
 	}
-	if o.rechecking.CompareAndSwap(false, true) {
-		go o.recheck(behind)
+	if reason := o.loss.confirmed.Load(); reason != nil {
+		return *reason
 	}
-	return (*behind).Error()
+	return ""
 }
 
-func (o *opened) noteBehind(err error) { o.behind.Store(&err) }
-
-// recheck clears an error if the stream has caught up and no operation has found it behind since.
-func (o *opened) recheck(behind *error) {
-	defer o.rechecking.Store(false)
-	ctx, cancel := context.WithTimeout(context.Background(), recheckTimeout)
+func (b *Bucket) checkLoss(o *opened) {
+	defer o.loss.checking.Store(false)
+	ctx, cancel := context.WithTimeout(context.Background(), lossCheckTimeout)
 	defer cancel()
+	seen := o.store.Seen().High
+	// Verify also waits for a leader that has yet to apply what a replica's watch has delivered.
 	if o.store.Verify(ctx) == nil {
-		o.behind.CompareAndSwap(behind, nil)
+		o.loss.suspected.Store(false)
+		o.loss.confirmed.Store(nil)
+		return
 	}
+	var confirmed *string
+	if stream, err := b.js.Stream(ctx, natskv.StreamName(b.name)); err == nil {
+		info := stream.CachedInfo()
+		if info.Cluster != nil && info.Cluster.Leader != "" && info.State.LastSeq < seen {
+			confirmed = new(fmt.Sprintf("the last sequence is %d, but %d was already seen", info.State.LastSeq, seen))
+		}
+	}
+	o.loss.confirmed.Store(confirmed)
 }

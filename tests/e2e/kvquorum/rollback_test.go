@@ -28,6 +28,8 @@ func TestAnOlderCopyIsNotObeyed(t *testing.T) {
 		s.settled()
 	}
 	zones := s.client() // writes zones, and the locks are renewed all the time
+	// A process notices the loss when it uses the bucket. The client calls n1 first.
+	useZones := func() { _, _ = zones.api.ListHostedZonesWithContext(t.Context(), &route53.ListHostedZonesInput{}) }
 	s.gather(0)
 
 	s.note("n1 is stopped, the others get older disks")
@@ -46,8 +48,7 @@ func TestAnOlderCopyIsNotObeyed(t *testing.T) {
 	s.note("n1 goes on")
 	s.signal(0, syscall.SIGCONT)
 	testkit.Eventually(t, patience, func() (bool, string) {
-		// A process notices the loss when it uses the bucket. The client calls n1 first.
-		_, _ = zones.api.ListHostedZonesWithContext(t.Context(), &route53.ListHostedZonesInput{})
+		useZones()
 		r := s.nodes[1].Spinifex("doctor")
 		// Renewals bring the lock bucket past n1's last sequence within seconds. The other buckets then show the loss.
 		found := strings.Contains(r.Stdout, "the store has regressed") || strings.Contains(r.Stdout, "has lost writes")
@@ -55,6 +56,7 @@ func TestAnOlderCopyIsNotObeyed(t *testing.T) {
 	})
 	s.note("the doctor has found it")
 	testkit.Eventually(t, patience, func() (bool, string) {
+		useZones()
 		r := s.nodes[1].Spinifex("locks", "rebuild", "--yes")
 		return r.Status == 0, r.Stdout + r.Stderr
 	})

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/nats-io/nats.go/jetstream"
+
 	"github.com/mulgadc/spinifex/foundation/state/kvsync/natskv"
 )
 
@@ -53,12 +55,22 @@ func (b *Bucket) checkLoss(o *opened) {
 		o.loss.confirmed.Store(nil)
 		return
 	}
-	var confirmed *string
-	if stream, err := b.js.Stream(ctx, natskv.StreamName(b.name)); err == nil {
-		info := stream.CachedInfo()
-		if info.Cluster != nil && info.Cluster.Leader != "" && info.State.LastSeq < seen {
-			confirmed = new(fmt.Sprintf("the last sequence is %d, but %d was already seen", info.State.LastSeq, seen))
+	// An isolated former leader is behind too, so only one that a majority follows counts.
+	var info *jetstream.StreamInfo
+	err := new(natskv.ReadLease).Await(ctx, func(ctx context.Context) (*jetstream.StreamInfo, error) {
+		stream, err := b.js.Stream(ctx, natskv.StreamName(b.name))
+		if err != nil {
+			return nil, err
 		}
+		info = stream.CachedInfo()
+		return info, nil
+	})
+	switch {
+	case err != nil: // the previous result stands
+	case info.State.LastSeq < seen:
+		reason := fmt.Sprintf("the last sequence is %d, but %d was already seen", info.State.LastSeq, seen)
+		o.loss.confirmed.Store(&reason)
+	default:
+		o.loss.confirmed.Store(nil)
 	}
-	o.loss.confirmed.Store(confirmed)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/state/groupcommit"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync/natskv"
 )
 
 const (
@@ -55,7 +56,8 @@ func (l *Leader) send(ctx context.Context, fence *Fence, writes []Write) (uint64
 func commitLeaderWrites(ctx context.Context, fence *Fence, calls []*groupcommit.Call[*leaderWrite]) (int, error) {
 	calls, writes := mergeWrites(calls)
 	if len(calls) > 1 {
-		rev, err := fence.batch(ctx, "write", writes)
+		tracked, rejections := natskv.TrackRejections(ctx)
+		rev, err := fence.batch(tracked, "write", writes)
 		if err == nil {
 			for _, call := range slices.Backward(calls) { // the revisions of a batch are consecutive
 				call.Item.rev = rev
@@ -64,6 +66,10 @@ func commitLeaderWrites(ctx context.Context, fence *Fence, calls []*groupcommit.
 			return len(calls), nil
 		}
 		if errors.Is(err, kvsync.ErrUnknownOutcome) || Away(err) {
+			return len(calls), err
+		}
+		// If the batch was stored after all, each call would now conflict with its own write.
+		if err := rejections.Confirm(ctx); err != nil {
 			return len(calls), err
 		}
 	}

@@ -90,6 +90,14 @@ func rejectedByDeposedLeader(t *testing.T, c *testkit.Cluster) {
 		after, err := bucket.Sequence(t.Context())
 		return err == nil && after == before, "the rejection of an undisputed leader still costs a write"
 	})
+	testkit.Eventually(t, time.Minute, func() (bool, string) {
+		ctx, rejections := natskv.TrackRejections(t.Context())
+		_, err := bucket.Update(ctx, "key", nil, 1<<62)
+		require.ErrorIs(t, err, kvstore.ErrConflict)
+		before := testkit.Must(bucket.Sequence(ctx))(t)
+		require.NoError(t, rejections.Confirm(ctx), "the rejection was true")
+		return testkit.Must(bucket.Sequence(ctx))(t) == before+1, "no barrier has confirmed the rejection"
+	})
 }
 
 // fullLeader rejects every message, and leaves other requests to the real leader.

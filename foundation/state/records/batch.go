@@ -7,11 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/mulgadc/spinifex/foundation/state/groupcommit"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync/natskv"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync/writecheck"
 )
 
@@ -44,7 +44,7 @@ func commitCalls(ctx context.Context, r *Records, account string, calls []*call)
 	calls = compatible(calls)
 	ctx = kvstore.WithLeader(ctx, calls[0].Item.leader)
 	var sent []sentBatch
-	for try := range tries {
+	for try := 0; ; try++ {
 		// A lone change is first decided on what this process knows. If that is stale, the mark rejects the write. A
 		// refusal has no such check, so it counts only on current records. Among several calls one is likely to be
 		// refused, and they share the cost of catching up.
@@ -66,10 +66,12 @@ func commitCalls(ctx context.Context, r *Records, account string, calls []*call)
 			noteWrites(stored.writers, err)
 			return stored.decided, err
 		}
-		if doubtful := findForgotten(sent, base); doubtful != nil {
-			err = fmt.Errorf("change %s: a rejected batch may be stored: %w", account, kvsync.ErrUnknownOutcome)
-			noteWrites(doubtful.writers, err)
-			return doubtful.decided, err
+		sent = slices.DeleteFunc(sent, func(b sentBatch) bool { return b.wasOvertaken(base) })
+		if decided, err := confirmForgotten(ctx, sent, base); err != nil {
+			return decided, fmt.Errorf("change %s: %w", account, err)
+		}
+		if try == tries {
+			return len(calls), fmt.Errorf("change %s: %d tries: %w", account, tries, kvstore.ErrConflict)
 		}
 		b := decideBatch(r, base, calls)
 		if len(b.writers) == 0 {
@@ -79,18 +81,18 @@ func commitCalls(ctx context.Context, r *Records, account string, calls []*call)
 			continue
 		}
 		id := rand.Text()[:12]
-		err = b.tx.commit(ctx, id)
+		tracked, rejections := natskv.TrackRejections(ctx)
+		err = b.tx.commit(tracked, id)
 		noteWrites(b.writers, err)
 		switch {
 		case errors.Is(err, kvstore.ErrConflict):
-			sent = append(sent, sentBatch{id: id, try: try, tx: b.tx, decided: b.decided, writers: b.writers})
+			sent = append(sent, sentBatch{batch: b, id: id, try: try, rejections: rejections})
 		case b.decided > 1 && rejected(err):
 			calls = calls[:1] // one change, such as one with an invalid key, must not fail the others
 		default:
 			return b.decided, err
 		}
 	}
-	return len(calls), fmt.Errorf("change %s: %d tries: %w", account, tries, kvstore.ErrConflict)
 }
 
 func noteWrites(writers []*call, outcome error) {
@@ -101,11 +103,10 @@ func noteWrites(writers []*call, outcome error) {
 
 // sentBatch is a batch for which the store has reported a conflict.
 type sentBatch struct {
-	id      string
-	try     int
-	tx      *Tx
-	decided int
-	writers []*call
+	*batch
+	id         string
+	try        int
+	rejections *natskv.Rejections
 }
 
 // findStored returns the batch that the snapshots contain despite its conflict, if any. A deposed leader can reject a
@@ -129,16 +130,30 @@ func findStored(sent []sentBatch, snapshots map[string]*Snapshot) *sentBatch {
 	return nil
 }
 
-// findForgotten returns a batch that the marks are too short to list, but whose writes the snapshots seem to contain.
-// A short mark alone does not count: that would fail every change of a process that lags behind a busy account.
-func findForgotten(sent []sentBatch, snapshots map[string]*Snapshot) *sentBatch {
-	for i, b := range sent {
-		visible := func(w kvstore.Write) bool { return seemsApplied(w, b.tx.before, snapshots) }
-		if !marksListAll(b.tx.before, snapshots) && slices.ContainsFunc(b.tx.writes, visible) {
-			return &sent[i]
+// wasOvertaken reports whether the marks prove that a batch which they do not list will never be stored.
+func (b sentBatch) wasOvertaken(snapshots map[string]*Snapshot) bool {
+	for account, s := range snapshots {
+		if !bytes.Equal(s.markValue, b.tx.before[account].markValue) {
+			return marksListAll(b.tx.before, snapshots)
 		}
 	}
-	return nil
+	return false
+}
+
+// confirmForgotten asks the store, with writes, about the batches that the marks are too short to list. If any may be
+// stored, it returns an error and the number of calls that they cover. A short mark alone does not count: that would
+// fail every change of a process that lags behind a busy account.
+func confirmForgotten(ctx context.Context, sent []sentBatch, snapshots map[string]*Snapshot) (decided int, err error) {
+	for _, b := range sent {
+		if marksListAll(b.tx.before, snapshots) {
+			continue
+		}
+		if doubt := b.rejections.Confirm(ctx); doubt != nil {
+			noteWrites(b.writers, doubt)
+			decided, err = max(decided, b.decided), doubt
+		}
+	}
+	return decided, err
 }
 
 // marksListAll reports whether any account's mark lists all changes since the earlier snapshots.
@@ -153,15 +168,6 @@ func marksListAll(before, now map[string]*Snapshot) bool {
 		}
 	}
 	return false
-}
-
-// seemsApplied reports whether the record of a write has since been created, or changed to the write's result.
-func seemsApplied(w kvstore.Write, before, now map[string]*Snapshot) bool {
-	account, rest, _ := strings.Cut(w.Key, ".")
-	kind, id, _ := strings.Cut(rest, ".")
-	old, existed := before[account].lookup(kind, id)
-	current, _ := now[account].lookup(kind, id)
-	return current.rev != old.rev && (!existed || bytes.Equal(current.raw, w.Value))
 }
 
 // rejected reports whether a batch was certainly not written, for a reason that may lie in its content.

@@ -1,17 +1,21 @@
 package records_test
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"regexp"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/mulgadc/spinifex/foundation/state/clustersize"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/records"
@@ -95,38 +99,37 @@ func TestChange_LostResponseOfBusyAccountIsNotAppliedTwice(t *testing.T) {
 	}
 }
 
+// The others overwrite the change, so neither the mark nor the record shows that it was stored.
 func TestChange_StoredDespiteConflictInBusyAccount(t *testing.T) {
-	cases := map[string]struct{ changed, busy string }{
-		"update":                  {changed: "counter", busy: "other"},
-		"creation, updated since": {changed: "new", busy: "new"},
-	}
-	for name, c := range cases {
-		t.Run(name, func(t *testing.T) {
-			testkit.Bubble(t, func(t *testing.T) {
-				srv, _, js := testkit.StartTestJetStream(t)
-				other := node(t, js, nil)
-				conn := &rejectingConn{Conn: testkit.Must(srv.InProcessConn())(t), meanwhile: func() {
-					for i := range 64 {
-						add(t, other, alice, c.busy, 100+i)
-					}
-				}}
-				r := node(t, testkit.NewJetStream(t, testkit.Connect(t, srv, nats.InProcessServer(conn))), nil)
-				add(t, r, alice, "counter", 0)
+	cluster := testkit.StartTestCluster(t, 3)
+	replicated := kvstore.WithSize(testkit.Must(clustersize.Declare(3))(t))
+	_, js := cluster.Connect(t, 0)
+	other := node(t, js, nil, replicated)
+	add(t, other, alice, "counter", 0)
+	conn := &rejectingConn{Conn: testkit.Must(cluster.Servers[1].InProcessConn())(t), meanwhile: func() {
+		for i := range 64 {
+			add(t, other, alice, "counter", 100+i)
+		}
+	}}
+	_, js = cluster.Connect(t, 1, nats.InProcessServer(conn))
+	r := node(t, js, nil, replicated)
 
-				conn.armed.Store(true)
-				ctx, wrote := kvstore.TrackWrites(t.Context())
-				decisions := 0
-				_, err := records.Change(ctx, r, func(tx *records.Tx) (any, error) {
-					decisions++
-					tx.Put(&thing{Account: alice, ID: c.changed, N: decisions})
-					return nil, nil
-				}, alice)
-				assert.ErrorIs(t, err, kvsync.ErrUnknownOutcome)
-				assert.Equal(t, 1, decisions)
-				assert.True(t, wrote())
-			})
-		})
-	}
+	// Until the client trusts the stream's leader, it confirms the rejection immediately and the change succeeds.
+	testkit.Eventually(t, time.Minute, func() (bool, string) {
+		testkit.Must(r.Read(t.Context(), alice))(t)
+		conn.armed.Store(true)
+		ctx, wrote := kvstore.TrackWrites(t.Context())
+		decisions := 0
+		_, err := records.Change(ctx, r, func(tx *records.Tx) (any, error) {
+			decisions++
+			tx.Put(&thing{Account: alice, ID: "counter", N: 1})
+			return nil, nil
+		}, alice)
+		require.Equal(t, 1, decisions)
+		require.True(t, wrote())
+		stored := strings.Contains(fmt.Sprint(err), "a rejected write was stored")
+		return stored && errors.Is(err, kvsync.ErrUnknownOutcome), fmt.Sprint(err)
+	})
 }
 
 func TestChange_RealConflictInBusyAccountIsDecidedAgain(t *testing.T) {

@@ -17,9 +17,9 @@ type Opener struct {
 	// SyncAlways declares that the servers run with "sync_interval: always", which a client cannot check. It turns off
 	// the warning about power failures.
 	SyncAlways bool
-	// ConfirmRejections ensures that a write whose condition is reported as failed was not stored. Without it, a
-	// deposed stream leader can reject a write that its successor stores, which locks tolerate. It needs the permission
-	// to write [BarrierKey].
+	// ConfirmRejections checks that a write whose condition is reported as failed was not stored, unless the stream
+	// seems to have had one leader throughout (see [Rejections]). Without it, a deposed stream leader can reject a
+	// write that its successor stores, which locks tolerate. It needs the permission to write [BarrierKey].
 	ConfirmRejections bool
 }
 

@@ -30,17 +30,18 @@ func (s *Store) publishWrite(ctx context.Context, msg *nats.Msg, writes ...Messa
 	id := rand.Text() // a client that guessed it could suppress the write
 	msg.Header.Set(jetstream.MsgIDHeader, id)
 	leader := s.soleLeader.Load()
-	term := s.elections.term()
-	sent := time.Now()
+	write := sentWrite{store: s, id: id, term: s.elections.term(), sent: time.Now()}
 	seq, rejection := s.publish(ctx, msg)
-	if !successorMayAccept(rejection, writes) || s.stillSoleLeader(ctx, leader) {
+	if !successorMayAccept(rejection, writes) {
 		return seq, rejection
 	}
-	seq, err := s.resolve(ctx, id)
-	// A server that has restarted or caught up does not know the IDs of messages that were replaced since.
-	if err == nil && seq == 0 && (term != s.elections.term() || time.Since(sent) > duplicateWindow/2) {
-		err = errors.New("the stream's leader may not remember the write")
+	if s.stillSoleLeader(ctx, leader) {
+		if r, ok := ctx.Value(rejectionsKey{}).(*Rejections); ok {
+			r.add(write)
+		}
+		return seq, rejection
 	}
+	seq, err := write.outcome(ctx)
 	if err != nil && !isLeaderFull(rejection) { // a full stream cannot store the barrier either
 		// Neither error is wrapped, so that this one is classified as an unknown outcome.
 		return 0, fmt.Errorf("cannot confirm the rejection %q: %v", rejection, err)
@@ -49,6 +50,24 @@ func (s *Store) publishWrite(ctx context.Context, msg *nats.Msg, writes ...Messa
 		return 0, rejection
 	}
 	return seq, nil
+}
+
+// sentWrite identifies a write whose response was a rejection.
+type sentWrite struct {
+	store *Store
+	id    string
+	term  <-chan struct{}
+	sent  time.Time
+}
+
+// outcome returns the sequence of the write, or 0 if it was not stored and never will be.
+func (w sentWrite) outcome(ctx context.Context) (uint64, error) {
+	seq, err := w.store.resolve(ctx, w.id)
+	// A server that has restarted or caught up does not know the IDs of messages that were replaced since.
+	if err == nil && seq == 0 && (w.term != w.store.elections.term() || time.Since(w.sent) > duplicateWindow/2) {
+		err = errors.New("the stream's leader may not remember the write")
+	}
+	return seq, err
 }
 
 // successorMayAccept reports whether err is a rejection that may be due to the outdated state of a deposed leader.

@@ -200,20 +200,26 @@ func (s *Store) apply(number uint64, r *record, size int) {
 	}
 }
 
-// appendRecord writes the record after a position and applies it. Its errors are those of replog.Commit.
+// appendRecord writes the record after a position and applies it.
 func (s *Store) appendRecord(ctx context.Context, after uint64, r *record) error {
 	stored, err := r.encode()
 	if err != nil {
 		return err
 	}
-	err = replog.Commit(ctx, s.log.Load(), after, stored, appendTimeout)
-	if errors.Is(err, replog.ErrFull) {
-		return fmt.Errorf("%w: %w", ErrDiskFull, err)
-	}
-	if err != nil {
-		return fmt.Errorf("append record %d: %w", after+1, err)
+	if err := replog.Commit(ctx, s.log.Load(), after, stored, appendTimeout); err != nil {
+		return appendError(after+1, err)
 	}
 	s.apply(after+1, r, len(stored))
 	s.streams.Hint(appendedSubject, []byte(s.writer)) // readers catch up without it
 	return nil
+}
+
+func appendError(number uint64, err error) error {
+	switch {
+	case errors.Is(err, replog.ErrLeaderFull): // its successor may store the record
+		return fmt.Errorf("append record %d: %w: %v", number, replog.ErrUnknownOutcome, err)
+	case errors.Is(err, replog.ErrFull):
+		return fmt.Errorf("%w: %w", ErrDiskFull, err)
+	}
+	return fmt.Errorf("append record %d: %w", number, err)
 }

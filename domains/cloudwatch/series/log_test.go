@@ -8,6 +8,8 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/stretchr/testify/assert"
+
+	"github.com/mulgadc/spinifex/foundation/state/replog"
 )
 
 // rejectingServer responds to one append with an error.
@@ -42,6 +44,12 @@ func TestPut_ServerStorageLimit(t *testing.T) {
 	assert.ErrorIs(t, s.Put(t.Context(), alice, []Point{point("m", r.now(), 1)}), ErrDiskFull)
 	r.put(s, alice, point("m", r.now(), 2))
 	assert.EqualValues(t, 2, r.total(s, alice, metric("m")).Sum)
+}
+
+func TestAppendError_FullLeaderLeavesOutcomeUnknown(t *testing.T) {
+	err := appendError(1, replog.ErrLeaderFull)
+	assert.ErrorIs(t, err, replog.ErrUnknownOutcome)
+	assert.NotErrorIs(t, err, ErrDiskFull)
 }
 
 // A deposed leader of the stream may reject an append that its successor stores.

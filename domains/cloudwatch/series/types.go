@@ -22,8 +22,7 @@ type Database interface {
 	List(ctx context.Context, account string, filter Filter) iter.Seq2[Listed, error]
 }
 
-// Errors of Put after which nothing was stored and the caller may try again later. The exception is an
-// ErrDiskFull that is also replog.ErrLeaderFull, whose data may be stored.
+// Errors of Put after which nothing was stored and the caller may try again later.
 var (
 	ErrNotEnabled = fmt.Errorf("metrics %w", formats.ErrNotEnabled)
 	ErrDiskFull   = errors.New("metrics cannot be stored because a disk is almost full")

@@ -41,8 +41,7 @@ var (
 	ErrUnavailable = sqsapi.ErrUnavailable
 	// ErrOverloaded means that too many calls are waiting. Nothing was changed.
 	ErrOverloaded = errors.New("the message store has too many waiting requests")
-	// ErrFull means that there is no room for the call's changes. Nothing was changed, unless the cause is
-	// replog.ErrLeaderFull.
+	// ErrFull means that there is no room for the call's changes. Nothing was changed.
 	ErrFull = errors.New("the message store is full")
 	// ErrAccountFull is the ErrFull of an account that has reached MaxAccountMessages or MaxAccountBytes.
 	ErrAccountFull = fmt.Errorf("%w: the queues of an account can store %d messages and %d GiB",

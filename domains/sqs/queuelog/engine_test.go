@@ -16,6 +16,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/sqs/queuelog"
 	"github.com/mulgadc/spinifex/domains/sqs/queuelog/queuelogtest"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/replog"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
@@ -73,6 +74,8 @@ type faultyLog struct {
 	queuelogtest.Log
 	full, offline, unreadable, loseResponses, backup atomic.Bool
 	appends                                          atomic.Int64
+	// leaderFull rejects appends in a way that does not rule out that they are stored.
+	leaderFull atomic.Bool
 	// responseDelay is how long the response to an append takes after the record is stored.
 	responseDelay atomic.Int64
 	// beforeResponse, if set, is called at the start of that delay.
@@ -83,6 +86,9 @@ func (l *faultyLog) Append(ctx context.Context, after uint64, record []byte) err
 	<-time.After(time.Millisecond)
 	if l.full.Load() {
 		return kvstore.ErrFull
+	}
+	if l.leaderFull.Load() {
+		return replog.ErrLeaderFull
 	}
 	if l.offline.Load() {
 		return context.DeadlineExceeded
@@ -376,6 +382,23 @@ func TestSend_LostResponseIsStoredOnce(t *testing.T) {
 		send(t, e, standard("q"), "one")
 		assert.Equal(t, []string{"one"}, payloads(receive(t, e, standard("q"), upToTen(time.Minute, 0))))
 	})
+}
+
+func TestSend_FullLeaderLeavesOutcomeUnknown(t *testing.T) {
+	for _, q := range []queuelog.Queue{standard("q"), fifo("q")} {
+		synctest.Test(t, func(t *testing.T) {
+			log := &faultyLog{}
+			e, _ := startOn(t, log)
+			send(t, e, q, "before")
+			log.leaderFull.Store(true)
+			message := []queuelog.Outgoing{{Group: "g", DedupID: "after"}}
+			_, err := e.Send(t.Context(), q, message)
+			require.ErrorIs(t, err, queuelog.ErrUnavailable)
+			require.NotErrorIs(t, err, queuelog.ErrFull)
+			_, err = e.Send(t.Context(), q, message)
+			assert.ErrorIs(t, err, queuelog.ErrFull, "the client's retry is not sent to the log")
+		})
+	}
 }
 
 func TestSend_FullStoreLosesNothing(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/cloudtime"
+	"github.com/mulgadc/spinifex/foundation/state/replog"
 )
 
 const (
@@ -169,6 +170,9 @@ func (o *owner) stop(cause error) {
 	neverSent := o.state.lastRecord() + 1 - uint64(len(o.state.drafts))
 	for number, c := range o.commits {
 		switch {
+		case errors.Is(cause, replog.ErrLeaderFull) && number < neverSent:
+			// The leader's successor may store the record, so this must not match ErrFull.
+			c.err = fmt.Errorf("%w: %v", ErrUnavailable, cause)
 		case errors.Is(cause, ErrFull), errors.Is(cause, ErrTooLarge):
 			c.err = cause
 		case number >= neverSent:

@@ -69,7 +69,7 @@ func (e *Engine) callLog(caller context.Context, l *logSlot, r *request) (respon
 	ctx, cancel := context.WithDeadline(caller, pollEnd.Add(callTimeout))
 	defer cancel()
 	var out response
-	var err error
+	var err, inDoubt error
 	done := l.Retry(ctx, func(changed <-chan struct{}) bool {
 		if err != nil && r.Receive.Wait > 0 {
 			r.Receive.Wait = max(time.Until(pollEnd), time.Millisecond)
@@ -84,8 +84,14 @@ func (e *Engine) callLog(caller context.Context, l *logSlot, r *request) (respon
 		case e.streams != nil && !l.HoldsCalls():
 			out, err = e.forward(ctx, l, changed, r)
 		}
+		if errors.Is(err, ErrUnavailable) {
+			inDoubt = err
+		}
 		return !r.shouldRepeat(err)
 	})
+	if inDoubt != nil && errors.Is(err, ErrFull) { // an earlier attempt may be stored
+		return response{}, inDoubt
+	}
 	if !done {
 		return response{}, unavailable(caller, l, err)
 	}

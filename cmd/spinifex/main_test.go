@@ -91,6 +91,22 @@ func TestUsage(t *testing.T) {
 	}
 }
 
+func TestUsage_EveryGroupRejectsUnknownCommand(t *testing.T) {
+	var check func(group *cobra.Command)
+	check = func(group *cobra.Command) {
+		if !group.HasSubCommands() {
+			return
+		}
+		status, _, stderr := spinifex(t, append(strings.Fields(group.CommandPath())[1:], "dance")...)
+		assert.Equal(t, exitUsage, status, group.CommandPath())
+		assert.Contains(t, stderr, `unknown command "dance"`, group.CommandPath())
+		for _, c := range group.Commands() {
+			check(c)
+		}
+	}
+	check(newRoot(&app{}))
+}
+
 func TestHelpNamesEveryCommand(t *testing.T) {
 	status, stdout, _ := spinifex(t)
 	assert.Equal(t, exitDone, status)

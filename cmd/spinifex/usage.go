@@ -31,6 +31,9 @@ func checkUsage(cmd *cobra.Command) {
 	}
 	if cmd.HasSubCommands() {
 		cmd.Args = noCommand
+		if !cmd.Runnable() { // cobra would print its help without checking the arguments
+			cmd.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
+		}
 		return
 	}
 	if !strings.Contains(cmd.Use, "FILE") && !strings.Contains(cmd.Use, "DIRECTORY") {

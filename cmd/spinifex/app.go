@@ -64,8 +64,8 @@ named SPINIFEX_<SECTION>_<KEY>, and from flags; later sources override earlier o
 "spinifex completion bash" prints a shell completion script, and "spinifex man DIRECTORY" writes the
 manual pages.
 
-Exit status: 0 success, 1 failure, 2 invalid command line or configuration, 3 the cloud works but is
-degraded (cluster status), 130 a second signal interrupted the shutdown.`,
+Exit status: 0 success, 1 failure, 2 invalid command line or configuration, 3 the cloud is degraded
+or the result is incomplete, 130 a second signal interrupted the shutdown.`,
 		Version:       thisBuild().String(),
 		SilenceUsage:  true,
 		SilenceErrors: true,

@@ -35,6 +35,10 @@ func openRestoreTarget(cfg *config.Config, log *slog.Logger) (*restoreTarget, er
 		return &restoreTarget{opts: opts}, nil
 	}
 	data, state, err := cluster.OpenStoppedNode(cfg, "restore")
+	if errors.Is(err, node.ErrInUse) { // stopping the node would not suffice
+		return nil, fmt.Errorf("this node is running: restore needs a new data directory (--data-dir); "+
+			"to restore single resources into this cloud, use spinifex backups restore: %w", node.ErrInUse)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -31,7 +31,7 @@ func TestABackupIsRestoredIntoANewNode(t *testing.T) {
 		assert.Contains(t, r.Stderr, why)
 	}
 	refused(old, "already exists", "backup", file)
-	refused(old, "this node is running", "restore", file)
+	refused(old, "this node is running: restore needs a new data directory", "restore", file)
 
 	fresh := cloud.New(t, cloud.Options{Binary: binary, Name: "n2"})
 	refused(fresh, "copy the original cloud's sealing key", "restore", file)

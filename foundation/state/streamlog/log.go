@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/state/clustersize"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync/natskv"
@@ -22,6 +23,10 @@ const (
 	requestTimeout = 5 * time.Second
 	// expirySlack is how far a message may exceed MaxAge. Each expiry reconfigures the stream, so it must be rare.
 	expirySlack = time.Hour
+	// codeDuplicateInFlight rejects a message while another with its id waits for a commit.
+	codeDuplicateInFlight jetstream.ErrorCode = 10158
+	// commitPause is the pause before such a message is sent again.
+	commitPause = 10 * time.Millisecond
 )
 
 // Config describes a log.
@@ -119,7 +124,7 @@ func (l *Log) Append(ctx context.Context, account, id string, data []byte) error
 		return err
 	}
 	err := l.elections().Request(ctx, publish)
-	for errors.Is(err, natskv.ErrLeaderChanged) {
+	for errors.Is(err, natskv.ErrLeaderChanged) || isDuplicateInFlight(err) && retry.Sleep(ctx, commitPause) == nil {
 		err = l.elections().Request(ctx, publish)
 	}
 	if errors.Is(err, jetstream.ErrNoStreamResponse) {
@@ -129,6 +134,11 @@ func (l *Log) Append(ctx context.Context, account, id string, data []byte) error
 		return fmt.Errorf("append to stream %s: %w", l.config.Stream, err)
 	}
 	return nil
+}
+
+func isDuplicateInFlight(err error) bool {
+	rejection, ok := errors.AsType[*jetstream.APIError](err)
+	return ok && rejection.ErrorCode == codeDuplicateInFlight
 }
 
 // Backlog estimates the part of the size limit that the messages after a sequence take. At 1, the stream drops them.

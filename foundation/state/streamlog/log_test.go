@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats.go/jetstream"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -103,6 +104,34 @@ func TestAppend_DropsTheOldest(t *testing.T) {
 		stream, err := js.Stream(t.Context(), config().Stream)
 		require.NoError(t, err)
 		assert.Equal(t, config().MaxBytes, stream.CachedInfo().Config.MaxBytes)
+	})
+}
+
+// committingLeader rejects messages, as a leader does while it commits another writer's message with the same id.
+type committingLeader struct {
+	jetstream.JetStream
+	until time.Time
+}
+
+func (l *committingLeader) Publish(
+	ctx context.Context, subject string, data []byte, opts ...jetstream.PublishOpt,
+) (*jetstream.PubAck, error) {
+	if time.Now().Before(l.until) {
+		return nil, &jetstream.APIError{ErrorCode: 10158}
+	}
+	return l.JetStream.Publish(ctx, subject, data, opts...)
+}
+
+func TestAppend_WaitsForDuplicateInFlight(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		_, _, js := testkit.StartTestJetStream(t)
+		leader := &committingLeader{JetStream: js, until: time.Now().Add(time.Second)}
+		log := streamlog.New(leader, clustersize.Size{}, config())
+		appendText(t, log, "a", "1", "kept")
+		assert.Equal(t, []string{"1 a kept"}, read(t, log, streamlog.Query{}))
+
+		leader.until = time.Now().Add(time.Hour)
+		assert.Error(t, log.Append(t.Context(), "a", "2", []byte(`"late"`)))
 	})
 }
 

@@ -74,7 +74,8 @@ func (s *ClusterStatus) downFindings() []finding.Finding {
 	down := s.downNodes()
 	if stores := s.countStores(); len(down) > 0 && stores.writable < stores.quorum() {
 		return []finding.Finding{finding.Faultf(finding.RemedyStart,
-			"nodes %s do not respond, and nothing can be stored without a majority: start them; "+
+			"nodes %s do not respond, and nothing can be stored without a majority: "+
+				"run spinifex doctor there, in case only this node is disconnected, or start them; "+
 				"if they are lost for good, stop this node and run spinifex cluster recover",
 			strings.Join(down, ", "))}
 	}

@@ -55,6 +55,7 @@ func (n *NATSServer) explainFullDisk(err error) error {
 	if measureErr != nil || free >= roomProbe || n.diskTakesWrites() == nil {
 		return err
 	}
+	n.opts.Log.Debug("the start failed on a full disk", "error", err)
 	return fmt.Errorf("the disk of %s is full and its reserve is used up: free %d MiB and start again",
 		n.reserve.dir, workingRoom>>20)
 }

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"github.com/minio/highwayhash"
@@ -64,13 +65,28 @@ func completeMetaWrite(dir string, killed bool) (completed bool, err error) {
 	checksum := checksumIfValid(metaFile, filepath.Base(dir))
 	stored, _ := os.ReadFile(sumFile) // an unreadable one differs
 	if killed && checksum != nil && !bytes.Equal(stored, checksum) {
-		return true, privatefile.Write(sumFile, checksum)
+		return true, writeChecksum(sumFile, checksum)
 	}
 	if missing {
 		return false, nil
 	}
 	// The files were copied in this order. If it stayed, a later start would take damage for an interrupted write.
 	return false, os.Chtimes(sumFile, time.Time{}, metaInfo.ModTime())
+}
+
+// writeChecksum replaces a checksum file. A full disk is a likely reason why the server did not, so there it
+// overwrites the old checksum, which has the same length and needs no new block.
+func writeChecksum(path string, checksum []byte) error {
+	err := privatefile.Write(path, checksum)
+	if !errors.Is(err, syscall.ENOSPC) {
+		return err
+	}
+	f, openErr := os.OpenFile(path, os.O_WRONLY|os.O_SYNC, 0)
+	if openErr != nil {
+		return err
+	}
+	_, err = f.Write(checksum)
+	return errors.Join(err, f.Close())
 }
 
 // checksumIfValid returns the checksum of a file that has the configuration of the stream, or else nil.

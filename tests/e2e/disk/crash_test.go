@@ -201,6 +201,7 @@ func TestStartWithoutReserve(t *testing.T) {
 	for i := range 2 { // the first start uses up the ends of the file system's blocks
 		if i > 0 {
 			n.Kill()
+			outdateChecksum(t, n)
 		}
 		free = append(free, fill(t, disk))
 		n.Start()
@@ -234,6 +235,16 @@ func TestStartWithoutReserve(t *testing.T) {
 	require.NoError(t, err)
 	w.whole()
 	requireObjects(t, objects, stored)
+}
+
+// outdateChecksum leaves a stream as the server does if it has space for a new configuration, but not for its checksum.
+func outdateChecksum(t *testing.T, n *cloud.Node) {
+	t.Helper()
+	path := filepath.Join(n.Dir, "nats", "jetstream", "$G", "streams", "spinifex-events", "meta.sum")
+	f := testkit.Must(os.OpenFile(path, os.O_WRONLY, 0))(t)
+	testkit.Must(f.WriteString("00000000"))(t)
+	require.NoError(t, f.Close())
+	require.NoError(t, os.Chtimes(path, time.Time{}, time.Now().Add(-time.Hour)))
 }
 
 // releasePreallocated frees the space that the streams of a stopped node have behind the ends of their files.

@@ -3,6 +3,7 @@ package onenode
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -43,10 +44,13 @@ func TestABackupIsRestoredIntoANewNode(t *testing.T) {
 	content, err := os.ReadFile(file)
 	require.NoError(t, err)
 	bad := filepath.Join(t.TempDir(), "bad.backup")
+	// The last byte is always part of a checksum. Another could be a frame's length, which has its own message.
+	flipped := slices.Clone(content)
+	flipped[len(flipped)-1] ^= 1
 	for why, text := range map[string][]byte{
 		"not a backup":      []byte("something else, and long enough"),
 		"it is truncated":   content[:len(content)/2],
-		"checksum mismatch": append(append([]byte{}, content[:len(content)/2]...), append([]byte{content[len(content)/2] ^ 1}, content[len(content)/2+1:]...)...),
+		"checksum mismatch": flipped,
 	} {
 		require.NoError(t, os.WriteFile(bad, text, 0o600))
 		refused(fresh, why, "restore", bad)

@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
 	"time"
 
 	"github.com/minio/highwayhash"
@@ -38,7 +37,7 @@ func (n *NATSServer) completeMetaWrites() error {
 	entries, _ := os.ReadDir(streams) // a new store has none, and the server reports other errors
 	killed := !n.store.StoppedCleanly()
 	for _, entry := range entries {
-		completed, err := completeMetaWrite(filepath.Join(streams, entry.Name()), killed)
+		completed, err := completeMetaWrite(filepath.Join(streams, entry.Name()), killed, writeChecksum)
 		if err != nil {
 			return fmt.Errorf("complete the configuration of the stream %s: %w", entry.Name(), err)
 		}
@@ -51,7 +50,7 @@ func (n *NATSServer) completeMetaWrites() error {
 
 // completeMetaWrite writes the checksum of a valid configuration that a killed server wrote after its checksum file. A
 // flipped bit changes no modification time, so it is still detected.
-func completeMetaWrite(dir string, killed bool) (completed bool, err error) {
+func completeMetaWrite(dir string, killed bool, write func(string, []byte) error) (completed bool, err error) {
 	metaFile, sumFile := filepath.Join(dir, server.JetStreamMetaFile), filepath.Join(dir, server.JetStreamMetaFileSum)
 	metaInfo, err := os.Stat(metaFile)
 	if err != nil {
@@ -65,7 +64,12 @@ func completeMetaWrite(dir string, killed bool) (completed bool, err error) {
 	checksum := checksumIfValid(metaFile, filepath.Base(dir))
 	stored, _ := os.ReadFile(sumFile) // an unreadable one differs
 	if killed && checksum != nil && !bytes.Equal(stored, checksum) {
-		return true, writeChecksum(sumFile, checksum)
+		err := write(sumFile, checksum)
+		if err != nil && !missing {
+			// A failed overwrite can still advance the time, and the next start would take the mismatch for damage.
+			err = errors.Join(err, os.Chtimes(sumFile, time.Time{}, sumInfo.ModTime()))
+		}
+		return err == nil, err
 	}
 	if missing {
 		return false, nil
@@ -75,10 +79,10 @@ func completeMetaWrite(dir string, killed bool) (completed bool, err error) {
 }
 
 // writeChecksum replaces a checksum file. A full disk is a likely reason why the server did not, so there it
-// overwrites the old checksum, which has the same length and needs no new block.
+// overwrites the old checksum, which has the same length and needs no new block unless the disk copies on write.
 func writeChecksum(path string, checksum []byte) error {
 	err := privatefile.Write(path, checksum)
-	if !errors.Is(err, syscall.ENOSPC) {
+	if !privatefile.DiskFull(err) {
 		return err
 	}
 	f, openErr := os.OpenFile(path, os.O_WRONLY|os.O_SYNC, 0)

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 	"time"
 
@@ -56,4 +57,26 @@ func TestStart_KilledBetweenAConfigurationAndItsChecksum(t *testing.T) {
 	markKilled()
 	require.NoError(t, os.Remove(sumFile))
 	assertKept() // during the creation
+}
+
+func TestCompleteMetaWrite_SucceedsAfterAFailedOverwrite(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "KV_b")
+	meta, sumFile := []byte(`{"name":"KV_b"}`), filepath.Join(dir, "meta.sum")
+	require.NoError(t, os.Mkdir(dir, 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "meta.inf"), meta, 0o600))
+	require.NoError(t, os.WriteFile(sumFile, metaChecksum("KV_b", nil), 0o600))
+	require.NoError(t, os.Chtimes(sumFile, time.Time{}, time.Now().Add(-time.Hour)))
+
+	_, err := completeMetaWrite(dir, true, func(path string, _ []byte) error {
+		require.NoError(t, os.Chtimes(path, time.Time{}, time.Now()))
+		return syscall.ENOSPC
+	})
+	require.ErrorIs(t, err, syscall.ENOSPC)
+
+	completed, err := completeMetaWrite(dir, true, writeChecksum)
+	require.NoError(t, err)
+	assert.True(t, completed)
+	stored, err := os.ReadFile(sumFile)
+	require.NoError(t, err)
+	assert.Equal(t, metaChecksum("KV_b", meta), stored)
 }

@@ -106,6 +106,8 @@ type reserve struct {
 
 	// resizing is held while the file is measured and changed.
 	resizing sync.Mutex
+	// reallocated is protected by resizing; see reallocateOnBtrfs.
+	reallocated bool
 
 	mu   sync.Mutex
 	disk Disk // protected by mu
@@ -204,6 +206,12 @@ func (r *reserve) fit() (Disk, error) {
 	if err != nil {
 		return Disk{}, err
 	}
+	if !r.reallocated && !disk.Full() {
+		r.reallocated = true
+		if err := r.reallocateOnBtrfs(held); err != nil {
+			return disk, fmt.Errorf("reserve disk space: %w", err)
+		}
+	}
 	disk.Held = max(disk.Held, min(held, disk.Reserve/2))
 	change, atEnd := disk.Held-held, disk.Held == disk.Reserve/2 || disk.Held == disk.Reserve
 	if step := disk.Reserve / reserveSteps / 4; change == 0 || !atEnd && change < step && change > -step {
@@ -225,6 +233,9 @@ func (r *reserve) resize(from, to int64) error {
 	f, err := os.OpenFile(r.path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return err
+	}
+	if isBtrfs(r.dir) {
+		return errors.Join(resizeOnBtrfs(f, from, to), f.Close())
 	}
 	if to < from {
 		return errors.Join(f.Truncate(to), f.Close())

@@ -91,7 +91,6 @@ func (d *DataDir) open(roles []Role) error {
 		}
 		if role == RoleNATS { // on a disk that is full a start needs the reserve
 			reserve := newReserve(d.path, slog.New(slog.DiscardHandler))
-			reserve.reallocated = true // once per start is enough, and the server does it
 			reserve.keep()
 			reserve.makeRoom(forStart)
 		}

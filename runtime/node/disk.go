@@ -19,7 +19,7 @@ import (
 //
 // A program that keeps writing takes whatever is released. So the second half of the reserve is released only when the
 // node needs it; see makeRoom. And each stream has some space of its own in advance, behind the end of the file that
-// it appends to: its next writes need nothing of the disk.
+// it appends to: its next writes need no free space, except on Btrfs.
 
 const (
 	// storeLimit is JetStream's own, in bytes, more than any disk has.
@@ -106,8 +106,6 @@ type reserve struct {
 
 	// resizing is held while the file is measured and changed.
 	resizing sync.Mutex
-	// reallocated is protected by resizing; see reallocateOnBtrfs.
-	reallocated bool
 
 	mu   sync.Mutex
 	disk Disk // protected by mu
@@ -206,10 +204,13 @@ func (r *reserve) fit() (Disk, error) {
 	if err != nil {
 		return Disk{}, err
 	}
-	if !r.reallocated && !disk.Full() {
-		r.reallocated = true
-		if err := r.reallocateOnBtrfs(held); err != nil {
-			return disk, fmt.Errorf("reserve disk space: %w", err)
+	if held > 0 && hasLargeExtents(r.path) {
+		if err := r.resize(held, 0); err != nil {
+			disk.Held = held
+			return disk, fmt.Errorf("replace the reserve: %w", err)
+		}
+		if disk, held, _, err = r.measure(); err != nil {
+			return Disk{}, err
 		}
 	}
 	disk.Held = max(disk.Held, min(held, disk.Reserve/2))

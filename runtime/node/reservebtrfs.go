@@ -10,6 +10,8 @@ import (
 const (
 	// btrfsExtent is the size, in bytes, of the reserve's extents. Btrfs frees an extent only as a whole.
 	btrfsExtent = 256 << 10
+	// smallExtentsAttribute is an extended attribute of a reserve that was allocated in extents of btrfsExtent.
+	smallExtentsAttribute = "user.spinifex.small-extents"
 	// BTRFS_IOC_START_SYNC and BTRFS_IOC_WAIT_SYNC of linux/btrfs.h.
 	btrfsStartSync = 0x80089418
 	btrfsWaitSync  = 0x40089416
@@ -20,34 +22,54 @@ func isBtrfs(dir string) bool {
 	return unix.Statfs(dir, &stat) == nil && uint32(stat.Type) == unix.BTRFS_SUPER_MAGIC
 }
 
-// resizeOnBtrfs resizes the reserve so that a part of it can be released, and is then reported as free.
-func resizeOnBtrfs(f *os.File, from, to int64) error {
-	fd := int(f.Fd())
-	if to < from {
-		if err := f.Truncate(to); err != nil {
-			return err
-		}
-		// The space is free only after a commit. Unlike syncfs, this one does not wait for other programs' data.
-		if err := unix.IoctlSetInt(fd, btrfsStartSync, 0); err != nil {
-			return err
-		}
-		return unix.IoctlSetInt(fd, btrfsWaitSync, 0)
+// hasLargeExtents reports whether 0.3 allocated the reserve on Btrfs, so that no part of it can be released.
+func hasLargeExtents(path string) bool {
+	if !isBtrfs(path) {
+		return false
 	}
-	for offset := from; offset < to; offset += btrfsExtent {
-		if err := unix.Fallocate(fd, 0, offset, min(btrfsExtent, to-offset)); err != nil {
-			return errors.Join(err, f.Truncate(from))
-		}
-	}
-	return nil
+	_, err := unix.Getxattr(path, smallExtentsAttribute, nil)
+	return errors.Is(err, unix.ENODATA)
 }
 
-// reallocateOnBtrfs replaces the extents of an existing reserve, because 0.3 allocated them as large as possible.
-func (r *reserve) reallocateOnBtrfs(held int64) error {
-	if held == 0 || !isBtrfs(r.dir) {
-		return nil
+// resizeOnBtrfs resizes the reserve so that a part of it can be released, and is then reported as free.
+func resizeOnBtrfs(f *os.File, from, to int64) error {
+	if to < from {
+		return truncateAndCommit(f, to-to%btrfsExtent)
 	}
-	if err := r.resize(held, 0); err != nil {
+	fd := int(f.Fd())
+	if from == 0 {
+		if err := unix.Setxattr(f.Name(), smallExtentsAttribute, nil, 0); err != nil {
+			return err
+		}
+	}
+	// A quota, which statfs does not show, rejects one large allocation at once. Small ones would use it up first.
+	if err := unix.Fallocate(fd, 0, from, to-from); err != nil {
+		return errors.Join(err, f.Truncate(from))
+	}
+	if err := truncateAndCommit(f, from); err != nil {
 		return err
 	}
-	return r.resize(0, held)
+	for start := from; start < to; {
+		end := min(start-start%btrfsExtent+btrfsExtent, to)
+		if err := unix.Fallocate(fd, 0, start, end-start); err != nil {
+			return errors.Join(err, truncateAndCommit(f, from))
+		}
+		start = end
+	}
+	return commitBtrfs(f)
+}
+
+func truncateAndCommit(f *os.File, size int64) error {
+	if err := f.Truncate(size); err != nil {
+		return err
+	}
+	return commitBtrfs(f)
+}
+
+// commitBtrfs updates the free space that statfs reports. Unlike syncfs, it does not wait for other programs' data.
+func commitBtrfs(f *os.File) error {
+	if err := unix.IoctlSetInt(int(f.Fd()), btrfsStartSync, 0); err != nil {
+		return err
+	}
+	return unix.IoctlSetInt(int(f.Fd()), btrfsWaitSync, 0)
 }

@@ -21,14 +21,9 @@ import (
 func TestFullBtrfs(t *testing.T) {
 	testkit.RequireFull(t)
 	disk := mountDisk(t, 600<<20, "mkfs.btrfs", "-q", "-f")
-	dir := filepath.Join(disk, "data")
-	// 0.3 allocated its reserve as one extent, of which Btrfs frees no part.
-	require.NoError(t, os.MkdirAll(filepath.Join(dir, "nats"), 0o700))
-	reserve := testkit.Must(os.Create(filepath.Join(dir, "nats", "reserve")))(t)
-	require.NoError(t, unix.Fallocate(int(reserve.Fd()), 0, 0, 60<<20))
-	require.NoError(t, reserve.Close())
-
-	n := cloud.Start(t, cloud.Options{Binary: binary, Dir: dir})
+	// Released space is free only after a commit, and none may come by itself.
+	require.NoError(t, unix.Mount("", disk, "", unix.MS_REMOUNT, "commit=300"))
+	n := cloud.Start(t, cloud.Options{Binary: binary, Dir: filepath.Join(disk, "data")})
 	objects := s3.New(n.Session(), &aws.Config{S3ForcePathStyle: new(true), MaxRetries: new(0)})
 	w := newWorld(t, n)
 	for range 24 {
@@ -47,12 +42,21 @@ func TestFullBtrfs(t *testing.T) {
 		}
 	}
 
+	allocateReserveAsOneExtent(t, n)
 	free := []func(){fill(t, disk)}
 	n.Start()
 	n.WaitReady()
 	requireObjects(t, objects, acknowledged)
 	assert.Equal(t, "InsufficientCapacity", w.add(0))
 	deleteOne()
+
+	free = append(free, fill(t, disk))
+	testkit.Eventually(t, 20*time.Second, func() (bool, string) {
+		var stat unix.Statfs_t
+		require.NoError(t, unix.Statfs(disk, &stat))
+		available := int64(stat.Bavail) * stat.Bsize
+		return available > 4<<20, fmt.Sprintf("the node's release has left %d bytes free", available)
+	})
 
 	free = append(free, exhaust(t, n, disk))
 	since := time.Now()
@@ -71,4 +75,15 @@ func TestFullBtrfs(t *testing.T) {
 	testkit.Eventually(t, time.Minute, func() (bool, string) { code := w.add(0); return code == "", code })
 	requireObjects(t, objects, acknowledged)
 	w.whole()
+}
+
+// allocateReserveAsOneExtent replaces a stopped node's reserve with one like 0.3's, of which Btrfs frees no part.
+func allocateReserveAsOneExtent(t *testing.T, n *cloud.Node) {
+	t.Helper()
+	path := filepath.Join(n.Dir, "nats", "reserve")
+	size := testkit.Must(os.Stat(path))(t).Size()
+	require.NoError(t, os.Remove(path))
+	reserve := testkit.Must(os.Create(path))(t)
+	require.NoError(t, unix.Fallocate(int(reserve.Fd()), 0, 0, size))
+	require.NoError(t, reserve.Close())
 }

@@ -1,6 +1,9 @@
 package testkit
 
 import (
+	"errors"
+	"fmt"
+	"io/fs"
 	"os"
 	"runtime"
 	"testing"
@@ -115,6 +118,19 @@ func DropPooledTimers() {
 func StopServer(srv *server.Server) {
 	srv.Shutdown()
 	srv.WaitForShutdown()
+}
+
+// CopyStore copies a server's files into a new or empty directory. It starts again if a file disappears, because a
+// server removes purged messages and deleted streams in the background, even after StopServer.
+func CopyStore(t testing.TB, to, from string) {
+	t.Helper()
+	var err error
+	Eventually(t, startTimeout, func() (bool, string) {
+		require.NoError(t, os.RemoveAll(to))
+		err = os.CopyFS(to, os.DirFS(from))
+		return !errors.Is(err, fs.ErrNotExist), fmt.Sprint(err)
+	})
+	require.NoError(t, err)
 }
 
 // Connect connects to a server within the process and closes the connection at the end of the

@@ -3,7 +3,6 @@ package node
 import (
 	"fmt"
 	"log/slog"
-	"os"
 	"testing"
 	"time"
 
@@ -44,7 +43,7 @@ func TestOpenReplayed_AppliesTheRaftLog(t *testing.T) {
 	dir := follower.StoreDir()
 	testkit.StopServer(follower)
 	data := open(t, t.TempDir(), RoleNATS)
-	require.NoError(t, os.CopyFS(data.Path("nats", "cluster", "jetstream"), os.DirFS(dir)))
+	testkit.CopyStore(t, data.Path("nats", "cluster", "jetstream"), dir)
 	lastSequence := func(store *NATSServer) uint64 {
 		defer store.Stop()
 		details, err := streamDetails(store.running())

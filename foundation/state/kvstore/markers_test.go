@@ -3,7 +3,6 @@ package kvstore_test
 import (
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -112,7 +111,7 @@ func TestADeletedKeyStaysDeletedAfterACrash(t *testing.T) {
 		time.Sleep(2 * natskv.MarkerLife)
 		put("last") // the server's index is now outdated, so it recovers from the messages
 		crashed := t.TempDir()
-		require.NoError(t, os.CopyFS(filepath.Join(crashed, server.JetStreamStoreDir), os.DirFS(srv.StoreDir())))
+		testkit.CopyStore(t, filepath.Join(crashed, server.JetStreamStoreDir), srv.StoreDir())
 
 		srv = testkit.StartTestServer(t, &server.Options{DontListen: true, JetStream: true, StoreDir: crashed})
 		b = kvstore.Open(testkit.NewJetStream(t, testkit.Connect(t, srv)), "things")

@@ -3,7 +3,6 @@ package kvstore_test
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -42,7 +41,7 @@ func retire(t *testing.T, b *kvstore.Bucket) (markers int) {
 func afterCrash(t *testing.T, srv *server.Server) jetstream.JetStream {
 	t.Helper()
 	dir := t.TempDir()
-	require.NoError(t, os.CopyFS(filepath.Join(dir, server.JetStreamStoreDir), os.DirFS(srv.StoreDir())))
+	testkit.CopyStore(t, filepath.Join(dir, server.JetStreamStoreDir), srv.StoreDir())
 	srv = testkit.StartTestServer(t, &server.Options{DontListen: true, JetStream: true, StoreDir: dir})
 	return testkit.NewJetStream(t, testkit.Connect(t, srv))
 }

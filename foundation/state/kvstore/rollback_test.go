@@ -1,10 +1,7 @@
 package kvstore_test
 
 import (
-	"fmt"
 	"net"
-	"os"
-	"path/filepath"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -53,7 +50,7 @@ func TestRecordsAreAcceptedAfterARebuildOfTheLocks(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, put(records, "kept"))
 	testkit.StopServer(at.srv.Load())
-	require.NoError(t, os.CopyFS(older, os.DirFS(dir)))
+	testkit.CopyStore(t, older, dir)
 	restart(dir)
 	for range 3 {
 		_, err = locks.CompareAndSwap(t.Context(), "lock", []byte("v"), 0)
@@ -87,12 +84,7 @@ func TestRecordsAreAcceptedAfterARebuildOfTheLocks(t *testing.T) {
 
 	// The next time takes another rebuild.
 	testkit.StopServer(at.srv.Load())
-	testkit.Eventually(t, 10*time.Second, func() (bool, string) { // the server removes a deleted stream behind its back
-		removed, err := filepath.Glob(filepath.Join(older, "jetstream", "*", "streams", ".*"))
-		require.NoError(t, err)
-		return len(removed) == 0, fmt.Sprint(removed)
-	})
-	require.NoError(t, os.CopyFS(again, os.DirFS(older)))
+	testkit.CopyStore(t, again, older)
 	restart(older)
 	require.NoError(t, put(records, "lost"))
 	restart(again)

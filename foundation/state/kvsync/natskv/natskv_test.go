@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -646,7 +645,7 @@ func TestStoreRolledBackToAnOlderCopy(t *testing.T) {
 	rev, err := s.Put(t.Context(), "k", []byte("v"))
 	require.NoError(t, err, "a restart alone is no harm")
 	testkit.StopServer(at.srv.Load())
-	require.NoError(t, os.CopyFS(older, os.DirFS(dir)))
+	testkit.CopyStore(t, older, dir)
 	restart(dir)
 	_, err = s.Put(t.Context(), "k", []byte("later"))
 	require.NoError(t, err)

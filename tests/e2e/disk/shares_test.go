@@ -145,6 +145,9 @@ func TestFloodsSpareOtherAccounts(t *testing.T) {
 	cursor := filepath.Join(t.TempDir(), "cursor")
 	require.Zero(t, n.Spinifex("audit", "--cursor-file", cursor).Status)
 
+	// The first send elects an owner for the queue's log. Large sends that overlap with that may need a retry.
+	require.NoError(t, busy.send(100))
+
 	writeUntilRejected(t, busy.upload, 1<<20)
 	writeUntilRejected(t, busy.upload, 8<<20)
 	quiet.writeSmall(t)

@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"os"
+	"path/filepath"
 
 	"golang.org/x/sys/unix"
 )
@@ -42,11 +43,10 @@ func resizeOnBtrfs(f *os.File, from, to int64) error {
 			return err
 		}
 	}
-	// A quota, which statfs does not show, rejects one large allocation at once. Small ones would use it up first.
-	if err := unix.Fallocate(fd, 0, from, to-from); err != nil {
-		return errors.Join(err, f.Truncate(from))
+	if err := tryAllocation(filepath.Dir(f.Name()), to-from); err != nil {
+		return err
 	}
-	if err := truncateAndCommit(f, from); err != nil {
+	if err := commitBtrfs(f); err != nil {
 		return err
 	}
 	for start := from; start < to; {
@@ -57,6 +57,16 @@ func resizeOnBtrfs(f *os.File, from, to int64) error {
 		start = end
 	}
 	return commitBtrfs(f)
+}
+
+// tryAllocation allocates size bytes in an unnamed file, and frees them. A quota, which statfs does not show, rejects
+// one large allocation at once, whereas small ones would use it up first.
+func tryAllocation(dir string, size int64) error {
+	fd, err := unix.Open(dir, unix.O_TMPFILE|unix.O_RDWR|unix.O_CLOEXEC, 0o600)
+	if err != nil {
+		return err
+	}
+	return errors.Join(unix.Fallocate(fd, 0, 0, size), unix.Close(fd))
 }
 
 func truncateAndCommit(f *os.File, size int64) error {

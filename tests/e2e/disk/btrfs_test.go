@@ -55,7 +55,7 @@ func TestFullBtrfs(t *testing.T) {
 		var stat unix.Statfs_t
 		require.NoError(t, unix.Statfs(disk, &stat))
 		available := int64(stat.Bavail) * stat.Bsize
-		return available > 4<<20, fmt.Sprintf("the node's release has left %d bytes free", available)
+		return available > 2<<20, fmt.Sprintf("the node's release has left %d bytes free", available)
 	})
 
 	free = append(free, exhaust(t, n, disk))

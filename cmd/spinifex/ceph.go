@@ -76,10 +76,12 @@ func (a *app) changeCeph(
 		return fmt.Errorf("--timeout = %s: expected a positive duration", timeout)
 	}
 	return a.withCloud(ctx, func(cfg *config.Config, conn *messaging.Conn) error {
-		timeoutErr := fmt.Errorf("timed out after %v; the daemons continue: see spinifex ceph status", timeout)
-		ctx, cancel := context.WithTimeoutCause(ctx, timeout, timeoutErr)
-		defer cancel()
-		status, err := change(ctx, cephadmin.NewCephAdmin(cfg, conn))
+		var status cephadmin.CephStatus
+		const advice = "the daemons continue: see spinifex ceph status"
+		err := runWithin(ctx, timeout, advice, func(ctx context.Context) (err error) {
+			status, err = change(ctx, cephadmin.NewCephAdmin(cfg, conn))
+			return err
+		})
 		if err != nil {
 			return failed(err)
 		}

@@ -213,10 +213,10 @@ name with a new token.`,
 				return fmt.Errorf("--timeout = %s: expected a positive duration", timeout)
 			}
 			return a.withCloud(cmd.Context(), func(cfg *config.Config, conn *messaging.Conn) error {
-				timeoutErr := fmt.Errorf("timed out after %v; run the command again to continue", timeout)
-				ctx, cancel := context.WithTimeoutCause(cmd.Context(), timeout, timeoutErr)
-				defer cancel()
-				err := operator.Leave(ctx, cfg, conn, args[0], a.say)
+				const advice = "run the command again to continue"
+				err := runWithin(cmd.Context(), timeout, advice, func(ctx context.Context) error {
+					return operator.Leave(ctx, cfg, conn, args[0], a.say)
+				})
 				if err != nil {
 					return failed(err)
 				}

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"path"
@@ -132,17 +131,14 @@ func (a *app) addImage(ctx context.Context, f *imageFlags) error {
 			}
 			a.about("account=" + f.Account)
 		}
-		ctx, cancel := context.WithTimeout(ctx, f.timeout)
-		defer cancel()
-		image, err := operator.AddImage(ctx, cfg, conn, f.ImageRequest)
-		if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			err = fmt.Errorf("timed out after %s (--timeout): %w", f.timeout, err)
-		}
-		if err != nil {
-			return failed(err)
-		}
-		a.about(image.ID, image.Digest)
-		return a.print(image, func(w io.Writer) { fmt.Fprintln(w, image.ID) })
+		return runWithin(ctx, f.timeout, "raise --timeout to wait longer", func(ctx context.Context) error {
+			image, err := operator.AddImage(ctx, cfg, conn, f.ImageRequest)
+			if err != nil {
+				return failed(err)
+			}
+			a.about(image.ID, image.Digest)
+			return a.print(image, func(w io.Writer) { fmt.Fprintln(w, image.ID) })
+		})
 	})
 }
 

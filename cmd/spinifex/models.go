@@ -34,10 +34,11 @@ func newModels(a *app) *cobra.Command {
 func (a *app) withModels(
 	cmd *cobra.Command, timeout time.Duration, weights bool, do func(context.Context, operator.Models) error,
 ) error {
-	ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
-	defer cancel()
-	return a.withCloud(ctx, func(cfg *config.Config, conn *messaging.Conn) error {
-		return failed(operator.WithModels(ctx, cfg, conn, weights, func(m operator.Models) error { return do(ctx, m) }))
+	return runWithin(cmd.Context(), timeout, "", func(ctx context.Context) error {
+		return a.withCloud(ctx, func(cfg *config.Config, conn *messaging.Conn) error {
+			withContext := func(m operator.Models) error { return do(ctx, m) }
+			return failed(operator.WithModels(ctx, cfg, conn, weights, withContext))
+		})
 	})
 }
 

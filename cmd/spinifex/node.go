@@ -61,10 +61,11 @@ in progress finish. A node that is down starts drained when it returns.`,
 				if leasesSuffice && !cmd.Flags().Changed("timeout") {
 					timeout = 2 * time.Minute
 				}
-				timeoutErr := fmt.Errorf("timed out after %v", timeout)
-				ctx, cancel := context.WithTimeoutCause(cmd.Context(), timeout, timeoutErr)
-				defer cancel()
-				result, err := operator.NewNodeAdmin(conn).DrainWorkloads(ctx, cfg, opts)
+				var result operator.DrainResult
+				err := runWithin(cmd.Context(), timeout, "", func(ctx context.Context) (err error) {
+					result, err = operator.NewNodeAdmin(conn).DrainWorkloads(ctx, cfg, opts)
+					return err
+				})
 				if leasesSuffice && errors.Is(err, operator.ErrStillMoving) && cmd.Context().Err() == nil {
 					a.say(err.Error())
 					err = nil

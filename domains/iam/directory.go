@@ -52,6 +52,7 @@ type Directory struct {
 	// Everything below is protected by mu.
 	view    *view
 	applied uint64        // the last revision that is in view
+	gaps    uint64        // how often the view may have skipped writes, as described at kvstore.Trail
 	moved   chan struct{} // closed when applied grows
 	seen    time.Time     // when everything that the leader had was in view
 	uses    map[string]usedRecord
@@ -155,6 +156,9 @@ func (f *following) step(c kvstore.Change) {
 		f.d.view, f.next, f.ready = f.next, nil, true
 	case !c.Reserved:
 		f.d.apply(f.d.view, c.Entry)
+	}
+	if c.Ready || c.Rev > f.d.applied+1 {
+		f.d.gaps++
 	}
 	f.d.advance(f.last)
 }
@@ -278,29 +282,46 @@ func (d *Directory) catchUp(ctx context.Context) error {
 	if d.Ready() != nil {
 		latest = d.sequenceAfterOutage
 	}
-	want, err := latest(ctx)
-	if err != nil {
-		return err
+	for {
+		d.mu.RLock()
+		gaps := d.gaps
+		d.mu.RUnlock()
+		want, err := latest(ctx)
+		if err != nil {
+			return err
+		}
+		if _, err := currentEdition(ctx, d.gate); err != nil {
+			return err
+		}
+		if complete, err := d.awaitView(ctx, want, gaps, asked); complete || err != nil {
+			return err
+		}
+		latest = d.bucket.Sequence
 	}
-	if _, err := currentEdition(ctx, d.gate); err != nil {
-		return err
-	}
+}
+
+// awaitView waits until the view has reached a sequence, and reports whether it is complete. After a new gap it may
+// not be, because what replaced a skipped write can come after that sequence.
+func (d *Directory) awaitView(ctx context.Context, want, gaps uint64, asked time.Time) (bool, error) {
 	for {
 		d.mu.Lock()
 		if d.view != nil && d.applied >= want {
-			d.edition = knownEdition(d.gate) // read under the lock, so that a slower call cannot switch back
-			if asked.After(d.seen) {
-				d.seen = asked
+			complete := d.gaps == gaps
+			if complete {
+				d.edition = knownEdition(d.gate) // read under the lock, so that a slower call cannot switch back
+				if asked.After(d.seen) {
+					d.seen = asked
+				}
 			}
 			d.mu.Unlock()
-			return nil
+			return complete, nil
 		}
 		moved := d.moved
 		d.mu.Unlock()
 		select {
 		case <-moved:
 		case <-ctx.Done():
-			return context.Cause(ctx)
+			return false, context.Cause(ctx)
 		}
 	}
 }

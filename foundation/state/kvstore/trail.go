@@ -34,6 +34,9 @@ type Trail struct {
 	applied uint64 // the highest sequence that step has returned from
 	ready   bool   // step has had everything of the trail's beginning
 	moved   chan struct{}
+	// gaps counts the times that the watch skipped sequences. The server skips a write that was overwritten before its
+	// turn, so the copy is stale for that key until the newer write arrives, which closes the gap.
+	gaps, closedGaps uint64
 }
 
 // NewTrail returns a trail of a bucket. step is called for each entry in revision order, including reserved keys
@@ -79,6 +82,9 @@ func (t *Trail) follow(ctx context.Context) error {
 		}
 		t.set(func() {
 			t.ready = t.ready || c.Ready
+			if c.Rev > t.applied+1 {
+				t.gaps++
+			}
 			t.applied = max(t.applied, c.Rev)
 		})
 	}
@@ -117,12 +123,23 @@ func (t *Trail) set(change func()) {
 }
 
 // Reached waits until the trail has delivered the initial entries and reached revision rev, which may be 0. It does no
-// I/O. It returns kvsync.ErrUnavailable if that takes more than 5 s.
+// I/O unless the trail may have skipped a write up to rev. It returns kvsync.ErrUnavailable after 5 s.
 func (t *Trail) Reached(ctx context.Context, rev uint64) error {
-	if done, _ := t.reached(rev); done {
-		return nil
+	if done, _ := t.reached(rev); !done {
+		waiting, cancel := context.WithTimeoutCause(ctx, trailWait, errNoTrail)
+		defer cancel()
+		if err := t.waitFor(waiting, rev); err != nil {
+			return err
+		}
+		ctx = waiting
 	}
-	return t.await(ctx, func(context.Context) (uint64, error) { return rev, nil })
+	t.mu.Lock()
+	skipped := t.gaps > t.closedGaps
+	t.mu.Unlock()
+	if rev > 0 && skipped {
+		return t.CaughtUp(ctx)
+	}
+	return nil
 }
 
 // CaughtUp waits until the trail has reached the last write known to the stream's leader. It returns
@@ -137,14 +154,42 @@ func (t *Trail) Complete(ctx context.Context) error {
 	return t.await(ctx, t.bucket.Barrier)
 }
 
-// await waits until the trail has come to a sequence.
+// await waits until the copy includes every write up to the stream's last sequence. Only a sequence that was requested
+// after a gap is certain to cover the writes that close it, so a new gap needs another request.
 func (t *Trail) await(ctx context.Context, sequence func(context.Context) (uint64, error)) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, trailWait, errNoTrail)
 	defer cancel()
-	last, err := sequence(ctx)
-	if err != nil {
-		return err
+	for {
+		t.mu.Lock()
+		gaps := t.gaps
+		t.mu.Unlock()
+		last, err := sequence(ctx)
+		if err != nil {
+			return err
+		}
+		if err := t.waitFor(ctx, last); err != nil {
+			return err
+		}
+		if t.closeGaps(gaps) {
+			return nil
+		}
+		sequence = t.bucket.Sequence // barriers overwrite each other, so repeating them would cause more gaps
 	}
+}
+
+// closeGaps marks all gaps as closed and returns true, unless there are more of them than the caller has seen.
+func (t *Trail) closeGaps(seen uint64) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.gaps != seen {
+		return false
+	}
+	t.closedGaps = seen
+	return true
+}
+
+// waitFor waits until the trail has reached a sequence.
+func (t *Trail) waitFor(ctx context.Context, last uint64) error {
 	for {
 		done, moved := t.reached(last)
 		if done {

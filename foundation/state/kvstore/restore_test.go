@@ -61,16 +61,23 @@ func TestRestoreArchive_SlowSource(t *testing.T) {
 
 func TestRestoreArchive_FailureLeavesNoStream(t *testing.T) {
 	snapshot, archive := archiveOfRecords(t)
-	_, _, js := testkit.StartTestJetStream(t)
 	half, broken := archive[:len(archive)/2], errors.New("broken")
-	err := RestoreArchive(t.Context(), js, snapshot, 1, io.MultiReader(bytes.NewReader(half), iotest.ErrReader(broken)))
-	require.ErrorIs(t, err, broken)
-	require.Error(t, RestoreArchive(t.Context(), js, snapshot, 1, bytes.NewReader(half)))
-	assert.Empty(t, testkit.Must(StreamNames(t.Context(), js))(t))
+	// Each case has its own server. NATS removes a deleted stream's files in the background, and keeps them if a stream
+	// of the same name is deleted again meanwhile.
+	for _, sourceFails := range []bool{true, false} {
+		_, _, js := testkit.StartTestJetStream(t)
+		if sourceFails {
+			source := io.MultiReader(bytes.NewReader(half), iotest.ErrReader(broken))
+			require.ErrorIs(t, RestoreArchive(t.Context(), js, snapshot, 1, source), broken)
+		} else {
+			require.Error(t, RestoreArchive(t.Context(), js, snapshot, 1, bytes.NewReader(half)))
+		}
+		assert.Empty(t, testkit.Must(StreamNames(t.Context(), js))(t))
 
-	require.NoError(t, RestoreArchive(t.Context(), js, snapshot, 1, bytes.NewReader(archive)))
-	require.Error(t, RestoreArchive(t.Context(), js, snapshot, 1, bytes.NewReader(archive)))
-	requireRestored(t, js)
+		require.NoError(t, RestoreArchive(t.Context(), js, snapshot, 1, bytes.NewReader(archive)))
+		require.Error(t, RestoreArchive(t.Context(), js, snapshot, 1, bytes.NewReader(archive)))
+		requireRestored(t, js)
+	}
 }
 
 // pausingServer delays one chunk of a restore on its way to the server.

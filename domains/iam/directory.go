@@ -42,6 +42,7 @@ type Directory struct {
 	cache  *policy.Cache
 	// replicated is set once the bucket is known to have more than one replica.
 	replicated atomic.Bool
+	gaps       kvstore.Gaps
 
 	gate        FormatGate
 	compat      *compat.Gate
@@ -52,7 +53,6 @@ type Directory struct {
 	// Everything below is protected by mu.
 	view    *view
 	applied uint64        // the last revision that is in view
-	gaps    uint64        // how often the view may have skipped writes, as described at kvstore.Trail
 	moved   chan struct{} // closed when applied grows
 	seen    time.Time     // when everything that the leader had was in view
 	uses    map[string]usedRecord
@@ -157,8 +157,10 @@ func (f *following) step(c kvstore.Change) {
 	case !c.Reserved:
 		f.d.apply(f.d.view, c.Entry)
 	}
-	if c.Ready || c.Rev > f.d.applied+1 {
-		f.d.gaps++
+	if c.Ready {
+		f.d.gaps.Add(1) // a new view may have skipped any write
+	} else if c.Rev > f.d.applied+1 {
+		f.d.gaps.Add(f.d.applied + 1)
 	}
 	f.d.advance(f.last)
 }
@@ -282,46 +284,38 @@ func (d *Directory) catchUp(ctx context.Context) error {
 	if d.Ready() != nil {
 		latest = d.sequenceAfterOutage
 	}
-	for {
-		d.mu.RLock()
-		gaps := d.gaps
-		d.mu.RUnlock()
+	query := func(ctx context.Context) (uint64, error) {
 		want, err := latest(ctx)
-		if err != nil {
-			return err
+		if err == nil {
+			_, err = currentEdition(ctx, d.gate)
 		}
-		if _, err := currentEdition(ctx, d.gate); err != nil {
-			return err
-		}
-		if complete, err := d.awaitView(ctx, want, gaps, asked); complete || err != nil {
-			return err
-		}
-		latest = d.bucket.Sequence
+		return want, err
 	}
+	if err := d.gaps.Await(ctx, d.bucket, query, d.awaitView); err != nil {
+		return err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.edition = knownEdition(d.gate) // read under the lock, so that a slower call cannot switch back
+	if asked.After(d.seen) {
+		d.seen = asked
+	}
+	return nil
 }
 
-// awaitView waits until the view has reached a sequence, and reports whether it is complete. After a new gap it may
-// not be, because what replaced a skipped write can come after that sequence.
-func (d *Directory) awaitView(ctx context.Context, want, gaps uint64, asked time.Time) (bool, error) {
+// awaitView waits until the view has passed a sequence.
+func (d *Directory) awaitView(ctx context.Context, want uint64) error {
 	for {
-		d.mu.Lock()
-		if d.view != nil && d.applied >= want {
-			complete := d.gaps == gaps
-			if complete {
-				d.edition = knownEdition(d.gate) // read under the lock, so that a slower call cannot switch back
-				if asked.After(d.seen) {
-					d.seen = asked
-				}
-			}
-			d.mu.Unlock()
-			return complete, nil
+		d.mu.RLock()
+		done, moved := d.view != nil && d.applied >= want, d.moved
+		d.mu.RUnlock()
+		if done {
+			return nil
 		}
-		moved := d.moved
-		d.mu.Unlock()
 		select {
 		case <-moved:
 		case <-ctx.Done():
-			return false, context.Cause(ctx)
+			return context.Cause(ctx)
 		}
 	}
 }

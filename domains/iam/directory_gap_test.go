@@ -11,7 +11,7 @@ import (
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
-func TestDirectory_WaitsForWhatReplacedASkippedWrite(t *testing.T) {
+func TestDirectory_SkippedWrite(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		_, _, js := testkit.StartTestJetStream(t)
 		bucket := kvstore.Open(js, Bucket)

@@ -271,6 +271,16 @@ func (b *Bucket) Sequence(ctx context.Context) (uint64, error) {
 	return seq, b.done(o, err)
 }
 
+// batchEnd returns the sequence of the bucket's last entry. Unlike Sequence, it is never in the middle of a batch.
+func (b *Bucket) batchEnd(ctx context.Context) (uint64, error) {
+	o, err := b.open(ctx)
+	if err != nil {
+		return 0, err
+	}
+	seq, err := o.store.BatchEnd(ctx)
+	return seq, b.done(o, err)
+}
+
 // barrierKey is written by Barrier. Nobody reads it.
 const barrierKey = natskv.BarrierKey
 

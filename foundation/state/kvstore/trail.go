@@ -28,15 +28,13 @@ type Trail struct {
 	begin  func()
 	step   func(Change)
 	log    *slog.Logger
+	gaps   Gaps
 
 	mu sync.Mutex
 	// Everything below is protected by mu.
 	applied uint64 // the highest sequence that step has returned from
 	ready   bool   // step has had everything of the trail's beginning
 	moved   chan struct{}
-	// gaps counts the times that the watch skipped sequences. The server skips a write that was overwritten before its
-	// turn, so the copy is stale for that key until the newer write arrives, which closes the gap.
-	gaps, closedGaps uint64
 }
 
 // NewTrail returns a trail of a bucket. step is called for each entry in revision order, including reserved keys
@@ -83,7 +81,7 @@ func (t *Trail) follow(ctx context.Context) error {
 		t.set(func() {
 			t.ready = t.ready || c.Ready
 			if c.Rev > t.applied+1 {
-				t.gaps++
+				t.gaps.Add(t.applied + 1)
 			}
 			t.applied = max(t.applied, c.Rev)
 		})
@@ -122,24 +120,24 @@ func (t *Trail) set(change func()) {
 	t.moved = make(chan struct{})
 }
 
-// Reached waits until the trail has delivered the initial entries and reached revision rev, which may be 0. It does no
-// I/O unless the trail may have skipped a write up to rev. It returns kvsync.ErrUnavailable after 5 s.
+// Passed waits until the trail has delivered the initial entries and passed revision rev, which may be 0. It does no
+// I/O, so the copy can still lack an overwritten write (see [Gaps]). It returns kvsync.ErrUnavailable after 5 s.
+func (t *Trail) Passed(ctx context.Context, rev uint64) error {
+	if done, _ := t.reached(rev); done {
+		return nil
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, trailWait, errNoTrail)
+	defer cancel()
+	return t.waitFor(ctx, rev)
+}
+
+// Reached is like Passed, but the copy then includes every write up to rev or its replacement. For that it calls
+// CaughtUp if the watch has skipped a sequence since the last query.
 func (t *Trail) Reached(ctx context.Context, rev uint64) error {
-	if done, _ := t.reached(rev); !done {
-		waiting, cancel := context.WithTimeoutCause(ctx, trailWait, errNoTrail)
-		defer cancel()
-		if err := t.waitFor(waiting, rev); err != nil {
-			return err
-		}
-		ctx = waiting
+	if err := t.Passed(ctx, rev); err != nil || rev == 0 || !t.gaps.mark().open {
+		return err
 	}
-	t.mu.Lock()
-	skipped := t.gaps > t.closedGaps
-	t.mu.Unlock()
-	if rev > 0 && skipped {
-		return t.CaughtUp(ctx)
-	}
-	return nil
+	return t.CaughtUp(ctx)
 }
 
 // CaughtUp waits until the trail has reached the last write known to the stream's leader. It returns
@@ -154,38 +152,11 @@ func (t *Trail) Complete(ctx context.Context) error {
 	return t.await(ctx, t.bucket.Barrier)
 }
 
-// await waits until the copy includes every write up to the stream's last sequence. Only a sequence that was requested
-// after a gap is certain to cover the writes that close it, so a new gap needs another request.
-func (t *Trail) await(ctx context.Context, sequence func(context.Context) (uint64, error)) error {
+// await waits until the copy includes every write up to the sequence that query returns.
+func (t *Trail) await(ctx context.Context, query func(context.Context) (uint64, error)) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, trailWait, errNoTrail)
 	defer cancel()
-	for {
-		t.mu.Lock()
-		gaps := t.gaps
-		t.mu.Unlock()
-		last, err := sequence(ctx)
-		if err != nil {
-			return err
-		}
-		if err := t.waitFor(ctx, last); err != nil {
-			return err
-		}
-		if t.closeGaps(gaps) {
-			return nil
-		}
-		sequence = t.bucket.Sequence // barriers overwrite each other, so repeating them would cause more gaps
-	}
-}
-
-// closeGaps marks all gaps as closed and returns true, unless there are more of them than the caller has seen.
-func (t *Trail) closeGaps(seen uint64) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.gaps != seen {
-		return false
-	}
-	t.closedGaps = seen
-	return true
+	return t.gaps.Await(ctx, t.bucket, query, t.waitFor)
 }
 
 // waitFor waits until the trail has reached a sequence.

@@ -27,7 +27,7 @@ func pauseWatch(t *testing.T, js jetstream.JetStream, bucket string) (resume fun
 	return func() { testkit.Must(stream.ResumeConsumer(t.Context(), names[0]))(t) }
 }
 
-func TestTrail_WaitsForWhatReplacedASkippedWrite(t *testing.T) {
+func TestTrail_SkippedWrite(t *testing.T) {
 	for name, wait := range map[string]func(ctx context.Context, trail *kvstore.Trail, rev uint64) error{
 		"CaughtUp": func(ctx context.Context, trail *kvstore.Trail, _ uint64) error { return trail.CaughtUp(ctx) },
 		"Complete": func(ctx context.Context, trail *kvstore.Trail, _ uint64) error { return trail.Complete(ctx) },

@@ -53,7 +53,7 @@ func commitCalls(ctx context.Context, r *Records, account string, calls []*call)
 		if fresh {
 			err = r.trail.CaughtUp(ctx)
 		} else {
-			err = r.trail.Reached(ctx, r.landed.Load())
+			err = r.trail.Passed(ctx, r.landed.Load())
 		}
 		if err != nil {
 			return len(calls), err

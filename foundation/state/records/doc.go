@@ -20,6 +20,10 @@
 // account is shown when its mark arrives: nobody sees the half of a change. A record that was only moved
 // (kvstore.Bucket.RetireMarkers) waits for no mark and is no change.
 //
+// One exception lasts until the next mark arrives: a lagging watch can skip a record that the following change is
+// overwriting (see kvstore.Gaps). No change that was decided on such a snapshot is committed, and [Records.Read] shows
+// in full every change that was acknowledged before the call.
+//
 // # Events
 //
 // [Tx.Emit] adds an event to the batch, in a slot of the account's outbox, "<account>.outbox.<number>". The process

@@ -89,7 +89,7 @@ func (r *Records) Read(ctx context.Context, account string) (*Snapshot, error) {
 	return r.Snapshot(account), nil
 }
 
-// Reached waits until the copy has come to a revision, such as that of the caller's own write.
+// Reached waits until the copy includes a revision, such as that of the caller's own write. It may query the store.
 func (r *Records) Reached(ctx context.Context, rev uint64) error { return r.trail.Reached(ctx, rev) }
 
 // ReadAll is Read of all accounts, in the order of their names.

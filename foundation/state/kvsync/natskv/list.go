@@ -150,6 +150,19 @@ func (s *Store) Sequence(ctx context.Context) (uint64, error) {
 	return high, nil
 }
 
+// BatchEnd returns the sequence of the last message in the stream, or 0 if there is none. The leader responds only
+// between atomic batches, whereas Sequence can return a sequence in the middle of one.
+func (s *Store) BatchEnd(ctx context.Context) (uint64, error) {
+	if err := s.ready(ctx, "sequence", ""); err != nil {
+		return 0, err
+	}
+	rev, err := s.newestRev(ctx, ">")
+	if err != nil {
+		return 0, s.opError("sequence", "", err, false)
+	}
+	return rev, nil
+}
+
 // List yields the matching entries in key order, without deleted and reserved keys. A key that exists throughout the
 // call is included; one that is written or deleted during it may be. An error ends the list. Entries are read from the
 // stream's leader, because the server may place a consumer on a lagging replica, and callers rely on a missing key

@@ -139,6 +139,8 @@ type watch struct {
 	ready    bool
 	pending  uint64 // entries that existed at the start
 	readyAt  uint64 // the revision at which the watch is ready, 0 until the leader was asked
+	skipped  bool   // a sequence up to readyAt was skipped since the leader was asked
+	repeats  int    // how often the leader was asked again for that reason
 	consumer uint64 // the last sequence of the consumer that was received
 	taken    uint64 // how many messages were taken in
 	heard    uint64 // how many they were when silent last looked
@@ -312,6 +314,10 @@ func (w *watch) entry(msg *nats.Msg) error {
 		Created: time.Unix(0, int64(place.written)),
 	}
 	e.readHeader(msg.Header)
+	if !w.ready {
+		next := w.ahead.position() + 1
+		w.skipped = w.skipped || next < e.Rev && next <= w.readyAt
+	}
 	if err := w.passed(e.Rev, e.Rev); err != nil {
 		return err
 	}
@@ -344,16 +350,25 @@ func (w *watch) passed(rev, comes uint64) error {
 	return nil
 }
 
+// maxReadyRepeats bounds how often Change.Ready is postponed for skipped sequences. A watch with a filter cannot tell
+// those from the writes of other keys, so in a busy bucket it might never be ready.
+const maxReadyRepeats = 8
+
 // through says, once, that all that existed at the start was sent.
 func (w *watch) through() error {
 	if w.ready {
 		return nil
+	}
+	if w.skipped && w.ahead.position() >= w.readyAt && w.repeats < maxReadyRepeats {
+		w.readyAt = 0 // the write that replaced the skipped one can be later
+		w.repeats++
 	}
 	if w.newest != nil && w.readyAt == 0 {
 		var err error
 		if w.readyAt, err = w.newest(); err != nil {
 			return err
 		}
+		w.skipped = false
 	}
 	if w.ahead.position() < w.readyAt {
 		return nil

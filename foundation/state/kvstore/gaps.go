@@ -1,0 +1,90 @@
+package kvstore
+
+import (
+	"context"
+	"sync"
+)
+
+// Gaps tracks the sequences that the watch of a bucket's copy has skipped. When a watch lags, NATS skips messages that
+// were overwritten before delivery, so the copy is stale for their keys until the newer writes arrive. The zero value
+// is ready, and it is safe for concurrent use.
+type Gaps struct {
+	mu sync.Mutex
+	// Everything below is protected by mu.
+	open    bool    // the writes that replaced skipped ones may not have arrived
+	next    *uint64 // receives the start of the next gap; nil while no reader needs it
+	latest  uint64  // the start of the latest gap
+	rewinds uint64  // how often a gap started before the previous one, because the watch restarted
+}
+
+// gapMark is the state of the gaps before a query.
+type gapMark struct {
+	open    bool
+	next    *uint64
+	rewinds uint64
+}
+
+// Add records a gap that starts at a sequence. Call it before readers can see that the copy has passed the gap.
+func (g *Gaps) Add(from uint64) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.next != nil {
+		*g.next = from
+		g.next = nil
+	}
+	if from < g.latest {
+		g.rewinds++
+	}
+	g.open, g.latest = true, from
+}
+
+// Await waits until the copy of a bucket includes every write up to the sequence that query returns, or a newer write
+// of the same key. reach must wait until the copy has passed a sequence.
+func (g *Gaps) Await(
+	ctx context.Context, b *Bucket,
+	query func(context.Context) (uint64, error), reach func(context.Context, uint64) error,
+) error {
+	for {
+		mark := g.mark()
+		last, err := query(ctx)
+		if err != nil {
+			return err
+		}
+		if mark.open {
+			// The replacement can be in a batch that is being stored, and a copy may apply only whole batches.
+			end, err := b.batchEnd(ctx)
+			if err != nil {
+				return err
+			}
+			last = max(last, end)
+		}
+		if err := reach(ctx, last); err != nil {
+			return err
+		}
+		if g.settle(mark, last) {
+			return nil
+		}
+		query = b.Sequence // barriers overwrite each other, so repeating them would cause more gaps
+	}
+}
+
+func (g *Gaps) mark() gapMark {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.next == nil {
+		g.next = new(uint64)
+	}
+	return gapMark{open: g.open, next: g.next, rewinds: g.rewinds}
+}
+
+// settle reports whether a copy that has passed the sequence last is complete up to it. A query covers the gaps before
+// its mark. Gaps after last must not count, or a busy bucket would starve its readers.
+func (g *Gaps) settle(mark gapMark, last uint64) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.next == mark.next {
+		g.open = false
+		return true
+	}
+	return g.rewinds == mark.rewinds && *mark.next > last
+}

@@ -77,14 +77,16 @@ func memberLength(list []byte) int {
 	return len(list)
 }
 
-// maxOwnEncodings bounds the hashes in an ownEncodings.
+// maxOwnEncodings bounds each set of hashes in an ownEncodings.
 const maxOwnEncodings = 512
 
 // ownEncodings remembers the hashes of records that were recently encoded from their type alone. Such a record has no
 // unknown members, so the next update need not decode it again to look for them.
 type ownEncodings struct {
-	mu     sync.Mutex
-	hashes map[[sha256.Size]byte]struct{} // protected by mu
+	mu sync.Mutex
+	// Everything below is protected by mu. A full set becomes the previous one: dropping it would make the next update
+	// of every busy record decode it.
+	hashes, previous map[[sha256.Size]byte]struct{}
 }
 
 func (o *ownEncodings) add(value []byte) {
@@ -92,7 +94,7 @@ func (o *ownEncodings) add(value []byte) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.hashes == nil || len(o.hashes) >= maxOwnEncodings {
-		o.hashes = map[[sha256.Size]byte]struct{}{}
+		o.hashes, o.previous = map[[sha256.Size]byte]struct{}{}, o.hashes
 	}
 	o.hashes[hash] = struct{}{}
 }
@@ -101,6 +103,7 @@ func (o *ownEncodings) has(value []byte) bool {
 	hash := sha256.Sum256(value)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	_, ok := o.hashes[hash]
-	return ok
+	_, current := o.hashes[hash]
+	_, previous := o.previous[hash]
+	return current || previous
 }

@@ -2,6 +2,7 @@ package kvstore
 
 import (
 	"encoding/json"
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -28,4 +29,14 @@ func FuzzStampCompact(f *testing.F) {
 
 func TestStampCompact_SortsMembers(t *testing.T) {
 	require.Equal(t, `{"a":[1,2],"version":3,"z":"},"}`, string(stampCompact([]byte(`{"z":"},","a":[1,2]}`), 3)))
+}
+
+func TestOwnEncodings_KeepsRecentOnes(t *testing.T) {
+	var own ownEncodings
+	value := func(i int) []byte { return []byte(strconv.Itoa(i)) }
+	for i := range 3 * maxOwnEncodings {
+		own.add(value(i))
+		require.True(t, own.has(value(max(0, i-maxOwnEncodings))), "after %d", i)
+	}
+	require.False(t, own.has(value(0)), "the memory is bounded")
 }

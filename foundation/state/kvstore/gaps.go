@@ -5,10 +5,14 @@ import (
 	"sync"
 )
 
-// Gaps tracks the sequences that the watch of a bucket's copy has skipped. When a watch lags, NATS skips messages that
-// were overwritten before delivery, so the copy is stale for their keys until the newer writes arrive. The zero value
-// is ready, and it is safe for concurrent use.
+// Gaps tracks the sequences that were skipped by the watch that feeds a copy of a bucket. When a watch lags, NATS skips
+// messages that were overwritten before delivery, so the copy is stale for their keys until the newer writes arrive.
+// The zero value is ready, and it is safe for concurrent use.
 type Gaps struct {
+	// WholeBatches is for a copy that applies a batch only at its end. After a gap, Await then also queries the end of
+	// the last batch, for which JetStream needs a meta leader.
+	WholeBatches bool
+
 	mu sync.Mutex
 	// Everything below is protected by mu.
 	open    bool    // the writes that replaced skipped ones may not have arrived
@@ -50,8 +54,7 @@ func (g *Gaps) Await(
 		if err != nil {
 			return err
 		}
-		if mark.open {
-			// The replacement can be in a batch that is being stored, and a copy may apply only whole batches.
+		if mark.open && g.WholeBatches { // the replacement can be in a batch that is being stored
 			end, err := b.batchEnd(ctx)
 			if err != nil {
 				return err

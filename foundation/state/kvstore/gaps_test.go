@@ -15,12 +15,14 @@ func TestGaps_Await(t *testing.T) {
 	// The first query returns a sequence in the middle of a batch.
 	const middle, end = 5, 8
 	for name, c := range map[string]struct {
+		single bool       // the copy applies entries one by one
 		before []uint64   // the gaps before the call
 		during [][]uint64 // the gaps in each round
 		want   []uint64   // the sequence that each round waits for
 	}{
 		"no gap":                 {want: []uint64{middle}},
 		"earlier gap":            {before: []uint64{2}, want: []uint64{end}},
+		"single entries":         {single: true, before: []uint64{2}, want: []uint64{middle}},
 		"gap at the sequence":    {during: [][]uint64{{middle}}, want: []uint64{middle, end}},
 		"gap after the sequence": {during: [][]uint64{{middle + 1}}, want: []uint64{middle}},
 		"gaps in each round":     {during: [][]uint64{{2, 6}, {7}, {end + 1}}, want: []uint64{middle, end, end}},
@@ -34,7 +36,7 @@ func TestGaps_Await(t *testing.T) {
 				for range end {
 					testkit.Must(b.Put(t.Context(), "key", nil))(t)
 				}
-				var gaps kvstore.Gaps
+				gaps := kvstore.Gaps{WholeBatches: !c.single}
 				add := func(starts []uint64) {
 					for _, from := range starts {
 						gaps.Add(first + from)

@@ -44,6 +44,9 @@ func NewTrail(b *Bucket, begin func(), step func(Change), log *slog.Logger) *Tra
 	return &Trail{bucket: b, begin: begin, step: step, log: log.With("bucket", b.Name()), moved: make(chan struct{})}
 }
 
+// AwaitWholeBatches sets [Gaps.WholeBatches]. It must be called before Run.
+func (t *Trail) AwaitWholeBatches() { t.gaps.WholeBatches = true }
+
 // Run follows the bucket until ctx ends, restarting whenever the watch fails. It returns the context's cause.
 func (t *Trail) Run(ctx context.Context) error {
 	for {
@@ -73,16 +76,18 @@ func (t *Trail) follow(ctx context.Context) error {
 	defer settling.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	next := uint64(1)
 	for c := range changes {
+		if c.Rev > next {
+			t.gaps.Add(next) // before step, which can show the entry to readers
+		}
+		next = max(next, c.Rev+1)
 		t.step(c)
 		if c.Ready {
 			settling.Go(func() { t.settle(ctx) })
 		}
 		t.set(func() {
 			t.ready = t.ready || c.Ready
-			if c.Rev > t.applied+1 {
-				t.gaps.Add(t.applied + 1)
-			}
 			t.applied = max(t.applied, c.Rev)
 		})
 	}
@@ -120,25 +125,25 @@ func (t *Trail) set(change func()) {
 	t.moved = make(chan struct{})
 }
 
-// Passed waits until the trail has delivered the initial entries and passed revision rev, which may be 0. It does no
-// I/O, so the copy can still lack an overwritten write (see [Gaps]). It returns kvsync.ErrUnavailable after 5 s.
-func (t *Trail) Passed(ctx context.Context, rev uint64) error {
-	if done, _ := t.reached(rev); done {
-		return nil
+// Reached waits until the trail has delivered the initial entries and reached revision rev, which may be 0. It does no
+// I/O, unless rev is above 0 and the trail has gaps. It returns kvsync.ErrUnavailable if either wait exceeds 5 s.
+func (t *Trail) Reached(ctx context.Context, rev uint64) error {
+	if done, _ := t.reached(rev); !done {
+		waiting, cancel := context.WithTimeoutCause(ctx, trailWait, errNoTrail)
+		defer cancel()
+		if err := t.waitFor(waiting, rev); err != nil {
+			return err
+		}
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, trailWait, errNoTrail)
-	defer cancel()
-	return t.waitFor(ctx, rev)
+	if rev > 0 && t.HasGaps() {
+		return t.CaughtUp(ctx)
+	}
+	return nil
 }
 
-// Reached is like Passed, but the copy then includes every write up to rev or its replacement. For that it calls
-// CaughtUp if the watch has skipped a sequence since the last query.
-func (t *Trail) Reached(ctx context.Context, rev uint64) error {
-	if err := t.Passed(ctx, rev); err != nil || rev == 0 || !t.gaps.mark().open {
-		return err
-	}
-	return t.CaughtUp(ctx)
-}
+// HasGaps reports whether the entries so far may lack a skipped write and its replacement (see [Gaps]). CaughtUp
+// closes the gaps.
+func (t *Trail) HasGaps() bool { return t.gaps.mark().open }
 
 // CaughtUp waits until the trail has reached the last write known to the stream's leader. It returns
 // kvsync.ErrUnavailable if that takes more than 5 s.

@@ -53,7 +53,7 @@ func commitCalls(ctx context.Context, r *Records, account string, calls []*call)
 		if fresh {
 			err = r.trail.CaughtUp(ctx)
 		} else {
-			err = r.trail.Passed(ctx, r.landed.Load())
+			err = r.trail.Reached(ctx, r.landed.Load())
 		}
 		if err != nil {
 			return len(calls), err
@@ -74,6 +74,9 @@ func commitCalls(ctx context.Context, r *Records, account string, calls []*call)
 			return len(calls), fmt.Errorf("change %s: %d tries: %w", account, tries, kvstore.ErrConflict)
 		}
 		b := decideBatch(r, base, calls)
+		if b.staleOthers {
+			continue
+		}
 		if len(b.writers) == 0 {
 			if fresh {
 				return b.decided, nil
@@ -193,6 +196,8 @@ type batch struct {
 	size    int
 	decided int     // how many calls it covers, including those that were refused or write nothing
 	writers []*call // those that write
+	// staleOthers is set if that of any change is.
+	staleOthers bool
 }
 
 // decideBatch decides calls in order, and stops before the first one that does not fit.
@@ -210,6 +215,7 @@ func decideBatch(r *Records, base map[string]*Snapshot, calls []*call) *batch {
 			}
 			return writecheck.Err(c.Context(), r.opts.Bucket.Name()) // the batch is sent under another context
 		})
+		b.staleOthers = b.staleOthers || tx.staleOthers
 		if err != nil || tx.empty() {
 			b.decided++
 			continue

@@ -32,6 +32,9 @@ type Tx struct {
 	slots     []*draftSlot
 	fault     error
 	fence     *kvstore.Fence
+	// staleOthers is set if Others may have left out records whose mark the watch skipped. No condition on the
+	// change's own marks would notice that, so it must be decided again.
+	staleOthers bool
 }
 
 // Change decides on the records of accounts and writes what was decided, whole or not at all. decide may be called
@@ -90,6 +93,7 @@ func (tx *Tx) Snapshot(account string) *Snapshot { return tx.snapshots[account] 
 // Others returns the records of all accounts, without what the change writes. Only what is written by changes
 // that are about an account in common with this one is sure to be there.
 func (tx *Tx) Others() []*Snapshot {
+	tx.staleOthers = tx.staleOthers || tx.r.trail.HasGaps() // first, because a reader can close them meanwhile
 	all := tx.r.Snapshots()
 	if !tx.pending {
 		return all

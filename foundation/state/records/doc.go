@@ -17,12 +17,12 @@
 // again and decides anew; a rule over any number of records needs no lock and no clean-up after a crash.
 //
 // Every process that uses a Records follows the bucket and has all of it in memory. What arrives of an
-// account is shown when its mark arrives: nobody sees the half of a change. A record that was only moved
-// (kvstore.Bucket.RetireMarkers) waits for no mark and is no change.
+// account is shown when its mark arrives. A record that was only moved (kvstore.Bucket.RetireMarkers)
+// waits for no mark and is no change.
 //
-// One exception lasts until the next mark arrives: a lagging watch can skip a record that the following change is
-// overwriting (see kvstore.Gaps). No change that was decided on such a snapshot is committed, and [Records.Read] shows
-// in full every change that was acknowledged before the call.
+// A snapshot can still show part of a change briefly, until the next mark arrives: a lagging watch can skip a record
+// that the following change is overwriting (see kvstore.Gaps). No change that was decided on such a snapshot is
+// committed, and [Records.Read] shows in full every change that was acknowledged before the call.
 //
 // # Events
 //

@@ -65,6 +65,7 @@ func New(opts Options) *Records {
 	r := &Records{opts: opts, outbox: newOutbox(), snapshots: map[string]*Snapshot{}}
 	r.queue = newQueue(r)
 	r.trail = kvstore.NewTrail(opts.Bucket, r.begin, r.step, opts.Log)
+	r.trail.AwaitWholeBatches()
 	return r
 }
 

@@ -120,5 +120,5 @@ func (r *Records) relaySlots(ctx context.Context, slots []slot) error {
 	if err != nil {
 		return fmt.Errorf("free outbox slots: %w", err)
 	}
-	return r.trail.Passed(ctx, rev)
+	return r.trail.Reached(ctx, rev)
 }

@@ -3,6 +3,7 @@ package natskv
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/stretchr/testify/assert"
@@ -31,13 +32,20 @@ func readyAfter(t *testing.T, newest func(position uint64) uint64, sequences ...
 }
 
 func TestFollow_ReadyAfterSkippedWrites(t *testing.T) {
-	twoAhead := func(position uint64) uint64 { return position + 2 }
-	assert.EqualValues(t, 3, readyAfter(t, twoAhead, 1, 2, 3, 4, 5), "nothing was skipped")
-	assert.EqualValues(t, 5, readyAfter(t, twoAhead, 1, 3, 4, 5, 6), "4 or 5 has replaced 2")
+	testkit.Bubble(t, func(t *testing.T) {
+		twoAhead := func(position uint64) uint64 { return position + 2 }
+		assert.EqualValues(t, 3, readyAfter(t, twoAhead, 1, 2, 3, 4, 5), "nothing was skipped")
+		assert.EqualValues(t, 5, readyAfter(t, twoAhead, 1, 3, 4, 5, 6), "4 or 5 has replaced 2")
 
-	var odd []uint64
-	for i := range uint64(3 * maxReadyRepeats) {
-		odd = append(odd, 2*i+1)
-	}
-	assert.EqualValues(t, 3+2*maxReadyRepeats, readyAfter(t, twoAhead, odd...), "a busy bucket must become ready")
+		var odd []uint64
+		for i := range uint64(3 * maxReadyRepeats) {
+			odd = append(odd, 2*i+1)
+		}
+		assert.EqualValues(t, 3+2*maxReadyRepeats, readyAfter(t, twoAhead, odd...), "a busy bucket must become ready")
+		slow := func(position uint64) uint64 {
+			time.Sleep(readyRepeatTime)
+			return twoAhead(position)
+		}
+		assert.EqualValues(t, 5, readyAfter(t, slow, odd...), "so must a slow watch")
+	})
 }

@@ -139,8 +139,8 @@ type watch struct {
 	ready    bool
 	pending  uint64 // entries that existed at the start
 	readyAt  uint64 // the revision at which the watch is ready, 0 until the leader was asked
-	skipped  bool   // a sequence up to readyAt was skipped since the leader was asked
-	repeats  int    // how often the leader was asked again for that reason
+	skipped  bool   // a sequence up to readyAt was skipped since that query
+	repeats  int    // how often the query was repeated for that reason
 	consumer uint64 // the last sequence of the consumer that was received
 	taken    uint64 // how many messages were taken in
 	heard    uint64 // how many they were when silent last looked
@@ -149,6 +149,7 @@ type watch struct {
 	// stalled is the request of flow control that the server waited for when it had been answered.
 	stalled      string
 	stalledSince time.Time
+	repeatUntil  time.Time // zero before the first query for readyAt
 }
 
 // deliveries ends the subjects that watches deliver to, and tells them from those of answers: a client in a NATS account
@@ -350,16 +351,19 @@ func (w *watch) passed(rev, comes uint64) error {
 	return nil
 }
 
-// maxReadyRepeats bounds how often Change.Ready is postponed for skipped sequences. A watch with a filter cannot tell
-// those from the writes of other keys, so in a busy bucket it might never be ready.
-const maxReadyRepeats = 8
+// These bound how often and how long Change.Ready is postponed for skipped sequences. A watch that lags, or has a
+// filter in a busy bucket, might otherwise never be ready. A key that is overwritten all the time then follows Ready.
+const (
+	maxReadyRepeats = 8
+	readyRepeatTime = time.Second
+)
 
 // through says, once, that all that existed at the start was sent.
 func (w *watch) through() error {
 	if w.ready {
 		return nil
 	}
-	if w.skipped && w.ahead.position() >= w.readyAt && w.repeats < maxReadyRepeats {
+	if w.skipped && w.ahead.position() >= w.readyAt && w.repeats < maxReadyRepeats && time.Now().Before(w.repeatUntil) {
 		w.readyAt = 0 // the write that replaced the skipped one can be later
 		w.repeats++
 	}
@@ -369,6 +373,9 @@ func (w *watch) through() error {
 			return err
 		}
 		w.skipped = false
+		if w.repeatUntil.IsZero() {
+			w.repeatUntil = time.Now().Add(readyRepeatTime)
+		}
 	}
 	if w.ahead.position() < w.readyAt {
 		return nil

@@ -34,8 +34,12 @@ type resident struct {
 	used time.Time
 }
 
-func (f *Fleet) resident(e *Endpoint) resident {
-	account := f.Records.Snapshot(e.Account)
+// residentOf takes the accounts from the change, which is then decided again if they may lack a new pin.
+func residentOf(e *Endpoint, accounts []*records.Snapshot) resident {
+	account := &records.Snapshot{Account: e.Account}
+	if i := slices.IndexFunc(accounts, func(s *records.Snapshot) bool { return s.Account == e.Account }); i >= 0 {
+		account = accounts[i]
+	}
 	return resident{
 		Endpoint: e,
 		pinned:   records.First[Pin](account, func(p *Pin) bool { return p.Model == e.Model }) != nil,
@@ -148,8 +152,9 @@ func (f *Fleet) place(tx *records.Tx, account, model string) error {
 			maxEndpoints)
 	}
 	var all []resident
+	accounts := tx.Others()
 	for e := range records.Each[Endpoint](s) {
-		all = append(all, f.resident(e))
+		all = append(all, residentOf(e, accounts))
 	}
 	at, err := choose(f.alive(), m, all, failed.Node, f.opts.Timing, time.Now())
 	if err != nil {

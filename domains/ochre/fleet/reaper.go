@@ -175,7 +175,7 @@ func (r reaper) reap(ctx context.Context, loads map[string]*engine.Load) error {
 		if !scraped || e.State != Ready {
 			return ""
 		}
-		next := r.resident(e).after(load, r.opts.Timing.Idle, time.Now().UTC())
+		next := residentOf(e, tx.Others()).after(load, r.opts.Timing.Idle, time.Now().UTC())
 		tx.Put(next)
 		if next.Reason == reasonWedged {
 			tx.Put(e.successor())

@@ -16,6 +16,7 @@ type Gaps struct {
 	mu sync.Mutex
 	// Everything below is protected by mu.
 	open    bool    // the writes that replaced skipped ones may not have arrived
+	through uint64  // while open, the sequence up to which the copy is complete
 	next    *uint64 // receives the start of the next gap; nil while no reader needs it
 	latest  uint64  // the start of the latest gap
 	rewinds uint64  // how often a gap started before the previous one, because the watch restarted
@@ -39,7 +40,17 @@ func (g *Gaps) Add(from uint64) {
 	if from < g.latest {
 		g.rewinds++
 	}
+	if !g.open || from <= g.through {
+		g.through = from - 1
+	}
 	g.open, g.latest = true, from
+}
+
+// MayLack reports whether the copy may have neither a skipped write up to rev nor its replacement. Await ends that.
+func (g *Gaps) MayLack(rev uint64) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.open && rev > g.through
 }
 
 // Await waits until the copy of a bucket includes every write up to the sequence that query returns, or a newer write
@@ -89,5 +100,9 @@ func (g *Gaps) settle(mark gapMark, last uint64) bool {
 		g.open = false
 		return true
 	}
-	return g.rewinds == mark.rewinds && *mark.next > last
+	if g.rewinds != mark.rewinds || *mark.next <= last {
+		return false
+	}
+	g.through = max(g.through, last)
+	return true
 }

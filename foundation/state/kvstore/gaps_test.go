@@ -54,6 +54,10 @@ func TestGaps_Await(t *testing.T) {
 				query := func(context.Context) (uint64, error) { return first + middle, nil }
 				require.NoError(t, gaps.Await(t.Context(), b, query, reach))
 				assert.Equal(t, c.want, waited)
+				assert.False(t, gaps.MayLack(first+middle), "later gaps must not starve the reader")
+				gaps.Add(first + middle)
+				assert.True(t, gaps.MayLack(first+middle))
+				assert.False(t, gaps.MayLack(first+middle-1))
 			})
 		})
 	}

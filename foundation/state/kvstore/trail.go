@@ -125,25 +125,27 @@ func (t *Trail) set(change func()) {
 	t.moved = make(chan struct{})
 }
 
-// Reached waits until the trail has delivered the initial entries and reached revision rev, which may be 0. It does no
-// I/O, unless rev is above 0 and the trail has gaps. It returns kvsync.ErrUnavailable if either wait exceeds 5 s.
-func (t *Trail) Reached(ctx context.Context, rev uint64) error {
-	if done, _ := t.reached(rev); !done {
-		waiting, cancel := context.WithTimeoutCause(ctx, trailWait, errNoTrail)
-		defer cancel()
-		if err := t.waitFor(waiting, rev); err != nil {
-			return err
-		}
+// Passed waits until the trail has delivered the initial entries and passed revision rev, which may be 0. It does no
+// I/O, so the copy can still lack an overwritten write (see [Gaps]). It returns kvsync.ErrUnavailable after 5 s.
+func (t *Trail) Passed(ctx context.Context, rev uint64) error {
+	if done, _ := t.reached(rev); done {
+		return nil
 	}
-	if rev > 0 && t.HasGaps() {
-		return t.CaughtUp(ctx)
-	}
-	return nil
+	ctx, cancel := context.WithTimeoutCause(ctx, trailWait, errNoTrail)
+	defer cancel()
+	return t.waitFor(ctx, rev)
 }
 
-// HasGaps reports whether the entries so far may lack a skipped write and its replacement (see [Gaps]). CaughtUp
-// closes the gaps.
-func (t *Trail) HasGaps() bool { return t.gaps.mark().open }
+// Reached calls Passed, and then CaughtUp if the copy may lack a write up to rev.
+func (t *Trail) Reached(ctx context.Context, rev uint64) error {
+	if err := t.Passed(ctx, rev); err != nil || !t.MayLack(rev) {
+		return err
+	}
+	return t.CaughtUp(ctx)
+}
+
+// MayLack calls [Gaps.MayLack].
+func (t *Trail) MayLack(rev uint64) bool { return t.gaps.MayLack(rev) }
 
 // CaughtUp waits until the trail has reached the last write known to the stream's leader. It returns
 // kvsync.ErrUnavailable if that takes more than 5 s.

@@ -53,7 +53,7 @@ func commitCalls(ctx context.Context, r *Records, account string, calls []*call)
 		if fresh {
 			err = r.trail.CaughtUp(ctx)
 		} else {
-			err = r.trail.Reached(ctx, r.landed.Load())
+			err = r.trail.Passed(ctx, r.landed.Load())
 		}
 		if err != nil {
 			return len(calls), err
@@ -196,7 +196,7 @@ type batch struct {
 	size    int
 	decided int     // how many calls it covers, including those that were refused or write nothing
 	writers []*call // those that write
-	// staleOthers is set if that of any change is.
+	// staleOthers is set if any change's Tx.staleOthers is set.
 	staleOthers bool
 }
 

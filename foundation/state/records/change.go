@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -16,7 +17,7 @@ import (
 )
 
 const (
-	// tries bounds how often a change is decided anew because of others.
+	// tries bounds how often a change is decided again, because of other changes or skipped writes.
 	tries = 64
 	// resendPause is between two tries to send a batch whose fate is not known.
 	resendPause = 20 * time.Millisecond
@@ -64,12 +65,23 @@ func (r *Records) change(ctx context.Context, accounts []string, decide func(*Tx
 	return err
 }
 
+// sharedFirst orders the scopes that accounts share, such as "cloud" and 000000000000, before the accounts.
+func sharedFirst(a, b string) int {
+	rank := func(scope string) int {
+		if strings.Trim(scope, "0123456789") == "" {
+			return 1
+		}
+		return 0
+	}
+	return cmp.Or(rank(a)-rank(b), strings.Compare(a, b))
+}
+
 // committed returns this process's snapshots of some accounts.
 func (r *Records) committed(accounts []string) map[string]*Snapshot {
 	snapshots := map[string]*Snapshot{}
-	// The lowest account's mark is written last (commit), so its snapshot is taken first: whatever of other accounts
-	// is looked at later is at least as new.
-	for _, account := range slices.Sorted(slices.Values(accounts)) {
+	// The first account's mark is written last (commit), so its snapshot is taken first: the snapshots of other
+	// accounts that are taken later are at least as new.
+	for _, account := range slices.SortedFunc(slices.Values(accounts), sharedFirst) {
 		snapshots[account] = r.Snapshot(account)
 	}
 	return snapshots
@@ -91,9 +103,12 @@ func (r *Records) open(before map[string]*Snapshot, pending bool) *Tx {
 func (tx *Tx) Snapshot(account string) *Snapshot { return tx.snapshots[account] }
 
 // Others returns the records of all accounts, without what the change writes. Only what is written by changes
-// that are about an account in common with this one is sure to be there.
+// that are about an account in common with this one is sure to be there, and that account must be their first in
+// sharedFirst's order.
 func (tx *Tx) Others() []*Snapshot {
-	tx.staleOthers = tx.staleOthers || tx.r.trail.HasGaps() // first, because a reader can close them meanwhile
+	for _, s := range tx.before { // first, because a reader can close the gaps at any time
+		tx.staleOthers = tx.staleOthers || tx.r.trail.MayLack(s.mark)
+	}
 	all := tx.r.Snapshots()
 	if !tx.pending {
 		return all
@@ -194,7 +209,7 @@ func (tx *Tx) commit(ctx context.Context, id string) error {
 	}
 	writes := slices.Concat(tx.writes, slots)
 	var last string
-	for _, account := range slices.Backward(slices.Sorted(maps.Keys(tx.snapshots))) {
+	for _, account := range slices.Backward(slices.SortedFunc(maps.Keys(tx.snapshots), sharedFirst)) {
 		s := tx.snapshots[account]
 		value, err := nextMark(s.markValue, id)
 		if err != nil {

@@ -55,3 +55,18 @@ func TestOthers_SkippedMark(t *testing.T) {
 		assert.True(t, taken.Load(), "the change was committed without seeing bob's address")
 	})
 }
+
+func TestChange_SharedMarkIsLast(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		_, _, js := testkit.StartTestJetStream(t)
+		var published []string
+		r := node(t, js, func(account string) { published = append(published, account) })
+		testkit.Must(r.Read(t.Context(), alice))(t)
+		testkit.Must(records.Change(t.Context(), r, func(tx *records.Tx) (int, error) {
+			tx.Put(&thing{Account: alice, ID: "pin"})
+			return 0, nil
+		}, "cloud", alice))(t)
+		synctest.Wait()
+		assert.Equal(t, []string{alice, "cloud"}, published, "a change of the shared scope must see alice's records")
+	})
+}

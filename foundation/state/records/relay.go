@@ -88,7 +88,8 @@ func (r *Records) relayDue(ctx context.Context) (next time.Time, relayed int, er
 	return next, relayed, nil
 }
 
-// relaySlots publishes the events of slots, frees the slots, and waits until the copy shows that.
+// relaySlots publishes the events of slots, frees the slots, and waits until the copy has passed that write. If the
+// watch skipped it, the slots are relayed again, and the stream discards their events.
 func (r *Records) relaySlots(ctx context.Context, slots []slot) error {
 	fault.Point(ctx, "records.relay.before_publish")
 	var pending []events.Envelope
@@ -120,5 +121,5 @@ func (r *Records) relaySlots(ctx context.Context, slots []slot) error {
 	if err != nil {
 		return fmt.Errorf("free outbox slots: %w", err)
 	}
-	return r.trail.Reached(ctx, rev)
+	return r.trail.Passed(ctx, rev)
 }

@@ -352,7 +352,7 @@ func (w *watch) passed(rev, comes uint64) error {
 }
 
 // These bound how often and how long Change.Ready is postponed for skipped sequences. A watch that lags, or has a
-// filter in a busy bucket, might otherwise never be ready. A key that is overwritten all the time then follows Ready.
+// filter in a busy bucket, might otherwise never be ready. A frequently overwritten key may then arrive after it.
 const (
 	maxReadyRepeats = 8
 	readyRepeatTime = time.Second

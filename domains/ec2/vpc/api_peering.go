@@ -229,7 +229,7 @@ func (s *Service) CreateVpcPeeringConnection(ctx context.Context, call *aws.Call
 		c.Put(p)
 		rendered := c.view().peeringConnection(p)
 		return &api.CreateVpcPeeringConnectionResult{VpcPeeringConnection: &rendered}, nil
-	})
+	}, ec2api.SystemAccount) // the peer may be requesting the same connection
 }
 
 // checkPeeringLimit rejects a VPC that has the maximum number of active connections, and returns the number of its
@@ -271,7 +271,8 @@ func (c *Change) checkPeerable(vpc *ec2api.VPC, peer ec2api.PeeringSide) error {
 	return core.NotFound(ec2api.KindVPC, peer.VPC)
 }
 
-// changePeering modifies a connection of which the caller is either side.
+// changePeering modifies a connection of which the caller is either side. It includes the system account so that
+// checkPeerOverlap sees the result from either account (see records.Tx.Others).
 func (s *Service) changePeering(ctx context.Context, call *aws.Call, id *string,
 	do func(c *Change, p *ec2api.Peering) error) (*api.VpcPeeringConnection, error) {
 	v, err := s.read(ctx, call)
@@ -293,7 +294,7 @@ func (s *Service) changePeering(ctx context.Context, call *aws.Call, id *string,
 		c.Put(p)
 		rendered := c.view().peeringConnection(p)
 		return &rendered, nil
-	}, found.Requester.Account, found.Accepter.Account)
+	}, found.Requester.Account, found.Accepter.Account, ec2api.SystemAccount)
 }
 
 func invalidTransition(p *ec2api.Peering, wanted string) error {

@@ -2,6 +2,7 @@ package vpc
 
 import (
 	"net/netip"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -202,6 +203,43 @@ func TestPeering_TwoAccounts(t *testing.T) {
 		require.NoError(t, err)
 		_, err = s.DeleteVpc(ctx, call(alice), &api.DeleteVpcRequest{VpcId: mine.VpcId})
 		require.NoError(t, err)
+	})
+}
+
+// Two accounts that request a connection to each other at the same time get only one.
+func TestPeering_SimultaneousRequests(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		_, _, js := testkit.StartTestJetStream(t)
+		nodes := []*Service{node(t, js), node(t, js)}
+		accounts := []string{alice, bob}
+		vpcs := []*string{
+			createVPC(t, nodes[0], alice, "10.0.0.0/16").VpcId,
+			createVPC(t, nodes[1], bob, "10.1.0.0/16").VpcId,
+		}
+		for range 20 {
+			var results [2]*api.CreateVpcPeeringConnectionResult
+			var errs [2]error
+			var wg sync.WaitGroup
+			for i, s := range nodes {
+				wg.Go(func() {
+					results[i], errs[i] = s.CreateVpcPeeringConnection(t.Context(), call(accounts[i]),
+						&api.CreateVpcPeeringConnectionRequest{
+							VpcId:       vpcs[i],
+							PeerVpcId:   vpcs[1-i],
+							PeerOwnerId: new(accounts[1-i]),
+						})
+				})
+			}
+			wg.Wait()
+			winner := slices.Index(errs[:], nil)
+			require.NotEqual(t, -1, winner, "%v", errs)
+			requireCode(t, "VpcPeeringConnectionAlreadyExists", errs[1-winner])
+			_, err := nodes[winner].DeleteVpcPeeringConnection(t.Context(), call(accounts[winner]),
+				&api.DeleteVpcPeeringConnectionRequest{
+					VpcPeeringConnectionId: results[winner].VpcPeeringConnection.VpcPeeringConnectionId,
+				})
+			require.NoError(t, err)
+		}
 	})
 }
 

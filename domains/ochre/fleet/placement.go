@@ -34,7 +34,8 @@ type resident struct {
 	used time.Time
 }
 
-// residentOf takes the accounts from the change, which is then decided again if they may lack a new pin.
+// residentOf adds an endpoint's pin and last use. accounts must come from Tx.Others, so that the change is decided
+// again if they may lack a new pin.
 func residentOf(e *Endpoint, accounts []*records.Snapshot) resident {
 	account := &records.Snapshot{Account: e.Account}
 	if i := slices.IndexFunc(accounts, func(s *records.Snapshot) bool { return s.Account == e.Account }); i >= 0 {

@@ -53,8 +53,11 @@ type reaper struct {
 	log   *slog.Logger
 }
 
+// decision changes an endpoint, and returns a reason if it reclaims it. accounts is the result of tx.Others.
+type decision func(tx *records.Tx, accounts []*records.Snapshot, e *Endpoint) (reason string)
+
 // each decides on all endpoints, and logs those for which decide gives a reason once that is written.
-func (r reaper) each(ctx context.Context, decide func(*records.Tx, *Endpoint) (reason string)) error {
+func (r reaper) each(ctx context.Context, decide decision) error {
 	for some := range slices.Chunk(slices.Collect(records.Each[Endpoint](r.snapshot())), perChange) {
 		if err := r.decideOn(ctx, some, decide); err != nil {
 			return err
@@ -63,15 +66,16 @@ func (r reaper) each(ctx context.Context, decide func(*records.Tx, *Endpoint) (r
 	return nil
 }
 
-func (r reaper) decideOn(ctx context.Context, some []*Endpoint, decide func(*records.Tx, *Endpoint) string) error {
+func (r reaper) decideOn(ctx context.Context, some []*Endpoint, decide decision) error {
 	var reclaimed []*Endpoint
 	err := r.change(ctx, r.fence, func(tx *records.Tx, s *records.Snapshot) error {
 		reclaimed = nil
+		accounts := tx.Others()
 		for _, e := range some {
 			if e = records.Find[Endpoint](s, e.ID); e == nil {
 				continue
 			}
-			if reason := decide(tx, e); reason != "" {
+			if reason := decide(tx, accounts, e); reason != "" {
 				reclaimed = append(reclaimed, e.drained(reason))
 			}
 		}
@@ -93,7 +97,7 @@ func (r reaper) repair(ctx context.Context) (revisit time.Duration, err error) {
 		return 0, nil
 	}
 	revisit = r.opts.Timing.Scrape
-	err = r.each(ctx, func(tx *records.Tx, e *Endpoint) string {
+	err = r.each(ctx, func(tx *records.Tx, _ []*records.Snapshot, e *Endpoint) string {
 		switch h := hosts[e.Node]; {
 		case h == nil && time.Since(e.Since) < newcomer:
 			revisit = min(revisit, newcomer)
@@ -170,12 +174,12 @@ func (r reaper) reap(ctx context.Context, loads map[string]*engine.Load) error {
 	if ctx.Err() != nil { // the scrapes have failed with the term
 		return context.Cause(ctx)
 	}
-	return r.each(ctx, func(tx *records.Tx, e *Endpoint) string {
+	return r.each(ctx, func(tx *records.Tx, accounts []*records.Snapshot, e *Endpoint) string {
 		load, scraped := loads[e.ID]
 		if !scraped || e.State != Ready {
 			return ""
 		}
-		next := residentOf(e, tx.Others()).after(load, r.opts.Timing.Idle, time.Now().UTC())
+		next := residentOf(e, accounts).after(load, r.opts.Timing.Idle, time.Now().UTC())
 		tx.Put(next)
 		if next.Reason == reasonWedged {
 			tx.Put(e.successor())

@@ -46,7 +46,7 @@ func (g *Gaps) Add(from uint64) {
 	g.open, g.latest = true, from
 }
 
-// MayLack reports whether the copy may have neither a skipped write up to rev nor its replacement. Await ends that.
+// MayLack reports whether a write up to rev was skipped and its replacement may be missing. Await closes such gaps.
 func (g *Gaps) MayLack(rev uint64) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

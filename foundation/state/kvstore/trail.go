@@ -136,7 +136,7 @@ func (t *Trail) Passed(ctx context.Context, rev uint64) error {
 	return t.waitFor(ctx, rev)
 }
 
-// Reached calls Passed, and then CaughtUp if the copy may lack a write up to rev.
+// Reached waits until the copy has every write up to rev, or its replacement. It does I/O only after a gap.
 func (t *Trail) Reached(ctx context.Context, rev uint64) error {
 	if err := t.Passed(ctx, rev); err != nil || !t.MayLack(rev) {
 		return err
@@ -144,7 +144,7 @@ func (t *Trail) Reached(ctx context.Context, rev uint64) error {
 	return t.CaughtUp(ctx)
 }
 
-// MayLack calls [Gaps.MayLack].
+// MayLack reports whether a write up to rev was skipped and its replacement may be missing.
 func (t *Trail) MayLack(rev uint64) bool { return t.gaps.MayLack(rev) }
 
 // CaughtUp waits until the trail has reached the last write known to the stream's leader. It returns

@@ -65,7 +65,8 @@ func (r *Records) change(ctx context.Context, accounts []string, decide func(*Tx
 	return err
 }
 
-// sharedFirst orders the scopes that accounts share, such as "cloud" and 000000000000, before the accounts.
+// sharedFirst orders names, such as "cloud", before numbers. The system account is the lowest number, so every scope
+// that accounts share comes before them.
 func sharedFirst(a, b string) int {
 	rank := func(scope string) int {
 		if strings.Trim(scope, "0123456789") == "" {
@@ -102,9 +103,9 @@ func (r *Records) open(before map[string]*Snapshot, pending bool) *Tx {
 // Snapshot returns the records of an account that the change is about, with what it has put and deleted so far.
 func (tx *Tx) Snapshot(account string) *Snapshot { return tx.snapshots[account] }
 
-// Others returns the records of all accounts, without what the change writes. Only what is written by changes
-// that are about an account in common with this one is sure to be there, and that account must be their first in
-// sharedFirst's order.
+// Others returns the records of all accounts, without what the change writes. They can be stale. They include an
+// earlier change for certain only if its first scope is also a scope of this one. Names such as "cloud" come first,
+// and then account numbers in ascending order. So for a rule across accounts, all changes include one shared scope.
 func (tx *Tx) Others() []*Snapshot {
 	for _, s := range tx.before { // first, because a reader can close the gaps at any time
 		tx.staleOthers = tx.staleOthers || tx.r.trail.MayLack(s.mark)

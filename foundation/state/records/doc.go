@@ -21,8 +21,9 @@
 // waits for no mark and is no change.
 //
 // A snapshot can still show part of a change briefly, until the next mark arrives: a lagging watch can skip a record
-// that the following change is overwriting (see kvstore.Gaps). A change that got such a snapshot from its Tx is
-// decided again, and [Records.Read] shows in full every change that was acknowledged before the call.
+// that the following change is overwriting (see kvstore.Gaps). A change cannot commit on such a snapshot of its
+// own accounts; [Tx.Others] states what holds for the rest. [Records.Read] shows in full every change that was
+// acknowledged before the call.
 //
 // # Events
 //

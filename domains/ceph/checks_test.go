@@ -1,9 +1,11 @@
 package ceph
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/domains/ceph/cephapi"
 	"github.com/mulgadc/spinifex/domains/domainapi"
@@ -18,7 +20,7 @@ func TestStatus_CephChecks(t *testing.T) {
 		w.seen.Checks[code] = "text"
 	}
 	resources := func() (names []string) {
-		for _, p := range newStatus(w.record, w.seen, cephapi.State{Enabled: true}, nil).Problems {
+		for _, p := range newStatus(w.record, w.seen, cephapi.State{Enabled: true}, w.nodes, nil).Problems {
 			names = append(names, p.Resource)
 		}
 		return names
@@ -48,5 +50,27 @@ func TestAddChecks_PastSlownessIsNoFault(t *testing.T) {
 		var problems problemList
 		problems.addChecks(&report{Checks: map[string]string{code: "text"}}, nil)
 		assert.Equal(t, want, problems[0].Severity, code)
+	}
+}
+
+// The leader's report predates its commands, so it still has such a monitor in the quorum.
+func TestStatus_MonitorBeingRemoved(t *testing.T) {
+	for name, change := range map[string]func(*world){
+		"its node has left": func(w *world) {
+			w.nodes = slices.Delete(w.nodes, 2, 3)
+			w.plan()
+		},
+		"its node has another address": func(w *world) { w.record.Monitors[2].Obsolete = true },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := healthy(4)
+			w.record.Disks = slices.Delete(w.record.Disks, 2, 3)
+			status := func() Status { return newStatus(w.record, w.seen, cephapi.State{Enabled: true}, w.nodes, nil) }
+			require.True(t, status().Healthy)
+			change(w)
+			assert.False(t, status().Healthy)
+			require.Len(t, status().Problems, 1)
+			assert.Equal(t, "Ceph's monitor on n3", status().Problems[0].Resource)
+		})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -55,7 +56,7 @@ func (l *problemList) add(severity domainapi.Severity, grace time.Duration, reso
 	})
 }
 
-func findProblems(record *cluster, seen *report, status Status) []domainapi.Problem {
+func findProblems(record *cluster, seen *report, nodes []Node, status Status) []domainapi.Problem {
 	problems := problemList{}
 	if seen.Error != "" {
 		problems.add(domainapi.Critical, failoverGrace, "Ceph", "is unavailable: "+seen.Error,
@@ -68,6 +69,7 @@ func findProblems(record *cluster, seen *report, status Status) []domainapi.Prob
 			"remove old ones: see docs/services/volumes.md#fencing")
 	}
 	if record.managed() {
+		problems.addMonitors(record, seen, nodes)
 		problems.addDaemons(record, seen, status)
 		problems.addRotation(status.Rotation)
 		problems.addChecks(seen, status.Rotation)
@@ -108,19 +110,27 @@ func (l *problemList) addPool(record *cluster, seen *report, status Status) {
 	}
 }
 
-func (l *problemList) addDaemons(record *cluster, seen *report, status Status) {
-	if nodes := len(record.storageNodes()); nodes < copies {
-		l.add(domainapi.Warning, 0, "Ceph's disks", fmt.Sprintf("are on only %d nodes", nodes),
+func (l *problemList) addMonitors(record *cluster, seen *report, nodes []Node) {
+	if count := len(record.storageNodes()); count < copies {
+		l.add(domainapi.Warning, 0, "Ceph's disks", fmt.Sprintf("are on only %d nodes", count),
 			"spinifex ceph add-disk --osd NODE=PATH")
-	} else if len(status.Monitors) < copies {
+	} else if len(record.Monitors) < copies {
 		l.add(domainapi.Warning, restartGrace, "Ceph's monitors", "are fewer than three", remedyStatus)
 	}
-	for _, m := range status.Monitors {
-		if !m.InQuorum {
-			l.add(domainapi.Warning, restartGrace, "Ceph's monitor on "+m.Node, "is not in the quorum",
-				"start or replace "+m.Node)
+	for _, m := range record.Monitors {
+		name := "Ceph's monitor on " + m.Node
+		switch {
+		case m.Obsolete || !slices.ContainsFunc(nodes, func(n Node) bool { return n.Name == m.Node }):
+			// The last report can still have it in the quorum, but stopping another node is not safe yet.
+			l.add(domainapi.Warning, restartGrace, name, "is being removed",
+				"keep the other monitors' nodes running: "+remedyStatus)
+		case !slices.Contains(seen.Quorum, m.Name):
+			l.add(domainapi.Warning, restartGrace, name, "is not in the quorum", "start or replace "+m.Node)
 		}
 	}
+}
+
+func (l *problemList) addDaemons(record *cluster, seen *report, status Status) {
 	if !seen.Manager {
 		l.add(domainapi.Warning, failoverGrace, "Ceph's manager", "is not running, so usage is out of date",
 			remedyStatus)

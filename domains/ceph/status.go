@@ -144,7 +144,7 @@ func (s *Service) readStatus(ctx context.Context) (Status, error) {
 	}
 	faults, err := s.readFaults(ctx)
 	if err != nil || record == nil {
-		return newStatus(nil, nil, cephapi.State{}, faults), err
+		return newStatus(nil, nil, cephapi.State{}, nil, faults), err
 	}
 	state, err := cephapi.ReadState(ctx, s.bucket)
 	if err != nil {
@@ -154,7 +154,13 @@ func (s *Service) readStatus(ctx context.Context) (Status, error) {
 	if err != nil {
 		return Status{}, err
 	}
-	status := newStatus(record, seen, state, faults)
+	var nodes []Node
+	if record.managed() {
+		if nodes, err = s.deps.Nodes(ctx); err != nil {
+			return Status{}, err
+		}
+	}
+	status := newStatus(record, seen, state, nodes, faults)
 	if record.managed() {
 		if kind, err := s.keyTypeOf(record); err == nil { // the nodes report a key that does not open
 			status.KeyType = kind.String()
@@ -163,7 +169,7 @@ func (s *Service) readStatus(ctx context.Context) (Status, error) {
 	return status, nil
 }
 
-func newStatus(record *cluster, seen *report, state cephapi.State, faults []nodeFault) Status {
+func newStatus(record *cluster, seen *report, state cephapi.State, nodes []Node, faults []nodeFault) Status {
 	status := Status{
 		Mode: ModeOff, Monitors: []MonitorStatus{}, Disks: []DiskStatus{}, Problems: faultProblems(faults),
 	}
@@ -198,7 +204,7 @@ func newStatus(record *cluster, seen *report, state cephapi.State, faults []node
 			Node: d.Node, Path: d.Path, OSD: d.OSD, State: diskState(d, seen), SizeBytes: o.Size, UsedBytes: o.Used,
 		})
 	}
-	status.Problems = append(findProblems(record, seen, status), status.Problems...)
+	status.Problems = append(findProblems(record, seen, nodes, status), status.Problems...)
 	status.Healthy = status.Enabled && !status.Full && len(status.Problems) == 0
 	return status
 }

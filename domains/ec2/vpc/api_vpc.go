@@ -203,7 +203,7 @@ func (s *Service) DeleteVpc(ctx context.Context, call *aws.Call, in *api.DeleteV
 		}
 		c.Delete(vpc)
 		return &core.None{}, nil
-	})
+	}, ec2api.SystemAccount) // another account may be requesting a peering connection
 }
 
 // vpcContents returns the default resources of a VPC, and the ID of any other resource that depends on it.

@@ -243,6 +243,32 @@ func TestPeering_SimultaneousRequests(t *testing.T) {
 	})
 }
 
+// If a VPC is deleted while another account requests a connection to it, exactly one of the two fails.
+func TestPeering_RequestDuringDeletion(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		_, _, js := testkit.StartTestJetStream(t)
+		requester, owner := node(t, js), node(t, js)
+		mine := createVPC(t, requester, alice, "10.0.0.0/16").VpcId
+		for range 20 {
+			theirs := createVPC(t, owner, bob, "10.1.0.0/16").VpcId
+			var deletion error
+			var wg sync.WaitGroup
+			wg.Go(func() {
+				_, deletion = owner.DeleteVpc(t.Context(), call(bob), &api.DeleteVpcRequest{VpcId: theirs})
+			})
+			result, err := requester.CreateVpcPeeringConnection(t.Context(), call(alice),
+				&api.CreateVpcPeeringConnectionRequest{VpcId: mine, PeerVpcId: theirs, PeerOwnerId: new(bob)})
+			wg.Wait()
+			require.NoError(t, err)
+			if *result.VpcPeeringConnection.Status.Code == peeringFailed {
+				require.NoError(t, deletion)
+			} else {
+				requireCode(t, "DependencyViolation", deletion)
+			}
+		}
+	})
+}
+
 // Another service gets the same interface on every request, and the interface has DNS names.
 func TestProvide_IdempotentWithDNSNames(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {

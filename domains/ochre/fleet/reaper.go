@@ -53,8 +53,9 @@ type reaper struct {
 	log   *slog.Logger
 }
 
-// decision changes an endpoint, and returns a reason if it reclaims it. accounts is the result of tx.Others.
-type decision func(tx *records.Tx, accounts []*records.Snapshot, e *Endpoint) (reason string)
+// decision changes an endpoint, and returns a reason if it reclaims it. others caches tx.Others. Only a decision
+// that calls it can be repeated because of another account.
+type decision func(tx *records.Tx, others func() []*records.Snapshot, e *Endpoint) (reason string)
 
 // each decides on all endpoints, and logs those for which decide gives a reason once that is written.
 func (r reaper) each(ctx context.Context, decide decision) error {
@@ -70,12 +71,12 @@ func (r reaper) decideOn(ctx context.Context, some []*Endpoint, decide decision)
 	var reclaimed []*Endpoint
 	err := r.change(ctx, r.fence, func(tx *records.Tx, s *records.Snapshot) error {
 		reclaimed = nil
-		accounts := tx.Others()
+		others := sync.OnceValue(tx.Others)
 		for _, e := range some {
 			if e = records.Find[Endpoint](s, e.ID); e == nil {
 				continue
 			}
-			if reason := decide(tx, accounts, e); reason != "" {
+			if reason := decide(tx, others, e); reason != "" {
 				reclaimed = append(reclaimed, e.drained(reason))
 			}
 		}
@@ -97,7 +98,7 @@ func (r reaper) repair(ctx context.Context) (revisit time.Duration, err error) {
 		return 0, nil
 	}
 	revisit = r.opts.Timing.Scrape
-	err = r.each(ctx, func(tx *records.Tx, _ []*records.Snapshot, e *Endpoint) string {
+	err = r.each(ctx, func(tx *records.Tx, _ func() []*records.Snapshot, e *Endpoint) string {
 		switch h := hosts[e.Node]; {
 		case h == nil && time.Since(e.Since) < newcomer:
 			revisit = min(revisit, newcomer)
@@ -174,12 +175,12 @@ func (r reaper) reap(ctx context.Context, loads map[string]*engine.Load) error {
 	if ctx.Err() != nil { // the scrapes have failed with the term
 		return context.Cause(ctx)
 	}
-	return r.each(ctx, func(tx *records.Tx, accounts []*records.Snapshot, e *Endpoint) string {
+	return r.each(ctx, func(tx *records.Tx, others func() []*records.Snapshot, e *Endpoint) string {
 		load, scraped := loads[e.ID]
 		if !scraped || e.State != Ready {
 			return ""
 		}
-		next := residentOf(e, accounts).after(load, r.opts.Timing.Idle, time.Now().UTC())
+		next := residentOf(e, others()).after(load, r.opts.Timing.Idle, time.Now().UTC())
 		tx.Put(next)
 		if next.Reason == reasonWedged {
 			tx.Put(e.successor())

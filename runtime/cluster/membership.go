@@ -187,18 +187,24 @@ func nameTaken(by Member) error {
 		ErrNameTaken, by.Name, by.NodeID, by.Name)
 }
 
-// admit writes a node's record and names its server. An existing record must belong to the same machine.
-func (ms *Membership) admit(ctx context.Context, m *Member) error {
-	m.Server = newServer(m.Name)
+// admit writes a node's record and names its server. An existing record must belong to the same machine, or to
+// replaced, which may be nil.
+func (ms *Membership) admit(ctx context.Context, m, replaced *Member) error {
+	server := newServer(m.Name)
+	m.Server = server
 	_, err := ms.members.Create(ctx, memberKey(m.Name), m)
 	if !errors.Is(err, kvstore.ErrConflict) {
 		return err
 	}
 	_, _, err = ms.members.Update(ctx, memberKey(m.Name), func(have *Member) error {
-		if have.NodeID != m.NodeID {
+		switch {
+		case have.NodeID == m.NodeID:
+			m.Server = have.Server
+		case replaced != nil && have.NodeID == replaced.NodeID:
+			m.Server = server
+		default:
 			return nameTaken(*have)
 		}
-		m.Server = have.Server
 		*have = *m
 		return nil
 	})
@@ -233,6 +239,17 @@ func (ms *Membership) moved(ctx context.Context, m Member) error {
 // and its join token. An unknown node is not an error. The member record goes last, so an interrupted call can be
 // repeated.
 func (ms *Membership) Forget(ctx context.Context, node string) error {
+	if err := ms.forgetMachine(ctx, node); err != nil {
+		return err
+	}
+	if err := ms.members.Bucket().Delete(ctx, memberKey(node)); err != nil {
+		return fmt.Errorf("cluster: forget %s: %w", node, err)
+	}
+	return nil
+}
+
+// forgetMachine does all that Forget does, but keeps the member record.
+func (ms *Membership) forgetMachine(ctx context.Context, node string) error {
 	if err := ms.Revoke(ctx, node); err != nil {
 		return err
 	}
@@ -257,9 +274,6 @@ func (ms *Membership) Forget(ctx context.Context, node string) error {
 	})
 	if err != nil {
 		return fmt.Errorf("cluster: delete the secrets of %s: %w", node, err)
-	}
-	if err := nodes.Delete(ctx, memberKey(node)); err != nil {
-		return fmt.Errorf("cluster: forget %s: %w", node, err)
 	}
 	return nil
 }
@@ -521,7 +535,7 @@ func (ms *Membership) enrol(ctx context.Context, dataDir string, me *Member, s *
 	if err != nil {
 		return err
 	}
-	if err := ms.admit(ctx, me); err != nil {
+	if err := ms.admit(ctx, me, nil); err != nil {
 		return err
 	}
 	wrapped, err := ms.wrap(ctx, *me, s)

@@ -254,7 +254,8 @@ func (s *Server) join(ctx context.Context, req *joinRequest) (*joinAnswer, error
 				return nil, err
 			}
 		}
-		if err := membership.Forget(ctx, old.Name); err != nil {
+		// The name must stay a member throughout, or the domains would treat the node as removed.
+		if err := membership.forgetMachine(ctx, old.Name); err != nil {
 			return nil, err
 		}
 	}
@@ -266,7 +267,7 @@ func (s *Server) join(ctx context.Context, req *joinRequest) (*joinAnswer, error
 	if err != nil {
 		return nil, err
 	}
-	if err := membership.admit(fault.Point(ctx, joinPoint), &req.Member); err != nil {
+	if err := membership.admit(fault.Point(ctx, joinPoint), &req.Member, old); err != nil {
 		return nil, err
 	}
 	wrapped, err := membership.wrap(fault.Point(ctx, joinPoint), req.Member, mine)

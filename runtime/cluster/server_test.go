@@ -193,3 +193,55 @@ func TestACertificateOfAnotherClusterIsToldOf(t *testing.T) {
 	defer conn.Close()
 	assert.Equal(t, conn.LocalAddr().String()+" "+CertificateRefused, <-told)
 }
+
+// Ceph's leader gives up the disks of a node that it does not find among the members, even for a moment.
+func TestJoin_ReplacedNameStaysAMember(t *testing.T) {
+	_, _, js := testkit.StartTestJetStream(t)
+	membership := NewMembership(opener(js))
+	first := optionsOf(t.TempDir(), "n1", "1")
+	tokens, err := Init(t.Context(), membership, first, 3)
+	require.NoError(t, err)
+	state, err := ReadState(first.DataDir)
+	require.NoError(t, err)
+	s, err := NewServer(first.Local, state, Hooks{}, slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
+	s.SetMembership(membership)
+	join := func(text string, opts NodeOptions) Member {
+		token, err := parseToken(text)
+		require.NoError(t, err)
+		me, err := opts.member()
+		require.NoError(t, err)
+		request, err := pki.Request(pkiDir(opts.DataDir))
+		require.NoError(t, err)
+		req := &joinRequest{TokenID: token.id, Secret: token.secret, Member: me, Request: request}
+		_, err = s.join(t.Context(), req)
+		require.NoError(t, err)
+		member, err := membership.Member(t.Context(), opts.Name)
+		require.NoError(t, err)
+		return member
+	}
+	oldNode, newNode := optionsOf(t.TempDir(), "n2", "2"), optionsOf(t.TempDir(), "n2", "3")
+	old := join(tokens[0], oldNode)
+	token, err := membership.Token(t.Context(), first.Local, time.Hour, "n2")
+	require.NoError(t, err)
+
+	// A watch could skip a deletion that is overwritten at once, so the test reads the published writes.
+	writes, err := js.Conn().SubscribeSync("$KV." + membership.members.Bucket().Name() + "." + memberKey("n2"))
+	require.NoError(t, err)
+	replacement := join(token, newNode)
+	assert.Equal(t, newNode.NodeID, replacement.NodeID)
+	assert.NotEqual(t, old.Server, replacement.Server)
+	require.Error(t, membership.Check(t.Context(), oldNode.Local, "n2"))
+	require.NoError(t, membership.Check(t.Context(), newNode.Local, "n2"))
+	assert.Equal(t, replacement, join(token, newNode), "the response was lost")
+
+	require.NoError(t, js.Conn().Flush())
+	count, _, err := writes.Pending()
+	require.NoError(t, err)
+	require.Positive(t, count)
+	for range count {
+		write, err := writes.NextMsgWithContext(t.Context())
+		require.NoError(t, err)
+		assert.NotEmpty(t, write.Data, "the member was deleted")
+	}
+}

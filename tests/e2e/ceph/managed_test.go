@@ -275,7 +275,7 @@ func (l *lab) joinAndLeave(t *testing.T) {
 
 	succeeds(t, n, "ceph", "add-disk", "--osd", "n4="+l.disk("n4")+":1G")
 	awaitHealthy(t, n)
-	succeeds(t, n, "cluster", "leave", "n3")
+	await(t, n, "cluster", "leave", "n3") // the manager's statistics lag, so groups may still be moving to n4
 	status := awaitHealthy(t, n)
 	assert.Len(t, status.Disks, 3)
 	assert.True(t, slices.ContainsFunc(status.Monitors, func(m ceph.MonitorStatus) bool { return m.Node == "n4" }))

@@ -17,7 +17,7 @@ func TestNodesThatJoinNobodyHaveNamesOfTheirOwn(t *testing.T) {
 	nodes := kvstore.Open(js, "spinifex-nodes")
 	membership := NewMembership(opener(js))
 	member := Member{Name: "n1", NodeID: strings.Repeat("01", 16), Route: "192.0.2.1:6222", Join: "192.0.2.1:6223"}
-	require.NoError(t, membership.admit(t.Context(), &member, nil))
+	require.NoError(t, membership.admit(t.Context(), &member, false))
 
 	_, err := CheckName(t.Context(), nodes, "n1", "another")
 	require.ErrorIs(t, err, ErrNameTaken)

@@ -187,9 +187,9 @@ func nameTaken(by Member) error {
 		ErrNameTaken, by.Name, by.NodeID, by.Name)
 }
 
-// admit writes a node's record and names its server. An existing record must belong to the same machine, or to
-// replaced, which may be nil.
-func (ms *Membership) admit(ctx context.Context, m, replaced *Member) error {
+// admit writes a node's record and names its server. Unless replace is set, an existing record must belong to the same
+// machine.
+func (ms *Membership) admit(ctx context.Context, m *Member, replace bool) error {
 	server := newServer(m.Name)
 	m.Server = server
 	_, err := ms.members.Create(ctx, memberKey(m.Name), m)
@@ -200,7 +200,7 @@ func (ms *Membership) admit(ctx context.Context, m, replaced *Member) error {
 		switch {
 		case have.NodeID == m.NodeID:
 			m.Server = have.Server
-		case replaced != nil && have.NodeID == replaced.NodeID:
+		case replace:
 			m.Server = server
 		default:
 			return nameTaken(*have)
@@ -248,7 +248,7 @@ func (ms *Membership) Forget(ctx context.Context, node string) error {
 	return nil
 }
 
-// forgetMachine does all that Forget does, but keeps the member record.
+// forgetMachine revokes a node's certificate and join token, and deletes all its records except the member record.
 func (ms *Membership) forgetMachine(ctx context.Context, node string) error {
 	if err := ms.Revoke(ctx, node); err != nil {
 		return err
@@ -535,7 +535,7 @@ func (ms *Membership) enrol(ctx context.Context, dataDir string, me *Member, s *
 	if err != nil {
 		return err
 	}
-	if err := ms.admit(ctx, me, nil); err != nil {
+	if err := ms.admit(ctx, me, false); err != nil {
 		return err
 	}
 	wrapped, err := ms.wrap(ctx, *me, s)

@@ -267,7 +267,7 @@ func (s *Server) join(ctx context.Context, req *joinRequest) (*joinAnswer, error
 	if err != nil {
 		return nil, err
 	}
-	if err := membership.admit(fault.Point(ctx, joinPoint), &req.Member, old); err != nil {
+	if err := membership.admit(fault.Point(ctx, joinPoint), &req.Member, old != nil); err != nil {
 		return nil, err
 	}
 	wrapped, err := membership.wrap(fault.Point(ctx, joinPoint), req.Member, mine)

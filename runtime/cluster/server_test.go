@@ -194,7 +194,7 @@ func TestACertificateOfAnotherClusterIsToldOf(t *testing.T) {
 	assert.Equal(t, conn.LocalAddr().String()+" "+CertificateRefused, <-told)
 }
 
-// Ceph's leader gives up the disks of a node that it does not find among the members, even for a moment.
+// Ceph's leader removes the disks of a node that it does not find among the members, even for a moment.
 func TestJoin_ReplacedNameStaysAMember(t *testing.T) {
 	_, _, js := testkit.StartTestJetStream(t)
 	membership := NewMembership(opener(js))

@@ -84,7 +84,7 @@ func TestAReplacedNodeHasAnotherServer(t *testing.T) {
 	membership := NewMembership(opener(js))
 	admitted := func() string {
 		m := Member{Name: "n1", NodeID: "01", Server: "what it says itself"}
-		require.NoError(t, membership.admit(t.Context(), &m, nil))
+		require.NoError(t, membership.admit(t.Context(), &m, false))
 		members, err := membership.Members(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, []Member{m}, members)

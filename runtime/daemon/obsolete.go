@@ -239,7 +239,7 @@ func (b natsBuckets) LastWrite(ctx context.Context, bucket string) (string, []by
 		return "", nil, 0, false, err
 	}
 	// Use the server's clock, because this node's may be wrong.
-	stream, err := b.conn.JetStream().Stream(ctx, natskv.StreamName(bucket))
+	stream, err := kvstore.FindStream(ctx, b.conn.JetStream(), natskv.StreamName(bucket))
 	if err != nil {
 		return "", nil, 0, false, fmt.Errorf("last write of %s: %w", bucket, err)
 	}

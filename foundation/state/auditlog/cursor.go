@@ -11,6 +11,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/streamlog"
 )
 
@@ -58,7 +59,7 @@ type Remainder struct {
 // be polled.
 func (l *Log) After(ctx context.Context, account string, c Cursor) (Remainder, error) {
 	rest := Remainder{Query: streamlog.Query{Account: account, After: c.Sequence, Since: c.Stored}}
-	stream, err := l.js.Stream(ctx, Stream)
+	stream, err := kvstore.FindStream(ctx, l.js, Stream)
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		return Remainder{Empty: true, End: c}, nil
 	}

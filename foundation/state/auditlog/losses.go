@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 )
 
 // Keys of the stream's metadata.
@@ -79,7 +81,7 @@ func (l *Log) recordLosses(ctx context.Context, stream jetstream.Stream, config 
 // read, so call it afterwards, with the cursor that the read began at. The stream does not say whose a missing message
 // was, so it counts for every account that was trimmed up to a later one, and an expired message counts for all.
 func (l *Log) Overtaken(ctx context.Context, account string, c Cursor) (bool, error) {
-	stream, err := l.js.Stream(ctx, Stream)
+	stream, err := kvstore.FindStream(ctx, l.js, Stream)
 	if err != nil {
 		return false, fmt.Errorf("auditlog: open the stream: %w", err)
 	}

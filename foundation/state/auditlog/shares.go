@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/foundation/state/streamlog"
 )
 
@@ -79,7 +80,7 @@ func (l *Log) pad(share, id string, size int) {
 // first call a full log rejects events instead of dropping anybody's, so one process must call it regularly.
 func (l *Log) Trim(ctx context.Context) (free int64, err error) {
 	for threshold := int64(trimAbove); ; threshold = trimTo {
-		stream, err := l.js.Stream(ctx, Stream)
+		stream, err := kvstore.FindStream(ctx, l.js, Stream)
 		if errors.Is(err, jetstream.ErrStreamNotFound) {
 			return 0, nil
 		}
@@ -170,7 +171,7 @@ func callerOf(subject string) string {
 
 // FullShares returns the shares that are being trimmed, ordered by account.
 func (l *Log) FullShares(ctx context.Context) ([]FullShare, error) {
-	stream, err := l.js.Stream(ctx, Stream)
+	stream, err := kvstore.FindStream(ctx, l.js, Stream)
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		return nil, nil
 	}

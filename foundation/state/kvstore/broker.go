@@ -136,7 +136,7 @@ func (b *Broker) do(ctx context.Context, msg *nats.Msg) (any, error) {
 		if err := b.open(ctx, stream); err != nil {
 			return nil, err
 		}
-		s, err := b.js.Stream(ctx, stream)
+		s, err := FindStream(ctx, b.js, stream)
 		if err != nil {
 			return nil, err
 		}

@@ -85,13 +85,16 @@ func (b *Bucket) handle(ctx context.Context) (jetstream.KeyValue, error) {
 	return natskv.Ask(ctx, func(ctx context.Context) (jetstream.KeyValue, error) { return b.js.KeyValue(ctx, b.name) })
 }
 
+// FindStream looks up a stream. It repeats the request, because one that arrives during an election gets no response.
+func FindStream(ctx context.Context, js jetstream.StreamManager, name string) (jetstream.Stream, error) {
+	return natskv.Ask(ctx, func(ctx context.Context) (jetstream.Stream, error) { return js.Stream(ctx, name) })
+}
+
 // stored returns the bucket's stored configuration.
 func (b *Bucket) stored(ctx context.Context) (jetstream.StreamConfig, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
-	stream, err := natskv.Ask(ctx, func(ctx context.Context) (jetstream.Stream, error) {
-		return b.js.Stream(ctx, natskv.StreamName(b.name))
-	})
+	stream, err := FindStream(ctx, b.js, natskv.StreamName(b.name))
 	if err != nil {
 		return jetstream.StreamConfig{}, err
 	}

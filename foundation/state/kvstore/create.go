@@ -226,7 +226,7 @@ type EventStream struct {
 // OpenEventStream creates the stream if necessary, with the replica count for the declared size. On an existing stream
 // it raises the replica count if that is too low, and changes no other setting except compression.
 func OpenEventStream(ctx context.Context, js jetstream.JetStream, size clustersize.Size, events EventStream) (jetstream.Stream, error) {
-	stream, err := natskv.Ask(ctx, func(ctx context.Context) (jetstream.Stream, error) { return js.Stream(ctx, events.Name) })
+	stream, err := FindStream(ctx, js, events.Name)
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		replicas, rerr := OpenSyncBucket(js, WithSize(size)).replicas()
 		if rerr != nil {
@@ -260,7 +260,7 @@ func OpenEventStream(ctx context.Context, js jetstream.JetStream, size clustersi
 // BoundEventStream sets the size limit of an event stream without dropping any stored event. If the NATS servers allow
 // less, the stream gets as much as they allow. It is not an error if the stream does not exist.
 func BoundEventStream(ctx context.Context, js jetstream.JetStream, name string, bytes int64) error {
-	stream, err := js.Stream(ctx, name)
+	stream, err := FindStream(ctx, js, name)
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		return nil
 	}

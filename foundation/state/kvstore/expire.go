@@ -22,7 +22,7 @@ const expiryStep = 2 * time.Hour
 func ExpireEventStream(
 	ctx context.Context, js jetstream.JetStream, name string, age time.Duration, due func(oldest time.Time) bool,
 ) error {
-	stream, err := js.Stream(ctx, name)
+	stream, err := FindStream(ctx, js, name)
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		return nil
 	}
@@ -44,7 +44,7 @@ func ExpireEventStream(
 func setMaxAge(ctx context.Context, js jetstream.JetStream, name string, age time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, createTimeout)
 	defer cancel()
-	stream, err := js.Stream(ctx, name)
+	stream, err := FindStream(ctx, js, name)
 	if err == nil {
 		cfg := stream.CachedInfo().Config
 		cfg.MaxAge = age

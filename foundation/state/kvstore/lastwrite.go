@@ -43,7 +43,7 @@ func LastActivity(ctx context.Context, js jetstream.JetStream, bucket string) (a
 	if err := natskv.CheckBucket(bucket); err != nil {
 		return a, false, err
 	}
-	stream, err := js.Stream(ctx, natskv.StreamName(bucket))
+	stream, err := FindStream(ctx, js, natskv.StreamName(bucket))
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		return a, false, nil
 	}
@@ -65,7 +65,7 @@ func LastActivity(ctx context.Context, js jetstream.JetStream, bucket string) (a
 
 // lastHeld returns the newest message of a bucket that is no delete marker, nil when there is none.
 func lastHeld(ctx context.Context, js jetstream.JetStream, bucket string) (*jetstream.RawStreamMsg, error) {
-	stream, err := js.Stream(ctx, natskv.StreamName(bucket))
+	stream, err := FindStream(ctx, js, natskv.StreamName(bucket))
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		return nil, nil
 	}

@@ -78,7 +78,7 @@ type Log struct {
 // empty one.
 func (l *Logs) Open(ctx context.Context, id, writer string) (log *Log, err error) {
 	log = &Log{js: l.js, name: l.prefix + id, writer: writer, news: make(chan struct{}, 1), passed: make(chan struct{}, 1)}
-	log.stream, err = natskv.Ask(ctx, func(ctx context.Context) (jetstream.Stream, error) { return l.js.Stream(ctx, log.name) })
+	log.stream, err = FindStream(ctx, l.js, log.name)
 	if err == nil {
 		log.notices, err = l.js.Conn().Subscribe(logSubject(log.name, "notices"), log.hear)
 	}

@@ -170,7 +170,7 @@ func StreamBucket(stream string) (string, bool) { return natskv.BucketName(strea
 func Exists(ctx context.Context, js jetstream.JetStream, bucket string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
-	_, err := js.Stream(ctx, natskv.StreamName(bucket))
+	_, err := FindStream(ctx, js, natskv.StreamName(bucket))
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		return false, nil
 	}

@@ -145,7 +145,7 @@ func isDuplicateInFlight(err error) bool {
 func (l *Log) Backlog(ctx context.Context, after uint64) (float64, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	stream, err := l.js.Stream(ctx, l.config.Stream)
+	stream, err := kvstore.FindStream(ctx, l.js, l.config.Stream)
 	if err != nil {
 		return 0, fmt.Errorf("inspect stream %s: %w", l.config.Stream, err)
 	}

@@ -51,9 +51,8 @@ func (o Opener) open(ctx context.Context, js jetstream.JetStream, bucket string)
 		infoSubject: apiPrefix(js) + "STREAM.INFO." + StreamName(bucket),
 	}
 	reconnects := s.conn.Stats().Reconnects
-	octx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	stream, err := js.Stream(octx, StreamName(bucket))
+	find := func(ctx context.Context) (jetstream.Stream, error) { return js.Stream(ctx, StreamName(bucket)) }
+	stream, err := Ask(ctx, find)
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		return nil, fmt.Errorf("open %s: %w", bucket, jetstream.ErrBucketNotFound)
 	}

@@ -76,6 +76,7 @@ func TestManagedCluster(t *testing.T) {
 		{"refusals", false, l.refusals},
 		{"enable", false, l.enable},
 		{"drained reboot", true, l.drainedReboot},
+		{"write to a dead disk", true, l.writeToDeadDisk},
 		{"lose and replace a node", true, l.loseAndReplace},
 		{"lose all power", true, l.loseAllPower},
 		{"fill the pool", true, l.fillPool},
@@ -143,6 +144,36 @@ func (l *lab) drainedReboot(t *testing.T) {
 	pause := stopWriter()
 	t.Log("longest write:", pause)
 	assert.Less(t, pause, 8*time.Second, "less than the grace period of a lost OSD")
+}
+
+// writeToDeadDisk sends a write to a killed OSD before the monitors mark it down. Nobody tells the client that they
+// have done so, so it must ask.
+func (l *lab) writeToDeadDisk(t *testing.T) {
+	n, affected := l.nodes[0], l.nodes[1]
+	setOthersAffinity := func(weight string) {
+		tool(t, n, nil, "ceph", "osd", "primary-affinity", "0", weight)
+		tool(t, n, nil, "ceph", "osd", "primary-affinity", "2", weight)
+	}
+	setOthersAffinity("0")
+	tool(t, n, nil, "ceph", "osd", "set", "nodown")
+	affected.Stop() // or it would restart the OSD
+	osds := cephProcesses(affected)["ceph-osd"]
+	require.Len(t, osds, 1)
+	require.NoError(t, syscall.Kill(osds[0], syscall.SIGKILL))
+
+	stopWriter := startWriter(t, n)
+	began := time.Now()
+	tool(t, n, nil, "ceph", "osd", "unset", "nodown")
+	tool(t, n, nil, "ceph", "osd", "down", "1", "--definitely-dead")
+	untilDown := time.Since(began)
+	pause := stopWriter()
+	t.Log("longest write:", pause)
+	assert.Less(t, pause, untilDown+7*time.Second, "with Ceph's defaults, it asks after 10 s")
+
+	setOthersAffinity("1")
+	affected.Start()
+	affected.WaitReady()
+	awaitHealthy(t, n)
 }
 
 func (l *lab) loseAndReplace(t *testing.T) {

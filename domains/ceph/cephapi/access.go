@@ -42,8 +42,8 @@ func (a Access) Config() string {
 		// Leave a lost monitor after 8 s instead of 30.
 		"mon_client_ping_interval = 2",
 		"mon_client_ping_timeout = 8",
-		// A client can miss the map that marks an OSD down. Let a request that waits ask for it after 2 to 4 s
-		// instead of 10 to 15.
+		// A client can miss the map that marks an OSD down. Make it request a new map once an operation has
+		// waited 2 to 4 s, instead of 10 to 15 s.
 		"objecter_timeout = 2",
 		"objecter_tick_interval = 2",
 		// Recording the time of a read is a write. On a full pool it would keep an export from finishing.

@@ -86,6 +86,7 @@ func (b *Bucket) handle(ctx context.Context) (jetstream.KeyValue, error) {
 }
 
 // FindStream looks up a stream. It repeats the request, because one that arrives during an election gets no response.
+// Without a quorum it returns the server's error after 3 s, so a shorter context hides that cause.
 func FindStream(ctx context.Context, js jetstream.StreamManager, name string) (jetstream.Stream, error) {
 	return natskv.Ask(ctx, func(ctx context.Context) (jetstream.Stream, error) { return js.Stream(ctx, name) })
 }

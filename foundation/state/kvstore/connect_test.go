@@ -26,7 +26,7 @@ func (js *dropsOneLookup) Stream(ctx context.Context, name string) (jetstream.St
 	return js.JetStream.Stream(ctx, name)
 }
 
-func TestLookupsSurviveAnElection(t *testing.T) {
+func TestFindStream_DroppedLookup(t *testing.T) {
 	operations := map[string]func(context.Context, jetstream.JetStream) error{
 		"open": func(ctx context.Context, js jetstream.JetStream) error {
 			_, err := kvstore.OpenSyncBucket(js).Sequence(ctx)
@@ -54,5 +54,20 @@ func TestLookupsSurviveAnElection(t *testing.T) {
 				assert.NoError(t, err, "%s without a response to lookup %d", name, dropped)
 			}
 		}
+	})
+}
+
+// withoutQuorum responds to every lookup as a server without a quorum does.
+type withoutQuorum struct{ jetstream.JetStream }
+
+func (withoutQuorum) Stream(context.Context, string) (jetstream.Stream, error) {
+	const clusterNotAvailable = 10008
+	return nil, &jetstream.APIError{Code: 503, ErrorCode: clusterNotAvailable}
+}
+
+func TestExists_ReportsALostQuorum(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		_, err := kvstore.Exists(t.Context(), withoutQuorum{}, kvstore.SyncBucket)
+		assert.True(t, kvstore.Away(err), "%v", err)
 	})
 }

@@ -171,10 +171,7 @@ func RaiseReplicas(ctx context.Context, js jetstream.JetStream, size clustersize
 	var raised []string
 	var errs []error
 	for _, name := range names {
-		// A stream without a leader may never respond, and must not use up the time of the others.
-		lookup, cancel := context.WithTimeout(ctx, createTimeout)
-		stream, err := js.Stream(lookup, name)
-		cancel()
+		stream, err := FindStream(ctx, js, name)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("increase replicas of %s: %w", name, err))
 			continue
@@ -238,7 +235,7 @@ func OpenEventStream(ctx context.Context, js jetstream.JetStream, size clustersi
 			Replicas: replicas, DenyDelete: true, DenyPurge: true, AllowAtomicPublish: true,
 		})
 		if errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
-			stream, err = js.Stream(ctx, events.Name)
+			stream, err = FindStream(ctx, js, events.Name)
 		}
 	}
 	if err != nil {

@@ -109,7 +109,7 @@ func keySubject(bucket, key string) string { return "$KV." + bucket + "." + key 
 func look(ctx context.Context, js jetstream.JetStream, bucket, keys string) (jetstream.Stream, *jetstream.StreamInfo, error) {
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
-	stream, err := js.Stream(ctx, natskv.StreamName(bucket))
+	stream, err := FindStream(ctx, js, natskv.StreamName(bucket))
 	if err != nil {
 		return nil, nil, err
 	}

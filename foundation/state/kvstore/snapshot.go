@@ -168,8 +168,6 @@ func StreamBucket(stream string) (string, bool) { return natskv.BucketName(strea
 
 // Exists reports whether a bucket exists. Unlike opening it, Exists never creates the bucket.
 func Exists(ctx context.Context, js jetstream.JetStream, bucket string) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
-	defer cancel()
 	_, err := FindStream(ctx, js, natskv.StreamName(bucket))
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		return false, nil

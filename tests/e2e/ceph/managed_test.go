@@ -146,8 +146,8 @@ func (l *lab) drainedReboot(t *testing.T) {
 	assert.Less(t, pause, 8*time.Second, "less than the grace period of a lost OSD")
 }
 
-// writeToDeadDisk sends a write to a killed OSD before the monitors mark it down. Nobody tells the client that they
-// have done so, so it must ask.
+// writeToDeadDisk sends a write to a killed OSD before the monitors mark it down. They do not send the new map to
+// the client, so the client must request it.
 func (l *lab) writeToDeadDisk(t *testing.T) {
 	n, affected := l.nodes[0], l.nodes[1]
 	setOthersAffinity := func(weight string) {
@@ -168,7 +168,8 @@ func (l *lab) writeToDeadDisk(t *testing.T) {
 	untilDown := time.Since(began)
 	pause := stopWriter()
 	t.Log("longest write:", pause)
-	assert.Less(t, pause, untilDown+7*time.Second, "with Ceph's defaults, it asks after 10 s")
+	assert.Greater(t, pause, time.Second, "the write did not wait for the killed OSD")
+	assert.Less(t, pause, untilDown+7*time.Second, "by default, the client requests a new map after 10 s")
 
 	setOthersAffinity("1")
 	affected.Start()

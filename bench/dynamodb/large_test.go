@@ -46,7 +46,7 @@ func BenchmarkLargeTable(b *testing.B) {
 	large.Node.Kill()
 	afterKill := large.start(b)
 	row("restart after a kill", afterKill)
-	row("CPU for that restart", large.Usage().CPU)
+	row("CPU for that restart", large.Usage().CPU.Round(10*time.Millisecond))
 
 	small := startSpinifex(b)
 	small.fillSmallTable(b)
@@ -58,7 +58,7 @@ func BenchmarkLargeTable(b *testing.B) {
 
 	row("memory, MiB", memory>>20)
 	row("restart after a stop", afterStop)
-	row("CPU for that restart", large.Usage().CPU)
+	row("CPU for that restart", large.Usage().CPU.Round(10*time.Millisecond))
 	row("gets a second (CPU for each)", speeds[0])
 	row("the same in the small table", speeds[1])
 	page.Cost("MiB of memory", float64(memory>>20))

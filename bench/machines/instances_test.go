@@ -48,8 +48,7 @@ func measureInstances(b *testing.B, page *report.Report) {
 	})
 
 	first := launch(b, client, ami)
-	agent := fmt.Sprint("/proc/", lab.Roles["agent"].PID())
-	agentBefore, shimsBefore := anonymous(agent), shimMemory(node.Dir)
+	shimsBefore := shimMemory(node.Dir)
 	var times []time.Duration
 	for range *instances {
 		times = append(times, launch(b, client, ami))
@@ -64,7 +63,6 @@ func measureInstances(b *testing.B, page *report.Report) {
 			{"RunInstances to ssh, median", round(report.Median(times))},
 			{"RunInstances to ssh, slowest", round(report.Quantile(times, 1))},
 			{"RunInstances to ssh, with the first use of the image", round(first)},
-			{"anonymous memory of the agent per idle instance", each(anonymous(agent) - agentBefore)},
 			{"anonymous memory of shim and guard per idle instance", each(shimMemory(node.Dir) - shimsBefore)},
 		},
 	})

@@ -60,7 +60,7 @@ func (b *benchmark) run(ctx context.Context) error {
 				return err
 			}
 		}
-		without, err := b.retire(ctx)
+		without, err := b.retire(ctx, round)
 		if err != nil {
 			return err
 		}
@@ -107,7 +107,7 @@ func (b *benchmark) publish(ctx context.Context, prefix string, keys int, remove
 }
 
 // retire walks the bucket, waits until only the live keys are left, and returns what they take.
-func (b *benchmark) retire(ctx context.Context) (usage, error) {
+func (b *benchmark) retire(ctx context.Context, round int) (usage, error) {
 	if err := sleep(ctx, 2*life); err != nil {
 		return usage{}, err
 	}
@@ -128,7 +128,8 @@ func (b *benchmark) retire(ctx context.Context) (usage, error) {
 		}
 	}
 	took := (processorTime() - began).Round(100 * time.Millisecond)
-	b.report.Setup = append(b.report.Setup, fmt.Sprintf("a walk and the expiry took %s of processor time", took))
+	b.report.Setup = append(b.report.Setup,
+		fmt.Sprintf("in round %d, a walk and the expiry took %s of processor time", round, took))
 	if err := sleep(ctx, settleTime); err != nil {
 		return usage{}, err
 	}

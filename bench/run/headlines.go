@@ -24,7 +24,7 @@ func headlines() map[string][]headline {
 		return headline{what, "locks", "etcd", cell{ours, "p50"}, cell{theirs, "p50"}}
 	}
 	pair := locks("`kvsync`: lock and unlock, three servers", "R3 TryLock+Unlock, warm", "etcd-3 Mutex Lock+Unlock")
-	takeover := locks("`kvsync`: takeover after a crash, 2 s lease",
+	takeover := locks("`kvsync`: a waiter's takeover after a crash, 2 s lease",
 		"R3 take-over after a kill, watched, T = 2 s", "etcd-3 take-over after a kill, session of 2 s")
 	return map[string][]headline{
 		"README.md": {
@@ -50,6 +50,8 @@ func headlines() map[string][]headline {
 			locks("handover among 20 contenders",
 				"R3 hand-over, 20 contenders", "etcd-3 Mutex hand-over, 20 contenders"),
 			locks("takeover after the holder's crash, T = 2 s", takeover.ours.row, takeover.theirs.row),
+			locks("the same by polling, on a store without watches",
+				"R3 take-over after a kill, not watched", takeover.theirs.row),
 		},
 	}
 }

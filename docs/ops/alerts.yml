@@ -51,7 +51,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.bucket }} was re-created: a node runs an earlier release, which elects its own leaders in that bucket"
+          summary: "{{ $labels.bucket }} was re-created: a node runs a build older than 0.1, which elects its own leaders in that bucket"
           action: "upgrade the node; its name is in the NATS server's list of connections"
   - name: spinifex-disk
     rules:

@@ -37,6 +37,9 @@ const (
 
 	publicPool = "198.18.0.0/16"
 	pollEvery  = 250 * time.Millisecond
+	// benchmarkPollEvery is the resolution of a benchmark that times a wait. It must be well below the tenth by which
+	// a figure may be worse than the last release's.
+	benchmarkPollEvery = 25 * time.Millisecond
 )
 
 // Options describe a cloud.
@@ -239,10 +242,14 @@ func (l *Lab) clean(node cloud.Options) {
 	assert.NotContains(l.t, string(mounts), node.Dir, "mounts are left")
 }
 
-// Await is testkit.Eventually for a look that starts a process or calls the API: it looks a few times a second.
+// Await is testkit.Eventually for a look that starts a process or calls the API: tests poll a few times a second.
 func Await(t testing.TB, look func() (done bool, state string)) {
 	t.Helper()
-	ticker := time.NewTicker(pollEvery)
+	interval := pollEvery
+	if _, isBenchmark := t.(*testing.B); isBenchmark {
+		interval = benchmarkPollEvery
+	}
+	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	testkit.Eventually(t, Patience, func() (bool, string) {
 		done, state := look()

@@ -77,7 +77,7 @@ func (v *converger) step(ctx context.Context, wanted *Config) error {
 		return err
 	}
 	if c.Upstream == nil && (!v.writable || v.promoting) {
-		if err := v.promote(ctx); err != nil {
+		if err := v.promote(ctx, c); err != nil {
 			return err
 		}
 	}
@@ -238,7 +238,7 @@ func (v *converger) stop() {
 	})
 }
 
-func (v *converger) promote(ctx context.Context) error {
+func (v *converger) promote(ctx context.Context, c *Config) error {
 	v.locked(func() {
 		if v.fence.mayPromote(time.Now()) {
 			v.writable, v.promoting = true, true
@@ -247,7 +247,7 @@ func (v *converger) promote(ctx context.Context) error {
 	if !v.promoting {
 		return errWaiting
 	}
-	if err := v.engine.promote(ctx); err != nil {
+	if err := v.engine.promote(ctx, c); err != nil {
 		return fmt.Errorf("promote: %w", err)
 	}
 	v.locked(func() { v.promoting = false })

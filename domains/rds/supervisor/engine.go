@@ -40,7 +40,7 @@ type engine interface {
 	start(ctx context.Context, c *Config) (*server, error)
 	// reload applies a Config to the running server. It is cheap when nothing has changed.
 	reload(ctx context.Context, c *Config) error
-	promote(ctx context.Context) error
+	promote(ctx context.Context, c *Config) error
 	// tend keeps users, replication and log retention as configured, and reports Status.InSync.
 	tend(ctx context.Context, c *Config) (inSync bool, err error)
 	observe(ctx context.Context, c *Config) (observation, error)

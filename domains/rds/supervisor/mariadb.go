@@ -276,7 +276,7 @@ func (m *mariadb) replicate(ctx context.Context, c *Config) error {
 }
 
 // promote first applies what has been received.
-func (m *mariadb) promote(ctx context.Context) error {
+func (m *mariadb) promote(ctx context.Context, _ *Config) error {
 	if err := m.exec(ctx, "STOP SLAVE IO_THREAD"); err != nil {
 		return err
 	}

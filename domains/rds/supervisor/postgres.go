@@ -169,7 +169,12 @@ func (p *postgres) iamUsers(ctx context.Context, c *Config) (users []string, err
 	return users, err
 }
 
-func (p *postgres) promote(ctx context.Context) error {
+func (p *postgres) promote(ctx context.Context, c *Config) error {
+	// The first checkpoint after the promotion would remove WAL that the former primary needs after its rewind.
+	// A failure only costs that server a full copy, so it must not prevent the promotion.
+	if err := p.keepSlots(ctx, c); err != nil {
+		_, _ = fmt.Fprintf(p.log, "warning: cannot retain WAL for the former primary: %v\n", err)
+	}
 	var done bool
 	err := p.db.QueryRowContext(ctx, "SELECT CASE WHEN pg_is_in_recovery() THEN pg_promote() ELSE true END").Scan(&done)
 	if err == nil && !done {

@@ -16,11 +16,6 @@ import (
 	"github.com/lib/pq"
 )
 
-// rewindSettings are in the data directory, where only the crash recovery that pg_rewind runs reads them. It must not
-// delete the WAL that the rewind needs.
-const rewindSettings = "wal_keep_size = 1TB\nmax_replication_slots = 40\nmax_prepared_transactions = 1000\n" +
-	"recovery_init_sync_method = syncfs\n"
-
 func (p *postgres) create(ctx context.Context, c *Config, dump io.Reader) error {
 	err := p.run(ctx, nil, nil, p.tool("initdb"), "--pgdata", dataDir, "--username", Admin, "--auth=reject",
 		"--encoding=UTF8", "--locale=C.UTF-8", "--data-checksums", "--no-sync")
@@ -171,20 +166,4 @@ func (p *postgres) recover(ctx context.Context, c *Config, args ...string) error
 	}
 	defer s.stop()
 	return s.await(ctx, func() bool { return !exists(signal) && p.db.PingContext(ctx) == nil })
-}
-
-func (p *postgres) rewind(ctx context.Context, c *Config) error {
-	if err := errors.Join(p.writeAll(p.render(c, nil)), os.RemoveAll(dataDir+"/postmaster.pid")); err != nil {
-		return err
-	}
-	// pg_rewind discards the slots anyway, and its crash recovery would not start with a logical one.
-	if err := p.emptyDir(dataDir + "/pg_replslot"); err != nil {
-		return err
-	}
-	// Until its first checkpoint a promoted server shows the old timeline, and pg_rewind would find nothing to do.
-	source := upstreamOf(c) + " options='" + p.adminOptions() + "'"
-	if err := p.run(ctx, nil, nil, p.tool("psql"), "--no-psqlrc", "--command=CHECKPOINT", source); err != nil {
-		return err
-	}
-	return p.run(ctx, nil, nil, p.tool("pg_rewind"), "--target-pgdata", dataDir, "--source-server", source, "--no-sync")
 }

@@ -40,7 +40,7 @@ func TestRDS(t *testing.T) {
 		for name, test := range map[string]func(*user){
 			"FirstSession": firstSession, "Backups": backups, "Modify": modify, "MultiAZ": multiAZ, "Logins": logins,
 			"MariaDB": mariaDB, "Cluster": cluster, "Terraform": terraformReplay, "Refusals": refusals,
-			"MasterUser": masterUser, "Encryption": encryption,
+			"MasterUser": masterUser, "Encryption": encryption, "Rewind": rewind,
 		} {
 			turns <- struct{}{}
 			tests.Go(func() {

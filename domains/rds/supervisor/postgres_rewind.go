@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
+	"strings"
 )
 
 // rewindSettings are in the data directory, where only the crash recovery that pg_rewind runs reads them. It must not
@@ -23,29 +23,33 @@ func (p *postgres) rewind(ctx context.Context, c *Config) error {
 		return err
 	}
 	source := upstreamOf(c) + " options='" + p.adminOptions() + "'"
-	checkpoint := func() error {
-		return p.run(ctx, nil, nil, p.tool("psql"), "--no-psqlrc", "--command=CHECKPOINT", source)
-	}
+	psql := []string{"--no-psqlrc", "--set=ON_ERROR_STOP=1", "--quiet", "--tuples-only", "--no-align", source}
 	// Until its first checkpoint a promoted server shows the old timeline, and pg_rewind would find nothing to do.
-	if err := checkpoint(); err != nil {
+	var out strings.Builder
+	if err := p.run(ctx, strings.NewReader("CHECKPOINT; "+selectWALEnd), &out, p.tool("psql"), psql...); err != nil {
 		return err
 	}
-	err := p.run(ctx, nil, nil, p.tool("pg_rewind"), "--target-pgdata", dataDir, "--source-server", source, "--no-sync")
+	end, err := parseWALCursor(out.String())
+	if err != nil {
+		return fmt.Errorf("parse the end of the upstream's WAL: %w", err)
+	}
+	err = p.run(ctx, nil, nil, p.tool("pg_rewind"), "--target-pgdata", dataDir, "--source-server", source, "--no-sync")
 	if err != nil {
 		return err
 	}
-	if err := checkRecoveryStart(dataDir); err != nil {
+	if err := checkRewoundWAL(dataDir, end); err != nil {
 		return err
 	}
 	// If the upstream's WAL ended at a page boundary, recovery waits for one more record, which an idle server does not
-	// write. That is rare, so a failure is no reason to discard the rewind.
-	_ = checkpoint()
+	// write. This commit is one. The case is rare, so a failure is no reason to discard the rewind.
+	_ = p.run(ctx, strings.NewReader("SELECT pg_current_xact_id()"), nil, p.tool("psql"), psql...)
 	return nil
 }
 
-// checkRecoveryStart fails if a rewound data directory lacks the WAL segment in which its recovery starts. pg_rewind
-// succeeds although the upstream has removed that segment, and the server would then wait for it forever.
-func checkRecoveryStart(dir string) error {
+// checkRewoundWAL fails if a rewound data directory lacks a WAL segment between the start of its recovery and end, the
+// upstream's position before the rewind. pg_rewind succeeds although the upstream has removed such a segment, and the
+// server would then wait for it forever.
+func checkRewoundWAL(dir string, end walCursor) error {
 	label, err := os.ReadFile(dir + "/backup_label")
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil // there was nothing to rewind
@@ -53,16 +57,26 @@ func checkRecoveryStart(dir string) error {
 	if err != nil {
 		return err
 	}
+	var cursor walCursor
 	var high, low uint32
-	if _, err := fmt.Sscanf(string(label), "START WAL LOCATION: %X/%X", &high, &low); err != nil {
+	_, err = fmt.Sscanf(string(label), "START WAL LOCATION: %X/%X (file %8X", &high, &low, &cursor.timeline)
+	if err != nil {
 		return fmt.Errorf("parse backup_label: %w", err)
 	}
-	start := walCursor{position: lsn(high)<<32 | lsn(low)}
-	// The first segment of a timeline repeats the start of the one that it forks from, so any timeline will do.
-	const anyTimeline = "????????"
-	found, err := filepath.Glob(dir + "/pg_wal/" + anyTimeline + start.segment()[len(anyTimeline):])
-	if err == nil && len(found) == 0 {
-		return fmt.Errorf("the upstream no longer has the WAL from %s on, so a full copy is needed", start.position)
+	cursor.position = lsn(high)<<32 | lsn(low)
+	history, err := os.ReadFile(dir + "/pg_wal/" + historyFile(end.timeline))
+	if err != nil {
+		return err
 	}
-	return err
+	for cursor != end {
+		next, err := cursor.advance(end, string(history))
+		if err != nil {
+			return err
+		}
+		if next.timeline == cursor.timeline && !exists(dir+"/pg_wal/"+cursor.segment()) {
+			return fmt.Errorf("the upstream has removed the WAL segment %s, so a full copy is needed", cursor.segment())
+		}
+		cursor = next
+	}
+	return nil
 }

@@ -26,6 +26,10 @@ type walCursor struct {
 // String is also how a line of a timeline's history begins.
 func (c walCursor) String() string { return fmt.Sprintf("%d %s", c.timeline, c.position) }
 
+// selectWALEnd returns the end of a primary's flushed WAL, as the text of a walCursor.
+const selectWALEnd = `SELECT ('x' || left(pg_walfile_name(flushed), 8))::bit(32)::int || ' ' || flushed
+	FROM pg_current_wal_flush_lsn() flushed`
+
 func parseWALCursor(text string) (c walCursor, err error) {
 	var high, low uint32
 	_, err = fmt.Sscanf(text, "%d %X/%X", &c.timeline, &high, &low)
@@ -65,8 +69,7 @@ func (c walCursor) advance(end walCursor, history string) (walCursor, error) {
 // readLog reads flushed WAL straight from its files. Unlike archive_timeout, that pads no segment every few seconds.
 func (p *postgres) readLog(ctx context.Context, _ *Config, cursor string) (Piece, []byte, error) {
 	now, text := time.Now().UTC(), ""
-	err := p.db.QueryRowContext(ctx, `SELECT ('x' || left(pg_walfile_name(flushed), 8))::bit(32)::int || ' ' || flushed
-		FROM pg_current_wal_flush_lsn() flushed`).Scan(&text)
+	err := p.db.QueryRowContext(ctx, selectWALEnd).Scan(&text)
 	if err != nil || cursor == "" || cursor == text {
 		return Piece{Next: text, Through: now}, nil, err
 	}

@@ -13,8 +13,7 @@ import (
 // rewind fails over after a checkpoint that spans WAL segments, as those of a busy database do. The former primary
 // needs all of them to become the standby without a full copy.
 func rewind(u *user) {
-	db := u.Create("shop", "MultiAZ=true BackupRetentionPeriod=0")
-	awaitStandby(u)
+	db := u.Create("shop", "MultiAZ=true BackupRetentionPeriod=0") // the archive's slot would retain them too
 	db.SQL("CREATE TABLE kept AS SELECT generate_series(1, 1000) AS n")
 	former := db.Machine().Spec.Name
 	spanSegments(u, db)
@@ -35,7 +34,7 @@ func rewind(u *user) {
 	u.Delete("shop")
 }
 
-// spanSegments has the primary complete a checkpoint in a later WAL segment than it began in.
+// spanSegments has the primary complete a checkpoint in a later WAL segment than it began in. The standby is in sync.
 func spanSegments(u *user, db rdslab.Endpoint) {
 	psql := rdslab.Tool("psql") + " -XAtq -h /run/rds -U rdsadmin rdsadmin"
 	// A backup starts with a paced checkpoint, which leaves time to switch segments.
@@ -46,9 +45,13 @@ func spanSegments(u *user, db rdslab.Endpoint) {
 		while kill -0 $! 2>/dev/null; do
 			%[1]s -c "SELECT pg_switch_wal() FROM pg_sleep(0.2)" -c "INSERT INTO public.filler VALUES (0)" >/dev/null
 		done
-		%[1]s -c "SELECT pg_walfile_name(redo_lsn) <> pg_walfile_name(checkpoint_lsn) FROM pg_control_checkpoint()"`, psql)
+		%[1]s -c "SELECT pg_walfile_name(redo_lsn) <> pg_walfile_name(checkpoint_lsn) FROM pg_control_checkpoint()"
+		`, psql)
 	machinelab.Await(u.T, func() (bool, string) {
+		awaitStandby(u)
+		before := events(u)
 		out := db.Shell(script)
-		return strings.TrimSpace(out) == "t", out
+		// A busy machine can drop the standby, whose return causes another checkpoint.
+		return strings.TrimSpace(out) == "t" && events(u) == before, out
 	})
 }

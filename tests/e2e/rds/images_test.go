@@ -29,7 +29,8 @@ func TestRealImages(t *testing.T) {
 	for _, dir := range built {
 		require.NoError(t, os.Symlink(dir, filepath.Join(cache, filepath.Base(dir))))
 	}
-	for name, test := range map[string]func(*user){"Version17": version17, "Upgrade": upgradeTo17} {
+	tests := map[string]func(*user){"Version17": version17, "Upgrade": upgradeTo17, "Rewind17": rewind17}
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) { test(rdslab.NewUser(t, lab, name)) })
 	}
 }

@@ -10,10 +10,13 @@ import (
 	"github.com/mulgadc/spinifex/internal/rdslab"
 )
 
-// rewind fails over after a checkpoint that spans WAL segments, as those of a busy database do. The former primary
+func rewind(u *user)   { checkRewind(u, "") }
+func rewind17(u *user) { checkRewind(u, "EngineVersion=17.2") }
+
+// checkRewind fails over after a checkpoint that spans WAL segments, which is normal under load. The former primary
 // needs all of them to become the standby without a full copy.
-func rewind(u *user) {
-	db := u.Create("shop", "MultiAZ=true BackupRetentionPeriod=0") // the archive's slot would retain them too
+func checkRewind(u *user, members string) {
+	db := u.Create("shop", "MultiAZ=true BackupRetentionPeriod=0 "+members) // the archive's slot would retain them too
 	db.SQL("CREATE TABLE kept AS SELECT generate_series(1, 1000) AS n")
 	former := db.Machine().Spec.Name
 	spanSegments(u, db)
@@ -36,7 +39,7 @@ func rewind(u *user) {
 
 // spanSegments has the primary complete a checkpoint in a later WAL segment than it began in. The standby is in sync.
 func spanSegments(u *user, db rdslab.Endpoint) {
-	psql := rdslab.Tool("psql") + " -XAtq -h /run/rds -U rdsadmin rdsadmin"
+	const psql = "/usr/lib/postgresql/*/bin/psql -XAtq -h /run/rds -U rdsadmin rdsadmin"
 	// A backup starts with a paced checkpoint, which leaves time to switch segments.
 	script := fmt.Sprintf(`
 		%[1]s -c "CREATE TABLE IF NOT EXISTS public.filler (n int)" -c CHECKPOINT

@@ -48,6 +48,7 @@ type site struct {
 func newSite(t *testing.T, d *deployment, lab *machinelab.Lab) *site {
 	args := []string{
 		"--no-daemon", "--conf-file=/dev/null", "--no-resolv", "--bind-interfaces", "--listen-address=127.0.0.1",
+		"--all-servers",
 	}
 	for _, n := range lab.Nodes {
 		args = append(args, "--server=/spinifex.internal/"+strings.Replace(n.DNS, ":", "#", 1))

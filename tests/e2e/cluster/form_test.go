@@ -195,9 +195,16 @@ func stopUnnoticed(t *testing.T, nodes []*cloud.Node) {
 	calls, again, slowest := 0, 0, time.Duration(0)
 	for running := true; running || calls < 20; calls++ {
 		begin := time.Now()
-		req, _ := api.CreateGroupRequest(&iam.CreateGroupInput{GroupName: aws.String(fmt.Sprint("g", calls))})
+		// Every second call deletes the group, so that a fast machine does not reach the quota.
+		name := aws.String(fmt.Sprint("g", calls/2))
+		req, _ := api.CreateGroupRequest(&iam.CreateGroupInput{GroupName: name})
+		alreadyDone := iam.ErrCodeEntityAlreadyExistsException
+		if calls%2 == 1 {
+			req, _ = api.DeleteGroupRequest(&iam.DeleteGroupInput{GroupName: name})
+			alreadyDone = iam.ErrCodeNoSuchEntityException
+		}
 		err := req.Send()
-		if failed, ok := errors.AsType[awserr.Error](err); ok && failed.Code() == iam.ErrCodeEntityAlreadyExistsException && req.RetryCount > 0 {
+		if failed, ok := errors.AsType[awserr.Error](err); ok && failed.Code() == alreadyDone && req.RetryCount > 0 {
 			err = nil // the first try was carried out
 		}
 		assert.NoError(t, err)

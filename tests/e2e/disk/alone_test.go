@@ -78,7 +78,8 @@ func TestAFullDiskRefusesOnlyWhatIsNew(t *testing.T) {
 	w.whole()
 	assert.Equal(t, before, elections(t, n), "no lease was lost")
 	assert.Equal(t, 0, n.Spinifex("doctor").Status)
-	assert.Equal(t, "0", refuses(t, n))
+	// The gauge is cleared by the next poll of the disks, so it can lag behind the calls.
+	testkit.Eventually(t, patience, func() (bool, string) { return refuses(t, n) == "0", "the gauge is still 1" })
 
 	fill(t, disk)
 	n.Kill()

@@ -275,7 +275,12 @@ func (n *NATSServer) start(ctx context.Context) error {
 	n.mu.Lock()
 	n.srv = srv
 	n.mu.Unlock()
-	log := &serverLog{log: n.opts.Log.With("component", "nats"), refused: n.opts.Refused, warned: n.noteWarning}
+	catchups := &catchupWatcher{srv: srv}
+	warned := func(text string) {
+		n.noteWarning(text)
+		catchups.noteWarning(text)
+	}
+	log := &serverLog{log: n.opts.Log.With("component", "nats"), refused: n.opts.Refused, warned: warned}
 	srv.SetLoggerV2(log, false, false, false)
 	srv.Start() // returns once all is started, or with a message to log.Fatalf
 	for {

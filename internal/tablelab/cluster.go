@@ -83,6 +83,15 @@ func (c *Cluster) Owner() (index int) {
 	return index
 }
 
+// AwaitCopies waits until every node has caught up with the store. Before that, losing a node is a second failure.
+func (c *Cluster) AwaitCopies() {
+	c.T.Helper()
+	testkit.Eventually(c.T, 2*time.Minute, func() (bool, string) {
+		result := c.Nodes[0].Spinifex("bucket", "audit")
+		return result.Status == 0, result.Stdout + result.Stderr
+	})
+}
+
 // Metric returns the value of a metric of the store whose line contains a text, or 0.
 func (c *Cluster) Metric(index int, name, text string) float64 {
 	c.T.Helper()

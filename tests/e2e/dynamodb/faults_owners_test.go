@@ -20,6 +20,7 @@ func TestFaults_Owners(t *testing.T) {
 	c := tablelab.New(t, binary, "dynamodb", 0).Form()
 	l := startLoad(c)
 	survive := func(name string, inject func(int) (repair func())) {
+		c.AwaitCopies()
 		owner := c.Owner()
 		repair := inject(owner)
 		outage := l.awaitWrites(c.Others(owner)...)

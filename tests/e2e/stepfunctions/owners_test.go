@@ -21,6 +21,7 @@ func TestOwners_Faults(t *testing.T) {
 	c := tablelab.New(t, binary, "states", 0).Form()
 	l := newLoad(c)
 	survive := func(name string, inject func(int) (repair func()), meanwhile func(others []int)) {
+		c.AwaitCopies()
 		owner := c.Owner()
 		l.awaitSlowCall()
 		repair := inject(owner)

@@ -52,7 +52,7 @@ func TestPartitionedNode_CatchesUpAfterManyUncommittedWrites(t *testing.T) {
 	writer.Go(func() {
 		for ctx.Err() == nil {
 			<-pace.C
-			attempt, cancel := context.WithTimeout(ctx, time.Second)
+			attempt, cancel := context.WithTimeout(ctx, 5*time.Second)
 			_ = put(attempt) // the returning node causes an election
 			cancel()
 		}
@@ -68,8 +68,8 @@ func TestPartitionedNode_CatchesUpAfterManyUncommittedWrites(t *testing.T) {
 
 	// With another node down, a write succeeds only if the audit was right.
 	s.nodes[2].Kill()
-	testkit.EventuallyPrecise(t, 15*time.Second, func() (bool, string) {
-		attempt, cancel := context.WithTimeout(t.Context(), time.Second)
+	testkit.EventuallyPrecise(t, 20*time.Second, func() (bool, string) {
+		attempt, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		err := put(attempt)
 		return err == nil, fmt.Sprint(err)

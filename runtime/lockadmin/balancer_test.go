@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -38,6 +39,8 @@ func startBalancedNode(t *testing.T, srv *server.Server, name string) *balancedN
 	ctx, cancel := context.WithCancel(t.Context())
 	var loops sync.WaitGroup
 	n := &balancedNode{stop: func() {
+		// In virtual time a peer's survey can start at this very instant, and find the node half stopped.
+		synctest.Wait()
 		cancel()
 		loops.Wait()
 	}}

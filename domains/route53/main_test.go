@@ -85,6 +85,11 @@ func createZone(t testing.TB, s *Service, account, name, reference string) strin
 	require.NoError(t, err)
 	id, ok := bareID(*out.HostedZone.Id, zonePrefix)
 	require.True(t, ok)
+	// The oldest zone of a name becomes active, and creation times are stored in milliseconds.
+	created := time.Now().UnixMilli()
+	testkit.Eventually(t, 5*time.Second, func() (bool, string) {
+		return time.Now().UnixMilli() > created, "the clock has not advanced"
+	})
 	return id
 }
 

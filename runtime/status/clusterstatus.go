@@ -206,9 +206,10 @@ func (s *ClusterStatus) auditBuckets(ctx context.Context, conn *messaging.Conn, 
 	s.Buckets = buckets
 }
 
-// allMembersResponded reports whether every known member of the cluster has responded.
+// allMembersResponded reports whether every known member of the cluster has responded. Until the cluster forms, the
+// first node has the only store and the others cannot respond.
 func allMembersResponded(state *cluster.State, reports []survey.Report) bool {
-	if state == nil {
+	if state == nil || state.Stage == cluster.Alone {
 		return true
 	}
 	for _, member := range state.Members {

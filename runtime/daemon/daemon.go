@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/mulgadc/spinifex/domains/ceph"
@@ -274,6 +275,10 @@ func (p *process) startTelemetry(ctx context.Context) error {
 		return err
 	}
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", p.cfg.Telemetry.Listen)
+	if errors.Is(err, syscall.EADDRINUSE) { // the first port that a second cloud on this host runs into
+		return fmt.Errorf("telemetry.listen = %q: %w; stop the other cloud or program, or change this setting",
+			p.cfg.Telemetry.Listen, err)
+	}
 	if err != nil {
 		return fmt.Errorf("telemetry.listen = %q: %w", p.cfg.Telemetry.Listen, err)
 	}

@@ -18,8 +18,8 @@ func rewind17(u *user) { checkRewind(u, "EngineVersion=17.2") }
 func checkRewind(u *user, members string) {
 	db := u.Create("shop", "MultiAZ=true BackupRetentionPeriod=0 "+members) // the archive's slot would retain them too
 	db.SQL("CREATE TABLE kept AS SELECT generate_series(1, 1000) AS n")
-	former := db.Machine().Spec.Name
 	spanSegments(u, db)
+	former := db.Machine().Spec.Name
 	db.Shell(rdslab.SignalEngine("STOP"))
 	machinelab.Await(u.T, func() (bool, string) {
 		all := events(u)

@@ -6,8 +6,8 @@
 // node joins with a token (Join): it makes its own key, the first node signs it, and gives it the cluster's
 // secrets, wrapped for it. A NATS cluster needs a majority of its servers for everything, so the first node
 // goes on serving alone until all declared nodes run; then every server starts as one of the cluster, the first
-// node copies its streams there, with all their revisions, and the others go on once they see their own
-// secrets, which are copied last. A node that dies during this goes on where it was when it starts again.
+// node copies its streams there, with all their revisions, and the others continue once it reports that
+// it has finished. A node that dies during this resumes when it starts again.
 //
 //	Alone    the first node serves from a store of its own
 //	Joined   a node has its certificate and waits for the others

@@ -30,7 +30,7 @@ type Seed struct {
 }
 
 // Copy copies every stream of the standalone store to the cluster, through a connection named connName. The nodes'
-// secrets go last, because the other nodes start serving once they see them. From then on Copy does nothing, so that
+// secrets go last, because nodes of 0.3 start serving once they see them. From then on Copy does nothing, so that
 // it cannot overwrite what they have written.
 func (s *Seed) Copy(ctx context.Context, connName string) error {
 	standalone, err := node.OpenAlone(ctx, s.Data, s.Log)

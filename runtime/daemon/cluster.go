@@ -11,6 +11,7 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/network"
 	"github.com/mulgadc/spinifex/domains/network/networkapi"
+	"github.com/mulgadc/spinifex/foundation/fault"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/reconciler"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/messaging"
@@ -132,13 +133,19 @@ func (p *process) formCluster(ctx context.Context) error {
 			Open:  p.openBucket,
 			Log:   p.log,
 		}
-		form := seed.Check
+		form := func(ctx context.Context) error {
+			if err := seed.Check(ctx); err != nil {
+				return err
+			}
+			return cluster.CheckFormed(ctx, p.cfg.Node.DataDir, state)
+		}
 		if state.First {
 			form = func(ctx context.Context) error { return seed.Copy(ctx, p.name+"/alone") }
 		}
 		if err := p.retryAnyError(ctx, "the cluster has not formed yet", form); err != nil {
 			return err
 		}
+		fault.Point(ctx, "cluster.copied")
 		if err := p.member.server.Done(); err != nil {
 			return err
 		}

@@ -87,13 +87,13 @@ func TestInitCluster_NoRoomIsRejected(t *testing.T) {
 	assert.ErrorContains(t, err, "is too full to copy the cloud's state")
 }
 
-// The first node may die after it has copied the state but before it records that. The other nodes already serve by
+// The first node may die after it has copied the state but before it records that. Nodes of 0.3 already serve by
 // then, and their writes must survive its next start.
 func TestInitCluster_StateIsCopiedOnce(t *testing.T) {
 	seed := newSeed(t)
 	require.ErrorContains(t, seed.Check(t.Context()), "has not copied the state yet")
 	require.NoError(t, seed.Copy(t.Context(), "n1/alone"))
-	require.NoError(t, seed.Check(t.Context()), "from now on the other nodes serve")
+	require.NoError(t, seed.Check(t.Context()), "from now on nodes of 0.3 serve")
 
 	nodes := seed.Open(messaging.NodesBucket)
 	_, err := nodes.Put(t.Context(), "test", []byte("acknowledged"))

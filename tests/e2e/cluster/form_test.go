@@ -110,13 +110,22 @@ func well(t *testing.T, n *cloud.Node) {
 		r := n.Spinifex("doctor")
 		return r.Status == 0, r.Stdout + r.Stderr
 	})
-	s := statusOf(t, n)
+	var s status
+	// On a busy machine a node can miss one survey, which lasts half a second.
+	testkit.Eventually(t, time.Minute, func() (bool, string) {
+		r := n.Spinifex("cluster", "status", "--output", "json")
+		s = status{}
+		responded := json.Unmarshal([]byte(r.Stdout), &s) == nil && (r.Status == 0 || r.Status == 3)
+		for _, node := range s.Nodes {
+			responded = responded && node.Up
+		}
+		return responded, r.Stdout + r.Stderr
+	})
 	assert.Equal(t, "formed", s.Stage)
 	assert.Equal(t, 3, s.Declared)
 	require.Len(t, s.Nodes, 3)
 	for i, node := range s.Nodes {
 		assert.Equal(t, fmt.Sprintf("n%d", i+1), node.Node)
-		assert.True(t, node.Up)
 		assert.Contains(t, node.Roles, "awsgw")
 		assert.Less(t, node.Clock, int64(1000), "one machine has one clock")
 	}
@@ -341,7 +350,9 @@ func stopAlone(t *testing.T, last *cloud.Node, others ...*cloud.Node) {
 // ended waits until a node has stopped by itself, and wants its log to say why.
 func ended(t *testing.T, n *cloud.Node, why string) {
 	t.Helper()
-	testkit.Eventually(t, time.Minute, func() (bool, string) { return !n.Process().Running(), n.Name() + " still runs" })
+	testkit.Eventually(t, 2*cloud.StartTimeout, func() (bool, string) {
+		return !n.Process().Running(), n.Name() + " still runs"
+	})
 	assert.Contains(t, n.Output(), why)
 }
 

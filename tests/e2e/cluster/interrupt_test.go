@@ -5,11 +5,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/internal/cloud"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 // killed is the status of a process that a fault point has ended, without any clean-up.
@@ -34,7 +36,7 @@ func atEachWrite(t *testing.T, least int, run func(env string) cloud.Result) clo
 // TestCommandsThatAreKilled kills each command that changes who is in a cluster between any two durable writes, its own and
 // those of the node that it asks. The same command once more does the rest, and nothing of the times before is left.
 func TestCommandsThatAreKilled(t *testing.T) {
-	opts := cloud.Options{Binary: binary, TTL: "3s"} // how long a killed command keeps others from taking nodes out
+	opts := cloud.Options{Binary: binary, TTL: "5s"} // how long a killed command keeps others from taking nodes out
 	node := func(name string) *cloud.Node {
 		opts.Name = name
 		return cloud.New(t, opts)
@@ -104,6 +106,16 @@ func TestCommandsThatAreKilled(t *testing.T) {
 	second.Start()
 	third.Start()
 	ended(t, first, "all declared nodes are running")
+
+	// The others must not serve a copy that the first node may still replace.
+	first.Start("SPINIFEX_FAULT=cluster.copied=exit")
+	ended(t, first, "")
+	for _, n := range []*cloud.Node{second, third} {
+		testkit.Eventually(t, time.Minute, func() (bool, string) {
+			return strings.Contains(n.Output(), "has not confirmed its copy"), n.Output()
+		})
+		require.NotContains(t, n.Output(), `msg="cluster formed"`)
+	}
 	first.Start()
 	for _, n := range []*cloud.Node{first, second, third} {
 		n.WaitFormed()

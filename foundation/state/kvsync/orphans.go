@@ -9,9 +9,9 @@ import (
 // maxOrphans bounds the orphans that a group remembers. The oldest are dropped first.
 const maxOrphans = 1024
 
-// orphan is a member's record that this process wrote but does not hold: Unlock could not delete it, or the outcome of
-// the acquiring write is unknown. It names a session that other members keep alive, so it would never expire. The group
-// must delete it.
+// orphan is a member's record that this process wrote but does not hold: Unlock could not delete it, or the acquiring
+// write got no response or a false rejection. It names a session that other members keep alive, so it would never
+// expire. The group must delete it.
 type orphan struct {
 	key, nonce, session string
 	rev                 uint64    // 0 if unknown

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"slices"
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/pki"
@@ -106,38 +105,6 @@ func CheckMember(ctx context.Context, dataDir string, state *State) error {
 		}
 	}
 	return nil
-}
-
-// formedTimeout is how long an unreachable node can delay the next CheckFormed.
-const formedTimeout = 5 * time.Second
-
-// CheckFormed returns an error until another node reports that the cluster has formed. A copy of the state that looks
-// complete is not enough: the first node deletes it and starts over if the response to its last write is lost.
-func CheckFormed(ctx context.Context, dataDir string, state *State) error {
-	if state.Late {
-		return nil
-	}
-	id, err := pki.Load(pkiDir(dataDir))
-	if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, formedTimeout)
-	defer cancel()
-	others := slices.DeleteFunc(slices.Clone(state.Members), func(m Member) bool { return m.Name == state.Node })
-	formed := make(chan bool, len(others))
-	for _, m := range others {
-		go func() {
-			var answer formAnswer
-			err := call(ctx, m.Join, id.Client(), pathForm, struct{}{}, &answer)
-			formed <- err == nil && answer.Formed
-		}()
-	}
-	for range others {
-		if <-formed {
-			return nil
-		}
-	}
-	return errors.New("the first node has not confirmed its copy of the state; it must be running and reachable")
 }
 
 // AwaitForming returns once the servers of the cluster shall run, with what the node is to remember. It asks every

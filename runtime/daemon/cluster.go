@@ -133,12 +133,7 @@ func (p *process) formCluster(ctx context.Context) error {
 			Open:  p.openBucket,
 			Log:   p.log,
 		}
-		form := func(ctx context.Context) error {
-			if err := seed.Check(ctx); err != nil {
-				return err
-			}
-			return cluster.CheckFormed(ctx, p.cfg.Node.DataDir, state)
-		}
+		form := seed.Confirmed(state)
 		if state.First {
 			form = func(ctx context.Context) error { return seed.Copy(ctx, p.name+"/alone") }
 		}

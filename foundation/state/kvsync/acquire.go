@@ -103,15 +103,6 @@ func (l *Lease) acquire(ctx context.Context) (Token, error) {
 		}
 		sessionKey = s.lease.key
 	}
-	// A deposed leader of the store can reject a write that its successor stores. A plain record would then expire, but
-	// a member's lasts as long as the session, so the lease must be able to adopt it, and the group to delete it.
-	var rejected []string
-	fail := func(err error) (Token, error) {
-		for _, nonce := range rejected {
-			l.addOrphan(s, orphan{nonce: nonce, due: true})
-		}
-		return Token{}, fmt.Errorf("acquire lease %s: %w", l.key, err)
-	}
 	for range acquireTries {
 		if !v.take {
 			return Token{}, &HeldError{Key: l.key, Current: v.holder}
@@ -124,17 +115,14 @@ func (l *Lease) acquire(ctx context.Context) (Token, error) {
 		if o.applied {
 			return l.grant(ctx, s, o, rec, max(floor, v.rev), v.reason)
 		}
-		memberRejected := s != nil && o.err == nil
-		if memberRejected {
-			rejected = append(rejected, rec.Nonce)
+		if s != nil {
+			l.group.addDoubt(l.key, s, v.rev, o.read)
 		}
-		if o.unknown || memberRejected {
+		if o.unknown {
 			c.unresolved = append(c.unresolved, rec.Nonce)
 			l.mu.Lock()
 			l.addUnresolvedLocked(rec.Nonce)
 			l.mu.Unlock()
-		}
-		if o.unknown {
 			l.addOrphan(s, orphan{nonce: rec.Nonce, late: true})
 			l.emit(Event{Kind: EventUnknown, Key: l.key, Token: Token{Holder: l.holder}, Reason: "acquire"})
 		}
@@ -143,7 +131,7 @@ func (l *Lease) acquire(ctx context.Context) (Token, error) {
 			if err == nil {
 				err = o.read.err
 			}
-			return fail(err)
+			return Token{}, fmt.Errorf("acquire lease %s: %w", l.key, err)
 		}
 		read := *o.read
 		if read.absent && !o.unknown && sleep(ctx, quickRetry/2+l.jitter(quickRetry)) {
@@ -151,10 +139,10 @@ func (l *Lease) acquire(ctx context.Context) (Token, error) {
 		}
 		var err error
 		if v, err = l.evaluate(ctx, c, read); err != nil {
-			return fail(err)
+			return Token{}, err
 		}
 	}
-	return fail(fmt.Errorf("all writes rejected, but no holder found: %w", ErrUnavailable))
+	return Token{}, fmt.Errorf("acquire lease %s: all writes rejected, but no holder found: %w", l.key, ErrUnavailable)
 }
 
 // evaluate decides about the result of a read. For the record of a group, it also checks the holder's session.
@@ -165,6 +153,9 @@ func (l *Lease) evaluate(ctx context.Context, c contender, read readResult) (dec
 	v := l.decide(c, read)
 	if v.session == "" {
 		return v, nil
+	}
+	if l.group != nil && l.group.mayReplace(l.key, v.session) {
+		return decision{take: true, rev: v.rev, reason: "adopted"}, nil
 	}
 	var err error
 	if v.take, err = l.sessions.expire(ctx, v.session); err != nil {

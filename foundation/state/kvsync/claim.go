@@ -140,7 +140,7 @@ func (c *Claim) acquire(ctx context.Context) (Token, uint64, error) {
 			c.record(EventAcquired, tok, map[bool]string{true: "created", false: "adopted"}[at == 0])
 			return tok, o.rev, nil
 		}
-		if o.unknown && at == 0 {
+		if at == 0 && (o.unknown || o.err == nil) { // a deposed leader can reject a write that is stored
 			unresolved = append(unresolved, rec.Nonce)
 		}
 		if o.read == nil || o.read.err != nil {

@@ -20,9 +20,10 @@ type LeaseGroup struct {
 	idleCheck   atomic.Bool // requests a check whether the session is still needed
 	user        *Lease      // a member that needed the session at the last check; guarded by sessionLock
 
-	mu      sync.Mutex // guards members and orphans; never held with a lease's mutex
+	mu      sync.Mutex // guards the fields below; never held with a lease's mutex
 	members map[string]*Lease
 	orphans []orphan
+	doubts  map[string]doubt // by key
 }
 
 // NewLeaseGroup returns the group of leases whose keys start with prefix, which must end in a dot. It panics on the

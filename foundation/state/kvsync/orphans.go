@@ -2,6 +2,7 @@ package kvsync
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 )
@@ -9,9 +10,9 @@ import (
 // maxOrphans bounds the orphans that a group remembers. The oldest are dropped first.
 const maxOrphans = 1024
 
-// orphan is a member's record that this process wrote but does not hold: Unlock could not delete it, or the acquiring
-// write got no response or a false rejection. It names a session that other members keep alive, so it would never
-// expire. The group must delete it.
+// orphan is a member's record that this process wrote but does not hold: Unlock could not delete it, or the outcome of
+// the acquiring write is unknown. It names a session that other members keep alive, so it would never expire. The group
+// must delete it.
 type orphan struct {
 	key, nonce, session string
 	rev                 uint64    // 0 if unknown
@@ -102,11 +103,12 @@ func (g *LeaseGroup) resolveOrphan(o orphan, gone bool) {
 	}
 }
 
-// dropOrphans drops the orphans of a session that has ended. They expire with it.
+// dropOrphans drops the orphans and doubts of a session that has ended. They expire with it.
 func (g *LeaseGroup) dropOrphans(session string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.orphans = slices.DeleteFunc(g.orphans, func(o orphan) bool { return o.session == session })
+	maps.DeleteFunc(g.doubts, func(_ string, d doubt) bool { return d.session == session })
 }
 
 func (l *Lease) isBusy() bool {

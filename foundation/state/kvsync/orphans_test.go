@@ -1,7 +1,6 @@
 package kvsync_test
 
 import (
-	"context"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -108,69 +107,5 @@ func TestGroupMemberAdoptsItsOrphan(t *testing.T) {
 		lock(t, ga.Get("x"))
 		time.Sleep(10 * ttl)
 		require.True(t, ga.Get("x").Held(), "and nothing deletes it any more")
-	})
-}
-
-// deposedLeader stores the next write of member x, but reports it as rejected, as JetStream can during an election.
-type deposedLeader struct {
-	*kvsynctest.Client
-	armed bool
-}
-
-func (d *deposedLeader) CompareAndSwap(ctx context.Context, key string, value []byte, rev uint64) (uint64, error) {
-	newRev, err := d.Client.CompareAndSwap(ctx, key, value, rev)
-	if err == nil && strings.HasSuffix(key, ".x") && d.armed {
-		d.armed = false
-		return 0, kvsync.ErrRevisionMismatch
-	}
-	return newRev, err
-}
-
-func TestGroupMemberStoredDespiteRejection(t *testing.T) {
-	// start returns two groups. The first has a live session, and its next write of x is falsely rejected.
-	start := func(t *testing.T) (a *kvsynctest.Client, ga, gb *kvsync.LeaseGroup) {
-		srv := kvsynctest.NewServer()
-		a = srv.Client("inc-a")
-		ga = kvsync.NewLeaseGroup(&deposedLeader{Client: a, armed: true}, prefix, "a/daemon", ttl)
-		lock(t, ga.Get("y"))
-		return a, ga, kvsync.NewLeaseGroup(srv.Client("inc-b"), prefix, "b/daemon", ttl)
-	}
-	failOnce := func(t *testing.T, a *kvsynctest.Client, x *kvsync.Lease) {
-		a.SetFault(ofX(kvsynctest.Load, kvsynctest.Fate{Err: kvsync.ErrUnavailable}))
-		_, err := x.TryLock(t.Context())
-		require.ErrorIs(t, err, kvsync.ErrUnavailable)
-		a.SetFault(nil)
-	}
-	t.Run("adopted after a stale read", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
-			a, ga, _ := start(t)
-			staleReads := 2 // an absent key is read twice
-			a.SetFault(func(r kvsynctest.Request) kvsynctest.Fate {
-				if r.Kind != kvsynctest.Load || !strings.HasSuffix(r.Key, ".x") {
-					return kvsynctest.Fate{}
-				}
-				staleReads--
-				return kvsynctest.Fate{Stale: staleReads >= 0}
-			})
-			lock(t, ga.Get("x"))
-		})
-	})
-	t.Run("adopted by the next attempt", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
-			a, ga, _ := start(t)
-			failOnce(t, a, ga.Get("x"))
-			lock(t, ga.Get("x"))
-			time.Sleep(10 * ttl)
-			require.True(t, ga.Get("x").Held())
-		})
-	})
-	t.Run("deleted without another attempt", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
-			a, ga, gb := start(t)
-			failOnce(t, a, ga.Get("x"))
-			time.Sleep(renew + eps)
-			lock(t, gb.Get("x"))
-			require.True(t, ga.Get("y").Held())
-		})
 	})
 }

@@ -93,6 +93,7 @@ func (g *LeaseGroup) monitorSession(s *session) {
 				g.markAllOrphansDue()
 			}
 			g.deleteOrphans(ctx)
+			g.deleteStrays(ctx, s)
 			g.sessions.sweep(ctx, s.lease.key)
 		}
 	}

@@ -31,6 +31,7 @@ type Profile struct {
 	Duplicate        float64       // is applied twice
 	Stale            float64       // a read returns a value up to three writes old
 	InFlight         float64       // a valid write is rejected
+	FalseRejection   float64       // a write is applied but reported as rejected, as by a deposed leader
 	Down             float64       // fails and is certainly not applied
 
 	// The maximum number of each fault in one schedule.
@@ -47,7 +48,8 @@ type Profile struct {
 func Hostile() Profile {
 	return Profile{
 		Hosts: 5, Delay: simTTL / 240, Slow: 0.05, Lost: 0.03, Unanswered: 0.03, Late: 0.03, Duplicate: 0.02, Stale: 0.1,
-		InFlight: 0.03, Down: 0.02, Partitions: 3, Suspends: 3, Crashes: 2, WatchBreaks: 2, MinRate: 0.82, MaxRate: 1.22, MixedTTL: true,
+		InFlight: 0.03, FalseRejection: 0.03, Down: 0.02, Partitions: 3, Suspends: 3, Crashes: 2, WatchBreaks: 2,
+		MinRate: 0.82, MaxRate: 1.22, MixedTTL: true,
 	}
 }
 

@@ -127,6 +127,8 @@ func (l *life) Record(e kvsync.Event) {
 
 // lot is what was drawn for one request.
 type lot struct {
+	falselyRejected bool
+
 	delay, reply, again time.Duration
 	lost, unanswered    bool
 	back                int // writes that a read lags behind
@@ -180,6 +182,8 @@ func (l *life) draw(k Kind, key string, rng *rand.Rand) lot {
 		f.err = fmt.Errorf("%s %s: another is in flight: %w", k, key, kvsync.ErrRevisionMismatch)
 	case less(&at, p.Down):
 		f.err = fmt.Errorf("%s %s: no connection: %w", k, key, kvsync.ErrUnavailable)
+	case write && less(&at, p.FalseRejection):
+		f.falselyRejected = true
 	case k == Load && less(&at, p.Stale):
 		f.back = 1 + rng.IntN(3)
 	}
@@ -254,6 +258,9 @@ func exchange[T any](ctx context.Context, l *life, k Kind, key string, do func(l
 		return unanswered(serr)
 	}
 	l.thaw(rng)
+	if f.falselyRejected {
+		return zero, fmt.Errorf("%s %s: rejected by a deposed leader: %w", k, key, kvsync.ErrRevisionMismatch)
+	}
 	return v, err
 }
 

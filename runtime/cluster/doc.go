@@ -7,7 +7,7 @@
 // secrets, wrapped for it. A NATS cluster needs a majority of its servers for everything, so the first node
 // goes on serving alone until all declared nodes run; then every server starts as one of the cluster, the first
 // node copies its streams there, with all their revisions, and the others continue once it reports that
-// it has finished (see [Seed.Confirmed]). A node that dies during this resumes when it starts again.
+// it has finished (see [Seed.Confirm]). A node that dies during this resumes when it starts again.
 //
 //	Alone    the first node serves from a store of its own
 //	Joined   a node has its certificate and waits for the others

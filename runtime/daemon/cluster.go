@@ -133,7 +133,7 @@ func (p *process) formCluster(ctx context.Context) error {
 			Open:  p.openBucket,
 			Log:   p.log,
 		}
-		form := seed.Confirmed(state)
+		form := func(ctx context.Context) error { return seed.Confirm(ctx, state) }
 		if state.First {
 			form = func(ctx context.Context) error { return seed.Copy(ctx, p.name+"/alone") }
 		}

@@ -116,7 +116,7 @@ func (l *Lease) acquire(ctx context.Context) (Token, error) {
 			return l.grant(ctx, s, o, rec, max(floor, v.rev), v.reason)
 		}
 		if s != nil {
-			l.group.addDoubt(l.key, s, v.rev, o.read)
+			l.group.addDoubt(l.key, s, max(floor, v.rev), o.read)
 		}
 		if o.unknown {
 			c.unresolved = append(c.unresolved, rec.Nonce)
@@ -154,7 +154,7 @@ func (l *Lease) evaluate(ctx context.Context, c contender, read readResult) (dec
 	if v.session == "" {
 		return v, nil
 	}
-	if l.group != nil && l.group.mayReplace(l.key, v.session) {
+	if l.group != nil && l.group.mayReplace(l, l.key, v.session) {
 		return decision{take: true, rev: v.rev, reason: "adopted"}, nil
 	}
 	var err error

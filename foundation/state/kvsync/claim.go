@@ -131,7 +131,8 @@ func (c *Claim) heldLocally(mine Token) error {
 func (c *Claim) acquire(ctx context.Context) (Token, uint64, error) {
 	inc := incarnationOf(c.store)
 	var at, generation uint64 // of the record to adopt; 0 to create
-	var unresolved []string   // nonces of creates that may still be applied
+	var unresolved []string   // nonces of creates that may still be applied, and of their adoptions
+	createdHere := true       // false while the record to adopt is that of an earlier call
 	for range claimTries {
 		rec := record{Holder: c.holder, Generation: generation, Incarnation: inc, Nonce: newNonce()}
 		o := swap(ctx, c.store, c.key, rec, at)
@@ -140,7 +141,7 @@ func (c *Claim) acquire(ctx context.Context) (Token, uint64, error) {
 			c.record(EventAcquired, tok, map[bool]string{true: "created", false: "adopted"}[at == 0])
 			return tok, o.rev, nil
 		}
-		if at == 0 && (o.unknown || o.err == nil) { // a deposed leader can reject a write that is stored
+		if createdHere && (o.unknown || o.err == nil) { // a deposed leader can reject a write that is stored
 			unresolved = append(unresolved, rec.Nonce)
 		}
 		if o.read == nil || o.read.err != nil {
@@ -149,6 +150,7 @@ func (c *Claim) acquire(ctx context.Context) (Token, uint64, error) {
 		}
 		read := o.read
 		at, generation = 0, 0
+		createdHere = read.absent || slices.Contains(unresolved, read.rec.Nonce)
 		switch {
 		case read.absent: // released, or our write is delayed; only one create can succeed
 			continue

@@ -2,6 +2,7 @@ package kvsync
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -22,6 +23,7 @@ type LeaseGroup struct {
 
 	mu      sync.Mutex // guards the fields below; never held with a lease's mutex
 	members map[string]*Lease
+	leaving []*Lease // removed from members, but possibly still held
 	orphans []orphan
 	doubts  map[string]doubt // by key
 }
@@ -68,21 +70,31 @@ func (g *LeaseGroup) Get(name string) *Lease {
 func (g *LeaseGroup) Forget(name string) {
 	g.mu.Lock()
 	l, ok := g.members[name]
-	delete(g.members, name)
 	g.mu.Unlock()
 	if ok {
+		defer g.removeMember(l)()
 		l.forget()
 	}
 }
 
-// removeMember removes l from the group, unless another Lease has replaced it.
-func (g *LeaseGroup) removeMember(name string, l *Lease) {
+// removeMember removes l from the group, unless another Lease has replaced it. Call unlocked once l cannot be held any
+// more: until then, its record must not be taken for one without a holder.
+func (g *LeaseGroup) removeMember(l *Lease) (unlocked func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.members[name] == l {
-		delete(g.members, name)
+	if g.memberLocked(l.key) == l {
+		delete(g.members, l.key[len(g.prefix):])
+	}
+	g.leaving = append(g.leaving, l)
+	return func() {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		i := slices.Index(g.leaving, l)
+		g.leaving = slices.Delete(g.leaving, i, i+1)
 	}
 }
+
+func (g *LeaseGroup) memberLocked(key string) *Lease { return g.members[key[len(g.prefix):]] }
 
 // ClaimGroup provides one claim per name under a key prefix.
 type ClaimGroup struct {

@@ -2,7 +2,6 @@ package kvsync
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"time"
 )
@@ -103,12 +102,11 @@ func (g *LeaseGroup) resolveOrphan(o orphan, gone bool) {
 	}
 }
 
-// dropOrphans drops the orphans and doubts of a session that has ended. They expire with it.
+// dropOrphans drops the orphans of a session that has ended. They expire with it.
 func (g *LeaseGroup) dropOrphans(session string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.orphans = slices.DeleteFunc(g.orphans, func(o orphan) bool { return o.session == session })
-	maps.DeleteFunc(g.doubts, func(_ string, d doubt) bool { return d.session == session })
 }
 
 func (l *Lease) isBusy() bool {

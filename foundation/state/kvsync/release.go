@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 )
 
 // Unlock ends the acquisition identified by tok and frees the key. It does nothing if the lease is not held at that
@@ -149,7 +148,7 @@ func (l *Lease) writeTransfer(ctx context.Context, to string, rev uint64, pendin
 // its key again. Stop the protected work first. For a member of a group, it is the same as [LeaseGroup.Forget].
 func (l *Lease) Close() {
 	if l.group != nil {
-		l.group.removeMember(strings.TrimPrefix(l.key, l.group.prefix), l)
+		defer l.group.removeMember(l)()
 	}
 	l.mu.Lock()
 	once := &l.extrasLocked().closeOnce

@@ -116,3 +116,25 @@ func TestClaimStoredDespiteRejection(t *testing.T) {
 		require.NoError(t, err)
 	})
 }
+
+func TestForgottenMemberLeavesItsSuccessorsRecord(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, a, _, ga, gb := twoGroups()
+		lock(t, ga.Get("y"))
+		a.SetFault(ofX(kvsynctest.Swap, kvsynctest.Fate{Delay: 100 * time.Millisecond}))
+		forgotten, result := ga.Get("x"), make(chan error)
+		go func() {
+			_, err := forgotten.TryLock(t.Context())
+			result <- err
+		}()
+		synctest.Wait()
+		a.SetFault(nil)
+		ga.Forget("x")
+		lock(t, ga.Get("x"))
+
+		require.Error(t, <-result)
+		_, err := gb.Get("x").TryLock(t.Context())
+		requireHeld(t, err, "a/daemon")
+		require.True(t, ga.Get("x").Held())
+	})
+}

@@ -132,7 +132,7 @@ func (c *Claim) acquire(ctx context.Context) (Token, uint64, error) {
 	inc := incarnationOf(c.store)
 	var at, generation uint64 // of the record to adopt; 0 to create
 	var unresolved []string   // nonces of creates that may still be applied, and of their adoptions
-	createdHere := true       // false while the record to adopt is that of an earlier call
+	createdHere := true       // false while adopting an earlier call's record
 	for range claimTries {
 		rec := record{Holder: c.holder, Generation: generation, Incarnation: inc, Nonce: newNonce()}
 		o := swap(ctx, c.store, c.key, rec, at)

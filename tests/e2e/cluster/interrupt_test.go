@@ -97,9 +97,13 @@ func TestCommandsThatAreKilled(t *testing.T) {
 	})
 	atEachWrite(t, 1, func(env string) cloud.Result { return first.SpinifexWith([]string{env}, "cluster", "revoke", "edge") })
 
-	// The address is mended, and the first node dies while it brings its state to the others.
+	formWithKills(t, first, second, third)
+}
+
+// formWithKills corrects the first node's address, and kills that node during and after the copy of its state.
+func formWithKills(t *testing.T, first, second, third *cloud.Node) {
 	first.Stop()
-	r = first.Spinifex("cluster", "init", "--nodes", "3", "--advertise", "127.0.0.1")
+	r := first.Spinifex("cluster", "init", "--nodes", "3", "--advertise", "127.0.0.1")
 	require.Equal(t, 0, r.Status, r.Stderr)
 	assert.Contains(t, r.Stdout, "all others have joined")
 	first.Start("SPINIFEX_FAULT=cluster.bring=exit:after=3")

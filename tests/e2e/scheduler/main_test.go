@@ -46,15 +46,25 @@ func TestScheduler(t *testing.T) {
 // the same ID in a cloud that is restored from an earlier backup.
 func testRestartAndRestore(t *testing.T, n *cloud.Node) {
 	key := n.CreateAccount("boto3")
-	boto3 := func(node *cloud.Node, step string) string {
-		cmd := exec.CommandContext(t.Context(), "/usr/bin/python3", "testdata/one_time.py", node.Endpoint(), step)
+	boto3 := func(node *cloud.Node, step ...string) string {
+		args := append([]string{"testdata/one_time.py", node.Endpoint()}, step...)
+		cmd := exec.CommandContext(t.Context(), "/usr/bin/python3", args...)
 		cmd.Env = append(process.CleanEnv(), node.As(t, key).Settings()...)
 		out, err := cmd.CombinedOutput()
 		require.NoError(t, err, "%s", out)
 		return string(out)
 	}
-	due := must(time.Parse(time.RFC3339, boto3(n, "create")))(t)
-	backup := n.UnpackBackup(t)
+	var due time.Time
+	var backup string
+	// The backup must end before the schedule fires, which on a busy machine takes a longer lead.
+	for lead := 5; !time.Now().Before(due); lead *= 4 {
+		require.LessOrEqual(t, lead, 80, "every backup ended after the schedule was due")
+		if backup != "" {
+			key = n.CreateAccount(fmt.Sprint("boto3-", lead))
+		}
+		due = must(time.Parse(time.RFC3339, boto3(n, "create", fmt.Sprint(lead))))(t)
+		backup = n.UnpackBackup(t)
+	}
 	n.Kill()
 	<-time.After(time.Until(due))
 	n.Start()

@@ -1,4 +1,4 @@
-"""Creates a one-time schedule, or prints the message that it sends. Arguments: ENDPOINT create|receive."""
+"""Creates a one-time schedule, or prints the message that it sends. Arguments: ENDPOINT create SECONDS|receive."""
 
 import datetime
 import json
@@ -6,7 +6,7 @@ import sys
 
 import boto3
 
-endpoint, step = sys.argv[1:]
+endpoint, step = sys.argv[1:3]
 iam, scheduler, sqs = (boto3.client(name, endpoint_url=endpoint) for name in ("iam", "scheduler", "sqs"))
 
 
@@ -21,7 +21,7 @@ def create():
     role = iam.create_role(RoleName="once", AssumeRolePolicyDocument=trust)["Role"]["Arn"]
     send = policy(Action="sqs:SendMessage", Resource=arn)
     iam.put_role_policy(RoleName="once", PolicyName="send", PolicyDocument=send)
-    due = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=5)
+    due = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=int(sys.argv[3]))
     scheduler.create_schedule(
         Name="once",
         ScheduleExpression=f"at({due:%Y-%m-%dT%H:%M:%S})",

@@ -138,3 +138,24 @@ func TestForgottenMemberLeavesItsSuccessorsRecord(t *testing.T) {
 		require.True(t, ga.Get("x").Held())
 	})
 }
+
+func TestGroupMemberWaitsForWorkThatDoesNotStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, _, _, ga, _ := twoGroups()
+		lock(t, ga.Get("y"))
+		ctx, stop := context.WithCancel(t.Context())
+		go kvsync.RunElection(ctx, ga.Get("x"), func(context.Context) error {
+			<-t.Context().Done()
+			return nil
+		}, nil)
+		synctest.Wait()
+		stop()
+		time.Sleep(ttl/3 + eps)
+		require.False(t, ga.Get("x").Held())
+
+		_, err := ga.Get("x").TryLock(t.Context())
+		requireHeld(t, err, "a/daemon")
+		time.Sleep(ttl)
+		lock(t, ga.Get("x"))
+	})
+}

@@ -139,6 +139,26 @@ func TestForgottenMemberLeavesItsSuccessorsRecord(t *testing.T) {
 	})
 }
 
+func TestGroupMemberWaitsUntilItsPredecessorIsUnlocked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, a, _, ga, _ := twoGroups()
+		lock(t, ga.Get("y"))
+		lock(t, ga.Get("x"))
+		a.SetFault(ofX(kvsynctest.Delete, kvsynctest.Fate{Delay: 100 * time.Millisecond}))
+		forgotten := make(chan struct{})
+		go func() {
+			defer close(forgotten)
+			ga.Forget("x")
+		}()
+		synctest.Wait()
+
+		_, err := ga.Get("x").TryLock(t.Context())
+		requireHeld(t, err, "a/daemon")
+		<-forgotten
+		lock(t, ga.Get("x"))
+	})
+}
+
 func TestGroupMemberWaitsForWorkThatDoesNotStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, _, _, ga, _ := twoGroups()

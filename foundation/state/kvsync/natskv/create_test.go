@@ -2,6 +2,7 @@ package natskv_test
 
 import (
 	"bytes"
+	"errors"
 	"log/slog"
 	"testing"
 	"time"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync/natskv"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync/writecheck"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
@@ -59,6 +61,34 @@ func TestCreate_ConcurrentCallersShareOneBucket(t *testing.T) {
 	require.NoError(t, err)
 	assert.EqualValues(t, 6, stream.CachedInfo().State.Msgs)
 	assert.Equal(t, 3, stream.CachedInfo().Config.Replicas)
+}
+
+func testCreateFailsAfterRejection(t *testing.T, js jetstream.JetStream) {
+	store := newStore(t, js, "rejected", 3)
+	other, err := natskv.Open(t.Context(), js, "rejected")
+	require.NoError(t, err)
+	create := func(key string, allowedWrites int) error {
+		ctx := writecheck.With(t.Context(), func(string) error {
+			allowedWrites--
+			if allowedWrites < 0 {
+				return errors.New("no further write")
+			}
+			return nil
+		})
+		_, err := store.CompareAndSwap(ctx, key, nil, 0)
+		return err
+	}
+	_, err = store.Delete(t.Context(), "cached")
+	require.NoError(t, err)
+	require.NoError(t, create("new", 1), "makes the store expect that unknown keys were never written")
+	for _, key := range []string{"cached", "unknown"} {
+		_, err = other.Delete(t.Context(), key)
+		require.NoError(t, err)
+		err = create(key, 0)
+		require.ErrorIs(t, err, kvsync.ErrUnavailable, key)
+		require.NotErrorIs(t, err, kvsync.ErrUnknownOutcome, key)
+		require.ErrorIs(t, create(key, 1), kvsync.ErrUnknownOutcome, key)
+	}
 }
 
 func TestCreate_PermanentErrors(t *testing.T) {

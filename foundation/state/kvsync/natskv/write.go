@@ -75,24 +75,41 @@ func (s *Store) Delete(ctx context.Context, key string) (uint64, error) {
 	return s.Send(ctx, "delete", Message{Key: key, Delete: true})
 }
 
-// create writes a key that is absent or deleted. A memory that turns out old costs one more try.
+// create writes a key that is absent or deleted. If the cached revision is outdated, it writes a second time.
 func (s *Store) create(ctx context.Context, key string, value []byte) (uint64, error) {
 	if _, ok := s.revs.get(key); !ok && s.newKeys.Load() {
 		return s.createNew(ctx, key, value)
 	}
-	for again := false; ; again = true {
-		expect, err := s.Absent(ctx, key, again)
-		if err != nil {
-			return 0, err
-		}
-		rev, err := s.Send(ctx, "create", Message{Key: key, Value: value, Expect: &expect})
-		if err == nil && expect == 0 {
-			s.newKeys.Store(true)
-		}
-		if again || !refused(err) {
-			return rev, err
-		}
+	rev, rejected, err := s.tryCreate(ctx, key, value, false)
+	if rejected {
+		rev, _, err = s.tryCreate(ctx, key, value, true)
+		err = s.afterRejection(key, err)
 	}
+	return rev, err
+}
+
+// tryCreate sends at most one write, and reports whether that was rejected for its revision.
+func (s *Store) tryCreate(
+	ctx context.Context, key string, value []byte, fresh bool,
+) (rev uint64, rejected bool, _ error) {
+	expect, err := s.Absent(ctx, key, fresh)
+	if err != nil {
+		return 0, false, err
+	}
+	rev, err = s.Send(ctx, "create", Message{Key: key, Value: value, Expect: &expect})
+	if err == nil && expect == 0 {
+		s.newKeys.Store(true)
+	}
+	return rev, refused(err), err
+}
+
+// afterRejection returns the error of a create whose first write was rejected. A deposed leader can reject a write
+// that its successor stores, so unless that was ruled out, the error must not promise that nothing was written.
+func (s *Store) afterRejection(key string, err error) error {
+	if s.clustered && !s.confirmRejections && errors.Is(err, kvsync.ErrUnavailable) {
+		return &Error{Op: "create", Bucket: s.bucket, Key: key, Kind: kvsync.ErrUnknownOutcome, Err: err}
+	}
+	return err
 }
 
 // createNew is create of a key that is not known, when the last such key had never been written. It asks
@@ -119,11 +136,12 @@ func (s *Store) createNew(ctx context.Context, key string, value []byte) (uint64
 	a := <-asked
 	switch {
 	case a.err != nil:
-		return 0, a.err
+		return 0, s.afterRejection(key, a.err)
 	case a.expect == 0: // asked before the write came that this one was refused for
 		return 0, err
 	}
-	return s.Send(ctx, "create", Message{Key: key, Value: value, Expect: &a.expect})
+	rev, err = s.Send(ctx, "create", Message{Key: key, Value: value, Expect: &a.expect})
+	return rev, s.afterRejection(key, err)
 }
 
 // refused reports whether a write was refused for its revision. One in flight says nothing about that yet.

@@ -175,12 +175,12 @@ func (r *backupRun) copyState(ctx context.Context, writer *repository.Writer) (s
 			}
 		}
 	}
-	added, lost, err := addedTableLogs(ctx, r.conn, header.Streams)
+	added, lost, err := addedLogs(ctx, r.conn, header.Streams)
 	if err != nil {
 		return header, err
 	}
 	for _, stream := range added {
-		if err := r.copyStream(ctx, writer, stream); err != nil {
+		if err := r.copyStream(ctx, writer, stream); err != nil && !r.wasDeleted(ctx, stream) {
 			return header, err
 		}
 	}

@@ -78,7 +78,7 @@ func writeBackup(
 			if err != nil {
 				return size, err
 			}
-			added, lost, err := addedTableLogs(ctx, conn, header.Streams)
+			added, lost, err := addedLogs(ctx, conn, header.Streams)
 			if err != nil {
 				return size, err
 			}
@@ -177,7 +177,8 @@ func completeHeader(
 			header.Streams = append(header.Streams, stream)
 		}
 	}
-	header.Streams, _ = withoutLostLogs(ctx, conn, header.Streams) // addedTableLogs reports them
+	header.Streams, _ = withoutLostLogs(ctx, conn, header.Streams) // addedLogs reports them
+	// Buckets sort before logs; see addedLogs.
 	slices.Sort(header.Streams)
 	keys, err := keyadmin.ReadState(ctx, cfg, conn)
 	if err != nil {
@@ -192,6 +193,22 @@ func completeHeader(
 	}
 	header.Generation = lockBucket.LastSeq
 	return header, nil
+}
+
+// addedLogs returns the logs that were created after a listing, and describes the lost table logs.
+//
+// Logs are copied after the buckets, because a bucket records that something is in a log: the marker of a table log,
+// or the cursor of a schedule whose delivery is in a queue. That also holds for a log that did not exist at first.
+func addedLogs(ctx context.Context, conn *messaging.Conn, listed []string) (added, missing []string, _ error) {
+	streams, err := kvstore.StreamNames(ctx, conn.JetStream())
+	if err != nil {
+		return nil, nil, err
+	}
+	streams, missing = withoutLostLogs(ctx, conn, streams)
+	return slices.DeleteFunc(streams, func(stream string) bool {
+		_, isBucket := kvstore.StreamBucket(stream)
+		return isBucket || slices.Contains(listed, stream)
+	}), missing, nil
 }
 
 // checkKeyUnchanged fails if the copied streams may have secrets under a newer key than the header names.

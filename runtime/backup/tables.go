@@ -127,19 +127,6 @@ func HasTables(streams []string) bool {
 	})
 }
 
-// addedTableLogs returns the streams of the table logs that were created after a listing, and describes the lost logs.
-// A backup that has a log's marker but not its stream would restore the log as lost.
-func addedTableLogs(ctx context.Context, conn *messaging.Conn, listed []string) (added, missing []string, _ error) {
-	streams, err := kvstore.StreamNames(ctx, conn.JetStream())
-	if err != nil {
-		return nil, nil, err
-	}
-	streams, missing = withoutLostLogs(ctx, conn, streams)
-	return slices.DeleteFunc(streams, func(stream string) bool {
-		return !HasTables([]string{stream}) || slices.Contains(listed, stream)
-	}), missing, nil
-}
-
 // withoutLostLogs removes the streams of lost table logs, which may have no leader to take a snapshot, and describes
 // what a backup therefore lacks.
 func withoutLostLogs(ctx context.Context, conn *messaging.Conn, streams []string) (kept, missing []string) {

@@ -14,7 +14,7 @@ import (
 	"github.com/mulgadc/spinifex/runtime/tables"
 )
 
-func TestBackup_NewAndLostTableLogs(t *testing.T) {
+func TestBackup_NewAndLostLogs(t *testing.T) {
 	for name, take := range map[string]func(*testing.T, backupLab) (streams, missing []string){
 		"file": func(t *testing.T, l backupLab) (streams, missing []string) {
 			path := filepath.Join(t.TempDir(), "backup")
@@ -47,10 +47,12 @@ func TestBackup_NewAndLostTableLogs(t *testing.T) {
 			require.NoError(t, kvstore.NewLogs(js, size, tables.DynamoDB, -1).Create(t.Context(), "2"))
 			createLog := sync.OnceFunc(func() {
 				require.NoError(t, kvstore.NewLogs(js, size, tables.DynamoDB, -1).Create(t.Context(), "1"))
+				require.NoError(t, kvstore.NewLogs(js, size, "sqs", -1).Create(t.Context(), "3"))
 			})
 			l.progress = func(string) { createLog() }
 			streams, missing := take(t, l)
 			assert.Contains(t, streams, "spinifex-log-dynamodb-1")
+			assert.Contains(t, streams, "spinifex-log-sqs-3")
 			assert.NotContains(t, streams, "spinifex-log-dynamodb-2")
 			assert.Equal(t, []string{"the tables of log dynamodb-2: its stream is lost"}, missing)
 		})

@@ -105,7 +105,7 @@ func (d directory) Put(ctx context.Context, name string, data []byte) error {
 func (d directory) put(name string, data []byte) error {
 	// Other files must not re-create the repository: its file system may have been unmounted.
 	if name == markerFile {
-		if err := errors.Join(makeDir(filepath.Dir(d.root)), makeDir(d.root)); err != nil {
+		if err := d.createRoot(); err != nil {
 			return err
 		}
 	}
@@ -135,6 +135,18 @@ func (d directory) put(name string, data []byte) error {
 		return err
 	}
 	return files.Sync(filepath.Dir(path))
+}
+
+func (d directory) createRoot() error {
+	dir := filepath.Dir(d.root)
+	err := makeDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("the directory %s does not exist: create or mount it first", filepath.Dir(dir))
+	}
+	if err != nil {
+		return err
+	}
+	return makeDir(d.root)
 }
 
 func (d directory) makeParents(name string) error {

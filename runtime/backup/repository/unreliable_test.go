@@ -189,3 +189,11 @@ func TestCommit_RecordsTheTimeOfTheVolumes(t *testing.T) {
 	testkit.Must(w.Commit(t.Context(), Backup{Created: time.Unix(2, 0), VolumesAsOf: volumes}))(t)
 	assert.Equal(t, volumes, testkit.Must(repo.Backups(t.Context()))(t)[0].VolumesAsOf)
 }
+
+func TestInit_NamesMissingParentDirectory(t *testing.T) {
+	s := newSite(t)
+	parent := filepath.Join(s.dir, "unmounted")
+	_, err := Init(t.Context(), InDirectory(filepath.Join(parent, "backups")), s.sealer)
+	require.ErrorContains(t, err, "the directory "+parent+" does not exist")
+	assert.NoDirExists(t, parent)
+}

@@ -192,7 +192,8 @@ func (c *Claim) undoCreates(ctx context.Context, unresolved []string) {
 }
 
 // Unlock releases the claim if it is still held with tok. It returns [ErrLost] if the key is gone or has another owner.
-// After any other error, assume that the claim is still held.
+// That includes a release that the store has applied but reported as rejected. After any other error, assume that the
+// claim is still held.
 func (c *Claim) Unlock(ctx context.Context, tok Token) error {
 	mine, held, err := c.beginCall(ctx)
 	if err != nil {
@@ -291,6 +292,9 @@ func (c *Claim) takeOver(ctx context.Context, from Token) (Token, uint64, error)
 			tok := rec.token(o.rev)
 			c.record(EventTookOver, tok, "claim")
 			return tok, o.rev, nil
+		}
+		if o.err == nil && o.read.err != nil { // a deposed leader can reject a write that is stored
+			o.unknown, o.err = true, fmt.Errorf("%w: %w", ErrUnknownOutcome, o.read.err)
 		}
 		if o.read == nil || o.read.err != nil {
 			return Token{}, 0, c.failed("take over", o)

@@ -29,6 +29,9 @@ func (g *LeaseGroup) addDoubt(key string, s *session, floor uint64, read *readRe
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if g.current.Load() != s { // its records end with it, and the key may have a doubt of the next session
+		return
+	}
 	if g.doubts == nil {
 		g.doubts = map[string]doubt{}
 	}

@@ -117,6 +117,23 @@ func TestClaimStoredDespiteRejection(t *testing.T) {
 	})
 }
 
+func TestClaimTakenOverDespiteRejection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		srv := kvsynctest.NewServer()
+		from, err := kvsync.NewClaim(srv.Client("inc-b"), "machine.x", "b").TryLock(t.Context())
+		require.NoError(t, err)
+		a := &deposedLeader{Client: srv.Client("inc-a"), armed: true}
+		a.SetFault(func(kvsynctest.Request) kvsynctest.Fate {
+			if a.armed {
+				return kvsynctest.Fate{}
+			}
+			return kvsynctest.Fate{Err: kvsync.ErrUnavailable}
+		})
+		_, err = kvsync.NewClaim(a, "machine.x", "a").TakeOver(t.Context(), from)
+		require.ErrorIs(t, err, kvsync.ErrUnknownOutcome)
+	})
+}
+
 func TestForgottenMemberLeavesItsSuccessorsRecord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, _, ga, gb := twoGroups()

@@ -28,6 +28,9 @@ import (
 // backupTempPattern names the temporary files and directories that are created next to a backup.
 const backupTempPattern = ".spinifex-backup-*"
 
+// listAttempts bounds how often a backup file is written because the list of streams has grown.
+const listAttempts = 10
+
 // ExcludedStreams returns the streams that a backup omits: the locks, the cluster's nodes with their keys, the status
 // of running servers, the nodes' Ceph cluster and shares of concurrency, and the schedule of backups. Restored
 // elsewhere, they would describe things that do not exist, or that belong to the original cloud.
@@ -73,7 +76,7 @@ func writeBackup(
 		write := func(w io.Writer) (int64, error) {
 			return statebackup.Write(ctx, conn.JetStream(), w, header, progress)
 		}
-		for {
+		for range listAttempts {
 			size, err := writeDespiteStalls(file, cfg.Node.DataDir, write)
 			if err != nil {
 				return size, err
@@ -86,8 +89,13 @@ func writeBackup(
 				missing = lost
 				return size, checkKeyUnchanged(ctx, cfg, conn, header)
 			}
-			header.Streams = append(header.Streams, added...) // the file begins with this list, so start again
+			// The file begins with the list of streams, so start again. Other logs may have been deleted meanwhile.
+			if header.Streams, err = streamsToCopy(ctx, conn); err != nil {
+				return size, err
+			}
 		}
+		return 0, fmt.Errorf("new logs were created during each of %d attempts: run the backup again, "+
+			"or use spinifex backups create", listAttempts)
 	})
 	if err != nil {
 		return BackupResult{}, err
@@ -167,19 +175,10 @@ func rewind(file rewindable) error {
 func completeHeader(
 	ctx context.Context, cfg *config.Config, conn *messaging.Conn, header statebackup.Header,
 ) (statebackup.Header, error) {
-	js := conn.JetStream()
-	streams, err := kvstore.StreamNames(ctx, js)
-	if err != nil {
+	var err error
+	if header.Streams, err = streamsToCopy(ctx, conn); err != nil {
 		return header, err
 	}
-	for _, stream := range streams {
-		if !slices.Contains(ExcludedStreams(), stream) {
-			header.Streams = append(header.Streams, stream)
-		}
-	}
-	header.Streams, _ = withoutLostLogs(ctx, conn, header.Streams) // addedLogs reports them
-	// Buckets sort before logs; see addedLogs.
-	slices.Sort(header.Streams)
 	keys, err := keyadmin.ReadState(ctx, cfg, conn)
 	if err != nil {
 		return header, err
@@ -187,7 +186,7 @@ func completeHeader(
 	header.SealingKey = keys.Current
 	header.KeySerial = keys.Serial
 	header.Authorities = keys.Authorities
-	lockBucket, err := kvstore.Inspect(ctx, js, kvstore.SyncBucket, clustersize.Size{})
+	lockBucket, err := kvstore.Inspect(ctx, conn.JetStream(), kvstore.SyncBucket, clustersize.Size{})
 	if err != nil {
 		return header, err
 	}
@@ -195,10 +194,22 @@ func completeHeader(
 	return header, nil
 }
 
+// streamsToCopy lists the streams of a backup. Buckets sort before logs; see addedLogs.
+func streamsToCopy(ctx context.Context, conn *messaging.Conn) ([]string, error) {
+	streams, err := kvstore.StreamNames(ctx, conn.JetStream())
+	if err != nil {
+		return nil, err
+	}
+	streams = slices.DeleteFunc(streams, func(stream string) bool { return slices.Contains(ExcludedStreams(), stream) })
+	streams, _ = withoutLostLogs(ctx, conn, streams) // addedLogs reports them
+	slices.Sort(streams)
+	return streams, nil
+}
+
 // addedLogs returns the logs that were created after a listing, and describes the lost table logs.
 //
 // Logs are copied after the buckets, because a bucket records that something is in a log: the marker of a table log,
-// or the cursor of a schedule whose delivery is in a queue. That also holds for a log that did not exist at first.
+// or the cursor of a schedule whose delivery is in a queue. This is also true of a log that is created later.
 func addedLogs(ctx context.Context, conn *messaging.Conn, listed []string) (added, missing []string, _ error) {
 	streams, err := kvstore.StreamNames(ctx, conn.JetStream())
 	if err != nil {

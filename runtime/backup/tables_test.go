@@ -2,6 +2,7 @@ package backup
 
 import (
 	"path/filepath"
+	"strconv"
 	"sync"
 	"testing"
 
@@ -57,4 +58,32 @@ func TestBackup_NewAndLostLogs(t *testing.T) {
 			assert.Equal(t, []string{"the tables of log dynamodb-2: its stream is lost"}, missing)
 		})
 	}
+}
+
+func TestBackup_LogsChangeDuringEachAttempt(t *testing.T) {
+	l := newBackupLab(t)
+	size, err := clustersize.Declare(1)
+	require.NoError(t, err)
+	logs := kvstore.NewLogs(l.conn.JetStream(), size, "eks", -1)
+	current := 0
+	require.NoError(t, logs.Create(t.Context(), "0"))
+	backUp := func(replacements int) (BackupResult, error) {
+		path := filepath.Join(t.TempDir(), "backup")
+		return Backup(t.Context(), l.cfg, l.conn, "", path, func(_ string, _ int64, done, all int) {
+			if done < all || replacements == 0 {
+				return
+			}
+			require.NoError(t, logs.Delete(t.Context(), strconv.Itoa(current)))
+			current++
+			replacements--
+			require.NoError(t, logs.Create(t.Context(), strconv.Itoa(current)))
+		})
+	}
+	result, err := backUp(1)
+	require.NoError(t, err)
+	assert.Contains(t, result.Streams, "spinifex-log-eks-1")
+	assert.NotContains(t, result.Streams, "spinifex-log-eks-0")
+
+	_, err = backUp(listAttempts)
+	assert.ErrorContains(t, err, "run the backup again")
 }

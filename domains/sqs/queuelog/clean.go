@@ -19,6 +19,10 @@ const (
 	recordCost = 512
 	// garbageSlack is how far a log may exceed twice its live size before old messages are copied forward.
 	garbageSlack = 4 << 20
+	// recordSlack is the same in records, because a takeover reads them one by one. It applies only to records that
+	// are older than agingTime: the messages in newer ones are likely to be deleted without a copy.
+	recordSlack = 256
+	agingTime   = 10 * time.Second
 	// passBytes bounds the live records of one cleaning pass, and so the extra disk space that cleaning needs.
 	passBytes = 4 << 20
 )
@@ -32,12 +36,24 @@ func (s *state) firstLive() uint64 {
 	return s.firstRecord + uint64(i)
 }
 
-// recordsToClean returns the oldest records with live content, up to number last, if the log has too much garbage.
-// It also returns those up to number replaced, which are under a replaced sealing key.
-func (s *state) recordsToClean(last, replaced uint64) (numbers []uint64) {
-	excess := s.logBytes + recordCost*int64(len(s.records)) - 2*s.liveBytes - garbageSlack
+// withMargin makes a cleaning pass remove more than the excess, because its copies add a record again. Otherwise an
+// idle log of small live records would copy one of them in every pass.
+func withMargin(excess, margin int64) int64 {
+	if excess <= 0 {
+		return 0
+	}
+	return excess + margin
+}
+
+// recordsToClean returns the oldest records with live content: up to number last if the log has too much garbage, up
+// to number aged if it has too many records, and up to number replaced, which are under a replaced sealing key.
+func (s *state) recordsToClean(last, aged, replaced uint64) (numbers []uint64) {
+	count := int64(len(s.records))
+	excess := withMargin(s.logBytes+recordCost*count-2*s.liveBytes-garbageSlack, garbageSlack/16)
+	excessRecords := withMargin(count-2*s.liveBytes/recordCost-recordSlack, recordSlack/2)
+	required := max(replaced, min(aged, s.firstRecord+uint64(excessRecords)-1))
 	budget := int64(passBytes)
-	for number := s.firstRecord; number < last && (excess > 0 || number <= replaced) && budget > 0; number++ {
+	for number := s.firstRecord; number < last && (excess > 0 || number <= required) && budget > 0; number++ {
 		use := s.use(number)
 		cost := int64(use.bytes) + recordCost
 		excess -= cost
@@ -52,9 +68,15 @@ func (s *state) recordsToClean(last, replaced uint64) (numbers []uint64) {
 // maintain expires messages and shrinks the log until ctx ends. A pass with nothing to do does no I/O.
 func (o *owner) maintain(ctx context.Context) {
 	failing := false
+	var aged, aging uint64 // the last records at the previous two marks
+	var marked time.Time
 	for again := false; again || retry.Sleep(ctx, maintainInterval) == nil; {
+		if time.Since(marked) >= agingTime {
+			aged, marked = aging, time.Now()
+			o.inspect(func(*state) { aging = o.committed })
+		}
 		var err error
-		again, err = o.maintainOnce(ctx)
+		again, err = o.maintainOnce(ctx, aged)
 		// A backup blocks trimming with ErrConflict. The owner's loop reports failed appends.
 		expected := errors.Is(err, kvstore.ErrConflict) || errors.Is(err, errNotOwner) || errors.Is(err, ErrOverloaded)
 		if err != nil && !expected && !failing && ctx.Err() == nil {
@@ -66,7 +88,7 @@ func (o *owner) maintain(ctx context.Context) {
 }
 
 // maintainOnce reports whether more work may be waiting.
-func (o *owner) maintainOnce(ctx context.Context) (again bool, err error) {
+func (o *owner) maintainOnce(ctx context.Context, aged uint64) (again bool, err error) {
 	var first, before, replaced uint64
 	// The deletes and copies that make a record obsolete are durable when do returns.
 	err = o.do(ctx, func(s *state) error {
@@ -103,7 +125,7 @@ func (o *owner) maintainOnce(ctx context.Context) (again bool, err error) {
 		if before > first {
 			s.dropRecords(before)
 		}
-		numbers = s.recordsToClean(o.committed, replaced)
+		numbers = s.recordsToClean(o.committed, aged, replaced)
 	})
 	if len(numbers) == 0 {
 		return again, nil

@@ -472,3 +472,45 @@ func TestClean_OldMessageDoesNotPinLog(t *testing.T) {
 		assert.Equal(t, old.ID, messages[0].ID)
 	})
 }
+
+// countRecords returns how many records a takeover would have to read.
+func countRecords(t *testing.T, log *faultyLog) int {
+	first, _, err := log.Next(t.Context(), 0)
+	require.NoError(t, err)
+	last, _, err := log.Last(t.Context())
+	require.NoError(t, err)
+	return int(last - first + 1)
+}
+
+func TestClean_KeepsTakeoverShort(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := &faultyLog{}
+		e, stop := startOn(t, log)
+		send(t, e, standard("unread"), "old")
+		for i := range 1000 {
+			send(t, e, standard("busy"), fmt.Sprint(i))
+			received := receive(t, e, standard("busy"), upToTen(time.Minute, 0))
+			require.NoError(t, remove(t, e, standard("busy"), received[0].Receipt))
+			advance(100 * time.Millisecond)
+		}
+		assert.Less(t, countRecords(t, log), 700)
+		stop()
+
+		e, _ = startOn(t, log)
+		assert.Equal(t, []string{"old"}, payloads(receive(t, e, standard("unread"), upToTen(0, 0))))
+	})
+}
+
+func TestClean_EndsWhileSmallMessagesWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := &faultyLog{}
+		e, _ := startOn(t, log)
+		for range 20_000 {
+			send(t, e, standard("q"), "x")
+		}
+		advance(time.Minute)
+		appends := log.appends.Load()
+		advance(time.Minute)
+		assert.Equal(t, appends, log.appends.Load(), "an idle log must not be written")
+	})
+}

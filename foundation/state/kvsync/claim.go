@@ -272,6 +272,7 @@ func (c *Claim) TakeOver(ctx context.Context, from Token) (Token, error) {
 func (c *Claim) takeOver(ctx context.Context, from Token) (Token, uint64, error) {
 	read := load(ctx, c.store, c.key)
 	sent := map[string]bool{}
+	unknown := false // an attempt may have been applied; a deposed leader can reject a write that is stored
 	for range claimTries {
 		switch {
 		case read.err != nil:
@@ -293,15 +294,16 @@ func (c *Claim) takeOver(ctx context.Context, from Token) (Token, uint64, error)
 			c.record(EventTookOver, tok, "claim")
 			return tok, o.rev, nil
 		}
-		if o.err == nil && o.read.err != nil { // a deposed leader can reject a write that is stored
-			o.unknown, o.err = true, fmt.Errorf("%w: %w", ErrUnknownOutcome, o.read.err)
-		}
+		unknown = unknown || o.unknown || o.err == nil
 		if o.read == nil || o.read.err != nil {
+			if unknown && !o.unknown {
+				o.unknown, o.err = true, fmt.Errorf("%w: %w", ErrUnknownOutcome, o.cause())
+			}
 			return Token{}, 0, c.failed("take over", o)
 		}
 		read = *o.read
 	}
-	return Token{}, 0, fmt.Errorf("take over claim %s: every write was refused: %w", c.key, ErrUnavailable)
+	return Token{}, 0, fmt.Errorf("take over claim %s: no write was confirmed: %w", c.key, ErrUnknownOutcome)
 }
 
 // Holder returns the token of the claim's current owner, or false if the claim is free.
@@ -319,14 +321,10 @@ func (c *Claim) Holder(ctx context.Context) (Token, bool, error) {
 }
 
 func (c *Claim) failed(what string, o writeResult) error {
-	err := o.err
-	if err == nil && o.read != nil {
-		err = o.read.err
-	}
 	if o.unknown {
 		c.record(EventUnknown, Token{Holder: c.holder}, what)
 	}
-	return fmt.Errorf("%s claim %s: %w", what, c.key, err)
+	return fmt.Errorf("%s claim %s: %w", what, c.key, o.cause())
 }
 
 func (c *Claim) undecodable(rev uint64) error {

@@ -47,6 +47,14 @@ type writeResult struct {
 	err     error       // nil if the write was applied or rejected
 }
 
+// cause returns the error of the write, or else that of the read after it.
+func (o writeResult) cause() error {
+	if o.err == nil && o.read != nil {
+		return o.read.err
+	}
+	return o.err
+}
+
 // swap writes rec if the key is at rev. After a rejection or a lost response, it reads the key and recognizes its own
 // write by the nonce.
 func swap(ctx context.Context, store KVStore, key string, rec record, rev uint64) writeResult {

@@ -19,8 +19,8 @@ const (
 	recordCost = 512
 	// garbageSlack is how far a log may exceed twice its live size before old messages are copied forward.
 	garbageSlack = 4 << 20
-	// recordSlack is the same in records, because a takeover reads them one by one. It applies only to records that
-	// are older than agingTime: the messages in newer ones are likely to be deleted without a copy.
+	// recordSlack is the same in records, because a takeover reads them one by one. Only records that are older
+	// than agingTime are copied for it: the messages in newer ones are likely to be deleted without a copy.
 	recordSlack = 256
 	agingTime   = 10 * time.Second
 	// passBytes bounds the live records of one cleaning pass, and so the extra disk space that cleaning needs.
@@ -46,7 +46,7 @@ func withMargin(excess, margin int64) int64 {
 }
 
 // recordsToClean returns the oldest records with live content: up to number last if the log has too much garbage, up
-// to number aged if it has too many records, and up to number replaced, which are under a replaced sealing key.
+// to number aged if it has too many records, and up to number replaced, the last under a replaced sealing key.
 func (s *state) recordsToClean(last, aged, replaced uint64) (numbers []uint64) {
 	count := int64(len(s.records))
 	excess := withMargin(s.logBytes+recordCost*count-2*s.liveBytes-garbageSlack, garbageSlack/16)

@@ -502,15 +502,25 @@ func TestClean_KeepsTakeoverShort(t *testing.T) {
 }
 
 func TestClean_EndsWhileSmallMessagesWait(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		log := &faultyLog{}
-		e, _ := startOn(t, log)
-		for range 20_000 {
-			send(t, e, standard("q"), "x")
-		}
-		advance(time.Minute)
-		appends := log.appends.Load()
-		advance(time.Minute)
-		assert.Equal(t, appends, log.appends.Load(), "an idle log must not be written")
-	})
+	for name, backlog := range map[string]struct{ messages, bytes int }{
+		"too many records": {messages: 2000, bytes: 1},
+		"too much garbage": {messages: 25_000, bytes: 150},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				log := &faultyLog{}
+				e, _ := startOn(t, log)
+				message := []queuelog.Outgoing{{Payload: make([]byte, backlog.bytes)}}
+				for range backlog.messages {
+					_, err := e.Send(t.Context(), standard("q"), message)
+					require.NoError(t, err)
+				}
+				advance(25 * time.Second)
+				assert.Less(t, countRecords(t, log), backlog.messages)
+				appends := log.appends.Load()
+				advance(11 * time.Second)
+				assert.Equal(t, appends, log.appends.Load(), "an idle log must not be written")
+			})
+		})
+	}
 }

@@ -98,9 +98,7 @@ func TestConformanceOnThreeServers(t *testing.T) {
 			require.Equal(t, 1, won)
 		}
 	})
-	t.Run("a create that fails after a rejection may have been stored", func(t *testing.T) {
-		testCreateFailsAfterRejection(t, js)
-	})
+	t.Run("a create fails after a rejection", func(t *testing.T) { testCreateFailsAfterRejection(t, js) })
 	t.Run("a new leader of the stream is the same stream", func(t *testing.T) {
 		s := newStore(t, js, "moved", 3)
 		rev, err := s.Put(t.Context(), "k", []byte("v"))

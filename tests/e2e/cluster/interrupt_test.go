@@ -114,9 +114,12 @@ func formWithKills(t *testing.T, first, second, third *cloud.Node) {
 	// The others must not serve a copy that the first node may still replace.
 	first.Start("SPINIFEX_FAULT=cluster.copied=exit")
 	ended(t, first, "")
+	exited := time.Now()
 	for _, n := range []*cloud.Node{second, third} {
 		testkit.Eventually(t, time.Minute, func() (bool, string) {
-			return strings.Contains(n.Output(), "has not confirmed its copy"), n.Output()
+			// If the last stream had not been replicated yet, the node cannot read the copy and never asks.
+			unreadable := time.Since(exited) > 20*time.Second && strings.Contains(n.Output(), "has not formed yet")
+			return unreadable || strings.Contains(n.Output(), "has not confirmed its copy"), n.Output()
 		})
 		require.NotContains(t, n.Output(), `msg="cluster formed"`)
 	}

@@ -89,7 +89,8 @@ func (i *Invoker) Invoke(ctx context.Context, as aws.Identity, service, operatio
 			return nil, err
 		}
 	}
-	return i.run(ctx, p, as, x)
+	out, _, err := i.run(ctx, p, as, x)
+	return out, err
 }
 
 // prepare finds a call's operation, resolves its identity and validates its input.
@@ -139,7 +140,7 @@ func (i *Invoker) Do(
 		return err
 	}
 	x.in = struct{}{}
-	_, err = i.run(ctx, p, as, x)
+	_, _, err = i.run(ctx, p, as, x)
 	return err
 }
 
@@ -179,8 +180,10 @@ func (i *Invoker) WithinQuota(
 	return err
 }
 
-// run takes a call through the stages.
-func (i *Invoker) run(ctx context.Context, p *Pipeline, as aws.Identity, x *exchange) (any, error) {
+// run takes a call through the stages. Unless it was dispatched, it has failed without an effect.
+func (i *Invoker) run(
+	ctx context.Context, p *Pipeline, as aws.Identity, x *exchange,
+) (out any, dispatched bool, err error) {
 	wrote := func() bool { return false }
 	handler := x.op.Handler
 	x.op.Handler = func(ctx context.Context, call *aws.Call, in any) (any, error) {
@@ -190,16 +193,16 @@ func (i *Invoker) run(ctx context.Context, p *Pipeline, as aws.Identity, x *exch
 		}
 		return handler(ctx, call, in)
 	}
-	var err error
-	for _, stage := range []stage{p.authorise, p.dryRun, p.dispatch} {
-		if err = stage(ctx, x); err != nil {
-			break
-		}
+	if err = p.authorise(ctx, x); err == nil {
+		err = p.dryRun(ctx, x)
+	}
+	if dispatched = err == nil; dispatched {
+		err = p.dispatch(ctx, x)
 	}
 	if i.worthAuditing(as, x, wrote(), err) {
 		p.audit(ctx, x, auditedError(err))
 	}
-	return x.out, err
+	return x.out, dispatched, err
 }
 
 // localDispatcher runs handlers on the caller's goroutine and with its context, which may carry a leader's fence.

@@ -42,7 +42,7 @@ func (p *Pipeline) InvokeAPI(
 	if request.Signed {
 		from.signer, err = identities.begin(ctx, request.As, &service{}, aws.Operation{DataEvent: true})
 		if err != nil {
-			return nil, err
+			return nil, notDispatched(err)
 		}
 	}
 	ctx, cancel := senderContext(ctx, from)

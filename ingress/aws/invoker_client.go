@@ -2,6 +2,7 @@ package awsingress
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"runtime/debug"
 
@@ -12,6 +13,7 @@ import (
 
 // InvokeAsClient is Invoke for a call whose operation and input a user has chosen, as in a state machine. Such a call
 // is paced like the user's own, may be for any operation that runs in the gateway, and survives a handler's panic.
+// An error from before the dispatch wraps aws.ErrNotDispatched.
 func (i *Invoker) InvokeAsClient(
 	ctx context.Context, as aws.Identity, service, operation string, in any,
 ) (out any, requestID string, err error) {
@@ -24,13 +26,13 @@ func (i *Invoker) InvokeAsClient(
 	}()
 	p, x, err := i.prepare(ctx, as, service, operation, in)
 	if err != nil {
-		return nil, "", err
+		return nil, "", notDispatched(err)
 	}
 	if err := p.pace(ctx, x); err != nil {
-		return nil, x.id, err
+		return nil, x.id, notDispatched(err)
 	}
 	if err := ctx.Err(); err != nil {
-		return nil, x.id, err
+		return nil, x.id, notDispatched(err)
 	}
 	if service == "kms" {
 		// The user gets the plaintext or the grant, so the call must satisfy neither kms:ViaService nor
@@ -50,9 +52,14 @@ func (i *Invoker) InvokeAsClient(
 		ctx, cancel = context.WithDeadline(context.WithoutCancel(ctx), x.call.Deadline)
 		defer cancel()
 	}
-	out, err = i.run(ctx, p, as, x)
+	out, dispatched, err := i.run(ctx, p, as, x)
+	if !dispatched {
+		err = notDispatched(err)
+	}
 	return out, x.id, err
 }
+
+func notDispatched(err error) error { return fmt.Errorf("%w: %w", aws.ErrNotDispatched, err) }
 
 // ownOperations runs in this process what a handler in the gateway would send to a daemon.
 type ownOperations struct{ services *services }

@@ -41,6 +41,8 @@ type attempt struct {
 	Claim   string     `json:"claim,omitzero"`
 	Repeats int        `json:"repeats,omitzero"`
 	Job     *tasks.Job `json:"job,omitzero"`
+	// Postponements counts the calls that an outage kept from starting.
+	Postponements int `json:"postponements,omitzero"`
 	// PollAwaited is set while a timeout waits for the job's current state.
 	PollAwaited bool `json:"poll_awaited,omitzero"`
 	// Encryption is an activity's own key, which replaces the state machine's for the task's input.

@@ -111,7 +111,7 @@ func (t *term) runCall(ctx context.Context, i item) error {
 	if err == nil && age < startWindow && !t.hasEnded() && calling.Err() == nil {
 		report.Called = true
 		result := s.deps.Tasks.Run(calling, *call)
-		if calling.Err() == nil || result.Failure == nil {
+		if calling.Err() == nil || result.Failure == nil || result.NotStarted {
 			report.Result = &result
 		}
 	}

@@ -122,7 +122,7 @@ func (c *change) loseCall(ctx context.Context, a *attempt) {
 	}
 	if a.Repeats < maxRepeats && c.s.deps.Tasks.Idempotent(c.callOf(ctx, a)) {
 		a.Repeats++
-		c.requeue(a)
+		c.requeue(a, 0)
 		return
 	}
 	failure := &tasks.Failure{
@@ -135,12 +135,12 @@ func (c *change) loseCall(ctx context.Context, a *attempt) {
 	c.step(ctx, resultEvent(a.ID, tasks.Result{Failure: failure}))
 }
 
-func (c *change) requeue(a *attempt) {
+func (c *change) requeue(a *attempt, delay time.Duration) {
 	a.Phase = phaseQueued
 	a.Claim = ""
 	c.saveAttempt(a)
 	c.unschedule(actionClaim, a.ID)
-	c.schedule(work{Action: actionCall, ID: a.ID}, c.now)
+	c.schedule(work{Action: actionCall, ID: a.ID}, c.now.Add(delay))
 }
 
 func (s *Service) finishCall(ctx context.Context, db tablestore.DB, _ *aws.Call, report callReport) (none, error) {
@@ -152,7 +152,7 @@ func (s *Service) finishCall(ctx context.Context, db tablestore.DB, _ *aws.Call,
 			return errStale
 		case a.Claim != report.Claim.ID: // a repeated report, or the call is being repeated
 		case !report.Called:
-			c.requeue(a)
+			c.requeue(a, 0)
 		case report.Result == nil:
 			c.loseCall(ctx, a)
 		default:
@@ -177,6 +177,13 @@ func (s *Service) finishCall(ctx context.Context, db tablestore.DB, _ *aws.Call,
 }
 
 func (c *change) applyResult(ctx context.Context, a *attempt, result tasks.Result) {
+	if delay, postponed := result.Postponement(a.Postponements); postponed {
+		if !c.applyDeferred(ctx, a.ID) {
+			a.Postponements++
+			c.requeue(a, delay)
+		}
+		return
+	}
 	final := &result
 	if result.Failure == nil && a.Resource.Pattern != asl.RequestResponse {
 		final = result.Final

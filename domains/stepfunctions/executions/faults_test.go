@@ -1,6 +1,7 @@
 package executions
 
 import (
+	"context"
 	"runtime"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/mulgadc/spinifex/domains/stepfunctions/tasks"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/stepfunctions"
 	"github.com/mulgadc/spinifex/foundation/cloudtime"
 	"github.com/mulgadc/spinifex/foundation/state/tablestore"
@@ -248,5 +250,43 @@ func TestPanic_FailsOneExecution(t *testing.T) {
 		arn := c.launch(`"A":{"Type":"Succeed","QueryLanguage":"JSONata","Output":"{% $string('panic') %}"}`)
 		assert.Equal(t, "ExecutionStarted ExecutionFailed", c.history(arn))
 		c.expect(c.launch(taskState(functionARN, "")), "SUCCEEDED")
+	})
+}
+
+func TestCall_WaitsForOutage(t *testing.T) {
+	for outage, status := range map[time.Duration]string{5 * time.Minute: "SUCCEEDED", time.Hour: "FAILED"} {
+		inCluster(t, func(t *testing.T, c *cluster) {
+			end := time.Now().Add(outage)
+			c.run = func(context.Context, tasks.Call) tasks.Result {
+				if time.Now().Before(end) {
+					return tasks.Result{Failure: &tasks.Failure{Name: "Unavailable"}, NotStarted: true}
+				}
+				return tasks.Result{Output: `"done"`}
+			}
+			arn := c.launch(taskState(functionARN, ""))
+			pass(time.Minute + time.Second/2)
+			c.restart(0)
+			pass(6 * time.Minute)
+			c.expect(arn, status)
+			assert.Equal(t, 1, strings.Count(c.history(arn), "LambdaFunctionStarted"))
+			assert.Less(t, c.called.Load(), int64(40))
+		})
+	}
+}
+
+func TestQuiesce_KeepsCallThatHasNotStarted(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		c.run = func(ctx context.Context, _ tasks.Call) tasks.Result {
+			if c.called.Load() > 1 {
+				return tasks.Result{Output: `"done"`}
+			}
+			<-ctx.Done()
+			return tasks.Result{Failure: &tasks.Failure{Name: "Interrupted"}, NotStarted: true}
+		}
+		arn := c.launch(taskState(functionARN, ""))
+		require.NoError(t, c.daemons[0].Quiesce(t.Context()))
+		c.restart(0)
+		pass(time.Minute)
+		c.expect(arn, "SUCCEEDED")
 	})
 }

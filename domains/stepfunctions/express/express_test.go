@@ -59,9 +59,13 @@ func newFixture(t *testing.T, definition string) *fixture {
 	f.key = f.keys.CreateKey(account)
 	machines := catalog.New(host, f.keys)
 	domaintest.Run(t, machines.Records().Run)
+	outageEnd := time.Now().Add(6 * time.Second)
 	echo := func(ctx context.Context, call tasks.Call) tasks.Result {
 		if call.Parameters == `"panic"` {
 			panic("test")
+		}
+		if call.Parameters == `"outage"` && time.Now().Before(outageEnd) {
+			return tasks.Result{Failure: &tasks.Failure{Name: "Unavailable"}, NotStarted: true}
 		}
 		f.calls <- call.Parameters
 		_ = retry.Sleep(ctx, 10*time.Second)
@@ -121,6 +125,7 @@ func TestStartSyncExecution_Outcomes(t *testing.T) {
 		"wait":             {`"Type":"Wait","Seconds":299,"End":true`, `1`, "SUCCEEDED 1 4m59s"},
 		"too long":         {`"Type":"Wait","Seconds":301,"End":true`, `1`, "TIMED_OUT  5m0s"},
 		"task timeout":     {taskFields + retried, `1`, "FAILED States.Timeout 5s"},
+		"outage":           {taskFields, `"outage"`, `SUCCEEDED "outage" 17s`},
 		"panic":            {mapFields, `[1,"panic"]`, "FAILED States.Runtime 0s"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/stepfunctions/reporting"
 	"github.com/mulgadc/spinifex/domains/stepfunctions/tasks"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/lifecycle/supervise"
 )
 
@@ -74,7 +75,7 @@ func (t *taskSet) poll(ctx context.Context) (interpreter.Event, bool) {
 func (t *taskSet) call(ctx context.Context, task interpreter.Task) interpreter.Event {
 	var result tasks.Result
 	err := supervise.Call(ctx, func(ctx context.Context) error {
-		result = t.service.deps.Tasks.Run(ctx, tasks.Call{
+		result = t.runAfterOutage(ctx, tasks.Call{
 			Caller: tasks.Caller{
 				StateMachineARN: t.request.Revision.MachineARN,
 				ExecutionARN:    t.request.ARN,
@@ -97,6 +98,17 @@ func (t *taskSet) call(ctx context.Context, task interpreter.Task) interpreter.E
 		return interpreter.Event{}
 	}
 	return TaskOutcome(task, result)
+}
+
+// runAfterOutage runs a call, and repeats it while an outage keeps it from starting.
+func (t *taskSet) runAfterOutage(ctx context.Context, call tasks.Call) tasks.Result {
+	for postponements := 0; ; postponements++ {
+		result := t.service.deps.Tasks.Run(ctx, call)
+		delay, postponed := result.Postponement(postponements)
+		if !postponed || retry.Sleep(ctx, delay) != nil {
+			return result
+		}
+	}
 }
 
 // TaskOutcome converts the result of a request-response task to the interpreter's event.

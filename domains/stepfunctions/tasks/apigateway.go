@@ -51,6 +51,7 @@ func (a *attempt) invokeAPI(ctx context.Context) (none jsonvalue.Value, err erro
 		setDefault(request.Header, "Content-Type", "application/json")
 	}
 	response, err := a.runner.deps.InvokeAPI(ctx, request)
+	a.noteCall(err)
 	if err != nil {
 		return none, err
 	}

@@ -50,6 +50,9 @@ type Result struct {
 	// .waitForTaskToken, it belongs in the TaskSubmitted event.
 	Output  string
 	Failure *Failure
+	// NotStarted is set with a Failure if an outage or the end of Run's context came before any effect. See
+	// Postponement.
+	NotStarted bool
 	// Job is set after a successful Run with .sync, unless the work has already ended. Then Final has its outcome.
 	Job   *Job
 	Final *Result

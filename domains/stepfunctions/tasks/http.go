@@ -48,6 +48,7 @@ func (a *attempt) invokeHTTP(ctx context.Context) (none jsonvalue.Value, err err
 		return none, invalidField("ApiEndpoint")
 	}
 	request.Header = sent.RequestHeader
+	a.acted = true
 	response, err := a.runner.deps.Transport.RoundTrip(request)
 	if err != nil {
 		return none, socketFailure(err)

@@ -55,7 +55,14 @@ func (a *attempt) send(
 	return a.invoke(ctx, as, op.Served.Service, op.Served.Name, in)
 }
 
-func (a *attempt) invoke(ctx context.Context, as aws.Identity, service, operation string, in any) (out any, err error) {
+func (a *attempt) invoke(ctx context.Context, as aws.Identity, service, operation string, in any) (any, error) {
+	out, err := a.read(ctx, as, service, operation, in)
+	a.noteCall(err)
+	return out, err
+}
+
+// read is invoke for a call that only prepares the task's own.
+func (a *attempt) read(ctx context.Context, as aws.Identity, service, operation string, in any) (out any, err error) {
 	out, a.requestID, err = a.runner.deps.Cloud.InvokeAsClient(ctx, as, service, operation, in)
 	return out, err
 }

@@ -59,6 +59,8 @@ type attempt struct {
 	as     aws.Identity
 	// requestID identifies the latest API call.
 	requestID string
+	// acted is true once the task may have had an effect.
+	acted bool
 	// result collects everything but the output and the failure.
 	result Result
 }
@@ -71,11 +73,13 @@ func (r *Runner) Run(ctx context.Context, call Call) Result {
 		return Result{Failure: invalidParameters("They are not valid JSON")}
 	}
 	a := &attempt{runner: r, call: call, params: params}
-	if err := a.begin(ctx); err != nil {
-		return a.finish(ctx, jsonvalue.Value{}, err)
+	var output jsonvalue.Value
+	if err = a.begin(ctx); err == nil {
+		output, err = a.run(ctx)
 	}
-	output, err := a.run(ctx)
-	return a.finish(ctx, output, err)
+	result := a.finish(ctx, output, err)
+	result.NotStarted = err != nil && !a.acted && (isOutage(err) || ctx.Err() != nil)
+	return result
 }
 
 // Idempotent reports whether a call whose outcome is unknown may be run again, with Repeated set.

@@ -6,7 +6,7 @@ import (
 )
 
 // ErrNotDispatched marks the error of a call that failed before its service received it, and so had no effect. Only
-// the calls that a user has chosen, as in a state machine, are marked. A handler must not return it.
+// the gateway's InvokeAsClient and InvokeAPI mark their errors. A handler must not return it.
 var ErrNotDispatched = errors.New("the call was not dispatched")
 
 // Error is an error that a client may see. The client gets Code and Message, and nothing of the cause.

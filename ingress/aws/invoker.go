@@ -180,7 +180,7 @@ func (i *Invoker) WithinQuota(
 	return err
 }
 
-// run takes a call through the stages. Unless it was dispatched, it has failed without an effect.
+// run takes a call through the stages. If dispatched is false, the call has failed without an effect.
 func (i *Invoker) run(
 	ctx context.Context, p *Pipeline, as aws.Identity, x *exchange,
 ) (out any, dispatched bool, err error) {
@@ -196,7 +196,8 @@ func (i *Invoker) run(
 	if err = p.authorise(ctx, x); err == nil {
 		err = p.dryRun(ctx, x)
 	}
-	if dispatched = err == nil; dispatched {
+	dispatched = err == nil
+	if dispatched {
 		err = p.dispatch(ctx, x)
 	}
 	if i.worthAuditing(as, x, wrote(), err) {

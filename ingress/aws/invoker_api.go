@@ -28,7 +28,8 @@ func (i *Invoker) NewSitePipeline(opts Options) (*Pipeline, error) {
 	return i.newPipeline(opts)
 }
 
-// InvokeAPI implements apigatewayapi.Invoke. The Invoker establishes the identity of a signed request.
+// InvokeAPI implements apigatewayapi.Invoke. The Invoker establishes the identity of a signed request, and
+// a failure to do so wraps aws.ErrNotDispatched.
 func (p *Pipeline) InvokeAPI(
 	ctx context.Context, identities *Invoker, request apigatewayapi.Request,
 ) (response *apigatewayapi.Response, err error) {

@@ -84,7 +84,7 @@ func (i *Invoker) ChainRole(ctx context.Context, as aws.Identity, role, external
 	key := &aws.CallerKey{ID: *granted.AccessKeyId, SessionToken: *granted.SessionToken}
 	found, err := i.opts.Lookup(ctx, key.ID, key.SessionToken)
 	if err != nil {
-		return aws.Identity{}, err
+		return aws.Identity{}, aws.Unavailable("The role's credentials cannot be checked; try again.").WithCause(err)
 	}
 	as.Role = ""
 	as.Account = found.Identity.Account

@@ -75,7 +75,7 @@ func (t *taskSet) poll(ctx context.Context) (interpreter.Event, bool) {
 func (t *taskSet) call(ctx context.Context, task interpreter.Task) interpreter.Event {
 	var result tasks.Result
 	err := supervise.Call(ctx, func(ctx context.Context) error {
-		result = t.runAfterOutage(ctx, tasks.Call{
+		result = t.runWithPostponements(ctx, tasks.Call{
 			Caller: tasks.Caller{
 				StateMachineARN: t.request.Revision.MachineARN,
 				ExecutionARN:    t.request.ARN,
@@ -100,8 +100,8 @@ func (t *taskSet) call(ctx context.Context, task interpreter.Task) interpreter.E
 	return TaskOutcome(task, result)
 }
 
-// runAfterOutage runs a call, and repeats it while an outage keeps it from starting.
-func (t *taskSet) runAfterOutage(ctx context.Context, call tasks.Call) tasks.Result {
+// runWithPostponements runs a call, and repeats it while an outage keeps it from starting.
+func (t *taskSet) runWithPostponements(ctx context.Context, call tasks.Call) tasks.Result {
 	for postponements := 0; ; postponements++ {
 		result := t.service.deps.Tasks.Run(ctx, call)
 		delay, postponed := result.Postponement(postponements)

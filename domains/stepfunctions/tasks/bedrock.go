@@ -64,7 +64,7 @@ func (a *attempt) modelInput(ctx context.Context) (jsonvalue.Value, error) {
 	if err != nil {
 		return body, err
 	}
-	out, err := a.read(ctx, a.as, s3.Service, s3.OpGetObject, &s3.GetObjectRequest{Bucket: bucket, Key: key})
+	out, err := a.invokeReadOnly(ctx, a.as, s3.Service, s3.OpGetObject, &s3.GetObjectRequest{Bucket: bucket, Key: key})
 	if err != nil {
 		return body, err
 	}

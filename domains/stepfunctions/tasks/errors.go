@@ -62,7 +62,7 @@ func (a *attempt) failureOf(ctx context.Context, err error) *Failure {
 	case errors.Is(err, stsapi.ErrNotTrusted):
 		return failf(errTaskFailed, "The principal %s is not authorized to assume the provided role. (role: %s)",
 			servicePrincipal, a.call.Caller.Role)
-	case isOutage(err):
+	case !a.acted && isOutage(err):
 		return a.serviceFailure(aws.Unavailable("The cloud's records are temporarily unavailable."))
 	case ctx.Err() == nil:
 		a.runner.deps.Log.Error("a task failed with an internal error", "execution", a.call.Caller.ExecutionARN,

@@ -160,7 +160,8 @@ func (a *attempt) openConnection(ctx context.Context) (*connectionapi.Connection
 		if isTransient(err) {
 			name = "InternalError"
 		}
-		return nil, &Failure{Name: "Events.ConnectionResource." + name, Cause: refusal.Message}
+		failure := &Failure{Name: "Events.ConnectionResource." + name, Cause: refusal.Message}
+		return nil, errors.Join(failure, err) // Run looks for an outage in err
 	}
 	return connection, err
 }

@@ -69,7 +69,7 @@ func parseChild(arn string) childMachine {
 
 func (a *attempt) describeChild(ctx context.Context, child *childMachine) error {
 	in := &stepfunctions.DescribeStateMachineInput{StateMachineArn: &child.arn, IncludedData: new("METADATA_ONLY")}
-	out, err := a.read(ctx, a.asService(), stepfunctions.Service, stepfunctions.OpDescribeStateMachine, in)
+	out, err := a.invokeReadOnly(ctx, a.asService(), stepfunctions.Service, stepfunctions.OpDescribeStateMachine, in)
 	if err != nil {
 		return err
 	}

@@ -56,13 +56,15 @@ func (a *attempt) send(
 }
 
 func (a *attempt) invoke(ctx context.Context, as aws.Identity, service, operation string, in any) (any, error) {
-	out, err := a.read(ctx, as, service, operation, in)
+	out, err := a.invokeReadOnly(ctx, as, service, operation, in)
 	a.noteCall(err)
 	return out, err
 }
 
-// read is invoke for a call that only prepares the task's own.
-func (a *attempt) read(ctx context.Context, as aws.Identity, service, operation string, in any) (out any, err error) {
+// invokeReadOnly makes a preparatory call, which does not count as an effect.
+func (a *attempt) invokeReadOnly(
+	ctx context.Context, as aws.Identity, service, operation string, in any,
+) (out any, err error) {
 	out, a.requestID, err = a.runner.deps.Cloud.InvokeAsClient(ctx, as, service, operation, in)
 	return out, err
 }

@@ -14,14 +14,14 @@ import (
 // at all while its own store is unavailable.
 const maxPostponements = 35
 
-// Postponement returns when to run an attempt again that has been postponed the given number of times. It returns
-// false if the Result stands.
+// Postponement returns the delay before the next try, given the number of earlier postponements. It returns false if
+// the Result is final.
 func (r Result) Postponement(earlier int) (time.Duration, bool) {
 	backoff := retry.Backoff{Min: time.Second, Max: 10 * time.Second}
 	return backoff.Delay(earlier), r.NotStarted && earlier < maxPostponements
 }
 
-// noteCall records the outcome of a call that may change something.
+// noteCall sets acted, unless the call was not dispatched.
 func (a *attempt) noteCall(err error) {
 	a.acted = a.acted || !errors.Is(err, aws.ErrNotDispatched)
 }

@@ -5,6 +5,9 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"time"
+
+	"golang.org/x/time/rate"
 
 	"github.com/mulgadc/spinifex/domains/apigateway/apigatewayapi"
 	"github.com/mulgadc/spinifex/domains/eventbridge/connectionapi"
@@ -41,13 +44,16 @@ type Deps struct {
 
 // Runner runs tasks. It is safe for concurrent use, and its callers bound the concurrency.
 type Runner struct {
-	deps    Deps
-	catalog *sdkcall.Catalog
+	deps           Deps
+	catalog        *sdkcall.Catalog
+	outageWarnings rate.Sometimes
 }
 
 // New returns a Runner.
 func New(deps Deps) *Runner {
-	return &Runner{deps: deps, catalog: sdkcall.NewCatalog(deps.Operations)}
+	return &Runner{
+		deps: deps, catalog: sdkcall.NewCatalog(deps.Operations), outageWarnings: rate.Sometimes{Interval: time.Minute},
+	}
 }
 
 // attempt is the state of one Run, Poll or Cancel.
@@ -79,6 +85,11 @@ func (r *Runner) Run(ctx context.Context, call Call) Result {
 	}
 	result := a.finish(ctx, output, err)
 	result.NotStarted = err != nil && !a.acted && (isOutage(err) || ctx.Err() != nil)
+	if result.NotStarted && ctx.Err() == nil {
+		r.outageWarnings.Do(func() {
+			r.deps.Log.Warn("an outage keeps tasks from starting", "execution", call.Caller.ExecutionARN, "error", err)
+		})
+	}
 	return result
 }
 

@@ -3,6 +3,7 @@ package iam
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/mulgadc/spinifex/domains/sts/stsapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/policy"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
 // alwaysAllowed are operations that no policy forbids, because they tell or give a caller what it has.
@@ -64,7 +66,11 @@ func (d *Directory) noteUse(a *aws.Authorization) {
 	d.use(account, id, a.Operation.SigningName(), a.Call.Region)
 }
 
+// unseen matches kvsync.ErrUnavailable, so that a calling service can tell it from a failure of its target.
 func unseen(err error) *aws.Error {
+	if !errors.Is(err, kvsync.ErrUnavailable) {
+		err = fmt.Errorf("%w: %w", kvsync.ErrUnavailable, err)
+	}
 	return aws.Unavailable("Policies are temporarily unavailable; try again.").WithCause(err)
 }
 

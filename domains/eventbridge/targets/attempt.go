@@ -2,9 +2,11 @@ package targets
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
 const (
@@ -55,7 +57,7 @@ func (p *Dispatcher) attempt(ctx context.Context, d *Delivery, n int) (retryAfte
 	case !f.temporary:
 	case expired || retries < d.Target.MaxRetries && delay >= remaining(): // keeps the target's last error
 		f.exhausted = "MaximumEventAgeInSeconds"
-	case retries >= d.Target.MaxRetries:
+	case retries >= d.Target.MaxRetries && !errors.Is(err, kvsync.ErrUnavailable): // that is not the target's failure
 		f.exhausted = "MaximumRetryAttempts"
 	default:
 		p.opts.Host.Log.Debug("delivery failed; retrying", "source", d.SourceARN, "target", d.Target.ARN, "error", err)

@@ -16,6 +16,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/api/ecs"
 	"github.com/mulgadc/spinifex/foundation/aws/api/sqs"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
 const (
@@ -116,6 +117,19 @@ func TestDispatcher_Failures(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestDispatcher_OutageOutlastsRetries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		target := Target{ARN: testQueue, MaxAge: time.Hour, DeadLetterARN: testDeadLetter}
+		outage := aws.Unavailable("later").WithCause(kvsync.ErrUnavailable)
+		r := deliver(t, target, map[string][]error{testQueue: {kvsync.ErrUnavailable, outage, nil}})
+		assert.Len(t, r.calls[testQueue], 3)
+		assert.Empty(t, r.calls[testDeadLetter])
+
+		r = deliver(t, target, map[string][]error{testQueue: {outage}})
+		assert.Equal(t, "MaximumEventAgeInSeconds", r.deadLetter()["EXHAUSTED_RETRY_CONDITION"])
+	})
 }
 
 func TestDispatcher_WaitsForTheDeadLetterQueue(t *testing.T) {

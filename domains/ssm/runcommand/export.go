@@ -21,6 +21,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/api/logs"
 	"github.com/mulgadc/spinifex/foundation/aws/api/s3"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ssm"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
 const (
@@ -29,6 +30,9 @@ const (
 	// exportTimeout bounds all copies of an invocation together.
 	exportTimeout = 15 * time.Minute
 )
+
+// errOutage means that another export may succeed.
+var errOutage = errors.New("the cloud's records are unavailable")
 
 func (c *command) folder(instance string) string {
 	return path.Join("/", c.KeyPrefix, c.ID, instance, "awsrunShellScript")[1:]
@@ -94,6 +98,9 @@ func (s *Service) export(ctx context.Context, t target, c *command, instance *ec
 }
 
 func (s *Service) publicError(t target, err error) error {
+	if errors.Is(err, kvsync.ErrUnavailable) {
+		return errOutage
+	}
 	if refusal, ok := errors.AsType[*aws.Error](err); ok {
 		return errors.New(refusal.Code + ": " + refusal.Message)
 	}

@@ -3,6 +3,7 @@ package runcommand
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -22,6 +23,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ssm"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 	"github.com/mulgadc/spinifex/internal/testkit"
 )
@@ -57,7 +59,10 @@ func newRig(t *testing.T) *rig {
 	store := records.New(records.Options{Bucket: host.Bucket("commands"), Kinds: records.NewKinds(Kinds()...)})
 	domaintest.Run(t, store.Run)
 	record, err := ec2api.Kinds().Encode(ec2api.KindInstance, nil,
-		&ec2api.Instance{Head: resource.Head{Account: account, ID: instanceID}, State: ec2api.InstanceRunning})
+		&ec2api.Instance{
+			Head: resource.Head{Account: account, ID: instanceID}, State: ec2api.InstanceRunning,
+			Profile: &ec2api.ProfileAssociation{ARN: aws.IAMARN(account, "instance-profile/p")},
+		})
 	require.NoError(t, err)
 	stored := map[string]json.RawMessage{ec2api.KindInstance + "." + instanceID: record}
 	instances := func(context.Context, string) (*records.Snapshot, error) {
@@ -111,6 +116,33 @@ func TestStep_LostResponsesStartScriptOnce(t *testing.T) {
 	for _, value := range r.records.Snapshot(account).Stored() {
 		assert.NotContains(t, string(value), "oops")
 	}
+}
+
+// failingCalls fails every call to another service.
+type failingCalls struct {
+	aws.Invoker
+	err error
+}
+
+func (f *failingCalls) Invoke(context.Context, aws.Identity, string, string, any) (any, error) {
+	return nil, f.err
+}
+
+func TestStep_ExportWaitsForOutage(t *testing.T) {
+	r := newRig(t)
+	calls := &failingCalls{err: kvsync.ErrUnavailable}
+	r.host.Calls = calls
+	id := r.stage("echo kept")
+	require.NoError(t, r.update(t.Context(), account, id.command, func(_ *records.Tx, c *command) error {
+		c.Bucket = "output"
+		return nil
+	}))
+	testkit.Eventually(t, time.Minute, func() (bool, string) {
+		_, err := r.step(t.Context(), id)
+		return errors.Is(err, errOutage), fmt.Sprint(err)
+	})
+	calls.err = aws.Errorf("NoSuchEntity", "the profile is gone")
+	assert.Equal(t, "kept\n", *r.await(id, success).StandardOutputContent)
 }
 
 func TestStep_RestartOrCancelPreventsStart(t *testing.T) {

@@ -66,8 +66,11 @@ func (d *Directory) noteUse(a *aws.Authorization) {
 	d.use(account, id, a.Operation.SigningName(), a.Call.Region)
 }
 
-// unseen matches kvsync.ErrUnavailable, so that a calling service can tell it from a failure of its target.
+// unseen returns a 503 that wraps kvsync.ErrUnavailable, so that a calling service does not blame its target.
 func unseen(err error) *aws.Error {
+	if errors.Is(err, kvsync.ErrUnknownOutcome) { // of a barrier; the caller's own request had no effect
+		err = errors.New(err.Error())
+	}
 	if !errors.Is(err, kvsync.ErrUnavailable) {
 		err = fmt.Errorf("%w: %w", kvsync.ErrUnavailable, err)
 	}

@@ -53,11 +53,14 @@ func (p *Dispatcher) attempt(ctx context.Context, d *Delivery, n int) (retryAfte
 		p.opts.Observe(d, AttemptFailed)
 	}
 	delay := max(retryDelay(n), f.retryAfter)
+	// An outage of the store is no reason to give up, unless the call may have had its effect.
+	outage := errors.Is(err, kvsync.ErrUnavailable) && !errors.Is(err, kvsync.ErrUnknownOutcome)
+	mayRetry := outage || retries < d.Target.MaxRetries
 	switch {
 	case !f.temporary:
-	case expired || retries < d.Target.MaxRetries && delay >= remaining(): // keeps the target's last error
+	case expired || mayRetry && delay >= remaining(): // keeps the target's last error
 		f.exhausted = "MaximumEventAgeInSeconds"
-	case retries >= d.Target.MaxRetries && !errors.Is(err, kvsync.ErrUnavailable): // that is not the target's failure
+	case !mayRetry:
 		f.exhausted = "MaximumRetryAttempts"
 	default:
 		p.opts.Host.Log.Debug("delivery failed; retrying", "source", d.SourceARN, "target", d.Target.ARN, "error", err)

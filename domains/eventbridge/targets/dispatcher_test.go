@@ -129,6 +129,9 @@ func TestDispatcher_OutageOutlastsRetries(t *testing.T) {
 
 		r = deliver(t, target, map[string][]error{testQueue: {outage}})
 		assert.Equal(t, "MaximumEventAgeInSeconds", r.deadLetter()["EXHAUSTED_RETRY_CONDITION"])
+
+		r = deliver(t, target, map[string][]error{testQueue: {kvsync.ErrUnknownOutcome, nil}})
+		assert.Len(t, r.calls[testQueue], 1)
 	})
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/api/logs"
 	"github.com/mulgadc/spinifex/foundation/aws/api/s3"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ssm"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
@@ -30,9 +31,6 @@ const (
 	// exportTimeout bounds all copies of an invocation together.
 	exportTimeout = 15 * time.Minute
 )
-
-// errOutage means that another export may succeed.
-var errOutage = errors.New("the cloud's records are unavailable")
 
 func (c *command) folder(instance string) string {
 	return path.Join("/", c.KeyPrefix, c.ID, instance, "awsrunShellScript")[1:]
@@ -65,7 +63,11 @@ func (s *Service) export(ctx context.Context, t target, c *command, instance *ec
 	}
 	ctx, cancel := context.WithTimeout(ctx, exportTimeout)
 	defer cancel()
-	role, err := s.roleOf(ctx, instance)
+	var role aws.Client
+	err := untilAvailable(ctx, func() (err error) {
+		role, err = s.roleOf(ctx, instance)
+		return err
+	})
 	if err != nil {
 		return s.publicError(t, err)
 	}
@@ -76,7 +78,7 @@ func (s *Service) export(ctx context.Context, t target, c *command, instance *ec
 			failures = append(failures, fmt.Errorf("%s was cut at %d MiB", stream, size>>20))
 		}
 		if size > 0 && c.Bucket != "" {
-			failures = append(failures, s.pipe(ctx, t, stream, size, func(body io.Reader) error {
+			put := func(body io.Reader) error {
 				_, err := role.Call(ctx, s3.Service, s3.OpPutObject, &s3.PutObjectRequest{
 					Bucket:        new(c.Bucket),
 					Key:           new(c.objectKey(t.instance, stream)),
@@ -85,22 +87,33 @@ func (s *Service) export(ctx context.Context, t target, c *command, instance *ec
 					ContentType:   new("text/plain"),
 				})
 				return err
-			}))
+			}
+			err := untilAvailable(ctx, func() error { return s.pipe(ctx, t, stream, size, put) })
+			failures = append(failures, s.publicError(t, err))
 		}
 		if size > 0 && c.ToLogs {
-			failures = append(failures, s.pipe(ctx, t, stream, size, func(body io.Reader) error {
+			err := s.pipe(ctx, t, stream, size, func(body io.Reader) error {
 				name := path.Join(c.ID, t.instance, "aws-runShellScript", stream)
 				return writeLog(ctx, role, cmp.Or(c.LogGroup, "/aws/ssm/"+document), name, body)
-			}))
+			})
+			failures = append(failures, s.publicError(t, err))
 		}
 	}
 	return errors.Join(failures...)
 }
 
-func (s *Service) publicError(t target, err error) error {
-	if errors.Is(err, kvsync.ErrUnavailable) {
-		return errOutage
+// untilAvailable repeats a step while the store is unavailable, because the guest's output is deleted after the export.
+func untilAvailable(ctx context.Context, step func() error) error {
+	backoff := retry.Backoff{Min: 250 * time.Millisecond, Max: 10 * time.Second}
+	for failures := 0; ; failures++ {
+		err := step()
+		if !errors.Is(err, kvsync.ErrUnavailable) || retry.Sleep(ctx, backoff.Delay(failures)) != nil {
+			return err
+		}
 	}
+}
+
+func (s *Service) publicError(t target, err error) error {
 	if refusal, ok := errors.AsType[*aws.Error](err); ok {
 		return errors.New(refusal.Code + ": " + refusal.Message)
 	}
@@ -138,14 +151,19 @@ func (s *Service) pipe(ctx context.Context, t target, stream string, size int64,
 	err := store(io.LimitReader(r, size))
 	_ = r.Close()
 	reading.Wait()
-	return s.publicError(t, err)
+	return err
 }
 
 func writeLog(ctx context.Context, role aws.Client, group, stream string, body io.Reader) error {
+	call := func(operation string, in any) error {
+		return untilAvailable(ctx, func() error {
+			_, err := role.Call(ctx, logs.Service, operation, in)
+			return err
+		})
+	}
 	// The group may exist although the role cannot create it, and the stream exists after a crash.
-	_, _ = role.Call(ctx, logs.Service, logs.OpCreateLogGroup, &logs.CreateLogGroupRequest{LogGroupName: &group})
-	_, createErr := role.Call(ctx, logs.Service, logs.OpCreateLogStream,
-		&logs.CreateLogStreamRequest{LogGroupName: &group, LogStreamName: &stream})
+	_ = call(logs.OpCreateLogGroup, &logs.CreateLogGroupRequest{LogGroupName: &group})
+	createErr := call(logs.OpCreateLogStream, &logs.CreateLogStreamRequest{LogGroupName: &group, LogStreamName: &stream})
 	chunks := bufio.NewScanner(body)
 	chunks.Buffer(nil, logEventBytes)
 	chunks.Split(splitEvents)
@@ -154,7 +172,7 @@ func writeLog(ctx context.Context, role aws.Client, group, stream string, body i
 			Message:   new(strings.ToValidUTF8(chunks.Text(), "?")),
 			Timestamp: new(time.Now().UnixMilli()),
 		}
-		_, err := role.Call(ctx, logs.Service, logs.OpPutLogEvents, &logs.PutLogEventsRequest{
+		err := call(logs.OpPutLogEvents, &logs.PutLogEventsRequest{
 			LogGroupName: &group, LogStreamName: &stream, LogEvents: []logs.InputLogEvent{event},
 		})
 		if err != nil {

@@ -153,10 +153,7 @@ func (s *Service) follow(ctx context.Context, t target, c *command, instance *ec
 	default:
 		written.Stderr = fmt.Appendf(written.Stderr, "failed to run commands: exit status %d", r.code)
 	}
-	switch err := s.export(ctx, t, c, instance, r); {
-	case errors.Is(err, errOutage) && !overdue: // finishing would delete the output in the guest
-		return err
-	case err != nil:
+	if err := s.export(ctx, t, c, instance, r); err != nil {
 		written.Trace = *clip("The output could not be exported: "+err.Error(), maxPluginOutput)
 	}
 	if err := s.finish(ctx, t, result, r.code, written); err != nil {

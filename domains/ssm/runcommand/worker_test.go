@@ -3,7 +3,6 @@ package runcommand
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -21,6 +20,9 @@ import (
 	"github.com/mulgadc/spinifex/domains/ec2/ec2api"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
 	"github.com/mulgadc/spinifex/foundation/aws"
+	"github.com/mulgadc/spinifex/foundation/aws/api/iam"
+	"github.com/mulgadc/spinifex/foundation/aws/api/logs"
+	"github.com/mulgadc/spinifex/foundation/aws/api/s3"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/ssm"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
@@ -118,31 +120,44 @@ func TestStep_LostResponsesStartScriptOnce(t *testing.T) {
 	}
 }
 
-// failingCalls fails every call to another service.
-type failingCalls struct {
+// unsteadyCalls fails the first call of each operation with an outage, and keeps the exported texts.
+type unsteadyCalls struct {
 	aws.Invoker
-	err error
+	seen     map[string]bool
+	exported []string
 }
 
-func (f *failingCalls) Invoke(context.Context, aws.Identity, string, string, any) (any, error) {
-	return nil, f.err
+func (u *unsteadyCalls) Invoke(_ context.Context, _ aws.Identity, _, operation string, in any) (any, error) {
+	var text []byte
+	switch in := in.(type) {
+	case *s3.PutObjectRequest:
+		text, _ = io.ReadAll(in.Body)
+	case *logs.PutLogEventsRequest:
+		text = []byte(*in.LogEvents[0].Message)
+	}
+	if !u.seen[operation] {
+		u.seen[operation] = true
+		return nil, kvsync.ErrUnavailable
+	}
+	if text != nil {
+		u.exported = append(u.exported, string(text))
+	}
+	profile := &iam.InstanceProfile{InstanceProfileId: new(""), Roles: []iam.Role{{Arn: new("role")}}}
+	return &iam.GetInstanceProfileResponse{InstanceProfile: profile}, nil
 }
 
 func TestStep_ExportWaitsForOutage(t *testing.T) {
 	r := newRig(t)
-	calls := &failingCalls{err: kvsync.ErrUnavailable}
+	calls := &unsteadyCalls{seen: map[string]bool{}}
 	r.host.Calls = calls
 	id := r.stage("echo kept")
 	require.NoError(t, r.update(t.Context(), account, id.command, func(_ *records.Tx, c *command) error {
 		c.Bucket = "output"
+		c.ToLogs = true
 		return nil
 	}))
-	testkit.Eventually(t, time.Minute, func() (bool, string) {
-		_, err := r.step(t.Context(), id)
-		return errors.Is(err, errOutage), fmt.Sprint(err)
-	})
-	calls.err = aws.Errorf("NoSuchEntity", "the profile is gone")
-	assert.Equal(t, "kept\n", *r.await(id, success).StandardOutputContent)
+	r.await(id, success)
+	assert.Equal(t, []string{"kept\n", "kept\n"}, calls.exported)
 }
 
 func TestStep_RestartOrCancelPreventsStart(t *testing.T) {

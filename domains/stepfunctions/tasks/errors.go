@@ -63,7 +63,7 @@ func (a *attempt) failureOf(ctx context.Context, err error) *Failure {
 		return failf(errTaskFailed, "The principal %s is not authorized to assume the provided role. (role: %s)",
 			servicePrincipal, a.call.Caller.Role)
 	case !a.acted && isOutage(err):
-		return a.serviceFailure(aws.Unavailable("The cloud's records are temporarily unavailable."))
+		return a.serviceFailure(aws.Unavailable("The service is temporarily unavailable."))
 	case ctx.Err() == nil:
 		a.runner.deps.Log.Error("a task failed with an internal error", "execution", a.call.Caller.ExecutionARN,
 			"resource", a.call.Resource, "request_id", a.requestID, "error", err)

@@ -87,7 +87,7 @@ func (r *Runner) Run(ctx context.Context, call Call) Result {
 	result.NotStarted = err != nil && !a.acted && (isOutage(err) || ctx.Err() != nil)
 	if result.NotStarted && ctx.Err() == nil {
 		r.outageWarnings.Do(func() {
-			r.deps.Log.Warn("an outage keeps tasks from starting", "execution", call.Caller.ExecutionARN, "error", err)
+			r.deps.Log.Warn("cannot start a task during an outage", "execution", call.Caller.ExecutionARN, "error", err)
 		})
 	}
 	return result

@@ -83,6 +83,8 @@ func hasBacklog(t *testing.T, n *cloud.Node) {
 			out, err = queues.ReceiveMessage(in)
 			for _, message := range out.Messages {
 				received[*message.MessageId] = true
+				done := &sqs.DeleteMessageInput{QueueUrl: in.QueueUrl, ReceiptHandle: message.ReceiptHandle}
+				_, err = queues.DeleteMessage(done) // so that the loop ends even if a message is missing
 			}
 			more = len(out.Messages) > 0
 		}

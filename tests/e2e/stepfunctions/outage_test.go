@@ -11,6 +11,7 @@ import (
 
 	"github.com/aws/aws-sdk-go/aws"
 	"github.com/aws/aws-sdk-go/service/sfn"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/mulgadc/spinifex/internal/tablelab"
 	"github.com/mulgadc/spinifex/internal/testkit"
@@ -49,6 +50,7 @@ func TestOwners_TaskWaitsForMajority(t *testing.T) {
 	c.Nodes[1].Thaw()
 	c.Nodes[2].Thaw()
 	a.awaitActivities("ended-", executions)
+	assert.Contains(t, c.Nodes[0].Output(), "cannot start a task during an outage")
 }
 
 func (a *account) awaitActivities(prefix string, want int) {

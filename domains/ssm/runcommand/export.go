@@ -163,7 +163,8 @@ func writeLog(ctx context.Context, role aws.Client, group, stream string, body i
 	}
 	// The group may exist although the role cannot create it, and the stream exists after a crash.
 	_ = call(logs.OpCreateLogGroup, &logs.CreateLogGroupRequest{LogGroupName: &group})
-	createErr := call(logs.OpCreateLogStream, &logs.CreateLogStreamRequest{LogGroupName: &group, LogStreamName: &stream})
+	createErr := call(logs.OpCreateLogStream,
+		&logs.CreateLogStreamRequest{LogGroupName: &group, LogStreamName: &stream})
 	chunks := bufio.NewScanner(body)
 	chunks.Buffer(nil, logEventBytes)
 	chunks.Split(splitEvents)

@@ -23,6 +23,7 @@ import (
 	api "github.com/mulgadc/spinifex/foundation/aws/api/cloudformation"
 	"github.com/mulgadc/spinifex/foundation/aws/api/lambda"
 	"github.com/mulgadc/spinifex/foundation/aws/api/s3"
+	"github.com/mulgadc/spinifex/foundation/aws/api/sns"
 	"github.com/mulgadc/spinifex/foundation/aws/api/ssm"
 	"github.com/mulgadc/spinifex/foundation/aws/awstest"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
@@ -45,6 +46,7 @@ type rig struct {
 	*Service
 	t           *testing.T
 	things      *things
+	topics      fakeTopics
 	objects     sync.Map
 	upgraded    atomic.Bool
 	invocations atomic.Int32
@@ -89,7 +91,8 @@ func runRig(t *testing.T, withBus bool, test func(t *testing.T, r *rig)) {
 		getObject := aws.NewOperation(s3.Service, s3.OpGetObject, reads, nil, r.getObject)
 		getParameters := aws.NewOperation(ssm.Service, ssm.OpGetParameters, reads, nil, r.getParameters)
 		invoke := aws.NewOperation(lambda.Service, lambda.OpInvoke, writes, nil, r.invoke)
-		invoker.Operations = append(r.Domain().Operations, getObject, getParameters, invoke)
+		publish := aws.NewOperation(sns.Service, sns.OpPublish, writes, nil, r.topics.publish)
+		invoker.Operations = append(r.Domain().Operations, getObject, getParameters, invoke, publish)
 
 		var running sync.WaitGroup
 		t.Cleanup(running.Wait)

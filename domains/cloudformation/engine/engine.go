@@ -69,15 +69,15 @@ func (e *Engine) Run(ctx context.Context, lease *kvsync.Lease) error {
 		Debounce: debounce,
 	}
 	workers := controller.WorkerOptions{Debounce: debounce, PassTimeout: phaseLimit, MaxBackoff: 10 * time.Second}
-	newWorker := func(_ context.Context, key stackKey, _ *controller.Worker) controller.Pass {
-		if key == (stackKey{}) {
-			return e.sweep
+	return controller.Run(ctx, options, func(term context.Context, t *controller.Term) (controller.Pass, error) {
+		newWorker := func(_ context.Context, key stackKey, _ *controller.Worker) controller.Pass {
+			if key == (stackKey{}) {
+				return e.sweep
+			}
+			return func(ctx context.Context) (time.Duration, error) { return 0, e.advance(ctx, term, key) }
 		}
-		return func(ctx context.Context) (time.Duration, error) { return 0, e.Advance(ctx, key.account, key.id) }
-	}
-	return controller.Run(ctx, options, func(ctx context.Context, t *controller.Term) (controller.Pass, error) {
-		t.Watch(ctx, "stacks", e.Store.Records.WatchIf(phaseChanged))
-		return controller.Each(ctx, t, workers, e.runningStacks, newWorker), nil
+		t.Watch(term, "stacks", e.Store.Records.WatchIf(phaseChanged))
+		return controller.Each(term, t, workers, e.runningStacks, newWorker), nil
 	})
 }
 
@@ -111,14 +111,14 @@ func (e *Engine) sweep(ctx context.Context) (time.Duration, error) {
 	return sweepInterval, err
 }
 
-// Advance runs a stack's phases until it has no more work. After an error, call it again.
-func (e *Engine) Advance(ctx context.Context, account, id string) error {
+// advance runs a stack's phases until it has no more work. After an error, call it again.
+func (e *Engine) advance(ctx, term context.Context, key stackKey) error {
 	for {
-		snap, err := e.Store.Read(ctx, account)
+		snap, err := e.Store.Read(ctx, key.account)
 		if err != nil {
 			return err
 		}
-		stack := records.Find[store.Stack](snap, id)
+		stack := records.Find[store.Stack](snap, key.id)
 		if stack == nil || !stack.Running() {
 			return nil
 		}
@@ -126,7 +126,7 @@ func (e *Engine) Advance(ctx context.Context, account, id string) error {
 		if err != nil {
 			return err
 		}
-		if err := p.run(ctx); err != nil && !errors.Is(err, errStale) {
+		if err := p.run(ctx, term); err != nil && !errors.Is(err, errStale) {
 			return err
 		}
 	}

@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,23 +11,44 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/cloudformation/store"
 	"github.com/mulgadc/spinifex/foundation/aws/api/sns"
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 )
 
-const notifyTimeout = 10 * time.Second
+const (
+	notifyTimeout = 10 * time.Second
+	// notifyPatience outlasts a failover. The stack's next phase waits that long at most, to keep events in order.
+	notifyPatience = time.Minute
+	notifyPause    = time.Second
+)
 
-// notify publishes the new events to the stack's topics. A failure does not affect the stack.
-func (p *phase) notify(ctx context.Context) {
+// notify publishes the new events up to the number upTo to the stack's topics, and reports whether another try could
+// publish more. A failure does not fail the stack.
+func (p *phase) notify(ctx context.Context, upTo int) (again bool) {
 	if len(p.stack.Current.Topics) == 0 {
-		return
+		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, notifyTimeout)
 	defer cancel()
-	if err := p.publishEvents(ctx); err != nil {
+	err := p.publishEvents(ctx, upTo)
+	if err != nil {
 		p.engine.Host.Log.Info("cannot publish a stack's events", "stack", p.stack.ARN, "error", err)
+	}
+	return Transient(err) && !errors.Is(err, errStale)
+}
+
+// notifyEnd publishes the phase's last events, which no later phase repeats. It tries once even if term has ended.
+func (p *phase) notifyEnd(term context.Context, upTo int) {
+	deadline := time.Now().Add(notifyPatience)
+	for p.notify(context.WithoutCancel(term), upTo) {
+		if time.Now().After(deadline) || retry.Sleep(term, notifyPause) != nil {
+			p.engine.Host.Log.Warn("dropped notifications of a stack",
+				"stack", p.stack.ARN, "events", upTo-p.notified)
+			return
+		}
 	}
 }
 
-func (p *phase) publishEvents(ctx context.Context) (last error) {
+func (p *phase) publishEvents(ctx context.Context, upTo int) (last error) {
 	snap, err := p.engine.Store.Read(ctx, p.stack.Account)
 	if err != nil {
 		return err
@@ -43,10 +65,12 @@ func (p *phase) publishEvents(ctx context.Context) (last error) {
 		if event.Number <= p.notified {
 			break
 		}
-		pending = append(pending, event)
+		if event.Number <= upTo {
+			pending = append(pending, event)
+		}
 	}
 	for _, event := range slices.Backward(pending) {
-		for _, topic := range p.stack.Current.Topics {
+		for _, topic := range p.stack.Current.Topics[p.notifiedTopics:] {
 			in := &sns.PublishInput{
 				TopicArn: &topic, Subject: new("AWS CloudFormation Notification"), Message: new(message(stack, event)),
 			}
@@ -55,8 +79,10 @@ func (p *phase) publishEvents(ctx context.Context) (last error) {
 			} else if err != nil {
 				last = err
 			}
+			p.notifiedTopics++
 		}
 		p.notified = event.Number
+		p.notifiedTopics = 0
 	}
 	return last
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -42,10 +43,12 @@ type phase struct {
 	// stopped starts no more steps and cancels creations. interrupted also cancels updates.
 	stopped, interrupted *latch
 	// size is the total size of the evaluated definitions.
-	size     atomic.Int64
-	notified int
-	parts    partCache
-	members  membership
+	size atomic.Int64
+	// notified is the last event that all topics have, and notifiedTopics is how many of them have the next one.
+	notified, notifiedTopics int
+
+	parts   partCache
+	members membership
 }
 
 // latch is a channel that is closed once, with a reason.
@@ -111,7 +114,8 @@ func (e *Engine) newPhase(snap *records.Snapshot, stack *store.Stack) (*phase, e
 	return p, err
 }
 
-func (p *phase) run(ctx context.Context) error {
+// run does the phase's work. ctx ends with the operation, and term with this node's leadership.
+func (p *phase) run(ctx, term context.Context) error {
 	var result outcome
 	finished := make(chan struct{})
 	group, groupCtx := errgroup.WithContext(ctx)
@@ -127,9 +131,11 @@ func (p *phase) run(ctx context.Context) error {
 	if strings.HasSuffix(p.stack.Status, "_CLEANUP_IN_PROGRESS") && !p.stopped.isSet() {
 		p.forgetUpdate()
 	}
+	var lastEvent int
 	err := p.journal.commit(ctx, func(tx *records.Tx, stack *store.Stack) error {
 		if stack.Phase() != p.id {
-			stack.Notified = stack.Events
+			lastEvent = stack.Events
+			stack.Notified = lastEvent
 			tx.Put(stack)
 			return nil
 		}
@@ -137,7 +143,8 @@ func (p *phase) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		stack.Notified = stack.Events + 1
+		lastEvent = stack.Events + 1
+		stack.Notified = lastEvent
 		if err := p.engine.Store.SetStatus(tx, stack, status, Redact(reason, p.noEcho)); err != nil {
 			return err
 		}
@@ -145,7 +152,7 @@ func (p *phase) run(ctx context.Context) error {
 		return nil
 	})
 	if err == nil {
-		p.notify(context.WithoutCancel(ctx)) // the worker's context ends with the operation
+		p.notifyEnd(term, lastEvent)
 	}
 	return err
 }
@@ -196,7 +203,7 @@ func (p *phase) supervise(ctx context.Context, finished <-chan struct{}) error {
 		if err := p.journal.flush(ctx); err != nil {
 			return err
 		}
-		p.notify(ctx)
+		p.notify(ctx, math.MaxInt)
 		stack := records.Find[store.Stack](p.engine.Store.Records.Snapshot(p.stack.Account), p.stack.ID)
 		switch {
 		case stack == nil:

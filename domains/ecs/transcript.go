@@ -22,8 +22,8 @@ import (
 const (
 	// transcriptFlush is the longest time that complete lines wait for CloudWatch Logs.
 	transcriptFlush = 2 * time.Second
-	// transcriptAttempts are made at each write, transcriptRetry apart, before a destination is given up.
-	transcriptAttempts = 3
+	// transcriptPatience is how long a write is retried before its destination is given up. It outlasts a failover.
+	transcriptPatience = 30 * time.Second
 	transcriptRetry    = time.Second
 	auditTimeout       = 5 * time.Second
 )
@@ -255,9 +255,10 @@ func explainTranscriptError(err error) string {
 
 // retryTranscript repeats a call that may succeed later.
 func retryTranscript(call func() error) error {
-	for attempt := 1; ; attempt++ {
+	deadline := time.Now().Add(transcriptPatience)
+	for {
 		err := call()
-		if err == nil || !isTransient(err) || attempt == transcriptAttempts {
+		if err == nil || !isTransient(err) || time.Now().After(deadline) {
 			return err
 		}
 		time.Sleep(transcriptRetry)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -138,6 +139,26 @@ func TestTranscript_RetriesThrottling(t *testing.T) {
 		require.NoError(t, record(t, open, "text"))
 		assert.Len(t, store.lines["audit"], 2)
 		assert.Empty(t, store.audited)
+	})
+}
+
+// recordDuringOutage records a short session while CloudWatch Logs is unavailable.
+func recordDuringOutage(t *testing.T, outage time.Duration) (*transcriptStore, error) {
+	store, open := newTranscript(t, "", nil)
+	store.failures = slices.Repeat([]error{aws.Unavailable("try again")}, int(outage/transcriptRetry))
+	return store, record(t, open, "text")
+}
+
+func TestTranscript_LogsUnavailable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, err := recordDuringOutage(t, 20*time.Second)
+		require.NoError(t, err)
+		assert.Contains(t, store.lines["app"], "text")
+		assert.Empty(t, store.audited)
+
+		store, err = recordDuringOutage(t, time.Hour)
+		require.NoError(t, err)
+		assert.Equal(t, []string{"SessionNotRecorded"}, store.audited)
 	})
 }
 

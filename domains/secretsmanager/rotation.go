@@ -108,6 +108,9 @@ func (s *Service) rotate(ctx context.Context, key secretKey, now time.Time) (rev
 	if ctx.Err() != nil && !errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return 0, context.Cause(ctx)
 	}
+	if errors.Is(failure, kvsync.ErrUnavailable) {
+		return 0, failure // the worker repeats the step, without using up an attempt
+	}
 	if failure != nil {
 		s.host.Log.Warn("secret rotation failed", "secret", seen.ARN, "attempt", run.Attempts+1, "error", failure)
 	}

@@ -16,9 +16,11 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	lambda "github.com/mulgadc/spinifex/foundation/aws/api/lambda"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/secretsmanager"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/seal"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 	"github.com/mulgadc/spinifex/internal/testkit"
 	"github.com/mulgadc/spinifex/internal/testkit/eventstest"
 )
@@ -36,6 +38,8 @@ type rotationRig struct {
 	// failing is the step that fails, and idle the one that does nothing.
 	failing, idle string
 	denied        bool
+	// outage is the error of every invocation, if it is set.
+	outage error
 }
 
 func newRotationRig(t *testing.T) *rotationRig {
@@ -68,6 +72,9 @@ func (r *rotationRig) RotateManaged(_ context.Context, _, name string) error {
 
 // Invoke acts as AWS's templates of rotation functions do.
 func (r *rotationRig) Invoke(ctx context.Context, as aws.Identity, _, _ string, in any) (any, error) {
+	if r.outage != nil {
+		return nil, r.outage
+	}
 	request := in.(*lambda.InvocationRequest)
 	if r.denied && as.NeedsPolicy {
 		return nil, aws.Errorf("AccessDeniedException", "no")
@@ -164,6 +171,18 @@ func TestRotate_RetriesFailedStep(t *testing.T) {
 	assert.Equal(t, rotationSteps(), r.run(0))
 	assert.Equal(t, "second", r.stored().Stages[stageCurrent])
 	assert.Empty(t, failedRotations(r.records.Snapshot(r.call.Account)))
+}
+
+func TestRotate_OutageUsesNoAttempt(t *testing.T) {
+	r := newRotationRig(t)
+	require.NoError(t, r.request("second", testFunction))
+	r.outage = resource.StoreError("lambda", kvsync.ErrUnavailable)
+	_, err := r.rotate(t.Context(), secretKey{r.call.Account, r.arn}, time.Now())
+	require.ErrorIs(t, err, kvsync.ErrUnavailable)
+	assert.Zero(t, r.stored().Rotation.Run.Attempts)
+
+	r.outage = nil
+	assert.Equal(t, rotationSteps(), r.run(0))
 }
 
 func TestRotate_FunctionDoesNotFinish(t *testing.T) {

@@ -22,8 +22,8 @@ import (
 const (
 	// transcriptFlush is the longest time that complete lines wait for CloudWatch Logs.
 	transcriptFlush = 2 * time.Second
-	// transcriptPatience is how long a write is retried before its destination is given up. It outlasts a failover.
-	transcriptPatience = 30 * time.Second
+	// transcriptAttempts are made at each write, transcriptRetry apart, before a destination is given up.
+	transcriptAttempts = 3
 	transcriptRetry    = time.Second
 	auditTimeout       = 5 * time.Second
 )
@@ -255,10 +255,9 @@ func explainTranscriptError(err error) string {
 
 // retryTranscript repeats a call that may succeed later.
 func retryTranscript(call func() error) error {
-	deadline := time.Now().Add(transcriptPatience)
-	for {
+	for attempt := 1; ; attempt++ {
 		err := call()
-		if err == nil || !isTransient(err) || time.Now().After(deadline) {
+		if err == nil || !isTransient(err) || attempt == transcriptAttempts {
 			return err
 		}
 		time.Sleep(transcriptRetry)

@@ -20,6 +20,9 @@ const (
 	// transcriptBatch is the size, with each event's overhead, at which events are sent. It keeps a batch within
 	// both limits of PutLogEvents.
 	transcriptBatch = 256 << 10
+	// transcriptOutage is how long lines wait for unavailable CloudWatch Logs. It outlasts a failover. It is limited
+	// because each attempt holds up the session's output.
+	transcriptOutage = time.Minute
 	// transcriptObject is the size at which a transcript continues in another object.
 	transcriptObject = 4 << 20
 	// transcriptCheckpoint is how long output waits for S3. Each checkpoint rewrites the unfinished object.
@@ -38,6 +41,8 @@ type logStream struct {
 	size    int
 	// latest keeps the timestamps in order if the clock is set back.
 	latest int64
+	// failingSince is the time of the first checkpoint that could not store the events, or zero.
+	failingSince time.Time
 }
 
 // String implements fmt.Stringer.
@@ -71,7 +76,7 @@ func (s *logStream) write(ctx context.Context, output []byte) error {
 			s.endLine()
 		}
 		if s.size >= transcriptBatch {
-			if err := s.flush(ctx, false); err != nil {
+			if err := s.store(ctx); err != nil {
 				return err
 			}
 		}
@@ -91,19 +96,38 @@ func (s *logStream) endLine() {
 }
 
 func (s *logStream) flush(ctx context.Context, last bool) error {
-	if last {
-		s.endLine()
+	if !last {
+		return s.checkpoint(ctx)
 	}
-	if len(s.events) == 0 {
+	s.endLine()
+	return s.store(ctx)
+}
+
+// store sends events that cannot wait.
+func (s *logStream) store(ctx context.Context) error {
+	return retryTranscript(func() error { return s.send(ctx) })
+}
+
+// checkpoint tries once, so that the session continues during an outage. The next checkpoint has the events again.
+func (s *logStream) checkpoint(ctx context.Context) error {
+	began := time.Now()
+	err := s.send(ctx)
+	if err == nil || !isTransient(err) {
+		return err
+	}
+	if s.failingSince.IsZero() {
+		s.failingSince = began
+	}
+	if time.Since(s.failingSince) < transcriptOutage {
 		return nil
 	}
-	err := retryTranscript(func() error { return s.send(ctx) })
-	s.events = nil
-	s.size = 0
 	return err
 }
 
 func (s *logStream) send(ctx context.Context) error {
+	if len(s.events) == 0 {
+		return nil
+	}
 	if !s.created {
 		_, err := s.client.Call(ctx, logs.Service, logs.OpCreateLogStream,
 			&logs.CreateLogStreamRequest{LogGroupName: new(s.group), LogStreamName: new(s.name)})
@@ -114,7 +138,13 @@ func (s *logStream) send(ctx context.Context) error {
 	}
 	_, err := s.client.Call(ctx, logs.Service, logs.OpPutLogEvents,
 		&logs.PutLogEventsRequest{LogGroupName: new(s.group), LogStreamName: new(s.name), LogEvents: s.events})
-	return err
+	if err != nil {
+		return err
+	}
+	s.events = nil
+	s.size = 0
+	s.failingSince = time.Time{}
+	return nil
 }
 
 // logObjects stores a transcript unchanged in S3: in <stem>.log, and what exceeds that in <stem>.2.log and so on.

@@ -125,7 +125,7 @@ func TestTranscript_StreamsLinesAndRetries(t *testing.T) {
 		store.failures = []error{aws.Unavailable("try again")}
 		w, err := open(t.Context(), func() {})
 		require.NoError(t, err)
-		<-time.After(transcriptFlush + transcriptRetry)
+		<-time.After(2 * transcriptFlush)
 		synctest.Wait()
 		assert.Len(t, store.lines["app"], 1)
 		assert.NoError(t, w.Close())
@@ -142,22 +142,30 @@ func TestTranscript_RetriesThrottling(t *testing.T) {
 	})
 }
 
-// recordDuringOutage records a short session while CloudWatch Logs is unavailable.
-func recordDuringOutage(t *testing.T, outage time.Duration) (*transcriptStore, error) {
+// recordDuringOutage prints a line every second for two minutes. CloudWatch Logs is unavailable at first.
+func recordDuringOutage(t *testing.T, outage time.Duration) *transcriptStore {
 	store, open := newTranscript(t, "", nil)
-	store.failures = slices.Repeat([]error{aws.Unavailable("try again")}, int(outage/transcriptRetry))
-	return store, record(t, open, "text")
+	store.failures = slices.Repeat([]error{aws.Unavailable("try again")}, int(outage/transcriptFlush))
+	w, err := open(t.Context(), func() {})
+	require.NoError(t, err)
+	for range 120 {
+		began := time.Now()
+		_, err := io.WriteString(w, "text\n")
+		assert.NoError(t, err)
+		assert.Zero(t, time.Since(began), "the output does not wait")
+		<-time.After(time.Second)
+	}
+	require.NoError(t, w.Close())
+	return store
 }
 
 func TestTranscript_LogsUnavailable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, err := recordDuringOutage(t, 20*time.Second)
-		require.NoError(t, err)
-		assert.Contains(t, store.lines["app"], "text")
+		store := recordDuringOutage(t, 40*time.Second)
+		assert.Len(t, store.lines["app"], 1+120)
 		assert.Empty(t, store.audited)
 
-		store, err = recordDuringOutage(t, time.Hour)
-		require.NoError(t, err)
+		store = recordDuringOutage(t, 90*time.Second)
 		assert.Equal(t, []string{"SessionNotRecorded"}, store.audited)
 	})
 }

@@ -16,7 +16,7 @@ import (
 
 const (
 	notifyTimeout = 10 * time.Second
-	// notifyPatience outlasts a failover. The stack's next phase waits that long at most, to keep events in order.
+	// notifyPatience outlasts a failover. The stack's next phase waits meanwhile, to keep events in order.
 	notifyPatience = time.Minute
 	notifyPause    = time.Second
 )
@@ -39,7 +39,7 @@ func (p *phase) notify(ctx context.Context, upTo int) (again bool) {
 // notifyEnd publishes the phase's last events, which no later phase repeats. It tries once even if term has ended.
 func (p *phase) notifyEnd(term context.Context, upTo int) {
 	deadline := time.Now().Add(notifyPatience)
-	for p.notify(context.WithoutCancel(term), upTo) {
+	for again := p.notify(context.WithoutCancel(term), upTo); again; again = p.notify(term, upTo) {
 		if time.Now().After(deadline) || retry.Sleep(term, notifyPause) != nil {
 			p.engine.Host.Log.Warn("dropped notifications of a stack",
 				"stack", p.stack.ARN, "events", upTo-p.notified)

@@ -18,8 +18,10 @@ const (
 	// settleTime lets the server drop its caches of blocks and the consumers of scans.
 	settleTime = 15 * time.Second
 	// A cost is the median of some samples, each the mean of many lists.
-	samples        = 7
+	samples        = 21
 	listsPerSample = 100
+	// samplePause spreads the samples, so that one slow moment of the host does not affect most of them.
+	samplePause = 100 * time.Millisecond
 )
 
 // cost is the measurement of one list.
@@ -91,6 +93,9 @@ func (b *benchmark) measure(
 	var times []time.Duration
 	var requests uint64
 	for range count {
+		if err := sleep(ctx, samplePause); err != nil {
+			return cost{}, err
+		}
 		var total time.Duration
 		for range each {
 			bucket, err := prepare()

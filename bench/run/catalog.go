@@ -13,7 +13,7 @@ var catalog = []benchmark{
 		peers: []string{"nats.go", "nats-server"},
 	},
 	{
-		id: "markers", section: "markers", seconds: 140, baseline: releaseSource,
+		id: "markers", section: "markers", seconds: 165, baseline: releaseSource,
 		about: "What deleted keys cost a list, and what they leave in memory and on disk.",
 	},
 	{

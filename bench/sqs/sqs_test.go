@@ -21,7 +21,7 @@ const (
 	throughputClients = 32
 	throughputRounds  = 3
 	roundTime         = 1500 * time.Millisecond
-	pollSamples       = 40
+	pollSamples       = 140
 	// pollHeadStart lets a long poll reach the server and begin to wait.
 	pollHeadStart = 25 * time.Millisecond
 )

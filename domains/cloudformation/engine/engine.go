@@ -57,9 +57,13 @@ func (e *Engine) handler(typeName string) provider.Handler {
 }
 
 // stackKey identifies a worker. The zero key is the worker that sweeps.
-type stackKey struct{ account, id string }
+type stackKey struct {
+	account, id string
+	// notifies selects the worker that publishes the stack's events, instead of the one that runs its operation.
+	notifies bool
+}
 
-// Run runs one worker for each stack with an operation, while this node holds the lease.
+// Run runs the workers of each stack with an operation or with notifications, while this node holds the lease.
 func (e *Engine) Run(ctx context.Context, lease *kvsync.Lease) error {
 	options := controller.Options{
 		Lease:    lease,
@@ -74,29 +78,39 @@ func (e *Engine) Run(ctx context.Context, lease *kvsync.Lease) error {
 			if key == (stackKey{}) {
 				return e.sweep
 			}
-			return func(ctx context.Context) (time.Duration, error) { return 0, e.advance(ctx, term, key) }
+			if key.notifies {
+				return newNotifier(e, key).run
+			}
+			return func(ctx context.Context) (time.Duration, error) { return 0, e.advance(ctx, key) }
 		}
-		t.Watch(term, "stacks", e.Store.Records.WatchIf(phaseChanged))
-		return controller.Each(term, t, workers, e.runningStacks, newWorker), nil
+		t.Watch(term, "stacks", e.Store.Records.WatchIf(workChanged))
+		return controller.Each(term, t, workers, e.listWorkers, newWorker), nil
 	})
 }
 
-func phaseChanged(_ *records.Snapshot, before, after any) bool {
+func workChanged(_ *records.Snapshot, before, after any) bool {
+	if deleted, ok := before.(*store.DeletedStack); ok {
+		return deleted.Stack.Notifying()
+	}
 	previous, _ := before.(*store.Stack)
 	stack, _ := after.(*store.Stack)
 	if previous == nil || stack == nil {
 		return previous != stack
 	}
-	return previous.Phase() != stack.Phase() || previous.Running() != stack.Running()
+	return previous.Phase() != stack.Phase() || previous.Running() != stack.Running() ||
+		previous.Notifying() != stack.Notifying()
 }
 
-func (e *Engine) runningStacks(ctx context.Context) (map[stackKey]uint64, error) {
+func (e *Engine) listWorkers(ctx context.Context) (map[stackKey]uint64, error) {
 	accounts, err := e.Store.Records.ReadAll(ctx)
 	versions := map[stackKey]uint64{{}: 0}
 	for _, snap := range accounts {
 		err = errors.Join(err, snap.Fault())
 		for _, stack := range store.RunningStacks(snap) {
-			versions[stackKey{stack.Account, stack.ID}] = controller.Version(stack.Phase())
+			versions[stackKey{account: stack.Account, id: stack.ID}] = controller.Version(stack.Phase())
+		}
+		for _, stack := range store.NotifyingStacks(snap) {
+			versions[stackKey{account: stack.Account, id: stack.ID, notifies: true}] = controller.Version(stack.Phase())
 		}
 	}
 	return versions, err
@@ -112,7 +126,7 @@ func (e *Engine) sweep(ctx context.Context) (time.Duration, error) {
 }
 
 // advance runs a stack's phases until it has no more work. After an error, call it again.
-func (e *Engine) advance(ctx, term context.Context, key stackKey) error {
+func (e *Engine) advance(ctx context.Context, key stackKey) error {
 	for {
 		snap, err := e.Store.Read(ctx, key.account)
 		if err != nil {
@@ -126,7 +140,7 @@ func (e *Engine) advance(ctx, term context.Context, key stackKey) error {
 		if err != nil {
 			return err
 		}
-		if err := p.run(ctx, term); err != nil && !errors.Is(err, errStale) {
+		if err := p.run(ctx); err != nil && !errors.Is(err, errStale) {
 			return err
 		}
 	}

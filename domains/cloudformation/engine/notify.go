@@ -3,7 +3,6 @@ package engine
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,80 +10,144 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/cloudformation/store"
 	"github.com/mulgadc/spinifex/foundation/aws/api/sns"
-	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
+	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
 const (
-	notifyTimeout = 10 * time.Second
-	// notifyPatience outlasts a failover. The stack's next phase waits meanwhile, to keep events in order.
-	notifyPatience = time.Minute
-	notifyPause    = time.Second
+	publishTimeout = 10 * time.Second
+	// A topic that keeps failing loses the events that are older than keepUnsent, or than the stack's last keptRanges
+	// phases. That bounds the stack's record.
+	keepUnsent = 24 * time.Hour
+	keptRanges = 50
+
+	firstNotifyPause = time.Second
+	lastNotifyPause  = time.Minute
 )
 
-// notify publishes the new events up to the number upTo to the stack's topics, and reports whether another try could
-// publish more. A failure does not fail the stack.
-func (p *phase) notify(ctx context.Context, upTo int) (again bool) {
-	if len(p.stack.Current.Topics) == 0 {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(ctx, notifyTimeout)
-	defer cancel()
-	err := p.publishEvents(ctx, upTo)
-	if err != nil {
-		p.engine.Host.Log.Info("cannot publish a stack's events", "stack", p.stack.ARN, "error", err)
-	}
-	return Transient(err) && !errors.Is(err, errStale)
+// notifier publishes one stack's events to its topics, in order for each topic. It stores its progress only for whole
+// phases, so the next leader may repeat events.
+type notifier struct {
+	engine *Engine
+	key    stackKey
+	topics map[string]*topicProgress
 }
 
-// notifyEnd publishes the phase's last events, which no later phase repeats. It tries once even if term has ended.
-func (p *phase) notifyEnd(term context.Context, upTo int) {
-	deadline := time.Now().Add(notifyPatience)
-	for again := p.notify(context.WithoutCancel(term), upTo); again; again = p.notify(term, upTo) {
-		if time.Now().After(deadline) || retry.Sleep(term, notifyPause) != nil {
-			p.engine.Host.Log.Warn("dropped notifications of a stack",
-				"stack", p.stack.ARN, "events", upTo-p.notified)
-			return
+type topicProgress struct {
+	// done is the number of the last event that needs no further attempt.
+	done int
+	// pause is zero unless the last attempt failed. Then the next one is due at retryAt.
+	pause   time.Duration
+	retryAt time.Time
+}
+
+func newNotifier(e *Engine, key stackKey) *notifier {
+	return &notifier{engine: e, key: key, topics: map[string]*topicProgress{}}
+}
+
+// run is the worker's pass.
+func (n *notifier) run(ctx context.Context) (time.Duration, error) {
+	snap, err := n.engine.Store.Read(ctx, n.key.account)
+	if err != nil {
+		return 0, err
+	}
+	stack := store.StackByID(snap, n.key.id)
+	if stack == nil || !stack.Notifying() {
+		return 0, nil
+	}
+	revisit := lastNotifyPause
+	if stack.Running() {
+		revisit = flushInterval
+	}
+	finished := map[string]int{}
+	waiting := map[string]bool{}
+	for i, unsent := range stack.Notifications() {
+		expired := time.Since(unsent.Queued) > keepUnsent || i < len(stack.Unsent)-keptRanges
+		for _, topic := range unsent.Topics {
+			if waiting[topic] {
+				continue
+			}
+			pause := n.deliver(ctx, snap, stack, unsent, topic, expired)
+			if pause > 0 {
+				waiting[topic] = true
+				revisit = min(revisit, pause)
+			} else if i < len(stack.Unsent) {
+				finished[topic] = unsent.Last
+			}
 		}
 	}
+	if len(finished) == 0 {
+		return revisit, nil
+	}
+	return revisit, n.engine.Store.Dequeue(ctx, n.key.account, n.key.id, finished)
 }
 
-func (p *phase) publishEvents(ctx context.Context, upTo int) (last error) {
-	snap, err := p.engine.Store.Read(ctx, p.stack.Account)
+// deliver tries one range for one topic. It returns the time until the next attempt, or zero if none is needed.
+func (n *notifier) deliver(
+	ctx context.Context, snap *records.Snapshot, stack *store.Stack, unsent store.Unsent, topic string, expired bool,
+) time.Duration {
+	log := n.engine.Host.Log
+	progress := cmp.Or(n.topics[topic], &topicProgress{})
+	n.topics[topic] = progress
+	progress.done = max(progress.done, unsent.After)
+	if progress.done < unsent.Last && !time.Now().Before(progress.retryAt) {
+		if err := n.publish(ctx, snap, stack, unsent, topic); err != nil {
+			if progress.pause == 0 {
+				log.Info("cannot publish a stack's events; retrying", "stack", stack.ARN, "topic", topic, "error", err)
+			}
+			progress.pause = min(max(2*progress.pause, firstNotifyPause), lastNotifyPause)
+			progress.retryAt = time.Now().Add(progress.pause)
+		}
+	}
+	if progress.done >= unsent.Last {
+		return 0
+	}
+	if expired && ctx.Err() == nil {
+		log.Warn("dropped notifications of a stack",
+			"stack", stack.ARN, "topic", topic, "events", unsent.Last-progress.done)
+		progress.done = unsent.Last
+		return 0
+	}
+	return max(time.Until(progress.retryAt), time.Millisecond)
+}
+
+// publish sends what a topic lacks of a range. It skips events that SNS rejects, as for a topic that does not exist.
+func (n *notifier) publish(
+	ctx context.Context, snap *records.Snapshot, stack *store.Stack, unsent store.Unsent, topic string,
+) error {
+	progress := n.topics[topic]
+	identity, err := n.engine.Store.OpenIdentity(stack, unsent.Identity)
 	if err != nil {
 		return err
 	}
-	stack := store.FindStack(snap, p.stack.ARN)
-	if stack == nil {
-		return errStale
-	}
 	var pending []store.Event
-	for event, err := range p.engine.Store.Events(snap, stack, stack.Events) {
+	for event, err := range n.engine.Store.Events(snap, stack, unsent.Last) {
 		if err != nil {
 			return err
 		}
-		if event.Number <= p.notified {
+		if event.Number <= progress.done {
 			break
 		}
-		if event.Number <= upTo {
-			pending = append(pending, event)
-		}
+		pending = append(pending, event)
 	}
+	var rejection error
 	for _, event := range slices.Backward(pending) {
-		for _, topic := range p.stack.Current.Topics[p.notifiedTopics:] {
-			in := &sns.PublishInput{
-				TopicArn: &topic, Subject: new("AWS CloudFormation Notification"), Message: new(message(stack, event)),
-			}
-			if _, err := p.api.Call(ctx, sns.Service, sns.OpPublish, in); Transient(err) {
-				return err
-			} else if err != nil {
-				last = err
-			}
-			p.notifiedTopics++
+		in := &sns.PublishInput{
+			TopicArn: &topic, Subject: new("AWS CloudFormation Notification"), Message: new(message(stack, event)),
 		}
-		p.notified = event.Number
-		p.notifiedTopics = 0
+		callCtx, cancel := context.WithTimeout(ctx, publishTimeout)
+		_, err := n.engine.API(identity).Call(callCtx, sns.Service, sns.OpPublish, in)
+		cancel()
+		if Transient(err) {
+			return err
+		}
+		rejection = cmp.Or(err, rejection)
+		*progress = topicProgress{done: event.Number}
 	}
-	return last
+	if rejection != nil {
+		n.engine.Host.Log.Info("SNS rejected a stack's events", "stack", stack.ARN, "topic", topic, "error", rejection)
+	}
+	*progress = topicProgress{done: unsent.Last}
+	return nil
 }
 
 // message formats an event as AWS does: one quoted field on each line.

@@ -86,7 +86,7 @@ func (e *Engine) forgetDeletedStacks() {
 
 // storedOwners returns the owners in a stack's stored resources. The caller must not change the result.
 func (e *Engine) storedOwners(snap *records.Snapshot, stack *store.Stack) (ownersByPart, error) {
-	key := stackKey{stack.Account, stack.ID}
+	key := stackKey{account: stack.Account, id: stack.ID}
 	if cached, ok := e.parts.stacks.Load(key); ok && cached.(indexedStack).revision == stack.Revision {
 		return cached.(indexedStack).owners, nil
 	}

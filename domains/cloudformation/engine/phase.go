@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -44,8 +43,6 @@ type phase struct {
 	stopped, interrupted *latch
 	// size is the total size of the evaluated definitions.
 	size atomic.Int64
-	// notified is the last event that all topics have, and notifiedTopics is how many of them have the next one.
-	notified, notifiedTopics int
 
 	parts   partCache
 	members membership
@@ -99,7 +96,7 @@ func (e *Engine) newPhase(snap *records.Snapshot, stack *store.Stack) (*phase, e
 	p := &phase{
 		engine: e, id: stack.Phase(), stack: stack, snap: snap, journal: newJournal(e.Store, stack, resources),
 		api: e.API(identity), interruptedAPI: e.API(earlier),
-		stopped: newLatch(), interrupted: newLatch(), notified: stack.Notified,
+		stopped: newLatch(), interrupted: newLatch(),
 	}
 	for _, deployment := range []string{stack.Current.ID, stack.Stable.ID} {
 		var parameters []store.Parameter
@@ -114,8 +111,8 @@ func (e *Engine) newPhase(snap *records.Snapshot, stack *store.Stack) (*phase, e
 	return p, err
 }
 
-// run does the phase's work. ctx ends with the operation, and term with this node's leadership.
-func (p *phase) run(ctx, term context.Context) error {
+// run does the phase's work.
+func (p *phase) run(ctx context.Context) error {
 	var result outcome
 	finished := make(chan struct{})
 	group, groupCtx := errgroup.WithContext(ctx)
@@ -131,11 +128,9 @@ func (p *phase) run(ctx, term context.Context) error {
 	if strings.HasSuffix(p.stack.Status, "_CLEANUP_IN_PROGRESS") && !p.stopped.isSet() {
 		p.forgetUpdate()
 	}
-	var lastEvent int
-	err := p.journal.commit(ctx, func(tx *records.Tx, stack *store.Stack) error {
+	return p.journal.commit(ctx, func(tx *records.Tx, stack *store.Stack) error {
 		if stack.Phase() != p.id {
-			lastEvent = stack.Events
-			stack.Notified = lastEvent
+			stack.QueueEvents(p.stack, stack.Events)
 			tx.Put(stack)
 			return nil
 		}
@@ -143,18 +138,13 @@ func (p *phase) run(ctx, term context.Context) error {
 		if err != nil {
 			return err
 		}
-		lastEvent = stack.Events + 1
-		stack.Notified = lastEvent
+		stack.QueueEvents(p.stack, stack.Events+1) // with the event of the new status
 		if err := p.engine.Store.SetStatus(tx, stack, status, Redact(reason, p.noEcho)); err != nil {
 			return err
 		}
 		store.Prune(tx, stack)
 		return nil
 	})
-	if err == nil {
-		p.notifyEnd(term, lastEvent)
-	}
-	return err
 }
 
 func (p *phase) work(ctx context.Context) (outcome, error) {
@@ -203,7 +193,6 @@ func (p *phase) supervise(ctx context.Context, finished <-chan struct{}) error {
 		if err := p.journal.flush(ctx); err != nil {
 			return err
 		}
-		p.notify(ctx, math.MaxInt)
 		stack := records.Find[store.Stack](p.engine.Store.Records.Snapshot(p.stack.Account), p.stack.ID)
 		switch {
 		case stack == nil:

@@ -91,7 +91,7 @@ func expireDeleted(tx *records.Tx, snap *records.Snapshot, now time.Time) {
 	for i, deleted := range slices.SortedFunc(records.Each[DeletedStack](snap), newestFirst) {
 		age := now.Sub(deleted.Stack.Changed)
 		// Clients poll a stack for a while after its deletion.
-		surplus := (crowded || i >= keptDeleted) && age > 5*time.Minute
+		surplus := (crowded || i >= keptDeleted) && age > 5*time.Minute && !deleted.Stack.Notifying()
 		if (surplus || age > deletedMaxAge) && tx.Room() > 0 {
 			tx.Delete(deleted)
 		}

@@ -24,6 +24,8 @@ const (
 	byExport  records.Field = "export"
 	byImport  records.Field = "import"
 	byRunning records.Field = "running"
+
+	byNotifying records.Field = "notifying"
 )
 
 // Stack is the state of a stack without its resources.
@@ -52,9 +54,10 @@ type Stack struct {
 
 	// Revision counts the engine's commits.
 	Revision int `json:"revision,omitzero"`
-	// Events is the number of the last event, and Notified the last one that was sent to the stack's topics.
-	Events   int `json:"events,omitzero"`
-	Notified int `json:"notified,omitzero"`
+	// Events is the number of the last event, and Notified the last one that was sent to topics or is in Unsent.
+	Events   int      `json:"events,omitzero"`
+	Notified int      `json:"notified,omitzero"`
+	Unsent   []Unsent `json:"unsent,omitzero"`
 	// EventClock is the time of the last event, in Unix milliseconds.
 	EventClock int64 `json:"event_clock,omitzero"`
 }
@@ -139,6 +142,9 @@ func (s *Stack) IndexTerms() []records.Term {
 	if s.Running() {
 		terms = append(terms, byRunning.Is("true"))
 	}
+	if s.Notifying() {
+		terms = append(terms, byNotifying.Is("true"))
+	}
 	for name := range s.Current.Exports {
 		terms = append(terms, byExport.Is(name))
 	}
@@ -201,6 +207,14 @@ func (*DeletedStack) Kind() string { return "deleted" }
 
 // Owner implements records.Record.
 func (d *DeletedStack) Owner() (account, id string) { return d.Stack.Owner() }
+
+// IndexTerms implements records.Indexed.
+func (d *DeletedStack) IndexTerms() []records.Term {
+	if d.Stack.Notifying() {
+		return []records.Term{byNotifying.Is("true")}
+	}
+	return nil
+}
 
 // FindStack returns the stack with a name or an ARN, or nil. Only an ARN finds a deleted stack.
 func FindStack(snap *records.Snapshot, name string) *Stack {

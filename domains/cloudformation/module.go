@@ -58,7 +58,13 @@ func (s *Service) removeAccount(ctx context.Context, account string) (left int, 
 				tx.Delete(stack)
 			}
 		}
-		return tx.Snapshot(account).Len(store.KindStack), nil
+		for deleted := range records.Each[store.DeletedStack](tx.Snapshot(account)) {
+			if deleted.Stack.Notifying() && tx.Room() > 0 {
+				tx.Delete(deleted)
+			}
+		}
+		snap := tx.Snapshot(account)
+		return max(snap.Len(store.KindStack), len(store.NotifyingStacks(snap))), nil
 	}, account)
 	if left > 0 || err != nil {
 		return left, err

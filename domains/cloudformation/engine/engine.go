@@ -110,7 +110,8 @@ func (e *Engine) listWorkers(ctx context.Context) (map[stackKey]uint64, error) {
 			versions[stackKey{account: stack.Account, id: stack.ID}] = controller.Version(stack.Phase())
 		}
 		for _, stack := range store.NotifyingStacks(snap) {
-			versions[stackKey{account: stack.Account, id: stack.ID, notifies: true}] = controller.Version(stack.Phase())
+			key := stackKey{account: stack.Account, id: stack.ID, notifies: true}
+			versions[key] = controller.Version(stack.Phase(), stack.Running())
 		}
 	}
 	return versions, err

@@ -10,10 +10,13 @@ import (
 
 	"github.com/mulgadc/spinifex/domains/cloudformation/store"
 	"github.com/mulgadc/spinifex/foundation/aws/api/sns"
+	"github.com/mulgadc/spinifex/foundation/fault"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
 const (
+	notifyFaultPoint = "cloudformation.notify"
+
 	publishTimeout = 10 * time.Second
 	// A topic that keeps failing loses the events that are older than keepUnsent, or than the stack's last keptRanges
 	// phases. That bounds the stack's record.
@@ -102,15 +105,19 @@ func (n *notifier) deliver(
 		return 0
 	}
 	if expired && ctx.Err() == nil {
-		log.Warn("dropped notifications of a stack",
-			"stack", stack.ARN, "topic", topic, "events", unsent.Last-progress.done)
-		progress.done = unsent.Last
+		n.drop(stack, topic, unsent.Last-progress.done)
 		return 0
 	}
 	return max(time.Until(progress.retryAt), time.Millisecond)
 }
 
-// publish sends what a topic lacks of a range. It skips events that SNS rejects, as for a topic that does not exist.
+// drop skips a topic's next events.
+func (n *notifier) drop(stack *store.Stack, topic string, events int) {
+	n.engine.Host.Log.Warn("dropped notifications of a stack", "stack", stack.ARN, "topic", topic, "events", events)
+	n.topics[topic].done += events
+}
+
+// publish sends a range's remaining events to a topic. It skips those that SNS rejects, as when there is no such topic.
 func (n *notifier) publish(
 	ctx context.Context, snap *records.Snapshot, stack *store.Stack, unsent store.Unsent, topic string,
 ) error {
@@ -129,12 +136,15 @@ func (n *notifier) publish(
 		}
 		pending = append(pending, event)
 	}
+	if pruned := unsent.Last - progress.done - len(pending); pruned > 0 {
+		n.drop(stack, topic, pruned)
+	}
 	var rejection error
 	for _, event := range slices.Backward(pending) {
 		in := &sns.PublishInput{
 			TopicArn: &topic, Subject: new("AWS CloudFormation Notification"), Message: new(message(stack, event)),
 		}
-		callCtx, cancel := context.WithTimeout(ctx, publishTimeout)
+		callCtx, cancel := context.WithTimeout(fault.Point(ctx, notifyFaultPoint), publishTimeout)
 		_, err := n.engine.API(identity).Call(callCtx, sns.Service, sns.OpPublish, in)
 		cancel()
 		if Transient(err) {

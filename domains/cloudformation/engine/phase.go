@@ -128,9 +128,10 @@ func (p *phase) run(ctx context.Context) error {
 	if strings.HasSuffix(p.stack.Status, "_CLEANUP_IN_PROGRESS") && !p.stopped.isSet() {
 		p.forgetUpdate()
 	}
+	topics := p.stack.Current.Topics // from the phase's start, because a rollback changes them
 	return p.journal.commit(ctx, func(tx *records.Tx, stack *store.Stack) error {
 		if stack.Phase() != p.id {
-			stack.QueueEvents(p.stack, stack.Events)
+			stack.QueueEvents(topics, stack.Events)
 			tx.Put(stack)
 			return nil
 		}
@@ -138,7 +139,7 @@ func (p *phase) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		stack.QueueEvents(p.stack, stack.Events+1) // with the event of the new status
+		stack.QueueEvents(topics, stack.Events+1) // with the event of the new status
 		if err := p.engine.Store.SetStatus(tx, stack, status, Redact(reason, p.noEcho)); err != nil {
 			return err
 		}

@@ -14,24 +14,22 @@ type Unsent struct {
 	After  int      `json:"after"`
 	Last   int      `json:"last"`
 	Topics []string `json:"topics"`
-	// Identity is that of the operation that caused the events.
+	// Identity publishes the events.
 	Identity string    `json:"sealed_identity"`
 	Queued   time.Time `json:"queued"`
 }
 
-// unqueued returns the events up to last that no phase has queued, for the stack's current topics.
-func (s *Stack) unqueued(last int) Unsent {
+// unqueued returns the events up to last that no phase has queued.
+func (s *Stack) unqueued(topics []string, last int) Unsent {
 	return Unsent{
-		After: s.Notified, Last: last, Topics: s.Current.Topics, Identity: s.Operation.Identity,
-		Queued: time.Now().UTC(),
+		After: s.Notified, Last: last, Topics: topics, Identity: s.Operation.Identity, Queued: time.Now().UTC(),
 	}
 }
 
-// QueueEvents records that the topics of a phase must receive the events up to last. start is the stack as that phase
-// found it, because a rollback changes the topics.
-func (s *Stack) QueueEvents(start *Stack, last int) {
-	if len(start.Current.Topics) > 0 && last > start.Notified {
-		s.Unsent = append(s.Unsent, start.unqueued(last))
+// QueueEvents records that topics must receive the events up to last.
+func (s *Stack) QueueEvents(topics []string, last int) {
+	if len(topics) > 0 && last > s.Notified {
+		s.Unsent = append(s.Unsent, s.unqueued(topics, last))
 	}
 	s.Notified = last
 }
@@ -45,7 +43,7 @@ func (s *Stack) Notifying() bool {
 func (s *Stack) Notifications() []Unsent {
 	ranges := slices.Clone(s.Unsent)
 	if s.Running() {
-		ranges = append(ranges, s.unqueued(s.Events))
+		ranges = append(ranges, s.unqueued(s.Current.Topics, s.Events))
 	}
 	return ranges
 }
@@ -59,7 +57,7 @@ func NotifyingStacks(snap *records.Snapshot) []*Stack {
 	return stacks
 }
 
-// Dequeue removes each topic from the ranges that end at or before the event number that done has for it.
+// Dequeue removes topics from the ranges that they have received. done has the number of each topic's last event.
 func (s *Store) Dequeue(ctx context.Context, account, id string, done map[string]int) error {
 	remove := func(stack *Stack) {
 		for i, unsent := range stack.Unsent {

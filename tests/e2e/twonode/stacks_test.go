@@ -88,23 +88,33 @@ func runChain(t *testing.T, mode string, step int) (reached bool) {
 	return false
 }
 
-func attemptChain(t *testing.T, mode string, step int) (reached, lostLease bool) {
-	stopped := filepath.Join(t.TempDir(), "stopped")
+// startStackLeader starts a leader with a fault, and returns it with a client of a second node.
+func startStackLeader(t *testing.T, fault string) (*cloud.Node, *stacklab.Lab) {
+	t.Helper()
 	options := cloud.Options{Binary: faulty, Name: "n1", NATS: startNATS(t), TTL: ttl.String()}
-	options.Env = []string{fmt.Sprintf("SPINIFEX_FAULT=cloudformation.step=stop:%s:after=%d", stopped, step)}
+	options.Env = []string{"SPINIFEX_FAULT=" + fault}
 	leader := cloud.Start(t, options)
 	waitLeadsAll(t, leader, time.Minute)
 	options.Name = "n2"
 	options.Env = nil
 	options.SealingKey = filepath.Join(leader.Dir, "keys", "sealing.key")
-	lab := stacklab.New(t, cloud.Start(t, options).Session())
+	return leader, stacklab.New(t, cloud.Start(t, options).Session())
+}
 
-	var stack *stacklab.Stack
-	var err error
-	testkit.Eventually(t, time.Minute, func() (bool, string) { // a new cloud first enables its storage formats
-		stack, err = lab.StartCreate("chain", chain, stacklab.Parameter("Version", "1"))
+// startFirstStack retries, because a new cloud first enables its storage formats.
+func startFirstStack(lab *stacklab.Lab, name, template string, options ...stacklab.Option) (stack *stacklab.Stack) {
+	testkit.Eventually(lab.T, time.Minute, func() (bool, string) {
+		var err error
+		stack, err = lab.StartCreate(name, template, options...)
 		return err == nil, fmt.Sprint(err)
 	})
+	return stack
+}
+
+func attemptChain(t *testing.T, mode string, step int) (reached, lostLease bool) {
+	stopped := filepath.Join(t.TempDir(), "stopped")
+	leader, lab := startStackLeader(t, fmt.Sprintf("cloudformation.step=stop:%s:after=%d", stopped, step))
+	stack := startFirstStack(lab, "chain", chain, stacklab.Parameter("Version", "1"))
 	handled := false
 	finish := func(status string) {
 		testkit.Eventually(t, 2*time.Minute, func() (bool, string) {
@@ -139,7 +149,7 @@ func attemptChain(t *testing.T, mode string, step int) (reached, lostLease bool)
 	require.Equal(t, updated, inventory(lab))
 	require.Equal(t, updated, expected("jobs-2"))
 
-	_, err = lab.Client.DeleteStack(&cloudformation.DeleteStackInput{StackName: new("chain")})
+	_, err := lab.Client.DeleteStack(&cloudformation.DeleteStackInput{StackName: new("chain")})
 	require.NoError(t, err)
 	finish("DELETE_COMPLETE")
 	require.Empty(t, inventory(lab))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"regexp"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -14,12 +15,14 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/cloudformation"
 	"github.com/mulgadc/spinifex/foundation/aws/api/sns"
+	"github.com/mulgadc/spinifex/foundation/cloudtime"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
 const (
 	healthyTopic = "arn:aws:sns:us-east-1:" + account + ":healthy"
 	failingTopic = "arn:aws:sns:us-east-1:" + account + ":failing"
+	hangingTopic = "arn:aws:sns:us-east-1:" + account + ":hanging"
 )
 
 var notifiedEvent = regexp.MustCompile(`(?s)LogicalResourceId='(\w+)'.*ResourceStatus='(\w+)'.*Reason='([^']*)'`)
@@ -31,7 +34,11 @@ type fakeTopics struct {
 	received map[string]string
 }
 
-func (f *fakeTopics) publish(_ context.Context, _ *aws.Call, in *sns.PublishInput) (*sns.PublishResponse, error) {
+func (f *fakeTopics) publish(ctx context.Context, _ *aws.Call, in *sns.PublishInput) (*sns.PublishResponse, error) {
+	if *in.TopicArn == hangingTopic {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if *in.TopicArn == failingTopic && time.Now().Before(f.recovery) {
@@ -71,6 +78,17 @@ func (r *rig) awaitNotified(limit time.Duration) {
 	for start := time.Now(); len(store.NotifyingStacks(r.snapshot())) > 0; <-time.After(5 * time.Second) {
 		require.Less(r.t, time.Since(start), limit, "notifications are still queued")
 	}
+}
+
+func (r *rig) ageNotifications(id *string, age time.Duration) {
+	require.NoError(r.t, r.store.Change(r.t.Context(), account, func(tx *records.Tx, snap *records.Snapshot) error {
+		stack := records.Edit[store.Stack](tx, account, store.FindStack(snap, *id).ID)
+		for i := range stack.Unsent {
+			stack.Unsent[i].Queued = time.Now().Add(-age)
+		}
+		tx.Put(stack)
+		return nil
+	}))
 }
 
 func TestNotify_OutageLosesAndRepeatsNothing(t *testing.T) {
@@ -124,15 +142,57 @@ func TestNotify_QueueIsBounded(t *testing.T) {
 		<-time.After(time.Second)
 		require.Len(t, store.FindStack(r.snapshot(), *id).Unsent, 50)
 
-		require.NoError(t, r.store.Change(t.Context(), account, func(tx *records.Tx, snap *records.Snapshot) error {
-			stack := records.Edit[store.Stack](tx, account, store.FindStack(snap, *id).ID)
-			for i := range stack.Unsent {
-				stack.Unsent[i].Queued = time.Now().Add(-25 * time.Hour)
-			}
-			tx.Put(stack)
-			return nil
-		}))
+		r.ageNotifications(id, 25*time.Hour)
 		r.awaitNotified(2 * time.Minute)
 		require.Empty(t, r.topics.events(failingTopic))
+	})
+}
+
+func TestNotify_PausedRestoreDoesNotAgeTheQueue(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		id := r.createDuringOutage(3 * time.Minute)
+		now := time.Now()
+		r.host.Clock.SetPause(cloudtime.Pause{Backup: now.Add(-48 * time.Hour), Restored: now, Resumed: now})
+		r.ageNotifications(id, 48*time.Hour)
+		r.awaitNotified(5 * time.Minute)
+		require.Equal(t, r.events(id), r.topics.events(failingTopic))
+	})
+}
+
+func TestNotify_InterruptedOperationPublishesItsOwnEvents(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		id := r.startCreate(&api.CreateStackInput{
+			TemplateBody: document(pair("base", "slow")), NotificationARNs: []string{hangingTopic},
+		})
+		r.awaitThings("base=v user=slow")
+		creating := store.FindStack(r.snapshot(), *id)
+		r.delete(id, api.StackStatusDeleteComplete)
+		first := store.FindStack(r.snapshot(), *id).Unsent[0]
+		require.Equal(t, creating.Operation.Identity, first.Identity)
+		require.GreaterOrEqual(t, first.Last, creating.Events)
+	})
+}
+
+func TestNotify_HangingTopicDoesNotDelayDeployments(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		for i := range maxCalls {
+			r.startCreate(&api.CreateStackInput{
+				StackName:    new("waiting" + strconv.Itoa(i)),
+				TemplateBody: document(thing("A", "")), NotificationARNs: []string{hangingTopic},
+			})
+		}
+		<-time.After(time.Second)
+		start := time.Now()
+		r.create("app", document(r.nested("Child", "t", document(thing("A", "")))), api.StackStatusCreateComplete)
+		require.Less(t, time.Since(start), 5*time.Second)
+	})
+}
+
+func TestNotify_RejectsOversizedARN(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.fails(&api.CreateStackInput{
+			StackName: new("app"), TemplateBody: document(thing("A", "")),
+			NotificationARNs: []string{healthyTopic + strings.Repeat("<", 800_000)},
+		}, "is not the ARN of an SNS topic")
 	})
 }

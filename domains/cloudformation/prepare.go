@@ -20,6 +20,9 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
+// maxTopicARN is longer than any topic's ARN. The stack's record has a copy for each range of unsent events.
+const maxTopicARN = 512
+
 // deployRequest is what CreateStack, UpdateStack and CreateChangeSet have in common. Nil tags, topics and rollback
 // keep the stack's own.
 type deployRequest struct {
@@ -196,7 +199,7 @@ func (p *preparation) applySettings() (err error) {
 		}
 	}
 	for _, topic := range p.request.topics {
-		if arn, err := aws.ParseARN(topic); err != nil || arn.Service != sns.Service {
+		if arn, err := aws.ParseARN(topic); err != nil || arn.Service != sns.Service || len(topic) > maxTopicARN {
 			return invalid("Notification ARN %s is not the ARN of an SNS topic.", resource.Clip(topic))
 		}
 	}

@@ -27,6 +27,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/api/ssm"
 	"github.com/mulgadc/spinifex/foundation/aws/awstest"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
+	"github.com/mulgadc/spinifex/foundation/cloudtime"
 	"github.com/mulgadc/spinifex/foundation/config"
 	"github.com/mulgadc/spinifex/foundation/seal"
 	"github.com/mulgadc/spinifex/foundation/state/formats"
@@ -72,6 +73,7 @@ func runRig(t *testing.T, withBus bool, test func(t *testing.T, r *rig)) {
 			Bucket:        func(string) *kvstore.Bucket { return bucket },
 			FormatEnabled: func(formats.Feature) bool { return r.upgraded.Load() },
 			Calls:         oneAccount{invoker},
+			Clock:         cloudtime.New(),
 			Sealer:        sealer,
 			Log:           slog.New(slog.DiscardHandler),
 		}

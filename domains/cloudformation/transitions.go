@@ -25,6 +25,7 @@ func (s *Service) start(
 	}
 	if stack.Running() {
 		next.Interrupted = stack.Operation.Identity
+		stack.QueueEvents(stack.Current.Topics, stack.Events) // the new identity may not be allowed to publish them
 	}
 	stack.Operation = next
 	stack.Role = cmp.Or(as.Role, stack.Role)

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/mulgadc/spinifex/domains/cloudformation/provider"
 	"github.com/mulgadc/spinifex/domains/cloudformation/store"
 	"github.com/mulgadc/spinifex/domains/domainapi"
@@ -65,6 +67,7 @@ type stackKey struct {
 
 // Run runs the workers of each stack with an operation or with notifications, while this node holds the lease.
 func (e *Engine) Run(ctx context.Context, lease *kvsync.Lease) error {
+	publishes := semaphore.NewWeighted(maxPublishes)
 	options := controller.Options{
 		Lease:    lease,
 		Home:     e.Host.Bucket(store.Bucket),
@@ -79,7 +82,7 @@ func (e *Engine) Run(ctx context.Context, lease *kvsync.Lease) error {
 				return e.sweep
 			}
 			if key.notifies {
-				return newNotifier(e, key).run
+				return newNotifier(e, key, publishes).run
 			}
 			return func(ctx context.Context) (time.Duration, error) { return 0, e.advance(ctx, key) }
 		}

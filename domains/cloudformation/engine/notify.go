@@ -8,7 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/mulgadc/spinifex/domains/cloudformation/store"
+	"github.com/mulgadc/spinifex/foundation/aws"
 	"github.com/mulgadc/spinifex/foundation/aws/api/sns"
 	"github.com/mulgadc/spinifex/foundation/fault"
 	"github.com/mulgadc/spinifex/foundation/state/records"
@@ -22,6 +25,8 @@ const (
 	// phases. That bounds the stack's record.
 	keepUnsent = 24 * time.Hour
 	keptRanges = 50
+	// maxPublishes leaves most of the calls that stacks can make at once to deployments, even if SNS hangs.
+	maxPublishes = 16
 
 	firstNotifyPause = time.Second
 	lastNotifyPause  = time.Minute
@@ -33,6 +38,8 @@ type notifier struct {
 	engine *Engine
 	key    stackKey
 	topics map[string]*topicProgress
+	// slots is shared by all notifiers.
+	slots *semaphore.Weighted
 }
 
 type topicProgress struct {
@@ -43,8 +50,8 @@ type topicProgress struct {
 	retryAt time.Time
 }
 
-func newNotifier(e *Engine, key stackKey) *notifier {
-	return &notifier{engine: e, key: key, topics: map[string]*topicProgress{}}
+func newNotifier(e *Engine, key stackKey, slots *semaphore.Weighted) *notifier {
+	return &notifier{engine: e, key: key, topics: map[string]*topicProgress{}, slots: slots}
 }
 
 // run is the worker's pass.
@@ -64,7 +71,8 @@ func (n *notifier) run(ctx context.Context) (time.Duration, error) {
 	finished := map[string]int{}
 	waiting := map[string]bool{}
 	for i, unsent := range stack.Notifications() {
-		expired := time.Since(unsent.Queued) > keepUnsent || i < len(stack.Unsent)-keptRanges
+		expired := n.engine.Host.Clock.Expired(unsent.Queued, keepUnsent) || i < len(stack.Unsent)-keptRanges ||
+			store.NeedsSpaceOf(snap, stack, time.Now())
 		for _, topic := range unsent.Topics {
 			if waiting[topic] {
 				continue
@@ -139,25 +147,37 @@ func (n *notifier) publish(
 	if pruned := unsent.Last - progress.done - len(pending); pruned > 0 {
 		n.drop(stack, topic, pruned)
 	}
-	var rejection error
-	for _, event := range slices.Backward(pending) {
-		in := &sns.PublishInput{
-			TopicArn: &topic, Subject: new("AWS CloudFormation Notification"), Message: new(message(stack, event)),
+	var rejections []error
+	defer func() {
+		if len(rejections) > 0 {
+			n.engine.Host.Log.Info("SNS rejected a stack's events",
+				"stack", stack.ARN, "topic", topic, "events", len(rejections), "error", rejections[0])
 		}
-		callCtx, cancel := context.WithTimeout(fault.Point(ctx, notifyFaultPoint), publishTimeout)
-		_, err := n.engine.API(identity).Call(callCtx, sns.Service, sns.OpPublish, in)
-		cancel()
+	}()
+	for _, event := range slices.Backward(pending) {
+		err := n.send(ctx, identity, topic, message(stack, event))
 		if Transient(err) {
 			return err
 		}
-		rejection = cmp.Or(err, rejection)
+		if err != nil {
+			rejections = append(rejections, err)
+		}
 		*progress = topicProgress{done: event.Number}
-	}
-	if rejection != nil {
-		n.engine.Host.Log.Info("SNS rejected a stack's events", "stack", stack.ARN, "topic", topic, "error", rejection)
 	}
 	*progress = topicProgress{done: unsent.Last}
 	return nil
+}
+
+func (n *notifier) send(ctx context.Context, as aws.Identity, topic, text string) error {
+	if err := n.slots.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer n.slots.Release(1)
+	ctx, cancel := context.WithTimeout(fault.Point(ctx, notifyFaultPoint), publishTimeout)
+	defer cancel()
+	in := &sns.PublishInput{TopicArn: &topic, Subject: new("AWS CloudFormation Notification"), Message: &text}
+	_, err := n.engine.API(as).Call(ctx, sns.Service, sns.OpPublish, in)
+	return err
 }
 
 // message formats an event as AWS does: one quoted field on each line.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	api "github.com/mulgadc/spinifex/foundation/aws/api/cloudformation"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
@@ -15,6 +16,8 @@ const (
 	keptEvents    = 5000
 	keptDeleted   = 200
 	deletedMaxAge = 90 * 24 * time.Hour
+	// deletedMinAge lets clients poll a stack for a while after its deletion.
+	deletedMinAge = 5 * time.Minute
 )
 
 // Prune deletes what a stack no longer needs, as far as the transaction has room. Sweep deletes the rest.
@@ -85,14 +88,18 @@ func deleteOrphans(tx *records.Tx, snap *records.Snapshot) {
 	}
 }
 
+// NeedsSpaceOf reports whether a stack is deleted, and its account is too full to keep its records any longer.
+func NeedsSpaceOf(snap *records.Snapshot, stack *Stack, now time.Time) bool {
+	return stack.Status == api.StackStatusDeleteComplete && snap.Size() > MaxAccountSize/2 &&
+		now.Sub(stack.Changed) > deletedMinAge
+}
+
 func expireDeleted(tx *records.Tx, snap *records.Snapshot, now time.Time) {
 	newestFirst := func(a, b *DeletedStack) int { return b.Stack.Changed.Compare(a.Stack.Changed) }
-	crowded := snap.Size() > MaxAccountSize/2
 	for i, deleted := range slices.SortedFunc(records.Each[DeletedStack](snap), newestFirst) {
 		age := now.Sub(deleted.Stack.Changed)
-		// Clients poll a stack for a while after its deletion.
-		surplus := (crowded || i >= keptDeleted) && age > 5*time.Minute && !deleted.Stack.Notifying()
-		if (surplus || age > deletedMaxAge) && tx.Room() > 0 {
+		surplus := NeedsSpaceOf(snap, &deleted.Stack, now) || i >= keptDeleted && age > deletedMinAge
+		if (surplus && !deleted.Stack.Notifying() || age > deletedMaxAge) && tx.Room() > 0 {
 			tx.Delete(deleted)
 		}
 	}

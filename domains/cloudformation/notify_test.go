@@ -15,6 +15,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws"
 	api "github.com/mulgadc/spinifex/foundation/aws/api/cloudformation"
 	"github.com/mulgadc/spinifex/foundation/aws/api/sns"
+	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/cloudtime"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
@@ -194,5 +195,27 @@ func TestNotify_RejectsOversizedARN(t *testing.T) {
 			StackName: new("app"), TemplateBody: document(thing("A", "")),
 			NotificationARNs: []string{healthyTopic + strings.Repeat("<", 800_000)},
 		}, "is not the ARN of an SNS topic")
+	})
+}
+
+func TestNotify_FullAccountDoesNotWaitForDeletedStacks(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		id := r.createDuringOutage(100 * time.Hour)
+		r.delete(id, api.StackStatusDeleteComplete)
+		<-time.After(11 * time.Minute)
+		require.NotEmpty(t, store.NotifyingStacks(r.snapshot()))
+
+		for r.snapshot().Size() <= store.MaxAccountSize/2 {
+			filler := &store.Macro{
+				Head: resource.Head{Account: account, ID: resource.NewUUID()}, Function: strings.Repeat("f", 900<<10),
+			}
+			require.NoError(t, r.store.Change(t.Context(), account, func(tx *records.Tx, _ *records.Snapshot) error {
+				tx.Put(filler)
+				return nil
+			}))
+		}
+		r.awaitNotified(2 * time.Minute)
+		require.NoError(t, r.store.Sweep(t.Context(), account, time.Now()))
+		require.Nil(t, store.FindStack(r.snapshot(), *id))
 	})
 }

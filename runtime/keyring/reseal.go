@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -20,6 +21,9 @@ const (
 	maxPasses = 10
 	// maxConflicts bounds the attempts for one record within a pass.
 	maxConflicts = 50
+
+	batchRecords = 64
+	batchBytes   = 2 << 20
 )
 
 // Reseal re-encrypts, under the current key, the secrets that a replaced key protects in the streams' buckets. It
@@ -54,23 +58,14 @@ type resealer struct {
 
 func (r resealer) bucket(ctx context.Context, bucket *kvstore.Bucket) (changed int, err error) {
 	for range maxPasses {
-		var stale []string
-		for entry, err := range bucket.List(ctx, "") {
+		batches, err := r.staleBatches(ctx, bucket)
+		if err != nil || len(batches) == 0 {
+			return changed, err
+		}
+		for _, keys := range batches {
+			n, err := r.batch(ctx, bucket, keys)
+			changed += n
 			if err != nil {
-				return changed, err
-			}
-			if r.value(bucket.Name(), entry.Value) != nil {
-				stale = append(stale, entry.Key)
-			}
-		}
-		if len(stale) == 0 {
-			return changed, nil
-		}
-		for _, key := range stale {
-			switch err := r.record(ctx, bucket, key); {
-			case err == nil:
-				changed++
-			case !errors.Is(err, kvstore.ErrConflict) && !errors.Is(err, kvstore.ErrNotFound):
 				return changed, err
 			}
 		}
@@ -78,38 +73,96 @@ func (r resealer) bucket(ctx context.Context, bucket *kvstore.Bucket) (changed i
 	return changed, errors.New("records under a replaced key are still being written")
 }
 
-// record reseals one record by compare-and-swap.
-func (r resealer) record(ctx context.Context, bucket *kvstore.Bucket, key string) (err error) {
-	for range maxConflicts {
-		if err = r.tryRecord(ctx, bucket, key); !errors.Is(err, kvstore.ErrConflict) {
-			break
-		}
-	}
-	return err
+// markKey returns the key of the mark that package records keeps for a record's account.
+func markKey(key string) string {
+	account, _, _ := strings.Cut(key, ".")
+	return account + ".mark"
 }
 
-func (r resealer) tryRecord(ctx context.Context, bucket *kvstore.Bucket, key string) error {
-	entry, err := bucket.Get(ctx, key)
-	if err != nil {
-		return err
+// staleBatches lists the keys that need resealing. Records that share a mark share batches, because each write of the
+// mark conflicts with every change of that account in progress, and a steady stream of them would starve its services.
+func (r resealer) staleBatches(ctx context.Context, bucket *kvstore.Bucket) ([][]string, error) {
+	sizes := map[string]int{}
+	marks := map[string]bool{}
+	for entry, err := range bucket.List(ctx, "") {
+		switch {
+		case err != nil:
+			return nil, err
+		case r.value(bucket.Name(), entry.Value) != nil:
+			sizes[entry.Key] = len(entry.Value)
+		case entry.Key == markKey(entry.Key):
+			marks[entry.Key] = true
+		}
 	}
-	value := r.value(bucket.Name(), entry.Value)
-	if value == nil {
-		return nil
+	var batches [][]string
+	var previousMark string
+	var size int
+	for _, key := range slices.Sorted(maps.Keys(sizes)) {
+		mark := markKey(key)
+		last := len(batches) - 1
+		size += sizes[key]
+		if mark == previousMark && marks[mark] && len(batches[last]) < batchRecords && size <= batchBytes {
+			batches[last] = append(batches[last], key)
+			continue
+		}
+		batches = append(batches, []string{key})
+		previousMark = mark
+		size = sizes[key]
 	}
-	writes := []kvstore.Write{{Key: key, Value: value, Expect: &entry.Rev}}
+	return batches, nil
+}
+
+// batch reseals records by compare-and-swap, and returns how many it changed. It splits the batch after a conflict, so
+// that a busy record does not hold back the others. What keeps conflicting is left to the next pass.
+func (r resealer) batch(ctx context.Context, bucket *kvstore.Bucket, keys []string) (int, error) {
+	for range maxConflicts {
+		changed, err := r.tryBatch(ctx, bucket, keys)
+		if !errors.Is(err, kvstore.ErrConflict) {
+			return changed, err
+		}
+		if half := len(keys) / 2; half > 0 {
+			first, err := r.batch(ctx, bucket, keys[:half])
+			if err != nil {
+				return first, err
+			}
+			second, err := r.batch(ctx, bucket, keys[half:])
+			return first + second, err
+		}
+	}
+	return 0, nil
+}
+
+func (r resealer) tryBatch(ctx context.Context, bucket *kvstore.Bucket, keys []string) (int, error) {
+	var writes []kvstore.Write
+	for _, key := range keys {
+		entry, err := bucket.Get(ctx, key)
+		if errors.Is(err, kvstore.ErrNotFound) {
+			continue
+		}
+		if err != nil {
+			return 0, err
+		}
+		if value := r.value(bucket.Name(), entry.Value); value != nil {
+			writes = append(writes, kvstore.Write{Key: key, Value: value, Expect: &entry.Rev})
+		}
+	}
+	changed := len(writes)
+	if changed == 0 {
+		return 0, nil
+	}
 
 	// Package records shows a change only when the account's mark follows it, and detects conflicts only by that mark.
-	account, _, _ := strings.Cut(key, ".")
-	mark, err := bucket.Get(ctx, account+".mark")
+	mark, err := bucket.Get(ctx, markKey(keys[0]))
 	switch {
 	case err == nil:
 		writes = append(writes, kvstore.Write{Key: mark.Key, Value: mark.Value, Expect: &mark.Rev})
 	case !errors.Is(err, kvstore.ErrNotFound):
-		return err
+		return 0, err
 	}
-	_, err = bucket.Batch(fault.Point(ctx, fault.Write), writes)
-	return err
+	if _, err := bucket.Batch(fault.Point(ctx, fault.Write), writes); err != nil {
+		return 0, err
+	}
+	return changed, nil
 }
 
 // value returns a record with its secrets resealed and every other byte unchanged, or nil if there is nothing to do.

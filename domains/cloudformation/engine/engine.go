@@ -65,6 +65,17 @@ type stackKey struct {
 	notifies bool
 }
 
+// String names the worker in logs.
+func (k stackKey) String() string {
+	switch {
+	case k == stackKey{}:
+		return "sweep"
+	case k.notifies:
+		return k.account + "/" + k.id + "/notifications"
+	}
+	return k.account + "/" + k.id
+}
+
 // Run runs the workers of each stack with an operation or with notifications, while this node holds the lease.
 func (e *Engine) Run(ctx context.Context, lease *kvsync.Lease) error {
 	publishes := semaphore.NewWeighted(maxPublishes)

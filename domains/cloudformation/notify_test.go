@@ -160,7 +160,7 @@ func TestNotify_PausedRestoreDoesNotAgeTheQueue(t *testing.T) {
 	})
 }
 
-func TestNotify_InterruptedOperationPublishesItsOwnEvents(t *testing.T) {
+func TestNotify_InterruptionKeepsTheIdentityOfEarlierEvents(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
 		id := r.startCreate(&api.CreateStackInput{
 			TemplateBody: document(pair("base", "slow")), NotificationARNs: []string{hangingTopic},

@@ -20,7 +20,9 @@ const (
 	// old text to another key, so only a pass that changes nothing proves that the bucket is done.
 	maxPasses = 10
 	// maxConflicts bounds the attempts for one record within a pass.
-	maxConflicts = 50
+	maxConflicts = 20
+	// markAttempts is how often one attempt sends its writes, each time with the current mark.
+	markAttempts = 3
 
 	batchRecords = 64
 	batchBytes   = 2 << 20
@@ -146,23 +148,34 @@ func (r resealer) tryBatch(ctx context.Context, bucket *kvstore.Bucket, keys []s
 			writes = append(writes, kvstore.Write{Key: key, Value: value, Expect: &entry.Rev})
 		}
 	}
-	changed := len(writes)
-	if changed == 0 {
+	if len(writes) == 0 {
 		return 0, nil
 	}
+	// In a busy account, most conflicts are the mark's, and the records need not be read again.
+	var err error
+	for range markAttempts {
+		if err = commit(ctx, bucket, writes); !errors.Is(err, kvstore.ErrConflict) {
+			break
+		}
+	}
+	if err != nil {
+		return 0, err
+	}
+	return len(writes), nil
+}
 
-	// Package records shows a change only when the account's mark follows it, and detects conflicts only by that mark.
-	mark, err := bucket.Get(ctx, markKey(keys[0]))
+// commit writes records of one account. Package records shows a change only when the account's mark follows it, and
+// detects conflicts only by that mark.
+func commit(ctx context.Context, bucket *kvstore.Bucket, writes []kvstore.Write) error {
+	mark, err := bucket.Get(ctx, markKey(writes[0].Key))
 	switch {
 	case err == nil:
-		writes = append(writes, kvstore.Write{Key: mark.Key, Value: mark.Value, Expect: &mark.Rev})
+		writes = append(slices.Clip(writes), kvstore.Write{Key: mark.Key, Value: mark.Value, Expect: &mark.Rev})
 	case !errors.Is(err, kvstore.ErrNotFound):
-		return 0, err
+		return err
 	}
-	if _, err := bucket.Batch(fault.Point(ctx, fault.Write), writes); err != nil {
-		return 0, err
-	}
-	return changed, nil
+	_, err = bucket.Batch(fault.Point(ctx, fault.Write), writes)
+	return err
 }
 
 // value returns a record with its secrets resealed and every other byte unchanged, or nil if there is nothing to do.

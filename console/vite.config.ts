@@ -19,15 +19,6 @@ const fonts: Plugin = {
   },
 }
 
-/** Cloudscape gives the phone's navigation an attribute that ARIA does not allow there. */
-const validNavigation: Plugin = {
-  name: 'valid-navigation',
-  transform: {
-    filter: { id: /visual-refresh\/mobile-toolbar\.js$/ },
-    handler: code => code.replace('"aria-orientation": "horizontal",', ''),
-  },
-}
-
 /** Collects the notices that Vite's licenses.txt omits, such as the licences of Cloudscape's fonts. */
 const notices: Plugin = {
   name: 'notices',
@@ -61,7 +52,7 @@ const digest: Plugin = {
 
 export default defineConfig({
   base: '/console/',
-  plugins: [fonts, validNavigation, notices, digest],
+  plugins: [fonts, notices, digest],
   build: {
     assetsInlineLimit: 0,
     chunkSizeWarningLimit: 1024,

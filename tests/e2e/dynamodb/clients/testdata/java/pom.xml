@@ -3,6 +3,9 @@
   <groupId>com.example</groupId>
   <artifactId>orders</artifactId>
   <version>1</version>
+  <properties>
+    <maven.compiler.release>25</maven.compiler.release>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>software.amazon.awssdk</groupId>

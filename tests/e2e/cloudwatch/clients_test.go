@@ -14,7 +14,7 @@ import (
 
 // The clients are installed into temporary directories, so that they are no dependencies of the repository.
 const (
-	boto3Package = "boto3==1.45.8"
+	boto3Package = "boto3==1.45.15"
 	goSDKPackage = "github.com/aws/aws-sdk-go-v2/service/cloudwatch@v1.79.2"
 )
 
@@ -41,9 +41,10 @@ func TestClients(t *testing.T) {
 	}
 
 	t.Run("Python", func(t *testing.T) {
-		dir := install(t, "testdata",
-			[]string{"/usr/bin/python3", "-m", "venv", "venv"},
-			[]string{"venv/bin/pip", "install", "--quiet", "--no-compile", boto3Package})
+		dir := install(t, "testdata")
+		cmd := exec.CommandContext(t.Context(), "../../../scripts/python-install", "venv", dir+"/venv", boto3Package)
+		out, err := cmd.CombinedOutput()
+		require.NoError(t, err, "%s", out)
 		run(t, fmt.Sprintf("%[1]q/venv/bin/python %[1]q/boto3_client.py", dir))
 	})
 

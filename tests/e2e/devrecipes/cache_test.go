@@ -44,7 +44,7 @@ func fillMirror(ctx context.Context, root string) error {
 			const script = `curl -fsSL --create-dirs -o "$1.new" "$2"; mv "$1.new" "$1"`
 			err = runScript(ctx, root, script, target, cfg.Lambda.CondaMirror+"/"+file)
 		} else {
-			const script = `.tools/python-lint/bin/pip download --no-deps --python-version 3.13 -d "$1" "$2==$3"`
+			const script = `.tools/pytest/bin/pip download --no-deps --python-version 3.13 -d "$1" "$2==$3"`
 			wheel := strings.Split(path.Base(file), "-")
 			err = runScript(ctx, root, script, path.Dir(target), wheel[0], wheel[1])
 		}

@@ -28,9 +28,7 @@ func command(t *testing.T, env []string, args ...string) string {
 func realModels(t *testing.T) {
 	const python = ".tools/openai/bin/python"
 	command(t, nil, "scripts/engine-install", filepath.Dir(binary))
-	command(t, nil, "scripts/apt-install", "venv")
-	command(t, nil, "/usr/bin/python3", "-m", "venv", ".tools/openai")
-	command(t, nil, python, "-m", "pip", "install", "--quiet", "boto3==1.43.11", "openai>=2,<3")
+	command(t, nil, "scripts/python-install", "venv", ".tools/openai", "boto3==1.45.15", "openai==3.80.0")
 	n := cloud.Start(t, cloud.Options{Binary: binary, Env: []string{"SPINIFEX_OCHRE_THREADS=1"}})
 	with := func(name string, test func(*user), source ...string) {
 		t.Run(name, func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/internal/cloud"
+	"github.com/mulgadc/spinifex/internal/process"
 )
 
 // exportKeys gives a script the keys themselves, so that its client does not search for any.
@@ -46,10 +47,17 @@ func cliCopiesAndSyncs(t *testing.T, b *bucket) {
 	assert.Equal(t, "sorts before the directory 0", string(body))
 }
 
+// boto3Python returns a shell word for a Python that has a current boto3.
+func boto3Python(t *testing.T) string {
+	t.Helper()
+	root, err := process.Root()
+	require.NoError(t, err)
+	return fmt.Sprintf(`"$(%q)"`, root+"/scripts/boto3-python")
+}
+
 func boto3UploadsInParts(t *testing.T, b *bucket) {
 	require.NoError(t, os.CopyFS(b.dir, os.DirFS("testdata")))
-	assert.Contains(t, b.sh(`python=python3; python3 -c 'import botocore' 2>/dev/null || python=/usr/bin/python3
-		$python multipart.py`), "OK")
+	assert.Contains(t, b.sh(boto3Python(t)+" multipart.py"), "OK")
 }
 
 func rcloneChecksATree(t *testing.T, b *bucket) {

@@ -41,8 +41,7 @@ func clientsUseEncryption(t *testing.T, b *bucket) {
 		aws s3 cp s3://$BUCKET/cli-kms s3://$BUCKET/cli-customer --sse-c --sse-c-key fileb://customer.key
 		aws s3 cp s3://$BUCKET/cli-customer back --sse-c --sse-c-key fileb://customer.key
 		cmp large back
-		python=python3; python3 -c 'import botocore' 2>/dev/null || python=/usr/bin/python3
-		$python encryption.py`), "OK")
+		`+boto3Python(t)+" encryption.py"), "OK")
 
 	for _, dir := range []string{b.node.Dir, b.node.UnpackBackup(t)} {
 		assert.NotEmpty(t, filesWith(t, dir, *b.name), "the search finds what is stored in plain text")

@@ -26,8 +26,8 @@ func TestMain(m *testing.M) { cloud.Main(m, &binary) }
 // runScenario runs a function of testdata/events.py.
 func runScenario(t *testing.T, n *cloud.Node, name string) {
 	t.Helper()
-	result := n.Shell(fmt.Sprintf(`python=python3; python3 -c 'import boto3' 2>/dev/null || python=/usr/bin/python3
-		$python testdata/events.py %s %s`, n.Endpoint(), name))
+	const script = `"$(../../../scripts/boto3-python)" testdata/events.py %s %s`
+	result := n.Shell(fmt.Sprintf(script, n.Endpoint(), name))
 	require.Zero(t, result.Status, result.Stderr)
 }
 

@@ -17,10 +17,10 @@ import (
 )
 
 func encryptionSDK(t *testing.T, node *cloud.Node) {
-	libraries := filepath.Join(filepath.Dir(cloud.Tool(t, "encryption-sdk")), "..", "encryption-sdk")
+	python := filepath.Join(filepath.Dir(cloud.Tool(t, "encryption-sdk")), "../encryption-sdk/bin/python")
 	c := kms.New(node.Session())
-	const script = "PYTHONPATH=%q /usr/bin/python3 testdata/encryption_sdk.py %s %s"
-	ran := node.Shell(fmt.Sprintf(script, libraries, *newKey(t, c), *newKey(t, c)))
+	const script = "%q testdata/encryption_sdk.py %s %s"
+	ran := node.Shell(fmt.Sprintf(script, python, *newKey(t, c), *newKey(t, c)))
 	require.Zero(t, ran.Status, ran.Stderr)
 	assert.JSONEq(t, `{"each key": [true, true], "discovery": true, "changed context": false}`, ran.Stdout)
 }

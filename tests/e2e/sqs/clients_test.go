@@ -15,7 +15,7 @@ import (
 // The clients are installed into temporary directories, so that they are no dependencies of the repository.
 const (
 	celeryPackage = "celery[sqs]==5.7.0"
-	boto3Package  = "boto3==1.45.8"
+	boto3Package  = "boto3==1.45.15"
 	goSDKPackage  = "github.com/aws/aws-sdk-go-v2/service/sqs@v1.55.2"
 	jsSDKPackage  = "@aws-sdk/client-sqs@3.1193.0"
 )
@@ -40,9 +40,11 @@ func TestClients(t *testing.T) {
 	endpoint := node.Endpoint()
 
 	t.Run("Python", func(t *testing.T) {
-		dir := install(t, "testdata",
-			[]string{"/usr/bin/python3", "-m", "venv", "venv"},
-			[]string{"venv/bin/pip", "install", "--quiet", "--no-compile", celeryPackage, boto3Package})
+		dir := install(t, "testdata")
+		cmd := exec.CommandContext(t.Context(), "../../../scripts/python-install", "venv", dir+"/venv",
+			celeryPackage, boto3Package)
+		out, err := cmd.CombinedOutput()
+		require.NoError(t, err, "%s", out)
 		runScript(t, node, fmt.Sprintf("cd %q; venv/bin/python boto3_client.py %s", dir, endpoint))
 		runScript(t, node, fmt.Sprintf("cd %q; RESULTS=%q venv/bin/python celery_app.py", dir, t.TempDir()))
 	})

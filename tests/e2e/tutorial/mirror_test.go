@@ -105,7 +105,7 @@ func newMirror(t *testing.T) http.Handler {
 
 	wheels := t.TempDir()
 	run(t, "scripts/tool-install", "notes-libraries") // for its pip
-	run(t, ".tools/python-lint/bin/pip", "download", "--quiet", "--only-binary=:all:", "--python-version=3.13",
+	run(t, ".tools/pip/bin/pip", "download", "--quiet", "--only-binary=:all:", "--python-version=3.13",
 		"--dest", wheels, "--requirement", "examples/notes/requirements.txt")
 	mux.Handle("/wheels/", http.StripPrefix("/wheels", http.FileServer(http.Dir(wheels))))
 

@@ -16,7 +16,7 @@ END
 printf '[storage]\ndriver = "overlay"\ngraphroot = "%s"\nrunroot = "/run/containers"\n' "$work/storage" >storage.conf
 export HOME=$work CONTAINERS_CONF=$work/containers.conf CONTAINERS_STORAGE_CONF=$work/storage.conf
 pytest() {
-  PYTHONPATH=$ROOT/.tools/pytest /usr/bin/python3 -B -m pytest -p no:cacheprovider --tb=short "$@"
+  "$ROOT/.tools/pytest/bin/python" -B -m pytest -p no:cacheprovider --tb=short "$@"
 }
 eventually() {
   local deadline=$((SECONDS + 90))

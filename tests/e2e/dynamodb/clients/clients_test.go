@@ -25,10 +25,10 @@ func newShell(t *testing.T) *terraformlab.Shell {
 func TestLibraries(t *testing.T) {
 	shell := newShell(t)
 	shell.Dir = "testdata"
-	shell.Env = append(shell.Env, "TOOLS="+shell.Root+"/.tools", "PYTHONPATH="+shell.Root+"/.tools/pynamodb")
+	shell.Env = append(shell.Env, "TOOLS="+shell.Root+"/.tools")
 	for name, command := range map[string]string{
-		"PynamoDB":   "/usr/bin/python3 -B python/models.py",
-		"Powertools": "/usr/bin/python3 -B python/payments.py",
+		"PynamoDB":   `"$TOOLS/pynamodb/bin/python" -B python/models.py`,
+		"Powertools": `"$TOOLS/pynamodb/bin/python" -B python/payments.py`,
 		"ElectroDB":  "node electrodb/shop.js",
 		"Go":         `"$TOOLS/go-sdk.test"`,
 		"Java":       `java -cp "$TOOLS/java-sdk/*" java/Orders.java`,

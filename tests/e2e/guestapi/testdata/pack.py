@@ -3,7 +3,7 @@
 Usage: pack.py ARCHIVE NODE_MODULES
 """
 import glob
-import importlib
+import importlib.util
 import os
 import re
 import subprocess
@@ -33,12 +33,14 @@ with tarfile.open(archive, "w", dereference=True) as tar:
     libraries = set()
     for program in [python, node, *glob.glob(stdlib + "/lib-dynload/*.so")]:
         listing = subprocess.run(["ldd", program], capture_output=True, text=True).stdout
-        libraries.update(re.findall(r"(/\S+) \(0x", listing))
+        libraries.update(map(os.path.normpath, re.findall(r"(/\S+) \(0x", listing)))
     # Debian's Node.js keeps some of its own modules in files.
     builtins = [p for name in ("acorn*", "cjs-module-lexer", "undici") for p in glob.glob("/usr/share/nodejs/" + name)]
-    for path in [python, stdlib, "/etc/ssl/certs/ca-certificates.crt", *libraries, *builtins]:
+    for path in [python, stdlib, "/etc/ld.so.cache", "/etc/ssl/certs/ca-certificates.crt", *libraries, *builtins]:
         add(path)
     for name in ("boto3", "botocore", "dateutil", "jmespath", "s3transfer", "six", "urllib3"):
+        if name == "six" and not importlib.util.find_spec(name):  # only older releases of dateutil need it
+            continue
         module = importlib.import_module(name)
         source = module.__path__[0] if module.__file__.endswith("__init__.py") else module.__file__
         add(source, "app/" + os.path.basename(source))

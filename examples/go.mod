@@ -1,18 +1,18 @@
 module github.com/mulgadc/spinifex/examples
 
-go 1.26.0
+go 1.27.0
 
 // The CDK ships project templates that are not valid Go.
 ignore node_modules
 
 require (
 	github.com/mulgadc/spinifex v0.0.0
-	github.com/nats-io/nats.go v1.55.0
+	github.com/nats-io/nats.go v1.56.0
 )
 
 require (
-	github.com/klauspost/compress v1.20.4 // indirect
-	github.com/nats-io/nkeys v0.4.17 // indirect
+	github.com/klauspost/compress v1.21.1 // indirect
+	github.com/nats-io/nkeys v0.5.1 // indirect
 	github.com/nats-io/nuid v1.0.1 // indirect
 	golang.org/x/crypto v0.62.0 // indirect
 	golang.org/x/sys v0.51.0 // indirect

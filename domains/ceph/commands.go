@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"uuid"
 
 	"github.com/mulgadc/spinifex/domains/ceph/cephapi"
 	"github.com/mulgadc/spinifex/domains/machines/machinesapi"
@@ -251,7 +252,7 @@ func (s *Service) createCluster(ctx context.Context, specs []DiskSpec, byNode ma
 	if err := errors.Join(err, nodes.checkEnable(slices.Collect(maps.Keys(byNode)))); err != nil {
 		return err
 	}
-	record := &cluster{FSID: newUUID(), Pool: poolName, User: clientName}
+	record := &cluster{FSID: uuid.NewV4().String(), Pool: poolName, User: clientName}
 	if record.Generation, err = s.deps.Machines.ClosedPools(ctx); err != nil {
 		return err
 	}

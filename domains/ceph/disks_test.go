@@ -4,23 +4,24 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"uuid"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
 func TestReleaseDisk_DeletesOnlyItsOwnFile(t *testing.T) {
-	uuid := newUUID()
+	id := uuid.New().String()
 	for content, deleted := range map[string]bool{
-		labelPrefix + uuid + "\n":      true,
-		"\x00\x00":                     true, // allocated, but not formatted
-		labelPrefix + newUUID() + "\n": false,
-		"precious":                     false,
+		labelPrefix + id + "\n":                  true,
+		"\x00\x00":                               true, // allocated, but not formatted
+		labelPrefix + uuid.New().String() + "\n": false,
+		"precious":                               false,
 	} {
 		dir, file := filepath.Join(t.TempDir(), "osd"), filepath.Join(t.TempDir(), "file")
 		require.NoError(t, os.WriteFile(file, []byte(content), 0o600))
 		require.NoError(t, linkDisk(dir, file))
-		require.NoError(t, releaseDisk(dir, uuid))
+		require.NoError(t, releaseDisk(dir, id))
 		assert.NoDirExists(t, dir)
 		assert.Equal(t, deleted, !exists(file), "%q", content)
 	}

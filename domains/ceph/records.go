@@ -2,10 +2,10 @@ package ceph
 
 import (
 	"crypto/rand"
-	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
+	"uuid"
 )
 
 const (
@@ -162,19 +162,11 @@ func (c *cluster) storageNodes() []string {
 }
 
 func (c *cluster) addDisk(spec DiskSpec) {
-	c.Disks = append(c.Disks, disk{DiskSpec: spec, OSD: c.NextOSD, UUID: newUUID()})
+	c.Disks = append(c.Disks, disk{DiskSpec: spec, OSD: c.NextOSD, UUID: uuid.NewV4().String()})
 	c.NextOSD++
 }
 
 func (c *cluster) addMonitor(node string, founder bool) {
 	name := "m" + strings.ToLower(rand.Text()[:6]) + "-" + node // Ceph takes a leading digit for a rank
 	c.Monitors = append(c.Monitors, monitor{Name: name, Node: node, Address: c.Addresses[node], Founder: founder})
-}
-
-func newUUID() string {
-	var b [16]byte
-	_, _ = rand.Read(b[:]) // it never fails
-	b[6] = b[6]&0x0f | 0x40
-	b[8] = b[8]&0x3f | 0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }

@@ -1,11 +1,11 @@
 package events
 
 import (
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
+	"uuid"
 
 	"github.com/mulgadc/spinifex/foundation/state/streamlog"
 )
@@ -58,7 +58,7 @@ func (b *Bus) Wrap(e Event) (Envelope, error) {
 	}
 	return Envelope{
 		Version:    "0",
-		ID:         newUUID(),
+		ID:         uuid.NewV4().String(),
 		DetailType: e.DetailType,
 		Source:     e.Source,
 		Account:    e.Account,
@@ -69,12 +69,4 @@ func (b *Bus) Wrap(e Event) (Envelope, error) {
 
 		TraceHeader: e.TraceHeader,
 	}, nil
-}
-
-func newUUID() string {
-	var b [16]byte
-	_, _ = rand.Read(b[:]) // never fails
-	b[6] = b[6]&0x0f | 0x40
-	b[8] = b[8]&0x3f | 0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }

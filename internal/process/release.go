@@ -13,6 +13,10 @@ const (
 	LastRelease = "8aa7bf09"
 	// BaselineRelease is the commit of the oldest release that can upgrade node by node.
 	BaselineRelease = "6b93e6c"
+
+	// releaseToolchain builds those releases. With the current one, upgrade tests would miss the differences between
+	// the two standard libraries.
+	releaseToolchain = "go1.26.12"
 )
 
 // ReleaseVersion returns the version that commands print for a release's commit, or "" for any other text.
@@ -48,7 +52,8 @@ func ReleaseBinary(ctx context.Context, commit string, tags ...string) (string, 
 		CGO_ENABLED=0 go -C "$dir" build $3 -buildvcs=false -ldflags='-s -w' -o "$2.$$" ./cmd/spinifex
 		mv "$2.$$" "$2"`
 	flags := CompileFlags + " -tags=" + strings.Join(tags, ",")
-	err = runIn(ctx, root, nil, "bash", "-eo", "pipefail", "-c", script, "bash", commit, binary, flags)
+	env := []string{"GOTOOLCHAIN=" + releaseToolchain}
+	err = runIn(ctx, root, env, "bash", "-eo", "pipefail", "-c", script, "bash", commit, binary, flags)
 	if err != nil {
 		return "", fmt.Errorf("build release %s: %w", commit, err)
 	}

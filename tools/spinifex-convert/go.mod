@@ -1,10 +1,10 @@
 module github.com/mulgadc/spinifex/tools/spinifex-convert
 
-go 1.26.0
+go 1.27.0
 
-toolchain go1.26.12
+toolchain go1.27.5
 
-require github.com/ollama/ollama v0.17.4
+require github.com/ollama/ollama v0.32.5
 
 require (
 	github.com/apache/arrow/go/arrow v0.0.0-20211112161151-bc219186db40 // indirect

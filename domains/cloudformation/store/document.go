@@ -106,6 +106,7 @@ func (s *Store) Put(tx *records.Tx, stack *Stack, class Class, name string, valu
 		return fmt.Errorf("encode the %s of stack %s: %w", class, stack.Name, err)
 	}
 	index := 0
+	//lint:ignore SA1019 S2 is the stored format, which earlier releases must read.
 	for chunk := range slices.Chunk(s2.Encode(nil, plain), partSize) {
 		p := &part{Account: stack.Account, Stack: stack.ID, Class: class, Name: name, Index: index}
 		p.Sealed, err = s.sealer.Seal(chunk, p.sealContext())

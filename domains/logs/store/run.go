@@ -194,6 +194,7 @@ func (s *Store) Runs(ctx context.Context, account string) ([]*Run, error) {
 
 // PutResult stores the result of a run. Unless a run comes to name the blob, the sweep deletes it.
 func (s *Store) PutResult(ctx context.Context, data []byte, keys []*DataKey) (*Result, error) {
+	//lint:ignore SA1019 S2 is the stored format, which earlier releases must read.
 	data = s2.Encode(nil, data)
 	for _, key := range keys {
 		var err error

@@ -154,7 +154,7 @@ func (p *parser) reportSyntax(text string, err error) {
 	line := strings.Count(before, "\n") + 1
 	column := utf8.RuneCountInString(before[strings.LastIndexByte(before, '\n')+1:])
 	location := fmt.Sprintf("[line: %d, column: %d]", line, column)
-	switch char, size := utf8.DecodeRuneInString(text[max(len(before)-1, 0):]); {
+	switch char, size := utf8.DecodeLastRuneInString(before); {
 	case char == '\ufeff':
 		p.report(CodeInvalidJSON, location, "unexpected byte order mark (U+FEFF)")
 	case size > 1:

@@ -3,6 +3,7 @@ package policy
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
@@ -102,10 +103,16 @@ func (r *jsonReader) token() (json.Token, int, error) {
 	if err == nil {
 		return token, offset, nil
 	}
-	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok && !r.truncated() {
 		return nil, 0, r.at(int(syntax.Offset)-1, "", "the document is not valid JSON")
 	}
 	return nil, 0, r.at(len(r.text), "", "the document is truncated")
+}
+
+// truncated reports whether the text is the start of a valid document.
+func (r *jsonReader) truncated() bool {
+	_, err := jsontext.NewDecoder(bytes.NewReader(r.text), jsontext.AllowDuplicateNames(true)).ReadValue()
+	return errors.Is(err, io.ErrUnexpectedEOF)
 }
 
 func (r *jsonReader) value(depth int) (*node, error) {

@@ -1,11 +1,10 @@
 package resource
 
 import (
-	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
-	"fmt"
 	"reflect"
+	"uuid"
 )
 
 // wireTag is the generated Tag of most APIs, apart from its field tags.
@@ -84,10 +83,5 @@ func NameID(name string) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// NewUUID makes a random UUID.
-func NewUUID() string {
-	var b [16]byte
-	_, _ = rand.Read(b[:]) // never fails
-	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
-}
+// NewUUID returns a random UUID.
+func NewUUID() string { return uuid.NewV4().String() }

@@ -80,6 +80,7 @@ func (p *page) encode() []byte {
 		add(r.Key)
 		add(r.Value)
 	}
+	//lint:ignore SA1019 S2 is the stored format, which earlier releases must read.
 	return append([]byte{format, byte(p.level)}, s2.Encode(nil, raw)...)
 }
 

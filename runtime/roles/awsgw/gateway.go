@@ -411,6 +411,8 @@ func (g *Gateway) server() *http.Server {
 		WriteTimeout:      answerTime,
 		IdleTimeout:       idleTime,
 		MaxHeaderBytes:    maxHeaderBytes,
+		// Only the size limits headers: S3's 2 KiB of metadata can be more lines than net/http's default allows.
+		MaxHeaderValueCount: maxHeaderBytes,
 		ConnContext: func(ctx context.Context, conn net.Conn) context.Context {
 			ctx = withHeaderNames(ctx, conn)
 			return withOrigin(seats.With(ctx, seats.Of(conn)), conn)

@@ -355,6 +355,19 @@ func TestServerHasItsBounds(t *testing.T) {
 	assert.Contains(t, string(answer), "431 Request Header Fields Too Large")
 }
 
+func TestServer_AcceptsManyHeaderLines(t *testing.T) {
+	c := prepare(t).start(t)
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, c.gateway.Endpoint()+"/health", nil)
+	require.NoError(t, err)
+	for range 1000 {
+		request.Header.Add("X-Amz-Meta-A", "v")
+	}
+	response, err := http.DefaultClient.Do(request)
+	require.NoError(t, err)
+	defer response.Body.Close()
+	assert.Equal(t, http.StatusOK, response.StatusCode)
+}
+
 func TestEndpoint(t *testing.T) {
 	for listen, want := range map[string]string{
 		"127.0.0.1:9999": "http://127.0.0.1:9999", "0.0.0.0:80": "https://127.0.0.1:80", "[::]:80": "https://127.0.0.1:80",

@@ -233,6 +233,7 @@ func (c *codec) encode(after position, flags uint64, manifest, payload []byte) (
 	if err != nil {
 		return nil, position{}, fmt.Errorf("create a data key: %w", err)
 	}
+	//lint:ignore SA1019 S2 is the stored format, which earlier releases must read.
 	compressed := s2.Encode(c.buffers.get(), payload)
 	defer c.buffers.put(compressed)
 	size := len(compressed) + len(manifest) + recordOverhead

@@ -33,6 +33,12 @@ jobs:
         with:
           go-version-file: go.mod
           cache: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.15"
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       # The integration tests need root, and so do user namespaces on Ubuntu.
       - run: sudo env "PATH=$PATH" make ${{ matrix.target }}
 

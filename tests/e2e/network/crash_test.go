@@ -108,17 +108,17 @@ func much() (changed, added []records.Record) {
 	second := group("a", 22)
 	second.ID = "sg-a2"
 	return []records.Record{
-			&v, group("a", 80, 443),
-			&ec2api.RouteTable{Head: head("rtb-a"), VPC: "vpc-a", Routes: []ec2api.Route{{CIDR: everywhere, Target: "igw-a"}}},
-		}, []records.Record{
-			&ec2api.RouteTable{Head: head("rtb-a2"), VPC: "vpc-a", Routes: []ec2api.Route{{CIDR: everywhere, Target: natGateway}}},
-			&ec2api.NetworkACL{Head: head("acl-a"), VPC: "vpc-a", Entries: []ec2api.ACLEntry{{Number: 100, Allow: true, Protocol: "-1", CIDR: everywhere}}},
-			&ec2api.Subnet{Head: head("subnet-a2"), VPC: "vpc-a", CIDR: prefix("10.2.1.0/24"), RouteTable: "rtb-a2", ACL: "acl-a"},
-			second, third, &ec2api.InternetGateway{Head: head("igw-a"), VPC: "vpc-a"},
-			&ec2api.Interface{Head: head("eni-nat"), VPC: "vpc-a", Subnet: "subnet-a", Type: "nat_gateway", Addresses: []ec2api.Address{{Private: netip.MustParseAddr("10.1.1.5")}}},
-			&ec2api.ElasticIP{Head: head("eipalloc-1"), Address: netip.MustParseAddr("198.18.0.1"), Interface: "eni-a0", Private: netip.MustParseAddr("10.1.1.10")},
-			&ec2api.ElasticIP{Head: head("eipalloc-2"), Address: netip.MustParseAddr("198.18.0.2"), Interface: "eni-nat", Private: netip.MustParseAddr("10.1.1.5")},
-		}
+		&v, group("a", 80, 443),
+		&ec2api.RouteTable{Head: head("rtb-a"), VPC: "vpc-a", Routes: []ec2api.Route{{CIDR: everywhere, Target: "igw-a"}}},
+	}, []records.Record{
+		&ec2api.RouteTable{Head: head("rtb-a2"), VPC: "vpc-a", Routes: []ec2api.Route{{CIDR: everywhere, Target: natGateway}}},
+		&ec2api.NetworkACL{Head: head("acl-a"), VPC: "vpc-a", Entries: []ec2api.ACLEntry{{Number: 100, Allow: true, Protocol: "-1", CIDR: everywhere}}},
+		&ec2api.Subnet{Head: head("subnet-a2"), VPC: "vpc-a", CIDR: prefix("10.2.1.0/24"), RouteTable: "rtb-a2", ACL: "acl-a"},
+		second, third, &ec2api.InternetGateway{Head: head("igw-a"), VPC: "vpc-a"},
+		&ec2api.Interface{Head: head("eni-nat"), VPC: "vpc-a", Subnet: "subnet-a", Type: "nat_gateway", Addresses: []ec2api.Address{{Private: netip.MustParseAddr("10.1.1.5")}}},
+		&ec2api.ElasticIP{Head: head("eipalloc-1"), Address: netip.MustParseAddr("198.18.0.1"), Interface: "eni-a0", Private: netip.MustParseAddr("10.1.1.10")},
+		&ec2api.ElasticIP{Head: head("eipalloc-2"), Address: netip.MustParseAddr("198.18.0.2"), Interface: "eni-nat", Private: netip.MustParseAddr("10.1.1.5")},
+	}
 }
 
 // await waits for a record of where things are.

@@ -23,6 +23,8 @@ func TestShim_InitializationCost(t *testing.T) {
 	trace, _, found := strings.Cut(string(output), "/providers/container/shim/early @")
 	require.True(t, found, "the program does not import shim/early")
 
+	// gob, which nats.go imports, is the first to look up a type, and so pays for the runtime's index of all types.
+	trace = regexp.MustCompile(`init encoding/gob .*`).ReplaceAllString(trace, "")
 	allocated := 0
 	for _, match := range regexp.MustCompile(`(\d+) bytes`).FindAllStringSubmatch(trace, -1) {
 		size, err := strconv.Atoi(match[1])

@@ -44,9 +44,11 @@ func (c *Catalog) SetText(ctx context.Context, as aws.Identity, r *Revision, tex
 	digest.Write([]byte(r.MachineARN + " " + text))
 	r.Digest = hex.EncodeToString(digest.Sum(nil))
 
+	// Lower levels leave text without repetition, such as base64, uncompressed, which counts against the account.
+	const level = 7
 	// None of these calls can fail with a valid level and a buffer.
 	var compressed bytes.Buffer
-	w, _ := flate.NewWriter(&compressed, flate.DefaultCompression)
+	w, _ := flate.NewWriter(&compressed, level)
 	_, _ = io.WriteString(w, text)
 	_ = w.Close()
 

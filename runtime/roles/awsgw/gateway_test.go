@@ -333,7 +333,8 @@ func TestStopIsBounded(t *testing.T) {
 	require.NoError(t, c.stop())
 	_, _ = io.ReadAll(conn) // it has been cut off
 	require.NoError(t, conn.Close())
-	goleak.VerifyNone(t, running)
+	// net/http pauses for half a second after it has closed a connection with an unread body.
+	goleak.VerifyNone(t, running, goleak.IgnoreAnyFunction("net/http.(*conn).closeWriteAndWait"))
 }
 
 func TestServerHasItsBounds(t *testing.T) {

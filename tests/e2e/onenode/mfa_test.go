@@ -134,7 +134,7 @@ func (u mfaUser) checkRoles(ada, verified *cloud.Node) {
 	// botocore reads the code from standard input if it has no terminal.
 	const script = `export AWS_CONFIG_FILE=%s/config AWS_PROFILE=guarded AWS_DEFAULT_REGION=us-east-1
 printf '[profile guarded]\nsource_profile=spinifex\nrole_arn=%s\nmfa_serial=%s\n' > "$AWS_CONFIG_FILE"
-echo %s | setsid --wait python3 -c '
+echo %s | setsid --wait /usr/bin/python3 -c '
 import botocore.session, functools, sys
 session = botocore.session.Session()
 session.create_client = functools.partial(session.create_client, endpoint_url=sys.argv[1])

@@ -101,7 +101,7 @@ func (r *Result) addNodeConfig(config *nodeConfig) error {
 			return err
 		}
 	}
-	if _, err := json.Marshal(kubelet.Config); err != nil {
+	if _, err := json.Marshal(kubelet.Config); err != nil || !hasStringKeys(kubelet.Config) {
 		return errors.New("spec.kubelet.config must have only strings as keys and finite numbers")
 	}
 	worker.MergeConfig(r.KubeletConfig, kubelet.Config)
@@ -136,6 +136,21 @@ func checkPaths(object map[string]any, prefix int) error {
 		}
 	}
 	return nil
+}
+
+// hasStringKeys reports whether all objects in a YAML value have only strings as keys. The checks of settings do not
+// look into other objects, and json.Marshal accepts numbers as keys.
+func hasStringKeys(value any) bool {
+	var children []any
+	switch v := value.(type) {
+	case map[any]any:
+		return false
+	case map[string]any:
+		children = slices.Collect(maps.Values(v))
+	case []any:
+		children = v
+	}
+	return !slices.ContainsFunc(children, func(child any) bool { return !hasStringKeys(child) })
 }
 
 // flatten returns the values in nested objects by their dotted paths. Its cost grows with the square of their length,

@@ -62,6 +62,8 @@ type exchange struct {
 	s3 *s3Exchange
 	// streamed is the body where the handler reads it: for S3 and for mounts.
 	streamed *requestBody
+	// bodyDiscarded is set once the rest of a rejected request's body has been read, as far as it will be.
+	bodyDiscarded bool
 	// guarded returns the context that the operation's Guard has made for its handler.
 	guarded func() context.Context
 	// transferSeat is the connection's seat while a transfer keeps it busy.

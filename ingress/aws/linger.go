@@ -13,7 +13,7 @@ func (x *exchange) linger() {
 	if x.w.status < http.StatusBadRequest || x.r.ProtoMajor != 1 || !expectsContinue(x.r) || x.bytesIn() > 0 {
 		return
 	}
-	if x.r.ContentLength == 0 {
+	if x.r.ContentLength == 0 || x.bodyDiscarded {
 		return
 	}
 	if x.w.Header().Get("Content-Length") == "" {
@@ -23,7 +23,8 @@ func (x *exchange) linger() {
 	if control.Flush() != nil {
 		return
 	}
-	// net/http has closed the request's body, because it assumes that the client waited.
+	// net/http has closed the request's body, because it assumes that the client waited. A shutdown does not wait
+	// for a hijacked connection, so the client may then have to retry.
 	conn, buffered, err := control.Hijack()
 	if err != nil {
 		return

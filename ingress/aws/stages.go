@@ -116,6 +116,7 @@ func (x *exchange) discardBody(limit int64) {
 	// Whether the rest arrives makes no difference to the response.
 	_ = http.NewResponseController(x.w).SetReadDeadline(time.Now().Add(discardTime))
 	_, _ = io.CopyN(io.Discard, x.r.Body, limit)
+	x.bodyDiscarded = true
 }
 
 // authenticate finds out who signed the request.

@@ -121,6 +121,7 @@ func (b *requestBody) abandon(x *exchange, continueTimeout time.Duration) {
 	if b.err == nil && !withheld {
 		_ = b.control.SetReadDeadline(time.Now().Add(discardTime)) // as in Read
 		_, b.err = io.CopyN(io.Discard, b.body, discardLimit)
+		x.bodyDiscarded = true
 	}
 	if !errors.Is(b.err, io.EOF) || len(x.r.TransferEncoding) > 0 || expectsContinue(x.r) {
 		x.w.Header().Set("Connection", "close")

@@ -85,3 +85,27 @@ func TestForwarder_WaitsForPlugin(t *testing.T) {
 		})
 	}
 }
+
+// From 1.5.62 on, smux's Close waits for its read of the client's input, which the forwarder cannot interrupt.
+func TestForwarder_EndsWhileTheClientIsSilent(t *testing.T) {
+	plugin, session := net.Pipe()
+	defer plugin.Close()
+	f := &forwarder{
+		fleet: greeter{}, ticket: &Ticket{Forward: &Forward{Port: 7}},
+		process: machinesapi.Process{Stdin: session, Stdout: session, Stderr: io.Discard},
+	}
+	ctx, terminate := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- f.run(ctx) }()
+	_, err := io.WriteString(plugin, frameOpen)
+	require.NoError(t, err)
+	_, err = io.ReadFull(plugin, make([]byte, len(frameGreeting)))
+	require.NoError(t, err)
+
+	terminate()
+	select {
+	case <-ended:
+	case <-time.After(20 * time.Second):
+		t.Fatal("the session outlived its context")
+	}
+}

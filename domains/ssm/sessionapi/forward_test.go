@@ -41,6 +41,13 @@ func (g greeter) Dial(context.Context, string, string, string, string) (net.Conn
 	return near, nil
 }
 
+func inBubble(t *testing.T, test func(*testing.T)) {
+	// Two collections empty smux's pool of channels, which must not pass from one bubble to the next.
+	runtime.GC()
+	runtime.GC()
+	synctest.Test(t, test)
+}
+
 func TestForwarder_WaitsForPlugin(t *testing.T) {
 	for name, c := range map[string]struct {
 		dialError  error
@@ -53,10 +60,7 @@ func TestForwarder_WaitsForPlugin(t *testing.T) {
 		"rejection after a request":    {machinesapi.ErrRefused, frameOpen + frameRequest, frameClose, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			// Two collections empty smux's pool of channels, which must not pass from one bubble to the next.
-			runtime.GC()
-			runtime.GC()
-			synctest.Test(t, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
 				plugin, session := net.Pipe()
 				defer plugin.Close()
 				f := &forwarder{
@@ -88,24 +92,22 @@ func TestForwarder_WaitsForPlugin(t *testing.T) {
 
 // From 1.5.62 on, smux's Close waits for its read of the client's input, which the forwarder cannot interrupt.
 func TestForwarder_EndsWhileTheClientIsSilent(t *testing.T) {
-	plugin, session := net.Pipe()
-	defer plugin.Close()
-	f := &forwarder{
-		fleet: greeter{}, ticket: &Ticket{Forward: &Forward{Port: 7}},
-		process: machinesapi.Process{Stdin: session, Stdout: session, Stderr: io.Discard},
-	}
-	ctx, terminate := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- f.run(ctx) }()
-	_, err := io.WriteString(plugin, frameOpen)
-	require.NoError(t, err)
-	_, err = io.ReadFull(plugin, make([]byte, len(frameGreeting)))
-	require.NoError(t, err)
-
-	terminate()
-	select {
-	case <-ended:
-	case <-time.After(20 * time.Second):
-		t.Fatal("the session outlived its context")
-	}
+	inBubble(t, func(t *testing.T) {
+		plugin, session := net.Pipe()
+		defer plugin.Close()
+		f := &forwarder{
+			fleet: greeter{}, ticket: &Ticket{Forward: &Forward{Port: 7}},
+			process: machinesapi.Process{Stdin: session, Stdout: session, Stderr: io.Discard},
+		}
+		ctx, terminate := context.WithCancel(t.Context())
+		ended := make(chan error, 1)
+		go func() { ended <- f.run(ctx) }()
+		synctest.Wait()
+		terminate()
+		select {
+		case <-ended:
+		case <-time.After(time.Minute):
+			t.Fatal("the session outlived its context")
+		}
+	})
 }

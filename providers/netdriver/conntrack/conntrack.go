@@ -5,12 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"time"
 
 	"github.com/mdlayher/netlink"
+	"github.com/vishvananda/netlink/nl"
 )
-
-const timeout = 5 * time.Second
 
 // From linux/netlink.h and linux/netfilter/nfnetlink_conntrack.h.
 const (
@@ -34,26 +32,18 @@ func OriginalSource(client, server netip.AddrPort) (netip.AddrPort, error) {
 	if err != nil {
 		return netip.AddrPort{}, err
 	}
-	conn, err := netlink.Dial(netlinkNetfilter, nil)
-	if err != nil {
-		return netip.AddrPort{}, fmt.Errorf("open conntrack: %w", err)
-	}
-	defer func() { _ = conn.Close() }()
-	if err := conn.SetDeadline(time.Now().Add(timeout)); err != nil {
-		return netip.AddrPort{}, err
-	}
-	// The kernel marks the entry as part of a multipart message that it never ends. The acknowledgement ends it.
-	replies, err := conn.Execute(netlink.Message{
-		Header: netlink.Header{Type: messageGet, Flags: netlink.Request | netlink.Acknowledge},
-		Data:   append([]byte{familyIPv4, 0, 0, 0}, query...),
-	})
+	// The kernel marks the entry as part of a multipart message that it never ends. Package nl takes the
+	// acknowledgement for its end, whereas netlink.Conn would keep waiting.
+	request := nl.NewNetlinkRequest(messageGet, int(netlink.Acknowledge))
+	request.AddRawData(append([]byte{familyIPv4, 0, 0, 0}, query...))
+	replies, err := request.Execute(netlinkNetfilter, 0)
 	if err != nil {
 		return netip.AddrPort{}, fmt.Errorf("look up the connection from %s to %s: %w", client, server, err)
 	}
-	if len(replies) == 0 || len(replies[0].Data) < headerSize {
+	if len(replies) == 0 || len(replies[0]) < headerSize {
 		return netip.AddrPort{}, errors.New("conntrack sent a malformed response")
 	}
-	return decodeOriginalSource(replies[0].Data[headerSize:])
+	return decodeOriginalSource(replies[0][headerSize:])
 }
 
 func encodeReplyTuple(from, to netip.AddrPort) ([]byte, error) {

@@ -126,7 +126,8 @@ func (s *Service) allNodesHaveRuntime(name string) bool {
 	switch name {
 	case api.RuntimePython311:
 		return s.host.FormatEnabled(formats.Stacks)
-	case "java17", "java21", "java25", "nodejs20.x", "provided.al2", "python3.9", "python3.10":
+	case "java17", "java21", "java25", "nodejs20.x", "nodejs26.x", "provided.al2",
+		"python3.9", "python3.10", "python3.15":
 		return s.host.FormatEnabled(formats.APIAdditions)
 	}
 	return true

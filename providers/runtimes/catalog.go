@@ -37,8 +37,9 @@ func HasInterpreters() bool { return runtime.GOARCH == "amd64" || runtime.GOARCH
 func Names() []string {
 	names := []string{"provided.al2", Provided}
 	if HasInterpreters() {
-		names = append(names, "nodejs20.x", "nodejs22.x", "nodejs24.x")
-		names = append(names, "python3.9", "python3.10", "python3.11", "python3.12", "python3.13", "python3.14")
+		names = append(names, "nodejs20.x", "nodejs22.x", "nodejs24.x", "nodejs26.x")
+		names = append(names, "python3.9", "python3.10", "python3.11")
+		names = append(names, "python3.12", "python3.13", "python3.14", "python3.15")
 	}
 	if runtime.GOARCH == "amd64" {
 		names = append(names, "java17", "java21", "java25")

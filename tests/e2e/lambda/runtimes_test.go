@@ -26,8 +26,8 @@ var binary string
 func interpreters() []string {
 	if testkit.Full() {
 		return []string{
-			"python3.9", "python3.10", "python3.11", "python3.12", "python3.13", "python3.14",
-			"nodejs20.x", "nodejs22.x", "nodejs24.x",
+			"python3.9", "python3.10", "python3.11", "python3.12", "python3.13", "python3.14", "python3.15",
+			"nodejs20.x", "nodejs22.x", "nodejs24.x", "nodejs26.x",
 		}
 	}
 	return []string{"python3.13", "nodejs24.x"}

@@ -42,7 +42,7 @@ func install(ctx context.Context, dir string) error {
 	if out, err := exec.CommandContext(ctx, "make", "-C", root, "stack-clients").CombinedOutput(); err != nil {
 		return fmt.Errorf("install the clients: %w\n%s", err, out)
 	}
-	return lambdalab.Setup(ctx, dir, "python3.13", "nodejs24.x")
+	return lambdalab.Setup(ctx, dir, "python3.13", "nodejs26.x")
 }
 
 // workstation is a user's shell on the host of a cloud that runs functions.

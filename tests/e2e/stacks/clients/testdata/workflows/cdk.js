@@ -16,7 +16,7 @@ const removalPolicy = RemovalPolicy.DESTROY
 
 const functionOf = (stack, id, handler) =>
   new lambda.Function(stack, id, {
-    runtime: lambda.Runtime.NODEJS_24_X,
+    runtime: lambda.Runtime.NODEJS_26_X,
     code: lambda.Code.fromInline(`exports.handler = ${handler}`),
     handler: 'index.handler',
     timeout: Duration.seconds(60),

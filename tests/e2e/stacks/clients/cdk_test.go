@@ -35,8 +35,8 @@ func TestCDK_Serverless(t *testing.T) {
 
 	const changes = " --context receipt=thanks --context maxAttempts=3"
 	diff := w.cdk(app, "diff"+changes)
-	assert.Contains(t, diff, "[+] AWS::SQS::Queue Failed")
-	assert.Contains(t, diff, "[~] AWS::Lambda::Function Handler")
+	assert.Contains(t, diff, "[+] AWS::SQS::Queue Orders/Failed")
+	assert.Contains(t, diff, "[~] AWS::Lambda::Function Orders/Handler")
 	assert.NotContains(t, diff, "Could not create a change set")
 	w.cdk(app, "deploy --require-approval never"+changes)
 	assert.Equal(t, "two coffees", w.run(get))

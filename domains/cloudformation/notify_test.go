@@ -17,6 +17,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/aws/api/sns"
 	"github.com/mulgadc/spinifex/foundation/aws/resource"
 	"github.com/mulgadc/spinifex/foundation/cloudtime"
+	"github.com/mulgadc/spinifex/foundation/state/compat"
 	"github.com/mulgadc/spinifex/foundation/state/records"
 )
 
@@ -196,6 +197,39 @@ func TestNotify_RejectsOversizedARN(t *testing.T) {
 			NotificationARNs: []string{healthyTopic + strings.Repeat("<", 800_000)},
 		}, "is not the ARN of an SNS topic")
 	})
+}
+
+func TestNotify_RejectsUnusableTopics(t *testing.T) {
+	for name, topic := range map[string]string{
+		"FIFO":         healthyTopic + ".fifo",
+		"Subscription": healthyTopic + ":" + resource.NewUUID(),
+		"OtherRegion":  "arn:aws:sns:eu-west-1:" + account + ":healthy",
+		"NoAccount":    "arn:aws:sns:us-east-1::healthy",
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRig(t, func(t *testing.T, r *rig) {
+				const message = "Use a standard SNS topic in the stack's region"
+				r.topics.received = map[string]string{}
+				topics := []string{healthyTopic, topic}
+				body := document(thing("A", ""))
+				create := &api.CreateStackInput{StackName: new("app"), TemplateBody: body, NotificationARNs: topics}
+				r.fails(create, message)
+				require.Zero(t, r.snapshot().Len(store.KindStack))
+
+				id := r.create("app", body, api.StackStatusCreateComplete)
+				update := &api.UpdateStackInput{StackName: id, TemplateBody: body, NotificationARNs: topics}
+				r.fails(update, message)
+
+				r.host.Compat = compat.NewGate(compat.From(compat.Release8aa7bf09))
+				r.send(update)
+				r.await(id, api.StackStatusUpdateComplete)
+
+				// A stack that already has such a topic can still be updated.
+				r.host.Compat = nil
+				r.update(id, document(thing("A", "Value: 1")), api.StackStatusUpdateComplete)
+			})
+		})
+	}
 }
 
 func TestNotify_FullAccountDoesNotWaitForDeletedStacks(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -22,6 +23,9 @@ import (
 
 // maxTopicARN is longer than any topic's ARN. The stack's record has a copy for each range of unsent events.
 const maxTopicARN = 512
+
+// standardTopicName excludes subscriptions, and FIFO topics, which reject a message without a group.
+var standardTopicName = regexp.MustCompile(`^[\w-]{1,256}$`)
 
 // deployRequest is what CreateStack, UpdateStack and CreateChangeSet have in common. Nil tags, topics and rollback
 // keep the stack's own.
@@ -199,8 +203,8 @@ func (p *preparation) applySettings() (err error) {
 		}
 	}
 	for _, topic := range p.request.topics {
-		if arn, err := aws.ParseARN(topic); err != nil || arn.Service != sns.Service || len(topic) > maxTopicARN {
-			return invalid("Notification ARN %s is not the ARN of an SNS topic.", resource.Clip(topic))
+		if err := p.service.checkTopic(topic); err != nil {
+			return err
 		}
 	}
 	if p.request.topics != nil {
@@ -210,6 +214,21 @@ func (p *preparation) applySettings() (err error) {
 		p.deployment.Tags, err = p.service.stacks().Tags.Add(nil, resource.TagsFrom(p.request.tags))
 	}
 	return err
+}
+
+// checkTopic rejects a notification ARN that can never receive a stack's events. The topic need not exist yet.
+func (s *Service) checkTopic(topic string) error {
+	arn, err := aws.ParseARN(topic)
+	switch {
+	case err != nil || arn.Service != sns.Service || len(topic) > maxTopicARN:
+		return invalid("Notification ARN %s is not the ARN of an SNS topic.", resource.Clip(topic))
+	case s.lenient():
+		return nil
+	case arn.Region != s.host.Region || !aws.IsAccount(arn.Account) || !standardTopicName.MatchString(arn.Resource):
+		return invalid("Notification ARN %s is not valid. Use a standard SNS topic in the stack's region: "+
+			"arn:aws:sns:%s:<account>:<name>.", resource.Clip(topic), s.host.Region)
+	}
+	return nil
 }
 
 // checkAndPlan reports all problems of the template and of its nested templates at once.

@@ -124,13 +124,12 @@ func setLimits(c *config, in *changes) error {
 // allNodesHaveRuntime reports whether a built-in runtime is part of every node's release.
 func (s *Service) allNodesHaveRuntime(name string) bool {
 	switch name {
+	case "nodejs22.x", "nodejs24.x", runtimes.Provided, "python3.12", "python3.13", "python3.14":
+		return true
 	case api.RuntimePython311:
 		return s.host.FormatEnabled(formats.Stacks)
-	case "java17", "java21", "java25", "nodejs20.x", "nodejs26.x", "provided.al2",
-		"python3.9", "python3.10", "python3.15":
-		return s.host.FormatEnabled(formats.APIAdditions)
 	}
-	return true
+	return s.host.FormatEnabled(formats.APIAdditions)
 }
 
 // runtimeNames returns the sorted names of the runtimes that this node serves.

@@ -41,8 +41,10 @@ export const createFunction: Job = {
       options: choices({
         'python3.13': 'Python 3.13',
         'python3.14': 'Python 3.14',
+        'python3.15': 'Python 3.15',
         'nodejs22.x': 'Node.js 22',
         'nodejs24.x': 'Node.js 24',
+        'nodejs26.x': 'Node.js 26',
       }),
     },
     {

@@ -92,6 +92,26 @@ func (v *view) pebbleOptions(cache *pebble.Cache) *pebble.Options {
 	return options
 }
 
+// checkSequence fails if a database would number its next write below a stored row, which would then hide that write.
+// Pebble takes a damaged record for the end of its manifest, whose first record has tables but no sequence number.
+func checkSequence(db *pebble.DB) error {
+	snapshot := db.NewSnapshot()
+	defer snapshot.Close()
+	next := db.Metrics().Snapshots.EarliestSeqNum
+	levels, err := db.SSTables()
+	if err != nil {
+		return err
+	}
+	for _, level := range levels {
+		for _, table := range level {
+			if table.LargestSeqNum >= next {
+				return errDamagedView
+			}
+		}
+	}
+	return nil
+}
+
 // scheduler allows one compaction at a time, and none once the view has failed: Pebble would retry without a pause.
 type scheduler struct {
 	pebble.CompactionScheduler

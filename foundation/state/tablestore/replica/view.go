@@ -84,6 +84,9 @@ func (v *view) open() (err error) {
 	if v.db, err = pebble.Open(v.dir, v.options); err != nil {
 		return err
 	}
+	if err := checkSequence(v.db); err != nil {
+		return err
+	}
 	value, closer, err := v.db.Get([]byte(positionKey))
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil

@@ -30,6 +30,36 @@ func TestView_FlippedByteAnywhere(t *testing.T) {
 	})
 }
 
+// Pebble takes a damaged record for the end of its manifest. If only the first record is left, it has tables but no
+// sequence number, so their rows would hide newer ones.
+func TestView_DamagedManifestRevivesNoOldRows(t *testing.T) {
+	const rows = 20
+	withNode(t, func(t *testing.T, n *node) {
+		require.NoError(t, putRow(n.start().own(), 0))
+		n.stop()
+		// A compacted position is readable at any sequence number, so the damaged view looks complete.
+		v, err := n.replica.openView()
+		require.NoError(t, err)
+		require.NoError(t, v.db.Compact(t.Context(), []byte{0}, []byte{0xff}, false))
+		v.close()
+		require.NoError(t, set(n.start().own(), testKey(0), []byte("old")))
+		n.stop()
+		v, err = n.replica.openView() // starts a new manifest
+		require.NoError(t, err)
+		v.close()
+
+		for _, path := range n.files("MANIFEST") {
+			if !strings.Contains(path, "marker") {
+				n.flip(path, 0.999)
+			}
+		}
+		db := n.start().own()
+		fill(t, db, 0, rows)
+		requireRows(t, db, rows)
+		require.Equal(t, 1, n.replica.Status().Rebuilds)
+	})
+}
+
 func TestView_DamageFailsScanAndCheckpoint(t *testing.T) {
 	for _, finder := range []string{"scan", "checkpoint"} {
 		withNode(t, func(t *testing.T, n *node) {

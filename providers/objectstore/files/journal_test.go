@@ -181,3 +181,20 @@ func TestDecodeRecords_DamagedTail(t *testing.T) {
 		assert.Equal(t, []record{first}, decode(content), name)
 	}
 }
+
+func TestDecodeRecords_ContinuesAfterDamage(t *testing.T) {
+	first := record{name: "test/a", data: []byte("first")}
+	last := record{name: "test/b", data: []byte("last")}
+	head := first.appendTo(nil, "segment")
+	whole := last.appendTo(slices.Clone(head), "segment")
+
+	damaged := map[string][]byte{"zeros": last.appendTo(make([]byte, len(head)), "segment")}
+	for i := range head {
+		flipped := slices.Clone(whole)
+		flipped[i] ^= 0x01
+		damaged[fmt.Sprint("flipped at ", i)] = flipped
+	}
+	for name, content := range damaged {
+		assert.Equal(t, []record{last}, slices.Collect(decodeRecords("segment", content)), name)
+	}
+}

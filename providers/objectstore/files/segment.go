@@ -44,22 +44,35 @@ func (r record) appendTo(buffer []byte, segmentPath string) []byte {
 	return buffer
 }
 
-// decodeRecords yields the records of a segment up to the first that is incomplete or damaged. Such a record belongs
-// to the last append, which was not acknowledged.
+// decodeRecords yields the intact records of a segment. It searches on after a bad one, which is usually the torn last
+// append, but can also be damage in front of acknowledged blobs.
 func decodeRecords(segmentPath string, content []byte) iter.Seq[record] {
 	return func(yield func(record) bool) {
 		for rest := content; len(rest) >= recordHeader; {
-			nameEnd := recordHeader + int64(binary.BigEndian.Uint32(rest[4:]))
-			end := nameEnd + int64(binary.BigEndian.Uint32(rest[8:]))
-			if end > int64(len(rest)) || binary.BigEndian.Uint32(rest) != recordCRC(segmentPath, rest[crc32.Size:end]) {
+			r, size := decodeRecord(segmentPath, rest)
+			if size > 0 && !yield(r) {
 				return
 			}
-			if !yield(record{name: string(rest[recordHeader:nameEnd]), data: rest[nameEnd:end]}) {
-				return
-			}
-			rest = rest[end:]
+			rest = rest[max(size, 1):]
 		}
 	}
+}
+
+// decodeRecord returns the record at the start of content and its size, which is 0 if there is no intact record.
+func decodeRecord(segmentPath string, content []byte) (record, int64) {
+	nameSize := int64(binary.BigEndian.Uint32(content[4:]))
+	dataSize := int64(binary.BigEndian.Uint32(content[8:]))
+	// The bounds spare most offsets of a search the checksum.
+	if nameSize == 0 || nameSize > unix.PathMax || dataSize > maxJournaled {
+		return record{}, 0
+	}
+	nameEnd := recordHeader + nameSize
+	end := nameEnd + dataSize
+	checksum := binary.BigEndian.Uint32(content)
+	if end > int64(len(content)) || checksum != recordCRC(segmentPath, content[crc32.Size:end]) {
+		return record{}, 0
+	}
+	return record{name: string(content[recordHeader:nameEnd]), data: content[nameEnd:end]}, end
 }
 
 // segment is a file of the journal.
@@ -101,7 +114,7 @@ func (g *segment) append(records []byte) error {
 		err = g.file.Sync()
 	}
 	g.size += len(records)
-	g.full = err != nil || g.size >= maxSegmentSize // a replay would not get past a failed append
+	g.full = err != nil || g.size >= maxSegmentSize // after a failed sync, later ones prove nothing
 	return err
 }
 

@@ -42,6 +42,8 @@ type span struct {
 	from, to int
 	// torn is true if an interrupted write could have left it.
 	torn bool
+	// nextStored is the time of the first message after it, or zero if there is none.
+	nextStored time.Time
 }
 
 // block is a parsed block file.
@@ -50,6 +52,8 @@ type block struct {
 	hash    hash.Hash
 	bad     []span
 	lastSeq uint64
+	// lastStored is the time of the last message.
+	lastStored time.Time
 }
 
 func parseBlock(stream string, index int, data []byte) *block {
@@ -59,7 +63,7 @@ func parseBlock(stream string, index int, data []byte) *block {
 	for at := 0; at < len(b.data); {
 		length := b.claimedLength(at)
 		if b.valid(at, length) {
-			b.lastSeq = max(b.lastSeq, binary.LittleEndian.Uint64(b.data[at+4:])&^sequenceFlags)
+			b.noteRecord(at)
 			at += length
 			continue
 		}
@@ -68,6 +72,26 @@ func parseBlock(stream string, index int, data []byte) *block {
 		at = next
 	}
 	return b
+}
+
+// noteRecord takes the sequence and time of the valid record at an offset.
+func (b *block) noteRecord(at int) {
+	sequence := binary.LittleEndian.Uint64(b.data[at+4:])
+	b.lastSeq = max(b.lastSeq, sequence&^sequenceFlags)
+	if sequence&sequenceFlags != 0 {
+		return // a tombstone has the time of the message that it deletes
+	}
+	b.lastStored = time.Unix(0, int64(binary.LittleEndian.Uint64(b.data[at+12:])))
+	for i := len(b.bad) - 1; i >= 0 && b.bad[i].nextStored.IsZero(); i-- {
+		b.bad[i].nextStored = b.lastStored
+	}
+}
+
+// wasSynced reports whether the block was still written so long after a span that the server must have synced it.
+// The file's time and a later message must both say so, because the leader's clock stamps the messages.
+func (b *block) wasSynced(s span, modified time.Time) bool {
+	due := s.nextStored.Add(unsyncedFor)
+	return !s.nextStored.IsZero() && b.lastStored.After(due) && modified.After(due)
 }
 
 // decompress returns the records of a compressed block, and any other data unchanged.

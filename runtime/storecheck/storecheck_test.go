@@ -2,6 +2,7 @@ package storecheck
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"log/slog"
 	"os"
@@ -89,6 +90,29 @@ func (f *fixture) flipValue(i int) {
 		data[bytes.Index(data, value(i))+3] ^= 1
 		return data
 	})
+}
+
+// setRecordTime changes the time of a record without headers, and keeps it valid.
+func (f *fixture) setRecordTime(i int, stored time.Time) {
+	index, _ := f.block()
+	f.change(func(data []byte) []byte {
+		b := parseBlock(stream, index, data)
+		at := bytes.Index(data, []byte("$KV.things."+key(i))) - prefixSize
+		end := at + b.claimedLength(at) - checksumSize
+		binary.LittleEndian.PutUint64(data[at+12:], uint64(stored.UnixNano()))
+		b.hash.Reset()
+		b.hash.Write(data[at+4 : at+20])
+		b.hash.Write(data[at+prefixSize : end])
+		copy(data[end:], b.hash.Sum(nil))
+		require.True(f.t, b.valid(at, b.claimedLength(at)))
+		return data
+	})
+}
+
+func (f *fixture) setModified(stream string, modified time.Time) {
+	indexes, err := f.blocks(stream)
+	require.NoError(f.t, err)
+	require.NoError(f.t, os.Chtimes(f.blockFile(stream, slices.Max(indexes)), modified, modified))
 }
 
 func (f *fixture) verify() []Report {
@@ -186,6 +210,45 @@ func TestVerify_TruncatedBlock(t *testing.T) {
 	require.Len(t, f.verify(), 1, "after a clean stop")
 	require.NoError(t, f.MarkOpen())
 	assert.Empty(t, f.verify(), "after a crash it is a torn write")
+}
+
+func TestVerify_ZeroedSectorAfterCrash(t *testing.T) {
+	for name, c := range map[string]struct {
+		// The stream is written again after pause, and is then idle until the crash.
+		pause, idle time.Duration
+		reports     int
+	}{
+		"Recent":     {pause: time.Minute, idle: time.Minute},
+		"OldRecord":  {pause: time.Hour, reports: 1},
+		"IdleStream": {idle: time.Hour, reports: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.Clustered = true
+			bucket := f.start()
+			put := func(b *kvstore.Bucket, i int, data []byte) {
+				_, err := b.Put(t.Context(), key(i), data)
+				require.NoError(t, err)
+			}
+			large := bytes.Repeat([]byte("x"), 3*sectorSize)
+			put(bucket, keys, large)
+			put(bucket, keys+1, value(0))
+			put(bucket, keys+2, value(0))
+			put(kvstore.Open(f.js, "leases"), 0, value(0))
+			f.stop()
+
+			f.change(func(data []byte) []byte {
+				sector := (bytes.Index(data, large)/sectorSize + 1) * sectorSize
+				clear(data[sector : sector+sectorSize])
+				return data
+			})
+			written := time.Now().Add(c.pause)
+			f.setRecordTime(keys+2, written)
+			f.setModified(stream, written)
+			f.setModified("KV_leases", written.Add(c.idle))
+			assert.Len(t, f.verify(), c.reports)
+		})
+	}
 }
 
 func TestVerify_MissingBlock(t *testing.T) {

@@ -87,13 +87,6 @@ func (b *block) noteRecord(at int) {
 	}
 }
 
-// wasSynced reports whether the block was still written so long after a span that the server must have synced it.
-// The file's time and a later message must both say so, because the leader's clock stamps the messages.
-func (b *block) wasSynced(s span, modified time.Time) bool {
-	due := s.nextStored.Add(unsyncedFor)
-	return !s.nextStored.IsZero() && b.lastStored.After(due) && modified.After(due)
-}
-
 // decompress returns the records of a compressed block, and any other data unchanged.
 func decompress(data []byte) []byte {
 	rest, compressed := bytes.CutPrefix(data, []byte(compressedMagic))

@@ -82,6 +82,9 @@ func (s Store) StoppedCleanly() bool {
 
 // MarkOpen removes what MarkClosed has recorded. It must be called before the server starts.
 func (s Store) MarkOpen() error {
+	if s.Clustered {
+		s.markStarted()
+	}
 	err := os.Remove(s.closedFile())
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

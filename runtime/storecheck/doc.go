@@ -12,6 +12,7 @@
 //	jetstream/$G/streams/<stream>/msgs/<n>.blk  the server's records; block.go has their format
 //	jetstream/$G/streams/<stream>/damage.json   damage that the files may no longer show
 //	closed.json                                 the sizes of all blocks after a clean stop
+//	started                                     in a cluster; its time is that of the server's last start
 //	damaged/<stream>-<time>/                    a copy that was moved aside, with its damage.json
 //
 // # Crashes

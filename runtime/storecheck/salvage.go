@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/mulgadc/spinifex/foundation/privatefile"
 )
@@ -82,7 +83,12 @@ func (s Store) salvageStream(r Report, originals string) error {
 		if err := os.Link(file, filepath.Join(originals, filepath.Base(file))); err != nil {
 			return err
 		}
+		modified := s.modified(r.Stream, index)
 		if err := privatefile.Write(file, b.withoutBadSpans()); err != nil {
+			return err
+		}
+		// Verify derives the time of a crash from the blocks.
+		if err := os.Chtimes(file, time.Time{}, modified); err != nil {
 			return err
 		}
 	}

@@ -214,13 +214,15 @@ func TestVerify_TruncatedBlock(t *testing.T) {
 
 func TestVerify_ZeroedSectorAfterCrash(t *testing.T) {
 	for name, c := range map[string]struct {
-		// The stream is written again after pause, and is then idle until the crash.
-		pause, idle time.Duration
-		reports     int
+		// The stream is written again after pause, and is then idle until the crash, which ends the uptime.
+		pause, idle, uptime time.Duration
+		reports             int
 	}{
-		"Recent":     {pause: time.Minute, idle: time.Minute},
-		"OldRecord":  {pause: time.Hour, reports: 1},
-		"IdleStream": {idle: time.Hour, reports: 1},
+		"Recent":           {pause: time.Minute, idle: time.Minute, uptime: 2 * time.Hour},
+		"OldRecord":        {pause: time.Hour, uptime: 2 * time.Hour, reports: 1},
+		"IdleStream":       {idle: time.Hour, uptime: 2 * time.Hour, reports: 1},
+		"RewrittenAtStart": {pause: time.Hour, uptime: time.Minute},
+		"InterruptedStart": {idle: time.Hour},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
@@ -242,10 +244,13 @@ func TestVerify_ZeroedSectorAfterCrash(t *testing.T) {
 				clear(data[sector : sector+sectorSize])
 				return data
 			})
-			written := time.Now().Add(c.pause)
+			crashed := time.Now()
+			written := crashed.Add(-c.idle)
+			f.setRecordTime(keys+1, written.Add(-c.pause))
 			f.setRecordTime(keys+2, written)
 			f.setModified(stream, written)
-			f.setModified("KV_leases", written.Add(c.idle))
+			f.setModified("KV_leases", crashed)
+			require.NoError(t, os.Chtimes(f.startedFile(), time.Time{}, crashed.Add(-c.uptime)))
 			assert.Len(t, f.verify(), c.reports)
 		})
 	}

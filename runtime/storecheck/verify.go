@@ -79,11 +79,9 @@ func (s Store) scanStream(ctx context.Context, stream string) (scan, error) {
 			switch {
 			case closed != nil || !bad.torn:
 				return false
-			case s.Clustered && bad.to == len(b.data):
-				return s.modified(stream, last).Sub(s.modified(stream, index)) < unsyncedFor
 			case s.Clustered:
 				modified := s.modified(stream, index)
-				return s.lastWrite().Sub(modified) < unsyncedFor && !b.wasSynced(bad, modified)
+				return s.modified(stream, last).Sub(modified) < unsyncedFor && !s.wasSynced(b, bad, modified)
 			}
 			return index == last && bad.to == len(b.data)
 		}
@@ -118,22 +116,6 @@ func (s Store) modified(stream string, index int) time.Time {
 		return time.Time{}
 	}
 	return info.ModTime()
-}
-
-// lastWrite returns when any stream was last written. After a crash that is its time, because leases are renewed.
-func (s Store) lastWrite() time.Time {
-	var latest time.Time
-	streams, _ := s.streams() // the scan reports what is unreadable
-	for _, stream := range streams {
-		indexes, _ := s.blocks(stream)
-		if len(indexes) == 0 {
-			continue
-		}
-		if modified := s.modified(stream, indexes[len(indexes)-1]); modified.After(latest) {
-			latest = modified
-		}
-	}
-	return latest
 }
 
 // scanBlock reads a block and describes its damage. A block that the server has just deleted is empty.

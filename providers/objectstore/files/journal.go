@@ -19,6 +19,7 @@ import (
 const (
 	journalDir = ".journal"
 	// maxJournaled is the size of the largest blob that goes through the journal, and so is written twice.
+	// A replay skips larger records, so it must never be lowered.
 	maxJournaled = 65 << 10
 	// maxSegmentSize bounds the work of a replay. While the segment is full, puts sync their own files.
 	maxSegmentSize = 32 << 20

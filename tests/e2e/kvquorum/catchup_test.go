@@ -30,6 +30,9 @@ func TestPartitionedNode_CatchesUpAfterManyUncommittedWrites(t *testing.T) {
 		return err
 	}
 	until(t, time.Now(), put)
+	// A node takes a snapshot when it first leads a stream. After the partition, that would replace the catch-up.
+	s.leadStream(1, natskv.StreamName("clients"))
+	s.leadStream(2, natskv.StreamName("clients"))
 	s.leadStore(0)
 	stream, err := isolated.Stream(t.Context(), natskv.StreamName("clients"))
 	require.NoError(t, err)
@@ -76,4 +79,31 @@ func TestPartitionedNode_CatchesUpAfterManyUncommittedWrites(t *testing.T) {
 	})
 	warned := strings.Contains(s.nodes[0].Log(), group+"] Expected first catchup entry")
 	assert.True(t, warned, "the fault was not reproduced, or the server no longer has it")
+}
+
+// leadStream makes a node win an election of a stream, even if it leads it already.
+func (s *site) leadStream(leader int, name string) {
+	s.t.Helper()
+	js := s.js(leader)
+	server := js.Conn().ConnectedServerName()
+	moved := false
+	testkit.EventuallyPrecise(s.t, patience, func() (bool, string) {
+		stream, err := js.Stream(s.t.Context(), name)
+		if err != nil {
+			return false, err.Error()
+		}
+		current := stream.CachedInfo().Cluster.Leader
+		if current != server && current != "" {
+			moved = true
+		}
+		if current == server && moved {
+			return true, ""
+		}
+		var placement []byte
+		if moved {
+			placement = fmt.Appendf(nil, `{"placement":{"preferred":%q}}`, server)
+		}
+		_, err = js.Conn().Request("$JS.API.STREAM.LEADER.STEPDOWN."+name, placement, time.Second)
+		return false, fmt.Sprintf("%s is led by %s: %v", name, current, err)
+	})
 }

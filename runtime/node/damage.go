@@ -51,6 +51,7 @@ func PrepareStore(ctx context.Context, opts NATSOptions) error {
 			others := opts.Cluster.Copies(ctx, r.Stream)
 			log := opts.Log.With("stream", r.Stream, "damage", r.Detail, "other_nodes", others.String())
 			noneIntact := others.Count(storecheck.CopyDamaged, storecheck.CopyAbsent) == len(others)
+			allVerified := others.Count(storecheck.CopyUnreachable, storecheck.CopyUnchecked) == 0
 			switch {
 			case store.Replaceable(r, others):
 				log.Warn("this node's copy of a stream is damaged; rebuilding it from the other nodes")
@@ -58,6 +59,10 @@ func PrepareStore(ctx context.Context, opts NATSOptions) error {
 			case r.State == storecheck.Salvaged && noneIntact:
 				log.Warn("no node has an intact copy of a stream; using this node's salvaged one")
 				err = store.Accept(r)
+			case r.State == storecheck.Salvaged && allVerified:
+				// Without this copy the stream has no majority, so the intact one could never catch up.
+				log.Warn("the intact copy of a stream is behind; using this node's salvaged one until it has caught up")
+				err = store.AcceptUntilReplaced(r)
 			default:
 				waiting = append(waiting, r)
 				if logged[r.Stream] != others.String() {

@@ -180,8 +180,20 @@ func TestDamagedStore_ThreeNodes(t *testing.T) {
 	flipBit(t, nodes[0])
 	rebuilt(nodes[0])
 
-	t.Log("damage on all nodes")
-	for _, n := range nodes {
+	t.Log("damage on all nodes, of which the first to be salvaged lacks the last write")
+	nodes[2].Kill()
+	late := &ssm.PutParameterInput{
+		Name: aws.String(fmt.Sprint("p", parameters)), Value: aws.String(parameterValue(parameters)),
+		Type: aws.String("String"), Description: aws.String(parameterValue(parameters)), Overwrite: aws.Bool(true),
+	}
+	testkit.Eventually(t, time.Minute, func() (bool, string) {
+		_, err := ssm.New(nodes[0].Session()).PutParameter(late)
+		return err == nil, fmt.Sprint(err)
+	})
+	for _, n := range nodes[:2] {
+		awaitCopy(t, n, parameters)
+	}
+	for _, n := range nodes[:2] {
 		n.Kill()
 	}
 	for _, n := range nodes {
@@ -196,16 +208,26 @@ func TestDamagedStore_ThreeNodes(t *testing.T) {
 		file, _ := findValue(t, n, victim+1)
 		assert.NotEmpty(t, file, "%s has kept its copy", n.Name())
 	}
-	nodes[2].Stop()
-	r := nodes[2].Spinifex("bucket", "salvage", "--yes")
-	require.Equal(t, 0, r.Status, r.Stderr)
-	nodes[2].Start()
+	salvage := func(n *cloud.Node) {
+		t.Helper()
+		n.Stop()
+		r := n.Spinifex("bucket", "salvage", "--yes")
+		require.Equal(t, 0, r.Status, r.Stderr)
+		n.Start()
+	}
+	salvage(nodes[2])
+	testkit.Eventually(t, time.Minute, func() (bool, string) {
+		waiting := lastLine(nodes[1].Output(), "waiting for a node with an intact")
+		return strings.Contains(waiting, "n3: intact"), nodes[1].Output()
+	})
+	salvage(nodes[1])
 	for _, n := range nodes {
 		n.WaitReady()
 	}
 	for _, n := range nodes {
 		hasParameters(t, n, victim)
 		awaitCopy(t, n, victim+1)
+		awaitCopy(t, n, parameters)
 	}
 	awaitDoctor(t, nodes[0], 0, "no faults found")
 }

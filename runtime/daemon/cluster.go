@@ -31,6 +31,8 @@ type membership struct {
 	state *cluster.State
 	// server serves the join port. It is nil in a process without the NATS server.
 	server *cluster.Server
+	// inspector is set when the join port opens.
+	inspector *node.Inspector
 	// restart receives one value when the cluster forms and the process must restart as a member.
 	restart     chan struct{}
 	stopProcess context.CancelCauseFunc
@@ -74,6 +76,7 @@ func (p *process) findCluster(ctx context.Context) error {
 func (p *process) openJoinPort(ctx context.Context) error {
 	state := p.member.state
 	p.member.revokedKeys = &network.KeyRevocations{}
+	p.member.inspector = node.NewInspector(p.data)
 	disconnect := func(host string) {
 		p.embedded.Disconnect(host)
 		p.member.revokedKeys.Add(host)
@@ -82,7 +85,7 @@ func (p *process) openJoinPort(ctx context.Context) error {
 		Form:     func() { p.member.restart <- struct{}{} },
 		Revoked:  disconnect,
 		Replaced: p.removeServer,
-		Inspect:  node.Store(p.data, true).Inspect,
+		Inspect:  p.member.inspector.Inspect,
 		Asked:    p.clusterEvents.RecordJoin,
 	}, p.log)
 	if err != nil {

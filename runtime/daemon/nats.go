@@ -49,13 +49,14 @@ func (p *process) startNATS(ctx context.Context) error {
 		return nil
 	}
 	server, err := node.StartNATS(ctx, node.NATSOptions{
-		Listen:  p.cfg.NATS.Listen,
-		Node:    p.cfg.Node.Name,
-		Data:    p.data,
-		Log:     p.log,
-		Cluster: p.clusterOptions(),
-		Rights:  rights,
-		Refused: p.clusterEvents.RecordNATSRefusal,
+		Listen:    p.cfg.NATS.Listen,
+		Node:      p.cfg.Node.Name,
+		Data:      p.data,
+		Log:       p.log,
+		Cluster:   p.clusterOptions(),
+		Rights:    rights,
+		Refused:   p.clusterEvents.RecordNATSRefusal,
+		Inspector: p.member.inspector,
 	})
 	if err != nil {
 		return err

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"regexp"
 	"slices"
 	"time"
@@ -43,7 +44,6 @@ func PrepareStore(ctx context.Context, opts NATSOptions) error {
 	if err != nil {
 		return err
 	}
-	const remedy = "start the other nodes; if none has one, stop this node and run spinifex bucket salvage"
 	logged := map[string]string{}
 	for {
 		var waiting []storecheck.Report
@@ -59,7 +59,7 @@ func PrepareStore(ctx context.Context, opts NATSOptions) error {
 			case r.State == storecheck.Salvaged && noneIntact:
 				log.Warn("no node has an intact copy of a stream; using this node's salvaged one")
 				err = store.Accept(r)
-			case r.State == storecheck.Salvaged && allVerified:
+			case r.State == storecheck.Salvaged && allVerified && !others.HaveLeader():
 				// Without this copy the stream has no majority, so the intact one could never catch up.
 				log.Warn("the intact copy of a stream is behind; using this node's salvaged one until it has caught up")
 				err = store.AcceptUntilReplaced(r)
@@ -67,7 +67,7 @@ func PrepareStore(ctx context.Context, opts NATSOptions) error {
 				waiting = append(waiting, r)
 				if logged[r.Stream] != others.String() {
 					logged[r.Stream] = others.String()
-					log.Error("a stream is damaged; waiting for a node with an intact, current copy", "remedy", remedy)
+					logWaiting(log, others)
 				}
 			}
 			if err != nil {
@@ -83,6 +83,15 @@ func PrepareStore(ctx context.Context, opts NATSOptions) error {
 		case <-time.After(askAgainAtStart):
 		}
 	}
+}
+
+func logWaiting(log *slog.Logger, others storecheck.Copies) {
+	if others.DamagedMayLead() && others.Count(storecheck.CopyIntact) > 0 {
+		log.Warn("a stream is damaged here and on another node; waiting until an intact copy leads it")
+		return
+	}
+	const remedy = "start the other nodes; if none has one, stop this node and run spinifex bucket salvage"
+	log.Error("a stream is damaged; waiting for a node with an intact, current copy", "remedy", remedy)
 }
 
 // damageWatch is the state of lookAtDamage.

@@ -62,6 +62,8 @@ type NATSOptions struct {
 	Refused func(what string)
 	// Cluster makes the server one of a cluster, with a store of its own; nil runs it alone.
 	Cluster *ClusterOptions
+	// Inspector is told about the server before it starts. It may be nil.
+	Inspector *Inspector
 }
 
 // ClusterOptions say how a server finds the other ones of its cluster.
@@ -157,6 +159,9 @@ func StartNATS(ctx context.Context, opts NATSOptions) (*NATSServer, error) {
 	n.reserve.keep()
 	n.opts.setTimers(ctx)
 	n.reserve.makeRoom(forStart)
+	if opts.Inspector != nil {
+		opts.Inspector.server.Store(n)
+	}
 	if err := n.startInTurn(ctx); err != nil {
 		n.Stop()
 		return nil, fmt.Errorf("embedded NATS server on %s: %w", opts.Listen, n.explainFullDisk(err))

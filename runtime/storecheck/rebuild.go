@@ -1,6 +1,7 @@
 package storecheck
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,11 +29,23 @@ const (
 	CopyUnreachable Condition = "unreachable"
 )
 
+// Role is the part that a copy has in its stream. It is empty while its server is stopped, or it is being rebuilt.
+type Role string
+
+// The roles of a copy that is in use.
+const (
+	Leader   Role = "leader"
+	Follower Role = "follower"
+)
+
 // Copy is one node's copy of a stream.
 type Copy struct {
 	Node      string    `json:"node,omitzero"`
 	Condition Condition `json:"condition"`
 	LastSeq   uint64    `json:"last_seq,omitzero"`
+	Role      Role      `json:"role,omitzero"`
+	// Damage describes a damaged copy that has not been moved aside.
+	Damage string `json:"-"`
 }
 
 // Inspect verifies this node's copy of a stream for another node. The server may be running.
@@ -55,8 +68,8 @@ func (s Store) Inspect(ctx context.Context, stream string) (Copy, error) {
 	if err != nil {
 		return Copy{}, err
 	}
-	if s.reportOf(stream, found) != nil {
-		return Copy{Condition: CopyDamaged}, nil
+	if r := s.reportOf(stream, found); r != nil {
+		return Copy{Condition: CopyDamaged, Damage: cmp.Or(r.Detail, string(r.State))}, nil
 	}
 	return Copy{Condition: CopyIntact, LastSeq: found.lastSeq}, nil
 }
@@ -79,9 +92,22 @@ func (c Copies) Count(conditions ...Condition) int {
 func (c Copies) String() string {
 	var parts []string
 	for _, other := range c {
-		parts = append(parts, other.Node+": "+string(other.Condition))
+		parts = append(parts, strings.TrimSpace(fmt.Sprintf("%s: %s %s", other.Node, other.Condition, other.Role)))
 	}
 	return strings.Join(parts, ", ")
+}
+
+// HaveLeader reports whether one of them leads the stream.
+func (c Copies) HaveLeader() bool {
+	return slices.ContainsFunc(c, func(other Copy) bool { return other.Role == Leader })
+}
+
+// DamagedMayLead reports whether a damaged copy leads the stream or may win its election. A rebuild reads from the
+// leader, which sends a damaged record as a deleted one, so the new copy would lack it and still count as intact.
+func (c Copies) DamagedMayLead() bool {
+	damagedInUse := func(other Copy) bool { return other.Condition == CopyDamaged && other.Role != "" }
+	intactLeader := func(other Copy) bool { return other.Condition == CopyIntact && other.Role == Leader }
+	return slices.ContainsFunc(c, damagedInUse) && !slices.ContainsFunc(c, intactLeader)
 }
 
 // Replaceable reports whether the other nodes have everything that the damaged copy had.
@@ -92,6 +118,8 @@ func (s Store) Replaceable(r Report, others Copies) bool {
 	upToDate := func(c Copy) bool { return c.Condition == CopyIntact && c.LastSeq >= r.LastSeq }
 	replicas := readConfig(r.Path).Replicas
 	switch {
+	case others.DamagedMayLead():
+		return false
 	case slices.ContainsFunc(others, upToDate):
 		return true
 	case replicas < 2 || len(others) == 0:

@@ -294,6 +294,19 @@ func TestSalvage_KeepsTheOtherRecords(t *testing.T) {
 	}
 }
 
+// Verify derives the time of a crash from the blocks, so a salvage must not look like a later write.
+func TestSalvage_KeepsTheTimeOfABlock(t *testing.T) {
+	f := newFixture(t)
+	f.flipValue(2)
+	written := time.Now().Add(-time.Hour).Truncate(time.Second)
+	f.setModified(stream, written)
+	losses, err := f.Salvage(t.Context(), true)
+	require.NoError(t, err)
+	require.Len(t, losses, 1)
+	index, _ := f.block()
+	assert.WithinDuration(t, written, f.modified(stream, index), 0)
+}
+
 func TestScrubber_RecordsDamage(t *testing.T) {
 	f := newFixture(t)
 	scrub := f.scrubber()
@@ -331,6 +344,10 @@ func TestReplaceable(t *testing.T) {
 	down := Copy{Condition: CopyUnreachable}
 	old := Copy{Condition: CopyUnchecked}
 	absent := Copy{Condition: CopyAbsent}
+	as := func(role Role, c Copy) Copy {
+		c.Role = role
+		return c
+	}
 	for name, c := range map[string]struct {
 		others Copies
 		want   bool
@@ -344,6 +361,10 @@ func TestReplaceable(t *testing.T) {
 		"one node of an older release": {Copies{old, down}, false},
 		"the stream was deleted":       {Copies{absent, absent}, true},
 		"one node lost its disk":       {Copies{absent, down}, false},
+		"a damaged leader":             {Copies{as(Follower, current), as(Leader, damaged)}, false},
+		"a damaged candidate":          {Copies{as(Follower, current), as(Follower, damaged)}, false},
+		"a damaged follower":           {Copies{as(Leader, current), as(Follower, damaged)}, true},
+		"no leader during a rebuild":   {Copies{as(Follower, current), damaged}, true},
 	} {
 		assert.Equal(t, c.want, Store{}.Replaceable(Report{LastSeq: 10, Path: dir}, c.others), name)
 	}

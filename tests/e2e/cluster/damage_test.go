@@ -86,12 +86,12 @@ func awaitCopy(t *testing.T, n *cloud.Node, i int) {
 	})
 }
 
-func flipBit(t *testing.T, n *cloud.Node) {
+func flipBit(t *testing.T, n *cloud.Node, i int) {
 	t.Helper()
-	file, offset := findValue(t, n, victim)
+	file, offset := findValue(t, n, i)
 	f, err := os.OpenFile(file, os.O_WRONLY, 0)
 	require.NoError(t, err)
-	_, err = f.WriteAt([]byte{parameterValue(victim)[0] ^ 1}, int64(offset))
+	_, err = f.WriteAt([]byte{parameterValue(i)[0] ^ 1}, int64(offset))
 	require.NoError(t, err)
 	require.NoError(t, f.Close())
 }
@@ -127,7 +127,7 @@ func TestDamagedStore_OneNode(t *testing.T) {
 	t.Parallel()
 	n := cloud.Start(t, cloud.Options{Binary: binary})
 	putParameters(t, n)
-	flipBit(t, n)
+	flipBit(t, n, victim)
 	awaitDoctor(t, n, 1, "the copy of KV_spinifex-ssm on n1 is damaged")
 	audit := n.Spinifex("bucket", "audit")
 	assert.Equal(t, 1, audit.Status)
@@ -153,11 +153,7 @@ func TestDamagedStore_OneNode(t *testing.T) {
 
 func TestDamagedStore_ThreeNodes(t *testing.T) {
 	t.Parallel()
-	nodes := cloud.Form(t, cloud.Options{Binary: binary}, 3)
-	putParameters(t, nodes[0])
-	for _, n := range nodes {
-		awaitCopy(t, n, parameters-1)
-	}
+	nodes := formWithParameters(t)
 	rebuilt := func(n *cloud.Node) {
 		t.Helper()
 		for _, gateway := range nodes {
@@ -170,14 +166,14 @@ func TestDamagedStore_ThreeNodes(t *testing.T) {
 
 	t.Log("damage on a stopped node")
 	nodes[1].Stop()
-	flipBit(t, nodes[1])
+	flipBit(t, nodes[1], victim)
 	refusesBackup(t, nodes[1], "--stopped")
 	nodes[1].Start()
 	nodes[1].WaitReady()
 	rebuilt(nodes[1])
 
 	t.Log("damage on a running node")
-	flipBit(t, nodes[0])
+	flipBit(t, nodes[0], victim)
 	rebuilt(nodes[0])
 
 	t.Log("damage on all nodes, of which the first to be salvaged lacks the last write")
@@ -196,8 +192,64 @@ func TestDamagedStore_ThreeNodes(t *testing.T) {
 	for _, n := range nodes[:2] {
 		n.Kill()
 	}
+	// The last two lose different records, so that each rebuilt copy shows its source.
+	damageAll(t, nodes, victim+1, victim+1, victim)
+	salvage(t, nodes[2])
+	testkit.Eventually(t, time.Minute, func() (bool, string) {
+		waiting := lastLine(nodes[1].Output(), "waiting for a node with an intact")
+		return strings.Contains(waiting, "n3: intact"), nodes[1].Output()
+	})
+	salvage(t, nodes[1])
 	for _, n := range nodes {
-		flipBit(t, n)
+		n.WaitReady()
+	}
+	for _, n := range nodes {
+		awaitCopy(t, n, victim+1)
+		awaitCopy(t, n, parameters)
+	}
+	awaitDoctor(t, nodes[0], 0, "no faults found")
+	for _, n := range nodes {
+		hasParameters(t, n, victim)
+	}
+}
+
+func TestDamagedStore_OneSalvageRepairsThreeNodes(t *testing.T) {
+	testkit.RequireFull(t)
+	t.Parallel()
+	nodes := formWithParameters(t)
+	for _, n := range nodes {
+		n.Kill()
+	}
+	damageAll(t, nodes, victim, victim+1, victim+2)
+	salvage(t, nodes[0])
+	for _, n := range nodes {
+		n.WaitReady()
+	}
+	for _, n := range nodes {
+		awaitCopy(t, n, victim+1)
+		awaitCopy(t, n, victim+2)
+		hasParameters(t, n, victim)
+	}
+	awaitDoctor(t, nodes[0], 0, "no faults found")
+}
+
+func formWithParameters(t *testing.T) []*cloud.Node {
+	t.Helper()
+	nodes := cloud.Form(t, cloud.Options{Binary: binary}, 3)
+	putParameters(t, nodes[0])
+	for _, n := range nodes {
+		awaitCopy(t, n, parameters-1)
+	}
+	return nodes
+}
+
+// damageAll damages one parameter on each of the stopped nodes, and starts them. All then wait for an intact copy.
+func damageAll(t *testing.T, nodes []*cloud.Node, victims ...int) {
+	t.Helper()
+	for i, n := range nodes {
+		flipBit(t, n, victims[i])
+	}
+	for _, n := range nodes {
 		n.Start()
 	}
 	for _, n := range nodes {
@@ -205,31 +257,17 @@ func TestDamagedStore_ThreeNodes(t *testing.T) {
 			waiting := lastLine(n.Output(), "waiting for a node with an intact")
 			return strings.Count(waiting, ": damaged") == 2, n.Output()
 		})
-		file, _ := findValue(t, n, victim+1)
+		file, _ := findValue(t, n, 0)
 		assert.NotEmpty(t, file, "%s has kept its copy", n.Name())
 	}
-	salvage := func(n *cloud.Node) {
-		t.Helper()
-		n.Stop()
-		r := n.Spinifex("bucket", "salvage", "--yes")
-		require.Equal(t, 0, r.Status, r.Stderr)
-		n.Start()
-	}
-	salvage(nodes[2])
-	testkit.Eventually(t, time.Minute, func() (bool, string) {
-		waiting := lastLine(nodes[1].Output(), "waiting for a node with an intact")
-		return strings.Contains(waiting, "n3: intact"), nodes[1].Output()
-	})
-	salvage(nodes[1])
-	for _, n := range nodes {
-		n.WaitReady()
-	}
-	for _, n := range nodes {
-		hasParameters(t, n, victim)
-		awaitCopy(t, n, victim+1)
-		awaitCopy(t, n, parameters)
-	}
-	awaitDoctor(t, nodes[0], 0, "no faults found")
+}
+
+func salvage(t *testing.T, n *cloud.Node) {
+	t.Helper()
+	n.Stop()
+	r := n.Spinifex("bucket", "salvage", "--yes")
+	require.Equal(t, 0, r.Status, r.Stderr)
+	n.Start()
 }
 
 // lastLine returns the last line of a log that has a text.

@@ -1,0 +1,69 @@
+package node
+
+import (
+	"bytes"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go/jetstream"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/mulgadc/spinifex/internal/testkit"
+	"github.com/mulgadc/spinifex/runtime/storecheck"
+)
+
+func inspectorOf(srv *server.Server) *Inspector {
+	n := &NATSServer{srv: srv, store: storecheck.Store{Dir: filepath.Dir(srv.StoreDir()), Clustered: true}}
+	n.scrubber = storecheck.NewScrubber(n.store, n.recovering, slog.New(slog.DiscardHandler))
+	inspector := &Inspector{store: n.store}
+	inspector.server.Store(n)
+	return inspector
+}
+
+func TestInspector_NoRebuildFromDamagedLeader(t *testing.T) {
+	c := testkit.StartTestCluster(t, 3)
+	_, js := c.Connect(t, 0)
+	_, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "s", Subjects: []string{"s"}, Replicas: 3})
+	require.NoError(t, err)
+	_, err = js.Publish(t.Context(), "s", []byte("payload"))
+	require.NoError(t, err)
+	leader := c.StreamLeader("s")
+	damaged := inspectorOf(c.Servers[leader])
+	intact := inspectorOf(c.Servers[(leader+1)%3])
+	testkit.StopServer(c.Servers[(leader+2)%3])
+	copies := func() storecheck.Copies {
+		return storecheck.Copies{
+			testkit.Must(damaged.Inspect(t.Context(), "s"))(t), testkit.Must(intact.Inspect(t.Context(), "s"))(t),
+		}
+	}
+	replaceable := func() (bool, string) {
+		others := copies()
+		return storecheck.Store{}.Replaceable(storecheck.Report{LastSeq: 1}, others), others.String()
+	}
+	testkit.Eventually(t, time.Minute, func() (bool, string) {
+		others := copies()
+		return others[0].LastSeq == 1 && others[1].LastSeq == 1, others.String()
+	})
+
+	file := filepath.Join(c.Servers[leader].StoreDir(), "$G", "streams", "s", "msgs", "1.blk")
+	content := bytes.ReplaceAll(testkit.Must(os.ReadFile(file))(t), []byte("payload"), []byte("Payload"))
+	require.NoError(t, os.WriteFile(file, content, 0o600))
+	ok, others := replaceable()
+	assert.False(t, ok, others)
+	assert.Len(t, testkit.Must(damaged.store.Reports())(t), 1, "the leader knows that it must yield")
+
+	testkit.Eventually(t, time.Minute, func() (bool, string) {
+		if c.StreamLeader("s") == leader {
+			require.NoError(t, c.Servers[leader].JetStreamStepdownStream("$G", "s"))
+		}
+		return replaceable()
+	})
+
+	testkit.StopServer(c.Servers[leader])
+	assert.Empty(t, copies()[0].Role, "a stopped server cannot be elected")
+}

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"regexp"
 	"slices"
 	"time"
@@ -44,6 +43,7 @@ func PrepareStore(ctx context.Context, opts NATSOptions) error {
 	if err != nil {
 		return err
 	}
+	const remedy = "start the other nodes; if this persists, stop this node and run spinifex bucket salvage"
 	logged := map[string]string{}
 	for {
 		var waiting []storecheck.Report
@@ -59,15 +59,16 @@ func PrepareStore(ctx context.Context, opts NATSOptions) error {
 			case r.State == storecheck.Salvaged && noneIntact:
 				log.Warn("no node has an intact copy of a stream; using this node's salvaged one")
 				err = store.Accept(r)
-			case r.State == storecheck.Salvaged && allVerified && !others.HaveLeader():
-				// Without this copy the stream has no majority, so the intact one could never catch up.
-				log.Warn("the intact copy of a stream is behind; using this node's salvaged one until it has caught up")
-				err = store.AcceptUntilReplaced(r)
+			case r.State == storecheck.Salvaged && allVerified && !store.HaveMajority(r, others):
+				// The intact copy could never catch up. This one stays marked, so that it is rebuilt afterwards and the
+				// replicas do not differ in the dropped records.
+				log.Warn("using this node's salvaged copy of a stream until the intact one has caught up")
 			default:
 				waiting = append(waiting, r)
 				if logged[r.Stream] != others.String() {
 					logged[r.Stream] = others.String()
-					logWaiting(log, others)
+					log.Error("a stream is damaged; waiting for a node with an intact, current copy to lead it",
+						"remedy", remedy)
 				}
 			}
 			if err != nil {
@@ -83,15 +84,6 @@ func PrepareStore(ctx context.Context, opts NATSOptions) error {
 		case <-time.After(askAgainAtStart):
 		}
 	}
-}
-
-func logWaiting(log *slog.Logger, others storecheck.Copies) {
-	if others.DamagedMayLead() && others.Count(storecheck.CopyIntact) > 0 {
-		log.Warn("a stream is damaged here and on another node; waiting until an intact copy leads it")
-		return
-	}
-	const remedy = "start the other nodes; if none has one, stop this node and run spinifex bucket salvage"
-	log.Error("a stream is damaged; waiting for a node with an intact, current copy", "remedy", remedy)
 }
 
 // damageWatch is the state of lookAtDamage.
@@ -114,6 +106,11 @@ func (n *NATSServer) lookAtDamage(ctx context.Context, w *damageWatch) {
 	if err != nil {
 		failure := storecheck.Report{State: storecheck.Unverified, Detail: err.Error(), Path: n.store.Dir}
 		reports = append(reports, failure)
+	}
+	for i, r := range reports {
+		if r.State == storecheck.Salvaged { // it serves only until it can be rebuilt
+			reports[i].State = storecheck.Damaged
+		}
 	}
 	reports = append(reports, n.scrubber.Unverified()...)
 	n.mu.Lock()
@@ -155,13 +152,16 @@ func (n *NATSServer) canRebuild(ctx context.Context, damaged []storecheck.Report
 	*w = damageWatch{asked: time.Now()}
 	can := true
 	for _, r := range damaged {
+		// The stream has grown since the report, and after the restart PrepareStore compares what it has now.
+		own, err := n.store.Inspect(ctx, r.Stream)
+		r.LastSeq = max(r.LastSeq, own.LastSeq)
 		others := n.opts.Cluster.Copies(ctx, r.Stream)
-		if others.Count(storecheck.CopyIntact, storecheck.CopyUnchecked) > 0 {
+		if others.InUse().Count(storecheck.CopyIntact)+others.Count(storecheck.CopyUnchecked) > 0 {
 			w.yield = append(w.yield, r.Stream)
 		}
 		running := len(others) - others.Count(storecheck.CopyUnreachable)
 		majority := (len(others)+1)/2 + 1
-		can = can && running >= min(majority, len(others)) && n.store.Replaceable(r, others)
+		can = can && err == nil && running >= min(majority, len(others)) && n.store.Replaceable(r, others)
 	}
 	return can
 }

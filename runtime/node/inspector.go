@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -20,27 +21,52 @@ func NewInspector(data *DataDir) *Inspector { return &Inspector{store: Store(dat
 
 // Inspect verifies this node's copy of a stream. It may block.
 func (i *Inspector) Inspect(ctx context.Context, stream string) (storecheck.Copy, error) {
+	before := i.running()
 	found, err := i.store.Inspect(ctx, stream)
-	n := i.server.Load()
 	inPlace := found.Condition == storecheck.CopyIntact || found.Damage != ""
-	if err != nil || n == nil || !inPlace {
+	if err != nil || !inPlace {
 		return found, err
 	}
-	found.Role = n.roleIn(stream)
-	if found.Damage != "" && found.Role != "" {
+	srv := i.running()
+	found.Role = roleIn(srv, stream)
+	// A restart may have replaced the copy that was read.
+	if found.Damage != "" && found.Role != "" && srv == before {
 		// The other node waits until this one yields the stream, and the next verification can be an hour from now.
-		n.scrubber.Record(stream, found.Damage)
+		i.server.Load().scrubber.Record(stream, found.Damage)
 	}
 	return found, nil
 }
 
-func (n *NATSServer) roleIn(stream string) storecheck.Role {
-	srv := n.running()
+// running returns nil while no server runs.
+func (i *Inspector) running() *server.Server {
+	n := i.server.Load()
+	if n == nil {
+		return nil
+	}
+	if srv := n.running(); srv != nil && srv.Running() {
+		return srv
+	}
+	return nil
+}
+
+func roleIn(srv *server.Server, stream string) storecheck.Role {
+	const account = server.DEFAULT_GLOBAL_ACCOUNT
 	switch {
-	case srv == nil || !srv.Running() || !srv.JetStreamEnabled():
+	case srv == nil:
 		return ""
-	case srv.JetStreamIsStreamLeader(server.DEFAULT_GLOBAL_ACCOUNT, stream):
+	case !srv.ReadyForConnections(readyPoll):
+		return storecheck.Candidate
+	case !srv.JetStreamEnabled():
+		return ""
+	case srv.JetStreamIsStreamLeader(account, stream):
 		return storecheck.Leader
 	}
-	return storecheck.Follower
+	details, err := srv.JszAccount(&server.JSzOptions{Account: account, Streams: true})
+	led := func(s server.StreamDetail) bool {
+		return s.Name == stream && s.Cluster != nil && s.Cluster.Leader != ""
+	}
+	if err == nil && slices.ContainsFunc(details.Streams, led) {
+		return storecheck.Follower
+	}
+	return storecheck.Candidate
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"context"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -47,7 +48,8 @@ func TestInspector_NoRebuildFromDamagedLeader(t *testing.T) {
 	}
 	testkit.Eventually(t, time.Minute, func() (bool, string) {
 		others := copies()
-		return others[0].LastSeq == 1 && others[1].LastSeq == 1, others.String()
+		stored := others[0].LastSeq == 1 && others[1].LastSeq == 1
+		return stored && others[1].Role == storecheck.Follower, others.String()
 	})
 
 	file := filepath.Join(c.Servers[leader].StoreDir(), "$G", "streams", "s", "msgs", "1.blk")
@@ -57,13 +59,20 @@ func TestInspector_NoRebuildFromDamagedLeader(t *testing.T) {
 	assert.False(t, ok, others)
 	assert.Len(t, testkit.Must(damaged.store.Reports())(t), 1, "the leader knows that it must yield")
 
+	n := damaged.server.Load()
+	n.opts.Cluster = &ClusterOptions{Copies: func(context.Context, string) storecheck.Copies {
+		return storecheck.Copies{copies()[1], {Condition: storecheck.CopyUnreachable}}
+	}}
+	var watch damageWatch
 	testkit.Eventually(t, time.Minute, func() (bool, string) {
-		if c.StreamLeader("s") == leader {
-			require.NoError(t, c.Servers[leader].JetStreamStepdownStream("$G", "s"))
-		}
+		n.lookAtDamage(t.Context(), &watch)
 		return replaceable()
 	})
 
 	testkit.StopServer(c.Servers[leader])
 	assert.Empty(t, copies()[0].Role, "a stopped server cannot be elected")
+	testkit.Eventually(t, time.Minute, func() (bool, string) {
+		others := copies()
+		return others[1].Role == storecheck.Candidate, others.String()
+	})
 }

@@ -36,6 +36,8 @@ type Role string
 const (
 	Leader   Role = "leader"
 	Follower Role = "follower"
+	// Candidate knows no leader.
+	Candidate Role = "candidate"
 )
 
 // Copy is one node's copy of a stream.
@@ -69,7 +71,7 @@ func (s Store) Inspect(ctx context.Context, stream string) (Copy, error) {
 		return Copy{}, err
 	}
 	if r := s.reportOf(stream, found); r != nil {
-		return Copy{Condition: CopyDamaged, Damage: cmp.Or(r.Detail, string(r.State))}, nil
+		return Copy{Condition: CopyDamaged, LastSeq: r.LastSeq, Damage: cmp.Or(r.Detail, string(r.State))}, nil
 	}
 	return Copy{Condition: CopyIntact, LastSeq: found.lastSeq}, nil
 }
@@ -97,17 +99,41 @@ func (c Copies) String() string {
 	return strings.Join(parts, ", ")
 }
 
-// HaveLeader reports whether one of them leads the stream.
-func (c Copies) HaveLeader() bool {
-	return slices.ContainsFunc(c, func(other Copy) bool { return other.Role == Leader })
+// InUse returns those that take part in the stream.
+func (c Copies) InUse() Copies {
+	return slices.DeleteFunc(slices.Clone(c), func(other Copy) bool { return other.Role == "" })
 }
 
-// DamagedMayLead reports whether a damaged copy leads the stream or may win its election. A rebuild reads from the
+// damagedMayLead reports whether a damaged copy leads the stream or may win its election. A rebuild reads from the
 // leader, which sends a damaged record as a deleted one, so the new copy would lack it and still count as intact.
-func (c Copies) DamagedMayLead() bool {
-	damagedInUse := func(other Copy) bool { return other.Condition == CopyDamaged && other.Role != "" }
-	intactLeader := func(other Copy) bool { return other.Condition == CopyIntact && other.Role == Leader }
-	return slices.ContainsFunc(c, damagedInUse) && !slices.ContainsFunc(c, intactLeader)
+func (c Copies) damagedMayLead() bool {
+	var latestIntact uint64
+	for _, other := range c {
+		if other.Role == Leader {
+			return other.Condition != CopyIntact
+		}
+		if other.Condition == CopyIntact {
+			latestIntact = max(latestIntact, other.LastSeq)
+		}
+	}
+	led := slices.ContainsFunc(c, func(other Copy) bool { return other.Role == Follower })
+	unchecked := c.Count(CopyUnchecked) > 0
+	switch {
+	case led && c.Count(CopyUnreachable) > 0: // that may be the leader
+		return true
+	case led && unchecked: // an earlier release leads
+		return false
+	}
+	return slices.ContainsFunc(c, func(other Copy) bool {
+		// A stopped copy that has more than the intact ones will lead once it is salvaged.
+		needed := !unchecked && other.LastSeq > latestIntact
+		return other.Condition == CopyDamaged && (other.Role != "" || needed)
+	})
+}
+
+// HaveMajority reports whether the other nodes can elect a leader without the damaged copy.
+func (s Store) HaveMajority(r Report, others Copies) bool {
+	return len(others.InUse()) > readConfig(r.Path).Replicas/2
 }
 
 // Replaceable reports whether the other nodes have everything that the damaged copy had.
@@ -118,7 +144,7 @@ func (s Store) Replaceable(r Report, others Copies) bool {
 	upToDate := func(c Copy) bool { return c.Condition == CopyIntact && c.LastSeq >= r.LastSeq }
 	replicas := readConfig(r.Path).Replicas
 	switch {
-	case others.DamagedMayLead():
+	case others.damagedMayLead():
 		return false
 	case slices.ContainsFunc(others, upToDate):
 		return true

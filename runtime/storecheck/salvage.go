@@ -110,13 +110,6 @@ func (s Store) Accept(r Report) error {
 	return syncPath(r.Path)
 }
 
-// AcceptUntilReplaced lets a salvaged copy serve like one that was found damaged while its server ran. It is rebuilt
-// once another copy is intact and current, so that the replicas do not differ in the dropped records.
-func (s Store) AcceptUntilReplaced(r Report) error {
-	r.State = Damaged
-	return writeReport(r)
-}
-
 // CheckComplete returns an error if a copy of the store would lack records without the operator's consent: a stream
 // is damaged, or is still being rebuilt. The server must not be running.
 func (s Store) CheckComplete(ctx context.Context) error {

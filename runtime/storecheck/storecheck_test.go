@@ -362,9 +362,13 @@ func TestReplaceable(t *testing.T) {
 		"the stream was deleted":       {Copies{absent, absent}, true},
 		"one node lost its disk":       {Copies{absent, down}, false},
 		"a damaged leader":             {Copies{as(Follower, current), as(Leader, damaged)}, false},
-		"a damaged candidate":          {Copies{as(Follower, current), as(Follower, damaged)}, false},
+		"a damaged candidate":          {Copies{as(Candidate, current), as(Candidate, damaged)}, false},
 		"a damaged follower":           {Copies{as(Leader, current), as(Follower, damaged)}, true},
-		"no leader during a rebuild":   {Copies{as(Follower, current), damaged}, true},
+		"no leader during a rebuild":   {Copies{as(Candidate, current), damaged}, true},
+		"a damaged copy is ahead":      {Copies{as(Candidate, current), {Condition: CopyDamaged, LastSeq: 11}}, false},
+		"the leader does not answer":   {Copies{as(Follower, current), down}, false},
+		"the third node is down":       {Copies{as(Candidate, current), down}, true},
+		"an earlier release leads":     {Copies{as(Follower, current), as(Follower, damaged), old, old}, true},
 	} {
 		assert.Equal(t, c.want, Store{}.Replaceable(Report{LastSeq: 10, Path: dir}, c.others), name)
 	}

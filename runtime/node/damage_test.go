@@ -1,0 +1,102 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/nats-io/nats.go/jetstream"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/mulgadc/spinifex/internal/testkit"
+	"github.com/mulgadc/spinifex/runtime/storecheck"
+)
+
+// damagedMember returns a member's directory with one of three copies of the stream "s". The first of its three records
+// is damaged.
+func damagedMember(t *testing.T) *DataDir {
+	data := open(t, t.TempDir(), RoleNATS)
+	srv := startNATS(t, data, "127.0.0.1:0")
+	conn := connect(t, srv)
+	js := conn.JetStream()
+	testkit.Must(js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "s", Subjects: []string{"s"}}))(t)
+	for _, payload := range []string{"first", "second", "third"} {
+		testkit.Must(js.Publish(t.Context(), "s", []byte(payload)))(t)
+	}
+	conn.Close()
+	srv.Stop()
+
+	dir := filepath.Join(Store(data, true).Dir, "jetstream", "$G", "streams", "s")
+	require.NoError(t, os.CopyFS(dir, os.DirFS(data.Path("nats", "jetstream", "$G", "streams", "s"))))
+	replace := func(file, old, replacement string) {
+		content := testkit.Must(os.ReadFile(filepath.Join(dir, file)))(t)
+		require.Contains(t, string(content), old)
+		content = bytes.ReplaceAll(content, []byte(old), []byte(replacement))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, file), content, 0o600))
+	}
+	replace("meta.inf", `"num_replicas":1`, `"num_replicas":3`)
+	replace("msgs/1.blk", "first", "First")
+	return data
+}
+
+func intactCopy(lastSeq uint64, role storecheck.Role) storecheck.Copy {
+	return storecheck.Copy{Condition: storecheck.CopyIntact, LastSeq: lastSeq, Role: role}
+}
+
+func damagedCopy(lastSeq uint64, role storecheck.Role) storecheck.Copy {
+	return storecheck.Copy{Condition: storecheck.CopyDamaged, LastSeq: lastSeq, Role: role}
+}
+
+// prepareBeside reports whether the member starts after one answer from the other nodes, and the state of its copy.
+func prepareBeside(t *testing.T, data *DataDir, others ...storecheck.Copy) (starts bool, state storecheck.State) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	cluster := &ClusterOptions{Copies: func(context.Context, string) storecheck.Copies {
+		cancel()
+		return others
+	}}
+	err := PrepareStore(ctx, NATSOptions{Data: data, Log: slog.New(slog.DiscardHandler), Cluster: cluster})
+	if err != nil {
+		require.ErrorContains(t, err, "no intact copy")
+	}
+	for _, r := range testkit.Must(Store(data, true).Reports())(t) {
+		state = r.State
+	}
+	return err == nil, state
+}
+
+func TestPrepareStore_SalvagedCopy(t *testing.T) {
+	data := damagedMember(t)
+	testkit.Must(Store(data, true).Salvage(t.Context(), true))(t)
+
+	starts, state := prepareBeside(t, data, intactCopy(3, storecheck.Candidate), damagedCopy(3, storecheck.Candidate))
+	assert.False(t, starts, "the others can elect a leader")
+	assert.Equal(t, storecheck.Salvaged, state)
+
+	for range 2 {
+		starts, state = prepareBeside(t, data, intactCopy(2, storecheck.Candidate), damagedCopy(3, ""))
+		assert.True(t, starts, "the intact copy needs it to catch up, also after a restart")
+		assert.Equal(t, storecheck.Salvaged, state)
+	}
+
+	starts, state = prepareBeside(t, data, intactCopy(3, storecheck.Leader), damagedCopy(3, storecheck.Follower))
+	assert.True(t, starts)
+	assert.Equal(t, storecheck.Rebuilding, state)
+}
+
+// Without its server the stream would have no majority, and the node could not start again.
+func TestCanRebuild_NotWhileTheIntactCopyIsBehind(t *testing.T) {
+	others := storecheck.Copies{intactCopy(2, storecheck.Follower), damagedCopy(0, "")}
+	n := &NATSServer{store: Store(damagedMember(t), true)}
+	n.opts.Cluster = &ClusterOptions{Copies: func(context.Context, string) storecheck.Copies { return others }}
+	reports := testkit.Must(n.store.Verify(t.Context()))(t)
+	reports[0].LastSeq = 1 // the damage was found before the later writes
+	assert.False(t, n.canRebuild(t.Context(), reports, &damageWatch{}))
+
+	others[0].LastSeq = 3
+	assert.True(t, n.canRebuild(t.Context(), reports, &damageWatch{}))
+}

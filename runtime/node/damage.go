@@ -159,7 +159,9 @@ func (n *NATSServer) canRebuild(ctx context.Context, damaged []storecheck.Report
 		if others.InUse().Count(storecheck.CopyIntact)+others.Count(storecheck.CopyUnchecked) > 0 {
 			w.yield = append(w.yield, r.Stream)
 		}
-		running := len(others) - others.Count(storecheck.CopyUnreachable)
+		// A damaged copy that is not in use counts, because its node may be waiting for this one to leave.
+		stopped := others.Count(storecheck.CopyIntact) - others.InUse().Count(storecheck.CopyIntact)
+		running := len(others) - others.Count(storecheck.CopyUnreachable) - stopped
 		majority := (len(others)+1)/2 + 1
 		can = can && err == nil && running >= min(majority, len(others)) && n.store.Replaceable(r, others)
 	}

@@ -51,7 +51,7 @@ func damagedCopy(lastSeq uint64, role storecheck.Role) storecheck.Copy {
 	return storecheck.Copy{Condition: storecheck.CopyDamaged, LastSeq: lastSeq, Role: role}
 }
 
-// prepareBeside reports whether the member starts after one answer from the other nodes, and the state of its copy.
+// prepareBeside reports whether the member starts after one response from the other nodes, and the state of its copy.
 func prepareBeside(t *testing.T, data *DataDir, others ...storecheck.Copy) (starts bool, state storecheck.State) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -89,7 +89,7 @@ func TestPrepareStore_SalvagedCopy(t *testing.T) {
 }
 
 // Without its server the stream would have no majority, and the node could not start again.
-func TestCanRebuild_NotWhileTheIntactCopyIsBehind(t *testing.T) {
+func TestCanRebuild_OnlyIfTheOthersCanServe(t *testing.T) {
 	others := storecheck.Copies{intactCopy(2, storecheck.Follower), damagedCopy(0, "")}
 	n := &NATSServer{store: Store(damagedMember(t), true)}
 	n.opts.Cluster = &ClusterOptions{Copies: func(context.Context, string) storecheck.Copies { return others }}
@@ -99,4 +99,7 @@ func TestCanRebuild_NotWhileTheIntactCopyIsBehind(t *testing.T) {
 
 	others[0].LastSeq = 3
 	assert.True(t, n.canRebuild(t.Context(), reports, &damageWatch{}))
+
+	others[1] = intactCopy(3, "")
+	assert.False(t, n.canRebuild(t.Context(), reports, &damageWatch{}), "the third node's store is paused")
 }

@@ -30,7 +30,7 @@ func (i *Inspector) Inspect(ctx context.Context, stream string) (storecheck.Copy
 	srv := i.running()
 	found.Role = roleIn(srv, stream)
 	// A restart may have replaced the copy that was read.
-	if found.Damage != "" && found.Role != "" && srv == before {
+	if found.Damage != "" && found.Role == storecheck.Leader && srv == before {
 		// The other node waits until this one yields the stream, and the next verification can be an hour from now.
 		i.server.Load().scrubber.Record(stream, found.Damage)
 	}
@@ -62,8 +62,9 @@ func roleIn(srv *server.Server, stream string) storecheck.Role {
 		return storecheck.Leader
 	}
 	details, err := srv.JszAccount(&server.JSzOptions{Account: account, Streams: true})
+	// A server that has not started the stream's Raft group yet names itself as the leader.
 	led := func(s server.StreamDetail) bool {
-		return s.Name == stream && s.Cluster != nil && s.Cluster.Leader != ""
+		return s.Name == stream && s.Cluster != nil && s.Cluster.Leader != "" && s.Cluster.Leader != srv.Name()
 	}
 	if err == nil && slices.ContainsFunc(details.Streams, led) {
 		return storecheck.Follower

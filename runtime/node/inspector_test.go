@@ -75,4 +75,8 @@ func TestInspector_NoRebuildFromDamagedLeader(t *testing.T) {
 		others := copies()
 		return others[1].Role == storecheck.Candidate, others.String()
 	})
+
+	c.Restart((leader + 1) % 3)
+	intact = inspectorOf(c.Servers[(leader+1)%3])
+	assert.Equal(t, storecheck.Candidate, copies()[1].Role, "a server that has started alone follows no leader")
 }

@@ -99,7 +99,7 @@ func (c Copies) String() string {
 	return strings.Join(parts, ", ")
 }
 
-// InUse returns those that take part in the stream.
+// InUse returns the copies that take part in the stream.
 func (c Copies) InUse() Copies {
 	return slices.DeleteFunc(slices.Clone(c), func(other Copy) bool { return other.Role == "" })
 }
@@ -119,10 +119,10 @@ func (c Copies) damagedMayLead() bool {
 	led := slices.ContainsFunc(c, func(other Copy) bool { return other.Role == Follower })
 	unchecked := c.Count(CopyUnchecked) > 0
 	switch {
+	case led && unchecked: // an earlier release may lead, and waiting would not verify it
+		return false
 	case led && c.Count(CopyUnreachable) > 0: // that may be the leader
 		return true
-	case led && unchecked: // an earlier release leads
-		return false
 	}
 	return slices.ContainsFunc(c, func(other Copy) bool {
 		// A stopped copy that has more than the intact ones will lead once it is salvaged.

@@ -368,7 +368,7 @@ func TestReplaceable(t *testing.T) {
 		"a damaged copy is ahead":      {Copies{as(Candidate, current), {Condition: CopyDamaged, LastSeq: 11}}, false},
 		"the leader does not answer":   {Copies{as(Follower, current), down}, false},
 		"the third node is down":       {Copies{as(Candidate, current), down}, true},
-		"an earlier release leads":     {Copies{as(Follower, current), as(Follower, damaged), old, old}, true},
+		"an earlier release leads":     {Copies{as(Follower, current), as(Follower, damaged), old, down}, true},
 	} {
 		assert.Equal(t, c.want, Store{}.Replaceable(Report{LastSeq: 10, Path: dir}, c.others), name)
 	}

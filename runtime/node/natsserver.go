@@ -386,23 +386,3 @@ func (n *NATSServer) shutdown() {
 		n.opts.Log.Warn("cannot record the clean stop of the store; the next start treats it as a crash", "error", err)
 	}
 }
-
-// probeListen checks that the address can be listened on; the server itself would only log it.
-func probeListen(ctx context.Context, addr string) (host string, port int, err error) {
-	host, text, err := net.SplitHostPort(addr)
-	if err != nil {
-		return "", 0, err
-	}
-	if port, err = strconv.Atoi(text); err != nil {
-		return "", 0, err
-	}
-	var lc net.ListenConfig
-	l, err := lc.Listen(ctx, "tcp", addr)
-	if err != nil {
-		return "", 0, err
-	}
-	if port == 0 {
-		port = server.RANDOM_PORT
-	}
-	return host, port, l.Close()
-}

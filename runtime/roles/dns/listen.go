@@ -87,23 +87,15 @@ func listenOnce(ctx context.Context, addr string, n int) (*sockets, error) {
 	return s, nil
 }
 
+// openUDP opens n sockets on one port. The first shares it only once it is bound, so that it fails if another program
+// has the port instead of taking half of its queries. A separate probe would not do: a child process that is just
+// starting keeps a copy of it open.
 func (s *sockets) openUDP(ctx context.Context, addr string, n int) error {
-	var lc net.ListenConfig
-	if canSharePort {
-		// A socket that does not share shows whether a stranger has the port: one that shares would
-		// take half of the stranger's queries, silently.
-		probe, err := lc.ListenPacket(ctx, "udp", addr)
-		if err != nil {
-			return err
-		}
-		if err := probe.Close(); err != nil {
-			return err
-		}
-		lc.Control = sharePort
-	} else {
+	if !canSharePort {
 		n = 1
 	}
-	for range n {
+	var lc net.ListenConfig
+	for i := range n {
 		pc, err := lc.ListenPacket(ctx, "udp", addr)
 		if err != nil {
 			return err
@@ -113,6 +105,17 @@ func (s *sockets) openUDP(ctx context.Context, addr string, n int) error {
 		if err := conn.SetReadBuffer(udpBuffer); err != nil {
 			return err
 		}
+		if i > 0 {
+			continue
+		}
+		raw, err := conn.SyscallConn()
+		if err != nil {
+			return err
+		}
+		if err := sharePort("udp", addr, raw); err != nil {
+			return err
+		}
+		lc.Control = sharePort
 	}
 	return nil
 }

@@ -190,7 +190,10 @@ func (n *Node) WaitReady() {
 	n.t.Helper()
 	testkit.Eventually(n.t, StartTimeout, func() (bool, string) {
 		if !n.proc.Running() {
-			n.t.Fatalf("node %s ended instead of becoming ready:\n%s", n.opts.Name, tail(n.Output()))
+			// The error is the last line, after those of the shutdown, where a shortened report would omit it.
+			output := strings.TrimSpace(n.Output())
+			last := output[strings.LastIndex(output, "\n")+1:]
+			n.t.Fatalf("node %s ended instead of becoming ready: %s\n%s", n.opts.Name, last, tail(output))
 		}
 		if _, ok := n.setting("AWS_PROFILE"); !ok {
 			return false, "no settings printed yet; log:\n" + tail(n.Output())

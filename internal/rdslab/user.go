@@ -94,7 +94,7 @@ func (u *User) Use(node int) {
 
 // explain logs what the servers of a failed test have to say.
 func (u *User) explain() {
-	if !u.T.Failed() {
+	if !u.T.Failed() || !u.Node.Process().Running() { // a call to a host without power would never end
 		return
 	}
 	events, err := u.Try(u.RDS, "DescribeEvents")

@@ -43,7 +43,6 @@ func PrepareStore(ctx context.Context, opts NATSOptions) error {
 	if err != nil {
 		return err
 	}
-	const remedy = "start the other nodes; if this persists, stop this node and run spinifex bucket salvage"
 	logged := map[string]string{}
 	for {
 		var waiting []storecheck.Report
@@ -68,7 +67,7 @@ func PrepareStore(ctx context.Context, opts NATSOptions) error {
 				if logged[r.Stream] != others.String() {
 					logged[r.Stream] = others.String()
 					log.Error("a stream is damaged; waiting for a node with an intact, current copy to lead it",
-						"remedy", remedy)
+						"remedy", remedy(others))
 				}
 			}
 			if err != nil {
@@ -84,6 +83,14 @@ func PrepareStore(ctx context.Context, opts NATSOptions) error {
 		case <-time.After(askAgainAtStart):
 		}
 	}
+}
+
+// remedy tells the operator of a node that waits for an intact copy what to do.
+func remedy(others storecheck.Copies) string {
+	if others.Count(storecheck.CopyUnreachable) > 0 { // a salvaged copy would wait for them too
+		return "start the nodes that are unreachable, and check the connections to their cluster.listen"
+	}
+	return "if this persists, stop this node and run spinifex bucket salvage"
 }
 
 // damageWatch is the state of lookAtDamage.

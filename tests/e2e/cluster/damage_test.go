@@ -197,7 +197,7 @@ func TestDamagedStore_ThreeNodes(t *testing.T) {
 	salvage(t, nodes[2])
 	testkit.Eventually(t, time.Minute, func() (bool, string) {
 		waiting := lastLine(nodes[1].Output(), "waiting for a node with an intact")
-		return strings.Contains(waiting, "n3: intact"), nodes[1].Output()
+		return strings.Contains(waiting, "n3: intact candidate"), nodes[1].Output()
 	})
 	salvage(t, nodes[1])
 	for _, n := range nodes {

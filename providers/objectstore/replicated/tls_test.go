@@ -26,7 +26,8 @@ func TestIdentity_FollowsRotation(t *testing.T) {
 	server.StartTLS()
 	defer server.Close()
 	get := func(transport *http.Transport) error {
-		defer transport.CloseIdleConnections()
+		// Certificates are checked in the handshake, and a connection can become idle after its response is closed.
+		transport.DisableKeepAlives = true
 		response, err := (&http.Client{Transport: transport}).Get(server.URL)
 		if err != nil {
 			return err

@@ -185,15 +185,17 @@ func (n *Node) Start(env ...string) {
 	n.proc, n.printed, n.keys, n.client = proc, map[string]string{}, nil, nil
 }
 
+var startError = regexp.MustCompile(`(?m)^(spinifex|panic): .*`)
+
 // WaitReady waits until the node has printed its settings and answers on its ports.
 func (n *Node) WaitReady() {
 	n.t.Helper()
 	testkit.Eventually(n.t, StartTimeout, func() (bool, string) {
 		if !n.proc.Running() {
-			// The error is the last line, after those of the shutdown, where a shortened report would omit it.
-			output := strings.TrimSpace(n.Output())
-			last := output[strings.LastIndex(output, "\n")+1:]
-			n.t.Fatalf("node %s ended instead of becoming ready: %s\n%s", n.opts.Name, last, tail(output))
+			// The error follows the lines of the shutdown, where a shortened report would omit it.
+			output := n.Output()
+			n.t.Fatalf("node %s ended instead of becoming ready: %s\n%s", n.opts.Name, startError.FindString(output),
+				tail(output))
 		}
 		if _, ok := n.setting("AWS_PROFILE"); !ok {
 			return false, "no settings printed yet; log:\n" + tail(n.Output())

@@ -66,6 +66,8 @@ type User struct {
 	CA string
 
 	key cloud.Key
+	// host is the lab's own node, which unlike Node follows restarts.
+	host *cloud.Node
 }
 
 // NewUser creates an account.
@@ -88,13 +90,14 @@ func NewUser(t testing.TB, lab *machinelab.Lab, name string) *User {
 
 // Use sends further calls to the node of that number.
 func (u *User) Use(node int) {
-	u.Node = u.Lab.Nodes[node].As(u.T, u.key)
+	u.host = u.Lab.Nodes[node]
+	u.Node = u.host.As(u.T, u.key)
 	u.RDS = rds.New(u.Node.CheckedSession(u.T, "rds"), aws.NewConfig().WithMaxRetries(5)) // as users do
 }
 
 // explain logs what the servers of a failed test have to say.
 func (u *User) explain() {
-	if !u.T.Failed() || !u.Node.Process().Running() { // a call to a host without power would never end
+	if !u.T.Failed() || !u.host.Process().Running() { // a call to a host without power would never end
 		return
 	}
 	events, err := u.Try(u.RDS, "DescribeEvents")

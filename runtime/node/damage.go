@@ -67,7 +67,7 @@ func PrepareStore(ctx context.Context, opts NATSOptions) error {
 				if logged[r.Stream] != others.String() {
 					logged[r.Stream] = others.String()
 					log.Error("a stream is damaged; waiting for a node with an intact, current copy to lead it",
-						"remedy", remedy(others))
+						"remedy", remedy(r, others))
 				}
 			}
 			if err != nil {
@@ -86,9 +86,14 @@ func PrepareStore(ctx context.Context, opts NATSOptions) error {
 }
 
 // remedy tells the operator of a node that waits for an intact copy what to do.
-func remedy(others storecheck.Copies) string {
-	if others.Count(storecheck.CopyUnreachable) > 0 { // a salvaged copy would wait for them too
-		return "start the nodes that are unreachable, and check the connections to their cluster.listen"
+func remedy(r storecheck.Report, others storecheck.Copies) string {
+	switch {
+	case others.Count(storecheck.CopyUnreachable) > 0:
+		return "start or replace the unreachable nodes, and check the connections to their cluster.listen"
+	case others.Count(storecheck.CopyUnchecked) > 0:
+		return "upgrade the unchecked nodes, so that they can verify their copies"
+	case r.State == storecheck.Salvaged:
+		return "wait until the other nodes have elected an intact copy"
 	}
 	return "if this persists, stop this node and run spinifex bucket salvage"
 }

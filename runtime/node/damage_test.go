@@ -103,3 +103,15 @@ func TestCanRebuild_OnlyIfTheOthersCanServe(t *testing.T) {
 	others[1] = intactCopy(3, "")
 	assert.False(t, n.canRebuild(t.Context(), reports, &damageWatch{}), "the third node's store is paused")
 }
+
+func TestRemedy_SuggestsSalvageOnlyIfItHelps(t *testing.T) {
+	damaged := storecheck.Report{State: storecheck.Damaged}
+	beside := func(condition storecheck.Condition) storecheck.Copies {
+		return storecheck.Copies{intactCopy(2, storecheck.Candidate), {Condition: condition}}
+	}
+	assert.Contains(t, remedy(damaged, beside(storecheck.CopyDamaged)), "salvage")
+	assert.Contains(t, remedy(damaged, beside(storecheck.CopyUnreachable)), "start or replace")
+	assert.Contains(t, remedy(damaged, beside(storecheck.CopyUnchecked)), "upgrade")
+	salvaged := storecheck.Report{State: storecheck.Salvaged}
+	assert.NotContains(t, remedy(salvaged, beside(storecheck.CopyDamaged)), "salvage")
+}

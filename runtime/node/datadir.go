@@ -126,7 +126,8 @@ func (d *DataDir) ProvenDead(incarnation string) bool {
 func (d *DataDir) Close() error {
 	var err error
 	for _, lock := range slices.Backward(d.locks) {
-		err = errors.Join(err, lock.Close())
+		// Closing is not enough while a child process that is just starting shares the file.
+		err = errors.Join(err, syscall.Flock(int(lock.Fd()), syscall.LOCK_UN), lock.Close())
 	}
 	d.locks = nil
 	return err

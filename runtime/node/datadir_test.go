@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/mulgadc/spinifex/foundation/state/kvsync"
+	"github.com/mulgadc/spinifex/internal/testkit"
 )
 
 var _ kvsync.Identity = (*DataDir)(nil)
@@ -154,4 +155,13 @@ func readText(t *testing.T, path string) string {
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)
 	return string(text)
+}
+
+// A node opens its directory again in the same process when its cluster forms.
+func TestDataDir_ReopensWhileProgramsStart(t *testing.T) {
+	path := t.TempDir()
+	testkit.KeepForking(t)
+	for range 50 {
+		require.NoError(t, testkit.Must(OpenDataDir(path, RoleNATS))(t).Close())
+	}
 }

@@ -184,6 +184,7 @@ func (n *NATSServer) startInTurn(ctx context.Context) error {
 		}
 		n.srv.Shutdown()
 		n.srv.WaitForShutdown()
+		awaitRelease(ctx, net.JoinHostPort(n.host, strconv.Itoa(n.port)), n.opts.Cluster.Listen)
 	}
 	return n.start(ctx)
 }

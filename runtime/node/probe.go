@@ -6,9 +6,30 @@ import (
 	"net"
 	"strconv"
 	"syscall"
+	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/mulgadc/spinifex/foundation/lifecycle/retry"
 )
+
+// releaseTimeout is how long a child process that is just starting may keep a copy of a closed listener.
+const releaseTimeout = 2 * time.Second
+
+// awaitRelease waits until the addresses, which this process has just closed, can be listened on again. It leaves
+// errors to the next listener.
+func awaitRelease(ctx context.Context, addrs ...string) {
+	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
+	defer cancel()
+	for _, addr := range addrs {
+		for {
+			_, _, err := probeListen(ctx, addr)
+			if !errors.Is(err, syscall.EADDRINUSE) || retry.Sleep(ctx, readyPoll) != nil {
+				break
+			}
+		}
+	}
+}
 
 // probeListen checks that the address can be listened on; the server itself would only log it.
 func probeListen(ctx context.Context, addr string) (host string, port int, err error) {
@@ -27,10 +48,11 @@ func probeListen(ctx context.Context, addr string) (host string, port int, err e
 	if port == 0 {
 		port = server.RANDOM_PORT
 	}
-	// A child process that is just starting has a copy of the socket, which would keep listening after Close.
+	// A child process that is just starting has a copy of the socket, which would keep listening after Close. Only
+	// Linux can shut down a listening socket.
 	raw, err := l.(*net.TCPListener).SyscallConn()
 	if err == nil {
-		err = raw.Control(func(fd uintptr) { _ = syscall.Shutdown(int(fd), syscall.SHUT_RD) }) // only Linux allows it
+		err = raw.Control(func(fd uintptr) { _ = syscall.Shutdown(int(fd), syscall.SHUT_RD) })
 	}
 	return host, port, errors.Join(err, l.Close())
 }

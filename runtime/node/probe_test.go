@@ -21,3 +21,12 @@ func TestProbeListen_FreesThePortWhileProgramsStart(t *testing.T) {
 		require.NoError(t, testkit.Must(net.Listen("tcp", addr))(t).Close())
 	}
 }
+
+func TestAwaitRelease_WhileProgramsStart(t *testing.T) {
+	addr := fmt.Sprint("127.0.0.1:", testkit.FreePorts(t, 1)[0])
+	testkit.KeepForking(t)
+	for range 500 {
+		require.NoError(t, testkit.Must(net.Listen("tcp", addr))(t).Close())
+		awaitRelease(t.Context(), addr)
+	}
+}

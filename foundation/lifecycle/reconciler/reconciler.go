@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mulgadc/spinifex/foundation/lifecycle/supervise"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
 // Defaults of Options.
@@ -34,7 +35,8 @@ type Result struct {
 type Options struct {
 	// Name of the loop in logs; required.
 	Name string
-	// Log receives one line per pass: debug when it went well, error when not. Nil discards them.
+	// Log receives one line per pass: debug when it went well, error when not, but info for a first
+	// failure with an unavailable store. Nil discards them.
 	Log *slog.Logger
 	// Wake asks for a pass soon; nil when only time drives the loop. See NewWake.
 	Wake <-chan struct{}
@@ -137,7 +139,7 @@ func (r *Reconciler) Run(ctx context.Context) error {
 			break
 		}
 		r.opts.Observe(out.result, out.err, out.took)
-		if err := r.report(out); err != nil {
+		if err := r.report(out, failures); err != nil {
 			return err
 		}
 		if out.err == nil {
@@ -260,8 +262,8 @@ func (r *Reconciler) runPass(ctx context.Context) outcome {
 	}
 }
 
-// report logs the pass, and returns the error when it ends Run.
-func (r *Reconciler) report(out outcome) error {
+// report logs the pass, and returns the error when it ends Run. failures counts the failed passes just before it.
+func (r *Reconciler) report(out outcome, failures int) error {
 	ms := out.took.Milliseconds()
 	if out.err == nil {
 		r.opts.Log.Debug("pass done", "duration_ms", ms, "revisit_ms", out.result.Revisit.Milliseconds())
@@ -273,6 +275,10 @@ func (r *Reconciler) report(out outcome) error {
 	attrs := []any{"duration_ms", ms, "error", out.err}
 	if p, ok := errors.AsType[*supervise.PanicError](out.err); ok {
 		attrs = append(attrs, "stack", string(p.Stack))
+	} else if failures == 0 && errors.Is(out.err, kvsync.ErrUnavailable) {
+		// A healthy cluster does this whenever a stream changes leaders, as in every planned stop.
+		r.opts.Log.Info("the store was unavailable; repeating the pass", attrs...)
+		return nil
 	}
 	r.opts.Log.Error("pass failed", attrs...)
 	return nil

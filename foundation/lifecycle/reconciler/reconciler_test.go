@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"regexp"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -15,6 +17,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/mulgadc/spinifex/foundation/lifecycle/reconciler"
+	"github.com/mulgadc/spinifex/foundation/state/kvsync"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -230,6 +233,21 @@ func TestPanicIsAFailedPass(t *testing.T) {
 		assert.Equal(t, []time.Duration{0, sec}, tr.passes)
 		assert.Contains(t, out.String(), "kaboom")
 		assert.Contains(t, out.String(), "reconciler_test.go")
+	})
+}
+
+func TestUnavailableStoreIsAnErrorOnlyIfItPersists(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var out bytes.Buffer
+		opts := reconciler.Options{Resync: sec, MaxBackoff: sec, Log: slog.New(slog.NewTextHandler(&out, nil))}
+		unavailable := fmt.Errorf("write the zone: %w", kvsync.ErrUnavailable)
+		results := []error{unavailable, unavailable, nil, unavailable, nil, errBoom}
+		_, err := script(t, 5500*ms, opts, func(_ context.Context, n int) (reconciler.Result, error) {
+			return reconciler.Result{}, results[n]
+		})
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		levels := regexp.MustCompile(`level=\w+`).FindAllString(out.String(), -1)
+		assert.Equal(t, []string{"level=INFO", "level=ERROR", "level=INFO", "level=ERROR"}, levels)
 	})
 }
 

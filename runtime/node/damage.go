@@ -54,6 +54,7 @@ func PrepareStore(ctx context.Context, opts NATSOptions) error {
 			switch {
 			case store.Replaceable(r, others):
 				log.Warn("this node's copy of a stream is damaged; rebuilding it from the other nodes")
+				r.SourceTerm = others.SourceTerm()
 				err = store.MoveAside(r)
 			case r.State == storecheck.Salvaged && noneIntact:
 				log.Warn("no node has an intact copy of a stream; using this node's salvaged one")
@@ -189,17 +190,31 @@ func (n *NATSServer) finishRebuild(r storecheck.Report) {
 	if err != nil {
 		return
 	}
+	rejected := false
 	for _, account := range info.AccountDetails {
-		behind := func(s server.StreamDetail) bool { return s.Name == r.Stream && s.State.LastSeq < r.LastSeq }
-		if slices.ContainsFunc(account.Streams, behind) {
+		i := slices.IndexFunc(account.Streams, func(s server.StreamDetail) bool { return s.Name == r.Stream })
+		if i < 0 {
+			continue
+		}
+		if account.Streams[i].State.LastSeq < r.LastSeq {
 			return
 		}
+		rejected = r.SourceTerm != 0 && termOf(n.srv, r.Stream) != r.SourceTerm
 	}
-	if err := n.store.FinishRebuild(r); err != nil {
+	if rejected {
+		err = n.store.RejectRebuild(r)
+	}
+	if err == nil {
+		err = n.store.FinishRebuild(r)
+	}
+	switch {
+	case err != nil:
 		n.opts.Log.Error("cannot record that a stream was rebuilt", "stream", r.Stream, "error", err)
-		return
+	case rejected:
+		n.opts.Log.Warn("a stream's leader changed during its rebuild; rebuilding it again", "stream", r.Stream)
+	default:
+		n.opts.Log.Info("damaged stream rebuilt", "stream", r.Stream, "damaged_files", r.Path)
 	}
-	n.opts.Log.Info("damaged stream rebuilt", "stream", r.Stream, "damaged_files", r.Path)
 }
 
 // recovering is Incomplete, but a server that is alone has recovered every stream when it starts to serve.

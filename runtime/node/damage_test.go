@@ -88,6 +88,22 @@ func TestPrepareStore_SalvagedCopy(t *testing.T) {
 	assert.Equal(t, storecheck.Rebuilding, state)
 }
 
+func TestPrepareStore_RecordsTheSourceBesideADamagedCopy(t *testing.T) {
+	sourceTerm := func(third storecheck.Copy) uint64 {
+		data := damagedMember(t)
+		leader := intactCopy(3, storecheck.Leader)
+		leader.Term = 7
+		starts, _ := prepareBeside(t, data, leader, third)
+		require.True(t, starts)
+		return testkit.Must(Store(data, true).Reports())(t)[0].SourceTerm
+	}
+	follower := damagedCopy(3, storecheck.Follower)
+	follower.Term = 8
+	assert.EqualValues(t, 7, sourceTerm(follower))
+	assert.Zero(t, sourceTerm(damagedCopy(3, "")), "a stopped copy cannot become the source")
+	assert.Zero(t, sourceTerm(intactCopy(3, storecheck.Follower)))
+}
+
 // Without its server the stream would have no majority, and the node could not start again.
 func TestCanRebuild_OnlyIfTheOthersCanServe(t *testing.T) {
 	others := storecheck.Copies{intactCopy(2, storecheck.Follower), damagedCopy(0, "")}

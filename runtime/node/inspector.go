@@ -23,12 +23,20 @@ func NewInspector(data *DataDir) *Inspector { return &Inspector{store: Store(dat
 func (i *Inspector) Inspect(ctx context.Context, stream string) (storecheck.Copy, error) {
 	before := i.running()
 	found, err := i.store.Inspect(ctx, stream)
-	inPlace := found.Condition == storecheck.CopyIntact || found.Damage != ""
+	inPlace := found.Condition == storecheck.CopyIntact || found.Damage != "" || found.Unconfirmed
 	if err != nil || !inPlace {
 		return found, err
 	}
 	srv := i.running()
+	term := termOf(srv, stream) // before the role, so that it is never the term of a later leader
 	found.Role = roleIn(srv, stream)
+	switch {
+	case found.Role == storecheck.Leader || found.Role == storecheck.Follower:
+		found.Term = term
+	case found.Unconfirmed:
+		// An empty copy cannot elect a leader, so a node that waited for it to do so would never start.
+		found.Role = ""
+	}
 	// A restart may have replaced the copy that was read.
 	if found.Damage != "" && found.Role == storecheck.Leader && srv == before {
 		// The other node waits until this one yields the stream, and the next verification can be an hour from now.
@@ -47,6 +55,25 @@ func (i *Inspector) running() *server.Server {
 		return srv
 	}
 	return nil
+}
+
+// termOf returns the term of a stream's Raft group, or 0 if the server has none.
+func termOf(srv *server.Server, stream string) uint64 {
+	const account = server.DEFAULT_GLOBAL_ACCOUNT
+	if srv == nil || !srv.JetStreamEnabled() {
+		return 0
+	}
+	details, err := srv.JszAccount(&server.JSzOptions{Account: account, Streams: true, RaftGroups: true})
+	groups := srv.Raftz(&server.RaftzOptions{AccountFilter: account})
+	if err != nil || groups == nil {
+		return 0
+	}
+	for _, s := range details.Streams {
+		if s.Name == stream {
+			return (*groups)[account][s.RaftGroup].Term
+		}
+	}
+	return 0
 }
 
 func roleIn(srv *server.Server, stream string) storecheck.Role {

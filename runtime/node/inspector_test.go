@@ -3,6 +3,7 @@ package node
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -79,4 +80,44 @@ func TestInspector_NoRebuildFromDamagedLeader(t *testing.T) {
 	c.Restart((leader + 1) % 3)
 	intact = inspectorOf(c.Servers[(leader+1)%3])
 	assert.Equal(t, storecheck.Candidate, copies()[1].Role, "a server that has started alone follows no leader")
+}
+
+func TestFinishRebuild_AgainAfterAChangeOfLeader(t *testing.T) {
+	c := testkit.StartTestCluster(t, 3)
+	_, js := c.Connect(t, 0)
+	_, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "s", Subjects: []string{"s"}, Replicas: 3})
+	require.NoError(t, err)
+	testkit.Must(js.Publish(t.Context(), "s", []byte("payload")))(t)
+	leader := c.StreamLeader("s")
+	source := testkit.Must(inspectorOf(c.Servers[leader]).Inspect(t.Context(), "s"))(t)
+	require.NotZero(t, source.Term)
+
+	rebuilt := inspectorOf(c.Servers[(leader+1)%3])
+	n := rebuilt.server.Load()
+	n.opts.Log = slog.New(slog.DiscardHandler)
+	n.opts.Cluster = &ClusterOptions{}
+	inspect := func() storecheck.Copy { return testkit.Must(rebuilt.Inspect(t.Context(), "s"))(t) }
+	rebuild := func() storecheck.Condition {
+		r := storecheck.Report{
+			Stream: "s", State: storecheck.Rebuilding, LastSeq: 1, SourceTerm: source.Term,
+			Path: filepath.Join(n.store.Dir, "damaged", "s"),
+		}
+		require.NoError(t, os.MkdirAll(r.Path, 0o700))
+		require.NoError(t, os.WriteFile(filepath.Join(r.Path, "damage.json"), testkit.Must(json.Marshal(r))(t), 0o600))
+		testkit.Eventually(t, time.Minute, func() (bool, string) {
+			others := storecheck.Copies{inspect()}
+			return others.SourceTerm() != 0, "other rebuilds do not know that it may lead: " + others.String()
+		})
+		testkit.Eventually(t, time.Minute, func() (bool, string) {
+			n.finishRebuild(r)
+			return !inspect().Unconfirmed, "the rebuild has not ended"
+		})
+		return inspect().Condition
+	}
+	assert.Equal(t, storecheck.CopyIntact, rebuild())
+
+	require.NoError(t, c.Servers[leader].JetStreamStepdownStream(server.DEFAULT_GLOBAL_ACCOUNT, "s"))
+	testkit.Eventually(t, time.Minute, func() (bool, string) { return inspect().Term > source.Term, "no new leader" })
+	assert.Equal(t, storecheck.CopyDamaged, rebuild())
+	assert.Contains(t, inspect().Damage, "leader changed")
 }

@@ -29,7 +29,8 @@ const (
 	CopyUnreachable Condition = "unreachable"
 )
 
-// Role is the part that a copy has in its stream. It is empty while its server is stopped, or it is being rebuilt.
+// Role is the part that a copy has in its stream. It is empty while its server is stopped, or it is being rebuilt from
+// a source that is certain to be intact.
 type Role string
 
 // The roles of a copy that is in use.
@@ -46,8 +47,12 @@ type Copy struct {
 	Condition Condition `json:"condition"`
 	LastSeq   uint64    `json:"last_seq,omitzero"`
 	Role      Role      `json:"role,omitzero"`
+	// Term is the Raft term of a leader or follower.
+	Term uint64 `json:"term,omitzero"`
 	// Damage describes a damaged copy that has not been moved aside.
 	Damage string `json:"-"`
+	// Unconfirmed is true for a copy that is being rebuilt with a Report.SourceTerm.
+	Unconfirmed bool `json:"-"`
 }
 
 // Inspect verifies this node's copy of a stream for another node. The server may be running.
@@ -60,8 +65,10 @@ func (s Store) Inspect(ctx context.Context, stream string) (Copy, error) {
 	if err != nil {
 		return Copy{}, err
 	}
-	if slices.ContainsFunc(aside, func(r Report) bool { return r.Stream == stream && r.State == Rebuilding }) {
-		return Copy{Condition: CopyDamaged}, nil
+	aside = slices.DeleteFunc(aside, func(r Report) bool { return r.Stream != stream || r.State != Rebuilding })
+	if len(aside) > 0 {
+		unconfirmed := slices.ContainsFunc(aside, func(r Report) bool { return r.SourceTerm != 0 })
+		return Copy{Condition: CopyDamaged, Unconfirmed: unconfirmed}, nil
 	}
 	if !slices.Contains(streams, stream) {
 		return Copy{Condition: CopyAbsent}, nil
@@ -131,6 +138,21 @@ func (c Copies) damagedMayLead() bool {
 	})
 }
 
+// SourceTerm returns the Report.SourceTerm of a rebuild that begins now.
+func (c Copies) SourceTerm() uint64 {
+	if c.InUse().Count(CopyDamaged) == 0 {
+		return 0
+	}
+	// The nodes respond at different moments, and only the earliest term includes every election since.
+	var earliest uint64
+	for _, other := range c {
+		if other.Term != 0 && (earliest == 0 || other.Term < earliest) {
+			earliest = other.Term
+		}
+	}
+	return earliest
+}
+
 // HaveMajority reports whether the other nodes can elect a leader without the damaged copy.
 func (s Store) HaveMajority(r Report, others Copies) bool {
 	return len(others.InUse()) > readConfig(r.Path).Replicas/2
@@ -197,6 +219,14 @@ func (s Store) MoveAside(r Report) error {
 
 func (s Store) newAsidePath(stream string) string {
 	return filepath.Join(s.asideDir(), fmt.Sprintf("%s-%s", stream, time.Now().UTC().Format("20060102-150405.000")))
+}
+
+// RejectRebuild marks the new copy of a stream as damaged, so that it is rebuilt again. Call it before FinishRebuild.
+func (s Store) RejectRebuild(r Report) error {
+	return writeReport(Report{
+		Stream: r.Stream, State: Damaged, Found: time.Now().UTC(), LastSeq: r.LastSeq, Path: s.streamDir(r.Stream),
+		Detail: "it may have been rebuilt from another damaged copy, because the stream's leader changed meanwhile",
+	})
 }
 
 // FinishRebuild records that a copy which was moved aside has been replaced. It deletes the stream's earlier ones, so

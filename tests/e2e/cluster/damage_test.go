@@ -233,6 +233,25 @@ func TestDamagedStore_OneSalvageRepairsThreeNodes(t *testing.T) {
 	awaitDoctor(t, nodes[0], 0, "no faults found")
 }
 
+func TestDamagedStore_TwoOfThreeCopies(t *testing.T) {
+	testkit.RequireFull(t)
+	t.Parallel()
+	nodes := formWithParameters(t)
+	nodes[0].Stop()
+	flipBit(t, nodes[0], victim)
+	flipBit(t, nodes[1], victim+1)
+	nodes[0].Start()
+	nodes[0].WaitReady()
+	for _, n := range nodes {
+		awaitCopy(t, n, victim)
+		awaitCopy(t, n, victim+1)
+	}
+	awaitDoctor(t, nodes[0], 0, "no faults found")
+	for _, n := range nodes {
+		hasParameters(t, n, -1)
+	}
+}
+
 func formWithParameters(t *testing.T) []*cloud.Node {
 	t.Helper()
 	nodes := cloud.Form(t, cloud.Options{Binary: binary}, 3)

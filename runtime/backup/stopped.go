@@ -14,6 +14,7 @@ import (
 	"github.com/mulgadc/spinifex/foundation/state/kvstore"
 	"github.com/mulgadc/spinifex/runtime/cluster"
 	"github.com/mulgadc/spinifex/runtime/node"
+	"github.com/mulgadc/spinifex/runtime/storecheck"
 )
 
 // BackupStopped writes a backup from the files of this node, which must be stopped. It is the last resort when a
@@ -65,6 +66,17 @@ func openStoppedStore(
 		}
 		store, err = node.OpenAlone(ctx, data, log)
 		return store, cleanup, err
+	}
+	reports, err := node.Store(data, true).Reports()
+	if err != nil {
+		return nil, cleanup, err
+	}
+	for _, r := range reports {
+		// It is not an error, because a salvaged copy may be the last one.
+		if r.State == storecheck.Salvaged {
+			log.Warn("the backup lacks the records that a salvage dropped; another node may still have them",
+				"stream", r.Stream, "damage", r.Detail)
+		}
 	}
 	dir, err := os.MkdirTemp(tempDir, backupTempPattern) // mode 0700
 	if err != nil {

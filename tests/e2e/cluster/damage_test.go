@@ -286,6 +286,9 @@ func salvage(t *testing.T, n *cloud.Node) {
 	n.Stop()
 	r := n.Spinifex("bucket", "salvage", "--yes")
 	require.Equal(t, 0, r.Status, r.Stderr)
+	r = n.Spinifex("backup", "--stopped", filepath.Join(t.TempDir(), "backup"))
+	assert.Equal(t, 0, r.Status, r.Stderr)
+	assert.Contains(t, r.Stderr, "lacks the records that a salvage dropped")
 	n.Start()
 }
 

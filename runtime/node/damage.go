@@ -177,6 +177,8 @@ func (n *NATSServer) canRebuild(ctx context.Context, damaged []storecheck.Report
 		running := len(others) - others.Count(storecheck.CopyUnreachable) - stopped
 		majority := (len(others)+1)/2 + 1
 		can = can && err == nil && running >= min(majority, len(others)) && n.store.Replaceable(r, others)
+		// A restart could cause an election, and so void the other node's rebuild.
+		can = can && !others.InUse().AnyUnconfirmed()
 	}
 	return can
 }
@@ -187,7 +189,7 @@ func (n *NATSServer) finishRebuild(r storecheck.Report) {
 		return
 	}
 	info, err := n.srv.Jsz(&server.JSzOptions{Account: server.DEFAULT_GLOBAL_ACCOUNT, Accounts: true, Streams: true})
-	if err != nil {
+	if err != nil || info.Disabled {
 		return
 	}
 	rejected := false

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"log/slog"
+	"math"
 	"os"
 	"path/filepath"
 	"testing"
@@ -89,11 +90,11 @@ func TestPrepareStore_SalvagedCopy(t *testing.T) {
 }
 
 func TestPrepareStore_RecordsTheSourceBesideADamagedCopy(t *testing.T) {
-	sourceTerm := func(third storecheck.Copy) uint64 {
+	source := intactCopy(3, storecheck.Leader)
+	source.Term = 7
+	sourceTerm := func(rest ...storecheck.Copy) uint64 {
 		data := damagedMember(t)
-		leader := intactCopy(3, storecheck.Leader)
-		leader.Term = 7
-		starts, _ := prepareBeside(t, data, leader, third)
+		starts, _ := prepareBeside(t, data, append(rest, source)...)
 		require.True(t, starts)
 		return testkit.Must(Store(data, true).Reports())(t)[0].SourceTerm
 	}
@@ -102,6 +103,13 @@ func TestPrepareStore_RecordsTheSourceBesideADamagedCopy(t *testing.T) {
 	assert.EqualValues(t, 7, sourceTerm(follower))
 	assert.Zero(t, sourceTerm(damagedCopy(3, "")), "a stopped copy cannot become the source")
 	assert.Zero(t, sourceTerm(intactCopy(3, storecheck.Follower)))
+	unreachable := storecheck.Copy{Condition: storecheck.CopyUnreachable}
+	assert.EqualValues(t, 7, sourceTerm(unreachable))
+	assert.EqualValues(t, 7, sourceTerm(storecheck.Copy{Condition: storecheck.CopyDamaged, Unconfirmed: true}))
+
+	source = intactCopy(3, storecheck.Candidate)
+	assert.EqualValues(t, uint64(math.MaxUint64), sourceTerm(unreachable), "any copy may win the first election")
+	assert.Zero(t, sourceTerm(unreachable, storecheck.Copy{Condition: storecheck.CopyUnchecked}))
 }
 
 // Without its server the stream would have no majority, and the node could not start again.
@@ -118,6 +126,12 @@ func TestCanRebuild_OnlyIfTheOthersCanServe(t *testing.T) {
 
 	others[1] = intactCopy(3, "")
 	assert.False(t, n.canRebuild(t.Context(), reports, &damageWatch{}), "the third node's store is paused")
+
+	others[0].Role = storecheck.Leader
+	others[1] = damagedCopy(0, storecheck.Follower)
+	assert.True(t, n.canRebuild(t.Context(), reports, &damageWatch{}))
+	others[1].Unconfirmed = true
+	assert.False(t, n.canRebuild(t.Context(), reports, &damageWatch{}), "the third node's rebuild must end first")
 }
 
 func TestRemedy_SuggestsSalvageOnlyIfItHelps(t *testing.T) {

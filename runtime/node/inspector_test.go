@@ -88,25 +88,21 @@ func TestFinishRebuild_AgainAfterAChangeOfLeader(t *testing.T) {
 	_, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "s", Subjects: []string{"s"}, Replicas: 3})
 	require.NoError(t, err)
 	testkit.Must(js.Publish(t.Context(), "s", []byte("payload")))(t)
-	leader := c.StreamLeader("s")
-	source := testkit.Must(inspectorOf(c.Servers[leader]).Inspect(t.Context(), "s"))(t)
-	require.NotZero(t, source.Term)
 
-	rebuilt := inspectorOf(c.Servers[(leader+1)%3])
+	rebuilt := inspectorOf(c.Servers[0])
 	n := rebuilt.server.Load()
 	n.opts.Log = slog.New(slog.DiscardHandler)
 	n.opts.Cluster = &ClusterOptions{}
 	inspect := func() storecheck.Copy { return testkit.Must(rebuilt.Inspect(t.Context(), "s"))(t) }
-	rebuild := func() storecheck.Condition {
+	rebuild := func(term uint64) storecheck.Condition {
 		r := storecheck.Report{
-			Stream: "s", State: storecheck.Rebuilding, LastSeq: 1, SourceTerm: source.Term,
+			Stream: "s", State: storecheck.Rebuilding, LastSeq: 1, SourceTerm: term,
 			Path: filepath.Join(n.store.Dir, "damaged", "s"),
 		}
 		require.NoError(t, os.MkdirAll(r.Path, 0o700))
 		require.NoError(t, os.WriteFile(filepath.Join(r.Path, "damage.json"), testkit.Must(json.Marshal(r))(t), 0o600))
 		testkit.Eventually(t, time.Minute, func() (bool, string) {
-			others := storecheck.Copies{inspect()}
-			return others.SourceTerm() != 0, "other rebuilds do not know that it may lead: " + others.String()
+			return storecheck.Copies{inspect()}.InUse().AnyUnconfirmed(), "other nodes do not know that it may lead"
 		})
 		testkit.Eventually(t, time.Minute, func() (bool, string) {
 			n.finishRebuild(r)
@@ -114,10 +110,24 @@ func TestFinishRebuild_AgainAfterAChangeOfLeader(t *testing.T) {
 		})
 		return inspect().Condition
 	}
-	assert.Equal(t, storecheck.CopyIntact, rebuild())
+	var term uint64
+	awaitLaterTerm := func(after uint64) {
+		testkit.Eventually(t, time.Minute, func() (bool, string) {
+			term = inspect().Term
+			return term > after, "no new leader"
+		})
+	}
+	awaitLaterTerm(0)
+	for rebuild(term) != storecheck.CopyIntact {
+		// A busy machine can cause an election of its own.
+		require.NotEqual(t, term, termOf(n.srv, "s"), "rejected although the leader is the same")
+		require.NoError(t, n.store.Accept(storecheck.Report{Path: filepath.Join(n.srv.StoreDir(), "$G/streams/s")}))
+		awaitLaterTerm(term)
+	}
 
-	require.NoError(t, c.Servers[leader].JetStreamStepdownStream(server.DEFAULT_GLOBAL_ACCOUNT, "s"))
-	testkit.Eventually(t, time.Minute, func() (bool, string) { return inspect().Term > source.Term, "no new leader" })
-	assert.Equal(t, storecheck.CopyDamaged, rebuild())
+	began := term
+	require.NoError(t, c.Servers[c.StreamLeader("s")].JetStreamStepdownStream(server.DEFAULT_GLOBAL_ACCOUNT, "s"))
+	awaitLaterTerm(began)
+	assert.Equal(t, storecheck.CopyDamaged, rebuild(began))
 	assert.Contains(t, inspect().Damage, "leader changed")
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -49,10 +50,10 @@ type Copy struct {
 	Role      Role      `json:"role,omitzero"`
 	// Term is the Raft term of a leader or follower.
 	Term uint64 `json:"term,omitzero"`
+	// Unconfirmed is true for a copy that is being rebuilt with a Report.SourceTerm.
+	Unconfirmed bool `json:"unconfirmed,omitzero"`
 	// Damage describes a damaged copy that has not been moved aside.
 	Damage string `json:"-"`
-	// Unconfirmed is true for a copy that is being rebuilt with a Report.SourceTerm.
-	Unconfirmed bool `json:"-"`
 }
 
 // Inspect verifies this node's copy of a stream for another node. The server may be running.
@@ -138,17 +139,28 @@ func (c Copies) damagedMayLead() bool {
 	})
 }
 
+// noLeader is the SourceTerm of a rebuild that began without a leader. It matches no term, so the rebuild is repeated.
+const noLeader uint64 = math.MaxUint64
+
+// AnyUnconfirmed reports whether one of the copies is Unconfirmed.
+func (c Copies) AnyUnconfirmed() bool {
+	return slices.ContainsFunc(c, func(other Copy) bool { return other.Unconfirmed })
+}
+
 // SourceTerm returns the Report.SourceTerm of a rebuild that begins now.
 func (c Copies) SourceTerm() uint64 {
-	if c.InUse().Count(CopyDamaged) == 0 {
+	if c.InUse().Count(CopyDamaged)+c.Count(CopyUnreachable) == 0 && !c.AnyUnconfirmed() {
 		return 0
 	}
 	// The nodes respond at different moments, and only the earliest term includes every election since.
-	var earliest uint64
+	earliest := noLeader
 	for _, other := range c {
-		if other.Term != 0 && (earliest == 0 || other.Term < earliest) {
-			earliest = other.Term
+		if other.Term != 0 {
+			earliest = min(earliest, other.Term)
 		}
+	}
+	if earliest == noLeader && c.Count(CopyUnchecked) > 0 {
+		return 0 // an earlier release reports no term, so the rebuild would be repeated forever
 	}
 	return earliest
 }

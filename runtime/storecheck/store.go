@@ -47,8 +47,8 @@ type Report struct {
 	Found  time.Time `json:"found"`
 	// LastSeq is the highest sequence that could still be read.
 	LastSeq uint64 `json:"last_seq"`
-	// SourceTerm is set if the rebuild began while another damaged copy was in use. It is the Raft term of the leader
-	// that was chosen as the source. In any later term the damaged copy may have been the source instead.
+	// SourceTerm is set if another copy that may be damaged could be elected during the rebuild. It is the Raft term
+	// in which the rebuild began; in any other term that copy may have been the source.
 	SourceTerm uint64 `json:"source_term,omitzero"`
 	// Path is the directory that has the damaged files.
 	Path string `json:"path"`
